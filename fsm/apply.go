@@ -164,7 +164,7 @@ func (s *State) applyBatch(a *applying, b *Batch) (Result, error) {
 	if b.Origin == s.own {
 		a.calls = &s.calls
 	}
-	replies, err := s.applyGroups(a, b)
+	replies, err := s.applyGroups(a, b, min(len(o.replies), len(b.Body)/minCommand))
 	if err != nil {
 		return Result{}, err
 	}
@@ -183,11 +183,19 @@ func (s *State) applyBatch(a *applying, b *Batch) (Result, error) {
 	return Result{Applied, replies}, nil
 }
 
-// applyGroups applies the groups of a batch until the entry is full.
-func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err error) {
+// minCommand is the size of a short command in a batch, in bytes.
+const minCommand = 8
+
+// applyGroups applies the groups of a batch until the entry is full. Likely is a guess at the
+// number of its commands.
+func (s *State) applyGroups(a *applying, b *Batch, likely int) (replies []resp.Value, err error) {
+	replies = slices.Grow(replies, likely)
 	d := decoder{b: b.Body}
 	tx := Tx{st: s, now: s.now, write: true, chance: a.chance, batch: b, calls: a.calls}
-	for len(d.b) > 0 && d.err == nil {
+	for cold := len(d.b); len(d.b) > 0 && d.err == nil; {
+		if len(d.b) <= cold {
+			cold = len(d.b) - s.prefetch(d.b)
+		}
 		db, atomic, n := d.group(s.level)
 		if d.err != nil {
 			break

@@ -219,6 +219,10 @@ func (d *decoder) fail() {
 }
 
 func (d *decoder) uvarint() uint64 {
+	if b := d.b; len(b) > 0 && b[0] < 0x80 {
+		d.b = b[1:]
+		return uint64(b[0])
+	}
 	n, size := binary.Uvarint(d.b)
 	if size <= 0 {
 		d.fail()

@@ -193,7 +193,12 @@ func (k *keyspace) restore(s *State, key string, old *object) {
 // of the present epoch is not shared, and neither is its shard.
 func (k *keyspace) own(s *State, key []byte, o *object) *object {
 	s.undo.writes++
-	if o.epoch != stampOf(s.epoch) {
+	switch epoch := stampOf(s.epoch); {
+	case o.epoch == epoch:
+	case o.val == nil && o.epoch.number() >= s.viewed: // a string that no frozen view shares, as in put
+		s.undo.contents(k, o)
+		o.epoch = epoch
+	default:
 		s.undo.object(k, o.key, o)
 		o = o.clone(s.epoch)
 		hash := xxhash.Sum64(key)

@@ -70,11 +70,14 @@ func init() {
 	for _, name := range []string{"MIGRATE", "REPLICAOF", "SLAVEOF", "SYNC"} { // of Redis, not of trivet
 		add(name, callable{Command: &Command{Row: &spec.Row{Name: name}}, node: true})
 	}
-	findRow = Lookup
+	lateTable = table
 }
 
-// findRow is Lookup. The variable breaks an initialization cycle with the table.
-var findRow func(name string) *Command
+// lateTable is table, for the commands in it: that would be an initialization cycle.
+var lateTable map[string]*Command
+
+// findRow is their Lookup.
+func findRow(name string) *Command { return lateTable[name] }
 
 // maxCommandName bounds the names that are converted to upper case, in bytes.
 const maxCommandName = 64

@@ -113,7 +113,7 @@ func (s *State) Flow(on bool) { s.flowing = on }
 func (s *State) TakeFlows() []Flow {
 	flows := s.flows
 	s.flows = flows[:0]
-	if cap(flows) > 1000 {
+	if cap(flows) > max(1000, 8*len(flows)) {
 		s.flows = nil
 	}
 	return flows

@@ -62,11 +62,19 @@ func (p *delivery) bytes() int {
 	return n
 }
 
-// Pop wraps a command that Delivers, so that what it pops is kept under a number. The origin
-// must not use that number again in the same life. For the reply of a script see OfScript.
-func Pop(id uint64, c *Command, args [][]byte) (*Command, [][]byte) {
-	return findRow("TX|POP"), append([][]byte{nil, strconv.AppendUint(nil, id, 10), []byte(c.Name)}, args[1:]...)
+// AddPop is Add for a command that Delivers: what it pops is kept under a number, unless that is 0.
+// The origin must not use a number again in the same life. For the reply of a script see OfScript.
+func (g *Group) AddPop(number uint64, c *Command, args [][]byte, typed []bool) {
+	if number == 0 {
+		g.Add(c, args, typed)
+		return
+	}
+	wrapped := append(make([][]byte, 1, 16), strconv.AppendUint(make([]byte, 0, 20), number, 10), []byte(c.Name))
+	g.Add(findRow("TX|POP"), append(wrapped, args[1:]...), nil)
 }
+
+// PopArgs is how many arguments AddPop puts before those of a command.
+const PopArgs = 2
 
 func txPop(tx *Tx, args [][]byte) resp.Value {
 	id, ok := num.Parse(args[1])
@@ -88,10 +96,10 @@ func txPop(tx *Tx, args [][]byte) resp.Value {
 	return resp.List(truth(kept), v)
 }
 
-// Delivers reports whether Pop may wrap a command: it pops, or runs a script, which may pop.
+// Delivers reports whether AddPop may wrap a command: it pops, or runs a script, which may pop.
 func Delivers(c *Command) bool { return c.Pops || RunsScript(c) || c.Name == "TX|AS" }
 
-// OfScript returns the reply of a script that Pop wrapped, and whether what it has popped is
+// OfScript returns the reply of a script that AddPop wrapped, and whether what it has popped is
 // kept. Only a script that does nothing but remove elements, and replies with them, is like a
 // pop. Others keep books of their own.
 func OfScript(v resp.Value) (reply resp.Value, kept bool) {
@@ -142,32 +150,49 @@ func (tx *Tx) deliver(key []byte, front bool, elems []resp.Value, items []value.
 	if tx.number == 0 || len(elems)+len(items) == 0 {
 		return
 	}
-	p := delivery{origin: tx.batch.Origin, id: tx.number, seq: tx.batch.Seq, place: tx.place, db: tx.db, key: string(key), front: front, elems: elems, items: items}
+	p := delivery{origin: tx.batch.Origin, id: tx.number, seq: tx.batch.Seq, place: tx.place, db: tx.db, front: front, elems: elems, items: items}
 	all := &tx.st.deliveries
+	if n := len(all.list); n > 0 && all.list[n-1].key == string(key) {
+		p.key = all.list[n-1].key
+	} else {
+		p.key = string(key)
+	}
 	if bytes := p.bytes(); len(all.list) < maxDeliveries && all.bytes+bytes <= maxDeliveryBytes {
 		all.list, all.bytes = append(all.list, p), all.bytes+bytes
 	}
 }
 
-// take removes the pops for which took returns true, and returns them.
-func (tx *Tx) take(took func(*delivery) bool) (taken []delivery) {
+// forget removes the pops for which chosen returns true, and returns how many they were.
+func (tx *Tx) forget(chosen func(*delivery) bool) int {
 	all := &tx.st.deliveries
 	tx.charge(cost.Times(len(all.list), cost.Element))
-	var left []delivery
+	left := make([]delivery, 0, len(all.list)*5/4) // as many are likely to follow
 	for i := range all.list {
-		if p := &all.list[i]; took(p) {
-			taken = append(taken, *p)
+		if p := &all.list[i]; chosen(p) {
 			all.bytes -= p.bytes()
 		} else {
 			left = append(left, *p)
 		}
 	}
+	n := len(all.list) - len(left)
 	all.list = left
+	return n
+}
+
+// take is forget, and returns the pops.
+func (tx *Tx) take(chosen func(*delivery) bool) (taken []delivery) {
+	tx.forget(func(p *delivery) bool {
+		if !chosen(p) {
+			return false
+		}
+		taken = append(taken, *p)
+		return true
+	})
 	return taken
 }
 
-// numbered takes the pops of the batch's origin that have the numbers in args.
-func (tx *Tx) numbered(args [][]byte) []delivery {
+// numbered chooses the pops of the batch's origin that have the numbers in args.
+func (tx *Tx) numbered(args [][]byte) func(*delivery) bool {
 	tx.charge(cost.Times(len(args), cost.Element))
 	ids := make([]int64, 0, len(args))
 	for _, arg := range args {
@@ -175,20 +200,27 @@ func (tx *Tx) numbered(args [][]byte) []delivery {
 		ids = append(ids, id)
 	}
 	slices.Sort(ids)
-	return tx.take(func(p *delivery) bool {
-		_, found := slices.BinarySearch(ids, int64(p.id))
+	at := 0
+	return func(p *delivery) bool {
+		at++ // a pipeline's pops follow one another
+		found := at < len(ids) && ids[at] == int64(p.id)
+		if !found {
+			at, found = slices.BinarySearch(ids, int64(p.id))
+		}
 		return found && p.origin == tx.batch.Origin
-	})
+	}
 }
 
 // txDelivered forgets pops whose clients have the reply.
 func txDelivered(tx *Tx, args [][]byte) resp.Value {
-	return resp.Int(int64(len(tx.numbered(args[1:]))))
+	return resp.Int(int64(tx.forget(tx.numbered(args[1:]))))
 }
 
 // txUndelivered returns the elements of pops whose clients never got the reply. Its reply
 // is that of giveBack.
-func txUndelivered(tx *Tx, args [][]byte) resp.Value { return tx.giveBack(tx.numbered(args[1:])) }
+func txUndelivered(tx *Tx, args [][]byte) resp.Value {
+	return tx.giveBack(tx.take(tx.numbered(args[1:])))
+}
 
 // txLost returns the elements of all pops that an origin made up to a life. If it lives after
 // all, and asks for the replies, it must not deliver them. Args are its ID and life.
@@ -270,7 +302,7 @@ func (tx *Tx) putBack(p *delivery) resp.Value {
 }
 
 // forgetDeliveries forgets what was popped from a database that is flushed.
-func (tx *Tx) forgetDeliveries(db int) { tx.take(func(p *delivery) bool { return p.db == db }) }
+func (tx *Tx) forgetDeliveries(db int) { tx.forget(func(p *delivery) bool { return p.db == db }) }
 
 // Undelivered returns the origins that have popped elements which may not have been delivered.
 func (s *State) Undelivered() (found []Origin) {

@@ -16,9 +16,10 @@ func popping(first uint64, lines ...string) []byte {
 		words := bulks(strings.Fields(line)...)
 		c := Lookup(string(words[0]))
 		if c.Pops {
-			c, words = Pop(first+uint64(i), c, words)
+			g.AddPop(first+uint64(i), c, words, nil)
+		} else {
+			g.Add(c, words, nil)
 		}
-		g.Add(c, words, nil)
 	}
 	return g.Append(nil, 0)
 }
@@ -156,8 +157,9 @@ func TestScriptPops(t *testing.T) {
 				func(c *Command, args [][]byte) (*Command, [][]byte) { return As("default", c, args) },
 			} {
 				command, args := wrap(Lookup("EVAL"), bulks("", c.script, "1", "z"))
-				command, args = Pop(5, command, args)
-				got, kept := OfScript(s.batch(groupOf(command, args, nil).Append(nil, 0)).Replies[0])
+				var g Group
+				g.AddPop(5, command, args, nil)
+				got, kept := OfScript(s.batch(g.Append(nil, 0)).Replies[0])
 				if fmt.Sprint(got) != fmt.Sprint(want) || kept != c.kept {
 					t.Errorf("got %v, kept: %v; want %v", got, kept, want)
 				}

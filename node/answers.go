@@ -1,6 +1,9 @@
 package node
 
 import (
+	"slices"
+	"time"
+
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -34,13 +37,12 @@ func (p *proposer) again(writes []*write) {
 	if len(writes) == 0 {
 		return
 	}
+	p.mu.Lock()
 	for _, w := range writes {
 		w.size, w.pushes = w.group.Size(), nil
-		if len(w.got) == 0 {
-			w.taken.Store(false) // its session may give it up
-		}
+		p.bytes += w.size
 	}
-	p.mu.Lock()
+	p.watch()
 	p.queue = append(writes, p.queue...)
 	p.mu.Unlock()
 	signal(p.wake)
@@ -56,6 +58,40 @@ func finish(writes []*write, r written) {
 		}
 		w.done <- r
 	}
+}
+
+// watch sees to it that refuseLate is called for a write that is queued now. One timer does for
+// all. The caller holds mu.
+func (p *proposer) watch() {
+	if p.overdue == nil {
+		p.overdue = time.AfterFunc(p.timing.Hold, p.refuseLate)
+	}
+}
+
+// refuseLate refuses writes that have waited too long in the queue while no batch gets through.
+// They surely have no effect.
+func (p *proposer) refuseLate() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	hold := p.timing.Hold
+	next := hold
+	refused := func(w *write) bool {
+		waited := time.Since(w.queued)
+		if waited < hold || len(w.got) > 0 || !p.stalled.Load() || !p.timing.late(p.leaders, w.queued) {
+			next = min(next, hold-waited%hold)
+			return false
+		}
+		p.bytes -= w.size
+		p.dispatcher.Unqueued(w.pushes)
+		w.done <- written{err: server.ErrNoLeader}
+		return true
+	}
+	p.queue, p.riders = slices.DeleteFunc(p.queue, refused), slices.DeleteFunc(p.riders, refused)
+	if len(p.queue)+len(p.riders) == 0 {
+		p.overdue = nil
+		return
+	}
+	p.overdue.Reset(max(next, hold/100)) // not for each of thousands
 }
 
 // refuse answers all writes in the queue when the node stops.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/trivetdb/trivet/node/appends"
 )
 
 // Raft tells followers what is committed only with the next entries, or after its
@@ -106,7 +108,7 @@ func onlyCommit(q *raft.AppendEntriesRequest) bool {
 }
 
 // quietPause is how long the leader waits for another entry, which would tell followers that
-// the last one is committed.
+// the last one is committed. It waits longer if they have no clients.
 const quietPause = time.Millisecond
 
 // spreadCommits has the leader tell the other members what is committed where no entry
@@ -118,9 +120,12 @@ func (n *Node) spreadCommits() {
 		case <-n.stop:
 			return
 		}
-		entries := n.sequencer.proposed.Load()
+		entries, quiet := n.sequencer.proposed.Load(), appends.Period
+		if n.trans.pacer.Watched() {
+			quiet = quietPause
+		}
 		select {
-		case <-time.After(quietPause):
+		case <-time.After(quiet):
 		case <-n.stop:
 			return
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/lead"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/transport"
 )
@@ -41,6 +42,7 @@ type Config struct {
 	HeartbeatTimeout time.Duration // how long a follower waits for its leader; see timeouts
 	ElectionTimeout  time.Duration // how long a candidate waits for votes
 	MaxClients       int           // connections of clients
+	SnapshotBytes    string        // bytes of log that make a snapshot due
 	MaxMemory        string        // bytes of data, as 512mb; 0 for no limit
 	SkipEntries      []uint        // indexes of log entries that all nodes leave out
 	MaxLevel         string        // level of the cluster that this node says it knows at most
@@ -72,9 +74,6 @@ type Config struct {
 	Labels  Labeler           // told by the leader who leads; default: nobody is
 	Timing  Timing            // how long clients are held
 
-	// SnapshotBytes is how many bytes of log entries make a snapshot due.
-	// Default: 64 MiB.
-	SnapshotBytes int64
 	// DeadAfter is how long a member may be out of reach before it is removed,
 	// where the rest is a quorum of BootstrapExpect or more. Default: 5 min.
 	DeadAfter time.Duration
@@ -124,7 +123,6 @@ func (c *Config) setDefaults() {
 		c.Profiles = "127.0.0.1" + c.Profiles
 	}
 	c.Version = cmp.Or(c.Version, "dev")
-	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, 64<<20)
 	c.DeadAfter = cmp.Or(c.DeadAfter, 5*time.Minute)
 	c.Timing = c.Timing.withDefaults()
 	if c.Clock == nil {
@@ -175,6 +173,12 @@ func (c *Config) advertised(listen string, actual net.Addr) string {
 	return net.JoinHostPort(host, port)
 }
 
+// snapshotBytes returns how many bytes of log make a snapshot due at least.
+func (c *Config) snapshotBytes() int64 {
+	n, _ := fsm.ParseBytes(c.SnapshotBytes)
+	return int64(max(1, min(n, math.MaxInt64)))
+}
+
 // leastClientMemory is what clients may make a node hold on the smallest machine:
 // room for the largest reply and the largest request.
 const leastClientMemory = 192 << 20
@@ -190,4 +194,35 @@ func (c *Config) clientMemory() int64 {
 		return leastClientMemory
 	}
 	return max(leastClientMemory, there/8)
+}
+
+// Timing says how long clients are held while the cluster cannot answer them. A field that
+// is 0 has its default.
+type Timing struct {
+	// Hold is how long a write or a read waits for a leader before it is refused. It is
+	// less than the read timeout of any client library we know. Default: 2 s.
+	Hold time.Duration
+	// HoldBehind is how long a write that waits behind another, or a read of what this
+	// node has not applied yet, is held while there is a leader. Then a disk or a
+	// processor is slow, and many clients take a refusal for the end. Default: three
+	// times Hold.
+	HoldBehind time.Duration
+	// HoldSent is how long the answer to a batch that was sent is looked for while the
+	// leader applies nothing. After it the clients' connections are closed without a
+	// reply. Default: 10 s.
+	HoldSent time.Duration
+}
+
+func (t Timing) withDefaults() Timing {
+	t.Hold = cmp.Or(t.Hold, 2*time.Second)
+	t.HoldBehind = cmp.Or(t.HoldBehind, 3*t.Hold)
+	t.HoldSent = cmp.Or(t.HoldSent, 10*time.Second)
+	return t
+}
+
+// late reports whether to refuse what has waited since then, for Hold or longer: nobody
+// leads, or there is a leader that has not helped for long.
+func (t Timing) late(l *lead.Tracker, since time.Time) bool {
+	now, _ := l.Current()
+	return now == (lead.Leader{}) || time.Since(since) >= t.HoldBehind
 }

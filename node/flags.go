@@ -119,6 +119,7 @@ func (c *Config) nodeFlags() []Flag {
 		group("Limits",
 			newFlag(&c.MaxClients, "max-clients", 10000, "connections of clients; one more gets an error; CONFIG SET maxclients overrides it", between(1, math.MaxInt, "use 1 or more")),
 			newFlag(&c.MaxMemory, "max-memory", "0", "bytes that keys and values may take before commands that grow them are refused, such as 512mb; 0: no limit; the leader's counts, so give all nodes the same; CONFIG SET maxmemory overrides it", checkBytes),
+			newFlag(&c.SnapshotBytes, "snapshot-bytes", "64mb", "bytes of log after which the node takes a snapshot, or as many as its data if that is more; fewer make starts quicker, and snapshots more frequent", checkBytes),
 			newFlag(&c.MaxClientMemory, "max-client-memory", "", "bytes that clients may make this node hold together, such as replies that they do not read, before those that hold most are closed; 0: no limit; CONFIG SET maxmemory-clients overrides it (default: an eighth of the memory, 192mb at least)", optional(checkBytes)),
 		),
 		group("Monitoring",

@@ -22,8 +22,11 @@ type intake struct {
 	once sync.Once
 	vote atomic.Uint64 // the latest term in which another node asked for a vote
 
+	beat func(raft.RPC) // raft's handler of heartbeats, which does not wait for the disk
+
 	commits  commits
-	follower follower // used by run alone
+	mu       sync.Mutex // held while a message is handled; guards follower
+	follower follower
 
 	// snapshot describes the newest snapshot; the zero value means none. What it covers is
 	// committed.
@@ -69,7 +72,9 @@ func (i *intake) run() {
 		case rpc := <-i.in:
 			i.hear(rpc)
 		case <-i.commits.hurry:
+			i.mu.Lock()
 			i.commit()
+			i.mu.Unlock()
 		case <-i.stop:
 			return
 		}
@@ -78,8 +83,23 @@ func (i *intake) run() {
 
 func (i *intake) close() { i.once.Do(func() { close(i.stop) }) }
 
+// receive handles a message that came by package appends.
+func (i *intake) receive(rpc raft.RPC) {
+	if heartbeat(rpc.Command.(*raft.AppendEntriesRequest)) {
+		i.beat(rpc)
+		return
+	}
+	select {
+	case <-i.stop:
+	default:
+		i.hear(rpc)
+	}
+}
+
 // hear handles one message. Raft answers what is passed on; all else is answered here.
 func (i *intake) hear(rpc raft.RPC) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
 	switch q := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
 		i.vote.Store(max(i.vote.Load(), q.Term))

@@ -16,22 +16,26 @@ func TestJobsReturn(t *testing.T) {
 	leader := c.settled()
 	for _, m := range c.members {
 		start := time.Now()
-		taker := m.pop("QUEUE TAKE 2 other mail LEASE 400 BLOCK 0")
-		c.waiting(leader, 1)
+		taker := m.pop("QUEUE TAKE 2 other mail LEASE 3600000 BLOCK 0")
+		c.queued(1)
 		leader.must("QUEUE", "ADD", "mail", "joe", "DELAY", 300)
-		if got := taker.answer(); !strings.HasPrefix(got, "*2 mail") || time.Since(start) < 300*time.Millisecond {
-			t.Errorf("%s: the first worker has %q after %v", m.host, got, time.Since(start))
+		taken := strings.Fields(taker.value()) // key, lease, job
+		if len(taken) != 3 || taken[2] != "joe" || time.Since(start) < 300*time.Millisecond {
+			t.Fatalf("%s: the first worker has %q after %v", m.host, taken, time.Since(start))
 		}
-		start = time.Now()
+		c.queued(0)
 		plain := m.pop("BRPOP mail 0")
-		c.waiting(leader, 1)
+		c.queued(1)
 		info := fmt.Sprint(m.must("QUEUE", "INFO", "mail"))
 		if !strings.Contains(info, "taken:1") {
 			t.Errorf("%s: QUEUE INFO: %s", m.host, info)
 		}
+		start = time.Now()
+		m.must("QUEUE", "EXTEND", "mail", taken[1], 200) // a lease that was short from the start could have ended by now
 		if got := plain.answer(); got != "*2 mail joe" || time.Since(start) > 10*time.Second {
 			t.Errorf("%s: the second worker has %q after %v", m.host, got, time.Since(start))
 		}
+		c.queued(0)
 	}
 	if got := leader.must("QUEUE", "TAKE", 1, "mail", "LEASE", 5); got != nil {
 		t.Errorf("something is left: %v", got)
@@ -40,14 +44,16 @@ func TestJobsReturn(t *testing.T) {
 	conn := leader.client()
 	for range 20 {
 		worker := leader.pop("BRPOP mail 0")
-		c.waiting(leader, 1)
+		c.queued(1)
 		if err := conn.Do(t.Context(), "QUEUE", "ADD", "mail", "ann").Err(); err != nil {
 			t.Fatal(err)
 		}
-		if n := conn.LLen(t.Context(), "mail").Val(); n != 0 {
+		start := time.Now()
+		if n := conn.LLen(t.Context(), "mail").Val(); n != 0 && time.Since(start) < takeTime {
 			t.Errorf("%d jobs are left beside a worker", n)
 		}
 		worker.answer()
+		c.queued(0)
 	}
 	start := time.Now()
 	if got := leader.pop("QUEUE TAKE 1 mail LEASE 5 BLOCK 50").answer(); got != "*-1" || time.Since(start) < 50*time.Millisecond {

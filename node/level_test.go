@@ -67,11 +67,8 @@ func TestLevelWaitsForAll(t *testing.T) {
 			t.Errorf("%s says that it knows level %d", m.Name, m.NewestLevel)
 		}
 	}
-	info := fmt.Sprint(leader.must("INFO", "raft"))
 	for _, line := range []string{"level:0", fmt.Sprintf("newest_level:%d", fsm.NewestLevel), "name=b,version=dev,level=0,newest_level=0"} {
-		if !strings.Contains(info, line+"\r\n") {
-			t.Errorf("no %q in:\n%s", line, info)
-		}
+		until(t, "the leader's INFO has "+line, func() bool { return strings.Contains(fmt.Sprint(c.settled().must("INFO", "raft")), line+"\r\n") })
 	}
 	late.stop()
 	late.conf.unknownLevels = 0

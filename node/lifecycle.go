@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/tick"
 )
 
 // A lifecycle has what runs until the node stops, and why it stops.
@@ -66,18 +67,7 @@ func (l *lifecycle) untilStop() (context.Context, context.CancelFunc) {
 
 // every calls f once a period until the node stops.
 func (l *lifecycle) every(period time.Duration, f func()) {
-	l.spawn(func() {
-		ticker := time.NewTicker(period)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ticker.C:
-				f()
-			case <-l.stop:
-				return
-			}
-		}
-	})
+	l.spawn(func() { tick.Every(l.stop, period, f) })
 }
 
 // fail stops the node for good. After damage the next process checks all data. It does not

@@ -17,6 +17,7 @@ import (
 	"github.com/trivetdb/trivet/node/lead"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/tick"
 )
 
 // openGossip starts to look for other nodes.
@@ -65,7 +66,7 @@ func (n *Node) maintainMembership() {
 	defer cancel()
 	told, lost := gossip.Meta{}, 0
 	known := uint64(0) // an index at which the node was a member, since its start
-	for pause(ctx, 200*time.Millisecond) == nil {
+	for pause(ctx, tick.Until(200*time.Millisecond)) == nil {
 		if m := n.meta(); m != told && n.gossip.SetMeta(m) == nil {
 			told = m
 		}

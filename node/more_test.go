@@ -65,7 +65,7 @@ func TestMoreEntries(t *testing.T) {
 // tried at once, before clients have filled the disk with the log.
 func TestSnapshotAgain(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1, func(conf *Config) { conf.SnapshotBytes = 10_000 })
+	c := startCluster(t, 1, func(conf *Config) { conf.SnapshotBytes = "10000" })
 	a := c.members[0]
 	dir := filepath.Join(a.cfg.DataDir, "snapshots")
 	if err := os.Rename(dir, dir+".away"); err != nil {
@@ -92,7 +92,7 @@ func TestSnapshotAgain(t *testing.T) {
 // as the next start would have to apply all of it.
 func TestSnapshotLimit(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1, func(conf *Config) { conf.SnapshotBytes = 10_000 })
+	c := startCluster(t, 1, func(conf *Config) { conf.SnapshotBytes = "10000" })
 	a := c.members[0]
 	a.must("SET", "large", string(make([]byte, 300_000)))
 	until(t, "a snapshot", func() bool {

@@ -42,6 +42,9 @@ func (n *Node) listen() (l clientListeners, err error) {
 			return l, listenError(p.name, p.addr, err)
 		}
 		n.onClose(func() { ln.Close() })
+		if p.to == &l.redis || p.to == &l.classic {
+			ln = transport.DirectListener(ln)
+		}
 		*p.to = ln
 		switch {
 		case n.files.clients == nil:
@@ -186,7 +189,6 @@ func (n *Node) follow() {
 	n.spawn(n.settleUsers)
 	n.watchFiles()
 	n.remind()
-	n.every(50*time.Millisecond, n.expire)
 	n.every(200*time.Millisecond, n.snapshots.takeIfDue)
 	n.every(time.Second, n.limitMemory)
 	n.every(200*time.Millisecond, n.raiseLevel)

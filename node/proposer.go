@@ -19,10 +19,6 @@ import (
 )
 
 const (
-	// companyWait is how long a batch waits for the sessions that shared the last one, and
-	// for the pops of what it pushes. Without it sessions fall into two halves that
-	// alternate.
-	companyWait = 600 * time.Microsecond
 	// rideTime is how long a group that Rides waits for a batch.
 	rideTime = 10 * time.Millisecond
 	// maxQueued bounds the bytes of writes that wait for their batch. Large writes do not
@@ -46,15 +42,18 @@ type proposer struct {
 	large  *semaphore.Weighted // one large write at a time
 	larges uint64              // counts them; guarded by large
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	company
 	queue   []*write      // not in a batch yet
+	bytes   int           // of queue and riders
 	riders  []*write      // the same; they do not begin a batch until one is due
 	due     bool          // for the riders
-	called  int           // queue length with the pops of all that were woken for pushes in it
-	want    int           // queue length that ends the wait for company
 	wake    chan struct{} // there is a write
-	arrived chan struct{} // the queue has reached want
+	arrived chan struct{} // the queue is complete
 
+	overdue *time.Timer // calls refuseLate; nil while nothing waits
+
+	dones   sync.Pool   // of empty channels for writes
 	stalled atomic.Bool // the batch in flight has no leader to go to
 	batches atomic.Uint64
 	resent  atomic.Uint64
@@ -76,14 +75,13 @@ type proposerConfig struct {
 // result. Its errors wrap errNotProposed or errMaybe.
 type sendFunc func(ctx context.Context, to lead.Leader, b *fsm.Batch) (uint64, fsm.Result, error)
 
-// A write is a group on its way into a batch. Taken decides between the session, which may
-// give up, and the batch: whoever sets it first has the write.
+// A write is a group on its way into a batch.
 type write struct {
 	db     int
-	group  *fsm.Group // not to be used once the session has given up
+	group  *fsm.Group
 	size   int
-	pushes []fsm.Push   // for clients that wait
-	taken  atomic.Bool  // it is in a batch, or its session has given up
+	pushes []fsm.Push // for clients that wait
+	queued time.Time
 	got    []resp.Value // replies so far; group has the other commands
 	done   chan written
 }
@@ -98,6 +96,7 @@ func newProposer(cfg proposerConfig) *proposer {
 	return &proposer{
 		proposerConfig: cfg, room: semaphore.NewWeighted(maxQueued), large: semaphore.NewWeighted(1),
 		wake: make(chan struct{}, 1), arrived: make(chan struct{}, 1),
+		dones: sync.Pool{New: func() any { return make(chan written, 1) }},
 	}
 }
 
@@ -114,28 +113,16 @@ func (p *proposer) write(ctx context.Context, db int, g *fsm.Group) ([]resp.Valu
 	return p.order(db, g)
 }
 
-// order queues a group that fits into a batch, and waits for its replies. It may give up
-// while the write is in the queue only, since then it surely has no effect.
+// order queues a group that fits into a batch, and waits for its replies. It gets exactly one
+// answer, from whoever takes it out of the queue.
 func (p *proposer) order(db int, g *fsm.Group) ([]resp.Value, uint64, error) {
-	w := &write{db: db, group: g, size: g.Size(), done: make(chan written, 1)}
+	w := &write{db: db, group: g, size: g.Size(), done: p.dones.Get().(chan written), queued: time.Now()}
 	var woken int
 	w.pushes, woken = p.dispatcher.Queued(db, g)
 	p.enqueue(w, woken)
-	began, timer := time.Now(), time.NewTimer(p.timing.Hold)
-	defer timer.Stop()
-	for {
-		select {
-		case r := <-w.done:
-			return r.replies, r.index, r.err
-		case <-timer.C:
-			if p.stalled.Load() && p.timing.late(p.leaders, began) && w.taken.CompareAndSwap(false, true) {
-				p.forget(w)
-				p.dispatcher.Unqueued(w.pushes)
-				return nil, 0, server.ErrNoLeader
-			}
-			timer.Reset(p.timing.Hold)
-		}
-	}
+	r := <-w.done
+	p.dones.Put(w.done)
+	return r.replies, r.index, r.err
 }
 
 // enter waits until there is room for a write of this size in the queue.
@@ -155,6 +142,8 @@ func (p *proposer) enter(ctx context.Context, size int64) error {
 // were woken for the write.
 func (p *proposer) enqueue(w *write, woken int) {
 	p.mu.Lock()
+	p.bytes += w.size
+	p.watch()
 	if w.group.Rides {
 		if p.riders = append(p.riders, w); len(p.riders) == 1 {
 			time.AfterFunc(rideTime, p.depart)
@@ -163,10 +152,11 @@ func (p *proposer) enqueue(w *write, woken int) {
 		return
 	}
 	p.queue = append(p.queue, w)
+	p.away = max(0, p.away-1)
 	if woken > 0 {
 		p.called = max(p.called, len(p.queue)-1) + 1 + woken
 	}
-	first, full := len(p.queue) == 1, len(p.queue) == p.want
+	first, full := len(p.queue) == 1, p.complete()
 	p.mu.Unlock()
 	if first {
 		signal(p.wake)
@@ -182,19 +172,6 @@ func (p *proposer) depart() {
 	p.due = len(p.riders) > 0
 	p.mu.Unlock()
 	signal(p.wake)
-}
-
-// forget removes a write that its session has given up from the queue. Whoever calls it has
-// set taken, so nextBatch leaves the write out in any case.
-func (p *proposer) forget(w *write) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if i := slices.Index(p.queue, w); i >= 0 {
-		p.queue = slices.Delete(p.queue, i, i+1)
-	}
-	if i := slices.Index(p.riders, w); i >= 0 {
-		p.riders = slices.Delete(p.riders, i, i+1)
-	}
 }
 
 func signal(c chan struct{}) {
@@ -220,14 +197,13 @@ func (p *proposer) run(stop <-chan struct{}) {
 			p.refuse()
 			return
 		}
-		for answered := 0; p.awaitLeader(ctx); {
-			p.awaitCompany(answered)
+		for p.awaitLeader(ctx) {
+			p.awaitCompany()
 			writes, body := p.nextBatch()
 			if len(writes) == 0 {
 				break
 			}
 			p.deliver(ctx, writes, body)
-			answered = len(writes)
 		}
 	}
 }
@@ -245,32 +221,6 @@ func (p *proposer) awaitLeader(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-// awaitCompany waits a moment for the sessions that were just answered to send their next
-// writes, and for clients that were woken to send their pops. Nine tenths of them are enough,
-// since some clients have nothing more to write.
-func (p *proposer) awaitCompany(answered int) {
-	p.mu.Lock()
-	p.want = p.called
-	if answered > 1 {
-		p.want = max(p.want, (answered+len(p.queue))*9/10)
-	}
-	enough := len(p.queue) >= p.want
-	select {
-	case <-p.arrived: // left over from an earlier wait
-	default:
-	}
-	p.mu.Unlock()
-	if enough {
-		return
-	}
-	timer := time.NewTimer(companyWait)
-	defer timer.Stop()
-	select {
-	case <-p.arrived:
-	case <-timer.C:
-	}
-}
-
 // nextBatch removes the writes of the next batch from the queue, and encodes them. At least
 // one goes, however large it is.
 func (p *proposer) nextBatch() ([]*write, []byte) {
@@ -280,24 +230,19 @@ func (p *proposer) nextBatch() ([]*write, []byte) {
 	if len(p.riders) > 0 && (p.due || len(p.queue) > 0) {
 		p.queue, p.riders, p.due = append(p.riders, p.queue...), nil, false
 	}
-	writes := make([]*write, 0, len(p.queue))
 	n, size := 0, 0
 	for ; n < len(p.queue) && (size == 0 || size+p.queue[n].size <= maxEntry); n++ {
-		if w := p.queue[n]; len(w.got) > 0 || w.taken.CompareAndSwap(false, true) {
-			writes = append(writes, w)
-			size += w.size
-		}
+		size += p.queue[n].size
 	}
+	writes := p.queue[:n:n]
 	byTurn(writes)
 	body := make([]byte, 0, size+len(writes)*fsm.MaxGroupHeader)
 	for _, w := range writes {
 		body = w.group.Append(body, w.db)
 		p.dispatcher.Unqueued(w.pushes)
 	}
-	p.queue = p.queue[n:]
-	if len(p.queue) == 0 {
-		p.queue = nil
-	} else {
+	p.queue = append(make([]*write, 0, len(p.queue)), p.queue[n:]...)
+	if p.bytes -= size; len(p.queue) > 0 {
 		signal(p.wake)
 	}
 	return writes, body
@@ -343,6 +288,7 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 			finish(writes, written{err: server.ErrUnknown})
 			return
 		case err == nil:
+			p.expect(writes)
 			p.again(answer(writes, result.Replies, index))
 			return
 		// A full disk does not pass soon, so the client is told at once.

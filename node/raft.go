@@ -14,9 +14,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/appends"
 	"github.com/trivetdb/trivet/node/lead"
 	"github.com/trivetdb/trivet/node/logging"
 	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/tick"
 )
 
 // openRaft starts raft on the data directory and the peer port. Raft may fail to save its
@@ -27,7 +29,8 @@ func (n *Node) openRaft() error {
 	if err != nil {
 		return err
 	}
-	trans := n.raftTransport()
+	started := make(chan struct{})
+	trans := n.raftTransport(started)
 	n.machine = newMachine(machineConfig{
 		self: n.origin(), clock: n.clock.clock, events: &nodeEvents{Server: n.front, n: n}, stop: n.stop,
 		replayed: replayed, skip: n.cfg.SkipEntries, inProgress: n.dir.Applying(),
@@ -39,7 +42,6 @@ func (n *Node) openRaft() error {
 		return errors.Join(err, trans.Close())
 	}
 	var r *raft.Raft
-	started := make(chan struct{})
 	shutdown := sync.OnceValue(func() raft.Future { return r.Shutdown() })
 	terms := termStore{n.dir.Stable(), func(err error) {
 		n.renew(err, nil)
@@ -50,13 +52,14 @@ func (n *Node) openRaft() error {
 	if r, err = raft.NewRaft(cfg, n.machine, n.dir.Log(), terms, n.dir.Snapshots(), trans); err != nil {
 		return fmt.Errorf("start raft: %w", errors.Join(err, trans.Close()))
 	}
-	close(started)
 	n.raft, n.trans = r, trans
+	close(started)
 	n.snapshots = &snapshotter{
-		raft: r, machine: n.machine, dir: n.dir, timeouts: n.timeouts, log: n.cfg.Log, path: n.cfg.DataDir, least: n.cfg.SnapshotBytes,
+		raft: r, machine: n.machine, dir: n.dir, timeouts: n.timeouts, log: n.cfg.Log, path: n.cfg.DataDir, least: n.cfg.snapshotBytes(),
 		full: &n.health.full, stopping: &n.stopping, taken: n.metrics.snapshots,
 	}
 	go trans.intake.run()
+	go appends.Receiver{Handle: trans.intake.receive, Clients: n.front.HasClients}.Serve(trans.requests)
 	n.peers.where.learn(n.servers)
 	n.dir.DeferSyncs(func() bool { return r.State() == raft.Leader })
 	n.onClose(func() {
@@ -68,17 +71,22 @@ func (n *Node) openRaft() error {
 	return nil
 }
 
-// raftTransport connects raft with the other nodes, over the peer port.
-func (n *Node) raftTransport() identified {
+// messageTimeout is how long a member may take to answer raft.
+const messageTimeout = 10 * time.Second
+
+// raftTransport connects raft with the other nodes, over the peer port. It sends entries once
+// started is closed.
+func (n *Node) raftTransport(started <-chan struct{}) identified {
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:                  streamLayer{n.mux.Raft(), n.mux, peerAddr(n.addresses.peer)},
 		MaxPool:                 3,
-		Timeout:                 10 * time.Second,
+		Timeout:                 messageTimeout,
 		Logger:                  logging.HCLog(n.cfg.Log),
 		MsgpackUseNewTimeFormat: true,
 	})
 	return identified{
-		NetworkTransport: network, committable: n.dir.Committable, more: n.moreEntries,
+		NetworkTransport: network, started: started, committable: n.dir.Committable, complete: n.completeEntries, level: n.Level,
+		sender: &appends.Sender{Dial: n.dialAppends, Timeout: messageTimeout}, requests: n.mux.Appends(), pacer: &appends.Pacer{Voters: n.otherVoters},
 		intake: n.newIntake(network.Consumer()), beats: newBeats(min(n.cfg.HeartbeatTimeout/5, maxBeatRest)),
 	}
 }
@@ -127,6 +135,7 @@ func (n *Node) watchLeadership() {
 func (n *Node) startLeading() (stopLeading func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	n.spawn(func() { n.openTerm(ctx) })
+	n.spawn(func() { tick.Every(ctx.Done(), 50*time.Millisecond, n.expire) })
 	if n.labels != nil {
 		n.spawn(func() { n.labels.run(ctx) })
 	}

@@ -39,6 +39,16 @@ func (g *raftGroup) voters() int {
 	return voters
 }
 
+// otherVoters returns the voters besides this node.
+func (g *raftGroup) otherVoters() (ids []raft.ServerID) {
+	for _, s := range g.servers() {
+		if s.Suffrage == raft.Voter && s.ID != g.id {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}
+
 // inConfiguration reports whether this node is a member, with or without a vote.
 func (g *raftGroup) inConfiguration() bool {
 	return slices.ContainsFunc(g.servers(), func(s raft.Server) bool { return s.ID == g.id })

@@ -2,15 +2,19 @@ package node
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/appends"
 	"github.com/trivetdb/trivet/transport"
 )
 
@@ -19,8 +23,13 @@ import (
 // voter that lost its disk would vote a second time.
 type identified struct {
 	*raft.NetworkTransport
+	started     <-chan struct{}     // closed once the node has its raft
 	committable func(uint64) uint64 // see store.Dir.Committable
-	more        func(*raft.AppendEntriesRequest)
+	complete    func(raft.ServerID, *raft.AppendEntriesRequest)
+	level       func() uint64 // the cluster's
+	sender      *appends.Sender
+	requests    net.Listener // of other members' senders
+	pacer       *appends.Pacer
 	intake      *intake
 	beats       *beats
 }
@@ -28,9 +37,17 @@ type identified struct {
 // Consumer implements raft.Transport.
 func (t identified) Consumer() <-chan raft.RPC { return t.intake.out }
 
+// SetHeartbeatHandler implements raft.Transport.
+func (t identified) SetHeartbeatHandler(handle func(raft.RPC)) {
+	t.intake.beat = handle
+	t.NetworkTransport.SetHeartbeatHandler(handle)
+}
+
 // Close implements raft.WithClose.
 func (t identified) Close() error {
 	t.intake.close()
+	t.requests.Close()
+	t.sender.Close()
 	return t.NetworkTransport.Close()
 }
 
@@ -45,35 +62,45 @@ const maxAppend = 1 << 20
 
 // bound cuts off entries that a message has no room for. Raft 1.8.0 looks at the request
 // again to see what the follower has, and sends the rest next.
-func bound(req *raft.AppendEntriesRequest) {
+func bound(req *raft.AppendEntriesRequest) (cut bool) {
 	size := 0
 	for i, e := range req.Entries {
 		if size += len(e.Data); size > maxAppend && i > 0 {
 			req.Entries = req.Entries[:i]
-			return
+			return true
 		}
 	}
+	return false
 }
 
 // fewEntries is how many entries raft reads for a message, and manyEntries how many one has
 // at most.
 const (
 	fewEntries  = 16
-	manyEntries = 1024
+	manyEntries = appends.MaxEntries
 )
 
-// moreEntries fills up a message whose entries are small. Raft reads few entries for each,
-// since they might be large, and a follower would sync its log for each message.
-func (n *Node) moreEntries(req *raft.AppendEntriesRequest) {
-	if len(req.Entries) < fewEntries {
-		return // there are no more
+// completeEntries waits until a member is to get a message, and adds the entries that raft has
+// left out. Raft reads few for each message, since they might be large, and a follower would
+// sync its log for each.
+func (n *Node) completeEntries(id raft.ServerID, req *raft.AppendEntriesRequest) {
+	if bound(req) {
+		return
 	}
+	if len(req.Entries) >= fewEntries || n.trans.pacer.Wait(id, req.Term, n.raft.LastIndex()) {
+		n.moreEntries(req)
+	}
+}
+
+// moreEntries fills up a message.
+func (n *Node) moreEntries(req *raft.AppendEntriesRequest) {
 	size := 0
 	for _, e := range req.Entries {
 		size += len(e.Data)
 	}
 	log, last, all := n.dir.Log(), n.raft.LastIndex(), slices.Clip(req.Entries)
-	for next := all[len(all)-1].Index + 1; next <= last && len(all) < manyEntries; next++ {
+	committed := n.raft.CommitIndex()
+	for next := req.PrevLogEntry + uint64(len(all)) + 1; next <= last && len(all) < manyEntries; next++ {
 		e := new(raft.Log)
 		if err := log.GetLog(next, e); err != nil {
 			return // raft will get the same error
@@ -85,7 +112,7 @@ func (n *Node) moreEntries(req *raft.AppendEntriesRequest) {
 	}
 	// As long as it leads in the term of the message, nothing was taken out of its log.
 	if n.raft.State() == raft.Leader && n.raft.CurrentTerm() == req.Term {
-		req.Entries = all
+		req.Entries, req.LeaderCommitIndex = all, committed
 	}
 }
 
@@ -95,16 +122,53 @@ func (t identified) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req
 		resp.Term, resp.Success = req.Term, true
 		return nil
 	}
-	bound(req)
-	t.more(req)
+	replicates := !heartbeat(req) && !onlyCommit(req)
+	if replicates {
+		<-t.started
+		t.complete(id, req)
+	}
 	told := *req
 	told.LeaderCommitIndex = t.committable(req.LeaderCommitIndex)
 	sent := time.Now()
-	err := t.NetworkTransport.AppendEntries(id, at(id, addr), &told, resp)
-	if err == nil {
-		t.beats.note(id, sent, req, resp)
+	a, err := t.send(appends.Member{ID: id, Addr: addr}, &told)
+	*resp = a.AppendEntriesResponse
+	t.beats.note(id, sent, req, resp)
+	if replicates {
+		t.pacer.Note(id, sent, req, &a)
 	}
 	return err
+}
+
+// heartbeat reports whether a message says nothing about the log.
+func heartbeat(q *raft.AppendEntriesRequest) bool {
+	return len(q.Entries) == 0 && q.PrevLogEntry == 0 && q.LeaderCommitIndex == 0
+}
+
+// errHungUp says that a member has closed a connection for package appends at once.
+var errHungUp = errors.New("the member has hung up")
+
+// send uses package appends, or raft's own form for members that may not know that. With an
+// error the answer is zero.
+func (t identified) send(to appends.Member, q *raft.AppendEntriesRequest) (appends.Answer, error) {
+	if t.level() >= fsm.LevelAnswers {
+		if a, err := t.sender.Send(to, q); err != errHungUp {
+			return a, err
+		}
+	}
+	a := appends.Answer{Clients: true} // it does not say
+	if err := t.NetworkTransport.AppendEntries(to.ID, at(to.ID, to.Addr), q, &a.AppendEntriesResponse); err != nil {
+		return appends.Answer{}, err
+	}
+	return a, nil
+}
+
+// dialAppends connects a sender with a member.
+func (n *Node) dialAppends(to appends.Member) (net.Conn, error) {
+	conn, err := n.mux.DialAppends(context.Background(), string(to.Addr), string(to.ID))
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		err = errHungUp
+	}
+	return conn, err
 }
 
 // AppendEntriesPipeline implements raft.Transport. In raft v1.7.3 a pipeline gets stuck when
@@ -185,7 +249,7 @@ type answered struct {
 
 // spare reports whether a message is a heartbeat that need not be sent.
 func (b *beats) spare(id raft.ServerID, q *raft.AppendEntriesRequest) bool {
-	if len(q.Entries) > 0 || q.PrevLogEntry > 0 {
+	if !heartbeat(q) {
 		return false
 	}
 	b.mu.Lock()

@@ -33,6 +33,7 @@ func (n *Node) Followers(ctx context.Context, index uint64, enough int) int {
 		if enough <= sure || ctx.Err() != nil {
 			return sure
 		}
+		n.trans.pacer.Hurry()
 		count := 0
 		n.askApplied(ctx, servers, index, holds)
 		to, _ := n.leaders.Current()

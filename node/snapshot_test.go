@@ -59,7 +59,7 @@ func fill(t *testing.T, m *member, writes int) {
 // and a node that was started anew holds all.
 func TestSnapshots(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, func(conf *Config) { conf.SnapshotBytes = snapshotBytes })
+	c := startCluster(t, 3, func(conf *Config) { conf.SnapshotBytes = fmt.Sprint(snapshotBytes) })
 	for round := range 3 {
 		fill(t, c.members[round], 200)
 		// What was written beside a snapshot makes none due, and may stay until the
@@ -114,7 +114,7 @@ func TestSnapshots(t *testing.T) {
 // a stream get what is new, and nobody stays who came in as another user.
 func TestSnapshotTellsClients(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, func(conf *Config) { conf.SnapshotBytes = snapshotBytes })
+	c := startCluster(t, 3, func(conf *Config) { conf.SnapshotBytes = fmt.Sprint(snapshotBytes) })
 	leader := c.settled()
 	behind := c.others(leader)[0]
 	leader.must("SET", "changed", "v")
@@ -197,7 +197,7 @@ func TestSnapshotTellsClients(t *testing.T) {
 // longer has the entries that it lacks.
 func TestSnapshotInstalled(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, func(conf *Config) { conf.SnapshotBytes = snapshotBytes })
+	c := startCluster(t, 3, func(conf *Config) { conf.SnapshotBytes = fmt.Sprint(snapshotBytes) })
 	fill(t, c.members[0], 20)
 	c.sameState()
 	leader := c.settled()

@@ -55,7 +55,7 @@ func (m *member) sure(args ...any) (v any) {
 	return v
 }
 
-// queued is waiting, whoever leads.
+// queued waits until whoever leads knows of n clients that wait.
 func (c *cluster) queued(n int) {
 	c.t.Helper()
 	c.queuedWithin(n, n)

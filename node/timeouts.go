@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/trivetdb/trivet/node/tick"
 )
 
 const (
 	// pauseSleep is how long the node sleeps to measure how late it wakes.
-	pauseSleep = 50 * time.Millisecond
+	pauseSleep = 100 * time.Millisecond
 	// The longest pause is kept for each pauseSlot, for the last pauseSlots of them.
 	pauseSlot  = 250 * time.Millisecond
 	pauseSlots = 120
@@ -130,14 +132,14 @@ func (n *Node) watchPauses() {
 	timer := time.NewTimer(pauseSleep)
 	defer timer.Stop()
 	for began := time.Now(); ; {
-		slept := time.Now()
-		timer.Reset(pauseSleep)
+		slept, sleep := time.Now(), tick.Until(pauseSleep)
+		timer.Reset(sleep)
 		select {
 		case <-timer.C:
 		case <-n.stop:
 			return
 		}
-		p.note(time.Since(began), time.Since(slept)-pauseSleep)
+		p.note(time.Since(began), time.Since(slept)-sleep)
 		before := t.own()
 		t.pause.Store(int64(p.usual()))
 		if n.raft.State() != raft.Leader {

@@ -80,8 +80,7 @@ func TestLostNode(t *testing.T) {
 		lost := c.others(leader)[0]
 		conn.RPush(ctx, "jobs", "a", "b")
 		var g fsm.Group
-		command, args := fsm.Pop(1<<40, fsm.Lookup("LPOP"), [][]byte{nil, []byte("jobs")})
-		g.Add(command, args, nil)
+		g.AddPop(1<<40, fsm.Lookup("LPOP"), [][]byte{nil, []byte("jobs")}, nil)
 		if replies, _, err := lost.Write(ctx, 0, &g); err != nil || replies[0].Str != "a" {
 			t.Fatal(replies, err)
 		}

@@ -93,7 +93,7 @@ func (c *cluster) checkDenials() {
 // started again, from the log or a snapshot, and one that joins late.
 func TestUsers(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, func(conf *Config) { conf.SnapshotBytes = snapshotBytes })
+	c := startCluster(t, 3, func(conf *Config) { conf.SnapshotBytes = fmt.Sprint(snapshotBytes) })
 	follower := c.others(c.settled())[0]
 	follower.acl("SETUSER", "joe", "on", ">pw", "~k:*", "&news", "+@all", "-@dangerous", "(%R~r +get)")
 	// Who answered knows the user at once.

@@ -12,7 +12,7 @@
 // On the wire, both sides first prove that they know the cluster's secret, if the node has one,
 // see proof.go. Then the dialer sends
 //
-//	kind ('R' or 'C') | length byte | cluster identity | length byte | node identity
+//	kind ('R', 'A' or 'C') | length byte | cluster identity | length byte | node identity
 //
 // The cluster identity is the dialer's own. The node identity says which node it wants to
 // reach, and is empty for any. The acceptor answers 0 to admit the connection, or

@@ -75,12 +75,13 @@ func readFrame(r *bufio.Reader) (frame, error) {
 	if _, err := r.Discard(headerSize); err != nil {
 		return frame{}, err
 	}
-	f.body, err = readBody(r, int(n))
+	f.body, err = ReadBody(r, int(n))
 	return f, err
 }
 
-// readBody reads n bytes. It allocates at most twice what has arrived, or firstChunk.
-func readBody(r io.Reader, n int) ([]byte, error) {
+// ReadBody reads n bytes, where a peer has claimed n. It allocates at most twice what has
+// arrived, or 512 KiB.
+func ReadBody(r io.Reader, n int) ([]byte, error) {
 	body := make([]byte, 0, min(n, firstChunk))
 	for {
 		had := len(body)

@@ -12,8 +12,9 @@ import (
 
 // The first byte of a connection.
 const (
-	KindRaft byte = 'R' // a stream that belongs to raft
-	KindCall byte = 'C' // frames of calls and replies
+	KindRaft    byte = 'R' // a stream that belongs to raft
+	KindAppends byte = 'A' // a stream for raft's AppendEntries alone
+	KindCall    byte = 'C' // frames of calls and replies
 )
 
 // What the acceptor answers to a hello.
@@ -202,7 +203,7 @@ func (m *Mux) firstByte(conn net.Conn) (byte, error) {
 			return 0, err
 		}
 	}
-	if kind[0] != KindRaft && kind[0] != KindCall {
+	if m.streams[kind[0]] == nil && kind[0] != KindCall {
 		return 0, fmt.Errorf("unknown first byte %#x", kind[0])
 	}
 	if m.opts.Secrets != nil && !proves {

@@ -17,7 +17,7 @@ type Options struct {
 	// Cluster returns the identity of the cluster, up to 255 bytes, which is sent at each
 	// dial. Default: empty.
 	Cluster func() string
-	// Admit decides whether a peer may connect, by the kind of connection ([KindRaft] or
+	// Admit decides whether a peer may connect, by the kind of connection ([KindRaft], [KindAppends] or
 	// [KindCall]), the peer's cluster, and the identity of the node that it wants to reach,
 	// empty for any. The text of the error is sent to the peer. Default: all may.
 	Admit func(kind byte, cluster, node string) error
@@ -96,8 +96,8 @@ type Mux struct {
 	network  Network
 	opts     Options
 	listener net.Listener
-	raft     *raftListener
-	ctx      context.Context // ends with Close
+	streams  map[byte]*raftListener // by kind
+	ctx      context.Context        // ends with Close
 	cancel   context.CancelFunc
 	tasks    sync.WaitGroup // all goroutines of the mux
 
@@ -129,7 +129,7 @@ func Listen(network Network, addr string, opts Options) (*Mux, error) {
 		network:  network,
 		opts:     opts,
 		listener: ln,
-		raft:     newRaftListener(ln.Addr()),
+		streams:  map[byte]*raftListener{KindRaft: newRaftListener(ln.Addr()), KindAppends: newRaftListener(ln.Addr())},
 		served:   make(chan struct{}),
 		links:    make(map[string]*Link),
 
@@ -151,7 +151,10 @@ func (m *Mux) Unproved() uint64 { return m.unproved.Load() }
 func (m *Mux) Refused() uint64 { return m.refused.Load() }
 
 // Raft returns the listener of raft's connections. Closing it does not affect calls.
-func (m *Mux) Raft() net.Listener { return m.raft }
+func (m *Mux) Raft() net.Listener { return m.streams[KindRaft] }
+
+// Appends is like Raft, for the connections of [Mux.DialAppends].
+func (m *Mux) Appends() net.Listener { return m.streams[KindAppends] }
 
 // Serve sets the handler of calls. Later calls of Serve have no effect. Until the first one
 // peers wait, up to HelloTimeout.
@@ -167,6 +170,11 @@ func (m *Mux) Serve(h Handler) {
 // the mux closes. A refusal is a [*RefusedError].
 func (m *Mux) DialRaft(ctx context.Context, addr, node string) (net.Conn, error) {
 	return m.dial(ctx, KindRaft, addr, node)
+}
+
+// DialAppends is like DialRaft, for the listener [Mux.Appends]. A version without that hangs up.
+func (m *Mux) DialAppends(ctx context.Context, addr, node string) (net.Conn, error) {
+	return m.dial(ctx, KindAppends, addr, node)
 }
 
 // Link returns the link to addr, the same each time. It does not dial. Links are never
@@ -194,7 +202,9 @@ func (m *Mux) Close() error {
 		return nil
 	}
 	m.cancel()
-	m.raft.Close()
+	for _, l := range m.streams {
+		l.Close()
+	}
 	err := m.listener.Close()
 	m.tasks.Wait()
 	return err
@@ -255,8 +265,8 @@ func (m *Mux) receive(raw net.Conn) {
 	raw.SetDeadline(time.Time{})
 	timer := time.NewTimer(m.opts.HelloTimeout)
 	defer timer.Stop()
-	if kind == KindRaft {
-		if !stop() || !m.raft.deliver(conn, timer.C) {
+	if l := m.streams[kind]; l != nil {
+		if !stop() || !l.deliver(conn, timer.C) {
 			raw.Close()
 		}
 		return

@@ -63,6 +63,16 @@ func (l tcpListener) Accept() (net.Conn, error) {
 	}
 }
 
+// DirectListener returns a listener whose connections are [Direct].
+func DirectListener(l net.Listener) net.Listener { return directListener{l} }
+
+type directListener struct{ net.Listener }
+
+func (l directListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return Direct(conn), err
+}
+
 // tune sets the options that connections between nodes need. It closes the connection if that
 // fails.
 func tune(conn net.Conn) (net.Conn, error) {
@@ -78,5 +88,5 @@ func tune(conn net.Conn) (net.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
-	return conn, nil
+	return Direct(conn), nil
 }

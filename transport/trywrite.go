@@ -49,7 +49,7 @@ func (w *rawWriter) send(bufs [][]byte) (int, error) {
 func (w *rawWriter) write(fd uintptr) bool {
 	for {
 		if len(w.bufs) == 1 {
-			w.n, w.err = syscall.Write(int(fd), w.bufs[0]) // the race detector understands this one
+			w.n, w.err = writeNow(fd, w.bufs[0])
 		} else {
 			w.n, w.err = unix.Writev(int(fd), w.bufs)
 		}

@@ -15,6 +15,9 @@ func Unacked(conn net.Conn) (n int, err error) {
 	if secure, ok := conn.(*tls.Conn); ok {
 		conn = secure.NetConn()
 	}
+	if s, ok := conn.(*socket); ok {
+		conn = s.TCPConn
+	}
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return 0, nil // a Unix socket: the peer is on this machine

@@ -5,6 +5,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/trivetdb/trivet/node/tick"
 )
 
 const (
@@ -28,7 +30,7 @@ const (
 	sampleFree             // collected, and not given back
 )
 
-// A quiet gives memory back to the system when the process has little to do. Go keeps about
+// A quiet gives memory back to the system when the process has little to do. Go may keep
 // as much room for garbage as there is data, and never less than it once had. That makes it
 // fast under load, and wastes memory without.
 type quiet struct {
@@ -49,16 +51,7 @@ func newQuiet() *quiet {
 
 // run checks until ctx ends.
 func (q *quiet) run(ctx context.Context) {
-	tick := time.NewTicker(quietLook)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			q.look()
-		case <-ctx.Done():
-			return
-		}
-	}
+	tick.Every(ctx.Done(), quietLook, func() { q.look() })
 }
 
 // look gives memory back if it is time and worthwhile, and reports whether it did.

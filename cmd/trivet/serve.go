@@ -80,6 +80,7 @@ takes precedence over its variable, and a variable over the file.`,
 		cfg.Log = log
 		debug.SetMaxStack(maxStack)
 		limitHeap(log)
+		relaxTimers()
 		return serve(cmd.Context(), *cfg)
 	}
 	return cmd
@@ -176,6 +177,7 @@ func serve(ctx context.Context, cfg node.Config) error {
 		n = o.n
 	}
 	notify(daemon.SdNotifyReady, cfg.Log)
+	paceCollections(ctx) // not earlier: loading a snapshot makes no garbage
 	go newQuiet().run(ctx)
 	starting, started := context.WithCancel(ctx)
 	defer started()

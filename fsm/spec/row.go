@@ -37,7 +37,7 @@ type Row struct {
 	Patterns   bool     // the channels are patterns
 
 	Secrets func(args [][]byte) []int // the positions of secrets, which no log may show; may be nil
-	Pops    bool                      // removes elements of a list or sorted set and replies with them; see fsm.Pop
+	Pops    bool                      // removes elements of a list or sorted set and replies with them; see fsm.Group.AddPop
 	Pushes  bool                      // adds each argument after the key to a list; the leader counts them ahead, see fsm.Pushes
 	Changes bool                      // a Local command that changes the cluster
 	Members bool                      // a Stale command that fails on a node that was removed from the cluster

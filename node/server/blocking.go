@@ -177,12 +177,8 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 		group.Turn = b.turnNumber()
 		group.Add(txWoken, [][]byte{nil}, nil)
 	}
-	c, args, number := b.row.command, b.args, uint64(0)
-	if s.watches(b.row, b.args) {
-		number = s.srv.pops.Number()
-		c, args = fsm.Pop(number, c, args)
-	}
-	group.Add(c, args, b.typed)
+	number := s.popNumber(b.row, b.args)
+	group.AddPop(number, b.row.command, b.args, b.typed)
 	replies, index, err := s.srv.opts.Backend.Write(s.ctx, s.who.db, group)
 	switch {
 	case errors.Is(err, ErrNoLeader):

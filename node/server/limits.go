@@ -48,31 +48,22 @@ func (s *Server) maxClients() int {
 }
 
 // idleCheck is how often idle clients and late newcomers are looked for.
-const idleCheck = 250 * time.Millisecond
+const idleCheck = 200 * time.Millisecond
 
 // endIdleClients closes the connections of newcomers that are late, and of clients that
 // were silent for longer than the setting timeout. As in Redis, that does not apply to
 // blocked clients and subscribers.
 func (s *Server) endIdleClients() {
-	ticker := time.NewTicker(idleCheck)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-		case <-s.ctx.Done():
-			return
-		}
-		for se := s.conns.takeNewcomer(s.opts.GuestTime); se != nil; se = s.conns.takeNewcomer(s.opts.GuestTime) {
-			se.endFor(endedAsNewcomer)
-		}
-		limit := time.Duration(s.settings.Load().Int("timeout", 0)) * time.Second
-		if limit == 0 {
-			continue
-		}
-		for _, se := range s.conns.list() {
-			if since := se.gauges.idle.Load(); since != 0 && time.Since(time.UnixMilli(since)) > limit {
-				se.kill()
-			}
+	for se := s.conns.takeNewcomer(s.opts.GuestTime); se != nil; se = s.conns.takeNewcomer(s.opts.GuestTime) {
+		se.endFor(endedAsNewcomer)
+	}
+	limit := time.Duration(s.settings.Load().Int("timeout", 0)) * time.Second
+	if limit == 0 {
+		return
+	}
+	for _, se := range s.conns.list() {
+		if since := se.gauges.idle.Load(); since != 0 && time.Since(time.UnixMilli(since)) > limit {
+			se.kill()
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/stats"
+	"github.com/trivetdb/trivet/node/tick"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -83,16 +84,11 @@ const ratePeriod = 100 * time.Millisecond
 
 // sampleRates feeds the rates of INFO until the server ends.
 func (s *Server) sampleRates() {
-	ticker := time.NewTicker(ratePeriod)
-	defer ticker.Stop()
-	for {
+	sample := func() {
 		s.rates.Add(stats.Sample{At: time.Now(), Commands: s.counts.commands.Load(), In: s.counts.in.Load(), Out: s.counts.out.Load()})
-		select {
-		case <-ticker.C:
-		case <-s.ctx.Done():
-			return
-		}
 	}
+	sample()
+	tick.Every(s.ctx.Done(), ratePeriod, sample)
 }
 
 // series are what Prometheus gets beyond the counters. CONFIG RESETSTAT sets those to

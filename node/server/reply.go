@@ -60,7 +60,7 @@ func (s *session) reply(v resp.Value) error {
 // reply brings is watched.
 func (s *session) queueReply(v resp.Value) (int, error) {
 	popped := s.popped
-	s.popped = nil
+	s.popped = popped[:0]
 	if s.replies.omits(v) {
 		s.srv.pops.Decide(true, popped...) // the client wants no reply
 		return 0, nil

@@ -3,6 +3,7 @@ package server
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/trivetdb/trivet/node/server/netio"
 )
@@ -25,6 +26,9 @@ func TestLongStringsAreLent(t *testing.T) {
 	other.sendWords("SUBSCRIBE", "c")
 	other.next()
 	for range 20 {
+		// With the race detector all rounds together can take longer than dial allows.
+		me.SetDeadline(time.Now().Add(time.Minute))
+		other.SetDeadline(time.Now().Add(time.Minute))
 		me.sendWords(append([]string{"MGET"}, keys...)...)
 		for _, key := range keys {
 			me.sendWords("GET", key)

@@ -19,6 +19,7 @@ import (
 	"github.com/trivetdb/trivet/node/server/pubsub"
 	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/node/server/tracking"
+	"github.com/trivetdb/trivet/node/tick"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -138,7 +139,7 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 	s.chores.Do(func() {
 		go s.sampleRates()
 		go s.keepHistory()
-		go s.endIdleClients()
+		go tick.Every(s.ctx.Done(), idleCheck, s.endIdleClients)
 		go s.keepEvicting()
 		go s.pops.Run(s.ctx)
 	})
@@ -234,6 +235,9 @@ func (s *Server) Dismiss() {
 // Rediscover closes each connection once what was read from it is answered, so that
 // clients look for the leader again.
 func (s *Server) Rediscover() { s.conns.end() }
+
+// HasClients reports whether any client is connected.
+func (s *Server) HasClients() bool { return s.conns.total() > 0 }
 
 // Returned takes note of elements that the node had return, since the node of the clients that
 // popped them was lost. V is the reply to TX|LOST.

@@ -292,12 +292,11 @@ func (tx *transaction) build(s *session, group *fsm.Group, db int, replies []res
 			typed = nil
 		}
 		at[i] = group.Len()
-		if s.watches(q.row, q.args) {
-			number := s.srv.pops.Number()
-			c, args = fsm.Pop(number, c, args)
+		number := s.popNumber(q.row, q.args)
+		if number != 0 {
 			tx.pops = append(tx.pops, numbered{q.row, at[i], number})
 		}
-		group.Add(c, args, typed)
+		group.AddPop(number, c, args, typed)
 	}
 	return at, resp.Nil
 }

@@ -38,7 +38,7 @@ type writes struct {
 	group   *fsm.Group // nil for none
 	rows    []*row     // of the commands in group
 	name    []byte     // of the first command, as the client sent it
-	wrapped int        // arguments that precede the first command's own; see outgoing and fsm.Pop
+	wrapped int        // arguments that precede the first command's own; see outgoing and fsm.PopArgs
 	began   time.Time
 	lua     bool // there is a script among them
 	users   bool // there is a change of users among them
@@ -61,14 +61,14 @@ type numbered struct {
 // shrink frees what an idle connection has no use for.
 func (w *writes) shrink() {
 	if cap(w.rows) > keepRows {
-		w.rows = nil
+		w.rows, w.pops = nil, nil
 	}
 }
 
 // write adds a command to the group at hand. Its reply comes with submit.
 func (s *session) write(r *row, args [][]byte, typed []bool) error {
 	s.showMonitors(r, args)
-	c, name, sent, watches := r.command, args[0], len(args), s.watches(r, args)
+	c, name, sent, number := r.command, args[0], len(args), s.popNumber(r, args)
 	if r.special {
 		var fail resp.Value
 		var err error
@@ -78,18 +78,18 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 		typed = nil
 	}
 	w := &s.writes
-	if watches {
-		number := s.srv.pops.Number()
-		c, args = fsm.Pop(number, c, args)
+	wrapped := len(args) - sent
+	if number != 0 {
+		wrapped += fsm.PopArgs
 		w.pops = append(w.pops, numbered{r, len(w.rows), number})
 	}
 	w.users = w.users || changesUsers(c)
 	if w.group == nil {
 		w.group = groups.Get().(*fsm.Group)
 		w.began = time.Now()
-		w.name, w.wrapped = append(w.name[:0], name...), len(args)-sent
+		w.name, w.wrapped = append(w.name[:0], name...), wrapped
 	}
-	w.group.Add(c, args, typed)
+	w.group.AddPop(number, c, args, typed)
 	if r.brings && len(args[r.Keys.First]) <= maxPushed {
 		w.pushed = append(w.pushed[:0], args[r.Keys.First]...)
 	}
@@ -117,11 +117,12 @@ func (s *session) submit() error {
 		return nil
 	}
 	w.group = nil
+	room := w.pops[:0]
 	s.end.changing.Store(w.users)
 	defer func() {
 		w.rows, w.receivers, w.lua, w.users = w.rows[:0], nil, false, false
 		s.lose(w.pops)
-		w.pops = nil
+		w.pops = room
 		s.end.changing.Store(false)
 	}()
 	s.usage.Set(netio.UsedByWrites, group.Size())
@@ -190,6 +191,14 @@ func (s *session) propose(db int, group *fsm.Group, lua bool) ([]resp.Value, uin
 		return s.writeSimple(db, group)
 	}
 	return s.srv.opts.Backend.Write(s.ctx, db, group)
+}
+
+// popNumber returns the number under which the state is to keep what a command pops; 0 for none.
+func (s *session) popNumber(r *row, args [][]byte) uint64 {
+	if !s.watches(r, args) {
+		return 0
+	}
+	return s.srv.pops.Number()
 }
 
 // watches reports whether the state is to keep what a command pops until the client has it.

@@ -28,7 +28,6 @@ const (
 	boltName      = "raft.db"
 	snapshotsName = "snapshots" // raft's file store chose it
 	retain        = 2           // snapshots kept; raft is shown the newest
-	cached        = 256         // entries of the log kept in memory
 
 	ownPrefix = "trivet."
 	lifeKey   = ownPrefix + "life"
@@ -67,7 +66,6 @@ type Dir struct {
 	bolt      *raftboltdb.BoltStore
 	wal       *walLog // nil where the log is in bolt
 	log       *checkedLog
-	cache     raft.LogStore // log behind a cache
 	stable    *checkedStable
 	snapshots *checkedSnapshots
 	applying  *Applying
@@ -188,9 +186,6 @@ func (d *Dir) openStores(opts Options, found bool) (err error) {
 		return errors.Join(err, end.file.Close())
 	}
 	d.log = &checkedLog{at: d.at, entries: entries, onSync: opts.OnSync, tail: end, broken: broken, wal: d.wal}
-	if d.cache, err = raft.NewLogCache(cached, d.log); err != nil {
-		return err
-	}
 	files, err := raft.NewFileSnapshotStoreWithLogger(string(d.at), retain, logging.HCLog(opts.Log))
 	if err != nil {
 		return fmt.Errorf("open snapshots: %w", err)
@@ -289,7 +284,7 @@ func (d *Dir) Adopt(cluster, coordinator string) error {
 }
 
 // Log returns raft's log.
-func (d *Dir) Log() raft.LogStore { return &raftLog{d.cache, d.log} }
+func (d *Dir) Log() raft.LogStore { return &raftLog{d.log} }
 
 // Stable returns the store of raft's term and vote.
 func (d *Dir) Stable() raft.StableStore { return d.stable }
@@ -303,7 +298,7 @@ func (d *Dir) Snapshots() raft.SnapshotStore { return d.snapshots }
 // Fresh reports whether the node was never part of any cluster: no term, no
 // log, no snapshot.
 func (d *Dir) Fresh() (bool, error) {
-	has, err := raft.HasExistingState(d.cache, d.stable, d.snapshots)
+	has, err := raft.HasExistingState(d.log, d.stable, d.snapshots)
 	return !has, err
 }
 

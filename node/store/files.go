@@ -1,6 +1,8 @@
 package store
 
 import (
+	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -14,6 +16,8 @@ type segmentFiles struct {
 	types.VFS
 	end     atomic.Int64 // offset behind the last write to the newest segment
 	entries atomic.Int64 // in the newest segment
+
+	opening atomic.Bool // raft-wal walks over all frames of the newest segment, and writes nothing
 
 	mu        sync.Mutex
 	deferring bool
@@ -68,7 +72,7 @@ func (f *segmentFiles) Create(dir, name string, size uint64) (types.WritableFile
 	}
 	f.end.Store(0)
 	f.entries.Store(0)
-	return segmentFile{file, f}, nil
+	return segmentFile{file, f, &window{file: file}}, nil
 }
 
 // OpenWriter implements types.VFS.
@@ -77,13 +81,44 @@ func (f *segmentFiles) OpenWriter(dir, name string) (types.WritableFile, error) 
 	if err != nil {
 		return nil, err
 	}
-	return segmentFile{file, f}, nil
+	return segmentFile{file, f, &window{file: file}}, nil
 }
 
 // A segmentFile is one that is written.
 type segmentFile struct {
 	types.WritableFile
 	files *segmentFiles
+	heads *window
+}
+
+// ReadAt implements types.WritableFile.
+func (s segmentFile) ReadAt(b []byte, off int64) (int, error) {
+	if len(b) == frameHeader && s.files.opening.Load() {
+		return s.heads.ReadAt(b, off)
+	}
+	return s.WritableFile.ReadAt(b, off)
+}
+
+// A window reads ahead in a file that does not change. A segment can have a million frames, and
+// a start would make a system call for each.
+type window struct {
+	file  io.ReaderAt
+	from  int64
+	bytes []byte
+}
+
+const windowSize = 16 << 10
+
+// ReadAt implements io.ReaderAt, for one goroutine.
+func (w *window) ReadAt(b []byte, off int64) (int, error) {
+	if off < w.from || off+int64(len(b)) > w.from+int64(len(w.bytes)) {
+		w.bytes = slices.Grow(w.bytes[:0], windowSize)[:windowSize]
+		n, _ := w.file.ReadAt(w.bytes, off)
+		if w.from, w.bytes = off, w.bytes[:n]; n < len(b) {
+			return w.file.ReadAt(b, off) // for its error
+		}
+	}
+	return copy(b, w.bytes[off-w.from:]), nil
 }
 
 // WriteAt implements types.WritableFile.

@@ -21,10 +21,10 @@ type checkedLog struct {
 	entries raft.LogStore
 	onSync  func(time.Duration)
 	sizes   sizes
+	recent  recent
 	tail    *tail
 	bytes   atomic.Int64 // stored since they were last reset
 	broken  *brokenDisk
-	last    lastRead
 	began   atomic.Int64          // when the current write began, Unix nanoseconds; 0 for none
 	fault   atomic.Pointer[error] // of the last change; nil if it succeeded
 
@@ -74,10 +74,6 @@ func (l *checkedLog) LastIndex() (index uint64, err error) {
 // GetLog implements raft.LogStore. What it returns is what was stored. A difference is
 // damage, and ends the node: raft would replicate it.
 func (l *checkedLog) GetLog(index uint64, e *raft.Log) (err error) {
-	cuts, ok := l.last.get(index, e)
-	if ok {
-		return nil
-	}
 	defer l.at.guard(debug.SetPanicOnFault(true), &err)
 	err = l.entries.GetLog(index, e)
 	if errors.Is(err, raft.ErrLogNotFound) {
@@ -95,7 +91,6 @@ func (l *checkedLog) GetLog(index uint64, e *raft.Log) (err error) {
 	if err != nil {
 		return l.at.damagedf("log entry %d: %w", index, err)
 	}
-	l.last.put(cuts, *e)
 	return nil
 }
 
@@ -155,6 +150,7 @@ func (l *checkedLog) StoreLogs(entries []*raft.Log) (err error) {
 		return l.broken.note(err)
 	}
 	for _, e := range entries {
+		l.recent.add(*e)
 		l.sizes.add(e.Index, entrySize(e))
 		l.bytes.Add(int64(entrySize(e)))
 	}
@@ -188,8 +184,7 @@ func (l *checkedLog) stored(index uint64, start time.Time) {
 // other order would look like lost entries.
 func (l *checkedLog) DeleteRange(low, high uint64) (err error) {
 	defer func() { l.noteFault(err) }()
-	l.last.cut()
-	defer l.last.cut()
+	l.recent.remove(low, high)
 	if err := l.broken.check(); err != nil {
 		return err
 	}

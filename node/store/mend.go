@@ -40,10 +40,11 @@ type segmentEnd struct {
 func findEnd(r io.ReaderAt) (segmentEnd, error) {
 	var last, before segmentEnd
 	now := segmentEnd{at: segmentHeader}
+	heads := window{file: r}
+	var head [frameHeader]byte
 frames:
 	for {
-		var head [frameHeader]byte
-		if _, err := r.ReadAt(head[:], now.at); errors.Is(err, io.EOF) {
+		if _, err := heads.ReadAt(head[:], now.at); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
 			return last, err

@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,7 +47,10 @@ func (l *checkedLog) storeUnsynced(sealed []*raft.Log) error {
 		return nil
 	})
 	l.unsynced.Store(u)
-	go u.sync()
+	go func() {
+		runtime.Gosched() // followers get the entries first, where this would keep the only thread
+		u.sync()
+	}()
 	return nil
 }
 
@@ -90,25 +94,22 @@ func (l *checkedLog) leading(entries []*raft.Log) bool {
 }
 
 // A raftLog is the log as raft sees it, behind a cache.
-type raftLog struct {
-	raft.LogStore
-	log *checkedLog
-}
+type raftLog struct{ *checkedLog }
 
 // GetLog implements raft.LogStore. A follower that finds an entry in its log tells the
 // leader that it has it. It may have stored that entry when it led itself, so it has to wait
 // for the sync.
 func (l *raftLog) GetLog(index uint64, e *raft.Log) error {
-	if leads := l.log.leads.Load(); leads != nil && !(*leads)() {
-		if err := l.log.durable(index); err != nil {
+	if leads := l.leads.Load(); leads != nil && !(*leads)() {
+		if err := l.durable(index); err != nil {
 			return err
 		}
 	}
-	return l.LogStore.GetLog(index, e)
+	if l.recent.get(index, e) {
+		return nil
+	}
+	return l.checkedLog.GetLog(index, e)
 }
-
-// IsMonotonic implements raft.MonotonicLogStore.
-func (l *raftLog) IsMonotonic() bool { return l.log.IsMonotonic() }
 
 // DeferSyncs lets raft's log return before commands are synced, while leads reports that
 // this node leads. The caller must not apply an entry before Durable has returned for it,

@@ -135,7 +135,7 @@ func TestUnsyncedFails(t *testing.T) {
 	}
 	disk.Release(nil)
 	leads.Store(false)
-	if err := d.Log().StoreLog(entry(5, 1, 10)); err == nil || !strings.Contains(err.Error(), full.Error()) { // as raft's cache puts it
+	if err := d.Log().StoreLog(entry(5, 1, 10)); err == nil || !strings.Contains(err.Error(), full.Error()) {
 		t.Errorf("StoreLog: %v", err)
 	}
 	if err := d.Log().DeleteRange(1, 2); !errors.Is(err, full) {

@@ -54,6 +54,8 @@ func (d *Dir) openWAL(opts Options, noted uint64) (_ *walLog, err error) {
 	files := &segmentFiles{VFS: opts.Files}
 	files.end.Store(end.at)
 	files.entries.Store(int64(end.entries))
+	files.opening.Store(true)
+	defer files.opening.Store(false)
 	w, err := wal.Open(dir, wal.WithMetaStore(segmentList{d.stable, files}),
 		wal.WithSegmentFiler(segment.NewFiler(dir, files)), wal.WithLogger(logging.HCLog(opts.Log)))
 	if err != nil {

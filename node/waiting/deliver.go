@@ -2,6 +2,7 @@ package waiting
 
 import (
 	"context"
+	"runtime"
 	"time"
 )
 
@@ -35,6 +36,7 @@ func (d *Dispatcher) deliver(ctx context.Context, to *peer) {
 		case <-ctx.Done():
 			return
 		}
+		runtime.Gosched() // the wakeups for other sessions' pushes share the message
 		d.mu.Lock()
 		wakeups := to.next()
 		d.mu.Unlock()

@@ -20,6 +20,7 @@ import (
 type Dispatcher struct {
 	cfg   DispatcherConfig
 	count atomic.Int64 // tickets
+	grace atomic.Int64 // what is left of graceWrites
 
 	mu       sync.Mutex // guards what follows
 	term     uint64     // that this node leads; 0 for none
@@ -88,6 +89,7 @@ func (d *Dispatcher) reset() {
 	d.peers, d.term = map[uint64]*peer{}, 0
 	d.incoming, d.batches = map[key]incoming{}, map[batchID][]fsm.Push{}
 	d.count.Store(0)
+	d.grace.Store(0)
 }
 
 // Len returns how many waiters there are.
@@ -220,6 +222,7 @@ func (d *Dispatcher) change(from *peer, c *change, at int64) {
 		d.add(from, c, at)
 	case c.kind == waiterLeft && t != nil:
 		q := t.woken
+		d.grace.Store(graceWrites)
 		d.remove(t)
 		if q != nil {
 			d.wake(q)

@@ -81,6 +81,15 @@ func TestWokenAhead(t *testing.T) {
 			d.woken()
 		})
 	})
+	t.Run("before the only worker is back", func(t *testing.T) {
+		leading(t, func(d *leader) {
+			d.comes(1, 1, "k")
+			d.leaves(1, 1)
+			queue(d, "k", 1)
+			d.comes(1, 2, "k")
+			d.woken("n1:2:k")
+		})
+	})
 	t.Run("taken in the same entry", func(t *testing.T) {
 		leading(t, func(d *leader) {
 			d.comes(1, 1, "k")

@@ -21,11 +21,15 @@ type batchID struct {
 	seq    uint64
 }
 
+// graceWrites is for how many writes pushes are still counted when the last waiter has left. Workers
+// that were all served by one entry are back in a moment, some of them after the next pushes.
+const graceWrites = 1000
+
 // Queued hears of a write that is about to wait for this node's next batch. It returns
 // what Unqueued wants to know, and how many were woken for it. On a follower nobody waits,
-// and it costs one atomic load.
+// and it costs two atomic loads.
 func (d *Dispatcher) Queued(db int, g *fsm.Group) (pushes []fsm.Push, woken int) {
-	if d.count.Load() == 0 {
+	if d.count.Load() == 0 && (d.grace.Load() <= 0 || d.grace.Add(-1) < 0) {
 		return nil, 0
 	}
 	if pushes = g.Pushes(db); len(pushes) == 0 {

@@ -3,12 +3,14 @@ package waiting
 import (
 	"cmp"
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/lead"
+	"github.com/trivetdb/trivet/node/tick"
 )
 
 const (
@@ -173,7 +175,7 @@ func (w *Waiters) Run(stop <-chan struct{}) {
 		<-stop
 		cancel()
 	}()
-	check := time.NewTicker(checkPeriod)
+	check := time.NewTimer(tick.Until(checkPeriod))
 	defer check.Stop()
 	var under context.Context // the reign that the epoch is for
 	for ctx.Err() == nil {
@@ -182,9 +184,11 @@ func (w *Waiters) Run(stop <-chan struct{}) {
 		case <-w.wake:
 		case <-check.C:
 			due = true
+			check.Reset(tick.Until(checkPeriod))
 		case <-ctx.Done():
 			return
 		}
+		runtime.Gosched() // other sessions that were just answered share the report
 		for w.due(due) {
 			to, reign, err := w.cfg.Leaders.Wait(ctx)
 			if err != nil {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"maps"
 	"regexp"
 	"strings"
 	"sync"
@@ -12,7 +13,13 @@ import (
 // units become what Prometheus asks for: raft.commitTime, a time, is
 // trivet_raft_commit_time_seconds. L is the type of labels of the package they report to.
 type sink[L ~struct{ Name, Value string }] struct {
-	all sync.Map // prometheus.Collector, by key and labels
+	mu  sync.Mutex
+	all map[string]series // by key and labels
+}
+
+type series struct {
+	metric prometheus.Collector
+	scale  float64 // what reported values are multiplied by
 }
 
 // Describe implements prometheus.Collector. Which metrics there will be is not known.
@@ -20,56 +27,85 @@ func (s *sink[L]) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
 func (s *sink[L]) Collect(c chan<- prometheus.Metric) {
-	s.all.Range(func(_, m any) bool {
-		m.(prometheus.Collector).Collect(c)
-		return true
-	})
+	s.mu.Lock()
+	all := maps.Clone(s.all)
+	s.mu.Unlock()
+	for _, one := range all {
+		one.metric.Collect(c)
+	}
 }
 
-// find returns the metric for a key, and makes it when the key is first reported.
-func find[M prometheus.Collector, L ~struct{ Name, Value string }](s *sink[L], key []string, labels []L, create func(prometheus.Opts) M) M {
+// find returns the metric for a key and its scale, and makes it when the key is first reported.
+// Raft reports some twenty values for each log entry, so it allocates nothing after that.
+func find[L ~struct{ Name, Value string }](s *sink[L], key []string, labels []L, create func(prometheus.Opts) prometheus.Collector) (prometheus.Collector, float64) {
 	type label = struct{ Name, Value string }
-	id := strings.Join(key, ".")
-	for _, l := range labels {
-		id += ";" + label(l).Name + "=" + label(l).Value
+	id := make([]byte, 0, 192)
+	for _, word := range key {
+		id = append(append(id, word...), '.')
 	}
-	if m, ok := s.all.Load(id); ok {
-		return m.(M)
+	for _, l := range labels {
+		id = append(append(id, ';'), label(l).Name...)
+		id = append(append(id, '='), label(l).Value...)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if known, ok := s.all[string(id)]; ok {
+		return known.metric, known.scale
 	}
 	opts := describe(key)
 	opts.ConstLabels = prometheus.Labels{}
 	for _, l := range labels {
 		opts.ConstLabels[label(l).Name] = label(l).Value
 	}
-	m, _ := s.all.LoadOrStore(id, create(opts))
-	return m.(M)
+	if s.all == nil {
+		s.all = map[string]series{}
+	}
+	made := series{create(opts), scale(key)}
+	s.all[string(id)] = made
+	return made.metric, made.scale
 }
 
 // SetGauge implements metrics.MetricSink, as do those below.
 func (s *sink[L]) SetGauge(key []string, v float32) { s.SetGaugeWithLabels(key, v, nil) }
 
 func (s *sink[L]) SetGaugeWithLabels(key []string, v float32, labels []L) {
-	find(s, key, labels, func(o prometheus.Opts) prometheus.Gauge { return prometheus.NewGauge(prometheus.GaugeOpts(o)) }).
-		Set(float64(v) * scale(key))
+	m, scale := find(s, key, labels, newGauge)
+	m.(prometheus.Gauge).Set(float64(v) * scale)
 }
 
 func (s *sink[L]) IncrCounter(key []string, v float32) { s.IncrCounterWithLabels(key, v, nil) }
 
 func (s *sink[L]) IncrCounterWithLabels(key []string, v float32, labels []L) {
-	find(s, key, labels, func(o prometheus.Opts) prometheus.Counter { return prometheus.NewCounter(prometheus.CounterOpts(o)) }).
-		Add(max(0, float64(v))) // it panics below 0
+	m, _ := find(s, key, labels, newCounter)
+	m.(prometheus.Counter).Add(max(0, float64(v))) // it panics below 0
 }
 
 func (s *sink[L]) AddSample(key []string, v float32) { s.AddSampleWithLabels(key, v, nil) }
 
 func (s *sink[L]) AddSampleWithLabels(key []string, v float32, labels []L) {
-	find(s, key, labels, func(o prometheus.Opts) prometheus.Summary {
-		return prometheus.NewSummary(prometheus.SummaryOpts{Name: o.Name, Help: o.Help, ConstLabels: o.ConstLabels,
-			Objectives: map[float64]float64{0.5: 0.05, 0.9: 0.01, 0.99: 0.001}})
-	}).Observe(float64(v) * scale(key))
+	m, scale := find(s, key, labels, newSummary)
+	m.(prometheus.Summary).Observe(float64(v) * scale)
 }
 
 func (s *sink[L]) EmitKey([]string, float32) {}
+
+func newGauge(o prometheus.Opts) prometheus.Collector {
+	return prometheus.NewGauge(prometheus.GaugeOpts(o))
+}
+
+func newCounter(o prometheus.Opts) prometheus.Collector {
+	return prometheus.NewCounter(prometheus.CounterOpts(o))
+}
+
+// newSummary returns a sum and a count. Quantiles are dear, and only for what tells how the
+// cluster does as a whole.
+func newSummary(o prometheus.Opts) prometheus.Collector {
+	opts := prometheus.SummaryOpts{Name: o.Name, Help: o.Help, ConstLabels: o.ConstLabels}
+	if o.Name == "trivet_raft_commit_time_seconds" || o.Name == "trivet_raft_leader_last_contact_seconds" {
+		opts.Objectives = map[float64]float64{0.5: 0.05, 0.9: 0.01, 0.99: 0.001}
+	}
+	return prometheus.NewSummary(opts)
+}
 
 // milliseconds are the keys that are reported in this unit without being timers.
 var milliseconds = map[string]bool{
@@ -121,7 +157,7 @@ var helps = map[string]string{
 	"raft.leader.lastContact":              "Time since the leader last heard of a majority.",
 	"raft.peers":                           "Members in the configuration that the leader uses.",
 	"raft.replication.appendEntries.logs":  "Log entries sent to a member.",
-	"raft.replication.appendEntries.rpc":   "Time for a member to store entries and answer.",
+	"raft.replication.appendEntries.rpc":   "Time for a member to store entries and answer, with up to 10 ms before where no write waits for it.",
 	"raft.replication.heartbeat":           "Time for a member to answer a heartbeat.",
 	"raft.replication.installSnapshot":     "Time to send a snapshot to a member.",
 	"raft.rpc.appendEntries":               "Time to handle entries that the leader sent.",

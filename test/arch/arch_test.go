@@ -25,9 +25,10 @@ const (
 var arrows = []struct{ from, to []string }{
 	{[]string{"cmd/trivet"}, []string{"cmd/trivet/ingest", "node", "node/..."}},
 	{[]string{"cmd/trivet/ingest"}, []string{"fsm/rdb", "resp"}},
-	{[]string{"node/lead"}, nil},
+	{[]string{"node/lead", "node/tick"}, nil},
+	{[]string{"node/appends"}, []string{"transport"}},
 	{[]string{"node/queues"}, []string{"resp"}},
-	{[]string{"node/waiting"}, []string{"node/lead", "fsm", "fsm/spec"}},
+	{[]string{"node/waiting"}, []string{"node/lead", "node/tick", "fsm", "fsm/spec"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{"fsm"}, []string{"fsm/acl", "fsm/calc", "fsm/cost", "fsm/geo", "fsm/glob", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},

@@ -21,7 +21,7 @@ var killsFlag = flag.Int("kills", 20, "how many nodes TestUndelivered kills")
 // TestUndelivered ends workers' connections in the middle of their pops, and kills the nodes that they are connected to,
 // one after the other. Each accepted job reaches a worker or is left.
 func TestUndelivered(t *testing.T) {
-	c := cluster.Start(t, 3, "--on-follower", "forward")
+	c := cluster.Start(t, 3, "--on-follower", "forward", "--snapshot-bytes", "256kb")
 	c.Leveled()
 	config := clients.Config{Only: []string{"returned"}, Pause: 2 * time.Millisecond}
 	for _, n := range c.Nodes {

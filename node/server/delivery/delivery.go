@@ -1,7 +1,7 @@
 // Package delivery finds out which pops have reached their clients, and tells the state.
 //
 // The state keeps what a client pops until it is told that the reply was delivered; see
-// fsm.Pop. Only the client's node can know: its kernel learns which bytes the client's kernel
+// fsm.Group.AddPop. Only the client's node can know: its kernel learns which bytes the client's kernel
 // has acknowledged. A Tracker never waits for a client, and knows no session.
 package delivery
 
@@ -23,8 +23,10 @@ const (
 	// patience is how long a connection that ends waits for the client's acknowledgment,
 	// which TCP delays by up to 40 ms.
 	patience = 100 * time.Millisecond
-	// maxNumbers bounds what one command tells the state.
-	maxNumbers = 5000
+	// paceEach is what each connection adds to that: a look at thousands is not free.
+	paceEach = 20 * time.Microsecond
+	// maxNumbers bounds what one command tells the state. It is more than a batch pops.
+	maxNumbers = 20_000
 )
 
 // A Config is what a Tracker needs of its server.
@@ -141,16 +143,24 @@ func (t *Tracker) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		for began := time.Now(); t.look(); began = time.Now() {
-			took := time.Since(began)
-			t.tell(ctx)
-			select { // a look at thousands of connections is not free
-			case <-time.After(max(pace, 50*took)):
+		for t.look() {
+			select {
+			case <-time.After(t.rest(t.tell(ctx))):
 			case <-ctx.Done():
 				return
 			}
 		}
 	}
+}
+
+// rest returns the time until the next look: none if the state listens, and there is much to tell.
+func (t *Tracker) rest(told bool) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if told && len(t.arrived)+len(t.missing) >= maxNumbers {
+		return 0
+	}
+	return pace + time.Duration(len(t.outputs))*paceEach
 }
 
 // Settle tells the state all that is known, before the node stops. If that fails, the node's next
@@ -219,8 +229,10 @@ func add(g *fsm.Group, name string, numbers []uint64) {
 		return
 	}
 	args := make([][]byte, 1, 1+len(numbers))
+	digits := make([]byte, 0, 10*len(numbers))
 	for _, n := range numbers {
-		args = append(args, strconv.AppendUint(nil, n, 10))
+		digits = strconv.AppendUint(digits[len(digits):], n, 10)
+		args = append(args, digits)
 	}
 	g.Add(fsm.Lookup(name), args, nil)
 }

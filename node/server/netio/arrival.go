@@ -2,6 +2,7 @@ package netio
 
 import (
 	"math"
+	"slices"
 	"sync/atomic"
 )
 
@@ -18,6 +19,9 @@ type mark struct {
 	number uint64
 	end    int64
 }
+
+// keepMarks is for how many marks an idle connection keeps room.
+const keepMarks = 256
 
 // Mark watches the reply that was added last, under some numbers.
 func (o *Output) Mark(numbers []uint64) {
@@ -57,9 +61,10 @@ func (o *Output) Arrived() (numbers []uint64) {
 	for got := o.got.Load(); n < len(o.marks) && o.marks[n].end <= got; n++ {
 		numbers = append(numbers, o.marks[n].number)
 	}
-	if o.marks = o.marks[n:]; len(o.marks) == 0 {
-		o.marks = nil
-		o.some.Store(false)
+	if o.marks = slices.Delete(o.marks, 0, n); len(o.marks) == 0 {
+		if o.some.Store(false); cap(o.marks) > keepMarks {
+			o.marks = nil
+		}
 	}
 	return numbers
 }

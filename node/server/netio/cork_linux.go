@@ -8,7 +8,7 @@ import (
 // Cork has the kernel send the last replies together with the end of the stream. It
 // holds them back for 200 ms at most. It is for TCP; other connections stay as they are.
 func Cork(conn net.Conn) {
-	tcp, ok := conn.(*net.TCPConn)
+	tcp, ok := conn.(syscall.Conn)
 	if !ok {
 		return
 	}

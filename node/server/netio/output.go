@@ -55,6 +55,8 @@ type Output struct {
 	mu        sync.Mutex // guards what follows
 	buf       []byte     // not in the queue yet
 	queue     [][]byte   // being sent, in order; read-only
+	first     [1][]byte  // memory for a queue of one, the usual case
+	box       *[]byte    // in which the last buffer came from the pool, and one can go back
 	queued    int        // bytes in queue; the first buffer counts until all of it is sent
 	at        int        // bytes sent of the first buffer
 	writing   bool       // a goroutine sends the queue
@@ -102,7 +104,7 @@ func (o *Output) add(v resp.Value, d resp.Dialect) int {
 		return 0
 	}
 	if o.buf == nil {
-		o.buf = *buffers.Get().(*[]byte)
+		o.buf = o.newBuffer()
 	}
 	size, lent := v.Weight(LendAt)
 	if size-lent >= FlushAt {
@@ -125,14 +127,17 @@ func (o *Output) add(v resp.Value, d resp.Dialect) int {
 func (o *Output) lend(before []byte, s string) []byte {
 	o.enqueue(before)
 	o.enqueue(unsafe.Slice(unsafe.StringData(s), len(s)))
-	return *buffers.Get().(*[]byte)
+	return o.newBuffer()
 }
 
 // enqueue needs the lock.
 func (o *Output) enqueue(b []byte) {
 	if len(b) == 0 {
-		recycle(b)
+		o.recycle(b)
 		return
+	}
+	if o.queue == nil {
+		o.queue = o.first[:0]
 	}
 	o.queue = append(o.queue, b)
 	o.queued += len(b)
@@ -265,18 +270,30 @@ func (o *Output) took(n int) {
 		o.queued -= len(b)
 		o.queue[0] = nil
 		o.queue = o.queue[1:]
-		recycle(b)
+		o.recycle(b)
 	}
-	o.queue = nil
+	o.queue, o.first[0] = nil, nil
+}
+
+// newBuffer returns an empty buffer from the pool. It needs the lock, as does recycle.
+func (o *Output) newBuffer() (b []byte) {
+	o.box = buffers.Get().(*[]byte)
+	b, *o.box = *o.box, nil
+	return b
 }
 
 // recycle returns a buffer to the pool. A buffer without spare capacity may be a string
 // that was lent, so it is left alone.
-func recycle(b []byte) {
-	if len(b) < cap(b) && cap(b) <= KeepBuffer {
-		b = b[:0]
-		buffers.Put(&b)
+func (o *Output) recycle(b []byte) {
+	if len(b) == cap(b) || cap(b) > KeepBuffer {
+		return
 	}
+	if o.box == nil {
+		o.box = new([]byte)
+	}
+	*o.box = b[:0]
+	buffers.Put(o.box)
+	o.box = nil
 }
 
 // weigh needs the lock.
@@ -356,41 +373,5 @@ func (o *Output) Heard(something bool) {
 	o.listening = false
 	if something && o.writing {
 		o.Conn.SetWriteDeadline(time.Now().Add(o.Timeout))
-	}
-}
-
-// StartRelay has messages sent also while the session waits for its client, until done
-// is closed. The session calls it before the first message can come.
-func (o *Output) StartRelay(done <-chan struct{}) {
-	if o.pushed == nil {
-		o.pushed = make(chan struct{}, 1)
-		go o.relay(done)
-	}
-}
-
-// Relays reports whether StartRelay was called. It is for the session's goroutine.
-func (o *Output) Relays() bool { return o.pushed != nil }
-
-// Notify tells the relay of a message. Any goroutine may call it.
-func (o *Output) Notify() {
-	select {
-	case o.pushed <- struct{}{}:
-	default:
-	}
-}
-
-// relay flushes whenever a message has come. The session flushes, too; the lock keeps the
-// order.
-func (o *Output) relay(done <-chan struct{}) {
-	for {
-		select {
-		case <-o.pushed:
-			if o.Flush() != nil {
-				o.Conn.Close()
-				return
-			}
-		case <-done:
-			return
-		}
 	}
 }

@@ -60,10 +60,16 @@ type mark struct {
 func (f *Flows) Add(now int64, flows []fsm.Flow) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	var q *queueFlow
 	for i := range flows {
-		if len(flows[i].Key) <= maxKey {
-			f.queue(now, &flows[i]).add(now, &flows[i])
+		change := &flows[i]
+		if len(change.Key) > maxKey {
+			continue
 		}
+		if i == 0 || change.Key != flows[i-1].Key || change.DB != flows[i-1].DB {
+			q = f.queue(now, change)
+		}
+		q.add(now, change)
 	}
 }
 

@@ -15,8 +15,8 @@ var kills = flag.Int("kills", 20, "how often TestResent kills a node, if there i
 // TestResent has producers send jobs while one node after the other is killed. Each is in the
 // stream once, though many were sent again.
 func TestResent(t *testing.T) {
-	c := cluster.Start(t, 3, "--on-follower", "forward")
-	l, err := Start(Config{Addresses: addresses(c), Seed: 1, Log: t.Logf, Pause: 2 * time.Millisecond, Only: []string{"resent"}})
+	c := cluster.Start(t, 3, "--on-follower", "forward", "--snapshot-bytes", "256kb")
+	l, err := Start(Config{Addresses: addresses(c), Seed: 1, Log: t.Logf, Pause: 10 * time.Millisecond, Only: []string{"resent"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,9 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestLastRead reads the newest entry of a log that was cut, as an idle leader does,
+// TestRecent reads the newest entry of a log that was cut, as an idle leader does,
 // and then has it replaced.
-func TestLastRead(t *testing.T) {
+func TestRecent(t *testing.T) {
 	onWAL(t)
 	d := mustOpen(t, t.TempDir(), "n1")
 	defer mustClose(t, d)
@@ -22,7 +22,7 @@ func TestLastRead(t *testing.T) {
 			t.Fatalf("entry %d: got one of term %d, %v", want.Index, e.Term, err)
 		}
 	}
-	if err := log.DeleteRange(1, 8); err != nil { // raft's cache forgets all
+	if err := log.DeleteRange(1, 8); err != nil {
 		t.Fatal(err)
 	}
 	read(entries[9])
@@ -44,13 +44,18 @@ func TestLastRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	read(again[0])
+}
 
-	// A read that began before a cut, and ends after it.
-	var r lastRead
-	cuts, _ := r.get(1, &raft.Log{})
-	r.cut()
-	r.put(cuts, *entries[0])
-	if _, ok := r.get(1, &raft.Log{}); ok {
-		t.Error("an entry from before a cut is remembered")
+// TestRecentBytes keeps the newest entry however large it is, and others as far as they fit.
+func TestRecentBytes(t *testing.T) {
+	var r recent
+	for i, c := range []struct{ size, kept int }{{1, 1}, {recentBytes / 2, 2}, {1, 3}, {recentBytes / 2, 2}, {2 * recentBytes, 1}, {1, 1}} {
+		r.add(raft.Log{Index: uint64(i + 1), Data: make([]byte, c.size)})
+		for index := range i + 3 {
+			var e raft.Log
+			if has := r.get(uint64(index), &e); has != (index <= i+1 && index > i+1-c.kept) || has && e.Index != uint64(index) {
+				t.Errorf("after entry %d, entry %d: %v, %d", i+1, index, has, e.Index)
+			}
+		}
 	}
 }

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"testing"
+	"time"
+)
+
+func TestGarbagePercent(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		live         uint64
+		share        float64
+		before, want int
+	}{
+		{"empty", 0, 0, 0, 400},
+		{"small and busy", 24 << 20, 1, 200, 200},
+		{"large and quiet", 1 << 30, 0.001, 100, 25},
+		{"large, with some work", 1 << 30, 0.1, 25, 50},
+		{"large and busy", 1 << 30, 1, 25, 100},
+	} {
+		if got := garbagePercent(c.live, c.before, c.share); got != c.want {
+			t.Errorf("%s: GOGC is %d, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+// TestPaceCollections lets the heap grow: the room for garbage follows.
+func TestPaceCollections(t *testing.T) {
+	t.Setenv("GOGC", "")
+	before := debug.SetGCPercent(mostGarbage)
+	t.Cleanup(func() { debug.SetGCPercent(before) })
+	paceCollections(t.Context())
+	debug.SetGCPercent(mostGarbage)
+	data := make([]byte, 100/leastGarbage*usualGarbage)
+	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
+		runtime.GC()
+		if metrics.Read(percent); percent[0].Value.Uint64() <= busyGarbage {
+			break
+		} else if time.Now().After(end) {
+			t.Fatalf("GOGC is %d", percent[0].Value.Uint64())
+		}
+	}
+	runtime.KeepAlive(data)
+}
