@@ -3,7 +3,6 @@
 package libraries
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -11,53 +10,100 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
-
-	"github.com/trivetdb/trivet/test/cluster"
-	"github.com/trivetdb/trivet/test/faults/load"
 )
 
 // TestCuts runs each library behind one address for all nodes, and ends the connections on which its workers wait for jobs:
 // by SIGKILL of their node, by CLIENT KILL, or as if the worker's machine were gone. Every accepted job must reach a worker. One
 // that reached a worker may still be lost there, by the library's own rules.
 func TestCuts(t *testing.T) {
+	var shared *killer
+	if *together {
+		shared = newKiller(t)
+	}
+	var all sync.WaitGroup
 	for _, l := range libraries {
-		if slices.Contains(l.modes, through) {
-			t.Run(l.name, func(t *testing.T) { cut(t, l) })
+		switch {
+		case !slices.Contains(l.modes, through):
+		case *together:
+			all.Go(func() { t.Run(l.name, func(t *testing.T) { cut(t, l, shared) }) })
+		default:
+			t.Run(l.name, func(t *testing.T) { cut(t, l, newKiller(t)) })
 		}
 	}
+	all.Wait()
 }
 
-func cut(t *testing.T, l library) {
-	workers := l.workers
+func cut(t *testing.T, l library, k *killer) {
+	all := l.workers
 	l.workers = func(tools toolset, mode string, nodes []string) [][]string {
-		commands := workers(tools, mode, nodes)
+		commands := all(tools, mode, nodes)
+		commands = commands[:min(len(commands), *workers)]
 		for i, command := range commands {
+			if l.again != nil {
+				command = l.again(tools)
+			}
 			if command[0] != "sh" { // else it is supervised: so often any library's worker ends at an error
 				commands[i] = append([]string{"sh", "-c", supervisor, "supervisor"}, command...)
 			}
 		}
 		return commands
 	}
-	s := newScenario(t, l, through, l.install(t, through))
-	s.env = append(s.env, "SUPERVISED=yes")
-	s.begin()
-	ends := slices.Concat(slices.Repeat([]func(*wire){s.killNode}, *kills), slices.Repeat([]func(*wire){s.killClient, reset}, *cuts/2))
+	tools := l.install(t, through)
+	var s *scenario
+	k.calm(func() { // a Queue of bee-queue never works if its very first connection ends
+		s = newScenario(t, k.cluster, l, through, tools)
+		s.service.favour(&k.next)
+		s.env = append(s.env, "SUPERVISED=yes")
+		s.begin()
+		s.until("each producer has made a job", func(l *ledger) bool {
+			return !slices.ContainsFunc(s.producers, func(p *process) bool { return l.at[s.ledgerOf(p.name)] == 0 })
+		})
+	})
+	s.endOften(k)
+	k.awaitOthers(s)
+	s.cluster.Settled()
+	s.finish()
+	s.countCuts()
+}
+
+func (s *scenario) signalProducers(signal syscall.Signal) {
+	for _, p := range s.producers {
+		p.cmd.Process.Signal(signal)
+	}
+}
+
+// endOften ends nodes and connections on which workers wait, each after a job has run.
+func (s *scenario) endOften(k *killer) {
+	t := s.t
+	k.users.Add(1)
+	defer k.users.Add(-1)
+	killNode := func([]*wire) { k.killNode(s) }
+	s.hard = *kills
+	ends := slices.Concat(slices.Repeat([]func([]*wire){killNode}, *kills), slices.Repeat([]func([]*wire){k.killClient, reset}, *cuts/2))
 	rand.Shuffle(len(ends), func(i, j int) { ends[i], ends[j] = ends[j], ends[i] })
 	for i, end := range ends {
 		var waiting []*wire
 		s.ledger.follow(t, s.dir)
-		before := len(s.ledger.runs)
+		before, made := len(s.ledger.runs), len(s.ledger.made)
 		s.until(fmt.Sprintf("workers work and wait, after %d of %d ends", i, len(ends)), func(l *ledger) bool {
 			waiting = s.service.waiting()
+			if len(waiting) == 0 && len(l.made) > made { // nobody would take more jobs
+				s.signalProducers(syscall.SIGSTOP)
+			} else {
+				s.signalProducers(syscall.SIGCONT)
+			}
 			return len(waiting) > 0 && len(l.runs) > before
 		})
-		end(waiting[rand.IntN(len(waiting))])
+		rand.Shuffle(len(waiting), func(i, j int) { waiting[i], waiting[j] = waiting[j], waiting[i] })
+		end(waiting)
+		if (i+1)%50 == 0 {
+			t.Logf("%s, %s: %d of %d ends, %d jobs", s.library.name, time.Now().Format(time.TimeOnly), i+1, len(ends), len(s.ledger.made))
+		}
 	}
-	s.cluster.Settled()
-	s.finish()
-	s.countCuts()
 }
 
 // countCuts tells where the jobs are lost that did not run, and prints the table. From lists they are taken by pops, from
@@ -136,32 +182,4 @@ func TestStranded(t *testing.T) {
 			t.Errorf("%s: %q, not %q", c.what, got, c.want)
 		}
 	}
-}
-
-// killNode kills the node of a connection, and starts it again as soon as the others take writes.
-func (s *scenario) killNode(w *wire) {
-	node := s.nodeOf(w)
-	other := s.cluster.Others(node)[rand.IntN(2)].Client()
-	defer other.Close()
-	node.Kill()
-	s.hard++
-	s.cluster.Until("a write after a kill", patience, func(ctx context.Context) bool { return other.Incr(ctx, "kills").Err() == nil })
-	node.Start()
-}
-
-// killClient has the node close a connection.
-func (s *scenario) killClient(w *wire) {
-	c := s.nodeOf(w).Client()
-	defer c.Close()
-	c.ClientKillByFilter(s.t.Context(), "ADDR", w.conn.LocalAddr().String())
-}
-
-func (s *scenario) nodeOf(w *wire) *cluster.Node {
-	return s.cluster.Nodes[slices.IndexFunc(s.cluster.Nodes, func(n *cluster.Node) bool { return n.Redis == w.node })]
-}
-
-// reset ends a connection at the worker's side, after a time in which the node can send it a job and does not know better.
-func reset(w *wire) {
-	load.Vanish(w.conn)
-	w.conn.SetReadDeadline(time.Now().Add(rand.N(100 * time.Millisecond))) // then it is closed
 }

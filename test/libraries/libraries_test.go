@@ -31,6 +31,10 @@ var (
 	tail  = flag.Int("tail", 4000, "bytes of each process's log that are printed when a scenario fails")
 	kills = flag.Int("kills", 4, "how often a scenario ends the leader; SIGKILL and SIGTERM take turns. TestCuts kills so many nodes")
 	cuts  = flag.Int("cuts", 20, "how many connections of workers TestCuts ends")
+	pause = flag.Int("pause", 10, "milliseconds between two jobs of a producer")
+
+	workers  = flag.Int("workers", 4, "processes of a library's workers in TestCuts, at most; some are started anew at each kill")
+	together = flag.Bool("together", false, "TestCuts runs the libraries at once on one cluster, where a kill hits the workers of many")
 )
 
 func TestMain(m *testing.M) {
@@ -45,6 +49,7 @@ type library struct {
 	install func(t *testing.T, mode string) toolset
 	workers func(tools toolset, mode string, nodes []string) [][]string // command lines
 	produce func(tools toolset) []string                                // command line of one producer
+	again   func(tools toolset) []string                                // of a worker for TestCuts, where the usual one takes seconds to be back; may be nil
 	servers func(tools toolset) [][]string                              // command lines of what an application has beside its workers
 	// How many jobs a worker process may hold when its connection dies by
 	// SIGKILL, and what the library does with them then.

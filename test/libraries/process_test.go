@@ -33,7 +33,8 @@ func start(t *testing.T, dir, name string, env, args []string) *process {
 	p.cmd.Dir = dir
 	p.cmd.Env = append(os.Environ(), env...)
 	p.cmd.Stdout, p.cmd.Stderr = log, log
-	p.cmd.SysProcAttr = processAttributes()
+	group := newGroup(t)
+	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: group}
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +47,8 @@ func start(t *testing.T, dir, name string, env, args []string) *process {
 			p.cmd.Process.Signal(syscall.SIGUSR1)
 			p.ends(time.Second)
 		}
-		syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)
+		syscall.Kill(-group, syscall.SIGKILL)
+		p.cmd.Process.Kill() // it may have left the group
 		<-p.done
 		if t.Failed() {
 			text, _ := os.ReadFile(p.log)
@@ -54,6 +56,26 @@ func start(t *testing.T, dir, name string, env, args []string) *process {
 		}
 	})
 	return p
+}
+
+// newGroup returns the ID of a new process group. All its processes end with the test's own,
+// also if that is killed: the first one waits for the end of a pipe.
+func newGroup(t *testing.T) int {
+	t.Helper()
+	guard := exec.Command("sh", "-c", "trap '' TERM INT; read _; kill -KILL 0")
+	guard.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	pipe, err := guard.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := guard.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		pipe.Close()
+		guard.Wait()
+	})
+	return guard.Process.Pid
 }
 
 func (p *process) running() bool {

@@ -75,7 +75,7 @@ var dramatiq = library{
 	// has not acknowledged run again when its heartbeat is missed: not before its
 	// process has ended. What is to be done after a group is not, where the worker's
 	// connection died while it told that the last one is done.
-	produce: script, holds: 16, loses: true, twice: true, resend: true,
+	produce: script, holds: 16, loses: true, twice: true, resend: true, slow: 2 * time.Minute,
 }
 
 var arq = library{
@@ -99,8 +99,9 @@ var saq = library{
 		worker := []string{tools.bin("saq"), "app.settings"}
 		return [][]string{worker, worker, worker}
 	},
-	// Once a minute a worker looks for jobs that others took and did not finish.
-	produce: script, holds: 4, twice: true, slow: 100 * time.Second,
+	// Once a minute a worker looks for jobs that others took and did not finish. It takes
+	// them out before it puts them back, and loses one if its connection dies in between.
+	produce: script, holds: 4, loses: true, twice: true, slow: 100 * time.Second,
 }
 
 var streaq = library{
@@ -114,8 +115,9 @@ var streaq = library{
 		return [][]string{worker, worker, worker}
 	},
 	// A worker takes up to twice as many tasks as it runs at once. Another has them
-	// when it has been silent for a minute.
-	produce: script, holds: 8, twice: true, slow: 100 * time.Second,
+	// when it has been silent for a minute. It enqueues the next task of a chain after it has
+	// finished one, and loses that if its connection dies in between.
+	produce: script, again: again, holds: 8, loses: true, twice: true, slow: 100 * time.Second,
 }
 
 // taskiq has a broker for lists, one for streams, and one for pub/sub. With the last
@@ -143,7 +145,7 @@ func taskiq(broker string, workers int, modes ...string) library {
 		},
 		// A list keeps no copy of what a worker takes. What a worker took from a stream is
 		// another's when it has not been acknowledged for half a minute.
-		produce: script, holds: 8, loses: broker == "list", twice: broker == "stream", slow: time.Minute,
+		produce: script, again: again, holds: 8, loses: broker == "list", twice: broker == "stream", slow: time.Minute,
 	}
 }
 
@@ -152,12 +154,14 @@ func taskiq(broker string, workers int, modes ...string) library {
 const supervisor = `trap 'stop=yes; kill -TERM $!' TERM
 while "$@" & wait $!; status=$?; [ -z "$stop" ]; do
 	echo "supervisor: ended with status $status"
-	sleep 0.5
+	sleep 0.2
 done
 wait`
 
 // script is the producer of a library in Python.
 func script(tools toolset) []string { return []string{tools.bin("python"), tools.file("produce.py")} }
+
+func again(tools toolset) []string { return []string{tools.bin("python"), tools.file("again.py")} }
 
 // python installs the requirements of a library: requirements-MODE.txt where
 // there is one, else requirements.txt.
@@ -173,6 +177,8 @@ func python(name string) func(t *testing.T, mode string) toolset {
 			command(t, dir, filepath.Join(dir, "bin", "pip"), "install", "--quiet", "--disable-pip-version-check", "-r", requirements)
 		})
 		return toolset{source: source, home: home, env: []string{
-			"PYTHONPATH=" + source + ":" + absolute(t, "common"), "PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1"}}
+			"PYTHONPATH=" + source + ":" + absolute(t, "common"), "PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1",
+			"TYPER_STANDARD_TRACEBACK=1", // streaQ would take seconds to draw one
+		}}
 	}
 }

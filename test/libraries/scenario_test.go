@@ -41,14 +41,20 @@ type scenario struct {
 	soft      int // ends by SIGTERM
 }
 
-// newScenario starts a cluster and what is before it.
-func newScenario(t *testing.T, l library, mode string, tools toolset) *scenario {
+// startCluster starts the nodes for a mode.
+func startCluster(t *testing.T, mode string, flags ...string) *cluster.Cluster {
 	t.Helper()
 	follow := "forward"
 	if mode == clustered {
 		follow = "redirect"
 	}
-	s := &scenario{t: t, library: l, mode: mode, dir: t.TempDir(), cluster: cluster.Start(t, 3, "--on-follower", follow)}
+	return cluster.Start(t, 3, append(flags, "--on-follower", follow)...)
+}
+
+// newScenario starts what is before a cluster.
+func newScenario(t *testing.T, c *cluster.Cluster, l library, mode string, tools toolset) *scenario {
+	t.Helper()
+	s := &scenario{t: t, library: l, mode: mode, dir: t.TempDir(), cluster: c}
 	s.home = s.cluster.Others(s.cluster.Settled())[0]
 	switch mode {
 	case through:
@@ -63,7 +69,7 @@ func newScenario(t *testing.T, l library, mode string, tools toolset) *scenario 
 // run runs a scenario: workers and producers at work, the leader killed and
 // stopped under them in turn, then the count.
 func run(t *testing.T, l library, mode string, tools toolset) {
-	s := newScenario(t, l, mode, tools)
+	s := newScenario(t, startCluster(t, mode), l, mode, tools)
 	s.begin()
 	for i := range *kills {
 		s.until(fmt.Sprintf("%d jobs were made", *jobs*(i+1)/(*kills+2)), func(l *ledger) bool {
@@ -103,6 +109,9 @@ func (s *scenario) work() {
 
 // produce starts a producer.
 func (s *scenario) produce(more ...string) {
+	if s.mode == through {
+		more = append(more, "NODES="+s.service.producers)
+	}
 	s.producers = append(s.producers, s.start(fmt.Sprintf("producer%d", len(s.producers)+1), s.library.produce(s.tools), more...))
 }
 
@@ -135,7 +144,7 @@ func (s *scenario) nodes() []string {
 
 // environment tells the programs what they need to know.
 func (s *scenario) environment() []string {
-	return []string{"MODE=" + s.mode, "NODES=" + strings.Join(s.nodes(), ","), "STOP=" + filepath.Join(s.dir, "stop")}
+	return []string{"MODE=" + s.mode, "NODES=" + strings.Join(s.nodes(), ","), "STOP=" + filepath.Join(s.dir, "stop"), "PAUSE=" + strconv.Itoa(*pause)}
 }
 
 // end ends the leader and starts it again when another leads. In mode url it
@@ -220,8 +229,10 @@ func (s *scenario) await() {
 	s.produce("JOBS=40")
 	quiet = time.Now()
 	s.until("all accepted jobs ran, the lost ones aside", func(l *ledger) bool {
-		return done(l) || len(l.missing()) <= s.allowed(s.library.loses) && !s.producers[producers].running() &&
-			time.Since(quiet) > max(30*time.Second, s.library.slow)
+		if s.producers[producers].running() { // its last jobs get the same time
+			quiet = time.Now()
+		}
+		return done(l) || len(l.missing()) <= s.allowed(s.library.loses) && time.Since(quiet) > max(30*time.Second, s.library.slow)
 	})
 }
 
@@ -243,7 +254,7 @@ func (s *scenario) allowed(may bool) int {
 // until waits for what the ledger shows, and watches that all processes live.
 func (s *scenario) until(what string, f func(l *ledger) bool) {
 	s.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
 		for _, p := range slices.Concat(s.servers, s.workers, s.producers) {
 			early := !p.running() && (!slices.Contains(s.producers, p) || p.cmd.ProcessState.ExitCode() != 0)
 			if early {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,11 +22,13 @@ import (
 // connection goes to a node that is ready, and ends with it. It notes what went
 // over each, so that a job that fares ill can be traced.
 type service struct {
-	addr  string
-	mu    sync.Mutex // guards what follows
-	ready []string   // addresses of nodes
-	next  int
-	wires []*wire
+	addr      string
+	producers string        // the same for producers, so that their connections can be told from workers'
+	mu        sync.Mutex    // guards what follows
+	ready     []string      // addresses of nodes
+	favoured  *atomic.Value // address of the node that workers are sent to if it is ready; may be nil
+	next      int
+	wires     []*wire
 	// In mode sentinel there is an address before each node instead, by which the
 	// replies call the node; both have ports of as many digits.
 	fronts  []string
@@ -35,16 +38,7 @@ type service struct {
 // startService runs a service for the nodes until the test ends.
 func startService(t *testing.T, nodes []*cluster.Node) *service {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &service{addr: l.Addr().String()}
-	ctx, cancel := context.WithCancel(context.Background())
-	t.Cleanup(func() {
-		cancel()
-		l.Close()
-	})
+	s, ctx := &service{}, t.Context()
 	s.probe(ctx, nodes)
 	go func() {
 		for ctx.Err() == nil {
@@ -52,7 +46,18 @@ func startService(t *testing.T, nodes []*cluster.Node) *service {
 			s.probe(ctx, nodes)
 		}
 	}()
-	go s.accept(l, s.dial)
+	var listeners []net.Listener
+	for _, addr := range []*string{&s.addr, &s.producers} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { l.Close() })
+		*addr, listeners = l.Addr().String(), append(listeners, l)
+	}
+	for i, l := range listeners {
+		go s.accept(l, func() (net.Conn, error) { return s.dial(i == 0) })
+	}
 	return s
 }
 
@@ -112,12 +117,21 @@ func (s *service) probe(ctx context.Context, nodes []*cluster.Node) {
 	s.ready = ready
 }
 
+func (s *service) favour(node *atomic.Value) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.favoured = node
+}
+
 // dial connects to a node, the next one each time.
-func (s *service) dial() (net.Conn, error) {
+func (s *service) dial(worker bool) (net.Conn, error) {
 	s.mu.Lock()
 	ready := slices.Clone(s.ready)
 	s.next++
 	first := s.next
+	if worker && s.favoured != nil {
+		first = max(0, slices.IndexFunc(ready, func(addr string) bool { return addr == s.favoured.Load() }))
+	}
 	s.mu.Unlock()
 	err := net.ErrClosed
 	for i := range ready {
@@ -137,7 +151,7 @@ func (s *service) serve(client net.Conn, dial func() (net.Conn, error)) {
 		return
 	}
 	defer node.Close()
-	w := &wire{node: node.RemoteAddr().String(), conn: node}
+	w := &wire{node: node.RemoteAddr().String(), conn: node, worker: client.LocalAddr().String() == s.addr}
 	s.mu.Lock()
 	s.wires = append(s.wires, w)
 	s.mu.Unlock()

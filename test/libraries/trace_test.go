@@ -15,12 +15,13 @@ import (
 
 // A wire is a connection through a service, with all that went over it.
 type wire struct {
-	node  string
-	conn  net.Conn   // to the node
-	mu    sync.Mutex // guards what follows
-	parts []part
-	ended time.Time
-	cut   bool // by the node
+	node   string
+	worker bool
+	conn   net.Conn   // to the node
+	mu     sync.Mutex // guards what follows
+	parts  []part
+	ended  time.Time
+	cut    bool // by the node
 }
 
 type part struct {
@@ -92,13 +93,13 @@ func (s *service) cuts() (all, taking int) {
 	return all, taking
 }
 
-// waiting returns the connections on which a worker waits for a job.
+// waiting returns the connections on which a worker waits for a job, or has last asked for one.
 func (s *service) waiting() (wires []*wire) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, w := range s.wires {
 		w.mu.Lock()
-		if n := len(w.parts); n > 0 && w.ended.IsZero() && w.parts[n-1].takes() {
+		if n := len(w.parts); w.worker && w.ended.IsZero() && slices.ContainsFunc(w.parts[max(0, n-2):], part.takes) {
 			wires = append(wires, w)
 		}
 		w.mu.Unlock()

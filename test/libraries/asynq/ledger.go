@@ -93,6 +93,7 @@ func produce(kinds map[int]func(string), plain func(string)) {
 		} else {
 			plain(job)
 		}
-		time.Sleep(10 * time.Millisecond)
+		pause, _ := time.ParseDuration(os.Getenv("PAUSE") + "ms")
+		time.Sleep(pause)
 	}
 }

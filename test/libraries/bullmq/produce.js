@@ -14,6 +14,9 @@ for (const [name, part] of Object.entries(parts)) {
   part.on('error', (e) => console.error(`${name}:`, e.message));
 }
 
+// waitUntilFinished does not catch the error of its own first question, which would end the process.
+if (process.env.SUPERVISED) process.on('unhandledRejection', (e) => console.error('not caught by BullMQ:', e.message));
+
 // An id makes adding a job safe to repeat.
 const add = (name, job, data, options) => queue.add(name, data, {...options, jobId: job});
 
@@ -53,7 +56,8 @@ const bulk = (id) => ledger.make(id, (id) => queue.addBulk([0, 1, 2].map((n) => 
 
 // flow makes three jobs, and one that runs when all of them have.
 async function flow(id) {
-  const child = (id, n) => ({name: 'double', queueName: 'jobs', data: {n}, opts: {jobId: `${id}.${n}`}});
+  const attempts = process.env.SUPERVISED ? 100 : 0; // with node-redis a job fails if its connection dies at its end
+  const child = (id, n) => ({name: 'double', queueName: 'jobs', data: {n}, opts: {jobId: `${id}.${n}`, attempts}});
   const [name, tree] = await ledger.make(id, (id) => flows.add({
     name: 'total', queueName: 'jobs', data: {}, opts: {jobId: `${id}.sum`}, children: [0, 1, 2].map((n) => child(id, n)),
   }), ['.0', '.1', '.2', '.sum']);

@@ -62,7 +62,7 @@ async function produce(kinds, plain) {
   for (let n = 0; ; n++) {
     if (n >= Number(env.JOBS) && fs.existsSync(env.STOP)) return;
     await (kinds[n % 40] ?? plain)(`${env.NAME}-${n}`);
-    await sleep(10);
+    await sleep(Number(env.PAUSE));
   }
 }
 

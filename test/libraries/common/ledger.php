@@ -40,7 +40,7 @@ final class Ledger
         $kinds = getenv('STEADY') ? [] : $kinds;
         for ($n = 0; $n < (int) getenv('JOBS') || ! file_exists(getenv('STOP')); $n++) {
             self::make(getenv('NAME').'-'.$n, $kinds[$n % 40] ?? $plain);
-            usleep(10000);
+            usleep(1000 * (int) getenv('PAUSE'));
         }
     }
 }

@@ -95,4 +95,4 @@ def produce(kinds, plain):
         if n >= jobs and os.path.exists(os.environ['STOP']):
             return
         kinds.get(n % 40, plain)('%s-%d' % (NAME, n))
-        time.sleep(0.01)
+        time.sleep(int(os.environ['PAUSE']) / 1000)

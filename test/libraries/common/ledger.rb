@@ -57,7 +57,7 @@ module Ledger
       return if n >= ENV.fetch('JOBS').to_i && File.exist?(ENV.fetch('STOP'))
 
       kinds.fetch(n % 40, plain).call("#{NAME}-#{n}")
-      sleep 0.01
+      sleep ENV.fetch('PAUSE').to_i / 1000.0
     end
   end
 end

@@ -1,18 +1,22 @@
 """Tasks of streaQ: streaq run app:worker."""
 
+import os
+
 import ledger
 from streaq import StreaqRetry, Worker
+
+TRIES = 100 if 'SUPERVISED' in os.environ else 3
 
 worker = Worker(redis_url='redis://%s:%d/0' % ledger.NODES[0], concurrency=4)
 
 
-@worker.task
+@worker.task(max_tries=TRIES)
 async def double(job, n):
     ledger.run(job)
     return 2 * n
 
 
-@worker.task
+@worker.task(max_tries=TRIES)
 async def flaky(job):
     if flaky.context.tries == 1:
         ledger.fail(job)
@@ -21,13 +25,13 @@ async def flaky(job):
     return 'at last'
 
 
-@worker.task
+@worker.task(max_tries=TRIES)
 async def later(job, at):
     ledger.due(job, at)
     ledger.run(job)
 
 
-@worker.task
+@worker.task(max_tries=TRIES)
 async def add(n, job, m):
     ledger.run(job)
     return n + m
