@@ -23,7 +23,7 @@ func cells() (works []load.Work) {
 	add("JOBS", 64, 50, 1)
 	add("JOBS", 64, 500, 1)
 	add("JOBS", 1024, 50, 1)
-	add("INCR", 64, 50, 1, 16)
+	add("INCR", 64, 50, 1, 16, 64)
 	add("MSET", 64, 50, 1, 16)
 	add("SCRIPT", 64, 50, 1, 16)
 	return works

@@ -39,8 +39,8 @@ func main() {
 	flag.StringVar(&o.only, "only", "", "measure only what this regular expression matches: cell/SERVER/WORK, growth/NAME, parts/WORK, goal/NAME")
 	flag.BoolVar(&o.short, "short", false, "measure briefly, to see that all works; the figures mean nothing")
 	flag.IntVar(&o.rounds, "rounds", 0, "how often each cell is measured (default: 3; 1 with -short; 6 with -compare)")
-	flag.DurationVar(&o.cell, "time", 0, "for how long a cell is measured in a round (default: 1.5s; 0.2s with -short)")
-	flag.StringVar(&o.render, "render", "", "write the tables and plots of this results.json into docs, and measure nothing")
+	flag.DurationVar(&o.cell, "time", 0, "for how long a cell is measured in a round (default: 1.5s, and three times that for goal/close; 0.2s with -short)")
+	flag.StringVar(&o.render, "render", "", "write the tables and plots of this results.json into docs, and measure nothing; arguments are the results of repeated runs")
 	flag.BoolVar(&o.compare, "compare", false, "compare two commits, which are the arguments, by benchstat")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -53,7 +53,7 @@ func main() {
 
 func start(ctx context.Context, o options) error {
 	if o.render != "" {
-		return report.Render(o.render, "../../docs")
+		return report.Render(o.render, "../../docs", flag.Args()...)
 	}
 	only, err := regexp.Compile(o.only)
 	if err != nil {

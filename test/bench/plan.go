@@ -33,7 +33,7 @@ func (b *bench) grow(ctx context.Context, s series) error {
 	}
 	defer server.Close()
 	for _, w := range s.works {
-		sample, err := b.watched(ctx, server, w)
+		sample, err := b.watched(ctx, server, w, b.cell)
 		if err != nil {
 			return fmt.Errorf("%v: %w", w, err)
 		}

@@ -71,32 +71,40 @@ func (b *bench) fail(what string, err error) {
 	b.run.Failures = append(b.run.Failures, what+": "+first)
 }
 
-// roundSteps are the cells, server by server in each round.
+// closeTimes is how many times as long the cells of a close race are measured, see report.Close.
+const closeTimes = 3
+
+// roundSteps are the cells. The servers take turns at each, so that figures which are compared are
+// only seconds apart: a shared machine's speed changes within a minute.
 func (b *bench) roundSteps(kinds []peer.Kind) (steps []step) {
 	for round := 1; round <= b.rounds; round++ {
-		for _, k := range kinds {
-			works := b.worksOf(k.Name)
-			if len(works) == 0 {
-				continue
+		for _, w := range cells() {
+			for _, k := range kinds {
+				if !b.wants(k.Name, w) {
+					continue
+				}
+				d := b.cell
+				if report.Close(k.Name, w) && !b.short {
+					d *= closeTimes
+				}
+				steps = append(steps, step{
+					name:  fmt.Sprintf("round %d of %d, %s, %v", round, b.rounds, k.Name, w),
+					takes: d + 2*time.Second,
+					do:    func(ctx context.Context) error { return b.measureCell(ctx, k, round, w, d) },
+				})
 			}
-			steps = append(steps, step{
-				name:  fmt.Sprintf("round %d of %d, %s", round, b.rounds, k.Name),
-				takes: 3*time.Second + time.Duration(len(works))*(b.cell+time.Second),
-				do:    func(ctx context.Context) error { return b.round(ctx, k, round, works) },
-			})
 		}
 	}
 	return steps
 }
 
-// worksOf returns the cells of a server that were asked for.
-func (b *bench) worksOf(name string) (works []load.Work) {
-	for _, w := range cells() {
-		if knows(name, w) && b.only.MatchString(fmt.Sprintf("cell/%s/%v", name, w)) {
-			works = append(works, w)
-		}
+// wants reports whether a cell is part of the run.
+func (b *bench) wants(name string, w load.Work) bool {
+	usual := w.Size == 64 && w.Clients == 50 && (w.Pipeline == 1 || w.Name == "SET")
+	if !knows(name, w) || b.short && !usual {
+		return false
 	}
-	return works
+	return b.only.MatchString(fmt.Sprintf("cell/%s/%v", name, w)) || report.Close(name, w) && b.only.MatchString("goal/close")
 }
 
 // knows reports whether a kind of server has a cell. Targets know what they can
@@ -115,42 +123,35 @@ func knows(name string, w load.Work) bool {
 	return true
 }
 
-// round starts a server and measures all its cells once.
-func (b *bench) round(ctx context.Context, k peer.Kind, round int, works []load.Work) error {
+// measureCell measures a work at a new server. One that had done other work would pay for the
+// snapshot or the rewrite which that has made due.
+func (b *bench) measureCell(ctx context.Context, k peer.Kind, round int, w load.Work, d time.Duration) error {
 	s, err := k.Start(ctx, b.machine)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	var faults []error
-	for _, w := range works {
-		sample, err := b.watched(ctx, s, w)
-		if err != nil {
-			faults = append(faults, fmt.Errorf("%v: %w", w, err))
-			b.say("%s %v: %v", k.Name, w, err)
-			if ctx.Err() != nil {
-				break
-			}
-			continue
-		}
-		sample.Round = round
-		b.run.Add(k.Name, w, sample)
-		b.say("%s %v: %s", k.Name, w, show(sample))
+	sample, err := b.watched(ctx, s, w, d)
+	if err != nil {
+		return err
 	}
-	return errors.Join(faults...)
+	sample.Round = round
+	b.run.Add(k.Name, w, sample)
+	b.say("%s", show(sample))
+	return nil
 }
 
 // watched measures, and counts trivet's elections meanwhile.
-func (b *bench) watched(ctx context.Context, s *peer.Server, w load.Work) (report.Sample, error) {
+func (b *bench) watched(ctx context.Context, s *peer.Server, w load.Work, d time.Duration) (report.Sample, error) {
 	if s.Kind.Name != peer.Trivet.Name {
-		return measure(ctx, s, w, b.cell)
+		return measure(ctx, s, w, d)
 	}
 	before, err := s.Status(ctx, s.Lead)
 	if err != nil {
 		return report.Sample{}, err
 	}
 	begin := time.Now()
-	sample, err := measure(ctx, s, w, b.cell)
+	sample, err := measure(ctx, s, w, d)
 	if err != nil {
 		return sample, err
 	}

@@ -37,6 +37,9 @@ type Kind struct {
 
 // Kinds are all, in the order of a run.
 var Kinds = []Kind{
+	{"bullmq", time.Minute, bullmq.measure},
+	{"asynq", time.Minute, asynq.measure},
+	{"celery", 3 * time.Minute, celery.measure},
 	{"half-load", 15 * time.Second, halfLoad},
 	{"delivery", 10 * time.Second, delivery},
 	{"idle", 30 * time.Second, idle},

@@ -149,9 +149,10 @@ func underLoad(ctx context.Context, e *Env, s *peer.Server, watch *load.Watch, k
 	}
 	sleep(ctx, second)
 	watch.Since()
-	sleep(ctx, 5*second)
+	span := time.Duration(e.scale(25, 1)) * time.Second // long enough for a garbage collection
+	sleep(ctx, span)
 	without, n := watch.Since()
-	rate := float64(n) / (5 * second).Seconds()
+	rate := float64(n) / span.Seconds()
 	for _, of := range []struct {
 		name  string
 		nodes []int

@@ -54,6 +54,7 @@ var rules = []rule{
 	{"between nodes: in the kernel", []string{"raft.(*NetworkTransport)", kernel}},
 	{"between nodes: encode and decode", []string{"msgpack"}},
 	{"between nodes: encode and decode", []string{"trivet/transport"}},
+	{"between nodes: encode and decode", []string{"node/appends"}},
 	{"raft", []string{"hashicorp/raft"}},
 	{"entries", []string{"node.(*sequencer)"}},
 	{"scheduler: sleep and wake threads, in the kernel", []string{"runtime.futex"}},
@@ -98,7 +99,7 @@ func shares(p *profile.Profile) map[string]float64 {
 }
 
 // Measure does some work at three nodes, and returns what a request costs the leader and a
-// follower.
+// follower: the mean of both, since one of them gets its entries less often.
 func Measure(ctx context.Context, m peer.Machine, w load.Work, d time.Duration) (*report.Parts, error) {
 	s, err := peer.Trivet.Start(ctx, m)
 	if err != nil {
@@ -109,7 +110,7 @@ func Measure(ctx context.Context, m peer.Machine, w load.Work, d time.Duration) 
 	if err != nil {
 		return nil, err
 	}
-	nodes := []int{s.Lead, (s.Lead + 1) % len(s.Processes)}
+	nodes := []int{s.Lead, (s.Lead + 1) % 3, (s.Lead + 2) % 3}
 	before, err := spent(s, nodes)
 	if err != nil {
 		return nil, err
@@ -126,12 +127,12 @@ func Measure(ctx context.Context, m peer.Machine, w load.Work, d time.Duration) 
 	if err = errors.Join(append(faults, err, failed)...); err != nil {
 		return nil, err
 	}
-	parts := &report.Parts{Work: w}
-	for i := range nodes {
-		each := after[i].Since(before[i], float64(result.Ops))
-		parts.Nodes = append(parts.Nodes, report.Node{Reads: each.Reads, Writes: each.Writes, Sleeps: each.Sleeps, Micros: map[string]float64{}})
+	parts := &report.Parts{Work: w, Nodes: []report.Node{{Micros: map[string]float64{}}, {Micros: map[string]float64{}}}}
+	for i, alike := range []float64{1, 2, 2} {
+		each, n := after[i].Since(before[i], alike*float64(result.Ops)), &parts.Nodes[min(i, 1)]
+		n.Reads, n.Writes, n.Sleeps = n.Reads+each.Reads, n.Writes+each.Writes, n.Sleeps+each.Sleeps
 		for part, share := range shares(profiles[i]) {
-			parts.Nodes[i].Micros[part] = 1e6 * each.CPU * share
+			n.Micros[part] += 1e6 * each.CPU * share
 		}
 	}
 	return parts, nil

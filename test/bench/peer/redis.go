@@ -32,7 +32,8 @@ func redis(replicas int) func(ctx context.Context, m Machine, s *Server) error {
 			}
 			s.Addrs = append(s.Addrs, addr)
 			if _, err := s.add(fmt.Sprintf("r%d", i+1), "redis-server", func(p *Process) []string {
-				args := []string{"--port", own, "--bind", first, "--dir", p.Dir, "--save", "", "--appendonly", "yes", "--appendfsync", "always"}
+				args := []string{"--port", own, "--bind", first, "--dir", p.Dir, "--save", "", "--appendonly", "yes", "--appendfsync", "always",
+					"--repl-diskless-sync-delay", "0"}
 				if i > 0 {
 					args = append(args, "--replicaof", first, port)
 				}

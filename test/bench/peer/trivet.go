@@ -49,15 +49,17 @@ func trivet(flags ...string) func(ctx context.Context, m Machine, s *Server) err
 // A Status is what a node of trivet says of itself and the others.
 type Status struct {
 	Node struct {
-		Role       string `json:"role"`
-		Term       uint64 `json:"term"`
-		SnapshotAt uint64 `json:"snapshot_index"`
+		Role        string `json:"role"`
+		Term        uint64 `json:"term"`
+		NewestLevel uint64 `json:"newest_level"`
+		SnapshotAt  uint64 `json:"snapshot_index"`
 	} `json:"node"`
 	Members []struct {
 		Voter   bool   `json:"voter"`
 		Alive   bool   `json:"alive"`
 		Redis   string `json:"redis"`
 		Role    string `json:"role"`
+		Level   uint64 `json:"level"`
 		Applied uint64 `json:"applied"`
 	} `json:"members"`
 }
@@ -79,7 +81,7 @@ func (s *Server) Status(ctx context.Context, i int) (status Status, err error) {
 	return status, json.Unmarshal([]byte(text), &status)
 }
 
-// Settle waits until all nodes are voters that have applied the same, and notes
+// Settle waits until all nodes are voters that have applied the same, at the newest level, and notes
 // who leads.
 func (s *Server) Settle(ctx context.Context) error {
 	return s.until(ctx, func(ctx context.Context) error {
@@ -93,7 +95,7 @@ func (s *Server) Settle(ctx context.Context) error {
 			}
 			even := 0
 			for _, m := range status.Members {
-				if m.Voter && m.Alive && m.Applied > 0 && m.Applied == status.Members[0].Applied {
+				if m.Voter && m.Alive && m.Level == status.Node.NewestLevel && m.Applied > 0 && m.Applied == status.Members[0].Applied {
 					even++
 				}
 			}

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/trivetdb/trivet/test/bench/load"
 )
@@ -49,7 +50,7 @@ func aims() []aim {
 	few("SET", "SET", "redis+2", 0.9, 1.1, 1.4)
 	few("LPUSH", "LPUSH", "redis+2", 0.9, 1.1, 1.4)
 	few("RPOP", "RPOP", "redis+2", 0.9, 1.1, 1.4)
-	few("INCR", "INCR", "redis+2", 0.9, 1.1)
+	few("INCR", "INCR", "redis+2", 0.9, 1.1, 1.4)
 	add("SET of 1 KiB", "trivet", "SET", 1024, 50, 16, "redis+2", 0.9)
 	add("LPUSH of 1 KiB", "trivet", "LPUSH", 1024, 50, 16, "redis+2", 0.9)
 	add("jobs, from the push to the blocked pop", "trivet", "JOBS", 64, 50, 1, "redis+2", 0.85)
@@ -63,25 +64,34 @@ func aims() []aim {
 	return all
 }
 
+// Close reports whether a cell is one side of a close race: of a goal to be about as fast as a redis-server.
+func Close(peer string, w load.Work) bool {
+	return slices.ContainsFunc(aims(), func(a aim) bool {
+		return a.work == w && (a.peer == peer || a.against == peer) && strings.HasPrefix(a.against, "redis") && a.times >= 0.7
+	})
+}
+
 // Ratios returns the goals that follow from the cells. A ratio is the median of
 // those of the rounds, since servers of one round ran one after the other.
 func (r *Run) Ratios() (goals []Goal) {
 	for _, a := range aims() {
 		mine, theirs := r.Find(a.peer, a.work), r.Find(a.against, a.work)
-		if mine == nil || theirs == nil {
-			continue
+		if mine != nil && theirs != nil && len(roundRatios(mine, theirs)) > 0 {
+			goals = append(goals, Ratio(a.name, a.times, mine, theirs))
 		}
-		ratios := roundRatios(mine, theirs)
-		if len(ratios) == 0 {
-			continue
-		}
-		goals = append(goals, Goal{
-			Name: a.name, Against: a.against, Bound: a.times, AtLeast: true, Unit: "×", Measured: Median(ratios),
-			Note: fmt.Sprintf("%s against %s a second; rounds %.2f to %.2f", Count(mine.Median().Rate), Count(theirs.Median().Rate),
-				slices.Min(ratios), slices.Max(ratios)),
-		})
 	}
 	return append(goals, r.processor()...)
+}
+
+// Ratio returns the goal that one cell's rate is at least so many times another's. They must
+// have a round in common.
+func Ratio(name string, times float64, mine, theirs *Cell) Goal {
+	ratios := roundRatios(mine, theirs)
+	return Goal{
+		Name: name, Against: theirs.Peer, Bound: times, AtLeast: true, Unit: "×", Measured: Median(ratios),
+		Note: fmt.Sprintf("%s against %s a second; rounds %.2f to %.2f", Count(mine.Median().Rate), Count(theirs.Median().Rate),
+			slices.Min(ratios), slices.Max(ratios)),
+	}
 }
 
 // processor returns goals for what an operation costs.

@@ -8,11 +8,17 @@ import (
 )
 
 // Render puts the tables of a results.json between their marks in
-// docs/performance.md, and draws its plots.
-func Render(results, docs string) error {
+// docs/performance.md, and draws its plots. Repeats are the results of more runs.
+func Render(results, docs string, repeats ...string) error {
 	r, err := Read(results)
 	if err != nil {
 		return err
+	}
+	again := make([]*Run, len(repeats))
+	for i, path := range repeats {
+		if again[i], err = Read(path); err != nil {
+			return err
+		}
 	}
 	path := filepath.Join(docs, "performance.md")
 	text, err := os.ReadFile(path)
@@ -21,7 +27,7 @@ func Render(results, docs string) error {
 	}
 	page := string(text)
 	for _, part := range []struct{ name, text string }{
-		{"run", r.about()}, {"goals", r.GoalTable()},
+		{"run", r.about()}, {"goals", r.GoalTable()}, {"repeats", r.RepeatTable(again)},
 		{"cells", "![throughput by pipeline at each server](performance-servers.svg)\n\n" + r.CellTable()},
 		{"parts", r.PartsTable()},
 		{"growth", "![processor time of an operation by clients, elements and keys](performance-growth.svg)\n\n" + r.GrowthTable()},
@@ -53,7 +59,7 @@ func replace(page, name, text string) (string, error) {
 // about says when, where and with what the run was made.
 func (r *Run) about() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Commit %s, %s, %.0f minutes; %s. %d rounds, %.1f s for each cell.\n\n", r.Commit, r.Began, r.Minutes, r.Machine, r.Rounds, r.Seconds)
+	fmt.Fprintf(&b, "Commit %s, %s, %.0f minutes; %s. %d rounds, %.1f s for each cell, or more.\n\n", r.Commit, r.Began, r.Minutes, r.Machine, r.Rounds, r.Seconds)
 	for _, p := range r.Peers {
 		fmt.Fprintf(&b, "- **%s**: %s", p.Name, p.What)
 		if v := r.Versions[p.Name]; v != "" {

@@ -81,7 +81,7 @@ func TestRender(t *testing.T) {
 	dir := t.TempDir()
 	page, results := filepath.Join(dir, "performance.md"), filepath.Join(dir, "results.json")
 	text := "head\n"
-	for _, part := range []string{"run", "goals", "cells", "parts", "growth"} {
+	for _, part := range []string{"run", "goals", "repeats", "cells", "parts", "growth"} {
 		text += "<!-- " + part + " -->\nold\n<!-- end of " + part + " -->\n"
 	}
 	if err := os.WriteFile(page, []byte(text+"tail\n"), 0o600); err != nil {
@@ -107,5 +107,17 @@ func TestRender(t *testing.T) {
 		if b, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !strings.Contains(string(b), "</svg>") {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// TestRepeatTable has two goals of one name, of which one was measured again.
+func TestRepeatTable(t *testing.T) {
+	goal := func(against string, measured float64) Goal {
+		return Goal{Name: "SET", Against: against, Bound: 0.9, AtLeast: true, Unit: "×", Measured: measured}
+	}
+	first := &Run{Goals: []Goal{goal("redis", 0.95), goal("etcd", 5)}}
+	got := first.RepeatTable([]*Run{{Goals: []Goal{goal("redis", 0.85)}}})
+	if !strings.HasSuffix(got, ":|\n| SET | redis | ≥ 0.90 × | 0.95, 0.85 | 1 of 2 |\n") {
+		t.Error(got)
 	}
 }

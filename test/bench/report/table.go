@@ -68,15 +68,44 @@ func (r *Run) GoalTable() string {
 	var b strings.Builder
 	b.WriteString("| | against | goal | measured | met | how |\n|---|---|--:|--:|---|---|\n")
 	for _, g := range r.Goals {
-		sign, met := "≤", "no"
-		if g.AtLeast {
-			sign = "≥"
-		}
+		met := "no"
 		if g.Met() {
 			met = "yes"
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s %s %s | %s %s | %s | %s |\n", g.Name, g.Against, sign, figure(g.Bound), g.Unit,
-			figure(g.Measured), g.Unit, met, g.Note)
+		fmt.Fprintf(&b, "| %s | %s | %s | %s %s | %s | %s |\n", g.Name, g.Against, g.bound(), figure(g.Measured), g.Unit, met, g.Note)
+	}
+	return b.String()
+}
+
+// bound writes what a goal asks for.
+func (g Goal) bound() string {
+	sign := "≤"
+	if g.AtLeast {
+		sign = "≥"
+	}
+	return fmt.Sprintf("%s %s %s", sign, figure(g.Bound), g.Unit)
+}
+
+// RepeatTable returns the goals that other runs have measured, too, as a table in Markdown.
+func (r *Run) RepeatTable(others []*Run) string {
+	var b strings.Builder
+	b.WriteString("| | against | goal | measured in each run | met in |\n|---|---|--:|--:|--:|\n")
+	for _, g := range r.Goals {
+		var figures []string
+		met := 0
+		for _, run := range append([]*Run{r}, others...) {
+			for _, same := range run.Goals {
+				if same.Name != g.Name || same.Against != g.Against {
+					continue
+				}
+				if figures = append(figures, figure(same.Measured)); same.Met() {
+					met++
+				}
+			}
+		}
+		if len(figures) > 1 {
+			fmt.Fprintf(&b, "| %s | %s | %s | %s | %d of %d |\n", g.Name, g.Against, g.bound(), strings.Join(figures, ", "), met, len(figures))
+		}
 	}
 	return b.String()
 }
@@ -102,7 +131,7 @@ func (c *Cell) size() float64 {
 
 func figure(f float64) string {
 	switch {
-	case f != 0 && f < 1:
+	case f != float64(int(f)) && f < 2:
 		return fmt.Sprintf("%.2f", f)
 	case f < 10:
 		return strings.TrimSuffix(fmt.Sprintf("%.1f", f), ".0")
