@@ -38,13 +38,14 @@ func build(ctx context.Context, dir string) (m peer.Machine, err error) {
 	return m, goRun(ctx, ".", "build", "-o", m.NATS, "github.com/nats-io/nats-server/v2")
 }
 
+// buildTrivet builds the program as a release does.
 func buildTrivet(ctx context.Context, root, path string) (string, error) {
-	return path, goRun(ctx, root, "build", "-o", path, "./cmd/trivet")
+	return path, goRun(ctx, root, "build", "-trimpath", "-o", path, "./cmd/trivet")
 }
 
 func goRun(ctx context.Context, dir string, args ...string) error {
 	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir = dir
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), err, out)
 	}
