@@ -199,41 +199,54 @@ func holds(t *testing.T, c *cluster.Cluster, key string, values ...string) {
 	}
 }
 
+// killDuringSet sends a value to a node, kills the victim once some parts are in the log, and starts it
+// again after the reply, whose error it returns. If the whole value was quicker than the test, it tries again.
+func killDuringSet(t *testing.T, c *cluster.Cluster, victim, asked *cluster.Node, value string) error {
+	t.Helper()
+	const some, most = 20, 100 // log entries, of the 320 that 40 MB take
+	conn := patient(asked)
+	defer conn.Close()
+	applied := func() uint64 {
+		s, err := asked.Status(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s.Node.Applied
+	}
+	for range 10 {
+		before, done := applied(), make(chan error, 1)
+		go func() { done <- conn.Set(t.Context(), "k", value, 0).Err() }()
+		var parts uint64
+		c.Until("some parts", time.Minute, func(context.Context) bool { parts = applied() - before; return parts >= some })
+		if parts <= most {
+			victim.Kill()
+			defer victim.Start()
+			return <-done
+		}
+		if err := <-done; err != nil {
+			t.Fatalf("without a fault: %v", err)
+		}
+	}
+	t.Fatal("the value always came before the fault")
+	return nil
+}
+
 // TestLargeDeaths kills the leader and the node that was asked while a large value is on
 // its way, then all nodes, and has a new node fetch all from the others.
 func TestLargeDeaths(t *testing.T) {
 	c := cluster.Start(t, 3, "--on-follower", "forward")
 	leader := c.Settled()
 	asked := c.Others(leader)[0]
-	set := func(value string) <-chan error {
-		done := make(chan error, 1)
-		conn := patient(asked)
-		go func() {
-			defer conn.Close()
-			done <- conn.Set(t.Context(), "k", value, 0).Err()
-		}()
-		select { // some parts have come by then
-		case err := <-done:
-			t.Fatalf("the value came before any fault: %v", err)
-		case <-time.After(700 * time.Millisecond):
-		}
-		return done
-	}
+	c.Leveled()
 	first, second := large('a'), large('b')
-	written := set(first)
-	leader.Kill()
-	if err := <-written; err != nil {
+	if err := killDuringSet(t, c, leader, asked, first); err != nil {
 		t.Errorf("while the leader died: %v", err)
 	}
-	leader.Start()
 	holds(t, c, "k", first)
 
-	written = set(second)
-	asked.Kill()
-	if err := <-written; err == nil {
+	if killDuringSet(t, c, asked, asked, second) == nil {
 		t.Error("a node that was killed has answered")
 	}
-	asked.Start()
 	holds(t, c, "k", first, second)
 
 	for _, n := range c.Nodes[1:] { // the first one has only its log
