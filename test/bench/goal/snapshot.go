@@ -88,6 +88,10 @@ func rewriteUnderLoad(ctx context.Context, e *Env, keys int) (string, error) {
 // meanwhile, how much was written a second, and how much without.
 func rewrite(ctx context.Context, e *Env, c *load.Conn, watch *load.Watch) (longest time.Duration, during, without float64, err error) {
 	second := time.Duration(e.scale(1000, 200)) * time.Millisecond
+	// A rewrite that began by itself would spoil the time without one, and make BGREWRITEAOF fail.
+	if _, err := c.Do("CONFIG", "SET", "auto-aof-rewrite-percentage", "0"); err != nil {
+		return 0, 0, 0, fmt.Errorf("CONFIG SET: %w", err)
+	}
 	if err := rewritten(ctx, c); err != nil { // one that loading has caused
 		return 0, 0, 0, err
 	}
