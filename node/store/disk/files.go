@@ -46,7 +46,8 @@ func (v *Files) OpenWriter(dir, name string) (types.WritableFile, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &file{File: f, dir: dir, zeros: zeros{path: path, size: info.Size()}}, nil
+	past, _ := openDirect(path) // not every file system can
+	return &file{appends: appends{cached: f, direct: past}, dir: dir, zeros: zeros{path: path, size: info.Size()}}, nil
 }
 
 // removeBlank deletes a file that begins with zeros, if it is there.
@@ -108,7 +109,7 @@ func (v *Files) Delete(dir, name string) error {
 
 // A file is one that is appended to.
 type file struct {
-	*os.File
+	appends
 	dir   string
 	known atomic.Bool // whether its directory has it, durably
 	zeros zeros
@@ -116,16 +117,19 @@ type file struct {
 
 // WriteAt implements types.WritableFile.
 func (f *file) WriteAt(b []byte, off int64) (int, error) {
-	f.zeros.claim(off + int64(len(b)))
-	return f.File.WriteAt(b, off)
+	f.zeros.claim(off+int64(len(b)), len(b) < large)
+	return f.appends.WriteAt(b, off)
 }
 
 // Sync implements types.WritableFile. The first time it syncs the directory, too.
 func (f *file) Sync() error {
-	if f.known.Load() {
-		return syncData(f.File)
+	if err := f.flush(); err != nil {
+		return err
 	}
-	if err := errors.Join(f.File.Sync(), SyncDir(f.dir)); err != nil {
+	if f.known.Load() {
+		return syncData(f.cached)
+	}
+	if err := errors.Join(f.cached.Sync(), SyncDir(f.dir)); err != nil {
 		return err
 	}
 	f.known.Store(true)
@@ -135,7 +139,7 @@ func (f *file) Sync() error {
 // Close implements types.WritableFile.
 func (f *file) Close() error {
 	f.zeros.end()
-	return f.File.Close()
+	return f.appends.Close()
 }
 
 // SyncDir waits until the names in a directory are on the disk.

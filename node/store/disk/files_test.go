@@ -3,6 +3,7 @@ package disk
 import (
 	"bytes"
 	"errors"
+	"io"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -71,6 +72,50 @@ func TestAppends(t *testing.T) {
 		if err := f.Close(); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// TestAppendsAreRead checks that reads find what waits for a sync, and that others find it after the
+// sync, though their reads have put the blocks before it into the kernel's cache. So it is, too, where the
+// file system refuses direct writes, from the start or at the first one.
+func TestAppendsAreRead(t *testing.T) {
+	for name, spoil := range map[string]func(*file){
+		"direct":     func(*file) {},
+		"not opened": func(f *file) { f.direct.Close(); f.direct = nil },
+		"refused":    func(f *file) { f.buf = append(make([]byte, 1, maxAppends+1), f.buf...)[1:] }, // not aligned
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, random, v := t.TempDir(), rand.New(rand.NewPCG(1, 2)), &Files{}
+			opened, err := v.Create(dir, "log", testSize)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer v.Wait()
+			f := opened.(*file)
+			defer f.Close()
+			other, err := os.Open(filepath.Join(dir, "log"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer other.Close()
+			want := []byte("head")
+			if _, err := f.WriteAt(want, 0); err != nil {
+				t.Fatal(err)
+			}
+			spoil(f)
+			for len(want) < testSize/2 {
+				from := max(len(want)-block, 0)
+				want = write(t, f, want, random, len(want)+1)
+				var reader io.ReaderAt = f
+				if random.IntN(2) == 0 {
+					reader, err = other, f.Sync()
+				}
+				got := make([]byte, len(want)-from)
+				if _, failed := reader.ReadAt(got, int64(from)); err != nil || failed != nil || !bytes.Equal(got, want[from:]) {
+					t.Fatalf("%T does not read bytes %d to %d: %v, %v", reader, from, len(want), err, failed)
+				}
+			}
+		})
 	}
 }
 
@@ -173,6 +218,10 @@ func TestZeros(t *testing.T) {
 	var want []byte
 	for _, to := range []int{1, 3 << 20, 9 << 20, testSize - ahead/4, testSize} {
 		want = write(t, f, want, random, to)
+		if _, err := f.WriteAt([]byte{1}, int64(len(want))); err != nil { // a large write asks for no zeros
+			t.Fatal(err)
+		}
+		want = append(want, 1)
 		atLeast := min(int64(len(want))+ahead/2, testSize)
 		for start := time.Now(); ; time.Sleep(time.Millisecond) {
 			at, running := zeroed()

@@ -9,9 +9,11 @@ const (
 	ahead = 4 << 20   // bytes that hold zeros already, beyond what was written
 	step  = 256 << 10 // bytes that are zeroed and synced at once
 	block = 4096
+	// large is the size of a write for which zeros do not pay: they cost as much as the write itself.
+	large = 64 << 10
 )
 
-var blank [step]byte
+var blank = make([]byte, step)
 
 // zeros are written to a file beyond what its user wrote, in the background, as
 // far as its size goes. There they change nothing that counts: what is there is
@@ -33,12 +35,12 @@ type zeros struct {
 }
 
 // claim leaves the file up to an offset to the user. It must be called before each write:
-// zeros that are under way there would otherwise overwrite it.
-func (z *zeros) claim(end int64) {
+// zeros that are under way there would otherwise overwrite it. More says that zeros are wanted.
+func (z *zeros) claim(end int64, more bool) {
 	z.mu.Lock()
 	z.written = max(z.written, end)
 	busy := z.begun > z.zeroed && end > z.zeroed
-	if !z.ended && !z.running && z.zeroed < min(z.written+ahead/2, z.size) {
+	if more && !z.ended && !z.running && z.zeroed < min(z.written+ahead/2, z.size) {
 		z.running = true
 		z.done.Add(1)
 		go z.run()
@@ -61,7 +63,10 @@ func (z *zeros) end() {
 // run writes zeros until there are enough.
 func (z *zeros) run() {
 	defer z.done.Done()
-	f, err := os.OpenFile(z.path, os.O_WRONLY, 0) // whose sync takes no error from the user's
+	f, err := openDirect(z.path) // whose sync takes no error from the user's
+	if err != nil {
+		f, err = os.OpenFile(z.path, os.O_WRONLY, 0)
+	}
 	for more := true; more && err == nil; {
 		if more, err = z.step(f); err == nil {
 			err = syncData(f)
@@ -82,7 +87,7 @@ func (z *zeros) step(f *os.File) (more bool, err error) {
 	defer z.writing.Unlock()
 	z.mu.Lock()
 	z.zeroed = max(z.zeroed, (z.written+block-1)/block*block)
-	n := min(step, z.written+ahead-z.zeroed, z.size-z.zeroed)
+	n := min(step, z.written+ahead-z.zeroed, z.size-z.zeroed) / block * block
 	if z.ended || n <= 0 {
 		z.mu.Unlock()
 		return false, nil
