@@ -130,7 +130,7 @@ func Measure(ctx context.Context, m peer.Machine, w load.Work, d time.Duration) 
 	parts := &report.Parts{Work: w, Nodes: []report.Node{{Micros: map[string]float64{}}, {Micros: map[string]float64{}}}}
 	for i, alike := range []float64{1, 2, 2} {
 		each, n := after[i].Since(before[i], alike*float64(result.Ops)), &parts.Nodes[min(i, 1)]
-		n.Reads, n.Writes, n.Sleeps = n.Reads+each.Reads, n.Writes+each.Writes, n.Sleeps+each.Sleeps
+		n.Sleeps += each.Sleeps
 		for part, share := range shares(profiles[i]) {
 			n.Micros[part] += 1e6 * each.CPU * share
 		}

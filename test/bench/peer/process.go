@@ -121,9 +121,8 @@ func (p *Process) CPU() (float64, error) {
 
 // A Spent is what a process has used.
 type Spent struct {
-	CPU           float64 // seconds
-	Reads, Writes float64 // system calls that read or write, of any kind of file
-	Sleeps        float64 // times that a thread had to wait
+	CPU    float64 // seconds
+	Sleeps float64 // times that a thread had to wait
 }
 
 // Spent returns what the process has used so far.
@@ -132,12 +131,6 @@ func (p *Process) Spent() (s Spent, err error) {
 		return s, err
 	}
 	dir := fmt.Sprintf("/proc/%d", p.cmd.Process.Pid)
-	if s.Reads, err = count(dir+"/io", "syscr"); err != nil {
-		return s, err
-	}
-	if s.Writes, err = count(dir+"/io", "syscw"); err != nil {
-		return s, err
-	}
 	threads, err := filepath.Glob(dir + "/task/*/status")
 	for _, thread := range threads {
 		n, err := count(thread, "voluntary_ctxt_switches")
@@ -151,7 +144,7 @@ func (p *Process) Spent() (s Spent, err error) {
 
 // Since returns what was used of it for each of n operations since an earlier time.
 func (s Spent) Since(old Spent, n float64) Spent {
-	return Spent{(s.CPU - old.CPU) / n, (s.Reads - old.Reads) / n, (s.Writes - old.Writes) / n, (s.Sleeps - old.Sleeps) / n}
+	return Spent{(s.CPU - old.CPU) / n, (s.Sleeps - old.Sleeps) / n}
 }
 
 // count reads a number from a file of /proc with a name and a number in each line.

@@ -18,8 +18,6 @@ type Parts struct {
 // A Node is what a request costs one node.
 type Node struct {
 	Micros map[string]float64 `json:"micros"` // of processor time, by part
-	Reads  float64            `json:"reads"`  // system calls
-	Writes float64            `json:"writes"` // likewise
 	Sleeps float64            `json:"sleeps"` // of threads
 }
 
@@ -58,8 +56,6 @@ func (r *Run) PartsTable() string {
 		}
 		return sum
 	})
-	row("system calls that read", func(n Node) float64 { return n.Reads })
-	row("system calls that write", func(n Node) float64 { return n.Writes })
 	row("times that a thread slept", func(n Node) float64 { return n.Sleeps })
 	return b.String()
 }
