@@ -164,7 +164,7 @@ func (s *State) applyBatch(a *applying, b *Batch) (Result, error) {
 	if b.Origin == s.own {
 		a.calls = &s.calls
 	}
-	replies, err := s.applyGroups(a, b, min(len(o.replies), len(b.Body)/minCommand))
+	replies, err := s.applyGroups(a, b)
 	if err != nil {
 		return Result{}, err
 	}
@@ -183,13 +183,15 @@ func (s *State) applyBatch(a *applying, b *Batch) (Result, error) {
 	return Result{Applied, replies}, nil
 }
 
-// minCommand is the size of a short command in a batch, in bytes.
-const minCommand = 8
+// likelyCommands guesses how many commands the bytes that are left of a batch have, from those
+// before them.
+func likelyCommands(before, bytesBefore, bytesLeft int) int {
+	const most = 1 << 14
+	return int(min(int64(before)*int64(bytesLeft)/int64(bytesBefore)*9/8, most))
+}
 
-// applyGroups applies the groups of a batch until the entry is full. Likely is a guess at the
-// number of its commands.
-func (s *State) applyGroups(a *applying, b *Batch, likely int) (replies []resp.Value, err error) {
-	replies = slices.Grow(replies, likely)
+// applyGroups applies the groups of a batch until the entry is full.
+func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err error) {
 	d := decoder{b: b.Body}
 	tx := Tx{st: s, now: s.now, write: true, chance: a.chance, batch: b, calls: a.calls}
 	for cold := len(d.b); len(d.b) > 0 && d.err == nil; {
@@ -204,7 +206,9 @@ func (s *State) applyGroups(a *applying, b *Batch, likely int) (replies []resp.V
 			return replies, nil
 		}
 		tx.db, tx.skip, tx.woken, tx.admitted = db, false, false, false
-		replies = slices.Grow(replies, int(min(n, uint64(len(d.b)))))
+		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
+			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
+		}
 		tx.place = len(replies)
 		if atomic {
 			more, err := s.applyAtomic(a, &tx, &d, n)
@@ -368,7 +372,10 @@ func (s *State) command(d *decoder) (*Command, error) {
 	if d.err != nil {
 		return nil, d.err
 	}
-	c := table[string(s.argv[0])]
+	if s.previous == nil || s.previous.Name != string(s.argv[0]) {
+		s.previous = table[string(s.argv[0])]
+	}
+	c := s.previous
 	if c == nil {
 		return nil, fmt.Errorf("command %q: %w", s.argv[0], ErrNewer)
 	}

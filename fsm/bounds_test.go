@@ -54,11 +54,11 @@ func large(n int) *State {
 		zset.Put(s, float64(i*7919%n))
 		entries.Add(value.StreamID{Ms: uint64(i + 1), Seq: 0}, []string{s, s})
 	}
-	tx.put([]byte("list"), &object{kind: kindList, val: list})
-	tx.put([]byte("set"), &object{kind: kindSet, val: set})
-	tx.put([]byte("hash"), &object{kind: kindHash, val: hash})
-	tx.put([]byte("zset"), &object{kind: kindZSet, val: zset})
-	tx.put([]byte("stream"), &object{kind: kindStream, val: entries})
+	tx.put([]byte("list"), &object{kind: kindList, box: boxed(list)})
+	tx.put([]byte("set"), &object{kind: kindSet, box: boxed(set)})
+	tx.put([]byte("hash"), &object{kind: kindHash, box: boxed(hash)})
+	tx.put([]byte("zset"), &object{kind: kindZSet, box: boxed(zset)})
+	tx.put([]byte("stream"), &object{kind: kindStream, box: boxed(entries)})
 	tx.put([]byte("string"), &object{str: "text"})
 	st.settle()
 	return st

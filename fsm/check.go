@@ -30,7 +30,7 @@ func (s *State) checkKeyspace(k *keyspace) error {
 	if k.rev > s.index {
 		bad("swapped in the future")
 	}
-	size, due, hashes, bytes := 0, 0, 0, 0
+	size, due, hashes, bytes, found := 0, 0, 0, 0, k.last == nil
 	for at := range k.shards {
 		sh := &k.shards[at]
 		if err := sh.check(); err != nil {
@@ -41,6 +41,7 @@ func (s *State) checkKeyspace(k *keyspace) error {
 		}
 		for _, o := range sh.sorted() {
 			size++
+			found = found || o == k.last
 			bytes += keyOverhead + len(o.key) + o.bytes()
 			if o.due != nil {
 				due++
@@ -55,6 +56,9 @@ func (s *State) checkKeyspace(k *keyspace) error {
 				bad("key %q: %w", o.key, err)
 			}
 		}
+	}
+	if !found {
+		bad("key %q no longer holds the object that was found last", k.last.key)
 	}
 	if size != k.size || bytes != k.bytes {
 		bad("%d keys of %d bytes, counted as %d of %d", size, bytes, k.size, k.bytes)
@@ -78,13 +82,10 @@ func (s *State) checkObject(o *object) error {
 
 // checkDeadlines reports whether the keyspace knows when o and its fields expire.
 func (k *keyspace) checkDeadlines(o *object) error {
-	if (o.expireAt == 0) != (o.due == nil) {
-		return errors.New("its deadline is not kept")
+	if d := o.due; d != nil && (d.At == 0 || d.Key != o.key || !k.due.Has(d)) {
+		return errors.New("its deadline is not kept, or another's")
 	}
-	if d := o.due; d != nil && (d.At != o.expireAt || d.Key != o.key || !k.due.Has(d)) {
-		return errors.New("its deadline is another's")
-	}
-	if h, ok := o.val.(*value.ExpiringHash); ok {
+	if h, ok := o.val().(*value.ExpiringHash); ok {
 		if d := h.Next; d == nil || d.At != h.First() || d.Key != o.key || !k.hashes.Has(d) {
 			return errors.New("when its fields expire is not kept")
 		}
@@ -129,7 +130,7 @@ func (t *bucket) check(sh *shard) error {
 	if err != nil {
 		return err
 	}
-	if n != t.size || 4*n > 3*len(t.slots) || len(t.slots)&(len(t.slots)-1) != 0 {
+	if n != t.size || 5*n > 4*len(t.slots) {
 		return fmt.Errorf("%d keys, size %d, %d slots", n, t.size, len(t.slots))
 	}
 	return nil

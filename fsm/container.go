@@ -41,7 +41,7 @@ func view[C value.Container](tx *Tx, key []byte, k kind) (c C, ok bool, fail res
 	case o.kind != k:
 		return c, false, errWrongType
 	}
-	return o.val.(C), true, resp.Nil
+	return o.val().(C), true, resp.Nil
 }
 
 // change returns the container of kind k at a key for changing, and creates it if needed.
@@ -60,15 +60,15 @@ func change[C value.Container](tx *Tx, key []byte, k kind) (c C, fail resp.Value
 	default:
 		o = tx.edit(key, o)
 	}
-	return o.val.(C), resp.Nil
+	return o.val().(C), resp.Nil
 }
 
 // begin creates an empty container at a key. The key is missing, or holds o, an empty
 // value of simpledb, whose deadline is kept.
 func (tx *Tx) begin(key []byte, o *object, k kind) *object {
-	made := &object{kind: k, val: containerKinds[k].create(tx.st.epoch)}
+	made := &object{kind: k, box: boxed(containerKinds[k].create(tx.st.epoch))}
 	if o != nil {
-		made.expireAt = o.expireAt
+		made.due = o.due
 	}
 	return tx.put(key, made)
 }
@@ -76,7 +76,7 @@ func (tx *Tx) begin(key []byte, o *object, k kind) *object {
 // dropEmpty deletes the key if its container is empty.
 func (tx *Tx) dropEmpty(key []byte) {
 	if o := tx.get(key); o != nil {
-		if c, ok := o.val.(value.Container); ok && c.Size() == 0 {
+		if c, ok := o.val().(value.Container); ok && c.Size() == 0 {
 			tx.remove(key)
 			tx.notifyDeleted(key)
 		}
@@ -85,7 +85,7 @@ func (tx *Tx) dropEmpty(key []byte) {
 
 // checkContainer is the part of Check for values.
 func checkContainer(o *object) error {
-	if l, ok := o.val.(*value.LongString); ok {
+	if l, ok := o.val().(*value.LongString); ok {
 		if o.kind != kindString || o.str != "" {
 			return fmt.Errorf("a long string beside something else")
 		}
@@ -95,7 +95,7 @@ func checkContainer(o *object) error {
 	if !ok {
 		return nil
 	}
-	c, ok := o.val.(value.Container)
+	c, ok := o.val().(value.Container)
 	switch {
 	case !ok:
 		return fmt.Errorf("a %s without a value", k.name)
@@ -110,16 +110,14 @@ func (o *object) text() value.Text {
 	if o == nil {
 		return value.Text{}
 	}
-	if o.val != nil {
-		if l, ok := o.val.(*value.LongString); ok {
-			return l.Text()
-		}
+	if l, ok := o.val().(*value.LongString); ok {
+		return l.Text()
 	}
 	return value.TextOf(o.str)
 }
 
 // setText stores a string in o, which own or edit has returned.
-func (o *object) setText(s string) { o.str, o.val, o.kind = s, nil, kindString }
+func (o *object) setText(s string) { o.str, o.box, o.kind = s, nil, kindString }
 
 // flat returns the bytes of a text from one offset to another as a Go string. For a long
 // text it always charges for a copy, since the cost must depend on the value alone, not on
@@ -164,7 +162,7 @@ func (tx *Tx) patch(key []byte, o *object, at int, b []byte) int {
 	case o == nil:
 		l := value.NewLongString("", tx.st.epoch)
 		l.Patch(at, b)
-		tx.put(key, &object{val: l})
+		tx.put(key, &object{box: boxed(l)})
 	default:
 		tx.edit(key, o).inParts(tx.st.epoch).Patch(at, b)
 	}
@@ -174,10 +172,10 @@ func (tx *Tx) patch(key []byte, o *object, at int, b []byte) int {
 // inParts returns the string of o as a LongString for changing. The result must have at
 // least value.LongFrom bytes after the change.
 func (o *object) inParts(epoch uint64) *value.LongString {
-	l, ok := o.val.(*value.LongString)
+	l, ok := o.val().(*value.LongString)
 	if !ok {
 		l = value.NewLongString(o.str, epoch)
-		o.str, o.val = "", l
+		o.str, o.box = "", boxed(l)
 	}
 	o.kind = kindString
 	return l

@@ -31,7 +31,7 @@ func crowded() *State {
 	}
 	fill("XREADGROUP", "GROUP", "g", "c", "STREAMS", "stream", ">")
 	fill("QUEUE|TAKE", "TAKE", "1", "jobs", "LEASE", "9", "COUNT", "4000")
-	tx.put([]byte("classic"), &object{kind: kindClassic, val: resp.List(nested...)})
+	tx.put([]byte("classic"), &object{kind: kindClassic, box: boxed(resp.List(nested...))})
 	fill("LOAD|BEGIN", "a", "force")
 	fill("LARGE|BEGIN", "1", "100000")
 	for i := range 100 {

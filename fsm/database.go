@@ -175,7 +175,7 @@ func copyKey(tx *Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	tx.charge(copyWork(o))
-	if _, ok := o.val.(value.Container); ok {
+	if _, ok := o.val().(value.Container); ok {
 		tx.st.epoch++ // both share the parts now, as after a freeze
 	}
 	tx.remove(args[2]) // as in Redis, the copy counts as a new key
@@ -187,7 +187,7 @@ func copyKey(tx *Tx, args [][]byte) resp.Value {
 // copyWork returns the steps of cloning an object and storing the clone. A container's
 // parts are shared, but their list is copied.
 func copyWork(o *object) int {
-	if c, ok := o.val.(value.Container); ok {
+	if c, ok := o.val().(value.Container); ok {
 		return cost.Insert + value.CloneWork(c)
 	}
 	return cost.Insert

@@ -11,7 +11,7 @@ import (
 
 // describe converts an object for package rdb, which encodes it.
 func describe(o *object) (v rdb.Value, fail resp.Value) {
-	switch c := o.val.(type) {
+	switch c := o.val().(type) {
 	case nil, *value.LongString:
 		v.Str = o.text().String()
 	case *value.List:
@@ -33,7 +33,7 @@ func describe(o *object) (v rdb.Value, fail resp.Value) {
 			return true
 		})
 	case *value.ExpiringHash:
-		v, _ = describe(&object{kind: kindHash, val: &c.Hash})
+		v, _ = describe(&object{kind: kindHash, box: boxed(&c.Hash)})
 		if c.Due.Size() > 0 {
 			c.Each(func(e *value.Entry[string]) bool {
 				at, _ := c.Due.Score(e.Key)
@@ -67,7 +67,7 @@ func build(v *rdb.Value, epoch uint64) (*object, resp.Value) {
 		for _, s := range v.Elems {
 			d.PushBack(s)
 		}
-		return &object{kind: kindList, val: d}, resp.Nil
+		return &object{kind: kindList, box: boxed(d)}, resp.Nil
 	case rdb.Set:
 		return buildSet(v, epoch)
 	case rdb.Hash:
@@ -78,9 +78,9 @@ func build(v *rdb.Value, epoch uint64) (*object, resp.Value) {
 			}
 		}
 		if v.Deadlines != nil {
-			return &object{kind: kindHash, val: buildExpiring(h, v)}, resp.Nil
+			return &object{kind: kindHash, box: boxed(buildExpiring(h, v))}, resp.Nil
 		}
-		return &object{kind: kindHash, val: h}, resp.Nil
+		return &object{kind: kindHash, box: boxed(h)}, resp.Nil
 	case rdb.ZSet:
 		z := value.NewSortedSet(epoch)
 		for i, member := range v.Elems {
@@ -89,7 +89,7 @@ func build(v *rdb.Value, epoch uint64) (*object, resp.Value) {
 			}
 			z.Put(member, v.Scores[i])
 		}
-		return &object{kind: kindZSet, val: z}, resp.Nil
+		return &object{kind: kindZSet, box: boxed(z)}, resp.Nil
 	}
 	return buildStream(v.Stream, epoch)
 }
@@ -118,7 +118,7 @@ func buildSet(v *rdb.Value, epoch uint64) (*object, resp.Value) {
 			return nil, errDumpFormat
 		}
 	}
-	return &object{kind: kindSet, val: m}, resp.Nil
+	return &object{kind: kindSet, box: boxed(m)}, resp.Nil
 }
 
 func rdbID(id value.StreamID) rdb.ID { return rdb.ID{Ms: id.Ms, Seq: id.Seq} }
@@ -168,7 +168,7 @@ func buildStream(d *rdb.Stream, epoch uint64) (*object, resp.Value) {
 			return nil, errDumpFormat
 		}
 	}
-	return &object{kind: kindStream, val: s}, resp.Nil
+	return &object{kind: kindStream, box: boxed(s)}, resp.Nil
 }
 
 // buildGroup adds a consumer group and reports whether its description is valid.

@@ -34,9 +34,9 @@ func dump(tx *Tx, args [][]byte) resp.Value {
 	if o == nil {
 		return resp.Nil
 	}
-	if h, ok := o.val.(*value.ExpiringHash); ok {
+	if h, ok := o.val().(*value.ExpiringHash); ok {
 		tx.charge(cost.Times(h.Size(), cost.Lookup))
-		o = &object{kind: kindHash, val: living(tx, h)}
+		o = &object{kind: kindHash, box: boxed(living(tx, h))}
 	}
 	elems, bytes := dumpSize(o)
 	tx.charge(cost.Times(elems, 2*cost.Element) + cost.Made(2*bytes)) // copied twice, with a checksum
@@ -51,7 +51,7 @@ func dump(tx *Tx, args [][]byte) resp.Value {
 // dumpSize returns the number of elements in a dump of o, and an estimate of its bytes
 // that is seldom too low.
 func dumpSize(o *object) (elems, bytes int) {
-	c, ok := o.val.(value.Container)
+	c, ok := o.val().(value.Container)
 	if !ok || o.kind == kindString {
 		return 1, o.text().Len() + 32
 	}
@@ -152,7 +152,7 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 		}
 		return resp.OK
 	}
-	o.expireAt = at
+	o.due = dueAt(at, "")
 	tx.put(args[1], o)
 	tx.notify(notifyGeneric, "restore", args[1])
 	return resp.OK

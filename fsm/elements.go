@@ -19,7 +19,7 @@ func (tx *Tx) listed(c value.Container, small bool) bool {
 		return small
 	}
 	tx.charge(cost.Times(min(c.Size(), maxFields), cost.Element))
-	encoding := encodingOf(&object{val: c})
+	encoding := encodingOf(&object{box: boxed(c)})
 	return encoding != "hashtable" && encoding != "skiplist"
 }
 

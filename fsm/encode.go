@@ -84,7 +84,7 @@ func encodeKeyspace(e *value.Encoder, k *keyspace) {
 // of the value.
 func encodeObject(e *value.Encoder, o *object) {
 	kind := o.kind
-	s, ok := o.val.(*value.Stream)
+	s, ok := o.val().(*value.Stream)
 	if ok && s.Groups.Len() > 0 {
 		kind = kindGroupedStream
 	}
@@ -95,15 +95,15 @@ func encodeObject(e *value.Encoder, o *object) {
 		kind = kindExpiringHash
 	}
 	e.Byte(byte(kind))
-	e.Fixed64(uint64(o.expireAt))
+	e.Fixed64(uint64(o.expireAt()))
 	e.Uvarint(o.rev)
 	switch o.kind {
 	case kindString, kindInteger:
 		o.text().Encode(e)
 	case kindClassic:
-		e.Value(o.val.(resp.Value))
+		e.Value(o.val().(resp.Value))
 	default:
-		o.val.(value.Container).Encode(e)
+		o.val().(value.Container).Encode(e)
 		if kind == kindGroupedStream || kind == kindProducedStream {
 			s.EncodeGroups(e)
 		}
@@ -261,7 +261,7 @@ func decodeKeyspace(d *value.Decoder, s *State, db int) {
 		case k.get(key) != nil:
 			d.Fail("key that comes twice")
 			return
-		case o.rev > s.index || o.expireAt < 0:
+		case o.rev > s.index || o.expireAt() < 0:
 			d.Fail("key of another time")
 			return
 		case s.level < LevelAnswers && o.late():
@@ -277,7 +277,7 @@ func decodeKeyspace(d *value.Decoder, s *State, db int) {
 }
 
 func decodeObject(d *value.Decoder) *object {
-	o := &object{kind: kind(d.Byte()), expireAt: int64(d.Fixed64()), rev: d.Uvarint()}
+	o := &object{kind: kind(d.Byte()), due: dueAt(int64(d.Fixed64()), ""), rev: d.Uvarint()}
 	switch o.kind {
 	case kindString:
 		o.str = d.String()
@@ -287,12 +287,12 @@ func decodeObject(d *value.Decoder) *object {
 			d.Fail("bad integer")
 		}
 	case kindClassic:
-		o.val = d.Value()
+		o.box = boxed(d.Value())
 	default:
 		k, ok := containerKinds[o.kind]
 		if ok {
 			// 1 is the epoch in which a state begins, see NewStateAt.
-			o.val = k.decode(d, 1)
+			o.box = boxed(k.decode(d, 1))
 			switch o.kind {
 			case kindGroupedStream, kindProducedStream:
 				o.kind = kindStream

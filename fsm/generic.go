@@ -125,7 +125,7 @@ func expire(tx *Tx, args [][]byte) resp.Value {
 	}
 	tx.charge(cost.Insert)
 	o := tx.get(args[1])
-	if o == nil || !c.allow(o.expireAt, at) {
+	if o == nil || !c.allow(o.expireAt(), at) {
 		return resp.Int(0)
 	}
 	if at <= tx.now {
@@ -139,7 +139,7 @@ func expire(tx *Tx, args [][]byte) resp.Value {
 }
 
 func persist(tx *Tx, args [][]byte) resp.Value {
-	if o := tx.get(args[1]); o == nil || o.expireAt == 0 {
+	if o := tx.get(args[1]); o == nil || o.expireAt() == 0 {
 		return resp.Int(0)
 	}
 	tx.expire(args[1], 0)
@@ -154,10 +154,10 @@ func remaining(tx *Tx, key []byte, answer func(at int64) int64) resp.Value {
 	switch {
 	case o == nil:
 		return resp.Int(-2)
-	case o.expireAt == 0:
+	case o.expireAt() == 0:
 		return resp.Int(-1)
 	}
-	return resp.Int(answer(o.expireAt))
+	return resp.Int(answer(o.expireAt()))
 }
 
 // seconds rounds milliseconds to seconds like Redis, but without overflow.

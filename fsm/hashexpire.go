@@ -113,9 +113,10 @@ func (r *retiming) expire(field string, at int64) int64 {
 func (r *retiming) begin() {
 	k := r.tx.keys()
 	o := k.get(r.key)
-	h := value.NewExpiringHash(o.val.(*value.Hash))
-	h.Next = k.hashes.Add(h.First(), o.key) // settle corrects the time after the command
-	o.val = h
+	h := value.NewExpiringHash(o.val().(*value.Hash))
+	h.Next = &value.Deadline{At: h.First(), Key: o.key}
+	k.hashes.Add(h.Next) // settle corrects the time after the command
+	o.box = boxed(h)
 	r.hash = r.tx.hashIn(o)
 }
 
@@ -254,10 +255,10 @@ type hashView struct {
 
 // hashIn returns the hash in an object.
 func (tx *Tx) hashIn(o *object) hashView {
-	if t, ok := o.val.(*value.ExpiringHash); ok {
+	if t, ok := o.val().(*value.ExpiringHash); ok {
 		return hashView{&t.Hash, t, tx.now}
 	}
-	return hashView{Hash: o.val.(*value.Hash)}
+	return hashView{Hash: o.val().(*value.Hash)}
 }
 
 // deadline returns when a field expires, 0 for never.

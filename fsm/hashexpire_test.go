@@ -190,7 +190,7 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 	if at, ok := m.st.NextDue(); !ok || at != 50 {
 		t.Fatalf("next due at %d, %v", at, ok)
 	}
-	left := func() int { return m.st.dbs[0].get([]byte("h")).val.(value.Container).Size() }
+	left := func() int { return m.st.dbs[0].get([]byte("h")).val().(value.Container).Size() }
 	for i, want := range []int{n + 2 - maxExpiredPerEntry, n + 2 - 2*maxExpiredPerEntry} {
 		m.entry(300)
 		if got := left(); got != want || m.st.Len(0) != 2 {
@@ -269,7 +269,7 @@ func TestExpiringHashEncoding(t *testing.T) {
 	plain := encoded(t, m.st)
 	m.do(0, "HPEXPIREAT", "h", "300", "FIELDS", "1", "field")
 	data := encoded(t, m.st)
-	if back := restored(t, m.st); back.dbs[0].get([]byte("h")).val.(*value.ExpiringHash).Due.Size() != 1 {
+	if back := restored(t, m.st); back.dbs[0].get([]byte("h")).val().(*value.ExpiringHash).Due.Size() != 1 {
 		t.Error("the deadline is lost")
 	}
 	fields := []byte("\x05field\x01v\x05other\x01w")

@@ -231,7 +231,7 @@ func increx(tx *Tx, args [][]byte) resp.Value {
 // store puts the sum where o is, with its deadline. A deadline that has passed deletes the
 // key.
 func (o *increxOptions) store(tx *Tx, key []byte, old *object, sum *big.Float, at int64) {
-	expires := old != nil && old.expireAt != 0
+	expires := old != nil && old.expireAt() != 0
 	if o.has("ENX") && expires {
 		at = 0
 	}

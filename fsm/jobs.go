@@ -57,8 +57,8 @@ func (t jobTable) key(list []byte) []byte { return append([]byte{byte(t)}, list.
 
 // isJobTable reports whether a key of a hidden database holds what belongs there.
 func isJobTable(key string, o *object) bool {
-	h, ok := o.val.(*value.ExpiringHash)
-	return ok && key != "" && strings.IndexByte("dstu", key[0]) >= 0 && h.Due.Size() == h.Size() && o.expireAt == 0
+	h, ok := o.val().(*value.ExpiringHash)
+	return ok && key != "" && strings.IndexByte("dstu", key[0]) >= 0 && h.Due.Size() == h.Size() && o.expireAt() == 0
 }
 
 // A job is what is known of an element that is out of its list. It is in the job's name, so
@@ -88,7 +88,7 @@ func (j job) dead() bool { return j.most > 0 && j.tries >= j.most }
 func (tx *Tx) jobs(t jobTable, list []byte) *value.ExpiringHash {
 	tx.charge(cost.Lookup + cost.Made(len(list)))
 	if o := tx.st.dbs[jobsDB+tx.db].get(t.key(list)); o != nil {
-		return o.val.(*value.ExpiringHash)
+		return o.val().(*value.ExpiringHash)
 	}
 	return nil
 }
@@ -121,12 +121,12 @@ func (tx *Tx) putJob(t jobTable, list []byte, name, element string, at int64) {
 	h := value.NewExpiringHash(value.NewHash(tx.st.epoch))
 	o := k.get(key)
 	if o != nil {
-		h = k.own(tx.st, key, o).val.(*value.ExpiringHash)
+		h = k.own(tx.st, key, o).val().(*value.ExpiringHash)
 	}
 	h.Put(name, element)
 	h.Due.Put(name, float64(min(max(at, 1), value.MaxFieldDeadline))) // 0 is no deadline
 	if o == nil {
-		k.put(tx.st, key, &object{kind: kindHash, val: h})
+		k.put(tx.st, key, &object{kind: kindHash, box: boxed(h)})
 	}
 }
 
@@ -134,7 +134,7 @@ func (tx *Tx) putJob(t jobTable, list []byte, name, element string, at int64) {
 func (tx *Tx) dropJob(t jobTable, list []byte, name string) {
 	k, key := &tx.st.dbs[jobsDB+tx.db], t.key(list)
 	o := k.own(tx.st, key, k.get(key))
-	h := o.val.(*value.ExpiringHash)
+	h := o.val().(*value.ExpiringHash)
 	if h.Remove(name); h.Size() == 0 {
 		k.drop(tx.st, string(key), o)
 	}

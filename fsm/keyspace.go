@@ -37,18 +37,44 @@ const (
 )
 
 // An object is the value of a key with its metadata. One that is shared with a frozen
-// view must not be changed: see keyspace.own. Due is the entry of expireAt among the
-// keyspace's deadlines, nil for none.
+// view must not be changed: see keyspace.own. It takes 64 bytes, a line of the processor's cache.
 type object struct {
-	key       string // its key
-	str       string // kindString, kindInteger
-	val       any    // other kinds: resp.Value for kindClassic, else a container
-	rev       uint64 // the index of the entry that changed it last
-	expireAt  int64  // milliseconds since 1970, 0 for never
-	due       *value.Deadline
-	epoch     stamp // in which it was made or cloned
+	key       string          // its key
+	str       string          // kindString, kindInteger
+	box       *any            // of other kinds; see val
+	rev       uint64          // the index of the entry that changed it last
+	due       *value.Deadline // nil for never; among the keyspace's deadlines while the key holds this
+	epoch     stamp           // in which it was made or cloned
 	kind      kind
 	unsettled bool // see memory.go
+}
+
+// val returns a resp.Value for kindClassic, a container for other kinds and long strings, else nil.
+func (o *object) val() any {
+	if o.box == nil {
+		return nil
+	}
+	return *o.box
+}
+
+// boxed returns the box for a value. Copies of an object share their box, so it is never refilled.
+func boxed(v any) *any { return &v }
+
+// expireAt returns when the key expires, in milliseconds since 1970; 0 for never.
+func (o *object) expireAt() int64 {
+	if o.due == nil {
+		return 0
+	}
+	return o.due.At
+}
+
+// dueAt returns an object's deadline for such a time. Like a box it is replaced, not changed. An object
+// that no key holds yet needs no key in it: put gives it a deadline of its own.
+func dueAt(at int64, key string) *value.Deadline {
+	if at == 0 {
+		return nil
+	}
+	return &value.Deadline{At: at, Key: key}
 }
 
 // A stamp is an epoch in 48 bits, which fit into the padding of an object. At 100,000
@@ -63,8 +89,8 @@ func stampOf(epoch uint64) stamp {
 func (o *object) clone(epoch uint64) *object {
 	clone := *o
 	clone.epoch, clone.unsettled = stampOf(epoch), false
-	if c, ok := o.val.(value.Container); ok {
-		clone.val = c.Clone(epoch)
+	if c, ok := o.val().(value.Container); ok {
+		clone.box = boxed(c.Clone(epoch))
 	}
 	return &clone
 }
@@ -77,6 +103,7 @@ type keyspace struct {
 	due    value.Deadlines
 	hashes value.Deadlines // of each hash's first field to expire
 	rev    uint64          // the index of the last SWAPDB
+	last   *object         // what a write has found last, and is likely to ask for again; may be nil
 }
 
 func (k *keyspace) len() int { return k.size }
@@ -97,7 +124,10 @@ func (k *keyspace) all() iter.Seq[*object] {
 
 // get returns the object of key, or nil.
 func (k *keyspace) get(key []byte) *object {
-	if k.shards == nil {
+	switch {
+	case k.last != nil && k.last.key == string(key):
+		return k.last
+	case k.shards == nil:
 		return nil
 	}
 	hash := xxhash.Sum64(key)
@@ -109,6 +139,7 @@ func (k *keyspace) writable(s *State, hash uint64) *shard {
 	if k.shards == nil {
 		k.shards = make([]shard, shards)
 	}
+	k.last = nil
 	sh := &k.shards[hash>>(64-shardBits)]
 	sh.own(hash, s.freezes)
 	return sh
@@ -149,7 +180,7 @@ func (k *keyspace) put(s *State, key []byte, o *object) (kept *object, added boo
 	}
 	*kept = *o
 	kept.key = name
-	kept.epoch, kept.rev, kept.due, kept.unsettled = epoch, s.index, nil, false
+	kept.epoch, kept.rev, kept.due, kept.unsettled = epoch, s.index, dueAt(o.expireAt(), name), false
 	if kept.kind <= kindClassic {
 		k.bytes += kept.bytes()
 	} else {
@@ -164,9 +195,8 @@ func (k *keyspace) refill(o *object, was object) {
 	if o.due != nil {
 		k.due.Remove(o.due)
 	}
-	*o = was
-	if o.due = nil; o.expireAt != 0 {
-		o.due = k.due.Add(o.expireAt, o.key)
+	if *o = was; o.due != nil {
+		k.due.Add(o.due)
 	}
 }
 
@@ -195,7 +225,7 @@ func (k *keyspace) own(s *State, key []byte, o *object) *object {
 	s.undo.writes++
 	switch epoch := stampOf(s.epoch); {
 	case o.epoch == epoch:
-	case o.val == nil && o.epoch.number() >= s.viewed: // a string that no frozen view shares, as in put
+	case o.box == nil && o.epoch.number() >= s.viewed: // a string that no frozen view shares, as in put
 		s.undo.contents(k, o)
 		o.epoch = epoch
 	default:
@@ -254,23 +284,23 @@ func (s *State) clear(db int) {
 
 // fieldsExpire reports whether o is a hash with fields that expire.
 func (o *object) fieldsExpire() bool {
-	_, ok := o.val.(*value.ExpiringHash)
+	_, ok := o.val().(*value.ExpiringHash)
 	return ok
 }
 
 // late reports whether o has what is only known from LevelAnswers on.
 func (o *object) late() bool {
-	s, ok := o.val.(*value.Stream)
+	s, ok := o.val().(*value.Stream)
 	return ok && (s.Releases() || s.Producers.Has()) || o.fieldsExpire()
 }
 
 // expired reports whether the key or all of its fields have expired.
 func (o *object) expired(now int64) bool {
-	return o.expireAt != 0 && o.expireAt <= now || o.kind == kindHash && fieldsExpired(o, now)
+	return o.due != nil && o.due.At <= now || o.kind == kindHash && fieldsExpired(o, now)
 }
 
 func fieldsExpired(o *object, now int64) bool {
-	h, ok := o.val.(*value.ExpiringHash)
+	h, ok := o.val().(*value.ExpiringHash)
 	return ok && h.Gone(now)
 }
 
@@ -292,11 +322,12 @@ func (s *State) nextDue() (d *value.Deadline, db int) {
 
 // enter adds the deadlines of o, which a key holds now.
 func (k *keyspace) enter(o *object) {
-	if o.expireAt != 0 {
-		o.due = k.due.Add(o.expireAt, o.key)
+	if o.due != nil {
+		k.due.Add(o.due)
 	}
-	if h, ok := o.val.(*value.ExpiringHash); ok {
-		h.Next = k.hashes.Add(h.First(), o.key)
+	if h, ok := o.val().(*value.ExpiringHash); ok {
+		h.Next = &value.Deadline{At: h.First(), Key: o.key}
+		k.hashes.Add(h.Next)
 	}
 }
 
@@ -305,7 +336,7 @@ func (k *keyspace) leave(o *object) {
 	if o.due != nil {
 		k.due.Remove(o.due)
 	}
-	if h, ok := o.val.(*value.ExpiringHash); ok && h.Next != nil {
+	if h, ok := o.val().(*value.ExpiringHash); ok && h.Next != nil {
 		k.hashes.Remove(h.Next)
 		h.Next = nil
 	}
@@ -314,14 +345,14 @@ func (k *keyspace) leave(o *object) {
 // retime updates the deadline of a hash whose fields have changed. If no field expires any
 // more, the hash becomes a plain one.
 func (k *keyspace) retime(o *object) {
-	h, ok := o.val.(*value.ExpiringHash)
+	h, ok := o.val().(*value.ExpiringHash)
 	if !ok || h.Next == nil {
 		return
 	}
 	if h.Due.Size() == 0 {
 		k.hashes.Remove(h.Next)
 		plain := h.Hash
-		o.val = &plain
+		o.box = boxed(&plain)
 		return
 	}
 	if first := h.First(); first != h.Next.At {

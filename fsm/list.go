@@ -151,15 +151,16 @@ func (tx *Tx) popList(key []byte, count int64, front bool) []resp.Value {
 
 // chargeList counts the bytes of n elements at one end in a reply.
 func chargeList(d *value.List, r room, n int, front bool) {
-	walk, from := d.Each, 0
-	if !front {
-		walk, from = d.EachBack, d.Size()-1
-	}
-	walk(from, func(_ int, s string) bool {
+	take := func(_ int, s string) bool {
 		r.take(0, len(s))
 		n--
 		return n > 0
-	})
+	}
+	if front {
+		d.Each(0, take)
+	} else {
+		d.EachBack(d.Size()-1, take)
+	}
 }
 
 func llen(tx *Tx, args [][]byte) resp.Value {

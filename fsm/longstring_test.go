@@ -62,7 +62,7 @@ func (g *generator) stringCommand() []string {
 func plain(s *State) {
 	for db := range s.dbs {
 		for o := range s.dbs[db].all() {
-			if _, long := o.val.(*value.LongString); long {
+			if _, long := o.val().(*value.LongString); long {
 				s.dbs[db].own(s, []byte(o.key), o).setText(o.text().String())
 				s.settle()
 			}
@@ -105,7 +105,7 @@ func TestLongStringsUnseen(t *testing.T) {
 		}
 		for db := range parts.st.dbs {
 			for o := range parts.st.dbs[db].all() {
-				if _, long := o.val.(*value.LongString); long {
+				if _, long := o.val().(*value.LongString); long {
 					seen++
 				}
 			}

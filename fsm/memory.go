@@ -23,9 +23,9 @@ func (o *object) bytes() int {
 	case kindString, kindInteger:
 		return o.text().Len()
 	case kindClassic:
-		return len(o.val.(resp.Value).Append(nil, resp.Canonical))
+		return len(o.val().(resp.Value).Append(nil, resp.Canonical))
 	}
-	return o.val.(value.Container).Bytes()
+	return o.val().(value.Container).Bytes()
 }
 
 // An unsettled object was changed by the running command. Its keyspace still counts it

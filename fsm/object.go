@@ -35,7 +35,7 @@ const (
 // encodingOf returns the encoding that Redis would use. HSCAN and its kin depend on
 // it (see listed), also in scripts that write, so it can only change with the level.
 func encodingOf(o *object) string {
-	switch v := o.val.(type) {
+	switch v := o.val().(type) {
 	case *value.List:
 		return listEncoding(v)
 	case *value.Hash:
@@ -134,7 +134,7 @@ func objectHelp(*Tx, [][]byte) resp.Value {
 
 // chargeBytes charges for object.bytes, which encodes a classic value each time.
 func (tx *Tx) chargeBytes(o *object) {
-	if v, ok := o.val.(resp.Value); ok {
+	if v, ok := o.val().(resp.Value); ok {
 		tx.chargeNested(&v)
 	}
 }

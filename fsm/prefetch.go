@@ -65,32 +65,33 @@ func (p *prefetcher) add(k *keyspace, hash uint64) {
 
 // look reads the keys' buckets, then their slots, their objects and their names.
 func (p *prefetcher) look() {
-	const probes = 4
-	var tables [prefetchWidth][]slot
+	const probes = 8
+	var tables [prefetchWidth]*bucket
 	hashes := p.hashes[:p.n]
 	for i, hash := range hashes {
-		tables[i] = p.shards[i].of(hash).slots
+		tables[i] = p.shards[i].of(hash)
 	}
 	for i, hash := range hashes {
-		if t := tables[i]; t != nil {
-			p.sum += t[int(hash)&(len(t)-1)].tag
+		if t := tables[i]; t.slots != nil {
+			p.sum += t.slots[t.home(hash)].tag
 		}
 	}
 	found := make([]*object, 0, prefetchWidth)
 	for i, hash := range hashes {
-		for n, t := 0, tables[i]; n < probes && t != nil; n++ {
-			if s := t[(int(hash)+n)&(len(t)-1)]; s.tag == hash|usedSlot {
+		t := tables[i]
+		for n, at := 0, t.home(hash); n < probes && t.slots != nil; n, at = n+1, t.next(at) {
+			if s := t.slots[at]; s.tag == hash|usedSlot {
 				found = append(found, s.o)
 				break
 			}
 		}
 	}
 	for _, o := range found {
-		p.sum += uint64(len(o.key)) + uint64(o.kind) // its two ends
+		p.sum += uint64(o.kind)
 	}
 	for _, o := range found {
 		if o.key != "" {
-			p.sum += uint64(o.key[0])
+			p.sum += uint64(o.key[0]) + uint64(o.key[len(o.key)-1])
 		}
 	}
 	p.n = 0

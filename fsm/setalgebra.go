@@ -120,7 +120,7 @@ func keep(tx *Tx, event string, args [][]byte, op operation) resp.Value {
 		}
 		return resp.Int(0)
 	}
-	tx.put(args[1], &object{kind: kindSet, val: m})
+	tx.put(args[1], &object{kind: kindSet, box: boxed(m)})
 	tx.notify(notifySet, event, args[1])
 	return resp.Int(int64(m.Size()))
 }

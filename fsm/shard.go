@@ -25,7 +25,7 @@ const (
 // history, which differs between nodes: use shard.sorted wherever the order can be seen.
 // Epoch is State.freezes at the time when it was made or copied.
 type bucket struct {
-	slots []slot // a power of two, at least a quarter of them empty; nil if there are no keys
+	slots []slot // at least a fifth of them empty; nil if there are no keys
 	// far has the objects that found no free slot within maxProbe; nil for none. That does not
 	// happen by chance, but an attacker can compute keys with equal hashes.
 	far   map[string]slot
@@ -135,12 +135,30 @@ func (t *bucket) own(epoch uint32) {
 	}
 }
 
+// home returns the slot at which the search for a hash begins.
+func (t *bucket) home(hash uint64) int { return int(uint64(uint32(hash)) * uint64(len(t.slots)) >> 32) }
+
+// next returns the slot behind another. The first follows the last.
+func (t *bucket) next(i int) int {
+	if i++; i == len(t.slots) {
+		return 0
+	}
+	return i
+}
+
+// distance returns how many steps lead from one slot to another.
+func (t *bucket) distance(from, to int) int {
+	if to < from {
+		to += len(t.slots)
+	}
+	return to - from
+}
+
 // find returns the slot of a key, or the empty one that ends the search, or -1 if the
 // search ends after maxProbe slots. The bucket must have slots. Key is not copied.
 func (t *bucket) find(hash uint64, key []byte) int {
-	mask := len(t.slots) - 1
 	tag := hash | usedSlot
-	for n, i := 0, int(tag)&mask; n < maxProbe; n, i = n+1, (i+1)&mask {
+	for n, i := 0, t.home(tag); n < maxProbe; n, i = n+1, t.next(i) {
 		if s := &t.slots[i]; s.tag == 0 || s.tag == tag && s.o.key == string(key) {
 			return i
 		}
@@ -168,8 +186,8 @@ func (t *bucket) set(hash uint64, key []byte, o *object) (added bool) {
 		t.far[string(key)] = slot{s.tag, o}
 		return false
 	}
-	if 4*(t.size+1) > 3*len(t.slots) {
-		t.resize(max(minSlots, 2*len(t.slots)))
+	if 5*(t.size+1) > 4*len(t.slots) {
+		t.resize(max(minSlots, len(t.slots)*11/8))
 	}
 	i := t.find(hash, key)
 	if i < 0 {
@@ -187,8 +205,7 @@ func (t *bucket) set(hash uint64, key []byte, o *object) (added bool) {
 
 // put adds an object whose key is new.
 func (t *bucket) put(s slot) {
-	mask := len(t.slots) - 1
-	for n, i := 0, int(s.tag)&mask; n < maxProbe; n, i = n+1, (i+1)&mask {
+	for n, i := 0, t.home(s.tag); n < maxProbe; n, i = n+1, t.next(i) {
 		if t.slots[i].tag == 0 {
 			t.slots[i] = s
 			return
@@ -203,7 +220,6 @@ func (t *bucket) put(s slot) {
 // remove deletes a key, which must exist, and closes the gap in its run of slots. So a
 // search may end at the first empty slot.
 func (t *bucket) remove(hash uint64, key []byte) {
-	mask := len(t.slots) - 1
 	hole := t.find(hash, key)
 	t.size--
 	if hole < 0 || t.slots[hole].tag == 0 {
@@ -213,22 +229,23 @@ func (t *bucket) remove(hash uint64, key []byte) {
 		return
 	}
 	// No object is farther than maxProbe from its home slot.
-	for i := (hole + 1) & mask; t.slots[i].tag != 0 && (i-hole)&mask < maxProbe; i = (i + 1) & mask {
-		if home := int(t.slots[i].tag) & mask; (i-home)&mask >= (i-hole)&mask {
+	for i := t.next(hole); t.slots[i].tag != 0 && t.distance(hole, i) < maxProbe; i = t.next(i) {
+		if t.distance(t.home(t.slots[i].tag), i) >= t.distance(hole, i) {
 			t.slots[hole] = t.slots[i]
 			hole = i
 		}
 	}
 	t.slots[hole] = slot{}
 	if len(t.slots) > minSlots && 8*t.size < len(t.slots) {
-		t.resize(len(t.slots) / 2)
+		t.resize(max(minSlots, len(t.slots)/2))
 	}
 }
 
-// resize moves the objects to a table of n slots.
+// resize moves the objects to a table of n slots, or as many more as its memory has room for.
 func (t *bucket) resize(n int) {
 	old := t.slots
-	t.slots = make([]slot, n)
+	t.slots = slices.Grow([]slot(nil), n)
+	t.slots = t.slots[:cap(t.slots)]
 	for _, s := range old {
 		if s.tag != 0 {
 			t.put(s)

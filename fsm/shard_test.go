@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -62,6 +63,21 @@ func TestShard(t *testing.T) {
 				t.Errorf("%d keys, not %d", len(keys), len(want))
 			}
 		})
+	}
+}
+
+// TestBytesPerKey checks what a key takes besides its name and value, however full the tables are.
+func TestBytesPerKey(t *testing.T) {
+	if size := reflect.TypeFor[object]().Size(); size > 64 {
+		t.Errorf("an object has %d bytes", size)
+	}
+	var b bucket
+	for n := 1; n <= splitSize; n++ {
+		key := fmt.Sprint(n)
+		b.set(xxhash.Sum64String(key), []byte(key), &object{key: key})
+		if n > minSlots && cap(b.slots) > 2*n+2 {
+			t.Fatalf("%d keys have %d slots", n, cap(b.slots))
+		}
 	}
 }
 

@@ -123,7 +123,7 @@ func (s *State) TakeFlows() []Flow {
 func (o *object) queueLength() int {
 	switch o.kind {
 	case kindList, kindZSet, kindStream:
-		return o.val.(value.Container).Size()
+		return o.val().(value.Container).Size()
 	}
 	return 0
 }

@@ -78,10 +78,11 @@ func simpleMPop(tx *Tx, args [][]byte) resp.Value {
 func simpleSet(tx *Tx, args [][]byte) resp.Value {
 	o := tx.whole(args[2])
 	if len(args) == 4 {
-		var ok bool
-		if o.expireAt, ok = tx.after(args[3]); !ok {
+		at, ok := tx.after(args[3])
+		if !ok {
 			return errUnhandled
 		}
+		o.due = dueAt(at, "")
 	}
 	tx.put(args[1], o)
 	tx.notify(notifyString, "set", args[1])
@@ -112,7 +113,7 @@ func simpleGetSet(tx *Tx, args [][]byte) resp.Value {
 // putOver makes a key, which holds o or nothing, hold another value for as long.
 func (tx *Tx) putOver(key []byte, o, next *object) {
 	if o != nil {
-		next.expireAt = o.expireAt
+		next.due = o.due
 	}
 	tx.put(key, next)
 	tx.notify(notifyString, "set", key)
@@ -126,7 +127,7 @@ func (tx *Tx) setAll(pairs [][]byte, at int64) resp.Value {
 	tx.charge(cost.Times(len(pairs)/2, cost.Insert))
 	for i := 0; i < len(pairs); i += 2 {
 		o := tx.single(pairs[i+1])
-		o.expireAt = at
+		o.due = dueAt(at, "")
 		tx.put(pairs[i], o)
 		tx.notify(notifyString, "set", pairs[i])
 	}

@@ -32,7 +32,7 @@ var (
 // schedule returns the schedule, or nil if it is empty.
 func (s *State) schedule() *value.SortedSet {
 	if o := s.dbs[scheduleDB].get(scheduleKey); o != nil {
-		return o.val.(*value.SortedSet)
+		return o.val().(*value.SortedSet)
 	}
 	return nil
 }
@@ -42,11 +42,11 @@ func (s *State) changeSchedule() *value.SortedSet {
 	k := &s.dbs[scheduleDB]
 	o := k.get(scheduleKey)
 	if o == nil {
-		o, _ = k.put(s, scheduleKey, &object{kind: kindZSet, val: value.NewSortedSet(s.epoch)})
+		o, _ = k.put(s, scheduleKey, &object{kind: kindZSet, box: boxed(value.NewSortedSet(s.epoch))})
 	} else {
 		o = k.own(s, scheduleKey, o)
 	}
-	return o.val.(*value.SortedSet)
+	return o.val().(*value.SortedSet)
 }
 
 func (tx *Tx) dropSchedule() {

@@ -101,7 +101,7 @@ func simpleSPop(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 		list := room.members(m)
 		if len(list) > 0 {
 			next := none(kindSet)
-			next.expireAt = tx.get(args[1]).expireAt
+			next.due = tx.get(args[1]).due
 			tx.put(args[1], next)
 			tx.notify(notifySet, "spop", args[1])
 		}
@@ -157,13 +157,13 @@ func simpleStore(op operation, event string) func(*Tx, [][]byte) resp.Value {
 		if tx.get(args[2]) == nil && string(args[1]) != string(args[2]) {
 			return errUnhandled // as in simpledb, which creates only the other missing sets
 		}
-		next := &object{kind: kindSet, val: op(tx, tx.st.epoch, sets[1:])}
-		size := next.val.(*value.Set).Size()
+		next := &object{kind: kindSet, box: boxed(op(tx, tx.st.epoch, sets[1:]))}
+		size := next.val().(*value.Set).Size()
 		if size == 0 {
 			next = none(kindSet)
 		}
 		if o := tx.get(args[1]); o != nil {
-			next.expireAt = o.expireAt
+			next.due = o.due
 		}
 		tx.put(args[1], next)
 		tx.notify(notifySet, event, args[1])

@@ -31,7 +31,7 @@ var simpleKinds = []struct {
 func none(k kind) *object {
 	for _, row := range simpleKinds {
 		if row.kind == k {
-			return &object{kind: kindClassic, val: resp.Value{Kind: row.empty}}
+			return &object{kind: kindClassic, box: boxed(resp.Value{Kind: row.empty})}
 		}
 	}
 	panic("a kind that simpledb has not")
@@ -40,7 +40,7 @@ func none(k kind) *object {
 // emptyKind returns the kind of the empty container in o, if it has one, and how clients
 // see it.
 func (o *object) emptyKind() (k kind, shown resp.Value, ok bool) {
-	if v, is := o.val.(resp.Value); is && len(v.Elems) == 0 {
+	if v, is := o.val().(resp.Value); is && len(v.Elems) == 0 {
 		for _, row := range simpleKinds {
 			if row.empty == v.Kind {
 				return row.kind, resp.Value{Kind: row.shown}, true
@@ -66,9 +66,9 @@ func (tx *Tx) leave(key []byte, k kind) {
 		}
 		return
 	}
-	if c, ok := o.val.(value.Container); ok && c.Size() == 0 {
+	if c, ok := o.val().(value.Container); ok && c.Size() == 0 {
 		next := none(k)
-		next.expireAt = o.expireAt
+		next.due = o.due
 		tx.put(key, next)
 	}
 }
@@ -119,7 +119,7 @@ func (tx *Tx) asPlain(v resp.Value) string {
 // single returns an object with an argument as one value, whatever its type.
 func (tx *Tx) single(arg []byte) *object {
 	if len(arg) > 0 && arg[0] == 0 {
-		return &object{kind: kindClassic, val: tx.plain(arg)}
+		return &object{kind: kindClassic, box: boxed(tx.plain(arg))}
 	}
 	tx.charge(cost.Made(len(arg)))
 	if _, ok := num.Parse(arg); ok {
@@ -161,7 +161,7 @@ func (tx *Tx) whole(arg []byte) *object {
 			c.Put(elem, tx.asPlain(v.Elems[i]))
 		}
 	}
-	return &object{kind: k, val: made}
+	return &object{kind: k, box: boxed(made)}
 }
 
 // held returns the value of o as clients of simpledb see it. The caller has counted one
@@ -170,7 +170,7 @@ func (r *room) held(o *object) resp.Value {
 	if o == nil {
 		return resp.Nil
 	}
-	switch c := o.val.(type) {
+	switch c := o.val().(type) {
 	case resp.Value:
 		if _, shown, ok := o.emptyKind(); ok {
 			return shown

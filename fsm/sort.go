@@ -87,7 +87,7 @@ func sortKey(tx *Tx, args [][]byte) resp.Value {
 	}
 	elems := []string{}
 	if o != nil {
-		n := o.val.(value.Container).Size()
+		n := o.val().(value.Container).Size()
 		from, to := opt.limits(n)
 		if keep {
 			elems = inOrder(tx, o, opt.desc, from, to)
@@ -141,7 +141,7 @@ func inOrder(tx *Tx, o *object, back bool, from, to int) []string {
 		elems = append(elems, s)
 		return len(elems) < to-from
 	}
-	switch c := o.val.(type) {
+	switch c := o.val().(type) {
 	case *value.List:
 		if back {
 			c.EachBack(c.Size()-1-from, add)
@@ -299,7 +299,7 @@ func (tx *Tx) storeSorted(elems []string, opt *sortOptions) resp.Value {
 		}
 		return resp.Int(0)
 	}
-	tx.put(opt.store, &object{kind: kindList, val: d})
+	tx.put(opt.store, &object{kind: kindList, box: boxed(d)})
 	tx.notify(notifyList, "sortstore", opt.store)
 	return resp.Int(int64(d.Size()))
 }

@@ -25,7 +25,7 @@ func setOf(n int) *Tx {
 	for i := range n {
 		z.Put(memberName(i, n), float64(i))
 	}
-	tx.put([]byte("z"), &object{kind: kindZSet, val: z})
+	tx.put([]byte("z"), &object{kind: kindZSet, box: boxed(z)})
 	return tx
 }
 

@@ -53,6 +53,7 @@ type State struct {
 	flowing    bool         // collect flows
 	machine    lua.Machine  // of scripts that Apply runs
 	typed      []bool       // reused by Apply
+	previous   *Command     // the command applied last, which is likely to come again
 	argv       [][]byte
 	unsettled  []unsettled // changed by the running command
 	skipped    []uint64    // indexes of skipped entries, see skip.go
@@ -219,7 +220,7 @@ func (s *State) removeDue() {
 func (s *State) removeExpired(db int, o *object) {
 	s.gone(db, o.key, o)
 	s.expire(db, o.key)
-	if o.expireAt != 0 && o.expireAt <= s.now {
+	if o.expireAt() != 0 && o.expireAt() <= s.now {
 		s.expired++
 		s.notify(db, notifyExpired, "expired", o.key)
 		return
@@ -234,7 +235,7 @@ func (s *State) removeFields(db int, o *object, most int) int {
 	s.touch(db, o.key)
 	k := &s.dbs[db]
 	o = k.own(s, []byte(o.key), o)
-	n := o.val.(*value.ExpiringHash).Expire(s.now, most)
+	n := o.val().(*value.ExpiringHash).Expire(s.now, most)
 	s.settle()
 	s.notify(db, notifyHash, "hexpired", o.key)
 	return n

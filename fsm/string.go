@@ -54,7 +54,7 @@ func (o *object) weigh() (values, bytes int) {
 	case o == nil:
 		return 1, 0
 	case o.kind == kindClassic:
-		return weigh(o.val.(resp.Value))
+		return weigh(o.val().(resp.Value))
 	}
 	return 1, o.text().Len()
 }
@@ -86,7 +86,7 @@ func (tx *Tx) answer(o *object) resp.Value {
 	case o == nil:
 		return resp.Nil
 	case o.kind == kindClassic:
-		return o.val.(resp.Value)
+		return o.val().(resp.Value)
 	case isString(o):
 		t := o.text()
 		return resp.Str(tx.flat(t, 0, t.Len()))
@@ -126,7 +126,7 @@ func mget(tx *Tx, args [][]byte) resp.Value {
 // putString stores an argument at a key.
 func (tx *Tx) putString(key, value []byte, expireAt int64) {
 	tx.charge(cost.Insert + cost.Made(len(value)))
-	tx.put(key, &object{str: tx.keep(value), expireAt: expireAt})
+	tx.put(key, &object{str: tx.keep(value), due: dueAt(expireAt, "")})
 }
 
 // setWords are the options of SET that take no time. Those from LevelAnswers on come last.
@@ -165,7 +165,7 @@ func set(tx *Tx, args [][]byte) resp.Value {
 	}
 	expires := at != 0
 	if opt.has("KEEPTTL") && old != nil {
-		at = old.expireAt
+		at = old.expireAt()
 	}
 	tx.putString(args[1], args[2], at)
 	tx.notify(notifyString, "set", args[1])
@@ -241,7 +241,7 @@ func getEX(tx *Tx, args [][]byte) resp.Value {
 	case at != 0:
 		tx.expire(args[1], at)
 		tx.notify(notifyGeneric, "expire", args[1])
-	case opt.has("PERSIST") && o.expireAt != 0:
+	case opt.has("PERSIST") && o.expireAt() != 0:
 		tx.expire(args[1], 0)
 		tx.notify(notifyGeneric, "persist", args[1])
 	}
@@ -306,7 +306,7 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 		until := at
 		if opt.has("KEEPTTL") {
 			if old := tx.get(pairs[i]); old != nil {
-				until = old.expireAt
+				until = old.expireAt()
 			}
 		}
 		tx.putString(pairs[i], pairs[i+1], until)

@@ -61,6 +61,9 @@ func (tx *Tx) peek(key []byte) *object {
 	tx.charge(cost.Lookup + cost.Read(len(key)))
 	o := tx.keys().get(key)
 	if o == nil || !o.expired(tx.now) {
+		if tx.write { // reads run side by side
+			tx.keys().last = o
+		}
 		tx.looked.count(o != nil)
 		return o
 	}
@@ -120,11 +123,9 @@ func (tx *Tx) expire(key []byte, at int64) {
 	o := tx.own(key, k.get(key))
 	if o.due != nil {
 		k.due.Remove(o.due)
-		o.due = nil
 	}
-	o.expireAt = at
-	if at != 0 {
-		o.due = k.due.Add(at, string(key))
+	if o.due = dueAt(at, o.key); o.due != nil {
+		k.due.Add(o.due)
 	}
 }
 
@@ -162,7 +163,7 @@ func (tx *Tx) value(args [][]byte, i int) (*object, resp.Value) {
 	}
 	values, _ := weigh(v)
 	tx.charge(cost.Times(values, cost.Lookup))
-	return &object{kind: kindClassic, val: v}, resp.Nil
+	return &object{kind: kindClassic, box: boxed(v)}, resp.Nil
 }
 
 // chance is a deterministic random number generator, splitmix64. Its numbers must stay as

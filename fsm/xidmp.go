@@ -109,7 +109,7 @@ func (tx *Tx) sentBefore(key []byte, s *value.Stream, m *message) (id value.Stre
 		return id, false
 	}
 	if id, ok = s.Producers.Entry(value.Name(m.producer), value.Name(m.id), tx.now); ok {
-		tx.own(key, tx.keys().get(key)).val.(*value.Stream).Producers.Duplicates++
+		tx.own(key, tx.keys().get(key)).val().(*value.Stream).Producers.Duplicates++
 	}
 	return id, ok
 }
@@ -173,7 +173,7 @@ func xcfgset(tx *Tx, args [][]byte) resp.Value {
 	case !ok:
 		return errNoSuchKey
 	}
-	p := &tx.own(args[1], tx.keys().get(args[1])).val.(*value.Stream).Producers
+	p := &tx.own(args[1], tx.keys().get(args[1])).val().(*value.Stream).Producers
 	p.Configure(cmp.Or(duration, p.Duration, value.SentDuration), int(cmp.Or(maxSize, int64(p.MaxSize), value.SentMaxSize)))
 	return resp.OK
 }

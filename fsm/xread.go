@@ -238,7 +238,7 @@ func xreadGroup(tx *Tx, args [][]byte) resp.Value {
 // editGroup returns a group, which must exist, for changing. It signals nothing, since no
 // blocked client waits for that.
 func (tx *Tx) editGroup(key, group []byte) (*value.Stream, *value.Group) {
-	s := tx.own(key, tx.keys().get(key)).val.(*value.Stream)
+	s := tx.own(key, tx.keys().get(key)).val().(*value.Stream)
 	return s, s.EditGroup(value.Name(group))
 }
 

@@ -217,7 +217,7 @@ func storeScored(tx *Tx, event string, key []byte, items []value.Item) resp.Valu
 		tx.charge(cost.Read(len(it.Member)))
 		z.Insert(it)
 	}
-	tx.put(key, &object{kind: kindZSet, val: z})
+	tx.put(key, &object{kind: kindZSet, box: boxed(z)})
 	tx.notify(notifyZSet, event, key)
 	return resp.Int(int64(len(items)))
 }

@@ -130,7 +130,7 @@ func sourceAt(tx *Tx, key []byte) (scoreSource, resp.Value) {
 		tx.missing(key)
 	}
 	if o := tx.peek(key); o != nil && o.kind == kindSet {
-		return scoreSource{set: o.val.(*value.Set), weight: 1}, resp.Nil
+		return scoreSource{set: o.val().(*value.Set), weight: 1}, resp.Nil
 	}
 	z, fail := membersAt(tx, key)
 	return scoreSource{zset: z, weight: 1}, fail

@@ -17,9 +17,9 @@ const (
 	// quietBytes is how much may be allocated between two checks that find no work. An idle
 	// leader's messages take a third of it.
 	quietBytes = 4 << 20
-	// worthwhile is how much memory there must be to give back; an eighth of the data, if
+	// worthwhile is how much memory there must be to give back; a sixteenth of the data, if
 	// that is more.
-	worthwhile = 32 << 20
+	worthwhile = 8 << 20
 )
 
 // The order of the metrics that are read from the runtime.
@@ -65,7 +65,7 @@ func (q *quiet) look() bool {
 	q.looks++
 	live := sample(sampleLive)
 	garbage := max(sample(sampleObjects), live) - live
-	if q.looks <= quietFor || garbage+sample(sampleFree) < max(worthwhile, live/8) {
+	if q.looks <= quietFor || garbage+sample(sampleFree) < max(worthwhile, live/16) {
 		return false
 	}
 	debug.FreeOSMemory()

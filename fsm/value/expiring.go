@@ -34,11 +34,7 @@ func (d *Deadlines) First() *Deadline {
 }
 
 // Add enters a deadline. It must not be changed but by Move.
-func (d *Deadlines) Add(at int64, key string) *Deadline {
-	e := &Deadline{At: at, Key: key}
-	heap.Push(&d.heap, e)
-	return e
-}
+func (d *Deadlines) Add(e *Deadline) { heap.Push(&d.heap, e) }
 
 // Move gives a deadline another time.
 func (d *Deadlines) Move(e *Deadline, at int64) {

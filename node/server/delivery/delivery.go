@@ -8,6 +8,7 @@ package delivery
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -228,6 +229,7 @@ func add(g *fsm.Group, name string, numbers []uint64) {
 	if len(numbers) == 0 {
 		return
 	}
+	slices.Sort(numbers) // else each node would
 	args := make([][]byte, 1, 1+len(numbers))
 	digits := make([]byte, 0, 10*len(numbers))
 	for _, n := range numbers {
