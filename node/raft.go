@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"net"
 	"runtime"
 	"strconv"
 	"sync"
@@ -77,15 +78,18 @@ const messageTimeout = 10 * time.Second
 // raftTransport connects raft with the other nodes, over the peer port. It sends entries once
 // started is closed.
 func (n *Node) raftTransport(started <-chan struct{}) identified {
-	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream:                  streamLayer{n.mux.Raft(), n.mux, peerAddr(n.addresses.peer)},
-		MaxPool:                 3,
-		Timeout:                 messageTimeout,
-		Logger:                  logging.HCLog(n.cfg.Log),
-		MsgpackUseNewTimeFormat: true,
-	})
+	open := func(l net.Listener, pool int) *raft.NetworkTransport {
+		return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+			Stream:                  streamLayer{l, n.mux, peerAddr(n.addresses.peer)},
+			MaxPool:                 pool,
+			Timeout:                 messageTimeout,
+			Logger:                  logging.HCLog(n.cfg.Log),
+			MsgpackUseNewTimeFormat: true,
+		})
+	}
+	network := open(n.mux.Raft(), 3)
 	return identified{
-		NetworkTransport: network, started: started, committable: n.dir.Committable, complete: n.completeEntries, level: n.Level,
+		NetworkTransport: network, rare: open(make(noListener), 0), started: started, committable: n.dir.Committable, complete: n.completeEntries, level: n.Level,
 		sender: &appends.Sender{Dial: n.dialAppends, Timeout: messageTimeout}, requests: n.mux.Appends(), pacer: &appends.Pacer{Voters: n.otherVoters},
 		intake: n.newIntake(network.Consumer()), beats: newBeats(min(n.cfg.HeartbeatTimeout/5, maxBeatRest)),
 	}

@@ -23,6 +23,10 @@ import (
 // voter that lost its disk would vote a second time.
 type identified struct {
 	*raft.NetworkTransport
+	// rare makes a connection for each vote, handover and snapshot. One that was kept since the last
+	// may have broken meanwhile, and raft would learn that only by losing the message.
+	rare *raft.NetworkTransport
+
 	started     <-chan struct{}     // closed once the node has its raft
 	committable func(uint64) uint64 // see store.Dir.Committable
 	complete    func(raft.ServerID, *raft.AppendEntriesRequest)
@@ -48,6 +52,7 @@ func (t identified) Close() error {
 	t.intake.close()
 	t.requests.Close()
 	t.sender.Close()
+	t.rare.Close()
 	return t.NetworkTransport.Close()
 }
 
@@ -181,22 +186,22 @@ func (t identified) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (ra
 
 // RequestVote implements raft.Transport.
 func (t identified) RequestVote(id raft.ServerID, addr raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	return t.NetworkTransport.RequestVote(id, at(id, addr), req, resp)
+	return t.rare.RequestVote(id, at(id, addr), req, resp)
 }
 
 // RequestPreVote implements raft.WithPreVote.
 func (t identified) RequestPreVote(id raft.ServerID, addr raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	return t.NetworkTransport.RequestPreVote(id, at(id, addr), req, resp)
+	return t.rare.RequestPreVote(id, at(id, addr), req, resp)
 }
 
 // InstallSnapshot implements raft.Transport.
 func (t identified) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	return t.NetworkTransport.InstallSnapshot(id, at(id, addr), req, resp, data)
+	return t.rare.InstallSnapshot(id, at(id, addr), req, resp, data)
 }
 
 // TimeoutNow implements raft.Transport.
 func (t identified) TimeoutNow(id raft.ServerID, addr raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
-	return t.NetworkTransport.TimeoutNow(id, at(id, addr), req, resp)
+	return t.rare.TimeoutNow(id, at(id, addr), req, resp)
 }
 
 // streamLayer gives raft its connections. It implements raft.StreamLayer.
@@ -217,6 +222,13 @@ func (s streamLayer) Dial(target raft.ServerAddress, timeout time.Duration) (net
 
 // Addr implements net.Listener with the address that other nodes know.
 func (s streamLayer) Addr() net.Addr { return s.self }
+
+// noListener is the listener of a transport that only sends. It must be closed once.
+type noListener chan struct{}
+
+func (l noListener) Accept() (net.Conn, error) { <-l; return nil, net.ErrClosed }
+func (l noListener) Close() error              { close(l); return nil }
+func (l noListener) Addr() net.Addr            { return nil }
 
 // A peerAddr is an address as configured, with a name that others resolve. A net.TCPAddr
 // could only hold an IP address.

@@ -84,3 +84,21 @@ func TestHandover(t *testing.T) {
 		t.Errorf("a handover to a node that is down: %v", err)
 	}
 }
+
+// TestHandoverAfterRestart hands over to a node that was restarted since the leader last asked it to
+// lead, or for its vote. The first try must work.
+func TestHandoverAfterRestart(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, nil)
+	c.raised()
+	leader := c.settled()
+	other := c.others(leader)[0]
+	c.lead(other)
+	c.lead(leader)
+	other.stop()
+	other.start()
+	c.sameState()
+	if err := leader.Transfer(t.Context(), other.host); err != nil && strings.Contains(err.Error(), "cannot be asked") {
+		t.Fatal(err)
+	}
+}
