@@ -37,6 +37,7 @@ type quiet struct {
 	samples   []metrics.Sample
 	allocated uint64 // at the last check
 	looks     int    // in a row without work
+	idle      uint64 // allocated in those, since memory was given back
 }
 
 func newQuiet() *quiet {
@@ -58,16 +59,20 @@ func (q *quiet) run(ctx context.Context) {
 func (q *quiet) look() bool {
 	metrics.Read(q.samples)
 	sample := func(i int) uint64 { return q.samples[i].Value.Uint64() }
-	if sample(sampleAllocated)-q.allocated > quietBytes {
-		q.looks = 0
+	made := sample(sampleAllocated) - q.allocated
+	if q.idle += made; made > quietBytes {
+		q.looks, q.idle = 0, 0
 	}
 	q.allocated = sample(sampleAllocated)
 	q.looks++
 	live := sample(sampleLive)
 	garbage := max(sample(sampleObjects), live) - live
-	if q.looks <= quietFor || garbage+sample(sampleFree) < max(worthwhile, live/16) {
+	// What heartbeats leave comes back at once, and would cause a collection every few seconds.
+	least := max(worthwhile, live/16)
+	if q.looks <= quietFor || garbage+sample(sampleFree) < least+min(q.idle, 3*least) {
 		return false
 	}
+	q.idle = 0
 	debug.FreeOSMemory()
 	return true
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"runtime"
+	"runtime/debug"
 	"runtime/metrics"
 	"testing"
 )
@@ -33,6 +34,23 @@ func TestQuiet(t *testing.T) {
 		t.Error("memory was given back again")
 	}
 }
+
+// TestQuietIdle makes as little garbage between looks as an idle node does, which is not worth a
+// collection every few seconds.
+func TestQuietIdle(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	debug.FreeOSMemory()
+	q := newQuiet()
+	q.look()
+	for made := 0; made < 2*worthwhile; made += quietBytes / 4 {
+		sink = make([]byte, quietBytes/4)
+		if q.look() {
+			t.Fatalf("memory was given back after %d bytes", made)
+		}
+	}
+}
+
+var sink []byte
 
 //go:noinline
 func waste() {
