@@ -156,7 +156,7 @@ func chargeList(d *value.List, r room, n int, front bool) {
 		n--
 		return n > 0
 	}
-	if front {
+	if front { // called directly, or each pop would allocate r
 		d.Each(0, take)
 	} else {
 		d.EachBack(d.Size()-1, take)

@@ -86,7 +86,7 @@ func TestHandover(t *testing.T) {
 }
 
 // TestHandoverAfterRestart hands over to a node that was restarted since the leader last asked it to
-// lead, or for its vote. The first try must work.
+// lead, or for its vote. No try may fail to reach it; a busy machine may need several.
 func TestHandoverAfterRestart(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
@@ -98,7 +98,10 @@ func TestHandoverAfterRestart(t *testing.T) {
 	other.stop()
 	other.start()
 	c.sameState()
-	if err := leader.Transfer(t.Context(), other.host); err != nil && strings.Contains(err.Error(), "cannot be asked") {
-		t.Fatal(err)
-	}
+	until(t, "a handover", func() bool {
+		if err := c.settled().Transfer(t.Context(), other.host); err != nil && strings.Contains(err.Error(), "cannot be asked") {
+			t.Fatal(err)
+		}
+		return other.Leads()
+	})
 }

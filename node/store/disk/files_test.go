@@ -103,6 +103,7 @@ func TestAppendsAreRead(t *testing.T) {
 				t.Fatal(err)
 			}
 			spoil(f)
+			opensDirect := f.direct != nil
 			for len(want) < testSize/2 {
 				from := max(len(want)-block, 0)
 				want = write(t, f, want, random, len(want)+1)
@@ -114,6 +115,9 @@ func TestAppendsAreRead(t *testing.T) {
 				if _, failed := reader.ReadAt(got, int64(from)); err != nil || failed != nil || !bytes.Equal(got, want[from:]) {
 					t.Fatalf("%T does not read bytes %d to %d: %v, %v", reader, from, len(want), err, failed)
 				}
+			}
+			if name == "direct" && opensDirect && f.direct == nil {
+				t.Error("a direct write was refused, and appends go through the kernel's cache")
 			}
 		})
 	}
