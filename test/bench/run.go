@@ -35,6 +35,9 @@ type step struct {
 	do    func(ctx context.Context) error
 }
 
+// muchSteal is the percentage of stolen time from which a step gets a warning.
+const muchSteal = 10
+
 // all does the steps, whether or not those before them failed, unless ctx ends.
 func (b *bench) all(ctx context.Context, steps []step) {
 	var takes time.Duration
@@ -42,17 +45,24 @@ func (b *bench) all(ctx context.Context, steps []step) {
 		takes += s.takes
 	}
 	b.say("%d steps, about %v", len(steps), takes.Round(time.Second))
+	first := ticksNow()
 	for i, s := range steps {
 		if ctx.Err() != nil {
 			b.fail("the run", ctx.Err())
 			return
 		}
 		b.say("step %d of %d: %s, about %v", i+1, len(steps), s.name, s.takes.Round(time.Second))
+		before := ticksNow()
 		one, cancel := context.WithTimeout(ctx, 3*s.takes+2*time.Minute)
 		if err := errors.Join(b.rest(one), s.do(one)); err != nil {
 			b.fail(s.name, err)
 		}
 		cancel()
+		now := ticksNow()
+		if steal := now.stealSince(before); steal >= muchSteal {
+			b.say("the host of this virtual machine took %.0f %% of its processor time in this step: do not trust its figures", steal)
+		}
+		b.run.Steal = now.stealSince(first)
 		if err := b.save(); err != nil {
 			b.fail("results", err)
 		}

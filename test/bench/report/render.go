@@ -59,7 +59,11 @@ func replace(page, name, text string) (string, error) {
 // about says when, where and with what the run was made.
 func (r *Run) about() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Commit %s, %s, %.0f minutes; %s. %d rounds, %.1f s for each cell, or more.\n\n", r.Commit, r.Began, r.Minutes, r.Machine, r.Rounds, r.Seconds)
+	fmt.Fprintf(&b, "Commit %s, %s, %.0f minutes; %s. %d rounds, %.1f s for each cell, or more.", r.Commit, r.Began, r.Minutes, r.Machine, r.Rounds, r.Seconds)
+	if r.Steal >= 1 {
+		fmt.Fprintf(&b, " The machine's host took %.0f %% of its processor time.", r.Steal)
+	}
+	b.WriteString("\n\n")
 	for _, p := range r.Peers {
 		fmt.Fprintf(&b, "- **%s**: %s", p.Name, p.What)
 		if v := r.Versions[p.Name]; v != "" {

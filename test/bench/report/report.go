@@ -17,6 +17,7 @@ type Run struct {
 	Began    string            `json:"began"`   // RFC 3339
 	Minutes  float64           `json:"minutes"` // that it took
 	Machine  string            `json:"machine"`
+	Steal    float64           `json:"steal"` // percent of the processors' time that a virtual machine's host took
 	Versions map[string]string `json:"versions"`
 	Rounds   int               `json:"rounds"`
 	Seconds  float64           `json:"seconds"` // of each cell in each round
