@@ -127,7 +127,8 @@ func (k *killer) restart(node *cluster.Node) {
 func (k *killer) killClient(wires []*wire) {
 	c := k.cluster.Nodes[k.nodeOf(wires[0])].Client()
 	defer c.Close()
-	c.ClientKillByFilter(context.Background(), "ADDR", wires[0].conn.LocalAddr().String())
+	conn := wires[0].conn // another may go from the same port to another node
+	c.ClientKillByFilter(context.Background(), "ADDR", conn.LocalAddr().String(), "LADDR", conn.RemoteAddr().String())
 }
 
 func (k *killer) nodeOf(w *wire) int {

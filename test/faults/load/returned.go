@@ -125,7 +125,8 @@ func (q *returned) pop(c, killer *client, over *line, command []string) {
 func (q *returned) end(c, killer *client) {
 	switch c.rand.IntN(3) {
 	case 0:
-		killer.do("CLIENT", "KILL", "ADDR", c.conn.LocalAddr().String())
+		// ADDR alone is not one connection: another may go from the same port to another node.
+		killer.do("CLIENT", "KILL", "ADDR", c.conn.LocalAddr().String(), "LADDR", c.conn.RemoteAddr().String())
 	case 1:
 		c.conn.(interface{ CloseWrite() error }).CloseWrite()
 	case 2:
