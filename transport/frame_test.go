@@ -91,11 +91,11 @@ func TestGarbage(t *testing.T) {
 			"unknown kind": append(hello, header(0, 99)...),
 			"not a call":   append(hello, header(0, frameReply)...),
 		} {
-			conn, err := client.Dial(within(t, 5*time.Second), at)
+			conn, err := client.Dial(guarded(t), at)
 			if err != nil {
 				t.Fatal(err)
 			}
-			conn.SetDeadline(time.Now().Add(2 * time.Second)) // less than DeadAfter
+			conn.SetDeadline(time.Now().Add(hangGuard)) // less than DeadAfter
 			conn.Write(sent)
 			_, err = io.Copy(io.Discard, conn)
 			if timeout, ok := err.(net.Error); ok && timeout.Timeout() {
@@ -103,7 +103,7 @@ func TestGarbage(t *testing.T) {
 			}
 			conn.Close()
 		}
-		if _, err := c.Link(at).Call(within(t, 5*time.Second), []byte("x")); err != nil {
+		if _, err := c.Link(at).Call(guarded(t), []byte("x")); err != nil {
 			t.Fatal(err)
 		}
 	})

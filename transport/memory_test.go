@@ -162,8 +162,8 @@ func TestMemoryKill(t *testing.T) {
 func TestPartitionedLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemory()
-		s := listen(t, m.Host("a"), "a:1", Options{})
-		c := listen(t, m.Host("b"), "b:1", Options{})
+		s := listenAsIs(t, m.Host("a"), "a:1", Options{})
+		c := listenAsIs(t, m.Host("b"), "b:1", Options{})
 		ended := make(chan time.Time, 1)
 		s.Serve(func(ctx context.Context, req []byte) ([]byte, error) {
 			if string(req) == "hang" {
@@ -213,8 +213,8 @@ func TestPartitionedLink(t *testing.T) {
 func TestWithdraw(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemory()
-		s := listen(t, m.Host("a"), "a:1", Options{})
-		c := listen(t, m.Host("b"), "b:1", Options{})
+		s := listenAsIs(t, m.Host("a"), "a:1", Options{})
+		c := listenAsIs(t, m.Host("b"), "b:1", Options{})
 		s.Serve(echo)
 		l := c.Link("a:1")
 		if _, err := l.Call(context.Background(), nil); err != nil {
@@ -242,8 +242,8 @@ func TestWithdraw(t *testing.T) {
 func TestServeLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemory()
-		s := listen(t, m.Host("a"), "a:1", Options{})
-		c := listen(t, m.Host("b"), "b:1", Options{})
+		s := listenAsIs(t, m.Host("a"), "a:1", Options{})
+		c := listenAsIs(t, m.Host("b"), "b:1", Options{})
 		time.AfterFunc(time.Second, func() { s.Serve(echo) })
 		if _, err := c.Link("a:1").Call(context.Background(), nil); err != nil {
 			t.Fatal(err)
@@ -255,7 +255,7 @@ func TestServeLate(t *testing.T) {
 func TestHelloTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemory()
-		listen(t, m.Host("a"), "a:1", Options{})
+		listenAsIs(t, m.Host("a"), "a:1", Options{})
 		conn, err := m.Host("b").Dial(context.Background(), "a:1")
 		if err != nil {
 			t.Fatal(err)

@@ -44,7 +44,7 @@ func (l *lines) String() string {
 // await fails the test unless the log says something soon.
 func (l *lines) await(t *testing.T, text string) {
 	t.Helper()
-	for end := time.Now().Add(5 * time.Second); !strings.Contains(l.String(), text); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(hangGuard); !strings.Contains(l.String(), text); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Errorf("no %q in the log: %s", text, l)
 			return
@@ -104,7 +104,7 @@ func TestProof(t *testing.T) {
 						s.Serve(strictly(t))
 					}
 					at := s.Addr().String()
-					_, err := c.Link(at).Call(within(t, 5*time.Second), []byte("x"))
+					_, err := c.Link(at).Call(guarded(t), []byte("x"))
 					if (err == nil) != fine {
 						t.Fatalf("call: %v", err)
 					}
@@ -117,7 +117,7 @@ func TestProof(t *testing.T) {
 							accepted <- conn
 						}
 					}()
-					conn, err := c.DialRaft(within(t, 5*time.Second), at, "")
+					conn, err := c.DialRaft(guarded(t), at, "")
 					if (err == nil) != fine {
 						t.Fatalf("raft: %v", err)
 					}
@@ -192,7 +192,7 @@ func TestProofReplayed(t *testing.T) {
 	})
 	p := relay(t, s.Addr().String(), straight)
 	c := listen(t, TCP{}, "127.0.0.1:0", Options{Secrets: knowing(ourSecret)})
-	if _, err := c.Link(p.addr).Call(within(t, 5*time.Second), []byte("x")); err != nil {
+	if _, err := c.Link(p.addr).Call(guarded(t), []byte("x")); err != nil {
 		t.Fatal(err)
 	}
 	<-calls
@@ -204,8 +204,9 @@ func TestProofReplayed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(5 * time.Second))
+	conn.SetDeadline(time.Now().Add(hangGuard))
 	conn.Write(recorded)
+	conn.(*net.TCPConn).CloseWrite() // the mux keeps a refused connection until its peer ends it
 	answer, _ := io.ReadAll(conn)
 	if len(answer) < 2+nonceSize || answer[0] != helloChallenge || answer[1+nonceSize] != helloRefused || len(calls) > 0 {
 		t.Fatalf("the replay was answered %q, %d calls", answer, len(calls))
@@ -242,7 +243,7 @@ func TestProofReflected(t *testing.T) {
 	}()
 	var heard lines
 	c := listen(t, TCP{}, "127.0.0.1:0", Options{Secrets: knowing(ourSecret), Logger: heard.logger()})
-	if _, err = c.Link(ln.Addr().String()).Call(within(t, 5*time.Second), []byte("x")); !errors.Is(err, errFalseAnswer) {
+	if _, err = c.Link(ln.Addr().String()).Call(guarded(t), []byte("x")); !errors.Is(err, errFalseAnswer) {
 		t.Fatal(err)
 	}
 	heard.await(t, errFalseAnswer.Reason)
@@ -260,7 +261,7 @@ func TestProofRelayed(t *testing.T) {
 		s.Serve(strictly(t))
 		p := relay(t, s.Addr().String(), straight)
 		c := listen(t, TCP{}, "127.0.0.1:0", Options{Secrets: knowing(ourSecret)})
-		if _, err := c.Link(p.addr).Call(within(t, 5*time.Second), []byte("x")); !errors.Is(err, errNotTaken) {
+		if _, err := c.Link(p.addr).Call(guarded(t), []byte("x")); !errors.Is(err, errNotTaken) {
 			t.Fatal(err)
 		}
 		said.await(t, "this node is not at "+p.addr)
@@ -274,7 +275,7 @@ func TestProofRelayed(t *testing.T) {
 			return tls.Server(in, stolen.ServerConfig()), tls.Client(out, stolen.ClientConfig("127.0.0.1"))
 		})
 		c := listen(t, TCP{}, "127.0.0.1:0", Options{Secrets: knowing(ourSecret), TLS: issued(t, ours)})
-		if _, err := c.Link(p.addr).Call(within(t, 5*time.Second), []byte("x")); !errors.Is(err, errNotTaken) {
+		if _, err := c.Link(p.addr).Call(guarded(t), []byte("x")); !errors.Is(err, errNotTaken) {
 			t.Fatal(err)
 		}
 	})
@@ -291,7 +292,7 @@ func TestSecretChanged(t *testing.T) {
 		nodes[i].Serve(echo)
 	}
 	dial := func(m *Mux, to *Mux) error {
-		conn, err := m.dial(within(t, 5*time.Second), KindCall, to.Addr().String(), "")
+		conn, err := m.dial(guarded(t), KindCall, to.Addr().String(), "")
 		if err == nil {
 			conn.Close()
 		}
@@ -351,7 +352,7 @@ func before(t *testing.T) (addr string) {
 // not after it. A wrong secret is refused all the same.
 func TestUnproved(t *testing.T) {
 	call := func(m *Mux, to string) error {
-		_, err := m.Link(to).Call(within(t, 5*time.Second), []byte("x"))
+		_, err := m.Link(to).Call(guarded(t), []byte("x"))
 		return err
 	}
 	node := func(o Options) *Mux {
@@ -387,7 +388,7 @@ func TestUnproved(t *testing.T) {
 		}
 	}
 	// The acceptor counts once the dialer has read why and gone.
-	for end := time.Now().Add(5 * time.Second); done.Refused() == 0 && time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(hangGuard); done.Refused() == 0 && time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 	}
 	if both.Unproved() != 1 || done.Unproved() != 0 || done.Refused() != 1 {
 		t.Errorf("both admitted %d without proof, done %d and refused %d", both.Unproved(), done.Unproved(), done.Refused())

@@ -15,7 +15,7 @@ import (
 func TestStrangers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := NewMemory()
-		s := listen(t, m.Host("a"), "a:1", Options{Secrets: knowing(ourSecret), MaxStrangers: 20})
+		s := listenAsIs(t, m.Host("a"), "a:1", Options{Secrets: knowing(ourSecret), MaxStrangers: 20})
 		s.Serve(echo)
 		ctx := context.Background()
 		closed := make(chan struct{}, 1000)
@@ -37,7 +37,7 @@ func TestStrangers(t *testing.T) {
 		}
 		began := time.Now()
 		for _, host := range []string{"b", "evil"} {
-			c := listen(t, m.Host(host), host+":9", Options{Secrets: knowing(ourSecret)})
+			c := listenAsIs(t, m.Host(host), host+":9", Options{Secrets: knowing(ourSecret)})
 			if _, err := c.Link("a:1").Call(ctx, []byte("x")); err != nil {
 				t.Fatal(err)
 			}
@@ -79,7 +79,7 @@ func TestStrangersWords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		conn.SetDeadline(time.Now().Add(10 * time.Second))
+		conn.SetDeadline(time.Now().Add(hangGuard))
 		conn.Write(start)
 		sent := 0
 		for err == nil && sent < 64 {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/test/certs"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 func load(t *testing.T, dir string) *Certificates {
@@ -44,7 +45,7 @@ func TestTLS(t *testing.T) {
 		s.Serve(echo)
 		at := s.Addr().String()
 		good := listen(t, client, local, Options{TLS: issued(t, ours)})
-		if _, err := good.Link(at).Call(within(t, 5*time.Second), make([]byte, 1<<20)); err != nil {
+		if _, err := good.Link(at).Call(guarded(t), make([]byte, 1<<20)); err != nil {
 			t.Fatal(err)
 		}
 		go func() {
@@ -53,7 +54,7 @@ func TestTLS(t *testing.T) {
 				conn.Close()
 			}
 		}()
-		conn, err := good.DialRaft(within(t, 5*time.Second), at, "")
+		conn, err := good.DialRaft(guarded(t), at, "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,10 +63,11 @@ func TestTLS(t *testing.T) {
 			t.Fatal(err)
 		}
 		stranger := listen(t, client, local, Options{TLS: issued(t, theirs)})
-		_, err = stranger.Link(at).Call(within(t, 5*time.Second), nil)
+		_, err = stranger.Link(at).Call(guarded(t), nil)
 		wantErr(t, err, ErrNotSent)
-		plain := listen(t, client, local, Options{})
-		_, err = plain.Link(at).Call(within(t, 5*time.Second), nil)
+		// Its hello is shorter than the header that TLS waits for, so nobody answers it.
+		plain := listen(t, client, local, Options{DialTimeout: random.Size(200*time.Millisecond, 2*time.Second)})
+		_, err = plain.Link(at).Call(guarded(t), nil)
 		wantErr(t, err, ErrNotSent)
 	})
 }
@@ -131,12 +133,12 @@ func TestReloadUnderLoad(t *testing.T) {
 	}
 	redial := func() error {
 		// An address of its own makes a link of its own.
-		m, err := Listen(TCP{}, "127.0.0.1:0", Options{TLS: held[1]})
+		m, err := Listen(TCP{}, "127.0.0.1:0", Options{TLS: held[1], DialTimeout: hangGuard})
 		if err != nil {
 			return err
 		}
 		defer m.Close()
-		_, err = m.Link(at).Call(within(t, 10*time.Second), []byte("x"))
+		_, err = m.Link(at).Call(guarded(t), []byte("x"))
 		return err
 	}
 	step := func(name string, change func()) {
@@ -165,7 +167,7 @@ func TestReloadUnderLoad(t *testing.T) {
 	}
 	// The old authority is out: a certificate of it gets nowhere.
 	old := listen(t, TCP{}, "127.0.0.1:0", Options{TLS: issued(t, first)})
-	_, err := old.Link(at).Call(within(t, 5*time.Second), nil)
+	_, err := old.Link(at).Call(guarded(t), nil)
 	wantErr(t, err, ErrNotSent)
 }
 

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +46,7 @@ func checkLeaks(t *testing.T) {
 	t.Helper()
 	before := runtime.NumGoroutine()
 	t.Cleanup(func() {
-		deadline := time.Now().Add(3 * time.Second)
+		deadline := time.Now().Add(hangGuard)
 		for runtime.NumGoroutine() > before {
 			if time.Now().After(deadline) {
 				buf := make([]byte, 1<<20)
@@ -57,7 +58,21 @@ func checkLeaks(t *testing.T) {
 	})
 }
 
+// hangGuard ends a wait for what should have come long ago.
+const hangGuard = time.Minute
+
+// listen is for tests in real time. The mux outwaits hangGuard, so neither does a slow machine
+// end a connection, nor does a timeout end one that should have been refused.
 func listen(t testing.TB, nw Network, addr string, opts Options) *Mux {
+	t.Helper()
+	opts.HelloTimeout = cmp.Or(opts.HelloTimeout, 2*hangGuard)
+	opts.DialTimeout = cmp.Or(opts.DialTimeout, 2*hangGuard)
+	opts.DeadAfter = cmp.Or(opts.DeadAfter, 2*hangGuard)
+	return listenAsIs(t, nw, addr, opts)
+}
+
+// listenAsIs keeps the default timeouts, for tests under synctest.
+func listenAsIs(t testing.TB, nw Network, addr string, opts Options) *Mux {
 	t.Helper()
 	m, err := Listen(nw, addr, opts)
 	if err != nil {
@@ -80,8 +95,9 @@ func hang() (Handler, <-chan struct{}) {
 	}, got
 }
 
-func within(t testing.TB, d time.Duration) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), d)
+// guarded returns a context that ends after hangGuard.
+func guarded(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), hangGuard)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -115,12 +131,12 @@ func TestCall(t *testing.T) {
 		}
 		for _, size := range []int{1, 100, bufferSize, firstChunk + 1, 5<<20 + 3} {
 			req := bytes.Repeat([]byte{'x'}, size)
-			reply, err := l.Call(within(t, 20*time.Second), req)
+			reply, err := l.Call(guarded(t), req)
 			if err != nil || len(reply) != size+3 || !bytes.Equal(reply[3:], req) {
 				t.Fatalf("size %d: %d bytes, %v", size, len(reply), err)
 			}
 		}
-		_, err := l.Call(within(t, 5*time.Second), nil)
+		_, err := l.Call(guarded(t), nil)
 		var remote *RemoteError
 		if !errors.As(err, &remote) || remote.Text != "nothing asked" {
 			t.Fatalf("got %v", err)
@@ -138,7 +154,7 @@ func TestManyCalls(t *testing.T) {
 		c := listen(t, client, local, Options{})
 		s.Serve(echo)
 		l := c.Link(s.Addr().String())
-		ctx := within(t, 30*time.Second)
+		ctx := guarded(t)
 		var wg sync.WaitGroup
 		for i := range 1000 {
 			wg.Go(func() {
@@ -173,12 +189,12 @@ func TestPeerDiesMidCall(t *testing.T) {
 		s.Close()
 		wantErr(t, <-done, ErrUnknown)
 
-		_, err := l.Call(within(t, 5*time.Second), []byte("x"))
+		_, err := l.Call(guarded(t), []byte("x"))
 		wantErr(t, err, ErrNotSent)
 
 		again := listen(t, server, at, Options{})
 		again.Serve(echo)
-		if _, err := l.Call(within(t, 5*time.Second), []byte("x")); err != nil {
+		if _, err := l.Call(guarded(t), []byte("x")); err != nil {
 			t.Fatalf("after restart: %v", err)
 		}
 	})
@@ -213,7 +229,7 @@ func TestContext(t *testing.T) {
 
 		close(release) // the late reply is dropped and the link stays sound
 		for range 10 {
-			reply, err := l.Call(within(t, 5*time.Second), []byte("next"))
+			reply, err := l.Call(guarded(t), []byte("next"))
 			if err != nil || string(reply) != "next" {
 				t.Fatalf("%q, %v", reply, err)
 			}
@@ -226,7 +242,7 @@ func TestContext(t *testing.T) {
 
 func TestTooLarge(t *testing.T) {
 	c := listen(t, NewMemory().Host("a"), "a:1", Options{})
-	_, err := c.Link("b:1").Call(within(t, time.Second), make([]byte, MaxFrame+1))
+	_, err := c.Link("b:1").Call(guarded(t), make([]byte, MaxFrame+1))
 	wantErr(t, err, ErrNotSent)
 }
 
@@ -244,7 +260,7 @@ func TestRaftStream(t *testing.T) {
 			conn.Write(buf)
 			conn.Close()
 		}()
-		conn, err := c.DialRaft(within(t, 5*time.Second), s.Addr().String(), "")
+		conn, err := c.DialRaft(guarded(t), s.Addr().String(), "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -276,20 +292,20 @@ func TestAdmit(t *testing.T) {
 		at := s.Addr().String()
 
 		var refused *RefusedError
-		_, err := c.DialRaft(within(t, 5*time.Second), at, "")
+		_, err := c.DialRaft(guarded(t), at, "")
 		if !errors.As(err, &refused) || !strings.HasPrefix(refused.Reason, `R from theirs to "": not ours`) {
 			t.Fatalf("raft: %v", err)
 		}
-		_, err = c.Link(at).Call(within(t, 5*time.Second), []byte("x"))
+		_, err = c.Link(at).Call(guarded(t), []byte("x"))
 		wantErr(t, err, ErrNotSent)
 		if !errors.As(err, &refused) || len(refused.Reason) != maxText {
 			t.Fatalf("call: %v", err)
 		}
 		identity = "ours"
-		if _, err := c.Link(at).Call(within(t, 5*time.Second), []byte("x")); err != nil {
+		if _, err := c.Link(at).Call(guarded(t), []byte("x")); err != nil {
 			t.Fatal(err)
 		}
-		if _, err = c.DialRaft(within(t, 5*time.Second), at, "someone else"); !errors.As(err, &refused) {
+		if _, err = c.DialRaft(guarded(t), at, "someone else"); !errors.As(err, &refused) {
 			t.Fatalf("raft for another node: %v", err)
 		}
 	})

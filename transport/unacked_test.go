@@ -32,7 +32,7 @@ func TestUnacked(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := -1, error(nil)
-		for end := time.Now().Add(5 * time.Second); got != want && err == nil && time.Now().Before(end); time.Sleep(time.Millisecond) {
+		for end := time.Now().Add(hangGuard); got != want && err == nil && time.Now().Before(end); time.Sleep(time.Millisecond) {
 			got, err = Unacked(conn)
 		}
 		time.Sleep(10 * time.Millisecond) // for the reset

@@ -3,6 +3,8 @@ package transport
 import (
 	"bytes"
 	"net"
+	"os"
+	"runtime"
 	"testing"
 	"time"
 )
@@ -23,12 +25,15 @@ func TestWireFull(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	opts := &Options{}
+	opts := &Options{DeadAfter: hangGuard}
 	if err := opts.setDefaults(); err != nil {
 		t.Fatal(err)
 	}
 	from, to := newWire(out, opts), newWire(in, opts)
 	if from.try == nil {
+		if runtime.GOOS == "linux" || os.Getenv("CI") != "" {
+			t.Fatal("the wire has no way to send without waiting")
+		}
 		t.Skip("this system has no way to send without waiting")
 	}
 	defer from.close()
