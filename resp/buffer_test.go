@@ -2,12 +2,12 @@ package resp
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 )
 
 // script is a source that gives one chunk a call, and counts the calls.
@@ -237,31 +237,55 @@ func TestBufferShrinks(t *testing.T) {
 	}
 }
 
-// Large requests in small pieces must cost time in proportion. If each piece
-// started over, these would take minutes.
+// Large requests in small pieces must cost work in proportion. What was scanned is spoilt, so
+// a reader that starts over gets another request; one that copies too often allocates too much.
 func TestPiecesAreNotScannedAgain(t *testing.T) {
-	ins := map[string]string{
-		"bulk":   "*1\r\n$8388608\r\n" + strings.Repeat("v", 8<<20) + "\r\n",
-		"args":   "*500000\r\n" + strings.Repeat("$1\r\na\r\n", 500000),
-		"simple": "+" + strings.Repeat("v", 8<<20) + "\r\n",
-		"array":  "*500000\r\n" + strings.Repeat("$1\r\na\r\n", 500000),
-	}
-	start := time.Now()
-	for name, in := range ins {
-		src := strings.NewReader(in)
-		r := NewReader(readFunc(func(p []byte) (int, error) { return src.Read(p[:min(len(p), 64)]) }), DefaultLimits)
+	const size, count, piece = 8 << 20, 500000, 64
+	many := fmt.Sprintf("*%d\r\n", count) + strings.Repeat("$1\r\na\r\n", count)
+	for _, c := range []struct {
+		name, in string
+		command  bool
+		want     int // bytes in all strings
+	}{
+		{"bulk", fmt.Sprintf("*1\r\n$%d\r\n%s\r\n", size, strings.Repeat("v", size)), true, size},
+		{"args", many, true, count},
+		{"simple", "+" + strings.Repeat("v", size) + "\r\n", false, size},
+		{"array", many, false, count},
+	} {
+		src := strings.NewReader(c.in)
+		var r *Reader
+		r = NewReader(readFunc(func(p []byte) (int, error) {
+			if r.Buffered() > piece {
+				copy(r.buf[r.start+1:], "?\n?\n?\n?\n?\n?\n")
+			}
+			return src.Read(p[:min(len(p), piece)])
+		}), DefaultLimits)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		var got int
 		var err error
-		if name == "bulk" || name == "args" {
-			_, err = r.ReadCommand()
+		if c.command {
+			var args [][]byte
+			args, err = r.ReadCommand()
+			for _, a := range args {
+				got += len(a)
+			}
 		} else {
-			_, err = r.ReadValue()
+			var v Value
+			v, err = r.ReadValue()
+			got = len(v.Str)
+			for _, e := range v.Elems {
+				got += len(e.Str)
+			}
 		}
-		if err != nil {
-			t.Errorf("%s: %v", name, err)
+		runtime.ReadMemStats(&after)
+		if err != nil || got != c.want {
+			t.Errorf("%s: %d bytes, want %d; %v", c.name, got, c.want, err)
 		}
-	}
-	if took := time.Since(start); took > 20*time.Second {
-		t.Errorf("took %v", took)
+		took := after.TotalAlloc - before.TotalAlloc
+		if took > 200*uint64(len(c.in)) {
+			t.Errorf("%s: %d bytes were allocated for %d", c.name, took, len(c.in))
+		}
 	}
 }
 
