@@ -2,6 +2,8 @@ package kubernetes
 
 import (
 	"context"
+	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -80,18 +82,39 @@ func TestNoPod(t *testing.T) {
 	}
 }
 
-// TestNobodyAnswers bounds a call by its context.
+// TestNobodyAnswers bounds a call by its context, and by a time of its own.
 func TestNobodyAnswers(t *testing.T) {
 	api := kubeapi.Start(t, "trivet-0")
-	t.Setenv("KUBERNETES_SERVICE_HOST", "192.0.2.1") // nobody's, by RFC 5737
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // the kernel takes connections, and nobody reads them
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	host, port, _ := net.SplitHostPort(silent.Addr().String())
+	t.Setenv("KUBERNETES_SERVICE_HOST", host)
+	t.Setenv("KUBERNETES_SERVICE_PORT", port)
 	pods, err := InPod(api.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	began := time.Now()
-	if err := pods.Label(ctx, "trivet-0", true); err == nil || time.Since(began) > callTime {
-		t.Errorf("after %v: %v", time.Since(began), err)
+	if pods.client.Timeout != callTime {
+		t.Errorf("a call may take %v, want %v", pods.client.Timeout, callTime)
+	}
+
+	// In each case the other bound is far away, so the error tells which one was reached.
+	const soon, far = 100 * time.Millisecond, time.Minute
+	late := errors.New("the context has ended")
+	for _, c := range []struct{ context, call time.Duration }{{soon, far}, {far, soon}} {
+		pods.client.Timeout = c.call
+		ctx, cancel := context.WithTimeoutCause(t.Context(), c.context, late)
+		err := pods.Label(ctx, "trivet-0", true)
+		cancel()
+		want := late
+		if c.call == soon {
+			want = context.DeadlineExceeded
+		}
+		if !errors.Is(err, want) {
+			t.Errorf("with %v for the context and %v for the call: %v, want %v", c.context, c.call, err, want)
+		}
 	}
 }
