@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"log/slog"
 	"net"
@@ -11,6 +12,18 @@ import (
 	"testing"
 	"time"
 )
+
+// hangGuard ends a wait for what should have come long ago.
+const hangGuard = time.Minute
+
+// TestMain lets all parallel tests run at once, unless -parallel says otherwise: they wait for
+// timers, not for the CPU.
+func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
 
 func mustStart(t *testing.T, opts Options) *Gossip {
 	t.Helper()
@@ -27,7 +40,7 @@ func mustStart(t *testing.T, opts Options) *Gossip {
 
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(15 * time.Second); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(hangGuard); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		if ok() {
 			return
 		}
@@ -49,6 +62,7 @@ func sees(g *Gossip) string {
 }
 
 func TestThreeNodes(t *testing.T) {
+	t.Parallel()
 	key := [][]byte{[]byte("0123456789abcdef")}
 	a := mustStart(t, Options{ID: "a-1", Meta: Meta{Name: "a", Expect: 3}, Keys: key})
 	join := []string{a.Addr()}
@@ -92,6 +106,7 @@ func TestThreeNodes(t *testing.T) {
 
 // The node comes back elsewhere under its ID, as a pod does.
 func TestMovedNode(t *testing.T) {
+	t.Parallel()
 	a := mustStart(t, Options{ID: "a-1"})
 	b := mustStart(t, Options{ID: "b-1", Join: []string{a.Addr()}})
 	eventually(t, "found", func() bool { return sees(a) == "b-1" })
@@ -103,23 +118,32 @@ func TestMovedNode(t *testing.T) {
 }
 
 func TestLateTarget(t *testing.T) {
+	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	late := l.Addr().String()
 	_ = l.Close()
+	targets := []string{late, "no..such.host:7000"} // no name server is asked for a name with an empty label
 	log := &lockedBuffer{}
-	a := mustStart(t, Options{
-		ID: "a-1", Join: []string{late, "no-such-host.invalid:7000"},
-		Log: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})),
-	})
-	time.Sleep(2500 * time.Millisecond) // some attempts
+	a := mustStart(t, Options{ID: "a-1", Join: targets, Log: log.warnings()})
+	eventually(t, "an attempt has failed", func() bool { return log.misses() > 0 })
+
+	again := &lockedBuffer{}
+	j := &joiner{targets: targets, self: a.advertised(), list: a.list, peers: a.peers, log: again.warnings()}
+	for range 3 {
+		if j.round() {
+			t.Error("no target is missing")
+		}
+	}
 	if sees(a) != "" {
 		t.Errorf("sees %q", sees(a))
 	}
-	if n := strings.Count(log.String(), "has not found"); n != 1 {
-		t.Errorf("logged %d times:\n%s", n, log)
+	for _, log := range []*lockedBuffer{log, again} {
+		if n := log.misses(); n != 1 || !strings.Contains(log.String(), "no such host") {
+			t.Errorf("logged %d times:\n%s", n, log)
+		}
 	}
 	b := mustStart(t, Options{ID: "b-1", Bind: late})
 	eventually(t, "found each other", func() bool { return sees(a) == "b-1" && sees(b) == "a-1" })
@@ -141,6 +165,14 @@ func (l *lockedBuffer) String() string {
 	defer l.mu.Unlock()
 	return l.b.String()
 }
+
+// warnings returns a logger that writes to l.
+func (l *lockedBuffer) warnings() *slog.Logger {
+	return slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+// misses returns how often a node has logged that it cannot join a target.
+func (l *lockedBuffer) misses() int { return strings.Count(l.String(), "has not found") }
 
 // A name among the targets that stands for the node itself is no one to join.
 func TestOwnAddress(t *testing.T) {

@@ -71,9 +71,14 @@ func state(t testing.TB, n int) []byte {
 	return b
 }
 
+// zeros is a bomb that takes long to make, so bombs keeps it.
+var zeros []byte
+
 // bombs are messages that take far more memory than they have bytes.
 func bombs(t testing.TB) map[string][]byte {
-	zeros := packed(t, make([]byte, 39<<20))
+	if zeros == nil {
+		zeros = packed(t, make([]byte, 39<<20))
+	}
 	huge := []byte{kindCompress, 0x82, 0xa4, 'A', 'l', 'g', 'o', 0, 0xa3, 'B', 'u', 'f', 0xc6, 0xff, 0xff, 0xff, 0xf0}
 	return map[string][]byte{
 		"compressed":            zeros,
@@ -123,6 +128,7 @@ func TestHostile(t *testing.T) {
 				for _, p := range packets {
 					packet(t, a.Addr(), p)
 				}
+				time.Sleep(100 * time.Millisecond) // unlike a connection, a packet has no end to wait for
 			})
 			if took > 16<<20 {
 				t.Errorf("%d packets took %d MB", len(packets), took>>20)
@@ -138,12 +144,12 @@ func TestHostile(t *testing.T) {
 // growing takes. Each bomb would take 16 MB or more.
 const mayTake uint64 = 8 * maxStream
 
-// allocated returns how many bytes are allocated while f runs and shortly after.
+// allocated returns how many bytes are allocated while f runs. No test that calls it may be
+// parallel.
 func allocated(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	f()
-	time.Sleep(100 * time.Millisecond)
 	runtime.ReadMemStats(&after)
 	return after.TotalAlloc - before.TotalAlloc
 }
@@ -155,7 +161,7 @@ func send(t *testing.T, addr string, message []byte) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(4 * time.Second))
+	conn.SetDeadline(time.Now().Add(hangGuard))
 	if _, err := conn.Write(message); err == nil {
 		conn.(*net.TCPConn).CloseWrite()
 	}
@@ -184,7 +190,7 @@ func TestHostileAnswer(t *testing.T) {
 				if err != nil {
 					return
 				}
-				conn.SetDeadline(time.Now().Add(2 * time.Second))
+				conn.SetDeadline(time.Now().Add(hangGuard))
 				conn.Write(bomb)
 				conn.(*net.TCPConn).CloseWrite()
 				io.Copy(io.Discard, conn)
@@ -223,7 +229,7 @@ func TestManyConnections(t *testing.T) {
 		theirs, ours = append(theirs, there), append(ours, <-g.StreamCh())
 	}
 	ended := func(conn net.Conn) bool {
-		conn.SetReadDeadline(time.Now().Add(time.Millisecond))
+		conn.SetReadDeadline(time.Now()) // a pipe tells of its end before it looks at the deadline
 		_, err := conn.Read(make([]byte, 1))
 		return err == io.EOF
 	}
@@ -249,6 +255,7 @@ func TestManyConnections(t *testing.T) {
 
 // TestForgedNodes tells of more nodes than a cluster could have.
 func TestForgedNodes(t *testing.T) {
+	t.Parallel()
 	a := mustStart(t, Options{ID: "a-1"})
 	for n := maxNodes; n > maxNodes-5; n-- {
 		send(t, a.Addr(), state(t, n))

@@ -2,9 +2,13 @@ package gossip
 
 import (
 	"encoding/base64"
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 func TestParseKeys(t *testing.T) {
@@ -30,28 +34,33 @@ func TestParseKeys(t *testing.T) {
 // TestRotateKeys changes the key of two nodes, one after the other: they never
 // lose each other, and a node with the old key does not find them in the end.
 func TestRotateKeys(t *testing.T) {
+	t.Parallel()
 	old, young := []byte(strings.Repeat("o", 32)), []byte(strings.Repeat("y", 16))
 	a := mustStart(t, Options{ID: "a-1", Keys: [][]byte{old}})
 	b := mustStart(t, Options{ID: "b-1", Join: []string{a.Addr()}, Keys: [][]byte{old}})
 	eventually(t, "found each other", func() bool { return sees(a) == "b-1" && sees(b) == "a-1" })
 	for i, keys := range [][][]byte{{old, young}, {young, old}, {young}} {
-		for _, g := range []*Gossip{a, b} {
+		for j, g := range []*Gossip{a, b} {
 			if err := g.SetKeys(keys); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(time.Second) // some probes
+			time.Sleep(random.Size(0, time.Second)) // some probes
+			// News arrive both ways, so they do understand each other.
+			news := Meta{Name: fmt.Sprint(i, j)}
+			if err := errors.Join(a.SetMeta(news), b.SetMeta(news)); err != nil {
+				t.Fatal(err)
+			}
+			eventually(t, "they hear of each other", func() bool {
+				return sees(a) == "b-1" && sees(b) == "a-1" && a.Peers()[0].Name == news.Name && b.Peers()[0].Name == news.Name
+			})
 		}
-		// News arrive, so they do understand each other.
-		if err := b.SetMeta(Meta{Name: strings.Repeat("n", i+1)}); err != nil {
-			t.Fatal(err)
-		}
-		eventually(t, "a hears of b", func() bool { return sees(a) == "b-1" && len(a.Peers()[0].Name) == i+1 })
 	}
-	mustStart(t, Options{ID: "c-1", Join: []string{a.Addr()}, Keys: [][]byte{old}})
-	mustStart(t, Options{ID: "d-1", Join: []string{a.Addr()}})
+	var withOld, withNone lockedBuffer
+	mustStart(t, Options{ID: "c-1", Join: []string{a.Addr()}, Keys: [][]byte{old}, Log: withOld.warnings()})
+	mustStart(t, Options{ID: "d-1", Join: []string{a.Addr()}, Log: withNone.warnings()})
 	mustStart(t, Options{ID: "e-1", Join: []string{a.Addr()}, Keys: [][]byte{young}})
 	eventually(t, "a node with the new key is found", func() bool { return sees(a) == "b-1 e-1" && sees(b) == "a-1 e-1" })
-	time.Sleep(time.Second)
+	eventually(t, "the others are refused", func() bool { return withOld.misses() > 0 && withNone.misses() > 0 })
 	if sees(a) != "b-1 e-1" || sees(b) != "a-1 e-1" {
 		t.Errorf("a sees %s, b sees %s", sees(a), sees(b))
 	}
