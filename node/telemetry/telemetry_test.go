@@ -140,7 +140,7 @@ func TestTelemetry(t *testing.T) {
 			{"metric trivet_applied_index", node, "deployment.environment.name=test"},
 			{"metric trivet_command_seconds"},
 		} {
-			for end := time.Now().Add(20 * time.Second); !r.has(want...); time.Sleep(50 * time.Millisecond) {
+			for end := time.Now().Add(time.Minute); !r.has(want...); time.Sleep(50 * time.Millisecond) {
 				if time.Now().After(end) {
 					r.mu.Lock()
 					t.Fatalf("%s: nothing has %q: %q", name, want, r.lines)

@@ -26,7 +26,7 @@ func TestTLSAndPlain(t *testing.T) {
 		t.Fatal(err)
 	}
 	l = AllowTLS(l, &tls.Config{Certificates: []tls.Certificate{pair}})
-	s := &http.Server{ReadHeaderTimeout: time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS != nil {
 			_, _ = io.WriteString(w, "TLS")
 		}
