@@ -289,7 +289,8 @@ func TestNodeThatCatchesUp(t *testing.T) {
 	open.ask("PING", "+PONG\r\n")
 	writer.send("SET a 1\r\n")
 	joe.send("RAFT REMOVE b\r\n")
-	f.awaitClients(4)
+	f.awaitCommand("SET")
+	f.awaitCommand("RAFT|REMOVE")
 	users, _ := old.Edit("joe", []string{">other", "<pw"}, nil)
 	users, _ = users.Edit(acl.Default, []string{">pw"}, nil)
 	users, _ = users.Edit("ann", []string{"-set"}, nil)
@@ -313,13 +314,6 @@ func TestNodeThatCatchesUp(t *testing.T) {
 	users, _ = users.Edit(acl.Default, []string{">pw"}, nil)
 	f.SetUsers(users, nil)
 	open.ask("PING", "+PONG\r\n") // from now on as in Redis
-}
-
-// awaitClients waits until so many clients are known and have been read from.
-func (f *fixture) awaitClients(n int) {
-	f.t.Helper()
-	eventually(f.t, "the clients", func() bool { return f.conns.total() == n && f.counts.in.Load() > 0 })
-	time.Sleep(20 * time.Millisecond)
 }
 
 // TestSortOfOthers has a user sort by, or show, keys that the command does not

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -21,25 +22,27 @@ func (f *fixture) awaitBlocked(n int) {
 }
 
 func TestBlockingTimeouts(t *testing.T) {
-	f := start(t, Options{})
-	w := dial(t, f.redis)
-	for timeout, line := range map[time.Duration]string{
-		time.Millisecond:       "BZPOPMIN z 0.001",
-		2 * time.Millisecond:   "BLMPOP 0.0011 1 k LEFT",
-		50 * time.Millisecond:  "BLPOP k .05",
-		300 * time.Millisecond: "BRPOPLPUSH k l 3e-1",
-	} {
-		began := time.Now()
-		w.ask(line, nullArray)
-		if took := time.Since(began); took < timeout || took > timeout+10*time.Second {
-			t.Errorf("%s took %v", line, took)
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{})
+		w := f.dial(f.redis)
+		for timeout, line := range map[time.Duration]string{
+			time.Millisecond:       "BZPOPMIN z 0.001",
+			2 * time.Millisecond:   "BLMPOP 0.0011 1 k LEFT",
+			50 * time.Millisecond:  "BLPOP k .05",
+			300 * time.Millisecond: "BRPOPLPUSH k l 3e-1",
+		} {
+			began := time.Now()
+			w.ask(line, nullArray)
+			if took := time.Since(began); took < timeout || took > timeout+100*time.Millisecond {
+				t.Errorf("%s took %v", line, took)
+			}
 		}
-	}
-	w.ask("PING", "+PONG\r\n")
-	f.awaitBlocked(0)
-	if n := len(f.node.groups); n != 4 { // the first attempts; the node here knows no better
-		t.Errorf("%d writes", n)
-	}
+		w.ask("PING", "+PONG\r\n")
+		f.awaitBlocked(0)
+		if n := len(f.node.groups); n != 4 { // the first attempts; the node here knows no better
+			t.Errorf("%d writes", n)
+		}
+	})
 }
 
 func TestBlockingServed(t *testing.T) {
@@ -145,11 +148,11 @@ func TestBlockedClientGoes(t *testing.T) {
 func TestBlockedShutdown(t *testing.T) {
 	f := start(t, Options{})
 	w, full := dial(t, f.redis), dial(t, f.redis)
-	w.send("BLPOP q 10\r\n")
-	full.send("BLPOP q 10\r\n")
+	w.send("BLPOP q 1000\r\n")
+	full.send("BLPOP q 1000\r\n")
 	f.awaitBlocked(2)
 	full.send(strings.Repeat("PING\r\n", 2*maxBlockedInput/6)) // more than is read ahead
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), hangGuard)
 	defer cancel()
 	if err := f.Shutdown(ctx); err != nil {
 		t.Errorf("Shutdown: %v", err)
@@ -160,14 +163,16 @@ func TestBlockedShutdown(t *testing.T) {
 
 // TestBlockedAhead has a client send more than is read ahead while it waits.
 func TestBlockedAhead(t *testing.T) {
-	f := start(t, Options{})
-	w := dial(t, f.redis)
-	const pings = 2 * maxBlockedInput / 6
-	began := time.Now()
-	w.send("BLPOP q 0.2\r\n" + strings.Repeat("PING\r\n", pings))
-	w.expect(nullArray)
-	if took := time.Since(began); took < 200*time.Millisecond || took > 10*time.Second {
-		t.Errorf("took %v", took)
-	}
-	w.expect(strings.Repeat("+PONG\r\n", pings))
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{})
+		w := f.dial(f.redis)
+		const pings = 2 * maxBlockedInput / 6
+		began := time.Now()
+		w.send("BLPOP q 0.2\r\n" + strings.Repeat("PING\r\n", pings))
+		w.expect(nullArray)
+		if took := time.Since(began); took < 200*time.Millisecond || took > 300*time.Millisecond {
+			t.Errorf("took %v", took)
+		}
+		w.expect(strings.Repeat("+PONG\r\n", pings))
+	})
 }

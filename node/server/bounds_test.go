@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/trivetdb/trivet/node/server/netio"
@@ -13,9 +14,8 @@ import (
 // A client that writes a whole pipeline before it reads the first reply gets all
 // replies, though neither the requests nor the replies fit into the sockets.
 func TestPipelineWrittenBeforeItIsRead(t *testing.T) {
-	f := start(t, Options{WriteTimeout: 8 * time.Second})
+	f := start(t, Options{WriteTimeout: hangGuard})
 	w := dial(t, f.redis)
-	w.SetDeadline(time.Now().Add(time.Minute))
 	const n = 12_000
 	line := strings.Repeat("x", 2048)
 	w.send(strings.Repeat("ECHO "+line+"\r\n", n))
@@ -32,21 +32,23 @@ func TestPipelineWrittenBeforeItIsRead(t *testing.T) {
 
 // Past what is read ahead the connection ends, once nothing was taken for a time.
 func TestPipelineWithoutEnd(t *testing.T) {
-	f := start(t, Options{WriteTimeout: time.Second})
-	w := dial(t, f.redis)
-	lines := strings.Repeat("ECHO "+strings.Repeat("x", 16<<10)+"\r\n", 64)
-	var err error
-	sent := 0
-	for ; err == nil && sent < 400<<20; sent += len(lines) {
-		_, err = io.WriteString(w, lines)
-	}
-	if err == nil || sent < netio.MaxAhead {
-		t.Errorf("sent %d bytes: %v", sent, err)
-	}
-	eventually(t, "the end of the client", func() bool { return f.conns.total() == 0 && f.usage.Bytes() == 0 })
-	if got := f.counts.silent.Load(); got != 1 {
-		t.Errorf("%d clients took nothing", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{WriteTimeout: time.Second})
+		w := f.dial(f.redis)
+		lines := strings.Repeat("ECHO "+strings.Repeat("x", 16<<10)+"\r\n", 64)
+		var err error
+		sent := 0
+		for ; err == nil && sent < 400<<20; sent += len(lines) {
+			_, err = io.WriteString(w, lines)
+		}
+		if err == nil || sent < netio.MaxAhead {
+			t.Errorf("sent %d bytes: %v", sent, err)
+		}
+		eventually(t, "the end of the client", func() bool { return f.conns.total() == 0 && f.usage.Bytes() == 0 })
+		if got := f.counts.silent.Load(); got != 1 {
+			t.Errorf("%d clients took nothing", got)
+		}
+	})
 }
 
 // What a client has the node hold counts, whatever it is; the largest client is
@@ -167,7 +169,7 @@ func TestHeavyReadsAreBounded(t *testing.T) {
 	if got, err := heavy.r.Peek(1); err == nil {
 		t.Fatalf("a heavy read was answered with %q", got)
 	}
-	heavy.SetReadDeadline(time.Now().Add(20 * time.Second))
+	heavy.SetReadDeadline(time.Now().Add(hangGuard))
 	f.reads.leave()
 	heavy.expect("*0\r\n")
 	heavy.ask("LRANGE l 0 -1", "*0\r\n") // the slot is free again

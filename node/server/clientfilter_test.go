@@ -138,7 +138,7 @@ func TestPauseWrites(t *testing.T) {
 			other.next()
 			continue
 		}
-		other.SetReadDeadline(time.Now().Add(20 * time.Second))
+		other.SetReadDeadline(time.Now().Add(hangGuard))
 		eventually(t, line+" to wait", func() bool { return f.counts.blocked.Load() == 1 })
 		w.ask("CLIENT UNPAUSE", "+OK\r\n")
 		other.next()

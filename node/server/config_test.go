@@ -3,6 +3,7 @@ package server
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -59,35 +60,37 @@ func TestMaxClientsSetting(t *testing.T) {
 
 // Idle clients are closed, but neither those who listen nor those who wait.
 func TestTimeoutSetting(t *testing.T) {
-	f := start(t, Options{})
-	idle, busy, listener, waiter := dial(t, f.redis), dial(t, f.redis), dial(t, f.redis), dial(t, f.redis)
-	idle.ask("PING", "+PONG\r\n")
-	listener.value("SUBSCRIBE a")
-	waiter.send("BLPOP list 0\r\n")
-	f.awaitCommand("BLPOP")
-	busy.ask("CONFIG SET timeout 3", "+OK\r\n")
-	gone := make(chan bool)
-	go func() {
-		idle.closed()
-		close(gone)
-	}()
-	for waiting := true; waiting; {
-		select {
-		case <-gone:
-			waiting = false
-		case <-time.After(100 * time.Millisecond):
-			busy.ask("PING", "+PONG\r\n")
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{})
+		idle, busy, listener, waiter := f.dial(f.redis), f.dial(f.redis), f.dial(f.redis), f.dial(f.redis)
+		idle.ask("PING", "+PONG\r\n")
+		listener.value("SUBSCRIBE a")
+		waiter.send("BLPOP list 0\r\n")
+		f.awaitCommand("BLPOP")
+		busy.ask("CONFIG SET timeout 3", "+OK\r\n")
+		gone := make(chan bool)
+		go func() {
+			idle.closed()
+			close(gone)
+		}()
+		for waiting := true; waiting; {
+			select {
+			case <-gone:
+				waiting = false
+			case <-time.After(100 * time.Millisecond):
+				busy.ask("PING", "+PONG\r\n")
+			}
 		}
-	}
-	busy.ask("CONFIG SET timeout 0", "+OK\r\n")
-	busy.ask("PUBLISH a x", ":1\r\n")
-	if got := brief(listener.next()); got != "*3 $message $a $x" {
-		t.Errorf("the listener got %q", got)
-	}
-	busy.ask("RPUSH list x", ":1\r\n")
-	if got := brief(waiter.next()); got != "*2 $list $x" {
-		t.Errorf("who waits got %q", got)
-	}
+		busy.ask("CONFIG SET timeout 0", "+OK\r\n")
+		busy.ask("PUBLISH a x", ":1\r\n")
+		if got := brief(listener.next()); got != "*3 $message $a $x" {
+			t.Errorf("the listener got %q", got)
+		}
+		busy.ask("RPUSH list x", ":1\r\n")
+		if got := brief(waiter.next()); got != "*2 $list $x" {
+			t.Errorf("who waits got %q", got)
+		}
+	})
 }
 
 func TestPubSubLimitSetting(t *testing.T) {

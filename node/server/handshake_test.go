@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -23,23 +24,27 @@ import (
 // their clients need for that.
 func startTLS(t *testing.T, opts Options) (f *fixture, redisAddr, classicAddr string, conf *tls.Config) {
 	t.Helper()
+	opts.TLS = true
+	f = start(t, opts)
+	redisAddr, classicAddr, conf = f.serveTLS(t)
+	return f, redisAddr, classicAddr, conf
+}
+
+// serveTLS adds the listeners of startTLS.
+func (f *fixture) serveTLS(t *testing.T) (redisAddr, classicAddr string, conf *tls.Config) {
+	t.Helper()
 	authority, dir := certs.New(t), t.TempDir()
 	authority.Issue(t, dir)
 	held, err := transport.LoadServerCertificates(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"), "", tls.NoClientCert)
 	if err != nil {
 		t.Fatal(err)
 	}
-	opts.TLS = true
-	f = start(t, opts)
 	serve := func(classic bool) string {
-		l, err := tls.Listen("tcp", "127.0.0.1:0", held.ServerConfig())
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := tls.NewListener(f.listen(), held.ServerConfig())
 		go f.Serve(l, classic) // until the fixture ends
 		return l.Addr().String()
 	}
-	return f, serve(false), serve(true), authority.Client(t, "")
+	return serve(false), serve(true), authority.Client(t, "")
 }
 
 func dialTLS(t *testing.T, addr string, conf *tls.Config) *wire {
@@ -49,7 +54,7 @@ func dialTLS(t *testing.T, addr string, conf *tls.Config) *wire {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(20 * time.Second))
+	conn.SetDeadline(time.Now().Add(hangGuard))
 	return &wire{t, conn, bufio.NewReader(conn)}
 }
 
@@ -101,7 +106,7 @@ func TestNoTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer plain.Close()
-	plain.SetDeadline(time.Now().Add(20 * time.Second))
+	plain.SetDeadline(time.Now().Add(hangGuard))
 	io.WriteString(plain, "PING\r\n")
 	if got, _ := io.ReadAll(plain); strings.Contains(string(got), "PONG") {
 		t.Errorf("a plain client got %q", got)
@@ -130,18 +135,17 @@ func TestNoTLS(t *testing.T) {
 // TestSilentTLS has clients that never finish their handshakes: none keeps the
 // server from ending.
 func TestSilentTLS(t *testing.T) {
-	f, redisAddr, _, _ := startTLS(t, Options{MaxClients: 1})
-	for range 2 { // the second is one too many
-		silent, err := net.Dial("tcp", redisAddr)
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{MaxClients: 1, TLS: true})
+		redisAddr, _, _ := f.serveTLS(t)
+		for range 2 { // the second is one too many
+			f.dial(redisAddr)
 		}
-		defer silent.Close()
-	}
-	eventually(t, "one is refused", func() bool { return f.counts.rejected.Load() == 1 })
-	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
-	defer cancel()
-	if err := f.Shutdown(ctx); err != nil && !errors.Is(err, context.Canceled) {
-		t.Errorf("Shutdown: %v", err)
-	}
+		eventually(t, "one is refused", func() bool { return f.counts.rejected.Load() == 1 })
+		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
+		defer cancel()
+		if err := f.Shutdown(ctx); err != nil && !errors.Is(err, context.Canceled) {
+			t.Errorf("Shutdown: %v", err)
+		}
+	})
 }

@@ -22,7 +22,7 @@ func (l remote) Accept() (net.Conn, error) {
 }
 
 func wireOf(t testing.TB, conn net.Conn) *wire {
-	conn.SetDeadline(time.Now().Add(20 * time.Second))
+	conn.SetDeadline(time.Now().Add(hangGuard))
 	return &wire{t, conn, bufio.NewReader(conn)}
 }
 

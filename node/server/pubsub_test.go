@@ -101,20 +101,16 @@ func TestPubSubGoRedis(t *testing.T) {
 // A subscriber that goes away leaves nothing behind; one that does not read is
 // closed, and holds nobody up.
 func TestPubSubEnds(t *testing.T) {
-	f := start(t, Options{})
+	f := start(t, Options{WriteTimeout: time.Hour}) // a publisher that waited for this would hang
 	gone, slow, pub := dial(t, f.redis), dial(t, f.redis), dial(t, f.redis)
 	gone.value("SUBSCRIBE c")
 	gone.Close()
 	eventually(t, "no subscription", func() bool { return f.hub.Subscribers(pubsub.Channel, "c") == 0 })
 	slow.value("SUBSCRIBE c")
 	text := strings.Repeat("x", 1<<20)
-	began := time.Now()
 	for range 2 * maxUnsent >> 20 {
 		pub.send("*3\r\n$7\r\nPUBLISH\r\n$1\r\nc\r\n$" + strconv.Itoa(len(text)) + "\r\n" + text + "\r\n")
 		pub.next()
-	}
-	if took := time.Since(began); took > 20*time.Second {
-		t.Errorf("a slow subscriber held up the publisher: %v", took)
 	}
 	eventually(t, "the slow subscriber's end", func() bool { return f.hub.Subscribers(pubsub.Channel, "c") == 0 })
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -85,35 +86,39 @@ func TestShutdownParts(t *testing.T) {
 
 // TestShutdownGreets lets a client that has only just come say what it wants.
 func TestShutdownGreets(t *testing.T) {
-	f := start(t, Options{})
-	c := dial(t, f.redis)
-	c.ask("PING", "+PONG\r\n")
-	done := make(chan error)
-	go func() { done <- f.Shutdown(context.Background()) }()
-	for !f.conns.stopping.Load() {
-		time.Sleep(time.Millisecond)
-	}
-	c.ask("PING", "+PONG\r\n")
-	c.ask("SET a 1", "+OK\r\n")
-	c.closed()
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{})
+		c := f.dial(f.redis)
+		c.ask("PING", "+PONG\r\n")
+		done := make(chan error)
+		go func() { done <- f.Shutdown(context.Background()) }()
+		for !f.conns.stopping.Load() {
+			time.Sleep(time.Millisecond)
+		}
+		c.ask("PING", "+PONG\r\n")
+		c.ask("SET a 1", "+OK\r\n")
+		c.closed()
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+	})
 }
 
 // TestRediscoverMidRequest ends connections so that clients look for another
 // leader. What a client is about to send whole is answered before that.
 func TestRediscoverMidRequest(t *testing.T) {
-	f := start(t, Options{})
-	idle, sending := dial(t, f.redis), dial(t, f.redis)
-	idle.ask("PING", "+PONG\r\n")
-	sending.send("PING\r\nECHO a\r\nEC")
-	sending.expect("+PONG\r\n$1\r\na\r\n")
-	f.Rediscover()
-	idle.closed()
-	sending.send("HO b\r\nECHO c\r\nECHO")
-	sending.expect("$1\r\nb\r\n$1\r\nc\r\n")
-	sending.send(" d\r\n")
-	sending.expect("$1\r\nd\r\n")
-	sending.closed()
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{})
+		idle, sending := f.dial(f.redis), f.dial(f.redis)
+		idle.ask("PING", "+PONG\r\n")
+		sending.send("PING\r\nECHO a\r\nEC")
+		sending.expect("+PONG\r\n$1\r\na\r\n")
+		f.Rediscover()
+		idle.closed()
+		sending.send("HO b\r\nECHO c\r\nECHO")
+		sending.expect("$1\r\nb\r\n$1\r\nc\r\n")
+		sending.send(" d\r\n")
+		sending.expect("$1\r\nd\r\n")
+		sending.closed()
+	})
 }

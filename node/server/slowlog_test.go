@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/trivetdb/trivet/node/server/stats"
@@ -70,20 +71,22 @@ func TestSlowlog(t *testing.T) {
 // TestSlowTimes has commands that wait: DEBUG SLEEP is slow, as in Redis; WAIT and
 // BRPOP are not.
 func TestSlowTimes(t *testing.T) {
-	f := start(t, Options{})
-	w := dial(t, f.redis)
-	f.config("slowlog-log-slower-than", 2_000_000)
-	waits, pops := dial(t, f.redis), dial(t, f.redis)
-	w.send("DEBUG SLEEP 2.1\r\n")
-	waits.send("WAIT 1 2500\r\n")
-	pops.send("BRPOP nothing 2.5\r\n")
-	w.expect("+OK\r\n")
-	waits.expect(":0\r\n")
-	pops.expect("*-1\r\n")
-	got := w.value("SLOWLOG GET").Elems
-	if len(got) != 1 || strings.Join(texts(got[0].Elems[3]), " ") != "DEBUG SLEEP 2.1" || got[0].Elems[2].Int < 2_100_000 {
-		t.Errorf("SLOWLOG GET: %v", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{})
+		w := f.dial(f.redis)
+		w.ask("CONFIG SET slowlog-log-slower-than 2000000", "+OK\r\n")
+		waits, pops := f.dial(f.redis), f.dial(f.redis)
+		w.send("DEBUG SLEEP 2.1\r\n")
+		waits.send("WAIT 1 2500\r\n")
+		pops.send("BRPOP nothing 2.5\r\n")
+		w.expect("+OK\r\n")
+		waits.expect(":0\r\n")
+		pops.expect("*-1\r\n")
+		got := w.value("SLOWLOG GET").Elems
+		if len(got) != 1 || strings.Join(texts(got[0].Elems[3]), " ") != "DEBUG SLEEP 2.1" || got[0].Elems[2].Int < 2_100_000 {
+			t.Errorf("SLOWLOG GET: %v", got)
+		}
+	})
 }
 
 func TestLatency(t *testing.T) {

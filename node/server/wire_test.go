@@ -2,6 +2,7 @@ package server
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -12,19 +13,36 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/transport"
 )
+
+// hangGuard ends a wait for what should have come long ago.
+const hangGuard = time.Minute
 
 // A fixture is a server on two ports over a node that is alone.
 type fixture struct {
 	*Server
 	t              testing.TB
 	node           *alone
-	redis, classic string // addresses
+	redis, classic string            // addresses
+	memory         transport.Network // nil for TCP
 }
 
 func start(t testing.TB, opts Options) *fixture {
 	t.Helper()
-	f := &fixture{t: t, node: newAlone()}
+	return startOn(t, nil, opts)
+}
+
+// startInMemory is start for tests of timeouts. They run under synctest, where time is exact and
+// costs nothing, and connect with f.dial.
+func startInMemory(t testing.TB, opts Options) *fixture {
+	t.Helper()
+	return startOn(t, transport.NewMemory().Host("here"), opts)
+}
+
+func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {
+	t.Helper()
+	f := &fixture{t: t, node: newAlone(), memory: memory}
 	opts.Backend = f.node
 	opts.RunID = strings.Repeat("ab", 20)
 	opts.Version = "0.0.0"
@@ -33,10 +51,7 @@ func start(t testing.TB, opts Options) *fixture {
 	f.node.deliver, f.node.configure, f.node.called = f.Deliver, f.Configure, f.Called
 	f.node.users, f.node.refused = f.SetUsers, f.Refused
 	serve := func(classic bool) string {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := f.listen()
 		served := make(chan error, 1)
 		go func() { served <- f.Serve(l, classic) }()
 		t.Cleanup(func() {
@@ -49,13 +64,39 @@ func start(t testing.TB, opts Options) *fixture {
 	}
 	f.redis, f.classic = serve(false), serve(true)
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), hangGuard)
 		defer cancel()
 		if err := f.Shutdown(ctx); err != nil {
 			t.Errorf("Shutdown: %v", err)
 		}
 	})
 	return f
+}
+
+// listen returns a listener on a free port of the fixture's network.
+func (f *fixture) listen() (l net.Listener) {
+	f.t.Helper()
+	var err error
+	if f.memory != nil {
+		l, err = f.memory.Listen(":0")
+	} else {
+		l, err = net.Listen("tcp", "127.0.0.1:0")
+	}
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	return l
+}
+
+// dial connects to a fixture in memory.
+func (f *fixture) dial(addr string) *wire {
+	f.t.Helper()
+	conn, err := f.memory.Dial(f.t.Context(), addr)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	f.t.Cleanup(func() { conn.Close() })
+	return wireOf(f.t, conn)
 }
 
 // awaitCommand waits until a session has taken up a command.
@@ -85,7 +126,7 @@ func dial(t testing.TB, addr string) *wire {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(20 * time.Second))
+	conn.SetDeadline(time.Now().Add(hangGuard))
 	return &wire{t, conn, bufio.NewReader(conn)}
 }
 
@@ -138,21 +179,21 @@ func (w *wire) next() resp.Value {
 
 // readValue reads one value and no byte more.
 func readValue(r *bufio.Reader) (resp.Value, error) {
-	var b []byte
-	for {
-		c, err := r.ReadByte()
-		if err != nil {
-			return resp.Nil, err
-		}
-		b = append(b, c)
-		if c != '\n' {
-			continue
-		}
-		v, _, err := resp.ParseValue(b, resp.NoLimits)
-		if err != io.ErrUnexpectedEOF {
-			return v, err
-		}
+	return resp.NewReader(lineByLine{r}, resp.NoLimits).ReadValue()
+}
+
+// lineByLine never reads past the end of a line, which is where values end.
+type lineByLine struct{ r *bufio.Reader }
+
+func (l lineByLine) Read(p []byte) (int, error) {
+	if _, err := l.r.Peek(1); err != nil {
+		return 0, err
 	}
+	b, _ := l.r.Peek(min(len(p), l.r.Buffered()))
+	if i := bytes.IndexByte(b, '\n'); i >= 0 {
+		b = b[:i+1]
+	}
+	return l.r.Read(p[:len(b)])
 }
 
 func TestPipeline(t *testing.T) {
