@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -38,6 +37,13 @@ type Cluster struct {
 	bin   string
 	dir   string
 	flags []string
+	made  *made // shared with the copies that With makes
+}
+
+// made is what a cluster has to clean up, whatever a test does to Nodes.
+type made struct {
+	nodes  []*Node
+	blocks []*block
 }
 
 // A Node is one process, or where one will run.
@@ -60,13 +66,9 @@ type Node struct {
 // Secret is what all nodes of all clusters prove to each other.
 const Secret = "what all nodes of a test know"
 
-var build = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "trivet-bin-")
-	if err != nil {
-		return "", err
-	}
-	return buildIn(dir)
-})
+// Patience is how long a test waits for what is bound to happen. It guards against a hang,
+// and says nothing of speed: limits on time are for test/bench.
+const Patience = 2 * time.Minute
 
 // Start runs n nodes that form a cluster, each with the given flags, and waits
 // until they have a leader.
@@ -80,6 +82,29 @@ func Start(t testing.TB, n int, flags ...string) *Cluster {
 	return c
 }
 
+// Steady is Start for tests that count on the leader to stay, however busy the machine is.
+// The first node leads.
+func Steady(t testing.TB, n int, flags ...string) *Cluster {
+	t.Helper()
+	c := New(t, flags...)
+	for i := range n {
+		if node := c.Add("--bootstrap-expect", strconv.Itoa(n)); i == 0 {
+			node.Start()
+		} else {
+			node.StartLoyal()
+		}
+	}
+	c.Leader()
+	return c
+}
+
+// StartLoyal starts a node that waits long for a silent leader. A leader adopts the timeouts of
+// its voters, so one node that is started as usual is elected at once, and stays.
+func (n *Node) StartLoyal() {
+	n.cluster.t.Helper()
+	n.Start("--heartbeat-timeout", "20s")
+}
+
 // New returns a cluster without nodes. Its logs are printed if the test fails.
 func New(t testing.TB, flags ...string) *Cluster {
 	t.Helper()
@@ -89,13 +114,19 @@ func New(t testing.TB, flags ...string) *Cluster {
 // Of is New for another build of the program.
 func Of(t testing.TB, bin string, flags ...string) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, bin: bin, dir: t.TempDir(), flags: flags}
+	c := &Cluster{t: t, bin: bin, dir: t.TempDir(), flags: flags, made: &made{}}
 	t.Cleanup(func() {
-		for _, n := range c.Nodes {
+		for _, n := range c.made.nodes {
 			n.Kill()
+			if log, err := os.ReadFile(n.Log); err == nil {
+				NoRace(t, n.Name, log)
+			}
+		}
+		for _, b := range c.made.blocks {
+			b.release()
 		}
 		if t.Failed() {
-			for _, n := range c.Nodes {
+			for _, n := range c.made.nodes {
 				log, _ := os.ReadFile(n.Log)
 				t.Logf("--- log of %s, its end:\n%s", n.Name, log[max(0, len(log)-6000):])
 			}
@@ -104,63 +135,45 @@ func Of(t testing.TB, bin string, flags ...string) *Cluster {
 	return c
 }
 
+// NoRace fails the test if what a process has printed holds a report of the race detector.
+// Clusters and Run see to that themselves.
+func NoRace(t testing.TB, who string, printed []byte) {
+	t.Helper()
+	if at := bytes.Index(printed, []byte("WARNING: DATA RACE")); at >= 0 {
+		report, _, _ := bytes.Cut(printed[at:], []byte("\n=================="))
+		t.Errorf("%s has a data race:\n%s", who, report)
+	}
+}
+
 // Add makes a node with ports of its own, not started yet.
 func (c *Cluster) Add(flags ...string) *Node {
 	c.t.Helper()
-	return c.add(func(string) string { return freeAddress(c.t) }, flags)
+	b, err := reserve()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.made.blocks = append(c.made.blocks, b)
+	return c.add(b.addrs, flags)
 }
 
 // AddAt makes a node on a host of its own, where the usual ports are free, not started yet.
 func (c *Cluster) AddAt(host string, flags ...string) *Node {
-	return c.add(func(port string) string { return net.JoinHostPort(host, port) }, flags)
+	at := func(port string) string { return net.JoinHostPort(host, port) }
+	return c.add([nodePorts]string{at("6379"), at("31337"), at("7379"), at("8379"), at("7946")}, flags)
 }
 
-func (c *Cluster) add(address func(port string) string, flags []string) *Node {
+func (c *Cluster) add(addrs [nodePorts]string, flags []string) *Node {
 	name := fmt.Sprintf("n%d", len(c.Nodes)+1)
 	n := &Node{
 		Name: name, cluster: c, Dir: filepath.Join(c.dir, name), Log: filepath.Join(c.dir, name+".log"),
-		Redis: address("6379"), Classic: address("31337"), Peer: address("7379"), Gossip: address("7946"), HTTP: address("8379"),
+		Redis: addrs[0], Classic: addrs[1], Peer: addrs[2], HTTP: addrs[3], Gossip: addrs[4],
 	}
-	c.Nodes = append(c.Nodes, n)
+	c.Nodes, c.made.nodes = append(c.Nodes, n), append(c.made.nodes, n)
 	n.args = slices.Concat([]string{"serve", "--name", n.Name, "--data", n.Dir,
 		"--redis", n.Redis, "--classic", n.Classic, "--peer", n.Peer, "--gossip", n.Gossip, "--http", n.HTTP,
 		"--join", c.Nodes[0].Gossip, "--peer-secret", Secret}, flags, c.flags)
 	return n
 }
-
-// freeAddress finds a loopback port below the range that the kernel gives to
-// outgoing connections, so that it stays free while the node is down.
-func freeAddress(t testing.TB) string {
-	t.Helper()
-	ports.Lock()
-	defer ports.Unlock()
-	for range 5000 {
-		ports.next++
-		if ports.next > 29999 {
-			ports.next = 20000
-		}
-		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(ports.next))
-		l, err := net.Listen("tcp", addr)
-		if err != nil {
-			continue
-		}
-		l.Close()
-		u, err := net.ListenPacket("udp", addr)
-		if err != nil {
-			continue
-		}
-		u.Close()
-		return addr
-	}
-	t.Fatal("no free port")
-	return ""
-}
-
-// ports spreads test processes that run at once by their process id.
-var ports = struct {
-	sync.Mutex
-	next int
-}{next: 20000 + os.Getpid()*37%9000}
 
 // Start runs the node's process, with the flags of the last time and more.
 func (n *Node) Start(more ...string) {
@@ -217,7 +230,7 @@ func (n *Node) Stop() int {
 	n.Signal(syscall.SIGTERM)
 	select {
 	case <-n.done:
-	case <-time.After(30 * time.Second):
+	case <-time.After(Patience):
 		n.cluster.t.Errorf("%s does not stop", n.Name)
 		n.Kill()
 	}
@@ -226,8 +239,12 @@ func (n *Node) Stop() int {
 
 // Client returns a client of this node alone, which retries nothing.
 func (n *Node) Client() *redis.Client {
+	dial, read := time.Minute, time.Minute // only a slow machine takes long on loopback
+	if n.cluster.Dial != nil {
+		dial, read = time.Second, 15*time.Second // this network may lose all packets
+	}
 	return redis.NewClient(&redis.Options{
-		Addr: n.Redis, Dialer: n.cluster.Dial, MaxRetries: -1, DialerRetries: 1, DialTimeout: time.Second, ReadTimeout: 15 * time.Second, PoolSize: 64,
+		Addr: n.Redis, Dialer: n.cluster.Dial, MaxRetries: -1, DialerRetries: 1, DialTimeout: dial, ReadTimeout: read, PoolSize: 64,
 	})
 }
 
@@ -334,9 +351,10 @@ func (c *Cluster) Others(than *Node) []*Node {
 // output and standard error, and its exit status.
 func Run(t testing.TB, args ...string) (stdout, stderr string, status int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	bin := Binary(t)
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, Binary(t), args...)
+	cmd := exec.CommandContext(ctx, bin, args...)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	cmd.SysProcAttr = processAttributes()
@@ -344,6 +362,7 @@ func Run(t testing.TB, args ...string) (stdout, stderr string, status int) {
 	if ctx.Err() != nil {
 		t.Errorf("trivet %s does not end", strings.Join(args, " "))
 	}
+	NoRace(t, "trivet "+strings.Join(args, " "), errs.Bytes())
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }
 

@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
+	"runtime"
 	"slices"
+	"strconv"
 	"testing"
 )
 
@@ -19,20 +21,37 @@ func Main(m *testing.M, start func(testing.TB)) (status int) {
 		} else if p != nil {
 			status = 1
 		}
-		t.failed = status != 0
+		t.failed = t.failed || status != 0
 		for _, f := range slices.Backward(t.cleanups) {
 			f()
 		}
-		if bin, err := build(); err == nil {
-			os.RemoveAll(filepath.Dir(bin))
+		if t.failed && status == 0 { // such as by a data race in a node
+			status = 1
+		}
+		if usual.dir != "" {
+			os.RemoveAll(usual.dir)
 		}
 	}()
 	start(t)
 	return m.Run()
 }
 
+// Parallel lets so many tests run at once even on fewer processors, since they mostly wait
+// for their nodes. The flag -parallel is stronger, and under the race detector, where nodes
+// wait for the processor, nothing changes. TestMain calls it.
+func Parallel(tests int) {
+	flag.Parse()
+	given := false
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "test.parallel" })
+	if !given && !Race {
+		flag.Set("test.parallel", strconv.Itoa(max(tests, runtime.GOMAXPROCS(0))))
+	}
+}
+
 // With returns the same cluster, whose methods fail t.
 func (c *Cluster) With(t testing.TB) *Cluster {
+	t.Helper()
+	watchSources(t)
 	same := *c
 	same.t = t
 	return &same
