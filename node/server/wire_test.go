@@ -88,9 +88,12 @@ func (f *fixture) listen() (l net.Listener) {
 	return l
 }
 
-// dial connects to a fixture in memory.
+// dial connects on the fixture's network.
 func (f *fixture) dial(addr string) *wire {
 	f.t.Helper()
+	if f.memory == nil {
+		return dial(f.t, addr)
+	}
 	conn, err := f.memory.Dial(f.t.Context(), addr)
 	if err != nil {
 		f.t.Fatal(err)
