@@ -25,7 +25,9 @@ func TestCrashChild(t *testing.T) {
 	if path == "" {
 		t.Skip("run by TestCrash")
 	}
-	testStore = os.Getenv(storeEnv)
+	if os.Getenv(storeEnv) == WAL {
+		onWAL(t)
+	}
 	d := mustOpen(t, path, "a")
 	setTerm(t, d, 1)
 	last, err := d.Log().LastIndex()
@@ -57,7 +59,7 @@ func TestCrash(t *testing.T) {
 	path := t.TempDir()
 	for round := range 8 {
 		cmd := exec.Command(os.Args[0], "-test.run=^TestCrashChild$")
-		cmd.Env = append(os.Environ(), crashEnv+"="+path, storeEnv+"="+testStore)
+		cmd.Env = append(os.Environ(), crashEnv+"="+path, storeEnv+"="+testStore(t))
 		out, err := cmd.StdoutPipe()
 		if err != nil {
 			t.Fatal(err)

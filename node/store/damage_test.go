@@ -3,22 +3,24 @@ package store
 import (
 	"bytes"
 	"errors"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 func TestFlippedBits(t *testing.T) {
+	t.Parallel()
 	s := newSample(t)
 	s.restore(t, "", nil, 0)
 	if s.open(t) {
 		t.Fatal("the sample itself is damaged")
 	}
-	random := rand.New(rand.NewPCG(1, 2))
+	chance := random.New(t)
 	const page = 4096
 	pages := len(s.files[boltName]) / page
 	damaged, tried := 0, 0
@@ -32,9 +34,9 @@ func TestFlippedBits(t *testing.T) {
 		}
 	}
 	for p := range pages {
-		try(p*page+random.IntN(boltHead), 1<<random.IntN(8))
-		try(p*page+boltHead+random.IntN(4*boltElement), 1<<random.IntN(8))
-		try(p*page+random.IntN(page), 0xff)
+		try(p*page+chance.IntN(boltHead), 1<<chance.IntN(8))
+		try(p*page+boltHead+chance.IntN(4*boltElement), 1<<chance.IntN(8))
+		try(p*page+chance.IntN(page), 0xff)
 	}
 	t.Logf("%d pages, %d bytes changed, %d found damaged", pages, tried, damaged)
 	if damaged == 0 {
@@ -45,6 +47,7 @@ func TestFlippedBits(t *testing.T) {
 // A changed page number may lead to an older copy of the tree, which only lacks
 // the newest entries. The page that lists the buckets is where that is easy.
 func TestFlippedRoot(t *testing.T) {
+	t.Parallel()
 	s := newSample(t)
 	b := s.files[boltName]
 	meta := b[boltHead:]
@@ -70,6 +73,7 @@ func TestFlippedRoot(t *testing.T) {
 }
 
 func TestCutLog(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	d := mustOpen(t, path, "a")
 	setTerm(t, d, 1)
@@ -87,6 +91,7 @@ func TestCutLog(t *testing.T) {
 // All that bolt reads of its meta pages must be covered, and the root's list of
 // buckets too.
 func TestFlippedMeta(t *testing.T) {
+	t.Parallel()
 	s := newSample(t)
 	for m := range 2 {
 		for i := range boltMetaSize {
@@ -98,6 +103,7 @@ func TestFlippedMeta(t *testing.T) {
 }
 
 func TestTruncatedLog(t *testing.T) {
+	t.Parallel()
 	s := newSample(t)
 	b := s.files[boltName]
 	for _, n := range []int{0, 1, 15, 16, 80, 4095, 4096, 5000, 8192, 16384, len(b) / 2, len(b) - 5000} {
@@ -117,6 +123,7 @@ func TestTruncatedLog(t *testing.T) {
 }
 
 func TestMissingFiles(t *testing.T) {
+	t.Parallel()
 	s := newSample(t)
 	for _, name := range []string{
 		boltName, identityName,
@@ -135,6 +142,7 @@ func TestMissingFiles(t *testing.T) {
 }
 
 func TestFlippedSnapshot(t *testing.T) {
+	t.Parallel()
 	s := newSample(t)
 	for _, file := range []string{"state.bin", "meta.json"} {
 		name := filepath.Join(snapshotsName, s.snapshot, file)
@@ -156,6 +164,7 @@ func TestFlippedSnapshot(t *testing.T) {
 }
 
 func TestFlippedIdentity(t *testing.T) {
+	t.Parallel()
 	s := newSample(t)
 	for at := range s.files[identityName] {
 		s.flip(t, identityName, at, 1<<(at%7))
@@ -170,6 +179,7 @@ func TestFlippedIdentity(t *testing.T) {
 
 // A log that does not begin where the snapshot ends has lost entries.
 func TestLogDoesNotJoin(t *testing.T) {
+	t.Parallel()
 	for name, make := range map[string]func(*testing.T, *Dir){
 		"no snapshot": func(t *testing.T, d *Dir) { storeEntries(t, d, 2, 5, 1, 10) },
 		"gap": func(t *testing.T, d *Dir) {
@@ -188,7 +198,7 @@ func TestLogDoesNotJoin(t *testing.T) {
 		setTerm(t, d, 1)
 		make(t, d)
 		mustClose(t, d)
-		if _, err := Open(Options{Path: path, Name: "a", LogStore: testStore}); !errors.Is(err, ErrDamaged) {
+		if _, err := Open(Options{Path: path, Name: "a", LogStore: testStore(t)}); !errors.Is(err, ErrDamaged) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -196,6 +206,7 @@ func TestLogDoesNotJoin(t *testing.T) {
 
 // Damage that comes while the node runs is noticed at the next read.
 func TestDamageWhileOpen(t *testing.T) {
+	t.Parallel()
 	s := newSample(t)
 	s.restore(t, "", nil, 0)
 	d := mustOpen(t, s.path, "a")

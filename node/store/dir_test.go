@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,12 +17,24 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 )
 
-// testStore is where the tests keep the log: see TestOnWAL.
-var testStore = Bolt
+// Tests that start a process are not parallel: until it has begun, the child holds the locks of
+// all directories that are open. Nor are those that count allocations or change largeEntry.
+
+// walTests has the names of the tests that have called onWAL.
+var walTests sync.Map
+
+// testStore returns where a test and its subtests keep the log: see TestOnWAL.
+func testStore(t *testing.T) string {
+	name, _, _ := strings.Cut(t.Name(), "/")
+	if _, ok := walTests.Load(name); ok {
+		return WAL
+	}
+	return Bolt
+}
 
 func mustOpen(t *testing.T, path, name string) *Dir {
 	t.Helper()
-	d, err := Open(Options{Path: path, Name: name, LogStore: testStore})
+	d, err := Open(Options{Path: path, Name: name, LogStore: testStore(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,6 +99,7 @@ func storeSnapshot(t *testing.T, d *Dir, index, term uint64, state string) strin
 }
 
 func TestIdentityAndLife(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "deep", "data")
 	d := mustOpen(t, path, "a-b")
 	info, err := os.Stat(path)
@@ -126,6 +140,7 @@ func TestParseRaftID(t *testing.T) {
 }
 
 func TestOtherName(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	mustClose(t, mustOpen(t, path, "a"))
 	_, err := Open(Options{Path: path, Name: "b"})
@@ -139,9 +154,10 @@ func TestOtherName(t *testing.T) {
 }
 
 func TestLock(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	d := mustOpen(t, path, "a")
-	_, err := Open(Options{Path: path, Name: "a", LogStore: testStore})
+	_, err := Open(Options{Path: path, Name: "a", LogStore: testStore(t)})
 	want := fmt.Sprintf("data directory %s is in use by another trivet (process %d)", path, os.Getpid())
 	if err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
@@ -153,6 +169,7 @@ func TestLock(t *testing.T) {
 }
 
 func TestAdopt(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	d := mustOpen(t, path, "a")
 	if err := d.Adopt("c0", "x-1"); err != nil {
@@ -178,6 +195,7 @@ func TestAdopt(t *testing.T) {
 }
 
 func TestLogSurvives(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	d := mustOpen(t, path, "a")
 	setTerm(t, d, 2)
@@ -217,6 +235,7 @@ func sameEntry(a, b *raft.Log) bool {
 }
 
 func TestNoGaps(t *testing.T) {
+	t.Parallel()
 	d := mustOpen(t, t.TempDir(), "a")
 	if m, ok := d.Log().(raft.MonotonicLogStore); !ok || !m.IsMonotonic() {
 		t.Error("raft would leave gaps")
@@ -235,9 +254,10 @@ func TestNoGaps(t *testing.T) {
 }
 
 func TestBytes(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	synced := 0
-	d, err := Open(Options{Path: path, Name: "a", LogStore: testStore, OnSync: func(took time.Duration) {
+	d, err := Open(Options{Path: path, Name: "a", LogStore: testStore(t), OnSync: func(took time.Duration) {
 		if synced++; took <= 0 {
 			t.Errorf("storing took %v", took)
 		}
@@ -288,6 +308,7 @@ func TestBytes(t *testing.T) {
 }
 
 func TestSnapshots(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	d := mustOpen(t, path, "a")
 	setTerm(t, d, 3)
@@ -315,6 +336,7 @@ func TestSnapshots(t *testing.T) {
 // A node may stop after it stored the leader's snapshot, and before raft
 // deleted the log that it replaces.
 func TestSnapshotBeyondLog(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	d := mustOpen(t, path, "a")
 	setTerm(t, d, 3)
@@ -331,6 +353,7 @@ func TestSnapshotBeyondLog(t *testing.T) {
 }
 
 func TestStoppedInFirstStart(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	if err := os.WriteFile(filepath.Join(path, boltName), nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -346,6 +369,7 @@ func TestStoppedInFirstStart(t *testing.T) {
 }
 
 func TestNewerEntry(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	d := mustOpen(t, path, "a")
 	setTerm(t, d, 1)
@@ -355,7 +379,7 @@ func TestNewerEntry(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustClose(t, d)
-	_, err := Open(Options{Path: path, Name: "a", LogStore: testStore})
+	_, err := Open(Options{Path: path, Name: "a", LogStore: testStore(t)})
 	if !errors.Is(err, fsm.ErrNewer) || errors.Is(err, ErrDamaged) || strings.Contains(err.Error(), "move") {
 		t.Errorf("got %v", err)
 	}

@@ -11,9 +11,10 @@ import (
 // TestLevel notes the cluster's level, and refuses the directory to a program that
 // does not know it.
 func TestLevel(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	open := func(newest uint64, version string) (*Dir, error) {
-		return Open(Options{Path: path, Name: "a", LogStore: testStore, NewestLevel: newest, Version: version})
+		return Open(Options{Path: path, Name: "a", LogStore: testStore(t), NewestLevel: newest, Version: version})
 	}
 	d, err := open(3, "0.3")
 	if err != nil {

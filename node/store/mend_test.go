@@ -48,6 +48,7 @@ func (f *rewritten) Sync() error {
 // After a sync that has failed, the kernel shows what it could not write, and the next sync
 // does not write it. A node that starts again and finds it writes it again before it counts.
 func TestFailedSyncIsWrittenAgain(t *testing.T) {
+	t.Parallel()
 	path, leads, broken := t.TempDir(), &atomic.Bool{}, faulty.NewDisk()
 	d := openDisk(t, path, broken, leads)
 	setTerm(t, d, 1)

@@ -8,6 +8,7 @@ import (
 )
 
 func TestUserNames(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	open := func() *Dir {
 		d, err := Open(Options{Path: dir, Name: "a"})

@@ -19,12 +19,10 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/trivetdb/trivet/test/faults/disk"
+	"github.com/trivetdb/trivet/test/random"
 )
 
-var (
-	powerLosses = flag.Int("power-losses", 20, "how often TestLosePower takes the power")
-	powerSeed   = flag.Uint64("power-seed", 1, "what it draws from")
-)
+var powerLosses = flag.Int("power-losses", 20, "how often TestLosePower takes the power")
 
 // TestPowerChild is no test: TestLosePower runs it as a process of its own. It does by
 // chance what raft does with a log and snapshots, and says what is durable.
@@ -37,7 +35,7 @@ func TestPowerChild(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	testStore = WAL
+	onWAL(t)
 	random, leads := rand.New(rand.NewPCG(seed, 0)), &atomic.Bool{}
 	d := mustOpen(t, path, "a")
 	d.DeferSyncs(leads.Load)
@@ -111,6 +109,9 @@ func TestPowerChild(t *testing.T) {
 // there is no damage, and all that was durable is there.
 func TestLosePower(t *testing.T) {
 	if os.Geteuid() != 0 {
+		if os.Getenv("CI") != "" {
+			t.Fatal("only root can mount a file system, and with CI set this test must run")
+		}
 		t.Skip("only root can mount a file system: run this as root")
 	}
 	bad, err := disk.Mount(t.TempDir())
@@ -118,16 +119,16 @@ func TestLosePower(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer bad.Close()
-	random := rand.New(rand.NewPCG(*powerSeed, 0))
+	chance := random.New(t)
 	var stored uint64
 	for round := range *powerLosses {
-		fails := random.IntN(3) == 0
-		stored = runPowerChild(t, bad, random, fails, stored)
+		fails := chance.IntN(3) == 0
+		stored = runPowerChild(t, bad, chance, fails, stored)
 		if err := bad.Heal(); err != nil {
 			t.Fatal(err)
 		}
-		if !fails || random.IntN(2) == 0 {
-			if err := bad.LosePower(random.Uint64()); err != nil {
+		if !fails || chance.IntN(2) == 0 {
+			if err := bad.LosePower(chance.Uint64()); err != nil {
 				t.Fatal(err)
 			}
 		}

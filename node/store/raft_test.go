@@ -45,7 +45,7 @@ func (m *member) stop(t *testing.T) {
 func (m *member) apply(t *testing.T, n int) {
 	t.Helper()
 	for i := range n {
-		if err := m.raft.Apply(entry(uint64(i), 0, 100).Data, 5*time.Second).Error(); err != nil {
+		if err := m.raft.Apply(entry(uint64(i), 0, 100).Data, time.Minute).Error(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -53,7 +53,7 @@ func (m *member) apply(t *testing.T, n int) {
 
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
 		if ok() {
 			return
 		}
@@ -64,6 +64,7 @@ func eventually(t *testing.T, what string, ok func() bool) {
 // A newcomer gets a snapshot of a leader whose log no longer reaches back, and
 // both come up again on what they stored.
 func TestRaft(t *testing.T) {
+	t.Parallel()
 	path := t.TempDir()
 	a := startMember(t, filepath.Join(path, "a"), "a")
 	self := raft.Configuration{Servers: []raft.Server{{ID: a.dir.RaftID(), Address: "a"}}}
@@ -82,7 +83,7 @@ func TestRaft(t *testing.T) {
 	b := startMember(t, filepath.Join(path, "b"), "b")
 	a.trans.Connect("b", b.trans)
 	b.trans.Connect("a", a.trans)
-	if err := a.raft.AddNonvoter(b.dir.RaftID(), "b", 0, 5*time.Second).Error(); err != nil {
+	if err := a.raft.AddNonvoter(b.dir.RaftID(), "b", 0, time.Minute).Error(); err != nil {
 		t.Fatal(err)
 	}
 	a.apply(t, 5)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"runtime"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -26,11 +27,14 @@ func TestRecent(t *testing.T) {
 		t.Fatal(err)
 	}
 	read(entries[9])
-	if used := testing.Benchmark(func(b *testing.B) {
-		for range b.N {
-			read(entries[9])
-		}
-	}).AllocedBytesPerOp(); used > size/10 {
+	const times = 1000
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range times {
+		read(entries[9])
+	}
+	runtime.ReadMemStats(&after)
+	if used := (after.TotalAlloc - before.TotalAlloc) / times; used > size/10 {
 		t.Errorf("to read the entry of %d bytes again took %d", size, used)
 	}
 	if err := log.DeleteRange(10, 10); err != nil {

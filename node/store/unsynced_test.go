@@ -2,7 +2,6 @@ package store
 
 import (
 	"errors"
-	"math/rand/v2"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/trivetdb/trivet/node/store/faulty"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // openDisk opens a directory on a disk, where leads says whether raft leads.
@@ -44,6 +44,7 @@ func waits(t *testing.T, what string, done <-chan error) {
 
 // What a leader stores is on its way at once, but counts only once it is synced.
 func TestUnsynced(t *testing.T) {
+	t.Parallel()
 	disk, leads := faulty.NewDisk(), &atomic.Bool{}
 	d := openDisk(t, t.TempDir(), disk, leads)
 	setTerm(t, d, 1)
@@ -95,6 +96,7 @@ func TestUnsynced(t *testing.T) {
 
 // Only commands of a leader are stored without waiting.
 func TestSynced(t *testing.T) {
+	t.Parallel()
 	disk, leads := faulty.NewDisk(), &atomic.Bool{}
 	d := openDisk(t, t.TempDir(), disk, leads)
 	setTerm(t, d, 1)
@@ -119,6 +121,7 @@ func TestSynced(t *testing.T) {
 
 // Once a sync has failed, nothing is durable any more.
 func TestUnsyncedFails(t *testing.T) {
+	t.Parallel()
 	disk, leads := faulty.NewDisk(), &atomic.Bool{}
 	d := openDisk(t, t.TempDir(), disk, leads)
 	setTerm(t, d, 1)
@@ -152,11 +155,12 @@ func TestUnsyncedFails(t *testing.T) {
 // A leader that loses power loses nothing that was durable, and no more than that
 // is damaged, also where a segment was completed.
 func TestPowerLoss(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	t.Parallel()
+	chance := random.New(t)
 	path, leads := t.TempDir(), &atomic.Bool{}
 	leads.Store(true)
 	var durable uint64
-	for round := range 10 {
+	for round := range random.Size(3, 10) {
 		disk := faulty.NewDisk()
 		d := openDisk(t, path, disk, leads)
 		if round == 0 {
@@ -169,8 +173,8 @@ func TestPowerLoss(t *testing.T) {
 		if last < durable {
 			t.Fatalf("round %d: the log reaches %d, and %d was durable", round, last, durable)
 		}
-		for range random.IntN(6) {
-			storeEntries(t, d, last+1, last+2, 1, random.IntN(4<<20))
+		for range chance.IntN(6) {
+			storeEntries(t, d, last+1, last+2, 1, chance.IntN(4<<20))
 			last += 2
 		}
 		if err := d.Durable(last); err != nil {
@@ -178,10 +182,14 @@ func TestPowerLoss(t *testing.T) {
 		}
 		durable = last
 		disk.Hold()
-		storeEntries(t, d, last+1, last+3, 1, random.IntN(largeEntry/2)) // some complete a segment
+		size := chance.IntN(largeEntry / 2) // some complete a segment
+		if round == 1 {
+			size = int(segmentSize) / 3 // whatever the seed
+		}
+		storeEntries(t, d, last+1, last+3, 1, size)
 		disk.Waiting(1)
 		time.Sleep(20 * time.Millisecond) // for what follows on that
-		if err := disk.LosePower(random); err != nil {
+		if err := disk.LosePower(chance); err != nil {
 			t.Fatal(err)
 		}
 		_ = d.Close()
@@ -191,6 +199,7 @@ func TestPowerLoss(t *testing.T) {
 // A segment that is complete, but was not listed so before a crash, takes nothing
 // more; the next one does.
 func TestCompletedSegment(t *testing.T) {
+	t.Parallel()
 	path, leads, disk := t.TempDir(), &atomic.Bool{}, faulty.NewDisk()
 	leads.Store(true)
 	d := openDisk(t, path, disk, leads)

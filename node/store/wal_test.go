@@ -3,7 +3,6 @@ package store
 import (
 	"bytes"
 	"errors"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,13 +11,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/trivetdb/trivet/node/store/faulty"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // onWAL lets a test run with the log in segments.
 func onWAL(t *testing.T) {
-	t.Helper()
-	testStore = WAL
-	t.Cleanup(func() { testStore = Bolt })
+	walTests.Store(t.Name(), true)
 }
 
 // What holds for a log in bolt holds for one in segments.
@@ -46,14 +44,15 @@ func (s *sample) segments() (names []string) {
 }
 
 func TestFlippedSegments(t *testing.T) {
+	t.Parallel()
 	onWAL(t)
 	s := newSample(t)
-	random := rand.New(rand.NewPCG(1, 2))
+	chance := random.New(t)
 	for _, name := range s.segments() {
 		damaged := 0
-		const tries = 400
+		tries := random.Size(40, 400)
 		for range tries {
-			if s.flip(t, name, random.IntN(len(s.files[name])), 1<<random.IntN(8)) {
+			if s.flip(t, name, chance.IntN(len(s.files[name])), 1<<chance.IntN(8)) {
 				damaged++
 			}
 		}
@@ -122,6 +121,7 @@ func TestMove(t *testing.T) {
 
 // A move that was cut short begins again from the store that has the whole log.
 func TestMoveCutShort(t *testing.T) {
+	t.Parallel()
 	for _, from := range []string{Bolt, WAL} {
 		path := t.TempDir()
 		d, err := Open(Options{Path: path, Name: "a", LogStore: from})

@@ -2,16 +2,18 @@ package store
 
 import (
 	"bytes"
-	"math/rand/v2"
 	"testing"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // TestWindow reads across the ends of a window and of its file, as from the file itself.
 func TestWindow(t *testing.T) {
 	data := make([]byte, 3*windowSize)
-	chance := rand.NewChaCha8([32]byte{})
-	chance.Read(data)
-	r, file := rand.New(chance), bytes.NewReader(data)
+	r, file := random.New(t), bytes.NewReader(data)
+	for i := range data {
+		data[i] = byte(r.Uint32())
+	}
 	w := window{file: file}
 	for range 2000 {
 		off, size := r.Int64N(4*windowSize), 1+r.IntN(1<<r.IntN(16))

@@ -14,6 +14,8 @@ import (
 
 	walfs "github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 const testSize = 16 << 20
@@ -42,8 +44,10 @@ func write(t *testing.T, f types.WritableFile, want []byte, random *rand.Rand, t
 // TestAppends checks that a file holds what was written and zeros, however the
 // two writers meet, also where it is closed and opened again.
 func TestAppends(t *testing.T) {
-	for seed := range uint64(8) {
-		dir, random := t.TempDir(), rand.New(rand.NewPCG(seed, 0))
+	t.Parallel()
+	chance := random.New(t)
+	for round := range random.Size(2, 8) {
+		dir := t.TempDir()
 		v := &Files{}
 		f, err := v.Create(dir, "log", testSize)
 		if err != nil {
@@ -51,7 +55,7 @@ func TestAppends(t *testing.T) {
 		}
 		var want []byte
 		for _, to := range []int{1000, 100_000, 6 << 20, testSize - 2<<20, testSize + 1000} {
-			want = write(t, f, want, random, to)
+			want = write(t, f, want, chance, to)
 			if err := f.Close(); err != nil {
 				t.Fatal(err)
 			}
@@ -60,10 +64,10 @@ func TestAppends(t *testing.T) {
 				t.Fatal(err)
 			}
 			if len(got) < testSize || !bytes.HasPrefix(got, want) {
-				t.Fatalf("seed %d: %d bytes were written and are not read from the %d of the file", seed, len(want), len(got))
+				t.Fatalf("round %d: %d bytes were written and are not read from the %d of the file", round, len(want), len(got))
 			}
 			if rest := got[len(want):]; !bytes.Equal(rest, make([]byte, len(rest))) {
-				t.Fatalf("seed %d: there is something beyond what was written", seed)
+				t.Fatalf("round %d: there is something beyond what was written", round)
 			}
 			if f, err = v.OpenWriter(dir, "log"); err != nil {
 				t.Fatal(err)
@@ -79,13 +83,14 @@ func TestAppends(t *testing.T) {
 // sync, though their reads have put the blocks before it into the kernel's cache. So it is, too, where the
 // file system refuses direct writes, from the start or at the first one.
 func TestAppendsAreRead(t *testing.T) {
+	t.Parallel()
 	for name, spoil := range map[string]func(*file){
 		"direct":     func(*file) {},
 		"not opened": func(f *file) { f.direct.Close(); f.direct = nil },
 		"refused":    func(f *file) { f.buf = append(make([]byte, 1, maxAppends+1), f.buf...)[1:] }, // not aligned
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, random, v := t.TempDir(), rand.New(rand.NewPCG(1, 2)), &Files{}
+			dir, chance, v := t.TempDir(), random.New(t), &Files{}
 			opened, err := v.Create(dir, "log", testSize)
 			if err != nil {
 				t.Fatal(err)
@@ -106,9 +111,9 @@ func TestAppendsAreRead(t *testing.T) {
 			opensDirect := f.direct != nil
 			for len(want) < testSize/2 {
 				from := max(len(want)-block, 0)
-				want = write(t, f, want, random, len(want)+1)
+				want = write(t, f, want, chance, len(want)+1)
 				var reader io.ReaderAt = f
-				if random.IntN(2) == 0 {
+				if chance.IntN(2) == 0 {
 					reader, err = other, f.Sync()
 				}
 				got := make([]byte, len(want)-from)
@@ -218,10 +223,10 @@ func TestZeros(t *testing.T) {
 		defer f.zeros.mu.Unlock()
 		return f.zeros.zeroed, f.zeros.running
 	}
-	random := rand.New(rand.NewPCG(1, 1))
+	chance := random.New(t)
 	var want []byte
 	for _, to := range []int{1, 3 << 20, 9 << 20, testSize - ahead/4, testSize} {
-		want = write(t, f, want, random, to)
+		want = write(t, f, want, chance, to)
 		if _, err := f.WriteAt([]byte{1}, int64(len(want))); err != nil { // a large write asks for no zeros
 			t.Fatal(err)
 		}
