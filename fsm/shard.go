@@ -122,6 +122,9 @@ func (sh *shard) all(f func(*object)) {
 
 // sorted returns the objects in the byte order of their keys.
 func (sh *shard) sorted() []*object {
+	if sh.size == 0 { // as most are in a small database
+		return nil
+	}
 	list := make([]*object, 0, sh.size)
 	sh.all(func(o *object) { list = append(list, o) })
 	slices.SortFunc(list, func(a, b *object) int { return strings.Compare(a.key, b.key) })
