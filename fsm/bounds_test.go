@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // fewSteps is a budget that a command with little to do keeps within.
@@ -149,7 +150,9 @@ func numberedPatterns(n int) (patterns []string) {
 func TestHostileCommands(t *testing.T) {
 	const most = 300 << 20 // bytes, whatever is asked for
 	st := large(100_000)
-	for _, tt := range hostile {
+	// Each takes all the work that a command may, so the usual run draws some of them.
+	for _, i := range random.New(t).Perm(len(hostile))[:random.Size(len(hostile)/4, len(hostile))] {
+		tt := hostile[i]
 		t.Run(tt.name, func(t *testing.T) {
 			if tt.refuse != nil {
 				var before, after runtime.MemStats

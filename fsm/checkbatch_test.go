@@ -40,9 +40,6 @@ func TestCheckBody(t *testing.T) {
 		t.Errorf("an atomic group at its level: %v", err)
 	}
 	n := 20_000
-	if testing.Short() {
-		n = 2000
-	}
 	m := newMachine(t)
 	m.check = false
 	for i := range n {

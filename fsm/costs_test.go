@@ -7,6 +7,8 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // Every row must be in one of these lists, so that a new one says what it costs; see
@@ -350,27 +352,34 @@ func elsewhere(c *Command) bool {
 // A row that has much to do counts that, and is ended where it may do little.
 func TestWorkIsCounted(t *testing.T) {
 	t.Parallel()
+	st := crowded()
+	before := sumOf(st.Freeze())
+	// To make the state takes far longer than to take back what a command did to it.
+	try := func(words []string) resp.Value {
+		if random.Long {
+			return boundedBy(crowded(), cost.New(fewSteps), words...)
+		}
+		p := st.save()
+		defer st.rollback(&p)
+		return boundedBy(st, cost.New(fewSteps), words...)
+	}
 	listed := map[string]bool{}
 	for _, line := range growing {
 		words := lineOf(line, 400)
 		listed[words[0]] = true
-		if v := boundedBy(crowded(), cost.New(fewSteps), words...); v.Str != errWork.Str {
+		if v := try(words); v.Str != errWork.Str {
 			t.Errorf("%s has much to do, and answers %.80q", line, v.Str)
 		}
 	}
-	st := crowded()
 	for _, line := range steady {
 		words := lineOf(line, 1)
 		listed[words[0]] = true
-		if strings.HasPrefix(line, "DEL ") {
-			st = crowded()
-		}
-		if v := boundedBy(st, cost.New(fewSteps), words...); v.Str == errWork.Str || v.Str == errReply.Str {
+		if v := try(words); v.Str == errWork.Str || v.Str == errReply.Str {
 			t.Errorf("%s has little to do, and answers %q", line, v.Str)
 		}
-		if c := Lookup(words[0]); c.Flags&spec.Read == 0 {
-			st = crowded()
-		}
+	}
+	if sumOf(st.Freeze()) != before {
+		t.Error("a command has left something in the state for those after it")
 	}
 	for name := range otherwise {
 		listed[name] = true

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // distinct returns how many of the strings in a reply differ.
@@ -134,6 +135,7 @@ func TestRevisionsOfContainers(t *testing.T) {
 func TestCopiesAreApart(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
+	m.check = random.Long // after each entry; verify does it once for all
 	for i := range 1000 {
 		m.do(0, "RPUSH", "l", fmt.Sprint(i))
 		m.do(0, "HSET", "h", fmt.Sprint(i), "v")

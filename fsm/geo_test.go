@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/geo"
 	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 func (g *generator) point() geo.Point {
@@ -46,7 +47,7 @@ func TestGeoSearch(t *testing.T) {
 	for i := range 2000 {
 		z.Put(fmt.Sprint(i), float64(geo.CellOf(g.point(), geo.Steps, geo.MaxLat).Bits()))
 	}
-	for range 2000 {
+	for range random.Size(300, 2000) {
 		s := geo.Shape{Center: g.point(), Unit: 1, Radius: 10 * math.Pow(10, 5.3*g.Float64())}
 		if math.Abs(s.Center.Lat) > 60 {
 			continue // shapes around a pole are not found whole, as in Redis

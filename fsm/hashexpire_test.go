@@ -13,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // A modelField is a field as a simple model of a hash has it. A deadline of 0 is none.
@@ -130,10 +131,7 @@ func TestFieldsExpireAsInAModel(t *testing.T) {
 		m, twin := newMachine(t), newMachine(t)
 		model, copied := modelHash{}, modelHash{}
 		now := int64(1000)
-		n := 6000
-		if testing.Short() {
-			n = 1000
-		}
+		n := random.Size(1000, 6000)
 		for i := range n {
 			m.check, twin.check = i%10 == 0, false
 			now += int64(g.IntN(3))

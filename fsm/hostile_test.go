@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -12,6 +13,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // The hostile tests look for requests that could stop a cluster: what every node
@@ -26,7 +29,7 @@ import (
 
 var (
 	hostileFor    = flag.Duration("hostile", 0, "how long TestHostileLong runs")
-	hostileSeed   = flag.Uint64("hostile-seed", 1, "the seed of TestHostile and TestHostileLong")
+	hostileSeed   = flag.Uint64("hostile-seed", 0, "the seed of TestHostile and TestHostileLong (default: that of -seed)")
 	hostileFirst  = flag.Uint64("hostile-round", 0, "the round that they begin with")
 	hostileOut    = flag.String("hostile-without", "", "a pattern of the names of commands that are left out")
 	hostileReplay = flag.String("hostile-replay", "", "a file that one of them has named, for TestHostileReplay to do again")
@@ -39,13 +42,15 @@ const (
 	hostileStack  = 64 << 20
 )
 
-// TestHostile is a short run, the same each time.
+// TestHostile is a short run, the same each time. Without the tag long it is the beginning of
+// one round, where no step fails for its time unless it hangs: that depends on the machine.
 func TestHostile(t *testing.T) {
-	rounds := uint64(3)
-	if testing.Short() {
-		rounds = 1
+	t.Parallel()
+	rounds := random.Size[uint64](1, 3)
+	r := newHostileRun(t, cmp.Or(*hostileSeed, *random.Seed), 3)
+	if !random.Long {
+		r.steps, r.patient = 100, true
 	}
-	r := newHostileRun(t, *hostileSeed, 3)
 	r.run(func(round uint64) bool { return round < *hostileFirst+rounds })
 }
 
@@ -55,7 +60,7 @@ func TestHostileLong(t *testing.T) {
 		t.Skip("runs with -args -hostile 4h, or for as long as you like")
 	}
 	end := time.Now().Add(*hostileFor)
-	r := newHostileRun(t, *hostileSeed, 50)
+	r := newHostileRun(t, cmp.Or(*hostileSeed, *random.Seed), 50)
 	r.run(func(uint64) bool { return time.Now().Before(end) })
 }
 
@@ -73,14 +78,16 @@ func TestHostileReplay(t *testing.T) {
 
 // A hostileTask is what a parent has its child do: rounds, or the steps of a file.
 type hostileTask struct {
-	Dir    string // for the journal, and a note of what failed
-	Seed   uint64
-	Round  uint64
-	End    uint64 // the round to end before; 0 for none
-	Until  int64  // seconds since 1970; 0 for no end
-	Replay string
-	Out    string        // a pattern of commands that are left out
-	Stuck  time.Duration // after how much of the CPU a step counts as stuck
+	Dir     string // for the journal, and a note of what failed
+	Seed    uint64
+	Round   uint64
+	End     uint64 // the round to end before; 0 for none
+	Until   int64  // seconds since 1970; 0 for no end
+	Steps   int    // of a round
+	Replay  string
+	Out     string        // a pattern of commands that are left out
+	Stuck   time.Duration // after how much of the CPU a step counts as stuck
+	Patient bool          // a step may take until it is stuck, not only hostileCPU
 }
 
 const hostileTaskEnv = "TRIVET_HOSTILE_TASK"
@@ -100,7 +107,7 @@ func TestHostileChild(t *testing.T) {
 	if err := limitMemory(hostileMemory); err != nil {
 		t.Fatal(err)
 	}
-	watch := &hostileWatch{dir: task.Dir, stuck: task.Stuck}
+	watch := &hostileWatch{dir: task.Dir, stuck: task.Stuck, patient: task.Patient}
 	go watch.run()
 	figures := &hostileFigures{Ran: map[string]int{}}
 	if task.Replay != "" {
@@ -142,7 +149,7 @@ func hostileRound(task hostileTask, round uint64, figures *hostileFigures, watch
 		h.out = regexp.MustCompile(task.Out)
 	}
 	h.stage()
-	for i := 0; i < hostileSteps && !states.large(); i++ {
+	for i := 0; i < task.Steps && !states.large(); i++ {
 		s := h.step()
 		if err := journal.enc.Encode(s); err != nil {
 			return err

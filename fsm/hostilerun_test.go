@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +25,8 @@ type hostileRun struct {
 	t       *testing.T
 	dir     string
 	seed    uint64
+	steps   int            // of a round
+	patient bool           // see hostileTask
 	most    int            // kinds of failures, after which it gives up
 	found   map[string]int // by kind and command
 	total   hostileFigures
@@ -33,15 +36,21 @@ type hostileRun struct {
 
 func newHostileRun(t *testing.T, seed uint64, most int) *hostileRun {
 	if !hostileRuns {
+		if runtime.GOOS != "linux" && os.Getenv("CI") != "" {
+			t.Fatal("needs Linux, and with CI set it must run")
+		}
 		t.Skip("needs Linux, and no race detector")
 	}
-	return &hostileRun{t: t, dir: t.TempDir(), seed: seed, most: most, found: map[string]int{}, started: time.Now(), told: time.Now()}
+	return &hostileRun{t: t, dir: t.TempDir(), seed: seed, steps: hostileSteps, most: most, found: map[string]int{}, started: time.Now(), told: time.Now()}
 }
 
 // run has rounds done while more says so.
 func (r *hostileRun) run(more func(round uint64) bool) {
 	for round := *hostileFirst; more(round) && len(r.found) < r.most; {
-		task := hostileTask{Seed: r.seed, Round: round, End: round + 1, Out: *hostileOut, Stuck: hostileStuck}
+		task := hostileTask{Seed: r.seed, Round: round, End: round + 1, Steps: r.steps, Out: *hostileOut, Stuck: hostileStuck}
+		if r.patient {
+			task.Stuck, task.Patient = time.Minute, true
+		}
 		for task.End-round < 50 && more(task.End) {
 			task.End++
 		}

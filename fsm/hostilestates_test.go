@@ -208,7 +208,7 @@ func (h *hostileStates) one(st *State, s *hostileStep) (a hostileAnswer, err err
 	switch {
 	case taken > most:
 		return a, fmt.Errorf("memory: it allocated %d MB and said %.100q", taken>>20, a.text)
-	case cpu > hostileCPU:
+	case cpu > hostileCPU && !h.watch.patient:
 		return a, fmt.Errorf("time: it took %v of the CPU and said %.100q", cpu.Round(time.Millisecond), a.text)
 	}
 	return a, nil
@@ -299,10 +299,11 @@ func held() uint64      { metrics.Read(heapMetrics); return heapMetrics[1].Value
 
 // A hostileWatch ends the process where a step does not come to its end.
 type hostileWatch struct {
-	began atomic.Int64 // wall clock; 0 for no step
-	cpu   atomic.Int64 // of the process at that time
-	dir   string
-	stuck time.Duration
+	began   atomic.Int64 // wall clock; 0 for no step
+	cpu     atomic.Int64 // of the process at that time
+	dir     string
+	stuck   time.Duration
+	patient bool // hostileCPU does not apply
 }
 
 func (w *hostileWatch) begin() {
@@ -320,7 +321,7 @@ func (w *hostileWatch) run() {
 			continue
 		}
 		cpu, wall := cpuTime()-time.Duration(w.cpu.Load()), time.Duration(time.Now().UnixNano()-began)
-		if (cpu > w.stuck || wall > 10*hostileStuck) && w.began.Load() == began {
+		if (cpu > w.stuck || wall > 10*max(w.stuck, hostileStuck)) && w.began.Load() == began {
 			w.fail(fmt.Errorf("time: it did not end within %v of the CPU, %v in all", cpu.Round(time.Second), wall.Round(time.Second)))
 		}
 	}

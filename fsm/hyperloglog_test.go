@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 func TestEstimates(t *testing.T) {
@@ -66,7 +67,7 @@ func TestDamagedHyperLogLogs(t *testing.T) {
 	t.Parallel()
 	g := newGenerator(t)
 	m := newMachine(t)
-	for range 3000 {
+	for range random.Size(500, 3000) {
 		b := append([]byte("HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80"), g.bytes(g.IntN(300))...)
 		m.write(1, 0, Lookup("SET"), bulks("SET", "h", string(b)), nil)
 		for _, words := range [][]string{{"PFADD", "h", "a", "b", "c", g.key()}, {"PFCOUNT", "h"}, {"PFMERGE", "h"}} {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/test/transcript"
 )
 
@@ -207,7 +208,8 @@ func TestRandomJobs(t *testing.T) {
 		}
 		return name
 	}
-	for range 3000 {
+	dead := func() int64 { return both("LLEN", "q:dead").Int }
+	for i := 0; i < random.Size(300, 3000) || (dead() == 0 || done == 0) && i < 10_000; i++ { // some seeds need more
 		at += int64(g.IntN(5))
 		element, ms := fmt.Sprint(g.IntN(30)), fmt.Sprint(g.IntN(40))
 		switch g.IntN(10) {
@@ -243,7 +245,7 @@ func TestRandomJobs(t *testing.T) {
 			t.Fatalf("%d jobs are left, %d were added, %d are done", left, added, done)
 		}
 	}
-	if dead := both("LLEN", "q:dead").Int; dead == 0 || done == 0 {
+	if dead := dead(); dead == 0 || done == 0 {
 		t.Errorf("%d jobs are dead, %d are done", dead, done)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // big runs a command on a machine without walking its invariants, which takes long
@@ -74,10 +75,7 @@ func plain(s *State) {
 // encodings are those of a state whose strings are all plain.
 func TestLongStringsUnseen(t *testing.T) {
 	t.Parallel()
-	n := 4000
-	if testing.Short() {
-		n = 1000
-	}
+	n := random.Size(500, 4000)
 	g := newGenerator(t)
 	parts, flat := newMachine(t), newMachine(t)
 	seen := 0
@@ -195,10 +193,7 @@ func TestLongStringsUndone(t *testing.T) {
 	g := newGenerator(t)
 	m := newMachine(t)
 	m.check = false
-	rounds := 200
-	if testing.Short() {
-		rounds = 40
-	}
+	rounds := random.Size(40, 200)
 	m.big("RPUSH", "l", "0", "1")
 	for i := range rounds {
 		m.big(g.stringCommand()...)

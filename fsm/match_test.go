@@ -4,7 +4,6 @@ import (
 	"math"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/trivetdb/trivet/fsm/glob"
 )
@@ -81,18 +80,16 @@ func TestMatchAgreesWithTheReference(t *testing.T) {
 	}
 }
 
+// Patterns of many stars take no more steps than the product of both lengths.
 func TestMatchIsQuick(t *testing.T) {
 	s := strings.Repeat("a", 10000)
-	start := time.Now()
 	for _, p := range []string{
 		"*a*a*a*a*b", strings.Repeat("*a", 100) + "b", strings.Repeat("*", 10000) + "b",
 		strings.Repeat("a*", 100) + "?b", strings.Repeat("*[a-z]", 50) + "[^a]",
 	} {
-		if match(p, s) {
-			t.Errorf("%.20q matches", p)
+		most := len(p) * len(s)
+		if ok, steps := glob.Count(p, s, most); ok || steps > most {
+			t.Errorf("%.20q: %v after %d steps, of at most %d", p, ok, steps, most)
 		}
-	}
-	if took := time.Since(start); took > 5*time.Second {
-		t.Errorf("it took %v", took)
 	}
 }

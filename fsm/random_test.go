@@ -7,20 +7,27 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // Three states, one of which is restored from a snapshot again and again, must
 // answer the same and be the same.
 func TestRandomCommands(t *testing.T) {
 	t.Parallel()
-	n := 160 * len(commands)
-	if testing.Short() {
-		n = 2000
-	}
+	n := random.Size(20*len(commands), 160*len(commands))
 	g := newGenerator(t)
 	ms := []*machine{newMachine(t), newMachine(t), newMachine(t)}
 	ran := map[string]int{}
-	for i := range n {
+	never := func() (names []string) {
+		for _, c := range commands {
+			if ran[c.Name] == 0 && c.Group != "stream" && c.Flags&spec.Local == 0 {
+				names = append(names, c.Name)
+			}
+		}
+		return names
+	}
+	mayMiss := random.Size(len(commands)/20, 0)                    // some succeed too rarely for a small round
+	for i := 0; i < n || len(never()) > mayMiss && i < 10*n; i++ { // some seeds need more
 		c := g.row(spec.Read | spec.Write | spec.Logged)
 		args, typed := g.args(c)
 		at, db := ms[0].st.Now()+int64(g.IntN(10)), g.IntN(3)
@@ -54,10 +61,8 @@ func TestRandomCommands(t *testing.T) {
 			ms[2].st = restored(t, ms[2].st)
 		}
 	}
-	for _, c := range commands {
-		if ran[c.Name] == 0 && c.Group != "stream" && c.Flags&spec.Local == 0 && !testing.Short() {
-			t.Errorf("%s never ran without an error", c.Name)
-		}
+	if names := never(); len(names) > mayMiss {
+		t.Errorf("%s never ran without an error", names)
 	}
 }
 
@@ -66,7 +71,7 @@ func TestReadsChangeNothing(t *testing.T) {
 	t.Parallel()
 	g := newGenerator(t)
 	m := newMachine(t)
-	for range 30 {
+	for range random.Size(3, 30) {
 		g.fill(m, 100)
 		before := encoded(t, m.st)
 		epoch, expired := m.st.epoch, m.st.expired
@@ -96,10 +101,7 @@ func TestFreezeIsolates(t *testing.T) {
 	g := newGenerator(t)
 	m, twin := newMachine(t), newMachine(t)
 	m.check, twin.check = false, false
-	rounds := 40
-	if testing.Short() {
-		rounds = 5
-	}
+	rounds := random.Size(10, 40)
 	for round := range rounds {
 		for range 150 {
 			c := g.row(spec.Read | spec.Write | spec.Logged)

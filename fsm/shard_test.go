@@ -3,7 +3,6 @@ package fsm
 import (
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"reflect"
 	"slices"
 	"testing"
@@ -17,7 +16,7 @@ import (
 func TestShard(t *testing.T) {
 	for _, hashes := range []uint64{1, 5, 100, 1 << 40, 1 << 63} {
 		t.Run(fmt.Sprint(hashes), func(t *testing.T) {
-			g := rand.New(rand.NewPCG(hashes, 1))
+			g := random.New(t)
 			var sh shard
 			want := map[string]*object{}
 			wasSplit, wasJoined := false, false

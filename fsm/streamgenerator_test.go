@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // groupTails are tails for the commands of consumer groups.
@@ -62,14 +63,19 @@ func (g *generator) groupCommand() (*Command, [][]byte) {
 // TestRandomGroups is TestRandomCommands with streams alone, so that groups grow
 // old.
 func TestRandomGroups(t *testing.T) {
-	n := 10000
-	if testing.Short() {
-		n = 3000
-	}
+	n := random.Size(3000, 10000)
 	g := newGenerator(t)
 	a, b := newMachine(t), newMachine(t)
 	most, ran := 0, map[string]int{}
-	for i := range n {
+	never := func() (names []string) {
+		for _, c := range commands {
+			if c.Group == "stream" && c.Flags&(spec.Read|spec.Write) != 0 && ran[c.Name] == 0 {
+				names = append(names, c.Name)
+			}
+		}
+		return names
+	}
+	for i := 0; i < n || (never() != nil || most < 10) && i < 200_000; i++ { // some seeds need more
 		c, args := g.groupCommand()
 		at := a.st.Now() + int64(g.IntN(10))
 		a.check, b.check = i%10 == 0, i%10 == 0
@@ -93,12 +99,10 @@ func TestRandomGroups(t *testing.T) {
 			}
 		}
 	}
-	for _, c := range commands {
-		if c.Group == "stream" && c.Flags&(spec.Read|spec.Write) != 0 && ran[c.Name] == 0 && !testing.Short() {
-			t.Errorf("%s never ran without an error", c.Name)
-		}
+	if names := never(); names != nil {
+		t.Errorf("%s never ran without an error", names)
 	}
-	if most < 10 && !testing.Short() {
+	if most < 10 {
 		t.Errorf("at most %d entries were pending", most)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // A plainStream is the entries of a stream, as simple as can be.
@@ -108,10 +109,8 @@ func (g *generator) changeStream(t *testing.T, s *value.Stream, p plainStream, g
 func TestStreamIsASlice(t *testing.T) {
 	t.Parallel()
 	g := newGenerator(t)
-	rounds := 3000
-	if testing.Short() {
-		rounds = 300
-	}
+	rounds := random.Size(300, 3000)
+	cycle := min(rounds, 1000) // it grows, then shrinks
 	type frozen struct {
 		s    *value.Stream
 		want plainStream
@@ -120,7 +119,7 @@ func TestStreamIsASlice(t *testing.T) {
 	var model plainStream
 	var old []frozen
 	for i := range rounds {
-		model = g.changeStream(t, s, slices.Clone(model), i%1000 < 500)
+		model = g.changeStream(t, s, slices.Clone(model), i%cycle < cycle/2)
 		if err := model.same(s); err != nil {
 			t.Fatalf("round %d: %v", i, err)
 		}

@@ -8,16 +8,14 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // What an entry does follows from no savepoint: one state has them before each entry,
 // the other shares them between as many entries as it likes.
 func TestStretch(t *testing.T) {
 	t.Parallel()
-	n := 4000
-	if testing.Short() {
-		n = 2000
-	}
+	n := random.Size(1000, 4000)
 	g := newGenerator(t)
 	each, shared := newMachine(t), newMachine(t)
 	each.st.Listen(true)
@@ -26,7 +24,8 @@ func TestStretch(t *testing.T) {
 	other := Origin{testOrigin.ID + 1, 1}
 	var view *Frozen
 	var seen []byte // of view
-	for i := range n {
+	enough := func() bool { return again >= n/50 && longest >= maxStretchEntries*3/4 }
+	for i := 0; i < n || !enough() && i < 40_000; i++ { // some seeds need more
 		each.check, shared.check = false, i%50 == 0
 		at := shared.st.Now() + int64(g.IntN(4))
 		var group Group
@@ -122,7 +121,7 @@ func TestStretch(t *testing.T) {
 			}
 		}
 	}
-	if again < n/50 || longest < maxStretchEntries*3/4 {
+	if !enough() {
 		t.Errorf("only %d entries began others again, and the longest stretch was %d", again, longest)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // repeated returns a command and n times the same argument.
@@ -122,7 +123,7 @@ func TestStringsCost(t *testing.T) {
 	if m.st.dbs[0].get([]byte("to")) != nil || encodedObject(m.st.dbs[0].get([]byte("odd"))) != odd {
 		t.Error("a command that was ended had an effect")
 	}
-	if testing.Short() {
+	if !random.Long {
 		return
 	}
 	old := newMachine(t)

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/test/transcript"
 )
 
@@ -114,7 +114,7 @@ func restoring(m *machine) player {
 // twins runs two states, one of which is restored at random.
 func twins(t *testing.T) player {
 	a, b := newMachine(t), newMachine(t)
-	chance := rand.New(rand.NewPCG(1, 2))
+	chance := random.New(t)
 	return func(c transcript.Command) resp.Value {
 		v, w := a.step(c), b.step(c)
 		if transcript.Format(v) != transcript.Format(w) {

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // Rows that only tests have: they end the command, and what was written before
@@ -39,10 +40,7 @@ func init() {
 // is what it is with nothing in its place.
 func TestUndo(t *testing.T) {
 	t.Parallel()
-	n := 20 * len(commands)
-	if testing.Short() {
-		n = 1000
-	}
+	n := random.Size(1000, 20*len(commands))
 	g := newGenerator(t)
 	plain, undoing := newMachine(t), newMachine(t)
 	plain.check = false
@@ -110,10 +108,7 @@ func TestFaultInTheMiddle(t *testing.T) {
 	for _, m := range []*machine{plain, faulty} {
 		m.do(0, "SETTINGS|SET", "notify-keyspace-events", "KEA")
 	}
-	n := 2000
-	if testing.Short() {
-		n = 200
-	}
+	n := random.Size(500, 2000)
 	for i := range n {
 		plain.check, faulty.check = false, i%20 == 0
 		at := faulty.st.Now() + int64(g.IntN(10))

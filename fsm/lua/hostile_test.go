@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/lua/native"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // deepCalls makes f(n, last), which calls itself n times and then last.
@@ -195,7 +196,7 @@ func TestHostile(t *testing.T) {
 	defer debug.SetMaxStack(debug.SetMaxStack(64 << 20)) // more would end the process
 	for _, script := range hostile {
 		limits := []int{cost.Limit / 10}
-		if !testing.Short() {
+		if random.Long {
 			limits = append(limits, cost.Limit)
 		}
 		for _, limit := range limits {

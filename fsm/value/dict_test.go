@@ -39,10 +39,8 @@ func readerOf(b []byte) *Decoder {
 func TestDictIsAMap(t *testing.T) {
 	t.Parallel()
 	g := random.New(t)
-	rounds := 4000
-	if testing.Short() {
-		rounds = 400
-	}
+	rounds := random.Size(200, 4000)
+	phase := random.Size(100, 500) // rounds in which it grows, then shrinks
 	epoch := uint64(1)
 	h := NewHash(epoch)
 	model := map[string]string{}
@@ -52,7 +50,7 @@ func TestDictIsAMap(t *testing.T) {
 	}
 	var old []frozen
 	for i := range rounds {
-		grow := i%1000 < 500
+		grow := i/phase%2 == 0
 		for range g.IntN(200) {
 			key, val := fmt.Sprint(g.IntN(5000)), fmt.Sprint(g.IntN(100))
 			_, there := model[key]

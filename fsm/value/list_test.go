@@ -99,16 +99,14 @@ func removeEqual(g *rand.Rand, l *List, model []string, s string, back bool) []s
 func TestListIsASlice(t *testing.T) {
 	t.Parallel()
 	g := random.New(t)
-	rounds := 4000
-	if testing.Short() {
-		rounds = 400
-	}
+	rounds := random.Size(400, 4000)
+	cycle := min(rounds, 1000) // it grows, then shrinks
 	epoch := uint64(1)
 	l := NewList(epoch)
 	var model []string
 	var old []frozenList
 	for i := range rounds {
-		model = changeList(g, l, model, i%1000 < 600)
+		model = changeList(g, l, model, i%cycle < cycle*3/5)
 		if err := l.Check(); err != nil {
 			t.Fatalf("round %d: %v", i, err)
 		}

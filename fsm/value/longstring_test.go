@@ -21,10 +21,7 @@ func letters(g *rand.Rand, n int) string {
 func TestLongStringModel(t *testing.T) {
 	t.Parallel()
 	g := random.New(t)
-	rounds := 20
-	if testing.Short() {
-		rounds = 4
-	}
+	rounds := random.Size(3, 20)
 	for range rounds {
 		epoch := uint64(1)
 		model := []byte(strings.Repeat(letters(g, 97), 1+g.IntN(9000)))

@@ -58,7 +58,7 @@ func againstPlain(t *testing.T, size int) {
 	}
 	var views []view
 	z, p := NewSortedSet(1), plainSet{}
-	steps, batch, walk := 3000, max(1, size/30), 1+size/100
+	steps, batch, walk := random.Size(600, 3000), max(1, size/30), 1+size/100
 	for i := range steps {
 		grow := 8 - 6*(i/(steps/4)%2) // by turns it grows and shrinks
 		for range 1 + i%10/9*batch {

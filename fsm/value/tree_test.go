@@ -11,10 +11,7 @@ import (
 // A tree does what a map does, in order, and its copies stay as they were.
 func TestTreeIsAMap(t *testing.T) {
 	g := random.New(t)
-	rounds := 300
-	if testing.Short() {
-		rounds = 50
-	}
+	rounds := random.Size(50, 300)
 	type frozen struct {
 		tree  Tree[StreamID, int]
 		model map[StreamID]int
