@@ -88,54 +88,59 @@ func join(parts ...any) (words []string) {
 	return words
 }
 
-// hostile are commands on values of 100,000 elements that would take too much,
-// and like ones that are allowed.
-var hostile = []struct {
+// A hostilePair is a command that would take too much, and a like one that is allowed.
+type hostilePair struct {
 	name            string
 	refuse, perform []string
-}{
-	{"SORT GET #", join("SORT list BY nosort", times(20_000, "GET", "#")), join("SORT list BY nosort", times(15, "GET", "#"))},
-	{"SORT GET", join("SORT list BY nosort LIMIT 0 10000", times(500, "GET", "a*")), join("SORT list BY nosort LIMIT 0 10000", times(20, "GET", "a*"))},
-	{"SORT GET long", join("SORT list BY nosort LIMIT 0 1000 GET", []string{strings.Repeat("x", 1<<20) + "*"}), join("SORT list BY nosort LIMIT 0 9 GET", []string{strings.Repeat("x", 1<<20) + "*"})},
-	{"SORT STORE", join("SORT list BY nosort STORE out", times(1_000, "GET", "#")), join("SORT list BY nosort STORE out", times(10, "GET", "#"))},
-	{"SORT BY", join("SORT list ALPHA BY", []string{strings.Repeat("x", 1000) + "*"}), join("SORT list ALPHA BY weight:*")},
-	{"SUNIONSTORE", join("SUNIONSTORE out", times(1_000, "set")), join("SUNIONSTORE out", times(3, "set"))},
-	{"SUNION", join("SUNION", times(1_000, "set")), join("SUNION", times(3, "set"))},
-	{"SINTER", join("SINTER", times(1_000, "set")), join("SINTER", times(5, "set"))},
-	{"SINTERCARD", join("SINTERCARD 1000", times(1_000, "set")), join("SINTERCARD 1000", times(1_000, "set"), "LIMIT 100")},
-	{"SDIFFSTORE", join("SDIFFSTORE out set", times(1_000, "none")), join("SDIFFSTORE out set", times(50, "none"))},
-	{"ZUNIONSTORE", join("ZUNIONSTORE out 1000", times(1_000, "zset")), join("ZUNIONSTORE out 1 zset")},
-	{"ZUNION", join("ZUNION 1000", times(1_000, "set")), join("ZUNION 2", times(2, "set"))},
-	{"ZINTER", join("ZINTER 1000", times(1_000, "zset")), join("ZINTER 3", times(3, "zset"))},
-	{"ZINTERCARD", join("ZINTERCARD 1000", times(1_000, "zset")), join("ZINTERCARD 1000", times(1_000, "zset"), "LIMIT 100")},
-	{"ZDIFF", join("ZDIFF 10000 zset", times(9_999, "none")), join("ZDIFF 5 zset", times(4, "none"))},
-	{"SRANDMEMBER", join("SRANDMEMBER set -1000000"), join("SRANDMEMBER set -500000")},
-	{"HRANDFIELD", join("HRANDFIELD hash -1000000 WITHVALUES"), join("HRANDFIELD hash 100000 WITHVALUES")},
-	{"ZRANDMEMBER", join("ZRANDMEMBER zset -1000000"), join("ZRANDMEMBER zset 100000 WITHSCORES")},
-	{"SADD", join("SADD new", numbered(450_000)), join("SADD new", numbered(200_000))},
-	{"HSET", join("HSET newhash", numbered(450_000, "v")), join("HSET newhash", numbered(100_000, "v"))},
-	{"ZADD", join("ZADD newzset", times(200_000, "1", "m")), join("ZADD newzset", times(100_000, "1", "m"))},
-	{"EXISTS", join("EXISTS", times(1_010_000, "set")), join("EXISTS", times(100_000, "set"))},
-	{"HMGET", join("HMGET hash", times(1_000_000, "member 7")), join("HMGET hash", times(500_000, "member 7"))},
-	{"LRANGE", nil, join("LRANGE list 0 -1")},
-	{"SCAN MATCH", join("SSCAN set 0 COUNT 100000 MATCH", []string{strings.Repeat("*[a-z0-9 ]", 500)}), join("SSCAN set 0 COUNT 100000 MATCH *9*1*")},
-	{"XRANGE", nil, join("XRANGE stream - +")},
-	{"XREAD", join("XREAD STREAMS", times(500, "stream"), times(500, "0")), join("XREAD STREAMS", times(2, "stream"), times(2, "0"))},
-	{"XDEL", join("XDEL stream", times(400_000, "7-7")), join("XDEL stream", times(100_000, "7-7"))},
-	{"GEOSEARCH", nil, join("GEOSEARCH zset FROMLONLAT 0 0 BYRADIUS 99999 km ASC")},
-	{"ACL", join("ACL|SETUSER", "SETUSER", "u", numberedPatterns(10_000)), join("ACL|SETUSER", "SETUSER", "u", numberedPatterns(2_000))},
-	{"ACL in one", join("ACL|SETUSER", "SETUSER", "u", []string{"(" + strings.Join(numberedPatterns(10_000), " ") + ")"}), join("ACL|SETUSER SETUSER u (~a ~b) (+get -set)")},
-	{"LPOS", nil, join("LPOS list none COUNT 0 RANK -3")},
-	{"LINSERT", nil, join("LINSERT list BEFORE none x")},
-	{"LREM", nil, join("LREM list 0 none")},
-	{"LTRIM", nil, join("LTRIM list 0 9")},
-	{"XTRIM", nil, join("XTRIM stream MAXLEN 0")},
-	{"SPOP", nil, join("SPOP set 99999")},
-	{"LPOP", nil, join("LPOP list 99999")},
-	{"ZPOPMIN", nil, join("ZPOPMIN zset 99999")},
-	{"ZREMRANGEBYRANK", nil, join("ZREMRANGEBYRANK zset 0 -1")},
-	{"ZRANGESTORE", nil, join("ZRANGESTORE out zset -inf +inf BYSCORE LIMIT 5 9223372036854775807")},
-	{"KEYS", nil, join("KEYS *s*t*")},
+}
+
+// hostilePairs are for values of 100,000 elements, in this order. As a variable, their 100 MB
+// of strings would slow down the garbage collector in all tests.
+func hostilePairs() []hostilePair {
+	return []hostilePair{
+		{"SORT GET #", join("SORT list BY nosort", times(20_000, "GET", "#")), join("SORT list BY nosort", times(15, "GET", "#"))},
+		{"SORT GET", join("SORT list BY nosort LIMIT 0 10000", times(500, "GET", "a*")), join("SORT list BY nosort LIMIT 0 10000", times(20, "GET", "a*"))},
+		{"SORT GET long", join("SORT list BY nosort LIMIT 0 1000 GET", []string{strings.Repeat("x", 1<<20) + "*"}), join("SORT list BY nosort LIMIT 0 9 GET", []string{strings.Repeat("x", 1<<20) + "*"})},
+		{"SORT STORE", join("SORT list BY nosort STORE out", times(1_000, "GET", "#")), join("SORT list BY nosort STORE out", times(10, "GET", "#"))},
+		{"SORT BY", join("SORT list ALPHA BY", []string{strings.Repeat("x", 1000) + "*"}), join("SORT list ALPHA BY weight:*")},
+		{"SUNIONSTORE", join("SUNIONSTORE out", times(1_000, "set")), join("SUNIONSTORE out", times(3, "set"))},
+		{"SUNION", join("SUNION", times(1_000, "set")), join("SUNION", times(3, "set"))},
+		{"SINTER", join("SINTER", times(1_000, "set")), join("SINTER", times(5, "set"))},
+		{"SINTERCARD", join("SINTERCARD 1000", times(1_000, "set")), join("SINTERCARD 1000", times(1_000, "set"), "LIMIT 100")},
+		{"SDIFFSTORE", join("SDIFFSTORE out set", times(1_000, "none")), join("SDIFFSTORE out set", times(50, "none"))},
+		{"ZUNIONSTORE", join("ZUNIONSTORE out 1000", times(1_000, "zset")), join("ZUNIONSTORE out 1 zset")},
+		{"ZUNION", join("ZUNION 1000", times(1_000, "set")), join("ZUNION 2", times(2, "set"))},
+		{"ZINTER", join("ZINTER 1000", times(1_000, "zset")), join("ZINTER 3", times(3, "zset"))},
+		{"ZINTERCARD", join("ZINTERCARD 1000", times(1_000, "zset")), join("ZINTERCARD 1000", times(1_000, "zset"), "LIMIT 100")},
+		{"ZDIFF", join("ZDIFF 10000 zset", times(9_999, "none")), join("ZDIFF 5 zset", times(4, "none"))},
+		{"SRANDMEMBER", join("SRANDMEMBER set -1000000"), join("SRANDMEMBER set -500000")},
+		{"HRANDFIELD", join("HRANDFIELD hash -1000000 WITHVALUES"), join("HRANDFIELD hash 100000 WITHVALUES")},
+		{"ZRANDMEMBER", join("ZRANDMEMBER zset -1000000"), join("ZRANDMEMBER zset 100000 WITHSCORES")},
+		{"SADD", join("SADD new", numbered(450_000)), join("SADD new", numbered(200_000))},
+		{"HSET", join("HSET newhash", numbered(450_000, "v")), join("HSET newhash", numbered(100_000, "v"))},
+		{"ZADD", join("ZADD newzset", times(200_000, "1", "m")), join("ZADD newzset", times(100_000, "1", "m"))},
+		{"EXISTS", join("EXISTS", times(1_010_000, "set")), join("EXISTS", times(100_000, "set"))},
+		{"HMGET", join("HMGET hash", times(1_000_000, "member 7")), join("HMGET hash", times(500_000, "member 7"))},
+		{"LRANGE", nil, join("LRANGE list 0 -1")},
+		{"SCAN MATCH", join("SSCAN set 0 COUNT 100000 MATCH", []string{strings.Repeat("*[a-z0-9 ]", 500)}), join("SSCAN set 0 COUNT 100000 MATCH *9*1*")},
+		{"XRANGE", nil, join("XRANGE stream - +")},
+		{"XREAD", join("XREAD STREAMS", times(500, "stream"), times(500, "0")), join("XREAD STREAMS", times(2, "stream"), times(2, "0"))},
+		{"XDEL", join("XDEL stream", times(400_000, "7-7")), join("XDEL stream", times(100_000, "7-7"))},
+		{"GEOSEARCH", nil, join("GEOSEARCH zset FROMLONLAT 0 0 BYRADIUS 99999 km ASC")},
+		{"ACL", join("ACL|SETUSER", "SETUSER", "u", numberedPatterns(10_000)), join("ACL|SETUSER", "SETUSER", "u", numberedPatterns(2_000))},
+		{"ACL in one", join("ACL|SETUSER", "SETUSER", "u", []string{"(" + strings.Join(numberedPatterns(10_000), " ") + ")"}), join("ACL|SETUSER SETUSER u (~a ~b) (+get -set)")},
+		{"LPOS", nil, join("LPOS list none COUNT 0 RANK -3")},
+		{"LINSERT", nil, join("LINSERT list BEFORE none x")},
+		{"LREM", nil, join("LREM list 0 none")},
+		{"LTRIM", nil, join("LTRIM list 0 9")},
+		{"XTRIM", nil, join("XTRIM stream MAXLEN 0")},
+		{"SPOP", nil, join("SPOP set 99999")},
+		{"LPOP", nil, join("LPOP list 99999")},
+		{"ZPOPMIN", nil, join("ZPOPMIN zset 99999")},
+		{"ZREMRANGEBYRANK", nil, join("ZREMRANGEBYRANK zset 0 -1")},
+		{"ZRANGESTORE", nil, join("ZRANGESTORE out zset -inf +inf BYSCORE LIMIT 5 9223372036854775807")},
+		{"KEYS", nil, join("KEYS *s*t*")},
+	}
 }
 
 func numberedPatterns(n int) (patterns []string) {
@@ -151,8 +156,12 @@ func TestHostileCommands(t *testing.T) {
 	const most = 300 << 20 // bytes, whatever is asked for
 	st := large(100_000)
 	// Each takes all the work that a command may, so the usual run draws some of them.
-	for _, i := range random.New(t).Perm(len(hostile))[:random.Size(len(hostile)/4, len(hostile))] {
-		tt := hostile[i]
+	pairs := hostilePairs()
+	drawn := random.New(t).Perm(len(pairs))[:random.Size(len(pairs)/3, len(pairs))]
+	for i, tt := range pairs {
+		if !slices.Contains(drawn, i) {
+			continue
+		}
 		t.Run(tt.name, func(t *testing.T) {
 			if tt.refuse != nil {
 				var before, after runtime.MemStats

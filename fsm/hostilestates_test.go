@@ -22,7 +22,7 @@ const (
 	hostileBytes = 400 << 20        // allocated, in all
 	hostileCPU   = 2 * time.Second  // this kind of machine needs 0.3 s
 	hostileStuck = 10 * time.Second // of the CPU: it is not waited for
-	hostileHeap  = 300 << 20        // beside three times what the states say that they hold
+	hostileHeap  = 190 << 20        // beside three times what the states say that they hold
 	hostileLarge = 192 << 20        // a state of so many bytes is not gone on with
 )
 

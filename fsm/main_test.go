@@ -8,13 +8,13 @@ import (
 )
 
 // TestMain makes the heap look large. The tests keep little and drop much, so the garbage
-// collector would take a third of their time. Benchmarks and the children of the hostile tests,
+// collector would run all the time. Benchmarks and the children of the hostile tests,
 // which measure time and memory, get the heap as it is.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	var ballast []byte // never touched, so it takes no real memory
 	if flag.Lookup("test.bench").Value.String() == "" && os.Getenv(hostileTaskEnv) == "" {
-		ballast = make([]byte, 128<<20)
+		ballast = make([]byte, 64<<20)
 	}
 	m.Run()
 	runtime.KeepAlive(ballast)
