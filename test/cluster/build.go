@@ -86,10 +86,13 @@ func build(tempDir func() string, flags []string) (string, error) {
 	return bin, err
 }
 
+// environ is that of go test. Tests change theirs, also where Go finds its own settings.
+var environ = os.Environ()
+
 func goCommand(args ...string) (string, error) {
 	var errs bytes.Buffer
 	cmd := exec.Command("go", args...)
-	cmd.Stderr = &errs
+	cmd.Env, cmd.Stderr = environ, &errs
 	out, err := cmd.Output()
 	if err != nil {
 		return "", fmt.Errorf("build trivet: go %s: %w\n%s", args[0], err, &errs)

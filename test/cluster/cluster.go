@@ -99,7 +99,8 @@ func Steady(t testing.TB, n int, flags ...string) *Cluster {
 }
 
 // StartLoyal starts a node that waits long for a silent leader. A leader adopts the timeouts of
-// its voters, so one node that is started as usual is elected at once, and stays.
+// its voters, so it stays. The first node by name must start as usual: it founds the cluster, and
+// would wait as long before it stands for election.
 func (n *Node) StartLoyal() {
 	n.cluster.t.Helper()
 	n.Start("--heartbeat-timeout", "20s")
