@@ -1,9 +1,12 @@
+//go:build long
+
 package faults
 
 import (
 	"context"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -47,7 +50,9 @@ func TestDeadlyEntry(t *testing.T) {
 	// They end so fast now that one may be left that has not heard that the entry is committed.
 	// It hears once the others are started again, as Kubernetes does.
 	c.Until("all have stopped before the entry", time.Minute, func(context.Context) bool {
-		time.Sleep(5 * time.Second)
+		for end := time.Now().Add(5 * time.Second); time.Now().Before(end) && slices.ContainsFunc(c.Nodes, (*cluster.Node).Running); {
+			time.Sleep(20 * time.Millisecond)
+		}
 		var gone []*cluster.Node
 		for _, n := range c.Nodes {
 			if !n.Running() {

@@ -72,10 +72,11 @@ func TestDiskFaults(t *testing.T) {
 				l.mayFail(ill, true)
 				check(t, fault.give(disks[ill]))
 				began := time.Now()
-				pause := l.untilAck(c.Others(ill), began, time.Minute)
+				l.untilAck(c.Others(ill)...)
+				pause := time.Since(began)
 				for time.Since(began) < 8*time.Second {
 					time.Sleep(time.Second)
-					l.untilAck(c.Others(ill), time.Now(), time.Minute)
+					l.untilAck(c.Others(ill)...)
 				}
 				check(t, disks[ill].Heal())
 				if !ill.Running() { // as a supervisor does
@@ -83,8 +84,8 @@ func TestDiskFaults(t *testing.T) {
 					ill.Start()
 				}
 				c.Settled()
-				t.Logf("%s of the %s: the first write after %v, all even after %v", fault.name, role, pause, time.Since(began))
-				l.mayFail(ill, false)
+				t.Logf("%s of the %s: all others have written after %v, all even after %v", fault.name, role, pause, time.Since(began))
+				l.back(ill)
 			}
 			l.finish(c)
 		})
@@ -101,9 +102,10 @@ var (
 func TestLosePower(t *testing.T) {
 	c, disks := onDisks(t)
 	l := startLoad(t, c.Nodes, 4)
-	stop := fill(c)
-	defer stop()
+	t.Logf("random choices come from -power-seed %d", *powerSeed)
 	random := rand.New(rand.NewPCG(*powerSeed, 0))
+	stop := fill(c, rand.New(rand.NewPCG(*powerSeed, 1)))
+	defer stop()
 	for range *powerLosses {
 		time.Sleep(time.Duration(200+random.IntN(4000)) * time.Millisecond)
 		for _, n := range c.Nodes {
@@ -118,9 +120,7 @@ func TestLosePower(t *testing.T) {
 			n.Start()
 		}
 		c.Settled()
-		for _, n := range c.Nodes {
-			l.mayFail(n, false)
-		}
+		l.back(c.Nodes...)
 	}
 	stop()
 	l.finish(c)
@@ -128,7 +128,7 @@ func TestLosePower(t *testing.T) {
 
 // fill writes large values until it is stopped, so that segments of the log are completed
 // and snapshots are taken.
-func fill(c *cluster.Cluster) (stop func()) {
+func fill(c *cluster.Cluster, r *rand.Rand) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -136,7 +136,7 @@ func fill(c *cluster.Cluster) (stop func()) {
 		for i := 0; ctx.Err() == nil; i++ {
 			conn := c.Nodes[i%len(c.Nodes)].Client()
 			for j := range 50 {
-				if conn.Set(ctx, fmt.Sprint("big", j%8), value(256<<10), 0).Err() != nil {
+				if conn.Set(ctx, fmt.Sprint("big", j%8), value(r, 256<<10), 0).Err() != nil {
 					time.Sleep(20 * time.Millisecond)
 					break
 				}

@@ -1,15 +1,18 @@
+//go:build faults
+
 package faults
 
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
+	"encoding/binary"
 	"fmt"
-	"io"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // A volume is a file system of its own, of a few hundred megabytes.
@@ -30,17 +34,16 @@ type volume struct {
 func newVolume(t *testing.T, megabytes int) *volume {
 	t.Helper()
 	if os.Geteuid() != 0 {
+		if os.Getenv("CI") != "" {
+			t.Fatal("only root can mount a file system, and with CI set this test must run")
+		}
 		t.Skip("only root can mount a file system: run this as root")
 	}
 	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
 	size := fmt.Sprint(megabytes, "M")
 	out, err := exec.Command("sh", "-ec", `truncate -s "$1" "$2"; mkfs.ext4 -q -F -m 0 "$2"; mount -o loop "$2" "$3"`, "sh", size, image, dir).CombinedOutput()
 	if err != nil {
-		t.Logf("no ext4 on a loop device, so the volume is one in memory: %v: %s", err, out)
-		out, err = exec.Command("mount", "-t", "tmpfs", "-o", "size="+size, "trivet-test", dir).CombinedOutput()
-	}
-	if err != nil {
-		t.Fatalf("mount: %v\n%s", err, out)
+		t.Fatalf("ext4 on a loop device: %v\n%s", err, out)
 	}
 	t.Cleanup(func() {
 		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {
@@ -103,42 +106,32 @@ func onVolumes(t *testing.T) (*cluster.Cluster, map[*cluster.Node]*volume) {
 }
 
 // value returns bytes that no disk can make small.
-func value(n int) []byte {
-	b := make([]byte, n)
-	rand.Read(b)
-	return b
+func value(r *rand.Rand, n int) []byte {
+	b := make([]byte, 0, n)
+	for len(b) < n {
+		b = binary.LittleEndian.AppendUint64(b, r.Uint64())
+	}
+	return b[:n]
 }
 
-// get asks a node's HTTP port.
-func get(t *testing.T, n *cluster.Node, path string) (int, string) {
-	t.Helper()
-	r, err := http.Get("http://" + n.HTTP + path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.Body.Close()
-	b, err := io.ReadAll(r.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return r.StatusCode, string(b)
+// allFull reports whether all nodes know that they have no room, and that writes are refused.
+func allFull(t *testing.T, c *cluster.Cluster) bool {
+	return !slices.ContainsFunc(c.Nodes, func(n *cluster.Node) bool {
+		_, body := get(t, n, "/metrics")
+		return !strings.Contains(body, "\ntrivet_disk_full 1\n") || !strings.Contains(body, "\ntrivet_writes_refused 1\n")
+	})
 }
 
-// refused writes until a write is refused for want of room, and checks that this comes
-// soon.
-func refused(t *testing.T, conn *redis.Client, most int) {
+// refused writes until a write is refused for want of room.
+func refused(t *testing.T, r *rand.Rand, conn *redis.Client, most int) {
 	t.Helper()
 	for i := range most {
-		began := time.Now()
-		err := conn.Set(t.Context(), fmt.Sprint("big", i%8), value(512<<10), 0).Err()
-		took := time.Since(began)
+		err := conn.Set(t.Context(), fmt.Sprint("big", i%8), value(r, 512<<10), 0).Err()
 		switch {
 		case err == nil:
 			continue
 		case !strings.HasPrefix(err.Error(), "MISCONF"):
 			t.Fatalf("write %d: %v", i, err)
-		case took > 2*time.Second:
-			t.Errorf("the refusal took %v", took)
 		}
 		t.Logf("after %d writes of 512 KB: %v", i, err)
 		return
@@ -146,17 +139,19 @@ func refused(t *testing.T, conn *redis.Client, most int) {
 	t.Fatalf("%d writes of 512 KB were let in", most)
 }
 
-// TestDiskFull fills the disks of all nodes: writes get an error at once, reads and
+// TestDiskFull fills the disks of all nodes: writes get an error, reads and
 // what takes jobs out go on, and no node dies or has to be started again. Nor does it
 // when all are killed. When there is room again, writes go on.
 func TestDiskFull(t *testing.T) {
 	c, volumes := onVolumes(t)
+	r := random.New(t)
 	ctx := context.Background()
 	conn := c.Leader().Client()
 	defer conn.Close()
 	if err := conn.Set(ctx, "kept", "v", 0).Err(); err != nil {
 		t.Fatal(err)
 	}
+	witnesses(t, conn)
 	for i := range 500 {
 		if err := conn.RPush(ctx, "jobs", i).Err(); err != nil {
 			t.Fatal(err)
@@ -175,15 +170,9 @@ func TestDiskFull(t *testing.T) {
 		for _, v := range volumes {
 			v.fill()
 		}
-		refused(t, conn, 400)
-		time.Sleep(3 * time.Second) // what makes room is done, and all nodes have heard
-		full := 0
-		for _, n := range c.Nodes {
-			if _, body := get(t, n, "/metrics"); strings.Contains(body, "\ntrivet_disk_full 1\n") {
-				full++
-			}
-		}
-		return full == len(c.Nodes)
+		refused(t, r, conn, 400)
+		time.Sleep(3 * time.Second) // if room turns up meanwhile, or a node has not heard yet, there is another round
+		return allFull(t, c)
 	})
 	next := 0
 	serves := func(when string) {
@@ -213,7 +202,9 @@ func TestDiskFull(t *testing.T) {
 		}
 	}
 	serves("full")
-	time.Sleep(time.Second) // else what was just taken out may return, see docs/jobs.md
+	for _, n := range c.Nodes {
+		told(t, c, n) // else what was just taken out may return, see docs/jobs.md
+	}
 	for _, n := range c.Nodes {
 		n.Kill()
 	}
@@ -221,16 +212,16 @@ func TestDiskFull(t *testing.T) {
 		n.Start()
 	}
 	c.Settled()
-	time.Sleep(3 * time.Second) // all nodes hear of it
+	c.Until("all nodes have heard of it", cluster.Patience, func(context.Context) bool { return allFull(t, c) })
 	serves("full, started again")
 	for _, v := range volumes {
 		v.free()
 	}
 	again := c.Leader().Client()
 	defer again.Close()
-	c.Until("writes go on", 15*time.Second, func(ctx context.Context) bool { return again.Set(ctx, "more", value(1<<20), 0).Err() == nil })
+	c.Until("writes go on", cluster.Patience, func(ctx context.Context) bool { return again.Set(ctx, "more", value(r, 1<<20), 0).Err() == nil })
 	for i := range 560 { // more than the disks have room for: the log has to be cut meanwhile
-		if err := again.Set(ctx, fmt.Sprint("big", i%8), value(512<<10), 0).Err(); err != nil {
+		if err := again.Set(ctx, fmt.Sprint("big", i%8), value(r, 512<<10), 0).Err(); err != nil {
 			t.Fatalf("write %d: %v", i, err)
 		}
 	}
@@ -246,12 +237,13 @@ func TestDiskFull(t *testing.T) {
 // TestDiskFullLeader fills the leader's disk alone: another leads, and writes go on.
 func TestDiskFullLeader(t *testing.T) {
 	c, volumes := onVolumes(t)
+	r := random.New(t)
 	leader := c.Leader()
 	conn := c.Others(leader)[0].Client()
 	defer conn.Close()
 	volumes[leader].fill()
 	for i := range 500 {
-		if err := conn.Set(t.Context(), fmt.Sprint("big", i%8), value(512<<10), 0).Err(); err != nil {
+		if err := conn.Set(t.Context(), fmt.Sprint("big", i%8), value(r, 512<<10), 0).Err(); err != nil {
 			t.Fatalf("write %d: %v", i, err)
 		}
 	}

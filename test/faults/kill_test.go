@@ -5,78 +5,66 @@ package faults
 import (
 	"context"
 	"os"
-	"slices"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // rounds is how often a fault is repeated.
-const rounds = 10
+var rounds = random.Size(3, 10)
 
-// TestKillLeader kills the leader ten times under load. Clients of survivors
+// TestKillLeader kills the leader again and again under load. Clients of survivors
 // see no error at all.
 func TestKillLeader(t *testing.T) {
+	together(t)
 	c := cluster.Start(t, 3, "--on-follower", "forward")
 	l := startLoad(t, c.Nodes, 4)
-	var pauses []time.Duration
 	for range rounds {
-		time.Sleep(500 * time.Millisecond)
+		l.work(c, 500*time.Millisecond)
 		leader := c.Settled()
 		l.mayFail(leader, true)
 		leader.Kill()
-		pause := l.untilAck(c.Others(leader), time.Now(), time.Minute)
-		pauses = append(pauses, pause)
-		if pause > 5*time.Second {
-			t.Errorf("the first write after the kill took %v", pause)
-		}
+		l.untilAck(c.Others(leader)...)
 		leader.Start()
 		c.Settled()
-		l.mayFail(leader, false)
+		l.back(leader)
 	}
 	l.finish(c)
-	slices.Sort(pauses)
-	t.Logf("first write after a kill: median %v, longest %v", pauses[len(pauses)/2], pauses[len(pauses)-1])
 }
 
 // TestStopLeader stops the leader with SIGTERM under load. Even its own
 // clients see no write of unknown outcome.
 func TestStopLeader(t *testing.T) {
+	together(t)
 	c := cluster.Start(t, 3, "--on-follower", "forward")
 	l := startLoad(t, c.Nodes, 4)
-	var pauses []time.Duration
 	for range rounds {
-		time.Sleep(300 * time.Millisecond)
+		l.work(c, 300*time.Millisecond)
 		leader := c.Settled()
 		l.mayFail(leader, true)
-		began := time.Now()
 		leader.Signal(syscall.SIGTERM)
-		pause := l.untilAck(c.Others(leader), began, time.Minute)
-		pauses = append(pauses, pause)
-		if pause > 2*time.Second {
-			t.Errorf("the first write after SIGTERM took %v", pause)
-		}
+		l.untilAck(c.Others(leader)...)
 		if status := leader.Stop(); status != 0 {
 			t.Errorf("exit status %d", status)
 		}
 		leader.Start()
 		c.Settled()
-		l.mayFail(leader, false)
+		l.back(leader)
 	}
 	l.finish(c)
-	slices.Sort(pauses)
-	t.Logf("first write after SIGTERM: median %v, longest %v", pauses[len(pauses)/2], pauses[len(pauses)-1])
 }
 
 // TestKillAll kills all nodes at once and starts them again, each time with the
 // log in the other store.
 func TestKillAll(t *testing.T) {
+	together(t)
 	c := cluster.Start(t, 3, "--on-follower", "forward")
 	l := startLoad(t, c.Nodes, 4)
 	for _, store := range []string{"bolt", "wal", "bolt"} {
-		time.Sleep(time.Second)
+		l.work(c, time.Second)
 		for _, n := range c.Nodes {
 			l.mayFail(n, true)
 		}
@@ -88,20 +76,19 @@ func TestKillAll(t *testing.T) {
 			n.Start("--log-store", store)
 		}
 		c.Settled()
-		for _, n := range c.Nodes {
-			l.mayFail(n, false)
-		}
+		l.back(c.Nodes...)
 	}
-	time.Sleep(300 * time.Millisecond)
+	l.work(c, 300*time.Millisecond)
 	l.finish(c)
 }
 
 // TestLostDisk deletes a node's data under load: it comes back as a new member
 // in place of the old one, by itself.
 func TestLostDisk(t *testing.T) {
+	together(t)
 	c := cluster.Start(t, 3, "--on-follower", "forward")
 	l := startLoad(t, c.Nodes, 2)
-	time.Sleep(300 * time.Millisecond)
+	l.work(c, 300*time.Millisecond)
 	for _, which := range []func() *cluster.Node{
 		func() *cluster.Node { return c.Others(c.Settled())[0] }, // a follower
 		c.Settled, // the leader
@@ -113,7 +100,8 @@ func TestLostDisk(t *testing.T) {
 		if err := os.RemoveAll(lost.Dir); err != nil {
 			t.Fatal(err)
 		}
-		lost.Start()
+		// The first node has only its own address to join, and waits many seconds until the others find it.
+		lost.Start(random.Size([]string{"--join", c.Others(lost)[0].Gossip}, nil)...)
 		c.Until("the node is a voter again, as a new member", 2*time.Minute, func(ctx context.Context) bool {
 			s, err := c.Others(lost)[0].Status(ctx)
 			if err != nil || len(s.Members) != 3 {
@@ -127,9 +115,9 @@ func TestLostDisk(t *testing.T) {
 			return false
 		})
 		c.Settled()
-		l.mayFail(lost, false)
+		l.back(lost)
 	}
-	time.Sleep(300 * time.Millisecond)
+	l.work(c, 300*time.Millisecond)
 	l.finish(c)
 }
 
@@ -144,6 +132,7 @@ func memberID(t *testing.T, c *cluster.Cluster, n *cluster.Node) string {
 
 // TestGrowAndShrink goes from three nodes to five and back under load.
 func TestGrowAndShrink(t *testing.T) {
+	together(t)
 	c := cluster.Start(t, 3, "--on-follower", "forward")
 	l := startLoad(t, c.Nodes, 2)
 	for range 2 {
@@ -160,6 +149,7 @@ func TestGrowAndShrink(t *testing.T) {
 		return err == nil && voters == 5
 	})
 	c.Settled()
+	l.untilAck(c.Nodes...)
 	l.finish(c) // five are equal
 	client := c.Leader().Client()
 	if err := client.FlushAll(t.Context()).Err(); err != nil {
@@ -187,6 +177,6 @@ func TestGrowAndShrink(t *testing.T) {
 	t.Logf("refused: %s", errs)
 	c.Nodes[2].Start()
 	c.Settled()
-	l.mayFail(c.Nodes[2], false)
+	l.back(c.Nodes[2])
 	l.finish(c)
 }

@@ -9,4 +9,7 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(cluster.Main(m, func(testing.TB) {})) }
+func TestMain(m *testing.M) {
+	cluster.Parallel(5)
+	os.Exit(cluster.Main(m, func(testing.TB) {}))
+}

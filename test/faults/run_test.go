@@ -12,18 +12,24 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 var (
-	seedFlag  = flag.Uint64("seed", 0, "what all faults are drawn from; 0: draw one")
+	seedFlag  = random.Seed // what all faults are drawn from
 	forFlag   = flag.Duration("for", 0, "how long faults follow one another; 0: until each was there once")
 	pauseFlag = flag.Duration("pause", 40*time.Millisecond, "how long a client waits between requests; longer where several runs share a machine")
 	onlyFlag  = flag.String("only", "", "faults whose names match this regular expression; default: all")
 )
 
-// TestMain runs TestFaults alone, unless -run names other tests.
+// TestMain runs TestFaults alone, unless -run names other tests. Without -seed, or with 0, it draws one.
 func TestMain(m *testing.M) {
 	flag.Parse()
+	given := false
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "seed" })
+	if !given || *seedFlag == 0 {
+		*seedFlag = uint64(time.Now().Unix())
+	}
 	if run := flag.Lookup("test.run"); run.Value.String() == "" {
 		run.Value.Set("^TestFaults$")
 	}
@@ -38,9 +44,6 @@ const roundTime = 3 * time.Minute
 // states are equal.
 func TestFaults(t *testing.T) {
 	seed := *seedFlag
-	if seed == 0 {
-		seed = uint64(time.Now().Unix())
-	}
 	t.Logf("to repeat this run: -seed %d", seed)
 	only, err := regexp.Compile(*onlyFlag)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,16 +15,18 @@ import (
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/cluster"
 	clients "github.com/trivetdb/trivet/test/faults/load"
+	"github.com/trivetdb/trivet/test/random"
 )
 
-var killsFlag = flag.Int("kills", 20, "how many nodes TestUndelivered kills")
+var killsFlag = flag.Int("kills", random.Size(3, 20), "how many nodes TestUndelivered kills")
 
 // TestUndelivered ends workers' connections in the middle of their pops, and kills the nodes that they are connected to,
 // one after the other. Each accepted job reaches a worker or is left.
 func TestUndelivered(t *testing.T) {
+	together(t)
 	c := cluster.Start(t, 3, "--on-follower", "forward", "--snapshot-bytes", "256kb")
 	c.Leveled()
-	config := clients.Config{Only: []string{"returned"}, Pause: 2 * time.Millisecond}
+	config := clients.Config{Only: []string{"returned"}, Pause: random.Size(10*time.Millisecond, 2*time.Millisecond), Seed: random.New(t).Uint64()}
 	for _, n := range c.Nodes {
 		config.Addresses = append(config.Addresses, n.Redis)
 	}
@@ -31,14 +34,22 @@ func TestUndelivered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(3 * time.Second)
+	work := func(long time.Duration) {
+		_, before := l.Progress()
+		c.Until("connections end in the middle of pops", cluster.Patience, func(context.Context) bool {
+			_, ends := l.Progress()
+			return ends >= before+3
+		})
+		time.Sleep(random.Size(0, long))
+	}
+	work(3 * time.Second)
 	for i := range *killsFlag {
 		n := c.Nodes[i%len(c.Nodes)]
 		n.Kill()
 		writes(c, c.Others(n)[0])
 		n.Start()
 		writes(c, n)
-		time.Sleep(100 * time.Millisecond) // workers connect to it
+		work(100 * time.Millisecond) // workers connect to it
 	}
 	c.Settled()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -48,6 +59,9 @@ func TestUndelivered(t *testing.T) {
 		t.Error(err)
 	}
 	c.SameState()
+	if r.Pops.Jobs == 0 {
+		t.Error("no job was accepted")
+	}
 	fmt.Printf("%19s %6s %6s %6s %8s\n", "ends of connections", "kills", "jobs", "lost", "doubled")
 	fmt.Printf("%19d %6d %6d %6d %8d\n", r.Pops.Ends, *killsFlag, r.Pops.Jobs, r.Pops.Lost, r.Pops.Doubled)
 }
@@ -81,6 +95,7 @@ var undelivered = []struct{ pop, left string }{
 // TestReturns has the reply of each pop not arrive, and then the worker's connection or its node end. What was popped comes
 // back to where it was. What had arrived over the same connection does not.
 func TestReturns(t *testing.T) {
+	together(t)
 	c := cluster.Start(t, 3, "--on-follower", "forward")
 	c.Leveled()
 	own, other := c.Nodes[1], c.Nodes[0].Client()
@@ -105,17 +120,18 @@ func TestReturns(t *testing.T) {
 			}
 			clients.Vanish(worker)
 			send(t, worker, strings.Fields(strings.NewReplacer("list", key, "zset", key).Replace(u.pop))...)
-			c.Until(u.pop+" has popped", 10*time.Second, func(context.Context) bool { return elements(t, other, u.pop, key) == u.left })
+			c.Until(u.pop+" has popped", cluster.Patience, func(context.Context) bool { return elements(t, other, u.pop, key) == u.left })
 		}
 		if end == "node" {
-			time.Sleep(time.Second) // it tells the others what has arrived
+			witnesses(t, other)
+			told(t, c, own)
 			own.Kill()
 			own.Start()
 		}
 		for _, worker := range workers {
 			worker.Close()
 		}
-		for i, deadline := 0, time.Now().Add(5*time.Second); i < len(undelivered); {
+		for i, deadline := 0, time.Now().Add(time.Minute); i < len(undelivered); {
 			u := undelivered[i]
 			got := elements(t, other, u.pop, fmt.Sprint(end, i))
 			if got != "a b c d" && time.Now().Before(deadline) {
@@ -132,6 +148,38 @@ func TestReturns(t *testing.T) {
 		}
 	}
 	c.SameState()
+}
+
+// witnesses makes the list that told pops from.
+func witnesses(t *testing.T, c *redis.Client) {
+	t.Helper()
+	if err := c.RPush(t.Context(), "witnesses", slices.Repeat([]any{"w"}, 10)...).Err(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// told waits until a node has told the others of the replies to pops that have arrived by now. Nobody else may write.
+// After a pop it tells, in a log entry of its own, of all that has arrived. The first such entry may have been on
+// its way already.
+func told(t *testing.T, c *cluster.Cluster, n *cluster.Node) {
+	t.Helper()
+	conn := n.Client()
+	defer conn.Close()
+	applied := func() uint64 {
+		s, err := n.Status(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s.Node.Applied
+	}
+	for range 2 {
+		c.Settled()
+		before := applied()
+		if err := conn.LPop(t.Context(), "witnesses").Err(); err != nil {
+			t.Fatal(err)
+		}
+		c.Until(n.Name+" tells what has arrived", cluster.Patience, func(context.Context) bool { return applied() >= before+2 })
+	}
 }
 
 func send(t *testing.T, conn net.Conn, command ...string) {

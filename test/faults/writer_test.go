@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,7 +14,19 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
+
+// together lets a small test run beside the others. A long one needs the machine for itself.
+func together(t *testing.T) {
+	if !random.Long {
+		t.Parallel()
+	}
+}
+
+// rest is the time between two requests of a client. Clients without one would take the
+// processors from the other tests.
+var rest = random.Size(10*time.Millisecond, 0)
 
 // A load is writers on every node that count what was acknowledged.
 type load struct {
@@ -22,7 +35,6 @@ type load struct {
 	stop    chan struct{}
 	wait    sync.WaitGroup
 	acked   atomic.Int64 // by all writers
-	lastAck sync.Map     // *cluster.Node -> time.Time of the newest acknowledgement
 }
 
 // A writer has one connection to one node, and keys of its own: a counter
@@ -37,6 +49,7 @@ type writer struct {
 	sets    []int64
 	errs    []error // while the node was to live
 	mayFail atomic.Bool
+	steps   atomic.Int64 // that were acknowledged in whole
 }
 
 func startLoad(t *testing.T, nodes []*cluster.Node, each int) *load {
@@ -78,7 +91,7 @@ func (l *load) run(w *writer) {
 		}
 		if conn == nil {
 			conn = redis.NewClient(&redis.Options{Addr: w.node.Redis, MaxRetries: -1, DialerRetries: 1, PoolSize: 1,
-				DialTimeout: time.Second, ReadTimeout: 15 * time.Second})
+				DialTimeout: time.Minute, ReadTimeout: time.Minute})
 		}
 		if err := l.step(ctx, w, conn); err != nil {
 			if !w.mayFail.Load() {
@@ -88,6 +101,7 @@ func (l *load) run(w *writer) {
 			conn = nil
 			time.Sleep(20 * time.Millisecond)
 		}
+		time.Sleep(rest)
 	}
 }
 
@@ -107,11 +121,11 @@ func (l *load) step(ctx context.Context, w *writer, conn *redis.Client) error {
 	w.last, w.open = got, 0
 	w.acked++
 	l.acked.Add(1)
-	l.lastAck.Store(w.node, time.Now())
 	if err := conn.Set(ctx, fmt.Sprintf("%s:%d", w.counter, got), got, 0).Err(); err != nil {
 		return err
 	}
 	w.sets = append(w.sets, got)
+	w.steps.Add(1)
 	l.acked.Add(1)
 	return nil
 }
@@ -123,22 +137,40 @@ func notApplied(err error) bool {
 		strings.HasPrefix(err.Error(), "MOVED")
 }
 
-// untilAck waits until a write that was sent after now is acknowledged by one
-// of the nodes, and returns how long that took.
-func (l *load) untilAck(by []*cluster.Node, since time.Time, within time.Duration) time.Duration {
+// untilAck waits until each writer of the nodes has sent writes after now, and had them
+// acknowledged.
+func (l *load) untilAck(by ...*cluster.Node) {
 	l.t.Helper()
-	for time.Since(since) < within {
-		for _, n := range by {
-			// A write acknowledged this long after the fault was under way
-			// through it, or is newer.
-			if at, ok := l.lastAck.Load(n); ok && at.(time.Time).Sub(since) > 20*time.Millisecond {
-				return at.(time.Time).Sub(since)
+	want := map[*writer]int64{}
+	for _, w := range l.writers {
+		if slices.Contains(by, w.node) {
+			want[w] = w.steps.Load() + 2 // one may be under way
+		}
+	}
+	end := time.Now().Add(cluster.Patience)
+	for w, steps := range want {
+		for ; w.steps.Load() < steps; time.Sleep(5 * time.Millisecond) {
+			if time.Now().After(end) {
+				l.t.Fatalf("%s: no write was acknowledged for %v", w.counter, cluster.Patience)
 			}
 		}
-		time.Sleep(time.Millisecond)
 	}
-	l.t.Fatalf("no write was acknowledged for %v", within)
-	return 0
+}
+
+// work lets all writers get something done, and in a long run go on for a time.
+func (l *load) work(c *cluster.Cluster, long time.Duration) {
+	l.t.Helper()
+	l.untilAck(c.Nodes...)
+	time.Sleep(random.Size(0, long))
+}
+
+// back waits until the writers of nodes that were started again write, and allows them no more errors.
+func (l *load) back(nodes ...*cluster.Node) {
+	l.t.Helper()
+	l.untilAck(nodes...)
+	for _, n := range nodes {
+		l.mayFail(n, false)
+	}
 }
 
 // finish stops the writers and checks every acknowledgement.

@@ -53,7 +53,7 @@ func (c *client) next() bool {
 	if c.rand.IntN(500) == 0 {
 		c.hangUp() // so that nodes that are back get clients again
 	}
-	return c.sleep(pause/2 + rand.N(pause))
+	return c.sleep(pause/2 + time.Duration(c.rand.Int64N(int64(pause))))
 }
 
 // sleep reports whether the work goes on after d.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // TestFailpoints has trivet break one promise after the other, and expects the check of that
@@ -50,9 +51,10 @@ func TestFailpoints(t *testing.T) {
 				c.Add("--bootstrap-expect", "3").Start()
 			}
 			c.Settled()
-			config := Config{Addresses: addresses(c), Seed: 1, Log: t.Logf, Pause: 10 * time.Millisecond}
+			config := Config{Addresses: addresses(c), Seed: random.New(t).Uint64(), Log: t.Logf, Pause: 10 * time.Millisecond}
 			if f.kind != "" {
 				config.Only = []string{f.kind}
+				config.Return = 5 * time.Second // lost jobs are expected
 			}
 			if f.point == "undone-expiry" {
 				config.Clocks = 600 * time.Millisecond // else it counts as early

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 var kills = flag.Int("kills", 20, "how often TestResent kills a node, if there is time")
@@ -16,7 +17,7 @@ var kills = flag.Int("kills", 20, "how often TestResent kills a node, if there i
 // stream once, though many were sent again.
 func TestResent(t *testing.T) {
 	c := cluster.Start(t, 3, "--on-follower", "forward", "--snapshot-bytes", "256kb")
-	l, err := Start(Config{Addresses: addresses(c), Seed: 1, Log: t.Logf, Pause: 10 * time.Millisecond, Only: []string{"resent"}})
+	l, err := Start(Config{Addresses: addresses(c), Seed: random.New(t).Uint64(), Log: t.Logf, Pause: 10 * time.Millisecond, Only: []string{"resent"}})
 	if err != nil {
 		t.Fatal(err)
 	}

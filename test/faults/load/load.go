@@ -31,6 +31,9 @@ type Config struct {
 	// Clocks is how far what passes by the cluster's time may differ from what really passes. Default:
 	// 100 ms, for clocks that are right. Where a test moves clocks, it is twice the bound of node/clock.go and some more.
 	Clocks time.Duration
+	// Return is how long the check waits for the jobs of the last workers to come back, before
+	// they count as lost. Default: a minute.
+	Return time.Duration
 	// Log, where not nil, is told what the checks do.
 	Log func(format string, args ...any)
 }
@@ -45,6 +48,7 @@ func (c Config) withDefaults() Config {
 	c.Pause = cmp.Or(c.Pause, 40*time.Millisecond)
 	c.Timeout = cmp.Or(c.Timeout, 15*time.Second)
 	c.Clocks = cmp.Or(c.Clocks, 100*time.Millisecond)
+	c.Return = cmp.Or(c.Return, time.Minute)
 	return c
 }
 
@@ -142,6 +146,14 @@ func Start(config Config) (*Load, error) {
 
 // Mark names what is done to the cluster from now on, in the report.
 func (l *Load) Mark(name string) { l.record.mark(name, time.Since(l.began)) }
+
+// Progress returns how many requests have got an answer so far, and how many connections
+// have ended in the middle of a pop.
+func (l *Load) Progress() (answered, ends int) {
+	l.record.mu.Lock()
+	defer l.record.mu.Unlock()
+	return l.record.answered, l.record.pops.Ends
+}
 
 // Stop ends the work, checks what the clients saw and what is left, and returns all
 // violations as one error. The cluster must be whole: reads are tried until ctx ends.

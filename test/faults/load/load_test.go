@@ -11,7 +11,10 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
+
+func TestMain(m *testing.M) { os.Exit(cluster.Main(m, func(testing.TB) {})) }
 
 func addresses(c *cluster.Cluster) (all []string) {
 	for _, n := range c.Nodes {
@@ -34,21 +37,31 @@ func finish(t *testing.T, c *cluster.Cluster, l *Load) (Report, error) {
 	return r, err
 }
 
+// answers waits until so many more requests have got one. Some 600 do in a second.
+func answers(c *cluster.Cluster, l *Load, more int) {
+	before, _ := l.Progress()
+	c.Until("the clients get answers", cluster.Patience, func(context.Context) bool {
+		now, _ := l.Progress()
+		return now >= before+more
+	})
+}
+
 // TestLoad has all kinds of work done while the leader is killed and started again.
 func TestLoad(t *testing.T) {
 	c := cluster.Start(t, 3, "--on-follower", "forward")
-	l, err := Start(Config{Addresses: addresses(c), Seed: 1, Log: t.Logf})
+	c.Leveled()
+	l, err := Start(Config{Addresses: addresses(c), Seed: random.New(t).Uint64(), Log: t.Logf})
 	if err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(3 * time.Second)
+	answers(c, l, random.Size(600, 2000))
 	leader := c.Settled()
 	l.Mark("kill the leader")
 	leader.Kill()
-	time.Sleep(2 * time.Second)
+	answers(c, l, random.Size(400, 1500))
 	l.Mark("start it again")
 	leader.Start()
-	time.Sleep(2 * time.Second)
+	answers(c, l, random.Size(400, 1500))
 	r, err := finish(t, c, l)
 	if err != nil {
 		t.Error(err)
@@ -76,9 +89,20 @@ func TestVanish(t *testing.T) {
 	}
 	defer there.Close()
 	io.WriteString(there, "before")
+	// It has arrived once some of it can be read.
+	first := make([]byte, 1)
+	if _, err := here.Read(first); err != nil {
+		t.Fatal(err)
+	}
+	Vanish(here)
+	here.SetReadDeadline(time.Time{}) // the one of Vanish may pass before a slow machine reads
+	rest := make([]byte, len("efore"))
+	if _, err := io.ReadFull(here, rest); string(first)+string(rest) != "before" {
+		t.Errorf("got %q and %q, %v", first, rest, err)
+	}
 	Vanish(here)
 	io.WriteString(there, "after")
-	if got, err := io.ReadAll(here); string(got) != "before" || !errors.Is(err, os.ErrDeadlineExceeded) {
+	if got, err := io.ReadAll(here); len(got) > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %q, %v", got, err)
 	}
 	here.Close()

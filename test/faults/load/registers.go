@@ -17,9 +17,13 @@ import (
 )
 
 const (
-	// registerTime is how long clients use a register, to keep each history short.
+	// Clients leave a register after registerTime, after registerOps operations, or after
+	// registerOpen of unknown outcome. Each of these doubles the orders that the checker has
+	// to try, so with these bounds it decides each history, whatever the faults.
 	registerTime = 1500 * time.Millisecond
-	// registerCheck is how long the search for an order may take, for all registers.
+	registerOps  = 200
+	registerOpen = 4
+	// registerCheck guards against a search for an order that does not end.
 	registerCheck = time.Minute
 )
 
@@ -29,6 +33,11 @@ type registers struct {
 	load *Load
 	mu   sync.Mutex
 	ops  map[string][]porcupine.Operation // by key
+	used [2]struct {                      // the registers that clients choose from
+		key   string
+		since time.Duration
+	}
+	made int // registers
 }
 
 func newRegisters(l *Load) work { return &registers{load: l, ops: map[string][]porcupine.Operation{}} }
@@ -49,7 +58,7 @@ func (r *registers) run(c *client) {
 	c.linearizable = true
 	known := map[string]int64{}
 	for i := int64(1); c.next(); i++ {
-		key := fmt.Sprintf("%sregister:%d:%d", r.load.prefix, r.load.since()/registerTime, c.rand.IntN(2))
+		key := r.key(c.rand.IntN(len(r.used)))
 		fresh := int64(c.id)<<40 + i<<10 // no other client sets it, and increments do not reach the next one
 		switch c.rand.IntN(8) {
 		case 0, 1:
@@ -69,6 +78,23 @@ func (r *registers) run(c *client) {
 			}
 		}
 	}
+}
+
+// key returns the i-th of the registers in use, a new one if its history is long enough.
+func (r *registers) key(i int) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	u, now, open := &r.used[i], r.load.since(), 0
+	for _, op := range r.ops[u.key] {
+		if op.Return == math.MaxInt64 {
+			open++
+		}
+	}
+	if u.key == "" || now-u.since >= registerTime || len(r.ops[u.key]) >= registerOps || open >= registerOpen {
+		r.made++
+		u.key, u.since = fmt.Sprintf("%sregister:%d", r.load.prefix, r.made), now
+	}
+	return u.key
 }
 
 // watch compares and sets by a transaction.
@@ -119,7 +145,7 @@ func (r *registers) note(c *client, key string, do action, f func() (resp.Value,
 }
 
 // check reads all registers once more, so that no write that was lost or came back goes unseen.
-func (r *registers) check(ctx context.Context, c *client) (errs []error) {
+func (r *registers) check(ctx context.Context, c *client) []error {
 	keys := sorted(r.ops)
 	for part := range slices.Chunk(keys, 500) {
 		called := r.load.since()
@@ -133,20 +159,18 @@ func (r *registers) check(ctx context.Context, c *client) (errs []error) {
 			r.ops[key] = append(r.ops[key], porcupine.Operation{Input: action{verb: "get"}, Call: int64(called), Output: answer(&got), Return: int64(returned)})
 		}
 	}
-	deadline := time.Now().Add(registerCheck)
-	undecided := 0
-	for _, key := range keys {
-		switch porcupine.CheckOperationsTimeout(register, r.ops[key], max(time.Until(deadline)/8, 10*time.Millisecond)) {
+	return r.decide(registerCheck)
+}
+
+// decide checks each history. One that is not decided is an error: it may hide a violation.
+func (r *registers) decide(within time.Duration) (errs []error) {
+	for _, key := range sorted(r.ops) {
+		switch porcupine.CheckOperationsTimeout(register, r.ops[key], within) {
 		case porcupine.Illegal:
 			errs = append(errs, fmt.Errorf("%s is not linearizable:\n%s", key, describe(r.ops[key])))
 		case porcupine.Unknown:
-			undecided++
+			errs = append(errs, fmt.Errorf("%s was not decided within %v:\n%s", key, within, describe(r.ops[key])))
 		}
-	}
-	if undecided > len(keys)/2 {
-		errs = append(errs, fmt.Errorf("%d of %d were not decided within %v", undecided, len(keys), registerCheck))
-	} else if undecided > 0 {
-		r.load.config.Log("registers: %d of %d were not decided in time", undecided, len(keys))
 	}
 	return errs
 }

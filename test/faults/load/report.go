@@ -64,6 +64,7 @@ type record struct {
 	marks      []Span
 	unexpected []error
 	pops       Pops
+	answered   int
 }
 
 func (r *record) init() { r.all = newSpan("", 0) }
@@ -79,10 +80,20 @@ func (r *record) request(c *client, began, ended, took time.Duration, err error)
 	kind := kindOf(err)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if err == nil {
+		r.answered++
+	}
 	r.all.add(c.addr, took, kind)
 	if m := r.at(began, ended); m != nil {
 		m.add(c.addr, took, kind)
 	}
+}
+
+// ended notes a connection that has ended in the middle of a pop.
+func (r *record) ended() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pops.Ends++
 }
 
 // at returns the span of a request: that of the first mark made meanwhile, or else of

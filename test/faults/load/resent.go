@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -53,14 +54,30 @@ var levelLine = regexp.MustCompile(`(?m)^level:(\d+)`)
 // false if the work ends first.
 func (c *client) leveled() bool {
 	for c.next() {
-		v, err := c.do("INFO", "raft")
-		if m := levelLine.FindStringSubmatch(v.Str); err == nil && m != nil {
-			if level, _ := strconv.Atoi(m[1]); level >= fsm.LevelAnswers {
-				return c.sleep(time.Second) // for the other nodes
-			}
+		if c.atLevel() {
+			return c.allAtLevel() || c.sleep(time.Second) // for nodes that are behind, or cannot be asked
 		}
 	}
 	return false
+}
+
+func (c *client) atLevel() bool {
+	v, err := c.do("INFO", "raft")
+	m := levelLine.FindStringSubmatch(v.Str)
+	if err != nil || m == nil {
+		return false
+	}
+	level, _ := strconv.Atoi(m[1])
+	return level >= fsm.LevelAnswers
+}
+
+func (c *client) allAtLevel() bool {
+	return !slices.ContainsFunc(c.load.config.Addresses, func(addr string) bool {
+		other := c.load.client(c.id, c.place)
+		defer other.hangUp()
+		other.addr = addr
+		return !other.atLevel()
+	})
 }
 
 // prepare makes the stream, and reports whether there is one.

@@ -18,8 +18,6 @@ const (
 	// confirmTime is how long after its delivery a job may still come back, because
 	// the worker's connection or node ended.
 	confirmTime = time.Second
-	// returnTime is how long the jobs of the last workers may take to come back.
-	returnTime = 5 * time.Second
 )
 
 // returned is a list and a sorted set of jobs. Workers take them out for good, and every other pop ends
@@ -27,7 +25,6 @@ const (
 type returned struct {
 	jobs
 	list, set string
-	ends      int // of connections, in the middle of a pop
 	came      deliveries
 }
 
@@ -98,9 +95,7 @@ func (q *returned) pop(c, killer *client, over *line, command []string) {
 		err = q.receive(c, over, command)
 	}
 	if hasty && errors.Is(err, os.ErrDeadlineExceeded) {
-		q.mu.Lock()
-		q.ends++
-		q.mu.Unlock()
+		q.load.record.ended()
 		q.end(c, killer)
 	} else {
 		ended := q.load.since()
@@ -160,7 +155,7 @@ func (q *returned) receive(c *client, over *line, command []string) error {
 }
 
 func (q *returned) check(ctx context.Context, c *client) []error {
-	for end := time.Now().Add(returnTime); ; time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(q.load.config.Return); ; time.Sleep(100 * time.Millisecond) {
 		left := map[string]int{}
 		for _, command := range [][]string{{"LRANGE", q.list, "0", "-1"}, {"ZRANGE", q.set, "0", "-1"}} {
 			v, err := c.must(ctx, command...)
@@ -173,7 +168,7 @@ func (q *returned) check(ctx context.Context, c *client) []error {
 		}
 		result, errs := q.came.check(q.all, left)
 		if result.Lost == 0 || time.Now().After(end) {
-			result.Ends = q.ends
+			_, result.Ends = q.load.Progress()
 			q.load.record.pops = result
 			return errs
 		}
