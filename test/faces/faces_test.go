@@ -14,6 +14,7 @@ import (
 
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 func addresses(c *cluster.Cluster) []string {
@@ -24,30 +25,36 @@ func addresses(c *cluster.Cluster) []string {
 	return list
 }
 
-// clients are the two that find the leader.
-func clients(c *cluster.Cluster) map[string]redis.UniversalClient {
-	return map[string]redis.UniversalClient{
-		// Where the sentinel that it talks to is the node that is gone, this client
-		// dials that MaxRetries+1 times, five dials each, before it asks another.
-		"sentinel": redis.NewFailoverClient(&redis.FailoverOptions{
+// clients make the two that find the leader.
+var clients = map[string]func(c *cluster.Cluster) redis.UniversalClient{
+	// Where the sentinel that it talks to is the node that is gone, this client
+	// dials that MaxRetries+1 times, five dials each, before it asks another.
+	"sentinel": func(c *cluster.Cluster) redis.UniversalClient {
+		return redis.NewFailoverClient(&redis.FailoverOptions{
 			MasterName: server.MasterName, SentinelAddrs: addresses(c),
-		}),
-		// This client asks who owns the slots once a minute, or when a node says
-		// MOVED; a node that is gone says nothing.
-		"cluster": redis.NewClusterClient(&redis.ClusterOptions{
+			DialerRetryTimeout: random.Size(5*time.Millisecond, 0), // between those dials; 0 is its default
+		})
+	},
+	// This client asks who owns the slots once a minute, or when a node says
+	// MOVED; a node that is gone says nothing.
+	"cluster": func(c *cluster.Cluster) redis.UniversalClient {
+		return redis.NewClusterClient(&redis.ClusterOptions{
 			Addrs: addresses(c), MaxRedirects: 10, ClusterStateReloadInterval: 500 * time.Millisecond,
-		}),
-	}
+			DialerRetryTimeout: random.Size(5*time.Millisecond, 0),
+		})
+	},
 }
 
 // TestLeaderAwareClients kills and stops the leader under each client.
 func TestLeaderAwareClients(t *testing.T) {
-	c := cluster.Start(t, 3)
-	ctx := t.Context()
-	for name, client := range clients(c) {
+	t.Parallel()
+	for name, newClient := range clients {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, ctx := cluster.Start(t, 3), t.Context()
+			client := newClient(c)
 			defer client.Close()
-			for round := range 4 {
+			for round := range random.Size(2, 4) {
 				leader := c.Settled()
 				if err := client.Set(ctx, "k", round, 0).Err(); err != nil {
 					t.Fatalf("round %d: %v", round, err)
@@ -63,7 +70,7 @@ func TestLeaderAwareClients(t *testing.T) {
 					if err == nil {
 						break
 					}
-					if time.Since(began) > 15*time.Second {
+					if time.Since(began) > cluster.Patience {
 						t.Fatalf("round %d: still %v", round, err)
 					}
 					time.Sleep(20 * time.Millisecond)
@@ -80,6 +87,7 @@ func TestLeaderAwareClients(t *testing.T) {
 
 // TestSwitchMaster hears of a new leader as a Sentinel's client does.
 func TestSwitchMaster(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, 3)
 	leader := c.Settled()
 	other := c.Others(leader)[0].Client()
@@ -90,7 +98,7 @@ func TestSwitchMaster(t *testing.T) {
 		t.Fatal(err)
 	}
 	leader.Kill()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
 	defer cancel()
 	m, err := sub.ReceiveMessage(ctx)
 	if err != nil {
@@ -105,7 +113,8 @@ func TestSwitchMaster(t *testing.T) {
 
 // TestDemotionEndsConnections shows a plain client of a leader that hands over.
 func TestDemotionEndsConnections(t *testing.T) {
-	c := cluster.Start(t, 3)
+	t.Parallel()
+	c := cluster.Steady(t, 3)
 	leader := c.Settled()
 	sub := leader.Client().Subscribe(t.Context(), "x")
 	defer sub.Close()

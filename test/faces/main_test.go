@@ -7,4 +7,7 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(cluster.Main(m, func(testing.TB) {})) }
+func TestMain(m *testing.M) {
+	cluster.Parallel(4)
+	os.Exit(cluster.Main(m, func(testing.TB) {}))
+}

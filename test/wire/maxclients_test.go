@@ -13,6 +13,7 @@ import (
 // TestMaxClients fills a node with clients: one more, on either port, gets an
 // error and is closed, and is taken once another has gone.
 func TestMaxClients(t *testing.T) {
+	t.Parallel()
 	c := cluster.New(t, "--max-clients", "4")
 	n := c.Add("--bootstrap-expect", "1")
 	n.Start()

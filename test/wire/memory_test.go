@@ -9,6 +9,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // room is what a node may hold for some hundred idle clients.
@@ -62,7 +65,7 @@ func TestZeros(t *testing.T) {
 					return
 				}
 				defer c.Close()
-				c.SetDeadline(time.Now().Add(30 * time.Second))
+				c.SetDeadline(time.Now().Add(cluster.Patience))
 				io.WriteString(c, zeros)
 				if got, _ := io.ReadAll(c); string(got) != inline && string(got) != bad {
 					t.Errorf("got %.100q", got)
@@ -125,11 +128,12 @@ func TestGarbage(t *testing.T) {
 	const senders, each = 24, 150
 	addrs := ports()
 	var wait sync.WaitGroup
+	r := random.New(t)
 	for i := range senders {
-		random := rand.New(rand.NewPCG(7, uint64(i)))
+		r := random.Fork(r)
 		wait.Go(func() {
 			for range each {
-				if err := litter(addrs[i%len(addrs)], random); err != nil {
+				if err := litter(addrs[i%len(addrs)], r); err != nil {
 					t.Error(err)
 					return
 				}
@@ -142,12 +146,12 @@ func TestGarbage(t *testing.T) {
 }
 
 func litter(addr string, random *rand.Rand) error {
-	c, err := net.DialTimeout("tcp", addr, 10*time.Second)
+	c, err := net.DialTimeout("tcp", addr, cluster.Patience)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(10 * time.Second))
+	c.SetDeadline(time.Now().Add(cluster.Patience))
 	b := make([]byte, random.IntN(2000))
 	for i := range b {
 		b[i] = byte(random.Uint32())

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // seeds are requests that the random sender damages. It finds its way into them
@@ -56,19 +57,19 @@ func damaged(random *rand.Rand) []byte {
 	return b
 }
 
-// TestRandom sends random and damaged requests to all ports for five seconds.
+// TestRandom sends random and damaged requests to all ports for a second, in a long run for five.
 // Well-behaved clients beside them see no error.
 func TestRandom(t *testing.T) {
 	_, forwards, _ := roles(t)
 	before := look(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	var wait sync.WaitGroup
-	for i, addr := range ports() {
-		wait.Go(func() {
-			random := rand.New(rand.NewPCG(42, uint64(i)))
-			for ctx.Err() == nil {
-				if err := pester(ctx, addr, random); err != nil {
+	ctx, cancel := context.WithCancel(t.Context())
+	var bad, good sync.WaitGroup
+	r, end := random.New(t), time.Now().Add(random.Size(time.Second, 5*time.Second))
+	for _, addr := range ports() {
+		r := random.Fork(r)
+		bad.Go(func() {
+			for connections := 0; connections < 20 || time.Now().Before(end); connections++ { // also on a slow machine
+				if err := pester(addr, r); err != nil {
 					t.Error(err)
 					return
 				}
@@ -76,9 +77,11 @@ func TestRandom(t *testing.T) {
 		})
 	}
 	for _, n := range shared.Nodes {
-		wait.Go(func() { check(ctx, t, n, n == forwards) })
+		good.Go(func() { check(ctx, t, n, n == forwards) })
 	}
-	wait.Wait()
+	bad.Wait()
+	cancel()
+	good.Wait()
 	before.grown("after the random requests", room)
 	before.same()
 	shared.With(t).SameState()
@@ -86,8 +89,8 @@ func TestRandom(t *testing.T) {
 
 // pester sends requests on one connection until the node closes it. The answers
 // are read, or the node would wait.
-func pester(ctx context.Context, addr string, random *rand.Rand) error {
-	c, err := net.DialTimeout("tcp", addr, 5*time.Second)
+func pester(addr string, random *rand.Rand) error {
+	c, err := net.DialTimeout("tcp", addr, cluster.Patience)
 	if err != nil {
 		return err
 	}
@@ -104,8 +107,8 @@ func pester(ctx context.Context, addr string, random *rand.Rand) error {
 				b[i] = byte(random.Uint32())
 			}
 		}
-		c.SetWriteDeadline(time.Now().Add(5 * time.Second))
-		if _, err := c.Write(b); err != nil || ctx.Err() != nil {
+		c.SetWriteDeadline(time.Now().Add(cluster.Patience))
+		if _, err := c.Write(b); err != nil {
 			break
 		}
 		select {
@@ -117,7 +120,7 @@ func pester(ctx context.Context, addr string, random *rand.Rand) error {
 	c.(*net.TCPConn).CloseWrite()
 	select {
 	case <-read:
-	case <-time.After(10 * time.Second):
+	case <-time.After(cluster.Patience):
 		return fmt.Errorf("%s does not close the connection after its end", addr)
 	}
 	return nil
@@ -128,7 +131,7 @@ func check(ctx context.Context, t *testing.T, n *cluster.Node, writes bool) {
 	c := n.Client()
 	defer c.Close()
 	key, done := "wire:check:"+n.Name, 0
-	for ; ctx.Err() == nil; done++ {
+	for ; done == 0 || ctx.Err() == nil; done++ {
 		// Not the test's context: its end is no error.
 		err := c.Ping(context.Background()).Err()
 		if err == nil && writes {

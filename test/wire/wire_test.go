@@ -27,9 +27,17 @@ func TestMain(m *testing.M) {
 	os.Exit(cluster.Main(m, func(t testing.TB) {
 		shared = cluster.New(t)
 		for _, does := range []string{"forward", "redirect", "redirect"} {
-			shared.Add("--bootstrap-expect", "3", "--on-follower", does).Start()
+			shared.Add("--bootstrap-expect", "3", "--on-follower", does)
 		}
+		// An election is to show a fault of the nodes, not a busy machine. Only n1 founds the
+		// cluster, so it must not wait long for a leader before it has handed over.
+		shared.Nodes[0].Start()
+		shared.Nodes[1].StartLoyal()
+		shared.Nodes[2].StartLoyal()
 		shared.Settled()
+		shared.Nodes[0].Stop()
+		shared.Nodes[0].StartLoyal()
+		shared.Leveled()
 	}))
 }
 
@@ -94,6 +102,9 @@ func status(t *testing.T, n *cluster.Node) server.ClusterStatus {
 // grown fails the test where a node holds so many bytes more than at first.
 func (v *view) grown(when string, most int64) {
 	v.t.Helper()
+	if cluster.Race {
+		most *= 10 // what the race detector's documentation gives as its cost
+	}
 	for n, before := range v.rss {
 		if grown := n.RSS() - before; grown > most {
 			v.t.Errorf("%s: %s holds %d MiB more than the %d MiB of the start", when, n.Name, grown>>20, before>>20)
@@ -139,7 +150,7 @@ func dial(t *testing.T, addr string) *conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(30 * time.Second))
+	c.SetDeadline(time.Now().Add(cluster.Patience))
 	return &conn{t, c, bufio.NewReader(c)}
 }
 
@@ -181,7 +192,7 @@ func (c *conn) silent() {
 	if b, err := c.r.ReadByte(); err == nil || !os.IsTimeout(err) {
 		c.t.Fatalf("got %q (%v), want nothing", b, err)
 	}
-	c.SetReadDeadline(time.Now().Add(30 * time.Second))
+	c.SetReadDeadline(time.Now().Add(cluster.Patience))
 }
 
 // words returns a request, an array of strings.
