@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,7 +38,8 @@ func writeKeys(t *testing.T, n *cluster.Node, prefix string, keys int) {
 
 // TestBackup takes a backup from a follower, and restores it elsewhere.
 func TestBackup(t *testing.T) {
-	c := cluster.Start(t, 3, "--on-follower", "forward")
+	t.Parallel()
+	c := cluster.Steady(t, 3, "--on-follower", "forward")
 	leader := c.Settled()
 	writeKeys(t, leader, "a", 3000)
 	admin := leader.Client()
@@ -76,8 +78,14 @@ func TestBackup(t *testing.T) {
 			t.Errorf("%d keys are left", n)
 		}
 	})
-	t.Run("elsewhere", func(t *testing.T) { testRestored(t, path) })
-	t.Run("under load", func(t *testing.T) { testRestoreUnderLoad(t, c, path) })
+	t.Run("elsewhere", func(t *testing.T) {
+		t.Parallel()
+		testRestored(t, path)
+	})
+	t.Run("under load", func(t *testing.T) {
+		t.Parallel()
+		testRestoreUnderLoad(t, c.With(t), path)
+	})
 }
 
 // testRestored restores into a fresh cluster, writes through all nodes, and starts
@@ -135,6 +143,15 @@ func testRestored(t *testing.T, path string) {
 func testRestoreUnderLoad(t *testing.T, c *cluster.Cluster, path string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var counting sync.WaitGroup
+	defer counting.Wait()
+	defer cancel()
+	replies := make([]atomic.Int64, len(c.Nodes))
+	count := func() {
+		for i := range replies {
+			before := replies[i].Load()
+			c.Until("it is counted", cluster.Patience, func(context.Context) bool { return replies[i].Load() > before+10 || t.Failed() })
+		}
+	}
 	for i, n := range c.Nodes {
 		counting.Go(func() {
 			conn := n.Client()
@@ -153,15 +170,16 @@ func testRestoreUnderLoad(t *testing.T, c *cluster.Cluster, path string) {
 					t.Errorf("%s: %d comes after %d", n.Name, now, last)
 				}
 				last = now
+				replies[i].Add(1)
 			}
 			if restarts != 1 {
 				t.Errorf("%s: the count began anew %d times", n.Name, restarts)
 			}
 		})
 	}
-	time.Sleep(300 * time.Millisecond)
+	count()
 	mustCall(t, "restore", path, "--force", "--addr", c.Nodes[0].Redis)
-	time.Sleep(300 * time.Millisecond)
+	count()
 	cancel()
 	counting.Wait()
 	c.Settled()
@@ -170,6 +188,7 @@ func testRestoreUnderLoad(t *testing.T, c *cluster.Cluster, path string) {
 
 // TestBackupKeep keeps the newest of a directory, and touches nothing else there.
 func TestBackupKeep(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, 1)
 	leader := c.Settled()
 	dir := t.TempDir()

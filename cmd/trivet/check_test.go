@@ -10,38 +10,44 @@ import (
 // TestCheck writes and reads through all nodes, with forwarding and redirects,
 // and tells which address does not work.
 func TestCheck(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []string{"forward", "redirect"} {
-		c := cluster.Start(t, 3, "--on-follower", mode)
-		leader := c.Settled()
-		var addrs []string
-		for _, n := range c.Nodes {
-			addrs = append(addrs, n.Redis)
+		t.Run(mode, func(t *testing.T) { testCheck(t, mode) })
+	}
+}
+
+func testCheck(t *testing.T, mode string) {
+	t.Parallel()
+	c := cluster.Steady(t, 3, "--on-follower", mode)
+	leader := c.Settled()
+	var addrs []string
+	for _, n := range c.Nodes {
+		addrs = append(addrs, n.Redis)
+	}
+	table := mustCall(t, "check", "--addr", strings.Join(addrs, ","))
+	for _, n := range c.Nodes {
+		want := n.Redis + " ok ok " + n.Redis
+		if mode == "redirect" {
+			want = n.Redis + " ok ok " + leader.Redis
 		}
-		table := mustCall(t, "check", "--addr", strings.Join(addrs, ","))
-		for _, n := range c.Nodes {
-			want := n.Redis + " ok ok " + n.Redis
-			if mode == "redirect" {
-				want = n.Redis + " ok ok " + leader.Redis
-			}
-			if got := strings.Join(row(t, table, n.Redis), " "); got != want {
-				t.Errorf("%s: %q, want %q", mode, got, want)
-			}
+		if got := strings.Join(row(t, table, n.Redis), " "); got != want {
+			t.Errorf("%s: %q, want %q", mode, got, want)
 		}
-		if ttl := leader.Client().TTL(t.Context(), keyOf(t, leader)).Val(); ttl <= 0 || ttl > 3*checkTime {
-			t.Errorf("%s: keys live for %v", mode, ttl)
-		}
-		c.Others(leader)[0].Kill()
-		gone := c.Others(leader)[0].Redis
-		out, err := call(t, "check", "--addr", strings.Join(addrs, ","))
-		if err == nil || !strings.Contains(err.Error(), "write through "+gone) || !strings.Contains(err.Error(), "read through "+gone) {
-			t.Errorf("%s: %v", mode, err)
-		}
-		if f := strings.Join(row(t, out, gone), " "); f != gone+" FAILED FAILED -" {
-			t.Errorf("%s: %q", mode, f)
-		}
-		if f := strings.Join(row(t, out, leader.Redis), " "); f != leader.Redis+" ok ok "+leader.Redis {
-			t.Errorf("%s: %q", mode, f)
-		}
+	}
+	if ttl := leader.Client().TTL(t.Context(), keyOf(t, leader)).Val(); ttl <= 0 || ttl > 3*checkTime {
+		t.Errorf("%s: keys live for %v", mode, ttl)
+	}
+	c.Others(leader)[0].Kill()
+	gone := c.Others(leader)[0].Redis
+	out, err := call(t, "check", "--addr", strings.Join(addrs, ","))
+	if err == nil || !strings.Contains(err.Error(), "write through "+gone) || !strings.Contains(err.Error(), "read through "+gone) {
+		t.Errorf("%s: %v", mode, err)
+	}
+	if f := strings.Join(row(t, out, gone), " "); f != gone+" FAILED FAILED -" {
+		t.Errorf("%s: %q", mode, f)
+	}
+	if f := strings.Join(row(t, out, leader.Redis), " "); f != leader.Redis+" ok ok "+leader.Redis {
+		t.Errorf("%s: %q", mode, f)
 	}
 }
 

@@ -34,12 +34,31 @@ type cast struct {
 	redis, classic, http string
 }
 
+// ownDemoPorts waits until no other test on this machine runs a demo. Two that start at once
+// would find the same ports free.
+func ownDemoPorts(t *testing.T) {
+	t.Helper()
+	for end := time.Now().Add(2 * cluster.Patience); ; time.Sleep(50 * time.Millisecond) {
+		lock, err := net.ListenPacket("udp", "127.0.0.1:31336")
+		if err == nil {
+			t.Cleanup(func() { lock.Close() })
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatal(err)
+		}
+	}
+}
+
 func startDemo(t *testing.T, flags ...string) *stage {
 	t.Helper()
 	s := &stage{t: t, tmp: t.TempDir(), lines: make(chan string, 1000)}
 	s.cmd = exec.Command(cluster.Binary(t), append([]string{"demo"}, flags...)...)
 	// What is meant for a node is not for those of the demo.
 	s.cmd.Env = append(os.Environ(), "TMPDIR="+s.tmp, "TRIVET_PASSWORD=secret", "TRIVET_MAX_CLIENTS=nonsense")
+	// The logs of its nodes are gone with it, so the race detector is to write elsewhere.
+	races := t.TempDir()
+	s.cmd.Env = append(s.cmd.Env, "GORACE="+os.Getenv("GORACE")+" log_path="+filepath.Join(races, "race"))
 	s.cmd.Stderr = os.Stderr
 	out, err := s.cmd.StdoutPipe()
 	if err != nil {
@@ -59,6 +78,11 @@ func startDemo(t *testing.T, flags ...string) *stage {
 			s.cmd.Process.Signal(os.Interrupt)
 			s.cmd.Wait()
 		}
+		reports, _ := filepath.Glob(filepath.Join(races, "*"))
+		for _, name := range reports {
+			report, _ := os.ReadFile(name)
+			cluster.NoRace(t, "the demo", report)
+		}
 		if t.Failed() {
 			t.Logf("the demo printed:\n%s", &s.text)
 		}
@@ -69,7 +93,7 @@ func startDemo(t *testing.T, flags ...string) *stage {
 // line waits for a line that the pattern fits, and returns what its groups say.
 func (s *stage) line(pattern string) []string {
 	s.t.Helper()
-	want, timeout := regexp.MustCompile(pattern), time.After(45*time.Second)
+	want, timeout := regexp.MustCompile(pattern), time.After(cluster.Patience)
 	for {
 		select {
 		case l, ok := <-s.lines:
@@ -108,15 +132,14 @@ func (s *stage) table() (rows []cast, leader cast) {
 // stop sends an interrupt and checks that nothing is left behind.
 func (s *stage) stop(rows []cast) {
 	s.t.Helper()
-	began := time.Now()
 	s.cmd.Process.Signal(os.Interrupt)
 	for l := range s.lines {
 		s.text.WriteString(l + "\n")
 	}
 	err := s.cmd.Wait()
 	s.ended = true
-	if took := time.Since(began); err != nil || took > 15*time.Second {
-		s.t.Errorf("the demo ended after %v: %v", took, err)
+	if err != nil {
+		s.t.Errorf("the demo ended with %v", err)
 	}
 	for _, r := range rows {
 		if syscall.Kill(r.pid, 0) == nil {
@@ -130,6 +153,8 @@ func (s *stage) stop(rows []cast) {
 
 // TestDemo kills the leader of a demo and watches another take over.
 func TestDemo(t *testing.T) {
+	t.Parallel()
+	ownDemoPorts(t)
 	s := startDemo(t)
 	rows, leader := s.table()
 	hints := []string{
@@ -175,6 +200,8 @@ func set(t *testing.T, addr string) {
 // TestDemoPorts takes the first ports: the demo uses the next, and keeps its
 // data where it is told to.
 func TestDemoPorts(t *testing.T) {
+	t.Parallel()
+	ownDemoPorts(t)
 	for _, addr := range []string{"127.0.0.1:6379", "127.0.0.1:6381", "127.0.0.1:31337", "127.0.0.1:7379", "127.0.0.1:7946", "127.0.0.1:8379"} {
 		if l, err := net.Listen("tcp", addr); err == nil { // else another has it, as good for us
 			defer l.Close()

@@ -19,10 +19,11 @@ import (
 
 // TestLook looks at a cluster in all ways, loads it, and stops a node of it.
 func TestLook(t *testing.T) {
-	c := cluster.Start(t, 3, "--on-follower", "forward", "--queue-metrics", "planted-key")
+	t.Parallel()
+	c := cluster.Steady(t, 3, "--on-follower", "forward", "--queue-metrics", "planted-key")
 	leader := c.Settled()
 	var log []byte
-	c.Until("the leader says that it is ready", 10*time.Second, func(context.Context) bool {
+	c.Until("the leader says that it is ready", cluster.Patience, func(context.Context) bool {
 		log, _ = os.ReadFile(leader.Log)
 		return bytes.Contains(log, []byte("msg=ready after="))
 	})
@@ -50,16 +51,26 @@ func testTop(t *testing.T, leader *cluster.Node) {
 	if len(loads) != 3 || leaders != 1 {
 		t.Errorf("got %+v", loads)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
 	defer cancel()
 	var out bytes.Buffer
-	if err := run(ctx, []string{"top", "--interval", "50ms", "--addr", leader.Redis}, &out); err != nil {
+	screen := writerFunc(func(p []byte) (int, error) {
+		if out.Write(p); strings.Count(out.String(), "NODE ") >= 2 {
+			cancel()
+		}
+		return len(p), nil
+	})
+	if err := run(ctx, []string{"top", "--interval", "50ms", "--addr", leader.Redis}, screen); err != nil {
 		t.Error(err)
 	}
 	if frames := strings.Count(out.String(), "NODE "); frames < 2 || strings.Contains(out.String(), "\x1b") {
 		t.Errorf("%d frames:\n%q", frames, out.String())
 	}
 }
+
+type writerFunc func([]byte) (int, error)
+
+func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 func testBench(t *testing.T, c *cluster.Cluster) {
 	client := c.Leader().Client()
@@ -81,7 +92,13 @@ func testBench(t *testing.T, c *cluster.Cluster) {
 		t.Errorf("%d keys are left", n)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	time.AfterFunc(time.Second, cancel)
+	defer cancel()
+	go func() {
+		for ctx.Err() == nil && client.DBSize(ctx).Val() < 10 {
+			time.Sleep(5 * time.Millisecond)
+		}
+		cancel()
+	}()
 	if err := run(ctx, append(args, "--duration", "1m"), io.Discard); err == nil || !strings.Contains(err.Error(), "stopped before the end") {
 		t.Errorf("got %v", err)
 	}
@@ -170,7 +187,14 @@ func unpack(t *testing.T, file string) map[string]string {
 
 func testDoctor(t *testing.T, c *cluster.Cluster, leader *cluster.Node) {
 	c.Leveled()
-	table := mustCall(t, "doctor", "--addr", leader.Redis)
+	var table string
+	c.Until("the doctor finds nothing wrong", cluster.Patience, func(context.Context) bool {
+		var err error // on a busy machine a node may answer late for a while
+		if table, err = call(t, "doctor", "--addr", leader.Redis); err != nil {
+			t.Logf("%v\n%s", err, table)
+		}
+		return err == nil
+	})
 	for _, n := range c.Nodes {
 		for _, check := range []string{"network", "disk", "log sync", "clock", "memory", "open files"} {
 			contains(t, table, n.Name+"       "+check)
@@ -178,7 +202,7 @@ func testDoctor(t *testing.T, c *cluster.Cluster, leader *cluster.Node) {
 	}
 	gone := c.Others(leader)[0]
 	gone.Stop()
-	c.Until("the doctor sees that it is gone", 20*time.Second, func(context.Context) bool {
+	c.Until("the doctor sees that it is gone", cluster.Patience, func(context.Context) bool {
 		out, errs, status := cluster.Run(t, "doctor", "--addr", leader.Redis)
 		return status == 1 && strings.Contains(errs, "wrong; see above") && strings.Contains(out, "does not reach 1 of 3") &&
 			strings.Contains(out, gone.Name+" does not answer: start it")

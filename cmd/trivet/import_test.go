@@ -15,6 +15,7 @@ import (
 
 // TestImportStopped stops an import in the middle: it says what was written.
 func TestImportStopped(t *testing.T) {
+	t.Parallel()
 	from, to := cluster.Start(t, 1).Leader(), cluster.Start(t, 1).Leader()
 	source, target := from.Client(), to.Client()
 	defer source.Close()

@@ -29,7 +29,7 @@ func newRelease(t *testing.T, addresses ...string) (*release, *kubeapi.Server, *
 	said := &strings.Builder{}
 	return &release{
 		target: &target{addresses: addresses}, api: pods, name: "set", replicas: 3, checkScale: true,
-		secrets: secrets{name: "set", make: []string{peerSecretKey, gossipKey}, passwordKey: "password", patience: 10 * time.Second},
+		secrets: secrets{name: "set", make: []string{peerSecretKey, gossipKey}, passwordKey: "password", patience: cluster.Patience},
 		say:     func(format string, args ...any) { fmt.Fprintf(said, format+"\n", args...) },
 	}, api, said
 }
@@ -102,7 +102,7 @@ func TestPreparePassword(t *testing.T) {
 		defer c.Close()
 		return c.Ping(t.Context()).Err() == nil
 	}
-	c.Until("it answers", 10*time.Second, func(context.Context) bool { return good("old") })
+	c.Until("it answers", cluster.Patience, func(context.Context) bool { return good("old") })
 
 	// kubelet, which writes the Secret's keys to the node's files.
 	stop, done := make(chan struct{}), make(chan struct{})
@@ -124,7 +124,7 @@ func TestPreparePassword(t *testing.T) {
 	defer func() { close(stop); <-done }()
 
 	r.replicas, r.secrets.wanted = 1, "new"
-	r.addresses = []string{n.Redis, "set-1.nowhere:6379"} // set-1 is not there yet
+	r.addresses = []string{n.Redis, "set-1..nowhere:6379"} // set-1 is not there yet, and no resolver asks for such a name
 	if err := r.prepare(t.Context()); err != nil {
 		t.Fatal(err, said)
 	}
@@ -134,7 +134,7 @@ func TestPreparePassword(t *testing.T) {
 	if api.Get("pods/set-0")["metadata"].(kubeapi.Object)["annotations"] == nil {
 		t.Error("kubelet was not told")
 	}
-	c.Until("the old one ends", 10*time.Second, func(context.Context) bool { return !good("old") })
+	c.Until("the old one ends", cluster.Patience, func(context.Context) bool { return !good("old") })
 }
 
 // TestPreparePasswordRefused leaves the password alone where a node does not take the new one.
@@ -142,6 +142,9 @@ func TestPreparePasswordRefused(t *testing.T) {
 	c := cluster.New(t)
 	n := c.Add("--bootstrap-expect", "1", "--name", "set-0", "--password", "old")
 	n.Start()
+	old := (&target{password: "old"}).client(n.Redis, nil)
+	defer old.Close()
+	c.Until("it answers", cluster.Patience, func(ctx context.Context) bool { return old.Ping(ctx).Err() == nil })
 	r, api, _ := newRelease(t, n.Redis)
 	api.Put("secrets/set", kubeapi.Object{"metadata": kubeapi.Object{}, "data": kubeapi.Object{"password": "b2xk", gossipKey: "a2V5", peerSecretKey: "a2V5"}})
 	api.Put("statefulsets/set", setOf(1, "8Gi"))

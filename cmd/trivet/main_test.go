@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -20,6 +21,7 @@ import (
 
 func TestMain(m *testing.M) {
 	os.Setenv("XDG_CONFIG_HOME", "/nowhere") // the contexts of whoever runs the tests do not matter
+	cluster.Parallel(8)
 	os.Exit(cluster.Main(m, func(testing.TB) {}))
 }
 
@@ -39,6 +41,22 @@ func mustCall(t *testing.T, args ...string) string {
 		t.Fatalf("trivet %s: %v", strings.Join(args, " "), err)
 	}
 	return out
+}
+
+// failsWith calls the program until it fails with an error that holds want. One that is given a
+// short --timeout may run into it before a slow node has answered, and then says something else.
+func failsWith(t *testing.T, want string, args ...string) {
+	t.Helper()
+	for end := time.Now().Add(cluster.Patience); ; time.Sleep(20 * time.Millisecond) {
+		_, err := call(t, args...)
+		if err != nil && strings.Contains(err.Error(), want) {
+			return
+		}
+		if err == nil || time.Now().After(end) {
+			t.Errorf("trivet %s: got %v, want %q", strings.Join(args, " "), err, want)
+			return
+		}
+	}
 }
 
 // contains fails the test unless text holds all of the parts.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/test/cluster"
@@ -26,6 +25,7 @@ func row(t *testing.T, table, name string) []string {
 
 // TestCluster shows and changes a real cluster.
 func TestCluster(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, 3)
 	leader := c.Settled()
 	ctx := t.Context()
@@ -100,7 +100,7 @@ func testTransfer(t *testing.T, c *cluster.Cluster) {
 	}
 	before := c.Settled()
 	mustCall(t, "transfer-leader", "--addr", c.Others(before)[1].Redis)
-	c.Until("another node leads", 10*time.Second, func(context.Context) bool { return c.Settled() != before })
+	c.Until("another node leads", cluster.Patience, func(context.Context) bool { return c.Settled() != before })
 	now := c.Settled()
 	mustCall(t, "transfer-leader", now.Name, "--addr", now.Redis) // to itself: nothing to do
 	if got := c.Settled(); got != now {
@@ -116,7 +116,7 @@ func testMembers(t *testing.T, c *cluster.Cluster) {
 	addr := c.Settled().Redis // the leader: a follower learns a little later of each change
 	fourth := c.Add("--bootstrap-expect", "3")
 	fourth.Start()
-	c.Until("n4 is a member", 30*time.Second, func(context.Context) bool {
+	c.Until("n4 is a member", cluster.Patience, func(context.Context) bool {
 		return strings.Contains(mustCall(t, "members", "list", "--addr", addr), "\nn4 ")
 	})
 	t.Logf("n4 joins: %q", row(t, mustCall(t, "members", "list", "--addr", addr), "n4"))
@@ -161,7 +161,7 @@ func testRemoveSurely(t *testing.T, c *cluster.Cluster) {
 	if list := mustCall(t, "members", "list", "--addr", other.Redis); strings.Contains(list, leader.Name) {
 		t.Errorf("it is still there:\n%s", list)
 	}
-	c.Until("it says so itself", 10*time.Second, func(context.Context) bool {
+	c.Until("it says so itself", cluster.Patience, func(context.Context) bool {
 		_, errs, status := cluster.Run(t, "status", "--addr", leader.Redis)
 		return status == 1 && strings.Contains(errs, leader.Name+" was removed from the cluster")
 	})
@@ -176,7 +176,7 @@ func testUnreachable(t *testing.T, c *cluster.Cluster) {
 	leader := c.Settled()
 	gone, left := c.Others(leader)[0], c.Others(leader)[1]
 	gone.Stop()
-	c.Until("it is unreachable", 10*time.Second, func(context.Context) bool {
+	c.Until("it is unreachable", cluster.Patience, func(context.Context) bool {
 		out, errs, status := cluster.Run(t, "status", "--addr", leader.Redis)
 		f := row(t, out, gone.Name)
 		return f[1] == "unreachable" && f[2] == "yes" && status == 1 && strings.Contains(errs, gone.Name+" does not answer: start it")

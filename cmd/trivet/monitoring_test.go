@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -35,7 +34,8 @@ func metricsOf(t *testing.T, n *cluster.Node) string {
 // TestMonitoring looks for each metric of the alerts and of the dashboard on a
 // node of a cluster, so that none waits for a name that is not there.
 func TestMonitoring(t *testing.T) {
-	c := cluster.Start(t, 3, "--queue-metrics", "jobs,3/jobs,set,zset,stream,gone")
+	t.Parallel()
+	c := cluster.Steady(t, 3, "--queue-metrics", "jobs,3/jobs,set,zset,stream,gone")
 	leader := c.Settled()
 	conn := leader.Client()
 	defer conn.Close()
@@ -47,7 +47,7 @@ func TestMonitoring(t *testing.T) {
 			t.Fatal(args, err)
 		}
 	}
-	c.Until("all members answer", 10*time.Second, func(context.Context) bool {
+	c.Until("all members answer", cluster.Patience, func(context.Context) bool {
 		return strings.Contains(metricsOf(t, leader), "\ntrivet_voters_reachable 3\n")
 	})
 	c.Leveled()
@@ -77,7 +77,7 @@ func TestMonitoring(t *testing.T) {
 		}
 	}
 	c.Others(leader)[0].Kill()
-	c.Until("one is missing", 10*time.Second, func(context.Context) bool {
+	c.Until("one is missing", cluster.Patience, func(context.Context) bool {
 		now := metricsOf(t, leader)
 		return strings.Contains(now, "\ntrivet_voters_reachable 2\n") && strings.Contains(now, "\ntrivet_members_reachable 2\n")
 	})

@@ -15,6 +15,7 @@ import (
 
 // TestQueues lists, shows, moves and deletes jobs on a real node.
 func TestQueues(t *testing.T) {
+	t.Parallel()
 	node := cluster.Start(t, 1).Nodes[0]
 	c, ctx := node.Client(), t.Context()
 	defer c.Close()
@@ -94,6 +95,7 @@ func TestQueues(t *testing.T) {
 
 // TestLeasedJobs shows queues whose workers use leases, also where no job waits.
 func TestLeasedJobs(t *testing.T) {
+	t.Parallel()
 	nodes := cluster.Start(t, 1)
 	nodes.Leveled()
 	node := nodes.Nodes[0]

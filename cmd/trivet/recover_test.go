@@ -19,12 +19,14 @@ func logged(n *cluster.Node, text string) bool {
 
 // TestRecover loses two nodes of three for good, and goes on with the third.
 func TestRecover(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"bolt", "wal"} {
 		t.Run(kind, func(t *testing.T) { testRecover(t, kind) })
 	}
 }
 
 func testRecover(t *testing.T, kind string) {
+	t.Parallel()
 	c := cluster.New(t, "--log-store", kind, "--on-follower", "forward", "--bootstrap-expect", "3", "--recover", "n1:first")
 	for range 3 {
 		c.Add().Start()
@@ -38,7 +40,7 @@ func testRecover(t *testing.T, kind string) {
 	os.RemoveAll(lost.Dir)
 	// The token of the first start was noted when there was nothing to recover.
 	left.Start()
-	c.Until("the old token does nothing", 30*time.Second, func(context.Context) bool {
+	c.Until("the old token does nothing", cluster.Patience, func(context.Context) bool {
 		return logged(left, "this recovery was done before")
 	})
 	left.Kill()

@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
+	"io"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/test/cluster"
@@ -54,6 +54,7 @@ func TestScaleDanger(t *testing.T) {
 
 // TestMembersCheck asks real nodes whether a StatefulSet may be scaled down.
 func TestMembersCheck(t *testing.T) {
+	t.Parallel()
 	c := cluster.New(t)
 	for _, name := range []string{"set-0", "set-1", "set-2"} {
 		n := c.Add("--bootstrap-expect", "3", "--name", name)
@@ -66,20 +67,19 @@ func TestMembersCheck(t *testing.T) {
 			t.Errorf("to %s: %q", replicas, out)
 		}
 	}
-	began := time.Now()
-	_, err := call(t, "members", "check", "set", "1", "--addr", addr)
+	// Waiting cannot help here, so it must not wait for its timeout.
+	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
+	defer cancel()
+	err := run(ctx, []string{"members", "check", "set", "1", "--timeout", "1h", "--addr", addr}, io.Discard)
 	const want = "set-1, set-2 would stop at once, and of the 3 voters 1 would be left; a quorum takes 2"
-	if err == nil || !strings.Contains(err.Error(), want) || time.Since(began) > 5*time.Second {
-		t.Errorf("to 1: %v after %v, want %q", err, time.Since(began), want)
+	if err == nil || !strings.Contains(err.Error(), want) || ctx.Err() != nil {
+		t.Errorf("to 1: %v (%v), want %q", err, ctx.Err(), want)
 	}
 	c.Nodes[0].Stop()
-	c.Until("set-0 is missed", 10*time.Second, func(context.Context) bool {
+	c.Until("set-0 is missed", cluster.Patience, func(context.Context) bool {
 		return strings.Contains(mustCall(t, "members", "list", "--addr", c.Nodes[1].Redis), "unreachable")
 	})
-	_, err = call(t, "members", "check", "set", "2", "--timeout", "2s", "--addr", c.Nodes[1].Redis)
-	if err == nil || !strings.Contains(err.Error(), "(set-0 does not)") {
-		t.Errorf("one of those that stay is down: %v", err)
-	}
+	failsWith(t, "(set-0 does not)", "members", "check", "set", "2", "--timeout", "2s", "--addr", c.Nodes[1].Redis)
 	mustCall(t, "members", "check", "set", "3", "--addr", c.Nodes[1].Redis)
 
 	// It waits for one that is back soon.
@@ -104,14 +104,12 @@ func TestMembersCheck(t *testing.T) {
 // TestMembersCheckOutside does not take a node without a cluster for one that has
 // nothing to lose.
 func TestMembersCheckOutside(t *testing.T) {
+	t.Parallel()
 	c := cluster.New(t)
 	n := c.Add("--bootstrap-expect", "3", "--name", "set-0")
 	n.Start()
-	c.Until("it answers", 10*time.Second, func(ctx context.Context) bool { _, err := n.Status(ctx); return err == nil })
-	_, err := call(t, "members", "check", "set", "1", "--timeout", "1s", "--addr", n.Redis)
-	if err == nil || !strings.Contains(err.Error(), "is in no cluster") {
-		t.Errorf("got %v", err)
-	}
+	c.Until("it answers", cluster.Patience, func(ctx context.Context) bool { _, err := n.Status(ctx); return err == nil })
+	failsWith(t, "is in no cluster", "members", "check", "set", "1", "--timeout", "1s", "--addr", n.Redis)
 	for _, args := range [][]string{{"members", "check", "set"}, {"members", "check", "set", "0"}, {"members", "check", "set", "x"}} {
 		if _, err := call(t, args...); err == nil {
 			t.Errorf("%q was accepted", args)

@@ -12,6 +12,7 @@ import (
 // TestSecret starts a node that others can reach: it wants a secret, says how to
 // make one, and takes what that makes.
 func TestSecret(t *testing.T) {
+	t.Parallel()
 	first, second := mustCall(t, "secret"), mustCall(t, "secret")
 	if first == second || len(strings.TrimSpace(first)) != 44 {
 		t.Errorf("got %q and %q", first, second)

@@ -15,13 +15,14 @@ import (
 
 // TestPasswordIsHidden looks for a node's password wherever it might be shown.
 func TestPasswordIsHidden(t *testing.T) {
+	t.Parallel()
 	const secret = "do-not-show-me"
 	c := cluster.New(t, "--password", secret, "--pprof", "127.0.0.1:0")
 	n := c.Add("--bootstrap-expect", "1", "--password="+secret)
 	n.Start()
 	client := (&target{password: secret}).client(n.Redis, nil)
 	defer client.Close()
-	c.Until("a leader", startTime, func(ctx context.Context) bool { return client.Set(ctx, "k", "v", 0).Err() == nil })
+	c.Until("a leader", cluster.Patience, func(ctx context.Context) bool { return client.Set(ctx, "k", "v", 0).Err() == nil })
 	if runtime.GOOS == "linux" {
 		line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", n.PID()))
 		if err != nil || bytes.Contains(line, []byte(secret)) || bytes.Count(line, []byte(strings.Repeat("*", len(secret)))) != 2 {

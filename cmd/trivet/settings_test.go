@@ -26,6 +26,7 @@ func writeFile(t *testing.T, name, text string) string {
 
 // TestConfigFaults has many faults in a file: each is named, with its line.
 func TestConfigFaults(t *testing.T) {
+	t.Parallel()
 	file := writeFile(t, "trivet.yaml", `redis: nowhere
 on-folower: forward
 max-clients: many

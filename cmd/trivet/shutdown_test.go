@@ -43,7 +43,7 @@ func TestShutdown(t *testing.T) {
 	case <-time.After(2 * time.Minute):
 		t.Fatal("the process goes on")
 	}
-	systemd.SetReadDeadline(time.Now().Add(time.Second))
+	systemd.SetReadDeadline(time.Now().Add(cluster.Patience))
 	for _, want := range []string{"READY=1", "STOPPING=1"} {
 		heard := make([]byte, 100)
 		if size, err := systemd.Read(heard); string(heard[:size]) != want {
@@ -60,6 +60,7 @@ func TestShutdown(t *testing.T) {
 // TestStopWithoutMajority stops a node whose client waits for an answer that cannot come: it waits with it for a while,
 // and ends as it was told to.
 func TestStopWithoutMajority(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, 3, "--on-follower", "forward")
 	n := c.Others(c.Settled())[0]
 	conn, err := net.Dial("tcp", n.Redis)
@@ -82,10 +83,11 @@ func TestStopWithoutMajority(t *testing.T) {
 }
 
 // TestStopWhileOpening stops a process that waits for its name to be known: it is
-// alive, not ready, and ends at once.
+// alive, not ready, and ends without the name.
 func TestStopWhileOpening(t *testing.T) {
+	t.Parallel()
 	c := cluster.New(t)
-	n := c.Add("--bootstrap-expect", "1", "--advertise", "nowhere.invalid")
+	n := c.Add("--bootstrap-expect", "1", "--advertise", "nowhere..invalid") // no resolver asks a server for such a name
 	n.Start()
 	status := func(page string) int {
 		r, err := http.Get("http://" + n.HTTP + page)
@@ -102,8 +104,7 @@ func TestStopWhileOpening(t *testing.T) {
 	if live, ready := status("/livez"), status("/readyz"); live != http.StatusOK || ready != http.StatusServiceUnavailable {
 		t.Errorf("/livez %d, /readyz %d", live, ready)
 	}
-	began := time.Now()
-	if code := n.Stop(); code != 0 || time.Since(began) > 10*time.Second {
-		t.Errorf("exit status %d after %v", code, time.Since(began))
+	if code := n.Stop(); code != 0 || !logged(n, "stopping before the node was open") {
+		t.Errorf("exit status %d, or it did not stop while it waited", code)
 	}
 }

@@ -13,6 +13,7 @@ import (
 // TestTrim takes out the members of a StatefulSet that was scaled down: not
 // before they stop, and not where the quorum would go with them.
 func TestTrim(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, 3) // n1, n2, n3
 	addr := c.Settled().Redis
 	for _, name := range []string{"set-3", "set-4"} {
@@ -23,10 +24,7 @@ func TestTrim(t *testing.T) {
 	c.Until("all five vote", time.Minute, func(context.Context) bool {
 		return strings.Count(mustCall(t, "members", "list", "--addr", addr), " yes ") == 5
 	})
-	_, err := call(t, "members", "trim", "set", "3", "--timeout", "2s", "--addr", addr)
-	if err == nil || !strings.Contains(err.Error(), "still running, so not taken out: set-3, set-4") {
-		t.Errorf("while they run: %v", err)
-	}
+	failsWith(t, "still running, so not taken out: set-3, set-4", "members", "trim", "set", "3", "--timeout", "2s", "--addr", addr)
 	if out := mustCall(t, "members", "trim", "set", "5", "--addr", addr); out != "" {
 		t.Errorf("nothing to do: %q", out)
 	}

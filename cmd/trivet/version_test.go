@@ -2,8 +2,9 @@ package main
 
 import (
 	"os/exec"
-	"path/filepath"
 	"testing"
+
+	"github.com/trivetdb/trivet/test/cluster"
 )
 
 func TestVersion(t *testing.T) {
@@ -30,11 +31,8 @@ func TestVersion(t *testing.T) {
 
 // TestVersionSet builds the program as an image is built.
 func TestVersionSet(t *testing.T) {
-	bin := filepath.Join(t.TempDir(), "trivet")
-	build := exec.Command("go", "build", "-o", bin, "-ldflags", "-X main.version=1.2.3 -X main.commit=0123456 -X main.date=2026-01-31T12:00:00Z", ".")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	t.Parallel()
+	bin := cluster.Build(t, "-ldflags", "-X main.version=1.2.3 -X main.commit=0123456 -X main.date=2026-01-31T12:00:00Z")
 	out, err := exec.Command(bin, "version").CombinedOutput()
 	if want := "trivet 1.2.3 (commit 0123456, 2026-01-31T12:00:00Z)\n"; err != nil || string(out) != want {
 		t.Errorf("got %q, %v, want %q", out, err, want)

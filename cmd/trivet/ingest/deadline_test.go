@@ -33,6 +33,7 @@ func printed(t *testing.T, src Source, target Target) (string, error) {
 // TestNewerServers imports what Redis 8.2 and Valkey 9.1 saved into a cluster that does not
 // know deadlines of fields yet.
 func TestNewerServers(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, 1, "--max-level", "2").Nodes[0]
 	lasting := "written with fields that do not expire 2: " + noDeadlines + "\n"
 	vector := `failed 1: value of the module type "vectorset", which only that module can read: trivet has no such type
@@ -130,6 +131,7 @@ func TestDeadlinesInParts(t *testing.T) {
 
 // TestEndOfFile tells what is missing where a file has an end that it should not have.
 func TestEndOfFile(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, 1).Nodes[0]
 	for name, c := range map[string]struct{ data, keys, want string }{
 		"a newer type": {"REDIS0099\xfb\x03\x00\x00\x01a\x01b\x21\x01k", "database 0: 1 key written\n",

@@ -15,6 +15,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	cluster.Parallel(6)
 	os.Exit(cluster.Main(m, func(testing.TB) {}))
 }
 

@@ -10,12 +10,15 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
 
-// numbered returns so many records of strings.
+// numbered returns so many records of strings, of two databases in turn. Each change of the
+// database ends a pipeline, and waits for the disk.
 func numbered(n int) (list []*Record) {
+	inTurn := random.Size(20, 1)
 	for i := range n {
-		list = append(list, record(i%2*5, fmt.Sprint("key", i), text(fmt.Sprint("value", i))))
+		list = append(list, record(i/inTurn%2*5, fmt.Sprint("key", i), text(fmt.Sprint("value", i))))
 	}
 	return list
 }
@@ -23,8 +26,10 @@ func numbered(n int) (list []*Record) {
 // TestLeaderChanges writes while another node begins to lead: after a kill where
 // followers forward, after a transfer where they say who leads.
 func TestLeaderChanges(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []string{"forward", "redirect"} {
 		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
 			c := cluster.Start(t, 3, "--on-follower", mode)
 			leader := c.Settled()
 			asked := leader
@@ -68,6 +73,7 @@ func TestLeaderChanges(t *testing.T) {
 // TestLostConnection reports what was sent, and may be written, when the
 // connection ends.
 func TestLostConnection(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, 1).Nodes[0]
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

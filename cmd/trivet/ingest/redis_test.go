@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/rdb"
@@ -166,6 +167,7 @@ func awkward() map[string]string {
 
 // TestScan reads key by key.
 func TestScan(t *testing.T) {
+	t.Parallel()
 	replies := awkward()
 	var said bytes.Buffer
 	now := time.Now().UnixMilli()
@@ -216,6 +218,7 @@ func TestScan(t *testing.T) {
 
 // TestFromTrivet imports from one cluster into another, which SCAN can do.
 func TestFromTrivet(t *testing.T) {
+	t.Parallel()
 	from, into := cluster.Start(t, 1).Nodes[0], cluster.Start(t, 1).Nodes[0]
 	if _, err := Run(t.Context(), &records{list: numbered(4000)}, to(false, from.Redis), &Progress{}); err != nil {
 		t.Fatal(err)
@@ -278,7 +281,10 @@ func TestCanceled(t *testing.T) {
 	}
 }
 
-func TestProgress(t *testing.T) {
+// TestProgress runs on a clock that stands still, so that what is too early stays so.
+func TestProgress(t *testing.T) { synctest.Test(t, testProgress) }
+
+func testProgress(t *testing.T) {
 	line := func(float64) string { return "line" }
 	var b bytes.Buffer
 	p := &Progress{Out: &b, Terminal: true}

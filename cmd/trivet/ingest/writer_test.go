@@ -70,6 +70,7 @@ func same(t *testing.T, got, want string) {
 
 // TestReport writes what a node takes and what it refuses.
 func TestReport(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, 1).Nodes[0]
 	lib := func(result string) *Record {
 		return &Record{DB: allDatabases, Library: "#!lua name=lib\nredis.register_function('f', function() return " + result + " end)"}
@@ -133,7 +134,7 @@ func TestManyFailures(t *testing.T) {
 	}
 }
 
-// large limits what a request may hold, for a test.
+// large limits what a request may hold, for a test, which cannot run in parallel.
 func large(t *testing.T, most int) {
 	before, whole := maxString, maxWhole
 	maxString, maxWhole = most, most/2
