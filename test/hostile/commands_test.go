@@ -5,11 +5,11 @@ package hostile
 import (
 	"bytes"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // commands are single commands and transactions that cost more than they look:
@@ -93,7 +93,7 @@ func names(count int) []string {
 // twoTexts prepares a and b with 8,000 bytes each that have little in common. To find what
 // they have takes four bytes for each pair, just below the 256 MB that LCS may take.
 func twoTexts(s *scene) {
-	draw := rand.New(rand.NewPCG(1, 2))
+	draw := random.New(s.t)
 	for _, key := range []string{"a", "b"} {
 		text := make([]byte, 8000)
 		for i := range text {

@@ -9,13 +9,14 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/transport"
 )
 
@@ -105,9 +106,12 @@ func calls(who func(*scene) transport.Options, all ...[]byte) func(*scene) (resp
 	}
 }
 
+// origins counts those of batches. Each has its own, or it would be taken for a repetition.
+var origins atomic.Uint64
+
 // batch is the call for a batch with a body, of an origin that nobody is.
 func batch(body ...byte) []byte {
-	b := fsm.Batch{Origin: fsm.Origin{ID: rand.Uint64(), Life: 1}, Seq: 1, Body: body}
+	b := fsm.Batch{Origin: fsm.Origin{ID: origins.Add(1), Life: 1}, Seq: 1, Body: body}
 	return b.Append([]byte{callBatch})
 }
 
@@ -170,7 +174,7 @@ func nobody() []byte { return append([]byte{callBatch}, make([]byte, 12)...) }
 // noise sends calls of every kind with what a seed draws. One kind is left out, as it
 // has no answer.
 func noise(s *scene) (resp.Value, error) {
-	draw := rand.New(rand.NewPCG(13, 1))
+	draw := random.New(s.t)
 	var all [][]byte
 	for kind := range 256 {
 		for range 8 {

@@ -4,7 +4,6 @@ package libraries
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"regexp"
 	"slices"
@@ -14,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // TestCuts runs each library behind one address for all nodes, and ends the connections on which its workers wait for jobs:
@@ -82,9 +83,11 @@ func (s *scenario) endOften(k *killer) {
 	k.users.Add(1)
 	defer k.users.Add(-1)
 	killNode := func([]*wire) { k.killNode(s) }
+	r := random.New(t)
+	resetOne := func(wires []*wire) { reset(r, wires) }
 	s.hard = *kills
-	ends := slices.Concat(slices.Repeat([]func([]*wire){killNode}, *kills), slices.Repeat([]func([]*wire){k.killClient, reset}, *cuts/2))
-	rand.Shuffle(len(ends), func(i, j int) { ends[i], ends[j] = ends[j], ends[i] })
+	ends := slices.Concat(slices.Repeat([]func([]*wire){killNode}, *kills), slices.Repeat([]func([]*wire){k.killClient, resetOne}, *cuts/2))
+	r.Shuffle(len(ends), func(i, j int) { ends[i], ends[j] = ends[j], ends[i] })
 	for i, end := range ends {
 		var waiting []*wire
 		s.ledger.follow(t, s.dir)
@@ -98,7 +101,7 @@ func (s *scenario) endOften(k *killer) {
 			}
 			return len(waiting) > 0 && len(l.runs) > before
 		})
-		rand.Shuffle(len(waiting), func(i, j int) { waiting[i], waiting[j] = waiting[j], waiting[i] })
+		r.Shuffle(len(waiting), func(i, j int) { waiting[i], waiting[j] = waiting[j], waiting[i] })
 		end(waiting)
 		if (i+1)%50 == 0 {
 			t.Logf("%s, %s: %d of %d ends, %d jobs", s.library.name, time.Now().Format(time.TimeOnly), i+1, len(ends), len(s.ledger.made))

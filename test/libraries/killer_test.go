@@ -14,6 +14,7 @@ import (
 
 	"github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/faults/load"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // A killer ends the nodes of a cluster, one at a time, for the scenarios that use it.
@@ -25,11 +26,12 @@ type killer struct {
 
 	mu    sync.Mutex // held from a kill until the node is back
 	kills int
+	rand  *rand.Rand
 }
 
 // newKiller starts a cluster. Its snapshots are frequent, so that starts stay short, and hold pops that are on their way.
 func newKiller(t *testing.T) *killer {
-	return &killer{cluster: startCluster(t, through, "--snapshot-bytes", "256kb")}
+	return &killer{cluster: startCluster(t, through, "--snapshot-bytes", "256kb"), rand: random.New(t)}
 }
 
 // calm runs f while no node is killed.
@@ -85,10 +87,10 @@ func (k *killer) kill(asking []*scenario) {
 	for _, s := range asking {
 		s.signalProducers(syscall.SIGCONT)
 	}
-	time.Sleep(rand.N(40 * time.Millisecond))
+	time.Sleep(time.Duration(k.rand.Int64N(int64(40 * time.Millisecond))))
 	var node *cluster.Node
 	var hit []*scenario
-	for _, i := range rand.Perm(len(k.cluster.Nodes)) {
+	for _, i := range k.rand.Perm(len(k.cluster.Nodes)) {
 		there := slices.DeleteFunc(slices.Clone(asking), func(s *scenario) bool {
 			return !slices.ContainsFunc(s.service.waiting(), func(w *wire) bool { return k.nodeOf(w) == i })
 		})
@@ -99,7 +101,7 @@ func (k *killer) kill(asking []*scenario) {
 	if node == nil {
 		return
 	}
-	k.next.Store(k.cluster.Others(node)[rand.IntN(2)].Redis)
+	k.next.Store(k.cluster.Others(node)[k.rand.IntN(2)].Redis)
 	node.Kill()
 	for _, s := range asking {
 		s.signalProducers(syscall.SIGSTOP)
@@ -112,7 +114,7 @@ func (k *killer) kill(asking []*scenario) {
 
 // restart starts a node as soon as the others take writes, and waits until it serves.
 func (k *killer) restart(node *cluster.Node) {
-	other, again := k.cluster.Others(node)[rand.IntN(2)].Client(), node.Client()
+	other, again := k.cluster.Others(node)[k.rand.IntN(2)].Client(), node.Client()
 	defer other.Close()
 	defer again.Close()
 	k.cluster.Until("a write after a kill", patience, func(ctx context.Context) bool { return other.Incr(ctx, "kills").Err() == nil })
@@ -136,8 +138,8 @@ func (k *killer) nodeOf(w *wire) int {
 }
 
 // reset ends the first connection at the worker's side, after a time in which the node can send it a job and does not know better.
-func reset(wires []*wire) {
+func reset(r *rand.Rand, wires []*wire) {
 	w := wires[0]
 	load.Vanish(w.conn)
-	w.conn.SetReadDeadline(time.Now().Add(rand.N(100 * time.Millisecond))) // then it is closed
+	w.conn.SetReadDeadline(time.Now().Add(time.Duration(r.Int64N(int64(100 * time.Millisecond))))) // then it is closed
 }
