@@ -26,7 +26,7 @@ func row(t *testing.T, table, name string) []string {
 // TestCluster shows and changes a real cluster.
 func TestCluster(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, 3)
+	c := cluster.Steady(t, 3)
 	leader := c.Settled()
 	ctx := t.Context()
 	client := leader.Client()

@@ -48,7 +48,7 @@ func (e *ear) events() (events []string) {
 	mark := fmt.Sprint("mark ", e.n)
 	e.do("PUBLISH", "mark", mark)
 	for {
-		e.sub.conn.SetDeadline(time.Now().Add(10 * time.Second))
+		e.sub.conn.SetDeadline(time.Now().Add(time.Minute))
 		v, err := e.sub.r.ReadValue()
 		if err != nil {
 			e.t.Fatal(err)

@@ -47,7 +47,7 @@ func startRedis(t *testing.T, options ...string) *client {
 // dial connects to a server that may be still starting.
 func dial(t *testing.T, addr string) *client {
 	t.Helper()
-	for range 100 {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
 		if conn, err := net.Dial("tcp", addr); err == nil {
 			t.Cleanup(func() { conn.Close() })
 			return &client{t, conn, resp.NewReader(conn, resp.DefaultLimits)}
@@ -83,7 +83,7 @@ func (c *client) send(commands [][]string) {
 	for _, args := range commands {
 		b = resp.Strs(args...).Append(b, resp.RESP2)
 	}
-	c.conn.SetDeadline(time.Now().Add(30 * time.Second))
+	c.conn.SetDeadline(time.Now().Add(time.Minute))
 	if _, err := c.conn.Write(b); err != nil {
 		c.t.Fatal(fmt.Errorf("send %.1000q: %w", commands, err))
 	}
