@@ -21,11 +21,12 @@ import (
 // replayer is the program that both versions are run by.
 const replayer = "test/older/replay"
 
-// TestOlderVersion applies random entries by the version before this one and by this
-// one, at the levels that both know: replies, messages and states are equal. While a
-// cluster is upgraded its nodes apply the same log.
-func TestOlderVersion(t *testing.T) {
-	before := older.Source(t)
+// TestOlderVersion applies random entries by each release and by this version, at the
+// levels that both know: replies, messages and states are equal. While a cluster is
+// upgraded its nodes apply the same log.
+func TestOlderVersion(t *testing.T) { older.Each(t, compareRelease) }
+
+func compareRelease(t *testing.T, before older.Release) {
 	before.Add(t, replayer)
 	old := before.Build(t, replayer)
 	this := filepath.Join(t.TempDir(), "replay")
@@ -34,6 +35,9 @@ func TestOlderVersion(t *testing.T) {
 	}
 	known := newestKnown(t, old)
 	for level := uint64(0); level <= known; level++ {
+		if testing.Short() && level < known {
+			continue // a cluster of the release is at its newest level, unless it was held back
+		}
 		t.Run("level"+strconv.FormatUint(level, 10), func(t *testing.T) {
 			compareVersions(t, startReplay(t, old), startReplay(t, this), level)
 		})
@@ -54,7 +58,7 @@ func compareVersions(t *testing.T, old, this *replay, level uint64) {
 	tails["LOAD|PART"] = [][]string{{"a", "0", emptyState(level)}}
 	n := 300 * len(commands)
 	if testing.Short() {
-		n = 30 * len(commands)
+		n = 10 * len(commands)
 	}
 	at := int64(1)
 	for range n {
@@ -71,7 +75,7 @@ func compareVersions(t *testing.T, old, this *replay, level uint64) {
 		}
 		at += int64(g.IntN(20))
 		db := g.IntN(3)
-		sameEffect(t, said, old.write(at, db, &group), this.write(at, db, &group))
+		compareEntry(t, said, old, this, at, db, &group)
 	}
 }
 
@@ -98,7 +102,7 @@ func compareScripts(t *testing.T, old, this *replay) {
 		}
 		script := "local n, t = 0, {} while true do n = n + 1 " + piece + " redis.call('INCR', 'n') end"
 		group := groupOf(Lookup("EVAL"), bulks("EVAL", script, "0"), nil)
-		sameEffect(t, []string{script}, old.write(1, 0, group), this.write(1, 0, group))
+		compareEntry(t, []string{script}, old, this, 1, 0, group)
 	}
 	files, err := transcript.LoadScripts("testdata/scripts")
 	if err != nil {
@@ -108,10 +112,18 @@ func compareScripts(t *testing.T, old, this *replay) {
 		for _, s := range f.Scripts {
 			for _, name := range []string{"EVAL", "EVAL_RO"} {
 				group := groupOf(Lookup(name), bulks(name, s.Code, "2", "k", "l", "1", "two", "3.5"), nil)
-				sameEffect(t, []string{s.Code}, old.write(1, 0, group), this.write(1, 0, group))
+				compareEntry(t, []string{s.Code}, old, this, 1, 0, group)
 			}
 		}
 	}
+}
+
+// compareEntry has both versions apply an entry at the same time.
+func compareEntry(t *testing.T, said []string, old, this *replay, at int64, db int, g *Group) {
+	t.Helper()
+	old.begin(at, db, g)
+	this.begin(at, db, g)
+	sameEffect(t, said, old.outcome(), this.outcome())
 }
 
 // sameEffect fails the test where a command has another effect in one version.
@@ -181,9 +193,19 @@ type outcome struct {
 
 func (r *replay) write(at int64, db int, g *Group) outcome {
 	r.t.Helper()
+	r.begin(at, db, g)
+	return r.outcome()
+}
+
+func (r *replay) begin(at int64, db int, g *Group) {
+	r.t.Helper()
 	r.seq++
 	e := Entry{Time: at, Seed: r.seq, Batches: []Batch{{Origin: testOrigin, Seq: r.seq, Body: g.Append(nil, db)}}}
 	r.send(e.Append(nil))
+}
+
+func (r *replay) outcome() outcome {
+	r.t.Helper()
 	return outcome{r.receive(), r.receive(), string(r.receive())}
 }
 

@@ -23,12 +23,15 @@ import (
 	"github.com/trivetdb/trivet/test/older"
 )
 
-// TestVersions rolls three nodes between the version before this one and this one, as
+// TestVersions rolls three nodes between each release and this version, as
 // docs/kubernetes.md and docs/peers.md have it, while every command is sent to every
 // node: up and down while the level is held back, for as long as -for says, then up for
 // good. No node stops by itself, and clients lose nothing and see nothing done twice.
-func TestVersions(t *testing.T) {
-	u := newUpgrade(t)
+// With -short the last step is left out where there is no level to raise.
+func TestVersions(t *testing.T) { older.Each(t, rollVersions) }
+
+func rollVersions(t *testing.T, before older.Release) {
+	u := newUpgrade(t, before)
 	hold := func(n *cluster.Node) { u.new(n, strconv.FormatUint(u.level, 10)) }
 	for began := time.Now(); ; {
 		u.under("up, and the level is held back", func() { u.roll(hold) })
@@ -37,6 +40,15 @@ func TestVersions(t *testing.T) {
 			break
 		}
 	}
+	if !testing.Short() || u.level < fsm.NewestLevel {
+		u.upForGood(hold)
+	}
+	u.healthy()
+	u.all.report(t)
+}
+
+// upForGood ends with all nodes at this version and its newest level.
+func (u *upgrade) upForGood(hold func(*cluster.Node)) {
 	holder := u.c.Nodes[0]
 	u.under("up, and one node holds the level back", func() {
 		u.roll(func(n *cluster.Node) {
@@ -63,8 +75,6 @@ func TestVersions(t *testing.T) {
 			}
 		})
 	}
-	u.healthy()
-	u.all.report(t)
 }
 
 // An upgrade is a cluster whose nodes change their versions under load.
@@ -80,8 +90,7 @@ type upgrade struct {
 }
 
 // newUpgrade starts a cluster of the old version.
-func newUpgrade(t *testing.T) *upgrade {
-	before := older.Source(t)
+func newUpgrade(t *testing.T, before older.Release) *upgrade {
 	u := &upgrade{t: t, program: before.Build(t, "cmd/trivet"), excused: map[*cluster.Node]int{}}
 	u.seed = cmp.Or(*seedFlag, uint64(time.Now().Unix()))
 	u.all = newEverything(u.seed, voters)
@@ -129,19 +138,25 @@ func (u *upgrade) new(n *cluster.Node, level string) {
 	}
 }
 
+// levelOf has the levels that kinds of work need.
+var levelOf = map[string]uint64{"returned": fsm.LevelAnswers, "resent": fsm.LevelAnswers, "leased": fsm.LevelAnswers}
+
 // under does something under load, and checks what clients saw, and that the nodes'
 // states are equal.
 func (u *upgrade) under(what string, do func()) {
 	u.t.Helper()
-	newer := []string{"returned", "resent", "leased"} // which the older version does not know
-	kinds := slices.DeleteFunc(clients.Kinds(), func(kind string) bool { return slices.Contains(newer, kind) })
+	kinds := slices.DeleteFunc(clients.Kinds(), func(kind string) bool { return levelOf[kind] > u.level })
 	config := clients.Config{Seed: u.seed, Log: u.t.Logf, Only: kinds}
 	for _, n := range u.c.Nodes {
 		config.Addresses = append(config.Addresses, n.Redis)
 	}
+	earlier := u.resentStreams()
 	load, err := clients.Start(config)
 	if err != nil {
 		u.t.Fatal(err)
+	}
+	if slices.Contains(kinds, "resent") { // whose check needs its stream, however soon do returns
+		u.c.Until("the load has begun", wholeTime, func(context.Context) bool { return u.resentStreams() > earlier })
 	}
 	stop := u.all.start(u.c.Nodes)
 	began := time.Now()
@@ -156,6 +171,13 @@ func (u *upgrade) under(what string, do func()) {
 	}
 	u.c.SameState()
 	u.t.Logf("%s: %v, checked in %v; %d requests, errors %v", what, took.Round(time.Second), (time.Since(began) - took).Round(time.Second), report.Requests, report.Errors)
+}
+
+// resentStreams counts the streams of the work resent. Each load makes one.
+func (u *upgrade) resentStreams() int {
+	conn := u.c.Leader().Client()
+	defer conn.Close()
+	return len(conn.Keys(u.t.Context(), "load:*:resent").Val())
 }
 
 // roll gives the nodes another version, one by one. The first has lost its disk, so a

@@ -1,16 +1,17 @@
-// Package older has the version before this one, for tests of upgrades.
+// Package older has the released versions, for tests of upgrades and of what was promised.
 package older
 
 import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// first is the commit that counts as the version before until there is a tag.
-const first = "ebad5f3"
+// untagged are the commits that count as released, although they have no tag.
+var untagged = []string{"ebad5f3", "09001d7"}
 
 // A Release is the source of a version.
 type Release struct {
@@ -19,21 +20,36 @@ type Release struct {
 	root string // of this version's source
 }
 
-// Source unpacks the version before this one: that of the last tag below HEAD. It
-// fails the test where the history is not there.
-func Source(t testing.TB) Release {
+// Each runs a subtest for each release, the oldest first: the commits that count as
+// released, and the tags of versions in the history of HEAD. A subtest has the name of its
+// release, and fails where the history is not there.
+func Each(t *testing.T, test func(*testing.T, Release)) {
+	t.Helper()
+	root := Root(t)
+	tags, err := git(root, "tag", "--list", "--merged", "HEAD", "--sort", "version:refname", "v[0-9]*")
+	if err != nil {
+		t.Fatalf("git tag: %v\n%s", err, tags)
+	}
+	for _, name := range slices.Concat(untagged, strings.Fields(tags)) {
+		t.Run(name, func(t *testing.T) { test(t, unpack(t, root, name)) })
+	}
+}
+
+// Root returns the directory of this version's source.
+func Root(t testing.TB) string {
 	t.Helper()
 	root, err := git("", "rev-parse", "--show-toplevel")
 	if err != nil {
-		t.Fatalf("the version before this one is taken from git's history, which is not here: %v\n%s", err, root)
+		t.Fatalf("releases are taken from git's history, which is not here: %v\n%s", err, root)
 	}
-	name, err := git(root, "describe", "--tags", "--abbrev=0", "HEAD^")
-	if err != nil {
-		name = first
-	}
+	return root
+}
+
+func unpack(t testing.TB, root, name string) Release {
+	t.Helper()
 	r := Release{name, t.TempDir(), root}
 	if _, err := git(root, "rev-parse", "--verify", "--quiet", name+"^{commit}"); err != nil {
-		t.Fatalf("the version before this one, %s, is not in the history here: this test needs a full clone, see git fetch --unshallow --tags", name)
+		t.Fatalf("the release %s is not in the history here: this test needs a full clone, see git fetch --unshallow --tags", name)
 	}
 	archive := filepath.Join(r.Dir, "source.tar")
 	if out, err := git(root, "archive", "--output", archive, name); err != nil {

@@ -1,0 +1,144 @@
+//go:build history
+
+package promises
+
+import (
+	"context"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/older"
+)
+
+// TestStored has the real program of each release store all samples. This version opens
+// the log, the snapshot or the backup, and gives the replies that the release gave.
+func TestStored(t *testing.T) {
+	this := cluster.Binary(t)
+	older.Each(t, func(t *testing.T, r older.Release) {
+		old := r.Build(t, "cmd/trivet")
+		dialects := []string{"article"}
+		if strings.Contains(output(t, "", old, "serve", "--help"), "--classic-dialect") {
+			dialects = append(dialects, "simpledb")
+		}
+		for _, dialect := range dialects {
+			for _, form := range []string{"wal", "bolt", "snapshot", "backup"} {
+				t.Run(form+"-"+dialect, func(t *testing.T) {
+					t.Parallel()
+					reopen(t, old, this, form, dialect)
+				})
+			}
+		}
+	})
+}
+
+func reopen(t *testing.T, old, this, form, dialect string) {
+	var flags []string
+	if dialect != "article" {
+		flags = append(flags, "--classic-dialect", dialect)
+	}
+	if form == "wal" || form == "bolt" {
+		flags = append(flags, "--log-store", form)
+	}
+	n := startNode(t, old, flags...)
+	status, err := n.Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if status.Node.Level > sampledLevel {
+		t.Fatalf("add samples of what level %d stores, and raise sampledLevel", status.Node.Level)
+	}
+	stored := samplesFor(status.Node.Level, dialect)
+	for _, s := range stored {
+		ask(t, n, s.dialect, s.writes)
+	}
+	if form == "snapshot" {
+		ask(t, n, "", commands("SAVE", "RPUSH list after"))
+	}
+	var want [][]resp.Value
+	for _, s := range stored {
+		want = append(want, ask(t, n, s.dialect, s.reads))
+	}
+
+	if form == "backup" {
+		file := filepath.Join(t.TempDir(), "all.backup")
+		output(t, "", old, "backup", "--addr", n.Redis, "--output", file)
+		n.Kill()
+		n = startNode(t, this, flags...)
+		output(t, "", this, "restore", file, "--addr", n.Redis)
+	} else {
+		takeOver(t, n, this, form == "snapshot")
+	}
+
+	for i, s := range stored {
+		for j, got := range ask(t, n, s.dialect, s.reads) {
+			if got, want := wire(got), wire(want[i][j]); got != want {
+				t.Errorf("%.100q:\nthe release answered  %.500q\nthis version answers %.500q", wire(s.reads[j]), want, got)
+			}
+		}
+	}
+}
+
+// takeOver kills a node, so that it takes no last snapshot, and starts another program on its directory.
+func takeOver(t *testing.T, n *cluster.Node, program string, fromSnapshot bool) {
+	n.Kill()
+	n.Program = program
+	n.Start()
+	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
+	defer cancel()
+	conn := n.Client()
+	defer conn.Close()
+	// A write is answered after all entries before it are applied.
+	for conn.Del(ctx, "nothing").Err() != nil {
+		if !n.Running() || ctx.Err() != nil {
+			t.Fatal("this version does not serve from the release's directory")
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+	// The log is still whole, and would hide a snapshot that cannot be read.
+	log, err := os.ReadFile(n.Log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if restored := strings.Contains(string(log), "restored from snapshot"); restored != fromSnapshot {
+		t.Errorf("the node started from a snapshot: %v, want %v", restored, fromSnapshot)
+	}
+}
+
+// ask sends requests over one connection. Each reply has to hold something.
+func ask(t *testing.T, n *cluster.Node, dialect string, requests []resp.Value) (replies []resp.Value) {
+	t.Helper()
+	addr, speak := n.Classic, resp.Classic
+	switch dialect {
+	case "":
+		addr, speak = n.Redis, resp.RESP2
+	case "simpledb":
+		speak = resp.SimpleDB
+	}
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(cluster.Patience))
+	in := resp.NewReader(conn, resp.NoLimits)
+	in.Speak(speak)
+	for _, q := range requests {
+		if _, err := conn.Write(q.Append(nil, speak)); err != nil {
+			t.Fatal(err)
+		}
+		v, err := in.ReadValue()
+		if err != nil || v.IsError() || v.Kind != resp.Integer && v.Str == "" && len(v.Elems) == 0 {
+			t.Fatalf("%.100q: %.200q, %v", wire(q), wire(v), err)
+		}
+		replies = append(replies, v)
+	}
+	return replies
+}
+
+func wire(v resp.Value) string { return string(v.Append(nil, resp.Canonical)) }
