@@ -36,6 +36,9 @@ func failover(ctx context.Context, e *Env) ([]report.Goal, error) {
 	return []report.Goal{{
 		Name: "kill -9 of the leader to the first write acknowledged", Bound: 0.6, Unit: "s", Measured: report.Median(took),
 		Note: fmt.Sprintf("median of %d kills, %.2f to %.2f s; the write goes to either survivor", len(took), slices.Min(took), slices.Max(took)),
+	}, {
+		Name: "kill -9 of the leader to the first write acknowledged, at worst", Bound: 5, Unit: "s", Measured: slices.Max(took),
+		Note: fmt.Sprintf("the longest of %d kills", len(took)),
 	}}, nil
 }
 

@@ -48,6 +48,12 @@ var Kinds = []Kind{
 	{"restart", 100 * time.Second, restart},
 	{"failover", 50 * time.Second, failover},
 	{"sigterm", 40 * time.Second, sigterm},
+	{"large-values", 30 * time.Second, largeValues},
+	{"slow-readers", 10 * time.Second, slowReaders},
+	{"pauses", 25 * time.Second, pauses},
+	{"full-disk", 20 * time.Second, fullDisk},
+	{"returns", 10 * time.Second, returns},
+	{"exits", 10 * time.Second, exits},
 	{"elections", 6 * time.Minute, elections}, // last: it makes the run's load up to ten minutes
 }
 
