@@ -23,10 +23,12 @@ const (
 	// proposes, the node is not ready, and another is to lead.
 	sickTime = 3 * time.Second
 	// A leader whose log takes slowSync to sync, on average, hands over to a node that needs
-	// no more than slowShare of that, once in slowPause at most.
+	// no more than slowShare of that, once in slowPause at most. A handover that fails is
+	// tried again after slowRetry.
 	slowSync  = 200 * time.Millisecond
 	slowShare = 0.25
 	slowPause = time.Minute
+	slowRetry = 5 * time.Second
 )
 
 // A pulse tells whether a node makes progress. Its times count only while the process runs,
@@ -38,7 +40,6 @@ type pulse struct {
 	stalled time.Duration // behind the leader, and nothing applied
 	refused time.Duration // leading, and what is proposed is refused
 	faulty  time.Duration // the log cannot be stored
-	handed  time.Time     // when the leadership was last given away for a slow disk
 }
 
 // look notes how the node is doing. A node without disk space cannot make progress, and a
@@ -164,11 +165,10 @@ func (n *Node) opposed(ctx context.Context, term uint64) bool {
 }
 
 // compareSync hands the leadership to a node whose disk is much faster where this one's is
-// slow: each write waits for the disks of the leader and of one follower. Only checkHealth
-// calls it, so handed needs no lock.
+// slow: each write waits for the disks of the leader and of one follower.
 func (n *Node) compareSync() {
 	own := n.health.syncs.mean()
-	if own < slowSync || time.Since(n.health.pulse.handed) < slowPause {
+	if next := n.health.nextHandover.Load(); own < slowSync || next != nil && time.Now().Before(*next) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), changeTime)
@@ -177,11 +177,13 @@ func (n *Node) compareSync() {
 	if err != nil || h.Sync > time.Duration(float64(own)*slowShare) {
 		return
 	}
-	n.health.pulse.handed = time.Now()
 	n.cfg.Log.Warn("this node's disk is slow; another is to lead", "sync", own, "heir", h.Server.ID, "its_sync", h.Sync)
 	if err := n.transferLeadership(ctx, h.Server.ID); err != nil {
+		n.health.nextHandover.Store(new(time.Now().Add(slowRetry)))
 		n.cfg.Log.Warn("cannot hand the leadership over", "err", err)
+		return
 	}
+	n.health.nextHandover.Store(new(time.Now().Add(slowPause)))
 }
 
 // illness says what is wrong with the node; "" for nothing.

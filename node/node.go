@@ -95,6 +95,7 @@ type health struct {
 	leaderApplied atomic.Uint64 // what the leader had applied when it was last asked
 	backedUp      atomic.Int64  // when a client last got a backup from this node, Unix seconds; 0 for never
 	usage         atomic.Pointer[server.Usage]
+	nextHandover  atomic.Pointer[time.Time] // the earliest for a slow disk; nil before the first
 }
 
 // addresses are where others reach this node, as host:port. Other nodes learn them from a

@@ -31,8 +31,8 @@ type successor struct {
 }
 
 // transferLeadership makes another voter the leader: the one given or, for "", the one that
-// has most of the log. Writes wait meanwhile, for three heartbeat timeouts at most. Where the
-// transfer fails they go on here, and the error says why it did.
+// has most of the log. Writes wait meanwhile: for the entry in flight, and then for three
+// heartbeat timeouts at most. Where the transfer fails they go on here, and the error says why.
 func (n *Node) transferLeadership(ctx context.Context, to raft.ServerID) error {
 	if !n.membership.transferring.TryLock() {
 		return errors.New("the leadership is being handed over already")
@@ -46,13 +46,17 @@ func (n *Node) transferLeadership(ctx context.Context, to raft.ServerID) error {
 	if err := n.awaitSuccessor(ctx, h, term, successorLag); err != nil {
 		return err
 	}
-	held, cancel := context.WithTimeout(ctx, n.timeouts.now())
+	// Other writes wait for the entry in flight anyway. On a slow disk, which is a reason to
+	// hand over, it takes longer than a heartbeat timeout.
+	inFlight, cancel := context.WithTimeout(ctx, max(sickTime, n.timeouts.now()))
 	defer cancel()
-	release, err := n.sequencer.hold(held)
+	release, err := n.sequencer.hold(inFlight)
 	if err != nil {
 		return errors.New("an entry that is on its way into the log takes too long; try again")
 	}
 	defer release()
+	held, cancel := context.WithTimeout(ctx, n.timeouts.now())
+	defer cancel()
 	if err := n.awaitSuccessor(held, h, term, 0); err != nil {
 		return err
 	}
@@ -60,7 +64,7 @@ func (n *Node) transferLeadership(ctx context.Context, to raft.ServerID) error {
 }
 
 // successor returns the voter that is to lead: the one given, or the one that has most of
-// the log.
+// the log and, among equals, the fastest disk.
 func (n *Node) successor(ctx context.Context, to raft.ServerID) (successor, error) {
 	if n.raft.State() != raft.Leader {
 		return successor{}, raft.ErrNotLeader
@@ -93,7 +97,7 @@ func (n *Node) successor(ctx context.Context, to raft.ServerID) (successor, erro
 		if a.DiskFull != b.DiskFull {
 			return int(truth(b.DiskFull)) - int(truth(a.DiskFull))
 		}
-		return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
+		return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex), cmp.Compare(b.Sync, a.Sync))
 	}), nil
 }
 
