@@ -237,7 +237,7 @@ func (r *removals) note(q removal) {
 }
 
 // since reports whether a node was removed after an index at which it knows that it was a
-// member. 0 means that it knows of none, as it was started since.
+// member. 0 means that it knows of none: it has not caught up since its start.
 func (r *removals) since(id raft.ServerID, member uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -70,11 +70,16 @@ func (n *Node) maintainMembership() {
 		if m := n.meta(); m != told && n.gossip.SetMeta(m) == nil {
 			told = m
 		}
-		applied := n.machine.applied.load()
-		switch member := n.inConfiguration(); {
+		// Until the node has caught up, its log may show a membership that ended before its
+		// start, and that removal would then look like a new one.
+		current, applied, member := n.reads.current.Load(), n.machine.applied.load(), n.inConfiguration()
+		if current && member {
+			known = applied
+		}
+		switch {
 		case n.established():
 			n.membership.joined.Store(true)
-			lost, known = 0, max(1, applied)
+			lost = 0
 		case n.membership.removed.Load():
 			if n.labels != nil {
 				n.labels.unlabel(ctx)
