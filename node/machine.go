@@ -79,7 +79,7 @@ type machineConfig struct {
 
 func newMachine(cfg machineConfig) *machine {
 	m := &machine{machineConfig: cfg, state: fsm.NewState(), faulty: cfg.events.faulty}
-	m.applied.hurry = cfg.hurry
+	m.applied.hurry, m.applied.stop = cfg.hurry, cfg.stop
 	m.dispatcher = waiting.NewDispatcher(waiting.DispatcherConfig{Self: cfg.self.ID, State: m, Now: m.clusterTime, Send: cfg.wake})
 	m.streams = waiting.NewStreamWaiters(m.view, func() int64 { return m.clock.local() })
 	return m

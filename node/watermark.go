@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -14,7 +15,8 @@ type watermark struct {
 	at      atomic.Uint64
 	mu      sync.Mutex
 	waiting []waiter
-	hurry   func() // called when somebody waits; may be nil
+	hurry   func()          // called when somebody waits; may be nil
+	stop    <-chan struct{} // closed when the mark will not rise any more; may be nil
 }
 
 type waiter struct {
@@ -41,7 +43,7 @@ func (w *watermark) advance(index uint64) {
 	})
 }
 
-// wait returns once the mark is index or more, or with ctx's error.
+// wait returns once the mark is index or more, or with an error when ctx ends or the node stops.
 func (w *watermark) wait(ctx context.Context, index uint64) error {
 	if w.at.Load() >= index {
 		return nil
@@ -61,9 +63,10 @@ func (w *watermark) wait(ctx context.Context, index uint64) error {
 	case <-x.reached:
 		return nil
 	case <-ctx.Done():
+	case <-w.stop:
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.waiting = slices.DeleteFunc(w.waiting, func(y waiter) bool { return y == x })
-	return ctx.Err()
+	return cmp.Or(ctx.Err(), errStopping)
 }
