@@ -17,13 +17,7 @@ func TestAnnounce(t *testing.T) {
 	c := newCluster(t, 3, func(conf *Config) {
 		conf.Announce, conf.OnFollower = announced(conf.Name), Redirect
 	})
-	at := map[string]string{} // where the nodes really listen
-	for _, m := range c.members {
-		redisAddr := freeAddr(t)
-		m.conf.Redis = redisAddr
-		m.start()
-		m.conf.Redis, at[m.host] = redisAddr, redisAddr
-	}
+	c.start()
 	leader := c.settled()
 	follower := c.others(leader)[0]
 	ask := func(m *member, words ...any) string {
@@ -53,12 +47,12 @@ func TestAnnounce(t *testing.T) {
 		if got := ask(m, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"); got != fmt.Sprintf("[%s %s] <nil>", host, port) {
 			t.Errorf("%s says that the leader is at %s", m.host, got)
 		}
-		_, listening, _ := strings.Cut(at[m.host], ":")
+		_, listening, _ := strings.Cut(m.conf.Redis, ":")
 		if got := ask(m, "INFO", "server"); !strings.Contains(got, "tcp_port:"+listening+"\r\n") {
 			t.Errorf("%s listens on %s: %s", m.host, listening, got)
 		}
 	}
-	conn := redis.NewClient(&redis.Options{Addr: at[follower.host]})
+	conn := redis.NewClient(&redis.Options{Addr: follower.conf.Redis})
 	defer conn.Close()
 	sub := conn.Subscribe(t.Context(), "+switch-master")
 	defer sub.Close()
@@ -66,9 +60,7 @@ func TestAnnounce(t *testing.T) {
 		t.Fatal(err)
 	}
 	other := c.others(leader)[1]
-	if err := leader.Transfer(t.Context(), other.host); err != nil {
-		t.Fatal(err)
-	}
+	c.lead(other)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	message, err := sub.ReceiveMessage(ctx)

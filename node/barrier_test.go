@@ -203,8 +203,9 @@ func TestSleepyLeader(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, func(conf *Config) {
 		conf.Reads = Linearizable
+		quickElections(conf)
 		if conf.Name == "c" {
-			conf.HeartbeatTimeout = 10 * time.Second // its lease is long, too
+			conf.HeartbeatTimeout = time.Minute // its lease is long, too
 		}
 	})
 	a, b, old := c.members[0], c.members[1], c.members[2]

@@ -32,8 +32,8 @@ func (n *Node) Queue(db int, w fsm.Wait, wake func(wrongType bool)) server.Place
 	})
 }
 
-// takeTime is how long a client waits at most for others to take what it has pushed.
-const takeTime = 50 * time.Millisecond
+// defaultTakeTime is how long a client waits at most for others to take what it has pushed.
+const defaultTakeTime = 50 * time.Millisecond
 
 // Taken implements server.Backend. A client that pushes and then reads its key would
 // otherwise still see what a waiting client is about to pop. In Redis the waiting client has
@@ -43,7 +43,7 @@ func (n *Node) Taken(ctx context.Context, db int, key []byte) {
 	if to == (lead.Leader{}) || to.ID == n.id && n.machine.dispatcher.Len() == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, takeTime)
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.takeTime)
 	defer cancel()
 	if to.ID == n.id {
 		n.machine.dispatcher.WaitTaken(ctx, db, string(key))

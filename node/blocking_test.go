@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // A popper is a connection whose client waits.
@@ -38,7 +40,7 @@ func (m *member) pop(line string) *popper {
 
 // answer reads a reply, its lines joined by blanks.
 func (p *popper) answer() string {
-	p.conn.SetReadDeadline(time.Now().Add(20 * time.Second))
+	p.conn.SetReadDeadline(time.Now().Add(patience))
 	line := func() string {
 		s, err := p.r.ReadString('\n')
 		if err != nil {
@@ -60,7 +62,9 @@ func (m *member) must(args ...any) (v any) {
 	m.c.t.Helper()
 	until(m.c.t, fmt.Sprint(args...), func() bool {
 		var err error
-		v, err = m.client().Do(context.Background(), args...).Result()
+		conn := m.client()
+		defer conn.Close()
+		v, err = conn.Do(context.Background(), args...).Result()
 		if kindOf(err) == "loading" {
 			return false
 		}
@@ -228,44 +232,46 @@ func TestBlockingLeaderGone(t *testing.T) {
 	waiting(next, 4)
 	next.must("RPUSH", "q", 3, 4, 5, 6)
 	served(t, all, "*2 q 3", "*2 q 4", "*2 q 5", "*2 q 6")
-	if got, took := <-answer, time.Since(began); got != "*-1" || took < 4*time.Second || took > 15*time.Second {
+	if got, took := <-answer, time.Since(began); got != "*-1" || took < 4*time.Second {
 		t.Errorf("%q after %v, not 4 s", got, took)
 	}
 	c.queued(0)
 }
 
 // TestBlockingShort lets clients wait for what is there, for less time than it
-// takes to ask the leader.
+// takes to ask the leader. They find it, unless the leader takes half a second to answer.
 func TestBlockingShort(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
 	leader := c.settled()
-	late := 0
 	for _, m := range c.members {
 		for range 50 {
 			leader.must("RPUSH", "q", "v")
-			for m.pop("BLPOP q 0.001").answer() != "*2 q v" {
-				late++ // a machine may stand still for longer than a client waits
-			}
+			until(t, "the element", func() bool {
+				began := time.Now()
+				got := m.pop("BLPOP q 0.001").answer()
+				if took := time.Since(began); got != "*2 q v" && took < 500*time.Millisecond {
+					t.Fatalf("on %s: %q after %v", m.host, got, took)
+				}
+				return got == "*2 q v"
+			})
 		}
-	}
-	if late > 5 {
-		t.Errorf("%d times of 150 nothing was found", late)
 	}
 }
 
 // TestBlockingNoLeader has a client wait on a node that has no leader.
 func TestBlockingNoLeader(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, nil)
+	c := startCluster(t, 3, quickRefusals)
 	leader := c.settled()
 	alone := c.others(leader)[0]
 	until(t, "it has caught up once", alone.reads.current.Load)
 	c.isolate(alone)
 	until(t, "no leader", func() bool { now, _ := alone.leaders.Current(); return now.ID == "" })
-	short, began := alone.pop("BLPOP q 2.5"), time.Now()
+	began := time.Now()
+	short := alone.pop("BLPOP q 2.5")
 	long := alone.pop("BLPOP q 0")
-	if got, took := short.answer(), time.Since(began); got != "*-1" || took < 2450*time.Millisecond || took > 15*time.Second {
+	if got, took := short.answer(), time.Since(began); got != "*-1" || took < 2500*time.Millisecond {
 		t.Errorf("%q after %v, not 2.5 s", got, took)
 	}
 	leader.must("RPUSH", "q", "v")
@@ -311,71 +317,74 @@ func TestBlockingClientGone(t *testing.T) {
 	}
 }
 
-// TestBlockingMany has thousands of clients wait, and measures how late their
-// timeouts are. It runs alone, for the sake of the ports that it takes.
+// TestBlockingMany has thousands of clients wait: that costs no log entries, and none times
+// out early. test/bench measures how late they do.
 func TestBlockingMany(t *testing.T) {
-	c := startCluster(t, 3, nil)
-	leader := c.settled()
-	const n = 2000
-	var poppers []*popper
-	for i := range n {
-		poppers = append(poppers, c.members[i%3].pop("PING"))
-	}
-	late := make([]time.Duration, n)
-	var wait sync.WaitGroup
-	entries := leader.machine.entries.Load()
-	for i, p := range poppers {
-		p.answer()
-		began := time.Now()
-		timeout := 2*time.Second + time.Duration(i%100)*10*time.Millisecond
-		fmt.Fprintf(p.conn, "BRPOP q%d shared %.3f\r\n", i%10, timeout.Seconds())
-		wait.Go(func() {
-			if got := p.answer(); got != "*-1" {
-				t.Errorf("client %d got %q", i, got)
-			}
-			late[i] = time.Since(began) - timeout
-		})
-	}
-	c.queued(n)
-	if got := leader.machine.entries.Load() - entries; got > 3 {
-		t.Errorf("%d log entries for clients that do nothing", got)
-	}
-	wait.Wait()
-	slices.Sort(late)
-	t.Logf("timeouts are late by %v at least, %v in the middle, %v at most", late[0], late[n/2], late[n-1])
-	if late[0] < 0 || late[n/2] > 300*time.Millisecond {
-		t.Errorf("timeouts are off by %v to %v", late[0], late[n-1])
-	}
-	c.queued(0)
-	for _, m := range c.members {
-		if n := m.waiters.Len(); n > 0 {
-			t.Errorf("%d clients left on %s", n, m.host)
-		}
-	}
-}
-
-// TestBlockingHandsOver has what a client pushes go to one who waits before the client
-// itself can look, whatever nodes the two are on, unless that takes more than takeTime.
-func TestBlockingHandsOver(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
 	leader := c.settled()
+	n := random.Size(500, 2000)
+	var poppers []*popper
+	for i := range n {
+		poppers = append(poppers, c.members[i%3].pop("PING"))
+		poppers[i].answer()
+	}
+	entries := leader.machine.entries.Load()
+	// A round counts if the leader knew all clients before the first had timed out.
+	for least, together := 2*time.Second, false; !together; least *= 2 {
+		var wait sync.WaitGroup
+		var ended atomic.Bool
+		for i, p := range poppers {
+			began := time.Now()
+			timeout := least + time.Duration(i%100)*10*time.Millisecond
+			fmt.Fprintf(p.conn, "BRPOP q%d shared %.3f\r\n", i%10, timeout.Seconds())
+			wait.Go(func() {
+				if got, took := p.answer(), time.Since(began); got != "*-1" || took < timeout {
+					t.Errorf("client %d got %q after %v of %v", i, got, took, timeout)
+				}
+				ended.Store(true)
+			})
+		}
+		until(t, "all clients wait", func() bool {
+			together = leader.machine.dispatcher.Len() == n
+			return together || ended.Load()
+		})
+		wait.Wait()
+		if t.Failed() {
+			return
+		}
+	}
+	if got := leader.machine.entries.Load() - entries; got > 3 {
+		t.Errorf("%d log entries for clients that do nothing", got)
+	}
+	c.queued(0)
+	for _, m := range c.members {
+		until(t, "no client is left on "+m.host, func() bool { return m.waiters.Len() == 0 })
+	}
+}
+
+// patientPushes has a client that pushes wait for those who are to take it, however long they
+// need.
+func patientPushes(conf *Config) { conf.takeTime = 2 * patience }
+
+// TestBlockingHandsOver has what a client pushes go to one who waits before the client
+// itself can look, whatever nodes the two are on.
+func TestBlockingHandsOver(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, patientPushes)
 	for _, waiter := range c.members {
 		for _, pusher := range c.members {
 			for range 10 {
 				p := waiter.pop("BLPOP jobs 0")
 				c.queued(1)
-				began, q := time.Now(), pusher.pop("RPUSH jobs a")
+				q := pusher.pop("RPUSH jobs a")
 				got := q.answer()
 				for _, line := range []string{"LLEN jobs", "LPOP jobs"} {
 					fmt.Fprintf(q.conn, "%s\r\n", line)
 					got += " " + q.answer()
 				}
-				if got != ":1 :0 $-1" && time.Since(began) < takeTime {
-					t.Errorf("RPUSH, LLEN, LPOP at %s while one waits at %s: %s", pusher.host, waiter.host, got)
-				}
-				if got != ":1 :0 $-1" && got != ":1 :1 $-1" {
-					leader.must("RPUSH", "jobs", "a") // the pusher has its own element
+				if got != ":1 :0 $-1" {
+					t.Fatalf("RPUSH, LLEN, LPOP at %s while one waits at %s: %s", pusher.host, waiter.host, got)
 				}
 				if got := p.answer(); got != "*2 jobs a" {
 					t.Fatalf("who waited at %s got %s", waiter.host, got)

@@ -73,7 +73,10 @@ func TestReadWaitsForLeader(t *testing.T) {
 // majority: no read is refused earlier than a write would be.
 func TestReadWithoutMajority(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, func(conf *Config) { conf.Reads = Linearizable })
+	c := startCluster(t, 3, func(conf *Config) {
+		conf.Reads = Linearizable
+		quickRefusals(conf)
+	})
 	leader := c.settled()
 	leader.must("SET", "k", "v")
 	began := time.Now()

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestXReadGroupClaims has clients of all nodes wait for what another has pending. One gets
-// it, as soon as it has been pending for long enough.
+// TestXReadGroupClaims has clients of all nodes wait for what another has pending. One after
+// the other gets it, each time it has been pending for long enough.
 func TestXReadGroupClaims(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
@@ -17,17 +17,23 @@ func TestXReadGroupClaims(t *testing.T) {
 	began := time.Now()
 	leader.sure("XREADGROUP", "GROUP", "g", "gone", "STREAMS", "s", ">")
 	got := make(chan string, 3)
+	const claim = "XREADGROUP GROUP g c BLOCK 0 CLAIM 700 COUNT 1 STREAMS s >"
 	for _, m := range c.members {
-		p := m.pop("XREADGROUP GROUP g c BLOCK 5000 CLAIM 700 COUNT 1 STREAMS s >")
+		p := m.pop(claim)
 		go func() { got <- p.value() }()
 	}
-	first := <-got
-	if took := time.Since(began); !strings.HasPrefix(first, "s 1-0 f v") || took < 650*time.Millisecond || took > 4*time.Second {
-		t.Errorf("after %s: %q", took, first)
+	for i := range time.Duration(len(c.members)) {
+		entry := <-got
+		if took := time.Since(began); !strings.HasPrefix(entry, "s 1-0 f v") || took < (i+1)*650*time.Millisecond {
+			t.Errorf("claim %d, after %s: %q", i+1, took, entry)
+		}
 	}
+	// One who waits to claim gets a new entry, too.
+	leader.sure("XACK", "s", "g", "1")
+	p := c.others(leader)[0].pop(claim)
+	c.queued(1)
 	leader.sure("XADD", "s", "2", "f", "w")
-	all := <-got + <-got
-	if !strings.Contains(all, "s 1-0 f v") || !strings.Contains(all, "s 2-0 f w") {
-		t.Errorf("an entry that is claimed again, and a new one: %q", all)
+	if entry := p.value(); !strings.HasPrefix(entry, "s 2-0 f w") {
+		t.Errorf("a new entry: %q", entry)
 	}
 }

@@ -12,26 +12,46 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // skews are by how much the clocks of a cluster's nodes are wrong.
-type skews map[string]*atomic.Int64
+type skews map[string]*atomic.Pointer[skew]
+
+// A skew is by how much a clock is wrong, and until when.
+type skew struct {
+	by  time.Duration
+	end time.Time
+}
 
 // set makes the clock of a node wrong by d.
-func (s skews) set(m *member, d time.Duration) { s[m.host].Store(int64(d)) }
+func (s skews) set(m *member, d time.Duration) { s.jump(m, d, 24*time.Hour) }
+
+// jump makes the clock of a node wrong for a time, however busy the test is meanwhile.
+func (s skews) jump(m *member, by, lasts time.Duration) (end time.Time) {
+	end = time.Now().Add(lasts)
+	s[m.host].Store(&skew{by, end})
+	return end
+}
 
 // startSkewed runs three nodes whose clocks are wrong as given: those of a, b and c.
 func startSkewed(t *testing.T, reads string, wrong ...time.Duration) (*cluster, skews) {
 	s := skews{}
 	for i, d := range wrong {
 		host := string(rune('a' + i))
-		s[host] = new(atomic.Int64)
-		s[host].Store(int64(d))
+		s[host] = new(atomic.Pointer[skew])
+		s.set(&member{host: host}, d)
 	}
 	c := startCluster(t, len(wrong), func(conf *Config) {
 		conf.Reads = reads
-		d := s[conf.Name]
-		conf.Clock = func() time.Time { return time.Now().Add(time.Duration(d.Load())) }
+		wrong := s[conf.Name]
+		conf.Clock = func() time.Time {
+			now := time.Now()
+			if w := wrong.Load(); now.Before(w.end) {
+				return now.Add(w.by)
+			}
+			return now
+		}
 	})
 	for _, m := range c.members {
 		until(t, "a look at all clocks", func() bool {
@@ -57,12 +77,12 @@ func (c *cluster) lead(m *member) {
 }
 
 // ends checks that a key that is set for a second ends after about that, and that
-// another lives on.
+// another lives on. Each bound counts from the side on which a slow machine cannot break it.
 func (c *cluster) ends(on *member) {
 	c.t.Helper()
 	ctx := context.Background()
 	conn := on.client()
-	if err := conn.Set(ctx, "lives", "v", time.Minute).Err(); err != nil {
+	if err := conn.Set(ctx, "lives", "v", 10*time.Minute).Err(); err != nil {
 		c.t.Fatal(err)
 	}
 	began := time.Now()
@@ -70,15 +90,20 @@ func (c *cluster) ends(on *member) {
 		c.t.Fatal(err)
 	}
 	set := time.Now()
-	for conn.Exists(ctx, "lock").Val() == 1 && time.Since(began) < 5*time.Second {
-		time.Sleep(5 * time.Millisecond)
-	}
+	until(c.t, "the key ends", func() bool {
+		asked := time.Since(set)
+		n, err := conn.Exists(ctx, "lock").Result()
+		if err != nil || n == 1 && asked > 2500*time.Millisecond {
+			c.t.Fatalf("what was set for a second, after %v: %d, %v", asked, n, err)
+		}
+		return n == 0
+	})
 	// A leader that is ahead, within the bound, may be told so meanwhile.
-	if took := time.Since(began); took < 900*time.Millisecond-set.Sub(began) || time.Since(set) > 2500*time.Millisecond {
+	if took := time.Since(began); took < 900*time.Millisecond-set.Sub(began) {
 		c.t.Errorf("what was set for a second lived for %v", took)
 	}
 	if on.client().Exists(ctx, "lives").Val() != 1 {
-		c.t.Error("what was set for a minute is gone")
+		c.t.Error("what was set for ten minutes is gone")
 	}
 }
 
@@ -107,14 +132,15 @@ func TestClocksApart(t *testing.T) {
 		for _, other := range append(c.others(m), m) {
 			conns = append(conns, other.client())
 		}
-		for round := range 7 {
+		for round := range random.Size(2, 7) {
 			key := fmt.Sprint(m.host, round)
 			began := time.Now()
 			if err := conns[2].Set(ctx, key, "v", 200*time.Millisecond).Err(); err != nil {
 				t.Fatal(err)
 			}
-			gone := false
-			for i := 0; i < 9 || time.Since(began) < 450*time.Millisecond; i++ {
+			set, gone := time.Now(), false
+			for i, asked := 0, time.Duration(0); i < 9 || asked < 450*time.Millisecond; i++ {
+				asked = time.Since(set)
 				n, err := conns[i%3].Exists(ctx, key).Result()
 				passed := time.Since(began)
 				switch {
@@ -142,6 +168,7 @@ func TestFollowerAhead(t *testing.T) {
 	ahead := c.others(c.settled())[0]
 	s.set(ahead, time.Hour)
 	ctx := context.Background()
+	began := time.Now()
 	c.settled().must("SET", "k", "v", "EX", "60")
 	c.settled().must("RPUSH", "list", "a")
 	c.settled().must("EXPIRE", "list", "60")
@@ -152,7 +179,7 @@ func TestFollowerAhead(t *testing.T) {
 		}
 		until(t, "the key", func() bool { return ahead.peek("k") == "v" })
 		never(t, reads+" reads hide a key that lives", time.Second, func() bool { return conn.Exists(ctx, "k").Val() != 1 })
-		if ttl := conn.PTTL(ctx, "k").Val(); ttl < 50*time.Second || ttl > time.Minute {
+		if ttl := conn.PTTL(ctx, "k").Val(); ttl < time.Minute-time.Since(began)-2*clockBound || ttl > time.Minute {
 			t.Errorf("%s reads: it lives for %v", reads, ttl)
 		}
 	}
@@ -172,11 +199,9 @@ func TestLeaderJumps(t *testing.T) {
 			c, s := startSkewed(t, Linearizable, make([]time.Duration, nodes)...)
 			leader := c.settled()
 			leader.must("SET", "before", "v", "EX", "60")
-			s.set(leader, time.Hour)
-			for began := time.Now(); time.Since(began) < 100*time.Millisecond; {
+			for end := s.jump(leader, time.Hour, 100*time.Millisecond); time.Now().Before(end); {
 				leader.must("INCR", "n")
 			}
-			s.set(leader, 0)
 			c.logTime()
 			c.ends(leader)
 			if leader.client().Exists(context.Background(), "before").Val() != 1 {
@@ -208,9 +233,10 @@ func TestNewLeaderClock(t *testing.T) {
 			next.clock.mu.Unlock()
 			next.openTerm(t.Context())
 			c.net.Delay(0)
+			began := time.Now()
 			c.ends(next)
 			c.logTime()
-			if late := time.Since(time.UnixMilli(next.machine.time.Load())); late > 3*time.Second {
+			if late := began.Sub(time.UnixMilli(next.machine.time.Load())); late > 2*time.Second {
 				t.Errorf("its clock is wrong by %v: the log's time is late by %v", wrong, late)
 			}
 			if next.client().Exists(context.Background(), "before").Val() != 1 {

@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -22,13 +24,9 @@ func TestCloseAnswers(t *testing.T) {
 		}
 		stop := make(chan struct{})
 		all, wait := increment(c.members, 4, stop)
-		time.Sleep(300 * time.Millisecond)
-		began := time.Now()
-		closing.stop()
-		if took := time.Since(began); took > 8*time.Second {
-			t.Errorf("closing took %v", took)
-		}
-		time.Sleep(200 * time.Millisecond)
+		goOn(t, all, c.members...)
+		closing.stop() // fails if the node waits for anybody until its time is up
+		goOn(t, all, c.others(closing)...)
 		close(stop)
 		wait.Wait()
 		closing.start()
@@ -52,15 +50,30 @@ func TestCloseAnswers(t *testing.T) {
 	}
 }
 
+// TestStopEndsWaits has a read wait for an entry while its node stops. The node waits for that
+// read, which must not go on until its own time is up.
+func TestStopEndsWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stop := make(chan struct{})
+		m := newMachine(machineConfig{events: noEvents{func(err error) { t.Error(err) }}, stop: stop})
+		time.AfterFunc(time.Millisecond, func() { close(stop) })
+		ctx, cancel := context.WithTimeout(t.Context(), timing.Hold)
+		defer cancel()
+		if err := m.applied.wait(ctx, 7); !errors.Is(err, errStopping) {
+			t.Errorf("the wait ended with %v", err)
+		}
+	})
+}
+
 // TestCloseLeavesNothing compares the goroutines before and after a cluster.
 func TestCloseLeavesNothing(t *testing.T) {
 	before := runtime.NumGoroutine()
-	c := startCluster(t, 3, nil)
+	c := startCluster(t, 3, quickElections)
 	for _, m := range c.members {
 		m.must("SET", "k", "v")
 	}
 	c.isolate(c.members[2])
-	time.Sleep(time.Second)
+	until(t, "it misses its leader", func() bool { _, vacant := c.members[2].leaders.Vacant(); return vacant })
 	var wait sync.WaitGroup
 	for _, m := range c.members {
 		wait.Go(func() {
@@ -75,7 +88,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 	}
 	c.net.HealAll() // the end of a connection does not pass a cut
 	const stay = 4  // for the life of the process, such as those of the metrics
-	for end := time.Now().Add(10 * time.Second); runtime.NumGoroutine() > before+stay && time.Now().Before(end); {
+	for end := time.Now().Add(patience); runtime.NumGoroutine() > before+stay && time.Now().Before(end); {
 		time.Sleep(20 * time.Millisecond)
 	}
 	if n := runtime.NumGoroutine(); n > before+stay {

@@ -7,9 +7,9 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"os"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,21 +17,23 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/transport"
 )
 
 func init() {
 	logging.Disable() // the client reports each refused connection, and these tests stop nodes
-	nextPort.Store(rand.Uint32N(ports))
+	nextPort.Store(uint32(os.Getpid()) * 2003)
 }
 
-// Ports of nodes are from firstPort on. Processes that test at once begin at some
-// place of their own.
-const firstPort, ports = 20000, 12000
+// Ports of nodes are from firstPort on, below those of test/cluster. Processes that test at
+// once begin at some place of their own.
+const firstPort, ports = 10000, 10000
 
 var nextPort atomic.Uint32
 
@@ -73,21 +75,49 @@ func newCluster(t testing.TB, n int, change func(*Config)) *cluster {
 // cluster has its level: an entry of the test's is then the next.
 func startCluster(t testing.TB, n int, change func(*Config)) *cluster {
 	c := newCluster(t, n, change)
-	for _, m := range c.members {
-		m.start()
-	}
+	c.start()
 	c.raised()
 	c.settled()
 	return c
 }
+
+// start runs all nodes, and has the first campaign as soon as it has made a cluster of them,
+// where it would wait for a heartbeat timeout.
+func (c *cluster) start() {
+	c.t.Helper()
+	for _, m := range c.members {
+		m.start()
+	}
+	first := c.members[0]
+	until(c.t, "a cluster", first.inConfiguration)
+	first.trans.intake.pass(raft.RPC{Command: first.timeoutNow(), RespChan: make(chan raft.RPCResponse, 1)})
+}
+
+// Unless a test says otherwise, its nodes are so patient that a busy machine causes no
+// election and no client is refused. A test then sees only the faults that it makes.
+const patientHeartbeat = 2 * time.Second
+
+var patientTiming = Timing{Hold: patience / 2, HoldBehind: patience / 2, HoldSent: patience / 2}
+
+// quickElections gives a node the default heartbeat timeout. The test must allow for an
+// election at any time.
+func quickElections(conf *Config) { conf.HeartbeatTimeout = 0 }
+
+// quickRefusals has a node hold its clients for the default times. The test must allow for
+// LOADING whenever there is no leader.
+func quickRefusals(conf *Config) { conf.Timing = Timing{} }
 
 // add makes room for one more node. It joins the first.
 func (c *cluster) add(change func(*Config)) *member {
 	host := string(rune('a' + len(c.members)))
 	conf := Config{
 		Name: host, DataDir: c.t.TempDir(), Network: c.net.Host(host), OnFollower: Forward, Log: testLog(host),
-		Redis: "127.0.0.1:0", Classic: "127.0.0.1:0", HTTP: "127.0.0.1:0",
+		Redis: freeAddr(c.t), Classic: freeAddr(c.t), HTTP: freeAddr(c.t),
 		Peer: host + ":1", Gossip: freeAddr(c.t), PeerSecret: testSecret,
+		HeartbeatTimeout: patientHeartbeat, Timing: patientTiming,
+	}
+	if !random.Long {
+		conf.Files = &cachedFiles{}
 	}
 	if len(c.members) > 0 {
 		conf.Join = []string{c.members[0].conf.Gossip}
@@ -106,9 +136,8 @@ func testLog(host string) *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, nil)).With("on", host)
 }
 
-// freeAddr returns an address that gossip can listen on, by TCP and UDP. It is
-// below the ports that the kernel gives to connections, and no other test gets it,
-// and so it stays free.
+// freeAddr returns an address to listen on, by TCP and UDP. It is below the ports that the
+// kernel gives out, and no other test gets it, so it stays free while its node is down.
 func freeAddr(t testing.TB) string {
 	t.Helper()
 	for range 100 {
@@ -139,14 +168,12 @@ func (m *member) start() {
 		m.c.t.Fatalf("open %s: %v", m.conf.Name, err)
 	}
 	m.Node = n
-	// Clients find the node where it was before.
-	m.conf.Redis, m.conf.Classic, m.conf.HTTP = n.addresses.redis, n.addresses.classic, n.addresses.http
 }
 
 // stop ends the node in order.
 func (m *member) stop() {
 	m.c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	if err := m.Close(ctx); err != nil {
 		m.c.t.Errorf("close %s: %v", m.conf.Name, err)
@@ -176,7 +203,7 @@ func (c *cluster) close() {
 	}()
 	select {
 	case <-done:
-	case <-time.After(30 * time.Second):
+	case <-time.After(patience):
 		c.t.Errorf("nodes do not end:\n%s", stacks())
 	}
 }
@@ -248,7 +275,9 @@ const patience = 2 * time.Minute
 // until waits for what a test needs to go on.
 func until(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(5 * time.Millisecond) {
+	pause := time.Millisecond / 2
+	for end := time.Now().Add(patience); !ok(); time.Sleep(pause) {
+		pause = min(2*pause, 20*time.Millisecond)
 		if time.Now().After(end) {
 			t.Fatalf("not within %v: %s", patience, what)
 		}
@@ -269,7 +298,7 @@ func never(t testing.TB, what string, within time.Duration, happens func() bool)
 func (m *member) client() *redis.Client {
 	conn := redis.NewClient(&redis.Options{
 		Addr: m.conf.Redis, MaxRetries: -1, DialerRetries: 1, ContextTimeoutEnabled: true, PoolSize: 1,
-		DialTimeout: 5 * time.Second, ReadTimeout: 20 * time.Second, WriteTimeout: 20 * time.Second,
+		DialTimeout: patience, ReadTimeout: patience, WriteTimeout: patience,
 	})
 	m.c.t.Cleanup(func() { conn.Close() })
 	return conn
@@ -350,9 +379,10 @@ func (m *member) peek(key string) string {
 }
 
 // TestMain lets more tests wait at once than there are cores: that is what they
-// do most of the time.
+// do most of the time. Long tests share the real disk, so fewer do. The flag -parallel
+// overrides it.
 func TestMain(m *testing.M) {
-	flag.Parse()
-	flag.Set("test.parallel", "4")
+	flag.Set("test.parallel", random.Size("16", "6"))
+	debug.SetGCPercent(300) // all nodes share one heap
 	os.Exit(m.Run())
 }

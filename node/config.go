@@ -81,6 +81,8 @@ type Config struct {
 	files         *files // that Validate has read; nil before
 	unknownLevels uint64 // how many of the newest levels the node does not know, as an older version; set by tests only
 	timeless      bool   // the node tells no other what time it is, as an older version; set by tests only
+
+	takeTime time.Duration // default: defaultTakeTime; set by tests only
 }
 
 // A Certificate names files, all PEM: a certificate with those between it and its
@@ -125,6 +127,7 @@ func (c *Config) setDefaults() {
 	c.Version = cmp.Or(c.Version, "dev")
 	c.DeadAfter = cmp.Or(c.DeadAfter, 5*time.Minute)
 	c.Timing = c.Timing.withDefaults()
+	c.takeTime = cmp.Or(c.takeTime, defaultTakeTime)
 	if c.Clock == nil {
 		c.Clock = time.Now
 	}

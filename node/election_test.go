@@ -82,79 +82,62 @@ func (r record) count(prefix string) (n int) {
 }
 
 // TestElectionSilent lets the leader die where no other answers in time: one stands for
-// election, and is elected.
+// election, and is elected. A busy machine can delay the first until the second stands too,
+// so leaders die until that has been seen. Without their order both would stand every time.
 func TestElectionSilent(t *testing.T) {
 	t.Parallel()
 	log := newRecord()
-	c := startCluster(t, 3, func(conf *Config) {
-		conf.HeartbeatTimeout, conf.Log = 3*time.Second, slog.New(log) // no other reason for elections
+	c := startCluster(t, 3, func(conf *Config) { conf.Log = slog.New(log) })
+	until(t, "an election with one candidate", func() bool {
+		leader := c.settled()
+		rest := c.others(leader)
+		for _, m := range c.members { // connects it to the others
+			m.Members(t.Context())
+		}
+		c.net.Delay(rivalTimeout/2 + 2*time.Millisecond)
+		term, before := rest[0].raft.CurrentTerm(), log.count("the leader's process has died")
+		leader.kill()
+		next := c.leaderOf(rest...)
+		c.net.Delay(0)
+		stood, terms := log.count("the leader's process has died")-before, next.raft.CurrentTerm()-term
+		t.Logf("%d stood for election, in %d terms", stood, terms)
+		leader.start()
+		return stood == 1 && terms == 1
 	})
-	leader := c.settled()
-	rest := c.others(leader)
-	for _, m := range rest { // connects it to the other
-		c.settled().Members(t.Context())
-		m.Members(t.Context())
-	}
-	c.net.Delay(rivalTimeout/2 + 2*time.Millisecond)
-	term := rest[0].raft.CurrentTerm()
-	began := time.Now()
-	leader.kill()
-	next := c.leaderOf(rest...)
-	took := time.Since(began)
-	c.net.Delay(0)
-	stood := log.count("the leader's process has died")
-	t.Logf("%s leads after %v; %d stood for election", next.host, took, stood)
-	if now := next.raft.CurrentTerm(); now != term+1 || stood != 1 {
-		t.Errorf("%d stood for election, in %d terms", stood, now-term)
-	}
 }
 
-// TestElectionAfterDeath lets leaders die in a cluster whose heartbeats would tell only after half
-// a minute. Who is merely cut off from the leader does not stand for election.
+// TestElectionAfterDeath lets leaders die in a cluster whose heartbeats would tell only much
+// later. Who is merely cut off from the leader does not stand for election. On a very busy
+// machine the vote may be split, so leaders die until one is replaced without any timeout.
 func TestElectionAfterDeath(t *testing.T) {
 	t.Parallel()
-	const tooLate = 30 * time.Second
-	// With so long a lease a leader on a busy machine does not resign.
-	c := startCluster(t, 3, func(conf *Config) { conf.HeartbeatTimeout = 3 * time.Second })
-	patient := func() *member {
+	log := newRecord()
+	c := startCluster(t, 3, func(conf *Config) { conf.HeartbeatTimeout, conf.Log = 15*time.Second, slog.New(log) })
+	timeouts := func() int { return log.count("heartbeat timeout reached") + log.count("Election timeout reached") }
+	replaced := func() bool {
 		leader := c.settled()
-		for _, m := range c.members {
-			conf := m.raft.ReloadableConfig()
-			conf.HeartbeatTimeout, conf.ElectionTimeout = tooLate, tooLate
-			if err := m.raft.ReloadConfig(conf); err != nil {
-				t.Fatal(err)
-			}
-		}
-		time.Sleep(2 * leader.cfg.HeartbeatTimeout) // timers that began before end
-		return c.settled()
-	}
-	soonest := tooLate
-	for range 2 {
-		leader := patient()
 		rest := c.others(leader)
-		// Who is first by its ID lacks entries, as a rule, and would lose.
+		// Who is first by its ID lacks entries, and would lose.
 		slices.SortFunc(rest, func(a, b *member) int { return strings.Compare(string(a.id), string(b.id)) })
-		term := rest[0].raft.CurrentTerm()
+		term, before := rest[0].raft.CurrentTerm(), timeouts()
 		c.net.Partition(leader.host, rest[0].host)
 		never(t, "an election while the leader may live", time.Second, func() bool { return rest[0].raft.CurrentTerm() != term })
 		for range 10 {
 			leader.must("INCR", "k")
 		}
-		began := time.Now()
-		killed := make(chan struct{})
-		go func() { leader.kill(); close(killed) }()
-		time.Sleep(10 * time.Millisecond)
+		stopped := leader.raft.Shutdown() // or it would send those entries while it is being killed
+		c.net.Kill(leader.host)
 		c.net.HealAll()
-		next := c.leaderOf(rest...)
-		soonest = min(soonest, time.Since(began))
-		t.Logf("%s leads after %v", next.host, time.Since(began))
-		<-killed
-		next.must("INCR", "k")
+		if err := stopped.Error(); err != nil {
+			t.Fatal(err)
+		}
+		leader.kill()
+		c.leaderOf(rest...).must("INCR", "k")
 		leader.start()
+		return timeouts() == before
 	}
-	// On a very busy machine an election may be lost for other reasons.
-	if soonest >= tooLate {
-		t.Errorf("none was elected within %v", soonest)
+	for range 2 {
+		until(t, "an election without a timeout", replaced)
 	}
 	c.settled()
 	c.sameState()

@@ -89,26 +89,23 @@ func TestBlockingExactly(t *testing.T) {
 	moves := 0
 	exactly(t, c, c.members, 120, func(done <-chan struct{}) {
 		for {
+			moves++
+			c.lead(c.members[moves%3])
 			select {
 			case <-done:
 				return
 			case <-time.After(400 * time.Millisecond):
-				if c.members[moves%3].Transfer(t.Context(), "") == nil {
-					moves++
-				}
 			}
 		}
 	})
-	if t.Logf("%d transfers", moves); moves == 0 {
-		t.Error("nothing was tested")
-	}
+	t.Logf("%d transfers", moves)
 }
 
 // TestBlockingKilled kills the leader while clients of the other nodes work, and
 // cuts the next one off for a while.
 func TestBlockingKilled(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, nil)
+	c := startCluster(t, 3, quickElections)
 	old := c.settled()
 	on := c.others(old)
 	exactly(t, c, on, 150, func(<-chan struct{}) {

@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // A hold is one operation on a key that ends: "set" gives it a value and a deadline,
@@ -55,89 +58,69 @@ var holds = porcupine.Model{
 }
 
 // TestLinearizableExpiry reads keys that end on all nodes, whose clocks are wrong,
-// while others keep them and the leadership moves.
+// while others keep them and the leadership moves. Each operation has an answer, so all of
+// the history is checked.
 func TestLinearizableExpiry(t *testing.T) {
 	t.Parallel()
 	c, s := startSkewed(t, Linearizable, 100*time.Millisecond, -100*time.Millisecond, 0)
-	h := newHistory()
+	h, r := newHistory(), random.New(t)
 	stop := make(chan struct{})
-	done := make(chan struct{}, 6)
+	var clients sync.WaitGroup
 	for client := range 6 {
-		m := c.members[client%3]
-		go func() {
-			defer func() { done <- struct{}{} }()
-			conn := m.client()
-			for i := 0; ; i++ {
-				select {
-				case <-stop:
-					return
-				case <-time.After(time.Duration(rand.IntN(2000)) * time.Microsecond):
-				}
-				in := hold{key: fmt.Sprint(time.Since(h.began).Milliseconds()/200, i%2)}
-				ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-				h.hold(client, in, func(in *hold) (string, error) {
-					switch rand.IntN(8) {
-					case 0:
-						in.do, in.value = "set", fmt.Sprintf("%d.%d", client, i)
-						return "", conn.Set(ctx, in.key, in.value, time.Duration(5+rand.IntN(60))*time.Millisecond).Err()
-					case 1:
-						in.do = "keep"
-						kept, err := conn.Persist(ctx, in.key).Result()
-						return fmt.Sprint(truth(kept)), err
-					}
-					in.do = "get"
-					return conn.Get(ctx, in.key).Result()
-				})
-				cancel()
-			}
-		}()
+		conn, r := c.members[client%3].client(), random.Fork(r)
+		clients.Go(func() { h.holder(t, conn, client, r, stop) })
 	}
-	for i := 0; time.Since(h.began) < 8*time.Second; i++ {
+	for i := range random.Size(8, 20) {
 		time.Sleep(400 * time.Millisecond)
+		h.grows(t, 50)
 		if i%2 == 0 {
 			c.settled().Transfer(context.Background(), "")
 		} else {
-			s.set(c.members[rand.IntN(3)], time.Duration(rand.IntN(400)-200)*time.Millisecond)
+			s.set(c.members[r.IntN(3)], time.Duration(r.IntN(400)-200)*time.Millisecond)
 		}
 	}
 	close(stop)
-	for range 6 {
-		<-done
-	}
-	h.mu.Lock()
-	t.Logf("%d operations, outcomes %v", len(h.ops), h.kinds)
-	unclear := map[string]bool{}
-	for _, op := range h.ops {
-		if op.Output == lost {
-			unclear[op.Input.(hold).key] = true
-		}
-	}
-	clear := slices.DeleteFunc(h.ops, func(op porcupine.Operation) bool { return unclear[op.Input.(hold).key] })
-	if got := porcupine.CheckOperationsTimeout(holds, clear, 30*time.Second); got != porcupine.Ok {
+	clients.Wait()
+	if got := h.check(t, holds); got != porcupine.Ok {
 		t.Errorf("the history is %s", got)
 	}
-	h.mu.Unlock()
 	c.settled()
 	c.sameState()
 }
 
-// hold carries out an operation and notes what is known of it; see do.
-func (h *history) hold(client int, in hold, f func(*hold) (string, error)) {
-	call := time.Since(h.began)
-	out, err := f(&in)
-	op := porcupine.Operation{ClientId: client, Input: in, Call: int64(call), Output: out, Return: int64(time.Since(h.began))}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	kind := kindOf(err)
-	h.kinds[kind]++
-	switch {
-	case kind == "unknown" && in.do != "get":
-		op.Output = lost
-		fallthrough
-	case kind == "":
+// holder sets, keeps and reads keys until stop is closed, and notes what it sees.
+func (h *history) holder(t *testing.T, conn *redis.Client, client int, r *rand.Rand, stop <-chan struct{}) {
+	ctx := t.Context()
+	for i := 0; ; i++ {
+		select {
+		case <-stop:
+			return
+		case <-time.After(time.Duration(r.IntN(2000)) * time.Microsecond):
+		}
+		call := time.Since(h.began)
+		in := hold{key: fmt.Sprint(call.Milliseconds()/200, i%2)}
+		var out string
+		var err error
+		switch r.IntN(8) {
+		case 0:
+			in.do, in.value = "set", fmt.Sprintf("%d.%d", client, i)
+			err = conn.Set(ctx, in.key, in.value, time.Duration(5+r.IntN(60))*time.Millisecond).Err()
+		case 1:
+			var kept bool
+			kept, err = conn.Persist(ctx, in.key).Result()
+			in.do, out = "keep", fmt.Sprint(truth(kept))
+		default:
+			in.do = "get"
+			out, err = conn.Get(ctx, in.key).Result()
+		}
+		if kindOf(err) != "" {
+			t.Errorf("client %d, %v: %v", client, in, err)
+			return
+		}
+		op := porcupine.Operation{ClientId: client, Input: in, Call: int64(call), Output: out, Return: int64(time.Since(h.began))}
+		h.mu.Lock()
+		h.kinds[""]++
 		h.ops = append(h.ops, op)
+		h.mu.Unlock()
 	}
 }
-
-// lost is the output of a write of which nobody knows whether it was done.
-const lost = "?"

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"encoding/base64"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/trivetdb/trivet/test/certs"
 )
@@ -25,14 +25,17 @@ func TestGossipKeys(t *testing.T) {
 	put := func(text string) { certs.Put(t, dir, "keys", []byte(text)) }
 	put(line("o"))
 	file := filepath.Join(dir, "keys")
-	c := startCluster(t, 2, func(conf *Config) { conf.GossipKeyFile = file })
+	log := newRecord()
+	c := startCluster(t, 2, func(conf *Config) { conf.GossipKeyFile, conf.Log = file, slog.New(log) })
 	faulty := func() string { return c.members[0].metric(`trivet_file_faulty{file="gossip-key"}`) }
 	for _, text := range []string{line("o") + line("y"), line("y") + line("o"), "nonsense", line("y")} {
+		before := log.count("gossip has new keys")
 		put(text)
 		if text == "nonsense" {
 			until(t, "it is reported", func() bool { return faulty() == "1" })
+			continue
 		}
-		time.Sleep(2 * lookEvery)
+		until(t, "all nodes have the keys", func() bool { return log.count("gossip has new keys") == before+len(c.members) })
 	}
 	until(t, "all is well", func() bool { return faulty() == "0" })
 	old := filepath.Join(dir, "old")

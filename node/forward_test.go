@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // An incrementer increments one counter that all share, and notes what it was
@@ -21,8 +22,8 @@ type incrementer struct {
 	unknown  int
 	strange  []error // that no client should ever see
 	failures map[string]int
-	slowest  time.Duration
 	done     atomic.Int64
+	refused  atomic.Bool // it was told LOADING
 }
 
 // increment runs incrementers, some on each node, until stop is closed. A
@@ -48,15 +49,16 @@ func (in *incrementer) run(stop <-chan struct{}) {
 			return
 		default:
 		}
-		began := time.Now()
 		n, err := conn.Incr(context.Background(), "n").Result()
-		in.slowest = max(in.slowest, time.Since(began))
 		switch kind := kindOf(err); kind {
 		case "":
 			in.replies = append(in.replies, n)
 			in.done.Add(1)
 		case "loading", "refused", "moved":
 			in.failures[kind]++
+			if kind == "loading" {
+				in.refused.Store(true)
+			}
 			time.Sleep(5 * time.Millisecond)
 		case "unknown":
 			in.failures[kind]++
@@ -64,7 +66,7 @@ func (in *incrementer) run(stop <-chan struct{}) {
 		default:
 			in.strange = append(in.strange, err)
 		}
-		time.Sleep(time.Millisecond)
+		time.Sleep(random.Size(5*time.Millisecond, time.Millisecond))
 	}
 }
 
@@ -104,83 +106,70 @@ func checkIncrements(c *cluster, all []*incrementer) {
 }
 
 // TestLeaderIsolated cuts the leader off from both others while gossip calls
-// all alive. Clients of the others see a pause; its own see that it cannot
-// serve them.
+// all alive. Clients of the others see a pause, which test/bench measures; its own see
+// that it cannot serve them.
 func TestLeaderIsolated(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, nil)
-	leader := c.settled()
+	c := startCluster(t, 3, func(conf *Config) {
+		if conf.Name == "a" {
+			quickRefusals(conf)
+		}
+	})
+	leader := c.members[0]
+	c.lead(leader)
 	stop := make(chan struct{})
 	all, wait := increment(c.members, 3, stop)
-	time.Sleep(500 * time.Millisecond)
+	goOn(t, all, c.members...)
 
 	c.isolate(leader)
 	majority := c.others(leader)
 	c.leaderOf(majority...)
-	atCut := progress(all)
-	// Longer than holdSent: of the old leader's clients, those whose write was
-	// in flight lose their connection, and the others are told to wait.
-	time.Sleep(timing.HoldSent + timing.Hold + time.Second)
-	for i, in := range all {
-		if in.on != leader && in.done.Load() < atCut[i]+20 {
-			t.Errorf("client %d on %s went no further in the majority", i, in.on.host)
-		}
-	}
+	// Those whose write was in flight lose their connection first, after timing.HoldSent.
+	until(t, "all clients of the isolated leader are told to wait", func() bool {
+		return !slices.ContainsFunc(all, func(in *incrementer) bool { return in.on == leader && !in.refused.Load() })
+	})
+	goOn(t, all, majority...)
 	c.net.HealAll()
 	c.settled()
-	atHeal := progress(all)
-	until(t, "all clients go on", func() bool {
-		for i, in := range all {
-			if in.done.Load() < atHeal[i]+20 {
-				return false
-			}
-		}
-		return true
-	})
+	goOn(t, all, c.members...)
 	close(stop)
 	wait.Wait()
 	checkIncrements(c, all)
-	failures := map[string]int{}
 	for _, in := range all {
-		for kind, n := range in.failures {
-			failures[kind] += n
-			if in.on != leader {
-				t.Errorf("a client in the majority: %d times %s", n, kind)
-			}
+		if in.on != leader && len(in.failures) > 0 {
+			t.Errorf("a client in the majority saw %v", in.failures)
 		}
-		if in.on != leader && in.slowest > 3*time.Second {
-			t.Errorf("a client in the majority waited for %v", in.slowest)
-		}
-	}
-	// Whether one of their writes was in the log at the cut is chance.
-	t.Logf("the isolated leader's clients saw %v", failures)
-	if failures["loading"] == 0 {
-		t.Error("none of the isolated leader's clients was told to wait")
 	}
 }
 
-func progress(all []*incrementer) (done []int64) {
+// goOn waits until each client of some nodes has made 20 more increments.
+func goOn(t *testing.T, all []*incrementer, on ...*member) {
+	t.Helper()
+	goals := map[*incrementer]int64{}
 	for _, in := range all {
-		done = append(done, in.done.Load())
+		if slices.Contains(on, in.on) {
+			goals[in] = in.done.Load() + 20
+		}
 	}
-	return done
+	until(t, "clients go on", func() bool {
+		return !slices.ContainsFunc(all, func(in *incrementer) bool { return in.done.Load() < goals[in] })
+	})
 }
 
-// TestFollowerIsolated cuts a follower off for less than holdSent: after the
-// cut its clients go on, and those of the others never notice.
+// TestFollowerIsolated cuts a follower off until it misses its leader, which is less than it
+// holds its clients: after the cut they go on, and those of the others never notice.
 func TestFollowerIsolated(t *testing.T) {
-	// Not parallel: how soon it comes back is measured against timing.Hold.
-	c := startCluster(t, 3, nil)
+	t.Parallel()
+	c := startCluster(t, 3, quickElections)
 	stop := make(chan struct{})
 	all, wait := increment(c.members, 2, stop)
 	for round := range 3 {
 		follower := c.others(c.settled())[round%2]
-		time.Sleep(200 * time.Millisecond)
+		goOn(t, all, c.members...)
 		c.isolate(follower)
-		time.Sleep(900 * time.Millisecond)
+		until(t, "it misses its leader", func() bool { _, vacant := follower.leaders.Vacant(); return vacant })
+		goOn(t, all, c.others(follower)...)
 		c.net.HealAll()
-		// The others' clients must not see an error; this one's neither, since
-		// the cut is shorter than timing.Hold and timing.HoldSent.
 	}
 	close(stop)
 	wait.Wait()
@@ -233,7 +222,7 @@ func TestSessionReadsItsWrites(t *testing.T) {
 // late, as one does whose disk is slow: there is a leader, so the read waits.
 func TestReadOfLateFollower(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, nil)
+	c := startCluster(t, 3, func(conf *Config) { conf.Timing.Hold = timing.Hold })
 	follower := c.others(c.settled())[0]
 	conn, ctx := follower.client(), context.Background()
 	if err := conn.Set(ctx, "k", "before", 0).Err(); err != nil {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"log/slog"
 	"net/http"
 	"strings"
 	"syscall"
@@ -42,9 +43,14 @@ func (m *member) unready(t *testing.T, why string) {
 }
 
 // onDisks gives each of three nodes a disk of its own.
-func onDisks(t *testing.T) (*cluster, map[*member]*faulty.Disk) {
+func onDisks(t *testing.T, changes ...func(*Config)) (*cluster, map[*member]*faulty.Disk) {
 	of, change := disks()
-	c := startCluster(t, 3, change)
+	c := startCluster(t, 3, func(conf *Config) {
+		change(conf)
+		for _, change := range changes {
+			change(conf)
+		}
+	})
 	all := map[*member]*faulty.Disk{}
 	for _, m := range c.members {
 		all[m] = of[m.conf.Name]
@@ -71,13 +77,13 @@ func TestDiskHangs(t *testing.T) {
 	c.sameState()
 }
 
-// TestDiskSlow has a leader's disk take much longer than the others': another leads,
-// and no write is refused.
+// TestDiskSlow has a leader's disk take much longer than the others', and longer than a
+// heartbeat timeout, under steady writes: another leads, and no write is refused.
 func TestDiskSlow(t *testing.T) {
 	t.Parallel()
-	c, disks := onDisks(t)
+	c, disks := onDisks(t, quickElections)
 	leader := c.settled()
-	disks[leader].Delay(2 * slowSync)
+	disks[leader].Delay(5 * slowSync)
 	began := time.Now()
 	conn := c.others(leader)[0].client()
 	until(t, "another leader", func() bool {
@@ -90,6 +96,29 @@ func TestDiskSlow(t *testing.T) {
 	disks[leader].Delay(0)
 	c.settled()
 	c.sameState()
+}
+
+// TestDiskSlowAgain has the first handover of a slow leader fail. It tries again soon: only a
+// handover that has happened is followed by the long pause.
+func TestDiskSlowAgain(t *testing.T) {
+	t.Parallel()
+	log := newRecord()
+	c, disks := onDisks(t, func(conf *Config) { conf.Log = slog.New(log) })
+	leader := c.settled()
+	conn := leader.client()
+	write := func() {
+		if err := conn.Incr(t.Context(), "k").Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	leader.membership.transferring.Lock() // as during an operator's transfer
+	disks[leader].Delay(5 * slowSync)
+	until(t, "a handover fails", func() bool { write(); return log.count("cannot hand the leadership over") > 0 })
+	leader.membership.transferring.Unlock()
+	if next := time.Until(*leader.health.nextHandover.Load()); next > slowRetry {
+		t.Fatalf("the next try is in %v", next)
+	}
+	until(t, "another leader", func() bool { write(); return !leader.Leads() })
 }
 
 // TestTermNotSaved has a follower's disk fail, and then another lead: where raft

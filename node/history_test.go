@@ -79,12 +79,26 @@ func (h *history) do(client int, in step, f func() (string, error)) error {
 	return nil
 }
 
-func (h *history) check(t *testing.T) porcupine.CheckResult {
+func (h *history) check(t *testing.T, model porcupine.Model) porcupine.CheckResult {
 	t.Helper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	t.Logf("%d operations, outcomes %v", len(h.ops), h.kinds)
-	return porcupine.CheckOperationsTimeout(registers, h.ops, 20*time.Second)
+	return porcupine.CheckOperationsTimeout(model, h.ops, patience)
+}
+
+// count returns how many operations had an outcome; see kindOf.
+func (h *history) count(kind string) int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.kinds[kind]
+}
+
+// grows waits until n more operations have succeeded.
+func (h *history) grows(t *testing.T, n int) {
+	t.Helper()
+	goal := h.count("") + n
+	until(t, "clients go on", func() bool { return h.count("") >= goal })
 }
 
 // clients run reads and writes on all nodes until stop is closed.

@@ -75,7 +75,7 @@ func TestTailBehindSnapshot(t *testing.T) {
 func TestTailBehindInstalled(t *testing.T) {
 	t.Parallel()
 	// So long a lease lets the leader send a snapshot after it was cut off.
-	c := startCluster(t, 5, func(conf *Config) { conf.HeartbeatTimeout = 3 * time.Second })
+	c := startCluster(t, 5, func(conf *Config) { conf.HeartbeatTimeout = 5 * time.Second })
 	leader := c.settled()
 	behind := c.others(leader)[0]
 	rest := c.others(leader)[1:]

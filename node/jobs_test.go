@@ -12,7 +12,7 @@ import (
 // which knows no leases, wait for what returns.
 func TestJobsReturn(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, nil)
+	c := startCluster(t, 3, patientPushes)
 	leader := c.settled()
 	for _, m := range c.members {
 		start := time.Now()
@@ -30,10 +30,9 @@ func TestJobsReturn(t *testing.T) {
 		if !strings.Contains(info, "taken:1") {
 			t.Errorf("%s: QUEUE INFO: %s", m.host, info)
 		}
-		start = time.Now()
 		m.must("QUEUE", "EXTEND", "mail", taken[1], 200) // a lease that was short from the start could have ended by now
-		if got := plain.answer(); got != "*2 mail joe" || time.Since(start) > 10*time.Second {
-			t.Errorf("%s: the second worker has %q after %v", m.host, got, time.Since(start))
+		if got := plain.answer(); got != "*2 mail joe" {
+			t.Errorf("%s: the second worker has %q", m.host, got)
 		}
 		c.queued(0)
 	}
@@ -48,9 +47,8 @@ func TestJobsReturn(t *testing.T) {
 		if err := conn.Do(t.Context(), "QUEUE", "ADD", "mail", "ann").Err(); err != nil {
 			t.Fatal(err)
 		}
-		start := time.Now()
-		if n := conn.LLen(t.Context(), "mail").Val(); n != 0 && time.Since(start) < takeTime {
-			t.Errorf("%d jobs are left beside a worker", n)
+		if n, err := conn.LLen(t.Context(), "mail").Result(); n != 0 || err != nil {
+			t.Errorf("%d jobs are left beside a worker, %v", n, err)
 		}
 		worker.answer()
 		c.queued(0)
@@ -66,7 +64,7 @@ func TestJobsReturn(t *testing.T) {
 func TestLeasesOutliveLeaders(t *testing.T) {
 	t.Parallel()
 	const each = 100
-	c := startCluster(t, 3, nil)
+	c := startCluster(t, 3, quickElections)
 	c.settled()
 	ctx := t.Context()
 	var mu sync.Mutex

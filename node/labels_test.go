@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -12,15 +13,27 @@ import (
 	"github.com/trivetdb/trivet/test/kubeapi"
 )
 
-// TestLabels has a cluster label its pods, by an API server that fails at times:
-// the labels follow the leader, and failures cost the cluster nothing.
-func TestLabels(t *testing.T) {
-	api := kubeapi.Start(t, "a", "b", "c")
-	pods, err := kubernetes.InPod(api.Dir)
+// parallelInPods makes the test parallel, and runs three nodes that label their pods. The
+// variables that name the API server are set only before that, while they are read.
+func parallelInPods(t *testing.T) (*cluster, *kubeapi.Server) {
+	api := kubeapi.Listen(t, "a", "b", "c")
+	var pods *kubernetes.Pods
+	var err error
+	t.Run("in a pod", func(t *testing.T) {
+		api.Setenv(t)
+		pods, err = kubernetes.InPod(api.Dir)
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := startCluster(t, 3, func(conf *Config) { conf.Labels = pods })
+	t.Parallel()
+	return startCluster(t, 3, func(conf *Config) { conf.Labels = pods }), api
+}
+
+// TestLabels has a cluster label its pods, by an API server that fails at times:
+// the labels follow the leader, and failures cost the cluster nothing.
+func TestLabels(t *testing.T) {
+	c, api := parallelInPods(t)
 	// labelled waits for a leader whose pod, and no other, is labelled so.
 	labelled := func(what string) *member {
 		t.Helper()
@@ -41,9 +54,7 @@ func TestLabels(t *testing.T) {
 	}
 	first := labelled("the first leader")
 	second := c.others(first)[0]
-	if err := first.Transfer(t.Context(), second.host); err != nil {
-		t.Fatal(err)
-	}
+	c.lead(second)
 	if got := labelled("the second leader"); got != second {
 		t.Errorf("%s leads, not %s", got.host, second.host)
 	}
@@ -58,9 +69,7 @@ func TestLabels(t *testing.T) {
 	api.Fail(http.StatusInternalServerError)
 	for _, m := range c.others(third) {
 		if m.Node != nil {
-			if err := third.Transfer(t.Context(), m.host); err != nil {
-				t.Fatal(err)
-			}
+			c.lead(m)
 			until(t, "failures are counted", func() bool { return !strings.HasPrefix(m.metric("trivet_label_failures_total"), "0") })
 			if err := m.client().Set(t.Context(), "k", "v", 0).Err(); err != nil {
 				t.Errorf("meanwhile: %v", err)
@@ -76,17 +85,12 @@ func TestLabels(t *testing.T) {
 // TestLabelsRemoved removes a node whose pod is labelled as the leader's, as one that
 // led may be: the leaders label members alone, so it sees to that itself.
 func TestLabelsRemoved(t *testing.T) {
-	api := kubeapi.Start(t, "a", "b", "c")
-	pods, err := kubernetes.InPod(api.Dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := startCluster(t, 3, func(conf *Config) { conf.Labels = pods })
+	c, api := parallelInPods(t)
 	leader := c.settled()
 	removed := c.others(leader)[0]
 	until(t, "it is labelled", func() bool { return api.Label(removed.host, kubernetes.Label) == "follower" })
 	api.Fail(http.StatusInternalServerError)
-	if err := leader.Remove(t.Context(), removed.conf.Name, true); err != nil {
+	if err := leader.remove(removed, true); err != nil {
 		t.Fatal(err)
 	}
 	api.Set(removed.host, kubernetes.Label, "leader")
@@ -97,28 +101,24 @@ func TestLabelsRemoved(t *testing.T) {
 // TestLabelsStop stops a leader in order. Clients that are still sent to it once
 // another leads are served, until those who go by the labels have seen them.
 func TestLabelsStop(t *testing.T) {
-	api := kubeapi.Start(t, "a", "b", "c")
-	pods, err := kubernetes.InPod(api.Dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := startCluster(t, 3, func(conf *Config) { conf.Labels = pods })
+	c, api := parallelInPods(t)
 	leader := c.settled()
 	late := redis.NewClient(&redis.Options{Addr: leader.Addr(), MaxRetries: -1, DialerRetries: 1})
 	defer late.Close()
-	stopped := make(chan struct{})
+	began, stopped := time.Now(), make(chan struct{})
 	go func() {
 		defer close(stopped)
 		leader.stop()
 	}()
+	until(t, "the node takes no more writes", func() bool { return late.Set(t.Context(), "k", "v", 0).Err() != nil })
+	if took := time.Since(began); took < rerouteTime {
+		t.Errorf("clients that come late are served for %v only", took)
+	}
 	others := c.others(leader)
 	until(t, "another leads and is labelled", func() bool {
 		return slices.ContainsFunc(others, func(m *member) bool {
 			return m.Leads() && api.Label(m.host, kubernetes.Label) == "leader"
 		})
 	})
-	if err := late.Set(t.Context(), "k", "v", 0).Err(); err != nil {
-		t.Errorf("a client that comes late: %v", err)
-	}
 	<-stopped
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/lead"
 	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // manyParts is a value that travels in some parts.
@@ -25,9 +25,9 @@ var manyParts = strings.Repeat("large ", maxWhole/4)
 // TestLargeChance has sessions append to one value, in many parts each, while the leader
 // does one thing or the other. All is there once, and small writes go on in between.
 func TestLargeChance(t *testing.T) {
-	for seed := range uint64(10) {
+	chance := random.New(t)
+	for range random.Size(3, 10) {
 		scripted(t, func(t *testing.T, s *script) {
-			chance := rand.New(rand.NewPCG(seed, 0))
 			s.answers = []func(context.Context, *fsm.Batch) (uint64, fsm.Result, error){
 				func(ctx context.Context, b *fsm.Batch) (uint64, fsm.Result, error) {
 					time.Sleep(time.Millisecond)
@@ -271,9 +271,7 @@ func TestLargeUpgrade(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	late := c.members[1]
 	late.conf.unknownLevels = fsm.NewestLevel - fsm.LevelParts + 1
-	for _, m := range c.members {
-		m.start()
-	}
+	c.start()
 	c.settled()
 	until(t, "the level before", func() bool { return late.Level() == fsm.LevelParts-1 })
 	j := &journal{acked: map[string]bool{}, unknown: map[string]bool{}}
@@ -283,7 +281,7 @@ func TestLargeUpgrade(t *testing.T) {
 		addr := m.conf.Redis
 		clients.Go(func() { j.write(t, m, addr, done) })
 	}
-	time.Sleep(300 * time.Millisecond)
+	j.grows(t)
 	late.machine.view(func(s *fsm.State) {
 		if s.Level() >= fsm.LevelParts {
 			t.Error("the level was raised before all know it")
@@ -294,7 +292,7 @@ func TestLargeUpgrade(t *testing.T) {
 	late.start()
 	c.settled()
 	c.raised()
-	time.Sleep(300 * time.Millisecond)
+	j.grows(t)
 	close(done)
 	clients.Wait()
 	j.check(t, c.settled())

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // A journal is transactions with a large value each, and what became of them.
@@ -19,7 +21,7 @@ type journal struct {
 
 // write has a client of a node do transactions until done is closed.
 func (j *journal) write(t *testing.T, m *member, addr string, done <-chan struct{}) {
-	conn := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1, DialerRetries: 1, PoolSize: 1, ReadTimeout: time.Minute})
+	conn := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1, DialerRetries: 1, PoolSize: 1, ReadTimeout: patience})
 	defer conn.Close()
 	for i := 0; ; i++ {
 		select {
@@ -55,6 +57,18 @@ func (j *journal) write(t *testing.T, m *member, addr string, done <-chan struct
 	}
 }
 
+// grows waits until one more transaction is acknowledged.
+func (j *journal) grows(t *testing.T) {
+	t.Helper()
+	acked := func() int {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		return len(j.acked)
+	}
+	before := acked()
+	until(t, "a large transaction", func() bool { return acked() > before })
+}
+
 // check sees that all that was acknowledged was done, and nothing twice.
 func (j *journal) check(t *testing.T, m *member) {
 	times := map[string]int{}
@@ -83,9 +97,10 @@ func (j *journal) check(t *testing.T, m *member) {
 // way, from all nodes.
 func TestLargeExactly(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, nil)
-	c.raised()
-	c.settled()
+	c := startCluster(t, 3, func(conf *Config) {
+		quickElections(conf)
+		quickRefusals(conf)
+	})
 	j := &journal{acked: map[string]bool{}, unknown: map[string]bool{}}
 	done := make(chan struct{})
 	var clients sync.WaitGroup
@@ -93,11 +108,8 @@ func TestLargeExactly(t *testing.T) {
 		addr := m.conf.Redis
 		clients.Go(func() { j.write(t, m, addr, done) })
 	}
-	rounds := 6
-	if testing.Short() {
-		rounds = 3
-	}
-	for i := range rounds {
+	for i := range random.Size(3, 6) {
+		j.grows(t)
 		time.Sleep(time.Duration(100+37*i) * time.Millisecond)
 		leader := c.leaderOf(c.members...)
 		switch i % 3 {

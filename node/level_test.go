@@ -57,9 +57,7 @@ func TestLevelWaitsForAll(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	late := c.members[1]
 	old(&late.conf)
-	for _, m := range c.members {
-		m.start()
-	}
+	c.start()
 	leader := c.settled()
 	never(t, "raised before all know the level", time.Second, func() bool { return leader.Level() > 0 })
 	for _, m := range leader.Members(t.Context()) {
@@ -84,9 +82,7 @@ func TestLevelHeldBack(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	holder := c.members[2]
 	holder.conf.MaxLevel = "0"
-	for _, m := range c.members {
-		m.start()
-	}
+	c.start()
 	leader := c.settled()
 	never(t, "raised past the hold", time.Second, func() bool { return leader.Level() > 0 })
 	if got := holder.self().NewestLevel; got != 0 {
@@ -120,9 +116,7 @@ func TestBackupAboveLevel(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	late := c.members[1]
 	old(&late.conf)
-	for _, m := range c.members {
-		m.start()
-	}
+	c.start()
 	leader := c.settled()
 	head, err := backup.Header{}.Append(nil)
 	if err != nil {
@@ -263,7 +257,7 @@ func TestLevelDurable(t *testing.T) {
 // them says that it does not know the command, though its state is not back yet.
 func TestNewCommandsAfterStart(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, nil)
+	c := startCluster(t, 3, quickElections)
 	c.settled()
 	for _, m := range c.members {
 		m.kill()
@@ -273,7 +267,7 @@ func TestNewCommandsAfterStart(t *testing.T) {
 		m.start()
 		client := m.client()
 		asked.Go(func() {
-			for ended := time.Now().Add(20 * time.Second); time.Now().Before(ended); time.Sleep(10 * time.Millisecond) {
+			for ended := time.Now().Add(patience); time.Now().Before(ended); time.Sleep(10 * time.Millisecond) {
 				err := client.Do(t.Context(), "QUEUE", "ADD", "q", "job").Err()
 				if err == nil {
 					return

@@ -2,49 +2,55 @@ package node
 
 import (
 	"context"
-	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // TestLinearizable reads and writes on all nodes while the network is cut here
 // and there and the leadership moves.
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, func(conf *Config) { conf.Reads = Linearizable })
+	c := startCluster(t, 3, func(conf *Config) {
+		conf.Reads = Linearizable
+		quickElections(conf)
+		quickRefusals(conf)
+	})
+	r := random.New(t)
 	h := newHistory()
 	stop := make(chan struct{})
 	wait := h.clients(t, c, 2, stop)
 	faults := []func(){
-		func() { c.isolate(c.settled()) },
-		func() { c.isolate(c.others(c.settled())[rand.IntN(2)]) },
+		func() {
+			c.isolate(c.settled())
+			until(t, "an operation of unknown outcome", func() bool { return h.count("unknown") > 0 })
+		},
+		func() { c.isolate(c.others(c.settled())[r.IntN(2)]) },
 		func() { c.net.Partition("a", "b") },
 		func() { c.settled().Transfer(context.Background(), "") },
-		func() { c.net.Delay(time.Duration(rand.IntN(20)) * time.Millisecond) },
+		func() { c.net.Delay(time.Duration(r.IntN(20)) * time.Millisecond) },
 	}
 	var done []int
-	for i := 0; time.Since(h.began) < 11*time.Second; i++ {
+	for i := range random.Size(1, 3) * len(faults) {
 		n := i
 		if i >= len(faults) {
-			n = rand.IntN(len(faults))
+			n = r.IntN(len(faults))
 		}
 		faults[n]()
 		done = append(done, n)
-		time.Sleep(time.Duration(300+rand.IntN(1500)) * time.Millisecond)
+		time.Sleep(time.Duration(300+r.IntN(1500)) * time.Millisecond)
 		c.net.HealAll()
 		c.net.Delay(0)
-		time.Sleep(200 * time.Millisecond)
+		h.grows(t, 50)
 	}
 	close(stop)
 	wait.Wait()
 	t.Logf("faults: %v", done)
-	if got := h.check(t); got != porcupine.Ok {
+	if got := h.check(t, registers); got != porcupine.Ok {
 		t.Errorf("the history is %s", got)
-	}
-	if len(h.ops) < 100 || h.kinds["unknown"] == 0 {
-		t.Errorf("only %d operations, %d of unknown outcome", len(h.ops), h.kinds["unknown"])
 	}
 	c.settled()
 	c.sameState()
@@ -69,15 +75,15 @@ func TestLinearizableCheck(t *testing.T) {
 	}
 	set("1")
 	until(t, "the follower has it", func() bool { return cut.peek("k") == "1" })
-	if got := get(cut); got != "1" || h.check(t) != porcupine.Ok {
+	if got := get(cut); got != "1" || h.check(t, registers) != porcupine.Ok {
 		t.Fatalf("before the cut: %q", got)
 	}
 	c.isolate(cut)
 	set("2")
-	if got := get(leader); got != "2" || h.check(t) != porcupine.Ok {
+	if got := get(leader); got != "2" || h.check(t, registers) != porcupine.Ok {
 		t.Fatalf("on the leader: %q", got)
 	}
-	if got := get(cut); got != "1" || h.check(t) != porcupine.Illegal {
+	if got := get(cut); got != "1" || h.check(t, registers) != porcupine.Illegal {
 		t.Errorf("an old value was read, %q, and the checker did not notice", got)
 	}
 }
@@ -86,7 +92,7 @@ func TestLinearizableCheck(t *testing.T) {
 // hold their last snapshot and have yet to learn how much of their log counts.
 func TestFirstReadAfterStart(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, nil)
+	c := startCluster(t, 3, quickRefusals)
 	ctx := context.Background()
 	c.members[0].must("SET", "k", "v")
 	for _, m := range c.members {

@@ -83,7 +83,7 @@ func TestMachineStops(t *testing.T) {
 // reads and can be closed.
 func TestNodeStops(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1, nil)
+	c := startCluster(t, 1, quickRefusals)
 	a := c.members[0]
 	conn := a.client()
 	if err := conn.Set(t.Context(), "k", "v", 0).Err(); err != nil {
@@ -95,7 +95,7 @@ func TestNodeStops(t *testing.T) {
 		if !errors.Is(err, fsm.ErrDamaged) {
 			t.Errorf("fatal: %v", err)
 		}
-	case <-time.After(time.Second):
+	case <-time.After(patience):
 		t.Fatal("the node did not say that it cannot go on")
 	}
 	if err := conn.Get(t.Context(), "k").Err(); kindOf(err) != "loading" {

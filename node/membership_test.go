@@ -22,9 +22,9 @@ import (
 // are no cluster.
 func TestBootstrapWaits(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, quickRefusals)
 	c.members[2].start()
-	time.Sleep(300 * time.Millisecond)
+	time.Sleep(300 * time.Millisecond) // its first try to join finds nobody
 	c.members[0].start()
 	conn := c.members[0].client()
 	until(t, "the two see one another", func() bool { return len(c.members[2].gossip.Peers()) == 1 })
@@ -128,7 +128,7 @@ func TestSameName(t *testing.T) {
 // that they were: what only these had acknowledged would be lost.
 func TestLostVoters(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, nil)
+	c := startCluster(t, 3, quickElections)
 	leader := c.settled()
 	leader.must("SET", "k", "v")
 	lost := c.others(leader)
@@ -189,7 +189,7 @@ func TestPilotEachTerm(t *testing.T) {
 // TestReady isolates a follower, and then the leader.
 func TestReady(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, nil)
+	c := startCluster(t, 3, quickElections)
 	ready := func(m *member) bool { code, _ := m.ready(); return code == http.StatusOK }
 	until(t, "all nodes ready", func() bool {
 		return ready(c.members[0]) && ready(c.members[1]) && ready(c.members[2])
@@ -239,16 +239,17 @@ func TestExpiry(t *testing.T) {
 	}
 	for round := range 4 {
 		conn := c.members[round%3].client()
+		c.members[round%3].must("MSET", "x", "v", "y", "v", "z", "v")
+		until(t, "all nodes hold the keys", func() bool { return watch() == 9 })
 		_, err := conn.Pipelined(t.Context(), func(p redis.Pipeliner) error {
 			for _, key := range []string{"x", "y", "z"} {
-				p.Set(t.Context(), key, "v", time.Second)
+				p.Expire(t.Context(), key, time.Second)
 			}
 			return nil
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		until(t, "all nodes hold the keys", func() bool { return watch() == 9 })
 		if round%2 == 1 {
 			c.settled().Transfer(context.Background(), "")
 		}

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -62,11 +61,13 @@ func TestMoreEntries(t *testing.T) {
 }
 
 // TestSnapshotAgain has a snapshot fail, and then no more: on a disk that has room for it the next is
-// tried at once, before clients have filled the disk with the log.
+// tried after a short pause, before clients have filled the disk with the log.
 func TestSnapshotAgain(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1, func(conf *Config) { conf.SnapshotBytes = "10000" })
+	c := startCluster(t, 1, nil)
 	a := c.members[0]
+	s := *a.snapshots // for the node's own none is due
+	s.least = 10_000
 	dir := filepath.Join(a.cfg.DataDir, "snapshots")
 	if err := os.Rename(dir, dir+".away"); err != nil {
 		t.Fatal(err)
@@ -77,14 +78,16 @@ func TestSnapshotAgain(t *testing.T) {
 	for range 20 {
 		a.must("SET", "k", string(make([]byte, 1000)))
 	}
-	until(t, "a snapshot has failed", func() bool { return a.metric(`trivet_snapshots_total{result="failed"}`) != "0" })
+	s.takeIfDue()
+	if failed := a.metric(`trivet_snapshots_total{result="failed"}`); failed != "1" {
+		t.Fatalf("%s snapshots have failed", failed)
+	}
 	if err := errors.Join(os.Remove(dir), os.Rename(dir+".away", dir)); err != nil {
 		t.Fatal(err)
 	}
-	for began := time.Now(); a.dir.NewestSnapshot().Index == 0; time.Sleep(50 * time.Millisecond) {
-		if time.Since(began) > noRoomPause/2 {
-			t.Fatal("no snapshot is tried again")
-		}
+	s.failed = s.failed.Add(-failedPause)
+	if s.takeIfDue(); a.dir.NewestSnapshot().Index == 0 {
+		t.Error("no snapshot is tried again")
 	}
 }
 

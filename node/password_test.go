@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -43,8 +42,8 @@ func TestPasswordFiles(t *testing.T) {
 		t.Errorf("a client that was logged in: %v", err)
 	}
 	write(current, "\n") // must not let everybody in
-	time.Sleep(3 * lookEvery)
-	if good("") || !good("new") || c.members[0].metric(`trivet_file_faulty{file="password"}`) != "1" {
+	until(t, "it is reported", func() bool { return c.members[0].metric(`trivet_file_faulty{file="password"}`) == "1" })
+	if good("") || !good("new") {
 		t.Errorf("an empty file: none %v, new %v", good(""), good("new"))
 	}
 	for _, conf := range []Config{{PasswordFiles: []string{current}}, {PasswordFiles: []string{current}, Password: "x"}} {

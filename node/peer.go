@@ -110,7 +110,7 @@ func (n *Node) serveCall(ctx context.Context, req []byte) ([]byte, error) {
 		return nil, nil
 	case callTaken:
 		if len(body) > 0 {
-			ctx, cancel := context.WithTimeout(ctx, takeTime)
+			ctx, cancel := context.WithTimeout(ctx, n.cfg.takeTime)
 			defer cancel()
 			n.machine.dispatcher.WaitTaken(ctx, int(body[0]), string(body[1:]))
 		}

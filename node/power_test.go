@@ -2,11 +2,11 @@ package node
 
 import (
 	"context"
-	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/trivetdb/trivet/node/store/faulty"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // disks has each node write its log to a disk of its own.
@@ -21,7 +21,7 @@ func disks() (of map[string]*faulty.Disk, change func(*Config)) {
 // losePower ends a node as a loss of power would, and gives it a disk for its next
 // start.
 func (m *member) losePower(of map[string]*faulty.Disk) {
-	if err := of[m.conf.Name].LosePower(rand.New(rand.NewPCG(1, 2))); err != nil {
+	if err := of[m.conf.Name].LosePower(random.New(m.c.t)); err != nil {
 		m.c.t.Error(err)
 	}
 	m.kill()

@@ -86,7 +86,7 @@ func TestProbesWhileLoading(t *testing.T) {
 // while a client waits for its write: it is alive all the time, and not ready.
 func TestProbesWithoutLeader(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, nil)
+	c := startCluster(t, 3, func(conf *Config) { conf.Timing.Hold = 5 * time.Second })
 	leader := c.settled()
 	m := c.others(leader)[0]
 	until(t, "it is ready", func() bool { code, _ := m.ready(); return code == http.StatusOK })
@@ -103,10 +103,10 @@ func TestProbesWithoutLeader(t *testing.T) {
 	}
 	written := make(chan error, 1)
 	go func() { written <- conn.Set(context.Background(), "k", "v", 0).Err() }()
-	time.Sleep(200 * time.Millisecond)
+	until(t, "the write waits", func() bool { return strings.Contains(m.must("CLIENT", "LIST").(string), "cmd=set") })
 	closed := make(chan error, 1)
 	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
 		closed <- m.Close(ctx)
 	}()

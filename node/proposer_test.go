@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -14,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/node/lead"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/waiting"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // A script is a proposer with a leader that does what the test says, on a
@@ -178,9 +178,9 @@ func TestProposerExactlyOnce(t *testing.T) {
 // TestProposerChance has many sessions increment one counter while the leader
 // does one thing or the other.
 func TestProposerChance(t *testing.T) {
-	for seed := range uint64(20) {
+	chance := random.New(t)
+	for range 20 {
 		scripted(t, func(t *testing.T, s *script) {
-			chance := rand.New(rand.NewPCG(seed, 0))
 			s.answers = []func(context.Context, *fsm.Batch) (uint64, fsm.Result, error){
 				func(ctx context.Context, b *fsm.Batch) (uint64, fsm.Result, error) {
 					time.Sleep(time.Duration(chance.IntN(3)) * time.Millisecond)

@@ -11,6 +11,7 @@ import (
 
 // TestQueuePage asks for queues by HTTP, as KEDA and the console do, and by metrics.
 func TestQueuePage(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	leader := c.settled()
 	client := leader.client()

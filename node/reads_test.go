@@ -3,12 +3,12 @@ package node
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // TestReadsElsewhere writes at one node and reads at another at once, as connections of
@@ -22,13 +22,13 @@ func TestReadsElsewhere(t *testing.T) {
 	for _, m := range c.members {
 		conns = append(conns, m.client())
 	}
-	old := 0
+	old, r := 0, random.New(t)
 	for i := range 300 {
-		from := rand.IntN(3)
+		from := r.IntN(3)
 		if err := conns[from].Set(ctx, "k", i, 0).Err(); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := conns[(from+1+rand.IntN(2))%3].Get(ctx, "k").Int(); err != nil {
+		if got, err := conns[(from+1+r.IntN(2))%3].Get(ctx, "k").Int(); err != nil {
 			t.Fatal(err)
 		} else if got != i {
 			old++
@@ -95,7 +95,7 @@ func TestReadIndexAsker(t *testing.T) {
 	leader := c.settled()
 	until(t, "the term's first entry", func() bool { _, err := leader.reads.index.get(t.Context(), asker{}); return err == nil })
 	asked := map[raft.ServerID]int{}
-	q := &readIndex{raft: leader.raft, self: leader.id, limit: time.Second, hedge: leader.reads.index.hedge, tell: leader.clock.tellTime, said: leader.dir.Committable}
+	q := &readIndex{raft: leader.raft, self: leader.id, limit: patience, hedge: leader.reads.index.hedge, tell: leader.clock.tellTime, said: leader.dir.Committable}
 	q.ready.Store(leader.reads.index.ready.Load())
 	q.term = func(ctx context.Context, s raft.Server, told int64) (uint64, error) {
 		asked[s.ID]++

@@ -17,6 +17,17 @@ import (
 	"github.com/trivetdb/trivet/node/server"
 )
 
+// remove has the node remove a member. It asks again while the leader refuses because other
+// voters are slow to answer.
+func (m *member) remove(who *member, sure bool) (err error) {
+	m.c.t.Helper()
+	until(m.c.t, "a quorum answers", func() bool {
+		err = m.Remove(m.c.t.Context(), who.conf.Name, sure)
+		return err == nil || !strings.Contains(err.Error(), "too few for a quorum")
+	})
+	return err
+}
+
 // TestRemovedNode takes a running node out. It stays out until it is started
 // again.
 func TestRemovedNode(t *testing.T) {
@@ -27,7 +38,7 @@ func TestRemovedNode(t *testing.T) {
 	rest[0].must("SET", "k", "old")
 	removed.must("GET", "k")
 	clients := []*rawConn{removed.dial("PING"), removed.dial("SUBSCRIBE c"), removed.dial("BRPOP q 0"), removed.dial("XREAD BLOCK 0 STREAMS s $")}
-	if err := rest[0].Remove(t.Context(), removed.conf.Name, true); err != nil {
+	if err := rest[0].remove(removed, true); err != nil {
 		t.Fatal(err)
 	}
 	until(t, "two members", func() bool { return len(rest[0].servers()) == 2 && len(rest[1].servers()) == 2 })
@@ -38,7 +49,7 @@ func TestRemovedNode(t *testing.T) {
 	removed.refuses()
 	never(t, "the removed node came back by itself", 5*time.Second, func() bool { return len(rest[0].servers()) != 2 })
 	removed.refuses()
-	if err := rest[0].Remove(t.Context(), rest[1].conf.Name, true); err != nil {
+	if err := rest[0].remove(rest[1], true); err != nil {
 		t.Errorf("down to one: %v", err) // one voter that answers is a quorum of one
 	}
 	removed.stop()
@@ -57,7 +68,7 @@ func TestRemoveSurely(t *testing.T) {
 	ask := c.others(leader)[0]
 	remove := func(who *member, left int, meaning ...string) {
 		t.Helper()
-		err := ask.Remove(t.Context(), who.conf.Name, false)
+		err := ask.remove(who, false)
 		if len(meaning) > 0 {
 			if err == nil || !strings.HasPrefix(err.Error(), server.NotSure) || len(ask.servers()) != left+1 {
 				t.Fatalf("not sure: %v, %d members", err, len(ask.servers()))
@@ -70,7 +81,7 @@ func TestRemoveSurely(t *testing.T) {
 			if n := strings.Count(err.Error(), ";") + 1; n != len(meaning) {
 				t.Errorf("%q says %d things, not %d", err, n, len(meaning))
 			}
-			err = ask.Remove(t.Context(), who.conf.Name, true)
+			err = ask.remove(who, true)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -164,6 +175,7 @@ func TestRemovedUnseen(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
 	removed := c.others(c.settled())[1]
+	until(t, "it has caught up", removed.reads.current.Load)
 	rest := c.others(removed)
 	two := func() bool { return len(rest[0].servers()) == 2 && len(rest[1].servers()) == 2 }
 	apart := func(remove func() error) {
@@ -176,11 +188,11 @@ func TestRemovedUnseen(t *testing.T) {
 			t.Fatal("the node has the entry")
 		}
 	}
-	apart(func() error { return c.leaderOf(rest...).raft.RemoveServer(removed.id, 0, 0).Error() })
+	apart(func() error { _, err := c.leaderOf(rest...).drop(removed.id); return err })
 	c.net.HealAll()
 	until(t, "it is a member again", func() bool { return len(rest[0].servers()) == 3 })
 	c.settled()
-	apart(func() error { return rest[0].Remove(t.Context(), removed.conf.Name, true) })
+	apart(func() error { return rest[0].remove(removed, true) })
 	leader := c.leaderOf(rest...)
 	if err := (promoter{leader.raft, leader.Node}).AddVoter(removed.id, raft.ServerAddress(removed.addresses.peer), 0, 0).Error(); err == nil {
 		t.Error("autopilot, which knows the past, lets it in again")
@@ -189,21 +201,53 @@ func TestRemovedUnseen(t *testing.T) {
 		t.Error("it takes another's removal for its own")
 	}
 	// Another member than the one that removed it tells it.
-	if err := leader.Transfer(t.Context(), ""); err != nil {
-		t.Fatal(err)
-	}
-	if c.leaderOf(rest...) == leader {
-		t.Fatal("the leader has not changed")
-	}
+	until(t, "another leader", func() bool {
+		leader.Transfer(t.Context(), "")
+		return c.leaderOf(rest...) != leader
+	})
 	c.net.HealAll()
 	until(t, "it learns that it was removed", func() bool { return removed.membership.removed.Load() })
 	removed.refuses()
 	never(t, "the removed node came back by itself", 5*time.Second, func() bool { return !two() })
 	removed.stop()
 	removed.start()
-	until(t, "the node that was started again is a voter", func() bool { return removed.self().Voter && removed.established() })
+	until(t, "the node that was started again has caught up", removed.reads.current.Load)
+	until(t, "it is a voter", func() bool { return removed.self().Voter && removed.established() })
 	// What the others remember is of the past.
-	apart(func() error { return c.leaderOf(rest...).raft.RemoveServer(removed.id, 0, 0).Error() })
+	apart(func() error { _, err := c.leaderOf(rest...).drop(removed.id); return err })
 	c.net.HealAll()
 	until(t, "it is a member again", func() bool { return len(rest[0].servers()) == 3 })
+}
+
+// TestRemovedBeforeCatchingUp has a node come back after an operator removed it, and has
+// autopilot take it out again while its state is still from before the first removal. That
+// removal is over, so the node joins again.
+func TestRemovedBeforeCatchingUp(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, nil)
+	removed := c.others(c.settled())[1]
+	rest := c.others(removed)
+	removed.kill()
+	if err := rest[0].remove(removed, true); err != nil {
+		t.Fatal(err)
+	}
+	c.isolate(removed)
+	removed.start()
+	removed.machine.mu.RLock() // it applies nothing
+	defer removed.machine.mu.RUnlock()
+	c.net.HealAll()
+	until(t, "it is let in", func() bool { return len(rest[0].servers()) == 3 && removed.membership.joined.Load() })
+
+	c.isolate(removed)
+	leader := c.leaderOf(rest...)
+	if _, err := leader.drop(removed.id); err != nil {
+		t.Fatal(err)
+	}
+	c.net.HealAll()
+	until(t, "it is a member again", func() bool {
+		if removed.membership.removed.Load() {
+			t.Fatal("it takes the removal from before its start for a new one")
+		}
+		return len(leader.servers()) == 3
+	})
 }

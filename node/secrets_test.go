@@ -133,17 +133,20 @@ func TestSecretChanged(t *testing.T) {
 		return filepath.Join(dir, name)
 	}
 	file := put("secrets", testSecret)
+	log := newRecord()
 	from := func(file string) func(*Config) {
-		return func(conf *Config) { conf.PeerSecret, conf.PeerSecretFile = "", file }
+		return func(conf *Config) { conf.PeerSecret, conf.PeerSecretFile, conf.Log = "", file, slog.New(log) }
 	}
 	c := startCluster(t, 3, from(file))
 	faulty := func() string { return c.members[0].metric(`trivet_file_faulty{file="peer-secret"}`) }
 	for _, lines := range [][]string{{testSecret, young}, {young, testSecret}, {"short"}, {young}} {
+		before := log.count("peers have new secrets")
 		put("secrets", lines...)
 		if lines[0] == "short" {
 			until(t, "it is reported", func() bool { return faulty() == "1" })
+		} else {
+			until(t, "all nodes have the secrets", func() bool { return log.count("peers have new secrets") == before+len(c.members) })
 		}
-		time.Sleep(2 * lookEvery)
 		for _, m := range c.members {
 			m.must("INCR", "n")
 		}

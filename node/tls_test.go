@@ -61,8 +61,8 @@ func TestTLSEverywhere(t *testing.T) {
 	})
 	connect := func(m *member, of *certs.Authority, dir string) *redis.Client {
 		return redis.NewClient(&redis.Options{
-			Addr: m.conf.Redis, MaxRetries: -1, DialerRetries: 1, PoolSize: 1, DialTimeout: 5 * time.Second,
-			ReadTimeout: 20 * time.Second, ContextTimeoutEnabled: true, TLSConfig: of.Client(t, dir),
+			Addr: m.conf.Redis, MaxRetries: -1, DialerRetries: 1, PoolSize: 1, DialTimeout: patience,
+			ReadTimeout: patience, ContextTimeoutEnabled: true, TLSConfig: of.Client(t, dir),
 		})
 	}
 	ctx, stop := context.WithCancel(t.Context())
@@ -154,7 +154,7 @@ func (c *cluster) rotatePeers(first, second *certs.Authority, dirs map[string]st
 			c.t.Fatal(err)
 		}
 		defer mux.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
 		_, err = mux.Link(c.members[0].addresses.peer).Call(ctx, []byte{callHello})
 		return err

@@ -49,7 +49,7 @@ func (c *cacher) next() (resp.Value, error) {
 
 func (c *cacher) do(command string) string {
 	c.t.Helper()
-	c.conn.SetDeadline(time.Now().Add(20 * time.Second))
+	c.conn.SetDeadline(time.Now().Add(patience))
 	fmt.Fprintf(c.conn, "%s\r\n", command)
 	v, err := c.next()
 	if err != nil || v.IsError() {
@@ -177,9 +177,9 @@ func TestTrackingMisses(t *testing.T) {
 			k.do("PING")
 			fresh = len(k.told) == 0
 		}
-		time.Sleep(100 * time.Millisecond)
-		if k.do("PING"); len(k.told) == 0 && fresh && copied != "299" {
-			t.Errorf("on %s the copy is %q, and the client was not told that it changed", m.host, copied)
-		}
+		until(t, fmt.Sprintf("on %s the client is told that its copy, %q, has changed", m.host, copied), func() bool {
+			k.do("PING")
+			return len(k.told) > 0 || !fresh || copied == "299"
+		})
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // TestHandoverEnds asks a leader twice to hand over to a node that has not heard it
@@ -13,7 +15,7 @@ import (
 func TestHandoverEnds(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, nil)
-	for range 4 {
+	for range random.Size(1, 4) {
 		leader := c.settled()
 		deaf, third := c.others(leader)[0], c.others(leader)[1]
 		c.net.Partition(leader.host, deaf.host)
@@ -103,5 +105,30 @@ func TestHandoverAfterRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		return other.Leads()
+	})
+}
+
+// TestHandoverWaitsForEntry asks for a handover while an entry is in flight. On a slow disk one
+// always is, and for longer than a heartbeat timeout. The handover waits for it until the disk
+// counts as sick.
+func TestHandoverWaitsForEntry(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, nil)
+	leader := c.settled()
+	release, err := leader.sequencer.hold(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	until(t, "a handover that gets as far as the entry", func() bool {
+		began := time.Now()
+		err := leader.Transfer(t.Context(), "")
+		if err == nil || !strings.Contains(err.Error(), "takes too long") {
+			return false
+		}
+		if took := time.Since(began); took < sickTime {
+			t.Errorf("it gave up after %v", took)
+		}
+		return true
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,17 +19,21 @@ import (
 // TestUndelivered has workers die between a pop and its reply: no job may be lost, and none be
 // in its list twice.
 func TestUndelivered(t *testing.T) {
+	t.Parallel()
 	t.Run("plain", func(t *testing.T) { testUndelivered(t, nil, nil) })
 	t.Run("TLS", func(t *testing.T) {
 		authority, dir := certs.New(t), t.TempDir()
 		authority.Issue(t, dir)
-		testUndelivered(t, func(conf *Config) { conf.TLS = certificate(dir) }, authority.Client(t, dir))
+		secure := authority.Client(t, dir)
+		secure.ServerName = "127.0.0.1"
+		testUndelivered(t, func(conf *Config) { conf.TLS = certificate(dir) }, secure)
 	})
 }
 
 func testUndelivered(t *testing.T, change func(*Config), secure *tls.Config) {
+	t.Parallel()
 	c := startCluster(t, 3, change)
-	c.settled()
+	leader := c.settled()
 	ctx := context.Background()
 	for _, m := range c.members {
 		jobs := make([]any, 50)
@@ -38,7 +43,7 @@ func testUndelivered(t *testing.T, change func(*Config), secure *tls.Config) {
 			want = append(want, fmt.Sprint(i))
 		}
 		slices.Sort(want)
-		conn := redis.NewClient(&redis.Options{Addr: m.Addr(), TLSConfig: secure})
+		conn := redis.NewClient(&redis.Options{Addr: m.Addr(), TLSConfig: secure, PoolSize: 1, ReadTimeout: patience, MaxRetries: -1})
 		defer conn.Close()
 		if err := conn.RPush(ctx, "jobs", jobs...).Err(); err != nil {
 			t.Fatal(err)
@@ -55,15 +60,29 @@ func testUndelivered(t *testing.T, change func(*Config), secure *tls.Config) {
 			if i%2 == 0 {
 				socket.(*net.TCPConn).SetLinger(0)
 			}
+			ping := &rawConn{worker, t, "PING"} // the handshake is over when this is answered
+			ping.ask("PING")
+			ping.says("+PONG\r\n")
+			// However slow this test is, no reply comes before the connection is closed.
+			release, err := leader.sequencer.hold(ctx)
+			if err != nil {
+				t.Fatal(err)
+			}
 			fmt.Fprintf(worker, "%s\r\n", []string{"LPOP jobs 3", "BLPOP jobs 0", "RPOP jobs", "BRPOP none jobs 0", "BLMPOP 0 1 jobs LEFT COUNT 2"}[i%5])
 			socket.Close()
+			release()
 		}
-		time.Sleep(300 * time.Millisecond)
+		last := redis.NewClient(conn.Options()) // it is accepted after all workers
+		defer last.Close()
+		until(t, "the sessions of the workers have ended", func() bool {
+			return strings.Contains(last.Info(ctx, "clients").Val(), "\r\nnode_connected_clients:2\r\n")
+		})
 		until(t, "all jobs are in their list again", func() bool {
 			got, err := conn.LRange(ctx, "jobs", 0, -1).Result()
 			slices.Sort(got) // others may have popped between a pop and its return
 			return err == nil && slices.Equal(got, want)
 		})
+		until(t, "elements are counted as returned", func() bool { return m.metric("trivet_returned_elements_total") != "0" })
 		conn.Del(ctx, "jobs")
 	}
 	c.sameState()
@@ -71,6 +90,7 @@ func testUndelivered(t *testing.T, change func(*Config), secure *tls.Config) {
 
 // TestLostNode loses nodes whose clients may not have got what they popped.
 func TestLostNode(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	leader := c.settled()
 	ctx := context.Background()
@@ -129,6 +149,7 @@ func BenchmarkDelivery(b *testing.B) {
 
 // TestExecReplies has a session leave the replies alone that the state keeps.
 func TestExecReplies(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, 3, nil)
 	conn := c.settled().client()
 	defer conn.Close()

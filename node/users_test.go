@@ -16,7 +16,7 @@ import (
 func (m *member) as(user string) *redis.Client {
 	conn := redis.NewClient(&redis.Options{
 		Addr: m.conf.Redis, Username: user, Password: "pw", MaxRetries: -1, DialerRetries: 1, PoolSize: 1,
-		DialTimeout: 5 * time.Second, ReadTimeout: 20 * time.Second, DisableIdentity: true,
+		DialTimeout: patience, ReadTimeout: patience, DisableIdentity: true,
 	})
 	m.c.t.Cleanup(func() { conn.Close() })
 	return conn

@@ -39,6 +39,14 @@ type Server struct {
 // Start runs a server with pods, and sets the variables by which a pod finds it.
 func Start(t testing.TB, pods ...string) *Server {
 	t.Helper()
+	s := Listen(t, pods...)
+	s.Setenv(t)
+	return s
+}
+
+// Listen is Start without the variables, which a parallel test cannot set.
+func Listen(t testing.TB, pods ...string) *Server {
+	t.Helper()
 	s := &Server{Dir: t.TempDir(), t: t, pods: map[string]map[string]string{}}
 	for _, pod := range pods {
 		s.pods[pod] = map[string]string{"app": "trivet"}
@@ -48,13 +56,18 @@ func Start(t testing.TB, pods ...string) *Server {
 	s.Renew("first")
 	s.http.StartTLS()
 	t.Cleanup(s.http.Close)
+	return s
+}
+
+// Setenv sets the variables by which a pod finds the server, until t ends.
+func (s *Server) Setenv(t testing.TB) {
+	t.Helper()
 	host, port, err := net.SplitHostPort(s.http.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("KUBERNETES_SERVICE_HOST", host)
 	t.Setenv("KUBERNETES_SERVICE_PORT", port)
-	return s
 }
 
 // Renew changes the token and the server's authority, which pods find in Dir.
