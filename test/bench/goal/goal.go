@@ -53,6 +53,8 @@ var Kinds = []Kind{
 	{"pauses", 25 * time.Second, pauses},
 	{"full-disk", 20 * time.Second, fullDisk},
 	{"returns", 10 * time.Second, returns},
+	{"timers", 10 * time.Second, timers},
+	{"silence", 10 * time.Second, silence},
 	{"exits", 10 * time.Second, exits},
 	{"elections", 6 * time.Minute, elections}, // last: it makes the run's load up to ten minutes
 }
