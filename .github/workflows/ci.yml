@@ -1,4 +1,4 @@
-# All checks are in .ci/run, which runs on any Debian or Ubuntu.
+# The checks for every change are in .ci/run, which runs on any Debian or Ubuntu. nightly.yml runs the rest.
 name: ci
 on:
   push:
@@ -12,7 +12,7 @@ concurrency:
 jobs:
   checks:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -22,7 +22,7 @@ jobs:
         with:
           go-version-file: go.mod
       # Tests make namespaces, control groups and file systems.
-      - run: sudo env "PATH=$PATH" "GOCACHE=$(go env GOCACHE)" "GOMODCACHE=$(go env GOMODCACHE)" CI=true .ci/run
+      - run: sudo env "PATH=$PATH" "GOCACHE=$(go env GOCACHE)" "GOMODCACHE=$(go env GOMODCACHE)" .ci/run
   docs:
     if: github.ref == 'refs/heads/main'
     needs: checks
