@@ -24,7 +24,14 @@ need_history() { [ "$(git rev-parse --is-shallow-repository)" = false ] || git f
 # gotest is go test without its cache, which cannot see the programs that a suite runs. A
 # pattern that matches no test of a package is a failure.
 gotest() {
-	go test -count=1 -timeout 60m "$@" | awk '{ print; fflush() } /\[no tests to run\]$/ { none = 1 } END { exit none }'
+	go test -count=1 -timeout 60m "$@" | {
+		local line none=0
+		while IFS= read -r line; do
+			printf '%s\n' "$line"
+			[[ $line != *'[no tests to run]' ]] || none=1
+		done
+		[ "$none" = 0 ]
+	}
 }
 
 # libraries runs queue libraries briefly, and kills the leader once under each.
