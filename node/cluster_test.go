@@ -22,6 +22,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/trivetdb/trivet/fsm"
+	processes "github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/transport"
 )
@@ -379,10 +380,14 @@ func (m *member) peek(key string) string {
 }
 
 // TestMain lets more tests wait at once than there are cores: that is what they
-// do most of the time. Long tests share the real disk, so fewer do. The flag -parallel
-// overrides it.
+// do most of the time. Fewer do in long tests, which share the real disk, and with the race
+// detector, where even idle nodes take much CPU. The flag -parallel overrides it.
 func TestMain(m *testing.M) {
-	flag.Set("test.parallel", random.Size("16", "6"))
+	parallel := random.Size("16", "6")
+	if processes.Race {
+		parallel = "5"
+	}
+	flag.Set("test.parallel", parallel)
 	debug.SetGCPercent(300) // all nodes share one heap
 	os.Exit(m.Run())
 }

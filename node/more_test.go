@@ -99,6 +99,7 @@ func TestSnapshotLimit(t *testing.T) {
 	a := c.members[0]
 	a.must("SET", "large", string(make([]byte, 300_000)))
 	until(t, "a snapshot", func() bool {
+		a.must("SET", "log", string(make([]byte, 1000))) // the first may have come before the large value was applied
 		list, err := a.dir.Snapshots().List()
 		return err == nil && len(list) > 0 && list[0].Size > 300_000
 	})
