@@ -8,9 +8,10 @@ export CI=true
 need() { # COMMAND PACKAGE...
 	if bash -c "$1" >/dev/null 2>&1; then return; fi
 	shift
-	apt-get update -q
-	# A package may start a server of its own; the tests start theirs.
-	RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive apt-get install -y -q "$@"
+	# A package may start a server of its own; the tests start theirs. The lock is for steps
+	# that run at the same time.
+	flock /var/lib/apt apt-get update -q
+	RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive flock /var/lib/apt apt-get install -y -q "$@"
 }
 
 need_redis() { need 'command -v redis-server && command -v redis-cli' redis-server redis-tools; }
@@ -41,11 +42,26 @@ libraries() { # NAMES WAY
 
 minutes() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
 
-# run_steps calls the function step_NAME for each name in the array steps, or for those that
-# the arguments choose. It goes on after a failure, so that one run shows all that is wrong,
-# and ends with a table of times.
+row() { printf '%-16s %6s  %s\n' "$1" "$(minutes "$2")" "$3"; } # NAME SECONDS RESULT
+
+# run_step calls the function step_NAME, and leaves its row of the table in $results.
+run_step() { # NAME
+	local began=$SECONDS status result=ok
+	printf '\n=== %s %s\n' "$(minutes "$SECONDS")" "$1"
+	# Behind || or if, bash would ignore the failures within the step.
+	set +e
+	(set -e; "step_$1")
+	status=$?
+	set -e
+	[ "$status" = 0 ] || result=FAILED
+	row "$1" $((SECONDS - began)) "$result" >>"$results/table"
+}
+
+# run_steps runs the steps in the array steps, or those that the arguments choose. A step that
+# is in the array background too runs beside those after it, at the lowest priority. All run
+# even after a failure, so that one run shows all that is wrong. It ends with a table of times.
 run_steps() { # [--list | [--skip] NAME...]
-	local chosen=run others=omit name what began status table='' passed=0 failed=0 skipped=0
+	local chosen=run others=omit name what pid pids=()
 	case ${1:---all} in
 	--list) printf '%s\n' "${steps[@]:?}" && return ;;
 	--skip) chosen=skip others=run && shift ;;
@@ -57,25 +73,22 @@ run_steps() { # [--list | [--skip] NAME...]
 			return 2
 		fi
 	done
+	results=$(mktemp -d)
+	trap 'jobs -p | xargs -r kill; rm -r "$results"' EXIT
+	touch "$results/background"
 	for name in "${steps[@]}"; do
 		if [[ " $* " == *" $name "* ]]; then what=$chosen; else what=$others; fi
-		began=$SECONDS
-		case $what in
-		omit) continue ;;
-		skip) what=SKIPPED skipped=$((skipped + 1)) ;;
-		run)
-			printf '\n=== %s %s\n' "$(minutes "$SECONDS")" "$name"
-			# Behind || or if, bash would ignore the failures within the step.
-			set +e
-			(set -e; "step_$name")
-			status=$?
-			set -e
-			if [ "$status" = 0 ]; then what=ok passed=$((passed + 1)); else what=FAILED failed=$((failed + 1)); fi
-			;;
-		esac
-		table+=$(printf '%-16s %6s  %s' "$name" "$(minutes $((SECONDS - began)))" "$what")$'\n'
+		if [ "$what" = skip ]; then
+			row "$name" 0 SKIPPED >>"$results/table"
+		elif [ "$what" = run ] && [[ " ${background[*]:-} " == *" $name "* ]]; then
+			(renice -n 19 -p "$BASHPID" >/dev/null; run_step "$name") >>"$results/background" 2>&1 &
+			pids+=($!)
+		elif [ "$what" = run ]; then
+			run_step "$name"
+		fi
 	done
-	printf '\n%s%-16s %6s\n' "$table" total "$(minutes "$SECONDS")"
-	echo "$passed passed, $failed failed, $skipped skipped"
-	[ "$failed" = 0 ]
+	for pid in "${pids[@]}"; do wait "$pid"; done
+	cat "$results/background"
+	printf '\n%s\n%s\n' "$(cat "$results/table")" "$(row total "$SECONDS" '')"
+	awk '{ n[$3]++ } END { printf "%d passed, %d failed, %d skipped\n", n["ok"], n["FAILED"], n["SKIPPED"]; exit (n["FAILED"] > 0) }' "$results/table"
 }
