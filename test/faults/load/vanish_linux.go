@@ -2,7 +2,6 @@ package load
 
 import (
 	"net"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -15,13 +14,16 @@ func Vanish(conn net.Conn) {
 	tcp.SetLinger(0)
 	raw, err := tcp.SyscallConn()
 	if err == nil {
-		nothing := []unix.SockFilter{{Code: unix.BPF_RET | unix.BPF_K}}
-		raw.Control(func(fd uintptr) {
-			err = unix.SetsockoptSockFprog(int(fd), syscall.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &nothing[0]})
-		})
+		// The kernel drops packets with a lower TTL, and none is sent with the highest. A socket
+		// filter would do too, but some kernels allow one on TCP to root only.
+		level, option := unix.IPPROTO_IP, unix.IP_MINTTL
+		if tcp.RemoteAddr().(*net.TCPAddr).IP.To4() == nil {
+			level, option = unix.IPPROTO_IPV6, unix.IPV6_MINHOPCOUNT
+		}
+		raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), level, option, 255) })
 	}
 	if err != nil {
 		panic(err)
 	}
-	conn.SetReadDeadline(time.Now().Add(2 * time.Millisecond)) // for packets that had passed the filter
+	conn.SetReadDeadline(time.Now().Add(2 * time.Millisecond)) // for packets that had passed that check
 }
