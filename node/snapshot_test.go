@@ -145,6 +145,9 @@ func TestSnapshotTellsClients(t *testing.T) {
 		return err == nil && strings.Contains(text, "blocked_clients:2")
 	})
 	c.isolate(behind)
+	for range 3 { // more than the one message holds that waits at the cut, and arrives after it
+		leader.must("SET", "gone", strings.Repeat("x", maxAppend*2/5))
+	}
 	leader.must("SET", "changed", "w")
 	leader.must("SET", "gone", "v")
 	leader.must("DEL", "gone")
