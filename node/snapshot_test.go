@@ -235,3 +235,24 @@ func TestSnapshotInstalled(t *testing.T) {
 		c.sameState()
 	}
 }
+
+// TestTermOfSnapshot has a follower get a snapshot that no entry follows. Its log then ends in
+// the snapshot's term. Autopilot gives no vote to a member that names another.
+func TestTermOfSnapshot(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, nil)
+	behind := c.members[2]
+	behind.kill()
+	c.lead(c.members[0])
+	leader := c.members[1]
+	c.lead(leader)
+	c.sameState()
+	if err := leader.snapshots.take(0); err != nil {
+		t.Fatal(err)
+	}
+	behind.start()
+	until(t, "it has the end of the log", func() bool { return behind.raft.LastIndex() == leader.raft.LastIndex() })
+	if got, want := behind.self().LastTerm, leader.self().LastTerm; got != want || got != leader.raft.CurrentTerm() {
+		t.Errorf("its log ends in term %d, the leader's in %d", got, want)
+	}
+}

@@ -35,7 +35,10 @@ type hello struct {
 // self describes this node.
 func (n *Node) self() hello {
 	stats := n.raft.Stats()
-	lastTerm, _ := strconv.ParseUint(stats["last_log_term"], 10, 64)
+	// The log may end before the snapshot, whose term is then that of the last entry.
+	logTerm, _ := strconv.ParseUint(stats["last_log_term"], 10, 64)
+	snapshotTerm, _ := strconv.ParseUint(stats["last_snapshot_term"], 10, 64)
+	lastTerm := max(logTerm, snapshotTerm)
 	h := hello{
 		Member: server.Member{
 			Name: n.cfg.Name, ID: string(n.id), Role: strings.ToLower(n.raft.State().String()), Alive: true,
