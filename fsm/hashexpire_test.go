@@ -288,7 +288,7 @@ func TestExpiringHashEncoding(t *testing.T) {
 			t.Errorf("deadlines %x: %v", wrong, err)
 		}
 	}
-	level := []byte{markLevel, LevelAnswers}
+	level := []byte{markLevel, NewestLevel}
 	lower := bytes.Replace(data, level, []byte{markLevel, LevelAnswers - 1}, 1)
 	if _, err := Decode(bytes.NewReader(sealed(lower))); !errors.Is(err, ErrDamaged) {
 		t.Errorf("at a lower level: %v", err)

@@ -24,8 +24,12 @@ const (
 	// flag Recent) and options of Redis 7.4 and later.
 	LevelAnswers = 3
 
+	// LevelBacklog keeps queues working when their backlog is large. Among other things, the
+	// limits of a request grow with the data that it handles, see budget.go.
+	LevelBacklog = 4
+
 	// NewestLevel is the highest level that this version knows.
-	NewestLevel = LevelAnswers
+	NewestLevel = LevelBacklog
 )
 
 // at reports whether the command may use what came with a level. A read always may: its

@@ -61,6 +61,7 @@ type State struct {
 	overruns   uint64      // commands and transactions ended at a limit
 	steps      int         // charged by the entry applied last, see Checksum
 	scratch    []byte      // reused by Checksum
+	progress   func(int)   // see OnProgress
 	outbox
 }
 
@@ -136,6 +137,8 @@ type Request struct {
 	Lookups *Lookups // counts the keys that were looked for; may be nil
 	// Stop is polled by scripts, which end when it returns true; may be nil.
 	Stop func() bool
+	// Progress is to a read what State.OnProgress is to Apply; may be nil.
+	Progress func(steps int)
 	// Faulty is called if the read panics, which is a bug of trivet; may be nil.
 	Faulty func(Panic)
 	// Notices receives the read's keyspace notifications; may be nil.

@@ -70,7 +70,7 @@ func TestReleasedEntriesAreDumped(t *testing.T) {
 // backup.
 func TestReleasedEntriesHaveALevel(t *testing.T) {
 	backup := encoded(t, released(t).st)
-	lower := bytes.Replace(backup, []byte{markLevel, LevelAnswers}, []byte{markLevel, LevelAnswers - 1}, 1)
+	lower := bytes.Replace(backup, []byte{markLevel, NewestLevel}, []byte{markLevel, LevelAnswers - 1}, 1)
 	if _, err := Decode(bytes.NewReader(sealed(lower))); !errors.Is(err, ErrDamaged) {
 		t.Errorf("a snapshot: %v", err)
 	}
