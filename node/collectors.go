@@ -18,6 +18,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/replica"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/resp"
@@ -99,6 +100,33 @@ func (c diskCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	ch <- prometheus.MustNewConstMetric(diskDesc, prometheus.GaugeValue, float64(size))
 	ch <- prometheus.MustNewConstMetric(diskFreeDesc, prometheus.GaugeValue, float64(free))
+}
+
+// A cachedCollector wraps a collector that reads the state. During a long entry it repeats the last
+// values, so that the scrape does not time out.
+type cachedCollector struct {
+	prometheus.Collector
+	replica *replica.Replica
+	latest  task.Latest[[]prometheus.Metric]
+}
+
+// Collect implements prometheus.Collector.
+func (c *cachedCollector) Collect(ch chan<- prometheus.Metric) {
+	for _, m := range c.latest.Get(c.collect, func() bool { return c.replica.Busy() > 0 }) {
+		ch <- m
+	}
+}
+
+func (c *cachedCollector) collect() (all []prometheus.Metric) {
+	ch := make(chan prometheus.Metric)
+	go func() {
+		defer close(ch)
+		c.Collector.Collect(ch)
+	}()
+	for m := range ch {
+		all = append(all, m)
+	}
+	return all
 }
 
 var queueDesc = prometheus.NewDesc("trivet_queue_length", "Length of each key listed in --queue-metrics.", []string{"db", "key"}, nil)

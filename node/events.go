@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/server"
 )
 
@@ -20,8 +21,14 @@ type events struct {
 	logged  sync.Map // by command, an *atomic.Int64 with the time when a panic in it was last logged
 }
 
-func (e *events) Fail(err error)             { e.fail(err) }
-func (e *events) Applied(took time.Duration) { e.Delayed(server.EventApply, took) }
+func (e *events) Fail(err error) { e.fail(err) }
+
+func (e *events) Applied(took time.Duration) {
+	e.Delayed(server.EventApply, took)
+	if took >= replica.LongEntry {
+		e.metrics.longEntries.Observe(took.Seconds())
+	}
+}
 
 func (e *events) Proposed(batches, bytes int) {
 	e.metrics.entryBytes.Observe(float64(bytes))

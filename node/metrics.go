@@ -5,7 +5,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/replica"
@@ -23,14 +22,15 @@ const (
 // metrics are what the node itself counts. Those of raft and memberlist come through the
 // sink that web.Metrics installs.
 type metrics struct {
-	registry   *prometheus.Registry
-	sync       prometheus.Histogram // seconds that a write to the log takes
-	entryBytes prometheus.Histogram
-	entryUnits prometheus.Histogram
-	snapshots  *prometheus.CounterVec // by result
-	faulty     *prometheus.GaugeVec   // by file; see reloader.watch
-	labels     prometheus.Counter     // failures to label pods
-	panics     *prometheus.CounterVec // by command; see events.Panicked
+	registry    *prometheus.Registry
+	sync        prometheus.Histogram // seconds that a write to the log takes
+	entryBytes  prometheus.Histogram
+	entryUnits  prometheus.Histogram
+	longEntries prometheus.Histogram
+	snapshots   *prometheus.CounterVec // by result
+	faulty      *prometheus.GaugeVec   // by file; see reloader.watch
+	labels      prometheus.Counter     // failures to label pods
+	panics      *prometheus.CounterVec // by command; see events.Panicked
 }
 
 func newMetrics() (*metrics, error) {
@@ -52,6 +52,10 @@ func newMetrics() (*metrics, error) {
 			Name: "trivet_entry_batches", Help: "Batches in the log entries that this node proposed as leader.",
 			Buckets: []float64{0, 1, 2, 3, 4, 6, 8},
 		}),
+		longEntries: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name: "trivet_long_entry_seconds", Help: "Time to apply the log entries that took a second or more.",
+			Buckets: []float64{2, 5, 10, 30, 60, 120},
+		}),
 		snapshots: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "trivet_snapshots_total", Help: "Snapshots taken, by result.",
 		}, []string{"result"}),
@@ -68,7 +72,7 @@ func newMetrics() (*metrics, error) {
 	for _, result := range []string{snapshotOK, snapshotFailed} {
 		m.snapshots.WithLabelValues(result) // so that the first one counts as an increase
 	}
-	m.registry.MustRegister(m.sync, m.entryBytes, m.entryUnits, m.snapshots, m.faulty, m.labels, m.panics)
+	m.registry.MustRegister(m.sync, m.entryBytes, m.entryUnits, m.longEntries, m.snapshots, m.faulty, m.labels, m.panics)
 	return m, nil
 }
 
@@ -100,10 +104,10 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, spa
 	})
 	gauge("trivet_log_bytes", "Bytes of log entries since the newest snapshot.",
 		func() float64 { return float64(n.dir.LogBytes()) })
-	gauge("trivet_data_bytes", "Estimated size of keys and values, which --max-memory limits.", func() (bytes float64) {
-		n.replica.View(func(s *fsm.State) { bytes = float64(s.Bytes()) })
-		return bytes
-	})
+	gauge("trivet_data_bytes", "Estimated size of keys and values, which --max-memory limits.",
+		func() float64 { return float64(n.replica.Summary().Bytes) })
+	gauge("trivet_busy_seconds", "How long the node has been applying its current log entry; 0 for less than a second.",
+		func() float64 { return n.replica.Busy().Seconds() })
 	gauge("trivet_disk_full", "1 if there is no disk space for the next log segment.", func() float64 { return truth(n.disk.Full()) })
 	gauge("trivet_writes_refused", "1 if writes that add data are rejected because too few nodes have disk space.", func() float64 { return truth(n.health.ShortOfSpace()) })
 	gauge("trivet_removed", "1 if an operator removed this node. It serves no clients until it restarts.",
@@ -119,10 +123,8 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, spa
 	gauge("trivet_members", "Members of the cluster.", func() float64 { return float64(len(n.group.Members())) })
 	counter("trivet_leader_changes_total", "Leader changes seen since startup.", n.group.Leaders().Changes)
 	counter("trivet_entries_applied_total", "Log entries applied.", func() uint64 { return n.replica.Counters().Entries })
-	counter("trivet_commands_ended_total", "Commands and transactions, from any node, aborted at the work or reply limit.", func() (ended uint64) {
-		n.replica.View(func(s *fsm.State) { ended = s.Overruns() })
-		return ended
-	})
+	counter("trivet_commands_ended_total", "Commands and transactions, from any node, aborted at the work or reply limit.",
+		func() uint64 { return n.replica.Summary().Overruns })
 	gauge("trivet_level", "Cluster level, which gates new replicated behavior.", func() float64 { return float64(n.replica.Level()) })
 	gauge("trivet_newest_level", "Highest level that this node advertises.", func() float64 { return float64(n.membership.ClaimedLevel()) })
 	counter("trivet_batches_total", "Batches that this node proposed.", func() uint64 { return n.replica.Counters().Batches })
@@ -131,12 +133,11 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, spa
 		func() float64 { return truth(n.cfg.PeerAuth != AuthRequired) })
 	counter("trivet_peer_unproved_total", "Peer connections admitted without the secret because --peer-auth is mixed.", n.links.mux.Unproved)
 	counter("trivet_peer_refused_total", "Rejected connections to the peer port.", n.links.mux.Refused)
-	gauge("trivet_max_memory_bytes", "Data size at which writes that add data fail; 0 for no limit.", func() (limit float64) {
-		n.replica.View(func(s *fsm.State) { limit = float64(s.Settings().MaxMemory()) })
-		return limit
-	})
+	gauge("trivet_max_memory_bytes", "Data size at which writes that add data fail; 0 for no limit.",
+		func() float64 { return float64(n.replica.Summary().MaxMemory) })
 	m.registry.MustRegister(keyspaceCollector{n.replica}, clusterCollector{n.group, n.links.peers}, clockCollector{c}, diskCollector{space},
-		queueCollector{n.replica, queueKeys(n.cfg)}, &queues.Collector{Do: stateReader{n.replica, front, n.stopping}.connect})
+		&cachedCollector{Collector: queueCollector{n.replica, queueKeys(n.cfg)}, replica: n.replica},
+		&cachedCollector{Collector: &queues.Collector{Do: stateReader{n.replica, front, n.stopping}.connect}, replica: n.replica})
 }
 
 func truth(b bool) float64 {
@@ -156,13 +157,7 @@ func (keyspaceCollector) Describe(ch chan<- *prometheus.Desc) { ch <- keysDesc }
 
 // Collect implements prometheus.Collector.
 func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
-	var keys [fsm.Databases]int
-	c.replica.View(func(s *fsm.State) {
-		for db := range keys {
-			keys[db] = s.Len(db)
-		}
-	})
-	for db, n := range keys {
+	for db, n := range c.replica.Summary().Keys {
 		if n > 0 || db == 0 {
 			ch <- prometheus.MustNewConstMetric(keysDesc, prometheus.GaugeValue, float64(n), strconv.Itoa(db))
 		}

@@ -101,7 +101,7 @@ func (n *Node) openReplica() (err error) {
 			HasClients: n.front.HasClients, Quarantined: n.auditor.Diverged, Restart: n.restart,
 		},
 		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, metrics: n.metrics, log: c.Log, fail: n.fail},
-		Observer: n.auditor, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
+		Observer: n.auditor, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
 		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, DiskFull: n.disk.Full, FreeSpace: n.disk.Free,
 	}
 	if err := membership.Recover(n.dir, c.Recover, func() error { return replica.Recover(cfg) }, c.Log); err != nil {

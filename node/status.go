@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/audit"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
@@ -58,11 +57,11 @@ func (r *reporter) self() peer.Status {
 			Name: r.cfg.Name, ID: r.group.ID(), Role: p.Role, Voter: listed.Voter, Alive: true, Term: p.Term, Applied: r.replica.Applied(),
 			Peer: r.addresses.peer, Redis: r.addresses.redis, Classic: r.addresses.classic, HTTP: r.addresses.http,
 			Version: r.cfg.Version, Level: r.replica.Level(), NewestLevel: r.membership.ClaimedLevel(),
-			DiskFull: r.disk.Full(), Usage: r.disk.Usage(),
+			DiskFull: r.disk.Full(), BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.disk.Usage(),
 			SnapshotTime: snapshotTime(r.dir.NewestSnapshot().ID), BackupTime: r.backups.last.Load(),
 			Diverged: found.Diverged, Disputed: found.Disputed, AuditTime: found.Agreed, EvidenceTime: found.Evidence,
 		},
-		Skipped: r.replica.Skipped(), Applying: r.replica.Applying(),
+		Skipped: r.replica.Skipped(), Applying: r.replica.Applying(), Delayed: r.replica.Delayed(),
 		LastIndex: p.LastIndex, LastTerm: p.LastTerm, Contact: p.Contact, Waits: p.Timeout, Watching: p.Watching,
 		Sync: r.disk.SyncTime(), Busy: r.dir.Busy(), Short: r.health.ShortOfSpace(),
 	}
@@ -95,14 +94,13 @@ func (r *reporter) local() server.Status {
 		LastContact: self.Contact, Peers: max(0, len(r.group.Members())-1),
 		Keys: map[int][2]int{}, Batches: counters.Batches, Entries: counters.Entries, Resent: counters.Resent,
 	}
-	r.replica.View(func(st *fsm.State) {
-		for db := range fsm.Databases {
-			if keys := st.Len(db); keys > 0 {
-				s.Keys[db] = [2]int{keys, st.Expiring(db)}
-			}
+	sum := r.replica.Summary()
+	for db, keys := range sum.Keys {
+		if keys > 0 {
+			s.Keys[db] = [2]int{keys, sum.Expiring[db]}
 		}
-		s.ExpiredKeys, s.DataBytes = st.Expired(), st.Bytes()
-	})
+	}
+	s.ExpiredKeys, s.DataBytes = sum.Expired, sum.Bytes
 	return s
 }
 
@@ -207,23 +205,22 @@ func (r *reporter) trouble() string {
 	}
 }
 
-// maxLag is how many entries a ready node may be behind.
-const maxLag = 1000
-
 // conditions are what /readyz asks for.
 func (r *reporter) conditions() []web.Condition {
 	to, _ := r.group.Leaders().Current()
 	entries, known := r.health.Lag()
-	lag := fmt.Sprintf("%d entries behind, limit %d", entries, maxLag)
+	lag := fmt.Sprintf("%d entries behind, limit %d", entries, health.MaxLag)
 	if !known {
 		lag = "the leader has not said how far it is"
+	} else if entries <= health.MaxLag && !r.replica.Current() {
+		lag = "the node is replaying its log"
 	}
 	problem := r.health.Problem()
 	conditions := []web.Condition{
 		{Name: "running", OK: !r.stopping.Load(), Detail: "the node is stopping"},
 		{Name: "member", OK: r.membership.IsMember(), Detail: r.membership.WhyOutside()},
 		{Name: "leader", OK: to != lead.Leader{}, Detail: "no leader is known"},
-		{Name: "replayed", OK: known && entries <= maxLag, Detail: lag},
+		{Name: "replayed", OK: r.health.CaughtUp() && r.replica.Current(), Detail: lag},
 		{Name: "progress", OK: problem == "", Detail: problem},
 		{Name: "consistent", OK: !r.auditor.Diverged(), Detail: "the node has diverged from the cluster, and is getting a fresh copy of the data"},
 	}

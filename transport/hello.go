@@ -54,6 +54,16 @@ func (m *Mux) dial(ctx context.Context, kind byte, addr, node string) (net.Conn,
 	return conn, err
 }
 
+// Probe returns nil if the port at addr accepts connections. The kernel does that even while the
+// process is paused. Nothing is sent, so the peer neither logs nor counts the connection.
+func (m *Mux) Probe(ctx context.Context, addr string) error {
+	conn, err := m.network.Dial(ctx, addr)
+	if err != nil {
+		return fmt.Errorf("dial %s: %w", addr, err)
+	}
+	return conn.Close()
+}
+
 // A hello is what a dialer says first.
 type hello struct {
 	kind       byte

@@ -3,6 +3,8 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -29,13 +31,24 @@ member supports a higher one.`,
 			if err != nil {
 				return err
 			}
-			return errors.Join(f.Print(cmd.OutOrStdout(), json.RawMessage(text), membersTable(s.Members)), admin.Problems(s))
+			err = f.Print(cmd.OutOrStdout(), json.RawMessage(text), membersTable(s.Members))
+			noteBusy(cmd.ErrOrStderr(), s.Members)
+			return errors.Join(err, admin.Problems(s))
 		},
 	}
 	addConnectionFlags(cmd, c)
 	addFormatFlag(cmd, f)
 	addWideFlag(cmd, f)
 	return cmd
+}
+
+// noteBusy names the members that are in a long entry. That passes by itself, so it is not a problem.
+func noteBusy(out io.Writer, members []server.Member) {
+	for _, m := range members {
+		if m.BusyMillis > 0 {
+			fmt.Fprintf(out, "%s has been busy with one command for %d s; clients wait until it ends\n", m.Name, m.BusyMillis/1000)
+		}
+	}
 }
 
 func membersTable(members []server.Member) display.Table {

@@ -186,6 +186,8 @@ type Member struct {
 	Level       uint64 `json:"level"`
 	NewestLevel uint64 `json:"newest_level"`
 	DiskFull    bool   `json:"disk_full"` // no room for the next segment of its log
+	// BusyMillis is how long it has been applying its current log entry; 0 for less than a second.
+	BusyMillis int64 `json:"busy_ms"`
 	Usage
 	SnapshotTime int64 `json:"snapshot_time"` // of its newest snapshot, Unix seconds; 0 for none
 	BackupTime   int64 `json:"backup_time"`   // of the last backup that a client got from it, Unix seconds; 0 for none

@@ -205,7 +205,7 @@ func infoRaft(r *report) {
 		{"voter", st.Voter}, {"removed", truth(st.Removed)}, {"leader_id", st.LeaderID}, {"term", st.Term},
 		{"commit_index", st.CommitIndex}, {"applied_index", st.Applied}, {"last_index", st.LastIndex},
 		{"first_index", st.FirstIndex}, {"snapshot_index", st.SnapshotAt}, {"log_bytes", st.LogBytes},
-		{"last_contact_ms", st.LastContact}, {"peers", st.Peers},
+		{"last_contact_ms", st.LastContact}, {"busy_ms", st.BusyMillis}, {"peers", st.Peers},
 		{"batches_proposed", st.Batches}, {"batches_resent", st.Resent},
 		{"entries_applied", st.Entries}, {"leader_changes", st.LeaderChange},
 		{"level", st.Level}, {"newest_level", st.NewestLevel},

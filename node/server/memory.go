@@ -134,8 +134,12 @@ func infoMemory(r *report) {
 
 // infoScripts writes what scripts and libraries take on each node, with the compiled code.
 func infoScripts(r *report, size func(string, uint64)) {
-	v, err := r.opts.Backend.Read(r.ctx, fsm.Request{Command: functionCounts, Args: [][]byte{nil}}, false)
-	if err != nil || v.IsError() {
+	backend := r.opts.Backend
+	v := r.scriptCounts.Get(func() resp.Value {
+		v, _ := backend.Read(r.ctx, fsm.Request{Command: functionCounts, Args: [][]byte{nil}}, false)
+		return v
+	}, func() bool { return backend.Status().BusyMillis > 0 })
+	if v.Kind != resp.Array {
 		return
 	}
 	libraries, functions, functionBytes, scripts, scriptBytes := v.Elems[0].Int, v.Elems[1].Int, v.Elems[2].Int, v.Elems[3].Int, v.Elems[4].Int

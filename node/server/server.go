@@ -13,6 +13,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/server/delivery"
 	"github.com/trivetdb/trivet/node/server/netio"
@@ -93,6 +94,8 @@ type Server struct {
 	slowLog  stats.SlowLog
 	aclLog   stats.ACLLog
 	monitors monitors
+
+	scriptCounts task.Latest[resp.Value] // so that INFO does not wait for a long entry
 }
 
 // New returns a server. It serves nothing before Serve is called.

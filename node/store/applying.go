@@ -35,6 +35,9 @@ type Applying struct {
 
 const applyingSize = 24
 
+// longEntry is a bit in a stored index. It marks an entry that was taking long; see Long.
+const longEntry = 1 << 63
+
 // openApplying reads the file, and counts a death if the last process died while it applied
 // an entry. A death counts only if the next process dies at the same entry: End forgets it
 // once the entry was applied.
@@ -101,10 +104,23 @@ func (a *Applying) Begin(index uint64) bool {
 	return true
 }
 
-// End notes that the entry at index was applied.
+// Long notes that the entry at hand takes long. A death in it is likely to have a cause outside,
+// such as an impatient operator, so Begin never refuses the entry for it.
+func (a *Applying) Long() {
+	if at := binary.LittleEndian.Uint64(a.mem); at&longEntry == 0 {
+		a.put(0, at|longEntry)
+	}
+}
+
+// Suspect reports whether the process has repeatedly died in a long entry at index.
+func (a *Applying) Suspect(index uint64) bool {
+	return a.died == index|longEntry && a.deaths >= maxDeaths
+}
+
+// End notes that the entry at index was applied, or abandoned by a process that stops.
 func (a *Applying) End(index uint64) {
 	a.put(0, 0)
-	if index == a.died {
+	if index == a.died&^longEntry {
 		a.died, a.deaths = 0, 0
 		a.put(8, 0)
 		a.put(16, 0)

@@ -9,6 +9,24 @@ import (
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
 
+// TestLongEntryIsTriedAgain has a process die again and again in an entry that takes long.
+func TestLongEntryIsTriedAgain(t *testing.T) {
+	dir := t.TempDir()
+	for deaths, suspect := range []bool{false, false, true, true, false} {
+		a, err := openApplying(vfs.OS, dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if a.Suspect(7) != suspect || !a.Begin(7) {
+			t.Errorf("after %d deaths it is refused, or suspect is not %t", deaths, suspect)
+		}
+		if a.Long(); deaths == 3 {
+			a.End(7)
+		}
+		a.close()
+	}
+}
+
 // A process that ends in the middle of an entry is known to have done so; the
 // second time the entry is not tried again, however often it is started.
 func TestApplying(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // A Dispatcher has the waiters of all nodes, on the leader, and wakes them in the
@@ -22,8 +23,8 @@ type Dispatcher struct {
 	count atomic.Int64 // tickets
 	grace atomic.Int64 // what is left of graceWrites
 
-	mu       sync.Mutex // guards what follows
-	term     uint64     // that this node leads; 0 for none
+	mu       task.HotMutex // guards what follows
+	term     uint64        // that this node leads; 0 for none
 	stopped  bool
 	reign    context.Context // ends with the term
 	end      context.CancelFunc

@@ -1,10 +1,10 @@
 package waiting
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // StreamWaiters are the clients of this node in XREAD. An entry is for all of them, so no
@@ -16,7 +16,7 @@ type StreamWaiters struct {
 	now   func() int64 // Unix milliseconds
 	count atomic.Int64
 
-	mu   sync.Mutex // guards what follows
+	mu   task.HotMutex // guards what follows
 	keys map[key]map[*StreamWaiter]bool
 }
 

@@ -46,10 +46,10 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/audit"}, []string{"node/internal/peer", "node/internal/task", "node/internal/vfs", "node/backup", "node/tick", "fsm"}},
 	{[]string{"node/internal/health"}, slices.Concat(basics, []string{"node/memory"})},
 	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "resp"})},
-	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "resp", "transport"})},
+	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/spec", "resp", "transport"})},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"resp"}},
-	{[]string{"node/waiting"}, []string{"node/internal/consensus/lead", "node/tick", "fsm", "fsm/spec"}},
+	{[]string{"node/waiting"}, []string{"node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{"fsm"}, []string{"fsm/acl", "fsm/calc", "fsm/cost", "fsm/geo", "fsm/glob", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},

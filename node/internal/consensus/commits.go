@@ -61,6 +61,10 @@ func (f *inbound) addCommit(q *raft.AppendEntriesRequest) {
 		return
 	}
 	q.LeaderCommitIndex = min(max(q.LeaderCommitIndex, f.commits.in(q.Term)), end)
+	if given := f.last.committed; q.LeaderCommitIndex > given && f.backlog.full(given) {
+		f.commits.learn(q.Term, q.LeaderCommitIndex)
+		q.LeaderCommitIndex = given
+	}
 	f.last = lastAppend{*q, end, q.LeaderCommitIndex}
 	f.last.request.Entries = nil
 }
@@ -70,7 +74,7 @@ func (f *inbound) addCommit(q *raft.AppendEntriesRequest) {
 // entry is of the leader's term, which proves that the logs match up to there.
 func (f *inbound) deliverCommit() {
 	index := f.commits.in(f.last.request.Term)
-	if index <= f.last.committed || index > f.last.end {
+	if index <= f.last.committed || index > f.last.end || f.backlog.full(f.last.committed) {
 		return
 	}
 	f.last.committed = index

@@ -103,10 +103,11 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 	g.in.abort = abort
 	g.out = newOutbound(g, m, started)
 	g.failpoint()
-	g.raft, err = raft.NewRaft(raftConfig(cfg), &adapter{m, cfg.Dir}, cfg.Dir.Log(), g.terms, cfg.Dir.Snapshots(), g.out)
+	g.raft, err = raft.NewRaft(raftConfig(cfg), &adapter{m, cfg.Dir, &g.in.backlog}, cfg.Dir.Log(), g.terms, cfg.Dir.Snapshots(), g.out)
 	if err != nil {
 		return nil, fmt.Errorf("start raft: %w", errors.Join(err, g.out.Close()))
 	}
+	setLease(g.raft, leaseOf(cfg.HeartbeatTimeout))
 	cfg.Dir.DeferSyncs(g.Leads)
 	close(started)
 	g.out.serve()
@@ -122,7 +123,7 @@ func raftConfig(c Config) *raft.Config {
 	cfg.Logger = logging.HCLog(c.Log)
 	cfg.NoLegacyTelemetry = true // metrics with a peer in their name also exist with a label
 	cfg.HeartbeatTimeout, cfg.ElectionTimeout = c.HeartbeatTimeout, c.ElectionTimeout
-	cfg.LeaderLeaseTimeout = leaseOf(c.HeartbeatTimeout)
+	cfg.LeaderLeaseTimeout = c.HeartbeatTimeout // the most that Raft accepts; see setLease
 	// Followers learn of commits sooner; see commits.go. After this time Raft also resends
 	// what did not arrive.
 	cfg.CommitTimeout = 100 * time.Millisecond
@@ -141,6 +142,7 @@ func (g *Group) Start(tasks *task.Group) {
 	tasks.Go(g.spreadCommits)
 	tasks.Go(g.watchLeader)
 	tasks.Go(g.watchPauses)
+	tasks.Go(g.excusePauses)
 	tasks.Go(g.runAutopilot)
 	tasks.Every(time.Second, g.unstickCandidate)
 }

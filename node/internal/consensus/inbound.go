@@ -5,6 +5,7 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -29,7 +30,9 @@ type inbound struct {
 
 	heartbeats heartbeats
 	commits    commits
-	voteTerm   atomic.Uint64 // the latest term in which another node asked for a vote
+	backlog    backlog
+	contact    atomic.Pointer[contact] // see excusePauses
+	voteTerm   atomic.Uint64           // the latest term in which another node asked for a vote
 
 	ordering task.Mutex // held until Raft has taken a message; guards last
 	last     lastAppend
@@ -57,11 +60,13 @@ func (l storedLog) term(index uint64) (uint64, bool) {
 }
 
 func newInbound(self raft.RPCHeader, term func() uint64, log logView, conflict func(term, index uint64)) *inbound {
-	return &inbound{
+	f := &inbound{
 		out: make(chan raft.RPC), stop: make(chan struct{}), log: log, conflict: conflict, ordering: task.NewMutex(),
 		heartbeats: heartbeats{self: self, term: term, arrived: make(chan struct{}, 1)},
 		commits:    commits{wanted: make(chan struct{}, 1)},
 	}
+	f.backlog.resume = func() { task.Signal(f.commits.wanted) }
+	return f
 }
 
 // run handles the messages of Raft's own transport until close is called.
@@ -86,9 +91,12 @@ func (f *inbound) close() { f.once.Do(func() { close(f.stop) }) }
 // receive handles one message, and may be called concurrently. Raft answers what is passed on to
 // it. Everything else is answered here.
 func (f *inbound) receive(rpc raft.RPC) {
-	if q, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && isHeartbeat(q) {
-		f.heartbeats.receive(rpc, q)
-		return
+	if q, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
+		f.contact.Store(&contact{q.RPCHeader, q.Term, time.Now()})
+		if isHeartbeat(q) {
+			f.heartbeats.receive(rpc, q)
+			return
+		}
 	}
 	f.ordering.Lock()
 	defer f.ordering.Unlock()

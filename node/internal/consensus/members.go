@@ -73,6 +73,7 @@ func (g *Group) Bootstrap(voters []peer.Member) error {
 	}
 	g.terms.bootstrapping.Store(true)
 	defer g.terms.bootstrapping.Store(false)
+	defer g.timeouts.validLease(g.raft)()
 	return g.raft.BootstrapCluster(c).Error()
 }
 

@@ -40,6 +40,7 @@ type Snapshot interface {
 type adapter struct {
 	machine StateMachine
 	dir     *store.Dir
+	backlog *backlog
 }
 
 // Apply implements raft.FSM. A leader's log may still be syncing the entry; see
@@ -50,6 +51,8 @@ func (a *adapter) Apply(l *raft.Log) any {
 		a.machine.Fail(err)
 		return err
 	}
+	a.backlog.begin(l.Index)
+	defer a.backlog.end(l.Index)
 	return a.machine.Apply(l.Index, l.Data)
 }
 
@@ -103,6 +106,6 @@ func (g *Group) Snapshot(trailing uint64) error {
 func Recover(cfg Config, m StateMachine) error {
 	self := raft.Server{ID: cfg.Dir.RaftID(), Address: raft.ServerAddress(cfg.Addr)}
 	_, encoder := raft.NewInmemTransport(self.Address) // it only encodes addresses
-	return raft.RecoverCluster(raftConfig(cfg), &adapter{m, cfg.Dir}, cfg.Dir.Log(), cfg.Dir.Stable(), cfg.Dir.Snapshots(),
+	return raft.RecoverCluster(raftConfig(cfg), &adapter{m, cfg.Dir, &backlog{}}, cfg.Dir.Log(), cfg.Dir.Stable(), cfg.Dir.Snapshots(),
 		encoder, raft.Configuration{Servers: []raft.Server{self}})
 }

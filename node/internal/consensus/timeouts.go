@@ -5,12 +5,12 @@ import (
 	"errors"
 	"reflect"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/tick"
 )
 
@@ -61,7 +61,7 @@ type timeouts struct {
 	most                time.Duration // that they are raised to
 	pause               atomic.Int64  // the usual pause of this process
 	others              atomic.Int64  // on the leader: the longest timeout among the voters that it needs
-	reloading           sync.Mutex
+	reloading           task.HotMutex
 }
 
 // own returns the heartbeat timeout that this node's own pauses call for. It grows in steps, so
@@ -97,22 +97,37 @@ func (t *timeouts) reload(r *raft.Raft, change func(*raft.ReloadableConfig)) err
 	change(&c)
 	c.HeartbeatTimeout = t.now()
 	c.ElectionTimeout = max(t.election, c.HeartbeatTimeout)
-	setLease(r, leaseOf(min(before, c.HeartbeatTimeout))) // Raft refuses a lease longer than HeartbeatTimeout
-	if err := r.ReloadConfig(c); err != nil {
-		return err
+	defer setLease(r, leaseOf(c.HeartbeatTimeout))
+	if c.HeartbeatTimeout < before { // only ReloadConfig resets Raft's timers
+		setLease(r, c.HeartbeatTimeout) // it refuses a longer one
+		return r.ReloadConfig(c)
 	}
-	setLease(r, leaseOf(c.HeartbeatTimeout))
+	// A short lease, even for a moment, could depose a leader that has just woken from a pause.
+	editConfig(r, func(to *raft.Config) {
+		to.HeartbeatTimeout, to.ElectionTimeout, to.TrailingLogs = c.HeartbeatTimeout, c.ElectionTimeout, c.TrailingLogs
+	})
 	return nil
 }
 
-// leaseOf returns how long a leader leads without reaching a majority: less than the others wait
-// before they elect another.
-func leaseOf(heartbeat time.Duration) time.Duration { return heartbeat * 2 / 3 }
+// validLease gives Raft a lease that passes its checks, until restore is called.
+func (t *timeouts) validLease(r *raft.Raft) (restore func()) {
+	t.reloading.Lock()
+	heartbeat := r.ReloadableConfig().HeartbeatTimeout
+	setLease(r, heartbeat)
+	return func() {
+		setLease(r, leaseOf(heartbeat))
+		t.reloading.Unlock()
+	}
+}
+
+// leaseOf returns how long a leader leads without reaching a majority. Raft checks that as soon as
+// it wakes from a pause, so it has to cover any pause that the followers excuse.
+func leaseOf(heartbeat time.Duration) time.Duration { return heartbeat + pauseGrace }
 
 // configField is the private field of raft.Raft that holds its raft.Config.
 const configField = "conf"
 
-// checkLeaseField fails the start if setLease does not fit the version of the library.
+// checkLeaseField fails the start if editConfig does not fit the version of the library.
 func checkLeaseField() error {
 	if f, ok := reflect.TypeFor[raft.Raft]().FieldByName(configField); !ok || f.Type != reflect.TypeFor[atomic.Value]() {
 		return errors.New("this build has a version of hashicorp/raft that keeps its configuration elsewhere")
@@ -120,17 +135,18 @@ func checkLeaseField() error {
 	return nil
 }
 
-func configOf(r *raft.Raft) *atomic.Value {
-	return (*atomic.Value)(reflect.ValueOf(r).Elem().FieldByName(configField).Addr().UnsafePointer())
+// editConfig changes Raft's configuration without its checks.
+func editConfig(r *raft.Raft, edit func(*raft.Config)) {
+	conf := (*atomic.Value)(reflect.ValueOf(r).Elem().FieldByName(configField).Addr().UnsafePointer())
+	c := conf.Load().(raft.Config)
+	edit(&c)
+	conf.Store(c)
 }
 
 // setLease changes LeaderLeaseTimeout, which Raft reads at each check. ReloadConfig cannot change
-// it, and a leader that pauses for longer would step down each time it wakes.
+// it, and Raft accepts none that is longer than HeartbeatTimeout.
 func setLease(r *raft.Raft, lease time.Duration) {
-	conf := configOf(r)
-	c := conf.Load().(raft.Config)
-	c.LeaderLeaseTimeout = lease
-	conf.Store(c)
+	editConfig(r, func(c *raft.Config) { c.LeaderLeaseTimeout = lease })
 }
 
 // HeartbeatTimeout returns how long this node now waits for a silent leader.

@@ -90,7 +90,8 @@ func (g *Group) Successor(ctx context.Context, to string) (Successor, error) {
 	return slices.MaxFunc(able, compareSuccessors), nil
 }
 
-// compareSuccessors prefers disk space, then the longer log, then the faster disk.
+// compareSuccessors prefers disk space, then a node that is not in a long entry, then the longer
+// log, then the faster disk.
 func compareSuccessors(x, y Successor) int {
 	a, b := x.Status, y.Status
 	switch {
@@ -99,7 +100,8 @@ func compareSuccessors(x, y Successor) int {
 	case b.DiskFull && !a.DiskFull:
 		return 1
 	}
-	return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex), cmp.Compare(b.Sync, a.Sync))
+	return cmp.Or(cmp.Compare(min(b.BusyMillis, 1), min(a.BusyMillis, 1)),
+		cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex), cmp.Compare(b.Sync, a.Sync))
 }
 
 // awaitSuccessor waits until the successor lacks at most so many entries.

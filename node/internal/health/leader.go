@@ -21,7 +21,7 @@ const (
 // checkLeader gives up the leadership if another node would do better. An unhealthy follower is
 // only not ready, but an unhealthy leader holds up all writes.
 func (m *Monitor) checkLeader(ctx context.Context) {
-	if m.cfg.Store.Busy() >= hangTimeout || m.watchdog.troubles().refused >= hangTimeout {
+	if t := m.watchdog.troubles(); m.cfg.Store.Busy() >= hangTimeout || t.refused >= hangTimeout || t.stalled >= stallTimeout {
 		m.resign(ctx)
 	} else {
 		m.handOverIfSlow(ctx)

@@ -33,6 +33,7 @@ type Group interface {
 type Replica interface {
 	Applied() uint64
 	Applying() bool
+	Delayed() bool
 	Restoring() bool
 	Refused() bool
 	Lag(context.Context) (uint64, error)
@@ -74,6 +75,7 @@ type Config struct {
 type Monitor struct {
 	cfg      Config
 	lag      atomic.Pointer[lag]
+	inStep   atomic.Pointer[time.Time] // when CaughtUp last was true
 	watchdog watchdog
 	short    atomic.Bool // see ShortOfSpace
 

@@ -60,6 +60,7 @@ func (n *fakeNode) Self() (peer.Member, bool)        { return n.Members()[0], tr
 func (n *fakeNode) OtherLeader() (peer.Member, bool) { return n.Members()[1], !n.Leads() }
 func (n *fakeNode) Applied() uint64                  { return 1 }
 func (n *fakeNode) Applying() bool                   { return n.get().applying }
+func (n *fakeNode) Delayed() bool                    { return n.get().applying }
 func (n *fakeNode) Restoring() bool                  { return false }
 func (n *fakeNode) Refused() bool                    { return n.get().refused }
 func (n *fakeNode) Fault() error                     { return n.get().fault }
@@ -125,14 +126,15 @@ func TestRestarts(t *testing.T) {
 		facts            facts
 		problem, restart string
 	}{
-		"healthy":              {facts{}, "", ""},
-		"stalled":              {facts{lag: 5}, "nothing was applied for", "the leader is 5 entries ahead"},
-		"in a long entry":      {facts{lag: 5, applying: true}, "", ""},
-		"stalled, disk full":   {facts{lag: 5, full: true, fault: broken}, "nothing was applied for", ""},
-		"log fails":            {facts{fault: broken}, "the log cannot be stored", "I/O error"},
-		"proposals refused":    {facts{leads: true, refused: true}, "raft refuses", "raft has refused"},
-		"refused on follower":  {facts{refused: true}, "", ""},
-		"follower's disk hung": {facts{busy: time.Minute}, "the disk has not stored", ""},
+		"healthy":                 {facts{}, "", ""},
+		"stalled":                 {facts{lag: 5}, "nothing was applied for", "the leader is 5 entries ahead"},
+		"in a long entry":         {facts{lag: 5, applying: true}, "", ""},
+		"stalled, disk full":      {facts{lag: 5, full: true, fault: broken}, "nothing was applied for", ""},
+		"log fails":               {facts{fault: broken}, "the log cannot be stored", "I/O error"},
+		"proposals refused":       {facts{leads: true, refused: true}, "raft refuses", "raft has refused"},
+		"refused while replaying": {facts{leads: true, refused: true, applying: true}, "", ""},
+		"refused on follower":     {facts{refused: true}, "", ""},
+		"follower's disk hung":    {facts{busy: time.Minute}, "the disk has not stored", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			monitored(t, c.facts, func(t *testing.T, n *fakeNode) {

@@ -67,14 +67,15 @@ func (w *watchdog) troubles() troubles {
 	return w.lasted
 }
 
-// observeProgress feeds the watchdog. A long entry or a snapshot is work, not a stall.
+// observeProgress feeds the watchdog. A long entry that advances, or a snapshot, is work and not
+// a stall. A new leader takes no proposals while it works through such entries.
 func (m *Monitor) observeProgress() {
 	r, store := m.cfg.Replica, m.cfg.Store
 	entries, known := m.Lag()
 	m.watchdog.observe(sample{
 		applied:  r.Applied(),
 		behind:   known && entries > 0 && !r.Applying() && !r.Restoring() && !store.Snapshotting(),
-		refused:  m.cfg.Group.Leads() && r.Refused(),
+		refused:  m.cfg.Group.Leads() && r.Refused() && !r.Applying(),
 		failing:  store.Fault() != nil,
 		diskFull: m.cfg.Disk.Full(),
 	})

@@ -25,6 +25,10 @@ type Host struct {
 	Gossip func(ip string, port int) (memberlist.NodeAwareTransport, error)
 	// Observer is told what the node stores. It may be nil.
 	Observer Observer
+	// Compute simulates the CPU time of a log entry, or of a read that may be long, by blocking. It
+	// gets the entry's bytes or the read's first argument. Unless it simulates a hang it calls
+	// progress now and then, which may panic. It may be nil.
+	Compute func(input []byte, progress func(steps int))
 	// Shared says that the node is one of many in its process. It then neither measures nor
 	// tunes the process's memory, and opens no Unix socket.
 	Shared bool

@@ -20,6 +20,7 @@ type Status struct {
 	server.Member
 	Skipped   []uint64 // indexes of the entries that its state leaves out
 	Applying  bool     // it is applying an entry now
+	Delayed   bool     // a long entry, there or on a node that it depends on, holds up its clients
 	LastIndex uint64   // of its log
 	LastTerm  uint64
 	Contact   int64         // milliseconds since it heard from its leader; -1 for never

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/store"
@@ -28,12 +30,14 @@ type machine struct {
 	dispatcher *waiting.Dispatcher    // has the blocked clients of all nodes, on the leader
 	streams    *waiting.StreamWaiters // this node's clients in XREAD
 	panicked   func(fsm.Panic)        // events.Panicked, kept so that no read allocates it
+	reported   func(steps int)        // activity.report, likewise
 
-	mu       sync.RWMutex // guards what follows
-	state    *fsm.State
-	broken   bool          // nothing more may be applied or read
-	settings *fsm.Settings // as last published
-	users    *acl.Users    // as last published
+	mu        stateLock // guards what follows
+	state     *fsm.State
+	broken    bool          // nothing more may be applied or read
+	settings  *fsm.Settings // as last published
+	users     *acl.Users    // as last published
+	abandoned bool          // the entry at hand, because the node stops
 
 	// These can be read while an entry is applied, which may take long.
 	applied   watermark
@@ -43,8 +47,10 @@ type machine struct {
 	skipped   atomic.Pointer[[]uint64]
 	entries   atomic.Uint64
 	saved     atomic.Uint64 // how many of the state's changes the newest snapshot holds
-	applying  atomic.Bool
+	activity  activity
 	restoring atomic.Bool
+	summaryMu sync.Mutex
+	summary   Summary
 }
 
 // A machineConfig is what a machine needs. Only events is required.
@@ -53,6 +59,7 @@ type machineConfig struct {
 	clock    *clock.Clock
 	events   StateEvents
 	observer Observer
+	log      *slog.Logger
 	stop     <-chan struct{} // closed when the node stops
 	// replayed is the last index that the log had at the start. What entries up to there publish
 	// is old.
@@ -63,11 +70,19 @@ type machineConfig struct {
 	// saveLevel makes the cluster's level durable, so that older versions refuse the directory.
 	saveLevel func(level uint64) error
 	wake      func(ctx context.Context, addr string, w waiting.Wakeups) error
+	// committed hears the seed of each entry before it is applied.
+	committed func(seed uint64)
+	compute   func(input []byte, progress func(steps int)) // see Config.Compute
 }
 
 func newMachine(cfg machineConfig) *machine {
-	m := &machine{machineConfig: cfg, state: fsm.NewState(), panicked: cfg.events.Panicked}
+	m := &machine{machineConfig: cfg, mu: newStateLock(), state: fsm.NewState(), panicked: cfg.events.Panicked}
+	m.activity.base, m.reported = time.Now(), m.activity.report
+	m.state.OnProgress(m.progress)
 	m.applied.stop = cfg.stop
+	if m.log == nil {
+		m.log = slog.New(slog.DiscardHandler)
+	}
 	if m.observer == nil {
 		m.observer = noObserver{}
 	}
@@ -102,12 +117,22 @@ func (m *machine) fail(err error) {
 // Apply implements consensus.StateMachine. It returns a []fsm.Result, or an error if the node
 // cannot go on.
 func (m *machine) Apply(index uint64, data []byte) any {
-	began := time.Now()
-	m.applying.Store(true)
-	defer m.applying.Store(false)
+	m.activity.begin()
 	e, err := fsm.DecodeEntry(data)
+	if err == nil && m.committed != nil {
+		m.committed(e.Seed)
+	}
 	result, signals := m.apply(index, data, e, err)
-	m.events.Applied(time.Since(began))
+	took := m.activity.end()
+	if _, failed := result.(error); failed {
+		return result
+	}
+	m.events.Applied(took)
+	if took >= LongEntry {
+		m.view(func(*fsm.State) {
+			m.log.Warn("applied a long log entry", "index", index, "took", took, "commands", m.names(e))
+		})
+	}
 	if m.dispatcher.Len() > 0 {
 		m.dispatcher.Applied(e.Batches, signals)
 	}
@@ -134,7 +159,11 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	m.state.Count(m.self)
 	var results []fsm.Result
 	if err == nil {
-		results, err = m.execute(index, e)
+		results, err = m.execute(index, data, e)
+	}
+	if m.abandoned {
+		m.broken = true
+		return errStopping, nil
 	}
 	if err == nil {
 		err = m.persistLevel(m.state)
@@ -154,24 +183,62 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 var errCrashLoop = errors.New("this process has ended twice while it applied this entry, and does not try again")
 
 // execute applies an entry, or skips it.
-func (m *machine) execute(index uint64, e fsm.Entry) ([]fsm.Result, error) {
+func (m *machine) execute(index uint64, data []byte, e fsm.Entry) ([]fsm.Result, error) {
 	if slices.Contains(m.skip, uint(index)) {
 		return m.state.Skip(index, e)
 	}
 	if m.inProgress == nil {
-		return m.state.Apply(index, e)
+		return m.run(index, data, e)
+	}
+	if m.inProgress.Suspect(index) {
+		m.log.Error("this node has died more than once in a long log entry, and tries again; if it was not killed from outside, "+
+			"and all nodes die there, give them more memory, or start ALL of them with --skip-entry", "index", index, "commands", m.names(e))
 	}
 	if !m.inProgress.Begin(index) {
-		var names []string
-		for i := range e.Batches {
-			names = append(names, m.state.Names(&e.Batches[i])...)
-		}
 		return nil, fmt.Errorf("%w; its commands are %s. Every node that applies it will end so. Start ALL nodes of the cluster with --skip-entry %d: "+
-			"they leave it out, its clients get an error, and nothing else is lost", errCrashLoop, strings.Join(names, ", "), index)
+			"they leave it out, its clients get an error, and nothing else is lost", errCrashLoop, m.names(e), index)
 	}
-	results, err := m.state.Apply(index, e)
+	results, err := m.run(index, data, e)
 	m.inProgress.End(index)
 	return results, err
+}
+
+// run has the state apply an entry. The results mean nothing if the entry was abandoned.
+func (m *machine) run(index uint64, data []byte, e fsm.Entry) ([]fsm.Result, error) {
+	defer func() {
+		if m.abandoned {
+			_ = recover() // progress's panic, unless the state has caught it
+		}
+	}()
+	if m.compute != nil {
+		m.compute(data, m.progress)
+	}
+	return m.state.Apply(index, e)
+}
+
+// progress is called by long commands, under mu. A node that stops does not wait for them: the
+// panic ends the command, the state is never used again, and the next process replays the entry.
+func (m *machine) progress(steps int) {
+	select {
+	case <-m.stop:
+		m.abandoned = true
+		panic(errStopping)
+	default:
+	}
+	m.activity.report(steps)
+	if m.inProgress != nil {
+		m.inProgress.Long()
+	}
+}
+
+// names lists an entry's commands, for operators. The caller holds mu.
+func (m *machine) names(e fsm.Entry) string {
+	var names []string
+	for i := range e.Batches {
+		names = append(names, m.state.Names(&e.Batches[i])...)
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ", ")
 }
 
 // persistLevel makes the level of a state durable before anybody sees that state.
@@ -189,7 +256,11 @@ func (m *machine) persistLevel(s *fsm.State) error {
 func (m *machine) copyFacts() {
 	m.level.Store(m.state.Level())
 	m.time.Store(m.state.Now())
-	m.bytes.Store(m.state.Bytes())
+	summary := summarize(m.state)
+	m.bytes.Store(summary.Bytes)
+	m.summaryMu.Lock()
+	m.summary = summary
+	m.summaryMu.Unlock()
 	if skipped := m.state.Skipped(); skipped != nil {
 		m.skipped.Store(&skipped)
 	}
@@ -225,6 +296,7 @@ func (m *machine) Restore(r io.Reader) error {
 	if err := m.persistLevel(state); err != nil {
 		return err
 	}
+	state.OnProgress(m.progress)
 	m.mu.Lock()
 	m.state = state
 	m.observer.Restored(state)
@@ -253,12 +325,20 @@ func (m *machine) freeze() (frozen *fsm.Frozen, changes uint64, err error) {
 // read answers a request from the state as it is. Seen runs before the lock is released, so CLIENT
 // TRACKING knows of the read before an entry can change the keys.
 func (m *machine) read(r fsm.Request) (resp.Value, error) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
+	if r.Command.Flags&spec.Fast != 0 {
+		m.mu.RLock()
+		defer m.mu.RUnlock()
+	} else {
+		m.mu.RLockLong()
+		defer m.mu.RUnlockLong()
+		if m.compute != nil && len(r.Args) > 1 {
+			m.compute(r.Args[1], m.reported)
+		}
+	}
 	if m.broken {
 		return resp.Nil, errBroken
 	}
-	r.Faulty = m.panicked
+	r.Faulty, r.Progress = m.panicked, m.reported
 	if r.Seen != nil {
 		defer r.Seen()
 	}

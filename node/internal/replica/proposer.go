@@ -46,6 +46,7 @@ type proposerConfig struct {
 	leaders    *lead.Tracker
 	dispatcher *waiting.Dispatcher // hears of pushes early
 	timing     Timing
+	delay      *delay
 	send       sendFunc
 	level      func() uint64 // the cluster's
 	// works reports whether a leader answers, and is applying entries or has applied some since
@@ -86,7 +87,7 @@ func newProposer(cfg proposerConfig) *proposer {
 
 // hopeless reports whether to refuse a write that has waited since then, for Hold or longer.
 func (p *proposer) hopeless(since time.Time) bool {
-	return p.stalled.Load() && p.timing.overdue(p.leaders, since)
+	return p.stalled.Load() && p.timing.overdue(p.leaders, p.delay.start(since))
 }
 
 // write has a group applied; see server.Data.
@@ -107,12 +108,17 @@ func (p *proposer) reserve(ctx context.Context, size int64) error {
 	if p.space.TryAcquire(size) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.timing.Hold)
-	defer cancel()
-	if p.space.Acquire(ctx, size) != nil {
-		return server.ErrNoLeader
+	for began := time.Now(); ; {
+		soon, cancel := context.WithDeadline(ctx, p.delay.start(began).Add(p.timing.Hold))
+		err := p.space.Acquire(soon, size)
+		cancel()
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil || time.Since(p.delay.start(began)) >= p.timing.Hold {
+			return server.ErrNoLeader
+		}
 	}
-	return nil
 }
 
 // submit queues a group that fits into a batch, and waits for its replies.
@@ -193,6 +199,7 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 		case !errors.Is(err, consensus.ErrNotProposed):
 			hold, giveUp = p.timing.HoldSent, server.ErrUnknown
 		}
+		began = p.delay.start(began)
 		if ctx.Err() == nil && time.Since(began) >= hold && giveUp == server.ErrUnknown && !errors.Is(err, errFull) && p.leaderWorks(ctx) {
 			began = time.Now() // the entry is long, or many are ahead of it
 			continue

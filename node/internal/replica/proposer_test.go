@@ -49,7 +49,7 @@ func scripted(t *testing.T, f func(t *testing.T, s *script)) {
 		ctx, cancel := context.WithCancel(context.Background())
 		s.stop = cancel
 		s.proposer = newProposer(proposerConfig{
-			origin: fsm.Origin{ID: 7, Life: 1}, leaders: lead.NewTracker(), timing: timing, send: s.answer,
+			origin: fsm.Origin{ID: 7, Life: 1}, leaders: lead.NewTracker(), timing: timing, delay: &delay{}, send: s.answer,
 			dispatcher: waiting.NewDispatcher(waiting.DispatcherConfig{}),
 			level:      func() uint64 { return fsm.NewestLevel },
 			works:      func(context.Context, lead.Leader) bool { return false },

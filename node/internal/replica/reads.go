@@ -64,6 +64,7 @@ type reader struct {
 	hurry   func() // consensus.Group.HurryApply
 	machine *machine
 	timing  Timing
+	delay   *delay
 	points  *readPoints
 	batcher *readBatcher
 
@@ -71,8 +72,8 @@ type reader struct {
 	current      atomic.Bool   // see Replica.Current
 }
 
-func newReader(g *consensus.Group, m *machine, sync *clock.Sync, call peer.Client, router *peer.Router, timing Timing) *reader {
-	r := &reader{leaders: g.Leaders(), hurry: g.HurryApply, machine: m, timing: timing, points: &readPoints{group: g, machine: m, sync: sync, call: call}}
+func newReader(g *consensus.Group, m *machine, sync *clock.Sync, call peer.Client, router *peer.Router, timing Timing, d *delay) *reader {
+	r := &reader{leaders: g.Leaders(), hurry: g.HurryApply, machine: m, timing: timing, delay: d, points: &readPoints{group: g, machine: m, sync: sync, call: call}}
 	r.batcher = &readBatcher{round: r.round, limit: timing.Hold / 2}
 	// With three voters the caller and the leader are a majority, so nobody else is asked.
 	router.HandleInline(peer.CallReadIndex, func() bool { return g.Voters() <= 3 }, r.points.serve)
@@ -99,10 +100,19 @@ func (r *reader) catchUp(ctx context.Context, linearizable bool) (now int64, err
 	}
 	for hold := r.timing.Hold - time.Since(began); ; hold = r.timing.Hold {
 		now, err = r.tryFor(ctx, hold, linearizable)
-		if err == nil || ctx.Err() != nil || r.timing.overdue(r.leaders, began) {
+		if err == nil || ctx.Err() != nil || r.overdue(began) {
 			return now, err
 		}
 	}
+}
+
+// overdue reports whether to refuse a read. A node that is still replaying its log does not wait
+// for long entries: it answers LOADING, so that clients go elsewhere.
+func (r *reader) overdue(began time.Time) bool {
+	if r.current.Load() {
+		began = r.delay.start(began)
+	}
+	return r.timing.overdue(r.leaders, began)
 }
 
 // tryFor tries again for a duration, since the leader may have died meanwhile.

@@ -32,7 +32,7 @@ func TestReadWaitsForLeader(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := &reader{timing: timing, leaders: lead.NewTracker(), machine: &machine{}}
+				n := &reader{timing: timing, delay: &delay{}, leaders: lead.NewTracker(), machine: &machine{}}
 				n.machine.applied.advance(7)
 				n.leaders.Set(dead)
 				n.batcher = &readBatcher{limit: timing.Hold / 2, round: func(ctx context.Context) (readPoint, error) {

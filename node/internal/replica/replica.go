@@ -16,7 +16,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Config is what a Replica needs. All fields but Observer and SkipEntries are required.
+// Config is what a Replica needs. All fields but Observer, Compute and SkipEntries are required.
 type Config struct {
 	// Consensus also has the replica's directory, log and way to other nodes.
 	Consensus consensus.Config
@@ -24,6 +24,7 @@ type Config struct {
 	Clock     *clock.Clock
 	Events    Events
 	Observer  Observer
+	Compute   func(input []byte, progress func(steps int)) // see host.Host
 
 	Timing        Timing
 	SkipEntries   []uint // indexes of log entries that an operator has all nodes leave out
@@ -37,11 +38,12 @@ type Config struct {
 // Timing says how long clients are held while the cluster cannot answer them; see node.Timing.
 type Timing struct{ Hold, HoldBehind, HoldSent time.Duration }
 
-// overdue reports whether to refuse what has waited since then, for Hold or longer: nobody leads,
-// or there is a leader that has not helped for a long time.
+// overdue reports whether to refuse what has waited since then: for Hold if nobody leads, or for
+// HoldBehind if there is a leader that does not help.
 func (t Timing) overdue(l *lead.Tracker, since time.Time) bool {
 	now, _ := l.Current()
-	return now == (lead.Leader{}) || time.Since(since) >= t.HoldBehind
+	waited := time.Since(since)
+	return now == (lead.Leader{}) && waited >= t.Hold || waited >= t.HoldBehind
 }
 
 // A Replica is this node's copy of one replicated group. Its methods may be called concurrently.
@@ -62,6 +64,8 @@ type Replica struct {
 	blocking  *Blocking
 	snapshots *snapshotter
 
+	delay         delay
+	inFlight      inFlight
 	leaderApplied atomic.Uint64 // what the leader had applied when it was last asked
 }
 
@@ -78,19 +82,20 @@ func Open(cfg Config) (*Replica, error) {
 	r.machine = newMachine(machineConfig{
 		self: r.origin, clock: cfg.Clock, events: cfg.Events, observer: cfg.Observer, stop: cfg.Tasks.Context().Done(),
 		replayed: replayed, skip: cfg.SkipEntries, inProgress: c.Dir.Applying(),
-		saveLevel: c.Dir.SetLevel, wake: r.blocking.sendWakeups,
+		saveLevel: c.Dir.SetLevel, wake: r.blocking.sendWakeups, log: c.Log, compute: cfg.Compute,
+		committed: r.inFlight.committed,
 	})
 	if r.group, err = consensus.Open(c, r.machine); err != nil {
 		return nil, err
 	}
 	r.leaders = r.group.Leaders()
 	r.sync = clock.NewSync(clock.SyncConfig{Clock: cfg.Clock, Group: r.group, Call: c.Call, Router: c.Router, State: r.machine.time.Load})
-	r.sequencer = newSequencer(sequencerConfig{log: r.group, clock: r.sync, room: c.Dir.Room, proposed: cfg.Events.Proposed})
-	r.reader = newReader(r.group, r.machine, r.sync, c.Call, c.Router, cfg.Timing)
+	r.sequencer = newSequencer(sequencerConfig{log: r.group, clock: r.sync, room: c.Dir.Room, proposed: cfg.Events.Proposed, inFlight: &r.inFlight})
+	r.reader = newReader(r.group, r.machine, r.sync, c.Call, c.Router, cfg.Timing, &r.delay)
 	r.forwarder = &forwarder{group: r.group, machine: r.machine, sequencer: r.sequencer, await: r.reader.awaitApplied, call: c.Call, log: c.Log}
 	r.forwarder.register(c.Router)
 	r.proposer = newProposer(proposerConfig{
-		origin: r.origin, leaders: r.leaders, dispatcher: r.machine.dispatcher, timing: cfg.Timing,
+		origin: r.origin, leaders: r.leaders, dispatcher: r.machine.dispatcher, timing: cfg.Timing, delay: &r.delay,
 		send: r.forwarder.send, works: r.leaderWorks, level: r.machine.Level,
 	})
 	r.blocking.open(r.origin, r.group, r.machine, c.Router)
@@ -125,6 +130,7 @@ func (r *Replica) Start() {
 	tasks.Go(r.proposer.run)
 	tasks.Go(func(ctx context.Context) { r.group.WhileLeading(ctx, r.lead) })
 	tasks.Every(200*time.Millisecond, r.snapshots.takeIfDue)
+	tasks.Every(delayPeriod, (&delayWatcher{Replica: r}).check)
 	tasks.Every(500*time.Millisecond, r.returnLostPops)
 	tasks.Every(time.Second, r.proposeMaxMemory)
 	tasks.Every(time.Second, r.compareSkipped)
@@ -169,7 +175,7 @@ func internalCommand(name string, words []string) *fsm.Group {
 // leaderWorks reports whether the leader answers, and is applying an entry or has applied one
 // since it was last asked.
 func (r *Replica) leaderWorks(ctx context.Context, to lead.Leader) bool {
-	s := peer.Status{Applying: r.machine.applying.Load()}
+	s := peer.Status{Applying: r.Applying()}
 	s.Applied = r.Applied()
 	if string(to.ID) != r.group.ID() {
 		var err error

@@ -38,6 +38,7 @@ type sequencer struct {
 type sequencerConfig struct {
 	log      proposalLog
 	clock    stamper
+	inFlight *inFlight
 	room     func(bytes int) error    // whether the disk has space for an entry
 	proposed func(batches, bytes int) // called for each entry that was applied
 }
@@ -52,6 +53,22 @@ type proposalLog interface {
 type stamper interface {
 	Stamp() (now int64, ok bool)
 	Committed()
+}
+
+// An inFlight lets the clock know that the leader's entry is committed before it is applied. Until
+// then readers get the entry's time, so during a long entry no key would expire for them.
+type inFlight struct{ entry atomic.Pointer[stampedEntry] }
+
+type stampedEntry struct {
+	seed  uint64 // random, so it identifies the entry
+	clock stamper
+}
+
+// committed is called for each entry that is about to be applied.
+func (f *inFlight) committed(seed uint64) {
+	if e := f.entry.Load(); e != nil && e.seed == seed && f.entry.CompareAndSwap(e, nil) {
+		e.clock.Committed()
+	}
 }
 
 // A proposal is a batch on its way into the log. Without a batch it asks for an empty entry, which
@@ -158,6 +175,7 @@ func (s *sequencer) propose(ps []*proposal) {
 			return nil, consensus.ErrNotProposed
 		}
 		e.Time, e.Seed = now, rand.Uint64()
+		s.inFlight.entry.Store(&stampedEntry{e.Seed, s.clock})
 		data = e.Append(nil)
 		// Empty entries are let through, since a new leader needs one.
 		if len(e.Batches) > 0 && s.room(len(data)) != nil {
@@ -165,6 +183,7 @@ func (s *sequencer) propose(ps []*proposal) {
 		}
 		return data, nil
 	})
+	s.inFlight.entry.Store(nil)
 	if err != errFull {
 		s.refused.Store(errors.Is(err, consensus.ErrNotProposed) && s.log.Leads())
 	}

@@ -42,7 +42,8 @@ func onBench(t *testing.T, leads bool, f func(*testing.T, *bench)) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &bench{machine: newTestMachine(func(err error) { t.Error(err) }), leads: leads, gate: make(chan struct{})}
 		b.sequencer = newSequencer(sequencerConfig{
-			log: b, clock: b, room: func(int) error { return nil },
+			inFlight: &inFlight{},
+			log:      b, clock: b, room: func(int) error { return nil },
 			proposed: func(batches, _ int) { b.entries = append(b.entries, batches) },
 		})
 		ctx, cancel := context.WithCancel(t.Context())

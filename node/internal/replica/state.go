@@ -17,8 +17,11 @@ func (r *Replica) Level() uint64 { return r.machine.Level() }
 // Applied returns the index of the last entry that the state holds.
 func (r *Replica) Applied() uint64 { return r.machine.applied.load() }
 
-// Applying reports whether an entry is being applied.
-func (r *Replica) Applying() bool { return r.machine.applying.Load() }
+// Applying reports whether an entry is being applied, and advances.
+func (r *Replica) Applying() bool {
+	_, ok := r.machine.activity.advancing()
+	return ok
+}
 
 // Restoring reports whether a snapshot is being loaded.
 func (r *Replica) Restoring() bool { return r.machine.restoring.Load() }
@@ -56,12 +59,6 @@ func (r *Replica) Locked(f func(*fsm.State)) {
 
 // Peek answers a read from the state as it is, however far behind.
 func (r *Replica) Peek(q fsm.Request) (resp.Value, error) { return r.machine.read(q) }
-
-// Unsaved returns how many changes the newest snapshot lacks.
-func (r *Replica) Unsaved() (n uint64) {
-	r.View(func(s *fsm.State) { n = s.Changes() - min(s.Changes(), r.machine.saved.Load()) })
-	return n
-}
 
 // Freeze returns a view of the state that later entries do not change.
 func (r *Replica) Freeze() (*fsm.Frozen, error) {

@@ -2,9 +2,11 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"strings"
 	"time"
 
@@ -91,6 +93,9 @@ func (c *client) doWithin(timeout time.Duration, commands ...command) (reply res
 	c.trace.add(kindCall, c.name, "at %s since %.6f: %.40s -> %v", c.node, began.Seconds(), commands, text)
 	if result != done {
 		c.close()
+		if c.scenario.Harmless && !errors.Is(err, os.ErrDeadlineExceeded) {
+			c.trace.violate("a client is refused or cut off: %.40s at %s: %v", commands, c.node, text)
+		}
 	}
 	return reply, result
 }

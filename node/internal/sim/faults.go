@@ -43,13 +43,15 @@ var faults = []struct {
 	{"remove", (*fault).remove},
 	{"grow", (*fault).grow},
 	{"new-disk", (*fault).newDisk},
+	{"long-entry", (*fault).longEntry},
 }
 
 // A nemesis injects the faults of a scenario. They overlap.
 type nemesis struct {
 	*cluster
-	skewed   atomic.Bool // a clock has been wrong
-	changing sync.Mutex  // held during a change of the members; only tried
+	skewed    atomic.Bool // a clock has been wrong
+	changing  sync.Mutex  // held during a change of the members; only tried
+	computing sync.Mutex  // held during a long entry; only tried
 }
 
 // A fault is one that is being injected.

@@ -50,8 +50,12 @@ type run struct {
 // Run runs the scenario of a seed, and writes its trace. Call it in a bubble of testing/synctest;
 // see virtual.Run.
 func Run(seed uint64, out io.Writer) Result {
-	r := &run{rand: rand.New(rand.NewPCG(seed, 0))}
-	s, trace := drawScenario(r.rand), newTrace(out)
+	random := rand.New(rand.NewPCG(seed, 0))
+	return runScenario(seed, drawScenario(random), random, out)
+}
+
+func runScenario(seed uint64, s scenario, random *rand.Rand, out io.Writer) Result {
+	r, trace := &run{rand: random}, newTrace(out)
 	trace.add(kindRun, "", "seed %d: %+v", seed, s)
 
 	ctx, stop := context.WithCancel(context.Background())
@@ -99,6 +103,9 @@ func (r *run) play() {
 	r.trace.add(kindRun, "", "faults begin")
 	faulty, cancel := context.WithTimeout(r.ctx, r.scenario.FaultsFor)
 	defer cancel()
+	if r.scenario.Harmless {
+		r.tasks.Go(func() { r.undisturbed(faulty) })
+	}
 	r.nemesis.run(faulty, fork(r.rand))
 	r.trace.add(kindRun, "", "all faults are over")
 

@@ -26,6 +26,7 @@ type scenario struct {
 	FaultEvery time.Duration // the mean time from one fault to the next
 	FaultsFor  time.Duration
 	ColdStart  bool // faults begin before the cluster has formed
+	Harmless   bool // the faults may make clients wait, and must have no other effect
 }
 
 func drawScenario(r *rand.Rand) scenario {

@@ -1,6 +1,10 @@
 package task
 
-import "context"
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+)
 
 // A Mutex is a lock that may be held while its owner waits for the network or the disk. Unlike
 // with a sync.Mutex, a wait for it can be cancelled, and lets the virtual time of
@@ -25,3 +29,40 @@ func (m Mutex) LockContext(ctx context.Context) error {
 
 // Unlock releases the lock.
 func (m Mutex) Unlock() { <-m }
+
+// A HotMutex is a lock for hot paths whose owner now and then waits for long. Like a sync.Mutex it
+// has a usable zero value, and a running goroutine may take it ahead of those that wait. Like a
+// Mutex it lets virtual time advance.
+type HotMutex struct {
+	held    atomic.Bool
+	waiting atomic.Int32
+	mu      sync.Mutex // guards freed
+	freed   sync.Cond
+}
+
+// Lock waits for the lock.
+func (m *HotMutex) Lock() {
+	if m.held.CompareAndSwap(false, true) {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.freed.L == nil {
+		m.freed.L = &m.mu
+	}
+	m.waiting.Add(1) // before the next try, so that either it succeeds or Unlock sees the count
+	defer m.waiting.Add(-1)
+	for !m.held.CompareAndSwap(false, true) {
+		m.freed.Wait()
+	}
+}
+
+// Unlock releases the lock.
+func (m *HotMutex) Unlock() {
+	m.held.Store(false)
+	if m.waiting.Load() > 0 {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.freed.Signal()
+	}
+}

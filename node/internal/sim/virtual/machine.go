@@ -16,13 +16,14 @@ import (
 type Machine struct {
 	Name string
 
-	world   *World
-	disk    *memfs.Disk
-	process *Process      // nil if none runs
-	skew    time.Duration // of the clock
-	slow    time.Duration // added to each sync
-	frozen  time.Time     // until then the disk does nothing
-	onDisk  func(memfs.Op, string)
+	world     *World
+	disk      *memfs.Disk
+	process   *Process      // nil if none runs
+	skew      time.Duration // of the clock
+	slow      time.Duration // added to each sync
+	frozen    time.Time     // until then the disk does nothing
+	onDisk    func(memfs.Op, string)
+	onCompute func(input []byte, progress func(steps int))
 }
 
 // A Process has what one node.Open needs from its machine.
@@ -44,7 +45,7 @@ func (m *Machine) Start(observer host.Observer) *Process {
 	}
 	p := &Process{Network: w.Net.Start(m.Name), machine: m, ended: make(chan struct{})}
 	p.Host = &host.Host{
-		FS: m.disk, SegmentSize: w.opts.SegmentSize, Lookup: w.Net.Lookup, Gossip: p.Network.Gossip, Observer: observer, Shared: true,
+		FS: m.disk, SegmentSize: w.opts.SegmentSize, Lookup: w.Net.Lookup, Gossip: p.Network.Gossip, Observer: observer, Shared: true, Compute: p.compute,
 		Listen: func(_, addr string) (net.Listener, error) { return p.Network.Listen(addr) },
 	}
 	m.disk.Hook, m.process = p.access, p
@@ -99,6 +100,27 @@ func (m *Machine) SkewClock(by time.Duration) { m.change(func() { m.skew = by })
 // OnDisk has f called before each access to the disk; nil ends that. It may end the process. It
 // may block at a Sync of a segment or of raft's term, on a channel or in time.Sleep.
 func (m *Machine) OnDisk(f func(op memfs.Op, path string)) { m.change(func() { m.onDisk = f }) }
+
+// OnCompute sets the machine's host.Host.Compute, for all its processes; nil ends that.
+func (m *Machine) OnCompute(f func(input []byte, progress func(steps int))) {
+	m.change(func() { m.onCompute = f })
+}
+
+// Work takes a time, as a long command does. It is for the function given to OnCompute.
+func Work(d time.Duration, progress func(steps int)) {
+	const slice = 100 * time.Millisecond
+	for ; d > 0; d -= slice {
+		progress(1 << 20)
+		time.Sleep(min(d, slice))
+	}
+}
+
+func (p *Process) compute(input []byte, progress func(steps int)) {
+	var f func([]byte, func(int))
+	if p.machine.change(func() { f = p.machine.onCompute }); f != nil {
+		f(input, progress)
+	}
+}
 
 // Clock is for Config.Clock.
 func (p *Process) Clock() (now time.Time) {

@@ -1,0 +1,35 @@
+package replica
+
+import "github.com/trivetdb/trivet/fsm"
+
+// A Summary is the state in figures, as of the last applied entry.
+type Summary struct {
+	Keys, Expiring [fsm.Databases]int
+	Bytes          int64  // see fsm.State.Bytes
+	MaxMemory      uint64 // the limit on Bytes; 0 for none
+	Expired        uint64 // see fsm.State.Expired
+	Overruns       uint64 // see fsm.State.Overruns
+	changes        uint64
+}
+
+func summarize(s *fsm.State) Summary {
+	sum := Summary{Bytes: s.Bytes(), MaxMemory: s.Settings().MaxMemory(), Expired: s.Expired(), Overruns: s.Overruns(), changes: s.Changes()}
+	for db := range fsm.Databases {
+		sum.Keys[db], sum.Expiring[db] = s.Len(db), s.Expiring(db)
+	}
+	return sum
+}
+
+// Summary does not wait for the entry that is being applied, so status and metrics never do.
+func (r *Replica) Summary() Summary {
+	m := r.machine
+	m.summaryMu.Lock()
+	defer m.summaryMu.Unlock()
+	return m.summary
+}
+
+// Unsaved returns how many changes the newest snapshot lacks.
+func (r *Replica) Unsaved() uint64 {
+	changes := r.Summary().changes
+	return changes - min(changes, r.machine.saved.Load())
+}
