@@ -244,17 +244,15 @@ func removeRange(tx *Tx, event string, args [][]byte, kind rangeKind) resp.Value
 	return resp.Int(int64(to - from))
 }
 
-// removeItems removes items, which must exist, from the sorted set at a key, and sends the
-// event.
+// removeItems removes items, which must have successive ranks, from the sorted set at a key, and
+// sends the event.
 func removeItems(tx *Tx, event string, key []byte, items []value.Item) {
 	if len(items) == 0 {
 		return
 	}
 	tx.charge(cost.Times(len(items), cost.Rank))
 	z, _ := change[*value.SortedSet](tx, key, kindZSet)
-	for _, it := range items {
-		z.Remove(it)
-	}
+	z.RemoveRange(items)
 	tx.notify(notifyZSet, event, key)
 	tx.dropEmpty(key)
 	tx.deliver(key, false, nil, items)

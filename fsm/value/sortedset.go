@@ -70,6 +70,22 @@ func (z *SortedSet) Remove(it Item) {
 	z.scores = z.scores.remove(z.epoch, HashBits, HashOf(it.Member), it.Member)
 }
 
+// RemoveRange takes away items of successive ranks, given in either direction. If most of the set
+// goes, as when a scheduler takes all that is due, it is faster to build a set of the rest.
+func (z *SortedSet) RemoveRange(items []Item) {
+	if len(items) <= max(z.Size()/2, maxItems) {
+		for _, it := range items {
+			z.Remove(it)
+		}
+		return
+	}
+	from := min(z.Rank(items[0]), z.Rank(items[len(items)-1]))
+	rest := NewSortedSet(z.epoch)
+	z.Each(0, from, false, rest.Insert)
+	z.Each(from+len(items), z.Size(), false, rest.Insert)
+	*z = *rest
+}
+
 // Rank returns the rank of an item, which must be there.
 func (z *SortedSet) Rank(it Item) int {
 	return z.order.count(func(other Item) bool { return other.Before(it) })

@@ -284,3 +284,30 @@ func itemsOf(z *SortedSet, from, to int) (items []Item) {
 	z.Each(from, to, false, func(it Item) { items = append(items, it) })
 	return items
 }
+
+// RemoveRange gives the same set whether it removes items or keeps the rest, and leaves clones alone.
+func TestRemoveRange(t *testing.T) {
+	g := random.New(t)
+	const size = 1000
+	all, p := NewSortedSet(1), plainSet{}
+	for i := range size {
+		p = append(p, Item{float64(g.IntN(size)), fmt.Sprint(i)})
+		all.Insert(p[i])
+	}
+	slices.SortFunc(p, ByOrder)
+	for _, r := range [][2]int{{0, size}, {0, 900}, {100, size}, {30, 950}, {200, 700}, {200, 701}, {5, 6}} {
+		for _, back := range []bool{false, true} {
+			z, items := all.Clone(2).(*SortedSet), slices.Clone(p[r[0]:r[1]])
+			if back {
+				slices.Reverse(items)
+			}
+			z.RemoveRange(items)
+			if err := slices.Concat(p[:r[0]], p[r[1]:]).same(z); err != nil {
+				t.Fatalf("ranks %v: %v", r, err)
+			}
+		}
+	}
+	if err := p.same(all); err != nil {
+		t.Fatalf("the original has changed: %v", err)
+	}
+}
