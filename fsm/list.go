@@ -269,17 +269,17 @@ func lrem(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return orZero(fail)
 	}
-	s := string(args[3])
-	tx.charge(cost.Made(len(s)) + compareElems(d, s)) // for the removal; findElem charges for itself
-	if findElem(tx, d, s) < 0 {
-		return resp.Int(0)
-	}
 	limit := d.Size()
 	if n != 0 && n != math.MinInt64 {
 		limit = int(min(max(n, -n), int64(limit)))
 	}
+	s := string(args[3])
+	found := findToRemove(tx, d, s, limit, n < 0)
+	if found.Count == 0 {
+		return resp.Int(0)
+	}
 	d, _ = change[*value.List](tx, args[1], kindList)
-	removed := d.RemoveEqual(s, limit, n < 0)
+	removed := d.RemoveEqual(s, found.First, found.Count, n < 0)
 	tx.notify(notifyList, "lrem", args[1])
 	tx.dropEmpty(args[1])
 	return resp.Int(int64(removed))

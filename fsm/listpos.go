@@ -9,9 +9,9 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// compareElems returns the most steps of comparing all elements with s.
-func compareElems(d *value.List, s string) int {
-	return d.Size() + cost.Read(min(cost.Times(d.Size(), len(s)), d.Bytes()))
+// compareElems returns the most steps of comparing n elements with s.
+func compareElems(d *value.List, n int, s string) int {
+	return n + cost.Read(min(cost.Times(n, len(s)), d.Bytes()))
 }
 
 // compareOne returns the steps of comparing an element with s. Only elements of the same
@@ -25,15 +25,30 @@ func compareOne(v, s string) int {
 
 // findElem returns the index of the first element that equals s, or -1.
 func findElem(tx *Tx, d *value.List, s string) int {
-	found := -1
-	d.Each(0, func(i int, v string) bool {
-		tx.charge(compareOne(v, s))
-		if v == s {
-			found = i
+	if m := d.Search(s, 1, false, tx.charge); m.Count > 0 {
+		return m.First
+	}
+	return -1
+}
+
+// findToRemove returns up to limit elements that equal s, and charges for their removal. From
+// LevelBacklog on, it charges only for the part of the list that it has to look at: libraries
+// remove jobs near the end of a long queue, many in one script.
+func findToRemove(tx *Tx, d *value.List, s string, limit int, back bool) value.Matches {
+	tx.charge(cost.Made(len(s)))
+	if tx.st.level < LevelBacklog {
+		tx.charge(compareElems(d, d.Size(), s))
+		if findElem(tx, d, s) < 0 {
+			return value.Matches{}
 		}
-		return found < 0
-	})
-	return found
+		return d.Search(s, limit, back, func(int) {})
+	}
+	m := d.Search(s, limit, back, tx.charge)
+	if m.Count > 0 {
+		between := max(m.Last-m.First, m.First-m.Last) + 1
+		tx.charge(d.RemovalWork() + compareElems(d, between, s))
+	}
+	return m
 }
 
 // posOptions are the options of LPOS. A count of 0 asks for all, a maxLen of 0 for a look

@@ -267,10 +267,10 @@ func simpleLRem(tx *Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 		if resp.PlainContainer(args[2]) {
 			s = tx.sameAs(d, tx.identity(tx.plain(args[2])), s)
 		}
-		tx.charge(cost.Made(len(s)) + compareElems(d, s)) // for the removal; findElem charges for itself
-		if ok = findElem(tx, d, s) >= 0; ok {
+		found := findToRemove(tx, d, s, 1, false)
+		if ok = found.Count > 0; ok {
 			d, _ = change[*value.List](tx, args[1], kindList)
-			d.RemoveEqual(s, 1, false)
+			d.RemoveEqual(s, found.First, 1, false)
 			tx.notify(notifyList, "lrem", args[1])
 		}
 	}

@@ -243,6 +243,10 @@ func (l *List) IndexOf(i int64) (int, bool) {
 // Reach returns the steps of finding an element by its index.
 func (l *List) Reach() int { return cost.Lookup + packedPages(l.n)/8 }
 
+// RemovalWork returns the steps of closing the gap that a removed element leaves: in its chunk, its
+// page and the list of pages.
+func (l *List) RemovalWork() int { return l.Reach() + min(l.n, maxChunk) + packedPages(l.n) }
+
 // locate returns where the element at index i is: its page, its chunk and its place among
 // the chunk's elements. It counts pages from the nearer end: a queue is used at its ends.
 func (l *List) locate(i int) (p, c, at int) {
@@ -340,32 +344,30 @@ func (l *List) split(p, c, at int) (int, int, int) {
 	return p, c, at
 }
 
-// RemoveEqual removes up to limit elements that equal s, from the front or from the back,
-// and returns how many. Chunks without such an element stay shared.
-func (l *List) RemoveEqual(s string, limit int, back bool) int {
+// RemoveEqual removes up to limit elements that equal s, and returns how many. It starts at
+// index from, which must be that of the first such element from the front or from the back.
+// Chunks without such an element stay shared.
+func (l *List) RemoveEqual(s string, from, limit int, back bool) int {
 	n := 0
-	for i := 0; i < len(l.pages) && n < limit; i++ {
-		p := i
-		if back {
-			p = len(l.pages) - 1 - i
+	p, c, _ := l.locate(from)
+	for {
+		n += l.dropFromPage(p, c, s, limit-n, back)
+		if p += direction(back); n == limit || p < 0 || p == len(l.pages) {
+			break
 		}
-		n += l.dropFromPage(p, s, limit-n, back)
+		if c = 0; back {
+			c = len(l.pages[p].chunks) - 1
+		}
 	}
-	if n > 0 {
-		l.joinPages()
-	}
+	l.joinPages()
 	return n
 }
 
-// dropFromPage does the work of RemoveEqual in one page, which may be empty
-// then.
-func (l *List) dropFromPage(p int, s string, limit int, back bool) int {
-	n, chunks := 0, len(l.pages[p].chunks)
-	for i := 0; i < chunks && n < limit; i++ {
-		c := i
-		if back {
-			c = chunks - 1 - i
-		}
+// dropFromPage does the work of RemoveEqual in one page from chunk c on. The page may be
+// empty then.
+func (l *List) dropFromPage(p, c int, s string, limit int, back bool) int {
+	n := 0
+	for ; c >= 0 && c < len(l.pages[p].chunks) && n < limit; c += direction(back) {
 		if slices.Contains(l.pages[p].chunks[c].elems(), s) {
 			n += l.dropEqual(p, c, s, limit-n, back)
 		}
@@ -410,8 +412,9 @@ func (c *chunk) small() bool { return c.hi-c.lo <= maxChunk/4 }
 // the middle, and joins neighbours that are small, so that a list does not become mostly
 // structure. The page must not be shared.
 func (l *List) joinChunks(p int) {
-	var kept []*chunk
-	for _, ch := range l.pages[p].chunks {
+	all := l.pages[p].chunks
+	kept := all[:0]
+	for _, ch := range all {
 		last := len(kept) - 1
 		switch {
 		case ch.lo == ch.hi:
@@ -421,12 +424,13 @@ func (l *List) joinChunks(p int) {
 			kept = append(kept, ch)
 		}
 	}
+	clear(all[len(kept):])
 	l.pages[p].chunks = kept
 }
 
 // joinPages is joinChunks for pages.
 func (l *List) joinPages() {
-	var kept []*page
+	kept := l.pages[:0]
 	for _, pg := range l.pages {
 		last := len(kept) - 1
 		switch {
@@ -439,6 +443,7 @@ func (l *List) joinPages() {
 			kept = append(kept, pg)
 		}
 	}
+	clear(l.pages[len(kept):])
 	l.pages = kept
 }
 
