@@ -1,20 +1,19 @@
 # syntax=docker/dockerfile:1
-# An image of one static program, for docker, podman and buildah:
+# An image of one static binary, for docker, podman and buildah:
 #
 #   docker build -f deploy/Dockerfile -t trivet \
 #     --build-arg VERSION=0.1.0 --build-arg COMMIT=$(git rev-parse --short=12 HEAD) --build-arg DATE=$(git log -1 --format=%cI) .
 #
 # and for both architectures, `docker buildx build --platform linux/amd64,linux/arm64` with the same arguments.
 #
-# From a program that is there already, without a network:
+# From a prebuilt binary, without a network:
 #
 #   mkdir -p deploy/prebuilt/amd64/data
 #   install -D -m 644 /etc/ssl/certs/ca-certificates.crt deploy/prebuilt/amd64/etc/ssl/certs/ca-certificates.crt
 #   CGO_ENABLED=0 GOARCH=amd64 go build -trimpath -o deploy/prebuilt/amd64/trivet ./cmd/trivet
 #   buildah build --build-arg PROGRAM=prebuilt -f deploy/Dockerfile -t trivet .
 #
-# deploy/image.sh does without any of these programs, and makes the same bytes
-# of the same commit each time.
+# deploy/image.sh needs none of these tools, and its output is reproducible.
 ARG PROGRAM=build
 ARG GO_VERSION=1.26.8
 
@@ -35,7 +34,7 @@ ARG DATE
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -buildvcs=false \
     -ldflags "-s -w -buildid= -X main.version=$VERSION -X main.commit=$COMMIT -X main.date=$DATE" \
     -o /root-fs/trivet ./cmd/trivet
-# The authorities that an S3 store's certificate is checked against.
+# CA certificates, to verify an S3 store.
 RUN install -D /etc/ssl/certs/ca-certificates.crt /root-fs/etc/ssl/certs/ca-certificates.crt && mkdir /root-fs/data
 
 FROM ${PROGRAM} AS program

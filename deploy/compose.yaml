@@ -1,7 +1,7 @@
 # Three nodes in three containers on one machine:
 #
-#   export TRIVET_PASSWORD=...                 # that clients must give; best a long random one
-#   export TRIVET_PEER_SECRET=$(openssl rand -base64 32)    # keep it: what the nodes prove to each other
+#   export TRIVET_PASSWORD=...                 # the clients' password; use a long random one
+#   export TRIVET_PEER_SECRET=$(openssl rand -base64 32)    # authenticates the nodes; keep it
 #   docker compose -f deploy/compose.yaml up --build
 #   REDISCLI_AUTH=$TRIVET_PASSWORD redis-cli -p 6379 set greeting hello       # the others: 6380, 6381
 #   docker compose -f deploy/compose.yaml exec node-1 /trivet status
@@ -21,9 +21,8 @@ x-environment: &environment
   TRIVET_JOIN: node-1:7946,node-2:7946,node-3:7946
   TRIVET_BOOTSTRAP_EXPECT: "3"
   TRIVET_ON_FOLLOWER: forward
-  TRIVET_PASSWORD: ${TRIVET_PASSWORD:?set it to the password that clients must give}
-  # What the nodes prove to each other.
-  TRIVET_PEER_SECRET: ${TRIVET_PEER_SECRET:?make one with openssl rand -base64 32, and keep it}
+  TRIVET_PASSWORD: ${TRIVET_PASSWORD:?set it to the password for clients}
+  TRIVET_PEER_SECRET: ${TRIVET_PEER_SECRET:?generate one with openssl rand -base64 32, and keep it}
 
 services:
   node-1:

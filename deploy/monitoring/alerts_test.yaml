@@ -16,8 +16,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: t}
             exp_annotations:
-              summary: trivet has no leader, or a node that knows none
-              description: Writes are refused where no leader is known. See which pods run, and what /readyz of each says.
+              summary: trivet has no leader, or a node cannot find it
+              description: Writes fail on nodes that have no leader. Check which pods are running, and read /readyz on each.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetnoleader
 
   - name: one node is cut off and knows no leader
@@ -32,8 +32,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: t}
             exp_annotations:
-              summary: trivet has no leader, or a node that knows none
-              description: Writes are refused where no leader is known. See which pods run, and what /readyz of each says.
+              summary: trivet has no leader, or a node cannot find it
+              description: Writes fail on nodes that have no leader. Check which pods are running, and read /readyz on each.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetnoleader
 
   - name: all nodes are gone
@@ -51,8 +51,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, namespace: n, job: t}
             exp_annotations:
-              summary: none of trivet's nodes can be scraped
-              description: All are down, or Prometheus reaches none. Look at the pods' events. It ends a day after trivet was removed on purpose.
+              summary: No trivet node can be scraped
+              description: All nodes are down or unreachable from Prometheus. Check the pods' events. After an intentional uninstall, this alert clears within a day.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetgone
 
   - name: a member of three is down
@@ -78,8 +78,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: t}
             exp_annotations:
-              summary: "1 of trivet's members do not answer the leader"
-              description: The cluster goes on as long as a majority answers. "trivet status" shows which member it is.
+              summary: "1 of trivet's members are not responding to the leader"
+              description: The cluster keeps working while a majority responds. "trivet status" shows which members are down.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetmemberdown
       - eval_time: 4m
         alertname: TrivetQuorumAtRisk
@@ -87,7 +87,7 @@ tests:
           - exp_labels: {severity: critical, job: t}
             exp_annotations:
               summary: trivet cannot lose another node
-              description: Just as many voters answer as make a majority. Bring a member back before any maintenance.
+              description: Only a bare majority of the voters is responding. Bring a member back before any maintenance.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetquorumatrisk
       - eval_time: 4m
         alertname: TrivetDown
@@ -95,7 +95,7 @@ tests:
           - exp_labels: {severity: warning, job: t}
             exp_annotations:
               summary: "1 of trivet's nodes cannot be scraped"
-              description: The node is down, or Prometheus cannot reach its http port.
+              description: The node is down, or Prometheus cannot reach its HTTP port.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdown
 
   - name: a member of five is down, which is no risk yet
@@ -139,7 +139,7 @@ tests:
           - exp_labels: {severity: warning, job: t, instance: b}
             exp_annotations:
               summary: "b is 5000 log entries behind the leader"
-              description: It is not ready while it is so far behind. Look at its CPU and its disk.
+              description: The node is unready until it catches up. Check its CPU and disk.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetlagging
       - eval_time: 12m
         alertname: TrivetSlowDisk
@@ -147,7 +147,7 @@ tests:
           - exp_labels: {severity: warning, job: t, instance: b}
             exp_annotations:
               summary: "b takes 203.8ms to sync its log"
-              description: Every write waits for the disks of a majority. Use faster volumes, or find what else writes to them.
+              description: Every write waits for the disks of a majority. Use faster volumes, or look for other writers on them.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetslowdisk
       - eval_time: 12m
         alertname: TrivetSlowWrites
@@ -155,7 +155,7 @@ tests:
           - exp_labels: {severity: warning, job: t}
             exp_annotations:
               summary: "trivet's writes take 995ms at the 99th percentile"
-              description: Look at trivet_log_sync_seconds of each node, at the CPU, and at the network between nodes.
+              description: Check each node's trivet_log_sync_seconds and CPU, and the network between the nodes.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetslowwrites
 
   - name: disk, snapshots, memory
@@ -181,13 +181,13 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: t, instance: a}
             exp_annotations:
-              summary: "The disk of a fills up"
-              description: A node that cannot write its log falls behind, and where most cannot, writes are refused. Give it a larger volume, or remove data.
+              summary: "The disk of a is filling up"
+              description: A node that cannot write its log falls behind. If most nodes cannot, writes fail. Enlarge the volume or delete data.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdiskfilling
           - exp_labels: {severity: critical, job: t, instance: c}
             exp_annotations:
-              summary: "The disk of c fills up"
-              description: A node that cannot write its log falls behind, and where most cannot, writes are refused. Give it a larger volume, or remove data.
+              summary: "The disk of c is filling up"
+              description: A node that cannot write its log falls behind. If most nodes cannot, writes fail. Enlarge the volume or delete data.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdiskfilling
       - {eval_time: 70m, alertname: TrivetDiskFull, exp_alerts: []}
       - eval_time: 85m
@@ -195,8 +195,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: t, instance: a}
             exp_annotations:
-              summary: "The disk of a has no room for its log"
-              description: Where most nodes' disks are full, commands that add data are refused, and go on by themselves once there is room. Give it a larger volume, or remove what else is on it.
+              summary: "The disk of a has no space for its log"
+              description: While most nodes' disks are full, commands that add data fail. Enlarge the volume or delete other files, and writes resume automatically.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdiskfull
       - {eval_time: 70m, alertname: TrivetSnapshotFailing, exp_alerts: []}
       - eval_time: 85m
@@ -205,15 +205,15 @@ tests:
           - exp_labels: {severity: warning, job: t, instance: a, result: failed}
             exp_annotations:
               summary: "a cannot take a snapshot"
-              description: Its log grows until one succeeds. The reason is in its log; most often the disk is full.
+              description: Its Raft log grows until a snapshot succeeds. The node logs the reason, usually a full disk.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetsnapshotfailing
       - eval_time: 70m
         alertname: TrivetMemoryFull
         exp_alerts:
           - exp_labels: {severity: critical, job: t}
             exp_annotations:
-              summary: "trivet's data takes 95% of max-memory"
-              description: Past the limit, commands that add data get Redis's OOM error. Drain queues, or raise the limits.
+              summary: "trivet's data uses 95% of max-memory"
+              description: At the limit, commands that add data fail with OOM. Drain queues or raise the limit.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetmemoryfull
 
   - name: a queue that grows, one that is worked off, one that stands
@@ -229,8 +229,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: t, db: "0", key: mail}
             exp_annotations:
-              summary: "The queue mail has grown for half an hour"
-              description: Workers are missing or too slow. Lengths are shown for the keys of --queue-metrics.
+              summary: "The queue mail has been growing for half an hour"
+              description: Workers are missing or too slow. This alert covers the keys listed in --queue-metrics.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetqueuenotdraining
 
   - name: jobs that wait for long, also while the leader changes; some that are worked off
@@ -249,7 +249,7 @@ tests:
           - exp_labels: {severity: warning, job: t, db: "0", library: rq, queue: mail}
             exp_annotations:
               summary: "Jobs of rq's queue mail have waited for 23m 0s"
-              description: Workers are missing, too slow, or stuck. "trivet queues" shows how many jobs wait and run.
+              description: Workers are missing, too slow, or stuck. "trivet queues" shows how many jobs are waiting and running.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobswaiting
     # As on the dashboard: a new leader counts from another number, which is no rate.
     promql_expr_test:
@@ -272,15 +272,15 @@ tests:
           - exp_labels: {severity: critical, job: t, certificate: client}
             exp_annotations:
               summary: "trivet's client certificate expires in 23h 55m 0s"
-              description: Renew it; the nodes read the new one without a restart.
+              description: Renew it. The nodes reload certificates without a restart.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetcertificateexpiring
       - eval_time: 5m
         alertname: TrivetFileFaulty
         exp_alerts:
           - exp_labels: {severity: warning, job: t, instance: a, file: tls}
             exp_annotations:
-              summary: "a cannot use its new tls file"
-              description: What it read before stays in use. The reason is in the node's log.
+              summary: "a cannot load its new tls file"
+              description: The node is still using the previous version. Its log has the reason.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetfilefaulty
 
   - name: an upgrade that stays unfinished, one that ends, one that is held back
@@ -303,8 +303,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: t}
             exp_annotations:
-              summary: trivet's nodes know level 2, and the cluster is below it
-              description: What is new stays off until all members are upgraded and answer, and none holds the level back. "trivet status" shows which do not know it.
+              summary: trivet's nodes support level 2, but the cluster is below it
+              description: New features stay off until all members are upgraded and reachable, and none sets a lower --max-level. "trivet status" shows which are behind.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetupgradeunfinished
 
   - name: a clock that is wrong, one that was for a moment
@@ -319,8 +319,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: t, instance: a}
             exp_annotations:
-              summary: "The clock of a is wrong by 250ms, against those of the other nodes"
-              description: Keys may expire early or late by as much, half a second at most. Look at what sets the clock of its machine, such as chrony.
+              summary: "The clock of a is off by 250ms, compared with the other nodes"
+              description: Keys may expire that much early or late, up to half a second. Check the machine's time synchronization, such as chrony.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetclockskew
 
   - name: a busy machine, and one that was for a while
@@ -335,8 +335,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: t, instance: a}
             exp_annotations:
-              summary: a waits for a processor for 500ms at times
-              description: Writes take longer, and a leader that is lost is replaced later. Give the node more CPU, or find what else takes it.
+              summary: a sometimes waits 500ms for a CPU
+              description: Writes and failovers take longer. Give the node more CPU, or move other work off its machine.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetmachinebusy
 
   - name: replicas differ
@@ -412,8 +412,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, namespace: NAMESPACE}
             exp_annotations:
-              summary: the last backup of trivet has failed
-              description: "The log of its Job says why: kubectl -n NAMESPACE get jobs. It ends with the next good one."
+              summary: The last trivet backup failed
+              description: "Find the Job with kubectl -n NAMESPACE get jobs, and read its log. This alert clears after the next successful backup."
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetbackupfailed
       - {eval_time: 12h, alertname: TrivetBackupFailed, exp_alerts: []}
       - {eval_time: 50h, alertname: TrivetBackupOld, exp_alerts: []}
@@ -422,6 +422,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, namespace: NAMESPACE, cronjob: CRONJOB}
             exp_annotations:
-              summary: the last good backup of trivet is older than 48 hours
-              description: "See whether the CronJob runs: kubectl -n NAMESPACE get cronjob,jobs."
+              summary: The last successful trivet backup is older than 48 hours
+              description: "Check whether the CronJob is running: kubectl -n NAMESPACE get cronjob,jobs."
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetbackupold

@@ -1,5 +1,5 @@
-# /etc/trivet/trivet.yaml: the settings of this machine's node. `trivet config` prints all
-# there are, with their defaults. After a change: systemctl restart trivet
+# /etc/trivet/trivet.yaml: the settings of this machine's node. `trivet config` prints every
+# setting with its default. After a change: systemctl restart trivet
 data: /var/lib/trivet
 http: 127.0.0.1:8379
 
@@ -8,7 +8,7 @@ redis: 127.0.0.1:6379
 bootstrap-expect: 1
 
 # Or a cluster of three machines: comment out the two lines above, and uncomment these
-# before the first start. They are the same on each machine, but for name and advertise.
+# before the first start. They are the same on each machine, except for name and advertise.
 #name: a
 #advertise: a.example.org
 #join: [a.example.org:7946, b.example.org:7946, c.example.org:7946]
@@ -17,13 +17,13 @@ bootstrap-expect: 1
 #redis: :6379
 #peer: :7379
 #gossip: :7946
-# What clients must give, best a long random one.
+# The clients' password. Use a long random one.
 #password: change-me
-# What nodes prove to each other: made once by `trivet secret`, and the same on all
+# The secret that authenticates nodes. Generate it once with `trivet secret`, and copy it to all
 # machines. The file needs the group trivet and mode 640.
 #peer-secret-file: /etc/trivet/peer.secret
 
-# Bytes of data at which commands that add to it are refused.
+# Data size at which commands that add data fail.
 #max-memory: 2gb
 # Certificates for clients.
 #tls-cert-file: /etc/trivet/tls.crt

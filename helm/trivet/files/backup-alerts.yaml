@@ -10,8 +10,8 @@ groups:
           or kube_cronjob_created{namespace="NAMESPACE", cronjob="CRONJOB"})
         labels: {severity: warning}
         annotations:
-          summary: the last backup of trivet has failed
-          description: "The log of its Job says why: kubectl -n NAMESPACE get jobs. It ends with the next good one."
+          summary: The last trivet backup failed
+          description: "Find the Job with kubectl -n NAMESPACE get jobs, and read its log. This alert clears after the next successful backup."
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetbackupfailed
       - alert: TrivetBackupOld
         expr: >-
@@ -20,6 +20,6 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: the last good backup of trivet is older than 48 hours
-          description: "See whether the CronJob runs: kubectl -n NAMESPACE get cronjob,jobs."
+          summary: The last successful trivet backup is older than 48 hours
+          description: "Check whether the CronJob is running: kubectl -n NAMESPACE get cronjob,jobs."
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetbackupold

@@ -83,7 +83,7 @@ It is the same for 3 and 5, so that scaling does not restart the pods. */}}
 {{- $q := toString . -}}
 {{- $units := dict "" 1 "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
 {{- $unit := regexFind "[A-Za-z]*$" $q -}}
-{{- if not (hasKey $units $unit) }}{{ fail (printf "resources.limits.memory: %q is no quantity of bytes such as 512Mi or 2Gi" $q) }}{{ end -}}
+{{- if not (hasKey $units $unit) }}{{ fail (printf "resources.limits.memory: %q is not a quantity of bytes such as 512Mi or 2Gi" $q) }}{{ end -}}
 {{- mulf (trimSuffix $unit $q | float64) (get $units $unit) | int64 -}}
 {{- end }}
 
@@ -203,7 +203,7 @@ storageClassName: {{ . | quote }}
 {{- range $name, $labels := dict "commonLabels" .Values.commonLabels "podLabels" .Values.podLabels "jobs.podLabels" .Values.jobs.podLabels }}
 {{- range $key, $_ := $labels }}
 {{- if has $key $own }}
-{{- fail (printf "%s: %s is how Services find the pods, and has to stay as it is: use another key" $name $key) }}
+{{- fail (printf "%s: %s is how Services find the pods, and cannot be changed: use another key" $name $key) }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -214,13 +214,13 @@ storageClassName: {{ . | quote }}
 {{- $v := .Values -}}
 {{- include "trivet.validateLabels" . }}
 {{- if and (not $v.prepare.enabled) (or (include "trivet.madePassword" .) (include "trivet.madeSecrets" . | trim)) }}
-{{- fail "prepare.enabled=false: nobody would make the secrets. Give auth.existingSecret, peerSecret.existingSecret and gossip.existingSecret" }}
+{{- fail "prepare.enabled=false: nothing would create the secrets. Set auth.existingSecret, peerSecret.existingSecret and gossip.existingSecret" }}
 {{- end }}
 {{- if and (include "trivet.backupClaim" .) (not $v.prepare.enabled) }}
-{{- fail "prepare.enabled=false: nobody would make the volume for backups. Give backup.persistence.existingClaim" }}
+{{- fail "prepare.enabled=false: nothing would create the volume for backups. Set backup.persistence.existingClaim" }}
 {{- end }}
 {{- if and $v.restore.source (not $v.prepare.enabled) }}
-{{- fail "restore.source needs prepare.enabled, which lets its Job note that the backup was restored" }}
+{{- fail "restore.source needs prepare.enabled, which lets its Job record that the backup was restored" }}
 {{- end }}
 {{- range $name := list "tls" "peerTLS" }}
 {{- $t := get $v $name }}
@@ -235,7 +235,7 @@ storageClassName: {{ . | quote }}
 {{- end }}
 {{- end }}
 {{- if and $v.external.enabled (eq $v.external.type "LoadBalancer") (not $v.external.announce) }}
-{{- fail "external.announce is empty: say by which host:port a client finds a pod's load balancer, such as $(POD_NAME).example.org:6379" }}
+{{- fail "external.announce is empty: set the host:port at which clients reach a pod's load balancer, such as $(POD_NAME).example.org:6379" }}
 {{- end }}
 {{- if and $v.metrics.serviceMonitor.enabled $v.metrics.podMonitor.enabled }}
 {{- fail "metrics.serviceMonitor and metrics.podMonitor would both scrape each pod: enable one" }}
@@ -250,18 +250,18 @@ storageClassName: {{ . | quote }}
 {{- fail "recover needs both the pod and the token" }}
 {{- end }}
 {{- if and $v.recover.pod (not (has $v.recover.pod (include "trivet.podNames" . | fromYamlArray))) }}
-{{- fail (printf "recover.pod: %s is none of the pods: %s" $v.recover.pod (include "trivet.podNames" . | fromYamlArray | join ", ")) }}
+{{- fail (printf "recover.pod: %s is not one of the pods: %s" $v.recover.pod (include "trivet.podNames" . | fromYamlArray | join ", ")) }}
 {{- end }}
 {{- if and $v.leaderService.enabled (not $v.serviceAccount.create) (not $v.serviceAccount.name) }}
-{{- fail "serviceAccount.name is empty: the namespace's default account, which other pods use too, would get leave to patch trivet's pods. Name one, or set leaderService.enabled=false" }}
+{{- fail "serviceAccount.name is empty: the namespace's default account, which other pods use too, would be allowed to patch trivet's pods. Name one, or set leaderService.enabled=false" }}
 {{- end }}
 {{- if lt (int $v.terminationGracePeriodSeconds) (add $v.preStopSleepSeconds 15 | int) }}
-{{- fail "terminationGracePeriodSeconds: at least 15 s more than preStopSleepSeconds, for handing over and for what clients have asked for" }}
+{{- fail "terminationGracePeriodSeconds: at least 15 s more than preStopSleepSeconds, to transfer leadership and finish pending requests" }}
 {{- end }}
 {{- /* One step down takes a minority; more would stop the pods of a majority at once. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "trivet.fullname" .) }}
 {{- if le (mul 2 $v.replicas) (int .spec.replicas) }}
-{{- fail (printf "replicas: from %d to %d would stop a majority of the members at once. Go down by one step at a time (9, 7, 5, 3); docs/kubernetes.md, Scale, says how to go from 3 to 1" (int .spec.replicas) (int $v.replicas)) }}
+{{- fail (printf "replicas: from %d to %d would stop a majority of the members at once. Scale down one step at a time (9, 7, 5, 3); docs/kubernetes.md, Scale, says how to go from 3 to 1" (int .spec.replicas) (int $v.replicas)) }}
 {{- end }}
 {{- include "trivet.validatePeerSecret" (dict "old" . "auth" $v.peerSecret.auth) }}
 {{- end }}
