@@ -64,7 +64,7 @@ func TestDamagedAll(t *testing.T) {
 		m.start()
 	}
 	for _, m := range c.members {
-		m.unready(t, "its data were found damaged and are set aside")
+		m.unready(t, "its data was damaged and has been set aside")
 	}
 	never(t, "a cluster without data", 3*time.Second, func() bool {
 		for _, m := range c.members {

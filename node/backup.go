@@ -67,7 +67,7 @@ func (b *backups) header(state *fsm.Frozen) backup.Header {
 func (b *backups) record(at time.Time) {
 	b.last.Store(at.Unix())
 	if err := os.WriteFile(filepath.Join(b.path, lastBackupName), strconv.AppendInt(nil, at.Unix(), 10), 0o600); err != nil {
-		b.log.Warn("the time of the backup is not kept past a restart", "err", err)
+		b.log.Warn("cannot save the time of the backup; it will be lost on restart", "err", err)
 	}
 }
 

@@ -117,9 +117,9 @@ func TestConsole(t *testing.T) {
 		`[1,[["f","1"]],null,"0.5",1,1.5,"OK",0,{"base64":"sQ=="},{"error":"ERR wrong number of arguments for 'incr' command"},`+
 			`{"error":"ERR wrong number of arguments for 'getrange' command"},1,"OK","QUEUED",[1]]`)
 	b.ask("/api/command", `{"commands":[["EXISTS","b"],["BLPOP","q","0"],["SUBSCRIBE","c"],["MONITOR"],["XREAD","STREAMS","s","0"]]}`, 200,
-		`[0,{"error":"ERR by HTTP there are only commands that answer at once"},{"error":"ERR by HTTP...`)
+		`[0,{"error":"ERR only commands that reply immediately are available over HTTP"},{"error":"ERR only commands...`)
 	b.ask("/api/command", `{"commands":[["SETRANGE","big","9000000","x"],["GET","big"],["PING"]]}`, 200, `[9000001,{"error":"GET: the replies are longer...`)
-	b.ask("/api/command", `{`, 400, `{"error":"the request is no JSON...`)
+	b.ask("/api/command", `{`, 400, `{"error":"the request is not the expected JSON...`)
 
 	// Rules hold, and are told in advance.
 	joe.ask("/api/command", `{"commands":[["GET","jobs:x"],["GET","other"],["FLUSHALL"]]}`, 200,

@@ -51,7 +51,7 @@ func (e *events) Panicked(p fsm.Panic) {
 	last, _ := e.logged.LoadOrStore(p.Command, new(atomic.Int64))
 	if at := last.(*atomic.Int64); now-at.Load() > int64(time.Minute) {
 		at.Store(now)
-		e.log.Error("a fault of trivet has ended a command, without effect, on every node alike: please report it",
+		e.log.Error("a bug in trivet aborted a command on every node, with no effect on the data: please report it",
 			"command", p.Command, "err", p.Value, "stack", p.Stack)
 	}
 }

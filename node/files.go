@@ -43,7 +43,7 @@ func openFiles(c *Config) (f files, err error) {
 	case c.TLS.Cert == "" || c.TLS.Key == "":
 		fault("tls", errors.New("give both tls-cert-file and tls-key-file"))
 	case c.TLS.CA == "" && auth != tls.NoClientCert:
-		fault("tls", errors.New("tls-auth-clients needs tls-ca-cert-file, the authority of the clients' certificates"))
+		fault("tls", errors.New("tls-auth-clients needs tls-ca-cert-file, the CA that signs client certificates"))
 	default:
 		f.clients, err = transport.LoadServerCertificates(c.TLS.Cert, c.TLS.Key, c.TLS.CA, auth)
 		fault("tls", err)

@@ -139,7 +139,7 @@ func TestFilesRefused(t *testing.T) {
 			c.TLS = Certificate{Cert: sound.Key, Key: sound.Cert, CA: "nowhere.crt"}
 			c.PeerTLS = Certificate{Cert: "nothing.crt", Key: sound.Key, CA: sound.Key}
 			c.GossipKeyFile = sound.CA
-		}, []string{"gossip-key-file: ", "line 1 is no base64", "tls: ", "with key", "nowhere.crt", "peer-tls: ", "nothing.crt", "no certificate in it"}},
+		}, []string{"gossip-key-file: ", "line 1 is not base64", "tls: ", "with key", "nowhere.crt", "peer-tls: ", "nothing.crt", "no certificate in it"}},
 	} {
 		conf := Config{Name: "a", BootstrapExpect: 1}
 		c.change(&conf)

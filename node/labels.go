@@ -84,7 +84,7 @@ func (l *labeler) run(ctx context.Context) {
 		case err != nil:
 			l.log.Warn("cannot label the nodes, still trying", "err", err)
 		default:
-			l.log.Info("the nodes are labelled again")
+			l.log.Info("labelling the nodes works again")
 		}
 		logged = text
 		if task.Sleep(ctx, next) != nil {

@@ -218,7 +218,7 @@ func TestTooOldToStart(t *testing.T) {
 				n.Kill()
 				t.Fatalf("%s started", m.host)
 			}
-			want := fmt.Sprintf("are of level %d of the cluster, and this version, 0.0.1, knows levels up to 0 only", fsm.NewestLevel)
+			want := fmt.Sprintf("is at cluster level %d, and this version, 0.0.1, knows levels up to 0 only", fsm.NewestLevel)
 			if !errors.Is(err, fsm.ErrNewer) || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "dev") {
 				t.Errorf("%s: got %v, want %q", m.host, err, want)
 			}

@@ -67,7 +67,7 @@ func (l *links) admit(_ byte, cluster, node string) error {
 		return fmt.Errorf("this node is %s, not %s", l.id, node)
 	}
 	if own := l.dir.Identity().Cluster; own != "" && cluster != "" && own != cluster {
-		return fmt.Errorf("this node is of cluster %s, not of %s; if that one was given up, by a recovery after most nodes were lost, stop the node, remove its data directory and start it again: it joins as a new one", own, cluster)
+		return fmt.Errorf("this node is of cluster %s, not of %s; if that cluster was replaced by a recovery from a lost quorum, stop the node, remove its data directory and start it again: it joins as a new one", own, cluster)
 	}
 	return nil
 }

@@ -68,11 +68,11 @@ func (r *reloader) watch(file string, reload func(context.Context) error) {
 		logged = text
 		if text == "" {
 			faulty.Set(0)
-			r.cfg.Log.Info("what was faulty is sound again", "file", file)
+			r.cfg.Log.Info("the files that failed to load are valid again", "file", file)
 			return
 		}
 		faulty.Set(1)
-		r.cfg.Log.Error("files cannot be used; what was read before stays in use", "file", file, "err", text)
+		r.cfg.Log.Error("cannot reload files; still using their previous versions", "file", file, "err", text)
 	})
 }
 

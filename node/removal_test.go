@@ -88,10 +88,10 @@ func TestRemoveSurely(t *testing.T) {
 			who.stop()
 		}
 		remove(c.others(leader)[2], 3)
-		remove(c.settled(), 2, "is the leader", "two voters stay")
+		remove(c.settled(), 2, "is the leader", "two voters will remain")
 		leader = c.settled()
 		ask = leader
-		remove(c.others(leader)[slices.IndexFunc(c.others(leader), func(m *member) bool { return m.Node != nil })], 1, "one voter stays")
+		remove(c.others(leader)[slices.IndexFunc(c.others(leader), func(m *member) bool { return m.Node != nil })], 1, "one voter will remain")
 		ask.must("SET", "k", "v")
 	})
 }

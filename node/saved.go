@@ -83,7 +83,7 @@ func (b *backups) checkSave(dir, name string) error {
 	var bytes int64
 	b.replica.View(func(s *fsm.State) { bytes = s.Bytes() })
 	if b.disk.Free() < bytes+savedRoom {
-		return errors.New("the disk has too little room")
+		return errors.New("not enough disk space")
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (f *files) openSecrets(c *Config) (err error) {
 		if open != "" {
 			return fmt.Errorf("other machines can reach %s, and there is no secret that peers must know; "+
 				"make one with: trivet secret > FILE; give the same to all nodes with --peer-secret-file FILE (or TRIVET_PEER_SECRET); "+
-				"or let in whoever comes, with --peer-auth off", open)
+				"or accept any peer, with --peer-auth off", open)
 		}
 	case given:
 		if f.said, err = readSecrets(c); err != nil {
@@ -101,9 +101,9 @@ func warnOfOpenPeerPort(c *Config, tasks *task.Group) {
 	}
 	warn := func(context.Context) {
 		if c.PeerAuth == AuthMixed {
-			c.Log.Warn("peers that prove no secret are let in; when all nodes have the secret, start them again with --peer-auth required")
+			c.Log.Warn("peers without the secret are accepted; once all nodes have it, restart them with --peer-auth required")
 		} else {
-			c.Log.Warn("whoever reaches the peer port can read, write and remove members: --peer-auth is off", "peer", c.Peer)
+			c.Log.Warn("anyone who can reach the peer port can read, write and remove members: --peer-auth is off", "peer", c.Peer)
 		}
 	}
 	warn(tasks.Context())

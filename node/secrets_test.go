@@ -205,7 +205,7 @@ func TestFirstSecret(t *testing.T) {
 				t.Errorf("peer-auth %s: the metrics are %s and %s", auth, mixed, unproved)
 			}
 		}
-		for _, want := range []string{"--peer-auth is off", "start them again with --peer-auth required", "proves no secret"} {
+		for _, want := range []string{"--peer-auth is off", "restart them with --peer-auth required", "proves no secret"} {
 			if !strings.Contains(said.String(), want) {
 				t.Errorf("the log does not say %q", want)
 			}
@@ -271,7 +271,7 @@ func TestLuredNode(t *testing.T) {
 	})
 }
 
-const errNotTakenText = "our proof of the peer secret was not taken"
+const errNotTakenText = "the peer rejected our proof of the peer secret"
 
 // TestOwnAddresses checks that a node is meant by the address that it advertises, and by the one
 // that the cluster still has for it.

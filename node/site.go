@@ -83,7 +83,7 @@ func (s *site) conditions() []web.Condition {
 	if n := s.node.Load(); n != nil {
 		return n.status.conditions()
 	}
-	return []web.Condition{{Name: "running", Detail: "the node is starting: it checks its log and loads its data"}}
+	return []web.Condition{{Name: "running", Detail: "the node is starting: checking its log and loading its data"}}
 }
 
 func (s *site) ready() bool {

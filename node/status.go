@@ -193,13 +193,13 @@ func (r *reporter) trouble() string {
 	since, vacant := r.group.Leaders().Vacant()
 	switch to, _ := r.group.Leaders().Current(); {
 	case r.replica.Restoring():
-		return "this node is loading the data, and answers soon"
+		return "this node is loading its data; try again shortly"
 	case vacant && !r.membership.Joined():
-		return fmt.Sprintf("this node, %s, is in no cluster yet, and looks for one", r.cfg.Name)
+		return fmt.Sprintf("this node, %s, has not joined a cluster yet", r.cfg.Name)
 	case vacant:
-		return fmt.Sprintf("the cluster has had no leader for %v, as this node knows; it elects one as soon as most nodes reach one another", since.Round(100*time.Millisecond))
+		return fmt.Sprintf("the cluster has had no leader for %v, as far as this node knows; it elects one as soon as a majority of the nodes can reach each other", since.Round(100*time.Millisecond))
 	case !r.replica.Current():
-		return "this node is catching up with the cluster, and answers soon"
+		return "this node is catching up with the cluster; try again shortly"
 	default:
 		return fmt.Sprintf("the leader, %s, has not answered in time", consensus.MemberOf(to).Name)
 	}
@@ -225,7 +225,7 @@ func (r *reporter) conditions() []web.Condition {
 		{Name: "consistent", OK: !r.auditor.Diverged(), Detail: "the node has diverged from the cluster, and is getting a fresh copy of the data"},
 	}
 	if r.cfg.UsersFile != "" {
-		conditions = append(conditions, web.Condition{Name: "users", OK: r.users.applied.Load(), Detail: "the users of the file were not applied yet"})
+		conditions = append(conditions, web.Condition{Name: "users", OK: r.users.applied.Load(), Detail: "the users file has not been applied yet"})
 	}
 	return conditions
 }

@@ -62,7 +62,7 @@ func (u *userSync) reload(ctx context.Context) error {
 	}
 	u.text, u.loads = string(text), loads
 	u.applied.Store(true)
-	u.log.Info("the users are those of the file", "users", len(users))
+	u.log.Info("applied the users file", "users", len(users))
 	return nil
 }
 
@@ -71,7 +71,7 @@ func (u *userSync) reload(ctx context.Context) error {
 func (u *userSync) apply(ctx context.Context, users []server.UserLine) error {
 	before, err := u.dir.UserNames()
 	if err != nil {
-		u.log.Error("users who are no more in the file may stay: delete them with ACL DELUSER", "err", err)
+		u.log.Error("users removed from the file may still exist: delete them with ACL DELUSER", "err", err)
 	}
 	var now, gone []string
 	for _, user := range users {

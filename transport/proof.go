@@ -52,12 +52,12 @@ type ProofError struct{ Reason string }
 func (e *ProofError) Error() string { return e.Reason }
 
 var (
-	errHungUp      = &ProofError{"the peer hangs up on our proof; it may be of a version before peer secrets: see --peer-auth for an upgrade"}
+	errHungUp      = &ProofError{"the peer hung up on our proof; its version may predate peer secrets: see --peer-auth for an upgrade"}
 	errNoSecret    = &ProofError{"the peer has no secret to prove itself with: see --peer-secret-file"}
-	errNoProof     = &ProofError{"the peer proves no secret; it may have none, or be of a version before peer secrets: see --peer-secret-file, and --peer-auth for an upgrade"}
+	errNoProof     = &ProofError{"the peer proves no secret; it may have none, or its version may predate peer secrets: see --peer-secret-file, and --peer-auth for an upgrade"}
 	errWrongProof  = &ProofError{"the peer's proof is wrong: it knows none of this node's peer secrets"}
-	errNotTaken    = &ProofError{"our proof of the peer secret was not taken"}
-	errFalseAnswer = &ProofError{"the peer took our proof and gave a wrong one: it does not know the cluster's peer secret"}
+	errNotTaken    = &ProofError{"the peer rejected our proof of the peer secret"}
+	errFalseAnswer = &ProofError{"the peer accepted our proof but sent a wrong one: it does not know the cluster's peer secret"}
 )
 
 // A talk is what both sides know about the connection, and sign.

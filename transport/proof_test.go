@@ -74,7 +74,7 @@ func TestProof(t *testing.T) {
 		{"same", knowing(ourSecret), knowing(ourSecret), "", ""},
 		{"none", nil, nil, "", ""},
 		{"one of two", knowing(ourSecret, otherSecret), knowing(otherSecret), "", ""},
-		{"another", knowing(ourSecret), knowing(otherSecret), "knows none of this node's peer secrets", "our proof of the peer secret was not taken"},
+		{"another", knowing(ourSecret), knowing(otherSecret), "knows none of this node's peer secrets", "the peer rejected our proof of the peer secret"},
 		{"stranger", knowing(ourSecret), nil, "proves no secret", "refused by peer: the peer proves no secret"},
 		{"stranger listens", nil, knowing(ourSecret), "", "has no secret to prove itself with"},
 	} {

@@ -187,7 +187,7 @@ func (c *Certificates) load() (*identity, error) {
 	if id.content[2] != nil {
 		id.authority = x509.NewCertPool()
 		if !id.authority.AppendCertsFromPEM(id.content[2]) {
-			faults = append(faults, fmt.Errorf("load authority %s: no certificate in it", c.files[2]))
+			faults = append(faults, fmt.Errorf("load CA certificate %s: no certificate in it", c.files[2]))
 		}
 	}
 	if faults != nil {

@@ -79,7 +79,7 @@ backup has been received and verified.`,
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "restored %s keys, as they were at index %s of the cluster that was backed up\n", keys, index)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "restored %s keys from a backup taken at index %s\n", keys, index)
 			return err
 		},
 	}

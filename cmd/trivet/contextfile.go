@@ -46,7 +46,7 @@ func readContexts() (c contexts, err error) {
 // write replaces the file atomically. Only its owner can read it, because it may hold passwords.
 func (c contexts) write() error {
 	if c.file == "" {
-		return errors.New("there is no place for contexts: set HOME or XDG_CONFIG_HOME")
+		return errors.New("no directory for contexts: set HOME or XDG_CONFIG_HOME")
 	}
 	text, err := yaml.Marshal(c)
 	if err != nil {

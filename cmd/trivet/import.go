@@ -73,11 +73,11 @@ func importFrom(cmd *cobra.Command, c *admin.Client, from string, replace bool) 
 	report.Print(cmd.OutOrStdout())
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return errors.New("stopped; what is listed above was written; to go on, import again with --replace")
+		return errors.New("stopped after writing the keys listed above; to continue, import again with --replace")
 	case errors.Is(err, ingest.ErrFile):
 		return fmt.Errorf("not all of the file was imported: %w", err)
 	case err != nil:
-		return fmt.Errorf("the import ended before all was written; import again with --replace: %w", err)
+		return fmt.Errorf("the import stopped before everything was written; import again with --replace: %w", err)
 	}
 	if n := report.Failures(); n > 0 {
 		return fmt.Errorf("%d failed; see above", n)

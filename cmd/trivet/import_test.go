@@ -39,7 +39,7 @@ func TestImportStopped(t *testing.T) {
 	}()
 	var out bytes.Buffer
 	err := run(ctx, []string{"import", "redis://" + from.Redis, "--addr", to.Redis}, &out)
-	if err == nil || !strings.Contains(err.Error(), "stopped; what is listed above was written") {
+	if err == nil || !strings.Contains(err.Error(), "stopped after writing the keys listed above") {
 		t.Errorf("got %v", err)
 	}
 	contains(t, out.String(), fmt.Sprintf("database 0: %d keys written", target.DBSize(t.Context()).Val()))

@@ -133,7 +133,7 @@ confirmation unless you pass --yes. A stream keeps its consumer groups.`,
 				return err
 			}
 			defer q.Close()
-			if !sure && !confirmed(cmd, fmt.Sprintf("Delete %s jobs of %s for good?", count(q.Waiting), q.Key)) {
+			if !sure && !confirmed(cmd, fmt.Sprintf("Delete %s jobs of %s permanently?", count(q.Waiting), q.Key)) {
 				return errors.New("nothing was deleted: answer yes, or give --yes")
 			}
 			n, err := q.Purge(ctx)

@@ -54,12 +54,12 @@ func serve(ctx context.Context, cfg node.Config) error {
 	case <-ctx.Done():
 		cfg.Log.Info("stopping")
 	case <-n.Asked():
-		cfg.Log.Info("stopping, as a client asked")
+		cfg.Log.Info("stopping at a client's request")
 	case err := <-n.Fatal():
 		if errors.Is(err, node.ErrRenew) {
-			cfg.Log.Error("the node goes on in a new process", "err", err)
+			cfg.Log.Error("restarting the node in a new process", "err", err)
 		} else {
-			err = fmt.Errorf("the node cannot go on: %w", err)
+			err = fmt.Errorf("the node cannot continue: %w", err)
 		}
 		kill(n)
 		return err
@@ -70,7 +70,7 @@ func serve(ctx context.Context, cfg node.Config) error {
 	err := n.Close(drain)
 	if errors.Is(err, context.DeadlineExceeded) {
 		// The stop itself succeeded, and the clients can retry on other nodes.
-		cfg.Log.Warn("clients that still waited for an answer were cut off", "after", drainTime)
+		cfg.Log.Warn("disconnected clients that were still waiting for a reply", "after", drainTime)
 		return nil
 	}
 	return err

@@ -89,7 +89,7 @@ func TestUsage(t *testing.T) {
 		{"members promote a b", "accepts 1 arg(s), received 2"},
 		{"transfer-leader a b", "accepts at most 1 arg(s), received 2"},
 		{"status --wide=5", "invalid argument"},
-		{"backup --output /nowhere/backups/", "/nowhere/backups: no such file or directory; make the directory first"},
+		{"backup --output /nowhere/backups/", "/nowhere/backups: no such file or directory; create the directory first"},
 		{"import", "accepts 1 arg(s), received 0"},
 		{"import http://h", "use redis://"},
 	} {

@@ -140,7 +140,7 @@ remain for a quorum.`,
 func parseReplicas(s string) (int, error) {
 	replicas, err := strconv.Atoi(s)
 	if err != nil || replicas < 1 {
-		return 0, fmt.Errorf("%q replicas: use a number from 1 on", s)
+		return 0, fmt.Errorf("%q replicas: use 1 or more", s)
 	}
 	return replicas, nil
 }

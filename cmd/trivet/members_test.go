@@ -149,7 +149,7 @@ func testRemoveSurely(t *testing.T, c *cluster.Cluster) {
 	leader := c.Settled()
 	other := c.Others(leader)[0]
 	out, errs, status := cluster.Run(t, "members", "remove", leader.Name, "--addr", other.Redis)
-	if status != 1 || !strings.Contains(errs, "not without --yes: "+leader.Name+" is the leader") || !strings.Contains(errs, "; two voters stay") {
+	if status != 1 || !strings.Contains(errs, "not without --yes: "+leader.Name+" is the leader") || !strings.Contains(errs, "; two voters will remain") {
 		t.Errorf("exit status %d: %s%s", status, out, errs)
 	}
 	if list := mustCall(t, "members", "list", "--addr", other.Redis); strings.Count(list, " yes ") != 3 {

@@ -41,7 +41,7 @@ func testRecover(t *testing.T, kind string) {
 	// The token of the first start was noted when there was nothing to recover.
 	left.Start()
 	c.Until("the old token does nothing", cluster.Patience, func(context.Context) bool {
-		return logged(left, "this recovery was done before")
+		return logged(left, "this recovery has already run")
 	})
 	left.Kill()
 	left.Arg("--recover", "n1:second")

@@ -29,7 +29,7 @@ func TestMembersCheck(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
 	defer cancel()
 	err := run(ctx, []string{"members", "check", "set", "1", "--timeout", "1h", "--addr", addr}, io.Discard)
-	const want = "set-1, set-2 would stop at once, and of the 3 voters 1 would be left; a quorum takes 2"
+	const want = "set-1, set-2 would stop at once, and of the 3 voters 1 would be left; a quorum needs 2"
 	if err == nil || !strings.Contains(err.Error(), want) || ctx.Err() != nil {
 		t.Errorf("to 1: %v (%v), want %q", err, ctx.Err(), want)
 	}
@@ -54,7 +54,7 @@ func TestMembersCheck(t *testing.T) {
 		n.Stop()
 	}
 	_, err = call(t, "members", "check", "set", "3", "--timeout", "1s", "--addr", addr)
-	if err == nil || !strings.Contains(err.Error(), "cannot be asked whether") || !strings.Contains(err.Error(), "--no-hooks") || !strings.Contains(err.Error(), "scaleDown.check=false") {
+	if err == nil || !strings.Contains(err.Error(), "cannot check with the cluster whether") || !strings.Contains(err.Error(), "--no-hooks") || !strings.Contains(err.Error(), "scaleDown.check=false") {
 		t.Errorf("without a node: %v", err)
 	}
 }
@@ -89,7 +89,7 @@ func TestTrim(t *testing.T) {
 	c.Until("all five vote", time.Minute, func(context.Context) bool {
 		return strings.Count(mustCall(t, "members", "list", "--addr", addr), " yes ") == 5
 	})
-	failsWith(t, "still running, so not taken out: set-3, set-4", "members", "trim", "set", "3", "--timeout", "2s", "--addr", addr)
+	failsWith(t, "still running, so not removed: set-3, set-4", "members", "trim", "set", "3", "--timeout", "2s", "--addr", addr)
 	if out := mustCall(t, "members", "trim", "set", "5", "--addr", addr); out != "" {
 		t.Errorf("nothing to do: %q", out)
 	}

@@ -63,7 +63,7 @@ variables, and variables override the file.`,
 			cfg.Labels, labelErr = kubernetes.InPod(kubernetes.Directory)
 		}
 		if err := errors.Join(errs, intErrors(), err, labelErr, cfg.Validate()); err != nil {
-			return usage.Errorf("the configuration has faults:\n  %s",
+			return usage.Errorf("the configuration has errors:\n  %s",
 				strings.ReplaceAll(err.Error(), "\n", "\n  "))
 		}
 		if checkOnly {

@@ -32,9 +32,9 @@ func TestServeFaults(t *testing.T) {
 	if status != 2 {
 		t.Errorf("exit status %d", status)
 	}
-	contains(t, errs, "the configuration has faults", `bootstrap-expect "some"`, "max-clients -3", `max-memory "5 elephants"`, `name "-x"`,
+	contains(t, errs, "the configuration has errors", `bootstrap-expect "some"`, "max-clients -3", `max-memory "5 elephants"`, `name "-x"`,
 		`redis "nowhere"`, `http "127.0.0.1:http-ish"`, `join "a"`, `on-follower "maybe"`, `classic-dialect "latin"`, `reads "odd"`, `advertise "a:1"`, `announce "a"`,
-		`tls-auth-clients "never"`, "none.key", "none.acl", "this is no pod",
+		`tls-auth-clients "never"`, "none.key", "none.acl", "not running in a pod",
 		`protected-mode "maybe"`, `pprof "127.0.0.1:here"`, `max-client-memory "much"`, `max-level "high"`, `log-level "loud"`, `log-format "yaml"`,
 		"heartbeat-timeout 5h0m0s", "election-timeout 1s")
 	if strings.Contains(errs, `"b:7946"`) {

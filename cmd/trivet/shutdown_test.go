@@ -102,7 +102,7 @@ func TestStopWhileOpening(t *testing.T) {
 	}
 	c.Until("it waits", time.Minute, func(context.Context) bool {
 		log, _ := os.ReadFile(n.Log)
-		return strings.Contains(string(log), "gossip waits for a name")
+		return strings.Contains(string(log), "gossip is waiting for a name to resolve")
 	})
 	if live, ready := status("/livez"), status("/readyz"); live != http.StatusOK || ready != http.StatusServiceUnavailable {
 		t.Errorf("/livez %d, /readyz %d", live, ready)

@@ -45,7 +45,7 @@ func TestSecured(t *testing.T) {
 	}{
 		{[]string{"--tls", "--cacert", ca}, "certificate required", false},
 		{[]string{"--tls", "--cert", crt, "--key", key}, "certificate signed by unknown authority", false},
-		{[]string{"--cacert", ca}, "of use with --tls only", true},
+		{[]string{"--cacert", ca}, "require --tls", true},
 		{[]string{"--tls", "--cacert", key}, "no certificate in it", false},
 		{[]string{"--tls", "--cacert", "nowhere"}, "nowhere", false},
 		{[]string{"--tls", "--cert", crt}, "cert and key: ", false},

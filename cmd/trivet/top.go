@@ -79,7 +79,7 @@ func printLoads(ctx context.Context, out io.Writer, c *admin.Client, f *display.
 	}
 	for _, l := range loads {
 		if l.Error != "" {
-			fmt.Fprintf(out, "%s cannot be asked: %s\n", l.Name, l.Error)
+			fmt.Fprintf(out, "%s is unreachable: %s\n", l.Name, l.Error)
 		}
 	}
 	return nil

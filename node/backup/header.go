@@ -23,7 +23,7 @@ const (
 
 // Read returns errors that wrap these.
 var (
-	ErrFormat = errors.New("this is no backup of trivet's, or its beginning is damaged")
+	ErrFormat = errors.New("not a trivet backup, or its header is damaged")
 	ErrNewer  = errors.New("backup of a newer version: use that version's trivet")
 )
 

@@ -103,12 +103,12 @@ func (c *Console) handle(h func(w http.ResponseWriter, r *http.Request, cl *clie
 // nil.
 func (c *Console) connect(w http.ResponseWriter, r *http.Request, user string) *client {
 	if c.exposed(r) {
-		fail(w, http.StatusForbidden, "this node's clients speak TLS, so use https")
+		fail(w, http.StatusForbidden, "this node requires TLS, so use https")
 		return nil
 	}
 	conn := c.opts.Connect(visitor(r, user))
 	if conn == nil {
-		fail(w, http.StatusServiceUnavailable, "the node is starting: it checks its log and loads its data")
+		fail(w, http.StatusServiceUnavailable, "the node is starting: checking its log and loading its data")
 		return nil
 	}
 	from := &source{Conn: conn, all: &c.held}
@@ -153,7 +153,7 @@ func (cl *client) run(ctx context.Context, args ...string) (resp.Value, error) {
 	}
 	row := find(words)
 	if row != nil && (fsm.Waits(fsm.Lookup(row.Name), words) || row.Flags&(spec.PubSub|spec.Subscriber) == spec.PubSub|spec.Subscriber || row.Name == "MONITOR") {
-		return resp.Err("ERR by HTTP there are only commands that answer at once"), nil
+		return resp.Err("ERR only commands that reply immediately are available over HTTP"), nil
 	}
 	v, err := cl.ask(ctx, args)
 	if err != nil {
@@ -164,16 +164,16 @@ func (cl *client) run(ctx context.Context, args ...string) (resp.Value, error) {
 }
 
 var (
-	errClosed = errors.New("the node has closed the connection; a command that writes may or may not have been carried out")
+	errClosed = errors.New("the node has closed the connection; a write may or may not have been applied")
 	errTooBig = errors.New("the replies are longer than 8 MB; ask for a part of them")
 	errBusy   = errors.New("other requests have too many large replies at once; try again soon")
-	errSlow   = fmt.Errorf("no answer within %v; a command that writes may still be carried out", answerTime)
+	errSlow   = fmt.Errorf("no answer within %v; a write may still be applied", answerTime)
 )
 
 // ask sends a command and reads its reply. After an error the connection is of no use.
 func (cl *client) ask(ctx context.Context, args []string) (resp.Value, error) {
 	if len(args) == 0 {
-		return resp.Err("ERR a command has a name"), nil
+		return resp.Err("ERR the command is empty"), nil
 	}
 	if !cl.keeps {
 		cl.conn.release()

@@ -145,7 +145,7 @@ const maxRequest = 1 << 20
 // decode reads the body of a request into v. If it cannot, it answers and returns false.
 func decode(w http.ResponseWriter, r *http.Request, v any) bool {
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest)).Decode(v); err != nil {
-		fail(w, http.StatusBadRequest, "the request is no JSON as expected: "+err.Error())
+		fail(w, http.StatusBadRequest, "the request is not the expected JSON: "+err.Error())
 		return false
 	}
 	return true

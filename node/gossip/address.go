@@ -23,7 +23,7 @@ func split(addr string) (host string, port int, err error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
-		return "", 0, fmt.Errorf("address %s: port %q is no number from 0 to 65535", addr, text)
+		return "", 0, fmt.Errorf("address %s: port %q is not a number from 0 to 65535", addr, text)
 	}
 	return host, int(n), nil
 }

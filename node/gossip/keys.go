@@ -26,7 +26,7 @@ func ParseKeys(text string) (keys [][]byte, err error) {
 		key, err := base64.StdEncoding.DecodeString(line)
 		switch {
 		case err != nil:
-			faults = append(faults, fmt.Errorf("line %d is no base64", number))
+			faults = append(faults, fmt.Errorf("line %d is not base64", number))
 		case memberlist.ValidateKey(key) != nil:
 			faults = append(faults, fmt.Errorf("line %d is a key of %d bytes: use 16, 24 or 32", number, len(key)))
 		case !slices.ContainsFunc(keys, func(k []byte) bool { return bytes.Equal(k, key) }):

@@ -21,9 +21,9 @@ func TestParseKeys(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                  "no key in it",
 		"# nothing\n":                       "no key in it",
-		"hunter2!\n":                        "line 1 is no base64",
-		line(a) + line("short") + "\n?\n":   "line 2 is a key of 5 bytes: use 16, 24 or 32\nline 4 is no base64",
-		strings.TrimSuffix(line(a), "==\n"): "line 1 is no base64",
+		"hunter2!\n":                        "line 1 is not base64",
+		line(a) + line("short") + "\n?\n":   "line 2 is a key of 5 bytes: use 16, 24 or 32\nline 4 is not base64",
+		strings.TrimSuffix(line(a), "==\n"): "line 1 is not base64",
 	} {
 		if _, err := ParseKeys(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)

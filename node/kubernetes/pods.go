@@ -45,7 +45,7 @@ func InPod(dir string) (*Pods, error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	var faults []error
 	if host == "" || port == "" {
-		faults = append(faults, errors.New("KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set: this is no pod"))
+		faults = append(faults, errors.New("KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set: not running in a pod"))
 	}
 	p := &Pods{server: "https://" + net.JoinHostPort(host, port), dir: dir}
 	for _, name := range []string{"token", "namespace"} {

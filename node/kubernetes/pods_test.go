@@ -75,7 +75,7 @@ func TestNoPod(t *testing.T) {
 	if err == nil {
 		t.Fatal("no error")
 	}
-	for _, want := range []string{"this is no pod", "token", "automountServiceAccountToken", "no certificate in"} {
+	for _, want := range []string{"not running in a pod", "token", "automountServiceAccountToken", "no certificate in"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("no %q in: %v", want, err)
 		}

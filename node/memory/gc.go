@@ -55,5 +55,5 @@ func limitHeap(log *slog.Logger) {
 	}
 	limit := allowed / 100 * heapLimitPercent
 	debug.SetMemoryLimit(limit)
-	log.Info("the control group bounds the memory", "bytes", allowed, "heap", limit)
+	log.Info("the cgroup limits memory", "bytes", allowed, "heap", limit)
 }

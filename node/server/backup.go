@@ -19,7 +19,7 @@ const backupChunk = 256 << 10
 // sent, an error can only be told by closing the connection.
 func raftBackup(s *session, _ [][]byte) resp.Value {
 	if s.replies.omits(resp.OK) {
-		return resp.Err("ERR a backup is a row of replies: use CLIENT REPLY ON")
+		return resp.Err("ERR a backup is a series of replies: use CLIENT REPLY ON")
 	}
 	view, header, err := s.srv.opts.Backend.Backup(s.ctx)
 	if err != nil {
@@ -74,8 +74,8 @@ type incoming struct {
 }
 
 var (
-	errRestoreNone = resp.Err("ERR no restore was begun on this connection: RAFT RESTORE BEGIN")
-	errRestoreTwo  = resp.Err("ERR a restore was begun on this connection already")
+	errRestoreNone = resp.Err("ERR no restore is in progress on this connection: send RAFT RESTORE BEGIN")
+	errRestoreTwo  = resp.Err("ERR a restore is already in progress on this connection")
 )
 
 // raftRestore takes BEGIN [FORCE], any number of DATA with bytes, and END. Nothing changes

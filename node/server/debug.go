@@ -28,11 +28,11 @@ func debugging(s *session, args [][]byte) resp.Value {
 		return resp.List(
 			resp.Status("DEBUG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"),
 			resp.Status("ERROR <string>"),
-			resp.Status("    Answer an error with <string> as its text."),
+			resp.Status("    Reply with <string> as an error."),
 			resp.Status("OBJECT <key>"),
-			resp.Status("    Tell how the value of <key> is kept."),
+			resp.Status("    Show how the value of <key> is stored."),
 			resp.Status("SLEEP <seconds>"),
-			resp.Status("    Let this connection wait for <seconds>. Decimals are allowed."),
+			resp.Status("    Block this connection for <seconds>. Decimals are allowed."),
 			resp.Status("HELP"),
 			resp.Status("    Show the subcommands."),
 		)

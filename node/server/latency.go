@@ -113,11 +113,11 @@ func latencyHistogram(s *session, args [][]byte) resp.Value {
 
 func latencyDoctor(s *session, _ [][]byte) resp.Value {
 	if s.srv.limits.latency.Load() == 0 {
-		return resp.Text("Delays are not watched on this node. `CONFIG SET latency-monitor-threshold <milliseconds>` has those kept that take so long.\n")
+		return resp.Text("Latency monitoring is off. Turn it on with `CONFIG SET latency-monitor-threshold <milliseconds>`.\n")
 	}
 	events := s.srv.latency.Events()
 	if len(events) == 0 {
-		return resp.Text("Nothing on this node took as long as latency-monitor-threshold says.\n")
+		return resp.Text("Nothing on this node has reached latency-monitor-threshold.\n")
 	}
 	var b strings.Builder
 	b.WriteString("This node has seen delays:\n\n")
@@ -138,9 +138,9 @@ func latencyDoctor(s *session, _ [][]byte) resp.Value {
 
 var advices = map[string]string{
 	eventCommand: "SLOWLOG GET names the commands. A write waits for the disks of a majority of the nodes and for the network between them.",
-	eventFast:    "SLOWLOG GET names the commands. What is fast by itself waited for a disk, the network or another command.",
-	EventSync:    "this node's disk is slow to sync. Use one with fast syncs, and keep other programs from it.",
-	EventApply:   "one entry of the log did much work: a script, a command on a large value, or many commands at once.",
+	eventFast:    "SLOWLOG GET names the commands. A normally fast command waited for a disk, the network or another command.",
+	EventSync:    "this node's disk is slow to sync. Use one with fast syncs, and keep other writers off it.",
+	EventApply:   "one log entry did a lot of work: a script, a command on a large value, or many commands at once.",
 }
 
 const (

@@ -89,7 +89,7 @@ func (s *session) endFor(why endReason) {
 		return
 	}
 	s.srv.counts.ended[why].Add(1)
-	s.srv.log.Warn("closing the connection of a client", "client", s.id, "addr", s.conn.RemoteAddr(), "why", endReasonNames[why])
+	s.srv.log.Warn("closing a client's connection", "client", s.id, "addr", s.conn.RemoteAddr(), "why", endReasonNames[why])
 	s.out.GiveUp()
 }
 

@@ -75,7 +75,7 @@ func memoryDoctor(*session, [][]byte) resp.Value {
 	case m.HeapSys-m.HeapReleased > 4*m.HeapAlloc:
 		text += "Most of it is free: MEMORY PURGE gives it back to the system.\n"
 	default:
-		text += "There is nothing to complain of.\n"
+		text += "No problems found.\n"
 	}
 	return resp.Text(text)
 }

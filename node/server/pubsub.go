@@ -219,5 +219,5 @@ func (s *Server) missed(why string) {
 	for _, se := range subscribers {
 		se.(*session).leave()
 	}
-	s.log.Warn("closing the connections of all subscribers, who have missed messages", "clients", len(subscribers), "why", why)
+	s.log.Warn("disconnecting all subscribers because they missed messages", "clients", len(subscribers), "why", why)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
-const removedLine = "-MASTERDOWN This node was removed from the cluster: use another node. Start this one again to have it join again.\r\n"
+const removedLine = "-MASTERDOWN This node was removed from the cluster: use another node. Restart this one to rejoin.\r\n"
 
 // TestDismissed has the node removed while clients are connected in all ways:
 // every connection ends, and new ones get nothing but what operators need.

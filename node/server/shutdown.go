@@ -46,7 +46,7 @@ func shutdown(s *session, args [][]byte) resp.Value {
 			return errShutdown
 		}
 	}
-	s.srv.log.Info("a client asks this node to stop", "client", s.conn.RemoteAddr())
+	s.srv.log.Info("a client asked this node to stop", "client", s.conn.RemoteAddr())
 	s.srv.opts.Backend.Stop()
 	s.end.quit = true
 	return noReply

@@ -47,6 +47,6 @@ func (d *Dir) checkLevel(opts Options) error {
 	if err != nil || level <= opts.NewestLevel {
 		return err
 	}
-	return fmt.Errorf("data directory %s: its data are of level %d of the cluster, and this version, %s, knows levels up to %d only: "+
-		"start version %s on it, which has raised it there, or a newer one: %w", string(d.at), level, opts.Version, opts.NewestLevel, version, fsm.ErrNewer)
+	return fmt.Errorf("data directory %s: its data is at cluster level %d, and this version, %s, knows levels up to %d only: "+
+		"start version %s, which raised it to that level, or a newer one: %w", string(d.at), level, opts.Version, opts.NewestLevel, version, fsm.ErrNewer)
 }

@@ -29,8 +29,8 @@ func TestLevel(t *testing.T) {
 	mustClose(t, d)
 	life := d.Life()
 	_, err = open(1, "0.1")
-	const want = "its data are of level 2 of the cluster, and this version, 0.1, knows levels up to 1 only: start version 0.3 on it, " +
-		"which has raised it there, or a newer one: written by a newer version of trivet"
+	const want = "its data is at cluster level 2, and this version, 0.1, knows levels up to 1 only: start version 0.3, " +
+		"which raised it to that level, or a newer one: written by a newer version of trivet"
 	if !errors.Is(err, fsm.ErrNewer) || errors.Is(err, ErrDamaged) || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("got %v", err)
 	}

@@ -33,7 +33,7 @@ const (
 )
 
 // errRoom means that the segment is full and that the disk has no room for another.
-var errRoom = fmt.Errorf("no room for the next segment of the log: %w", syscall.ENOSPC)
+var errRoom = fmt.Errorf("no space for the next log segment: %w", syscall.ENOSPC)
 
 // keepSpare begins to keep a spare segment.
 func (l *walLog) keepSpare(dir string) {

@@ -174,7 +174,7 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 		text(w, http.StatusUnauthorized, "a user who may run RAFT STATUS, and the password\n")
 		return
 	case Forbidden:
-		text(w, http.StatusForbidden, "only a user who may run RAFT STATUS sees this; from another machine, only where a password is set\n")
+		text(w, http.StatusForbidden, "only a user who may run RAFT STATUS sees this; from another machine, only if a password is set\n")
 		return
 	}
 	b, err := json.MarshalIndent(s.opts.Status(r.Context()), "", "  ")

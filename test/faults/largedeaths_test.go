@@ -96,7 +96,7 @@ func TestLargeDeaths(t *testing.T) {
 	}
 	holds(t, c, "k", first, second)
 	for _, n := range c.Nodes {
-		if log, err := os.ReadFile(n.Log); err != nil || strings.Contains(string(log), "the data are damaged") {
+		if log, err := os.ReadFile(n.Log); err != nil || strings.Contains(string(log), "the data is damaged") {
 			t.Errorf("%s takes what a kill left for damaged: %v", n.Name, err)
 		}
 	}

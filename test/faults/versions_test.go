@@ -299,7 +299,7 @@ func (u *upgrade) log(n *cluster.Node) string {
 	return string(b)
 }
 
-var broken = regexp.MustCompile(`(?i).*(panic|newer version|cannot go on|starting anew|fault of trivet|were cut off).*`)
+var broken = regexp.MustCompile(`(?i).*(panic|newer version|cannot go on|cannot continue|starting anew|fault of trivet|bug in trivet|were cut off|disconnected clients).*`)
 
 // healthy looks for what no log may say.
 func (u *upgrade) healthy() {

@@ -40,7 +40,7 @@ func takeDeadlines(v *rdb.Value) (list []deadline) {
 	return list
 }
 
-const noDeadlines = "the cluster does not know HPEXPIREAT yet: upgrade all nodes, then import again with --replace"
+const noDeadlines = "the cluster does not support HPEXPIREAT yet: upgrade all nodes, then import again with --replace"
 
 // expireFields sends the commands for fields of hashes that are there, and notes of which
 // record a node refused one.

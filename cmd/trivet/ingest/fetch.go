@@ -58,7 +58,7 @@ func (o *Origin) fetch(ctx context.Context, p *Progress) (*os.File, error) {
 	}
 	f, err := os.CreateTemp("", "trivet-import-*.rdb")
 	if err != nil {
-		return nil, fmt.Errorf("file for what Redis sends (TMPDIR names another directory): %w", err)
+		return nil, fmt.Errorf("create a temporary file for Redis's data (set TMPDIR to use another directory): %w", err)
 	}
 	p.start()
 	if err = c.copy(f, length, mark, p); err == nil {
@@ -166,7 +166,7 @@ func (c *replica) copy(f *os.File, length int64, mark []byte, p *Progress) error
 		}
 		n, err := c.r.Read(part)
 		if _, err := f.Write(part[:n]); err != nil {
-			return fmt.Errorf("keep what Redis sends (TMPDIR names another directory): %w", err)
+			return fmt.Errorf("store Redis's data (set TMPDIR to use another directory): %w", err)
 		}
 		got += int64(n)
 		// Redis sends nothing after the mark: the reader of the file stops before it.

@@ -121,10 +121,10 @@ func tooLarge(r *Record) string {
 	}
 	switch {
 	case r.Value.Kind == rdb.Streams:
-		return fmt.Sprintf("stream whose DUMP is longer than %d bytes, the longest string that trivet takes; "+
+		return fmt.Sprintf("stream whose DUMP is longer than %d bytes, trivet's maximum string size; "+
 			"streams cannot be written in parts: shorten it with XTRIM", maxString)
 	case longest > maxString:
-		return fmt.Sprintf("string of more than %d bytes, the longest that trivet takes", maxString)
+		return fmt.Sprintf("string of more than %d bytes, trivet's maximum string size", maxString)
 	}
 	return ""
 }

@@ -37,7 +37,7 @@ func ParseURL(s string) (*Origin, error) {
 	}
 	if err != nil {
 		if fault := new(url.Error); errors.As(err, &fault) { // it shows the password, or parts of it
-			err = errors.New("not one; in a user or password write %40 for @, %2F for /, %3A for : and %25 for %")
+			err = errors.New("not a valid URL; in a user or password write %40 for @, %2F for /, %3A for : and %25 for %")
 		}
 		return nil, fmt.Errorf("URL of the Redis to import: %w", err)
 	}
@@ -58,7 +58,7 @@ func (o *Origin) Open(ctx context.Context, p *Progress) (Source, error) {
 	f, err := o.fetch(ctx, p)
 	var r *refusal
 	if errors.As(err, &r) {
-		p.Say("Redis does not send its data as to a replica (%v): reading key by key, with SCAN and DUMP.", r)
+		p.Say("Redis refuses to replicate its data (%v): reading key by key, with SCAN and DUMP.", r)
 		return o.scan(ctx)
 	}
 	if err != nil {

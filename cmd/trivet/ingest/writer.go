@@ -256,7 +256,7 @@ func (w *Writer) do(ctx context.Context, db int, commands [][]any) ([]*redis.Cmd
 			begun = time.Now()
 		}
 		if time.Since(begun) > patience {
-			return replies, fmt.Errorf("for %v no node took a command: %w", patience, fault)
+			return replies, fmt.Errorf("no node accepted a command for %v: %w", patience, fault)
 		}
 		left = again
 		if err := w.follow(ctx, fault); err != nil {

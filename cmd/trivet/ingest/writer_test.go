@@ -175,9 +175,9 @@ func TestParts(t *testing.T) {
 		t.Error("fits")
 	}
 	list[0].ExpireAt = time.Now().Add(time.Hour).UnixMilli()
-	tooLarge := `failed 1: stream whose DUMP is longer than 20000 bytes, the longest string that trivet takes; streams cannot be written in parts: shorten it with XTRIM
+	tooLarge := `failed 1: stream whose DUMP is longer than 20000 bytes, trivet's maximum string size; streams cannot be written in parts: shorten it with XTRIM
   database 4, key "stream"
-failed 2: string of more than 20000 bytes, the longest that trivet takes
+failed 2: string of more than 20000 bytes, trivet's maximum string size
   database 4, key "toolong"
   database 4, key "element"
 `

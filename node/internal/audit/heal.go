@@ -73,7 +73,7 @@ func (a *Auditor) avoidLeading(ctx context.Context) {
 			attempt, cancel := context.WithTimeout(ctx, yieldTime)
 			if err := a.cfg.Cluster.Yield(attempt); err != nil && err.Error() != last {
 				last = err.Error()
-				a.cfg.Log.Warn("this node has diverged, and cannot hand the leadership over yet", "err", err)
+				a.cfg.Log.Warn("this node has diverged, and cannot transfer leadership yet", "err", err)
 			}
 			cancel()
 		}

@@ -86,7 +86,7 @@ func (p pilotHooks) KnownServers() map[raft.ServerID]*autopilot.Server {
 func (p pilotHooks) RemoveFailedServer(s *autopilot.Server) {
 	go func() {
 		log := p.g.cfg.Log
-		log.Warn("removing a member that has been out of reach", "peer", s.ID, "for", p.g.cfg.DeadAfter)
+		log.Warn("removing a member that has been unreachable", "peer", s.ID, "for", p.g.cfg.DeadAfter)
 		if _, err := p.g.Remove(string(s.ID)); err != nil {
 			log.Error("cannot remove a member", "peer", s.ID, "err", err)
 		}

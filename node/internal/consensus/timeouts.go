@@ -185,9 +185,9 @@ func (g *Group) watchPauses(ctx context.Context) {
 		}
 		switch own := t.own(); {
 		case own > before:
-			log.Warn("this machine is busy; the node waits longer for its leader", "pause", p.usual(), "heartbeat_timeout", own)
+			log.Warn("this machine is busy; raising the heartbeat timeout", "pause", p.usual(), "heartbeat_timeout", own)
 		case own < before:
-			log.Info("this machine is less busy; the node waits shorter for its leader", "pause", p.usual(), "heartbeat_timeout", own)
+			log.Info("this machine is less busy; lowering the heartbeat timeout", "pause", p.usual(), "heartbeat_timeout", own)
 		}
 	}
 }

@@ -38,7 +38,7 @@ type Successor struct {
 // transfer fails they go on here.
 func (g *Group) Transfer(ctx context.Context, to string) error {
 	if g.transferring.Swap(true) {
-		return errors.New("the leadership is being handed over already")
+		return errors.New("a leadership transfer is already in progress")
 	}
 	defer g.transferring.Store(false)
 	term := g.Term()
@@ -148,7 +148,7 @@ func (g *Group) yield(ctx context.Context, to peer.Member, term uint64) error {
 			}
 		case <-poll.C:
 		case <-deadline.C:
-			return fmt.Errorf("%s was asked to lead, and was not elected; this node leads on", to.ID)
+			return fmt.Errorf("%s was asked to lead but was not elected; this node is still the leader", to.ID)
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -166,7 +166,7 @@ func (g *Group) StepDown(ctx context.Context) bool {
 		if err == nil {
 			return true
 		}
-		g.cfg.Log.Warn("cannot hand the leadership over", "err", err)
+		g.cfg.Log.Warn("cannot transfer leadership", "err", err)
 		if task.Sleep(ctx, 50*time.Millisecond) != nil {
 			return false
 		}
@@ -192,7 +192,7 @@ func (g *Group) Resign(ctx context.Context, why string) error {
 	if err != nil {
 		return err
 	}
-	g.cfg.Log.Warn("this node cannot lead well; another is asked to", "why", why, "successor", s.ID)
+	g.cfg.Log.Warn("this node is unhealthy; transferring leadership", "why", why, "successor", s.ID)
 	return g.yield(ctx, s.Member, term)
 }
 

@@ -55,9 +55,9 @@ func (d *Disk) Full() bool { return d.full.Load() }
 func (d *Disk) setFull(full bool) {
 	switch was := d.full.Swap(full); {
 	case full && !was:
-		d.log.Error("the disk has no room for the next segment of the log")
+		d.log.Error("the disk has no space for the next log segment")
 	case was && !full:
-		d.log.Info("the disk has room again")
+		d.log.Info("the disk has free space again")
 	}
 }
 

@@ -123,5 +123,5 @@ func (m *Monitor) dropDamaged() {
 		m.cfg.Log.Error("cannot delete the damaged data", "err", err)
 		return
 	}
-	m.cfg.Log.Info("this node is whole again; the damaged data are deleted", "paths", paths)
+	m.cfg.Log.Info("this node has recovered; deleted the damaged data", "paths", paths)
 }

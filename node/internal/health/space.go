@@ -13,7 +13,7 @@ func (m *Monitor) checkSpace(ctx context.Context) {
 	m.cfg.Disk.setFull(full)
 	if full {
 		if err := m.cfg.Store.DropSnapshots(); err != nil {
-			m.cfg.Log.Error("cannot delete old snapshots to make room", "err", err)
+			m.cfg.Log.Error("cannot delete old snapshots to free space", "err", err)
 		}
 	}
 	short := false
@@ -25,9 +25,9 @@ func (m *Monitor) checkSpace(ctx context.Context) {
 	}
 	switch was := m.short.Swap(short); {
 	case short && !was:
-		m.cfg.Log.Error("commands that make the data grow are refused: most nodes' disks, or the leader's, have no room for the log")
+		m.cfg.Log.Error("refusing commands that add data: the disks of most nodes, or the leader's, are full")
 	case was && !short:
-		m.cfg.Log.Info("commands that make the data grow are let in again")
+		m.cfg.Log.Info("accepting commands that add data again")
 	}
 	m.cfg.RefuseGrowth(short)
 }
@@ -60,7 +60,7 @@ func (m *Monitor) surveySpace(ctx context.Context, full bool) (short bool) {
 		ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 		defer cancel()
 		if err := m.cfg.Group.Transfer(ctx, ""); err != nil {
-			m.cfg.Log.Warn("cannot let a node lead whose disk has room", "err", err)
+			m.cfg.Log.Warn("cannot transfer leadership to a node with free disk space", "err", err)
 		}
 	}
 	return full && m.cfg.Group.Leads() || without > 0 && !enough

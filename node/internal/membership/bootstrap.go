@@ -87,9 +87,9 @@ func (m *Membership) promise(q PromiseRequest) (struct{}, error) {
 	own := m.cfg.Store.Identity()
 	switch {
 	case len(m.cfg.Group.Members()) > 0 || m.cfg.Group.LastIndex() > 0:
-		return struct{}{}, errors.New("this node is of a cluster already")
+		return struct{}{}, errors.New("this node already belongs to a cluster")
 	case m.lostData():
-		return struct{}{}, fmt.Errorf("this node is of cluster %s, and waits to join it again", own.Cluster)
+		return struct{}{}, fmt.Errorf("this node belongs to cluster %s, and is waiting to rejoin it", own.Cluster)
 	case own.Cluster == q.Cluster:
 		return struct{}{}, nil
 	case own.Cluster != "" && own.Coordinator != q.Coordinator && m.alive(own.Coordinator):

@@ -90,7 +90,7 @@ func (m *Membership) serveJoin(q JoinRequest) (JoinReply, error) {
 // admit adds a node without a vote, on the leader.
 func (m *Membership) admit(ctx context.Context, q JoinRequest) error {
 	if err := m.admitting.LockContext(ctx); err != nil {
-		return errors.New("the leader is busy with another change of the members")
+		return errors.New("the leader is busy with another membership change")
 	}
 	defer m.admitting.Unlock()
 	newcomer := consensus.NewMember(q.ID, q.Peer, false)

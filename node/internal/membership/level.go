@@ -21,7 +21,7 @@ func (m *Membership) raiseLevel(ctx context.Context) {
 	level, next := m.cfg.Replica.Level(), m.ClaimedLevel()
 	if m.cfg.MaxLevel < level && !m.holdWarned {
 		m.holdWarned = true
-		m.cfg.Log.Warn("max-level is below the cluster's level, which is never lowered: it holds nothing back; it has to be set before an upgrade",
+		m.cfg.Log.Warn("max-level is below the cluster's level, which is never lowered, so it has no effect; set it before an upgrade",
 			"max_level", m.cfg.MaxLevel, "level", level)
 	}
 	if next <= level || !m.cfg.Group.Leads() {
@@ -47,7 +47,7 @@ func (m *Membership) raiseLevel(ctx context.Context) {
 		m.cfg.Log.Warn("cannot raise the cluster's level yet", "level", next, "err", err)
 		return
 	}
-	m.cfg.Log.Info("the cluster's level is raised", "level", next)
+	m.cfg.Log.Info("raised the cluster's level", "level", next)
 }
 
 // checkLevel refuses, on the leader, a node that does not know the cluster's level. Versions

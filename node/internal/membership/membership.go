@@ -139,13 +139,13 @@ func (m *Membership) IsMember() bool {
 // WhyOutside says why the node is in no cluster.
 func (m *Membership) WhyOutside() string {
 	if m.Removed() {
-		return "an operator removed this node from the cluster; start it again to have it join again"
+		return "an operator removed this node from the cluster; restart it to rejoin"
 	}
 	if why, _ := m.refusal.Load().(string); why != "" {
 		return "the node is in no cluster: " + why
 	}
 	if m.lostData() && len(m.cfg.Store.Aside()) > 0 {
-		return "its data were found damaged and are set aside; the node waits to join its cluster as a new member"
+		return "its data was damaged and has been set aside; the node is waiting to join its cluster as a new member"
 	}
 	return "the node is in no cluster"
 }

@@ -92,7 +92,7 @@ func TestRemoval(t *testing.T) {
 		if err := b.m.Remove(t.Context(), "b", true); err == nil || !strings.Contains(err.Error(), "too few for a quorum") {
 			t.Errorf("removing the only other voter that answers: %v", err)
 		}
-		if err := b.m.Remove(t.Context(), "c", false); err == nil || !strings.HasPrefix(err.Error(), server.NotSure+"two voters stay") {
+		if err := b.m.Remove(t.Context(), "c", false); err == nil || !strings.HasPrefix(err.Error(), server.NotSure+"two voters will remain") {
 			t.Errorf("unconfirmed: %v", err)
 		}
 		if err := b.m.Remove(t.Context(), "c", true); err != nil {

@@ -30,7 +30,7 @@ func Recover(dir *store.Dir, token string, rewrite func() error, log *slog.Logge
 	case err != nil:
 		return fmt.Errorf("read which recovery was done: %w", err)
 	case before == token:
-		log.Info("this recovery was done before; another one needs another token", "recover", token)
+		log.Info("this recovery has already run; use a new token to run another", "recover", token)
 		return nil
 	}
 	switch fresh, err := dir.Fresh(); {

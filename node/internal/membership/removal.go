@@ -31,7 +31,7 @@ func (m *Membership) remove(ctx context.Context, target peer.Member, sure bool) 
 		}
 		return errNotLeader
 	}
-	m.cfg.Log.Warn("an operator removes a member", "peer", target.ID, "voters_left", voters)
+	m.cfg.Log.Warn("removing a member at an operator's request", "peer", target.ID, "voters_left", voters)
 	index, err := m.cfg.Group.Remove(target.ID)
 	if err != nil {
 		return err
@@ -79,9 +79,9 @@ func consequences(target peer.Member, leads bool, left int) string {
 	switch {
 	case !target.Voter || left > 2:
 	case left == 2:
-		all = append(all, "two voters stay: from then on, when either of them fails, no write is accepted until it is back")
+		all = append(all, "two voters will remain: if either of them fails, no write is accepted until it is back")
 	default:
-		all = append(all, "one voter stays: from then on its disk holds the only copy of all data, and when it fails nothing works until it is back")
+		all = append(all, "one voter will remain: its disk will hold the only copy of the data, and if it fails nothing works until it is back")
 	}
 	return strings.Join(all, "; ")
 }
@@ -125,7 +125,7 @@ func (m *Membership) decommission() {
 	if m.removed.Swap(true) {
 		return
 	}
-	m.cfg.Log.Warn("an operator removed this node from the cluster; it closes its clients and serves none until it is started again, which has it join again")
+	m.cfg.Log.Warn("an operator removed this node from the cluster; it serves no clients until it is restarted and rejoins")
 	m.cfg.Decommission()
 }
 

@@ -61,7 +61,7 @@ func (d *Download) CopyTo(out io.Writer) (info BackupInfo, err error) {
 			}
 			info.SHA256 = hex.EncodeToString(sum.Sum(nil))
 			if len(end) != 2 || end[0] != strconv.FormatInt(info.Bytes, 10) || end[1] != info.SHA256 {
-				return info, fmt.Errorf("%d bytes came with the SHA-256 %s, not %q", info.Bytes, info.SHA256, end)
+				return info, fmt.Errorf("received %d bytes with SHA-256 %s, expected %q", info.Bytes, info.SHA256, end)
 			}
 			info.Header, err = backup.Read(&start)
 			return info, err
@@ -122,7 +122,7 @@ func (c *Client) Restore(ctx context.Context, in io.Reader, force bool) (index, 
 		return "", "", err
 	}
 	if len(end) != 2 {
-		return "", "", fmt.Errorf("the node's answer makes no sense: %q", end)
+		return "", "", fmt.Errorf("unexpected reply from the node: %q", end)
 	}
 	return end[0], end[1], nil
 }

@@ -24,8 +24,8 @@ func TestBackup(t *testing.T) {
 	trailer := fmt.Sprintf("*2\r\n:%d\r\n%s", len(whole), bulk(sum))
 	for _, c := range []struct{ name, rest, wantErr string }{
 		{"complete", bulk("state") + trailer, ""},
-		{"changed", bulk("stale") + trailer, "with the SHA-256"},
-		{"short", trailer, "with the SHA-256"},
+		{"changed", bulk("stale") + trailer, "with SHA-256"},
+		{"short", trailer, "with SHA-256"},
 		{"aborted", "-ERR the node stops\r\n", "the node stops"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -88,7 +88,7 @@ func (d Dialer) ProbeWrite(ctx context.Context, addr, key string) (string, error
 		}
 		addr = to
 	}
-	return "", errors.New("redirected again and again; is there a leader?")
+	return "", errors.New("too many redirects; is there a leader?")
 }
 
 // movedTo returns the address in a MOVED reply.

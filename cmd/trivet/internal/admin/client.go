@@ -34,7 +34,7 @@ func (c *Client) Dialer() (Dialer, error) {
 func (c *Client) tlsConfig() (*tls.Config, error) {
 	if !c.TLS {
 		if c.CAFile+c.CertFile+c.KeyFile != "" {
-			return nil, usage.Errorf("cacert, cert and key are of use with --tls only: give it too")
+			return nil, usage.Errorf("cacert, cert and key require --tls")
 		}
 		return nil, nil
 	}

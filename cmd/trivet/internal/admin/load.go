@@ -27,7 +27,7 @@ func (c *Client) Loads(ctx context.Context) ([]Load, error) {
 func loadOf(ctx context.Context, m Member) Load {
 	l := Load{Name: m.Name, Role: m.Role, Lag: m.Lag}
 	if !m.Alive {
-		l.Role, l.Error = "unreachable", "the other nodes do not reach it"
+		l.Role, l.Error = "unreachable", "the other nodes cannot reach it"
 		return l
 	}
 	info, err := m.Info(ctx)

@@ -23,10 +23,10 @@ func (c *Client) Status(ctx context.Context) (s server.ClusterStatus, raw string
 // Problems returns an error that lists what is wrong in s and how to fix it, or nil.
 func Problems(s server.ClusterStatus) error {
 	if s.Node.Removed {
-		return fmt.Errorf("%s was removed from the cluster and serves no clients; these are the members that it knew. Start it again to have it join again", s.Node.Name)
+		return fmt.Errorf("%s was removed from the cluster and serves no clients; these are the members it last knew. Restart it to rejoin", s.Node.Name)
 	}
 	if len(s.Members) == 0 {
-		return fmt.Errorf("%s is in no cluster yet; its log says what it waits for", s.Node.Name)
+		return fmt.Errorf("%s has not joined a cluster yet; its log says what it is waiting for", s.Node.Name)
 	}
 	var errs []error
 	if s.Node.LeaderID == "" {
@@ -38,13 +38,13 @@ func Problems(s server.ClusterStatus) error {
 			disputed = append(disputed, m.Name)
 		}
 		if m.Diverged {
-			errs = append(errs, fmt.Errorf("%s has diverged from the majority and serves no clients: it gets a fresh copy by itself; if this lasts, its log says why", m.Name))
+			errs = append(errs, fmt.Errorf("%s has diverged from the majority and serves no clients: it is getting a fresh copy; if this persists, check its log", m.Name))
 		}
 		if !m.Alive {
-			errs = append(errs, fmt.Errorf("%s does not answer: start it, or look into its log; if it is gone for good: trivet members remove %s", m.Name, m.Name))
+			errs = append(errs, fmt.Errorf("%s does not answer: start it, or check its log; if it is gone for good: trivet members remove %s", m.Name, m.Name))
 		}
 		if m.DiskFull {
-			errs = append(errs, fmt.Errorf("%s has a full disk: make room, or give it a larger one", m.Name))
+			errs = append(errs, fmt.Errorf("%s has a full disk: free some space, or enlarge it", m.Name))
 		}
 	}
 	if len(disputed) > 0 {

@@ -145,7 +145,7 @@ func (s *stream) readReply(kind byte, header string) ([]string, error) {
 		}
 		return all, nil
 	}
-	return nil, fmt.Errorf("a reply that begins with %q makes no sense", kind)
+	return nil, fmt.Errorf("unexpected reply that begins with %q", kind)
 }
 
 // readBulk reads the bulk string that header announces. It trusts the node with the length.

@@ -42,7 +42,7 @@ func newBackend(to string, keep int, stdout io.Writer) (backend, error) {
 	case keep < 0:
 		return nil, fmt.Errorf("keep %d: use 0 or more", keep)
 	case keep > 0 && !isDir:
-		return nil, errors.New("keep is of use with an output that ends with / only")
+		return nil, errors.New("keep requires an output that ends with /")
 	case err != nil:
 		return nil, err
 	case ok:
@@ -57,9 +57,9 @@ func newBackend(to string, keep int, stdout io.Writer) (backend, error) {
 	// Do not create the directory: it may be missing because a volume is not mounted.
 	dir := filepath.Dir(to)
 	if info, err := os.Stat(dir); err != nil {
-		return nil, fmt.Errorf("output: %w; make the directory first", err)
+		return nil, fmt.Errorf("output: %w; create the directory first", err)
 	} else if !info.IsDir() {
-		return nil, fmt.Errorf("output: %s is no directory", dir)
+		return nil, fmt.Errorf("output: %s is not a directory", dir)
 	}
 	return fileBackend{path: to, keep: keep}, nil
 }
@@ -74,7 +74,7 @@ func (d Destination) Save(ctx context.Context, write func(io.Writer) error) erro
 		return err
 	}
 	if err := write(out); err != nil {
-		return errors.Join(fmt.Errorf("the backup did not come over, nothing was stored: %w", err), out.abort())
+		return errors.Join(fmt.Errorf("the backup transfer failed, and nothing was stored: %w", err), out.abort())
 	}
 	return out.commit()
 }

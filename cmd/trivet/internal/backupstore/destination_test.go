@@ -76,7 +76,7 @@ func TestBadDestinations(t *testing.T) {
 		{"", 0, "output is empty"},
 		{dir + "/", -1, "use 0 or more"},
 		{dir + "/file", 1, "ends with /"},
-		{dir + "/missing/", 0, "make the directory first"},
+		{dir + "/missing/", 0, "create the directory first"},
 		{"s3://bucket", 0, "use s3://bucket/key"},
 	} {
 		if _, err := NewDestination(c.to, c.keep, nil); !usage.Is(err) || !strings.Contains(err.Error(), c.want) {

@@ -40,11 +40,11 @@ func checkCluster(s server.ClusterStatus) []Finding {
 	}
 	quorum := Finding{"cluster", "voters", OK, fmt.Sprintf("%d, %d may fail", voters, (voters-1)/2), ""}
 	if voters < 3 {
-		quorum.State, quorum.Advice = Warning, "no node may fail; run three or more"
+		quorum.State, quorum.Advice = Warning, "the cluster cannot survive a failure; run three or more nodes"
 	}
 	version := Finding{"cluster", "versions", OK, s.Node.Version, ""}
 	if len(versions) > 1 {
-		version.State, version.Detail, version.Advice = Warning, fmt.Sprintf("%d different ones", len(versions)), "finish the upgrade; \"trivet status\" shows who has which"
+		version.State, version.Detail, version.Advice = Warning, fmt.Sprintf("%d different ones", len(versions)), "finish the upgrade; \"trivet status\" shows each node's version"
 	}
 	levels := Finding{"cluster", "level", OK, fmt.Sprint(level), ""}
 	if newest > level {

@@ -41,8 +41,8 @@ func checkNetwork(ctx context.Context, n admin.Member) Finding {
 	f := Finding{Node: n.Name, Check: "network", State: Wrong}
 	s, err := n.Status(ctx)
 	if err != nil {
-		f.State, f.Detail = Warning, "cannot be asked from here"
-		f.Advice = fmt.Sprintf("clients need to reach %s, too: %v", n.Redis, err)
+		f.State, f.Detail = Warning, "unreachable from here"
+		f.Advice = fmt.Sprintf("clients also need to reach %s: %v", n.Redis, err)
 		return f
 	}
 	var lost []string
@@ -53,7 +53,7 @@ func checkNetwork(ctx context.Context, n admin.Member) Finding {
 	}
 	if lost != nil {
 		f.Detail = fmt.Sprintf("does not reach %d of %d", len(lost), len(s.Members))
-		f.Advice = "see whether they run, and whether a firewall or NetworkPolicy is between: " + strings.Join(lost, ", ")
+		f.Advice = "check that they are running, and that no firewall or NetworkPolicy blocks them: " + strings.Join(lost, ", ")
 		return f
 	}
 	f.State, f.Detail = OK, fmt.Sprintf("reaches all %d", len(s.Members))
@@ -70,18 +70,18 @@ var metricChecks = []struct {
 	{"log sync", func(m metrics) Finding {
 		p99 := m.quantile("trivet_log_sync_seconds", 0.99)
 		return verdict(p99 > 0.15, Warning, fmt.Sprintf("99 %% within %v", seconds(p99)),
-			"each write waits for the disk: use a faster one, and nothing else on it")
+			"each write waits for the disk: use a faster one, and keep other writers off it")
 	}},
 	{"clock", func(m metrics) Finding {
 		skew := m.value("trivet_clock_skew_seconds")
 		return verdict(math.Abs(skew) > 0.2, Wrong, fmt.Sprintf("%v from the others", seconds(skew)),
-			"keys expire too early or too late: let the machine set its clock by NTP, see \"chronyc tracking\" or \"timedatectl\"")
+			"keys expire too early or too late: synchronize the machine's clock with NTP; check \"chronyc tracking\" or \"timedatectl\"")
 	}},
 	{"round trip", checkRoundTrip},
 	{"processor", func(m metrics) Finding {
 		pause := m.value("trivet_pause_seconds")
-		return verdict(pause > 0.3, Warning, fmt.Sprintf("waits up to %v for one", seconds(pause)),
-			"elections become likely: give the node more processor time, or move other work away")
+		return verdict(pause > 0.3, Warning, fmt.Sprintf("waits up to %v for a CPU", seconds(pause)),
+			"elections become likely: give the node more CPU, or move other work away")
 	}},
 	{"memory", checkMemory},
 	{"open files", func(m metrics) Finding {
@@ -93,7 +93,7 @@ var metricChecks = []struct {
 	{"configured files", func(m metrics) Finding {
 		faulty := m.value("trivet_file_faulty") > 0
 		return verdict(faulty, Wrong, map[bool]string{false: "can all be read", true: "some cannot be used"}[faulty],
-			"a file that the configuration names cannot be used as it is now: the node's log says which, and why")
+			"a file named in the configuration cannot be loaded: the node's log says which, and why")
 	}},
 	{"snapshots", func(m metrics) Finding {
 		failed := 0.0
@@ -110,7 +110,7 @@ var metricChecks = []struct {
 func checkDisk(m metrics) Finding {
 	free, size := m.value("trivet_disk_free_bytes"), m.value("trivet_disk_bytes")
 	detail := fmt.Sprintf("%s free, %.0f %%", display.Bytes(free), 100*free/size)
-	const advice = "make room, or give the node a larger disk: without room it takes no writes"
+	const advice = "free some space or enlarge the disk: a node with a full disk cannot store writes"
 	if m.value("trivet_disk_full") > 0 || m.value("trivet_writes_refused") > 0 {
 		return Finding{State: Wrong, Detail: detail, Advice: advice}
 	}
@@ -138,7 +138,7 @@ func checkMemory(m metrics) Finding {
 		return Finding{State: OK, Detail: display.Bytes(data) + " of data, no limit"}
 	}
 	return verdict(data > 0.9*limit, Warning, fmt.Sprintf("%s of data, limit %s", display.Bytes(data), display.Bytes(limit)),
-		"commands that grow the data will be refused: see which queues grow, or raise --max-memory")
+		"commands that add data will fail: check which queues are growing, or raise --max-memory")
 }
 
 // checkCertificates checks the certificate that expires first.
@@ -157,7 +157,7 @@ func checkCertificates(m metrics) Finding {
 		bad = Wrong
 	}
 	return verdict(time.Until(first) < 7*24*time.Hour, bad, "the first ends "+first.UTC().Format(time.DateOnly),
-		"renew it: the node reads the files again when they change")
+		"renew it: the node reloads the files when they change")
 }
 
 // seconds converts s to a duration that is rounded for display.

@@ -52,7 +52,7 @@ trivet_snapshots_total{result="ok"} 7
 	}
 	want := map[string]Finding{
 		"disk": {State: Wrong, Detail: "5 B free, 5 %"}, "log sync": {State: Warning, Detail: "99 % within 400ms"},
-		"clock": {State: Wrong, Detail: "-300ms from the others"}, "round trip": {State: Warning, Detail: "100ms to the slowest member"}, "processor": {State: Warning, Detail: "waits up to 400ms for one"},
+		"clock": {State: Wrong, Detail: "-300ms from the others"}, "round trip": {State: Warning, Detail: "100ms to the slowest member"}, "processor": {State: Warning, Detail: "waits up to 400ms for a CPU"},
 		"memory": {State: Warning, Detail: "95 B of data, limit 100 B"}, "open files": {State: Warning, Detail: "90 of 100"},
 		"certificates": {State: Wrong, Detail: "the first ends 1970-01-01"}, "configured files": {State: Wrong, Detail: "some cannot be used"},
 		"snapshots": {State: Warning, Detail: "2 failed since the start"},

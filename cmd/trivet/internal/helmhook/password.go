@@ -32,7 +32,7 @@ func (r *Release) changePassword(ctx context.Context, s *secret, set *statefulSe
 		if len(s.Data[acceptedKey]) == 0 || r.Secret.KeepOldPassword || key == "" {
 			return nil
 		}
-		r.logf("the password before the present one ends")
+		r.logf("revoking the previous password")
 		return r.commitPassword(ctx, set, map[string][]byte{acceptedKey: nil})
 	}
 	if set != nil {
@@ -87,9 +87,9 @@ func (r *Release) awaitPassword(ctx context.Context, set *statefulSet) error {
 		case len(rejecting)+len(unreachable) == 0, expired && len(rejecting) == 0:
 			return nil
 		case expired:
-			return fmt.Errorf("the password stays as it was, since these nodes do not accept the new one: %s. "+
-				"Where the pods were made by a chart before 0.1.0, upgrade without a new password first. "+
-				"Where the default user got a password by ACL SETUSER, change it so", strings.Join(rejecting, ", "))
+			return fmt.Errorf("the password is unchanged, because these nodes do not accept the new one: %s. "+
+				"If the pods come from a chart older than 0.1.0, upgrade without a new password first. "+
+				"If the default user's password was set with ACL SETUSER, change it that way", strings.Join(rejecting, ", "))
 		}
 		select {
 		case <-time.After(time.Second):

@@ -79,7 +79,7 @@ func (r *Release) RestoreOnce(ctx context.Context, source string) error {
 		return err
 	}
 	if set.Metadata.Annotations[restoredAnnotation] == source {
-		r.logf("%s was restored before: nothing is done", source)
+		r.logf("%s was already restored: nothing to do", source)
 		return nil
 	}
 	in, err := backupstore.Open(ctx, source, strings.NewReader(""))
@@ -91,7 +91,7 @@ func (r *Release) RestoreOnce(ctx context.Context, source string) error {
 	if err != nil {
 		return err
 	}
-	r.logf("restored %s keys, as they were at index %s of the cluster that was backed up", cmp.Or(keys, "0"), index)
+	r.logf("restored %s keys from a backup taken at index %s", cmp.Or(keys, "0"), index)
 	return r.API.Call(ctx, http.MethodPatch, appsAPI, "statefulsets", r.Name,
 		map[string]any{"metadata": map[string]any{"annotations": map[string]string{restoredAnnotation: source}}}, nil)
 }

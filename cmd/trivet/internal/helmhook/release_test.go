@@ -152,7 +152,7 @@ func TestPreparePasswordRefused(t *testing.T) {
 	api.Put("statefulsets/set", setOf(1, "8Gi"))
 	r.Replicas, r.Secret.NewPassword, r.Secret.Timeout = 1, "new", time.Second
 	err := r.Prepare(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "the password stays as it was") || !strings.Contains(err.Error(), n.Redis) {
+	if err == nil || !strings.Contains(err.Error(), "the password is unchanged") || !strings.Contains(err.Error(), n.Redis) {
 		t.Errorf("got %v", err)
 	}
 	if got := secretData(t, api); got["password"] != "old" || got[acceptedKey] != "" {
@@ -264,7 +264,7 @@ func TestRestoreOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := client.Get(t.Context(), "k").Val(); got != "v" || !strings.Contains(said.String(), "was restored before") {
+	if got := client.Get(t.Context(), "k").Val(); got != "v" || !strings.Contains(said.String(), "was already restored") {
 		t.Errorf("k is %q; %s", got, said)
 	}
 }

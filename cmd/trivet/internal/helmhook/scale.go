@@ -32,12 +32,12 @@ func CheckScale(ctx context.Context, c *admin.Client, name string, replicas int,
 				return nil
 			}
 			if err = loss; loss.inevitable || time.Now().After(end) {
-				return fmt.Errorf("%s: not to be scaled to %d: %w", name, replicas, err)
+				return fmt.Errorf("%s: refusing to scale to %d: %w", name, replicas, err)
 			}
 		}
 		if time.Now().After(end) {
-			return fmt.Errorf("the cluster cannot be asked whether %s may be scaled to %d: %w\n"+
-				"To change a cluster in this state, leave the check out: helm upgrade --set scaleDown.check=false, or helm rollback --no-hooks", name, replicas, err)
+			return fmt.Errorf("cannot check with the cluster whether %s can be scaled to %d: %w\n"+
+				"To change a cluster in this state, skip the check: helm upgrade --set scaleDown.check=false, or helm rollback --no-hooks", name, replicas, err)
 		}
 		select {
 		case <-time.After(pollInterval):
@@ -59,12 +59,12 @@ type quorumLoss struct {
 // Error implements error.
 func (loss *quorumLoss) Error() string {
 	remaining := fmt.Sprintf("%d would be left", loss.remaining)
-	advice := "Go down by one step at a time (9, 7, 5, 3), or take members out first, with trivet members remove; docs/kubernetes.md, Scale"
+	advice := "Scale down one step at a time (9, 7, 5, 3), or first run trivet members remove; see docs/kubernetes.md, Scale"
 	if !loss.inevitable {
 		remaining += fmt.Sprintf(" that answers (%s does not)", strings.Join(loss.unreachable, ", "))
 		advice = "Bring those back first"
 	}
-	return fmt.Sprintf("%s would stop at once, and of the %d voters %s; a quorum takes %d. %s",
+	return fmt.Sprintf("%s would stop at once, and of the %d voters %s; a quorum needs %d. %s",
 		strings.Join(loss.stopping, ", "), loss.voters, remaining, loss.voters/2+1, advice)
 }
 
@@ -127,7 +127,7 @@ func Trim(ctx context.Context, c *admin.Client, name string, replicas int, out i
 		select {
 		case <-time.After(pollInterval):
 		case <-ctx.Done():
-			return fmt.Errorf("still running, so not taken out: %s; scale the StatefulSet down to %d first",
+			return fmt.Errorf("still running, so not removed: %s; scale the StatefulSet down to %d first",
 				strings.Join(running, ", "), replicas)
 		}
 	}

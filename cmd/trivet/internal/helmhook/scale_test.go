@@ -43,7 +43,7 @@ func TestQuorumLoss(t *testing.T) {
 		t.Error(loss)
 	}
 	loss := quorumLossOf([]server.Member{{Name: "set-0", Voter: true}, {Name: "set-1", Voter: true, Alive: true}, {Name: "set-2", Voter: true, Alive: true}}, "set", 2)
-	if want := "set-2 would stop at once, and of the 3 voters 1 would be left that answers (set-0 does not); a quorum takes 2"; loss == nil || !strings.Contains(loss.Error(), want) {
+	if want := "set-2 would stop at once, and of the 3 voters 1 would be left that answers (set-0 does not); a quorum needs 2"; loss == nil || !strings.Contains(loss.Error(), want) {
 		t.Errorf("got %v, want %q", loss, want)
 	}
 }

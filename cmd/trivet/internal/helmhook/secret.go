@@ -119,7 +119,7 @@ func (r *Release) addMissing(ctx context.Context, s *secret) error {
 			s.Data = map[string][]byte{}
 		}
 		s.Data[key] = value
-		r.logf("made the key %s of the Secret %s", key, r.Secret.Name)
+		r.logf("created the key %s of the Secret %s", key, r.Secret.Name)
 	}
 	return nil
 }

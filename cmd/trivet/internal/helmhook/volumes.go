@@ -38,7 +38,7 @@ func parseQuantity(s string) (float64, error) {
 		if number, ok := strings.CutSuffix(s, u.suffix); ok {
 			n, err := strconv.ParseFloat(number, 64)
 			if err != nil {
-				return 0, fmt.Errorf("%q is no size such as 8Gi", s)
+				return 0, fmt.Errorf("%q is not a size such as 8Gi", s)
 			}
 			return n * u.bytes, nil
 		}
@@ -56,7 +56,7 @@ func (r *Release) createBackupClaim(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the volume for backups: %w", err)
 	}
-	r.logf("made the volume for backups")
+	r.logf("created the volume for backups")
 	return nil
 }
 
@@ -76,7 +76,7 @@ func (r *Release) resize(ctx context.Context, set *statefulSet) error {
 			return err
 		}
 	}
-	r.logf("replacing the StatefulSet %s; its pods run on", r.Name)
+	r.logf("replacing the StatefulSet %s; its pods keep running", r.Name)
 	if err := r.API.Call(ctx, http.MethodDelete, appsAPI, "statefulsets", r.Name, map[string]string{"propagationPolicy": "Orphan"}, nil); err != nil {
 		return err
 	}
