@@ -1,50 +1,75 @@
 package value
 
-import "github.com/trivetdb/trivet/fsm/cost"
+import (
+	"iter"
+
+	"github.com/trivetdb/trivet/fsm/cost"
+)
 
 // Matches is the result of a search: how many elements were found, and the indexes of the first
 // and the last of them in the direction of the search.
 type Matches struct{ Count, First, Last int }
 
+// searchBlock is how many elements Search compares between two charges.
+const searchBlock = 256
+
 // Search looks for up to limit elements that equal s, from the front or from the back.
 //
-// It calls charge as it goes, with one step for each element and the steps of reading those that
-// are as long as s. Only the sum is the same on all nodes: the calls follow the chunks.
-func (l *List) Search(s string, limit int, back bool, charge func(steps int)) Matches {
-	var m Matches
-	step, read := direction(back), cost.Read(len(s))
-	index := firstIndex(l.n, back)
-	for p := firstIndex(len(l.pages), back); p >= 0 && p < len(l.pages); p += step {
-		chunks := l.pages[p].chunks
-		for c := firstIndex(len(chunks), back); c >= 0 && c < len(chunks); c += step {
-			for elems := chunks[c].elems(); len(elems) > 0; {
-				compared, sameLength, found := searchChunk(elems, s, back)
-				charge(compared + sameLength*read)
-				index += compared * step
-				if found {
-					if m.Last = index - step; m.Count == 0 {
-						m.First = m.Last
-					}
-					if m.Count++; m.Count == limit {
-						return m
-					}
-				}
-				if back {
-					elems = elems[:len(elems)-compared]
-				} else {
-					elems = elems[compared:]
+// It charges one step for each element, and the steps of reading those that are as long as s. It
+// does so in blocks that ignore the chunks, so that all nodes make the same calls of charge.
+func (l *List) Search(s string, limit int, back bool, charge func(steps int)) (m Matches) {
+	read, seen, steps := cost.Read(len(s)), 0, 0
+	for elems := range l.runs(back) {
+		for len(elems) > 0 && m.Count < limit {
+			compared, sameLength, found := searchChunk(elems, s, searchBlock-seen%searchBlock, back)
+			if back {
+				elems = elems[:len(elems)-compared]
+			} else {
+				elems = elems[compared:]
+			}
+			steps += compared + sameLength*read
+			if seen += compared; seen%searchBlock == 0 {
+				charge(steps)
+				steps = 0
+			}
+			if found {
+				m.add(firstIndex(l.n, back) + (seen-1)*direction(back))
+			}
+		}
+		if m.Count == limit {
+			break
+		}
+	}
+	charge(steps)
+	return m
+}
+
+func (m *Matches) add(index int) {
+	if m.Count == 0 {
+		m.First = index
+	}
+	m.Count, m.Last = m.Count+1, index
+}
+
+// runs yields the elements of each chunk, from the first chunk or from the last.
+func (l *List) runs(back bool) iter.Seq[[]string] {
+	return func(yield func([]string) bool) {
+		for p := firstIndex(len(l.pages), back); p >= 0 && p < len(l.pages); p += direction(back) {
+			chunks := l.pages[p].chunks
+			for c := firstIndex(len(chunks), back); c >= 0 && c < len(chunks); c += direction(back) {
+				if !yield(chunks[c].elems()) {
+					return
 				}
 			}
 		}
 	}
-	return m
 }
 
-// searchChunk compares elements with s until one is equal. Job IDs tend to have one length and a
-// common prefix, so it looks at the last byte first, which saves a call for most of them.
-func searchChunk(elems []string, s string, back bool) (compared, sameLength int, found bool) {
+// searchChunk compares at most so many elements with s, until one is equal. Job IDs tend to have one
+// length and a common prefix, so it looks at the last byte first, which saves a call for most of them.
+func searchChunk(elems []string, s string, most int, back bool) (compared, sameLength int, found bool) {
 	step, last := direction(back), len(s)-1
-	for i := firstIndex(len(elems), back); uint(i) < uint(len(elems)); i += step {
+	for i := firstIndex(len(elems), back); uint(i) < uint(len(elems)) && compared < most; i += step {
 		compared++
 		if v := elems[i]; len(v) == len(s) {
 			sameLength++

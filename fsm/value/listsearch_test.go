@@ -1,6 +1,7 @@
 package value
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -9,7 +10,7 @@ import (
 	"github.com/trivetdb/trivet/test/random"
 )
 
-// The matches and the steps of a search depend on the elements alone, however they are laid out.
+// The matches and the charges of a search depend on the elements alone, however they are laid out.
 func TestSearch(t *testing.T) {
 	t.Parallel()
 	g := random.New(t)
@@ -23,14 +24,18 @@ func TestSearch(t *testing.T) {
 		for range 10 {
 			s, limit, back := element(), 1+g.IntN(1<<g.IntN(12)), g.IntN(2) == 0
 			var want Matches
-			wantSteps, steps := 0, 0
+			wantSteps, steps := []int{0}, []int{}
 			for i := 0; i < len(all) && want.Count < limit; i++ {
 				at := i
 				if back {
 					at = len(all) - 1 - i
 				}
-				if wantSteps++; len(all[at]) == len(s) {
-					wantSteps += cost.Read(len(s))
+				block := &wantSteps[len(wantSteps)-1]
+				if *block++; len(all[at]) == len(s) {
+					*block += cost.Read(len(s))
+				}
+				if (i+1)%searchBlock == 0 {
+					wantSteps = append(wantSteps, 0)
 				}
 				if all[at] == s {
 					if want.Count++; want.Count == 1 {
@@ -39,8 +44,8 @@ func TestSearch(t *testing.T) {
 					want.Last = at
 				}
 			}
-			if got := l.Search(s, limit, back, func(n int) { steps += n }); got != want || steps != wantSteps {
-				t.Fatalf("%d of %q, back %v: got %v in %d steps, want %v in %d", limit, s, back, got, steps, want, wantSteps)
+			if got := l.Search(s, limit, back, func(n int) { steps = append(steps, n) }); got != want || !slices.Equal(steps, wantSteps) {
+				t.Fatalf("%d of %q, back %v: got %v in %v steps, want %v in %v", limit, s, back, got, steps, want, wantSteps)
 			}
 		}
 	}
