@@ -60,7 +60,7 @@ func (s *session) read(r *row, args [][]byte) (resp.Value, error) {
 	if err := s.enterReads(); err != nil {
 		return resp.Nil, err
 	}
-	return s.readUpTo(0, r, args)
+	return s.readThrottled(r, args)
 }
 
 // readUpTo answers a read whose reply may have at most so many bytes; 0 is no limit.
