@@ -2,7 +2,7 @@
 //
 // All nodes run what Apply runs, and again at each start. So every command, and every library
 // function of scripts, charges for its work in steps before it takes memory or begins a loop. A
-// command that would exceed [Limit] ends there without effect, at the same place on every node.
+// command that runs out of steps ends there without effect, at the same place on every node.
 //
 // The invariant: steps depend only on the state and the request, never on a clock, a cache or what
 // the process has done before.
@@ -16,7 +16,8 @@ import (
 // A step is about an instruction of a script, 10 to 20 ns of a core. The steps of other work were
 // measured on values of half a million elements, which no cache holds.
 const (
-	// Limit is how many steps a command, a script or a transaction may take, some 0.3 s.
+	// Limit is how many steps any command, script or transaction may take, some 0.3 s. One that
+	// handles much data gets more from its [Source].
 	Limit = 20_000_000
 	// Element is the visit of an element of a hash or a set in order.
 	Element = 2
@@ -52,26 +53,3 @@ func Times(n, steps int) int {
 	}
 	return n * steps
 }
-
-// A Meter counts the steps of a command, a script or a transaction. The zero Meter allows none.
-type Meter struct{ left int }
-
-// New returns a meter that allows limit steps.
-func New(limit int) Meter { return Meter{limit} }
-
-// Unlimited returns a meter that allows everything.
-func Unlimited() Meter { return Meter{math.MaxInt} }
-
-// Spend takes n steps and reports whether they were left. If not, the meter is exhausted for good.
-// A negative n exhausts it, too.
-func (m *Meter) Spend(n int) bool {
-	if n < 0 || n > m.left {
-		m.left = -1
-		return false
-	}
-	m.left -= n
-	return true
-}
-
-// Left returns how many steps are left, or -1 if the meter is exhausted.
-func (m *Meter) Left() int { return m.left }

@@ -43,7 +43,7 @@ func baseAssert(c call) int {
 }
 
 // used stands for the memory in use, in KiB. It follows the steps, so that all nodes agree.
-func used(c call) float64 { return 40 + float64(c.run().budget-c.Left)/1024 }
+func used(c call) float64 { return 40 + float64(c.run().spent())/1024 }
 
 // baseCollect only answers: what Go collects, and when, must not show.
 func baseCollect(c call) int {
@@ -302,15 +302,22 @@ func baseLoad(c call) int {
 		c.Charge(callCost)
 		c.PayMade(len(s))
 		b.WriteString(s)
-		if size := cost.Times(b.Len(), compileCost); size > c.Left {
-			c.Pay(size) // no need to collect what is too long to compile
-		}
+		c.checkCode(b.Len()) // no need to collect what is too long to compile
 	}
 	return c.load(b.String(), name)
 }
 
+// checkCode ends a strict run that cannot compile so many bytes.
+func (c call) checkCode(size int) {
+	if c.Strict() && cost.Times(size, compileCost) > c.AtOnce() {
+		c.ChargeTime(-1)
+	}
+}
+
 // load compiles code, and pushes the function, or nil and the error.
 func (c call) load(code, name string) int {
+	c.checkCode(len(code))
+	c.run().unseen += loadedOverhead + loadedPerByte*len(code) + len(name)
 	c.Charge(faultCost + 20*len(code))
 	c.Pay(cost.Times(len(code), compileCost))
 	c.PayRead(len(name))

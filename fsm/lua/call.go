@@ -19,8 +19,11 @@ type function func(c call) int
 func wrap(name string, f function) *lua.LFunction {
 	return &lua.LFunction{IsG: true, Env: noEnv, GFunction: func(L *lua.LState) int {
 		c := call{native.Call{LState: L, Work: &L.Context().(*run).Work, Name: name}}
-		c.Pay(functionCost)
-		return f(c)
+		c.PayTime(functionCost)
+		pending := c.Pending
+		n := f(c)
+		c.Pending = pending
+		return n
 	}}
 }
 
@@ -52,7 +55,7 @@ func (c call) where(level int) string {
 // callback calls f with arguments and returns its first result. Until f returns, the
 // script cannot yield: gopher-lua could not come back into the library function.
 func (c call) callback(f lua.LValue, args ...lua.LValue) lua.LValue {
-	c.Pay(callbackCost)
+	c.PayTime(callbackCost)
 	c.Push(f)
 	for _, a := range args {
 		c.Push(a)

@@ -52,7 +52,7 @@ func (r *run) tooDeep() bool {
 	if r.lowest < r.walked+depthEvery {
 		r.walked, r.fromGo = 0, 0
 	}
-	r.Left -= (n - r.walked) * walkCost
+	r.Use((n - r.walked) * walkCost)
 	settled := n - depthEvery
 	r.fromGo += native.CallsFromGo(r.first, r.walked, settled)
 	r.walked, r.lowest, r.nextWalk = settled, n, n+walkEvery

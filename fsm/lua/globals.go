@@ -198,7 +198,7 @@ func walk(c native.Call, t *lua.LTable, key lua.LValue) (k, v lua.LValue) {
 	}
 	k, v = r.next(t, key)
 	if t != r.env && backing[t] == nil {
-		c.Charge(native.NextCost + native.Walked(t, key, k))
+		c.ChargeTime(native.NextCost + native.Walked(t, key, k))
 	}
 	return k, v
 }
@@ -207,7 +207,7 @@ func walk(c native.Call, t *lua.LTable, key lua.LValue) (k, v lua.LValue) {
 func (c call) nextRaw(t *lua.LTable, key lua.LValue) (k, v lua.LValue) {
 	k, v = t.Next(key)
 	if c.Strict() {
-		c.Charge(native.NextCost + native.Walked(t, key, k))
+		c.ChargeTime(native.NextCost + native.Walked(t, key, k))
 	}
 	return k, v
 }

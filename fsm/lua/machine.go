@@ -41,6 +41,7 @@ type Machine struct {
 	// Relayed says that the last run returned an error that came from the host.
 	Relayed bool
 
+	running *run        // see Held
 	idle    *lua.LState // for the next run
 	command command
 	around  surroundings // for the next script
@@ -53,6 +54,7 @@ func (m *Machine) Run(p *Program, host Host, keys, argv [][]byte) resp.Value {
 		return resp.Err(p.wrong(err).Error())
 	}
 	r := m.newRun(form.names, source, host)
+	r.noteArguments(keys, argv)
 	return m.finish(r, p.SHA, keys, argv, func(L *lua.LState) lua.LValue { return r.chunk(L, form.proto) })
 }
 
@@ -63,6 +65,7 @@ func (m *Machine) Call(l *Library, f *Function, host Host, keys, argv [][]byte) 
 		return resp.Err(l.wrong(err).Error())
 	}
 	r := m.newRun(form.names, librarySource, host)
+	r.noteArguments(keys, argv)
 	r.loading = &registry{}
 	return m.finish(r, f.Name, nil, nil, func(L *lua.LState) lua.LValue {
 		if fault := r.chunk(L, form.proto); fault != nil {
@@ -88,7 +91,7 @@ func (m *Machine) newRun(n names, source string, host Host) *run {
 	r.Left, r.Work.Next = r.budget, walk
 	if r.Meter = m.Meter; r.Strict() {
 		r.Take()
-		r.budget = r.Left
+		r.budget, r.began = r.Left, r.Meter.Spent()
 		r.deep = m.Deep
 	}
 	return r
@@ -124,6 +127,7 @@ func (m *Machine) end(r *run, L *lua.LState) {
 	L.SetTop(0)
 	L.RemoveContext()
 	if native.Registers(L) == stackSizes.RegistrySize {
+		native.ClearStack(L)
 		m.idle = L
 	}
 	if r.loading == nil {
@@ -139,7 +143,7 @@ func (m *Machine) end(r *run, L *lua.LState) {
 // raised again here, for the state machine's fence.
 func (m *Machine) finish(r *run, id string, keys, argv [][]byte, code func(*lua.LState) lua.LValue) resp.Value {
 	reply := m.attempt(r, id, keys, argv, code)
-	m.Relayed = r.relayed
+	m.Relayed, m.running = r.relayed, nil
 	if r.Strict() {
 		r.Give()
 	}
@@ -153,6 +157,7 @@ func (m *Machine) finish(r *run, id string, keys, argv [][]byte, code func(*lua.
 // reply: an error of Lua, a lack of steps, Stop, or a panic.
 func (m *Machine) attempt(r *run, id string, keys, argv [][]byte, code func(*lua.LState) lua.LValue) (reply resp.Value) {
 	L := m.begin(r, keys, argv)
+	m.running = r
 	defer func() {
 		if c := recover(); c != nil { // a bug, which shows on every node alike
 			if r.Strict() {

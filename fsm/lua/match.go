@@ -29,15 +29,14 @@ func (c call) matching(src, pat string) matching {
 
 // at tries the pattern at a position and returns the end of the match, or -1.
 func (m matching) at(pos int) (end int) {
-	r := m.call.run()
-	m.Steps = (r.Left + 1) * stepsPerCharge
+	most := (m.call.AtOnce() + 1) * stepsPerCharge
+	m.Steps = most
 	end, err := m.At(pos)
-	spent := (r.Left+1)*stepsPerCharge - m.Steps
 	if err == pattern.ErrSteps {
-		spent = (r.Left + 2) * stepsPerCharge
+		m.call.ChargeTime(-1)
 	}
-	m.call.Charge(spent / stepsPerCharge)
-	m.call.Pay(positionCost)
+	m.call.ChargeTime((most - m.Steps) / stepsPerCharge)
+	m.call.PayTime(positionCost)
 	if err != nil {
 		m.call.Raise("%v", err)
 	}
@@ -66,7 +65,7 @@ func (m matching) capture(i, start, end int) lua.LValue {
 	if got.Position > 0 {
 		return lua.LNumber(got.Position)
 	}
-	return lua.LString(got.Text)
+	return m.call.Part(got.Text, len(m.src))
 }
 
 // captures returns all captures of a match. If there are none and whole is set, it returns
@@ -94,7 +93,7 @@ func (c call) find(positions bool) int {
 	start, end := -1, -1
 	var all []lua.LValue
 	if positions && (lua.LVAsBool(c.Get(4)) || pattern.Plain(pat)) {
-		c.Charge((len(s) - init) / native.BytesPerStep)
+		c.ChargeTime((len(s) - init) / native.BytesPerStep)
 		if at := strings.Index(s[init:], pat); at >= 0 {
 			start, end = init+at, init+at+len(pat)
 		}
@@ -120,7 +119,7 @@ func stringGmatch(c call) int {
 	s, pat := c.Str(1), c.Str(2)
 	pos := 0
 	c.Pay(closureCost + callbackCost + matchCost)
-	c.Push(wrap("", func(c call) int {
+	next := wrap("", func(c call) int {
 		c.Pay(matchCost)
 		// In gmatch a ^ is no anchor, as in Lua 5.1.
 		m := matching{pattern.New(s, pat, 0), c, s, false}
@@ -133,7 +132,8 @@ func stringGmatch(c call) int {
 			pos++
 		}
 		return c.PushAll(m.captures(start, end, true))
-	}))
+	})
+	c.Push(c.keeping(next, s, pat))
 	return 1
 }
 

@@ -6,6 +6,7 @@ import (
 
 	lua "github.com/yuin/gopher-lua"
 
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/lua/native"
 )
 
@@ -189,11 +190,14 @@ func key(c call) int {
 // payCompare pays for the comparison of two values.
 func (c call) payCompare(a, b lua.LValue) {
 	if x, ok := a.(lua.LString); ok {
-		if y, ok := b.(lua.LString); ok {
-			c.PayMade(min(len(x), len(y)))
+		if y, ok := b.(lua.LString); ok && min(len(x), len(y)) >= native.ShortString {
+			c.PayTime(cost.Made(min(len(x), len(y))))
 		}
 	}
 }
+
+// largeConstructor is the steps of a constructor with more fields than any table has room for.
+const largeConstructor = 32 * (registerCost + fieldCost)
 
 // made charges for a new table and returns it.
 func made(c call) int {
@@ -201,6 +205,9 @@ func made(c call) int {
 	if c.Strict() {
 		n, _ := c.Get(2).(lua.LNumber)
 		c.Charge(native.StrictTableCost + int(n))
+		if n > largeConstructor { // its table has room for all fields, even those that are nil
+			c.run().unseen += native.BytesPerStep * int(n)
+		}
 	}
 	c.Push(c.Get(1))
 	return 1

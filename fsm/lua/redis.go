@@ -74,17 +74,21 @@ const relayed = "ignore_error_stats_update"
 // invoke is redis.call, or redis.pcall, which returns errors instead of raising them.
 func (c call) invoke(raise bool) int {
 	r := c.run()
+	made, steps := r.Made, 0
 	args, fault := c.arguments()
 	v := resp.Err(fault)
 	if fault == "" {
-		if v, fault = c.carryOut(args); fault != "" {
+		if v, steps, fault = c.carryOut(args); fault != "" {
 			c.RaiseBare(fault)
 		}
 		if r.stop != nil {
 			r.askStop()
 		}
 	}
+	r.replied = 0
 	l := r.value(v)
+	// The arguments made no strings, and a command charges for those that it does not share.
+	r.Made = made + min(steps, r.replied/native.BytesPerStep)
 	c.Charge(0)
 	if v.IsError() {
 		l.(*lua.LTable).RawSetString(relayed, lua.LTrue)
@@ -96,21 +100,23 @@ func (c call) invoke(raise bool) int {
 	return 1
 }
 
-// carryOut has the host run a command. A fault ends the script.
-func (c call) carryOut(args [][]byte) (v resp.Value, fault string) {
+// carryOut has the host run a command, and returns the steps that a strict run was charged for it.
+// A fault ends the script.
+func (c call) carryOut(args [][]byte) (v resp.Value, steps int, fault string) {
 	r := c.run()
 	if !r.Strict() {
 		v, _ = r.host.Call(args)
-		return v, ""
+		return v, 0, ""
 	}
 	r.Give()
+	before := r.Meter.Spent()
 	v, ok := r.host.Call(args)
 	r.Take()
 	if !ok {
 		r.Left = -1
-		return v, native.ErrBudget.Error()
+		return v, 0, native.ErrBudget.Error()
 	}
-	return v, ""
+	return v, r.Meter.Spent() - before, ""
 }
 
 // payArguments pays for the copy of a command's arguments.

@@ -27,6 +27,9 @@ const (
 	maxPending = 190
 )
 
+// OutOfSteps is part of the error of a run that has taken all its steps.
+var OutOfSteps = native.ErrBudget.Error()
+
 // A Host carries out what scripts ask for.
 type Host interface {
 	// Call runs a command. It may change args, but must not keep their bytes. Errors
@@ -54,6 +57,9 @@ type run struct {
 	killed  bool        // by stop
 	relayed bool        // see Machine.Relayed
 	budget  int         // steps at the start
+	began   int         // what the meter had spent then
+	unseen  int         // bytes that Machine.Held cannot find, whether they are still in use or not
+	replied int         // bytes of the strings of the last command's reply
 	weight  int         // steps of an instruction
 	scope   *scope
 	resp3   bool            // the script called redis.setresp(3)
@@ -93,6 +99,15 @@ func (r *run) askStop() {
 	if r.stop() {
 		r.killed, r.Left = true, -1
 	}
+}
+
+// spent returns the steps of the run so far, with those of its commands.
+func (r *run) spent() int {
+	if !r.Measured() {
+		return r.budget - r.Left
+	}
+	r.Give()
+	return (r.Meter.Spent() - r.began) / native.StepScale
 }
 
 // show is tostring without metamethods.

@@ -30,8 +30,8 @@ func (s sorter) set(i int, v lua.LValue) { s.t.RawSet(lua.LNumber(i), v) }
 // before compares two elements. The order of a script may contradict itself, which
 // partition notices.
 func (s sorter) before(a, b lua.LValue) bool {
-	s.call.Charge(1)
-	s.call.Pay(2 * native.MoveCost)
+	s.call.ChargeTime(1)
+	s.call.PayTime(2 * native.MoveCost)
 	s.call.payCompare(a, b)
 	if s.less != lua.LNil {
 		return lua.LVAsBool(s.call.callback(s.less, a, b))

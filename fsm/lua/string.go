@@ -115,7 +115,7 @@ func stringSub(c call) int {
 	if first > last {
 		c.Push(lua.LString(""))
 	} else {
-		c.Push(lua.LString(s[first-1 : last]))
+		c.Push(c.Part(s[first-1:last], len(s)))
 	}
 	return 1
 }

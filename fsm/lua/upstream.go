@@ -8,7 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/lua/native"
 )
 
-// This file and native/inside.go hold what we do behind gopher-lua's back. DESIGN.md,
+// This file, native/inside.go and native/heap.go hold what we do behind gopher-lua's back. DESIGN.md,
 // "What upstream would need", says what would make them superfluous.
 
 func init() {
@@ -20,7 +20,7 @@ func init() {
 // Done counts an instruction. Gopher-lua calls it before each one, as the run is the
 // context of all its threads, and ends the script with Err once the channel is closed.
 func (r *run) Done() <-chan struct{} {
-	r.Left -= r.weight
+	r.Use(r.weight)
 	if r.weight > 1 {
 		r.reweigh()
 	}

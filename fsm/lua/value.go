@@ -2,6 +2,7 @@ package lua
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	lua "github.com/yuin/gopher-lua"
@@ -19,7 +20,7 @@ var errDepth = resp.Err("ERR reached lua stack limit")
 // reply converts a value that the script returned to a reply. The script has ended by
 // now, so nothing here can raise an error: without steps left it returns early.
 func (r *run) reply(v lua.LValue, depth int) resp.Value {
-	if r.Left -= replyCost; depth > maxReplyDepth || r.Left < 0 {
+	if !r.Use(replyCost) || depth > maxReplyDepth {
 		return errDepth
 	}
 	switch v := v.(type) {
@@ -68,6 +69,16 @@ func (r *run) tableReply(t *lua.LTable, depth int) resp.Value {
 		}
 	}
 	list := resp.List()
+	if r.Measured() { // growing a long reply would take more than twice its memory
+		n := 0
+		for native.At(t, n+1) != lua.LNil {
+			n++
+		}
+		if !r.Reserve(n * resp.ElemCost) {
+			return errDepth
+		}
+		list.Elems = slices.Grow(list.Elems, n)
+	}
 	for i := 1; ; i++ {
 		v := native.At(t, i)
 		if v == lua.LNil {
@@ -82,18 +93,20 @@ func (r *run) tableReply(t *lua.LTable, depth int) resp.Value {
 
 // mapReply keeps the order of insertion, the same on all nodes.
 func (r *run) mapReply(m *lua.LTable, depth int) resp.Value {
-	r.Left -= r.walk(m)
+	r.Use(r.walk(m))
 	dict := resp.Dict()
 	for k, v := m.Next(lua.LNil); k != lua.LNil && r.Left >= 0; k, v = m.Next(k) {
+		r.Reserve(4 * resp.ElemCost)
 		dict.Elems = append(dict.Elems, r.reply(k, depth+1), r.reply(v, depth+1))
 	}
 	return dict
 }
 
 func (r *run) setReply(m *lua.LTable, depth int) resp.Value {
-	r.Left -= r.walk(m)
+	r.Use(r.walk(m))
 	set := resp.Value{Kind: resp.Set}
 	for k, _ := m.Next(lua.LNil); k != lua.LNil && r.Left >= 0; k, _ = m.Next(k) {
+		r.Reserve(2 * resp.ElemCost)
 		set.Elems = append(set.Elems, r.reply(k, depth+1))
 	}
 	return set
@@ -101,11 +114,10 @@ func (r *run) setReply(m *lua.LTable, depth int) resp.Value {
 
 // value converts a command's reply to a Lua value.
 func (r *run) value(v resp.Value) lua.LValue {
-	r.Left -= 1 + len(v.Str)/native.BytesPerStep
-	if r.Strict() {
-		if r.Left -= native.ElementCost; r.Left < 0 {
-			return errorReply("") // the caller sees that the run has ended
-		}
+	r.replied += len(v.Str)
+	r.Use(1 + len(v.Str)/native.BytesPerStep)
+	if r.Strict() && !r.Use(native.ElementCost) {
+		return errorReply("") // the caller sees that the run has ended
 	}
 	if r.resp3 {
 		if l, ok := r.value3(v); ok {
@@ -143,9 +155,12 @@ func (r *run) twos(elems []resp.Value) *lua.LTable {
 
 // array returns a table with the elements. It is charged before it is made.
 func (r *run) array(elems []resp.Value) *lua.LTable {
-	r.Left -= native.HashCost
+	r.Use(native.HashCost)
 	if r.Strict() {
-		r.Left -= native.TableCost
+		r.Use(native.TableCost)
+		if !r.Reserve(native.ReplyBytes(len(elems))) {
+			elems = nil
+		}
 	}
 	t := native.NewTable(len(elems), 0)
 	for i, e := range elems {
@@ -190,7 +205,8 @@ func (r *run) value3(v resp.Value) (lua.LValue, bool) {
 // payHash pays for an element of a hash table.
 func (r *run) payHash() {
 	if r.Strict() {
-		r.Left -= native.HashCost
+		r.Use(native.HashCost)
+		r.Reserve(native.HashCost * native.BytesPerStep)
 	}
 }
 
@@ -222,5 +238,5 @@ func errorReply(s string) *lua.LTable {
 	if !strings.Contains(s, " ") {
 		s = "ERR " + s
 	}
-	return field("err", lua.LString(oneLine(s)))
+	return field("err", lua.LString(strings.Clone(oneLine(s))))
 }

@@ -45,7 +45,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/consensus"}, slices.Concat(basics, []string{"node/logging", "fsm", "transport"})},
 	{[]string{"node/internal/audit"}, []string{"node/internal/peer", "node/internal/task", "node/internal/vfs", "node/backup", "node/tick", "fsm"}},
 	{[]string{"node/internal/health"}, slices.Concat(basics, []string{"node/memory"})},
-	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "resp"})},
+	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "fsm", "resp"})},
 	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/spec", "resp", "transport"})},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"resp"}},
@@ -73,6 +73,11 @@ var strangers = map[string][]string{
 	"fsm":     stateStrangers,
 	"fsm/...": stateStrangers,
 	"resp":    {"net", "net/...", "os", "os/...", "log", "log/...", "sync", "time"},
+}
+
+// excepted are the imports that single files have nevertheless.
+var excepted = map[string]string{
+	"fsm/lua/native/heap.go": "unsafe", // reads gopher-lua's unexported fields; no address affects its result
 }
 
 // owners say which packages alone may import some modules.
@@ -187,7 +192,7 @@ func TestStrangers(t *testing.T) {
 		}
 		for _, i := range f.imports {
 			for dirs, imports := range strangers {
-				if matches([]string{dirs}, f.dir) && matches(imports, i) {
+				if matches([]string{dirs}, f.dir) && matches(imports, i) && excepted[f.path] != i {
 					t.Errorf("%s: %s must do without %s", f.path, f.dir, i)
 				}
 			}

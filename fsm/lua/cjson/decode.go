@@ -238,7 +238,7 @@ func (r *reader) text() {
 	start := r.pos + 1
 	end := strings.IndexAny(r.s[start:], `"\`)
 	if end >= 0 && r.s[start+end] == '"' { // the common case
-		r.word(tokString, lua.LString(r.s[start:start+end]), end+2)
+		r.word(tokString, r.call.Part(r.s[start:start+end], len(r.s)), end+2)
 		return
 	}
 	var b []byte

@@ -25,7 +25,7 @@ func unpack(c native.Call, limit, offset int, more bool) int {
 	case offset > len(s):
 		c.Raise("Start offset %d greater than input length %d.", offset, len(s))
 	}
-	r := reader{call: c, s: s[offset:]}
+	r := reader{call: c, s: s[offset:], size: len(s)}
 	all := limit == 0
 	var values []lua.LValue
 	for len(r.s) > 0 && (all || len(values) < limit) {
@@ -50,6 +50,7 @@ func unpack(c native.Call, limit, offset int, more bool) int {
 type reader struct {
 	call native.Call
 	s    string // what is left to read
+	size int    // of the whole input
 }
 
 // take returns the next n bytes. A length in the input is no reason to make room: take
@@ -128,7 +129,7 @@ func (r *reader) typed(head, depth int) lua.LValue {
 func (r *reader) text(n int) lua.LValue {
 	s := r.take(n)
 	r.call.Charge(len(s) / native.BytesPerStep)
-	return lua.LString(s)
+	return r.call.Part(s, r.size)
 }
 
 // array reads n elements. It makes no room for n in advance: the input may be much shorter.

@@ -275,10 +275,10 @@ func unpack(c native.Call) int {
 				n--
 				c.Pop(1)
 			}
-			v = lua.LString(data[pos : pos+size])
+			v = c.Part(data[pos:pos+size], len(data))
 		case 's':
 			s := l.terminated(data[pos:])
-			v = lua.LString(s)
+			v = c.Part(s, len(data))
 			pos += len(s) + 1
 		default:
 			l.invalid(option)

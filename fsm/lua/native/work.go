@@ -2,6 +2,7 @@ package native
 
 import (
 	"errors"
+	"strings"
 
 	lua "github.com/yuin/gopher-lua"
 
@@ -30,6 +31,8 @@ const (
 	MaxString = 512 << 20
 	// MaxStrictString bounds them in strict runs, as longer ones could not be stored.
 	MaxStrictString = 64 << 20
+	// ShortString is the length up to which the bytes of a string are not paid for.
+	ShortString = 64
 	// maxKey bounds the strings that are keys of tables.
 	maxKey = 1 << 20
 
@@ -47,6 +50,11 @@ type Work struct {
 	Meter   *cost.Meter // of the command that runs the script, or nil
 	granted int         // what Left was at the last Take or Give
 
+	// Made is how many steps were charged for work that may allocate, at most BytesPerStep for
+	// each. Pending is the part of that which running library functions have charged: what they
+	// are building cannot be reached from the script's variables yet.
+	Made, Pending int
+
 	// Next is Lua's next, and charges for the places that it passes. The engine sets it: it
 	// alone knows what is behind the empty tables that stand for libraries.
 	Next func(c Call, t *lua.LTable, key lua.LValue) (k, v lua.LValue)
@@ -54,6 +62,53 @@ type Work struct {
 
 // Strict reports whether the run pays for everything.
 func (w *Work) Strict() bool { return w.Meter != nil }
+
+// Measured reports whether the run's meter renews. Then steps do not bound its memory, which is
+// measured instead, see fsm/lua/memory.go.
+func (w *Work) Measured() bool { return w.Meter != nil && w.Meter.Renews() }
+
+// Use takes n steps and reports whether the run may go on. If not, Left is negative.
+func (w *Work) Use(n int) bool {
+	if n < 0 || n > w.Left {
+		return w.renew(n)
+	}
+	w.Left -= n
+	return true
+}
+
+// renew asks the meter's source for n steps.
+func (w *Work) renew(n int) bool {
+	if n >= 0 && w.Left >= 0 && w.Measured() {
+		w.Give()
+		if w.Meter.Renew(cost.Times(n, StepScale)) {
+			w.Take()
+			return true
+		}
+	}
+	w.Left = -1
+	return false
+}
+
+// checkedBytes is the size from which Reserve has the run's memory checked at once.
+const checkedBytes = 32 << 10
+
+// Reserve announces memory that is about to be allocated, and reports whether the run may go on.
+// It costs no steps.
+func (w *Work) Reserve(bytes int) bool {
+	w.Pending += bytes / BytesPerStep
+	if bytes >= checkedBytes && w.Measured() {
+		return w.renew(0)
+	}
+	return w.Left >= 0
+}
+
+// AtOnce is cost.Meter.AtOnce in the steps of a script.
+func (w *Work) AtOnce() int {
+	if w.Measured() && w.Left >= 0 {
+		return cost.Limit / StepScale
+	}
+	return w.Left
+}
 
 // Take lets a strict run have all that the meter has left.
 func (w *Work) Take() {
@@ -78,13 +133,35 @@ func (w *Work) Give() {
 	w.granted = w.Left
 }
 
-// Charge takes n steps from the run, and ends it if there are not as many.
+// Charge takes n steps from the run, and ends it if there are not as many. The work may allocate.
 func (c Call) Charge(n int) {
-	if n < 0 || n > c.Left {
-		c.Left = -1
+	c.Made += n
+	c.Pending += n
+	c.ChargeTime(n)
+}
+
+// ChargeTime is Charge for work that keeps no memory.
+func (c Call) ChargeTime(n int) {
+	if !c.Use(n) {
 		c.Error(lua.LString(ErrBudget.Error()), 0)
 	}
-	c.Left -= n
+}
+
+// PayTime is Pay for work that keeps no memory.
+func (c Call) PayTime(n int) {
+	if c.Strict() {
+		c.ChargeTime(n)
+	}
+}
+
+// Part returns a part of a string of whole bytes as a value of its own. In a measured run it is a
+// copy, since a short part would keep a long string in memory unseen.
+func (c Call) Part(part string, whole int) lua.LValue {
+	if whole > ShortString && c.Measured() {
+		c.PayMade(len(part))
+		part = strings.Clone(part)
+	}
+	return lua.LString(part)
 }
 
 // Pay charges a strict run.
@@ -97,7 +174,7 @@ func (c Call) Pay(n int) {
 // PayRead pays for reading n bytes.
 func (c Call) PayRead(n int) {
 	if n >= 1<<6 {
-		c.Pay(cost.Read(n))
+		c.PayTime(cost.Read(n))
 	}
 }
 
