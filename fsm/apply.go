@@ -31,7 +31,7 @@ type Result struct {
 }
 
 // enough is how many steps an entry may take before the rest of it is left out. The last
-// command may take cost.Limit on top; together that is less than half a second.
+// request may take its own limit on top.
 const enough = cost.Limit / 4
 
 // enoughReplies is how many bytes the replies to a batch may have before the rest of it is
@@ -74,6 +74,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	s.index = index
 	s.now = max(s.now, e.Time)
 	s.removeDue()
+	s.bytesBefore = int(s.Bytes())
 	s.forgetLoading()
 	s.forgetLarge()
 	a.chance = newChance(e.Seed)
@@ -111,7 +112,7 @@ type broken struct {
 
 // breaks records the broken command and returns errAgain.
 func (a *applying) breaks(c *Command, why any, tx *Tx) error {
-	a.broken = &broken{a.begun, c, why, cost.Limit - max(tx.meter.Left(), 0), tx.replied}
+	a.broken = &broken{a.begun, c, why, tx.meter.Spent(), tx.replied}
 	return errAgain
 }
 
@@ -194,24 +195,24 @@ func likelyCommands(before, bytesBefore, bytesLeft int) int {
 // applyGroups applies the groups of a batch until the entry is full.
 func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err error) {
 	d := decoder{b: b.Body}
-	tx := Tx{st: s, now: s.now, write: true, chance: a.chance, batch: b, calls: a.calls}
+	tx := Tx{st: s, now: s.now, write: true, chance: a.chance, batch: b, calls: a.calls, progress: s.progress}
 	for cold := len(d.b); len(d.b) > 0 && d.err == nil; {
 		if len(d.b) <= cold {
 			cold = len(d.b) - s.prefetch(d.b)
 		}
-		db, atomic, n := d.group(s.level)
+		head, n := d.group(s.level)
 		if d.err != nil {
 			break
 		}
 		if a.full() {
 			return replies, nil
 		}
-		tx.db, tx.skip, tx.woken, tx.admitted = db, false, false, false
+		tx.db, tx.workLimit, tx.skip, tx.woken, tx.admitted = head.db, head.workLimit, false, false, false
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
 		}
 		tx.place = len(replies)
-		if atomic {
+		if head.atomic {
 			more, err := s.applyAtomic(a, &tx, &d, n)
 			if err != nil {
 				return nil, err
@@ -247,18 +248,6 @@ func (s *State) applyEach(a *applying, tx *Tx, d *decoder, n uint64, replies []r
 	return replies, true, d.err
 }
 
-// group reads the header of a group.
-func (d *decoder) group(level uint64) (db int, atomic bool, commands uint64) {
-	head := d.byte()
-	if level >= LevelBounds {
-		atomic, head = head&atomicGroup != 0, head&^atomicGroup
-	}
-	if commands = d.uvarint(); head >= Databases {
-		d.fail()
-	}
-	return int(head), atomic, commands
-}
-
 // applyAlone applies a command that is not part of an atomic group.
 //
 // If it fails and has written nothing, only its messages are dropped. If it has written
@@ -277,17 +266,17 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder) (resp.Value, error) 
 		return s.runLarge(a, tx)
 	}
 	if b := a.begin(); b != nil {
-		return s.ended(c, b.why), nil
+		return s.endedAlone(a, c, b.why), nil
 	}
 	was, before := *tx, s.mark()
-	tx.meter, tx.replied = cost.New(cost.Limit), 0
+	tx.beginRequest()
 	var start *savepoint
 	if a.broken != nil {
 		p := s.save()
 		start = &p
 	}
 	v, why, err := s.guard(tx, c)
-	a.spent += cost.Limit - max(tx.meter.Left(), 0)
+	a.spent += tx.meter.Spent()
 	a.replied += tx.replied
 	if why == nil || err != nil {
 		return v, err
@@ -300,18 +289,27 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder) (resp.Value, error) 
 	}
 	s.dropOutbox(before)
 	*tx = was
-	return s.ended(c, why), nil
+	return s.endedAlone(a, c, why), nil
+}
+
+// endedAlone returns the reply to the command in argv, which was ended and rolled back.
+func (s *State) endedAlone(a *applying, c *Command, why any) resp.Value {
+	keeper := s.scriptKeeper()
+	keeper.keep(s.argv)
+	a.spent += keeper.meter.Spent()
+	return s.ended(c, why)
 }
 
 // applyAtomic applies all commands of an atomic group, or none. Its commands share one
 // limit of work and of replies.
 func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies []resp.Value, err error) {
+	all := *d
 	if b := a.begin(); b != nil {
-		return s.aborted(d, n, n, b.command, b.why)
+		return s.aborted(a, d, n, b.command, b.why)
 	}
-	tx.meter, tx.replied = cost.New(cost.Limit), 0
+	tx.beginRequest()
 	defer func() {
-		a.spent += cost.Limit - max(tx.meter.Left(), 0)
+		a.spent += tx.meter.Spent()
 		a.replied += tx.replied
 	}()
 	first := tx.place
@@ -339,19 +337,23 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		default:
 			s.rollback(&start)
 			s.dropOutbox(start.mark)
-			return s.aborted(d, n, left-1, c, why)
+			*d = all
+			return s.aborted(a, d, n, c, why)
 		}
 	}
 	return replies, d.err
 }
 
-// aborted returns the replies to the n commands of a transaction that c ended. It reads
-// the last ones, which are left in d.
-func (s *State) aborted(d *decoder, n, left uint64, c *Command, why any) ([]resp.Value, error) {
+// aborted returns the replies to the n commands of a transaction that c ended, and that was rolled
+// back. It reads them all from d.
+func (s *State) aborted(a *applying, d *decoder, n uint64, c *Command, why any) ([]resp.Value, error) {
 	v := resp.Err(ExecAbort + s.ended(c, why).Str)
-	for ; left > 0 && d.err == nil; left-- {
-		d.skip()
+	keeper := s.scriptKeeper()
+	for left := n; left > 0 && d.err == nil; left-- {
+		s.arguments(d)
+		keeper.keep(s.argv)
 	}
+	a.spent += keeper.meter.Spent()
 	return slices.Repeat([]resp.Value{v}, int(n)), d.err
 }
 
@@ -359,14 +361,19 @@ func (s *State) aborted(d *decoder, n, left uint64, c *Command, why any) ([]resp
 // back. No command replies like that itself.
 const ExecAbort = "EXECABORT Transaction discarded because of: "
 
-// command reads the next command into argv and returns its row.
-func (s *State) command(d *decoder) (*Command, error) {
+// arguments reads the next command into argv.
+func (s *State) arguments(d *decoder) {
 	s.argv, s.typed = s.argv[:0], s.typed[:0]
 	for argc := d.uvarint(); argc > 0 && d.err == nil; argc-- {
 		arg, typed := d.argument()
 		s.argv = append(s.argv, arg)
 		s.typed = append(s.typed, typed)
 	}
+}
+
+// command reads the next command into argv and returns its row.
+func (s *State) command(d *decoder) (*Command, error) {
+	s.arguments(d)
 	if d.err == nil && len(s.argv) == 0 {
 		d.fail()
 	}

@@ -20,7 +20,7 @@ var ErrInvalid = errors.New("invalid batch")
 func CheckBody(body []byte, level uint64) error {
 	d := decoder{b: body}
 	for len(d.b) > 0 && d.err == nil {
-		_, _, n := d.group(level)
+		_, n := d.group(level)
 		for ; n > 0 && d.err == nil; n-- {
 			if err := d.check(); err != nil {
 				return fmt.Errorf("%w: %w", ErrInvalid, err)
@@ -67,8 +67,7 @@ func (d *decoder) check() error {
 func Names(body []byte) (names []string) {
 	d := decoder{b: body}
 	for len(d.b) > 0 && d.err == nil {
-		d.byte()
-		for n := d.uvarint(); n > 0 && d.err == nil; n-- {
+		for _, n := d.group(NewestLevel); n > 0 && d.err == nil; n-- {
 			names = d.name(names)
 		}
 	}
@@ -91,8 +90,7 @@ func CountCommands(body []byte) int {
 	d := decoder{b: body}
 	count := 0
 	for len(d.b) > 0 && d.err == nil {
-		d.byte()
-		for n := d.uvarint(); n > 0 && d.err == nil; n-- {
+		for _, n := d.group(NewestLevel); n > 0 && d.err == nil; n-- {
 			d.skip()
 			count++
 		}
@@ -111,8 +109,8 @@ type Push struct {
 func Pushes(body []byte) (pushes []Push) {
 	d := decoder{b: body}
 	for len(d.b) > 0 {
-		db := int(d.byte() &^ atomicGroup)
-		pushes = d.pushes(pushes, db, d.uvarint())
+		head, n := d.group(NewestLevel)
+		pushes = d.pushes(pushes, head.db, n)
 	}
 	return pushes
 }

@@ -11,7 +11,8 @@ type Command struct {
 	*spec.Row
 	Run func(tx *Tx, args [][]byte) resp.Value
 
-	blocker *blocker // nil unless the command waits for data
+	blocker      *blocker // nil unless the command waits for data
+	bytesPerStep int      // see that function
 }
 
 // Commands returns the commands that read or write the state, in the order of the table.
@@ -52,7 +53,7 @@ func buildTable(families ...code) ([]*Command, map[string]*Command) {
 			if byName[name] != nil {
 				panic("command " + name + " has two functions")
 			}
-			byName[name] = &Command{Run: run, blocker: blockers[name]}
+			byName[name] = &Command{Run: run, blocker: blockers[name], bytesPerStep: bytesPerStep(name)}
 		}
 	}
 	var list []*Command

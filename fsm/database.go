@@ -82,7 +82,7 @@ func moveKey(tx *Tx, args [][]byte) resp.Value {
 	}
 	tx.charge(copyWork(o))
 	moved := o.clone(tx.st.epoch)
-	tx.put(args[1], moved)
+	tx.st.noteMoved(tx.put(args[1], moved))
 	tx.db = from
 	tx.remove(args[1])
 	tx.notify(notifyGeneric, "move_from", args[1])
@@ -110,6 +110,7 @@ func swapDB(tx *Tx, args [][]byte) resp.Value {
 	}
 	s := tx.st
 	tx.charge(2 * clearWork)
+	s.allocated += clearBytes
 	s.accountDirty() // before the keyspaces change places
 	s.addTombstones(int(first))
 	s.addTombstones(int(second))

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -44,7 +45,7 @@ var ErrNewer = errors.New("written by a newer version of trivet")
 //
 //	entry    format(1) crc32c(4) time(8) seed(8) n(v) { batch }
 //	batch    id(8) life(4) seq(v) size(v) { group }
-//	group    db(1) n(v) { command }                              see atomicGroup
+//	group    db(1) [ work-limit(v) ] n(v) { command }            see atomicGroup
 //	command  n(v) { size<<1 + typed(v) argument }                the name first
 //
 // in the notation of stateMagic. Logs of older versions are read again after an upgrade, so
@@ -137,22 +138,25 @@ type Group struct {
 	// Atomic groups are rolled back as a whole if a command exceeds a limit. It needs
 	// LevelBounds.
 	Atomic bool
+	// WorkLimit is that of the client's user, see Settings.WorkLimit. Unless it is 0 it needs
+	// LevelBacklog.
+	WorkLimit int
 	// Turn is the client's place in the queue if it was blocked: the groups of a batch that
 	// have one are sorted by it. 0 means none. It is not encoded.
 	Turn uint64
 	// Rides says that the group is in no hurry, and may wait a moment for a batch that others
 	// begin. It is not encoded.
 	Rides bool
-	// Yields says that if a command in its batch ends at a limit, the commands that the entry had no
-	// room for go back to the sender instead of into the next batch. It is not encoded.
-	Yields bool
 
 	buf []byte // the commands
 	n   int
 }
 
-// atomicGroup is a flag in the first byte of a group, whose other bits are the database.
-const atomicGroup = 0x80
+// Flags in the first byte of a group, whose other bits are the database.
+const (
+	atomicGroup  = 0x80
+	limitedGroup = 0x40 // a work limit follows
+)
 
 // Len returns the number of commands.
 func (g *Group) Len() int { return g.n }
@@ -189,16 +193,10 @@ func (g *Group) From(n int) *Group {
 	for range n {
 		d.skip()
 	}
-	return &Group{Atomic: g.Atomic, Yields: g.Yields, buf: d.b, n: g.n - n}
+	return &Group{Atomic: g.Atomic, WorkLimit: g.WorkLimit, buf: d.b, n: g.n - n}
 }
 
-// Until returns a group with the first n commands. It shares g's memory.
-func (g *Group) Until(n int) *Group {
-	end := len(g.buf) - g.From(n).Size()
-	return &Group{Atomic: g.Atomic, Yields: g.Yields, buf: g.buf[:end:end], n: n}
-}
-
-// MaxGroupHeader is the most bytes that Append adds to a group's Size.
+// MaxGroupHeader is the most bytes that Append adds to the Size of a group without a WorkLimit.
 const MaxGroupHeader = 1 + binary.MaxVarintLen64
 
 // Append encodes the group after dst, for a session in the given database.
@@ -207,9 +205,36 @@ func (g *Group) Append(dst []byte, db int) []byte {
 	if g.Atomic {
 		head |= atomicGroup
 	}
-	dst = append(dst, head)
+	if g.WorkLimit > 0 {
+		dst = binary.AppendUvarint(append(dst, head|limitedGroup), uint64(g.WorkLimit))
+	} else {
+		dst = append(dst, head)
+	}
 	dst = binary.AppendUvarint(dst, uint64(g.n))
 	return append(dst, g.buf...)
+}
+
+// A groupHeader is what applies to all commands of a group.
+type groupHeader struct {
+	db        int
+	atomic    bool
+	workLimit int
+}
+
+// group reads the header of a group, and the number of its commands.
+func (d *decoder) group(level uint64) (h groupHeader, commands uint64) {
+	head := d.byte()
+	if level >= LevelBounds {
+		h.atomic, head = head&atomicGroup != 0, head&^atomicGroup
+	}
+	if level >= LevelBacklog && head&limitedGroup != 0 {
+		h.workLimit, head = int(min(max(d.uvarint(), cost.Limit), maxWorkLimit)), head&^limitedGroup
+	}
+	if commands = d.uvarint(); head >= Databases {
+		d.fail()
+	}
+	h.db = int(head)
+	return h, commands
 }
 
 // A decoder reads values one after another and keeps the first error. What it returns

@@ -54,7 +54,7 @@ func (tx *Tx) fcall(args [][]byte, readOnly bool) resp.Value {
 			return resp.Err(err.Error())
 		}
 	}
-	return tx.runLua(readOnly, full, func(m *lua.Machine, host lua.Host) resp.Value {
+	return tx.runLua(keys, argv, readOnly, full, func(m *lua.Machine, host lua.Host) resp.Value {
 		return m.Call(f.library, f.Function, host, keys, argv)
 	})
 }

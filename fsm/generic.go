@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/glob"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -208,7 +209,7 @@ func move(tx *Tx, from, to []byte) bool {
 		moved := o.clone(tx.st.epoch)
 		tx.remove(from)
 		tx.remove(to) // as in Redis, the destination counts as a new key
-		tx.put(to, moved)
+		tx.st.noteMoved(tx.put(to, moved))
 		tx.notify(notifyGeneric, "rename_from", from)
 		tx.notify(notifyGeneric, "rename_to", to)
 	}
@@ -217,29 +218,38 @@ func move(tx *Tx, from, to []byte) bool {
 
 func keys(tx *Tx, args [][]byte) resp.Value {
 	pattern := string(args[1])
-	return resp.Strs(tx.pick(math.MaxInt, func(key string) bool { return tx.matches(pattern, key) })...)
+	return resp.Strs(tx.pick(math.MaxInt, func(key string, steps int) (bool, int) { return glob.Count(pattern, key, steps) })...)
 }
 
 // keyLook is the steps of visiting one of all keys, which is a cache miss.
 const keyLook = cost.Push
 
 // pick returns up to most keys for which want is true, in the order of keyspace.all and
-// without expired ones. It calls want in an order that differs between nodes, so want must not
-// change the state.
-func (tx *Tx) pick(most int, want func(key string) bool) (found []string) {
+// without expired ones. It calls want in an order that differs between nodes, so want must neither
+// change the state nor charge. It is told how many steps it may take, and returns those it took.
+func (tx *Tx) pick(most int, want func(key string, steps int) (bool, int)) (found []string) {
 	room := tx.room(1)
 	if tx.keys().size == 0 { // whether it still has shards depends on the node's history
 		return nil
+	}
+	if tx.script && tx.budget.script != nil {
+		tx.budget.script.visitAll(tx.db, tx.keys().size)
 	}
 	for at := range tx.keys().shards {
 		sh := &tx.keys().shards[at]
 		tx.charge(cost.Element + cost.Times(sh.size, keyLook))
 		var part []string
+		spent, allowed := 0, tx.meter.AtOnce()
 		sh.all(func(o *object) {
-			if want(o.key) {
+			if spent > allowed {
+				return
+			}
+			ok, steps := want(o.key, allowed-spent)
+			if spent += steps; ok {
 				part = append(part, o.key)
 			}
 		})
+		tx.chargeAtOnce(spent)
 		tx.charge(cost.Sort(len(part), 0))
 		slices.Sort(part)
 		for _, key := range part {

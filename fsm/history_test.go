@@ -21,7 +21,7 @@ const pageLength = 128 * 128
 func TestScriptNearWorkLimit(t *testing.T) {
 	t.Parallel()
 	const script = "redis.call('INCR', 'n') for i = 1, ARGV[1] do redis.call('LINDEX', 'l', 0) end"
-	live := newMachine(t)
+	live := newMachine(t).leastWorkLimit()
 	live.check = false
 	live.do(1, repeated(114_688, "x", "RPUSH", "l")...)
 	live.do(1, "LPUSH", "l", "x")

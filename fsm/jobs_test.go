@@ -105,15 +105,17 @@ func TestManyJobsAreDue(t *testing.T) {
 
 // A transaction that fails leaves the jobs as they were, also those that were due.
 func TestJobsRollBack(t *testing.T) {
-	m := newMachine(t)
-	m.do(1, "RPUSH", "q", "a", "b")
-	m.lease(1, "q", "LEASE", "9")
-	before := encoded(t, m.st)
-	v := m.do(5, "EVAL", `redis.call('QUEUE', 'TAKE', 1, 'q', 'LEASE', 5)
+	const script = `redis.call('QUEUE', 'TAKE', 1, 'q', 'LEASE', 5)
 		redis.call('QUEUE', 'ADD', 'p', 'x', 'DELAY', 5, 'ID', 'x')
 		redis.call('SWAPDB', 0, 1)
 		redis.call('FLUSHALL')
-		while true do redis.call('TYPE', 'q') end`, "0")
+		while true do redis.call('TYPE', 'q') end`
+	m := newMachine(t)
+	m.do(1, "RPUSH", "q", "a", "b")
+	m.lease(1, "q", "LEASE", "9")
+	m.doSub(1, "SCRIPT|LOAD", script) // it stays in any case
+	before := encoded(t, m.st)
+	v := m.do(5, "EVAL", script, "0")
 	if !strings.Contains(v.Str, "budget") {
 		t.Fatalf("got %+v", v)
 	}

@@ -82,7 +82,11 @@ func (k *keyspace) put(s *State, key []byte, o *object) (kept *object, added boo
 	if added {
 		k.size++
 		k.bytes += keyOverhead + len(key)
+		s.allocated += undoBytes + keyOverhead + len(key)
 	} else {
+		if kept.rev != s.index || kept.kind > kindClassic || o.kind > kindClassic {
+			s.allocated += undoBytes + keyOverhead
+		}
 		k.bytes -= kept.bytes()
 		k.leave(kept)
 	}
@@ -107,7 +111,9 @@ func (k *keyspace) put(s *State, key []byte, o *object) (kept *object, added boo
 	kept.key = name
 	kept.epoch, kept.rev, kept.due, kept.dirty = epoch, s.index, dueAt(o.expireAt(), name), false
 	if kept.kind <= kindClassic {
-		k.bytes += kept.bytes()
+		size := kept.bytes()
+		k.bytes += size
+		s.allocated += size
 	} else {
 		s.markDirty(k, kept, 0) // the caller may fill it now
 	}
@@ -159,6 +165,9 @@ func (k *keyspace) own(s *State, key []byte, o *object) *object {
 		hash := xxhash.Sum64(key)
 		k.writable(s, hash).set(hash, key, o)
 	}
+	if o.rev != s.index { // whether o was copied just now differs between nodes, and this does not
+		s.allocated += copySize(o)
+	}
 	o.rev = s.index
 	if !o.dirty {
 		s.markDirty(k, o, o.bytes())
@@ -187,6 +196,7 @@ func (s *State) expire(db int, key string) {
 // drop takes key out of its shard, the deadlines and the sums.
 func (k *keyspace) drop(s *State, key string, o *object) {
 	k.leave(o)
+	s.allocated += undoBytes
 	s.undo.object(k, o.key, o)
 	name := []byte(key)
 	hash := xxhash.Sum64(name)
@@ -202,6 +212,7 @@ func (s *State) clear(db int) {
 	s.touchAll()
 	s.changes += uint64(s.dbs[db].size)
 	s.addTombstones(db)
+	s.allocated += clearBytes
 	old, jobs := s.dbs[db], s.dbs[jobsDB+db]
 	s.undo.other(func() { s.dbs[db], s.dbs[jobsDB+db] = old, jobs })
 	s.dbs[db], s.dbs[jobsDB+db] = keyspace{rev: old.rev}, keyspace{}

@@ -20,8 +20,11 @@ var largeCode = code{
 }
 
 const (
-	// maxLarge bounds a large write, in bytes.
-	maxLarge = 256 << 20
+	// maxLarge bounds a large write, in bytes. From LevelBacklog on, one may have a largeShare of the
+	// smallest node's memory if that is more, up to maxLargest.
+	maxLarge   = 256 << 20
+	maxLargest = 1 << 30
+	largeShare = 16
 	// largeRoom bounds the sum of large writes in progress, in bytes. A single one may exceed it.
 	largeRoom = 128 << 20
 	// maxLargePause is how long parts are kept without a new one, in milliseconds.
@@ -38,7 +41,6 @@ const (
 )
 
 var (
-	errLargeSize   = resp.Err("ERR command or transaction refused: it has more than 256 MB")
 	errLargeGone   = resp.Err("ERR command not carried out: parts of it are missing on the way through the cluster, send it again")
 	errLargeBytes  = resp.Err("ERR command not carried out: what has come of it through the cluster are no commands")
 	errLargeNested = resp.Err("ERR a large write cannot be a part of another")
@@ -99,16 +101,28 @@ func (s *State) takesParts(at int) bool {
 	return at == 0 || sum <= largeRoom
 }
 
+// largest returns how many bytes a large write may have.
+func (s *State) largest() int64 {
+	if s.level < LevelBacklog {
+		return maxLarge
+	}
+	return int64(min(max(s.settings.work.nodeMemory/largeShare, maxLarge), maxLargest))
+}
+
+func errLargeSize(most int64) resp.Value {
+	return resp.Err("ERR command or transaction refused: it has more than " + num.Format(most>>20) + " MB")
+}
+
 // largeBegin replies whether the origin may send parts. If not, the origin asks again. A
 // size of 0 only drops its previous large write.
 func largeBegin(tx *Tx, args [][]byte) resp.Value {
 	id, ok := num.Parse(args[1])
 	size, ok2 := num.Parse(args[2])
-	switch {
+	switch most := tx.st.largest(); {
 	case !ok || !ok2 || size < 0:
 		return errSyntax
-	case size > maxLarge:
-		return errLargeSize
+	case size > most:
+		return errLargeSize(most)
 	}
 	s := tx.st
 	at := s.largeOf(tx.batch.Origin.ID)
@@ -256,7 +270,7 @@ func decodeLarge(d *value.Decoder, s *State) {
 	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
 		w := largeWrite{origin: d.Fixed64(), id: int64(d.Fixed64()), size: int(d.Uvarint()), at: int64(d.Fixed64())}
 		w.got = d.Bytes(d.Uvarint())
-		if w.size <= 0 || w.size > maxLarge || len(w.got) > w.size || w.at < 0 || w.at > s.now || s.largeOf(w.origin) >= 0 {
+		if w.size <= 0 || w.size > maxLargest || len(w.got) > w.size || w.at < 0 || w.at > s.now || s.largeOf(w.origin) >= 0 {
 			d.Fail("large write that is wrong")
 		}
 		s.large = append(s.large, w)

@@ -83,12 +83,20 @@ func (tx *Tx) replaceFunctions(next functions) (fail resp.Value) {
 // loadLibrary compiles a library and runs its code, and charges the command for both.
 func (tx *Tx) loadLibrary(code string) (*lua.Library, error) {
 	m := &tx.st.machine
-	if tx.bounded() {
-		tx.charge(lua.CompileCost(code))
-		m.Meter = &tx.meter
-		defer func() { m.Meter = nil }()
+	if !tx.bounded() {
+		return m.Load(code)
 	}
-	return m.Load(code)
+	tx.chargeAtOnce(lua.CompileCost(code))
+	defer func() { m.Meter = nil }()
+	if !tx.meter.Renews() {
+		m.Meter = &tx.meter
+		return m.Load(code)
+	}
+	own := cost.New(cost.Limit) // the code has a small limit of its own, as in reloadLibrary
+	m.Meter = &own
+	l, err := m.Load(code)
+	tx.charge(own.Spent())
+	return l, err
 }
 
 // without returns a copy without the named libraries.

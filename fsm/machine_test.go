@@ -2,8 +2,10 @@ package fsm
 
 import (
 	"bytes"
+	"strconv"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -24,6 +26,16 @@ var testOrigin = Origin{ID: 7, Life: 1}
 func newMachine(t testing.TB) *machine {
 	return &machine{t: t, st: NewStateAt(NewestLevel), check: true}
 }
+
+// set changes a setting.
+func (m *machine) set(name, value string) *machine {
+	m.t.Helper()
+	m.write(m.st.Now(), 0, Lookup("SETTINGS|SET"), bulks("", name, value), nil)
+	return m
+}
+
+// leastWorkLimit holds every request to cost.Limit.
+func (m *machine) leastWorkLimit() *machine { return m.set("work-limit", strconv.Itoa(cost.Limit)) }
 
 // bulks makes arguments of words.
 func bulks(words ...string) [][]byte {

@@ -56,7 +56,9 @@ func (s *State) accountDirty() {
 	}
 	for _, u := range s.dirty {
 		u.in.retime(u.o)
-		u.in.bytes += u.o.bytes() - u.before
+		grown := u.o.bytes() - u.before
+		u.in.bytes += grown
+		s.allocated += max(grown, 0)
 		u.o.dirty = false
 		if s.flowing {
 			s.flow(&u)

@@ -100,10 +100,18 @@ func (tx *Tx) notify(class events, event string, key []byte) {
 	}
 }
 
+// maxReadNotices bounds the notifications of one read, which are for missing keys.
+const maxReadNotices = 1 << 20
+
 // addNotices is the rare part of notify, apart so that notify can be inlined.
 func (tx *Tx) addNotices(flags events, event, key string) {
 	if told := tx.notices(); told != nil {
 		tx.charge(cost.Lookup + cost.Made(2*len(key)))
+		if tx.write {
+			tx.st.allocated += 2 * (messageBytes + len(key))
+		} else if len(*told) >= maxReadNotices {
+			return
+		}
 		*told = append(*told, noticesOf(flags, tx.db, event, key)...)
 	}
 }

@@ -28,7 +28,8 @@ func (s *State) prefetch(body []byte) int {
 	body = body[:min(len(body), prefetchBytes)]
 	d := decoder{b: body}
 	for commands := uint64(0); len(d.b) > 0 && commands < prefetchWidth; {
-		db, _, n := d.group(s.level)
+		head, n := d.group(s.level)
+		db := head.db
 		if d.err != nil || s.dbs[db].size < prefetchFrom {
 			return len(body)
 		}

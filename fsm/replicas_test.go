@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -33,7 +34,7 @@ func newReplicas(t *testing.T, level uint64) *replicas {
 }
 
 // metered has a stand-in for each command, which replies with the command's reply and the
-// steps that it charged.
+// steps that it charged, and from LevelBacklog on with their trace.
 var metered = map[*Command]*Command{}
 
 func init() {
@@ -46,12 +47,44 @@ func init() {
 		row.Name = "METERED|" + c.Name
 		metered[c] = &Command{Row: &row, Run: func(tx *Tx, args [][]byte) resp.Value {
 			args[0] = []byte(c.Name)
-			before := tx.meter.Left()
+			before, trace := tx.meter.Spent(), &chargeTrace{tx: tx}
+			if tx.meter.Renews() && before == 0 {
+				tx.meter = cost.Renewing(0, trace)
+				tx.running(c)
+			}
 			v := c.Run(tx, args)
-			return resp.Value{Kind: resp.Push, Elems: []resp.Value{v, resp.Int(int64(before - tx.meter.Left()))}}
+			tx.st.accountDirty()
+			if tx.meter.Renews() {
+				trace.add(tx.st.allocated - tx.budget.allocated)
+			}
+			return resp.Value{Kind: resp.Push, Elems: []resp.Value{v, resp.Int(int64(tx.meter.Spent() - before)), resp.Int(trace.sum)}}
 		}}
 		table[row.Name] = metered[c]
 	}
+}
+
+// A chargeTrace is a checksum of each single charge of a command, and of its memory. Limits are
+// checked between charges, so their order and sizes matter, and not only their sum.
+type chargeTrace struct {
+	tx     *Tx
+	grants int
+	sum    int64
+}
+
+func (c *chargeTrace) add(n int) { c.sum = c.sum*1_000_003 + int64(n) }
+
+func (c *chargeTrace) Grant(spent, need int) int {
+	c.add(need)
+	left := (*source)(c.tx).Grant(spent, need)
+	if !c.tx.script {
+		return min(left, 0)
+	}
+	if c.grants++; c.grants&(c.grants-1) == 0 {
+		m := c.tx.budget.script.memory.machine
+		held, values := m.Held()
+		c.add(held + values + m.Building())
+	}
+	return min(left, c.grants)
 }
 
 // apply applies a group on all replicas and returns its replies, without the steps. What

@@ -46,7 +46,7 @@ func (tx *Tx) runScript(p *lua.Program, keys, argv [][]byte, readOnly bool) resp
 		return errOOM
 	}
 	tx.chargeArguments(keys, argv)
-	return tx.runLua(readOnly || p.ReadOnly, full, func(m *lua.Machine, host lua.Host) resp.Value {
+	return tx.runLua(keys, argv, readOnly || p.ReadOnly, full, func(m *lua.Machine, host lua.Host) resp.Value {
 		return m.Run(p, host, keys, argv)
 	})
 }
@@ -54,11 +54,7 @@ func (tx *Tx) runScript(p *lua.Program, keys, argv [][]byte, readOnly bool) resp
 // chargeArguments charges for copying a script's arguments.
 func (tx *Tx) chargeArguments(lists ...[][]byte) {
 	for _, list := range lists {
-		size := 0
-		for _, arg := range list {
-			size += len(arg)
-		}
-		tx.charge(cost.Times(len(list), cost.Element) + cost.Read(size))
+		tx.charge(cost.Times(len(list), cost.Element) + cost.Read(sizeOfAll(list)))
 	}
 }
 
@@ -67,7 +63,7 @@ func (tx *Tx) chargeArguments(lists ...[][]byte) {
 //
 // A panic of a command that the script called goes on behind the script, so that the
 // whole command ends as it would without one.
-func (tx *Tx) runLua(readOnly, full bool, code func(*lua.Machine, lua.Host) resp.Value) (v resp.Value) {
+func (tx *Tx) runLua(keys, argv [][]byte, readOnly, full bool, code func(*lua.Machine, lua.Host) resp.Value) (v resp.Value) {
 	db, typed := tx.db, tx.typed
 	defer func() { tx.db, tx.typed, tx.script = db, typed, false }()
 	tx.typed, tx.script = nil, true
@@ -86,26 +82,19 @@ func (tx *Tx) runLua(readOnly, full bool, code func(*lua.Machine, lua.Host) resp
 	m.Meter, m.Deep = &tx.meter, tx.at(LevelAnswers)
 	defer func() { m.Meter, m.Deep = nil, false }()
 	host := &scriptHost{tx: tx, readOnly: readOnly, full: full}
+	outer := tx.beginScript(m, keys, argv)
 	v = code(m, host)
+	tx.script = false
+	tx.endScript(outer)
 	switch {
 	case host.ended != nil: // the panic of a command that the script called
 		panic(host.ended)
 	case tx.meter.Left() < 0:
-		panic(overrun{v})
+		panic(overrun{tx.exhausted(v)})
 	}
 	values, bytes := sizeOf(&v)
 	tx.chargeReply(values, bytes)
 	return v
-}
-
-// sizeOf returns the number of values in a reply and of bytes in their strings.
-func sizeOf(v *resp.Value) (values, bytes int) {
-	values, bytes = 1, len(v.Str)
-	for i := range v.Elems {
-		n, size := sizeOf(&v.Elems[i])
-		values, bytes = values+n, bytes+size
-	}
-	return values, bytes
 }
 
 func eval(tx *Tx, args [][]byte) resp.Value            { return tx.eval(args, false) }
@@ -148,6 +137,7 @@ func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) res
 	if readOnly {
 		p, err = tx.st.scripts.compile(sha, body, tx.bounded())
 	} else {
+		tx.st.allocated += undoBytes + copyBytes
 		p, err = tx.st.scripts.remember(&tx.st.undo, sha, body, false, tx.bounded())
 	}
 	if err != nil {
@@ -160,8 +150,11 @@ func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) res
 // depend on whether this node has the program already.
 func (tx *Tx) chargeCompile(sha, body string) {
 	if _, ok := tx.st.scripts.body(sha); !ok {
-		tx.charge(lua.CompileCost(body))
+		tx.chargeAtOnce(lua.CompileCost(body))
 		tx.charge(cost.Times(len(tx.st.scripts.bySHA), cost.Element)) // for scripts.forget
+		if tx.write {
+			tx.st.allocated += codeBytes(body)
+		}
 	}
 }
 
@@ -169,7 +162,7 @@ func scriptLoad(tx *Tx, args [][]byte) resp.Value {
 	tx.charge(cost.Made(len(args[2])))
 	body := string(args[2])
 	sha := lua.Sum(body)
-	if tx.bounded() && tx.full() {
+	if tx.bounded() && !tx.at(LevelBacklog) && tx.full() {
 		return errOOM
 	}
 	tx.chargeCompile(sha, body)

@@ -97,7 +97,7 @@ func TestTransactionsTakeMemory(t *testing.T) {
 		"RESTORE of a megabyte that is not there": {[]string{"RESTORE", "k", "0", "\x00\x80\x00\x10\x00\x00\xe2t\n\x00\x97\xd2;j'\x855\xf8", "REPLACE"}, 20_000},
 		"ZSCAN": {[]string{"ZSCAN", "z", "0", "COUNT", "1000000"}, 20_000},
 	} {
-		m := boundedMachine(t)
+		m := boundedMachine(t).leastWorkLimit()
 		elements := numbered(60_000)
 		m.do(1, join("HSET h", elements)...)
 		m.do(1, join("SADD s", elements)...)

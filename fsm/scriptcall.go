@@ -143,12 +143,24 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 	}
 	args[0] = append(args[0][:0], c.Name...)
 	h.tx.reads = c.Flags&spec.Read != 0
-	v = c.Run(h.tx, args)
-	h.tx.calls.note(c, true, v)
-	if h.tx.write {
-		h.tx.st.accountDirty()
+	return h.run(c, args), true
+}
+
+// run runs a command that the script may call, and accounts for what it has done.
+func (h *scriptHost) run(c *Command, args [][]byte) resp.Value {
+	tx, allocated := h.tx, h.tx.st.allocated
+	tx.running(c)
+	v := c.Run(tx, args)
+	tx.calls.note(c, true, v)
+	if tx.write {
+		tx.st.accountDirty()
+		tx.st.noteStored(c, args, allocated)
 	}
-	return v, true
+	if e := tx.budget.script; e != nil {
+		e.handle(tx.meter.Spent()-tx.budget.began, &v)
+	}
+	tx.running(nil)
+	return v
 }
 
 // refuse returns the OOM error if the command may grow the data. A script that has already

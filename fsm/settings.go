@@ -41,9 +41,10 @@ type Settings struct {
 	memory uint64 // maxmemory in bytes, 0 for no limit
 	notify events
 	drops  dropped
+	work   workLimits
 }
 
-var noSettings = &Settings{}
+var noSettings = &Settings{work: workLimitsOf(nil)}
 
 // A setting has the parser of its values, which returns the canonical form. The error is
 // for the client.
@@ -73,6 +74,8 @@ var knownSettings = []setting{
 	{"slowlog-max-len", wholeNumber(0, MaxSlow)},
 	{"timeout", wholeNumber(0, math.MaxInt32)},
 	{"undelivered-pops", parseDropped},
+	{"work-limit", parseWorkLimit},
+	{"work-memory", byteNumber},
 }
 
 // ParseSetting returns the canonical form of a value. The error is ErrUnknownSetting or
@@ -134,7 +137,7 @@ func newSettings(values map[string]string) *Settings {
 	if len(values) == 0 {
 		return noSettings
 	}
-	s := &Settings{values: values}
+	s := &Settings{values: values, work: workLimitsOf(values)}
 	limit, ok := values["maxmemory"]
 	if !ok {
 		limit = values[MemoryFlag]

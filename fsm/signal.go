@@ -19,10 +19,10 @@ func (s *State) TakeSignals() []Signal {
 	return signals
 }
 
-// signal records that o, at key, was created or is about to change.
-func (tx *Tx) signal(key []byte, o *object) {
+// signal records that o was created or is about to change.
+func (tx *Tx) signal(o *object) {
 	if tx.st.listens && (o.kind == kindList || o.kind == kindZSet || o.kind == kindStream) {
-		tx.st.signal(Signal{DB: tx.db, Key: string(key)})
+		tx.st.signal(Signal{DB: tx.db, Key: o.key})
 	}
 }
 
@@ -40,9 +40,18 @@ func (s *State) gone(db int, key string, o *object) {
 	}
 }
 
+// maxSignals bounds the signals of an entry. Beyond it all keys of all databases are signalled.
+const maxSignals = 1 << 16
+
 // signal adds a signal unless it repeats the last one, as those of a script in a loop do.
 func (s *State) signal(sig Signal) {
-	if n := len(s.signals); s.listens && (n == 0 || s.signals[n-1] != sig) {
+	switch n := len(s.signals); {
+	case !s.listens, n > maxSignals, n > 0 && s.signals[n-1] == sig:
+	case n == maxSignals:
+		for db := range Databases {
+			s.signals = append(s.signals, Signal{DB: db, All: true})
+		}
+	default:
 		s.signals = append(s.signals, sig)
 	}
 }

@@ -71,16 +71,15 @@ func slotCounts(tx *Tx, args [][]byte) resp.Value {
 	for i := range counts {
 		counts[i] = resp.Int(0)
 	}
-	tx.pick(0, func(key string) bool {
+	tx.pick(0, func(key string, _ int) (bool, int) {
 		slot := int64(SlotOf(key))
 		if slot < first || slot > last {
-			return false
+			return false, 0
 		}
-		tx.charge(cost.Lookup + cost.Read(len(key)))
 		if !tx.keys().get([]byte(key)).expired(tx.now) { // peek would remove the key
 			counts[slot-first].Int++
 		}
-		return false
+		return false, cost.Lookup + cost.Read(len(key))
 	})
 	return resp.List(counts...)
 }
@@ -105,8 +104,7 @@ func keysOfSlot(tx *Tx, slot []byte, most int) (found []string, fail resp.Value)
 	if !ok || n < 0 || n >= Slots {
 		return nil, errSlot
 	}
-	return tx.pick(most, func(key string) bool {
-		tx.charge(cost.Made(len(key)))
-		return SlotOf(key) == int(n)
+	return tx.pick(most, func(key string, _ int) (bool, int) {
+		return SlotOf(key) == int(n), cost.Made(len(key))
 	}), resp.Nil
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/acl"
-	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -26,42 +25,45 @@ const maxExpiredPerEntry = 1000
 // Whoever adds a field that is replicated also adds it to Frozen, to the sections of the
 // encoding (encode.go), and to savepoint or the undo log (undo.go).
 type State struct {
-	index      uint64 // of the log entry applied last
-	now        int64  // the time of the entries, milliseconds; never goes back
-	epoch      uint64 // counts freezes and savepoints: an older object may be shared with a frozen view or the undo log
-	viewed     uint64 // the epoch that the last freeze began
-	freezes    uint32 // counts freezes: an older shard is shared with a frozen view
-	undo       undo
-	stretch    stretch
-	level      uint64 // of the cluster, see level.go
-	dbs        [allDBs]keyspace
-	origins    map[uint64]origin
-	scripts    scripts
-	functions  functions
-	settings   *Settings
-	users      *acl.Users
-	loading    *loading     // a state that is being loaded; nil for none
-	large      []largeWrite // in the order in which they began
-	deliveries deliveries   // that may not have been delivered
-	tombstones tombstones   // recently deleted keys
-	loads      uint64       // states loaded
-	expired    uint64       // expired keys that were removed
-	changes    uint64       // see Changes
-	own        Origin       // the node whose scripts' calls are counted
-	listens    bool         // collect signals
-	tracks     bool         // collect changed keys
-	flowing    bool         // collect flows
-	machine    lua.Machine  // of scripts that Apply runs
-	typed      []bool       // reused by Apply
-	previous   *Command     // the command applied last, which is likely to come again
-	argv       [][]byte
-	dirty      []dirtyItem // changed by the running command
-	skipped    []uint64    // indexes of skipped entries, see skip.go
-	raised     uint64      // the level after this entry, 0 for no change
-	overruns   uint64      // commands and transactions ended at a limit
-	steps      int         // charged by the entry applied last, see Checksum
-	scratch    []byte      // reused by Checksum
-	progress   func(int)   // see OnProgress
+	index       uint64 // of the log entry applied last
+	now         int64  // the time of the entries, milliseconds; never goes back
+	epoch       uint64 // counts freezes and savepoints: an older object may be shared with a frozen view or the undo log
+	viewed      uint64 // the epoch that the last freeze began
+	freezes     uint32 // counts freezes: an older shard is shared with a frozen view
+	undo        undo
+	stretch     stretch
+	level       uint64 // of the cluster, see level.go
+	dbs         [allDBs]keyspace
+	origins     map[uint64]origin
+	scripts     scripts
+	functions   functions
+	settings    *Settings
+	users       *acl.Users
+	loading     *loading     // a state that is being loaded; nil for none
+	large       []largeWrite // in the order in which they began
+	deliveries  deliveries   // that may not have been delivered
+	tombstones  tombstones   // recently deleted keys
+	loads       uint64       // states loaded
+	expired     uint64       // expired keys that were removed
+	changes     uint64       // see Changes
+	own         Origin       // the node whose scripts' calls are counted
+	listens     bool         // collect signals
+	tracks      bool         // collect changed keys
+	flowing     bool         // collect flows
+	machine     lua.Machine  // of scripts that Apply runs
+	typed       []bool       // reused by Apply
+	previous    *Command     // the command applied last, which is likely to come again
+	argv        [][]byte
+	dirty       []dirtyItem // changed by the running command
+	skipped     []uint64    // indexes of skipped entries, see skip.go
+	raised      uint64      // the level after this entry, 0 for no change
+	overruns    uint64      // commands and transactions ended at a limit
+	steps       int         // charged by the entry applied last, see Checksum
+	scratch     []byte      // reused by Checksum
+	progress    func(int)   // see OnProgress
+	earned      earnings    // reused by Apply
+	allocated   int         // bytes, only ever compared with an earlier value of the same request; see workmemory.go
+	bytesBefore int         // Bytes when the entry began
 	outbox
 }
 
@@ -146,6 +148,11 @@ type Request struct {
 	// Light limits the reply, in bytes. A larger one is not built, and Read returns
 	// TooLarge. 0 means MaxReply.
 	Light int
+	// Modest has Read return TooLarge if the read needs much more time or memory than any request
+	// may have. A node can then let such reads take turns.
+	Modest bool
+	// WorkLimit is that of the client's user, see Settings.WorkLimit.
+	WorkLimit int
 	// Scratch saves allocations; may be nil.
 	Scratch *Scratch
 	// Calls counts what a script calls; may be nil.
@@ -167,7 +174,9 @@ func (s *State) Read(r Request) resp.Value {
 		tx = new(Tx)
 	}
 	*tx = Tx{st: s, db: r.DB, now: max(s.now, r.Now), seed: r.Seed, stop: r.Stop, looked: r.Lookups, reads: true, notified: r.Notices, light: r.Light, calls: r.Calls}
-	tx.meter = cost.New(cost.Limit)
+	tx.modest, tx.workLimit, tx.progress = r.Modest, r.WorkLimit, r.Progress
+	tx.beginRequest()
+	tx.running(r.Command)
 	if r.User != "" {
 		tx.become(r.User)
 	}

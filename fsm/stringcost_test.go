@@ -99,15 +99,15 @@ func intset(n int) []byte {
 	return b
 }
 
-// What takes too much work ends without effect at the newest level, and is done, or
+// What takes too much work ends without effect at the least work-limit, and is done, or
 // refused as ever, at level 0.
 func TestStringsCost(t *testing.T) {
-	m := newMachine(t)
+	m := newMachine(t).leastWorkLimit()
 	fillCostly(m)
 	odd := encodedObject(m.st.dbs[0].get([]byte("odd")))
 	for what, words := range costly() {
 		var v resp.Value
-		if n := taken(func() { v = m.big(words...) }); v.Str != errWork.Str || n > 300<<20 { // what has written is run twice
+		if n := taken(func() { v = m.big(words...) }); v.Str != errWorkLimit(cost.Limit).Str || n > 300<<20 { // what has written is run twice
 			t.Errorf("%s: %d MB, %.80v", what, n>>20, v)
 		}
 	}
@@ -116,7 +116,7 @@ func TestStringsCost(t *testing.T) {
 		t.Errorf("a string that is too long: %.80v", v)
 	}
 	for what, words := range replying() {
-		if v := m.big(words...); v.Str != errReply.Str {
+		if v := m.big(words...); v.Str != errReplyOfData.Str {
 			t.Errorf("%s: %.80v", what, v.Str)
 		}
 	}

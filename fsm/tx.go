@@ -32,8 +32,11 @@ type Tx struct {
 
 	fault error // why this node must stop
 
-	meter   cost.Meter // the work that is left
-	replied int        // bytes of the group's replies so far
+	meter     cost.Meter // the work that is left
+	replied   int        // bytes of the group's replies so far
+	budget    budget     // grants more work
+	workLimit int        // of the client's user, in steps; 0 for that of everybody
+	progress  func(int)  // see State.OnProgress; may be nil
 
 	reads    bool        // a Read row: missing keys are notified
 	notified *[]Message  // receives a read's notifications; may be nil
@@ -42,6 +45,7 @@ type Tx struct {
 	seed     uint64      // of a read
 	stop     func() bool // of a read; see Request
 	light    int         // of a read; see Request
+	modest   bool        // of a read; see Request
 }
 
 func (tx *Tx) keys() *keyspace { return &tx.st.dbs[tx.db] }
@@ -64,6 +68,9 @@ func (tx *Tx) peek(key []byte) *object {
 		if tx.write { // reads run side by side
 			tx.keys().last = o
 		}
+		if tx.script && o != nil && tx.budget.script != nil {
+			tx.budget.script.visit(tx.db, o)
+		}
 		tx.looked.count(o != nil)
 		return o
 	}
@@ -83,7 +90,7 @@ func (tx *Tx) put(key []byte, o *object) *object {
 	if added {
 		tx.notify(notifyNew, "new", key)
 	}
-	tx.signal(key, kept)
+	tx.signal(kept)
 	tx.touch(key)
 	tx.st.changes++
 	return kept
@@ -92,7 +99,7 @@ func (tx *Tx) put(key []byte, o *object) *object {
 // edit returns the object at key for changing. O is what get returned, and must not be
 // used any more.
 func (tx *Tx) edit(key []byte, o *object) *object {
-	tx.signal(key, o)
+	tx.signal(o)
 	tx.touch(key)
 	return tx.own(key, o)
 }

@@ -17,6 +17,9 @@ type undo struct {
 	writes  uint64 // counts writes, including repeated ones that add no change
 	changes []undone
 	filled  []object // previous contents, for undoneContents
+	// replaced says that the log has all tombstones as they were at some point since the last
+	// savepoint. Later changes of them need no record, which saves a purge most of its memory.
+	replaced bool
 }
 
 // An undone is one change to revert.
@@ -59,7 +62,8 @@ func (u *undo) contents(k *keyspace, o *object) {
 
 // tombstone records that one is added; index is that of the key's previous one.
 func (u *undo) tombstone(p dbKey, index uint64) {
-	if u.on {
+	u.writes++
+	if u.on && !u.replaced {
 		u.changes = append(u.changes, undone{what: undoneTombstone, db: uint8(p.db), key: p.key, index: index})
 	}
 }
@@ -127,7 +131,7 @@ type savepoint struct {
 
 // save makes a savepoint. No object may be dirty.
 func (s *State) save() savepoint {
-	s.undo.on = true
+	s.undo.on, s.undo.replaced = true, false
 	s.epoch++
 	p := savepoint{
 		mark: s.mark(), now: s.now, level: s.level, functions: s.functions, settings: s.settings, users: s.users,
@@ -151,7 +155,7 @@ func (s *State) rollback(p *savepoint) {
 		s.revert(&s.undo.changes[i])
 		s.undo.changes[i] = undone{}
 	}
-	s.undo.changes, s.undo.on = s.undo.changes[:p.changes], true
+	s.undo.changes, s.undo.on, s.undo.replaced = s.undo.changes[:p.changes], true, false
 	for db := range s.dbs {
 		s.dbs[db].size, s.dbs[db].bytes = p.dbs[db].size, p.dbs[db].bytes
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -17,7 +16,7 @@ import (
 // in its group, in the ways in which that can be.
 var endings = map[string]*Command{
 	"TEST|PANIC":   {Row: &spec.Row{Name: "TEST|PANIC", Arity: -1, Flags: spec.Write}, Run: func(*Tx, [][]byte) resp.Value { panic("a fault") }},
-	"TEST|OVERRUN": {Row: &spec.Row{Name: "TEST|OVERRUN", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value { tx.charge(cost.Limit + 1); return resp.OK }},
+	"TEST|OVERRUN": {Row: &spec.Row{Name: "TEST|OVERRUN", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value { tx.charge(DefaultWorkLimit + 1); return resp.OK }},
 	"TEST|REPLY":   {Row: &spec.Row{Name: "TEST|REPLY", Arity: -1, Flags: spec.Write}, Run: func(*Tx, [][]byte) resp.Value { return resp.Str(strings.Repeat("x", MaxReply)) }},
 	// writes, then is at fault
 	"TEST|HALF": {Row: &spec.Row{Name: "TEST|HALF", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, args [][]byte) resp.Value {
@@ -85,6 +84,11 @@ func TestUndo(t *testing.T) {
 			t.Fatalf("step %d: %d replies to %d commands", i, got, group.Len())
 		}
 		plain.entry(at) // for the index, the time and what is due
+		plain.st.stretch.end(plain.st)
+		for d, keeper := (decoder{b: group.Bytes()}), plain.st.scriptKeeper(); len(d.b) > 0; {
+			plain.st.arguments(&d)
+			keeper.keep(plain.st.argv) // its scripts stay known
+		}
 		if m, want := undoing.st.TakeMessages(), plain.st.TakeMessages(); !slices.Equal(m, want) {
 			t.Fatalf("step %d: an ended transaction tells of %v, not %v", i, m, want)
 		}

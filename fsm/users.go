@@ -25,7 +25,7 @@ func (s *State) Users() *acl.Users { return s.users }
 // setUser accepts unknown commands and categories: the node that was asked has checked
 // them, and it may be newer.
 func setUser(tx *Tx, args [][]byte) resp.Value {
-	tx.charge(tx.st.users.EditWork(string(args[2]), args[3:]))
+	tx.chargeAtOnce(tx.st.users.EditWork(string(args[2]), args[3:]))
 	rules := make([]string, 0, len(args)-3)
 	for _, arg := range args[3:] {
 		rules = append(rules, string(arg))
@@ -114,8 +114,8 @@ func (tx *Tx) permit(c *Command, args [][]byte) resp.Value {
 	}
 	tx.charge(cost.Times(len(args), cost.Element))
 	call := tx.callOf(c, args)
-	why, at, steps := tx.user.CheckWithin(call, tx.meter.Left())
-	tx.charge(steps)
+	why, at, steps := tx.user.CheckWithin(call, tx.meter.AtOnce())
+	tx.chargeAtOnce(steps)
 	switch {
 	case why == acl.Allowed:
 		return resp.Nil

@@ -106,9 +106,11 @@ func (s *State) addTombstone(db int, key string, index uint64) {
 // replaceTombstones puts others in the place of all tombstones. The old ones stay
 // unchanged, for the undo log.
 func (s *State) replaceTombstones(next tombstones) {
-	old := s.tombstones
-	s.undo.other(func() { s.tombstones = old })
-	s.tombstones = next
+	s.undo.writes++
+	if old := s.tombstones; !s.undo.replaced {
+		s.undo.other(func() { s.tombstones = old })
+	}
+	s.tombstones, s.undo.replaced = next, true
 }
 
 // add keeps the greatest index of a key: that of an expired one may be older than the

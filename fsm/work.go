@@ -12,7 +12,8 @@ import (
 )
 
 // MaxReply bounds the reply to a command or transaction, in bytes: those of its strings,
-// and resp.ElemCost for each value.
+// and resp.ElemCost for each value. From LevelBacklog on it may be larger if the data are, see
+// checkReply.
 const MaxReply = 128 << 20
 
 // Replies to a command that was ended.
@@ -22,7 +23,8 @@ var (
 	errReply = resp.Err("ERR command ended without effect: its reply would be larger than 128 MB")
 )
 
-// TooLarge is Read's result if the reply would exceed Request.Light. Clients never see it.
+// TooLarge is Read's result if the read exceeds Request.Light or Request.Modest. Clients never
+// see it.
 var TooLarge = resp.Err("ERR the reply is not a light one")
 
 // An overrun is the panic that ends a command at a limit. Apply and Read recover it, roll
@@ -36,8 +38,17 @@ type overrun struct{ why resp.Value }
 // whole entry begin again.
 func (tx *Tx) charge(steps int) {
 	if !tx.meter.Spend(steps) {
-		panic(overrun{errWork})
+		panic(overrun{tx.exhausted(errWork)})
 	}
+}
+
+// chargeAtOnce is charge for work that may never take more than cost.Limit, because it cannot be
+// interrupted, or because nothing else bounds its stack or its result.
+func (tx *Tx) chargeAtOnce(steps int) {
+	if steps > tx.meter.AtOnce() {
+		steps = -1
+	}
+	tx.charge(steps)
 }
 
 // chargeReply counts a reply with that many values and bytes of strings, and the work of
@@ -49,7 +60,7 @@ func (tx *Tx) chargeReply(values, bytes int) {
 	}
 	size := values*resp.ElemCost + bytes
 	if values < 0 || bytes < 0 || values > MaxReply || bytes > MaxReply || size > MaxReply-tx.replied {
-		panic(overrun{errReply})
+		tx.checkReply(values, bytes)
 	}
 	if tx.light > 0 && size > tx.light {
 		panic(overrun{TooLarge})
@@ -78,8 +89,8 @@ func (tx *Tx) run(c *Command, args [][]byte, faulty func(Panic)) (v resp.Value) 
 		}
 	}()
 	v = c.Run(tx, args)
-	if replySize(v) > MaxReply {
-		return errReply
+	if values, bytes := sizeOf(&v); values*resp.ElemCost+bytes > MaxReply {
+		tx.checkReply(values, bytes)
 	}
 	return v
 }
@@ -92,12 +103,21 @@ func (s *State) guard(tx *Tx, c *Command) (v resp.Value, why any, err error) {
 			why = reasonOf(c, p)
 		}
 	}()
+	tx.running(c)
 	if v, err = s.applyCommand(tx, c); err == nil {
-		if tx.replied += replySize(v); tx.replied > MaxReply {
-			why = overrun{errReply}
-		}
+		tx.addReply(&v)
 	}
 	return v, why, err
+}
+
+// addReply counts a command's finished reply, and ends the request if that is too much.
+func (tx *Tx) addReply(v *resp.Value) {
+	values, bytes := sizeOf(v)
+	tx.replied += values*resp.ElemCost + bytes
+	tx.budget.values += values
+	if tx.replied > MaxReply {
+		tx.checkReply(0, 0)
+	}
 }
 
 // ended records that a command was ended and returns the error reply.
@@ -133,36 +153,33 @@ func reasonOf(c *Command, p any) any {
 	return Panic{c.Name, fmt.Sprint(p), string(debug.Stack())}
 }
 
-// replySize returns the size of a reply as MaxReply counts it.
-func replySize(v resp.Value) int {
-	size := resp.ElemCost + len(v.Str)
-	for i := range v.Elems {
-		size += replySize(v.Elems[i])
-	}
-	return size
-}
-
 // A room is how many bytes the reply may still take. Commands that do not know the size of
 // their reply beforehand count each value before they add it.
 type room struct {
-	tx   *Tx
-	left int
+	tx            *Tx
+	left          int
+	values, bytes int // counted so far
 }
+
+// roomStep is how many bytes a reply beyond MaxReply may grow between two checks.
+const roomStep = 1 << 20
 
 // room counts that many values of the reply, before they are allocated, and returns the
 // room for their strings and for more values.
 func (tx *Tx) room(values int) room {
 	tx.chargeReply(values, 0)
 	if !tx.bounded() {
-		return room{tx, math.MaxInt}
+		return room{tx: tx, left: math.MaxInt}
 	}
-	return room{tx, MaxReply - tx.replied - values*resp.ElemCost}
+	return room{tx: tx, left: MaxReply - tx.replied - values*resp.ElemCost, values: values}
 }
 
 // take counts more values and bytes of strings.
 func (r *room) take(values, bytes int) {
+	r.values, r.bytes = r.values+values, r.bytes+bytes
 	if r.left -= values*resp.ElemCost + bytes; r.left < 0 {
-		panic(overrun{errReply})
+		r.tx.checkReply(r.values, r.bytes)
+		r.left = roomStep
 	}
 	r.tx.charge(values * cost.Element)
 }
@@ -191,7 +208,17 @@ func (tx *Tx) chargeEach(args [][]byte, each int) (n int) {
 
 // matches reports whether s matches a glob pattern, and charges for the work.
 func (tx *Tx) matches(pattern, s string) bool {
-	ok, steps := glob.Count(pattern, s, tx.meter.Left())
-	tx.charge(steps)
+	ok, steps := glob.Count(pattern, s, tx.meter.AtOnce())
+	tx.chargeAtOnce(steps)
 	return ok
+}
+
+// sizeOf returns the number of values in a reply and of bytes in their strings.
+func sizeOf(v *resp.Value) (values, bytes int) {
+	values, bytes = 1, len(v.Str)
+	for i := range v.Elems {
+		n, size := sizeOf(&v.Elems[i])
+		values, bytes = values+n, bytes+size
+	}
+	return values, bytes
 }

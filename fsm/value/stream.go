@@ -343,7 +343,7 @@ func (s *Stream) Check() error {
 	}
 	if known := &s.node; known.n > 0 {
 		again := streamNode{}
-		again.look(s, func(int) {})
+		again.look(s)
 		if known.full && (known.n != again.n || known.steps != again.steps) || known.n > again.n {
 			return fmt.Errorf("a first node of %d entries has %d", known.n, again.n)
 		}

@@ -35,18 +35,18 @@ type streamNode struct {
 // the node for the next call.
 func (s *Stream) FirstNode(keep bool, charge func(steps int)) (n int, last StreamID) {
 	node := s.node
-	node.look(s, charge)
+	node.look(s)
+	charge(node.steps) // at once, since nodes that know more or less of it must charge alike
 	if keep {
 		s.node = node
 	}
 	return node.n, node.last
 }
 
-// look makes the node that begins with the first entry of s complete. It charges what a
+// look makes the node that begins with the first entry of s complete. It counts what a
 // look from the start would cost: a node that has restored a snapshot knows nothing yet,
 // and must count the same.
-func (sn *streamNode) look(s *Stream, charge func(steps int)) {
-	charge(sn.steps)
+func (sn *streamNode) look(s *Stream) {
 	if sn.full {
 		return
 	}
@@ -58,9 +58,7 @@ func (sn *streamNode) look(s *Stream, charge func(steps int)) {
 		return
 	}
 	s.Each(from, MaxStreamID, false, func(e *StreamEntry) bool {
-		steps := cost.Element + len(e.Fields)
-		charge(steps)
-		sn.steps += steps
+		sn.steps += cost.Element + len(e.Fields)
 		if sn.full = !sn.takes(e); !sn.full {
 			sn.add(e)
 		}

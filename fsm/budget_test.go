@@ -1,0 +1,214 @@
+package fsm
+
+import (
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
+)
+
+// A script that handles next to no data gets next to no more than cost.Limit, whatever is stored.
+func TestEndlessScriptsEnd(t *testing.T) {
+	t.Parallel()
+	m := backlogMachine(t, "16gb")
+	m.fill("RPUSH", "backlog", 100_000, jobID)
+	m.do(1, "SET", "small", "value")
+	for _, script := range []string{
+		"while true do end",
+		"while redis.call('LLEN', 'backlog') > 0 do end",
+		"while true do redis.call('GET', 'small') end",
+		"while true do redis.call('SET', 'small', 'other') end",
+		"while true do redis.call('RPUSH', 'l', 'x') redis.call('LPOP', 'l') end",
+		"for i = 1, 1e9 do redis.call('DEL', 'missing' .. i) end",
+		"redis.call('LRANGE', 'backlog', 0, 99) while true do end",
+	} {
+		if v := m.do(1, "EVAL", script, "0"); !AtLimit(v) || m.st.steps < cost.Limit || m.st.steps > cost.Limit+3*checkEvery {
+			t.Errorf("%s: %d steps: %s", script, m.st.steps, v.Str)
+		}
+	}
+	busy := []string{"EVAL", "for i = 1, 4e6 do end", "0"}
+	if v := m.transaction(slices.Repeat([][]string{busy}, 100)...)[0]; !AtLimit(v) || m.st.steps > cost.Limit+3*checkEvery {
+		t.Errorf("a transaction of loops: %d steps: %s", m.st.steps, v.Str)
+	}
+}
+
+// The setting work-limit ends any request, and a user's own limit replaces it.
+func TestWorkLimit(t *testing.T) {
+	t.Parallel()
+	m := backlogMachine(t, "1gb")
+	m.fill("RPUSH", "l", 100_000, jobID)
+	const script = "for i = 1, 300 do redis.call('LPOS', 'l', 'none') end return 1" // 30 million steps
+	write := func(limit int) resp.Value {
+		g := groupOf(Lookup("EVAL"), bulks("EVAL", script, "0"), nil)
+		g.WorkLimit = limit
+		m.seq++
+		body := g.From(0).Append(nil, 0)
+		if err := CheckBody(body, LevelBacklog); err != nil || limit > 0 && CheckBody(body, LevelAnswers) == nil {
+			t.Errorf("a group with a limit of %d: %v", limit, err)
+		}
+		return m.entry(1, Batch{Origin: testOrigin, Seq: m.seq, Body: body})[0].Replies[0]
+	}
+	read := func(limit int) resp.Value {
+		return m.st.Read(Request{Command: Lookup("EVAL_RO"), Args: bulks("EVAL_RO", script, "0"), WorkLimit: limit})
+	}
+	m.set("work-limit", "25000000 user:trusted=50000000")
+	for name, run := range map[string]func(int) resp.Value{"write": write, "read": read} {
+		if v := run(m.st.Settings().WorkLimit("other")); !AtLimit(v) || !strings.Contains(v.Str, "25000000 steps that the setting work-limit") {
+			t.Errorf("a %s at the limit: %v", name, v)
+		}
+		if v := run(m.st.Settings().WorkLimit("trusted")); v.Int != 1 {
+			t.Errorf("a %s of a user with a higher limit: %s", name, v.Str)
+		}
+	}
+}
+
+func TestWorkLimitSetting(t *testing.T) {
+	for text, want := range map[string]string{
+		"20m":                          "20000000",
+		" 1G  user:b=20m user:a=b=30m": "1000000000 user:a=b=30000000 user:b=20000000",
+		"user:guest=20000000":          strconv.Itoa(DefaultWorkLimit) + " user:guest=20000000",
+		"":                             "", "0": "", "19999999": "", "1gb": "", "-1": "", "20m guest=20m": "", "20m user:=20m": "", "user:a=1": "", "20m user:a": "",
+	} {
+		if got, err := ParseSetting("work-limit", text); got != want || (err == nil) != (want != "") {
+			t.Errorf("%q: got %q, %v; want %q", text, got, err, want)
+		}
+	}
+}
+
+// A modest read that needs more says so, and one that has not earned more ends for good.
+func TestModestReads(t *testing.T) {
+	t.Parallel()
+	m := backlogMachine(t, "2gb")
+	m.fill("RPUSH", "l", 100_000, jobID)
+	big := strings.Repeat("x", 1<<20)
+	m.fill("RPUSH", "big", MaxReply>>20+1, func(int) []string { return []string{big} })
+	read := func(modest bool, words ...string) resp.Value {
+		return m.st.Read(Request{Command: Lookup(words[0]), Args: bulks(words...), Modest: modest})
+	}
+	for _, words := range [][]string{
+		{"EVAL_RO", "for i = 1, 450 do redis.call('LPOS', 'l', 'none') end", "0"},
+		{"LRANGE", "big", "0", "-1"},
+	} {
+		if v := read(true, words...); v.Str != TooLarge.Str {
+			t.Errorf("%q, modest: %.100s", words, v.Str)
+		}
+		if v := read(false, words...); v.IsError() {
+			t.Errorf("%q: %s", words, v.Str)
+		}
+	}
+	if v := read(true, "EVAL_RO", "while true do end", "0"); !AtLimit(v) {
+		t.Errorf("an endless loop: %s", v.Str)
+	}
+}
+
+// TEST|SPEND takes the steps that a request gets without a check of its memory.
+func init() {
+	table["TEST|SPEND"] = &Command{
+		Row: &spec.Row{Name: "TEST|SPEND", Arity: 1, Flags: spec.Write},
+		Run: func(tx *Tx, _ [][]byte) resp.Value { tx.charge(cost.Limit); return resp.OK },
+	}
+}
+
+// A request that has earned all steps still cannot hold more than work-memory, wherever it puts it.
+// The test is not parallel, since it looks at the heap.
+func TestWorkMemory(t *testing.T) {
+	const (
+		limit = 64 << 20
+		// A script begins by earning its steps.
+		start = "redis.call('LRANGE', 'backlog', 0, -1) local t, n = {}, 0 " +
+			"local function fresh() n = n + 1 return string.rep('x', 1e6) .. n end "
+	)
+	m := backlogMachine(t, "16gb").set("work-memory", strconv.Itoa(limit))
+	m.fill("RPUSH", "backlog", 25_000, jobID)
+	live := func() int {
+		runtime.GC()
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc)
+	}
+	run := func(script string) (v resp.Value, held int) {
+		before, checks := live(), 0
+		m.st.OnProgress(func(int) {
+			if checks++; checks%random.Size(4, 1) == 0 {
+				held = max(held, live()-before)
+			}
+		})
+		return m.transaction([]string{"TEST|SPEND"}, []string{"EVAL", start + script, "0"})[1], held
+	}
+	for name, body := range map[string]string{
+		"strings":                      "t[i] = fresh()",
+		"tables":                       "local x = {} x.a = 1 t[i] = x",
+		"numbers":                      "for j = 1, 32 do n = n + 0.5 end t[i] = n",
+		"deleted keys":                 "local k = fresh():sub(-900000) t[k] = 1 t[k] = nil",
+		"upvalues":                     "local s = fresh() t[i] = function() return s end",
+		"stacks of failed calls":       "pcall(function() local x, s = 1, fresh() t[i] = function() return x end error() end)",
+		"coroutines":                   "coroutine.wrap(function() local s = fresh() coroutine.yield() end)()",
+		"iterators":                    "t[i] = fresh():gmatch('x')",
+		"tables that were shown":       "tostring({fresh()})",
+		"code":                         "t[i] = loadstring('return 1', '=' .. fresh())",
+		"one call of a library":        "cjson.decode('[' .. string.rep('{\"a\":1},', 1e6) .. '1]')",
+		"nested callbacks":             "local s = string.rep('x', 1e6) .. 'y' local function f() s:gsub('x*y', '%0'):gsub('y', f) end f()",
+		"replies":                      "t[i] = redis.call('DUMP', 'backlog')",
+		"its own reply":                "local u = {} for j = 1, 1e5 do t[j] = u u[j] = 1 end do return t end",
+		"new keys":                     "redis.call('SET', 'k' .. i, 1)",
+		"replaced values":              "redis.call('LSET', 'backlog', i, fresh())",
+		"values that it has deleted":   "redis.call('SET', 'k', fresh()) redis.call('DEL', 'k')",
+		"results that it has stored":   "redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k')",
+		"databases that it flushed":    "redis.call('SELECT', 1) redis.call('SET', 'k', 1) redis.call('FLUSHDB')",
+		"messages":                     "redis.call('PUBLISH', 'c', fresh())",
+		"the work of a single command": "local gets = {} for j = 1, 2000, 2 do gets[j], gets[j + 1] = 'GET', '#' end redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k', unpack(gets))",
+	} {
+		v, held := run("for i = 1, 1e9 do " + body + " end")
+		if !strings.Contains(v.Str, "64 MB of memory that the setting work-memory") || !AtLimit(v) || held > limit*3/2 {
+			t.Errorf("%s: it held %d MB: %.200s", name, held>>20, v.Str)
+		}
+	}
+	// What it has dropped does not count, and is really gone.
+	for name, body := range map[string]string{
+		"garbage":           "t[1] = fresh()",
+		"parts":             "t[i] = fresh():sub(1, 2)",
+		"captures":          "t[i] = fresh():match('^xx')",
+		"decoded JSON":      "t[i] = cjson.decode('[\"a\",\"' .. fresh() .. '\"]')[1]",
+		"unpacked msgpack":  "t[i] = cmsgpack.unpack(cmsgpack.pack('a', fresh()))",
+		"unpacked structs":  "t[i] = struct.unpack('c2', fresh())",
+		"parts of an error": "t[i] = redis.error_reply('a b\\0' .. fresh())",
+	} {
+		if v, held := run("for i = 1, 80 do " + body + " end"); v.IsError() || held > limit/2 {
+			t.Errorf("%s: it held %d MB: %.200s", name, held>>20, v.Str)
+		}
+	}
+}
+
+// What a request may hold follows from the smallest node, and from the data that it handles.
+func TestMemoryLimit(t *testing.T) {
+	for _, c := range []struct {
+		node       string
+		data, want int // MiB
+	}{
+		{"0", 100, 256}, {"1gb", 0, 256}, {"1gb", 30, 492}, {"1gb", 510, 172}, {"1gb", 900, 64}, {"256mb", 0, 128}, {"64gb", 1000, 8256},
+	} {
+		m := backlogMachine(t, c.node)
+		m.st.dbs[0].bytes = c.data << 20
+		if got := (&Tx{st: m.st}).memoryLimit() >> 20; got != c.want {
+			t.Errorf("nodes of %s with %d MiB of data: %d MiB, want %d", c.node, c.data, got, c.want)
+		}
+	}
+}
+
+// An entry that changes very many lists signals all keys instead of each.
+func TestSignalsAreBounded(t *testing.T) {
+	s := NewState()
+	s.Listen(true)
+	for i := range 2 * maxSignals {
+		s.signal(Signal{Key: strconv.Itoa(i % 2)})
+	}
+	if got := s.TakeSignals(); len(got) != maxSignals+Databases || got[len(got)-1] != (Signal{DB: Databases - 1, All: true}) {
+		t.Errorf("%d signals, the last is %+v", len(got), got[len(got)-1])
+	}
+}

@@ -1,0 +1,54 @@
+package fsm
+
+import (
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/lua"
+)
+
+// A scriptKeeper caches the scripts of a request that was rolled back, from LevelBacklog on.
+//
+// Redis never rolls back, so a client that has sent a script once sends only its SHA1 from then on.
+// In a pipeline or transaction it may not even look at the NOSCRIPT that follows, and lose jobs.
+type scriptKeeper struct {
+	st    *State
+	meter cost.Meter
+}
+
+func (s *State) scriptKeeper() scriptKeeper { return scriptKeeper{s, cost.New(cost.Limit)} }
+
+// keep caches the script of a command, if it has one. A script that does not compile is left out,
+// as are those that there are no steps left for.
+func (k *scriptKeeper) keep(args [][]byte) {
+	s := k.st
+	if s.level < LevelBacklog {
+		return
+	}
+	for len(args) > 2 && (string(args[0]) == "TX|POP" || string(args[0]) == "TX|AS") {
+		args = args[2:]
+	}
+	if len(args) < 3 {
+		return
+	}
+	load := string(args[0]) == "SCRIPT|LOAD"
+	if !load && string(args[0]) != "EVAL" {
+		return
+	}
+	source := args[1]
+	if load {
+		source = args[2]
+	}
+	body := string(source)
+	sha := lua.Sum(body)
+	if _, known := s.scripts.body(sha); !known {
+		steps := lua.CompileCost(body) + cost.Times(len(s.scripts.bySHA), cost.Element)
+		if steps > k.meter.Left() {
+			return
+		}
+		k.meter.Spend(steps)
+	}
+	if load {
+		s.scripts.load(&s.undo, sha, body, true)
+	} else {
+		_, _ = s.scripts.remember(&s.undo, sha, body, false, true)
+	}
+}

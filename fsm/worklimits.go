@@ -1,0 +1,99 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/trivetdb/trivet/fsm/cost"
+)
+
+// DefaultWorkLimit is the default of the setting work-limit, in steps. It is enough for what Redis
+// does in ten seconds.
+const DefaultWorkLimit = 10_000_000_000
+
+// maxWorkLimit bounds work-limit and work-memory, so that sums of them cannot overflow.
+const maxWorkLimit = 1_000_000_000_000_000
+
+// NodeMemory is the setting with the memory of the cluster's smallest member, in bytes. The leader
+// keeps it up to date. What a request may hold follows from it, unless work-memory is set.
+const NodeMemory = "node-memory"
+
+// workLimits are the settings that limit a request, from LevelBacklog on.
+type workLimits struct {
+	all        int            // steps
+	users      map[string]int // exceptions
+	memory     int            // bytes; 0 derives them from nodeMemory
+	nodeMemory int            // bytes; 0 if not known
+}
+
+// workLimitsOf reads the settings. A value that it cannot read counts as not set.
+func workLimitsOf(values map[string]string) workLimits {
+	w, err := readWorkLimit(values["work-limit"])
+	if err != nil {
+		w = workLimits{all: DefaultWorkLimit}
+	}
+	memory, _ := ParseBytes(values["work-memory"])
+	nodeMemory, _ := ParseBytes(values[NodeMemory])
+	w.memory, w.nodeMemory = int(min(memory, maxWorkLimit)), int(min(nodeMemory, maxWorkLimit))
+	return w
+}
+
+// WorkLimit returns a user's own limit of steps, or 0 if the user has that of everybody.
+func (s *Settings) WorkLimit(user string) int { return s.work.users[user] }
+
+var errWorkLimitSyntax = errors.New("argument must be a number of steps, and then user:NAME=STEPS for each user with another limit")
+
+// readWorkLimit reads the setting work-limit. The limit for everybody may be left out.
+func readWorkLimit(text string) (w workLimits, err error) {
+	w.all = DefaultWorkLimit
+	words := strings.Fields(text)
+	if len(words) == 0 {
+		return w, errWorkLimitSyntax
+	}
+	if !strings.HasPrefix(words[0], "user:") {
+		if w.all, err = stepsOf(words[0]); err != nil {
+			return w, err
+		}
+		words = words[1:]
+	}
+	w.users = map[string]int{}
+	for _, word := range words {
+		rest, ok := strings.CutPrefix(word, "user:")
+		at := strings.LastIndexByte(rest, '=')
+		if !ok || at <= 0 {
+			return w, errWorkLimitSyntax
+		}
+		if w.users[rest[:at]], err = stepsOf(rest[at+1:]); err != nil {
+			return w, err
+		}
+	}
+	return w, nil
+}
+
+// stepsOf reads a number of steps, which may end in k, m or g.
+func stepsOf(text string) (int, error) {
+	switch n, ok := ParseBytes(text); {
+	case !ok || strings.HasSuffix(strings.ToLower(text), "b"):
+		return 0, errWorkLimitSyntax
+	case n < cost.Limit || n > maxWorkLimit:
+		return 0, fmt.Errorf("a number of steps must be between %d and %d inclusive", cost.Limit, maxWorkLimit)
+	default:
+		return int(n), nil
+	}
+}
+
+func parseWorkLimit(text string) (string, error) {
+	w, err := readWorkLimit(text)
+	if err != nil {
+		return "", err
+	}
+	words := []string{strconv.Itoa(w.all)}
+	for _, name := range slices.Sorted(maps.Keys(w.users)) {
+		words = append(words, "user:"+name+"="+strconv.Itoa(w.users[name]))
+	}
+	return strings.Join(words, " "), nil
+}
