@@ -82,6 +82,7 @@ type Config struct {
 	DeadAfter time.Duration
 
 	files         *files // that Validate has read; nil before
+	memory        int64  // availableMemory when Validate ran
 	unknownLevels uint64 // how many of the newest levels the node does not know, as an older version; set by tests only
 
 	intercept func(*peer.Router) // may replace handlers before they are served; set by tests only
@@ -157,7 +158,7 @@ func (c *Config) Validate() error {
 	if err := errors.Join(append(faults, err)...); err != nil {
 		return err
 	}
-	c.files = &files
+	c.files, c.memory = &files, availableMemory()
 	return nil
 }
 
@@ -216,11 +217,19 @@ func (c *Config) clientMemory() int64 {
 	if n, ok := fsm.ParseBytes(c.MaxClientMemory); ok {
 		return int64(min(n, math.MaxInt64))
 	}
+	return max(leastClientMemory, availableMemory()/8)
+}
+
+// assumedMemory is what a node assumes on a system that does not tell its memory.
+const assumedMemory = 1 << 30
+
+// availableMemory returns how many bytes this process may use.
+func availableMemory() int64 {
 	there := min(debug.SetMemoryLimit(-1), memory.Allowed("/"), memory.Machine("/"))
 	if there == math.MaxInt64 {
-		return leastClientMemory
+		return assumedMemory
 	}
-	return max(leastClientMemory, there/8)
+	return there
 }
 
 // Timing says how long clients are held while the cluster cannot answer them. A field that

@@ -133,7 +133,7 @@ func (n *Node) openMembership() (err error) {
 		Self: self, Group: n.group, Replica: n.replica, Gossip: n.gossip, Store: n.dir,
 		Call: n.links.call, Router: n.links.router, Peers: n.links.peers, Log: c.Log,
 		NewestLevel: c.newestLevel(), MaxLevel: c.maxLevel(), WriteTimeout: c.Timing.Hold, Decommission: n.front.Dismiss,
-		Quarantined: n.auditor.Diverged,
+		Quarantined: n.auditor.Diverged, Memory: c.memory,
 	})
 	return nil
 }

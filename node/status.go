@@ -63,7 +63,7 @@ func (r *reporter) self() peer.Status {
 		},
 		Skipped: r.replica.Skipped(), Applying: r.replica.Applying(), Delayed: r.replica.Delayed(),
 		LastIndex: p.LastIndex, LastTerm: p.LastTerm, Contact: p.Contact, Waits: p.Timeout, Watching: p.Watching,
-		Sync: r.disk.SyncTime(), Busy: r.dir.Busy(), Short: r.health.ShortOfSpace(),
+		Sync: r.disk.SyncTime(), Busy: r.dir.Busy(), Short: r.health.ShortOfSpace(), Memory: r.cfg.memory,
 	}
 }
 
@@ -211,7 +211,7 @@ func (r *reporter) conditions() []web.Condition {
 	entries, known := r.health.Lag()
 	lag := fmt.Sprintf("%d entries behind, limit %d", entries, health.MaxLag)
 	if !known {
-		lag = "the leader has not reported its position"
+		lag = "the leader has not said how far it is"
 	} else if entries <= health.MaxLag && !r.replica.Current() {
 		lag = "the node is replaying its log"
 	}

@@ -179,6 +179,7 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 	}
 	number := s.popNumber(b.row, b.args)
 	group.AddPop(number, b.row.command, b.args, b.typed)
+	group.WorkLimit = s.workLimit()
 	replies, index, err := s.srv.opts.Backend.Write(s.ctx, s.who.db, group)
 	switch {
 	case errors.Is(err, ErrNoLeader):

@@ -60,6 +60,8 @@ var parameters = map[string]parameter{
 	"stream-node-max-entries":    {constant("100"), false},
 	"timeout":                    {constant("0"), false},
 	"undelivered-pops":           {constant("return"), false},
+	"work-limit":                 {constant(strconv.Itoa(fsm.DefaultWorkLimit)), false},
+	"work-memory":                {constant("0"), false},
 	"zset-max-listpack-entries":  {constant("128"), false},
 	"zset-max-listpack-value":    {constant("64"), false},
 }

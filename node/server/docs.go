@@ -7,10 +7,8 @@ import (
 	"strings"
 	"text/template"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/resp"
 )
 
 //go:embed commands.md.tmpl
@@ -40,7 +38,7 @@ func WriteDocs(w io.Writer) error {
 	}
 	return t.Execute(w, map[string]any{
 		"Redis": redisVersion, "Master": MasterName, "Chapters": chapters,
-		"Million": cost.Limit / 1_000_000, "ReplyMB": fsm.MaxReply >> 20, "ElemCost": resp.ElemCost,
+		"Million": cost.Limit / 1_000_000,
 		"Element": cost.Element, "Push": cost.Push, "Lookup": cost.Lookup, "Insert": cost.Insert, "Rank": cost.Rank,
 	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/server/netio"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // limits are settings that sessions look at for each command, in the form they need. The
@@ -32,7 +33,6 @@ const (
 // them or a state was restored. It must not block.
 func (s *Server) Configure(settings *fsm.Settings) {
 	s.settings.Store(settings)
-	s.throttle.Reset() // a limit may have been raised
 	normal, messages := settings.BufferLimits(maxReplies, maxUnsent)
 	s.limits.replies.Store(int64(min(normal, 1<<62)))
 	s.limits.messages.Store(int64(min(messages, 1<<62)))
@@ -125,4 +125,25 @@ func (s *Server) keepEvicting() {
 			return
 		}
 	}
+}
+
+// workLimit returns the fsm.Group.WorkLimit for the session's writes.
+func (s *session) workLimit() int {
+	if n := s.srv.settings.Load().WorkLimit(s.who.user); n > 0 && s.srv.opts.Backend.Level() >= fsm.LevelBacklog {
+		return n
+	}
+	return 0
+}
+
+// maxRequest bounds a request on the largest node, in bytes. It is Redis's client-query-buffer-limit.
+const maxRequest = 1 << 30
+
+// requestLimits returns the limits of an authenticated client's requests. They grow with the node's
+// memory for clients, since libraries add a whole backlog with one command.
+func (s *session) requestLimits() resp.Limits {
+	limits := resp.DefaultLimits
+	if total := int(min(s.srv.opts.ClientMemory/2, maxRequest)); total > limits.Total && !s.classic {
+		limits.Args, limits.Total = total/(limits.Total/limits.Args), total
+	}
+	return limits
 }

@@ -49,24 +49,45 @@ type reads struct {
 	scratch fsm.Scratch
 }
 
+// A readSize says how much a read may take. One that needs more is repeated with the next size.
+type readSize uint8
+
+const (
+	lightRead  readSize = iota // its reply is small; any number run at once
+	modestRead                 // see fsm.Request.Modest; it needs a slot
+	longRead                   // as much as any request; a node has memory for one at a time
+)
+
 // read answers a command from the node's state.
 func (s *session) read(r *row, args [][]byte) (resp.Value, error) {
 	s.showMonitors(r, args)
 	if !r.heavy() {
-		if v, err := s.readUpTo(netio.FlushAt, r, args); err != nil || !tooLarge(v) {
+		if v, err := s.readUpTo(lightRead, r, args); err != nil || !tooLarge(v) {
 			return v, err
 		}
 	}
 	if err := s.enterReads(); err != nil {
 		return resp.Nil, err
 	}
-	return s.readThrottled(r, args)
+	if v, err := s.readUpTo(modestRead, r, args); err != nil || !tooLarge(v) {
+		return v, err
+	}
+	s.leaveReads()
+	if !s.srv.longReads.enter(s.ctx) {
+		return resp.Nil, ErrNoLeader
+	}
+	defer s.srv.longReads.leave()
+	return s.readUpTo(longRead, r, args)
 }
 
-// readUpTo answers a read whose reply may have at most so many bytes; 0 is no limit.
-func (s *session) readUpTo(bytes int, r *row, args [][]byte) (resp.Value, error) {
+// readUpTo answers a read of at most that size.
+func (s *session) readUpTo(size readSize, r *row, args [][]byte) (resp.Value, error) {
 	s.reads.lookups = fsm.Lookups{}
-	req := fsm.Request{Command: r.command, Args: args, DB: s.who.db, Lookups: &s.reads.lookups, Scratch: &s.reads.scratch, Light: bytes}
+	req := fsm.Request{Command: r.command, Args: args, DB: s.who.db, Lookups: &s.reads.lookups, Scratch: &s.reads.scratch, Modest: size < longRead}
+	req.WorkLimit = s.srv.settings.Load().WorkLimit(s.who.user)
+	if size == lightRead {
+		req.Light = netio.FlushAt
+	}
 	if s.grants.user != nil {
 		req.User = s.who.user
 	}
@@ -98,7 +119,7 @@ func (s *session) readUpTo(bytes int, r *row, args [][]byte) (resp.Value, error)
 	return v, err
 }
 
-// tooLarge reports whether a read must be repeated with a slot.
+// tooLarge reports whether a read must be repeated with the next size.
 func tooLarge(v resp.Value) bool { return v.Kind == resp.Error && v.Str == fsm.TooLarge.Str }
 
 // ask reads from the node's state, linearizably if the client wants that. Unlike read it

@@ -65,13 +65,26 @@ func (s *session) queueReply(v resp.Value) (int, error) {
 		s.srv.pops.Decide(true, popped...) // the client wants no reply
 		return 0, nil
 	}
-	if size, _ := v.Weight(netio.LendAt); size >= netio.FlushAt && !s.reserve(size) {
+	n, err := s.output(v)
+	if err != nil {
 		s.srv.pops.Decide(false, popped...)
-		return 0, io.ErrClosedPipe
+		return 0, err
 	}
-	n := s.out.Reply(v, s.who.dialect)
 	s.srv.pops.Watch(s.out, popped)
 	return n, nil
+}
+
+// output hands a reply to the connection, and returns how many bytes wait to be sent.
+func (s *session) output(v resp.Value) (int, error) {
+	switch size, _ := v.Weight(netio.LendAt); {
+	case size < netio.FlushAt:
+	case s.inPieces(v, size):
+		err := s.sendPieces(v, size)
+		return s.out.Len(), err
+	case !s.reserve(size):
+		return 0, io.ErrClosedPipe
+	}
+	return s.out.Reply(v, s.who.dialect), nil
 }
 
 // omits reports whether a reply is left out. Messages never are.

@@ -16,7 +16,6 @@ import (
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/server/delivery"
-	"github.com/trivetdb/trivet/node/server/internal/throttle"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/node/server/pubsub"
 	"github.com/trivetdb/trivet/node/server/stats"
@@ -72,15 +71,14 @@ type Server struct {
 
 	conns       conns
 	reads       slots
+	longReads   slots // one, see session.read
 	hub         pubsub.Hub
 	tracked     tracking.Table
 	lua         luaRuns
 	pause       pause
-	throttle    throttle.Throttle
 	turns       atomic.Uint64 // numbers the turns of blocked clients
 	saves       saves
 	pops        *delivery.Tracker
-	untracked   sync.Once   // see warnUntracked
 	short       atomic.Bool // see SetShort
 	removed     atomic.Bool // see Dismiss
 	quarantined atomic.Bool // see Quarantine
@@ -98,6 +96,7 @@ type Server struct {
 	aclLog   stats.ACLLog
 	monitors monitors
 
+	oversized    oversized
 	scriptCounts task.Latest[resp.Value] // so that INFO does not wait for a long entry
 }
 
@@ -113,14 +112,15 @@ func New(opts Options) *Server {
 		opts.Log = slog.New(slog.DiscardHandler)
 	}
 	s := &Server{
-		opts:    opts,
-		table:   newTable(),
-		log:     opts.Log,
-		started: time.Now(),
-		startup: memory.ReadHeap().Used,
-		usage:   netio.NewTotalUsage(),
-		reads:   newSlots(),
-		conns:   conns{listeners: map[net.Listener]bool{}, sessions: map[int64]*session{}},
+		opts:      opts,
+		table:     newTable(),
+		log:       opts.Log,
+		started:   time.Now(),
+		startup:   memory.ReadHeap().Used,
+		usage:     netio.NewTotalUsage(),
+		reads:     newSlots(),
+		longReads: make(slots, 1),
+		conns:     conns{listeners: map[net.Listener]bool{}, sessions: map[int64]*session{}},
 	}
 	s.pops = delivery.NewTracker(delivery.Config{Log: s.log, Write: func(ctx context.Context, g *fsm.Group) ([]resp.Value, error) {
 		replies, _, err := opts.Backend.Write(ctx, 0, g)
@@ -147,7 +147,6 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go s.sampleRates()
 		go s.keepHistory()
 		go tick.Every(s.ctx.Done(), idleCheck, s.endIdleClients)
-		go tick.Every(s.ctx.Done(), throttleSweep, s.throttle.Expire)
 		go s.keepEvicting()
 		go s.pops.Run(s.ctx)
 	})
@@ -209,7 +208,6 @@ func (s *Server) accept(conn net.Conn, classic bool) {
 // with its next reply, so that a client that checks the connection before it sends never
 // loses a command. If ctx ends first, the rest is cut off and its error returned.
 func (s *Server) Shutdown(ctx context.Context) error {
-	graceful := ctx.Err() == nil
 	s.conns.stop()
 	done := make(chan struct{})
 	go func() {
@@ -226,9 +224,6 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.cancel()
 	for _, se := range s.conns.list() {
 		se.kill()
-	}
-	if graceful {
-		s.settleKilled()
 	}
 	return ctx.Err()
 }

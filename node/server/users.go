@@ -81,7 +81,6 @@ func (s *Server) SetUsers(users *acl.Users, deleted []string) {
 	if old == nil {
 		return
 	}
-	s.throttle.Reset() // a user's limit may have been raised
 	settled := s.users.settled.Load()
 	for _, se := range s.conns.list() {
 		if user, _ := se.who.userAndDialect(); slices.Contains(deleted, user) {
@@ -134,7 +133,7 @@ func (s *session) retire() {
 		return
 	}
 	s.cancel()
-	go s.kill() // may block, and the caller applies the log
+	go s.conn.Close() // may block, and the caller applies the log
 }
 
 // admit authenticates a client as the default user, if that needs no password.
@@ -176,7 +175,7 @@ func (s *session) trust(authed bool) {
 	s.who.set(func(who *identity) { who.authed = authed })
 	limits := resp.GuestLimits
 	if authed {
-		limits = resp.DefaultLimits
+		limits = s.requestLimits()
 	}
 	s.reader.SetLimits(limits)
 }

@@ -39,7 +39,7 @@ var zeros = strings.Repeat("\x00", 1<<20)
 var redisFrames = []frame{
 	{"*9223372036854775808\r\n", multibulk, closes},
 	{"*9223372036854775807\r\n", multibulk, closes},
-	{"*1048577\r\n", multibulk, closes}, // ours: Redis takes 2^31-1
+	{"*8388609\r\n", multibulk, closes}, // ours, on the largest node: Redis takes 2^31-1
 	{"*x\r\n", multibulk, closes},
 	{"*\r\n", multibulk, closes},
 	{"*1 \r\n", multibulk, closes},

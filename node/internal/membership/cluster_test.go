@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/gossip"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
@@ -33,6 +34,7 @@ type world struct {
 	members    []peer.Member
 	index      uint64
 	level      uint64
+	state      *fsm.State // for its settings
 	bootstraps int
 }
 
@@ -53,7 +55,7 @@ type fakeNode struct {
 
 func inWorld(t *testing.T, f func(*testing.T, *world)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{}
+		w := &world{state: fsm.NewState()}
 		defer func() {
 			for _, n := range w.nodes {
 				n.tasks.Stop()
@@ -102,7 +104,7 @@ func (w *world) start(name string, expect int, options ...func(*Config)) *fakeNo
 	n.m = New(cfg)
 	n.router.Handle(peer.CallStatus, func(context.Context, []byte) ([]byte, error) {
 		var s peer.Status
-		s.ID, s.NewestLevel = n.ID(), n.m.ClaimedLevel()
+		s.ID, s.NewestLevel, s.Memory = n.ID(), n.m.ClaimedLevel(), cfg.Memory
 		return json.Marshal(s)
 	})
 	w.change(func() { w.nodes = append(w.nodes, n) })
@@ -185,7 +187,18 @@ func (n *fakeNode) Remove(id string) (uint64, error) {
 	return n.w.change(func() { n.w.members = slices.DeleteFunc(n.w.members, func(m peer.Member) bool { return m.ID == id }) }), nil
 }
 
+func (n *fakeNode) Settings() *fsm.Settings { return locked(n.w, n.w.state.Settings) }
+
 func (n *fakeNode) Do(_ context.Context, name string, words ...string) (resp.Value, error) {
+	if name == "SETTINGS|SET" {
+		var g fsm.Group
+		g.Add(fsm.Lookup(name), [][]byte{nil, []byte(words[0]), []byte(words[1])}, nil)
+		return resp.OK, locked(n.w, func() error {
+			index := n.w.state.Index() + 1
+			_, err := n.w.state.Apply(index, fsm.Entry{Batches: []fsm.Batch{{Seq: index, Body: g.Append(nil, 0)}}})
+			return err
+		})
+	}
 	level, err := strconv.ParseUint(words[0], 10, 64)
 	if err != nil || name != "TX|LEVEL" {
 		return resp.Nil, fmt.Errorf("%s %v", name, words)

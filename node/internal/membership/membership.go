@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/gossip"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
@@ -41,6 +42,7 @@ type Replica interface {
 	Level() uint64
 	Applied() uint64
 	Current() bool
+	Settings() *fsm.Settings
 	Do(ctx context.Context, name string, words ...string) (resp.Value, error)
 }
 
@@ -71,7 +73,8 @@ type Config struct {
 
 	NewestLevel  uint64        // the highest level that this version knows
 	MaxLevel     uint64        // the highest that the operator lets it claim
-	WriteTimeout time.Duration // for the entry that raises the level
+	WriteTimeout time.Duration // for the entries that raise the level and state the members' memory
+	Memory       int64         // bytes that this process may use
 
 	// Decommission is called once if an operator removes this node. It must not block.
 	Decommission func()
@@ -122,6 +125,7 @@ const period = 200 * time.Millisecond
 func (m *Membership) Start(tasks *task.Group) {
 	tasks.Go(m.maintain)
 	tasks.Every(period, m.raiseLevel)
+	tasks.Every(period, m.publishMemory)
 }
 
 // Joined reports whether this node has been a member, with a leader, since its start.

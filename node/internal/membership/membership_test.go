@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/server"
 )
 
@@ -141,5 +142,37 @@ func TestLevel(t *testing.T) {
 		if got := w.settle(); got != "ab" || a.Level() != 3 || !strings.Contains(old.m.WhyOutside(), "d knows levels up to 1 only") {
 			t.Errorf("members %q at level %d; the old node says: %s", got, a.Level(), old.m.WhyOutside())
 		}
+	})
+}
+
+// The cluster's memory is that of its smallest member, which a silent member may still be.
+func TestMemory(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		sized := func(gib int64) func(*Config) {
+			return func(cfg *Config) { cfg.NewestLevel, cfg.Memory = fsm.LevelBacklog, gib<<30 }
+		}
+		a := w.start("a", 3, sized(8))
+		w.start("b", 3, sized(4))
+		w.start("c", 3, sized(6))
+		expect := func(when string, gib int64) {
+			t.Helper()
+			w.settle()
+			a.m.cfg.Peers.Survey(t.Context(), a.Members()) // as the autopilot does
+			w.settle()
+			if got := a.Settings().Int(fsm.NodeMemory, 0); got != gib<<30 {
+				t.Fatalf("%s: %d bytes, want %d GiB", when, got, gib)
+			}
+		}
+		expect("at the start", 4)
+		small := w.start("d", 0, sized(1))
+		expect("with a small node", 1)
+		silent := w.start("e", 0, sized(0))
+		w.settle()
+		small.setCut(true)
+		a.Remove(small.ID())
+		expect("with a node that does not say", 1)
+		silent.setCut(true)
+		a.Remove(silent.ID())
+		expect("without both", 4)
 	})
 }

@@ -28,5 +28,6 @@ type Status struct {
 	Busy      time.Duration // how long the current write to its log has taken so far
 	Short     bool          // from the leader: too few voters have disk space
 	Waits     time.Duration // its current heartbeat timeout
+	Memory    int64         // bytes that its process may use; 0 if it does not say
 	Watching  string        // ID of the leader that it has an open connection to, if any
 }

@@ -62,7 +62,8 @@ func (f *forwarder) submit(ctx context.Context, b *fsm.Batch) (uint64, fsm.Resul
 	return f.sequencer.submit(ctx, b)
 }
 
-// serve answers another node's batch. Large replies are sent only if full is set.
+// serve answers another node's batch. Large replies would hold up other messages on the connection,
+// so they are sent only if full is set, and they fit into a frame.
 func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 	b, err := fsm.DecodeBatch(body)
 	if err == nil {
@@ -81,7 +82,11 @@ func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 	case err != nil:
 		return []byte{replyUnknown}
 	}
-	if !full && f.machine.Level() >= fsm.LevelParts && tooLarge(result.Replies) {
+	most := MaxWhole
+	if full {
+		most = transport.MaxFrame - MaxWhole // the caller waits for its own state once more
+	}
+	if f.machine.Level() >= fsm.LevelParts && weight(result.Replies) > most {
 		return f.group.AppendCommit(binary.AppendUvarint([]byte{replyWithheld, byte(result.Outcome)}, index), index)
 	}
 	out := binary.AppendUvarint([]byte{replyDone, byte(result.Outcome)}, index)
@@ -92,14 +97,13 @@ func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 	return f.group.AppendCommit(out, index)
 }
 
-// tooLarge reports whether replies would hold up other messages on the connection.
-func tooLarge(replies []resp.Value) bool {
-	size := 0
+// weight returns roughly the bytes of encoded replies.
+func weight(replies []resp.Value) (size int) {
 	for i := range replies {
 		n, _ := replies[i].Weight(math.MaxInt)
 		size += n
 	}
-	return size > MaxWhole
+	return size
 }
 
 // callLeader sends a batch to another node, as a call of a kind.

@@ -87,7 +87,9 @@ func (p *proposer) runLarge(db int, g *fsm.Group, id string) (replies []resp.Val
 		how = fsm.LargeAtomic
 	}
 	for len(replies) < g.Len() {
-		v, at, err := p.step(db, "LARGE|RUN", id, strconv.Itoa(len(replies)), how)
+		run := internalCommand("LARGE|RUN", []string{id, strconv.Itoa(len(replies)), how})
+		run.WorkLimit = g.WorkLimit
+		v, at, err := p.submitOne(db, run)
 		switch {
 		case err != nil && len(replies) == 0:
 			return nil, 0, err
@@ -99,10 +101,6 @@ func (p *proposer) runLarge(db int, g *fsm.Group, id string) (replies []resp.Val
 			replies = append(replies, v.Elems...)
 		}
 		index = at
-		if g.Yields && len(replies) < g.Len() && slices.ContainsFunc(v.Elems, fsm.AtLimit) {
-			p.step(0, "LARGE|BEGIN", id, "0") // frees the space at once
-			break
-		}
 	}
 	return replies, index, nil
 }
@@ -117,7 +115,12 @@ func refuseAll(replies []resp.Value, g *fsm.Group, why resp.Value) []resp.Value 
 
 // step applies one of the nodes' internal commands.
 func (p *proposer) step(db int, name string, words ...string) (resp.Value, uint64, error) {
-	replies, index, err := p.submit(db, internalCommand(name, words))
+	return p.submitOne(db, internalCommand(name, words))
+}
+
+// submitOne applies a group of one command.
+func (p *proposer) submitOne(db int, g *fsm.Group) (resp.Value, uint64, error) {
+	replies, index, err := p.submit(db, g)
 	if err != nil {
 		return resp.Nil, 0, err
 	}

@@ -47,6 +47,12 @@ func (r *Replica) Counters() Counters {
 // View calls f with the state, which f must neither change nor keep.
 func (r *Replica) View(f func(*fsm.State)) { r.machine.view(f) }
 
+// Settings returns the cluster's settings.
+func (r *Replica) Settings() (settings *fsm.Settings) {
+	r.View(func(s *fsm.State) { settings = s.Settings() })
+	return settings
+}
+
 // Locked calls f with exclusive access to the state, unless that cannot be used any more.
 func (r *Replica) Locked(f func(*fsm.State)) {
 	m := r.machine

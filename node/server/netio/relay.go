@@ -27,7 +27,7 @@ func (o *Output) relay(done <-chan struct{}) {
 		select {
 		case <-o.pushed:
 			if o.Flush() != nil {
-				o.Close()
+				o.Conn.Close()
 				return
 			}
 		case <-done:

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"syscall"
 	"testing"
 	"time"
 
@@ -105,7 +106,7 @@ func TestVanish(t *testing.T) {
 		t.Errorf("got %q, %v", got, err)
 	}
 	here.Close()
-	if _, err := there.Read(make([]byte, 1)); err != io.EOF {
+	if _, err := there.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the other side sees %v", err)
 	}
 }

@@ -1,0 +1,37 @@
+package membership
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/trivetdb/trivet/fsm"
+)
+
+// publishMemory has the leader keep the setting fsm.NodeMemory at the memory of the smallest member.
+// Every member has to be able to apply every request, so that is what limits a request's memory.
+// The setting goes up only if the leader has heard from all members.
+func (m *Membership) publishMemory(ctx context.Context) {
+	if !m.cfg.Group.Leads() || m.cfg.Replica.Level() < fsm.LevelBacklog {
+		return
+	}
+	least, all := m.cfg.Memory, true
+	for _, member := range m.cfg.Group.Members() {
+		if member.ID == m.cfg.Self.ID {
+			continue
+		}
+		if status, _ := m.cfg.Peers.Last(member.ID); status.Memory > 0 {
+			least = min(least, status.Memory)
+		} else {
+			all = false
+		}
+	}
+	published := m.cfg.Replica.Settings().Int(fsm.NodeMemory, 0)
+	if least == published || !all && published > 0 && least > published {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.cfg.WriteTimeout)
+	defer cancel()
+	if _, err := m.cfg.Replica.Do(ctx, "SETTINGS|SET", fsm.NodeMemory, strconv.FormatInt(least, 10)); err != nil {
+		m.cfg.Log.Warn("cannot record the memory of the smallest member yet", "err", err)
+	}
+}

@@ -1,0 +1,40 @@
+package resp
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+)
+
+func TestPieces(t *testing.T) {
+	leaves := []Value{Str("some text"), Int(7), Nil, Float(1.5), List(), Status("OK")}
+	var values []Value
+	for _, kind := range []Kind{Array, Set, Push, Map, Pairs, Keyed} {
+		for n := range len(leaves) + 1 {
+			inner := Value{Kind: kind, Elems: leaves[:n]}
+			values = append(values, inner, Value{Kind: kind, Elems: []Value{Str("key"), inner, Str("other"), List(inner)}})
+		}
+	}
+	for _, d := range []Dialect{RESP2, RESP3, Classic, Canonical, SimpleDB} {
+		for _, v := range append(values, leaves...) {
+			want := v.Append(nil, d)
+			for _, size := range []int{1, 20, 1000} {
+				if got := bytes.Join(slices.Collect(v.Pieces(d, size)), nil); !bytes.Equal(got, want) {
+					t.Fatalf("dialect %d, pieces of %d: %q, want %q", d, size, got, want)
+				}
+			}
+		}
+	}
+	long, count := List(List(slices.Repeat(leaves, 1000)...)), 0
+	for piece := range long.Pieces(RESP3, 100) {
+		if count++; len(piece) > 120 {
+			t.Fatalf("a piece of %d bytes", len(piece))
+		}
+		if count == 10 {
+			break
+		}
+	}
+	if count != 10 {
+		t.Errorf("%d pieces", count)
+	}
+}
