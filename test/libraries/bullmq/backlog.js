@@ -70,8 +70,11 @@ main({
 
   // The first flow sends its scripts inside a MULTI. Even if that is refused, the client takes them for cached.
   flows_after_wide_flow: timed(async () => {
+    // Redis has no such setting, and accepts the flow.
+    const limited = await redis.config('SET', 'work-limit', 20_000_000).then(() => true, () => false);
     const producer = new FlowProducer({ connection });
     const wide = await flow(producer, jobs).then(() => jobs, () => 0);
+    assert.equal(wide, limited ? 0 : jobs);
     for (let i = 0; i < 5; i++) await flow(producer, 2);
     assert.equal(await queue.getWaitingCount(), wide + 10);
   }),
