@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -51,6 +52,10 @@ type machine struct {
 	restoring atomic.Bool
 	summaryMu sync.Mutex
 	summary   Summary
+
+	// Only Apply and Restore use these, see persistLevel.
+	levelSaved uint64
+	levelRetry time.Time
 }
 
 // A machineConfig is what a machine needs. Only events is required.
@@ -242,12 +247,20 @@ func (m *machine) names(e fsm.Entry) string {
 }
 
 // persistLevel makes the level of a state durable before anybody sees that state.
+//
+// If the disk is full it tries again with a later entry. The node has to start and to serve pops all
+// the same, and an older version still stops at the entry or snapshot that has the level.
 func (m *machine) persistLevel(s *fsm.State) error {
-	if m.saveLevel == nil || s.Level() == m.level.Load() {
+	if m.saveLevel == nil || s.Level() == m.levelSaved || time.Now().Before(m.levelRetry) {
 		return nil
 	}
-	if err := m.saveLevel(s.Level()); err != nil {
+	switch err := m.saveLevel(s.Level()); {
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		m.levelRetry = time.Now().Add(time.Second)
+	case err != nil:
 		return fmt.Errorf("save the cluster's level: %w", err)
+	default:
+		m.levelSaved = s.Level()
 	}
 	return nil
 }

@@ -1,10 +1,13 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -80,7 +83,7 @@ func TestMachineStops(t *testing.T) {
 func TestLevelDurable(t *testing.T) {
 	var fatal error
 	var kept []uint64
-	fault := errors.New("no space")
+	fault := errors.New("input/output error")
 	m := newMachine(machineConfig{events: noEvents{func(err error) { fatal = err }}})
 	m.saveLevel = func(level uint64) error {
 		if m.applied.load() >= 2 || m.level.Load() == level {
@@ -107,6 +110,24 @@ func TestLevelDurable(t *testing.T) {
 	if !errors.Is(fatal, fault) || m.applied.load() != 1 || len(kept) != 1 || kept[0] != 1 {
 		t.Errorf("fatal %v, applied %d, kept %v", fatal, m.applied.load(), kept)
 	}
+}
+
+// A node whose disk is full loads a snapshot of a new level, and saves the level once it can.
+func TestLevelOnFullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine(machineConfig{clock: clock.New(time.Now, slog.New(slog.DiscardHandler)), events: noEvents{func(err error) { t.Error(err) }}})
+		var saved uint64
+		m.saveLevel = func(uint64) error { return fmt.Errorf("write: %w", syscall.ENOSPC) }
+		var snapshot bytes.Buffer
+		if err := errors.Join(fsm.NewStateAt(fsm.NewestLevel).Freeze().Encode(&snapshot), m.Restore(&snapshot)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		m.saveLevel = func(level uint64) error { saved = level; return nil }
+		if m.Apply(1, entryOf(1)); saved != fsm.NewestLevel {
+			t.Errorf("level %d is saved", saved)
+		}
+	})
 }
 
 // TestStopEndsWaits has a read wait for an entry while its node stops. The node waits for that
