@@ -212,3 +212,16 @@ func TestSignalsAreBounded(t *testing.T) {
 		t.Errorf("%d signals, the last is %+v", len(got), got[len(got)-1])
 	}
 }
+
+// A large write may have a share of the smallest node's memory.
+func TestLargestWrite(t *testing.T) {
+	for node, most := range map[string]int{"1gb": 256 << 20, "8gb": 512 << 20, "100gb": 1 << 30} {
+		m := backlogMachine(t, node)
+		if v := m.do(1, "LARGE|BEGIN", "1", strconv.Itoa(most+1)); !strings.Contains(v.Str, "more than "+strconv.Itoa(most>>20)+" MB") {
+			t.Errorf("nodes of %s, past the limit: %v", node, v)
+		}
+		if v := m.do(1, "LARGE|BEGIN", "2", strconv.Itoa(most)); v.Int != 1 || restored(t, m.st).large[0].size != most {
+			t.Errorf("nodes of %s, at the limit: %v", node, v)
+		}
+	}
+}

@@ -325,7 +325,7 @@ TX|JOBS jobs
 // Rows with work that is more than little but bounded, or that is not counted.
 var otherwise = map[string]string{
 	"FLUSHDB": "", "FLUSH": "", "FLUSHALL": "", "SIMPLEDB|FLUSH": "", "SIMPLEDB|FLUSHALL": "", "SWAPDB": "", "RANDOMKEY": "", "XCFGSET": "",
-	"LOAD|END": "an operator's", "TX|AS": "what it runs counts", "TX|POP": "the same", "TX|LEVEL": "", "TX|SKIPPED": "", "LARGE|RUN": "what it runs counts",
+	"LOAD|END": "an operator's", "TX|AS": "what it runs counts", "TX|POP": "the same", "TX|LEVEL": "", "SCRIPT|KEEP": "see TestCompilationIsBounded", "TX|SKIPPED": "", "LARGE|RUN": "what it runs counts",
 }
 
 // lineOf returns the words of a line; n is how many those in <> stand for.

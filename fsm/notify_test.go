@@ -24,6 +24,7 @@ var silent = map[string]string{
 	"FUNCTION|DELETE":  "no key is concerned",
 	"FUNCTION|FLUSH":   "no key is concerned",
 	"FUNCTION|RESTORE": "no key is concerned",
+	"SCRIPT|KEEP":      "no key is concerned",
 	"TX|WATCH":         "it changes nothing",
 	"LOAD|BEGIN":       "nothing is seen of it yet",
 	"LOAD|PART":        "nothing is seen of it yet",

@@ -19,6 +19,7 @@ var scriptCode = code{
 	"SCRIPT|FLUSH":  scriptFlush,
 	"SCRIPT|SHOW":   scriptShow,
 	"SCRIPT|READS":  scriptReads,
+	"SCRIPT|KEEP":   scriptKeep,
 }
 
 // scriptArgs parses: script numkeys key [key ...] arg [arg ...].
@@ -134,7 +135,7 @@ func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) res
 	var p *lua.Program
 	var err error
 	tx.chargeCompile(sha, body)
-	if readOnly {
+	if readOnly && (!tx.write || !tx.at(LevelBacklog)) {
 		p, err = tx.st.scripts.compile(sha, body, tx.bounded())
 	} else {
 		tx.st.allocated += undoBytes + copyBytes
@@ -170,6 +171,18 @@ func scriptLoad(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	return resp.Str(sha)
+}
+
+// scriptKeep is for the node, from LevelBacklog on: it caches a script that has run as a read.
+func scriptKeep(tx *Tx, args [][]byte) resp.Value {
+	tx.charge(cost.Made(len(args[1])))
+	body := string(args[1])
+	sha := lua.Sum(body)
+	tx.chargeCompile(sha, body)
+	if _, err := tx.st.scripts.remember(&tx.st.undo, sha, body, false, tx.bounded()); err != nil {
+		return resp.Err(err.Error())
+	}
+	return resp.OK
 }
 
 func scriptExists(tx *Tx, args [][]byte) resp.Value {

@@ -128,6 +128,9 @@ func TestCompilationIsBounded(t *testing.T) {
 		if v := m.doSub(1, "SCRIPT|LOAD", body); !v.IsError() {
 			t.Errorf("SCRIPT LOAD %.20s: got %v", body, v)
 		}
+		if v := m.do(1, "SCRIPT|KEEP", body); !v.IsError() {
+			t.Errorf("SCRIPT|KEEP %.20s: got %v", body, v)
+		}
 		if v := m.doSub(1, "FUNCTION|LOAD", "#!lua name=x\n"+body); !v.IsError() {
 			t.Errorf("FUNCTION LOAD %.20s: got %v", body, v)
 		}

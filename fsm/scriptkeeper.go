@@ -30,7 +30,7 @@ func (k *scriptKeeper) keep(args [][]byte) {
 		return
 	}
 	load := string(args[0]) == "SCRIPT|LOAD"
-	if !load && string(args[0]) != "EVAL" {
+	if !load && string(args[0]) != "EVAL" && string(args[0]) != "EVAL_RO" {
 		return
 	}
 	source := args[1]

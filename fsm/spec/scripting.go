@@ -31,6 +31,8 @@ var scriptingRows = []Row{
 		Unlike:  Read,
 		Usage:   "sha1",
 		Summary: "Get the source of a cached script."},
+	{Name: "SCRIPT|KEEP", Arity: 2, Flags: Logged | Internal | Alias, Group: Scripting, Since: "7.2.0",
+		Summary: "Cache a script as EVAL does, without running it."},
 	{Name: "SCRIPT|READS", Arity: 3, Flags: Read | Internal | Alias, Group: Scripting, Since: "7.0.0",
 		Summary: "Check whether the target of an EVAL, EVALSHA or FCALL declares itself read-only."},
 	{Name: "FCALL", Arity: -3, Flags: NoScript | Stale | SkipMonitor | MovableKeys | NoMandatoryKeys | Logged | CountAt2, Uses: []KeyUse{reworks}, Group: Scripting, Since: "7.0.0",

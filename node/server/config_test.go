@@ -131,9 +131,11 @@ func TestMaxMemorySetting(t *testing.T) {
 	w.ask("SET a 1", "-"+oom+"\r\n")
 	w.ask("MULTI", "+OK\r\n")
 	w.ask("SET a 1", "-"+oom+"\r\n")
-	w.ask("GET a", "-"+oom+"\r\n")
+	w.ask("GET a", "+QUEUED\r\n")
 	w.ask("EXEC", "-EXECABORT Transaction discarded because of previous errors.\r\n")
-	w.ask("DEL big", ":1\r\n")
+	w.ask("MULTI", "+OK\r\n") // workers finish their jobs in transactions
+	w.ask("DEL big", "+QUEUED\r\n")
+	w.ask("EXEC", "*1\r\n:1\r\n")
 	w.ask("WATCH a", "+OK\r\n")
 	w.ask("MULTI", "+OK\r\n")
 	w.ask("SET a 1", "+QUEUED\r\n")

@@ -1,6 +1,9 @@
 package server
 
 import (
+	"crypto/sha1"
+	"encoding/hex"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -62,7 +65,7 @@ var (
 // Those that only read run on this node alone, several at once, and can be killed. The
 // others run on all nodes and must end at the same place everywhere, so only their budget
 // ends them. No client gets BUSY: other reads run beside a script that reads, and writes
-// wait for one that writes, no longer than its budget lasts.
+// wait for one that writes.
 type luaRuns struct {
 	mu      sync.Mutex
 	reading []*luaRun // the oldest first
@@ -152,6 +155,31 @@ func (s *session) readLua(r *row, req fsm.Request) (resp.Value, error) {
 	req.Stop = func() bool { return run.killed.Load() || s.ctx.Err() != nil }
 	req.Calls = &fsm.Calls{}
 	v, err := s.ask(req)
+	if err == nil && tooLarge(v) { // it runs again
+		return v, nil
+	}
 	s.srv.Called(*req.Calls)
+	if err == nil && r.Name == "EVAL_RO" && !strings.HasPrefix(v.Str, "ERR Error compiling") {
+		s.keepScript(req.Args[1])
+	}
 	return v, err
+}
+
+var scriptExists, scriptKeep = fsm.Lookup("SCRIPT|EXISTS"), fsm.Lookup("SCRIPT|KEEP")
+
+// keepScript has the cluster cache a script that has run as a read, since its client will call it
+// by its SHA1 next. Without a leader the read must not wait, and that call gets NOSCRIPT.
+func (s *session) keepScript(body []byte) {
+	backend, sum := s.srv.opts.Backend, sha1.Sum(body)
+	if backend.Level() < fsm.LevelBacklog {
+		return
+	}
+	known, err := s.ask(fsm.Request{Command: scriptExists, Args: [][]byte{nil, nil, hex.AppendEncode(nil, sum[:])}})
+	if err != nil || len(known.Elems) == 0 || known.Elems[0].Int == 1 || backend.Status().LeaderID == "" {
+		return
+	}
+	s.leaveReads()
+	var group fsm.Group
+	group.Add(scriptKeep, [][]byte{nil, body}, nil)
+	_, _, _ = backend.Write(s.ctx, s.who.db, &group)
 }

@@ -124,3 +124,26 @@ func TestScriptsPublish(t *testing.T) {
 	pub.sendWords("EVAL_RO", "return redis.pcall('PUBLISH', 'a', 1)", "0")
 	pub.expect("-ERR Write commands are not allowed from read-only scripts.\r\n")
 }
+
+// A script that has run as a read is cached like any other, with one write.
+func TestReadOnlyScriptsAreCached(t *testing.T) {
+	const sha = "4ca238f611c9d0ae4e9a75a5dbac22aedc379801"
+	f := start(t, Options{})
+	w := dial(t, f.redis)
+	for range 3 {
+		w.sendWords("EVAL_RO", "return 5", "0")
+		w.expect(":5\r\n")
+	}
+	w.ask("EVALSHA_RO "+sha+" 0", ":5\r\n")
+	f.node.set(func() {
+		if len(f.node.groups) != 1 {
+			t.Errorf("%d writes", len(f.node.groups))
+		}
+	})
+	w.ask("SCRIPT FLUSH", "+OK\r\n")
+	w.ask("MULTI", "+OK\r\n")
+	w.sendWords("EVAL_RO", "return 5", "0")
+	w.expect("+QUEUED\r\n")
+	w.ask("EVALSHA "+sha+" 0", "+QUEUED\r\n")
+	w.ask("EXEC", "*2\r\n:5\r\n:5\r\n")
+}

@@ -122,7 +122,7 @@ func (s *session) enqueue(r *row, args [][]byte, typed []bool) error {
 	switch {
 	case r.Flags&spec.NoMulti != 0, r.Flags&spec.PubSub != 0 && r.run != nil: // EXEC's reply has no place for several replies
 		v = errNotInMulti
-	case s.srv.limited() && s.srv.full(s.ctx): // whatever the command: the queue takes memory, too
+	case r.Flags&spec.DenyOOM != 0 && s.srv.limited() && s.srv.full(s.ctx):
 		v = errOOM
 	case routeOf(r.Flags, s.srv.away()) == toOther:
 		addr, err := s.leader()
