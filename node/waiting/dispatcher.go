@@ -35,6 +35,7 @@ type Dispatcher struct {
 	batches  map[batchID][]fsm.Push // that the log is getting
 	tickets  uint64                 // counts all there were
 	wakeups  uint64                 // counts all there were
+	searched int                    // positions tried to keep the queues in order, for tests
 	newest   int64                  // time of a report or a ticket, microseconds
 	senders  sync.WaitGroup
 }
@@ -172,7 +173,7 @@ func (d *Dispatcher) behind(from *peer, r *Report) (ids []uint64) {
 		if t == nil || r.changes[i].kind != waiterCame || t.woken != nil {
 			continue
 		}
-		if slices.ContainsFunc(t.keys, func(k key) bool { q := d.queueOf(k, t); return q != nil && q.woken > 0 }) {
+		if slices.ContainsFunc(t.links, func(k link) bool { return k.queue.claimed > 0 }) {
 			ids = append(ids, t.id)
 		}
 	}
@@ -203,10 +204,9 @@ func (d *Dispatcher) drop(from *peer) {
 	from.gone()
 	freed := map[*queue]bool{}
 	for _, t := range from.tickets {
-		if t.woken != nil {
-			freed[t.woken] = true
+		if q := d.remove(t); q != nil {
+			freed[q] = true
 		}
-		d.remove(t)
 	}
 	for q := range freed {
 		d.wake(q)
@@ -222,15 +222,14 @@ func (d *Dispatcher) change(from *peer, c *change, at int64) {
 	case c.kind == waiterCame && t == nil:
 		d.add(from, c, at)
 	case c.kind == waiterLeft && t != nil:
-		q := t.woken
 		d.grace.Store(graceWrites)
-		d.remove(t)
-		if q != nil {
+		if q := d.remove(t); q != nil {
 			d.wake(q)
 		}
 	case c.kind == waiterStays && t != nil && t.woken != nil && t.wakeup == c.wakeup:
-		t.woken.woken--
-		t.woken = nil
+		q := t.stopTrying()
+		d.searched += t.sleep()
 		d.wakeFor(t)
+		d.wake(q) // for another ticket, if this one is not first or has gone to another key
 	}
 }

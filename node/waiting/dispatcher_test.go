@@ -356,3 +356,18 @@ func command(args ...string) *fsm.Group {
 	g.Add(fsm.Lookup(args[0]), raw, nil)
 	return g
 }
+
+// TestStaysForAnotherKey has a waiter answer that it found nothing, while both of its keys have an
+// element again. It takes one, and the other goes to the next waiter.
+func TestStaysForAnotherKey(t *testing.T) {
+	leading(t, func(d *leader) {
+		d.comes(1, 1, "a b")
+		d.comes(2, 1, "b")
+		d.push("b", 1)
+		d.woken("n1:1:b")
+		d.push("a", 1)
+		d.woken()
+		d.stays(1, 1)
+		d.woken("n1:1:a", "n2:1:b")
+	})
+}

@@ -1,39 +1,29 @@
 package waiting
 
-import (
-	"math"
-	"slices"
-
-	"github.com/trivetdb/trivet/fsm"
-)
+import "github.com/trivetdb/trivet/fsm"
 
 // Clients in XREADGROUP wait in a queue for each consumer group. Each takes as many
 // entries as its COUNT says, so as many are woken as there are entries for. Where the
 // group is gone all are woken, to get an error.
 
-// queueOf returns the queue of a key that a ticket stands in; nil if nobody waits there. The
-// caller holds mu.
-func (d *Dispatcher) queueOf(k key, t *ticket) *queue {
-	if t.kind == fsm.WaitGroup {
-		return d.groups[k][t.group]
-	}
-	return d.queues[k]
-}
-
-// makeQueue returns the queue of a ticket for a key, and makes it where there is none.
-func (d *Dispatcher) makeQueue(k key, t *ticket) *queue {
-	q := d.queueOf(k, t)
-	switch {
-	case q != nil:
-	case t.kind == fsm.WaitGroup:
-		if d.groups[k] == nil {
-			d.groups[k] = map[string]*queue{}
+// makeQueue returns the queue of a ticket for a key, and makes it if there is none. The caller
+// holds mu.
+func (d *Dispatcher) makeQueue(db int, name []byte, t *ticket) *queue {
+	if t.kind != fsm.WaitGroup {
+		q := d.queues[key{db, string(name)}]
+		if q == nil {
+			q = &queue{key: key{db, string(name)}}
+			d.queues[q.key] = q
 		}
-		q = &queue{key: k, group: t.group, stream: true}
-		d.groups[k][t.group] = q
-	default:
-		q = &queue{key: k}
-		d.queues[k] = q
+		return q
+	}
+	q := d.groups[key{db, string(name)}][t.group]
+	if q == nil {
+		q = &queue{key: key{db, string(name)}, group: t.group, stream: true}
+		if d.groups[q.key] == nil {
+			d.groups[q.key] = map[string]*queue{}
+		}
+		d.groups[q.key][t.group] = q
 	}
 	return q
 }
@@ -52,33 +42,14 @@ func (d *Dispatcher) dropQueue(q *queue) {
 
 // wakeGroup is wake for a consumer group.
 func (d *Dispatcher) wakeGroup(q *queue) {
-	if len(q.tickets) == 0 {
+	sleepers := q.sleepers(fsm.WaitGroup)
+	if sleepers.first() == nil {
 		return
 	}
 	n, ok := d.cfg.State.Unread(q.db, q.name, q.group)
-	left := int64(n)
-	for _, t := range q.tickets {
-		if t.woken == q {
-			left -= t.takes()
-		}
+	for sleepers.first() != nil && (!ok || q.claimed < int64(n)) {
+		d.wakeOne(sleepers.first(), false)
 	}
-	for _, t := range q.tickets {
-		if ok && left <= 0 {
-			return
-		}
-		if t.woken == nil {
-			d.wakeOne(t, q, slices.Index(t.keys, q.key), false)
-			left -= t.takes()
-		}
-	}
-}
-
-// takes returns how many entries a waiter takes at most. COUNT 0 means all.
-func (t *ticket) takes() int64 {
-	if t.want == 0 {
-		return math.MaxInt32
-	}
-	return min(t.want, math.MaxInt32)
 }
 
 // wakeStream looks at the groups that a signal is about.

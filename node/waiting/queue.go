@@ -1,7 +1,6 @@
 package waiting
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -9,33 +8,25 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 )
 
-// A queue has those who wait for a key or, of a stream, for a consumer group.
+// A queue has the tickets that wait for a key or, of a stream, for a consumer group. Woken tickets
+// are kept apart, so the next one to wake is always at the front of a line.
 type queue struct {
 	key
 	group   string
 	stream  bool
-	tickets []*ticket // oldest first
-	woken   int       // how many of them were woken for this queue, and have not reported back
+	members int           // links to this queue, in a line or not
+	asleep  [2]sortedLine // not woken; see sleepers
+	trying  line          // woken for this queue, and have not reported back
+	claimed int64         // how many elements or entries those may take
 }
 
-// A ticket is a waiter's place in the queues of its keys. Since decides who is first, and
-// survives a change of the leader: the waiter's node reports it again.
-type ticket struct {
-	id     uint64
-	of     *peer
-	since  int64  // microseconds by the clock of the leader that heard of it first
-	order  uint64 // among those of the same time
-	kind   fsm.WaitKind
-	group  string // with fsm.WaitGroup, as is want
-	want   int64
-	keys   []key
-	woken  *queue // that it was woken for; nil for none
-	wakeup uint64 // the number of that wakeup
-}
-
-// before orders tickets by arrival. It is a comparison for package slices.
-func (t *ticket) before(u *ticket) int {
-	return cmp.Or(cmp.Compare(t.since, u.since), cmp.Compare(t.order, u.order))
+// sleepers returns the line of the tickets of a kind that are not woken. Clients may wait for a
+// list and for a sorted set at the same key, and do not compete.
+func (q *queue) sleepers(kind fsm.WaitKind) *sortedLine {
+	if kind == fsm.WaitZSet {
+		return &q.asleep[1]
+	}
+	return &q.asleep[0]
 }
 
 // add gives a waiter its ticket. The report of it came at a time.
@@ -47,21 +38,21 @@ func (d *Dispatcher) add(from *peer, c *change, at int64) {
 		t.since = at - c.age.Microseconds()
 	}
 	d.newest = max(d.newest, t.since)
+	t.links = make([]link, len(c.wait.Keys))
 	for i, name := range c.wait.Keys {
-		k := key{c.db, string(name)}
-		t.keys = append(t.keys, k)
-		q := d.makeQueue(k, t)
-		at, _ := slices.BinarySearchFunc(q.tickets, t, (*ticket).before)
-		q.tickets = slices.Insert(q.tickets, at, t)
-		if i == c.key {
-			t.woken, t.wakeup = q, c.wakeup
-			q.woken++
-		}
+		q := d.makeQueue(c.db, name, t)
+		q.members++
+		t.links[i] = link{ticket: t, queue: q}
 	}
 	from.tickets[t.id] = t
 	from.sum ^= t.id
 	d.count.Add(1)
-	if c.since == 0 && t.woken == nil && t.kind != fsm.WaitGroup {
+	if c.key >= 0 && c.key < len(t.links) {
+		t.startTrying(&t.links[c.key], c.wakeup)
+		return
+	}
+	d.searched += t.sleep()
+	if c.since == 0 && t.kind != fsm.WaitGroup {
 		d.refuse(t)
 	}
 	d.wakeFor(t)
@@ -70,45 +61,45 @@ func (d *Dispatcher) add(from *peer, c *change, at int64) {
 // refuse wakes a new waiter whose command fails at once, since the first of its keys
 // that exists is of another kind.
 func (d *Dispatcher) refuse(t *ticket) {
-	for i, k := range t.keys {
-		kind, _ := d.cfg.State.Elements(k.db, k.name)
+	for i := range t.links {
+		k := &t.links[i]
+		kind, _ := d.cfg.State.Elements(k.queue.db, k.queue.name)
 		if kind == fsm.WaitNone {
 			continue
 		}
 		if kind != t.kind {
-			d.wakeOne(t, d.queues[k], i, true)
+			d.wakeOne(k, true)
 		}
 		return
 	}
 }
 
-// remove takes a ticket out of all queues.
-func (d *Dispatcher) remove(t *ticket) {
+// remove takes a ticket out of all queues. It returns the one that the ticket was woken for, or
+// nil.
+func (d *Dispatcher) remove(t *ticket) (freed *queue) {
 	if t.woken != nil {
-		t.woken.woken--
+		freed = t.stopTrying()
+	} else {
+		t.rise()
 	}
-	for _, k := range t.keys {
-		q := d.queueOf(k, t)
-		if q == nil {
-			continue
-		}
-		if at, found := slices.BinarySearchFunc(q.tickets, t, (*ticket).before); found {
-			q.tickets = slices.Delete(q.tickets, at, at+1)
-		}
-		if len(q.tickets) == 0 {
+	for i := range t.links {
+		q := t.links[i].queue
+		if q.members--; q.members == 0 {
 			d.dropQueue(q)
 		}
 	}
 	delete(t.of.tickets, t.id)
 	t.of.sum ^= t.id
 	d.count.Add(-1)
+	return freed
 }
 
-// wakeFor wakes whom the ticket's keys have something for.
+// wakeFor wakes a ticket that has just gone to sleep if one of its keys has something for it. It
+// skips queues in which an older ticket is asleep, since that one would have been woken.
 func (d *Dispatcher) wakeFor(t *ticket) {
-	for _, k := range t.keys {
-		if q := d.queueOf(k, t); q != nil {
-			d.wake(q)
+	for i := 0; i < len(t.links) && t.woken == nil; i++ {
+		if k := &t.links[i]; k.queue.sleepers(t.kind).first() == k {
+			d.wake(k.queue)
 		}
 	}
 }
@@ -121,7 +112,7 @@ func (d *Dispatcher) wake(q *queue) {
 		d.wakeGroup(q)
 		return
 	}
-	if len(q.tickets) == 0 {
+	if q.asleep[0].first() == nil && q.asleep[1].first() == nil {
 		return
 	}
 	kind, n := d.cfg.State.Elements(q.db, q.name)
@@ -129,29 +120,28 @@ func (d *Dispatcher) wake(q *queue) {
 	if kind == fsm.WaitNone && coming.queued+coming.proposed > 0 {
 		kind = fsm.WaitList
 	}
+	forAll, forOwn := int64(n), int64(n)
 	if kind == fsm.WaitList {
-		n += coming.proposed
+		forAll += int64(coming.proposed)
+		forOwn = forAll + int64(coming.queued)
 	}
-	for _, t := range q.tickets {
-		if q.woken >= n && (kind != fsm.WaitList || q.woken >= n+coming.queued) {
+	for q.claimed < forOwn {
+		k := q.sleepers(kind).first()
+		if k == nil || k.ticket.kind != kind || q.claimed >= forAll && k.ticket.of.origin.ID != d.cfg.Self {
 			return
 		}
-		if t.woken == nil && t.kind == kind {
-			if q.woken >= n && t.of.origin.ID != d.cfg.Self {
-				return
-			}
-			d.wakeOne(t, q, slices.Index(t.keys, q.key), false)
-		}
+		d.wakeOne(k, false)
 	}
 }
 
-// wakeOne wakes a ticket for one of its queues. Key is the index among the ticket's keys. The
-// caller holds mu.
-func (d *Dispatcher) wakeOne(t *ticket, q *queue, key int, wrongType bool) {
+// wakeOne wakes a sleeping ticket for the queue of one of its links. The caller holds mu.
+func (d *Dispatcher) wakeOne(k *link, wrongType bool) {
 	d.wakeups++
-	t.woken, t.wakeup = q, d.wakeups
-	q.woken++
-	t.of.wakeups = append(t.of.wakeups, wakeup{t.id, t.wakeup, key, wrongType})
+	t := k.ticket
+	t.rise()
+	t.startTrying(k, d.wakeups)
+	index := slices.IndexFunc(t.links, func(other link) bool { return other.queue == k.queue })
+	t.of.wakeups = append(t.of.wakeups, wakeup{t.id, t.wakeup, index, wrongType})
 	signal(t.of.pending)
 }
 
@@ -228,6 +218,13 @@ func (d *Dispatcher) busy(k key, last uint64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	q := d.queues[k]
-	return q != nil && q.woken > 0 &&
-		slices.ContainsFunc(q.tickets, func(t *ticket) bool { return t.woken == q && t.order <= last })
+	if q == nil {
+		return false
+	}
+	for at := q.trying.first(); at != nil; at = q.trying.after(at) {
+		if at.ticket.order <= last {
+			return true
+		}
+	}
+	return false
 }

@@ -304,10 +304,11 @@ func (w *Waiters) fill(p pendingChange) (c change, ok bool) {
 func (w *Waiters) heard(r *Report, a *Answer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	slices.Sort(a.behind)
 	for _, change := range r.changes {
 		if c := w.here[change.id]; c != nil && change.kind == waiterCame && c.heard == 0 {
 			c.heard = a.at - change.age.Microseconds()
-			if !slices.Contains(a.behind, change.id) {
+			if _, behind := slices.BinarySearch(a.behind, change.id); !behind {
 				close(c.known)
 			}
 		}
