@@ -80,6 +80,9 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	a.chance = newChance(e.Seed)
 	results, err := s.applyBatches(a, e.Batches)
 	s.steps = a.spent
+	if err == nil {
+		s.keepUp()
+	}
 	if err != errAgain {
 		s.raise()
 	}
@@ -398,6 +401,7 @@ func (s *State) applyCommand(tx *Tx, c *Command) (resp.Value, error) {
 	if tx.skip {
 		return resp.Value{Kind: resp.NullArray}, nil
 	}
+	s.reclaim()
 	if tx.refuses(c) {
 		return errOOM, nil
 	}

@@ -268,7 +268,7 @@ func (tx *Tx) pick(most int, want func(key string, steps int) (bool, int)) (foun
 func randomKey(tx *Tx, _ [][]byte) resp.Value {
 	k := tx.keys()
 	// Expired keys do not count, but are rare: draw again up to 100 times, then
-	// take the first key that has not expired.
+	// search for a key that has not expired.
 	for range 100 {
 		if k.size == 0 {
 			return resp.Nil
@@ -277,10 +277,33 @@ func randomKey(tx *Tx, _ [][]byte) resp.Value {
 			return resp.Str(key)
 		}
 	}
+	if tx.at(LevelBacklog) {
+		return k.anyLive(tx)
+	}
 	tx.charge(cost.Times(k.size, cost.Lookup))
 	for o := range k.all() {
 		if tx.peek([]byte(o.key)) != nil {
 			return resp.Str(o.key)
+		}
+	}
+	return resp.Nil
+}
+
+// anyLive returns a key that has not expired, or null: the least one of the first shard that has
+// any, from a random shard on. It leaves the expired ones to later entries.
+func (k *keyspace) anyLive(tx *Tx) resp.Value {
+	start := tx.random(shards)
+	for i := 0; i < shards && k.size > 0; i++ {
+		sh := &k.shards[(start+i)%shards]
+		tx.charge(1 + cost.Times(sh.size, keyLook))
+		var least *object
+		sh.all(func(o *object) {
+			if !o.expired(tx.now) && (least == nil || o.key < least.key) {
+				least = o
+			}
+		})
+		if least != nil {
+			return resp.Str(least.key)
 		}
 	}
 	return resp.Nil

@@ -169,14 +169,15 @@ func hmget(tx *Tx, args [][]byte) resp.Value {
 }
 
 // hashReply returns the fields, their values or both, in order.
-func hashReply(tx *Tx, h *value.Hash, keys, values bool) []resp.Value {
+func hashReply(tx *Tx, h hashView, keys, values bool) []resp.Value {
+	each := h.live(tx)
 	n := h.Size()
 	if keys && values {
 		n *= 2
 	}
 	room := tx.room(n)
 	all := make([]resp.Value, 0, n)
-	h.Each(func(e *value.Entry[string]) bool {
+	each(func(e *value.Entry[string]) bool {
 		if keys {
 			all = append(all, room.str(e.Key))
 		}
@@ -196,7 +197,7 @@ func hgetAll(tx *Tx, args [][]byte) resp.Value {
 	case !ok:
 		return resp.Dict()
 	}
-	return resp.Dict(hashReply(tx, h.all(tx), true, true)...)
+	return resp.Dict(hashReply(tx, h, true, true)...)
 }
 
 func hkeys(tx *Tx, args [][]byte) resp.Value {
@@ -204,7 +205,7 @@ func hkeys(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return orEmpty(fail)
 	}
-	return resp.List(hashReply(tx, h.all(tx), true, false)...)
+	return resp.List(hashReply(tx, h, true, false)...)
 }
 
 func hvals(tx *Tx, args [][]byte) resp.Value {
@@ -212,7 +213,7 @@ func hvals(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return orEmpty(fail)
 	}
-	return resp.List(hashReply(tx, h.all(tx), false, true)...)
+	return resp.List(hashReply(tx, h, false, true)...)
 }
 
 func hdel(tx *Tx, args [][]byte) resp.Value {

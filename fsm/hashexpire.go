@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"iter"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -106,6 +107,7 @@ func (r *retiming) expire(field string, at int64) int64 {
 		r.begin()
 	}
 	r.hash.timed.Due.Put(r.hash.Find(field).Key, float64(at))
+	r.tx.st.sweep.newFields++
 	return fieldChanged
 }
 
@@ -324,6 +326,21 @@ func (h hashView) all(tx *Tx) *value.Hash {
 	return &living(tx, h.timed).Hash
 }
 
+// live charges for a walk over the fields in order, and returns that walk.
+func (h hashView) live(tx *Tx) iter.Seq[*value.Entry[string]] {
+	if h.Size() == h.Hash.Size() || !tx.at(LevelBacklog) {
+		return h.all(tx).Each
+	}
+	tx.charge(cost.Times(h.Hash.Size(), fieldLook))
+	return func(yield func(*value.Entry[string]) bool) {
+		h.Each(func(e *value.Entry[string]) bool { return h.expired(e.Key) || yield(e) })
+	}
+}
+
+// fieldLook is the steps of checking the deadline of one field among all. Fields and deadlines are
+// in the same order, so most checks hit the cache.
+const fieldLook = cost.Push
+
 // living returns the hash without its expired fields. The result may be a copy and must
 // not be kept.
 func living(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
@@ -331,8 +348,24 @@ func living(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
 	if n == 0 {
 		return h
 	}
+	if n > max(h.Size()/2, maxExpiredPerEntry) && tx.at(LevelBacklog) {
+		return survivors(tx, h)
+	}
 	tx.charge(cost.Times(n, 2*cost.Rank) + value.CloneWork(h))
 	c := h.Clone(tx.st.epoch + 1).(*value.ExpiringHash) // a new epoch: changes copy
 	c.Expire(tx.now, n)
+	return c
+}
+
+// survivors is living for a hash most of whose fields have expired: it copies the others.
+func survivors(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
+	view, c := hashView{&h.Hash, h, tx.now}, value.NewExpiringHash(value.NewHash(tx.st.epoch))
+	tx.charge(cost.Times(view.Size(), 2*cost.Rank))
+	for e := range view.live(tx) {
+		c.Put(e.Key, e.Val)
+		if at := view.deadline(e.Key); at != 0 {
+			c.Due.Put(e.Key, float64(at))
+		}
+	}
 	return c
 }

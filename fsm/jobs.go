@@ -115,6 +115,17 @@ func (tx *Tx) findJob(t jobTable, list []byte, name string) (element string, ok 
 	return h.Get(name)
 }
 
+// seen reports whether QUEUE ADD was given an ID whose window has not ended. A backlog can keep
+// the ID in its table for longer.
+func (tx *Tx) seen(list []byte, id string) bool {
+	_, found := tx.findJob(jobsSeen, list, id)
+	if !found || !tx.at(LevelBacklog) {
+		return found
+	}
+	until, _ := tx.jobs(jobsSeen, list).Due.Score(id)
+	return int64(until) > tx.now
+}
+
 // putJob sets a field of a table and its deadline, in milliseconds since 1970.
 func (tx *Tx) putJob(t jobTable, list []byte, name, element string, at int64) {
 	k, key := &tx.st.dbs[jobsDB+tx.db], t.key(list)
@@ -124,6 +135,7 @@ func (tx *Tx) putJob(t jobTable, list []byte, name, element string, at int64) {
 		h = k.own(tx.st, key, o).val().(*value.ExpiringHash)
 	}
 	h.Put(name, element)
+	tx.st.sweep.newJobs++
 	h.Due.Put(name, float64(min(max(at, 1), value.MaxFieldDeadline))) // 0 is no deadline
 	if o == nil {
 		k.put(tx.st, key, &object{kind: kindHash, box: boxed(h)})

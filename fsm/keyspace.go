@@ -26,9 +26,9 @@ type keyspace struct {
 	size   int
 	bytes  int // size of keys and objects, see memory.go
 	due    value.Deadlines
-	hashes value.Deadlines // of each hash's first field to expire
-	rev    uint64          // the index of the last SWAPDB
-	last   *object         // what a write has found last, and is likely to ask for again; may be nil
+	hashes hashDeadlines // of each hash's first field to expire
+	rev    uint64        // the index of the last SWAPDB
+	last   *object       // what a write has found last, and is likely to ask for again; may be nil
 }
 
 func (k *keyspace) len() int { return k.size }
@@ -215,23 +215,7 @@ func (s *State) clear(db int) {
 	s.allocated += clearBytes
 	old, jobs := s.dbs[db], s.dbs[jobsDB+db]
 	s.undo.other(func() { s.dbs[db], s.dbs[jobsDB+db] = old, jobs })
-	s.dbs[db], s.dbs[jobsDB+db] = keyspace{rev: old.rev}, keyspace{}
-}
-
-// nextDue returns the earliest deadline of a key or field and its database, the lowest one
-// if several are equal. It returns nil if nothing expires.
-func (s *State) nextDue() (d *value.Deadline, db int) {
-	for i := range s.dbs {
-		if s.dbs[i].size == 0 { // most are, and each entry looks here
-			continue
-		}
-		for _, due := range [...]*value.Deadline{s.dbs[i].due.First(), s.dbs[i].hashes.First()} {
-			if due != nil && (d == nil || due.At < d.At) {
-				d, db = due, i
-			}
-		}
-	}
-	return d, db
+	s.dbs[db], s.dbs[jobsDB+db] = keyspace{rev: old.rev}, newJobKeyspace()
 }
 
 // enter adds the deadlines of o, which a key holds now.

@@ -62,10 +62,8 @@ func queueAdd(tx *Tx, args [][]byte) resp.Value {
 	if _, _, fail := tx.list(list); fail.IsError() {
 		return fail
 	}
-	if a.id != nil {
-		if _, seen := tx.findJob(jobsSeen, list, string(a.id)); seen {
-			return resp.Int(0)
-		}
+	if a.id != nil && tx.seen(list, string(a.id)) {
+		return resp.Int(0)
 	}
 	tx.charge(cost.Push + 2*jobWork + cost.Made(len(args[3])+len(a.id)))
 	if a.at > tx.now {

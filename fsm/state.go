@@ -6,7 +6,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/lua"
-	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -15,10 +14,6 @@ const Databases = 16
 
 // scheduleDB holds simpledb's schedule, out of reach of the commands for keys.
 const scheduleDB = Databases
-
-// maxExpiredPerEntry bounds how many expired keys one entry removes. The others are hidden
-// already and are removed by the next entries.
-const maxExpiredPerEntry = 1000
 
 // State is everything that is replicated. Make one with NewState.
 //
@@ -32,6 +27,7 @@ type State struct {
 	freezes     uint32 // counts freezes: an older shard is shared with a frozen view
 	undo        undo
 	stretch     stretch
+	sweep       sweep
 	level       uint64 // of the cluster, see level.go
 	dbs         [allDBs]keyspace
 	origins     map[uint64]origin
@@ -94,7 +90,11 @@ func NewState() *State { return NewStateAt(0) }
 
 // NewStateAt returns an empty state at a level, for a state that does not come from a log.
 func NewStateAt(level uint64) *State {
-	return &State{origins: map[uint64]origin{}, epoch: 1, freezes: 1, settings: noSettings, users: acl.NewUsers(), level: level}
+	s := &State{origins: map[uint64]origin{}, epoch: 1, freezes: 1, settings: noSettings, users: acl.NewUsers(), level: level}
+	for db := jobsDB; db < allDBs; db++ {
+		s.dbs[db] = newJobKeyspace()
+	}
+	return s
 }
 
 // Index returns the index of the log entry applied last.
@@ -121,7 +121,7 @@ func (s *State) Changes() uint64 { return s.changes }
 // NextDue returns the earliest deadline in milliseconds since 1970, and
 // whether there is one.
 func (s *State) NextDue() (at int64, ok bool) {
-	d, _ := s.nextDue()
+	d, _ := s.nextDue(allDBs)
 	if d == nil {
 		return 0, false
 	}
@@ -208,51 +208,6 @@ func (s *State) SetMembers(index uint64, ids []uint64) {
 			s.origins[id] = o
 		}
 	}
-}
-
-// removeDue removes expired keys and fields, the earliest first.
-func (s *State) removeDue() {
-	for left := maxExpiredPerEntry; left > 0; {
-		d, db := s.nextDue()
-		if d == nil || d.At > s.now {
-			return
-		}
-		if db >= jobsDB {
-			left -= s.jobsDue(db, d.Key, left)
-			continue
-		}
-		if o := s.dbs[db].get([]byte(d.Key)); o.expired(s.now) {
-			s.removeExpired(db, o)
-			left--
-		} else {
-			left -= s.removeFields(db, o, left)
-		}
-	}
-}
-
-// removeExpired removes a key that has expired, or a hash all of whose fields have.
-func (s *State) removeExpired(db int, o *object) {
-	s.gone(db, o.key, o)
-	s.expire(db, o.key)
-	if o.expireAt() != 0 && o.expireAt() <= s.now {
-		s.expired++
-		s.notify(db, notifyExpired, "expired", o.key)
-		return
-	}
-	s.notify(db, notifyHash, "hexpired", o.key)
-	s.notify(db, notifyGeneric, "del", o.key)
-}
-
-// removeFields removes at most that many expired fields from a hash that also has others,
-// and returns how many it removed.
-func (s *State) removeFields(db int, o *object, most int) int {
-	s.touch(db, o.key)
-	k := &s.dbs[db]
-	o = k.own(s, []byte(o.key), o)
-	n := o.val().(*value.ExpiringHash).Expire(s.now, most)
-	s.accountDirty()
-	s.notify(db, notifyHash, "hexpired", o.key)
-	return n
 }
 
 // A Frozen is a view of the state at one index. It does not change while Apply goes on.

@@ -1,0 +1,173 @@
+package fsm
+
+import "github.com/trivetdb/trivet/fsm/value"
+
+// Entries remove what has expired and return the jobs that are due, a limited amount each, so that
+// clients do not wait long. Expired keys and fields are hidden until their turn comes. What an
+// entry removes is replicated behaviour: other amounts or another order need a new level.
+const (
+	// maxExpiredPerEntry is how many keys and fields an entry removes before its commands. From
+	// LevelBacklog on it returns as many jobs besides; below, they share the amount.
+	maxExpiredPerEntry = 1000
+	// maxExtraPerEntry bounds what keepUp and reclaim remove on top of that.
+	maxExtraPerEntry = 100_000
+	// maxTablesPerRound is how many job tables share an entry's amount at a time.
+	maxTablesPerRound = 250
+)
+
+// A sweep is what the current entry knows of the backlog of due things. Each entry begins a new
+// one, also when it is applied again, so it is in neither the encoding nor a savepoint.
+type sweep struct {
+	keysLeft, jobsLeft bool // more was due than removeDue took
+	extra              int  // what is left of maxExtraPerEntry
+	expiring           int  // keys with a deadline, before the commands; set with keysLeft
+	newFields, newJobs int  // deadlines that the commands have set
+}
+
+// removeDue begins an entry: it returns jobs that are due, and removes expired keys and fields.
+func (s *State) removeDue() {
+	if s.level < LevelBacklog {
+		s.removeEarliest(allDBs, maxExpiredPerEntry)
+		s.sweep = sweep{}
+		return
+	}
+	jobs := s.returnJobs(maxExpiredPerEntry)
+	keys := s.removeEarliest(jobsDB, maxExpiredPerEntry)
+	s.sweep = sweep{keysLeft: keys >= maxExpiredPerEntry, jobsLeft: jobs >= maxExpiredPerEntry, extra: maxExtraPerEntry}
+	if s.sweep.keysLeft {
+		s.sweep.expiring = s.expiringKeys()
+	}
+}
+
+// keepUp ends an entry. While there is a backlog, it removes one more due thing for each deadline
+// that the commands have added. Otherwise pipelines and scripts could add them faster than entries
+// remove them, and the backlog would grow without limit.
+func (s *State) keepUp() {
+	w := &s.sweep
+	if w.jobsLeft {
+		w.extra -= s.returnJobs(min(w.newJobs, w.extra))
+	}
+	if w.keysLeft {
+		added := max(s.expiringKeys()-w.expiring, 0) + w.newFields
+		w.extra -= s.removeEarliest(jobsDB, min(added, w.extra))
+	}
+	if (w.jobsLeft || w.keysLeft) && maxExtraPerEntry-w.extra > maxExpiredPerEntry {
+		s.stretch.endAfterEntry() // its steps do not tell how long a replay would take
+	}
+}
+
+// reclaim runs before each command. It removes expired keys and fields while the data exceeds
+// maxmemory, so that they are no reason to refuse a write.
+func (s *State) reclaim() {
+	const step = 16 // between two looks at the size
+	w := &s.sweep
+	for w.keysLeft && w.extra > 0 && s.full() {
+		before, allocated := s.expiringKeys(), s.allocated
+		n := s.removeEarliest(jobsDB, step)
+		s.allocated = allocated // not the request's doing
+		w.extra, w.keysLeft = w.extra-n, n >= step
+		w.expiring -= before - s.expiringKeys()
+	}
+}
+
+// expiringKeys returns how many keys of all databases have a deadline.
+func (s *State) expiringKeys() (n int) {
+	for db := range s.dbs[:jobsDB] {
+		n += s.dbs[db].due.Len()
+	}
+	return n
+}
+
+// nextDue returns the earliest deadline of a key or field in the first dbs databases, and its
+// database, the lowest one if several are equal. It returns nil if nothing expires.
+func (s *State) nextDue(dbs int) (d *value.Deadline, db int) {
+	for i := range s.dbs[:dbs] {
+		if s.dbs[i].size == 0 { // most are, and each entry looks here
+			continue
+		}
+		for _, due := range [...]*value.Deadline{s.dbs[i].due.First(), s.dbs[i].hashes.First()} {
+			if due != nil && (d == nil || due.At < d.At) {
+				d, db = due, i
+			}
+		}
+	}
+	return d, db
+}
+
+// removeEarliest removes up to most due things from the first dbs databases, in the order of their
+// deadlines, and returns how many.
+func (s *State) removeEarliest(dbs, most int) (n int) {
+	for n < most {
+		d, db := s.nextDue(dbs)
+		if d == nil || d.At > s.now {
+			break
+		}
+		if db >= jobsDB {
+			n += s.jobsDue(db, d.Key, most-n)
+		} else if o := s.dbs[db].get([]byte(d.Key)); o.expired(s.now) {
+			s.removeExpired(db, o)
+			n++
+		} else {
+			n += s.removeFields(db, o, most-n)
+		}
+	}
+	return n
+}
+
+// removeExpired removes a key that has expired, or a hash all of whose fields have.
+func (s *State) removeExpired(db int, o *object) {
+	s.gone(db, o.key, o)
+	s.expire(db, o.key)
+	if o.expireAt() != 0 && o.expireAt() <= s.now {
+		s.expired++
+		s.notify(db, notifyExpired, "expired", o.key)
+		return
+	}
+	s.notify(db, notifyHash, "hexpired", o.key)
+	s.notify(db, notifyGeneric, "del", o.key)
+}
+
+// removeFields removes at most that many expired fields from a hash that also has others,
+// and returns how many it removed.
+func (s *State) removeFields(db int, o *object, most int) int {
+	s.touch(db, o.key)
+	k := &s.dbs[db]
+	o = k.own(s, []byte(o.key), o)
+	n := o.val().(*value.ExpiringHash).Expire(s.now, most)
+	s.accountDirty()
+	s.notify(db, notifyHash, "hexpired", o.key)
+	return n
+}
+
+// returnJobs does up to most of what is due in the job tables, and returns how much it did. The
+// tables get equal shares, so that one queue's backlog does not delay the jobs of another.
+func (s *State) returnJobs(most int) (n int) {
+	for n < most {
+		tables := s.dueTables()
+		if len(tables) == 0 {
+			break
+		}
+		share := max((most-n)/len(tables), 1)
+		for i := 0; i < len(tables) && n < most; i++ {
+			n += s.jobsDue(tables[i].db, tables[i].key, share)
+		}
+	}
+	return n
+}
+
+// dueTables returns up to maxTablesPerRound job tables in which something is due, an equal number
+// for each database. If a database has more, it takes those that have waited longest, so that none
+// starves, and those that have just become due, so that a queue without a backlog stays on time.
+func (s *State) dueTables() (tables []dbKey) {
+	var due []int
+	for db := jobsDB; db < allDBs; db++ {
+		if first := s.dbs[db].hashes.First(); first != nil && first.At <= s.now {
+			due = append(due, db)
+		}
+	}
+	for _, db := range due {
+		half := maxTablesPerRound / len(due) / 2
+		s.dbs[db].hashes.ends(s.now, half, func(key string) { tables = append(tables, dbKey{db, key}) })
+	}
+	return tables
+}
