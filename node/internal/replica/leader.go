@@ -10,7 +10,7 @@ import (
 	"github.com/trivetdb/trivet/node/tick"
 )
 
-// expiryPeriod is how often the leader looks for keys that are due.
+// expiryPeriod is how often the leader looks for keys and jobs that are due.
 const expiryPeriod = 50 * time.Millisecond
 
 // lead does the leader's work for one term, until ctx ends.
@@ -38,21 +38,27 @@ func (r *Replica) openTerm(ctx context.Context) (term uint64, ok bool) {
 	return 0, false
 }
 
-// expire proposes an empty entry if a key is due and no other entry comes.
+// expire proposes an entry if a key or a job is due, and then one after the other for as long as
+// they leave a backlog. Clients' batches share these entries, so a write waits for one of them at
+// most. What becomes due meanwhile is no backlog: it waits for the next tick, or a steady trickle of
+// deadlines would keep the disks busy.
 func (r *Replica) expire(ctx context.Context) {
-	if !r.group.Leads() {
-		return
+	for by := r.Now(); r.group.Leads() && r.dueBy(by); by = r.machine.time.Load() {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		_, _, err := r.sequencer.submit(ctx, nil)
+		if cancel(); err != nil {
+			return // the next tick tries again
+		}
 	}
-	due, now := false, r.Now()
+}
+
+// dueBy reports whether the state has a deadline at that time or before.
+func (r *Replica) dueBy(t int64) (due bool) {
 	r.View(func(s *fsm.State) {
 		at, ok := s.NextDue()
-		due = ok && at <= now
+		due = ok && at <= t
 	})
-	if due {
-		ctx, cancel := context.WithTimeout(ctx, time.Second)
-		defer cancel()
-		_, _, _ = r.sequencer.submit(ctx, nil) // the next tick tries again
-	}
+	return due
 }
 
 // proposeMaxMemory has the leader put its memory limit into the log if the state has another, so
