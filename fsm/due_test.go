@@ -225,7 +225,7 @@ func TestReadsPassOverBacklog(t *testing.T) {
 		{fields, []string{"HLEN", "results"}, resp.Int(1)},
 	} {
 		v := tt.m.run(100, 0, metered[Lookup(tt.words[0])], bulks(tt.words...), nil)
-		if len(v.Elems) != 2 || !sameValue(v.Elems[0], tt.want) || v.Elems[1].Int >= int64(n*cost.Lookup) {
+		if v.Kind != resp.Push || !sameValue(v.Elems[0], tt.want) || v.Elems[1].Int >= int64(n*cost.Lookup) {
 			t.Errorf("%q: reply and steps are %s", tt.words, brief([]resp.Value{v}))
 		}
 	}
