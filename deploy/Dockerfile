@@ -40,7 +40,9 @@ RUN install -D /etc/ssl/certs/ca-certificates.crt /root-fs/etc/ssl/certs/ca-cert
 FROM ${PROGRAM} AS program
 
 FROM scratch
-COPY --from=program /root-fs /
+COPY --from=program /root-fs/trivet /trivet
+COPY --from=program /root-fs/etc /etc
+# --chown applies to /data only if this step creates it.
 COPY --from=program --chown=65532:65532 /root-fs/data /data
 USER 65532:65532
 VOLUME /data

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -110,5 +111,23 @@ func TestImage(t *testing.T) {
 	text, err := exec.Command(program, "version").CombinedOutput()
 	if err != nil || !strings.Contains(string(text), "1.2.3") || !strings.Contains(string(text), "0123456789ab") || !strings.Contains(string(text), "2023-11-14") {
 		t.Errorf("version: %v: %s", err, text)
+	}
+}
+
+// TestDockerfileDataOwner checks that the image's user can write to /data. COPY leaves the
+// owner of an existing directory alone, so the first one that can create it must set it.
+func TestDockerfileDataOwner(t *testing.T) {
+	text, err := os.ReadFile("Dockerfile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	stage := text[bytes.LastIndex(text, []byte("\nFROM ")):]
+	user := regexp.MustCompile(`(?m)^USER (\S+)$`).FindSubmatch(stage)
+	if user == nil {
+		t.Fatal("the last stage has no USER")
+	}
+	first := regexp.MustCompile(`(?m)^COPY .* /(data/?)?$`).Find(stage)
+	if !bytes.Contains(first, []byte("--chown="+string(user[1])+" ")) {
+		t.Errorf("/data is created by %q, so user %s cannot write to it", first, user[1])
 	}
 }
