@@ -14,6 +14,9 @@ func prepareWorkers(ctx context.Context, s *suite) error {
 	if err := prepareFirstSteps(ctx, s); err != nil {
 		return err
 	}
+	if err := s.loadDefaultImage(ctx); err != nil {
+		return err
+	}
 	dir, err := s.made(ctx, "keda")
 	if err != nil {
 		return err

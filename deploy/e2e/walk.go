@@ -126,8 +126,8 @@ func runScript(ctx context.Context, script string) (out *os.File, ended <-chan e
 	return out, end, nil
 }
 
-// prepareFirstSteps has what docs/kubernetes-start.md pulls: the released image, a Python and a
-// Node.js.
+// prepareFirstSteps loads stand-ins for the Python and Node.js images that
+// docs/kubernetes-start.md pulls. It leaves out trivet's image, which the page must load itself.
 func prepareFirstSteps(ctx context.Context, s *suite) error {
 	languages, err := s.made(ctx, "languages")
 	if err != nil {
@@ -138,6 +138,11 @@ func prepareFirstSteps(ctx context.Context, s *suite) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// loadDefaultImage builds and loads the image that the chart uses by default.
+func (s *suite) loadDefaultImage(ctx context.Context) error {
 	dir, err := os.MkdirTemp("", "trivet-e2e-")
 	if err != nil {
 		return err
