@@ -204,7 +204,7 @@ func (t *Tracker) tell(ctx context.Context) bool {
 // TX|UNDELIVERED or TX|LOST.
 func (t *Tracker) Report(v resp.Value) {
 	if len(v.Elems) != 2 {
-		t.Log.Error("what clients have popped and not got did not return", "err", v.Str)
+		t.Log.Error("cannot return undelivered pops", "err", v.Str)
 		return
 	}
 	returned, refused := v.Elems[0].Int, v.Elems[1].Int
@@ -213,7 +213,7 @@ func (t *Tracker) Report(v resp.Value) {
 		t.Log.Info("elements have returned to their keys: the clients that popped them never got the reply", "elements", returned)
 	}
 	if refused > 0 {
-		t.Log.Warn("elements could not return, since their keys hold another type by now", "elements", refused)
+		t.Log.Warn("cannot return undelivered pops, because their keys have changed type", "elements", refused)
 	}
 }
 
