@@ -147,6 +147,9 @@ type Group struct {
 	// Rides says that the group is in no hurry, and may wait a moment for a batch that others
 	// begin. It is not encoded.
 	Rides bool
+	// Yields says that if a command in its batch ends at a limit, the commands that the entry had no
+	// room for go back to the sender instead of into the next batch. It is not encoded.
+	Yields bool
 
 	buf []byte // the commands
 	n   int
@@ -193,7 +196,13 @@ func (g *Group) From(n int) *Group {
 	for range n {
 		d.skip()
 	}
-	return &Group{Atomic: g.Atomic, WorkLimit: g.WorkLimit, buf: d.b, n: g.n - n}
+	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, buf: d.b, n: g.n - n}
+}
+
+// Until returns a group with the first n commands. It shares g's memory.
+func (g *Group) Until(n int) *Group {
+	end := len(g.buf) - g.From(n).Size()
+	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, buf: g.buf[:end:end], n: n}
 }
 
 // MaxGroupHeader is the most bytes that Append adds to the Size of a group without a WorkLimit.

@@ -40,7 +40,8 @@ type Backend interface {
 type Data interface {
 	// Write has the group's commands applied exactly once, with nothing in between. It
 	// returns a reply for each command, and the index of their log entry. The group must not
-	// change before Write returns. Errors are ErrNoLeader and ErrUnknown.
+	// change before Write returns. Errors are ErrNoLeader and ErrUnknown. A group that Yields may
+	// get fewer replies, or none: its other commands were not applied.
 	Write(ctx context.Context, db int, g *fsm.Group) (replies []resp.Value, index uint64, err error)
 
 	// Read answers a read from this node's state, once that holds all that any client of

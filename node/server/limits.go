@@ -33,6 +33,7 @@ const (
 // them or a state was restored. It must not block.
 func (s *Server) Configure(settings *fsm.Settings) {
 	s.settings.Store(settings)
+	s.throttle.Reset() // a limit may have been raised
 	normal, messages := settings.BufferLimits(maxReplies, maxUnsent)
 	s.limits.replies.Store(int64(min(normal, 1<<62)))
 	s.limits.messages.Store(int64(min(messages, 1<<62)))

@@ -58,6 +58,7 @@ type counters struct {
 	missed             atomic.Uint64             // subscribers that were disconnected, see Server.Missed
 	silent             atomic.Uint64             // clients that read nothing for the write timeout
 	ended              [endReasons]atomic.Uint64 // clients that took too much
+	throttled          atomic.Uint64             // requests that were refused; see Server.throttled
 	peak               atomic.Uint64             // of the heap, as far as INFO has seen it
 }
 
@@ -71,7 +72,7 @@ func (c *counters) addErrors(code string, n uint64) {
 
 // reset leaves alone what says how things are now: blocked clients, and the peak of the heap.
 func (c *counters) reset() {
-	for _, n := range []*atomic.Uint64{&c.accepted, &c.rejected, &c.handshakes, &c.commands, &c.in, &c.out, &c.reads, &c.writes, &c.errors, &c.hits, &c.misses, &c.silent, &c.missed} {
+	for _, n := range []*atomic.Uint64{&c.accepted, &c.rejected, &c.handshakes, &c.commands, &c.in, &c.out, &c.reads, &c.writes, &c.errors, &c.hits, &c.misses, &c.silent, &c.missed, &c.throttled} {
 		n.Store(0)
 	}
 	for i := range c.ended {
@@ -135,6 +136,7 @@ func newSeries(s *Server, reg prometheus.Registerer) *series {
 	}, func() float64 { return float64(s.pops.Returned()) }))
 	counter("trivet_rejected_connections_total", "Connections rejected at the client limit.", nil, &s.counts.rejected)
 	counter("trivet_missed_subscribers_total", "Subscribers disconnected because the node installed a snapshot and missed messages.", nil, &s.counts.missed)
+	counter("trivet_throttled_requests_total", "Requests refused because requests like them keep ending at a limit.", nil, &s.counts.throttled)
 	counter("trivet_tls_handshake_failures_total", "Failed TLS handshakes with clients.", nil, &s.counts.handshakes)
 	counter("trivet_net_input_bytes_total", "Bytes read from clients.", nil, &s.counts.in)
 	counter("trivet_net_output_bytes_total", "Bytes sent to clients.", nil, &s.counts.out)

@@ -69,7 +69,7 @@ func (s *session) read(r *row, args [][]byte) (resp.Value, error) {
 	if err := s.enterReads(); err != nil {
 		return resp.Nil, err
 	}
-	if v, err := s.readUpTo(modestRead, r, args); err != nil || !tooLarge(v) {
+	if v, err := s.readThrottled(modestRead, r, args); err != nil || !tooLarge(v) {
 		return v, err
 	}
 	s.leaveReads()
@@ -77,7 +77,7 @@ func (s *session) read(r *row, args [][]byte) (resp.Value, error) {
 		return resp.Nil, ErrNoLeader
 	}
 	defer s.srv.longReads.leave()
-	return s.readUpTo(longRead, r, args)
+	return s.readThrottled(longRead, r, args)
 }
 
 // readUpTo answers a read of at most that size.

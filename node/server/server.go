@@ -16,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/server/delivery"
+	"github.com/trivetdb/trivet/node/server/internal/throttle"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/node/server/pubsub"
 	"github.com/trivetdb/trivet/node/server/stats"
@@ -76,6 +77,7 @@ type Server struct {
 	tracked     tracking.Table
 	lua         luaRuns
 	pause       pause
+	throttle    throttle.Throttle
 	turns       atomic.Uint64 // numbers the turns of blocked clients
 	saves       saves
 	pops        *delivery.Tracker
@@ -147,6 +149,7 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go s.sampleRates()
 		go s.keepHistory()
 		go tick.Every(s.ctx.Done(), idleCheck, s.endIdleClients)
+		go tick.Every(s.ctx.Done(), throttleSweep, s.throttle.Expire)
 		go s.keepEvicting()
 		go s.pops.Run(s.ctx)
 	})

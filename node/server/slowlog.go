@@ -40,7 +40,7 @@ func (s *session) logSlowGroup(took time.Duration, g *fsm.Group) {
 	first := w.rows[0]
 	s.srv.delayedCommand(first, took)
 	if s.srv.isSlow(first, took) {
-		args := g.First()[w.wrapped:]
+		args := g.First()[w.wrapped[0]:]
 		args[0] = w.name
 		s.addSlow(first, took, args, len(w.rows)-1)
 	}

@@ -183,7 +183,7 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	defer s.end.changing.Store(false)
 	began := time.Now()
 	s.holdPushes() // until EXEC is answered; see finish
-	got, index, err := s.propose(db, &group, slices.ContainsFunc(tx.queue, func(q queued) bool { return runsLua(q.row) }))
+	got, index, err := tx.propose(s, db, &group)
 	if fail, ok := tx.outcome(s, got, index, err, admits); !ok {
 		s.who.set(func(who *identity) { who.db = db }) // a queued SELECT has no effect
 		return fail

@@ -81,6 +81,7 @@ func (s *Server) SetUsers(users *acl.Users, deleted []string) {
 	if old == nil {
 		return
 	}
+	s.throttle.Reset() // a user's limit may have been raised
 	settled := s.users.settled.Load()
 	for _, se := range s.conns.list() {
 		if user, _ := se.who.userAndDialect(); slices.Contains(deleted, user) {

@@ -35,7 +35,7 @@ type writes struct {
 	group   *fsm.Group // nil for none
 	rows    []*row     // of the commands in group
 	name    []byte     // of the first command, as the client sent it
-	wrapped int        // arguments that precede the first command's own; see outgoing and fsm.PopArgs
+	wrapped []uint8    // for each row, the arguments that precede its own; see outgoing and fsm.PopArgs
 	began   time.Time
 	lua     bool // there is a script among them
 	users   bool // there is a change of users among them
@@ -51,7 +51,7 @@ type writes struct {
 // shrink frees what an idle connection has no use for.
 func (w *writes) shrink() {
 	if cap(w.rows) > keepRows {
-		w.rows, w.pops = nil, nil
+		w.rows, w.wrapped, w.pops = nil, nil, nil
 	}
 }
 
@@ -68,7 +68,10 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 		typed = nil
 	}
 	w := &s.writes
-	wrapped := len(args) - sent
+	wrapped := 0
+	if c != r.command {
+		wrapped = len(args) - sent
+	}
 	if number != 0 {
 		wrapped += fsm.PopArgs
 		w.pops = append(w.pops, numbered{r, len(w.rows), number})
@@ -77,7 +80,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 	if w.group == nil {
 		w.group = groups.Get().(*fsm.Group)
 		w.began = time.Now()
-		w.name, w.wrapped = append(w.name[:0], name...), wrapped
+		w.name, w.wrapped = append(w.name[:0], name...), w.wrapped[:0]
 	}
 	w.group.AddPop(number, c, args, typed)
 	if r.brings && len(args[r.Keys.First]) <= maxPushed {
@@ -90,7 +93,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 		w.receivers[len(w.rows)] = s.srv.receivers(r, args)
 	}
 	w.lua = w.lua || runsLua(r)
-	w.rows = append(w.rows, r)
+	w.rows, w.wrapped = append(w.rows, r), append(w.wrapped, uint8(wrapped))
 	if w.group.Size() >= maxGroupBytes || w.group.Len() >= maxGroupCommands {
 		return s.submit()
 	}
@@ -119,7 +122,7 @@ func (s *session) submit() error {
 	s.gauges.args.Store(int64(group.Size()))
 	s.holdPushes()
 	defer s.releasePushes()
-	replies, index, err := s.propose(s.who.db, group, w.lua)
+	replies, index, err := s.proposeWrites(group)
 	s.usage.Set(netio.UsedByWrites, 0)
 	switch {
 	case errors.Is(err, ErrNoLeader):

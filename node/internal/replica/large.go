@@ -101,6 +101,10 @@ func (p *proposer) runLarge(db int, g *fsm.Group, id string) (replies []resp.Val
 			replies = append(replies, v.Elems...)
 		}
 		index = at
+		if g.Yields && len(replies) < g.Len() && slices.ContainsFunc(v.Elems, fsm.AtLimit) {
+			p.step(0, "LARGE|BEGIN", id, "0") // frees the space at once
+			break
+		}
 	}
 	return replies, index, nil
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -189,7 +190,11 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 			return
 		case err == nil:
 			p.queue.expect(writes)
-			p.queue.requeue(answer(writes, result.Replies, index))
+			left := answer(writes, result.Replies, index)
+			if len(left) > 0 && slices.ContainsFunc(result.Replies, fsm.AtLimit) {
+				left = yield(left, index)
+			}
+			p.queue.requeue(left)
 			return
 		// A full disk does not pass soon, so the client is told at once, unless an earlier try may
 		// have got the batch into the log.
@@ -256,6 +261,19 @@ func answer(writes []*write, replies []resp.Value, index uint64) (left []*write)
 		replies = replies[n:]
 	}
 	return left
+}
+
+// yield hands the writes that allow it back to their sessions, with the replies that they have, and
+// returns the others. More overruns are likely among them, and the sessions' throttle keeps those
+// from filling one entry after the other.
+func yield(writes []*write, index uint64) []*write {
+	return slices.DeleteFunc(writes, func(w *write) bool {
+		yields := w.group.Yields // the session owns the group again once it is answered
+		if yields {
+			w.done <- written{replies: w.got, index: index}
+		}
+		return yields
+	})
 }
 
 // abort ends writes with an error. The outcome of a write that was applied in part is unknown: to
