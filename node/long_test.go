@@ -92,13 +92,22 @@ func stayWell(t *testing.T, d time.Duration, members ...*member) {
 	}
 }
 
+// readyCluster starts three nodes, and waits until their probes pass.
+func readyCluster(t *testing.T, change func(*Config)) *cluster {
+	c := startCluster(t, 3, change)
+	for _, m := range c.members {
+		until(t, "it is ready", m.Serves)
+	}
+	return c
+}
+
 func linearizable(c *Config) { c.Reads = Linearizable }
 
 // TestLongEntry has all nodes take long over one entry. Clients wait, and nothing else happens.
 func TestLongEntry(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		c := startCluster(t, 3, func(c *Config) { c.Reads, c.QueueMetrics = Linearizable, []string{"list"} })
+		c := readyCluster(t, func(c *Config) { c.Reads, c.QueueMetrics = Linearizable, []string{"list"} })
 		leader := c.settled()
 		term, follower := leader.group.Term(), c.others(leader)[0]
 		leader.must("RPUSH", "list", "x")
@@ -165,10 +174,9 @@ func TestLongEntry(t *testing.T) {
 func TestLongEntryOnSlowFollowers(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		c := startCluster(t, 3, nil)
+		c := readyCluster(t, nil)
 		leader := c.settled()
 		term, followers := leader.group.Term(), c.others(leader)
-		stayWell(t, time.Second, leader)
 		for _, m := range followers {
 			m.takesLong(longTime)
 		}
@@ -199,10 +207,9 @@ func TestLongEntryOnSlowFollowers(t *testing.T) {
 func TestLongRead(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		c := startCluster(t, 3, linearizable)
+		c := readyCluster(t, linearizable)
 		leader := c.settled()
 		term := leader.group.Term()
-		stayWell(t, time.Second, leader)
 		leader.takesLong(longTime)
 		clients := &callers{t: t}
 		clients.call(leader, "[]", "LRANGE", slowKey, 0, -1)
@@ -228,10 +235,9 @@ func TestLeaderEndsInLongEntry(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			simulate(t, func(t *testing.T) {
-				c := startCluster(t, 3, linearizable)
+				c := readyCluster(t, linearizable)
 				leader := c.settled()
 				followers := c.others(leader)
-				stayWell(t, time.Second, leader)
 				for _, m := range c.members {
 					m.takesLong(longTime)
 				}
@@ -298,7 +304,7 @@ func TestLongReplay(t *testing.T) {
 func TestEntryHangs(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		c := startCluster(t, 3, nil)
+		c := readyCluster(t, nil)
 		leader := c.settled()
 		release := make(chan struct{})
 		leader.onSlowKey(func(progress func(int)) {

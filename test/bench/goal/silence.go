@@ -9,7 +9,7 @@ import (
 	"github.com/trivetdb/trivet/test/bench/report"
 )
 
-// silence stops a node with SIGSTOP, which to the others looks like a lost machine or network.
+// silence stops a node with SIGSTOP, so that it is silent although its port is open.
 // It measures how soon a follower that comes back takes writes, and how long clients wait
 // where it is the leader.
 func silence(ctx context.Context, e *Env) ([]report.Goal, error) {

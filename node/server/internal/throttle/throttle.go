@@ -16,6 +16,8 @@ const (
 	// memory is how long strikes count after the pause that their overrun calls for, or after
 	// the last try of a suspect.
 	memory = time.Minute
+	// costly is how long an overrun must take to make the request, and its key, suspect at once.
+	costly = 5 * time.Second
 	// maxRecords limits the memory that a Throttle takes.
 	maxRecords = 1 << 14
 )
@@ -80,9 +82,13 @@ func (t *Throttle) Overran(r Request, took time.Duration) {
 		maps.DeleteFunc(t.records, func(_ uint64, rec record) bool { return rec.strikes == 1 || len(t.records) > maxRecords/2 })
 	}
 	expires := time.Now().Add(pause(took) + memory)
-	for _, hash := range r.hashes {
-		strikes := t.records[hash].strikes
-		if t.records[hash] = (record{r.name, strikes + 1, expires}); strikes > 0 {
+	for s, hash := range r.hashes {
+		before := t.records[hash].strikes
+		strikes := before + 1
+		if took >= costly && scope(s) <= sameKey {
+			strikes = max(strikes, strikesToSuspect[s])
+		}
+		if t.records[hash] = (record{r.name, strikes, expires}); before > 0 {
 			break
 		}
 	}

@@ -41,6 +41,14 @@ func TestScopes(t *testing.T) {
 	}
 }
 
+func TestCostlyOverrun(t *testing.T) {
+	var th Throttle
+	th.Overran(call(0, "s", "k", 0), costly)
+	if !th.Suspects(call(1, "s", "k", 1)) || th.Suspects(call(0, "s", "other", 0)) {
+		t.Error("its key is not suspect, or another is")
+	}
+}
+
 // TestBystanderHasOwnGate has a connection poll three wedged queues, and then a good one.
 func TestBystanderHasOwnGate(t *testing.T) {
 	var th Throttle
