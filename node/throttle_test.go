@@ -59,7 +59,6 @@ func TestWedgedQueue(t *testing.T) {
 func pollWedged(t *testing.T, poll func(context.Context, *member, *redis.Client) error) {
 	const overrunTime, warmUp, period = 300 * time.Millisecond, 5 * time.Second, 13 * time.Second
 	m := startCluster(t, 1, nil).members[0]
-	m.must("CONFIG", "SET", "work-limit", "6m") // enough to fill an entry, and quick on real time
 	var overruns atomic.Int64
 	m.machine.OnCompute(func(input []byte, progress func(int)) {
 		// An entry has the key beside the script. Of a read only the script is seen.
