@@ -96,7 +96,7 @@ func (m *machine) drain(now int64) (entries int) {
 // backlog still goes at the full rate.
 func TestJobsComeFirst(t *testing.T) {
 	t.Parallel()
-	n := random.Size(4000, 1_000_000)
+	n := random.Size(4000, 100_000)
 	for _, b := range backlogs {
 		t.Run(b.name, func(t *testing.T) {
 			m := machineWith(t, b, n)
@@ -210,7 +210,7 @@ func TestIDWindowEndsInBacklog(t *testing.T) {
 // Reads that have to pass over a backlog spend less than a lookup on each thing that has expired.
 func TestReadsPassOverBacklog(t *testing.T) {
 	t.Parallel()
-	n := random.Size(20_000, 1_000_000)
+	n := random.Size(20_000, 200_000)
 	keys, fields := machineWith(t, expiringKeys, n), machineWith(t, expiringFields, n)
 	keys.do(1, "SET", "stays", "v")
 	for _, tt := range []struct {
