@@ -31,6 +31,7 @@ var (
 	hostileFor    = flag.Duration("hostile", 0, "how long TestHostileLong runs")
 	hostileSeed   = flag.Uint64("hostile-seed", 0, "the seed of TestHostile and TestHostileLong (default: that of -seed)")
 	hostileFirst  = flag.Uint64("hostile-round", 0, "the round that they begin with")
+	hostileWork   = flag.Int("hostile-work", 1, "the setting work-limit, as a multiple of its minimum")
 	hostileOut    = flag.String("hostile-without", "", "a pattern of the names of commands that are left out")
 	hostileReplay = flag.String("hostile-replay", "", "a file that one of them has named, for TestHostileReplay to do again")
 	hostileDir    = flag.String("hostile-dir", os.TempDir(), "where such files are written")

@@ -90,7 +90,7 @@ type childEnd struct {
 
 // child runs a child to its end.
 func (r *hostileRun) child(task hostileTask) (end childEnd) {
-	task.Dir = r.dir
+	task.Dir, task.Stuck = r.dir, task.Stuck*time.Duration(*hostileWork)
 	os.Remove(filepath.Join(r.dir, "failure"))
 	text, _ := json.Marshal(task) // numbers and strings
 	ctx := r.t.Context()
@@ -99,7 +99,7 @@ func (r *hostileRun) child(task hostileTask) (end childEnd) {
 		ctx, cancel = context.WithTimeout(ctx, time.Minute)
 		defer cancel()
 	}
-	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestHostileChild$", "-test.timeout=0")
+	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestHostileChild$", "-test.timeout=0", fmt.Sprint("-hostile-work=", *hostileWork))
 	cmd.Env = append(os.Environ(), hostileTaskEnv+"="+string(text), "GOMAXPROCS=1", "GOTRACEBACK=single")
 	out, err := cmd.StdoutPipe()
 	if err != nil {

@@ -8,16 +8,19 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/metrics"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// What one command, script or transaction may take.
+// What one command, script or transaction may take with the least work-limit. With a multiple of
+// that, it may allocate and compute as many times more, in the same memory.
 const (
 	hostileBytes = 400 << 20        // allocated, in all
 	hostileCPU   = 2 * time.Second  // this kind of machine needs 0.3 s
@@ -97,6 +100,8 @@ func (h *hostileStates) do(s *hostileStep) error {
 	h.index++ // what is due goes first, so that it is no effect of the step
 	for _, st := range h.all {
 		st.Apply(h.index, Entry{Time: s.At})
+		st.stretch.end(st) // a step may have changed or replaced the settings
+		st.settings = st.settings.with(bulks("work-limit", strconv.Itoa(*hostileWork*cost.Limit), "work-memory", Unset, NodeMemory, "1gb"))
 	}
 	before := h.all[1].Freeze()
 	h.index++
@@ -201,14 +206,14 @@ func (h *hostileStates) one(st *State, s *hostileStep) (a hostileAnswer, err err
 		d.Write(v.Append(nil, resp.Canonical))
 	}
 	a.sum = d.Sum64()
-	most := uint64(hostileBytes)
+	most := uint64(*hostileWork * hostileBytes)
 	if len(s.Commands) > 1 && !s.Atomic { // the last may begin when others have taken much
 		most = most / 2 * 3
 	}
 	switch {
 	case taken > most:
 		return a, fmt.Errorf("memory: it allocated %d MB and said %.100q", taken>>20, a.text)
-	case cpu > hostileCPU && !h.watch.patient:
+	case cpu > time.Duration(*hostileWork)*hostileCPU && !h.watch.patient:
 		return a, fmt.Errorf("time: it took %v of the CPU and said %.100q", cpu.Round(time.Millisecond), a.text)
 	}
 	return a, nil
@@ -285,10 +290,10 @@ func sumOf(f *Frozen) uint64 {
 	return d.Sum64()
 }
 
-// effects is sumOf without what every command leaves: that a batch was seen.
+// effects is sumOf without what every command leaves: that a batch was seen, and its scripts.
 func effects(f *Frozen) uint64 {
 	g := *f
-	g.index, g.origins = 0, nil
+	g.index, g.origins, g.scripts = 0, nil, scripts{}
 	return sumOf(&g)
 }
 

@@ -11,16 +11,17 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
-// giveUp is how long another client waits before it takes its connection for dead.
+// giveUp is how long another client waits at least before it takes its connection for dead.
 const giveUp = 30 * time.Second
 
 // A beside is another client of the cluster, on one node, that writes and reads one
 // small key all the time and takes down how long it waits.
 type beside struct {
-	field *field
-	node  *cluster.Node
-	stop  chan struct{}
-	done  chan struct{}
+	field    *field
+	node     *cluster.Node
+	patience time.Duration // for a reply
+	stop     chan struct{}
+	done     chan struct{}
 
 	mu      sync.Mutex
 	calls   int
@@ -29,8 +30,8 @@ type beside struct {
 	faults  []string
 }
 
-func (f *field) beside(n *cluster.Node) *beside {
-	b := &beside{field: f, node: n, stop: make(chan struct{}), done: make(chan struct{})}
+func (f *field) beside(n *cluster.Node, patience time.Duration) *beside {
+	b := &beside{field: f, node: n, patience: patience, stop: make(chan struct{}), done: make(chan struct{})}
 	go b.run()
 	return b
 }
@@ -42,12 +43,12 @@ func (b *beside) forget() {
 	b.longest, b.calls = 0, 0
 }
 
-// end stops the client. A call that waits still is counted as it is.
-func (b *beside) end() (longest time.Duration, faults []string) {
+// end stops the client. A call that still waits after so long is counted as it is.
+func (b *beside) end(within time.Duration) (longest time.Duration, faults []string) {
 	close(b.stop)
 	select {
 	case <-b.done:
-	case <-time.After(2 * time.Second):
+	case <-time.After(within):
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -109,7 +110,7 @@ func (b *beside) open() (*client, error) {
 
 func (b *beside) ask(c *client, want string, args ...string) error {
 	b.begin()
-	v, err := c.do(giveUp, args...)
+	v, err := c.do(b.patience, args...)
 	b.finish()
 	if err == nil && v.Str != want {
 		err = fmt.Errorf("%q answered %.100q", args, v.Str)

@@ -15,21 +15,21 @@ import (
 // commands are single commands and transactions that cost more than they look:
 // section A1 of the issue.
 var commands = group{name: "A1 commands", inputs: []input{
-	{name: "SORT with 20,000 GET of 100,000", setup: list(100_000), want: refused,
+	{name: "SORT with 20,000 GET of 100,000", data: true, setup: list(100_000), want: refused,
 		send: ask(many([]string{"SORT", "l", "BY", "nosort"}, 20_000, "GET", "#")...)},
-	{name: "SORT with 500 GET of 10,000", setup: list(10_000), want: refused, long: true,
+	{name: "SORT with 500 GET of 10,000", data: true, setup: list(10_000), want: refused, long: true,
 		send: ask(many([]string{"SORT", "l", "BY", "nosort"}, 500, "GET", "#")...)},
 	{name: "LCS of 8 KB", setup: twoTexts, send: ask("LCS", "a", "b"), want: answered},
 	{name: "LCS of 8 KB by 50 clients", setup: twoTexts, want: answered, send: fromEach(50, "LCS", "a", "b")},
-	{name: "LCS of 8 KB in a script", setup: twoTexts, want: answered, long: true,
+	{name: "LCS of 8 KB in a script", data: true, setup: twoTexts, want: answered, long: true,
 		send: eval("for i = 1, 100 do redis.call('lcs', 'a', 'b') end")},
-	{name: "BITOP of 20 x 64 MB", setup: large("big", 64<<20), want: answered,
+	{name: "BITOP of 20 x 64 MB", data: true, setup: large("big", 64<<20), want: answered,
 		send: ask(many([]string{"BITOP", "AND", "to"}, 20, "big")...)},
-	{name: "BITOP of 2,000 x 64 MB", setup: large("big", 64<<20), want: refused, long: true,
+	{name: "BITOP of 2,000 x 64 MB", data: true, setup: large("big", 64<<20), want: refused, long: true,
 		send: ask(many([]string{"BITOP", "AND", "to"}, 2000, "big")...)},
-	{name: "SUNIONSTORE of 1,000 x 10,000", setup: members("SADD"), want: answered,
+	{name: "SUNIONSTORE of 1,000 x 10,000", data: true, setup: members("SADD"), want: answered,
 		send: ask(many([]string{"SUNIONSTORE", "to"}, 1000, "s")...)},
-	{name: "ZUNIONSTORE of 1,000 x 10,000", setup: members("ZADD"), want: answered,
+	{name: "ZUNIONSTORE of 1,000 x 10,000", data: true, setup: members("ZADD"), want: answered,
 		send: ask(many([]string{"ZUNIONSTORE", "to", "1000"}, 1000, "s")...)},
 	{name: "WATCH of 40,000 keys", want: answered, send: ask(slices.Concat([]string{"WATCH"}, names(40_000))...)},
 	{name: "WATCH of a key 40,000 times over", want: answered, long: true, send: func(s *scene) (resp.Value, error) {

@@ -26,10 +26,11 @@ type field struct {
 	boxes    []*box
 	pids     []int
 	password string
+	capped   bool // see group
 }
 
 func newField(t *testing.T, g *group) *field {
-	f := &field{password: g.password}
+	f := &field{password: g.password, capped: g.capped}
 	for i := range 3 {
 		f.boxes = append(f.boxes, newBox(t, fmt.Sprintf("trivet-hostile-%d-%d", os.Getpid(), i+1), memory))
 	}

@@ -4,9 +4,9 @@
 // cost more than they look, a member's forged batches, strangers at every port. Each
 // node may have 1 GiB, by a memory cgroup.
 //
-// No input may stop a node, keep another client waiting for more than a second, or leave
-// the nodes' states unequal; who sent it gets an answer; and after all nodes were
-// killed they serve again. Run, as root,
+// No input may stop a node or leave the nodes' states unequal; who sent it gets an answer; and
+// after all nodes were killed they serve again. No other client may wait for more than a second,
+// except for an input that handles much data while work-limit has its default. Run, as root,
 //
 //	go test -v -timeout 2h -tags hostile ./test/hostile
 //	go test -v -timeout 20m -tags hostile ./test/hostile -short
@@ -40,13 +40,21 @@ type group struct {
 	name     string
 	flags    []string // of the nodes
 	password string   // of the default user, as the flags have it
+	capped   bool     // work-limit is at its minimum
 	inputs   []input
+}
+
+// withCap returns the group with work-limit at its minimum.
+func (g group) withCap() group {
+	g.name, g.capped = g.name+" capped", true
+	return g
 }
 
 // An input is what somebody sends who means harm, and what must come of it.
 type input struct {
 	name   string
 	long   bool                                 // left out of a short run
+	data   bool                                 // it handles much data, so it takes up to stall unless the group is capped
 	setup  func(*scene)                         // makes what it needs
 	send   func(*scene) (resp.Value, error)     // an error means that no reply came
 	want   func(v resp.Value, err error) string // what is wrong with the reply, if anything
@@ -56,6 +64,10 @@ type input struct {
 
 // patience is how long who sent an input waits for the reply.
 const patience = 20 * time.Second
+
+// stall is how long a request may take that runs until the default work-limit, on three nodes that
+// share a small machine.
+const stall = 15 * time.Minute
 
 // What inputs want.
 
@@ -107,7 +119,13 @@ func (s *scene) must(args ...string) {
 // ask sends one command, which is the input.
 func (s *scene) ask(args ...string) (resp.Value, error) { return s.to.do(s.within(), args...) }
 
+// stalls reports whether the input may keep everybody waiting.
+func (s *scene) stalls() bool { return s.input.data && !s.capped }
+
 func (s *scene) within() time.Duration {
+	if s.stalls() {
+		return stall
+	}
 	if s.input.within > 0 {
 		return s.input.within
 	}
@@ -175,6 +193,9 @@ func (f *field) run(t *testing.T, in input, r *row) {
 	}
 	defer s.to.Close()
 	s.must("SET", "hostile:kept", in.name)
+	if f.capped {
+		s.must("CONFIG", "SET", "work-limit", "20m")
+	}
 	if in.setup != nil {
 		in.setup(s)
 	}
@@ -193,7 +214,7 @@ func (f *field) run(t *testing.T, in input, r *row) {
 func (s *scene) strike(r *row, others []*cluster.Node) {
 	var besides []*beside
 	for _, n := range others {
-		besides = append(besides, s.beside(n))
+		besides = append(besides, s.beside(n, max(giveUp, s.within())))
 	}
 	time.Sleep(300 * time.Millisecond) // they are at work
 	for _, b := range besides {
@@ -213,23 +234,23 @@ func (s *scene) strike(r *row, others []*cluster.Node) {
 		r.fault(s.t, "the reply took %v", r.took)
 	}
 	// What goes on behind the reply's back counts, too.
-	life := s.lives(30 * time.Second)
+	life := s.lives(30*time.Second + r.took)
 	if life != nil {
 		r.fault(s.t, "%v", life)
 	}
 	for _, b := range besides {
-		wait, faults := b.end()
+		wait, faults := b.end(2*time.Second + r.took)
 		r.wait = max(r.wait, wait)
 		for _, fault := range faults {
 			r.fault(s.t, "%s", fault)
 		}
 	}
 	if life == nil {
-		if err := s.serves(30 * time.Second); err != nil {
+		if err := s.serves(30*time.Second + r.took); err != nil {
 			r.fault(s.t, "%v", err)
 		}
 	}
-	if r.wait > *longest {
+	if r.wait > *longest && !s.stalls() {
 		r.fault(s.t, "another client waited %v", r.wait)
 	}
 	for _, b := range s.boxes {
@@ -251,7 +272,7 @@ func (s *scene) recover(r *row) {
 		n.Start()
 		s.pids = append(s.pids, n.PID())
 	}
-	if err := s.serves(time.Minute); err != nil {
+	if err := s.serves(time.Minute + 3*r.took); err != nil { // the nodes apply the input again
 		r.fault(s.t, "after kill -9 of all nodes: %v", err)
 		return
 	}

@@ -24,7 +24,7 @@ var scripts = group{name: "A1 scripts", inputs: []input{
 	{name: "a body of 8 MB", send: eval("return a" + strings.Repeat("..a", 8<<20/3)), want: refused},
 	{name: "a body of 1 MB", send: eval("return a" + strings.Repeat("..a", 1<<20/3)), want: refused, long: true},
 	{name: "SCRIPT LOAD of 8 MB", send: ask("SCRIPT", "LOAD", "return a"+strings.Repeat("..a", 8<<20/3)), want: refused, long: true},
-	{name: "BITCOUNT of 64 MB in a loop", setup: large("big", 64<<20), want: refused,
+	{name: "BITCOUNT of 64 MB in a loop", data: true, setup: large("big", 64<<20), want: refused,
 		send: eval(`for i = 1, 1000000 do redis.call('bitcount', 'big') end`)},
 	{name: "table.foreachi with redis.debug", want: refused,
 		send: eval(`local t = {} for i = 1, 1000000 do t[i] = i end for i = 1, 1000000 do table.foreachi(t, redis.debug) end`)},
@@ -34,7 +34,7 @@ var scripts = group{name: "A1 scripts", inputs: []input{
 	{name: "next of an emptied table", want: refused, send: eval(
 		`local t = {} for i = 1, 1000000 do t['k' .. i] = i end for k in pairs(t) do t[k] = nil end ` +
 			`for i = 1, 100000000 do next(t) end`)},
-	{name: "a reply of 32 GB from one value", setup: large("big", 16<<20), want: refused,
+	{name: "a reply of 32 GB from one value", data: true, setup: large("big", 16<<20), want: refused,
 		send: eval(`local v, t = redis.call('get', 'big'), {} for i = 1, 2000 do t[i] = v end return t`)},
 	{name: "a loop without end", send: eval(`while true do end`), want: refused},
 	{name: "writes, then a loop without end", want: refused,
