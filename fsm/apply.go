@@ -82,6 +82,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	s.steps = a.spent
 	if err == nil {
 		s.keepUp()
+		s.excuseLarge(a.spent)
 	}
 	if err != errAgain {
 		s.raise()

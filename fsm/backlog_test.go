@@ -152,7 +152,6 @@ func TestBacklog(t *testing.T) {
 	}
 }
 
-
 // A script that a client has sent stays known although its request is rolled back.
 func TestRolledBackScriptsStayKnown(t *testing.T) {
 	const endless, before, after, loaded = "while true do end", "return 1", "return 2", "return 3"

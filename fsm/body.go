@@ -74,16 +74,24 @@ func Names(body []byte) (names []string) {
 	return names
 }
 
-// name reads a command and adds its name if it is new.
+// name reads a command and adds its name if it is new. For a wrapper it is that of the client's
+// command within.
 func (d *decoder) name(names []string) []string {
-	argc := d.uvarint()
+	argc, at := d.uvarint(), uint64(0)
 	for i := uint64(0); i < argc && d.err == nil; i++ {
-		if arg, _ := d.argument(); i == 0 && d.err == nil && !slices.Contains(names, string(arg)) {
+		switch arg, _ := d.argument(); {
+		case i != at || d.err != nil:
+		case wraps(arg) && at+2 < argc:
+			at += 2
+		case !slices.Contains(names, string(arg)):
 			names = append(names, string(arg))
 		}
 	}
 	return names
 }
+
+// wraps reports whether a command of that name runs the command that begins at its argument 2.
+func wraps(name []byte) bool { return string(name) == "TX|POP" || string(name) == "TX|AS" }
 
 // CountCommands returns the number of commands in a batch's body.
 func CountCommands(body []byte) int {

@@ -225,3 +225,28 @@ func TestLargestWrite(t *testing.T) {
 		}
 	}
 }
+
+// The parts of a large write outlast another client's long request, but not for ever.
+func TestLargeWriteOutlastsLongEntry(t *testing.T) {
+	m := newMachine(t)
+	m.do(1, "LARGE|BEGIN", "1", "3")
+	m.transaction([]string{"TEST|SPEND"}, []string{"SET", "k", "v"})
+	m.st = restored(t, m.st)
+	if v := m.do(10*maxLargePause, "LARGE|PART", "1", "0", "a"); v.IsError() {
+		t.Errorf("after the long entry: %s", v.Str)
+	}
+	if v := m.do(12*maxLargePause, "LARGE|PART", "1", "1", "b"); v.Str != errLargeGone.Str {
+		t.Errorf("after a pause: %v", v)
+	}
+}
+
+// Operators are told the commands of their clients, and not those that wrap them.
+func TestNamesOfWrapped(t *testing.T) {
+	var g Group
+	c, args := As("worker", Lookup("EVAL"), bulks("EVAL", "return 1", "0"))
+	g.AddPop(1, c, args, nil)
+	g.AddPop(2, Lookup("RPOP"), bulks("RPOP", "l"), nil)
+	if got := Names(g.Append(nil, 0)); !slices.Equal(got, []string{"EVAL", "RPOP"}) {
+		t.Errorf("got %q", got)
+	}
+}

@@ -52,7 +52,7 @@ type largeWrite struct {
 	origin uint64
 	id     int64
 	size   int
-	at     int64  // when the origin last sent something
+	at     int64  // when the origin last sent something, or heldUp
 	got    []byte // with capacity size
 }
 
@@ -87,8 +87,29 @@ func (s *State) dropLarge(origin uint64) {
 
 // forgetLarge drops large writes whose parts have stopped coming.
 func (s *State) forgetLarge() {
-	if len(s.large) > 0 {
-		s.keepLarge(func(w *largeWrite) bool { return s.now-w.at <= maxLargePause })
+	if len(s.large) == 0 {
+		return
+	}
+	for i, w := range s.large {
+		if w.at == heldUp && s.level >= LevelBacklog {
+			w.at = s.now
+			s.setLarge(i, w)
+		}
+	}
+	s.keepLarge(func(w *largeWrite) bool { return s.now-w.at <= maxLargePause })
+}
+
+// heldUp is the time of a large write whose pause begins only with the next entry.
+const heldUp = 0
+
+// excuseLarge is called after an entry of so many steps. No part could come during a long one.
+func (s *State) excuseLarge(steps int) {
+	if steps <= cost.Limit || s.level < LevelBacklog {
+		return
+	}
+	for i, w := range s.large {
+		w.at = heldUp
+		s.setLarge(i, w)
 	}
 }
 

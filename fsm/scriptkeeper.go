@@ -23,7 +23,7 @@ func (k *scriptKeeper) keep(args [][]byte) {
 	if s.level < LevelBacklog {
 		return
 	}
-	for len(args) > 2 && (string(args[0]) == "TX|POP" || string(args[0]) == "TX|AS") {
+	for len(args) > 2 && wraps(args[0]) {
 		args = args[2:]
 	}
 	if len(args) < 3 {

@@ -300,6 +300,20 @@ func TestLongReplay(t *testing.T) {
 	})
 }
 
+// A snapshot follows a long entry, so that a restart does not apply it again.
+func TestSnapshotAfterLongEntry(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		m := startCluster(t, 1, nil).members[0]
+		m.takesLong(longTime)
+		calls := callers{t: t}
+		calls.call(m, "1", "INCR", slowKey)
+		calls.Wait()
+		applied := m.replica.Applied()
+		until(t, "a snapshot has the entry", func() bool { return m.group.Progress().SnapshotIndex >= applied })
+	})
+}
+
 // TestEntryHangs has the leader stop in the middle of a long entry. It gives way, and is restarted.
 func TestEntryHangs(t *testing.T) {
 	t.Parallel()

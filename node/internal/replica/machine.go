@@ -53,6 +53,8 @@ type machine struct {
 	summaryMu sync.Mutex
 	summary   Summary
 
+	longTime atomic.Int64 // nanoseconds of long entries since the last snapshot
+
 	// Only Apply and Restore use these, see persistLevel.
 	levelSaved uint64
 	levelRetry time.Time
@@ -134,6 +136,7 @@ func (m *machine) Apply(index uint64, data []byte) any {
 	}
 	m.events.Applied(took)
 	if took >= LongEntry {
+		m.longTime.Add(int64(took))
 		m.view(func(*fsm.State) {
 			m.log.Warn("applied a long log entry", "index", index, "took", took, "commands", m.names(e))
 		})

@@ -20,6 +20,13 @@ const (
 	noSpacePause = 10 * time.Second
 )
 
+// Long entries make a snapshot due once they have taken leastReplay, and a second more for each
+// replayPerSecond bytes of data.
+const (
+	leastReplay     = 10 * time.Second
+	replayPerSecond = 50 << 20
+)
+
 // Snapshot takes a snapshot now, unless nothing has been applied.
 func (r *Replica) Snapshot() error { return r.snapshots.save(r.snapshots.threshold()) }
 
@@ -44,7 +51,8 @@ type snapshotter struct {
 // space for more log, one is due at once, and no log is kept for followers.
 func (s *snapshotter) takeIfDue(context.Context) {
 	full := s.diskFull() && s.dir.Cuttable()
-	if s.dir.LogBytes() < s.least && !full {
+	slow := s.slowToReplay()
+	if s.dir.LogBytes() < s.least && !full && !slow {
 		return
 	}
 	if since := time.Since(s.failed); since < failedPause || since < noSpacePause && s.spaceAfter() < 0 {
@@ -54,9 +62,16 @@ func (s *snapshotter) takeIfDue(context.Context) {
 	if full {
 		threshold = 0
 	}
-	if s.dir.LogBytes() >= threshold && s.run(threshold) != nil {
+	if (s.dir.LogBytes() >= threshold || slow) && s.run(threshold) != nil {
 		s.failed = time.Now()
 	}
+}
+
+// slowToReplay reports whether the long entries since the last snapshot have taken more time than
+// another snapshot would. Each start would apply them again, however short the log is.
+func (s *snapshotter) slowToReplay() bool {
+	worth := leastReplay + time.Duration(s.machine.bytes.Load()/replayPerSecond)*time.Second
+	return time.Duration(s.machine.longTime.Load()) >= worth && s.spaceAfter() >= 0
 }
 
 // threshold returns how many bytes of log make a snapshot due: SnapshotBytes, or the size of a
@@ -88,9 +103,11 @@ func (s *snapshotter) run(threshold int64) error {
 	switch {
 	case err == nil:
 		s.dir.ResetLogBytes()
+		s.machine.longTime.Store(0)
 		s.events.Snapshotted(true)
 		s.log.Info("took a snapshot", "log_bytes", bytes, "took", time.Since(began))
 	case errors.Is(err, consensus.ErrNothingNew), s.stopping():
+		s.machine.longTime.Store(0)
 	default:
 		s.events.Snapshotted(false)
 		s.log.Error("cannot take a snapshot", "err", err)
