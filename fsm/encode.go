@@ -163,7 +163,7 @@ var sections = [...]section{
 	{markLoading, func(f *Frozen) bool { return f.loading != nil }, encodeLoading, decodeLoading},
 	// n(v) { origin(8) id(8) size(v) at(8) got(s) }
 	{markLarge, func(f *Frozen) bool { return len(f.large) > 0 }, encodeLarge, decodeLarge},
-	// n(v) { origin(8) life(4) id(v) seq(v) place+1(v) db(1) key(s) end(1) elements }: see endBack
+	// n(v) { origin(8) life(4) id(v) seq(v) place+1(v) db(1) key(s) end(1) [expireAt(8)] elements }: see endBack
 	{markDeliveries, func(f *Frozen) bool { return len(f.deliveries.list) > 0 }, encodeDeliveries, decodeDeliveries},
 }
 

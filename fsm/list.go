@@ -144,8 +144,8 @@ func (tx *Tx) popList(key []byte, count int64, front bool) []resp.Value {
 		elems = append(elems, room.str(d.Pop(front)))
 	}
 	tx.notify(notifyList, popped(front), key)
-	tx.dropEmpty(key)
 	tx.deliver(key, front, elems, nil)
+	tx.dropEmpty(key)
 	return elems
 }
 

@@ -42,6 +42,8 @@ type delivery struct {
 	front  bool         // popped from the front of a list
 	elems  []resp.Value // of a list, in the order of the reply
 	items  []value.Item // of a sorted set
+
+	expireAt int64 // of the key at the pop, from LevelBacklog on; 0 for none
 }
 
 // deliveries are in the order in which they were applied. Frozen views and savepoints share the
@@ -145,12 +147,16 @@ func (tx *Tx) texts(v resp.Value, found map[string]bool) {
 	}
 }
 
-// deliver keeps what the running command has popped, if its client's node asked for that.
+// deliver keeps what the running command has popped, if its client's node asked for that. Call it
+// before an emptied key is deleted.
 func (tx *Tx) deliver(key []byte, front bool, elems []resp.Value, items []value.Item) {
 	if tx.number == 0 || len(elems)+len(items) == 0 {
 		return
 	}
 	p := delivery{origin: tx.batch.Origin, id: tx.number, seq: tx.batch.Seq, place: tx.place, db: tx.db, front: front, elems: elems, items: items}
+	if tx.st.level >= LevelBacklog {
+		p.expireAt = tx.keys().get(key).expireAt()
+	}
 	all := &tx.st.deliveries
 	if n := len(all.list); n > 0 && all.list[n-1].key == string(key) {
 		p.key = all.list[n-1].key
@@ -256,6 +262,8 @@ func (s *State) recall(id uint64, lost []delivery) {
 // their order is what it was. The reply has how many returned, and how many could not, since
 // their key holds another type by now. Clients that wait get them as after a push. The work is
 // bounded by what is kept, and must not be refused: nobody would ask again.
+//
+// A key that has to be created again gets the deadline that it had. One that exists keeps its own.
 func (tx *Tx) giveBack(back []delivery) resp.Value {
 	db, meter := tx.db, tx.meter
 	tx.meter = cost.Unlimited()
@@ -265,10 +273,17 @@ func (tx *Tx) giveBack(back []delivery) resp.Value {
 		p := &back[i]
 		n := len(p.elems) + len(p.items)
 		tx.db = p.db
+		key := []byte(p.key)
+		recreates := p.expireAt != 0 && tx.get(key) == nil
+		if recreates && p.expireAt <= tx.now {
+			continue // they would have expired with their key
+		}
 		if fail := tx.putBack(p); fail.IsError() {
 			refused += n
-		} else {
-			returned += n
+			continue
+		}
+		if returned += n; recreates {
+			tx.expire(key, p.expireAt)
 		}
 	}
 	return resp.List(resp.Int(int64(returned)), resp.Int(int64(refused)))
@@ -319,6 +334,8 @@ const (
 	endBack = iota
 	endFront
 	endNone // of a sorted set
+
+	endExpires = 0x80 // added to the end if a deadline follows
 )
 
 func encodeDeliveries(e *value.Encoder, f *Frozen) {
@@ -332,14 +349,7 @@ func encodeDeliveries(e *value.Encoder, f *Frozen) {
 		e.Uvarint(uint64(p.place + 1))
 		e.Byte(byte(p.db))
 		e.String(p.key)
-		switch {
-		case p.items != nil:
-			e.Byte(endNone)
-		case p.front:
-			e.Byte(endFront)
-		default:
-			e.Byte(endBack)
-		}
+		p.encodeEnd(e)
 		if p.items != nil {
 			members := value.NewSortedSet(1)
 			for _, it := range p.items {
@@ -355,6 +365,22 @@ func encodeDeliveries(e *value.Encoder, f *Frozen) {
 	}
 }
 
+func (p *delivery) encodeEnd(e *value.Encoder) {
+	end := byte(endBack)
+	switch {
+	case p.items != nil:
+		end = endNone
+	case p.front:
+		end = endFront
+	}
+	if p.expireAt == 0 {
+		e.Byte(end)
+		return
+	}
+	e.Byte(end | endExpires)
+	e.Fixed64(uint64(p.expireAt))
+}
+
 func decodeDeliveries(d *value.Decoder, s *State) {
 	if s.deliveries.list != nil {
 		d.Fail("second list of pops")
@@ -366,6 +392,12 @@ func decodeDeliveries(d *value.Decoder, s *State) {
 	for ; n > 0 && d.Err == nil; n-- {
 		p := delivery{origin: Origin{d.Fixed64(), d.Fixed32()}, id: d.Uvarint(), seq: d.Uvarint(), place: int(d.Uvarint()) - 1, db: int(d.Byte()), key: d.String()}
 		end := d.Byte()
+		if end&endExpires != 0 && s.level >= LevelBacklog {
+			end &^= endExpires
+			if p.expireAt = int64(d.Fixed64()); p.expireAt <= 0 {
+				d.Fail("deadline of a pop that is wrong")
+			}
+		}
 		if p.front = end == endFront; end == endNone {
 			members := value.DecodeSortedSet(d, 1).(*value.SortedSet)
 			members.Each(0, members.Size(), false, func(it value.Item) { p.items = append(p.items, it) })

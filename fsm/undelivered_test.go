@@ -190,3 +190,48 @@ func TestUndeliveredLives(t *testing.T) {
 		t.Errorf("got %v", v)
 	}
 }
+
+// TestUndeliveredKeepsDeadline returns elements to keys that had a TTL when they were popped.
+func TestUndeliveredKeepsDeadline(t *testing.T) {
+	const all = "LPOP l 2"
+	for _, c := range []struct {
+		name     string
+		level    uint64
+		lines    []string // the first is the pop that returns
+		now      int64    // of the return
+		key      string
+		returned int64
+		expireAt int64 // as PEXPIRETIME gives it
+	}{
+		{"list", LevelBacklog, []string{all}, 2, "l", 2, 5000},
+		{"sorted set", LevelBacklog, []string{"ZPOPMIN z 2"}, 2, "z", 2, 5000},
+		{"ZREM in a script", LevelBacklog, []string{"EVAL redis.call('ZREM','z','a','b');return{'a','b'} 0"}, 2, "z", 2, 5000},
+		{"emptied by a later pop", LevelBacklog, []string{"LPOP l", "LPOP l"}, 2, "l", 1, 5000},
+		{"expired meanwhile", LevelBacklog, []string{all}, 5000, "l", 0, -2},
+		{"made persistent meanwhile", LevelBacklog, []string{"LPOP l", "PERSIST l"}, 5000, "l", 1, -1},
+		{"created again meanwhile", LevelBacklog, []string{all, "RPUSH l c", "PEXPIREAT l 9000"}, 2, "l", 2, 9000},
+		{"level 3 forgets the deadline", LevelAnswers, []string{all}, 5000, "l", 2, -1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := newSender(t)
+			for _, m := range s.ms {
+				m.st = NewStateAt(c.level)
+			}
+			s.batch(popping(0, "RPUSH l a b", "ZADD z 1 a 2 b", "PEXPIREAT l 5000", "PEXPIREAT z 5000"))
+			var g Group
+			words := bulks(strings.Fields(c.lines[0])...)
+			g.AddPop(7, Lookup(string(words[0])), words, nil)
+			s.batch(g.Append(nil, 0))
+			for _, line := range c.lines[1:] {
+				s.do(strings.Fields(line)...)
+			}
+			s.now = c.now
+			if v := s.do("TX|UNDELIVERED", "7"); v.Elems[0].Int != c.returned || v.Elems[1].Int != 0 {
+				t.Errorf("got %v, want %d returned", v, c.returned)
+			}
+			if v := s.do("PEXPIRETIME", c.key); v.Int != c.expireAt {
+				t.Errorf("the key expires at %v, want %d", v, c.expireAt)
+			}
+		})
+	}
+}

@@ -254,8 +254,8 @@ func removeItems(tx *Tx, event string, key []byte, items []value.Item) {
 	z, _ := change[*value.SortedSet](tx, key, kindZSet)
 	z.RemoveRange(items)
 	tx.notify(notifyZSet, event, key)
-	tx.dropEmpty(key)
 	tx.deliver(key, false, nil, items)
+	tx.dropEmpty(key)
 }
 
 // parseScore reads a score or weight as Redis does: like strtod, but without blanks, NaN

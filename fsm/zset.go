@@ -205,8 +205,8 @@ func zrem(tx *Tx, args [][]byte) resp.Value {
 	}
 	if removed > 0 {
 		tx.notify(notifyZSet, "zrem", args[1])
-		tx.dropEmpty(args[1])
 		tx.deliver(args[1], false, nil, items)
+		tx.dropEmpty(args[1])
 	}
 	return resp.Int(removed)
 }
