@@ -131,7 +131,7 @@ func (r *Replica) Start() {
 	tasks.Go(func(ctx context.Context) { r.group.WhileLeading(ctx, r.lead) })
 	tasks.Every(200*time.Millisecond, r.snapshots.takeIfDue)
 	tasks.Every(delayPeriod, (&delayWatcher{Replica: r}).check)
-	tasks.Every(500*time.Millisecond, r.returnLostPops)
+	tasks.Every(500*time.Millisecond, newLostPops(r).giveBack)
 	tasks.Every(time.Second, r.proposeMaxMemory)
 	tasks.Every(time.Second, r.compareSkipped)
 }

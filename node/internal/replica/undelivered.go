@@ -2,36 +2,51 @@ package replica
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 )
 
-// lostAfter is how long a member must have been unreachable before the leader returns what its
-// clients have popped. A node that was restarted returns that itself.
+// lostAfter is how long a node must have been unreachable, or out of the cluster, before the leader
+// returns what its clients have popped. A node that was restarted returns that itself.
 const lostAfter = 3 * time.Second
 
-// returnLostPops returns what the clients of lost processes have popped and may not have received.
-func (r *Replica) returnLostPops(ctx context.Context) {
+// lostPops returns what the clients of lost processes have popped and may not have received. It is
+// for one goroutine.
+type lostPops struct {
+	r *Replica
+	// removed says since when the leader has known that an origin with pops is no member. A node
+	// that is removed while it runs needs a moment to report its last deliveries.
+	removed map[fsm.Origin]time.Time
+}
+
+func newLostPops(r *Replica) *lostPops { return &lostPops{r: r, removed: map[fsm.Origin]time.Time{}} }
+
+// giveBack returns the pops of all processes that are lost by now.
+func (l *lostPops) giveBack(ctx context.Context) {
 	var origins []fsm.Origin
-	r.View(func(s *fsm.State) { origins = s.Undelivered() })
+	l.r.View(func(s *fsm.State) { origins = s.Undelivered() })
+	maps.DeleteFunc(l.removed, func(o fsm.Origin, _ time.Time) bool { return !slices.Contains(origins, o) })
 	for _, o := range origins {
-		if !r.lost(o) {
+		if !l.lost(o) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
-		reply, err := r.Do(ctx, "TX|LOST", strconv.FormatUint(o.ID, 10), strconv.FormatUint(uint64(o.Life), 10))
+		reply, err := l.r.Do(ctx, "TX|LOST", strconv.FormatUint(o.ID, 10), strconv.FormatUint(uint64(o.Life), 10))
 		cancel()
 		if err == nil { // otherwise the next call finds them again
-			r.cfg.Events.Returned(reply)
+			l.r.cfg.Events.Returned(reply)
 		}
 	}
 }
 
 // lost reports whether a process is an earlier one of this node or, on the leader, that of a node
 // that is unreachable or no longer a member.
-func (r *Replica) lost(o fsm.Origin) bool {
+func (l *lostPops) lost(o fsm.Origin) bool {
+	r := l.r
 	if o.ID == r.origin.ID {
 		return o.Life != r.origin.Life
 	}
@@ -43,5 +58,8 @@ func (r *Replica) lost(o fsm.Origin) bool {
 			return r.cfg.Consensus.Peers.Unreachable(m.ID, lostAfter)
 		}
 	}
-	return true
+	if l.removed[o].IsZero() {
+		l.removed[o] = time.Now()
+	}
+	return time.Since(l.removed[o]) >= lostAfter
 }
