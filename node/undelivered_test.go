@@ -7,6 +7,8 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/test/certs"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // TestUndelivered has workers die between a pop and its reply: no job may be lost, and none be
@@ -160,5 +163,98 @@ func TestExecReplies(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.sameState()
+	})
+}
+
+// TestMaintenanceDoublesNothing has a worker take jobs without a pause while an operator works on
+// the cluster. No node fails, so each job is taken once or is still in the list.
+func TestMaintenanceDoublesNothing(t *testing.T) {
+	t.Parallel()
+	for name, maintain := range map[string]func(c *cluster, own *member) error{
+		"restart": func(_ *cluster, own *member) error {
+			own.stop()
+			own.start()
+			return nil
+		},
+		"transfer": func(c *cluster, own *member) error { return own.Transfer(c.t.Context(), "") },
+		"removal": func(c *cluster, own *member) error {
+			err := c.others(own)[0].remove(own, true)
+			time.Sleep(time.Second)
+			own.stop()
+			own.start()
+			until(c.t, "the node is a voter again", func() bool { return own.status.self().Voter })
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				c := startCluster(t, 3, nil)
+				for round := range random.Size(4, 40) {
+					own := c.settled()
+					if round%2 == 1 {
+						own = c.others(own)[0]
+					}
+					popDuring(c, own, func() error { return maintain(c, own) })
+				}
+			})
+		})
+	}
+}
+
+// popDuring takes jobs at one node while something happens, and then counts them.
+func popDuring(c *cluster, own *member, happen func() error) {
+	const jobs = 2000
+	ctx, other := c.t.Context(), c.others(own)[0]
+	until(c.t, "pops are tracked", func() bool { return own.Level() >= fsm.LevelAnswers })
+	other.must("DEL", "jobs")
+	other.must(append([]any{"RPUSH", "jobs"}, slices.Repeat([]any{"job"}, jobs)...)...)
+	worker := own.client()
+	defer worker.Close()
+	var taken atomic.Int64
+	var stop atomic.Bool
+	var working sync.WaitGroup
+	working.Go(func() {
+		for !stop.Load() && worker.LPop(ctx, "jobs").Err() == nil {
+			taken.Add(1)
+			time.Sleep(time.Millisecond)
+		}
+	})
+	until(c.t, "the worker is busy", func() bool { return taken.Load() >= 20 })
+	err := happen()
+	stop.Store(true)
+	if working.Wait(); err != nil {
+		c.t.Fatal(err)
+	}
+	leader := c.settled()
+	until(c.t, "every pop is settled", func() (settled bool) {
+		leader.replica.View(func(s *fsm.State) { settled = len(s.Undelivered()) == 0 })
+		return settled
+	})
+	if left := leader.must("LLEN", "jobs").(int64); taken.Load()+left != jobs {
+		c.t.Errorf("of %d jobs %d were taken, and %d are left", jobs, taken.Load(), left)
+	}
+}
+
+// TestRemovedNodeMayStillReport removes a node that has a pop under way. The leader gives it time to
+// report the delivery, and returns the element if it does not.
+func TestRemovedNodeMayStillReport(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		leader := c.settled()
+		removed := c.others(leader)[0]
+		leader.must("RPUSH", "jobs", "a")
+		var g fsm.Group
+		g.AddPop(1<<40, fsm.Lookup("LPOP"), [][]byte{nil, []byte("jobs")}, nil)
+		if _, _, err := removed.Write(t.Context(), 0, &g); err != nil {
+			t.Fatal(err)
+		}
+		if err := leader.remove(removed, true); err != nil {
+			t.Fatal(err)
+		}
+		returned := func() bool { return leader.must("LLEN", "jobs") == int64(1) }
+		never(t, "the element returns while the node may still report its delivery", 2*time.Second, returned)
+		until(t, "the element returns", returned)
 	})
 }

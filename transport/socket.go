@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -34,6 +35,7 @@ type socket struct {
 	*net.TCPConn
 	raw     syscall.RawConn
 	in, out transfer
+	written atomic.Int64
 }
 
 // A transfer is the read or the write that is under way.
@@ -56,7 +58,15 @@ func (s *socket) Read(b []byte) (int, error) {
 }
 
 // Write implements net.Conn.
-func (s *socket) Write(b []byte) (int, error) { return s.move("write", &s.out, s.raw.Write, b) }
+func (s *socket) Write(b []byte) (int, error) {
+	n, err := s.move("write", &s.out, s.raw.Write, b)
+	s.written.Add(int64(n))
+	return n, err
+}
+
+// Written returns how many bytes Write has sent. Beneath TLS that is the position on the wire, which
+// is what the peer's kernel acknowledges.
+func (s *socket) Written() int64 { return s.written.Load() }
 
 // move repeats a transfer's step whenever the socket is ready, until it is done.
 func (s *socket) move(op string, t *transfer, repeat func(func(uintptr) bool) error, b []byte) (int, error) {

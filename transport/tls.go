@@ -200,6 +200,8 @@ func (c *Certificates) load() (*identity, error) {
 		ClientCAs:    id.authority,
 		// A resumed session would not be verified against a new authority.
 		SessionTicketsDisabled: c.auth != tls.NoClientCert,
+		// A write of up to 16 KiB is one record, so a server knows which replies a client can decrypt.
+		DynamicRecordSizingDisabled: true,
 	}
 	return id, nil
 }

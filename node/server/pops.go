@@ -1,6 +1,9 @@
 package server
 
 import (
+	"context"
+	"time"
+
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -73,4 +76,26 @@ func (s *session) lose(pops []numbered) {
 	for _, p := range pops {
 		s.srv.pops.Decide(false, p.number)
 	}
+}
+
+// warnUntracked logs, once, that the kernel cannot say which replies have arrived.
+func (s *Server) warnUntracked(err error) {
+	s.untracked.Do(func() {
+		s.log.Warn("this system does not report which replies clients have received; as in Redis, a popped element is lost if its connection breaks after the reply is written", "err", err)
+	})
+}
+
+// settleTimeout is how long a shutdown that has run out of time still takes to report deliveries.
+const settleTimeout = 3 * time.Second
+
+// settleKilled reports the deliveries of connections that were cut off. Otherwise the node's next
+// process would return elements that their clients have.
+func (s *Server) settleKilled() {
+	ctx, cancel := context.WithTimeout(context.Background(), settleTimeout)
+	defer cancel()
+	go func() { // a write without a leader outlasts its context
+		s.pops.Settle(ctx)
+		cancel()
+	}()
+	<-ctx.Done()
 }

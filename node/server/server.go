@@ -81,6 +81,7 @@ type Server struct {
 	turns       atomic.Uint64 // numbers the turns of blocked clients
 	saves       saves
 	pops        *delivery.Tracker
+	untracked   sync.Once   // see warnUntracked
 	short       atomic.Bool // see SetShort
 	removed     atomic.Bool // see Dismiss
 	quarantined atomic.Bool // see Quarantine
@@ -211,6 +212,7 @@ func (s *Server) accept(conn net.Conn, classic bool) {
 // with its next reply, so that a client that checks the connection before it sends never
 // loses a command. If ctx ends first, the rest is cut off and its error returned.
 func (s *Server) Shutdown(ctx context.Context) error {
+	graceful := ctx.Err() == nil
 	s.conns.stop()
 	done := make(chan struct{})
 	go func() {
@@ -227,6 +229,9 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.cancel()
 	for _, se := range s.conns.list() {
 		se.kill()
+	}
+	if graceful {
+		s.settleKilled()
 	}
 	return ctx.Err()
 }

@@ -120,7 +120,7 @@ func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	s.reader = resp.NewReader(source{s}, resp.DefaultLimits)
 	s.out = netio.NewOutput(netio.Config{
 		Conn: conn, Try: transport.TryWriter(conn), Unacked: func() (int, error) { return transport.Unacked(conn) },
-		Timeout: srv.opts.WriteTimeout, Abort: s.kill, Usage: s.usage,
+		Timeout: srv.opts.WriteTimeout, Abort: s.kill, Usage: s.usage, Untracked: srv.warnUntracked,
 		Bytes: &srv.counts.out, Writes: &srv.counts.writes, TimedOut: &srv.counts.silent,
 	})
 	_, operator := conn.RemoteAddr().(*net.UnixAddr)
@@ -149,12 +149,7 @@ func newSession(srv *Server, conn net.Conn, classic bool) *session {
 // to read.
 func (l *link) kill() {
 	l.cancel()
-	l.out.Look()
-	conn := l.conn
-	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
-		conn = secure.NetConn()
-	}
-	conn.Close()
+	l.out.Close()
 }
 
 // run serves the connection until it ends. A command that panics ends its client's
@@ -212,6 +207,7 @@ func (s *session) serve() error {
 // sendRest sends the replies that are left, before the connection closes.
 func (s *session) sendRest() {
 	if s.out.Flush() == nil && s.out.Drain() == nil && s.end.linger {
+		s.out.CloseWrite()
 		netio.Linger(s.conn)
 	}
 }
@@ -224,6 +220,7 @@ func (s *session) release() {
 	s.leaveChannels()
 	s.leaveReads()
 	s.usage.End()
+	s.out.Settle(func() bool { return s.ctx.Err() != nil || s.ending() })
 	s.srv.pops.End(s.out)
 	s.cancel()
 	s.conn.Close()

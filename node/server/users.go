@@ -134,7 +134,7 @@ func (s *session) retire() {
 		return
 	}
 	s.cancel()
-	go s.conn.Close() // may block, and the caller applies the log
+	go s.kill() // may block, and the caller applies the log
 }
 
 // admit authenticates a client as the default user, if that needs no password.

@@ -21,9 +21,6 @@ import (
 const (
 	// pace is how often the kernel is asked about replies that are on their way.
 	pace = 5 * time.Millisecond
-	// patience is how long a connection that ends waits for the client's acknowledgment,
-	// which TCP delays by up to 40 ms.
-	patience = 100 * time.Millisecond
 	// paceEach is what each connection adds to that: a look at thousands is not free.
 	paceEach = 20 * time.Microsecond
 	// maxNumbers bounds what one command tells the state. It is more than a batch pops.
@@ -109,19 +106,18 @@ func (t *Tracker) signal() {
 	}
 }
 
-// End is called before a connection is closed. It gives the client a moment to acknowledge
-// what was sent. What it has not got then counts as undelivered.
+// End is called when a connection has ended, and the output knows for good what has arrived. The
+// other replies count as undelivered.
 func (t *Tracker) End(o Output) {
 	if !o.Marked() {
 		return
 	}
-	for end := time.Now().Add(patience); o.Marked() && time.Now().Before(end); time.Sleep(time.Millisecond) {
-		t.Decide(true, o.Arrived()...)
-	}
-	t.Decide(false, o.Missing()...)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.arrived = append(t.arrived, o.Arrived()...)
+	t.missing = append(t.missing, o.Missing()...)
 	delete(t.outputs, o)
+	t.signal()
 }
 
 // look asks the kernel about all replies that are on their way. It reports whether there is
@@ -166,11 +162,19 @@ func (t *Tracker) rest(told bool) time.Duration {
 	return pace + time.Duration(len(t.outputs))*paceEach
 }
 
-// Settle tells the state all that is known, before the node stops. If that fails, the node's next
-// process has all return that is left.
+// Settle returns once the state knows the outcome of every pop, before the node stops. If a write
+// fails or ctx ends first, the node's next process returns the elements that are left.
 func (t *Tracker) Settle(ctx context.Context) {
-	for ctx.Err() == nil && t.look() && t.tell(ctx) {
+	for ctx.Err() == nil && t.unsettled() && t.tell(ctx) {
+		time.Sleep(t.rest(true))
 	}
+}
+
+// unsettled is look, after any write that Run has under way: its numbers are in no list.
+func (t *Tracker) unsettled() bool {
+	t.telling <- struct{}{}
+	defer func() { <-t.telling }()
+	return t.look()
 }
 
 // tell gives the state some of what is known, and reports whether that worked. If not, it is told

@@ -35,3 +35,23 @@ func TestKeepsUp(t *testing.T) {
 		}
 	})
 }
+
+// A node that stops while Run's write is under way waits for it. Otherwise its next process would
+// return elements that were delivered.
+func TestSettleWaitsForRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var told atomic.Bool
+		tracker := NewTracker(Config{Write: func(context.Context, *fsm.Group) ([]resp.Value, error) {
+			time.Sleep(10 * time.Millisecond)
+			told.Store(true)
+			return []resp.Value{resp.OK}, nil
+		}})
+		go tracker.Run(t.Context())
+		tracker.Decide(true, tracker.Number())
+		synctest.Wait()
+		if tracker.Settle(t.Context()); !told.Load() {
+			t.Error("Settle returned before the state knew of the delivery")
+		}
+		time.Sleep(time.Second) // for Run
+	})
+}

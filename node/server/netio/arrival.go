@@ -4,24 +4,31 @@ import (
 	"math"
 	"slices"
 	"sync/atomic"
+	"time"
 )
 
 // An arrival watches which replies reach the client's kernel. Mark names those that matter.
 type arrival struct {
-	sent  atomic.Int64 // bytes that the connection has taken; changed under the lock
-	got   atomic.Int64 // how many of them had arrived at the last look
-	marks []mark       // in order; not arrived yet
-	some  atomic.Bool  // there are marks
+	sent    atomic.Int64 // bytes that the connection has taken; changed under the lock
+	marks   []mark       // in order; not arrived yet
+	written int          // how many marks, from the first, belong to replies that it has taken in full
+	some    atomic.Bool  // there are marks
+	kernel  sendQueue
 }
 
-// A mark is the end of a reply in the stream to the client.
+// A mark is the end of a reply in the stream to the client. It is an offset in the plain stream
+// until the reply is written, and then one of the sendQueue.
 type mark struct {
 	number uint64
 	end    int64
 }
 
-// keepMarks is for how many marks an idle connection keeps room.
-const keepMarks = 256
+const (
+	// keepMarks is for how many marks an idle connection keeps room.
+	keepMarks = 256
+	// maxRecord is the most that one TLS record holds.
+	maxRecord = 16 << 10
+)
 
 // Mark watches the reply that was added last, under some numbers.
 func (o *Output) Mark(numbers []uint64) {
@@ -35,38 +42,99 @@ func (o *Output) Mark(numbers []uint64) {
 		o.marks = append(o.marks, mark{n, end})
 	}
 	o.some.Store(true)
+	o.noteWritten() // the relay may have sent the reply already
+}
+
+// noteWritten finds the marked replies that the connection has taken. It needs the lock.
+func (o *Output) noteWritten() {
+	for ; o.written < len(o.marks) && o.marks[o.written].end <= o.sent.Load(); o.written++ {
+		if o.kernel.secure {
+			o.marks[o.written].end = o.kernel.written() // the client cannot read part of a record
+		}
+	}
+}
+
+// writeSize returns how many bytes to write at once. With TLS, marked replies go one record at a
+// time, so that noteWritten learns where each record ends. It needs the lock.
+func (o *Output) writeSize() int {
+	if o.written < len(o.marks) && o.kernel.secure {
+		return maxRecord
+	}
+	return maxWrite
 }
 
 // Marked reports whether marked replies are on their way. Any goroutine may call it.
 func (o *Output) Marked() bool { return o.some.Load() }
 
-// Look asks the kernel what has arrived. It is called again right before the connection is
-// closed, perhaps by somebody who holds the lock, since nobody can know later.
-func (o *Output) Look() {
-	if !o.Marked() {
-		return
-	}
-	sent := o.sent.Load() // before the kernel is asked: it may take more meanwhile
-	if n, err := o.Unacked(); err == nil {
-		o.got.Store(sent - int64(n))
-	}
-}
+// Look asks the kernel what has arrived.
+//
+// Deprecated: Arrived and Close do that themselves.
+func (o *Output) Look() { o.kernel.update() }
 
-// Arrived returns the numbers of marked replies that have arrived since the last call.
+// Arrived returns the numbers of marked replies that have arrived since the last call. It gives up
+// a client whose machine has not answered for Timeout: TCP would keep trying for 15 minutes, and
+// nobody else could have the jobs meanwhile.
 func (o *Output) Arrived() (numbers []uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.Look()
+	if o.written == 0 {
+		return nil
+	}
 	n := 0
-	for got := o.got.Load(); n < len(o.marks) && o.marks[n].end <= got; n++ {
+	for got := o.kernel.update(); n < o.written && o.marks[n].end <= got; n++ {
 		numbers = append(numbers, o.marks[n].number)
 	}
-	if o.marks = slices.Delete(o.marks, 0, n); len(o.marks) == 0 {
+	o.marks, o.written = slices.Delete(o.marks, 0, n), o.written-n
+	if len(o.marks) == 0 {
 		if o.some.Store(false); cap(o.marks) > keepMarks {
 			o.marks = nil
 		}
 	}
+	if o.written > 0 && !o.failed && o.kernel.silent(o.Timeout) {
+		o.TimedOut.Add(1)
+		o.fail()
+	}
 	return numbers
+}
+
+// Settle waits until each marked reply has arrived or never will, so that Arrived and Missing are
+// final. The session calls it last, before it closes the connection. A client that is there but
+// does not read gets Timeout, or a second once hurry returns true.
+func (o *Output) Settle(hurry func() bool) {
+	defer o.kernel.release()
+	end := o.stopWriting()
+	if end == 0 || o.kernel.update() >= end {
+		return
+	}
+	o.CloseWrite() // the client need not wait for the outcome
+	o.kernel.settle(end, func() time.Duration {
+		if hurry() {
+			return ackTimeout
+		}
+		return o.Timeout
+	})
+}
+
+// stopWriting drops what is still to be written if there are marks. It returns the end of the last
+// marked reply that was written, or 0.
+func (o *Output) stopWriting() int64 {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.marks) > 0 && o.writing {
+		o.fail()
+		for o.writing { // the write that is under way fails, and still has to be counted
+			o.mu.Unlock()
+			time.Sleep(time.Millisecond)
+			o.mu.Lock()
+		}
+	}
+	if o.written < len(o.marks) {
+		o.fail() // or the relay could still send them
+	}
+	if o.written == 0 {
+		return 0
+	}
+	return o.marks[o.written-1].end
 }
 
 // Missing ends the watch, and returns the numbers of the replies that have not arrived.
@@ -76,7 +144,7 @@ func (o *Output) Missing() (numbers []uint64) {
 	for _, m := range o.marks {
 		numbers = append(numbers, m.number)
 	}
-	o.marks = nil
+	o.marks, o.written = nil, 0
 	o.some.Store(false)
 	return numbers
 }

@@ -22,3 +22,22 @@ func Linger(conn net.Conn) {
 	conn.SetReadDeadline(time.Now().Add(lingerTime))
 	io.CopyN(io.Discard, conn, lingerBytes)
 }
+
+// CloseWrite ends the stream to the client, with TLS's goodbye if there is one. Call it before
+// Linger, because the count of unacknowledged bytes has to allow for the FIN.
+func (o *Output) CloseWrite() {
+	if secure, ok := o.Conn.(interface{ CloseWrite() error }); ok && o.kernel.secure {
+		secure.CloseWrite()
+	}
+	o.kernel.closeWrite()
+}
+
+// Close closes the connection at once, and leaves marked replies that are on their way to Settle.
+// It skips TLS's goodbye, which waits for the client to read. Any goroutine may call it, also
+// from Config.Abort.
+func (o *Output) Close() {
+	if o.Marked() {
+		o.kernel.keep()
+	}
+	o.kernel.conn.Close()
+}

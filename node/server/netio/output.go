@@ -37,7 +37,10 @@ type Config struct {
 	Timeout time.Duration               // for a client that neither reads nor sends
 	Abort   func()                      // ends the connection
 	Usage   *Usage
-	Unacked func() (int, error) // bytes that the client's kernel has not acknowledged
+	Unacked func() (int, error) // bytes that have not reached the client, if Conn is not a TCP socket
+	// Untracked is called whenever the kernel cannot say what the client has acknowledged. Replies
+	// then count as delivered once they are written. It must not block, and may be nil.
+	Untracked func(error)
 
 	Bytes, Writes *atomic.Uint64 // count what is sent
 	TimedOut      *atomic.Uint64 // counts clients that took nothing for Timeout
@@ -72,7 +75,11 @@ type Output struct {
 }
 
 // NewOutput returns an empty Output.
-func NewOutput(c Config) *Output { return &Output{Config: c, moved: make(chan struct{}, 1)} }
+func NewOutput(c Config) *Output {
+	o := &Output{Config: c, moved: make(chan struct{}, 1)}
+	o.kernel.init(o)
+	return o
+}
 
 // Push adds a message, and returns how many bytes wait. Any goroutine may call it.
 func (o *Output) Push(v resp.Value, d resp.Dialect) int {
@@ -199,6 +206,9 @@ func (o *Output) Flush() error {
 	if len(o.queue) == 0 || o.writing {
 		return nil
 	}
+	if o.written < len(o.marks) {
+		o.kernel.corkIfClosing()
+	}
 	o.writing = true
 	o.sendNow()
 	if o.failed {
@@ -242,9 +252,10 @@ func (o *Output) sendRest() {
 	defer o.mu.Unlock()
 	for len(o.queue) > 0 && !o.failed {
 		b := o.queue[0][o.at:]
+		b = b[:min(len(b), o.writeSize())]
 		o.mu.Unlock()
 		o.Conn.SetWriteDeadline(time.Now().Add(o.Timeout))
-		n, err := o.Conn.Write(b[:min(len(b), maxWrite)])
+		n, err := o.Conn.Write(b)
 		o.mu.Lock()
 		o.took(n)
 		if err != nil && !o.failed {
@@ -268,6 +279,7 @@ func (o *Output) took(n int) {
 	o.Bytes.Add(uint64(n))
 	o.Writes.Add(1)
 	o.sent.Add(int64(n))
+	o.noteWritten()
 	for len(o.queue) > 0 { // it is empty if the client was given up meanwhile
 		b := o.queue[0]
 		left := len(b) - o.at

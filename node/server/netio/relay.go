@@ -27,7 +27,7 @@ func (o *Output) relay(done <-chan struct{}) {
 		select {
 		case <-o.pushed:
 			if o.Flush() != nil {
-				o.Conn.Close()
+				o.Close()
 				return
 			}
 		case <-done:

@@ -270,6 +270,18 @@ public class JedisTour {
     }
   }
 
+  // Jedis closes with a reset, before its kernel has acknowledged the reply. No job may return for that.
+  static void connectionPerPop(HostAndPort node, JedisClientConfig config) throws Exception {
+    int jobs = 100;
+    for (int i = 0; i < jobs; i++) r.lpush(k("jobs"), "job " + i);
+    for (int i = 0; i < jobs; i++) {
+      try (Jedis worker = new Jedis(node, config)) {
+        Check.same("a pop on its own connection", worker.brpop(30, k("jobs")).get(1), "job " + i);
+      }
+    }
+    Check.same("jobs that returned", r.brpop(0.5, k("jobs")), null);
+  }
+
   public static void main(String[] args) {
     Check.tour(() -> {
       JedisClientConfig config = DefaultJedisClientConfig.builder().clientName("tour").timeoutMillis(20000)
@@ -286,7 +298,10 @@ public class JedisTour {
       transactions(args[0]);
       scripts();
       errors();
-      if (args[0].equals("plain")) databases(nodes.iterator().next(), config);
+      if (args[0].equals("plain")) {
+        databases(nodes.iterator().next(), config);
+        connectionPerPop(nodes.iterator().next(), config);
+      }
       pubsub();
       r.close();
       other.close();

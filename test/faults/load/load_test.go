@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"syscall"
 	"testing"
 	"time"
 
@@ -106,7 +105,7 @@ func TestVanish(t *testing.T) {
 		t.Errorf("got %q, %v", got, err)
 	}
 	here.Close()
-	if _, err := there.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
+	if _, err := there.Read(make([]byte, 1)); err != io.EOF {
 		t.Errorf("the other side sees %v", err)
 	}
 }

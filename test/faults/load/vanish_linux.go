@@ -8,10 +8,10 @@ import (
 )
 
 // Vanish makes a connection end as if its machine did: nothing more arrives, not even in the kernel. What had arrived can
-// be read, and then the connection is to be closed, which resets it.
+// be read, and then the connection is to be closed. Read all of it first: a close with unread input sends a reset, which
+// hides from the server whether its last reply arrived.
 func Vanish(conn net.Conn) {
 	tcp := conn.(*net.TCPConn)
-	tcp.SetLinger(0)
 	raw, err := tcp.SyscallConn()
 	if err == nil {
 		// The kernel drops packets with a lower TTL, and none is sent with the highest. A socket

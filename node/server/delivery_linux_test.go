@@ -1,0 +1,405 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/faults/load"
+	"github.com/trivetdb/trivet/test/random"
+)
+
+// A popRequest takes a and b, or only a, from a key that holds a b c.
+type popRequest struct {
+	lines []string // the commands, with $key for the key
+	left  string
+}
+
+var popRequests = []popRequest{
+	{[]string{"LPOP $key"}, "b c"},
+	{[]string{"BLPOP $key 0"}, "b c"},
+	{[]string{"BZPOPMIN $key 0"}, "b c"},
+	{[]string{"LPOP $key", "LPOP $key"}, "c"},
+	{[]string{"MULTI", "LPOP $key", "LPOP $key", "EXEC"}, "c"},
+	{[]string{`EVAL "return redis.call('LPOP', KEYS[1], 2)" 1 $key`}, "c"},
+}
+
+// A taking is a worker that is about to send a request for a key of its own.
+type taking struct {
+	*worker
+	popRequest
+	key string
+}
+
+func (w *workplace) prepare(r popRequest) taking {
+	k := taking{worker: w.connect(), popRequest: r}
+	if k.key = fmt.Sprint("jobs", k.session.id); strings.Contains(r.lines[0], "ZPOP") {
+		w.admin.ask("ZADD "+k.key+" 1 a 2 b 3 c", ":3\r\n")
+	} else {
+		w.admin.ask("RPUSH "+k.key+" a b c", ":3\r\n")
+	}
+	return k
+}
+
+func (k taking) request() {
+	k.send(strings.ReplaceAll(strings.Join(k.lines, "\r\n"), "$key", k.key) + "\r\n")
+}
+
+func (k taking) readReplies() {
+	for range k.lines {
+		if v := k.next(); v.IsError() || nullOf(v) {
+			k.t.Fatalf("%q: %v", k.lines, v)
+		}
+	}
+}
+
+func (w *workplace) expectLeft(k taking, how, want string) {
+	w.t.Helper()
+	w.awaitOutcome(k.worker)
+	if got := w.elements(k.key); got != want {
+		w.t.Errorf("%q, %s: the key holds %q, want %q", k.lines, how, got, want)
+	}
+}
+
+// A hangUp is a way in which a client ends its connection. Prepare returns the function that does it.
+type hangUp struct {
+	name    string
+	resets  bool
+	prepare func(*worker) func()
+}
+
+var hangUps = []hangUp{
+	{"close", false, func(k *worker) func() { return func() { k.Close() } }},
+	{"reset", true, func(k *worker) func() { return k.reset }},
+	{"SIGKILL", false, (*worker).moveToProcess},
+	{"SIGKILL with SO_LINGER 0", true, func(k *worker) func() { k.noLinger(); return k.moveToProcess() }},
+}
+
+func (k *worker) noLinger() {
+	if tcp, ok := k.socket.(*net.TCPConn); ok {
+		tcp.SetLinger(0)
+	}
+}
+
+func (k *worker) reset() {
+	k.noLinger()
+	k.socket.Close()
+}
+
+// moveToProcess shares the socket with a new process. The function that it returns leaves the
+// socket to that process, and kills it.
+func (k *worker) moveToProcess() func() {
+	sleep, err := exec.LookPath("sleep")
+	must(k.t, err)
+	var pid int
+	control(k.t, k.socket, func(fd int) (err error) {
+		pid, err = syscall.ForkExec(sleep, []string{"sleep", "600"}, &syscall.ProcAttr{Files: []uintptr{uintptr(fd)}})
+		return err
+	})
+	kill := sync.OnceFunc(func() {
+		k.socket.Close()
+		syscall.Kill(pid, syscall.SIGKILL)
+		syscall.Wait4(pid, nil, 0, nil)
+	})
+	k.t.Cleanup(kill)
+	return kill
+}
+
+func (w *workplace) clientKill(k *worker) {
+	w.admin.ask(fmt.Sprint("CLIENT KILL ID ", k.session.id), ":1\r\n")
+}
+
+// holdWrites keeps every write from being applied until release is called.
+func (w *workplace) holdWrites() (release func()) {
+	hold := make(chan struct{})
+	w.node.set(func() { w.node.hold = hold })
+	release = sync.OnceFunc(func() { close(hold) })
+	w.t.Cleanup(release)
+	return release
+}
+
+// awaitWrite waits until a session has taken up the last command of its request.
+func (k taking) awaitWrite() {
+	name, _, _ := strings.Cut(k.lines[len(k.lines)-1], " ")
+	eventually(k.t, "a session that is busy with "+name, func() bool { return k.session.gauges.last.Load().Name == name })
+}
+
+// A reply that its client has read is delivered, however the connection ends and although the
+// client's kernel has not acknowledged it yet.
+func TestReadRepliesStayDelivered(t *testing.T) {
+	t.Parallel()
+	onPaths(t, allPaths, Options{}, func(t *testing.T, w *workplace) {
+		ends := append([]hangUp{
+			{name: "half-close", prepare: func(k *worker) func() { return func() { k.socket.CloseWrite() } }},
+			{name: "CLIENT KILL", prepare: func(k *worker) func() { return func() { w.clientKill(k) } }},
+			{name: "CLIENT KILL and reset", prepare: func(k *worker) func() { return func() { w.clientKill(k); k.reset() } }},
+		}, hangUps...)
+		for _, end := range ends {
+			for _, r := range popRequests {
+				k := w.prepare(r)
+				hangUp := end.prepare(k.worker)
+				k.request()
+				k.readReplies()
+				hangUp()
+				defer w.expectLeft(k, end.name, r.left)
+			}
+		}
+	})
+}
+
+// A client that half-closes after its request still reads the reply, and may then reset.
+func TestHalfClosedClientGetsItsReply(t *testing.T) {
+	t.Parallel()
+	onPaths(t, allPaths, Options{}, func(t *testing.T, w *workplace) {
+		for _, end := range hangUps[:2] {
+			for _, r := range popRequests {
+				k := w.prepare(r)
+				release := w.holdWrites()
+				k.request()
+				k.awaitWrite()
+				must(t, k.socket.CloseWrite())
+				k.awaitHangUp()
+				release()
+				k.readReplies()
+				end.prepare(k.worker)()
+				defer w.expectLeft(k, "half-close and "+end.name, r.left)
+			}
+		}
+	})
+}
+
+// A client that times out and ends its connection before the reply is sent never gets it.
+func TestRepliesToGoneClientsReturn(t *testing.T) {
+	t.Parallel()
+	onPaths(t, allPaths, Options{}, func(t *testing.T, w *workplace) {
+		for _, end := range hangUps {
+			for _, r := range popRequests {
+				k := w.prepare(r)
+				hangUp := end.prepare(k.worker)
+				release := w.holdWrites()
+				k.request()
+				k.awaitWrite()
+				hangUp()
+				k.awaitHangUp()
+				release()
+				want := "a b c"
+				if w.path.proxy && !end.resets {
+					want = r.left // the proxy takes the reply, as it would for a half-closed client
+				}
+				defer w.expectLeft(k, end.name, want)
+			}
+		}
+	})
+}
+
+// A worker that waits is served by a push, and resets its connection at once.
+func TestWokenWorkerResets(t *testing.T) {
+	t.Parallel()
+	onPaths(t, allPaths, Options{}, func(t *testing.T, w *workplace) {
+		k := w.connect()
+		k.send("BRPOP jobs 0\r\n")
+		eventually(t, "a waiting worker", func() (waits bool) {
+			w.node.set(func() { waits = len(w.node.queue) > 0 })
+			return waits
+		})
+		w.admin.send("LPUSH jobs a\r\n")
+		k.expect("*2\r\n$4\r\njobs\r\n$1\r\na\r\n")
+		k.reset()
+		w.admin.expect(":1\r\n")
+		if w.awaitOutcome(k); w.elements("jobs") != "" {
+			t.Error("the job is in the list again")
+		}
+	})
+}
+
+// Jedis closes with a reset. With a connection for each pop it takes each job once.
+func TestConnectionPerPop(t *testing.T) {
+	t.Parallel()
+	w := newWorkplace(t, path{}, Options{})
+	jobs := random.Size(20, 2000)
+	for i := range jobs {
+		w.admin.value(fmt.Sprint("LPUSH jobs ", i))
+	}
+	var workers []*worker
+	for i := range jobs {
+		k := w.connect()
+		if v := k.value("RPOP jobs"); v.Str != fmt.Sprint(i) {
+			t.Fatalf("pop %d gave %v", i, v)
+		}
+		k.reset()
+		workers = append(workers, k)
+	}
+	if w.awaitOutcome(workers...); w.elements("jobs") != "" {
+		t.Errorf("left: %s", w.elements("jobs"))
+	}
+}
+
+// A reply that waits in the client's kernel can be read after the server has closed the connection.
+func TestIdleTimeoutKeepsRepliesDelivered(t *testing.T) {
+	t.Parallel()
+	var checks []func()
+	for _, p := range allPaths {
+		w := newWorkplace(t, p, Options{})
+		k := w.prepare(popRequests[0])
+		w.admin.ask("CONFIG SET timeout 1", "+OK\r\n")
+		k.request()
+		checks = append(checks, func() {
+			w.awaitOutcome(k.worker)
+			k.readReplies()
+			w.admin = dial(t, w.redis)
+			w.expectLeft(k, p.name, k.left)
+		})
+	}
+	for _, check := range checks {
+		check()
+	}
+}
+
+// The server ends a connection in the middle of a long pipeline, which its client does not read
+// until later. Each job is then either with the client or in the list.
+func TestStalledPipelineIsSplitExactly(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*workplace, *worker){
+		"CLIENT KILL":   (*workplace).clientKill,
+		"write timeout": func(*workplace, *worker) {},
+		"deleted user":  func(w *workplace, _ *worker) { w.admin.ask("ACL DELUSER ann", ":1\r\n") },
+		"shutdown out of time": func(w *workplace, _ *worker) {
+			ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
+			defer cancel()
+			w.Shutdown(ctx)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			opts := Options{}
+			if name == "write timeout" {
+				opts.WriteTimeout = time.Second
+			}
+			var all sync.WaitGroup
+			for _, p := range allPaths { // they spend their time waiting, so they do not queue for -parallel
+				all.Go(func() { t.Run(p.name, func(t *testing.T) { stallPipeline(t, newWorkplace(t, p, opts), end) }) })
+			}
+			all.Wait()
+		})
+	}
+}
+
+func stallPipeline(t *testing.T, w *workplace, end func(*workplace, *worker)) {
+	const jobs = 1000
+	job := func(i int) string { return fmt.Sprintf("%01000d", i) }
+	push := []string{"RPUSH", "jobs"}
+	for i := range jobs {
+		push = append(push, job(i))
+	}
+	w.admin.send(string(resp.Strs(push...).Append(nil, resp.RESP2)))
+	w.admin.next()
+	w.admin.ask("ACL SETUSER ann on nopass ~* +@all", "+OK\r\n")
+	k := w.connect()
+	k.ask("AUTH ann x", "+OK\r\n")
+	control(t, k.session.conn, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, 100<<10) })
+	length := func() int { // without a connection, since the server may have stopped
+		v, err := w.node.Read(t.Context(), fsm.Request{Command: fsm.Lookup("LLEN"), Args: [][]byte{nil, []byte("jobs")}}, false)
+		must(t, err)
+		return int(v.Int)
+	}
+	k.send(strings.Repeat("LPOP jobs\r\n", jobs))
+	eventually(t, "all jobs are popped", func() bool { return length() == 0 })
+	end(w, k)
+	if w.path.proxy { // it may have taken everything, and then nothing times out
+		k.socket.CloseWrite()
+	}
+	w.awaitOutcome(k)
+	got := 0
+	for v, err := readValue(k.r); err == nil; v, err = readValue(k.r) {
+		if v.Str != job(got) {
+			t.Fatalf("reply %d is %.20v", got, v)
+		}
+		got++
+	}
+	if left := length(); got+left != jobs || left == 0 && !w.path.proxy {
+		t.Errorf("of %d jobs the client has %d, and the list %d", jobs, got, left)
+	}
+}
+
+// Replies that the network drops return, whichever side ends the connection.
+func TestDroppedRepliesReturn(t *testing.T) {
+	t.Parallel()
+	onPaths(t, directPaths, Options{WriteTimeout: 2 * time.Second}, func(t *testing.T, w *workplace) {
+		for name, end := range map[string]func(*worker){
+			"close":       func(k *worker) { k.Close() },
+			"CLIENT KILL": w.clientKill,
+			"silence":     func(*worker) {},
+			"reset after a retransmission": func(k *worker) {
+				eventually(t, "a retransmission timeout", func() (missed bool) {
+					control(t, k.session.conn, func(fd int) error {
+						info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+						missed = err == nil && info.Retransmits > 0
+						return err
+					})
+					return missed
+				})
+				k.reset()
+			},
+		} {
+			k := w.prepare(popRequests[0])
+			load.Vanish(k.socket)
+			k.request()
+			eventually(t, "the pop", func() bool { return w.elements(k.key) == k.left })
+			end(k.worker)
+			defer w.expectLeft(k, name, "a b c")
+		}
+	})
+}
+
+// An opaqueConn is a TCP connection on which every ioctl fails, as SIOCOUTQ does under gVisor.
+type opaqueConn struct {
+	*net.TCPConn
+	null *os.File
+}
+
+func (c opaqueConn) SyscallConn() (syscall.RawConn, error) { return c.null.SyscallConn() }
+
+type opaqueListener struct {
+	net.Listener
+	null *os.File
+}
+
+func (l opaqueListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return opaqueConn{conn.(*net.TCPConn), l.null}, nil
+}
+
+func TestKernelThatCannotTell(t *testing.T) {
+	t.Parallel()
+	null, err := os.Open(os.DevNull)
+	must(t, err)
+	t.Cleanup(func() { null.Close() })
+	var log strings.Builder // the handler serializes its writes, and they are over when it is read
+	opaque := path{tls: true, wrap: func(l net.Listener) net.Listener { return opaqueListener{l, null} }}
+	w := newWorkplace(t, opaque, Options{Log: slog.New(slog.NewTextHandler(&log, nil))})
+	for _, r := range popRequests {
+		k := w.prepare(r)
+		k.request()
+		k.readReplies()
+		k.Close()
+		w.expectLeft(k, "close", r.left)
+	}
+	if n := strings.Count(log.String(), "does not report which replies"); n != 1 {
+		t.Errorf("%d warnings in %q", n, log.String())
+	}
+}
