@@ -129,6 +129,13 @@ func TestReturns(t *testing.T) {
 			own.Start()
 		}
 		for _, worker := range workers {
+			// The worker's own FIN can be stuck behind the retransmissions of its request.
+			if end == "connection" {
+				kill := other.ClientKillByFilter(t.Context(), "ADDR", worker.LocalAddr().String(), "LADDR", own.Redis)
+				if kill.Val() != 1 {
+					t.Fatal(kill)
+				}
+			}
 			worker.Close()
 		}
 		for i, deadline := 0, time.Now().Add(time.Minute); i < len(undelivered); {
