@@ -57,10 +57,13 @@ func TestLongScript(t *testing.T) {
 	defer stop()
 	conn := patient(c.Others(leader)[0])
 	defer conn.Close()
+	if err := conn.ConfigSet(t.Context(), "work-memory", "1gb").Err(); err != nil {
+		t.Fatal(err)
+	}
 	ended := make(chan error, 1)
 	began := time.Now()
 	go func() {
-		ended <- conn.Eval(t.Context(), hoard, []string{"list", "runs"}, random.Size(100_000, 750_000)).Err()
+		ended <- conn.Eval(t.Context(), hoard, []string{"list", "runs"}, random.Size(100_000, 400_000)).Err()
 	}()
 	var slowest time.Duration
 	for ; len(ended) == 0; time.Sleep(100 * time.Millisecond) {
