@@ -52,7 +52,7 @@ func TestDiskHangs(t *testing.T) {
 		leader.machine.FreezeDisk(time.Hour)
 		began := time.Now()
 		go leader.client().Set(t.Context(), "k", "w", 0) // its sync does not end
-		leader.unready(t, "the disk has not stored")
+		leader.unready(t, "a disk write has been hanging")
 		other.must("SET", "k", "x")
 		took(t, "the next write", began, consensus.DiskTimeout, consensus.DiskTimeout+2*time.Second)
 		leader.renewed(t, func() { leader.machine.FreezeDisk(0) })
@@ -112,7 +112,7 @@ func TestNoProgress(t *testing.T) {
 		stuck := c.others(leader)[0]
 		stuck.machine.FreezeDisk(time.Hour)
 		leader.must("SET", "k", "v")
-		stuck.unready(t, "the disk has not stored")
+		stuck.unready(t, "a disk write has been hanging")
 		if why := stuck.renewed(t, func() { stuck.machine.FreezeDisk(0) }); !strings.Contains(why.Error(), "nothing was applied for") {
 			t.Errorf("restarted for: %v", why)
 		}

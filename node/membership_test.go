@@ -186,7 +186,7 @@ func TestReady(t *testing.T) {
 			})
 			until(t, which+" does not know its lag", func() bool {
 				_, body := cut.ready()
-				return strings.Contains(body, "[-]replayed the leader has not said how far it is\n")
+				return strings.Contains(body, "[-]replayed the leader has not reported its position\n")
 			})
 			until(t, "the others ready", func() bool {
 				return ready(c.others(cut)[0]) && ready(c.others(cut)[1])

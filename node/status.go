@@ -211,7 +211,7 @@ func (r *reporter) conditions() []web.Condition {
 	entries, known := r.health.Lag()
 	lag := fmt.Sprintf("%d entries behind, limit %d", entries, health.MaxLag)
 	if !known {
-		lag = "the leader has not said how far it is"
+		lag = "the leader has not reported its position"
 	} else if entries <= health.MaxLag && !r.replica.Current() {
 		lag = "the node is replaying its log"
 	}

@@ -131,10 +131,10 @@ func TestRestarts(t *testing.T) {
 		"in a long entry":         {facts{lag: 5, applying: true}, "", ""},
 		"stalled, disk full":      {facts{lag: 5, full: true, fault: broken}, "nothing was applied for", ""},
 		"log fails":               {facts{fault: broken}, "the log cannot be stored", "I/O error"},
-		"proposals refused":       {facts{leads: true, refused: true}, "raft refuses", "raft has refused"},
+		"proposals refused":       {facts{leads: true, refused: true}, "rejecting proposals", "rejecting proposals"},
 		"refused while replaying": {facts{leads: true, refused: true, applying: true}, "", ""},
 		"refused on follower":     {facts{refused: true}, "", ""},
-		"follower's disk hung":    {facts{busy: time.Minute}, "the disk has not stored", ""},
+		"follower's disk hung":    {facts{busy: time.Minute}, "a disk write has been hanging", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			monitored(t, c.facts, func(t *testing.T, n *fakeNode) {

@@ -89,7 +89,7 @@ func (m *Monitor) restartIfStuck() {
 		entries, _ := m.Lag()
 		m.cfg.Restart(fmt.Errorf("nothing was applied for %v, although the leader is %d entries ahead", t.stalled.Round(time.Second), entries))
 	case t.refused >= restartTimeout:
-		m.cfg.Restart(fmt.Errorf("raft has refused for %v what it was given to propose", t.refused.Round(time.Second)))
+		m.cfg.Restart(fmt.Errorf("raft has been rejecting proposals for %v", t.refused.Round(time.Second)))
 	case t.failing >= restartTimeout:
 		m.cfg.Restart(fmt.Errorf("the log could not be stored for %v: %w", t.failing.Round(time.Second), m.cfg.Store.Fault()))
 	}
@@ -102,9 +102,9 @@ func (m *Monitor) Problem() string {
 	}
 	switch busy, t := m.cfg.Store.Busy(), m.watchdog.troubles(); {
 	case busy >= hangTimeout:
-		return fmt.Sprintf("the disk has not stored for %v what it was given", busy.Round(time.Second))
+		return fmt.Sprintf("a disk write has been hanging for %v", busy.Round(time.Second))
 	case t.refused >= hangTimeout:
-		return fmt.Sprintf("raft refuses for %v what it is given to propose", t.refused.Round(time.Second))
+		return fmt.Sprintf("raft has been rejecting proposals for %v", t.refused.Round(time.Second))
 	case t.stalled >= stallTimeout:
 		return fmt.Sprintf("nothing was applied for %v, although the leader is ahead", t.stalled.Round(time.Second))
 	}

@@ -188,7 +188,7 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 }
 
 // errCrashLoop is the error for an entry that has ended the process twice.
-var errCrashLoop = errors.New("this process has ended twice while it applied this entry, and does not try again")
+var errCrashLoop = errors.New("this process has crashed twice while applying this entry, and will not try again")
 
 // execute applies an entry, or skips it.
 func (m *machine) execute(index uint64, data []byte, e fsm.Entry) ([]fsm.Result, error) {
@@ -203,8 +203,8 @@ func (m *machine) execute(index uint64, data []byte, e fsm.Entry) ([]fsm.Result,
 			"and all nodes die there, give them more memory, or start ALL of them with --skip-entry", "index", index, "commands", m.names(e))
 	}
 	if !m.inProgress.Begin(index) {
-		return nil, fmt.Errorf("%w; its commands are %s. Every node that applies it will end so. Start ALL nodes of the cluster with --skip-entry %d: "+
-			"they leave it out, its clients get an error, and nothing else is lost", errCrashLoop, m.names(e), index)
+		return nil, fmt.Errorf("%w; its commands are %s. It will crash every node that applies it. Start ALL nodes of the cluster with --skip-entry %d: "+
+			"they skip it, its clients get an error, and nothing else is lost", errCrashLoop, m.names(e), index)
 	}
 	results, err := m.run(index, data, e)
 	m.inProgress.End(index)
