@@ -279,7 +279,7 @@ func lrem(tx *Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	d, _ = change[*value.List](tx, args[1], kindList)
-	removed := d.RemoveEqual(s, found.First, found.Count, n < 0)
+	removed := d.RemoveEqualFrom(s, found.First, found.Count, n < 0)
 	tx.notify(notifyList, "lrem", args[1])
 	tx.dropEmpty(args[1])
 	return resp.Int(int64(removed))

@@ -270,7 +270,7 @@ func simpleLRem(tx *Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 		found := findToRemove(tx, d, s, 1, false)
 		if ok = found.Count > 0; ok {
 			d, _ = change[*value.List](tx, args[1], kindList)
-			d.RemoveEqual(s, found.First, 1, false)
+			d.RemoveEqualFrom(s, found.First, 1, false)
 			tx.notify(notifyList, "lrem", args[1])
 		}
 	}

@@ -344,10 +344,18 @@ func (l *List) split(p, c, at int) (int, int, int) {
 	return p, c, at
 }
 
-// RemoveEqual removes up to limit elements that equal s, and returns how many. It starts at
-// index from, which must be that of the first such element from the front or from the back.
-// Chunks without such an element stay shared.
-func (l *List) RemoveEqual(s string, from, limit int, back bool) int {
+// RemoveEqual removes up to limit elements that equal s, from the front or from the back, and
+// returns how many. Chunks without such an element stay shared.
+func (l *List) RemoveEqual(s string, limit int, back bool) int {
+	first := l.Search(s, 1, back, func(int) {})
+	if first.Count == 0 || limit <= 0 {
+		return 0
+	}
+	return l.RemoveEqualFrom(s, first.First, limit, back)
+}
+
+// RemoveEqualFrom is RemoveEqual for a caller that knows the index of the first such element.
+func (l *List) RemoveEqualFrom(s string, from, limit int, back bool) int {
 	n := 0
 	p, c, _ := l.locate(from)
 	for {

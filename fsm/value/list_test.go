@@ -78,7 +78,7 @@ func changeList(g *rand.Rand, l *List, model []string, grow bool) []string {
 func removeEqual(g *rand.Rand, l *List, model []string, s string, back bool) []string {
 	limit := 1 + g.IntN(len(model)/10+2)
 	if m := l.Search(s, limit, back, func(int) {}); m.Count > 0 {
-		l.RemoveEqual(s, m.First, m.Count, back)
+		l.RemoveEqualFrom(s, m.First, m.Count, back)
 	}
 	drop := func(v string) bool {
 		if v != s || limit == 0 {
@@ -156,7 +156,7 @@ func TestListStaysDense(t *testing.T) {
 	}
 	for i := 1; i < 100; i++ {
 		s, back := fmt.Sprint(i), i%2 == 0
-		l.RemoveEqual(s, l.Search(s, 1, back, func(int) {}).First, l.n, back)
+		l.RemoveEqual(s, l.n, back)
 	}
 	chunks := 0
 	for _, pg := range l.pages {

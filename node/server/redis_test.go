@@ -315,12 +315,7 @@ lmove list list left right
 blmove list list left right 1
 brpop list 1
 multi
-get big
 set a 1
-exec
-multi
-get big
-lpop list
 exec
 multi
 set a
@@ -335,9 +330,6 @@ eval "#!lua\nreturn 1" 0
 eval "#!lua flags=no-writes\nreturn redis.call('get', 'big')" 0
 eval "#!lua flags=allow-oom\nreturn redis.call('set', 'b', '1')" 0
 eval_ro "return redis.call('get', 'big')" 0
-multi
-eval 'return redis.call("set", "c", "1")' 0
-exec
 expire big 100
 persist big
 publish a b
@@ -346,9 +338,31 @@ config set maxmemory 0
 set a 1
 `), "\n")
 
+// Redis 7.0 refuses every command in a transaction then. trivet follows Redis 8.
+var fullAsRedis8 = strings.Split(strings.TrimSpace(`
+config set maxmemory 1
+multi
+get a
+set a 1
+exec
+multi
+get a
+lpop list
+exec
+multi
+eval 'return redis.call("set", "c", "1")' 0
+exec
+`), "\n")
+
 func TestFullAgreesWithRedis(t *testing.T) {
 	real, ours := realRedis(t), dial(t, start(t, Options{}).redis)
-	for _, line := range fullAsRedis {
+	lines := fullAsRedis
+	if strings.Contains(real.value("info server").Str, "redis_version:7.") {
+		t.Log("transactions that add no data are compared only with Redis 8")
+	} else {
+		lines = append(lines, fullAsRedis8...)
+	}
+	for _, line := range lines {
 		want, got := real.value(line), ours.value(line)
 		if a, b := got.Append(nil, resp.Canonical), want.Append(nil, resp.Canonical); !bytes.Equal(a, b) {
 			t.Errorf("%s: %q, in Redis %q", line, a, b)
