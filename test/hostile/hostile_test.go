@@ -303,6 +303,22 @@ func (s *scene) clean() {
 	}
 	s.must("FLUSHALL")
 	s.must("SCRIPT", "FLUSH")
+	if !s.input.data {
+		return
+	}
+	if err := s.serves(time.Minute); err != nil {
+		s.t.Fatal(err)
+	}
+	for _, n := range s.Nodes { // or each later restart would apply the input again
+		c, err := s.connect(n)
+		if err == nil {
+			_, err = c.do(time.Minute, "SAVE")
+			c.Close()
+		}
+		if err != nil {
+			s.t.Fatal(err)
+		}
+	}
 }
 
 // errUndone is what an input leaves behind that must have had no effect.
