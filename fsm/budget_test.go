@@ -118,8 +118,8 @@ func init() {
 // A request that has earned all steps still cannot hold more than work-memory, wherever it puts it.
 // The test is not parallel, since it looks at the heap.
 func TestWorkMemory(t *testing.T) {
+	limit := random.Size(24, 64) << 20
 	const (
-		limit = 64 << 20
 		// A script begins by earning its steps.
 		start = "redis.call('LRANGE', 'backlog', 0, -1) local t, n = {}, 0 " +
 			"local function fresh() n = n + 1 return string.rep('x', 1e6) .. n end "
@@ -157,6 +157,12 @@ func TestWorkMemory(t *testing.T) {
 		"replies":                      "t[i] = redis.call('DUMP', 'backlog')",
 		"its own reply":                "local u = {} for j = 1, 1e5 do t[j] = u u[j] = 1 end do return t end",
 		"new keys":                     "redis.call('SET', 'k' .. i, 1)",
+		"sorted set members":           "redis.call('ZADD', 'k', i, i)",
+		"fields":                       "redis.call('HSET', 'k', i, 1)",
+		"fields that expire":           "redis.call('HSETEX', 'k', 'EX', 99, 'FIELDS', 1, i, 1)",
+		"delayed jobs":                 "redis.call('QUEUE', 'ADD', 'k', i, 'DELAY', 9999, 'ID', i)",
+		"streams":                      "redis.call('XADD', i, '*', 'a', 1)",
+		"consumer groups":              "redis.call('XGROUP', 'CREATE', 'k', i, 0, 'MKSTREAM')",
 		"replaced values":              "redis.call('LSET', 'backlog', i, fresh())",
 		"values that it has deleted":   "redis.call('SET', 'k', fresh()) redis.call('DEL', 'k')",
 		"results that it has stored":   "redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k')",
@@ -165,7 +171,7 @@ func TestWorkMemory(t *testing.T) {
 		"the work of a single command": "local gets = {} for j = 1, 2000, 2 do gets[j], gets[j + 1] = 'GET', '#' end redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k', unpack(gets))",
 	} {
 		v, held := run("for i = 1, 1e9 do " + body + " end")
-		if !strings.Contains(v.Str, "64 MB of memory that the setting work-memory") || !AtLimit(v) || held > limit*3/2 {
+		if !strings.Contains(v.Str, strconv.Itoa(limit>>20)+" MB of memory that the setting work-memory") || !AtLimit(v) || held > limit+12<<20 {
 			t.Errorf("%s: it held %d MB: %.200s", name, held>>20, v.Str)
 		}
 	}
@@ -179,7 +185,7 @@ func TestWorkMemory(t *testing.T) {
 		"unpacked structs":  "t[i] = struct.unpack('c2', fresh())",
 		"parts of an error": "t[i] = redis.error_reply('a b\\0' .. fresh())",
 	} {
-		if v, held := run("for i = 1, 80 do " + body + " end"); v.IsError() || held > limit/2 {
+		if v, held := run("for i = 1, 40 do " + body + " end"); v.IsError() || held > limit/2 {
 			t.Errorf("%s: it held %d MB: %.200s", name, held>>20, v.Str)
 		}
 	}

@@ -1,7 +1,5 @@
 package fsm
 
-import "github.com/trivetdb/trivet/fsm/value"
-
 // A Flow says how a command changed the length of a list, sorted set or stream, in any of
 // which libraries keep jobs. Flows are for statistics: they are not replicated.
 type Flow struct {
@@ -28,19 +26,10 @@ func (s *State) TakeFlows() []Flow {
 	return flows
 }
 
-// queueLength returns the number of elements of a list, sorted set or stream, else 0.
-func (o *object) queueLength() int {
-	switch o.kind {
-	case kindList, kindZSet, kindStream:
-		return o.val().(value.Container).Size()
-	}
-	return 0
-}
-
 // flow records how an object changed that was just measured.
 func (s *State) flow(u *dirtyItem) {
-	length := u.o.queueLength()
-	if length == u.length || len(s.flows) == maxFlows {
+	length := u.o.length()
+	if kind := u.o.kind; kind == kindHash || kind == kindSet || length == u.length || len(s.flows) == maxFlows {
 		return
 	}
 	for db := range s.dbs {

@@ -115,6 +115,7 @@ func (k *keyspace) put(s *State, key []byte, o *object) (kept *object, added boo
 		k.bytes += size
 		s.allocated += size
 	} else {
+		s.allocated += containerBytes
 		s.markDirty(k, kept, 0) // the caller may fill it now
 	}
 	k.enter(kept)

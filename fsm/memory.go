@@ -28,13 +28,21 @@ func (o *object) bytes() int {
 	return o.val().(value.Container).Bytes()
 }
 
+// length returns the number of elements of a container, else 0.
+func (o *object) length() int {
+	if o.kind < kindList {
+		return 0
+	}
+	return o.val().(value.Container).Size()
+}
+
 // A dirtyItem is an object that the running command has changed. Its keyspace still counts
 // it with its old size.
 type dirtyItem struct {
 	in     *keyspace
 	o      *object
 	before int
-	length int // before
+	length int // before: the elements of any container
 }
 
 // markDirty has o measured after the command; k counts it with the size before. The command
@@ -44,7 +52,7 @@ func (s *State) markDirty(k *keyspace, o *object, before int) {
 	o.dirty = true
 	length := 0
 	if before > 0 {
-		length = o.queueLength()
+		length = o.length()
 	}
 	s.dirty = append(s.dirty, dirtyItem{k, o, before, length})
 }
@@ -58,7 +66,9 @@ func (s *State) accountDirty() {
 		u.in.retime(u.o)
 		grown := u.o.bytes() - u.before
 		u.in.bytes += grown
-		s.allocated += max(grown, 0)
+		if grown > 0 {
+			s.allocated += grown + structureBytes(u.o, u.o.length()-u.length, grown)
+		}
 		u.o.dirty = false
 		if s.flowing {
 			s.flow(&u)

@@ -27,11 +27,12 @@ const (
 	// leastMemory is what it may hold on a node that has no memory to spare.
 	leastMemory = 64 << 20
 
-	undoBytes    = 96        // of a change in the undo log, with the spare room of the log
-	copyBytes    = 256       // of the copy of a value that changes, besides its elements
-	copiedBytes  = 40        // of an element of a small hash or set in that copy
-	clearBytes   = 256 << 10 // of a cleared database's shards, which the undo log keeps
-	messageBytes = 96        // of a published message, besides its strings
+	undoBytes      = 96        // of a change in the undo log, with the spare room of the log
+	copyBytes      = 256       // of the copy of a value that changes, besides its elements
+	copiedBytes    = 40        // of an element of a small hash or set in that copy
+	clearBytes     = 256 << 10 // of a cleared database's shards, which the undo log keeps
+	containerBytes = 192       // of an empty container
+	messageBytes   = 96        // of a published message, besides its strings
 	// scriptBytesPerStep is the most that a script allocates for a step, garbage included.
 	scriptBytesPerStep = 4
 	// measureSteps is the steps of visiting one of a script's values.
@@ -171,10 +172,40 @@ func copySize(o *object) int {
 	return n
 }
 
+// structureBytes returns the memory that a container has taken beyond the bytes by which it has
+// grown, with so many more elements. The size that maxmemory counts is too low for small elements.
+func structureBytes(o *object, added, grown int) int {
+	const (
+		inDict     = 64
+		inTree     = 80  // of a sorted set, with its dictionary
+		withExpiry = 160 // of a field in a hash whose fields expire
+		ofProducer = 400 // of a message that IDMP remembers
+		ofGroups   = 6   // for each byte of consumer groups and their pending entries
+	)
+	added = max(added, 0)
+	switch c := o.val().(type) {
+	case *value.Hash, *value.Set:
+		return added * inDict
+	case *value.SortedSet:
+		return added * inTree
+	case *value.ExpiringHash:
+		return max(added, 1) * withExpiry
+	case *value.Stream:
+		if added == 0 {
+			return grown * ofGroups
+		}
+		if c.Producers.Has() {
+			return added * ofProducer
+		}
+		return added * inDict
+	}
+	return 0
+}
+
 // noteMoved takes back what put has counted for a value that has only changed its key.
 func (s *State) noteMoved(o *object) {
 	if o.kind != kindClassic { // to measure one is to encode it
-		s.allocated -= o.bytes()
+		s.allocated -= o.bytes() + structureBytes(o, o.length(), o.bytes())
 	}
 }
 
