@@ -3,7 +3,6 @@ package replica
 import (
 	"cmp"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -25,7 +24,7 @@ type writeQueue struct {
 	nonEmpty chan struct{} // there is a write
 	complete chan struct{} // linger need not wait any more
 
-	mu         sync.Mutex // guards what follows
+	mu         task.HotMutex // guards what follows; held while waiting for the dispatcher, which waits for a long entry
 	writes     []*write
 	piggybacks []*write // these do not begin a batch until they are due
 	due        bool
