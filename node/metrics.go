@@ -123,7 +123,7 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, spa
 	gauge("trivet_members", "Members of the cluster.", func() float64 { return float64(len(n.group.Members())) })
 	counter("trivet_leader_changes_total", "Leader changes seen since startup.", n.group.Leaders().Changes)
 	counter("trivet_entries_applied_total", "Log entries applied.", func() uint64 { return n.replica.Counters().Entries })
-	counter("trivet_commands_ended_total", "Commands and transactions, from any node, aborted at the work or reply limit.",
+	counter("trivet_commands_ended_total", "Commands and transactions, from any node, aborted at the work, memory or reply limit.",
 		func() uint64 { return n.replica.Summary().Overruns })
 	gauge("trivet_level", "Cluster level, which gates new replicated behavior.", func() float64 { return float64(n.replica.Level()) })
 	gauge("trivet_newest_level", "Highest level that this node advertises.", func() float64 { return float64(n.membership.ClaimedLevel()) })
