@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"github.com/trivetdb/trivet/fsm"
 )
 
 // ClaimedLevel is the highest level that this node claims to know. The operator may hold it down,
@@ -42,6 +44,9 @@ func (m *Membership) raiseLevel(ctx context.Context) {
 	defer m.admitting.Unlock()
 	if !slices.Equal(members, m.cfg.Group.Members()) { // a node was added meanwhile, at the old level
 		return
+	}
+	if next >= fsm.LevelBacklog { // so that the first request at that level has its limit
+		m.proposeMemory(ctx)
 	}
 	if _, err := m.cfg.Replica.Do(ctx, "TX|LEVEL", strconv.FormatUint(next, 10)); err != nil {
 		m.cfg.Log.Warn("cannot raise the cluster's level yet", "level", next, "err", err)

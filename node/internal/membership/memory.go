@@ -11,9 +11,13 @@ import (
 // Every member has to be able to apply every request, so that is what limits a request's memory.
 // The setting goes up only if the leader has heard from all members.
 func (m *Membership) publishMemory(ctx context.Context) {
-	if !m.cfg.Group.Leads() || m.cfg.Replica.Level() < fsm.LevelBacklog {
-		return
+	if m.cfg.Group.Leads() && m.cfg.Replica.Level() >= fsm.LevelBacklog {
+		m.proposeMemory(ctx)
 	}
+}
+
+// proposeMemory changes the setting if it is out of date.
+func (m *Membership) proposeMemory(ctx context.Context) {
 	least, all := m.cfg.Memory, true
 	for _, member := range m.cfg.Group.Members() {
 		if member.ID == m.cfg.Self.ID {
