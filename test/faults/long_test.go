@@ -25,8 +25,8 @@ const (
 		end
 		return redis.call('INCR', KEYS[2])`
 	// endless runs until the work limit, which takes minutes.
-	endless = `while true do pcall(redis.call, 'LPOS', KEYS[1], 'none') end`
-	fill    = `for i = 1, 100000 do redis.call('RPUSH', KEYS[1], i) end return 1`
+	endless    = `while true do pcall(redis.call, 'LPOS', KEYS[1], 'none') end`
+	fillScript = `for i = 1, 100000 do redis.call('RPUSH', KEYS[1], i) end return 1`
 )
 
 // oneCore starts a cluster whose processes have one thread for Go code, and fills a list.
@@ -40,7 +40,7 @@ func oneCore(t *testing.T, nodes int) *cluster.Cluster {
 	conn := patient(c.Settled())
 	defer conn.Close()
 	c.Leveled()
-	if err := conn.Eval(t.Context(), fill, []string{"list"}).Err(); err != nil {
+	if err := conn.Eval(t.Context(), fillScript, []string{"list"}).Err(); err != nil {
 		t.Fatal(err)
 	}
 	return c

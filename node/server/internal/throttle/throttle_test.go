@@ -74,7 +74,7 @@ func TestGate(t *testing.T) {
 			if time.Sleep(c.pause - 1); c.pause > 0 && gate.Enter() {
 				t.Fatalf("a turn before %v", c.pause)
 			}
-			time.Sleep(1)
+			time.Sleep(time.Nanosecond)
 		}
 	})
 }
