@@ -148,7 +148,11 @@ func TestLongEntry(t *testing.T) {
 		}
 		stayWell(t, longTime/2+5*time.Second, c.members...)
 		stop()
-		leader.must("RPUSH", "jobs", 0, 1, 2) // blocked clients have kept their order
+		// Blocked clients have kept their order. Those that one push wakes on several nodes would race.
+		for job := range c.members {
+			leader.must("RPUSH", "jobs", job)
+			until(t, "it is taken", func() bool { return leader.must("LLEN", "jobs") == int64(0) })
+		}
 		clients.Wait()
 		took(t, "it all", began, longTime, longTime+10*time.Second)
 
