@@ -272,7 +272,8 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder) (resp.Value, error) 
 	if b := a.begin(); b != nil {
 		return s.endedAlone(a, c, b.why), nil
 	}
-	was, before := *tx, s.mark()
+	db, skip, woken, admitted := tx.db, tx.skip, tx.woken, tx.admitted // what outlasts a command
+	before := s.mark()
 	tx.beginRequest()
 	var start *savepoint
 	if a.broken != nil {
@@ -292,7 +293,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder) (resp.Value, error) 
 		return resp.Nil, a.breaks(c, why, tx)
 	}
 	s.dropOutbox(before)
-	*tx = was
+	tx.db, tx.skip, tx.woken, tx.admitted = db, skip, woken, admitted
 	return s.endedAlone(a, c, why), nil
 }
 

@@ -112,7 +112,10 @@ func (s *State) guard(tx *Tx, c *Command) (v resp.Value, why any, err error) {
 
 // addReply counts a command's finished reply, and ends the request if that is too much.
 func (tx *Tx) addReply(v *resp.Value) {
-	values, bytes := sizeOf(v)
+	values, bytes := 1, len(v.Str)
+	if len(v.Elems) > 0 { // most replies have none, and sizeOf cannot be inlined
+		values, bytes = sizeOf(v)
+	}
 	tx.replied += values*resp.ElemCost + bytes
 	tx.budget.values += values
 	if tx.replied > MaxReply {

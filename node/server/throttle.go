@@ -146,7 +146,7 @@ func (s *session) proposeWrites(group *fsm.Group) ([]resp.Value, uint64, error) 
 // advance deals with the next suspect, or with the commands before it.
 func (p *pipeline) advance() error {
 	t := &p.s.srv.throttle
-	if !slices.ContainsFunc(p.s.writes.rows[len(p.replies):], func(r *row) bool { return t.Watches(r.Name) }) {
+	if t.Idle() || !slices.ContainsFunc(p.s.writes.rows[len(p.replies):], func(r *row) bool { return t.Watches(r.Name) }) {
 		return p.proposeAll(p.rest)
 	}
 	switch n := slices.IndexFunc(p.identify()[len(p.replies):], t.Suspects); {
@@ -166,9 +166,9 @@ func (p *pipeline) proposeAll(g *fsm.Group) error {
 		return err
 	}
 	for i := range min(len(replies), g.Len()) {
-		if at := len(p.replies) + i; fsm.AtLimit(replies[i]) {
+		if at := len(p.replies) + i; replies[i].Kind == resp.Error && fsm.AtLimit(replies[i]) {
 			t.Overran(p.identify()[at], time.Since(began))
-		} else if t.Watches(s.writes.rows[at].Name) {
+		} else if !t.Idle() && t.Watches(s.writes.rows[at].Name) {
 			t.Succeeded(p.identify()[at])
 		}
 	}

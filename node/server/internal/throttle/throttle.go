@@ -48,6 +48,9 @@ func (t *Throttle) Watches(name string) bool {
 	return names != 0 && names&setOf(name) != 0
 }
 
+// Idle reports whether Watches is false for every name.
+func (t *Throttle) Idle() bool { return t.names.Load() == 0 }
+
 // Suspects reports whether a request has to pass a gate.
 func (t *Throttle) Suspects(r Request) bool { return t.Gate(r) != nil }
 
