@@ -36,7 +36,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{cli + "demo"}, []string{cli + "admin", cli + "display", "node", "node/server"}},
 	{[]string{cli + "helmhook"}, []string{cli + "admin", cli + "backupstore", "node", "node/kubernetes", "node/server"}},
 	{[]string{"cmd/trivet/ingest"}, []string{"fsm/rdb", "resp"}},
-	{[]string{"node/internal/consensus/lead", "node/tick"}, nil},
+	{[]string{"node/internal/consensus/lead", "node/textfile", "node/tick"}, nil},
 	{[]string{"node/internal/consensus/appends"}, []string{"transport"}},
 	{[]string{"node/lead", "node/appends"}, []string{"node/internal/consensus/..."}}, // deprecated aliases
 	{[]string{"node/internal/task"}, []string{"node/tick"}},
