@@ -213,6 +213,11 @@ func (r stateReader) connect() queues.Do {
 	if !r.replica.Group().Leads() {
 		return nil
 	}
+	return r.open()
+}
+
+// open returns a connection to this node's state.
+func (r stateReader) open() queues.Do {
 	db := 0
 	return queues.Run(func(_ context.Context, words ...string) (resp.Value, error) {
 		var args [][]byte

@@ -13,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/membership"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/store"
 	"github.com/trivetdb/trivet/node/telemetry"
@@ -31,6 +32,8 @@ type Node struct {
 	disk  *health.Disk
 	links *links
 	front *server.Server // serves clients
+
+	queueHistory queues.Recorder
 
 	clock      *clock.Clock
 	replica    *replica.Replica

@@ -69,6 +69,7 @@ func (n *Node) openFront(l listeners) {
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,
 		RedisAddr: l.redis.Addr().String(), ClassicAddr: l.classic.Addr().String(), TLS: c.files.clients != nil,
+		Queues: &n.queueHistory,
 		OnSlow: func(c stats.SlowCommand) { n.telemetry.Slow(c) }, // it is opened after the front
 	})
 	n.links.router.Handle(peer.CallAsk, func(_ context.Context, question []byte) ([]byte, error) { return n.front.Answer(question) })
@@ -180,6 +181,7 @@ func (n *Node) start(l listeners) (err error) {
 	n.tasks.Go(n.users.settle)
 	(&reloader{cfg: &n.cfg, tasks: n.tasks, metrics: n.metrics, front: n.front, gossip: n.gossip, users: n.users}).start()
 	(&redirector{status: n.status, group: n.group, front: n.front, redirects: n.cfg.OnFollower == Redirect}).start(n.tasks)
+	recordQueues(n.tasks, &n.queueHistory, stateReader{n.replica, n.front, &n.stopping}, n.site.ready)
 	if n.cfg.Labels != nil {
 		(&labeler{Labeler: n.cfg.Labels, group: n.group, removed: n.membership.Removed, name: n.cfg.Name, log: n.cfg.Log, failures: n.metrics.labels}).start(n.tasks)
 	}

@@ -73,6 +73,7 @@ func (f *Finder) measure(ctx context.Context, do Do) ([]Queue, error) {
 		if err := all[i].measure(c); err != nil {
 			return nil, err
 		}
+		all[i].estimateDrain(c)
 	}
 	return all, nil
 }

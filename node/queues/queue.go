@@ -21,6 +21,8 @@ type Queue struct {
 	In     *float64 `json:"in"`     // jobs a second that came to wait, over the last minute
 	Out    *float64 `json:"out"`    // and that were taken
 	Oldest *float64 `json:"oldest"` // seconds that the first of the waiting jobs has waited; 0 if none waits
+	// Drain is the estimated time until no job waits, in seconds; nil if the backlog is not shrinking.
+	Drain *float64 `json:"drain"`
 
 	added, removed float64 // jobs, since the node knows the queue
 

@@ -5,14 +5,16 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/resp"
 )
 
 var queueCode = code{
-	"QUEUE|HELP": helpOf("QUEUE"),
-	"QUEUE|INFO": queueInfo,
+	"QUEUE|HELP":    helpOf("QUEUE"),
+	"QUEUE|HISTORY": queueHistory,
+	"QUEUE|INFO":    queueInfo,
 }
 
 // Flowed takes note of how queues grew and shrank. The node calls it with the time of the log
@@ -31,6 +33,36 @@ func queueInfo(s *session, args [][]byte) resp.Value {
 		return noReply
 	}
 	return s.srv.QueueInfo(now, s.who.db, string(args[2]), jobs)
+}
+
+// queueHistory takes no key, because a queue has several. The recorder checks the user's access
+// to each of them.
+func queueHistory(s *session, args [][]byte) resp.Value {
+	span := time.Hour
+	switch {
+	case len(args) > 5:
+		return errSubcommandSyntax(args)
+	case len(args) == 5:
+		n, ok := num.Parse(args[4])
+		if !ok || n < 0 {
+			return errNotInteger
+		}
+		span = time.Duration(min(n, int64(span/time.Second))) * time.Second
+	}
+	if err := s.srv.Settle(s.ctx); err != nil { // a node that has just started may not know the users yet
+		return s.srv.loading()
+	}
+	h := s.srv.opts.Queues.History(s.who.db, string(args[2]), string(args[3]), span, func(command []string) bool {
+		return s.srv.Refusals(s.who.user, [][]string{command})[0] == ""
+	})
+	if h == nil {
+		return resp.Nil
+	}
+	text, err := json.Marshal(h)
+	if err != nil {
+		return resp.Err("ERR " + err.Error())
+	}
+	return resp.Str(string(text))
 }
 
 // txJobs counts the jobs of a list that are out of it.

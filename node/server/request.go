@@ -168,7 +168,7 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 		defer s.updateGauges()
 		return s.enqueue(r, args, typed)
 	}
-	to := routeOf(r.Flags, s.srv.away() && !s.simple) // simpledb's clients know no other server
+	to := routeOf(r.Flags, s.redirected())
 	switch {
 	case (to == toLog || to == toState) && fsm.Waits(r.command, args):
 		to = toQueue

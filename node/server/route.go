@@ -35,6 +35,10 @@ func routeOf(f spec.Flag, away bool) route {
 // away reports whether writes are to be answered with the leader's address.
 func (s *Server) away() bool { return s.opts.Redirect && !s.opts.Backend.Leads() }
 
+// redirected reports whether this session's writes are answered with the leader's address.
+// simpledb's clients and HTTP clients cannot follow MOVED, so their writes are always forwarded.
+func (s *session) redirected() bool { return s.srv.away() && !s.simple && !s.visitor }
+
 // leader returns the leader's address for clients of this session's kind, or ""
 // where there is nowhere to send them.
 func (s *session) leader() (string, error) {

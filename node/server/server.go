@@ -15,6 +15,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/memory"
+	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server/delivery"
 	"github.com/trivetdb/trivet/node/server/internal/throttle"
 	"github.com/trivetdb/trivet/node/server/netio"
@@ -47,6 +48,7 @@ type Options struct {
 	TLS          bool                  // the listeners speak TLS, for CLUSTER SHARDS
 	Log          *slog.Logger          // default: none
 	Registerer   prometheus.Registerer // where metrics go; default: nowhere
+	Queues       *queues.Recorder      // answers QUEUE HISTORY; default: one without samples
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 }
@@ -110,6 +112,9 @@ func New(opts Options) *Server {
 	}
 	if opts.GuestTime <= 0 {
 		opts.GuestTime = defaultGuestTime
+	}
+	if opts.Queues == nil {
+		opts.Queues = new(queues.Recorder)
 	}
 	if opts.Log == nil {
 		opts.Log = slog.New(slog.DiscardHandler)

@@ -57,6 +57,7 @@ type origin struct {
 	classic  bool // came by a classic port
 	simple   bool // a classic client that speaks simpledb's dialect
 	operator bool // came by the socket in the data directory: no limit on clients applies
+	visitor  bool // came by HTTP; see Visitor
 	proxy    bool // stands for a client of another member, and has no link; see Server.Answer
 
 	newcomer *list.Element // in conns.newcomers, nil for none; guarded by conns.mu

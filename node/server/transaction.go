@@ -124,7 +124,7 @@ func (s *session) enqueue(r *row, args [][]byte, typed []bool) error {
 		v = errNotInMulti
 	case r.Flags&spec.DenyOOM != 0 && s.srv.limited() && s.srv.full(s.ctx):
 		v = errOOM
-	case routeOf(r.Flags, s.srv.away()) == toOther:
+	case routeOf(r.Flags, s.redirected()) == toOther:
 		addr, err := s.leader()
 		switch {
 		case err != nil:

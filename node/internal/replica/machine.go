@@ -358,7 +358,7 @@ func (m *machine) read(r fsm.Request) (resp.Value, error) {
 	if r.Seen != nil {
 		defer r.Seen()
 	}
-	if !m.state.Settings().Misses() {
+	if r.Notices != nil || !m.state.Settings().Misses() {
 		return m.state.Read(r), nil
 	}
 	var missed []fsm.Message

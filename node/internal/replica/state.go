@@ -63,8 +63,12 @@ func (r *Replica) Locked(f func(*fsm.State)) {
 	}
 }
 
-// Peek answers a read from the state as it is, however far behind.
-func (r *Replica) Peek(q fsm.Request) (resp.Value, error) { return r.machine.read(q) }
+// Peek answers a read from the state as it is, however far behind. It is for the node's own
+// reads, so subscribers are not told of its key misses.
+func (r *Replica) Peek(q fsm.Request) (resp.Value, error) {
+	q.Notices = new([]fsm.Message)
+	return r.machine.read(q)
+}
 
 // Freeze returns a view of the state that later entries do not change.
 func (r *Replica) Freeze() (*fsm.Frozen, error) {

@@ -1,0 +1,255 @@
+package queues
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+)
+
+// SampleInterval is how often a Recorder's methods Discover and Sample are to be called.
+const SampleInterval = 15 * time.Second
+
+const (
+	historySpan = time.Hour
+	maxSamples  = int(historySpan / SampleInterval)
+
+	// These limit a Recorder to about 8 MB.
+	maxRecorded     = 500
+	maxRecordedName = 1024 // bytes
+
+	// Discovery scans all keys, on every node, even if nobody ever looks at a chart. So the pause
+	// after a scan is this many times as long as the scan. It is shorter, patience, once somebody
+	// has asked for a queue that is not recorded.
+	idlePatience = 1000
+)
+
+// countedStates are the states that a Recorder counts, in the order of sample.counts.
+var countedStates = [...]State{Waiting, Running, Delayed, Failed}
+
+// A Recorder keeps the last hour of each queue's counts and rates in memory. Each node has one
+// that reads the node's own copy of the data, so a failover loses nothing, and a restart loses
+// that node's history.
+//
+// It reads without restrictions, and remembers which commands gave it each count. [Recorder.History]
+// shows a count only to users who may run those commands.
+//
+// The zero value is ready. Discover, Sample and History may overlap with each other, but
+// only History may overlap with itself.
+type Recorder struct {
+	mu       sync.Mutex
+	queues   map[queueID]*recording
+	scanned  time.Time     // when the last discovery ended
+	scanTook time.Duration // and how long it took
+	missed   bool          // somebody has asked for an unknown queue since then
+}
+
+type queueID struct {
+	db            int
+	library, name string
+}
+
+// A recording is the history of one queue.
+type recording struct {
+	queue   Queue     // without numbers
+	seen    time.Time // by discovery, which does not find a list while it is empty
+	samples []sample  // oldest first
+	// reads has the commands that counted each state for the latest sample; nil if the state
+	// could not be counted.
+	reads [len(countedStates)][][]string
+}
+
+// A sample has NaN for what is not known.
+type sample struct {
+	at      int64 // Unix seconds
+	counts  [len(countedStates)]float64
+	in, out float64
+}
+
+// Discover looks for new queues, unless it is too soon after the last time.
+func (r *Recorder) Discover(ctx context.Context, do Do) {
+	began := time.Now()
+	if !r.discoveryDue(began) {
+		return
+	}
+	c := &client{ctx: ctx, do: do}
+	defer c.leave()
+	found, _ := discover(c) // after an error the known queues stay, and the next call tries again
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.scanned, r.scanTook, r.missed = time.Now(), time.Since(began), false
+	r.track(found, r.scanned)
+}
+
+func (r *Recorder) discoveryDue(now time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	pause := idlePatience * r.scanTook
+	if r.missed {
+		pause = patience * r.scanTook
+	}
+	return !now.Before(r.scanned.Add(pause))
+}
+
+// track records the queues that were found, and forgets those that have been gone for an hour.
+// If there are too many, queues of libraries go before plain lists and streams, and those before
+// queues that are gone. The caller holds mu.
+func (r *Recorder) track(found []Queue, now time.Time) {
+	old, kept := r.queues, make(map[queueID]*recording, len(r.queues))
+	for _, plain := range []bool{false, true} {
+		for _, q := range found {
+			if q.unknown() != plain || len(kept) == maxRecorded || len(q.Name) > maxRecordedName {
+				continue
+			}
+			id := queueID{q.DB, q.Library, q.Name}
+			rec := old[id]
+			if rec == nil {
+				rec = new(recording)
+			}
+			rec.queue, rec.seen, kept[id] = q, now, rec
+		}
+	}
+	for id, rec := range old {
+		if len(kept) < maxRecorded && now.Sub(rec.seen) < historySpan {
+			kept[id] = rec
+		}
+	}
+	r.queues = kept
+}
+
+// Sample counts the jobs of each recorded queue.
+func (r *Recorder) Sample(ctx context.Context, do Do) {
+	r.mu.Lock()
+	recorded := r.queues // track replaces the map, and never changes it
+	r.mu.Unlock()
+
+	var reads [][]string
+	c := &client{ctx: ctx, do: func(ctx context.Context, args ...any) (any, error) {
+		if args[0] != "SELECT" {
+			reads = append(reads, texts(args))
+		}
+		return do(ctx, args...)
+	}}
+	defer c.leave()
+	for _, rec := range recorded {
+		r.mu.Lock()
+		q := rec.queue
+		r.mu.Unlock()
+
+		c.db = q.DB
+		s := sample{at: time.Now().Unix()}
+		var used [len(countedStates)][][]string
+		for i, state := range countedStates {
+			reads, s.counts[i] = nil, math.NaN()
+			if n, ok := q.sampleCount(c, state); ok {
+				s.counts[i], used[i] = float64(n), reads
+			}
+		}
+		s.in, s.out = q.sampleRates(c)
+
+		r.mu.Lock()
+		rec.add(s)
+		rec.reads = used
+		r.mu.Unlock()
+	}
+}
+
+func (q *Queue) sampleCount(c *client, s State) (int64, bool) {
+	p, ok := q.places[s]
+	if !ok {
+		return 0, false
+	}
+	n, err := p.count(c)
+	return n, err == nil
+}
+
+// sampleRates returns In and Out, or NaN.
+func (q *Queue) sampleRates(c *client) (in, out float64) {
+	in, out = math.NaN(), math.NaN()
+	if q.Key == "" {
+		return in, out
+	}
+	v, err := c.call("QUEUE", "INFO", q.Key)
+	if err != nil {
+		return in, out
+	}
+	flow := pairs(v) // empty, and so 0, for a queue that has not changed for a long time
+	in, _ = decimal(flow["added-per-second"])
+	if kind, _ := c.text("TYPE", q.Key); kind != "stream" || q.deletes {
+		out, _ = decimal(flow["removed-per-second"])
+	}
+	return in, out
+}
+
+func (rec *recording) add(s sample) {
+	if len(rec.samples) == maxSamples {
+		rec.samples = slices.Delete(rec.samples, 0, 1)
+	}
+	rec.samples = append(rec.samples, s)
+}
+
+// History returns a queue's samples of the last span, at most an hour. Allowed reports whether
+// the user may run a command. The result is nil if the queue is not recorded or the user may read
+// none of it, and does not say which.
+func (r *Recorder) History(db int, library, name string, span time.Duration, allowed func(command []string) bool) *History {
+	r.mu.Lock()
+	rec := r.queues[queueID{db, library, name}]
+	if rec == nil {
+		r.missed = true
+		r.mu.Unlock()
+		return nil
+	}
+	samples, reads, key := slices.Clone(rec.samples), rec.reads, rec.queue.Key
+	r.mu.Unlock()
+
+	since := time.Now().Add(-min(span, historySpan)).Unix()
+	samples = withGaps(slices.DeleteFunc(samples, func(s sample) bool { return s.at < since }))
+	h, visible := &History{Times: make([]int64, len(samples))}, false
+	for i, s := range samples {
+		h.Times[i] = s.at
+	}
+	denied := func(command []string) bool { return !allowed(command) }
+	for i, series := range []*[]*float64{&h.Waiting, &h.Running, &h.Delayed, &h.Failed} {
+		if reads[i] != nil && !slices.ContainsFunc(reads[i], denied) {
+			*series, visible = column(samples, func(s sample) float64 { return s.counts[i] }), true
+		}
+	}
+	if !visible {
+		return nil
+	}
+	if key != "" && allowed([]string{"QUEUE", "INFO", key}) {
+		h.In = column(samples, func(s sample) float64 { return s.in })
+		h.Out = column(samples, func(s sample) float64 { return s.out })
+	}
+	return h
+}
+
+// withGaps inserts an empty sample wherever samples are missing, so that a chart draws no line there.
+func withGaps(samples []sample) []sample {
+	const step = int64(SampleInterval / time.Second)
+	nan := math.NaN()
+	all := make([]sample, 0, len(samples))
+	for i, s := range samples {
+		if i > 0 && s.at-samples[i-1].at > step*3/2 {
+			all = append(all, sample{samples[i-1].at + step, [...]float64{nan, nan, nan, nan}, nan, nan})
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// column returns one value of each sample, or nil if none has it.
+func column(samples []sample, value func(sample) float64) []*float64 {
+	values, known := make([]*float64, len(samples)), false
+	for i, s := range samples {
+		if v := math.Round(value(s)*100) / 100; !math.IsNaN(v) {
+			values[i], known = &v, true
+		}
+	}
+	if !known {
+		return nil
+	}
+	return values
+}
