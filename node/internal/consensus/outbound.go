@@ -41,6 +41,7 @@ type outbound struct {
 	listener   net.Listener // for other members' senders
 	pacer      *appends.Pacer
 	suppressor *suppressor
+	absences   *absences
 }
 
 func newOutbound(g *Group, m StateMachine, started <-chan struct{}) *outbound {
@@ -49,6 +50,7 @@ func newOutbound(g *Group, m StateMachine, started <-chan struct{}) *outbound {
 		unpooled:         newNetworkTransport(g.cfg, make(noListener), 0),
 		g:                g, started: started, level: m.Level, listener: g.cfg.Mux.Appends(),
 		suppressor: newSuppressor(min(g.cfg.HeartbeatTimeout/5, maxQuiet)),
+		absences:   &absences{g: g, answered: map[raft.ServerID]time.Time{}},
 	}
 	t.sender = &appends.Sender{Dial: t.dialAppends, Timeout: messageTimeout}
 	t.pacer = &appends.Pacer{Voters: t.otherVoters}
@@ -106,6 +108,11 @@ func (t *outbound) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req 
 	t.suppressor.record(id, at, req, resp)
 	if replicates {
 		t.pacer.Note(id, at, req, &a)
+	}
+	if err == nil {
+		t.absences.record(id, at)
+	} else if replicates {
+		t.absences.await(id, req.Term, at)
 	}
 	return err
 }
