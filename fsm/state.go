@@ -192,6 +192,9 @@ func (s *State) Replies(b *Batch) []resp.Value {
 	return nil
 }
 
+// LastBatch returns the number of the last batch that was applied of an origin, in any of its lives.
+func (s *State) LastBatch(id uint64) uint64 { return s.origins[id].seq }
+
 // SetMembers tells the state, at a log index, which origins are members of the cluster. It
 // drops the replies kept for others, but remembers their last batch.
 func (s *State) SetMembers(index uint64, ids []uint64) {

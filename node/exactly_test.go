@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/node/internal/peer"
 )
 
 // A shift is work that producers push and workers pop.
@@ -119,6 +122,37 @@ func TestBlockingKilled(t *testing.T) {
 			c.isolate(next)
 			time.Sleep(400 * time.Millisecond)
 			c.net.HealAll()
+		})
+	})
+}
+
+// The leader notices that a member is back only at its next poll. What the member's clients pop
+// before that must not return as if it were still lost.
+func TestPopsOfReturnedMemberStayPopped(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		away := c.others(c.settled())[0]
+		for i := range 5 { // at different points between two polls
+			away.kill()
+			time.Sleep(4*time.Second + time.Duration(i)*130*time.Millisecond)
+			away.start()
+			exactly(t, c, []*member{away}, 100, func(<-chan struct{}) {})
+		}
+	})
+}
+
+// A member that fails the leader's polls is not lost while its batches arrive.
+func TestPopsOfWorkingMemberStayPopped(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		slow := c.others(c.settled())[0]
+		slow.links.router.Handle(peer.CallStatus, func(context.Context, []byte) ([]byte, error) { return nil, context.DeadlineExceeded })
+		time.Sleep(4 * time.Second)
+		exactly(t, c, []*member{slow}, 400, func(done <-chan struct{}) {
+			<-done
+			slow.links.router.Handle(peer.CallStatus, slow.status.serve)
 		})
 	})
 }

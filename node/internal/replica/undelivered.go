@@ -2,35 +2,38 @@ package replica
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 )
 
-// lostAfter is how long a node must have been unreachable, or out of the cluster, before the leader
-// returns what its clients have popped. A node that was restarted returns that itself.
+// lostAfter is how long a node must have been silent before the leader returns what its clients
+// have popped. A node that was restarted returns that itself.
 const lostAfter = 3 * time.Second
 
 // lostPops returns what the clients of lost processes have popped and may not have received. It is
 // for one goroutine.
 type lostPops struct {
-	r *Replica
-	// removed says since when the leader has known that an origin with pops is no member. A node
-	// that is removed while it runs needs a moment to report its last deliveries.
-	removed map[fsm.Origin]time.Time
+	r     *Replica
+	quiet map[fsm.Origin]quietSpell // of the origins that have pops
 }
 
-func newLostPops(r *Replica) *lostPops { return &lostPops{r: r, removed: map[fsm.Origin]time.Time{}} }
+// A quietSpell is a time in which an origin has neither sent a batch nor been removed. Failed calls
+// alone do not show that it is lost: its batches may still arrive, and the leader learns only at
+// its next call that a member is back. A node that is removed while it runs needs a moment to
+// report its last deliveries.
+type quietSpell struct {
+	batch  uint64
+	member bool
+	since  time.Time
+}
+
+func newLostPops(r *Replica) *lostPops { return &lostPops{r: r} }
 
 // giveBack returns the pops of all processes that are lost by now.
 func (l *lostPops) giveBack(ctx context.Context) {
-	var origins []fsm.Origin
-	l.r.View(func(s *fsm.State) { origins = s.Undelivered() })
-	maps.DeleteFunc(l.removed, func(o fsm.Origin, _ time.Time) bool { return !slices.Contains(origins, o) })
-	for _, o := range origins {
+	for _, o := range l.observe() {
 		if !l.lost(o) {
 			continue
 		}
@@ -43,23 +46,48 @@ func (l *lostPops) giveBack(ctx context.Context) {
 	}
 }
 
-// lost reports whether a process is an earlier one of this node or, on the leader, that of a node
-// that is unreachable or no longer a member.
+// observe returns the origins that have pops, and brings their quiet spells up to date.
+func (l *lostPops) observe() (origins []fsm.Origin) {
+	var batches []uint64
+	l.r.View(func(s *fsm.State) {
+		origins = s.Undelivered()
+		for _, o := range origins {
+			batches = append(batches, s.LastBatch(o.ID))
+		}
+	})
+	before := l.quiet
+	l.quiet = map[fsm.Origin]quietSpell{}
+	for i, o := range origins {
+		_, member := l.member(o)
+		spell, known := before[o]
+		if !known || spell.batch != batches[i] || spell.member != member {
+			spell = quietSpell{batches[i], member, time.Now()}
+		}
+		l.quiet[o] = spell
+	}
+	return origins
+}
+
+// lost reports whether a process is an earlier one of this node or, on the leader, that of a quiet
+// node that is unreachable or no longer a member.
 func (l *lostPops) lost(o fsm.Origin) bool {
 	r := l.r
 	if o.ID == r.origin.ID {
 		return o.Life != r.origin.Life
 	}
-	if !r.group.Leads() {
+	if !r.group.Leads() || time.Since(l.quiet[o].since) < lostAfter {
 		return false
 	}
-	for _, m := range r.group.Members() {
+	id, member := l.member(o)
+	return !member || r.cfg.Consensus.Peers.Unreachable(id, lostAfter)
+}
+
+// member returns the ID of the member that an origin belongs to.
+func (l *lostPops) member(o fsm.Origin) (id string, found bool) {
+	for _, m := range l.r.group.Members() {
 		if m.Origin == o.ID {
-			return r.cfg.Consensus.Peers.Unreachable(m.ID, lostAfter)
+			return m.ID, true
 		}
 	}
-	if l.removed[o].IsZero() {
-		l.removed[o] = time.Now()
-	}
-	return time.Since(l.removed[o]) >= lostAfter
+	return "", false
 }
