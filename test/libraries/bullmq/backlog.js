@@ -58,11 +58,12 @@ main({
   // The first of five new jobs removes the history. Each must run once and complete.
   async keep_count() {
     await queue.drain();
-    await queue.addBulk(times(5, (user) => ({ name: 'remind', data: { user } })));
+    const added = await queue.addBulk(times(5, (user) => ({ name: 'remind', data: { user } })));
+    const ids = new Set(added.map((job) => job.id)); // an earlier step may have left a stalled job
     await ready();
     let runs = 0, completed = 0;
-    work(async () => void runs++, { removeOnComplete: { count: 100 } })
-      .on('completed', () => completed++)
+    work(async (job) => void (runs += Number(ids.has(job.id))), { removeOnComplete: { count: 100 } })
+      .on('completed', (job) => (completed += Number(ids.has(job.id))))
       .on('failed', (job, error) => fail(error));
     await until(() => completed === 5);
     assert.equal(runs, 5);
