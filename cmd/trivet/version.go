@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"runtime/debug"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 )
@@ -25,20 +26,33 @@ type build struct {
 // released matches versions of modules that are not commits.
 var released = regexp.MustCompile(`^v[0-9]+\.[0-9]+\.[0-9]+(-(alpha|beta|rc)[.0-9]*)?$`)
 
-// readBuild prefers what was set at build time to what the Go toolchain has stored.
+// pseudoVersion matches the time and the commit in the version that Go gives an untagged commit.
+var pseudoVersion = regexp.MustCompile(`[-.]([0-9]{14})-([0-9a-f]{12})(\+.*)?$`)
+
 func readBuild() build {
-	b := build{version: version, commit: commit, date: date}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
-		b.version = cmp.Or(b.version, "dev")
-		return b
+		info = &debug.BuildInfo{}
 	}
+	return buildOf(info)
+}
+
+// buildOf prefers what was set at build time to what the Go toolchain has stored.
+func buildOf(info *debug.BuildInfo) build {
+	b := build{version: version, commit: commit, date: date}
 	settings := map[string]string{}
 	for _, s := range info.Settings {
 		settings[s.Key] = s.Value
 	}
 	b.commit = cmp.Or(b.commit, settings["vcs.revision"])
 	b.date = cmp.Or(b.date, settings["vcs.time"])
+	// After "go install ...@COMMIT", the module's version is all there is.
+	if m := pseudoVersion.FindStringSubmatch(info.Main.Version); m != nil {
+		b.commit = cmp.Or(b.commit, m[2])
+		if made, err := time.Parse("20060102150405", m[1]); err == nil {
+			b.date = cmp.Or(b.date, made.Format(time.RFC3339))
+		}
+	}
 	b.changed = commit == "" && settings["vcs.modified"] == "true"
 	switch {
 	case b.version != "":

@@ -2,10 +2,16 @@ package main
 
 import (
 	"os/exec"
+	"runtime/debug"
 	"testing"
 
 	"github.com/trivetdb/trivet/test/cluster"
 )
+
+// installed returns the build that "go install" makes of a version of the module.
+func installed(version string) build {
+	return buildOf(&debug.BuildInfo{Main: debug.Module{Version: version}})
+}
 
 func TestVersion(t *testing.T) {
 	want := "trivet " + readBuild().String() + "\n"
@@ -19,6 +25,10 @@ func TestVersion(t *testing.T) {
 		want string
 	}{
 		{build{version: "dev"}, "dev"},
+		{installed("(devel)"), "dev"},
+		{installed("v1.2.3"), "1.2.3"},
+		{installed("v0.0.0-20260131120000-0123456789ab"), "dev-0123456789ab (commit 0123456789ab, 2026-01-31T12:00:00Z)"},
+		{installed("v1.2.4-0.20260131120000-0123456789ab"), "dev-0123456789ab (commit 0123456789ab, 2026-01-31T12:00:00Z)"},
 		{build{version: "1.2.3", date: "today"}, "1.2.3 (today)"},
 		{build{version: "1.2.3", commit: "abc", date: "today"}, "1.2.3 (commit abc, today)"},
 		{build{version: "dev-abc", commit: "abc", changed: true}, "dev-abc (commit abc with changes)"},
