@@ -25,6 +25,12 @@ same "$(systemctl is-active trivet)" active "after the upgrade"
 same "$(redis-cli lpop q)" a "what was written before the upgrade"
 same "$(redis-cli config get maxmemory | tail -1)" 1073741824 "the user's configuration after the upgrade"
 
+echo TRIVET_MAX_CLIENTS=77 > /etc/trivet/trivet.env
+systemctl restart trivet
+same "$(redis-cli config get maxclients | tail -1)" 77 "a variable of trivet.env"
+rm /etc/trivet/trivet.env
+[ -e "/proc/$(systemctl show --value -p MainPID trivet)/root/proc/meminfo" ] || fail "the node cannot see /proc/meminfo"
+
 package -r trivet
 same "$(systemctl is-active trivet)" inactive "after the removal"
 [ ! -e /usr/bin/trivet ] || fail "the program is still there"

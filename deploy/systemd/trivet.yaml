@@ -17,8 +17,8 @@ bootstrap-expect: 1
 #redis: :6379
 #peer: :7379
 #gossip: :7946
-# The clients' password. Use a long random one.
-#password: change-me
+# The clients' password. Use a long random one, and keep the quotes.
+#password: 'change-me'
 # The secret that authenticates nodes. Generate it once with `trivet secret`, and copy it to all
 # machines. The file needs the group trivet and mode 640.
 #peer-secret-file: /etc/trivet/peer.secret
