@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"strings"
 	"syscall"
 	"time"
 
@@ -203,18 +204,32 @@ func (d *demo) print() {
 	shown.Print(d.Out, false)
 }
 
+// printHints prints commands that work in their order. The classic session comes first because it
+// needs an empty database, and the last two use nodes that outlive the leader.
 func (d *demo) printHints(leader *child) {
-	_, redisPort, _ := net.SplitHostPort(leader.redis)
-	_, classicPort, _ := net.SplitHostPort(leader.classic)
-	fmt.Fprintf(d.Out, `
-See the cluster in a browser: http://%s
-Try, in another terminal:
-  redis-cli -p %s set greeting hello             a Redis client at the leader
-  redis-cli -c -p %s get greeting                any node answers reads; -c follows redirects
-  python3 docs/classic_client.py --port %s      a session of the classic protocol
-  kill -9 %-41dthe leader: watch another take over
-Logs are in %s. Ctrl-C stops the nodes.
-`, leader.http, redisPort, redisPort, classicPort, leader.cmd.Process.Pid, d.DataDir)
+	var addresses []string
+	var follower *child
+	for _, n := range d.nodes {
+		addresses = append(addresses, n.redis)
+		if n != leader {
+			follower = n
+		}
+	}
+	fmt.Fprintf(d.Out, "\nSee the cluster in a browser: http://%s\nTry, in another terminal:\n", follower.http)
+	for _, h := range []struct{ command, comment string }{
+		{"python3 docs/classic_client.py --port " + port(leader.classic), "a session of the classic protocol"},
+		{"redis-cli -c -p " + port(follower.redis) + " set greeting hello", "write through a follower"},
+		{fmt.Sprint("kill -9 ", leader.cmd.Process.Pid), "the leader: watch another take over"},
+		{"redis-cli -c -p " + port(follower.redis) + " append greeting ,again", "nothing is lost, and writes go on"},
+	} {
+		fmt.Fprintf(d.Out, "  %-44s # %s\n", h.command, h.comment)
+	}
+	fmt.Fprintf(d.Out, "  %s status --addr %s\nLogs are in %s. Ctrl-C stops the nodes.\n", os.Args[0], strings.Join(addresses, ","), d.DataDir)
+}
+
+func port(addr string) string {
+	_, port, _ := net.SplitHostPort(addr)
+	return port
 }
 
 // stop signals the leader last, so that it does not hand over to a node that is about to stop.
