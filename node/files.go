@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/node/gossip"
 	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/node/textfile"
 	"github.com/trivetdb/trivet/transport"
 )
 
@@ -74,7 +75,7 @@ func openFiles(c *Config) (f files, err error) {
 }
 
 func readKeys(file string) ([][]byte, error) {
-	text, err := os.ReadFile(file)
+	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
 	}

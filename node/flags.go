@@ -28,6 +28,7 @@ type Flag struct {
 	Field   any      // a pointer to it
 	Default any      // of the field's type
 	Choices []string // all values that it may have; nil where it has more
+	Kind    string   // "size" or "listener" if the command line accepts more spellings than Config does
 
 	setDefault func()
 	check      func() []error
@@ -45,6 +46,12 @@ func newFlag[T any](field *T, name string, def T, help string, checks ...func(T)
 		},
 		check: func() []error { return faults(name, []T{*field}, checks) },
 	}
+}
+
+// of sets the flag's Kind.
+func (f Flag) of(kind string) Flag {
+	f.Kind = kind
+	return f
 }
 
 // newChoice declares a Flag that has one of the values.
@@ -98,7 +105,7 @@ func (c *Config) nodeFlags() []Flag {
 		group("Cluster",
 			newFlag(&c.Name, "name", "", "node name, unique within the cluster (default: the hostname)", checkName),
 			newFlag(&c.DataDir, "data", "data", "data directory"),
-			newListFlag(&c.Join, "join", "gossip addresses of other nodes; a DNS name stands for all the addresses it resolves to (default: none)", checkAddress),
+			newListFlag(&c.Join, "join", "gossip addresses of other nodes; a DNS name stands for all the addresses it resolves to; without a port, that of --gossip is used (default: none)", checkAddress),
 			newFlag(&c.BootstrapExpect, "bootstrap-expect", 0, "form a new cluster once this many empty nodes have found each other; 0 only joins an existing cluster (default 0)", between(0, 9, "use 0 to 9")),
 			newChoice(&c.OnFollower, "on-follower", Redirect, "how a follower handles writes: redirect replies with MOVED, forward sends them to the leader", Redirect, Forward),
 			newChoice(&c.Reads, "reads", "", "read consistency: linearizable reads see every write that any node has acknowledged, local reads see those that this node has acknowledged (default: linearizable with --on-follower forward, otherwise local)", Local, Linearizable),
@@ -108,27 +115,27 @@ func (c *Config) nodeFlags() []Flag {
 				between(c.HeartbeatTimeout, maxTimeout, fmt.Sprintf("use heartbeat-timeout, %v, to %v", c.HeartbeatTimeout, maxTimeout))),
 		),
 		group("Addresses",
-			newFlag(&c.Redis, "redis", "127.0.0.1:6379", "listen address for Redis clients", checkAddress),
-			newFlag(&c.Classic, "classic", "127.0.0.1:31337", "listen address for clients of the classic protocol", checkAddress),
+			newFlag(&c.Redis, "redis", "127.0.0.1:6379", "listen address for Redis clients", checkAddress).of("listener"),
+			newFlag(&c.Classic, "classic", "127.0.0.1:31337", "listen address for clients of the classic protocol", checkAddress).of("listener"),
 			newChoice(&c.ClassicDialect, "classic-dialect", Article, "protocol on the classic port: article for the classic protocol, or simpledb for the simpledb server's variant; simpledb clients are always forwarded, regardless of --on-follower", Article, SimpleDB),
-			newFlag(&c.Peer, "peer", "127.0.0.1:7379", "listen address for other nodes", checkAddress),
-			newFlag(&c.Gossip, "gossip", "127.0.0.1:7946", "listen address for gossip, over UDP and TCP", checkAddress),
-			newFlag(&c.HTTP, "http", "127.0.0.1:8379", "listen address for the console, /livez, /readyz, /metrics and /status", checkAddress),
+			newFlag(&c.Peer, "peer", "127.0.0.1:7379", "listen address for other nodes", checkAddress).of("listener"),
+			newFlag(&c.Gossip, "gossip", "127.0.0.1:7946", "listen address for gossip, over UDP and TCP", checkAddress).of("listener"),
+			newFlag(&c.HTTP, "http", "127.0.0.1:8379", "listen address for the console, /livez, /readyz, /metrics and /status", checkAddress).of("listener"),
 			newFlag(&c.Advertise, "advertise", "", "host that clients and other nodes use to reach this node, preferably a stable DNS name (default: each listener's own host)", checkHost),
 			newFlag(&c.Announce, "announce", "", "host:port of the Redis port as reported to clients by MOVED, CLUSTER, SENTINEL, ROLE and INFO, if it differs from the advertised address (default: none)", optional(checkAnnounced)),
 		),
 		group("Limits",
 			newFlag(&c.MaxClients, "max-clients", 10000, "maximum number of client connections; further connections get an error; CONFIG SET maxclients overrides it", between(1, math.MaxInt, "use 1 or more")),
-			newFlag(&c.MaxMemory, "max-memory", "0", "memory limit for keys and values, such as 512mb, above which commands that add data are refused; 0 means no limit; the leader's value applies, so use the same on all nodes; CONFIG SET maxmemory overrides it", checkBytes),
-			newFlag(&c.SnapshotBytes, "snapshot-bytes", "64mb", "take a snapshot when the log has grown by this much, or by the size of the data if that is larger; lower values mean faster restarts and more frequent snapshots", checkBytes),
-			newFlag(&c.MaxClientMemory, "max-client-memory", "", "memory limit for all clients of this node together, such as for unread replies, above which the clients that use the most are disconnected; 0 means no limit; CONFIG SET maxmemory-clients overrides it (default: one eighth of the available memory, at least 192mb)", optional(checkBytes)),
+			newFlag(&c.MaxMemory, "max-memory", "0", "memory limit for keys and values, such as 512mb, above which commands that add data are refused; 0 means no limit; the leader's value applies, so use the same on all nodes; CONFIG SET maxmemory overrides it", checkBytes).of("size"),
+			newFlag(&c.SnapshotBytes, "snapshot-bytes", "64mb", "take a snapshot when the log has grown by this much, or by the size of the data if that is larger; lower values mean faster restarts and more frequent snapshots", checkBytes).of("size"),
+			newFlag(&c.MaxClientMemory, "max-client-memory", "", "memory limit for all clients of this node together, such as for unread replies, above which the clients that use the most are disconnected; 0 means no limit; CONFIG SET maxmemory-clients overrides it (default: one eighth of the available memory, at least 192mb)", optional(checkBytes)).of("size"),
 		),
 		group("Monitoring",
 			newListFlag(&c.HTTPHosts, "http-hosts", "extra host names to accept in HTTP requests; IP addresses, localhost, the node's own names and Kubernetes Service names are always accepted; .example.org matches all subdomains (default: none)"),
 			newListFlag(&c.QueueMetrics, "queue-metrics", "keys whose lengths are exported as the metric trivet_queue_length: KEY, or DB/KEY for a database other than 0 (default: none)",
 				func(s string) error { _, err := parseQueueKey(s); return err }),
 			newFlag(&c.OTLPEndpoint, "otlp-endpoint", "", "URL of an OpenTelemetry collector, such as http://collector:4318, that receives metrics and traces of slow commands over OTLP/HTTP (default: the variable OTEL_EXPORTER_OTLP_ENDPOINT; if that is not set, nothing is sent)", optional(telemetry.CheckEndpoint)),
-			newFlag(&c.Profiles, "pprof", "", "listen address for /debug/pprof, which has no authentication; a port without a host listens on loopback only (default: none, profiling is off)", optional(checkAddress)),
+			newFlag(&c.Profiles, "pprof", "", "listen address for /debug/pprof, which has no authentication; a port without a host listens on loopback only (default: none, profiling is off)", optional(checkAddress)).of("listener"),
 		),
 		group("Upgrades and repair",
 			newFlag(&c.MaxLevel, "max-level", "", "highest cluster level that this node reports supporting; set it before an upgrade so that you can roll back, because a level cannot be lowered once it is raised (default: the newest level that this version supports)", optional(checkLevel)),
@@ -204,6 +211,9 @@ func checkName(s string) error {
 }
 
 func checkAddress(s string) error {
+	if strings.ContainsAny(s, "/@") {
+		return errors.New("use host:port, not a URL")
+	}
 	_, port, err := net.SplitHostPort(s)
 	if err != nil {
 		return errors.New("use host:port")
@@ -215,6 +225,9 @@ func checkAddress(s string) error {
 }
 
 func checkHost(s string) error {
+	if strings.ContainsAny(s, "/@") {
+		return errors.New("use a host name or an IP address, not a URL")
+	}
 	if _, _, err := net.SplitHostPort(s); err == nil {
 		return errors.New("a host without a port; the ports are those of the listeners")
 	}
@@ -236,6 +249,9 @@ func checkRecover(s string) error {
 }
 
 func checkBytes(s string) error {
+	if strings.Contains(s, ",") {
+		return errors.New("a comma could separate decimals or thousands; write 1.5gb or 1500mb")
+	}
 	if _, ok := fsm.ParseBytes(s); !ok {
 		return errors.New("use a number of bytes such as 1000000, 512mb or 4gb")
 	}

@@ -172,6 +172,8 @@ func (c *Certificates) load() (*identity, error) {
 			faults = append(faults, fmt.Errorf("load certificates: %w", err))
 			continue
 		}
+		// A byte order mark would hide the first PEM block.
+		content = bytes.TrimPrefix(content, []byte("\ufeff"))
 		id.content[i] = content
 		same = same && bytes.Equal(content, c.identity.content[i])
 	}

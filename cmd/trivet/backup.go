@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,9 +19,9 @@ func backupCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "backup", Short: "Take a point-in-time backup of a running cluster",
 		Long: `Take a consistent point-in-time backup while the cluster keeps serving clients.
-If --output ends with /, the backup gets a timestamped name there, such as
-trivet-20261122T204100Z.backup. A file appears under its final name only when it
-is complete.`,
+If --output is a directory or ends with /, the backup gets a timestamped name
+there, such as trivet-20261122T204100Z.backup. A file appears under its final
+name only when it is complete. It replaces an older backup, but no other file.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			to, err := backupstore.NewDestination(output, keep, cmd.OutOrStdout())
@@ -41,7 +43,7 @@ is complete.`,
 	}
 	addConnectionFlags(cmd, c)
 	cmd.Flags().StringVar(&output, "output", "./", "where to write the backup: a file, a directory/, - for standard output, s3://bucket/key or s3://bucket/prefix/")
-	cmd.Flags().IntVar(&keep, "keep", 0, "number of backups to keep; older ones are deleted after a successful backup; requires an --output that ends with /; 0 keeps all (default 0)")
+	cmd.Flags().IntVar(&keep, "keep", 0, "number of backups to keep; older ones are deleted after a successful backup; requires an --output that is a directory or ends with /; 0 keeps all (default 0)")
 	return cmd
 }
 
@@ -76,6 +78,9 @@ backup has been received and verified.`,
 			}
 			defer in.Close()
 			index, keys, err := c.Restore(cmd.Context(), in, force)
+			if err != nil && strings.Contains(err.Error(), "with FORCE") {
+				return errors.New("there are keys already: restore into an empty cluster, or add --force to replace all of its data")
+			}
 			if err != nil {
 				return err
 			}

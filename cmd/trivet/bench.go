@@ -50,6 +50,8 @@ The benchmark slows down other work on the cluster.`,
 	addFormatFlag(cmd, f)
 	cmd.Flags().IntVar(&cfg.Clients, "clients", 50, "number of concurrent clients")
 	cmd.Flags().IntVar(&cfg.Size, "size", 100, "size of each value in bytes")
+	size := cmd.Flags().Lookup("size")
+	size.Value = spelledValue{size.Value, func(s string) (string, error) { return canonicalSize(s), nil }}
 	cmd.Flags().DurationVar(&cfg.Duration, "duration", 3*time.Second, "how long to benchmark each command")
 	return cmd
 }

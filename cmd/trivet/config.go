@@ -31,7 +31,7 @@ func writeConfig(out io.Writer) error {
 #
 # Flags override environment variables (TRIVET_ON_FOLLOWER for on-follower), and
 # variables override this file. The values below are the defaults. Uncomment a
-# line to change it.
+# line to change it. Put passwords in single quotes.
 `)
 	for _, g := range flagGroups(serveCommand()) {
 		if g.heading == "Flags" {
@@ -49,7 +49,7 @@ func writeConfig(out io.Writer) error {
 
 func yamlDefault(f *pflag.Flag) string {
 	if f.DefValue == "" {
-		return `""`
+		return "''"
 	}
 	return f.DefValue
 }

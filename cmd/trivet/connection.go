@@ -14,7 +14,7 @@ func addConnectionFlags(cmd *cobra.Command, c *admin.Client) {
 	f := &pflag.FlagSet{}
 	f.String("context", "", "saved connection settings to use; see \"trivet context\" (default: the current context, unless --addr is set)")
 	f.StringSliceVar(&c.Addresses, "addr", []string{"127.0.0.1:6379"},
-		"Redis addresses of one or more nodes, tried in order; an absolute path means the Unix socket in a node's data directory")
+		"addresses of one or more nodes, as host:port or redis://[user:password@]host:port, tried in order; an absolute path means the Unix socket in a node's data directory")
 	f.StringVar(&c.User, "user", "", "user to log in as (default: the user \"default\")")
 	f.StringVar(&c.Password, "password", "", "the user's password; use TRIVET_PASSWORD to keep it out of the process list (default: none)")
 	f.String("password-file", "", "file whose first line is the password (default: none)")

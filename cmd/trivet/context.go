@@ -13,6 +13,7 @@ import (
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 )
 
@@ -44,6 +45,9 @@ func addContext() *cobra.Command {
 			if !cmd.Flags().Changed("addr") {
 				return usage.Errorf("give the addresses of the cluster's nodes with --addr")
 			}
+			if err := resolveTarget(cmd, func(flag string) int { return commandLineRank(cmd.Flags(), flag) }); err != nil {
+				return usage.Wrap(err)
+			}
 			c, err := readContexts()
 			if err != nil {
 				return err
@@ -59,6 +63,14 @@ func addContext() *cobra.Command {
 	}
 	addConnectionFlags(cmd, &admin.Client{})
 	return cmd
+}
+
+// commandLineRank is settings.rank for a new context, which stores flags and ignores variables.
+func commandLineRank(flags *pflag.FlagSet, name string) int {
+	if flags.Changed(name) {
+		return 1
+	}
+	return 0
 }
 
 // valuesOf returns the values of the flags that were given. Files are named from the root, so
@@ -107,13 +119,7 @@ func listContexts() *cobra.Command {
 			all := []entry{}
 			shown := display.Table{Header: []string{"NAME", "CURRENT", "ADDRESSES", "USER", "TLS"}}
 			for _, name := range slices.Sorted(maps.Keys(c.Contexts)) {
-				client, reach := &admin.Client{}, &cobra.Command{}
-				addConnectionFlags(reach, client)
-				for flag, value := range c.Contexts[name] {
-					if f := reach.PersistentFlags().Lookup(flag); f != nil {
-						setFrom(f, value) // what is wrong shows when the context is used
-					}
-				}
+				client := describeContext(c, name)
 				all = append(all, entry{name, name == c.Current, client.Addresses, client.User, client.TLS})
 				shown.Add(name, display.YesNo(name == c.Current), strings.Join(client.Addresses, ","), client.User, display.YesNo(client.TLS))
 			}
@@ -122,6 +128,29 @@ func listContexts() *cobra.Command {
 	}
 	addFormatFlag(cmd, f)
 	return cmd
+}
+
+// describeContext returns a context's settings for the list. It ignores errors, which show when
+// the context is used.
+func describeContext(c contexts, name string) *admin.Client {
+	client, cmd := &admin.Client{}, &cobra.Command{}
+	addConnectionFlags(cmd, client)
+	from, _ := c.find(name)
+	cmd.PersistentFlags().VisitAll(func(f *pflag.Flag) {
+		if value, ok := from.values[f.Name]; ok {
+			acceptSpellings(f)
+			setFrom(f, value)
+		}
+	})
+	t, err := input.ParseTarget(client.Addresses)
+	if err != nil {
+		t.Addresses = []string{input.Redact(strings.Join(client.Addresses, ","))}
+	}
+	client.Addresses, client.TLS = t.Addresses, client.TLS || t.TLS
+	if client.User == "" && t.Password != "" { // a user alone may be a misplaced password
+		client.User = t.User
+	}
+	return client
 }
 
 func useContext() *cobra.Command {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 )
 
 // contexts is the user's file of named clusters. Each context maps the names of connection flags
@@ -30,15 +32,11 @@ func readContexts() (c contexts, err error) {
 		return c, nil // a container without a home
 	}
 	c.file = filepath.Join(dir, "trivet", "config.yaml")
-	text, err := os.ReadFile(c.file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return c, nil
+	if err := input.ReadYAML(c.file, &c); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return c, fmt.Errorf("contexts: %w", err)
 	}
-	if err == nil {
-		err = yaml.Unmarshal(text, &c)
-	}
-	if err != nil {
-		return c, fmt.Errorf("contexts: %s: %w", c.file, err)
+	if c.Contexts == nil { // the file has "contexts:" and nothing below it
+		c.Contexts = map[string]map[string]yaml.Node{}
 	}
 	return c, nil
 }
@@ -47,6 +45,14 @@ func readContexts() (c contexts, err error) {
 func (c contexts) write() error {
 	if c.file == "" {
 		return errors.New("no directory for contexts: set HOME or XDG_CONFIG_HOME")
+	}
+	// A password that YAML took for a comment would be lost for good.
+	for _, values := range c.Contexts {
+		for key, value := range values {
+			if err := checkValue(canonicalName(key), value); err != nil {
+				return fmt.Errorf("%s:%d: %s: %w", c.file, value.Line, key, err)
+			}
+		}
 	}
 	text, err := yaml.Marshal(c)
 	if err != nil {
@@ -76,7 +82,7 @@ func (c contexts) find(name string) (settings, error) {
 		}
 		return settings{}, fmt.Errorf("no context is called %q: %s", name, known)
 	}
-	return settings{c.file, values}, nil
+	return newSettings(c.file, values)
 }
 
 // contextOf returns the settings of the named context, or else of the current one. An explicit

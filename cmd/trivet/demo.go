@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/demo"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 	"github.com/trivetdb/trivet/node"
 )
@@ -20,6 +21,7 @@ clients use ports 6379-6381 and classic clients 31337-31339, or the next free
 ports. Kill the leader to watch a failover.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			cfg.OnFollower = input.Choice(cfg.OnFollower, node.Redirect, node.Forward)
 			if cfg.OnFollower != node.Redirect && cfg.OnFollower != node.Forward {
 				return usage.Errorf("on-follower %q: use redirect or forward", cfg.OnFollower)
 			}
@@ -28,7 +30,7 @@ ports. Kill the leader to watch a failover.`,
 		},
 	}
 	cmd.Flags().StringVar(&cfg.DataDir, "data", "", "data directory (default: a temporary directory, removed on exit)")
-	cmd.Flags().StringVar(&cfg.OnFollower, "on-follower", node.Redirect, "how followers handle writes: redirect or forward")
+	cmd.Flags().StringVar(&cfg.OnFollower, "on-follower", node.Forward, "how followers handle writes: redirect or forward")
 	completeChoices(cmd, "on-follower", node.Redirect, node.Forward)
 	return cmd
 }

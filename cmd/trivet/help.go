@@ -93,7 +93,7 @@ func flagGroups(cmd *cobra.Command) []flagGroup {
 		if groups[i].flags == nil {
 			groups[i].flags = &pflag.FlagSet{}
 		}
-		groups[i].flags.AddFlag(f)
+		groups[i].flags.AddFlag(plainFlag(f))
 	}
 	cmd.LocalFlags().VisitAll(add)
 	cmd.InheritedFlags().VisitAll(add)

@@ -3,7 +3,9 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -12,7 +14,9 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/ingest"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/node/textfile"
 )
 
 func importCommand() *cobra.Command {
@@ -87,11 +91,23 @@ func importFrom(cmd *cobra.Command, c *admin.Client, from string, replace bool) 
 
 func openSource(cmd *cobra.Command, from string, p *ingest.Progress) (ingest.Source, error) {
 	if !ingest.IsURL(from) {
-		return ingest.OpenFile(from)
+		return openFile(from)
 	}
 	origin, err := ingest.ParseURL(from)
 	if err != nil {
 		return nil, usage.Wrap(err)
 	}
 	return origin.Open(cmd.Context(), p)
+}
+
+func openFile(name string) (ingest.Source, error) {
+	path, err := textfile.ExpandHome(name)
+	if err != nil {
+		return nil, err
+	}
+	src, err := ingest.OpenFile(path)
+	if errors.Is(err, fs.ErrNotExist) && input.LooksLikeAddress(name[strings.LastIndex(name, "@")+1:]) {
+		return nil, usage.Errorf("there is no such file; to import from a server, write %s", input.Redact("redis://"+name))
+	}
+	return src, err
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // An intFlag keeps its parse error instead of returning it, so that serve can report all
@@ -15,7 +16,7 @@ type intFlag struct {
 
 // Set implements pflag.Value.
 func (f *intFlag) Set(s string) error {
-	v, err := strconv.Atoi(s)
+	v, err := strconv.Atoi(strings.TrimSpace(s))
 	if err != nil {
 		f.err = fmt.Errorf("%s %q: use a whole number", f.name, s)
 		return nil

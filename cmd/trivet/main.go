@@ -14,7 +14,10 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/process"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 	"github.com/trivetdb/trivet/node"
@@ -46,7 +49,11 @@ func run(ctx context.Context, args []string, stdout io.Writer) error {
 	root := rootCommand()
 	root.SetArgs(args)
 	root.SetOut(stdout)
-	return root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
+	if tls, notClient := cmd.Flags().GetBool("tls"); notClient == nil {
+		err = admin.Explain(err, tls)
+	}
+	return input.RedactError(err)
 }
 
 func rootCommand() *cobra.Command {
@@ -83,7 +90,23 @@ func rootCommand() *cobra.Command {
 	}
 	root.SetHelpCommandGroupID(otherCommands)
 	root.SetCompletionCommandGroupID(otherCommands)
+	root.SetGlobalNormalizationFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		return pflag.NormalizedName(canonicalName(name))
+	})
+	applyConventions(root)
 	return root
+}
+
+// applyConventions gives cmd and its subcommands the same handling of flags and arguments.
+func applyConventions(cmd *cobra.Command) {
+	cmd.Flags().VisitAll(acceptSpellings)
+	cmd.PersistentFlags().VisitAll(acceptSpellings)
+	if cmd.Args != nil && !cmd.HasSubCommands() {
+		cmd.Args = withUsage(cmd.Args)
+	}
+	for _, sub := range cmd.Commands() {
+		applyConventions(sub)
+	}
 }
 
 const otherCommands = "Other commands"

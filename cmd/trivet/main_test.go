@@ -79,7 +79,7 @@ func TestUsage(t *testing.T) {
 		{"status --format xml", "use table, json or yaml"},
 		{"--nope", "unknown flag: --nope"},
 		{"serve --nope", "unknown flag: --nope"},
-		{"serve extra", `unknown command "extra"`},
+		{"serve extra", `unexpected argument "extra"`},
 		{"serve --max-clients many", `"many"`},
 		{"serve --log-level loud --bootstrap-expect 1", `log-level "loud"`},
 		{"serve --bootstrap-expect 1 --queue-metrics 16/jobs", `queue-metrics "16/jobs"`},

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -21,5 +22,23 @@ func TestPackageSettings(t *testing.T) {
 		if serveCommand().Flags().Lookup(string(s[1])) == nil {
 			t.Errorf("deploy/systemd/trivet.yaml: there is no --%s", s[1])
 		}
+	}
+}
+
+// TestPackagePassword fills in the packaged file with a password that needs quotes.
+func TestPackagePassword(t *testing.T) {
+	const password = `#a\b`
+	text := strings.NewReplacer("#password:", "password:", "change-me", password).Replace(read(t, "deploy/systemd/trivet.yaml"))
+	if value, err := resolve(t, "serve", "--config", writeFile(t, "trivet.yaml", text)); err != nil || value("password") != password {
+		t.Errorf("got %q, %v", value("password"), err)
+	}
+}
+
+// TestUnit checks the lines of the systemd unit whose effects deploy/release/try-deb tests.
+func TestUnit(t *testing.T) {
+	unit := read(t, "deploy/systemd/trivet.service")
+	contains(t, unit, "\nEnvironmentFile=-/etc/trivet/trivet.env\n")
+	if strings.Contains(unit, "\nProcSubset=pid") {
+		t.Error("the unit hides /proc/meminfo")
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/process"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 	"github.com/trivetdb/trivet/node"
@@ -55,7 +57,12 @@ variables, and variables override the file.`,
 	completeChoices(cmd, "log-level", "debug", "info", "warn", "error")
 	completeChoices(cmd, "log-format", "text", "json")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		errs := fillFrom(f, &file)
+		from, err := readConfigFile(file)
+		if err != nil { // alone, because the settings that it hides would be reported as missing
+			return configErrors(err)
+		}
+		errs := fill(f, from)
+		canonicalize(cfg)
 		cfg.Version = readBuild().version
 		log, err := newLogger(logLevel, logFormat)
 		var labelErr error
@@ -63,8 +70,7 @@ variables, and variables override the file.`,
 			cfg.Labels, labelErr = kubernetes.InPod(kubernetes.Directory)
 		}
 		if err := errors.Join(errs, intErrors(), err, labelErr, cfg.Validate()); err != nil {
-			return usage.Errorf("the configuration has errors:\n  %s",
-				strings.ReplaceAll(err.Error(), "\n", "\n  "))
+			return configErrors(err)
 		}
 		if checkOnly {
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "The configuration is sound.")
@@ -78,16 +84,17 @@ variables, and variables override the file.`,
 	return cmd
 }
 
-// fillFrom sets the flags that were not given, also from the file that one of them names.
-func fillFrom(flags *pflag.FlagSet, file *string) error {
-	if name, ok := os.LookupEnv(environmentName("config")); ok && *file == "" {
-		*file = name
+func configErrors(err error) error {
+	return usage.Errorf("the configuration has errors:\n  %s", strings.ReplaceAll(err.Error(), "\n", "\n  "))
+}
+
+// readConfigFile reads the file that --config names, or else its variable. Both may be empty.
+func readConfigFile(flag string) (settings, error) {
+	file := cmp.Or(flag, os.Getenv(environmentName("config")))
+	if file == "" {
+		return settings{}, nil
 	}
-	if *file == "" {
-		return fill(flags, settings{})
-	}
-	from, err := readSettings(*file)
-	return errors.Join(err, fill(flags, from))
+	return readSettings(file)
 }
 
 // nodeFlags adds the flags that node.Config.Flags declares. Once they are parsed, errs returns
@@ -129,12 +136,13 @@ func nodeFlags(cmd *cobra.Command, cfg *node.Config) (errs func() error) {
 
 func newLogger(level, format string) (*slog.Logger, error) {
 	var l slog.Level
-	err := l.UnmarshalText([]byte(level))
+	name := strings.ToLower(strings.TrimSpace(level))
+	err := l.UnmarshalText([]byte(strings.Replace(name, "warning", "warn", 1)))
 	if err != nil {
 		err = fmt.Errorf("log-level %q: use debug, info, warn or error", level)
 	}
 	opts := &slog.HandlerOptions{Level: l}
-	switch format {
+	switch input.Choice(format, "text", "json") {
 	case "text":
 		return slog.New(slog.NewTextHandler(os.Stderr, opts)), err
 	case "json":

@@ -25,7 +25,7 @@ func TestServeFaults(t *testing.T) {
 	t.Setenv("TRIVET_MAX_CLIENTS", "-3")
 	t.Setenv("TRIVET_MAX_MEMORY", "5 elephants")
 	_, errs, status := cluster.Run(t, "serve", "--name", "-x", "--redis", "nowhere", "--http", "127.0.0.1:http-ish",
-		"--join", "a,b:7946", "--on-follower", "maybe", "--classic-dialect", "latin", "--reads", "odd", "--advertise", "a:1", "--announce", "a",
+		"--join", "a:b:c,b:7946", "--on-follower", "maybe", "--classic-dialect", "latin", "--reads", "odd", "--advertise", "a:1", "--announce", "a",
 		"--tls-auth-clients", "never", "--gossip-key-file", "none.key", "--users-file", "none.acl", "--kubernetes-labels", "--log-level", "loud",
 		"--log-format", "yaml", "--protected-mode", "maybe", "--pprof", "here", "--max-client-memory", "much", "--max-level", "high",
 		"--heartbeat-timeout", "5h", "--election-timeout", "1s")
@@ -33,7 +33,7 @@ func TestServeFaults(t *testing.T) {
 		t.Errorf("exit status %d", status)
 	}
 	contains(t, errs, "the configuration has errors", `bootstrap-expect "some"`, "max-clients -3", `max-memory "5 elephants"`, `name "-x"`,
-		`redis "nowhere"`, `http "127.0.0.1:http-ish"`, `join "a"`, `on-follower "maybe"`, `classic-dialect "latin"`, `reads "odd"`, `advertise "a:1"`, `announce "a"`,
+		`redis "nowhere"`, `http "127.0.0.1:http-ish"`, `join "a:b:c"`, `on-follower "maybe"`, `classic-dialect "latin"`, `reads "odd"`, `advertise "a:1"`, `announce "a"`,
 		`tls-auth-clients "never"`, "none.key", "none.acl", "not running in a pod",
 		`protected-mode "maybe"`, `pprof "127.0.0.1:here"`, `max-client-memory "much"`, `max-level "high"`, `log-level "loud"`, `log-format "yaml"`,
 		"heartbeat-timeout 5h0m0s", "election-timeout 1s")

@@ -12,7 +12,9 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/node/textfile"
 )
 
 // Settings are values of flags from a file, by the flags' names. The zero value has none.
@@ -21,17 +23,30 @@ type settings struct {
 	values map[string]yaml.Node
 }
 
+// secretFlags are the flags whose loss leaves a node open, and whose values no error may show.
+var secretFlags = []string{"password", "peer-secret"}
+
 // readSettings reads a YAML file whose keys are names of flags.
 func readSettings(file string) (settings, error) {
-	s := settings{file: file}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return s, err
+	var values map[string]yaml.Node
+	if err := input.ReadYAML(file, &values); err != nil {
+		return settings{}, err
 	}
-	if err := yaml.Unmarshal(text, &s.values); err != nil {
-		return s, fmt.Errorf("%s: %w", file, err)
+	return newSettings(file, values)
+}
+
+// newSettings files values under the canonical names of their flags.
+func newSettings(file string, values map[string]yaml.Node) (settings, error) {
+	s := settings{file, map[string]yaml.Node{}}
+	var errs []error
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		name, value := canonicalName(key), values[key]
+		if other, ok := s.values[name]; ok {
+			errs = append(errs, fmt.Errorf("%s:%d: %s is also set in line %d; remove one", file, value.Line, name, other.Line))
+		}
+		s.values[name] = value
 	}
-	return s, nil
+	return s, errors.Join(errs...)
 }
 
 // fill sets each flag that was not given on the command line: from its variable,
@@ -39,8 +54,11 @@ func readSettings(file string) (settings, error) {
 func fill(flags *pflag.FlagSet, from settings) error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(from.values)) {
-		if f := flags.Lookup(name); f == nil || slices.Contains([]string{"help", "config", "check-config"}, name) {
-			errs = append(errs, fmt.Errorf("%s:%d: there is no setting %q%s", from.file, from.values[name].Line, name, suggestFlag(flags, name, "")))
+		line := from.values[name].Line
+		if before, _, found := strings.Cut(name, ":"); found { // {password:x} is one key
+			errs = append(errs, fmt.Errorf("%s:%d: %s: put a space after the colon", from.file, line, before))
+		} else if flags.Lookup(name) == nil || slices.Contains([]string{"help", "config", "check-config"}, name) {
+			errs = append(errs, fmt.Errorf("%s:%d: there is no setting %q%s", from.file, line, name, suggestFlag(flags, name, "")))
 		}
 	}
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -49,6 +67,9 @@ func fill(flags *pflag.FlagSet, from settings) error {
 		}
 		variable := environmentName(f.Name)
 		if text, ok := os.LookupEnv(variable); ok {
+			if text == "" && from.hasSecret(f.Name) {
+				errs = append(errs, fmt.Errorf("%s is empty, which would turn off the %s in %s; remove one of them", variable, f.Name, from.file))
+			}
 			if err := f.Value.Set(text); err != nil {
 				errs = append(errs, fmt.Errorf("%s=%q: %w", variable, text, err))
 			}
@@ -63,11 +84,39 @@ func fill(flags *pflag.FlagSet, from settings) error {
 	return errors.Join(errs...)
 }
 
-// setFrom sets a flag to a value of a file. One without text counts as not given.
+// hasSecret reports whether the file sets the named flag to a secret, or to files of secrets.
+func (s settings) hasSecret(name string) bool {
+	value := s.values[name]
+	return slices.Contains(secretFlags, strings.TrimSuffix(name, "-file")) &&
+		value.Tag != "!!null" && (value.Value != "" || len(value.Content) > 0)
+}
+
+// checkValue returns an error if YAML has swallowed the value of a flag.
+func checkValue(flag string, value yaml.Node) error {
+	if slices.Contains(secretFlags, flag) {
+		return input.CheckSecret(value)
+	}
+	return input.CheckValue(value)
+}
+
+// unset reports whether a value is empty or null. "data: null" names a directory if that exists,
+// so that a node whose data is there still finds it.
+func unset(flag string, value yaml.Node) bool {
+	if flag == "data" && value.Tag == "!!null" {
+		_, err := os.Stat(value.Value)
+		return err != nil
+	}
+	return value.Kind == yaml.ScalarNode && (value.Value == "" || value.Tag == "!!null")
+}
+
+// setFrom sets a flag to a value of a file.
 func setFrom(f *pflag.Flag, value yaml.Node) error {
+	if err := checkValue(f.Name, value); err != nil {
+		return err
+	}
 	list, many := f.Value.(pflag.SliceValue)
 	switch {
-	case value.Kind == yaml.ScalarNode && value.Value == "":
+	case unset(f.Name, value):
 		return nil
 	case value.Kind == yaml.ScalarNode:
 		return f.Value.Set(value.Value)
@@ -104,7 +153,25 @@ func resolveFlags(cmd *cobra.Command, _ []string) error {
 	if err := errors.Join(err, fill(flags, from)); err != nil {
 		return usage.Wrap(err)
 	}
+	if err := resolveTarget(cmd, func(flag string) int { return from.rank(flags, flag) }); err != nil {
+		return usage.Wrap(err)
+	}
 	return usage.Wrap(readPassword(flags))
+}
+
+// rank returns the precedence of a flag's source: 3 for the command line, 2 for its variable, 1 for
+// the file, and 0 for the default.
+func (s settings) rank(flags *pflag.FlagSet, name string) int {
+	value, inFile := s.values[name]
+	switch {
+	case flags.Changed(name):
+		return 3
+	case os.Getenv(environmentName(name)) != "":
+		return 2
+	case inFile && !unset(name, value):
+		return 1
+	}
+	return 0
 }
 
 // readPassword sets the password from the file that a flag names: its first line, since a node
@@ -116,7 +183,7 @@ func readPassword(flags *pflag.FlagSet) error {
 		return nil
 	}
 	name, _, _ := strings.Cut(file.Value.String(), ",") // nodes take several
-	text, err := os.ReadFile(name)
+	text, err := textfile.Read(name)
 	if err != nil {
 		return fmt.Errorf("password-file: %w", err)
 	}

@@ -31,7 +31,7 @@ func TestConfigFaults(t *testing.T) {
 	file := writeFile(t, "trivet.yaml", `redis: nowhere
 on-folower: forward
 max-clients: many
-join: [a, "b:7946"]
+join: ["a:b:c", "b:7946"]
 name: [x, y]
 kubernetes-labels: perhaps
 log-level: loud
@@ -41,7 +41,7 @@ heartbeat-timeout: soon
 	if status != 2 {
 		t.Errorf("exit status %d", status)
 	}
-	contains(t, errs, `redis "nowhere"`, file+`:2: there is no setting "on-folower"; did you mean on-follower?`, `max-clients "many"`, `join "a"`,
+	contains(t, errs, `redis "nowhere"`, file+`:2: there is no setting "on-folower"; did you mean on-follower?`, `max-clients "many"`, `join "a:b:c"`,
 		file+":5: name: use one value", file+":6: kubernetes-labels: ", `log-level "loud"`, file+":8: heartbeat-timeout: ")
 	for text, want := range map[string]string{"a: b: c": "yaml: ", "name: a\nname: b": "already defined"} {
 		_, errs, status := cluster.Run(t, "serve", "--config", writeFile(t, "trivet.yaml", text))

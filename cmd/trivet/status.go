@@ -15,6 +15,7 @@ import (
 
 func statusCommand() *cobra.Command {
 	c, f := &admin.Client{}, &display.Format{}
+	asJSON := false
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the cluster's nodes and any problems", Args: noArgs,
 		Long: `Show the cluster's nodes. If there is a problem, print how to fix it and exit
@@ -27,6 +28,9 @@ member supports a higher one.`,
 		Example: `  trivet status --addr 10.0.0.1:6379,10.0.0.2:6379
   trivet status -o json | jq .node.data_bytes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if asJSON && !cmd.Flags().Changed("format") {
+				f.Encoding = display.AsJSON
+			}
 			s, text, err := c.Status(cmd.Context())
 			if err != nil {
 				return err
@@ -39,6 +43,8 @@ member supports a higher one.`,
 	addConnectionFlags(cmd, c)
 	addFormatFlag(cmd, f)
 	addWideFlag(cmd, f)
+	cmd.Flags().BoolVar(&asJSON, "json", false, "same as --format json (default false)")
+	cmd.Flags().Lookup("json").Hidden = true
 	return cmd
 }
 

@@ -3,7 +3,9 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,10 +36,13 @@ addresses.`,
 			if output == "-" {
 				return bundle.WriteArchive(cmd.OutOrStdout(), name)
 			}
-			if output == "" {
-				output = name + ".tar.gz"
+			if info, err := os.Stat(output); output == "" || err == nil && info.IsDir() {
+				output = filepath.Join(output, name+".tar.gz")
 			}
 			to, err := os.OpenFile(output, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+			if errors.Is(err, fs.ErrExist) {
+				return fmt.Errorf("%s already exists; remove it, or choose another --output", output)
+			}
 			if err != nil {
 				return err
 			}
@@ -49,6 +54,6 @@ addresses.`,
 		},
 	}
 	addConnectionFlags(cmd, c)
-	cmd.Flags().StringVar(&output, "output", "", "file to write, or - for standard output (default: a timestamped name)")
+	cmd.Flags().StringVar(&output, "output", "", "file or directory to write to, or - for standard output (default: a timestamped name)")
 	return cmd
 }

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 	"github.com/trivetdb/trivet/test/certs"
 	"github.com/trivetdb/trivet/test/cluster"
@@ -74,4 +76,23 @@ func TestTLSFaults(t *testing.T) {
 		t.Errorf("exit status %d", status)
 	}
 	contains(t, errs, "none.crt", "no certificate in it", "give all of peer-tls-cert-file", `reads "odd"`)
+}
+
+// TestKeysWithBOM reads certificates and keys that were saved on Windows.
+func TestKeysWithBOM(t *testing.T) {
+	dir := t.TempDir()
+	certs.New(t).Issue(t, dir)
+	resave := func(name string) string {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return writeFile(t, name, "\ufeff"+strings.ReplaceAll(string(text), "\n", "\r\n"))
+	}
+	crt, key, ca := resave("tls.crt"), resave("tls.key"), resave("ca.crt")
+	mustCall(t, "serve", "--check-config", "--bootstrap-expect", "1", "--name", "a", "--tls-cert-file", crt, "--tls-key-file", key,
+		"--tls-ca-cert-file", ca, "--gossip-key-file", writeFile(t, "key", inUTF16("MDEyMzQ1Njc4OWFiY2RlZg==\r\n")))
+	if _, err := (&admin.Client{TLS: true, CertFile: crt, KeyFile: key, CAFile: ca}).Dialer(); err != nil {
+		t.Error(err)
+	}
 }

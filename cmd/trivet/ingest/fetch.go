@@ -77,10 +77,22 @@ func (o *Origin) fetch(ctx context.Context, p *Progress) (*os.File, error) {
 
 func (o *Origin) dial(ctx context.Context) (net.Conn, error) {
 	d := &net.Dialer{Timeout: o.options.DialTimeout}
-	if o.options.TLSConfig != nil {
-		return (&tls.Dialer{NetDialer: d, Config: o.options.TLSConfig}).DialContext(ctx, "tcp", o.options.Addr)
+	conn, err := d.DialContext(ctx, "tcp", o.options.Addr)
+	if err != nil || o.options.TLSConfig == nil {
+		return conn, err
 	}
-	return d.DialContext(ctx, "tcp", o.options.Addr)
+	// A server without TLS waits for the end of a command, so the handshake times out.
+	ctx, cancel := context.WithTimeout(ctx, o.options.DialTimeout)
+	defer cancel()
+	secure := tls.Client(conn, o.options.TLSConfig)
+	if err = secure.HandshakeContext(ctx); err == nil {
+		return secure, nil
+	}
+	conn.Close()
+	if errors.As(err, new(*tls.CertificateVerificationError)) {
+		return nil, err
+	}
+	return nil, fmt.Errorf("TLS handshake: %w; if the server does not use TLS, write redis:// instead of rediss://", err)
 }
 
 func (o *Origin) authenticate(c *replica) error {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/fsm/rdb"
 )
 
@@ -34,6 +35,12 @@ func OpenFile(path string) (Source, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
+	}
+	head := make([]byte, input.HeadSize)
+	n, _ := f.ReadAt(head, 0) // a pipe cannot be read twice, and goes unchecked
+	if err := input.CheckRDB(head[:n]); err != nil {
+		f.Close()
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return newFile(f, allDatabases)
 }

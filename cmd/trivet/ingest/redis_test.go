@@ -137,6 +137,27 @@ func TestFetch(t *testing.T) {
 	}
 }
 
+// TestFetchWithoutTLS asks for TLS from a server that does not speak it.
+func TestFetchWithoutTLS(t *testing.T) {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	o := origin(t, "rediss://"+silent.Addr().String())
+	o.options.DialTimeout = 50 * time.Millisecond
+	for { // on a busy machine, connecting may use up the time
+		_, err = o.Open(t.Context(), &Progress{})
+		if !strings.Contains(fmt.Sprint(err), "dial tcp") || o.options.DialTimeout > time.Minute {
+			break
+		}
+		o.options.DialTimeout *= 2
+	}
+	if !strings.Contains(fmt.Sprint(err), "if the server does not use TLS") {
+		t.Errorf("got %v", err)
+	}
+}
+
 // awkward are the replies of a Redis that refuses to be copied, that answers a name
 // twice, and has keys that go away.
 func awkward() map[string]string {

@@ -43,7 +43,13 @@ const (
 // scan counts the keys first, for the progress.
 func (o *Origin) scan(ctx context.Context) (*scan, error) {
 	s := &scan{options: o.options, at: scanFirst, seen: map[string]struct{}{}}
-	if err := s.count(ctx, o.db); err != nil {
+	switch err := s.count(ctx, o.db); {
+	case err == nil:
+	case needsPassword(err):
+		return nil, errNoPassword
+	case !refused(err) && o.options.TLSConfig == nil:
+		return nil, fmt.Errorf("read from Redis: %w; check the port, and use rediss:// if the server uses TLS", err)
+	default:
 		return nil, fmt.Errorf("ask Redis for its databases; name one with redis://host:port/0: %w", err)
 	}
 	if err := s.libraries(ctx); err != nil {

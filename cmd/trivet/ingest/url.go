@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 )
 
 // An Origin is a Redis to read from.
@@ -28,17 +29,11 @@ func IsURL(s string) bool { return strings.Contains(s, "://") }
 // rediss for TLS. A password that is not there comes from REDISCLI_AUTH.
 func ParseURL(s string) (*Origin, error) {
 	o := &Origin{db: allDatabases}
-	u, err := url.Parse(s)
+	u, err := input.RedisURL(s)
 	if err == nil {
-		if u.Scheme != "redis" && u.Scheme != "rediss" {
-			return nil, fmt.Errorf("scheme %q: use redis://, or rediss:// for TLS", u.Scheme)
-		}
-		o.options, err = redis.ParseURL(s)
+		o.options, err = redis.ParseURL(u.String())
 	}
 	if err != nil {
-		if fault := new(url.Error); errors.As(err, &fault) { // it shows the password, or parts of it
-			err = errors.New("not a valid URL; in a user or password write %40 for @, %2F for /, %3A for : and %25 for %")
-		}
 		return nil, fmt.Errorf("URL of the Redis to import: %w", err)
 	}
 	if strings.Trim(u.Path, "/") != "" || u.Query().Has("db") {
@@ -58,6 +53,9 @@ func (o *Origin) Open(ctx context.Context, p *Progress) (Source, error) {
 	f, err := o.fetch(ctx, p)
 	var r *refusal
 	if errors.As(err, &r) {
+		if needsPassword(r) {
+			return nil, errNoPassword
+		}
 		p.Say("Redis refuses to replicate its data (%v): reading key by key, with SCAN and DUMP.", r)
 		return o.scan(ctx)
 	}
@@ -71,3 +69,7 @@ func (o *Origin) Open(ctx context.Context, p *Progress) (Source, error) {
 	s.remove = true
 	return s, nil
 }
+
+var errNoPassword = errors.New("the server to import from needs a password: set REDISCLI_AUTH, or use redis://:PASSWORD@host:port")
+
+func needsPassword(reply error) bool { return strings.HasPrefix(reply.Error(), "NOAUTH") }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/node/backup"
 )
 
@@ -88,6 +90,14 @@ const restoreTimeout = 30 * time.Minute
 // Restore sends a backup to a node, which loads it into the whole cluster. A cluster that has keys
 // refuses unless force is set. Restore returns the backup's log index and its number of keys.
 func (c *Client) Restore(ctx context.Context, in io.Reader, force bool) (index, keys string, err error) {
+	file := bufio.NewReader(in)
+	head, err := file.Peek(input.HeadSize)
+	if err == nil || errors.Is(err, io.EOF) {
+		err = input.CheckBackup(head)
+	}
+	if err != nil {
+		return "", "", err
+	}
 	s, err := c.openStream(ctx)
 	if err != nil {
 		return "", "", err
@@ -103,7 +113,7 @@ func (c *Client) Restore(ctx context.Context, in io.Reader, force bool) (index, 
 	p := display.NewProgress("restore")
 	defer p.Done()
 	for part := make([]byte, 256<<10); ; {
-		n, err := io.ReadFull(in, part)
+		n, err := io.ReadFull(file, part)
 		if n > 0 {
 			if _, err := s.call(idleTimeout, "RAFT", "RESTORE", "DATA", string(part[:n])); err != nil {
 				return "", "", err

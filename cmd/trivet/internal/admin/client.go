@@ -1,16 +1,17 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/node/textfile"
 )
 
 // A Client says how to reach a cluster. It holds no connection between calls.
@@ -40,7 +41,7 @@ func (c *Client) tlsConfig() (*tls.Config, error) {
 	}
 	conf := &tls.Config{}
 	if c.CAFile != "" {
-		pem, err := os.ReadFile(c.CAFile)
+		pem, err := textfile.Read(c.CAFile)
 		if err != nil {
 			return nil, fmt.Errorf("cacert: %w", err)
 		}
@@ -50,13 +51,22 @@ func (c *Client) tlsConfig() (*tls.Config, error) {
 		}
 	}
 	if c.CertFile+c.KeyFile != "" {
-		pair, err := tls.LoadX509KeyPair(c.CertFile, c.KeyFile)
+		pair, err := c.keyPair()
 		if err != nil {
 			return nil, fmt.Errorf("cert and key: %w", err)
 		}
 		conf.Certificates = []tls.Certificate{pair}
 	}
 	return conf, nil
+}
+
+func (c *Client) keyPair() (tls.Certificate, error) {
+	cert, certErr := textfile.Read(c.CertFile)
+	key, keyErr := textfile.Read(c.KeyFile)
+	if err := cmp.Or(certErr, keyErr); err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 // Do sends a command to the first node that answers and returns its reply. An error reply counts

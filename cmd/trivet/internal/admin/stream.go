@@ -145,7 +145,7 @@ func (s *stream) readReply(kind byte, header string) ([]string, error) {
 		}
 		return all, nil
 	}
-	return nil, fmt.Errorf("unexpected reply that begins with %q", kind)
+	return nil, fmt.Errorf("unexpected reply: %.40q", string(kind)+header)
 }
 
 // readBulk reads the bulk string that header announces. It trusts the node with the length.

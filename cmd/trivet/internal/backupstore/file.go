@@ -3,14 +3,40 @@ package backupstore
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/trivetdb/trivet/node/backup"
 )
 
 // A fileBackend stores a backup in a local file.
 type fileBackend struct {
 	path string
 	keep int // backups in the same directory; 0 for all
+}
+
+// checkReplaceable refuses an existing file unless it is a backup or empty, as from mktemp.
+func checkReplaceable(path string, info fs.FileInfo) error {
+	if !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file; use - to write to standard output", path)
+	}
+	if info.Size() == 0 {
+		return nil
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	switch _, err = backup.Read(file); {
+	case errors.Is(err, backup.ErrFormat):
+		return fmt.Errorf("%s exists and is not a backup; remove it, or choose another name", path)
+	case errors.Is(err, backup.ErrNewer):
+		return nil
+	}
+	return err
 }
 
 func (f fileBackend) name() string { return f.path }
@@ -55,7 +81,7 @@ func (p *pendingFile) commit() error {
 		return errors.Join(err, os.Remove(p.Name()))
 	}
 	if err := os.Rename(p.Name(), p.path); err != nil {
-		return err
+		return errors.Join(err, os.Remove(p.Name()))
 	}
 	dir, err := os.Open(filepath.Dir(p.path))
 	if err != nil {

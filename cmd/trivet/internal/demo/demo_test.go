@@ -163,11 +163,14 @@ func TestDemo(t *testing.T) {
 	s := startDemo(t)
 	rows, leader := s.table()
 	hints := []string{
-		s.line(`browser: (http:\S+)`)[1], s.line(`redis-cli -p (\d+) set greeting hello`)[1], s.line(`redis-cli -c -p (\d+) get greeting`)[1],
-		s.line(`python3 docs/classic_client.py --port (\d+)`)[1], s.line(`kill -9 (\d+)`)[1],
+		s.line(`browser: (http:\S+)`)[1],
+		s.line(`python3 docs/classic_client.py --port (\d+)`)[1], // before any key is written
+		s.line(`redis-cli -c -p (\d+) set greeting hello`)[1],
+		s.line(`kill -9 (\d+)`)[1],
+		s.line(`redis-cli -c -p (\d+) append greeting`)[1],
+		s.line(` status --addr (\S+)`)[1],
 	}
-	if hints[4] != strconv.Itoa(leader.pid) || !strings.HasSuffix(leader.redis, ":"+hints[1]) ||
-		!strings.HasSuffix(leader.classic, ":"+hints[3]) {
+	if hints[3] != strconv.Itoa(leader.pid) || port(leader.classic) != hints[1] || port(leader.redis) == hints[4] {
 		t.Errorf("the leader is %+v, what to try is %q", leader, hints)
 	}
 	set(t, leader.redis) // which waits until the leader is ready
@@ -189,7 +192,14 @@ func TestDemo(t *testing.T) {
 			t.Errorf("got %+v", r)
 		}
 	}
-	set(t, next.redis)
+	for _, r := range after {
+		if r.role != "gone" {
+			set(t, r.redis) // a follower forwards
+		}
+	}
+	if out, errs, _ := cluster.Run(t, "status", "--addr", hints[5]); !strings.Contains(out, next.name) {
+		t.Errorf("status prints %s%s", out, errs)
+	}
 	s.stop(rows)
 }
 
@@ -213,7 +223,7 @@ func TestDemoPorts(t *testing.T) {
 		}
 	}
 	data := filepath.Join(t.TempDir(), "kept", "here")
-	s := startDemo(t, "--data", data, "--on-follower", "forward")
+	s := startDemo(t, "--data", data, "--on-follower", "Forward")
 	rows, _ := s.table()
 	seen := map[string]bool{"127.0.0.1:6379": true, "127.0.0.1:6381": true, "127.0.0.1:31337": true, "127.0.0.1:8379": true}
 	for _, r := range rows {

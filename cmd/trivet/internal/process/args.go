@@ -3,14 +3,18 @@ package process
 import "strings"
 
 // RedactArgs returns a copy of args, which must be a slice of os.Args. Where the system allows
-// it, the values of secretFlags are then overwritten with asterisks in the process list. They
-// are still visible for a moment at startup, so a variable or a file is the safer place.
+// it, the values of secretFlags and the credentials in URLs are then overwritten with asterisks
+// in the process list. They are still visible for a moment at startup, so a variable or a file is
+// the safer place.
 func RedactArgs(args []string, secretFlags ...string) []string {
 	copies := make([]string, len(args))
 	for i, arg := range args {
 		copies[i] = strings.Clone(arg)
 	}
 	for i, arg := range copies {
+		if start, end := strings.Index(arg, "://"), strings.LastIndex(arg, "@"); start >= 0 && end > start {
+			overwrite(args[i][start+len("://") : end])
+		}
 		for _, flag := range secretFlags {
 			switch {
 			case arg == flag && i+1 < len(args):

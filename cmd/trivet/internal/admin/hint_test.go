@@ -1,0 +1,30 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+)
+
+func TestExplain(t *testing.T) {
+	redis := startFake(t, map[string]string{"RAFT STATUS": "-ERR unknown command 'RAFT', with args beginning with: 'STATUS' \r\n"})
+	_, _, notTrivet := (&Client{Addresses: []string{redis.addr}}).Status(t.Context())
+	for _, c := range []struct {
+		err  error
+		tls  bool
+		want string
+	}{
+		{notTrivet, false, "not a trivet node"},
+		{unreachable([]error{io.EOF}), false, "add --tls"},
+		{unreachable([]error{context.DeadlineExceeded}), true, "remove --tls"},
+	} {
+		if got := Explain(c.err, c.tls); !errors.Is(got, c.err) || !strings.Contains(got.Error(), c.want) {
+			t.Errorf("got %v, want %q", got, c.want)
+		}
+	}
+	if got := Explain(io.EOF, false); got != io.EOF {
+		t.Errorf("an unrelated error becomes %v", got)
+	}
+}
