@@ -2,9 +2,9 @@ package queues
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"strconv"
-	"strings"
 )
 
 // A Do runs a command on one connection, as go-redis does: replies are strings, int64, float64,
@@ -12,30 +12,116 @@ import (
 // is at database 0, where this package leaves it.
 type Do func(ctx context.Context, args ...any) (any, error)
 
-// A client asks a server about one database after the other.
+// A Conn is one connection to a server.
+type Conn struct {
+	Do Do
+	// Pipeline sends all commands and then returns a reply for each, in which the server's error
+	// replies are elements of type error. It is optional, but makes searches much faster.
+	Pipeline func(ctx context.Context, commands [][]any) ([]any, error)
+}
+
+// A client uses a connection for one call of this package.
 type client struct {
+	Conn
 	ctx      context.Context
-	do       Do
 	db       int    // that commands are for
 	selected int    // a connection is at database 0 whenever no client uses it
 	queue    *Queue // whose jobs are decoded
+
+	received int            // bytes of all replies
+	fetched  map[string]any // replies that prefetch has read, by commandKey
+	failure  error          // the last error; decoders do not return theirs
+}
+
+// open returns a client for the queue's database. The caller must call leave.
+func (q *Queue) open(ctx context.Context, conn Conn) *client {
+	return &client{Conn: conn, ctx: ctx, db: q.DB, queue: q}
 }
 
 // leave ends the use of the connection.
 func (c *client) leave() {
 	if c.selected != 0 {
-		_, _ = c.do(context.WithoutCancel(c.ctx), "SELECT", 0) // if it fails, so will what follows
+		_, _ = c.Do(context.WithoutCancel(c.ctx), "SELECT", 0) // if it fails, so will what follows
 	}
 }
 
-func (c *client) call(args ...any) (any, error) {
+func (c *client) selectDB() error {
 	if c.selected != c.db {
-		if _, err := c.do(c.ctx, "SELECT", c.db); err != nil {
-			return nil, err
+		if _, err := c.Do(c.ctx, "SELECT", c.db); err != nil {
+			return err
 		}
 		c.selected = c.db
 	}
-	return c.do(c.ctx, args...)
+	return c.ctx.Err()
+}
+
+func (c *client) call(args ...any) (v any, err error) {
+	found := false
+	if len(c.fetched) > 0 {
+		v, found = c.fetched[commandKey(args)]
+	}
+	if failure, failed := v.(error); failed {
+		v, err = nil, failure
+	}
+	if !found {
+		if err = c.selectDB(); err == nil {
+			v, err = c.Do(c.ctx, args...)
+			c.received += replySize(v)
+		}
+	}
+	if err != nil {
+		c.failure = err
+	}
+	return v, err
+}
+
+// prefetch sends commands in one round trip, if the connection can. Until forget, call answers
+// the same commands from memory.
+func (c *client) prefetch(commands [][]any) error {
+	if c.Pipeline == nil || len(commands) < 2 {
+		return nil
+	}
+	if err := c.selectDB(); err != nil {
+		return err
+	}
+	replies, err := c.Pipeline(c.ctx, commands)
+	if err != nil {
+		return err
+	}
+	c.fetched = make(map[string]any, len(commands))
+	for i, v := range replies[:min(len(replies), len(commands))] {
+		c.fetched[commandKey(commands[i])] = v
+		c.received += replySize(v)
+	}
+	return nil
+}
+
+func (c *client) forget() { c.fetched = nil }
+
+func commandKey(args []any) string {
+	var key []byte
+	for _, arg := range args {
+		word := text(arg)
+		key = append(binary.AppendUvarint(key, uint64(len(word))), word...)
+	}
+	return string(key)
+}
+
+// replySize returns the number of bytes in the strings of a reply.
+func replySize(v any) (size int) {
+	switch v := v.(type) {
+	case string:
+		size = len(v)
+	case []any:
+		for _, e := range v {
+			size += replySize(e)
+		}
+	case map[any]any:
+		for name, value := range v {
+			size += replySize(name) + replySize(value)
+		}
+	}
+	return size
 }
 
 func (c *client) integer(args ...any) (int64, error) {
@@ -73,8 +159,11 @@ func texts(v any) (all []string) {
 }
 
 func text(v any) string {
-	if v == nil {
+	switch v := v.(type) {
+	case nil:
 		return ""
+	case string:
+		return v
 	}
 	return fmt.Sprint(v)
 }
@@ -117,6 +206,3 @@ func decimal(v any) (float64, bool) {
 	f, err := strconv.ParseFloat(text(v), 64)
 	return f, err == nil
 }
-
-// denied reports whether an error means that the user may not do something.
-func denied(err error) bool { return err != nil && strings.HasPrefix(err.Error(), "NOPERM") }

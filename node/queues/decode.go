@@ -1,17 +1,15 @@
 package queues
 
 import (
-	"bytes"
 	"compress/zlib"
 	"encoding/base64"
 	"encoding/json"
 	"io"
+	"math"
 	"math/big"
 	"strings"
-	"time"
 
 	pickle "github.com/kisielk/og-rek"
-	"google.golang.org/protobuf/encoding/protowire"
 )
 
 // decodeSafely runs a decoder on what clients have stored, which may be anything.
@@ -45,13 +43,31 @@ func rawJSON(text string) json.RawMessage {
 
 // seconds makes Unix seconds of a time that may be in milli-, micro- or nanoseconds.
 func seconds(at float64) float64 {
+	if math.IsInf(at, 0) || math.IsNaN(at) { // JSON has neither
+		return 0
+	}
 	for at > 1e11 {
 		at /= 1000
 	}
 	return at
 }
 
-func decodeAny(_ *client, e element, j *Job) { j.Data, j.At = rawJSON(e.text), e.at }
+func decodeAny(_ *client, e element, j *Job) {
+	j.Data, j.At, j.Attempts = rawJSON(e.text), e.at, e.attempts
+}
+
+// inflate returns the first bytes of what zlib has compressed, and whether it could be read.
+func inflate(data string, limit int64) (string, bool) {
+	z, err := zlib.NewReader(strings.NewReader(data))
+	if err != nil {
+		return "", false
+	}
+	plain, err := io.ReadAll(io.LimitReader(z, limit))
+	return string(plain), err == nil
+}
+
+// maxInflated limits a decompressed stack trace, in bytes.
+const maxInflated = 256 << 10
 
 // Bounds of what is unpickled. A few bytes can make a value that refers to itself, or whose
 // parts refer to one another so often that it has no end.
@@ -133,29 +149,6 @@ func decodeHuey(_ *client, e element, j *Job) {
 	j.At = e.at
 }
 
-// decodeRQ reads the job that an ID names. In a registry of running jobs, the ID of the run
-// follows it.
-func decodeRQ(c *client, e element, j *Job) {
-	id, _, _ := strings.Cut(e.text, ":")
-	f, _ := c.hash("rq:job:" + e.text)
-	if len(f) == 0 {
-		f, _ = c.hash("rq:job:" + id)
-	}
-	j.ID, j.Raw = id, f["description"]
-	if at, err := time.Parse(time.RFC3339Nano, f["enqueued_at"]); err == nil {
-		j.At = float64(at.UnixMilli()) / 1000
-	}
-	j.Error = lastLine(f["exc_info"])
-	z, err := zlib.NewReader(strings.NewReader(f["data"]))
-	if err != nil {
-		return
-	}
-	data, _ := io.ReadAll(io.LimitReader(z, maxPickle+1))
-	if call, _ := decodePickle(string(data)).([]any); len(call) == 4 {
-		j.Name, j.Data = text(call[0]), asJSON(map[string]any{"args": call[2], "kwargs": call[3]})
-	}
-}
-
 func lastLine(s string) string {
 	s = strings.TrimSpace(s)
 	return s[strings.LastIndexByte(s, '\n')+1:]
@@ -187,49 +180,6 @@ func decodeCelery(_ *client, e element, j *Job) {
 	}
 }
 
-func decodeSidekiq(_ *client, e element, j *Job) {
-	type job struct {
-		Class    string          `json:"class"`
-		JID      string          `json:"jid"`
-		Args     json.RawMessage `json:"args"`
-		Created  float64         `json:"created_at"`
-		Enqueued float64         `json:"enqueued_at"`
-		Error    string          `json:"error_message"`
-	}
-	var w struct {
-		job
-		Payload json.RawMessage `json:"payload"` // of what a process works on: a job, or one as a string
-	}
-	if json.Unmarshal([]byte(e.text), &w) != nil {
-		return
-	}
-	if len(w.Payload) > 0 {
-		var inner string
-		if json.Unmarshal(w.Payload, &inner) == nil {
-			w.Payload = json.RawMessage(inner)
-		}
-		_ = json.Unmarshal(w.Payload, &w.job) // what it cannot read stays empty
-	}
-	j.ID, j.Name, j.Data, j.Error = w.JID, w.Class, w.Args, w.Error
-	switch {
-	case e.at > 0:
-		j.At = e.at
-	case w.Enqueued > 0:
-		j.At = seconds(w.Enqueued)
-	default:
-		j.At = seconds(w.Created)
-	}
-}
-
-// decodeBull reads the hash of a job of BullMQ or Bull.
-func decodeBull(c *client, e element, j *Job) {
-	f, _ := c.hash(c.queue.Name + ":" + e.text)
-	j.ID, j.Name, j.Data, j.Error = e.text, f["name"], rawJSON(f["data"]), f["failedReason"]
-	made, _ := decimal(f["timestamp"])
-	delay, _ := decimal(f["delay"])
-	j.At = (made + delay) / 1000
-}
-
 func decodeBee(c *client, e element, j *Job) {
 	data, _ := c.text("HGET", "bq:"+c.queue.Name+":jobs", e.text)
 	var m struct {
@@ -244,49 +194,9 @@ func decodeBee(c *client, e element, j *Job) {
 	if json.Unmarshal([]byte(data), &m) == nil {
 		j.Data, j.At = m.Data, max(m.Options.Timestamp, m.Options.Delay)/1000
 		if n := len(m.Options.Stacktraces); n > 0 {
-			j.Error, _, _ = strings.Cut(m.Options.Stacktraces[n-1], "\n")
+			j.Stack, j.Attempts = m.Options.Stacktraces[0], int64(n) // the newest comes first
+			j.Error, _, _ = strings.Cut(j.Stack, "\n")
 		}
-	}
-}
-
-// The fields of asynq's protocol buffer TaskMessage.
-const (
-	asynqType    = 1
-	asynqPayload = 2
-	asynqError   = 7
-)
-
-func decodeAsynq(c *client, e element, j *Job) {
-	f, _ := c.hash("asynq:{" + c.queue.Name + "}:t:" + e.text)
-	j.ID, j.Raw, j.At = e.text, f["msg"], e.at
-	if since, ok := decimal(f["pending_since"]); ok {
-		j.At = seconds(since)
-	}
-	for b := []byte(f["msg"]); len(b) > 0; {
-		number, kind, n := protowire.ConsumeTag(b)
-		if n < 0 {
-			return
-		}
-		b = b[n:]
-		if kind == protowire.BytesType {
-			value, n := protowire.ConsumeBytes(b)
-			switch {
-			case n < 0:
-				return
-			case number == asynqType:
-				j.Name = string(value)
-			case number == asynqPayload:
-				if j.Data = rawJSON(string(value)); j.Data == nil {
-					j.Data = asJSON(string(bytes.ToValidUTF8(value, []byte("\ufffd"))))
-				}
-			case number == asynqError:
-				j.Error = string(value)
-			}
-		}
-		if n = protowire.ConsumeFieldValue(number, kind, b); n < 0 {
-			return
-		}
-		b = b[n:]
 	}
 }
 
@@ -311,6 +221,7 @@ func decodeDramatiq(c *client, e element, j *Job) {
 	}
 	if j.Raw = e.text; json.Unmarshal([]byte(e.text), &m) == nil {
 		j.ID, j.Name, j.At, j.Error = m.ID, m.Actor, max(m.At, m.Options.ETA)/1000, lastLine(m.Options.Traceback)
+		j.Stack = m.Options.Traceback
 		j.Data = asJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})
 	}
 }
@@ -358,6 +269,7 @@ func decodeSAQ(c *client, e element, j *Job) {
 	}
 	if j.Raw = data; json.Unmarshal([]byte(data), &m) == nil {
 		j.ID, j.Name, j.Data, j.Error = m.Key, m.Function, m.Kwargs, lastLine(m.Error)
+		j.Stack = m.Error
 		j.At = max(seconds(m.Queued), seconds(m.Scheduled))
 	}
 }

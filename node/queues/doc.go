@@ -1,9 +1,11 @@
-// Package queues recognizes the queues of job libraries by their keys: how many jobs wait,
-// run, are delayed or have failed, and what the first ones are.
+// Package queues recognizes the queues of job libraries by their keys, reads their jobs, and
+// retries, deletes and moves them. The console, the CLI and the metrics all use it.
 //
-// It is a client like any other: all that it knows it learns by commands of one connection,
-// so a user sees what that user may read. A [Finder] finds the queues, [Jobs] reads jobs.
+// It is a client like any other: it only sends commands on one connection, so the user's ACL
+// applies. A [Finder] finds queues, [Queue.Page] reads jobs, and a [Plan] changes them.
 //
-// A library is one entry of the table in libraries.go. Its keys were taken from what the
-// library itself leaves in a server, which test/libraries checks.
+// A plan counts its jobs first and never touches others. Each job changes atomically.
+//
+// A library is one entry of the table in libraries.go. test/libraries checks each entry, and each
+// script in the lua directory, against the library itself.
 package queues

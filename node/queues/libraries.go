@@ -18,81 +18,45 @@ type library struct {
 	decode decoder
 	// ids says that the lists hold IDs of jobs, which are kept elsewhere.
 	ids bool
-	// owns reports whether a list or stream is part of a queue, and so is none itself.
+	// owns reports whether a list or stream is part of a queue, and so is none itself. It is nil
+	// if the queues' own keys and prefixes say that.
 	owns func(key string) bool
+	// reads returns the commands that decode sends for a job, so that they can be pipelined.
+	reads func(q *Queue, e element) [][]any
+	// log returns a job's log.
+	log func(c *client, j *Job) ([]string, error)
+	// inspect sets Paused and ReadOnly.
+	inspect func(c *client, q *Queue) error
+	// workers returns the workers that serve a queue.
+	workers func(c *client, q *Queue, known *census) ([]Worker, error)
+
+	// actions says what can be done with the jobs of each state. A queue that holds whole jobs
+	// can also be purged and moved.
+	actions map[State][]Action
+	// script is the Lua that carries out the actions, or "" for lua/plain.lua.
+	script string
+	// pauses says that the script can pause and resume a queue, and pauseWarning what else that does.
+	pauses       bool
+	pauseWarning string
+	// requeue says how lua/plain.lua retries or runs a job. It may refuse with a reason.
+	requeue func(q *Queue, e element) (to push, refusal string)
 }
 
-// kombu puts this between the parts of a binding, and before the priority of a list.
-const kombuSeparator = "\x06\x16"
+// usualActions are those of a library that has them all.
+var usualActions = map[State][]Action{Waiting: {Delete}, Delayed: {RunNow, Delete}, Failed: {Retry, Delete}}
 
-var libraries = []library{
+var libraries = []*library{
 	{
 		name:  "huey",
 		names: between3("huey.", "."),
 		queue: func(name string) Queue {
 			key := "huey.redis." + name
-			return Queue{Key: key, places: map[State]place{Waiting: at(key, back), Delayed: at("huey.schedule."+name, front)}}
+			return Queue{Key: key, places: map[State]place{Waiting: inList(key, back), Delayed: at("huey.schedule."+name, front)}}
 		},
 		decode: decodeHuey,
 		owns:   hasPrefix("huey."),
 	},
-	{
-		name:  "rq",
-		names: members("rq:queues", "rq:queue:"),
-		queue: func(name string) Queue {
-			key := "rq:queue:" + name
-			return Queue{Key: key, places: map[State]place{
-				Waiting: at(key, front),
-				Running: several(at("rq:wip:"+name, front), at(key+":intermediate", front)),
-				Delayed: several(at("rq:scheduled:"+name, front), at("rq:deferred:"+name, front)),
-				Failed:  at("rq:failed:"+name, front),
-			}}
-		},
-		decode: decodeRQ,
-		ids:    true,
-		owns:   hasPrefix("rq:"),
-	},
-	{
-		name:  "celery",
-		names: bindings,
-		queue: func(name string) Queue {
-			levels := []place{at(name, back)}
-			for _, priority := range []string{"3", "6", "9"} {
-				levels = append(levels, at(name+kombuSeparator+priority, back))
-			}
-			return Queue{Key: name, places: map[State]place{Waiting: several(levels...)}}
-		},
-		shared: map[State]place{Running: at("unacked", front)},
-		decode: decodeCelery,
-		owns:   func(key string) bool { return strings.Contains(key, kombuSeparator) },
-	},
-	{
-		name:  "sidekiq",
-		names: members("queues", ""),
-		queue: func(name string) Queue {
-			return Queue{Key: "queue:" + name, places: map[State]place{Waiting: at("queue:"+name, back)}}
-		},
-		shared: map[State]place{Running: sidekiqWork, Delayed: several(at("schedule", front), at("retry", front)), Failed: at("dead", front)},
-		decode: decodeSidekiq,
-		owns:   hasPrefix("queue:"),
-	},
-	{
-		name: "bullmq",
-		names: before(":meta", func(c *client, key string) bool {
-			return c.hasField(key, "opts.maxLenEvents") || c.hasField(key, "version")
-		}),
-		queue: func(name string) Queue {
-			return Queue{Key: name + ":wait", places: map[State]place{
-				Waiting: several(at(name+":wait", back), at(name+":prioritized", front), at(name+":paused", back)),
-				Running: at(name+":active", back),
-				Delayed: several(at(name+":delayed", front), at(name+":waiting-children", front)),
-				Failed:  at(name+":failed", front),
-			}}
-		},
-		decode: decodeBull,
-		ids:    true,
-		owns:   hasSuffix(":wait", ":active", ":paused", ":events"),
-	},
+	rq, celery, sidekiq, bullMQ,
 	{
 		name: "bull",
 		names: before(":id", func(c *client, key string) bool {
@@ -102,16 +66,17 @@ var libraries = []library{
 			return meta == 0 && own > 0
 		}),
 		queue: func(name string) Queue {
-			return Queue{Key: name + ":wait", places: map[State]place{
+			return Queue{Key: name + ":wait", prefix: name + ":", places: map[State]place{
 				Waiting: several(at(name+":wait", back), at(name+":paused", back)),
 				Running: at(name+":active", back),
-				Delayed: at(name+":delayed", front),
-				Failed:  at(name+":failed", front),
+				Delayed: at(name+":delayed", front).named("delayed"),
+				Failed:  newestFirst(name + ":failed"),
 			}}
 		},
 		decode: decodeBull,
 		ids:    true,
-		owns:   hasSuffix(":wait", ":active", ":paused"),
+		reads:  bullReads,
+		log:    bullLog,
 	},
 	{
 		name:  "bee-queue",
@@ -127,20 +92,7 @@ var libraries = []library{
 		ids:    true,
 		owns:   hasPrefix("bq:"),
 	},
-	{
-		name:  "asynq",
-		names: members("asynq:queues", ""),
-		queue: func(name string) Queue {
-			prefix := "asynq:{" + name + "}:"
-			return Queue{Key: prefix + "pending", places: map[State]place{
-				Waiting: at(prefix+"pending", back), Running: at(prefix+"active", back),
-				Delayed: several(at(prefix+"scheduled", front), at(prefix+"retry", front)), Failed: at(prefix+"archived", front),
-			}}
-		},
-		decode: decodeAsynq,
-		ids:    true,
-		owns:   hasPrefix("asynq:"),
-	},
+	asynq,
 	{
 		name:   "dramatiq",
 		names:  dramatiqNames,
@@ -204,81 +156,27 @@ var libraries = []library{
 	},
 }
 
+// The entries for lists and streams of no known library.
+var (
+	plainList   = library{name: "list", queue: plainQueue, decode: decodeAny}
+	plainStream = library{name: "stream", queue: plainQueue, decode: decodeAny}
+)
+
+func plainQueue(key string) Queue { return Queue{Key: key, places: plain(key, front)} }
+
 // plain has the places of a list or stream that workers use directly.
 func plain(key string, next end) map[State]place {
-	list, stream := at(key, next), unread(key)
-	return map[State]place{
-		Waiting: {
-			func(c *client) (int64, error) { return c.either(key, list, stream).count(c) },
-			func(c *client, n int) ([]element, error) { return c.either(key, list, stream).list(c, n) },
-		},
-		Running: {
-			func(c *client) (int64, error) { return c.either(key, popped, pending(key)).count(c) },
-			func(c *client, n int) ([]element, error) { return c.either(key, popped, pending(key)).list(c, n) },
-		},
-	}
+	return map[State]place{Waiting: either(key, inList(key, next), unread(key)), Running: either(key, popped, pending(key))}
 }
 
 // errNotKept says that a library does not keep the jobs of a state.
 var errNotKept = errors.New("not kept")
 
 // popped is the place of jobs that workers took by plain pops, of which nothing is kept.
-var popped = place{
-	func(*client) (int64, error) { return 0, errNotKept },
-	func(*client, int) ([]element, error) { return nil, nil },
-}
-
-// withLeases has the places of a list whose workers use QUEUE TAKE.
-func withLeases(key string) map[State]place {
-	return map[State]place{
-		Waiting: at(key, back), Running: leased(key, "taken"), Delayed: leased(key, "delayed"),
-		Failed: {leased(key, "dead").count, at(key+":dead", back).list}, // the number needs no right to that key
-	}
-}
-
-// leased is the place of jobs that were taken with a lease, or are delayed by QUEUE ADD or BACK.
-func leased(key, state string) place {
-	return place{
-		func(c *client) (int64, error) {
-			v, err := c.call("QUEUE", "INFO", key)
-			n, _ := pairs(v)[state].(int64)
-			return n, err
-		},
-		func(c *client, n int) (all []element, err error) {
-			v, err := c.call("QUEUE", "PEEK", key, state, "COUNT", n)
-			jobs, _ := v.([]any)
-			for _, job := range jobs {
-				if j, _ := job.([]any); len(j) == 4 { // lease, element, tries, until when
-					until, _ := decimal(j[3])
-					all = append(all, element{id: text(j[0]), text: text(j[1]), at: seconds(until)})
-				}
-			}
-			return all, err
-		},
-	}
-}
-
-// either chooses a place for a key by its type.
-func (c *client) either(key string, otherwise, stream place) place {
-	if kind, _ := c.text("TYPE", key); kind == "stream" {
-		return stream
-	}
-	return otherwise
-}
+var popped = computed(func(*client) (int64, error) { return 0, errNotKept }, nil)
 
 func hasPrefix(prefix string) func(string) bool {
 	return func(key string) bool { return strings.HasPrefix(key, prefix) }
-}
-
-func hasSuffix(suffixes ...string) func(string) bool {
-	return func(key string) bool {
-		for _, s := range suffixes {
-			if strings.HasSuffix(key, s) {
-				return true
-			}
-		}
-		return false
-	}
 }
 
 // members finds the queues that a set lists, whose members may have a prefix.
@@ -311,23 +209,6 @@ func (c *client) hasField(key, field string) bool {
 	return err == nil && n == 1
 }
 
-// bindings finds the queues of kombu's exchanges, other than those by which Celery's workers
-// talk to one another.
-func bindings(c *client, key string) (names []string) {
-	if !strings.HasPrefix(key, "_kombu.binding.") {
-		return nil
-	}
-	all, _ := c.texts("SMEMBERS", key)
-	for _, m := range all {
-		parts := strings.Split(m, kombuSeparator)
-		name := parts[len(parts)-1]
-		if len(parts) == 3 && !strings.HasSuffix(name, ".pidbox") && !strings.HasPrefix(name, "celeryev.") {
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // between3 finds queues whose keys are a prefix, the name, a separator and a word.
 func between3(prefix, separator string) func(*client, string) []string {
 	return func(_ *client, key string) []string {
@@ -346,27 +227,4 @@ func between3(prefix, separator string) func(*client, string) []string {
 		}
 		return []string{first}
 	}
-}
-
-// sidekiqWork has the jobs that processes say they run.
-var sidekiqWork = place{
-	func(c *client) (sum int64, _ error) {
-		processes, err := c.texts("SMEMBERS", "processes")
-		for _, p := range processes {
-			busy, _ := c.text("HGET", p, "busy")
-			n, _ := decimal(busy)
-			sum += int64(n)
-		}
-		return sum, err
-	},
-	func(c *client, n int) (all []element, _ error) {
-		processes, err := c.texts("SMEMBERS", "processes")
-		for _, p := range processes {
-			jobs, _ := c.texts("HVALS", p+":work")
-			for _, j := range jobs {
-				all = append(all, element{text: j})
-			}
-		}
-		return all[:min(len(all), n)], err
-	},
 }

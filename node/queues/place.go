@@ -1,17 +1,49 @@
 package queues
 
 import (
-	"encoding/json"
+	"math"
 	"slices"
-	"strings"
 )
 
-// A place has the jobs of one state. List returns up to n of them, the next to run first; nil
-// if they cannot be told apart.
-type place struct {
+// A place has the jobs of one state, in one source or several.
+type place []source
+
+// A source is a key, or something like it, that holds jobs or their IDs.
+type source struct {
+	key    string
+	part   string // the library's name for it, if its script or decoder needs one
+	kind   string // the type that the key must have for actions; "" if there are none
+	next   end    // where workers take from a list
+	newest bool   // jobs are listed newest first, and are acted on oldest first
+	held   bool   // its jobs wait for other jobs, so they cannot run now
+
 	count func(c *client) (int64, error)
-	list  func(c *client, n int) ([]element, error)
+	// read returns up to n elements that follow a position, and none only at the end. Reversed
+	// is for a source that lists the newest first. Read is nil if the jobs cannot be told apart.
+	read func(c *client, from position, n int, reversed bool) ([]element, error)
 }
+
+// An element is what a source holds of a job: the job itself, or its ID.
+type element struct {
+	text     string
+	id       string  // of a stream's entry, or of a lease
+	at       float64 // the score in a sorted set; 0 for none
+	attempts int64   // of a lease
+
+	holder holder   // the kind of structure that it is in
+	after  position // where a walk goes on
+}
+
+// A holder says how a script removes an element. The values are known to lua/prelude.lua.
+type holder string
+
+const (
+	fromFront  holder = "front" // of a list
+	fromBack   holder = "back"
+	fromSorted holder = "zset"
+	fromStream holder = "stream"
+	fromLeases holder = "lease"
+)
 
 // end says from which end of a list workers take jobs.
 type end bool
@@ -21,13 +53,42 @@ const (
 	back  end = true
 )
 
-// at is the place of all that a key holds, whatever its type.
-func at(key string, next end) place {
-	return place{
-		func(c *client) (int64, error) { return c.length(key) },
-		func(c *client, n int) ([]element, error) { return c.elements(key, next, n) },
-	}
+func several(places ...place) place { return slices.Concat(places...) }
+
+// named sets the part of a place that has one source.
+func (p place) named(part string) place {
+	p[0].part = part
+	return p
 }
+
+// held marks a place with one source whose jobs wait for other jobs.
+func (p place) held() place {
+	p[0].held = true
+	return p
+}
+
+func (p place) count(c *client) (sum int64, _ error) {
+	for _, s := range p {
+		n, err := s.count(c)
+		if err != nil {
+			return 0, err
+		}
+		sum += n
+	}
+	return sum, nil
+}
+
+// at is the place of all that a key holds, whatever its type.
+func at(key string, next end) place { return keyed(source{key: key, next: next}) }
+
+// inList is at for a key that should be a list.
+func inList(key string, next end) place { return keyed(source{key: key, kind: "list", next: next}) }
+
+// inSorted is at for a key that should be a sorted set.
+func inSorted(key string) place { return keyed(source{key: key, kind: "zset"}) }
+
+// newestFirst is the place of a sorted set by time, listed from its highest score.
+func newestFirst(key string) place { return keyed(source{key: key, kind: "zset", newest: true}) }
 
 // lengths are the commands for the number of elements, by type.
 var lengths = map[string]string{"list": "LLEN", "set": "SCARD", "hash": "HLEN", "zset": "ZCARD", "stream": "XLEN"}
@@ -41,216 +102,81 @@ func (c *client) length(key string) (int64, error) {
 	return c.integer(command, key)
 }
 
-func (c *client) elements(key string, next end, n int) ([]element, error) {
-	kind, err := c.text("TYPE", key)
-	if err != nil {
-		return nil, err
-	}
-	var all []string
-	switch {
-	case kind == "list" && next == back:
-		all, err = c.texts("LRANGE", key, -n, -1)
-		slices.Reverse(all)
-	case kind == "list":
-		all, err = c.texts("LRANGE", key, 0, n-1)
-	case kind == "set":
-		var v any
-		v, err = c.call("SSCAN", key, 0, "COUNT", n)
-		all = page(v)
-	case kind == "hash":
-		var v any
-		v, err = c.call("HSCAN", key, 0, "COUNT", n)
-		for i, s := range page(v) {
-			if i%2 == 1 {
-				all = append(all, s)
-			}
+// keyed completes a source that reads its key by the key's type.
+func keyed(s source) place {
+	s.count = func(c *client) (int64, error) { return c.length(s.key) }
+	s.read = func(c *client, from position, n int, reversed bool) ([]element, error) {
+		kind, err := c.text("TYPE", s.key)
+		switch {
+		case err != nil:
+			return nil, err
+		case kind == "list":
+			return listReader{c, s.key, s.next != end(reversed), !s.newest}.read(from, n)
+		case kind == "zset":
+			return c.readSorted(s.key, s.newest && !reversed, from, n)
+		case kind == "set":
+			return c.readScanned("SSCAN", s.key, 1, from, n)
+		case kind == "hash":
+			return c.readScanned("HSCAN", s.key, 2, from, n)
 		}
-	case kind == "zset":
-		return scored(c, "ZRANGE", key, 0, n-1, "WITHSCORES")
+		return nil, nil
 	}
-	list := make([]element, 0, len(all))
-	for _, s := range all[:min(len(all), n)] {
-		list = append(list, element{text: s})
+	return place{s}
+}
+
+// computed is a place whose jobs can only be read from the start. First returns the first n, and
+// may be nil.
+func computed(count func(c *client) (int64, error), first func(c *client, n int) ([]element, error)) place {
+	s := source{count: count}
+	if first == nil {
+		return place{s}
 	}
-	return list, err
+	s.read = func(c *client, from position, n int, _ bool) ([]element, error) {
+		// Reading as much again as was skipped keeps a long walk linear; the walker buffers it.
+		skip := int(min(from.index, math.MaxInt32/2))
+		all, err := first(c, skip+max(n, skip))
+		all = all[min(skip, len(all)):]
+		for i := range all {
+			all[i].after = position{index: from.index + int64(i) + 1}
+		}
+		return all, err
+	}
+	return place{s}
 }
 
 // between is the place of a sorted set's members with these scores, as ZCOUNT has them.
 func between(key string, low, high any) place {
-	return place{
+	return computed(
 		func(c *client) (int64, error) { return c.integer("ZCOUNT", key, low, high) },
-		func(c *client, n int) ([]element, error) {
-			return scored(c, "ZRANGE", key, low, high, "BYSCORE", "LIMIT", 0, n, "WITHSCORES")
-		},
-	}
+		func(c *client, n int) ([]element, error) { return c.byScore(key, low, high, n) },
+	)
 }
 
-// scored reads members with their scores: a flat list, or with RESP3 a list of pairs.
-func scored(c *client, args ...any) ([]element, error) {
-	v, err := c.call(args...)
-	flat, _ := v.([]any)
-	if len(flat) > 0 {
-		if _, nested := flat[0].([]any); nested {
-			var all []any
-			for _, pair := range flat {
-				all = append(all, pair.([]any)...)
-			}
-			flat = all
+// either chooses one of two places, each with one source, by whether the key is a stream.
+func either(key string, otherwise, stream place) place {
+	choose := func(c *client) source {
+		if kind, _ := c.text("TYPE", key); kind == "stream" {
+			return stream[0]
 		}
+		return otherwise[0]
 	}
-	var list []element
-	for i := 0; i+1 < len(flat); i += 2 {
-		score, _ := decimal(flat[i+1])
-		list = append(list, element{text: text(flat[i]), at: score})
+	s := otherwise[0]
+	if s.kind != "" {
+		s.kind = listOrStream
 	}
-	return list, err
-}
-
-// several is the place of jobs in more than one place.
-func several(places ...place) place {
-	return place{
-		func(c *client) (sum int64, _ error) {
-			for _, p := range places {
-				n, err := p.count(c)
-				if err != nil {
-					return 0, err
-				}
-				sum += n
-			}
-			return sum, nil
-		},
-		func(c *client, n int) (all []element, _ error) {
-			for _, p := range places {
-				list, err := p.list(c, n-len(all))
-				if err != nil {
-					return nil, err
-				}
-				if all = append(all, list...); len(all) >= n {
-					break
-				}
-			}
-			return all, nil
-		},
-	}
-}
-
-// A group is a consumer group of a stream.
-type group struct {
-	name, last   string
-	lag, pending int64
-}
-
-func (c *client) groups(key string) (all []group, _ error) {
-	v, err := c.call("XINFO", "GROUPS", key)
-	if err != nil && strings.Contains(err.Error(), "no such key") {
+	s.count = func(c *client) (int64, error) { return choose(c).count(c) }
+	s.read = func(c *client, from position, n int, reversed bool) ([]element, error) {
+		if read := choose(c).read; read != nil {
+			return read(c, from, n, reversed)
+		}
 		return nil, nil
 	}
-	list, _ := v.([]any)
-	for _, e := range list {
-		f := pairs(e)
-		lag, known := f["lag"].(int64)
-		if !known { // Redis does not know after some deletions
-			lag, _ = c.integer("XLEN", key)
-		}
-		pending, _ := f["pending"].(int64)
-		all = append(all, group{text(f["name"]), text(f["last-delivered-id"]), lag, pending})
-	}
-	return all, err
+	return place{s}
 }
 
-// unread is the place of a stream's entries that its slowest group has not read. Without
-// groups these are all.
-func unread(key string) place {
-	slowest := func(c *client) (group, error) {
-		groups, err := c.groups(key)
-		if err != nil {
-			return group{}, err
-		}
-		if len(groups) == 0 {
-			n, err := c.length(key)
-			return group{last: "0", lag: n}, err
-		}
-		return slices.MaxFunc(groups, func(a, b group) int { return int(a.lag - b.lag) }), nil
-	}
-	return place{
-		func(c *client) (int64, error) {
-			g, err := slowest(c)
-			return g.lag, err
-		},
-		func(c *client, n int) ([]element, error) {
-			g, err := slowest(c)
-			if err != nil {
-				return nil, err
-			}
-			return entries(c, "XRANGE", key, "("+g.last, "+", "COUNT", n)
-		},
-	}
-}
+const listOrStream = "list or stream"
 
-// pending is the place of a stream's entries that were read and not acknowledged.
-func pending(key string) place {
-	return place{
-		func(c *client) (sum int64, _ error) {
-			groups, err := c.groups(key)
-			for _, g := range groups {
-				sum += g.pending
-			}
-			return sum, err
-		},
-		func(c *client, n int) (all []element, _ error) {
-			groups, err := c.groups(key)
-			for _, g := range groups {
-				v, err := c.call("XPENDING", key, g.name, "-", "+", n-len(all))
-				if err != nil {
-					return nil, err
-				}
-				list, _ := v.([]any)
-				for _, e := range list {
-					if ids := texts(e); len(ids) > 0 {
-						found, err := entries(c, "XRANGE", key, ids[0], ids[0])
-						if err != nil {
-							return nil, err
-						}
-						all = append(all, found...)
-					}
-				}
-				if len(all) >= n {
-					break
-				}
-			}
-			return all, err
-		},
-	}
-}
-
-// entries reads a stream's entries: the only field's value, or all fields as JSON.
-func entries(c *client, args ...any) ([]element, error) {
-	v, err := c.call(args...)
-	list, _ := v.([]any)
-	var all []element
-	for _, e := range list {
-		entry, _ := e.([]any)
-		if len(entry) != 2 {
-			continue
-		}
-		fields := map[string]string{}
-		for name, value := range pairs(entry[1]) {
-			fields[name] = text(value)
-		}
-		found := element{id: text(entry[0])}
-		millis, _, _ := strings.Cut(found.id, "-")
-		if ms, ok := decimal(millis); ok {
-			found.at = ms / 1000
-		}
-		if len(fields) == 1 {
-			for _, value := range fields {
-				found.text = value
-			}
-		} else {
-			b, _ := json.Marshal(fields)
-			found.text = string(b)
-		}
-		all = append(all, found)
-	}
-	return all, err
+// accepts reports whether the source's key may have a type.
+func (s *source) accepts(kind string) bool {
+	return s.kind == "" || kind == "none" || kind == s.kind || s.kind == listOrStream && (kind == "list" || kind == "stream")
 }

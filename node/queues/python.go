@@ -24,16 +24,16 @@ func dramatiqQueue(name string) Queue {
 	key := "dramatiq:" + name
 	return Queue{Key: key, places: map[State]place{
 		Waiting: at(key, front),
-		Running: {count: func(c *client) (int64, error) {
+		Running: computed(func(c *client) (int64, error) {
 			waiting, err := c.length(key)
 			if err != nil {
 				return 0, err
 			}
 			all, err := c.length(key + ".msgs")
 			return max(all-waiting, 0), err
-		}},
+		}, nil),
 		Delayed: at(key+".DQ.msgs", front),
-		Failed:  at(key+".XQ.msgs", front),
+		Failed:  newestFirst(key + ".XQ"),
 	}}
 }
 
@@ -59,7 +59,7 @@ func arqQueue(key string) Queue {
 		return c.integer(args...)
 	}
 	return Queue{Key: key, places: map[State]place{
-		Waiting: {
+		Waiting: computed(
 			func(c *client) (int64, error) {
 				busy, err := running(c)
 				if err != nil {
@@ -69,15 +69,15 @@ func arqQueue(key string) Queue {
 				return max(due-busy, 0), err
 			},
 			func(c *client, n int) ([]element, error) {
-				return between(key, "-inf", time.Now().UnixMilli()).list(c, n)
+				return c.byScore(key, "-inf", time.Now().UnixMilli(), n)
 			},
-		},
-		Running: {count: running},
-		Delayed: {
+		),
+		Running: computed(running, nil),
+		Delayed: computed(
 			func(c *client) (int64, error) { return c.integer("ZCOUNT", key, time.Now().UnixMilli()+1, "+inf") },
 			func(c *client, n int) ([]element, error) {
-				return between(key, time.Now().UnixMilli()+1, "+inf").list(c, n)
+				return c.byScore(key, time.Now().UnixMilli()+1, "+inf", n)
 			},
-		},
+		),
 	}}
 }

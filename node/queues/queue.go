@@ -8,6 +8,7 @@ import (
 // A Queue is where a library keeps jobs. A number that the library does not have, or that the
 // user may not read, is nil.
 type Queue struct {
+	ID      string `json:"id"`      // opaque and safe in a URL, even if the name is not UTF-8
 	Library string `json:"library"` // such as celery; list or stream for one that no library is known of
 	Name    string `json:"name"`    // as the library calls it; All for what its queues share
 	DB      int    `json:"db"`
@@ -24,17 +25,27 @@ type Queue struct {
 	// Drain is the estimated time until no job waits, in seconds; nil if the backlog is not shrinking.
 	Drain *float64 `json:"drain"`
 
+	Paused  *bool  `json:"paused"`
+	Workers *int64 `json:"workers"`
+
+	States   []State            `json:"states"`  // whose jobs can be listed
+	Actions  map[State][]Action `json:"actions"` // that the jobs of each state allow
+	Pausable bool               `json:"pausable"`
+	ReadOnly string             `json:"read_only,omitempty"` // why there are no actions
+
 	added, removed float64 // jobs, since the node knows the queue
 
+	library *library
 	places  map[State]place
-	decode  decoder
-	deletes bool // jobs that are done are deleted from the stream at Key
-	ids     bool // Key holds IDs of jobs that are kept elsewhere
+	deletes bool   // jobs that are done are deleted from the stream at Key
+	absent  bool   // no key has its name, and the node remembers none
+	hint    string // suggests other names for an absent queue
+	prefix  string // of keys that belong to the queue; "" if the library's owns knows them
 }
 
 // Whole reports whether what is at Key is all that there is of a job, so that jobs can be moved
 // or deleted without the library.
-func (q *Queue) Whole() bool { return q.Key != "" && !q.ids }
+func (q *Queue) Whole() bool { return q.Key != "" && (q.library == nil || !q.library.ids) }
 
 // All is the name of a queue that stands for all of a library, which has what the library
 // keeps for them together, such as Sidekiq's retries.
@@ -50,6 +61,8 @@ const (
 	Delayed State = "delayed"
 	Failed  State = "failed"
 )
+
+var states = []State{Waiting, Running, Delayed, Failed}
 
 // ParseState returns the state with a name.
 func ParseState(name string) (State, error) {
@@ -82,17 +95,22 @@ type Job struct {
 	Data  json.RawMessage `json:"data"` // its arguments; null if they cannot be decoded
 	Error string          `json:"error,omitempty"`
 	Raw   string          `json:"raw"` // as it is stored, the first MaxRaw bytes
+
+	Ref      string   `json:"ref"`                 // names the job while it is in this state, even if it has no ID
+	Queue    string   `json:"queue,omitempty"`     // where the job runs, if it is listed under All
+	FailedAt float64  `json:"failed_at,omitempty"` // Unix seconds
+	Attempts int64    `json:"attempts,omitempty"`
+	Stack    string   `json:"stack,omitempty"`
+	Log      []string `json:"log,omitempty"` // its last lines; only [Queue.Job] reads them
 }
 
 // MaxRaw bounds Job.Raw, in bytes.
 const MaxRaw = 4096
 
+const (
+	maxStack    = 16 << 10 // bytes of Job.Stack and of Job.Error
+	maxLogLines = 200
+)
+
 // A decoder reads what a library keeps of a job of the client's queue. It fills in what it can.
 type decoder func(c *client, e element, j *Job)
-
-// An element is what a key holds of a job: the job itself, or its ID.
-type element struct {
-	text string
-	id   string  // of a stream's entry
-	at   float64 // the score in a sorted set; 0 for none
-}

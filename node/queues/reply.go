@@ -12,11 +12,7 @@ type Run func(ctx context.Context, args ...string) (resp.Value, error)
 
 // Do returns a Do for where replies are Values.
 func (run Run) Do(ctx context.Context, args ...any) (any, error) {
-	words := make([]string, len(args))
-	for i, arg := range args {
-		words[i] = text(arg)
-	}
-	v, err := run(ctx, words...)
+	v, err := run(ctx, texts(args)...)
 	switch {
 	case err != nil:
 		return nil, err
@@ -24,6 +20,30 @@ func (run Run) Do(ctx context.Context, args ...any) (any, error) {
 		return nil, errors.New(v.Str)
 	}
 	return native(v), nil
+}
+
+// A RunAll sends commands together, and returns a reply for each.
+type RunAll func(ctx context.Context, commands [][]string) ([]resp.Value, error)
+
+// Pipeline adapts run for [Conn].
+func (run RunAll) Pipeline(ctx context.Context, commands [][]any) ([]any, error) {
+	words := make([][]string, len(commands))
+	for i, args := range commands {
+		words[i] = texts(args)
+	}
+	values, err := run(ctx, words)
+	if err != nil {
+		return nil, err
+	}
+	replies := make([]any, len(values))
+	for i, v := range values {
+		if v.IsError() {
+			replies[i] = errors.New(v.Str)
+		} else {
+			replies[i] = native(v)
+		}
+	}
+	return replies, nil
 }
 
 // native returns a Value as go-redis has it. Maps are lists.

@@ -1,0 +1,141 @@
+package queues
+
+import (
+	"fmt"
+	"iter"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+var asynq = &library{
+	name:  "asynq",
+	names: members("asynq:queues", ""),
+	queue: func(name string) Queue {
+		prefix := asynqPrefix(name)
+		sorted := func(part string) place { return inSorted(prefix + part).named(part) }
+		return Queue{Key: prefix + "pending", places: map[State]place{
+			Waiting: inList(prefix+"pending", back).named("pending"),
+			Running: inList(prefix+"active", back),
+			Delayed: several(sorted("scheduled"), sorted("retry")),
+			Failed:  newestFirst(prefix + "archived").named("archived"),
+		}}
+	},
+	ids: true, owns: hasPrefix("asynq:"), decode: decodeAsynq, workers: asynqWorkers,
+	reads:   func(q *Queue, e element) [][]any { return [][]any{{"HGETALL", asynqPrefix(q.Name) + "t:" + e.text}} },
+	inspect: pausedBy(func(q *Queue) string { return asynqPrefix(q.Name) + "paused" }),
+	actions: usualActions, script: asynqLua, pauses: true,
+}
+
+func asynqPrefix(queue string) string { return "asynq:{" + queue + "}:" }
+
+// The fields of asynq's protocol buffers TaskMessage and ServerInfo.
+const (
+	taskType     = 1
+	taskPayload  = 2
+	taskRetried  = 6
+	taskError    = 7
+	taskFailedAt = 11
+
+	serverHost   = 1
+	serverPID    = 2
+	serverQueues = 5 // entries of a map, whose field 1 is the name
+	serverActive = 9
+)
+
+// A protoValue is a field of a protocol buffer.
+type protoValue struct {
+	text   string
+	number int64
+}
+
+// protoFields yields the fields of a message up to the first one that is malformed.
+func protoFields(message string) iter.Seq2[protowire.Number, protoValue] {
+	return func(yield func(protowire.Number, protoValue) bool) {
+		for b := []byte(message); len(b) > 0; {
+			field, kind, tag := protowire.ConsumeTag(b)
+			if tag < 0 {
+				return
+			}
+			b = b[tag:]
+			size := protowire.ConsumeFieldValue(field, kind, b)
+			if size < 0 {
+				return
+			}
+			var v protoValue
+			switch kind {
+			case protowire.BytesType:
+				v.text, _ = protowire.ConsumeString(b)
+			case protowire.VarintType:
+				n, _ := protowire.ConsumeVarint(b)
+				v.number = int64(n)
+			}
+			if b = b[size:]; !yield(field, v) {
+				return
+			}
+		}
+	}
+}
+
+func decodeAsynq(c *client, e element, j *Job) {
+	f, _ := c.hash(asynqPrefix(c.queue.Name) + "t:" + e.text)
+	j.ID, j.Raw, j.At = e.text, f["msg"], e.at
+	if since, ok := decimal(f["pending_since"]); ok {
+		j.At = seconds(since)
+	}
+	for field, v := range protoFields(f["msg"]) {
+		switch field {
+		case taskType:
+			j.Name = v.text
+		case taskPayload:
+			if j.Data = rawJSON(v.text); j.Data == nil {
+				j.Data = asJSON(strings.ToValidUTF8(v.text, "\ufffd"))
+			}
+		case taskRetried:
+			j.Attempts = v.number
+		case taskError:
+			j.Error = v.text
+		case taskFailedAt:
+			j.FailedAt = float64(v.number)
+		}
+	}
+	if j.State == Failed && j.Error != "" { // the last attempt was not retried
+		j.Attempts++
+	}
+}
+
+func asynqWorkers(c *client, q *Queue, known *census) ([]Worker, error) {
+	return known.serving(q, func() (all []process, _ error) {
+		keys, err := c.texts("ZRANGE", "asynq:servers", time.Now().Add(-time.Minute).Unix(), "+inf", "BYSCORE")
+		for _, key := range keys {
+			info, err := c.text("GET", key)
+			if err != nil {
+				return nil, err
+			}
+			if info == "" { // it has expired
+				continue
+			}
+			p, pid := process{Worker: Worker{Busy: new(int64)}}, int64(0)
+			for field, v := range protoFields(info) {
+				switch field {
+				case serverHost:
+					p.Host = v.text
+				case serverPID:
+					pid = v.number
+				case serverActive:
+					*p.Busy = v.number
+				case serverQueues:
+					for field, name := range protoFields(v.text) {
+						if field == 1 {
+							p.queues = append(p.queues, name.text)
+						}
+					}
+				}
+			}
+			p.Name = fmt.Sprintf("%s:%d", p.Host, pid)
+			all = append(all, p)
+		}
+		return all, err
+	})
+}

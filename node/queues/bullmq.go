@@ -1,0 +1,89 @@
+package queues
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+)
+
+var bullMQ = &library{
+	name: "bullmq",
+	names: before(":meta", func(c *client, key string) bool {
+		return c.hasField(key, "opts.maxLenEvents") || c.hasField(key, "version")
+	}),
+	queue: func(name string) Queue {
+		list := func(part string) place { return inList(name+":"+part, back).named(part) }
+		sorted := func(part string) place { return inSorted(name + ":" + part).named(part) }
+		return Queue{Key: name + ":wait", prefix: name + ":", places: map[State]place{
+			Waiting: several(list("wait"), sorted("prioritized"), list("paused")),
+			Running: list("active"),
+			Delayed: several(sorted("delayed"), sorted("waiting-children").held()),
+			Failed:  newestFirst(name + ":failed").named("failed"),
+		}}
+	},
+	ids: true, decode: decodeBull, reads: bullReads, log: bullLog, inspect: inspectBullMQ, workers: bullMQWorkers,
+	actions: usualActions, script: bullMQLua, pauses: true,
+}
+
+func bullReads(q *Queue, e element) [][]any { return [][]any{{"HGETALL", q.Name + ":" + e.text}} }
+
+// decodeBull reads the hash of a job of BullMQ or Bull.
+func decodeBull(c *client, e element, j *Job) {
+	f, _ := c.hash(c.queue.Name + ":" + e.text)
+	j.ID, j.Name, j.Data, j.Error = e.text, f["name"], rawJSON(f["data"]), f["failedReason"]
+	made, _ := decimal(f["timestamp"])
+	delay, _ := decimal(f["delay"])
+	j.At = (made + delay) / 1000
+	if j.State == Delayed && c.queue.places[Delayed][e.after.source].part == "delayed" {
+		j.At = math.Floor(e.at/4096) / 1000 // the score also knows about a backoff
+	}
+	if finished, ok := decimal(f["finishedOn"]); ok && j.State == Failed {
+		j.FailedAt = finished / 1000
+	}
+	j.Attempts, _ = strconv.ParseInt(cmp.Or(f["atm"], f["attemptsMade"]), 10, 64)
+	var stacks []string
+	if json.Unmarshal([]byte(f["stacktrace"]), &stacks) == nil && len(stacks) > 0 {
+		j.Stack = stacks[len(stacks)-1]
+	}
+}
+
+func bullLog(c *client, j *Job) ([]string, error) {
+	return c.texts("LRANGE", c.queue.Name+":"+j.ID+":logs", -maxLogLines, -1)
+}
+
+// inspectBullMQ accepts the versions that lua/bullmq.lua is written for. BullMQ Pro has another
+// name, and keys for its groups that the script would miss.
+func inspectBullMQ(c *client, q *Queue) error {
+	meta, err := c.texts("HMGET", q.Name+":meta", "version", "paused")
+	if err != nil || len(meta) != 2 {
+		return err
+	}
+	version := meta[0]
+	q.Paused = new(meta[1] != "")
+	switch {
+	case version == "":
+		q.ReadOnly = fmt.Sprintf("%s is read-only: it does not record its version of BullMQ, so trivet does not recognize its layout", printable(q.Name))
+	case !strings.HasPrefix(version, "bullmq:5.") && !strings.HasPrefix(version, "bullmq:6."):
+		q.ReadOnly = fmt.Sprintf("%s is read-only: trivet recognizes the layouts of BullMQ 5 and 6, but not that of %s", printable(q.Name), printable(version))
+	}
+	return nil
+}
+
+// bullMQWorkers finds workers by the names of their connections: the prefix, the queue's name in
+// base64, and optionally ":w:" and the worker's own name.
+func bullMQWorkers(c *client, q *Queue, known *census) (all []Worker, _ error) {
+	connections, err := known.connections(c)
+	colon := strings.LastIndexByte(q.Name, ':') + 1
+	want := q.Name[:colon] + base64.StdEncoding.EncodeToString([]byte(q.Name[colon:]))
+	for _, conn := range connections {
+		base, name, _ := strings.Cut(conn.name, ":w:")
+		if base == want && conn.db == q.DB {
+			all = append(all, Worker{Name: cmp.Or(name, conn.addr), Host: conn.addr})
+		}
+	}
+	return all, err
+}

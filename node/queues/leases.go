@@ -1,0 +1,51 @@
+package queues
+
+// Leases stands for a library in queues whose workers use QUEUE TAKE, see docs/leases.md.
+const Leases = "leases"
+
+// deadSuffix makes the key of the list that a queue's dead jobs go to.
+const deadSuffix = ":dead"
+
+var leases = &library{
+	name: Leases,
+	queue: func(key string) Queue {
+		failed := deadLetters(key + deadSuffix)
+		failed[0].count = leased(key, "dead")[0].count // the number needs no right to that key
+		return Queue{Key: key, places: map[State]place{
+			Waiting: inList(key, back), Running: leased(key, "taken"), Delayed: leased(key, "delayed"), Failed: failed,
+		}}
+	},
+	decode:  decodeAny,
+	actions: usualActions,
+	requeue: func(q *Queue, e element) (push, string) { return push{q.Key, "LPUSH", e.text}, "" },
+}
+
+// deadLetters is the place of dead jobs, which are pushed to the front of their list.
+func deadLetters(key string) place {
+	return keyed(source{key: key, kind: "list", next: front, newest: true})
+}
+
+// leased is the place of jobs that were taken with a lease, or are delayed by QUEUE ADD or BACK.
+func leased(key, state string) place {
+	p := computed(
+		func(c *client) (int64, error) {
+			v, err := c.call("QUEUE", "INFO", key)
+			n, _ := pairs(v)[state].(int64)
+			return n, err
+		},
+		func(c *client, n int) (all []element, err error) {
+			v, err := c.call("QUEUE", "PEEK", key, state, "COUNT", n)
+			jobs, _ := v.([]any)
+			for _, job := range jobs {
+				if j, _ := job.([]any); len(j) == 4 { // lease, element, tries, until when
+					attempts, _ := j[2].(int64)
+					until, _ := decimal(j[3])
+					all = append(all, element{id: text(j[0]), text: text(j[1]), at: seconds(until), attempts: attempts, holder: fromLeases})
+				}
+			}
+			return all, err
+		},
+	)
+	p[0].key = key
+	return p
+}

@@ -1,0 +1,50 @@
+
+local function prepare(job)
+  if job.score ~= '' and tonumber(call('ZSCORE', job.key, job.member) or '') ~= tonumber(job.score) then
+    return GONE -- or it has come back since it was counted
+  end
+  if job.refusal ~= '' then
+    return job.refusal
+  end
+  return act(job)
+end
+
+local function perform(job)
+  writes = {}
+  local outcome = prepare(job)
+  if outcome then
+    return outcome
+  end
+  if call(unpack(writes[1])) == 0 then
+    return GONE
+  end
+  for i = 2, #writes do
+    call(unpack(writes[i]))
+  end
+  return 1
+end
+
+local reply = {0, ''}
+local ok, failure = pcall(function()
+  if action == 'pause' or action == 'resume' then
+    writes = {}
+    setPaused(action == 'pause')
+    for _, command in ipairs(writes) do
+      call(unpack(command))
+    end
+  end
+  for i = 9, #ARGV, 9 do
+    local outcome = perform({
+      key = ARGV[i], part = ARGV[i + 1], holder = ARGV[i + 2], member = ARGV[i + 3], score = ARGV[i + 4],
+      to = ARGV[i + 5], push = ARGV[i + 6], body = ARGV[i + 7], refusal = ARGV[i + 8],
+    })
+    reply[#reply + 1] = outcome
+    if outcome == 1 then
+      reply[1] = reply[1] + 1
+    end
+  end
+end)
+if not ok then
+  reply[2] = type(failure) == 'table' and failure.err or tostring(failure)
+end
+return reply

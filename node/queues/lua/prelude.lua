@@ -1,0 +1,60 @@
+-- trivet job action
+--
+-- The node recognizes the line above, and writes ARGV[1] to ARGV[6] and the first two elements of
+-- the reply to its log. See node/server/jobaudit.go.
+--
+-- ARGV is the action, library, queue, state, some IDs, the destination of a move, the time in
+-- Unix milliseconds and in ISO 8601, and then the fields of each job that main.lua reads.
+-- The reply is the number of jobs done, an error or "", and for each job 1 if it is done, 0 if
+-- it was gone, or the reason why it was left alone.
+--
+-- A script cannot undo its writes. So a library's act(job) only reads, and lists its writes with
+-- write(). They run once all of them are known to be allowed and to fit the types of their keys.
+
+local action, library, queue = ARGV[1], ARGV[2], ARGV[3]
+local nowMillis, nowISO = ARGV[7], ARGV[8]
+local call = redis.call
+local writes
+
+local typeFor = {LPUSH = 'list', RPUSH = 'list', ZADD = 'zset', SADD = 'set', XADD = 'stream', HSET = 'hash'}
+local checked = {}
+
+local function write(...)
+  local command, key = ...
+  if command == 'QUEUE' then
+    key = select(3, ...)
+  end
+  if not redis.acl_check_cmd(...) then
+    error({err = 'NOPERM this user may not run ' .. command .. ' on the key ' .. key})
+  end
+  local wanted = typeFor[command]
+  if wanted and checked[key] ~= wanted then
+    local found = call('TYPE', key).ok
+    if found ~= wanted and found ~= 'none' then
+      error({err = 'WRONGTYPE ' .. key .. ' is a ' .. found .. ', but should be a ' .. wanted})
+    end
+    checked[key] = wanted
+  end
+  writes[#writes + 1] = {...}
+end
+
+-- take lists the removal of a job from its state. It must be the first write: if it removes
+-- nothing, the job is gone and the other writes are dropped.
+local function take(job)
+  if job.holder == 'zset' then
+    write('ZREM', job.key, job.member)
+  elseif job.holder == 'stream' then
+    write('XDEL', job.key, job.member)
+  elseif job.holder == 'lease' then
+    write('QUEUE', 'DONE', job.key, job.member)
+  else
+    write('LREM', job.key, job.holder == 'front' and 1 or -1, job.member)
+  end
+end
+
+local GONE = 0
+local NO_DATA = 'its data is missing'
+
+-- A library defines act, and setPaused if it can pause. act returns nothing, GONE, or a refusal.
+local act, setPaused
+

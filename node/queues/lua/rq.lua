@@ -1,0 +1,59 @@
+-- RQ: the effects of requeuing a job from a registry, of Job.delete, and of "rq suspend" and "rq resume".
+
+local function present(field)
+  return field and field ~= ''
+end
+
+local function delete(id, key, group)
+  -- RQ's key for the dependencies does have two colons.
+  write('DEL', key, key .. ':dependents', 'rq:job::' .. id .. ':dependencies', 'rq:results:' .. id)
+  local executions = call('ZRANGE', 'rq:executions:' .. id, 0, -1)
+  for _, execution in ipairs(executions) do
+    write('DEL', 'rq:execution:' .. id .. ':' .. execution)
+  end
+  if #executions > 0 then
+    write('DEL', 'rq:executions:' .. id)
+  end
+  if present(group) and call('SISMEMBER', 'rq:group:' .. group, id) == 1 then
+    write('SREM', 'rq:group:' .. group, id)
+  end
+end
+
+function act(job)
+  local key = 'rq:job:' .. job.member
+  local origin, ttl, group, limited, atFront, atFrontOnRetry, ended = unpack(call('HMGET', key,
+    'origin', 'ttl', 'group_id', 'rate_limit_key', 'enqueue_at_front', 'enqueue_at_front_on_retry', 'ended_at'))
+  if present(limited) then
+    return "it has a rate limit, which only RQ's own tools can keep"
+  elseif origin and origin ~= queue then
+    return 'it belongs to another queue'
+  end
+  take(job)
+  if action == 'delete' then
+    return delete(job.member, key, group)
+  elseif not origin then
+    return NO_DATA
+  end
+
+  write('HSET', key, 'status', 'queued', 'enqueued_at', nowISO)
+  if action == 'retry' then
+    write('HSET', key, 'started_at', '', 'ended_at', '')
+    write('HDEL', key, 'exc_info')
+  end
+  -- A failed job expires with its failure_ttl, which must not happen while it waits.
+  if string.match(ttl or '', '^[1-9]%d*$') then
+    write('EXPIRE', key, ttl)
+  else
+    write('PERSIST', key)
+  end
+  local first = action == 'run' and (atFront == '1' or atFrontOnRetry == '1' and present(ended))
+  write(first and 'LPUSH' or 'RPUSH', 'rq:queue:' .. queue, job.member)
+end
+
+function setPaused(paused)
+  if paused then
+    write('SET', 'rq:suspended', 1)
+  else
+    write('DEL', 'rq:suspended')
+  end
+end

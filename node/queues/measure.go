@@ -1,0 +1,169 @@
+package queues
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// measure fills in the numbers, and what can be done. What the user may not read stays nil.
+// Workers are counted only with a census.
+func (q *Queue) measure(c *client, known *census) error {
+	c.db, c.queue = q.DB, q
+	q.States, q.Actions = []State{}, map[State][]Action{}
+	var busy []string // keys with waiting jobs
+	for _, state := range states {
+		p, total := q.places[state], int64(0)
+		var err error
+		for i := 0; i < len(p) && err == nil; i++ {
+			var n int64
+			n, err = q.countChecked(c, &p[i])
+			if total += n; state == Waiting && n > 0 && p[i].key != "" {
+				busy = append(busy, p[i].key)
+			}
+		}
+		switch {
+		case p == nil, errors.Is(err, errNotKept):
+			continue
+		case err == nil:
+			*q.number(state) = &total
+		case !denied(err):
+			return err
+		}
+		if p[0].read != nil {
+			q.States = append(q.States, state)
+		}
+	}
+	if inspect := q.library.inspect; inspect != nil {
+		if err := inspect(c, q); err != nil && !replied(err) {
+			return err
+		}
+	}
+	if known != nil && q.library.workers != nil {
+		workers, err := q.library.workers(c, q, known)
+		if err == nil {
+			q.Workers = new(int64(len(workers)))
+		} else if !replied(err) {
+			return err
+		}
+	}
+	q.offerActions()
+	if q.Key != "" {
+		q.measureFlow(c, busy)
+	}
+	return nil
+}
+
+// countChecked counts the jobs of a source. A key of an unexpected type makes the queue read-only.
+func (q *Queue) countChecked(c *client, s *source) (int64, error) {
+	if s.kind == "" {
+		return s.count(c)
+	}
+	kind, err := c.text("TYPE", s.key)
+	switch {
+	case denied(err): // the count may come from elsewhere
+		return s.count(c)
+	case err != nil:
+		return 0, err
+	case kind == "none":
+		return 0, nil
+	case !s.accepts(kind) && q.ReadOnly == "":
+		q.ReadOnly = fmt.Sprintf("%s is read-only: trivet does not recognize its layout, in which %s is a %s",
+			printable(q.Name), printable(s.key), typeName(kind))
+	}
+	return s.count(c)
+}
+
+func (q *Queue) offerActions() {
+	l := q.library
+	if q.ReadOnly == "" && l.ids && l.script == "" {
+		q.ReadOnly = q.keptApart().Error()
+	}
+	if q.ReadOnly != "" {
+		return
+	}
+	q.Pausable = l.pauses
+	for _, state := range q.States {
+		actions := slices.Clone(l.actions[state])
+		if state == Waiting && q.Whole() {
+			actions = []Action{Delete, Move}
+		}
+		if len(actions) > 0 {
+			q.Actions[state] = actions
+		}
+	}
+}
+
+// pausedBy returns an inspect function for a library that pauses a queue by setting a key.
+func pausedBy(key func(*Queue) string) func(*client, *Queue) error {
+	return func(c *client, q *Queue) error {
+		n, err := c.integer("EXISTS", key(q))
+		if err == nil {
+			q.Paused = new(n > 0)
+		}
+		return err
+	}
+}
+
+// processStart is the last resort for the age of a job.
+var processStart = time.Now()
+
+// measureFlow fills in the rates and the age of the oldest job. Busy are the keys at which jobs wait.
+func (q *Queue) measureFlow(c *client, busy []string) {
+	keys := []string{q.Key}
+	if q.Library == celery.name { // jobs of other priorities never pass through Key
+		for _, s := range q.places[Waiting][1:] {
+			keys = append(keys, s.key)
+		}
+	}
+	for _, key := range busy {
+		if !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+	}
+	var in, out float64
+	var observed *float64 // the age that the node has seen
+	for i, key := range keys {
+		v, err := c.call("QUEUE", "INFO", key)
+		if err != nil || v == nil {
+			continue
+		}
+		flow := pairs(v)
+		if ms, ok := decimal(flow["oldest-ms"]); ok && slices.Contains(busy, key) && (observed == nil || ms/1000 > *observed) {
+			observed = new(ms / 1000)
+		}
+		if i > 0 && q.Library != celery.name { // counters must not depend on which keys are busy
+			continue
+		}
+		for name, sum := range map[string]*float64{"added-per-second": &in, "removed-per-second": &out, "added": &q.added, "removed": &q.removed} {
+			n, _ := decimal(flow[name])
+			*sum += n
+		}
+		q.In, q.Out = &in, &out
+	}
+	if q.Out != nil && !q.deletes {
+		if kind, _ := c.text("TYPE", q.Key); kind == "stream" {
+			q.Out = nil
+		}
+	}
+	switch {
+	case q.Waiting == nil:
+	case *q.Waiting == 0:
+		q.Oldest = new(float64)
+	default:
+		q.Oldest = new(q.oldest(c, observed))
+	}
+}
+
+// oldest returns the age of the first waiting job in seconds. Scalers such as KEDA fail on null,
+// so there is always a number.
+func (q *Queue) oldest(c *client, observed *float64) float64 {
+	if jobs, err := q.jobs(c, Waiting, 1); err == nil && len(jobs) == 1 && jobs[0].At > 0 {
+		return max(float64(time.Now().UnixMilli())/1000-jobs[0].At, 0)
+	}
+	if observed != nil {
+		return *observed
+	}
+	return max(time.Since(processStart).Seconds(), 0)
+}

@@ -1,0 +1,131 @@
+package queues
+
+import (
+	"encoding/base64"
+	"strconv"
+	"strings"
+	"time"
+)
+
+var rq = &library{
+	name:  "rq",
+	names: members("rq:queues", "rq:queue:"),
+	queue: func(name string) Queue {
+		key := "rq:queue:" + name
+		return Queue{Key: key, places: map[State]place{
+			Waiting: inList(key, front),
+			Running: several(at("rq:wip:"+name, front), at(key+":intermediate", front)),
+			Delayed: several(inSorted("rq:scheduled:"+name), inSorted("rq:deferred:"+name).held()),
+			Failed:  newestFirst("rq:failed:" + name),
+		}}
+	},
+	ids: true, owns: hasPrefix("rq:"), decode: decodeRQ, reads: rqReads, workers: rqWorkers,
+	inspect: pausedBy(func(*Queue) string { return "rq:suspended" }),
+	actions: usualActions, script: rqLua, pauses: true,
+	pauseWarning: "RQ pauses and resumes all queues of a database together.",
+}
+
+func rqReads(_ *Queue, e element) [][]any {
+	results := "rq:results:" + e.text
+	return [][]any{{"HGETALL", "rq:job:" + e.text}, {"XREVRANGE", results, "+", "-", "COUNT", 1}, {"XLEN", results}}
+}
+
+// decodeRQ reads the job that an ID names. In a registry of running jobs, the ID of the run
+// follows it.
+func decodeRQ(c *client, e element, j *Job) {
+	j.ID = e.text
+	f, _ := c.hash("rq:job:" + j.ID)
+	if id, _, cut := strings.Cut(e.text, ":"); len(f) == 0 && cut {
+		j.ID = id
+		f, _ = c.hash("rq:job:" + id)
+	}
+	j.Raw, j.At = f["description"], rqTime(f["enqueued_at"])
+	if j.State == Delayed && e.after.source == 0 {
+		j.At = e.at
+	}
+	if j.State == Failed {
+		j.FailedAt = rqTime(f["ended_at"])
+	}
+
+	// RQ keeps the last ten results in a stream. Before version 1.12, the error was in the job.
+	j.Stack, _ = inflate(f["exc_info"], maxInflated)
+	if j.Stack == "" && !strings.HasPrefix(f["exc_info"], "x") { // zlib's header; older versions did not compress it
+		j.Stack = f["exc_info"]
+	}
+	v, _ := c.call("XREVRANGE", "rq:results:"+j.ID, "+", "-", "COUNT", 1)
+	if list, _ := v.([]any); len(list) == 1 {
+		if entry, _ := list[0].([]any); len(entry) == 2 {
+			packed, _ := base64.StdEncoding.DecodeString(text(pairs(entry[1])["exc_string"]))
+			if stack, _ := inflate(string(packed), maxInflated); stack != "" {
+				j.Stack = stack
+			}
+		}
+		j.Attempts, _ = c.integer("XLEN", "rq:results:"+j.ID)
+	}
+	j.Error = pythonError(j.Stack)
+	j.Stack = j.Stack[max(len(j.Stack)-maxStack, 0):] // the cause is at the end
+	retries, _ := strconv.ParseInt(f["number_of_retries"], 10, 64)
+	if j.State == Failed {
+		retries++
+	}
+	j.Attempts = max(j.Attempts, retries)
+
+	data, _ := inflate(f["data"], maxPickle+1)
+	if call, _ := decodePickle(data).([]any); len(call) == 4 {
+		j.Name, j.Data = text(call[0]), asJSON(map[string]any{"args": call[2], "kwargs": call[3]})
+	} else { // another serializer
+		j.Name, _, _ = strings.Cut(f["description"], "(")
+	}
+}
+
+func rqTime(s string) float64 {
+	at, err := time.Parse(time.RFC3339Nano, s)
+	if err != nil {
+		return 0
+	}
+	return float64(at.UnixMilli()) / 1000
+}
+
+// pythonError returns the exception of a traceback: all that follows the last frame.
+func pythonError(traceback string) string {
+	frame := strings.LastIndex(traceback, "\n  File \"")
+	if frame < 0 {
+		return strings.TrimSpace(traceback)
+	}
+	for rest := traceback[frame+1:]; rest != ""; _, rest, _ = strings.Cut(rest, "\n") {
+		if !strings.HasPrefix(rest, " ") {
+			return strings.TrimSpace(rest)
+		}
+	}
+	return lastLine(traceback)
+}
+
+func rqWorkers(c *client, q *Queue, _ *census) (all []Worker, _ error) {
+	keys, err := c.texts("SMEMBERS", "rq:workers:"+q.Name)
+	if err != nil {
+		return nil, err
+	}
+	var commands [][]any
+	for _, key := range keys {
+		commands = append(commands, []any{"HMGET", key, "hostname", "state", "last_heartbeat", "death"})
+	}
+	if err := c.prefetch(commands); err != nil {
+		return nil, err
+	}
+	defer c.forget()
+	for i, key := range keys {
+		f, err := c.texts(commands[i]...)
+		if err != nil {
+			return nil, err
+		}
+		if len(f) != 4 || f[2] == "" || f[3] != "" { // the key of a dead worker expires before it leaves the set
+			continue
+		}
+		w := Worker{Name: strings.TrimPrefix(key, "rq:worker:"), Host: f[0], Busy: new(int64), Seen: rqTime(f[2])}
+		if f[1] == "busy" {
+			*w.Busy = 1
+		}
+		all = append(all, w)
+	}
+	return all, nil
+}

@@ -1,0 +1,141 @@
+package queues
+
+import (
+	"cmp"
+	_ "embed"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+)
+
+// A script is the prelude, a library's part, and the loop over the jobs.
+var (
+	//go:embed lua/prelude.lua
+	preludeLua string
+	//go:embed lua/main.lua
+	mainLua string
+	//go:embed lua/plain.lua
+	plainLua string
+	//go:embed lua/bullmq.lua
+	bullMQLua string
+	//go:embed lua/rq.lua
+	rqLua string
+	//go:embed lua/asynq.lua
+	asynqLua string
+)
+
+// A push says where lua/plain.lua puts a job that it has removed.
+type push struct {
+	key     string
+	command string // LPUSH or RPUSH; an entry of a stream is always added with XADD
+	body    string // what to push; a job that is moved stays as it is
+}
+
+// An outcome is what became of one job. The zero value means that it was gone.
+type outcome struct {
+	done    bool
+	refusal string
+}
+
+// errNoReply marks the failure of a script that may have run.
+var errNoReply = errors.New("no reply")
+
+// auditedIDs is how many IDs of a step appear in the node's log.
+const auditedIDs = 10
+
+// evaluate runs the script on some jobs, and returns their outcomes. If the script stops at an
+// error, the outcomes are those of the jobs before it, and the other jobs are unchanged.
+// lua/prelude.lua describes the arguments and the reply.
+func (x *execution) evaluate(c *client, jobs []element) ([]outcome, error) {
+	q, r := &x.queue, x.request
+	key, to := q.Key, ""
+	if len(jobs) > 0 {
+		key = x.place[jobs[0].after.source].key
+	}
+	if r.To != nil {
+		to = r.To.Key
+	}
+	now := time.Now()
+	args := []any{
+		"EVAL", preludeLua + cmp.Or(q.library.script, plainLua) + mainLua, 1, key,
+		string(r.Action), q.Library, q.Name, string(r.State), x.describe(c, jobs), to,
+		now.UnixMilli(), now.UTC().Format("2006-01-02T15:04:05.000000Z"),
+	}
+	for _, e := range jobs {
+		s, score := x.place[e.after.source], ""
+		if e.holder == fromSorted && !math.IsInf(e.at, 0) {
+			score = formatScore(e.at)
+		}
+		to, refusal := x.destination(e)
+		args = append(args, s.key, s.part, string(e.holder), cmp.Or(e.id, e.text), score, to.key, to.command, to.body, refusal)
+	}
+	if err := c.selectDB(); err != nil {
+		return nil, err
+	}
+	v, err := c.Do(c.ctx, args...)
+	if err != nil && !replied(err) {
+		return nil, userError{errNoReply, err.Error()}
+	}
+	if err != nil {
+		return nil, err
+	}
+	reply, _ := v.([]any)
+	if len(reply) < 2 || len(reply) > 2+len(jobs) {
+		return nil, errorf(errNoReply, "unexpected reply from the script: %.100s", fmt.Sprint(v))
+	}
+	var outcomes []outcome
+	for _, v := range reply[2:] {
+		refusal, _ := v.(string)
+		outcomes = append(outcomes, outcome{done: v == int64(1), refusal: refusal})
+	}
+	if failure := text(reply[1]); failure != "" {
+		return outcomes, errors.New(failure)
+	}
+	return outcomes, nil
+}
+
+// describe lists the first IDs of a step for the audit log. It never quotes a job's data.
+func (x *execution) describe(c *client, jobs []element) string {
+	var ids []string
+	for _, e := range jobs[:min(len(jobs), auditedIDs)] {
+		j := Job{ID: e.id}
+		if x.queue.library.ids {
+			j.ID = e.text
+		} else {
+			decodeSafely(x.queue.library.decode, c, e, &j)
+		}
+		if j.ID != "" {
+			ids = append(ids, j.ID)
+		}
+	}
+	if len(ids) > 0 && len(jobs) > auditedIDs {
+		ids = append(ids, "...")
+	}
+	return strings.Join(ids, " ")
+}
+
+// destination returns where a job goes, for the libraries that use lua/plain.lua.
+func (x *execution) destination(e element) (to push, refusal string) {
+	q, r := &x.queue, x.request
+	switch {
+	case r.Action == Move:
+		// A job keeps its priority if the other queue has a list for it.
+		waiting := r.To.places[Waiting]
+		target := waiting[0]
+		for _, s := range waiting {
+			if q.library == r.To.library && s.part == x.place[e.after.source].part {
+				target = s
+				break
+			}
+		}
+		if target.next == back {
+			return push{key: target.key, command: "LPUSH"}, ""
+		}
+		return push{key: target.key, command: "RPUSH"}, ""
+	case r.Action != Delete && q.library.requeue != nil:
+		return q.library.requeue(q, e)
+	}
+	return push{}, ""
+}

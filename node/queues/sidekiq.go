@@ -1,0 +1,151 @@
+package queues
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"strconv"
+	"strings"
+	"time"
+)
+
+var sidekiq = &library{
+	name:  "sidekiq",
+	names: members("queues", ""),
+	queue: func(name string) Queue {
+		return Queue{Key: "queue:" + name, places: map[State]place{Waiting: inList("queue:"+name, back)}}
+	},
+	shared: map[State]place{Running: sidekiqWork, Delayed: several(inSorted("schedule"), inSorted("retry")), Failed: newestFirst("dead")},
+	owns:   hasPrefix("queue:"), decode: decodeSidekiq, workers: sidekiqWorkers,
+	actions: usualActions, requeue: requeueSidekiq,
+}
+
+// sidekiqWork has the jobs that processes say they run.
+var sidekiqWork = computed(
+	func(c *client) (sum int64, _ error) {
+		processes, err := c.texts("SMEMBERS", "processes")
+		for _, p := range processes {
+			busy, _ := c.text("HGET", p, "busy")
+			n, _ := decimal(busy)
+			sum += int64(n)
+		}
+		return sum, err
+	},
+	func(c *client, n int) (all []element, _ error) {
+		processes, err := c.texts("SMEMBERS", "processes")
+		for _, p := range processes {
+			for _, suffix := range []string{":work", ":workers"} { // the key of newer versions, and of older ones
+				jobs, _ := c.texts("HVALS", p+suffix)
+				for _, j := range jobs {
+					all = append(all, element{text: j})
+				}
+			}
+		}
+		return all[:min(len(all), n)], err
+	},
+)
+
+type sidekiqJob struct {
+	Class     string          `json:"class"`
+	Wrapped   string          `json:"wrapped"` // the class of an Active Job
+	JID       string          `json:"jid"`
+	Queue     string          `json:"queue"`
+	Args      json.RawMessage `json:"args"`
+	Created   float64         `json:"created_at"`
+	Enqueued  float64         `json:"enqueued_at"`
+	Failed    float64         `json:"failed_at"`
+	Retried   float64         `json:"retried_at"`
+	Retries   *int64          `json:"retry_count"` // 0 after the first failure
+	Error     string          `json:"error_message"`
+	ErrorType string          `json:"error_class"`
+	Backtrace json.RawMessage `json:"error_backtrace"`
+}
+
+func decodeSidekiq(c *client, e element, j *Job) {
+	var w struct {
+		sidekiqJob
+		Payload json.RawMessage `json:"payload"` // of what a process works on: a job, or one as a string
+	}
+	_ = json.Unmarshal([]byte(e.text), &w) // what it cannot read stays empty
+	if j.State == Running && len(w.Payload) > 0 {
+		var inner string
+		if json.Unmarshal(w.Payload, &inner) == nil {
+			w.Payload = json.RawMessage(inner)
+		}
+		_ = json.Unmarshal(w.Payload, &w.sidekiqJob)
+	}
+	j.ID, j.Name, j.Data, j.Error = w.JID, cmp.Or(w.Wrapped, w.Class), w.Args, w.Error
+	j.At, j.FailedAt = cmp.Or(e.at, seconds(w.Enqueued), seconds(w.Created)), seconds(max(w.Failed, w.Retried))
+	j.Stack = sidekiqBacktrace(w.Backtrace)
+	if w.ErrorType != "" {
+		j.Error = w.ErrorType + ": " + w.Error
+	}
+	if w.Retries != nil {
+		j.Attempts = *w.Retries + 1
+	}
+	if w.Queue != c.queue.Name {
+		j.Queue = w.Queue
+	}
+}
+
+// sidekiqBacktrace reads a list of lines in JSON, which since Sidekiq 6 is compressed into a string.
+func sidekiqBacktrace(stored json.RawMessage) string {
+	var packed string
+	if json.Unmarshal(stored, &packed) == nil {
+		compressed, _ := base64.StdEncoding.DecodeString(packed)
+		list, _ := inflate(string(compressed), maxInflated)
+		stored = json.RawMessage(list)
+	}
+	var lines []string
+	_ = json.Unmarshal(stored, &lines) // a job has a backtrace only if its class asks for one
+	return strings.Join(lines, "\n")
+}
+
+// requeueSidekiq makes the job that the buttons "Retry Now" and "Add to queue" of Sidekiq push.
+// Other fields keep their text, so that large numbers in the arguments are not rounded.
+func requeueSidekiq(_ *Queue, e element) (push, string) {
+	var job sidekiqJob
+	var fields map[string]json.RawMessage
+	if json.Unmarshal([]byte(e.text), &job) != nil || json.Unmarshal([]byte(e.text), &fields) != nil || job.Class == "" || job.Queue == "" {
+		return push{}, "it is not a job in a format of Sidekiq that trivet recognizes"
+	}
+	if job.Retries != nil { // a retry by hand does not use up an attempt
+		fields["retry_count"] = strconv.AppendInt(nil, *job.Retries-1, 10)
+	}
+	now := time.Now().UnixMilli()
+	fields["enqueued_at"] = strconv.AppendFloat(nil, float64(now)/1000, 'f', 3, 64)
+	if seconds(job.Created) != job.Created { // Sidekiq 8 has whole milliseconds
+		fields["enqueued_at"] = strconv.AppendInt(nil, now, 10)
+	}
+	delete(fields, "at")
+	var body strings.Builder
+	encoder := json.NewEncoder(&body)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(fields); err != nil {
+		return push{}, err.Error()
+	}
+	return push{"queue:" + job.Queue, "LPUSH", strings.TrimSpace(body.String())}, ""
+}
+
+func sidekiqWorkers(c *client, q *Queue, known *census) ([]Worker, error) {
+	return known.serving(q, func() (all []process, _ error) {
+		names, err := c.texts("SMEMBERS", "processes")
+		for _, name := range names {
+			f, err := c.texts("HMGET", name, "info", "busy", "beat")
+			if err != nil {
+				return nil, err
+			}
+			var info struct {
+				Hostname string   `json:"hostname"`
+				Queues   []string `json:"queues"`
+			}
+			if len(f) != 3 || json.Unmarshal([]byte(f[0]), &info) != nil { // the key of a dead process expires
+				continue
+			}
+			busy, _ := strconv.ParseInt(f[1], 10, 64)
+			beat, _ := decimal(f[2])
+			all = append(all, process{Worker{Name: name, Host: info.Hostname, Busy: &busy, Seen: seconds(beat)}, info.Queues})
+		}
+		return all, err
+	})
+}

@@ -1,0 +1,112 @@
+package queues
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A Worker is a process or connection that takes jobs from a queue.
+type Worker struct {
+	Name string  `json:"name"`
+	Host string  `json:"host,omitempty"`
+	Busy *int64  `json:"busy"` // jobs that it is running, of any queue; nil if unknown
+	Seen float64 `json:"seen"` // its last heartbeat in Unix seconds; 0 if unknown
+}
+
+const maxWorkers = 1000
+
+// ListWorkers returns up to 1000 workers of a queue, by name.
+func (q *Queue) ListWorkers(ctx context.Context, conn Conn) ([]Worker, error) {
+	if q.library == nil || q.library.workers == nil {
+		return nil, errorf(ErrUnsupported, "the workers of %s are not known: only BullMQ, RQ, Sidekiq and asynq record theirs", printable(q.Name))
+	}
+	c := q.open(ctx, conn)
+	defer c.leave()
+	all, err := q.library.workers(c, q, &census{})
+	slices.SortFunc(all, func(a, b Worker) int { return cmp.Compare(a.Name, b.Name) })
+	return append([]Worker{}, all[:min(len(all), maxWorkers)]...), err
+}
+
+// A census remembers what many queues have to know about workers, so that it is read once.
+type census struct {
+	processes map[censusKey]censusEntry
+	clients   *clientList // nil until it is needed
+}
+
+// A clientList is the result of one CLIENT LIST.
+type clientList struct {
+	named []connection
+	err   error
+	read  time.Time
+}
+
+type censusKey struct {
+	library string
+	db      int
+}
+
+type censusEntry struct {
+	all []process
+	err error
+}
+
+// A process is a worker that serves several queues.
+type process struct {
+	Worker
+	queues []string
+}
+
+// serving returns those of a library's processes that serve a queue.
+func (k *census) serving(q *Queue, read func() ([]process, error)) (all []Worker, _ error) {
+	key := censusKey{q.Library, q.DB}
+	entry, ok := k.processes[key]
+	if !ok {
+		entry.all, entry.err = read()
+		if k.processes == nil {
+			k.processes = map[censusKey]censusEntry{}
+		}
+		k.processes[key] = entry
+	}
+	for _, p := range entry.all {
+		if q.Key == "" || slices.Contains(p.queues, q.Name) {
+			all = append(all, p.Worker)
+		}
+	}
+	return all, entry.err
+}
+
+// A connection is a line of CLIENT LIST.
+type connection struct {
+	name, addr string
+	db         int
+}
+
+// connections returns the named connections of all nodes.
+func (k *census) connections(c *client) ([]connection, error) {
+	if k.clients != nil {
+		return k.clients.named, k.clients.err
+	}
+	list, err := c.text("CLIENT", "LIST")
+	k.clients = &clientList{err: err, read: time.Now()}
+	for line := range strings.Lines(list) {
+		var conn connection
+		for field := range strings.FieldsSeq(line) {
+			switch name, value, _ := strings.Cut(field, "="); name {
+			case "name":
+				conn.name = strings.Clone(value)
+			case "addr":
+				conn.addr = strings.Clone(value)
+			case "db":
+				conn.db, _ = strconv.Atoi(value)
+			}
+		}
+		if conn.name != "" {
+			k.clients.named = append(k.clients.named, conn)
+		}
+	}
+	return k.clients.named, err
+}
