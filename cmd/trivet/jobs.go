@@ -1,10 +1,10 @@
 package main
 
 import (
-	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
-	"os"
+	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -18,143 +18,253 @@ import (
 	"github.com/trivetdb/trivet/node/queues"
 )
 
-// addQueueFlags adds the flags of the commands that work on one queue.
-func addQueueFlags(cmd *cobra.Command, c *admin.Client, db *int) {
-	addConnectionFlags(cmd, c)
-	cmd.Flags().IntVar(db, "db", 0, "database that holds the queue (default 0)")
+// queueFlags are the flags of the commands that work on one queue.
+type queueFlags struct {
+	client admin.Client
+	target jobs.Target
+	state  string // "" if the command has no such flag
+	filter queues.Filter
 }
 
+func addQueueFlags(cmd *cobra.Command, f *queueFlags) {
+	addConnectionFlags(cmd, &f.client)
+	cmd.Flags().IntVar(&f.target.DB, "db", 0, "database that holds the queue (default 0)")
+	cmd.Flags().StringVar(&f.target.Library, "library", "", "the queue's library, if several have a queue of that name (default: any)")
+}
+
+func addStateFlag(cmd *cobra.Command, f *queueFlags, usual queues.State, help string) {
+	cmd.Flags().StringVar(&f.state, "state", string(usual), help)
+	completeChoices(cmd, "state", "waiting", "running", "delayed", "failed")
+}
+
+func addFilterFlags(cmd *cobra.Command, f *queueFlags) {
+	cmd.Flags().StringVar(&f.filter.Search, "search", "", "only jobs whose ID, name or error contains this text (default: all)")
+	cmd.Flags().StringVar(&f.filter.Group, "group", "", `only jobs in this group of "trivet failures" (default: all)`)
+}
+
+// withQueue connects, finds the queue, and calls do. Its errors may quote users' text.
+func (f *queueFlags) withQueue(cmd *cobra.Command, name string, do func(*jobs.Session, *queues.Queue) error) error {
+	if _, err := queues.ParseState(f.state); err != nil && f.state != "" {
+		return usage.Wrap(err)
+	}
+	s, err := jobs.Connect(cmd.Context(), &f.client)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	f.target.Name = name
+	q, err := s.LookupState(cmd.Context(), f.target, queues.State(f.state))
+	if err == nil {
+		err = do(s, &q)
+	} else {
+		err = errors.New(lookupHints.Replace(err.Error()))
+	}
+	if err == nil || usage.Is(err) {
+		return err
+	}
+	return errors.New(display.Escape(err.Error()))
+}
+
+// lookupHints name the flags that the messages of package queues cannot know.
+var lookupHints = strings.NewReplacer("name the library too", "choose one with --library", " in database ", " with --db ")
+
 func peekCommand() *cobra.Command {
-	c, f := &admin.Client{}, &display.Format{}
-	db, state, n := 0, "", 0
+	f, format := &queueFlags{}, &display.Format{}
+	n, skip := 0, int64(0)
 	cmd := &cobra.Command{
 		Use: "peek QUEUE", Short: "Show the next jobs in a queue without removing them",
-		Long: `Show the first jobs in a queue, starting with the one that runs next. QUEUE is a
-name or key from "trivet queues", or the key of any list or stream.`,
-		Args: exactArgs(1),
+		Long: `Show the first jobs in a queue, starting with the one that runs next, or with
+the newest failure. QUEUE is a name or key from "trivet queues", or the key of
+any list or stream. A job without an ID can be named by its REF, which --wide
+shows.`,
+		Example: "  trivet peek bull:mail --state failed --search timeout",
+		Args:    exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			s, err := queues.ParseState(state)
-			if n < 1 {
-				err = errors.Join(err, fmt.Errorf("count %d: use 1 or more", n))
+			switch {
+			case n < 1:
+				return usage.Errorf("count %d: use 1 or more", n)
+			case skip < 0:
+				return usage.Errorf("skip %d: use 0 or more", skip)
 			}
-			if err != nil {
-				return usage.Wrap(err)
-			}
-			q, err := jobs.Open(cmd.Context(), c, db, args[0])
-			if err != nil {
-				return err
-			}
-			defer q.Close()
-			first, err := q.Peek(cmd.Context(), s, n)
-			if err != nil {
-				return err
-			}
-			return f.Print(cmd.OutOrStdout(), first, jobsTable(first))
+			return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error {
+				query, more := queues.Query{State: queues.State(f.state), Filter: f.filter, Offset: skip}, 0
+				if f.filter != (queues.Filter{}) { // --skip counts matching jobs
+					query.Offset, more = 0, int(skip)
+				}
+				found, err := s.Jobs(cmd.Context(), q, query, n+more)
+				if err != nil {
+					return err
+				}
+				found = found[min(more, len(found)):]
+				return format.Print(cmd.OutOrStdout(), found, jobsTable(found, format.Wide))
+			})
 		},
 	}
-	addQueueFlags(cmd, c, &db)
-	addFormatFlag(cmd, f)
-	cmd.Flags().StringVar(&state, "state", string(queues.Waiting), "which jobs to show: waiting, running, delayed or failed")
-	completeChoices(cmd, "state", "waiting", "running", "delayed", "failed")
+	addQueueFlags(cmd, f)
+	addFormatFlag(cmd, format)
+	addWideFlag(cmd, format)
+	addStateFlag(cmd, f, queues.Waiting, "which jobs to show: waiting, running, delayed or failed")
+	addFilterFlags(cmd, f)
 	cmd.Flags().IntVar(&n, "count", 10, "number of jobs to show")
+	cmd.Flags().Int64Var(&skip, "skip", 0, "number of jobs to leave out at the start (default 0)")
 	return cmd
 }
 
-func jobsTable(all []queues.Job) display.Table {
-	rows := display.Table{Header: []string{"ID", "NAME", "TIME", "DATA"}}
+// errorWidth is how many characters of an error a table shows without --wide.
+const errorWidth = 80
+
+// jobsTable has columns for attempts and errors only if some job has failed.
+func jobsTable(all []queues.Job, wide bool) display.Table {
+	failures := false
 	for _, j := range all {
-		at, data := unknown, string(j.Data)
-		if j.At > 0 {
-			at = time.UnixMilli(int64(j.At * 1000)).Format(time.DateTime)
+		failures = failures || j.Error != ""
+	}
+	rows := display.Table{Header: []string{"ID", "NAME", "TIME", "DATA", "REF"}, WideColumns: 1}
+	if failures {
+		rows.Header = []string{"ID", "NAME", "TIME", "ATTEMPTS", "ERROR", "DATA", "REF"}
+	}
+	for _, j := range all {
+		at := j.At
+		if j.State == queues.Failed {
+			at = cmp.Or(j.FailedAt, at)
 		}
-		if data == "" {
-			data = strconv.QuoteToGraphic(j.Raw)
+		row := []any{orUnknown(j.ID), orUnknown(j.Name), clockTime(at)}
+		if failures {
+			if !wide {
+				j.Error = display.Shorten(j.Error, errorWidth)
+			}
+			row = append(row, j.Attempts, orUnknown(j.Error))
 		}
-		if j.Error != "" {
-			data += " " + j.Error
-		}
-		rows.Add(orUnknown(j.ID), orUnknown(j.Name), at, data)
+		rows.Add(append(row, jobData(j), j.Ref)...)
 	}
 	return rows
 }
 
-func orUnknown(s string) string {
-	if s == "" {
+func jobData(j queues.Job) string {
+	if len(j.Data) == 0 {
+		return strconv.QuoteToGraphic(j.Raw)
+	}
+	return string(j.Data)
+}
+
+func clockTime(seconds float64) string {
+	if seconds <= 0 {
 		return unknown
 	}
-	return s
+	return time.UnixMilli(int64(seconds * 1000)).Format(time.DateTime)
 }
 
-func moveCommand() *cobra.Command {
-	c, db, n := &admin.Client{}, 0, 0
+func orUnknown(s string) string { return cmp.Or(s, unknown) }
+
+func jobCommand() *cobra.Command {
+	f, format := &queueFlags{}, &display.Format{}
 	cmd := &cobra.Command{
-		Use: "move FROM TO", Short: "Move jobs from one queue to another",
-		Long: `Move jobs from the front of one list or stream to the end of another, for
-example to retry the jobs in a dead-letter queue. Each job moves atomically, so
-it is always in exactly one of the two queues.`,
-		Example: "  trivet move mail:dead mail --count 10",
+		Use: "job QUEUE ID", Short: "Show one job with its error, stack trace and log",
+		Long:    `Show all that is stored about a job. ID is an ID or a REF from "trivet peek".`,
+		Example: "  trivet job bull:mail 42",
 		Args:    exactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if n < 0 {
-				return usage.Errorf("count %d: use 0 for all, or more", n)
-			}
-			ctx := cmd.Context()
-			from, err := jobs.OpenEditable(ctx, c, db, args[0])
-			if err != nil {
-				return err
-			}
-			defer from.Close()
-			to, err := jobs.OpenEditable(ctx, c, db, args[1])
-			if err != nil {
-				return err
-			}
-			defer to.Close()
-			done, err := from.MoveTo(ctx, to, n)
-			fmt.Fprintf(cmd.OutOrStdout(), "moved %d jobs from %s to %s\n", done, from.Key, to.Key)
-			return err
+			return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error {
+				states := []queues.State{queues.State(f.state)}
+				if f.state == "" {
+					states = q.States
+				}
+				for i := range states {
+					j, err := q.Job(cmd.Context(), s.Conn(), states[len(states)-1-i], args[1]) // failed jobs first
+					switch {
+					case errors.Is(err, queues.ErrNotFound) && f.state == "":
+						continue
+					case err != nil:
+						return err
+					case format.Encoding == display.AsTable:
+						return printJob(cmd.OutOrStdout(), j)
+					}
+					return format.Print(cmd.OutOrStdout(), j, display.Table{})
+				}
+				return fmt.Errorf("%s has no job %s", q.Name, args[1])
+			})
 		},
 	}
-	addQueueFlags(cmd, c, &db)
-	cmd.Flags().IntVar(&n, "count", 0, "number of jobs to move; 0 moves all that are in the queue now (default 0)")
+	addQueueFlags(cmd, f)
+	addFormatFlag(cmd, format)
+	addStateFlag(cmd, f, "", "where to look: waiting, running, delayed or failed (default: everywhere)")
 	return cmd
 }
 
-func purgeCommand() *cobra.Command {
-	c, db, sure := &admin.Client{}, 0, false
+func printJob(out io.Writer, j queues.Job) error {
+	var b strings.Builder
+	field := func(name, value string) {
+		if value = strings.TrimRight(value, "\n"); value != "" && value != unknown {
+			fmt.Fprintf(&b, "%-10s%s\n", name+":", strings.ReplaceAll(display.EscapeLines(value), "\n", "\n          "))
+		}
+	}
+	field("ID", cmp.Or(j.ID, j.Ref))
+	field("Name", j.Name)
+	field("Queue", j.Queue)
+	field("State", string(j.State))
+	field("Time", clockTime(j.At))
+	field("Failed", clockTime(j.FailedAt))
+	if j.Attempts > 0 {
+		field("Attempts", strconv.FormatInt(j.Attempts, 10))
+	}
+	field("Data", jobData(j))
+	field("Error", j.Error)
+	field("Stack", j.Stack)
+	field("Log", strings.Join(j.Log, "\n"))
+	_, err := io.WriteString(out, b.String())
+	return err
+}
+
+func failuresCommand() *cobra.Command {
+	f, format := &queueFlags{}, &display.Format{}
 	cmd := &cobra.Command{
-		Use: "purge QUEUE", Short: "Delete all waiting jobs in a queue",
-		Long: `Permanently delete all waiting jobs in a list or stream. The command asks for
-confirmation unless you pass --yes. A stream keeps its consumer groups.`,
+		Use: "failures QUEUE", Short: "Count a queue's failed jobs by error",
+		Long: `Group failed jobs by the first line of their error, with # in place of numbers
+and IDs. Pass a GROUP to --group of "trivet peek", "trivet retry" or "trivet
+delete" to work on its jobs.`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx := cmd.Context()
-			q, err := jobs.OpenEditable(ctx, c, db, args[0])
-			if err != nil {
-				return err
-			}
-			defer q.Close()
-			if !sure && !confirmed(cmd, fmt.Sprintf("Delete %s jobs of %s permanently?", count(q.Waiting), q.Key)) {
-				return errors.New("nothing was deleted: answer yes, or give --yes")
-			}
-			n, err := q.Purge(ctx)
-			if err != nil {
-				return err
-			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "deleted %d jobs of %s\n", n, q.Key)
-			return err
+			return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error {
+				groups, err := s.Errors(cmd.Context(), q, queues.State(f.state))
+				if err != nil {
+					return err
+				}
+				rows := display.Table{Header: []string{"JOBS", "GROUP", "LAST", "EXAMPLE", "ERROR"}}
+				for _, g := range groups {
+					rows.Add(g.Count, g.ID, clockTime(g.Example.FailedAt), orUnknown(g.Example.ID), orUnknown(g.Error))
+				}
+				return format.Print(cmd.OutOrStdout(), groups, rows)
+			})
 		},
 	}
-	addQueueFlags(cmd, c, &db)
-	cmd.Flags().BoolVar(&sure, "yes", false, "do not ask for confirmation (default false)")
+	addQueueFlags(cmd, f)
+	addFormatFlag(cmd, format)
+	addStateFlag(cmd, f, queues.Failed, "which jobs to group: failed, or delayed for those that wait for a retry")
 	return cmd
 }
 
-// confirmed asks a question on the terminal. Without a terminal, the answer is no.
-func confirmed(cmd *cobra.Command, question string) bool {
-	if !display.IsTerminal(os.Stdin) {
-		return false
+func workersCommand() *cobra.Command {
+	f, format := &queueFlags{}, &display.Format{}
+	cmd := &cobra.Command{
+		Use: "workers QUEUE", Short: "List the workers of a queue",
+		Long: `List the workers of a queue of BullMQ, RQ, Sidekiq or asynq. BUSY counts the
+jobs that a worker is running, from any queue.`,
+		Args: exactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error {
+				workers, err := q.ListWorkers(cmd.Context(), s.Conn())
+				if err != nil {
+					return err
+				}
+				rows := display.Table{Header: []string{"NAME", "HOST", "BUSY", "HEARTBEAT"}}
+				for _, w := range workers {
+					rows.Add(w.Name, orUnknown(w.Host), count(w.Busy), clockTime(w.Seen))
+				}
+				return format.Print(cmd.OutOrStdout(), workers, rows)
+			})
+		},
 	}
-	fmt.Fprint(cmd.ErrOrStderr(), question+" [yes/no] ")
-	answer, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
-	return strings.EqualFold(strings.TrimSpace(answer), "yes")
+	addQueueFlags(cmd, f)
+	addFormatFlag(cmd, format)
+	return cmd
 }

@@ -77,7 +77,10 @@ func rootCommand() *cobra.Command {
 	}{
 		{"Run a node", []*cobra.Command{serveCommand(), demoCommand(), configCommand(), secretCommand()}},
 		{"Inspect a cluster", []*cobra.Command{statusCommand(), topCommand(), doctorCommand(), checkCommand(), benchCommand(), supportCommand()}},
-		{"Work with queues", []*cobra.Command{queuesCommand(), peekCommand(), moveCommand(), purgeCommand()}},
+		{"Work with queues", []*cobra.Command{
+			queuesCommand(), peekCommand(), jobCommand(), failuresCommand(), workersCommand(),
+			retryCommand(), runNowCommand(), deleteCommand(), moveCommand(), purgeCommand(), pauseCommand(), resumeCommand(),
+		}},
 		{"Manage a cluster", []*cobra.Command{membersCommand(), transferCommand(), kubernetesCommand()}},
 		{"Back up and import data", []*cobra.Command{backupCommand(), restoreCommand(), importCommand()}},
 		{otherCommands, []*cobra.Command{contextCommand(), docsCommand(), versionCommand()}},

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,7 +16,7 @@ import (
 )
 
 func queuesCommand() *cobra.Command {
-	c, f := &admin.Client{}, &display.Format{}
+	c, f, search := &admin.Client{}, &display.Format{}, ""
 	cmd := &cobra.Command{
 		Use: "queues", Short: "List job queues, and other lists and streams",
 		Long: `List the queues of huey, RQ, Celery, Sidekiq, BullMQ, Bull, bee-queue, asynq,
@@ -22,29 +24,58 @@ dramatiq, arq, SAQ, streaQ and taskiq, which are recognized by their keys, along
 with other lists and streams.
 
 IN/S and OUT/S are the jobs added and taken per second, averaged over the last
-minute. OLDEST is how long the first waiting job has been in the queue.`,
+minute. OLDEST is how long the first waiting job has been in the queue. STATUS
+says whether a queue is paused or read-only.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			all, err := jobs.List(cmd.Context(), c)
+			s, err := jobs.Connect(cmd.Context(), c)
 			if err != nil {
 				return err
 			}
-			return f.Print(cmd.OutOrStdout(), all, queuesTable(all))
+			defer s.Close()
+			all, err := s.List(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if all.Cut != "" {
+				defer fmt.Fprintln(cmd.ErrOrStderr(), all.Cut)
+			}
+			shown := slices.DeleteFunc(all.Queues, func(q queues.Queue) bool {
+				return !strings.Contains(strings.ToLower(q.Library+" "+q.Name), strings.ToLower(search))
+			})
+			return f.Print(cmd.OutOrStdout(), shown, queuesTable(shown))
 		},
 	}
 	addConnectionFlags(cmd, c)
 	addFormatFlag(cmd, f)
 	addWideFlag(cmd, f)
+	cmd.Flags().StringVar(&search, "search", "", "list only queues whose library or name contains this text (default: all)")
 	return cmd
 }
 
 func queuesTable(all []queues.Queue) display.Table {
-	rows := display.Table{Header: []string{"LIBRARY", "QUEUE", "WAITING", "RUNNING", "DELAYED", "FAILED", "IN/S", "OUT/S", "OLDEST", "DB", "KEY"}, WideColumns: 2}
+	rows := display.Table{WideColumns: 2, Header: []string{
+		"LIBRARY", "QUEUE", "WAITING", "RUNNING", "DELAYED", "FAILED", "IN/S", "OUT/S", "OLDEST", "WORKERS", "STATUS", "DB", "KEY",
+	}}
+	if slices.ContainsFunc(all, func(q queues.Queue) bool { return q.DB != 0 }) {
+		rows.WideColumns = 1 // other commands need the database
+	}
 	for _, q := range all {
-		rows.Add(q.Library, strings.Trim(strconv.QuoteToGraphic(q.Name), `"`),
-			count(q.Waiting), count(q.Running), count(q.Delayed), count(q.Failed), rate(q.In), rate(q.Out), age(q.Oldest), q.DB, strconv.QuoteToGraphic(q.Key))
+		rows.Add(q.Library, q.Name, count(q.Waiting), count(q.Running), count(q.Delayed), count(q.Failed),
+			rate(q.In), rate(q.Out), age(q.Oldest), count(q.Workers), queueStatus(q), q.DB, strconv.QuoteToGraphic(q.Key))
 	}
 	return rows
+}
+
+func queueStatus(q queues.Queue) string {
+	var words []string
+	if q.Paused != nil && *q.Paused {
+		words = append(words, "paused")
+	}
+	if q.ReadOnly != "" {
+		words = append(words, "read-only")
+	}
+	return orUnknown(strings.Join(words, ","))
 }
 
 // unknown stands for a number that there is not.

@@ -82,14 +82,8 @@ func TestQueues(t *testing.T) {
 	if _, err := call(t, "purge", "huey.redis.ranked", "--yes", "--addr", node.Redis); err == nil || c.ZCard(ctx, "huey.redis.ranked").Val() != 1 {
 		t.Errorf("purge of a sorted set: %v, and %d jobs are left", err, c.ZCard(ctx, "huey.redis.ranked").Val())
 	}
-	for _, command := range []string{"move", "purge"} {
-		args := []string{command, "q", "--addr", node.Redis}
-		if command == "move" {
-			args = slices.Insert(args, 2, "elsewhere")
-		}
-		if _, err := call(t, args...); err == nil || !strings.Contains(err.Error(), "use its own tools") {
-			t.Errorf("%s of asynq's jobs: %v", command, err)
-		}
+	if _, err := call(t, "move", "q", "elsewhere", "--addr", node.Redis); err == nil || !strings.Contains(err.Error(), "use its own tools") {
+		t.Errorf("move of asynq's jobs: %v", err)
 	}
 }
 

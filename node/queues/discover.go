@@ -76,7 +76,7 @@ func (d *discovery) addLibraries() error {
 func (l *library) make(db int, name string) Queue {
 	q := l.queue(name)
 	q.Library, q.Name, q.DB, q.library = l.name, cmp.Or(q.Name, name), db, l
-	q.ID = queueID(db, l.name, q.Name)
+	q.ID = encodeID(db, l.name, q.Name)
 	return q
 }
 
@@ -99,7 +99,7 @@ func (d *discovery) share() {
 		case 1:
 			maps.Copy(own[0].places, l.shared)
 		default:
-			d.queues = append(d.queues, Queue{ID: queueID(db, l.name, All), Library: l.name, Name: All, DB: db, library: l, places: l.shared})
+			d.queues = append(d.queues, Queue{ID: encodeID(db, l.name, All), Library: l.name, Name: All, DB: db, library: l, places: l.shared})
 		}
 	}
 }

@@ -87,7 +87,6 @@ func (f *Finder) measure(ctx context.Context, do Do, workers bool) ([]Queue, err
 		if err := all[i].measure(c, counted); err != nil {
 			return nil, err
 		}
-		all[i].estimateDrain(c)
 	}
 	return all, nil
 }

@@ -73,9 +73,12 @@ func (r *Recorder) Discover(ctx context.Context, do Do) {
 	if !r.discoveryDue(began) {
 		return
 	}
-	c := &client{ctx: ctx, do: do}
+	c := &client{ctx: ctx, Conn: Conn{Do: do}}
 	defer c.leave()
-	found, _ := discover(c) // after an error the known queues stay, and the next call tries again
+	var found []Queue
+	if all, err := discover(c); err == nil { // after an error the known queues stay, and the next call tries again
+		found = all.Queues
+	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -126,12 +129,12 @@ func (r *Recorder) Sample(ctx context.Context, do Do) {
 	r.mu.Unlock()
 
 	var reads [][]string
-	c := &client{ctx: ctx, do: func(ctx context.Context, args ...any) (any, error) {
+	c := &client{ctx: ctx, Conn: Conn{Do: func(ctx context.Context, args ...any) (any, error) {
 		if args[0] != "SELECT" {
 			reads = append(reads, texts(args))
 		}
 		return do(ctx, args...)
-	}}
+	}}}
 	defer c.leave()
 	for _, rec := range recorded {
 		r.mu.Lock()
@@ -171,14 +174,16 @@ func (q *Queue) sampleRates(c *client) (in, out float64) {
 	if q.Key == "" {
 		return in, out
 	}
-	v, err := c.call("QUEUE", "INFO", q.Key)
-	if err != nil {
-		return in, out
+	var total flow
+	for _, key := range q.flowKeys() {
+		f, err := c.flow(key) // 0 for a queue that has not changed for a long time
+		if err != nil {
+			return in, out
+		}
+		total.add(f)
 	}
-	flow := pairs(v) // empty, and so 0, for a queue that has not changed for a long time
-	in, _ = decimal(flow["added-per-second"])
-	if kind, _ := c.text("TYPE", q.Key); kind != "stream" || q.deletes {
-		out, _ = decimal(flow["removed-per-second"])
+	if in = total.in; q.removesTaken(c) {
+		out = total.out
 	}
 	return in, out
 }

@@ -24,7 +24,7 @@ type History struct {
 // History asks the server for the queue's last hour. The result has no samples if the server has
 // none that the user may see, or is one that keeps no history.
 func (q *Queue) History(ctx context.Context, do Do) (History, error) {
-	c := &client{ctx: ctx, do: do, db: q.DB}
+	c := q.open(ctx, Conn{Do: do})
 	defer c.leave()
 	return q.history(c, historySpan)
 }

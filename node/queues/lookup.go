@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-func queueID(db int, library, name string) string {
+func encodeID(db int, library, name string) string {
 	return base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, "%d,%s,%s", db, library, name))
 }
 
 // one runs find on the known queues, and measures the queue that it returns.
-func (f *Finder) one(ctx context.Context, do Do, workers bool, find func(c *client, known []Queue) (Queue, error)) (Queue, error) {
+func (f *Finder) one(ctx context.Context, do Do, find func(c *client, known []Queue) (Queue, error)) (Queue, error) {
 	if err := f.look(ctx, do); err != nil {
 		return Queue{}, err
 	}
@@ -24,11 +24,8 @@ func (f *Finder) one(ctx context.Context, do Do, workers bool, find func(c *clie
 	if err != nil {
 		return Queue{}, err
 	}
-	var known *census
-	if workers {
-		known = f.census()
-		defer f.remember(known)
-	}
+	known := f.census()
+	defer f.remember(known)
 	err = q.measure(c, known)
 	return q, err
 }
@@ -36,7 +33,7 @@ func (f *Finder) one(ctx context.Context, do Do, workers bool, find func(c *clie
 // Of returns the queue whose jobs wait at a key, with its numbers. A key that is no known
 // queue's is a plain list or stream, which may be empty. The key may also be a queue's name.
 func (f *Finder) Of(ctx context.Context, do Do, db int, key string) (Queue, error) {
-	return f.one(ctx, do, false, func(c *client, known []Queue) (Queue, error) {
+	return f.one(ctx, do, func(c *client, known []Queue) (Queue, error) {
 		for _, same := range []func(q Queue) bool{
 			func(q Queue) bool { return q.DB == db && q.Key == key },
 			func(q Queue) bool { return q.DB == db && q.Name == key },
@@ -52,7 +49,7 @@ func (f *Finder) Of(ctx context.Context, do Do, db int, key string) (Queue, erro
 
 // ByID returns the queue with an ID. A list or stream that has been emptied is still found.
 func (f *Finder) ByID(ctx context.Context, do Do, id string) (Queue, error) {
-	return f.one(ctx, do, true, func(c *client, known []Queue) (Queue, error) {
+	return f.one(ctx, do, func(c *client, known []Queue) (Queue, error) {
 		if i := slices.IndexFunc(known, func(q Queue) bool { return q.ID == id }); i >= 0 {
 			return known[i], nil
 		}
@@ -83,7 +80,7 @@ func (f *Finder) Lookup(ctx context.Context, do Do, db int, library, name string
 	if library != "" && !slices.Contains(libraryNames(), library) {
 		return Queue{}, errorf(ErrInvalid, "no library is called %s; use one of %s", printable(library), strings.Join(libraryNames(), ", "))
 	}
-	return f.one(ctx, do, true, func(c *client, known []Queue) (Queue, error) {
+	return f.one(ctx, do, func(c *client, known []Queue) (Queue, error) {
 		if found := matching(known, db, library, name); len(found) > 0 {
 			return only(found, name)
 		}
@@ -109,7 +106,7 @@ func (f *Finder) Lookup(ctx context.Context, do Do, db int, library, name string
 // Destination returns the queue that Move puts jobs into, which may be a new list or stream. If
 // several libraries use the name and none is given, the one that the jobs come from is meant.
 func (f *Finder) Destination(ctx context.Context, do Do, from *Queue, library, name string) (Queue, error) {
-	return f.one(ctx, do, false, func(c *client, known []Queue) (Queue, error) {
+	return f.one(ctx, do, func(c *client, known []Queue) (Queue, error) {
 		found := matching(known, from.DB, library, name)
 		if own := matching(found, from.DB, from.Library, name); len(own) > 0 {
 			found = own

@@ -8,7 +8,7 @@ import (
 )
 
 // measure fills in the numbers, and what can be done. What the user may not read stays nil.
-// Workers are counted only with a census.
+// Workers and Drain need a census; metrics have no use for them.
 func (q *Queue) measure(c *client, known *census) error {
 	c.db, c.queue = q.DB, q
 	q.States, q.Actions = []State{}, map[State][]Action{}
@@ -51,6 +51,9 @@ func (q *Queue) measure(c *client, known *census) error {
 	q.offerActions()
 	if q.Key != "" {
 		q.measureFlow(c, busy)
+	}
+	if known != nil {
+		q.estimateDrain(c)
 	}
 	return nil
 }
@@ -109,42 +112,64 @@ func pausedBy(key func(*Queue) string) func(*client, *Queue) error {
 // processStart is the last resort for the age of a job.
 var processStart = time.Now()
 
-// measureFlow fills in the rates and the age of the oldest job. Busy are the keys at which jobs wait.
-func (q *Queue) measureFlow(c *client, busy []string) {
+// A flow is what QUEUE INFO says about a key.
+type flow struct {
+	known          bool
+	in, out        float64 // jobs per second
+	added, removed float64
+	oldest         float64 // seconds
+}
+
+func (c *client) flow(key string) (flow, error) {
+	v, err := c.call("QUEUE", "INFO", key)
+	fields := pairs(v)
+	field := func(name string) float64 {
+		n, _ := decimal(fields[name])
+		return n
+	}
+	return flow{v != nil, field("added-per-second"), field("removed-per-second"), field("added"), field("removed"), field("oldest-ms") / 1000}, err
+}
+
+func (f *flow) add(other flow) {
+	f.known = f.known || other.known
+	f.in, f.out, f.added, f.removed = f.in+other.in, f.out+other.out, f.added+other.added, f.removed+other.removed
+}
+
+// flowKeys returns the keys whose flows add up to that of the queue. Jobs with a priority never
+// pass through Key.
+func (q *Queue) flowKeys() []string {
 	keys := []string{q.Key}
-	if q.Library == celery.name { // jobs of other priorities never pass through Key
-		for _, s := range q.places[Waiting][1:] {
+	for _, s := range q.places[Waiting] {
+		if s.key != q.Key && (q.library == celery || s.part == "prioritized") {
 			keys = append(keys, s.key)
 		}
 	}
-	for _, key := range busy {
-		if !slices.Contains(keys, key) {
-			keys = append(keys, key)
-		}
-	}
-	var in, out float64
+	return keys
+}
+
+// removesTaken reports whether jobs leave Key when they are taken, which a stream's usually do not.
+func (q *Queue) removesTaken(c *client) bool {
+	kind, _ := c.text("TYPE", q.Key)
+	return kind != "stream" || q.deletes
+}
+
+// measureFlow fills in the rates and the age of the oldest job. Busy are the keys at which jobs wait.
+func (q *Queue) measureFlow(c *client, busy []string) {
+	var total flow
 	var observed *float64 // the age that the node has seen
-	for i, key := range keys {
-		v, err := c.call("QUEUE", "INFO", key)
-		if err != nil || v == nil {
-			continue
+	summed := q.flowKeys()
+	for _, key := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(summed, busy)))) {
+		f, _ := c.flow(key) // other servers than trivet do not know
+		if slices.Contains(summed, key) {
+			total.add(f)
 		}
-		flow := pairs(v)
-		if ms, ok := decimal(flow["oldest-ms"]); ok && slices.Contains(busy, key) && (observed == nil || ms/1000 > *observed) {
-			observed = new(ms / 1000)
+		if slices.Contains(busy, key) && (f.added > 0 || f.oldest > 0) && (observed == nil || f.oldest > *observed) {
+			observed = &f.oldest
 		}
-		if i > 0 && q.Library != celery.name { // counters must not depend on which keys are busy
-			continue
-		}
-		for name, sum := range map[string]*float64{"added-per-second": &in, "removed-per-second": &out, "added": &q.added, "removed": &q.removed} {
-			n, _ := decimal(flow[name])
-			*sum += n
-		}
-		q.In, q.Out = &in, &out
 	}
-	if q.Out != nil && !q.deletes {
-		if kind, _ := c.text("TYPE", q.Key); kind == "stream" {
-			q.Out = nil
+	if q.added, q.removed = total.added, total.removed; total.known {
+		if q.In = &total.in; q.removesTaken(c) {
+			q.Out = &total.out
 		}
 	}
 	switch {

@@ -3,10 +3,8 @@ package queues
 import (
 	"context"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -71,11 +69,11 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		}
 		shown++
 		name := q.Name
-		if !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) { // a label must be UTF-8, and may reach a terminal
+		if !utf8.ValidString(name) { // which a label must be
 			name = strconv.QuoteToASCII(name)
 		}
 		names := []string{strconv.Itoa(q.DB), q.Library, name}
-		for _, s := range states {
+		for _, s := range []State{Waiting, Running, Delayed, Failed} {
 			if n := *q.number(s); n != nil {
 				ch <- prometheus.MustNewConstMetric(jobsDesc, prometheus.GaugeValue, float64(*n), append([]string{string(s)}, names...)...)
 			}

@@ -32,8 +32,18 @@ func queueInfo(s *session, args [][]byte) resp.Value {
 		s.call.fault = err
 		return noReply
 	}
-	return s.srv.QueueInfo(now, s.who.db, string(args[2]), jobs)
+	flow, known := s.srv.flows.Of(now, s.who.db, string(args[2]))
+	if !known {
+		// A list that came from a snapshot has waited at least since the node started.
+		length, err := s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: listLength, Args: [][]byte{nil, args[2]}, DB: s.who.db}, false)
+		if known = err == nil && length.Kind == resp.Integer && length.Int > 0; known {
+			flow.Oldest = time.Since(s.srv.started)
+		}
+	}
+	return queueInfoReply(flow, known, jobs)
 }
+
+var listLength = fsm.Lookup("LLEN")
 
 // queueHistory takes no key, because a queue has several. The recorder checks the user's access
 // to each of them.
@@ -77,8 +87,12 @@ func JobsOf(db int, key []byte) fsm.Request {
 // reply to JobsOf. The result is null if there are none, and the queue has not changed since the
 // node started, or not for long.
 func (s *Server) QueueInfo(now int64, db int, key string, jobs resp.Value) resp.Value {
-	flow, ok := s.flows.Of(now, db, key)
-	if len(jobs.Elems) != 3 || !ok && jobs.Elems[0].Int+jobs.Elems[1].Int+jobs.Elems[2].Int == 0 {
+	flow, known := s.flows.Of(now, db, key)
+	return queueInfoReply(flow, known, jobs)
+}
+
+func queueInfoReply(flow stats.Flow, known bool, jobs resp.Value) resp.Value {
+	if len(jobs.Elems) != 3 || !known && jobs.Elems[0].Int+jobs.Elems[1].Int+jobs.Elems[2].Int == 0 {
 		return resp.Nil
 	}
 	v := resp.List(

@@ -42,7 +42,8 @@ type writes struct {
 	// receivers are the replies to PUBLISH by place in rows: the subscribers on this node
 	// when the command was read. Nil for none.
 	receivers map[int]int64
-	pops      []numbered // those whose delivery is watched, in order
+	pops      []numbered  // those whose delivery is watched, in order
+	actions   []jobAction // to be logged
 
 	acked  uint64 // log index of the last write that the client was told of
 	pushed []byte // the key that the last write added elements to; empty for none
@@ -92,7 +93,9 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 		}
 		w.receivers[len(w.rows)] = s.srv.receivers(r, args)
 	}
-	w.lua = w.lua || runsLua(r)
+	if runsLua(r) {
+		w.lua, w.actions = true, appendJobAction(w.actions, len(w.rows), args[len(args)-sent:])
+	}
 	w.rows, w.wrapped = append(w.rows, r), append(w.wrapped, uint8(wrapped))
 	if w.group.Size() >= maxGroupBytes || w.group.Len() >= maxGroupCommands {
 		return s.submit()
@@ -124,6 +127,7 @@ func (s *session) submit() error {
 	defer s.releasePushes()
 	replies, index, err := s.proposeWrites(group)
 	s.usage.Set(netio.UsedByWrites, 0)
+	s.logJobActions(replies, err)
 	switch {
 	case errors.Is(err, ErrNoLeader):
 		replies, w.pops = nil, nil

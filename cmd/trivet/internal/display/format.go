@@ -1,6 +1,7 @@
 package display
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -53,25 +54,56 @@ func (f Format) Print(out io.Writer, data any, t Table) error {
 	if f.Encoding == AsYAML {
 		return writeYAML(out, text)
 	}
-	_, err = fmt.Fprintln(out, string(text))
+	_, err = fmt.Fprintln(out, string(escapeJSON(text)))
 	return err
 }
 
-// writeYAML converts JSON to block-style YAML. Going through yaml.Node keeps the field order.
+// writeYAML converts JSON to block-style YAML, and keeps the order of fields.
 func writeYAML(out io.Writer, text []byte) error {
-	var data yaml.Node
-	if err := yaml.Unmarshal(text, &data); err != nil {
+	// A YAML parser rejects some valid JSON, such as surrogate pairs, which users' data can have.
+	tokens := json.NewDecoder(bytes.NewReader(text))
+	tokens.UseNumber()
+	data, err := yamlNode(tokens)
+	if err != nil {
 		return err
 	}
-	var block func(n *yaml.Node)
-	block = func(n *yaml.Node) {
-		n.Style = 0
-		for _, child := range n.Content {
-			block(child)
-		}
-	}
-	block(&data)
-	e := yaml.NewEncoder(out)
+	var b bytes.Buffer
+	e := yaml.NewEncoder(&b)
 	e.SetIndent(2)
-	return e.Encode(&data)
+	if err := e.Encode(data); err != nil {
+		return err
+	}
+	_, err = out.Write(escapeJSON(b.Bytes()))
+	return err
+}
+
+// yamlNode converts the next value, or the next name in an object.
+func yamlNode(tokens *json.Decoder) (*yaml.Node, error) {
+	token, err := tokens.Token()
+	if err != nil {
+		return nil, err
+	}
+	n := &yaml.Node{Kind: yaml.ScalarNode, Value: fmt.Sprint(token)}
+	switch token := token.(type) {
+	case nil:
+		n.Value = "null"
+	case string:
+		n.Tag = "!!str"
+		if EscapeLines(token) != token {
+			n.Style = yaml.DoubleQuotedStyle // in which escapeJSON's escapes are valid
+		}
+	case json.Delim:
+		if n.Kind, n.Value = yaml.SequenceNode, ""; token == '{' {
+			n.Kind = yaml.MappingNode
+		}
+		for tokens.More() {
+			child, err := yamlNode(tokens)
+			if err != nil {
+				return nil, err
+			}
+			n.Content = append(n.Content, child)
+		}
+		_, err = tokens.Token()
+	}
+	return n, err
 }

@@ -15,11 +15,11 @@ type Table struct {
 	rows        [][]string
 }
 
-// Add appends a row with one value for each column.
+// Add appends a row with one value for each column. The values may be users' text.
 func (t *Table) Add(row ...any) {
 	cells := make([]string, len(row))
 	for i, cell := range row {
-		cells[i] = fmt.Sprint(cell)
+		cells[i] = Escape(fmt.Sprint(cell))
 	}
 	t.rows = append(t.rows, cells)
 }

@@ -1,6 +1,4 @@
-// Package jobs lists queues, and shows, moves and deletes their jobs. Package node/queues recognizes
-// the job libraries; this package connects it to a cluster and adds the commands that write.
+// Package jobs connects package node/queues, which knows the job libraries, to a cluster.
 //
-// A job that is being moved is in exactly one of the two queues at any moment. Queues that hold
-// only the IDs of their jobs are never changed.
+// A [Session] is one connection that follows a follower's redirect to the leader.
 package jobs

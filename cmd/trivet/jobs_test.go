@@ -1,0 +1,92 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/test/cluster"
+)
+
+// TestJobCommands finds and fixes failed jobs as an operator would. Package queues tests the
+// actions themselves.
+func TestJobCommands(t *testing.T) {
+	t.Parallel()
+	node := cluster.Start(t, 1).Nodes[0]
+	c := node.Client()
+	defer c.Close()
+	const hostile = "\x1b[31mRED\x1b]0;TITLE\a\nnext"
+	for _, args := range [][]any{
+		{"HSET", "bull:mail:meta", "version", "bullmq:6.7.0"},
+		{"HSET", "bull:mail:1", "name", hostile, "data", "{\n\"to\": \"\u009b\"}", "failedReason", hostile, "atm", 3, "stacktrace", `["Error\n  at send \u001b[2J"]`},
+		{"RPUSH", "bull:mail:1:logs", "connecting " + hostile},
+		{"HSET", "bull:mail:2", "name", "send", "failedReason", "timeout after 5 ms"},
+		{"HSET", "bull:mail:3", "name", "send", "failedReason", "timeout after 7 ms"},
+		{"HSET", "bull:mail:4", "name", "remind"},
+		{"ZADD", "bull:mail:failed", 1, 1, 2, 2, 3, 3},
+		{"ZADD", "bull:mail:delayed", 1 << 53, 4},
+		{"RPUSH", "odd\xff\x1b[2J", "job"},
+		{"RPUSH", "reports", "a", "b"},
+		{"SADD", "queues", "reports"},
+	} {
+		if err := c.Do(t.Context(), args...).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const ok, failed, misused = 0, 1, 2
+	for _, step := range []struct {
+		line   string
+		status int
+		want   string // in the output or the error, with single spaces
+	}{
+		{"peek mail --state failed", failed, "no queue is called mail; did you mean bull:mail?"},
+		{"purge nosuch --yes", failed, "no queue is called nosuch"},
+		{"peek bull:mail --db 2", failed, "did you mean bull:mail with --db 0?"},
+		{"peek reports", failed, "choose one with --library"},
+		{"peek reports --library list --skip 1", ok, `DATA - - - "b"`},
+		{"peek reports --library list --state failed", failed, "does not record them"},
+		{"peek bull:mail --state dead", misused, "use waiting, running, delayed or failed"},
+		{"peek bull:mail --state failed --count 1", ok, "3 send - 0 timeout after 7 ms"},
+		{"peek bull:mail --state failed --search red", ok, `3 \x1b[31mRED\x1b]0;TITLE\a\nnext`},
+		{"peek bull:mail --state failed -o json", ok, `"attempts": 3`},
+		{"peek bull:mail --state failed -o yaml", ok, `attempts: 3`},
+		{"job bull:mail 1", ok, `Stack: Error at send \x1b[2J Log: connecting`},
+		{"job bull:mail 4", ok, "State: delayed"},
+		{"job bull:mail 9", failed, "has no job 9"},
+		{"failures bull:mail", ok, "3 timeout after # ms"},
+		{"workers bull:mail", ok, "NAME HOST"},
+		{"retry bull:mail", misused, "--all"},
+		{"retry bull:mail 1 --all", misused, "cannot be combined"},
+		{"retry bull:mail 1 9 --yes", failed, "nothing was changed: bull:mail has no failed job 9"},
+		{"retry bull:mail --search timeout", failed, "nothing was retried: answer yes, or give --yes. Retry 2 failed jobs of bull:mail?"},
+		{"retry bull:mail --search timeout --yes", ok, "retried 2 failed jobs of bull:mail"},
+		{"delete bull:mail 1 --yes", ok, "deleted 1 failed jobs"},
+		{"run-now bull:mail --all --yes", ok, "queued 1 delayed jobs"},
+		{"pause bull:mail", failed, "Pause bull:mail?"},
+		{"pause bull:mail --yes", ok, "paused bull:mail"},
+		{"queues --search BULL", ok, "bullmq bull:mail 3 0 0 0"},
+		{"queues", ok, " paused"},
+		{"resume bull:mail --yes", ok, "resumed bull:mail"},
+		{"purge bull:mail --yes", ok, "deleted 3 waiting jobs of bull:mail"},
+		{"move reports reprots --library list", failed, "No queue is called reprots; did you mean reports? Move 2 waiting jobs"},
+		{"move reports archive --library list --yes", ok, "moved 2 jobs from reports to archive"},
+		{"move archive archive", failed, "already"},
+		{"move archive bull:mail:meta", failed, "bull:mail:meta is a hash"},
+		{`purge odd\xff\x1b[2J --yes`, ok, `deleted 1 jobs of odd\xff\x1b[2J`},
+	} {
+		out, err := call(t, append(strings.Fields(step.line), "--addr", node.Redis)...)
+		status := ok
+		if err != nil {
+			if status, out = failed, out+err.Error(); usage.Is(err) {
+				status = misused
+			}
+		}
+		if status != step.status || !strings.Contains(strings.Join(strings.Fields(out), " "), step.want) {
+			t.Errorf("%s: status %d, want %d and %q in:\n%s", step.line, status, step.status, step.want, out)
+		}
+		if display.EscapeLines(out) != out {
+			t.Errorf("%s prints control characters: %q", step.line, out)
+		}
+	}
+}
