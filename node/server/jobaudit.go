@@ -2,7 +2,7 @@ package server
 
 import (
 	"bytes"
-	"errors"
+	"cmp"
 	"strings"
 
 	"github.com/trivetdb/trivet/resp"
@@ -39,25 +39,23 @@ func appendJobAction(actions []jobAction, place int, args [][]byte) []jobAction 
 	return append(actions, a)
 }
 
-// logJobActions logs the job actions of a group that was submitted, with its replies or its error.
-func (s *session) logJobActions(replies []resp.Value, err error) {
+// logJobAction logs a job action with its reply, which is Nil if the outcome is unknown.
+func (s *session) logJobAction(a jobAction, reply resp.Value) {
+	jobs, outcome := int64(0), "unknown"
+	switch {
+	case reply.IsError():
+		outcome = errorCode(reply.Str)
+	case len(reply.Elems) >= 2:
+		jobs, outcome = reply.Elems[0].Int, cmp.Or(errorCode(reply.Elems[1].Str), "ok")
+	}
+	attrs := append([]any{"user", s.who.user, "client", s.conn.RemoteAddr().String(), "db", s.who.db}, a.attrs...)
+	s.srv.log.Info("job action", append(attrs, "jobs", jobs, "outcome", outcome)...)
+}
+
+// logUnansweredJobActions logs the actions of a group whose session ends before their replies.
+func (s *session) logUnansweredJobActions() {
 	for _, a := range s.writes.actions {
-		jobs, outcome := int64(0), "ok"
-		switch {
-		case errors.Is(err, ErrNoLeader):
-			outcome = "no leader"
-		case err != nil || a.place >= len(replies):
-			outcome = "unknown"
-		case replies[a.place].IsError():
-			outcome = errorCode(replies[a.place].Str)
-		case len(replies[a.place].Elems) >= 2:
-			reply := replies[a.place].Elems
-			if jobs = reply[0].Int; reply[1].Str != "" {
-				outcome = errorCode(reply[1].Str)
-			}
-		}
-		attrs := append([]any{"user", s.who.user, "client", s.conn.RemoteAddr().String(), "db", s.who.db}, a.attrs...)
-		s.srv.log.Info("job action", append(attrs, "jobs", jobs, "outcome", outcome)...)
+		s.logJobAction(a, resp.Nil)
 	}
 	s.writes.actions = nil
 }

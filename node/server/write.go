@@ -117,6 +117,7 @@ func (s *session) submit() error {
 	s.end.changing.Store(w.users)
 	defer func() {
 		w.rows, w.receivers, w.lua, w.users = w.rows[:0], nil, false, false
+		s.logUnansweredJobActions()
 		s.lose(w.pops)
 		w.pops = room
 		s.end.changing.Store(false)
@@ -127,7 +128,6 @@ func (s *session) submit() error {
 	defer s.releasePushes()
 	replies, index, err := s.proposeWrites(group)
 	s.usage.Set(netio.UsedByWrites, 0)
-	s.logJobActions(replies, err)
 	switch {
 	case errors.Is(err, ErrNoLeader):
 		replies, w.pops = nil, nil
@@ -169,6 +169,10 @@ func (s *session) replyToWrites(replies []resp.Value, err error, took time.Durat
 		if len(w.pops) > 0 && w.pops[0].place == i {
 			v = s.brings(w.pops[0], v)
 			w.pops = w.pops[1:]
+		}
+		if len(w.actions) > 0 && w.actions[0].place == i {
+			s.logJobAction(w.actions[0], v)
+			w.actions = w.actions[1:]
 		}
 		s.srv.observe(r, took, v)
 		if err := s.reply(v); err != nil {
