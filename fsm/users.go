@@ -146,6 +146,9 @@ func (tx *Tx) categoriesOf(c *Command) []string {
 	if before := categoriesBefore[c.Name]; before != nil && !tx.at(LevelAnswers) {
 		return before
 	}
+	if c.Group == spec.Queue && !tx.at(LevelBacklog) { // they were not in @list
+		return slices.DeleteFunc(c.ACLCategories(), func(name string) bool { return name == "@list" })
+	}
 	return scriptCategories[c.Name]
 }
 

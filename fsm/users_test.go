@@ -159,3 +159,26 @@ func TestCategoriesOfLevels(t *testing.T) {
 		}
 	}
 }
+
+func TestQueueCommandsAreInList(t *testing.T) {
+	for level, inList := range map[uint64]bool{LevelAnswers: false, LevelBacklog: true} {
+		m := newMachine(t)
+		m.st = NewStateAt(level)
+		m.setUser("with", "on", "nopass", "allkeys", "+eval", "+@list")
+		m.setUser("without", "on", "nopass", "allkeys", "+@all", "-@list")
+		const add = "return redis.call('QUEUE', 'ADD', KEYS[1], 'job')"
+		if with, without := m.as("with", add, "q"), m.as("without", add, "q"); with.IsError() == inList || without.IsError() != inList {
+			t.Errorf("level %d: QUEUE ADD answers %v with @list, and %v without", level, with, without)
+		}
+	}
+}
+
+func TestRowsNameKnownCategories(t *testing.T) {
+	for _, c := range table {
+		for _, name := range c.Categories {
+			if bare, ok := strings.CutPrefix(name, "@"); !ok || !slices.Contains(acl.Categories, bare) {
+				t.Errorf("%s is in %q, which no rule can name", c.Name, name)
+			}
+		}
+	}
+}
