@@ -198,9 +198,10 @@ func validHash(hash string) bool {
 	return len(hash) == 64 && strings.Trim(hash, "0123456789abcdef") == ""
 }
 
-// Sealed returns the rules with hashes in the place of passwords, which must not be in the log.
+// Sealed returns a client's rules as they go into the log: with hashes in the place of passwords,
+// and without categories that only Redis has.
 func Sealed(rules []string) []string {
-	sealed := slices.Clone(rules)
+	sealed := withoutAbsentCategories(rules)
 	for i, rule := range sealed {
 		switch {
 		case strings.HasPrefix(rule, ">"):

@@ -33,6 +33,9 @@ func (s *Selector) apply(rule string, names Names) fault {
 	case '&':
 		return s.addChannels(rule[1:])
 	case '+', '-':
+		if names != nil && namesAbsentCategory(rule) {
+			return faultNone
+		}
 		return s.addCommands(rule[0] == '+', strings.ToLower(rule[1:]), names)
 	}
 	return faultSyntax

@@ -62,6 +62,15 @@ func (t *userTable) first() string {
 	return t.configured[0]
 }
 
+// Users returns the users with the configured passwords applied, or nil until this node has
+// caught up with the leader. It does not wait for a command that is running.
+func (s *Server) Users() *acl.Users {
+	if !s.users.settled.Load() {
+		return nil
+	}
+	return s.users.get()
+}
+
 // SetPasswords replaces the configured passwords of the default user. Clients that are logged
 // in stay so.
 func (s *Server) SetPasswords(passwords []string) { s.users.set(nil, hashes(passwords)) }
@@ -194,12 +203,12 @@ func (v vocabulary) row(name string) *row {
 }
 
 // Has implements acl.Names.
-func (v vocabulary) Has(name string) bool { return v.row(name) != nil }
+func (v vocabulary) Has(name string) bool { return v.row(name) != nil || isAbsent(name) }
 
 // Container implements acl.Names.
 func (v vocabulary) Container(name string) bool {
 	r := v.row(name)
-	return r != nil && r.Flags&spec.Container != 0
+	return r != nil && r.Flags&spec.Container != 0 || name == "hotkeys"
 }
 
 // checkUsers returns the arguments of a command that changes users as they go into the log:
@@ -242,8 +251,8 @@ type UserLine struct {
 }
 
 // ParseUsers reads users, one per line as ACL LIST shows them: "user joe on >secret ~*
-// +@read". It skips empty lines and those that begin with #. The error lists all faults,
-// and contains no password.
+// +@read". It skips empty lines, those that begin with #, and what follows a # that stands
+// alone. The error lists all faults, and contains no password.
 func ParseUsers(text string) (users []UserLine, err error) {
 	var faults []error
 	names := vocabulary{newTable()}
@@ -253,6 +262,9 @@ func ParseUsers(text string) (users []UserLine, err error) {
 		words := strings.Fields(line)
 		if len(words) == 0 || words[0][0] == '#' {
 			continue
+		}
+		if comment := slices.Index(words, "#"); comment > 1 {
+			words = words[:comment]
 		}
 		if len(words) < 2 || words[0] != "user" {
 			faults = append(faults, fmt.Errorf("line %d does not start with: user name", number))

@@ -1,0 +1,55 @@
+package server
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm/acl"
+)
+
+// TestAbsentCommandsAreAbsent fails once trivet has one of them. As an alias it would even run
+// although a rule denies it.
+func TestAbsentCommandsAreAbsent(t *testing.T) {
+	table := newTable()
+	for _, name := range absentCommands {
+		if table.findPath([]byte(name)) != nil {
+			t.Errorf("%s is a command: remove it from absentCommands", name)
+		}
+	}
+	for _, r := range table.all {
+		if isAbsent(r.full) {
+			t.Errorf("%s counts as absent", r.full)
+		}
+	}
+}
+
+func TestRulesAboutAbsentCommands(t *testing.T) {
+	f := start(t, Options{})
+	w := dial(t, f.redis)
+	for rules, want := range map[string]string{
+		"+@all -replicaof -SLAVEOF -sync -psync -migrate": "+@all -replicaof -slaveof -sync -psync -migrate",
+		"+psync +replconf +ping":                          "-@all +psync +replconf +ping",
+		"+@all -cluster|failover -hotkeys|get -JSON.SET":  "+@all -cluster|failover -hotkeys|get -json.set",
+		"+@all -@array -@JSON -get":                       "+@all -get",
+		"+@search (-@array +get +@json) (+@array)":        "-@all (resetchannels -@all +get) (resetchannels -@all)",
+	} {
+		w.ask("ACL SETUSER joe reset "+rules, "+OK\r\n")
+		if got := f.users.get().Get("joe").Line(); !strings.HasSuffix(got, "resetchannels "+want) {
+			t.Errorf("%s: got %s, want %s", rules, got, want)
+		}
+		// The log has only what every release accepts: no category that it does not know.
+		lines, err := ParseUsers("user joe " + rules + " # a comment")
+		if err != nil {
+			t.Fatalf("%s: %v", rules, err)
+		}
+		args, err := f.UserChange(acl.NewUsers(), lines[0])
+		logged := strings.ToLower(string(bytes.Join(args, []byte(" "))))
+		if err != nil || args == nil || strings.Contains(logged, "@array") || strings.Contains(logged, "@json") || strings.Contains(logged, "comment") {
+			t.Errorf("%s goes into the log as %q, %v", rules, logged, err)
+		}
+	}
+	for _, typo := range []string{"-replicaoff", "-flushal", "-@arrays", "-@dangerus", "-cluster|failovr", "+hotkeys|nosuch", "-jsn.set", "-json."} {
+		w.ask("ACL SETUSER joe "+typo, "-ERR Error in ACL SETUSER modifier '"+typo+"': Unknown command or category name in ACL\r\n")
+	}
+}
