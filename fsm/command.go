@@ -13,6 +13,11 @@ type Command struct {
 
 	blocker      *blocker // nil unless the command waits for data
 	bytesPerStep int      // see that function
+
+	// Spec is a copy of the row, for the commands that Lookup and Commands return.
+	//
+	// Deprecated: Use Row.
+	Spec Spec
 }
 
 // Commands returns the commands that read or write the state, in the order of the table.
@@ -59,7 +64,7 @@ func buildTable(families ...code) ([]*Command, map[string]*Command) {
 	var list []*Command
 	for _, row := range spec.All() {
 		if c := byName[row.Name]; c != nil {
-			c.Row = row
+			c.Row, c.Spec = row, *row
 			list = append(list, c)
 		}
 	}

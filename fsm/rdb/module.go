@@ -1,5 +1,7 @@
 package rdb
 
+import "fmt"
+
 // Values of modules consist of fields with a type, so they can be skipped without knowing the
 // module.
 const (
@@ -36,6 +38,13 @@ func (d *decoder) skipMeta() {
 		d.fixed32() // the module
 		d.skipModule()
 	})
+}
+
+// A moduleValue is the error for a value of the module type that it names.
+type moduleValue string
+
+func (m moduleValue) Error() string {
+	return fmt.Sprintf("value of the module type %q, which only that module can read", string(m))
 }
 
 // moduleName returns the nine characters, of six bits each, in a module's number;

@@ -61,7 +61,7 @@ func (d *decoder) newer(v *Value, typ byte) bool {
 	case typ == typeModule2:
 		id := d.length()
 		d.skipModule()
-		d.foreign("value of the module type %q, which only that module can read", moduleName(id))
+		d.flawed(fmt.Errorf("%w: %w", moduleValue(moduleName(id)), ErrForeign))
 	case d.valkey:
 		return d.newerValkey(v, typ)
 	case typ >= typeHashExpiringEarly && typ <= typeListpackExpiring:

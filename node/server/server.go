@@ -31,6 +31,7 @@ import (
 type Options struct {
 	Backend      Backend               // the node; required
 	Passwords    []string              // of the default user; none: it needs none; see userTable
+	Password     string                // Deprecated: Use Passwords.
 	MaxClients   int                   // connections to all listeners together, at least 1; CONFIG SET maxclients
 	Redirect     bool                  // a follower answers MOVED to what it cannot serve, instead of forwarding it
 	Linearizable bool                  // new connections read linearizably, instead of locally
@@ -134,7 +135,7 @@ func New(opts Options) *Server {
 		replies, _, err := opts.Backend.Write(ctx, 0, g)
 		return replies, err
 	}})
-	s.users.configured = hashes(opts.Passwords)
+	s.users.configured = hashes(opts.passwords())
 	s.SetUsers(acl.NewUsers(), nil)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Configure(&fsm.Settings{})

@@ -100,6 +100,12 @@ func report(t *testing.T, release, kind string, lost set) {
 	for _, name := range fresh {
 		t.Errorf("gone since %s: %s %s", release, kind, name)
 	}
+	// An entry for a Go name that is back would hide its next loss.
+	for _, entry := range gone(t, release, kind) {
+		if kind == "go" && !slices.ContainsFunc(lost.without(nil), func(name string) bool { return covers(entry, name) }) {
+			t.Errorf("not gone since %s, so remove it from the list: %s %s", release, kind, entry)
+		}
+	}
 	if known := len(lost) - len(fresh); known > 0 {
 		t.Logf("%d are known to be gone, see testdata/%s.gone", known, release)
 	}
@@ -108,15 +114,38 @@ func report(t *testing.T, release, kind string, lost set) {
 // unexpected returns the lost names that are not in testdata/RELEASE.gone.
 func unexpected(t *testing.T, release, kind string, lost set) []string {
 	t.Helper()
+	known := gone(t, release, kind)
+	return slices.DeleteFunc(lost.without(nil), func(name string) bool {
+		return slices.ContainsFunc(known, func(entry string) bool { return covers(entry, name) })
+	})
+}
+
+// gone returns the entries of a kind in testdata/RELEASE.gone. Each paragraph of that file must
+// start with a comment that gives the reason.
+func gone(t *testing.T, release, kind string) (entries []string) {
+	t.Helper()
 	text, err := os.ReadFile("testdata/" + release + ".gone")
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
-	lines := strings.Split(string(text), "\n")
-	return slices.DeleteFunc(lost.without(nil), func(name string) bool {
-		return slices.ContainsFunc(lines, func(line string) bool {
-			start, open := strings.CutSuffix(line, "...")
-			return line == kind+" "+name || open && strings.HasPrefix(kind+" "+name, start)
-		})
-	})
+	for paragraph := range strings.SplitSeq(string(text), "\n\n") {
+		if !strings.HasPrefix(paragraph, "# ") {
+			t.Fatalf("%s.gone gives no reason for:\n%s", release, paragraph)
+		}
+		for line := range strings.SplitSeq(paragraph, "\n") {
+			if entry, ok := strings.CutPrefix(line, kind+" "); ok {
+				entries = append(entries, entry)
+			}
+		}
+	}
+	return entries
+}
+
+// covers reports whether an entry stands for a name. Three dots at its end match any rest.
+func covers(entry, name string) bool {
+	start, open := strings.CutSuffix(entry, "...")
+	return entry == name || open && strings.HasPrefix(name, start)
 }
