@@ -35,7 +35,7 @@ func openSite(c *Config, l listeners, registry prometheus.Gatherer, life *lifecy
 	pages := console.New(console.Options{Name: c.Name, TLS: c.files.clients != nil, Log: c.Log, Connect: s.connect, Refusals: s.refusals})
 	s.web = web.New(web.Options{
 		Home: pages.Page(), More: pages.Register,
-		Ready: s.conditions, Status: s.status, Look: s.look, Gatherer: registry, Log: c.Log, Hosts: s.hosts(),
+		Ready: s.conditions, Status: s.status, Look: s.look, Profile: s.mayProfile, Gatherer: registry, Log: c.Log, Hosts: s.hosts(),
 	})
 	serve := func(name string, w *web.Server, l net.Listener, stop func()) {
 		served := make(chan struct{})
@@ -104,6 +104,14 @@ func (s *site) look(from net.Addr, user, password string, given bool) web.Access
 		return n.front.Look(from, user, password, given)
 	}
 	return web.Granted
+}
+
+// mayProfile reports whether somebody may take profiles. Nobody may before the users are loaded.
+func (s *site) mayProfile(from net.Addr, user, password string, given bool) web.Access {
+	if n := s.node.Load(); n != nil {
+		return n.front.MayProfile(from, user, password, given)
+	}
+	return web.Unknown
 }
 
 // connect gives the console a connection to the node's own server, or nil.

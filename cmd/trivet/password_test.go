@@ -39,8 +39,8 @@ func TestPasswordIsHidden(t *testing.T) {
 			t.Errorf("%s shows it, or nothing: %s", what, text)
 		}
 	}
-	for _, path := range []string{"/debug/pprof/cmdline", "/debug/vars", "/debug/pprof/"} {
-		r, err := http.Get("http://" + n.HTTP + path)
+	for _, path := range []string{"/debug/pprof/cmdline", "/debug/vars"} {
+		r, err := http.Get("http://:" + secret + "@" + n.HTTP + path)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -208,6 +208,20 @@ func (s *session) protection() resp.Value {
 // that command. Given says that the request has a user and a password; without them it
 // counts as the default user's, if that one needs no password.
 func (s *Server) Look(from net.Addr, user, password string, given bool) web.Access {
+	return s.httpAccess("/status", "STATUS", from, user, password, given)
+}
+
+// MayProfile is like Look, for profiles of the process. They are for administrators, which here
+// means those who may copy all data with RAFT BACKUP.
+func (s *Server) MayProfile(from net.Addr, user, password string, given bool) web.Access {
+	if !s.users.settled.Load() && s.users.get().Get(acl.Default).Open() {
+		return web.Unknown // the cluster may have a password that this node has not heard of yet
+	}
+	return s.httpAccess("/debug/pprof/", "BACKUP", from, user, password, given)
+}
+
+// httpAccess decides a request for a path that needs the permission of a subcommand of RAFT.
+func (s *Server) httpAccess(path, subcommand string, from net.Addr, user, password string, given bool) web.Access {
 	name := acl.Default
 	if given {
 		name = cmp.Or(user, acl.Default)
@@ -215,7 +229,7 @@ func (s *Server) Look(from net.Addr, user, password string, given bool) web.Acce
 	u := s.users.get().Get(name)
 	switch {
 	case given && (u == nil || !u.Admits(acl.Hash([]byte(password)))):
-		s.deny(acl.Refusal{User: name, Reason: acl.DeniedAuth, Object: "/status"}, "toplevel", "addr="+from.String())
+		s.deny(acl.Refusal{User: name, Reason: acl.DeniedAuth, Object: path}, "toplevel", "addr="+from.String())
 		return web.Unknown
 	case !given && (u == nil || !u.Open()):
 		return web.Unknown
@@ -224,8 +238,8 @@ func (s *Server) Look(from net.Addr, user, password string, given bool) web.Acce
 	case u.Everything():
 		return web.Granted
 	}
-	r := s.table.findPath([]byte("RAFT|STATUS"))
-	if why, _ := u.Check(r.CallOf([][]byte{[]byte("RAFT"), []byte("STATUS")}, r.cats)); why != acl.Allowed {
+	r := s.table.findPath([]byte("RAFT|" + subcommand))
+	if why, _ := u.Check(r.CallOf([][]byte{[]byte("RAFT"), []byte(subcommand)}, r.cats)); why != acl.Allowed {
 		return web.Forbidden
 	}
 	return web.Granted

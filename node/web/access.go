@@ -12,17 +12,24 @@ import (
 // itself, such as Kubernetes' API server.
 const proxied = "X-Trivet-Authorization"
 
-// look returns whether a request for the status is answered.
-func (s *Server) look(r *http.Request) Access {
-	if s.opts.Look == nil {
-		return Granted
-	}
+// authorized reports whether look grants a request. If not, it sends the refusal, which names the
+// command that a user must be allowed to run.
+func authorized(w http.ResponseWriter, r *http.Request, command string, look func(net.Addr, string, string, bool) Access) bool {
 	user, password, given := BasicAuth(r)
 	from := &net.TCPAddr{} // an address that is not known counts as another machine
 	if host, _, err := net.SplitHostPort(r.RemoteAddr); err == nil {
 		from.IP = net.ParseIP(host)
 	}
-	return s.opts.Look(from, user, password, given)
+	switch look(from, user, password, given) {
+	case Granted:
+		return true
+	case Unknown:
+		w.Header().Set("WWW-Authenticate", `Basic realm="trivet", charset="UTF-8"`)
+		text(w, http.StatusUnauthorized, "a user who may run "+command+", and the password\n")
+	default:
+		text(w, http.StatusForbidden, "only a user who may run "+command+" sees this; from another machine, only if a password is set\n")
+	}
+	return false
 }
 
 // BasicAuth returns the user and password of a request, and whether it has them.

@@ -12,6 +12,16 @@ func NewProfiles(opts Options) *Server {
 	return (&Server{opts: opts}).with(profiles)
 }
 
+// guardedProfiles serves profiles to those whom Options.Profile grants them.
+func (s *Server) guardedProfiles() http.Handler {
+	next := profiles()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if authorized(w, r, "RAFT BACKUP", s.opts.Profile) {
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
 func profiles() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)

@@ -33,6 +33,8 @@ type Options struct {
 	// Look says whether a request for /status is answered; nil is always. Given says that
 	// the request has a user and a password.
 	Look func(from net.Addr, user, password string, given bool) Access
+	// Profile is like Look, for /debug/pprof/. If it is nil, there are no profiles.
+	Profile func(from net.Addr, user, password string, given bool) Access
 }
 
 // Access says whether somebody may see something.
@@ -113,6 +115,9 @@ func (s *Server) routes() http.Handler {
 			ErrorHandling: promhttp.ContinueOnError,
 		}))
 	}
+	if s.opts.Profile != nil {
+		mux.Handle("/debug/pprof/", s.guardedProfiles())
+	}
 	if s.opts.More != nil {
 		s.opts.More(mux)
 	}
@@ -126,6 +131,7 @@ const indexPage = `trivet
 /readyz        the node can serve clients, and if not, why
 /status        what the node knows of itself and the cluster, as JSON
 /metrics       for Prometheus
+/debug/pprof/  profiles, for administrators
 `
 
 func (s *Server) index(w http.ResponseWriter, r *http.Request) {
@@ -168,13 +174,7 @@ func why(c Condition) string {
 }
 
 func (s *Server) status(w http.ResponseWriter, r *http.Request) {
-	switch s.look(r) {
-	case Unknown:
-		w.Header().Set("WWW-Authenticate", `Basic realm="trivet", charset="UTF-8"`)
-		text(w, http.StatusUnauthorized, "a user who may run RAFT STATUS, and the password\n")
-		return
-	case Forbidden:
-		text(w, http.StatusForbidden, "only a user who may run RAFT STATUS sees this; from another machine, only if a password is set\n")
+	if s.opts.Look != nil && !authorized(w, r, "RAFT STATUS", s.opts.Look) {
 		return
 	}
 	b, err := json.MarshalIndent(s.opts.Status(r.Context()), "", "  ")

@@ -20,6 +20,7 @@ type sink[L ~struct{ Name, Value string }] struct {
 type series struct {
 	metric prometheus.Collector
 	scale  float64 // what reported values are multiplied by
+	alias  *alias  // nil if the name has not changed
 }
 
 // Describe implements prometheus.Collector. Which metrics there will be is not known.
@@ -32,6 +33,9 @@ func (s *sink[L]) Collect(c chan<- prometheus.Metric) {
 	s.mu.Unlock()
 	for _, one := range all {
 		one.metric.Collect(c)
+		if one.alias != nil {
+			one.alias.collect(one.metric.(prometheus.Metric), c)
+		}
 	}
 }
 
@@ -60,7 +64,7 @@ func find[L ~struct{ Name, Value string }](s *sink[L], key []string, labels []L,
 	if s.all == nil {
 		s.all = map[string]series{}
 	}
-	made := series{create(opts), scale(key)}
+	made := series{create(opts), scale(key), newAlias(key, opts)}
 	s.all[string(id)] = made
 	return made.metric, made.scale
 }
