@@ -26,21 +26,13 @@ func checkCluster(s server.ClusterStatus) []Finding {
 	if err := admin.Problems(s); err != nil {
 		members.State, members.Detail, members.Advice = Wrong, "some do not work", strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
-	voters := 0
 	versions := map[string]bool{}
 	level, newest := s.Node.Level, s.Node.NewestLevel
 	for _, m := range s.Members {
-		if m.Voter {
-			voters++
-		}
 		if m.Alive {
 			versions[m.Version] = true
 			newest = min(newest, m.NewestLevel)
 		}
-	}
-	quorum := Finding{"cluster", "voters", OK, fmt.Sprintf("%d, %d may fail", voters, (voters-1)/2), ""}
-	if voters < 3 {
-		quorum.State, quorum.Advice = Warning, "the cluster cannot survive a failure; run three or more nodes"
 	}
 	version := Finding{"cluster", "versions", OK, s.Node.Version, ""}
 	if len(versions) > 1 {
@@ -51,7 +43,37 @@ func checkCluster(s server.ClusterStatus) []Finding {
 		levels.State, levels.Detail = Warning, fmt.Sprintf("%d, all know %d", level, newest)
 		levels.Advice = "the leader raises it within seconds once all members answer; if not, a node has --max-level"
 	}
-	return []Finding{members, quorum, version, levels, checkReplicas(s.Members, time.Now())}
+	return []Finding{members, checkVoters(s.Members), version, levels, checkReplicas(s.Members, time.Now())}
+}
+
+// checkVoters reports how many more voters can fail before the cluster loses its majority.
+func checkVoters(members []server.Member) Finding {
+	voters := 0
+	var down []string
+	for _, m := range members {
+		if m.Voter {
+			voters++
+			if !m.Alive {
+				down = append(down, m.Name)
+			}
+		}
+	}
+	spare := (voters-1)/2 - len(down)
+	f := Finding{"cluster", "voters", Warning, fmt.Sprintf("%d, %d down, ", voters, len(down)), ""}
+	bringBack := "bring back " + strings.Join(down, ", ")
+	switch {
+	case len(down) == 0 && voters < 3:
+		f.Detail, f.Advice = fmt.Sprintf("%d, 0 may fail", voters), "the cluster cannot survive a failure; run three or more nodes"
+	case len(down) == 0:
+		f.State, f.Detail = OK, fmt.Sprintf("%d, %d may fail", voters, spare)
+	case spare > 0:
+		f.Detail, f.Advice = f.Detail+fmt.Sprintf("%d more may fail", spare), bringBack
+	case spare == 0:
+		f.Detail, f.Advice = f.Detail+"no more may fail", bringBack+" before you stop or restart another node"
+	default:
+		f.State, f.Detail, f.Advice = Wrong, f.Detail+"no majority", bringBack+"; the cluster accepts no writes until a majority is up"
+	}
+	return f
 }
 
 // checkReplicas reports what the members have found by comparing their data.

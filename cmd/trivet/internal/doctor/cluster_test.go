@@ -32,6 +32,24 @@ func TestCheckCluster(t *testing.T) {
 	}
 }
 
+func TestCheckVoters(t *testing.T) {
+	// v is a voter, d a voter that is down, and n a member without a vote that is down.
+	for layout, want := range map[string]string{
+		"v": "warning: 1, 0 may fail", "vvv": "ok: 3, 1 may fail", "vvvn": "ok: 3, 1 may fail", "vvvv": "ok: 4, 1 may fail",
+		"vvd": "warning: 3, 1 down, no more may fail", "vvvvd": "warning: 5, 1 down, 1 more may fail",
+		"vdd": "wrong: 3, 2 down, no majority", "vd": "wrong: 2, 1 down, no majority",
+	} {
+		var members []server.Member
+		for _, kind := range layout {
+			members = append(members, server.Member{Name: string(kind), Voter: kind != 'n', Alive: kind == 'v'})
+		}
+		f := checkVoters(members)
+		if f.State+": "+f.Detail != want || strings.Contains(f.Advice, "bring back d") != strings.Contains(layout, "d") {
+			t.Errorf("%s: got %+v, want %s", layout, f, want)
+		}
+	}
+}
+
 func TestCheckReplicas(t *testing.T) {
 	for _, c := range []struct {
 		b             server.Member

@@ -90,6 +90,14 @@ var metricChecks = []struct {
 			"raise the limit (ulimit -n, LimitNOFILE in the systemd unit), or lower --max-clients")
 	}},
 	{"certificates", checkCertificates},
+	{"password", func(m metrics) Finding {
+		if m.value("trivet_password_overridden") == 0 {
+			return Finding{}
+		}
+		return Finding{State: Warning, Detail: "the configured one has no effect",
+			Advice: "the default user's rules override it, and may let clients in without a password: see ACL GETUSER default; the node's log says what to do"}
+	}},
+	{"peer port", checkPeerPort},
 	{"configured files", func(m metrics) Finding {
 		faulty := m.value("trivet_file_faulty") > 0
 		return verdict(faulty, Wrong, map[bool]string{false: "can all be read", true: "some cannot be used"}[faulty],
@@ -115,6 +123,19 @@ func checkDisk(m metrics) Finding {
 		return Finding{State: Wrong, Detail: detail, Advice: advice}
 	}
 	return verdict(free < 0.15*size, Warning, detail, advice)
+}
+
+// checkPeerPort reports a peer port that lets anybody around the password or the peer secret.
+func checkPeerPort(m metrics) Finding {
+	switch {
+	case m.value("trivet_peer_port_open") > 0:
+		return Finding{State: Warning, Detail: "open to local processes",
+			Advice: "they can read and write all data without the password: upgrade all nodes, remove --max-level, and give them the same password or a peer secret; the node's log says what it waits for"}
+	case m.value("trivet_peer_auth_mixed") > 0:
+		return Finding{State: Warning, Detail: "needs no secret",
+			Advice: "whoever reaches it can read and write all data: give all nodes a peer secret, then restart them with --peer-auth required"}
+	}
+	return Finding{}
 }
 
 // checkRoundTrip checks how long a leader's heartbeats take.

@@ -40,6 +40,10 @@ process_max_fds 100
 # TYPE trivet_tls_certificate_expiry_timestamp_seconds gauge
 trivet_tls_certificate_expiry_timestamp_seconds{certificate="client"} 1e+12
 trivet_tls_certificate_expiry_timestamp_seconds{certificate="peer"} 1000
+# TYPE trivet_password_overridden gauge
+trivet_password_overridden 1
+# TYPE trivet_peer_port_open gauge
+trivet_peer_port_open 1
 # TYPE trivet_file_faulty gauge
 trivet_file_faulty{file="users"} 0
 trivet_file_faulty{file="peer"} 1
@@ -55,6 +59,8 @@ trivet_snapshots_total{result="ok"} 7
 		"clock": {State: Wrong, Detail: "-300ms from the others"}, "round trip": {State: Warning, Detail: "100ms to the slowest member"}, "processor": {State: Warning, Detail: "waits up to 400ms for a CPU"},
 		"memory": {State: Warning, Detail: "95 B of data, limit 100 B"}, "open files": {State: Warning, Detail: "90 of 100"},
 		"certificates": {State: Wrong, Detail: "the first ends 1970-01-01"}, "configured files": {State: Wrong, Detail: "some cannot be used"},
+		"password":  {State: Warning, Detail: "the configured one has no effect"},
+		"peer port": {State: Warning, Detail: "open to local processes"},
 		"snapshots": {State: Warning, Detail: "2 failed since the start"},
 	}
 	for _, check := range metricChecks {
