@@ -3,8 +3,10 @@ package queues
 import (
 	"context"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -24,12 +26,16 @@ const maxShown = 500
 // scrapeTime is how long a scrape may take.
 const scrapeTime = 5 * time.Second
 
+// firstLookTime is how long the first scrape waits for the queues to be found.
+const firstLookTime = time.Second
+
 // A Collector tells Prometheus of the queues of known libraries. It implements
 // prometheus.Collector. Do returns a new connection, or nil where there is nothing to show.
 type Collector struct {
 	Do      func() Do
 	finder  Finder
 	looking atomic.Bool
+	scraped atomic.Bool
 }
 
 // Describe implements prometheus.Collector.
@@ -50,12 +56,20 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	// To go over millions of keys takes longer than a scrape may, so the next one has what this
 	// one finds.
 	if c.looking.CompareAndSwap(false, true) {
+		found := make(chan struct{})
 		go func() {
+			defer close(found)
 			defer c.looking.Store(false)
 			if do := c.Do(); do != nil {
 				_ = c.finder.look(context.Background(), do) // after an error it looks again later
 			}
 		}()
+		if !c.scraped.Swap(true) {
+			select {
+			case <-found:
+			case <-time.After(firstLookTime):
+			}
+		}
 	}
 	all, err := c.finder.measure(ctx, do, false)
 	if err != nil {
@@ -68,11 +82,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 			continue
 		}
 		shown++
-		name := q.Name
-		if !utf8.ValidString(name) { // which a label must be
-			name = strconv.QuoteToASCII(name)
-		}
-		names := []string{strconv.Itoa(q.DB), q.Library, name}
+		names := []string{strconv.Itoa(q.DB), q.Library, labelValue(q.Name)}
 		for _, s := range []State{Waiting, Running, Delayed, Failed} {
 			if n := *q.number(s); n != nil {
 				ch <- prometheus.MustNewConstMetric(jobsDesc, prometheus.GaugeValue, float64(*n), append([]string{string(s)}, names...)...)
@@ -86,6 +96,15 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(removedDesc, prometheus.CounterValue, q.removed, names...)
 		}
 	}
+}
+
+// labelValue returns a queue's name, quoted if it is not valid UTF-8, which Prometheus requires, or
+// if it has control characters, which a terminal that shows the metrics would obey.
+func labelValue(name string) string {
+	if !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
+		return strconv.QuoteToASCII(name)
+	}
+	return name
 }
 
 // unknown reports whether no library is known of the queue.
