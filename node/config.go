@@ -50,6 +50,7 @@ type Config struct {
 	MaxLevel         string        // level of the cluster that this node says it knows at most
 	MaxClientMemory  string        // bytes that clients may make the node hold together
 	QueueMetrics     []string      // keys whose lengths are shown as metrics: KEY, or DB/KEY
+	QueueNames       string        // whether recognized queues have metrics, which name them: yes or no
 	OTLPEndpoint     string        // URL of an OpenTelemetry collector
 	LogStore         string        // store.WAL or store.Bolt
 	ProtectedMode    string        // yes or no
@@ -84,6 +85,7 @@ type Config struct {
 	files         *files // that Validate has read; nil before
 	memory        int64  // availableMemory when Validate ran
 	unknownLevels uint64 // how many of the newest levels the node does not know, as an older version; set by tests only
+	onLoopback    bool   // treats the peer and gossip addresses as local; set by tests only
 
 	intercept func(*peer.Router) // may replace handlers before they are served; set by tests only
 }
@@ -159,8 +161,12 @@ func (c *Config) Validate() error {
 		return err
 	}
 	c.files, c.memory = &files, availableMemory()
+	files.warn(c.Log)
 	return nil
 }
+
+// hasPassword reports whether the configuration gives the default user a password.
+func (c *Config) hasPassword() bool { return c.Password != "" || len(c.PasswordFiles) > 0 }
 
 // advertised returns the address by which others reach a listener: the host
 // of the configuration, or the listener's own.

@@ -4,10 +4,10 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"os"
+	"log/slog"
 
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/gossip"
-	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/textfile"
 	"github.com/trivetdb/trivet/transport"
 )
@@ -20,9 +20,11 @@ type files struct {
 	peers   *transport.Certificates
 	secrets *transport.Secrets
 	said    []transport.Secret // the secrets at the start
+	derived []transport.Secret // from passwords, kept while a cluster gets its first peer secret
 	gossip  [][]byte           // the keys at the start
 	// passwords are those of the default user at the start.
-	passwords []string
+	passwords passwords
+	users     usersFile // at the start
 }
 
 // clientAuth are the values of Config.TLSAuthClients.
@@ -65,13 +67,24 @@ func openFiles(c *Config) (f files, err error) {
 		fault("gossip-key-file", err)
 	}
 	if c.UsersFile != "" {
-		text, err := os.ReadFile(c.UsersFile)
+		text, err := textfile.Read(c.UsersFile)
 		if err == nil {
-			_, err = server.ParseUsers(string(text))
+			f.users, err = parseUsersFile(text, c.hasPassword())
 		}
 		fault("users-file", err)
 	}
 	return f, errors.Join(faults...)
+}
+
+// warn logs what is valid but probably not intended.
+func (f *files) warn(log *slog.Logger) {
+	f.passwords.warnOfSpaces(log)
+	if f.users.users == nil {
+		return
+	}
+	if f.passwords.overriddenBy(f.users.users.Get(acl.Default)) != "" {
+		log.Warn("the users file overrides the configured password; remove the password, or the file's line for the default user")
+	}
 }
 
 func readKeys(file string) ([][]byte, error) {

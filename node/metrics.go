@@ -129,15 +129,21 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, spa
 	gauge("trivet_newest_level", "Highest level that this node advertises.", func() float64 { return float64(n.membership.ClaimedLevel()) })
 	counter("trivet_batches_total", "Batches that this node proposed.", func() uint64 { return n.replica.Counters().Batches })
 	counter("trivet_batches_resent_total", "Batches that this node resent.", func() uint64 { return n.replica.Counters().Resent })
+	gauge("trivet_password_overridden", "1 if the default user's rules override this node's configured password.",
+		func() float64 { return truth(n.passwords.overridden.Load()) })
 	gauge("trivet_peer_auth_mixed", "1 if --peer-auth admits peers without the peer secret.",
 		func() float64 { return truth(n.cfg.PeerAuth != AuthRequired) })
+	gauge("trivet_peer_port_open", "1 if clients need a password but local processes can use the peer port without it, as during an upgrade.",
+		func() float64 { return truth(n.keyring != nil && n.keyring.Exposed()) })
 	counter("trivet_peer_unproved_total", "Peer connections admitted without the secret because --peer-auth is mixed.", n.links.mux.Unproved)
 	counter("trivet_peer_refused_total", "Rejected connections to the peer port.", n.links.mux.Refused)
 	gauge("trivet_max_memory_bytes", "Data size at which writes that add data fail; 0 for no limit.",
 		func() float64 { return float64(n.replica.Summary().MaxMemory) })
 	m.registry.MustRegister(keyspaceCollector{n.replica}, clusterCollector{n.group, n.links.peers}, clockCollector{c}, diskCollector{space},
-		&cachedCollector{Collector: queueCollector{n.replica, queueKeys(n.cfg)}, replica: n.replica},
-		&cachedCollector{Collector: &queues.Collector{Do: stateReader{n.replica, front, n.stopping}.connect}, replica: n.replica})
+		&cachedCollector{Collector: queueCollector{n.replica, queueKeys(n.cfg)}, replica: n.replica})
+	if n.cfg.QueueNames == "yes" {
+		m.registry.MustRegister(&cachedCollector{Collector: &queues.Collector{Do: stateReader{n.replica, front, n.stopping}.connect}, replica: n.replica})
+	}
 }
 
 func truth(b bool) float64 {

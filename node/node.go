@@ -5,12 +5,12 @@ import (
 	"errors"
 	"time"
 
-	"github.com/trivetdb/trivet/node/gossip"
 	"github.com/trivetdb/trivet/node/internal/audit"
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/health"
 	"github.com/trivetdb/trivet/node/internal/membership"
+	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/queues"
@@ -38,7 +38,8 @@ type Node struct {
 	clock      *clock.Clock
 	replica    *replica.Replica
 	group      *consensus.Group // the replica's
-	gossip     *gossip.Gossip
+	gossip     *peerauth.Gossip
+	keyring    *peerauth.Keyring // nil unless the password protects the peer port
 	membership *membership.Membership
 	health     *health.Monitor
 	auditor    *audit.Auditor
@@ -46,6 +47,7 @@ type Node struct {
 
 	backups   *backups
 	users     *userSync
+	passwords *passwordMonitor
 	status    *reporter
 	telemetry *telemetry.Exporter // nil if no collector is configured
 }

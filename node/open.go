@@ -14,6 +14,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/health"
 	"github.com/trivetdb/trivet/node/internal/membership"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/server/stats"
@@ -51,7 +52,9 @@ func (n *Node) diskSpace() (size, free uint64, err error) { return n.cfg.Host.FS
 
 // openLinks opens the peer port.
 func (n *Node) openLinks() (err error) {
-	if n.links, err = openLinks(&n.cfg, n.dir); err != nil {
+	secrets, keyring := openPeerAuth(&n.cfg, n.dir)
+	n.keyring = keyring
+	if n.links, err = openLinks(&n.cfg, n.dir, secrets); err != nil {
 		return err
 	}
 	n.addresses.peer = n.links.addr
@@ -63,7 +66,7 @@ func (n *Node) openLinks() (err error) {
 func (n *Node) openFront(l listeners) {
 	c := &n.cfg
 	n.front = server.New(server.Options{
-		Backend: n, Passwords: c.files.passwords, MaxClients: c.MaxClients,
+		Backend: n, Passwords: c.files.passwords.accepted(), MaxClients: c.MaxClients,
 		ClientMemory: c.clientMemory(), Unprotected: c.ProtectedMode == "no",
 		Redirect: c.OnFollower == Redirect, Linearizable: c.Reads == Linearizable, SimpleDB: c.ClassicDialect == SimpleDB,
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
@@ -122,7 +125,7 @@ func (n *Node) openMembership() (err error) {
 	c := &n.cfg
 	self := membership.Self{Name: c.Name, ID: n.links.id, Addr: n.links.addr, Version: c.Version, Expect: c.BootstrapExpect}
 	_, member := n.group.Self()
-	n.gossip, err = gossip.Start(gossip.Options{
+	n.gossip, err = peerauth.StartGossip(n.keyring, gossip.Options{
 		ID: self.ID, Bind: c.Gossip, Advertise: c.gossipAdvertised(), Join: c.Join, Meta: self.Meta(n.dir.Identity().Cluster, member),
 		Host: c.Host, Log: c.Log, Keys: c.files.gossip, Mixed: c.PeerAuth == AuthMixed && c.GossipKeyFile == "",
 	})
@@ -146,11 +149,12 @@ func (n *Node) openServices() {
 		Restart: func(why error) { n.restart(why, nil) }, RefuseGrowth: n.front.SetShort,
 	})
 	n.backups = openBackups(&n.cfg, n.replica, n.dir, n.disk)
-	n.users = &userSync{file: n.cfg.UsersFile, replica: n.replica, front: n.front, dir: n.dir, log: n.cfg.Log}
+	n.users = &userSync{file: n.cfg.UsersFile, replica: n.replica, front: n.front, dir: n.dir, log: n.cfg.Log, hasPassword: n.cfg.hasPassword()}
+	n.passwords = newPasswordMonitor(n.cfg.files.passwords, n.cfg.Log)
 	n.status = &reporter{
 		cfg: &n.cfg, addresses: n.addresses, stopping: &n.stopping, dir: n.dir, disk: n.disk, links: n.links,
 		replica: n.replica, group: n.group, membership: n.membership, health: n.health, backups: n.backups, users: n.users,
-		auditor: n.auditor,
+		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring,
 	}
 	n.audited.Replica, n.audited.membership = n.replica, n.membership
 	n.links.router.Handle(peer.CallAudit, n.auditor.Serve)
@@ -170,6 +174,12 @@ func (n *Node) start(l listeners) (err error) {
 	}
 	n.onClose(n.telemetry.Close)
 
+	if n.keyring != nil {
+		n.keyring.Start(n.tasks, peerauth.Cluster{
+			Self: n.links.id, Members: n.group.Members, Level: n.replica.Level, Call: n.links.call, Router: n.links.router,
+			Gossip: n.gossip, Users: n.front.Users, Configured: func() []string { return configuredHashes(*n.passwords.configured.Load(), n.cfg.files.users) },
+		})
+	}
 	if n.cfg.intercept != nil {
 		n.cfg.intercept(n.links.router)
 	}
@@ -179,7 +189,7 @@ func (n *Node) start(l listeners) (err error) {
 	n.health.Start(n.tasks)
 	n.tasks.Go(n.auditor.Run)
 	n.tasks.Go(n.users.settle)
-	(&reloader{cfg: &n.cfg, tasks: n.tasks, metrics: n.metrics, front: n.front, gossip: n.gossip, users: n.users}).start()
+	(&reloader{cfg: &n.cfg, tasks: n.tasks, metrics: n.metrics, front: n.front, gossip: n.gossip, users: n.users, monitor: n.passwords}).start()
 	(&redirector{status: n.status, group: n.group, front: n.front, redirects: n.cfg.OnFollower == Redirect}).start(n.tasks)
 	recordQueues(n.tasks, &n.queueHistory, stateReader{n.replica, n.front, &n.stopping}, n.site.ready)
 	if n.cfg.Labels != nil {

@@ -4,41 +4,119 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
+	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
+
+	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/textfile"
 )
 
-// configuredPasswords returns the passwords that the configuration gives the default user,
-// none if it needs none.
-func configuredPasswords(c *Config) ([]string, error) {
+// passwords are what --password or --password-file gives the default user.
+type passwords struct {
+	clean []string // without the spaces that a file has around them
+	// padded are the lines that have such spaces. They are accepted too, because a client may read
+	// the same file without trimming it.
+	padded []string
+}
+
+// configuredPasswords reads the passwords of a configuration. It may have none.
+func configuredPasswords(c *Config) (passwords, error) {
 	switch {
 	case len(c.PasswordFiles) > 0 && c.Password != "":
-		return nil, errors.New("password is given too: use one of them")
+		return passwords{}, errors.New("password is given too: use one of them")
 	case len(c.PasswordFiles) > 0:
 		return readPasswords(c.PasswordFiles)
 	case c.Password != "":
-		return []string{c.Password}, nil
+		return passwords{clean: []string{c.Password}}, nil
 	}
-	return nil, nil
+	return passwords{}, nil
 }
 
-// readPasswords returns the lines of all files. No password at all is an error: the node
+// readPasswords returns the passwords of all files. Having none is an error, because the node
 // would be open to everybody.
-func readPasswords(files []string) (all []string, err error) {
+func readPasswords(files []string) (p passwords, err error) {
 	for _, name := range files {
-		text, err := os.ReadFile(name)
+		lines, err := textfile.Passwords(name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
+			return passwords{}, err
 		}
-		for line := range strings.Lines(string(text)) {
-			if line = strings.TrimRight(line, "\r\n"); line != "" && !slices.Contains(all, line) {
-				all = append(all, line)
+		for _, line := range lines {
+			clean := strings.TrimSpace(line)
+			if !slices.Contains(p.clean, clean) {
+				p.clean = append(p.clean, clean)
+			}
+			if line != clean {
+				p.padded = append(p.padded, line)
 			}
 		}
 	}
-	if len(all) == 0 {
-		return nil, fmt.Errorf("no password in %s", strings.Join(files, ", "))
+	if len(p.clean) == 0 {
+		return passwords{}, fmt.Errorf("no password in %s; blank lines and lines that start with \"# \" do not count", strings.Join(files, ", "))
 	}
-	return all, nil
+	return p, nil
+}
+
+// accepted returns all that clients may log in with.
+func (p passwords) accepted() []string { return slices.Concat(p.clean, p.padded) }
+
+// hashes returns the clean passwords in the form in which users store theirs.
+func (p passwords) hashes() (hashes []string) {
+	for _, password := range p.clean {
+		hashes = append(hashes, acl.Hash([]byte(password)))
+	}
+	return hashes
+}
+
+func (p passwords) warnOfSpaces(log *slog.Logger) {
+	if len(p.padded) > 0 {
+		log.Warn("a line of the password file starts or ends with a space; the password is accepted with and without it")
+	}
+}
+
+// overriddenBy says why the default user's rules keep a password from taking effect, and what to
+// do about it. It returns "" if they do not.
+func (p passwords) overriddenBy(u *acl.User) string {
+	switch {
+	case len(p.clean) == 0:
+		return ""
+	case !u.Enabled:
+		return "the default user is off, so nobody can log in with it; run ACL SETUSER default on, or remove the password from the configuration"
+	case u.Configured:
+		return ""
+	case u.NoPass:
+		return "the default user has the rule nopass, so clients need NO PASSWORD; run ACL SETUSER default '>PASSWORD'"
+	case slices.ContainsFunc(p.hashes(), func(hash string) bool { return !u.Admits(hash) }):
+		return "the users file or ACL SETUSER gave the default user other passwords; configure one of those, or run ACL SETUSER default '>PASSWORD'"
+	}
+	return ""
+}
+
+// A passwordMonitor reports when the replicated users override the configured passwords.
+type passwordMonitor struct {
+	log        *slog.Logger
+	configured atomic.Pointer[passwords] // replaced when a password file changes
+	overridden atomic.Bool
+	logged     string // only check uses it
+}
+
+func newPasswordMonitor(configured passwords, log *slog.Logger) *passwordMonitor {
+	m := &passwordMonitor{log: log}
+	m.configured.Store(&configured)
+	return m
+}
+
+// check compares the passwords with the cluster's users, and logs if the outcome has changed.
+func (m *passwordMonitor) check(users *acl.Users) {
+	why := m.configured.Load().overriddenBy(users.Get(acl.Default))
+	m.overridden.Store(why != "")
+	switch why {
+	case m.logged:
+	case "":
+		m.log.Info("the configured password is in effect again")
+	default:
+		m.log.Warn("the configured password has no effect on clients", "reason", why)
+	}
+	m.logged = why
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/trivetdb/trivet/node/gossip"
+	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/transport"
@@ -24,8 +24,9 @@ type reloader struct {
 	tasks   *task.Group
 	metrics *metrics
 	front   *server.Server
-	gossip  *gossip.Gossip
+	gossip  *peerauth.Gossip
 	users   *userSync
+	monitor *passwordMonitor
 }
 
 func (r *reloader) start() {
@@ -47,6 +48,13 @@ func (r *reloader) start() {
 	}
 	if c.UsersFile != "" {
 		r.watch("users", r.users.reload)
+	}
+	if c.hasPassword() {
+		r.tasks.Every(reloadPeriod, func(context.Context) {
+			if users := r.front.Users(); users != nil {
+				r.monitor.check(users)
+			}
+		})
 	}
 }
 
@@ -118,7 +126,7 @@ func (r *reloader) watchSecrets() {
 		if err != nil || slices.Equal(secrets, last) {
 			return err
 		}
-		r.cfg.files.secrets.Set(secrets)
+		r.cfg.files.secrets.Set(slices.Concat(secrets, r.cfg.files.derived))
 		if r.cfg.GossipKeyFile == "" {
 			if err := r.gossip.SetKeys(gossipKeys(secrets)); err != nil {
 				return err
@@ -131,15 +139,15 @@ func (r *reloader) watchSecrets() {
 }
 
 func (r *reloader) watchPasswords() {
-	last := r.cfg.files.passwords
 	r.watch("password", func(context.Context) error {
 		now, err := readPasswords(r.cfg.PasswordFiles)
-		if err != nil || slices.Equal(now, last) {
+		if err != nil || slices.Equal(now.accepted(), r.monitor.configured.Load().accepted()) {
 			return err
 		}
-		r.front.SetPasswords(now)
-		last = now
-		r.cfg.Log.Info("clients have new passwords", "passwords", len(now))
+		r.front.SetPasswords(now.accepted())
+		r.monitor.configured.Store(&now)
+		r.cfg.Log.Info("clients have new passwords", "passwords", len(now.clean))
+		now.warnOfSpaces(r.cfg.Log)
 		return nil
 	})
 }

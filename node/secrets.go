@@ -1,21 +1,26 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"time"
 
+	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/textfile"
 	"github.com/trivetdb/trivet/transport"
 )
 
 // The values of Config.PeerAuth.
 const (
 	// AuthRequired has both sides of every connection between nodes prove that they know a
-	// secret. A node may do without one only on loopback.
+	// secret. A node may do without one only on loopback, and then derives it from the password.
 	AuthRequired = "required"
 	// AuthMixed proves it to nodes that ask for it, and accepts nodes that prove nothing. It
 	// is for the time in which a cluster gets its first secret, node by node.
@@ -41,7 +46,7 @@ func (f *files) openSecrets(c *Config) (err error) {
 	case c.PeerAuth == AuthRequired && !given:
 		open := ""
 		for _, a := range []string{c.Gossip, c.Peer} {
-			if !loopback(a) {
+			if !loopback(a) && !c.onLoopback {
 				open = a
 			}
 		}
@@ -64,7 +69,7 @@ func readSecrets(c *Config) ([]transport.Secret, error) {
 	text, name := []byte(c.PeerSecret), "peer-secret"
 	if c.PeerSecretFile != "" {
 		var err error
-		if text, err = os.ReadFile(c.PeerSecretFile); err != nil {
+		if text, err = textfile.Read(c.PeerSecretFile); err != nil {
 			return nil, err
 		}
 		name = c.PeerSecretFile
@@ -73,7 +78,54 @@ func readSecrets(c *Config) ([]transport.Secret, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return secrets, nil
+	return append(secrets, markedSecrets(c, secrets)...), nil
+}
+
+// markedSecrets returns the first secret of a file with the byte order mark in front of it, if the
+// file has one. Release 09001d7 takes the mark for a part of the secret, and its nodes must stay
+// connected during an upgrade.
+func markedSecrets(c *Config, secrets []transport.Secret) []transport.Secret {
+	const mark = "\ufeff"
+	raw, err := os.ReadFile(c.PeerSecretFile)
+	if err != nil || !bytes.HasPrefix(raw, []byte(mark+secrets[0])) {
+		return nil
+	}
+	return []transport.Secret{mark + secrets[0]}
+}
+
+// openPeerAuth returns the secrets of the peer port, or nil. If they come from passwords, it also
+// returns the keyring that maintains them.
+func openPeerAuth(c *Config, dir *store.Dir) (*transport.Secrets, *peerauth.Keyring) {
+	f := c.files
+	switch {
+	case c.PeerAuth != AuthRequired:
+		// Members that have not been restarted yet still ask for the derived secrets.
+		f.derived = peerauth.Suspend(dir, c.Log)
+		if f.secrets != nil {
+			f.secrets.Set(slices.Concat(f.said, f.derived))
+			return f.secrets, nil
+		}
+		if len(f.derived) == 0 {
+			return nil, nil
+		}
+		secrets := &transport.Secrets{}
+		secrets.SetDerived(f.derived, true)
+		return secrets, nil
+	case f.secrets != nil || f.peers != nil:
+		peerauth.Forget(dir, c.Log)
+		return f.secrets, nil
+	}
+	keyring := peerauth.Open(peerauth.Config{
+		Store: dir, Log: c.Log, Hashes: configuredHashes(f.passwords, f.users),
+		Member: dir.Identity().Cluster != "", HeldBack: min(c.maxLevel(), c.newestLevel()) < peerauth.Level,
+	})
+	return keyring.Secrets(), keyring
+}
+
+// configuredHashes returns the hashes of the passwords that protect the peer port and that a node
+// knows before it has joined a cluster.
+func configuredHashes(p passwords, file usersFile) []string {
+	return slices.Concat(p.hashes(), peerauth.HashesOf(file.users))
 }
 
 // gossipKeys derives a key for gossip from each secret.

@@ -15,6 +15,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/health"
 	"github.com/trivetdb/trivet/node/internal/membership"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/store"
@@ -36,6 +37,8 @@ type reporter struct {
 	health     *health.Monitor
 	backups    *backups
 	users      *userSync
+	passwords  *passwordMonitor
+	keyring    *peerauth.Keyring // may be nil
 	auditor    *audit.Auditor
 
 	lastLeader atomic.Pointer[knownLeader]

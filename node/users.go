@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"os"
 	"slices"
 	"sync/atomic"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/store"
+	"github.com/trivetdb/trivet/node/textfile"
 )
 
 // A userSync brings the users of a file into the replicated state.
@@ -23,6 +23,8 @@ type userSync struct {
 	front   *server.Server
 	dir     *store.Dir
 	log     *slog.Logger
+
+	hasPassword bool // the configuration gives the default user one
 
 	applied atomic.Bool // the file has been applied since the start
 
@@ -41,7 +43,7 @@ func (u *userSync) settle(ctx context.Context) {
 // reload applies the file if it has changed. A restored backup brings users of its own, so the file
 // is applied again after that, too.
 func (u *userSync) reload(ctx context.Context) error {
-	text, err := os.ReadFile(u.file)
+	text, err := textfile.Read(u.file)
 	if err != nil {
 		return err
 	}
@@ -50,11 +52,11 @@ func (u *userSync) reload(ctx context.Context) error {
 	if u.applied.Load() && string(text) == u.text && loads == u.loads {
 		return nil
 	}
-	users, err := server.ParseUsers(string(text))
+	file, err := parseUsersFile(text, u.hasPassword)
 	if err != nil {
 		return err
 	}
-	switch err := u.apply(ctx, users); {
+	switch err := u.apply(ctx, file.lines); {
 	case errors.Is(err, server.ErrNoLeader), errors.Is(err, server.ErrUnknown):
 		return nil // the file is fine, and the next call tries again
 	case err != nil:
@@ -62,7 +64,7 @@ func (u *userSync) reload(ctx context.Context) error {
 	}
 	u.text, u.loads = string(text), loads
 	u.applied.Store(true)
-	u.log.Info("applied the users file", "users", len(users))
+	u.log.Info("applied the users file", "users", len(file.lines))
 	return nil
 }
 

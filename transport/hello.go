@@ -36,16 +36,24 @@ type RefusedError struct{ Reason string }
 func (e *RefusedError) Error() string { return "refused by peer: " + e.Reason }
 
 // dial connects to addr and says hello. node is the identity of the node that must be there, or
-// empty for any. If proofs are optional and the peer hangs up on ours, it tries once more
-// without one: a version that knows no proofs does that.
+// empty for any. It tries one secret after another, each on a new connection. If proofs are
+// optional, it tries last without one: a version that knows no proofs hangs up on ours, and a peer
+// in mixed mode rejects a derived secret.
 func (m *Mux) dial(ctx context.Context, kind byte, addr, node string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.opts.DialTimeout)
 	defer cancel()
 	defer context.AfterFunc(m.ctx, cancel)()
-	h := hello{kind: kind, addr: addr, node: node, proved: m.opts.Secrets != nil}
-	conn, err := m.dialOnce(ctx, h)
-	if m.opts.Unproved && errors.Is(err, errHungUp) {
-		h.proved = false
+	ring := m.opts.Secrets.current()
+	h := hello{kind: kind, addr: addr, node: node, optional: m.opts.Unproved || ring.optional}
+	var conn net.Conn
+	var err error
+	for _, h.key = range ring.keys {
+		if conn, err = m.dialOnce(ctx, h); !errors.Is(err, errNotTaken) && !errors.Is(err, errNoSecret) {
+			break
+		}
+	}
+	if len(ring.keys) == 0 || h.optional && errors.Is(err, errHungUp) || ring.optional && errors.Is(err, errNotTaken) {
+		h.key = nil
 		conn, err = m.dialOnce(ctx, h)
 	}
 	if unproved := (*ProofError)(nil); errors.As(err, &unproved) {
@@ -68,7 +76,8 @@ func (m *Mux) Probe(ctx context.Context, addr string) error {
 type hello struct {
 	kind       byte
 	addr, node string // see dial
-	proved     bool   // whether a proof comes before
+	key        []byte // of the proof that comes first; nil for none
+	optional   bool   // whether to go on if the peer shares no secret
 }
 
 // dialOnce makes one connection and greets on it. It leaves no deadline behind, since raft
@@ -111,9 +120,9 @@ func (m *Mux) greet(ctx context.Context, conn net.Conn, h hello) (net.Conn, erro
 		}
 		conn = session
 	}
-	if h.proved {
-		err := m.prove(conn, h.addr)
-		if err != nil && !(m.opts.Unproved && errors.Is(err, errNoSecret)) {
+	if h.key != nil {
+		err := prove(conn, h.addr, h.key)
+		if err != nil && !(h.optional && errors.Is(err, errNoSecret)) {
 			return nil, err
 		}
 	}
@@ -168,7 +177,8 @@ var errSilent = errors.New("no hello")
 
 // welcome is the acceptor's side of the hello. The caller has set a deadline. It returns the
 // connection to go on with, and its kind.
-func (m *Mux) welcome(conn net.Conn) (net.Conn, byte, error) {
+func (m *Mux) welcome(raw net.Conn) (net.Conn, byte, error) {
+	conn := raw
 	if m.opts.TLS != nil {
 		session := tls.Server(conn, m.opts.TLS.ServerConfig())
 		if err := session.HandshakeContext(m.ctx); err != nil {
@@ -179,9 +189,18 @@ func (m *Mux) welcome(conn net.Conn) (net.Conn, byte, error) {
 		}
 		conn = session
 	}
-	kind, err := m.firstByte(conn)
+	kind, proved, err := m.firstByte(conn)
 	if err != nil {
 		return nil, 0, err
+	}
+	switch {
+	case proved, m.opts.Secrets == nil:
+	case m.opts.Unproved:
+		m.unproved.Add(1)
+	case !m.opts.Secrets.tolerate(raw):
+		return nil, 0, refuse(conn, m.opts.Secrets.current().refusal(errNoProof))
+	case kind != KindCall:
+		conn = toleratedConn{conn, func() { m.opts.Secrets.forget(raw) }}
 	}
 	cluster, err := readText(conn)
 	if err != nil {
@@ -198,31 +217,24 @@ func (m *Mux) welcome(conn net.Conn) (net.Conn, byte, error) {
 	return conn, kind, err
 }
 
-// firstByte returns the kind of the connection, after a proof if one is sent or required.
-func (m *Mux) firstByte(conn net.Conn) (byte, error) {
+// firstByte returns the kind of the connection, and whether a valid proof came before it.
+func (m *Mux) firstByte(conn net.Conn) (_ byte, proved bool, err error) {
 	var kind [1]byte
 	if _, err := io.ReadFull(conn, kind[:]); err != nil {
-		return 0, errSilent
+		return 0, false, errSilent
 	}
-	proves := kind[0] == kindProof
-	if proves {
-		if err := m.checkProof(conn); err != nil {
-			return 0, err
+	if kind[0] == kindProof {
+		if proved, err = m.checkProof(conn); err != nil {
+			return 0, false, err
 		}
 		if _, err := io.ReadFull(conn, kind[:]); err != nil {
-			return 0, err
+			return 0, false, err
 		}
 	}
 	if m.streams[kind[0]] == nil && kind[0] != KindCall {
-		return 0, fmt.Errorf("unknown first byte %#x", kind[0])
+		return 0, false, fmt.Errorf("unknown first byte %#x", kind[0])
 	}
-	if m.opts.Secrets != nil && !proves {
-		if !m.opts.Unproved {
-			return 0, refuse(conn, errNoProof)
-		}
-		m.unproved.Add(1)
-	}
-	return kind[0], nil
+	return kind[0], proved, nil
 }
 
 // readText reads a length byte and as many bytes, without a buffer: the bytes after them may

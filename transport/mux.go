@@ -254,8 +254,12 @@ func (m *Mux) receive(raw net.Conn) {
 	m.strangers.Enter(raw)
 	conn, kind, err := m.welcome(raw)
 	m.strangers.Leave(raw)
-	if err != nil {
+	end := func() {
 		raw.Close()
+		m.opts.Secrets.forget(raw)
+	}
+	if err != nil {
+		end()
 		if !errors.Is(err, errSilent) && m.ctx.Err() == nil {
 			m.refused.Add(1)
 			m.complain("turned peer connection away", raw.RemoteAddr().String(), err)
@@ -267,7 +271,7 @@ func (m *Mux) receive(raw net.Conn) {
 	defer timer.Stop()
 	if l := m.streams[kind]; l != nil {
 		if !stop() || !l.deliver(conn, timer.C) {
-			raw.Close()
+			end()
 		}
 		return
 	}
@@ -277,7 +281,7 @@ func (m *Mux) receive(raw net.Conn) {
 	case <-timer.C:
 	case <-m.ctx.Done():
 	}
-	raw.Close()
+	end()
 }
 
 // complain logs a fault of a peer, a limited number of times per second.

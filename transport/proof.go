@@ -18,7 +18,7 @@ import (
 //	dialer:   kindProof | proofVersion | nonce
 //	acceptor: helloChallenge | nonce                          or a refusal, or helloNoSecret
 //	dialer:   length byte | address that was dialed | proof
-//	acceptor: helloProved | proof                             or a refusal
+//	acceptor: helloProved | proof                             or a refusal, or helloNoSecret
 //
 // A proof is the HMAC-SHA256 of what both sides know about the connection (see talk.proof),
 // with a key derived from the secret:
@@ -53,12 +53,21 @@ func (e *ProofError) Error() string { return e.Reason }
 
 var (
 	errHungUp      = &ProofError{"the peer hung up on our proof; its version may predate peer secrets: see --peer-auth for an upgrade"}
-	errNoSecret    = &ProofError{"the peer has no secret to prove itself with: see --peer-secret-file"}
+	errNoSecret    = &ProofError{"the peer has no secret to prove itself with: give all nodes the same --peer-secret-file or, without one, the same password"}
 	errNoProof     = &ProofError{"the peer proves no secret; it may have none, or its version may predate peer secrets: see --peer-secret-file, and --peer-auth for an upgrade"}
 	errWrongProof  = &ProofError{"the peer's proof is wrong: it knows none of this node's peer secrets"}
 	errNotTaken    = &ProofError{"the peer rejected our proof of the peer secret"}
 	errFalseAnswer = &ProofError{"the peer accepted our proof but sent a wrong one: it does not know the cluster's peer secret"}
+	errNoPassword  = &ProofError{"this node has no peer secret, so peers must know its password: give all nodes the same password, the same version, and either the same peer secret or none"}
 )
+
+// refusal returns why a peer is refused, in the terms of the keyring.
+func (k *keyring) refusal(why *ProofError) *ProofError {
+	if k.derived {
+		return errNoPassword
+	}
+	return why
+}
 
 // A talk is what both sides know about the connection, and sign.
 type talk struct {
@@ -95,11 +104,10 @@ func (t *talk) proof(key []byte, role byte) []byte {
 }
 
 // prove is the dialer's side: it proves itself to the node at addr and checks that node's proof.
-func (m *Mux) prove(conn net.Conn, addr string) (err error) {
+func prove(conn net.Conn, addr string, key []byte) (err error) {
 	if len(addr) > maxText {
 		return fmt.Errorf("address of %d bytes exceeds %d", len(addr), maxText)
 	}
-	key := m.opts.Secrets.current()[0]
 	t := talk{dialer: newNonce(), addr: addr}
 	if t.binding, err = bindingOf(conn); err != nil {
 		return err
@@ -137,45 +145,50 @@ func (m *Mux) prove(conn net.Conn, addr string) (err error) {
 	return nil
 }
 
-// checkProof is the acceptor's side, after the first byte.
-func (m *Mux) checkProof(conn net.Conn) (err error) {
+// checkProof is the acceptor's side, after the first byte. If the secrets are optional and the
+// dialer shares none, it returns false and no error, and the dialer decides whether to go on.
+func (m *Mux) checkProof(conn net.Conn) (proved bool, err error) {
 	var start [1 + nonceSize]byte
 	if _, err := io.ReadFull(conn, start[:]); err != nil {
-		return err
+		return false, err
 	}
-	if m.opts.Secrets == nil {
+	ring := m.opts.Secrets.current()
+	if len(ring.keys) == 0 {
 		_, err := conn.Write([]byte{helloNoSecret})
-		return err // the dialer decides whether to go on
+		return false, err
 	}
 	if start[0] != proofVersion {
-		return refuse(conn, fmt.Errorf("this node knows version %d of the proof, not %d", proofVersion, start[0]))
+		return false, refuse(conn, fmt.Errorf("this node knows version %d of the proof, not %d", proofVersion, start[0]))
 	}
 	t := talk{dialer: [nonceSize]byte(start[1:]), acceptor: newNonce()}
 	if t.binding, err = bindingOf(conn); err != nil {
-		return err
+		return false, err
 	}
 	if _, err := conn.Write(append([]byte{helloChallenge}, t.acceptor[:]...)); err != nil {
-		return err
+		return false, err
 	}
 	if t.addr, err = readText(conn); err != nil {
-		return err
+		return false, err
 	}
 	var said [sha256.Size]byte
 	if _, err := io.ReadFull(conn, said[:]); err != nil {
-		return err
+		return false, err
 	}
 	var key []byte
-	for _, k := range m.opts.Secrets.current() {
+	for _, k := range ring.keys {
 		if hmac.Equal(said[:], t.proof(k, roleDialer)) {
 			key = k
 		}
 	}
 	switch {
+	case key == nil && ring.optional:
+		_, err := conn.Write([]byte{helloNoSecret})
+		return false, err
 	case key == nil:
-		return refuse(conn, errWrongProof)
+		return false, refuse(conn, ring.refusal(errWrongProof))
 	case !m.opts.Self(t.addr):
-		return refuse(conn, fmt.Errorf("this node is not at %s", t.addr))
+		return false, refuse(conn, fmt.Errorf("this node is not at %s", t.addr))
 	}
 	_, err = conn.Write(append([]byte{helloProved}, t.proof(key, roleAcceptor)...))
-	return err
+	return true, err
 }

@@ -7,8 +7,10 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 )
 
@@ -43,7 +45,7 @@ func (s Secret) Key(purpose string) []byte {
 // String keeps a secret out of logs and error texts.
 func (Secret) String() string { return "(secret)" }
 
-// ParseSecrets parses secrets, one per line. A node proves itself with the first and accepts all
+// ParseSecrets parses secrets, one per line. A node tries them in order and accepts all
 // of them. Empty lines and lines that begin with # are skipped. The error lists all faults and
 // contains no secret.
 func ParseSecrets(text string) (secrets []Secret, err error) {
@@ -73,7 +75,26 @@ func ParseSecrets(text string) (secrets []Secret, err error) {
 
 // Secrets are the secrets in use, which can be replaced at any time. All methods may be called
 // concurrently.
-type Secrets struct{ keys atomic.Pointer[[][]byte] }
+type Secrets struct {
+	ring atomic.Pointer[keyring]
+
+	mu       sync.Mutex            // guards unproved, and changes of ring
+	unproved map[net.Conn]struct{} // accepted without a proof while the ring was optional
+}
+
+// A keyring is the keys of proofs, in the order of the secrets.
+type keyring struct {
+	keys     [][]byte
+	derived  bool // from passwords, which error messages then name
+	optional bool // see SetDerived
+}
+
+func proofKeys(secrets []Secret) (keys [][]byte) {
+	for _, secret := range secrets {
+		keys = append(keys, secret.Key("peer proof"))
+	}
+	return keys
+}
 
 // NewSecrets returns Secrets. There must be at least one.
 func NewSecrets(secrets []Secret) *Secrets {
@@ -83,13 +104,67 @@ func NewSecrets(secrets []Secret) *Secrets {
 }
 
 // Set replaces the secrets for new connections. Connections that exist stay.
-func (s *Secrets) Set(secrets []Secret) {
-	keys := make([][]byte, len(secrets))
-	for i, secret := range secrets {
-		keys[i] = secret.Key("peer proof")
-	}
-	s.keys.Store(&keys)
+func (s *Secrets) Set(secrets []Secret) { s.replace(&keyring{keys: proofKeys(secrets)}) }
+
+// SetDerived replaces the secrets with ones that come from passwords. If optional is true, there
+// may be none, and the node also talks to peers that share none of them. The connections that it
+// accepts that way are closed once the secrets are no longer optional.
+func (s *Secrets) SetDerived(secrets []Secret, optional bool) {
+	s.replace(&keyring{keys: proofKeys(secrets), derived: true, optional: optional})
 }
 
-// current returns the keys of proofs, in the order of the secrets.
-func (s *Secrets) current() [][]byte { return *s.keys.Load() }
+func (s *Secrets) replace(ring *keyring) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ring.Store(ring)
+	if !ring.optional {
+		for conn := range s.unproved {
+			conn.Close()
+		}
+		clear(s.unproved)
+	}
+}
+
+// current returns the keyring in use. Nil Secrets have an empty, optional one.
+func (s *Secrets) current() *keyring {
+	if s == nil {
+		return &keyring{optional: true}
+	}
+	return s.ring.Load()
+}
+
+// tolerate reports whether a connection may go on without a proof. If so, it is closed when that
+// changes, unless forget is called first.
+func (s *Secrets) tolerate(conn net.Conn) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.ring.Load().optional {
+		return false
+	}
+	if s.unproved == nil {
+		s.unproved = map[net.Conn]struct{}{}
+	}
+	s.unproved[conn] = struct{}{}
+	return true
+}
+
+// forget undoes tolerate for a connection that has ended.
+func (s *Secrets) forget(conn net.Conn) {
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.unproved, conn)
+}
+
+// A toleratedConn is a stream without a proof. Its owner closes it, which the Secrets must learn.
+type toleratedConn struct {
+	net.Conn
+	forget func()
+}
+
+func (c toleratedConn) Close() error {
+	c.forget()
+	return c.Conn.Close()
+}

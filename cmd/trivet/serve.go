@@ -69,6 +69,7 @@ variables, and variables override the file.`,
 		if labels {
 			cfg.Labels, labelErr = kubernetes.InPod(kubernetes.Directory)
 		}
+		cfg.Log = log // for the warnings of Validate
 		if err := errors.Join(errs, intErrors(), err, labelErr, cfg.Validate()); err != nil {
 			return configErrors(err)
 		}
@@ -76,7 +77,6 @@ variables, and variables override the file.`,
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), "The configuration is sound.")
 			return err
 		}
-		cfg.Log = log
 		debug.SetMaxStack(maxStack)
 		process.RelaxTimers()
 		return serve(cmd.Context(), *cfg)

@@ -174,7 +174,7 @@ func (s settings) rank(flags *pflag.FlagSet, name string) int {
 	return 0
 }
 
-// readPassword sets the password from the file that a flag names: its first line, since a node
+// readPassword sets the password from the file that a flag names: its first password, since a node
 // takes the same file. A password that was given itself takes precedence, unless the file is on
 // the command line and the password in a variable.
 func readPassword(flags *pflag.FlagSet) error {
@@ -183,13 +183,12 @@ func readPassword(flags *pflag.FlagSet) error {
 		return nil
 	}
 	name, _, _ := strings.Cut(file.Value.String(), ",") // nodes take several
-	text, err := textfile.Read(name)
+	passwords, err := textfile.Passwords(strings.TrimSpace(name))
 	if err != nil {
 		return fmt.Errorf("password-file: %w", err)
 	}
-	line, _, _ := strings.Cut(string(text), "\n")
-	if line = strings.TrimRight(line, "\r"); line == "" {
-		return fmt.Errorf("password-file: %s does not begin with a password", name)
+	if len(passwords) == 0 {
+		return fmt.Errorf("password-file: no password in %s; blank lines and lines that start with \"# \" do not count", name)
 	}
-	return password.Value.Set(line)
+	return password.Value.Set(strings.TrimSpace(passwords[0]))
 }

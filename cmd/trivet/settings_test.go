@@ -117,7 +117,7 @@ log-level: error
 		}
 	}()
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
-	mustCall(t, "context", "add", "here", "--addr", n.Redis, "--password-file", writeFile(t, "password", "secret\n"))
+	mustCall(t, "context", "add", "here", "--addr", n.Redis, "--password-file", writeFile(t, "password", "\ufeff# production\r\nsecret \r\n"))
 	var out bytes.Buffer
 	for end := time.Now().Add(time.Minute); run(t.Context(), []string{"status"}, &out) != nil && time.Now().Before(end); {
 		time.Sleep(100 * time.Millisecond)

@@ -38,6 +38,7 @@ type Gossip struct {
 	self  *self
 	log   *slog.Logger
 	bound string
+	join  *joiner
 	keys  *memberlist.Keyring // nil for no encryption
 
 	changed chan struct{} // the metadata is to be sent again
@@ -116,10 +117,10 @@ func Start(opts Options) (*Gossip, error) {
 		return nil, fmt.Errorf("gossip on %s: %w", opts.Bind, err)
 	}
 	g.bound = net.JoinHostPort(conf.BindAddr, strconv.Itoa(conf.BindPort))
-	j := &joiner{machine: opts.Host, targets: opts.Join, self: g.advertised(), list: g.list, peers: g.peers, log: g.log, stop: g.stop}
+	g.join = &joiner{machine: opts.Host, targets: opts.Join, self: g.advertised(), list: g.list, peers: g.peers, log: g.log, stop: g.stop}
 	go func() {
 		defer close(g.joined)
-		j.run()
+		g.join.run()
 	}()
 	go g.tell()
 	return g, nil
@@ -207,6 +208,10 @@ func (g *Gossip) SetMeta(m Meta) error {
 
 // Peers returns all other nodes, sorted by ID, even those that do not answer any more.
 func (g *Gossip) Peers() []Peer { return g.peers.list() }
+
+// Mismatched reports whether, at the last attempt to join, one of the join addresses answered in
+// clear text although this node encrypts, or the other way round.
+func (g *Gossip) Mismatched() bool { return g.join.mismatched.Load() }
 
 // Addr returns the address that this node is bound to, as host:port.
 func (g *Gossip) Addr() string { return g.bound }

@@ -9,6 +9,7 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -33,7 +34,29 @@ type joiner struct {
 	log     *slog.Logger
 	stop    chan struct{}
 
-	last string // what was last logged
+	last       string      // what was last logged
+	mismatched atomic.Bool // see Gossip.Mismatched
+}
+
+// keyErrors are memberlist's errors for a node with other keys. It exports no values for them.
+var keyErrors = []struct {
+	text     string
+	mismatch bool // only one of the two nodes encrypts
+	cause    string
+}{
+	{"no installed keys could decrypt", false, "that node has a different peer secret or gossip key or, if the nodes have neither, a different password"},
+	{"remote state is encrypted and", true, "that node has a peer secret, a gossip key or a password, and this one has not"},
+	{"remote state is not encrypted", true, "this node has a peer secret, a gossip key or a password, and that one has not, or is being upgraded"},
+}
+
+// explain returns an error of Join in one line, with the setting that causes it if it is about keys.
+func explain(err error) (mismatch bool, _ error) {
+	for _, known := range keyErrors {
+		if strings.Contains(err.Error(), known.text) {
+			return known.mismatch, fmt.Errorf("%s; give all nodes the same (%w)", known.cause, flat(err))
+		}
+	}
+	return false, flat(err)
 }
 
 // run joins until stop is closed. While all is well it looks again now and then, or as soon
@@ -57,17 +80,21 @@ func (j *joiner) run() {
 // missing then.
 func (j *joiner) round() bool {
 	addrs, errs := j.resolve()
-	moved := j.peers.sought()
+	targets, moved := len(addrs), j.peers.sought()
 	addrs = append(addrs, moved...)
 	alive := j.peers.alive()
-	for _, addr := range addrs {
+	mismatched := false
+	for i, addr := range addrs {
 		if alive[addr] || j.stopped() {
 			continue
 		}
 		if _, err := j.list.Join([]string{addr}); err != nil {
-			errs = append(errs, fmt.Errorf("join %s: %w", addr, flat(err)))
+			mismatch, why := explain(err)
+			errs = append(errs, fmt.Errorf("join %s: %w", addr, why))
+			mismatched = mismatched || mismatch && i < targets // only the operator's addresses count
 		}
 	}
+	j.mismatched.Store(mismatched)
 	if !j.stopped() {
 		j.report(errs)
 	}

@@ -17,6 +17,7 @@ type Meta struct {
 	Version string `json:"v,omitempty"` // of trivet
 	Member  bool   `json:"m,omitempty"` // holds data of the cluster
 	Expect  int    `json:"e,omitempty"` // --bootstrap-expect, 0 for none
+	Closed  bool   `json:"l,omitempty"` // peers must prove a secret that comes from the password
 }
 
 // encode returns an error if the limit is exceeded. It does not shorten anything, since a

@@ -37,9 +37,9 @@ func openAnew(opts Options, damage error) (*Dir, error) {
 	return open(opts, &old)
 }
 
-// setAside moves all but the identity, the lock and any evidence, and copies the identity. That
-// stays in place until a new one replaces it. Without it the directory would look like a new
-// one, which may found another cluster.
+// setAside moves all but the identity, the lock, the peer secrets and any evidence, and copies the
+// identity. That stays in place until a new one replaces it. Without it the directory would look
+// like a new one, which may found another cluster.
 func setAside(files vfs.FS, path, to string) error {
 	entries, err := files.ReadDir(path)
 	if err != nil {
@@ -56,7 +56,7 @@ func setAside(files vfs.FS, path, to string) error {
 		return err
 	}
 	for _, e := range entries {
-		if e.Name() == lockName || e.Name() == identityName || e.Name() == evidenceName || strings.HasPrefix(e.Name(), asideName) {
+		if e.Name() == lockName || e.Name() == identityName || e.Name() == evidenceName || e.Name() == peerSecretsName || strings.HasPrefix(e.Name(), asideName) {
 			continue
 		}
 		if err := files.Rename(filepath.Join(path, e.Name()), filepath.Join(to, e.Name())); err != nil {

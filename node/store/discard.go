@@ -98,7 +98,7 @@ func clearData(files vfs.FS, path string, old Identity, keep bool) error {
 	}
 	for _, e := range entries {
 		switch e.Name() {
-		case lockName, identityName, evidenceName, discardName(old):
+		case lockName, identityName, evidenceName, peerSecretsName, discardName(old):
 			continue
 		}
 		from, target := filepath.Join(path, e.Name()), filepath.Join(to, e.Name())

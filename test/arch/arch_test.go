@@ -47,6 +47,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/audit"}, []string{"node/internal/peer", "node/internal/task", "node/internal/vfs", "node/backup", "node/tick", "fsm"}},
 	{[]string{"node/internal/health"}, slices.Concat(basics, []string{"node/memory"})},
 	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "fsm", "resp"})},
+	{[]string{"node/internal/peerauth"}, []string{"node/internal/peer", "node/internal/task", "node/gossip", "fsm", "fsm/acl", "transport"}},
 	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/spec", "resp", "transport"})},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"resp"}},

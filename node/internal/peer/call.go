@@ -33,6 +33,7 @@ const (
 	CallRemoved   = 'x' // an operator has removed a member
 	CallAudit     = 'd' // compares the replicas, and replaces one that has diverged
 	CallWatch     = 's' // never answered: the caller learns when the connection breaks
+	CallSecrets   = 'e' // fingerprints of the secrets that a node derives from its passwords
 )
 
 // A Client sends a request, which begins with its kind, to the node at an address and returns the
