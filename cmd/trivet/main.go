@@ -78,7 +78,7 @@ func rootCommand() *cobra.Command {
 		{"Run a node", []*cobra.Command{serveCommand(), demoCommand(), configCommand(), secretCommand()}},
 		{"Inspect a cluster", []*cobra.Command{statusCommand(), topCommand(), doctorCommand(), checkCommand(), benchCommand(), supportCommand()}},
 		{"Work with queues", []*cobra.Command{
-			queuesCommand(), peekCommand(), jobCommand(), failuresCommand(), workersCommand(),
+			queuesCommand(), historyCommand(), peekCommand(), jobCommand(), failuresCommand(), workersCommand(),
 			retryCommand(), runNowCommand(), deleteCommand(), moveCommand(), purgeCommand(), pauseCommand(), resumeCommand(),
 		}},
 		{"Manage a cluster", []*cobra.Command{membersCommand(), transferCommand(), kubernetesCommand()}},

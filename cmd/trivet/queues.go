@@ -24,8 +24,9 @@ dramatiq, arq, SAQ, streaQ and taskiq, which are recognized by their keys, along
 with other lists and streams.
 
 IN/S and OUT/S are the jobs added and taken per second, averaged over the last
-minute. OLDEST is how long the first waiting job has been in the queue. STATUS
-says whether a queue is paused or read-only.`,
+minute. OLDEST is how long the first waiting job has been in the queue. DRAIN
+estimates when it will be empty, if it is shrinking. STATUS says whether a queue
+is paused or read-only.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := jobs.Connect(cmd.Context(), c)
@@ -55,14 +56,14 @@ says whether a queue is paused or read-only.`,
 
 func queuesTable(all []queues.Queue) display.Table {
 	rows := display.Table{WideColumns: 2, Header: []string{
-		"LIBRARY", "QUEUE", "WAITING", "RUNNING", "DELAYED", "FAILED", "IN/S", "OUT/S", "OLDEST", "WORKERS", "STATUS", "DB", "KEY",
+		"LIBRARY", "QUEUE", "WAITING", "RUNNING", "DELAYED", "FAILED", "IN/S", "OUT/S", "OLDEST", "DRAIN", "WORKERS", "STATUS", "DB", "KEY",
 	}}
 	if slices.ContainsFunc(all, func(q queues.Queue) bool { return q.DB != 0 }) {
 		rows.WideColumns = 1 // other commands need the database
 	}
 	for _, q := range all {
 		rows.Add(q.Library, q.Name, count(q.Waiting), count(q.Running), count(q.Delayed), count(q.Failed),
-			rate(q.In), rate(q.Out), age(q.Oldest), count(q.Workers), queueStatus(q), q.DB, strconv.QuoteToGraphic(q.Key))
+			rate(q.In), rate(q.Out), age(q.Oldest), age(q.Drain), count(q.Workers), queueStatus(q), q.DB, strconv.QuoteToGraphic(q.Key))
 	}
 	return rows
 }

@@ -56,6 +56,9 @@ func (q *Queue) estimateDrain(c *client) {
 		q.Drain = new(float64)
 		return
 	}
+	if q.Paused != nil && *q.Paused {
+		return
+	}
 	h, _ := q.history(c, drainWindow) // without it, the rates decide
 	rate := h.fallRate(float64(*q.Waiting), time.Now())
 	if rate == 0 && q.In != nil && q.Out != nil {

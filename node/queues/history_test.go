@@ -99,3 +99,14 @@ func TestRecorderCost(t *testing.T) {
 		}
 	})
 }
+
+func TestPausedQueueDoesNotDrain(t *testing.T) {
+	names, scans := []any{}, 0
+	c := &client{ctx: t.Context(), Conn: Conn{Do: listServer(&names, &scans, 0)}}
+	for _, paused := range []bool{false, true} {
+		q := Queue{Waiting: new(int64(10)), In: new(1.0), Out: new(3.0), Paused: &paused}
+		if q.estimateDrain(c); paused != (q.Drain == nil) || !paused && *q.Drain != 5 {
+			t.Errorf("paused is %v, and Drain %v", paused, q.Drain)
+		}
+	}
+}
