@@ -147,20 +147,61 @@ func (cl *client) admitted(w http.ResponseWriter, r *http.Request, args ...strin
 // run runs a command and returns its reply, which may be an error of the server. What SELECT
 // sets lasts until the request is answered.
 func (cl *client) run(ctx context.Context, args ...string) (resp.Value, error) {
-	words := make([][]byte, len(args))
-	for i, arg := range args {
-		words[i] = []byte(arg)
-	}
-	row := find(words)
-	if row != nil && (fsm.Waits(fsm.Lookup(row.Name), words) || row.Flags&(spec.PubSub|spec.Subscriber) == spec.PubSub|spec.Subscriber || row.Name == "MONITOR") {
-		return resp.Err("ERR only commands that reply immediately are available over HTTP"), nil
-	}
-	v, err := cl.ask(ctx, args)
+	replies, err := cl.runAll(ctx, [][]string{args})
 	if err != nil {
-		err = fmt.Errorf("%s: %w", args[0], err)
+		return resp.Value{}, err
 	}
-	cl.audit(row, words, v, err)
-	return v, err
+	return replies[0], nil
+}
+
+// runAll is run for a pipeline. After an error the connection is of no use.
+func (cl *client) runAll(ctx context.Context, commands [][]string) ([]resp.Value, error) {
+	if !cl.keeps {
+		cl.conn.release()
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { cl.conn.Close() })()
+
+	replies, words := make([]resp.Value, len(commands)), make([][][]byte, len(commands))
+	var request []byte
+	for i, args := range commands {
+		for _, arg := range args {
+			words[i] = append(words[i], []byte(arg))
+		}
+		if replies[i] = unavailable(words[i]); !replies[i].IsError() {
+			request = resp.Strs(args...).Append(request, resp.RESP2)
+		}
+	}
+	if len(request) > 0 {
+		// The connection has no buffer, and the server may reply before it has read everything.
+		go func() { _, _ = cl.conn.Write(request) }()
+	}
+	for i, args := range commands {
+		if replies[i].IsError() {
+			continue
+		}
+		var err error
+		if replies[i], err = cl.read(ctx); err != nil {
+			err = fmt.Errorf("%s: %w", args[0], err)
+		}
+		if cl.audit(find(words[i]), words[i], replies[i], err); err != nil {
+			return nil, err
+		}
+	}
+	return replies, nil
+}
+
+// unavailable returns the error reply for a command that cannot be sent over HTTP, or nil.
+func unavailable(words [][]byte) resp.Value {
+	const subscribes = spec.PubSub | spec.Subscriber
+	switch row := find(words); {
+	case len(words) == 0:
+		return resp.Err("ERR the command is empty")
+	case row != nil && (fsm.Waits(fsm.Lookup(row.Name), words) || row.Flags&subscribes == subscribes || row.Name == "MONITOR"):
+		return resp.Err("ERR only commands that reply immediately are available over HTTP")
+	}
+	return resp.Nil
 }
 
 var (
@@ -170,20 +211,8 @@ var (
 	errSlow   = fmt.Errorf("no answer within %v; a write may still be applied", answerTime)
 )
 
-// ask sends a command and reads its reply. After an error the connection is of no use.
-func (cl *client) ask(ctx context.Context, args []string) (resp.Value, error) {
-	if len(args) == 0 {
-		return resp.Err("ERR the command is empty"), nil
-	}
-	if !cl.keeps {
-		cl.conn.release()
-	}
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
-	defer context.AfterFunc(ctx, func() { cl.conn.Close() })()
-	// The server may answer without reading, as protected mode does, and nothing between the
-	// two takes up what is written.
-	go func() { _, _ = cl.conn.Write(resp.Strs(args...).Append(nil, resp.RESP2)) }()
+// read reads the next reply.
+func (cl *client) read(ctx context.Context) (resp.Value, error) {
 	v, err := cl.in.ReadValue()
 	var broken resp.ProtocolError
 	switch {

@@ -35,6 +35,7 @@ type Console struct {
 	opts    Options
 	logins  logins
 	finders finders
+	plans   plans
 	held    atomic.Int64 // bytes of replies that are not answered yet
 }
 
@@ -65,8 +66,14 @@ func (c *Console) Register(mux *http.ServeMux) {
 	api.HandleFunc("POST /api/refusals", c.handle(c.refusals))
 	api.HandleFunc("POST /api/command", c.handle(c.command))
 	api.HandleFunc("POST /api/backup", c.handle(c.backup))
+	api.HandleFunc("POST /api/queues/plans", c.onQueue(c.plan))
+	api.HandleFunc("POST /api/queues/plans/{plan}", c.handle(c.runPlan))
 	mux.Handle("GET /queues", c.secured(c.handle(c.queues)))
-	mux.Handle("GET /queues/jobs", c.secured(c.handle(c.jobs)))
+	mux.Handle("GET /queues/jobs", c.secured(c.onQueue(listJobs)))
+	mux.Handle("GET /queues/job", c.secured(c.onQueue(showJob)))
+	mux.Handle("GET /queues/errors", c.secured(c.onQueue(groupErrors)))
+	mux.Handle("GET /queues/history", c.secured(c.onQueue(showHistory)))
+	mux.Handle("GET /queues/workers", c.secured(c.onQueue(listWorkers)))
 	mux.Handle("/api/", c.secured(http.NewCrossOriginProtection().Handler(api)))
 }
 

@@ -1,8 +1,11 @@
 package console
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/trivetdb/trivet/node/queues"
@@ -30,73 +33,122 @@ func (f *finders) of(user string) *queues.Finder {
 	return f.all[user]
 }
 
-// queues answers all queues, or with ?key= the one whose jobs wait at that key, which may be
-// empty. That form is for scalers of workers, such as KEDA.
+// queues answers all queues, or the one that the request names. A queue named by its key need
+// not exist, because scalers such as KEDA ask for queues that are empty.
 func (c *Console) queues(w http.ResponseWriter, r *http.Request, cl *client) {
-	finder, do := c.finders.of(cl.user), queues.Run(cl.run).Do
-	if !r.URL.Query().Has("key") {
-		all, err := finder.Find(r.Context(), do)
-		if err != nil {
-			fail(w, http.StatusBadGateway, err.Error())
-			return
-		}
-		answer(w, http.StatusOK, map[string]any{"queues": all})
+	if params := r.URL.Query(); params.Has("key") || params.Has("id") || params.Has("name") {
+		c.serveQueue(w, r, cl, c.showQueue)
 		return
 	}
-	if q, ok := c.queue(w, r, cl); ok {
-		answer(w, http.StatusOK, q)
-	}
+	listing, err := c.finders.of(cl.user).List(finderContext(r), cl.queueConn().Do)
+	answerResult(w, listing, err)
 }
 
-// jobs answers the first jobs of a queue.
-func (c *Console) jobs(w http.ResponseWriter, r *http.Request, cl *client) {
-	count, err := strconv.Atoi(r.FormValue("count"))
-	if err != nil || count < 1 {
-		count = 20
+// showQueue adds whether ACL rules keep the user from the queue's actions, so that the page can
+// say so in advance. Every action is a script that writes to the queue.
+func (c *Console) showQueue(r queueRequest) (any, error) {
+	probe := []string{"EVAL", "", "0"}
+	if r.queue.Key != "" {
+		probe = []string{"EVAL", "", "1", r.queue.Key}
 	}
-	state, err := queues.ParseState(r.FormValue("state"))
-	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
-		return
-	}
-	q, ok := c.queue(w, r, cl)
-	if !ok {
-		return
-	}
-	jobs, err := q.Jobs(r.Context(), queues.Run(cl.run).Do, state, min(count, 100))
-	if err != nil {
-		fail(w, http.StatusBadGateway, err.Error())
-		return
-	}
-	answer(w, http.StatusOK, map[string]any{"jobs": jobs})
+	return struct {
+		queues.Queue
+		Denied string `json:"denied,omitempty"`
+	}{*r.queue, c.opts.Refusals(r.user, [][]string{probe})[0]}, nil
 }
 
-// queue finds the queue that a request names: by its key, or by library and name. If it
-// cannot, it answers the request.
-func (c *Console) queue(w http.ResponseWriter, r *http.Request, cl *client) (queues.Queue, bool) {
-	db, err := strconv.Atoi(r.FormValue("db"))
-	if err != nil && r.Form.Has("db") {
-		fail(w, http.StatusBadRequest, "db is the number of a database")
-		return queues.Queue{}, false
+func showHistory(r queueRequest) (any, error) { return r.queue.History(r.Context(), r.conn.Do) }
+
+func listWorkers(r queueRequest) (any, error) {
+	workers, err := r.queue.ListWorkers(r.Context(), r.conn)
+	return map[string]any{"workers": workers}, err
+}
+
+// A queueRequest is a request about one queue.
+type queueRequest struct {
+	*http.Request
+	queue *queues.Queue
+	user  string
+	conn  queues.Conn
+}
+
+// A queueHandler returns the answer to a queueRequest.
+type queueHandler func(queueRequest) (any, error)
+
+// onQueue is handle for requests about one queue.
+func (c *Console) onQueue(h queueHandler) http.HandlerFunc {
+	return c.handle(func(w http.ResponseWriter, r *http.Request, cl *client) { c.serveQueue(w, r, cl, h) })
+}
+
+func (c *Console) serveQueue(w http.ResponseWriter, r *http.Request, cl *client, h queueHandler) {
+	var result any
+	q, err := c.findQueue(r, cl)
+	if err == nil {
+		result, err = h(queueRequest{r, &q, cl.user, cl.queueConn()})
 	}
-	finder, do := c.finders.of(cl.user), queues.Run(cl.run).Do
-	if key := r.FormValue("key"); key != "" {
-		q, err := finder.Of(r.Context(), do, db, key)
-		if err != nil {
-			fail(w, http.StatusBadGateway, err.Error())
-		}
-		return q, err == nil
+	answerResult(w, result, err)
+}
+
+// findQueue returns the queue that a request's URL names.
+func (c *Console) findQueue(r *http.Request, cl *client) (queues.Queue, error) {
+	params := r.URL.Query()
+	db, err := strconv.Atoi(params.Get("db"))
+	if params.Has("db") && (err != nil || db < 0) {
+		return queues.Queue{}, badRequest("db is the number of a database")
 	}
-	all, err := finder.Find(r.Context(), do)
+	finder, ctx, do := c.finders.of(cl.user), finderContext(r), cl.queueConn().Do
+	switch {
+	case params.Get("id") != "":
+		return finder.ByID(ctx, do, params.Get("id"))
+	case params.Get("key") != "":
+		return finder.Of(ctx, do, db, params.Get("key"))
+	case params.Has("name"):
+		return finder.Lookup(ctx, do, db, params.Get("library"), params.Get("name"))
+	}
+	return queues.Queue{}, statusError{http.StatusNotFound, "name a queue with id, key or name"}
+}
+
+// finderContext outlasts its request. A Finder remembers that a scan has failed, so a browser
+// that cancels one request would otherwise fail the user's next ones.
+func finderContext(r *http.Request) context.Context { return context.WithoutCancel(r.Context()) }
+
+// queueConn returns the client's connection for package queues.
+func (cl *client) queueConn() queues.Conn {
+	return queues.Conn{Do: queues.Run(cl.run).Do, Pipeline: queues.RunAll(cl.runAll).Pipeline}
+}
+
+// A statusError is an error with its HTTP status.
+type statusError struct {
+	code int
+	text string
+}
+
+func (e statusError) Error() string { return e.text }
+
+func badRequest(text string) error { return statusError{http.StatusBadRequest, text} }
+
+// statusOf returns the HTTP status for an error of package queues or of a handler.
+func statusOf(err error) int {
+	var known statusError
+	switch {
+	case errors.As(err, &known):
+		return known.code
+	case errors.Is(err, queues.ErrNotFound):
+		return http.StatusNotFound
+	case errors.Is(err, queues.ErrInvalid):
+		return http.StatusBadRequest
+	case errors.Is(err, queues.ErrUnsupported):
+		return http.StatusConflict
+	case strings.HasPrefix(err.Error(), "NOPERM"):
+		return http.StatusForbidden
+	}
+	return http.StatusBadGateway
+}
+
+func answerResult(w http.ResponseWriter, result any, err error) {
 	if err != nil {
-		fail(w, http.StatusBadGateway, err.Error())
-		return queues.Queue{}, false
+		fail(w, statusOf(err), err.Error())
+		return
 	}
-	for _, q := range all {
-		if q.Library == r.FormValue("library") && q.Name == r.FormValue("name") && q.DB == db {
-			return q, true
-		}
-	}
-	fail(w, http.StatusNotFound, "there is no such queue")
-	return queues.Queue{}, false
+	answer(w, http.StatusOK, result)
 }

@@ -12,7 +12,6 @@
 package console
 
 import (
-	"bytes"
 	"context"
 	"flag"
 	"net/http"
@@ -28,7 +27,7 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
-var pictures = flag.Bool("pictures", false, "renew the pictures of docs/console, after some minutes of load")
+var pictures = flag.Bool("pictures", false, "renew the pictures of docs/console, after 100 s of load")
 
 const password = "secret"
 
@@ -56,24 +55,30 @@ func TestConsole(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "node", "console.mjs")
-	cmd.Env = append(os.Environ(), "BROWSER="+browser, "MODULES="+modules, "PASSWORD="+password, "CONTROL="+control.URL,
+	env := append(os.Environ(), "BROWSER="+browser, "MODULES="+modules, "PASSWORD="+password, "CONTROL="+control.URL,
 		"HTTP="+c.Nodes[0].HTTP, "REDIS="+c.Nodes[1].Redis)
+	run := func(script string) {
+		t.Run(script, func(t *testing.T) {
+			cmd := exec.CommandContext(ctx, "node", script+".mjs")
+			cmd.Env = env
+			out, err := cmd.CombinedOutput()
+			t.Logf("%s", out)
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	run("seed") // early, so that the queues have a history by the time that they are looked at
 	if *pictures {
-		time.Sleep(3 * time.Minute) // for the plots
+		time.Sleep(100 * time.Second) // for the plots
 		dir, err := filepath.Abs("../../docs/console")
 		if err != nil {
 			t.Fatal(err)
 		}
-		cmd.Env = append(cmd.Env, "PICTURES="+dir)
+		env = append(env, "PICTURES="+dir)
 	}
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	err := cmd.Run()
-	t.Logf("%s", out.Bytes())
-	if err != nil {
-		t.Errorf("the browser's test: %v", err)
-	}
+	run("console")
+	run("jobs")
 }
 
 // find returns the path of a program.

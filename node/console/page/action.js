@@ -1,55 +1,106 @@
-// Actions: each says what will happen, and asks.
+// Buttons and dialogs for actions. Each action says what it will do, and asks first.
 
 import { h } from './dom.js'
 import { refresh } from './app.js'
 
-// say tells the user, and screen readers, how something went.
-export function say(text, bad = false) {
+/**
+ * @typedef {object} Task What a running action gets from its dialog.
+ * @property {AbortSignal} signal Aborted when the user closes the dialog.
+ * @property {(text: string) => void} report Shows progress.
+ */
+
+/**
+ * @typedef {object} Action
+ * @property {string} title
+ * @property {string} text Says what will happen.
+ * @property {string[]} [warnings]
+ * @property {({label: string} & Record<string, unknown>)[]} [fields] Labels and attributes of inputs.
+ * @property {string} [verb] The label of the button that runs the action.
+ * @property {boolean} [danger]
+ * @property {boolean} [immediate] Runs without confirmation. Only for steps that change nothing.
+ * @property {boolean} [stoppable] Stops early if its task's signal is aborted.
+ * @property {(values: Record<string, string>, task: Task) => Promise<string | Action> | string} [run]
+ *   Returns a message for the user, or the next action to confirm.
+ */
+
+let sayTimer = 0
+
+/**
+ * Tells the user, and screen readers, how something went.
+ * @param {string} text
+ */
+export function say(text) {
   const said = document.getElementById('said')
-  said.replaceChildren(h('p', { class: bad ? 'bad' : 'good' }, text))
-  clearTimeout(say.timer)
-  say.timer = setTimeout(() => said.replaceChildren(), 8000)
+  said?.replaceChildren(h('p', {}, text))
+  clearTimeout(sayTimer)
+  sayTimer = setTimeout(() => said?.replaceChildren(), 8000)
 }
 
-// button makes the button of an action. Refused is why the user may not do it; then the
-// button stays, and says so.
+/**
+ * Makes an action's button. If the user may not run the action, the button stays and says why.
+ * @param {string} label
+ * @param {string | undefined} refused Why the user may not run it.
+ * @param {Action} action
+ * @param {Record<string, unknown>} [props]
+ */
 export function button(label, refused, action, props = {}) {
   return h('button', {
     ...props, type: 'button', 'aria-disabled': refused ? 'true' : null, title: refused || props.title,
-    onclick: () => refused ? ask({ title: label, text: `Not possible: ${refused}.` }) : ask(action),
+    onclick: () => ask(refused ? { title: label, text: `Not allowed: ${refused}.` } : action),
   }, label)
 }
 
-// ask shows a dialog. An action has a title, a text that says what will happen, fields to fill
-// in, the verb of its button, and run, which gets the fields' values and returns what to say,
-// or another action that is to be confirmed.
-export function ask({ title, text, fields = [], verb, danger, run }) {
-  const wrong = h('p', { class: 'wrong', role: 'alert' })
-  const dialog = h('dialog', { 'aria-labelledby': 'asked', onclose: () => dialog.remove() },
-    h('form', {
-      method: 'dialog',
-      onsubmit: async event => {
-        if (event.submitter?.value !== 'yes') return
-        event.preventDefault()
-        event.submitter.disabled = true
-        try {
-          const result = await run(Object.fromEntries(new FormData(event.target)))
-          dialog.close()
-          if (typeof result === 'object') return ask(result)
-          say(result)
-          refresh()
-        } catch (error) {
-          wrong.textContent = error.message
-          event.submitter.disabled = false
-        }
-      },
-    },
+/**
+ * Shows an action's dialog.
+ * @param {Action} action
+ */
+export function ask({ title, text, warnings = [], fields = [], verb, danger, immediate, stoppable, run }) {
+  const closed = new AbortController()
+  const progress = h('p', { class: 'dim progress', 'aria-live': 'polite' })
+  const problem = h('p', { class: 'wrong', role: 'alert' })
+  const cancel = h('button', { type: 'button', autofocus: !fields.length, onclick: () => dialog.close() }, run ? 'Cancel' : 'Close')
+  const confirm = verb && h('button', { class: danger ? 'danger' : 'main' }, verb)
+  const form = h('form', { onsubmit: submit },
     h('h2', { id: 'asked' }, title), h('p', {}, text),
+    warnings.map(warning => h('p', { class: 'notice late' }, warning)),
     fields.map(({ label, ...field }) => h('label', {}, label, h('input', { required: true, autocomplete: 'off', ...field }))),
-    wrong,
-    h('div', { class: 'buttons' },
-      h('button', { value: 'no', formnovalidate: true, autofocus: !fields.length }, verb ? 'Cancel' : 'Close'),
-      verb && h('button', { value: 'yes', class: danger ? 'danger' : 'main' }, verb))))
+    progress, problem, h('div', { class: 'buttons' }, cancel, confirm))
+  const dialog = h('dialog', {
+    'aria-labelledby': 'asked',
+    onclose: () => {
+      closed.abort()
+      dialog.remove()
+    },
+  }, form)
+
+  /** @param {Event} [event] */
+  async function submit(event) {
+    event?.preventDefault()
+    if (!run) return
+    problem.textContent = ''
+    if (stoppable) cancel.textContent = 'Stop'
+    cancel.focus() // a disabled button would lose the focus
+    if (confirm) confirm.disabled = true
+    try {
+      const values = /** @type {Record<string, string>} */ (Object.fromEntries(new FormData(form)))
+      const result = await run(values, { signal: closed.signal, report: text => { progress.textContent = text } })
+      const cancelled = !dialog.open
+      dialog.close()
+      if (typeof result === 'object') return cancelled ? undefined : ask(result)
+      say(result)
+      await refresh()
+      // The action's button may be gone with its row.
+      if (document.activeElement === document.body) document.getElementById('main')?.focus({ preventScroll: true })
+    } catch (error) {
+      const { name, message } = /** @type {Error} */ (error)
+      if (!dialog.open && name !== 'AbortError') say(message)
+      problem.textContent = message
+      cancel.textContent = 'Close'
+      if (confirm) confirm.disabled = false
+    }
+  }
+
   document.body.append(dialog)
   dialog.showModal()
+  if (immediate) submit()
 }

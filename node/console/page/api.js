@@ -2,23 +2,23 @@
 
 export class LoginNeeded extends Error {}
 
-async function request(method, path, body) {
+export async function request(method, path, body, signal) {
   let reply
   try {
-    reply = await fetch(path, { method, body: body === undefined ? undefined : JSON.stringify(body) })
+    reply = await fetch(path, { method, signal, body: body === undefined ? undefined : JSON.stringify(body) })
   } catch {
-    throw new Error('This node does not answer. Open the console of another one, or wait until this one is back.')
+    signal?.throwIfAborted()
+    throw new Error('This node is not responding. Wait for it to return, or open another node’s console.')
   }
   const answer = await reply.json().catch(() => null)
   if (reply.status === 401) throw new LoginNeeded(answer?.error ?? 'Log in')
-  if (!reply.ok) throw new Error(sentence(answer?.error ?? `${path} answers ${reply.status}`))
+  if (!reply.ok) throw new Error(sentence(answer?.error ?? `The request for ${path} failed with status ${reply.status}`))
   return answer
 }
 
 export const session = () => request('GET', '/api/session')
 export const login = (user, password) => request('POST', '/api/login', { user, password })
 export const logout = () => request('POST', '/api/logout')
-export const get = path => request('GET', path)
 
 // run runs commands in order, and returns their replies; see plain in node/console/command.go.
 export const run = (commands, db = 0) => request('POST', '/api/command', { db, commands })

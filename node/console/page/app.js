@@ -16,6 +16,7 @@ const $ = id => document.getElementById(id)
 
 let who = null // the session; null while the user has to log in
 let timer = 0
+let shown = null // renders what was loaded last
 let turn = 0 // counts loads, so that a late answer does not replace a newer one
 
 // route reads the address: #/view/argument/argument.
@@ -28,19 +29,26 @@ export async function refresh() {
   clearTimeout(timer)
   if (!who || document.hidden) return
   const { name, args } = route(), view = views[name], mine = ++turn
-  let content
   try {
     const data = await view.load(args)
     if (mine !== turn) return
-    content = view.render(data, args)
+    shown = () => show(view, view.render(data, args))
+    shown()
   } catch (error) {
     if (mine !== turn) return
     if (error instanceof api.LoginNeeded) return enter(error.message)
-    content = h('div', { class: 'notice bad', role: 'alert' }, h('strong', {}, `${view.title} cannot be shown. `), error.message)
+    shown = null
+    show(view, h('div', { class: 'notice bad', role: 'alert' }, h('strong', {}, `${view.title} cannot be shown. `), error.message))
   }
+  if (view.every) timer = setTimeout(refresh, view.every)
+}
+
+// redraw renders the view again without loading it.
+export const redraw = () => shown?.()
+
+function show(view, content) {
   fill($('main'), h('h1', {}, view.title), content)
   draw($('main'))
-  if (view.every) timer = setTimeout(refresh, view.every)
 }
 
 function header() {
@@ -48,11 +56,11 @@ function header() {
   document.documentElement.dataset.theme = dark ? 'dark' : 'light'
   fill($('top'),
     h('a', { class: 'brand', href: '#/cluster' }, h('img', { src: '/console/icon.svg', alt: '', width: 20, height: 20 }), 'trivet'),
-    who && h('span', { class: 'where' }, `at ${who.node}`),
+    who && h('span', { class: 'where' }, `node ${who.node}`),
     h('span', { class: 'grow' }),
     who && h('span', { class: 'who' }, who.user),
     h('button', {
-      class: 'quiet', 'aria-label': dark ? 'Light colours' : 'Dark colours', title: dark ? 'Light colours' : 'Dark colours',
+      class: 'quiet', 'aria-label': dark ? 'Light theme' : 'Dark theme', title: dark ? 'Light theme' : 'Dark theme',
       onclick: () => {
         localStorage.theme = localStorage.theme === 'other' ? '' : 'other'
         header()
@@ -73,13 +81,15 @@ async function leave() {
 
 // enter asks for a user and a password.
 function enter(why) {
-  who = null
+  who = shown = null
+  turn++
   api.forget()
+  dispatchEvent(new Event('logout'))
   header()
   const needed = !why || /^Authentication required|^Log in/.test(api.sentence(why))
   fill($('main'), h('form', { class: 'login', onsubmit: submit },
     h('h1', {}, 'Log in'),
-    h('p', { class: 'dim' }, 'As a user of trivet. You may do here what you may do as a client.'),
+    h('p', { class: 'dim' }, 'Use a trivet user. You have the same permissions here as in any client.'),
     h('label', {}, 'User', h('input', { name: 'user', autocomplete: 'username', placeholder: 'default', autocapitalize: 'none' })),
     h('label', {}, 'Password', h('input', { name: 'password', type: 'password', autocomplete: 'current-password' })),
     h('p', { class: 'wrong', role: 'alert' }, needed ? '' : api.sentence(why)),
@@ -114,6 +124,7 @@ async function begin() {
 
 addEventListener('hashchange', () => {
   if (!who) return
+  shown = null
   header()
   fill($('main'), h('h1', {}, views[route().name].title), h('p', { class: 'dim' }, 'Loading…'))
   $('main').focus({ preventScroll: true })

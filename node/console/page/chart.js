@@ -6,8 +6,9 @@ const data = new Map() // name -> what to plot
 const plots = new Map() // name -> { plot, el, theme }
 
 // chart makes a place for a plot. Series are { label, values, colour }, all over the same times.
-export function chart(name, title, times, series, format) {
-  data.set(name, { times, series, format })
+// Format writes a value in the legend, and tick one on the axis.
+export function chart(name, title, times, series, format, tick = format) {
+  data.set(name, { times, series, format, tick })
   return h('figure', { 'data-key': name },
     h('figcaption', {}, title),
     h('div', { 'data-keep': name, role: 'img', 'aria-label': describe(title, series, format) }))
@@ -16,7 +17,7 @@ export function chart(name, title, times, series, format) {
 function describe(title, series, format) {
   const parts = series.map(s => {
     const there = s.values.filter(v => v != null)
-    return there.length ? `${s.label}: now ${format(there.at(-1))}, at most ${format(Math.max(...there))}` : `${s.label}: no data`
+    return there.length ? `${s.label}: now ${format(there.at(-1))}, peak ${format(Math.max(...there))}` : `${s.label}: no data`
   })
   return `${title} in the last hour. ${parts.join('. ')}`
 }
@@ -24,7 +25,7 @@ function describe(title, series, format) {
 // draw plots what is in the page, after it was put there.
 export function draw(root) {
   for (const el of root.querySelectorAll('[data-keep]')) {
-    const name = el.dataset.keep, { times, series, format } = data.get(name)
+    const name = el.dataset.keep, { times, series, format, tick } = data.get(name)
     const columns = [times, ...series.map(s => s.values)]
     const theme = document.documentElement.dataset.theme, old = plots.get(name)
     if (old?.el === el && old.theme === theme && old.plot.series.length === columns.length) {
@@ -34,7 +35,7 @@ export function draw(root) {
     }
     old?.plot.destroy()
     el.replaceChildren()
-    const plot = new uPlot(options(el, series, format), columns, el)
+    const plot = new uPlot(options(el, series, format, tick), columns, el)
     plots.set(name, { plot, el, theme })
     latest(plot)
     resize.observe(el)
@@ -56,15 +57,16 @@ const resize = new ResizeObserver(entries => {
 
 const clock = new Intl.DateTimeFormat(undefined, { hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })
 
-function options(el, series, format) {
+function options(el, series, format, tick) {
   const style = getComputedStyle(document.documentElement), colour = name => style.getPropertyValue(name).trim()
   const axis = { stroke: colour('--dim'), font: '11px system-ui', grid: { stroke: colour('--line'), width: 1 }, ticks: { show: false } }
   return {
     width: el.clientWidth || 300, height, padding: [8, 8, 0, 0], cursor: { y: false, points: { size: 6 } },
-    scales: { y: { range: (u, low, high) => [0, high > 0 ? high * 1.1 : 1] } },
+    // Ticks are whole minutes, like their labels, and five minutes always have room for one.
+    scales: { x: { range: (u, low, high) => [Math.min(low, high - 300), high] }, y: { range: (u, low, high) => [0, Math.max(1, high * 1.1)] } },
     axes: [
-      { ...axis, size: 24, space: 60, values: (u, at) => at.map(t => clock.format(t * 1000)) },
-      { ...axis, size: 56, space: 32, values: (u, at) => at.map(format) },
+      { ...axis, size: 24, space: 60, incrs: [60, 120, 300, 600, 900, 1800, 3600], values: (u, at) => at.map(t => clock.format(t * 1000)) },
+      { ...axis, size: 56, space: 32, values: (u, at) => at.map(v => tick(v)) },
     ],
     hooks: { setCursor: [latest] },
     series: [

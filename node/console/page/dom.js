@@ -35,6 +35,7 @@ export function morph(live, next) {
   for (const name of new Set([...(live.handlers ?? []), ...(next.handlers ?? [])])) live[name] = next[name]
   live.handlers = next.handlers
   if (live !== document.activeElement && 'value' in live && next.hasAttribute('value')) live.value = next.getAttribute('value')
+  if (live.type === 'checkbox') live.checked = next.checked
   if (!next.dataset?.keep) morphChildren(live, next)
 }
 

@@ -30,11 +30,11 @@ function does(c) {
   const command = c.cmd.replace('|', ' ').toUpperCase()
   if (c.flags.includes('b')) {
     const keys = (c['waits-for'] ?? '').split(',').map(unescape).join(', ')
-    return [h('span', { class: 'badge' }, 'waits'), ' ', command, ' ', h('code', {}, keys)]
+    return [h('span', { class: 'badge' }, 'blocked'), ' ', command, ' ', h('code', {}, keys)]
   }
   const listens = +c.sub + +c.psub + +c.ssub
-  if (listens) return `listens to ${plural(listens, 'channel')}`
-  return command === 'NULL' ? 'nothing yet' : `last ${command}`
+  if (listens) return `subscribed to ${plural(listens, 'channel')}`
+  return command === 'NULL' ? 'no command yet' : command
 }
 
 function render({ clients, refused }) {
@@ -49,28 +49,28 @@ function render({ clients, refused }) {
           refresh()
         },
       })),
-      h('p', { class: 'dim' }, `${plural(clients.length, 'client')} at all nodes, ${waiting} waiting for jobs`)),
+      h('p', { class: 'dim' }, `${plural(clients.length, 'client')} on all nodes, ${waiting} waiting for jobs`)),
     table('Clients', [
-      { head: 'Address', cell: c => h('code', {}, c.addr) },
+      { head: 'Address', cell: c => h('code', { class: 'address' }, c.addr) },
       { head: 'Name', cell: c => c.name || c['lib-name'] || '–' },
       { head: 'User', cell: c => c.user },
       { head: 'Node', cell: c => c.node },
-      { head: 'Does', cell: does },
+      { head: 'Activity', cell: does },
       { head: 'Idle', number: true, cell: c => span(+c.idle) },
       { head: 'Connected', number: true, cell: c => span(+c.age) },
       { head: 'Memory', number: true, cell: c => bytes(+c['tot-mem']) },
-      { head: 'Actions', buttons: true, cell: c => button('Close', refused.kill, kill(c), { class: 'small', 'aria-label': `Close ${c.addr}` }) },
-    ], shown.slice(0, most), { key: c => c.id, empty: 'No client matches.' }),
-    shown.length > most && h('p', { class: 'dim' }, `${shown.length - most} more: use the filter.`),
+      { head: 'Actions', buttons: true, cell: c => button('Disconnect', refused.kill, kill(c), { class: 'small', 'aria-label': `Disconnect ${c.addr}` }) },
+    ], shown.slice(0, most), { key: c => c.id, empty: 'No clients match.' }),
+    shown.length > most && h('p', { class: 'dim' }, `${shown.length - most} more. Use the filter to find them.`),
   ]
 }
 
 const kill = c => ({
-  title: `Close the connection of ${c.addr}`, verb: 'Close it', danger: true,
-  text: `${c.name || c['lib-name'] || 'The client'}, user ${c.user}, at ${c.node}. What it waits for ends with an error. Most libraries connect again at once.`,
+  title: `Disconnect ${c.addr}`, verb: 'Disconnect', danger: true,
+  text: `${c.name || c['lib-name'] || 'The client'}, user ${c.user}, on ${c.node}. Its pending commands will fail. Most libraries reconnect immediately.`,
   run: async () => {
     const n = await one('CLIENT', 'KILL', 'ID', c.id)
-    return n ? `The connection of ${c.addr} is closed.` : 'The client had gone already.'
+    return n ? `Disconnected ${c.addr}.` : 'The client had already disconnected.'
   },
 })
 

@@ -40,7 +40,7 @@ function render(data) {
       h('div', { class: 'title' }, h('h2', { id: 'members' }, 'Members'), h('span', { class: 'grow' }),
         button('Take a backup', refused.backup, actions.backup(keys, node.data_bytes)),
         paused ? button('Resume writes', refused.resume, actions.resume) : button('Pause writes', refused.pause, actions.pause)),
-      table('Members of the cluster', columns(members, refused), members, { key: m => m.id })),
+      table('Cluster members', columns(members, refused), members, { key: m => m.id })),
   ]
 }
 
@@ -51,8 +51,8 @@ function columns(members, refused) {
   const used = m => m.memory_limit_bytes ? m.memory_bytes / m.memory_limit_bytes : null
   return [
     { head: 'Node', cell: m => m.name },
-    { head: 'Role', cell: m => h('span', { class: `badge ${m.alive ? m.role : 'gone'}` }, m.alive ? m.role : 'no answer') },
-    { head: 'Behind', number: true, cell: m => m.alive ? plural(m.lag, 'entry', 'entries') : '–' },
+    { head: 'Role', cell: m => h('span', { class: `badge ${m.alive ? m.role : 'gone'}` }, m.alive ? m.role : 'unreachable') },
+    { head: 'Lag', number: true, cell: m => m.alive ? plural(m.lag, 'entry', 'entries') : '–' },
     { head: 'Disk used', cell: m => gauge(`Disk of ${m.name}`, free(m), m.disk_bytes && `${bytes(m.disk_free_bytes)} free`) },
     { head: 'Memory', cell: m => gauge(`Memory of ${m.name}`, used(m), m.memory_bytes && bytes(m.memory_bytes)) },
     { head: 'Snapshot', cell: m => ago(m.snapshot_time, 'none') },
@@ -91,8 +91,8 @@ function plots(history) {
   return h('section', { class: 'plots', 'aria-label': 'The last hour' },
     chart('throughput', 'Commands per second', times, [{ label: 'All nodes', colour: '--accent', fill: true, values: column(s => s.commands) }], count),
     chart('latency', 'Latency', times, [
-      { label: '99 % within', colour: '--warm', values: column(s => s.commands ? s.p99 : null) },
-      { label: 'half within', colour: '--accent', values: column(s => s.commands ? s.weighed / s.commands : null) },
+      { label: 'p99', colour: '--warm', values: column(s => s.commands ? s.p99 : null) },
+      { label: 'Median', colour: '--accent', values: column(s => s.commands ? s.weighed / s.commands : null) },
     ], micros))
 }
 

@@ -89,7 +89,7 @@ function one_({ db, pattern, key, type, ttl, size, length, value }) {
   return [
     h('p', {}, h('a', { href: to(db, pattern) }, '← All keys')),
     h('h2', { class: 'wrap' }, h('code', {}, key)),
-    value == null ? h('p', { class: 'dim' }, type === 'none' ? 'There is no such key any more.' : `A ${type}, which the console does not show.`) : [
+    value == null ? h('p', { class: 'dim' }, type === 'none' ? 'This key no longer exists.' : `The console cannot show keys of type ${type}.`) : [
       h('dl', { class: 'facts' }, [['Type', type], ['Length', count(length)], ['Size', bytes(known(size) === '–' ? null : size)], ['Expires', expiry(ttl)]]
         .map(([name, v]) => h('div', {}, h('dt', {}, name), h('dd', {}, v)))),
       shown(type, value, length)],

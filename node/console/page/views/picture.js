@@ -21,10 +21,10 @@ export function picture(members, node) {
 const short = name => name.length > 18 ? name.slice(0, 17) + '…' : name
 
 function about(m, node) {
-  if (!m.alive) return 'does not answer'
-  const what = m.role === 'leader' ? 'leader' : !m.voter ? 'not a voter yet' : m.lag ? `${count(m.lag)} behind` : 'in step'
+  if (!m.alive) return 'unreachable'
+  const what = m.role === 'leader' ? 'leader' : !m.voter ? 'not a voter yet' : m.lag ? `${count(m.lag)} behind` : 'up to date'
   return m.id === node.id ? `${what} · this node` : what
 }
 
-const words = (members, leader) => (leader ? `${leader.name} leads. ` : 'No node leads. ') +
-  members.filter(m => m !== leader).map(m => `${m.name} ${m.alive ? 'follows' : 'does not answer'}.`).join(' ')
+const words = (members, leader) => (leader ? `${leader.name} is the leader. ` : 'There is no leader. ') +
+  members.filter(m => m !== leader).map(m => `${m.name} ${m.alive ? 'is a follower' : 'is unreachable'}.`).join(' ')

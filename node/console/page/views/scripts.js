@@ -12,14 +12,14 @@ async function load() {
 
 const render = ({ libraries, cached, calls }) => [
   cached && h('p', { class: 'dim' }, `${count(+cached)} scripts are cached for EVALSHA.`),
-  h('h2', {}, 'Calls at this node'),
-  table('Calls of scripts', [
+  h('h2', {}, 'Calls on this node'),
+  table('Script calls', [
     { head: 'Command', cell: c => c.name.toUpperCase() },
     { head: 'Calls', number: true, cell: c => count(c.calls) },
-    { head: 'Each took', number: true, cell: c => micros(c.each) },
+    { head: 'Average time', number: true, cell: c => micros(c.each) },
     { head: 'Failed', number: true, cell: c => count(c.failed) },
-  ], calls, { key: c => c.name, empty: 'No script was called here.' }),
-  h('h2', {}, 'Libraries'),
+  ], calls, { key: c => c.name, empty: 'No scripts have run on this node.' }),
+  h('h2', {}, 'Function libraries'),
   libraries.length ? libraries.map(l => h('details', { 'data-key': l.library_name },
     h('summary', {}, h('code', {}, l.library_name), ` ${l.functions.map(f => Object.fromEntries(f).name).join(', ')}`),
     h('pre', { tabindex: '0' }, l.library_code))) : h('p', { class: 'dim empty' }, 'No functions are loaded.'),

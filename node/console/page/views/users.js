@@ -22,18 +22,18 @@ const render = ({ users, log }) => [
     { head: 'Keys', cell: u => rules(u.keys) },
     { head: 'Channels', cell: u => rules(u.channels) },
   ], users, { key: u => u.name }),
-  h('h2', {}, 'Denied at this node'),
-  table('What users were denied', [
+  h('h2', {}, 'Denials on this node'),
+  table('Denied requests', [
     { head: 'When', cell: e => `${span(+e['age-seconds'])} ago` },
     { head: 'User', cell: e => e.username },
-    { head: 'Why', cell: e => reasons[e.reason] ?? e.reason },
-    { head: 'What', cell: e => h('code', { class: 'cut' }, e.object) },
-    { head: 'Times', number: true, cell: e => e.count },
+    { head: 'Reason', cell: e => reasons[e.reason] ?? e.reason },
+    { head: 'Object', cell: e => h('code', { class: 'cut' }, e.object) },
+    { head: 'Count', number: true, cell: e => e.count },
     { head: 'From', cell: e => e['client-info'].match(/addr=(\S+)/)?.[1] ?? '–' },
-  ], log, { key: e => `${e['entry-id']}`, empty: 'Nobody was denied anything.' }),
+  ], log, { key: e => `${e['entry-id']}`, empty: 'No requests were denied.' }),
 ]
 
-const reasons = { auth: 'wrong password', command: 'may not run it', key: 'may not use the key', channel: 'may not use the channel' }
+const reasons = { auth: 'wrong password', command: 'command not allowed', key: 'key not allowed', channel: 'channel not allowed' }
 
 function state(flags) {
   if (flags.includes('off')) return h('span', { class: 'badge gone' }, 'off')

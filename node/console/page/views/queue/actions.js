@@ -1,0 +1,120 @@
+// The dialogs of job actions. The node counts the jobs first, and after the user has confirmed
+// that count it touches no others.
+
+import { count, plural } from '../../format.js'
+import { makePlan, runPlan } from './api.js'
+
+/** @import { Action } from '../../action.js' */
+/** @import { Plan, Progress, Queue, State } from './api.js' */
+
+/** @typedef {{refs: string[]} | {all: true, search?: string, group?: string}} Selection */
+/** @typedef {{action: string, state?: State, limit?: number, to?: string}} Request */
+
+/** @type {Record<string, {verb: string, suffix?: string, done: string, text: string}>} */
+const wording = {
+  retry: { verb: 'Retry', done: 'Retried', text: 'The jobs go back to their queue, and workers run them again.' },
+  run: { verb: 'Run', suffix: ' now', done: 'Queued', text: 'The jobs skip the rest of their delay, and run as soon as a worker is free.' },
+  move: { verb: 'Move', done: 'Moved', text: 'The jobs keep their order, and go to the end of the other queue, whose workers may take them at once.' },
+  delete: { verb: 'Delete', done: 'Deleted', text: 'The jobs and their data are removed. This cannot be undone.' },
+  pause: { verb: 'Pause', done: 'Paused', text: 'Workers finish their current jobs and take no new ones. Producers can still add jobs.' },
+  resume: { verb: 'Resume', done: 'Resumed', text: 'Workers start taking jobs again.' },
+}
+
+/**
+ * Returns a label such as "Run 3 jobs now".
+ * @param {string} action
+ * @param {string} [what]
+ */
+export function label(action, what) {
+  const { verb, suffix = '' } = wording[action]
+  return verb + (what ? ` ${what}` : '') + suffix
+}
+
+const limitField = { label: 'Number of jobs, from the first', name: 'limit', type: 'number', min: 1, step: 1 }
+const targetField = { label: 'Destination queue', name: 'to', spellcheck: 'false', autocapitalize: 'none' }
+
+/**
+ * @param {Queue} queue
+ * @param {Request & Selection} request
+ * @param {() => void} changed Called when jobs may have changed.
+ * @param {boolean} [limited] Asks how many of the jobs to take.
+ * @returns {Action}
+ */
+export function jobAction(queue, request, changed, limited = false) {
+  const title = `${label(request.action, 'jobs')} in ${queue.name}`
+  const fields = []
+  if (request.action === 'move') fields.push(targetField)
+  if (limited) fields.push(limitField)
+  else if (request.action === 'move' && 'all' in request) fields.push({ ...limitField, required: false, placeholder: 'all' })
+  return {
+    title, fields, immediate: !fields.length, verb: fields.length ? 'Continue' : undefined,
+    text: 'Nothing changes until you confirm the number of jobs.',
+    run: async ({ to, limit }, { signal, report }) => {
+      report('Counting jobs…')
+      const plan = await makePlan(queue.id, { ...request, to, limit: Number(limit) || undefined }, signal)
+      return plan.count ? confirmJobs(request.action, plan, changed) : { title, text: 'There are no such jobs.' }
+    },
+  }
+}
+
+/**
+ * @param {string} action
+ * @param {Plan} plan
+ * @param {() => void} changed
+ * @returns {Action}
+ */
+function confirmJobs(action, plan, changed) {
+  const missing = plan.missing?.length
+  return {
+    title: plan.question, text: wording[action].text, verb: label(action, plural(plan.count, 'job')),
+    warnings: [plan.warning ?? '', missing ? `${count(missing)} of the selected jobs left this state, and will be skipped.` : ''].filter(Boolean),
+    danger: action === 'delete', stoppable: true,
+    run: async (_, { signal, report }) => {
+      try {
+        for (;;) {
+          const progress = await runPlan(plan) // not aborted, so that the totals are right
+          if (progress.finished || signal.aborted) return outcome(action, progress)
+          report(`${wording[action].done} ${count(progress.done)} of ${plural(plan.count, 'job')}…`)
+        }
+      } finally {
+        changed()
+      }
+    },
+  }
+}
+
+/**
+ * @param {string} action
+ * @param {Progress} progress
+ * @returns {string | Action} A dialog if the user should not miss it.
+ */
+function outcome(action, { done, gone, refused = {}, finished }) {
+  const text = [
+    finished ? '' : 'Stopped.', `${wording[action].done} ${plural(done, 'job')}.`,
+    gone ? `${count(gone)} had already left this state.` : '',
+  ].filter(Boolean).join(' ')
+  const warnings = Object.entries(refused).map(([why, n]) => `Skipped ${plural(n, 'job')}: ${why}`)
+  return warnings.length && finished ? { title: 'Some jobs were skipped', text, warnings } : [text, ...warnings].join(' ')
+}
+
+/**
+ * @param {Queue} queue
+ * @param {'pause' | 'resume'} action
+ * @returns {Action}
+ */
+export function queueAction(queue, action) {
+  const { verb, done, text } = wording[action]
+  return {
+    title: label(action, queue.name), text: 'Checking the queue…', immediate: true,
+    run: async (_, { signal }) => {
+      const plan = await makePlan(queue.id, { action }, signal)
+      return {
+        title: plan.question, text, verb, warnings: plan.warning ? [plan.warning] : [],
+        run: async () => {
+          while (!(await runPlan(plan)).finished);
+          return `${done} ${queue.name}.`
+        },
+      }
+    },
+  }
+}

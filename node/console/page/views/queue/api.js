@@ -1,0 +1,90 @@
+// The JSON API for queues and jobs. docs/console.md describes it, and node/queues has the Go types.
+
+import { request } from '../../api.js'
+
+/** @typedef {'waiting' | 'running' | 'delayed' | 'failed'} State */
+
+/**
+ * @typedef {object} Queue A null number is not tracked by the library, or hidden from the user.
+ * @property {string} id
+ * @property {string} library
+ * @property {string} name
+ * @property {number} db
+ * @property {State[]} states
+ * @property {Partial<Record<State, string[]>>} actions
+ * @property {string} [read_only] Why the queue has no actions.
+ * @property {string} [denied] Why the user may not run its actions.
+ * @property {boolean} pausable
+ * @property {boolean | null} paused
+ * @property {number | null} workers
+ * @property {number | null} waiting
+ * @property {number | null} running
+ * @property {number | null} delayed
+ * @property {number | null} failed
+ * @property {number | null} in
+ * @property {number | null} out
+ * @property {number | null} oldest
+ * @property {number | null} drain
+ */
+
+/**
+ * @typedef {object} Job
+ * @property {string} ref
+ * @property {string} id
+ * @property {string} name
+ * @property {number} at
+ * @property {unknown} data
+ * @property {string} raw
+ * @property {string} [queue]
+ * @property {string} [error]
+ * @property {string} [stack]
+ * @property {number} [failed_at]
+ * @property {number} [attempts]
+ * @property {string[]} [log]
+ */
+
+/** @typedef {{search: string, group: string}} Filter */
+/** @typedef {{cursor?: string, offset?: number}} Position */
+/** @typedef {{next: string, total: number, scanned: number}} Scan */
+/** @typedef {{id: string, error: string, count: number}} ErrorGroup */
+/** @typedef {{name: string, host?: string, busy: number | null, seen: number}} Worker */
+/** @typedef {{times: number[]} & Record<State | 'in' | 'out', (number | null)[] | null>} History */
+/** @typedef {{plan: string, count: number, question: string, warning?: string, missing?: string[]}} Plan */
+/** @typedef {{done: number, gone: number, refused?: Record<string, number>, finished: boolean}} Progress */
+
+/**
+ * @param {string} path
+ * @param {Record<string, string | number | undefined>} params Empty ones are left out.
+ * @param {AbortSignal} [signal]
+ */
+function get(path, params, signal) {
+  const given = Object.entries(params).filter(([, value]) => value).map(([name, value]) => [name, `${value}`])
+  return request('GET', `${path}?${new URLSearchParams(given)}`, undefined, signal)
+}
+
+/** @type {() => Promise<{queues: Queue[], cut?: string}>} */
+export const listQueues = () => request('GET', '/queues')
+
+/** @type {(which: Record<string, string>) => Promise<Queue>} */
+export const getQueue = which => get('/queues', which)
+
+/** @type {(id: string) => Promise<History>} */
+export const getHistory = id => get('/queues/history', { id })
+
+/** @type {(id: string) => Promise<{workers: Worker[]}>} */
+export const getWorkers = id => get('/queues/workers', { id })
+
+/** @type {(id: string, state: State, query: Filter & Position & {count: number}, signal: AbortSignal) => Promise<Scan & {jobs: Job[]}>} */
+export const getJobs = (id, state, query, signal) => get('/queues/jobs', { id, state, ...query }, signal)
+
+/** @type {(id: string, state: State, job: string) => Promise<Job>} */
+export const getJob = (id, state, job) => get('/queues/job', { id, state, job })
+
+/** @type {(id: string, cursor: string, signal: AbortSignal) => Promise<Scan & {groups: ErrorGroup[]}>} */
+export const getErrors = (id, cursor, signal) => get('/queues/errors', { id, cursor }, signal)
+
+/** @type {(id: string, what: object, signal: AbortSignal) => Promise<Plan>} */
+export const makePlan = (id, what, signal) => request('POST', `/api/queues/plans?${new URLSearchParams({ id })}`, what, signal)
+
+/** @type {(plan: Plan) => Promise<Progress>} */
+export const runPlan = plan => request('POST', `/api/queues/plans/${plan.plan}`)

@@ -1,0 +1,71 @@
+// The list of all queues.
+
+import { h } from '../../dom.js'
+import { redraw } from '../../app.js'
+import { sentence } from '../../api.js'
+import { count, plural } from '../../format.js'
+import { table } from '../../table.js'
+import { badges, drain, firstState, flags, link, oldest, rate } from './status.js'
+
+/** @import { Queue } from './api.js' */
+
+const maxRows = 200
+let filter = ''
+
+/**
+ * Ranks a queue: failed jobs first, then queues that are stuck or falling behind, then by age.
+ * @param {Queue} q
+ */
+function urgency(q) {
+  const behind = q.waiting && (flags(q).length || (q.in ?? 0) > (q.out ?? 0))
+  return (q.failed ? 2e12 : 0) + (behind ? 1e12 : 0) + (q.oldest ?? 0) * 1e3 + Math.min(q.waiting ?? 0, 999)
+}
+
+/** @param {Queue} q */
+function matches(q) {
+  const text = [q.name, q.library, ...flags(q)].join(' ').toLowerCase()
+  return filter.toLowerCase().split(/\s+/).every(word => text.includes(word))
+}
+
+/** @type {{head: string, number?: boolean, cell: (q: Queue) => unknown}[]} */
+const columns = [
+  {
+    head: 'Queue',
+    cell: q => [h('a', { class: 'wrap', href: link(q, firstState(q)) }, q.name), q.db ? h('span', { class: 'dim' }, ` db ${q.db}`) : '', badges(q)],
+  },
+  { head: 'Library', cell: q => q.library },
+  { head: 'Waiting', number: true, cell: q => count(q.waiting) },
+  { head: 'Running', number: true, cell: q => count(q.running) },
+  { head: 'Delayed', number: true, cell: q => count(q.delayed) },
+  { head: 'Failed', number: true, cell: q => q.failed ? h('strong', { class: 'bad' }, count(q.failed)) : count(q.failed) },
+  { head: 'Workers', number: true, cell: q => count(q.workers) },
+  { head: 'In', number: true, cell: q => rate(q.in) },
+  { head: 'Out', number: true, cell: q => rate(q.out) },
+  { head: 'Oldest', number: true, cell: oldest },
+  { head: 'Drains in', number: true, cell: drain },
+]
+
+/** @param {{queues: Queue[], cut?: string}} listing */
+export function renderList({ queues, cut }) {
+  const shown = queues.filter(matches).sort((a, b) => urgency(b) - urgency(a))
+  const failed = shown.filter(q => q.failed).length
+  const options = {
+    key: (/** @type {Queue} */ q) => q.id,
+    empty: queues.length ? 'No queues match.' : 'No queues yet. A queue appears here once a library adds a job to it.',
+  }
+  return [
+    h('form', { class: 'filter', role: 'search', onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
+      h('label', {}, 'Filter', h('input', {
+        type: 'search', placeholder: 'name, library, paused, no workers', value: filter, spellcheck: 'false', autocapitalize: 'none',
+        oninput: (/** @type {Event & {target: HTMLInputElement}} */ event) => {
+          filter = event.target.value
+          redraw()
+        },
+      })),
+      h('p', { class: 'dim' }, shown.length < queues.length && `${count(shown.length)} of `, plural(queues.length, 'queue'),
+        failed > 0 && `, ${count(failed)} with failed jobs`)),
+    cut && h('p', { class: 'notice', 'data-key': 'cut' }, sentence(cut)),
+    h('div', { class: 'queues', 'data-key': 'queues' }, table('Queues, problems first', columns, shown.slice(0, maxRows), options)),
+    shown.length > maxRows && h('p', { class: 'dim' }, `${count(shown.length - maxRows)} more. Use the filter to find them.`),
+  ]
+}

@@ -1,0 +1,80 @@
+// The page of one queue.
+
+import { h } from '../../dom.js'
+import { button } from '../../action.js'
+import { refresh } from '../../app.js'
+import { ago, count } from '../../format.js'
+import { table } from '../../table.js'
+import { label, queueAction } from './actions.js'
+import { getHistory, getQueue, getWorkers } from './api.js'
+import { charts } from './charts.js'
+import { JobList } from './joblist.js'
+import { badges, drain, firstState, link, oldest, rate, stateNames } from './status.js'
+
+/** @import { History, Queue, Worker } from './api.js' */
+/** @typedef {{queue: Queue, history: History, workers: Worker[], jobs: JobList | null}} QueuePage */
+
+/** @type {JobList | null} It outlives a refresh, with its search and selection. */
+let current = null
+let showWorkers = false
+
+// Ends searches, and forgets the jobs, which the next user may not be allowed to see.
+function leave() {
+  current?.close()
+  current = null
+  showWorkers = false
+}
+addEventListener('hashchange', leave)
+addEventListener('logout', leave)
+
+/**
+ * @param {Record<string, string>} which Parameters that name the queue.
+ * @param {string} [wanted] A state.
+ * @returns {Promise<QueuePage>}
+ */
+export async function loadQueue(which, wanted) {
+  const address = location.hash, queue = await getQueue(which)
+  if (address !== location.hash) throw new Error('The page has changed.') // nobody sees this, and current stays the new page's
+  const state = queue.states.find(s => s === wanted) ?? firstState(queue)
+  const jobs = current ??= state ? new JobList(queue.id, state) : null
+  const [history, { workers }] = await Promise.all([
+    getHistory(queue.id), showWorkers && queue.workers ? getWorkers(queue.id) : { workers: [] }, jobs?.update(queue),
+  ])
+  return { queue, history, workers, jobs }
+}
+
+/** @param {QueuePage} page */
+export function renderQueue({ queue, history, workers, jobs }) {
+  const toggle = queue.paused ? 'resume' : 'pause', state = jobs?.pager.state
+  const facts = [['Workers', count(queue.workers)], ['In', rate(queue.in)], ['Out', rate(queue.out)], ['Oldest', oldest(queue)], ['Drains in', drain(queue)]]
+  return h('div', { class: 'queue', 'data-key': queue.id },
+    h('p', {}, h('a', { href: '#/queues' }, '← All queues')),
+    h('div', { class: 'title' },
+      h('h2', { class: 'wrap grow' }, h('bdi', {}, queue.name), h('span', { class: 'dim' }, ` ${queue.library}${queue.db ? `, db ${queue.db}` : ''}`), badges(queue),
+        queue.read_only && [' ', h('span', { class: 'badge' }, 'read-only')]),
+      queue.pausable && button(label(toggle, 'queue'), queue.denied, queueAction(queue, toggle))),
+    queue.read_only && h('p', { class: 'notice wrap', 'data-key': 'read-only' }, h('strong', {}, 'No actions are available. '), `${queue.read_only}.`),
+    h('dl', { class: 'facts', 'data-key': 'facts' }, facts.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value)))),
+    charts(queue, history),
+    Boolean(queue.workers) && workerList(workers),
+    h('nav', { class: 'tabs', 'data-key': 'tabs', 'aria-label': 'States' }, queue.states.map(s =>
+      h('a', { href: link(queue, s), 'aria-current': s === state && 'true' }, `${stateNames[s]} `, h('span', { class: 'dim' }, count(queue[s]))))),
+    h('div', { 'data-key': 'state' }, jobs ? jobs.render(queue) : h('p', { class: 'dim empty' }, 'The jobs of this queue cannot be listed.')))
+}
+
+/** @param {Worker[]} workers */
+function workerList(workers) {
+  /** @type {{head: string, number?: boolean, cell: (w: Worker) => unknown}[]} */
+  const columns = [
+    { head: 'Worker', cell: w => h('code', {}, w.name) },
+    { head: 'Host', cell: w => w.host || '–' },
+    { head: 'Running jobs', number: true, cell: w => count(w.busy) },
+    { head: 'Last seen', number: true, cell: w => ago(w.seen, '–') },
+  ]
+  return h('details', {
+    class: 'workers', 'data-key': 'workers', ontoggle: (/** @type {Event & {target: HTMLDetailsElement}} */ event) => {
+      showWorkers = event.target.open
+      refresh()
+    },
+  }, h('summary', {}, 'Show workers'), table('Workers', columns, workers, { empty: 'Loading…' }))
+}

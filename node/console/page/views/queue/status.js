@@ -1,0 +1,43 @@
+// What the list of queues and a queue's page both say of a queue.
+
+import { h } from '../../dom.js'
+import { count, span } from '../../format.js'
+
+/** @import { Queue, State } from './api.js' */
+
+/** @type {Record<State, string>} */
+export const stateNames = { waiting: 'Waiting', running: 'Running', delayed: 'Delayed', failed: 'Failed' }
+
+/**
+ * @param {Queue} queue
+ * @param {State} [state]
+ */
+export const link = (queue, state) => `#/queues/${encodeURIComponent(queue.id)}${state ? `/${state}` : ''}`
+
+/**
+ * Returns the state to open: failed jobs if there are any, or else the first state that has jobs.
+ * @param {Queue} queue
+ * @returns {State | undefined}
+ */
+export function firstState(queue) {
+  const used = queue.states.filter(state => queue[state])
+  return used.includes('failed') ? 'failed' : used[0] ?? queue.states[0]
+}
+
+/**
+ * Returns why a queue's jobs are not being worked on.
+ * @param {Queue} queue
+ */
+export const flags = queue => [queue.paused ? 'paused' : '', queue.workers === 0 && queue.waiting ? 'no workers' : ''].filter(Boolean)
+
+/** @param {Queue} queue */
+export const badges = queue => flags(queue).map(flag => [' ', h('span', { class: 'badge candidate' }, flag)])
+
+/** @param {number | null} n */
+export const rate = n => n == null ? '–' : `${count(n)}/s`
+
+/** @param {Queue} queue */
+export const oldest = queue => queue.waiting ? span(queue.oldest) : '–'
+
+/** @param {Queue} queue */
+export const drain = queue => !queue.waiting ? '–' : queue.drain == null ? 'not draining' : span(Math.max(1, queue.drain))
