@@ -22,7 +22,7 @@ type Flag = spec.Flag
 // Deprecated: Use [spec.Keys].
 type Keys = spec.Keys
 
-// The flags of commands.
+// The flags of commands. From Internal on, their numeric values differ from those of ebad5f3.
 //
 // Deprecated: Use the constants of package spec.
 const (

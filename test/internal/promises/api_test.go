@@ -42,7 +42,7 @@ func incompatible(t *testing.T, before, now *version) set {
 			files = append(files, file)
 		}
 		for line := range strings.Lines(output(t, "", tool, "-m", "-incompatible", files[0], files[1])) {
-			if change := strings.TrimPrefix(strings.TrimSpace(line), "- "); !unpromised.MatchString(change) && !onlyMoved(change) {
+			if change := strings.TrimPrefix(strings.TrimSpace(line), "- "); !unpromised.MatchString(change) && !onlyMoved(change) && !onlyAliased(change) {
 				changes[change] = true
 			}
 		}
@@ -79,6 +79,30 @@ func onlyMoved(change string) bool {
 		was, is = strings.ReplaceAll(was, module+"/"+from+".", ""), strings.ReplaceAll(is, module+"/"+to+".", "")
 	}
 	return ok && concerned && was == is
+}
+
+// aliased spells the types that fsm has as aliases of those in fsm/spec as ebad5f3 does.
+var aliased = strings.NewReplacer(
+	module+"/fsm/spec.Row", "Spec", module+"/fsm.Spec", "Spec", module+"/fsm/spec.Flag", "Flag", module+"/fsm/spec.Keys", "Keys")
+
+// onlyAliased reports whether a change is from a type to the one that it is an alias of.
+func onlyAliased(change string) bool {
+	_, types, _ := strings.Cut(change, ": changed from ")
+	was, is, ok := strings.Cut(types, " to ")
+	return ok && !strings.HasPrefix(change, "./fsm/spec.") && was != is && aliased.Replace(was) == aliased.Replace(is)
+}
+
+func TestOnlyAliased(t *testing.T) {
+	for change, want := range map[string]bool{
+		"./fsm.Read: changed from Flag to " + module + "/fsm/spec.Flag":             true,
+		"./fsm.Read: changed from Flag to " + module + "/fsm/spec.Keys":             false,
+		"./fsm.Command.Group: changed from string to " + module + "/fsm/spec.Group": false,
+		"./fsm.Read: removed": false,
+	} {
+		if onlyAliased(change) != want {
+			t.Errorf("%s: got %v", change, !want)
+		}
+	}
 }
 
 func TestOnlyMoved(t *testing.T) {

@@ -18,8 +18,12 @@ var (
 func helps(t *testing.T, v *version) map[string]string {
 	var hidden []string // which no help lists
 	each(v, func(p sourcePackage, literal *ast.CompositeLit) {
-		if field(literal, "Hidden") != nil && field(literal, "Use") != nil {
-			hidden = append(hidden, strings.Fields(p.text(field(literal, "Use")))[0])
+		if field(literal, "Hidden") == nil || field(literal, "Use") == nil {
+			return
+		}
+		// A name that is not a constant belongs to no command of the program.
+		if use := strings.Fields(p.text(field(literal, "Use"))); len(use) > 0 {
+			hidden = append(hidden, use[0])
 		}
 	})
 	all := map[string]string{}
