@@ -243,34 +243,36 @@ func (s *State) applyEach(a *applying, tx *Tx, d *decoder, n uint64, replies []r
 		if tx.place = len(replies); tx.large {
 			tx.place = -1
 		}
-		v, err := s.applyAlone(a, tx, d)
-		if err != nil {
+		replies = append(replies, resp.Value{})
+		if err := s.applyAlone(a, tx, d, &replies[len(replies)-1]); err != nil {
 			return nil, false, err
 		}
-		replies = append(replies, v)
 	}
 	return replies, true, d.err
 }
 
-// applyAlone applies a command that is not part of an atomic group.
+// applyAlone applies a command that is not part of an atomic group. It stores the reply in place,
+// since returning it through each level of calls would cost as much as a small command.
 //
 // If it fails and has written nothing, only its messages are dropped. If it has written
 // something, the entry begins again (errAgain). The second time there is a savepoint to
 // return to.
-func (s *State) applyAlone(a *applying, tx *Tx, d *decoder) (resp.Value, error) {
+func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) error {
 	c, err := s.command(d)
 	if err != nil {
-		return resp.Nil, err
+		return err
 	}
 	if !a.guarded {
 		tx.meter = cost.Unlimited()
-		return s.applyCommand(tx, c)
+		return s.applyCommand(tx, c, reply)
 	}
 	if c == largeRun && !tx.large {
-		return s.runLarge(a, tx)
+		*reply, err = s.runLarge(a, tx)
+		return err
 	}
 	if b := a.begin(); b != nil {
-		return s.endedAlone(a, c, b.why), nil
+		*reply = s.endedAlone(a, c, b.why)
+		return nil
 	}
 	db, skip, woken, admitted := tx.db, tx.skip, tx.woken, tx.admitted // what outlasts a command
 	before := s.mark()
@@ -280,21 +282,22 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder) (resp.Value, error) 
 		p := s.save()
 		start = &p
 	}
-	v, why, err := s.guard(tx, c)
+	why, err := s.guard(tx, c, reply)
 	a.spent += tx.meter.Spent()
 	a.replied += tx.replied
 	if why == nil || err != nil {
-		return v, err
+		return err
 	}
 	switch {
 	case start != nil:
 		s.rollback(start)
 	case s.undo.wrote(before):
-		return resp.Nil, a.breaks(c, why, tx)
+		return a.breaks(c, why, tx)
 	}
 	s.dropOutbox(before)
 	tx.db, tx.skip, tx.woken, tx.admitted = db, skip, woken, admitted
-	return s.endedAlone(a, c, why), nil
+	*reply = s.endedAlone(a, c, why)
+	return nil
 }
 
 // endedAlone returns the reply to the command in argv, which was ended and rolled back.
@@ -330,7 +333,8 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		if first >= 0 {
 			tx.place = first + len(replies)
 		}
-		v, why, err := s.guard(tx, c)
+		var v resp.Value
+		why, err := s.guard(tx, c, &v)
 		if err != nil {
 			return nil, err
 		}
@@ -399,16 +403,18 @@ func (s *State) command(d *decoder) (*Command, error) {
 }
 
 // applyCommand runs the command in argv.
-func (s *State) applyCommand(tx *Tx, c *Command) (resp.Value, error) {
+func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 	if tx.skip {
-		return resp.Value{Kind: resp.NullArray}, nil
+		*reply = resp.Value{Kind: resp.NullArray}
+		return nil
 	}
 	s.reclaim()
 	if tx.refuses(c) {
-		return errOOM, nil
+		*reply = errOOM
+		return nil
 	}
 	tx.typed, tx.reads = s.typed, c.Flags&spec.Read != 0
-	v := c.Run(tx, s.argv)
+	*reply = c.Run(tx, s.argv)
 	s.accountDirty()
-	return v, tx.fault
+	return tx.fault
 }

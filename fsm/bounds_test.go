@@ -26,7 +26,8 @@ func boundedBy(st *State, meter cost.Meter, words ...string) resp.Value {
 	c := Lookup(words[0])
 	tx := &Tx{st: st, now: st.now, write: c.Flags&spec.Read == 0, chance: newChance(1), meter: meter, batch: &Batch{}}
 	st.argv, st.typed = bulks(words...), nil
-	v, why, err := st.guard(tx, c)
+	var v resp.Value
+	why, err := st.guard(tx, c, &v)
 	st.accountDirty()
 	switch why := why.(type) {
 	case overrun:

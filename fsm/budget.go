@@ -41,7 +41,9 @@ func (tx *Tx) beginRequest() {
 		tx.meter = cost.New(cost.Limit)
 		return
 	}
-	tx.meter, tx.budget = cost.Renewing(checkEvery, (*source)(tx)), budget{allocated: tx.st.allocated}
+	tx.meter = cost.Renewing(checkEvery, (*source)(tx))
+	tx.budget = budget{}
+	tx.budget.allocated = tx.st.allocated
 }
 
 // running notes which command the steps from now on are for; nil for a script's own code.

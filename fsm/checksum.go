@@ -69,6 +69,10 @@ func (h *replyHash) value(v *resp.Value) {
 	case resp.Map, resp.Pairs, resp.Keyed:
 		h.elements(v, len(v.Elems)%2)
 	default:
+		if v.Kind == resp.Simple && v.Str == "OK" { // the reply to most writes
+			h.add(uint64(v.Kind))
+			return
+		}
 		h.scratch = v.Append(h.scratch[:0], resp.Canonical)
 		h.add(xxh3.Hash(h.scratch))
 	}

@@ -96,18 +96,18 @@ func (tx *Tx) run(c *Command, args [][]byte, faulty func(Panic)) (v resp.Value) 
 }
 
 // guard is run for a write, the command in argv. If the command panicked, why is the
-// overrun or a Panic.
-func (s *State) guard(tx *Tx, c *Command) (v resp.Value, why any, err error) {
+// overrun or a Panic, and the reply means nothing.
+func (s *State) guard(tx *Tx, c *Command, reply *resp.Value) (why any, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			why = reasonOf(c, p)
 		}
 	}()
 	tx.running(c)
-	if v, err = s.applyCommand(tx, c); err == nil {
-		tx.addReply(&v)
+	if err = s.applyCommand(tx, c, reply); err == nil {
+		tx.addReply(reply)
 	}
-	return v, why, err
+	return why, err
 }
 
 // addReply counts a command's finished reply, and ends the request if that is too much.
