@@ -125,11 +125,14 @@ func (l *localCluster) admits(n *cluster.Node) bool {
 		l.t.Fatal(err)
 	}
 	defer mux.Close()
-	conn, err := mux.DialRaft(l.t.Context(), n.Peer, "")
-	if err == nil {
-		conn.Close()
-	} else if !strings.Contains(err.Error(), "must know its password") {
-		l.t.Fatalf("%s: %v", n.Name, err)
-	}
-	return err == nil
+	admitted := false
+	// On a busy machine, the node may hang up before it has read the hello.
+	l.c.Until(n.Name+" admits or refuses a peer", cluster.Patience, func(ctx context.Context) bool {
+		conn, err := mux.DialRaft(ctx, n.Peer, "")
+		if admitted = err == nil; admitted {
+			conn.Close()
+		}
+		return admitted || strings.Contains(err.Error(), "must know its password")
+	})
+	return admitted
 }
