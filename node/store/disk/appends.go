@@ -94,20 +94,27 @@ func (a *appends) write() error {
 	if a.written == n {
 		return nil
 	}
-	blocks := a.buf[:(n+block-1)/block*block]
-	clear(blocks[n:])
-	_, err := a.direct.WriteAt(blocks, a.from)
-	if errors.Is(err, syscall.EINVAL) { // the disk has larger blocks
-		if _, err = a.cached.WriteAt(a.buf, a.from); err == nil {
-			_, a.direct = a.direct.Close(), nil
-		}
-	}
-	if err != nil {
+	if err := a.writeBuffer(); err != nil {
 		return err
 	}
 	a.written = copy(a.buf, a.buf[n-n%block:])
 	a.from, a.buf = a.from+int64(n-n%block), a.buf[:a.written]
 	return nil
+}
+
+// writeBuffer writes all of buf. It gives up direct I/O for good if the file system refuses it,
+// as it does on a disk with larger blocks.
+func (a *appends) writeBuffer() error {
+	if a.direct != nil {
+		blocks := a.buf[:(len(a.buf)+block-1)/block*block]
+		clear(blocks[len(a.buf):])
+		if _, err := a.direct.WriteAt(blocks, a.from); !errors.Is(err, syscall.EINVAL) {
+			return err
+		}
+		_, a.direct = a.direct.Close(), nil
+	}
+	_, err := a.cached.WriteAt(a.buf, a.from)
+	return err
 }
 
 // Close implements io.Closer.

@@ -128,6 +128,35 @@ func TestAppendsAreRead(t *testing.T) {
 	}
 }
 
+// TestDirectRefusedMidWrite has direct I/O refused in the middle of an append that is larger than the buffer.
+func TestDirectRefusedMidWrite(t *testing.T) {
+	t.Parallel()
+	dir, v := t.TempDir(), &Files{}
+	opened, err := v.Create(dir, "log", testSize)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer v.Wait()
+	f := opened.(*file)
+	defer f.Close()
+	var want []byte
+	for i, size := range []int{4, 3*maxAppends + 5, 100} {
+		b := bytes.Repeat([]byte{byte('a' + i)}, size)
+		if _, err := f.WriteAt(b, int64(len(want))); err != nil {
+			t.Fatalf("write %d: %v", i, err)
+		}
+		if err := f.Sync(); err != nil {
+			t.Fatalf("sync %d: %v", i, err)
+		}
+		if want = append(want, b...); i == 0 {
+			f.buf = append(make([]byte, 1, maxAppends+1), f.buf...)[1:] // misaligned, which gives EINVAL
+		}
+	}
+	if got, err := os.ReadFile(filepath.Join(dir, "log")); err != nil || !bytes.HasPrefix(got, want) {
+		t.Errorf("the file lacks what was written (%v)", err)
+	}
+}
+
 // TestTaken checks that a file that exists is not written over, and one that does
 // not is not made.
 func TestTaken(t *testing.T) {
