@@ -22,6 +22,9 @@ type spareKeeper interface {
 	Wait()
 }
 
+// A sparseVFS is a types.VFS that knows when preallocation has reserved nothing; see disk.Files.
+type sparseVFS interface{ Unreserved() bool }
+
 var segmentSize = int64(wal.DefaultSegmentSize)
 
 const (
@@ -52,6 +55,9 @@ func (l *walLog) room(entries, bytes int) error {
 	if l.spare == nil {
 		return nil
 	}
+	if l.unreserved() && !l.free(int64(bytes)+l.overhang()) {
+		return errRoom
+	}
 	end := l.files.end.Load() + int64(bytes+entries*entryOverhead) + 4*(l.files.entries.Load()+int64(entries)) + margin
 	if end <= l.segmentSize {
 		return nil
@@ -60,10 +66,21 @@ func (l *walLog) room(entries, bytes int) error {
 	if ready, err := l.spare.Spare(); !ready && noRoom(err) {
 		return errRoom
 	}
-	if over := end - l.segmentSize - min(disk.Overhang, l.segmentSize); over > 0 && !l.free(over) {
+	if over := end - l.segmentSize - l.overhang(); over > 0 && !l.free(over) {
 		return errRoom
 	}
 	return nil
+}
+
+// overhang returns how many bytes are allocated behind the nominal end of a segment.
+func (l *walLog) overhang() int64 { return min(disk.Overhang, l.segmentSize) }
+
+// unreserved reports whether preallocation guarantees nothing. The free space of the file system
+// then stands in for it: the log is full below one segment, and stops at the overhang. That leaves
+// space for votes, which Raft cannot do without.
+func (l *walLog) unreserved() bool {
+	files, ok := l.files.VFS.(sparseVFS)
+	return ok && files.Unreserved()
 }
 
 // free reports whether the disk has so many bytes, or does not say.
@@ -80,7 +97,7 @@ func (l *walLog) full() bool {
 	}
 	l.spare.Replenish()
 	_, err := l.spare.Spare()
-	return noRoom(err)
+	return noRoom(err) || l.unreserved() && !l.free(l.segmentSize+l.overhang())
 }
 
 // complete reports whether there is a segment before the current one.

@@ -16,7 +16,12 @@ import (
 type Files struct {
 	fs.FS
 	spares
+	unreserved atomic.Bool
 }
+
+// Unreserved reports whether writes to the newest file can run out of disk space although the file
+// was preallocated, as on a copy-on-write file system.
+func (v *Files) Unreserved() bool { return v.unreserved.Load() }
 
 // Create implements types.VFS. A file of the spare's size is the spare, under
 // another name, so that there is room for it. What a try that failed has left, which
@@ -46,6 +51,7 @@ func (v *Files) OpenWriter(dir, name string) (types.WritableFile, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
+	v.unreserved.Store(!reserved(f))
 	past, _ := openDirect(path) // not every file system can
 	return &file{appends: appends{cached: f, direct: past}, dir: dir, zeros: zeros{path: path, size: info.Size()}}, nil
 }

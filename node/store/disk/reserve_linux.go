@@ -20,3 +20,21 @@ func Reserve(path string, off, bytes int64) error {
 	}
 	return nil
 }
+
+// zfsMagic is ZFS's file system type. Package unix has only those in the kernel's tree.
+const zfsMagic = 0x2fc12fc1
+
+// reserved reports whether all of f can be written without more disk space. A copy-on-write file
+// system needs a new block for each write, and some others accept fallocate and leave a sparse file.
+func reserved(f *os.File) bool {
+	var fs unix.Statfs_t
+	var file unix.Stat_t
+	if unix.Fstatfs(int(f.Fd()), &fs) != nil || unix.Fstat(int(f.Fd()), &file) != nil {
+		return false
+	}
+	switch uint32(fs.Type) {
+	case zfsMagic, unix.BTRFS_SUPER_MAGIC, unix.BCACHEFS_SUPER_MAGIC:
+		return false
+	}
+	return file.Blocks*512 >= file.Size
+}

@@ -2,5 +2,10 @@
 
 package disk
 
-// Reserve would take blocks for bytes of a file.
+import "os"
+
+// Reserve does nothing: only Linux can allocate blocks behind the end of a file.
 func Reserve(string, int64, int64) error { return nil }
+
+// reserved reports false, because there is no telling whether preallocation guarantees anything.
+func reserved(*os.File) bool { return false }

@@ -1,0 +1,133 @@
+package store
+
+import (
+	"errors"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/hashicorp/raft"
+	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/trivetdb/trivet/node/internal/host"
+	"github.com/trivetdb/trivet/node/internal/vfs"
+	"github.com/trivetdb/trivet/node/store/disk"
+)
+
+// cowFiles are segments on a copy-on-write file system: preallocation succeeds, and writes fail
+// once the disk is full. Appends reach the disk with the sync, so that is what fails.
+type cowFiles struct {
+	*disk.Files
+	free   atomic.Uint64 // what the file system reports
+	failed atomic.Bool   // writes fail, whatever it reports
+}
+
+func (*cowFiles) Unreserved() bool { return true }
+
+func (c *cowFiles) Create(dir, name string, size uint64) (types.WritableFile, error) {
+	f, err := c.Files.Create(dir, name, size)
+	return cowFile{f, c}, err
+}
+
+type cowFile struct {
+	types.WritableFile
+	of *cowFiles
+}
+
+func (f cowFile) Sync() error {
+	if f.of.free.Load() == 0 || f.of.failed.Load() {
+		return syscall.ENOSPC
+	}
+	return f.WritableFile.Sync()
+}
+
+type cowFS struct {
+	vfs.FS
+	of *cowFiles
+}
+
+func (c cowFS) Space(string) (size, free uint64, err error) { return 1 << 30, c.of.free.Load(), nil }
+
+const cowSegment = 8 << 20
+
+func openCopyOnWrite(t *testing.T) (*Dir, *cowFiles, Options) {
+	t.Helper()
+	files := &cowFiles{Files: &disk.Files{}}
+	files.free.Store(1 << 30)
+	opts := Options{Path: t.TempDir(), Name: "a", Files: files, Host: &host.Host{FS: cowFS{vfs.OS, files}, SegmentSize: cowSegment}}
+	d, err := Open(opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	setTerm(t, d, 1)
+	storeEntries(t, d, 1, 3, 1, 10)
+	return d, files, opts
+}
+
+// reopenWith closes d, and checks that the log then holds exactly the entries up to last.
+func reopenWith(t *testing.T, d *Dir, opts Options, last uint64) {
+	t.Helper()
+	mustClose(t, d)
+	d, err := Open(opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer mustClose(t, d)
+	if got, err := d.Log().LastIndex(); got != last || err != nil {
+		t.Errorf("the log reaches %d (%v), want %d", got, err, last)
+	}
+	for index := uint64(1); index <= last; index++ {
+		if err := d.Log().GetLog(index, new(raft.Log)); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// TestCopyOnWriteLeader fills a leader's disk. The log must refuse entries before a deferred sync
+// fails, because that would end the node.
+func TestCopyOnWriteLeader(t *testing.T) {
+	t.Parallel()
+	d, files, opts := openCopyOnWrite(t)
+	d.DeferSyncs(func() bool { return true })
+	last := uint64(3)
+	for _, step := range []struct {
+		free          uint64
+		full, refused bool
+	}{{1 << 30, false, false}, {cowSegment, true, false}, {1 << 20, true, true}, {0, true, true}, {1 << 30, false, false}} {
+		files.free.Store(step.free)
+		if d.Full() != step.full {
+			t.Errorf("%d bytes free: Full is %v", step.free, !step.full)
+		}
+		if err := d.Room(10); (err != nil) != step.refused {
+			t.Errorf("%d bytes free: Room: %v", step.free, err)
+		}
+		err := d.Log().StoreLog(entry(last+1, 1, 10))
+		if errors.Is(err, syscall.ENOSPC) != step.refused {
+			t.Errorf("%d bytes free: StoreLog: %v", step.free, err)
+		}
+		if err == nil {
+			last++
+		}
+		if err := d.Durable(last); err != nil {
+			t.Fatalf("%d bytes free: %v", step.free, err)
+		}
+	}
+	reopenWith(t, d, opts, last)
+}
+
+// TestCopyOnWriteFollower fails a follower's writes without warning. It goes on once there is space,
+// with fewer entries than those that failed.
+func TestCopyOnWriteFollower(t *testing.T) {
+	t.Parallel()
+	d, files, opts := openCopyOnWrite(t)
+	files.failed.Store(true)
+	if err := d.Log().StoreLogs([]*raft.Log{entry(4, 1, 5000), entry(5, 1, 1<<20), entry(6, 1, 10)}); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("on a full disk: %v", err)
+	}
+	files.failed.Store(false)
+	storeEntries(t, d, 4, 4, 1, 10)
+	if err := d.Fault(); err != nil {
+		t.Error(err)
+	}
+	reopenWith(t, d, opts, 4)
+}
