@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"os"
 	"path"
@@ -16,10 +17,6 @@ import (
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 )
-
-// s3PartSize is the size of one part of a multipart upload. S3 allows 10,000 parts, which limits
-// a backup to about 160 GB.
-const s3PartSize = 16 << 20
 
 // parseS3 splits s3://bucket/key. ok is false if s has another scheme or none.
 func parseS3(s string) (bucket, key string, ok bool, err error) {
@@ -34,15 +31,24 @@ func parseS3(s string) (bucket, key string, ok bool, err error) {
 	return bucket, key, true, nil
 }
 
+// An s3Store is a client of an S3-compatible server.
+type s3Store struct {
+	minio.Core
+	sources *credentialSources
+}
+
 // newS3Client configures a client from the AWS_* variables. It talks to AWS, or to the compatible
 // server at AWS_ENDPOINT_URL with path-style addressing.
-func newS3Client() (*minio.Client, error) {
+func newS3Client() (*s3Store, error) { return newS3Store(&credentials.IAM{}, nil) }
+
+// newS3Store is newS3Client with the source of a role's credentials, and a transport unless it is nil.
+func newS3Store(role *credentials.IAM, transport http.RoundTripper) (*s3Store, error) {
+	sources := &credentialSources{}
 	opts := &minio.Options{
-		Creds: credentials.NewChainCredentials([]credentials.Provider{
-			&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
-		}),
-		Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
-		Secure: true,
+		Creds:     sources.chain(role),
+		Region:    cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+		Secure:    true,
+		Transport: transport,
 	}
 	host := "s3.amazonaws.com"
 	if at := cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL")); at != "" {
@@ -52,7 +58,11 @@ func newS3Client() (*minio.Client, error) {
 		}
 		host, opts.Secure, opts.BucketLookup = u.Host, u.Scheme == "https", minio.BucketLookupPath
 	}
-	return minio.New(host, opts)
+	client, err := minio.New(host, opts)
+	if err != nil {
+		return nil, err
+	}
+	return &s3Store{minio.Core{Client: client}, sources}, nil
 }
 
 func openObject(ctx context.Context, bucket, key string) (io.ReadCloser, error) {
@@ -60,12 +70,20 @@ func openObject(ctx context.Context, bucket, key string) (io.ReadCloser, error) 
 	if err != nil {
 		return nil, err
 	}
-	return store.GetObject(ctx, bucket, key, minio.GetObjectOptions{})
+	return store.open(ctx, bucket, key)
+}
+
+func (s *s3Store) open(ctx context.Context, bucket, key string) (io.ReadCloser, error) {
+	body, _, _, err := s.GetObject(ctx, bucket, key, minio.GetObjectOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("read s3://%s/%s: %w", bucket, key, s.sources.explain(err))
+	}
+	return body, nil
 }
 
 // An s3Backend stores a backup as an object.
 type s3Backend struct {
-	store       *minio.Client
+	store       *s3Store
 	bucket, key string
 	keep        int // backups under the same prefix; 0 for all
 }
@@ -85,18 +103,11 @@ func (o s3Backend) name() string { return "s3://" + o.bucket + "/" + o.key }
 
 // create starts an upload. The object does not exist until the upload is complete.
 func (o s3Backend) create(ctx context.Context) (pendingBackup, error) {
-	r, w := io.Pipe()
-	p := &upload{PipeWriter: w, done: make(chan error, 1)}
-	go func() {
-		_, err := o.store.PutObject(ctx, o.bucket, o.key, r, -1, minio.PutObjectOptions{
-			PartSize: s3PartSize, ContentType: "application/octet-stream",
-			// Every S3-compatible server accepts an MD5 for each part and an unchunked body.
-			SendContentMd5: true, DisableContentSha256: true,
-		})
-		r.CloseWithError(cmp.Or(err, io.ErrClosedPipe))
-		p.done <- err
-	}()
-	return p, nil
+	id, err := o.store.NewMultipartUpload(ctx, o.bucket, o.key, minio.PutObjectOptions{ContentType: "application/octet-stream"})
+	if err != nil {
+		return nil, fmt.Errorf("write %s: %w", o.name(), o.store.sources.explain(err))
+	}
+	return &upload{s3Backend: o, ctx: ctx, id: id, buffer: make([]byte, 0, s3PartSize)}, nil
 }
 
 func (o s3Backend) prune(ctx context.Context) error {
@@ -105,9 +116,9 @@ func (o s3Backend) prune(ctx context.Context) error {
 	}
 	prefix := strings.TrimSuffix(o.key, path.Base(o.key))
 	var names []string
-	for found := range o.store.ListObjects(ctx, o.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
+	for found := range o.store.Client.ListObjects(ctx, o.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
 		if found.Err != nil {
-			return fmt.Errorf("look for older backups: %w", found.Err)
+			return fmt.Errorf("look for older backups: %w", o.store.sources.explain(found.Err))
 		}
 		names = append(names, strings.TrimPrefix(found.Key, prefix))
 	}
@@ -116,27 +127,4 @@ func (o s3Backend) prune(ctx context.Context) error {
 		errs = append(errs, o.store.RemoveObject(ctx, o.bucket, prefix+n, minio.RemoveObjectOptions{}))
 	}
 	return errors.Join(errs...)
-}
-
-// An upload is an object that is still being sent.
-type upload struct {
-	*io.PipeWriter
-	done chan error
-}
-
-// commit waits until the server has confirmed the whole object.
-func (u *upload) commit() error {
-	u.Close()
-	return <-u.done
-}
-
-// errAborted makes PutObject cancel the upload and discard its parts.
-var errAborted = errors.New("the backup is not complete")
-
-func (u *upload) abort() error {
-	u.CloseWithError(errAborted)
-	if err := <-u.done; err != nil && !errors.Is(err, errAborted) {
-		return err
-	}
-	return nil
 }

@@ -91,7 +91,7 @@ func TestS3(t *testing.T) {
 		t.Fatal(err)
 	}
 	var kept []string
-	for o := range store.ListObjects(t.Context(), "bucket", minio.ListObjectsOptions{Recursive: true}) {
+	for o := range store.Client.ListObjects(t.Context(), "bucket", minio.ListObjectsOptions{Recursive: true}) {
 		kept = append(kept, o.Key)
 	}
 	if len(kept) != 3 || kept[2] != "one.backup" || !strings.HasPrefix(kept[0], "daily/trivet-2") {

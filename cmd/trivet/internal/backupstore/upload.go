@@ -1,0 +1,81 @@
+package backupstore
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// s3PartSize is the size of one part of a multipart upload. S3 allows 10,000 parts, which limits
+// a backup to about 160 GB.
+const s3PartSize = 16 << 20
+
+// abortTimeout is how long the store may take to discard the parts of a failed upload.
+const abortTimeout = time.Minute
+
+// An upload is a multipart upload in progress. minio's PutObject is no substitute: it sends a stream
+// to Google Cloud Storage in one request, without checksum or retries, and it hides a failed abort.
+type upload struct {
+	s3Backend
+	ctx    context.Context
+	id     string
+	buffer []byte // the next part
+	parts  []minio.CompletePart
+}
+
+// Write implements io.Writer.
+func (u *upload) Write(b []byte) (written int, err error) {
+	for written < len(b) {
+		if len(u.buffer) == s3PartSize {
+			if err := u.sendPart(); err != nil {
+				return written, err
+			}
+		}
+		n := min(len(b)-written, s3PartSize-len(u.buffer))
+		u.buffer = append(u.buffer, b[written:written+n]...)
+		written += n
+	}
+	return written, nil
+}
+
+// sendPart sends the buffer. The client retries after network errors, throttling and server errors.
+func (u *upload) sendPart() error {
+	number, sum := len(u.parts)+1, md5.Sum(u.buffer)
+	// Every S3-compatible server accepts an MD5 and an unchunked body.
+	opts := minio.PutObjectPartOptions{Md5Base64: base64.StdEncoding.EncodeToString(sum[:]), DisableContentSha256: true}
+	part, err := u.store.PutObjectPart(u.ctx, u.bucket, u.key, u.id, number, bytes.NewReader(u.buffer), int64(len(u.buffer)), opts)
+	if err != nil {
+		return fmt.Errorf("write part %d of %s: %w", number, u.name(), u.store.sources.explain(err))
+	}
+	u.parts, u.buffer = append(u.parts, minio.CompletePart{PartNumber: number, ETag: part.ETag}), u.buffer[:0]
+	return nil
+}
+
+// commit sends the last part, and waits until the server has confirmed the whole object.
+func (u *upload) commit() error {
+	if err := u.sendPart(); err != nil {
+		return errors.Join(err, u.abort())
+	}
+	if _, err := u.store.CompleteMultipartUpload(u.ctx, u.bucket, u.key, u.id, u.parts, minio.PutObjectOptions{}); err != nil {
+		return errors.Join(fmt.Errorf("complete %s: %w", u.name(), u.store.sources.explain(err)), u.abort())
+	}
+	return nil
+}
+
+// abort discards the parts, even if the backup was canceled.
+func (u *upload) abort() error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(u.ctx), abortTimeout)
+	defer cancel()
+	err := u.store.AbortMultipartUpload(ctx, u.bucket, u.key, u.id)
+	if err == nil || minio.ToErrorResponse(err).Code == minio.NoSuchUpload {
+		return nil
+	}
+	return fmt.Errorf("the parts of the incomplete upload stay in the bucket; allow s3:AbortMultipartUpload, "+
+		"or add a lifecycle rule that removes incomplete uploads: %w", err)
+}
