@@ -72,3 +72,20 @@ func TestAnnounce(t *testing.T) {
 		t.Errorf("got %q, want %q", message.Payload, want)
 	}
 }
+
+// TestAnnounceIPv6 takes what Kubernetes makes of $(HOST_IP):30370 on a host of either family.
+func TestAnnounceIPv6(t *testing.T) {
+	for given, want := range map[string]string{
+		"10.0.0.1:30370":             "10.0.0.1:30370",
+		"fd00::1:30370":              "[fd00::1]:30370",
+		"2001:db8:1:2:3:4:5:6:30370": "[2001:db8:1:2:3:4:5:6]:30370",
+		"[fd00::1]:6379":             "[fd00::1]:6379",
+		"fd00::1:6379":               "", // this is also an address without a port
+		"fd00::1:99999":              "",
+	} {
+		c := Config{Announce: given, BootstrapExpect: 1}
+		if err := c.Validate(); (err == nil) != (want != "") || err == nil && c.Announce != want {
+			t.Errorf("%s: %s, %v; want %q", given, c.Announce, err, want)
+		}
+	}
+}

@@ -122,6 +122,7 @@ func (c *Config) setDefaults() {
 		c.Reads = Linearizable // clients of one pool are on several nodes
 	}
 	c.Reads = cmp.Or(c.Reads, Local)
+	c.Announce = bracketIPv6(c.Announce)
 	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, c.HeartbeatTimeout)
 	if c.Profiles != "" && !strings.Contains(c.Profiles, ":") {
 		c.Profiles = ":" + c.Profiles

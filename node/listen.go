@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/trivetdb/trivet/node/web"
 	"github.com/trivetdb/trivet/transport"
@@ -52,6 +53,17 @@ func listen(c *Config, onClose func(func())) (l listeners, err error) {
 	}
 	l.advertised.redis = cmp.Or(c.Announce, l.advertised.redis)
 	return l, nil
+}
+
+// bracketIPv6 turns fd00::1:30370 into [fd00::1]:30370. Kubernetes expands $(HOST_IP):30370 that
+// way, and a manifest cannot know the host's address family. It leaves fd00::1:6379 alone, which
+// could be an address without a port.
+func bracketIPv6(addr string) string {
+	i := strings.LastIndexByte(addr, ':')
+	if i < 0 || net.ParseIP(addr) != nil || net.ParseIP(addr[:i]) == nil {
+		return addr
+	}
+	return net.JoinHostPort(addr[:i], addr[i+1:])
 }
 
 func listenError(flag, addr string, err error) error {
