@@ -10,12 +10,12 @@ import (
 	"github.com/trivetdb/trivet/node/kubernetes"
 )
 
-// kubernetesCommand has the steps of the Helm chart's Jobs that need the API server.
+// kubernetesCommand has the steps of the Helm chart's hooks that need the API server.
 func kubernetesCommand() *cobra.Command {
 	c := &admin.Client{}
 	cmd := &cobra.Command{Use: "kubernetes", Short: "Run the Helm chart's hooks", Args: noArgs, RunE: showHelp, Hidden: true}
 	addConnectionFlags(cmd, c)
-	cmd.AddCommand(prepareCommand(c), restoreOnceCommand(c))
+	cmd.AddCommand(prepareCommand(c), restoreOnceCommand(c), preStopCommand(c))
 	return cmd
 }
 
@@ -25,9 +25,9 @@ func prepareCommand(c *admin.Client) *cobra.Command {
 		Use:   "prepare STATEFULSET",
 		Short: "Prepare an install, upgrade or rollback",
 		Long: `Prepare a release of the Helm chart for an install, upgrade or rollback: refuse
-a scale-down that would lose the quorum, create missing secrets, change the
-password and expand the volumes. The command is safe to run repeatedly; it skips
-steps that are already done.`,
+a scale-down or rollout that would lose the quorum, create missing secrets,
+change the password and expand the volumes. The command is safe to run
+repeatedly; it skips steps that are already done.`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if r.API, err = kubernetes.InPod(kubernetes.Directory); err != nil {
@@ -40,6 +40,8 @@ steps that are already done.`,
 	f := cmd.Flags()
 	f.IntVar(&r.Replicas, "replicas", 3, "desired number of nodes")
 	f.BoolVar(&r.CheckScale, "check-scale", true, "refuse a scale-down that would lose the quorum")
+	f.StringVar(&r.Rollout.Template, "pod-template", "", "checksum of the new pod template; if it has changed, refuse to restart a pod while another is down (default: no check)")
+	f.DurationVar(&r.Rollout.Timeout, "ready-timeout", 20*time.Second, "how long to wait for pods that are down before refusing a rollout")
 	f.StringVar(&r.Storage, "storage", "", "size of each volume, such as 8Gi (default: no volumes)")
 	f.StringVar(&r.BackupClaim, "claim", "", "PersistentVolumeClaim to create if it does not exist, as JSON (default: none)")
 	f.StringVar(&r.Secret.Name, "secret", "", "Secret to create or complete (default: none)")
@@ -68,4 +70,27 @@ happens, so GitOps tools can run the command on every sync.`,
 			return r.RestoreOnce(cmd.Context(), args[1])
 		},
 	}
+}
+
+func preStopCommand(c *admin.Client) *cobra.Command {
+	g := &helmhook.Guard{Outage: 15 * time.Second, Poll: time.Second}
+	cmd := &cobra.Command{
+		Use:   "pre-stop STATEFULSET",
+		Short: "Wait until this pod's node may stop",
+		Long: `Wait until this pod's node may stop. If a rolling update has deleted the pod,
+that is when all other members are up.`,
+		Args: exactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if g.API, err = kubernetes.InPod(kubernetes.Directory); err != nil {
+				return err
+			}
+			g.Name, g.Cluster, g.Out = args[0], *c, cmd.OutOrStdout()
+			return g.Wait(cmd.Context())
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&g.Pod, "name", "", "name of this pod (default: none)")
+	f.DurationVar(&g.Delay, "delay", 5*time.Second, "how long to wait in any case, while the Services drop the pod")
+	f.DurationVar(&g.Timeout, "max-wait", time.Hour, "how long to wait for missing members")
+	return cmd
 }

@@ -25,8 +25,12 @@ const Label = "trivet.dev/role"
 // Directory is where a pod has its service account.
 const Directory = "/var/run/secrets/kubernetes.io/serviceaccount"
 
-// callTime bounds a call to the API server.
-const callTime = 3 * time.Second
+const (
+	// callTime bounds a call to the API server. Admission webhooks may take 30 s.
+	callTime = 35 * time.Second
+	// labelTime bounds the setting of a label, which is soon out of date.
+	labelTime = 3 * time.Second
+)
 
 // Pods are those of this pod's namespace. All methods may be called from many
 // goroutines.
@@ -115,6 +119,8 @@ func (p *Pods) Label(ctx context.Context, pod string, leads bool) error {
 
 // patch changes the label alone, by a merge patch, so it needs no right but to patch pods.
 func (p *Pods) patch(ctx context.Context, pod, role string) error {
+	ctx, cancel := context.WithTimeout(ctx, labelTime)
+	defer cancel()
 	change := map[string]any{"metadata": map[string]any{"labels": map[string]string{Label: role}}}
 	err := p.Call(ctx, http.MethodPatch, "/api/v1", "pods", pod, change, nil)
 	var fault *StatusError

@@ -23,6 +23,9 @@ const Namespace = "jobs"
 type Server struct {
 	Dir    string                         // a service account that may send them
 	Refuse func(method, at string) string // why a request for an object is refused; see Put
+	// Disturb returns a status that replaces the answer to a request for an object, or 0. A request
+	// that gets a server error has taken effect all the same, as after a timeout.
+	Disturb func(method, at string) int
 
 	t    testing.TB
 	http *httptest.Server

@@ -53,6 +53,16 @@ func (s *Server) serveObject(r *http.Request, answer func(int, string), reply fu
 			return
 		}
 	}
+	if s.Disturb != nil {
+		status := s.Disturb(r.Method, at)
+		if status != 0 {
+			answer(status, "try again")
+			answer, reply = func(int, string) {}, func(any) {}
+		}
+		if status == http.StatusTooManyRequests {
+			return
+		}
+	}
 	old := s.objects[at]
 	switch {
 	case r.Method == http.MethodPost && old == nil:

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -104,18 +102,16 @@ func (r *Release) awaitPassword(ctx context.Context, set *statefulSet) error {
 func (r *Release) existingNodes(set *statefulSet) []string {
 	return slices.DeleteFunc(slices.Clone(r.Cluster.Addresses), func(addr string) bool {
 		pod, _, _ := strings.Cut(addr, ".")
-		ordinal, ok := strings.CutPrefix(pod, r.Name+"-")
-		n, err := strconv.Atoi(ordinal)
-		return ok && err == nil && n >= set.Spec.Replicas
+		return isSurplus(pod, r.Name, set.Spec.Replicas)
 	})
 }
 
 // touchPods changes an annotation on each pod, which makes kubelet refresh the pod's Secrets at
 // once instead of within a minute or two. If it fails, the change only takes longer.
 func (r *Release) touchPods(ctx context.Context, set *statefulSet) {
-	change := map[string]any{"metadata": map[string]any{"annotations": map[string]string{"trivet.dev/password-changed": time.Now().UTC().Format(time.RFC3339Nano)}}}
+	change := map[string]string{"trivet.dev/password-changed": time.Now().UTC().Format(time.RFC3339Nano)}
 	for i := range set.Spec.Replicas {
-		if err := r.API.Call(ctx, http.MethodPatch, coreAPI, "pods", fmt.Sprintf("%s-%d", r.Name, i), change, nil); err != nil {
+		if err := r.annotate(ctx, coreAPI, "pods", r.podName(i), change); err != nil {
 			r.logf("the pods may take two minutes to see the new password: %v", err)
 			return
 		}

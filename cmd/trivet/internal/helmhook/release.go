@@ -1,16 +1,12 @@
 package helmhook
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"net/http"
-	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
-	"github.com/trivetdb/trivet/cmd/trivet/internal/backupstore"
 	"github.com/trivetdb/trivet/node/kubernetes"
 )
 
@@ -27,12 +23,13 @@ type Release struct {
 	Storage     string // size of each volume, such as 8Gi; "" for no volumes
 	BackupClaim string // JSON of a PersistentVolumeClaim to create; "" for none
 	Secret      SecretSpec
+	Rollout     RolloutSpec
 }
 
 func (r *Release) logf(format string, args ...any) { fmt.Fprintf(r.Out, format+"\n", args...) }
 
 // Prepare creates missing secrets, changes the password and expands the volumes. It checks a
-// scale-down first, so that a refusal changes nothing.
+// scale-down and a rollout first, so that a refusal changes nothing.
 func (r *Release) Prepare(ctx context.Context) error {
 	set, err := r.statefulSetWithRetry(ctx)
 	if err != nil {
@@ -49,6 +46,11 @@ func (r *Release) Prepare(ctx context.Context) error {
 		}
 		r.logf("from %d to %d nodes: a majority stays", set.Spec.Replicas, r.Replicas)
 	}
+	if set != nil {
+		if err := r.checkRollout(ctx, set); err != nil {
+			return err
+		}
+	}
 	if r.Secret.Name != "" {
 		if err := r.fillSecret(ctx, set); err != nil {
 			return fmt.Errorf("secret %s: %w", r.Secret.Name, err)
@@ -63,35 +65,4 @@ func (r *Release) Prepare(ctx context.Context) error {
 		return r.resize(ctx, set)
 	}
 	return nil
-}
-
-// restoredAnnotation, on the StatefulSet, names the backup that was restored into it.
-const restoredAnnotation = "trivet.dev/restored"
-
-// RestoreOnce restores the backup at source, unless the StatefulSet's annotation says that it was
-// restored before.
-func (r *Release) RestoreOnce(ctx context.Context, source string) error {
-	set, err := r.statefulSet(ctx)
-	if err == nil && set == nil {
-		err = fmt.Errorf("there is no StatefulSet %s", r.Name)
-	}
-	if err != nil {
-		return err
-	}
-	if set.Metadata.Annotations[restoredAnnotation] == source {
-		r.logf("%s was already restored: nothing to do", source)
-		return nil
-	}
-	in, err := backupstore.Open(ctx, source, strings.NewReader(""))
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	index, keys, err := r.Cluster.Restore(ctx, in, false)
-	if err != nil {
-		return err
-	}
-	r.logf("restored %s keys from a backup taken at index %s", cmp.Or(keys, "0"), index)
-	return r.API.Call(ctx, http.MethodPatch, appsAPI, "statefulsets", r.Name,
-		map[string]any{"metadata": map[string]any{"annotations": map[string]string{restoredAnnotation: source}}}, nil)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,9 +37,12 @@ func newRelease(t *testing.T, addresses ...string) (*Release, *kubeapi.Server, *
 	}, api, said
 }
 
+func claimOf(storage string) kubeapi.Object {
+	return kubeapi.Object{"spec": kubeapi.Object{"resources": kubeapi.Object{"requests": kubeapi.Object{"storage": storage}}}}
+}
+
 func setOf(replicas int, storage string) kubeapi.Object {
-	template := kubeapi.Object{"spec": kubeapi.Object{"resources": kubeapi.Object{"requests": kubeapi.Object{"storage": storage}}}}
-	return kubeapi.Object{"metadata": kubeapi.Object{}, "spec": kubeapi.Object{"replicas": replicas, "volumeClaimTemplates": []any{template}}}
+	return kubeapi.Object{"metadata": kubeapi.Object{}, "spec": kubeapi.Object{"replicas": replicas, "volumeClaimTemplates": []any{claimOf(storage)}}}
 }
 
 func secretData(t *testing.T, api *kubeapi.Server) map[string]string {
@@ -200,7 +204,7 @@ func TestPrepareVolumes(t *testing.T) {
 	put := func() {
 		api.Put("statefulsets/set", setOf(3, "8192Mi"))
 		for i := range 2 {
-			api.Put(fmt.Sprint("persistentvolumeclaims/data-set-", i), setOf(3, "8Gi")["spec"].(kubeapi.Object)["volumeClaimTemplates"].([]any)[0].(kubeapi.Object))
+			api.Put(fmt.Sprint("persistentvolumeclaims/data-set-", i), claimOf("8Gi"))
 		}
 	}
 	put()
@@ -236,35 +240,25 @@ func TestPrepareVolumes(t *testing.T) {
 	}
 }
 
-// TestRestoreOnce restores a backup into a new cluster, and nothing the second time.
-func TestRestoreOnce(t *testing.T) {
-	c := cluster.New(t)
-	n := c.Add("--bootstrap-expect", "1", "--name", "set-0")
-	n.Start()
-	addr := c.Settled().Redis
-	client := redis.NewClient(&redis.Options{Addr: addr})
-	defer client.Close()
-	if err := client.Set(t.Context(), "k", "v", 0).Err(); err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(t.TempDir(), "a.backup")
-	if _, stderr, status := cluster.Run(t, "backup", "--addr", addr, "--output", file); status != 0 {
-		t.Fatal(stderr)
-	}
-	r, api, said := newRelease(t, addr)
-	api.Put("statefulsets/set", setOf(1, "8Gi"))
-	if err := r.RestoreOnce(t.Context(), file); err == nil {
-		t.Error("a cluster with keys was filled")
-	}
-	if err := client.FlushAll(t.Context()).Err(); err != nil {
-		t.Fatal(err)
-	}
-	for range 2 {
-		if err := r.RestoreOnce(t.Context(), file); err != nil {
-			t.Fatal(err)
+// TestPrepareRetries has the API server throttle or fail the first attempt at every request.
+func TestPrepareRetries(t *testing.T) {
+	for _, status := range []int{http.StatusTooManyRequests, http.StatusGatewayTimeout} {
+		r, api, _ := newRelease(t)
+		api.Put("statefulsets/set", setOf(3, "8Gi"))
+		api.Put("persistentvolumeclaims/data-set-0", claimOf("8Gi"))
+		r.Storage, r.BackupClaim = "16Gi", `{"metadata":{"name":"set-backup"}}`
+		r.Secret.Name = "" // a conflict there costs a second
+		tried := map[string]bool{}
+		api.Disturb = func(method, at string) int {
+			if tried[method+" "+at] {
+				return 0
+			}
+			tried[method+" "+at] = true
+			return status
 		}
-	}
-	if got := client.Get(t.Context(), "k").Val(); got != "v" || !strings.Contains(said.String(), "was already restored") {
-		t.Errorf("k is %q; %s", got, said)
+		err := r.Prepare(t.Context())
+		if err != nil || !tried["DELETE statefulsets/set"] || api.Get("statefulsets/set") != nil || api.Get("persistentvolumeclaims/set-backup") == nil {
+			t.Errorf("status %d: %v after %v", status, err, tried)
+		}
 	}
 }

@@ -136,11 +136,17 @@ func Trim(ctx context.Context, c *admin.Client, name string, replicas int, out i
 // surplusMembers returns the members called name-N with N >= replicas, sorted by name.
 func surplusMembers(members []server.Member, name string, replicas int) (found []server.Member) {
 	for _, m := range members {
-		ordinal, ok := strings.CutPrefix(m.Name, name+"-")
-		if n, err := strconv.Atoi(ordinal); ok && err == nil && n >= replicas {
+		if isSurplus(m.Name, name, replicas) {
 			found = append(found, m)
 		}
 	}
 	slices.SortFunc(found, func(a, b server.Member) int { return strings.Compare(a.Name, b.Name) })
 	return found
+}
+
+// isSurplus reports whether pod is called set-N with N >= replicas.
+func isSurplus(pod, set string, replicas int) bool {
+	ordinal, ok := strings.CutPrefix(pod, set+"-")
+	n, err := strconv.Atoi(ordinal)
+	return ok && err == nil && n >= replicas
 }

@@ -41,7 +41,7 @@ type secret struct {
 // readSecret returns the release's Secret, or nil if it does not exist.
 func (r *Release) readSecret(ctx context.Context) (*secret, error) {
 	s := &secret{}
-	err := r.API.Call(ctx, http.MethodGet, coreAPI, "secrets", r.Secret.Name, nil, s)
+	err := r.call(ctx, http.MethodGet, coreAPI, "secrets", r.Secret.Name, nil, s)
 	if isStatus(err, http.StatusNotFound) {
 		return nil, nil
 	}
@@ -73,7 +73,7 @@ func (r *Release) fillSecret(ctx context.Context, set *statefulSet) error {
 }
 
 func (r *Release) createSecret(ctx context.Context) error {
-	err := r.API.Call(ctx, http.MethodPost, coreAPI, "secrets", "", map[string]any{
+	err := r.call(ctx, http.MethodPost, coreAPI, "secrets", "", map[string]any{
 		"apiVersion": "v1", "kind": "Secret", "type": "Opaque", "data": r.missingValues(nil),
 		"metadata": map[string]any{
 			"name":   r.Secret.Name,
@@ -131,5 +131,5 @@ func (r *Release) patchSecret(ctx context.Context, data map[string][]byte, versi
 	if version != "" {
 		change["metadata"] = map[string]string{"resourceVersion": version}
 	}
-	return r.API.Call(ctx, http.MethodPatch, coreAPI, "secrets", r.Secret.Name, change, nil)
+	return r.call(ctx, http.MethodPatch, coreAPI, "secrets", r.Secret.Name, change, nil)
 }

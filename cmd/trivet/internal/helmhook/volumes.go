@@ -49,7 +49,7 @@ func parseQuantity(s string) (float64, error) {
 // createBackupClaim creates the volume for backups, which outlives the release. If it were part
 // of the release, tools would wait for it to be bound, which often takes until the first backup.
 func (r *Release) createBackupClaim(ctx context.Context) error {
-	err := r.API.Call(ctx, http.MethodPost, coreAPI, "persistentvolumeclaims", "", json.RawMessage(r.BackupClaim), nil)
+	err := r.call(ctx, http.MethodPost, coreAPI, "persistentvolumeclaims", "", json.RawMessage(r.BackupClaim), nil)
 	if isStatus(err, http.StatusConflict) {
 		return nil
 	}
@@ -76,18 +76,30 @@ func (r *Release) resize(ctx context.Context, set *statefulSet) error {
 			return err
 		}
 	}
+	if source := set.Metadata.Annotations[restoredAnnotation]; source != "" {
+		if err := r.markClaimsRestored(ctx, set, source); err != nil {
+			return err
+		}
+	}
 	r.logf("replacing the StatefulSet %s; its pods keep running", r.Name)
-	if err := r.API.Call(ctx, http.MethodDelete, appsAPI, "statefulsets", r.Name, map[string]string{"propagationPolicy": "Orphan"}, nil); err != nil {
+	if err := r.orphanPods(ctx); err != nil {
+		return fmt.Errorf("the StatefulSet %s may be gone, but its pods keep running; run the upgrade again: %w", r.Name, err)
+	}
+	return nil
+}
+
+// orphanPods deletes the StatefulSet without its pods, and waits until it is gone.
+func (r *Release) orphanPods(ctx context.Context) error {
+	err := r.call(ctx, http.MethodDelete, appsAPI, "statefulsets", r.Name, map[string]string{"propagationPolicy": "Orphan"}, nil)
+	if err != nil && !isStatus(err, http.StatusNotFound) {
 		return err
 	}
 	for {
 		if set, err := r.statefulSet(ctx); err != nil || set == nil {
 			return err
 		}
-		select {
-		case <-time.After(200 * time.Millisecond):
-		case <-ctx.Done():
-			return fmt.Errorf("the StatefulSet %s is not gone yet: %w", r.Name, ctx.Err())
+		if err := sleep(ctx, 200*time.Millisecond); err != nil {
+			return err
 		}
 	}
 }
@@ -95,7 +107,7 @@ func (r *Release) resize(ctx context.Context, set *statefulSet) error {
 // expandClaim requests r.Storage for a claim that exists and is smaller.
 func (r *Release) expandClaim(ctx context.Context, name string, wanted float64) error {
 	var c claim
-	err := r.API.Call(ctx, http.MethodGet, coreAPI, "persistentvolumeclaims", name, nil, &c)
+	err := r.call(ctx, http.MethodGet, coreAPI, "persistentvolumeclaims", name, nil, &c)
 	if isStatus(err, http.StatusNotFound) {
 		return nil
 	}
@@ -106,7 +118,7 @@ func (r *Release) expandClaim(ctx context.Context, name string, wanted float64) 
 		return err
 	}
 	c.Spec.Resources.Requests.Storage = r.Storage
-	if err := r.API.Call(ctx, http.MethodPatch, coreAPI, "persistentvolumeclaims", name, c, nil); err != nil {
+	if err := r.call(ctx, http.MethodPatch, coreAPI, "persistentvolumeclaims", name, c, nil); err != nil {
 		return fmt.Errorf("the volume %s cannot be enlarged to %s, and nothing was changed. If its storage class cannot do that, "+
 			"give the pods new volumes one by one: docs/kubernetes.md, A larger disk. The API server says: %w", name, r.Storage, err)
 	}
