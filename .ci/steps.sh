@@ -19,6 +19,17 @@ need_python() { need 'python3 -c "import venv, ensurepip"' python3-venv; }
 need_node() { need 'command -v npm' nodejs npm; }
 need_ext4() { need 'command -v mkfs.ext4' e2fsprogs; }
 
+# need_conda installs a package from conda-forge in a directory, unless its binary is there.
+need_conda() { # DIRECTORY BINARY PACKAGE VARIABLE-TO-SET-INSTEAD
+	[ ! -x "$1/bin/$2" ] || return 0
+	local conda
+	conda=$(command -v micromamba || command -v conda) || {
+		echo "set $4, or install micromamba" >&2
+		return 1
+	}
+	"$conda" create -y -q -p "$1" --override-channels -c conda-forge "$3"
+}
+
 # The released versions are built from the history, which a shallow clone lacks.
 need_history() { [ "$(git rev-parse --is-shallow-repository)" = false ] || git fetch --unshallow --tags; }
 

@@ -41,6 +41,9 @@ func render(t *testing.T, version, values string) (map[string]string, error) {
 	if err := yaml.UnmarshalStrict([]byte(values), &v); err != nil {
 		t.Fatalf("%v in:\n%s", err, values)
 	}
+	if *helmBinary != "" {
+		return renderWithBinary(t, version, values)
+	}
 	c := load(t)
 	kube, err := chartutil.ParseKubeVersion(version)
 	if err != nil {
@@ -138,6 +141,10 @@ func values(t *testing.T, name string) string {
 // TestLint is `helm lint` with each set of values.
 func TestLint(t *testing.T) {
 	for _, name := range cases {
+		if *helmBinary != "" {
+			lintWithBinary(t, name)
+			continue
+		}
 		v := map[string]any{}
 		if err := yaml.Unmarshal([]byte(values(t, name)), &v); err != nil {
 			t.Fatal(err)
