@@ -61,6 +61,59 @@ func backupAndRestore(ctx context.Context, s *suite) (string, error) {
 	return note, err
 }
 
+// growRestored restores a backup into a second release, empties that as workers would, and grows its
+// volumes with restore.source still set. The backup must not be loaded again.
+func growRestored(ctx context.Context, s *suite) (note string, err error) {
+	s.on.set["backup.enabled"] = "true"
+	if err := s.on.apply(ctx, false); err != nil {
+		return "", err
+	}
+	file, err := s.on.backup(ctx, "e2e-to-restore")
+	if err != nil {
+		return "", err
+	}
+	if err := s.kube.copyDefaultClass(ctx, true); err != nil {
+		return "", err
+	}
+	r := s.release("trivet-synced")
+	r.set["persistence.storageClass"], r.set["persistence.whenDeleted"] = growing, "Delete"
+	r.set["restore.source"], r.set["restore.existingClaim"] = file, s.on.name+"-backup"
+	defer func() {
+		text, failed := r.template(ctx)
+		if failed == nil {
+			_, failed = r.kubectl(ctx, text, "delete", "--ignore-not-found", "--cascade=foreground", "-f", "-")
+		}
+		err = errors.Join(err, failed, s.kube.StorageV1().StorageClasses().Delete(ctx, growing, meta.DeleteOptions{}))
+	}()
+	if log, err := r.sync(ctx); err != nil || !strings.Contains(log, "keys from a backup") {
+		return "", fmt.Errorf("the first sync says %q (%w)", log, err)
+	}
+	if err := s.flush(ctx, r); err != nil {
+		return "", err
+	}
+	r.set["persistence.size"] = "2Gi"
+	if log, err := r.sync(ctx); err != nil || !strings.Contains(log, "was already restored") {
+		return "", fmt.Errorf("the sync with larger volumes says %q (%w)", log, err)
+	}
+	return "restored once", nil
+}
+
+// flush deletes all keys of a release that the clients do not write to. They rest meanwhile.
+func (s *suite) flush(ctx context.Context, r *release) error {
+	if err := s.rest(ctx); err != nil {
+		return err
+	}
+	if err := s.writer.configure(ctx, r, s.clients); err != nil {
+		return err
+	}
+	_, flushed := s.writer.call(ctx, "FLUSHALL")
+	if err := errors.Join(flushed, s.turnTo(ctx, s.on)); err != nil {
+		return err
+	}
+	_, err := s.writer.next(ctx, "after the flush")
+	return err
+}
+
 // backup runs the CronJob once, now, and returns the name of the file.
 func (r *release) backup(ctx context.Context, name string) (string, error) {
 	cron, err := r.BatchV1().CronJobs(r.namespace).Get(ctx, r.name+"-backup", meta.GetOptions{})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +20,48 @@ func (r *release) template(ctx context.Context, flags ...string) (string, error)
 		args = append(args, "--set", key+"="+value)
 	}
 	return r.helm(ctx, args...)
+}
+
+// documents returns the YAML documents of text that keep accepts.
+func documents(text string, keep func(doc string) bool) string {
+	all := regexp.MustCompile(`(?m)^---$`).Split(text, -1)
+	return strings.Join(slices.DeleteFunc(all, func(doc string) bool { return !keep(doc) }), "\n---\n")
+}
+
+// sync applies the release as Argo CD does: the PreSync hooks, the other objects, and once those are
+// healthy the PostSync hooks. It returns the log of the restore Job.
+func (r *release) sync(ctx context.Context) (string, error) {
+	text, err := r.template(ctx)
+	if err != nil {
+		return "", err
+	}
+	if _, err := r.runHooks(ctx, text, "pre-install", "prepare"); err != nil {
+		return "", err
+	}
+	objects := documents(text, func(doc string) bool { return !strings.Contains(doc, "helm.sh/hook:") })
+	if _, err := r.kubectl(ctx, objects, "apply", "-f", "-"); err != nil {
+		return "", err
+	}
+	if err := r.settled(ctx, replicas); err != nil {
+		return "", err
+	}
+	return r.runHooks(ctx, text, "post-install", "restore")
+}
+
+// runHooks creates the hooks of a phase, waits for its Job, deletes them, and returns the Job's log.
+func (r *release) runHooks(ctx context.Context, manifests, phase, job string) (string, error) {
+	hooks := documents(manifests, regexp.MustCompile(`helm.sh/hook: .*`+phase).MatchString)
+	job = "job/" + r.name + "-" + job
+	if _, err := r.kubectl(ctx, hooks, "apply", "-f", "-"); err != nil {
+		return "", err
+	}
+	_, failed := r.kubectl(ctx, "", "wait", "--for=condition=Complete", job, "--timeout=3m")
+	log, err := r.kubectl(ctx, "", "logs", job)
+	if err := errors.Join(failed, err); err != nil {
+		return "", fmt.Errorf("%w\n%s", err, log)
+	}
+	_, err = r.kubectl(ctx, hooks, "delete", "-f", "-")
+	return log, err
 }
 
 // applyFirst installs a second release by kubectl alone.
@@ -68,17 +111,12 @@ func applyTwice(ctx context.Context, s *suite) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var hooks []string
-	for _, doc := range regexp.MustCompile(`(?m)^---$`).Split(text, -1) {
-		if strings.Contains(doc, "pre-install") {
-			hooks = append(hooks, doc)
-		}
-	}
+	hooks := documents(text, func(doc string) bool { return strings.Contains(doc, "pre-install") })
 	job := "job/" + r.name + "-prepare"
 	if _, err := r.kubectl(ctx, "", "delete", job, "--ignore-not-found", "--wait"); err != nil {
 		return "", err
 	}
-	if _, err := r.kubectl(ctx, strings.Join(hooks, "\n---\n"), "apply", "-f", "-"); err != nil {
+	if _, err := r.kubectl(ctx, hooks, "apply", "-f", "-"); err != nil {
 		return "", err
 	}
 	if _, err := r.kubectl(ctx, "", "wait", "--for=condition=Failed", job, "--timeout=1m"); err != nil {

@@ -32,6 +32,7 @@ type options struct {
 	image        string   // of trivet, registry/repository:tag
 	upgradeImage string   // that helm upgrade goes to
 	toolsImage   string   // of this program
+	helm         string   // path of the helm to use; "" for the one in PATH
 	namespace    string   // is made, and deleted at the end
 	only         []string // events to run; empty for all
 	times        int      // how often all is done
@@ -60,6 +61,7 @@ func parse() options {
 	flag.StringVar(&o.image, "image", "", "image of trivet, with registry and tag; with --kit the default is one built from the repository")
 	flag.StringVar(&o.upgradeImage, "upgrade-image", "", "image of trivet that helm upgrade changes to")
 	flag.StringVar(&o.toolsImage, "tools-image", "", "image whose entry point is this program, for the writers")
+	flag.StringVar(&o.helm, "helm", "", "path of a binary called helm to use, such as Helm 4's; the default is the kit's, or the one in PATH")
 	flag.StringVar(&o.namespace, "namespace", "trivet-e2e", "namespace, made at the start and deleted at the end")
 	only := flag.String("only", "", "run these events only, besides install: names with commas between; list shows them")
 	flag.IntVar(&o.times, "times", 1, "how often to run all, with --kit from up to down each time")
@@ -130,6 +132,11 @@ func once(ctx context.Context, o options) (err error) {
 				_, fault := o.kit.run(context.WithoutCancel(ctx), "down")
 				err = errors.Join(err, fault)
 			}()
+		}
+	}
+	if o.helm != "" {
+		if err := os.Setenv("PATH", filepath.Dir(o.helm)+":"+os.Getenv("PATH")); err != nil {
+			return err
 		}
 	}
 	if err := needHelm(); err != nil {

@@ -92,34 +92,38 @@ func (k *kube) kubectl(ctx context.Context, input string, args ...string) (strin
 
 const growing = "trivet-e2e-growing" // a storage class that first does not allow volumes to grow
 
-// installGrowing installs a second release whose class is a copy of the default one.
-func installGrowing(ctx context.Context, s *suite) error {
-	classes, err := s.kube.StorageV1().StorageClasses().List(ctx, meta.ListOptions{})
+// copyDefaultClass creates the storage class called growing.
+func (k *kube) copyDefaultClass(ctx context.Context, expandable bool) error {
+	classes, err := k.StorageV1().StorageClasses().List(ctx, meta.ListOptions{})
 	if err != nil {
 		return err
 	}
 	for _, c := range classes.Items {
-		if c.Annotations["storageclass.kubernetes.io/is-default-class"] != "true" {
-			continue
-		}
-		_, err := s.kube.StorageV1().StorageClasses().Create(ctx, &storage.StorageClass{
-			ObjectMeta: meta.ObjectMeta{Name: growing}, Provisioner: c.Provisioner, Parameters: c.Parameters,
-			VolumeBindingMode: c.VolumeBindingMode, AllowVolumeExpansion: new(bool),
-		}, meta.CreateOptions{})
-		if err != nil {
+		if c.Annotations["storageclass.kubernetes.io/is-default-class"] == "true" {
+			_, err := k.StorageV1().StorageClasses().Create(ctx, &storage.StorageClass{
+				ObjectMeta: meta.ObjectMeta{Name: growing}, Provisioner: c.Provisioner, Parameters: c.Parameters,
+				VolumeBindingMode: c.VolumeBindingMode, AllowVolumeExpansion: &expandable,
+			}, meta.CreateOptions{})
 			return err
 		}
-		r := s.release("trivet-growing")
-		r.set["persistence.storageClass"], r.set["persistence.whenDeleted"] = growing, "Delete"
-		if err := r.apply(ctx, true); err != nil {
-			return err
-		}
-		if err := r.settled(ctx, replicas); err != nil {
-			return err
-		}
-		return s.visit(ctx, r)
 	}
 	return errors.New("the cluster has no default storage class")
+}
+
+// installGrowing installs a second release whose class is a copy of the default one.
+func installGrowing(ctx context.Context, s *suite) error {
+	if err := s.kube.copyDefaultClass(ctx, false); err != nil {
+		return err
+	}
+	r := s.release("trivet-growing")
+	r.set["persistence.storageClass"], r.set["persistence.whenDeleted"] = growing, "Delete"
+	if err := r.apply(ctx, true); err != nil {
+		return err
+	}
+	if err := r.settled(ctx, replicas); err != nil {
+		return err
+	}
+	return s.visit(ctx, r)
 }
 
 func growVolumes(ctx context.Context, s *suite) (string, error) {

@@ -52,7 +52,8 @@ func (s *suite) rolledTo(ctx context.Context, image string) (string, error) {
 	return "", err
 }
 
-// scale grows to five and shrinks to three.
+// scale grows to five and shrinks to three. The second step also changes the pods, so the controller
+// deletes three of the five at once.
 func scale(ctx context.Context, s *suite) (string, error) {
 	s.on.set["replicas"] = "5"
 	defer delete(s.on.set, "replicas")
@@ -67,6 +68,7 @@ func scale(ctx context.Context, s *suite) (string, error) {
 	s.say("scale: five nodes after %.1f s", grown.Seconds())
 	began = time.Now()
 	s.on.set["replicas"] = "3"
+	s.on.changePods()
 	if err := s.on.apply(ctx, true); err != nil {
 		return "", err
 	}
