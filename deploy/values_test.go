@@ -40,6 +40,7 @@ func TestRejects(t *testing.T) {
 		{"server: {maxLevel: -1}", "'/server/maxLevel'"},
 		{"server: {maxLevel: newest}", "'/server/maxLevel'"},
 		{"scaleDown: {check: maybe}", "'/scaleDown/check'"},
+		{"rollout: {maxWaitSeconds: 1h}", "'/rollout/maxWaitSeconds'"},
 		{"server: {logLevel: trace}", "'/server/logLevel'"},
 		{"server: {queueMetrics: ['a,b']}", "'/server/queueMetrics/0'"},
 		{"tls: {authClients: maybe}", "'/tls/authClients'"},
@@ -215,7 +216,7 @@ func TestRecover(t *testing.T) {
 // TestOlderKubernetes leaves out what 1.28 does not have.
 func TestOlderKubernetes(t *testing.T) {
 	for version, want := range map[string]bool{"v1.28.3": false, "v1.29.0": false, "v1.30.0": true, "v1.30.2-gke.1": true, current: true} {
-		files, err := render(t, version, "")
+		files, err := render(t, version, "rollout: {maxWaitSeconds: 0}")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -278,6 +279,15 @@ func compareKeys(t *testing.T, path string, schema, values map[string]any) {
 	for key := range properties {
 		if _, ok := values[key]; !ok {
 			t.Errorf("values.yaml lacks %s/%s", path, key)
+		}
+	}
+}
+
+// TestQueueDiscoveryMetrics sets the variable only to turn the metrics off.
+func TestQueueDiscoveryMetrics(t *testing.T) {
+	for values, want := range map[string]string{"": "", "server: {queueDiscoveryMetrics: false}": "no"} {
+		if got := env(t, objects(t, mustRender(t, values))["StatefulSet/trivet"])["TRIVET_QUEUE_DISCOVERY_METRICS"]; got != want {
+			t.Errorf("%q: %q, want %q", values, got, want)
 		}
 	}
 }

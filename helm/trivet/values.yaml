@@ -59,6 +59,8 @@ server:
   maxLevel: ""
   # -- Keys to report in trivet_queue_length: `[celery, "rq:queue:default", "2/mail"]`, where `2/` selects a database
   queueMetrics: []
+  # -- Report every queue that trivet discovers in /metrics, which needs no login. If false, only the keys in queueMetrics are named
+  queueDiscoveryMetrics: true
   # -- debug, info, warn or error
   logLevel: info
   # -- json or text
@@ -302,12 +304,18 @@ securityContext:
   capabilities:
     drop: [ALL]
 
-# -- Seconds that a terminating pod keeps serving while the Services drop it. Needs Kubernetes 1.30
+# -- Seconds that a terminating pod keeps serving while the Services drop it. Needs Kubernetes 1.30 if rollout.maxWaitSeconds has no effect
 preStopSleepSeconds: 5
 # -- Seconds allowed for shutdown: the preStop sleep, leadership transfer, and up to 10 s for pending requests
 terminationGracePeriodSeconds: 60
 # -- Seconds that a pod must be ready before the next one is updated
 minReadySeconds: 5
+
+rollout:
+  # -- Replace pods only when you delete them, to repair a pod that is down. See docs/kubernetes.md, Update while a pod is down
+  paused: false
+  # -- Seconds that a pod deleted by a rollout keeps running while another member is missing; 0 for none. Added to terminationGracePeriodSeconds. Needs leaderService.enabled
+  maxWaitSeconds: 3600
 
 scaleDown:
   # -- Run a Job that removes members after a scale-down. Otherwise the leader removes them after five minutes

@@ -32,6 +32,9 @@
 {{- with .Values.server.queueMetrics }}
 - {name: TRIVET_QUEUE_METRICS, value: {{ join "," . | quote }}}
 {{- end }}
+{{- if not .Values.server.queueDiscoveryMetrics }}
+- {name: TRIVET_QUEUE_DISCOVERY_METRICS, value: "no"}
+{{- end }}
 - {name: TRIVET_LOG_LEVEL, value: {{ .Values.server.logLevel }}}
 - {name: TRIVET_LOG_FORMAT, value: {{ .Values.server.logFormat }}}
 {{- if .Values.leaderService.enabled }}

@@ -28,9 +28,7 @@ rules:
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $full }}], verbs: [get, patch]}
   {{- end }}
-  {{- if $password }}
-  - {apiGroups: [""], resources: [pods], resourceNames: {{ toJson $pods }}, verbs: [patch]}
-  {{- end }}
+  - {apiGroups: [""], resources: [pods], resourceNames: {{ toJson $pods }}, verbs: [get{{ if $password }}, patch{{ end }}]}
   {{- if include "trivet.backupClaim" . }}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [create]}
   {{- end }}
@@ -62,9 +60,9 @@ data:
   password: {{ .Values.auth.password | b64enc }}
 {{- end }}
 ---
-# Refuses to stop a majority of the members at once, makes the secrets that are not
-# there yet, changes the password, enlarges the volumes. A rollback runs the Job of
-# the revision that it goes back to.
+# Refuses a scale-down or rollout that would lose the quorum, creates missing secrets,
+# changes the password and expands the volumes. A rollback runs the Job of the
+# revision that it goes back to.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -100,6 +98,10 @@ spec:
     {{- $env := list }}
     {{- if and $password .Values.auth.password }}
     {{- $env = list (dict "name" "TRIVET_NEW_PASSWORD" "valueFrom" (dict "secretKeyRef" (dict "name" (print $full "-prepare") "key" "password"))) }}
+    {{- end }}
+    {{- if not (include "trivet.paused" .) }}
+    {{- /* An older image ignores a variable that it does not know, but fails at a flag. */}}
+    {{- $env = append $env (dict "name" "TRIVET_POD_TEMPLATE" "value" (include "trivet.podChecksum" .)) }}
     {{- end }}
     {{- $addr := list }}
     {{- range include "trivet.podNames" . | fromYamlArray }}

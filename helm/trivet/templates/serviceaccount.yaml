@@ -7,9 +7,9 @@ automountServiceAccountToken: false
 {{- end }}
 {{- if .Values.leaderService.enabled }}
 ---
-# The leader labels the pods of this release. It may do no more than change these
-# pods; RBAC cannot say that it is for their labels. Pods that kubectl may add are
-# named, too.
+# The leader labels the pods of this release; RBAC cannot limit a patch to labels.
+# The preStop hook reads the pods and the StatefulSet. The list includes pods that
+# kubectl scale may add.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -21,7 +21,8 @@ rules:
       {{- range $i := until 9 }}
       - {{ include "trivet.fullname" $ }}-{{ $i }}
       {{- end }}
-    verbs: [patch]
+    verbs: [get, patch]
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ include "trivet.fullname" . }}], verbs: [get]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
