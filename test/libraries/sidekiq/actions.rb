@@ -1,0 +1,38 @@
+# frozen_string_literal: true
+
+# The client and the worker of Sidekiq for TestActions. See ../actions_test.go.
+
+require 'sidekiq'
+require 'sidekiq/api'
+
+$stdout.sync = true
+Redis.sadd_returns_boolean = false if Redis.respond_to?(:sadd_returns_boolean=)
+Redis.silence_deprecations = true
+Sidekiq.redis = { url: "redis://#{ENV.fetch('NODES')}" }
+
+# Charge fails while the key "broken" exists.
+class Charge
+  include Sidekiq::Worker
+  sidekiq_options queue: 'pay', retry: 0, backtrace: true
+  sidekiq_retry_in { 3600 }
+
+  def perform(_cents)
+    raise ArgumentError, "card #{jid} declined" if Sidekiq.redis { |redis| redis.exists?('broken') }
+
+    Sidekiq.redis { |redis| redis.sadd('ran', jid) }
+  end
+end
+
+def answer(command, id = nil)
+  sets = [Sidekiq::Queue.new('pay'), Sidekiq::ScheduledSet.new, Sidekiq::RetrySet.new, Sidekiq::DeadSet.new]
+  case command
+  when 'add' then Charge.perform_async(5)
+  when 'delay' then Charge.perform_in(3600, 5)
+  when 'flaky' then Charge.set(retry: 1).perform_async(5)
+  when 'exists' then sets.any? { |set| set.find_job(id) }
+  when 'counts' then { waiting: sets[0].size, delayed: sets[1].size + sets[2].size, failed: sets[3].size }.to_json
+  else raise "unknown command #{command}"
+  end
+end
+
+$stdin.each_line { |line| puts "done #{answer(*line.split)}" } unless Sidekiq.server?
