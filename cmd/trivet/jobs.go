@@ -95,6 +95,9 @@ shows.`,
 				if err != nil {
 					return err
 				}
+				if len(found) == 0 && query.Group != "" {
+					return noSuchGroup(q, query.State, query.Group)
+				}
 				found = found[min(more, len(found)):]
 				return format.Print(cmd.OutOrStdout(), found, jobsTable(found, format.Wide))
 			})
@@ -108,6 +111,10 @@ shows.`,
 	cmd.Flags().IntVar(&n, "count", 10, "number of jobs to show")
 	cmd.Flags().Int64Var(&skip, "skip", 0, "number of jobs to leave out at the start (default 0)")
 	return cmd
+}
+
+func noSuchGroup(q *queues.Queue, state queues.State, group string) error {
+	return fmt.Errorf(`no %s job of %s matches the group %s; "trivet failures" lists the groups`, state, q.Name, group)
 }
 
 // errorWidth is how many characters of an error a table shows without --wide.

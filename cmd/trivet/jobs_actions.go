@@ -163,6 +163,9 @@ func (f *actionFlags) act(cmd *cobra.Command, s *jobs.Session, q *queues.Queue, 
 	if len(plan.Missing) > 0 {
 		return fmt.Errorf("nothing was changed: %s has no %s job %s", q.Name, r.State, strings.Join(plan.Missing, ", "))
 	}
+	if plan.Count == 0 && r.Group != "" {
+		return noSuchGroup(q, r.State, r.Group)
+	}
 	// A move between known queues loses nothing, and scripts rely on it not asking.
 	asks := (plan.Count > 0 || !r.All) && (r.Action != queues.Move || plan.Creates)
 	question := strings.TrimSpace(plan.Warning + " " + plan.Question)

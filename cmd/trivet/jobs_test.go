@@ -56,6 +56,7 @@ func TestJobCommands(t *testing.T) {
 		{"job bull:mail 9", failed, "has no job 9"},
 		{"failures bull:mail", ok, "3 timeout after # ms"},
 		{"workers bull:mail", ok, "NAME HOST"},
+		{"retry bull:mail --group timeout --yes", failed, `"trivet failures" lists the groups`},
 		{"retry bull:mail", misused, "--all"},
 		{"retry bull:mail 1 --all", misused, "cannot be combined"},
 		{"retry bull:mail 1 9 --yes", failed, "nothing was changed: bull:mail has no failed job 9"},

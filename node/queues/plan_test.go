@@ -2,6 +2,7 @@ package queues_test
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"slices"
@@ -259,4 +260,29 @@ func testFull(s server) {
 	s.run("CONFIG SET maxmemory 1")
 	defer s.run("CONFIG SET maxmemory 0")
 	s.act("bull:mail", all(queues.Delete, queues.Failed), 20)
+}
+
+// BullMQ itself does not delete these jobs, and a job that is left alone does not end the plan.
+func testBullMQGuards(s server) {
+	s.failBull(1, 3)
+	s.run("SET bull:mail:0000001:lock token", "ZADD bull:mail:repeat 1766000000000 daily",
+		"ZADD bull:mail:failed 1 repeat:daily:1766000000000 2 meta", "HSET bull:mail:repeat:daily:1766000000000 name send rjk daily")
+	s.equal(s.execute(s.plan("bull:mail", all(queues.Delete, queues.Failed))), queues.Progress{Done: 2, Finished: true, Refused: map[string]int64{
+		"a worker has locked it": 1, "it is the next run of a job scheduler": 1, "its key does not hold a job": 1,
+	}})
+}
+
+// Large jobs are read and moved a few at a time, because the console limits the size of a reply.
+func testLargeJobs(s server) {
+	s.do("EVAL", `for i = 1, 40 do redis.call('RPUSH', 'large', i .. string.rep('x', 200000)) end`, 0)
+	do := s.conn.Do
+	s.conn.Do = func(ctx context.Context, args ...any) (any, error) {
+		v, err := do(ctx, args...)
+		if size := len(fmt.Sprint(args, v)); size > 2<<20 {
+			s.Errorf("%v and its reply have %d bytes", args[0], size)
+		}
+		return v, err
+	}
+	s.mustMove("large", "other", 0, 40)
+	s.equal(len(s.waiting("other")), 40)
 }

@@ -42,7 +42,8 @@ func TestOnNode(t *testing.T) {
 		{"PagingWhileChanging", testPagingWhileChanging}, {"Search", testSearch}, {"RQError", testRQError},
 		{"Move", testMove}, {"Stream", testStream}, {"Leases", testLeases}, {"OnlyCounted", testOnlyCounted},
 		{"LargeList", testLargeList}, {"Requests", testRequests}, {"ReadOnly", testReadOnly}, {"BullMQ5", testBullMQ5},
-		{"Sidekiq", testSidekiq}, {"Atomic", testAtomic}, {"LostReply", testLostReply}, {"Full", testFull}, {"Restart", testRestart},
+		{"Sidekiq", testSidekiq}, {"Atomic", testAtomic}, {"LostReply", testLostReply}, {"Full", testFull},
+		{"BullMQGuards", testBullMQGuards}, {"LargeJobs", testLargeJobs}, {"Restart", testRestart},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := connect(t, nodes, "")
