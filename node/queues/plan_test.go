@@ -199,7 +199,7 @@ func testSidekiq(s server) {
 // A job stays as it is if any of its writes is not allowed or cannot succeed, and the node logs that.
 func testAtomic(s server) {
 	s.failBull(1, 3)
-	s.run("ACL SETUSER clerk on >secret ~bull:* +@all -xadd")
+	s.run("ACL SETUSER clerk on >secret ~bull:* +eval +@read +@write +@connection -xadd")
 	clerk := connect(s.T, s.nodes, "clerk")
 	plan := clerk.plan("bull:mail", all(queues.Retry, queues.Failed))
 	_, err := plan.Step(s.Context(), clerk.conn)
@@ -207,7 +207,11 @@ func testAtomic(s server) {
 	s.equal(s.run("ZCARD bull:mail:failed"), 3)
 	s.equal(s.run("HEXISTS bull:mail:0000001 failedReason"), 1)
 
-	s.run("ACL SETUSER clerk +xadd", "HSET bull:mail:0000002 priority 1", "SET bull:mail:prioritized oops")
+	s.run("ACL SETUSER clerk +xadd -zscore")
+	_, err = plan.Step(s.Context(), clerk.conn)
+	s.fails(err, nil, "NOPERM The user executing the script")
+
+	s.run("ACL SETUSER clerk +zscore", "HSET bull:mail:0000002 priority 1", "SET bull:mail:prioritized oops")
 	progress, err := plan.Step(s.Context(), clerk.conn)
 	s.fails(err, nil, "WRONGTYPE bull:mail:prioritized is a string")
 	s.equal(progress.Done, 1)
@@ -233,6 +237,7 @@ func testAtomic(s server) {
 	}
 	const start = "db=0 action=retry library=bullmq queue=bull:mail state=failed "
 	s.same(lines, []string{
+		start + `ids="0000001 0000002 0000003" jobs=0 outcome=NOPERM`,
 		start + `ids="0000001 0000002 0000003" jobs=0 outcome=NOPERM`,
 		start + `ids="0000001 0000002 0000003" jobs=1 outcome=WRONGTYPE`,
 		start + `ids="0000002 0000003" jobs=2 outcome=ok`,
