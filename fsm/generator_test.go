@@ -165,7 +165,7 @@ var tails = map[string][][]string{
 	"SWAPDB":               {{"0", "1"}, {"0", "2"}, {"2", "1"}},
 	"QUEUE|ADD":            {{"a"}, {"b", "DELAY", "9"}, {"c", "ID", "7", "WINDOW", "30"}, {"d", "ID", "8", "DELAY", "50"}},
 	"QUEUE|TAKE":           {{"LEASE", "9"}, {"LEASE", "40", "COUNT", "3", "MAXTRIES", "2"}, {"LEASE", "900", "BLOCK", "1"}},
-	"QUEUE|PEEK":           {{"TAKEN"}, {"DELAYED", "COUNT", "3"}},
+	"QUEUE|PEEK":           {{"TAKEN"}, {"DELAYED", "COUNT", "3"}, {"TAKEN", "OFFSET", "1"}},
 	"GEORADIUS_RO":         {{"15", "37", "500", "km"}, {"15", "37", "5000", "km", "WITHDIST"}},
 	"GEORADIUSBYMEMBER_RO": {{"a", "500", "km"}, {"b", "5000", "km", "WITHCOORD", "DESC"}},
 	"SETTINGS|SET":         {{"maxmemory", "30000"}, {"maxmemory", Unset}, {"maxmemory", Unset}, {"maxmemory", Unset}, {MemoryFlag, "90000"}, {MemoryFlag, "0"}, {MemoryFlag, "0"}, {"notify-keyspace-events", "AKEmn"}, {"notify-keyspace-events", ""}},

@@ -68,3 +68,13 @@ func TestAnswersBelowTheirLevel(t *testing.T) {
 		}
 	}
 }
+
+func TestPeekOffsetInScripts(t *testing.T) {
+	for level, refused := range map[uint64]bool{LevelAnswers: true, LevelBacklog: false} {
+		m := newMachine(t)
+		m.st = NewStateAt(level)
+		if v := m.do(0, "EVAL", "return redis.call('QUEUE', 'PEEK', 'q', 'TAKEN', 'OFFSET', 1)", "0"); v.IsError() != refused {
+			t.Errorf("level %d: got %v", level, v)
+		}
+	}
+}

@@ -236,7 +236,15 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 	} else if !resp.Is(args[3], "TAKEN") {
 		return errSyntax
 	}
-	count := int64(10)
+	count, offset := int64(10), int64(0)
+	if last := len(args) - 1; last > 4 && resp.Is(args[last-1], "OFFSET") && tx.at(LevelBacklog) {
+		var ok bool
+		if offset, ok = num.Parse(args[last]); !ok || offset < 0 {
+			return errNotInteger
+		}
+		args = args[:last-1]
+		tx.charge(cost.Rank)
+	}
 	if len(args) > 4 {
 		n, ok := num.Parse(args[len(args)-1])
 		switch {
@@ -251,11 +259,12 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 	if h == nil {
 		return resp.List()
 	}
-	n := int(min(count, int64(h.Due.Size())))
+	first := int(min(offset, int64(h.Due.Size())))
+	n := int(min(count, int64(h.Due.Size()-first)))
 	room := tx.room(5 * n)
 	tx.charge(cost.Times(n, cost.Lookup))
 	jobs := make([]resp.Value, 0, n)
-	h.Due.Each(0, n, false, func(it value.Item) {
+	h.Due.Each(first, first+n, false, func(it value.Item) {
 		element, _ := h.Get(it.Member)
 		jobs = append(jobs, resp.List(room.str(it.Member), room.str(element),
 			resp.Int(jobOf(it.Member).tries), resp.Int(int64(it.Score))))

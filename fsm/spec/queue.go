@@ -36,7 +36,7 @@ var queueRows = []Row{
 		Summary:    "Set a lease to expire the given time from now."},
 	{Name: "QUEUE|PEEK", Arity: -4, Flags: Read | Alias | Recent, Keys: Keys{2, 2, 1}, Uses: []KeyUse{reads}, Group: Queue, Since: "7.2.0",
 		Categories: []string{"@list"},
-		Usage:      "key TAKEN|DELAYED [COUNT count]",
+		Usage:      "key TAKEN|DELAYED [COUNT count] [OFFSET offset]",
 		Summary:    "List a queue's leased or delayed jobs, in the order they are due to return."},
 	{Name: "QUEUE|SCAN", Arity: -3, Flags: Read | Alias | Recent, Group: Queue, Since: "7.2.0",
 		Tips:    Nondeterministic | SpecialRequest | SpecialResponse,

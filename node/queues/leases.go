@@ -1,5 +1,7 @@
 package queues
 
+import "strings"
+
 // Leases stands for a library in queues whose workers use QUEUE TAKE, see docs/leases.md.
 const Leases = "leases"
 
@@ -33,19 +35,33 @@ func leased(key, state string) place {
 			n, _ := pairs(v)[state].(int64)
 			return n, err
 		},
-		func(c *client, n int) (all []element, err error) {
-			v, err := c.call("QUEUE", "PEEK", key, state, "COUNT", n)
-			jobs, _ := v.([]any)
-			for _, job := range jobs {
-				if j, _ := job.([]any); len(j) == 4 { // lease, element, tries, until when
-					attempts, _ := j[2].(int64)
-					until, _ := decimal(j[3])
-					all = append(all, element{id: text(j[0]), text: text(j[1]), at: seconds(until), attempts: attempts, holder: fromLeases})
-				}
-			}
-			return all, err
-		},
+		func(c *client, n int) ([]element, error) { return c.peekLeases(key, state, "COUNT", n) },
 	)
+	fromStart := p[0].read
 	p[0].key = key
+	p[0].read = func(c *client, from position, n int, reversed bool) ([]element, error) {
+		all, err := c.peekLeases(key, state, "COUNT", n, "OFFSET", from.index)
+		if err != nil && strings.HasPrefix(err.Error(), "ERR syntax error") { // an older node has no OFFSET
+			return fromStart(c, from, n, reversed)
+		}
+		for i := range all {
+			all[i].after = position{index: from.index + int64(i) + 1}
+		}
+		return all, err
+	}
 	return p
+}
+
+// peekLeases runs QUEUE PEEK.
+func (c *client) peekLeases(args ...any) (all []element, _ error) {
+	v, err := c.call(append([]any{"QUEUE", "PEEK"}, args...)...)
+	jobs, _ := v.([]any)
+	for _, job := range jobs {
+		if j, _ := job.([]any); len(j) == 4 { // lease, element, tries, until when
+			attempts, _ := j[2].(int64)
+			until, _ := decimal(j[3])
+			all = append(all, element{id: text(j[0]), text: text(j[1]), at: seconds(until), attempts: attempts, holder: fromLeases})
+		}
+	}
+	return all, err
 }

@@ -80,6 +80,23 @@ func testLeases(s server) {
 	q := s.queue("mail")
 	s.equal([]int64{*q.Waiting, *q.Running, *q.Delayed, *q.Failed}, "[0 6 0 0]")
 
+	// No reply has to hold all delayed jobs.
+	s.do("EVAL", `for i = 1, 1200 do redis.call('QUEUE', 'ADD', 'later', i, 'DELAY', 1000000 + i) end`, 0)
+	largest, do := 0, s.conn.Do
+	s.conn.Do = func(ctx context.Context, args ...any) (any, error) {
+		v, err := do(ctx, args...)
+		if jobs, _ := v.([]any); args[0] == "QUEUE" && args[1] == "PEEK" {
+			largest = max(largest, len(jobs))
+		}
+		return v, err
+	}
+	last := s.page(s.queue("later"), queues.Query{State: queues.Delayed, Offset: 1199, Count: 2}).Jobs
+	if len(last) != 1 || last[0].Raw != "1200" || largest > 2 {
+		s.Errorf("the last page is %+v, and took a reply of %d jobs", last, largest)
+	}
+	s.act("later", all(queues.RunNow, queues.Delayed), 1200)
+	s.equal(s.run("LLEN later"), 1200)
+
 	// Dead jobs can be retried after the node has forgotten their queue.
 	s.run("LPUSH idle:dead job")
 	s.act("idle", all(queues.Retry, queues.Failed), 1)
