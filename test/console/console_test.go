@@ -1,7 +1,8 @@
 //go:build browser
 
-// Package console drives the console in a real browser, against three real nodes: each view
-// and each action, at two sizes and in both colours, while one of the nodes is killed.
+// Package console drives the console in a real browser: each view and each action, at two sizes
+// and in both colours. The cluster's views run against three real nodes, of which one is killed,
+// and the pages of jobs against a node of their own.
 //
 // It needs Debian's chromium, nodejs and npm, and the index that npm reads; what is missing is
 // a failure. Run
@@ -19,6 +20,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -27,58 +29,74 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
-var pictures = flag.Bool("pictures", false, "renew the pictures of docs/console, after 100 s of load")
+var pictures = flag.Bool("pictures", false, "renew the pictures of docs/console, after two minutes of load")
 
 const password = "secret"
 
 func TestConsole(t *testing.T) {
 	browser := find(t, "chromium")
 	find(t, "node")
-	modules := install(t)
-
-	c := cluster.Start(t, 3, "--on-follower", "forward")
-	c.Leveled()
-	client := c.Nodes[0].Client()
-	defer client.Close()
-	if err := client.Do(t.Context(), "ACL", "SETUSER", "default", ">"+password).Err(); err != nil {
-		t.Fatal(err)
-	}
-	control := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		for _, n := range c.Nodes {
-			if "/kill/"+n.Name == r.URL.Path {
-				n.Kill()
-			}
-		}
-	}))
-	defer control.Close()
-	work(t, c)
-
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-	defer cancel()
-	env := append(os.Environ(), "BROWSER="+browser, "MODULES="+modules, "PASSWORD="+password, "CONTROL="+control.URL,
-		"HTTP="+c.Nodes[0].HTTP, "REDIS="+c.Nodes[1].Redis)
-	run := func(script string) {
-		t.Run(script, func(t *testing.T) {
-			cmd := exec.CommandContext(ctx, "node", script+".mjs")
-			cmd.Env = env
-			out, err := cmd.CombinedOutput()
-			t.Logf("%s", out)
-			if err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	run("seed") // early, so that the queues have a history by the time that they are looked at
+	env := append(os.Environ(), "BROWSER="+browser, "MODULES="+install(t), "PASSWORD="+password)
 	if *pictures {
-		time.Sleep(100 * time.Second) // for the plots
 		dir, err := filepath.Abs("../../docs/console")
 		if err != nil {
 			t.Fatal(err)
 		}
 		env = append(env, "PICTURES="+dir)
 	}
-	run("console")
-	run("jobs")
+
+	t.Run("cluster", func(t *testing.T) {
+		t.Parallel()
+		c := start(t, 3)
+		control := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			for _, n := range c.Nodes {
+				if "/kill/"+n.Name == r.URL.Path {
+					n.Kill()
+				}
+			}
+		}))
+		defer control.Close()
+		work(t, c)
+		drive(t, c, "console.mjs", slices.Concat(env, []string{"CONTROL=" + control.URL, "REDIS=" + c.Nodes[1].Redis}))
+	})
+	t.Run("jobs", func(t *testing.T) {
+		t.Parallel()
+		drive(t, start(t, 1), "jobs.mjs", env)
+	})
+}
+
+// start starts a cluster with a password.
+func start(t *testing.T, nodes int) *cluster.Cluster {
+	t.Helper()
+	c := cluster.Start(t, nodes, "--on-follower", "forward")
+	c.Leveled()
+	client := c.Nodes[0].Client()
+	defer client.Close()
+	if err := client.Do(t.Context(), "ACL", "SETUSER", "default", ">"+password).Err(); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// drive fills a cluster with queues, and runs a script against its first node's console.
+func drive(t *testing.T, c *cluster.Cluster, script string, env []string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	defer cancel()
+	run := func(script string) {
+		cmd := exec.CommandContext(ctx, "node", script)
+		cmd.Env = slices.Concat(env, []string{"HTTP=" + c.Nodes[0].HTTP})
+		out, err := cmd.CombinedOutput()
+		t.Logf("%s", out)
+		if err != nil {
+			t.Fatalf("%s: %v", script, err)
+		}
+	}
+	run("seed.mjs")
+	if *pictures {
+		time.Sleep(130 * time.Second) // for the plots
+	}
+	run(script)
 }
 
 // find returns the path of a program.

@@ -6,7 +6,7 @@ import { act, env, faults, inspect, launch, login, open, picture, run, said, sho
 
 let browser, page
 
-const markup = '<img src=x onerror="window.injected=1"><b>bold</b>', hostile = `${markup}/%zz#?&${'w'.repeat(200)}`
+const hostile = `<img src=x onerror="window.injected=1"><b>bold</b>/%zz#?&${'w'.repeat(200)}`
 
 before(async () => {
   await run(['HSET', `${hostile}:meta`, 'version', 'bullmq:5.58.0'], ['ZADD', `${hostile}:failed`, '1', hostile], ['RPUSH', `${hostile}:${hostile}:logs`, hostile],
@@ -82,7 +82,6 @@ test('failed jobs are newest first, with error, attempts, stack and log', async 
   await rows().first().locator('summary').click()
   await see('at sendMail', rows().first())
   await see('connecting for job 45', rows().first())
-  await page.getByRole('img', { name: /^Jobs in the last hour.*Failed: now 45/ }).locator('canvas').waitFor()
   await button('30 SMTP timeout after # ms').waitFor()
   await atBothWidths('jobs')
 })
@@ -232,7 +231,6 @@ test('a long action shows its progress, and can be stopped', async () => {
   await page.goto('/#/queues/sidekiq/0/billing/waiting')
   await act(page, button('Delete all'), 'Delete 11,000 jobs')
   await see('Deleted 500 of 11,000 jobs…')
-  await picture(page, 'progress')
   await button('Stop').click()
   await said(page, 'Stopped. Deleted 500 jobs.')
   await page.unrouteAll({ behavior: 'wait' })
@@ -243,6 +241,12 @@ test('an unknown layout is read-only', async () => {
   await see(/No actions are available.*bullmq:99/)
   await startsWith('1')
   assert.equal(await page.getByRole('button', { name: /Retry|Delete|Pause/ }).count(), 0)
+})
+
+// This comes late, because the node takes up to 30 s to get a new queue's first sample.
+test('a queue has a chart of its last hour', async () => {
+  await page.getByRole('img', { name: /^Jobs in the last hour.*Failed: now 1, peak 1/ }).locator('canvas').waitFor()
+  assert.deepEqual(await inspect(page), [])
 })
 
 test('a user who may only read is told so', async () => {

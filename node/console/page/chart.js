@@ -61,9 +61,9 @@ function options(el, series, format, tick) {
   const style = getComputedStyle(document.documentElement), colour = name => style.getPropertyValue(name).trim()
   const axis = { stroke: colour('--dim'), font: '11px system-ui', grid: { stroke: colour('--line'), width: 1 }, ticks: { show: false } }
   return {
-    width: el.clientWidth || 300, height, padding: [8, 8, 0, 0], cursor: { y: false, points: { size: 6 } },
-    // Ticks are whole minutes, like their labels, and five minutes always have room for one.
-    scales: { x: { range: (u, low, high) => [Math.min(low, high - 300), high] }, y: { range: (u, low, high) => [0, Math.max(1, high * 1.1)] } },
+    width: el.clientWidth || 300, height, padding: [8, 18, 0, 0], cursor: { y: false, points: { size: 6 } },
+    // Ticks are whole minutes, like their labels, and two minutes always contain one.
+    scales: { x: { range: (u, low, high) => [Math.min(low, high - 120), high] }, y: { range: (u, low, high) => [0, Math.max(1, high * 1.1)] } },
     axes: [
       { ...axis, size: 24, space: 60, incrs: [60, 120, 300, 600, 900, 1800, 3600], values: (u, at) => at.map(t => clock.format(t * 1000)) },
       { ...axis, size: 56, space: 32, values: (u, at) => at.map(v => tick(v)) },

@@ -31,7 +31,8 @@ function matches(q) {
 const columns = [
   {
     head: 'Queue',
-    cell: q => [h('a', { class: 'wrap', href: link(q, firstState(q)) }, q.name), q.db ? h('span', { class: 'dim' }, ` db ${q.db}`) : '', badges(q)],
+    cell: q => [h('a', { class: 'wrap', href: link(q, firstState(q)) }, q.name), q.name === '*' && h('span', { class: 'dim' }, ' all queues'),
+      q.db ? h('span', { class: 'dim' }, ` db ${q.db}`) : '', badges(q)],
   },
   { head: 'Library', cell: q => q.library },
   { head: 'Waiting', number: true, cell: q => count(q.waiting) },
