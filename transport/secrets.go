@@ -77,9 +77,7 @@ func ParseSecrets(text string) (secrets []Secret, err error) {
 // concurrently.
 type Secrets struct {
 	ring atomic.Pointer[keyring]
-
-	mu       sync.Mutex            // guards unproved, and changes of ring
-	unproved map[net.Conn]struct{} // accepted without a proof while the ring was optional
+	mu   sync.Mutex // guards changes of ring, and its unproved
 }
 
 // A keyring is the keys of proofs, in the order of the secrets.
@@ -87,6 +85,8 @@ type keyring struct {
 	keys     [][]byte
 	derived  bool // from passwords, which error messages then name
 	optional bool // see SetDerived
+
+	unproved map[net.Conn]struct{} // accepted without a proof while the ring was optional
 }
 
 func proofKeys(secrets []Secret) (keys [][]byte) {
@@ -116,12 +116,14 @@ func (s *Secrets) SetDerived(secrets []Secret, optional bool) {
 func (s *Secrets) replace(ring *keyring) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ring.Store(ring)
-	if !ring.optional {
-		for conn := range s.unproved {
+	switch old := s.ring.Swap(ring); {
+	case old == nil:
+	case ring.optional:
+		ring.unproved = old.unproved
+	default:
+		for conn := range old.unproved {
 			conn.Close()
 		}
-		clear(s.unproved)
 	}
 }
 
@@ -138,13 +140,14 @@ func (s *Secrets) current() *keyring {
 func (s *Secrets) tolerate(conn net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.ring.Load().optional {
+	ring := s.ring.Load()
+	if !ring.optional {
 		return false
 	}
-	if s.unproved == nil {
-		s.unproved = map[net.Conn]struct{}{}
+	if ring.unproved == nil {
+		ring.unproved = map[net.Conn]struct{}{}
 	}
-	s.unproved[conn] = struct{}{}
+	ring.unproved[conn] = struct{}{}
 	return true
 }
 
@@ -155,7 +158,7 @@ func (s *Secrets) forget(conn net.Conn) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.unproved, conn)
+	delete(s.ring.Load().unproved, conn)
 }
 
 // A toleratedConn is a stream without a proof. Its owner closes it, which the Secrets must learn.

@@ -105,7 +105,7 @@ func (c *Console) findQueue(r *http.Request, cl *client) (queues.Queue, error) {
 	case params.Has("name"):
 		return finder.Lookup(ctx, do, db, params.Get("library"), params.Get("name"))
 	}
-	return queues.Queue{}, statusError{http.StatusNotFound, "name a queue with id, key or name"}
+	return queues.Queue{}, badRequest("name a queue with id, key or name")
 }
 
 // finderContext outlasts its request. A Finder remembers that a scan has failed, so a browser
