@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"time"
 )
 
 // queues is the namespace in which the documents install trivet.
@@ -40,8 +41,11 @@ func scaleWorkers(ctx context.Context, s *suite) (note string, err error) {
 	}
 	defer func() { // KEDA must be there while what it scales goes
 		for _, name := range []string{queues, "keda"} {
-			_, fault := s.kube.kubectl(context.WithoutCancel(ctx), "", "delete", "namespace", name, "--timeout=2m")
-			err = errors.Join(err, fault)
+			there := *s.kube
+			there.namespace = name
+			end, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Minute)
+			err = errors.Join(err, there.deleteNamespace(end))
+			cancel()
 		}
 	}()
 	return s.walk(ctx, "kubernetes-keda.md",

@@ -51,8 +51,21 @@ func (k *kube) makeNamespace(ctx context.Context) error {
 	return err
 }
 
-// deleteNamespace deletes it and waits until it is gone.
+// deleteNamespace deletes it and waits until it is gone. The nodes go first: if Kubernetes finds pods
+// with a long grace period in the namespace, it looks again only after up to five minutes.
 func (k *kube) deleteNamespace(ctx context.Context) error {
+	if err := k.AppsV1().StatefulSets(k.namespace).DeleteCollection(ctx, meta.DeleteOptions{}, meta.ListOptions{}); err != nil {
+		return err
+	}
+	if err := until(ctx, "the nodes' pods to be gone", func() error {
+		pods, err := k.CoreV1().Pods(k.namespace).List(ctx, meta.ListOptions{LabelSelector: "app.kubernetes.io/component=node"})
+		if err == nil && len(pods.Items) > 0 {
+			err = fmt.Errorf("%d are left", len(pods.Items))
+		}
+		return err
+	}); err != nil {
+		return err
+	}
 	if err := k.CoreV1().Namespaces().Delete(ctx, k.namespace, meta.DeleteOptions{}); err != nil {
 		return err
 	}
