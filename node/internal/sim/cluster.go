@@ -95,14 +95,18 @@ func (c *cluster) leader() *member {
 	return nil
 }
 
-// level returns the highest level that a running node has applied.
-func (c *cluster) level() (level uint64) {
+// level returns the level that all running nodes have applied, or 0 if none runs.
+func (c *cluster) level() uint64 {
+	var levels []uint64
 	for _, m := range c.members() {
 		if n := m.running(); n != nil {
-			level = max(level, n.Level())
+			levels = append(levels, n.Level())
 		}
 	}
-	return level
+	if len(levels) == 0 {
+		return 0
+	}
+	return slices.Min(levels)
 }
 
 // whole returns nil if all members are ready, and each knows all others as voters that answer.
