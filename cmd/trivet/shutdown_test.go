@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -71,13 +70,11 @@ func TestStopWithoutMajority(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	time.AfterFunc(200*time.Millisecond, func() {
-		for _, other := range c.Others(n) {
-			other.Signal(syscall.SIGSTOP) // the leader gets the write, and says nothing
-		}
-		io.WriteString(conn, "SET k v\r\n")
-	})
-	if code := n.Stop(); code != 0 { // the node finishes what comes a little later, too
+	for _, other := range c.Others(n) {
+		other.Suspend() // the leader gets the write, and says nothing
+	}
+	io.WriteString(conn, "SET k v\r\n")
+	if code := n.Stop(); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
 	if answer, _ := io.ReadAll(conn); strings.HasPrefix(string(answer), "+") {
