@@ -62,6 +62,8 @@ func output(name string, args ...string) string {
 	return strings.TrimSpace(first)
 }
 
+func describeCommit() string { return output("git", "describe", "--always", "--dirty", "--abbrev=12") }
+
 func versions(m peer.Machine) map[string]string {
 	return map[string]string{
 		"redis": output("redis-server", "--version"), "etcd": output("etcd", "--version"),

@@ -20,6 +20,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/trivetdb/trivet/test/bench/backlog"
 	"github.com/trivetdb/trivet/test/bench/goal"
 	"github.com/trivetdb/trivet/test/bench/peer"
 	"github.com/trivetdb/trivet/test/bench/report"
@@ -30,6 +31,7 @@ type options struct {
 	compare, short         bool
 	rounds                 int
 	cell                   time.Duration
+	backlog                backlog.Options
 }
 
 func main() {
@@ -38,10 +40,11 @@ func main() {
 	flag.StringVar(&o.tmp, "tmp", os.TempDir(), "directory on a real disk, for data that is removed at the end")
 	flag.StringVar(&o.only, "only", "", "measure only what this regular expression matches: cell/SERVER/WORK, growth/NAME, parts/WORK, goal/NAME")
 	flag.BoolVar(&o.short, "short", false, "measure briefly, to see that all works; the figures mean nothing")
-	flag.IntVar(&o.rounds, "rounds", 0, "how often each cell is measured (default: 3; 1 with -short; 6 with -compare)")
-	flag.DurationVar(&o.cell, "time", 0, "for how long a cell is measured in a round (default: 1.5s, and three times that for goal/close; 0.2s with -short)")
+	flag.IntVar(&o.rounds, "rounds", 0, "how often each cell is measured (default: 3; 1 with -short; 6 with -compare; 5 with -backlog)")
+	flag.DurationVar(&o.cell, "time", 0, "for how long a cell is measured in a round (default: 1.5s, and three times that for goal/close; 0.2s with -short; 5s with -backlog)")
 	flag.StringVar(&o.render, "render", "", "write the tables and plots of this results.json into docs, and measure nothing; arguments are the results of repeated runs")
 	flag.BoolVar(&o.compare, "compare", false, "compare two commits, which are the arguments, by benchstat")
+	o.backlog.Register(flag.CommandLine)
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the program at once
@@ -66,6 +69,9 @@ func start(ctx context.Context, o options) error {
 	defer os.RemoveAll(tmp)
 	b := &bench{only: only, short: o.short, rounds: o.rounds, cell: o.cell, out: o.out, begun: time.Now()}
 	b.defaults(o)
+	if o.backlog.Rows != "" {
+		return measureBacklogs(ctx, b, o, tmp)
+	}
 	if m := missing(); len(m) > 0 {
 		b.say("programs are missing, and what needs them will fail: apt-get install %s", strings.Join(m, " "))
 	}
@@ -101,7 +107,7 @@ func (b *bench) defaults(o options) {
 // tables, also where something failed.
 func measureAll(ctx context.Context, b *bench) error {
 	b.run = &report.Run{
-		Commit: output("git", "describe", "--always", "--dirty", "--abbrev=12"), Began: b.begun.Format(time.RFC3339),
+		Commit: describeCommit(), Began: b.begun.Format(time.RFC3339),
 		Machine: machine(b.machine.Dir), Versions: versions(b.machine), Rounds: b.rounds, Seconds: b.cell.Seconds(),
 	}
 	for _, k := range peer.Kinds {

@@ -48,14 +48,7 @@ func (c *Conn) Do(args ...string) (any, error) {
 }
 
 // Send puts a command into the buffer.
-func (c *Conn) Send(args ...string) {
-	c.head('*', len(args))
-	for _, a := range args {
-		c.head('$', len(a))
-		c.w.WriteString(a)
-		c.w.WriteString("\r\n")
-	}
-}
+func (c *Conn) Send(args ...string) { c.Begin(0, args...) }
 
 func (c *Conn) head(kind byte, n int) {
 	c.w.WriteByte(kind)

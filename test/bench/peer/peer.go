@@ -17,6 +17,7 @@ type Machine struct {
 	Dir    string // for data and programs; on a real disk
 	Trivet string // path of the program
 	NATS   string // likewise
+	Memory int64  // limit in bytes for each process; 0 for none
 }
 
 // A Kind is a server, and how it is run.
@@ -45,6 +46,7 @@ type Server struct {
 	Profiles  []string // addresses of trivet's profiles, of each process
 	Lead      int      // index of the process that clients were given at the start
 	dir       string
+	memory    int64
 	closers   []func()
 }
 
@@ -55,7 +57,7 @@ func (k Kind) Start(ctx context.Context, m Machine) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{Kind: k, dir: dir}
+	s := &Server{Kind: k, dir: dir, memory: m.Memory}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	if err := k.run(ctx, m, s); err != nil {
@@ -75,6 +77,9 @@ func (s *Server) Close() {
 	}
 	for _, p := range s.Processes {
 		p.Kill()
+		if p.Cgroup != nil {
+			p.Cgroup.Remove()
+		}
 	}
 	os.RemoveAll(s.dir) // what remains lies in the run's directory, which goes last
 }
@@ -86,8 +91,19 @@ func (s *Server) add(name, program string, args func(p *Process) []string) (*Pro
 		return nil, err
 	}
 	p.args = append(p.args, args(p)...)
+	if s.memory > 0 {
+		if p.Cgroup, err = NewCgroup(s.memory); err != nil {
+			return nil, err
+		}
+		p.args = p.Cgroup.Wrap(p.args...)
+	}
 	s.Processes = append(s.Processes, p)
 	return p, p.Start()
+}
+
+// Until calls f until it succeeds. It gives up when ctx ends or a process exits.
+func (s *Server) Until(ctx context.Context, f func() error) error {
+	return s.until(ctx, func(context.Context) error { return f() })
 }
 
 // until calls f until it returns nil, and returns its last error if ctx ends

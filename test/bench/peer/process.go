@@ -15,12 +15,13 @@ import (
 
 // A Process is a server's. It ends with this one at the latest.
 type Process struct {
-	Name string
-	Dir  string // of its own, for data
-	cmd  *exec.Cmd
-	args []string
-	log  string
-	done chan struct{} // closed when it has ended
+	Name   string
+	Dir    string  // of its own, for data
+	Cgroup *Cgroup // nil without a memory limit
+	cmd    *exec.Cmd
+	args   []string
+	log    string
+	done   chan struct{} // closed when it has ended
 }
 
 // newProcess makes a directory below dir, but does not start anything yet.

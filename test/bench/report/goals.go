@@ -27,6 +27,15 @@ func (g Goal) Met() bool {
 	return g.Measured <= g.Bound
 }
 
+// String returns the goal and its result on one line.
+func (g Goal) String() string {
+	verdict := "MISSED"
+	if g.Met() {
+		verdict = "met"
+	}
+	return fmt.Sprintf("%s: %.2f %s (goal %s: %s); %s", g.Name, g.Measured, g.Unit, g.bound(), verdict, g.Note)
+}
+
 // An aim is a goal that follows from two cells of the table, with the same work.
 type aim struct {
 	name    string

@@ -26,6 +26,7 @@ type Run struct {
 	Growth   []*Cell           `json:"growth"`
 	Parts    []*Parts          `json:"parts"`
 	Goals    []Goal            `json:"goals"`
+	Backlogs []Backlog         `json:"backlogs,omitempty"`
 	Failures []string          `json:"failures"`
 }
 
