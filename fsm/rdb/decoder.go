@@ -30,6 +30,8 @@ type decoder struct {
 	flaw    error // the first fault of a value that can be skipped
 	// Names of fields that hashes share, by the number of the template.
 	templates map[uint64][]string
+
+	split splitter
 }
 
 // take reports elements and bytes before memory is taken for them.

@@ -83,7 +83,7 @@ func (d *decoder) newerValkey(v *Value, typ byte) bool {
 	switch typ {
 	case valkeyHashExpiring:
 		v.Kind = Hash
-		d.each(func() {
+		d.elements(v, func() {
 			field, value := d.string(), d.string()
 			v.addField(field, value, max(int64(d.fixed64()), 0)) // -1 for never
 		})
@@ -130,7 +130,7 @@ func (d *decoder) newerHash(v *Value, typ byte) {
 		d.newerListpack(v)
 		return
 	}
-	d.each(func() {
+	d.elements(v, func() {
 		at := int64(d.length())
 		if at != 0 {
 			at += earliest - 1

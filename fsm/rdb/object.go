@@ -68,13 +68,13 @@ const (
 func (d *decoder) list(v *Value, typ byte) {
 	switch typ {
 	case typeList:
-		d.each(func() { v.Elems = append(v.Elems, d.string()) })
+		d.elements(v, func() { v.Elems = append(v.Elems, d.string()) })
 	case typeListZiplist:
 		v.Elems = d.unpack(&ziplist, nil)
 	case typeQuicklist:
-		d.each(func() { v.Elems = d.unpack(&ziplist, v.Elems) })
+		d.elements(v, func() { v.Elems = d.unpack(&ziplist, v.Elems) })
 	case typeQuicklist2:
-		d.each(func() {
+		d.elements(v, func() {
 			switch form := d.length(); form {
 			case nodePlain:
 				v.Elems = append(v.Elems, d.string())
@@ -90,7 +90,7 @@ func (d *decoder) list(v *Value, typ byte) {
 func (d *decoder) set(v *Value, typ byte) {
 	switch typ {
 	case typeSet:
-		d.each(func() { v.Elems = append(v.Elems, d.string()) })
+		d.elements(v, func() { v.Elems = append(v.Elems, d.string()) })
 	case typeSetListpack:
 		v.Elems = d.unpack(&listpack, nil)
 	case typeSetIntset:
@@ -105,7 +105,7 @@ func (d *decoder) set(v *Value, typ byte) {
 func (d *decoder) hash(v *Value, typ byte) {
 	switch typ {
 	case typeHash:
-		d.each(func() { v.Elems = append(v.Elems, d.string(), d.string()) })
+		d.elements(v, func() { v.Elems = append(v.Elems, d.string(), d.string()) })
 	case typeHashZiplist:
 		v.Elems = d.unpack(&ziplist, nil)
 	case typeHashListpack:
@@ -125,12 +125,12 @@ func (d *decoder) hash(v *Value, typ byte) {
 func (d *decoder) zset(v *Value, typ byte) {
 	switch typ {
 	case typeZSet:
-		d.each(func() {
+		d.elements(v, func() {
 			v.Elems = append(v.Elems, d.string())
 			v.Scores = append(v.Scores, d.scoreText())
 		})
 	case typeZSet2:
-		d.each(func() {
+		d.elements(v, func() {
 			v.Elems = append(v.Elems, d.string())
 			v.Scores = append(v.Scores, math.Float64frombits(d.fixed64()))
 		})
@@ -140,9 +140,13 @@ func (d *decoder) zset(v *Value, typ byte) {
 		d.splitScores(v, d.unpack(&listpack, nil))
 	}
 	for _, score := range v.Scores {
-		if math.IsNaN(score) {
-			d.flawed(bad("score that is not a number"))
-		}
+		d.checkScore(score)
+	}
+}
+
+func (d *decoder) checkScore(score float64) {
+	if math.IsNaN(score) {
+		d.flawed(bad("score that is not a number"))
 	}
 }
 

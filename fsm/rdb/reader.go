@@ -119,6 +119,7 @@ func (r *Reader) next() (*Key, error) {
 // key reads a key after its type. The key began at a byte of the file.
 func (r *Reader) key(k *Key, typ byte, at uint64) (*Key, error) {
 	k.DB, k.Name = r.db, r.d.string()
+	r.d.split.begin(k, r.d.consumed())
 	k.Value = r.d.value(typ)
 	if r.d.err != nil {
 		r.d.err = fmt.Errorf("key %q of database %d, at byte %d: %w", k.Name, k.DB, at, r.d.err)

@@ -25,10 +25,10 @@ func parseRawID(b []byte) ID {
 
 func (d *decoder) stream(typ byte) *Stream {
 	s := &Stream{}
-	d.each(func() { d.streamNode(s) })
+	d.elements(&Value{Kind: Streams, Stream: s}, func() { d.streamNode(s) })
 	length := d.length()
 	s.Last = d.streamID()
-	s.Added = uint64(len(s.Entries))
+	s.Added = uint64(d.extent(s).count)
 	if typ >= typeStreams2 {
 		d.streamID() // the first entry's
 		s.MaxDeleted, s.Added = d.streamID(), d.length()
@@ -44,12 +44,13 @@ func (d *decoder) stream(typ byte) *Stream {
 // checkStream compares the stored length and IDs with the entries. For an import a difference is
 // corrected: some versions of Redis have saved a wrong length, and none checks it.
 func (d *decoder) checkStream(s *Stream, length uint64) {
-	n := len(s.Entries)
-	past := n > 0 && s.Last.Less(s.Entries[n-1].ID)
+	all := d.extent(s)
+	n := all.count
+	past := n > 0 && s.Last.Less(all.last)
 	switch {
 	case d.lenient:
 		if past {
-			s.Last = s.Entries[n-1].ID
+			s.Last = all.last
 		}
 		s.Added = max(s.Added, uint64(n))
 	case length != uint64(n):
@@ -71,7 +72,7 @@ func (d *decoder) streamNode(s *Stream) {
 	if d.err != nil || d.flaw != nil {
 		return
 	}
-	r := nodeReader{elems: elems, lenient: d.lenient}
+	r := nodeReader{elems: elems, last: d.extent(s).last, lenient: d.lenient}
 	if r.entries(s, parseRawID(key)); r.bad || len(r.elems) > 0 {
 		d.flawed(bad("stream node that does not end where it should"))
 	}
@@ -80,6 +81,7 @@ func (d *decoder) streamNode(s *Stream) {
 // A nodeReader reads the elements of a stream's listpack.
 type nodeReader struct {
 	elems   []string
+	last    ID   // of the previous entry
 	lenient bool // ignores the number of entries in the master entry
 	bad     bool
 }
@@ -120,11 +122,7 @@ func (r *nodeReader) entries(s *Stream, master ID) {
 			continue
 		}
 		live++
-		before := ID{}
-		if n := len(s.Entries); n > 0 {
-			before = s.Entries[n-1].ID
-		}
-		r.bad = !before.Less(e.ID)
+		r.bad, r.last = !r.last.Less(e.ID), e.ID
 		s.Entries = append(s.Entries, e)
 	}
 	r.bad = r.bad || live != count && !r.lenient
@@ -165,7 +163,7 @@ func (r *nodeReader) entry(master ID, fields []string) (e Entry, deleted bool) {
 
 func (d *decoder) group(s *Stream, typ byte) Group {
 	g := Group{Name: d.string(), Last: d.streamID()}
-	g.Read = s.estimate(g.Last)
+	g.Read = s.estimate(g.Last, d.extent(s))
 	if typ >= typeStreams2 {
 		g.Read = int64(d.length())
 	}
@@ -205,16 +203,16 @@ func (g *Group) Adopt(p *Pending) {
 
 // estimate returns how many entries a group has read. Redis 7.0 estimates it in the same way for a
 // stream of an older version.
-func (s *Stream) estimate(last ID) int64 {
-	n := len(s.Entries)
+func (s *Stream) estimate(last ID, all extent) int64 {
+	n := all.count
 	switch {
 	case n == 0:
 		return 0
 	case last == s.Last:
 		return int64(n)
-	case last.Less(s.Entries[0].ID):
+	case last.Less(all.first):
 		return 0
-	case last == s.Entries[0].ID:
+	case last == all.first:
 		return 1
 	}
 	return UnknownRead

@@ -42,6 +42,16 @@ func takeDeadlines(v *rdb.Value) (list []deadline) {
 
 const noDeadlines = "the cluster does not support HPEXPIREAT yet: upgrade all nodes, then import again with --replace"
 
+// deadlineReason is what a report says if a node refuses HPEXPIREAT.
+func deadlineReason(err error) string {
+	if unknownCommand(err) {
+		return noDeadlines
+	}
+	return reason(err)
+}
+
+func unknownCommand(err error) bool { return strings.HasPrefix(replyText(err), "ERR unknown command") }
+
 // expireFields sends the commands for fields of hashes that are there, and notes of which
 // record a node refused one.
 func (w *Writer) expireFields(ctx context.Context, commands [][]any, of []*Record) error {
@@ -55,11 +65,7 @@ func (w *Writer) expireFields(ctx context.Context, commands [][]any, of []*Recor
 				continue
 			}
 			noted = r
-			text := reason(fault)
-			if strings.HasPrefix(text, "ERR unknown command") {
-				text = noDeadlines
-			}
-			w.report.last(r, text)
+			w.report.last(r, deadlineReason(fault))
 		}
 		if err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"os"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
@@ -25,9 +26,10 @@ type file struct {
 	read   int64 // bytes
 	db     int   // the only one wanted, or allDatabases
 	r      *rdb.Reader
-	loaded int // libraries that Next returned
-	queue  []*Record
-	err    error // after the queue
+	loaded int                    // libraries that Next returned
+	next   func() (*Record, bool) // pulls from records
+	stop   func()
+	err    error // after the last record
 }
 
 // OpenFile returns the Source that an RDB file is.
@@ -54,6 +56,7 @@ func newFile(f *os.File, db int) (*file, error) {
 	}
 	s := &file{f: f, size: info.Size(), db: db}
 	s.r = rdb.NewReader(s)
+	s.next, s.stop = iter.Pull(s.records)
 	return s, nil
 }
 
@@ -66,34 +69,49 @@ func (s *file) Read(b []byte) (int, error) {
 
 // Next implements Source.
 func (s *file) Next(context.Context) (*Record, error) {
-	for len(s.queue) == 0 && s.err == nil {
-		s.advance()
+	if r, ok := s.next(); ok {
+		return r, nil
 	}
-	if len(s.queue) == 0 {
-		return nil, s.err
-	}
-	r := s.queue[0]
-	s.queue = s.queue[1:]
-	return r, nil
+	return nil, s.err
 }
 
-// advance reads up to the next key, which the libraries before it precede.
-func (s *file) advance() {
-	k, err := s.r.Next()
-	libraries := s.r.Libraries()
-	for _, code := range libraries[s.loaded:] {
-		s.queue = append(s.queue, &Record{DB: allDatabases, Library: code})
+// records yields the records of the file, and sets s.err when it ends.
+func (s *file) records(yield func(*Record) bool) {
+	stopped := false
+	emit := func(r *Record) { stopped = stopped || !yield(r) }
+	for s.err == nil && !stopped {
+		s.advance(emit)
 	}
-	s.loaded = len(libraries)
+}
+
+// advance reads the next key, a large one in parts.
+func (s *file) advance(emit func(*Record)) {
+	split := false
+	k, err := s.r.NextInParts(func(part rdb.Key, size int) bool {
+		limit := wholeLimit(part.Value.Kind)
+		if split {
+			limit = min(limit, batchBytes)
+		}
+		if size <= limit {
+			return false
+		}
+		split = true
+		if s.libraries(emit); s.wants(part.DB) {
+			emit(fromPart(&part, true))
+		}
+		return true
+	})
+	s.libraries(emit)
 	var one *rdb.KeyError
 	switch {
+	case err == nil && !s.wants(k.DB):
+	case err == nil && split:
+		emit(fromPart(k, false))
 	case err == nil:
-		if s.wants(k.DB) {
-			s.queue = append(s.queue, fromValue(k))
-		}
+		emit(fromValue(k))
 	case errors.As(err, &one):
 		if s.wants(one.DB) {
-			s.queue = append(s.queue, &Record{DB: one.DB, Key: one.Name, Fault: one.Err.Error()})
+			emit(&Record{DB: one.DB, Key: one.Name, Fault: one.Err.Error()})
 		}
 	case errors.Is(err, io.EOF):
 		s.err = io.EOF
@@ -103,6 +121,15 @@ func (s *file) advance() {
 	default:
 		s.err = fmt.Errorf("%w: %w", ErrFile, err)
 	}
+}
+
+// libraries emits the libraries that were read since the last call.
+func (s *file) libraries(emit func(*Record)) {
+	all := s.r.Libraries()
+	for _, code := range all[s.loaded:] {
+		emit(&Record{DB: allDatabases, Library: code})
+	}
+	s.loaded = len(all)
 }
 
 func (s *file) wants(db int) bool { return s.db == allDatabases || s.db == db }
@@ -116,6 +143,7 @@ func (s *file) Done() float64 {
 
 func (s *file) Close() error {
 	err := s.f.Close()
+	s.stop() // after Close, so that it does not read the rest of a large key
 	if s.remove {
 		err = errors.Join(err, os.Remove(s.f.Name()))
 	}

@@ -1,116 +1,28 @@
 package ingest
 
 import (
-	"context"
-	"crypto/rand"
 	"fmt"
-	"slices"
+	"iter"
 	"strconv"
-	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/fsm/rdb"
 )
 
-// A kind says how a value is written in parts.
+// A kind names the commands for one type of value.
 type kind struct {
+	name  string // as TYPE answers
 	add   string // the command that adds elements
 	count string // the command that counts them
 	width int    // words of an element
 }
 
 var kinds = map[rdb.Kind]kind{
-	rdb.String: {"APPEND", "STRLEN", 1},
-	rdb.List:   {"RPUSH", "LLEN", 1},
-	rdb.Set:    {"SADD", "SCARD", 1},
-	rdb.Hash:   {"HSET", "HLEN", 2},
-	rdb.ZSet:   {"ZADD", "ZCARD", 1}, // the score comes from elsewhere
-}
-
-// partTime is how long an unfinished key stays, after the last part of it.
-const partTime = time.Hour
-
-// parts writes a key that one request shall not hold. It grows under another name,
-// and gets its own once it is whole.
-func (w *Writer) parts(ctx context.Context, r *Record) error {
-	if why := tooLarge(r); why != "" {
-		w.report.fail(r, why)
-		return nil
-	}
-	k := kinds[r.Value.Kind]
-	draft := "trivet-import:" + rand.Text()
-	bytes := 0
-	for _, part := range split(k, r.Value) {
-		for _, word := range part {
-			bytes += len(word.(string))
-		}
-		add := append([]any{k.add, draft}, part...)
-		replies, err := w.do(ctx, r.DB, [][]any{add, {"PEXPIRE", draft, partTime.Milliseconds()}})
-		if err != nil || replies[0].Err() != nil {
-			return w.giveUp(ctx, r, draft, replies[0], err)
-		}
-	}
-	return w.publish(ctx, r, k, draft, bytes)
-}
-
-// publish gives the draft the key's deadline and name. Before that it counts the elements, in
-// case the draft has expired or was changed.
-func (w *Writer) publish(ctx context.Context, r *Record, k kind, draft string, bytes int) error {
-	deadline := []any{"PERSIST", draft}
-	if r.ExpireAt != 0 {
-		deadline = []any{"PEXPIREAT", draft, r.ExpireAt}
-	}
-	replies, err := w.do(ctx, r.DB, [][]any{deadline, {k.count, draft}})
-	if err != nil || replies[0].Err() != nil {
-		return w.giveUp(ctx, r, draft, replies[0], err)
-	}
-	if late(r.ExpireAt) {
-		w.report.skip(r, expired)
-		return nil
-	}
-	if n, _ := replies[1].Int(); n != elements(k, r.Value) {
-		w.report.fail(r, "the key changed while it was written in parts")
-		return w.drop(ctx, r, draft)
-	}
-	var expiries [][]any
-	for _, f := range r.Fields {
-		expiries = append(expiries, f.command(draft))
-	}
-	if err := w.expireFields(ctx, expiries, slices.Repeat([]*Record{r}, len(expiries))); err != nil {
-		w.report.fail(r, unknown)
-		return err
-	}
-	rename := []any{"RENAMENX", draft, r.Key}
-	if w.Replace {
-		rename[0] = "RENAME"
-	}
-	replies, err = w.do(ctx, r.DB, [][]any{rename})
-	if err != nil || replies[0].Err() != nil {
-		return w.giveUp(ctx, r, draft, replies[0], err)
-	}
-	if renamed, _ := replies[0].Int(); !w.Replace && renamed == 0 {
-		w.report.fail(r, busy)
-		return w.drop(ctx, r, draft)
-	}
-	w.report.wrote(r, bytes)
-	return nil
-}
-
-// giveUp notes that a key failed, and removes what there is of it if the nodes
-// can still be reached.
-func (w *Writer) giveUp(ctx context.Context, r *Record, draft string, reply *redis.Cmd, err error) error {
-	if err != nil {
-		w.report.fail(r, unknown)
-		return err
-	}
-	w.report.fail(r, reason(reply.Err()))
-	return w.drop(ctx, r, draft)
-}
-
-func (w *Writer) drop(ctx context.Context, r *Record, draft string) error {
-	_, err := w.do(ctx, r.DB, [][]any{{"UNLINK", draft}})
-	return err
+	rdb.String:  {"string", "APPEND", "STRLEN", 1},
+	rdb.List:    {"list", "RPUSH", "LLEN", 1},
+	rdb.Set:     {"set", "SADD", "SCARD", 1},
+	rdb.Hash:    {"hash", "HSET", "HLEN", 2},
+	rdb.ZSet:    {"zset", "ZADD", "ZCARD", 1}, // the score comes from elsewhere
+	rdb.Streams: {"stream", "XADD", "XLEN", 1},
 }
 
 // tooLarge returns why a key cannot be written even in parts, or "".
@@ -119,51 +31,122 @@ func tooLarge(r *Record) string {
 	for _, e := range r.Value.Elems {
 		longest = max(longest, len(e))
 	}
-	switch {
-	case r.Value.Kind == rdb.Streams:
-		return fmt.Sprintf("stream whose DUMP is longer than %d bytes, trivet's maximum string size; "+
-			"streams cannot be written in parts: shorten it with XTRIM", maxString)
-	case longest > maxString:
+	if s := r.Value.Stream; s != nil {
+		for _, e := range s.Entries {
+			for _, f := range e.Fields {
+				longest = max(longest, len(f))
+			}
+		}
+	}
+	if longest > maxString {
 		return fmt.Sprintf("string of more than %d bytes, trivet's maximum string size", maxString)
 	}
 	return ""
 }
 
-// elements is what the kind's command must count.
-func elements(k kind, v *rdb.Value) int {
-	if v.Kind == rdb.String {
+// elements is what the command that counts elements answers for v.
+func elements(v *rdb.Value) int {
+	switch v.Kind {
+	case rdb.String:
 		return len(v.Str)
+	case rdb.Streams:
+		return len(v.Stream.Entries)
 	}
-	return len(v.Elems) / k.width
+	return len(v.Elems) / kinds[v.Kind].width
 }
 
-// split returns the words of the commands that add the elements.
-func split(k kind, v *rdb.Value) (parts [][]any) {
-	if v.Kind == rdb.String {
+// valueBytes is the total length of the strings in v.
+func valueBytes(v *rdb.Value) int {
+	n := len(v.Str) + totalLength(v.Elems)
+	if v.Stream != nil {
+		for _, e := range v.Stream.Entries {
+			n += totalLength(e.Fields)
+		}
+	}
+	return n
+}
+
+func totalLength(list []string) (n int) {
+	for _, s := range list {
+		n += len(s)
+	}
+	return n
+}
+
+// additions yields the commands that add the elements of v to a key, in batches.
+func additions(key string, v *rdb.Value) iter.Seq[[][]any] {
+	return func(yield func([][]any) bool) {
+		k := kinds[v.Kind]
 		for rest := v.Str; rest != ""; {
 			n := min(len(rest), batchBytes)
-			parts = append(parts, []any{rest[:n]})
+			if !yield([][]any{{k.add, key, rest[:n]}}) {
+				return
+			}
 			rest = rest[n:]
 		}
-		return parts
-	}
-	var part []any
-	bytes := 0
-	for i := 0; i < len(v.Elems); i += k.width {
-		if v.Kind == rdb.ZSet {
-			part = append(part, strconv.FormatFloat(v.Scores[i], 'g', -1, 64))
+		if v.Stream != nil {
+			addEntries(key, v.Stream.Entries, yield)
+			return
 		}
-		for _, e := range v.Elems[i : i+k.width] {
-			part = append(part, e)
-			bytes += len(e)
-		}
-		if bytes >= batchBytes || len(part) >= batchKeys {
-			parts = append(parts, part)
-			part, bytes = nil, 0
+		for i := 0; i < len(v.Elems); {
+			command := []any{k.add, key}
+			for bytes := 0; i < len(v.Elems) && bytes < batchBytes && len(command) < batchKeys; i += k.width {
+				if v.Kind == rdb.ZSet {
+					command = append(command, strconv.FormatFloat(v.Scores[i], 'g', -1, 64))
+				}
+				for _, e := range v.Elems[i : i+k.width] {
+					command = append(command, e)
+					bytes += len(e)
+				}
+			}
+			if !yield([][]any{command}) {
+				return
+			}
 		}
 	}
-	if len(part) > 0 {
-		parts = append(parts, part)
-	}
-	return parts
 }
+
+func addEntries(key string, entries []rdb.Entry, yield func([][]any) bool) {
+	for len(entries) > 0 {
+		var request [][]any
+		for bytes := 0; len(entries) > 0 && bytes < batchBytes && len(request) < batchKeys; entries = entries[1:] {
+			command := []any{"XADD", key, formatID(entries[0].ID)}
+			for _, f := range entries[0].Fields {
+				command = append(command, f)
+			}
+			request = append(request, command)
+			bytes += totalLength(entries[0].Fields)
+		}
+		if !yield(request) {
+			return
+		}
+	}
+}
+
+// streamState yields the commands that give a stream what it has besides its entries. XCLAIM
+// leaves out pending entries that are no longer in the stream.
+func streamState(key string, s *rdb.Stream) iter.Seq[[]any] {
+	return func(yield func([]any) bool) {
+		if !yield([]any{"XSETID", key, formatID(s.Last), "ENTRIESADDED", s.Added, "MAXDELETEDID", formatID(s.MaxDeleted)}) {
+			return
+		}
+		for _, g := range s.Groups {
+			if !yield([]any{"XGROUP", "CREATE", key, g.Name, formatID(g.Last), "ENTRIESREAD", g.Read}) {
+				return
+			}
+			for _, c := range g.Consumers {
+				if !yield([]any{"XGROUP", "CREATECONSUMER", key, g.Name, c.Name}) {
+					return
+				}
+			}
+			for _, p := range g.Pending {
+				if !yield([]any{"XCLAIM", key, g.Name, g.Consumers[p.Consumer].Name, 0, formatID(p.ID),
+					"TIME", p.Delivered, "RETRYCOUNT", p.Count, "FORCE", "JUSTID"}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func formatID(id rdb.ID) string { return fmt.Sprintf("%d-%d", id.Ms, id.Seq) }

@@ -20,6 +20,9 @@ type Record struct {
 	Library  string     // code; then there is no key
 	Skip     string     // why it is not to be written, "" where it is
 	Fault    string     // why it cannot be written, "" where it can
+
+	more    bool // Value is a part of the key, and the next record continues it
+	repeats bool // members of other parts may occur again, as with SCAN
 }
 
 // name is how a report calls the record.
@@ -51,17 +54,29 @@ var (
 // fits reports whether a key shall be written with one RESTORE.
 func fits(kind rdb.Kind, key string, payload int) bool {
 	const rest = 1 << 10 // of the request, more than enough
-	most := maxWhole
+	return len(key) <= maxString && payload <= wholeLimit(kind) && len(key)+payload+rest <= maxRequest
+}
+
+// wholeLimit is the size up to which a value is written with one RESTORE. It is higher for
+// streams, because only RESTORE keeps every detail of their consumer groups.
+func wholeLimit(kind rdb.Kind) int {
 	if kind == rdb.Streams {
-		most = maxString
+		return maxString
 	}
-	return len(key) <= maxString && payload <= most && len(key)+payload+rest <= maxRequest
+	return maxWhole
 }
 
 const expired = "expired"
 
 // late reports whether a deadline has passed.
 func late(at int64) bool { return at != 0 && at <= time.Now().UnixMilli() }
+
+// fromPart returns the record of some of a key's elements.
+func fromPart(k *rdb.Key, more bool) *Record {
+	v := k.Value
+	fields := takeDeadlines(&v)
+	return &Record{DB: k.DB, Key: k.Name, ExpireAt: k.ExpireAt, Value: &v, Fields: fields, more: more}
+}
 
 // fromValue returns the record of a key.
 func fromValue(k *rdb.Key) *Record {

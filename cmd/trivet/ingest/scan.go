@@ -26,9 +26,11 @@ type scan struct {
 	cursor  uint64
 	begun   bool                // the scan of dbs[0]
 	names   []string            // that SCAN answered, not read yet
+	sizes   []keySize           // of names
 	seen    map[string]struct{} // SCAN may answer a key twice
 	at      int                 // how many names one pipeline reads
 	queue   []*Record
+	large   *pager // reads the key whose next part is due, or nil
 }
 
 // A pipeline of DUMP shall answer about so many bytes; how large the next keys
@@ -132,11 +134,18 @@ func (s *scan) Next(ctx context.Context) (*Record, error) {
 // advance reads some keys, or some names, or goes to the next database.
 func (s *scan) advance(ctx context.Context) error {
 	switch {
+	case s.large != nil:
+		r, err := s.large.next(ctx)
+		if err != nil {
+			return err
+		}
+		if s.queue = append(s.queue, r); !r.more {
+			s.large = nil
+			s.read++
+		}
+		return nil
 	case len(s.names) > 0:
-		n := min(s.at, len(s.names))
-		err := s.dump(ctx, s.names[:n])
-		s.names = s.names[n:]
-		return err
+		return s.readKeys(ctx)
 	case s.begun && s.cursor == 0:
 		s.begun, s.dbs = false, s.dbs[1:]
 		clear(s.seen)
@@ -156,7 +165,25 @@ func (s *scan) advance(ctx context.Context) error {
 			s.names = append(s.names, name)
 		}
 	}
-	return nil
+	s.sizes, err = measure(ctx, s.client, s.names)
+	return err
+}
+
+// readKeys dumps the next few keys, or starts on the next one if it is too large for that.
+func (s *scan) readKeys(ctx context.Context) (err error) {
+	n := 1
+	if first := s.sizes[0]; first.large() {
+		s.large = newPager(s.client, s.dbs[0], s.names[0], first.kind)
+	} else {
+		for bytes := first.bytes; n < min(s.at, len(s.names)); n++ {
+			if bytes += s.sizes[n].bytes; bytes > scanBytes || s.sizes[n].large() {
+				break
+			}
+		}
+		err = s.dump(ctx, s.names[:n])
+	}
+	s.names, s.sizes = s.names[n:], s.sizes[n:]
+	return err
 }
 
 // dump reads keys.
@@ -174,7 +201,7 @@ func (s *scan) dump(ctx context.Context, names []string) error {
 		r := &Record{DB: s.dbs[0], Key: name}
 		switch {
 		case errors.Is(err, redis.Nil) || left == -2:
-			r.Skip = "deleted or expired while it was read"
+			r.Skip = vanished
 		case err != nil || fault != nil:
 			if err = errors.Join(err, fault); !refused(err) {
 				return err

@@ -29,6 +29,7 @@ type Writer struct {
 	clients  map[int]*redis.Client // of addr, by database
 	batch    []*Record             // of one database
 	bytes    int                   // of batch
+	draft    *draft                // of the key whose next part is due, or nil
 }
 
 // A pipeline holds at most so much, or one key.
@@ -45,6 +46,7 @@ const patience = time.Minute
 func Run(ctx context.Context, src Source, t Target, p *Progress) (*Report, error) {
 	w := &Writer{Target: t, report: newReport(), progress: p, clients: map[int]*redis.Client{}}
 	defer w.hangUp()
+	defer w.abandon(ctx)
 	if err := w.connect(ctx); err != nil {
 		return w.report, err
 	}
@@ -68,6 +70,9 @@ func Run(ctx context.Context, src Source, t Target, p *Progress) (*Report, error
 
 func (w *Writer) line(done, seconds float64) string {
 	n, bytes := w.report.total(), float64(w.report.Bytes)
+	if w.draft != nil {
+		bytes += float64(w.draft.bytes)
+	}
 	text := fmt.Sprintf("%d keys, %s, %.0f keys/s, %s/s", n, size(bytes), float64(n)/seconds, size(bytes/seconds))
 	if done > 0 {
 		text = fmt.Sprintf("%3.0f %%: %s", 100*done, text)
@@ -133,6 +138,8 @@ func replyText(err error) string {
 // write takes a record, and sends those before it when they are enough.
 func (w *Writer) write(ctx context.Context, r *Record) error {
 	switch {
+	case w.draft != nil:
+		return w.part(ctx, r)
 	case r.Skip != "":
 		w.report.skip(r, r.Skip)
 		return nil
@@ -145,7 +152,8 @@ func (w *Writer) write(ctx context.Context, r *Record) error {
 		if err := w.flush(ctx); err != nil {
 			return err
 		}
-		return w.parts(ctx, r)
+		w.draft = newDraft(w, r)
+		return w.part(ctx, r)
 	}
 	full := w.bytes+len(r.Payload) > batchBytes || len(w.batch) == batchKeys
 	if len(w.batch) > 0 && (full || w.batch[0].DB != r.DB) {
@@ -156,6 +164,31 @@ func (w *Writer) write(ctx context.Context, r *Record) error {
 	w.batch = append(w.batch, r)
 	w.bytes += len(r.Payload) + len(r.Key)
 	return nil
+}
+
+// part adds a record to the draft, and ends the draft with the key's last record.
+func (w *Writer) part(ctx context.Context, r *Record) error {
+	if err := w.draft.write(ctx, r); err != nil {
+		return err
+	}
+	if !r.more {
+		w.draft = nil
+	}
+	return nil
+}
+
+// abandonTimeout is how long an import that ends early tries to remove its draft.
+const abandonTimeout = 5 * time.Second
+
+// abandon removes the draft of an import that ends early, since it may take a lot of space. If
+// that fails, the draft expires.
+func (w *Writer) abandon(ctx context.Context) {
+	if w.draft == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonTimeout)
+	defer cancel()
+	w.draft.fail(ctx, "the import ended before the whole key was written")
 }
 
 // flush sends the batch.
@@ -224,7 +257,7 @@ func final(err error) bool {
 
 // do sends commands in one pipeline and returns their replies. It goes where the
 // leader is, and tries again while there is none. After an error, replies hold
-// what is known.
+// what is known. Commands that begin with MULTI are one transaction, and are only repeated together.
 func (w *Writer) do(ctx context.Context, db int, commands [][]any) ([]*redis.Cmd, error) {
 	replies := make([]*redis.Cmd, len(commands))
 	left := make([]int, len(commands)) // to be sent, by index
@@ -251,6 +284,9 @@ func (w *Writer) do(ctx context.Context, db int, commands [][]any) ([]*redis.Cmd
 		}
 		if len(again) == 0 {
 			return replies, nil
+		}
+		if commands[0][0] == "MULTI" {
+			again = left
 		}
 		if len(again) < len(left) {
 			begun = time.Now()

@@ -152,7 +152,7 @@ func TestParts(t *testing.T) {
 		pairs = append(pairs, fmt.Sprint("field", i), fmt.Sprint("value", i))
 		scores = append(scores, float64(i)/3)
 	}
-	stream := &rdb.Stream{}
+	stream := &rdb.Stream{Added: 3000}
 	for i := range 3000 {
 		stream.Last = rdb.ID{Ms: uint64(i + 1)}
 		stream.Entries = append(stream.Entries, rdb.Entry{ID: stream.Last, Fields: []string{"f", "value"}})
@@ -175,13 +175,11 @@ func TestParts(t *testing.T) {
 		t.Error("fits")
 	}
 	list[0].ExpireAt = time.Now().Add(time.Hour).UnixMilli()
-	tooLarge := `failed 1: stream whose DUMP is longer than 20000 bytes, trivet's maximum string size; streams cannot be written in parts: shorten it with XTRIM
-  database 4, key "stream"
-failed 2: string of more than 20000 bytes, trivet's maximum string size
+	tooLarge := `failed 2: string of more than 20000 bytes, trivet's maximum string size
   database 4, key "toolong"
   database 4, key "element"
 `
-	same(t, shown(t, to(false, n.Redis), list...), "database 4: 6 keys written\n"+tooLarge)
+	same(t, shown(t, to(false, n.Redis), list...), "database 4: 7 keys written\n"+tooLarge)
 	c := to(false).Client(n.Redis, 4)
 	defer c.Close()
 	for _, r := range list[:6] {
@@ -192,7 +190,7 @@ failed 2: string of more than 20000 bytes, trivet's maximum string size
   database 4, key "set"
 `)
 	same(t, shown(t, to(true, n.Redis), list[:2]...), "database 4: 2 keys written\n")
-	if keys := c.DBSize(t.Context()).Val(); keys != 6 {
+	if keys := c.DBSize(t.Context()).Val(); keys != 7 {
 		t.Errorf("%d keys, some of them parts", keys)
 	}
 }
