@@ -54,7 +54,11 @@ func saveBackup(ctx context.Context, c *admin.Client, to backupstore.Destination
 		return info, err
 	}
 	defer download.Close()
-	err = to.Save(ctx, func(w io.Writer) (err error) {
+	estimate := func() int64 {
+		s, _, _ := c.Status(ctx) // the user may only be allowed to take backups
+		return s.Node.DataBytes
+	}
+	err = to.Save(ctx, estimate, func(w io.Writer) (err error) {
 		info, err = download.CopyTo(w)
 		return err
 	})

@@ -45,6 +45,7 @@ type alone struct {
 	scratch  string     // directory of temporary files
 	restored *fsm.State // by the last restore
 	forced   bool
+	usage    Usage
 
 	queue        []*standing
 	groups       []int    // the number of commands of each group that was written
@@ -190,6 +191,7 @@ func (a *alone) Status() Status {
 		Cluster: "test", LeaderID: "a-1", Peers: 1, CommitIndex: a.state.Index(), LastIndex: a.state.Index(),
 		DataBytes: a.state.Bytes(), Unsaved: a.state.Changes(),
 	}
+	st.Usage = a.usage
 	if a.follows {
 		st.Role, st.LeaderID, st.LeaderRedis = "follower", other.ID, other.Redis
 	}

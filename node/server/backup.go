@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 
@@ -69,8 +70,31 @@ func (c *chunks) Write(p []byte) (int, error) {
 
 // An incoming is a backup that a client sends in parts.
 type incoming struct {
-	file  *os.File
-	force bool
+	file   *os.File
+	force  bool
+	size   uint64 // bytes received
+	synced uint64 // bytes at the last sync
+}
+
+// restoreStep is how many bytes of a backup are written between syncs and checks of the free space.
+// Gigabytes of dirty pages would delay the syncs of the log.
+const restoreStep = 16 << 20
+
+// add stores a part. It fails once the disk cannot hold the restored data beside the file, so that
+// a backup that is too large does not fill the disk of a running node.
+func (in *incoming) add(part []byte, node Cluster) error {
+	if _, err := in.file.Write(part); err != nil {
+		return err
+	}
+	if in.size += uint64(len(part)); in.size-in.synced < restoreStep {
+		return nil
+	}
+	if u := node.Status().Usage; u.Disk > 0 && u.DiskFree < in.size {
+		return fmt.Errorf("the backup does not fit on this node's disk, which has %s free after receiving %s: "+
+			"it needs space for both the file and the restored data; enlarge the disks and try again", human(u.DiskFree), human(in.size))
+	}
+	in.synced = in.size
+	return in.file.Sync()
 }
 
 var (
@@ -88,14 +112,17 @@ func raftRestore(s *session, args [][]byte) resp.Value {
 		}
 		file, err := s.srv.opts.Backend.Scratch()
 		if err == nil {
-			s.incoming = &incoming{file, force}
+			s.incoming = &incoming{file: file, force: force}
 		}
 		return done(err)
 	case resp.Is(args[2], "DATA") && len(args) == 4:
 		if s.incoming == nil {
 			return errRestoreNone
 		}
-		_, err := s.incoming.file.Write(args[3])
+		err := s.incoming.add(args[3], s.srv.opts.Backend)
+		if err != nil {
+			s.leaveRestore()
+		}
 		return done(err)
 	case resp.Is(args[2], "END") && len(args) == 3:
 		if s.incoming == nil {

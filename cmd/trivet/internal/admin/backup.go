@@ -77,15 +77,20 @@ func (d *Download) CopyTo(out io.Writer) (info BackupInfo, err error) {
 		}
 		info.Bytes += int64(len(b))
 		sum.Write(b)
-		if _, err := out.Write(b); err != nil {
+		stop := d.s.keepAlive()
+		_, err = out.Write(b)
+		if stop(); err != nil {
 			return info, err
 		}
 		p.Add(len(b))
 	}
 }
 
-// restoreTimeout is how long the nodes may take to load a backup.
-const restoreTimeout = 30 * time.Minute
+// restoreTimeout is how long the nodes may take to load a backup of a size: half an hour, and a
+// second for each MiB.
+func restoreTimeout(size int64) time.Duration {
+	return 30*time.Minute + time.Duration(size>>20)*time.Second
+}
 
 // Restore sends a backup to a node, which loads it into the whole cluster. A cluster that has keys
 // refuses unless force is set. Restore returns the backup's log index and its number of keys.
@@ -112,6 +117,7 @@ func (c *Client) Restore(ctx context.Context, in io.Reader, force bool) (index, 
 	}
 	p := display.NewProgress("restore")
 	defer p.Done()
+	size := int64(0)
 	for part := make([]byte, 256<<10); ; {
 		n, err := io.ReadFull(file, part)
 		if n > 0 {
@@ -119,15 +125,16 @@ func (c *Client) Restore(ctx context.Context, in io.Reader, force bool) (index, 
 				return "", "", err
 			}
 			p.Add(n)
+			size += int64(n)
 		}
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		if err == io.EOF || err == io.ErrUnexpectedEOF { // wrapped, they mean that a download broke
 			break
 		}
 		if err != nil {
 			return "", "", err
 		}
 	}
-	end, err := s.call(restoreTimeout, "RAFT", "RESTORE", "END")
+	end, err := s.call(restoreTimeout(size), "RAFT", "RESTORE", "END")
 	if err != nil {
 		return "", "", err
 	}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bufio"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -9,6 +10,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/trivetdb/trivet/node/backup"
 )
@@ -62,5 +65,35 @@ func TestBackupCancelled(t *testing.T) {
 	cancel()
 	if _, err := d.CopyTo(io.Discard); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// slowWriter takes its time for each write, like a store that throttles.
+type slowWriter time.Duration
+
+func (w slowWriter) Write(b []byte) (int, error) {
+	time.Sleep(time.Duration(w))
+	return len(b), nil
+}
+
+// TestBackupStalls keeps the node from disconnecting while the destination stalls, but not for ever.
+func TestBackupStalls(t *testing.T) {
+	for stall, want := range map[time.Duration]time.Duration{5 * time.Minute: 5 * time.Minute, time.Hour: maxStall} {
+		synctest.Test(t, func(t *testing.T) {
+			client, node := net.Pipe()
+			began, connected := time.Now(), make(chan time.Duration, 1)
+			go func() {
+				io.WriteString(node, bulk("the start"))
+				for err := error(nil); err == nil; _, err = node.Read(make([]byte, 100)) {
+					node.SetReadDeadline(time.Now().Add(30 * time.Second))
+				}
+				connected <- time.Since(began)
+				node.Close()
+			}()
+			(&Download{&stream{conn: client, r: bufio.NewReader(client)}}).CopyTo(slowWriter(stall))
+			if got := <-connected; got < want || got > want+time.Minute {
+				t.Errorf("in a stall of %v, the node hung up after %v", stall, got)
+			}
+		})
 	}
 }

@@ -161,3 +161,35 @@ func (s *stream) readBulk(header string) ([]byte, error) {
 
 // extendDeadline gives the node another idleTimeout to send more.
 func (s *stream) extendDeadline() { s.conn.SetDeadline(time.Now().Add(idleTimeout)) }
+
+const (
+	// keepAlivePeriod is well below the 30 s after which a node disconnects a client that neither
+	// reads nor sends.
+	keepAlivePeriod = 5 * time.Second
+	// maxStall is how long keepAlive goes on. A node keeps old data for as long as a backup runs.
+	maxStall = 15 * time.Minute
+)
+
+// keepAlive pings the node until stop is called, so that the caller can pause reading. The replies
+// follow those that are due.
+func (s *stream) keepAlive() (stop func()) {
+	ctx, cancel := context.WithTimeout(context.Background(), maxStall)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(keepAlivePeriod):
+				if s.send("PING") != nil {
+					return // the next read fails too
+				}
+			}
+		}
+	}()
+	return func() {
+		cancel()
+		<-done
+	}
+}

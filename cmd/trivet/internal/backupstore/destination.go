@@ -18,7 +18,7 @@ type Destination struct{ backend backend }
 
 type backend interface {
 	name() string
-	create(ctx context.Context) (pendingBackup, error)
+	create(ctx context.Context, estimate func() int64) (pendingBackup, error)
 	prune(ctx context.Context) error
 }
 
@@ -85,9 +85,10 @@ func unsupportedURL(url string) error {
 // Name returns the path or URL of the backup.
 func (d Destination) Name() string { return d.backend.name() }
 
-// Save stores what write writes. If write fails, the partial backup is discarded.
-func (d Destination) Save(ctx context.Context, write func(io.Writer) error) error {
-	out, err := d.backend.create(ctx)
+// Save stores what write writes. If write fails, the partial backup is discarded. estimate
+// returns the approximate size, or 0 if it is unknown. It is only called if the size matters.
+func (d Destination) Save(ctx context.Context, estimate func() int64, write func(io.Writer) error) error {
+	out, err := d.backend.create(ctx, estimate)
 	if err != nil {
 		return err
 	}
@@ -103,8 +104,8 @@ func (d Destination) Prune(ctx context.Context) error { return d.backend.prune(c
 // stdoutBackend cannot take back what it has written, so its reader must check the exit status.
 type stdoutBackend struct{ io.Writer }
 
-func (stdoutBackend) name() string                                    { return "-" }
-func (s stdoutBackend) create(context.Context) (pendingBackup, error) { return s, nil }
-func (stdoutBackend) prune(context.Context) error                     { return nil }
-func (stdoutBackend) commit() error                                   { return nil }
-func (stdoutBackend) abort() error                                    { return nil }
+func (stdoutBackend) name() string                                                  { return "-" }
+func (s stdoutBackend) create(context.Context, func() int64) (pendingBackup, error) { return s, nil }
+func (stdoutBackend) prune(context.Context) error                                   { return nil }
+func (stdoutBackend) commit() error                                                 { return nil }
+func (stdoutBackend) abort() error                                                  { return nil }

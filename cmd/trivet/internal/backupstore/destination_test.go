@@ -32,7 +32,7 @@ func TestSave(t *testing.T) {
 		t.Fatal(err)
 	}
 	save := func(result error) error {
-		return d.Save(t.Context(), func(w io.Writer) error {
+		return d.Save(t.Context(), unknownSize, func(w io.Writer) error {
 			_, err := io.WriteString(w, "data")
 			if slices.Contains(list(t, dir), "a.backup") {
 				t.Error("the file has its name before it is complete")

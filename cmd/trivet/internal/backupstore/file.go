@@ -41,12 +41,12 @@ func checkReplaceable(path string, info fs.FileInfo) error {
 
 func (f fileBackend) name() string { return f.path }
 
-func (f fileBackend) create(context.Context) (pendingBackup, error) {
+func (f fileBackend) create(context.Context, func() int64) (pendingBackup, error) {
 	file, err := os.CreateTemp(filepath.Dir(f.path), "."+filepath.Base(f.path)+".*.part")
 	if err != nil {
 		return nil, err
 	}
-	return &pendingFile{file, f.path}, nil
+	return &pendingFile{file: file, path: f.path}, nil
 }
 
 func (f fileBackend) prune(context.Context) error {
@@ -71,17 +71,30 @@ func (f fileBackend) prune(context.Context) error {
 
 // A pendingFile is a temporary file in the directory of its final path.
 type pendingFile struct {
-	*os.File
-	path string
+	file     *os.File
+	path     string
+	unsynced int // bytes
+}
+
+// syncBytes limits the dirty pages of a backup, which count toward a container's memory limit.
+const syncBytes = 32 << 20
+
+// Write implements io.Writer.
+func (p *pendingFile) Write(b []byte) (int, error) {
+	n, err := p.file.Write(b)
+	if p.unsynced += n; err == nil && p.unsynced >= syncBytes {
+		p.unsynced, err = 0, p.file.Sync()
+	}
+	return n, err
 }
 
 // commit syncs the file before renaming it, so that a crash cannot leave a partial backup.
 func (p *pendingFile) commit() error {
-	if err := errors.Join(p.Sync(), p.Close()); err != nil {
-		return errors.Join(err, os.Remove(p.Name()))
+	if err := errors.Join(p.file.Sync(), p.file.Close()); err != nil {
+		return errors.Join(err, os.Remove(p.file.Name()))
 	}
-	if err := os.Rename(p.Name(), p.path); err != nil {
-		return errors.Join(err, os.Remove(p.Name()))
+	if err := os.Rename(p.file.Name(), p.path); err != nil {
+		return errors.Join(err, os.Remove(p.file.Name()))
 	}
 	dir, err := os.Open(filepath.Dir(p.path))
 	if err != nil {
@@ -90,4 +103,4 @@ func (p *pendingFile) commit() error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-func (p *pendingFile) abort() error { return errors.Join(p.Close(), os.Remove(p.Name())) }
+func (p *pendingFile) abort() error { return errors.Join(p.file.Close(), os.Remove(p.file.Name())) }

@@ -74,11 +74,11 @@ func openObject(ctx context.Context, bucket, key string) (io.ReadCloser, error) 
 }
 
 func (s *s3Store) open(ctx context.Context, bucket, key string) (io.ReadCloser, error) {
-	body, _, _, err := s.GetObject(ctx, bucket, key, minio.GetObjectOptions{})
-	if err != nil {
-		return nil, fmt.Errorf("read s3://%s/%s: %w", bucket, key, s.sources.explain(err))
+	d := &download{store: s, ctx: ctx, bucket: bucket, key: key}
+	if err := d.request(); err != nil {
+		return nil, err
 	}
-	return body, nil
+	return d, nil
 }
 
 // An s3Backend stores a backup as an object.
@@ -102,12 +102,12 @@ func newS3Backend(bucket, key string, keep int) (backend, error) {
 func (o s3Backend) name() string { return "s3://" + o.bucket + "/" + o.key }
 
 // create starts an upload. The object does not exist until the upload is complete.
-func (o s3Backend) create(ctx context.Context) (pendingBackup, error) {
+func (o s3Backend) create(ctx context.Context, estimate func() int64) (pendingBackup, error) {
 	id, err := o.store.NewMultipartUpload(ctx, o.bucket, o.key, minio.PutObjectOptions{ContentType: "application/octet-stream"})
 	if err != nil {
 		return nil, fmt.Errorf("write %s: %w", o.name(), o.store.sources.explain(err))
 	}
-	return &upload{s3Backend: o, ctx: ctx, id: id, buffer: make([]byte, 0, s3PartSize)}, nil
+	return &upload{s3Backend: o, ctx: ctx, id: id, buffer: make([]byte, 0, partSize(estimate()))}, nil
 }
 
 func (o s3Backend) prune(ctx context.Context) error {

@@ -12,9 +12,16 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// s3PartSize is the size of one part of a multipart upload. S3 allows 10,000 parts, which limits
-// a backup to about 160 GB.
-const s3PartSize = 16 << 20
+const (
+	s3PartSize = 16 << 20 // the usual size of one part of a multipart upload
+	s3MaxParts = 10_000   // S3's limit
+)
+
+// partSize returns a size with which a backup fits in s3MaxParts, even if it is half as large again
+// as estimated. Parts cannot grow during the upload, because Cloudflare R2 requires equal sizes.
+func partSize(estimate int64) int {
+	return int(max(s3PartSize, (estimate+estimate/2)/s3MaxParts+1))
+}
 
 // abortTimeout is how long the store may take to discard the parts of a failed upload.
 const abortTimeout = time.Minute
@@ -25,19 +32,19 @@ type upload struct {
 	s3Backend
 	ctx    context.Context
 	id     string
-	buffer []byte // the next part
+	buffer []byte // the next part; its capacity is the size of all parts
 	parts  []minio.CompletePart
 }
 
 // Write implements io.Writer.
 func (u *upload) Write(b []byte) (written int, err error) {
 	for written < len(b) {
-		if len(u.buffer) == s3PartSize {
+		if len(u.buffer) == cap(u.buffer) {
 			if err := u.sendPart(); err != nil {
 				return written, err
 			}
 		}
-		n := min(len(b)-written, s3PartSize-len(u.buffer))
+		n := min(len(b)-written, cap(u.buffer)-len(u.buffer))
 		u.buffer = append(u.buffer, b[written:written+n]...)
 		written += n
 	}
@@ -47,6 +54,9 @@ func (u *upload) Write(b []byte) (written int, err error) {
 // sendPart sends the buffer. The client retries after network errors, throttling and server errors.
 func (u *upload) sendPart() error {
 	number, sum := len(u.parts)+1, md5.Sum(u.buffer)
+	if number > s3MaxParts {
+		return fmt.Errorf("%s needs more than %d parts of %d MiB; let the user run RAFT STATUS, so that trivet can choose larger ones", u.name(), s3MaxParts, cap(u.buffer)>>20)
+	}
 	// Every S3-compatible server accepts an MD5 and an unchunked body.
 	opts := minio.PutObjectPartOptions{Md5Base64: base64.StdEncoding.EncodeToString(sum[:]), DisableContentSha256: true}
 	part, err := u.store.PutObjectPart(u.ctx, u.bucket, u.key, u.id, number, bytes.NewReader(u.buffer), int64(len(u.buffer)), opts)

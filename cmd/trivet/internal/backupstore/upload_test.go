@@ -28,6 +28,7 @@ type mockCloud struct {
 	received []byte
 	object   []byte
 	open     bool // whether there is an incomplete upload
+	get      http.HandlerFunc
 }
 
 // newMockCloud returns a store for the endpoint, whose sources of credentials are the variables
@@ -81,6 +82,8 @@ func (m *mockCloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fail(http.StatusForbidden, "AccessDenied")
 	case status != 0:
 		fail(status, "Refused")
+	case r.Method == http.MethodGet && m.get != nil:
+		m.get(w, r)
 	case r.URL.Query().Has("uploads"):
 		m.open = true
 		io.WriteString(w, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
@@ -98,8 +101,26 @@ func (m *mockCloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+func unknownSize() int64 { return 0 }
+
+// TestPartSize makes the parts of a large backup large enough for S3's limit on their number.
+func TestPartSize(t *testing.T) {
+	const size = 200 << 30
+	m, to := newMockCloud(t, "http://store.example", keys...)
+	err := Destination{to}.Save(t.Context(), func() int64 { return size }, func(w io.Writer) error {
+		_, err := w.Write(make([]byte, size/s3MaxParts+1))
+		if len(m.received) > 0 {
+			t.Errorf("the first part has only %d bytes", len(m.received))
+		}
+		return err
+	})
+	if err != nil || len(m.object) != size/s3MaxParts+1 {
+		t.Errorf("%d bytes stored: %v", len(m.object), err)
+	}
+}
+
 func saveBytes(ctx context.Context, to s3Backend, content []byte) error {
-	return Destination{to}.Save(ctx, func(w io.Writer) error {
+	return Destination{to}.Save(ctx, unknownSize, func(w io.Writer) error {
 		_, err := w.Write(content)
 		return err
 	})
@@ -134,7 +155,7 @@ func TestAbort(t *testing.T) {
 			return 0
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		err := Destination{to}.Save(ctx, func(io.Writer) error {
+		err := Destination{to}.Save(ctx, unknownSize, func(io.Writer) error {
 			if refused == "" {
 				cancel()
 			}
