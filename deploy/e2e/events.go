@@ -20,6 +20,7 @@ type event struct {
 	only        string                              // what an error must begin with that a client of trivet sees; "" for any
 	kit         bool                                // needs a kit
 	long        bool                                // is run where --only names it
+	timeout     time.Duration                       // of the whole event; 0 for half an hour
 	before      func(context.Context, *suite) error // prepares it, while nobody writes
 	after       func(context.Context, *suite) error // clears up, while nobody writes
 }
@@ -65,6 +66,8 @@ func init() {
 		{name: "drain", about: "kubectl drain of the machine, which then takes pods again", run: drain, pause: 5 * time.Second, calm: true},
 		{name: "versions", about: "helm upgrade of a second release from the version before, back to it, and up again", run: versions,
 			before: installOld, after: leave, pause: 10 * time.Second, steady: true, kit: true},
+		{name: "backlog", about: "a second release with default values takes a list of --backlog bytes, is upgraded, loses a disk, and drains it", run: backlog,
+			before: installDefault, after: leave, pause: 30 * time.Second, steady: true, long: true, timeout: 3 * time.Hour},
 		{name: "full-leader", about: "the leader's volume is full for 45 seconds, in a second release", run: fullLeader,
 			before: onSmallVolumes, after: leaveSmallVolumes, pause: 5 * time.Second, calm: true, kit: true},
 		{name: "full-all", about: "all volumes are full for 15 seconds, in a second release", run: fullAll,

@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/resource"
+
 	"github.com/trivetdb/trivet/deploy/e2e/load"
 )
 
@@ -38,6 +40,8 @@ type options struct {
 	times        int      // how often all is done
 	clients      int      // of each kind, for each Service
 	keep         bool     // leaves all as it is at the end
+
+	backlog resource.QuantityValue // bytes, in the event of that name
 }
 
 func main() {
@@ -67,6 +71,8 @@ func parse() options {
 	flag.IntVar(&o.times, "times", 1, "how often to run all, with --kit from up to down each time")
 	flag.IntVar(&o.clients, "clients", 2, "clients of each kind at each of the two Services")
 	flag.BoolVar(&o.keep, "keep", false, "leave the namespace and the cluster as they are at the end")
+	o.backlog.Quantity = resource.MustParse("3Gi")
+	flag.Var(&o.backlog, "backlog", "size of the list in the event backlog, such as 512Mi; the cluster needs disk space for three copies")
 	flag.Parse()
 	if *only == "list" {
 		for _, e := range events {
@@ -87,6 +93,9 @@ func parse() options {
 func (o options) validate() error {
 	if o.times < 1 || o.clients < 1 {
 		return errors.New("--times and --clients are 1 or more")
+	}
+	if o.backlog.Value() < load.JobSize {
+		return errors.New("--backlog is 1Ki or more")
 	}
 	for _, name := range o.only {
 		if _, ok := find(name); !ok {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,7 +143,7 @@ func (s *suite) rest(ctx context.Context) error {
 // happen lets one event happen under load, and judges what clients saw. whole
 // is false where the cluster cannot be used for the next.
 func (s *suite) happen(ctx context.Context, e event) (whole bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(e.timeout, 30*time.Minute))
 	defer cancel()
 	s.say("%s: %s", e.name, e.about)
 	if e.before != nil {

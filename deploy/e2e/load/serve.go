@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // Port is where Serve listens.
@@ -19,6 +21,7 @@ const patience = 100 * time.Second
 // /next?name=ROUND and POST /check, which answer a Report. POST /call with a list
 // of strings runs a command and answers its reply as text. POST
 // /serial?name=HOST:PORT answers the serial number of the certificate there.
+// POST /push and POST /pop with a Jobs fill and drain the backlog.
 // Errors are answered as text with status 500.
 func (l *Load) Handler() http.Handler {
 	mux := http.NewServeMux()
@@ -66,7 +69,25 @@ func (l *Load) Handler() http.Handler {
 		defer conn.Close()
 		fmt.Fprint(w, conn.ConnectionState().PeerCertificates[0].SerialNumber)
 	})
+	mux.HandleFunc("POST /push", l.handleJobs(Jobs.push))
+	mux.HandleFunc("POST /pop", l.handleJobs(Jobs.pop))
 	return mux
+}
+
+func (l *Load) handleJobs(move func(Jobs, context.Context, *redis.Client) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		c, err := l.backlogClient()
+		if err != nil {
+			answer(w, nil, err)
+			return
+		}
+		defer c.Close()
+		var jobs Jobs
+		if err = json.NewDecoder(r.Body).Decode(&jobs); err == nil {
+			err = move(jobs, r.Context(), c)
+		}
+		answer(w, struct{}{}, err)
+	}
 }
 
 func answer(w http.ResponseWriter, v any, err error) {
