@@ -87,21 +87,20 @@ func TestRejects(t *testing.T) {
 	}
 }
 
-// TestMemory follows the memory limit: 80 % for the garbage collector, half for
-// the data.
+// TestMemory follows the memory limit: 80 % for the garbage collector. It does not limit the data.
 func TestMemory(t *testing.T) {
-	for _, c := range []struct{ limit, heap, data string }{
-		{"1Gi", "858993459", "536870912"},
-		{"1.5Gi", "1288490188", "805306368"},
-		{"512Mi", "429496729", "268435456"},
-		{"2G", "1600000000", "1000000000"},
-		{"300000000", "240000000", "150000000"},
-		{"64Gi", "54975581388", "34359738368"},
+	for _, c := range []struct{ limit, heap string }{
+		{"1Gi", "858993459"},
+		{"1.5Gi", "1288490188"},
+		{"512Mi", "429496729"},
+		{"2G", "1600000000"},
+		{"300000000", "240000000"},
+		{"64Gi", "54975581388"},
 	} {
 		o := objects(t, mustRender(t, fmt.Sprintf("resources: {limits: {memory: %s}}", c.limit)))
 		got := env(t, o["StatefulSet/trivet"])
-		if got["GOMEMLIMIT"] != c.heap || got["TRIVET_MAX_MEMORY"] != c.data {
-			t.Errorf("%s: %s and %s, want %s and %s", c.limit, got["GOMEMLIMIT"], got["TRIVET_MAX_MEMORY"], c.heap, c.data)
+		if got["GOMEMLIMIT"] != c.heap || got["TRIVET_MAX_MEMORY"] != "" {
+			t.Errorf("%s: %s and %q, want %s and no limit on the data", c.limit, got["GOMEMLIMIT"], got["TRIVET_MAX_MEMORY"], c.heap)
 		}
 	}
 	got := env(t, objects(t, mustRender(t, "resources: null"))["StatefulSet/trivet"])

@@ -23,8 +23,9 @@ bootstrap-expect: 1
 # machines. The file needs the group trivet and mode 640.
 #peer-secret-file: /etc/trivet/peer.secret
 
-# Data size at which commands that add data fail.
-#max-memory: 2gb
+# Data size, in memory and on disk together, at which commands that add data fail.
+# Without it, the disk is the limit.
+#max-memory: 20gb
 # Certificates for clients.
 #tls-cert-file: /etc/trivet/tls.crt
 #tls-key-file: /etc/trivet/tls.key

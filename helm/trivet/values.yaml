@@ -49,7 +49,7 @@ server:
   reads: ""
   # -- Maximum client connections per node
   maxClients: 10000
-  # -- Data size at which writes that add data fail, such as 512mb; 0 for no limit. Defaults to half of resources.limits.memory, if set
+  # -- Data size, in memory and on disk together, at which writes that add data fail, such as 4gb. If empty or 0, the volume is the limit
   maxMemory: ""
   # -- How long a follower waits for a silent leader before starting an election; defaults to 300ms. See docs/operating.md, Slow machines
   heartbeatTimeout: ""
@@ -141,7 +141,7 @@ persistence:
   storageClass: ""
   # -- Access modes
   accessModes: [ReadWriteOnce]
-  # -- Volume size: three times the data plus 1 GiB. It can grow later if the class allows expansion
+  # -- Volume size, which limits the backlog; see docs/sizing.md. It can grow later if the class allows expansion
   size: 8Gi
   # -- Claim annotations
   annotations: {}
@@ -222,7 +222,7 @@ serviceAccount:
   # -- ServiceAccount annotations
   annotations: {}
 
-# -- Container resources. The Go heap is kept within 80 % of the memory limit
+# -- Container resources. The Go heap is kept within 80 % of the memory limit, and data that does not fit moves to the volume
 resources:
   requests:
     cpu: 100m
@@ -402,7 +402,7 @@ backup:
     storageClass: ""
     # -- Access modes
     accessModes: [ReadWriteOnce]
-    # -- Size
+    # -- Size; it must hold `keep` backups plus one, each about as large as the data
     size: 8Gi
 
 restore:

@@ -92,15 +92,6 @@ It is the same for 3 and 5, so that scaling does not restart the pods. */}}
 {{- with .Values.resources }}{{ with .limits }}{{ with .memory }}{{ include "trivet.bytes" . }}{{ end }}{{ end }}{{ end -}}
 {{- end }}
 
-{{/* The limit of data: that of the values, or half of the memory limit. */}}
-{{- define "trivet.maxMemory" -}}
-{{- if .Values.server.maxMemory -}}
-{{ .Values.server.maxMemory }}
-{{- else -}}
-{{- with include "trivet.memoryLimit" . }}{{ div (int64 .) 2 }}{{ end -}}
-{{- end -}}
-{{- end }}
-
 {{/* The Secret with the peer secret. */}}
 {{- define "trivet.peerSecret" -}}
 {{ .Values.peerSecret.existingSecret | default (include "trivet.fullname" .) }}

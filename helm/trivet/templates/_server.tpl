@@ -17,7 +17,7 @@
 - {name: TRIVET_READS, value: {{ . }}}
 {{- end }}
 - {name: TRIVET_MAX_CLIENTS, value: {{ .Values.server.maxClients | quote }}}
-{{- with include "trivet.maxMemory" . }}
+{{- with .Values.server.maxMemory }}
 - {name: TRIVET_MAX_MEMORY, value: {{ . | quote }}}
 {{- end }}
 {{- with .Values.server.heartbeatTimeout }}
