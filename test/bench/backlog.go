@@ -18,7 +18,11 @@ import (
 // measureBacklogs measures the rows that -backlog selects. They are not part of the default run,
 // because they need root, hours, and tens of gigabytes.
 func measureBacklogs(ctx context.Context, b *bench, o options, dir string) error {
-	env := &backlog.Env{Options: o.backlog.WithDefaults(o.short), Rounds: cmp.Or(o.rounds, 5), Time: cmp.Or(o.cell, 5*time.Second), Say: b.say}
+	resolved, err := o.backlog.Resolve(o.short)
+	if err != nil {
+		return err
+	}
+	env := &backlog.Env{Options: resolved, Rounds: cmp.Or(o.rounds, 5), Time: cmp.Or(o.cell, 5*time.Second), Say: b.say}
 	if o.short {
 		env.Rounds, env.Time = b.rounds, b.cell
 	}
@@ -36,6 +40,9 @@ func measureBacklogs(ctx context.Context, b *bench, o options, dir string) error
 		Versions: map[string]string{"go": runtime.Version()}, Rounds: env.Rounds, Seconds: env.Time.Seconds(),
 	}
 	env.Machine = b.machine
+	env.Build = func(ctx context.Context, commit string) (string, error) {
+		return buildCommit(ctx, commit, filepath.Join(dir, "before"))
+	}
 	env.Goal = func(g report.Goal) {
 		b.run.Goals = append(b.run.Goals, g)
 		b.say("%v", g)

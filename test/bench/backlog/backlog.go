@@ -21,6 +21,7 @@ type Env struct {
 	Machine peer.Machine
 	Rounds  int           // of a comparison
 	Time    time.Duration // of each side in a round
+	Build   func(ctx context.Context, commit string) (binary string, err error)
 	Say     func(format string, args ...any)
 	Goal    func(report.Goal)
 	Backlog func(report.Backlog)
@@ -39,6 +40,12 @@ func scenarios(o Options) []Scenario {
 		{[]string{"list", "memory", "rates", "restart", "disk"}, perJob(o.Size.jobs(), 200*time.Microsecond), measureList},
 		{[]string{"stream"}, perJob(o.Size.jobs(), 200*time.Microsecond), measureStream},
 		{[]string{"restore"}, perJob(o.BackupSize.jobs(), 400*time.Microsecond), measureRestore},
+		{[]string{"bullmq"}, perJob(o.Jobs, time.Millisecond), bullmq.measure},
+		{[]string{"rq"}, perJob(o.Jobs, 10*time.Millisecond), rq.measure},
+		{[]string{"sidekiq"}, perJob(o.Jobs, 2*time.Millisecond), sidekiq.measure},
+		{[]string{"cpu"}, 5 * time.Minute, measureCPU},
+		{[]string{"rabbitmq"}, 3*time.Minute + perJob(o.Size.jobs(), 400*time.Microsecond), measureRabbitMQ},
+		{[]string{"kvrocks"}, perJob(o.Size.jobs(), 100*time.Microsecond), measureKvrocks},
 	}
 }
 

@@ -88,3 +88,28 @@ func TestSize(t *testing.T) {
 		}
 	}
 }
+
+func TestLedger(t *testing.T) {
+	for lines, want := range map[string]string{
+		"0,1,2":              "next is 3",
+		"1,2,3,4,0":          "next is 5", // one worker is slow
+		"0,2,3":              "next is 1",
+		"0,1,1":              "job 1 ran twice",
+		"1,1":                "job 1 ran twice",
+		"0,3":                "job 3 ran out of order, after only 1 jobs",
+		"0,job 1 is corrupt": `a worker printed "job 1 is corrupt"`,
+	} {
+		l := ledger{inFlight: 2, ahead: map[int64]bool{}}
+		var got string
+		for line := range strings.SplitSeq(lines, ",") {
+			if err := l.add(line); err != nil {
+				got = err.Error()
+				break
+			}
+			got = fmt.Sprint("next is ", l.next)
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", lines, got, want)
+		}
+	}
+}

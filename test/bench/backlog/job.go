@@ -39,7 +39,7 @@ func (j *job) check(n int64, got []byte) error {
 	return fmt.Errorf("job %d is corrupt", n)
 }
 
-// A queue is a client of one queue. Each call makes its own connection.
+// A queue is a client of one queue.
 type queue interface {
 	// push adds the jobs numbered from up to, but not including, to.
 	push(ctx context.Context, addr string, from, to int64) error

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,10 +14,15 @@ import (
 
 // Options select rows and set their sizes. A zero size means its default.
 type Options struct {
-	Rows       string // separated by commas
-	Size       Size   // of the list and the stream
-	BackupSize Size
-	Memory     Size // of a node
+	Rows              string // separated by commas
+	Size              Size   // of the list and the stream
+	BackupSize        Size
+	Memory            Size  // of a node
+	Jobs, RunJobs     int64 // that a library adds, and that it runs
+	LibraryMemory     Size
+	OthersMemory      Size   // of a node of RabbitMQ or Kvrocks
+	Before            string // the commit to compare CPU time with
+	RabbitMQ, Kvrocks string // binaries
 }
 
 // Register defines the options' flags.
@@ -24,16 +31,48 @@ func (o *Options) Register(flags *flag.FlagSet) {
 	flags.Var(&o.Size, "size", "with -backlog, the `size` of the list and the stream (default: 8GiB; 16MiB with -short)")
 	flags.Var(&o.BackupSize, "backup-size", "with -backlog, the `size` of the list to back up and restore (default: 4GiB; 16MiB with -short)")
 	flags.Var(&o.Memory, "memory", "with -backlog, the memory `size` of a node (default: 512MiB)")
+	flags.Int64Var(&o.Jobs, "jobs", 0, "with -backlog, how many jobs a library adds (default: 2000000; 1000 with -short)")
+	flags.Int64Var(&o.RunJobs, "run-jobs", 0, "with -backlog, how many of the jobs a library's workers run (default: all)")
+	flags.Var(&o.LibraryMemory, "library-memory", "with -backlog, the memory `size` of a node for the libraries and the row cpu (default: 1GiB)")
+	flags.Var(&o.OthersMemory, "others-memory", "with -backlog, the memory `size` of a node of RabbitMQ or Kvrocks (default: 4GiB)")
+	flags.StringVar(&o.Before, "before", "", "with -backlog, the `commit` that the row cpu compares with")
+	flags.StringVar(&o.RabbitMQ, "rabbitmq", "rabbitmq-server", "with -backlog, the `path` of RabbitMQ's server")
+	flags.StringVar(&o.Kvrocks, "kvrocks", "kvrocks", "with -backlog, the `path` of Kvrocks")
 }
 
-// WithDefaults returns the options with every size set.
-func (o Options) WithDefaults(short bool) Options {
+// Resolve returns the options with every size set and absolute paths. It fails on a mistake that
+// would otherwise show only after hours.
+func (o Options) Resolve(short bool) (Options, error) {
 	if short {
+		o.Jobs = cmp.Or(o.Jobs, 1000)
 		o.Size, o.BackupSize = cmp.Or(o.Size, 16*mib), cmp.Or(o.BackupSize, 16*mib)
 	}
 	o.Size, o.BackupSize = cmp.Or(o.Size, goalSize), cmp.Or(o.BackupSize, goalBackupSize)
-	o.Memory = cmp.Or(o.Memory, 512*mib)
-	return o
+	o.Memory, o.LibraryMemory, o.OthersMemory = cmp.Or(o.Memory, 512*mib), cmp.Or(o.LibraryMemory, gib), cmp.Or(o.OthersMemory, 4*gib)
+	o.Jobs = cmp.Or(o.Jobs, goalJobs)
+	o.RunJobs = cmp.Or(o.RunJobs, o.Jobs)
+	var errs []error
+	if o.Jobs < 2 || o.RunJobs < 1 || o.RunJobs > o.Jobs {
+		errs = append(errs, errors.New("-jobs must be at least 2, and -run-jobs between 1 and -jobs"))
+	}
+	if o.wants("cpu") && o.Before == "" {
+		errs = append(errs, errors.New("the row cpu needs -before COMMIT"))
+	}
+	errs = append(errs, o.locate("rabbitmq", &o.RabbitMQ), o.locate("kvrocks", &o.Kvrocks))
+	return o, errors.Join(errs...)
+}
+
+// locate finds the binary of a row, if that row is selected.
+func (o Options) locate(row string, binary *string) error {
+	if !o.wants(row) {
+		return nil
+	}
+	path, err := exec.LookPath(*binary)
+	if err != nil {
+		return fmt.Errorf("install %s, or give its path with -%[1]s: %w", row, err)
+	}
+	*binary, err = filepath.Abs(path)
+	return err
 }
 
 func (o Options) wants(row string) bool {
@@ -50,6 +89,7 @@ const (
 
 	goalSize       = 8 * gib
 	goalBackupSize = 4 * gib
+	goalJobs       = 2_000_000
 )
 
 // Set parses a size such as 512MiB or 8GiB.

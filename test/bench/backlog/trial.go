@@ -108,8 +108,12 @@ func (t *trial) size() Size { return Size(t.result.Jobs * jobSize) }
 func (t *trial) reportDrained(what string, goal Size) {
 	t.env.Goal(report.Goal{
 		Name: fmt.Sprintf("%s on nodes of %v, all back in order", what, t.cluster.limit), Bound: goal.in(gib), AtLeast: true, Unit: "GiB", Measured: t.size().in(gib),
-		Note: fmt.Sprintf("fill %s and drain %s jobs/s; peak anonymous memory %v", report.Count(t.result.Fill), report.Count(t.result.Drain), Size(t.cluster.peakMemory.Load())),
+		Note: t.summary(),
 	})
+}
+
+func (t *trial) summary() string {
+	return fmt.Sprintf("fill %s and drain %s jobs/s; peak anonymous memory %v", report.Count(t.result.Fill), report.Count(t.result.Drain), Size(t.cluster.peakMemory.Load()))
 }
 
 // reportFigures adds the trial's row to the table that compares servers.

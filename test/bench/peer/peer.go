@@ -58,7 +58,7 @@ func (k Kind) Start(ctx context.Context, m Machine) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{Kind: k, dir: dir, memory: m.Memory}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute) // RabbitMQ's nodes boot one after the other
 	defer cancel()
 	if err := k.run(ctx, m, s); err != nil {
 		for _, p := range s.Processes {
