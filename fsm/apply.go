@@ -74,6 +74,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	s.index = index
 	s.now = max(s.now, e.Time)
 	s.removeDue()
+	s.checkResources()
 	s.bytesBefore = int(s.Bytes())
 	s.forgetLoading()
 	s.forgetLarge()
@@ -110,7 +111,7 @@ type applying struct {
 type broken struct {
 	at             int // its number by applying.begun
 	command        *Command
-	why            any // an overrun or a Panic
+	why            any // an overrun, a rejection or a Panic
 	spent, replied int
 }
 
@@ -212,6 +213,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 			return replies, nil
 		}
 		tx.db, tx.workLimit, tx.skip, tx.woken, tx.admitted = head.db, head.workLimit, false, false, false
+		tx.worker = head.worker
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
 		}
@@ -274,6 +276,14 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		*reply = s.endedAlone(a, c, b.why)
 		return nil
 	}
+	short := s.shortage.active()
+	if short {
+		if s.turnsAway(tx, c) {
+			*reply = s.shortage.refusal()
+			return nil
+		}
+		s.beginEffect(tx)
+	}
 	db, skip, woken, admitted := tx.db, tx.skip, tx.woken, tx.admitted // what outlasts a command
 	before := s.mark()
 	tx.beginRequest()
@@ -283,6 +293,9 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		start = &p
 	}
 	why, err := s.guard(tx, c, reply)
+	if short && why == nil {
+		why = s.judge(tx)
+	}
 	a.spent += tx.meter.Spent()
 	a.replied += tx.replied
 	if why == nil || err != nil {
@@ -320,7 +333,10 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		a.spent += tx.meter.Spent()
 		a.replied += tx.replied
 	}()
-	first := tx.place
+	first, short := tx.place, s.shortage.active()
+	if short {
+		s.beginEffect(tx)
+	}
 	var start savepoint
 	if a.broken != nil {
 		start = s.save()
@@ -337,6 +353,9 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		why, err := s.guard(tx, c, &v)
 		if err != nil {
 			return nil, err
+		}
+		if short && why == nil && left == 1 {
+			why = s.judge(tx)
 		}
 		switch {
 		case why == nil:
@@ -415,6 +434,9 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 	}
 	tx.typed, tx.reads = s.typed, c.Flags&spec.Read != 0
 	*reply = c.Run(tx, s.argv)
+	if s.shortage.active() {
+		tx.effect.add(s, c, s.argv, reply)
+	}
 	s.accountDirty()
 	return tx.fault
 }

@@ -125,7 +125,9 @@ func attempt(name string) func(*Tx, [][]byte) resp.Value {
 			tx.charge(cost.Lookup + cost.Read(len(key)))
 			switch kind, _ := tx.st.Elements(tx.db, string(key), tx.now); {
 			case kind == w.Kind:
-				return b.pop(tx, args, key)
+				v := b.pop(tx, args, key)
+				tx.st.noteTake()
+				return v
 			case kind != WaitNone && !woken:
 				return errWrongType
 			}

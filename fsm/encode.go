@@ -127,6 +127,7 @@ type section struct {
 
 // Marks are part of the snapshot format and never change.
 const (
+	markShortage   = 207
 	markDeliveries = 210
 	markLarge      = 215
 	markSkipped    = 220
@@ -165,6 +166,8 @@ var sections = [...]section{
 	{markLarge, func(f *Frozen) bool { return len(f.large) > 0 }, encodeLarge, decodeLarge},
 	// n(v) { origin(8) life(4) id(v) seq(v) place+1(v) db(1) key(s) end(1) [expireAt(8)] elements }: see endBack
 	{markDeliveries, func(f *Frozen) bool { return len(f.deliveries.list) > 0 }, encodeDeliveries, decodeDeliveries},
+	// diskBase(v) memoryBase(v) takenAt(v) returns(v)
+	{markShortage, func(f *Frozen) bool { return f.shortage != shortage{} }, encodeShortage, decodeShortage},
 }
 
 // sectionOf returns the section with that mark, or nil.

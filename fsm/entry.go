@@ -141,6 +141,9 @@ type Group struct {
 	// WorkLimit is that of the client's user, see Settings.WorkLimit. Unless it is 0 it needs
 	// LevelBacklog.
 	WorkLimit int
+	// Worker says that the client pops jobs, and so holds their only copy. It may put them back even
+	// if the disk or the memory is full. It needs LevelBacklog.
+	Worker bool
 	// Turn is the client's place in the queue if it was blocked: the groups of a batch that
 	// have one are sorted by it. 0 means none. It is not encoded.
 	Turn uint64
@@ -159,6 +162,7 @@ type Group struct {
 const (
 	atomicGroup  = 0x80
 	limitedGroup = 0x40 // a work limit follows
+	workerGroup  = 0x20
 )
 
 // Len returns the number of commands.
@@ -196,13 +200,13 @@ func (g *Group) From(n int) *Group {
 	for range n {
 		d.skip()
 	}
-	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, buf: d.b, n: g.n - n}
+	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, buf: d.b, n: g.n - n}
 }
 
 // Until returns a group with the first n commands. It shares g's memory.
 func (g *Group) Until(n int) *Group {
 	end := len(g.buf) - g.From(n).Size()
-	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, buf: g.buf[:end:end], n: n}
+	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, buf: g.buf[:end:end], n: n}
 }
 
 // MaxGroupHeader is the most bytes that Append adds to the Size of a group without a WorkLimit.
@@ -213,6 +217,9 @@ func (g *Group) Append(dst []byte, db int) []byte {
 	head := byte(db)
 	if g.Atomic {
 		head |= atomicGroup
+	}
+	if g.Worker {
+		head |= workerGroup
 	}
 	if g.WorkLimit > 0 {
 		dst = binary.AppendUvarint(append(dst, head|limitedGroup), uint64(g.WorkLimit))
@@ -227,6 +234,7 @@ func (g *Group) Append(dst []byte, db int) []byte {
 type groupHeader struct {
 	db        int
 	atomic    bool
+	worker    bool
 	workLimit int
 }
 
@@ -235,6 +243,9 @@ func (d *decoder) group(level uint64) (h groupHeader, commands uint64) {
 	head := d.byte()
 	if level >= LevelBounds {
 		h.atomic, head = head&atomicGroup != 0, head&^atomicGroup
+	}
+	if level >= LevelBacklog {
+		h.worker, head = head&workerGroup != 0, head&^workerGroup
 	}
 	if level >= LevelBacklog && head&limitedGroup != 0 {
 		h.workLimit, head = int(min(max(d.uvarint(), cost.Limit), maxWorkLimit)), head&^limitedGroup

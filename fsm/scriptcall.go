@@ -153,6 +153,9 @@ func (h *scriptHost) run(c *Command, args [][]byte) resp.Value {
 	v := c.Run(tx, args)
 	tx.calls.note(c, true, v)
 	if tx.write {
+		if tx.st.shortage.active() {
+			tx.effect.add(tx.st, c, args, &v)
+		}
 		tx.st.accountDirty()
 		tx.st.noteStored(c, args, allocated)
 	}

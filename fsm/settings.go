@@ -42,6 +42,8 @@ type Settings struct {
 	notify events
 	drops  dropped
 	work   workLimits
+
+	diskFull bool // see DiskFull
 }
 
 var noSettings = &Settings{work: workLimitsOf(nil)}
@@ -143,6 +145,7 @@ func newSettings(values map[string]string) *Settings {
 		limit = values[MemoryFlag]
 	}
 	s.memory, _ = ParseBytes(limit)
+	_, s.diskFull = values[DiskFull]
 	s.notify, _ = parseEvents(values["notify-keyspace-events"])
 	s.drops, _ = readDropped(values["undelivered-pops"])
 	return s

@@ -57,11 +57,11 @@ func (tx *Tx) holdsNone(o *object, k kind) bool {
 }
 
 // leave stores an empty container of kind k if the key is missing or its container has
-// become empty. It creates no key if the data exceeds maxmemory.
+// become empty. It creates no key if the data exceeds maxmemory, or during a shortage.
 func (tx *Tx) leave(key []byte, k kind) {
 	o := tx.get(key)
 	if o == nil {
-		if !tx.full() {
+		if !tx.full() && !tx.st.shortage.active() {
 			tx.put(key, none(k))
 		}
 		return

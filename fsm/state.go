@@ -38,6 +38,7 @@ type State struct {
 	loading     *loading     // a state that is being loaded; nil for none
 	large       []largeWrite // in the order in which they began
 	deliveries  deliveries   // that may not have been delivered
+	shortage    shortage     // of disk space or memory
 	tombstones  tombstones   // recently deleted keys
 	loads       uint64       // states loaded
 	expired     uint64       // expired keys that were removed
@@ -226,6 +227,7 @@ type Frozen struct {
 	loading    *loading
 	large      []largeWrite
 	deliveries deliveries
+	shortage   shortage
 	tombstones tombstones
 	level      uint64
 	skipped    []uint64
@@ -238,7 +240,7 @@ func (s *State) Freeze() *Frozen {
 	f := &Frozen{
 		index: s.index, now: s.now, origins: maps.Clone(s.origins), scripts: s.scripts.clone(),
 		functions: s.functions, settings: s.settings, users: s.users, loading: s.loading.clone(), large: s.large, deliveries: s.deliveries,
-		level: s.level, skipped: s.skipped,
+		level: s.level, skipped: s.skipped, shortage: s.shortage,
 		tombstones: tombstones{floor: s.tombstones.floor, all: slices.Clone(s.tombstones.all)},
 	}
 	for db := range s.dbs {

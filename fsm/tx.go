@@ -28,7 +28,9 @@ type Tx struct {
 	mixed  bool      // the script has written something else than what removes does
 	large  bool      // runs the commands of a large write
 
-	admitted bool // the OOM check was passed once, for the whole transaction
+	admitted bool   // the OOM check was passed once, for the whole transaction
+	worker   bool   // see Group.Worker
+	effect   effect // of the request, during a shortage
 
 	fault error // why this node must stop
 

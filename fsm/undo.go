@@ -122,6 +122,7 @@ type savepoint struct {
 	loading    *loading
 	large      []largeWrite
 	deliveries deliveries
+	shortage   shortage
 	loads      uint64
 	raised     uint64
 	expired    uint64
@@ -136,6 +137,7 @@ func (s *State) save() savepoint {
 	p := savepoint{
 		mark: s.mark(), now: s.now, level: s.level, functions: s.functions, settings: s.settings, users: s.users,
 		loading: s.loading, large: s.large, deliveries: s.deliveries, loads: s.loads, raised: s.raised, expired: s.expired, changed: s.changes, overruns: s.overruns,
+		shortage: s.shortage,
 	}
 	for db := range s.dbs {
 		p.dbs[db].size, p.dbs[db].bytes = s.dbs[db].size, s.dbs[db].bytes
@@ -161,7 +163,7 @@ func (s *State) rollback(p *savepoint) {
 	}
 	s.now, s.level, s.functions, s.settings, s.users = p.now, p.level, p.functions, p.settings, p.users
 	s.loading, s.large, s.deliveries, s.loads, s.raised, s.overruns = p.loading, p.large, p.deliveries, p.loads, p.raised, p.overruns
-	s.expired, s.changes = p.expired, p.changed
+	s.expired, s.changes, s.shortage = p.expired, p.changed, p.shortage
 	s.epoch++ // objects made since p may share parts with those that remain
 }
 

@@ -125,6 +125,9 @@ func (tx *Tx) addReply(v *resp.Value) {
 
 // ended records that a command was ended and returns the error reply.
 func (s *State) ended(c *Command, why any) resp.Value {
+	if r, ok := why.(rejection); ok {
+		return r.reply
+	}
 	if o, ok := why.(overrun); ok {
 		s.overruns++
 		return o.why

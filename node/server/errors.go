@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -22,7 +23,7 @@ var (
 	errNotInteger    = resp.Err("ERR value is not an integer or out of range")
 	errDBIndex       = resp.Err("ERR DB index is out of range")
 	errMaxClients    = resp.Err("ERR max number of clients reached")
-	errFull          = resp.Err("MISCONF Errors writing to the log: No space left on device. Free some space on the nodes' volumes, and writes resume automatically.")
+	errFull          = fsm.ErrDiskFull
 	errRemoved       = resp.Err("MASTERDOWN This node was removed from the cluster: use another node. Restart this one to rejoin.")
 	errDiverged      = resp.Err("LOADING this node has diverged from the cluster, and is getting a fresh copy of the data")
 	errNoKeep        = resp.Err("ERR this node does not compare replicas")

@@ -64,6 +64,7 @@ func (s *session) brings(p numbered, v resp.Value) resp.Value {
 	popped := !nullOf(v) && !v.IsError()
 	if popped && !p.row.Pops {
 		v, popped = fsm.OfScript(v)
+		s.worker = s.worker || popped
 	}
 	if popped {
 		s.popped = append(s.popped, p.number)

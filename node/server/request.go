@@ -105,7 +105,7 @@ func (s *session) resolve(args [][]byte) (r *row, fail resp.Value) {
 	switch {
 	case s.listens() && r.Flags&spec.Subscriber == 0:
 		return r, errSubscriber(r.Row)
-	case r.Flags&spec.DenyOOM != 0 && s.srv.short.Load():
+	case s.lacksSpace(r, args):
 		return r, errFull
 	case s.feeds.monitor && r.Flags&(spec.Read|spec.Write|spec.Logged) != 0:
 		return r, errMonitorReads
@@ -195,6 +195,7 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 	case to == toNode:
 		v, err = s.runLocal(r, args)
 	case to == toQueue:
+		s.worker = s.worker || r.Pops
 		v, start, err = s.block(r, args, typed)
 	case s.simple:
 		v, err = s.readSimple(r, args)

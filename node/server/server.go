@@ -276,6 +276,6 @@ func (s *Server) HasClients() bool { return s.conns.total() > 0 }
 // popped them was lost. V is the reply to TX|LOST.
 func (s *Server) Returned(v resp.Value) { s.pops.Report(v) }
 
-// SetShort has commands refused that make the data grow, or accepted again. The node calls
-// it when too few nodes' disks have room for the log.
+// SetShort says whether too few nodes have disk space for the log. If so, sessions refuse
+// producers' writes; see admission.go.
 func (s *Server) SetShort(short bool) { s.short.Store(short) }

@@ -35,6 +35,7 @@ type session struct {
 	tx       transaction
 	replies  replyMode
 	popped   []uint64                // numbers of pops that the next reply answers
+	worker   bool                    // has sent a blocking pop, or a script that only pops; see fsm.Group.Worker
 	feeds    feeds                   // what is pushed to the client
 	blocked  atomic.Pointer[blocked] // nil while the client does not wait
 	incoming *incoming               // a backup that the client sends; nil for none

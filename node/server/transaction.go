@@ -160,6 +160,8 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 		return errNoExec
 	case tx.failed:
 		return errExecAbort
+	case tx.lacksSpace(s):
+		return errExecBecause(errFull)
 	}
 	db := s.who.db
 	group := fsm.Group{Atomic: s.srv.opts.Backend.Level() >= fsm.LevelBounds}
@@ -213,6 +215,7 @@ func (tx *transaction) outcome(s *session, got []resp.Value, index uint64, err e
 		return null, false
 	case strings.HasPrefix(got[0].Str, fsm.ExecAbort):
 		fail = got[0]
+		s.call.waited += s.paceRefusals(got[:1])
 	case admits && got[0].IsError():
 		fail = errExecOOM
 	case len(tx.watched) > 0 && got[watch].Kind == resp.NullArray:

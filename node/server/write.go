@@ -139,6 +139,7 @@ func (s *session) submit() error {
 	}
 	w.acked = max(w.acked, index)
 	took := time.Since(w.began)
+	s.paceRefusals(replies)
 	s.logSlowGroup(took, group)
 	recycleGroup(group)
 	if w.users {
@@ -188,7 +189,7 @@ func (s *session) propose(db int, group *fsm.Group, lua bool) ([]resp.Value, uin
 		s.srv.lua.logged.Add(1)
 		defer s.srv.lua.logged.Add(-1)
 	}
-	group.WorkLimit = s.workLimit()
+	group.WorkLimit, group.Worker = s.workLimit(), s.isWorker()
 	if s.simple {
 		return s.writeSimple(db, group)
 	}

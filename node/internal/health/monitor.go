@@ -37,6 +37,7 @@ type Replica interface {
 	Restoring() bool
 	Refused() bool
 	Lag(context.Context) (uint64, error)
+	PublishDiskFull(ctx context.Context, full bool)
 }
 
 // A Store is a store.Dir.
@@ -68,7 +69,7 @@ type Config struct {
 	SharedProcess bool // other nodes run in it, so its memory is not measured
 
 	Restart      func(why error)   // asks for a new process, and does not block
-	RefuseGrowth func(refuse bool) // turns the refusal of commands that grow the data on or off
+	RefuseGrowth func(refuse bool) // turns the refusal of producers on or off
 }
 
 // A Monitor watches over one node. Its exported methods may be called concurrently.

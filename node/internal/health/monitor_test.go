@@ -26,7 +26,7 @@ type facts struct {
 
 	transfers, resignations int
 	restart                 error
-	refuses                 bool
+	refuses, published      bool
 }
 
 // A fakeNode is everything that a Monitor looks at.
@@ -71,6 +71,10 @@ func (n *fakeNode) DropSnapshots() error             { return nil }
 func (n *fakeNode) Aside() []string                  { return n.get().aside }
 
 func (n *fakeNode) Lag(context.Context) (uint64, error) { return n.get().lag, nil }
+
+func (n *fakeNode) PublishDiskFull(_ context.Context, full bool) {
+	n.set(func(f *facts) { f.published = full })
+}
 
 func (n *fakeNode) DropAside() error {
 	n.set(func(f *facts) { f.aside = nil })
@@ -232,6 +236,9 @@ func TestDiskSpace(t *testing.T) {
 		monitored(t, c.facts, func(t *testing.T, n *fakeNode) {
 			if f := n.after(checkPeriod); f.refuses != c.refuses || n.monitor.ShortOfSpace() != c.refuses || (f.transfers > 0) != c.transfers {
 				t.Errorf("%s: refuses is %v, after %d transfers", name, f.refuses, f.transfers)
+			}
+			if got := n.get().published; got != (c.refuses && c.facts.leads) {
+				t.Errorf("%s: published is %v", name, got)
 			}
 		})
 	}

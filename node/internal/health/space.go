@@ -2,9 +2,9 @@ package health
 
 import "context"
 
-// ShortOfSpace reports whether commands that grow the data are refused, because the leader or a
-// majority has no disk space for the log. The space that is left then serves commands that delete,
-// and reads go on.
+// ShortOfSpace reports whether producers are refused, because the leader or a majority has no disk
+// space for the log. The space that is left is for workers and for commands that delete, and reads go
+// on.
 func (m *Monitor) ShortOfSpace() bool { return m.short.Load() }
 
 // checkSpace looks at this node's disk, and learns from the leader how the cluster stands.
@@ -16,8 +16,8 @@ func (m *Monitor) checkSpace(ctx context.Context) {
 			m.cfg.Log.Error("cannot delete old snapshots to free space", "err", err)
 		}
 	}
-	short := false
-	if m.cfg.Group.Leads() {
+	short, leads := false, m.cfg.Group.Leads()
+	if leads {
 		short = m.surveySpace(ctx, full)
 	} else if leader, ok := m.cfg.Group.OtherLeader(); ok {
 		s, err := m.cfg.Peers.Status(ctx, leader)
@@ -30,6 +30,9 @@ func (m *Monitor) checkSpace(ctx context.Context) {
 		m.cfg.Log.Info("accepting commands that add data again")
 	}
 	m.cfg.RefuseGrowth(short)
+	if leads && m.cfg.Group.Leads() { // the survey may have handed over
+		m.cfg.Replica.PublishDiskFull(ctx, short)
+	}
 }
 
 // surveySpace reports, on the leader, whether too few voters have space. Full says that this node

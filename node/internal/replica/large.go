@@ -88,7 +88,7 @@ func (p *proposer) runLarge(db int, g *fsm.Group, id string) (replies []resp.Val
 	}
 	for len(replies) < g.Len() {
 		run := internalCommand("LARGE|RUN", []string{id, strconv.Itoa(len(replies)), how})
-		run.WorkLimit = g.WorkLimit
+		run.WorkLimit, run.Worker = g.WorkLimit, g.Worker
 		v, at, err := p.submitOne(db, run)
 		switch {
 		case err != nil && len(replies) == 0:

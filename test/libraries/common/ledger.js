@@ -44,6 +44,7 @@ async function make(job, call, parts = ['']) {
 
 // awaitResult calls get() until it resolves with the result.
 async function awaitResult(job, get, want, within = 60000) {
+  if (env.NO_RESULTS) return; // no worker runs yet
   for (const deadline = Date.now() + within; Date.now() < deadline; await sleep(100)) {
     try {
       expect(job, await get(), want);

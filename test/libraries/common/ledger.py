@@ -69,6 +69,8 @@ def make(job, call, parts=('',)):
 def await_result(job, get, want, connection_error, within=60):
     """Calls get() until it returns the result. An error of the connection counts as
     wrong in the mode in which the client's node lives; in others one asks again."""
+    if 'NO_RESULTS' in os.environ:  # no worker runs yet
+        return
     deadline = time.monotonic() + within
     last = None
     while time.monotonic() < deadline:

@@ -1,0 +1,104 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// maxRegistry is the size up to which a sorted set may be a registry of running jobs or of workers,
+// as opposed to a backlog. It errs on the high side: a refused registry entry loses its job, while an
+// accepted delayed job only takes space.
+const maxRegistry = 10_000
+
+// An effect is what a request has done to queues. It is only recorded during a shortage.
+type effect struct {
+	before usage
+	stores bool // it has run a command that may grow the data
+
+	taken  int // elements that left lists and sorted sets; stream entries and leases that were read or settled
+	queued int // elements added to lists, and delayed jobs
+	filed  int // members added to large sorted sets, and entries to streams without MAXLEN
+	noted  int // members added to small sorted sets, and entries to streams with MAXLEN
+}
+
+// moves reports whether the request takes, finishes or moves jobs, without multiplying them.
+func (e *effect) moves() bool { return e.taken > 0 && e.queued <= e.taken }
+
+// add records a command that has just run. It must be called before accountDirty.
+func (e *effect) add(s *State, c *Command, args [][]byte, reply *resp.Value) {
+	if reply.IsError() {
+		return
+	}
+	stores := c.Flags&spec.DenyOOM != 0
+	e.stores = e.stores || stores
+	if len(s.dirty) == 0 {
+		return
+	}
+	switch c.Name {
+	case "QUEUE|ADD":
+		e.queued++
+		return
+	case "XADD": // its trimming takes no job, and may hide that the stream got an entry
+		if hasWord(args[2:min(len(args), 5)], "MAXLEN") {
+			e.noted++
+		} else {
+			e.filed++
+		}
+		return
+	case "XACK", "XDEL", "QUEUE|DONE", "QUEUE|BACK":
+		e.taken += int(reply.Int)
+		return
+	case "XREADGROUP", "XCLAIM", "XACKDEL", "XDELEX":
+		e.taken += min(len(reply.Elems), 1)
+		return
+	}
+	for i := range s.dirty {
+		e.addLength(&s.dirty[i], stores)
+	}
+}
+
+// addLength records how the length of a container has changed. Commands such as RENAME seem to add
+// elements, but do not store any.
+func (e *effect) addLength(u *dirtyItem, stores bool) {
+	kind, length := u.o.kind, u.o.length()
+	switch added := length - u.length; {
+	case kind == kindHash || kind == kindSet:
+	case added < 0 && kind != kindStream:
+		e.taken -= added
+	case added <= 0 || !stores:
+	case kind == kindList:
+		e.queued += added
+	case kind == kindZSet && length <= maxRegistry:
+		e.noted += added
+	default:
+		e.filed += added
+	}
+}
+
+// Enqueues reports whether a command does nothing but add jobs to a list or stream.
+func Enqueues(c *Command) bool { return c.Pushes || c.Name == "XADD" || c.Name == "QUEUE|ADD" }
+
+// Produces reports whether a command, sent outside a transaction or script, is a producer's: it
+// enqueues, or stores a string without a time to live. A shortage refuses it unless Group.Worker is
+// set. Workers' locks, heartbeats and results expire.
+func Produces(c *Command, args [][]byte) bool {
+	if c.Flags&spec.DenyOOM == 0 {
+		return false
+	}
+	switch c.FullName() {
+	case "set":
+		return len(args) < 4 || !hasWord(args[3:], "EX", "PX", "EXAT", "PXAT", "KEEPTTL")
+	case "setnx", "getset", "mset", "msetnx", "append", "setrange":
+		return true
+	}
+	return Enqueues(c)
+}
+
+// hasWord reports whether one of the arguments is one of the words, in any case.
+func hasWord(args [][]byte, words ...string) bool {
+	return slices.ContainsFunc(args, func(arg []byte) bool {
+		return slices.ContainsFunc(words, func(word string) bool { return resp.Is(arg, word) })
+	})
+}

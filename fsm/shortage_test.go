@@ -1,0 +1,300 @@
+package fsm
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
+)
+
+// A shortCluster is three replicas with a small backlog, which run out of a resource. One of them
+// restarts before each request.
+type shortCluster struct {
+	*replicas
+	now     int64
+	refusal string
+	begin   func(*shortCluster)
+	end     func(*shortCluster)
+}
+
+// eachShortage runs a test for each resource.
+func eachShortage(t *testing.T, test func(*testing.T, *shortCluster)) {
+	for name, c := range map[string]shortCluster{
+		"disk": {
+			refusal: ErrDiskFull.Str,
+			begin:   func(c *shortCluster) { c.accepts("SETTINGS|SET " + DiskFull + " yes") },
+			end:     func(c *shortCluster) { c.accepts("SETTINGS|SET " + DiskFull + " " + Unset) },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.replicas, c.now = newReplicas(t, NewestLevel), 1000
+			c.accepts("RPUSH q a b c d e f; ZADD later 1 x 2 y; HSET job:a data 1; XADD s 1-1 k v; XADD s 2-1 k v; XGROUP|CREATE CREATE s g 0; SET old v")
+			test(t, &c)
+			c.verify()
+		})
+	}
+}
+
+// send applies a request and returns its last reply. Commands that are separated by semicolons form a
+// transaction, or a script if the text starts with "lua". Before either, "worker" sets Group.Worker.
+func (c *shortCluster) send(request string) resp.Value {
+	c.t.Helper()
+	text, worker := strings.CutPrefix(request, "worker ")
+	text, script := strings.CutPrefix(text, "lua ")
+	commands := strings.Split(text, "; ")
+	g := &Group{Worker: worker, Atomic: len(commands) > 1 && !script}
+	var body strings.Builder
+	for _, command := range commands {
+		words := strings.Fields(command)
+		if script {
+			fmt.Fprintf(&body, "redis.call('%s') ", strings.Join(words, "','"))
+		} else {
+			g.Add(Lookup(words[0]), bulks(words...), nil)
+		}
+	}
+	if script {
+		g.AddPop(c.index+1, Lookup("EVAL"), bulks("EVAL", body.String(), "0"), nil)
+	}
+	replies := c.apply(c.now, 0, g, request)
+	v, _ := OfScript(replies[len(replies)-1])
+	return v
+}
+
+func (c *shortCluster) accepts(requests ...string) {
+	c.t.Helper()
+	for _, request := range requests {
+		c.restart()
+		if v := c.send(request); v.IsError() {
+			c.t.Errorf("%.100s: %s", request, v.Str)
+		}
+	}
+}
+
+// refuses checks that requests get the error and change no key.
+func (c *shortCluster) refuses(requests ...string) {
+	c.t.Helper()
+	for _, request := range requests {
+		c.restart()
+		before, changes := resources[diskSpace].used(c.steady), c.steady.Changes()
+		if v := c.send(request); strings.TrimPrefix(v.Str, ExecAbort) != c.refusal {
+			c.t.Errorf("%.100s: %+v, want a refusal", request, v)
+		}
+		if after := resources[diskSpace].used(c.steady); after != before || c.steady.Changes() != changes {
+			c.t.Errorf("%.100s: refused, but the data went from %d to %d bytes", request, before, after)
+		}
+	}
+}
+
+var producerRequests = []string{
+	"LPUSH q new",
+	"RPUSH other new",
+	"LINSERT q BEFORE f new",
+	"COPY q copy",
+	"XADD s * k v",
+	"XADD s MAXLEN 1 * k v",
+	"QUEUE|ADD ADD q new",
+	"SET plain v",
+	"MSET one 1 two 2",
+	"SADD queues q; LPUSH q new",
+	"HSET job:new data 1; RPUSH q new; PUBLISH c m",
+	"SET n 1; QUEUE|ADD ADD q new DELAY 1000",
+	"INCR n; XADD s * k v",
+	"RPOP nothing; LPUSH q new",
+	"RPOP q; LPUSH q one two",
+	"lua INCR id; HSET job:new data 1; LPUSH q new; ZADD marker 0 0; XADD events MAXLEN ~ 100 * e added",
+	"lua DEL old; LPUSH q new", // Redis lets a script go on once it has written
+	"lua XADD s MAXLEN 0 * k v; LPUSH q new",
+}
+
+func TestShortageRefusesProducers(t *testing.T) {
+	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		c.begin(c)
+		c.refuses(producerRequests...)
+		c.refuses("ZADD later 3 z", "HSET job:z data 1; ZADD later 3 z", "worker LPUSH q new")
+		c.accepts("LMOVE q active LEFT RIGHT")
+		c.refuses(producerRequests...)
+		c.end(c)
+		c.accepts(producerRequests...)
+	})
+}
+
+func TestShortageAdmitsWorkers(t *testing.T) {
+	startup := []string{"HSET worker:1 state idle; SADD workers worker:1; EXPIRE worker:1 60", "SET lock 1 NX PX 1000", "INCRBY stats 0"}
+	for name, requests := range map[string][]string{
+		"a registry and results": {"BRPOP q 0", "ZADD running 1 f; HSET held f body", "SETEX result:f 60 42; PUBLISH done f", "ZREM running f; HDEL held f"},
+		"transactions":           {"BLMOVE q active LEFT RIGHT 0", "HSET job:a state started; ZADD started 1 a", "LREM active 1 a; XADD results:a * v 42; ZADD finished 1 a"},
+		"scripts": {
+			"lua RPOPLPUSH q active; SET lock:f 1 PX 1000; XADD events * e active",
+			"lua HSET job:f progress 50; XADD events MAXLEN ~ 100 * e progress",
+			"lua LREM active 1 f; ZADD completed 1 f; HSET job:f result 42; XADD events * e completed",
+			"lua ZREM later x y; LPUSH q x y",
+		},
+		"a scheduler":   {"lua ZREM later x", "worker SADD queues q; LPUSH q x"},
+		"a retry":       {"BRPOP q 0", "worker LPUSH q f", "worker SET result 1"},
+		"leases":        {"QUEUE|TAKE TAKE 1 q LEASE 1000", "SET result 1 EX 60"},
+		"stream groups": {"XGROUP|CREATE CREATE s h 0", "XREADGROUP GROUP g c STREAMS s >", "XACK s g 1-1; XADD next * k v", "XACK s g 2-1; RPUSH q new"},
+		"an operator":   {"RENAME q paused", "lua RENAME paused q; HSET meta paused 0", "DEL q"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachShortage(t, func(t *testing.T, c *shortCluster) {
+				c.begin(c)
+				c.accepts(startup...)
+				c.accepts(requests...)
+			})
+		})
+	}
+}
+
+func TestWorkersReturnNoMoreThanWasTaken(t *testing.T) {
+	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		c.begin(c)
+		c.accepts("RPOP q 2")
+		c.refuses("worker LPUSH q 1 2 3")
+		c.accepts("worker LPUSH q 1", "worker XADD s * k v")
+		c.refuses("worker LPUSH q 1", "worker SADD queues q; LPUSH q 1")
+	})
+}
+
+// Jobs that were popped just before a shortage exist only in their workers.
+func TestShortageBeginsUnderWorkers(t *testing.T) {
+	for pause, admitted := range map[int64]bool{recentTake: true, recentTake + 1: false} {
+		eachShortage(t, func(t *testing.T, c *shortCluster) {
+			c.accepts("BRPOP q 0")
+			c.now += pause
+			c.begin(c)
+			check := c.refuses
+			if admitted {
+				check = c.accepts
+			}
+			check("ZADD running 1 f; HSET held f body", "worker LPUSH q f")
+		})
+	}
+}
+
+func TestLargeSortedSetIsABacklog(t *testing.T) {
+	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		var members strings.Builder
+		for i := range maxRegistry - 1 {
+			fmt.Fprintf(&members, " 1 %d", i)
+		}
+		c.accepts("ZADD retries" + members.String())
+		c.begin(c)
+		c.accepts("BRPOP q 0", "ZADD retries 1 last")
+		c.refuses("ZADD retries 1 new")
+		c.accepts("ZADD retries 2 last", "worker ZADD retries 1 f")
+	})
+}
+
+// Each kind of request stops at its own line, and leaves the rest of the headroom to the next.
+func TestShortageBoundsGrowth(t *testing.T) {
+	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		c.begin(c)
+		c.accepts("PUBLISH c m")
+		var r *resource
+		var base int64
+		for i, n := range c.steady.shortage.base {
+			if n != 0 {
+				r, base = &resources[i], n
+			}
+		}
+		headroom, keys := r.headroom(c.steady, base), 0
+		padding := strings.Repeat("k", int(headroom/100)) // in the key, which stays in memory
+		fill := func(format string, line int64) {
+			t.Helper()
+			for ; r.used(c.steady)-base <= headroom; keys++ {
+				if c.send(fmt.Sprintf(format, strconv.Itoa(keys)+padding)).IsError() {
+					break
+				}
+			}
+			if grown := r.used(c.steady) - base; grown < line-headroom/50 || grown > min(line+headroom/50, headroom) {
+				t.Fatalf("%s: the data grew by %d bytes, want about %d", format, grown, line)
+			}
+		}
+		fill("SETEX %s 60 v", min(startupBytes, headroom/4))
+		c.send("RPOP q")
+		fill("SETEX %s 60 v", headroom/2)
+		fill("ZADD %s 1 m", headroom/4*3)
+		fill("RPOP q; LPUSH q again; SET %s v", headroom)
+		if v := c.send("HSET job:a data 2"); v.IsError() {
+			t.Errorf("a write that adds nothing: %s", v.Str)
+		}
+		if v := c.send("RPOP q; UNLINK old"); v.IsError() {
+			t.Errorf("a pop: %s", v.Str)
+		}
+		c.send("FLUSHALL") // so that the replicas are quick to compare
+	})
+}
+
+// A refusal rolls the entry back, which must not disturb the requests around it, or forget a script.
+func TestRefusalInAPipeline(t *testing.T) {
+	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		const push = "redis.call('PUBLISH', 'c', 'm') return redis.call('LPUSH', 'q', 'new')"
+		c.begin(c)
+		c.send("LPOP q")
+		g := &Group{}
+		for _, words := range [][]string{{"LPOP", "q"}, {"EVAL", push, "0"}, {"LPOP", "q"}, {"EVAL", push, "0"}, {"LPOP", "q"}} {
+			g.Add(Lookup(words[0]), bulks(words...), nil)
+		}
+		var got []string
+		for _, v := range c.apply(c.now, 0, g, "pipeline") {
+			got = append(got, v.Str)
+		}
+		if want := []string{"b", c.refusal, "c", c.refusal, "d"}; fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		if len(c.steady.scripts.bySHA) != 1 || c.steady.Overruns() != 0 || c.steady.shortage.returns != 4 {
+			t.Errorf("%d scripts, %d overruns, %+v", len(c.steady.scripts.bySHA), c.steady.Overruns(), c.steady.shortage)
+		}
+	})
+}
+
+func TestMaxMemoryAdmitsNoWorker(t *testing.T) {
+	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		c.begin(c)
+		c.accepts("SETTINGS|SET maxmemory 1", "RPOP q")
+		c.refusal = oom
+		c.refuses("LMOVE q active LEFT RIGHT", "SET lock 1 PX 1000", "worker LPUSH q f")
+	})
+}
+
+func TestNoShortageBelowLevelBacklog(t *testing.T) {
+	c := &shortCluster{replicas: newReplicas(t, LevelAnswers), now: 1000}
+	c.accepts("SETTINGS|SET "+DiskFull+" yes", "LPUSH q a b", "BRPOP q 0")
+	if c.steady.shortage != (shortage{}) {
+		t.Errorf("%+v", c.steady.shortage)
+	}
+}
+
+// Generated commands of all kinds get the same replies on all replicas during a shortage.
+func TestRandomShortage(t *testing.T) {
+	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		g, refused := newGenerator(t), 0
+		for i := range random.Size(1000, 20_000) {
+			if i%100 == 0 {
+				c.restart()
+				c.end(c)
+			} else if i%100 == 30 {
+				c.begin(c)
+			}
+			group := &Group{Worker: g.IntN(4) == 0, Atomic: g.IntN(2) == 0}
+			for range 1 + g.IntN(3) {
+				row := g.row(spec.Write | spec.Logged)
+				args, typed := g.args(row)
+				group.Add(row, args, typed)
+			}
+			c.now += int64(g.IntN(10))
+			for _, v := range c.apply(c.now, 0, group, group.Bytes()) {
+				if strings.HasSuffix(v.Str, c.refusal) {
+					refused++
+				}
+			}
+		}
+		if refused == 0 {
+			t.Error("nothing was refused")
+		}
+	})
+}

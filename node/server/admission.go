@@ -1,0 +1,83 @@
+package server
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// On a full disk the state decides which writes are a worker's; see fsm/shortage.go. But a request
+// that it refuses has taken space in the log, and workers need what is left of that. So the session
+// refuses what it can tell is a producer's, and slows down clients that the state refuses.
+
+const (
+	// maxSmallWrite is the largest single command, in bytes, that may add data on a full disk unless it
+	// comes from a worker.
+	maxSmallWrite = 64 << 10
+	// fullDelay is how long a reply is held back for each request that the state refuses on a full disk,
+	// up to maxFullDelay.
+	fullDelay    = 10 * time.Millisecond
+	maxFullDelay = time.Second
+)
+
+// lacksSpace reports whether a command is refused before it gets into the log or a transaction.
+func (s *session) lacksSpace(r *row, args [][]byte) bool {
+	switch {
+	case r.Flags&spec.DenyOOM == 0 || !s.srv.short.Load():
+		return false
+	case s.srv.opts.Backend.Level() < fsm.LevelBacklog: // the state would accept anything
+		return true
+	case s.tx.open || s.worker:
+		return false
+	}
+	size := 0
+	for _, arg := range args {
+		size += len(arg)
+	}
+	return size > maxSmallWrite || fsm.Produces(r.command, args)
+}
+
+// lacksSpace reports whether a transaction is refused before it gets into the log: it pushes to a
+// list, and has no command that could take a job.
+func (tx *transaction) lacksSpace(s *session) bool {
+	return s.srv.short.Load() && !s.worker &&
+		slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Pushes }) &&
+		!slices.ContainsFunc(tx.queue, func(q queued) bool { return mayTake(q.row) })
+}
+
+// mayTake reports whether a command could take or finish a job.
+func mayTake(r *row) bool {
+	switch r.Group {
+	case spec.List, spec.SortedSet, spec.Stream, spec.Queue:
+		return r.Flags&spec.Write != 0 && !fsm.Enqueues(r.command) && r.Name != "ZADD"
+	}
+	return runsLua(r)
+}
+
+// isWorker returns the fsm.Group.Worker for the session's writes.
+func (s *session) isWorker() bool {
+	return s.worker && s.srv.opts.Backend.Level() >= fsm.LevelBacklog
+}
+
+// paceRefusals waits for fullDelay for each reply that reports a full disk.
+// It returns how long that took.
+func (s *session) paceRefusals(replies []resp.Value) time.Duration {
+	if !s.srv.short.Load() {
+		return 0
+	}
+	var delay time.Duration
+	for i := range replies {
+		if v := &replies[i]; v.IsError() && strings.HasSuffix(v.Str, errFull.Str) {
+			delay = min(delay+fullDelay, maxFullDelay)
+		}
+	}
+	if delay > 0 {
+		_ = task.Sleep(s.ctx, delay) // a closed connection shows when the reply is sent
+	}
+	return delay
+}

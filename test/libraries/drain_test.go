@@ -1,0 +1,170 @@
+//go:build libraries && linux
+
+package libraries
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/trivetdb/trivet/test/cluster"
+)
+
+// A shortage is a way for a cluster to be full.
+type shortage struct {
+	name    string
+	refusal string // part of the error
+	// start returns a cluster, and a function that makes it full.
+	start func(t *testing.T) (c *cluster.Cluster, fill func())
+}
+
+var shortages = []shortage{
+	{"disk", "No space left on device", clusterOnVolume},
+}
+
+// TestDrain builds a backlog without workers, and makes the cluster full. Workers that start then
+// must run all of it, while a producer keeps being refused.
+func TestDrain(t *testing.T) {
+	for _, short := range shortages {
+		for _, l := range []library{huey, rq, celery, sidekiq, bullmq, asynq} {
+			t.Run(short.name+"/"+l.name, func(t *testing.T) { drainFull(t, short, l) })
+		}
+	}
+}
+
+func drainFull(t *testing.T, short shortage, l library) {
+	tools := l.install(t, url)
+	c, fill := short.start(t)
+	s := newScenario(t, c, l, url, tools)
+	backlog := []string{"JOBS=200", "PAUSE=0", "NO_RESULTS=yes", "STOP=" + s.dir}
+	// Celery's retries and chains, and asynq's groups, are enqueued as by any producer.
+	if l.name == celery.name || l.name == asynq.name {
+		backlog = append(backlog, "STEADY=yes")
+	}
+	s.produce(backlog...)
+	if status := s.producers[0].ends(patience); status != 0 {
+		t.Fatalf("the first producer ended with status %d", status)
+	}
+	made := len(read(t, s.dir).made)
+
+	fill()
+	s.produce("JOBS=1", "STEADY=yes")
+	s.until("a producer is refused", func(l *ledger) bool { return len(l.unsure) > 0 || len(l.made) > made })
+	client := s.home.Client()
+	defer client.Close()
+	keys, refused := client.DBSize(t.Context()).Val(), len(s.ledger.unsure)
+	s.until("it is refused again", func(l *ledger) bool { return len(l.unsure) > refused+3 || len(l.made) > made })
+	if now := client.DBSize(t.Context()).Val(); now > keys {
+		t.Errorf("refused jobs have left %d keys", now-keys)
+	}
+
+	s.work()
+	s.until("the backlog has run", func(l *ledger) bool { return len(l.missing()) == 0 || s.complaint(short) != "" })
+	refused = len(s.ledger.unsure)
+	s.until("the cluster is still full", func(l *ledger) bool { return len(l.unsure) > refused || len(l.made) > made })
+	s.producers[1].cmd.Process.Signal(syscall.SIGKILL)
+	s.stopWorkers()
+
+	end := read(t, s.dir)
+	t.Logf("%d jobs ran, %d failed once as told, %d were refused", len(end.runs), len(end.fails), len(end.unsure))
+	if len(end.made) > made || len(end.repeated()) > 0 || len(end.wrong) > 0 {
+		t.Errorf("accepted while full: %.300q; ran twice: %.300q; wrong: %.300q", end.made[made:], end.repeated(), end.wrong)
+	}
+	for job, why := range end.unsure {
+		if end.runs[job] > 0 || !strings.Contains(why, short.refusal) {
+			t.Fatalf("%s ran %d times after the error %q", job, end.runs[job], why)
+		}
+	}
+	if line := s.complaint(short); line != "" {
+		t.Errorf("a worker was refused: %s", line)
+	}
+	c.SameState()
+}
+
+// harmless matches the refusals that workers get over. Celery's workers greet each other through
+// lists, and log a traceback if they cannot. asynq's first heartbeat may come before a job is taken.
+var harmless = regexp.MustCompile(`Control command error|^redis\.exceptions\.|Failed to write server state`)
+
+// complaint returns a line in which a worker has logged a refusal, or "".
+func (s *scenario) complaint(short shortage) string {
+	for _, w := range s.workers {
+		text, err := os.ReadFile(w.log)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			if strings.Contains(line, short.refusal) && !harmless.MatchString(line) {
+				return w.name + ": " + line
+			}
+		}
+	}
+	return ""
+}
+
+// clusterOnVolume runs three nodes on one file system. Filling it leaves each node the rest of its
+// current log segment, and a little for other files.
+func clusterOnVolume(t *testing.T) (*cluster.Cluster, func()) {
+	t.Helper()
+	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
+	command(t, "", "sh", "-ec", `truncate -s 2G "$1"; mkfs.ext4 -q -F -m 0 "$1"; mount -o loop "$1" "$2"`, "sh", image, dir)
+	t.Cleanup(func() {
+		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {
+			t.Errorf("umount: %v\n%s", err, out)
+		}
+	})
+	c := cluster.New(t, "--on-follower", "forward")
+	for _, name := range []string{"a", "b", "c"} {
+		c.Add("--bootstrap-expect", "3", "--data", filepath.Join(dir, name)).Start()
+	}
+	c.Leveled()
+	return c, func() {
+		for _, n := range c.Nodes {
+			n.Stop()
+		}
+		// Writing until the spare segments are used up would take much longer.
+		command(t, dir, "sh", "-c", "rm -f */wal/spare; sync -f .")
+		fillVolume(t, dir, 16<<20)
+		for _, n := range c.Nodes {
+			n.Start()
+		}
+		c.Settled()
+		c.Until("all nodes refuse producers", time.Minute, func(ctx context.Context) bool {
+			return !slices.ContainsFunc(c.Nodes, func(n *cluster.Node) bool { return !refuses(ctx, n, "MISCONF") })
+		})
+	}
+}
+
+// refuses reports whether both a node and the replicated state answer a push with an error code.
+func refuses(ctx context.Context, n *cluster.Node, code string) bool {
+	client := n.Client()
+	defer client.Close()
+	plain := client.LPush(ctx, "probe", "x").Err()
+	script := client.Eval(ctx, "return redis.call('LPUSH', 'probe', 'x')", nil).Err()
+	return plain != nil && script != nil && strings.HasPrefix(plain.Error(), code) && strings.HasPrefix(script.Error(), code)
+}
+
+// fillVolume allocates all but some bytes of a file system.
+func fillVolume(t *testing.T, dir string, leave int64) {
+	t.Helper()
+	var fs unix.Statfs_t
+	f, err := os.Create(filepath.Join(dir, "filler"))
+	if err == nil {
+		defer f.Close()
+		err = unix.Statfs(dir, &fs)
+	}
+	if err == nil {
+		err = unix.Fallocate(int(f.Fd()), 0, 0, int64(fs.Bavail)*int64(fs.Bsize)-leave)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
