@@ -66,6 +66,8 @@ func TestFullDisk(t *testing.T) {
 					t.Fatalf("%s: %s: %s", c.lines, line, v.Str)
 				}
 			}
+			w.value("PING")
+			time.Sleep(10 * time.Second) // until the delivery of a pop has been logged
 			before, began := f.logged(), time.Now()
 			v := w.value(lines[len(lines)-1])
 			got := accepted
