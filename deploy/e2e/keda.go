@@ -40,15 +40,20 @@ func scaleWorkers(ctx context.Context, s *suite) (note string, err error) {
 		return "", err
 	}
 	defer func() { // KEDA must be there while what it scales goes
-		for _, name := range []string{queues, "keda"} {
-			there := *s.kube
-			there.namespace = name
-			end, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Minute)
-			err = errors.Join(err, there.deleteNamespace(end))
-			cancel()
-		}
+		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), 6*time.Minute)
+		defer cancel()
+		scaled, keda := *s.kube, *s.kube
+		scaled.namespace, keda.namespace = queues, "keda"
+		err = errors.Join(err, scaled.deleteNamespace(end), unregisterMetrics(end, s.kube), keda.deleteNamespace(end))
 	}()
 	return s.walk(ctx, "kubernetes-keda.md",
 		"helm repo add kedacore https://kedacore.github.io/charts", "kubectl apply --server-side -f "+dir+"/keda.yaml",
 		"helm install keda kedacore/keda -n keda --create-namespace --wait", "kubectl -n keda rollout status deployment --timeout=2m")
+}
+
+// unregisterMetrics deletes KEDA's APIService. Kubernetes finishes deleting no namespace while an API
+// is registered whose server is gone.
+func unregisterMetrics(ctx context.Context, k *kube) error {
+	const path = "/apis/apiregistration.k8s.io/v1/apiservices/v1beta1.external.metrics.k8s.io"
+	return k.CoreV1().RESTClient().Delete().AbsPath(path).Do(ctx).Error()
 }
