@@ -39,14 +39,15 @@ const enough = cost.Limit / 4
 const enoughReplies = MaxReply / 4
 
 // Apply applies the entry at index and returns a result for each of its batches. An error
-// means that the node must stop: the entry is damaged or from a newer version, and the
-// state may hold a part of it.
+// means that the node must stop: the entry is damaged or from a newer version, or cold data
+// cannot be read, and the state may hold a part of it.
 //
 // If a command panics, only that command fails, or its transaction, and it has no effect.
 // All nodes do the same. Usually it had not written anything yet. If it had, the entry is
 // rolled back and applied again without that command, and with a savepoint before each of
 // the others.
-func (s *State) Apply(index uint64, e Entry) ([]Result, error) {
+func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
+	defer catchStorageFault(&err)
 	if s.level < LevelBounds {
 		return s.applyEntry(&applying{}, index, e)
 	}
@@ -74,8 +75,9 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	s.index = index
 	s.now = max(s.now, e.Time)
 	s.removeDue()
+	s.bytesBefore, s.pinnedBefore = int(s.Bytes()), s.pinned()
+	s.valve = valve{from: len(s.undo.changes)}
 	s.checkResources()
-	s.bytesBefore = int(s.Bytes())
 	s.forgetLoading()
 	s.forgetLarge()
 	a.chance = newChance(e.Seed)
@@ -88,6 +90,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	if err != errAgain {
 		s.raise()
 	}
+	s.pinnedBefore = s.pinned()
 	return results, err
 }
 
@@ -438,5 +441,6 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 		tx.effect.add(s, c, s.argv, reply)
 	}
 	s.accountDirty()
+	s.relieve()
 	return tx.fault
 }

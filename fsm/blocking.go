@@ -81,9 +81,9 @@ func (s *State) Elements(db int, key string, now int64) (kind WaitKind, n int) {
 	case o == nil:
 		return WaitNone, 0
 	case o.kind == kindList:
-		return WaitList, o.val().(value.Container).Size()
+		return WaitList, o.length()
 	case o.kind == kindZSet:
-		return WaitZSet, o.val().(value.Container).Size()
+		return WaitZSet, o.length()
 	}
 	return waitOther, 0
 }

@@ -197,7 +197,7 @@ func TestMemoryLimit(t *testing.T) {
 		node       string
 		data, want int // MiB
 	}{
-		{"0", 100, 256}, {"1gb", 0, 256}, {"1gb", 30, 492}, {"1gb", 510, 172}, {"1gb", 900, 64}, {"256mb", 0, 128}, {"64gb", 1000, 8256},
+		{"0", 100, 256}, {"1gb", 0, 256}, {"1gb", 30, 492}, {"1gb", 300, 312}, {"1gb", 9000, 256}, {"256mb", 0, 128}, {"64gb", 1000, 8256},
 	} {
 		m := backlogMachine(t, c.node)
 		m.st.dbs[0].bytes = c.data << 20

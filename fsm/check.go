@@ -31,7 +31,7 @@ func (s *State) checkKeyspace(k *keyspace) error {
 	if k.rev > s.index {
 		bad("swapped in the future")
 	}
-	size, due, hashes, bytes, found := 0, 0, 0, 0, k.last == nil
+	size, due, hashes, sums, found := 0, 0, 0, sizes{}, k.last == nil
 	for at := range k.shards {
 		sh := &k.shards[at]
 		if err := sh.check(); err != nil {
@@ -43,7 +43,8 @@ func (s *State) checkKeyspace(k *keyspace) error {
 		for _, o := range sh.sorted() {
 			size++
 			found = found || o == k.last
-			bytes += keyOverhead + len(o.key) + o.bytes()
+			sums.add(keySizes(len(o.key)))
+			sums.add(o.sizes())
 			if o.due != nil {
 				due++
 			}
@@ -61,8 +62,8 @@ func (s *State) checkKeyspace(k *keyspace) error {
 	if !found {
 		bad("key %q no longer holds the object that was found last", k.last.key)
 	}
-	if size != k.size || bytes != k.bytes {
-		bad("%d keys of %d bytes, counted as %d of %d", size, bytes, k.size, k.bytes)
+	if size != k.size || sums != k.sizes {
+		bad("%d keys of %+v, counted as %d of %+v", size, sums, k.size, k.sizes)
 	}
 	if due != k.due.Len() || hashes != k.hashes.Len() {
 		bad("%d keys and the fields of %d expire, %d and %d deadlines", due, hashes, k.due.Len(), k.hashes.Len())
@@ -77,6 +78,10 @@ func (s *State) checkObject(o *object) error {
 		return errors.New("not accounted for")
 	case o.rev > s.index || o.epoch.number() > s.epoch:
 		return errors.New("of the future")
+	case (o.cold() != nil) != (o.epoch == stamp{}):
+		return errors.New("cold with an epoch, or resident without one")
+	case o.cold() != nil && (o.bytes() != o.cold().load(true).bytes() || o.length() != o.cold().load(true).length()):
+		return errors.New("not of the size that its stub says")
 	}
 	return nil
 }

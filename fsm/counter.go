@@ -34,7 +34,7 @@ func decrBy(tx *Tx, args [][]byte) resp.Value {
 
 // integer parses a string as an integer.
 func (o *object) integer() (int64, bool) {
-	if o.val() != nil { // a long string
+	if o.held() != nil { // a long string
 		return 0, false
 	}
 	return num.Parse([]byte(o.str))

@@ -74,13 +74,13 @@ func (tx *Tx) earnings() *earnings {
 // visit notes that a script's command has found a key.
 func (e *earnings) visit(db int, o *object) {
 	a := amount{elements: 1}
-	switch c, ok := o.val().(value.Container); {
+	switch {
 	case o.kind < kindClassic:
 		a.bytes = o.bytes()
 	case o.kind == kindStream: // its groups may have more pending entries than it has entries
-		a = amount{c.Bytes() / value.Overhead, c.Bytes()}
-	case ok:
-		a = amount{c.Size(), c.Bytes()}
+		a = amount{o.bytes() / value.Overhead, o.bytes()}
+	case o.kind >= kindList:
+		a = amount{o.length(), o.bytes()}
 	}
 	e.visits = append(e.visits, visit{dbKey{db, o.key}, a})
 }

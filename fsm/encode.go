@@ -23,16 +23,36 @@ import (
 // where v is a varint, s a string after its length as a varint, and a number in
 // parentheses the size of a little-endian integer. Keys are sorted by shard, then by
 // bytes, so that equal states have equal encodings.
+//
+// An image begins with imageMagic, and has stubs for what is cold: see value/image.go and coldForm.
 const (
 	stateMagic  = "trivet state"
+	imageMagic  = "trivet stubs"
 	stateFormat = 1 // of a state at level 0
 	levelFormat = 2 // of a higher level: versions without levels reject it as newer
 )
 
-// Encode writes the state to w. Apply may go on meanwhile.
-func (f *Frozen) Encode(w io.Writer) error {
+// Encode writes the state to w. Apply may go on meanwhile. It reads all cold data, a record at a time.
+func (f *Frozen) Encode(w io.Writer) error { return f.encode(value.NewEncoder(w)) }
+
+// EncodeImage writes what is resident, and stubs for the rest. Unlike the canonical encoding, that
+// differs between nodes. The segments must include those of all stubs.
+func (f *Frozen) EncodeImage(w io.Writer, segments []*value.Segment) error {
 	e := value.NewEncoder(w)
-	e.Raw([]byte(stateMagic))
+	e.WriteImage(segments)
+	return f.encode(e)
+}
+
+func magicOf(image bool) string {
+	if image {
+		return imageMagic
+	}
+	return stateMagic
+}
+
+func (f *Frozen) encode(e *value.Encoder) (err error) {
+	defer catchStorageFault(&err)
+	e.Raw([]byte(magicOf(e.Image())))
 	if f.level == 0 {
 		e.Byte(stateFormat)
 	} else {
@@ -79,24 +99,45 @@ func encodeKeyspace(e *value.Encoder, k *keyspace) {
 	}
 }
 
-// encodeObject writes a kind of its own for streams with groups or producers, and for
+// form returns the kind in the encoding. Streams with groups or producers have their own, and so have
 // hashes with fields that expire. Versions that do not know these stop there, and do not lose a part
 // of the value.
+func (o *object) form() kind {
+	switch v := o.held().(type) {
+	case *coldValue:
+		return v.form
+	case *value.ExpiringHash:
+		return kindExpiringHash
+	case *value.Stream:
+		if v.Producers.Has() {
+			return kindProducedStream
+		}
+		if v.Groups.Len() > 0 {
+			return kindGroupedStream
+		}
+	}
+	return o.kind
+}
+
 func encodeObject(e *value.Encoder, o *object) {
-	kind := o.kind
-	s, ok := o.val().(*value.Stream)
-	if ok && s.Groups.Len() > 0 {
-		kind = kindGroupedStream
+	form, cold := o.form(), o.cold()
+	if cold != nil && e.Image() {
+		e.Byte(byte(form) | coldForm)
+	} else {
+		e.Byte(byte(form))
 	}
-	if ok && s.Producers.Has() {
-		kind = kindProducedStream
-	}
-	if o.fieldsExpire() {
-		kind = kindExpiringHash
-	}
-	e.Byte(byte(kind))
 	e.Fixed64(uint64(o.expireAt()))
 	e.Uvarint(o.rev)
+	if cold != nil {
+		cold.encode(e)
+	} else {
+		encodeValue(e, o, form)
+	}
+}
+
+// encodeValue writes the value of an object that is not cold as a whole.
+func encodeValue(e *value.Encoder, o *object, kind kind) {
+	s, _ := o.held().(*value.Stream)
 	switch o.kind {
 	case kindString, kindInteger:
 		o.text().Encode(e)
@@ -180,22 +221,21 @@ func sectionOf(mark byte) *section {
 	return nil
 }
 
-// Decode reads what Frozen.Encode wrote. Its errors wrap ErrDamaged, ErrNewer or an error
-// of r.
-func Decode(r io.Reader) (*State, error) {
-	d := value.NewDecoder(r, ErrDamaged)
+func (d *decoding) state() (*State, error) {
 	s := NewState()
-	if err := decodeHeader(d); err != nil {
+	s.eviction = d.eviction
+	d.Watch(d)
+	if err := decodeHeader(d.Decoder); err != nil {
 		return nil, err
 	}
 	s.index = d.Fixed64()
 	if s.now = int64(d.Fixed64()); s.now < 0 {
 		d.Fail("time before 1970")
 	}
-	decodeOrigins(d, s)
+	decodeOrigins(d.Decoder, s)
 	for mark := d.Byte(); mark != 0 && d.Err == nil; mark = d.Byte() {
 		if sec := sectionOf(mark); sec != nil {
-			sec.decode(d, s)
+			sec.decode(d.Decoder, s)
 			continue
 		}
 		db := int(mark) - 1
@@ -203,12 +243,13 @@ func Decode(r io.Reader) (*State, error) {
 			d.Fail("database %d", db)
 			break
 		}
-		decodeKeyspace(d, s, db)
+		d.keyspace(s, db)
 	}
 	d.Finish()
 	if d.Err != nil {
 		return nil, d.Err
 	}
+	s.pinnedBefore = s.pinned()
 	return s, nil
 }
 
@@ -218,7 +259,7 @@ func decodeHeader(d *value.Decoder) error {
 	switch {
 	case d.Err != nil:
 		return d.Err
-	case string(magic) != stateMagic:
+	case string(magic) != magicOf(d.Image()):
 		d.Fail("wrong start")
 	case format > levelFormat:
 		d.Err = fmt.Errorf("state of format %d: %w", format, ErrNewer)
@@ -242,7 +283,7 @@ func decodeOrigins(d *value.Decoder, s *State) {
 	}
 }
 
-func decodeKeyspace(d *value.Decoder, s *State, db int) {
+func (d *decoding) keyspace(s *State, db int) {
 	k := &s.dbs[db]
 	n := d.Uvarint()
 	if n == 0 {
@@ -250,7 +291,7 @@ func decodeKeyspace(d *value.Decoder, s *State, db int) {
 	}
 	for ; n > 0 && d.Err == nil; n-- {
 		key := []byte(d.String())
-		o := decodeObject(d)
+		o := decodeObject(d.Decoder)
 		if d.Err != nil {
 			return
 		}
@@ -276,11 +317,26 @@ func decodeKeyspace(d *value.Decoder, s *State, db int) {
 		kept, _ := k.put(s, key, o)
 		s.accountDirty()
 		kept.rev = o.rev
+		if c := kept.cold(); c != nil {
+			kept.hold(c)
+		}
+		d.added(k, kept)
 	}
 }
 
 func decodeObject(d *value.Decoder) *object {
 	o := &object{kind: kind(d.Byte()), due: dueAt(int64(d.Fixed64()), ""), rev: d.Uvarint()}
+	if form := o.kind &^ coldForm; d.Image() && form != o.kind {
+		o.kind = form.plain()
+		o.hold(decodeColdValue(d, form))
+		return o
+	}
+	decodeValue(d, o, 1) // 1 is the epoch in which a state begins, see NewStateAt
+	return o
+}
+
+// decodeValue reads the value of an object, whose kind is still that of the encoding.
+func decodeValue(d *value.Decoder, o *object, epoch uint64) {
 	switch o.kind {
 	case kindString:
 		o.str = d.String()
@@ -292,19 +348,21 @@ func decodeObject(d *value.Decoder) *object {
 	case kindClassic:
 		o.box = boxed(d.Value())
 	default:
-		k, ok := containerKinds[o.kind]
-		if ok {
-			// 1 is the epoch in which a state begins, see NewStateAt.
-			o.box = boxed(k.decode(d, 1))
-			switch o.kind {
-			case kindGroupedStream, kindProducedStream:
-				o.kind = kindStream
-			case kindExpiringHash:
-				o.kind = kindHash
-			}
+		if k, ok := containerKinds[o.kind]; ok {
+			o.kind, o.box = o.kind.plain(), boxed(k.decode(d, epoch))
 		} else if d.Err == nil {
 			d.Err = fmt.Errorf("value of kind %d: %w", o.kind, ErrNewer)
 		}
 	}
-	return o
+}
+
+// plain returns the kind of an object whose kind in the encoding is k.
+func (k kind) plain() kind {
+	switch k {
+	case kindGroupedStream, kindProducedStream:
+		return kindStream
+	case kindExpiringHash:
+		return kindHash
+	}
+	return k
 }

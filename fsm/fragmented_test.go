@@ -54,7 +54,10 @@ func (w *workload) step(r *replicas, db int) {
 		group.Add(metered[c], args, typed)
 		said = append(said, args)
 		if c.Flags&spec.Read != 0 { // a read reaches one node only, whose clock may be ahead
-			r.disturbed.Read(Request{Command: c, Args: args, DB: db, Now: r.steady.Now() + int64(w.IntN(1000))})
+			q := Request{Command: c, Args: args, DB: db, Now: r.steady.Now() + int64(w.IntN(1000))}
+			if warm, cold := r.disturbed.Read(q), r.small.Read(q); !sameValue(warm, cold) {
+				r.t.Fatalf("after entry %d, %.200q: a read of cold data differs", r.index, args)
+			}
 		}
 	}
 	if guarded && w.IntN(30) == 0 {
@@ -162,10 +165,14 @@ func (f fragmenter) each(n int, head []string, args func(i int) []string) {
 	}
 }
 
-// member names element i. The first ones have the names that random commands ask for.
+// member names element i. The first ones have the names that random commands ask for. Some of
+// the others are long enough to be cold.
 func member(i int) string {
 	if i < 6 {
 		return "abcdef"[i : i+1]
+	}
+	if i > 100 && i%4 == 3 {
+		return payload(i, 128+i%50)
 	}
 	return strconv.Itoa(i - 6)
 }
@@ -212,7 +219,7 @@ func (f fragmenter) stream(key string) {
 }
 
 func (f fragmenter) hash(key string) {
-	f.each(3*f.size, []string{"HSET", key}, func(i int) []string { return []string{member(i), strconv.Itoa(i)} })
+	f.each(3*f.size, []string{"HSET", key}, func(i int) []string { return []string{member(i), payload(i, i%3*80)} })
 	f.each(2*f.size, []string{"HDEL", key}, f.doomed)
 }
 

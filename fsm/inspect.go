@@ -60,7 +60,7 @@ func encodingOf(o *object) string {
 	if _, ok := o.integer(); ok {
 		return "int"
 	}
-	if len(o.str) <= maxEmbedded {
+	if o.bytes() <= maxEmbedded {
 		return "embstr"
 	}
 	return "raw"

@@ -20,11 +20,11 @@ const (
 // shardOf returns the shard of a key by value.HashOf.
 func shardOf(place uint64) int { return int(place >> (value.HashBits - shardBits)) }
 
-// A keyspace is one database. Frozen views have only its shards, size and rev.
+// A keyspace is one database. Frozen views have only its shards, size, sizes and rev.
 type keyspace struct {
 	shards []shard // nil until the first key
 	size   int
-	bytes  int // size of keys and objects, see memory.go
+	sizes  // of keys and objects
 	due    value.Deadlines
 	hashes hashDeadlines // of each hash's first field to expire
 	rev    uint64        // the index of the last SWAPDB
@@ -81,13 +81,13 @@ func (k *keyspace) put(s *State, key []byte, o *object) (kept *object, added boo
 	added = kept == nil
 	if added {
 		k.size++
-		k.bytes += keyOverhead + len(key)
+		k.add(keySizes(len(key)))
 		s.allocated += undoBytes + keyOverhead + len(key)
 	} else {
 		if kept.rev != s.index || kept.kind > kindClassic || o.kind > kindClassic {
 			s.allocated += undoBytes + keyOverhead
 		}
-		k.bytes -= kept.bytes()
+		k.subtract(kept.sizes())
 		k.leave(kept)
 	}
 	var name string
@@ -111,12 +111,12 @@ func (k *keyspace) put(s *State, key []byte, o *object) (kept *object, added boo
 	kept.key = name
 	kept.epoch, kept.rev, kept.due, kept.dirty = epoch, s.index, dueAt(o.expireAt(), name), false
 	if kept.kind <= kindClassic {
-		size := kept.bytes()
-		k.bytes += size
-		s.allocated += size
+		size := kept.sizes()
+		k.add(size)
+		s.allocated += size.bytes
 	} else {
 		s.allocated += containerBytes
-		s.markDirty(k, kept, 0) // the caller may fill it now
+		s.markDirty(k, kept, sizes{}) // the caller may fill it now
 	}
 	k.enter(kept)
 	return kept, added
@@ -155,6 +155,7 @@ func (k *keyspace) restore(s *State, key string, old *object) {
 // of the present epoch is not shared, and neither is its shard.
 func (k *keyspace) own(s *State, key []byte, o *object) *object {
 	s.undo.writes++
+	was := o
 	switch epoch := stampOf(s.epoch); {
 	case o.epoch == epoch:
 	case o.box == nil && o.epoch.number() >= s.viewed: // a string that no frozen view shares, as in put
@@ -171,7 +172,7 @@ func (k *keyspace) own(s *State, key []byte, o *object) *object {
 	}
 	o.rev = s.index
 	if !o.dirty {
-		s.markDirty(k, o, o.bytes())
+		s.markDirty(k, o, was.sizes()) // which may be cold
 	}
 	return o
 }
@@ -202,7 +203,8 @@ func (k *keyspace) drop(s *State, key string, o *object) {
 	name := []byte(key)
 	hash := xxhash.Sum64(name)
 	k.writable(s, hash).remove(hash, name)
-	k.bytes -= keyOverhead + len(key) + o.bytes()
+	k.subtract(keySizes(len(key)))
+	k.subtract(o.sizes())
 	k.size--
 }
 
@@ -224,7 +226,7 @@ func (k *keyspace) enter(o *object) {
 	if o.due != nil {
 		k.due.Add(o.due)
 	}
-	if h, ok := o.val().(*value.ExpiringHash); ok {
+	if h, ok := o.held().(*value.ExpiringHash); ok {
 		h.Next = &value.Deadline{At: h.First(), Key: o.key}
 		k.hashes.Add(h.Next)
 	}
@@ -235,7 +237,7 @@ func (k *keyspace) leave(o *object) {
 	if o.due != nil {
 		k.due.Remove(o.due)
 	}
-	if h, ok := o.val().(*value.ExpiringHash); ok && h.Next != nil {
+	if h, ok := o.held().(*value.ExpiringHash); ok && h.Next != nil {
 		k.hashes.Remove(h.Next)
 		h.Next = nil
 	}
@@ -244,7 +246,7 @@ func (k *keyspace) leave(o *object) {
 // retime updates the deadline of a hash whose fields have changed. If no field expires any
 // more, the hash becomes a plain one.
 func (k *keyspace) retime(o *object) {
-	h, ok := o.val().(*value.ExpiringHash)
+	h, ok := o.held().(*value.ExpiringHash)
 	if !ok || h.Next == nil {
 		return
 	}

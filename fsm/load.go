@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -29,9 +28,10 @@ const maxLoadPause = 10 * 60 * 1000
 // A loading is a state that arrives in parts.
 type loading struct {
 	id    string
-	at    int64 // time of the last part
-	parts []string
-	done  bool // it was loaded, and the parts are dropped
+	at    int64        // time of the last part
+	parts []value.Blob // cold if the state has a store
+	cold  int          // bytes
+	done  bool         // it was loaded, and the parts are dropped
 }
 
 var (
@@ -82,14 +82,15 @@ func loadPart(tx *Tx, args [][]byte) resp.Value {
 	switch {
 	case l == nil || l.id != string(args[1]) || l.done:
 		return errLoadNone
-	case number >= 0 && number+1 == int64(len(l.parts)) && l.parts[number] == string(args[3]):
+	case number >= 0 && number+1 == int64(len(l.parts)) && l.parts[number].String() == string(args[3]):
 		return resp.OK // sent again, since the reply was lost
 	case !ok || number != int64(len(l.parts)):
 		return errLoadOrder
 	}
 	tx.charge(cost.Made(len(args[3])))
 	next := *l // a frozen view may share it
-	next.parts, next.at = append(l.parts, string(args[3])), tx.now
+	next.at = tx.now
+	next.add(value.NewBlob(args[3], tx.st.partSpiller()))
 	tx.st.loading = &next
 	return resp.OK
 }
@@ -109,13 +110,19 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		return errLoadKeys
 	}
 	// This work is not charged: a backup must be restorable whatever its size.
-	var parts []io.Reader
-	for _, p := range l.parts {
-		parts = append(parts, strings.NewReader(p))
+	// The old data stay in memory until the new are complete, so both count.
+	d := decoding{
+		Decoder:  value.NewDecoder(&partReader{parts: l.parts, progress: tx.progress}, ErrDamaged),
+		eviction: tx.st.eviction, limit: tx.st.pinnedLimit(), sums: tx.st.sizes(),
 	}
-	from, err := Decode(io.MultiReader(parts...))
+	from, err := d.state()
+	if errors.Is(err, errTooMuchPinned) {
+		tx.st.loading = nil
+		return errLoadMemory(d.limit, tx.st.pinned())
+	}
 	if err != nil {
-		if tx.bounded() && !errors.Is(err, ErrNewer) { // the node that received the parts did not check them
+		// The node that received the parts has not decoded them, or not in this version.
+		if tx.at(LevelBacklog) || tx.bounded() && !errors.Is(err, ErrNewer) {
 			tx.st.loading = nil
 			return errLoadParts
 		}
@@ -188,12 +195,66 @@ func (tx *Tx) merge(from *State) {
 	for o := range from.dbs[0].all() {
 		if key := []byte(o.key); tx.get(key) == nil {
 			tx.put(key, o.clone(tx.st.epoch))
+			tx.st.accountDirty()
+			tx.st.relieve()
 		}
 	}
 	tx.dropSchedule()
 	if o := from.dbs[scheduleDB].get(scheduleKey); o != nil {
 		tx.st.dbs[scheduleDB].put(tx.st, scheduleKey, o.clone(tx.st.epoch))
 	}
+}
+
+func errLoadMemory(limit, present int) resp.Value {
+	return resp.Err(fmt.Sprintf("ERR the backup does not fit, and nothing was changed: its keys and the %d MB of those that are here "+
+		"need more than %d MB, half of the smallest node's memory: give the nodes more, or empty the cluster first", present>>20, limit>>20))
+}
+
+// partSpiller returns what makes the parts of a restore cold, or nil.
+func (s *State) partSpiller() *value.Spiller {
+	if s.eviction.Store == nil {
+		return nil
+	}
+	return &value.Spiller{Store: s.eviction.Store}
+}
+
+func (l *loading) add(part value.Blob) {
+	l.parts = append(l.parts, part)
+	if _, cold := part.Stub(); cold {
+		l.cold += part.Len()
+	}
+}
+
+// coldBytes accepts nil.
+func (l *loading) coldBytes() int {
+	if l == nil {
+		return 0
+	}
+	return l.cold
+}
+
+// A partReader reads the parts of a restore, and holds one at a time.
+type partReader struct {
+	parts    []value.Blob
+	rest     string
+	read     int
+	progress func(steps int) // may be nil
+}
+
+// Read implements io.Reader.
+func (r *partReader) Read(b []byte) (int, error) {
+	for r.rest == "" {
+		if len(r.parts) == 0 {
+			return 0, io.EOF
+		}
+		r.rest, r.parts = r.parts[0].String(), r.parts[1:]
+		if r.read += len(r.rest); r.progress != nil && r.read > cost.Limit {
+			r.progress(cost.Limit)
+		}
+	}
+	n := copy(b, r.rest)
+	r.rest = r.rest[n:]
+	return n, nil
 }
 
 // forgetLoading drops a state whose parts have stopped coming.
@@ -224,7 +285,7 @@ func encodeLoading(e *value.Encoder, f *Frozen) {
 	e.Byte(done)
 	e.Uvarint(uint64(len(l.parts)))
 	for _, p := range l.parts {
-		e.String(p)
+		p.Encode(e)
 	}
 }
 
@@ -233,7 +294,7 @@ func decodeLoading(d *value.Decoder, s *State) {
 	done := d.Byte()
 	l.done = done == 1
 	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
-		l.parts = append(l.parts, d.String())
+		l.add(value.DecodeBlob(d, s.partSpiller()))
 	}
 	if s.loading != nil || done > 1 || l.at < 0 || l.at > s.now || l.done && len(l.parts) > 0 {
 		d.Fail("restore that is wrong")

@@ -19,6 +19,9 @@ const keyOverhead = 160
 
 // bytes estimates the size of the object without its key.
 func (o *object) bytes() int {
+	if c := o.cold(); c != nil {
+		return int(c.bytes)
+	}
 	switch o.kind {
 	case kindString, kindInteger:
 		return o.text().Len()
@@ -33,6 +36,9 @@ func (o *object) length() int {
 	if o.kind < kindList {
 		return 0
 	}
+	if c := o.cold(); c != nil {
+		return int(c.length)
+	}
 	return o.val().(value.Container).Size()
 }
 
@@ -41,17 +47,17 @@ func (o *object) length() int {
 type dirtyItem struct {
 	in     *keyspace
 	o      *object
-	before int
+	before sizes
 	length int // before: the elements of any container
 }
 
 // markDirty has o measured after the command; k counts it with the size before. The command
 // may still delete o: drop then subtracts its size at that time, and that does not change
 // any more.
-func (s *State) markDirty(k *keyspace, o *object, before int) {
+func (s *State) markDirty(k *keyspace, o *object, before sizes) {
 	o.dirty = true
 	length := 0
-	if before > 0 {
+	if before.bytes > 0 {
 		length = o.length()
 	}
 	s.dirty = append(s.dirty, dirtyItem{k, o, before, length})
@@ -64,9 +70,11 @@ func (s *State) accountDirty() {
 	}
 	for _, u := range s.dirty {
 		u.in.retime(u.o)
-		grown := u.o.bytes() - u.before
-		u.in.bytes += grown
-		if grown > 0 {
+		change := u.o.sizes()
+		change.subtract(u.before)
+		u.in.add(change)
+		s.valve.warmed += change.warmOther
+		if grown := change.bytes; grown > 0 {
 			s.allocated += grown + structureBytes(u.o, u.o.length()-u.length, grown)
 		}
 		u.o.dirty = false
@@ -91,8 +99,10 @@ func (s *State) Bytes() int64 {
 	return int64(n)
 }
 
-// full reports whether the data exceeds maxmemory.
-func (s *State) full() bool { return s.settings.memory > 0 && uint64(s.Bytes()) > s.settings.memory }
+// full reports whether the data exceeds maxmemory, or too much of it is pinned.
+func (s *State) full() bool {
+	return s.settings.memory > 0 && uint64(s.Bytes()) > s.settings.memory || s.crowded()
+}
 
 // full is State.full, but false in a transaction that has passed the OOM check as a whole.
 func (tx *Tx) full() bool { return !tx.admitted && tx.st.full() }

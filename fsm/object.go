@@ -27,13 +27,23 @@ type object struct {
 	box   *any            // of other kinds; see val
 	rev   uint64          // the index of the entry that changed it last
 	due   *value.Deadline // nil for never; among the keyspace's deadlines while the key holds this
-	epoch stamp           // in which it was made or cloned
+	epoch stamp           // in which it was made or cloned; 0 if it holds a coldValue
 	kind  kind
 	dirty bool // see memory.go
 }
 
 // val returns a resp.Value for kindClassic, a container for other kinds and long strings, else nil.
+// It loads a cold value.
 func (o *object) val() any {
+	v := o.held()
+	if c, ok := v.(*coldValue); ok {
+		return c.load(true).held()
+	}
+	return v
+}
+
+// held is val without loading: it may return a *coldValue.
+func (o *object) held() any {
 	if o.box == nil {
 		return nil
 	}
@@ -71,11 +81,15 @@ func stampOf(epoch uint64) stamp {
 // number returns the epoch of a stamp.
 func (s stamp) number() uint64 { return uint64(s[0]) | uint64(s[1])<<16 | uint64(s[2])<<32 }
 
-// clone returns a copy that may be changed while o stays as it is.
+// clone returns a copy that may be changed while o stays as it is. It loads a cold value.
 func (o *object) clone(epoch uint64) *object {
 	clone := *o
 	clone.epoch, clone.dirty = stampOf(epoch), false
-	if c, ok := o.val().(value.Container); ok {
+	if c := o.cold(); c != nil {
+		loaded := c.load(false)
+		clone.str, clone.box = loaded.str, loaded.box
+	}
+	if c, ok := clone.held().(value.Container); ok {
 		clone.box = boxed(c.Clone(epoch))
 	}
 	return &clone
@@ -83,7 +97,7 @@ func (o *object) clone(epoch uint64) *object {
 
 // fieldsExpire reports whether o is a hash with fields that expire.
 func (o *object) fieldsExpire() bool {
-	_, ok := o.val().(*value.ExpiringHash)
+	_, ok := o.held().(*value.ExpiringHash)
 	return ok
 }
 
@@ -99,6 +113,6 @@ func (o *object) expired(now int64) bool {
 }
 
 func fieldsExpired(o *object, now int64) bool {
-	h, ok := o.val().(*value.ExpiringHash)
+	h, ok := o.held().(*value.ExpiringHash)
 	return ok && h.Gone(now)
 }

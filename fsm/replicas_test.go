@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/test/transcript"
 )
 
-// replicas are three states that apply the same log but have different histories, as the
+// replicas are states that apply the same log but have different histories, as the
 // nodes of a cluster do. Any difference in replies, charged steps, messages, size or encoding
 // ends the test.
 type replicas struct {
@@ -22,15 +23,26 @@ type replicas struct {
 	steady    *State // only applies entries, so its undo windows are long
 	decoded   *State // is replaced by its decoded copy at each restart
 	disturbed *State // is frozen at random, serves reads, and has its node-local switches flipped
+	evicted   *State // evicts everything after every command, and restarts from an image
+	small     *State // has little memory, evicts and compacts in slices, and restarts from the canonical encoding
+	pass      *Pass  // of small
 
 	view      *Frozen // of disturbed, at the last verify
+	smallView *Frozen
 	viewBytes []byte
 
 	index uint64
 }
 
 func newReplicas(t *testing.T, level uint64) *replicas {
-	return &replicas{t: t, rand: random.New(t), steady: NewStateAt(level), decoded: NewStateAt(level), disturbed: NewStateAt(level)}
+	r := &replicas{t: t, rand: random.New(t), steady: NewStateAt(level), decoded: NewStateAt(level), disturbed: NewStateAt(level)}
+	r.evicted, _ = evicting(level, 0)
+	r.small, _ = evicting(level, 16<<10)
+	return r
+}
+
+func (r *replicas) all() []*State {
+	return []*State{r.steady, r.decoded, r.disturbed, r.evicted, r.small}
 }
 
 // metered has a stand-in for each command, which replies with the command's reply and the
@@ -98,8 +110,8 @@ func (r *replicas) apply(at int64, db int, g *Group, what any) []resp.Value {
 	var wantMessages []Message
 	var wantSum uint64
 	var wantSteps int
-	for i, s := range []*State{r.steady, r.decoded, r.disturbed} {
-		name := [...]string{"steady", "decoded", "disturbed"}[i]
+	for i, s := range r.all() {
+		name := [...]string{"steady", "decoded", "disturbed", "evicted", "small"}[i]
 		batch := Batch{Origin: testOrigin, Seq: r.index, Body: slices.Clone(body)}
 		results, err := s.Apply(r.index, Entry{Time: at, Seed: r.index, Batches: []Batch{batch}})
 		if err != nil {
@@ -121,8 +133,8 @@ func (r *replicas) apply(at int64, db int, g *Group, what any) []resp.Value {
 			r.t.Fatalf("entry %d, %.200q: the %s replica has checksum %x and %d steps, want %x and %d", r.index, what, name, sum, steps, wantSum, wantSteps)
 		case !slices.Equal(messages, wantMessages):
 			r.t.Fatalf("entry %d, %.200q: the %s replica publishes other messages", r.index, what, name)
-		case s.Bytes() != r.steady.Bytes():
-			r.t.Fatalf("entry %d, %.200q: the %s replica counts %d bytes, want %d", r.index, what, name, s.Bytes(), r.steady.Bytes())
+		case s.Bytes() != r.steady.Bytes() || s.pinned() != r.steady.pinned():
+			r.t.Fatalf("entry %d, %.200q: the %s replica counts %d bytes, %d pinned, want %d and %d", r.index, what, name, s.Bytes(), s.pinned(), r.steady.Bytes(), r.steady.pinned())
 		}
 	}
 	replies := slices.Clone(want.Replies)
@@ -149,6 +161,12 @@ func brief(replies []resp.Value) string {
 
 // disturb does to one replica what a node may do between any two entries.
 func (r *replicas) disturb() {
+	finish(r.evicted, r.evicted.NewPass(true, nil))
+	if r.pass == nil || r.small.Evict(r.pass, 1<<r.rand.IntN(14)) {
+		third := r.rand.Uint64N(3)
+		r.pass = r.small.NewPass(false, func(s *value.Segment) bool { return s.ID%3 == third })
+	}
+
 	s := r.disturbed
 	heads := func() bool { return r.rand.IntN(2) == 0 }
 	if heads() {
@@ -184,28 +202,36 @@ func (r *replicas) do(words ...string) resp.Value {
 	return v
 }
 
-// restart replaces one replica by its decoded copy.
+// restart replaces replicas by their decoded copies.
 func (r *replicas) restart() {
 	r.t.Helper()
-	s, err := Decode(bytes.NewReader(encoded(r.t, r.decoded)))
+	snapshot := encoded(r.t, r.decoded)
+	s, err := Decode(bytes.NewReader(snapshot))
+	switch r.decoded = s; r.rand.IntN(6) {
+	case 0:
+		r.evicted = throughImage(r.t, r.evicted)
+	case 1:
+		if err == nil {
+			r.small, err = r.small.eviction.Decode(bytes.NewReader(snapshot), nil)
+		}
+	}
 	if err != nil {
 		r.t.Fatalf("after entry %d: %v", r.index, err)
 	}
-	r.decoded = s
 }
 
 // verify compares the encodings and checks the invariants. It freezes all replicas.
 func (r *replicas) verify() {
 	r.t.Helper()
-	if r.view != nil && !bytes.Equal(encodedView(r.t, r.view), r.viewBytes) {
+	if r.view != nil && !(bytes.Equal(encodedView(r.t, r.view), r.viewBytes) && bytes.Equal(encodedView(r.t, r.smallView), r.viewBytes)) {
 		r.t.Fatalf("after entry %d: a frozen view has changed", r.index)
 	}
-	r.view = r.disturbed.Freeze()
+	r.view, r.smallView = r.disturbed.Freeze(), r.small.Freeze()
 	r.viewBytes = encodedView(r.t, r.view)
-	if !bytes.Equal(encoded(r.t, r.steady), r.viewBytes) || !bytes.Equal(encoded(r.t, r.decoded), r.viewBytes) {
-		r.t.Fatalf("after entry %d: the encodings differ", r.index)
-	}
-	for _, s := range []*State{r.steady, r.decoded, r.disturbed} {
+	for i, s := range r.all() {
+		if !bytes.Equal(encoded(r.t, s), r.viewBytes) {
+			r.t.Fatalf("after entry %d: the encoding of replica %d differs", r.index, i)
+		}
 		if err := s.Check(); err != nil {
 			r.t.Fatalf("after entry %d: %v", r.index, err)
 		}

@@ -158,6 +158,7 @@ func (h *scriptHost) run(c *Command, args [][]byte) resp.Value {
 		}
 		tx.st.accountDirty()
 		tx.st.noteStored(c, args, allocated)
+		tx.st.relieve()
 	}
 	if e := tx.budget.script; e != nil {
 		e.handle(tx.meter.Spent()-tx.budget.began, &v)

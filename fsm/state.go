@@ -61,6 +61,10 @@ type State struct {
 	earned      earnings    // reused by Apply
 	allocated   int         // bytes, only ever compared with an earlier value of the same request; see workmemory.go
 	bytesBefore int         // Bytes when the entry began
+
+	pinnedBefore int // pinned when the entry began; between entries, now
+	eviction     Eviction
+	valve        valve
 	outbox
 }
 
@@ -165,7 +169,8 @@ type Request struct {
 // A Scratch is memory that consecutive reads reuse. The zero Scratch is ready.
 type Scratch struct{ tx Tx }
 
-// Read answers a command of a Read row. It never changes the state.
+// Read answers a command of a Read row. It never changes the state. Like all methods that look at
+// values, it panics with a value.StorageFault if cold data cannot be read.
 func (s *State) Read(r Request) resp.Value {
 	var tx *Tx
 	if r.Scratch != nil {
@@ -231,6 +236,7 @@ type Frozen struct {
 	tombstones tombstones
 	level      uint64
 	skipped    []uint64
+	release    func() // may be nil
 }
 
 // Freeze returns a view of the present state. It copies only the lists of shards; Apply
@@ -245,7 +251,7 @@ func (s *State) Freeze() *Frozen {
 	}
 	for db := range s.dbs {
 		k := &s.dbs[db]
-		f.dbs[db].size, f.dbs[db].rev = k.size, k.rev
+		f.dbs[db].size, f.dbs[db].sizes, f.dbs[db].rev = k.size, k.sizes, k.rev
 		if k.shards != nil {
 			f.dbs[db].shards = slices.Clone(k.shards)
 		}
@@ -253,7 +259,18 @@ func (s *State) Freeze() *Frozen {
 	s.epoch++
 	s.viewed = s.epoch
 	s.freezes++
+	if s.eviction.Pin != nil {
+		f.release = s.eviction.Pin()
+	}
 	return f
+}
+
+// Release ends the use of the view. Until then the node keeps all cold data that it refers to, so
+// disk space does not come back. It may be called more than once.
+func (f *Frozen) Release() {
+	if f.release != nil {
+		f.release()
+	}
 }
 
 // Keys returns the number of keys of all databases, including expired ones that are not
@@ -267,3 +284,11 @@ func (f *Frozen) Keys() (n int) {
 
 // Index returns the index of the log entry applied last.
 func (f *Frozen) Index() uint64 { return f.index }
+
+// Bytes returns the size of the keys and values, as State.Bytes counts it.
+func (f *Frozen) Bytes() (n int64) {
+	for db := range f.dbs {
+		n += int64(f.dbs[db].bytes)
+	}
+	return n
+}

@@ -14,8 +14,11 @@ func (o *object) text() value.Text {
 	if o == nil {
 		return value.Text{}
 	}
-	if l, ok := o.val().(*value.LongString); ok {
-		return l.Text()
+	switch v := o.held().(type) {
+	case *value.LongString:
+		return v.Text()
+	case *coldValue:
+		return value.TextOf(v.load(true).str)
 	}
 	return value.TextOf(o.str)
 }

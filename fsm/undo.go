@@ -113,7 +113,7 @@ func (s *State) dropOutbox(m mark) {
 // the encoding.
 type savepoint struct {
 	mark
-	dbs        [allDBs]struct{ size, bytes int }
+	dbs        [allDBs]savedSums
 	now        int64
 	level      uint64
 	functions  functions
@@ -130,6 +130,12 @@ type savepoint struct {
 	overruns   uint64
 }
 
+// savedSums are those of a keyspace.
+type savedSums struct {
+	size int
+	sizes
+}
+
 // save makes a savepoint. No object may be dirty.
 func (s *State) save() savepoint {
 	s.undo.on, s.undo.replaced = true, false
@@ -140,7 +146,7 @@ func (s *State) save() savepoint {
 		shortage: s.shortage,
 	}
 	for db := range s.dbs {
-		p.dbs[db].size, p.dbs[db].bytes = s.dbs[db].size, s.dbs[db].bytes
+		p.dbs[db] = savedSums{s.dbs[db].size, s.dbs[db].sizes}
 	}
 	return p
 }
@@ -159,7 +165,7 @@ func (s *State) rollback(p *savepoint) {
 	}
 	s.undo.changes, s.undo.on, s.undo.replaced = s.undo.changes[:p.changes], true, false
 	for db := range s.dbs {
-		s.dbs[db].size, s.dbs[db].bytes = p.dbs[db].size, p.dbs[db].bytes
+		s.dbs[db].size, s.dbs[db].sizes = p.dbs[db].size, p.dbs[db].sizes
 	}
 	s.now, s.level, s.functions, s.settings, s.users = p.now, p.level, p.functions, p.settings, p.users
 	s.loading, s.large, s.deliveries, s.loads, s.raised, s.overruns = p.loading, p.large, p.deliveries, p.loads, p.raised, p.overruns

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
 	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -151,10 +152,14 @@ func (s *State) TakePanics() []Panic {
 // started or restored a snapshot. It is not replicated.
 func (s *State) Overruns() uint64 { return s.overruns }
 
-// reasonOf returns why a command panicked: an overrun, or a Panic for anything else.
+// reasonOf returns why a command panicked: an overrun, or a Panic for anything else. A StorageFault
+// goes on, since other nodes do not end the command.
 func reasonOf(c *Command, p any) any {
-	if o, ok := p.(overrun); ok {
-		return o
+	switch p.(type) {
+	case overrun:
+		return p
+	case value.StorageFault:
+		panic(p)
 	}
 	return Panic{c.Name, fmt.Sprint(p), string(debug.Stack())}
 }

@@ -73,9 +73,9 @@ func (tx *Tx) memoryLimit() int {
 	for i := range tx.st.large {
 		large += tx.st.large[i].size
 	}
-	// A quarter of a node is for clients, the log and the runtime, and a third of what the data
-	// leave of the rest is for garbage and for errors of the estimates.
-	spare := max((work.nodeMemory/4*3-data-large)/3*2, leastMemory)
+	// A quarter of a node is for clients, the log and the runtime, and a third of what the resident
+	// data leave of the rest is for garbage and for errors of the estimates.
+	spare := max((work.nodeMemory/4*3-tx.st.residentAtMost(data)-large)/3*2, leastMemory)
 	if e := tx.budget.script; e != nil {
 		data = min(data, e.stored.bytes)
 	}
@@ -148,6 +148,8 @@ func (tx *Tx) checkReply(values, bytes int) {
 		panic(overrun{errReplyOfData})
 	case tx.modest:
 		panic(overrun{TooLarge})
+	case tx.st.mayBeCold(before) && text > max(MaxReply, tx.memoryLimit()): // its strings have to be loaded
+		panic(overrun{errWorkMemory(tx.memoryLimit())})
 	case tx.write && !tx.script && text > max(MaxReply, tx.memoryLimit()+max(before-now, 0)):
 		// The state keeps the replies to writes. Once it is decoded, they share no strings with it.
 		panic(overrun{errWorkMemory(tx.memoryLimit())})
@@ -167,7 +169,7 @@ func errWorkMemory(limit int) resp.Value {
 func copySize(o *object) int {
 	n := undoBytes + copyBytes
 	if o.kind == kindHash || o.kind == kindSet {
-		n += copiedBytes * min(o.val().(value.Container).Size(), value.MaxSmall)
+		n += copiedBytes * min(o.length(), value.MaxSmall)
 	}
 	return n
 }
@@ -183,7 +185,7 @@ func structureBytes(o *object, added, grown int) int {
 		ofGroups   = 6   // for each byte of consumer groups and their pending entries
 	)
 	added = max(added, 0)
-	switch c := o.val().(type) {
+	switch c := o.held().(type) {
 	case *value.Hash, *value.Set:
 		return added * inDict
 	case *value.SortedSet:

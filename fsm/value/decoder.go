@@ -26,6 +26,60 @@ type Decoder struct {
 	sum     hash.Hash32
 	buf     [8]byte
 	damaged error
+
+	record   *[]byte     // what is left of a record, instead of r
+	segments *[]*Segment // of an image, else nil
+	watcher  Watcher     // may be nil
+	unseen   int         // bytes of elements since the watcher was last called
+}
+
+// A Watcher follows the decoding of large containers.
+type Watcher interface {
+	// Grown is called now and then with the part that is decoded so far. It returns a Spiller if
+	// the parts are to be cold, or else nil. It may end the decoding by setting Decoder.Err.
+	Grown(c Container) *Spiller
+}
+
+// Watch has d call w.
+func (d *Decoder) Watch(w Watcher) { d.watcher = w }
+
+// watchEvery is how many bytes of elements are decoded between two calls of the Watcher.
+const watchEvery = 1 << 20
+
+// grown counts an element of so many bytes. If the Watcher is due, it returns what that does.
+func (d *Decoder) grown(c Container, bytes int) *Spiller {
+	if d.unseen += bytes; d.unseen < watchEvery || d.watcher == nil || d.Err != nil {
+		return nil
+	}
+	d.unseen = 0
+	return d.watcher.Grown(c)
+}
+
+var errRecord = errors.New("a cold record is not what its stub says")
+
+// NewRecordDecoder returns a decoder for a record of a ColdStore. What it returns shares no memory with
+// the record, so that one element cannot keep a whole chunk alive.
+func NewRecordDecoder(record []byte) *Decoder { return &Decoder{record: &record, damaged: errRecord} }
+
+// EndRecord panics with a StorageFault unless exactly the whole record was read.
+func (d *Decoder) EndRecord() {
+	if len(*d.record) > 0 {
+		d.Fail("longer record")
+	}
+	if d.Err != nil {
+		panic(StorageFault{d.Err})
+	}
+}
+
+// next returns the next n bytes of a record, or none after an error.
+func (d *Decoder) next(n uint64) []byte {
+	if n > uint64(len(*d.record)) {
+		d.Fail("missing end")
+		return nil
+	}
+	b := (*d.record)[:n]
+	*d.record = (*d.record)[n:]
+	return b
 }
 
 // NewDecoder returns a decoder whose errors wrap damaged where an Encoder cannot have
@@ -53,6 +107,10 @@ func (d *Decoder) Fail(format string, args ...any) {
 func (d *Decoder) full(b []byte) []byte {
 	if d.Err != nil {
 		clear(b)
+		return b
+	}
+	if d.record != nil {
+		clear(b[copy(b, d.next(uint64(len(b)))):])
 		return b
 	}
 	if _, err := io.ReadFull(d.r, b); err != nil {
@@ -113,7 +171,12 @@ func (d *Decoder) Bytes(n uint64) []byte {
 }
 
 // String reads a string behind its length.
-func (d *Decoder) String() string { return string(d.Bytes(d.Uvarint())) }
+func (d *Decoder) String() string {
+	if d.record != nil {
+		return string(d.next(d.Uvarint()))
+	}
+	return string(d.Bytes(d.Uvarint()))
+}
 
 // Value reads a value that Encoder.Value wrote.
 func (d *Decoder) Value() resp.Value {

@@ -22,13 +22,16 @@ type Dict[V any] struct {
 	root  *trie[V] // of a large dict, else nil
 	epoch uint64
 	taken int // bytes, as Container.Bytes has them
+
+	movable, cold int // see Memory
 }
 
 // An Entry of a Dict must not be changed from outside, nor kept when the Dict changes.
 type Entry[V any] struct {
 	Val  V
 	Key  string
-	hash uint64 // in a trie only
+	hash uint64      // in a trie only
+	cold *coldString // instead of a string value, or else of the key
 }
 
 // MaxSmall is how many entries a small dict has at most, as in Redis.
@@ -36,16 +39,15 @@ const MaxSmall = 128
 
 // weight is what an entry takes: its key, and its value where that is a string.
 func (e *Entry[V]) weight() int {
-	n := Overhead + len(e.Key)
-	if s, ok := any(&e.Val).(*string); ok {
-		n += len(*s)
+	if s := e.text(); s != nil {
+		return Overhead + len(e.Key) + lengthOf(*s, e.cold)
 	}
-	return n
+	return Overhead + lengthOf(e.Key, e.cold)
 }
 
 // before reports whether e comes ahead of a key in a trie.
 func (e *Entry[V]) before(hash uint64, key string) bool {
-	return e.hash < hash || e.hash == hash && strings.Compare(e.Key, key) < 0
+	return e.hash < hash || e.hash == hash && strings.Compare(e.key(), key) < 0
 }
 
 // Size returns the number of entries.
@@ -62,7 +64,9 @@ func (d *Dict[V]) Bytes() int { return d.taken }
 // copy returns a dict that may be changed while d stays as it is. The entries of a small
 // one are copied, a trie is shared: its nodes carry their epoch.
 func (d *Dict[V]) copy(epoch uint64) Dict[V] {
-	return Dict[V]{small: slices.Clone(d.small), root: d.root, epoch: epoch, taken: d.taken}
+	c := *d
+	c.small, c.epoch = slices.Clone(d.small), epoch
+	return c
 }
 
 // InOrder reports whether the entries are in the order in which they came, and not in
@@ -107,10 +111,10 @@ func (d *Dict[V]) index(key string) int {
 // Find returns the entry of key, or nil.
 func (d *Dict[V]) Find(key string) *Entry[V] {
 	if d.root != nil {
-		return d.root.get(HashOf(key), key)
+		return d.root.get(HashOf(key), key).loaded()
 	}
 	if i := d.index(key); i >= 0 {
-		return &d.small[i]
+		return d.small[i].loaded()
 	}
 	return nil
 }
@@ -128,11 +132,11 @@ func (d *Dict[V]) Get(key string) (v V, ok bool) {
 // it. A key that is there keeps its place in the order, and its old string.
 func (d *Dict[V]) Put(key string, v V) bool {
 	e := Entry[V]{Val: v, Key: key}
-	d.taken += e.weight()
+	d.count(&e, 1)
 	if d.root == nil {
 		if i := d.index(key); i >= 0 {
-			d.taken -= d.small[i].weight()
-			d.small[i].Val = v
+			d.count(&d.small[i], -1)
+			d.small[i].Val, d.small[i].cold = v, nil
 			return false
 		}
 		if len(d.small) < MaxSmall {
@@ -142,10 +146,12 @@ func (d *Dict[V]) Put(key string, v V) bool {
 		d.spread()
 	}
 	e.hash = HashOf(key)
-	old := 0
-	d.root, old = d.root.put(d.epoch, HashBits, e)
-	d.taken -= old
-	return old == 0
+	var old Entry[V]
+	n := d.root.n
+	if d.root = d.root.put(d.epoch, HashBits, e, &old); d.root.n == n {
+		d.count(&old, -1)
+	}
+	return d.root.n > n
 }
 
 // spread makes d a large dict. There is no way back: a dict that shrinks keeps the order
@@ -155,7 +161,7 @@ func (d *Dict[V]) spread() {
 	d.small, d.root = nil, &trie[V]{epoch: d.epoch}
 	for _, e := range small {
 		e.hash = HashOf(e.Key)
-		d.root, _ = d.root.put(d.epoch, HashBits, e)
+		d.root = d.root.put(d.epoch, HashBits, e, nil)
 	}
 }
 
@@ -164,7 +170,7 @@ func (d *Dict[V]) Remove(key string) bool {
 	if d.root == nil {
 		i := d.index(key)
 		if i >= 0 {
-			d.taken -= d.small[i].weight()
+			d.count(&d.small[i], -1)
 			d.small = slices.Delete(d.small, i, i+1)
 		}
 		return i >= 0
@@ -174,7 +180,7 @@ func (d *Dict[V]) Remove(key string) bool {
 	if e == nil {
 		return false
 	}
-	d.taken -= e.weight()
+	d.count(e, -1)
 	d.root = d.root.remove(d.epoch, HashBits, hash, key)
 	return true
 }
@@ -182,13 +188,22 @@ func (d *Dict[V]) Remove(key string) bool {
 // At returns the entry at a place in the order of Each; there must be one.
 func (d *Dict[V]) At(place int) *Entry[V] {
 	if d.root != nil {
-		return d.root.at(place)
+		return d.root.at(place).loaded()
 	}
-	return &d.small[place]
+	return d.small[place].loaded()
 }
 
 // Each calls f with all entries in the defined order, until it returns false.
 func (d *Dict[V]) Each(f func(e *Entry[V]) bool) {
+	if d.cold == 0 {
+		d.each(f)
+		return
+	}
+	d.each(func(e *Entry[V]) bool { return f(e.loaded()) })
+}
+
+// each is Each without loading cold entries.
+func (d *Dict[V]) each(f func(e *Entry[V]) bool) {
 	if d.root != nil {
 		d.root.each(0, HashBits, f)
 		return
@@ -219,7 +234,7 @@ func (d *Dict[V]) Page(cursor uint64, count int, f func(e *Entry[V]) bool) (next
 		}
 		count--
 		last = e.hash
-		return f(e)
+		return f(e.loaded())
 	})
 	return next
 }
@@ -252,13 +267,15 @@ const (
 	formLarge
 )
 
-// encode writes form, number and entries, in order; value writes one value.
-func (d *Dict[V]) encode(e *Encoder, form byte, value func(V)) {
+// encode writes form, number and entries, in order.
+func (d *Dict[V]) encode(e *Encoder, form byte) {
 	e.Byte(form)
 	e.Uvarint(uint64(d.Size()))
-	d.Each(func(en *Entry[V]) bool {
+	d.each(func(en *Entry[V]) bool {
 		e.String(en.Key)
-		value(en.Val)
+		if s := en.text(); s != nil {
+			e.maybeCold(*s, en.cold)
+		}
 		return true
 	})
 }
@@ -271,9 +288,9 @@ func (d *Dict[V]) form() byte {
 	return formSmall
 }
 
-// decode reads what encode wrote after the form into an empty dict. A small one may have
-// limit entries.
-func (d *Dict[V]) decode(r *Decoder, form byte, limit int, value func() V) {
+// decode reads what encode wrote after the form into the empty dict of a container. A small one
+// may have limit entries.
+func (d *Dict[V]) decode(r *Decoder, of Container, form byte, limit int) {
 	n := r.Uvarint()
 	if n == 0 || form != formLarge && n > uint64(limit) {
 		r.Fail("dictionary of %d entries", n)
@@ -282,8 +299,14 @@ func (d *Dict[V]) decode(r *Decoder, form byte, limit int, value func() V) {
 		d.root = &trie[V]{epoch: d.epoch}
 	}
 	var last Entry[V]
+	var w *Spiller
 	for i := n; i > 0 && r.Err == nil; i-- {
-		en := Entry[V]{Key: r.String(), Val: value()}
+		en := Entry[V]{Key: r.String()}
+		if s := en.text(); s != nil {
+			if *s, en.cold = r.maybeCold(); w != nil && len(*s) >= MinColdString {
+				*s, en.cold = "", w.putString(*s, 0)
+			}
+		}
 		switch {
 		case form == formLarge:
 			en.hash = HashOf(en.Key)
@@ -291,14 +314,15 @@ func (d *Dict[V]) decode(r *Decoder, form byte, limit int, value func() V) {
 				r.Fail("dictionary out of order")
 				return
 			}
-			d.root, _ = d.root.put(d.epoch, HashBits, en)
+			d.root = d.root.put(d.epoch, HashBits, en, nil)
 		case d.index(en.Key) >= 0:
 			r.Fail("dictionary key that comes twice")
 			return
 		default:
 			d.small = append(d.small, en)
 		}
-		d.taken += en.weight()
+		d.count(&en, 1)
+		w = cmp.Or(r.grown(of, en.weight()), w)
 		last = en
 	}
 }
@@ -306,6 +330,14 @@ func (d *Dict[V]) decode(r *Decoder, form byte, limit int, value func() V) {
 // check reports an invariant that does not hold; a small dict may have limit
 // entries.
 func (d *Dict[V]) check(limit int) error {
+	var sums Dict[V]
+	d.each(func(e *Entry[V]) bool {
+		sums.count(e, 1)
+		return true
+	})
+	if err := checkCold(d.memory(), sums.movable, sums.cold); err != nil {
+		return err
+	}
 	if d.root == nil {
 		if len(d.small) > limit {
 			return fmt.Errorf("a small dictionary has %d entries", len(d.small))

@@ -20,6 +20,13 @@ type Encoder struct {
 	w   *bufio.Writer
 	sum hash.Hash32
 	buf []byte
+
+	segments map[*Segment]int // of an image, else nil
+}
+
+// newRecordEncoder returns an encoder for the records of a ColdStore, which has its own checksums.
+func newRecordEncoder(w io.Writer) *Encoder {
+	return &Encoder{w: bufio.NewWriter(w), buf: make([]byte, 0, 16)}
 }
 
 // NewEncoder returns an encoder that writes to w, and sums up what it writes.
@@ -34,7 +41,12 @@ func NewEncoder(w io.Writer) *Encoder {
 type plainWriter struct{ io.Writer }
 
 // Raw writes bytes without their length.
-func (e *Encoder) Raw(b []byte) { e.w.Write(b) } // bufio keeps the error for Flush
+func (e *Encoder) Raw(b []byte) {
+	for ; len(b) > maxRun; b = b[maxRun:] { // see plainWriter
+		e.w.Write(b[:maxRun])
+	}
+	e.w.Write(b) // bufio keeps the error for Flush
+}
 
 // Byte, Uvarint, Fixed64 and Fixed32 write a number.
 func (e *Encoder) Byte(b byte)      { e.w.WriteByte(b) }
@@ -51,6 +63,12 @@ func (e *Encoder) String(s string) {
 // Value writes a value as a string, in the canonical form of package resp.
 func (e *Encoder) Value(v resp.Value) {
 	e.String(resp.StringOf(v.Append(nil, resp.Canonical)))
+}
+
+// Failed reports whether a write has failed, so that the rest is pointless.
+func (e *Encoder) Failed() bool {
+	_, err := e.w.Write(nil)
+	return err != nil
 }
 
 // Flush writes what is still buffered, and returns the first error of all writes.

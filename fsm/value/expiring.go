@@ -181,7 +181,7 @@ func (h *ExpiringHash) Expire(now int64, most int) (n int) {
 // Encode writes the fields and then, in their order, the deadline of each, 0 for none.
 func (h *ExpiringHash) Encode(e *Encoder) {
 	h.Hash.Encode(e)
-	h.Each(func(f *Entry[string]) bool {
+	h.each(func(f *Entry[string]) bool {
 		at, _ := h.Due.Score(f.Key)
 		e.Uvarint(uint64(at))
 		return true
@@ -191,7 +191,7 @@ func (h *ExpiringHash) Encode(e *Encoder) {
 // DecodeExpiringHash reads what Encode wrote.
 func DecodeExpiringHash(d *Decoder, epoch uint64) Container {
 	h := NewExpiringHash(DecodeHash(d, epoch).(*Hash))
-	h.Each(func(f *Entry[string]) bool {
+	h.each(func(f *Entry[string]) bool {
 		at := d.Uvarint()
 		if at > MaxFieldDeadline {
 			d.Fail("field with a deadline that is too late")

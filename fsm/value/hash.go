@@ -10,14 +10,14 @@ func (h *Hash) Clone(epoch uint64) Container { return &Hash{h.copy(epoch)} }
 
 // Sizes calls f with the sizes of the first n fields and of their values.
 func (h *Hash) Sizes(n int, f func(key, val int)) {
-	h.Each(func(e *Entry[string]) bool {
-		f(len(e.Key), len(e.Val))
+	h.each(func(e *Entry[string]) bool {
+		f(len(e.Key), lengthOf(e.Val, e.cold))
 		n--
 		return n > 0
 	})
 }
 
-func (h *Hash) Encode(e *Encoder) { h.encode(e, h.form(), e.String) }
+func (h *Hash) Encode(e *Encoder) { h.encode(e, h.form()) }
 
 // DecodeHash reads what Encode wrote.
 func DecodeHash(d *Decoder, epoch uint64) Container {
@@ -26,7 +26,7 @@ func DecodeHash(d *Decoder, epoch uint64) Container {
 	if form != formSmall && form != formLarge {
 		d.Fail("hash of form %d", form)
 	}
-	h.decode(d, form, MaxSmall, d.String)
+	h.decode(d, h, form, MaxSmall)
 	return h
 }
 

@@ -1,6 +1,7 @@
 package value
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -19,6 +20,9 @@ type List struct {
 	n     int // elements
 	epoch uint64
 	taken int // bytes, as Container.Bytes has them
+
+	cold   int // the part of taken that is in cold chunks
+	thawed int // see maxThawed
 }
 
 // These bound what the first change after a freeze copies: a chunk, and the addresses of a
@@ -36,14 +40,22 @@ type page struct {
 }
 
 // A chunk is a run of elements, never empty: buf[lo:hi]. The room around them
-// lets both ends grow.
+// lets both ends grow. A cold chunk has no buf.
 type chunk struct {
 	buf    []string
 	lo, hi int
 	epoch  uint64
+	cold   *coldRun
 }
 
-func (c *chunk) elems() []string { return c.buf[c.lo:c.hi] }
+func (c *chunk) len() int { return c.hi - c.lo }
+
+func (c *chunk) elems() []string {
+	if c.cold != nil {
+		return c.cold.elems(true)
+	}
+	return c.buf[c.lo:c.hi]
+}
 
 // NewList returns an empty list.
 func NewList(epoch uint64) *List { return &List{epoch: epoch} }
@@ -58,8 +70,16 @@ func (l *List) lose(elems ...string) {
 	}
 }
 
+// loseChunk subtracts the bytes of a chunk that is removed.
+func (l *List) loseChunk(ch *chunk) {
+	l.taken -= ch.bytes()
+	if ch.cold != nil {
+		l.cold -= ch.cold.bytes
+	}
+}
+
 func (l *List) Clone(epoch uint64) Container {
-	return &List{pages: slices.Clone(l.pages), n: l.n, epoch: epoch, taken: l.taken}
+	return &List{pages: slices.Clone(l.pages), n: l.n, epoch: epoch, taken: l.taken, cold: l.cold}
 }
 
 // page returns page p, no longer shared.
@@ -72,11 +92,14 @@ func (l *List) page(p int) *page {
 	return pg
 }
 
-// chunk returns chunk c of page p; both are no longer shared.
+// chunk returns chunk c of page p; both are resident and no longer shared.
 func (l *List) chunk(p, c int) *chunk {
 	pg := l.page(p)
 	ch := pg.chunks[c]
-	if ch.epoch != l.epoch {
+	if ch.cold != nil {
+		ch = l.thaw(ch.cold)
+		pg.chunks[c] = ch
+	} else if ch.epoch != l.epoch {
 		ch = &chunk{buf: slices.Clone(ch.buf), lo: ch.lo, hi: ch.hi, epoch: l.epoch}
 		pg.chunks[c] = ch
 	}
@@ -129,6 +152,27 @@ func (c *chunk) room(front bool) bool {
 	return true
 }
 
+// withRoom returns a chunk at one end of the list, with room at that end, or nil if it is full.
+func (l *List) withRoom(p, c int, front bool) *chunk {
+	if l.pages[p].chunks[c].cold.closed() {
+		return nil
+	}
+	if ch := l.chunk(p, c); ch.room(front) {
+		return ch
+	}
+	return nil
+}
+
+// appendChunk adds a chunk behind all, and returns its page. The caller counts its elements.
+func (l *List) appendChunk(ch *chunk) *page {
+	if p := len(l.pages) - 1; p < 0 || len(l.pages[p].chunks) == maxPage {
+		l.pages = append(l.pages, &page{epoch: l.epoch})
+	}
+	pg := l.page(len(l.pages) - 1)
+	pg.chunks = append(pg.chunks, ch)
+	return pg
+}
+
 // Push adds an element at one end.
 func (l *List) Push(s string, front bool) {
 	if front {
@@ -151,8 +195,8 @@ func (l *List) PushFront(s string) {
 	if len(l.pages) == 0 {
 		l.pages = []*page{l.newPage()}
 	}
-	ch := l.chunk(0, 0)
-	if !ch.room(true) {
+	ch := l.withRoom(0, 0, true)
+	if ch == nil {
 		ch = &chunk{buf: make([]string, maxChunk), lo: maxChunk, hi: maxChunk, epoch: l.epoch}
 		if pg := l.page(0); len(pg.chunks) < maxPage {
 			pg.chunks = slices.Insert(pg.chunks, 0, ch)
@@ -173,20 +217,14 @@ func (l *List) PushBack(s string) {
 		l.pages = []*page{l.newPage()}
 	}
 	p := len(l.pages) - 1
-	ch := l.chunk(p, len(l.pages[p].chunks)-1)
-	if !ch.room(false) {
-		ch = l.newChunk(make([]string, maxChunk)...)
-		ch.hi = 0
-		if pg := l.page(p); len(pg.chunks) < maxPage {
-			pg.chunks = append(pg.chunks, ch)
-		} else {
-			l.pages = append(l.pages, &page{chunks: []*chunk{ch}, epoch: l.epoch})
-			p++
-		}
+	ch := l.withRoom(p, len(l.pages[p].chunks)-1, false)
+	if ch == nil {
+		ch = &chunk{buf: make([]string, maxChunk), epoch: l.epoch}
+		l.appendChunk(ch)
 	}
 	ch.buf[ch.hi] = s
 	ch.hi++
-	l.page(p).n++
+	l.page(len(l.pages)-1).n++
 	l.n++
 	l.taken += Overhead + len(s)
 }
@@ -264,8 +302,8 @@ func (l *List) locate(i int) (p, c, at int) {
 		}
 	}
 	chunks := l.pages[p].chunks
-	for i >= len(chunks[c].elems()) {
-		i -= len(chunks[c].elems())
+	for i >= chunks[c].len() {
+		i -= chunks[c].len()
 		c++
 	}
 	return p, c, i
@@ -317,10 +355,10 @@ func (l *List) Insert(i int, s string) {
 	l.taken += Overhead + len(s)
 }
 
-// split makes two chunks of a full one, and returns where its place at is then.
+// split makes two chunks of one, and returns where its place at is then.
 func (l *List) split(p, c, at int) (int, int, int) {
-	const half = maxChunk / 2
 	ch, pg := l.chunk(p, c), l.page(p)
+	half := ch.len() / 2
 	right := l.newChunk(slices.Clone(ch.elems()[half:])...)
 	clear(ch.elems()[half:])
 	ch.hi = ch.lo + half
@@ -332,7 +370,7 @@ func (l *List) split(p, c, at int) (int, int, int) {
 		const middle = maxPage / 2
 		next := &page{chunks: slices.Clone(pg.chunks[middle:]), epoch: l.epoch}
 		for _, ch := range next.chunks {
-			next.n += len(ch.elems())
+			next.n += ch.len()
 		}
 		pg.chunks = slices.Delete(pg.chunks, middle, len(pg.chunks))
 		pg.n -= next.n
@@ -414,7 +452,7 @@ func (l *List) dropEqual(p, c int, s string, limit int, back bool) int {
 
 // small reports whether a chunk may be joined with another small one. The result is at
 // most half full, so that it is not split again by the next insertions.
-func (c *chunk) small() bool { return c.hi-c.lo <= maxChunk/4 }
+func (c *chunk) small() bool { return c.cold == nil && c.len() <= maxChunk/4 }
 
 // joinChunks drops the chunks of a page that are empty after elements were removed from
 // the middle, and joins neighbours that are small, so that a list does not become mostly
@@ -459,10 +497,10 @@ func (l *List) joinPages() {
 // at those that stay or at those that go, whichever are fewer.
 func (l *List) Trim(from, to int) {
 	if from >= to {
-		l.pages, l.n, l.taken = nil, 0, 0
+		l.pages, l.n, l.taken, l.cold = nil, 0, 0, 0
 		return
 	}
-	few := to-from < l.n-(to-from)
+	few := to-from < l.n-(to-from) && l.cold == 0 // cold chunks know their bytes
 	left := 0
 	if few {
 		l.Each(from, func(i int, s string) bool {
@@ -485,7 +523,7 @@ func (l *List) Trim(from, to int) {
 // page.
 func (l *List) cutFront(n *int, sum bool) bool {
 	first := l.pages[0]
-	size := len(first.chunks[0].elems())
+	size := first.chunks[0].len()
 	switch {
 	case *n == 0:
 		return false
@@ -497,7 +535,7 @@ func (l *List) cutFront(n *int, sum bool) bool {
 		l.pages = slices.Delete(l.pages, 0, 1)
 		l.n -= size
 	case *n >= size:
-		l.lose(first.chunks[0].elems()...)
+		l.loseChunk(first.chunks[0])
 		pg := l.page(0)
 		pg.chunks = slices.Delete(pg.chunks, 0, 1)
 		pg.n -= size
@@ -517,7 +555,7 @@ func (l *List) cutFront(n *int, sum bool) bool {
 // losePage subtracts the bytes of all elements of a page.
 func (l *List) losePage(pg *page) {
 	for _, ch := range pg.chunks {
-		l.lose(ch.elems()...)
+		l.loseChunk(ch)
 	}
 }
 
@@ -526,7 +564,7 @@ func (l *List) cutBack(n *int, sum bool) bool {
 	p := len(l.pages) - 1
 	c := len(l.pages[p].chunks) - 1
 	last := l.pages[p]
-	size := len(last.chunks[c].elems())
+	size := last.chunks[c].len()
 	switch {
 	case *n == 0:
 		return false
@@ -538,7 +576,7 @@ func (l *List) cutBack(n *int, sum bool) bool {
 		l.pages = slices.Delete(l.pages, p, p+1)
 		l.n -= size
 	case *n >= size:
-		l.lose(last.chunks[c].elems()...)
+		l.loseChunk(last.chunks[c])
 		pg := l.page(p)
 		pg.chunks = slices.Delete(pg.chunks, c, c+1)
 		pg.n -= size
@@ -595,7 +633,7 @@ func (l *List) EachBack(i int, f func(i int, s string) bool) {
 			}
 			c = len(l.pages[p].chunks) - 1
 		}
-		at = len(l.pages[p].chunks[c].elems()) - 1
+		at = l.pages[p].chunks[c].len() - 1
 	}
 }
 
@@ -619,31 +657,48 @@ func (l *List) FitsListpack(max int) bool {
 
 func (l *List) Encode(e *Encoder) {
 	e.Uvarint(uint64(l.n))
-	l.Each(0, func(_ int, s string) bool {
-		e.String(s)
-		return true
-	})
+	for _, pg := range l.pages {
+		for _, ch := range pg.chunks {
+			if e.run(ch.cold, ch.len()); ch.cold == nil {
+				ch.encodeElems(e)
+			}
+		}
+	}
 }
 
 // DecodeList reads what Encode wrote.
 func DecodeList(d *Decoder, epoch uint64) Container {
 	l := NewList(epoch)
-	n := d.Uvarint()
-	if n == 0 {
+	left := d.Uvarint()
+	if left == 0 {
 		d.Fail("list without elements")
 	}
-	for ; n > 0 && d.Err == nil; n-- {
-		l.PushBack(d.String())
+	tail := tailSpiller{of: l}
+	for left > 0 && d.Err == nil {
+		r, n := d.run(left)
+		if left -= n; r != nil {
+			l.appendRun(r)
+			continue
+		}
+		for ; n > 0 && d.Err == nil; n-- {
+			s := d.String()
+			l.PushBack(s)
+			last := l.pages[len(l.pages)-1].chunks
+			tail.added(d, Overhead+len(s), last[len(last)-1].len(), len(l.pages))
+		}
 	}
 	return l
 }
 
 func (l *List) Check() error {
-	n := 0
+	n, cold := 0, 0
 	for p, pg := range l.pages {
 		inPage := 0
 		for c, ch := range pg.chunks {
 			inPage += len(ch.elems())
+			if ch.cold != nil {
+				cold += ch.bytes()
+			}
 			switch {
 			case ch.lo >= ch.hi || len(ch.buf) > maxChunk:
 				return fmt.Errorf("chunk %d of page %d has %d elements", c, p, ch.hi-ch.lo)
@@ -669,5 +724,5 @@ func (l *List) Check() error {
 	if n != l.n {
 		return fmt.Errorf("a list counts %d elements, and has %d", l.n, n)
 	}
-	return checkBytes(l.taken, n, l.Sizes)
+	return errors.Join(checkBytes(l.taken, n, l.Sizes), checkCold(MemoryOf(l), l.taken, cold))
 }

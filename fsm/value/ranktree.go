@@ -28,6 +28,30 @@ func ByOrder(a, b Item) int {
 	return 1
 }
 
+// A ranked is an Item as a rankTree holds it: its member may be cold.
+type ranked struct {
+	score  float64
+	member string
+	cold   *coldString // instead of member
+}
+
+func (r ranked) text() string {
+	if r.cold != nil {
+		return r.cold.load()
+	}
+	return r.member
+}
+
+func (r ranked) item() Item { return Item{r.score, r.text()} }
+
+// before is Item.Before. It loads members only if the scores are equal.
+func (r ranked) before(b ranked) bool {
+	if r.score != b.score {
+		return r.score < b.score
+	}
+	return r.text() < b.text()
+}
+
 // A rankTree keeps scored members in order and knows their ranks: a B+ tree
 // whose inner nodes count what is below them. Nodes of another epoch than that
 // of a change are copied before it.
@@ -45,7 +69,7 @@ const (
 // Two neighbours below one parent have more than half of what fits into one node.
 type rankNode struct {
 	epoch uint64
-	items []Item
+	items []ranked
 	kids  []rankKid
 }
 
@@ -53,8 +77,8 @@ type rankNode struct {
 // the right one.
 type rankKid struct {
 	node *rankNode
-	low  Item // the first item below
-	n    int  // how many items are below
+	low  ranked // the first item below
+	n    int    // how many items are below
 }
 
 // kidOf counts what is below a node, whose own kids must be up to date.
@@ -70,7 +94,7 @@ func kidOf(n *rankNode) rankKid {
 }
 
 // low returns the first item below a node.
-func (n *rankNode) low() Item {
+func (n *rankNode) low() ranked {
 	if n.kids == nil {
 		return n.items[0]
 	}
@@ -92,7 +116,7 @@ func (n *rankNode) own(epoch uint64) *rankNode {
 	}
 	c := &rankNode{epoch: epoch}
 	if n.kids == nil {
-		c.items = append(make([]Item, 0, min(2*len(n.items), maxItems)), n.items...)
+		c.items = append(make([]ranked, 0, min(2*len(n.items), maxItems)), n.items...)
 	} else {
 		c.kids = append(make([]rankKid, 0, min(2*len(n.kids), maxKids+1)), n.kids...)
 	}
@@ -100,21 +124,22 @@ func (n *rankNode) own(epoch uint64) *rankNode {
 }
 
 // place returns the index in a leaf at which it is, or belongs.
-func (n *rankNode) place(it Item) int {
-	return sort.Search(len(n.items), func(i int) bool { return !n.items[i].Before(it) })
+func (n *rankNode) place(it ranked) int {
+	return sort.Search(len(n.items), func(i int) bool { return !n.items[i].before(it) })
 }
 
 // branch returns the kid below which it is, or belongs.
-func (n *rankNode) branch(it Item) int {
-	return max(0, sort.Search(len(n.kids), func(i int) bool { return it.Before(n.kids[i].low) })-1)
+func (n *rankNode) branch(it ranked) int {
+	return max(0, sort.Search(len(n.kids), func(i int) bool { return it.before(n.kids[i].low) })-1)
 }
 
-// insert adds it, which must not be there.
-func (t *rankTree) insert(it Item, epoch uint64) {
+// insert adds it, which must not be there. If the caller knows that it comes last, it is compared
+// with no other item.
+func (t *rankTree) insert(it ranked, known bool, epoch uint64) {
 	if t.root == nil {
 		t.root = &rankNode{epoch: epoch}
 	}
-	left, right := t.root.insert(it, epoch, true)
+	left, right := t.root.insert(it, known, epoch, true)
 	if right != nil {
 		left = &rankNode{epoch: epoch, kids: []rankKid{kidOf(left), kidOf(right)}}
 	}
@@ -124,14 +149,17 @@ func (t *rankTree) insert(it Item, epoch uint64) {
 // insert returns the node that takes the place of n, and one to follow it where n was
 // full. Edge says that n is the last of its level. That is split at its end, so that
 // scores that only grow, as times do, leave full nodes behind.
-func (n *rankNode) insert(it Item, epoch uint64, edge bool) (left, right *rankNode) {
+func (n *rankNode) insert(it ranked, known bool, epoch uint64, edge bool) (left, right *rankNode) {
 	n = n.own(epoch)
 	if n.kids == nil {
-		return n.insertItem(it, edge)
+		return n.insertItem(it, known, edge)
 	}
-	i := n.branch(it)
+	i := len(n.kids) - 1
+	if !known {
+		i = n.branch(it)
+	}
 	last := i == len(n.kids)-1
-	kid, more := n.kids[i].node.insert(it, epoch, edge && last)
+	kid, more := n.kids[i].node.insert(it, known, epoch, edge && last)
 	if more == nil {
 		n.kids[i] = rankKid{kid, kid.low(), n.kids[i].n + 1}
 		return n, nil
@@ -151,8 +179,11 @@ func (n *rankNode) insert(it Item, epoch uint64, edge bool) (left, right *rankNo
 }
 
 // insertItem is insert for a leaf, which may be changed in place.
-func (n *rankNode) insertItem(it Item, edge bool) (left, right *rankNode) {
-	i := n.place(it)
+func (n *rankNode) insertItem(it ranked, known, edge bool) (left, right *rankNode) {
+	i := len(n.items)
+	if !known {
+		i = n.place(it)
+	}
 	if len(n.items) < maxItems {
 		n.items = slices.Insert(n.items, i, it)
 		return n, nil
@@ -161,7 +192,7 @@ func (n *rankNode) insertItem(it Item, edge bool) (left, right *rankNode) {
 	if edge && i == maxItems {
 		at = maxItems
 	}
-	right = &rankNode{epoch: n.epoch, items: append(make([]Item, 0, maxItems), n.items[at:]...)}
+	right = &rankNode{epoch: n.epoch, items: append(make([]ranked, 0, maxItems), n.items[at:]...)}
 	n.items = slices.Delete(n.items, at, maxItems)
 	if i < at {
 		n.items = slices.Insert(n.items, i, it)
@@ -171,26 +202,28 @@ func (n *rankNode) insertItem(it Item, edge bool) (left, right *rankNode) {
 	return n, right
 }
 
-// remove takes away it, which must be there.
-func (t *rankTree) remove(it Item, epoch uint64) {
-	t.root = t.root.remove(it, epoch)
+// remove takes away it, which must be there, and returns it as the tree held it.
+func (t *rankTree) remove(it ranked, epoch uint64) ranked {
+	t.root = t.root.remove(&it, epoch)
 	for len(t.root.kids) == 1 {
 		t.root = t.root.kids[0].node
 	}
 	if t.root.kids == nil && len(t.root.items) == 0 {
 		t.root = nil
 	}
+	return it
 }
 
 // remove returns the node that takes the place of n, which may be empty then.
-func (n *rankNode) remove(it Item, epoch uint64) *rankNode {
+func (n *rankNode) remove(it *ranked, epoch uint64) *rankNode {
 	n = n.own(epoch)
 	if n.kids == nil {
-		i := n.place(it)
+		i := n.place(*it)
+		*it = n.items[i]
 		n.items = slices.Delete(n.items, i, i+1)
 		return n
 	}
-	i := n.branch(it)
+	i := n.branch(*it)
 	kid := n.kids[i].node.remove(it, epoch)
 	if have, _ := kid.width(); have == 0 {
 		n.kids = slices.Delete(n.kids, i, i+1)
@@ -237,7 +270,7 @@ func (t *rankTree) len() int {
 // count returns for how many items before is true. It must be true for those at the start
 // of the order only. So one descent finds the rank of a member, of a score or of any
 // other bound.
-func (t *rankTree) count(before func(Item) bool) int {
+func (t *rankTree) count(before func(ranked) bool) int {
 	n, rank := t.root, 0
 	if n == nil {
 		return 0
@@ -253,7 +286,33 @@ func (t *rankTree) count(before func(Item) bool) int {
 }
 
 // at returns the item of a rank, which must be there.
-func (t *rankTree) at(rank int) Item {
+func (t *rankTree) at(rank int) ranked {
+	items, i := t.leaf(rank)
+	return items[i]
+}
+
+// replace puts an equal item in the place of the one at a rank.
+func (t *rankTree) replace(rank int, it ranked, epoch uint64) {
+	t.root = t.root.replace(rank, it, epoch)
+}
+
+func (n *rankNode) replace(rank int, it ranked, epoch uint64) *rankNode {
+	n = n.own(epoch)
+	if n.kids == nil {
+		n.items[rank] = it
+		return n
+	}
+	i := 0
+	for ; rank >= n.kids[i].n; i++ {
+		rank -= n.kids[i].n
+	}
+	kid := n.kids[i].node.replace(rank, it, epoch)
+	n.kids[i].node, n.kids[i].low = kid, kid.low()
+	return n
+}
+
+// leaf returns the items of the leaf that has a rank, and its place among them.
+func (t *rankTree) leaf(rank int) ([]ranked, int) {
 	n := t.root
 	for n.kids != nil {
 		i := 0
@@ -263,19 +322,19 @@ func (t *rankTree) at(rank int) Item {
 		}
 		n = n.kids[i].node
 	}
-	return n.items[rank]
+	return n.items, rank
 }
 
 // each calls do with the items of the ranks from up to, not including, to; the last one
 // first where back is set.
-func (t *rankTree) each(from, to int, back bool, do func(Item)) {
+func (t *rankTree) each(from, to int, back bool, do func(ranked)) {
 	if t.root != nil && from < to {
 		t.root.each(from, to, back, do)
 	}
 }
 
 // each counts from and to from the first item below n. They may lie outside of n.
-func (n *rankNode) each(from, to int, back bool, do func(Item)) {
+func (n *rankNode) each(from, to int, back bool, do func(ranked)) {
 	if n.kids == nil {
 		items := n.items[max(from, 0):min(to, len(n.items))]
 		for i := range items {
@@ -317,10 +376,10 @@ func (t *rankTree) check(epoch uint64) error {
 	if err != nil {
 		return err
 	}
-	var last *Item
-	t.each(0, t.len(), false, func(it Item) {
-		if last != nil && !last.Before(it) || wrongScore(it.Score) {
-			err = fmt.Errorf("member %q is out of order", it.Member)
+	var last *ranked
+	t.each(0, t.len(), false, func(it ranked) {
+		if last != nil && !last.before(it) || wrongScore(it.score) {
+			err = fmt.Errorf("member %q is out of order", it.member)
 		}
 		last = &it
 	})

@@ -137,7 +137,7 @@ func (s *Set) Encode(e *Encoder) {
 	if s.ints {
 		form = formInts
 	}
-	s.encode(e, form, func(struct{}) {})
+	s.encode(e, form)
 }
 
 // DecodeSet reads what Encode wrote.
@@ -152,7 +152,7 @@ func DecodeSet(d *Decoder, epoch uint64) Container {
 	default:
 		d.Fail("set of form %d", form)
 	}
-	s.decode(d, form, limit, func() (none struct{}) { return none })
+	s.decode(d, s, form, limit)
 	if s.ints && d.Err == nil && s.checkInts() != nil {
 		d.Fail("set of integers that is damaged")
 	}

@@ -1,6 +1,8 @@
 package value
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"math/bits"
@@ -17,6 +19,8 @@ type SortedSet struct {
 	order  rankTree
 	scores *trie[float64]
 	taken  int // bytes, as Container.Bytes has them
+
+	movable, cold int // see Memory
 }
 
 // NewSortedSet returns an empty sorted set.
@@ -26,7 +30,9 @@ func NewSortedSet(epoch uint64) *SortedSet {
 
 // Clone shares both trees. Their nodes carry the epoch in which they were made.
 func (z *SortedSet) Clone(epoch uint64) Container {
-	return &SortedSet{epoch: epoch, order: z.order, scores: z.scores, taken: z.taken}
+	clone := *z
+	clone.epoch = epoch
+	return &clone
 }
 
 func (z *SortedSet) Size() int  { return z.scores.n }
@@ -43,30 +49,50 @@ func (z *SortedSet) Score(member string) (score float64, ok bool) {
 // Put gives a member a score.
 func (z *SortedSet) Put(member string, score float64) {
 	hash := HashOf(member)
+	it := ranked{member: member}
 	if e := z.scores.get(hash, member); e != nil {
-		member = e.Key // so that it is kept once
-		z.order.remove(Item{e.Val, member}, z.epoch)
-		z.taken -= Overhead + len(member)
+		it = z.order.remove(ranked{score: e.Val, member: member}, z.epoch) // so that the member is kept once
+		z.count(it, -1)
 	}
-	z.insert(Item{score, member}, hash)
+	it.score = score
+	z.insert(it, hash, false)
 }
 
 // Insert adds an item whose member is new.
-func (z *SortedSet) Insert(it Item) { z.insert(it, HashOf(it.Member)) }
+func (z *SortedSet) Insert(it Item) {
+	z.insert(ranked{score: it.Score, member: it.Member}, HashOf(it.Member), false)
+}
 
-// insert adds an item that is not in the order. Zeros lose their sign, as in
-// Redis's small sorted sets: no order tells them apart.
-func (z *SortedSet) insert(it Item, hash uint64) {
-	it.Score += 0 // makes 0 of -0
-	z.taken += Overhead + len(it.Member)
-	z.order.insert(it, z.epoch)
-	z.scores, _ = z.scores.put(z.epoch, HashBits, Entry[float64]{it.Score, it.Member, hash})
+// insert adds an item that is not in the order; last says that it is known to come last. Zeros lose
+// their sign, as in Redis's small sorted sets: no order tells them apart.
+func (z *SortedSet) insert(it ranked, hash uint64, last bool) {
+	it.score += 0 // makes 0 of -0
+	z.count(it, 1)
+	z.order.insert(it, last, z.epoch)
+	z.scores = z.scores.put(z.epoch, HashBits, Entry[float64]{it.score, it.member, hash, it.cold}, nil)
+}
+
+// append adds an item whose member is new, and that comes last.
+func (z *SortedSet) append(it ranked) {
+	if it.cold != nil {
+		z.insert(it, it.cold.hash, true)
+	} else {
+		z.insert(it, HashOf(it.member), true)
+	}
+}
+
+// count adds an item to the sums, or with sign -1 subtracts it.
+func (z *SortedSet) count(it ranked, sign int) {
+	n := lengthOf(it.member, it.cold)
+	z.taken += sign * (Overhead + n)
+	if z.movable += sign * movable(n); it.cold != nil {
+		z.cold += sign * movable(n)
+	}
 }
 
 // Remove takes away an item, which must be there.
 func (z *SortedSet) Remove(it Item) {
-	z.taken -= Overhead + len(it.Member)
-	z.order.remove(it, z.epoch)
+	z.count(z.order.remove(ranked{score: it.Score, member: it.Member}, z.epoch), -1)
 	z.scores = z.scores.remove(z.epoch, HashBits, HashOf(it.Member), it.Member)
 }
 
@@ -81,31 +107,35 @@ func (z *SortedSet) RemoveRange(items []Item) {
 	}
 	from := min(z.Rank(items[0]), z.Rank(items[len(items)-1]))
 	rest := NewSortedSet(z.epoch)
-	z.Each(0, from, false, rest.Insert)
-	z.Each(from+len(items), z.Size(), false, rest.Insert)
+	z.order.each(0, from, false, rest.append)
+	z.order.each(from+len(items), z.Size(), false, rest.append)
 	*z = *rest
 }
 
 // Rank returns the rank of an item, which must be there.
 func (z *SortedSet) Rank(it Item) int {
-	return z.order.count(func(other Item) bool { return other.Before(it) })
+	return z.order.count(func(other ranked) bool { return other.before(ranked{score: it.Score, member: it.Member}) })
 }
 
 // At returns the item at a rank, which must be there.
-func (z *SortedSet) At(rank int) Item { return z.order.at(rank) }
+func (z *SortedSet) At(rank int) Item { return z.order.at(rank).item() }
 
 // Count returns for how many items before is true. It must be true for those at the
 // start of the order only.
-func (z *SortedSet) Count(before func(Item) bool) int { return z.order.count(before) }
+func (z *SortedSet) Count(before func(Item) bool) int {
+	return z.order.count(func(it ranked) bool { return before(it.item()) })
+}
 
 // Each calls do with the items of the ranks from up to, not including, to; the last one
 // first where back is set.
-func (z *SortedSet) Each(from, to int, back bool, do func(Item)) { z.order.each(from, to, back, do) }
+func (z *SortedSet) Each(from, to int, back bool, do func(Item)) {
+	z.order.each(from, to, back, func(it ranked) { do(it.item()) })
+}
 
 // ByHash calls do with the items in the order of their members' hashes, until it returns
 // false.
 func (z *SortedSet) ByHash(do func(Item) bool) {
-	z.scores.each(0, HashBits, func(e *Entry[float64]) bool { return do(Item{e.Val, e.Key}) })
+	z.scores.each(0, HashBits, func(e *Entry[float64]) bool { return do(Item{e.Val, e.key()}) })
 }
 
 // MemberBytes returns the number of bytes of all members.
@@ -113,7 +143,7 @@ func (z *SortedSet) MemberBytes() int { return z.taken - z.Size()*Overhead }
 
 // Sizes calls f with the sizes of the first n members; val is 0.
 func (z *SortedSet) Sizes(n int, f func(key, val int)) {
-	z.Each(0, min(n, z.Size()), false, func(it Item) { f(len(it.Member), 0) })
+	z.order.each(0, min(n, z.Size()), false, func(it ranked) { f(lengthOf(it.member, it.cold), 0) })
 }
 
 // Page calls show with a page of members, as Dict.Page does.
@@ -149,11 +179,11 @@ func (b LexBound) above(member string, equal bool) bool {
 
 // ScoreRange returns the ranks of the scores from low to high.
 func (z *SortedSet) ScoreRange(low, high ScoreBound) (from, to int) {
-	from = z.Count(func(it Item) bool {
-		return it.Score < low.Score || low.Open && it.Score == low.Score
+	from = z.order.count(func(it ranked) bool {
+		return it.score < low.Score || low.Open && it.score == low.Score
 	})
-	to = z.Count(func(it Item) bool {
-		return it.Score < high.Score || !high.Open && it.Score == high.Score
+	to = z.order.count(func(it ranked) bool {
+		return it.score < high.Score || !high.Open && it.score == high.Score
 	})
 	return from, max(from, to)
 }
@@ -176,32 +206,42 @@ func (z *SortedSet) SearchLex(n int) int {
 // Encode writes n(v) { score(8) member(s) } in order.
 func (z *SortedSet) Encode(e *Encoder) {
 	e.Uvarint(uint64(z.Size()))
-	z.order.each(0, z.Size(), false, func(it Item) {
-		e.Fixed64(math.Float64bits(it.Score))
-		e.String(it.Member)
+	z.order.each(0, z.Size(), false, func(it ranked) {
+		e.Fixed64(math.Float64bits(it.score))
+		if e.maybeCold(it.member, it.cold); it.cold != nil && e.Image() {
+			e.Fixed64(it.cold.hash)
+		}
 	})
 }
 
 // DecodeSortedSet reads what Encode wrote.
 func DecodeSortedSet(d *Decoder, epoch uint64) Container {
 	z := NewSortedSet(epoch)
-	last := Item{}
 	n := d.Uvarint()
 	if n == 0 {
 		d.Fail("empty sorted set")
 	}
-	for i := range n {
-		it := Item{math.Float64frombits(d.Fixed64()), d.String()}
+	var last ranked
+	var w *Spiller
+	for i := uint64(0); i < n && d.Err == nil; i++ {
+		it := ranked{score: math.Float64frombits(d.Fixed64())}
+		if it.member, it.cold = d.maybeCold(); it.cold != nil {
+			it.cold.hash = d.Fixed64()
+		}
+		// An image is a node's own and has a checksum. To compare its members would load them.
+		if !d.Image() {
+			if _, twice := z.Score(it.member); twice || wrongScore(it.score) || i > 0 && !last.before(it) {
+				d.Fail("sorted set out of order")
+			}
+		}
 		if d.Err != nil {
 			break
 		}
-		_, twice := z.Score(it.Member)
-		if twice || wrongScore(it.Score) || i > 0 && !last.Before(it) {
-			d.Fail("sorted set out of order")
-			break
+		if last = it; w != nil && len(it.member) >= MinColdString {
+			it.member, it.cold = "", w.putString(it.member, HashOf(it.member))
 		}
-		z.Insert(it)
-		last = it
+		z.append(it)
+		w = cmp.Or(d.grown(z, Overhead+lengthOf(it.member, it.cold)), w)
 	}
 	return z
 }
@@ -225,7 +265,13 @@ func (z *SortedSet) Check() error {
 		return fmt.Errorf("%d members in order, %d with a score", n, z.Size())
 	}
 	var err error
-	z.order.each(0, z.Size(), false, func(it Item) {
+	var sums SortedSet
+	z.order.each(0, z.Size(), false, func(r ranked) {
+		sums.count(r, 1)
+		it := r.item()
+		if e := z.scores.get(HashOf(it.Member), it.Member); e != nil && e.cold != nil && e.cold != r.cold {
+			err = fmt.Errorf("member %q has two stubs", it.Member)
+		}
 		score, ok := z.Score(it.Member)
 		if !ok || math.Float64bits(score) != math.Float64bits(it.Score) {
 			err = fmt.Errorf("member %q is at score %v, its score is %v", it.Member, it.Score, score)
@@ -234,5 +280,5 @@ func (z *SortedSet) Check() error {
 	if err != nil {
 		return err
 	}
-	return checkBytes(z.taken, z.Size(), z.Sizes)
+	return errors.Join(checkBytes(z.taken, z.Size(), z.Sizes), checkCold(MemoryOf(z), sums.movable, sums.cold))
 }

@@ -106,15 +106,15 @@ func TestRanks(t *testing.T) {
 		}
 		slices.SortFunc(p, ByOrder)
 		for i, it := range p {
-			if z.order.at(i) != it || z.Rank(it) != i {
-				t.Fatalf("%d members: rank %d has %v, whose rank is %d", size, i, z.order.at(i), z.Rank(it))
+			if z.At(i) != it || z.Rank(it) != i {
+				t.Fatalf("%d members: rank %d has %v, whose rank is %d", size, i, z.At(i), z.Rank(it))
 			}
 		}
 		for range 200 {
 			from, to := g.IntN(size+1), g.IntN(size+1)
 			var forth, back, want []Item
-			z.order.each(from, to, false, func(it Item) { forth = append(forth, it) })
-			z.order.each(from, to, true, func(it Item) { back = append(back, it) })
+			z.Each(from, to, false, func(it Item) { forth = append(forth, it) })
+			z.Each(from, to, true, func(it Item) { back = append(back, it) })
 			if from < to {
 				want = p[from:to]
 			}

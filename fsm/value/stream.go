@@ -1,6 +1,7 @@
 package value
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -26,6 +27,8 @@ type Stream struct {
 	epoch    uint64
 	taken    int        // bytes of the entries, as Container.Bytes has them
 	inGroups int        // bytes of the groups
+	cold     int        // see Memory.Cold
+	thawed   int        // see maxThawed
 	node     streamNode // the first; not encoded, as it follows from the entries
 }
 
@@ -37,8 +40,23 @@ type streamPage struct {
 
 // A streamChunk is a run of entries, never empty.
 type streamChunk struct {
-	entries []StreamEntry
-	epoch   uint64
+	resident []StreamEntry // nil if it is cold
+	cold     *coldRun
+	epoch    uint64
+}
+
+func (c *streamChunk) len() int {
+	if c.cold != nil {
+		return c.cold.n
+	}
+	return len(c.resident)
+}
+
+func (c *streamChunk) entries() []StreamEntry {
+	if c.cold != nil {
+		return c.cold.entries(true)
+	}
+	return c.resident
 }
 
 // A StreamEntry never changes.
@@ -64,7 +82,7 @@ func (e *StreamEntry) weight() int {
 
 func (s *Stream) Clone(epoch uint64) Container {
 	clone := *s
-	clone.pages, clone.epoch = slices.Clone(s.pages), epoch
+	clone.pages, clone.epoch, clone.thawed = slices.Clone(s.pages), epoch, 0
 	return &clone
 }
 
@@ -78,23 +96,33 @@ func (s *Stream) page(p int) *streamPage {
 	return pg
 }
 
-// chunk returns chunk c of page p; both are no longer shared.
+// chunk returns chunk c of page p; both are resident and no longer shared.
 func (s *Stream) chunk(p, c int) *streamChunk {
 	pg := s.page(p)
 	ch := pg.chunks[c]
-	if ch.epoch != s.epoch {
-		ch = &streamChunk{slices.Clone(ch.entries), s.epoch}
+	if ch.cold != nil {
+		ch = s.thaw(ch.cold)
+		pg.chunks[c] = ch
+	} else if ch.epoch != s.epoch {
+		ch = &streamChunk{resident: slices.Clone(ch.resident), epoch: s.epoch}
 		pg.chunks[c] = ch
 	}
 	return ch
 }
 
-func (c *streamChunk) last() StreamID { return c.entries[len(c.entries)-1].ID }
-func (p *streamPage) last() StreamID  { return p.chunks[len(p.chunks)-1].last() }
+func (c *streamChunk) last() StreamID {
+	if c.cold != nil {
+		return c.cold.last
+	}
+	return c.resident[len(c.resident)-1].ID
+}
+
+func (p *streamPage) last() StreamID { return p.chunks[len(p.chunks)-1].last() }
 
 // find returns how many entries of the chunk are ahead of id.
 func (c *streamChunk) find(id StreamID) int {
-	return sort.Search(len(c.entries), func(i int) bool { return !c.entries[i].ID.Less(id) })
+	entries := c.entries()
+	return sort.Search(len(entries), func(i int) bool { return !entries[i].ID.Less(id) })
 }
 
 // seek returns where the first entry is whose ID is not less than id: its page,
@@ -111,7 +139,7 @@ func (s *Stream) seek(id StreamID) (p, c, at int) {
 
 // Front returns the entries of the first chunk; there must be one. With Ahead and
 // DropFront, a stream is trimmed chunk by chunk, and the work is charged before.
-func (s *Stream) Front() []StreamEntry { return s.pages[0].chunks[0].entries }
+func (s *Stream) Front() []StreamEntry { return s.pages[0].chunks[0].entries() }
 
 // Ahead returns how many entries of the first chunk are ahead of id.
 func (s *Stream) Ahead(id StreamID) int { return s.pages[0].chunks[0].find(id) }
@@ -119,10 +147,10 @@ func (s *Stream) Ahead(id StreamID) int { return s.pages[0].chunks[0].find(id) }
 // Edge returns the last entry, or the first; there must be one.
 func (s *Stream) Edge(last bool) *StreamEntry {
 	if !last {
-		return &s.pages[0].chunks[0].entries[0]
+		return &s.pages[0].chunks[0].entries()[0]
 	}
 	chunks := s.pages[len(s.pages)-1].chunks
-	entries := chunks[len(chunks)-1].entries
+	entries := chunks[len(chunks)-1].entries()
 	return &entries[len(entries)-1]
 }
 
@@ -140,14 +168,18 @@ func (s *Stream) Put(e StreamEntry) {
 	p := len(s.pages) - 1
 	if p >= 0 {
 		c := len(s.pages[p].chunks) - 1
-		if len(s.pages[p].chunks[c].entries) < maxChunk {
-			ch := s.chunk(p, c)
-			ch.entries = append(ch.entries, e)
+		if ch := s.pages[p].chunks[c]; ch.len() < maxChunk && !ch.cold.closed() {
+			ch = s.chunk(p, c)
+			ch.resident = append(ch.resident, e)
 			return
 		}
 	}
-	ch := &streamChunk{[]StreamEntry{e}, s.epoch}
-	if p >= 0 && len(s.pages[p].chunks) < maxPage {
+	s.appendChunk(&streamChunk{resident: []StreamEntry{e}, epoch: s.epoch})
+}
+
+// appendChunk adds a chunk behind all. The caller counts its entries.
+func (s *Stream) appendChunk(ch *streamChunk) {
+	if p := len(s.pages) - 1; p >= 0 && len(s.pages[p].chunks) < maxPage {
 		pg := s.page(p)
 		pg.chunks = append(pg.chunks, ch)
 		return
@@ -157,6 +189,9 @@ func (s *Stream) Put(e StreamEntry) {
 
 // dropChunk removes chunk c of page p, and the page with its last chunk.
 func (s *Stream) dropChunk(p, c int) {
+	if r := s.pages[p].chunks[c].cold; r != nil {
+		s.cold -= r.heap()
+	}
 	if len(s.pages[p].chunks) == 1 {
 		s.pages = slices.Delete(s.pages, p, p+1)
 		return
@@ -170,25 +205,26 @@ func (s *Stream) dropChunk(p, c int) {
 func (s *Stream) DropFront(n int) {
 	s.node = streamNode{}
 	s.n -= n
-	for i := range n {
-		s.taken -= s.pages[0].chunks[0].entries[i].weight()
-	}
-	if n == len(s.pages[0].chunks[0].entries) {
+	if first := s.pages[0].chunks[0]; n == first.len() {
+		s.taken -= first.bytes()
 		s.dropChunk(0, 0)
 		return
 	}
 	ch := s.chunk(0, 0)
-	clear(ch.entries[:n])
-	ch.entries = ch.entries[n:]
+	for i := range n {
+		s.taken -= ch.resident[i].weight()
+	}
+	clear(ch.resident[:n])
+	ch.resident = ch.resident[n:]
 }
 
 // Entry returns the entry of this ID, or nil.
 func (s *Stream) Entry(id StreamID) *StreamEntry {
 	p, c, at := s.seek(id)
-	if p == len(s.pages) || s.pages[p].chunks[c].entries[at].ID != id {
+	if p == len(s.pages) || s.pages[p].chunks[c].entries()[at].ID != id {
 		return nil
 	}
-	return &s.pages[p].chunks[c].entries[at]
+	return &s.pages[p].chunks[c].entries()[at]
 }
 
 // Has reports whether there is an entry of this ID.
@@ -197,23 +233,23 @@ func (s *Stream) Has(id StreamID) bool { return s.Entry(id) != nil }
 // Remove takes the entry of this ID away and reports whether there was one.
 func (s *Stream) Remove(id StreamID) bool {
 	p, c, at := s.seek(id)
-	if p == len(s.pages) || s.pages[p].chunks[c].entries[at].ID != id {
+	if p == len(s.pages) || s.pages[p].chunks[c].entries()[at].ID != id {
 		return false
 	}
 	s.node = streamNode{}
 	s.n--
-	s.taken -= s.pages[p].chunks[c].entries[at].weight()
+	s.taken -= s.pages[p].chunks[c].entries()[at].weight()
 	if s.Deleted.Less(id) {
 		s.Deleted = id
 	}
-	if len(s.pages[p].chunks[c].entries) == 1 {
+	if s.pages[p].chunks[c].len() == 1 {
 		s.dropChunk(p, c)
 		return true
 	}
 	ch := s.chunk(p, c)
-	ch.entries = slices.Delete(ch.entries, at, at+1)
-	if len(ch.entries) < cap(ch.entries)/4 { // give back what removed entries took
-		ch.entries = slices.Clone(ch.entries)
+	ch.resident = slices.Delete(ch.resident, at, at+1)
+	if len(ch.resident) < cap(ch.resident)/4 { // give back what removed entries took
+		ch.resident = slices.Clone(ch.resident)
 	}
 	return true
 }
@@ -229,7 +265,7 @@ func (s *Stream) Each(from, to StreamID, back bool, f func(e *StreamEntry) bool)
 	for ; p < len(s.pages); p, c = p+1, 0 {
 		chunks := s.pages[p].chunks
 		for ; c < len(chunks); c, at = c+1, 0 {
-			entries := chunks[c].entries
+			entries := chunks[c].entries()
 			for ; at < len(entries); at++ {
 				if to.Less(entries[at].ID) || !f(&entries[at]) {
 					return
@@ -254,9 +290,9 @@ func (s *Stream) eachBack(from, to StreamID, f func(e *StreamEntry) bool) {
 				}
 				c = len(s.pages[p].chunks) - 1
 			}
-			at = len(s.pages[p].chunks[c].entries) - 1
+			at = s.pages[p].chunks[c].len() - 1
 		}
-		e := &s.pages[p].chunks[c].entries[at]
+		e := &s.pages[p].chunks[c].entries()[at]
 		if e.ID.Less(from) || !f(e) {
 			return
 		}
@@ -283,14 +319,15 @@ func (s *Stream) Encode(e *Encoder) {
 	e.streamID(s.Last)
 	e.streamID(s.Deleted)
 	e.Uvarint(s.Added)
-	s.Each(StreamID{}, MaxStreamID, false, func(entry *StreamEntry) bool {
-		e.streamID(entry.ID)
-		e.Uvarint(uint64(len(entry.Fields)))
-		for _, f := range entry.Fields {
-			e.String(f)
+	for _, pg := range s.pages {
+		for _, ch := range pg.chunks {
+			if e.run(ch.cold, ch.len()); ch.cold == nil {
+				ch.encodeEntries(e)
+			} else if e.Image() {
+				e.streamID(ch.last())
+			}
 		}
-		return true
-	})
+	}
 }
 
 // DecodeStream reads what Encode wrote.
@@ -302,35 +339,61 @@ func DecodeStream(d *Decoder, epoch uint64) Container {
 		d.Fail("stream with wrong counts")
 	}
 	before := StreamID{}
-	for ; n > 0 && d.Err == nil; n-- {
-		e := StreamEntry{ID: d.streamID()}
-		fields := d.Uvarint()
-		if !before.Less(e.ID) || s.Last.Less(e.ID) || fields == 0 || fields%2 != 0 {
+	follows := func(id StreamID) bool {
+		if !before.Less(id) || s.Last.Less(id) {
 			d.Fail("stream whose entries are not in order")
 		}
-		for ; fields > 0 && d.Err == nil; fields-- {
-			e.Fields = append(e.Fields, d.String())
+		before = id
+		return d.Err == nil
+	}
+	tail := tailSpiller{of: s}
+	for n > 0 && d.Err == nil {
+		r, inRun := d.run(n)
+		if n -= inRun; r != nil {
+			if r.last = d.streamID(); follows(r.last) {
+				s.appendRun(r)
+			}
+			continue
 		}
-		if d.Err == nil {
-			s.Put(e)
-			before = e.ID
+		for ; inRun > 0 && d.Err == nil; inRun-- {
+			if e := decodeEntry(d); follows(e.ID) {
+				s.Put(e)
+				last := s.pages[len(s.pages)-1].chunks
+				tail.added(d, e.weight(), last[len(last)-1].len(), len(s.pages))
+			}
 		}
 	}
 	return s
 }
 
+func decodeEntry(d *Decoder) StreamEntry {
+	e := StreamEntry{ID: d.streamID()}
+	fields := d.Uvarint()
+	if fields == 0 || fields%2 != 0 {
+		d.Fail("stream whose entries are not in order")
+	}
+	e.Fields = make([]string, 0, min(fields, 64))
+	for ; fields > 0 && d.Err == nil; fields-- {
+		e.Fields = append(e.Fields, d.String())
+	}
+	return e
+}
+
 func (s *Stream) Check() error {
-	n, before, started := 0, StreamID{}, false
+	n, cold, before, started := 0, 0, StreamID{}, false
 	for p, pg := range s.pages {
 		if len(pg.chunks) == 0 || len(pg.chunks) > maxPage || pg.epoch > s.epoch {
 			return fmt.Errorf("page %d has %d chunks, and the epoch %d of %d", p, len(pg.chunks), pg.epoch, s.epoch)
 		}
 		for c, ch := range pg.chunks {
-			if len(ch.entries) == 0 || len(ch.entries) > maxChunk || ch.epoch > pg.epoch {
-				return fmt.Errorf("chunk %d of page %d has %d entries, and the epoch %d of %d", c, p, len(ch.entries), ch.epoch, pg.epoch)
+			if ch.cold != nil {
+				cold += ch.cold.heap()
 			}
-			n += len(ch.entries)
-			for _, e := range ch.entries {
+			if ch.len() == 0 || ch.len() > maxChunk || ch.last() != ch.entries()[ch.len()-1].ID || ch.epoch > pg.epoch {
+				return fmt.Errorf("chunk %d of page %d has %d entries, and the epoch %d of %d", c, p, ch.len(), ch.epoch, pg.epoch)
+			}
+			n += ch.len()
+			for _, e := range ch.entries() {
 				if started && !before.Less(e.ID) || len(e.Fields) == 0 || len(e.Fields)%2 != 0 {
 					return fmt.Errorf("entry %v with %d fields comes after %v", e.ID, len(e.Fields), before)
 				}
@@ -348,7 +411,7 @@ func (s *Stream) Check() error {
 			return fmt.Errorf("a first node of %d entries has %d", known.n, again.n)
 		}
 	}
-	if err := checkBytes(s.taken, n, s.Sizes); err != nil {
+	if err := errors.Join(checkBytes(s.taken, n, s.Sizes), checkCold(MemoryOf(s), s.taken+entryHeap*n, cold)); err != nil {
 		return err
 	}
 	if err := s.Producers.check(s.epoch); err != nil {

@@ -72,7 +72,7 @@ func (t *trie[V]) find(hash uint64, key string) (int, bool) {
 			high = mid
 		}
 	}
-	return low, low < len(t.entries) && t.entries[low].hash == hash && t.entries[low].Key == key
+	return low, low < len(t.entries) && t.entries[low].hash == hash && t.entries[low].key() == key
 }
 
 // get returns the entry of a key, or nil.
@@ -92,23 +92,40 @@ func (t *trie[V]) get(hash uint64, key string) *Entry[V] {
 	return nil
 }
 
-// put returns the node with e in it, and the weight of the entry in whose place
-// it is, 0 where its key is new. Shift is how many bits of the hash the nodes
+// place is find for an entry. It loads a cold key only if the leaf has the same hash.
+func (t *trie[V]) place(e *Entry[V]) (int, bool) {
+	i, found := t.find(e.hash, e.Key)
+	if e.coldKey() && i < len(t.entries) && t.entries[i].hash == e.hash {
+		return t.find(e.hash, e.key())
+	}
+	return i, found
+}
+
+// ownLeaf returns the leaf of a hash that is there, no longer shared. The root t must not be shared.
+func (t *trie[V]) ownLeaf(hash uint64) *trie[V] {
+	for shift := HashBits; t.kids != nil; shift -= fanBits {
+		child := &t.kids[kid(hash, shift)]
+		*child = (*child).own(t.epoch)
+		t = *child
+	}
+	return t
+}
+
+// put returns the node with e in it. If its key is not new, the entry that it replaces
+// is stored in old, which may be nil. Shift is how many bits of the hash the nodes
 // above have not used.
-func (t *trie[V]) put(epoch uint64, shift int, e Entry[V]) (node *trie[V], old int) {
+func (t *trie[V]) put(epoch uint64, shift int, e Entry[V], old *Entry[V]) *trie[V] {
 	t = t.own(epoch)
 	if t.crowd != nil {
-		if old = t.crowd.put(e, epoch); old == 0 {
-			t.n++
-		}
-		return t, old
+		t.crowd.put(e, epoch, old)
+		t.n = t.crowd.byKey.n
+		return t
 	}
 	if t.kids == nil {
-		i, found := t.find(e.hash, e.Key)
+		i, found := t.place(&e)
 		if found {
-			old = t.entries[i].weight()
-			t.entries[i].Val = e.Val
-			return t, old
+			t.entries[i].replace(&e, old)
+			return t
 		}
 		t.entries = slices.Insert(t.entries, i, e)
 		t.n++
@@ -117,17 +134,27 @@ func (t *trie[V]) put(epoch uint64, shift int, e Entry[V]) (node *trie[V], old i
 		} else if t.n > maxLeaf {
 			t.crowded()
 		}
-		return t, 0
+		return t
 	}
 	child := &t.kids[kid(e.hash, shift)]
 	if *child == nil {
 		*child = &trie[V]{epoch: epoch}
 	}
-	*child, old = (*child).put(epoch, shift-fanBits, e)
-	if old == 0 {
-		t.n++
+	n := (*child).n
+	*child = (*child).put(epoch, shift-fanBits, e, old)
+	t.n += (*child).n - n
+	return t
+}
+
+// replace gives e the value of another entry with the same key. It first copies e to old, unless
+// that is nil.
+func (e *Entry[V]) replace(with, old *Entry[V]) {
+	if old != nil {
+		*old = *e
 	}
-	return t, old
+	if e.Val = with.Val; e.text() != nil {
+		e.cold = with.cold
+	}
 }
 
 // split makes an inner node of a leaf.
@@ -286,7 +313,7 @@ type crowd[V any] struct {
 func (t *trie[V]) crowded() {
 	t.crowd = &crowd[V]{}
 	for _, e := range t.entries {
-		t.crowd.put(e, t.epoch)
+		t.crowd.put(e, t.epoch, nil)
 	}
 	t.entries = nil
 }
@@ -300,21 +327,23 @@ func (t *trie[V]) scattered() {
 	t.crowd = nil
 }
 
-// put returns the weight of the entry in whose place e is, 0 where its key is new.
-func (c *crowd[V]) put(e Entry[V], epoch uint64) (old int) {
-	if before := c.byKey.Get(Name(e.Key)); before != nil {
-		old, e.Key = before.weight(), before.Key
-	} else {
-		c.order.insert(Item{Member: e.Key}, epoch)
+// put is that of trie. The keys of a crowd are resident.
+func (c *crowd[V]) put(e Entry[V], epoch uint64, old *Entry[V]) {
+	if e.coldKey() {
+		e = *e.thawed()
 	}
+	if before := c.byKey.edit(Name(e.Key), epoch); before != nil {
+		before.replace(&e, old)
+		return
+	}
+	c.order.insert(ranked{member: e.Key}, false, epoch)
 	c.byKey.put(Name(e.Key), e, epoch)
-	return old
 }
 
 // remove takes out a key, which must be there.
 func (c *crowd[V]) remove(key string, epoch uint64) {
 	c.byKey.remove(Name(key), epoch)
-	c.order.remove(Item{Member: key}, epoch)
+	c.order.remove(ranked{member: key}, epoch)
 }
 
-func (c *crowd[V]) at(place int) *Entry[V] { return c.byKey.Get(Name(c.order.at(place).Member)) }
+func (c *crowd[V]) at(place int) *Entry[V] { return c.byKey.Get(Name(c.order.at(place).member)) }

@@ -1,0 +1,339 @@
+package fsm
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// A memoryStore is a value.ColdStore without a cache. A few records make a segment.
+type memoryStore struct {
+	segments []*value.Segment
+	records  map[*value.Segment][][]byte
+	reads    int
+	written  int
+	broken   bool
+}
+
+func newMemoryStore() *memoryStore { return &memoryStore{records: map[*value.Segment][][]byte{}} }
+
+func (m *memoryStore) Put(record []byte) value.Stub {
+	if n := len(m.segments); n == 0 || len(m.records[m.segments[n-1]])%8 == 0 {
+		m.segments = append(m.segments, &value.Segment{ID: uint64(n), Store: m})
+	}
+	last := m.segments[len(m.segments)-1]
+	m.records[last] = append(m.records[last], bytes.Clone(record))
+	m.written += len(record)
+	return value.Stub{Segment: last, Offset: uint32(len(m.records[last]) - 1), Size: uint32(len(record))}
+}
+
+var errUnreadable = errors.New("the record cannot be read")
+
+func (m *memoryStore) Read(s value.Stub, use func([]byte)) {
+	if m.reads++; m.broken || m.records[s.Segment] == nil {
+		panic(value.StorageFault{Err: errUnreadable})
+	}
+	record := bytes.Clone(m.records[s.Segment][s.Offset])
+	use(record)
+	clear(record)
+}
+
+func (m *memoryStore) Load(s value.Stub, _ bool, decode func([]byte) any) (v any) {
+	m.Read(s, func(record []byte) { v = decode(record) })
+	return v
+}
+
+// used returns the segments that a view refers to, and is never nil.
+func used(f *Frozen) []*value.Segment {
+	seen := map[*value.Segment]bool{}
+	list := []*value.Segment{}
+	f.EachStub(func(s value.Stub) {
+		if !seen[s.Segment] {
+			seen[s.Segment], list = true, append(list, s.Segment)
+		}
+	})
+	return list
+}
+
+// keepOnly deletes the segments that a view does not refer to.
+func (m *memoryStore) keepOnly(f *Frozen) {
+	kept := map[*value.Segment][][]byte{}
+	for _, s := range used(f) {
+		kept[s] = m.records[s]
+	}
+	m.records = kept
+}
+
+// evicting returns an empty state on a node with so much memory.
+func evicting(level uint64, memory int) (*State, *memoryStore) {
+	s, store := NewStateAt(level), newMemoryStore()
+	s.SetEviction(Eviction{Store: store, Memory: memory})
+	return s, store
+}
+
+func finish(s *State, p *Pass) {
+	for !s.Evict(p, math.MaxInt) {
+	}
+}
+
+// throughImage returns what a node that restarts makes of a state. All other segments are deleted.
+func throughImage(t *testing.T, s *State) *State {
+	t.Helper()
+	var image bytes.Buffer
+	view := s.Freeze()
+	segments := used(view)
+	s.eviction.Store.(*memoryStore).keepOnly(view)
+	if err := view.EncodeImage(&image, segments); err != nil {
+		t.Fatal(err)
+	}
+	next, err := s.eviction.Decode(&image, segments)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return next
+}
+
+// coldMachine returns a machine on a node of so much memory, whose limit the cluster knows.
+func coldMachine(t *testing.T, memory int) (*machine, *memoryStore) {
+	m := backlogMachine(t, strconv.Itoa(memory))
+	m.check = false
+	store := newMemoryStore()
+	m.st.SetEviction(Eviction{Store: store, Memory: memory})
+	return m, store
+}
+
+func payload(i, size int) string { return fmt.Sprintf("%0*d", size, i) }
+
+// shapes add job i as the queue libraries do.
+var shapes = map[string]func(i int, job string) []string{
+	"list":   func(_ int, job string) []string { return []string{"LPUSH", "q", job} },
+	"stream": func(_ int, job string) []string { return []string{"XADD", "q", "*", "job", job} },
+	"string": func(i int, job string) []string { return []string{"SET", fmt.Sprint("job:", i), job} },
+	"hash": func(i int, job string) []string {
+		return []string{"HSET", fmt.Sprint("job:", i), "data", job, "status", "queued"}
+	},
+	"sorted set": func(i int, job string) []string { return []string{"ZADD", "q", strconv.Itoa(i * 7919 % 1000), job} },
+	"large hash": func(i int, job string) []string { return []string{"HSET", "q", strconv.Itoa(i), job} },
+	"delayed":    func(_ int, job string) []string { return []string{"QUEUE|ADD", "ADD", "q", job, "DELAY", "1000000"} },
+}
+
+// fill adds jobs of 1 KiB, and evicts as a node does. It returns the most that was resident.
+func fill(t *testing.T, m *machine, add func(int, string) []string, jobs int) (most int64) {
+	t.Helper()
+	for i := range jobs {
+		if v := m.do(1, add(i, payload(i, 1024))...); v.IsError() {
+			t.Fatalf("job %d: %s", i, v.Str)
+		}
+		if most = max(most, m.st.Footprint().Resident); m.st.Pressure() != Relaxed {
+			finish(m.st, m.st.NewPass(false, nil))
+		}
+	}
+	return most
+}
+
+// A backlog of each shape outgrows the memory. It is written once, a restart reads none of it, and a
+// node that gets the canonical encoding evicts while it decodes.
+func TestBacklogLargerThanMemory(t *testing.T) {
+	t.Parallel()
+	const memory, jobs = 4 << 20, 6000
+	for name, add := range shapes {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m, store := coldMachine(t, memory)
+			if most := fill(t, m, add, jobs); most > memory*6/10 {
+				t.Errorf("%d bytes were resident", most)
+			}
+			if store.written > jobs*1024*16/10 {
+				t.Errorf("%d bytes were written for %d", store.written, jobs*1024)
+			}
+			want := encoded(t, m.st)
+			store.reads = 0
+			restarted := throughImage(t, m.st)
+			if store.reads > 0 {
+				t.Errorf("a restart read %d records", store.reads)
+			}
+			copied, err := Eviction{Store: newMemoryStore(), Memory: memory}.Decode(bytes.NewReader(want), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, s := range []*State{restarted, copied} {
+				if f := s.Footprint(); f.Resident > memory*6/10 || f.Pinned != m.st.Footprint().Pinned || !bytes.Equal(encoded(t, s), want) {
+					t.Errorf("a copy with %+v differs from the original with %+v", f, m.st.Footprint())
+				}
+			}
+			if err := errors.Join(m.st.Check(), restarted.Check(), copied.Check()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestDataThatFitStayResident(t *testing.T) {
+	t.Parallel()
+	for name, add := range shapes {
+		m, store := coldMachine(t, 16<<20)
+		fill(t, m, add, 1000)
+		if finish(m.st, m.st.NewPass(true, nil)); store.written > 0 {
+			t.Errorf("%s: %d bytes were evicted", name, store.written)
+		}
+	}
+}
+
+// Chunks of large elements are split, so that no read takes much more than the element it wants.
+func TestLargeElementsAreColdAlone(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"list", "stream"} {
+		m, _ := coldMachine(t, 64<<20)
+		for i := range 200 {
+			m.do(1, shapes[name](i, payload(i, 100_000))...)
+		}
+		want := encoded(t, m.st)
+		finish(m.st, m.st.NewPass(false, nil))
+		stubs := 0
+		m.st.Freeze().EachStub(func(s value.Stub) {
+			if stubs++; s.Size > 256<<10 {
+				t.Errorf("%s: a record of %d bytes", name, s.Size)
+			}
+		})
+		if err := m.st.Check(); err != nil || stubs == 0 || !bytes.Equal(encoded(t, m.st), want) {
+			t.Errorf("%s: it has changed, or has %d stubs: %v", name, stubs, err)
+		}
+	}
+}
+
+// One request that changes every part of a backlog does not bring all of it into memory.
+func TestOneRequestStaysWithinMemory(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		backlog, script string
+		jobs            int
+		most            int64
+	}{
+		{"hash", "for i = 0, 5999 do redis.call('HSET', 'job:' .. i, 'status', 'done') end", 6000, 3 << 20},
+		{"list", "for i = 0, 29999, 100 do redis.call('LSET', 'q', i, 'x') end", 30_000, 18 << 20},
+		{"stream", "for i = 0, 29999, 100 do redis.call('XDEL', 'q', '1-' .. i) end", 30_000, 18 << 20},
+	} {
+		m, _ := coldMachine(t, 4<<20)
+		fill(t, m, shapes[c.backlog], c.jobs)
+		if v := m.do(1, "EVAL", c.script, "0"); v.IsError() {
+			t.Fatal(v.Str)
+		}
+		if got := m.st.Footprint().Resident; got > c.most {
+			t.Errorf("%s: %d bytes are resident", c.backlog, got)
+		}
+		if err := m.st.Check(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// A read that fails on one node must stop it. As a reply it would make the replicas differ.
+func TestStorageFaultIsNoReply(t *testing.T) {
+	t.Parallel()
+	for _, words := range [][]string{
+		{"RPOP", "q"},
+		{"EVAL", "return redis.pcall('RPOP', 'q')", "0"},
+		{"EVAL", "redis.call('SET', 'k', 'v') return pcall(function() return redis.call('RPOP', 'q') end)", "0"},
+		{"LINDEX", "q", "5"},
+		{"EVAL_RO", "return pcall(function() return redis.call('LINDEX', 'q', 5) end)", "0"},
+	} {
+		m, store := coldMachine(t, 1<<20)
+		fill(t, m, shapes["list"], 1000)
+		store.broken = true
+		c := Lookup(words[0])
+		if words[0] == "LINDEX" || words[0] == "EVAL_RO" {
+			finish(m.st, m.st.NewPass(true, nil))
+			var err error
+			var v resp.Value
+			func() {
+				defer catchStorageFault(&err)
+				v = m.st.Read(Request{Command: c, Args: bulks(words...)})
+			}()
+			if !errors.Is(err, errUnreadable) {
+				t.Errorf("%q is answered with %+v", words, v)
+			}
+			continue
+		}
+		batch := Batch{Origin: Origin{ID: 99, Life: 1}, Seq: 1, Body: groupOf(c, bulks(words...), nil).Append(nil, 0)}
+		if results, err := m.st.Apply(m.st.Index()+1, Entry{Time: 1, Batches: []Batch{batch}}); !errors.Is(err, errUnreadable) {
+			t.Errorf("%q is answered with %+v, %v", words, results, err)
+		}
+	}
+}
+
+// What cannot leave memory is limited on all nodes alike, whatever each has evicted.
+func TestPinnedLimit(t *testing.T) {
+	t.Parallel()
+	const memory = 1 << 20
+	cold, _ := coldMachine(t, memory)
+	var accepted []int
+	for _, m := range []*machine{cold, backlogMachine(t, strconv.Itoa(memory))} {
+		m.check = false
+		fill(t, m, shapes["list"], 2000)
+		n := 0
+		for ; !m.do(1, shapes["hash"](n, payload(n, 200))...).IsError(); n++ {
+			if m.st.Pressure() != Relaxed {
+				finish(m.st, m.st.NewPass(false, nil))
+			}
+		}
+		accepted = append(accepted, n)
+		if f := m.st.Footprint(); f.Pinned <= f.PinnedLimit || f.PinnedLimit != memory/2 {
+			t.Errorf("writes are refused at %+v", f)
+		}
+		if v := m.do(1, "SET", "k", "v"); !strings.HasPrefix(v.Str, "OOM ") {
+			t.Errorf("SET is answered with %q", v.Str)
+		}
+		if v := m.do(1, "RPOP", "q"); v.Str != payload(0, 1024) {
+			t.Errorf("RPOP is answered with %.50q", v.Str)
+		}
+		m.do(1, "DEL", "job:0", "job:1")
+		if v := m.do(1, "SET", "k", "v"); v.IsError() {
+			t.Errorf("after a deletion SET is answered with %q", v.Str)
+		}
+	}
+	if accepted[0] != accepted[1] {
+		t.Errorf("the nodes accepted %v jobs", accepted)
+	}
+}
+
+// restoreOn sends an encoded state through a machine's log.
+func restoreOn(m *machine, backup []byte) resp.Value {
+	do := func(words ...string) resp.Value { return m.write(1, 0, Lookup(words[0]), bulks(words...), nil) }
+	do("LOAD|BEGIN", "id", "force")
+	for i, part := range slices.Collect(slices.Chunk(backup, 100_000)) {
+		do("LOAD|PART", "id", strconv.Itoa(i), string(part))
+	}
+	return do("LOAD|END", "id", "force")
+}
+
+func TestRestoreLargerThanMemory(t *testing.T) {
+	t.Parallel()
+	const memory = 4 << 20
+	m, _ := coldMachine(t, memory)
+	fill(t, m, shapes["list"], 10_000)
+	if v := restoreOn(m, encoded(t, m.st)); v.IsError() {
+		t.Fatal(v.Str)
+	}
+	if f := m.st.Footprint(); f.Resident > memory/2 || m.do(1, "LLEN", "q").Int != 10_000 || m.do(1, "RPOP", "q").Str != payload(0, 1024) {
+		t.Errorf("the list is wrong, or resident: %+v", f)
+	}
+
+	// The keys fit once, but not beside those that they replace.
+	fill(t, m, shapes["hash"], 8000)
+	backup := encoded(t, m.st)
+	if v := restoreOn(m, backup); !strings.Contains(v.Str, "does not fit") || m.do(1, "DBSIZE").Int != 8001 {
+		t.Errorf("the restore is answered with %q", v.Str)
+	}
+	m.do(1, "FLUSHALL")
+	if v := restoreOn(m, backup); v.IsError() || m.do(1, "DBSIZE").Int != 8001 {
+		t.Errorf("the restore into an empty cluster is answered with %q", v.Str)
+	}
+}

@@ -1,0 +1,130 @@
+package fsm
+
+import (
+	"errors"
+	"hash/crc32"
+	"io"
+
+	"github.com/trivetdb/trivet/fsm/value"
+)
+
+// Decode reads what Frozen.Encode wrote, into memory. Its errors wrap ErrDamaged, ErrNewer or an error
+// of r.
+func Decode(r io.Reader) (*State, error) { return Eviction{}.Decode(r, nil) }
+
+// Decode returns a state with this Eviction, and evicts while it reads, so the data may be larger than
+// the memory. With segments it reads what Frozen.EncodeImage wrote, and otherwise what Frozen.Encode
+// did. An error may also be a value.StorageFault.
+func (e Eviction) Decode(r io.Reader, segments []*value.Segment) (_ *State, err error) {
+	defer catchStorageFault(&err)
+	d := value.NewDecoder(r, ErrDamaged)
+	if segments != nil {
+		d.ReadImage(segments)
+	}
+	return (&decoding{Decoder: d, eviction: e}).state()
+}
+
+// catchStorageFault is deferred, and turns a value.StorageFault into an error.
+func catchStorageFault(err *error) {
+	switch p := recover().(type) {
+	case nil:
+	case value.StorageFault:
+		*err = p
+	default:
+		panic(p)
+	}
+}
+
+// A decoding builds a state in bounded memory.
+type decoding struct {
+	*value.Decoder
+	eviction Eviction
+	limit    int   // of pinned bytes; 0 for none
+	sums     sizes // of what is decoded, and of any state that stays in memory meanwhile
+	pass     *Pass // once memory is short
+}
+
+var errTooMuchPinned = errors.New("its keys need more memory than this node has left")
+
+// weigh checks the sums with those of a value that is not yet counted, and decides which classes of
+// data are evicted from here on.
+func (d *decoding) weigh(z sizes) {
+	if z.add(d.sums); d.limit > 0 && z.pinned > d.limit && d.Err == nil {
+		d.Err = errTooMuchPinned
+	}
+	if d.eviction.Store == nil {
+		return
+	}
+	if queues, others := d.eviction.excess(z); queues > 0 || others > 0 {
+		if d.pass == nil {
+			d.pass = d.eviction.evictAll(true, false)
+		}
+		d.pass.others = d.pass.others || others > 0
+	}
+}
+
+// Grown implements value.Watcher.
+func (d *decoding) Grown(c value.Container) *value.Spiller {
+	if c.Bytes() <= maxWhole {
+		return nil
+	}
+	o := object{kind: kindHash}
+	switch c.(type) {
+	case *value.List, *value.Stream:
+		o.kind = kindList
+	}
+	if d.weigh(o.containerSizes(c)); d.pass == nil || o.kind == kindHash && !d.pass.others {
+		return nil
+	}
+	d.pass.spiller.Resident = true
+	return &d.pass.spiller
+}
+
+// added counts a key that is decoded, and evicts its value if memory is short.
+func (d *decoding) added(k *keyspace, o *object) {
+	if d.weigh(o.sizes()); d.pass != nil && d.pass.wants(o.sizes()) {
+		d.pass.evict(k, o, 0)
+	}
+	d.sums.add(keySizes(len(o.key)))
+	d.sums.add(o.sizes())
+}
+
+// Inspect checks what Frozen.Encode wrote, and returns its level. Unless thorough, a right checksum is
+// enough for it. Otherwise it decodes everything, and fails if more bytes would be pinned than the limit.
+func (e Eviction) Inspect(r io.ReadSeeker, thorough bool, limit int) (level uint64, err error) {
+	defer catchStorageFault(&err)
+	start, err := r.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return 0, err
+	}
+	if !thorough {
+		if level, ok := skim(r); ok {
+			return level, nil
+		}
+		if _, err := r.Seek(start, io.SeekStart); err != nil { // the decoder names the cause
+			return 0, err
+		}
+	}
+	s, err := (&decoding{Decoder: value.NewDecoder(r, ErrDamaged), eviction: e, limit: limit}).state()
+	if err != nil {
+		return 0, err
+	}
+	return s.level, nil
+}
+
+// skim reads an encoded state up to its level, and reports whether the checksum of all of it is right.
+func skim(r io.Reader) (level uint64, ok bool) {
+	const residue = 0x48674bc7 // the CRC-32C of any bytes that end with their own
+	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	r = io.TeeReader(r, sum)
+	d, s := value.NewDecoder(r, ErrDamaged), NewState()
+	if decodeHeader(d) != nil {
+		return 0, false
+	}
+	s.index, s.now = d.Fixed64(), int64(d.Fixed64())
+	if decodeOrigins(d, s); d.Byte() == markLevel {
+		decodeLevel(d, s)
+	}
+	_, err := io.Copy(io.Discard, r)
+	return s.level, d.Err == nil && err == nil && sum.Sum32() == residue
+}

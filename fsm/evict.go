@@ -1,0 +1,223 @@
+package fsm
+
+import (
+	"math"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/trivetdb/trivet/fsm/value"
+)
+
+// Eviction says where a node keeps cold data, and how much memory it has. Each node decides for itself
+// what is cold, so nothing here may touch a revision, a counter of changes or the outbox.
+type Eviction struct {
+	Store value.ColdStore // nil keeps everything in memory
+	// Memory is the node's, in bytes. With 0 everything is evicted at once, which is for tests.
+	Memory int
+	// Pin is called for each frozen view, and keeps the segments that exist until the function that it
+	// returns is called. It may be nil.
+	Pin func() (release func())
+}
+
+const (
+	// Data that fit into a quarter of the memory stay there.
+	residentShare = 4
+	// Of data that do not fit, a generation gathers between two passes: a 32nd of the memory.
+	generationShare = 32
+	// maxWarmQueues limits the resident chunks of lists and streams however much memory there is. They
+	// are read in order, so the disk serves them well, and snapshots need not write them again.
+	maxWarmQueues = 256 << 20
+)
+
+func (e *Eviction) generation() int { return min(e.Memory/generationShare, maxWarmQueues) }
+
+// excess returns by how many bytes each class of resident data exceeds its budget.
+func (e *Eviction) excess(z sizes) (queues, others int) {
+	room := e.Memory/residentShare - z.pinned - z.other
+	queues = z.warmQueues - min(max(room, e.generation()), maxWarmQueues)
+	if room < 0 {
+		others = z.warmOther - e.generation()
+	}
+	return queues, others
+}
+
+// SetEviction lets the state hold cold data. Call it at most once, before the first entry.
+func (s *State) SetEviction(e Eviction) { s.eviction = e }
+
+// Pressure says how much a state needs a pass of eviction.
+type Pressure int
+
+// The degrees of pressure.
+const (
+	Relaxed Pressure = iota
+	Due              // a pass should begin
+	Urgent           // entries should wait for it
+)
+
+// Pressure returns the present pressure.
+func (s *State) Pressure() Pressure {
+	if s.eviction.Store == nil {
+		return Relaxed
+	}
+	switch queues, others := s.eviction.excess(s.sizes()); {
+	case max(queues, others) > s.eviction.generation():
+		return Urgent
+	case max(queues, others) > 0:
+		return Due
+	}
+	return Relaxed
+}
+
+// A Pass visits all keys once, in slices between entries, and evicts all that it finds of a class. What
+// is in use comes back with the next write, and reads are cached. That costs less than to track use.
+type Pass struct {
+	queues, others bool
+	spiller        value.Spiller
+
+	db, shard int      // to visit next
+	keys      []string // left to do of the previous shard, last first
+	cursor    uint64   // within the last of them
+	stay      int      // work left for that key, so that one that keeps growing is not chased forever
+}
+
+// NewPass returns a pass that relieves the present pressure. Ahead of a snapshot it also takes what is
+// due to be evicted later, so that this is written only once. Sparse may be nil; see value.Spiller.
+func (s *State) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
+	z := s.sizes()
+	queues, others := s.eviction.excess(z)
+	tight := s.eviction.Memory/residentShare < z.pinned+z.other
+	return &Pass{
+		queues: queues > 0 || others > 0 || snapshot && z.cold > 0, others: tight && (others > 0 || snapshot),
+		spiller: value.Spiller{Store: s.eviction.Store, Sparse: sparse},
+	}
+}
+
+// Evict goes on with a pass for about so many bytes of work, and reports whether it is done. Like Apply it
+// needs exclusive access to the state.
+func (s *State) Evict(p *Pass, work int) (done bool) {
+	for p.spiller.Left = work; p.spiller.Left > 0; {
+		if p.db == len(s.dbs) {
+			return true
+		}
+		switch k := &s.dbs[p.db]; {
+		case len(p.keys) > 0:
+			p.visitKey(s, k)
+		case p.shard < len(k.shards) && p.wants(k.sizes):
+			p.visitShard(&k.shards[p.shard])
+			p.shard++
+		default:
+			p.db, p.shard = p.db+1, 0
+		}
+	}
+	return false
+}
+
+func (p *Pass) wants(z sizes) bool {
+	return p.queues && z.warmQueues > 0 || p.others && z.warmOther > 0 || p.spiller.Sparse != nil && z.cold > 0
+}
+
+func (p *Pass) visitShard(sh *shard) {
+	p.spiller.Left -= value.VisitWork * sh.size
+	compacts := p.spiller.Sparse != nil
+	sh.all(func(o *object) {
+		switch {
+		case !compacts && (o.epoch == stamp{} || !p.others && o.kind != kindList && o.kind != kindStream):
+			// This is told without a second cache miss.
+		case o.cold() != nil && !p.spiller.Moves(o.cold().Stub):
+		case p.wants(o.sizes()):
+			p.keys = append(p.keys, o.key)
+		}
+	})
+}
+
+// visitKey works on the last of the keys, which entries may have changed since its shard was visited.
+func (p *Pass) visitKey(s *State, k *keyspace) {
+	key := []byte(p.keys[len(p.keys)-1])
+	done := true
+	if o := k.get(key); o != nil && p.wants(o.sizes()) {
+		if z := o.sizes(); p.stay <= 0 {
+			p.stay = 2*(z.warmQueues+z.warmOther+z.cold) + value.VisitWork*o.length()
+		}
+		s.stretch.end(s) // a rollback would restore the old object, and sums that no longer fit
+		if o.epoch != stampOf(s.epoch) {
+			o = o.forEviction(s.epoch)
+			hash := xxhash.Sum64(key)
+			k.writable(s, hash).set(hash, key, o)
+		}
+		left := p.spiller.Left
+		p.cursor, done = p.evict(k, o, p.cursor)
+		p.stay -= left - p.spiller.Left
+	}
+	if done || p.stay <= 0 {
+		p.keys, p.cursor, p.stay = p.keys[:len(p.keys)-1], 0, 0
+	}
+}
+
+// forEviction is clone without loading anything.
+func (o *object) forEviction(epoch uint64) *object {
+	if o.cold() != nil {
+		same := *o
+		return &same
+	}
+	return o.clone(epoch)
+}
+
+// evict works on an object that is not shared, and updates the sums of its keyspace.
+func (p *Pass) evict(k *keyspace, o *object, cursor uint64) (next uint64, done bool) {
+	w, before := &p.spiller, o.sizes()
+	done = true
+	switch c, isContainer := o.held().(value.Container); {
+	case o.cold() != nil:
+		if moved := *o.cold(); w.Moves(moved.Stub) {
+			moved.Stub = w.Move(moved.Stub)
+			o.hold(&moved)
+		}
+	case p.others && o.evictsWhole():
+		o.hold(newColdValue(w, o))
+	case isContainer:
+		w.Resident = p.queues && before.warmQueues > 0 || p.others && before.warmOther > 0
+		next, done = w.Spill(c, cursor)
+	}
+	k.subtract(before)
+	k.add(o.sizes())
+	return next, done
+}
+
+// evictAll returns a pass that takes all of an object in one go.
+func (e *Eviction) evictAll(queues, others bool) *Pass {
+	return &Pass{queues: queues, others: others, spiller: value.Spiller{Store: e.Store, Left: math.MaxInt}}
+}
+
+// A valve keeps one entry from loading more cold values than the memory can take, as a script that
+// changes each of a million jobs would. No pass runs during an entry.
+type valve struct {
+	warmed int // bytes by which the resident data have grown
+	from   int // place in the undo log up to which objects have been looked at
+}
+
+// relieve is called between commands, when nothing is dirty. It evicts what the entry has written, if
+// that is too much. The undo log has the previous objects, so the present ones may be changed in place.
+func (s *State) relieve() {
+	if s.valve.warmed > 2*s.eviction.generation() && s.eviction.Store != nil {
+		s.evictWritten()
+	}
+}
+
+func (s *State) evictWritten() {
+	changes := s.undo.changes
+	from := min(s.valve.from, len(changes))
+	s.valve = valve{from: len(changes)}
+	if s.Pressure() == Relaxed {
+		return
+	}
+	p := s.NewPass(false, nil)
+	p.spiller.Left = math.MaxInt
+	for _, c := range changes[from:] {
+		if c.what != undoneHeld {
+			continue
+		}
+		if o := c.k.get([]byte(c.key)); o != nil && o.epoch == stampOf(s.epoch) && p.wants(o.sizes()) {
+			p.evict(c.k, o, 0)
+		}
+	}
+}

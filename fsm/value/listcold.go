@@ -1,0 +1,115 @@
+package value
+
+import (
+	"math"
+	"slices"
+)
+
+func (r *coldRun) elems(keep bool) []string {
+	return r.Load(keep, func(record []byte) any {
+		d := NewRecordDecoder(record)
+		elems := make([]string, r.n)
+		for i := range elems {
+			elems[i] = d.String()
+		}
+		d.EndRecord()
+		return elems
+	}).([]string)
+}
+
+// bytes returns what the chunk's elements count for in Container.Bytes.
+func (c *chunk) bytes() int {
+	if c.cold != nil {
+		return c.cold.bytes
+	}
+	n := 0
+	for _, s := range c.elems() {
+		n += Overhead + len(s)
+	}
+	return n
+}
+
+// closed reports whether a push is to begin a new chunk instead of loading this one.
+func (r *coldRun) closed() bool { return r != nil && (r.n == maxChunk || r.bytes >= maxRun/2) }
+
+func (l *List) coldChunk(r *coldRun) *chunk { return &chunk{hi: r.n, cold: r, epoch: l.epoch} }
+
+// thaw returns a resident copy of a cold chunk, which the caller puts in its place.
+func (l *List) thaw(r *coldRun) *chunk {
+	if l.thawed > maxThawed {
+		l.thawed = 0
+		l.respill(&Spiller{Store: r.Segment.Store, Left: math.MaxInt})
+	}
+	l.thawed += r.bytes
+	l.cold -= r.bytes
+	return l.newChunk(slices.Clone(r.elems(false))...)
+}
+
+// respill spills the chunks that need not be split for it. All indexes stay as they are.
+func (l *List) respill(w *Spiller) {
+	for p := range l.pages {
+		for c, ch := range l.pages[p].chunks {
+			if ch.cold == nil && ch.len() > 0 && (ch.len() == 1 || ch.bytes() <= maxRun) {
+				l.spillChunk(w, p, c)
+			}
+		}
+	}
+}
+
+func (l *List) spillChunk(w *Spiller, p, c int) {
+	ch := l.pages[p].chunks[c]
+	r := &coldRun{Stub: w.Put(ch.encodeElems), n: ch.len(), bytes: ch.bytes()}
+	l.page(p).chunks[c] = l.coldChunk(r)
+	l.cold += r.bytes
+}
+
+func (c *chunk) encodeElems(e *Encoder) {
+	for _, s := range c.elems() {
+		e.String(s)
+	}
+}
+
+// spill implements spillable. The cursor is a page.
+func (l *List) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
+	for p := int(cursor); p < len(l.pages); p++ {
+		for c := 0; c < len(l.pages[p].chunks); c++ {
+			switch ch := l.pages[p].chunks[c]; {
+			case ch.cold != nil && w.Moves(ch.cold.Stub):
+				l.page(p).chunks[c] = l.coldChunk(w.moveRun(ch.cold))
+			case ch.cold != nil || !w.Resident:
+				continue
+			case ch.len() > 1 && ch.bytes() > maxRun:
+				l.split(p, c, 0)
+				c = -1 // the page may have been split, too
+				continue
+			default:
+				l.spillChunk(w, p, c)
+			}
+			if w.Left <= 0 {
+				return uint64(p), false
+			}
+		}
+		if w.Left -= VisitWork * len(l.pages[p].chunks); w.Left <= 0 {
+			return uint64(p + 1), p+1 == len(l.pages)
+		}
+	}
+	return 0, true
+}
+
+func (l *List) eachStub(f func(Stub)) {
+	for _, pg := range l.pages {
+		for _, ch := range pg.chunks {
+			if ch.cold != nil {
+				f(ch.cold.Stub)
+			}
+		}
+	}
+}
+
+// appendRun adds a cold chunk behind all elements.
+func (l *List) appendRun(r *coldRun) {
+	l.appendChunk(l.coldChunk(r)).n += r.n
+	l.n += r.n
+	l.taken += r.bytes
+	l.cold += r.bytes
+}
