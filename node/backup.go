@@ -14,6 +14,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/health"
+	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/store"
@@ -27,6 +28,7 @@ type backups struct {
 	replica *replica.Replica
 	dir     *store.Dir
 	disk    *health.Disk
+	peers   *peer.Directory
 
 	last   atomic.Int64 // when a client last got a backup from this node, in Unix seconds; 0 for never
 	saving task.Mutex   // held while a named backup is written
@@ -35,15 +37,16 @@ type backups struct {
 // lastBackupName is the file in the data directory that has the time of the last backup.
 const lastBackupName = "last-backup"
 
-func openBackups(c *Config, r *replica.Replica, dir *store.Dir, disk *health.Disk) *backups {
-	b := &backups{path: c.DataDir, version: c.Version, log: c.Log, replica: r, dir: dir, disk: disk, saving: task.NewMutex()}
+func openBackups(c *Config, r *replica.Replica, dir *store.Dir, disk *health.Disk, peers *peer.Directory) *backups {
+	b := &backups{path: c.DataDir, version: c.Version, log: c.Log, replica: r, dir: dir, disk: disk, peers: peers, saving: task.NewMutex()}
 	text, _ := os.ReadFile(filepath.Join(b.path, lastBackupName))
 	at, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64) // 0 for none
 	b.last.Store(at)
 	return b
 }
 
-// take returns a view that has everything that was acknowledged before the call.
+// take returns a view that has everything that was acknowledged before the call. The caller must
+// release it.
 func (b *backups) take(ctx context.Context) (*fsm.Frozen, backup.Header, error) {
 	if _, err := b.replica.CatchUp(ctx, true); err != nil {
 		return nil, backup.Header{}, err

@@ -227,6 +227,9 @@ func (c *Config) clientMemory() int64 {
 	return max(leastClientMemory, availableMemory()/8)
 }
 
+// dataMemory returns the memory by which the node decides what to evict.
+func (c *Config) dataMemory() int64 { return cmp.Or(c.Host.DataMemory, c.memory) }
+
 // assumedMemory is what a node assumes on a system that does not tell its memory.
 const assumedMemory = 1 << 30
 

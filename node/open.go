@@ -30,7 +30,7 @@ func (n *Node) openStore() (err error) {
 	n.dir, err = store.Open(store.Options{
 		SetAside: n.cfg.BootstrapExpect != 1, // a cluster of one has nobody to copy from
 		Path:     n.cfg.DataDir, Name: n.cfg.Name, Log: n.cfg.Log, LogStore: n.cfg.LogStore,
-		Files: n.cfg.Files, Host: n.cfg.Host, Version: n.cfg.Version, NewestLevel: n.cfg.newestLevel(),
+		Files: n.cfg.Files, Host: n.cfg.Host, Version: n.cfg.Version, NewestLevel: n.cfg.newestLevel(), Memory: n.cfg.dataMemory(),
 		OnSync: func(d time.Duration) {
 			n.metrics.sync.Observe(d.Seconds())
 			n.disk.ObserveSync(d)
@@ -106,7 +106,7 @@ func (n *Node) openReplica() (err error) {
 		},
 		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, metrics: n.metrics, log: c.Log, fail: n.fail},
 		Observer: n.auditor, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
-		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, DiskFull: n.disk.Full, FreeSpace: n.disk.Free,
+		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, Memory: c.dataMemory(), DiskFull: n.disk.Full, FreeSpace: n.disk.Free,
 	}
 	if err := membership.Recover(n.dir, c.Recover, func() error { return replica.Recover(cfg) }, c.Log); err != nil {
 		return err
@@ -148,7 +148,7 @@ func (n *Node) openServices() {
 		Group: n.group, Replica: n.replica, Store: n.dir, Peers: n.links.peers, Disk: n.disk, Log: n.cfg.Log, SharedProcess: n.cfg.Host.Shared,
 		Restart: func(why error) { n.restart(why, nil) }, RefuseGrowth: n.front.SetShort,
 	})
-	n.backups = openBackups(&n.cfg, n.replica, n.dir, n.disk)
+	n.backups = openBackups(&n.cfg, n.replica, n.dir, n.disk, n.links.peers)
 	n.users = &userSync{file: n.cfg.UsersFile, replica: n.replica, front: n.front, dir: n.dir, log: n.cfg.Log, hasPassword: n.cfg.hasPassword()}
 	n.passwords = newPasswordMonitor(n.cfg.files.passwords, n.cfg.Log)
 	n.status = &reporter{

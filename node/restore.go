@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/replica"
@@ -36,7 +35,7 @@ const (
 	levelTimeout = 5 * time.Second
 )
 
-// restore loads a backup on all nodes. It decodes the whole file first, since what every node is to
+// restore loads a backup on all nodes. It checks the whole file first, since what every node is to
 // load must be sound.
 //
 // The backup goes through the log, in parts. With Raft's own Restore the leader would have a state
@@ -50,11 +49,18 @@ func (b *backups) restore(ctx context.Context, f io.ReadSeeker, how string) (bac
 	if err != nil {
 		return h, err
 	}
-	state, err := fsm.Decode(f)
+	level, err := b.replica.Inspect(f)
 	if err != nil {
 		return h, fmt.Errorf("the backup cannot be read: %w", err)
 	}
-	if err := b.awaitLevel(ctx, state.Level()); err != nil {
+	size, err := f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return h, err
+	}
+	if err := b.checkRoom(ctx, size); err != nil {
+		return h, err
+	}
+	if err := b.awaitLevel(ctx, level); err != nil {
 		return h, err
 	}
 	if _, err := f.Seek(at, io.SeekStart); err != nil {
@@ -68,6 +74,27 @@ func (b *backups) restore(ctx context.Context, f io.ReadSeeker, how string) (bac
 	}
 	b.log.Info("restored a backup", "cluster", h.Cluster, "index", h.Index, "keys", h.Keys)
 	return h, nil
+}
+
+// checkRoom refuses a backup of so many bytes unless each member that answers has the disk space for its parts
+// and for the data that they become.
+func (b *backups) checkRoom(ctx context.Context, size int64) error {
+	group := b.replica.Group()
+	answers := b.peers.Survey(ctx, group.Members())
+	for _, m := range group.Members() {
+		usage := answers[m.ID].Usage
+		free := int64(usage.DiskFree)
+		if m.ID == group.ID() {
+			free = b.disk.Free()
+		} else if usage.Disk == 0 {
+			continue
+		}
+		if free < 2*size {
+			return fmt.Errorf("the backup does not fit, and nothing was changed: a restore needs %d MB of free disk space on each node, and %s has %d MB",
+				2*size>>20, m.Name, free>>20)
+		}
+	}
+	return nil
 }
 
 // awaitLevel waits until the cluster has the level of a backup. Before that there may be members

@@ -50,6 +50,7 @@ func (b *backups) saveAs(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	defer view.Release()
 	head, err := header.Append(nil)
 	if err != nil {
 		return err

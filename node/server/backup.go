@@ -27,6 +27,7 @@ func raftBackup(s *session, _ [][]byte) resp.Value {
 		s.call.fault = err
 		return noReply
 	}
+	defer view.Release()
 	head, err := header.Append(nil)
 	if err != nil {
 		return done(err)

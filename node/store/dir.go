@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/host"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/internal/vfs"
@@ -52,6 +53,9 @@ type Options struct {
 	// set its contents aside, and open it as that of a new node of the same cluster.
 	SetAside bool
 
+	// Memory is the node's, in bytes. A share of it caches cold data.
+	Memory int64
+
 	Files types.VFS  // where the log's segments are; default: on the host's file system
 	Host  *host.Host // default: this machine
 }
@@ -70,6 +74,10 @@ type Dir struct {
 	snapshots *checkedSnapshots
 	applying  *Applying
 	version   string // of the program
+
+	cold       *cold.Store
+	coldFailed atomic.Pointer[func(error)]
+	reserve    atomic.Int64 // see Reserve
 
 	changing task.Mutex // held while the identity changes
 	identity atomic.Pointer[Identity]
@@ -132,7 +140,11 @@ func open(opts Options, aside *Identity) (_ *Dir, err error) {
 	if err := d.openStores(opts, found); err != nil {
 		return nil, err
 	}
-	if err := d.verify(found); err != nil {
+	manifest, err := d.verify(found)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.openCold(opts, manifest); err != nil {
 		return nil, err
 	}
 	if err := d.begin(found); err != nil {
@@ -319,12 +331,15 @@ func (d *Dir) Fault() error {
 // Busy returns for how long the current write to the log has waited for the disk.
 func (d *Dir) Busy() time.Duration { return d.log.busy() }
 
-// Snapshotting reports whether a snapshot is being written.
-func (d *Dir) Snapshotting() bool { return d.snapshots.open.Load() > 0 }
+// Snapshotting reports whether a snapshot is being written or received.
+func (d *Dir) Snapshotting() bool { return d.snapshots.open.Load() > 0 || d.cold.Receiving() }
 
 // Close closes the directory. Raft must have been shut down.
 func (d *Dir) Close() error {
 	err := d.closeWAL()
+	if d.cold != nil {
+		err = errors.Join(err, d.cold.Close())
+	}
 	if d.bolt != nil {
 		err = errors.Join(err, d.closeBolt())
 	}

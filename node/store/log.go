@@ -34,6 +34,8 @@ type checkedLog struct {
 	unsynced atomic.Pointer[unsynced]    // the last write that was not synced at once; nil for none
 
 	observer host.Observer // may be nil
+
+	kept atomic.Uint64 // the first entry that snapshots leave, or 0; see Dir.KeepLog
 }
 
 // A brokenDisk remembers that a write to the disk has failed. After a failed fsync the

@@ -121,10 +121,13 @@ func sizeOf(entries []*raft.Log) (bytes int) {
 	return bytes
 }
 
-// Full reports whether the disk has no room for another segment of the log. The rest of the
-// current one is then for commands that free memory. The node calls it regularly: that is
+// Full reports whether the disk has no room for another segment of the log, or less than Reserve asks for. What
+// is left is then for commands that free memory. The node calls it regularly: that is
 // also what finds room again.
-func (d *Dir) Full() bool { return d.wal != nil && d.wal.full() }
+func (d *Dir) Full() bool {
+	reserve := d.reserve.Load()
+	return d.wal != nil && d.wal.full() || reserve > 0 && !d.free(reserve)
+}
 
 // Cuttable reports whether cutting the log would free disk space.
 func (d *Dir) Cuttable() bool { return d.wal != nil && d.wal.complete() }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
 
@@ -81,12 +82,18 @@ func (c *contents) visit(bucket string, key, value []byte) error {
 	return nil
 }
 
-// verify reads everything that raft may read, the way raft will.
-func (d *Dir) verify(found bool) error {
-	newest, err := d.verifySnapshot()
+// verify reads everything that raft may read, the way raft will. It returns the segments of the
+// newest snapshot.
+func (d *Dir) verify(found bool) (cold.Manifest, error) {
+	newest, manifest, err := d.verifySnapshot()
 	if err != nil {
-		return err
+		return nil, err
 	}
+	return manifest, d.verifyBehind(newest, found)
+}
+
+// verifyBehind checks the log and the term against the newest snapshot, which may be nil.
+func (d *Dir) verifyBehind(newest *raft.SnapshotMeta, found bool) error {
 	if newest != nil && !found {
 		return d.at.damagedf("%s is missing", identityName)
 	}
@@ -157,36 +164,37 @@ func (d *Dir) verifyTerm(least uint64) error {
 }
 
 // verifySnapshot reads the newest snapshot. It returns nil where there is none.
-func (d *Dir) verifySnapshot() (*raft.SnapshotMeta, error) {
+func (d *Dir) verifySnapshot() (*raft.SnapshotMeta, cold.Manifest, error) {
 	newest, err := newestSnapshot(d.files, filepath.Join(string(d.at), snapshotsName))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	metas, err := d.snapshots.List()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	// Raft's file store skips what it cannot read.
 	switch {
 	case newest.name == "" && len(metas) == 0:
-		return nil, nil
+		return nil, nil, nil
 	case newest.name == "" || len(metas) == 0 || metas[0].ID != newest.name ||
 		metas[0].Term != newest.term || metas[0].Index != newest.index:
-		return nil, d.at.damagedf("snapshot %s: its description is not readable", newest.name)
+		return nil, nil, d.at.damagedf("snapshot %s: its description is not readable", newest.name)
 	}
 	meta, state, err := d.snapshots.Open(newest.name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer func() { _ = state.Close() }()
 	info, err := d.files.Stat(filepath.Join(string(d.at), snapshotsName, newest.name, "state.bin"))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if info.Size() != meta.Size+sumSize {
-		return nil, d.at.damagedf("snapshot %s has %d bytes, not %d", newest.name, info.Size(), meta.Size+sumSize)
+		return nil, nil, d.at.damagedf("snapshot %s has %d bytes, not %d", newest.name, info.Size(), meta.Size+sumSize)
 	}
-	return meta, nil
+	manifest, _, err := cold.ReadManifest(state)
+	return meta, manifest, d.at.damaged(err)
 }
 
 // A snapshotName is what raft's file store puts into the name of a snapshot.

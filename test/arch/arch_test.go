@@ -22,7 +22,7 @@ const (
 )
 
 // basics are what the parts of a node share. No part imports another, save for these.
-var basics = []string{"node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/task", "node/server", "node/store", "node/tick"}
+var basics = []string{"node/internal/cold", "node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/task", "node/server", "node/store", "node/tick"}
 
 // arrows say what the packages may import of this module. A pattern that ends
 // with /... means what lies below.
@@ -41,6 +41,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/consensus/appends"}, []string{"transport"}},
 	{[]string{"node/lead", "node/appends"}, []string{"node/internal/consensus/..."}}, // deprecated aliases
 	{[]string{"node/internal/task"}, []string{"node/tick"}},
+	{[]string{"node/internal/cold"}, []string{"node/internal/task", "node/internal/vfs", "fsm/value"}},
 	{[]string{"node/internal/peer"}, []string{"node/server", "transport"}},
 	{[]string{"node/internal/clock"}, []string{"node/internal/peer", "node/internal/task", "transport"}},
 	{[]string{"node/internal/consensus"}, slices.Concat(basics, []string{"node/logging", "fsm", "transport"})},
@@ -48,7 +49,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/health"}, slices.Concat(basics, []string{"node/memory"})},
 	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "fsm", "resp"})},
 	{[]string{"node/internal/peerauth"}, []string{"node/internal/peer", "node/internal/task", "node/gossip", "fsm", "fsm/acl", "transport"}},
-	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/spec", "resp", "transport"})},
+	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/spec", "fsm/value", "resp", "transport"})},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},

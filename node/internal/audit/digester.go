@@ -40,6 +40,14 @@ type round struct {
 	accepted time.Time
 	frozen   *fsm.Frozen // nil until the state reaches the index
 	mark     mark        // of frozen
+	hashing  bool        // run has taken frozen, and releases it
+}
+
+// abandon releases the view of a round that is replaced. It accepts nil.
+func (r *round) abandon() {
+	if r != nil && r.frozen != nil && !r.hashing {
+		r.frozen.Release()
+	}
 }
 
 // keptDigests is how many digests a node remembers for members that finish later.
@@ -67,6 +75,7 @@ func (d *digester) accept(p plan, s *fsm.State) bool {
 		return false
 	}
 	d.mu.Lock()
+	d.round.abandon()
 	d.round = &round{plan: p, accepted: time.Now()}
 	d.mu.Unlock()
 	d.reached(s)
@@ -88,6 +97,7 @@ func (d *digester) reached(s *fsm.State) {
 func (d *digester) reset() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.round.abandon()
 	d.round, d.digests = nil, nil
 }
 
@@ -121,13 +131,25 @@ func (d *digester) find(id uint64) (found *digest, pending bool) {
 	return nil, d.round != nil && d.round.plan.Round == id
 }
 
+// take returns the round if its state is frozen and not being hashed yet.
+func (d *digester) take() (round, bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.round == nil || d.round.frozen == nil || d.round.hashing {
+		return round{}, false
+	}
+	d.round.hashing = true
+	return *d.round, true
+}
+
 // run hashes frozen states until ctx ends.
 func (d *digester) run(ctx context.Context) {
 	for {
 		select {
 		case <-d.frozen:
-			if r, ok := d.current(); ok && r.frozen != nil {
+			if r, ok := d.take(); ok {
 				d.hash(ctx, r)
+				r.frozen.Release()
 			}
 		case <-ctx.Done():
 			return

@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -77,6 +79,9 @@ func (f Files) SaveEvidence(ctx context.Context, verdict []byte, state *fsm.Froz
 }
 
 func (f Files) writeState(ctx context.Context, path string, state *fsm.Frozen) error {
+	if _, free, err := f.FS.Space(f.Path); err == nil && free/2 < uint64(state.Bytes()) { // the log must go on meanwhile
+		return fmt.Errorf("it would take over half of the free space: %w", syscall.ENOSPC)
+	}
 	header, err := f.Header(state).Append(nil)
 	if err != nil {
 		return err

@@ -123,6 +123,9 @@ func (a *Auditor) saveEvidence(ctx context.Context) {
 	var state *fsm.Frozen
 	a.cfg.Replica.Locked(func(s *fsm.State) { state = s.Freeze() })
 	text, err := json.Marshal(a.verdict)
+	if state != nil {
+		defer state.Release()
+	}
 	if state != nil && err == nil {
 		err = a.cfg.Store.SaveEvidence(ctx, text, state)
 	}

@@ -100,7 +100,7 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 		return nil, fmt.Errorf("read raft's term: %w", err)
 	}
 	g.in = newInbound(g.header(), g.terms.current.Load, storedLog{cfg.Dir}, g.cutConflict)
-	g.in.abort = abort
+	g.in.abort, g.in.admit = abort, segments{g}.admit
 	g.out = newOutbound(g, m, started)
 	g.failpoint()
 	g.raft, err = raft.NewRaft(raftConfig(cfg), &adapter{m, cfg.Dir, &g.in.backlog}, cfg.Dir.Log(), g.terms, cfg.Dir.Snapshots(), g.out)
@@ -113,6 +113,7 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 	g.out.serve()
 	cfg.Router.HandleInline(peer.CallTerm, peer.Always, g.serveTerm)
 	cfg.Router.Handle(peer.CallWatch, serveWatch)
+	segments{g}.register()
 	return g, nil
 }
 

@@ -27,6 +27,7 @@ type inbound struct {
 	conflict func(term, index uint64)
 	// abort stops Raft and has the node restarted.
 	abort func(error)
+	admit func(io.Reader) (all io.Reader, done func(installed bool), err error) // see segments.admit
 
 	heartbeats heartbeats
 	commits    commits
@@ -187,12 +188,19 @@ func (f *inbound) checkSnapshot(q *raft.InstallSnapshotRequest) (skip bool, refu
 // loads it, and carries on if that fails. The store then has a snapshot that Raft does not know of,
 // and align would have Raft append entries after a gap. A new process loads it.
 func (f *inbound) installSnapshot(rpc raft.RPC, q *raft.InstallSnapshotRequest) {
+	snapshot, done, err := f.admit(rpc.Reader)
+	if err != nil {
+		f.skipSnapshot(rpc, q, err)
+		return
+	}
 	responses := make(chan raft.RPCResponse, 1)
-	f.pass(raft.RPC{Command: q, Reader: rpc.Reader, RespChan: responses})
+	f.pass(raft.RPC{Command: q, Reader: snapshot, RespChan: responses})
 	select {
 	case r := <-responses:
 		if index, _ := f.log.snapshot(); r.Error != nil && index >= q.LastLogIndex {
 			f.abort(fmt.Errorf("cannot load the leader's snapshot: %w", r.Error))
+		} else {
+			done(index >= q.LastLogIndex)
 		}
 		rpc.Respond(r.Response, r.Error)
 	case <-f.stop:

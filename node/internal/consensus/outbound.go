@@ -42,6 +42,7 @@ type outbound struct {
 	pacer      *appends.Pacer
 	suppressor *suppressor
 	absences   *absences
+	matches    matches
 }
 
 func newOutbound(g *Group, m StateMachine, started <-chan struct{}) *outbound {
@@ -108,6 +109,9 @@ func (t *outbound) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req 
 	t.suppressor.record(id, at, req, resp)
 	if replicates {
 		t.pacer.Note(id, at, req, &a)
+	}
+	if replicates && resp.Success {
+		t.matches.record(id, req.Term, req.PrevLogEntry+uint64(len(req.Entries)))
 	}
 	if err == nil {
 		t.absences.record(id, at)
@@ -217,6 +221,11 @@ func (t *outbound) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress, re
 	<-t.started
 	if t.g.Term() != req.Term { // as in AppendEntries: the snapshot may be of a later term
 		return errDeposed
+	}
+	t.matches.record(id, req.Term, req.LastLogIndex)
+	data, err := segments{t.g}.sendAhead(id, addr, req, data)
+	if err != nil {
+		return err
 	}
 	return t.unpooled.InstallSnapshot(id, target(id, addr), req, resp, data)
 }

@@ -17,6 +17,11 @@ type Host struct {
 	FS vfs.FS
 	// SegmentSize is the size in bytes of a segment of the log. 0 means 64 MiB.
 	SegmentSize int64
+	// ColdSegmentSize is that of a segment of cold data. 0 means 16 MiB.
+	ColdSegmentSize int64
+	// DataMemory is the memory by which the node decides what to evict, in bytes. 0 means all that it has.
+	// Unlike a real limit, it restricts neither requests nor what is pinned.
+	DataMemory int64
 	// Listen opens a port for clients or HTTP, like net.Listen.
 	Listen func(network, addr string) (net.Listener, error)
 	// Lookup resolves a host name.

@@ -34,6 +34,8 @@ const (
 	CallAudit     = 'd' // compares the replicas, and replaces one that has diverged
 	CallWatch     = 's' // never answered: the caller learns when the connection breaks
 	CallSecrets   = 'e' // fingerprints of the secrets that a node derives from its passwords
+	CallOffer     = 'o' // from the leader: the segments of its snapshot; answered with those that are missing
+	CallSegment   = 'g' // from the leader: a piece of one of them
 )
 
 // A Client sends a request, which begins with its kind, to the node at an address and returns the

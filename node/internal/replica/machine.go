@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/clock"
+	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/store"
 	"github.com/trivetdb/trivet/node/waiting"
@@ -55,6 +55,11 @@ type machine struct {
 
 	longTime atomic.Int64 // nanoseconds of long entries since the last snapshot
 
+	evictor   evictor
+	urgent    atomic.Bool                // entries have to wait for the evictor
+	coldBase  atomic.Int64               // coldBalance at the last snapshot
+	coldUsage atomic.Pointer[cold.Usage] // at the last snapshot, until it has been used for compaction
+
 	// Only Apply and Restore use these, see persistLevel.
 	levelSaved uint64
 	levelRetry time.Time
@@ -80,12 +85,16 @@ type machineConfig struct {
 	// committed hears the seed of each entry before it is applied.
 	committed func(seed uint64)
 	compute   func(input []byte, progress func(steps int)) // see Config.Compute
+	cold      *cold.Store                                  // nil keeps everything in memory
+	memory    int64                                        // see Config.Memory
 }
 
 func newMachine(cfg machineConfig) *machine {
 	m := &machine{machineConfig: cfg, mu: newStateLock(), state: fsm.NewState(), panicked: cfg.events.Panicked}
 	m.activity.base, m.reported = time.Now(), m.activity.report
 	m.state.OnProgress(m.progress)
+	m.state.SetEviction(m.eviction())
+	m.evictor = evictor{m: m, due: make(chan struct{}, 1)}
 	m.applied.stop = cfg.stop
 	if m.log == nil {
 		m.log = slog.New(slog.DiscardHandler)
@@ -125,6 +134,7 @@ func (m *machine) fail(err error) {
 // cannot go on.
 func (m *machine) Apply(index uint64, data []byte) any {
 	m.activity.begin()
+	m.evictor.catchUp()
 	e, err := fsm.DecodeEntry(data)
 	if err == nil && m.committed != nil {
 		m.committed(e.Seed)
@@ -172,6 +182,9 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	if m.abandoned {
 		m.broken = true
 		return errStopping, nil
+	}
+	if err == nil && m.cold != nil { // a script of an old level may have caught the fault
+		err = m.cold.Err()
 	}
 	if err == nil {
 		err = m.persistLevel(m.state)
@@ -227,15 +240,22 @@ func (m *machine) run(index uint64, data []byte, e fsm.Entry) ([]fsm.Result, err
 // progress is called by long commands, under mu. A node that stops does not wait for them: the
 // panic ends the command, the state is never used again, and the next process replays the entry.
 func (m *machine) progress(steps int) {
-	select {
-	case <-m.stop:
+	if m.stopping() {
 		m.abandoned = true
 		panic(errStopping)
-	default:
 	}
 	m.activity.report(steps)
 	if m.inProgress != nil {
 		m.inProgress.Long()
+	}
+}
+
+func (m *machine) stopping() bool {
+	select {
+	case <-m.stop:
+		return true
+	default:
+		return false
 	}
 }
 
@@ -277,6 +297,7 @@ func (m *machine) copyFacts() {
 	m.summaryMu.Lock()
 	m.summary = summary
 	m.summaryMu.Unlock()
+	m.evictor.observe()
 	if skipped := m.state.Skipped(); skipped != nil {
 		m.skipped.Store(&skipped)
 	}
@@ -300,47 +321,20 @@ func (m *machine) SetMembers(index uint64, members []peer.Member) {
 	m.applied.advance(index)
 }
 
-// Restore implements consensus.StateMachine. It is called at the start, and when the leader no
-// longer has the entries that this node lacks.
-func (m *machine) Restore(r io.Reader) error {
-	m.restoring.Store(true)
-	defer m.restoring.Store(false)
-	state, err := fsm.Decode(r)
-	if err != nil {
-		return fmt.Errorf("restore snapshot: %w", err)
-	}
-	if err := m.persistLevel(state); err != nil {
-		return err
-	}
-	state.OnProgress(m.progress)
-	m.mu.Lock()
-	m.state = state
-	m.observer.Restored(state)
-	m.saved.Store(0) // a restored state counts its changes from zero
-	m.events.Missed()
-	m.publishSettings()
-	m.copyFacts()
-	m.publishRestoredUsers()
-	m.applied.advance(state.Index())
-	m.mu.Unlock()
-	m.streams.Replaced() // after the unlock, since it looks at the state
-	return nil
-}
-
-// freeze returns a view of the state as it is, and how many changes that holds.
-func (m *machine) freeze() (frozen *fsm.Frozen, changes uint64, err error) {
+// freeze returns a view of the state as it is, which the caller must release.
+func (m *machine) freeze() (*fsm.Frozen, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.broken {
-		return nil, 0, errBroken
+		return nil, errBroken
 	}
-	changes = m.state.Changes()
-	return m.state.Freeze(), changes, nil
+	return m.state.Freeze(), nil
 }
 
 // read answers a request from the state as it is. Seen runs before the lock is released, so CLIENT
 // TRACKING knows of the read before an entry can change the keys.
-func (m *machine) read(r fsm.Request) (resp.Value, error) {
+func (m *machine) read(r fsm.Request) (_ resp.Value, err error) {
+	defer onStorageFault(func(error) { err = errBroken }) // the store has asked for a restart
 	if r.Command.Flags&spec.Fast != 0 {
 		m.mu.RLock()
 		defer m.mu.RUnlock()
@@ -368,8 +362,10 @@ func (m *machine) read(r fsm.Request) (resp.Value, error) {
 	return v, nil
 }
 
-// view calls f with the state, which f must neither change nor keep.
+// view calls f with the state, which f must neither change nor keep. If cold data cannot be read, f ends
+// there and the node restarts. So what f finds in values may wake clients, and must not be a reply.
 func (m *machine) view(f func(*fsm.State)) {
+	defer onStorageFault(func(error) {})
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	f(m.state)

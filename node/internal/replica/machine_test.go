@@ -70,7 +70,7 @@ func TestMachineStops(t *testing.T) {
 			m.SetMembers(8, nil)
 			_, readErr := m.read(fsm.Request{Command: fsm.Lookup("DBSIZE"), Args: [][]byte{[]byte("DBSIZE")}})
 			_, snapErr := m.Snapshot()
-			_, _, freezeErr := m.freeze()
+			_, freezeErr := m.freeze()
 			if m.applied.load() != 5 || readErr == nil || snapErr == nil || freezeErr == nil {
 				t.Errorf("applied %d; read: %v; snapshot: %v; freeze: %v", m.applied.load(), readErr, snapErr, freezeErr)
 			}

@@ -30,6 +30,7 @@ type Config struct {
 	SkipEntries   []uint // indexes of log entries that an operator has all nodes leave out
 	SnapshotBytes int64  // of log, after which a snapshot is due at the earliest
 	MaxMemory     uint64 // the limit that this node proposes as leader; 0 for none
+	Memory        int64  // of this node, in bytes; what does not fit into a share of it is evicted
 
 	DiskFull  func() bool  // whether the disk has no space for more log
 	FreeSpace func() int64 // bytes that are free on it; math.MaxInt64 if that is not known
@@ -83,8 +84,9 @@ func Open(cfg Config) (*Replica, error) {
 		self: r.origin, clock: cfg.Clock, events: cfg.Events, observer: cfg.Observer, stop: cfg.Tasks.Context().Done(),
 		replayed: replayed, skip: cfg.SkipEntries, inProgress: c.Dir.Applying(),
 		saveLevel: c.Dir.SetLevel, wake: r.blocking.sendWakeups, log: c.Log, compute: cfg.Compute,
-		committed: r.inFlight.committed,
+		committed: r.inFlight.committed, cold: c.Dir.Cold(), memory: cfg.Memory,
 	})
+	c.Dir.OnColdFailure(func(err error) { c.Restart(err, nil) })
 	if r.group, err = consensus.Open(c, r.machine); err != nil {
 		return nil, err
 	}
@@ -100,7 +102,7 @@ func Open(cfg Config) (*Replica, error) {
 	})
 	r.blocking.open(r.origin, r.group, r.machine, c.Router)
 	r.snapshots = &snapshotter{
-		take: r.group.Snapshot, machine: r.machine, dir: c.Dir, log: c.Log, events: cfg.Events,
+		take: r.group.Snapshot, needed: r.group.OldestNeeded, machine: r.machine, dir: c.Dir, log: c.Log, events: cfg.Events,
 		least: cfg.SnapshotBytes, diskFull: cfg.DiskFull, freeSpace: cfg.FreeSpace,
 	}
 	r.failpoint()
@@ -112,6 +114,7 @@ func Recover(cfg Config) error {
 	var broken error
 	scratch := newMachine(machineConfig{
 		events: noEvents{func(err error) { broken = err }}, inProgress: cfg.Consensus.Dir.Applying(), skip: cfg.SkipEntries,
+		cold: cfg.Consensus.Dir.Cold(), memory: cfg.Memory,
 	})
 	err := consensus.Recover(cfg.Consensus, scratch)
 	if broken != nil {
@@ -129,7 +132,10 @@ func (r *Replica) Start() {
 	tasks.Go(r.sequencer.run)
 	tasks.Go(r.proposer.run)
 	tasks.Go(func(ctx context.Context) { r.group.WhileLeading(ctx, r.lead) })
+	r.dir.Cold().Start(tasks)
+	tasks.Go(r.machine.evictor.run)
 	tasks.Every(200*time.Millisecond, r.snapshots.takeIfDue)
+	tasks.Every(time.Second, r.snapshots.tend)
 	tasks.Every(delayPeriod, (&delayWatcher{Replica: r}).check)
 	tasks.Every(500*time.Millisecond, newLostPops(r).giveBack)
 	tasks.Every(time.Second, r.proposeMaxMemory)

@@ -3,13 +3,12 @@ package replica
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/node/internal/consensus"
-	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/store"
 )
 
@@ -37,6 +36,7 @@ func (r *Replica) Compact() error { return r.snapshots.save(0) }
 // A snapshotter decides when to take a snapshot, and how much log to keep behind it.
 type snapshotter struct {
 	take      func(trailing uint64) error // consensus.Group.Snapshot
+	needed    func() (uint64, bool)       // consensus.Group.OldestNeeded
 	machine   *machine
 	dir       *store.Dir
 	log       *slog.Logger
@@ -44,15 +44,19 @@ type snapshotter struct {
 	least     int64 // Config.SnapshotBytes
 	diskFull  func() bool
 	freeSpace func() int64
-	failed    time.Time // when one last failed; only takeIfDue uses it
+
+	// Only takeIfDue uses these.
+	failed    time.Time // when one last failed
+	compacted bool      // since the last one
 }
 
 // takeIfDue takes a snapshot once the log is longer than is worth replaying. If the disk has no
 // space for more log, one is due at once, and no log is kept for followers.
 func (s *snapshotter) takeIfDue(context.Context) {
 	full := s.diskFull() && s.dir.Cuttable()
-	slow := s.slowToReplay()
-	if s.dir.LogBytes() < s.least && !full && !slow {
+	s.compact()
+	due := s.slowToReplay() || s.freesSpace(s.diskFull())
+	if s.dir.LogBytes() < s.least && !full && !due {
 		return
 	}
 	if since := time.Since(s.failed); since < failedPause || since < noSpacePause && s.spaceAfter() < 0 {
@@ -62,15 +66,19 @@ func (s *snapshotter) takeIfDue(context.Context) {
 	if full {
 		threshold = 0
 	}
-	if (s.dir.LogBytes() >= threshold || slow) && s.run(threshold) != nil {
+	if s.dir.LogBytes() < threshold && !due {
+		return
+	}
+	if s.run(threshold) != nil {
 		s.failed = time.Now()
 	}
+	s.compacted = false
 }
 
 // slowToReplay reports whether the long entries since the last snapshot have taken more time than
 // another snapshot would. Each start would apply them again, however short the log is.
 func (s *snapshotter) slowToReplay() bool {
-	worth := leastReplay + time.Duration(s.machine.bytes.Load()/replayPerSecond)*time.Second
+	worth := leastReplay + time.Duration(s.size()/replayPerSecond)*time.Second
 	return time.Duration(s.machine.longTime.Load()) >= worth && s.spaceAfter() >= 0
 }
 
@@ -78,7 +86,10 @@ func (s *snapshotter) slowToReplay() bool {
 // snapshot if that is more, so that a large state is not rewritten for a short log. The log must
 // leave space for the next snapshot.
 func (s *snapshotter) threshold() int64 {
-	size := min(s.dir.NewestSnapshot().Size, s.machine.bytes.Load())
+	size := min(s.dir.NewestSnapshot().Size, s.size())
+	if s.machine.footprint().Cold > 0 && s.images() {
+		size *= 2 // cold data are written twice already, to the log and to a segment
+	}
 	if left := s.spaceAfter(); left > 0 {
 		size = min(size, left/2)
 	}
@@ -86,7 +97,7 @@ func (s *snapshotter) threshold() int64 {
 }
 
 // spaceAfter returns how many bytes would be free after a snapshot. It may be negative.
-func (s *snapshotter) spaceAfter() int64 { return s.freeSpace() - s.machine.bytes.Load() }
+func (s *snapshotter) spaceAfter() int64 { return s.freeSpace() - s.size() }
 
 func (s *snapshotter) save(threshold int64) error {
 	if err := s.run(threshold); !errors.Is(err, consensus.ErrNothingNew) {
@@ -99,6 +110,10 @@ func (s *snapshotter) save(threshold int64) error {
 // are a little behind need no snapshot.
 func (s *snapshotter) run(threshold int64) error {
 	began, bytes := time.Now(), s.dir.LogBytes()
+	if s.images() {
+		s.machine.evictor.pass(true, nil)
+	}
+	s.keepLog(threshold)
 	err := s.take(s.dir.TrailingLogs(s.machine.applied.load(), threshold/4))
 	switch {
 	case err == nil:
@@ -106,7 +121,7 @@ func (s *snapshotter) run(threshold int64) error {
 		s.machine.longTime.Store(0)
 		s.events.Snapshotted(true)
 		s.log.Info("took a snapshot", "log_bytes", bytes, "took", time.Since(began))
-	case errors.Is(err, consensus.ErrNothingNew), s.stopping():
+	case errors.Is(err, consensus.ErrNothingNew), s.machine.stopping():
 		s.machine.longTime.Store(0)
 	default:
 		s.events.Snapshotted(false)
@@ -115,77 +130,67 @@ func (s *snapshotter) run(threshold int64) error {
 	return err
 }
 
-func (s *snapshotter) stopping() bool {
-	select {
-	case <-s.machine.stop:
-		return true
-	default:
-		return false
+// compact copies the records of sparse segments, as the last snapshot has found them. The next one frees these.
+func (s *snapshotter) compact() {
+	// A round takes a pass over all keys, and holds up snapshots.
+	const leastRound = 256 << 20
+	usage := s.machine.coldUsage.Swap(nil)
+	if usage == nil {
+		return
+	}
+	sparse := s.dir.Cold().Sparse(*usage, min(max(leastRound, 4*s.size()), s.spaceAfter()/2))
+	if len(sparse) > 0 {
+		s.machine.evictor.pass(false, func(segment *value.Segment) bool { return sparse[segment] })
+		s.compacted = true
 	}
 }
 
-// Snapshot implements consensus.StateMachine.
-func (m *machine) Snapshot() (consensus.Snapshot, error) {
-	frozen, changes, err := m.freeze()
-	if err != nil {
-		return nil, err
+// freesSpace reports whether a snapshot is due because it lets go of enough cold data. Taking jobs adds
+// little to the log, so its length does not tell.
+func (s *snapshotter) freesSpace(full bool) bool {
+	f := s.machine.footprint()
+	garbage := s.machine.coldBalance(f) - s.machine.coldBase.Load()
+	if !s.images() { // this snapshot would write all data
+		return garbage >= max(s.least, s.size())
 	}
-	return &snapshot{m, frozen, changes}, nil
-}
-
-// A snapshot implements consensus.Snapshot.
-type snapshot struct {
-	of      *machine
-	frozen  *fsm.Frozen
-	changes uint64
-}
-
-// Write may take minutes.
-func (s *snapshot) Write(w io.Writer) error {
-	return s.frozen.Encode(&throttledWriter{to: w, stop: s.of.stop, began: time.Now()})
-}
-
-func (s *snapshot) Saved() { s.of.saved.Store(s.changes) }
-
-// Release frees the garbage that the frozen view has kept alive, which an idle node would not.
-func (s *snapshot) Release() {
-	s.frozen = nil
-	memory.CollectAfterSnapshot()
-}
-
-const (
-	// throttleBytes is how much of a snapshot is written between two pauses.
-	throttleBytes = 1 << 20
-	// A pause is throttleFactor times as long as the writing before it, so that a snapshot takes a
-	// quarter of a core, and less on a busy machine.
-	throttleFactor = 3
-	maxThrottle    = 100 * time.Millisecond // for a pause
-)
-
-var errStopping = errors.New("the node stops")
-
-// A throttledWriter leaves CPU and disk to clients while a snapshot is written. It gives up when
-// the node stops.
-type throttledWriter struct {
-	to    io.Writer
-	stop  <-chan struct{}
-	bytes int // since the last pause
-	began time.Time
-}
-
-// Write implements io.Writer.
-func (w *throttledWriter) Write(b []byte) (int, error) {
-	n, err := w.to.Write(b)
-	if w.bytes += n; w.bytes < throttleBytes || err != nil {
-		return n, err
+	if full || f.Cold == 0 {
+		return s.compacted || garbage >= max(s.least/8, s.size()/2)
 	}
-	pause := time.NewTimer(min(throttleFactor*time.Since(w.began), maxThrottle))
-	defer pause.Stop()
-	select {
-	case <-pause.C:
-	case <-w.stop:
-		return n, errStopping
+	return s.compacted || garbage >= max(s.least, 2*s.dir.NewestSnapshot().Size)
+}
+
+// images reports whether snapshots leave cold data where they are.
+func (s *snapshotter) images() bool { return s.machine.Level() >= fsm.LevelBacklog }
+
+// size estimates the bytes of the next snapshot.
+func (s *snapshotter) size() int64 {
+	bytes := s.machine.bytes.Load()
+	if f := s.machine.footprint(); f.Cold > 0 && s.images() {
+		return min(bytes, f.Resident)
 	}
-	w.bytes, w.began = 0, time.Now()
-	return n, nil
+	return bytes
+}
+
+// keepLog has the leader's next snapshot leave the entries that a member needs, up to a quarter of the data
+// and of the free space. With cold data snapshots are frequent, and each would otherwise send a member that
+// is absent, or is receiving one, back to the start.
+func (s *snapshotter) keepLog(threshold int64) {
+	from, leads := s.needed()
+	var bytes int64
+	if leads && threshold > 0 && s.machine.footprint().Cold > 0 {
+		bytes = min(s.machine.bytes.Load(), s.spaceAfter()) / 4
+	}
+	s.dir.KeepLog(from, s.machine.applied.load(), bytes)
+}
+
+// tend deletes unused segments, and keeps enough of the disk free to go on doing so.
+func (s *snapshotter) tend(context.Context) {
+	var reserve int64
+	if s.machine.footprint().Cold > 0 && s.images() {
+		reserve = s.size() + 3*s.least
+	}
+	s.dir.Reserve(reserve)
+	if err := s.dir.Cold().Collect(); err != nil {
+		s.log.Error("cannot delete unused cold data", "err", err)
+	}
 }

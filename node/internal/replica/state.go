@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -70,11 +71,11 @@ func (r *Replica) Peek(q fsm.Request) (resp.Value, error) {
 	return r.machine.read(q)
 }
 
-// Freeze returns a view of the state that later entries do not change.
-func (r *Replica) Freeze() (*fsm.Frozen, error) {
-	frozen, _, err := r.machine.freeze()
-	return frozen, err
-}
+// Freeze returns a view of the state that later entries do not change. The caller must release it.
+func (r *Replica) Freeze() (*fsm.Frozen, error) { return r.machine.freeze() }
+
+// ColdStats returns the figures of this node's cold data.
+func (r *Replica) ColdStats() cold.Stats { return r.machine.cold.Stats() }
 
 // Digest returns the index of the state and a digest of its encoding. Entries wait only while the
 // state is frozen, not while it is encoded.
@@ -83,6 +84,7 @@ func (r *Replica) Digest() (index uint64, digest string, err error) {
 	if err != nil {
 		return 0, "", err
 	}
+	defer frozen.Release()
 	sum := sha256.New()
 	if err := frozen.Encode(sum); err != nil {
 		return 0, "", err

@@ -9,11 +9,13 @@ type Summary struct {
 	MaxMemory      uint64 // the limit on Bytes; 0 for none
 	Expired        uint64 // see fsm.State.Expired
 	Overruns       uint64 // see fsm.State.Overruns
+	Footprint      fsm.Footprint
 	changes        uint64
 }
 
 func summarize(s *fsm.State) Summary {
 	sum := Summary{Bytes: s.Bytes(), MaxMemory: s.Settings().MaxMemory(), Expired: s.Expired(), Overruns: s.Overruns(), changes: s.Changes()}
+	sum.Footprint = s.Footprint()
 	for db := range fsm.Databases {
 		sum.Keys[db], sum.Expiring[db] = s.Len(db), s.Expiring(db)
 	}
@@ -26,6 +28,12 @@ func (r *Replica) Summary() Summary {
 	m.summaryMu.Lock()
 	defer m.summaryMu.Unlock()
 	return m.summary
+}
+
+func (m *machine) footprint() fsm.Footprint {
+	m.summaryMu.Lock()
+	defer m.summaryMu.Unlock()
+	return m.summary.Footprint
 }
 
 // Unsaved returns how many changes the newest snapshot lacks.

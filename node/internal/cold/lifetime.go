@@ -1,0 +1,214 @@
+package cold
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"slices"
+	"sync"
+
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/node/internal/vfs"
+)
+
+// Stubs are shared and not counted. Each snapshot finds out which segments the state still uses, and once it
+// is durable the others are retired. A retired segment is deleted unless a frozen view pins it, or a
+// transfer needs it.
+
+// A pin protects the segments that were born before one time and not retired before another.
+type pin struct{ bornBefore, liveAt uint64 }
+
+// Pin keeps the segments that the state may use now, until release is called.
+func (s *Store) Pin() (release func()) { return s.pin(false) }
+
+// PinAll is Pin for the segments that are yet to come, too.
+func (s *Store) PinAll() (release func()) { return s.pin(true) }
+
+func (s *Store) pin(future bool) (release func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.tick()
+	p := &pin{now, now}
+	if s.pins[p] = true; future {
+		p.bornBefore = math.MaxUint64
+	}
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.pins, p)
+	}
+}
+
+// A Mark is a moment in the life of a store.
+type Mark uint64
+
+// Seal has later records go to new segments. It does no I/O.
+func (s *Store) Seal() Mark {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, g := range s.growing {
+		g.sealed = true
+	}
+	return Mark(s.tick())
+}
+
+// Usage says how many bytes of each segment a state uses.
+type Usage map[*value.Segment]int64
+
+// Add counts a stub.
+func (u Usage) Add(stub value.Stub) { u[stub.Segment] += headerSize + int64(stub.Size) }
+
+// Segments returns the segments, by ID.
+func (u Usage) Segments() []*value.Segment {
+	return slices.SortedFunc(maps.Keys(u), func(a, b *value.Segment) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// Manifest describes sealed segments, which the caller has pinned.
+func (s *Store) Manifest(segments []*value.Segment) Manifest {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := make(Manifest, len(segments))
+	for i, seg := range segments {
+		m[i] = Entry{seg.ID, s.segments[seg.ID].size}
+	}
+	return m
+}
+
+// Retain retires all segments from before a mark except the given ones. Call it once a snapshot of the state
+// at that mark is durable.
+func (s *Store) Retain(at Mark, used []*value.Segment) {
+	keep := make(map[uint64]bool, len(used))
+	for _, seg := range used {
+		keep[seg.ID] = true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.tick()
+	for id, seg := range s.segments {
+		if !keep[id] && seg.retired == 0 && seg.claimed < uint64(at) {
+			seg.retired = now
+		}
+	}
+}
+
+// Claim returns the segments of an image that is being restored.
+func (s *Store) Claim(m Manifest) ([]*value.Segment, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	found, err := s.find(m)
+	var segments []*value.Segment
+	for _, seg := range found {
+		seg.claimed, seg.retired = s.tick(), 0
+		segments = append(segments, &seg.Segment)
+	}
+	return segments, err
+}
+
+// Hold keeps the segments of a manifest until release is called. It fails if one is missing.
+func (s *Store) Hold(m Manifest) (release func(), err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	found, err := s.find(m)
+	for _, seg := range found {
+		seg.holds++
+	}
+	return sync.OnceFunc(func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, seg := range found {
+			seg.holds--
+		}
+	}), err
+}
+
+// find returns all segments of a manifest, or none. The caller holds mu.
+func (s *Store) find(m Manifest) (found []*segment, err error) {
+	for _, e := range m {
+		seg := s.segments[e.ID]
+		if seg == nil || seg.size != e.Size {
+			return nil, fmt.Errorf("segment %016x of the snapshot is not here", e.ID)
+		}
+		found = append(found, seg)
+	}
+	return found, nil
+}
+
+// Collect deletes the retired segments that nothing needs any more.
+func (s *Store) Collect() (err error) {
+	s.receiving.Lock() // or a segment could arrive again between its removal here and that of its file
+	defer s.receiving.Unlock()
+	s.expireTransfer()
+	for _, id := range s.takeUnused() {
+		// The file's space is freed little by little, so that the log's syncs do not wait for it.
+		f, failed := s.opts.FS.OpenFile(s.path(id, whole), os.O_WRONLY, 0)
+		if err = errors.Join(err, s.opts.FS.RemoveAll(s.path(id, whole))); failed == nil {
+			vfs.Free(f)
+		}
+	}
+	return err
+}
+
+func (s *Store) takeUnused() (ids []uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for id, seg := range s.segments {
+		if seg.retired != 0 && !s.needed(seg) {
+			ids = append(ids, id)
+			delete(s.segments, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// needed reports whether a retired segment has to stay. The caller holds mu.
+func (s *Store) needed(seg *segment) bool {
+	for p := range s.pins {
+		if seg.born < p.bornBefore && p.liveAt < seg.retired {
+			return true
+		}
+	}
+	return seg.holds > 0 || s.transfer.wants(seg.ID) || slices.ContainsFunc(s.growing, func(g *growing) bool { return g.segment == seg })
+}
+
+// Sparse chooses segments whose records are to be copied so that they can be deleted, the emptiest first, up
+// to so many bytes of records. Queues free whole segments by themselves, so it chooses none until a quarter as
+// much is wasted as is used, or many segments are tiny.
+func (s *Store) Sparse(u Usage, most int64) map[*value.Segment]bool {
+	const (
+		leastWaste = 8  // segments' worth
+		manyTiny   = 64 // segments below a 16th of the size
+	)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var used, wasted, tiny int64
+	var sparse []*value.Segment
+	for _, seg := range u.Segments() {
+		known := s.segments[seg.ID]
+		if known == nil {
+			continue
+		}
+		used, wasted = used+min(u[seg], known.size), wasted+max(known.size-u[seg], 0)
+		small := known.size < s.opts.SegmentSize/16
+		if small {
+			tiny++
+		}
+		if small || 3*u[seg] < 2*known.size {
+			sparse = append(sparse, seg)
+		}
+	}
+	if wasted < max(used/4, leastWaste*s.opts.SegmentSize) && tiny < manyTiny {
+		return nil
+	}
+	slices.SortStableFunc(sparse, func(a, b *value.Segment) int { return cmp.Compare(u[a], u[b]) })
+	chosen := map[*value.Segment]bool{}
+	for _, seg := range sparse {
+		if most -= u[seg]; most >= 0 {
+			chosen[seg] = true
+		}
+	}
+	return chosen
+}

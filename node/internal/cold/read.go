@@ -1,0 +1,89 @@
+package cold
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/node/internal/vfs"
+)
+
+// maxPooled is the size of the largest buffer that is used again.
+const maxPooled = 1 << 20
+
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// Read implements value.ColdStore.
+func (s *Store) Read(stub value.Stub, use func(record []byte)) {
+	buffer := buffers.Get().(*[]byte)
+	size := headerSize + int(stub.Size)
+	if cap(*buffer) < size {
+		*buffer = make([]byte, size+min(size, maxPooled)/8)
+	}
+	b := (*buffer)[:size]
+	if !s.readPending(stub, b) {
+		s.reads.Add(1)
+		s.ahead.note(stub)
+		if err := s.readFile(stub, b); err != nil {
+			panic(value.StorageFault{Err: s.distrust(stub.Segment.ID, err)})
+		}
+	}
+	if use(b[headerSize:]); cap(b) <= maxPooled {
+		buffers.Put(buffer)
+	}
+}
+
+// readPending copies a record that is not written yet, and reports whether it is one.
+func (s *Store) readPending(stub value.Stub, b []byte) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, g := range s.growing {
+		if at := int64(stub.Offset) - g.written; &g.Segment == stub.Segment && at >= 0 {
+			copy(b, g.pending[at:])
+			return true
+		}
+	}
+	return false
+}
+
+// readFile opens the segment for each read. That costs a few microseconds, and a terabyte of segments
+// needs no table of open files.
+func (s *Store) readFile(stub value.Stub, b []byte) error {
+	path := s.path(stub.Segment.ID, whole)
+	f, err := vfs.Open(s.opts.FS, path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if n, failed := f.ReadAt(b, int64(stub.Offset)); n < len(b) {
+		err = failed
+	} else {
+		err = checkRecord(b, stub.Segment.ID, stub.Offset)
+	}
+	if err != nil {
+		return fmt.Errorf("%s, offset %d: %w", path, stub.Offset, err)
+	}
+	return nil
+}
+
+// distrust ends the store after a failed read, and has the next start check the segment. It renames the
+// file for that, which works on a full disk, too.
+func (s *Store) distrust(id uint64, err error) error {
+	if s.Err() == nil {
+		_ = s.opts.FS.Rename(s.path(id, whole), s.path(id, suspect)) // if not, the next failure tries again
+	}
+	return s.fail(err)
+}
+
+// Load implements value.ColdStore.
+func (s *Store) Load(stub value.Stub, keep bool, decode func(record []byte) any) any {
+	v := s.cache.get(stub, keep)
+	if v != nil {
+		s.hits.Add(1)
+		return v
+	}
+	if s.Read(stub, func(record []byte) { v = decode(record) }); keep {
+		s.cache.add(stub, v)
+	}
+	return v
+}

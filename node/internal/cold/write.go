@@ -1,0 +1,202 @@
+package cold
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/internal/vfs"
+)
+
+const (
+	// Put collects records in memory, so that its caller can write them once it has released the state's
+	// lock. From writeFrom bytes on it writes them itself, and on a full disk it gives up at maxPending.
+	writeFrom  = 2 << 20
+	maxPending = 64 << 20
+	// Records need to be durable only for a snapshot. But one large sync would hold up those of the log,
+	// and dirty pages count against the memory limit. So a sync is due after syncEvery bytes, and writers
+	// wait for it at maxUnsynced.
+	syncEvery   = 4 << 20
+	maxUnsynced = 24 << 20
+)
+
+// A growing segment is one that is not durable yet. Store.mu guards its fields.
+type growing struct {
+	*segment
+	sealed          bool   // it gets no more records
+	pending         []byte // the records behind written
+	written, synced int64
+	file            vfs.File // nil until the first write
+}
+
+// Put implements value.ColdStore.
+func (s *Store) Put(record []byte) value.Stub {
+	s.mu.Lock()
+	g := s.tail()
+	stub := value.Stub{Segment: &g.Segment, Offset: uint32(g.size), Size: uint32(len(record))}
+	g.pending = appendRecord(g.pending, g.ID, stub.Offset, record)
+	g.size += headerSize + int64(len(record))
+	g.sealed = g.size >= s.opts.SegmentSize
+	waiting := s.pending
+	s.pending += headerSize + len(record)
+	s.mu.Unlock()
+	s.written.Add(headerSize + uint64(len(record)))
+	if waiting+len(record) >= writeFrom {
+		if err := s.Write(); noSpace(err) && waiting > maxPending {
+			panic(value.StorageFault{Err: s.fail(fmt.Errorf("the data fit neither into memory nor on the disk: %w", err))})
+		} else if err != nil && !noSpace(err) {
+			panic(value.StorageFault{Err: err})
+		}
+	}
+	return stub
+}
+
+// tail returns the segment for the next record. The caller holds mu.
+func (s *Store) tail() *growing {
+	if n := len(s.growing); n > 0 && !s.growing[n-1].sealed {
+		return s.growing[n-1]
+	}
+	// IDs are random, because a segment keeps its ID when it is copied to another node.
+	var id [8]byte
+	_, _ = rand.Read(id[:]) // never fails
+	g := &growing{segment: s.register(Entry{ID: binary.LittleEndian.Uint64(id[:])})}
+	s.growing = append(s.growing, g)
+	return g
+}
+
+func (s *Store) unfinished() []*growing {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.growing)
+}
+
+func noSpace(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
+// Stalled reports whether the last write found the disk full. Nothing should be evicted then.
+func (s *Store) Stalled() bool { return s.stalled.Load() }
+
+// Write passes the collected records to the operating system. On a full disk they stay in memory, and
+// the next call tries again. Any other error ends the store.
+func (s *Store) Write() error {
+	unsynced, err := s.write()
+	switch {
+	case err != nil:
+		return err
+	case unsynced >= maxUnsynced:
+		return s.sync()
+	case unsynced >= syncEvery:
+		task.Signal(s.syncDue)
+	}
+	return nil
+}
+
+func (s *Store) write() (unsynced int64, err error) {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	if err := s.Err(); err != nil {
+		return 0, err
+	}
+	for _, g := range s.unfinished() {
+		if err = s.writeSegment(g); err != nil {
+			break
+		}
+	}
+	if s.stalled.Store(noSpace(err)); err != nil && !noSpace(err) {
+		err = s.fail(err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.unsynced, err
+}
+
+func (s *Store) writeSegment(g *growing) (err error) {
+	s.mu.Lock()
+	records, at, file := g.pending, g.written, g.file
+	s.mu.Unlock()
+	if len(records) == 0 {
+		return nil
+	}
+	if file == nil {
+		if err := s.makeDir(); err != nil {
+			return err
+		}
+		if file, err = s.opts.FS.OpenFile(s.path(g.ID, whole), os.O_WRONLY|os.O_CREATE, 0o600); err != nil {
+			return err
+		}
+	}
+	_, err = file.WriteAt(records, at)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if g.file = file; err != nil {
+		return err
+	}
+	g.pending = g.pending[:copy(g.pending, g.pending[len(records):])]
+	if len(g.pending) == 0 && (g.sealed || cap(g.pending) > 2*writeFrom) {
+		g.pending = nil
+	}
+	g.written += int64(len(records))
+	s.pending -= len(records)
+	s.unsynced += int64(len(records))
+	return nil
+}
+
+// Sync makes all records durable that were put before the call.
+func (s *Store) Sync() error {
+	if _, err := s.write(); err != nil {
+		return err
+	}
+	if err := s.sync(); err != nil {
+		return err
+	}
+	return s.opts.FS.SyncDir(s.opts.Dir)
+}
+
+// sync syncs what is written, and closes the segments that are complete. After a failed sync the kernel
+// may have dropped the pages, so the store ends. No snapshot has them yet, and the log brings them back.
+func (s *Store) sync() error {
+	s.syncing.Lock()
+	defer s.syncing.Unlock()
+	if err := s.Err(); err != nil {
+		return err
+	}
+	for _, g := range s.unfinished() {
+		s.mu.Lock()
+		file, written, synced := g.file, g.written, g.synced
+		s.mu.Unlock()
+		if written > synced {
+			if err := file.Sync(); err != nil {
+				return s.fail(err)
+			}
+		}
+		s.mu.Lock()
+		s.unsynced -= written - synced
+		g.synced = written
+		complete := g.sealed && g.synced == g.size
+		if complete {
+			s.growing = slices.DeleteFunc(s.growing, func(other *growing) bool { return other == g })
+		}
+		s.mu.Unlock()
+		if complete {
+			_ = file.Close() // it is synced
+		}
+	}
+	return nil
+}
+
+func (s *Store) syncInBackground(ctx context.Context) {
+	for {
+		select {
+		case <-s.syncDue:
+			_ = s.sync() // Options.Failed hears of it
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package replica
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/node/internal/cold"
+)
+
+// Restore implements consensus.StateMachine. It is called at the start, and when the leader no
+// longer has the entries that this node lacks.
+func (m *machine) Restore(r io.Reader) error {
+	m.restoring.Store(true)
+	defer m.restoring.Store(false)
+	if err := m.restore(r); err != nil {
+		return err
+	}
+	m.streams.Replaced() // after the unlock, since it looks at the state
+	return nil
+}
+
+// restore decodes the new state beside the old one, which serves reads meanwhile. If the old one takes much
+// of the memory it is dropped first, and reads wait.
+func (m *machine) restore(r io.Reader) error {
+	const muchShare = 8
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var mark cold.Mark
+	if m.cold != nil {
+		mark = m.cold.Seal()
+	}
+	drop := m.cold != nil && m.state.Footprint().Resident > m.memory/muchShare
+	if drop {
+		m.state = fsm.NewState()
+		m.observer.Restored(m.state) // it may have a view of the old one
+	} else {
+		m.mu.Unlock()
+	}
+	state, segments, err := m.decode(r)
+	if !drop {
+		m.mu.Lock()
+	}
+	if err != nil {
+		m.broken = m.broken || drop // the process ends with this error
+		return err
+	}
+	state.OnProgress(m.progress)
+	m.state = state
+	m.observer.Restored(state)
+	m.saved.Store(0) // a restored state counts its changes from zero
+	m.events.Missed()
+	m.publishSettings()
+	m.copyFacts()
+	m.publishRestoredUsers()
+	m.applied.advance(state.Index())
+	if m.cold != nil {
+		m.cold.Retain(mark, segments)
+		m.coldBase.Store(m.coldBalance(state.Footprint()))
+	}
+	return nil
+}
+
+// decode returns the state of a snapshot, and the segments that came with it.
+func (m *machine) decode(r io.Reader) (state *fsm.State, segments []*value.Segment, err error) {
+	manifest, r, err := cold.ReadManifest(r)
+	if err == nil && manifest != nil {
+		segments, err = m.cold.Claim(manifest)
+	}
+	if err == nil {
+		state, err = m.eviction().Decode(r, segments)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("restore snapshot: %w", err)
+	}
+	return state, segments, m.persistLevel(state)
+}
+
+func (m *machine) eviction() fsm.Eviction {
+	if m.cold == nil {
+		return fsm.Eviction{}
+	}
+	return fsm.Eviction{Store: m.cold, Memory: int(m.memory), Pin: m.cold.Pin}
+}
+
+// Inspect checks an encoded state before it is restored through the log, and returns its level. From
+// fsm.LevelBacklog on, all nodes refuse alike what they cannot decode, so its checksum is enough.
+func (r *Replica) Inspect(state io.ReadSeeker) (level uint64, err error) {
+	defer r.machine.cold.PinAll()()
+	room := max(r.cfg.Memory/2-r.Summary().Footprint.Pinned, 1)
+	return r.machine.eviction().Inspect(state, r.Level() < fsm.LevelBacklog, int(room))
+}

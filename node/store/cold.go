@@ -1,0 +1,88 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"syscall"
+
+	"github.com/trivetdb/trivet/node/internal/cold"
+)
+
+const (
+	coldName = "cold"
+	// cacheShare says how much of a node's memory caches cold data: a 32nd.
+	cacheShare = 32
+)
+
+// openCold opens the cold data with the segments of the newest snapshot, which verify has read.
+func (d *Dir) openCold(opts Options, manifest cold.Manifest) (err error) {
+	d.cold, err = cold.Open(cold.Options{
+		FS: d.files, Dir: filepath.Join(string(d.at), coldName), SegmentSize: opts.Host.ColdSegmentSize, CacheBytes: opts.Memory / cacheShare,
+		Failed: func(err error) {
+			if failed := d.coldFailed.Load(); failed != nil {
+				(*failed)(err)
+			}
+		},
+	}, manifest)
+	if errors.Is(err, cold.ErrDamaged) {
+		return d.at.damaged(err)
+	}
+	return err
+}
+
+// Cold returns the store of the data that do not stay in memory.
+func (d *Dir) Cold() *cold.Store { return d.cold }
+
+// OnColdFailure has f called if cold data cannot be read or written. The node must then restart, which
+// checks the segment. F must not block.
+func (d *Dir) OnColdFailure(f func(error)) { d.coldFailed.Store(&f) }
+
+// Reserve has the disk count as full while fewer bytes are free. Cold data give space back only after a
+// snapshot, so there has to be room for one.
+func (d *Dir) Reserve(bytes int64) { d.reserve.Store(bytes) }
+
+// free reports whether the disk has so many bytes, or does not say.
+func (d *Dir) free(bytes int64) bool {
+	_, free, err := d.files.Space(string(d.at))
+	return err != nil || free >= uint64(bytes)
+}
+
+// ExpectSnapshot prepares for a leader's snapshot of so many bytes, and returns those of its segments that
+// are missing. If they do not fit, it deletes what was set aside or kept as evidence: the leader has the data.
+func (d *Dir) ExpectSnapshot(segments cold.Manifest, size int64) (missing cold.Manifest, err error) {
+	missing, err = d.cold.Expect(segments)
+	if err == nil && d.free(missing.Bytes()+size+d.reserve.Load()) || err != nil && !noRoom(err) {
+		return missing, err
+	}
+	if err := errors.Join(d.DropAside(), d.files.RemoveAll(d.EvidencePath())); err != nil {
+		return nil, err
+	}
+	if missing, err = d.cold.Expect(segments); err == nil && !d.free(missing.Bytes()+size) {
+		err = fmt.Errorf("no room for %d MB of the leader's data beside this node's own; enlarge its volume, or empty it so that the node joins anew: %w",
+			(missing.Bytes()+size)>>20, syscall.ENOSPC)
+	}
+	return missing, err
+}
+
+// KeepLog has snapshots leave the entries from an index on in the log, as far as those up to the applied one
+// have no more than so many bytes. With 0 bytes it keeps none.
+func (d *Dir) KeepLog(from, applied uint64, bytes int64) {
+	if bytes <= 0 {
+		d.log.kept.Store(0)
+		return
+	}
+	last := d.log.sizes.last()
+	d.log.kept.Store(max(from, last-min(last, d.TrailingLogs(applied, bytes)), 1))
+}
+
+// DeleteRange implements raft.LogStore. Raft's own TrailingLogs counts back from wherever the log ends once a
+// snapshot is complete, so it cannot keep a certain entry.
+func (l *raftLog) DeleteRange(low, high uint64) error {
+	if kept := l.kept.Load(); kept > 0 && high < l.sizes.last() {
+		if high = min(high, kept-1); high < low {
+			return nil
+		}
+	}
+	return l.checkedLog.DeleteRange(low, high)
+}
