@@ -183,11 +183,12 @@ func (s *snapshotter) keepLog(threshold int64) {
 	s.dir.KeepLog(from, s.machine.applied.load(), bytes)
 }
 
-// tend deletes unused segments, and keeps enough of the disk free to go on doing so.
+// tend deletes unused segments, and keeps enough of the disk free to go on doing so: for a snapshot, for the
+// log, and for the eighth that workers may add to the data during a shortage.
 func (s *snapshotter) tend(context.Context) {
 	var reserve int64
 	if s.machine.footprint().Cold > 0 && s.images() {
-		reserve = s.size() + 3*s.least
+		reserve = s.size() + 3*s.least + s.machine.bytes.Load()/8
 	}
 	s.dir.Reserve(reserve)
 	if err := s.dir.Cold().Collect(); err != nil {
