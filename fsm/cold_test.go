@@ -294,7 +294,9 @@ func TestPinnedLimit(t *testing.T) {
 		if v := m.do(1, "RPOP", "q"); v.Str != payload(0, 1024) {
 			t.Errorf("RPOP is answered with %.50q", v.Str)
 		}
-		m.do(1, "DEL", "job:0", "job:1")
+		for i := 0; i < n && m.st.Footprint().Pinned > memory/2; i++ {
+			m.do(1, "DEL", "job:"+strconv.Itoa(i))
+		}
 		if v := m.do(1, "SET", "k", "v"); v.IsError() {
 			t.Errorf("after a deletion SET is answered with %q", v.Str)
 		}

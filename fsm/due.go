@@ -61,7 +61,7 @@ func (s *State) keepUp() {
 func (s *State) reclaim() {
 	const step = 16 // between two looks at the size
 	w := &s.sweep
-	for w.keysLeft && w.extra > 0 && s.full() {
+	for w.keysLeft && w.extra > 0 && (s.full() || s.crowded()) {
 		before, allocated := s.expiringKeys(), s.allocated
 		n := s.removeEarliest(jobsDB, step)
 		s.allocated = allocated // not the request's doing

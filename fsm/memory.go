@@ -99,10 +99,8 @@ func (s *State) Bytes() int64 {
 	return int64(n)
 }
 
-// full reports whether the data exceeds maxmemory, or too much of it is pinned.
-func (s *State) full() bool {
-	return s.settings.memory > 0 && uint64(s.Bytes()) > s.settings.memory || s.crowded()
-}
+// full reports whether the data exceeds maxmemory. For the automatic limit see shortage.go.
+func (s *State) full() bool { return s.settings.memory > 0 && uint64(s.Bytes()) > s.settings.memory }
 
 // full is State.full, but false in a transaction that has passed the OOM check as a whole.
 func (tx *Tx) full() bool { return !tx.admitted && tx.st.full() }

@@ -139,7 +139,7 @@ func (r *replicas) apply(at int64, db int, g *Group, what any) []resp.Value {
 	}
 	replies := slices.Clone(want.Replies)
 	for i, v := range replies {
-		if v.Kind == resp.Push {
+		if v.Kind == resp.Push && len(v.Elems) > 0 {
 			replies[i] = v.Elems[0]
 		}
 	}

@@ -24,8 +24,8 @@ const (
 	// minDiskHeadroom is the headroom on a full disk, unless an eighth of the data is more.
 	minDiskHeadroom = 64 << 20
 	// recentTake is how many milliseconds before a shortage a blocking pop still shows that workers are
-	// running. They are about to record the jobs that they hold.
-	recentTake = 10_000
+	// running. They may still have to record the jobs that they hold, or put them back.
+	recentTake = 10 * 60 * 1000
 	// heldJobs is how many jobs such workers are assumed to hold.
 	heldJobs = 1000
 )
@@ -53,7 +53,12 @@ var resources = [resourceCount]resource{
 		headroom: func(_ *State, base int64) int64 { return max(base/8, minDiskHeadroom) },
 		refusal:  ErrDiskFull,
 	},
-	pinnedMemory: {short: func(*State) bool { return false }},
+	pinnedMemory: {
+		short:    (*State).crowded,
+		used:     func(s *State) int64 { return int64(s.pinned()) },
+		headroom: func(s *State, _ int64) int64 { return int64(s.pinnedLimit()) / 4 },
+		refusal:  errOOM,
+	},
 }
 
 // usage has a number of bytes for each resource.

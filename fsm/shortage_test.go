@@ -29,8 +29,16 @@ func eachShortage(t *testing.T, test func(*testing.T, *shortCluster)) {
 			begin:   func(c *shortCluster) { c.accepts("SETTINGS|SET " + DiskFull + " yes") },
 			end:     func(c *shortCluster) { c.accepts("SETTINGS|SET " + DiskFull + " " + Unset) },
 		},
+		"memory": {
+			refusal: oom,
+			begin: func(c *shortCluster) {
+				c.accepts("SET "+strings.Repeat("k", 40_000)+" v", "SETTINGS|SET "+NodeMemory+" 64000")
+			},
+			end: func(c *shortCluster) { c.accepts("SETTINGS|SET " + NodeMemory + " " + Unset) },
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			c.replicas, c.now = newReplicas(t, NewestLevel), 1000
 			c.accepts("RPUSH q a b c d e f; ZADD later 1 x 2 y; HSET job:a data 1; XADD s 1-1 k v; XADD s 2-1 k v; XGROUP|CREATE CREATE s g 0; SET old v")
 			test(t, &c)
@@ -193,7 +201,7 @@ func TestLargeSortedSetIsABacklog(t *testing.T) {
 func TestShortageBoundsGrowth(t *testing.T) {
 	eachShortage(t, func(t *testing.T, c *shortCluster) {
 		c.begin(c)
-		c.accepts("PUBLISH c m")
+		c.accepts("PUBLISH c m") // the next entry begins the shortage
 		var r *resource
 		var base int64
 		for i, n := range c.steady.shortage.base {
@@ -202,23 +210,26 @@ func TestShortageBoundsGrowth(t *testing.T) {
 			}
 		}
 		headroom, keys := r.headroom(c.steady, base), 0
-		padding := strings.Repeat("k", int(headroom/100)) // in the key, which stays in memory
+		step := max(headroom/25, 550)
+		padding, grow := "k", fmt.Sprint("SETRANGE %[1]s ", step, " v")
+		if r == &resources[pinnedMemory] {
+			padding, grow = strings.Repeat("k", 400), "SET %[1]s v" // only keys stay in memory
+		}
 		fill := func(format string, line int64) {
 			t.Helper()
 			for ; r.used(c.steady)-base <= headroom; keys++ {
-				if c.send(fmt.Sprintf(format, strconv.Itoa(keys)+padding)).IsError() {
+				if c.send(fmt.Sprintf(format+grow, strconv.Itoa(keys)+padding)).IsError() {
 					break
 				}
 			}
-			if grown := r.used(c.steady) - base; grown < line-headroom/50 || grown > min(line+headroom/50, headroom) {
+			if grown := r.used(c.steady) - base; grown < line-2*step || grown > min(line+2*step, headroom) {
 				t.Fatalf("%s: the data grew by %d bytes, want about %d", format, grown, line)
 			}
 		}
-		fill("SETEX %s 60 v", min(startupBytes, headroom/4))
 		c.send("RPOP q")
-		fill("SETEX %s 60 v", headroom/2)
-		fill("ZADD %s 1 m", headroom/4*3)
-		fill("RPOP q; LPUSH q again; SET %s v", headroom)
+		fill("INCR results; ", headroom/2)
+		fill("ZADD running 1 %.9[1]s; ", headroom/4*3)
+		fill("RPOP q; LPUSH q again; ", headroom)
 		if v := c.send("HSET job:a data 2"); v.IsError() {
 			t.Errorf("a write that adds nothing: %s", v.Str)
 		}
@@ -226,6 +237,21 @@ func TestShortageBoundsGrowth(t *testing.T) {
 			t.Errorf("a pop: %s", v.Str)
 		}
 		c.send("FLUSHALL") // so that the replicas are quick to compare
+	})
+}
+
+// Workers may need space before they have taken a job, but a client that only writes gets no more.
+func TestStartupAllowance(t *testing.T) {
+	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		c.begin(c)
+		padding := strings.Repeat("k", 1000)
+		for n := 0; !c.send(fmt.Sprintf("HSET %d%s f v", n, padding)).IsError(); n++ {
+			if n > startupBytes/len(padding) {
+				t.Fatalf("%d keys were accepted", n)
+			}
+		}
+		c.refuses("SADD k v")
+		c.accepts("LMOVE q active LEFT RIGHT", "SADD k v")
 	})
 }
 

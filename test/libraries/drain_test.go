@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,6 +30,7 @@ type shortage struct {
 
 var shortages = []shortage{
 	{"disk", "No space left on device", clusterOnVolume},
+	{"memory", "command not allowed when used memory", clusterInLittleMemory},
 }
 
 // TestDrain builds a backlog without workers, and makes the cluster full. Workers that start then
@@ -138,13 +140,58 @@ func clusterOnVolume(t *testing.T) (*cluster.Cluster, func()) {
 		}
 		c.Settled()
 		c.Until("all nodes refuse producers", time.Minute, func(ctx context.Context) bool {
-			return !slices.ContainsFunc(c.Nodes, func(n *cluster.Node) bool { return !refuses(ctx, n, "MISCONF") })
+			return !slices.ContainsFunc(c.Nodes, func(n *cluster.Node) bool { return !refuses(ctx, n) })
 		})
 	}
 }
 
-// refuses reports whether both a node and the replicated state answer a push with an error code.
-func refuses(ctx context.Context, n *cluster.Node, code string) bool {
+// clusterInLittleMemory runs three nodes with a memory limit. Filling it adds long keys, which stay in
+// memory, until there are so many that draining does not get below the limit.
+func clusterInLittleMemory(t *testing.T) (*cluster.Cluster, func()) {
+	t.Helper()
+	const memory = 128 << 20
+	c := cluster.New(t, "--on-follower", "forward")
+	for range 3 {
+		n := c.Add("--bootstrap-expect", "3")
+		n.Through = []string{"env", "GOMEMLIMIT=" + strconv.Itoa(memory)}
+		n.Start()
+	}
+	c.Leveled()
+	return c, func() {
+		client := c.Settled().Client()
+		defer client.Close()
+		batch := func(first, n int) (keys []string, err error) {
+			var pairs []any
+			for i := first; i < first+n; i++ {
+				key := strconv.Itoa(i) + strings.Repeat("k", 32<<10)
+				keys, pairs = append(keys, key), append(pairs, key, "")
+			}
+			return keys, client.MSet(t.Context(), pairs...).Err()
+		}
+		const size = 32
+		var last []string
+		for first := 0; ; first += size {
+			keys, err := batch(first, size)
+			if err == nil && first<<15 < memory {
+				last = keys
+				continue
+			}
+			if err == nil || !strings.HasPrefix(err.Error(), "OOM") {
+				t.Fatalf("after %d keys: %v", first, err)
+			}
+			// One write may cross the limit by any amount.
+			client.Del(t.Context(), last...)
+			if _, err := batch(first, 4*size); err != nil {
+				t.Fatal(err)
+			}
+			return
+		}
+	}
+}
+
+// refuses reports whether both a node and the replicated state refuse a push for lack of space.
+func refuses(ctx context.Context, n *cluster.Node) bool {
+	const code = "MISCONF"
 	client := n.Client()
 	defer client.Close()
 	plain := client.LPush(ctx, "probe", "x").Err()
