@@ -81,7 +81,7 @@ type incoming struct {
 // Gigabytes of dirty pages would delay the syncs of the log.
 const restoreStep = 16 << 20
 
-// add stores a part. It fails once the disk cannot hold the restored data beside the file, so that
+// add stores a part. It fails once the disk lacks the space that restoring the file would need, so that
 // a backup that is too large does not fill the disk of a running node.
 func (in *incoming) add(part []byte, node Cluster) error {
 	if _, err := in.file.Write(part); err != nil {
@@ -90,9 +90,9 @@ func (in *incoming) add(part []byte, node Cluster) error {
 	if in.size += uint64(len(part)); in.size-in.synced < restoreStep {
 		return nil
 	}
-	if u := node.Status().Usage; u.Disk > 0 && u.DiskFree < in.size {
+	if u := node.Status().Usage; u.Disk > 0 && u.DiskFree < 2*in.size {
 		return fmt.Errorf("the backup does not fit on this node's disk, which has %s free after receiving %s: "+
-			"it needs space for both the file and the restored data; enlarge the disks and try again", human(u.DiskFree), human(in.size))
+			"a restore needs twice the backup's size on each node, and here also space for the file; enlarge the disks and try again", human(u.DiskFree), human(in.size))
 	}
 	in.synced = in.size
 	return in.file.Sync()
