@@ -126,7 +126,7 @@ func (c *Config) nodeFlags() []Flag {
 		),
 		group("Limits",
 			newFlag(&c.MaxClients, "max-clients", 10000, "maximum number of client connections; further connections get an error; CONFIG SET maxclients overrides it", between(1, math.MaxInt, "use 1 or more")),
-			newFlag(&c.MaxMemory, "max-memory", "0", "memory limit for keys and values, such as 512mb, above which commands that add data are refused; 0 means no limit; the leader's value applies, so use the same on all nodes; CONFIG SET maxmemory overrides it", checkBytes).of("size"),
+			newFlag(&c.MaxMemory, "max-memory", "0", "size limit for keys and values, in memory or on disk, such as 512mb, above which commands that add data are refused; 0 means no limit; the leader's value applies, so use the same on all nodes; CONFIG SET maxmemory overrides it", checkBytes).of("size"),
 			newFlag(&c.SnapshotBytes, "snapshot-bytes", "64mb", "take a snapshot when the log has grown by this much, or by the size of the data if that is larger; lower values mean faster restarts and more frequent snapshots", checkBytes).of("size"),
 			newFlag(&c.MaxClientMemory, "max-client-memory", "", "memory limit for all clients of this node together, such as for unread replies, above which the clients that use the most are disconnected; 0 means no limit; CONFIG SET maxmemory-clients overrides it (default: one eighth of the available memory, at least 192mb)", optional(checkBytes)).of("size"),
 		),

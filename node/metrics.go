@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+	"math"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -104,11 +106,32 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, spa
 	})
 	gauge("trivet_log_bytes", "Bytes of log entries since the newest snapshot.",
 		func() float64 { return float64(n.dir.LogBytes()) })
-	gauge("trivet_data_bytes", "Estimated size of keys and values, which --max-memory limits.",
+	gauge("trivet_data_bytes", "Estimated size of keys and values, in memory or on disk, which --max-memory limits.",
 		func() float64 { return float64(n.replica.Summary().Bytes) })
+	gauge("trivet_data_resident_bytes", "Estimated memory that keys and values take on this node.",
+		func() float64 { return float64(n.replica.Summary().Footprint.Resident) })
+	gauge("trivet_data_cold_bytes", "Estimated size of the values that this node keeps only on disk.",
+		func() float64 { return float64(n.replica.Summary().Footprint.Cold) })
+	gauge("trivet_data_pinned_bytes", "Resident data that cannot move to disk, such as keys.",
+		func() float64 { return float64(n.replica.Summary().Footprint.Pinned) })
+	gauge("trivet_data_pinned_limit_bytes", "Pinned size at which writes that add data fail; 0 for no limit.",
+		func() float64 { return float64(n.replica.Summary().Footprint.PinnedLimit) })
+	gauge("trivet_cold_segments", "Files that hold cold data.",
+		func() float64 { return float64(n.replica.ColdStats().Segments) })
+	gauge("trivet_cold_disk_bytes", "Size of the files that hold cold data, including space not reclaimed yet.",
+		func() float64 { return float64(n.replica.ColdStats().DiskBytes) })
+	counter("trivet_cold_reads_total", "Reads of cold data from disk.",
+		func() uint64 { return n.replica.ColdStats().Reads })
+	counter("trivet_cold_cache_hits_total", "Reads of cold data that the cache answered.",
+		func() uint64 { return n.replica.ColdStats().CacheHits })
+	counter("trivet_cold_written_bytes_total", "Bytes written to the files that hold cold data.",
+		func() uint64 { return n.replica.ColdStats().WrittenBytes })
+	gauge("trivet_disk_time_to_full_seconds", "Time until the disk is full at the recent rate; +Inf if it is not filling.", func() float64 {
+		return cmp.Or(float64(n.disk.Usage().SecondsToFull), math.Inf(1))
+	})
 	gauge("trivet_busy_seconds", "How long the node has been applying its current log entry; 0 for less than a second.",
 		func() float64 { return n.replica.Busy().Seconds() })
-	gauge("trivet_disk_full", "1 if there is no disk space for the next log segment.", func() float64 { return truth(n.disk.Full()) })
+	gauge("trivet_disk_full", "1 if there is no disk space for the next log segment, or only the reserve for draining is left.", func() float64 { return truth(n.disk.Full()) })
 	gauge("trivet_writes_refused", "1 if writes that add data are rejected because too few nodes have disk space.", func() float64 { return truth(n.health.ShortOfSpace()) })
 	gauge("trivet_removed", "1 if an operator removed this node. It serves no clients until it restarts.",
 		func() float64 { return truth(n.membership.Removed()) })

@@ -60,7 +60,7 @@ func (r *reporter) self() peer.Status {
 			Name: r.cfg.Name, ID: r.group.ID(), Role: p.Role, Voter: listed.Voter, Alive: true, Term: p.Term, Applied: r.replica.Applied(),
 			Peer: r.addresses.peer, Redis: r.addresses.redis, Classic: r.addresses.classic, HTTP: r.addresses.http,
 			Version: r.cfg.Version, Level: r.replica.Level(), NewestLevel: r.membership.ClaimedLevel(),
-			DiskFull: r.disk.Full(), BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.disk.Usage(),
+			DiskFull: r.disk.Full(), BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.usage(),
 			SnapshotTime: snapshotTime(r.dir.NewestSnapshot().ID), BackupTime: r.backups.last.Load(),
 			Diverged: found.Diverged, Disputed: found.Disputed, AuditTime: found.Agreed, EvidenceTime: found.Evidence,
 		},
@@ -68,6 +68,13 @@ func (r *reporter) self() peer.Status {
 		LastIndex: p.LastIndex, LastTerm: p.LastTerm, Contact: p.Contact, Waits: p.Timeout, Watching: p.Watching,
 		Sync: r.disk.SyncTime(), Busy: r.dir.Busy(), Short: r.health.ShortOfSpace(), Memory: r.cfg.memory,
 	}
+}
+
+// usage adds where the data is to what was last measured of the machine.
+func (r *reporter) usage() server.Usage {
+	u, f := r.disk.Usage(), r.replica.Summary().Footprint
+	u.Resident, u.Cold, u.Pinned, u.PinnedLimit = f.Resident, f.Cold, f.Pinned, f.PinnedLimit
+	return u
 }
 
 // serve answers peer.CallStatus.

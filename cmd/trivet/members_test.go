@@ -63,7 +63,7 @@ func testStatus(t *testing.T, c *cluster.Cluster, leader *cluster.Node) {
 				t.Errorf("%s, asked for %s, has %q", asked.Name, n.Name, f)
 			}
 		}
-		if list := mustCall(t, "members", "list", "--addr", asked.Redis, "--wide"); list != table {
+		if list := mustCall(t, "members", "list", "--addr", asked.Redis, "--wide"); !strings.HasPrefix(table, list+"\nNODE ") {
 			t.Errorf("members list:\n%s\nstatus:\n%s", list, table)
 		}
 		for line := range strings.Lines(mustCall(t, "status", "--addr", asked.Redis)) {

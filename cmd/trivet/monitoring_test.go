@@ -61,7 +61,10 @@ func TestMonitoring(t *testing.T) {
 		`trivet_queue_length{db="0",key="jobs"} 2`, `trivet_queue_length{db="3",key="jobs"} 0`, `trivet_queue_length{db="0",key="set"} 1`,
 		`trivet_queue_length{db="0",key="zset"} 3`, `trivet_queue_length{db="0",key="stream"} 1`, `trivet_queue_length{db="0",key="gone"} 0`,
 		`trivet_queue_jobs{db="0",library="sidekiq",queue="mail",state="waiting"} 1`, `trivet_queue_added_total{db="0",library="sidekiq",queue="mail"} 1`,
-		`trivet_snapshots_total{result="ok"} 1`, "\ntrivet_max_memory_bytes 0\n")
+		`trivet_snapshots_total{result="ok"} 1`, "\ntrivet_max_memory_bytes 0\n", "\ntrivet_data_cold_bytes 0\n")
+	if u := s.Node.Usage; u.Pinned <= 0 || u.Resident < u.Pinned || u.Cold != 0 {
+		t.Errorf("a few small keys take %+v", u)
+	}
 	documented(t, text)
 	// Only nodes with certificates have these; the tests of node show them.
 	text += "trivet_tls_certificate_expiry_timestamp_seconds trivet_file_faulty "

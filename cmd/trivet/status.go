@@ -24,7 +24,12 @@ with status 1.
 LAG is the number of log entries that a node is behind. LEVEL is the cluster
 level, which determines the features that are enabled. NEWEST is the highest
 level that the node supports. The leader raises the cluster level once every
-member supports a higher one.`,
+member supports a higher one.
+
+RESIDENT is the data in the node's memory, and COLD is the data that it keeps
+only on disk. PINNED is the part that cannot leave memory, such as keys; at
+LIMIT, commands that add data fail. FULL IN estimates when the disk will be
+full, if it is filling.`,
 		Example: `  trivet status --addr 10.0.0.1:6379,10.0.0.2:6379
   trivet status -o json | jq .node.data_bytes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -36,6 +41,10 @@ member supports a higher one.`,
 				return err
 			}
 			err = f.Print(cmd.OutOrStdout(), json.RawMessage(text), membersTable(s.Members))
+			if err == nil && f.Encoding == display.AsTable {
+				fmt.Fprintln(cmd.OutOrStdout())
+				err = storageTable(s.Members).Print(cmd.OutOrStdout(), f.Wide)
+			}
 			noteBusy(cmd.ErrOrStderr(), s.Members)
 			return errors.Join(err, admin.Problems(s))
 		},
@@ -68,6 +77,28 @@ func membersTable(members []server.Member) display.Table {
 			continue
 		}
 		t.Add(m.Name, m.Role, display.YesNo(m.Voter), m.Lag, m.Version, m.Level, m.NewestLevel, m.Term, m.Applied, m.Redis, m.Classic, m.HTTP)
+	}
+	return t
+}
+
+// storageTable shows where each member keeps its data. A dash stands for a figure that does not
+// apply, or that the member does not report.
+func storageTable(members []server.Member) display.Table {
+	size := func(n int64, known bool) string {
+		if !known {
+			return "-"
+		}
+		return display.Bytes(float64(n))
+	}
+	t := display.Table{Header: []string{"NODE", "RESIDENT", "COLD", "PINNED", "LIMIT", "DISK FREE", "FULL IN"}}
+	for _, m := range members {
+		full := "-"
+		if m.SecondsToFull > 0 {
+			full = display.Estimate(float64(m.SecondsToFull))
+		}
+		known := m.Alive && (m.Resident > 0 || m.PinnedLimit > 0)
+		t.Add(m.Name, size(m.Resident, known), size(m.Cold, known), size(m.Pinned, known), size(m.PinnedLimit, m.PinnedLimit > 0),
+			size(int64(m.DiskFree), m.Disk > 0), full)
 	}
 	return t
 }

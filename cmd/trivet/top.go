@@ -22,8 +22,8 @@ func topCommand() *cobra.Command {
 
 OPS/S is client commands per second. BLOCKED is the number of clients waiting in
 a blocking command such as BRPOP. MEMORY is the memory that the process uses,
-and DATA is the part of it that holds keys and values. LAG is the number of log
-entries that the node is behind.`,
+and DATA is the size of keys and values, in memory or on disk. LAG is the number
+of log entries that the node is behind.`,
 		Example: `  trivet top --interval 5s
   trivet top --once -o json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

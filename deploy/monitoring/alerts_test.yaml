@@ -167,8 +167,13 @@ tests:
       - {series: 'trivet_disk_full{job="t",instance="b"}', values: '0x90'}
       - {series: 'trivet_disk_bytes{job="t",instance="b"}', values: '10000x90'}
       - {series: 'trivet_disk_free_bytes{job="t",instance="b"}', values: '9000x90'}
-      - {series: 'trivet_disk_bytes{job="t",instance="c"}', values: '1000x90'}
-      - {series: 'trivet_disk_free_bytes{job="t",instance="c"}', values: '900-6x90'}
+      - {series: 'trivet_disk_time_to_full_seconds{job="t",instance="a"}', values: 'Inf Inf 600 Inf Inf Inf Inf Inf Inf Inf Inf'}
+      - {series: 'trivet_disk_time_to_full_seconds{job="t",instance="b"}', values: '90000x90'}
+      - {series: 'trivet_disk_time_to_full_seconds{job="t",instance="c"}', values: '3600x90'}
+      - {series: 'trivet_data_pinned_bytes{job="t",instance="a"}', values: '50x30 85x60'}
+      - {series: 'trivet_data_pinned_limit_bytes{job="t",instance="a"}', values: '100x90'}
+      - {series: 'trivet_data_pinned_bytes{job="free",instance="a"}', values: '85x90'}
+      - {series: 'trivet_data_pinned_limit_bytes{job="free",instance="a"}', values: '0x90'}
       - {series: 'trivet_snapshots_total{job="t",instance="a",result="failed"}', values: '0x80 1x10'}
       - {series: 'trivet_snapshots_total{job="t",instance="a",result="ok"}', values: '0+1x90'}
       - {series: 'trivet_data_bytes{job="t",instance="a"}', values: '95x90'}
@@ -184,11 +189,23 @@ tests:
               summary: "The disk of a is filling up"
               description: A node that cannot write its log falls behind. If most nodes cannot, writes fail. Enlarge the volume or delete data.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdiskfilling
+      - eval_time: 8m
+        alertname: TrivetDiskFullSoon
+        exp_alerts:
           - exp_labels: {severity: critical, job: t, instance: c}
             exp_annotations:
-              summary: "The disk of c is filling up"
-              description: A node that cannot write its log falls behind. If most nodes cannot, writes fail. Enlarge the volume or delete data.
-              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdiskfilling
+              summary: "The disk of c will be full in 1h 0m 0s"
+              description: A backlog is probably growing. "trivet queues" shows which. Add workers or enlarge the volume.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdiskfullsoon
+      - {eval_time: 30m, alertname: TrivetPinnedMemoryHigh, exp_alerts: []}
+      - eval_time: 70m
+        alertname: TrivetPinnedMemoryHigh
+        exp_alerts:
+          - exp_labels: {severity: critical, job: t}
+            exp_annotations:
+              summary: "trivet's keys and other pinned data use 85% of their memory limit"
+              description: Keys cannot move to disk. At the limit, commands that add data fail with OOM. Drain queues, delete finished jobs, or give every node more memory.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetpinnedmemoryhigh
       - {eval_time: 70m, alertname: TrivetDiskFull, exp_alerts: []}
       - eval_time: 85m
         alertname: TrivetDiskFull

@@ -206,6 +206,15 @@ type Usage struct {
 	DiskFree    uint64 `json:"disk_free_bytes"` // what is left of that
 	Memory      uint64 `json:"memory_bytes"`    // that its process takes
 	MemoryLimit uint64 `json:"memory_limit_bytes"`
+
+	// SecondsToFull is when the disk will be full at the recent rate; 0 if it is not filling.
+	SecondsToFull int64 `json:"disk_seconds_to_full"`
+
+	// Where its data is; see fsm.Footprint.
+	Resident    int64 `json:"resident_bytes"`
+	Cold        int64 `json:"cold_bytes"`
+	Pinned      int64 `json:"pinned_bytes"`
+	PinnedLimit int64 `json:"pinned_limit_bytes"`
 }
 
 // A Status is what a node knows of itself.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"testing"
 )
 
@@ -137,5 +138,31 @@ func TestSlotStats(t *testing.T) {
 		"nonsense 1":                 "ERR unknown subcommand or wrong number of arguments for 'SLOT-STATS'. Try CLUSTER HELP.",
 	} {
 		w.ask("CLUSTER SLOT-STATS "+line, "-"+want+"\r\n")
+	}
+}
+
+// TestInfoStorage shows where the data is, and does not take cold data for a part of the heap.
+func TestInfoStorage(t *testing.T) {
+	t.Parallel()
+	f := start(t, Options{})
+	w := dial(t, f.redis)
+	if got := infoFields(t, w, "INFO persistence")["disk_seconds_to_full"]; got != "-1" {
+		t.Errorf("a disk that is not filling is full in %s s", got)
+	}
+	f.node.set(func() {
+		f.node.usage = Usage{Resident: 2048, Cold: 3 << 30, Pinned: 1000, PinnedLimit: 4000, SecondsToFull: 90}
+	})
+	got := infoFields(t, w, "INFO")
+	for name, want := range map[string]string{
+		"data_resident": "2048", "data_cold_human": "3.00G", "data_pinned": "1000", "data_pinned_limit": "4000", "disk_seconds_to_full": "90",
+	} {
+		if got[name] != want {
+			t.Errorf("%s is %q, want %s", name, got[name], want)
+		}
+	}
+	var used, overhead int
+	fmt.Sscan(got["used_memory"]+" "+got["used_memory_overhead"], &used, &overhead)
+	if used-overhead != 2048 {
+		t.Errorf("%d of %d bytes are overhead", overhead, used)
 	}
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"fmt"
 	"net"
@@ -170,6 +171,9 @@ func infoPersistence(r *report) {
 	r.line("aof_current_size", r.status.LogBytes)
 	r.line("module_fork_in_progress", 0)
 	r.line("module_fork_last_cow_size", 0)
+	r.line("disk_size", r.status.Disk)
+	r.line("disk_free", r.status.DiskFree)
+	r.line("disk_seconds_to_full", cmp.Or(r.status.SecondsToFull, -1))
 }
 
 // infoSaves writes about the snapshots that clients asked for. Those that the node takes by

@@ -93,7 +93,11 @@ func mallocStats(*session, [][]byte) resp.Value {
 func infoMemory(r *report) {
 	h, rss := memory.ReadHeap(), memory.Resident()
 	peak, data := r.notePeak(h.Used), uint64(r.status.DataBytes)
-	rest := h.Used - min(h.Used, data) // data is an estimate, and may be the larger one
+	inHeap := data
+	if r.status.Cold > 0 {
+		inHeap = uint64(r.status.Resident)
+	}
+	rest := h.Used - min(h.Used, inHeap) // inHeap is an estimate, and may be the larger one
 	size := func(name string, n uint64) {
 		r.line(name, n)
 		r.line(name+"_human", human(n))
@@ -105,7 +109,11 @@ func infoMemory(r *report) {
 	r.line("used_memory_overhead", rest)
 	r.line("used_memory_startup", r.startup)
 	r.line("used_memory_dataset", data)
-	r.line("used_memory_dataset_perc", fmt.Sprintf("%.2f%%", min(100, 100*ratio(data, h.Used-min(h.Used, r.startup)))))
+	r.line("used_memory_dataset_perc", fmt.Sprintf("%.2f%%", min(100, 100*ratio(inHeap, h.Used-min(h.Used, r.startup)))))
+	size("data_resident", uint64(r.status.Resident))
+	size("data_cold", uint64(r.status.Cold))
+	size("data_pinned", uint64(r.status.Pinned))
+	size("data_pinned_limit", uint64(r.status.PinnedLimit))
 	r.line("allocator_allocated", h.Used)
 	r.line("allocator_active", h.Active)
 	r.line("allocator_resident", h.Resident)

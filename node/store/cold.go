@@ -42,6 +42,9 @@ func (d *Dir) OnColdFailure(f func(error)) { d.coldFailed.Store(&f) }
 // snapshot, so there has to be room for one.
 func (d *Dir) Reserve(bytes int64) { d.reserve.Store(bytes) }
 
+// Reserved returns the bytes that were last passed to Reserve.
+func (d *Dir) Reserved() int64 { return d.reserve.Load() }
+
 // free reports whether the disk has so many bytes, or does not say.
 func (d *Dir) free(bytes int64) bool {
 	_, free, err := d.files.Space(string(d.at))

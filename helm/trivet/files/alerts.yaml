@@ -112,13 +112,21 @@ groups:
           description: Check each node's trivet_log_sync_seconds and CPU, and the network between the nodes.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetslowwrites
       - alert: TrivetDiskFilling
-        expr: trivet_disk_free_bytes / trivet_disk_bytes < 0.15 or predict_linear(trivet_disk_free_bytes[1h], 4 * 3600) < 0
+        expr: trivet_disk_free_bytes / trivet_disk_bytes < 0.15
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is filling up"
           description: A node that cannot write its log falls behind. If most nodes cannot, writes fail. Enlarge the volume or delete data.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdiskfilling
+      - alert: TrivetDiskFullSoon
+        expr: min_over_time(trivet_disk_time_to_full_seconds[2m]) < 4 * 3600
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}"
+          description: A backlog is probably growing. "trivet queues" shows which. Add workers or enlarge the volume.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdiskfullsoon
       - alert: TrivetDiskFull
         expr: trivet_disk_full == 1
         labels: {severity: critical}
@@ -157,6 +165,14 @@ groups:
           summary: "trivet's data uses {{ $value | humanizePercentage }} of max-memory"
           description: At the limit, commands that add data fail with OOM. Drain queues or raise the limit.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetmemoryfull
+      - alert: TrivetPinnedMemoryHigh
+        expr: max by (namespace, job) (trivet_data_pinned_bytes / (trivet_data_pinned_limit_bytes > 0)) > 0.8
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "trivet's keys and other pinned data use {{ $value | humanizePercentage }} of their memory limit"
+          description: Keys cannot move to disk. At the limit, commands that add data fail with OOM. Drain queues, delete finished jobs, or give every node more memory.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetpinnedmemoryhigh
       - alert: TrivetCertificateExpiring
         expr: min by (namespace, job, certificate) (trivet_tls_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
         labels: {severity: critical}

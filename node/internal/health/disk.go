@@ -22,6 +22,8 @@ type Disk struct {
 	full  atomic.Bool
 	usage atomic.Pointer[server.Usage]
 
+	forecast forecast // only measureUsage uses it
+
 	mu       sync.Mutex // guards what follows
 	syncMean float64    // in nanoseconds
 	syncedAt time.Time
@@ -78,9 +80,15 @@ func (d *Disk) Usage() server.Usage {
 	return server.Usage{}
 }
 
-func (d *Disk) measureUsage(withMemory bool) {
+// measureUsage is called from one goroutine only.
+func (d *Disk) measureUsage(store Store, withMemory bool) {
 	var u server.Usage
 	u.Disk, u.DiskFree, _ = d.space() // zeros if it is not known
+	if u.Disk > 0 {
+		usable := int64(u.DiskFree) - store.Reserved() // the disk counts as full at 0
+		d.forecast.observe(time.Now(), usable+store.LogBytes(), store.Snapshotting())
+		u.SecondsToFull = d.forecast.secondsLeft(usable)
+	}
 	if withMemory {
 		u.Memory = memory.Resident()
 		if limit := min(memory.Allowed("/"), memory.Machine("/")); limit < math.MaxInt64 {

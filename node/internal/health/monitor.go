@@ -45,6 +45,8 @@ type Store interface {
 	Fault() error
 	Busy() time.Duration
 	Snapshotting() bool
+	LogBytes() int64
+	Reserved() int64
 	Full() bool
 	DropSnapshots() error
 	Aside() []string
@@ -93,7 +95,7 @@ func (m *Monitor) Start(tasks *task.Group) {
 	tasks.Every(lagPeriod, m.measureLag)
 	tasks.Every(checkPeriod, m.check)
 	tasks.Every(checkPeriod, m.checkSpace)
-	tasks.Every(checkPeriod, func(context.Context) { m.cfg.Disk.measureUsage(!m.cfg.SharedProcess) })
+	tasks.Every(checkPeriod, func(context.Context) { m.cfg.Disk.measureUsage(m.cfg.Store, !m.cfg.SharedProcess) })
 }
 
 func (m *Monitor) check(ctx context.Context) {

@@ -66,6 +66,8 @@ func (n *fakeNode) Refused() bool                    { return n.get().refused }
 func (n *fakeNode) Fault() error                     { return n.get().fault }
 func (n *fakeNode) Busy() time.Duration              { return n.get().busy }
 func (n *fakeNode) Snapshotting() bool               { return false }
+func (n *fakeNode) LogBytes() int64                  { return 0 }
+func (n *fakeNode) Reserved() int64                  { return 0 }
 func (n *fakeNode) Full() bool                       { return n.get().full }
 func (n *fakeNode) DropSnapshots() error             { return nil }
 func (n *fakeNode) Aside() []string                  { return n.get().aside }

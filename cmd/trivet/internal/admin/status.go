@@ -32,6 +32,9 @@ func Problems(s server.ClusterStatus) error {
 	if s.Node.LeaderID == "" {
 		errs = append(errs, errors.New("there is no leader: start the voters that do not answer; a majority of them elects one"))
 	}
+	if s.Node.PinnedLimit > 0 && s.Node.Pinned > s.Node.PinnedLimit {
+		errs = append(errs, errors.New("keys and other pinned data have reached their memory limit, so commands that add data fail: drain queues, delete keys, or give every node more memory"))
+	}
 	var disputed []string
 	for _, m := range s.Members {
 		if m.Disputed {
@@ -44,7 +47,7 @@ func Problems(s server.ClusterStatus) error {
 			errs = append(errs, fmt.Errorf("%s does not answer: start it, or check its log; if it is gone for good: trivet members remove %s", m.Name, m.Name))
 		}
 		if m.DiskFull {
-			errs = append(errs, fmt.Errorf("%s has a full disk: free some space, or enlarge it", m.Name))
+			errs = append(errs, fmt.Errorf("%s has a full disk: drain queues, free some space, or enlarge it", m.Name))
 		}
 	}
 	if len(disputed) > 0 {

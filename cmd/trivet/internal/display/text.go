@@ -50,3 +50,17 @@ func Bytes(n float64) string {
 	}
 	return fmt.Sprintf("%.1f %s", n, unit)
 }
+
+// Estimate formats an estimated number of seconds with one unit, such as "40 min".
+func Estimate(seconds float64) string {
+	const minute, hour, day = 60, 3600, 86400
+	switch {
+	case seconds < 2*minute:
+		return fmt.Sprintf("%.0f s", seconds)
+	case seconds < 2*hour:
+		return fmt.Sprintf("%.0f min", seconds/minute)
+	case seconds < 2*day:
+		return fmt.Sprintf("%.0f h", seconds/hour)
+	}
+	return fmt.Sprintf("%.0f days", seconds/day)
+}

@@ -84,6 +84,7 @@ var metricChecks = []struct {
 			"elections become likely: give the node more CPU, or move other work away")
 	}},
 	{"memory", checkMemory},
+	{"pinned memory", checkPinned},
 	{"open files", func(m metrics) Finding {
 		open, limit := m.value("process_open_fds"), m.value("process_max_fds")
 		return verdict(open > 0.8*limit, Warning, fmt.Sprintf("%.0f of %.0f", open, limit),
@@ -118,11 +119,16 @@ var metricChecks = []struct {
 func checkDisk(m metrics) Finding {
 	free, size := m.value("trivet_disk_free_bytes"), m.value("trivet_disk_bytes")
 	detail := fmt.Sprintf("%s free, %.0f %%", display.Bytes(free), 100*free/size)
-	const advice = "free some space or enlarge the disk: a node with a full disk cannot store writes"
+	left := m.value("trivet_disk_time_to_full_seconds")
+	filling := left > 0 && !math.IsInf(left, 1)
+	if filling {
+		detail += ", full in " + display.Estimate(left)
+	}
+	const advice = "drain queues, free some space or enlarge the disk: a node with a full disk cannot store writes"
 	if m.value("trivet_disk_full") > 0 || m.value("trivet_writes_refused") > 0 {
 		return Finding{State: Wrong, Detail: detail, Advice: advice}
 	}
-	return verdict(free < 0.15*size, Warning, detail, advice)
+	return verdict(free < 0.15*size || filling && left < 4*3600, Warning, detail, advice)
 }
 
 // checkPeerPort reports a peer port that lets anybody around the password or the peer secret.
@@ -155,11 +161,29 @@ func checkRoundTrip(m metrics) Finding {
 
 func checkMemory(m metrics) Finding {
 	data, limit := m.value("trivet_data_bytes"), m.value("trivet_max_memory_bytes")
-	if limit == 0 {
-		return Finding{State: OK, Detail: display.Bytes(data) + " of data, no limit"}
+	detail := display.Bytes(data) + " of data"
+	if m["trivet_data_resident_bytes"] != nil {
+		detail = fmt.Sprintf("%s resident, %s cold", display.Bytes(m.value("trivet_data_resident_bytes")), display.Bytes(m.value("trivet_data_cold_bytes")))
 	}
-	return verdict(data > 0.9*limit, Warning, fmt.Sprintf("%s of data, limit %s", display.Bytes(data), display.Bytes(limit)),
+	if limit == 0 {
+		return Finding{State: OK, Detail: detail}
+	}
+	return verdict(data > 0.9*limit, Warning, fmt.Sprintf("%s, %.0f %% of max-memory", detail, 100*data/limit),
 		"commands that add data will fail: check which queues are growing, or raise --max-memory")
+}
+
+// checkPinned checks the data that cannot move to disk.
+func checkPinned(m metrics) Finding {
+	pinned, limit := m.value("trivet_data_pinned_bytes"), m.value("trivet_data_pinned_limit_bytes")
+	if limit == 0 {
+		return Finding{}
+	}
+	bad := Warning
+	if pinned > limit {
+		bad = Wrong
+	}
+	return verdict(pinned > 0.8*limit, bad, fmt.Sprintf("%s of %s", display.Bytes(pinned), display.Bytes(limit)),
+		"keys stay in memory, and at the limit commands that add data fail: drain queues, delete finished jobs, or give every node more memory")
 }
 
 // checkCertificates checks the certificate that expires first.

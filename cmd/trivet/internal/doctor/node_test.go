@@ -1,6 +1,10 @@
 package doctor
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
 
 // TestMetricChecks runs every check on metrics that fail it.
 func TestMetricChecks(t *testing.T) {
@@ -33,6 +37,10 @@ trivet_pause_seconds 0.4
 trivet_data_bytes 95
 # TYPE trivet_max_memory_bytes gauge
 trivet_max_memory_bytes 100
+# TYPE trivet_data_pinned_bytes gauge
+trivet_data_pinned_bytes 85
+# TYPE trivet_data_pinned_limit_bytes gauge
+trivet_data_pinned_limit_bytes 100
 # TYPE process_open_fds gauge
 process_open_fds 90
 # TYPE process_max_fds gauge
@@ -57,16 +65,43 @@ trivet_snapshots_total{result="ok"} 7
 	want := map[string]Finding{
 		"disk": {State: Wrong, Detail: "5 B free, 5 %"}, "log sync": {State: Warning, Detail: "99 % within 400ms"},
 		"clock": {State: Wrong, Detail: "-300ms from the others"}, "round trip": {State: Warning, Detail: "100ms to the slowest member"}, "processor": {State: Warning, Detail: "waits up to 400ms for a CPU"},
-		"memory": {State: Warning, Detail: "95 B of data, limit 100 B"}, "open files": {State: Warning, Detail: "90 of 100"},
+		"memory": {State: Warning, Detail: "95 B of data, 95 % of max-memory"}, "open files": {State: Warning, Detail: "90 of 100"},
 		"certificates": {State: Wrong, Detail: "the first ends 1970-01-01"}, "configured files": {State: Wrong, Detail: "some cannot be used"},
-		"password":  {State: Warning, Detail: "the configured one has no effect"},
-		"peer port": {State: Warning, Detail: "open to local processes"},
-		"snapshots": {State: Warning, Detail: "2 failed since the start"},
+		"pinned memory": {State: Warning, Detail: "85 B of 100 B"},
+		"password":      {State: Warning, Detail: "the configured one has no effect"},
+		"peer port":     {State: Warning, Detail: "open to local processes"},
+		"snapshots":     {State: Warning, Detail: "2 failed since the start"},
 	}
 	for _, check := range metricChecks {
 		got := check.run(m)
 		if w := want[check.name]; got.State != w.State || got.Detail != w.Detail || got.Advice == "" {
 			t.Errorf("%s: %+v", check.name, got)
+		}
+	}
+}
+
+// TestBacklogChecks accepts data that is larger than memory, and warns of a disk that will be full soon.
+func TestBacklogChecks(t *testing.T) {
+	const disk = "disk_bytes 100, disk_free_bytes 50, disk_time_to_full_seconds "
+	for _, c := range []struct {
+		check  func(metrics) Finding
+		gauges string
+		want   Finding
+	}{
+		{checkDisk, disk + "+Inf", Finding{State: OK, Detail: "50 B free, 50 %"}},
+		{checkDisk, disk + "259200", Finding{State: OK, Detail: "50 B free, 50 %, full in 3 days"}},
+		{checkDisk, disk + "10800", Finding{State: Warning, Detail: "50 B free, 50 %, full in 3 h"}},
+		{checkMemory, "data_bytes 900, data_resident_bytes 10, data_cold_bytes 890", Finding{State: OK, Detail: "10 B resident, 890 B cold"}},
+		{checkPinned, "data_pinned_bytes 101, data_pinned_limit_bytes 100", Finding{State: Wrong, Detail: "101 B of 100 B"}},
+		{checkPinned, "data_pinned_bytes 101, data_pinned_limit_bytes 0", Finding{}},
+	} {
+		text := ""
+		for gauge := range strings.SplitSeq(c.gauges, ", ") {
+			text += fmt.Sprintf("# TYPE trivet_%s gauge\ntrivet_%s\n", strings.Fields(gauge)[0], gauge)
+		}
+		m, err := parseMetrics(text)
+		if got := c.check(m); err != nil || got.State != c.want.State || got.Detail != c.want.Detail {
+			t.Errorf("%s: %+v, %v", c.gauges, got, err)
 		}
 	}
 }

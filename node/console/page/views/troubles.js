@@ -1,5 +1,5 @@
 import { h } from '../dom.js'
-import { ago, bytes, plural } from '../format.js'
+import { ago, bytes, plural, span } from '../format.js'
 
 // troubles says what is wrong, the worst first, and what to do.
 export function troubles(data) {
@@ -38,6 +38,11 @@ function* cluster({ members, node, paused }) {
     yield ['bad', `The data on ${disputed.map(m => m.name).join(', ')} differs, and no copy has a majority.`,
       'Clients may get different answers. Start any voter that is down, or choose the copy to keep below.']
   }
+  if (node.pinned_limit_bytes && node.pinned_bytes > node.pinned_limit_bytes * 0.8) {
+    const todo = 'Drain queues, delete finished jobs, or give every node more memory.'
+    if (node.pinned_bytes > node.pinned_limit_bytes) yield ['bad', 'Keys have filled the memory, so writes that add data fail.', todo]
+    else yield ['late', 'Keys are close to filling the memory.', `At the limit, writes that add data fail. ${todo}`]
+  }
   if (paused) yield ['late', 'Writes are paused.', 'Clients wait until you resume writes below, or until the pause expires.']
   if (new Set(members.filter(m => m.alive).map(m => m.version)).size > 1) {
     yield ['late', 'The nodes run different versions.', 'Finish the upgrade. New features stay off until then.']
@@ -49,6 +54,7 @@ function* cluster({ members, node, paused }) {
 }
 
 const scarce = 5 * 2 ** 30 // bytes of disk space
+const soon = 4 * 3600 // seconds
 
 function* node(m) {
   if (!m.alive) {
@@ -61,12 +67,14 @@ function* node(m) {
     yield ['late', `${m.name} was replaced because its data differed.`,
       `That was ${ago(m.evidence_time)}. Check its hardware and report it, then delete the evidence folder in its data directory.`]
   }
-  if (m.disk_full) yield ['bad', `The disk on ${m.name} is full.`, 'Delete keys, or add disk space.']
-  else if (m.disk_bytes && m.disk_free_bytes < Math.min(m.disk_bytes / 10, scarce)) {
+  if (m.disk_full) yield ['bad', `The disk on ${m.name} is full.`, 'Drain queues, delete keys, or add disk space.']
+  else if (m.disk_seconds_to_full && m.disk_seconds_to_full < soon) {
+    yield ['late', `The disk on ${m.name} is filling up.`, `At this rate it is full in ${span(m.disk_seconds_to_full)}. Add workers or disk space.`]
+  } else if (m.disk_bytes && m.disk_free_bytes < Math.min(m.disk_bytes / 10, scarce)) {
     yield ['late', `${m.name} has ${bytes(m.disk_free_bytes)} of disk space left.`, 'Add disk space. A node with a full disk rejects writes that add data.']
   }
   if (m.memory_limit_bytes && m.memory_bytes > m.memory_limit_bytes * 0.9) {
-    yield ['late', `${m.name} uses ${bytes(m.memory_bytes)} of ${bytes(m.memory_limit_bytes)} of memory.`, 'Add memory or set maxmemory, or the system may kill it.']
+    yield ['late', `${m.name} uses ${bytes(m.memory_bytes)} of ${bytes(m.memory_limit_bytes)} of memory.`, 'Add memory, or the system may kill it.']
   }
   if (m.lag > 1000) yield ['late', `${m.name} is ${plural(m.lag, 'entry', 'entries')} behind.`, 'It should catch up. If it does not, its disk or network is too slow.']
   if (!m.voter) yield ['late', `${m.name} is not a voter yet.`, 'It becomes one once it has caught up.']

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/node/server"
+)
+
+func TestStorageStatus(t *testing.T) {
+	s := server.ClusterStatus{Node: server.Status{LeaderID: "filling"}, Members: []server.Member{
+		{Name: "filling", Alive: true, NewestLevel: 4, Usage: server.Usage{
+			Resident: 30 << 20, Cold: 3 << 30, Pinned: 2 << 20, PinnedLimit: 400 << 20, Disk: 8 << 30, DiskFree: 4 << 30, SecondsToFull: 2400,
+		}},
+		{Name: "older", Alive: true, NewestLevel: 3, Usage: server.Usage{Disk: 8 << 30, DiskFree: 1 << 30}},
+	}}
+	var out strings.Builder
+	if err := storageTable(s.Members).Print(&out, false); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"filling": "30.0 MiB 3.0 GiB 2.0 MiB 400.0 MiB 4.0 GiB 40 min", "older": "- - - - 1.0 GiB -"} {
+		if got := strings.Join(row(t, out.String(), name)[1:], " "); got != want {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+	if err := admin.Problems(s); err != nil {
+		t.Error(err)
+	}
+	s.Node.Pinned, s.Node.PinnedLimit = 401, 400
+	if err := admin.Problems(s); err == nil || !strings.Contains(err.Error(), "commands that add data fail") {
+		t.Errorf("over the limit: %v", err)
+	}
+}
