@@ -14,9 +14,15 @@ type footprint struct {
 	heap, rss []Size
 }
 
-// readFootprint takes the lowest of three samples, because a snapshot in progress holds on to garbage.
+// readFootprint has each node take a snapshot, which evicts the jobs that are not cold yet. It then takes the
+// lowest of three samples, because a snapshot in progress holds on to garbage.
 func readFootprint(ctx context.Context, c *cluster, jobs int64) (footprint, error) {
 	f := footprint{jobs, make([]Size, len(c.Processes)), make([]Size, len(c.Processes))}
+	for _, addr := range c.Addrs {
+		if _, err := do(ctx, addr, "SAVE"); err != nil {
+			return f, err
+		}
+	}
 	for sample := range 3 {
 		sleep(ctx, time.Second)
 		for i, p := range c.Processes {

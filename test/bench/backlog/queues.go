@@ -67,14 +67,6 @@ func (p plan) fill(ctx context.Context, t *trial) (err error) {
 		if err := t.fill(ctx, jobs); err != nil {
 			return err
 		}
-		if p.memory {
-			if footprints[stage], err = readFootprint(ctx, t.cluster, jobs); err != nil {
-				return err
-			}
-			if stage == full {
-				t.env.Goal(memoryGoal(p.kind, 4, footprints[tenth], footprints[full]))
-			}
-		}
 		if p.disk && stage == full {
 			if err := t.reportDisk("fill"); err != nil {
 				return err
@@ -83,6 +75,14 @@ func (p plan) fill(ctx context.Context, t *trial) (err error) {
 		if p.restart {
 			if restarts[stage], err = t.restart(ctx); err != nil {
 				return err
+			}
+		}
+		if p.memory { // last, because its snapshot would shorten the restart
+			if footprints[stage], err = readFootprint(ctx, t.cluster, jobs); err != nil {
+				return err
+			}
+			if stage == full {
+				t.env.Goal(memoryGoal(p.kind, 4, footprints[tenth], footprints[full]))
 			}
 		}
 	}
