@@ -53,19 +53,22 @@ func (d *Dir) free(bytes int64) bool {
 
 // ExpectSnapshot prepares for a leader's snapshot of so many bytes, and returns those of its segments that
 // are missing. If they do not fit, it deletes what was set aside or kept as evidence: the leader has the data.
-func (d *Dir) ExpectSnapshot(segments cold.Manifest, size int64) (missing cold.Manifest, err error) {
-	missing, err = d.cold.Expect(segments)
+// If that is not enough it fails, and outgrown says whether they would fit after Erase.
+func (d *Dir) ExpectSnapshot(index uint64, segments cold.Manifest, size int64) (missing cold.Manifest, outgrown bool, err error) {
+	missing, err = d.cold.Expect(index, segments)
 	if err == nil && d.free(missing.Bytes()+size+d.reserve.Load()) || err != nil && !noRoom(err) {
-		return missing, err
+		return missing, false, err
 	}
 	if err := errors.Join(d.DropAside(), d.files.RemoveAll(d.EvidencePath())); err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	if missing, err = d.cold.Expect(segments); err == nil && !d.free(missing.Bytes()+size) {
-		err = fmt.Errorf("no room for %d MB of the leader's data beside this node's own; enlarge its volume, or empty it so that the node joins anew: %w",
-			(missing.Bytes()+size)>>20, syscall.ENOSPC)
+	missing, err = d.cold.Expect(index, segments)
+	if err != nil && !noRoom(err) || d.free(missing.Bytes()+size) {
+		return missing, false, err
 	}
-	return missing, err
+	all := segments.Bytes() + size
+	return nil, d.free(max(all-d.cold.Stats().DiskBytes, 0)),
+		fmt.Errorf("no room for %d MB of the leader's data; enlarge this node's volume: %w", all>>20, syscall.ENOSPC)
 }
 
 // KeepLog has snapshots leave the entries from an index on in the log, as far as those up to the applied one

@@ -88,7 +88,10 @@ type Dir struct {
 // error wraps ErrDamaged.
 func Open(opts Options) (*Dir, error) {
 	opts.Host = host.OrOS(opts.Host)
-	if old := discarded(opts); old != nil {
+	if old := marked(opts, eraseName); old != nil {
+		return openErased(opts, old)
+	}
+	if old := marked(opts, discardName); old != nil {
 		return openDiscarded(opts, old)
 	}
 	d, err := open(opts, nil)

@@ -36,14 +36,38 @@ func (d *Dir) Discard() error {
 	return d.files.SyncDir(string(d.at))
 }
 
-// discarded returns the identity of a directory on which Discard was called, or nil. Errors are
+// eraseName is discardName for Erase.
+func eraseName(id Identity) string { return fmt.Sprintf("erase-%016x", id.ID) }
+
+// Erase is Discard for data that are merely outdated, and whose space is needed. They are deleted.
+func (d *Dir) Erase() error {
+	if err := vfs.WriteFile(d.files, filepath.Join(string(d.at), eraseName(d.Identity())), nil); err != nil {
+		return err
+	}
+	return d.files.SyncDir(string(d.at))
+}
+
+// openErased carries out Erase.
+func openErased(opts Options, old *Identity) (*Dir, error) {
+	d, err := replaceData(opts, old, false)
+	if err != nil {
+		return nil, fmt.Errorf("delete outdated data: %w", err)
+	}
+	_ = opts.Host.FS.RemoveAll(filepath.Join(opts.Path, eraseName(*old))) // it is void anyway
+	if opts.Log != nil {
+		opts.Log.Warn("deleted the outdated data to make room for the leader's, and joining the cluster as a new member")
+	}
+	return d, nil
+}
+
+// marked returns the identity of a directory that has the file of Discard or Erase, or nil. Errors are
 // left for open to find.
-func discarded(opts Options) *Identity {
+func marked(opts Options, name func(Identity) string) *Identity {
 	id, found, err := readIdentity(opts.Host.FS, opts.Path)
 	if err != nil || !found || id.Name != opts.Name {
 		return nil
 	}
-	if _, err := opts.Host.FS.Stat(filepath.Join(opts.Path, discardName(id))); err != nil {
+	if _, err := opts.Host.FS.Stat(filepath.Join(opts.Path, name(id))); err != nil {
 		return nil
 	}
 	return &id
@@ -98,7 +122,7 @@ func clearData(files vfs.FS, path string, old Identity, keep bool) error {
 	}
 	for _, e := range entries {
 		switch e.Name() {
-		case lockName, identityName, evidenceName, peerSecretsName, discardName(old):
+		case lockName, identityName, evidenceName, peerSecretsName, discardName(old), eraseName(old):
 			continue
 		}
 		from, target := filepath.Join(path, e.Name()), filepath.Join(to, e.Name())

@@ -141,6 +141,7 @@ func (s *Store) Collect() (err error) {
 	s.receiving.Lock() // or a segment could arrive again between its removal here and that of its file
 	defer s.receiving.Unlock()
 	s.expireTransfer()
+	s.finishRetired()
 	for _, id := range s.takeUnused() {
 		// The file's space is freed little by little, so that the log's syncs do not wait for it.
 		f, failed := s.opts.FS.OpenFile(s.path(id, whole), os.O_WRONLY, 0)
@@ -149,6 +150,18 @@ func (s *Store) Collect() (err error) {
 		}
 	}
 	return err
+}
+
+// finishRetired completes retired segments that are still open. Only an image syncs the store, and a state
+// without cold data makes none.
+func (s *Store) finishRetired() {
+	s.mu.Lock()
+	open := slices.ContainsFunc(s.growing, func(g *growing) bool { return g.retired != 0 })
+	s.mu.Unlock()
+	if open {
+		_, _ = s.write() // Options.Failed hears of all errors but a full disk
+		_ = s.sync()
+	}
 }
 
 func (s *Store) takeUnused() (ids []uint64) {

@@ -84,7 +84,7 @@ func Open(opts Options, snapshot Manifest) (*Store, error) {
 	}
 	for _, e := range snapshot {
 		if err := s.reopen(e); err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
+			return nil, err
 		}
 	}
 	s.resumeTransfer()
@@ -104,22 +104,27 @@ func Open(opts Options, snapshot Manifest) (*Store, error) {
 	return s, nil
 }
 
-// reopen registers a segment that is on the disk. It reads only a suspect one.
+// reopen registers a segment that is on the disk. It reads only a suspect one. A failed rename or lookup is not
+// damage: the node would give up sound data for it.
 func (s *Store) reopen(e Entry) error {
-	if _, err := s.opts.FS.Stat(s.path(e.ID, suspect)); err == nil {
+	switch _, err := s.opts.FS.Stat(s.path(e.ID, suspect)); {
+	case err == nil:
 		if err := s.verify(e, suspect); err != nil {
-			return err
+			return fmt.Errorf("%w: %w", ErrDamaged, err)
 		}
 		if err := s.opts.FS.Rename(s.path(e.ID, suspect), s.path(e.ID, whole)); err != nil {
 			return err
 		}
-	}
-	info, err := s.opts.FS.Stat(s.path(e.ID, whole))
-	if err != nil {
+	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	if info.Size() != e.Size {
-		return fmt.Errorf("%s has %d bytes, not %d", s.path(e.ID, whole), info.Size(), e.Size)
+	switch info, err := s.opts.FS.Stat(s.path(e.ID, whole)); {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	case err != nil:
+		return err
+	case info.Size() != e.Size:
+		return fmt.Errorf("%w: %s has %d bytes, not %d", ErrDamaged, s.path(e.ID, whole), info.Size(), e.Size)
 	}
 	s.register(e)
 	return nil

@@ -2,8 +2,10 @@ package cold
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -15,7 +17,7 @@ import (
 // transfer that broke goes on where it was, even after a restart or with a newer snapshot.
 
 const (
-	// transferName is the file with the manifest that is being received.
+	// transferName is the file with the index (8 bytes) and the manifest of the snapshot that is being received.
 	transferName = "transfer"
 	// pieceSize is how much of a segment is sent at once.
 	pieceSize = 512 << 10
@@ -25,12 +27,13 @@ const (
 )
 
 type transfer struct {
+	index uint64           // of the snapshot
 	sizes map[uint64]int64 // of the manifest's segments
 	last  time.Time        // of the last step
 }
 
-func newTransfer(m Manifest) *transfer {
-	t := &transfer{sizes: make(map[uint64]int64, len(m)), last: time.Now()}
+func newTransfer(index uint64, m Manifest) *transfer {
+	t := &transfer{index: index, sizes: make(map[uint64]int64, len(m)), last: time.Now()}
 	for _, e := range m {
 		t.sizes[e.ID] = e.Size
 	}
@@ -45,23 +48,31 @@ func (s *Store) transferPath() string { return filepath.Join(s.opts.Dir, transfe
 // resumeTransfer is part of Open. It keeps what an unfinished transfer has brought.
 func (s *Store) resumeTransfer() {
 	text, _ := vfs.ReadFile(s.opts.FS, s.transferPath())
-	m, _, _ := ReadManifest(bytes.NewReader(text))
+	if len(text) < 8 {
+		return
+	}
+	m, _, _ := ReadManifest(bytes.NewReader(text[8:]))
 	for _, e := range m {
 		if s.segments[e.ID] == nil && s.reopen(e) == nil {
 			s.segments[e.ID].retired = s.tick()
 		}
 	}
 	if m != nil {
-		s.transfer = newTransfer(m)
+		s.transfer = newTransfer(binary.LittleEndian.Uint64(text), m)
 		s.transfer.last = s.transfer.last.Add(-activeTime)
 	}
 }
 
-// Expect begins to receive the segments of a manifest, instead of any other's, and returns those that are missing.
-func (s *Store) Expect(m Manifest) (missing Manifest, err error) {
+// Expect begins to receive the segments of the snapshot at an index, instead of any other's, and returns those
+// that are missing.
+func (s *Store) Expect(index uint64, m Manifest) (missing Manifest, err error) {
+	if len(m) == 0 {
+		s.EndTransfer(math.MaxUint64)
+		return nil, s.Collect()
+	}
 	s.receiving.Lock()
 	s.mu.Lock()
-	s.transfer = newTransfer(m)
+	s.transfer = newTransfer(index, m)
 	for _, e := range m {
 		if s.segments[e.ID] == nil {
 			missing = append(missing, e)
@@ -77,7 +88,7 @@ func (s *Store) Expect(m Manifest) (missing Manifest, err error) {
 	if err := s.Sync(); err != nil {
 		return missing, err
 	}
-	return missing, vfs.Replace(s.opts.FS, s.transferPath(), m.Append(nil))
+	return missing, vfs.Replace(s.opts.FS, s.transferPath(), m.Append(binary.LittleEndian.AppendUint64(nil, index)))
 }
 
 func (s *Store) dropPartial() {
@@ -145,11 +156,17 @@ func (s *Store) Receiving() bool {
 	return s.transfer != nil && time.Since(s.transfer.last) < activeTime
 }
 
-// EndTransfer is called once a snapshot is installed. What was received and not claimed is deleted later.
-func (s *Store) EndTransfer() {
+// EndTransfer ends the transfer if the state has reached its index, from the snapshot or from the log. What was
+// received and not claimed is deleted later.
+func (s *Store) EndTransfer(applied uint64) {
 	s.receiving.Lock()
 	defer s.receiving.Unlock()
-	s.endTransfer()
+	s.mu.Lock()
+	reached := s.transfer != nil && applied >= s.transfer.index
+	s.mu.Unlock()
+	if reached {
+		s.endTransfer()
+	}
 }
 
 func (s *Store) endTransfer() {
@@ -159,7 +176,7 @@ func (s *Store) endTransfer() {
 	s.mu.Unlock()
 	if was != nil {
 		s.dropPartial()
-		_ = s.opts.FS.RemoveAll(s.transferPath()) // if it stays, it expires again after a restart
+		_ = s.opts.FS.RemoveAll(s.transferPath()) // if it stays, it ends again after a restart
 	}
 }
 

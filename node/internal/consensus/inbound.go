@@ -27,7 +27,7 @@ type inbound struct {
 	conflict func(term, index uint64)
 	// abort stops Raft and has the node restarted.
 	abort func(error)
-	admit func(io.Reader) (all io.Reader, done func(installed bool), err error) // see segments.admit
+	admit func(io.Reader) (all io.Reader, done func(), err error) // see segments.admit
 
 	heartbeats heartbeats
 	commits    commits
@@ -200,7 +200,7 @@ func (f *inbound) installSnapshot(rpc raft.RPC, q *raft.InstallSnapshotRequest) 
 		if index, _ := f.log.snapshot(); r.Error != nil && index >= q.LastLogIndex {
 			f.abort(fmt.Errorf("cannot load the leader's snapshot: %w", r.Error))
 		} else {
-			done(index >= q.LastLogIndex)
+			done()
 		}
 		rpc.Respond(r.Response, r.Error)
 	case <-f.stop:

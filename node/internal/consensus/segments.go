@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/task"
@@ -25,7 +26,18 @@ type offer struct {
 	LastIndex, LastTerm uint64 // of the snapshot
 	Size                int64  // of the snapshot, without the segments
 	Segments            cold.Manifest
+	Dispensable         bool // a majority answers without the member
 }
+
+// An answer is the reply to an offer.
+type answer struct {
+	Missing cold.Manifest
+	// Outgrown says that the snapshot fits on the member's disk only in place of its own cold data.
+	Outgrown bool
+}
+
+// ErrOutgrown is why a follower deletes its data and joins anew.
+var ErrOutgrown = errors.New("the leader's data do not fit on the disk beside this node's outdated ones, which it deletes to join as a new member")
 
 // segments copies the cold data of a snapshot to a member, before Raft sends the snapshot itself. Raft's
 // transfer is all or nothing, and has one deadline.
@@ -39,7 +51,7 @@ func (s segments) register() {
 // sendAhead sends the segments that a member lacks, and returns a reader of the whole snapshot.
 func (s segments) sendAhead(id raft.ServerID, addr raft.ServerAddress, q *raft.InstallSnapshotRequest, snapshot io.Reader) (io.Reader, error) {
 	manifest, snapshot, err := cold.PeekManifest(snapshot)
-	if err != nil || manifest == nil {
+	if err != nil || manifest == nil && s.g.out.level() < fsm.LevelBacklog { // older versions know no offers
 		return snapshot, err
 	}
 	store := s.g.cfg.Dir.Cold()
@@ -55,11 +67,15 @@ func (s segments) sendAhead(id raft.ServerID, addr raft.ServerAddress, q *raft.I
 		defer cancel()
 		return s.g.cfg.Call(ctx, addr, request)
 	}
-	missing, err := peer.CallJSON[cold.Manifest](ctx, call, string(addr), peer.CallOffer, offer{string(id), q.Term, q.LastLogIndex, q.LastLogTerm, q.Size, manifest})
+	missing, err := s.offer(ctx, call, string(addr), offer{
+		To: string(id), Term: q.Term, LastIndex: q.LastLogIndex, LastTerm: q.LastLogTerm, Size: q.Size, Segments: manifest,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("offer cold data: %w", err)
 	}
-	s.g.cfg.Log.Info("sending cold data to a member", "member", id, "bytes", missing.Bytes(), "of", manifest.Bytes())
+	if manifest != nil {
+		s.g.cfg.Log.Info("sending cold data to a member", "member", id, "bytes", missing.Bytes(), "of", manifest.Bytes())
+	}
 	wanted := make(map[cold.Entry]bool, len(missing))
 	for _, e := range missing {
 		wanted[e] = true
@@ -80,6 +96,38 @@ func (s segments) sendAhead(id raft.ServerID, addr raft.ServerAddress, q *raft.I
 	return snapshot, nil
 }
 
+// offer returns the segments that a member lacks. A member without room for them may start afresh, as if it had
+// lost its disk. It lacks the snapshot's last entry, so a majority without it has all that it has acknowledged.
+// But only a majority that answers can replace it.
+func (s segments) offer(ctx context.Context, call peer.Client, addr string, o offer) (missing cold.Manifest, err error) {
+	a, err := peer.CallJSON[answer](ctx, call, addr, peer.CallOffer, o)
+	if err == nil && a.Outgrown && s.majorityWithout(ctx, o.To) {
+		o.Dispensable = true
+		a, err = peer.CallJSON[answer](ctx, call, addr, peer.CallOffer, o)
+	}
+	if err == nil && a.Outgrown {
+		err = errors.New("the member's disk is too full for a snapshot, and it keeps its data until a majority answers without it")
+	}
+	return a.Missing, err
+}
+
+// majorityWithout reports whether most voters answer, not counting one member.
+func (s segments) majorityWithout(ctx context.Context, id string) bool {
+	members := s.g.Members()
+	answers := s.g.cfg.Peers.Survey(ctx, members)
+	voters, alive := 0, 0
+	for _, m := range members {
+		if !m.Voter {
+			continue
+		}
+		voters++
+		if status, ok := answers[m.ID]; m.ID == s.g.id || ok && m.ID != id && !status.Diverged {
+			alive++
+		}
+	}
+	return alive > voters/2
+}
+
 // context ends soon after this node stops leading in a term. Raft waits for its replication when it shuts down.
 func (s segments) context(term uint64) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -91,19 +139,28 @@ func (s segments) context(term uint64) (context.Context, context.CancelFunc) {
 	return ctx, cancel
 }
 
-func (s segments) serveOffer(o offer) (missing cold.Manifest, err error) {
+func (s segments) serveOffer(o offer) (answer, error) {
 	switch {
 	case o.To != s.g.id:
-		return nil, fmt.Errorf("this is %s, not %s", s.g.id, o.To)
+		return answer{}, fmt.Errorf("this is %s, not %s", s.g.id, o.To)
 	case o.Term < s.g.Term():
-		return nil, errDeposed
+		return answer{}, errDeposed
 	}
-	log := storedLog{s.g.cfg.Dir}
+	dir := s.g.cfg.Dir
+	log := storedLog{dir}
 	index, _ := log.snapshot()
 	if term, ok := log.term(o.LastIndex); index >= o.LastIndex || ok && term == o.LastTerm {
-		return nil, nil // see inbound.checkSnapshot
+		return answer{}, nil // see inbound.checkSnapshot
 	}
-	return s.g.cfg.Dir.ExpectSnapshot(o.Segments, o.Size)
+	missing, outgrown, err := dir.ExpectSnapshot(o.LastIndex, o.Segments, o.Size)
+	switch {
+	case !outgrown:
+		return answer{Missing: missing}, err
+	case !o.Dispensable:
+		return answer{Outgrown: true}, nil
+	}
+	s.g.cfg.Restart(ErrOutgrown, dir.Erase)
+	return answer{}, ErrOutgrown
 }
 
 func (s segments) servePiece(_ context.Context, body []byte) ([]byte, error) {
@@ -115,17 +172,11 @@ func (s segments) servePiece(_ context.Context, body []byte) ([]byte, error) {
 
 // admit checks that this node has the segments of a snapshot that arrives, and keeps them until done is called.
 // Raft would save the snapshot first, and only then find that it cannot be loaded.
-func (s segments) admit(snapshot io.Reader) (all io.Reader, done func(installed bool), err error) {
-	store := s.g.cfg.Dir.Cold()
+func (s segments) admit(snapshot io.Reader) (all io.Reader, done func(), err error) {
 	manifest, all, err := cold.PeekManifest(snapshot)
 	if err != nil {
 		return all, nil, err
 	}
-	release, err := store.Hold(manifest)
-	return all, func(installed bool) {
-		if installed {
-			store.EndTransfer()
-		}
-		release()
-	}, err
+	done, err = s.g.cfg.Dir.Cold().Hold(manifest)
+	return all, done, err
 }

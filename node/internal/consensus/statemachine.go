@@ -32,7 +32,7 @@ type StateMachine interface {
 // A Snapshot is a frozen state on its way to the disk. Its methods run beside Apply.
 type Snapshot interface {
 	Write(io.Writer) error
-	Saved()   // called if what was written is durable
+	Saved()   // called if what was written is durable, and is what the next start loads
 	Release() // always called last
 }
 
@@ -73,10 +73,13 @@ func (a *adapter) Snapshot() (raft.FSMSnapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return persister{s}, nil
+	return persister{s, a.dir.NewestSnapshot}, nil
 }
 
-type persister struct{ Snapshot }
+type persister struct {
+	Snapshot
+	newest func() raft.SnapshotMeta
+}
 
 // Persist implements raft.FSMSnapshot.
 func (p persister) Persist(sink raft.SnapshotSink) error {
@@ -86,7 +89,11 @@ func (p persister) Persist(sink raft.SnapshotSink) error {
 	if err := sink.Close(); err != nil {
 		return err
 	}
-	p.Saved()
+	// Snapshots of one index are ordered by the wall clock. If that has gone back, the next start loads the
+	// previous one, and needs its segments.
+	if p.newest().ID == sink.ID() {
+		p.Saved()
+	}
 	return nil
 }
 

@@ -191,6 +191,7 @@ func (s *snapshotter) tend(context.Context) {
 		reserve = s.size() + 3*s.least + s.machine.bytes.Load()/8
 	}
 	s.dir.Reserve(reserve)
+	s.dir.Cold().EndTransfer(s.machine.applied.load())
 	if err := s.dir.Cold().Collect(); err != nil {
 		s.log.Error("cannot delete unused cold data", "err", err)
 	}
