@@ -46,9 +46,12 @@ func (c *cluster) add(founder bool) *member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s, name := c.scenario, hostName(c.added)
-	c.added++
 	ctx, quit := context.WithCancel(c.ctx)
 	m := &member{Machine: c.world.Machine(name), cluster: c, quit: quit, config: baseConfig(name)}
+	if len(s.Hosts) > 0 {
+		m.size = s.Hosts[c.added%len(s.Hosts)]
+	}
+	c.added++
 	m.config.OnFollower, m.config.SnapshotBytes = s.OnFollower, strconv.Itoa(s.SnapshotBytes)
 	m.config.HeartbeatTimeout, m.config.DeadAfter = s.Heartbeat, s.DeadAfter
 	if founder {
@@ -136,6 +139,8 @@ func (c *cluster) whole(ctx context.Context) error {
 const (
 	statusEvery = 100 * time.Millisecond
 	digestEvery = 5 // statuses
+	// A digest reads all cold data. That takes long, and would find each fault before a client can.
+	coldDigestEvery = 40
 )
 
 // inspect shows the checker what the nodes have in memory, until ctx ends.
@@ -153,7 +158,7 @@ func (c *cluster) inspect(ctx context.Context) {
 					c.trace.violate("replicas differ, or the audit is wrong: %s has diverged=%t and disputed=%t", m.Name, s.Diverged, s.Disputed)
 				}
 			}
-			if round%digestEvery != 0 {
+			if round%digestEvery != 0 || len(c.scenario.Hosts) > 0 && round%coldDigestEvery != 0 {
 				continue
 			}
 			if index, sum, err := n.Digest(); err == nil && m.running() == n {

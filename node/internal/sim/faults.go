@@ -37,6 +37,9 @@ var faults = []struct {
 	{"slow-disk", (*fault).slowDisk},
 	{"frozen-disk", (*fault).frozenDisk},
 	{"full-disk", (*fault).fullDisk},
+	{"read-error", (*fault).readError},
+	{"flipped-bit", func(f *fault) { f.damage("a bit is flipped", 1<<f.rand.IntN(8)) }},
+	{"bad-sector", func(f *fault) { f.damage("a byte is unreadable", 0) }},
 	{"clock", (*fault).skewClock},
 	{"transfer", (*fault).transfer},
 	{"snapshot", (*fault).snapshot},
@@ -52,6 +55,9 @@ type nemesis struct {
 	skewed    atomic.Bool // a clock has been wrong
 	changing  sync.Mutex  // held during a change of the members; only tried
 	computing sync.Mutex  // held during a long entry; only tried
+	// Damage and a full disk can each cost a node its data, and one at a time is the budget. Full disks share
+	// this lock; it is only tried.
+	risking sync.RWMutex
 }
 
 // A fault is one that is being injected.
@@ -195,7 +201,7 @@ func (f *fault) end(what string, how func(*process)) {
 // crashAtDisk ends the victim in the middle of its work on the disk. It aims at one kind of
 // file, since nearly all accesses are to the log.
 func (f *fault) crashAtDisk() {
-	part := pick(f.rand, "/data", "/wal/", "/raft.db/", "/snapshots")
+	part := pick(f.rand, "/data", "/wal/", "/raft.db/", "/snapshots", "/cold")
 	how := pick(f.rand, kill, losePower, losePower)
 	down := between(f.rand, time.Millisecond, time.Second)
 	var left atomic.Int64
@@ -230,6 +236,10 @@ func (f *fault) frozenDisk() {
 
 // fullDisk lasts longer than other faults, since a node has a segment to spare.
 func (f *fault) fullDisk() {
+	if !f.risking.TryRLock() {
+		return
+	}
+	defer f.risking.RUnlock()
 	leave := pick(f.rand, 0, 0, f.rand.Int64N(4*f.scenario.World.SegmentSize))
 	f.lasts *= 4
 	f.victim.FillDisk(leave)

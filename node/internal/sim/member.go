@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node"
+	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/sim/virtual"
 	"github.com/trivetdb/trivet/node/store"
 )
@@ -18,12 +19,14 @@ type member struct {
 	*virtual.Machine
 	cluster *cluster
 	config  node.Config
+	size    hostSize
 	quit    context.CancelFunc // ends the member for good
 
 	mu        sync.Mutex
 	process   *process
 	downUntil time.Time
 	id        string // of the data on its disk; "" for none
+	forfeit   string // the ID of data that the node has a reason to give up
 }
 
 const (
@@ -58,6 +61,7 @@ func (m *member) run(p *process) {
 	defer p.Kill()
 	config := m.config
 	config.Host, config.Network, config.Clock, config.Log = p.Host, p.Network, p.Clock, slog.New(logHandler{process: p})
+	p.Host.DataMemory, p.Host.ColdSegmentSize = m.size.DataMemory, m.size.ColdSegmentSize
 	p.note(kindRun, "starts")
 	n, err := node.Open(config)
 	if err != nil {
@@ -79,22 +83,40 @@ func (m *member) run(p *process) {
 	}
 }
 
-// failed judges the error with which a process ends. No fault of the simulator damages data.
+// failed judges the error with which a process ends. It may find damage only where a fault has made some.
 func (m *member) failed(p *process, err error, expected bool) {
+	if p.alive() && errors.Is(err, consensus.ErrOutgrown) {
+		m.setForfeit(true)
+	}
 	switch {
 	case !p.alive():
-	case expected && !errors.Is(err, store.ErrDamaged):
+	case expected && (!errors.Is(err, store.ErrDamaged) || m.isForfeit()):
 		p.note(kindRun, "exits: %v", err)
 	default:
 		m.cluster.trace.violate("a node fails: %s: %v", p.name, err)
 	}
 }
 
+// setForfeit says whether the node may give up the data that it has now.
+func (m *member) setForfeit(forfeit bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.forfeit = ""; forfeit {
+		m.forfeit = m.id
+	}
+}
+
+func (m *member) isForfeit() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.forfeit != "" && m.forfeit == m.id
+}
+
 // identified checks that a node keeps its data. One that sets them aside gets a new ID.
 func (m *member) identified(id string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.id != "" && m.id != id {
+	if m.id != "" && m.id != id && m.id != m.forfeit {
 		m.cluster.trace.violate("a node gives up its data: %s has become %s", m.id, id)
 	}
 	m.id = id

@@ -146,6 +146,15 @@ func (r *run) startClients() (stop func()) {
 	start(newJobs(&r.healthy), 1+r.rand.IntN(3))
 	start(sessions{}, 1+r.rand.IntN(2))
 	start(leases{&r.nemesis.skewed}, 1)
+	if len(r.scenario.Hosts) > 0 {
+		b := newBacklog()
+		if !r.scenario.ColdStart {
+			c := r.newClient()
+			b.fill(c)
+			c.close()
+		}
+		start(b, 1)
+	}
 	return func() {
 		cancel()
 		working.Wait()

@@ -18,6 +18,7 @@ type scenario struct {
 	DeadAfter     time.Duration
 	SnapshotBytes int
 	World         virtual.Options
+	Hosts         []hostSize // of the machines, in turn; none for a run without a backlog
 
 	Think       time.Duration // a client's mean pause between commands
 	LargeWrites int           // how many writes are so large that they go through the log in parts
@@ -28,6 +29,9 @@ type scenario struct {
 	ColdStart  bool // faults begin before the cluster has formed
 	Harmless   bool // the faults may make clients wait, and must have no other effect
 }
+
+// A hostSize has the fields of host.Host that decide what is cold. 0 means the default.
+type hostSize struct{ DataMemory, ColdSegmentSize int64 }
 
 func drawScenario(r *rand.Rand) scenario {
 	latency := func(least, most time.Duration) virtual.Latency {
@@ -60,6 +64,12 @@ func drawScenario(r *rand.Rand) scenario {
 				s.Faults = append(s.Faults, f.name)
 			}
 		}
+	}
+	if r.IntN(3) > 0 {
+		for range s.Nodes + 1 {
+			s.Hosts = append(s.Hosts, hostSize{pick[int64](r, 64<<10, 128<<10, 256<<10, 512<<10, 0), pick[int64](r, 8<<10, 32<<10, 256<<10)})
+		}
+		s.Hosts[0].DataMemory = 128 << 10 // at least one is small
 	}
 	return s
 }

@@ -1,4 +1,4 @@
-// Package memfs is a file system in memory that can fill up and lose power.
+// Package memfs is a file system in memory that can fill up, lose power and go bad.
 //
 // It promises what a journaling file system does, and no more. Until a file is synced, each of
 // its changed sectors may or may not survive a power loss. Changes to names reach the disk in
@@ -43,6 +43,7 @@ type Disk struct {
 	journal  []names // the first is durable, the last is current
 	capacity int64
 	locked   map[string]bool
+	failNext string // see FailNextRead
 }
 
 // names maps paths to files. It is not changed once it is in the journal.

@@ -28,8 +28,16 @@ func (f *file) locked(op string, access func() error) error {
 
 func (f *file) ReadAt(b []byte, off int64) (n int, err error) {
 	f.disk.hook(Read, f.name)
+	if f.disk.takeFailure(f.name) {
+		return 0, fail("read", f.name, syscall.EIO)
+	}
 	err = f.locked("read", func() error {
-		if n = f.inode.read(b, off); n < len(b) {
+		n = f.inode.read(b, off)
+		if !f.inode.flaw.apply(b[:n], off) {
+			n = 0
+			return fail("read", f.name, syscall.EIO)
+		}
+		if n < len(b) {
 			return io.EOF
 		}
 		return nil

@@ -22,6 +22,8 @@ type inode struct {
 	dirty       map[int64]*sector // what the disk holds of the sectors that changed since the last sync
 	durableSize int64
 	named       bool // the file's name is durable
+
+	flaw *flaw // nil for none
 }
 
 func (n *inode) allocated() int64 { return max(n.size, n.reserved) }

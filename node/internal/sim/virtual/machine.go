@@ -81,6 +81,18 @@ func (m *Machine) FillDisk(leave int64) { m.change(func() { m.disk.Fill(leave) }
 // UnfillDisk undoes FillDisk.
 func (m *Machine) UnfillDisk() { m.change(func() { m.disk.Unfill() }) }
 
+// DamageFile damages a byte of a file until MendDisk; see memfs.Disk.Damage.
+func (m *Machine) DamageFile(name string, offset int64, mask byte) (done bool) {
+	m.change(func() { done = m.disk.Damage(name, offset, mask) })
+	return done
+}
+
+// MendDisk undoes DamageFile.
+func (m *Machine) MendDisk() { m.change(func() { m.disk.Mend() }) }
+
+// FailNextRead has the current process's next read of a file with the suffix fail.
+func (m *Machine) FailNextRead(suffix string) { m.change(func() { m.disk.FailNextRead(suffix) }) }
+
 // SlowDisk makes each sync take so much longer.
 func (m *Machine) SlowDisk(by time.Duration) { m.change(func() { m.slow = by }) }
 
@@ -199,10 +211,13 @@ func (m *Machine) delay(op memfs.Op, name string) time.Duration {
 
 // instant reports whether an access must take no time. A goroutine that waits for a sync.Mutex
 // stops virtual time, and raft-wal holds one while it starts a new segment, as does a node while it
-// records a new level. The file applying is memory on a real machine.
+// records a new level or a brief command reads cold data. The file applying is memory on a real machine.
 func instant(op memfs.Op, name string) bool {
 	switch path.Base(name) {
 	case "trivet.wal", "trivet.level", "applying":
+		return true
+	}
+	if path.Ext(name) == ".seg" && (op == memfs.Read || op == memfs.Rename) {
 		return true
 	}
 	return (op == memfs.Rename || op == memfs.Remove) && strings.Contains(name, "/wal/")
