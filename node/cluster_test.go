@@ -166,6 +166,9 @@ func freeAddr(t testing.TB) string {
 func (m *member) open(conf Config) (*Node, error) {
 	if m.machine != nil {
 		m.process = m.machine.Start(nil)
+		if h := m.process.Host; conf.Host != nil { // only its sizes count
+			h.SegmentSize, h.ColdSegmentSize, h.DataMemory = cmp.Or(conf.Host.SegmentSize, h.SegmentSize), conf.Host.ColdSegmentSize, conf.Host.DataMemory
+		}
 		conf.Host = m.process.Host
 		return Open(conf)
 	}
