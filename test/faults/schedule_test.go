@@ -49,7 +49,7 @@ type step struct {
 
 func newSchedule(seed uint64, only *regexp.Regexp, short bool) *schedule {
 	s := &schedule{seed: seed, rand: rand.New(rand.NewPCG(seed, 0))}
-	for _, f := range slices.Concat(ofProcesses, ofWires, ofClocks, ofDisks, ofMembers, ofClients) {
+	for _, f := range slices.Concat(ofProcesses, ofWires, ofClocks, ofDisks, ofMembers, ofClients, ofBacklogs) {
 		if only.MatchString(f.name) && !(short && f.long) {
 			s.faults = append(s.faults, f)
 		}
