@@ -57,6 +57,7 @@ type machine struct {
 
 	evictor   evictor
 	urgent    atomic.Bool                // entries have to wait for the evictor
+	coldTwice atomic.Bool                // the newest snapshot is canonical, and has the cold data a second time
 	coldBase  atomic.Int64               // coldBalance at the last snapshot
 	coldUsage atomic.Pointer[cold.Usage] // at the last snapshot, until it has been used for compaction
 

@@ -59,6 +59,7 @@ func (s *snapshot) Saved() {
 	if m.saved.Store(s.changes); m.cold != nil {
 		m.cold.Retain(s.mark, s.usage.Segments())
 		m.coldBase.Store(s.balance)
+		m.coldTwice.Store(!s.image && len(s.usage) > 0)
 		m.coldUsage.Store(&s.usage)
 	}
 }

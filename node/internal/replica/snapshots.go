@@ -153,6 +153,9 @@ func (s *snapshotter) freesSpace(full bool) bool {
 	if !s.images() { // this snapshot would write all data
 		return garbage >= max(s.least, s.size())
 	}
+	if s.machine.coldTwice.Load() { // each start would evict it all again
+		return true
+	}
 	if full || f.Cold == 0 {
 		return s.compacted || garbage >= max(s.least/8, s.size()/2)
 	}
