@@ -17,6 +17,12 @@ type ColdStore interface {
 	Load(s Stub, keep bool, decode func(record []byte) any) any
 }
 
+// A prefetcher is a ColdStore that takes hints.
+type prefetcher interface {
+	// Prefetch says that whoever reads one record will come to another before long. It does not wait.
+	Prefetch(now, later Stub)
+}
+
 // A Segment is a run of records that are deleted together. A store has one Segment for each ID.
 type Segment struct {
 	ID    uint64
@@ -87,6 +93,19 @@ type coldRun struct {
 	n     int      // elements
 	bytes int      // as Container.Bytes has them
 	last  StreamID // of a stream's chunk
+}
+
+// foresee hints at two chunks that a consumer of r will reach. Any of the three may be nil.
+func (r *coldRun) foresee(near, far *coldRun) {
+	if r == nil {
+		return
+	}
+	store, ok := r.Segment.Store.(prefetcher)
+	for _, later := range [...]*coldRun{near, far} {
+		if ok && later != nil && later.Segment != r.Segment {
+			store.Prefetch(r.Stub, later.Stub)
+		}
+	}
 }
 
 // Memory estimates the heap that a container takes, in bytes.

@@ -97,6 +97,7 @@ func (l *List) chunk(p, c int) *chunk {
 	pg := l.page(p)
 	ch := pg.chunks[c]
 	if ch.cold != nil {
+		l.readAhead(p, c)
 		ch = l.thaw(ch.cold)
 		pg.chunks[c] = ch
 	} else if ch.epoch != l.epoch {

@@ -45,6 +45,20 @@ func (l *List) thaw(r *coldRun) *chunk {
 	return l.newChunk(slices.Clone(r.elems(false))...)
 }
 
+// readAhead hints at the neighbouring page if a cold chunk is at an end of the list.
+func (l *List) readAhead(p, c int) {
+	last := len(l.pages) - 1
+	switch chunks := l.pages[p].chunks; {
+	case last == 0:
+	case p == 0 && c == 0:
+		next := l.pages[1].chunks
+		chunks[c].cold.foresee(next[0].cold, next[len(next)-1].cold)
+	case p == last && c == len(chunks)-1:
+		next := l.pages[last-1].chunks
+		chunks[c].cold.foresee(next[len(next)-1].cold, next[0].cold)
+	}
+}
+
 // respill spills the chunks that need not be split for it. All indexes stay as they are.
 func (l *List) respill(w *Spiller) {
 	for p := range l.pages {

@@ -265,6 +265,7 @@ func (s *Stream) Each(from, to StreamID, back bool, f func(e *StreamEntry) bool)
 	for ; p < len(s.pages); p, c = p+1, 0 {
 		chunks := s.pages[p].chunks
 		for ; c < len(chunks); c, at = c+1, 0 {
+			s.readAhead(p, c)
 			entries := chunks[c].entries()
 			for ; at < len(entries); at++ {
 				if to.Less(entries[at].ID) || !f(&entries[at]) {

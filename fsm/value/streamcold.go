@@ -43,6 +43,14 @@ func (s *Stream) thaw(r *coldRun) *streamChunk {
 	return &streamChunk{resident: slices.Clone(r.entries(false)), epoch: s.epoch}
 }
 
+// readAhead hints at the next page if a chunk is cold. Consumers read a stream forwards.
+func (s *Stream) readAhead(p, c int) {
+	if r := s.pages[p].chunks[c].cold; r != nil && p+1 < len(s.pages) {
+		next := s.pages[p+1].chunks
+		r.foresee(next[0].cold, next[len(next)-1].cold)
+	}
+}
+
 // respill spills the chunks that need not be split for it. All indexes stay as they are.
 func (s *Stream) respill(w *Spiller) {
 	for p := range s.pages {

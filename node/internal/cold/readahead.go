@@ -32,6 +32,7 @@ type readAhead struct {
 type recentSegment struct {
 	id    uint64
 	bytes int
+	next  []uint64 // segments that were read ahead for its readers
 }
 
 func newReadAhead() *readAhead { return &readAhead{wanted: make(chan uint64, recentSegments)} }
@@ -41,16 +42,37 @@ func (a *readAhead) note(s value.Stub) {
 	defer a.mu.Unlock()
 	r := recentSegment{id: s.Segment.ID}
 	if i := slices.IndexFunc(a.recent, func(other recentSegment) bool { return other.id == r.id }); i >= 0 {
-		r, a.recent = a.recent[i], slices.Delete(a.recent, i, i+1)
+		r = a.recent[i]
+		a.recent = slices.Delete(a.recent, i, i+1)
 	} else if len(a.recent) == recentSegments {
 		a.recent = slices.Delete(a.recent, 0, 1)
 	}
 	before := r.bytes
 	r.bytes += max(int(s.Size), seekBytes)
 	if a.recent = append(a.recent, r); before < aheadAfter && r.bytes >= aheadAfter {
-		select {
-		case a.wanted <- r.id:
-		default: // the disk is busy enough
+		a.want(r.id)
+	}
+}
+
+func (a *readAhead) want(id uint64) {
+	select {
+	case a.wanted <- id:
+	default: // the disk is busy enough
+	}
+}
+
+// Prefetch takes a hint of a list or stream, so that its consumer does not wait at the start of each segment.
+// Hints count only while a segment is being worked through, and only a few for each.
+func (s *Store) Prefetch(now, later value.Stub) {
+	const most = 4
+	a := s.ahead
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for i := range a.recent {
+		r := &a.recent[i]
+		if r.id == now.Segment.ID && r.bytes >= aheadAfter && len(r.next) < most && !slices.Contains(r.next, later.Segment.ID) {
+			r.next = append(r.next, later.Segment.ID)
+			a.want(later.Segment.ID)
 		}
 	}
 }
