@@ -76,7 +76,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	s.now = max(s.now, e.Time)
 	s.removeDue()
 	s.bytesBefore, s.pinnedBefore = int(s.Bytes()), s.pinned()
-	s.valve = valve{from: len(s.undo.changes)}
+	s.valve = valve{}
 	s.checkResources()
 	s.forgetLoading()
 	s.forgetLarge()

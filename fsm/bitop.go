@@ -30,6 +30,7 @@ func bitOp(tx *Tx, args [][]byte) resp.Value {
 		if fail.IsError() {
 			return fail
 		}
+		tx.hold(t.Len())
 		sources = append(sources, t)
 		size = max(size, t.Len())
 	}

@@ -30,6 +30,8 @@ type budget struct {
 	overhead  int      // steps of measuring scripts' memory
 	values    int      // in the replies to a transaction's commands so far
 	allocated int      // State.allocated when the request began
+	dropping  int      // steps since began that need no memory, see chargeDropping
+	holds     holdings
 	script    *earnings
 	refusal   *resp.Value // why the meter is exhausted; nil if the request has not earned more
 }
@@ -47,7 +49,10 @@ func (tx *Tx) beginRequest() {
 }
 
 // running notes which command the steps from now on are for; nil for a script's own code.
-func (tx *Tx) running(c *Command) { tx.budget.command, tx.budget.began = c, tx.meter.Spent() }
+func (tx *Tx) running(c *Command) {
+	tx.budget.command, tx.budget.began, tx.budget.dropping = c, tx.meter.Spent(), 0
+	tx.release()
+}
 
 // exhausted returns the reply to a request whose meter is exhausted. Unearned is the reply if no
 // setting would have helped.

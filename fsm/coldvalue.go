@@ -43,6 +43,25 @@ func (c *coldValue) load(keep bool) *object {
 	}).(*object)
 }
 
+// cloneUnloaded is clone, but a cold value stays cold. The result must not be edited; see putClone.
+func (o *object) cloneUnloaded(epoch uint64) *object {
+	if o.cold() != nil {
+		same := *o
+		same.dirty = false
+		return &same
+	}
+	return o.clone(epoch)
+}
+
+// putClone is put for what cloneUnloaded has returned.
+func (tx *Tx) putClone(key []byte, o *object) *object {
+	kept := tx.put(key, o)
+	if kept.cold() != nil {
+		kept.epoch = stamp{}
+	}
+	return kept
+}
+
 // newColdValue stores the value of a resident object.
 func newColdValue(w *value.Spiller, o *object) *coldValue {
 	form := o.form()

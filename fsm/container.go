@@ -41,6 +41,20 @@ func view[C value.Container](tx *Tx, key []byte, k kind) (c C, ok bool, fail res
 	return o.val().(C), true, resp.Nil
 }
 
+// lengthAt replies with the number of elements of the container of kind k at a key. It loads nothing.
+func (tx *Tx) lengthAt(key []byte, k kind) resp.Value {
+	o := tx.get(key)
+	switch {
+	case o == nil || o.kind != k && tx.holdsNone(o, k):
+		return resp.Int(0)
+	case o.kind != k:
+		return errWrongType
+	case o.fieldsExpire():
+		return resp.Int(int64(tx.hashIn(o).Size()))
+	}
+	return resp.Int(int64(o.length()))
+}
+
 // change returns the container of kind k at a key for changing, and creates it if needed.
 // The caller must leave an element in it or call dropEmpty.
 //
@@ -72,10 +86,8 @@ func (tx *Tx) begin(key []byte, o *object, k kind) *object {
 
 // dropEmpty deletes the key if its container is empty.
 func (tx *Tx) dropEmpty(key []byte) {
-	if o := tx.get(key); o != nil {
-		if c, ok := o.val().(value.Container); ok && c.Size() == 0 {
-			tx.remove(key)
-			tx.notifyDeleted(key)
-		}
+	if o := tx.get(key); o != nil && o.kind >= kindList && o.length() == 0 {
+		tx.remove(key)
+		tx.notifyDeleted(key)
 	}
 }

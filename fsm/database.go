@@ -176,11 +176,11 @@ func copyKey(tx *Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	tx.charge(copyWork(o))
-	if _, ok := o.val().(value.Container); ok {
+	if _, ok := o.held().(value.Container); ok {
 		tx.st.epoch++ // both share the parts now, as after a freeze
 	}
 	tx.remove(args[2]) // as in Redis, the copy counts as a new key
-	tx.put(args[2], o.clone(tx.st.epoch))
+	tx.putClone(args[2], o.cloneUnloaded(tx.st.epoch))
 	tx.notify(notifyGeneric, "copy_to", args[2])
 	return resp.Int(1)
 }
@@ -188,8 +188,8 @@ func copyKey(tx *Tx, args [][]byte) resp.Value {
 // copyWork returns the steps of cloning an object and storing the clone. A container's
 // parts are shared, but their list is copied.
 func copyWork(o *object) int {
-	if c, ok := o.val().(value.Container); ok {
-		return cost.Insert + value.CloneWork(c)
+	if o.kind >= kindList {
+		return cost.Insert + value.CloneWork(o.val().(value.Container))
 	}
 	return cost.Insert
 }

@@ -22,10 +22,26 @@ type sweep struct {
 	extra              int  // what is left of maxExtraPerEntry
 	expiring           int  // keys with a deadline, before the commands; set with keysLeft
 	newFields, newJobs int  // deadlines that the commands have set
+	loaded             int  // bytes of the jobs that were returned, if they may have been cold
+}
+
+// jobUnit returns how many bytes of a job count as one more job, or 0 if no job has to be loaded. An
+// entry's amount then is a generation of the smallest member, see Eviction.
+func (s *State) jobUnit() int {
+	if s.level < LevelBacklog || !s.mayBeCold(int(s.Bytes())) {
+		return 0
+	}
+	return max(s.settings.work.nodeMemory/generationShare/maxExpiredPerEntry, 1)
+}
+
+// loadedEnough reports whether the entry must not load more jobs, whatever keepUp asks for.
+func (s *State) loadedEnough() bool {
+	return s.sweep.loaded > 2*(s.settings.work.nodeMemory/generationShare)
 }
 
 // removeDue begins an entry: it returns jobs that are due, and removes expired keys and fields.
 func (s *State) removeDue() {
+	s.sweep.loaded = 0
 	if s.level < LevelBacklog {
 		s.removeEarliest(allDBs, maxExpiredPerEntry)
 		s.sweep = sweep{}
@@ -142,7 +158,7 @@ func (s *State) removeFields(db int, o *object, most int) int {
 // returnJobs does up to most of what is due in the job tables, and returns how much it did. The
 // tables get equal shares, so that one queue's backlog does not delay the jobs of another.
 func (s *State) returnJobs(most int) (n int) {
-	for n < most {
+	for n < most && !s.loadedEnough() {
 		tables := s.dueTables()
 		if len(tables) == 0 {
 			break

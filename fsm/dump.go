@@ -34,13 +34,14 @@ func dump(tx *Tx, args [][]byte) resp.Value {
 	if o == nil {
 		return resp.Nil
 	}
-	if h, ok := o.val().(*value.ExpiringHash); ok {
+	if h, ok := o.held().(*value.ExpiringHash); ok {
 		tx.charge(cost.Times(h.Size(), cost.Lookup))
 		o = &object{kind: kindHash, box: boxed(living(tx, h))}
 	}
 	elems, bytes := dumpSize(o)
 	tx.charge(cost.Times(elems, 2*cost.Element) + cost.Made(2*bytes)) // copied twice, with a checksum
 	tx.chargeReply(1, bytes)
+	tx.holdMany(3 * bytes) // the elements, the payload and its copy as a string
 	v, fail := describe(o)
 	if fail.IsError() {
 		return fail
@@ -51,12 +52,11 @@ func dump(tx *Tx, args [][]byte) resp.Value {
 // dumpSize returns the number of elements in a dump of o, and an estimate of its bytes
 // that is seldom too low.
 func dumpSize(o *object) (elems, bytes int) {
-	c, ok := o.val().(value.Container)
-	if !ok || o.kind == kindString {
-		return 1, o.text().Len() + 32
+	if o.kind < kindList {
+		return 1, o.textLen() + 32
 	}
 	const ahead = 16 // bytes for an element's length or score
-	return c.Size(), c.Bytes() - c.Size()*(value.Overhead-ahead) + 64
+	return o.length(), o.bytes() - o.length()*(value.Overhead-ahead) + 64
 }
 
 // buildSteps returns the steps of building an object from v.

@@ -140,7 +140,7 @@ func (p *Pass) visitKey(s *State, k *keyspace) {
 		}
 		s.stretch.end(s) // a rollback would restore the old object, and sums that no longer fit
 		if o.epoch != stampOf(s.epoch) {
-			o = o.forEviction(s.epoch)
+			o = o.cloneUnloaded(s.epoch)
 			hash := xxhash.Sum64(key)
 			k.writable(s, hash).set(hash, key, o)
 		}
@@ -151,15 +151,6 @@ func (p *Pass) visitKey(s *State, k *keyspace) {
 	if done || p.stay <= 0 {
 		p.keys, p.cursor, p.stay = p.keys[:len(p.keys)-1], 0, 0
 	}
-}
-
-// forEviction is clone without loading anything.
-func (o *object) forEviction(epoch uint64) *object {
-	if o.cold() != nil {
-		same := *o
-		return &same
-	}
-	return o.clone(epoch)
 }
 
 // evict works on an object that is not shared, and updates the sums of its keyspace.
@@ -193,30 +184,50 @@ func (e *Eviction) evictAll(queues, others bool) *Pass {
 type valve struct {
 	warmed int // bytes by which the resident data have grown
 	from   int // place in the undo log up to which objects have been looked at
+	// parted are the large containers before that place. More writes to them add nothing to the log.
+	parted []undone
+	// eager has each command's small values evicted at once. It is set if the entry begins new epochs, by
+	// COPY or by a savepoint for each command, since objects of earlier ones cannot be changed.
+	eager bool
 }
 
 // relieve is called between commands, when nothing is dirty. It evicts what the entry has written, if
 // that is too much. The undo log has the previous objects, so the present ones may be changed in place.
 func (s *State) relieve() {
-	if s.valve.warmed > 2*s.eviction.generation() && s.eviction.Store != nil {
-		s.evictWritten()
+	if full := s.valve.warmed > 2*s.eviction.generation(); (full || s.valve.eager) && s.eviction.Store != nil {
+		s.evictWritten(full)
 	}
 }
 
-func (s *State) evictWritten() {
-	changes := s.undo.changes
-	from := min(s.valve.from, len(changes))
-	s.valve = valve{from: len(changes)}
-	if s.Pressure() == Relaxed {
-		return
+// evictWritten evicts the objects that were written since the last call. Unless the valve is full, it
+// leaves large containers for later.
+func (s *State) evictWritten(full bool) {
+	v, changes := &s.valve, s.undo.changes
+	written := changes[min(v.from, len(changes)):]
+	if v.from = len(changes); full {
+		written = append(v.parted, written...)
+		v.warmed, v.parted = 0, nil
 	}
-	p := s.NewPass(false, nil)
+	p, tight := s.NewPass(false, nil), s.Pressure() != Relaxed
 	p.spiller.Left = math.MaxInt
-	for _, c := range changes[from:] {
+	seen := map[*object]bool{}
+	for _, c := range written {
 		if c.what != undoneHeld {
 			continue
 		}
-		if o := c.k.get([]byte(c.key)); o != nil && o.epoch == stampOf(s.epoch) && p.wants(o.sizes()) {
+		o := c.k.get([]byte(c.key))
+		if o == nil || o.cold() != nil || seen[o] {
+			continue
+		}
+		if o.epoch != stampOf(s.epoch) {
+			v.eager = true
+			continue
+		}
+		large := o.kind >= kindList && !o.evictsWhole()
+		if large {
+			v.parted, seen[o] = append(v.parted, c), true
+		}
+		if tight && (full || !large) && p.wants(o.sizes()) {
 			p.evict(c.k, o, 0)
 		}
 	}

@@ -158,7 +158,4 @@ func (s *State) residentAtMost(data int) int {
 }
 
 // mayBeCold reports whether so many bytes of data are too many for the smallest member's memory.
-func (s *State) mayBeCold(data int) bool {
-	memory := s.settings.work.nodeMemory
-	return memory > 0 && data > memory/residentShare
-}
+func (s *State) mayBeCold(data int) bool { return s.settings.MayBeCold(int64(data)) }

@@ -206,10 +206,10 @@ func move(tx *Tx, from, to []byte) bool {
 	}
 	if string(from) != string(to) {
 		tx.charge(copyWork(o))
-		moved := o.clone(tx.st.epoch)
+		moved := o.cloneUnloaded(tx.st.epoch)
 		tx.remove(from)
 		tx.remove(to) // as in Redis, the destination counts as a new key
-		tx.st.noteMoved(tx.put(to, moved))
+		tx.st.noteMoved(tx.putClone(to, moved))
 		tx.notify(notifyGeneric, "rename_from", from)
 		tx.notify(notifyGeneric, "rename_to", to)
 	}

@@ -203,6 +203,7 @@ func searchShape(tx *Tx, z *value.SortedSet, s *geo.Shape, limit int64) (hits []
 				}
 				p := geo.CellOfScore(it.Score).Center()
 				if d, ok := s.Contains(p); ok {
+					tx.hold(len(it.Member))
 					hits = append(hits, geoHit{it, p, d})
 				}
 			})

@@ -216,6 +216,7 @@ func (q *geoQuery) run(tx *Tx, z *value.SortedSet) resp.Value {
 	if q.store != nil {
 		return q.keep(tx, hits)
 	}
+	tx.release()
 	room := tx.room(len(hits))
 	replies := make([]resp.Value, 0, len(hits))
 	for i := range hits {

@@ -96,7 +96,7 @@ func hsetNX(tx *Tx, args [][]byte) resp.Value {
 	}
 	if ok {
 		tx.charge(h.Search(len(args[2])))
-		if _, there := h.get(string(args[2])); there {
+		if h.has(string(args[2])) {
 			return resp.Int(0)
 		}
 	}
@@ -112,9 +112,23 @@ func (tx *Tx) field(args [][]byte) (value string, ok bool, fail resp.Value) {
 	h, ok, fail := tx.hash(args[1])
 	if ok {
 		tx.charge(h.Search(len(args[2])))
+		if tx.modest && h.Bytes() > holdStep { // it may have to wait for its turn before it loads a long value
+			n, _ := h.length(string(args[2]))
+			tx.glance(n)
+		}
 		value, ok = h.get(string(args[2]))
 	}
 	return value, ok, fail
+}
+
+// fieldLength is field for the length of the value, which it does not load.
+func (tx *Tx) fieldLength(args [][]byte) (n int, ok bool, fail resp.Value) {
+	h, ok, fail := tx.hash(args[1])
+	if ok {
+		tx.charge(h.Search(len(args[2])))
+		n, ok = h.length(string(args[2]))
+	}
+	return n, ok, fail
 }
 
 func hget(tx *Tx, args [][]byte) resp.Value {
@@ -126,7 +140,7 @@ func hget(tx *Tx, args [][]byte) resp.Value {
 }
 
 func hexists(tx *Tx, args [][]byte) resp.Value {
-	_, ok, fail := tx.field(args)
+	_, ok, fail := tx.fieldLength(args)
 	if !ok {
 		return orZero(fail)
 	}
@@ -134,19 +148,15 @@ func hexists(tx *Tx, args [][]byte) resp.Value {
 }
 
 func hstrlen(tx *Tx, args [][]byte) resp.Value {
-	value, ok, fail := tx.field(args)
+	n, ok, fail := tx.fieldLength(args)
 	if !ok {
 		return orZero(fail)
 	}
-	return resp.Int(int64(len(value)))
+	return resp.Int(int64(n))
 }
 
 func hlen(tx *Tx, args [][]byte) resp.Value {
-	h, ok, fail := tx.hash(args[1])
-	if !ok {
-		return orZero(fail)
-	}
-	return resp.Int(int64(h.Size()))
+	return tx.lengthAt(args[1], kindHash)
 }
 
 func hmget(tx *Tx, args [][]byte) resp.Value {
@@ -177,15 +187,14 @@ func hashReply(tx *Tx, h hashView, keys, values bool) []resp.Value {
 	}
 	room := tx.room(n)
 	all := make([]resp.Value, 0, n)
-	each(func(e *value.Entry[string]) bool {
+	for f := range each {
 		if keys {
-			all = append(all, room.str(e.Key))
+			all = append(all, room.str(f.Name()))
 		}
 		if values {
-			all = append(all, room.str(e.Val))
+			all = append(all, room.str(f.Value()))
 		}
-		return true
-	})
+	}
 	return all
 }
 
@@ -225,7 +234,7 @@ func hdel(tx *Tx, args [][]byte) resp.Value {
 	deleted := int64(0)
 	for _, arg := range args[2:] {
 		field := string(arg)
-		if _, there := h.get(field); !there {
+		if !h.has(field) {
 			continue
 		}
 		if deleted == 0 { // do not mark the hash as changed before this

@@ -145,7 +145,7 @@ func (opt *hsetOptions) admits(tx *Tx, h hashView, pairs [][]byte) bool {
 	}
 	for i := 0; i < len(pairs); i += 2 {
 		tx.charge(h.Search(len(pairs[i])))
-		if _, there := h.get(string(pairs[i])); there != opt.fxx {
+		if h.has(string(pairs[i])) != opt.fxx {
 			return false
 		}
 	}

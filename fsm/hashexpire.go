@@ -106,7 +106,8 @@ func (r *retiming) expire(field string, at int64) int64 {
 	if r.hash.timed == nil {
 		r.begin()
 	}
-	r.hash.timed.Due.Put(r.hash.Find(field).Key, float64(at))
+	f, _ := r.hash.Field(field)
+	r.hash.timed.Due.Put(f.Name(), float64(at))
 	r.tx.st.sweep.newFields++
 	return fieldChanged
 }
@@ -154,7 +155,7 @@ func eachField(tx *Tx, h *hashView, fields [][]byte, steps int, f func(field str
 			continue
 		}
 		tx.charge(h.Search(len(name)))
-		if _, ok := h.get(string(name)); ok {
+		if h.has(string(name)) {
 			answers[i] = resp.Int(f(string(name)))
 		}
 	}
@@ -285,6 +286,20 @@ func (h hashView) get(field string) (string, bool) {
 	return h.Hash.Get(field)
 }
 
+// length returns the length of a field's value without loading that.
+func (h hashView) length(field string) (int, bool) {
+	f, ok := h.Field(field)
+	if !ok || h.timed != nil && h.expired(field) {
+		return 0, false
+	}
+	return f.Len(), true
+}
+
+func (h hashView) has(field string) bool {
+	_, ok := h.length(field)
+	return ok
+}
+
 func (h hashView) Size() int {
 	if h.timed == nil {
 		return h.Hash.Size()
@@ -327,13 +342,13 @@ func (h hashView) all(tx *Tx) *value.Hash {
 }
 
 // live charges for a walk over the fields in order, and returns that walk.
-func (h hashView) live(tx *Tx) iter.Seq[*value.Entry[string]] {
+func (h hashView) live(tx *Tx) iter.Seq[value.Field] {
 	if h.Size() == h.Hash.Size() || !tx.at(LevelBacklog) {
-		return h.all(tx).Each
+		return h.all(tx).Fields
 	}
 	tx.charge(cost.Times(h.Hash.Size(), fieldLook))
-	return func(yield func(*value.Entry[string]) bool) {
-		h.Each(func(e *value.Entry[string]) bool { return h.expired(e.Key) || yield(e) })
+	return func(yield func(value.Field) bool) {
+		h.Fields(func(f value.Field) bool { return h.expired(f.Name()) || yield(f) })
 	}
 }
 
@@ -361,10 +376,10 @@ func living(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
 func survivors(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
 	view, c := hashView{&h.Hash, h, tx.now}, value.NewExpiringHash(value.NewHash(tx.st.epoch))
 	tx.charge(cost.Times(view.Size(), 2*cost.Rank))
-	for e := range view.live(tx) {
-		c.Put(e.Key, e.Val)
-		if at := view.deadline(e.Key); at != 0 {
-			c.Due.Put(e.Key, float64(at))
+	for f := range view.live(tx) {
+		c.PutField(f)
+		if at := view.deadline(f.Name()); at != 0 {
+			c.Due.Put(f.Name(), float64(at))
 		}
 	}
 	return c

@@ -35,6 +35,9 @@ const (
 // encodingOf returns the encoding that Redis would use. HSCAN and its kin depend on
 // it (see listed), also in scripts that write, so it can only change with the level.
 func encodingOf(o *object) string {
+	if o.kind == kindString && o.bytes() > maxEmbedded {
+		return "raw" // without loading it
+	}
 	switch v := o.val().(type) {
 	case *value.List:
 		return listEncoding(v)
@@ -134,7 +137,7 @@ func objectHelp(*Tx, [][]byte) resp.Value {
 
 // chargeBytes charges for object.bytes, which encodes a classic value each time.
 func (tx *Tx) chargeBytes(o *object) {
-	if v, ok := o.val().(resp.Value); ok {
+	if v, ok := o.held().(resp.Value); ok {
 		tx.chargeNested(&v)
 	}
 }

@@ -105,14 +105,14 @@ func (tx *Tx) firstTable(list []byte) jobTable {
 }
 
 // findJob returns a field of a table.
-func (tx *Tx) findJob(t jobTable, list []byte, name string) (element string, ok bool) {
+func (tx *Tx) findJob(t jobTable, list []byte, name string) (f value.Field, ok bool) {
 	tx.charge(cost.Made(len(name)))
 	h := tx.jobs(t, list)
 	if h == nil {
-		return "", false
+		return f, false
 	}
 	tx.charge(h.Search(len(name)))
-	return h.Get(name)
+	return h.Field(name)
 }
 
 // seen reports whether QUEUE ADD was given an ID whose window has not ended. A backlog can keep
@@ -135,11 +135,21 @@ func (tx *Tx) putJob(t jobTable, list []byte, name, element string, at int64) {
 		h = k.own(tx.st, key, o).val().(*value.ExpiringHash)
 	}
 	h.Put(name, element)
-	tx.st.sweep.newJobs++
-	h.Due.Put(name, float64(min(max(at, 1), value.MaxFieldDeadline))) // 0 is no deadline
+	tx.timeJob(h, name, at)
 	if o == nil {
 		k.put(tx.st, key, &object{kind: kindHash, box: boxed(h)})
 	}
+}
+
+// retimeJob changes the deadline of a field of a table, which must be there. It does not load the job.
+func (tx *Tx) retimeJob(t jobTable, list []byte, name string, at int64) {
+	k, key := &tx.st.dbs[jobsDB+tx.db], t.key(list)
+	tx.timeJob(k.own(tx.st, key, k.get(key)).val().(*value.ExpiringHash), name, at)
+}
+
+func (tx *Tx) timeJob(h *value.ExpiringHash, name string, at int64) {
+	tx.st.sweep.newJobs++
+	h.Due.Put(name, float64(min(max(at, 1), value.MaxFieldDeadline))) // 0 is no deadline
 }
 
 // dropJob removes a field of a table, which must be there.
@@ -220,7 +230,7 @@ func (tx *Tx) remember(list []byte, element string, tries int64) {
 	tx.charge(jobWork)
 	name := tx.triedName(element)
 	if old, ok := tx.findJob(jobsTried, list, name); ok {
-		n, _ := num.Parse([]byte(old))
+		n, _ := num.Parse([]byte(old.Value()))
 		tries = max(tries, n)
 	}
 	tx.putJob(jobsTried, list, name, num.Format(tries), tx.now+triedTime)
@@ -229,34 +239,39 @@ func (tx *Tx) remember(list []byte, element string, tries int64) {
 // recall returns how often an element was taken before, and forgets it.
 func (tx *Tx) recall(list []byte, element string) int64 {
 	name := tx.triedName(element)
-	text, ok := tx.findJob(jobsTried, list, name)
+	f, ok := tx.findJob(jobsTried, list, name)
 	if !ok {
 		return 0
 	}
+	n, _ := num.Parse([]byte(f.Value()))
 	tx.dropJob(jobsTried, list, name)
-	n, _ := num.Parse([]byte(text))
 	return n
 }
 
 // jobsDue does what is due in a table, the earliest first, until it has done that much. It
-// returns how much it did: 1 for each field, and more for long names.
+// returns how much it did: 1 for each field, and more for long names and for jobs that may be cold.
 func (s *State) jobsDue(db int, key string, most int) (n int) {
 	tx := &Tx{st: s, db: db - jobsDB, now: s.now, write: true, meter: cost.Unlimited()}
 	t, list := jobTable(key[0]), []byte(key[1:])
-	for n < most {
+	unit := s.jobUnit()
+	for n < most && !s.loadedEnough() {
 		h := tx.jobs(t, list)
 		if h == nil || h.First() > s.now {
 			break
 		}
 		name := h.Due.At(0).Member
 		n += 1 + (len(key)+len(name))/1024
-		if _, waiting, _ := tx.list(list); t == jobsTried && name == usedName && waiting {
-			tx.putJob(t, list, name, "", s.now+usedTime)
+		if o := tx.get(list); t == jobsTried && name == usedName && o != nil && o.kind == kindList {
+			tx.retimeJob(t, list, name, s.now+usedTime)
 			continue
 		}
 		element, _ := h.Get(name)
+		if unit > 0 {
+			n += len(element) / unit
+			s.sweep.loaded += len(element)
+		}
 		if (t == jobsTaken || t == jobsDelayed) && !tx.rejoin(list, jobOf(name), element, t == jobsDelayed) {
-			tx.putJob(t, list, name, element, s.now+jobAgain)
+			tx.retimeJob(t, list, name, s.now+jobAgain)
 			continue
 		}
 		tx.dropJob(t, list, name)

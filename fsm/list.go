@@ -137,6 +137,7 @@ func (tx *Tx) popList(key []byte, count int64, front bool) []resp.Value {
 	tx.charge(cost.Times(n, cost.Push))
 	if d.Bytes() > room.left { // only then can the reply be too large; find out before removing anything
 		chargeList(d, room, n, front)
+		tx.release()
 	}
 	d, _ = change[*value.List](tx, key, kindList)
 	elems := make([]resp.Value, 0, n)
@@ -164,11 +165,7 @@ func chargeList(d *value.List, r room, n int, front bool) {
 }
 
 func llen(tx *Tx, args [][]byte) resp.Value {
-	d, ok, fail := tx.list(args[1])
-	if !ok {
-		return orZero(fail)
-	}
-	return resp.Int(int64(d.Size()))
+	return tx.lengthAt(args[1], kindList)
 }
 
 // interval converts an inclusive range of indexes, where negative ones count from the end,

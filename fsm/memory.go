@@ -73,7 +73,7 @@ func (s *State) accountDirty() {
 		change := u.o.sizes()
 		change.subtract(u.before)
 		u.in.add(change)
-		s.valve.warmed += change.warmOther
+		s.valve.warmed += change.warmOther + change.warmQueues
 		if grown := change.bytes; grown > 0 {
 			s.allocated += grown + structureBytes(u.o, u.o.length()-u.length, grown)
 		}

@@ -194,10 +194,11 @@ func queueBack(tx *Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	element, ok := tx.findJob(jobsTaken, list, lease)
+	f, ok := tx.findJob(jobsTaken, list, lease)
 	if !ok {
 		return resp.Int(0)
 	}
+	element := f.Value()
 	tx.charge(cost.Push + 3*jobWork + cost.Read(len(element)))
 	j := jobOf(lease)
 	if silent {
@@ -219,12 +220,11 @@ func queueExtend(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	element, ok := tx.findJob(jobsTaken, args[2], string(args[3]))
-	if !ok {
+	if _, ok := tx.findJob(jobsTaken, args[2], string(args[3])); !ok {
 		return resp.Int(0)
 	}
 	tx.charge(jobWork)
-	tx.putJob(jobsTaken, args[2], string(args[3]), element, at)
+	tx.retimeJob(jobsTaken, args[2], string(args[3]), at)
 	return resp.Int(1)
 }
 

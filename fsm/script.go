@@ -80,8 +80,8 @@ func (tx *Tx) runLua(keys, argv [][]byte, readOnly, full bool, code func(*lua.Ma
 	if !tx.bounded() {
 		return code(m, &scriptHost{tx: tx, readOnly: readOnly, full: full})
 	}
-	m.Meter, m.Deep = &tx.meter, tx.at(LevelAnswers)
-	defer func() { m.Meter, m.Deep = nil, false }()
+	m.Meter, m.Deep, m.Unshared = &tx.meter, tx.at(LevelAnswers), tx.loads()
+	defer func() { m.Meter, m.Deep, m.Unshared = nil, false, false }()
 	host := &scriptHost{tx: tx, readOnly: readOnly, full: full}
 	outer := tx.beginScript(m, keys, argv)
 	v = code(m, host)

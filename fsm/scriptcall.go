@@ -162,6 +162,9 @@ func (h *scriptHost) run(c *Command, args [][]byte) resp.Value {
 	}
 	if e := tx.budget.script; e != nil {
 		e.handle(tx.meter.Spent()-tx.budget.began, &v)
+		if e.memory.machine.Unshared {
+			tx.passToScript(&v)
+		}
 	}
 	tx.running(nil)
 	return v

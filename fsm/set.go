@@ -107,11 +107,7 @@ func smembers(tx *Tx, args [][]byte) resp.Value {
 }
 
 func scard(tx *Tx, args [][]byte) resp.Value {
-	m, ok, fail := tx.set(args[1])
-	if !ok {
-		return orZero(fail)
-	}
-	return resp.Int(int64(m.Size()))
+	return tx.lengthAt(args[1], kindSet)
 }
 
 func sisMember(tx *Tx, args [][]byte) resp.Value {

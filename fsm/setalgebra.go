@@ -12,9 +12,12 @@ import (
 func (tx *Tx) sets(keys [][]byte) ([]*value.Set, resp.Value) {
 	sets := make([]*value.Set, 0, len(keys))
 	for _, key := range keys {
-		m, _, fail := tx.set(key)
+		m, ok, fail := tx.set(key)
 		if fail.IsError() {
 			return nil, fail
+		}
+		if ok {
+			tx.holdWhole(m)
 		}
 		sets = append(sets, m)
 	}

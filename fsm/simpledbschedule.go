@@ -209,10 +209,7 @@ func scheduleRead(tx *Tx, args [][]byte) resp.Value {
 		return resp.List(list...)
 	}
 	if len(taken) > 0 {
-		z = tx.st.changeSchedule()
-	}
-	for _, it := range taken {
-		z.Remove(it)
+		tx.st.changeSchedule().RemoveRanks(0, len(taken))
 	}
 	return resp.List(list...)
 }
@@ -222,21 +219,23 @@ func scheduleRead(tx *Tx, args [][]byte) resp.Value {
 func (tx *Tx) dueFirst(z *value.SortedSet, n int) (list []resp.Value, members []value.Item) {
 	room := tx.room(0)
 	full := false
-	z.Each(0, n, false, func(it value.Item) {
-		if full {
-			return
-		}
+	most := math.MaxInt // bytes; a read that failed for its size would fail again
+	if tx.loads() {
+		most = tx.memoryLimit() / keptShare
+	}
+	for rank := range n {
+		it := z.At(rank)
 		if len(it.Member) > 8 && it.Member[8] == dueOther {
 			tx.charge(cost.Made(len(it.Member)))
 		}
 		v, ok := dueData(it.Member, room.left)
 		values, bytes := weigh(v)
-		if full = !ok || values*resp.ElemCost+bytes > room.left; full {
-			return
+		if full = !ok || values*resp.ElemCost+bytes > room.left || rank > 0 && room.bytes+bytes > most; full {
+			break
 		}
 		room.take(values, bytes)
 		list, members = append(list, v), append(members, it)
-	})
+	}
 	if full && len(list) == 0 {
 		panic(overrun{errReply})
 	}

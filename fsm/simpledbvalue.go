@@ -40,7 +40,7 @@ func none(k kind) *object {
 // emptyKind returns the kind of the empty container in o, if it has one, and how clients
 // see it.
 func (o *object) emptyKind() (k kind, shown resp.Value, ok bool) {
-	if v, is := o.val().(resp.Value); is && len(v.Elems) == 0 {
+	if v, is := o.held().(resp.Value); is && len(v.Elems) == 0 {
 		for _, row := range simpleKinds {
 			if row.empty == v.Kind {
 				return row.kind, resp.Value{Kind: row.shown}, true

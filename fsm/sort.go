@@ -87,7 +87,7 @@ func sortKey(tx *Tx, args [][]byte) resp.Value {
 	}
 	elems := []string{}
 	if o != nil {
-		n := o.val().(value.Container).Size()
+		n := o.length()
 		from, to := opt.limits(n)
 		if keep {
 			elems = inOrder(tx, o, opt.desc, from, to)
@@ -99,6 +99,9 @@ func sortKey(tx *Tx, args [][]byte) resp.Value {
 	}
 	if opt.store != nil {
 		return tx.storeSorted(elems, &opt)
+	}
+	if opt.get == nil {
+		tx.release()
 	}
 	values := cost.Times(len(elems), max(1, len(opt.get)))
 	room := tx.room(values)
@@ -138,6 +141,7 @@ func inOrder(tx *Tx, o *object, back bool, from, to int) []string {
 		return elems
 	}
 	add := func(_ int, s string) bool {
+		tx.hold(len(s))
 		elems = append(elems, s)
 		return len(elems) < to-from
 	}
@@ -152,7 +156,7 @@ func inOrder(tx *Tx, o *object, back bool, from, to int) []string {
 		if back {
 			from, to = c.Size()-to, c.Size()-from
 		}
-		c.Each(from, to, back, func(it value.Item) { elems = append(elems, it.Member) })
+		c.Each(from, to, back, func(it value.Item) { add(0, it.Member) })
 	case *value.Set:
 		tx.charge(cost.Times(from, cost.Element))
 		at := 0
@@ -186,6 +190,7 @@ func (tx *Tx) sorted(elems []string, opt *sortOptions) ([]string, resp.Value) {
 			var ok bool
 			it.weight, ok = tx.substitute(opt.by, elem)
 			it.absent = !ok
+			tx.hold(len(it.weight))
 		}
 		compared += len(it.weight)
 		if !opt.alpha && !it.absent {
@@ -290,6 +295,7 @@ func (tx *Tx) storeSorted(elems []string, opt *sortOptions) resp.Value {
 		}
 		for _, pattern := range opt.get {
 			s, _ := tx.substitute(pattern, elem)
+			tx.hold(len(s))
 			d.PushBack(s)
 		}
 	}

@@ -156,6 +156,8 @@ type Request struct {
 	// Modest has Read return TooLarge if the read needs much more time or memory than any request
 	// may have. A node can then let such reads take turns.
 	Modest bool
+	// Peers is how many modest reads may run at once. They share the memory for cold data.
+	Peers int
 	// WorkLimit is that of the client's user, see Settings.WorkLimit.
 	WorkLimit int
 	// Scratch saves allocations; may be nil.
@@ -180,7 +182,7 @@ func (s *State) Read(r Request) resp.Value {
 		tx = new(Tx)
 	}
 	*tx = Tx{st: s, db: r.DB, now: max(s.now, r.Now), seed: r.Seed, stop: r.Stop, looked: r.Lookups, reads: true, notified: r.Notices, light: r.Light, calls: r.Calls}
-	tx.modest, tx.workLimit, tx.progress = r.Modest, r.WorkLimit, r.Progress
+	tx.modest, tx.peers, tx.workLimit, tx.progress = r.Modest, r.Peers, r.WorkLimit, r.Progress
 	tx.beginRequest()
 	tx.running(r.Command)
 	if r.User != "" {

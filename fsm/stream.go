@@ -138,11 +138,7 @@ func (opt *xaddOptions) next(last value.StreamID, now uint64) (value.StreamID, b
 }
 
 func xlen(tx *Tx, args [][]byte) resp.Value {
-	s, ok, fail := tx.stream(args[1])
-	if !ok {
-		return orZero(fail)
-	}
-	return resp.Int(int64(s.Size()))
+	return tx.lengthAt(args[1], kindStream)
 }
 
 func xtrim(tx *Tx, args [][]byte) resp.Value {

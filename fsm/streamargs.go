@@ -60,6 +60,9 @@ func (t *trimming) run(tx *Tx, s *value.Stream) int64 {
 	if t.byNodes(tx) {
 		return t.runNodes(tx, s)
 	}
+	if t.by != trimNone && tx.loads() {
+		return t.runUnread(tx, s)
+	}
 	gone := int64(0)
 	for s.Size() > 0 && gone != t.limit {
 		n := t.excess(s)
@@ -73,6 +76,23 @@ func (t *trimming) run(tx *Tx, s *value.Stream) int64 {
 		gone += int64(n)
 	}
 	return gone
+}
+
+// runUnread is run for a stream that may be cold. It charges by the number of entries alone, so that it
+// need not read them.
+func (t *trimming) runUnread(tx *Tx, s *value.Stream) int64 {
+	n := max(int64(s.Size())-t.maxLen, 0)
+	if t.by == trimMinID {
+		n = int64(s.CountAhead(t.minID))
+	}
+	if t.limit >= 0 {
+		n = min(n, t.limit)
+	}
+	if n > 0 {
+		tx.charge(cost.Times(int(n), cost.Element))
+		s.DropFront(int(n))
+	}
+	return n
 }
 
 // byNodes reports whether to remove whole nodes only. That is what ~ means in Redis;

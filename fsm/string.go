@@ -56,7 +56,7 @@ func (o *object) weigh() (values, bytes int) {
 	case o.kind == kindClassic:
 		return weigh(o.val().(resp.Value))
 	}
-	return 1, o.text().Len()
+	return 1, o.textLen()
 }
 
 // weigh returns the number of values and bytes in v.
@@ -72,8 +72,10 @@ func weigh(v resp.Value) (values, bytes int) {
 // shown returns what a Redis client gets for o with GET.
 func (tx *Tx) shown(o *object) resp.Value {
 	if o != nil && o.kind == kindString {
+		n := o.textLen()
+		tx.chargeReply(1, n)
+		tx.glance(n)
 		t := o.text()
-		tx.chargeReply(1, t.Len())
 		return resp.Str(tx.flat(t, 0, t.Len()))
 	}
 	tx.chargeReply(o.weigh())
@@ -109,6 +111,7 @@ func (tx *Tx) several(keys [][]byte, f func(*object) resp.Value) resp.Value {
 	tx.chargeReply(values, bytes)
 	list := make([]resp.Value, len(keys))
 	for i, o := range objects {
+		tx.hold(o.textLen())
 		list[i] = f(o)
 	}
 	return resp.List(list...)
@@ -323,7 +326,7 @@ func appendString(tx *Tx, args [][]byte) resp.Value {
 	if !isString(o) {
 		return errWrongType
 	}
-	size := o.text().Len()
+	size := o.textLen()
 	if o != nil && size+len(args[2]) > maxString {
 		return errTooLong
 	}
@@ -333,11 +336,11 @@ func appendString(tx *Tx, args [][]byte) resp.Value {
 }
 
 func strlen(tx *Tx, args [][]byte) resp.Value {
-	t, _, fail := textAt(tx, args[1])
-	if fail.IsError() {
-		return fail
+	o := tx.get(args[1])
+	if !isString(o) {
+		return errWrongType
 	}
-	return resp.Int(int64(t.Len()))
+	return resp.Int(int64(o.textLen()))
 }
 
 func getRange(tx *Tx, args [][]byte) resp.Value {
@@ -389,7 +392,7 @@ func setRange(tx *Tx, args [][]byte) resp.Value {
 	}
 	patch := args[3]
 	if len(patch) == 0 {
-		return resp.Int(int64(o.text().Len()))
+		return resp.Int(int64(o.textLen()))
 	}
 	if offset > int64(maxString) || int(offset)+len(patch) > maxString {
 		return errTooLong

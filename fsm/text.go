@@ -23,6 +23,14 @@ func (o *object) text() value.Text {
 	return value.TextOf(o.str)
 }
 
+// textLen returns the length of text without loading it.
+func (o *object) textLen() int {
+	if o == nil || o.kind >= kindClassic {
+		return 0
+	}
+	return o.bytes()
+}
+
 // setText stores a string in o, which own or edit has returned.
 func (o *object) setText(s string) { o.str, o.box, o.kind = s, nil, kindString }
 
@@ -42,6 +50,7 @@ func textAt(tx *Tx, key []byte) (t value.Text, exists bool, fail resp.Value) {
 	if !isString(o) {
 		return value.Text{}, true, errWrongType
 	}
+	tx.glance(o.textLen())
 	return o.text(), o != nil, resp.Nil
 }
 

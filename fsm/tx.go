@@ -48,6 +48,7 @@ type Tx struct {
 	stop     func() bool // of a read; see Request
 	light    int         // of a read; see Request
 	modest   bool        // of a read; see Request
+	peers    int         // of a read; see Request
 }
 
 func (tx *Tx) keys() *keyspace { return &tx.st.dbs[tx.db] }

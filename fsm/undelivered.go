@@ -163,9 +163,19 @@ func (tx *Tx) deliver(key []byte, front bool, elems []resp.Value, items []value.
 	} else {
 		p.key = string(key)
 	}
-	if bytes := p.bytes(); len(all.list) < maxDeliveries && all.bytes+bytes <= maxDeliveryBytes {
+	if bytes := p.bytes(); all.fits(bytes) {
 		all.list, all.bytes = append(all.list, p), all.bytes+bytes
 	}
+}
+
+// delivers reports whether deliver would keep a range of a sorted set, so that it is worth loading.
+func (tx *Tx) delivers(key []byte, z *value.SortedSet, from, to int) bool {
+	return tx.number != 0 && tx.st.deliveries.fits(len(key)+value.Overhead+z.RangeBytes(from, to))
+}
+
+// fits reports whether one more delivery of so many bytes can be kept.
+func (all *deliveries) fits(bytes int) bool {
+	return len(all.list) < maxDeliveries && all.bytes+bytes <= maxDeliveryBytes
 }
 
 // forget removes the pops for which chosen returns true, and returns how many they were.

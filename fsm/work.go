@@ -119,6 +119,9 @@ func (tx *Tx) addReply(v *resp.Value) {
 	}
 	tx.replied += values*resp.ElemCost + bytes
 	tx.budget.values += values
+	if tx.replied > holdSlack {
+		tx.holdReply(values, bytes)
+	}
 	if tx.replied > MaxReply {
 		tx.checkReply(0, 0)
 	}
@@ -192,6 +195,7 @@ func (r *room) take(values, bytes int) {
 		r.tx.checkReply(r.values, r.bytes)
 		r.left = roomStep
 	}
+	r.tx.hold(bytes)
 	r.tx.charge(values * cost.Element)
 }
 

@@ -13,7 +13,7 @@ import (
 // Up to cost.Limit, a request's steps bound its memory. Beyond that, what it holds is estimated:
 //
 //   - what it has added to the state, and what the undo log keeps for it (State.allocated);
-//   - the values of its replies, whose strings are shared with the state;
+//   - the values of its replies, and their strings if those may have been loaded (hold.go);
 //   - what the running command needs for its work, by its steps;
 //   - the values of the running script.
 //
@@ -57,6 +57,7 @@ func bytesPerStep(name string) int {
 type scriptMemory struct {
 	machine *lua.Machine
 	held    int // bytes, when it was last measured
+	loaded  int // bytes of replies since then, if they count as loaded
 	at      int // steps of the request then, or when the script began
 }
 
@@ -104,8 +105,11 @@ func (tx *Tx) checkMemory(total, values int) (fail resp.Value) {
 		allowed = min(limit, baseMemory)
 	}
 	left := allowed - (tx.st.allocated - b.allocated) - (b.values+values)*resp.ElemCost
+	if tx.loads() {
+		left -= tx.heldStrings()
+	}
 	if b.command != nil {
-		left -= cost.Times(total-b.began, b.command.bytesPerStep)
+		left -= cost.Times(total-b.began-b.dropping, b.command.bytesPerStep)
 	}
 	switch {
 	case left >= 0 && (!tx.script || tx.scriptFits(left, allowed/16)):
@@ -122,11 +126,11 @@ func (tx *Tx) checkMemory(total, values int) (fail resp.Value) {
 func (tx *Tx) scriptFits(bytes, margin int) bool {
 	m, spent := &tx.budget.script.memory, tx.meter.Spent()
 	bytes -= m.machine.Building()
-	if m.held+scriptBytesPerStep*(spent-m.at) <= bytes {
+	if m.held+m.loaded+scriptBytesPerStep*(spent-m.at) <= bytes {
 		return true
 	}
 	held, values := m.machine.Held()
-	m.held, m.at = held, spent
+	m.held, m.loaded, m.at = held, 0, spent
 	tx.budget.overhead += measureSteps * values
 	return held+min(margin, held) <= bytes
 }
@@ -185,23 +189,21 @@ func structureBytes(o *object, added, grown int) int {
 		ofGroups   = 6   // for each byte of consumer groups and their pending entries
 	)
 	added = max(added, 0)
-	switch c := o.held().(type) {
-	case *value.Hash, *value.Set:
-		return added * inDict
-	case *value.SortedSet:
-		return added * inTree
-	case *value.ExpiringHash:
+	switch { // by the kind, since the value may be cold
+	case o.fieldsExpire():
 		return max(added, 1) * withExpiry
-	case *value.Stream:
-		if added == 0 {
-			return grown * ofGroups
-		}
-		if c.Producers.Has() {
-			return added * ofProducer
-		}
+	case o.kind == kindHash, o.kind == kindSet:
 		return added * inDict
+	case o.kind == kindZSet:
+		return added * inTree
+	case o.kind != kindStream:
+		return 0
+	case added == 0:
+		return grown * ofGroups
+	case o.form() == kindProducedStream:
+		return added * ofProducer
 	}
-	return 0
+	return added * inDict
 }
 
 // noteMoved takes back what put has counted for a value that has only changed its key.

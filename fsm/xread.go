@@ -130,6 +130,7 @@ func (opt *xreadOptions) readings(tx *Tx) (rs []reading, fail resp.Value) {
 		r := reading{key: key}
 		if ok {
 			r.s = s
+			tx.holdWhole(s)
 		}
 		switch id := string(opt.ids[i]); {
 		case fail.IsError():

@@ -24,12 +24,13 @@ func takeScored(tx *Tx, key []byte, z *value.SortedSet, count int64, highest boo
 	if highest {
 		slices.Reverse(items)
 	}
-	removeItems(tx, event, key, items)
+	removeRanks(tx, event, key, from, to, items)
 	return items
 }
 
 // chargeScored charges for a reply with that many values per item.
 func (tx *Tx) chargeScored(items []value.Item, values int) {
+	tx.release()
 	room := tx.room(len(items) * values)
 	for i := range items {
 		room.take(0, len(items[i].Member))

@@ -198,7 +198,10 @@ func zrangestore(tx *Tx, args [][]byte) resp.Value {
 func itemsReply(tx *Tx, z *value.SortedSet, from, to int) []value.Item {
 	tx.charge(cost.Times(to-from, cost.Push))
 	items := make([]value.Item, 0, max(0, to-from))
-	z.Each(from, to, false, func(it value.Item) { items = append(items, it) })
+	z.Each(from, to, false, func(it value.Item) {
+		tx.hold(len(it.Member))
+		items = append(items, it)
+	})
 	return items
 }
 
@@ -240,19 +243,25 @@ func removeRange(tx *Tx, event string, args [][]byte, kind rangeKind) resp.Value
 	if fail.IsError() {
 		return fail
 	}
-	removeItems(tx, event, args[1], itemsReply(tx, z, from, to))
+	tx.chargeDropping(cost.Times(to-from, cost.Push))
+	var items []value.Item
+	if tx.delivers(args[1], z, from, to) {
+		items = make([]value.Item, 0, to-from)
+		z.Each(from, to, false, func(it value.Item) { items = append(items, it) })
+	}
+	removeRanks(tx, event, args[1], from, to, items)
 	return resp.Int(int64(to - from))
 }
 
-// removeItems removes items, which must have successive ranks, from the sorted set at a key, and
-// sends the event.
-func removeItems(tx *Tx, event string, key []byte, items []value.Item) {
-	if len(items) == 0 {
+// removeRanks removes a range of ranks from the sorted set at a key, and sends the event. Items are
+// the members for deliver, or nil.
+func removeRanks(tx *Tx, event string, key []byte, from, to int, items []value.Item) {
+	if from == to {
 		return
 	}
-	tx.charge(cost.Times(len(items), cost.Rank))
+	tx.chargeDropping(cost.Times(to-from, cost.Rank))
 	z, _ := change[*value.SortedSet](tx, key, kindZSet)
-	z.RemoveRange(items)
+	z.RemoveRanks(from, to)
 	tx.notify(notifyZSet, event, key)
 	tx.deliver(key, false, nil, items)
 	tx.dropEmpty(key)

@@ -212,11 +212,7 @@ func zrem(tx *Tx, args [][]byte) resp.Value {
 }
 
 func zcard(tx *Tx, args [][]byte) resp.Value {
-	z, fail := membersAt(tx, args[1])
-	if fail.IsError() {
-		return fail
-	}
-	return resp.Int(int64(z.Size()))
+	return tx.lengthAt(args[1], kindZSet)
 }
 
 // scoreAt returns the score of a member as a reply.

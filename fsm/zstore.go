@@ -119,6 +119,11 @@ func parseCombination(tx *Tx, name string, args [][]byte, takes combineOptions) 
 		if fail.IsError() {
 			return c, fail
 		}
+		if source.set != nil {
+			tx.holdWhole(source.set)
+		} else {
+			tx.holdWhole(source.zset)
+		}
 		c.sources = append(c.sources, source)
 	}
 	return c, c.parseOptions(args[1+n:], takes)
@@ -199,6 +204,7 @@ func (c *combination) union() []value.Item {
 			if j, ok := at[it.Member]; ok {
 				items[j].Score = c.add(items[j].Score, score)
 			} else {
+				c.tx.hold(len(it.Member))
 				at[it.Member] = len(items)
 				items = append(items, value.Item{Score: score, Member: it.Member})
 			}
@@ -209,9 +215,18 @@ func (c *combination) union() []value.Item {
 }
 
 // inter returns the intersection, at most limit items unless limit is 0.
-func (c *combination) inter() []value.Item {
+func (c *combination) inter() (items []value.Item) {
+	c.eachCommon(func(it value.Item) {
+		c.tx.hold(len(it.Member))
+		items = append(items, it)
+	})
+	return items
+}
+
+// eachCommon calls do with the items of inter.
+func (c *combination) eachCommon(do func(value.Item)) {
 	c.bySize()
-	var items []value.Item
+	found := int64(0)
 	first := &c.sources[0]
 	first.each(func(it value.Item) bool {
 		c.tx.charge(cost.Push)
@@ -225,10 +240,10 @@ func (c *combination) inter() []value.Item {
 			}
 			score = c.add(score, float64(other*s.weight)) // rounded: no fused multiply-add
 		}
-		items = append(items, value.Item{Score: score, Member: it.Member})
-		return c.limit == 0 || int64(len(items)) < c.limit
+		do(value.Item{Score: score, Member: it.Member})
+		found++
+		return found != c.limit
 	})
-	return items
 }
 
 // diff keeps the scores of the first source.
@@ -242,6 +257,7 @@ func (c *combination) diff() []value.Item {
 				return true
 			}
 		}
+		c.tx.hold(len(it.Member))
 		items = append(items, it)
 		return true
 	})
@@ -318,9 +334,13 @@ func zdiffstore(tx *Tx, args [][]byte) resp.Value {
 }
 
 func zintercard(tx *Tx, args [][]byte) resp.Value {
-	items, _, fail := combineScored(tx, "zintercard", args[1:], combineOptions{limit: true}, (*combination).inter)
+	c, fail := parseCombination(tx, "zintercard", args[1:], combineOptions{limit: true})
 	if fail.IsError() {
 		return fail
 	}
-	return resp.Int(int64(len(items)))
+	n, bytes := 0, 0
+	c.eachCommon(func(it value.Item) { n, bytes = n+1, bytes+len(it.Member) })
+	tx.charge(n) // the charges of chargeSort, which earlier levels have fixed
+	tx.charge(cost.Sort(n, bytes))
+	return resp.Int(int64(n))
 }

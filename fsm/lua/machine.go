@@ -38,6 +38,9 @@ type Machine struct {
 	// Deep lets functions of strict runs nest as deep as in Redis, see deep.go.
 	Deep bool
 
+	// Unshared says that the strings of the host's replies may be copies of its data, so Held counts them.
+	Unshared bool
+
 	// Relayed says that the last run returned an error that came from the host.
 	Relayed bool
 
@@ -92,7 +95,7 @@ func (m *Machine) newRun(n names, source string, host Host) *run {
 	if r.Meter = m.Meter; r.Strict() {
 		r.Take()
 		r.budget, r.began = r.Left, r.Meter.Spent()
-		r.deep = m.Deep
+		r.deep, r.copies = m.Deep, m.Unshared
 	}
 	return r
 }

@@ -88,6 +88,9 @@ func (c call) invoke(raise bool) int {
 	r.replied = 0
 	l := r.value(v)
 	// The arguments made no strings, and a command charges for those that it does not share.
+	if r.copies {
+		steps = r.replied
+	}
 	r.Made = made + min(steps, r.replied/native.BytesPerStep)
 	c.Charge(0)
 	if v.IsError() {

@@ -109,12 +109,15 @@ func (d *Dict[V]) index(key string) int {
 }
 
 // Find returns the entry of key, or nil.
-func (d *Dict[V]) Find(key string) *Entry[V] {
+func (d *Dict[V]) Find(key string) *Entry[V] { return d.find(key).loaded() }
+
+// find is Find without loading a cold entry.
+func (d *Dict[V]) find(key string) *Entry[V] {
 	if d.root != nil {
-		return d.root.get(HashOf(key), key).loaded()
+		return d.root.get(HashOf(key), key)
 	}
 	if i := d.index(key); i >= 0 {
-		return d.small[i].loaded()
+		return &d.small[i]
 	}
 	return nil
 }
@@ -130,13 +133,15 @@ func (d *Dict[V]) Get(key string) (v V, ok bool) {
 
 // Put sets the value of key and reports whether key is new. The caller has charged for
 // it. A key that is there keeps its place in the order, and its old string.
-func (d *Dict[V]) Put(key string, v V) bool {
-	e := Entry[V]{Val: v, Key: key}
+func (d *Dict[V]) Put(key string, v V) bool { return d.put(Entry[V]{Val: v, Key: key}) }
+
+func (d *Dict[V]) put(e Entry[V]) bool {
+	key := e.Key
 	d.count(&e, 1)
 	if d.root == nil {
 		if i := d.index(key); i >= 0 {
 			d.count(&d.small[i], -1)
-			d.small[i].Val, d.small[i].cold = v, nil
+			d.small[i].Val, d.small[i].cold = e.Val, e.cold
 			return false
 		}
 		if len(d.small) < MaxSmall {
@@ -181,7 +186,7 @@ func (d *Dict[V]) Remove(key string) bool {
 		return false
 	}
 	d.count(e, -1)
-	d.root = d.root.remove(d.epoch, HashBits, hash, key)
+	d.root = d.root.remove(d.epoch, HashBits, hash, ranked{member: key})
 	return true
 }
 

@@ -8,6 +8,37 @@ func NewHash(epoch uint64) *Hash { return &Hash{Dict[string]{epoch: epoch}} }
 
 func (h *Hash) Clone(epoch uint64) Container { return &Hash{h.copy(epoch)} }
 
+// A Field is a field of a hash whose value is not loaded yet. It must not be kept when the hash changes.
+type Field struct{ e *Entry[string] }
+
+// Name returns the name of the field.
+func (f Field) Name() string { return f.e.Key }
+
+// Len returns the length of the value.
+func (f Field) Len() int { return lengthOf(f.e.Val, f.e.cold) }
+
+// Value returns the value, and loads it if it is cold.
+func (f Field) Value() string {
+	if f.e.cold != nil {
+		return f.e.cold.load()
+	}
+	return f.e.Val
+}
+
+// Field returns the field of that name, if there is one.
+func (h *Hash) Field(name string) (Field, bool) {
+	e := h.find(name)
+	return Field{e}, e != nil
+}
+
+// Fields calls yield with all fields in the order of Each, until it returns false.
+func (h *Hash) Fields(yield func(Field) bool) {
+	h.each(func(e *Entry[string]) bool { return yield(Field{e}) })
+}
+
+// PutField is Put for a field of another hash. A cold value stays cold.
+func (h *Hash) PutField(f Field) bool { return h.put(*f.e) }
+
 // Sizes calls f with the sizes of the first n fields and of their values.
 func (h *Hash) Sizes(n int, f func(key, val int)) {
 	h.each(func(e *Entry[string]) bool {

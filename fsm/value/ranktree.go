@@ -44,6 +44,13 @@ func (r ranked) text() string {
 
 func (r ranked) item() Item { return Item{r.score, r.text()} }
 
+func (r ranked) hash() uint64 {
+	if r.cold != nil {
+		return r.cold.hash
+	}
+	return HashOf(r.member)
+}
+
 // before is Item.Before. It loads members only if the scores are equal.
 func (r ranked) before(b ranked) bool {
 	if r.score != b.score {
@@ -204,27 +211,50 @@ func (n *rankNode) insertItem(it ranked, known, edge bool) (left, right *rankNod
 
 // remove takes away it, which must be there, and returns it as the tree held it.
 func (t *rankTree) remove(it ranked, epoch uint64) ranked {
-	t.root = t.root.remove(&it, epoch)
+	t.shrink(t.root.remove(&it, byItem, epoch))
+	return it
+}
+
+// removeAt is remove for the item at a rank. It compares no members, so it loads none.
+func (t *rankTree) removeAt(rank int, epoch uint64) (it ranked) {
+	t.shrink(t.root.remove(&it, rank, epoch))
+	return it
+}
+
+// shrink sets the root after a removal.
+func (t *rankTree) shrink(root *rankNode) {
+	t.root = root
 	for len(t.root.kids) == 1 {
 		t.root = t.root.kids[0].node
 	}
 	if t.root.kids == nil && len(t.root.items) == 0 {
 		t.root = nil
 	}
-	return it
 }
 
-// remove returns the node that takes the place of n, which may be empty then.
-func (n *rankNode) remove(it *ranked, epoch uint64) *rankNode {
+// byItem is the rank of an item that has to be searched for.
+const byItem = -1
+
+// remove stores the item at a rank in it, and returns the node that takes the place of n, which may be
+// empty then.
+func (n *rankNode) remove(it *ranked, rank int, epoch uint64) *rankNode {
 	n = n.own(epoch)
 	if n.kids == nil {
-		i := n.place(*it)
-		*it = n.items[i]
-		n.items = slices.Delete(n.items, i, i+1)
+		if rank == byItem {
+			rank = n.place(*it)
+		}
+		*it = n.items[rank]
+		n.items = slices.Delete(n.items, rank, rank+1)
 		return n
 	}
-	i := n.branch(*it)
-	kid := n.kids[i].node.remove(it, epoch)
+	i := 0
+	if rank == byItem {
+		i = n.branch(*it)
+	}
+	for ; rank >= n.kids[i].n; i++ {
+		rank -= n.kids[i].n
+	}
+	kid := n.kids[i].node.remove(it, rank, epoch)
 	if have, _ := kid.width(); have == 0 {
 		n.kids = slices.Delete(n.kids, i, i+1)
 	} else {

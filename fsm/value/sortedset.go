@@ -73,13 +73,7 @@ func (z *SortedSet) insert(it ranked, hash uint64, last bool) {
 }
 
 // append adds an item whose member is new, and that comes last.
-func (z *SortedSet) append(it ranked) {
-	if it.cold != nil {
-		z.insert(it, it.cold.hash, true)
-	} else {
-		z.insert(it, HashOf(it.member), true)
-	}
-}
+func (z *SortedSet) append(it ranked) { z.insert(it, it.hash(), true) }
 
 // count adds an item to the sums, or with sign -1 subtracts it.
 func (z *SortedSet) count(it ranked, sign int) {
@@ -93,23 +87,38 @@ func (z *SortedSet) count(it ranked, sign int) {
 // Remove takes away an item, which must be there.
 func (z *SortedSet) Remove(it Item) {
 	z.count(z.order.remove(ranked{score: it.Score, member: it.Member}, z.epoch), -1)
-	z.scores = z.scores.remove(z.epoch, HashBits, HashOf(it.Member), it.Member)
+	z.scores = z.scores.remove(z.epoch, HashBits, HashOf(it.Member), ranked{member: it.Member})
 }
 
-// RemoveRange takes away items of successive ranks, given in either direction. If most of the set
-// goes, as when a scheduler takes all that is due, it is faster to build a set of the rest.
+// RemoveRange takes away items of successive ranks, given in either direction.
 func (z *SortedSet) RemoveRange(items []Item) {
-	if len(items) <= max(z.Size()/2, maxItems) {
-		for _, it := range items {
-			z.Remove(it)
+	if len(items) > 0 {
+		from := min(z.Rank(items[0]), z.Rank(items[len(items)-1]))
+		z.RemoveRanks(from, from+len(items))
+	}
+}
+
+// RemoveRanks takes away the items of the ranks from up to, not including, to, without loading them. If
+// most of the set goes, as when a scheduler takes all that is due, it is faster to build a set of the rest.
+func (z *SortedSet) RemoveRanks(from, to int) {
+	if to-from <= max(z.Size()/2, maxItems) {
+		for rank := to - 1; rank >= from; rank-- {
+			it := z.order.removeAt(rank, z.epoch)
+			z.count(it, -1)
+			z.scores = z.scores.remove(z.epoch, HashBits, it.hash(), it)
 		}
 		return
 	}
-	from := min(z.Rank(items[0]), z.Rank(items[len(items)-1]))
 	rest := NewSortedSet(z.epoch)
 	z.order.each(0, from, false, rest.append)
-	z.order.each(from+len(items), z.Size(), false, rest.append)
+	z.order.each(to, z.Size(), false, rest.append)
 	*z = *rest
+}
+
+// RangeBytes returns what the items of a range of ranks count for in Bytes, without loading them.
+func (z *SortedSet) RangeBytes(from, to int) (n int) {
+	z.order.each(from, to, false, func(it ranked) { n += Overhead + lengthOf(it.member, it.cold) })
+	return n
 }
 
 // Rank returns the rank of an item, which must be there.

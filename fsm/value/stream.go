@@ -144,6 +144,19 @@ func (s *Stream) Front() []StreamEntry { return s.pages[0].chunks[0].entries() }
 // Ahead returns how many entries of the first chunk are ahead of id.
 func (s *Stream) Ahead(id StreamID) int { return s.pages[0].chunks[0].find(id) }
 
+// CountAhead returns how many entries are ahead of id. It loads one chunk at most.
+func (s *Stream) CountAhead(id StreamID) (n int) {
+	for _, pg := range s.pages {
+		for _, ch := range pg.chunks {
+			if !ch.last().Less(id) {
+				return n + ch.find(id)
+			}
+			n += ch.len()
+		}
+	}
+	return n
+}
+
 // Edge returns the last entry, or the first; there must be one.
 func (s *Stream) Edge(last bool) *StreamEntry {
 	if !last {
@@ -200,14 +213,18 @@ func (s *Stream) dropChunk(p, c int) {
 	pg.chunks = slices.Delete(pg.chunks, c, c+1)
 }
 
-// DropFront removes the first n entries, no more than the first chunk has. Deleted stays
+// DropFront removes the first n entries, and loads one chunk at most. Deleted stays
 // as it is: what was trimmed leaves no hole, see Group.Lag.
 func (s *Stream) DropFront(n int) {
 	s.node = streamNode{}
 	s.n -= n
-	if first := s.pages[0].chunks[0]; n == first.len() {
+	for n > 0 && n >= s.pages[0].chunks[0].len() {
+		first := s.pages[0].chunks[0]
+		n -= first.len()
 		s.taken -= first.bytes()
 		s.dropChunk(0, 0)
+	}
+	if n == 0 {
 		return
 	}
 	ch := s.chunk(0, 0)

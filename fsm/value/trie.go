@@ -175,18 +175,31 @@ func (t *trie[V]) split(shift int) {
 	}
 }
 
+// placeOf returns the place of a key in its leaf. A cold key is loaded only if the leaf lacks its stub.
+func (t *trie[V]) placeOf(hash uint64, key ranked) int {
+	if key.cold != nil {
+		for i := range t.entries {
+			if t.entries[i].cold == key.cold {
+				return i
+			}
+		}
+	}
+	i, _ := t.find(hash, key.text())
+	return i
+}
+
 // remove returns the node without the key, which must be there.
-func (t *trie[V]) remove(epoch uint64, shift int, hash uint64, key string) *trie[V] {
+func (t *trie[V]) remove(epoch uint64, shift int, hash uint64, key ranked) *trie[V] {
 	t = t.own(epoch)
 	t.n--
 	if t.crowd != nil {
-		if t.crowd.remove(key, epoch); t.n < minNode {
+		if t.crowd.remove(key.text(), epoch); t.n < minNode {
 			t.scattered()
 		}
 		return t
 	}
 	if t.kids == nil {
-		i, _ := t.find(hash, key)
+		i := t.placeOf(hash, key)
 		t.entries = slices.Delete(t.entries, i, i+1)
 		return t
 	}

@@ -90,3 +90,18 @@ func TestRequestLimitsGrow(t *testing.T) {
 		}
 	}
 }
+
+// Replies that are loaded from disk share nothing with the state, so fewer may be sent at a time.
+func TestLoadedRepliesGetLessRoom(t *testing.T) {
+	const clients = 192 << 20
+	for loaded, want := range map[bool]int{false: 12, true: 1} {
+		var o oversized
+		n := 0
+		for o.admit(oversizedFrom, clients, loaded) {
+			n++
+		}
+		if n != want {
+			t.Errorf("loaded: %t: %d replies are admitted, want %d", loaded, n, want)
+		}
+	}
+}

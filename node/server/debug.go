@@ -84,6 +84,11 @@ func debugObject(s *session, args [][]byte) resp.Value {
 	if s.call.fault != nil || encoding.Kind != resp.Bulk {
 		return errNoSuchKey
 	}
+	if !s.srv.longReads.enter(s.ctx) { // a dump may hold as much as any read
+		s.call.fault = ErrNoLeader
+		return resp.Nil
+	}
+	defer s.srv.longReads.leave()
 	size := 0
 	if v := ask(dump, nil, args[2]); v.Kind == resp.Bulk {
 		size = len(v.Str) - aroundDump

@@ -17,6 +17,9 @@ const (
 	pieceBytes    = 256 << 10
 	// oversizedShare is how many times maxmemory-clients such replies may hold together.
 	oversizedShare = 4
+	// loadedShare is the part of maxmemory-clients that they may hold if their strings may have been
+	// loaded from disk, and so take memory of their own.
+	loadedShare = 2
 )
 
 // oversized counts the bytes of the replies that are being sent in pieces. They may keep data in
@@ -24,9 +27,9 @@ const (
 type oversized struct{ bytes atomic.Int64 }
 
 // admit reports whether there is room for one more reply. There always is for a single one.
-func (o *oversized) admit(size int, limit int64) bool {
+func (o *oversized) admit(size int, limit int64, loaded bool) bool {
 	sum := o.bytes.Add(int64(size))
-	if sum > int64(size) && limit > 0 && sum/oversizedShare > limit {
+	if sum > int64(size) && limit > 0 && (sum/oversizedShare > limit || loaded && sum > limit/loadedShare) {
 		o.release(size)
 		return false
 	}
@@ -47,7 +50,9 @@ func (s *session) inPieces(v resp.Value, size int) bool {
 
 // sendPieces sends a reply, all but its end, which is still queued when it returns.
 func (s *session) sendPieces(v resp.Value, size int) error {
-	if !s.srv.oversized.admit(size, s.srv.settings.Load().Int("maxmemory-clients", s.srv.opts.ClientMemory)) {
+	settings := s.srv.settings.Load()
+	loaded := settings.MayBeCold(int64(s.srv.opts.Backend.Status().DataBytes))
+	if !s.srv.oversized.admit(size, settings.Int("maxmemory-clients", s.srv.opts.ClientMemory), loaded) {
 		s.endFor(endedByMemory)
 		return io.ErrClosedPipe
 	}

@@ -77,6 +77,7 @@ func (s *session) read(r *row, args [][]byte) (resp.Value, error) {
 		return resp.Nil, ErrNoLeader
 	}
 	defer s.srv.longReads.leave()
+	s.srv.garbage.MakeRoom()
 	return s.readThrottled(longRead, r, args)
 }
 
@@ -84,7 +85,7 @@ func (s *session) read(r *row, args [][]byte) (resp.Value, error) {
 func (s *session) readUpTo(size readSize, r *row, args [][]byte) (resp.Value, error) {
 	s.reads.lookups = fsm.Lookups{}
 	req := fsm.Request{Command: r.command, Args: args, DB: s.who.db, Lookups: &s.reads.lookups, Scratch: &s.reads.scratch, Modest: size < longRead}
-	req.WorkLimit = s.srv.settings.Load().WorkLimit(s.who.user)
+	req.WorkLimit, req.Peers = s.srv.settings.Load().WorkLimit(s.who.user), cap(s.srv.reads)
 	if size == lightRead {
 		req.Light = netio.FlushAt
 	}

@@ -51,3 +51,18 @@ func SameHash(n int) (keys []string) {
 	}
 	return keys
 }
+
+// SameLongHash returns n keys of at least so many bytes with one 64-bit hash. They differ in two words
+// that xxhash feeds to the same accumulator, where the second undoes the first.
+func SameLongHash(n, length int) (keys []string) {
+	const stripe = 32 // bytes, a word for each of four accumulators
+	prime1 := uint64(xxPrime1)
+	for i := range uint64(n) {
+		key := make([]byte, max(length, 2*stripe))
+		after := bits.RotateLeft64(prime1+xxPrime2+i*xxPrime2, 31) * xxPrime1
+		binary.LittleEndian.PutUint64(key, i)
+		binary.LittleEndian.PutUint64(key[stripe:], -after*odd(xxPrime2))
+		keys = append(keys, string(key))
+	}
+	return keys
+}

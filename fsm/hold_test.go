@@ -1,0 +1,284 @@
+package fsm
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// The backlog of these tests has jobs of 8 KiB, 12 MiB of each shape.
+const (
+	coldNodeMemory = 8 << 20 // of the node
+	coldWorkMemory = 2 << 20 // the setting work-memory
+	coldJobs       = 1500
+	coldJobBytes   = 8 << 10
+)
+
+// A gaugedStore measures the live heap after each MiB that is loaded.
+type gaugedStore struct {
+	*memoryStore
+	on           bool
+	loaded, peak int // bytes
+}
+
+func (g *gaugedStore) Put(record []byte) value.Stub {
+	s := g.memoryStore.Put(record)
+	s.Segment.Store = g
+	return s
+}
+
+func (g *gaugedStore) Load(s value.Stub, keep bool, decode func([]byte) any) any {
+	before := g.loaded
+	if g.loaded += int(s.Size); g.on && before>>20 != g.loaded>>20 {
+		g.peak = max(g.peak, g.live())
+	}
+	return g.memoryStore.Load(s, keep, decode)
+}
+
+// live returns the live heap without the records, which a node has on its disk.
+func (g *gaugedStore) live() int {
+	runtime.GC()
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int(stats.HeapAlloc) - g.written*9/8 // the allocator rounds sizes up
+}
+
+// gauge returns how many bytes do loads, and by how many the live heap grows at most.
+func (g *gaugedStore) gauge(do func()) (loaded, held int) {
+	before := g.live()
+	g.on, g.loaded, g.peak = true, 0, before
+	do()
+	g.on = false
+	return g.loaded, g.peak - before
+}
+
+// coldShapes add job i. Those that are not in shapes make many small values.
+var coldShapes = map[string]func(i int, job string) []string{
+	"lists":       func(i int, job string) []string { return []string{"RPUSH", fmt.Sprint("q:", i/15), job} },
+	"sets":        func(i int, job string) []string { return []string{"SADD", fmt.Sprint("job:", i), job} },
+	"equal score": func(_ int, job string) []string { return []string{"ZADD", "q", "0", job} },
+	"places":      func(_ int, job string) []string { return []string{"GEOADD", "q", "1", "1", job} },
+	"list":        shapes["list"], "stream": shapes["stream"], "string": shapes["string"], "hash": shapes["hash"],
+	"sorted set": shapes["sorted set"], "large hash": shapes["large hash"], "delayed": shapes["delayed"],
+}
+
+// coldBacklog returns a function that makes machines with a backlog, all of which is cold or else resident.
+func coldBacklog(t *testing.T, shape string) (fresh func(cold bool) *machine, store *gaugedStore) {
+	m := backlogMachine(t, strconv.Itoa(coldNodeMemory)).set("work-memory", strconv.Itoa(coldWorkMemory))
+	for i := range coldJobs {
+		if v := m.do(1, coldShapes[shape](i, payload(i, coldJobBytes))...); v.IsError() {
+			t.Fatal(v.Str)
+		}
+	}
+	if shape == "stream" {
+		m.do(1, "XGROUP|CREATE", "CREATE", "q", "new", "0")
+		m.do(1, "XGROUP|CREATE", "CREATE", "q", "old", "0")
+		for range coldJobs / 100 {
+			m.do(1, "XREADGROUP", "GROUP", "old", "c", "COUNT", "100", "STREAMS", "q", ">")
+		}
+		m.do(1, "SET", "k", "v") // replaces the kept reply
+	}
+	canonical := string(encoded(t, m.st))
+	store = &gaugedStore{memoryStore: newMemoryStore()}
+	evicted, err := Eviction{Store: store}.Decode(strings.NewReader(canonical), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	finish(evicted, evicted.NewPass(true, nil))
+	var image strings.Builder
+	view := evicted.Freeze()
+	segments := used(view)
+	if err := view.EncodeImage(&image, segments); err != nil {
+		t.Fatal(err)
+	}
+	next := *m
+	return func(cold bool) *machine {
+		m := next
+		if cold {
+			m.st, err = Eviction{Store: store, Memory: coldNodeMemory}.Decode(strings.NewReader(image.String()), segments)
+		} else {
+			m.st, err = Decode(strings.NewReader(canonical))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &m
+	}, store
+}
+
+// What a request does with a cold backlog.
+type holding int
+
+const (
+	refused holding = iota // it would have to hold the data
+	streams                // it reads the data, and keeps little
+	skips                  // it reads a chunk or two at most
+)
+
+// request runs a line: a script, a command in which JOBS stands for all jobs' keys, or a transaction with
+// a command for each job, in which # stands for its number.
+func (m *machine) request(line string) resp.Value {
+	if script, ok := strings.CutPrefix(line, "EVAL "); ok {
+		return m.do(1, "EVAL", script, "0")
+	}
+	if command, ok := strings.CutPrefix(line, "MULTI "); ok {
+		var all [][]string
+		for i := range coldJobs {
+			all = append(all, strings.Fields(strings.ReplaceAll(command, "#", strconv.Itoa(i))))
+		}
+		return m.transaction(all...)[0]
+	}
+	words := strings.Fields(line)
+	if at := slices.Index(words, "JOBS"); at >= 0 {
+		words = words[:at]
+		for i := range coldJobs {
+			words = append(words, fmt.Sprint("job:", i))
+		}
+	}
+	return m.do(1, words...)
+}
+
+// No request holds much more of a cold backlog than work-memory allows, and a node that has it all in memory
+// gives the same reply for the same steps.
+func TestRequestsHoldLittleColdData(t *testing.T) {
+	const each = "EVAL local t = {} for i = 0, 1499 do "
+	for shape, cases := range map[string]map[string]holding{
+		"list": {
+			"LRANGE q 0 -1": refused, "LPOP q 9999": refused, "LMPOP 1 q RIGHT COUNT 9999": refused, "DUMP q": refused,
+			"SORT q ALPHA LIMIT 0 1": refused, "SORT q BY none STORE to": refused, "SIMPLEDB|GET q": refused,
+			"QUEUE|TAKE TAKE 1 q LEASE 9 COUNT 9999": refused, "MULTI LINDEX q #": refused, "MULTI RPOPLPUSH q to": refused,
+			each + "t[i] = redis.call('LPOP', 'q') end": refused, "EVAL return #redis.call('LRANGE', 'q', 0, -1)": refused,
+			"LREM q 0 none": streams, "LPOS q none": streams,
+			"LTRIM q 700 700": skips, "DEL q": skips, "RENAME q to": skips, "COPY q to": skips,
+		},
+		"lists": {"EVAL for i = 0, 99 do redis.call('LSET', 'q:' .. i, 0, 'x') end": streams},
+		"stream": {
+			"XRANGE q - +": refused, "XREAD STREAMS q 0": refused, "XREADGROUP GROUP new c STREAMS q >": refused,
+			"XREADGROUP GROUP old c STREAMS q 0": refused, "XAUTOCLAIM q old d 0 0 COUNT 9999": refused,
+			"XINFO|STREAM STREAM q FULL COUNT 0": refused, "DUMP q": refused,
+			"XTRIM q MAXLEN 5": skips, "XTRIM q MINID 1-1400": skips,
+		},
+		"sorted set": {
+			"ZRANGE q 0 -1": refused, "ZPOPMIN q 9999": refused, "ZRANGESTORE to q 0 -1": refused, "ZSCAN q 0 COUNT 9999": refused,
+			"ZUNIONSTORE to 1 q": refused, "ZINTERSTORE to 1 q": refused, "ZDIFFSTORE to 1 q": refused, "ZRANDMEMBER q 9999": refused,
+			"SORT q ALPHA LIMIT 0 1": refused, "ZINTERCARD 1 q": streams,
+			"ZREMRANGEBYSCORE q 0 400": skips, "ZREMRANGEBYRANK q 1 -2": skips, "ZCOUNT q 5 900": skips,
+		},
+		"equal score": {"ZREMRANGEBYRANK q 100 700": skips, "ZREMRANGEBYLEX q - +": skips},
+		"places":      {"GEOSEARCH q FROMLONLAT 1 1 BYRADIUS 1 km COUNT 1": refused},
+		"large hash": {
+			"HGETALL q": refused, "HVALS q": refused, "HSCAN q 0 COUNT 9999": refused, "HRANDFIELD q 9999 WITHVALUES": refused,
+			"HKEYS q": skips, "MULTI HEXISTS q #": skips, "MULTI HSTRLEN q #": skips, "MULTI HDEL q #": skips,
+			"MULTI HPEXPIRE q 5 FIELDS 1 #": skips,
+		},
+		"string": {
+			"MGET JOBS": refused, "BITOP OR to JOBS": refused, "MULTI GET job:#": refused, each + "t[i] = redis.call('GET', 'job:' .. i) end": refused,
+			each + "redis.call('GET', 'job:' .. i) end": streams, "MULTI EXPIRE job:# 9": streams,
+			"MULTI STRLEN job:#": skips, "MULTI LLEN job:#": skips, "MULTI RENAME job:# to:#": skips, "MULTI COPY job:# to:#": skips,
+			"MULTI MEMORY|USAGE USAGE job:#": skips, "MULTI OBJECT|ENCODING ENCODING job:#": skips, "MULTI TTL job:#": skips,
+			"DEL JOBS": skips, "EXISTS JOBS": skips, "SCAN 0 COUNT 9999 TYPE string": skips,
+		},
+		"hash": {
+			"MULTI HGETALL job:#": refused, "MULTI HLEN job:#": skips, "MULTI TYPE job:#": skips, "MULTI RENAME job:# to:#": streams,
+			each + "redis.call('HSET', 'job:' .. i, 'a', 1) redis.call('COPY', 'job:0', 'to', 'REPLACE') redis.call('SADD', 's', 1) " +
+				"redis.call('COPY', 's', 'to', 'REPLACE') end": streams,
+		},
+		"sets":    {"SUNIONSTORE to JOBS": refused, "ZUNIONSTORE to 1500 JOBS": refused, "MULTI SCARD job:#": skips},
+		"delayed": {"QUEUE|PEEK PEEK q DELAYED COUNT 9999": refused},
+	} {
+		fresh, store := coldBacklog(t, shape)
+		warm := fresh(false)
+		for line, want := range cases {
+			t.Run(shape+"/"+line, func(t *testing.T) {
+				cold, changes := fresh(true), warm.st.Changes()
+				warm.st.steps = 0
+				defer func() {
+					if warm.st.Changes() != changes || t.Failed() {
+						warm = fresh(false)
+					}
+				}()
+				var v resp.Value
+				loaded, held := store.gauge(func() { v = cold.request(line) })
+				if strings.Contains(v.Str, "work-memory") != (want == refused) || want != refused && v.IsError() && line != "MULTI LLEN job:#" {
+					t.Errorf("the reply is %.100q", v.Str)
+				}
+				if held > 2*coldWorkMemory || want == skips && loaded > 600<<10 {
+					t.Errorf("it loaded %d KiB, and held %d KiB", loaded>>10, held>>10)
+				}
+				if w := warm.request(line); !sameValue(v, w) || cold.st.steps != warm.st.steps || cold.st.Footprint().Pinned != warm.st.Footprint().Pinned {
+					t.Errorf("%.100q after %d steps, but with resident data %.100q after %d", v.Str, cold.st.steps, w.Str, warm.st.steps)
+				}
+			})
+		}
+	}
+}
+
+// Jobs that become due together are loaded a few at a time.
+func TestDueJobsAreLoadedInParts(t *testing.T) {
+	t.Parallel()
+	fresh, store := coldBacklog(t, "delayed")
+	m := fresh(true)
+	for entries := 0; m.do(1, "LLEN", "q").Int < coldJobs; entries++ {
+		store.loaded = 0
+		if m.entry(2_000_000); store.loaded > coldNodeMemory/8 || entries > coldJobs {
+			t.Fatalf("entry %d loaded %d KiB", entries, store.loaded>>10)
+		}
+	}
+}
+
+func TestLimitOfLoadedStrings(t *testing.T) {
+	t.Parallel()
+	backlog := func(nodeMemory string) *machine {
+		m := backlogMachine(t, nodeMemory).set("work-memory", strconv.Itoa(coldWorkMemory))
+		m.fill("RPUSH", "q", 60, func(i int) []string { return []string{payload(i, 100_000)} })
+		return m
+	}
+	t.Run("data that fit have none", func(t *testing.T) {
+		if v := backlog("1gb").request("LPOP q 60"); len(v.Elems) != 60 {
+			t.Error(v.Str)
+		}
+	})
+	t.Run("a job of any size can be taken", func(t *testing.T) {
+		m := backlog("8mb")
+		for _, line := range []string{"RPOP q", "RPOP q 1", "QUEUE|TAKE TAKE 1 q LEASE 9999", "EVAL return redis.call('RPOP', 'q')"} {
+			m.do(1, "RPUSH", "q", strings.Repeat("x", 2*coldWorkMemory))
+			if v := m.request(line); v.IsError() {
+				t.Errorf("%s: %s", line, v.Str)
+			}
+		}
+	})
+	t.Run("replies that the state keeps count", func(t *testing.T) {
+		m := backlog("8mb")
+		m.request("LPOP q 15")
+		if v := m.request("LRANGE q 0 14"); !AtLimit(v) {
+			t.Error("a read has as much memory as without them")
+		}
+		if v := m.request("LPOP q 15"); v.IsError() {
+			t.Errorf("a write that replaces them: %s", v.Str)
+		}
+	})
+	t.Run("concurrent reads share it", func(t *testing.T) {
+		m := backlog("8mb")
+		m.do(1, "HSET", "h", "f", payload(0, 300_000))
+		for _, r := range []Request{
+			{Args: bulks("HGET", "h", "f"), Light: 64 << 10},
+			{Args: bulks("HMGET", "h", "f"), Light: 64 << 10},
+			{Args: bulks("LRANGE", "q", "0", "4"), Peers: 4},
+			{Args: bulks("EVAL_RO", "for i = 0, 4 do redis.call('LINDEX', 'q', i) end", "0"), Peers: 4},
+		} {
+			r.Command, r.Modest = Lookup(string(r.Args[0])), true
+			if v := m.st.Read(r); v.Str != TooLarge.Str {
+				t.Errorf("%q does not wait for its turn", r.Args)
+			}
+			if r.Light, r.Peers = 0, 1; m.st.Read(r).IsError() {
+				t.Errorf("%q fails alone", r.Args)
+			}
+		}
+	})
+}
