@@ -285,7 +285,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 			*reply = s.shortage.refusal()
 			return nil
 		}
-		s.beginEffect(tx)
+		s.beginEffect(tx, c.Flags&spec.DenyOOM != 0)
 	}
 	db, skip, woken, admitted := tx.db, tx.skip, tx.woken, tx.admitted // what outlasts a command
 	before := s.mark()
@@ -338,7 +338,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 	}()
 	first, short := tx.place, s.shortage.active()
 	if short {
-		s.beginEffect(tx)
+		s.beginEffect(tx, false)
 	}
 	var start savepoint
 	if a.broken != nil {

@@ -12,10 +12,16 @@ import (
 // accepted delayed job only takes space.
 const maxRegistry = 10_000
 
+// maxName is the length up to which a member of a sorted set may be a name instead of a job.
+const maxName = 100
+
 // An effect is what a request has done to queues. It is only recorded during a shortage.
 type effect struct {
 	before usage
 	stores bool // it has run a command that may grow the data
+	// payload says that it may have stored a job: anything but members of sets, and names in sorted sets.
+	// A ZADD outside a transaction or script counts, since its job may have been stored beforehand.
+	payload bool
 
 	taken  int // elements that left lists and sorted sets; stream entries and leases that were read or settled
 	queued int // elements added to lists, and delayed jobs
@@ -33,6 +39,7 @@ func (e *effect) add(s *State, c *Command, args [][]byte, reply *resp.Value) {
 	}
 	stores := c.Flags&spec.DenyOOM != 0
 	e.stores = e.stores || stores
+	e.payload = e.payload || stores && !storesNames(c, args)
 	if len(s.dirty) == 0 {
 		return
 	}
@@ -57,6 +64,11 @@ func (e *effect) add(s *State, c *Command, args [][]byte, reply *resp.Value) {
 	for i := range s.dirty {
 		e.addLength(&s.dirty[i], stores)
 	}
+}
+
+func storesNames(c *Command, args [][]byte) bool {
+	long := func(arg []byte) bool { return len(arg) > maxName }
+	return c.Name == "SADD" || c.Name == "ZADD" && !slices.ContainsFunc(args[2:], long)
 }
 
 // addLength records how the length of a container has changed. Commands such as RENAME seem to add

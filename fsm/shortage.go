@@ -135,9 +135,10 @@ func (s *State) turnsAway(tx *Tx, c *Command) bool {
 	return Enqueues(c) && s.shortage.returns == 0
 }
 
-// beginEffect starts to record what a request does.
-func (s *State) beginEffect(tx *Tx) {
-	tx.effect = effect{}
+// beginEffect starts to record what a request does. Single says that it is a single command that may
+// store data.
+func (s *State) beginEffect(tx *Tx, single bool) {
+	tx.effect = effect{payload: single}
 	for i, base := range s.shortage.base {
 		if base != 0 {
 			tx.effect.before[i] = resources[i].used(s)
@@ -180,8 +181,10 @@ func (h *shortage) share(e *effect, worker bool) (quarters int64, ok bool) {
 		return 4, true
 	case added > 0:
 		return 3, worker && added <= h.returns+int64(e.taken)
-	case e.noted > 0:
-		return 3, h.draining()
+	case e.noted > 0 && h.draining():
+		return 3, true
+	case e.noted > 0: // a worker that starts may register its name, but has no job to record
+		return 0, !e.payload
 	case h.draining():
 		return 2, true
 	}

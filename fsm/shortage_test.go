@@ -123,6 +123,7 @@ func TestShortageRefusesProducers(t *testing.T) {
 		c.begin(c)
 		c.refuses(producerRequests...)
 		c.refuses("ZADD later 3 z", "HSET job:z data 1; ZADD later 3 z", "worker LPUSH q new")
+		c.refuses("lua ZADD later 3 " + strings.Repeat("j", maxName+1))
 		c.accepts("LMOVE q active LEFT RIGHT")
 		c.refuses(producerRequests...)
 		c.end(c)
@@ -131,7 +132,8 @@ func TestShortageRefusesProducers(t *testing.T) {
 }
 
 func TestShortageAdmitsWorkers(t *testing.T) {
-	startup := []string{"HSET worker:1 state idle; SADD workers worker:1; EXPIRE worker:1 60", "SET lock 1 NX PX 1000", "INCRBY stats 0"}
+	startup := []string{"HSET worker:1 state idle; SADD workers worker:1; EXPIRE worker:1 60", "SET lock 1 NX PX 1000", "INCRBY stats 0",
+		"lua SADD bindings replies; ZADD deadlines 1 replies"}
 	for name, requests := range map[string][]string{
 		"a registry and results": {"BRPOP q 0", "ZADD running 1 f; HSET held f body", "SETEX result:f 60 42; PUBLISH done f", "ZREM running f; HDEL held f"},
 		"transactions":           {"BLMOVE q active LEFT RIGHT 0", "HSET job:a state started; ZADD started 1 a", "LREM active 1 a; XADD results:a * v 42; ZADD finished 1 a"},
