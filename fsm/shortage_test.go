@@ -213,7 +213,7 @@ func TestShortageBoundsGrowth(t *testing.T) {
 		}
 		headroom, keys := r.headroom(c.steady, base), 0
 		step := max(headroom/25, 550)
-		padding, grow := "k", fmt.Sprint("SETRANGE %[1]s ", step, " v")
+		padding, grow := "k", "SETRANGE %[1]s "+strconv.FormatInt(step, 10)+" v"
 		if r == &resources[pinnedMemory] {
 			padding, grow = strings.Repeat("k", 400), "SET %[1]s v" // only keys stay in memory
 		}
