@@ -48,8 +48,9 @@ func drainFull(t *testing.T, short shortage, l library) {
 	c, fill := short.start(t)
 	s := newScenario(t, c, l, url, tools)
 	backlog := []string{"JOBS=200", "PAUSE=0", "NO_RESULTS=yes", "STOP=" + s.dir}
-	// Celery's retries and chains, and asynq's groups, are enqueued as by any producer.
-	if l.name == celery.name || l.name == asynq.name {
+	// Celery's retries and chains, and asynq's groups, are enqueued as by any producer. So are huey's
+	// and Sidekiq's follow-up jobs, whenever their pool hands out a connection that has never popped.
+	if l.name != rq.name && l.name != bullmq.name {
 		backlog = append(backlog, "STEADY=yes")
 	}
 	s.produce(backlog...)
