@@ -135,6 +135,26 @@ test('replicas that differ are shown, and a copy is kept', async () => {
   await other.context().close()
 })
 
+test('a backlog on disk is shown, with the limits that it nears', async () => {
+  const other = await open({ storageState: await page.context().storageState() }), mb = 2 ** 20
+  await other.route('/api/command', async route => {
+    if (route.request().postDataJSON().commands[0].join(' ') !== 'RAFT STATUS') return route.continue()
+    const status = JSON.parse((await run(['RAFT', 'STATUS']))[0])
+    for (const m of [status.node, ...status.members]) {
+      Object.assign(m, { resident_bytes: 400 * mb, cold_bytes: 3072 * mb, pinned_bytes: 350 * mb, pinned_limit_bytes: 410 * mb, disk_seconds_to_full: 2400 })
+    }
+    return route.fulfill({ json: [JSON.stringify(status)] })
+  })
+  await other.goto('/')
+  await state(other, 'Keys are close to filling the memory.').waitFor()
+  await state(other, 'The disk on n2 is filling up.').waitFor()
+  const row = other.getByRole('region', { name: 'Storage' }).getByRole('row').filter({ hasText: 'n2' })
+  assert.match(await row.innerText(), /400 MB\s+3.0 GB\s+350 MB of 410 MB\s+40 min/)
+  assert.deepEqual(await inspect(other), [])
+  await other.unrouteAll({ behavior: 'wait' })
+  await other.context().close()
+})
+
 test('who may only read is told so', async () => {
   const reader = await open()
   await login(reader, 'reader', 'reader')

@@ -3,8 +3,9 @@ import { one, run, refusals } from '../api.js'
 import { button } from '../action.js'
 import { chart } from '../chart.js'
 import { table } from '../table.js'
-import { ago, bytes, count, micros, plural, span } from '../format.js'
+import { ago, bytes, count, micros, plural } from '../format.js'
 import { picture } from './picture.js'
+import { storage } from './storage.js'
 import { troubles } from './troubles.js'
 import * as actions from './operate.js'
 
@@ -33,9 +34,7 @@ function render(data) {
     h('div', { class: 'overview' }, h('section', { class: 'panel', 'aria-label': 'Nodes' },
       picture(members, node),
       h('dl', { class: 'facts' },
-        fact('Keys', count(keys)), fact('Data', bytes(node.data_bytes)),
-        node.pinned_limit_bytes > 0 && fact('Pinned', `${bytes(node.pinned_bytes)} of ${bytes(node.pinned_limit_bytes)}`),
-        data.clients && fact('Clients', count(+data.clients)),
+        fact('Keys', count(keys)), fact('Data', bytes(node.data_bytes)), data.clients && fact('Clients', count(+data.clients)),
         fact('Level', `${node.level}`), fact('Term', `${node.term}`))),
     plots(data.history)),
     h('section', { 'aria-labelledby': 'members' },
@@ -43,6 +42,7 @@ function render(data) {
         button('Take a backup', refused.backup, actions.backup(keys, node.data_bytes)),
         paused ? button('Resume writes', refused.resume, actions.resume) : button('Pause writes', refused.pause, actions.pause)),
       table('Cluster members', columns(members, refused), members, { key: m => m.id })),
+    storage(members),
   ]
 }
 
@@ -51,15 +51,12 @@ const fact = (name, value) => h('div', {}, h('dt', {}, name), h('dd', {}, value)
 function columns(members, refused) {
   const free = m => m.disk_bytes ? 1 - m.disk_free_bytes / m.disk_bytes : null
   const used = m => m.memory_limit_bytes ? m.memory_bytes / m.memory_limit_bytes : null
-  const filling = m => m.disk_seconds_to_full ? `, full in ${span(m.disk_seconds_to_full)}` : ''
   return [
     { head: 'Node', cell: m => m.name },
     { head: 'Role', cell: m => h('span', { class: `badge ${m.alive ? m.role : 'gone'}` }, m.alive ? m.role : 'unreachable') },
     { head: 'Lag', number: true, cell: m => m.alive ? plural(m.lag, 'entry', 'entries') : '–' },
-    { head: 'Disk used', cell: m => gauge(`Disk of ${m.name}`, free(m), m.disk_bytes && `${bytes(m.disk_free_bytes)} free${filling(m)}`) },
+    { head: 'Disk used', cell: m => gauge(`Disk of ${m.name}`, free(m), m.disk_bytes && `${bytes(m.disk_free_bytes)} free`) },
     { head: 'Memory', cell: m => gauge(`Memory of ${m.name}`, used(m), m.memory_bytes && bytes(m.memory_bytes)) },
-    { head: 'Resident', number: true, cell: m => bytes(m.alive ? m.resident_bytes : null) },
-    { head: 'Cold', number: true, cell: m => bytes(m.alive ? m.cold_bytes : null) },
     { head: 'Snapshot', cell: m => ago(m.snapshot_time, 'none') },
     { head: 'Backup', cell: m => ago(m.backup_time, 'none') },
     { head: 'Version', cell: m => m.version },
