@@ -19,7 +19,7 @@ var (
 		{regexp.MustCompile(`"HTTP/1\.`), "This is an HTTP port. Use the node's Redis port, which is 6379 by default."},
 	}
 	tlsHint = hint{
-		regexp.MustCompile(`(?s)no node answers.*(deadline exceeded|i/o timeout|not look like a TLS handshake)`),
+		regexp.MustCompile(`(?s)no node answers.*(TLS handshake: context deadline exceeded|not look like a TLS handshake)`),
 		"If the node is up and does not use TLS, remove --tls, or use redis:// instead of rediss://.",
 	}
 	plainHint = hint{

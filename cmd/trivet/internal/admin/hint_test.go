@@ -3,7 +3,10 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"net"
+	"os"
 	"strings"
 	"testing"
 )
@@ -18,7 +21,7 @@ func TestExplain(t *testing.T) {
 	}{
 		{notTrivet, false, "not a trivet node"},
 		{unreachable([]error{io.EOF}), false, "add --tls"},
-		{unreachable([]error{context.DeadlineExceeded}), true, "remove --tls"},
+		{unreachable([]error{fmt.Errorf("TLS handshake: %w", context.DeadlineExceeded)}), true, "remove --tls"},
 	} {
 		if got := Explain(c.err, c.tls); !errors.Is(got, c.err) || !strings.Contains(got.Error(), c.want) {
 			t.Errorf("got %v, want %q", got, c.want)
@@ -26,5 +29,9 @@ func TestExplain(t *testing.T) {
 	}
 	if got := Explain(io.EOF, false); got != io.EOF {
 		t.Errorf("an unrelated error becomes %v", got)
+	}
+	down := unreachable([]error{&net.OpError{Op: "dial", Net: "tcp", Err: os.ErrDeadlineExceeded}})
+	if got := Explain(down, true); got != down {
+		t.Errorf("TLS is blamed for a machine that is down: %v", got)
 	}
 }

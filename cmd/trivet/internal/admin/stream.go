@@ -39,9 +39,7 @@ func (c *Client) openStream(ctx context.Context) (*stream, error) {
 	}
 	var errs []error
 	for _, addr := range c.Addresses {
-		client := d.Open(addr) // fills in the default Dialer of its options
-		s, err := dialStream(ctx, client.Options())
-		client.Close()
+		s, err := dialStream(ctx, d.Options(addr))
 		if err == nil || errors.As(err, new(replyError)) {
 			return s, err
 		}
