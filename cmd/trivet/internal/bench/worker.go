@@ -24,13 +24,13 @@ type worker struct {
 	latencies    []time.Duration
 }
 
-// repeat calls do until end and records the latencies. It checks ctx only between commands, so
-// that no write is in flight when the keys are deleted.
+// repeat calls do until end, at least once, and records the latencies. It checks ctx only between
+// commands, so that no write is in flight when the keys are deleted.
 func (w *worker) repeat(ctx context.Context, end time.Time, do func(w *worker, i int) error) error {
 	w.latencies = w.latencies[:0]
 	for i := 0; ctx.Err() == nil; i++ {
 		began := time.Now()
-		if began.After(end) {
+		if i > 0 && began.After(end) {
 			return nil
 		}
 		if err := do(w, i); errors.Is(err, errExhausted) {
