@@ -105,13 +105,15 @@ func quorumLossOf(members []server.Member, name string, replicas int) *quorumLos
 // reports them on out, and waits until none is left or ctx ends.
 func Trim(ctx context.Context, c *admin.Client, name string, replicas int, out io.Writer) error {
 	for {
-		s, _, err := c.Status(ctx)
+		s, runs, err := admin.EachMember(ctx, c, func(ctx context.Context, m admin.Member) bool {
+			return isSurplus(m.Name, name, replicas) && isRunning(ctx, m)
+		})
 		if err != nil {
 			return err
 		}
 		var running []string
 		for _, m := range surplusMembers(s.Members, name, replicas) {
-			if m.Alive {
+			if runs[slices.Index(s.Members, m)] {
 				running = append(running, m.Name)
 				continue
 			}
@@ -131,6 +133,19 @@ func Trim(ctx context.Context, c *admin.Client, name string, replicas int, out i
 				strings.Join(running, ", "), replicas)
 		}
 	}
+}
+
+// isRunning reports whether a member may still run. The cluster lists one as unreachable after a
+// short pause, so such a member is asked directly.
+func isRunning(ctx context.Context, m admin.Member) bool {
+	if m.Alive {
+		return true
+	}
+	if m.Redis == "" { // it has never answered
+		return false
+	}
+	s, err := m.Status(ctx)
+	return err == nil && s.Node.ID == m.ID || ctx.Err() != nil
 }
 
 // surplusMembers returns the members called name-N with N >= replicas, sorted by name.

@@ -4,7 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/test/cluster"
 )
 
 // TestQuorumLoss counts the voters that are left once all surplus pods have stopped.
@@ -60,5 +62,28 @@ func TestSurplusMembers(t *testing.T) {
 	}
 	if strings.Join(got, " ") != "set-12 set-3" {
 		t.Errorf("got %q", got)
+	}
+}
+
+// TestSlowMemberRuns does not take a member for stopped only because the others have missed it.
+func TestSlowMemberRuns(t *testing.T) {
+	n := cluster.Start(t, 1).Nodes[0]
+	s, err := n.Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := n.Client()
+	defer client.Close()
+	runs := func(id string) bool {
+		return isRunning(t.Context(), admin.Member{Member: server.Member{ID: id, Redis: n.Redis}, Client: client})
+	}
+	if !runs(s.Node.ID) {
+		t.Error("a member that answers counts as stopped")
+	}
+	if runs("another") {
+		t.Error("a member counts as running because another node has its address")
+	}
+	if n.Kill(); runs(s.Node.ID) {
+		t.Error("a member that was killed counts as running")
 	}
 }
