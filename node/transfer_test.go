@@ -116,3 +116,32 @@ func TestHandoverWaitsForEntry(t *testing.T) {
 		took(t, "giving up", began, consensus.DiskTimeout, consensus.DiskTimeout+instant)
 	})
 }
+
+// TestChangesWaitForSlowMembers has an operator's requests outlast a member that is silent for a few
+// seconds. One that is down is not waited for.
+func TestChangesWaitForSlowMembers(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, func(conf *Config) { conf.HeartbeatTimeout = 5 * time.Second })
+		stall := func(m *member) {
+			c.isolate(m)
+			time.AfterFunc(2*time.Second, c.net.HealAll)
+		}
+		first := c.settled()
+		second, third := c.others(first)[0], c.others(first)[1]
+		stall(second)
+		if err := first.Transfer(t.Context(), second.host); err != nil || c.settled() != second {
+			t.Fatalf("transfer: %v", err)
+		}
+		third.kill()
+		began := time.Now()
+		if err := second.Transfer(t.Context(), third.host); err == nil {
+			t.Error("a node that is down was made the leader")
+		}
+		took(t, "the refusal", began, 0, instant)
+		stall(first)
+		if err := second.Remove(t.Context(), third.host, true); err != nil {
+			t.Errorf("removal: %v", err)
+		}
+	})
+}

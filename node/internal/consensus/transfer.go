@@ -85,7 +85,7 @@ func (g *Group) Successor(ctx context.Context, to string) (Successor, error) {
 		}
 	}
 	if len(able) == 0 {
-		return Successor{}, fmt.Errorf("%s does not answer, and cannot lead", cmp.Or(to, "any other voter"))
+		return Successor{}, peer.UnansweredError(cmp.Or(to, "any other voter") + " does not answer, and cannot lead")
 	}
 	return slices.MaxFunc(able, compareSuccessors), nil
 }

@@ -37,6 +37,10 @@ func (m *Membership) Transfer(ctx context.Context, name string) error {
 // changeTimeout is how long a change may take on the leader. The node that asks waits a little longer.
 const changeTimeout = 8 * time.Second
 
+// slowMemberTimeout is how long a change waits for members that are slow to answer. It leaves time
+// for the change itself.
+const slowMemberTimeout = changeTimeout / 2
+
 // errNotLeader tells the caller to find the leader and ask again. Only its text crosses the network.
 var errNotLeader = errors.New("this node does not lead")
 
@@ -80,6 +84,18 @@ func (m *Membership) serveAdmin(q adminRequest) (struct{}, error) {
 func (m *Membership) change(q adminRequest) error {
 	ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
 	defer cancel()
+	for end := time.Now().Add(slowMemberTimeout); ; {
+		began := time.Now()
+		err := m.tryChange(ctx, q)
+		// A member that refuses the connection is down. One that times out may only be busy.
+		slow := errors.As(err, new(peer.UnansweredError)) && time.Since(began) >= peer.StatusTimeout
+		if !slow || time.Now().After(end) {
+			return err
+		}
+	}
+}
+
+func (m *Membership) tryChange(ctx context.Context, q adminRequest) error {
 	if q.Do == "transfer" && q.Name == "" {
 		return m.cfg.Group.Transfer(ctx, "")
 	}

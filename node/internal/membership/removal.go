@@ -64,7 +64,7 @@ func (m *Membership) quorumWithout(ctx context.Context, id string) (voters int, 
 		}
 	}
 	if alive < voters/2+1 {
-		return 0, fmt.Errorf("only %d of the %d voters left would answer, too few for a quorum", alive, voters)
+		return 0, peer.UnansweredError(fmt.Sprintf("only %d of the %d voters left would answer, too few for a quorum", alive, voters))
 	}
 	return voters, nil
 }

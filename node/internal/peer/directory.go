@@ -7,11 +7,17 @@ import (
 	"time"
 )
 
-// statusTimeout is how long a member may take to send its Status.
-const statusTimeout = 500 * time.Millisecond
+// StatusTimeout is how long a member may take to send its Status.
+const StatusTimeout = 500 * time.Millisecond
 
 // ErrWrongNode means that another node has answered at a member's address.
 var ErrWrongNode = errors.New("another node has the member's address")
+
+// An UnansweredError refuses something because members did not send their Status.
+type UnansweredError string
+
+// Error implements error.
+func (e UnansweredError) Error() string { return string(e) }
 
 // A Directory asks other members for their Status. It remembers what each said last, and since
 // when each has been unreachable. Its methods may be called concurrently.
@@ -53,7 +59,7 @@ func (d *Directory) Status(ctx context.Context, m Member) (Status, error) {
 // Peek is Status without the record, for callers whose context may end at any time. Such a
 // failure says nothing about the member.
 func (d *Directory) Peek(ctx context.Context, m Member) (Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
 	s, err := CallJSON[Status](ctx, d.call, m.Addr, CallStatus, struct{}{})
 	if err != nil {
