@@ -24,9 +24,10 @@ type Disk struct {
 
 	forecast forecast // only measureUsage uses it
 
-	mu       sync.Mutex // guards what follows
-	syncMean float64    // in nanoseconds
-	syncedAt time.Time
+	mu        sync.Mutex // guards what follows
+	syncMean  float64    // in nanoseconds
+	syncedAt  time.Time
+	slowSyncs int // that took SlowSync, since syncMean was last below that
 }
 
 // NewDisk returns a Disk whose file system is measured by space.
@@ -42,6 +43,20 @@ func (d *Disk) ObserveSync(took time.Duration) {
 	now := time.Now()
 	old := math.Exp(-float64(max(now.Sub(d.syncedAt), took)) / float64(syncMemory))
 	d.syncMean, d.syncedAt = d.syncMean*old+float64(took)*(1-old), now
+	switch {
+	case d.syncMean < float64(SlowSync):
+		d.slowSyncs = 0
+	case took >= SlowSync:
+		d.slowSyncs++
+	}
+}
+
+// slow reports whether syncs take SlowSync on average. A single sync does not count, however long it
+// took: the process may have been paused.
+func (d *Disk) slow() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.slowSyncs > 1
 }
 
 // SyncTime returns the moving average of how long a sync takes.

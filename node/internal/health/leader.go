@@ -45,7 +45,7 @@ func (m *Monitor) resign(ctx context.Context) {
 // the disks of the leader and of one follower.
 func (m *Monitor) handOverIfSlow(ctx context.Context) {
 	own := m.cfg.Disk.SyncTime()
-	if own < SlowSync || time.Now().Before(m.nextHandover) {
+	if !m.cfg.Disk.slow() || time.Now().Before(m.nextHandover) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)

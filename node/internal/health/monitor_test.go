@@ -216,6 +216,22 @@ func TestSlowLeader(t *testing.T) {
 	})
 }
 
+// TestOneSlowSync keeps a leader that was paused during a sync.
+func TestOneSlowSync(t *testing.T) {
+	monitored(t, facts{leads: true}, func(t *testing.T, n *fakeNode) {
+		disk := n.monitor.cfg.Disk
+		disk.ObserveSync(2 * time.Second)
+		disk.ObserveSync(time.Millisecond)
+		if f := n.after(3 * checkPeriod); f.transfers != 0 {
+			t.Error("it hands over after one slow sync")
+		}
+		disk.ObserveSync(2 * time.Second)
+		if f := n.after(checkPeriod); f.transfers != 1 {
+			t.Errorf("%d transfers after two slow syncs", f.transfers)
+		}
+	})
+}
+
 // TestDiskSpace refuses growth if the leader or a majority has no space.
 func TestDiskSpace(t *testing.T) {
 	var full peer.Status
