@@ -47,7 +47,7 @@ func TestTranscripts(t *testing.T) {
 			r.do("FLUSHALL")
 			db := "0"
 			r.do("SELECT", db)
-			got, err := f.Run(comparable, func(c transcript.Command) (resp.Value, error) {
+			got, err := f.RunLive(comparable, func(c transcript.Command) (resp.Value, error) {
 				if at := itoa(c.DB); at != db {
 					db = at
 					r.do("SELECT", db)

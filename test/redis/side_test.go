@@ -201,7 +201,11 @@ func (p *pair) transaction() {
 // expiry lets keys expire and looks at what is left.
 func (p *pair) expiry() {
 	keys := []string{p.Draw("k"), p.Draw("k"), p.Draw("s")}
-	p.both("", "PEXPIRE", keys[0], "20")
+	first := "20"
+	if keys[0] == keys[1] {
+		first = "600000" // it must outlast the next command on both servers
+	}
+	p.both("", "PEXPIRE", keys[0], first)
 	p.both("", "PEXPIRE", keys[1], "1")
 	p.both("", "SET", keys[2], "x", "PX", "10")
 	time.Sleep(40 * time.Millisecond)

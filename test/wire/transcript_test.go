@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,8 +16,8 @@ import (
 
 // TestTranscripts runs the corpus over TCP, at the leader and through a follower
 // that forwards, but for what depends on the time that a transcript sets. A file
-// during which the nodes elect another leader, as they may on a machine that has
-// more to do than it can, is run again.
+// during which the nodes elect another leader or wait in vain for a stalled one,
+// as they may on a machine that has more to do than it can, is run again.
 func TestTranscripts(t *testing.T) {
 	files, err := transcript.Load("../../fsm/testdata")
 	if err != nil {
@@ -31,11 +32,13 @@ func TestTranscripts(t *testing.T) {
 					if at == "follower" {
 						node = forwards
 					}
+					began := time.Now()
 					problem := play(t, f, node)
 					if problem == "" {
 						break
 					}
-					if term(t, node) == before || tries == 5 {
+					stalled := strings.Contains(problem, "LOADING") && time.Since(began) >= 2*time.Second // as long as a node holds a request
+					if !stalled && term(t, node) == before || tries == 5 {
 						t.Fatal(problem)
 					}
 				}
@@ -57,7 +60,7 @@ func play(t *testing.T, f *transcript.File, n *cluster.Node) string {
 	if err != nil {
 		return err.Error()
 	}
-	got, err := f.Run(anyTime, p.do)
+	got, err := f.RunLive(anyTime, p.do)
 	if err != nil {
 		return err.Error()
 	}
