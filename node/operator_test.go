@@ -58,10 +58,11 @@ func TestSave(t *testing.T) {
 		if err := conn.Set(t.Context(), "k", i, 0).Err(); err != nil {
 			t.Fatal(err)
 		}
+		written := m.replica.Applied() // the node may add entries of its own
 		if err := conn.Save(t.Context()).Err(); err != nil {
 			t.Errorf("SAVE: %v", err)
 		}
-		if at := m.group.Progress().SnapshotIndex; at != m.replica.Applied() {
+		if at := m.group.Progress().SnapshotIndex; at < written || at > m.replica.Applied() {
 			t.Errorf("the snapshot is of %d, the state of %d", at, m.replica.Applied())
 		}
 		if err := conn.Save(t.Context()).Err(); err != nil { // there is nothing new

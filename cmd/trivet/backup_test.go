@@ -91,8 +91,7 @@ func TestBackup(t *testing.T) {
 // testRestored restores into a fresh cluster, writes through all nodes, and starts
 // each of them again.
 func testRestored(t *testing.T, path string) {
-	c := cluster.Start(t, 3, "--on-follower", "forward")
-	c.Leveled() // what it takes all nodes for
+	c := cluster.Steady(t, 3, "--on-follower", "forward")
 	leader := c.Settled()
 	down := c.Others(leader)[1]
 	down.Stop()

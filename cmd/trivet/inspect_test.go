@@ -30,15 +30,15 @@ func TestInspect(t *testing.T) {
 		return bytes.Contains(log, []byte("msg=ready after="))
 	})
 	contains(t, string(log), `msg="trivet `+readBuild().version, "msg=listening redis="+leader.Redis)
-	t.Run("top", func(t *testing.T) { testTop(t, leader) })
+	t.Run("top", func(t *testing.T) { testTop(t, c, leader) })
 	t.Run("bench", func(t *testing.T) { testBench(t, c) })
 	t.Run("support", func(t *testing.T) { testSupport(t, leader) })
 	t.Run("doctor", func(t *testing.T) { testDoctor(t, c, leader) })
 }
 
-func testTop(t *testing.T, leader *cluster.Node) {
+func testTop(t *testing.T, c *cluster.Cluster, leader *cluster.Node) {
 	var loads []admin.Load
-	if err := json.Unmarshal([]byte(mustCall(t, "top", "--once", "-o", "json", "--addr", leader.Redis)), &loads); err != nil {
+	if err := json.Unmarshal([]byte(whenAllAnswer(t, c, "top", "--once", "-o", "json", "--addr", leader.Redis)), &loads); err != nil {
 		t.Fatal(err)
 	}
 	leaders := 0

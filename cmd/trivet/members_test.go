@@ -23,6 +23,22 @@ func row(t *testing.T, table, name string) []string {
 	return nil
 }
 
+// whenAllAnswer runs a command that shows the members, until none of them is too slow to be shown. A
+// node waits only half a second for the others.
+func whenAllAnswer(t *testing.T, c *cluster.Cluster, args ...string) (out string) {
+	t.Helper()
+	c.With(t).Until("all members answer", cluster.Patience, func(context.Context) bool {
+		var err error
+		out, err = call(t, args...)
+		late := strings.Contains(out, "unreachable") || err != nil && strings.Contains(err.Error(), "does not answer")
+		if err != nil && !late {
+			t.Fatalf("trivet %s: %v", strings.Join(args, " "), err)
+		}
+		return !late
+	})
+	return out
+}
+
 // TestCluster shows and changes a real cluster.
 func TestCluster(t *testing.T) {
 	t.Parallel()
@@ -43,13 +59,21 @@ func TestCluster(t *testing.T) {
 }
 
 func testStatus(t *testing.T, c *cluster.Cluster, leader *cluster.Node) {
-	newest := row(t, mustCall(t, "status", "--addr", leader.Redis), leader.Name)[6]
+	newest := row(t, whenAllAnswer(t, c, "status", "--addr", leader.Redis), leader.Name)[6]
 	if newest == "0" {
 		t.Errorf("the leader knows level %s", newest)
 	}
 	c.Leveled()
 	for _, asked := range c.Nodes {
-		table := mustCall(t, "status", "--addr", asked.Redis, "--wide")
+		var table, list string
+		c.Until("no entry is applied between two looks", cluster.Patience, func(context.Context) bool {
+			applied := func() uint64 { s, _ := leader.Status(t.Context()); return s.Node.Applied }
+			before := applied()
+			c.Settled()
+			table = whenAllAnswer(t, c, "status", "--addr", asked.Redis, "--wide")
+			list = whenAllAnswer(t, c, "members", "list", "--addr", asked.Redis, "--wide")
+			return applied() == before
+		})
 		if got := strings.Join(row(t, table, "NODE"), " "); got != "NODE ROLE VOTER LAG VERSION LEVEL NEWEST TERM APPLIED REDIS CLASSIC HTTP" {
 			t.Errorf("head: %s", got)
 		}
@@ -63,29 +87,29 @@ func testStatus(t *testing.T, c *cluster.Cluster, leader *cluster.Node) {
 				t.Errorf("%s, asked for %s, has %q", asked.Name, n.Name, f)
 			}
 		}
-		if list := mustCall(t, "members", "list", "--addr", asked.Redis, "--wide"); !strings.HasPrefix(table, list+"\nNODE ") {
+		if !strings.HasPrefix(table, list+"\nNODE ") {
 			t.Errorf("members list:\n%s\nstatus:\n%s", list, table)
 		}
-		for line := range strings.Lines(mustCall(t, "status", "--addr", asked.Redis)) {
+		for line := range strings.Lines(whenAllAnswer(t, c, "status", "--addr", asked.Redis)) {
 			if len(line) > 81 {
 				t.Errorf("more than 80 columns: %s", line)
 			}
 		}
 		var s server.ClusterStatus
-		if err := json.Unmarshal([]byte(mustCall(t, "status", "-o", "json", "--addr", asked.Redis)), &s); err != nil {
+		if err := json.Unmarshal([]byte(whenAllAnswer(t, c, "status", "-o", "json", "--addr", asked.Redis)), &s); err != nil {
 			t.Fatal(err)
 		}
 		var members []server.Member
 		if err := json.Unmarshal([]byte(mustCall(t, "members", "list", "-o", "json", "--addr", asked.Redis)), &members); err != nil || len(members) != 3 {
 			t.Errorf("members list: %v, %v", members, err)
 		}
-		contains(t, mustCall(t, "status", "-o", "yaml", "--addr", asked.Redis), "node:\n  name: "+asked.Name+"\n", "\nmembers:\n  - name: ")
+		contains(t, whenAllAnswer(t, c, "status", "-o", "yaml", "--addr", asked.Redis), "node:\n  name: "+asked.Name+"\n", "\nmembers:\n  - name: ")
 		if s.Node.Name != asked.Name || len(s.Members) != 3 || s.Node.Applied == 0 || fmt.Sprint(s.Node.Level) != newest || fmt.Sprint(s.Members[2].NewestLevel) != newest {
 			t.Errorf("-o json: %+v", s)
 		}
 	}
 	// The first node that answers is enough.
-	mustCall(t, "status", "--addr", "127.0.0.1:1,"+leader.Redis)
+	whenAllAnswer(t, c, "status", "--addr", "127.0.0.1:1,"+leader.Redis)
 }
 
 func testTransfer(t *testing.T, c *cluster.Cluster) {

@@ -47,15 +47,16 @@ func TestMonitoring(t *testing.T) {
 			t.Fatal(args, err)
 		}
 	}
-	c.Until("all members answer", cluster.Patience, func(context.Context) bool {
-		return strings.Contains(metricsOf(t, leader), "\ntrivet_voters_reachable 3\n")
-	})
 	c.Leveled()
 	s, err := leader.Status(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := metricsOf(t, leader)
+	var text string
+	c.Until("all members answer, and the queues are found", cluster.Patience, func(context.Context) bool {
+		text = metricsOf(t, leader)
+		return strings.Contains(text, "\ntrivet_voters_reachable 3\n") && strings.Contains(text, `queue="mail"`)
+	})
 	contains(t, text, "\ntrivet_members_reachable 3\n", "\ntrivet_voters 3\n",
 		fmt.Sprintf("\ntrivet_level %d\n", s.Node.NewestLevel), fmt.Sprintf("\ntrivet_newest_level %d\n", s.Node.NewestLevel),
 		`trivet_queue_length{db="0",key="jobs"} 2`, `trivet_queue_length{db="3",key="jobs"} 0`, `trivet_queue_length{db="0",key="set"} 1`,

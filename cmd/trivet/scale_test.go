@@ -99,7 +99,7 @@ func TestTrim(t *testing.T) {
 	if !strings.Contains(out, "removed set-3\n") || !strings.Contains(out, "removed set-4\n") {
 		t.Errorf("got %q", out)
 	}
-	if list := mustCall(t, "members", "list", "--addr", addr); strings.Contains(list, "set-") || strings.Count(list, " yes ") != 3 {
+	if list := mustCall(t, "members", "list", "--addr", c.Leader().Redis); strings.Contains(list, "set-") || strings.Count(list, " yes ") != 3 {
 		t.Errorf("left:\n%s", list)
 	}
 	// Down to two, which a person would be asked about.

@@ -61,7 +61,8 @@ func TestRotateKeys(t *testing.T) {
 	mustStart(t, Options{ID: "e-1", Join: []string{a.Addr()}, Keys: [][]byte{young}})
 	eventually(t, "a node with the new key is found", func() bool { return sees(a) == "b-1 e-1" && sees(b) == "a-1 e-1" })
 	eventually(t, "the others are refused", func() bool { return withOld.misses() > 0 && withNone.misses() > 0 })
-	if sees(a) != "b-1 e-1" || sees(b) != "a-1 e-1" {
+	// On a busy machine a node may seem dead for a while, but one that was let in stays listed.
+	if known := func(g *Gossip) string { return strings.ReplaceAll(" "+sees(g), " -", " ") }; known(a) != " b-1 e-1" || known(b) != " a-1 e-1" {
 		t.Errorf("a sees %s, b sees %s", sees(a), sees(b))
 	}
 	plain := mustStart(t, Options{ID: "p-1"})

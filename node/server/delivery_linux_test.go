@@ -253,11 +253,13 @@ func TestIdleTimeoutKeepsRepliesDelivered(t *testing.T) {
 	for _, p := range allPaths {
 		w := newWorkplace(t, p, Options{})
 		k := w.prepare(popRequests[0])
-		w.admin.ask("CONFIG SET timeout 1", "+OK\r\n")
 		k.request()
+		eventually(t, "the pop", func() bool { return w.elements(k.key) == k.left })
+		w.admin.ask("CONFIG SET timeout 1", "+OK\r\n")
 		checks = append(checks, func() {
 			w.awaitOutcome(k.worker)
 			k.readReplies()
+			w.write("SETTINGS|SET", "timeout", "0")
 			w.admin = dial(t, w.redis)
 			w.expectLeft(k, p.name, k.left)
 		})
@@ -315,7 +317,7 @@ func stallPipeline(t *testing.T, w *workplace, end func(*workplace, *worker)) {
 		return int(v.Int)
 	}
 	k.send(strings.Repeat("LPOP jobs\r\n", jobs))
-	eventually(t, "all jobs are popped", func() bool { return length() == 0 })
+	eventually(t, "all jobs are popped, or the write has timed out", func() bool { return length() == 0 || w.conns.find(k.session.id) == nil })
 	end(w, k)
 	if w.path.proxy { // it may have taken everything, and then nothing times out
 		k.socket.CloseWrite()
@@ -336,11 +338,10 @@ func stallPipeline(t *testing.T, w *workplace, end func(*workplace, *worker)) {
 // Replies that the network drops return, whichever side ends the connection.
 func TestDroppedRepliesReturn(t *testing.T) {
 	t.Parallel()
-	onPaths(t, directPaths, Options{WriteTimeout: 2 * time.Second}, func(t *testing.T, w *workplace) {
+	onPaths(t, directPaths, Options{}, func(t *testing.T, w *workplace) {
 		for name, end := range map[string]func(*worker){
 			"close":       func(k *worker) { k.Close() },
 			"CLIENT KILL": w.clientKill,
-			"silence":     func(*worker) {},
 			"reset after a retransmission": func(k *worker) {
 				eventually(t, "a retransmission timeout", func() (missed bool) {
 					control(t, k.session.conn, func(fd int) error {
@@ -360,6 +361,19 @@ func TestDroppedRepliesReturn(t *testing.T) {
 			end(k.worker)
 			defer w.expectLeft(k, name, "a b c")
 		}
+	})
+}
+
+// They also return if neither side ends it.
+func TestDroppedRepliesTimeOut(t *testing.T) {
+	t.Parallel()
+	onPaths(t, directPaths, Options{WriteTimeout: 2 * time.Second}, func(t *testing.T, w *workplace) {
+		k := w.prepare(popRequests[0])
+		before := w.logged()
+		load.Vanish(k.socket)
+		k.request()
+		eventually(t, "the pop", func() bool { return w.logged() > before }) // its job may be back already
+		w.expectLeft(k, "silence", "a b c")
 	})
 }
 

@@ -100,7 +100,7 @@ func TestTLSClients(t *testing.T) {
 
 // TestNoTLS has clients that do not agree on TLS.
 func TestNoTLS(t *testing.T) {
-	f, redisAddr, _, conf := startTLS(t, Options{MaxClients: 2})
+	f, redisAddr, _, _ := startTLS(t, Options{})
 	plain, err := net.Dial("tcp", redisAddr)
 	if err != nil {
 		t.Fatal(err)
@@ -126,10 +126,20 @@ func TestNoTLS(t *testing.T) {
 	if n := f.counts.handshakes.Load(); n != 2 {
 		t.Errorf("%d failures, with the probe", n)
 	}
-	a, b := dialTLS(t, redisAddr, conf), dialTLS(t, redisAddr, conf)
-	a.ask("PING", "+PONG\r\n")
-	b.ask("PING", "+PONG\r\n")
-	dialTLS(t, redisAddr, conf).expect("-ERR max number of clients reached\r\n")
+}
+
+// A client that is one too many gets the reason over TLS. That has to happen within a second, so the
+// test runs on virtual time.
+func TestMaxClientsOverTLS(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{MaxClients: 2, TLS: true})
+		addr, _, conf := f.serveTLS(t)
+		conf.ServerName = "127.0.0.1"
+		connect := func() *wire { return wireOf(t, tls.Client(f.dial(addr).Conn, conf)) }
+		connect().ask("PING", "+PONG\r\n")
+		connect().ask("PING", "+PONG\r\n")
+		connect().expect("-ERR max number of clients reached\r\n")
+	})
 }
 
 // TestSilentTLS has clients that never finish their handshakes: none keeps the

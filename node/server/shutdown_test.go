@@ -58,16 +58,20 @@ func TestShutdownInTime(t *testing.T) {
 // after the other. The end of each stream comes with a reply, never in the place
 // of one: the client sees no error before it finds nobody to connect to.
 func TestShutdownParts(t *testing.T) {
-	for range 20 {
+	for rounds, end := 0, time.Now().Add(hangGuard); rounds < 20; {
 		f := start(t, Options{})
 		conn := redis.NewClient(&redis.Options{Addr: f.redis, MaxRetries: -1, DialerRetries: 1, PoolSize: 1})
 		began, ended := make(chan struct{}), make(chan error, 1)
+		var longest time.Duration // of two requests in a row
 		go func() {
-			for n := 0; ; n++ {
+			for n, previous := 0, time.Now(); ; n++ {
 				if n == 10 {
 					close(began)
 				}
-				if err := conn.Set(context.Background(), "a", 1, 0).Err(); err != nil {
+				sent := time.Now()
+				err := conn.Set(context.Background(), "a", 1, 0).Err()
+				longest, previous = max(longest, time.Since(previous)), sent
+				if err != nil {
 					ended <- err
 					return
 				}
@@ -77,8 +81,13 @@ func TestShutdownParts(t *testing.T) {
 		if err := f.Shutdown(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if err := <-ended; !errors.Is(err, syscall.ECONNREFUSED) {
+		switch err := <-ended; {
+		case errors.Is(err, syscall.ECONNREFUSED):
+			rounds++
+		case longest < quietTime-time.Millisecond: // a client that stalls for longer is closed as idle
 			t.Fatal(err)
+		case time.Now().After(end):
+			t.Fatalf("too many rounds stall, the last for %v: %v", longest, err)
 		}
 		conn.Close()
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/transport"
 )
@@ -100,6 +101,20 @@ func (f *fixture) dial(addr string) *wire {
 	}
 	f.t.Cleanup(func() { conn.Close() })
 	return wireOf(f.t, conn)
+}
+
+// write applies a command without a connection.
+func (f *fixture) write(name string, words ...string) {
+	f.t.Helper()
+	args := [][]byte{[]byte(name)}
+	for _, word := range words {
+		args = append(args, []byte(word))
+	}
+	var g fsm.Group
+	g.Add(fsm.Lookup(name), args, nil)
+	if _, _, err := f.node.Write(f.t.Context(), 0, &g); err != nil {
+		f.t.Fatal(err)
+	}
 }
 
 // awaitCommand waits until a session has taken up a command.
@@ -288,9 +303,9 @@ func TestHalfClosedClientGetsItsReplies(t *testing.T) {
 
 func TestMaxClients(t *testing.T) {
 	f := start(t, Options{MaxClients: 2})
-	a, b := dial(t, f.redis), dial(t, f.classic)
-	a.ask("PING", "+PONG\r\n")
-	b.ask("+PING", "+PONG\r\n")
+	a := dial(t, f.redis)
+	a.ask("PING", "+PONG\r\n") // or the next client could take its place
+	dial(t, f.classic).ask("+PING", "+PONG\r\n")
 	for _, addr := range []string{f.redis, f.classic} {
 		w := dial(t, addr)
 		w.send("PING\r\n")
@@ -410,11 +425,9 @@ func TestReadsPipelined(t *testing.T) {
 func TestSlowReaderIsClosed(t *testing.T) {
 	f := start(t, Options{WriteTimeout: 50 * time.Millisecond})
 	w := dial(t, f.redis)
-	big := strings.Repeat("x", 1<<20)
-	w.send("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1048576\r\n" + big + "\r\n")
-	w.expect("+OK\r\n")
+	f.write("SET", "a", strings.Repeat("x", 1<<20)) // even a short reply could time out
 	w.send(strings.Repeat("GET a\r\n", 100))
-	eventually(t, "the end of a client that does not read", func() bool { return f.conns.total() == 0 })
+	eventually(t, "the end of a client that does not read", func() bool { return f.counts.accepted.Load() == 1 && f.conns.total() == 0 })
 }
 
 func TestPanicEndsOneConnection(t *testing.T) {

@@ -129,7 +129,9 @@ func TestMetrics(t *testing.T) {
 	armon.IncrCounter([]string{"raft", "boltdb", "x"}, 3)
 	metrics.IncrCounter([]string{"raft", "apply"}, 3)
 	metrics.SetGauge([]string{"raft", "last_index"}, 42)
-	metrics.MeasureSince([]string{"raft", "commitTime"}, time.Now().Add(-time.Second))
+	began := time.Now().Add(-time.Second)
+	metrics.MeasureSince([]string{"raft", "commitTime"}, began)
+	most := time.Since(began).Seconds() + 0.001 // the sample is a float32
 	metrics.MeasureSince([]string{"raft", "net", "getRPCType"}, time.Now())
 	metrics.AddSample([]string{"raft", "leader", "lastContact"}, 500)
 	metrics.IncrCounterWithLabels([]string{"memberlist", "msg", "alive"}, 1, []metrics.Label{{Name: "network", Value: "x"}})
@@ -148,7 +150,7 @@ func TestMetrics(t *testing.T) {
 	if f := families["trivet_raft_apply_total"]; f == nil || f.Metric[0].GetCounter().GetValue() < 3 {
 		t.Errorf("trivet_raft_apply_total: %v", f)
 	}
-	if f := families["trivet_raft_commit_time_seconds"]; f == nil || f.Metric[0].GetSummary().GetSampleSum() < 1 || f.Metric[0].GetSummary().GetSampleSum() > 1.5 ||
+	if f := families["trivet_raft_commit_time_seconds"]; f == nil || f.Metric[0].GetSummary().GetSampleSum() < 1 || f.Metric[0].GetSummary().GetSampleSum() > most ||
 		f.GetHelp() != "Time from proposing a log entry to committing it, at the leader." {
 		t.Errorf("trivet_raft_commit_time_seconds: %v", f)
 	}

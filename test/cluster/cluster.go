@@ -71,14 +71,14 @@ const Secret = "what all nodes of a test know"
 const Patience = 2 * time.Minute
 
 // Start runs n nodes that form a cluster, each with the given flags, and waits
-// until they have a leader.
+// until they have a leader and their level.
 func Start(t testing.TB, n int, flags ...string) *Cluster {
 	t.Helper()
 	c := New(t, flags...)
 	for range n {
 		c.Add("--bootstrap-expect", strconv.Itoa(n)).Start()
 	}
-	c.Leader()
+	c.Leveled()
 	return c
 }
 
@@ -94,7 +94,7 @@ func Steady(t testing.TB, n int, flags ...string) *Cluster {
 			node.StartLoyal()
 		}
 	}
-	c.Leader()
+	c.Leveled()
 	return c
 }
 

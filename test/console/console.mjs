@@ -109,11 +109,10 @@ test('a backup is downloaded', async () => {
 })
 
 test('another node is made the leader', async () => {
-  const button = page.getByRole('button', { name: 'Make leader' }).first()
-  const name = await page.getByRole('row').filter({ has: button }).first().getByRole('rowheader').textContent()
-  await act(page, button, 'Make leader')
-  await said(page, `${name} is now the leader.`)
-  await page.getByRole('row').filter({ hasText: name }).getByText('leader', { exact: true }).waitFor()
+  const row = page.getByRole('row').filter({ hasText: 'n2' }) // n1 leads
+  await act(page, row.getByRole('button', { name: 'Make leader' }), 'Make leader')
+  await said(page, 'n2 is now the leader.')
+  await row.getByText('leader', { exact: true }).waitFor()
 })
 
 test('replicas that differ are shown, and a copy is kept', async () => {

@@ -68,8 +68,7 @@ func TestConsole(t *testing.T) {
 // start starts a cluster with a password.
 func start(t *testing.T, nodes int) *cluster.Cluster {
 	t.Helper()
-	c := cluster.Start(t, nodes, "--on-follower", "forward")
-	c.Leveled()
+	c := cluster.Steady(t, nodes, "--on-follower", "forward")
 	client := c.Nodes[0].Client()
 	defer client.Close()
 	if err := client.Do(t.Context(), "ACL", "SETUSER", "default", ">"+password).Err(); err != nil {

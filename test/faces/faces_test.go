@@ -88,7 +88,7 @@ func TestLeaderAwareClients(t *testing.T) {
 // TestSwitchMaster hears of a new leader as a Sentinel's client does.
 func TestSwitchMaster(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, 3)
+	c := cluster.Steady(t, 3)
 	leader := c.Settled()
 	other := c.Others(leader)[0].Client()
 	defer other.Close()
@@ -134,7 +134,13 @@ func TestDemotionEndsConnections(t *testing.T) {
 		var refused redis.Error
 		return err != nil && !errors.As(err, &refused)
 	})
-	err := c.Nodes[0].Client().Set(t.Context(), "k", 2, 0).Err()
+	former := leader.Client()
+	defer former.Close()
+	var err error
+	c.Until("the former leader knows its successor", cluster.Patience, func(ctx context.Context) bool {
+		err = former.Set(ctx, "k", 2, 0).Err()
+		return !redis.IsLoadingError(err)
+	})
 	if c.Leader() != c.Nodes[0] && (err == nil || !strings.HasPrefix(err.Error(), "MOVED 0 ")) {
 		t.Errorf("a follower answered %v", err)
 	}

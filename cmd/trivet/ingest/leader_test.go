@@ -30,7 +30,11 @@ func TestLeaderChanges(t *testing.T) {
 	for _, mode := range []string{"forward", "redirect"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			c := cluster.Start(t, 3, "--on-follower", mode)
+			start := cluster.Start
+			if mode == "redirect" { // the node that is asked must lead until the transfer
+				start = cluster.Steady
+			}
+			c := start(t, 3, "--on-follower", mode)
 			leader := c.Settled()
 			asked := leader
 			if mode == "forward" {

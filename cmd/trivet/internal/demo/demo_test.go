@@ -4,6 +4,7 @@ package demo
 
 import (
 	"bufio"
+	"fmt"
 	"net"
 	"net/http"
 	"os"
@@ -207,7 +208,13 @@ func set(t *testing.T, addr string) {
 	t.Helper()
 	c := admin.Dialer{}.Open(addr)
 	defer c.Close()
-	if err := c.Set(t.Context(), "greeting", "hello", 0).Err(); err != nil {
+	err := c.Set(t.Context(), "greeting", "hello", 0).Err()
+	// A node holds a write for two seconds, and an election on a busy machine can take longer.
+	for end := time.Now().Add(cluster.Patience); strings.HasPrefix(fmt.Sprint(err), "LOADING") && time.Now().Before(end); {
+		time.Sleep(20 * time.Millisecond)
+		err = c.Set(t.Context(), "greeting", "hello", 0).Err()
+	}
+	if err != nil {
 		t.Errorf("SET at %s: %v", addr, err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/node/kubernetes"
+	"github.com/trivetdb/trivet/test/certs"
 	"github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/kubeapi"
 )
@@ -120,10 +121,9 @@ func TestPreparePassword(t *testing.T) {
 				return
 			case <-time.After(100 * time.Millisecond):
 			}
-			for i, value := range []string{secretData(t, api)["password"], secretData(t, api)[acceptedKey]} {
-				if err := os.WriteFile(files[i], []byte(value), 0o600); err != nil {
-					t.Error(err)
-				}
+			data := secretData(t, api)
+			for _, key := range []string{"password", acceptedKey} {
+				certs.Put(t, dir, key, []byte(data[key])) // the node never sees half a file
 			}
 		}
 	}()
