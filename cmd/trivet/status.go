@@ -15,7 +15,7 @@ import (
 
 func statusCommand() *cobra.Command {
 	c, f := &admin.Client{}, &display.Format{}
-	asJSON := false
+	asJSON, storage := false, false
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the cluster's nodes and any problems", Args: noArgs,
 		Long: `Show the cluster's nodes. If there is a problem, print how to fix it and exit
@@ -26,10 +26,10 @@ level, which determines the features that are enabled. NEWEST is the highest
 level that the node supports. The leader raises the cluster level once every
 member supports a higher one.
 
-RESIDENT is the data in the node's memory, and COLD is the data that it keeps
-only on disk. PINNED is the part that cannot leave memory, such as keys; at
-LIMIT, commands that add data fail. FULL IN estimates when the disk will be
-full, if it is filling.`,
+With --storage, RESIDENT is the data in the node's memory, and COLD is the data
+that it keeps only on disk. PINNED is the part that cannot leave memory, such as
+keys; at LIMIT, commands that add data fail. FULL IN estimates when the disk
+will be full, if it is filling.`,
 		Example: `  trivet status --addr 10.0.0.1:6379,10.0.0.2:6379
   trivet status -o json | jq .node.data_bytes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -40,11 +40,11 @@ full, if it is filling.`,
 			if err != nil {
 				return err
 			}
-			err = f.Print(cmd.OutOrStdout(), json.RawMessage(text), membersTable(s.Members))
-			if err == nil && f.Encoding == display.AsTable {
-				fmt.Fprintln(cmd.OutOrStdout())
-				err = storageTable(s.Members).Print(cmd.OutOrStdout(), f.Wide)
+			table := membersTable(s.Members)
+			if storage {
+				table = storageTable(s.Members)
 			}
+			err = f.Print(cmd.OutOrStdout(), json.RawMessage(text), table)
 			noteBusy(cmd.ErrOrStderr(), s.Members)
 			return errors.Join(err, admin.Problems(s))
 		},
@@ -52,6 +52,7 @@ full, if it is filling.`,
 	addConnectionFlags(cmd, c)
 	addFormatFlag(cmd, f)
 	addWideFlag(cmd, f)
+	cmd.Flags().BoolVar(&storage, "storage", false, "show each node's memory and disk instead (default false)")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "same as --format json (default false)")
 	cmd.Flags().Lookup("json").Hidden = true
 	return cmd
