@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"time"
 )
 
 const (
@@ -56,7 +55,7 @@ func (f *fault) damage(what string, mask byte) {
 		name, offset := path.Join(coldDir, files[i].Name()), offset+files[i].Size()
 		f.victim.setForfeit(true)
 		if f.victim.DamageFile(name, offset, mask) {
-			f.lasts += 3 * time.Second
+			f.lasts += coldDigestEvery * statusEvery
 			f.hold(fmt.Sprintf("%s at %s:%d", what, name, offset), f.victim.MendDisk)
 		}
 		for f.victim.running() == nil { // it may be setting its data aside

@@ -70,6 +70,11 @@ func drawScenario(r *rand.Rand) scenario {
 			s.Hosts = append(s.Hosts, hostSize{pick[int64](r, 64<<10, 128<<10, 256<<10, 512<<10, 0), pick[int64](r, 8<<10, 32<<10, 256<<10)})
 		}
 		s.Hosts[0].DataMemory = 128 << 10 // at least one is small
+		// Damage needs a whole cluster, which is rare among all other faults.
+		if r.IntN(3) == 0 {
+			s.Faults = []string{"read-error", "flipped-bit", "bad-sector", pick(r, "power", "crash-at-disk", "blackout"), pick(r, s.Faults...)}
+			s.FaultEvery = max(s.FaultEvery, time.Second)
+		}
 	}
 	return s
 }
