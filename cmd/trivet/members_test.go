@@ -87,7 +87,7 @@ func testStatus(t *testing.T, c *cluster.Cluster, leader *cluster.Node) {
 				t.Errorf("%s, asked for %s, has %q", asked.Name, n.Name, f)
 			}
 		}
-		if !strings.HasPrefix(table, list+"\nNODE ") {
+		if list != table {
 			t.Errorf("members list:\n%s\nstatus:\n%s", list, table)
 		}
 		for line := range strings.Lines(whenAllAnswer(t, c, "status", "--addr", asked.Redis)) {
