@@ -196,10 +196,10 @@ func TestRequestsHoldLittleColdData(t *testing.T) {
 		warm := fresh(false)
 		for line, want := range cases {
 			t.Run(shape+"/"+line, func(t *testing.T) {
-				cold, changes := fresh(true), warm.st.Changes()
+				cold, changes, uses := fresh(true), warm.st.Changes(), warm.st.scripts.uses
 				warm.st.steps = 0
 				defer func() {
-					if warm.st.Changes() != changes || t.Failed() {
+					if warm.st.Changes() != changes || warm.st.scripts.uses > uses || t.Failed() {
 						warm = fresh(false)
 					}
 				}()
