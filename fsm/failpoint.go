@@ -44,10 +44,10 @@ func Break(failpoint string) bool {
 	return true
 }
 
-type effect = func(*Tx, [][]byte) resp.Value
+type handler = func(*Tx, [][]byte) resp.Value
 
-var failpoints = map[string]func(effect) effect{
-	"forget": sometimes(func(tx *Tx, args [][]byte, do effect) resp.Value {
+var failpoints = map[string]func(handler) handler{
+	"forget": sometimes(func(tx *Tx, args [][]byte, do handler) resp.Value {
 		before := tx.st.save()
 		v := do(tx, args)
 		tx.st.accountDirty()
@@ -55,12 +55,12 @@ var failpoints = map[string]func(effect) effect{
 		tx.st.dropOutbox(before.mark)
 		return v
 	}),
-	"repeat": sometimes(func(tx *Tx, args [][]byte, do effect) resp.Value {
+	"repeat": sometimes(func(tx *Tx, args [][]byte, do handler) resp.Value {
 		v := do(tx, args)
 		do(tx, args)
 		return v
 	}),
-	"stale": func(do effect) effect {
+	"stale": func(do handler) handler {
 		replies := map[string]resp.Value{}
 		return func(tx *Tx, args [][]byte) resp.Value {
 			v := do(tx, args)
@@ -75,8 +75,8 @@ var failpoints = map[string]func(effect) effect{
 			return v
 		}
 	},
-	"watch": func(effect) effect { return func(*Tx, [][]byte) resp.Value { return resp.OK } },
-	"delivered": func(do effect) effect {
+	"watch": func(handler) handler { return func(*Tx, [][]byte) resp.Value { return resp.OK } },
+	"delivered": func(do handler) handler {
 		return func(tx *Tx, args [][]byte) resp.Value {
 			before := tx.st.deliveries
 			v := do(tx, args)
@@ -84,13 +84,13 @@ var failpoints = map[string]func(effect) effect{
 			return v
 		}
 	},
-	"early-expiry": func(do effect) effect {
+	"early-expiry": func(do handler) handler {
 		return func(tx *Tx, args [][]byte) resp.Value {
 			tx.now += 500
 			return do(tx, args)
 		}
 	},
-	"undone-expiry": func(do effect) effect {
+	"undone-expiry": func(do handler) handler {
 		return func(tx *Tx, args [][]byte) resp.Value {
 			tx.now += 500 * (tx.now / 64 % 2)
 			return do(tx, args)
@@ -99,8 +99,8 @@ var failpoints = map[string]func(effect) effect{
 }
 
 // sometimes makes f run a command in one of eight entries.
-func sometimes(f func(tx *Tx, args [][]byte, do effect) resp.Value) func(effect) effect {
-	return func(do effect) effect {
+func sometimes(f func(tx *Tx, args [][]byte, do handler) resp.Value) func(handler) handler {
+	return func(do handler) handler {
 		return func(tx *Tx, args [][]byte) resp.Value {
 			if tx.st.index%8 != 0 {
 				return do(tx, args)
@@ -112,7 +112,7 @@ func sometimes(f func(tx *Tx, args [][]byte, do effect) resp.Value) func(effect)
 
 // flipping makes SET store another last byte under one key. Nodes that are given different
 // keys diverge when a client sets one of them.
-func flipping(key string, set effect) effect {
+func flipping(key string, set handler) handler {
 	return func(tx *Tx, args [][]byte) resp.Value {
 		if last := len(args[2]) - 1; string(args[1]) == key && last >= 0 {
 			args = slices.Clone(args)

@@ -147,7 +147,7 @@ func TestLargeKeys(t *testing.T) {
 	fails(watched{scan("redis://" + from.Redis), func(r *Record) {
 		switch r.Key {
 		case "list":
-			source.RPopLPush(t.Context(), "list", "list")
+			source.LMove(t.Context(), "list", "list", "RIGHT", "LEFT")
 		case "set":
 			source.Del(t.Context(), "set")
 		}
