@@ -123,7 +123,7 @@ type file struct {
 
 // WriteAt implements types.WritableFile.
 func (f *file) WriteAt(b []byte, off int64) (int, error) {
-	f.zeros.claim(off+int64(len(b)), len(b) < large)
+	f.zeros.claim(off, int64(len(b)))
 	return f.appends.WriteAt(b, off)
 }
 

@@ -256,10 +256,12 @@ func TestZeros(t *testing.T) {
 	var want []byte
 	for _, to := range []int{1, 3 << 20, 9 << 20, testSize - ahead/4, testSize} {
 		want = write(t, f, want, chance, to)
-		if _, err := f.WriteAt([]byte{1}, int64(len(want))); err != nil { // a large write asks for no zeros
-			t.Fatal(err)
+		for small := bytes.Repeat([]byte{1}, large/2); len(want) < min(to+2*step, testSize); { // large writes ask for no zeros
+			if _, err := f.WriteAt(small, int64(len(want))); err != nil {
+				t.Fatal(err)
+			}
+			want = append(want, small...)
 		}
-		want = append(want, 1)
 		atLeast := min(int64(len(want))+ahead/2, testSize)
 		for start := time.Now(); ; time.Sleep(time.Millisecond) {
 			at, running := zeroed()
@@ -269,6 +271,15 @@ func TestZeros(t *testing.T) {
 			if time.Since(start) > time.Minute {
 				t.Fatalf("%d bytes written, and the file is zeroed up to %d", len(want), at)
 			}
+		}
+	}
+}
+
+func TestNoZerosAmongLargeWrites(t *testing.T) {
+	var z zeros
+	for range 100 {
+		if z.pay(4*large) || z.pay(large/2) || z.pay(100) {
+			t.Fatal("zeros are wanted although most bytes come in large writes")
 		}
 	}
 }

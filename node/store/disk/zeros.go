@@ -27,6 +27,7 @@ type zeros struct {
 	written int64 // the user's, up to here
 	zeroed  int64 // zeros, up to here
 	begun   int64 // zeros are being written up to here, from zeroed on
+	debt    int64 // bytes of small writes that have to come before zeros are wanted again
 	running bool
 	ended   bool // or failed
 	done    sync.WaitGroup
@@ -34,10 +35,11 @@ type zeros struct {
 	writing sync.Mutex // held while zeros are written
 }
 
-// claim leaves the file up to an offset to the user. It must be called before each write:
-// zeros that are under way there would otherwise overwrite it. More says that zeros are wanted.
-func (z *zeros) claim(end int64, more bool) {
+// claim leaves the file up to the end of a write to the user. It must be called before each write:
+// zeros that are under way there would otherwise overwrite it.
+func (z *zeros) claim(off, size int64) {
 	z.mu.Lock()
+	end, more := off+size, z.pay(size)
 	z.written = max(z.written, end)
 	busy := z.begun > z.zeroed && end > z.zeroed
 	if more && !z.ended && !z.running && z.zeroed < min(z.written+ahead/2, z.size) {
@@ -50,6 +52,17 @@ func (z *zeros) claim(end int64, more bool) {
 		z.writing.Lock()
 		defer z.writing.Unlock()
 	}
+}
+
+// pay counts a write, and reports whether most bytes have come in small ones lately. Otherwise a few small
+// writes among large ones would have the whole log written twice. The caller holds mu.
+func (z *zeros) pay(size int64) bool {
+	if size >= large {
+		z.debt = min(z.debt+size, step)
+	} else {
+		z.debt = max(z.debt-size, 0)
+	}
+	return z.debt == 0
 }
 
 // end stops the writing of zeros, for good.
