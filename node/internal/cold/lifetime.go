@@ -160,7 +160,7 @@ func (s *Store) finishRetired() {
 	s.mu.Unlock()
 	if open {
 		_, _ = s.write() // Options.Failed hears of all errors but a full disk
-		_ = s.sync()
+		_ = s.SyncWritten()
 	}
 }
 

@@ -48,6 +48,7 @@ type Store struct {
 	writing, syncing, receiving task.Mutex
 	syncDue                     chan struct{}
 	stalled                     atomic.Bool // the last write found no space
+	madeDir                     atomic.Bool
 	reads, hits, written        atomic.Uint64
 
 	mu       sync.Mutex // guards what follows, and is never held during I/O
@@ -149,10 +150,15 @@ func (s *Store) path(id uint64, extension string) string {
 
 // makeDir creates the directory durably, unless it exists.
 func (s *Store) makeDir() error {
+	if s.madeDir.Load() {
+		return nil
+	}
 	if err := s.opts.FS.MkdirAll(s.opts.Dir, 0o700); err != nil {
 		return err
 	}
-	return s.opts.FS.SyncDir(filepath.Dir(s.opts.Dir))
+	err := s.opts.FS.SyncDir(filepath.Dir(s.opts.Dir))
+	s.madeDir.Store(err == nil)
+	return err
 }
 
 // Start begins the background work. The store works without it, only slower.

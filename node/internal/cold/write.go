@@ -90,7 +90,7 @@ func (s *Store) Write() error {
 	case err != nil:
 		return err
 	case unsynced >= maxUnsynced:
-		return s.sync()
+		return s.SyncWritten()
 	case unsynced >= syncEvery:
 		task.Signal(s.syncDue)
 	}
@@ -152,15 +152,22 @@ func (s *Store) Sync() error {
 	if _, err := s.write(); err != nil {
 		return err
 	}
-	if err := s.sync(); err != nil {
+	if err := s.SyncWritten(); err != nil {
 		return err
 	}
 	return s.opts.FS.SyncDir(s.opts.Dir)
 }
 
-// sync syncs what is written, and closes the segments that are complete. After a failed sync the kernel
+// Unsynced returns how many bytes are written and not yet durable.
+func (s *Store) Unsynced() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.unsynced
+}
+
+// SyncWritten syncs what is written, and closes the segments that are complete. After a failed sync the kernel
 // may have dropped the pages, so the store ends. No snapshot has them yet, and the log brings them back.
-func (s *Store) sync() error {
+func (s *Store) SyncWritten() error {
 	s.syncing.Lock()
 	defer s.syncing.Unlock()
 	if err := s.Err(); err != nil {
@@ -194,7 +201,7 @@ func (s *Store) syncInBackground(ctx context.Context) {
 	for {
 		select {
 		case <-s.syncDue:
-			_ = s.sync() // Options.Failed hears of it
+			_ = s.SyncWritten() // Options.Failed hears of it
 		case <-ctx.Done():
 			return
 		}

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -10,6 +11,13 @@ import (
 
 // evictionSlice is the work that eviction does with the state locked, in bytes. It takes about as long as an entry.
 const evictionSlice = 256 << 10
+
+const (
+	portion = 512 << 10
+	maxRest = 20 * time.Millisecond
+	// pacedFor limits the pacing of a pass that holds up a snapshot, since producers may be faster.
+	pacedFor = 2 * time.Second
+)
 
 // An evictor moves data from memory to the disk, in slices between entries.
 type evictor struct {
@@ -36,6 +44,7 @@ func (e *evictor) run(ctx context.Context) {
 		select {
 		case <-e.due:
 			for ctx.Err() == nil && e.slice(e.relieve) {
+				e.pace()
 			}
 		case <-ctx.Done():
 			return
@@ -64,16 +73,40 @@ func (e *evictor) relieve(s *fsm.State) (more bool) {
 	return true
 }
 
-// pass makes a pass of its own; see fsm.State.NewPass.
-func (e *evictor) pass(snapshot bool, sparse func(*value.Segment) bool) {
+// beforeSnapshot evicts what is due later, so that the snapshot need not write it. A paced pass takes most
+// of it, and a quick one what has arrived meanwhile.
+func (e *evictor) beforeSnapshot() {
+	if e.pass(true, nil, pacedFor) {
+		e.pass(true, nil, 0)
+	}
+}
+
+// pass makes a pass of its own; see fsm.State.NewPass. It is paced for so long, and reports whether that
+// has delayed it.
+func (e *evictor) pass(snapshot bool, sparse func(*value.Segment) bool, paced time.Duration) (delayed bool) {
 	var p *fsm.Pass
+	hurry := time.Now().Add(paced)
 	for !e.m.stopping() && e.slice(func(s *fsm.State) bool {
 		if p == nil {
 			p = s.NewPass(snapshot, sparse)
 		}
 		return !s.Evict(p, evictionSlice)
 	}) {
+		delayed = time.Now().Before(hurry) && e.pace() || delayed
 	}
+	return delayed
+}
+
+// pace syncs a portion of records and then leaves the disk to the log, whose syncs would otherwise queue
+// behind a whole generation. It reports whether it did.
+func (e *evictor) pace() bool {
+	if e.m.urgent.Load() || e.m.cold.Unsynced() < portion {
+		return false
+	}
+	began := time.Now()
+	_ = e.m.cold.SyncWritten() // the next write fails, too
+	time.Sleep(min(2*time.Since(began), maxRest))
+	return true
 }
 
 // slice calls work with the state locked, and then writes what it has evicted. It reports whether there is

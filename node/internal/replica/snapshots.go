@@ -111,7 +111,7 @@ func (s *snapshotter) save(threshold int64) error {
 func (s *snapshotter) run(threshold int64) error {
 	began, bytes := time.Now(), s.dir.LogBytes()
 	if s.images() {
-		s.machine.evictor.pass(true, nil)
+		s.machine.evictor.beforeSnapshot()
 	}
 	s.keepLog(threshold)
 	err := s.take(s.dir.TrailingLogs(s.machine.applied.load(), threshold/4))
@@ -140,7 +140,7 @@ func (s *snapshotter) compact() {
 	}
 	sparse := s.dir.Cold().Sparse(*usage, min(max(leastRound, 4*s.size()), s.spaceAfter()/2))
 	if len(sparse) > 0 {
-		s.machine.evictor.pass(false, func(segment *value.Segment) bool { return sparse[segment] })
+		s.machine.evictor.pass(false, func(segment *value.Segment) bool { return sparse[segment] }, pacedFor)
 		s.compacted = true
 	}
 }
