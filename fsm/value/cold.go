@@ -19,8 +19,8 @@ type ColdStore interface {
 
 // A prefetcher is a ColdStore that takes hints.
 type prefetcher interface {
-	// Prefetch says that whoever reads one record will come to another before long. It does not wait.
-	Prefetch(now, later Stub)
+	// Prefetch may load a record into the cache, on another goroutine. It does not wait.
+	Prefetch(s Stub, decode func(record []byte) any)
 }
 
 // A Segment is a run of records that are deleted together. A store has one Segment for each ID.
@@ -95,16 +95,16 @@ type coldRun struct {
 	last  StreamID // of a stream's chunk
 }
 
-// foresee hints at two chunks that a consumer of r will reach. Any of the three may be nil.
-func (r *coldRun) foresee(near, far *coldRun) {
-	if r == nil {
+// chunksAhead is how far ahead of a consumer chunks are prefetched.
+const chunksAhead = 8
+
+// prefetch hints that a consumer will reach the chunk, which may be nil.
+func (r *coldRun) prefetch(decode func(r *coldRun, record []byte) any) {
+	if r == nil || r.bytes > maxRun {
 		return
 	}
-	store, ok := r.Segment.Store.(prefetcher)
-	for _, later := range [...]*coldRun{near, far} {
-		if ok && later != nil && later.Segment != r.Segment {
-			store.Prefetch(r.Stub, later.Stub)
-		}
+	if store, ok := r.Segment.Store.(prefetcher); ok {
+		store.Prefetch(r.Stub, func(record []byte) any { return decode(r, record) })
 	}
 }
 

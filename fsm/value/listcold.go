@@ -6,15 +6,17 @@ import (
 )
 
 func (r *coldRun) elems(keep bool) []string {
-	return r.Load(keep, func(record []byte) any {
-		d := NewRecordDecoder(record)
-		elems := make([]string, r.n)
-		for i := range elems {
-			elems[i] = d.String()
-		}
-		d.EndRecord()
-		return elems
-	}).([]string)
+	return r.Load(keep, r.decodeElems).([]string)
+}
+
+func (r *coldRun) decodeElems(record []byte) any {
+	d := NewRecordDecoder(record)
+	elems := make([]string, r.n)
+	for i := range elems {
+		elems[i] = d.String()
+	}
+	d.EndRecord()
+	return elems
 }
 
 // bytes returns what the chunk's elements count for in Container.Bytes.
@@ -45,17 +47,22 @@ func (l *List) thaw(r *coldRun) *chunk {
 	return l.newChunk(slices.Clone(r.elems(false))...)
 }
 
-// readAhead hints at the neighbouring page if a cold chunk is at an end of the list.
+// readAhead prefetches for a consumer if a cold chunk is at an end of the list.
 func (l *List) readAhead(p, c int) {
-	last := len(l.pages) - 1
-	switch chunks := l.pages[p].chunks; {
-	case last == 0:
+	switch last := len(l.pages) - 1; {
 	case p == 0 && c == 0:
-		next := l.pages[1].chunks
-		chunks[c].cold.foresee(next[0].cold, next[len(next)-1].cold)
-	case p == last && c == len(chunks)-1:
-		next := l.pages[last-1].chunks
-		chunks[c].cold.foresee(next[len(next)-1].cold, next[0].cold)
+		for c += chunksAhead; p < last && c >= len(l.pages[p].chunks); p++ {
+			c -= len(l.pages[p].chunks)
+		}
+	case p == last && c == len(l.pages[p].chunks)-1:
+		for c -= chunksAhead; p > 0 && c < 0; p-- {
+			c += len(l.pages[p-1].chunks)
+		}
+	default:
+		return
+	}
+	if chunks := l.pages[p].chunks; c >= 0 && c < len(chunks) {
+		chunks[c].cold.prefetch((*coldRun).decodeElems)
 	}
 }
 

@@ -6,15 +6,17 @@ import (
 )
 
 func (r *coldRun) entries(keep bool) []StreamEntry {
-	return r.Load(keep, func(record []byte) any {
-		d := NewRecordDecoder(record)
-		entries := make([]StreamEntry, r.n)
-		for i := range entries {
-			entries[i] = decodeEntry(d)
-		}
-		d.EndRecord()
-		return entries
-	}).([]StreamEntry)
+	return r.Load(keep, r.decodeEntries).([]StreamEntry)
+}
+
+func (r *coldRun) decodeEntries(record []byte) any {
+	d := NewRecordDecoder(record)
+	entries := make([]StreamEntry, r.n)
+	for i := range entries {
+		entries[i] = decodeEntry(d)
+	}
+	d.EndRecord()
+	return entries
 }
 
 // heap returns what a cold chunk of a stream counts for in Memory.Cold.
@@ -43,11 +45,18 @@ func (s *Stream) thaw(r *coldRun) *streamChunk {
 	return &streamChunk{resident: slices.Clone(r.entries(false)), epoch: s.epoch}
 }
 
-// readAhead hints at the next page if a chunk is cold. Consumers read a stream forwards.
+// readAhead prefetches for a consumer if a chunk is cold. Consumers read a stream forwards.
 func (s *Stream) readAhead(p, c int) {
-	if r := s.pages[p].chunks[c].cold; r != nil && p+1 < len(s.pages) {
-		next := s.pages[p+1].chunks
-		r.foresee(next[0].cold, next[len(next)-1].cold)
+	if s.pages[p].chunks[c].cold == nil {
+		return
+	}
+	for c += chunksAhead; p < len(s.pages); p++ {
+		chunks := s.pages[p].chunks
+		if c < len(chunks) {
+			chunks[c].cold.prefetch((*coldRun).decodeEntries)
+			return
+		}
+		c -= len(chunks)
 	}
 }
 

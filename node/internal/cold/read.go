@@ -15,6 +15,13 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Read implements value.ColdStore.
 func (s *Store) Read(stub value.Stub, use func(record []byte)) {
+	s.ahead.note(stub)
+	if err := s.read(stub, use); err != nil {
+		panic(value.StorageFault{Err: s.distrust(stub.Segment.ID, err)})
+	}
+}
+
+func (s *Store) read(stub value.Stub, use func(record []byte)) error {
 	buffer := buffers.Get().(*[]byte)
 	size := headerSize + int(stub.Size)
 	if cap(*buffer) < size {
@@ -23,14 +30,14 @@ func (s *Store) Read(stub value.Stub, use func(record []byte)) {
 	b := (*buffer)[:size]
 	if !s.readPending(stub, b) {
 		s.reads.Add(1)
-		s.ahead.note(stub)
 		if err := s.readFile(stub, b); err != nil {
-			panic(value.StorageFault{Err: s.distrust(stub.Segment.ID, err)})
+			return err
 		}
 	}
 	if use(b[headerSize:]); cap(b) <= maxPooled {
 		buffers.Put(buffer)
 	}
+	return nil
 }
 
 // readPending copies a record that is not written yet, and reports whether it is one.

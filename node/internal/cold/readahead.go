@@ -18,6 +18,7 @@ const (
 	recentSegments = 8
 	// aheadPause is how long the kernel is trusted to keep a segment that was read ahead.
 	aheadPause = 30 * time.Second
+	maxRest    = 10 * time.Millisecond
 )
 
 // A readAhead brings a whole segment into the page cache once somebody works through it. Jobs that were
@@ -32,7 +33,6 @@ type readAhead struct {
 type recentSegment struct {
 	id    uint64
 	bytes int
-	next  []uint64 // segments that were read ahead for its readers
 }
 
 func newReadAhead() *readAhead { return &readAhead{wanted: make(chan uint64, recentSegments)} }
@@ -61,22 +61,6 @@ func (a *readAhead) want(id uint64) {
 	}
 }
 
-// Prefetch takes a hint of a list or stream, so that its consumer does not wait at the start of each segment.
-// Hints count only while a segment is being worked through, and only a few for each.
-func (s *Store) Prefetch(now, later value.Stub) {
-	const most = 4
-	a := s.ahead
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for i := range a.recent {
-		r := &a.recent[i]
-		if r.id == now.Segment.ID && r.bytes >= aheadAfter && len(r.next) < most && !slices.Contains(r.next, later.Segment.ID) {
-			r.next = append(r.next, later.Segment.ID)
-			a.want(later.Segment.ID)
-		}
-	}
-}
-
 func (a *readAhead) run(ctx context.Context, s *Store) {
 	var scratch []byte
 	done, since := map[uint64]bool{}, time.Now()
@@ -99,7 +83,8 @@ func (a *readAhead) run(ctx context.Context, s *Store) {
 	}
 }
 
-// readThrough ignores errors. A read that needs the bytes will meet them again.
+// readThrough ignores errors. A read that needs the bytes will meet them again. It leaves the disk to the
+// log for half of the time.
 func readThrough(files vfs.FS, path string, scratch []byte) {
 	f, err := vfs.Open(files, path)
 	if err != nil {
@@ -107,6 +92,8 @@ func readThrough(files vfs.FS, path string, scratch []byte) {
 	}
 	defer f.Close()
 	for err == nil {
+		began := time.Now()
 		_, err = f.Read(scratch)
+		time.Sleep(min(time.Since(began), maxRest))
 	}
 }

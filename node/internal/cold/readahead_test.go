@@ -14,22 +14,20 @@ func wantedSegments(a *readAhead) (ids []uint64) {
 	return ids
 }
 
-// A segment and its successor are read ahead once for a consumer, and not for scattered reads.
+// A segment is read ahead once for a consumer, and not for scattered reads.
 func TestReadAhead(t *testing.T) {
 	in := func(id uint64) value.Stub { return value.Stub{Segment: &value.Segment{ID: id}, Size: 1024} }
 	s := &Store{ahead: newReadAhead()}
 	for i := range uint64(1000) {
 		s.ahead.note(in(i % 20))
-		s.Prefetch(in(i%20), in(99))
 	}
 	if got := wantedSegments(s.ahead); len(got) > 0 {
 		t.Errorf("scattered reads have segments %v read ahead", got)
 	}
 	for range 1000 {
 		s.ahead.note(in(50))
-		s.Prefetch(in(50), in(51))
 	}
-	if got := wantedSegments(s.ahead); !slices.Equal(got, []uint64{50, 51}) {
+	if got := wantedSegments(s.ahead); !slices.Equal(got, []uint64{50}) {
 		t.Errorf("a consumer has segments %v read ahead", got)
 	}
 }
