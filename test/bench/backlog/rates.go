@@ -1,6 +1,7 @@
 package backlog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -25,21 +26,25 @@ func measureRates(ctx context.Context, full *trial) error {
 	e := full.env
 	return withCluster(ctx, e.Machine, peer.Trivet, e.Memory, func(ctx context.Context, c *cluster) error {
 		trials := [2]*trial{full, newTrial(e, "empty list", c, full.queue)}
-		var push, pop, p99 comparison
+		var push, pop, p99, workersPop comparison
 		for round := range e.Rounds {
 			for turn := range trials {
 				side := (round + turn) % 2
-				r, err := trials[side].churn(ctx)
-				if err != nil {
+				r, err := trials[side].churn(ctx, list{key: key, single: true}.pop)
+				w, workersErr := trials[side].churn(ctx, popWithWorkers)
+				if err := cmp.Or(err, workersErr); err != nil {
 					return fmt.Errorf("%s: %w", trials[side].name, err)
 				}
-				e.Say("%s, round %d: push %s and pop %s jobs/s; p99 of another queue %.1f ms", trials[side].name, round+1, report.Count(r.push), report.Count(r.pop), r.p99)
+				e.Say("%s, round %d: push %s, pop %s, and with workers %s jobs/s; p99 of another queue %.1f ms",
+					trials[side].name, round+1, report.Count(r.push), report.Count(r.pop), report.Count(w.pop), r.p99)
 				push[side], pop[side], p99[side] = append(push[side], r.push), append(pop[side], r.pop), append(p99[side], r.p99)
+				workersPop[side] = append(workersPop[side], w.pop)
 			}
 		}
 		with, against := fmt.Sprintf(" with a backlog of %v", full.size()), "an empty queue"
-		e.Goal(push.goal(report.Goal{Name: "push" + with, Against: against, Bound: 0.7, AtLeast: true}, "%.0f jobs/s"))
-		e.Goal(pop.goal(report.Goal{Name: "pop" + with, Against: against, Bound: 0.7, AtLeast: true}, "%.0f jobs/s"))
+		e.Goal(push.goal(report.Goal{Name: "pipelined push" + with, Against: against, Bound: 0.7, AtLeast: true}, "%.0f jobs/s"))
+		e.Goal(pop.goal(report.Goal{Name: "pipelined pop" + with, Against: against, Bound: 0.7, AtLeast: true}, "%.0f jobs/s"))
+		e.Goal(workersPop.goal(report.Goal{Name: fmt.Sprintf("pop by %d workers%s", popWorkers, with), Against: against, Bound: 0.7, AtLeast: true}, "%.0f jobs/s"))
 		e.Goal(p99.goal(report.Goal{Name: "p99 of another queue" + with, Against: against, Bound: 2}, "%.1f ms"))
 		return nil
 	})
@@ -65,7 +70,7 @@ type rates struct {
 }
 
 // churn pushes and pops bursts, one job per command, while probes time other queues.
-func (t *trial) churn(ctx context.Context) (rates, error) {
+func (t *trial) churn(ctx context.Context, pop func(ctx context.Context, addr string, from, to int64) error) (rates, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var clients sync.WaitGroup
 	defer clients.Wait()
@@ -88,7 +93,7 @@ func (t *trial) churn(ctx context.Context) (rates, error) {
 		err := q.push(ctx, addr, t.tail, t.tail+burstJobs)
 		pushed := time.Now()
 		if err == nil {
-			err = q.pop(ctx, addr, t.head, t.head+burstJobs)
+			err = pop(ctx, addr, t.head, t.head+burstJobs)
 		}
 		if err != nil {
 			cancel(err)
