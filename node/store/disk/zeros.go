@@ -9,8 +9,8 @@ const (
 	ahead = 4 << 20   // bytes that hold zeros already, beyond what was written
 	step  = 256 << 10 // bytes that are zeroed and synced at once
 	block = 4096
-	// large is the size of a write for which zeros do not pay: they cost as much as the write itself.
-	large = 64 << 10
+	// large is the size of a write from which zeros take the disk longer than they save the write.
+	large = 16 << 10
 )
 
 var blank = make([]byte, step)
