@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"maps"
 	"runtime"
 	"slices"
 	"strconv"
@@ -194,12 +195,14 @@ func TestRequestsHoldLittleColdData(t *testing.T) {
 	} {
 		fresh, store := coldBacklog(t, shape)
 		warm := fresh(false)
-		for line, want := range cases {
+		for _, line := range slices.Sorted(maps.Keys(cases)) {
+			want := cases[line]
 			t.Run(shape+"/"+line, func(t *testing.T) {
 				cold, changes, uses := fresh(true), warm.st.Changes(), warm.st.scripts.uses
 				warm.st.steps = 0
 				defer func() {
-					if warm.st.Changes() != changes || warm.st.scripts.uses > uses || t.Failed() {
+					keepsReplies := strings.HasPrefix(line, "MULTI ") // which lower the next request's limit
+					if warm.st.Changes() != changes || warm.st.scripts.uses > uses || keepsReplies || t.Failed() {
 						warm = fresh(false)
 					}
 				}()
