@@ -14,6 +14,7 @@ need() { # COMMAND PACKAGE...
 	RUNLEVEL=1 DEBIAN_FRONTEND=noninteractive flock /var/lib/apt apt-get install -y -q "$@"
 }
 
+# need_redis installs Debian's Redis, for tests and benchmarks that work with any version.
 need_redis() { need 'command -v redis-server && command -v redis-cli' redis-server redis-tools; }
 need_python() { need 'python3 -c "import venv, ensurepip"' python3-venv; }
 need_node() { need 'command -v npm' nodejs npm; }
@@ -28,6 +29,15 @@ need_conda() { # DIRECTORY BINARY PACKAGE VARIABLE-TO-SET-INSTEAD
 		return 1
 	}
 	"$conda" create -y -q -p "$1" --override-channels -c conda-forge "$3"
+}
+
+# need_reference sets REDIS_SERVER to the Redis that trivet is compared with, unless it is set.
+# The tests check its version (test/reference).
+need_reference() {
+	[ -z "${REDIS_SERVER:-}" ] || return 0
+	local redis=${XDG_CACHE_HOME:-$HOME/.cache}/trivet-redis-8.8
+	need_conda "$redis" redis-server redis-server=8.8 'REDIS_SERVER to the path of Redis 8.8'
+	export REDIS_SERVER=$redis/bin/redis-server
 }
 
 # The released versions are built from the history, which a shallow clone lacks.

@@ -12,18 +12,15 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/reference"
 )
 
 // realRedis starts a redis-server that is asked the same. Without one the test
 // fails: who asks for these tests wants them.
 func realRedis(t *testing.T) *wire {
 	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Fatal(err)
-	}
 	socket := t.TempDir() + "/s"
-	cmd := exec.Command(path, "--port", "0", "--enable-debug-command", "yes", "--unixsocket", socket, "--save", "", "--appendonly", "no", "--dir", t.TempDir())
+	cmd := exec.Command(reference.Server(t), "--port", "0", "--enable-debug-command", "yes", "--unixsocket", socket, "--save", "", "--appendonly", "no", "--dir", t.TempDir())
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@
 package libraries
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/reference"
 )
 
 // A backlogServer is a Redis, or the leader of a cluster.
@@ -42,9 +42,9 @@ func startTrivet(t *testing.T) *backlogServer {
 	return s
 }
 
-// startReference starts the Redis that REDIS_SERVER names, or the one in PATH, without persistence.
+// startReference starts the reference Redis without persistence.
 func startReference(t *testing.T) *backlogServer {
-	program, port := cmp.Or(os.Getenv("REDIS_SERVER"), "redis-server"), freePort(t)
+	program, port := reference.Server(t), freePort(t)
 	// Other clients wait for a long script, as they do on trivet, and do not get BUSY.
 	p := start(t, t.TempDir(), "redis-server", nil, []string{program, "--port", port, "--bind", "127.0.0.1", "--save", "", "--busy-reply-threshold", "600000"})
 	addr := net.JoinHostPort("127.0.0.1", port)
@@ -58,11 +58,7 @@ func startReference(t *testing.T) *backlogServer {
 			t.Fatalf("%s does not listen: %v", program, err)
 		}
 	}
-	s := newBacklogServer(t, "Redis", addr, p.cmd.Process.Pid)
-	if version := s.client.InfoMap(t.Context(), "server").Item("Server", "redis_version"); !strings.HasPrefix(version, "8.8.") {
-		t.Fatalf("%s is Redis %q; set REDIS_SERVER to the path of Redis 8.8", program, version)
-	}
-	return s
+	return newBacklogServer(t, "Redis", addr, p.cmd.Process.Pid)
 }
 
 // prepare fills a backlog up to a number of jobs. It reuses the jobs that earlier operations have

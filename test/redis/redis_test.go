@@ -3,10 +3,9 @@
 // Package redis compares trivet with a real Redis: the replies in the
 // transcripts, and what the table says of each command.
 //
-// It needs redis-server in PATH, of version 7.0 or later 7.0.x; without it the
-// tests fail. Run
+// It needs Redis 8.8; without it the tests fail. Run
 //
-//	go test -tags redis ./test/redis
+//	REDIS_SERVER=/path/to/redis-server go test -tags redis ./test/redis
 //
 // With -rewrite, the transcripts get the replies of the real Redis, to see by
 // the diff what a new command ought to answer.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/reference"
 )
 
 func itoa(n int) string { return strconv.Itoa(n) }
@@ -22,18 +23,14 @@ type client struct {
 	r    *resp.Reader
 }
 
-// startRedis starts a redis-server that ends with the test.
+// startRedis starts the reference, which ends with the test.
 func startRedis(t *testing.T, options ...string) *client {
 	t.Helper()
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Fatalf("this test needs redis-server: %v", err)
-	}
 	addr := freeAddr(t)
 	_, port, _ := net.SplitHostPort(addr)
 	args := []string{"--port", port, "--bind", "127.0.0.1",
 		"--save", "", "--appendonly", "no", "--dir", t.TempDir(), "--daemonize", "no"}
-	cmd := exec.Command(path, append(args, options...)...)
+	cmd := exec.Command(reference.Server(t), append(args, options...)...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,48 @@
+// Package reference finds the Redis that tests compare trivet with.
+//
+// Tests that work with any version, such as benchmarks, take redis-server from PATH instead.
+package reference
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// Version is the release series whose replies trivet gives. .ci/steps.sh installs it.
+const Version = "8.8"
+
+// Server returns the path of the reference: REDIS_SERVER, or else the redis-server in PATH. It
+// fails the test if that is missing or has another version.
+func Server(t testing.TB) string {
+	t.Helper()
+	path, err := server()
+	if err != nil {
+		t.Fatalf("%v; set REDIS_SERVER to the path of Redis %s, which `micromamba create -p DIR -c conda-forge redis-server=%[2]s` installs in DIR/bin", err, Version)
+	}
+	return path
+}
+
+var server = sync.OnceValues(func() (string, error) {
+	return check(cmp.Or(os.Getenv("REDIS_SERVER"), "redis-server"))
+})
+
+// check returns the path of a program if it is the reference.
+func check(program string) (string, error) {
+	path, err := exec.LookPath(program)
+	if err != nil {
+		return "", err
+	}
+	out, err := exec.Command(path, "--version").Output()
+	if err != nil {
+		return "", fmt.Errorf("%s --version: %w", path, err)
+	}
+	if version, _, _ := strings.Cut(strings.TrimSpace(string(out)), " sha="); !strings.HasPrefix(version, "Redis server v="+Version+".") {
+		return "", fmt.Errorf("%s is %q", path, version)
+	}
+	return path, nil
+}
