@@ -81,7 +81,7 @@ func (tx *Tx) begin(key []byte, o *object, k kind) *object {
 	if o != nil {
 		made.due = o.due
 	}
-	return tx.put(key, made)
+	return tx.convert(key, made)
 }
 
 // dropEmpty deletes the key if its container is empty.

@@ -172,7 +172,8 @@ func copyKey(tx *Tx, args [][]byte) resp.Value {
 	was := tx.db
 	tx.db = opt.db
 	defer func() { tx.db = was }()
-	if tx.get(args[2]) != nil && !opt.replace {
+	old := tx.get(args[2])
+	if old != nil && !opt.replace {
 		return resp.Int(0)
 	}
 	tx.charge(copyWork(o))
@@ -182,6 +183,7 @@ func copyKey(tx *Tx, args [][]byte) resp.Value {
 	tx.remove(args[2]) // as in Redis, the copy counts as a new key
 	tx.putClone(args[2], o.cloneUnloaded(tx.st.epoch))
 	tx.notify(notifyGeneric, "copy_to", args[2])
+	tx.notifyReplaced(args[2], old, o)
 	return resp.Int(1)
 }
 

@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/trivetdb/trivet/fsm/value"
+import (
+	"math"
+
+	"github.com/trivetdb/trivet/fsm/value"
+)
 
 // Entries remove what has expired and return the jobs that are due, a limited amount each, so that
 // clients do not wait long. Expired keys and fields are hidden until their turn comes. What an
@@ -139,7 +143,7 @@ func (s *State) removeExpired(db int, o *object) {
 		s.notify(db, notifyExpired, "expired", o.key)
 		return
 	}
-	s.notify(db, notifyHash, "hexpired", o.key)
+	s.notifyExpiredFields(db, o.key, s.dueFields(o, math.MaxInt))
 	s.notify(db, notifyGeneric, "del", o.key)
 }
 
@@ -149,9 +153,10 @@ func (s *State) removeFields(db int, o *object, most int) int {
 	s.touch(db, o.key)
 	k := &s.dbs[db]
 	o = k.own(s, []byte(o.key), o)
+	names := s.dueFields(o, most)
 	n := o.val().(*value.ExpiringHash).Expire(s.now, most)
 	s.accountDirty()
-	s.notify(db, notifyHash, "hexpired", o.key)
+	s.notifyExpiredFields(db, o.key, names)
 	return n
 }
 

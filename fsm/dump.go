@@ -141,6 +141,7 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
+	was := tx.keys().live(args[1], tx.now)
 	replaced, past := tx.remove(args[1]), false
 	if at != 0 && !opt.absolute {
 		at, _ = num.Add(at, tx.now) // 0 on overflow, so it has expired, as in Redis
@@ -155,6 +156,7 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 	o.due = dueAt(at, "")
 	tx.put(args[1], o)
 	tx.notify(notifyGeneric, "restore", args[1])
+	tx.notifyReplaced(args[1], was, o)
 	return resp.OK
 }
 

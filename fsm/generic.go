@@ -208,10 +208,12 @@ func move(tx *Tx, from, to []byte) bool {
 		tx.charge(copyWork(o))
 		moved := o.cloneUnloaded(tx.st.epoch)
 		tx.remove(from)
+		was := tx.keys().live(to, tx.now)
 		tx.remove(to) // as in Redis, the destination counts as a new key
 		tx.st.noteMoved(tx.putClone(to, moved))
 		tx.notify(notifyGeneric, "rename_from", from)
 		tx.notify(notifyGeneric, "rename_to", to)
+		tx.notifyReplaced(to, was, moved)
 	}
 	return true
 }

@@ -82,7 +82,7 @@ func hset(tx *Tx, args [][]byte) resp.Value {
 			created++
 		}
 	}
-	tx.notify(notifyHash, "hset", args[1])
+	tx.notifyFields("hset", args[1], tx.fieldNames(args[2:], 2))
 	if resp.Is(args[0], "HMSET") {
 		return resp.OK
 	}
@@ -103,7 +103,7 @@ func hsetNX(tx *Tx, args [][]byte) resp.Value {
 	tx.charge(cost.Insert + cost.Made(len(args[2])+len(args[3])))
 	h, _ = tx.changeHash(args[1], 1)
 	h.put(string(args[2]), tx.keep(args[3]))
-	tx.notify(notifyHash, "hset", args[1])
+	tx.notifyFields("hset", args[1], tx.fieldNames(args[2:], 2))
 	return resp.Int(1)
 }
 
@@ -232,6 +232,7 @@ func hdel(tx *Tx, args [][]byte) resp.Value {
 	}
 	tx.charge(h.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
 	deleted := int64(0)
+	var names []string
 	for _, arg := range args[2:] {
 		field := string(arg)
 		if !h.has(field) {
@@ -241,10 +242,11 @@ func hdel(tx *Tx, args [][]byte) resp.Value {
 			h, _ = tx.changeHash(args[1], len(args)-2)
 		}
 		h.remove(field)
+		names = tx.appendField(names, field)
 		deleted++
 	}
 	if deleted > 0 {
-		tx.notify(notifyHash, "hdel", args[1])
+		tx.notifyFields("hdel", args[1], names)
 	}
 	tx.dropEmpty(args[1])
 	return resp.Int(deleted)
@@ -272,7 +274,7 @@ func hincrBy(tx *Tx, args [][]byte) resp.Value {
 	tx.charge(cost.Insert + cost.Made(len(args[2])))
 	h, _ := tx.changeHash(args[1], 1)
 	h.update(string(args[2]), num.Format(sum))
-	tx.notify(notifyHash, "hincrby", args[1])
+	tx.notifyFields("hincrby", args[1], tx.fieldNames(args[2:], 2))
 	return resp.Int(sum)
 }
 
@@ -309,6 +311,6 @@ func hincrByFloat(tx *Tx, args [][]byte) resp.Value {
 	sum := formatFloat(f)
 	h, _ := tx.changeHash(args[1], 1)
 	h.update(string(args[2]), sum)
-	tx.notify(notifyHash, "hincrbyfloat", args[1])
+	tx.notifyFields("hincrbyfloat", args[1], tx.fieldNames(args[2:], 2))
 	return resp.Str(sum)
 }

@@ -185,7 +185,7 @@ func hsetEX(tx *Tx, args [][]byte) resp.Value {
 			r.expire(field, opt.at)
 		}
 	}
-	tx.notify(notifyHash, "hset", args[1])
+	tx.notifyFields("hset", args[1], tx.fieldNames(pairs, 2))
 	r.done("hexpire")
 	return resp.Int(1)
 }

@@ -85,6 +85,7 @@ type retiming struct {
 	key              []byte
 	hash             hashView // with nil fields if the key is missing
 	changed, deleted bool
+	names            []string // of the changed fields, see notifyFields
 }
 
 // edit marks the hash as changed, and makes r.hash the one that may be changed.
@@ -98,6 +99,7 @@ func (r *retiming) edit() {
 // deadline has passed.
 func (r *retiming) expire(field string, at int64) int64 {
 	r.edit()
+	r.names = r.tx.appendField(r.names, field)
 	if at <= r.tx.now {
 		r.hash.remove(field)
 		r.deleted = true
@@ -129,6 +131,7 @@ func (r *retiming) persist(field string) int64 {
 		return fieldEternal
 	}
 	r.edit()
+	r.names = r.tx.appendField(r.names, field)
 	r.hash.timed.Persist(field)
 	return fieldChanged
 }
@@ -139,7 +142,7 @@ func (r *retiming) done(event string) {
 		event = "hdel"
 	}
 	if r.changed {
-		r.tx.notify(notifyHash, event, r.key)
+		r.tx.notifyFields(event, r.key, r.names)
 		r.tx.dropEmpty(r.key)
 	}
 }

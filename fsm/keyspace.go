@@ -59,6 +59,14 @@ func (k *keyspace) get(key []byte) *object {
 	return k.shards[hash>>(64-shardBits)].get(hash, key)
 }
 
+// live is get without expired keys. Unlike Tx.get it charges nothing and removes nothing.
+func (k *keyspace) live(key []byte, now int64) *object {
+	if o := k.get(key); o != nil && !o.expired(now) {
+		return o
+	}
+	return nil
+}
+
 // writable returns the shard of a key's hash, copied if a frozen view shares it.
 func (k *keyspace) writable(s *State, hash uint64) *shard {
 	if k.shards == nil {

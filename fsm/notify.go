@@ -11,7 +11,7 @@ import (
 // subscribers, in order with published messages. They are not replicated, but the setting
 // notify-keyspace-events is.
 
-// events are the classes of notifications and the two channels for them.
+// events are the classes of notifications and the channels for them.
 type events uint32
 
 const (
@@ -25,12 +25,23 @@ const (
 	notifyEvicted // never sent: trivet evicts no keys
 	notifyStream
 	notifyModule // never sent: there are no modules
+	notifyArray  // never sent: there are no arrays
 	notifyNew
+	notifyOverwritten
+	notifyTypeChanged
 	notifyMiss
 	toKeyspace
 	toKeyevent
+	toSubkeyspace
+	toSubkeyevent
+	toSubkeyspaceItem
+	toSubkeyspaceEvent
 
-	notifyAll = notifyModule<<1 - 1
+	notifyAll = notifyArray<<1 - 1
+	toSubkeys = toSubkeyspace | toSubkeyevent | toSubkeyspaceItem | toSubkeyspaceEvent
+
+	// backlogEvents are unknown below LevelBacklog. An A is valid at all levels.
+	backlogEvents = notifyArray | notifyOverwritten | notifyTypeChanged | toSubkeys
 )
 
 // eventFlags are the letters of notify-keyspace-events, in the order in which Redis shows
@@ -41,21 +52,22 @@ var eventFlags = []struct {
 }{
 	{notifyGeneric, 'g'}, {notifyString, '$'}, {notifyList, 'l'}, {notifySet, 's'},
 	{notifyHash, 'h'}, {notifyZSet, 'z'}, {notifyExpired, 'x'}, {notifyEvicted, 'e'},
-	{notifyStream, 't'}, {notifyModule, 'd'},
-	{toKeyspace, 'K'}, {toKeyevent, 'E'}, {notifyMiss, 'm'}, {notifyNew, 'n'},
+	{notifyStream, 't'}, {notifyModule, 'd'}, {notifyArray, 'a'},
+	{notifyNew, 'n'}, {notifyOverwritten, 'o'}, {notifyTypeChanged, 'c'},
+	{toKeyspace, 'K'}, {toKeyevent, 'E'}, {notifyMiss, 'm'},
+	{toSubkeyspace, 'S'}, {toSubkeyevent, 'T'}, {toSubkeyspaceItem, 'I'}, {toSubkeyspaceEvent, 'V'},
 }
 
-// parseEvents reads letters. Without one of the two channels the result is 0.
+// parseEvents reads letters. Without a channel the result is 0.
 func parseEvents(text string) (events, bool) {
 	flags, ok := eventsOf(text)
-	if flags&(toKeyspace|toKeyevent) == 0 {
+	if flags&(toKeyspace|toKeyevent|toSubkeys) == 0 {
 		flags = 0
 	}
 	return flags, ok
 }
 
-// eventsOf reads letters. An A stands for all classes but new keys and misses, as in
-// Redis.
+// eventsOf reads letters. An A stands for all classes but n, o, c and m, as in Redis.
 func eventsOf(text string) (flags events, ok bool) {
 next:
 	for i := range len(text) {
@@ -78,7 +90,7 @@ next:
 func parseEventText(text string) (string, error) {
 	flags, ok := eventsOf(text)
 	if !ok {
-		return "", settingError("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
+		return "", settingError("Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.")
 	}
 	var shown strings.Builder
 	if flags&notifyAll == notifyAll {
@@ -91,6 +103,14 @@ func parseEventText(text string) (string, error) {
 		}
 	}
 	return shown.String(), nil
+}
+
+// eventsLevel returns the lowest level that knows all letters.
+func eventsLevel(text string) uint64 {
+	if flags, _ := eventsOf(strings.ReplaceAll(text, "A", "")); flags&backlogEvents != 0 {
+		return LevelBacklog
+	}
+	return 0
 }
 
 // notify sends a notification about key, if its class is enabled.
@@ -145,6 +165,25 @@ func (s *State) notify(db int, class events, event, key string) {
 
 // notifyDeleted sends the notification of a key that a command has deleted.
 func (tx *Tx) notifyDeleted(key []byte) { tx.notify(notifyGeneric, "del", key) }
+
+// notifyReplaced sends the notifications of a key whose value, was, has been replaced as a whole.
+// Was is nil if the key is new.
+func (tx *Tx) notifyReplaced(key []byte, was, now *object) {
+	if was == nil {
+		return
+	}
+	tx.notify(notifyOverwritten, "overwritten", key)
+	if typeName(was) != typeName(now) {
+		tx.notify(notifyTypeChanged, "type_changed", key)
+	}
+}
+
+// notifyOverwrite is notifyReplaced for a key that is about to get the value o.
+func (tx *Tx) notifyOverwrite(key []byte, o *object) {
+	if tx.st.settings.notify&(notifyOverwritten|notifyTypeChanged) != 0 {
+		tx.notifyReplaced(key, tx.keys().live(key, tx.now), o)
+	}
+}
 
 // miss sends the notification of a key that a command reads and that is missing.
 func (tx *Tx) miss(key []byte) { tx.notify(notifyMiss, "keymiss", key) }

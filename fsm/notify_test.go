@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -165,5 +166,112 @@ func TestMissedKeys(t *testing.T) {
 	}
 	if got := m.st.Read(Request{Command: Lookup("GET"), Args: bulks("GET", "k")}); got.Kind != resp.Null {
 		t.Errorf("a read that nobody listens to: %+v", got)
+	}
+}
+
+// The events are those that Redis 8.8 sends.
+func TestOverwriteNotifications(t *testing.T) {
+	for command, want := range map[string]string{
+		"SET string 2":              "overwritten set",
+		"SET set 2 EX 100":          "overwritten type_changed set expire",
+		"SET none 2":                "set",
+		"MSET set 1 set 2":          "overwritten type_changed set overwritten set",
+		"INCR string":               "incrby",
+		"APPEND string 1":           "append",
+		"BITOP AND set string":      "overwritten type_changed set",
+		"BITOP AND set none":        "del",
+		"SUNIONSTORE string set":    "overwritten type_changed sunionstore",
+		"ZUNIONSTORE set 1 set":     "overwritten type_changed zunionstore",
+		"SORT set STORE string":     "overwritten type_changed sortstore",
+		"RENAME string set":         "rename_from rename_to overwritten type_changed",
+		"RENAME string none":        "rename_from rename_to",
+		"COPY string other REPLACE": "copy_to overwritten",
+		"RESTORE set 0 $ REPLACE":   "restore overwritten type_changed",
+	} {
+		m := newMachine(t)
+		m.do(1, "MSET", "string", "1", "other", "1")
+		m.do(1, "SADD", "set", "1")
+		words := strings.Fields(command)
+		if i := slices.Index(words, "$"); i > 0 {
+			words[i] = m.do(1, "DUMP", "string").Str
+		}
+		m.do(1, "SETTINGS|SET", "notify-keyspace-events", "KAoc")
+		m.do(1, words...)
+		var got []string
+		for _, n := range m.st.TakeMessages() {
+			got = append(got, n.Text)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: got %q, want %s", command, got, want)
+		}
+	}
+}
+
+func TestSubkeyChannels(t *testing.T) {
+	m := newMachine(t)
+	m.do(1, "SETTINGS|SET", "notify-keyspace-events", "STIV")
+	m.do(1, "HSET", "h", "a", "1")
+	m.do(1, "SETTINGS|SET", "notify-keyspace-events", "hSTIV")
+	m.do(1, "HSET", "h", "a", "1", "b,c", "2")
+	m.do(1, "HSET", "x\ny", "", "1")
+	want := []string{
+		"__subkeyspace@0__:h hset|1:a,3:b,c", "__subkeyevent@0__:hset 1:h|1:a,3:b,c",
+		"__subkeyspaceitem@0__:h\na hset", "__subkeyspaceitem@0__:h\nb,c hset", "__subkeyspaceevent@0__:hset|h 1:a,3:b,c",
+		"__subkeyspace@0__:x\ny hset|0:", "__subkeyevent@0__:hset 3:x\ny|0:", "__subkeyspaceevent@0__:hset|x\ny 0:",
+	}
+	if got := texts(m.st.TakeMessages()); !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
+
+// The events are those that Redis 8.8 sends. Each step takes a second.
+func TestSubkeyNotifications(t *testing.T) {
+	m := newMachine(t)
+	m.do(1, "SETTINGS|SET", "notify-keyspace-events", "AS")
+	for i, step := range [][2]string{
+		{"HMSET h a 1 b 2 c 3 d 4 a 1", "hset|1:a,1:b,1:c,1:d,1:a"},
+		{"HSETNX h e 1", "hset|1:e"},
+		{"HSETNX h e 1", ""},
+		{"HDEL h e x e", "hdel|1:e"},
+		{"HINCRBY h a 1", "hincrby|1:a"},
+		{"HINCRBYFLOAT h a 1", "hincrbyfloat|1:a"},
+		{"HEXPIRE h 100 FIELDS 3 a x a", "hexpire|1:a,1:a"},
+		{"HEXPIRE h 100 NX FIELDS 2 a b", "hexpire|1:b"},
+		{"HPERSIST h FIELDS 3 a c a", "hpersist|1:a"},
+		{"HGETEX h PERSIST FIELDS 2 b c", "hpersist|1:b"},
+		{"HGETEX h PXAT 1 FIELDS 3 b x b", "hdel|1:b"},
+		{"HGETDEL h FIELDS 3 d x d", "hdel|1:d"},
+		{"HSETEX h PXAT 1 FIELDS 2 y 1 z 1", "hset|1:y,1:z hdel|1:y,1:z"},
+		{"HSETEX h PX 5 FIELDS 2 y 1 z 1", "hset|1:y,1:z hexpire|1:y,1:z"},
+		{"HPEXPIRE h 5 FIELDS 2 a c", "hexpired|1:y,1:z hexpire|1:a,1:c"},
+		{"DEL none", "hexpired|1:a,1:c"},
+	} {
+		m.do(int64(i+1)*1000, strings.Fields(step[0])...)
+		var got []string
+		for _, n := range m.st.TakeMessages() {
+			got = append(got, n.Text)
+		}
+		if strings.Join(got, " ") != step[1] {
+			t.Errorf("%s: got %q, want %s", step[0], got, step[1])
+		}
+	}
+}
+
+// The item channel repeats the key for each field, so a short command could take any memory.
+func TestSubkeyNotificationsAreBounded(t *testing.T) {
+	m := newMachine(t)
+	m.check = false
+	words := []string{"HSETEX", strings.Repeat("k", 4<<20), "PX", "5", "FIELDS", "10000"}
+	for i := range 10_000 {
+		words = append(words, strconv.Itoa(i), "")
+	}
+	m.do(1, words...)
+	m.do(1, "SETTINGS|SET", "notify-keyspace-events", "hI")
+	if v := m.do(1, append([]string{"HSET", words[1]}, words[6:]...)...); !AtLimit(v) {
+		t.Errorf("HSET: %+v", v)
+	}
+	m.do(10, "DEL", "none")
+	if n := len(m.st.TakeMessages()); n > 0 || m.st.Len(0) > 0 {
+		t.Errorf("%d messages, %d keys", n, m.st.Len(0))
 	}
 }

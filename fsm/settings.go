@@ -93,6 +93,14 @@ func ParseSetting(name, text string) (string, error) {
 	return knownSettings[i].parse(text)
 }
 
+// SettingLevel returns the level that the cluster needs for a setting's value.
+func SettingLevel(name, value string) uint64 {
+	if name == "notify-keyspace-events" && value != Unset {
+		return eventsLevel(value)
+	}
+	return 0
+}
+
 // Get returns a setting's value in canonical form, and whether it is set.
 func (s *Settings) Get(name string) (value string, ok bool) {
 	value, ok = s.values[name]
@@ -286,8 +294,8 @@ func ParseBytes(text string) (n uint64, ok bool) {
 }
 
 var policies = []string{
-	"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
-	"allkeys-lru", "allkeys-lfu", "allkeys-random", "noeviction",
+	"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "volatile-lrm",
+	"allkeys-lru", "allkeys-lfu", "allkeys-random", "allkeys-lrm", "noeviction",
 }
 
 func parsePolicy(text string) (string, error) {

@@ -54,7 +54,7 @@ func (tx *Tx) setField(key, field, value []byte) {
 	tx.charge(cost.Insert + cost.Made(len(field)+len(value)))
 	h, _ := tx.changeHash(key, 1)
 	h.put(string(field), tx.keep(value))
-	tx.notify(notifyHash, "hset", key)
+	tx.notifyFields("hset", key, tx.appendField(nil, string(field)))
 }
 
 func simpleHSet(tx *Tx, args [][]byte) resp.Value {
@@ -125,7 +125,7 @@ func simpleHIncrBy(tx *Tx, args [][]byte) resp.Value {
 	tx.charge(cost.Insert + cost.Made(len(args[2])))
 	h, _ := tx.changeHash(args[1], 1)
 	h.update(string(args[2]), text)
-	tx.notify(notifyHash, "hincrby", args[1])
+	tx.notifyFields("hincrby", args[1], tx.fieldNames(args[2:3], 1))
 	return sum
 }
 
@@ -138,7 +138,7 @@ func simpleHDel(tx *Tx, args [][]byte) resp.Value {
 		tx.charge(cost.Insert)
 		h, _ := tx.changeHash(args[1], 1)
 		h.remove(string(args[2]))
-		tx.notify(notifyHash, "hdel", args[1])
+		tx.notifyFields("hdel", args[1], tx.fieldNames(args[2:3], 1))
 	}
 	tx.leave(args[1], kindHash)
 	return truth(there)

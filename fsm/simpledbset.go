@@ -102,7 +102,7 @@ func simpleSPop(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 		if len(list) > 0 {
 			next := none(kindSet)
 			next.due = tx.get(args[1]).due
-			tx.put(args[1], next)
+			tx.convert(args[1], next)
 			tx.notify(notifySet, "spop", args[1])
 		}
 		tx.leave(args[1], kindSet)

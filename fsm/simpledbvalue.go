@@ -69,7 +69,7 @@ func (tx *Tx) leave(key []byte, k kind) {
 	if c, ok := o.val().(value.Container); ok && c.Size() == 0 {
 		next := none(k)
 		next.due = o.due
-		tx.put(key, next)
+		tx.convert(key, next)
 	}
 }
 

@@ -86,6 +86,12 @@ func (tx *Tx) peek(key []byte) *object {
 
 // put stores a copy of o at key and returns the copy.
 func (tx *Tx) put(key []byte, o *object) *object {
+	tx.notifyOverwrite(key, o)
+	return tx.convert(key, o)
+}
+
+// convert is put for another form of the same value, which clients do not see as an overwrite.
+func (tx *Tx) convert(key []byte, o *object) *object {
 	if tx.st.listens {
 		tx.gone(key, tx.keys().get(key))
 	}

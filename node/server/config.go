@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -147,6 +148,8 @@ func configSet(s *session, args [][]byte) resp.Value {
 		}
 		value, err := fsm.ParseSetting(name, text)
 		switch {
+		case err == nil && !s.reached(fsm.SettingLevel(name, value)):
+			return errConfigSet(pairs[i], fmt.Sprintf("this value needs cluster level %d: finish the upgrade first", fsm.SettingLevel(name, value)))
 		case err == nil:
 			changes = append(changes, []byte(name), []byte(value))
 		case !errors.Is(err, fsm.ErrUnknownSetting):
@@ -159,6 +162,16 @@ func configSet(s *session, args [][]byte) resp.Value {
 		s.call.fault = s.applySettings(changes)
 	}
 	return resp.OK
+}
+
+// reached reports whether the cluster has a level. A node that has just started does not know,
+// and first waits for its state.
+func (s *session) reached(level uint64) bool {
+	backend := s.srv.opts.Backend
+	if backend.Level() < level {
+		_, _ = backend.CatchUp(s.ctx, true) // without a leader, the level that is known has to do
+	}
+	return backend.Level() >= level
 }
 
 // settable returns the error for a name that cannot be set.

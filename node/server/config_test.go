@@ -167,3 +167,17 @@ func TestParametersAreSettings(t *testing.T) {
 		t.Error("too few parameters")
 	}
 }
+
+func TestNewEventClassesNeedTheirLevel(t *testing.T) {
+	f := start(t, Options{})
+	f.node.set(func() { f.node.state = fsm.NewStateAt(fsm.LevelAnswers) })
+	w := dial(t, f.redis)
+	w.ask("CONFIG SET notify-keyspace-events KEAnm", "+OK\r\n")
+	for _, letter := range "aocSTIV" {
+		if v := w.value("CONFIG SET notify-keyspace-events K" + string(letter)); !strings.Contains(v.Str, "needs cluster level 4") {
+			t.Errorf("%c: %q", letter, v.Str)
+		}
+	}
+	f.node.set(func() { f.node.state = fsm.NewStateAt(fsm.LevelBacklog) })
+	w.ask("CONFIG SET notify-keyspace-events KaocSTIV", "+OK\r\n")
+}
