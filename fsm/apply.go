@@ -436,7 +436,11 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 		return nil
 	}
 	tx.typed, tx.reads = s.typed, c.Flags&spec.Read != 0
+	if s.readsWanted != nil {
+		tx.onRead = s.readListener(tx)
+	}
 	*reply = c.Run(tx, s.argv)
+	tx.noteReads(c, s.argv)
 	if s.shortage.active() {
 		tx.effect.add(s, c, s.argv, reply)
 	}

@@ -152,6 +152,7 @@ func (h *scriptHost) run(c *Command, args [][]byte) resp.Value {
 	tx.running(c)
 	v := c.Run(tx, args)
 	tx.calls.note(c, true, v)
+	tx.noteReads(c, args)
 	if tx.write {
 		if tx.st.shortage.active() {
 			tx.effect.add(tx.st, c, args, &v)

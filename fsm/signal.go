@@ -7,6 +7,10 @@ type Signal struct {
 	DB  int
 	Key string
 	All bool // all keys of the database: it was flushed or swapped
+
+	// Reader is only set by TakeTouched. It says that the key has not changed, but was read by
+	// the command with this Fingerprint.
+	Reader uint64
 }
 
 // Listen says whether to collect signals. Only a node with blocked clients needs them.

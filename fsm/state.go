@@ -65,6 +65,7 @@ type State struct {
 	pinnedBefore int // pinned when the entry began; between entries, now
 	eviction     Eviction
 	valve        valve
+	readsWanted  func(fingerprint uint64) bool // see TrackReads
 	outbox
 }
 
@@ -166,6 +167,8 @@ type Request struct {
 	Calls *Calls
 	// Seen is called when the reply is built, before the state can change; may be nil.
 	Seen func()
+	// OnRead is called with each key that the command, or a call of its script, has read; may be nil.
+	OnRead func(key []byte)
 }
 
 // A Scratch is memory that consecutive reads reuse. The zero Scratch is ready.
@@ -188,7 +191,10 @@ func (s *State) Read(r Request) resp.Value {
 	if r.User != "" {
 		tx.become(r.User)
 	}
-	return tx.run(r.Command, r.Args, r.Faulty)
+	tx.onRead = r.OnRead
+	v := tx.run(r.Command, r.Args, r.Faulty)
+	tx.noteReads(r.Command, r.Args)
+	return v
 }
 
 // Replies returns the replies to a batch if it is the last one that was applied of its

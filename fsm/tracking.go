@@ -1,5 +1,13 @@
 package fsm
 
+import (
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/trivetdb/trivet/fsm/spec"
+)
+
 // Changed keys are collected for client-side caching, see the node's tracking. They are
 // not replicated.
 
@@ -13,7 +21,52 @@ const (
 // them.
 func (s *State) Track(on bool) { s.tracks = on }
 
-// TakeTouched returns the keys that were changed or deleted since the last call, in order.
+// TrackReads says which commands of the origin of Count list the keys that they read, among the
+// changed ones. Wanted gets a command's Fingerprint; nil wants none. The log does not say which
+// client sent a command, so the node recognizes it by its arguments.
+func (s *State) TrackReads(wanted func(fingerprint uint64) bool) { s.readsWanted = wanted }
+
+// Fingerprint returns a hash of a command's arguments after its name. It is never 0.
+func Fingerprint(args [][]byte) uint64 {
+	var d xxhash.Digest
+	var size [8]byte
+	d.Reset()
+	for _, arg := range args[1:] {
+		binary.LittleEndian.PutUint64(size[:], uint64(len(arg)))
+		d.Write(size[:])
+		d.Write(arg)
+	}
+	return d.Sum64() | 1
+}
+
+// readListener returns Tx.onRead for the logged command in argv, or nil if its reads are not wanted.
+func (s *State) readListener(tx *Tx) func(key []byte) {
+	args := s.argv
+	for len(args) > 2 && wraps(args[0]) {
+		args = args[2:]
+	}
+	c := findRow(string(args[0]))
+	if tx.batch.Origin != s.own || c == nil || c.Flags&spec.Read == 0 && !RunsScript(c) {
+		return nil
+	}
+	reader := Fingerprint(args)
+	if !s.readsWanted(reader) {
+		return nil
+	}
+	return func(key []byte) { s.addTouched(Signal{DB: tx.db, Key: string(key), Reader: reader}) }
+}
+
+// noteReads reports the keys of a command that has run, if it only reads. For a script, the keys of
+// its calls count, and not those that it declares.
+func (tx *Tx) noteReads(c *Command, args [][]byte) {
+	if tx.onRead != nil && c.Flags&spec.Read != 0 && !RunsScript(c) {
+		for _, at := range c.KeysOf(args) {
+			tx.onRead(args[at])
+		}
+	}
+}
+
+// TakeTouched returns the keys that were changed, deleted or read (see TrackReads) since the last call, in order.
 // A key may be listed twice, or not have changed after all. If there are too many, or a
 // database was flushed or swapped, the result is one Signal with All, which here means all
 // databases.
@@ -26,15 +79,18 @@ func (s *State) TakeTouched() []Signal {
 // tracksEachKey reports whether changed keys are still collected one by one.
 func (s *State) tracksEachKey() bool { return s.tracks && (len(s.touched) == 0 || !s.touched[0].All) }
 
-func (s *State) touch(db int, key string) {
-	if !s.tracksEachKey() {
+func (s *State) touch(db int, key string) { s.addTouched(Signal{DB: db, Key: key}) }
+
+// addTouched adds a key unless it repeats the last one, as those of a script in a loop do.
+func (s *State) addTouched(sig Signal) {
+	if n := len(s.touched); !s.tracksEachKey() || n > 0 && s.touched[n-1] == sig {
 		return
 	}
-	if s.touchedBytes += len(key); len(s.touched) == maxTouched || s.touchedBytes > maxTouchedBytes {
+	if s.touchedBytes += len(sig.Key); len(s.touched) == maxTouched || s.touchedBytes > maxTouchedBytes {
 		s.touchAll()
 		return
 	}
-	s.touched = append(s.touched, Signal{DB: db, Key: key})
+	s.touched = append(s.touched, sig)
 }
 
 // touchAll records that any key may have changed.

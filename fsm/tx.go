@@ -49,6 +49,8 @@ type Tx struct {
 	light    int         // of a read; see Request
 	modest   bool        // of a read; see Request
 	peers    int         // of a read; see Request
+
+	onRead func(key []byte) // hears the keys that were read, for client-side caching; may be nil
 }
 
 func (tx *Tx) keys() *keyspace { return &tx.st.dbs[tx.db] }

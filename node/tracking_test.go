@@ -111,6 +111,10 @@ func TestTracking(t *testing.T) {
 				t.Fatal(err)
 			}
 			k.hears("*")
+			k.do(`EVAL "redis.call('SET', 'b', 0) return redis.call('GET', 'a')" 1 b`)
+			set("b", 3)
+			set("a", 3)
+			k.hears("a")
 			k.do("CLIENT TRACKING OFF")
 
 			k.do("CLIENT TRACKING ON OPTIN")
@@ -137,10 +141,37 @@ func TestTracking(t *testing.T) {
 	})
 }
 
+// TestTrackingOwnWrites has the invalidation of a client's own write follow the reply at once, even
+// on a follower. Otherwise the client would read its old copy after writing.
+func TestTrackingOwnWrites(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		c.settled()
+		for _, m := range c.members {
+			k := newCacher(t, m)
+			k.do("CLIENT TRACKING ON")
+			for n := range 20 {
+				k.do("GET k")
+				k.do(fmt.Sprint("SET k ", n))
+				if k.do("PING"); len(k.told) != n+1 {
+					t.Fatalf("on %s: %d invalidations after %d writes", m.host, len(k.told), n+1)
+				}
+			}
+		}
+	})
+}
+
 // TestTrackingMisses reads and writes at once from many sides: a copy that the client was not told
 // to drop is what the key holds in the end.
 func TestTrackingMisses(t *testing.T) {
 	t.Parallel()
+	for name, read := range map[string]string{"read": "GET k", "script": `EVAL "return redis.call('GET', 'k')" 0`} {
+		t.Run(name, func(t *testing.T) { trackingMisses(t, read) })
+	}
+}
+
+func trackingMisses(t *testing.T, read string) {
 	simulate(t, func(t *testing.T) {
 		c := startCluster(t, 3, nil)
 		c.settled()
@@ -169,7 +200,7 @@ func TestTrackingMisses(t *testing.T) {
 				}
 				if !fresh {
 					// The reply was sent after what came before it; what comes behind it is news.
-					copied, fresh = k.do("GET k"), true
+					copied, fresh = k.do(read), true
 					k.told = nil
 				}
 				k.do("PING")

@@ -15,6 +15,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/server/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -36,6 +37,7 @@ type alone struct {
 	panics    bool          // reads do
 	deliver   func([]fsm.Message)
 	called    func(fsm.Calls)
+	tracked   *tracking.Table
 	users     func(*acl.Users, []string)
 	refused   func([]acl.Refusal)
 
@@ -92,6 +94,8 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 	}
 	a.seq++
 	a.state.Count(fsm.Origin{ID: 1, Life: 1})
+	a.state.Track(a.tracked.Active() > 0)
+	a.state.TrackReads(a.tracked.Expected())
 	a.groups = append(a.groups, g.Len())
 	results, err := a.state.Apply(a.seq, fsm.Entry{
 		Time: time.Now().UnixMilli(), Seed: a.seq,
@@ -101,6 +105,9 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 		return nil, 0, err
 	}
 	a.deliver(a.state.TakeMessages())
+	if touched := a.state.TakeTouched(); touched != nil {
+		a.tracked.Changed(touched)
+	}
 	a.called(a.state.TakeCalls())
 	a.configure(a.state.Settings())
 	a.users(a.state.Users(), a.state.TakeDeleted())

@@ -193,6 +193,9 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 	recycleGroup(group)
 	s.writes.acked = max(s.writes.acked, index)
 	v := replies[len(replies)-1]
+	if !nullOf(v) {
+		s.awaitInvalidations(nil)
+	}
 	if number == 0 {
 		return v, nil
 	}

@@ -29,6 +29,7 @@ type gauges struct {
 	noEvict, noTouch   atomic.Bool
 	tracks, broadcasts atomic.Bool
 	redirect           atomic.Int64 // of CLIENT TRACKING, -1 if that is off
+	brokenRedirect     atomic.Bool  // an invalidation has found that client gone
 
 	// Bytes: the buffer for requests, what is unread in it, the arguments of what is
 	// carried out, and what MULTI and WATCH keep.
@@ -79,7 +80,8 @@ func (s *session) flags() string {
 		letter byte
 	}{
 		{g.monitor.Load(), 'O'}, {g.subscribes(), 'P'}, {g.inTx.Load(), 'x'}, {s.blocked.Load() != nil, 'b'},
-		{g.tracks.Load(), 't'}, {g.broadcasts.Load(), 'B'}, {g.noEvict.Load(), 'e'}, {g.noTouch.Load(), 'T'},
+		{g.tracks.Load(), 't'}, {g.tracks.Load() && g.brokenRedirect.Load(), 'R'}, {g.broadcasts.Load(), 'B'},
+		{g.noEvict.Load(), 'e'}, {g.noTouch.Load(), 'T'},
 	} {
 		if f.set {
 			b.WriteByte(f.letter)

@@ -59,7 +59,8 @@ func (s *session) sendPieces(v resp.Value, size int) error {
 	defer s.srv.oversized.release(size)
 	s.leaveReads()
 	if !s.feeds.held {
-		s.holdPushes()
+		s.feeds.held = true // even without a relay: another client may redirect to this one meanwhile
+		s.out.Hold()
 		defer s.releasePushes()
 	}
 	for piece := range v.Pieces(s.who.dialect, pieceBytes) {

@@ -93,14 +93,7 @@ func (s *session) readUpTo(size readSize, r *row, args [][]byte) (resp.Value, er
 		req.User = s.who.user
 	}
 	if s.feeds.tracking.On {
-		var keys []string
-		if s.tracks(r) {
-			keys = keysOf(r, args)
-		}
-		req.Seen = func() {
-			s.holdPushes() // the client hears of a change after the reply that it makes stale
-			s.srv.tracked.Read(&s.feeds.tracking, keys)
-		}
+		s.trackRead(&req)
 	}
 	var v resp.Value
 	var err error

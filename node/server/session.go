@@ -73,6 +73,7 @@ type ending struct {
 	leaving  atomic.Bool // once everything that was read is answered; see leave
 	changing atomic.Bool // the client has asked for a change of users
 	retired  atomic.Bool // once that is answered; see retire
+	over     atomic.Bool // no more requests are read
 }
 
 // A currentCall is what there is to know of the command at hand.
@@ -175,6 +176,7 @@ func (s *session) run() {
 		}
 	}()
 	err := s.serve()
+	s.end.over.Store(true)
 	var broken resp.ProtocolError
 	if errors.As(err, &broken) {
 		if err = s.refuse(s.srv.table.unknown, resp.Err(broken.Text)); err == nil {

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"strings"
+
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -24,6 +26,9 @@ const invalidations = "__redis__:invalidate"
 // Tracks reports whether some client wants to know which keys change.
 func (s *Server) Tracks() bool { return s.tracked.Active() > 0 }
 
+// TrackedReads returns the argument of fsm.State.TrackReads for the next entry.
+func (s *Server) TrackedReads() func(fingerprint uint64) bool { return s.tracked.Expected() }
+
 // Changed tells clients of keys that were changed or deleted. The node calls it before
 // anybody can read the new values.
 func (s *Server) Changed(touched []fsm.Signal) { s.tracked.Changed(touched) }
@@ -31,47 +36,62 @@ func (s *Server) Changed(touched []fsm.Signal) { s.tracked.Changed(touched) }
 // invalidate tells the client, or the one it redirects to, of changed keys; resp.Nil means
 // all. The table of tracked keys calls it under its lock.
 func (s *session) invalidate(keys resp.Value) {
-	to := s
+	to, message := s, []resp.Value{resp.Str("invalidate"), keys}
 	if id := s.feeds.tracking.Redirect; id != 0 {
-		if to = s.srv.conns.find(id); to == nil {
-			s.Push(resp.Value{Kind: resp.Push, Elems: []resp.Value{resp.Str("tracking-redir-broken"), resp.Int(id)}})
-			return
+		if to = s.srv.listener(id); to == nil {
+			s.gauges.brokenRedirect.Store(true)
+			to, message = s, []resp.Value{resp.Str("tracking-redir-broken"), resp.Int(id)}
 		}
 	}
 	_, dialect := to.who.userAndDialect()
 	switch {
 	case dialect == resp.RESP3:
-		to.Push(resp.Value{Kind: resp.Push, Elems: []resp.Value{resp.Str("invalidate"), keys}})
-	case to != s && to.gauges.sub.Load() > 0:
+		to.Push(resp.Value{Kind: resp.Push, Elems: message})
+	case to.id == s.feeds.tracking.Redirect && to.gauges.subscribes():
 		to.Push(resp.Value{Kind: resp.Push, Elems: []resp.Value{resp.Str("message"), resp.Str(invalidations), keys}})
 	}
 }
 
-// tracks reports whether the client is to be told when the keys of a command change.
-func (s *session) tracks(r *row) bool { return r.Flags&spec.Read != 0 && s.feeds.tracking.Wants() }
-
-// keysOf returns the names of a command's keys.
-func keysOf(r *row, args [][]byte) (keys []string) {
-	for _, i := range r.KeysOf(args) {
-		keys = append(keys, string(args[i]))
+// listener returns the session with an ID, or nil if its client reads no more messages.
+func (s *Server) listener(id int64) *session {
+	if to := s.conns.find(id); to != nil && !to.end.over.Load() && to.ctx.Err() == nil {
+		return to
 	}
-	return keys
+	return nil
 }
 
-// trackRead tracks what a transaction has read in the log entry at an index, which this
-// node may not have applied yet. If a key has changed since, the client is told at once.
-func (s *session) trackRead(r *row, args [][]byte, index uint64) {
-	if !s.tracks(r) {
-		return
-	}
-	for _, key := range keysOf(r, args) {
-		req := fsm.Request{Command: txRevision, Args: [][]byte{nil, []byte(key)}, DB: s.who.db}
-		req.Seen = func() { s.srv.tracked.Read(&s.feeds.tracking, []string{key}) }
-		v, err := s.srv.opts.Backend.Read(s.ctx, req, false)
-		if rev := max(v.Int, -v.Int); err != nil || rev > int64(index) {
-			s.srv.Changed([]fsm.Signal{{Key: key}})
+// trackRead has the keys of a read on this node tracked.
+func (s *session) trackRead(req *fsm.Request) {
+	req.Seen = s.holdPushes // the client hears of a change after the reply that it makes stale
+	if s.feeds.tracking.Wants() {
+		req.OnRead = func(key []byte) {
+			s.holdPushes() // a full table invalidates at once
+			s.srv.tracked.Read(&s.feeds.tracking, []string{string(key)})
 		}
 	}
+}
+
+// trackLogged has the keys tracked that a command is about to read in the log: a script, or a
+// read in a transaction. The caller must follow up with awaitInvalidations.
+func (s *session) trackLogged(r *row, args [][]byte) {
+	if s.feeds.tracking.Wants() && (runsLua(r) || r.Flags&spec.Read != 0) {
+		s.srv.tracked.Expect(&s.feeds.tracking, fsm.Fingerprint(args))
+	}
+}
+
+// awaitInvalidations waits until this node has applied what a tracking client has written, which a
+// follower may do after it has the replies. The keys that were read are tracked by then, and the
+// invalidations of the client's own writes leave together with the replies. Err is that of the write.
+func (s *session) awaitInvalidations(err error) {
+	if !s.feeds.tracking.On {
+		return
+	}
+	if err == nil {
+		if _, err := s.srv.opts.Backend.CatchUp(s.ctx, false); err != nil {
+			s.invalidate(resp.Nil)
+		}
+	}
+	s.srv.tracked.EndExpecting(&s.feeds.tracking)
 }
 
 func clientCaching(s *session, args [][]byte) resp.Value {
@@ -90,11 +110,11 @@ func clientCaching(s *session, args [][]byte) resp.Value {
 	return resp.OK
 }
 
-// endCaching is called after each command: CLIENT CACHING holds for the next command, or
-// for a whole transaction.
+// endCaching is called after each command: CLIENT CACHING holds for the next command
+// other than CLIENT, or for a whole transaction.
 func (s *session) endCaching() {
 	t := &s.feeds.tracking
-	if r := s.gauges.last.Load(); t.Caching && !s.tx.open && (r == nil || r.Name != "CLIENT|CACHING") {
+	if r := s.gauges.last.Load(); t.Caching && !s.tx.open && (r == nil || !strings.HasPrefix(r.Name, "CLIENT|")) {
 		t.Caching = false
 	}
 }
@@ -123,6 +143,10 @@ func clientTracking(s *session, args [][]byte) resp.Value {
 		return fail
 	}
 	s.startPushes()
+	if to := s.srv.listener(o.Redirect); to != nil {
+		to.startPushes()
+	}
+	s.gauges.brokenRedirect.Store(false)
 	s.srv.tracked.Start(&s.feeds.tracking, o, s.invalidate)
 	return resp.OK
 }
@@ -138,7 +162,7 @@ func (s *Server) parseTracking(args [][]byte) (o tracking.Options, fail resp.Val
 				return o, errOneRedirect
 			case !ok:
 				return o, errNotInteger
-			case s.conns.find(id) == nil:
+			case s.listener(id) == nil:
 				return o, errNoRedirect
 			}
 			o.Redirect = id
@@ -172,7 +196,7 @@ func clientTrackingInfo(s *session, _ [][]byte) resp.Value {
 	}{
 		{!t.On, "off"}, {t.On, "on"}, {t.Broadcast, "bcast"}, {t.OptIn, "optin"}, {t.OptIn && t.Caching, "caching-yes"},
 		{t.OptOut, "optout"}, {t.OptOut && t.Caching, "caching-no"}, {t.NoLoop, "noloop"},
-		{t.Redirect != 0 && s.srv.conns.find(t.Redirect) == nil, "broken_redirect"},
+		{t.On && s.gauges.brokenRedirect.Load(), "broken_redirect"},
 	} {
 		if f.set {
 			flags.Elems = append(flags.Elems, resp.Str(f.name))

@@ -175,6 +175,7 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	replies := make([]resp.Value, len(tx.queue))
 	at, fail := tx.build(s, &group, db, replies)
 	defer func() { s.lose(tx.pops) }()
+	defer s.srv.tracked.EndExpecting(&s.feeds.tracking) // if the group is not proposed
 	switch {
 	case fail.IsError():
 		return fail
@@ -186,6 +187,7 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	began := time.Now()
 	s.holdPushes() // until EXEC is answered; see finish
 	got, index, err := tx.propose(s, db, &group)
+	s.awaitInvalidations(err)
 	if fail, ok := tx.outcome(s, got, index, err, admits); !ok {
 		s.who.set(func(who *identity) { who.db = db }) // a queued SELECT has no effect
 		return fail
@@ -246,7 +248,6 @@ func (tx *transaction) answer(s *session, got []resp.Value, at []int, replies []
 			replies[i] = resp.Int(s.srv.receivers(q.row, q.args))
 		}
 		s.srv.observe(q.row, took, v)
-		s.trackRead(q.row, q.args, s.writes.acked)
 	}
 	tx.logSlow(s, took)
 }
@@ -294,6 +295,7 @@ func (tx *transaction) build(s *session, group *fsm.Group, db int, replies []res
 			}
 			typed = nil
 		}
+		s.trackLogged(q.row, q.args)
 		at[i] = group.Len()
 		number := s.popNumber(q.row, q.args)
 		if number != 0 {

@@ -50,7 +50,7 @@ func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {
 	opts.MaxClients = cmp.Or(opts.MaxClients, 10_000)
 	f.Server = New(opts)
 	f.node.deliver, f.node.configure, f.node.called = f.Deliver, f.Configure, f.Called
-	f.node.users, f.node.refused = f.SetUsers, f.Refused
+	f.node.users, f.node.refused, f.node.tracked = f.SetUsers, f.Refused, &f.tracked
 	serve := func(classic bool) string {
 		l := f.listen()
 		served := make(chan error, 1)

@@ -59,6 +59,7 @@ func (w *writes) shrink() {
 // write adds a command to the group at hand. Its reply comes with submit.
 func (s *session) write(r *row, args [][]byte, typed []bool) error {
 	s.showMonitors(r, args)
+	s.trackLogged(r, args)
 	c, name, sent, number := r.command, args[0], len(args), s.popNumber(r, args)
 	if r.special {
 		var fail resp.Value
@@ -127,6 +128,7 @@ func (s *session) submit() error {
 	s.holdPushes()
 	defer s.releasePushes()
 	replies, index, err := s.proposeWrites(group)
+	s.awaitInvalidations(err)
 	s.usage.Set(netio.UsedByWrites, 0)
 	switch {
 	case errors.Is(err, ErrNoLeader):

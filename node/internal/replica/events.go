@@ -20,15 +20,16 @@ type Events interface {
 // lock. What an entry has changed is published before the entry counts as applied, and so before
 // any client gets its reply.
 type StateEvents interface {
-	Fail(error)               // the replica cannot go on
-	Panicked(fsm.Panic)       // a bug has ended a command
-	Applied(time.Duration)    // how long an entry took
-	Deliver([]fsm.Message)    // what was published
-	Missed()                  // a snapshot has replaced entries, with their messages
-	Tracks() bool             // whether Changed is wanted
-	Changed([]fsm.Signal)     // keys, before anybody can read their new values
-	Flowed(int64, []fsm.Flow) // how queues grew and shrank, and at what time
-	Called(fsm.Calls)         // what scripts of this node's clients have called
+	Fail(error)                      // the replica cannot go on
+	Panicked(fsm.Panic)              // a bug has ended a command
+	Applied(time.Duration)           // how long an entry took
+	Deliver([]fsm.Message)           // what was published
+	Missed()                         // a snapshot has replaced entries, with their messages
+	Tracks() bool                    // whether Changed is wanted
+	TrackedReads() func(uint64) bool // see fsm.State.TrackReads
+	Changed([]fsm.Signal)            // keys, before anybody can read their new values
+	Flowed(int64, []fsm.Flow)        // how queues grew and shrank, and at what time
+	Called(fsm.Calls)                // what scripts of this node's clients have called
 	Configure(*fsm.Settings)
 	SetUsers(users *acl.Users, deleted []string)
 	Refused([]acl.Refusal) // what was denied to scripts of this node's clients
@@ -50,18 +51,19 @@ func (noObserver) Restored(*fsm.State)                              {}
 // noEvents ignores everything but Fail.
 type noEvents struct{ onFail func(error) }
 
-func (e noEvents) Fail(err error)              { e.onFail(err) }
-func (noEvents) Panicked(fsm.Panic)            {}
-func (noEvents) Applied(time.Duration)         {}
-func (noEvents) Deliver([]fsm.Message)         {}
-func (noEvents) Missed()                       {}
-func (noEvents) Tracks() bool                  { return false }
-func (noEvents) Changed([]fsm.Signal)          {}
-func (noEvents) Flowed(int64, []fsm.Flow)      {}
-func (noEvents) Called(fsm.Calls)              {}
-func (noEvents) Configure(*fsm.Settings)       {}
-func (noEvents) SetUsers(*acl.Users, []string) {}
-func (noEvents) Refused([]acl.Refusal)         {}
+func (e noEvents) Fail(err error)                { e.onFail(err) }
+func (noEvents) Panicked(fsm.Panic)              {}
+func (noEvents) Applied(time.Duration)           {}
+func (noEvents) Deliver([]fsm.Message)           {}
+func (noEvents) Missed()                         {}
+func (noEvents) Tracks() bool                    { return false }
+func (noEvents) TrackedReads() func(uint64) bool { return nil }
+func (noEvents) Changed([]fsm.Signal)            {}
+func (noEvents) Flowed(int64, []fsm.Flow)        {}
+func (noEvents) Called(fsm.Calls)                {}
+func (noEvents) Configure(*fsm.Settings)         {}
+func (noEvents) SetUsers(*acl.Users, []string)   {}
+func (noEvents) Refused([]acl.Refusal)           {}
 
 // publish reports what an entry has changed, before anybody can read it. Live is false for
 // entries that were in the log at the start. The caller holds mu.

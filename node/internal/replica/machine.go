@@ -174,6 +174,7 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	// what there is for them.
 	m.state.Listen(m.dispatcher.Len() > 0 || m.streams.Len() > 0)
 	m.state.Track(m.events.Tracks())
+	m.state.TrackReads(m.events.TrackedReads())
 	m.state.Flow(true)
 	m.state.Count(m.self)
 	var results []fsm.Result

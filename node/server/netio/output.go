@@ -70,8 +70,8 @@ type Output struct {
 	weight    int // estimated bytes of messages
 	arrival
 
-	moved  chan struct{} // something was sent: there may be room, or nothing left
-	pushed chan struct{} // a message waits for the relay; nil before StartRelay
+	moved  chan struct{}                 // something was sent: there may be room, or nothing left
+	pushed atomic.Pointer[chan struct{}] // a message waits for the relay; nil before StartRelay
 }
 
 // NewOutput returns an empty Output.

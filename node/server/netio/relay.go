@@ -1,31 +1,32 @@
 package netio
 
 // StartRelay has messages sent also while the session waits for its client, until done
-// is closed. The session calls it before the first message can come.
+// is closed. Any goroutine may call it, before the first message can come.
 func (o *Output) StartRelay(done <-chan struct{}) {
-	if o.pushed == nil {
-		o.pushed = make(chan struct{}, 1)
-		go o.relay(done)
+	if pushed := make(chan struct{}, 1); o.pushed.CompareAndSwap(nil, &pushed) {
+		go o.relay(pushed, done)
 	}
 }
 
-// Relays reports whether StartRelay was called. It is for the session's goroutine.
-func (o *Output) Relays() bool { return o.pushed != nil }
+// Relays reports whether StartRelay was called.
+func (o *Output) Relays() bool { return o.pushed.Load() != nil }
 
 // Notify tells the relay of a message. Any goroutine may call it.
 func (o *Output) Notify() {
-	select {
-	case o.pushed <- struct{}{}:
-	default:
+	if pushed := o.pushed.Load(); pushed != nil {
+		select {
+		case *pushed <- struct{}{}:
+		default:
+		}
 	}
 }
 
 // relay flushes whenever a message has come. The session flushes, too; the lock keeps the
 // order.
-func (o *Output) relay(done <-chan struct{}) {
+func (o *Output) relay(pushed, done <-chan struct{}) {
 	for {
 		select {
-		case <-o.pushed:
+		case <-pushed:
 			if o.Flush() != nil {
 				o.Close()
 				return

@@ -7,7 +7,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// maxPrefixes bounds those of a client: each key that changes is compared with all.
+// maxPrefixes bounds those of a client: each is looked up in the keys that an entry has changed.
 const maxPrefixes = 100
 
 // Options are what CLIENT TRACKING ON asks for.
@@ -28,6 +28,7 @@ type Client struct {
 	Caching bool // CLIENT CACHING was called for the next command
 
 	keys       map[string]bool // that it is to be told of
+	expected   []uint64        // see Table.Expect; its session alone changes it
 	invalidate func(keys resp.Value)
 }
 

@@ -20,12 +20,15 @@ const (
 // A Table knows who is to be told of which keys. Its zero value is empty; all methods may
 // be called from many goroutines.
 type Table struct {
-	active atomic.Int64 // clients that track
+	active  atomic.Int64 // clients that track
+	expects atomic.Bool  // expected is not empty
 
 	mu          sync.Mutex // guards what follows
+	clients     map[*Client]bool
 	readers     map[string]map[*Client]bool
 	broadcastTo map[*Client]bool
-	bytes       int // of readers, estimated
+	expected    map[uint64]map[*Client]bool // by the fingerprint of a command
+	bytes       int                         // of readers, estimated
 }
 
 // Active returns how many clients track.
@@ -37,17 +40,17 @@ func (t *Table) Active() int64 { return t.active.Load() }
 func (t *Table) Start(c *Client, o Options, invalidate func(keys resp.Value)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !c.On {
-		t.active.Add(1)
+	if t.clients == nil {
+		t.clients, t.broadcastTo, t.expected = map[*Client]bool{}, map[*Client]bool{}, map[uint64]map[*Client]bool{}
 	}
+	t.clients[c] = true
+	t.active.Store(int64(len(t.clients)))
 	if o.Prefixes = append(c.Prefixes, o.Prefixes...); o.Broadcast && len(o.Prefixes) == 0 {
 		o.Prefixes = []string{""}
 	}
-	*c = Client{Options: o, On: true, keys: c.keys, invalidate: invalidate}
+	slices.Sort(o.Prefixes)
+	*c = Client{Options: o, On: true, keys: c.keys, expected: c.expected, invalidate: invalidate}
 	if o.Broadcast {
-		if t.broadcastTo == nil {
-			t.broadcastTo = map[*Client]bool{}
-		}
 		t.broadcastTo[c] = true
 	}
 }
@@ -57,14 +60,16 @@ func (t *Table) Stop(c *Client) {
 	if !c.On {
 		return
 	}
+	t.EndExpecting(c)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for key := range maps.Clone(c.keys) {
 		t.remove(c, key)
 	}
 	delete(t.broadcastTo, c)
+	delete(t.clients, c)
 	*c = Client{}
-	t.active.Add(-1)
+	t.active.Store(int64(len(t.clients)))
 }
 
 // Read has a client told when one of the keys changes, once for each key. The state must not
@@ -72,28 +77,75 @@ func (t *Table) Stop(c *Client) {
 func (t *Table) Read(c *Client, keys []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	for _, key := range keys {
+		t.add(c, key)
+	}
+}
+
+// add needs the lock.
+func (t *Table) add(c *Client, key string) {
+	if t.readers[key][c] {
+		return
+	}
 	if t.readers == nil {
 		t.readers = map[string]map[*Client]bool{}
 	}
-	for _, key := range keys {
-		if t.readers[key][c] {
-			continue
-		}
-		if t.readers[key] == nil {
-			t.readers[key] = map[*Client]bool{}
-		}
-		if c.keys == nil {
-			c.keys = map[string]bool{}
-		}
-		t.readers[key][c], c.keys[key] = true, true
-		t.bytes += len(key) + pairBytes
+	if t.readers[key] == nil {
+		t.readers[key] = map[*Client]bool{}
 	}
-	if t.bytes > maxBytes {
+	if c.keys == nil {
+		c.keys = map[string]bool{}
+	}
+	t.readers[key][c], c.keys[key] = true, true
+	if t.bytes += len(key) + pairBytes; t.bytes > maxBytes {
 		t.invalidateAll()
 	}
 }
 
-// Changed tells clients of keys that were changed or deleted.
+// Expect says that a client is about to send a command through the log, and is to be told of the
+// keys that it reads there. The command is given by its fsm.Fingerprint. If other clients send the
+// same command meanwhile, their reads count too, which at worst drops a copy early.
+func (t *Table) Expect(c *Client, command uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.expected[command] == nil {
+		t.expected[command] = map[*Client]bool{}
+	}
+	t.expected[command][c] = true
+	c.expected = append(c.expected, command)
+	t.expects.Store(true)
+}
+
+// EndExpecting is called once this node has applied the commands of Expect.
+func (t *Table) EndExpecting(c *Client) {
+	if len(c.expected) == 0 {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, command := range c.expected {
+		if delete(t.expected[command], c); len(t.expected[command]) == 0 {
+			delete(t.expected, command)
+		}
+	}
+	c.expected = nil
+	t.expects.Store(len(t.expected) > 0)
+}
+
+// Expected returns the argument of fsm.State.TrackReads.
+func (t *Table) Expected() func(command uint64) bool {
+	if !t.expects.Load() {
+		return nil
+	}
+	return func(command uint64) bool {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		return t.expected[command] != nil
+	}
+}
+
+// Changed takes what an entry has changed and read, in order, and tells clients of the changes. As
+// in Redis, there is one message for each key that a client has read, and one for each prefix.
 func (t *Table) Changed(signals []fsm.Signal) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -101,25 +153,39 @@ func (t *Table) Changed(signals []fsm.Signal) {
 		t.invalidateAll()
 		return
 	}
-	changed := map[*Client][]resp.Value{}
-	seen := map[string]bool{}
+	var changed []string
 	for _, s := range signals {
-		if seen[s.Key] {
+		if s.Reader != 0 {
+			for c := range t.expected[s.Reader] {
+				t.add(c, s.Key)
+			}
 			continue
 		}
-		seen[s.Key] = true
 		for c := range t.readers[s.Key] {
-			changed[c] = append(changed[c], resp.Str(s.Key))
+			c.invalidate(resp.Strs(s.Key))
 			t.remove(c, s.Key)
 		}
-		for c := range t.broadcastTo {
-			if slices.ContainsFunc(c.Prefixes, func(p string) bool { return strings.HasPrefix(s.Key, p) }) {
-				changed[c] = append(changed[c], resp.Str(s.Key))
-			}
+		if len(t.broadcastTo) > 0 {
+			changed = append(changed, s.Key)
 		}
 	}
-	for c, keys := range changed {
-		c.invalidate(resp.List(keys...))
+	slices.Sort(changed)
+	t.broadcast(slices.Compact(changed))
+}
+
+// broadcast tells clients of the sorted keys that have their prefixes. It needs the lock.
+func (t *Table) broadcast(keys []string) {
+	for c := range t.broadcastTo {
+		for _, prefix := range c.Prefixes {
+			from, _ := slices.BinarySearch(keys, prefix)
+			to := from
+			for to < len(keys) && strings.HasPrefix(keys[to], prefix) {
+				to++
+			}
+			if to > from {
+				c.invalidate(resp.Strs(keys[from:to]...))
+			}
+		}
 	}
 }
 
@@ -132,14 +198,7 @@ func (t *Table) InvalidateAll() {
 
 // invalidateAll needs the lock.
 func (t *Table) invalidateAll() {
-	all := maps.Clone(t.broadcastTo)
-	if all == nil {
-		all = map[*Client]bool{}
-	}
-	for _, readers := range t.readers {
-		maps.Copy(all, readers)
-	}
-	for c := range all {
+	for c := range t.clients {
 		c.keys = nil
 		c.invalidate(resp.Nil)
 	}
