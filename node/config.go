@@ -48,6 +48,7 @@ type Config struct {
 	MaxMemory        string        // bytes of data, as 512mb; 0 for no limit
 	SkipEntries      []uint        // indexes of log entries that all nodes leave out
 	MaxLevel         string        // level of the cluster that this node says it knows at most
+	RedisVersion     string        // that HELLO and INFO report
 	MaxClientMemory  string        // bytes that clients may make the node hold together
 	QueueMetrics     []string      // keys whose lengths are shown as metrics: KEY, or DB/KEY
 	QueueNames       string        // whether recognized queues have metrics, which name them: yes or no

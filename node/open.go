@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"time"
@@ -65,6 +66,8 @@ func (n *Node) openLinks() (err error) {
 // openFront makes the server for clients.
 func (n *Node) openFront(l listeners) {
 	c := &n.cfg
+	saved, _, _ := n.dir.Level() // opening the directory has checked it
+	likelyLevel := func() uint64 { return cmp.Or(max(saved, n.Level()), min(c.maxLevel(), c.newestLevel())) }
 	n.front = server.New(server.Options{
 		Backend: n, Passwords: c.files.passwords.accepted(), MaxClients: c.MaxClients,
 		ClientMemory: c.clientMemory(), Unprotected: c.ProtectedMode == "no",
@@ -72,7 +75,7 @@ func (n *Node) openFront(l listeners) {
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,
 		RedisAddr: l.redis.Addr().String(), ClassicAddr: l.classic.Addr().String(), TLS: c.files.clients != nil,
-		Queues: &n.queueHistory,
+		RedisVersion: c.RedisVersion, LikelyLevel: likelyLevel, Queues: &n.queueHistory,
 		OnSlow: func(c stats.SlowCommand) { n.telemetry.Slow(c) }, // it is opened after the front
 	})
 	n.links.router.Handle(peer.CallAsk, func(_ context.Context, question []byte) ([]byte, error) { return n.front.Answer(question) })

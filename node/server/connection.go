@@ -11,9 +11,6 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// redisVersion is the version of Redis whose behaviour clients can rely on.
-const redisVersion = "7.2.4"
-
 // connectionCode has the commands that need neither data nor a leader.
 var connectionCode = code{
 	"PING":   ping,
@@ -180,7 +177,7 @@ func (s *session) greeting() resp.Value {
 	}
 	return resp.Dict(
 		resp.Str("server"), resp.Str("redis"),
-		resp.Str("version"), resp.Str(redisVersion),
+		resp.Str("version"), resp.Str(s.srv.redisVersion()),
 		resp.Str("proto"), resp.Int(proto),
 		resp.Str("id"), resp.Int(s.id),
 		resp.Str("mode"), resp.Str(s.srv.mode()),

@@ -37,7 +37,7 @@ func WriteDocs(w io.Writer) error {
 		return err
 	}
 	return t.Execute(w, map[string]any{
-		"Redis": redisVersion, "Master": MasterName, "Chapters": chapters,
+		"Redis": newestRedis, "Master": MasterName, "Chapters": chapters,
 		"Million": cost.Limit / 1_000_000,
 		"Element": cost.Element, "Push": cost.Push, "Lookup": cost.Lookup, "Insert": cost.Insert, "Rank": cost.Rank,
 	})

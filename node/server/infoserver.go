@@ -34,7 +34,7 @@ func infoServer(r *report) {
 	}
 	commit := readBuild()
 	program, _ := os.Executable()
-	r.line("redis_version", redisVersion)
+	r.line("redis_version", r.redisVersion())
 	r.line("trivet_version", r.opts.Version)
 	r.line("redis_git_sha1", commit.revision)
 	r.line("redis_git_dirty", truth(commit.dirty))

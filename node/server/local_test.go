@@ -45,7 +45,7 @@ func TestGoRedis(t *testing.T) {
 			me, err := c.ClientInfo(ctx).Result()
 			ok("CLIENT INFO", err == nil && me.Name == "tester" && me.DB == 3 && me.LastCmd == "client|info", err)
 			text, err := c.Info(ctx, "server").Result()
-			ok("INFO", strings.Contains(text, "redis_version:7.2.4\r\n"), err)
+			ok("INFO", strings.Contains(text, "redis_version:8.8.0\r\n"), err)
 			config, err := c.ConfigGet(ctx, "maxmemory*").Result()
 			ok("CONFIG GET", len(config) == 3 && config["maxmemory-policy"] == "noeviction", err)
 			commands, err := c.Command(ctx).Result()
@@ -158,7 +158,7 @@ func TestInfo(t *testing.T) {
 	}
 	got := infoFields(t, w, "INFO everything")
 	for name, want := range map[string]string{
-		"redis_version": "7.2.4", "redis_mode": "standalone", "loading": "0", "tcp_port": "6379",
+		"redis_version": "8.8.0", "redis_mode": "standalone", "loading": "0", "tcp_port": "6379",
 		"connected_clients": "1", "maxclients": "10000", "blocked_clients": "0", "maxmemory_policy": "noeviction",
 		"role": "master", "connected_slaves": "1", "cluster_enabled": "0", "db0": "keys=1,expires=1,avg_ttl=0",
 		"errorstat_ERR": "count=3", "node_id": "a-1", "applied_index": "1", "leader_id": "a-1",

@@ -42,6 +42,6 @@ func lolwut(s *session, args [][]byte) resp.Value {
 		}
 		b.WriteByte('\n')
 	}
-	b.WriteString("\nRedis ver. " + redisVersion + ", trivet " + s.srv.opts.Version + "\n")
+	b.WriteString("\nRedis ver. " + s.srv.redisVersion() + ", trivet " + s.srv.opts.Version + "\n")
 	return resp.Text(b.String())
 }

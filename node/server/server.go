@@ -43,6 +43,7 @@ type Options struct {
 	Name         string                // of the node, for CLIENT LIST
 	FirstID      int64                 // client IDs begin after it: they must be unique in the cluster
 	Version      string                // of trivet, for INFO
+	RedisVersion string                // that HELLO and INFO report; default: by the cluster's level
 	RunID        string                // of this process, 40 hexadecimal digits
 	RedisAddr    string                // host:port that Redis clients connect to, for INFO
 	ClassicAddr  string                // the same for classic clients
@@ -52,6 +53,9 @@ type Options struct {
 	Queues       *queues.Recorder      // answers QUEUE HISTORY; default: one without samples
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
+	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients
+	// remember the version that it leads to. Default: Backend.Level.
+	LikelyLevel func() uint64
 }
 
 const (
@@ -116,6 +120,9 @@ func New(opts Options) *Server {
 	}
 	if opts.Queues == nil {
 		opts.Queues = new(queues.Recorder)
+	}
+	if opts.LikelyLevel == nil {
+		opts.LikelyLevel = func() uint64 { return opts.Backend.Level() }
 	}
 	if opts.Log == nil {
 		opts.Log = slog.New(slog.DiscardHandler)

@@ -29,6 +29,9 @@
 {{- with .Values.server.maxLevel | toString | replace "<nil>" "" }}
 - {name: TRIVET_MAX_LEVEL, value: {{ . | quote }}}
 {{- end }}
+{{- with .Values.server.redisVersion }}
+- {name: TRIVET_REDIS_VERSION, value: {{ . | quote }}}
+{{- end }}
 {{- with .Values.server.queueMetrics }}
 - {name: TRIVET_QUEUE_METRICS, value: {{ join "," . | quote }}}
 {{- end }}
