@@ -131,6 +131,9 @@ func (tx *Tx) permit(c *Command, args [][]byte) resp.Value {
 // callOf describes a script's call for the ACL check, as it was at the cluster's level.
 func (tx *Tx) callOf(c *Command, args [][]byte) *acl.Call {
 	call := c.CallOf(args, tx.categoriesOf(c))
+	if c.Name == "DELEX" && !tx.at(LevelBacklog) { // it was a read even without a condition
+		call.Keys[0].Access = acl.Read | acl.Write
+	}
 	if tx.at(LevelAnswers) {
 		return call
 	}
@@ -149,13 +152,16 @@ func (tx *Tx) categoriesOf(c *Command) []string {
 	if c.Group == spec.Queue && !tx.at(LevelBacklog) { // they were not in @list
 		return slices.DeleteFunc(c.ACLCategories(), func(name string) bool { return name == "@list" })
 	}
+	if c.Name == "WAIT" && !tx.at(LevelBacklog) { // it was not in @blocking
+		return []string{"@slow", "@connection"}
+	}
 	return scriptCategories[c.Name]
 }
 
 // scriptCategories are the categories of scriptRows.
 var scriptCategories = map[string][]string{
 	"PING": {"@fast", "@connection"}, "ECHO": {"@fast", "@connection"},
-	"SELECT": {"@fast", "@connection"}, "TIME": {"@fast"}, "WAIT": {"@slow", "@connection"},
+	"SELECT": {"@fast", "@connection"}, "TIME": {"@fast"}, "WAIT": {"@slow", "@blocking", "@connection"},
 }
 
 // categoriesBefore are the categories that LevelAnswers has changed, as they were before.

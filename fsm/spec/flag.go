@@ -81,8 +81,8 @@ var flagNames = []struct {
 	{Loading, "loading"}, {Stale, "stale"}, {SkipMonitor, "skip_monitor"},
 	{SkipSlowlog, "skip_slowlog"}, {Asking, "asking"}, {Fast, "fast"},
 	{NoAuth, "no_auth"}, {NoAsyncLoading, "no_async_loading"}, {NoMulti, "no_multi"},
-	{MovableKeys, "movablekeys"}, {AllowBusy, "allow_busy"},
-	{NoMandatoryKeys, "no_mandatory_keys"}, {Protected, "protected"},
+	{NoMandatoryKeys, "no_mandatory_keys"}, {MovableKeys, "movablekeys"},
+	{AllowBusy, "allow_busy"}, {Protected, "protected"},
 }
 
 // Names returns Redis's names of the flags that are set.

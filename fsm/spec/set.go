@@ -47,7 +47,7 @@ var setRows = []Row{
 		Tips:    AnyOrder,
 		Usage:   "key [key ...]",
 		Summary: "Get the members of a set that are in none of the others."},
-	{Name: "SINTERSTORE", Arity: -3, Flags: Write | DenyOOM, Keys: Keys{1, -1, 1}, Uses: []KeyUse{changes, reads}, Group: Set, Since: "1.0.0",
+	{Name: "SINTERSTORE", Arity: -3, Flags: Write | DenyOOM, Keys: Keys{1, -1, 1}, Uses: []KeyUse{overwrites, reads}, Group: Set, Since: "1.0.0",
 		Usage:   "destination key [key ...]",
 		Summary: "Store the intersection of sets."},
 	{Name: "SUNIONSTORE", Arity: -3, Flags: Write | DenyOOM, Keys: Keys{1, -1, 1}, Uses: []KeyUse{overwrites, reads}, Group: Set, Since: "1.0.0",

@@ -79,7 +79,7 @@ var stringRows = []Row{
 	{Name: "DIGEST", Arity: 2, Flags: Read | Fast | Recent, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads}, Group: String, Since: "8.4.0",
 		Usage:   "key",
 		Summary: "Get the XXH3 digest of the string at a key."},
-	{Name: "DELEX", Arity: -2, Flags: Write | Fast | Recent, Keys: Keys{1, 1, 1}, Uses: []KeyUse{takes}, UseOf: useOfDelex, Group: String, Since: "8.4.0",
+	{Name: "DELEX", Arity: -2, Flags: Write | Fast | Recent, Keys: Keys{1, 1, 1}, Uses: []KeyUse{takes | KeyVariable}, UseOf: useOfDelex, Group: String, Since: "8.4.0",
 		Usage:   "key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]",
 		Summary: "Delete a key if its value or digest matches, or differs from, the given one."},
 	{Name: "DELIFEQ", Arity: 3, Flags: Write | Recent, Keys: Keys{1, 1, 1}, Uses: []KeyUse{removes}, Group: String, Since: "9.0.0",

@@ -12,9 +12,11 @@ import (
 // although a rule denies it.
 func TestAbsentCommandsAreAbsent(t *testing.T) {
 	table := newTable()
-	for _, name := range absentCommands {
-		if table.findPath([]byte(name)) != nil {
-			t.Errorf("%s is a command: remove it from absentCommands", name)
+	for _, group := range absentCommands {
+		for _, name := range group.names {
+			if table.findPath([]byte(name)) != nil {
+				t.Errorf("%s is a command: remove it from absentCommands", name)
+			}
 		}
 	}
 	for _, r := range table.all {
@@ -51,5 +53,20 @@ func TestRulesAboutAbsentCommands(t *testing.T) {
 	}
 	for _, typo := range []string{"-replicaoff", "-flushal", "-@arrays", "-@dangerus", "-cluster|failovr", "+hotkeys|nosuch", "-jsn.set", "-json."} {
 		w.ask("ACL SETUSER joe "+typo, "-ERR Error in ACL SETUSER modifier '"+typo+"': Unknown command or category name in ACL\r\n")
+	}
+}
+
+// Libraries recognize a missing command by the first words of the error.
+func TestAbsentCommandsSayWhy(t *testing.T) {
+	w := dial(t, start(t, Options{}).redis)
+	for line, want := range map[string]string{
+		"ARSET a 0 x":       "unknown command 'ARSET': trivet does not support arrays",
+		"vcard v":           "unknown command 'vcard': trivet does not support vector sets",
+		"JSON.GET j":        "unknown command 'JSON.GET': trivet does not support modules",
+		"MODULE LOAD x":     "unknown subcommand 'LOAD': trivet does not support modules",
+		"cluster setslot 1": "unknown subcommand 'setslot': trivet has one shard with all slots, and does not support resharding",
+		"ARSETT":            "unknown command 'ARSETT'",
+	} {
+		w.ask(line, "-ERR "+want+"\r\n")
 	}
 }

@@ -73,12 +73,12 @@ func clientSetInfo(s *session, args [][]byte) resp.Value {
 		return errLongName(strings.ToLower(string(args[2])))
 	case resp.Is(args[2], "LIB-NAME"):
 		if !validName(args[3]) {
-			return errSetInfoValue("lib-name")
+			return errSetInfoValue(args[2])
 		}
 		s.who.set(func(who *identity) { who.libName = value })
 	case resp.Is(args[2], "LIB-VER"):
 		if !validName(args[3]) {
-			return errSetInfoValue("lib-ver")
+			return errSetInfoValue(args[2])
 		}
 		s.who.set(func(who *identity) { who.libVer = value })
 	default:

@@ -71,7 +71,7 @@ func isNumber(arg []byte) bool {
 
 func (c *choice) addID(name string, arg []byte, fail resp.Value) resp.Value {
 	id, ok := num.Parse(arg)
-	if !ok || id < 1 {
+	if !ok || id < 1 && fail.Str == errKillID.Str { // CLIENT LIST takes any number
 		return fail
 	}
 	ids := c.ids[name]

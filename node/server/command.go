@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/usage"
@@ -28,14 +29,16 @@ var commandCode = code{
 
 func moduleList(*session, [][]byte) resp.Value { return resp.List() }
 
-// categories returns the ACL categories, sorted. A container without a function of its own
+// categories returns the ACL categories, in Redis's order. A container without a function of its own
 // has @slow only, as in Redis.
 func (r *row) categories() []string {
 	if r.Flags&spec.Container != 0 && r.run == nil {
 		return []string{"@slow"}
 	}
 	c := r.ACLCategories()
-	slices.Sort(c)
+	slices.SortFunc(c, func(a, b string) int {
+		return slices.Index(acl.Categories, a[1:]) - slices.Index(acl.Categories, b[1:])
+	})
 	return slices.Compact(c)
 }
 
@@ -53,14 +56,18 @@ func (r *row) describe() resp.Value {
 	for _, sub := range r.order {
 		subs.Elems = append(subs.Elems, sub.describe())
 	}
-	last := r.Keys.Last
+	if len(r.order) == 0 {
+		subs.Kind = resp.Set // as in Redis
+	}
+	tips := resp.Strs(r.Tips.Names()...)
+	tips.Kind = resp.Set
 	return resp.List(
 		resp.Str(r.full),
 		resp.Int(int64(r.Arity)),
 		statuses(r.Shown().Names()),
-		resp.Int(int64(r.Keys.First)), resp.Int(int64(last)), resp.Int(int64(r.Keys.Step)),
+		resp.Int(int64(r.Keys.First)), resp.Int(int64(r.Keys.Last)), resp.Int(int64(r.Keys.Step)),
 		statuses(r.categories()),
-		statuses(r.Tips.Names()),
+		tips,
 		r.keySpecs(),
 		subs,
 	)
@@ -101,8 +108,14 @@ func (r *row) docs() resp.Value {
 		resp.Str("since"), resp.Str(r.Since),
 		resp.Str("group"), resp.Str(string(r.Group)),
 	)
+	if old, ok := superseded[r.Name]; ok {
+		d.Elems = append(d.Elems, resp.Str("doc_flags"), statuses([]string{"deprecated"}),
+			resp.Str("deprecated_since"), resp.Str(old.since), resp.Str("replaced_by"), resp.Str(old.by))
+	}
 	if r.Usage != "" {
-		d.Elems = append(d.Elems, resp.Str("arguments"), usage.Describe(usage.Parse(r.Usage)))
+		args := usage.Parse(r.Usage)
+		usage.NumberKeys(args, len(r.KeySpecs()))
+		d.Elems = append(d.Elems, resp.Str("arguments"), usage.Describe(args))
 	}
 	if len(r.order) > 0 {
 		subs := resp.Dict()

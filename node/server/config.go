@@ -40,8 +40,11 @@ var parameters = map[string]parameter{
 	"databases":                  {constant(strconv.Itoa(fsm.Databases)), true},
 	"hash-max-listpack-entries":  {constant("512"), false},
 	"hash-max-listpack-value":    {constant("64"), false},
+	"hash-max-ziplist-entries":   {constant("512"), false},
+	"hash-max-ziplist-value":     {constant("64"), false},
 	"latency-monitor-threshold":  {constant("0"), false},
 	"list-max-listpack-size":     {constant("-2"), false},
+	"list-max-ziplist-size":      {constant("-2"), false},
 	"maxclients":                 {func(s *Server) string { return strconv.Itoa(s.opts.MaxClients) }, false},
 	"maxmemory":                  {func(s *Server) string { return strconv.FormatUint(s.settings.Load().MaxMemory(), 10) }, false},
 	"maxmemory-clients":          {func(s *Server) string { return strconv.FormatInt(s.opts.ClientMemory, 10) }, false},
@@ -65,6 +68,8 @@ var parameters = map[string]parameter{
 	"work-memory":                {constant("0"), false},
 	"zset-max-listpack-entries":  {constant("128"), false},
 	"zset-max-listpack-value":    {constant("64"), false},
+	"zset-max-ziplist-entries":   {constant("128"), false},
+	"zset-max-ziplist-value":     {constant("64"), false},
 }
 
 // hiddenPassword shows whether the default user has a password, but not which.

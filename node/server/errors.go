@@ -94,6 +94,13 @@ func shown(b []byte, most int) []byte {
 }
 
 func errUnknownCommand(args [][]byte) resp.Value {
+	text := fmt.Sprintf("ERR unknown command '%s'", shown(args[0], maxShown))
+	if why := whyAbsent(strings.ToLower(string(shown(args[0], maxShown)))); why != "" {
+		return resp.Err(text + ": " + why)
+	}
+	if len(args) == 1 {
+		return resp.Err(text)
+	}
 	var rest strings.Builder
 	for _, arg := range args[1:] {
 		if rest.Len() >= maxShown {
@@ -101,11 +108,15 @@ func errUnknownCommand(args [][]byte) resp.Value {
 		}
 		fmt.Fprintf(&rest, "'%s' ", shown(arg, maxShown-rest.Len()))
 	}
-	return resp.Err(fmt.Sprintf("ERR unknown command '%s', with args beginning with: %s", shown(args[0], maxShown), &rest))
+	return resp.Err(text + ", with args beginning with: " + rest.String())
 }
 
 func errUnknownSubcommand(container string, sub []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", shown(sub, maxShown), container))
+	sub = shown(sub, maxShown)
+	if why := whyAbsent(strings.ToLower(container + "|" + string(sub))); why != "" {
+		return resp.Err(fmt.Sprintf("ERR unknown subcommand '%s': %s", sub, why))
+	}
+	return resp.Err(fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", sub, container))
 }
 
 func errUnknownClassic(name []byte) resp.Value {
@@ -126,8 +137,8 @@ func errSetInfo(option []byte) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR Unrecognized option '%s'", shown(option, maxShown)))
 }
 
-func errSetInfoValue(option string) resp.Value {
-	return resp.Err("ERR " + option + " cannot contain spaces, newlines or special characters.")
+func errSetInfoValue(option []byte) resp.Value {
+	return resp.Err("ERR " + string(option) + " cannot contain spaces, newlines or special characters.")
 }
 
 func errClientType(kind []byte) resp.Value {

@@ -95,6 +95,9 @@ func (s *Server) receivers(r *row, args [][]byte) int64 {
 // own.
 func subscribe(k pubsub.Kind, kind string) func(*session, [][]byte) resp.Value {
 	return func(s *session, args [][]byte) resp.Value {
+		if s.srv.limited() && s.srv.full(s.ctx) {
+			return errOOM
+		}
 		s.startPushes()
 		s.holdPushes() // messages come after the confirmations
 		subs := &s.feeds.subs

@@ -19,7 +19,7 @@ func TestTransactions(t *testing.T) {
 		"discard": {{"MULTI", "+OK"}, {"SET k 9", "+QUEUED"}, {"DISCARD", "+OK"}, {"GET k", "$-1"}, {"DISCARD", "-ERR DISCARD without MULTI"}},
 		"nested":  {{"MULTI", "+OK"}, {"MULTI", "-ERR MULTI calls can not be nested"}, {"EXEC", "*0"}},
 		"abort": {
-			{"MULTI", "+OK"}, {"SET k 1", "+QUEUED"}, {"NOSUCH", "-ERR unknown command 'NOSUCH', with args beginning with: "},
+			{"MULTI", "+OK"}, {"SET k 1", "+QUEUED"}, {"NOSUCH", "-ERR unknown command 'NOSUCH'"},
 			{"EXEC", "-EXECABORT Transaction discarded because of previous errors."}, {"GET k", "$-1"},
 		},
 		"error inside": {{"SET k x", "+OK"}, {"MULTI", "+OK"}, {"INCR k", "+QUEUED"}, {"SET l 1", "+QUEUED"},

@@ -90,6 +90,6 @@ func waitAOF(s *session, args [][]byte) resp.Value {
 }
 
 var (
-	errWaitLocal    = resp.Err("ERR value is out of range, must be between 0 and 1")
+	errWaitLocal    = resp.Err("ERR value is out of range, value must between 0 and 1")
 	errWaitReplicas = resp.Err("ERR value is out of range, must be positive")
 )

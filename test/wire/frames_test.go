@@ -72,16 +72,16 @@ var redisFrames = []frame{
 	{"\r\n\r\n   \r\nPING\r\n", pong, goesOn},
 	{"PING\n", pong, goesOn},
 	{"*1\r\n$4\r\nPINGxx", pong, goesOn}, // Redis does not look at the end of a string
-	{"FOO\r\n", "-ERR unknown command 'FOO', with args beginning with: \r\n", goesOn},
-	{"*1\r\n$0\r\n\r\n", "-ERR unknown command '', with args beginning with: \r\n", goesOn},
-	{"\xff\xfe\r\n", "-ERR unknown command '\xff\xfe', with args beginning with: \r\n", goesOn},
-	{"$4\r\nPING\r\n", "-ERR unknown command '$4', with args beginning with: \r\n" + pong, goesOn},
+	{"FOO\r\n", "-ERR unknown command 'FOO'\r\n", goesOn},
+	{"*1\r\n$0\r\n\r\n", "-ERR unknown command ''\r\n", goesOn},
+	{"\xff\xfe\r\n", "-ERR unknown command '\xff\xfe'\r\n", goesOn},
+	{"$4\r\nPING\r\n", "-ERR unknown command '$4'\r\n" + pong, goesOn},
 	{"POST / HTTP/1.1\r\nHost: x\r\n\r\nPING\r\n", "", closes},
 	// Redis closes, too, but drops the answers to what came before.
 	{"PING\r\nhost: x\r\nPING\r\n", pong, closes},
 	{"GET / HTTP/1.1\r\nHost: x\r\n\r\n", "-ERR wrong number of arguments for 'get' command\r\n", closes},
-	{"%1\r\n+a\r\n", "-ERR unknown command '%1', with args beginning with: \r\n" +
-		"-ERR unknown command '+a', with args beginning with: \r\n", goesOn},
+	{"%1\r\n+a\r\n", "-ERR unknown command '%1'\r\n" +
+		"-ERR unknown command '+a'\r\n", goesOn},
 	{"*3\r\n$3\r\nFOO\r\n$1\r\na\r\n$3\r\nx\ny\r\n", "-ERR unknown command 'FOO', with args beginning with: 'a' 'x y' \r\n", goesOn},
 	{"GET\r\n", "-ERR wrong number of arguments for 'get' command\r\n", goesOn},
 	{"GET a b\r\n", "-ERR wrong number of arguments for 'get' command\r\n", goesOn},

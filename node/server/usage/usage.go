@@ -18,6 +18,7 @@ type Argument struct {
 	Optional     bool
 	Multiple     bool
 	TokenRepeats bool // where the argument is repeated, the token is, too
+	KeySpec      int  // which of the command's key specifications finds a key, from 1; see NumberKeys
 	Parts        []Argument
 }
 
@@ -159,6 +160,21 @@ func kindOf(name string) string {
 	return "string"
 }
 
+// NumberKeys gives the keys among the arguments the command's key specifications, in order. The last
+// of these finds all further keys.
+func NumberKeys(args []Argument, specs int) { numberKeys(args, 0, specs) }
+
+func numberKeys(args []Argument, used, specs int) int {
+	for i := range args {
+		if args[i].Kind == "key" {
+			used = min(used+1, specs)
+			args[i].KeySpec = used
+		}
+		used = numberKeys(args[i].Parts, used, specs)
+	}
+	return used
+}
+
 // Describe returns the arguments as COMMAND DOCS has them.
 func Describe(args []Argument) resp.Value {
 	list := resp.List()
@@ -176,6 +192,7 @@ func (a *Argument) describe() resp.Value {
 		}
 	}
 	add(a.Parts == nil, "display_text", resp.Str(a.Name))
+	add(a.KeySpec > 0, "key_spec_index", resp.Int(int64(a.KeySpec-1)))
 	add(a.Token != "", "token", resp.Str(a.Token))
 	flags := resp.Value{Kind: resp.Set}
 	for _, f := range []struct {
