@@ -31,9 +31,36 @@ type gauges struct {
 	redirect           atomic.Int64 // of CLIENT TRACKING, -1 if that is off
 	brokenRedirect     atomic.Bool  // an invalidation has found that client gone
 
+	watched atomic.Pointer[[]watched] // may be nil; the elements never change
+
+	// Since the client connected: commands that have run, bytes and reads of the connection.
+	ran, in, reads atomic.Int64
+	pipelines      pipelines
+
 	// Bytes: the buffer for requests, what is unread in it, the arguments of what is
 	// carried out, and what MULTI and WATCH keep.
 	buffer, unread, args, queue atomic.Int64
+}
+
+// pipelines count how many commands arrive at a time.
+type pipelines struct{ commands, count atomic.Int64 }
+
+func (p *pipelines) add(commands int64) {
+	p.commands.Add(commands)
+	p.count.Add(1)
+}
+
+func (p *pipelines) reset() {
+	p.commands.Store(0)
+	p.count.Store(0)
+}
+
+// watchedKeys returns the keys of WATCH, which must not be changed.
+func (g *gauges) watchedKeys() []watched {
+	if keys := g.watched.Load(); keys != nil {
+		return *keys
+	}
+	return nil
 }
 
 func (g *gauges) setBuffer(unread, size int) {
@@ -58,6 +85,10 @@ func (s *session) updateGauges() {
 	g.ssub.Store(int64(len(names[pubsub.ShardChannel])))
 	g.inTx.Store(s.tx.open)
 	g.commands.Store(int64(len(s.tx.queue)))
+	if len(s.tx.watched) != len(g.watchedKeys()) { // a command adds keys or drops all
+		keys := s.tx.watched
+		g.watched.Store(&keys)
+	}
 	g.monitor.Store(s.feeds.monitor)
 	g.tracks.Store(t.On)
 	g.broadcasts.Store(t.Broadcast)
@@ -81,7 +112,7 @@ func (s *session) flags() string {
 	}{
 		{g.monitor.Load(), 'O'}, {g.subscribes(), 'P'}, {g.inTx.Load(), 'x'}, {s.blocked.Load() != nil, 'b'},
 		{g.tracks.Load(), 't'}, {g.tracks.Load() && g.brokenRedirect.Load(), 'R'}, {g.broadcasts.Load(), 'B'},
-		{g.noEvict.Load(), 'e'}, {g.noTouch.Load(), 'T'},
+		{s.operator, 'U'}, {g.noEvict.Load(), 'e'}, {g.noTouch.Load(), 'T'},
 	} {
 		if f.set {
 			b.WriteByte(f.letter)
@@ -132,16 +163,18 @@ func (s *session) describe() string {
 		proto = 3
 	}
 	unread, args, unsent := max(g.unread.Load(), s.usage.Get(netio.UsedByRequests)), g.args.Load(), int64(s.out.Len())
-	buffer := max(g.buffer.Load(), unread)
-	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d "+
-		"qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=0 rbp=0 obl=%d oll=0 omem=%d tot-mem=%d events=r cmd=%s user=%s "+
-		"redir=%d resp=%d lib-name=%s lib-ver=%s node=%s waits-for=%s\n",
+	buffer, overflow := max(g.buffer.Load(), unread), max(unsent-netio.FlushAt, 0)
+	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d "+
+		"qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=0 rbp=0 obl=%d oll=0 omem=%d omem-shared=0 omem-unshared=%d tot-mem=%d "+
+		"events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s io-thread=0 tot-net-in=%d tot-net-out=%d tot-cmds=%d "+
+		"read-events=%d avg-pipeline-len-sum=%d avg-pipeline-len-cnt=%d node=%s waits-for=%s\n",
 		s.id, s.conn.RemoteAddr(), s.conn.LocalAddr(), descriptor(s.conn), s.who.name,
 		int64(now.Sub(s.who.born).Seconds()), g.idleSeconds(now), s.flags(),
-		s.who.db, g.sub.Load(), g.psub.Load(), g.ssub.Load(), g.queued(),
-		unread, buffer-unread, args, g.queue.Load(), min(unsent, netio.FlushAt), max(unsent-netio.FlushAt, 0),
+		s.who.db, g.sub.Load(), g.psub.Load(), g.ssub.Load(), g.queued(), len(g.watchedKeys()),
+		unread, buffer-unread, args, g.queue.Load(), min(unsent, netio.FlushAt), overflow, overflow,
 		sessionBytes+buffer+args+g.queue.Load()+unsent+s.usage.Get(netio.UsedByChannels),
-		last, s.who.user, g.redirect.Load(), proto, s.who.libName, s.who.libVer, s.srv.opts.Name, s.waitsFor())
+		last, s.who.user, g.redirect.Load(), proto, s.who.libName, s.who.libVer, g.in.Load(), s.out.Sent(), g.ran.Load(),
+		g.reads.Load(), g.pipelines.commands.Load(), g.pipelines.count.Load(), s.srv.opts.Name, s.waitsFor())
 }
 
 const (

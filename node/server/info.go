@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -130,13 +131,35 @@ func infoStats(r *report) {
 	r.line("total_error_replies", r.counts.errors.Load())
 	r.line("total_reads_processed", r.counts.reads.Load())
 	r.line("total_writes_processed", r.counts.writes.Load())
+	infoPipelines(r)
+	infoSlow(r)
 	for _, f := range []struct {
 		name string
 		why  acl.Reason
 	}{{"auth", acl.DeniedAuth}, {"cmd", acl.DeniedCommand}, {"key", acl.DeniedKey}, {"channel", acl.DeniedChannel}} {
 		r.line("acl_access_denied_"+f.name, r.aclLog.Count(f.why))
 	}
+	r.line("acl_access_denied_tls_cert", 0) // certificates name no users
 }
+
+func infoPipelines(r *report) {
+	commands, count := r.counts.pipelines.commands.Load(), r.counts.pipelines.count.Load()
+	r.line("avg_pipeline_length_sum", commands)
+	r.line("avg_pipeline_length_cnt", count)
+	r.line("avg_pipeline_length", fmt.Sprintf("%.2f", float64(commands)/float64(max(count, 1))))
+}
+
+func infoSlow(r *report) {
+	var all slowTotals
+	for _, row := range r.table.all {
+		all = all.plus(row.stats.slow.get())
+	}
+	r.line("slowlog_commands_count", all.count)
+	r.line("slowlog_commands_time_ms_max", inMilliseconds(all.most))
+	r.line("slowlog_commands_time_ms_sum", inMilliseconds(all.sum))
+}
+
+func inMilliseconds(d time.Duration) string { return fmt.Sprintf("%.2f", d.Seconds()*1000) }
 
 func truth(b bool) int {
 	if b {
@@ -164,8 +187,12 @@ func infoCommandStats(r *report) {
 		if calls+rejected == 0 {
 			continue
 		}
-		r.line("cmdstat_"+row.full, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
-			calls, usec, float64(usec)/float64(max(calls, 1)), rejected, failed))
+		text := fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
+			calls, usec, float64(usec)/float64(max(calls, 1)), rejected, failed)
+		if slow := st.slow.get(); slow.count > 0 {
+			text += fmt.Sprintf(",slowlog_count=%d,slowlog_time_ms_sum=%s,slowlog_time_ms_max=%s", slow.count, inMilliseconds(slow.sum), inMilliseconds(slow.most))
+		}
+		r.line("cmdstat_"+row.full, text)
 	}
 }
 

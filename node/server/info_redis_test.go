@@ -21,6 +21,12 @@ total_net_repl_input_bytes total_net_repl_output_bytes instantaneous_input_repl_
 sync_full sync_partial_ok sync_partial_err repl_backlog_size
 expired_stale_perc expired_time_cap_reached_count expire_cycle_cpu_milliseconds total_eviction_exceeded_time current_eviction_exceeded_time
 dump_payload_sanitizations reply_buffer_shrinks reply_buffer_expands used_cpu_sys_main_thread used_cpu_user_main_thread
+allocator_muzzy mem_clients_normal_shared mem_clients_normal_unshared mem_overhead_db_hashtable_rehashing mem_replica_full_sync_buffer
+mem_cluster_slot_migration_input_buffer mem_cluster_slot_migration_input_buffer_peak mem_cluster_slot_migration_output_buffer
+eventloop_cycles eventloop_cycles_with_clients_processing eventloop_duration_cmd_sum eventloop_duration_sum total_client_processing_events
+instantaneous_eventloop_cycles_per_sec instantaneous_eventloop_duration_usec
+io_thread_0 io_threaded_total_prefetch_batches io_threaded_total_prefetch_entries module
+client_query_buffer_limit_disconnections evicted_scripts
 `)
 
 func TestInfoHasRedisFields(t *testing.T) {
@@ -30,6 +36,16 @@ func TestInfoHasRedisFields(t *testing.T) {
 		if _, there := got[name]; there == slices.Contains(notInInfo, name) {
 			t.Errorf("%s: there is one: %v", name, there)
 		}
+	}
+}
+
+func TestClientInfoHasRedisFields(t *testing.T) {
+	names := func(w *wire) string {
+		return regexp.MustCompile(`=\S*`).ReplaceAllString(w.value("CLIENT INFO").Str, "")
+	}
+	want, got := names(realRedis(t)), names(dial(t, start(t, Options{}).redis))
+	if strings.TrimSpace(want)+" node waits-for\n" != got {
+		t.Errorf("got %s, in Redis %s", got, want)
 	}
 }
 
@@ -49,7 +65,7 @@ eval_ro "return redis.call('set','a','2')" 0
 // TestScriptStatsAgreeWithRedis compares how calls by scripts are counted.
 func TestScriptStatsAgreeWithRedis(t *testing.T) {
 	real, ours := realRedis(t), dial(t, start(t, Options{}).redis)
-	took := regexp.MustCompile(`usec=\d+,usec_per_call=[\d.]+`)
+	took := regexp.MustCompile(`usec=\d+,usec_per_call=[\d.]+|,slowlog_count=.*`)
 	counts := func(w *wire) map[string]string {
 		w.value("CONFIG RESETSTAT")
 		for _, line := range calledAsRedis {

@@ -166,3 +166,36 @@ func TestInfoStorage(t *testing.T) {
 		t.Errorf("%d of %d bytes are overhead", overhead, used)
 	}
 }
+
+func TestActivityInInfo(t *testing.T) {
+	f := start(t, Options{})
+	w, watcher, subscriber := dial(t, f.redis), dial(t, f.redis), dial(t, f.redis)
+	subscriber.value("SUBSCRIBE c")
+	watcher.ask("WATCH a b", "+OK\r\n")
+	w.ask("WATCH b c d", "+OK\r\n")
+	w.ask("CONFIG SET slowlog-log-slower-than 0", "+OK\r\n")
+	w.ask("CONFIG RESETSTAT", "+OK\r\n")
+	w.ask("PING", "+PONG\r\n")
+	got := infoFields(t, w, "INFO everything")
+	for name, want := range map[string]string{
+		"pubsub_clients": "1", "watching_clients": "2", "total_watched_keys": "4", "slowlog_commands_count": "2",
+		"avg_pipeline_length_sum": "2", "avg_pipeline_length": "1.00",
+	} {
+		if got[name] != want {
+			t.Errorf("%s is %q, want %s", name, got[name], want)
+		}
+	}
+	if !strings.Contains(got["cmdstat_ping"], ",slowlog_count=1,") {
+		t.Errorf("cmdstat_ping is %s", got["cmdstat_ping"])
+	}
+	line := watcher.value("CLIENT INFO").Str
+	for _, want := range []string{" watch=2 ", " tot-net-in=24 tot-net-out=5 tot-cmds=1 read-events=2 avg-pipeline-len-sum=1 "} {
+		if !strings.Contains(line, want) {
+			t.Errorf("no%sin %s", want, line)
+		}
+	}
+	watcher.ask("UNWATCH", "+OK\r\n")
+	if got := infoFields(t, w, "INFO clients"); got["watching_clients"] != "1" || got["total_watched_keys"] != "3" {
+		t.Errorf("after UNWATCH: %v", got)
+	}
+}

@@ -135,9 +135,32 @@ func infoClients(r *report) {
 	r.line("paused_actions", paused) // as in Valkey
 	r.line("paused_timeout_milliseconds", rest.Milliseconds())
 	r.line("tracking_clients", r.tracked.Active())
+	infoActivity(r)
 	r.line("clients_in_timeout_table", timed)
 	r.line("total_blocking_keys", distinctAt(answers, 2))
 	r.line("total_blocking_keys_on_nokey", distinctAt(answers, 3))
+}
+
+// activeTime is how long a client counts as active after it has sent something, as in Redis.
+const activeTime = 512 * time.Millisecond
+
+// infoActivity counts the clients of this node by what they do.
+func infoActivity(r *report) {
+	subscribers, watchers, active := 0, 0, 0
+	keys, since := map[watchedKey]bool{}, time.Now().Add(-activeTime).UnixMilli()
+	for _, s := range r.conns.list() {
+		watched := s.gauges.watchedKeys()
+		for _, w := range watched {
+			keys[w.watchedKey] = true
+		}
+		subscribers += truth(s.gauges.subscribes())
+		watchers += truth(len(watched) > 0)
+		active += truth(s.gauges.active.Load() >= since)
+	}
+	r.line("pubsub_clients", subscribers)
+	r.line("watching_clients", watchers)
+	r.line("active_clients", active)
+	r.line("total_watched_keys", len(keys))
 }
 
 // clusterLinks is Redis Cluster's count of connections between nodes: one each way.
@@ -184,10 +207,10 @@ func infoSaves(r *report) {
 	if v.running {
 		current = int64(time.Since(v.began).Seconds())
 	}
-	if v.failed {
+	if v.failures > 0 {
 		status = "err"
 	}
-	if v.count == 0 && !v.failed {
+	if v.count == 0 && v.failures == 0 {
 		last = -1
 	}
 	r.line("rdb_bgsave_in_progress", truth(v.running))
@@ -196,6 +219,7 @@ func infoSaves(r *report) {
 	r.line("rdb_last_bgsave_time_sec", last)
 	r.line("rdb_current_bgsave_time_sec", current)
 	r.line("rdb_saves", v.count)
+	r.line("rdb_saves_consecutive_failures", v.failures)
 }
 
 func infoReplication(r *report) {

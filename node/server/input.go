@@ -17,6 +17,7 @@ type source struct{ s *session }
 // the log together, and its replies leave in one system call.
 func (src source) Read(p []byte) (int, error) {
 	s := src.s
+	s.endPipeline()
 	if s.ahead.Any() {
 		return s.ahead.Read(p)
 	}
@@ -68,9 +69,20 @@ func (src source) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// endPipeline counts the commands that came with the last read.
+func (s *session) endPipeline() {
+	if s.pipelined > 0 {
+		s.gauges.pipelines.add(s.pipelined)
+		s.srv.counts.pipelines.add(s.pipelined)
+		s.pipelined = 0
+	}
+}
+
 // received notes that n bytes were read from the connection.
 func (s *session) received(n int) {
 	s.gauges.active.Store(time.Now().UnixMilli())
+	s.gauges.in.Add(int64(n))
+	s.gauges.reads.Add(1)
 	s.srv.counts.in.Add(uint64(n))
 	s.srv.counts.reads.Add(1)
 	s.out.Heard(n > 0)

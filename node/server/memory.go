@@ -5,6 +5,7 @@ import (
 	"math"
 	"runtime"
 	rtdebug "runtime/debug"
+	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/memory"
@@ -62,6 +63,9 @@ func (s *Server) notePeak(used uint64) uint64 {
 	for used > peak && !s.counts.peak.CompareAndSwap(peak, used) {
 		peak = s.counts.peak.Load()
 	}
+	if used > peak {
+		s.counts.peakTime.Store(time.Now().Unix())
+	}
 	return max(used, peak)
 }
 
@@ -105,6 +109,7 @@ func infoMemory(r *report) {
 	size("used_memory", h.Used)
 	size("used_memory_rss", rss)
 	size("used_memory_peak", peak)
+	r.line("used_memory_peak_time", r.counts.peakTime.Load())
 	r.line("used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*ratio(h.Used, peak)))
 	r.line("used_memory_overhead", rest)
 	r.line("used_memory_startup", r.startup)

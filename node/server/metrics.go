@@ -18,6 +18,7 @@ import (
 type rowStats struct {
 	calls, usec      atomic.Uint64
 	rejected, failed atomic.Uint64
+	slow             slowStats
 	times            atomic.Pointer[stats.Histogram]     // nil before the first call
 	seconds          atomic.Pointer[prometheus.Observer] // the same
 }
@@ -28,6 +29,7 @@ func (r *rowStats) reset() {
 	r.rejected.Store(0)
 	r.failed.Store(0)
 	r.times.Store(nil)
+	r.slow.reset()
 }
 
 // timed counts how long a command took.
@@ -60,6 +62,8 @@ type counters struct {
 	ended              [endReasons]atomic.Uint64 // clients that took too much
 	throttled          atomic.Uint64             // requests that were refused; see Server.throttled
 	peak               atomic.Uint64             // of the heap, as far as INFO has seen it
+	peakTime           atomic.Int64              // when it did, Unix seconds
+	pipelines          pipelines
 }
 
 // failed counts an error reply.
@@ -79,6 +83,7 @@ func (c *counters) reset() {
 		c.ended[i].Store(0)
 	}
 	c.codes.Reset()
+	c.pipelines.reset()
 }
 
 const ratePeriod = 100 * time.Millisecond
@@ -162,6 +167,12 @@ func (s *Server) Called(calls fsm.Calls) {
 			s.counts.addErrors(code, n)
 		}
 	}
+}
+
+// observe counts a command of the session's client.
+func (s *session) observe(r *row, took time.Duration, v resp.Value) {
+	s.gauges.ran.Add(1)
+	s.srv.observe(r, took, v)
 }
 
 // observe counts a command that was carried out.

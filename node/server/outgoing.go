@@ -46,6 +46,6 @@ func (s *session) refuseOutgoing(r *row, fail resp.Value) error {
 	if err := s.submit(); err != nil {
 		return err
 	}
-	s.srv.observe(r, 0, fail)
+	s.observe(r, 0, fail)
 	return s.reply(fail)
 }

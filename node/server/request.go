@@ -241,7 +241,7 @@ func (s *session) finish(r *row, args [][]byte, start time.Time, v resp.Value, e
 		args = s.call.kept
 	}
 	took := time.Since(start) - s.call.waited
-	s.srv.observe(r, took, v)
+	s.observe(r, took, v)
 	s.logSlow(r, took, args)
 	if v.Kind != noReply.Kind {
 		if err := s.reply(v); err != nil {

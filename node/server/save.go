@@ -25,11 +25,11 @@ type saves struct {
 }
 
 type saveState struct {
-	running bool
-	began   time.Time     // of the running one
-	took    time.Duration // of the last one
-	failed  bool          // the last one
-	count   int64         // successful ones
+	running  bool
+	began    time.Time     // of the running one
+	took     time.Duration // of the last one
+	failures int64         // since the last successful one
+	count    int64         // successful ones
 }
 
 // begin notes that one starts, and reports whether none was running.
@@ -47,9 +47,11 @@ func (v *saves) begin() bool {
 func (v *saves) end(took time.Duration, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.running, v.failed, v.took = false, err != nil, took
+	v.running, v.took = false, took
 	if err == nil {
-		v.count++
+		v.count, v.failures = v.count+1, 0
+	} else {
+		v.failures++
 	}
 }
 

@@ -29,17 +29,18 @@ type session struct {
 	grants grants   // what its user may do
 	gauges gauges   // what CLIENT LIST shows besides
 
-	call     currentCall // the command at hand
-	reads    reads
-	writes   writes
-	tx       transaction
-	replies  replyMode
-	popped   []uint64                // numbers of pops that the next reply answers
-	worker   bool                    // has sent a blocking pop, or a script that only pops; see fsm.Group.Worker
-	feeds    feeds                   // what is pushed to the client
-	blocked  atomic.Pointer[blocked] // nil while the client does not wait
-	incoming *incoming               // a backup that the client sends; nil for none
-	end      ending
+	call      currentCall // the command at hand
+	reads     reads
+	writes    writes
+	tx        transaction
+	replies   replyMode
+	pipelined int64                   // commands since the last read of the connection
+	popped    []uint64                // numbers of pops that the next reply answers
+	worker    bool                    // has sent a blocking pop, or a script that only pops; see fsm.Group.Worker
+	feeds     feeds                   // what is pushed to the client
+	blocked   atomic.Pointer[blocked] // nil while the client does not wait
+	incoming  *incoming               // a backup that the client sends; nil for none
+	end       ending
 }
 
 // A link is the connection to the client.
@@ -202,6 +203,7 @@ func (s *session) serve() error {
 		if err := next(); err != nil {
 			return err
 		}
+		s.pipelined++
 		if err := s.passed(); err != nil {
 			return err
 		}

@@ -247,7 +247,7 @@ func (tx *transaction) answer(s *session, got []resp.Value, at []int, replies []
 		if q.row.Flags&spec.PubSub != 0 {
 			replies[i] = resp.Int(s.srv.receivers(q.row, q.args))
 		}
-		s.srv.observe(q.row, took, v)
+		s.observe(q.row, took, v)
 	}
 	tx.logSlow(s, took)
 }

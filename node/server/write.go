@@ -177,7 +177,7 @@ func (s *session) replyToWrites(replies []resp.Value, err error, took time.Durat
 			s.logJobAction(w.actions[0], v)
 			w.actions = w.actions[1:]
 		}
-		s.srv.observe(r, took, v)
+		s.observe(r, took, v)
 		if err := s.reply(v); err != nil {
 			return err
 		}

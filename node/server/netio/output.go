@@ -191,6 +191,9 @@ func (o *Output) Len() int {
 	return o.queued + len(o.buf)
 }
 
+// Sent returns how many bytes the connection has taken.
+func (o *Output) Sent() int64 { return o.sent.Load() }
+
 // Flush sends as much as the connection takes at once; a goroutine sends the rest. The
 // error means that the client was given up.
 func (o *Output) Flush() error {
