@@ -143,20 +143,10 @@ acl deluser y
 quit
 `), "\n")
 
-// unsanitized leaves out what 7.2 says of each user, and 7.0 only where it was said.
-func unsanitized(v resp.Value) resp.Value {
-	v.Str = strings.ReplaceAll(v.Str, " sanitize-payload", "")
-	v.Elems = slices.DeleteFunc(v.Elems, func(e resp.Value) bool { return e.Str == "sanitize-payload" })
-	for i := range v.Elems {
-		v.Elems[i] = unsanitized(v.Elems[i])
-	}
-	return v
-}
-
 func TestUsersAgreeWithRedis(t *testing.T) {
 	real, ours := realRedis(t), dial(t, start(t, Options{}).redis)
 	for _, line := range usersAsRedis {
-		want, got := unsanitized(real.value(line)), unsanitized(ours.value(line))
+		want, got := real.value(line), ours.value(line)
 		if strings.HasPrefix(line, "hello") && got.Kind == want.Kind {
 			continue // the greetings differ
 		}

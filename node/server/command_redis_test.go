@@ -15,17 +15,8 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// changedIn72 is what COMMAND INFO of Redis 7.2 says otherwise than that of 7.0,
-// which is asked here, and of which rows.
-var changedIn72 = map[string]string{
-	"-noscript":                "BLPOP BRPOP BLMOVE BRPOPLPUSH BZPOPMIN BZPOPMAX WAIT",
-	"+arity:-3 -arity:-4":      "COMMAND|GETKEYS COMMAND|GETKEYSANDFLAGS",
-	"+arity:-3 -arity:3":       "ZRANK ZREVRANK",
-	"+response_policy:special": "RANDOMKEY SCAN",
-	"+request_policy:all_nodes +response_policy:all_succeeded": "ACL|DELUSER ACL|SAVE ACL|SETUSER CLIENT|SETNAME CONFIG|RESETSTAT CONFIG|REWRITE",
-	"+response_policy:agg_sum -response_policy:all_succeeded":  "LATENCY|RESET",
-	"-request_policy:multi_shard -response_policy:agg_min":     "MSETNX",
-}
+// ofValkey are the commands that Redis lacks.
+var ofValkey = []string{"CLIENT|CAPA", "DELIFEQ", "SCRIPT|SHOW"}
 
 // sharedRows are those that both servers know.
 func sharedRows(t *testing.T, real *wire) (rows []*row) {
@@ -35,7 +26,7 @@ func sharedRows(t *testing.T, real *wire) (rows []*row) {
 		}
 		if info := real.value("COMMAND INFO " + r.full).Elems[0]; len(info.Elems) > 0 {
 			rows = append(rows, r)
-		} else if r.Since < "7.0.1" {
+		} else if !slices.Contains(ofValkey, r.Name) {
 			t.Errorf("%s: Redis has no such command", r.Name)
 		}
 	}
@@ -75,15 +66,8 @@ func TestCommandInfoAgreesWithRedis(t *testing.T) {
 				differ = append(differ, "-"+word)
 			}
 		}
-		slices.Sort(differ)
-		expected := ""
-		for change, names := range changedIn72 {
-			if slices.Contains(strings.Fields(names), r.Name) {
-				expected = change
-			}
-		}
-		if got := strings.Join(differ, " "); got != expected {
-			t.Errorf("%s: differs by %q, expected %q", r.Name, got, expected)
+		if (differ != nil) != (r.Name == "DELEX") { // comparing a value needs permission to read it
+			t.Errorf("%s: differs by %q", r.Name, differ)
 		}
 	}
 }
@@ -126,12 +110,20 @@ func readArguments(v resp.Value) (args []usage.Argument) {
 	return args
 }
 
-// otherUsage lists rows whose usage is not that of Redis 7.0, by the reason.
+// keySpecIndexes returns which key specification COMMAND DOCS gives for each key among the arguments.
+func keySpecIndexes(args resp.Value) (indexes []int64) {
+	for _, e := range args.Elems {
+		f := fields(e)
+		if index, ok := f["key_spec_index"]; ok && f["type"].Str == "key" {
+			indexes = append(indexes, index.Int)
+		}
+		indexes = append(indexes, keySpecIndexes(f["arguments"])...)
+	}
+	return indexes
+}
+
+// otherUsage lists rows whose usage is not that of Redis, by the reason.
 var otherUsage = map[string]string{
-	"later versions take more": "HSCAN SET XADD XREADGROUP XTRIM",
-	"7.2 takes more, or names it better": `ACL|CAT BITOP COMMAND|GETKEYS COMMAND|GETKEYSANDFLAGS GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER
-		LCS PFMERGE XCLAIM XGROUP|CREATE XGROUP|CREATECONSUMER XGROUP|DELCONSUMER XGROUP|DESTROY XGROUP|SETID XINFO|CONSUMERS XSETID
-		ZRANK ZREVRANK`,
 	"trivet takes less, more, or says it shorter": "CLIENT|KILL CLIENT|LIST DEBUG LOLWUT",
 }
 
@@ -149,6 +141,12 @@ func TestCommandDocsAgreeWithRedis(t *testing.T) {
 		want, got := docs(theirs, r.full), docs(all, r.full)
 		if got["since"].Str != want["since"].Str && r.Name != "CLIENT|PAUSE" || got["group"].Str != want["group"].Str || got["summary"].Str == "" {
 			t.Errorf("%s: since %q, group %q; Redis has %q, %q", r.Name, got["since"].Str, got["group"].Str, want["since"].Str, want["group"].Str)
+		}
+		if a, b := got["deprecated_since"].Str, want["deprecated_since"].Str; a != b {
+			t.Errorf("%s: deprecated since %q, in Redis %q", r.Name, a, b)
+		}
+		if a, b := keySpecIndexes(got["arguments"]), keySpecIndexes(want["arguments"]); !slices.Equal(a, b) {
+			t.Errorf("%s: the keys have the specifications %v, in Redis %v", r.Name, a, b)
 		}
 		text, redis := notation(readArguments(got["arguments"])), notation(readArguments(want["arguments"]))
 		differs := false
@@ -245,9 +243,6 @@ func TestKeysAgreeWithRedis(t *testing.T) {
 		}
 	}
 	for _, line := range lines {
-		if len(strings.Fields(line)) < 2 || line == "pfmerge v1" {
-			continue // 7.0 refuses the first kind, and misses the second's key
-		}
 		for _, ask := range []string{"COMMAND GETKEYS ", "COMMAND GETKEYSANDFLAGS "} {
 			want, got := real.value(ask+line), ours.value(ask+line)
 			if a, b := got.Append(nil, resp.Canonical), want.Append(nil, resp.Canonical); !bytes.Equal(a, b) {

@@ -45,7 +45,6 @@ client
 client foo
 client foo bar
 client id x
-client|id
 select x
 select +1
 select 16
@@ -145,7 +144,18 @@ CLIENT TRACKINGINFO
 client tracking off
 client caching foo
 client getredir
-module list
+client setinfo foo bar
+client setinfo LIB-NAME 'a b'
+client setinfo lib-ver 1
+client maint_notifications on
+client no-touch foo
+client kill maxage 0
+client kill maxage x
+client list id 0 -1
+client unblock 1 foo
+waitaof a 0 0
+waitaof 2 0 0
+waitaof 0 -1 0
 slowlog get -2
 slowlog get foo
 slowlog get 1 2
@@ -198,6 +208,7 @@ monitor x
 config get foo
 config get maxmemory
 config get SAVE
+config get list-max-ziplist-size
 config get
 config
 config foo
@@ -238,6 +249,8 @@ config set notify-keyspace-events Q
 config set notify-keyspace-events KEA
 config get notify-keyspace-events
 config set notify-keyspace-events Kg$xlm
+config get notify-keyspace-events
+config set notify-keyspace-events VITSconmEKdatexzhsl$
 config get notify-keyspace-events
 config set notify-keyspace-events ''
 config get notify-keyspace-events
@@ -330,13 +343,12 @@ eval_ro "return redis.call('get', 'big')" 0
 expire big 100
 persist big
 publish a b
+subscribe a
+psubscribe a
+ssubscribe a
 del big a b
 config set maxmemory 0
 set a 1
-`), "\n")
-
-// Redis 7.0 refuses every command in a transaction then. trivet follows Redis 8.
-var fullAsRedis8 = strings.Split(strings.TrimSpace(`
 config set maxmemory 1
 multi
 get a
@@ -353,13 +365,7 @@ exec
 
 func TestFullAgreesWithRedis(t *testing.T) {
 	real, ours := realRedis(t), dial(t, start(t, Options{}).redis)
-	lines := fullAsRedis
-	if strings.Contains(real.value("info server").Str, "redis_version:7.") {
-		t.Log("transactions that add no data are compared only with Redis 8")
-	} else {
-		lines = append(lines, fullAsRedis8...)
-	}
-	for _, line := range lines {
+	for _, line := range fullAsRedis {
 		want, got := real.value(line), ours.value(line)
 		if a, b := got.Append(nil, resp.Canonical), want.Append(nil, resp.Canonical); !bytes.Equal(a, b) {
 			t.Errorf("%s: %q, in Redis %q", line, a, b)
