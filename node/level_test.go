@@ -253,3 +253,36 @@ func TestNewCommandsAfterStart(t *testing.T) {
 		asked.Wait()
 	})
 }
+
+// TestRedisVersionWithoutLeader asks nodes that have no state yet: clients remember the version that
+// they hear first.
+func TestRedisVersionWithoutLeader(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		m := c.members[0]
+		check := func(when, want string) {
+			t.Helper()
+			if got := m.client().InfoMap(t.Context(), "server").Item("Server", "redis_version"); got != want {
+				t.Errorf("%s: version %q, want %s", when, got, want)
+			}
+		}
+		m.start()
+		check("before there is a cluster", "8.8.0")
+		c.members[1].conf.MaxLevel = "3"
+		c.members[1].start()
+		c.members[2].start()
+		c.settled()
+		until(t, "level 3", func() bool { return m.Level() == fsm.LevelAnswers })
+		check("at level 3", "7.2.4")
+		for _, each := range c.members {
+			each.kill()
+		}
+		m.start()
+		check("after a restart", "7.2.4")
+		m.kill()
+		m.conf.RedisVersion = "7.0.15"
+		m.start()
+		check("with the flag", "7.0.15")
+	})
+}

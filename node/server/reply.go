@@ -137,9 +137,7 @@ func (s *session) Push(v resp.Value) {
 	n := s.out.Push(v, dialect)
 	if most := s.srv.limits.messages.Load(); most > 0 && int64(n) > most {
 		s.endFor(endedByReplies)
-		return
 	}
-	s.out.Notify()
 }
 
 // startPushes must be called before other goroutines may Push.

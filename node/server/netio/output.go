@@ -91,6 +91,7 @@ func (o *Output) Push(v resp.Value, d resp.Dialect) int {
 		o.weight += size
 		return o.queued + len(o.buf) + o.weight
 	}
+	defer o.Notify()
 	return o.add(v, d)
 }
 
@@ -173,6 +174,9 @@ func (o *Output) Release(d resp.Dialect) {
 	defer o.mu.Unlock()
 	for _, v := range o.messages {
 		o.add(v, d)
+	}
+	if len(o.messages) > 0 { // not earlier: the relay would send the replies without them
+		o.Notify()
 	}
 	o.held, o.messages, o.weight = false, nil, 0
 }
