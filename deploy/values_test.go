@@ -125,6 +125,14 @@ func TestMaxLevel(t *testing.T) {
 	}
 }
 
+func TestRedisVersion(t *testing.T) {
+	for values, want := range map[string]string{"": "", "server: {redisVersion: 7.2.4}": "7.2.4"} {
+		if got := env(t, objects(t, mustRender(t, values))["StatefulSet/trivet"])["TRIVET_REDIS_VERSION"]; got != want {
+			t.Errorf("%q: %q", values, got)
+		}
+	}
+}
+
 // TestReplicas scales: the template of the pods stays the same from 3 to 5, so
 // that no pod is restarted, and so many nodes start a cluster that no two can.
 func TestReplicas(t *testing.T) {

@@ -28,7 +28,7 @@ func TestServeFaults(t *testing.T) {
 		"--join", "a:b:c,b:7946", "--on-follower", "maybe", "--classic-dialect", "latin", "--reads", "odd", "--advertise", "a:1", "--announce", "a",
 		"--tls-auth-clients", "never", "--gossip-key-file", "none.key", "--users-file", "none.acl", "--kubernetes-labels", "--log-level", "loud",
 		"--log-format", "yaml", "--protected-mode", "maybe", "--pprof", "here", "--max-client-memory", "much", "--max-level", "high",
-		"--heartbeat-timeout", "5h", "--election-timeout", "1s")
+		"--heartbeat-timeout", "5h", "--election-timeout", "1s", "--redis-version", "7.2")
 	if status != 2 {
 		t.Errorf("exit status %d", status)
 	}
@@ -36,7 +36,7 @@ func TestServeFaults(t *testing.T) {
 		`redis "nowhere"`, `http "127.0.0.1:http-ish"`, `join "a:b:c"`, `on-follower "maybe"`, `classic-dialect "latin"`, `reads "odd"`, `advertise "a:1"`, `announce "a"`,
 		`tls-auth-clients "never"`, "none.key", "none.acl", "not running in a pod",
 		`protected-mode "maybe"`, `pprof "127.0.0.1:here"`, `max-client-memory "much"`, `max-level "high"`, `log-level "loud"`, `log-format "yaml"`,
-		"heartbeat-timeout 5h0m0s", "election-timeout 1s")
+		"heartbeat-timeout 5h0m0s", "election-timeout 1s", `redis-version "7.2"`)
 	if strings.Contains(errs, `"b:7946"`) {
 		t.Errorf("a right value is called a fault:\n%s", errs)
 	}
