@@ -123,7 +123,7 @@ var clusterRows = []Row{
 		Tips:    Nondeterministic,
 		Usage:   "node-id",
 		Summary: "Describe a master's replicas, one per line. The old name for REPLICAS."},
-	{Name: "CLUSTER|SLOT-STATS", Arity: -4, Flags: forHelp, Group: Cluster, Since: "8.0.0",
+	{Name: "CLUSTER|SLOT-STATS", Arity: -4, Flags: forHelp, Group: Cluster, Since: "8.2.0",
 		Tips: Nondeterministic | AllShards, Members: true,
 		Usage:   "SLOTSRANGE start end | ORDERBY key-count [LIMIT n] [ASC|DESC]",
 		Summary: "Count the keys of hash slots."},

@@ -68,7 +68,7 @@ var stringRows = []Row{
 		Usage:   "key increment",
 		Summary: "Increment the floating-point number at a key."},
 	{Name: "INCREX", Arity: -2, Flags: Write | DenyOOM | Fast | Recent, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reworks}, Group: String, Since: "8.8.0",
-		Usage:   "key [BYINT increment | BYFLOAT increment] [LBOUND lowerbound] [UBOUND upperbound] [SATURATE] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]",
+		Usage:   "key [BYFLOAT increment | BYINT increment] [SATURATE] [LBOUND lowerbound] [UBOUND upperbound] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]",
 		Summary: "Increment the number at a key within limits, and set its expiry."},
 	{Name: "DECR", Arity: 2, Flags: Write | DenyOOM | Fast, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reworks}, Group: String, Since: "1.0.0",
 		Usage:   "key",

@@ -16,7 +16,7 @@ func TestWait(t *testing.T) {
 	w.ask("WAIT 0 0", ":1\r\n")
 	w.ask("WAIT 2 20", ":1\r\n")
 	w.ask("WAITAOF 1 1 0", "*2\r\n:1\r\n:1\r\n")
-	w.ask("WAITAOF 2 1 0", "-ERR value is out of range, must be between 0 and 1\r\n")
+	w.ask("WAITAOF 2 1 0", "-ERR value is out of range, value must between 0 and 1\r\n")
 	w.ask("WAITAOF 1 -1 0", "-ERR value is out of range, must be positive\r\n")
 	w.ask("WAITAOF 1 x 0", "-ERR value is not an integer or out of range\r\n")
 	w.ask("WAITAOF 1 1 -1", "-ERR timeout is negative\r\n")

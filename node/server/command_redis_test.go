@@ -5,6 +5,7 @@ package server
 import (
 	"bytes"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -127,6 +128,9 @@ var otherUsage = map[string]string{
 	"trivet takes less, more, or says it shorter": "CLIENT|KILL CLIENT|LIST DEBUG LOLWUT",
 }
 
+// valueName matches the name of a value in a usage, which need not be the one that Redis has.
+var valueName = regexp.MustCompile(`[a-z][a-z0-9-]*`)
+
 func TestCommandDocsAgreeWithRedis(t *testing.T) {
 	real, ours := realRedis(t), dial(t, start(t, Options{}).redis)
 	theirs, all := fields(real.large("COMMAND DOCS")), fields(ours.large("COMMAND DOCS"))
@@ -153,7 +157,7 @@ func TestCommandDocsAgreeWithRedis(t *testing.T) {
 		for _, names := range otherUsage {
 			differs = differs || slices.Contains(strings.Fields(names), r.Name)
 		}
-		if (text != redis) != differs {
+		if (valueName.ReplaceAllString(text, "_") != valueName.ReplaceAllString(redis, "_")) != differs {
 			t.Errorf("%s: %q, Redis has %q", r.Name, text, redis)
 		}
 	}

@@ -161,18 +161,25 @@ func kindOf(name string) string {
 }
 
 // NumberKeys gives the keys among the arguments the command's key specifications, in order. The last
-// of these finds all further keys.
-func NumberKeys(args []Argument, specs int) { numberKeys(args, 0, specs) }
+// specification finds all further keys, and the last of several keys: SORT has one for patterns before it.
+func NumberKeys(args []Argument, specs int) {
+	keys := keysIn(args)
+	for i, key := range keys {
+		key.KeySpec = min(i+1, specs)
+	}
+	if len(keys) > 1 {
+		keys[len(keys)-1].KeySpec = specs
+	}
+}
 
-func numberKeys(args []Argument, used, specs int) int {
+func keysIn(args []Argument) (keys []*Argument) {
 	for i := range args {
 		if args[i].Kind == "key" {
-			used = min(used+1, specs)
-			args[i].KeySpec = used
+			keys = append(keys, &args[i])
 		}
-		used = numberKeys(args[i].Parts, used, specs)
+		keys = append(keys, keysIn(args[i].Parts)...)
 	}
-	return used
+	return keys
 }
 
 // Describe returns the arguments as COMMAND DOCS has them.
