@@ -126,6 +126,7 @@ func keySpecIndexes(args resp.Value) (indexes []int64) {
 // otherUsage lists rows whose usage is not that of Redis, by the reason.
 var otherUsage = map[string]string{
 	"trivet takes less, more, or says it shorter": "CLIENT|KILL CLIENT|LIST DEBUG LOLWUT",
+	"its options are grouped differently":         "XADD",
 }
 
 // valueName matches the name of a value in a usage, which need not be the one that Redis has.
