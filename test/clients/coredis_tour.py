@@ -14,15 +14,16 @@ from coredis.patterns.cache import LRUCache
 
 MODE = sys.argv[1]
 NODES = [(address.split(":")[0], int(address.split(":")[1])) for address in sys.argv[2:]]
+LOCATIONS = [TCPLocation(*node) for node in NODES]
 
 
 @asynccontextmanager
 async def connect(**options: Any) -> AsyncIterator[Any]:
     if MODE == "cluster":
-        async with coredis.RedisCluster(startup_nodes=[TCPLocation(*node) for node in NODES], **options) as client:
+        async with coredis.RedisCluster(startup_nodes=LOCATIONS, **options) as client:
             yield client
     elif MODE == "sentinel":
-        async with coredis.Sentinel(NODES, **options) as sentinel, sentinel.primary_for("mymaster") as client:
+        async with coredis.Sentinel(LOCATIONS, **options) as sentinel, sentinel.primary_for("mymaster") as client:
             yield client
     else:
         async with coredis.Redis(*NODES[0], **options) as client:

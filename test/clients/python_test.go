@@ -4,8 +4,11 @@ package clients
 
 import "testing"
 
-// TestRedisPyCache uses redis-py's client-side cache, which needs RESP3 and Redis 7.4.
-func TestRedisPyCache(t *testing.T) { pythonRESP3(t, "redispy_cache.py", all) }
+// TestRedisPyCache uses redis-py's client-side cache, which needs RESP3 and Redis 7.4. With any
+// Sentinel, redis-py 8.2 reconnects for each command and so caches nothing.
+func TestRedisPyCache(t *testing.T) {
+	pythonRESP3(t, "redispy_cache.py", []string{"redis-server", "leader", "follower", "cluster"})
+}
 
 // TestCoredis sends the commands that coredis refuses by the server's version, and uses its cache.
 func TestCoredis(t *testing.T) { pythonRESP3(t, "coredis_tour.py", all) }

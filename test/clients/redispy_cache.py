@@ -7,7 +7,6 @@ from typing import Any
 import redis
 from redis.cache import CacheConfig
 from redis.cluster import ClusterNode, RedisCluster
-from redis.sentinel import Sentinel
 
 MODE = sys.argv[1]
 NODES = [(address.split(":")[0], int(address.split(":")[1])) for address in sys.argv[2:]]
@@ -16,8 +15,6 @@ NODES = [(address.split(":")[0], int(address.split(":")[1])) for address in sys.
 def connect(**options: Any) -> Any:
     if MODE == "cluster":
         return RedisCluster(startup_nodes=[ClusterNode(*node) for node in NODES], protocol=3, **options)
-    if MODE == "sentinel":
-        return Sentinel(NODES).master_for("mymaster", protocol=3, **options)
     return redis.Redis(*NODES[0], protocol=3, **options)
 
 

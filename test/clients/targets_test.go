@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/reference"
 )
 
 // A target is what a tour is taken of: what it is, how the client is to find
@@ -109,8 +110,7 @@ func startRedis(t *testing.T) string {
 	}
 	addr := l.Addr().String()
 	l.Close()
-	needs(t, "redis-server", "redis-server")
-	cmd := exec.Command("redis-server", "--port", port(addr), "--bind", "127.0.0.1",
+	cmd := exec.Command(reference.Server(t), "--port", port(addr), "--bind", "127.0.0.1",
 		"--save", "", "--appendonly", "no", "--dir", t.TempDir())
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
