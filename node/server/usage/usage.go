@@ -141,7 +141,7 @@ func parseWord(word string) Argument {
 // to command.
 var kinds = map[string][]string{
 	"key":     strings.Fields("destination destkey dst key key1 key2 newkey source sourcekey src"),
-	"pattern": {"pattern"},
+	"pattern": {"pattern", "by-pattern", "get-pattern"},
 	"double":  strings.Fields("height latitude longitude radius score timeout width"),
 	"integer": strings.Fields(`bit bits client-id count cursor db decrement destination-db entries-added entries-read frequency index
 		index1 index2 len limit milliseconds min-match-len ms num-matches numfields numkeys numlocal numreplicas offset port protover
