@@ -310,7 +310,8 @@ func runFields(tx *Tx, args [][]byte, readOnly bool) resp.Value {
 	wrote := false
 	for i := range ops {
 		v, changed := ops[i].run(tx, &f)
-		wrote = wrote || changed
+		grew := f.size > t.Len() && ops[i].verb != 'G' && v.Kind == resp.Integer && tx.at(LevelBacklog)
+		wrote = wrote || changed || grew
 		replies = append(replies, v)
 	}
 	f.keep(tx, args[1])

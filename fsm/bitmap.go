@@ -128,7 +128,26 @@ func bitRangeOf(start, end, unit int64, size int) bitRange {
 	return bitRange{int64(from) * unit, int64(to) * unit}
 }
 
+// checkCountRange checks what follows the key of BITCOUNT.
+func checkCountRange(args [][]byte) resp.Value {
+	switch {
+	case len(args) == 1 || len(args) > 3:
+		return errSyntax
+	case len(args) > 0:
+		if _, _, fail := parseInterval(args); fail.IsError() {
+			return fail
+		}
+	}
+	_, fail := parseBitRange(args, 0)
+	return fail
+}
+
+// bitCount checks its arguments before the key, as bitPos does. Below LevelBacklog, both check them
+// only if they need them.
 func bitCount(tx *Tx, args [][]byte) resp.Value {
+	if fail := checkCountRange(args[2:]); fail.IsError() && tx.at(LevelBacklog) {
+		return fail
+	}
 	t, exists, fail := textAt(tx, args[1])
 	switch {
 	case fail.IsError():
@@ -146,7 +165,7 @@ func bitCount(tx *Tx, args [][]byte) resp.Value {
 		return errNotInteger
 	}
 	if start < 0 && end < 0 && start > end {
-		return resp.Int(0) // without checking the unit, as in Redis
+		return resp.Int(0)
 	}
 	unit := int64(8)
 	if len(args) == 5 {
@@ -242,6 +261,9 @@ func bitPos(tx *Tx, args [][]byte) resp.Value {
 		return errNotInteger
 	case n != 0 && n != 1:
 		return errBitArgument
+	}
+	if _, fail := parseBitRange(args[3:], 0); fail.IsError() && tx.at(LevelBacklog) {
+		return fail
 	}
 	bit := n == 1
 	t, exists, fail := textAt(tx, args[1])

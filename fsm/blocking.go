@@ -116,6 +116,10 @@ func attempt(name string) func(*Tx, [][]byte) resp.Value {
 	b := blockers[name]
 	return func(tx *Tx, args [][]byte) resp.Value {
 		w, fail := b.parse(args)
+		if fail.Str == errCount.Str && !tx.at(LevelBacklog) && (name == "BLMPOP" || name == "BZMPOP") {
+			n, _ := num.Parse(args[2])
+			_, fail = parsePopCount(args[4+n:], false)
+		}
 		if fail.IsError() {
 			return fail
 		}
@@ -187,14 +191,8 @@ func timeoutThenCount(kind WaitKind, wheres ...string) func([][]byte) (Wait, res
 		if !resp.Is(rest[0], wheres[0]) && !resp.Is(rest[0], wheres[1]) {
 			return w, errSyntax
 		}
-		switch {
-		case len(rest) == 1:
-		case len(rest) != 3 || !resp.Is(rest[1], "COUNT"):
-			return w, errSyntax
-		default:
-			if count, ok := num.Parse(rest[2]); !ok || count <= 0 {
-				return w, errCount
-			}
+		if _, fail := parsePopCount(rest[1:], true); fail.IsError() {
+			return w, fail
 		}
 		ms, fail := parseTimeout(args[1])
 		return Wait{Keys: args[3 : 3+n], Kind: kind, Timeout: ms}, fail

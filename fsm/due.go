@@ -19,6 +19,9 @@ const (
 	maxTablesPerRound = 250
 )
 
+// An expiredCount says how many keys and fields were removed because they expired.
+type expiredCount struct{ keys, fields uint64 }
+
 // A sweep is what the current entry knows of the backlog of due things. Each entry begins a new
 // one, also when it is applied again, so it is in neither the encoding nor a savepoint.
 type sweep struct {
@@ -139,10 +142,11 @@ func (s *State) removeExpired(db int, o *object) {
 	s.gone(db, o.key, o)
 	s.expire(db, o.key)
 	if o.expireAt() != 0 && o.expireAt() <= s.now {
-		s.expired++
+		s.expired.keys++
 		s.notify(db, notifyExpired, "expired", o.key)
 		return
 	}
+	s.expired.fields += uint64(o.val().(*value.ExpiringHash).Size())
 	s.notifyExpiredFields(db, o.key, s.dueFields(o, math.MaxInt))
 	s.notify(db, notifyGeneric, "del", o.key)
 }
@@ -155,6 +159,7 @@ func (s *State) removeFields(db int, o *object, most int) int {
 	o = k.own(s, []byte(o.key), o)
 	names := s.dueFields(o, most)
 	n := o.val().(*value.ExpiringHash).Expire(s.now, most)
+	s.expired.fields += uint64(n)
 	s.accountDirty()
 	s.notifyExpiredFields(db, o.key, names)
 	return n

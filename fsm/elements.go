@@ -27,8 +27,8 @@ func (tx *Tx) listed(c value.Container, small bool) bool {
 // the container at the key and its elements; show appends an element to the reply, as that
 // many values.
 func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.Container, *value.Dict[V], resp.Value), values int, show func(to []resp.Value, r *room, e *value.Entry[V], opt *scanOptions) []resp.Value) resp.Value {
-	cursor, err := strconv.ParseUint(string(args[2]), 10, 64)
-	if err != nil {
+	cursor, ok := parseCursor(tx, args[2])
+	if !ok {
 		return errCursor
 	}
 	c, d, fail := find()
@@ -38,7 +38,7 @@ func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.C
 	case d == nil:
 		return resp.List(resp.Str("0"), resp.List())
 	}
-	opt, fail := parseScanOptions(args[3:], own)
+	opt, fail := parseScanOptions(tx, args[3:], own)
 	if fail.IsError() {
 		return fail
 	}

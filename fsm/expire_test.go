@@ -85,10 +85,10 @@ func TestNextDue(t *testing.T) {
 	}
 }
 
-// Deadlines in the past, which SET allows, go with the next entry.
+// Deadlines in the past, which MSETEX allows, go with the next entry.
 func TestDeadlineInThePast(t *testing.T) {
 	m := newMachine(t)
-	m.do(5000, "SET", "k", "v", "PXAT", "1")
+	m.do(5000, "MSETEX", "1", "k", "v", "PXAT", "1")
 	if m.do(0, "EXISTS", "k").Int != 0 || m.st.Len(0) != 1 {
 		t.Error("the key shows, or is not there to be removed")
 	}

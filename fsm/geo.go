@@ -164,10 +164,17 @@ func geoHash(tx *Tx, args [][]byte) resp.Value {
 }
 
 func geoPos(tx *Tx, args [][]byte) resp.Value {
-	return eachPoint(tx, args, resp.Value{Kind: resp.NullArray}, 3, pointReply)
+	return eachPoint(tx, args, resp.Value{Kind: resp.NullArray}, 3, tx.pointReply)
 }
 
-func pointReply(p geo.Point) resp.Value { return resp.List(degreesReply(p.Lon), degreesReply(p.Lat)) }
+// pointReply shows a position with the fewest digits that identify it, and below LevelBacklog with 17
+// decimals.
+func (tx *Tx) pointReply(p geo.Point) resp.Value {
+	if tx.at(LevelBacklog) {
+		return resp.List(resp.Float(p.Lon), resp.Float(p.Lat))
+	}
+	return resp.List(degreesReply(p.Lon), degreesReply(p.Lat))
+}
 
 // degreesReply formats a number with up to 17 decimals.
 func degreesReply(f float64) resp.Value {

@@ -221,7 +221,7 @@ func (q *geoQuery) run(tx *Tx, z *value.SortedSet) resp.Value {
 	replies := make([]resp.Value, 0, len(hits))
 	for i := range hits {
 		room.take(q.values(), len(hits[i].Member))
-		replies = append(replies, q.show(&hits[i]))
+		replies = append(replies, q.show(tx, &hits[i]))
 	}
 	return resp.List(replies...)
 }
@@ -266,7 +266,7 @@ func (q *geoQuery) values() (n int) {
 	return n
 }
 
-func (q *geoQuery) show(h *geoHit) resp.Value {
+func (q *geoQuery) show(tx *Tx, h *geoHit) resp.Value {
 	member := resp.Str(h.Member)
 	if !q.withDist && !q.withHash && !q.withCoord {
 		return member
@@ -279,7 +279,7 @@ func (q *geoQuery) show(h *geoHit) resp.Value {
 		parts = append(parts, resp.Int(int64(h.Score)))
 	}
 	if q.withCoord {
-		parts = append(parts, pointReply(h.point))
+		parts = append(parts, tx.pointReply(h.point))
 	}
 	return resp.List(parts...)
 }

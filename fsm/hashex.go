@@ -2,46 +2,29 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// fieldTime returns the deadline of fields for an option such as EX and its argument.
-func fieldTime(tx *Tx, option string, arg []byte, name string) (int64, resp.Value) {
-	return fieldDeadline(tx, arg, option == "EX" || option == "EXAT", option == "EX" || option == "PX", name)
-}
-
-// hgetEX takes at most one option, before FIELDS.
 func hgetEX(tx *Tx, args [][]byte) resp.Value {
 	h, _, fail := tx.hash(args[1])
 	if fail.IsError() {
 		return fail
 	}
-	rest, at := args[2:], int64(0)
-	option, timed := optionOf(rest[0], []string{"PERSIST"})
-	if timed {
-		if at, fail = fieldTime(tx, option, rest[1], "hgetex"); fail.IsError() {
-			return fail
-		}
-		rest = rest[2:]
-	} else if option != "" {
-		rest = rest[1:]
-	}
-	list, fail := parseFields(rest, errFieldsPositive)
+	opt, fail := parseHGetEX(tx, args[2:])
 	if fail.IsError() {
 		return fail
 	}
 	event := "hexpire"
-	if !timed {
+	if !opt.timed {
 		event = "hpersist"
 	}
 	r := retiming{tx: tx, key: args[1], hash: h}
-	reply := r.values(list, func(field string) {
+	reply := r.values(opt.fields, func(field string) {
 		switch {
-		case timed:
-			r.expire(field, at)
-		case option != "":
+		case opt.timed:
+			r.expire(field, opt.at)
+		case opt.untimed:
 			r.persist(field)
 		}
 	})
@@ -83,63 +66,8 @@ func hgetDel(tx *Tx, args [][]byte) resp.Value {
 	return reply
 }
 
-// hsetOptions are the options of HSETEX.
-type hsetOptions struct {
-	fnx, fxx   bool
-	keep       bool // their deadlines
-	timed      bool // at is their deadline
-	at         int64
-	fieldsFrom int
-}
-
-func parseHSetOptions(tx *Tx, args [][]byte) (opt hsetOptions, fail resp.Value) {
-	for i := 2; i < len(args); i++ {
-		option, timed := optionOf(args[i], []string{"KEEPTTL", "FXX", "FNX", "FIELDS"})
-		switch {
-		case option == "":
-			return opt, resp.Err("ERR unknown argument: " + string(args[i]))
-		case option == "FIELDS":
-			opt.fieldsFrom = i + 2
-			return opt, checkPairs(args[i+1:])
-		case option == "FXX" || option == "FNX":
-			if opt.fxx || opt.fnx {
-				return opt, errFieldsExclusive
-			}
-			opt.fxx, opt.fnx = option == "FXX", option == "FNX"
-		case opt.timed || opt.keep:
-			return opt, errExpireExclusive
-		case !timed:
-			opt.keep = true
-		case i+1 == len(args):
-			return opt, errExpireMissing
-		default:
-			i++
-			opt.timed = true
-			if opt.at, fail = fieldTime(tx, option, args[i], "hsetex"); fail.IsError() {
-				return opt, fail
-			}
-		}
-	}
-	return opt, errArity("hsetex")
-}
-
-// checkPairs checks a number and as many pairs of field and value.
-func checkPairs(args [][]byte) resp.Value {
-	if len(args) < 3 {
-		return errArity("hsetex")
-	}
-	n, ok := num.Parse(args[0])
-	switch {
-	case !ok || n < 1:
-		return errFieldsNumber
-	case len(args)%2 == 0 || n != int64(len(args)/2):
-		return errArity("hsetex")
-	}
-	return resp.Nil
-}
-
 // admits reports whether the fields of pairs meet FNX or FXX.
-func (opt *hsetOptions) admits(tx *Tx, h hashView, pairs [][]byte) bool {
+func (opt *fieldOptions) admits(tx *Tx, h hashView, pairs [][]byte) bool {
 	if !opt.fxx && !opt.fnx {
 		return true
 	}
@@ -153,7 +81,7 @@ func (opt *hsetOptions) admits(tx *Tx, h hashView, pairs [][]byte) bool {
 }
 
 func hsetEX(tx *Tx, args [][]byte) resp.Value {
-	opt, fail := parseHSetOptions(tx, args)
+	opt, fail := hsetexSyntax.parse(tx, args[2:])
 	if fail.IsError() {
 		return fail
 	}
@@ -164,7 +92,7 @@ func hsetEX(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		h.Hash = &value.Hash{}
 	}
-	pairs := args[opt.fieldsFrom:]
+	pairs := opt.fields
 	tx.charge(h.Comparing(pairs, 2, tx.chargeEach(pairs, cost.Insert/2)))
 	if !opt.admits(tx, h, pairs) {
 		return resp.Int(0)
@@ -176,7 +104,7 @@ func hsetEX(tx *Tx, args [][]byte) resp.Value {
 	r := retiming{tx: tx, key: args[1], hash: h}
 	for i := 0; i < len(pairs); i += 2 {
 		field, value := string(pairs[i]), tx.keep(pairs[i+1])
-		if opt.keep || opt.timed {
+		if opt.untimed || opt.timed {
 			r.hash.update(field, value)
 		} else {
 			r.hash.put(field, value)

@@ -28,15 +28,10 @@ var hashExpireCode = code{
 
 // Errors of these commands.
 var (
-	errFieldsWord      = resp.Err("ERR Mandatory argument FIELDS is missing or not at the right position")
-	errFieldsPositive  = resp.Err("ERR Number of fields must be a positive integer")
-	errFieldsGreater   = resp.Err("ERR Parameter `numFields` should be greater than 0")
-	errFieldsMatch     = resp.Err("ERR The `numfields` parameter must match the number of arguments")
-	errFieldsNumber    = resp.Err("ERR invalid number of fields")
-	errExpireNegative  = resp.Err("ERR invalid expire time, must be >= 0")
-	errExpireMissing   = resp.Err("ERR missing expire time")
-	errExpireExclusive = resp.Err("ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified")
-	errFieldsExclusive = resp.Err("ERR Only one of FXX or FNX arguments can be specified")
+	errFieldsWord     = resp.Err("ERR Mandatory argument FIELDS is missing or not at the right position")
+	errFieldsPositive = resp.Err("ERR Number of fields must be a positive integer")
+	errFieldsMatch    = resp.Err("ERR The `numfields` parameter must match the number of arguments")
+	errExpireNegative = resp.Err("ERR invalid expire time, must be >= 0")
 )
 
 // The reply for each field.
@@ -178,20 +173,13 @@ func hexpire(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	rest, c := args[3:], expireConditions{}
-	if !resp.Is(rest[0], "FIELDS") {
-		if c, fail = parseExpireConditions(rest[:1]); fail.IsError() {
-			return errFieldsWord
-		}
-		rest = rest[1:]
-	}
-	list, fail := parseFields(rest, errFieldsGreater)
+	opt, fail := parseHExpire(tx, args[3:])
 	if fail.IsError() {
 		return fail
 	}
 	r := retiming{tx: tx, key: args[1], hash: h}
-	reply := eachField(tx, &r.hash, list, retimeWork, func(field string) int64 {
-		if !c.allow(r.hash.deadline(field), at) {
+	reply := eachField(tx, &r.hash, opt.fields, retimeWork, func(field string) int64 {
+		if !opt.when.allow(r.hash.deadline(field), at) {
 			return fieldUnchanged
 		}
 		return r.expire(field, at)

@@ -317,3 +317,20 @@ func TestExpiringHashesHaveALevel(t *testing.T) {
 		}
 	}
 }
+
+func TestExpiringFieldsAreCounted(t *testing.T) {
+	m := newMachine(t)
+	m.do(0, "HSET", "some", "a", "1", "b", "2", "c", "3")
+	m.do(0, "HPEXPIRE", "some", "10", "FIELDS", "2", "a", "b")
+	m.do(0, "HSETEX", "all", "PX", "20", "FIELDS", "3", "a", "1", "b", "2", "c", "3")
+	for _, want := range []struct {
+		at     int64
+		hashes int
+		fields uint64
+	}{{9, 2, 0}, {10, 1, 2}, {20, 0, 5}} {
+		m.entry(want.at)
+		if hashes, fields := m.st.ExpiringHashes(0), m.st.ExpiredFields(); hashes != want.hashes || fields != want.fields {
+			t.Errorf("%d hashes expire and %d fields have; want %+v", hashes, fields, want)
+		}
+	}
+}

@@ -67,17 +67,17 @@ func (o *increxOptions) parse(args [][]byte) bool {
 		if word == "" || len(args) < n {
 			return false
 		}
-		o.given[word] = args[n-1]
+		o.given[word], o.float = args[n-1], o.float || word == "BYFLOAT"
 		if n == 2 && slices.Contains(increxWords[4], word) {
 			o.unit = word
 		}
 		args = args[n:]
 	}
-	o.float = o.has("BYFLOAT")
 	return true
 }
 
-// number parses a number of the kind that INCREX adds. An infinity is the greatest number.
+// number parses a number of the kind that INCREX adds. Below LevelBacklog, an infinity is the
+// greatest number.
 func (o *increxOptions) number(tx *Tx, text []byte) (f *big.Float, finite, ok bool) {
 	if !o.float {
 		n, ok := num.Parse(text)
@@ -85,7 +85,10 @@ func (o *increxOptions) number(tx *Tx, text []byte) (f *big.Float, finite, ok bo
 	}
 	tx.charge(cost.Times(min(len(text), maxFloat), floatStep) + floatSum)
 	if f, finite, ok = parseFloat(text); ok && !finite {
-		if f = newFloat().Set(greatestFloat); text[0] == '-' {
+		if f = newFloat().SetInf(false); !tx.at(LevelBacklog) {
+			f.Set(greatestFloat)
+		}
+		if text[0] == '-' {
 			f.Neg(f)
 		}
 	}
@@ -97,15 +100,12 @@ func newFloat() *big.Float { return new(big.Float).SetPrec(floatBits) }
 // greatestFloat is the greatest number of the x87 extended format.
 var greatestFloat = newFloat().SetMantExp(newFloat().SetUint64(math.MaxUint64), maxFloatExp-floatBits)
 
-// numbers parses the increment and the bounds.
-func (o *increxOptions) numbers(tx *Tx) resp.Value {
+func (o *increxOptions) increment(tx *Tx) resp.Value {
 	finite, ok := true, true
 	o.by = newFloat().SetInt64(1)
-	o.lower, o.upper = newFloat().SetInt64(math.MinInt64), newFloat().SetInt64(math.MaxInt64)
-	what, by := " is not an integer or out of range", o.given["BYINT"]
+	by := o.given["BYINT"]
 	if o.float {
-		what, by = " is not a valid float", o.given["BYFLOAT"]
-		o.lower, o.upper = newFloat().Neg(greatestFloat), greatestFloat
+		by = o.given["BYFLOAT"]
 	}
 	if by != nil {
 		o.by, finite, ok = o.number(tx, by)
@@ -118,11 +118,22 @@ func (o *increxOptions) numbers(tx *Tx) resp.Value {
 	case !finite:
 		return errIncrexInfinite
 	}
+	return resp.Nil
+}
+
+func (o *increxOptions) bounds(tx *Tx) resp.Value {
+	o.lower, o.upper = newFloat().SetInt64(math.MinInt64), newFloat().SetInt64(math.MaxInt64)
+	what := " is not an integer or out of range"
+	if o.float {
+		what = " is not a valid float"
+		o.lower, o.upper = newFloat().Neg(greatestFloat), greatestFloat
+	}
 	for i, to := range []**big.Float{&o.lower, &o.upper} {
 		word := increxWords[1+i][0]
 		if !o.has(word) {
 			continue
 		}
+		var ok bool
 		if *to, _, ok = o.number(tx, o.given[word]); !ok {
 			return resp.Err("ERR " + word + what)
 		}
@@ -137,7 +148,8 @@ func (o *increxOptions) numbers(tx *Tx) resp.Value {
 // of bounds, and the number stays as it is.
 func (o *increxOptions) add(old *big.Float) (sum, added *big.Float, changed bool, fail resp.Value) {
 	sum = newFloat().Add(old, o.by)
-	if over := sum.Cmp(o.upper) > 0; over || sum.Cmp(o.lower) < 0 {
+	overflows := sum.MantExp(nil) > maxFloatExp // which even an infinite bound excludes
+	if over := sum.Cmp(o.upper) > 0 || overflows && sum.Sign() > 0; over || overflows || sum.Cmp(o.lower) < 0 {
 		if !o.has("SATURATE") {
 			return old, newFloat(), false, resp.Nil
 		}
@@ -149,7 +161,7 @@ func (o *increxOptions) add(old *big.Float) (sum, added *big.Float, changed bool
 	if _, exact := added.Int64(); !o.float && exact != big.Exact {
 		return nil, nil, false, errIncrexOverflow
 	}
-	if added.MantExp(nil) > maxFloatExp {
+	if added.IsInf() || added.MantExp(nil) > maxFloatExp {
 		return nil, nil, false, errIncrexUnbounded
 	}
 	return sum, added, true, resp.Nil
@@ -185,10 +197,18 @@ func (o *increxOptions) reply(f *big.Float) resp.Value {
 
 func increx(tx *Tx, args [][]byte) resp.Value {
 	var opt increxOptions
-	if !opt.parse(args[2:]) {
+	valid := opt.parse(args[2:])
+	if !valid && !tx.at(LevelBacklog) {
 		return errSyntax
 	}
-	if fail := opt.numbers(tx); fail.IsError() {
+	// Redis checks the increment as soon as it gets there, before any later mistake.
+	if fail := opt.increment(tx); fail.IsError() {
+		return fail
+	}
+	if !valid {
+		return errSyntax
+	}
+	if fail := opt.bounds(tx); fail.IsError() {
 		return fail
 	}
 	if opt.has("ENX") && opt.unit == "" {

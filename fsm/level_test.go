@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/transcript"
 )
 
@@ -65,6 +66,59 @@ func TestAnswersBelowTheirLevel(t *testing.T) {
 			if !strings.Contains(got, want) {
 				t.Errorf("level %d, %s: got %s, want %s", level, tt.line, got, want)
 			}
+		}
+	}
+}
+
+// TestAnswersOfRedis88 has logged commands answer as before until the level allows Redis 8.8's answers.
+func TestAnswersOfRedis88(t *testing.T) {
+	for _, tt := range []struct {
+		line    string
+		old, is string // what the reply has in it
+	}{
+		{"HEXPIRE h 100 FIELDS 1 a NX", errFieldsMatch.Str, "1) (integer) 1"},
+		{"HEXPIRE h 100 NX XX FIELDS 1 a", errFieldsWord.Str, errFieldConditions.Str},
+		{"HGETEX h FIELDS 1 a PERSIST", errFieldsMatch.Str, `1) "1"`},
+		{"HGETEX h FIELDS 0 a", errFieldsPositive.Str, errFieldsNumber.Str},
+		{"HSETEX h FIELDS 1 a 2 EX 100", "for 'hsetex'", "(integer) 1"},
+		{"SET k b IFEQ a XX", errSyntax.Str, "OK"},
+		{"ZUNIONSTORE to 1 z AGGREGATE COUNT", errSyntax.Str, "(integer) 1"},
+		{"INCREX n BYFLOAT 1 LBOUND inf SATURATE", "118973149535723176", errIncrexBounds.Str},
+		{"INCREX n BYINT x more", errSyntax.Str, errIncrexInteger.Str},
+		{"LMPOP 1 l LEFT COUNT 0 more", errSyntax.Str, errCount.Str},
+		{"BZMPOP 0 1 z MIN COUNT 0 more", errSyntax.Str, errCount.Str},
+		{"BITCOUNT none 0", "(integer) 0", errSyntax.Str},
+		{"BITPOS none 1 x", "(integer) -1", errNotInteger.Str},
+		{"LREM l -9223372036854775808 a", "(integer) 0", errRange.Str},
+		{"GEOPOS z p", "13.36138933897018433", `"13.361389338970184"`},
+		{"ZSCAN z 0 NOVALUES", errSyntax.Str, errNoValues.Str},
+		{"ZSCAN z +0", errCursor.Str, `"p"`},
+		{"SORT l", `1) ""`, errSortScore.Str},
+	} {
+		for level, want := range map[uint64]string{LevelAnswers: tt.old, LevelBacklog: tt.is} {
+			m := newMachine(t)
+			m.st = NewStateAt(level)
+			m.do(0, "SET", "k", "a")
+			m.do(0, "HSET", "h", "a", "1")
+			m.do(0, "RPUSH", "l", "")
+			m.do(0, "GEOADD", "z", "13.361389", "38.115556", "p")
+			words := strings.Fields(tt.line)
+			v, _, _ := resp.ParseValue(m.write(0, 0, Lookup(words[0]), bulks(words...), nil).Append(nil, resp.RESP2), resp.NoLimits)
+			if got := transcript.Format(v); !strings.Contains(got, want) {
+				t.Errorf("level %d, %s: got %.100s, want %s", level, tt.line, got, want)
+			}
+		}
+	}
+}
+
+// TestSetInThePast stores a key that has expired only below the level at which it deletes it.
+func TestSetInThePast(t *testing.T) {
+	for level, keys := range map[uint64]int{LevelAnswers: 1, LevelBacklog: 0} {
+		m := newMachine(t)
+		m.st = NewStateAt(level)
+		m.do(5, "SET", "k", "a")
+		if m.do(5, "SET", "k", "b", "PXAT", "5"); m.st.Len(0) != keys {
+			t.Errorf("level %d: %d keys are stored", level, m.st.Len(0))
 		}
 	}
 }

@@ -262,6 +262,9 @@ func lrem(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errNotInteger
 	}
+	if n == math.MinInt64 && tx.at(LevelBacklog) {
+		return errRange
+	}
 	d, ok, fail := tx.list(args[1])
 	if !ok {
 		return orZero(fail)

@@ -56,6 +56,25 @@ func numberOfKeys(arg []byte) (int64, resp.Value) {
 	return 0, errNumKeys
 }
 
+// parsePopCount reads the optional COUNT that ends LMPOP and its relatives. If more follows a count
+// that is wrong, countFirst says which of the two is reported.
+func parsePopCount(args [][]byte, countFirst bool) (int64, resp.Value) {
+	switch {
+	case len(args) == 0:
+		return 1, resp.Nil
+	case len(args) == 1 || !resp.Is(args[0], "COUNT"):
+		return 0, errSyntax
+	}
+	count, ok := num.Parse(args[1])
+	switch {
+	case (!ok || count < 1) && (countFirst || len(args) == 2):
+		return 0, errCount
+	case len(args) > 2:
+		return 0, errSyntax
+	}
+	return count, resp.Nil
+}
+
 func lmpop(tx *Tx, args [][]byte) resp.Value {
 	n, fail := numberOfKeys(args[1])
 	if fail.IsError() {
@@ -66,17 +85,12 @@ func lmpop(tx *Tx, args [][]byte) resp.Value {
 	}
 	keys, rest := args[2:2+n], args[2+n:]
 	front, ok := parseEnd(rest[0])
-	count := int64(1)
-	switch {
-	case !ok:
+	if !ok {
 		return errSyntax
-	case len(rest) == 1:
-	case len(rest) != 3 || !resp.Is(rest[1], "COUNT"):
-		return errSyntax
-	default:
-		if count, ok = num.Parse(rest[2]); !ok || count < 1 {
-			return errCount
-		}
+	}
+	count, fail := parsePopCount(rest[1:], tx.at(LevelBacklog))
+	if fail.IsError() {
+		return fail
 	}
 	for _, key := range keys {
 		_, ok, fail := tx.list(key)

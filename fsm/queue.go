@@ -275,11 +275,11 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 // queueScan walks the lists that are used with leases, as SCAN does keys. They include those
 // whose jobs are all taken or delayed.
 func queueScan(tx *Tx, args [][]byte) resp.Value {
-	cursor, err := strconv.ParseUint(string(args[2]), 10, 64)
-	if err != nil {
+	cursor, ok := parseCursor(tx, args[2])
+	if !ok {
 		return errCursor
 	}
-	opt, fail := parseScanOptions(args[3:], "")
+	opt, fail := parseScanOptions(tx, args[3:], "")
 	if fail.IsError() {
 		return fail
 	}

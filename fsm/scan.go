@@ -21,15 +21,39 @@ type scanOptions struct {
 	noValues bool   // of HSCAN
 }
 
+var errNoValues = resp.Err("ERR NOVALUES option can only be used in HSCAN")
+
+// parseCursor reads a cursor. From LevelBacklog on it may start with blanks and a sign, as in Redis,
+// unless it is a plain negative number.
+func parseCursor(tx *Tx, arg []byte) (cursor uint64, ok bool) {
+	digits, negative := string(arg), false
+	if n, plain := num.Parse(arg); plain {
+		return uint64(n), n >= 0
+	}
+	if tx.at(LevelBacklog) {
+		if digits, negative = strings.CutPrefix(strings.TrimLeft(digits, " \t\n\v\f\r"), "-"); !negative {
+			digits = strings.TrimPrefix(digits, "+")
+		}
+	}
+	cursor, err := strconv.ParseUint(digits, 10, 64)
+	if negative {
+		cursor = -cursor
+	}
+	return cursor, err == nil
+}
+
 // parseScanOptions reads COUNT, MATCH and own, the command's own option: TYPE, NOVALUES or
 // "" for none.
-func parseScanOptions(args [][]byte, own string) (opt scanOptions, fail resp.Value) {
+func parseScanOptions(tx *Tx, args [][]byte, own string) (opt scanOptions, fail resp.Value) {
 	opt.count = 10
 	for i := 0; i < len(args); i += 2 {
 		if own == "NOVALUES" && resp.Is(args[i], own) {
 			opt.noValues = true
 			i-- // it has no argument
 			continue
+		}
+		if resp.Is(args[i], "NOVALUES") && tx.at(LevelBacklog) {
+			return opt, errNoValues
 		}
 		if i+1 == len(args) {
 			return opt, errSyntax
@@ -60,11 +84,11 @@ func parseScanOptions(args [][]byte, own string) (opt scanOptions, fail resp.Val
 // valid on all nodes and after any change, and a key that exists throughout is always
 // returned.
 func scan(tx *Tx, args [][]byte) resp.Value {
-	cursor, err := strconv.ParseUint(string(args[1]), 10, 64)
-	if err != nil {
+	cursor, ok := parseCursor(tx, args[1])
+	if !ok {
 		return errCursor
 	}
-	opt, fail := parseScanOptions(args[2:], "TYPE")
+	opt, fail := parseScanOptions(tx, args[2:], "TYPE")
 	if fail.IsError() {
 		return fail
 	}

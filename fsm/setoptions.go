@@ -91,8 +91,11 @@ func optionOf(arg []byte, words []string) (word string, takesTime bool) {
 }
 
 // clashes reports whether word excludes an option that was given before. Repeating an
-// option is allowed, and the last time counts.
+// option is allowed, and the last time counts. As in Redis, NX or XX may follow a condition.
 func (o *setOptions) clashes(word string) bool {
+	if word == "NX" || word == "XX" {
+		return word == "NX" && o.has("XX") || word == "XX" && o.has("NX")
+	}
 	for _, set := range exclusive {
 		if !slices.Contains(set, word) {
 			continue
@@ -195,6 +198,9 @@ func digest(tx *Tx, args [][]byte) resp.Value {
 func delEX(tx *Tx, args [][]byte) resp.Value {
 	if len(args) != 2 && len(args) != 4 {
 		return errArity("delex")
+	}
+	if len(args) == 4 && tx.at(LevelBacklog) {
+		tx.missing(args[1])
 	}
 	o := tx.get(args[1])
 	if o == nil {

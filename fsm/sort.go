@@ -196,7 +196,7 @@ func (tx *Tx) sorted(elems []string, opt *sortOptions) ([]string, resp.Value) {
 		if !opt.alpha && !it.absent {
 			tx.charge(cost.Push + cost.Made(len(it.weight)))
 			var ok bool
-			it.score, ok = sortScore(it.weight)
+			it.score, ok = sortScore(tx, it.weight)
 			numbers = numbers && ok
 		}
 		items[i] = it
@@ -237,9 +237,13 @@ func alphabetically(a, b *sortItem) int {
 	return strings.Compare(a.weight, b.weight)
 }
 
-// sortScore reads a number as C's strtod does: leading blanks are skipped, an empty string
-// is 0, and a zero byte ends it.
-func sortScore(s string) (float64, bool) {
+// sortScore reads a weight. Below LevelBacklog it is as lenient as C's strtod: leading blanks are
+// skipped, an empty string is 0, and a zero byte ends it.
+func sortScore(tx *Tx, s string) (float64, bool) {
+	if tx.at(LevelBacklog) {
+		score, fits, ok := strtod(s)
+		return score, fits && ok
+	}
 	s, _, _ = strings.Cut(s, "\x00")
 	if s == "" {
 		return 0, true

@@ -41,15 +41,15 @@ type State struct {
 	shortage    shortage     // of disk space or memory
 	tombstones  tombstones   // recently deleted keys
 	loads       uint64       // states loaded
-	expired     uint64       // expired keys that were removed
-	changes     uint64       // see Changes
-	own         Origin       // the node whose scripts' calls are counted
-	listens     bool         // collect signals
-	tracks      bool         // collect changed keys
-	flowing     bool         // collect flows
-	machine     lua.Machine  // of scripts that Apply runs
-	typed       []bool       // reused by Apply
-	previous    *Command     // the command applied last, which is likely to come again
+	expired     expiredCount
+	changes     uint64      // see Changes
+	own         Origin      // the node whose scripts' calls are counted
+	listens     bool        // collect signals
+	tracks      bool        // collect changed keys
+	flowing     bool        // collect flows
+	machine     lua.Machine // of scripts that Apply runs
+	typed       []bool      // reused by Apply
+	previous    *Command    // the command applied last, which is likely to come again
 	argv        [][]byte
 	dirty       []dirtyItem // changed by the running command
 	skipped     []uint64    // indexes of skipped entries, see skip.go
@@ -116,9 +116,15 @@ func (s *State) Len(db int) int { return s.dbs[db].len() }
 // Expiring returns the number of keys of a database that have a deadline.
 func (s *State) Expiring(db int) int { return s.dbs[db].due.Len() }
 
+// ExpiringHashes returns the number of hashes of a database that have fields with a deadline.
+func (s *State) ExpiringHashes(db int) int { return s.dbs[db].hashes.Len() }
+
+// ExpiredFields is like Expired, for the fields of hashes.
+func (s *State) ExpiredFields() uint64 { return s.expired.fields }
+
 // Expired returns how many keys were removed because they expired, since the process
 // started or restored a snapshot. It is not replicated.
-func (s *State) Expired() uint64 { return s.expired }
+func (s *State) Expired() uint64 { return s.expired.keys }
 
 // Changes returns how many keys were changed or deleted, counted once per command, since
 // the state was created or decoded. It is not replicated.

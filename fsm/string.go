@@ -141,7 +141,7 @@ func set(tx *Tx, args [][]byte) resp.Value {
 		words = words[:len(words)-len(conditions)]
 	}
 	opt, ok := parseSetOptions(args[3:], words...)
-	if !ok {
+	if !ok || opt.cond.word != "" && (opt.has("NX") || opt.has("XX")) && !tx.at(LevelBacklog) {
 		return errSyntax
 	}
 	at, fail := opt.deadline(tx, "set")
@@ -156,17 +156,25 @@ func set(tx *Tx, args [][]byte) resp.Value {
 			return reply
 		}
 	}
-	met, fail := opt.cond.met(tx, old)
-	if fail.IsError() {
-		return fail
+	met := !(opt.has("NX") && old != nil || opt.has("XX") && old == nil)
+	if met {
+		if met, fail = opt.cond.met(tx, old); fail.IsError() {
+			return fail
+		}
 	}
-	if opt.has("NX") && old != nil || opt.has("XX") && old == nil || !met {
+	if !met {
 		if opt.has("GET") {
 			return reply
 		}
 		return resp.Nil
 	}
 	expires := at != 0
+	if expires && at <= tx.now && tx.at(LevelBacklog) {
+		if old != nil {
+			tx.removeIf(args[1], old, condition{})
+		}
+		return reply
+	}
 	if opt.has("KEEPTTL") && old != nil {
 		at = old.expireAt()
 	}
@@ -311,6 +319,8 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 			if old := tx.get(pairs[i]); old != nil {
 				until = old.expireAt()
 			}
+		} else if at != 0 && at <= tx.now && tx.at(LevelBacklog) {
+			tx.get(pairs[i]) // a key that is named twice expires in between
 		}
 		tx.putString(pairs[i], pairs[i+1], until)
 		if at != 0 {

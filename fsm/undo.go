@@ -125,7 +125,7 @@ type savepoint struct {
 	shortage   shortage
 	loads      uint64
 	raised     uint64
-	expired    uint64
+	expired    expiredCount
 	changed    uint64
 	overruns   uint64
 }

@@ -93,15 +93,9 @@ func zmpop(tx *Tx, args [][]byte) resp.Value {
 	if !highest && !resp.Is(rest[0], "MIN") {
 		return errSyntax
 	}
-	count := int64(1)
-	switch {
-	case len(rest) == 1:
-	case len(rest) != 3 || !resp.Is(rest[1], "COUNT"):
-		return errSyntax
-	default:
-		if count, ok = num.Parse(rest[2]); !ok || count <= 0 {
-			return errCount
-		}
+	count, fail := parsePopCount(rest[1:], tx.at(LevelBacklog))
+	if fail.IsError() {
+		return fail
 	}
 	for _, key := range keys {
 		z, fail := membersAt(tx, key)
@@ -124,8 +118,8 @@ func zmpop(tx *Tx, args [][]byte) resp.Value {
 // zscan walks the members in the order of their hashes, as scan does with keys. A set with
 // a compact encoding in Redis is returned at once, in the order of the scores.
 func zscan(tx *Tx, args [][]byte) resp.Value {
-	cursor, err := strconv.ParseUint(string(args[2]), 10, 64)
-	if err != nil {
+	cursor, ok := parseCursor(tx, args[2])
+	if !ok {
 		return errCursor
 	}
 	z, fail := membersAt(tx, args[1])
@@ -135,7 +129,7 @@ func zscan(tx *Tx, args [][]byte) resp.Value {
 	if z.Size() == 0 {
 		return resp.List(resp.Str("0"), resp.List()) // without checking the options, as in Redis
 	}
-	opt, fail := parseScanOptions(args[3:], "")
+	opt, fail := parseScanOptions(tx, args[3:], "")
 	if fail.IsError() {
 		return fail
 	}

@@ -61,9 +61,18 @@ func (s *scoreSource) each(do func(value.Item) bool) {
 type combination struct {
 	sources []scoreSource
 	add     func(a, b float64) float64 // SUM, MIN or MAX of two scores
+	count   bool                       // AGGREGATE COUNT: each score counts as 1
 	scores  bool                       // in the reply
 	limit   int64                      // LIMIT of ZINTERCARD, 0 for none
 	tx      *Tx
+}
+
+// term returns what a score contributes before it is weighted.
+func (c *combination) term(score float64) float64 {
+	if c.count {
+		return 1
+	}
+	return score
 }
 
 // addScores adds scores. Infinities of opposite sign give 0.
@@ -154,7 +163,9 @@ func (c *combination) parseOptions(args [][]byte, takes combineOptions) (fail re
 				}
 			}
 		case takes.weights && len(args) > 1 && resp.Is(word, "AGGREGATE"):
-			if c.add = aggregate(args[1]); c.add == nil {
+			if c.count = resp.Is(args[1], "COUNT") && c.tx.at(LevelBacklog); c.count {
+				c.add = addScores
+			} else if c.add = aggregate(args[1]); c.add == nil {
 				return errSyntax
 			}
 		case takes.scores && resp.Is(word, "WITHSCORES"):
@@ -200,7 +211,7 @@ func (c *combination) union() []value.Item {
 		s := &c.sources[i]
 		c.tx.charge(cost.Times(s.size(), cost.Insert) + cost.Read(s.text()))
 		s.each(func(it value.Item) bool {
-			score := s.weigh(it.Score)
+			score := s.weigh(c.term(it.Score))
 			if j, ok := at[it.Member]; ok {
 				items[j].Score = c.add(items[j].Score, score)
 			} else {
@@ -230,7 +241,7 @@ func (c *combination) eachCommon(do func(value.Item)) {
 	first := &c.sources[0]
 	first.each(func(it value.Item) bool {
 		c.tx.charge(cost.Push)
-		score := first.weigh(it.Score)
+		score := first.weigh(c.term(it.Score))
 		for i := range c.sources[1:] {
 			s := &c.sources[1+i]
 			c.tx.charge(s.search(len(it.Member)))
@@ -238,7 +249,7 @@ func (c *combination) eachCommon(do func(value.Item)) {
 			if !ok {
 				return true
 			}
-			score = c.add(score, float64(other*s.weight)) // rounded: no fused multiply-add
+			score = c.add(score, float64(c.term(other)*s.weight)) // rounded: no fused multiply-add
 		}
 		do(value.Item{Score: score, Member: it.Member})
 		found++

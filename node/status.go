@@ -111,6 +111,7 @@ func (r *reporter) local() server.Status {
 		}
 	}
 	s.ExpiredKeys, s.DataBytes = sum.Expired, sum.Bytes
+	s.ExpiringHashes, s.ExpiredFields = sum.ExpiringHashes, sum.ExpiredFields
 	return s
 }
 

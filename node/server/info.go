@@ -104,6 +104,7 @@ func infoStats(r *report) {
 	r.line("total_net_input_bytes", r.counts.in.Load())
 	r.line("total_net_output_bytes", r.counts.out.Load())
 	r.line("rejected_connections", r.counts.rejected.Load())
+	r.line("expired_subkeys", r.status.ExpiredFields)
 	r.line("expired_keys", r.status.ExpiredKeys)
 	r.line("returned_elements", r.pops.Returned())
 	r.line("evicted_keys", 0)
@@ -218,7 +219,7 @@ func infoCluster(r *report) { r.line("cluster_enabled", truth(r.opts.Redirect)) 
 func infoKeyspace(r *report) {
 	for _, db := range slices.Sorted(maps.Keys(r.status.Keys)) {
 		n := r.status.Keys[db]
-		r.line(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", n[0], n[1]))
+		r.line(fmt.Sprintf("db%d", db), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0,subexpiry=%d", n[0], n[1], r.status.ExpiringHashes[db]))
 	}
 }
 

@@ -160,7 +160,7 @@ func TestInfo(t *testing.T) {
 	for name, want := range map[string]string{
 		"redis_version": "8.8.0", "redis_mode": "standalone", "loading": "0", "tcp_port": "6379",
 		"connected_clients": "1", "maxclients": "10000", "blocked_clients": "0", "maxmemory_policy": "noeviction",
-		"role": "master", "connected_slaves": "1", "cluster_enabled": "0", "db0": "keys=1,expires=1,avg_ttl=0",
+		"role": "master", "connected_slaves": "1", "cluster_enabled": "0", "db0": "keys=1,expires=1,avg_ttl=0,subexpiry=0",
 		"errorstat_ERR": "count=3", "node_id": "a-1", "applied_index": "1", "leader_id": "a-1",
 		"rejected_connections": "0", "total_error_replies": "3",
 	} {

@@ -5,9 +5,11 @@ import "github.com/trivetdb/trivet/fsm"
 // A Summary is the state in figures, as of the last applied entry.
 type Summary struct {
 	Keys, Expiring [fsm.Databases]int
+	ExpiringHashes [fsm.Databases]int
 	Bytes          int64  // see fsm.State.Bytes
 	MaxMemory      uint64 // the limit on Bytes; 0 for none
 	Expired        uint64 // see fsm.State.Expired
+	ExpiredFields  uint64 // see fsm.State.ExpiredFields
 	Overruns       uint64 // see fsm.State.Overruns
 	Footprint      fsm.Footprint
 	changes        uint64
@@ -15,9 +17,9 @@ type Summary struct {
 
 func summarize(s *fsm.State) Summary {
 	sum := Summary{Bytes: s.Bytes(), MaxMemory: s.Settings().MaxMemory(), Expired: s.Expired(), Overruns: s.Overruns(), changes: s.Changes()}
-	sum.Footprint = s.Footprint()
+	sum.Footprint, sum.ExpiredFields = s.Footprint(), s.ExpiredFields()
 	for db := range fsm.Databases {
-		sum.Keys[db], sum.Expiring[db] = s.Len(db), s.Expiring(db)
+		sum.Keys[db], sum.Expiring[db], sum.ExpiringHashes[db] = s.Len(db), s.Expiring(db), s.ExpiringHashes(db)
 	}
 	return sum
 }
