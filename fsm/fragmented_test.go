@@ -30,7 +30,7 @@ func (w *workload) command() (c *Command, args [][]byte, typed []bool) {
 			c = w.row(spec.Read | spec.Write | spec.Logged)
 			args, typed = w.args(c)
 		} else {
-			words, _ := w.grammar.Command()
+			words := w.grammar.Command()
 			c, args, typed = Lookup(words[0]), bulks(words...), nil
 			if len(words) > 1 && Lookup(words[0]+"|"+words[1]) != nil {
 				c = Lookup(words[0] + "|" + words[1])

@@ -79,8 +79,7 @@ func (e *everything) draw(node int) [][]string {
 		commands = append(commands, []string{"MULTI"})
 	}
 	for range 1 + g.IntN(4) {
-		words, _ := g.Command()
-		commands = append(commands, words)
+		commands = append(commands, g.Command())
 	}
 	if atomic {
 		commands = append(commands, []string{"EXEC"})

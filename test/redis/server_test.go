@@ -55,6 +55,16 @@ func dial(t *testing.T, addr string) *client {
 	return nil
 }
 
+// connect connects to a server that is running. The caller closes the connection.
+func connect(t *testing.T, addr string) *client {
+	t.Helper()
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &client{t, conn, resp.NewReader(conn, resp.DefaultLimits)}
+}
+
 // freeAddr returns an address on which nobody listens.
 func freeAddr(t *testing.T) string {
 	t.Helper()

@@ -1,0 +1,302 @@
+//go:build redis
+
+package redis
+
+import (
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// This file has all that the comparisons with Redis let pass. Each allowance quotes docs/commands.md.
+
+const (
+	saysOrder    = "Where Redis promises no order"
+	saysRandom   = "pick other elements than Redis would"
+	saysCursor   = "cursors and pages of SCAN, HSCAN, SSCAN and ZSCAN"
+	saysClock    = "Times come from the leader's clock"
+	saysDump     = "payloads of DUMP and FUNCTION DUMP"
+	saysObject   = "**OBJECT ENCODING** depends only on the current value"
+	saysUsage    = "OBJECT IDLETIME is 0, REFCOUNT is 1, and MEMORY USAGE is trivet's own estimate"
+	saysRadix    = "The radix tree figures of XINFO STREAM"
+	saysPFCount  = "**PFCOUNT** does not cache its result in the value"
+	saysWatch    = "**WATCH** also fires on consumer group changes"
+	saysExpired  = "An `expired` event comes shortly after the deadline"
+	saysMiss     = "key-miss events may differ in order and number, and also in their keys if it fails"
+	saysScores   = "-0 is stored as 0, and ZSCAN shows the fewest digits"
+	saysErrors   = "may quote less of a long argument, and describe a script's syntax error in other words"
+	saysBitField = "if BITFIELD extends a string without setting a field"
+	saysDigest   = "**SET** with GET and a malformed digest returns one error"
+	saysServer   = "Replies that describe the server or a connection have Redis's type and trivet's content"
+	saysSnapshot = "take a snapshot on one node"
+	saysWait     = "**WAIT** and **WAITAOF** return immediately for up to a majority"
+	saysCluster  = "**CLUSTER** shows one shard with all slots"
+	saysReads    = "READONLY means LOCAL"
+)
+
+// An allowance lets the replies of some commands differ.
+type allowance struct {
+	says     string
+	commands string
+	alike    func(difference) bool
+}
+
+var allowances = []allowance{
+	{saysOrder, "KEYS SMEMBERS SINTER SUNION SDIFF SPOP SRANDMEMBER HKEYS HVALS PUBSUB|CHANNELS PUBSUB|SHARDCHANNELS ACL|CAT COMMAND|LIST FUNCTION|LIST", inAnyOrder(1)},
+	{saysOrder, "HGETALL CONFIG|GET", inAnyOrder(2)},
+	{saysOrder, "SORT SORT_RO", func(d difference) bool { return sortsFreely(d.args) && len(d.theirs.Elems) == len(d.ours.Elems) }},
+	{saysRandom, "RANDOMKEY SPOP SRANDMEMBER HRANDFIELD ZRANDMEMBER ACL|GENPASS", sameSample},
+	{saysCursor, "SCAN SSCAN HSCAN ZSCAN", samePage},
+	{saysClock, "TTL EXPIRETIME HTTL HEXPIRETIME", sameTimes(time.Second)},
+	{saysClock, "PTTL PEXPIRETIME HPTTL HPEXPIRETIME", sameTimes(time.Millisecond)},
+	{saysClock, "XINFO|STREAM XINFO|CONSUMERS XPENDING XREADGROUP", sameStream()},
+	{saysRadix, "XINFO|STREAM", sameStream("radix-tree-keys", "radix-tree-nodes")},
+	{saysDump, "DUMP FUNCTION|DUMP", anyContent},
+	{saysObject, "OBJECT|ENCODING", anyContent},
+	{saysUsage, "OBJECT|IDLETIME OBJECT|REFCOUNT MEMORY|USAGE", anyContent},
+	{saysWait, "WAIT WAITAOF", anyContent},
+	{saysServer, `HELP HELLO INFO ROLE TIME LASTSAVE LOLWUT MODULE|LIST CLIENT|ID CLIENT|INFO CLIENT|LIST ACL|LOG ACL|CAT COMMAND COMMAND|COUNT
+		COMMAND|DOCS COMMAND|LIST SLOWLOG|GET SLOWLOG|LEN LATENCY|DOCTOR LATENCY|HISTOGRAM LATENCY|LATEST LATENCY|RESET MEMORY|DOCTOR
+		MEMORY|MALLOC-STATS MEMORY|STATS`, anyContent},
+}
+
+// notGenerated has the commands that a Redis without a cluster refuses.
+var notGenerated = map[string]string{"CLUSTER": saysCluster, "ASKING": saysCluster, "READONLY": saysReads, "READWRITE": saysReads}
+
+func TestAllowancesAreDocumented(t *testing.T) {
+	manual, err := os.ReadFile("../../docs/commands.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	quotes := []string{saysPFCount, saysWatch, saysExpired, saysMiss, saysSnapshot, saysBitField, saysDigest, saysScores, saysErrors}
+	for _, a := range allowances {
+		quotes = append(quotes, a.says)
+	}
+	for _, says := range notGenerated {
+		quotes = append(quotes, says)
+	}
+	words := strings.Join(strings.Fields(string(manual)), " ")
+	for _, quote := range quotes {
+		if !strings.Contains(words, quote) {
+			t.Errorf("docs/commands.md does not say %q", quote)
+		}
+	}
+}
+
+// A difference is a command whose replies are not equal.
+type difference struct {
+	args         []string
+	theirs, ours resp.Value
+	skew         time.Duration // the most by which the sides can have run a command apart
+}
+
+// allowed returns what the manual says about the difference, or "".
+func (d difference) allowed() string {
+	name := nameOf(d.args)
+	if slices.Contains([]string{"SAVE", "BGSAVE", "BGREWRITEAOF"}, name) && !has(d.args, "X") {
+		return saysSnapshot // either may be busy with the last one
+	}
+	const syntax = "ERR Error compiling "
+	if a, b := d.theirs.Str, d.ours.Str; d.theirs.IsError() && d.ours.IsError() &&
+		(len(b) > 100 && strings.HasPrefix(a, b) || strings.HasPrefix(a, syntax) && strings.HasPrefix(b, syntax)) {
+		return saysErrors
+	}
+	if row := spec.Lookup(name); row != nil && (row.Group == spec.SortedSet || name == "EVAL") {
+		if d.theirs, d.ours = plainScores(d.theirs, name == "ZSCAN"), plainScores(d.ours, name == "ZSCAN"); equal(d.theirs, d.ours) {
+			return saysScores
+		}
+	}
+	if d.theirs.IsError() || d.theirs.Kind != d.ours.Kind {
+		return ""
+	}
+	if strings.HasSuffix(name, "|HELP") {
+		name = "HELP"
+	}
+	for _, a := range allowances {
+		if slices.Contains(strings.Fields(a.commands), name) && a.alike(d) {
+			return a.says
+		}
+	}
+	return ""
+}
+
+// cleanup returns commands that remove what a command may have left different.
+func cleanup(name string, args []string) [][]string {
+	switch {
+	case name == "SPOP" && len(args) > 1, // saysRandom
+		name == "PFCOUNT" && len(args) == 2: // saysPFCount
+		return [][]string{{"DEL", args[1]}}
+	case name == "SORT" && sortsFreely(args): // saysOrder
+		for i := len(args) - 2; i > 1; i-- {
+			if strings.EqualFold(args[i], "STORE") {
+				return [][]string{{"DEL", args[i+1]}}
+			}
+		}
+	case name == "MSETEX": // saysExpired: Redis counts an expired key until it looks at it
+		return [][]string{append([]string{"EXISTS"}, args...)}
+	}
+	return nil
+}
+
+// touchesMore reports whether a command may count as a change only in trivet: saysWatch and saysBitField.
+func touchesMore(args []string) bool {
+	return has(args[:1], "XREADGROUP", "XACK", "XACKDEL", "XNACK", "XCLAIM", "XAUTOCLAIM", "XGROUP") ||
+		has(args[:1], "BITFIELD") && has(args, "FAIL")
+}
+
+// answeredTwice reports whether Redis may send two replies: saysDigest.
+func answeredTwice(args []string) bool {
+	for i := 1; i < len(args); i++ {
+		if has(args[i-1:i], "IFDEQ", "IFDNE") && len(args[i]) != 16 && has(args, "GET") {
+			return true
+		}
+	}
+	return false
+}
+
+// steadyEvents removes the events of expiry (saysExpired). It removes misses too, unless they are of
+// a single command that has succeeded: those come first, in order and once each (saysMiss).
+func steadyEvents(events []string, withMisses bool) []string {
+	var misses, others []string
+	for _, event := range events {
+		is := func(name string) bool {
+			return strings.HasSuffix(event, " "+name) || strings.Contains(event, "__:"+name+" ")
+		}
+		if is("keymiss") && withMisses {
+			misses = append(misses, event)
+		} else if !is("keymiss") && !is("expired") {
+			others = append(others, event)
+		}
+	}
+	slices.Sort(misses)
+	return append(slices.Compact(misses), others...)
+}
+
+// sortsFreely reports whether SORT may meet equal weights with ALPHA, or take a set unsorted.
+func sortsFreely(args []string) bool {
+	for i := 2; i < len(args)-1; i++ {
+		if strings.EqualFold(args[i], "BY") && (has(args, "ALPHA") || !strings.Contains(args[i+1], "*")) {
+			return true
+		}
+	}
+	return false
+}
+
+// unordered reports whether a command asks for a range of members whose scores may differ, or may
+// give a key for such ranges a score other than 0: saysOrder.
+func unordered(args []string) bool {
+	name, key := nameOf(args), args[min(1, len(args)-1)]
+	switch forRanges := strings.HasPrefix(key, "Z:"); {
+	case name == "ZADD" && forRanges:
+		for i := 2; i < len(args); i += 2 {
+			if args[i] != "0" {
+				return true
+			}
+		}
+	case name == "ZRANGESTORE":
+		return forRanges || has(args, "BYLEX") && !strings.HasPrefix(args[min(2, len(args)-1)], "Z:")
+	case name[0] == 'Z' && (strings.Contains(name, "LEX") || has(args, "BYLEX")):
+		return !forRanges
+	}
+	return false
+}
+
+// plainScores returns a reply with 0 for -0, and perhaps with all numbers shortened.
+func plainScores(v resp.Value, shorten bool) resp.Value {
+	if f, err := strconv.ParseFloat(v.Str, 64); v.Kind == resp.Bulk && err == nil && (shorten || v.Str == "-0") {
+		return resp.Str(strconv.FormatFloat(max(f, 0)+min(f, 0), 'f', -1, 64))
+	}
+	if v.Kind == resp.Double && v.Float() == 0 {
+		return resp.Float(0)
+	}
+	v.Elems = slices.Clone(v.Elems)
+	for i, elem := range v.Elems {
+		v.Elems[i] = plainScores(elem, shorten)
+	}
+	return v
+}
+
+func anyContent(difference) bool { return true }
+
+func text(v resp.Value) string { return string(v.Append(nil, resp.RESP3)) }
+
+// sorted returns the elements of a reply in groups of a width, in order.
+func sorted(v resp.Value, width int) (all []string) {
+	for group := range slices.Chunk(v.Elems, width) {
+		all = append(all, text(resp.List(group...)))
+	}
+	slices.Sort(all)
+	return all
+}
+
+func inAnyOrder(width int) func(difference) bool {
+	return func(d difference) bool {
+		return len(d.theirs.Elems) > 0 && slices.Equal(sorted(d.theirs, width), sorted(d.ours, width))
+	}
+}
+
+// sameSample wants as many elements, and the same ones if the command asks for more than there can be.
+func sameSample(d difference) bool {
+	if len(d.args) > 2 {
+		if n, _ := strconv.Atoi(d.args[2]); n >= 1000 {
+			return inAnyOrder(1)(d)
+		}
+	}
+	return len(d.theirs.Elems) == len(d.ours.Elems)
+}
+
+// samePage wants the same elements if both sides have scanned all.
+func samePage(d difference) bool {
+	cursor := d.args[2%len(d.args)]
+	if nameOf(d.args) == "SCAN" {
+		cursor = d.args[1]
+	}
+	if cursor != "0" || d.theirs.Elems[0].Str != "0" || d.ours.Elems[0].Str != "0" {
+		return true
+	}
+	return slices.Equal(sorted(d.theirs.Elems[1], 1), sorted(d.ours.Elems[1], 1))
+}
+
+// near reports whether two numbers can be the same time. Negative ones are codes.
+func (d difference) near(a, b resp.Value, unit time.Duration) bool {
+	return a.Kind == resp.Integer && b.Kind == resp.Integer && min(a.Int, b.Int) >= 0 &&
+		max(a.Int-b.Int, b.Int-a.Int) <= int64(d.skew/unit)+2
+}
+
+func sameTimes(unit time.Duration) func(difference) bool {
+	return func(d difference) bool {
+		if d.theirs.Kind == resp.Integer {
+			return d.near(d.theirs, d.ours, unit)
+		}
+		return slices.EqualFunc(d.theirs.Elems, d.ours.Elems, func(a, b resp.Value) bool { return equal(a, b) || d.near(a, b, unit) })
+	}
+}
+
+// sameStream compares replies about streams, except for their times and for some fields.
+func sameStream(ignored ...string) func(difference) bool {
+	return func(d difference) bool {
+		var same func(a, b resp.Value) bool
+		same = func(a, b resp.Value) bool {
+			if len(a.Elems) == 0 || a.Kind != b.Kind || len(a.Elems) != len(b.Elems) {
+				return equal(a, b)
+			}
+			for i, x := range a.Elems {
+				field := a.Elems[max(i-1, 0)].Str
+				// A pending entry starts with its ID, and ends with a time and a count.
+				pending := i == len(a.Elems)-2 && i <= 2 && strings.Contains(a.Elems[0].Str, "-")
+				isTime := pending || slices.Contains([]string{"idle", "inactive", "seen-time", "active-time"}, field)
+				if !same(x, b.Elems[i]) && !(isTime && d.near(x, b.Elems[i], time.Millisecond)) && !slices.Contains(ignored, field) {
+					return false
+				}
+			}
+			return true
+		}
+		return same(d.theirs, d.ours)
+	}
+}
