@@ -56,7 +56,7 @@ func Waits(c *Command, args [][]byte) bool {
 	case c == nil || c.Flags&spec.Blocking == 0:
 		return false
 	case c.Group == "stream":
-		opt, fail := parseXRead(args, true)
+		opt, fail := parseXRead(args, true, 0)
 		return !fail.IsError() && opt.block >= 0
 	case c.Group == "queue":
 		t, fail := parseTaking(args)
@@ -231,7 +231,7 @@ func parseTimeout(arg []byte) (ms int64, fail resp.Value) {
 // waitForEntries returns what XREAD or XREADGROUP waits for. An invalid ID counts as the
 // highest one; the first attempt has already replied with the error.
 func waitForEntries(args [][]byte) (w Wait, fail resp.Value) {
-	opt, fail := parseXRead(args, true)
+	opt, fail := parseXRead(args, true, 0)
 	if fail.IsError() {
 		return w, fail
 	}
@@ -243,7 +243,9 @@ func waitForEntries(args [][]byte) (w Wait, fail resp.Value) {
 	}
 	for _, arg := range opt.ids {
 		id, ok := value.ParseStreamID(arg, 0)
-		if !ok {
+		if string(arg) == "+" { // any entry
+			id = value.StreamID{}
+		} else if !ok {
 			id = value.MaxStreamID
 		}
 		w.after = append(w.after, id)
@@ -254,7 +256,7 @@ func waitForEntries(args [][]byte) (w Wait, fail resp.Value) {
 // LastIDs returns the argument positions of each $ in an XREAD and of the keys they belong
 // to. The node replaces $ by the last ID at the time when the client began to wait.
 func LastIDs(args [][]byte) (keys, ids []int) {
-	opt, fail := parseXRead(args, true)
+	opt, fail := parseXRead(args, true, 0)
 	if fail.IsError() || opt.ofGroup {
 		return nil, nil
 	}

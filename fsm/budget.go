@@ -31,6 +31,7 @@ type budget struct {
 	values    int      // in the replies to a transaction's commands so far
 	allocated int      // State.allocated when the request began
 	dropping  int      // steps since began that need no memory, see chargeDropping
+	amended   dbKey    // the last stream that it changed without a new revision, see ownStream
 	holds     holdings
 	script    *earnings
 	refusal   *resp.Value // why the meter is exhausted; nil if the request has not earned more

@@ -74,7 +74,7 @@ func TestRandomReplicas(t *testing.T) {
 			t.Parallel()
 			r := newReplicas(t, level)
 			w := newWorkload(t, func(c *Command) bool {
-				return c.Name == "TX|LEVEL" || c.Flags&spec.Recent != 0 && level < LevelAnswers
+				return c.Name == "TX|LEVEL" || level < LevelOf(c.Flags)
 			})
 			entries := random.Size(500, 4000)
 			if level == NewestLevel {

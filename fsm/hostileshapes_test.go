@@ -72,6 +72,7 @@ TX|WATCH {0,key:$r,$n}*
 XADD stream:0 * {f,v}*
 XADD stream:0 IDMP $t $t * f v
 XADD stream:0 IDMPAUTO $r * {$r,$t}*
+XIDMPRECORD stream:0 $t $t $r
 XCFGSET stream:0 IDMP-DURATION $r IDMP-MAXSIZE $r
 XADD stream:0 MAXLEN ~ $n LIMIT $n * f $t
 XADD stream:0 18446744073709551615-18446744073709551615 f v

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -35,6 +36,17 @@ const (
 // at reports whether the command may use what came with a level. A read always may: its
 // reply concerns one node only.
 func (tx *Tx) at(level uint64) bool { return !tx.write || tx.st.level >= level }
+
+// LevelOf returns the level below which a command with these flags is unknown.
+func LevelOf(flags spec.Flag) uint64 {
+	switch {
+	case flags&spec.Newer != 0:
+		return LevelBacklog
+	case flags&spec.Recent != 0:
+		return LevelAnswers
+	}
+	return 0
+}
 
 var levelCode = code{
 	"TX|LEVEL": txLevel,

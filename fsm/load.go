@@ -134,6 +134,10 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		tx.st.loading = nil
 		return errLoadLevel
 	}
+	if !tx.at(LevelBacklog) && from.hasExtendedStreams() {
+		tx.st.loading = nil
+		return errLoadLevel
+	}
 	if string(args[2]) == loadMerge && tx.at(LevelAnswers) {
 		tx.merge(from)
 	} else {
@@ -148,6 +152,18 @@ func (s *State) needsLevelAnswers() bool {
 	for i := range s.dbs {
 		for o := range s.dbs[i].all() {
 			if o.needsLevelAnswers() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// hasExtendedStreams reports whether there are streams that need LevelBacklog.
+func (s *State) hasExtendedStreams() bool {
+	for i := range s.dbs {
+		for o := range s.dbs[i].all() {
+			if o.kind == kindStream && o.val().(*value.Stream).Extended() {
 				return true
 			}
 		}

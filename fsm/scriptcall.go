@@ -102,7 +102,7 @@ func (h *scriptHost) find(args [][]byte) (*Command, resp.Value) {
 	switch {
 	case found.node, found.late && !h.tx.at(LevelAnswers):
 		return c, errInScript
-	case c == nil || c.Flags&spec.Internal != 0 || c.Flags&spec.Recent != 0 && !h.tx.at(LevelAnswers):
+	case c == nil || c.Flags&spec.Internal != 0 || !h.tx.at(LevelOf(c.Flags)):
 		return nil, errScriptName
 	case !c.ArityOK(len(args)) || c.Flags&spec.Container != 0:
 		return c, errScriptArity
@@ -134,7 +134,7 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 	if !fail.IsError() {
 		fail = h.refuse(c)
 	}
-	if !fail.IsError() && c.Group == "stream" && h.tx.at(LevelAnswers) && Waits(c, args) {
+	if !fail.IsError() && c.Group == "stream" && h.tx.at(LevelAnswers) && !h.tx.at(LevelBacklog) && Waits(c, args) {
 		fail = resp.Err("ERR " + string(args[0]) + " command is not allowed with BLOCK option from scripts")
 	}
 	if fail.IsError() {

@@ -74,6 +74,8 @@ var knownSettings = []setting{
 	{"protected-mode", yesOrNo},
 	{"slowlog-log-slower-than", wholeNumber(-1, math.MaxInt64)},
 	{"slowlog-max-len", wholeNumber(0, MaxSlow)},
+	{idmpDurationSetting, wholeNumber(1, maxIdmpDuration)},
+	{idmpSizeSetting, wholeNumber(1, maxIdmpSize)},
 	{"timeout", wholeNumber(0, math.MaxInt32)},
 	{"undelivered-pops", parseDropped},
 	{"work-limit", parseWorkLimit},
@@ -97,6 +99,9 @@ func ParseSetting(name, text string) (string, error) {
 func SettingLevel(name, value string) uint64 {
 	if name == "notify-keyspace-events" && value != Unset {
 		return eventsLevel(value)
+	}
+	if (name == idmpDurationSetting || name == idmpSizeSetting) && value != Unset {
+		return LevelBacklog
 	}
 	return 0
 }

@@ -11,6 +11,9 @@ type Signal struct {
 	// Reader is only set by TakeTouched. It says that the key has not changed, but was read by
 	// the command with this Fingerprint.
 	Reader uint64
+
+	// Claimable says that pending entries of a stream were released or backdated.
+	Claimable bool
 }
 
 // Listen says whether to collect signals. Only a node with blocked clients needs them.
@@ -27,6 +30,13 @@ func (s *State) TakeSignals() []Signal {
 func (tx *Tx) signal(o *object) {
 	if tx.st.listens && (o.kind == kindList || o.kind == kindZSet || o.kind == kindStream) {
 		tx.st.signal(Signal{DB: tx.db, Key: o.key})
+	}
+}
+
+// signalClaimable records that pending entries of a stream can be claimed earlier than before.
+func (tx *Tx) signalClaimable(key []byte) {
+	if tx.st.listens {
+		tx.st.signal(Signal{DB: tx.db, Key: string(key), Claimable: true})
 	}
 }
 

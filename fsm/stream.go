@@ -47,6 +47,35 @@ func (tx *Tx) stream(key []byte) (s *value.Stream, ok bool, fail resp.Value) {
 	return view[*value.Stream](tx, key, kindStream)
 }
 
+// ownStream returns a stream, which must exist, for a change that leaves its entries alone. It
+// signals nothing. From LevelBacklog on WATCH does not see the change, as in Redis.
+func (tx *Tx) ownStream(key []byte) *value.Stream {
+	o := tx.keys().get(key)
+	rev, allocated := o.rev, tx.st.allocated
+	o = tx.own(key, o)
+	if tx.at(LevelBacklog) {
+		o.rev = rev
+		// Without a new revision, own counts a copy each time. One is enough for a script's loop.
+		k := dbKey{tx.db, o.key}
+		if tx.budget.amended == k {
+			tx.st.allocated = allocated
+		}
+		tx.budget.amended = k
+	}
+	return o.val().(*value.Stream)
+}
+
+// amendStream is ownStream for a change that blocked clients may wait for. Below LevelBacklog it
+// also invalidates client-side caches.
+func (tx *Tx) amendStream(key []byte) *value.Stream {
+	if !tx.at(LevelBacklog) {
+		s, _ := change[*value.Stream](tx, key, kindStream)
+		return s
+	}
+	tx.signal(tx.keys().get(key))
+	return tx.ownStream(key)
+}
+
 // entryReply returns an entry as Redis shows it.
 func entryReply(e *value.StreamEntry, r *room) resp.Value {
 	n := idText
@@ -83,12 +112,12 @@ func xadd(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	opt.message.identify(tx, opt.fields)
-	last := value.StreamID{}
+	last, exists := value.StreamID{}, false
 	switch s, ok, fail := tx.stream(args[1]); {
 	case fail.IsError():
 		return fail
 	case ok:
-		last = s.Last
+		last, exists = s.Last, true
 		if id, again := tx.sentBefore(args[1], s, &opt.message); again {
 			return resp.Str(id.String())
 		}
@@ -109,8 +138,11 @@ func xadd(tx *Tx, args [][]byte) resp.Value {
 		fields = append(fields, string(f))
 	}
 	s, _ := change[*value.Stream](tx, args[1], kindStream)
+	if !exists {
+		tx.adoptIdmpSettings(s)
+	}
 	s.Add(id, fields)
-	opt.message.remember(tx, s)
+	opt.message.remember(tx, s, id)
 	tx.notify(notifyStream, "xadd", args[1])
 	if opt.trim.run(tx, s) > 0 {
 		tx.notify(notifyStream, "xtrim", args[1])
@@ -240,7 +272,10 @@ func xsetid(tx *Tx, args [][]byte) resp.Value {
 	case s.Size() > 0 && opt.added >= 0 && opt.added < int64(s.Size()):
 		return errSetIDLength
 	}
-	s, _ = change[*value.Stream](tx, args[1], kindStream)
+	s = tx.amendStream(args[1])
+	if opt.id.Less(s.Last) && tx.at(LevelBacklog) {
+		tx.unskipAfter(s, opt.id)
+	}
 	s.Last = opt.id
 	if opt.added >= 0 {
 		s.Added = uint64(opt.added)

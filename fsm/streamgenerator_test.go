@@ -23,6 +23,7 @@ var groupTails = map[string][][]string{
 	"XGROUP|DELCONSUMER":    {{"g", "c"}, {"g", "e"}, {"h", "d"}},
 	"XINFO|CONSUMERS":       {{"g"}, {"h"}},
 	"XCFGSET":               {{"IDMP-DURATION", "1"}, {"IDMP-DURATION", "1"}, {"IDMP-DURATION", "1", "IDMP-MAXSIZE", "20"}},
+	"XIDMPRECORD":           {{"p", "1", "5-0"}, {"p", "2", "5-0"}, {"q", "1", "5-1"}, {"p", "3", "7"}},
 	"XACK":                  {{"g", "5-0", "5-1"}, {"g", "9", "7"}, {"h", "5-0"}},
 	"XDELEX":                {{"IDS", "2", "5-0", "5-1"}, {"DELREF", "IDS", "2", "7", "9"}, {"ACKED", "IDS", "3", "5-0", "5-1", "9"}},
 	"XACKDEL":               {{"g", "IDS", "2", "5-0", "5-1"}, {"g", "DELREF", "IDS", "2", "7", "9"}, {"h", "ACKED", "IDS", "1", "5-0"}},
@@ -41,7 +42,7 @@ func init() {
 }
 
 // groupCommand draws a command on few streams, mostly one that makes sense.
-func (g *generator) groupCommand() (*Command, [][]byte) {
+func (g *generator) groupCommand(now int64) (*Command, [][]byte) {
 	for {
 		c := commands[g.IntN(len(commands))]
 		switch {
@@ -52,6 +53,8 @@ func (g *generator) groupCommand() (*Command, [][]byte) {
 			continue
 		case c.Name == "XADD" && g.IntN(2) == 0:
 			return c, bulks(c.Name, g.keyOf("stream"), "IDMP", []string{"p", "q"}[g.IntN(2)], num.Format(int64(g.IntN(200))), "*", "f", "v")
+		case c.Name == "XIDMPRECORD": // the clock's IDs are small here
+			return c, bulks(c.Name, g.keyOf("stream"), "p", num.Format(int64(g.IntN(200))), num.Format(now-int64(g.IntN(200))))
 		case c.Name == "XADD":
 			return c, bulks(c.Name, g.keyOf("stream"), "*", "f", "v")
 		}
@@ -76,7 +79,7 @@ func TestRandomGroups(t *testing.T) {
 		return names
 	}
 	for i := 0; i < n || (never() != nil || most < 10) && i < 200_000; i++ { // some seeds need more
-		c, args := g.groupCommand()
+		c, args := g.groupCommand(a.st.Now())
 		at := a.st.Now() + int64(g.IntN(10))
 		a.check, b.check = i%10 == 0, i%10 == 0
 		v, w := a.write(at, 0, c, args, nil), b.write(at, 0, c, args, nil)

@@ -69,7 +69,7 @@ func (c *claiming) claim(id value.StreamID) (gone bool) {
 	case !c.justID:
 		d.Again()
 	}
-	c.g.Assign(c.s, id, d)
+	c.room.tx.assign(c.s, c.g, id, d)
 	to, _ := c.g.EditConsumer(c.s, c.to, c.now)
 	to.Active = c.now
 	if c.justID {
@@ -160,6 +160,9 @@ func xclaim(tx *Tx, args [][]byte) resp.Value {
 	}
 	for _, id := range ids {
 		c.claim(id)
+	}
+	if c.at < c.now && len(c.found) > 0 {
+		tx.signalClaimable(args[1])
 	}
 	return resp.List(c.found...)
 }

@@ -137,7 +137,7 @@ func deleteEntries(tx *Tx, key []byte, group, args [][]byte) resp.Value {
 	if !slices.ContainsFunc(ids, func(id value.StreamID) bool { return s.Has(id) || s.Referenced(id) }) {
 		return resp.List(reply...)
 	}
-	s, _ = change[*value.Stream](tx, key, kindStream)
+	s = tx.amendStream(key)
 	deleted := false
 	for i, id := range ids {
 		if group != nil && !s.EditGroup(value.Name(group[0])).Forget(s, id) {
@@ -153,6 +153,9 @@ func deleteEntries(tx *Tx, key []byte, group, args [][]byte) resp.Value {
 		}
 	}
 	if deleted {
+		if tx.at(LevelBacklog) { // the key has changed after all
+			tx.edit(key, tx.keys().get(key))
+		}
 		tx.notify(notifyStream, "xdel", key)
 	}
 	return resp.List(reply...)
@@ -163,27 +166,56 @@ func (t *trimming) heeds() bool {
 	return t.by != trimNone && (t.refs == refsDropped || t.refs == refsAcked)
 }
 
-// deletable returns the entries to remove of a trim that heeds references, up to most. It looks at no
-// more entries than the limit.
+// deletable returns the entries to remove of a trim that heeds references, up to most. Below
+// LevelBacklog it looks at no more entries than the limit.
 func (t *trimming) deletable(tx *Tx, s *value.Stream, most int) (ids []value.StreamID) {
 	end := value.MaxStreamID
 	if t.refs == refsAcked {
 		end = s.Given()
 	}
-	looked, steps := int64(0), t.refs.steps(s)
+	kept, steps, byNodes := int64(0), t.refs.steps(s), tx.at(LevelBacklog)
 	s.Each(value.StreamID{}, end, false, func(e *value.StreamEntry) bool {
 		short := t.by == trimMaxLen && int64(s.Size()-len(ids)) <= t.maxLen
-		if short || t.by == trimMinID && !e.ID.Less(t.minID) || looked == t.limit || len(ids) == most {
+		spent := int64(len(ids))+kept == t.limit
+		if byNodes { // Redis looks at any number of entries, which would make a producer wait
+			spent = int64(len(ids)) == t.limit || t.limit >= 0 && kept == value.MaxTrimmed
+		}
+		if short || t.by == trimMinID && !e.ID.Less(t.minID) || spent || len(ids) == most {
 			return false
 		}
-		looked++
 		tx.charge(steps)
 		if t.refs == refsDropped || !s.Referenced(e.ID) {
 			ids = append(ids, e.ID)
+		} else {
+			kept++
 		}
 		return true
 	})
+	if byNodes && (kept > 0 || t.exceeds(len(ids)+redisNode)) {
+		return t.withinNodes(tx, s, ids)
+	}
 	return ids
+}
+
+// exceeds reports whether an approximate trim may not remove n entries.
+func (t *trimming) exceeds(n int) bool { return t.approx && t.limit >= 0 && int64(n) > t.limit }
+
+// withinNodes returns the first of ids, as far as Redis gets node by node. It stops before a node
+// whose entries could exceed the limit, and after one that MAXLEN does not cover as a whole.
+func (t *trimming) withinNodes(tx *Tx, s *value.Stream, ids []value.StreamID) []value.StreamID {
+	taken := 0
+	for from, covered := (value.StreamID{}), true; covered && taken < len(ids); {
+		n, last := s.NodeFrom(from, tx.charge)
+		if t.exceeds(taken + n) {
+			break
+		}
+		covered = t.by == trimMinID || int64(s.Size()-taken-n) >= t.maxLen
+		for taken < len(ids) && !last.Less(ids[taken]) {
+			taken++
+		}
+		from, _ = last.Next()
+	}
+	return ids[:taken]
 }
 
 // runRefs is run for a trim that heeds references. As with other trims, s.Deleted stays as it is.

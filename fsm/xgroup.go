@@ -66,6 +66,14 @@ func parseXGroup(args [][]byte, create bool) (opt xgroupOptions, fail resp.Value
 	return opt, resp.Nil
 }
 
+// entriesRead returns the count that the group starts with. It cannot have read more than was added.
+func (opt *xgroupOptions) entriesRead(tx *Tx, s *value.Stream) int64 {
+	if opt.read > 0 && uint64(opt.read) > s.Added && tx.at(LevelBacklog) {
+		return int64(s.Added)
+	}
+	return opt.read
+}
+
 // startOf reads the ID after which a group starts to read.
 func startOf(s *value.Stream, arg []byte, parse func([]byte) (value.StreamID, resp.Value)) (value.StreamID, resp.Value) {
 	switch {
@@ -118,8 +126,13 @@ func xgroupCreate(tx *Tx, args [][]byte) resp.Value {
 	case ok && s.Group(args[3]) != nil:
 		return errGroupBusy
 	}
-	s, _ = change[*value.Stream](tx, args[2], kindStream)
-	s.AddGroup(value.Name(args[3]), value.Group{Last: id, Read: opt.read})
+	if ok {
+		s = tx.amendStream(args[2])
+	} else {
+		s, _ = change[*value.Stream](tx, args[2], kindStream)
+		tx.adoptIdmpSettings(s)
+	}
+	s.AddGroup(value.Name(args[3]), value.Group{Last: id, Read: opt.entriesRead(tx, s)})
 	tx.notify(notifyStream, "xgroup-create", args[2])
 	return resp.OK
 }
@@ -156,9 +169,9 @@ func xgroupSetID(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	s, _ = change[*value.Stream](tx, args[2], kindStream)
+	s = tx.amendStream(args[2])
 	g := s.EditGroup(value.Name(args[3]))
-	g.Last, g.Read = id, opt.read
+	g.Last, g.Read = id, opt.entriesRead(tx, s)
 	tx.notify(notifyStream, "xgroup-setid", args[2])
 	return resp.OK
 }
@@ -174,8 +187,7 @@ func xgroupDestroy(tx *Tx, args [][]byte) resp.Value {
 	case s.Group(args[3]) == nil:
 		return resp.Int(0)
 	}
-	s, _ = change[*value.Stream](tx, args[2], kindStream)
-	s.RemoveGroup(value.Name(args[3]))
+	tx.amendStream(args[2]).RemoveGroup(value.Name(args[3]))
 	tx.notify(notifyStream, "xgroup-destroy", args[2])
 	return resp.Int(1)
 }

@@ -16,10 +16,20 @@ import (
 // XADD with IDMP adds a message once, however often its producer sends it. What it must
 // remember for that is part of the stream, see value.Producers.
 var idmpCode = code{
-	"XCFGSET": xcfgset,
+	"XCFGSET":     xcfgset,
+	"XIDMPRECORD": xidmpRecord,
 }
 
-// Errors of IDMP, IDMPAUTO and XCFGSET.
+// The settings with the limits of new streams, and their greatest values.
+const (
+	idmpDurationSetting = "stream-idmp-duration"
+	idmpSizeSetting     = "stream-idmp-maxsize"
+
+	maxIdmpDuration = 86400 // seconds
+	maxIdmpSize     = 10000
+)
+
+// Errors of IDMP, IDMPAUTO, XCFGSET and XIDMPRECORD.
 var (
 	errIdmpTwice    = resp.Err("ERR syntax error, IDMP/IDMPAUTO specified multiple times")
 	errIdmpProducer = resp.Err("ERR syntax error, IDMP requires a non-empty producer ID")
@@ -30,6 +40,11 @@ var (
 	errCfgNone     = resp.Err("ERR At least one parameter must be specified")
 	errCfgDuration = resp.Err("ERR IDMP-DURATION must be between 1 and 86400 seconds")
 	errCfgMaxSize  = resp.Err("ERR IDMP-MAXSIZE must be between 1 and 10000 entries")
+
+	errRecordProducer = resp.Err("ERR producer ID must be non-empty")
+	errRecordID       = resp.Err("ERR idempotent ID must be non-empty")
+	errRecordEntry    = resp.Err("ERR No such message in stream")
+	errRecordTaken    = resp.Err("ERR IID already exists for this producer with a different stream ID")
 )
 
 // A message is what IDMP or IDMPAUTO says of an entry. Its producer is empty without these.
@@ -109,7 +124,7 @@ func (tx *Tx) sentBefore(key []byte, s *value.Stream, m *message) (id value.Stre
 		return id, false
 	}
 	if id, ok = s.Producers.Entry(value.Name(m.producer), value.Name(m.id), tx.now); ok {
-		tx.own(key, tx.keys().get(key)).val().(*value.Stream).Producers.Duplicates++
+		tx.ownStream(key).Producers.Duplicates++
 	}
 	return id, ok
 }
@@ -118,15 +133,61 @@ func (tx *Tx) sentBefore(key []byte, s *value.Stream, m *message) (id value.Stre
 // that they become fewer.
 const maxForgotten = 10
 
-// remember notes the message that became the last entry of s, and forgets old ones. An
+// remember notes the message that became an entry of s, and forgets old ones. An
 // entry without a message only does the latter.
-func (m *message) remember(tx *Tx, s *value.Stream) {
+func (m *message) remember(tx *Tx, s *value.Stream, entry value.StreamID) {
 	for n := 0; n < maxForgotten && s.Producers.Due(tx.now); n++ {
 		tx.charge(idmpWork)
 		s.Producers.Forget(s)
 	}
-	if m.producer != nil {
+	switch {
+	case m.producer == nil:
+	case tx.at(LevelBacklog):
+		s.Producers.Record(s, value.Name(m.producer), value.Name(m.id), entry, tx.now)
+		s.Producers.Added++
+	default:
 		s.Producers.Note(s, value.Name(m.producer), value.Name(m.id), tx.now)
+	}
+}
+
+// xidmpRecord remembers a message for an entry that exists. Redis writes it into its append-only file.
+func xidmpRecord(tx *Tx, args [][]byte) resp.Value {
+	m := message{producer: args[2], id: args[3]}
+	entry, fail := strictID(args[4])
+	switch {
+	case fail.IsError():
+		return fail
+	case len(m.producer) == 0:
+		return errRecordProducer
+	case len(m.id) == 0:
+		return errRecordID
+	}
+	m.identify(tx, nil)
+	s, ok, fail := tx.stream(args[1])
+	switch {
+	case fail.IsError():
+		return fail
+	case !ok:
+		return errNoSuchKey
+	case !s.Has(entry):
+		return errRecordEntry
+	}
+	switch known, ok := s.Producers.Entry(value.Name(m.producer), value.Name(m.id), tx.now); {
+	case !ok:
+		m.remember(tx, tx.ownStream(args[1]), entry)
+	case known != entry:
+		return errRecordTaken
+	}
+	return resp.OK
+}
+
+// adoptIdmpSettings gives a new stream the limits of the settings, which it keeps if they change.
+func (tx *Tx) adoptIdmpSettings(s *value.Stream) {
+	duration := tx.st.settings.Int(idmpDurationSetting, value.SentDuration)
+	size := tx.st.settings.Int(idmpSizeSetting, value.SentMaxSize)
+	if tx.at(LevelBacklog) && (duration != value.SentDuration || size != value.SentMaxSize) {
+		// A restored backup may have any values.
+		s.Producers.Configure(min(max(duration, 1), maxIdmpDuration), int(min(max(size, 1), maxIdmpSize)))
 	}
 }
 
@@ -137,9 +198,9 @@ func parseXCfgSet(args [][]byte) (duration, maxSize int64, fail resp.Value) {
 		return 0, 0, errCfgNone
 	}
 	for ; len(args) > 0; args = args[2:] {
-		to, most, out := &duration, int64(86400), errCfgDuration
+		to, most, out := &duration, int64(maxIdmpDuration), errCfgDuration
 		if resp.Is(args[0], "IDMP-MAXSIZE") {
-			to, most, out = &maxSize, 10000, errCfgMaxSize
+			to, most, out = &maxSize, maxIdmpSize, errCfgMaxSize
 		} else if !resp.Is(args[0], "IDMP-DURATION") {
 			return 0, 0, errSyntax
 		}
@@ -164,16 +225,18 @@ func parseXCfgSet(args [][]byte) (duration, maxSize int64, fail resp.Value) {
 // those that it has.
 func xcfgset(tx *Tx, args [][]byte) resp.Value {
 	duration, maxSize, fail := parseXCfgSet(args[2:])
-	if fail.IsError() {
+	if fail.IsError() && !tx.at(LevelBacklog) {
 		return fail
 	}
-	switch _, ok, fail := tx.stream(args[1]); {
-	case fail.IsError():
-		return fail
+	switch _, ok, wrongType := tx.stream(args[1]); {
+	case wrongType.IsError():
+		return wrongType
 	case !ok:
 		return errNoSuchKey
+	case fail.IsError():
+		return fail
 	}
-	p := &tx.own(args[1], tx.keys().get(args[1])).val().(*value.Stream).Producers
+	p := &tx.ownStream(args[1]).Producers
 	p.Configure(cmp.Or(duration, p.Duration, value.SentDuration), int(cmp.Or(maxSize, int64(p.MaxSize), value.SentMaxSize)))
 	return resp.OK
 }

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"cmp"
+
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -48,12 +50,15 @@ func xinfoStream(tx *Tx, args [][]byte) resp.Value {
 		resp.Str("entries-added"), resp.Int(int64(s.Added)),
 		resp.Str("recorded-first-entry-id"), resp.Str(firstID.String()),
 	}
-	if p := &s.Producers; p.Has() {
+	if p := &s.Producers; p.Has() || tx.at(LevelBacklog) {
 		room.take(12, 0)
 		producers, ids := p.Tracked()
+		if tx.at(LevelBacklog) {
+			producers, ids = p.Live(tx.now, func() { tx.charge(cost.Lookup) })
+		}
 		info = append(info,
-			resp.Str("idmp-duration"), resp.Int(p.Duration),
-			resp.Str("idmp-maxsize"), resp.Int(int64(p.MaxSize)),
+			resp.Str("idmp-duration"), resp.Int(cmp.Or(p.Duration, value.SentDuration)),
+			resp.Str("idmp-maxsize"), resp.Int(int64(cmp.Or(p.MaxSize, value.SentMaxSize))),
 			resp.Str("pids-tracked"), resp.Int(int64(producers)),
 			resp.Str("iids-tracked"), resp.Int(int64(ids)),
 			resp.Str("iids-added"), resp.Int(int64(p.Added)),
@@ -95,11 +100,15 @@ func parseXInfo(name []byte, args [][]byte) (full bool, count int64, fail resp.V
 
 // lagOf returns how many entries a group has read and how many it has not. Either is null
 // if unknown.
-func lagOf(s *value.Stream, g *value.Group) (read, lag resp.Value) {
+func lagOf(tx *Tx, s *value.Stream, g *value.Group) (read, lag resp.Value) {
 	if g.Read != value.UnknownRead {
 		read = resp.Int(g.Read)
 	}
-	if n, ok := g.Lag(s); ok {
+	unread := g.Unread
+	if !tx.at(LevelBacklog) {
+		unread = g.Lag
+	}
+	if n, ok := unread(s); ok {
 		lag = resp.Int(n)
 	}
 	return read, lag
@@ -125,7 +134,7 @@ func fullGroups(s *value.Stream, r *room, count int64) resp.Value {
 			consumers.Elems = append(consumers.Elems, fullConsumer(g, r, name, c, count))
 			return true
 		})
-		read, lag := lagOf(s, g)
+		read, lag := lagOf(r.tx, s, g)
 		info := []resp.Value{
 			resp.Str("name"), resp.Str(string(name)),
 			resp.Str("last-delivered-id"), resp.Str(g.Last.String()),
@@ -133,7 +142,7 @@ func fullGroups(s *value.Stream, r *room, count int64) resp.Value {
 			resp.Str("lag"), lag,
 			resp.Str("pel-count"), resp.Int(int64(g.Pending.Len())),
 		}
-		if n := g.Released.Len(); n > 0 {
+		if n := g.Released.Len(); n > 0 || r.tx.at(LevelBacklog) {
 			r.take(2, 0)
 			info = append(info, resp.Str("nacked-count"), resp.Int(int64(n)))
 		}
@@ -178,7 +187,7 @@ func xinfoGroups(tx *Tx, args [][]byte) resp.Value {
 	reply := resp.List()
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
 		room.take(13, len(name)+idText)
-		read, lag := lagOf(s, g)
+		read, lag := lagOf(tx, s, g)
 		reply.Elems = append(reply.Elems, resp.Dict(
 			resp.Str("name"), resp.Str(string(name)),
 			resp.Str("consumers"), resp.Int(int64(g.Consumers.Len())),

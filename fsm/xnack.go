@@ -102,7 +102,8 @@ func xnack(tx *Tx, args [][]byte) resp.Value {
 	if !slices.ContainsFunc(ids, pending) {
 		return resp.Int(0)
 	}
-	s, _ = change[*value.Stream](tx, args[1], kindStream)
+	s = tx.amendStream(args[1])
+	tx.signalClaimable(args[1])
 	g = s.EditGroup(value.Name(args[2]))
 	n := int64(0)
 	for _, id := range ids {

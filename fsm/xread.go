@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"math"
+
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -20,13 +22,19 @@ var (
 	errReadGroup       = resp.Err("ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.")
 	errReadNoAck       = resp.Err("ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
 	errReadNew         = resp.Err("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
-	errReadUnbalanced  = resp.Err("ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.")
+	errReadUnbalanced  = resp.Err("ERR Unbalanced 'xread' list of streams: for each stream key an ID, '+', or '$' must be specified.")
+	errUnbalanced72    = resp.Err("ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.") // below LevelBacklog
 	errGroupUnbalanced = resp.Err("ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.")
 	errUnbalanced70    = resp.Err("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.") // below LevelAnswers
 	errReadTimeout     = resp.Err("ERR timeout is not an integer or out of range")
-	errReadLast        = resp.Err("ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.")
 	errReadGroupless   = resp.Err("ERR Missing GROUP option for XREADGROUP")
 )
+
+// errMeaninglessID is XREADGROUP's error for $ and +.
+func errMeaninglessID(id string) resp.Value {
+	return resp.Err("ERR The " + id + " ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer " +
+		"by specifying a proper ID, or use the > ID to get new messages. The " + id + " ID would just return an empty result set.")
+}
 
 func errReadNoGroup(key, group []byte) resp.Value {
 	return resp.Err("NOGROUP No such key '" + string(key) + "' or consumer group '" + string(group) + "' in XREADGROUP with GROUP option")
@@ -47,8 +55,8 @@ type xreadOptions struct {
 
 // parseXRead parses: XREAD|XREADGROUP [GROUP group consumer] [COUNT count]
 // [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key ... id ... Below
-// LevelAnswers there is no CLAIM.
-func parseXRead(args [][]byte, claim bool) (opt xreadOptions, fail resp.Value) {
+// LevelAnswers there is no CLAIM. The time plus BLOCK must not overflow.
+func parseXRead(args [][]byte, claim bool, now int64) (opt xreadOptions, fail resp.Value) {
 	grouped := false
 	opt.ofGroup = resp.Is(args[0], "XREADGROUP")
 	opt.count, opt.block = -1, -1
@@ -56,7 +64,7 @@ func parseXRead(args [][]byte, claim bool) (opt xreadOptions, fail resp.Value) {
 		n := 2
 		switch more := len(rest) > 1; {
 		case more && resp.Is(rest[0], "BLOCK"):
-			opt.block, fail = parseReadTimeout(rest[1])
+			opt.block, fail = parseReadTimeout(rest[1], now)
 		case more && claim && resp.Is(rest[0], "CLAIM"):
 			fail = opt.parseClaim(rest[1])
 		case more && resp.Is(rest[0], "COUNT"):
@@ -102,15 +110,32 @@ func parseXRead(args [][]byte, claim bool) (opt xreadOptions, fail resp.Value) {
 	return opt, errSyntax
 }
 
-func parseReadTimeout(arg []byte) (ms int64, fail resp.Value) {
+func parseReadTimeout(arg []byte, now int64) (ms int64, fail resp.Value) {
 	switch ms, ok := num.Parse(arg); {
 	case !ok:
 		return 0, errReadTimeout
 	case ms < 0:
 		return 0, errTimeoutNegative
+	case ms > math.MaxInt64-now:
+		return 0, errTimeoutRange
 	default:
 		return ms, resp.Nil
 	}
+}
+
+// parseXRead parses XREAD or XREADGROUP as the cluster's level has them.
+func (tx *Tx) parseXRead(args [][]byte) (opt xreadOptions, fail resp.Value) {
+	if tx.at(LevelBacklog) {
+		return parseXRead(args, true, max(0, tx.now))
+	}
+	opt, fail = parseXRead(args, tx.at(LevelAnswers), 0)
+	switch {
+	case !tx.at(LevelAnswers) && (fail.Str == errReadUnbalanced.Str || fail.Str == errGroupUnbalanced.Str):
+		fail = errUnbalanced70
+	case fail.Str == errReadUnbalanced.Str:
+		fail = errUnbalanced72
+	}
+	return opt, fail
 }
 
 // A reading is one of the streams of an XREAD or XREADGROUP. After is the ID behind which
@@ -137,10 +162,14 @@ func (opt *xreadOptions) readings(tx *Tx) (rs []reading, fail resp.Value) {
 			return nil, fail
 		case opt.ofGroup && (!ok || s.Group(opt.group) == nil):
 			return nil, errReadNoGroup(key, opt.group)
-		case id == "$" && opt.ofGroup:
-			return nil, errReadLast
-		case id == "$": // after the last entry
-			r.s = nil
+		case opt.ofGroup && (id == "$" || id == "+" && tx.at(LevelBacklog)):
+			return nil, errMeaninglessID(id)
+		case id == "$":
+			r.after = value.MaxStreamID
+		case id == "+" && tx.at(LevelBacklog):
+			if ok && s.Size() > 0 {
+				r.after, _ = s.Edge(true).ID.Before()
+			}
 		case id == ">" && !opt.ofGroup:
 			return nil, errReadNew
 		case id == ">":
@@ -157,10 +186,7 @@ func (opt *xreadOptions) readings(tx *Tx) (rs []reading, fail resp.Value) {
 }
 
 func xread(tx *Tx, args [][]byte) resp.Value {
-	opt, fail := parseXRead(args, tx.at(LevelAnswers))
-	if fail.Str == errReadUnbalanced.Str && !tx.at(LevelAnswers) { // in a script
-		return errUnbalanced70
-	}
+	opt, fail := tx.parseXRead(args)
 	if fail.IsError() {
 		return fail
 	}
@@ -171,6 +197,9 @@ func xread(tx *Tx, args [][]byte) resp.Value {
 	room := tx.room(1)
 	var found []resp.Value
 	for _, r := range streams {
+		if r.s == nil && tx.at(LevelBacklog) {
+			tx.miss(r.key) // Redis looks each key up twice
+		}
 		from, ok := r.after.Next()
 		if r.s == nil || !ok {
 			continue
@@ -205,10 +234,7 @@ func txLast(tx *Tx, args [][]byte) resp.Value {
 // seen.
 func xreadGroup(tx *Tx, args [][]byte) resp.Value {
 	tx.woken = false // a client that was blocked gets errors, too
-	opt, fail := parseXRead(args, tx.at(LevelAnswers))
-	if fail.Str == errGroupUnbalanced.Str && !tx.at(LevelAnswers) {
-		return errUnbalanced70
-	}
+	opt, fail := tx.parseXRead(args)
 	if fail.IsError() {
 		return fail
 	}
@@ -239,8 +265,17 @@ func xreadGroup(tx *Tx, args [][]byte) resp.Value {
 // editGroup returns a group, which must exist, for changing. It signals nothing, since no
 // blocked client waits for that.
 func (tx *Tx) editGroup(key, group []byte) (*value.Stream, *value.Group) {
-	s := tx.own(key, tx.keys().get(key)).val().(*value.Stream)
+	s := tx.ownStream(key)
 	return s, s.EditGroup(value.Name(group))
+}
+
+// assign makes an entry pending with a consumer. From LevelBacklog on CLAIM takes the deliveries of
+// one millisecond in the order in which they were made, and below that by ID.
+func (tx *Tx) assign(s *value.Stream, g *value.Group, id value.StreamID, d value.Delivery) {
+	if tx.at(LevelBacklog) {
+		d.Order = g.Pending.NextOrder(id, d.At)
+	}
+	g.Assign(s, id, d)
 }
 
 // giveNew delivers the group's new entries to a consumer, behind those that it claims.
@@ -254,10 +289,14 @@ func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *r
 		return found
 	}
 	s.Each(from, value.MaxStreamID, false, func(e *value.StreamEntry) bool {
-		g.Pass(s, e.ID)
+		if r.tx.at(LevelBacklog) {
+			g.Advance(s, e.ID)
+		} else {
+			g.Pass(s, e.ID)
+		}
 		if !opt.noAck {
 			r.tx.charge(2 * cost.Insert)
-			g.Assign(s, e.ID, value.Delivery{To: opt.consumer, At: now, Count: 1})
+			r.tx.assign(s, g, e.ID, value.Delivery{To: opt.consumer, At: now, Count: 1})
 		}
 		if opt.claims {
 			found = append(found, claimedReply(e, r, 0, 0))
@@ -284,7 +323,10 @@ func giveHistory(s *value.Stream, g *value.Group, opt *xreadOptions, after value
 	g.Consumers.Get(opt.consumer).Pending.Each(from, func(id value.StreamID, _ *struct{}) bool {
 		r.tx.charge(3 * cost.Lookup)
 		if e := s.Entry(id); e != nil {
-			g.Redeliver(s, id, now)
+			d := *g.Pending.Get(id)
+			d.At = now
+			d.Again()
+			r.tx.assign(s, g, id, d)
 			found = append(found, entryReply(e, r))
 		} else {
 			r.take(3, idText)

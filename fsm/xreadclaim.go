@@ -32,14 +32,23 @@ func (opt *xreadOptions) parseClaim(arg []byte) resp.Value {
 	return resp.Nil
 }
 
-// maxVanished is how many deleted entries an XREADGROUP with CLAIM removes from those that
-// are pending.
-const maxVanished = 1000
+// How many deleted entries an XREADGROUP with CLAIM gets past. The next one goes on from there.
+const (
+	maxVanished = 1000 // below LevelBacklog
+	maxSkipped  = 10_000
+)
 
 // giveIdle delivers entries again that have been pending for long, those first that have
-// waited longest. What was deleted from the stream is no longer pending then, as with
-// XAUTOCLAIM.
+// waited longest. An entry that was deleted from the stream stays pending, so that XAUTOCLAIM
+// can report it, but no CLAIM looks at it again. Below LevelBacklog it is dropped.
 func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *room) (found []resp.Value) {
+	keeps, most := r.tx.at(LevelBacklog), maxVanished
+	if keeps {
+		if opt.minIdle > now { // even released entries are only idle since 1970
+			return nil
+		}
+		most = maxSkipped
+	}
 	var ids, vanished []value.StreamID
 	g.Pending.Oldest(now-opt.minIdle, func(id value.StreamID) bool {
 		r.tx.charge(2 * cost.Insert)
@@ -48,10 +57,14 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 		} else {
 			vanished = append(vanished, id)
 		}
-		return int64(len(ids)) != opt.count && len(vanished) < maxVanished
+		return int64(len(ids)) != opt.count && len(vanished) < most
 	})
 	for _, id := range vanished {
-		g.Forget(s, id)
+		if !keeps {
+			g.Forget(s, id)
+		} else if !s.Last.Less(id) { // XADD cannot use the ID again, but see unskipAfter
+			g.Skip(s, id, true)
+		}
 	}
 	for _, id := range ids {
 		r.tx.charge(claimWork)
@@ -59,13 +72,31 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 		found = append(found, claimedReply(s.Entry(id), r, now-d.At, d.Count))
 		d.To, d.At = opt.consumer, now
 		d.Again()
-		g.Assign(s, id, d)
+		r.tx.assign(s, g, id, d)
 	}
 	if found != nil {
 		c, _ := g.EditConsumer(s, opt.consumer, now)
 		c.Active = now
 	}
 	return found
+}
+
+// unskipAfter has CLAIM look at the pending IDs after last again, because XSETID lets XADD reuse them.
+func (tx *Tx) unskipAfter(s *value.Stream, last value.StreamID) {
+	from, _ := last.Next()
+	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
+		tx.charge(cost.Lookup)
+		var ids []value.StreamID
+		g.Pending.Each(from, func(id value.StreamID, _ *value.Delivery) bool {
+			tx.charge(cost.Insert)
+			ids = append(ids, id)
+			return true
+		})
+		for _, id := range ids {
+			s.EditGroup(name).Skip(s, id, false)
+		}
+		return true
+	})
 }
 
 // claimedReply returns an entry as CLAIM shows it: with the milliseconds since its last
@@ -81,18 +112,41 @@ func claimedReply(e *value.StreamEntry, r *room, idle, count int64) resp.Value {
 // again, 0 if there is an entry to claim now. What is delivered later can be claimed no
 // earlier.
 func (s *State) Claimable(db int, w *Wait, now int64) int64 {
-	tx := Tx{st: s, db: db, now: max(s.now, now), meter: cost.Unlimited()}
 	least := max(1, w.MinIdle)
 	for _, key := range w.Keys {
-		st, ok, _ := tx.stream(key)
-		if !ok || st.Group([]byte(w.Group)) == nil {
-			continue
-		}
-		g := st.Group([]byte(w.Group))
-		g.Pending.Oldest(tx.now, func(id value.StreamID) bool {
-			least = min(least, max(0, g.Pending.Get(id).At-(tx.now-w.MinIdle)))
+		s.eachClaimable(db, key, w, now, func(in int64) bool {
+			least = min(least, in)
 			return false
 		})
 	}
 	return least
+}
+
+// ClaimableNow counts the entries of one stream that a waiting client could claim now, up to limit.
+func (s *State) ClaimableNow(db int, key string, w *Wait, now int64, limit int) (n int) {
+	s.eachClaimable(db, []byte(key), w, now, func(in int64) bool {
+		if in == 0 {
+			n++
+		}
+		return in == 0 && n < limit
+	})
+	return n
+}
+
+// eachClaimable calls f with the milliseconds until each pending entry can be claimed, the least
+// first. A deleted entry counts until a CLAIM has found it.
+func (s *State) eachClaimable(db int, key []byte, w *Wait, now int64, f func(in int64) bool) {
+	tx := Tx{st: s, db: db, now: max(s.now, now), meter: cost.Unlimited()}
+	st, ok, _ := tx.stream(key)
+	if !ok || st.Group([]byte(w.Group)) == nil {
+		return
+	}
+	g, beyond := st.Group([]byte(w.Group)), 0
+	g.Pending.Oldest(tx.now, func(id value.StreamID) bool {
+		if st.Last.Less(id) { // it has no entry, and CLAIM cannot skip it
+			beyond++
+			return beyond < maxSkipped
+		}
+		return f(max(0, g.Pending.Get(id).At-(tx.now-w.MinIdle)))
+	})
 }

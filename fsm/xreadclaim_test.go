@@ -25,6 +25,54 @@ func TestClaimable(t *testing.T) {
 	}
 }
 
+// trimmedPending returns a machine whose group g has n entries of s pending, a multiple of 1000. Only
+// the last 100 still exist.
+func trimmedPending(t testing.TB, n int) *machine {
+	m := newMachine(t)
+	m.check = false
+	m.lines("XGROUP CREATE s g 0 MKSTREAM")
+	for range n / 1000 {
+		m.do(5000, "EVAL", "for i = 1, 1000 do redis.call('XADD', 's', '*', 'f', 'v') end", "0")
+		m.lines("XREADGROUP GROUP g gone STREAMS s >", "XTRIM s MAXLEN 100")
+	}
+	return m
+}
+
+const claimOne = "XREADGROUP GROUP g c COUNT 1 CLAIM 0 STREAMS s >"
+
+// Deleted entries stay pending, but CLAIM looks at each only once, also across a restart. They do not
+// keep waking a blocked client either.
+func TestClaimSkipsDeletedEntriesOnce(t *testing.T) {
+	const n = maxSkipped + 2000
+	m := trimmedPending(t, n)
+	if v := m.lines(claimOne); len(v.Elems) > 0 {
+		t.Errorf("the first CLAIM has looked at more than %d entries", maxSkipped)
+	}
+	m.st = restored(t, m.st)
+	if v := m.lines(claimOne); len(v.Elems) == 0 {
+		t.Error("the second CLAIM has found nothing")
+	}
+	if v := m.lines("XPENDING s g"); v.Elems[0].Int != n {
+		t.Errorf("%d entries are pending, want %d", v.Elems[0].Int, n)
+	}
+	m.lines("XTRIM s MAXLEN 0", claimOne)
+	if ms := m.st.Claimable(0, &Wait{Keys: bulks("s"), Group: "g", MinIdle: 10}, 9000); ms != 10 {
+		t.Errorf("a blocked client looks again in %d ms", ms)
+	}
+}
+
+// BenchmarkClaim claims one entry with a million pending.
+func BenchmarkClaim(b *testing.B) {
+	m := trimmedPending(b, 1_000_000)
+	for len(m.lines(claimOne).Elems) == 0 {
+	}
+	for b.Loop() {
+		if len(m.lines(claimOne).Elems) == 0 {
+			b.Fatal("nothing was claimed")
+		}
+	}
+}
+
 // Below its level CLAIM is an error of syntax.
 func TestClaimHasALevel(t *testing.T) {
 	m := &machine{t: t, st: NewStateAt(LevelAnswers - 1), check: true}

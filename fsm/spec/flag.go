@@ -61,6 +61,8 @@ const (
 	Paired
 	// MayReplicate marks a command that is no write, but is held back by CLIENT PAUSE WRITE.
 	MayReplicate
+	// Newer marks a command that is unknown below LevelBacklog.
+	Newer
 )
 
 // Common sets of flags for Local rows.

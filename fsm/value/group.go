@@ -27,6 +27,9 @@ type Delivery struct {
 	At    int64 // milliseconds since 1970
 	Count int64 // of deliveries
 	Turn  Turn  // if it was released; To and At are zero then
+
+	Order   uint32 // among the deliveries with the same At; equal ones go by ID
+	skipped bool   // see Group.Skip
 }
 
 // Again counts one more delivery.
@@ -103,7 +106,7 @@ func (g *Group) RemoveConsumer(s *Stream, name Name) int {
 // Assign makes an entry pending with a consumer, which must be there. An entry that
 // another consumer has pending is taken from it, as by XCLAIM; so is a released one.
 func (g *Group) Assign(s *Stream, id StreamID, d Delivery) {
-	d.Turn = 0
+	d.Turn, d.skipped = 0, false
 	old := g.Pending.Get(id)
 	if old == nil || old.To != d.To || old.Turn > 0 {
 		if old != nil {
@@ -117,6 +120,8 @@ func (g *Group) Assign(s *Stream, id StreamID, d Delivery) {
 }
 
 // Redeliver notes that a consumer was given again what it has pending.
+//
+// Deprecated: Use Assign, which also sets the delivery's Order.
 func (g *Group) Redeliver(s *Stream, id StreamID, now int64) {
 	d := *g.Pending.Get(id)
 	d.At = now
@@ -176,7 +181,8 @@ func (s *Stream) ordinal(id StreamID) int64 {
 }
 
 // Pass notes that an entry was delivered, and does nothing unless it is past Last. Read
-// counts on by one as long as that is exact, and is else computed again from the ID.
+// counts on by one as long as that is exact, and is else computed again from the ID. This is
+// how data levels up to 3 count, which miss entries that were trimmed unread; see Advance.
 func (g *Group) Pass(s *Stream, id StreamID) {
 	switch {
 	case !g.Last.Less(id):
@@ -193,7 +199,7 @@ func (g *Group) Pass(s *Stream, id StreamID) {
 
 // Lag returns how many entries were not delivered yet, if that is known. That is XINFO's
 // lag: the entries ever added less those read. Clients see null where a deletion has made
-// it unknown.
+// it unknown. Like Pass, it is for data levels up to 3; see Unread.
 func (g *Group) Lag(s *Stream) (n int64, ok bool) {
 	read := g.Read
 	if s.Added == 0 {
@@ -213,7 +219,8 @@ func (g *Group) Lag(s *Stream) (n int64, ok bool) {
 //	pending:   n(v) { id(v v) consumer(v) at(8) count(v) }    by ID
 //
 // with a consumer by its place among those of the group. A released entry has the place
-// behind the last consumer, and its turn as at.
+// behind the last consumer, and its turn as at. From data level 4 on, the consumer may be
+// preceded by the place after that and by 2*order+skipped(v), unless both are zero.
 
 // EncodeGroups writes what stands after a stream that has groups.
 func (s *Stream) EncodeGroups(e *Encoder) {
@@ -245,11 +252,36 @@ func (g *Group) encode(e *Encoder) {
 		if d.Turn > 0 {
 			to, at = uint64(len(places)), uint64(d.Turn)
 		}
+		if extra := d.extra(); extra != 0 {
+			e.Uvarint(uint64(len(places)) + 1)
+			e.Uvarint(extra)
+		}
 		e.Uvarint(to)
 		e.Fixed64(at)
 		e.Uvarint(uint64(d.Count))
 		return true
 	})
+}
+
+// extra returns what a delivery has beyond data level 3, as it is encoded.
+func (d *Delivery) extra() uint64 {
+	if d.skipped {
+		return 2*uint64(d.Order) + 1
+	}
+	return 2 * uint64(d.Order)
+}
+
+// Extended reports whether the stream has state that data level 3 cannot encode. It is only exact
+// right after decoding.
+func (s *Stream) Extended() (found bool) {
+	s.Groups.Each("", func(_ Name, g *Group) bool {
+		g.Pending.Each(StreamID{}, func(_ StreamID, d *Delivery) bool {
+			found = d.extra() != 0
+			return !found
+		})
+		return !found
+	})
+	return found || s.Producers.irregular()
 }
 
 // DecodeGroupedStream reads what Encode and then EncodeGroups wrote.
@@ -292,10 +324,15 @@ func (g *Group) decode(d *Decoder, s *Stream) {
 	before := StreamID{}
 	n := d.Uvarint()
 	for i := n; i > 0 && d.Err == nil; i-- {
-		id, to := d.streamID(), d.Uvarint()
+		id, to, extra := d.streamID(), d.Uvarint(), uint64(0)
+		if to == uint64(len(names))+1 {
+			if extra, to = d.Uvarint(), d.Uvarint(); extra == 0 || extra/2 > math.MaxUint32 {
+				d.Fail("stream whose pending entries are not in order")
+			}
+		}
 		at, count := d.Fixed64(), int64(d.Uvarint())
 		released := to == uint64(len(names))
-		wrong := released && (at == 0 || at > math.MaxInt64 || g.Released.Get(Turn(at)) != nil)
+		wrong := released && (extra > 1 || at == 0 || at > math.MaxInt64 || g.Released.Get(Turn(at)) != nil)
 		if i < n && !before.Less(id) || to > uint64(len(names)) || count < 0 || wrong {
 			d.Fail("stream whose pending entries are not in order")
 			return
@@ -303,7 +340,10 @@ func (g *Group) decode(d *Decoder, s *Stream) {
 		if released {
 			g.release(s, id, Delivery{Count: count, Turn: Turn(at)})
 		} else {
-			g.Assign(s, id, Delivery{To: names[to], At: int64(at), Count: count})
+			g.Assign(s, id, Delivery{To: names[to], At: int64(at), Count: count, Order: uint32(extra / 2)})
+		}
+		if extra%2 == 1 {
+			g.Skip(s, id, true)
 		}
 		before = id
 	}

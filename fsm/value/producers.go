@@ -1,6 +1,9 @@
 package value
 
-import "fmt"
+import (
+	"fmt"
+	"math"
+)
 
 // Producers are what a stream remembers of XADD with IDMP: the IDs of the messages that
 // each producer has sent, so that one that comes again is not added again. An ID is
@@ -13,7 +16,7 @@ type Producers struct {
 	Duplicates uint64 // messages that were not added, as their ID was known
 
 	all   Tree[Name, producer]
-	sent  Tree[StreamID, sending] // by their entries, so the oldest first
+	sent  Tree[sending, int64] // the time from which each ages, in milliseconds since 1970
 	bytes int
 }
 
@@ -23,18 +26,40 @@ const (
 	SentMaxSize  = 100
 )
 
-// A producer has its messages by their IDs, and the IDs by the entries they became.
+// A producer has its messages by their IDs, and the IDs in the order of their arrival.
 type producer struct {
 	name    Name
-	entries Tree[Name, StreamID]
-	ids     Tree[StreamID, Name]
+	entries Tree[Name, arrival]
+	ids     Tree[arrival, Name]
 }
 
-// A sending is who sent an entry, and when, in milliseconds since 1970. The ID of an entry
-// may be ahead of the time.
+// An arrival is a message's place among those of its producer. Entries usually ascend, and a new
+// round starts when one does not. Only the order is encoded, so rounds may differ between nodes.
+type arrival struct {
+	round uint64
+	entry StreamID
+}
+
+// Less is the order of arrival.
+func (a arrival) Less(b arrival) bool {
+	return a.round < b.round || a.round == b.round && a.entry.Less(b.entry)
+}
+
+// A sending identifies a message among those of all producers.
 type sending struct {
 	by Name
-	at int64
+	arrival
+}
+
+// Less orders messages by their entries, so the oldest comes first.
+func (a sending) Less(b sending) bool {
+	switch {
+	case a.entry != b.entry:
+		return a.entry.Less(b.entry)
+	case a.by != b.by:
+		return a.by < b.by
+	}
+	return a.round < b.round
 }
 
 // Has reports whether there are settings or IDs to keep.
@@ -42,6 +67,42 @@ func (p *Producers) Has() bool { return p.Duration > 0 }
 
 // Tracked returns how many producers and IDs are remembered.
 func (p *Producers) Tracked() (producers, ids int) { return p.all.n, p.sent.n }
+
+// Live is Tracked without the IDs that have expired and are not forgotten yet. It calls visit
+// before it looks at one.
+func (p *Producers) Live(now int64, visit func()) (producers, ids int) {
+	const many = 10_000 // the IDs of an idle stream have all expired, and are not worth counting
+	if p.sent.n > many && p.past(*p.sent.Get(p.sent.Last()), now) {
+		return 0, 0
+	}
+	producers, ids = p.Tracked()
+	expired := map[Name]int{}
+	p.sent.Each(sending{}, func(m sending, since *int64) bool {
+		visit()
+		if !p.past(*since, now) {
+			return p.past(entryTime(m.entry), now) // it is in its grace period, and later ones may not be
+		}
+		ids--
+		if expired[m.by]++; expired[m.by] == p.all.Get(m.by).ids.n {
+			producers--
+		}
+		return true
+	})
+	return producers, ids
+}
+
+// Each calls f with the messages that have not expired, by producer and then in order of arrival.
+func (p *Producers) Each(now int64, f func(by, id Name, entry StreamID)) {
+	p.all.Each("", func(by Name, from *producer) bool {
+		from.ids.Each(arrival{}, func(a arrival, id *Name) bool {
+			if !p.past(*p.sent.Get(sending{by, a}), now) {
+				f(by, *id, a.entry)
+			}
+			return true
+		})
+		return true
+	})
+}
 
 // Configure sets the limits, and forgets all IDs if one of them changes.
 func (p *Producers) Configure(duration int64, maxSize int) {
@@ -54,80 +115,122 @@ func (p *Producers) Configure(duration int64, maxSize int) {
 // known, or is due to be forgotten.
 func (p *Producers) Entry(by, id Name, now int64) (entry StreamID, ok bool) {
 	if from := p.all.Get(by); from != nil {
-		if e := from.entries.Get(id); e != nil && !p.past(p.sent.Get(*e), now) {
-			return *e, true
+		if e := from.entries.Get(id); e != nil && !p.past(*p.sent.Get(sending{by, *e}), now) {
+			return e.entry, true
 		}
 	}
 	return entry, false
 }
 
-func (p *Producers) past(s *sending, now int64) bool { return s.at+p.Duration*1000 <= now }
+func (p *Producers) past(since, now int64) bool { return since+p.Duration*1000 <= now }
+
+// entryTime returns the time in an entry's ID, capped so that adding a duration cannot overflow.
+func entryTime(entry StreamID) int64 { return int64(min(entry.Ms, math.MaxInt64/2)) }
 
 // Due reports whether the oldest ID is due to be forgotten, by Forget.
 func (p *Producers) Due(now int64) bool {
-	_, s, ok := p.sent.Seek(StreamID{})
-	return ok && p.past(s, now)
+	_, since, ok := p.sent.Seek(sending{})
+	return ok && p.past(*since, now)
 }
 
 // Forget forgets the oldest ID; there must be one.
 func (p *Producers) Forget(s *Stream) {
-	entry, _, _ := p.sent.Seek(StreamID{})
-	p.drop(entry, s.epoch)
+	m, _, _ := p.sent.Seek(sending{})
+	p.drop(m, s.epoch)
 }
 
-// Note remembers the message that has just become the last entry of s.
+// Note remembers the message that has just become the last entry of s, as data level 3 does: it
+// ages from now on, and is the only message of its entry.
 func (p *Producers) Note(s *Stream, by, id Name, now int64) {
-	if !p.Has() {
-		p.Duration, p.MaxSize = SentDuration, SentMaxSize
+	last := arrival{entry: s.Last}
+	if m, _, ok := p.sent.Seek(sending{arrival: last}); ok && m.entry == s.Last { // XSETID has gone back
+		p.drop(m, s.epoch)
 	}
-	if p.sent.Get(s.Last) != nil { // XSETID has gone back, and the entry's ID is used again
-		p.drop(s.Last, s.epoch)
-	}
-	if from := p.all.Get(by); from != nil {
-		if old := from.entries.Get(id); old != nil {
-			p.drop(*old, s.epoch)
-		} else if from.ids.n >= p.MaxSize {
-			oldest, _, _ := from.ids.Seek(StreamID{})
-			p.drop(oldest, s.epoch)
-		}
-	}
-	p.put(by, id, s.Last, now, s.epoch)
+	p.makeRoom(by, id, s.epoch)
+	p.put(sending{by, last}, id, now, s.epoch)
 	p.Added++
 }
 
-func (p *Producers) put(by, id Name, entry StreamID, at int64, epoch uint64) {
-	from := p.all.edit(by, epoch)
-	if from == nil {
-		p.all.put(by, producer{name: by}, epoch)
-		p.bytes += Overhead + len(by)
-		from = p.all.edit(by, epoch)
+// gracePeriod is the least time for which a message is remembered, in milliseconds. Redis looks for
+// expired ones once a second.
+const gracePeriod = 1000
+
+// Record remembers that a message became an entry, which other messages may share. The message ages
+// from the time in the entry's ID. The caller counts it in Added.
+func (p *Producers) Record(s *Stream, by, id Name, entry StreamID, now int64) {
+	p.makeRoom(by, id, s.epoch)
+	p.put(p.next(by, entry), id, max(entryTime(entry), now+gracePeriod-p.Duration*1000), s.epoch)
+}
+
+// makeRoom forgets an earlier message with the same ID, or the producer's first one if it has too many.
+func (p *Producers) makeRoom(by, id Name, epoch uint64) {
+	if !p.Has() {
+		p.Duration, p.MaxSize = SentDuration, SentMaxSize
 	}
-	from.entries.put(id, entry, epoch)
-	from.ids.put(entry, id, epoch)
-	p.sent.put(entry, sending{from.name, at}, epoch)
+	if from := p.all.Get(by); from != nil {
+		if old := from.entries.Get(id); old != nil {
+			p.drop(sending{by, *old}, epoch)
+		} else if from.ids.n >= p.MaxSize {
+			first, _, _ := from.ids.Seek(arrival{})
+			p.drop(sending{by, first}, epoch)
+		}
+	}
+}
+
+// next returns the place of a message behind the others of its producer.
+func (p *Producers) next(by Name, entry StreamID) sending {
+	m := sending{by, arrival{entry: entry}}
+	if from := p.all.Get(by); from != nil {
+		last := from.ids.Last()
+		if m.round = last.round; !last.entry.Less(entry) {
+			m.round++
+		}
+	}
+	return m
+}
+
+func (p *Producers) put(m sending, id Name, since int64, epoch uint64) {
+	from := p.all.edit(m.by, epoch)
+	if from == nil {
+		p.all.put(m.by, producer{name: m.by}, epoch)
+		p.bytes += Overhead + len(m.by)
+		from = p.all.edit(m.by, epoch)
+	}
+	from.entries.put(id, m.arrival, epoch)
+	from.ids.put(m.arrival, id, epoch)
+	p.sent.put(sending{from.name, m.arrival}, since, epoch)
 	p.bytes += 2*Overhead + len(id)
 }
 
-// drop forgets the message that became an entry, and its producer with the last one.
-func (p *Producers) drop(entry StreamID, epoch uint64) {
-	by := p.sent.Get(entry).by
-	p.sent.remove(entry, epoch)
-	from := p.all.edit(by, epoch)
-	id := *from.ids.Get(entry)
-	from.ids.remove(entry, epoch)
+// drop forgets a message, and its producer with the last one.
+func (p *Producers) drop(m sending, epoch uint64) {
+	p.sent.remove(m, epoch)
+	from := p.all.edit(m.by, epoch)
+	id := *from.ids.Get(m.arrival)
+	from.ids.remove(m.arrival, epoch)
 	from.entries.remove(id, epoch)
 	p.bytes -= 2*Overhead + len(id)
 	if from.ids.n == 0 {
-		p.all.remove(by, epoch)
-		p.bytes -= Overhead + len(by)
+		p.all.remove(m.by, epoch)
+		p.bytes -= Overhead + len(m.by)
 	}
+}
+
+// irregular reports whether messages share an entry or arrived out of order, which Note never causes.
+func (p *Producers) irregular() (found bool) {
+	var before StreamID
+	p.sent.Each(sending{}, func(m sending, _ *int64) bool {
+		found, before = m.round > 0 || m.entry == before, m.entry
+		return !found
+	})
+	return found
 }
 
 // A stream with producers has a kind of its own in the encoding. After the stream and its
 // groups, of which there may be none, comes
 //
 //	duration(v) maxsize(v) added(v) duplicates(v)
-//	n(v) { name(s) n(v) { entry(v v) id(s) at(8) } }    by name, then by entry
+//	n(v) { name(s) n(v) { entry(v v) id(s) at(8) } }    by name, then by arrival
 
 // EncodeProducers writes what stands after the groups of a stream that has producers.
 func (s *Stream) EncodeProducers(e *Encoder) {
@@ -140,10 +243,10 @@ func (s *Stream) EncodeProducers(e *Encoder) {
 	p.all.Each("", func(name Name, from *producer) bool {
 		e.String(string(name))
 		e.Uvarint(uint64(from.ids.n))
-		from.ids.Each(StreamID{}, func(entry StreamID, id *Name) bool {
-			e.streamID(entry)
+		from.ids.Each(arrival{}, func(a arrival, id *Name) bool {
+			e.streamID(a.entry)
 			e.String(string(*id))
-			e.Fixed64(uint64(p.sent.Get(entry).at))
+			e.Fixed64(uint64(*p.sent.Get(sending{name, a})))
 			return true
 		})
 		return true
@@ -166,15 +269,14 @@ func DecodeProducedStream(d *Decoder, epoch uint64) Container {
 		if !before.Less(name) || ids == 0 || ids > maxSize {
 			d.Fail("stream whose producers are not in order")
 		}
-		for last := (StreamID{}); ids > 0 && d.Err == nil; ids-- {
+		for ; ids > 0 && d.Err == nil; ids-- {
 			entry, id, at := d.streamID(), Name(d.String()), int64(d.Fixed64())
 			// The entry may be past s.Last: XSETID can go back once the entry is trimmed.
-			if !last.Less(entry) || p.sent.Get(entry) != nil || p.knows(name, id) {
+			if entry == (StreamID{}) || p.knows(name, id) {
 				d.Fail("stream whose messages are not in order")
 				break
 			}
-			p.put(name, id, entry, at, epoch)
-			last = entry
+			p.put(p.next(name, entry), id, at, epoch)
 		}
 		before = name
 	}
@@ -186,8 +288,7 @@ func (p *Producers) knows(by, id Name) bool {
 	return from != nil && from.entries.Get(id) != nil
 }
 
-// check reports an invariant that does not hold: each entry that is remembered has one
-// message of one producer.
+// check reports an invariant that does not hold: each message is in all three trees.
 func (p *Producers) check(epoch uint64) error {
 	if err := p.all.check(epoch); err != nil {
 		return err
@@ -203,10 +304,10 @@ func (p *Producers) check(epoch uint64) error {
 		if from.ids.n == 0 || from.ids.n > p.MaxSize || from.entries.n != from.ids.n || from.name != name {
 			err = fmt.Errorf("producer %q has %d messages and %d entries", name, from.entries.n, from.ids.n)
 		}
-		from.ids.Each(StreamID{}, func(entry StreamID, id *Name) bool {
+		from.ids.Each(arrival{}, func(a arrival, id *Name) bool {
 			bytes += 2*Overhead + len(*id)
-			if e, s := from.entries.Get(*id), p.sent.Get(entry); err == nil && (e == nil || *e != entry || s == nil || s.by != name) {
-				err = fmt.Errorf("entry %v is not that of message %q of %q", entry, *id, name)
+			if e := from.entries.Get(*id); err == nil && (e == nil || *e != a || p.sent.Get(sending{name, a}) == nil) {
+				err = fmt.Errorf("entry %v is not that of message %q of %q", a.entry, *id, name)
 			}
 			return err == nil
 		})

@@ -43,6 +43,14 @@ func (s *Stream) FirstNode(keep bool, charge func(steps int)) (n int, last Strea
 	return node.n, node.last
 }
 
+// NodeFrom is FirstNode for the node that would begin with the first entry at or after an ID.
+func (s *Stream) NodeFrom(from StreamID, charge func(steps int)) (n int, last StreamID) {
+	var node streamNode
+	node.fill(s, from)
+	charge(node.steps)
+	return node.n, node.last
+}
+
 // look makes the node that begins with the first entry of s complete. It counts what a
 // look from the start would cost: a node that has restored a snapshot knows nothing yet,
 // and must count the same.
@@ -54,9 +62,13 @@ func (sn *streamNode) look(s *Stream) {
 	if sn.n > 0 {
 		from, more = sn.last.Next()
 	}
-	if !more {
-		return
+	if more {
+		sn.fill(s, from)
 	}
+}
+
+// fill adds the entries from an ID on, as far as they fit.
+func (sn *streamNode) fill(s *Stream, from StreamID) {
 	s.Each(from, MaxStreamID, false, func(e *StreamEntry) bool {
 		sn.steps += cost.Element + len(e.Fields)
 		if sn.full = !sn.takes(e); !sn.full {

@@ -254,6 +254,27 @@ func (t *Tree[K, V]) Seek(from K) (k K, v *V, ok bool) {
 	return k, v, ok
 }
 
+// before returns the last key that is less than k, if there is one.
+func (t *Tree[K, V]) before(k K) (last K, ok bool) {
+	if t.root == nil {
+		return last, false
+	}
+	return t.root.before(k)
+}
+
+func (n *treeNode[K, V]) before(k K) (last K, ok bool) {
+	if n.kids == nil {
+		if i := n.place(k); i > 0 {
+			return n.keys[i-1], true
+		}
+		return last, false
+	}
+	for i := n.branch(k); i >= 0 && !ok; i-- {
+		last, ok = n.kids[i].before(k)
+	}
+	return last, ok
+}
+
 // Last returns the last key; there must be one.
 func (t *Tree[K, V]) Last() K {
 	n := t.root

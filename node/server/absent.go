@@ -26,7 +26,7 @@ var absentCommands = []struct {
 		slaveof sync`)},
 	{"trivet does not support it; use DUMP and RESTORE", []string{"migrate"}},
 	{"trivet does not count accesses to keys", strings.Fields(`hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop`)},
-	{"trivet does not support it", strings.Fields(`pfdebug pfselftest xidmprecord`)},
+	{"trivet does not support it", strings.Fields(`pfdebug pfselftest`)},
 }
 
 const noModules = "trivet does not support modules"

@@ -60,6 +60,8 @@ var parameters = map[string]parameter{
 	"set-max-listpack-value":     {constant("64"), false},
 	"slowlog-log-slower-than":    {constant("10000"), false},
 	"slowlog-max-len":            {constant("128"), false},
+	"stream-idmp-duration":       {constant("100"), false},
+	"stream-idmp-maxsize":        {constant("100"), false},
 	"stream-node-max-bytes":      {constant("4096"), false},
 	"stream-node-max-entries":    {constant("100"), false},
 	"timeout":                    {constant("0"), false},

@@ -12,12 +12,13 @@ import (
 // stop the others.
 func TestRecentCommands(t *testing.T) {
 	f := start(t, Options{})
-	f.node.set(func() { f.node.state = fsm.NewStateAt(fsm.LevelAnswers - 1) })
 	w := dial(t, f.redis)
 	for _, r := range spec.All() {
-		if r.Flags&spec.Recent == 0 || r.Flags&(spec.Internal|spec.ClassicOnly) != 0 {
+		level := fsm.LevelOf(r.Flags)
+		if level == 0 || r.Flags&(spec.Internal|spec.ClassicOnly) != 0 {
 			continue
 		}
+		f.node.set(func() { f.node.state = fsm.NewStateAt(level - 1) })
 		if v := w.value(strings.ReplaceAll(r.Name, "|", " ") + strings.Repeat(" 1", 9)); !strings.HasPrefix(v.Str, "ERR unknown ") {
 			t.Errorf("%s: %v", r.Name, v)
 		}
