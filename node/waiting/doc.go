@@ -9,8 +9,8 @@
 // and an idle waiter costs no log entry. A new leader gets all reports again.
 //
 // Clients in XREAD take nothing from each other. [StreamWaiters] wakes them from
-// this node's own state, whoever leads. So does [Claimer] those in XREADGROUP with CLAIM, when
-// an entry has been pending for long enough.
+// this node's own state, whoever leads. So does [Claimers] those in XREADGROUP with CLAIM, when
+// an entry is released or has been pending for long enough.
 //
 // The package knows neither the node nor the server: what it needs of them comes
 // with the configuration.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
@@ -19,9 +18,8 @@ const takeTimeout = 50 * time.Millisecond
 
 // Blocking connects this node's blocked clients with the leader's dispatcher; see package waiting.
 type Blocking struct {
-	addr  string // this node's
-	call  peer.Client
-	clock *clock.Clock
+	addr string // this node's
+	call peer.Client
 
 	// The dispatcher sends wakeups only after start, so open can set these late.
 	group   *consensus.Group
@@ -61,10 +59,7 @@ func (b *Blocking) Queue(db int, w fsm.Wait, wake func(wrongType bool)) server.P
 	if !w.Claims {
 		return place
 	}
-	return waiting.Claim(place, func() (ms int64) {
-		b.machine.view(func(s *fsm.State) { ms = s.Claimable(db, &w, b.clock.Local()) })
-		return ms
-	})
+	return b.machine.claimers.Add(place, db, w)
 }
 
 // AwaitTaken waits, for takeTimeout at most, until the clients blocked on a key have popped

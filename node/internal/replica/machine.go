@@ -30,6 +30,7 @@ type machine struct {
 	machineConfig
 	dispatcher *waiting.Dispatcher    // has the blocked clients of all nodes, on the leader
 	streams    *waiting.StreamWaiters // this node's clients in XREAD
+	claimers   *waiting.Claimers      // and those in XREADGROUP with CLAIM
 	panicked   func(fsm.Panic)        // events.Panicked, kept so that no read allocates it
 	reported   func(steps int)        // activity.report, likewise
 
@@ -104,6 +105,7 @@ func newMachine(cfg machineConfig) *machine {
 		m.observer = noObserver{}
 	}
 	m.dispatcher = waiting.NewDispatcher(waiting.DispatcherConfig{Self: cfg.self.ID, State: m, Now: m.clusterTime, Send: cfg.wake})
+	m.claimers = waiting.NewClaimers(m.view, func() int64 { return m.clock.Local() })
 	m.streams = waiting.NewStreamWaiters(m.view, func() int64 { return m.clock.Local() })
 	return m
 }
@@ -157,6 +159,7 @@ func (m *machine) Apply(index uint64, data []byte) any {
 	}
 	if len(signals) > 0 {
 		m.streams.Applied(signals)
+		m.claimers.Applied(signals)
 	}
 	return result
 }
@@ -172,7 +175,7 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	}
 	// Waiters are counted before they look at the state, so either that look or this entry finds
 	// what there is for them.
-	m.state.Listen(m.dispatcher.Len() > 0 || m.streams.Len() > 0)
+	m.state.Listen(m.dispatcher.Len() > 0 || m.streams.Len() > 0 || m.claimers.Len() > 0)
 	m.state.Track(m.events.Tracks())
 	m.state.TrackReads(m.events.TrackedReads())
 	m.state.Flow(true)

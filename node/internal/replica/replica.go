@@ -79,7 +79,7 @@ func Open(cfg Config) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.blocking = &Blocking{addr: c.Addr, call: c.Call, clock: cfg.Clock}
+	r.blocking = &Blocking{addr: c.Addr, call: c.Call}
 	r.machine = newMachine(machineConfig{
 		self: r.origin, clock: cfg.Clock, events: cfg.Events, observer: cfg.Observer, stop: cfg.Tasks.Context().Done(),
 		replayed: replayed, skip: cfg.SkipEntries, inProgress: c.Dir.Applying(),
