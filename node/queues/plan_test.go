@@ -57,6 +57,10 @@ func testStream(s server) {
 	s.run("XGROUP CREATE ev slow 0")
 	s.act("ev", all(queues.Delete, queues.Waiting), 2)
 	s.equal(s.peek("ev", queues.Query{State: queues.Running}), "[2-0 3-0 4-0 5-0 7-0]")
+
+	// Nothing waits for a group at the end of its stream, whatever its count of entries says.
+	s.run("XADD caught 1 n 1", "XADD caught 2 n 2", "XGROUP CREATE caught g $ ENTRIESREAD 1")
+	s.equal(*s.queue("caught").Waiting, 0)
 }
 
 func testLeases(s server) {

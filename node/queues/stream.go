@@ -63,8 +63,12 @@ func (c *client) slowest(key string) (group, error) {
 // this counts the unread or the read entries, whichever are few, and otherwise estimates.
 func (c *client) lag(key string, g group) (int64, error) {
 	const few, step = 1000, 100
-	if g.lag >= 0 {
-		return g.lag, nil
+	if g.lag == 0 {
+		return 0, nil
+	}
+	if g.lag > 0 { // it rests on a count that a client, or data level 3 after a trim, may have left too low
+		next, err := entries(c, "XRANGE", key, "("+g.last, "+", "COUNT", 1)
+		return g.lag * int64(len(next)), err
 	}
 	count := func(after, to string) (n int64, _ error) {
 		for n < few {
