@@ -241,8 +241,9 @@ func waitForEntries(args [][]byte) (w Wait, fail resp.Value) {
 		w.Claims, w.MinIdle = opt.claims, opt.minIdle
 		return w, resp.Nil
 	}
+	var read Tx // parses as the newest level does
 	for _, arg := range opt.ids {
-		id, ok := value.ParseStreamID(arg, 0)
+		id, ok := read.parseID(arg, 0)
 		if string(arg) == "+" { // any entry
 			id = value.StreamID{}
 		} else if !ok {

@@ -200,7 +200,7 @@ func xdel(tx *Tx, args [][]byte) resp.Value {
 	found := false
 	ids := make([]value.StreamID, 0, len(args)-2)
 	for _, arg := range args[2:] {
-		id, ok := value.ParseStreamID(arg, 0)
+		id, ok := tx.parseID(arg, 0)
 		if !ok {
 			return errStreamID
 		}
@@ -227,10 +227,10 @@ type setIDOptions struct {
 	added       int64 // -1 for no change
 }
 
-func parseXSetID(args [][]byte) (opt setIDOptions, fail resp.Value) {
+func parseXSetID(tx *Tx, args [][]byte) (opt setIDOptions, fail resp.Value) {
 	var ok bool
 	opt.added = -1
-	if opt.id, ok = value.ParseStreamID(args[0], 0); !ok {
+	if opt.id, ok = tx.parseID(args[0], 0); !ok {
 		return opt, errStreamID
 	}
 	for rest := args[1:]; len(rest) > 0; rest = rest[2:] {
@@ -242,7 +242,7 @@ func parseXSetID(args [][]byte) (opt setIDOptions, fail resp.Value) {
 				return opt, errSetIDAdded
 			}
 		case len(rest) > 1 && resp.Is(rest[0], "MAXDELETEDID"):
-			if opt.deleted, ok = value.ParseStreamID(rest[1], 0); !ok {
+			if opt.deleted, ok = tx.parseID(rest[1], 0); !ok {
 				return opt, errStreamID
 			} else if opt.id.Less(opt.deleted) {
 				return opt, errSetIDGiven
@@ -255,7 +255,7 @@ func parseXSetID(args [][]byte) (opt setIDOptions, fail resp.Value) {
 }
 
 func xsetid(tx *Tx, args [][]byte) resp.Value {
-	opt, fail := parseXSetID(args[2:])
+	opt, fail := parseXSetID(tx, args[2:])
 	if fail.IsError() {
 		return fail
 	}
@@ -294,11 +294,11 @@ func xrange(tx *Tx, args [][]byte) resp.Value {
 	if back {
 		first, last = last, first
 	}
-	from, fail := parseIDEnd(first, false)
+	from, fail := parseIDEnd(tx, first, false)
 	if fail.IsError() {
 		return fail
 	}
-	to, fail := parseIDEnd(last, true)
+	to, fail := parseIDEnd(tx, last, true)
 	if fail.IsError() {
 		return fail
 	}

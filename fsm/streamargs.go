@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -151,14 +152,14 @@ type trimParser struct {
 
 // option parses an option at the start of args and returns how many arguments it has, 0 if
 // args starts with something else.
-func (p *trimParser) option(args [][]byte) (n int, fail resp.Value) {
+func (p *trimParser) option(tx *Tx, args [][]byte) (n int, fail resp.Value) {
 	var ok bool
 	switch {
 	case p.newer && p.refs.parse(args[0]):
 		return 1, resp.Nil
 	case len(args) < 2:
 	case resp.Is(args[0], "MAXLEN"), resp.Is(args[0], "MINID"):
-		return p.strategy(args)
+		return p.strategy(tx, args)
 	case resp.Is(args[0], "LIMIT"):
 		if p.limit, ok = num.Parse(args[1]); !ok {
 			return 0, errNotInteger
@@ -171,7 +172,7 @@ func (p *trimParser) option(args [][]byte) (n int, fail resp.Value) {
 	return 0, resp.Nil
 }
 
-func (p *trimParser) strategy(args [][]byte) (n int, fail resp.Value) {
+func (p *trimParser) strategy(tx *Tx, args [][]byte) (n int, fail resp.Value) {
 	if p.by != trimNone {
 		return 0, errTrimTwice
 	}
@@ -190,7 +191,7 @@ func (p *trimParser) strategy(args [][]byte) (n int, fail resp.Value) {
 		return at + 1, resp.Nil
 	}
 	p.by = trimMinID
-	if p.minID, ok = value.ParseStreamID(args[at], 0); !ok {
+	if p.minID, ok = tx.parseID(args[at], 0); !ok {
 		return 0, errStreamID
 	}
 	return at + 1, resp.Nil
@@ -218,7 +219,7 @@ func (p *trimParser) done(wanted bool) (trimming, resp.Value) {
 func parseXTrim(tx *Tx, args [][]byte) (trimming, resp.Value) {
 	p := trimParser{newer: tx.at(LevelAnswers)}
 	for rest := args[2:]; len(rest) > 0; {
-		n, fail := p.option(rest)
+		n, fail := p.option(tx, rest)
 		switch {
 		case fail.IsError():
 			return p.trimming, fail
@@ -247,7 +248,7 @@ func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
 	p := trimParser{newer: tx.at(LevelAnswers)}
 	rest := args[2:]
 	for len(rest) > 0 && string(rest[0]) != "*" {
-		n, fail := p.option(rest)
+		n, fail := p.option(tx, rest)
 		switch {
 		case fail.IsError():
 			return opt, fail
@@ -265,7 +266,7 @@ func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
 		rest = rest[n:]
 	}
 	if len(rest) > 0 {
-		if fail := opt.parseID(rest[0]); fail.IsError() {
+		if fail := opt.parseID(tx, rest[0]); fail.IsError() {
 			return opt, fail
 		}
 		if opt.message.producer != nil && !opt.auto {
@@ -285,7 +286,7 @@ func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
 	return opt, resp.Nil
 }
 
-func (opt *xaddOptions) parseID(arg []byte) resp.Value {
+func (opt *xaddOptions) parseID(tx *Tx, arg []byte) resp.Value {
 	var ok bool
 	if opt.auto = string(arg) == "*"; opt.auto {
 		return resp.Nil
@@ -293,15 +294,37 @@ func (opt *xaddOptions) parseID(arg []byte) resp.Value {
 	if opt.id, opt.autoSeq = value.ParseOpenID(arg); opt.autoSeq {
 		return resp.Nil
 	}
-	if opt.id, ok = value.ParseStreamID(arg, 0); !ok {
+	if ms, open := bytes.CutSuffix(arg, []byte("-*")); open && tx.at(LevelBacklog) && len(arg) <= maxIDText && !bytes.Contains(ms, []byte("-")) {
+		if opt.id, opt.autoSeq = tx.parseID(ms, 0); opt.autoSeq {
+			return resp.Nil
+		}
+	}
+	if opt.id, ok = tx.parseID(arg, 0); !ok {
 		return errStreamID
 	}
 	return resp.Nil
 }
 
+// maxIDText is how many bytes of an ID Redis reads.
+const maxIDText = 127
+
+// parseID reads ms-seq, or ms alone with the given seq. From LevelBacklog on both numbers may be
+// written as loosely as a cursor, as in Redis.
+func (tx *Tx) parseID(arg []byte, seq uint64) (id value.StreamID, ok bool) {
+	if id, ok = value.ParseStreamID(arg, seq); ok || !tx.at(LevelBacklog) || len(arg) > maxIDText {
+		return id, ok
+	}
+	ms, rest, both := bytes.Cut(arg, []byte("-"))
+	id.Ms, ok = parseCursor(tx, ms)
+	if id.Seq = seq; ok && both {
+		id.Seq, ok = parseCursor(tx, rest)
+	}
+	return id, ok
+}
+
 // parseIDEnd reads an end of a range of XRANGE. An ID without a sequence number means its
 // first ID, or the last one.
-func parseIDEnd(arg []byte, last bool) (id value.StreamID, fail resp.Value) {
+func parseIDEnd(tx *Tx, arg []byte, last bool) (id value.StreamID, fail resp.Value) {
 	seq, otherwise, step := uint64(0), errStreamStart, value.StreamID.Next
 	if last {
 		seq, otherwise, step = math.MaxUint64, errStreamEnd, value.StreamID.Before
@@ -313,13 +336,13 @@ func parseIDEnd(arg []byte, last bool) (id value.StreamID, fail resp.Value) {
 	case string(arg) == "+":
 		return value.MaxStreamID, resp.Nil
 	case len(arg) > 1 && arg[0] == '(':
-		if id, ok = value.ParseStreamID(arg[1:], seq); ok {
+		if id, ok = tx.parseID(arg[1:], seq); ok {
 			if id, ok = step(id); !ok {
 				return id, otherwise
 			}
 		}
 	default:
-		id, ok = value.ParseStreamID(arg, seq)
+		id, ok = tx.parseID(arg, seq)
 	}
 	if !ok {
 		return id, errStreamID

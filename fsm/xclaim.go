@@ -82,14 +82,14 @@ func (c *claiming) claim(id value.StreamID) (gone bool) {
 }
 
 // parseXClaim parses what follows XCLAIM's consumer: min-idle id ... options.
-func parseXClaim(args [][]byte, now int64) (c claiming, ids []value.StreamID, last value.StreamID, fail resp.Value) {
+func parseXClaim(tx *Tx, args [][]byte, now int64) (c claiming, ids []value.StreamID, last value.StreamID, fail resp.Value) {
 	var ok bool
 	if c.minIdle, ok = num.Parse(args[0]); !ok {
 		return c, nil, last, errClaimNumber("min-idle-time", "XCLAIM")
 	}
 	rest := args[1:]
 	for ; len(rest) > 0; rest = rest[1:] {
-		id, ok := value.ParseStreamID(rest[0], 0)
+		id, ok := tx.parseID(rest[0], 0)
 		if !ok {
 			break
 		}
@@ -97,7 +97,7 @@ func parseXClaim(args [][]byte, now int64) (c claiming, ids []value.StreamID, la
 	}
 	c.at, c.now, c.retries = now, now, -1
 	for len(rest) > 0 {
-		n, fail := c.option(rest, &last)
+		n, fail := c.option(tx, rest, &last)
 		if fail.IsError() {
 			return c, nil, last, fail
 		}
@@ -110,7 +110,7 @@ func parseXClaim(args [][]byte, now int64) (c claiming, ids []value.StreamID, la
 }
 
 // option reads an option of XCLAIM and returns how many arguments it has.
-func (c *claiming) option(args [][]byte, last *value.StreamID) (n int, fail resp.Value) {
+func (c *claiming) option(tx *Tx, args [][]byte, last *value.StreamID) (n int, fail resp.Value) {
 	more, ok := len(args) > 1, true
 	switch {
 	case resp.Is(args[0], "FORCE"):
@@ -134,7 +134,7 @@ func (c *claiming) option(args [][]byte, last *value.StreamID) (n int, fail resp
 			return 0, errClaimNumber("RETRYCOUNT option", "XCLAIM")
 		}
 	case more && resp.Is(args[0], "LASTID"):
-		if *last, ok = value.ParseStreamID(args[1], 0); !ok {
+		if *last, ok = tx.parseID(args[1], 0); !ok {
 			return 0, errStreamID
 		}
 	default:
@@ -150,7 +150,7 @@ func xclaim(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	tx.chargeEach(args[4:], cost.Element)
-	c, ids, last, fail := parseXClaim(args[4:], tx.now)
+	c, ids, last, fail := parseXClaim(tx, args[4:], tx.now)
 	if fail.IsError() {
 		return fail
 	}
@@ -176,13 +176,13 @@ type xautoClaimOptions struct {
 }
 
 // parseXAutoClaim parses: min-idle start [COUNT count] [JUSTID].
-func parseXAutoClaim(args [][]byte) (opt xautoClaimOptions, fail resp.Value) {
+func parseXAutoClaim(tx *Tx, args [][]byte) (opt xautoClaimOptions, fail resp.Value) {
 	var ok bool
 	opt.count = 100
 	if opt.minIdle, ok = num.Parse(args[0]); !ok {
 		return opt, errClaimNumber("min-idle-time", "XAUTOCLAIM")
 	}
-	if opt.from, fail = parseIDEnd(args[1], false); fail.IsError() {
+	if opt.from, fail = parseIDEnd(tx, args[1], false); fail.IsError() {
 		return opt, fail
 	}
 	for rest := args[2:]; len(rest) > 0; {
@@ -206,7 +206,7 @@ func parseXAutoClaim(args [][]byte) (opt xautoClaimOptions, fail resp.Value) {
 // deleted from the stream. The cursor is the next pending ID, or 0-0 when all were seen.
 func xautoClaim(tx *Tx, args [][]byte) resp.Value {
 	tx.missing(args[1])
-	opt, fail := parseXAutoClaim(args[4:])
+	opt, fail := parseXAutoClaim(tx, args[4:])
 	if fail.IsError() {
 		return fail
 	}

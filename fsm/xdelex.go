@@ -94,9 +94,9 @@ func parseXDelEx(args [][]byte) (refs references, ids [][]byte, fail resp.Value)
 	return refs, ids, resp.Nil
 }
 
-func parseIDs(args [][]byte) (ids []value.StreamID, fail resp.Value) {
+func parseIDs(tx *Tx, args [][]byte) (ids []value.StreamID, fail resp.Value) {
 	for _, arg := range args {
-		id, ok := value.ParseStreamID(arg, 0)
+		id, ok := tx.parseID(arg, 0)
 		if !ok {
 			return nil, errStreamID
 		}
@@ -130,7 +130,7 @@ func deleteEntries(tx *Tx, key []byte, group, args [][]byte) resp.Value {
 		return resp.List(reply...)
 	}
 	tx.chargeEach(texts, cost.Insert+2*refs.steps(s))
-	ids, fail := parseIDs(texts)
+	ids, fail := parseIDs(tx, texts)
 	if fail.IsError() {
 		return fail
 	}

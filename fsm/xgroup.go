@@ -75,18 +75,18 @@ func (opt *xgroupOptions) entriesRead(tx *Tx, s *value.Stream) int64 {
 }
 
 // startOf reads the ID after which a group starts to read.
-func startOf(s *value.Stream, arg []byte, parse func([]byte) (value.StreamID, resp.Value)) (value.StreamID, resp.Value) {
+func startOf(tx *Tx, s *value.Stream, arg []byte, parse func(*Tx, []byte) (value.StreamID, resp.Value)) (value.StreamID, resp.Value) {
 	switch {
 	case string(arg) != "$":
-		return parse(arg)
+		return parse(tx, arg)
 	case s != nil:
 		return s.Last, resp.Nil
 	}
 	return value.StreamID{}, resp.Nil
 }
 
-func strictID(arg []byte) (value.StreamID, resp.Value) {
-	id, ok := value.ParseStreamID(arg, 0)
+func strictID(tx *Tx, arg []byte) (value.StreamID, resp.Value) {
+	id, ok := tx.parseID(arg, 0)
 	if !ok {
 		return id, errStreamID
 	}
@@ -94,14 +94,14 @@ func strictID(arg []byte) (value.StreamID, resp.Value) {
 }
 
 // looseID also accepts - and +.
-func looseID(arg []byte) (value.StreamID, resp.Value) {
+func looseID(tx *Tx, arg []byte) (value.StreamID, resp.Value) {
 	switch string(arg) {
 	case "-":
 		return value.StreamID{}, resp.Nil
 	case "+":
 		return value.MaxStreamID, resp.Nil
 	}
-	return strictID(arg)
+	return strictID(tx, arg)
 }
 
 func xgroupCreate(tx *Tx, args [][]byte) resp.Value {
@@ -119,7 +119,7 @@ func xgroupCreate(tx *Tx, args [][]byte) resp.Value {
 	case len(args) > 8:
 		return errSubcommandArgs("XGROUP", args[1])
 	}
-	id, fail := startOf(s, args[4], strictID)
+	id, fail := startOf(tx, s, args[4], strictID)
 	switch {
 	case fail.IsError():
 		return fail
@@ -165,7 +165,7 @@ func xgroupSetID(tx *Tx, args [][]byte) resp.Value {
 	case len(args) > 7:
 		return errSubcommandArgs("XGROUP", args[1])
 	}
-	id, fail := startOf(s, args[4], looseID)
+	id, fail := startOf(tx, s, args[4], looseID)
 	if fail.IsError() {
 		return fail
 	}

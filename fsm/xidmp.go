@@ -153,7 +153,7 @@ func (m *message) remember(tx *Tx, s *value.Stream, entry value.StreamID) {
 // xidmpRecord remembers a message for an entry that exists. Redis writes it into its append-only file.
 func xidmpRecord(tx *Tx, args [][]byte) resp.Value {
 	m := message{producer: args[2], id: args[3]}
-	entry, fail := strictID(args[4])
+	entry, fail := strictID(tx, args[4])
 	switch {
 	case fail.IsError():
 		return fail

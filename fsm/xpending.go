@@ -48,7 +48,7 @@ func xack(tx *Tx, args [][]byte) resp.Value {
 	found := false
 	ids := make([]value.StreamID, 0, len(args)-3)
 	for _, arg := range args[3:] {
-		id, ok := value.ParseStreamID(arg, 0)
+		id, ok := tx.parseID(arg, 0)
 		if !ok {
 			return errStreamID
 		}
@@ -79,7 +79,7 @@ type xpendingOptions struct {
 }
 
 // parseXPending parses: [IDLE min] start end count [consumer].
-func parseXPending(args [][]byte) (opt xpendingOptions, fail resp.Value) {
+func parseXPending(tx *Tx, args [][]byte) (opt xpendingOptions, fail resp.Value) {
 	var ok bool
 	if len(args) < 3 || len(args) > 6 {
 		return opt, errSyntax
@@ -95,10 +95,10 @@ func parseXPending(args [][]byte) (opt xpendingOptions, fail resp.Value) {
 	if opt.count, ok = num.Parse(args[2]); !ok {
 		return opt, errNotInteger
 	}
-	if opt.from, fail = parseIDEnd(args[0], false); fail.IsError() {
+	if opt.from, fail = parseIDEnd(tx, args[0], false); fail.IsError() {
 		return opt, fail
 	}
-	if opt.to, fail = parseIDEnd(args[1], true); fail.IsError() {
+	if opt.to, fail = parseIDEnd(tx, args[1], true); fail.IsError() {
 		return opt, fail
 	}
 	if len(args) > 3 {
@@ -111,7 +111,7 @@ func xpending(tx *Tx, args [][]byte) resp.Value {
 	var opt xpendingOptions
 	if len(args) > 3 {
 		var fail resp.Value
-		if opt, fail = parseXPending(args[3:]); fail.IsError() {
+		if opt, fail = parseXPending(tx, args[3:]); fail.IsError() {
 			return fail
 		}
 	}

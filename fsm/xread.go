@@ -175,7 +175,7 @@ func (opt *xreadOptions) readings(tx *Tx) (rs []reading, fail resp.Value) {
 		case id == ">":
 			r.fresh = true
 		default:
-			if r.after, ok = value.ParseStreamID(opt.ids[i], 0); !ok {
+			if r.after, ok = tx.parseID(opt.ids[i], 0); !ok {
 				return nil, errStreamID
 			}
 			r.fresh = opt.ofGroup && r.after == value.MaxStreamID
