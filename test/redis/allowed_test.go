@@ -26,7 +26,8 @@ const (
 	saysUsage    = "OBJECT IDLETIME is 0, REFCOUNT is 1, and MEMORY USAGE is trivet's own estimate"
 	saysRadix    = "The radix tree figures of XINFO STREAM"
 	saysPFCount  = "**PFCOUNT** does not cache its result in the value"
-	saysWatch    = "**WATCH** also fires on consumer group changes"
+	saysLag      = "**XINFO** never reports a negative lag"
+	saysClaims   = "deliveries of one millisecond may be claimed in another order"
 	saysExpired  = "An `expired` event comes shortly after the deadline"
 	saysMiss     = "key-miss events may differ in order and number, and also in their keys if it fails"
 	saysScores   = "-0 is stored as 0, and ZSCAN shows the fewest digits"
@@ -57,6 +58,8 @@ var allowances = []allowance{
 	{saysClock, "PTTL PEXPIRETIME HPTTL HPEXPIRETIME", sameTimes(time.Millisecond)},
 	{saysClock, "XINFO|STREAM XINFO|CONSUMERS XPENDING XREADGROUP", sameStream()},
 	{saysRadix, "XINFO|STREAM", sameStream("radix-tree-keys", "radix-tree-nodes")},
+	{saysLag, "XINFO|STREAM XINFO|GROUPS", sameButNegativeLag},
+	{saysClaims, "XREADGROUP", sameClaims},
 	{saysDump, "DUMP FUNCTION|DUMP", anyContent},
 	{saysObject, "OBJECT|ENCODING", anyContent},
 	{saysUsage, "OBJECT|IDLETIME OBJECT|REFCOUNT MEMORY|USAGE", anyContent},
@@ -74,7 +77,7 @@ func TestAllowancesAreDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	quotes := []string{saysPFCount, saysWatch, saysExpired, saysMiss, saysSnapshot, saysBitField, saysDigest, saysScores, saysErrors}
+	quotes := []string{saysPFCount, saysExpired, saysMiss, saysSnapshot, saysBitField, saysDigest, saysScores, saysErrors}
 	for _, a := range allowances {
 		quotes = append(quotes, a.says)
 	}
@@ -144,10 +147,9 @@ func cleanup(name string, args []string) [][]string {
 	return nil
 }
 
-// touchesMore reports whether a command may count as a change only in trivet: saysWatch and saysBitField.
+// touchesMore reports whether a command may count as a change only in trivet: saysBitField.
 func touchesMore(args []string) bool {
-	return has(args[:1], "XREADGROUP", "XACK", "XACKDEL", "XNACK", "XCLAIM", "XAUTOCLAIM", "XGROUP") ||
-		has(args[:1], "BITFIELD") && has(args, "FAIL")
+	return has(args[:1], "BITFIELD") && has(args, "FAIL")
 }
 
 // answeredTwice reports whether Redis may send two replies: saysDigest.
@@ -276,6 +278,33 @@ func sameTimes(unit time.Duration) func(difference) bool {
 		}
 		return slices.EqualFunc(d.theirs.Elems, d.ours.Elems, func(a, b resp.Value) bool { return equal(a, b) || d.near(a, b, unit) })
 	}
+}
+
+func sameButNegativeLag(d difference) bool {
+	for _, lag := range fieldsNamed(&d.theirs, "lag") {
+		lag.Int = max(lag.Int, 0)
+	}
+	return sameStream("radix-tree-keys", "radix-tree-nodes")(d)
+}
+
+// sameClaims compares the replies of XREADGROUP with CLAIM in the order of their IDs.
+func sameClaims(d difference) bool {
+	var sortEntries func(v resp.Value)
+	sortEntries = func(v resp.Value) {
+		if len(v.Elems) > 0 && len(v.Elems[0].Elems) == 4 {
+			slices.SortFunc(v.Elems, func(a, b resp.Value) int { return strings.Compare(a.Elems[0].Str, b.Elems[0].Str) })
+			return
+		}
+		for _, elem := range v.Elems {
+			sortEntries(elem)
+		}
+	}
+	if !has(d.args, "CLAIM") {
+		return false
+	}
+	sortEntries(d.theirs)
+	sortEntries(d.ours)
+	return sameStream()(d)
 }
 
 // sameStream compares replies about streams, except for their times and for some fields.

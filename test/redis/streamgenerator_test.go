@@ -166,7 +166,7 @@ func (g *streamGenerator) line() string {
 // oddWords are what a command is spoiled with.
 var oddWords = append(strings.Fields(`x 0 -1 1 1.5 - + $ > * ( ~ = 0-0 1- -* (0-0 (- (+ 9223372036854775807 -9223372036854775808
 	9223372036854775808 18446744073709551615-18446744073709551615 (18446744073709551615-18446744073709551615 COUNT BLOCK CLAIM NOACK GROUP
-	STREAMS IDS IDLE FORCE LIMIT MAXLEN MINID ACKED DELREF IDMP IDMPAUTO MKSTREAM ENTRIESREAD RETRYCOUNT FULL`), "")
+	STREAMS IDS IDLE FORCE LIMIT MAXLEN MINID ACKED DELREF IDMP IDMPAUTO MKSTREAM ENTRIESREAD RETRYCOUNT FULL`), "", " 1", "1- +1", "1--0")
 
 // spoil drops, swaps, inserts or replaces an argument.
 func (g *streamGenerator) spoil(words []string, first int) []string {
@@ -220,9 +220,6 @@ func needsClock(words []string) bool {
 // claimsAfterHistory reports whether a command may hit a bug of Redis 8.8.0, which claims nothing in a
 // stream that follows one whose history is read.
 func claimsAfterHistory(words []string) bool {
-	n := len(words)
-	has := func(word string) int {
-		return slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, word) })
-	}
-	return words[0] == "XREADGROUP" && has("CLAIM") >= 0 && n-has("STREAMS") > 3 && words[n-2] != ">"
+	n, streams := len(words), slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "STREAMS") })
+	return words[0] == "XREADGROUP" && has(words, "CLAIM") && n-streams > 3 && words[n-2] != ">"
 }
