@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"math"
-
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -10,7 +8,7 @@ import (
 )
 
 // describe converts an object for package rdb, which encodes it.
-func describe(o *object) (v rdb.Value, fail resp.Value) {
+func (tx *Tx) describe(o *object) (v rdb.Value, fail resp.Value) {
 	switch c := o.val().(type) {
 	case nil, *value.LongString:
 		v.Str = o.text().String()
@@ -33,7 +31,7 @@ func describe(o *object) (v rdb.Value, fail resp.Value) {
 			return true
 		})
 	case *value.ExpiringHash:
-		v, _ = describe(&object{kind: kindHash, box: boxed(&c.Hash)})
+		v, _ = tx.describe(&object{kind: kindHash, box: boxed(&c.Hash)})
 		if c.Due.Size() > 0 {
 			c.Each(func(e *value.Entry[string]) bool {
 				at, _ := c.Due.Score(e.Key)
@@ -48,7 +46,7 @@ func describe(o *object) (v rdb.Value, fail resp.Value) {
 			v.Scores = append(v.Scores, it.Score)
 		})
 	case *value.Stream:
-		v.Kind, v.Stream = rdb.Streams, describeStream(c)
+		v.Kind, v.Stream = rdb.Streams, tx.describeStream(c)
 	default:
 		return v, errDumpClassic
 	}
@@ -58,7 +56,8 @@ func describe(o *object) (v rdb.Value, fail resp.Value) {
 // build converts a value of package rdb to an object, which may share v's memory. The
 // payload comes from a client, and package rdb checks only its format: members that come
 // twice are refused here.
-func build(v *rdb.Value, epoch uint64) (*object, resp.Value) {
+func (tx *Tx) build(v *rdb.Value) (*object, resp.Value) {
+	epoch := tx.st.epoch
 	switch v.Kind {
 	case rdb.String:
 		return &object{str: v.Str}, resp.Nil
@@ -91,7 +90,7 @@ func build(v *rdb.Value, epoch uint64) (*object, resp.Value) {
 		}
 		return &object{kind: kindZSet, box: boxed(z)}, resp.Nil
 	}
-	return buildStream(v.Stream, epoch)
+	return tx.buildStream(v.Stream)
 }
 
 func buildExpiring(h *value.Hash, v *rdb.Value) *value.ExpiringHash {
@@ -119,79 +118,4 @@ func buildSet(v *rdb.Value, epoch uint64) (*object, resp.Value) {
 		}
 	}
 	return &object{kind: kindSet, box: boxed(m)}, resp.Nil
-}
-
-func rdbID(id value.StreamID) rdb.ID { return rdb.ID{Ms: id.Ms, Seq: id.Seq} }
-
-func idOf(id rdb.ID) value.StreamID { return value.StreamID{Ms: id.Ms, Seq: id.Seq} }
-
-func describeStream(s *value.Stream) *rdb.Stream {
-	d := &rdb.Stream{Last: rdbID(s.Last), MaxDeleted: rdbID(s.Deleted), Added: s.Added}
-	s.Each(value.StreamID{}, value.MaxStreamID, false, func(e *value.StreamEntry) bool {
-		d.Entries = append(d.Entries, rdb.Entry{ID: rdbID(e.ID), Fields: e.Fields})
-		return true
-	})
-	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
-		d.Groups = append(d.Groups, describeGroup(name, g))
-		return true
-	})
-	return d
-}
-
-func describeGroup(name value.Name, g *value.Group) rdb.Group {
-	d := rdb.Group{Name: string(name), Last: rdbID(g.Last), Read: g.Read}
-	places := make(map[value.Name]int, g.Consumers.Len())
-	g.Consumers.Each("", func(name value.Name, c *value.Consumer) bool {
-		places[name] = len(places)
-		d.Consumers = append(d.Consumers, rdb.Consumer{Name: string(name), Seen: c.Seen, Active: c.Active})
-		return true
-	})
-	g.Pending.Each(value.StreamID{}, func(id value.StreamID, p *value.Delivery) bool {
-		pending := rdb.Pending{ID: rdbID(id), Delivered: p.At, Count: uint64(p.Count), Consumer: places[p.To]}
-		if p.Turn > 0 {
-			d.Adopt(&pending)
-		}
-		d.Pending = append(d.Pending, pending)
-		return true
-	})
-	return d
-}
-
-func buildStream(d *rdb.Stream, epoch uint64) (*object, resp.Value) {
-	s := value.NewStream(epoch)
-	for _, e := range d.Entries {
-		s.Put(value.StreamEntry{ID: idOf(e.ID), Fields: e.Fields})
-	}
-	s.Last, s.Deleted, s.Added = idOf(d.Last), idOf(d.MaxDeleted), d.Added
-	for i := range d.Groups {
-		if !buildGroup(s, &d.Groups[i]) {
-			return nil, errDumpFormat
-		}
-	}
-	return &object{kind: kindStream, box: boxed(s)}, resp.Nil
-}
-
-// buildGroup adds a consumer group and reports whether its description is valid.
-func buildGroup(s *value.Stream, d *rdb.Group) bool {
-	name := value.Name(d.Name)
-	if s.Groups.Get(name) != nil || d.Read < value.UnknownRead {
-		return false
-	}
-	s.AddGroup(name, value.Group{Last: idOf(d.Last), Read: d.Read})
-	g := s.EditGroup(name)
-	for _, c := range d.Consumers {
-		made, isNew := g.EditConsumer(s, value.Name(c.Name), c.Seen)
-		if !isNew {
-			return false
-		}
-		made.Active = c.Active
-	}
-	for _, p := range d.Pending {
-		if p.Consumer < 0 || p.Consumer >= len(d.Consumers) || g.Pending.Get(idOf(p.ID)) != nil {
-			return false
-		}
-		count := int64(min(p.Count, math.MaxInt64))
-		g.Assign(s, idOf(p.ID), value.Delivery{To: value.Name(d.Consumers[p.Consumer].Name), At: p.Delivered, Count: count})
-	}
-	return true
 }

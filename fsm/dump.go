@@ -26,6 +26,8 @@ var (
 	errRestoreTTL   = resp.Err("ERR Invalid TTL value, must be >= 0")
 	errRestoreIdle  = resp.Err("ERR Invalid IDLETIME value, must be >= 0")
 	errRestoreFreq  = resp.Err("ERR Invalid FREQ value, must be >= 0 and <= 255")
+	errMergeTTL     = resp.Err("ERR MERGE keeps the key's expiry time, so the TTL must be 0")
+	errDumpModule   = resp.Err(errDumpFormat.Str + ": the key has metadata of a module, and trivet has no modules")
 )
 
 // dump leaves out fields that have expired and are not removed yet.
@@ -39,10 +41,13 @@ func dump(tx *Tx, args [][]byte) resp.Value {
 		o = &object{kind: kindHash, box: boxed(living(tx, h))}
 	}
 	elems, bytes := dumpSize(o)
+	if o.kind == kindStream && tx.at(LevelBacklog) { // its groups and producers may have more elements than it has
+		elems = o.bytes() / value.Overhead
+	}
 	tx.charge(cost.Times(elems, 2*cost.Element) + cost.Made(2*bytes)) // copied twice, with a checksum
 	tx.chargeReply(1, bytes)
 	tx.holdMany(3 * bytes) // the elements, the payload and its copy as a string
-	v, fail := describe(o)
+	v, fail := tx.describe(o)
 	if fail.IsError() {
 		return fail
 	}
@@ -71,21 +76,16 @@ func buildSteps(v *rdb.Value) int {
 	case rdb.ZSet:
 		return cost.Times(n, cost.Rank)
 	case rdb.Streams:
-		steps := cost.Times(len(v.Stream.Entries), cost.Lookup)
-		for i := range v.Stream.Groups {
-			g := &v.Stream.Groups[i]
-			steps += cost.Times(1+len(g.Consumers)+len(g.Pending), 2*cost.Insert)
-		}
-		return steps
+		return streamSteps(v.Stream)
 	}
 	return 0
 }
 
 // restoreOptions are the options of RESTORE. IDLETIME and FREQ are checked but not stored,
 // since trivet never evicts keys.
-type restoreOptions struct{ replace, absolute bool }
+type restoreOptions struct{ replace, absolute, merge bool }
 
-func parseRestoreOptions(args [][]byte) (opt restoreOptions, fail resp.Value) {
+func (tx *Tx) parseRestoreOptions(args [][]byte) (opt restoreOptions, fail resp.Value) {
 	idle, freq := false, false
 	for i := 0; i < len(args); i++ {
 		more := i+1 < len(args)
@@ -94,6 +94,8 @@ func parseRestoreOptions(args [][]byte) (opt restoreOptions, fail resp.Value) {
 			opt.replace = true
 		case resp.Is(args[i], "ABSTTL"):
 			opt.absolute = true
+		case resp.Is(args[i], "MERGE") && len(args) == 1 && tx.at(LevelBacklog):
+			opt.merge = true
 		case resp.Is(args[i], "IDLETIME") && more && !freq:
 			i++
 			n, ok := num.Parse(args[i])
@@ -123,11 +125,11 @@ func parseRestoreOptions(args [][]byte) (opt restoreOptions, fail resp.Value) {
 
 // restore stores nothing if the given deadline has passed, and deletes what the key held.
 func restore(tx *Tx, args [][]byte) resp.Value {
-	opt, fail := parseRestoreOptions(args[4:])
+	opt, fail := tx.parseRestoreOptions(args[4:])
 	if fail.IsError() {
 		return fail
 	}
-	if !opt.replace && tx.get(args[1]) != nil {
+	if !opt.replace && !opt.merge && tx.get(args[1]) != nil {
 		return errRestoreBusy
 	}
 	at, ok := num.Parse(args[2])
@@ -136,8 +138,16 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 		return errNotInteger
 	case at < 0:
 		return errRestoreTTL
+	case opt.merge && at != 0:
+		return errMergeTTL
+	case opt.merge:
+		return tx.mergeStream(args[1], args[3])
 	}
-	o, fail := tx.parseDump(args[3])
+	v, fail := tx.parseDump(args[3])
+	if fail.IsError() {
+		return fail
+	}
+	o, fail := tx.build(&v)
 	if fail.IsError() {
 		return fail
 	}
@@ -160,13 +170,17 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 	return resp.OK
 }
 
-// parseDump returns the object in a DUMP payload.
-func (tx *Tx) parseDump(payload []byte) (*object, resp.Value) {
+// parseDump returns the value in a DUMP payload, and charges for building it.
+func (tx *Tx) parseDump(payload []byte) (rdb.Value, resp.Value) {
 	tx.charge(cost.Made(len(payload)))
 	if !tx.at(LevelAnswers) && rdb.ExpiringDump(payload) {
-		return nil, errDumpFormat
+		return rdb.Value{}, errDumpFormat
 	}
-	v, err := rdb.ParseDumpWithin(payload, func(elems, bytes int) {
+	parse := rdb.ParseDumpWithin
+	if tx.at(LevelBacklog) {
+		parse = rdb.ParseNewerDump
+	}
+	v, err := parse(payload, func(elems, bytes int) {
 		if bytes > maxString && tx.bounded() {
 			panic(overrun{errDumpLarge})
 		}
@@ -174,12 +188,16 @@ func (tx *Tx) parseDump(payload []byte) (*object, resp.Value) {
 	})
 	switch {
 	case errors.Is(err, rdb.ErrChecksum):
-		return nil, errDumpChecksum
+		return v, errDumpChecksum
 	case errors.Is(err, rdb.ErrTooLarge):
-		return nil, errDumpLarge
+		return v, errDumpLarge
+	case errors.Is(err, rdb.ErrForeign):
+		return v, resp.Err(errDumpFormat.Str + ": " + err.Error())
 	case err != nil || v.Empty():
-		return nil, errDumpFormat
+		return v, errDumpFormat
+	case v.ModuleData:
+		return v, errDumpModule
 	}
 	tx.charge(buildSteps(&v))
-	return build(&v, tx.st.epoch)
+	return v, resp.Nil
 }

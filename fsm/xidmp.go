@@ -1,11 +1,7 @@
 package fsm
 
 import (
-	"bytes"
 	"cmp"
-	"crypto/sha256"
-	"encoding/binary"
-	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -50,7 +46,8 @@ var (
 // A message is what IDMP or IDMPAUTO says of an entry. Its producer is empty without these.
 type message struct {
 	producer, id []byte
-	auto         bool // the ID follows from the fields
+	auto         bool     // the ID follows from the fields
+	fields       [][]byte // if auto
 }
 
 // option parses IDMP or IDMPAUTO at the start of args and returns how many arguments it
@@ -90,31 +87,9 @@ func (m *message) identify(tx *Tx, fields [][]byte) {
 		return
 	}
 	if m.auto {
-		m.id = contentID(tx, fields)
+		m.id, m.fields = contentID(tx, fields), fields
 	}
 	tx.charge(idmpWork + cost.Made(len(m.producer)+len(m.id)))
-}
-
-// contentID returns an ID that depends on the names and values alone, not on their order.
-// It is a cryptographic one, so that nobody can make up a message that suppresses another.
-func contentID(tx *Tx, fields [][]byte) []byte {
-	const hashed = 20 // steps for a block of SHA-256 and less
-	size := 0
-	for _, f := range fields {
-		size += len(f)
-	}
-	tx.charge(cost.Times(len(fields), hashed) + cost.Sort(len(fields), len(fields)*sha256.Size) + 2*cost.Made(size))
-	pairs := make([][]byte, 0, len(fields)/2)
-	for i := 0; i < len(fields); i += 2 {
-		h := sha256.New()
-		h.Write(binary.AppendUvarint(nil, uint64(len(fields[i]))))
-		h.Write(fields[i])
-		h.Write(fields[i+1])
-		pairs = append(pairs, h.Sum(nil))
-	}
-	slices.SortFunc(pairs, bytes.Compare)
-	sum := sha256.Sum256(bytes.Join(pairs, nil))
-	return sum[:]
 }
 
 // sentBefore returns the entry that a message became when it was sent before, and counts
@@ -123,7 +98,13 @@ func (tx *Tx) sentBefore(key []byte, s *value.Stream, m *message) (id value.Stre
 	if m.producer == nil {
 		return id, false
 	}
-	if id, ok = s.Producers.Entry(value.Name(m.producer), value.Name(m.id), tx.now); ok {
+	by := value.Name(m.producer)
+	id, ok = s.Producers.Entry(by, value.Name(m.id), tx.now)
+	if !ok && m.auto && tx.at(LevelBacklog) && len(s.Producers.Oldest(by)) == oldContentIDSize {
+		// The first attempt may have come before the level rose.
+		id, ok = s.Producers.Entry(by, value.Name(oldContentID(tx, m.fields)), tx.now)
+	}
+	if ok {
 		tx.ownStream(key).Producers.Duplicates++
 	}
 	return id, ok

@@ -8,8 +8,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
-	"github.com/trivetdb/trivet/resp"
-	"github.com/trivetdb/trivet/test/transcript"
 )
 
 // released returns a machine whose stream s has three pending entries, of which g has released 3-1 and
@@ -51,18 +49,6 @@ func TestReleasedInOrder(t *testing.T) {
 		if !slices.Equal(got, step.want) {
 			t.Errorf("after %v: %v, want %v", step.words, got, step.want)
 		}
-	}
-}
-
-// A dump has a form that older versions of Redis load, too: there every pending entry has a consumer.
-func TestReleasedEntriesAreDumped(t *testing.T) {
-	m := released(t)
-	if v := m.do(5, "RESTORE", "t", "0", m.do(5, "DUMP", "s").Str); v.Str != resp.OK.Str {
-		t.Fatal(v)
-	}
-	want := "1) 1) \"1-1\"\n   2) \"c\"\n   3) (integer) 5\n   4) (integer) 1\n"
-	if got := transcript.Format(m.do(5, "XPENDING", "t", "g", "-", "1-1", "9")); got != want {
-		t.Errorf("got\n%s", got)
 	}
 }
 

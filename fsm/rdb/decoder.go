@@ -25,9 +25,10 @@ type decoder struct {
 
 	spend func(elems, bytes int) // see ParseDumpWithin; may be nil
 
-	lenient bool  // for an import: accepts all types, and inconsistent values that Redis loads
-	valkey  bool  // types and opcodes are Valkey's, where they differ
-	flaw    error // the first fault of a value that can be skipped
+	allTypes bool  // also reads the types of newer.go
+	lenient  bool  // for an import: accepts inconsistent values that Redis loads
+	valkey   bool  // types and opcodes are Valkey's, where they differ
+	flaw     error // the first fault of a value that can be skipped
 	// Names of fields that hashes share, by the number of the template.
 	templates map[uint64][]string
 

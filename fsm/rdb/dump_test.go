@@ -201,24 +201,21 @@ func FuzzDecode(f *testing.F) {
 	for _, data := range readSamples(f) {
 		f.Add(body(data))
 	}
+	stream, err := os.ReadFile("testdata/redis-8.8/stream.dump")
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add(body(stream))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		ParseDump(data)
-		v, err := ParseDump(sealed(data))
+		v, err := ParseNewerDump(sealed(data), nil)
 		if err != nil {
 			return
 		}
-		again, err := ParseDump(AppendDump(nil, &v))
+		v.ModuleData = false
+		again, err := ParseNewerDump(AppendDump(nil, &v), nil)
 		if err != nil {
 			t.Fatalf("%+v: %v", v, err)
-		}
-		if v.Stream != nil {
-			for _, s := range []*Stream{v.Stream, again.Stream} {
-				for _, g := range s.Groups {
-					for i := range g.Consumers {
-						g.Consumers[i].Active = 0
-					}
-				}
-			}
 		}
 		if !equal(v, again) {
 			t.Fatalf("got %+v, want %+v", again, v)

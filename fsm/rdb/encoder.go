@@ -58,7 +58,7 @@ func integer(s string) (int64, bool) {
 // types has the type that each kind of value is written as, the simplest one. Redis chooses its own
 // encoding when it loads them.
 var types = map[Kind]byte{
-	String: typeString, List: typeList, Set: typeSet, Hash: typeHash, ZSet: typeZSet2, Streams: typeStreams2,
+	String: typeString, List: typeList, Set: typeSet, Hash: typeHash, ZSet: typeZSet2,
 }
 
 func (e *encoder) value(v *Value) {
@@ -122,8 +122,12 @@ func (e *encoder) stream(s *Stream) {
 	e.streamID(s.MaxDeleted)
 	e.length(s.Added)
 	e.length(uint64(len(s.Groups)))
+	typ, _ := s.form()
 	for i := range s.Groups {
-		e.group(&s.Groups[i])
+		e.group(&s.Groups[i], typ)
+	}
+	if typ >= typeStreams4 {
+		e.idmp(s.IDMP)
 	}
 }
 
@@ -151,7 +155,7 @@ func (e *encoder) rawID(id ID) {
 	e.b = binary.BigEndian.AppendUint64(e.b, id.Seq)
 }
 
-func (e *encoder) group(g *Group) {
+func (e *encoder) group(g *Group, typ byte) {
 	e.text(g.Name)
 	e.streamID(g.Last)
 	e.length(uint64(g.Read))
@@ -161,15 +165,27 @@ func (e *encoder) group(g *Group) {
 		e.rawID(p.ID)
 		e.fixed64(uint64(p.Delivered))
 		e.length(p.Count)
-		of[p.Consumer] = append(of[p.Consumer], p.ID)
+		if p.Consumer != NoConsumer {
+			of[p.Consumer] = append(of[p.Consumer], p.ID)
+		}
 	}
 	e.length(uint64(len(g.Consumers)))
 	for i, c := range g.Consumers {
 		e.text(c.Name)
 		e.fixed64(uint64(c.Seen))
-		e.length(uint64(len(of[i])))
-		for _, id := range of[i] {
-			e.rawID(id)
+		if typ >= typeStreams3 {
+			e.fixed64(uint64(c.Active))
 		}
+		e.rawIDs(of[i])
+	}
+	if typ >= typeStreams5 {
+		e.rawIDs(g.Released)
+	}
+}
+
+func (e *encoder) rawIDs(ids []ID) {
+	e.length(uint64(len(ids)))
+	for _, id := range ids {
+		e.rawID(id)
 	}
 }

@@ -38,5 +38,8 @@ func (v *Value) form() (typ byte, version uint16) {
 	if v.Deadlines != nil {
 		return typeHashExpiring, expiringVersion
 	}
+	if v.Kind == Streams {
+		return v.Stream.form()
+	}
 	return types[v.Kind], writtenVersion
 }

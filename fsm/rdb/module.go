@@ -32,12 +32,15 @@ func (d *decoder) skipModule() {
 	}
 }
 
-// skipMeta skips metadata that modules of Redis 8.6 and later store with the next key.
-func (d *decoder) skipMeta() {
+// skipMeta skips metadata that modules of Redis 8.6 and later store with the next key, and reports
+// whether there is any.
+func (d *decoder) skipMeta() (found bool) {
 	d.each(func() {
+		found = true
 		d.fixed32() // the module
 		d.skipModule()
 	})
+	return found
 }
 
 // A moduleValue is the error for a value of the module type that it names.

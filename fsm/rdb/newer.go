@@ -36,13 +36,51 @@ func ReadDump(data []byte) (Value, error) {
 		return Value{}, err
 	}
 	d := inMemory(body)
-	d.most, d.lenient, d.valkey = maxInflated, true, version >= valkeyVersion
-	typ := d.byte()
+	d.lenient = true
+	return d.newerDump(version)
+}
+
+// ParseNewerDump is ParseDumpWithin for the versions up to Redis 8.10 and Valkey 9.2. An error
+// wraps ErrForeign if the value is of a type that trivet lacks.
+func ParseNewerDump(data []byte, spend func(elems, bytes int)) (Value, error) {
+	body, version, err := openKnownDump(data)
+	if err != nil {
+		return Value{}, err
+	}
+	d := inMemory(body)
+	d.spend = spend
+	return d.newerDump(version)
+}
+
+// openKnownDump is openDump, but refuses a version whose types are not known.
+func openKnownDump(data []byte) (body []byte, version uint16, err error) {
+	body, version, err = openDump(data)
+	if err == nil && version > newestVersion && (version < valkeyVersion || version > newestValkeyVersion) {
+		err = fmt.Errorf("dump of version %d: %w", version, ErrChecksum)
+	}
+	return body, version, err
+}
+
+// newerDump reads the body of a dump of any type.
+func (d *decoder) newerDump(version uint16) (Value, error) {
+	d.most, d.allTypes, d.valkey = maxInflated, true, version >= valkeyVersion
+	typ, moduleData := d.byte(), false
 	for typ == opKeyMeta && !d.valkey {
-		d.skipMeta()
+		moduleData = d.skipMeta() || moduleData
 		typ = d.byte()
 	}
-	return d.whole(typ)
+	v, err := d.whole(typ)
+	v.ModuleData = moduleData && err == nil
+	return v, err
+}
+
+// ParseNewerLibraries is ParseLibraries for the versions of ParseNewerDump.
+func ParseNewerLibraries(data []byte, most int) (code []string, err error) {
+	body, _, err := openKnownDump(data)
+	if err != nil {
+		return nil, err
+	}
+	return libraries(body, most)
 }
 
 // ReadLibraries is ParseLibraries for an import: it reads any version.
@@ -54,7 +92,7 @@ func ReadLibraries(data []byte, most int) (code []string, err error) {
 	return libraries(body, most)
 }
 
-// newer reads a value of a type that only imports may have, and reports whether it knows the type.
+// newer reads a value of a type that ParseDump refuses, and reports whether it knows the type.
 // It skips values that trivet has no type for.
 func (d *decoder) newer(v *Value, typ byte) bool {
 	switch {
@@ -85,7 +123,11 @@ func (d *decoder) newerValkey(v *Value, typ byte) bool {
 		v.Kind = Hash
 		d.elements(v, func() {
 			field, value := d.string(), d.string()
-			v.addField(field, value, max(int64(d.fixed64()), 0)) // -1 for never
+			at := max(int64(d.fixed64()), 0) // -1 for never
+			if !d.lenient {
+				at = min(at, maxFieldDeadline) // Valkey has no limit; an import reports such a field
+			}
+			v.addField(field, value, at)
 		})
 	case valkeyPathHash:
 		d.each(func() {
@@ -158,19 +200,6 @@ func (d *decoder) newerListpack(v *Value) {
 		}
 		v.addField(elems[0], elems[1], at)
 	}
-}
-
-// skipProducers skips what a stream stores to recognize duplicates from its producers: two settings,
-// the IDs that each has sent, and two counts.
-func (d *decoder) skipProducers() {
-	d.length()
-	d.length()
-	d.each(func() {
-		d.blob()
-		d.each(func() { d.blob(); d.streamID() })
-	})
-	d.length()
-	d.length()
 }
 
 // The kinds of an array's elements.

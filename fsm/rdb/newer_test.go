@@ -112,6 +112,7 @@ var node = "\x01" + "\x10" + rawID1 + pack("1", "0", "1", "f", "0", "2", "0", "0
 func newerStream(groups ...Group) Value {
 	return Value{Kind: Streams, Stream: &Stream{
 		Entries: []Entry{{ID{1, 1}, []string{"f", "v"}}}, Last: ID{1, 1}, Added: 1, Groups: groups,
+		IDMP: IDMP{Duration: 100, MaxSize: 100, Added: 1, Messages: []Message{{"p", "i", ID{1, 1}}}},
 	}}
 }
 
@@ -134,8 +135,8 @@ var newerTypes = []struct {
 	// among those without one.
 	{"stream with released entries", "REDIS0014", "", "\x1b\x01k" + node + counts +
 		"\x01" + "\x01g\x01\x01\x01" + "\x01" + rawID1 + thousand + "\x01" + "\x00" + "\x01" + rawID1 + producers,
-		newerStream(Group{Name: "g", Last: ID{1, 1}, Read: 1, Pending: []Pending{{ID: ID{1, 1}, Delivered: 1000, Count: 1}},
-			Consumers: []Consumer{{"nacked", 1000, -1}}}), nil},
+		newerStream(Group{Name: "g", Last: ID{1, 1}, Read: 1, Pending: []Pending{{ID: ID{1, 1}, Delivered: 1000, Count: 1, Consumer: NoConsumer}},
+			Released: []ID{{1, 1}}}), nil},
 	// Four elements, and the place of the next: a string, an integer, a float, a short string.
 	{"array", redis15, "", "\x1c\x01k" + "\x04\x01\x07" + "\x00\x00\x01a" + "\x01\x01" + thousand + "\x02\x02" + thousand + "\x03\x03\x01b",
 		Value{}, ErrForeign},
@@ -145,7 +146,7 @@ var newerTypes = []struct {
 	{"dumped template", redis15, "", "\x1d\x01k" + "\x00" + pack("f", "g") + pack("5", "v", "w"), Value{Kind: Hash, Elems: []string{"f", "v", "g", "w"}}, nil},
 	{"dumped template, long", redis15, "", "\x1f\x01k" + "\x01\x02\x01f\x01g" + "\x01v\x01w", Value{Kind: Hash, Elems: []string{"f", "v", "g", "w"}}, nil},
 	// Two modules' notes, a number and a string, and that the key is never evicted.
-	{"notes", redis15, "\xf3\x02" + "kmet\x02\x05\x00" + "kmt2\x05\x02hi\x00" + "\xf1", "\x00\x01k\x01v", Value{Str: "v"}, nil},
+	{"notes", redis15, "\xf3\x02" + "kmet\x02\x05\x00" + "kmt2\x05\x02hi\x00" + "\xf1", "\x00\x01k\x01v", Value{Str: "v", ModuleData: true}, nil},
 	{"slots on their way", valkey81, "\xf3\x03job\x01\x05\x40\x64", "\x00\x01k\x01v", Value{Str: "v"}, nil},
 	{"path hash", valkey81, "", "\x17\x01k" + "\x01\x04a.b.\x02" + "\x01f\x01v\x01g\x01w", Value{}, ErrForeign},
 }
@@ -244,7 +245,7 @@ func TestReadDump(t *testing.T) {
 	}{
 		{dumped("\x18"+thousand+"\x01\x01\x01f\x01v", 12), hash, nil},
 		{dumped("\x19"+thousand+pack("f", "v", "1000"), 15), hash, nil},
-		{dumped("\xf3\x01kmet\x00\x16\x01\x43\xe8\x01f\x01v", 13), hash, nil},
+		{dumped("\xf3\x01kmet\x00\x16\x01\x43\xe8\x01f\x01v", 13), Value{Kind: Hash, Elems: hash.Elems, Deadlines: hash.Deadlines, ModuleData: true}, nil},
 		{dumped("\x16\x01\x01f\x01v"+thousand, 80), hash, nil},
 		{dumped("\x16\x01\x01f\x01v"+thousand+"x", 80), Value{}, ErrFormat},
 		{dumped("\x17\x00", 81), Value{}, ErrForeign},
@@ -275,9 +276,31 @@ func TestNewerLengthsAreNotBelieved(t *testing.T) {
 		if _, err := ReadDump(dumped(c.value, c.version)); !errors.Is(err, ErrFormat) {
 			t.Errorf("%q: got %v", c.value, err)
 		}
+		if _, err := ParseNewerDump(dumped(c.value, c.version), nil); !errors.Is(err, ErrFormat) {
+			t.Errorf("%q for RESTORE: got %v", c.value, err)
+		}
 		runtime.ReadMemStats(&after)
 		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 1<<20 {
 			t.Errorf("%q takes %d bytes", c.value, allocated)
 		}
+	}
+}
+
+func TestVersionsOfNewerDumps(t *testing.T) {
+	for version, want := range map[byte]error{6: nil, 14: nil, 15: nil, 16: ErrChecksum, 79: ErrChecksum, 80: nil, 81: nil, 82: ErrChecksum} {
+		if _, err := ParseNewerDump(dumped("\x00\x01v", version), nil); !errors.Is(err, want) {
+			t.Errorf("version %d: %v", version, err)
+		}
+		if _, err := ParseNewerLibraries(dumped("\xf5\x01v", version), 1); !errors.Is(err, want) {
+			t.Errorf("libraries of version %d: %v", version, err)
+		}
+	}
+}
+
+// Valkey allows later deadlines than Redis and trivet.
+func TestLateDeadlineOfValkey(t *testing.T) {
+	v, err := ParseNewerDump(dumped("\x16\x01\x01f\x01v\xff\xff\xff\xff\xff\xff\xff\x7f", 80), nil)
+	if err != nil || v.Deadlines[0] != maxFieldDeadline {
+		t.Errorf("got %+v, %v", v, err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 // value reads a value of a type.
 func (d *decoder) value(typ byte) (v Value) {
-	if d.lenient && d.newer(&v, typ) {
+	if d.allTypes && d.newer(&v, typ) {
 		return v
 	}
 	switch typ {

@@ -29,7 +29,7 @@ type Reader struct {
 
 // NewReader returns a Reader of the file r.
 func NewReader(r io.Reader) *Reader {
-	return &Reader{d: decoder{r: bufio.NewReaderSize(r, 256<<10), lenient: true}}
+	return &Reader{d: decoder{r: bufio.NewReaderSize(r, 256<<10), allTypes: true, lenient: true}}
 }
 
 // A KeyError says why a key cannot be read. The next ones can.
@@ -104,6 +104,8 @@ func (r *Reader) next() (*Key, error) {
 			k.ExpireAt = int64(int32(r.d.fixed32())) * 1000
 		case op == opExpireMs:
 			k.ExpireAt = int64(r.d.fixed64())
+		case op == opKeyMeta && !r.d.valkey:
+			k.Value.ModuleData = r.d.skipMeta()
 		case op >= opFirst:
 			r.special(op)
 		default:
@@ -120,7 +122,9 @@ func (r *Reader) next() (*Key, error) {
 func (r *Reader) key(k *Key, typ byte, at uint64) (*Key, error) {
 	k.DB, k.Name = r.db, r.d.string()
 	r.d.split.begin(k, r.d.consumed())
+	moduleData := k.Value.ModuleData
 	k.Value = r.d.value(typ)
+	k.Value.ModuleData = moduleData
 	if r.d.err != nil {
 		r.d.err = fmt.Errorf("key %q of database %d, at byte %d: %w", k.Name, k.DB, at, r.d.err)
 		return nil, r.d.err
@@ -179,8 +183,6 @@ func (r *Reader) newer(op byte) {
 	case r.d.valkey && op == opSlotImport: // slots that were being moved from another node
 		r.d.blob()
 		r.d.each(func() { r.d.length(); r.d.length() })
-	case !r.d.valkey && op == opKeyMeta:
-		r.d.skipMeta()
 	case !r.d.valkey && op == opTemplate:
 		r.d.template()
 	case !r.d.valkey && op == opNoEvict:

@@ -185,7 +185,7 @@ func FuzzReader(f *testing.F) {
 			if err != nil {
 				return
 			}
-			if _, err := ParseDump(AppendDump(nil, &k.Value)); err != nil {
+			if _, err := ParseNewerDump(AppendDump(nil, &k.Value), nil); err != nil {
 				t.Fatalf("%+v is written as what nobody reads: %v", k, err)
 			}
 		}

@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"slices"
 	"strconv"
 )
 
@@ -36,7 +37,7 @@ func (d *decoder) stream(typ byte) *Stream {
 	d.checkStream(s, length)
 	d.each(func() { s.Groups = append(s.Groups, d.group(s, typ)) })
 	if typ >= typeStreams4 {
-		d.skipProducers()
+		s.IDMP = d.idmp()
 	}
 	return s
 }
@@ -169,7 +170,7 @@ func (d *decoder) group(s *Stream, typ byte) Group {
 	}
 	at := map[ID]int{}
 	d.each(func() {
-		p := Pending{ID: d.rawID(), Delivered: int64(d.fixed64()), Count: d.length(), Consumer: -1}
+		p := Pending{ID: d.rawID(), Delivered: int64(d.fixed64()), Count: d.length(), Consumer: NoConsumer}
 		if n := len(g.Pending); n > 0 && !g.Pending[n-1].ID.Less(p.ID) {
 			d.flawed(bad("group %q whose pending entries are out of order", g.Name))
 		}
@@ -178,11 +179,12 @@ func (d *decoder) group(s *Stream, typ byte) Group {
 	})
 	d.each(func() { d.consumer(&g, at, typ) })
 	if typ >= typeStreams5 {
-		d.each(func() { d.rawID() }) // those of the pending entries that have no consumer
+		d.each(func() { d.released(&g, at) })
 	}
 	for i := range g.Pending {
-		switch p := &g.Pending[i]; {
-		case p.Consumer >= 0:
+		p := &g.Pending[i]
+		switch _, unreleased := at[p.ID]; {
+		case p.Consumer >= 0 || !unreleased:
 		case d.lenient:
 			g.Adopt(p)
 		default:
@@ -190,6 +192,51 @@ func (d *decoder) group(s *Stream, typ byte) Group {
 		}
 	}
 	return g
+}
+
+// released reads the ID of a released entry, and removes it from at.
+func (d *decoder) released(g *Group, at map[ID]int) {
+	id := d.rawID()
+	if i, ok := at[id]; !ok || g.Pending[i].Consumer != NoConsumer {
+		d.flawed(bad("group %q with a released entry that is not pending, or has a consumer", g.Name))
+	}
+	delete(at, id)
+	g.Released = append(g.Released, id)
+}
+
+// Downgrade removes from a stream what Redis 7.2 and Valkey cannot hold: its IDMP state is dropped,
+// and its released entries are adopted. It reports whether that loses anything.
+func (s *Stream) Downgrade() (lost bool) {
+	lost, s.IDMP = s.IDMP.Used(), IDMP{}
+	for i := range s.Groups {
+		g := &s.Groups[i]
+		for j := range g.Pending {
+			if p := &g.Pending[j]; p.Consumer == NoConsumer {
+				g.Adopt(p)
+				lost = true
+			}
+		}
+		g.Released = nil
+	}
+	return lost
+}
+
+// form returns the oldest type that holds all of a stream, and the version of the format that has it.
+func (s *Stream) form() (typ byte, version uint16) {
+	active := false
+	for i := range s.Groups {
+		if len(s.Groups[i].Released) > 0 {
+			return typeStreams5, releasedVersion
+		}
+		active = active || slices.ContainsFunc(s.Groups[i].Consumers, func(c Consumer) bool { return c.Active != c.Seen })
+	}
+	switch {
+	case s.IDMP.Duration != 0:
+		return typeStreams4, idmpVersion
+	case active:
+		return typeStreams3, activeVersion
+	}
+	return typeStreams2, writtenVersion
 }
 
 // Adopt gives a pending entry without a consumer, as XNACK leaves it, the first one of the group, or a

@@ -27,6 +27,8 @@ type Value struct {
 	Stream *Stream   // of Streams
 
 	Deadlines []int64 // of a Hash, one for each field, milliseconds since 1970, 0 for never; nil where none expires
+
+	ModuleData bool // modules stored metadata with the key, which was skipped
 }
 
 // Empty reports whether the value has no elements, which no key may have.
@@ -49,6 +51,22 @@ type Stream struct {
 	MaxDeleted ID
 	Added      uint64 // entries ever added
 	Groups     []Group
+	IDMP       IDMP
+}
+
+// IDMP is what a stream remembers to recognize duplicates in XADD. It is zero if the format has none.
+type IDMP struct {
+	Duration   uint64 // seconds
+	MaxSize    uint64 // messages for each producer
+	Added      uint64 // messages ever recorded
+	Duplicates uint64
+	Messages   []Message // grouped by producer, each in the order in which they were recorded
+}
+
+// A Message is an idempotent ID of a producer, with the entry that it became.
+type Message struct {
+	Producer, ID string
+	Entry        ID
 }
 
 // An Entry is an entry of a stream. Fields has alternating names and values.
@@ -67,10 +85,14 @@ type Group struct {
 	Read      int64     // entries read, or UnknownRead
 	Pending   []Pending // of all consumers, in the order of IDs
 	Consumers []Consumer
+	Released  []ID // the pending entries with NoConsumer, in the order in which XNACK released them
 }
 
+// NoConsumer is Pending.Consumer of a released entry.
+const NoConsumer = -1
+
 // A Pending is an entry that was delivered and not acknowledged. Consumer is an index into the
-// group's Consumers.
+// group's Consumers, or NoConsumer.
 type Pending struct {
 	ID        ID
 	Delivered int64 // milliseconds since 1970
@@ -118,7 +140,7 @@ const (
 	typeStreams2     = 19
 	typeSetListpack  = 20
 	typeStreams3     = 21
-	typesEnd         = 26 // the end of the types that RESTORE accepts
+	typesEnd         = 26 // the end of the types that ParseDump accepts
 )
 
 // The versions of the format.
@@ -126,4 +148,11 @@ const (
 	writtenVersion = 10 // of Redis 7.0
 	// maxVersion is the version of Redis 7.4. Only hashes with fields that expire are new in it.
 	maxVersion = 12
+
+	activeVersion   = 11 // of Redis 7.2: typeStreams3
+	idmpVersion     = 13 // of Redis 8.6: typeStreams4
+	releasedVersion = 14 // of Redis 8.8: typeStreams5
+
+	// The last versions whose types are known: those of Redis 8.10 and Valkey 9.2.
+	newestVersion, newestValkeyVersion = 15, 81
 )

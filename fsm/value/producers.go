@@ -122,6 +122,16 @@ func (p *Producers) Entry(by, id Name, now int64) (entry StreamID, ok bool) {
 	return entry, false
 }
 
+// Oldest returns the ID of a producer's first message, or "".
+func (p *Producers) Oldest(by Name) Name {
+	from := p.all.Get(by)
+	if from == nil {
+		return ""
+	}
+	_, id, _ := from.ids.Seek(arrival{})
+	return *id
+}
+
 func (p *Producers) past(since, now int64) bool { return since+p.Duration*1000 <= now }
 
 // entryTime returns the time in an entry's ID, capped so that adding a duration cannot overflow.
