@@ -35,7 +35,8 @@ services do, trivet falls back to SCAN, DUMP and PTTL, and may miss writes made
 during the import. See docs/import.md for migration steps and supported
 versions.
 
-If any key cannot be written, the report says why and the exit status is 1.`,
+If a key cannot be written, or not in full, the report says why and the exit
+status is 1.`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return importFrom(cmd, c, args[0], replace)

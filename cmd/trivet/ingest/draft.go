@@ -43,18 +43,21 @@ func (d *draft) write(ctx context.Context, r *Record) error {
 	case r.Skip != "":
 		return d.skip(ctx, r.Skip)
 	case r.Fault != "":
+		d.key.Fault = r.Fault
 		return d.fail(ctx, r.Fault)
 	case late(r.ExpireAt):
 		return d.skip(ctx, expired)
 	}
 	if why := tooLarge(r); why != "" {
+		d.key.Fault = why
 		return d.fail(ctx, why)
 	}
+	d.key.Losses = append(d.key.Losses, r.Losses...)
 	steps := []func(context.Context, *Record) error{d.add, d.expireFields}
 	if r.more {
 		steps = append(steps, d.checkName)
 	} else {
-		steps = append(steps, d.addGroups, d.verify, d.publish)
+		steps = append(steps, d.addStreamState, d.verify, d.publish)
 	}
 	for _, step := range steps {
 		if err := step(ctx, r); err != nil || d.settled {
@@ -123,28 +126,6 @@ func (d *draft) checkName(ctx context.Context, _ *Record) error {
 	if err == nil && replies[0].Val() == int64(1) {
 		return d.fail(ctx, busy)
 	}
-	return err
-}
-
-// addGroups gives a stream its last ID and its consumer groups.
-func (d *draft) addGroups(ctx context.Context, r *Record) error {
-	if d.kind != rdb.Streams {
-		return nil
-	}
-	var request [][]any
-	if d.count == 0 { // XSETID needs a stream
-		request = append(request, []any{"XADD", d.name, "MAXLEN", 0, "0-1", "", ""})
-	}
-	for command := range streamState(d.name, r.Value.Stream) {
-		if len(request) == batchKeys {
-			if _, err := d.extend(ctx, request); err != nil || d.settled {
-				return err
-			}
-			request = nil
-		}
-		request = append(request, command)
-	}
-	_, err := d.extend(ctx, request)
 	return err
 }
 

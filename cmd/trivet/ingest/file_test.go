@@ -79,7 +79,7 @@ func TestFile(t *testing.T) {
 		t.Fatalf("%d records, %v", len(records), err)
 	}
 	lib, a, late, b := records[0], records[1], records[2], records[3]
-	if lib.Library != "#!lua name=lib" || lib.DB != allDatabases || lib.name() != "functions" {
+	if lib.Library != "#!lua name=lib" || lib.DB != allDatabases || lib.name() != `library "lib"` {
 		t.Errorf("the library: %+v", lib)
 	}
 	if v, err := rdb.ParseDump(a.Payload); err != nil || v.Str != "v" || a.Key != "a" || a.DB != 0 || a.ExpireAt != 0 || a.Skip+a.Fault != "" {

@@ -30,6 +30,8 @@ type pager struct {
 	length int64  // of a list, at the start
 	anchor string // a list's element before offset
 	from   rdb.ID // in a stream
+
+	losses []string // known after the last page
 }
 
 func newPager(c *redis.Client, db int, name string, kind rdb.Kind) *pager {
@@ -80,6 +82,7 @@ func (p *pager) read(ctx context.Context) (*Record, error) {
 	}
 	p.size = max(1, min(batchKeys, 2*p.size, elements(&part.Value)*batchBytes/max(valueBytes(&part.Value), 1)+1))
 	r := fromPart(&part, more)
+	r.Losses = p.losses
 	r.repeats = part.Value.Kind != rdb.List && part.Value.Kind != rdb.Streams
 	return r, nil
 }
@@ -182,6 +185,7 @@ func (p *pager) streamPage(ctx context.Context, v *rdb.Value) (more bool, err er
 	}
 	if !more {
 		r.state(ctx, v.Stream)
+		p.losses = r.losses
 	}
 	return more, r.err
 }

@@ -123,30 +123,4 @@ func addEntries(key string, entries []rdb.Entry, yield func([][]any) bool) {
 	}
 }
 
-// streamState yields the commands that give a stream what it has besides its entries. XCLAIM
-// leaves out pending entries that are no longer in the stream.
-func streamState(key string, s *rdb.Stream) iter.Seq[[]any] {
-	return func(yield func([]any) bool) {
-		if !yield([]any{"XSETID", key, formatID(s.Last), "ENTRIESADDED", s.Added, "MAXDELETEDID", formatID(s.MaxDeleted)}) {
-			return
-		}
-		for _, g := range s.Groups {
-			if !yield([]any{"XGROUP", "CREATE", key, g.Name, formatID(g.Last), "ENTRIESREAD", g.Read}) {
-				return
-			}
-			for _, c := range g.Consumers {
-				if !yield([]any{"XGROUP", "CREATECONSUMER", key, g.Name, c.Name}) {
-					return
-				}
-			}
-			for _, p := range g.Pending {
-				if !yield([]any{"XCLAIM", key, g.Name, g.Consumers[p.Consumer].Name, 0, formatID(p.ID),
-					"TIME", p.Delivered, "RETRYCOUNT", p.Count, "FORCE", "JUSTID"}) {
-					return
-				}
-			}
-		}
-	}
-}
-
 func formatID(id rdb.ID) string { return fmt.Sprintf("%d-%d", id.Ms, id.Seq) }

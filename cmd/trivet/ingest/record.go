@@ -3,6 +3,7 @@ package ingest
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/rdb"
@@ -20,6 +21,7 @@ type Record struct {
 	Library  string     // code; then there is no key
 	Skip     string     // why it is not to be written, "" where it is
 	Fault    string     // why it cannot be written, "" where it can
+	Losses   []string   // what it lacks of the original
 
 	more    bool // Value is a part of the key, and the next record continues it
 	repeats bool // members of other parts may occur again, as with SCAN
@@ -28,9 +30,23 @@ type Record struct {
 // name is how a report calls the record.
 func (r *Record) name() string {
 	if r.Key == "" && r.DB < 0 {
+		if name := libraryName(r.Library); name != "" {
+			return fmt.Sprintf("library %.200q", name)
+		}
 		return "functions"
 	}
 	return fmt.Sprintf("database %d, key %.200q", r.DB, r.Key)
+}
+
+// libraryName returns the name in the first line of a library, or "".
+func libraryName(code string) string {
+	line, _, _ := strings.Cut(code, "\n")
+	for word := range strings.FieldsSeq(line) {
+		if key, name, _ := strings.Cut(word, "="); strings.EqualFold(key, "name") {
+			return strings.Trim(name, `"'`)
+		}
+	}
+	return ""
 }
 
 // A Source yields records.
@@ -58,7 +74,7 @@ func fits(kind rdb.Kind, key string, payload int) bool {
 }
 
 // wholeLimit is the size up to which a value is written with one RESTORE. It is higher for
-// streams, because only RESTORE keeps every detail of their consumer groups.
+// streams, because a server reveals their IDMP history only to DUMP.
 func wholeLimit(kind rdb.Kind) int {
 	if kind == rdb.Streams {
 		return maxString
@@ -71,16 +87,33 @@ const expired = "expired"
 // late reports whether a deadline has passed.
 func late(at int64) bool { return at != 0 && at <= time.Now().UnixMilli() }
 
+// What a key can lose on its way.
+const (
+	lostModuleData = "metadata of a Redis module is missing, because trivet has no modules"
+	lostToLevel    = "the cluster cannot hold all of this stream's IDMP state, released entries or consumer state yet: upgrade all nodes, then import again with --replace"
+	lostMessages   = "the IDMP history of a large stream is missing, because no command lists it: " + readWhole
+	lostOrder      = "the released entries of a large stream are in ID order, because no command shows their order: " + readWhole
+	readWhole      = "import an RDB file, or allow PSYNC"
+)
+
+// lossesOf returns what was skipped when a value was read.
+func lossesOf(v *rdb.Value) []string {
+	if v.ModuleData {
+		return []string{lostModuleData}
+	}
+	return nil
+}
+
 // fromPart returns the record of some of a key's elements.
 func fromPart(k *rdb.Key, more bool) *Record {
 	v := k.Value
 	fields := takeDeadlines(&v)
-	return &Record{DB: k.DB, Key: k.Name, ExpireAt: k.ExpireAt, Value: &v, Fields: fields, more: more}
+	return &Record{DB: k.DB, Key: k.Name, ExpireAt: k.ExpireAt, Value: &v, Fields: fields, Losses: lossesOf(&v), more: more}
 }
 
 // fromValue returns the record of a key.
 func fromValue(k *rdb.Key) *Record {
-	r := &Record{DB: k.DB, Key: k.Name, ExpireAt: k.ExpireAt}
+	r := &Record{DB: k.DB, Key: k.Name, ExpireAt: k.ExpireAt, Losses: lossesOf(&k.Value)}
 	if k.Value.Empty() {
 		r.Skip = "empty, so that Redis does not load it either"
 		return r

@@ -15,29 +15,31 @@ type Report struct {
 	Skipped   map[string]*Group
 	Failed    map[string]*Group
 	Lasting   map[string]*Group // hashes that were written, with fields that no longer expire
+	Partial   map[string]*Group // keys that were written without something else that they had
 }
 
 // A Group is the records that share a reason.
 type Group struct {
 	Count int
-	Names []string // of the first ones
+	Names []string // all of them, or the first namesShown
 }
 
-// namesShown is how many names a report shows for each reason.
+// namesShown is how many names a report shows for a reason that may apply to every key, such as a
+// full cluster. Keys that trivet cannot hold, or not in full, are all named.
 const namesShown = 10
 
 func newReport() *Report {
-	return &Report{Keys: map[int]int{}, Skipped: map[string]*Group{}, Failed: map[string]*Group{}, Lasting: map[string]*Group{}}
+	return &Report{Keys: map[int]int{}, Skipped: map[string]*Group{}, Failed: map[string]*Group{}, Lasting: map[string]*Group{}, Partial: map[string]*Group{}}
 }
 
-func note(groups map[string]*Group, reason string, r *Record) {
+func note(groups map[string]*Group, reason string, r *Record, all bool) {
 	g := groups[reason]
 	if g == nil {
 		g = &Group{}
 		groups[reason] = g
 	}
 	g.Count++
-	if len(g.Names) < namesShown {
+	if all || len(g.Names) < namesShown {
 		g.Names = append(g.Names, r.name())
 	}
 }
@@ -49,11 +51,17 @@ func (r *Report) wrote(rec *Record, bytes int) {
 		return
 	}
 	r.Keys[rec.DB]++
+	for _, loss := range rec.Losses {
+		note(r.Partial, loss, rec, true)
+	}
 }
 
-func (r *Report) skip(rec *Record, reason string) { note(r.Skipped, reason, rec) }
-func (r *Report) fail(rec *Record, reason string) { note(r.Failed, reason, rec) }
-func (r *Report) last(rec *Record, reason string) { note(r.Lasting, reason, rec) }
+func (r *Report) skip(rec *Record, reason string) { note(r.Skipped, reason, rec, false) }
+func (r *Report) last(rec *Record, reason string) { note(r.Lasting, reason, rec, reason != ended) }
+
+func (r *Report) fail(rec *Record, reason string) {
+	note(r.Failed, reason, rec, rec.Fault != "" || rec.Library != "")
+}
 
 // total is how many keys were written.
 func (r *Report) total() (n int) {
@@ -65,7 +73,7 @@ func (r *Report) total() (n int) {
 
 // Failures is how many records could not be written, or not in full.
 func (r *Report) Failures() (n int) {
-	for _, groups := range []map[string]*Group{r.Failed, r.Lasting} {
+	for _, groups := range []map[string]*Group{r.Failed, r.Lasting, r.Partial} {
 		for _, g := range groups {
 			n += g.Count
 		}
@@ -87,6 +95,7 @@ func (r *Report) Print(w io.Writer) {
 	printGroups(w, "skipped", r.Skipped, false)
 	printGroups(w, "failed", r.Failed, true)
 	printGroups(w, "written with fields that do not expire", r.Lasting, true)
+	printGroups(w, "written incompletely", r.Partial, true)
 }
 
 func printGroups(w io.Writer, verb string, groups map[string]*Group, names bool) {

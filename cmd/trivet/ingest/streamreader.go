@@ -20,6 +20,7 @@ var errReply = errors.New("the server's reply has an unexpected form")
 type streamReader struct {
 	client *redis.Client
 	key    string
+	losses []string // what the server does not show
 	err    error
 }
 
@@ -42,6 +43,13 @@ func (r *streamReader) state(ctx context.Context, s *rdb.Stream) {
 	s.Last = r.id(info["last-generated-id"])
 	s.MaxDeleted = r.id(cmp.Or(info["max-deleted-entry-id"], "0-0"))
 	s.Added = uint64(as[int64](r, cmp.Or(info["entries-added"], info["length"])))
+	if info["idmp-duration"] != nil { // from Redis 8.6 on
+		number := func(name string) uint64 { return uint64(as[int64](r, info[name])) }
+		s.IDMP = rdb.IDMP{Duration: number("idmp-duration"), MaxSize: number("idmp-maxsize"), Added: number("iids-added"), Duplicates: number("iids-duplicates")}
+		if number("iids-tracked") > 0 {
+			r.losses = append(r.losses, lostMessages)
+		}
+	}
 	for _, v := range r.list(r.ask(ctx, "XINFO", "GROUPS", r.key)) {
 		info := r.fields(v)
 		g := rdb.Group{Name: as[string](r, info["name"]), Last: r.id(info["last-delivered-id"]), Read: rdb.UnknownRead}
@@ -51,30 +59,55 @@ func (r *streamReader) state(ctx context.Context, s *rdb.Stream) {
 		r.pending(ctx, &g)
 		s.Groups = append(s.Groups, g)
 	}
+	if slices.ContainsFunc(s.Groups, func(g rdb.Group) bool { return len(g.Released) > 1 }) {
+		r.losses = append(r.losses, lostOrder)
+	}
 }
 
 // pending reads the consumers of a group and their pending entries.
 func (r *streamReader) pending(ctx context.Context, g *rdb.Group) {
 	consumers := map[string]int{}
-	for i, v := range r.list(r.ask(ctx, "XINFO", "CONSUMERS", r.key, g.Name)) {
-		name := as[string](r, r.fields(v)["name"])
-		consumers[name], g.Consumers = i, append(g.Consumers, rdb.Consumer{Name: name})
+	list := r.list(r.ask(ctx, "XINFO", "CONSUMERS", r.key, g.Name))
+	now := time.Now().UnixMilli()
+	for i, v := range list {
+		c := r.consumer(r.fields(v), now)
+		consumers[c.Name], g.Consumers = i, append(g.Consumers, c)
 	}
 	for from, more := (rdb.ID{}), true; more; {
 		page := r.list(r.ask(ctx, "XPENDING", r.key, g.Name, formatID(from), "+", batchKeys))
 		now := time.Now().UnixMilli()
 		for _, v := range page {
 			row := r.tuple(v, 4) // ID, consumer, idle time, deliveries
-			p := rdb.Pending{ID: r.id(row[0]), Delivered: now - as[int64](r, row[2]), Count: uint64(as[int64](r, row[3]))}
-			var known bool
-			if p.Consumer, known = consumers[as[string](r, row[1])]; !known {
-				g.Adopt(&p)
+			name, idle := as[string](r, row[1]), as[int64](r, row[2])
+			p := rdb.Pending{ID: r.id(row[0]), Delivered: now - idle, Count: uint64(as[int64](r, row[3]))}
+			switch at, known := consumers[name]; {
+			case name == "" && idle < 0:
+				p.Consumer, p.Delivered, g.Released = rdb.NoConsumer, 0, append(g.Released, p.ID)
+			case known:
+				p.Consumer = at
+			default: // it has joined since the consumers were listed
+				p.Consumer, consumers[name] = len(g.Consumers), len(g.Consumers)
+				g.Consumers = append(g.Consumers, rdb.Consumer{Name: name, Seen: p.Delivered, Active: p.Delivered})
 			}
 			g.Pending = append(g.Pending, p)
 			from, more = nextID(p.ID)
 		}
 		more = more && len(page) == batchKeys
 	}
+}
+
+// consumer converts a row of XINFO CONSUMERS. Redis before 7.2 has only one time.
+func (r *streamReader) consumer(info map[any]any, now int64) rdb.Consumer {
+	c := rdb.Consumer{Name: as[string](r, info["name"]), Seen: now - as[int64](r, info["idle"])}
+	switch inactive, ok := info["inactive"].(int64); {
+	case !ok:
+		c.Active = c.Seen
+	case inactive < 0:
+		c.Active = -1
+	default:
+		c.Active = now - inactive
+	}
+	return c
 }
 
 func (r *streamReader) ask(ctx context.Context, command ...any) (reply any) {

@@ -198,14 +198,10 @@ func (w *Writer) flush(ctx context.Context) error {
 	}
 	batch := w.batch
 	w.batch, w.bytes = nil, 0
-	commands := make([][]any, len(batch))
-	for i, r := range batch {
-		commands[i] = []any{"RESTORE", r.Key, r.ExpireAt, r.Payload, "ABSTTL"}
-		if w.Replace {
-			commands[i] = append(commands[i], "REPLACE")
-		}
+	replies, err := w.restore(ctx, batch)
+	if err == nil {
+		err = w.restoreDowngraded(ctx, batch, replies)
 	}
-	replies, err := w.do(ctx, batch[0].DB, commands)
 	var expiries [][]any
 	var of []*Record
 	for i, r := range batch {
@@ -228,6 +224,38 @@ func (w *Writer) flush(ctx context.Context) error {
 		for _, r := range slices.Compact(of) {
 			w.report.last(r, ended)
 		}
+	}
+	return err
+}
+
+// restore sends the payloads of records of one database.
+func (w *Writer) restore(ctx context.Context, batch []*Record) ([]*redis.Cmd, error) {
+	commands := make([][]any, len(batch))
+	for i, r := range batch {
+		commands[i] = []any{"RESTORE", r.Key, r.ExpireAt, r.Payload, "ABSTTL"}
+		if w.Replace {
+			commands[i] = append(commands[i], "REPLACE")
+		}
+	}
+	return w.do(ctx, batch[0].DB, commands)
+}
+
+// restoreDowngraded sends streams again in an older format if the cluster is too old for theirs,
+// and replaces their replies.
+func (w *Writer) restoreDowngraded(ctx context.Context, batch []*Record, replies []*redis.Cmd) error {
+	var again []*Record
+	var places []int
+	for i, r := range batch {
+		if strings.HasPrefix(replyText(replies[i].Err()), "ERR DUMP payload version") && r.downgrade() {
+			again, places = append(again, r), append(places, i)
+		}
+	}
+	if len(again) == 0 {
+		return nil
+	}
+	second, err := w.restore(ctx, again)
+	for i, at := range places {
+		replies[at] = second[i]
 	}
 	return err
 }
@@ -324,19 +352,22 @@ func (w *Writer) library(ctx context.Context, r *Record) error {
 	if w.Replace {
 		load = append(load, "REPLACE")
 	}
-	replies, err := w.do(ctx, 0, [][]any{append(load, r.Library), {"FUNCTION", "LIST", "WITHCODE"}})
+	replies, err := w.do(ctx, 0, [][]any{append(load, r.Library)})
 	if err != nil {
 		return err
 	}
-	switch fault := replies[0].Err(); {
-	case fault == nil:
+	fault := replies[0].Err()
+	if fault == nil {
 		w.report.wrote(r, len(r.Library))
-	case holds(replies[1].Val(), r.Library):
+		return nil
+	}
+	replies, err = w.do(ctx, 0, [][]any{{"FUNCTION", "LIST", "LIBRARYNAME", libraryName(r.Library), "WITHCODE"}})
+	if err == nil && holds(replies[0].Val(), r.Library) {
 		w.report.skip(r, "library that is there already")
-	default:
+	} else {
 		w.report.fail(r, reason(fault))
 	}
-	return nil
+	return err
 }
 
 // holds reports whether a string is somewhere in a reply.

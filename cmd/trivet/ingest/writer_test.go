@@ -105,7 +105,7 @@ failed 4: `+busy+`
   database 0, key "c"
   database 15, key ""
 `+failed)
-	same(t, shown(t, to(false, n.Redis), lib("2")), "nothing was written\nfailed 1: ERR Library 'lib' already exists\n  functions\n")
+	same(t, shown(t, to(false, n.Redis), lib("2")), "nothing was written\nfailed 1: ERR Library 'lib' already exists\n  library \"lib\"\n")
 	same(t, shown(t, to(true, n.Redis), lib("2"), record(0, "a", text("2"))), "database 0: 1 key written\nfunctions: 1 library written\n")
 	c := to(false).Client(n.Redis, 3)
 	defer c.Close()
