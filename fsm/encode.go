@@ -178,6 +178,7 @@ const (
 	markSwaps      = 240
 	markUsers      = 245
 	markSettings   = 250
+	markLibraries8 = 253
 	markLibraries  = 254
 	markScripts    = 255
 )
@@ -196,7 +197,9 @@ var sections = [...]section{
 	// uses(v) n(v) { body(s) used(v) loaded(1) }: by SHA1
 	{markScripts, func(f *Frozen) bool { return f.scripts.uses > 0 }, encodeScripts, decodeScripts},
 	// n(v) { code(s) }: by name
-	{markLibraries, func(f *Frozen) bool { return len(f.functions.libraries) > 0 }, encodeLibraries, decodeLibraries},
+	librarySection(markLibraries, false),
+	// the same for libraries that were loaded from LevelBacklog on
+	librarySection(markLibraries8, true),
 	// n(v) { name(s) value(s) }: by name
 	{markSettings, func(f *Frozen) bool { return len(f.settings.values) > 0 }, encodeSettings, decodeSettings},
 	// n(v) { name(s) n(v) { rule(s) } }: by name

@@ -69,30 +69,29 @@ func functionLoad(tx *Tx, args [][]byte) resp.Value {
 		}
 		replace = true
 	}
-	tx.charge(cost.Times(len(tx.st.functions.byName), cost.Insert))
+	tx.chargeAllFunctions()
 	l, err := tx.loadLibrary(string(args[last]))
 	if err != nil {
 		return resp.Err(err.Error())
 	}
-	if !replace && tx.st.functions.has(l.Name) {
+	if !replace && tx.st.functions.library(l.Name) != nil {
 		return resp.Err("ERR Library '" + l.Name + "' already exists")
 	}
-	next := tx.st.functions
-	if fail := next.add(replace, l); fail.IsError() {
-		return fail
-	}
-	if fail := tx.replaceFunctions(next); fail.IsError() {
+	if fail := tx.installLibraries(&tx.st.functions, replace, l); fail.IsError() {
 		return fail
 	}
 	return resp.Str(l.Name)
 }
 
 func functionDelete(tx *Tx, args [][]byte) resp.Value {
-	if !tx.st.functions.has(string(args[2])) {
+	l := tx.st.functions.library(string(args[2]))
+	if l == nil {
 		return errNoLibrary
 	}
-	tx.charge(cost.Times(len(tx.st.functions.byName), cost.Insert))
-	tx.st.functions = tx.st.functions.without(string(args[2]))
+	tx.chargeAllFunctions()
+	tx.chargeIndexing(l)
+	tx.st.functions = tx.st.functions.clone()
+	tx.st.functions.remove(l)
 	return resp.OK
 }
 
@@ -126,7 +125,7 @@ func functionList(tx *Tx, args [][]byte) resp.Value {
 		}
 	}
 	found := resp.List()
-	for _, l := range tx.st.functions.libraries {
+	for l := range tx.st.functions.all {
 		tx.chargeReply(libraryValues*(1+len(l.Functions)), libraryBytes(l)-codePerByte*len(l.Code))
 		if withCode {
 			tx.chargeReply(1, len(l.Code))
@@ -165,11 +164,7 @@ func describeLibrary(l *lua.Library, withCode bool) resp.Value {
 // functionCounts replies with the numbers of libraries and functions and their size in
 // bytes, then the number of cached scripts and their size.
 func functionCounts(tx *Tx, _ [][]byte) resp.Value {
-	n := 0
-	for _, l := range tx.st.functions.libraries {
-		n += len(l.Functions)
-	}
-	counts := []resp.Value{resp.Int(int64(len(tx.st.functions.libraries))), resp.Int(int64(n))}
+	counts := []resp.Value{resp.Int(int64(tx.st.functions.libraries.Len())), resp.Int(int64(tx.st.functions.count))}
 	if known := &tx.st.scripts; tx.at(LevelAnswers) {
 		counts = append(counts, resp.Int(int64(tx.st.functions.bytes)), resp.Int(int64(len(known.bySHA))), resp.Int(int64(known.bytes)))
 	}
@@ -197,7 +192,7 @@ const maxLibraryBytes = 64 << 20
 
 func functionDump(tx *Tx, _ [][]byte) resp.Value {
 	var code []string
-	for _, l := range tx.st.functions.libraries {
+	for l := range tx.st.functions.all {
 		tx.charge(cost.Made(2 * len(l.Code)))
 		code = append(code, l.Code)
 	}
@@ -217,11 +212,11 @@ func functionRestore(tx *Tx, args [][]byte) resp.Value {
 		return errRestorePolicy
 	}
 	tx.charge(cost.Made(len(args[2])))
-	codes, fail := parseFunctionDump(args[2])
+	codes, fail := tx.parseFunctionDump(args[2])
 	if fail.IsError() {
 		return fail
 	}
-	tx.charge(cost.Times(len(tx.st.functions.byName), cost.Insert))
+	tx.chargeAllFunctions()
 	var more []*lua.Library
 	for _, code := range codes {
 		l, err := tx.loadLibrary(code)
@@ -230,22 +225,23 @@ func functionRestore(tx *Tx, args [][]byte) resp.Value {
 		}
 		more = append(more, l)
 	}
-	next := tx.st.functions
+	base := &tx.st.functions
 	if policy == "FLUSH" {
-		next = functions{}
+		base = &functions{}
 	}
-	if fail := next.add(policy == "REPLACE", more...); fail.IsError() {
-		return fail
-	}
-	if fail := tx.replaceFunctions(next); fail.IsError() {
+	if fail := tx.installLibraries(base, policy == "REPLACE", more...); fail.IsError() {
 		return fail
 	}
 	return resp.OK
 }
 
 // parseFunctionDump returns the code of each library.
-func parseFunctionDump(b []byte) (codes []string, fail resp.Value) {
-	codes, err := rdb.ParseLibraries(b, maxLibraryBytes)
+func (tx *Tx) parseFunctionDump(b []byte) (codes []string, fail resp.Value) {
+	parse := rdb.ParseLibraries
+	if tx.at(LevelBacklog) {
+		parse = rdb.ParseNewerLibraries
+	}
+	codes, err := parse(b, maxLibraryBytes)
 	switch {
 	case errors.Is(err, rdb.ErrChecksum):
 		return nil, errDumpChecksum

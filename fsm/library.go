@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -10,12 +9,14 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// functions are the loaded libraries. A value is never modified but replaced by another,
-// since frozen views and concurrent reads share it.
+// functions are the loaded libraries. Frozen views, savepoints and concurrent reads share a value,
+// so a command changes a clone. That copies only the paths to the names that change.
 type functions struct {
-	libraries []*lua.Library      // by name
-	byName    map[string]function // by the name in lower case
-	bytes     int                 // of all libraries
+	libraries value.Index[*lua.Library]
+	byName    value.Index[function] // by the name in lower case
+	count     int                   // of all functions, including those that differ only in case
+	redis8    int                   // libraries with lua.Library.Redis8
+	bytes     int                   // of all libraries
 }
 
 // A function is an entry of byName.
@@ -24,37 +25,68 @@ type function struct {
 	library *lua.Library
 }
 
+func functionKey(name string) value.Name { return value.Name(strings.ToLower(name)) }
+
+func (f *functions) clone() functions {
+	c := *f
+	c.libraries, c.byName = f.libraries.Clone(), f.byName.Clone()
+	return c
+}
+
 func (f *functions) find(name string) (function, bool) {
-	found, ok := f.byName[strings.ToLower(name)]
-	return found, ok
+	if found := f.byName.Get(functionKey(name)); found != nil {
+		return *found, true
+	}
+	return function{}, false
 }
 
-func compareLibrary(l *lua.Library, name string) int { return strings.Compare(l.Name, name) }
-
-func (f *functions) has(name string) bool {
-	_, ok := slices.BinarySearchFunc(f.libraries, name, compareLibrary)
-	return ok
+// library returns the library of a name, or nil.
+func (f *functions) library(name string) *lua.Library {
+	if l := f.libraries.Get(value.Name(name)); l != nil {
+		return *l
+	}
+	return nil
 }
 
-// index adds the functions of a new library. Clash is the name of a function that another
-// library already has. Index changes f in place, so nobody else may have f yet.
-func (f *functions) index(l *lua.Library) (clash string) {
-	if f.byName == nil {
-		f.byName = map[string]function{}
+// all yields the libraries by name.
+func (f *functions) all(yield func(*lua.Library) bool) {
+	f.libraries.Each("", func(_ value.Name, l **lua.Library) bool { return yield(*l) })
+}
+
+// add adds a library to a clone. After an error the clone must be dropped.
+func (f *functions) add(l *lua.Library) (fail resp.Value) {
+	if f.library(l.Name) != nil {
+		return resp.Err("ERR Library " + l.Name + " already exists")
 	}
 	for i := range l.Functions {
-		name := strings.ToLower(l.Functions[i].Name)
-		switch known, ok := f.byName[name]; {
+		switch known, ok := f.find(l.Functions[i].Name); {
 		case !ok:
-			f.byName[name] = function{&l.Functions[i], l}
+			f.byName.Put(functionKey(l.Functions[i].Name), function{&l.Functions[i], l})
 		case known.library != l: // within a library, the first one counts
-			return l.Functions[i].Name
+			return resp.Err("ERR Function " + l.Functions[i].Name + " already exists")
 		}
 	}
-	at, _ := slices.BinarySearchFunc(f.libraries, l.Name, compareLibrary)
-	f.libraries = slices.Insert(f.libraries, at, l)
-	f.bytes += libraryBytes(l)
-	return ""
+	f.libraries.Put(value.Name(l.Name), l)
+	f.tally(l, 1)
+	return resp.Nil
+}
+
+// remove removes one of its libraries from a clone.
+func (f *functions) remove(l *lua.Library) {
+	for i := range l.Functions {
+		f.byName.Remove(functionKey(l.Functions[i].Name))
+	}
+	f.libraries.Remove(value.Name(l.Name))
+	f.tally(l, -1)
+}
+
+// tally adds a library to the sums, or subtracts it if sign is -1.
+func (f *functions) tally(l *lua.Library, sign int) {
+	f.count += sign * len(l.Functions)
+	f.bytes += sign * libraryBytes(l)
+	if l.Redis8 {
+		f.redis8 += sign
+	}
 }
 
 // libraryBytes estimates the size of a library.
@@ -71,18 +103,48 @@ const functionOverhead = 200
 
 var errLibrariesFull = resp.Err("OOM libraries of functions take too much memory: FUNCTION DELETE and FUNCTION FLUSH delete them")
 
-// replaceFunctions installs next, unless it grows beyond maxScriptBytes.
-func (tx *Tx) replaceFunctions(next functions) (fail resp.Value) {
-	if now := &tx.st.functions; tx.bounded() && next.bytes > max(maxScriptBytes, now.bytes) {
+// installLibraries adds all of the libraries to those of base, or none, and makes the result the
+// state's. It must not grow beyond maxScriptBytes.
+func (tx *Tx) installLibraries(base *functions, replace bool, more ...*lua.Library) (fail resp.Value) {
+	next := base.clone()
+	for _, l := range more {
+		if old := next.library(l.Name); replace && old != nil {
+			tx.chargeIndexing(old)
+			next.remove(old)
+		}
+	}
+	for _, l := range more {
+		tx.chargeIndexing(l)
+		if fail := next.add(l); fail.IsError() {
+			return fail
+		}
+	}
+	if tx.bounded() && next.bytes > max(maxScriptBytes, tx.st.functions.bytes) {
 		return errLibrariesFull
 	}
 	tx.st.functions = next
 	return resp.Nil
 }
 
+// chargeIndexing charges for adding or removing a library, from LevelBacklog on.
+func (tx *Tx) chargeIndexing(l *lua.Library) {
+	const pathBytes = 4 << 10 // of the nodes that are copied for one name
+	if tx.at(LevelBacklog) {
+		tx.charge(cost.Times(1+len(l.Functions), cost.Made(pathBytes)))
+	}
+}
+
+// chargeAllFunctions is what any change of the libraries is charged below LevelBacklog.
+func (tx *Tx) chargeAllFunctions() {
+	if !tx.at(LevelBacklog) {
+		tx.charge(cost.Times(tx.st.functions.byName.Len(), cost.Insert))
+	}
+}
+
 // loadLibrary compiles a library and runs its code, and charges the command for both.
 func (tx *Tx) loadLibrary(code string) (*lua.Library, error) {
 	m := &tx.st.machine
+	m.Redis8 = tx.at(LevelBacklog)
 	if !tx.bounded() {
 		return m.Load(code)
 	}
@@ -99,47 +161,33 @@ func (tx *Tx) loadLibrary(code string) (*lua.Library, error) {
 	return l, err
 }
 
-// without returns a copy without the named libraries.
-func (f *functions) without(names ...string) (left functions) {
-	named := make(map[string]bool, len(names))
-	for _, n := range names {
-		named[n] = true
+// librarySection returns the section of the encoding with the libraries that were loaded with
+// the globals of Redis 8.8, or with the others.
+func librarySection(mark byte, redis8 bool) section {
+	count := func(f *functions) int {
+		if redis8 {
+			return f.redis8
+		}
+		return f.libraries.Len() - f.redis8
 	}
-	for _, l := range f.libraries {
-		if !named[l.Name] {
-			left.index(l)
+	encode := func(e *value.Encoder, f *Frozen) {
+		e.Uvarint(uint64(count(&f.functions)))
+		for l := range f.functions.all {
+			if l.Redis8 == redis8 {
+				e.String(l.Code)
+			}
 		}
 	}
-	return left
-}
-
-// add adds all of the libraries, or none.
-func (f *functions) add(replace bool, more ...*lua.Library) (fail resp.Value) {
-	next := f.without()
-	if replace {
-		names := make([]string, 0, len(more))
-		for _, l := range more {
-			names = append(names, l.Name)
+	decode := func(d *value.Decoder, s *State) {
+		if count(&s.functions) > 0 {
+			d.Fail("second list of libraries")
 		}
-		next = f.without(names...)
-	}
-	for _, l := range more {
-		if next.has(l.Name) {
-			return resp.Err("ERR Library " + l.Name + " already exists")
-		}
-		if clash := next.index(l); clash != "" {
-			return resp.Err("ERR Function " + clash + " already exists")
+		s.machine.Redis8 = redis8
+		if decodeLibraries(d, s); count(&s.functions) == 0 {
+			d.Fail("list of no libraries")
 		}
 	}
-	*f = next
-	return resp.Nil
-}
-
-func encodeLibraries(e *value.Encoder, f *Frozen) {
-	e.Uvarint(uint64(len(f.functions.libraries)))
-	for _, l := range f.functions.libraries {
-		e.String(l.Code)
-	}
+	return section{mark, func(f *Frozen) bool { return count(&f.functions) > 0 }, encode, decode}
 }
 
 // reloadLibrary loads a library of a snapshot in the mode in which FUNCTION LOAD ran it: code
@@ -158,9 +206,6 @@ func (s *State) reloadLibrary(code string) (*lua.Library, error) {
 }
 
 func decodeLibraries(d *value.Decoder, s *State) {
-	if len(s.functions.libraries) > 0 {
-		d.Fail("second list of libraries")
-	}
 	last := ""
 	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
 		code := d.String()
@@ -168,13 +213,10 @@ func decodeLibraries(d *value.Decoder, s *State) {
 			return
 		}
 		l, err := s.reloadLibrary(code)
-		if err != nil || l.Name <= last || s.functions.index(l) != "" {
+		if err != nil || l.Name <= last || s.functions.add(l).IsError() {
 			d.Fail("library that cannot be loaded")
 			return
 		}
 		last = l.Name
-	}
-	if len(s.functions.libraries) == 0 {
-		d.Fail("list of no libraries")
 	}
 }

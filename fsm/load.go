@@ -130,7 +130,7 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		tx.fault = fmt.Errorf("a state that was restored: %w", err)
 		return resp.Nil
 	}
-	if !tx.at(LevelAnswers) && from.needsLevelAnswers() {
+	if !tx.at(LevelAnswers) && from.needsLevelAnswers() || !tx.at(LevelBacklog) && from.functions.redis8 > 0 {
 		tx.st.loading = nil
 		return errLoadLevel
 	}

@@ -72,6 +72,7 @@ func (tx *Tx) runLua(keys, argv [][]byte, readOnly, full bool, code func(*lua.Ma
 	if tx.write {
 		m = &tx.st.machine
 	}
+	m.Redis8 = tx.st.level >= LevelBacklog // also for reads, which must see the same version
 	defer func() {
 		if m.Relayed {
 			tx.calls.passOn(v)
@@ -152,7 +153,7 @@ func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) res
 func (tx *Tx) chargeCompile(sha, body string) {
 	if _, ok := tx.st.scripts.body(sha); !ok {
 		tx.chargeAtOnce(lua.CompileCost(body))
-		tx.charge(cost.Times(len(tx.st.scripts.bySHA), cost.Element)) // for scripts.forget
+		tx.charge(tx.st.scripts.forgetSteps(tx.st.level))
 		if tx.write {
 			tx.st.allocated += codeBytes(body)
 		}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -33,10 +34,29 @@ func codeBytes(source string) int { return codeOverhead + codePerByte*len(source
 // time, which script was used last: no two uses are equal then.
 type scripts struct {
 	bySHA     map[string]script
-	bytes     int    // of all of them, by codeBytes
-	loaded    int    // size of those of SCRIPT LOAD
-	uses      uint64 // a counter, for script.used
-	evaluated int    // number of scripts that may be dropped
+	bytes     int                 // of all of them, by codeBytes
+	loaded    int                 // size of those of SCRIPT LOAD
+	uses      uint64              // a counter, for script.used
+	evaluated map[string]struct{} // the SHA1s of the scripts that may be dropped
+}
+
+// put adds or replaces a script. The caller counts its bytes.
+func (s *scripts) put(sha string, known script) {
+	if s.bySHA == nil {
+		s.bySHA, s.evaluated = map[string]script{}, map[string]struct{}{}
+	}
+	s.bySHA[sha] = known
+	if known.loaded {
+		delete(s.evaluated, sha)
+	} else {
+		s.evaluated[sha] = struct{}{}
+	}
+}
+
+// remove is the reverse of put.
+func (s *scripts) remove(sha string) {
+	delete(s.bySHA, sha)
+	delete(s.evaluated, sha)
 }
 
 // A script was loaded or evaluated.
@@ -74,11 +94,11 @@ func (s *scripts) remember(u *undo, sha, body string, load, bounded bool) (*lua.
 		}
 	}
 	u.other(func() {
-		s.bytes, s.loaded, s.uses, s.evaluated = was.bytes, was.loaded, was.uses, was.evaluated
+		s.bytes, s.loaded, s.uses = was.bytes, was.loaded, was.uses
 		if ok {
-			s.bySHA[sha] = kept
+			s.put(sha, kept)
 		} else {
-			delete(s.bySHA, sha)
+			s.remove(sha)
 		}
 	})
 	if !ok {
@@ -87,20 +107,11 @@ func (s *scripts) remember(u *undo, sha, body string, load, bounded bool) (*lua.
 	if load && !known.loaded {
 		s.loaded += codeBytes(body)
 	}
-	switch {
-	case !ok && !load:
-		s.evaluated++
-	case ok && load && !known.loaded:
-		s.evaluated--
-	}
-	if s.bySHA == nil {
-		s.bySHA = map[string]script{}
-	}
 	s.uses++
 	known.body, known.used = body, s.uses
 	known.loaded = known.loaded || load
-	s.bySHA[sha] = known
-	for s.evaluated > maxEvaluated || bounded && s.evaluated > 0 && s.bytes > maxScriptBytes {
+	s.put(sha, known)
+	for len(s.evaluated) > maxEvaluated || bounded && len(s.evaluated) > 0 && s.bytes > maxScriptBytes {
 		s.forget(u)
 	}
 	return known.program, nil
@@ -120,21 +131,28 @@ func (s *scripts) load(u *undo, sha, body string, bounded bool) (fail resp.Value
 // forget drops the least recently used script of EVAL.
 func (s *scripts) forget(u *undo) {
 	oldest, at := "", s.uses+1
-	for sha, known := range s.bySHA {
-		if !known.loaded && known.used < at { // no two scripts have the same
+	for sha := range s.evaluated {
+		if known := s.bySHA[sha]; known.used < at { // no two scripts have the same
 			oldest, at = sha, known.used
 		}
 	}
 	gone := s.bySHA[oldest]
-	u.other(func() { s.bySHA[oldest] = gone })
+	u.other(func() { s.put(oldest, gone) })
 	s.bytes -= codeBytes(gone.body)
-	delete(s.bySHA, oldest)
-	s.evaluated--
+	s.remove(oldest)
+}
+
+// forgetSteps returns what a new script is charged for forget.
+func (s *scripts) forgetSteps(level uint64) int {
+	if level < LevelBacklog {
+		return cost.Times(len(s.bySHA), cost.Element)
+	}
+	return cost.Times(len(s.evaluated), cost.Element)
 }
 
 // clone returns a copy for a frozen view.
 func (s *scripts) clone() scripts {
-	return scripts{bySHA: maps.Clone(s.bySHA), bytes: s.bytes, loaded: s.loaded, uses: s.uses, evaluated: s.evaluated}
+	return scripts{bySHA: maps.Clone(s.bySHA), bytes: s.bytes, loaded: s.loaded, uses: s.uses, evaluated: maps.Clone(s.evaluated)}
 }
 
 func encodeScripts(e *value.Encoder, f *Frozen) {
@@ -161,7 +179,6 @@ func decodeScripts(d *value.Decoder, st *State) {
 	if s.uses = d.Uvarint(); s.uses == 0 {
 		d.Fail("list of scripts that were never used")
 	}
-	s.bySHA = map[string]script{}
 	taken := map[uint64]bool{}
 	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
 		known := script{body: d.String(), used: d.Uvarint()}
@@ -171,14 +188,12 @@ func decodeScripts(d *value.Decoder, st *State) {
 		}
 		if known.loaded = loaded == 1; known.loaded {
 			s.loaded += codeBytes(known.body)
-		} else {
-			s.evaluated++
 		}
 		taken[known.used] = true
-		s.bySHA[lua.Sum(known.body)] = known
+		s.put(lua.Sum(known.body), known)
 		s.bytes += codeBytes(known.body)
 	}
-	if s.evaluated > maxEvaluated || len(s.bySHA) != len(taken) {
+	if len(s.evaluated) > maxEvaluated || len(s.bySHA) != len(taken) {
 		d.Fail("list of scripts that is wrong")
 	}
 }

@@ -33,19 +33,20 @@ type scriptHost struct {
 // scriptRows are commands that a node answers itself, except in scripts. There the reply
 // must be the same on all nodes.
 var scriptRows = map[string]*Command{
-	"PING":   {Row: &spec.Row{Name: "PING", Arity: -1, Flags: spec.Read}, Run: scriptPing},
-	"ECHO":   {Row: &spec.Row{Name: "ECHO", Arity: 2, Flags: spec.Read}, Run: func(_ *Tx, args [][]byte) resp.Value { return resp.Str(string(args[1])) }},
-	"TIME":   {Row: &spec.Row{Name: "TIME", Arity: 1, Flags: spec.Read}, Run: scriptTime},
-	"SELECT": {Row: &spec.Row{Name: "SELECT", Arity: 2, Flags: spec.Read}, Run: scriptSelect},
-	// The state does not know the other nodes.
-	"WAIT": {Row: &spec.Row{Name: "WAIT", Arity: 3, Flags: spec.Read}, Run: func(*Tx, [][]byte) resp.Value { return resp.Int(0) }},
+	"PING":    {Row: &spec.Row{Name: "PING", Arity: -1, Flags: spec.Read}, Run: scriptPing},
+	"ECHO":    {Row: &spec.Row{Name: "ECHO", Arity: 2, Flags: spec.Read}, Run: func(_ *Tx, args [][]byte) resp.Value { return resp.Str(string(args[1])) }},
+	"TIME":    {Row: &spec.Row{Name: "TIME", Arity: 1, Flags: spec.Read}, Run: scriptTime},
+	"SELECT":  {Row: &spec.Row{Name: "SELECT", Arity: 2, Flags: spec.Read}, Run: scriptSelect},
+	"WAIT":    {Row: &spec.Row{Name: "WAIT", Arity: 3, Flags: spec.Read}, Run: scriptWait},
+	"WAITAOF": {Row: &spec.Row{Name: "WAITAOF", Arity: 4, Flags: spec.Read}, Run: scriptWaitAOF},
 }
 
 // A callable is a command as scripts find it by name.
 type callable struct {
 	*Command
-	node bool // answered by the node itself, so not allowed in scripts
-	late bool // allowed from LevelAnswers on
+	node  bool // answered by the node itself, so not allowed in scripts
+	late  bool // allowed from LevelAnswers on
+	later bool // allowed from LevelBacklog on
 }
 
 // callables has each name in upper and lower case, which saves most calls a conversion.
@@ -65,7 +66,7 @@ func init() {
 		}
 	}
 	for name, c := range scriptRows {
-		add(name, callable{Command: c, late: name == "WAIT"})
+		add(name, callable{Command: c, late: name == "WAIT", later: name == "WAITAOF"})
 	}
 	for _, name := range []string{"MIGRATE", "REPLICAOF", "SLAVEOF", "SYNC"} { // of Redis, not of trivet
 		add(name, callable{Command: &Command{Row: &spec.Row{Name: name}}, node: true})
@@ -100,7 +101,9 @@ func (h *scriptHost) find(args [][]byte) (*Command, resp.Value) {
 		c = findRow(c.Name + "|" + strings.ToUpper(string(args[1])))
 	}
 	switch {
-	case found.node, found.late && !h.tx.at(LevelAnswers):
+	case found.node:
+		return c, h.forbidden(args)
+	case found.late && !h.tx.at(LevelAnswers), found.later && !h.tx.at(LevelBacklog):
 		return c, errInScript
 	case c == nil || c.Flags&spec.Internal != 0 || !h.tx.at(LevelOf(c.Flags)):
 		return nil, errScriptName
@@ -191,14 +194,18 @@ func (h *scriptHost) Known(args [][]byte) bool {
 }
 
 // Allowed reports whether the user may call a command. Without limits on the user it is
-// true for any command, else false for those that scripts must not call.
+// true for any command. Else, below LevelBacklog, it is false for those that scripts must not call.
 func (h *scriptHost) Allowed(args [][]byte) bool {
 	if h.tx.user == nil {
 		return true
 	}
 	c, fail := h.find(args)
 	if fail.IsError() {
-		return false
+		row := declaredRow(args)
+		if row == nil || !h.tx.at(LevelBacklog) {
+			return false
+		}
+		c = &Command{Row: row}
 	}
 	why, _ := h.tx.user.Check(h.tx.callOf(c, args))
 	return why == acl.Allowed || why == acl.DeniedPattern && h.tx.at(LevelAnswers)

@@ -40,7 +40,7 @@ func (k *scriptKeeper) keep(args [][]byte) {
 	body := string(source)
 	sha := lua.Sum(body)
 	if _, known := s.scripts.body(sha); !known {
-		steps := lua.CompileCost(body) + cost.Times(len(s.scripts.bySHA), cost.Element)
+		steps := lua.CompileCost(body) + s.scripts.forgetSteps(s.level)
 		if steps > k.meter.Left() {
 			return
 		}

@@ -162,6 +162,7 @@ func (tx *Tx) categoriesOf(c *Command) []string {
 var scriptCategories = map[string][]string{
 	"PING": {"@fast", "@connection"}, "ECHO": {"@fast", "@connection"},
 	"SELECT": {"@fast", "@connection"}, "TIME": {"@fast"}, "WAIT": {"@slow", "@blocking", "@connection"},
+	"WAITAOF": {"@slow", "@blocking", "@connection"},
 }
 
 // categoriesBefore are the categories that LevelAnswers has changed, as they were before.

@@ -6,9 +6,6 @@ import (
 
 	lua "github.com/yuin/gopher-lua"
 
-	"github.com/trivetdb/trivet/fsm/lua/cjson"
-	"github.com/trivetdb/trivet/fsm/lua/cmsgpack"
-	"github.com/trivetdb/trivet/fsm/lua/cstruct"
 	"github.com/trivetdb/trivet/fsm/lua/native"
 )
 
@@ -16,7 +13,6 @@ import (
 // empty table in the place of each, whose metatable has the library as __index and refuses
 // assignments.
 var (
-	globals    = native.NewTable(0, 0)         // of scripts, without KEYS and ARGV
 	backing    = map[*lua.LTable]*lua.LTable{} // from such an empty table to what is behind it
 	stringMeta = native.NewTable(0, 0)         // the metatable of strings
 	seenMeta   *lua.LTable                     // what getmetatable("") returns
@@ -36,26 +32,6 @@ var missing = wrap("", func(c call) int {
 	return 0
 })
 
-func init() {
-	functions := map[string]map[string]function{
-		"redis": redisFunctions, "string": stringFunctions, "table": tableFunctions, "math": mathFunctions,
-		"coroutine": coroutineFunctions, "bit": bitFunctions,
-		"cjson": jsonLibrary(), "cmsgpack": plain(cmsgpack.Functions), "struct": plain(cstruct.Functions),
-	}
-	constants := map[string]map[string]lua.LValue{
-		"redis": redisConstants, "math": mathConstants, "cjson": cjson.Constants, "cmsgpack": cmsgpack.Constants,
-	}
-	for _, name := range slices.Sorted(maps.Keys(functions)) {
-		globals.RawSetString(name, guarded(library(functions[name], constants[name])))
-	}
-	addFunctions(globals, baseFunctions)
-	globals.RawSetString("_VERSION", lua.LString("Lua 5.1"))
-	globals.Metatable = field("__index", missing)
-	stringMeta.RawSetString("__index", globals.RawGetString("string"))
-	seenMeta = guarded(field("__index", globals.RawGetString("string")))
-	makeScopes()
-}
-
 // plain wraps the functions of a library that does without the run.
 func plain(functions map[string]func(native.Call) int) map[string]function {
 	all := map[string]function{}
@@ -65,24 +41,9 @@ func plain(functions map[string]func(native.Call) int) map[string]function {
 	return all
 }
 
-// jsonLibrary returns the functions of cjson. Its function new returns the library itself:
-// settings end with the run anyway.
-func jsonLibrary() map[string]function {
-	all := map[string]function{"new": func(c call) int { c.Push(globals.RawGetString("cjson")); return 1 }}
-	for name, f := range cjson.Functions {
-		all[name] = func(c call) int {
-			r := c.run()
-			if r.json == nil {
-				r.json = cjson.Defaults()
-			}
-			return f(c.Call, r.json)
-		}
-	}
-	return all
-}
-
-// known reports whether a library, or "_G", has something of that name.
+// known reports whether a library, or "_G", has something of that name in every environment.
 func known(library, name string) bool {
+	globals := redis7.script.table
 	t := globals
 	if library != "_G" {
 		empty, _ := globals.RawGetString(library).(*lua.LTable)
@@ -127,9 +88,9 @@ func (r *run) open(L *lua.LState, keys, argv [][]byte) {
 	if r.loading == nil {
 		r.globals.RawSetString("KEYS", list(keys))
 		r.globals.RawSetString("ARGV", list(argv))
-		r.enter(scriptScope)
+		r.enter(environmentOf(r.Redis8).script)
 	} else {
-		r.enter(loadScope)
+		r.enter(r.loading.scope)
 	}
 	L.Env = r.env
 	L.SetMetatable(lua.LString(""), stringMeta)
@@ -165,13 +126,11 @@ type scope struct {
 
 func scopeOf(table *lua.LTable) *scope { return &scope{table, field("__index", table)} }
 
-var scriptScope = scopeOf(globals)
-
 // enter gives a run the globals of a scope.
 func (r *run) enter(s *scope) {
 	r.scope = s
 	r.globals.Metatable = s.meta
-	if s != loadScope {
+	if r.loading == nil || r.loading.closed {
 		r.globals.RawSetString("_G", r.env)
 	}
 }

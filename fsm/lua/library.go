@@ -22,7 +22,10 @@ type Library struct {
 	Name      string
 	Code      string     // the first line included
 	Functions []Function // in the order in which they were registered
-	code      code
+	// Redis8 is Machine.Redis8 when the library was loaded. Its code always runs with those globals
+	// until it has registered its functions, because others could make it register different ones.
+	Redis8 bool
+	code   code
 }
 
 // A Function of a library. Its name is matched in any case.
@@ -84,7 +87,7 @@ func (l *Library) wrong(err error) error { return fmt.Errorf("ERR Error compilin
 // Load compiles the code of a library and runs it to learn which functions it registers.
 // The error's text is for the client.
 func (m *Machine) Load(code string) (*Library, error) {
-	l := &Library{Code: code}
+	l := &Library{Code: code, Redis8: m.Redis8}
 	body, err := l.metadata()
 	if err != nil {
 		return nil, err
@@ -98,7 +101,7 @@ func (m *Machine) Load(code string) (*Library, error) {
 	r := m.newRun(form.names, librarySource, nil)
 	r.Limit(loadBudget)
 	r.budget = r.Left
-	r.loading = &registry{}
+	r.loading = &registry{scope: environmentOf(l.Redis8).load}
 	L := m.begin(r, nil, nil)
 	fault := r.chunk(L, form.proto)
 	timeout := r.Left < 0

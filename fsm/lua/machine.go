@@ -41,6 +41,10 @@ type Machine struct {
 	// Unshared says that the strings of the host's replies may be copies of its data, so Held counts them.
 	Unshared bool
 
+	// Redis8 gives runs the globals and error texts of Redis 8.8, and Valkey's table server.
+	// Without it they have those of Redis 7.2.
+	Redis8 bool
+
 	// Relayed says that the last run returned an error that came from the host.
 	Relayed bool
 
@@ -69,14 +73,14 @@ func (m *Machine) Call(l *Library, f *Function, host Host, keys, argv [][]byte) 
 	}
 	r := m.newRun(form.names, librarySource, host)
 	r.noteArguments(keys, argv)
-	r.loading = &registry{}
+	r.loading = &registry{scope: environmentOf(l.Redis8).load}
 	return m.finish(r, f.Name, nil, nil, func(L *lua.LState) lua.LValue {
 		if fault := r.chunk(L, form.proto); fault != nil {
 			return fault
 		}
 		L.SetTop(0)
 		r.loading.closed = true
-		r.enter(functionScope)
+		r.enter(environmentOf(r.Redis8).function)
 		L.Push(r.loading.callback(f.Name))
 		L.Push(list(keys))
 		L.Push(list(argv))
@@ -91,7 +95,7 @@ func (m *Machine) newRun(n names, source string, host Host) *run {
 	if r.budget == 0 {
 		r.budget = Budget
 	}
-	r.Left, r.Work.Next = r.budget, walk
+	r.Left, r.Work.Next, r.Redis8 = r.budget, walk, m.Redis8
 	if r.Meter = m.Meter; r.Strict() {
 		r.Take()
 		r.budget, r.began = r.Left, r.Meter.Spent()

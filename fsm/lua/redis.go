@@ -1,6 +1,8 @@
 package lua
 
 import (
+	"math"
+
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -24,16 +26,9 @@ var redisFunctions = map[string]function{
 	"acl_check_cmd":      redisCheck,
 }
 
-// The version of Redis that scripts see.
-const (
-	redisVersion       = "7.2.4"
-	redisVersionNumber = 7<<16 | 2<<8 | 4
-)
-
 var redisConstants = map[string]lua.LValue{
 	"LOG_DEBUG": lua.LNumber(0), "LOG_VERBOSE": lua.LNumber(1), "LOG_NOTICE": lua.LNumber(2), "LOG_WARNING": lua.LNumber(3),
 	"REPL_NONE": lua.LNumber(0), "REPL_AOF": lua.LNumber(1), "REPL_SLAVE": lua.LNumber(2), "REPL_REPLICA": lua.LNumber(2), "REPL_ALL": lua.LNumber(3),
-	"REDIS_VERSION": lua.LString(redisVersion), "REDIS_VERSION_NUM": lua.LNumber(redisVersionNumber),
 }
 
 const (
@@ -179,17 +174,29 @@ func redisSHA1(c call) int {
 // redisError raises an error of the redis library, which has no position.
 func (c call) redisError(text string) { c.Error(field("err", lua.LString("ERR "+text)), 0) }
 
+// worded chooses between an error's texts in Redis 7.2 and 8.8.
+func (c call) worded(seven, eight string) string {
+	if c.Redis8 {
+		return eight
+	}
+	return seven
+}
+
 // redisLog only checks its arguments: the state machine does not log.
 func redisLog(c call) int {
 	if c.GetTop() < 2 {
 		c.redisError("redis.log() requires two arguments or more.")
 	}
 	level, ok := c.Get(1).(lua.LNumber)
+	if c.Redis8 {
+		n, numeric := c.Number(c.Get(1))
+		level, ok = lua.LNumber(math.Trunc(n)), numeric
+	}
 	if !ok {
 		c.redisError("First argument must be a number (log level).")
 	}
 	if level < 0 || level > 3 {
-		c.redisError("Invalid debug level.")
+		c.redisError(c.worded("Invalid debug level.", "Invalid log level."))
 	}
 	return 0
 }
@@ -209,13 +216,16 @@ func redisSetResp(c call) int {
 // redisSetRepl only checks its argument: everything a script does is replicated.
 func redisSetRepl(c call) int {
 	if c.GetTop() != 1 {
-		c.redisError("redis.set_repl() requires two arguments.")
+		c.redisError(c.worded("redis.set_repl() requires two arguments.", "redis.set_repl() requires one argument."))
 	}
 	if flags, _ := native.ToNumber(c.Get(1)); flags < 0 || flags > 3 {
 		c.redisError("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
 	return 0
 }
+
+// An arityChecker is a Host that can tell whether a known command has the right number of arguments.
+type arityChecker interface{ ArityOK(args [][]byte) bool }
 
 func redisCheck(c call) int {
 	args, fault := c.arguments()
@@ -224,6 +234,9 @@ func redisCheck(c call) int {
 		c.Error(field("err", lua.LString(fault)), 0)
 	case !c.run().host.Known(args):
 		c.redisError("Invalid command passed to redis.acl_check_cmd()")
+	}
+	if host, ok := c.run().host.(arityChecker); ok && c.Redis8 && !host.ArityOK(args) {
+		c.redisError("Wrong number of args for redis.acl_check_cmd()")
 	}
 	c.Push(lua.LBool(c.run().host.Allowed(args)))
 	return 1

@@ -10,13 +10,25 @@ import (
 
 // A registry collects the functions that a library registers.
 type registry struct {
+	scope     *scope // of the library's code while it loads
 	functions []Function
 	callbacks []*lua.LFunction // of functions, in the same order
+	places    map[string]int   // in functions, by name; nil until there are manyFunctions
 	closed    bool             // the library has loaded
 }
 
+// manyFunctions is the number from which a map is faster than a search. A library registers its
+// functions again at each call.
+const manyFunctions = 32
+
 // callback returns the function with a name, or nil.
 func (g *registry) callback(name string) *lua.LFunction {
+	if g.places != nil {
+		if i, ok := g.places[name]; ok {
+			return g.callbacks[i]
+		}
+		return nil
+	}
 	for i := range g.functions {
 		if g.functions[i].Name == name {
 			return g.callbacks[i]
@@ -25,39 +37,18 @@ func (g *registry) callback(name string) *lua.LFunction {
 	return nil
 }
 
-// What a library finds in the table redis while it loads, and the globals of libraries.
-var (
-	loadFunctions = map[string]function{"register_function": redisRegister, "log": redisLog}
-	loadScope     = scopeOf(native.NewTable(0, 0))
-	// Functions have the globals of scripts, except for the table redis.
-	functionScope = scopeOf(native.NewTable(0, 0))
-)
-
-// notInFunctions are the names of the table redis that only scripts have.
-var notInFunctions = []string{"breakpoint", "debug", "replicate_commands"}
-
-// makeScopes fills the scopes of libraries and functions.
-func makeScopes() {
-	constants := map[string]lua.LValue{}
-	for name, v := range redisConstants {
-		if !strings.HasPrefix(name, "REPL_") {
-			constants[name] = v
-		}
+// add adds a function with a new name.
+func (g *registry) add(f Function, callback *lua.LFunction) {
+	g.functions, g.callbacks = append(g.functions, f), append(g.callbacks, callback)
+	if len(g.functions) < manyFunctions {
+		return
 	}
-	atLoad := library(loadFunctions, constants)
-	atLoad.Metatable = field("__index", missing)
-	loadScope.table.RawSetString("redis", guarded(atLoad))
-	loadScope.table.Metatable = field("__index", missing)
-
-	for k, v := globals.Next(lua.LNil); k != lua.LNil; k, v = globals.Next(k) {
-		functionScope.table.RawSet(k, v)
+	if g.places == nil {
+		g.places = map[string]int{}
 	}
-	atCall := library(redisFunctions, redisConstants)
-	for _, name := range notInFunctions {
-		atCall.RawSetString(name, lua.LNil)
+	for i := len(g.places); i < len(g.functions); i++ {
+		g.places[g.functions[i].Name] = i
 	}
-	functionScope.table.RawSetString("redis", guarded(atCall))
-	functionScope.table.Metatable = globals.Metatable
 }
 
 // redisRegister is redis.register_function. It takes a name and a function, or a table of
@@ -90,8 +81,7 @@ func redisRegister(c call) int {
 		c.redisError("Function already exists in the library")
 	}
 	c.Charge(callCost + len(g.functions)/10 + len(f.Name)/native.BytesPerStep)
-	g.functions = append(g.functions, f)
-	g.callbacks = append(g.callbacks, callback)
+	g.add(f, callback)
 	return 0
 }
 

@@ -39,6 +39,26 @@ type Settings struct {
 	sparseRatio, sparseSafe      int
 	encodeDepth, decodeDepth     int
 	precision                    int
+	markArrays                   bool
+
+	// ArrayMeta is the metatable that MarkArrays gives to decoded arrays.
+	ArrayMeta *lua.LTable
+}
+
+// ArrayField is the field of a metatable that makes encode write a table as an array, even an
+// empty one.
+const ArrayField = "__is_cjson_array"
+
+// MarkArrays is the function decode_array_with_array_mt of Redis 8.
+func MarkArrays(c native.Call, s *Settings) int { return toggle(c, &s.markArrays) }
+
+// switchAt returns argument n, with the words on and off as booleans.
+func switchAt(c native.Call, n int) lua.LValue {
+	v := c.Get(n)
+	if word, _ := v.(lua.LString); c.Redis8 && (word == "on" || word == "off") {
+		return lua.LBool(word == "on")
+	}
+	return v
 }
 
 // Defaults returns the settings at the start of a run.
@@ -83,7 +103,7 @@ func nesting(c native.Call, value *int) int {
 // toggle is a function that sets a switch and returns it.
 func toggle(c native.Call, value *bool) int {
 	limit(c, 1)
-	if v := c.Get(1); v != lua.LNil {
+	if v := switchAt(c, 1); v != lua.LNil {
 		b, ok := v.(lua.LBool)
 		if !ok {
 			c.ArgError(1, "invalid option '%s'", c.Str(1))
@@ -102,7 +122,7 @@ func precision(c native.Call, s *Settings) int {
 
 func sparseArray(c native.Call, s *Settings) int {
 	limit(c, 3)
-	if v, ok := c.Get(1).(lua.LBool); ok {
+	if v, ok := switchAt(c, 1).(lua.LBool); ok {
 		s.convertSparse = bool(v)
 	}
 	setting(c, 2, &s.sparseRatio, 0, maxSetting)
@@ -114,7 +134,7 @@ func sparseArray(c native.Call, s *Settings) int {
 
 func invalidNumbers(c native.Call, s *Settings) int {
 	limit(c, 1)
-	switch v := c.Get(1).(type) {
+	switch v := switchAt(c, 1).(type) {
 	case lua.LBool:
 		s.encodeInvalid, s.invalidNull = bool(v), false
 	case lua.LString:

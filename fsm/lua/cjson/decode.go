@@ -103,7 +103,7 @@ func (r *reader) object(depth int) lua.LValue {
 		}
 		key := r.tok.value
 		r.call.PayKey(key)
-		r.call.Pay(native.HashCost)
+		r.call.Pay(r.call.FieldCost())
 		if r.next(); r.tok.kind != tokColon {
 			r.fail("colon")
 		}
@@ -122,6 +122,9 @@ func (r *reader) object(depth int) lua.LValue {
 
 func (r *reader) array(depth int) lua.LValue {
 	t := native.NewTable(0, 0)
+	if r.set.markArrays {
+		t.Metatable = r.set.ArrayMeta
+	}
 	if r.next(); r.tok.kind == tokArrayEnd {
 		return t
 	}

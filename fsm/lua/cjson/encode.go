@@ -83,6 +83,15 @@ func (w *writer) table(t *lua.LTable, depth int) {
 	if depth > w.set.encodeDepth || depth > maxNested && w.call.Strict() {
 		w.call.Raise("Cannot serialise, excessive nesting (%d)", depth)
 	}
+	if w.marked(t) {
+		n := 0
+		for native.At(t, n+1) != lua.LNil {
+			n++
+		}
+		w.call.ChargeTime(n)
+		w.array(t, n, depth)
+		return
+	}
 	if n := w.arraySize(t); n > 0 {
 		w.array(t, n, depth)
 		return
@@ -108,6 +117,12 @@ func (w *writer) table(t *lua.LTable, depth int) {
 		w.value(v, depth)
 	}
 	w.b = append(w.b, '}')
+}
+
+// marked reports whether the metatable of t says that it is an array.
+func (w *writer) marked(t *lua.LTable) bool {
+	meta, ok := t.Metatable.(*lua.LTable)
+	return ok && w.call.Redis8 && (meta == w.set.ArrayMeta || lua.LVAsBool(meta.RawGetString(ArrayField)))
 }
 
 // arraySize returns the number of elements of an array, or 0 for any other table. An

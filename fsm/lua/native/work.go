@@ -49,6 +49,7 @@ type Work struct {
 	Left    int         // steps; negative once the run has exceeded them
 	Meter   *cost.Meter // of the command that runs the script, or nil
 	granted int         // what Left was at the last Take or Give
+	Redis8  bool        // the libraries behave as in Redis 8.8, not 7.2
 
 	// Made is how many steps were charged for work that may allocate, at most BytesPerStep for
 	// each. Pending is the part of that which running library functions have charged: what they

@@ -1,0 +1,90 @@
+package fsm
+
+import (
+	"math"
+	"strings"
+
+	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
+)
+
+var (
+	errWaitTimeout  = resp.Err("ERR timeout is not an integer or out of range")
+	errWaitLocal    = resp.Err("ERR value is out of range, value must between 0 and 1")
+	errWaitReplicas = resp.Err("ERR value is out of range, must be positive")
+)
+
+// scriptWait counts no followers, because the state does not know the other nodes.
+func scriptWait(tx *Tx, args [][]byte) resp.Value {
+	if !tx.at(LevelBacklog) {
+		return resp.Int(0)
+	}
+	if _, ok := num.Parse(args[1]); !ok {
+		return errNotInteger
+	}
+	if fail := tx.checkWaitTimeout(args[2]); fail.IsError() {
+		return fail
+	}
+	return resp.Int(0)
+}
+
+// scriptWaitAOF confirms the local disk if it is asked to, since writes are in the log before they run.
+func scriptWaitAOF(tx *Tx, args [][]byte) resp.Value {
+	local, ok := num.Parse(args[1])
+	switch replicas, isNumber := num.Parse(args[2]); {
+	case !ok:
+		return errNotInteger
+	case local < 0 || local > 1:
+		return errWaitLocal
+	case !isNumber || replicas < 0:
+		return errWaitReplicas
+	}
+	if fail := tx.checkWaitTimeout(args[3]); fail.IsError() {
+		return fail
+	}
+	return resp.List(resp.Int(local), resp.Int(0))
+}
+
+func (tx *Tx) checkWaitTimeout(arg []byte) (fail resp.Value) {
+	switch ms, ok := num.Parse(arg); {
+	case !ok:
+		return errWaitTimeout
+	case ms < 0:
+		return errTimeoutNegative
+	case ms > math.MaxInt64-tx.now:
+		return errTimeoutRange
+	}
+	return resp.Nil
+}
+
+// declaredRow returns the row of a command, or of its subcommand if args name one, whether or not
+// scripts may call it. It is nil if there is none.
+func declaredRow(args [][]byte) *spec.Row {
+	row := spec.Lookup(strings.ToUpper(string(args[0])))
+	if row != nil && row.Flags&spec.Container != 0 && len(args) > 1 {
+		return spec.Lookup(row.Name + "|" + strings.ToUpper(string(args[1][:min(len(args[1]), maxCommandName)])))
+	}
+	return row
+}
+
+// forbidden returns the error for a command that the node answers itself. From LevelBacklog on its
+// subcommand and arity are checked first, as in Redis.
+func (h *scriptHost) forbidden(args [][]byte) resp.Value {
+	if !h.tx.at(LevelBacklog) || spec.Lookup(strings.ToUpper(string(args[0]))) == nil {
+		return errInScript
+	}
+	switch row := declaredRow(args); {
+	case row == nil:
+		return errScriptName
+	case !row.ArityOK(len(args)):
+		return errScriptArity
+	}
+	return errInScript
+}
+
+// ArityOK reports whether a known command has the right number of arguments.
+func (h *scriptHost) ArityOK(args [][]byte) bool {
+	row := declaredRow(args)
+	return row == nil || row.ArityOK(len(args))
+}
