@@ -34,6 +34,16 @@ func sampleDumps() [][]string {
 		tail := []string{fmt.Sprint(i % 2 * 7), string(rdb.AppendDump(nil, &v)), "REPLACE", "IDLETIME", "3"}
 		tails = append(tails, tail[:2+i%2], tail)
 	}
+	for _, option := range []string{"REPLACE", "MERGE"} {
+		one, two := rdb.ID{Ms: 1}, rdb.ID{Ms: 2}
+		tails = append(tails, []string{"0", streamPayload(rdb.Stream{
+			Groups: []rdb.Group{{
+				Name: "g", Last: two, Read: 2, Consumers: []rdb.Consumer{{Name: "c", Seen: 5, Active: -1}},
+				Pending: []rdb.Pending{{ID: one, Consumer: rdb.NoConsumer}, {ID: two, Delivered: 3, Count: 2}}, Released: []rdb.ID{one},
+			}},
+			IDMP: rdb.IDMP{Duration: 9, MaxSize: 2, Added: 3, Messages: []rdb.Message{{Producer: "p", ID: "a", Entry: two}, {Producer: "p", ID: "b", Entry: one}}},
+		}), option})
+	}
 	return tails
 }
 

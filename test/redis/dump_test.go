@@ -182,14 +182,8 @@ func TestSampleDumps(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if v.Deadlines != nil {
-			continue // of Redis 7.4, as is what we make of it
-		}
 		if reply := r.do("RESTORE", "written", "0", string(rdb.AppendDump(nil, &v)), "REPLACE"); reply.Str != "OK" {
 			t.Errorf("%s: what we make of it: %v", name, reply)
-		}
-		if base := filepath.Base(name); base == "set-listpack.dump" || base == "stream-3.dump" {
-			continue // of Redis 7.2
 		}
 		if reply := r.do("RESTORE", "given", "0", string(data), "REPLACE"); reply.Str != "OK" {
 			t.Errorf("%s: %v", name, reply)
@@ -233,7 +227,7 @@ func TestDumpedGroups(t *testing.T) {
 	}
 	r.do("XDEL", "s", "1-0", "30-2")
 	r.do("XGROUP", "SETID", "s", "123", "50-0")
-	v, err := rdb.ParseDump([]byte(r.do("DUMP", "s").Str))
+	v, err := rdb.ReadDump([]byte(r.do("DUMP", "s").Str))
 	if err != nil {
 		t.Fatal(err)
 	}
