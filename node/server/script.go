@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -159,10 +160,16 @@ func (s *session) readLua(r *row, req fsm.Request) (resp.Value, error) {
 		return v, nil
 	}
 	s.srv.Called(*req.Calls)
-	if err == nil && r.Name == "EVAL_RO" && !strings.HasPrefix(v.Str, "ERR Error compiling") {
+	if err == nil && r.Name == "EVAL_RO" && countsKeys(req.Args) && !strings.HasPrefix(v.Str, "ERR Error compiling") {
 		s.keepScript(req.Args[1])
 	}
 	return v, err
+}
+
+// countsKeys reports whether a script's number of keys is valid. If not, the script was never compiled.
+func countsKeys(args [][]byte) bool {
+	n, ok := num.Parse(args[2])
+	return ok && n >= 0 && n <= int64(len(args)-3)
 }
 
 var scriptExists, scriptKeep = fsm.Lookup("SCRIPT|EXISTS"), fsm.Lookup("SCRIPT|KEEP")

@@ -37,6 +37,10 @@ const (
 	saysServer   = "Replies that describe the server or a connection have Redis's type and trivet's content"
 	saysSnapshot = "take a snapshot on one node"
 	saysWait     = "**WAIT** and **WAITAOF** return immediately for up to a majority"
+	saysDebug    = "SCRIPT DEBUG accepts only NO"
+	saysRewrite  = "CONFIG REWRITE succeeds and does nothing"
+	saysFilters  = "It and KILL take the filters of Valkey 9"
+	saysSwap     = "Clients are told to flush their caches at SWAPDB"
 	saysCluster  = "**CLUSTER** shows one shard with all slots"
 	saysReads    = "READONLY means LOCAL"
 )
@@ -63,10 +67,19 @@ var allowances = []allowance{
 	{saysDump, "DUMP FUNCTION|DUMP", anyContent},
 	{saysObject, "OBJECT|ENCODING", anyContent},
 	{saysUsage, "OBJECT|IDLETIME OBJECT|REFCOUNT MEMORY|USAGE", anyContent},
+	{saysSnapshot, "BGSAVE BGREWRITEAOF", anyContent},
 	{saysWait, "WAIT WAITAOF", anyContent},
 	{saysServer, `HELP HELLO INFO ROLE TIME LASTSAVE LOLWUT MODULE|LIST CLIENT|ID CLIENT|INFO CLIENT|LIST ACL|LOG ACL|CAT COMMAND COMMAND|COUNT
 		COMMAND|DOCS COMMAND|LIST SLOWLOG|GET SLOWLOG|LEN LATENCY|DOCTOR LATENCY|HISTOGRAM LATENCY|LATEST LATENCY|RESET MEMORY|DOCTOR
 		MEMORY|MALLOC-STATS MEMORY|STATS`, anyContent},
+}
+
+// errorAllowances apply if a reply is an error, or if the types differ.
+var errorAllowances = []allowance{
+	{saysSnapshot, "SAVE BGSAVE BGREWRITEAOF", func(d difference) bool { return !has(d.args, "X") }}, // either may be busy with the last one
+	{saysDebug, "SCRIPT|DEBUG", func(d difference) bool { return has(d.args, "YES", "SYNC") && d.ours.IsError() }},
+	{saysRewrite, "CONFIG|REWRITE", func(d difference) bool { return equal(d.ours, resp.OK) }},
+	{saysFilters, "CLIENT|LIST", func(d difference) bool { return d.theirs.IsError() && d.ours.IsError() && len(d.args) > 4 }},
 }
 
 // notGenerated has the commands that a Redis without a cluster refuses.
@@ -77,8 +90,8 @@ func TestAllowancesAreDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	quotes := []string{saysPFCount, saysExpired, saysMiss, saysSnapshot, saysBitField, saysDigest, saysScores, saysErrors}
-	for _, a := range allowances {
+	quotes := []string{saysPFCount, saysExpired, saysMiss, saysSwap, saysBitField, saysDigest, saysScores, saysErrors}
+	for _, a := range slices.Concat(allowances, errorAllowances) {
 		quotes = append(quotes, a.says)
 	}
 	for _, says := range notGenerated {
@@ -102,9 +115,6 @@ type difference struct {
 // allowed returns what the manual says about the difference, or "".
 func (d difference) allowed() string {
 	name := nameOf(d.args)
-	if slices.Contains([]string{"SAVE", "BGSAVE", "BGREWRITEAOF"}, name) && !has(d.args, "X") {
-		return saysSnapshot // either may be busy with the last one
-	}
 	const syntax = "ERR Error compiling "
 	if a, b := d.theirs.Str, d.ours.Str; d.theirs.IsError() && d.ours.IsError() &&
 		(len(b) > 100 && strings.HasPrefix(a, b) || strings.HasPrefix(a, syntax) && strings.HasPrefix(b, syntax)) {
@@ -115,13 +125,14 @@ func (d difference) allowed() string {
 			return saysScores
 		}
 	}
+	table := allowances
 	if d.theirs.IsError() || d.theirs.Kind != d.ours.Kind {
-		return ""
+		table = errorAllowances
 	}
 	if strings.HasSuffix(name, "|HELP") {
 		name = "HELP"
 	}
-	for _, a := range allowances {
+	for _, a := range table {
 		if slices.Contains(strings.Fields(a.commands), name) && a.alike(d) {
 			return a.says
 		}
@@ -147,9 +158,9 @@ func cleanup(name string, args []string) [][]string {
 	return nil
 }
 
-// touchesMore reports whether a command may count as a change only in trivet: saysBitField.
+// touchesMore reports whether a command may count as a change only in trivet: saysSwap, saysBitField.
 func touchesMore(args []string) bool {
-	return has(args[:1], "BITFIELD") && has(args, "FAIL")
+	return has(args[:1], "SWAPDB") || has(args[:1], "BITFIELD") && has(args, "FAIL")
 }
 
 // answeredTwice reports whether Redis may send two replies: saysDigest.

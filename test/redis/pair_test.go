@@ -99,13 +99,16 @@ func (p *pair) report() {
 }
 
 // draw returns at least n random commands, some of them invalid.
-func (p *pair) draw(n int) (all [][]string) {
+func (p *pair) draw(n int) [][]string { return p.drawIf(n, func([]string) bool { return true }) }
+
+// drawIf is draw for the commands that meet a condition.
+func (p *pair) drawIf(n int, wanted func(args []string) bool) (all [][]string) {
 	for len(all) < n {
 		args := p.Command()
 		if p.IntN(garbleEvery) == 0 {
 			args = p.Garble(args)
 		}
-		if (p.sends == nil || p.sends(args)) && !answeredTwice(args) && !unordered(args) {
+		if wanted(args) && (p.sends == nil || p.sends(args)) && !answeredTwice(args) && !unordered(args) {
 			all = append(all, repeatable(p.Generator, args)...)
 		}
 	}

@@ -5,6 +5,7 @@ package redis
 import (
 	_ "embed"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,31 +47,60 @@ func (s *session) connect(node *ear) {
 	s.run([]string{"HELLO", "2"}, []string{"SELECT", s.db})
 }
 
+var scenarios = []struct {
+	name   string
+	weight int
+	run    func(*session)
+}{
+	{"pipeline", 12, (*session).pipeline},
+	{"burst", 18, (*session).burst},
+	{"single", 14, (*session).single},
+	{"transaction", 14, (*session).transaction},
+	{"watch", 12, (*session).watch},
+	{"transfer", 8, (*session).transfer},
+	{"track", 4, (*session).track},
+	{"subscribe", 3, (*session).subscribe},
+	{"administer", 6, (*session).administer},
+	{"expire", 1, (*session).expire},
+	{"switch", 8, (*session).switchOver},
+}
+
 // scenario runs one at random.
 func (s *session) scenario() {
-	switch n := s.IntN(100); {
-	case n < 8:
-		s.db = s.Draw([]string{"own", "own", "own", "other"}[s.IntN(4)])
-		s.run([]string{"HELLO", s.protocol()}, []string{"SELECT", s.db})
-	case n < 20:
-		s.transaction()
-	case n < 32:
-		s.watch()
-	case n < 42:
-		s.transfer()
-	case n < 47:
-		s.track()
-	case n < 50:
-		s.subscribe()
-	case n < 55:
-		s.administer()
-	case n < 56:
-		s.expire()
-	case n < 68:
-		s.single()
-	default:
-		s.run(s.draw(1 + s.IntN(40))...)
+	total := 0
+	run := (*session).pipeline
+	for _, one := range scenarios {
+		if *only != "" && !slices.Contains(strings.Split(*only, ","), one.name) {
+			continue
+		}
+		if total += one.weight; s.IntN(total) < one.weight {
+			run = one.run
+		}
 	}
+	if total == 0 {
+		s.t.Fatalf("-only %s names no scenario", *only)
+	}
+	run(s)
+}
+
+func (s *session) pipeline() { s.run(s.draw(1 + s.IntN(40))...) }
+
+// burst sends writes and then reads. A follower needs few round trips to the leader for that.
+func (s *session) burst() {
+	s.run(append(s.drawIf(70, writes), s.drawIf(50, reads)...)...)
+}
+
+func reads(args []string) bool {
+	row := spec.Lookup(nameOf(args))
+	return row != nil && row.Flags&spec.Read != 0
+}
+
+func writes(args []string) bool { return !reads(args) }
+
+// switchOver changes the database and the protocol.
+func (s *session) switchOver() {
+	s.db = s.Draw([]string{"own", "own", "own", "other"}[s.IntN(4)])
+	s.run([]string{"HELLO", s.protocol()}, []string{"SELECT", s.db})
 }
 
 func (s *session) protocol() string { return itoa(2 + s.IntN(2)) }
@@ -90,12 +120,16 @@ func (s *session) transaction() {
 	if s.IntN(8) == 0 {
 		end = "DISCARD"
 	}
-	s.run(slices.Concat([][]string{{"MULTI"}}, s.draw(1+s.IntN(12)), [][]string{{end}})...)
+	queued := s.draw(1 + s.IntN(6))
+	if s.IntN(2) == 0 { // a long one, which must not be refused
+		queued = s.drawIf(80, func(args []string) bool { return rowOf(args) != nil })
+	}
+	s.run(slices.Concat([][]string{{"MULTI"}}, queued, [][]string{{end}})...)
 }
 
 // watch watches the keys of some commands and other keys, while another client or the same one runs them.
 func (s *session) watch() {
-	between := slices.DeleteFunc(s.draw(1+s.IntN(2)), touchesMore)
+	between := s.drawIf(1+s.IntN(2), func(args []string) bool { return !touchesMore(args) })
 	watch := []string{"WATCH", s.Draw("k")}
 	for _, args := range between {
 		watch = append(watch, args[1:min(len(args), 1+s.IntN(3))]...)
@@ -119,19 +153,19 @@ func (s *session) track() {
 	theirs, ours, done := s.another("3")
 	defer done()
 	mode := [][]string{{}, {}, {"OPTIN"}, {"OPTOUT"}, {"BCAST"}, {"BCAST", "PREFIX", "s:", "PREFIX", "h"}}[s.IntN(6)]
-	reads := [][]string{append([]string{"CLIENT", "TRACKING", "ON"}, mode...)}
-	for len(reads) < 20 {
+	cached := [][]string{append([]string{"CLIENT", "TRACKING", "ON"}, mode...)}
+	for len(cached) < 20 {
 		args := s.Command()
-		if row := spec.Lookup(nameOf(args)); row == nil || row.Flags&spec.Read == 0 || unordered(args) || len(repeatable(s.Generator, args)) > 1 {
+		if !reads(args) || unordered(args) || len(repeatable(s.Generator, args)) > 1 {
 			continue
 		}
 		if s.IntN(4) == 0 {
-			reads = append(reads, []string{"CLIENT", "CACHING", []string{"YES", "NO"}[s.IntN(2)]})
+			cached = append(cached, []string{"CLIENT", "CACHING", []string{"YES", "NO"}[s.IntN(2)]})
 		}
-		reads = append(reads, args)
+		cached = append(cached, args)
 	}
-	s.runOn(theirs, ours, append(reads, []string{"SUBSCRIBE", "end"})...)
-	s.run(slices.DeleteFunc(s.draw(20), touchesMore)...)
+	s.runOn(theirs, ours, append(cached, []string{"SUBSCRIBE", "end"})...)
+	s.run(s.drawIf(20, func(args []string) bool { return writes(args) && !touchesMore(args) })...)
 	s.run([]string{"PUBLISH", "end", "end"})
 	a, b := invalidated(theirs), invalidated(ours)
 	s.runOn(theirs, ours, []string{"RESET"})

@@ -17,6 +17,7 @@ var (
 	commands = flag.Int("commands", 20_000, "how many random commands TestSideBySide and TestStateAtRandom run")
 	sideSeed = flag.Uint64("side-seed", 1, "the seed of TestSideBySide and TestStateAtRandom")
 
+	only            = flag.String("only", "", "the scenarios of TestSideBySide, such as watch,track (default: all)")
 	earlierCommands = flag.Int("earlier", 20, "how many earlier commands on its keys to show with a difference")
 )
 
