@@ -120,7 +120,11 @@ func zadd(tx *Tx, args [][]byte) resp.Value {
 }
 
 func zincrby(tx *Tx, args [][]byte) resp.Value {
-	return addScored(tx, args[1], zaddOptions{incr: true}, args[2:])
+	opt := zaddOptions{incr: true}
+	if opt.flag(args[2]) != nil && tx.at(LevelBacklog) { // Redis takes it for an option of ZADD
+		return errSyntax
+	}
+	return addScored(tx, args[1], opt, args[2:])
 }
 
 // addScored runs ZADD with pairs of score and member. A score that stays the same is no

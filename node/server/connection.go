@@ -78,7 +78,9 @@ func reset(s *session, _ [][]byte) resp.Value {
 	s.leaveChannels()
 	s.srv.tracked.Stop(&s.feeds.tracking)
 	s.leaveMonitors()
-	s.replies = repliesOn
+	if s.replies != skipThis {
+		s.replies = repliesOn
+	}
 	s.gauges.noTouch.Store(false)
 	s.become(acl.Default)
 	s.trust(false)
@@ -148,14 +150,14 @@ func hello(s *session, args [][]byte) resp.Value {
 			return fail
 		}
 	}
+	if fail := badName(o.name); fail.IsError() {
+		return fail
+	}
 	switch {
 	case o.user != nil && !s.authenticate(args[0], o.user, o.password):
 		return errWrongPass
 	case !s.who.authed && !s.admit():
 		return errHelloNoAuth
-	}
-	if fail := badName(o.name); fail.IsError() {
-		return fail
 	}
 	s.who.set(func(who *identity) {
 		who.dialect = dialect

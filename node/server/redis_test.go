@@ -64,6 +64,7 @@ hello 3 auth
 hello 3 foo
 hello 3 setname
 hello 3 setname 'a b'
+hello 3 auth nobody x setname 'a b'
 client setname 'a b'
 client setname ''
 client getname

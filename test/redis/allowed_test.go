@@ -21,7 +21,7 @@ const (
 	saysRandom   = "pick other elements than Redis would"
 	saysCursor   = "cursors and pages of SCAN, HSCAN, SSCAN and ZSCAN"
 	saysClock    = "Times come from the leader's clock"
-	saysDump     = "payloads of DUMP and FUNCTION DUMP"
+	saysDump     = "**DUMP** and FUNCTION DUMP write the oldest format that holds the value"
 	saysObject   = "**OBJECT ENCODING** depends only on the current value"
 	saysUsage    = "OBJECT IDLETIME is 0, REFCOUNT is 1, and MEMORY USAGE is trivet's own estimate"
 	saysRadix    = "The radix tree figures of XINFO STREAM"
@@ -31,7 +31,7 @@ const (
 	saysExpired  = "An `expired` event comes shortly after the deadline"
 	saysMiss     = "key-miss events may differ in order and number, and also in their keys if it fails"
 	saysScores   = "-0 is stored as 0, and ZSCAN shows the fewest digits"
-	saysErrors   = "may quote less of a long argument, and describe a script's syntax error in other words"
+	saysErrors   = "may quote more or less of an argument that is long or has a zero byte, and describe a script's syntax error in other words"
 	saysBitField = "if BITFIELD extends a string without setting a field"
 	saysDigest   = "**SET** with GET and a malformed digest returns one error"
 	saysServer   = "Replies that describe the server or a connection have Redis's type and trivet's content"
@@ -40,6 +40,8 @@ const (
 	saysDebug    = "SCRIPT DEBUG accepts only NO"
 	saysRewrite  = "CONFIG REWRITE succeeds and does nothing"
 	saysFilters  = "It and KILL take the filters of Valkey 9"
+	saysLogs     = "The slow log keeps up to 10,000 entries, and the ACL log 1,000"
+	saysSaturate = "**BITFIELD** saturates a number near"
 	saysSwap     = "Clients are told to flush their caches at SWAPDB"
 	saysCluster  = "**CLUSTER** shows one shard with all slots"
 	saysReads    = "READONLY means LOCAL"
@@ -70,7 +72,7 @@ var allowances = []allowance{
 	{saysSnapshot, "BGSAVE BGREWRITEAOF", anyContent},
 	{saysWait, "WAIT WAITAOF", anyContent},
 	{saysServer, `HELP HELLO INFO ROLE TIME LASTSAVE LOLWUT MODULE|LIST CLIENT|ID CLIENT|INFO CLIENT|LIST ACL|LOG ACL|CAT COMMAND COMMAND|COUNT
-		COMMAND|DOCS COMMAND|LIST SLOWLOG|GET SLOWLOG|LEN LATENCY|DOCTOR LATENCY|HISTOGRAM LATENCY|LATEST LATENCY|RESET MEMORY|DOCTOR
+		COMMAND|INFO COMMAND|DOCS COMMAND|LIST SLOWLOG|GET SLOWLOG|LEN LATENCY|DOCTOR LATENCY|HISTOGRAM LATENCY|LATEST LATENCY|RESET MEMORY|DOCTOR
 		MEMORY|MALLOC-STATS MEMORY|STATS`, anyContent},
 }
 
@@ -79,6 +81,11 @@ var errorAllowances = []allowance{
 	{saysSnapshot, "SAVE BGSAVE BGREWRITEAOF", func(d difference) bool { return !has(d.args, "X") }}, // either may be busy with the last one
 	{saysDebug, "SCRIPT|DEBUG", func(d difference) bool { return has(d.args, "YES", "SYNC") && d.ours.IsError() }},
 	{saysRewrite, "CONFIG|REWRITE", func(d difference) bool { return equal(d.ours, resp.OK) }},
+	{saysLogs, "CONFIG|SET", func(d difference) bool {
+		a, _, _ := strings.Cut(d.theirs.Str, "log-max-len') - argument must be between 0 and ")
+		b, _, found := strings.Cut(d.ours.Str, "log-max-len') - argument must be between 0 and ")
+		return found && a == b
+	}},
 	{saysFilters, "CLIENT|LIST", func(d difference) bool { return d.theirs.IsError() && d.ours.IsError() && len(d.args) > 4 }},
 }
 
@@ -90,7 +97,7 @@ func TestAllowancesAreDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	quotes := []string{saysPFCount, saysExpired, saysMiss, saysSwap, saysBitField, saysDigest, saysScores, saysErrors}
+	quotes := []string{saysPFCount, saysExpired, saysMiss, saysSwap, saysSaturate, saysBitField, saysDigest, saysScores, saysErrors}
 	for _, a := range slices.Concat(allowances, errorAllowances) {
 		quotes = append(quotes, a.says)
 	}
@@ -115,9 +122,7 @@ type difference struct {
 // allowed returns what the manual says about the difference, or "".
 func (d difference) allowed() string {
 	name := nameOf(d.args)
-	const syntax = "ERR Error compiling "
-	if a, b := d.theirs.Str, d.ours.Str; d.theirs.IsError() && d.ours.IsError() &&
-		(len(b) > 100 && strings.HasPrefix(a, b) || strings.HasPrefix(a, syntax) && strings.HasPrefix(b, syntax)) {
+	if d.theirs.IsError() && d.ours.IsError() && quotesOtherwise(d.theirs.Str, d.ours.Str) {
 		return saysErrors
 	}
 	if row := spec.Lookup(name); row != nil && (row.Group == spec.SortedSet || name == "EVAL") {
@@ -199,6 +204,18 @@ func sortsFreely(args []string) bool {
 		}
 	}
 	return false
+}
+
+// quotesOtherwise reports whether two errors differ as saysErrors allows.
+func quotesOtherwise(theirs, ours string) bool {
+	const syntax = "ERR Error compiling "
+	start, _, zero := strings.Cut(ours, "\x00")
+	return (zero || len(ours) > 80) && strings.HasPrefix(theirs, start) || strings.HasPrefix(theirs, syntax) && strings.HasPrefix(ours, syntax)
+}
+
+// saturatesWrongly reports whether Redis may overflow as it limits a bit field: saysSaturate.
+func saturatesWrongly(args []string) bool {
+	return has(args[:1], "BITFIELD") && has(args, "-9223372036854775808") && has(args, "SAT")
 }
 
 // unordered reports whether a command asks for a range of members whose scores may differ, or may

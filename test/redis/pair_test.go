@@ -108,7 +108,7 @@ func (p *pair) drawIf(n int, wanted func(args []string) bool) (all [][]string) {
 		if p.IntN(garbleEvery) == 0 {
 			args = p.Garble(args)
 		}
-		if wanted(args) && (p.sends == nil || p.sends(args)) && !answeredTwice(args) && !unordered(args) {
+		if wanted(args) && (p.sends == nil || p.sends(args)) && !answeredTwice(args) && !unordered(args) && !saturatesWrongly(args) {
 			all = append(all, repeatable(p.Generator, args)...)
 		}
 	}
