@@ -306,6 +306,7 @@ func TestRandomShortage(t *testing.T) {
 				c.restart()
 				c.end(c)
 			} else if i%100 == 30 {
+				c.accepts("SETTINGS|SET maxmemory " + Unset + " " + MemoryFlag + " " + Unset) // a random command may have set them
 				c.begin(c)
 			}
 			group := &Group{Worker: g.IntN(4) == 0, Atomic: g.IntN(2) == 0}
