@@ -30,7 +30,7 @@ const (
 	saysClaims   = "deliveries of one millisecond may be claimed in another order"
 	saysExpired  = "An `expired` event comes shortly after the deadline"
 	saysMiss     = "key-miss events may differ in order and number, and also in their keys if it fails"
-	saysScores   = "-0 is stored as 0, and ZSCAN shows the fewest digits"
+	saysScores   = "-0 is stored as 0, and ZSCAN shows the fewest digits. Where two such texts mean the same number, the last digit may differ"
 	saysErrors   = "may quote more or less of an argument that is long or has a zero byte, and describe a script's syntax error in other words"
 	saysBitField = "if BITFIELD extends a string without setting a field"
 	saysDigest   = "**SET** with GET and a malformed digest returns one error"
@@ -42,6 +42,7 @@ const (
 	saysFilters  = "It and KILL take the filters of Valkey 9"
 	saysLogs     = "The slow log keeps up to 10,000 entries, and the ACL log 1,000"
 	saysSaturate = "**BITFIELD** saturates a number near"
+	saysIndex    = "take an index beyond 32 bits for out of range"
 	saysSwap     = "Clients are told to flush their caches at SWAPDB"
 	saysCluster  = "**CLUSTER** shows one shard with all slots"
 	saysReads    = "READONLY means LOCAL"
@@ -97,7 +98,7 @@ func TestAllowancesAreDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	quotes := []string{saysPFCount, saysExpired, saysMiss, saysSwap, saysSaturate, saysBitField, saysDigest, saysScores, saysErrors}
+	quotes := []string{saysPFCount, saysExpired, saysMiss, saysSwap, saysSaturate, saysIndex, saysBitField, saysDigest, saysScores, saysErrors}
 	for _, a := range slices.Concat(allowances, errorAllowances) {
 		quotes = append(quotes, a.says)
 	}
@@ -125,7 +126,7 @@ func (d difference) allowed() string {
 	if d.theirs.IsError() && d.ours.IsError() && quotesOtherwise(d.theirs.Str, d.ours.Str) {
 		return saysErrors
 	}
-	if row := spec.Lookup(name); row != nil && (row.Group == spec.SortedSet || name == "EVAL") {
+	if row := spec.Lookup(name); row != nil && (row.Group == spec.SortedSet || row.Group == spec.Geo || name == "EVAL") {
 		if d.theirs, d.ours = plainScores(d.theirs, name == "ZSCAN"), plainScores(d.ours, name == "ZSCAN"); equal(d.theirs, d.ours) {
 			return saysScores
 		}
@@ -213,9 +214,10 @@ func quotesOtherwise(theirs, ours string) bool {
 	return (zero || len(ours) > 80) && strings.HasPrefix(theirs, start) || strings.HasPrefix(theirs, syntax) && strings.HasPrefix(ours, syntax)
 }
 
-// saturatesWrongly reports whether Redis may overflow as it limits a bit field: saysSaturate.
-func saturatesWrongly(args []string) bool {
-	return has(args[:1], "BITFIELD") && has(args, "-9223372036854775808") && has(args, "SAT")
+// overflows reports whether a number may overflow in Redis: saysSaturate and saysIndex.
+func overflows(args []string) bool {
+	return has(args[:1], "BITFIELD") && has(args, "-9223372036854775808") && has(args, "SAT") ||
+		has(args[:1], "LSET", "LINDEX") && has(args, "9223372036854775807", "-9223372036854775808")
 }
 
 // unordered reports whether a command asks for a range of members whose scores may differ, or may
@@ -237,13 +239,14 @@ func unordered(args []string) bool {
 	return false
 }
 
-// plainScores returns a reply with 0 for -0, and perhaps with all numbers shortened.
+// plainScores returns a reply with 0 for -0, and one text for each long fraction, or for every number.
 func plainScores(v resp.Value, shorten bool) resp.Value {
-	if f, err := strconv.ParseFloat(v.Str, 64); v.Kind == resp.Bulk && err == nil && (shorten || v.Str == "-0") {
+	long := len(v.Str) > 16 && strings.Contains(v.Str, ".")
+	if f, err := strconv.ParseFloat(v.Str, 64); v.Kind == resp.Bulk && err == nil && (shorten || long || v.Str == "-0") {
 		return resp.Str(strconv.FormatFloat(max(f, 0)+min(f, 0), 'f', -1, 64))
 	}
-	if v.Kind == resp.Double && v.Float() == 0 {
-		return resp.Float(0)
+	if f := v.Float(); v.Kind == resp.Double && (long || f == 0) {
+		return resp.Float(max(f, 0) + min(f, 0))
 	}
 	v.Elems = slices.Clone(v.Elems)
 	for i, elem := range v.Elems {

@@ -73,6 +73,7 @@ func (p *pair) runUntil(total int, scenario func()) {
 			p.report()
 			p.t.Fatal("the sides are out of step")
 		}
+		p.sameEvents(false) // a follower has then applied the flush, too
 		for end := min(p.done+roundLength, total); p.done < end && !p.differs; {
 			scenario()
 			p.sameEvents(false)
@@ -108,7 +109,7 @@ func (p *pair) drawIf(n int, wanted func(args []string) bool) (all [][]string) {
 		if p.IntN(garbleEvery) == 0 {
 			args = p.Garble(args)
 		}
-		if wanted(args) && (p.sends == nil || p.sends(args)) && !answeredTwice(args) && !unordered(args) && !saturatesWrongly(args) {
+		if wanted(args) && (p.sends == nil || p.sends(args)) && !answeredTwice(args) && !unordered(args) && !overflows(args) {
 			all = append(all, repeatable(p.Generator, args)...)
 		}
 	}
