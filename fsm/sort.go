@@ -33,7 +33,7 @@ type sortOptions struct {
 	desc, alpha  bool
 }
 
-func parseSortOptions(args [][]byte, readOnly bool) (opt sortOptions, fail resp.Value) {
+func parseSortOptions(tx *Tx, args [][]byte, readOnly bool) (opt sortOptions, fail resp.Value) {
 	opt.count = -1
 	for i := 0; i < len(args); i++ {
 		left := len(args) - i - 1
@@ -54,7 +54,9 @@ func parseSortOptions(args [][]byte, readOnly bool) (opt sortOptions, fail resp.
 			opt.store = args[i]
 		case resp.Is(word, "BY") && left >= 1:
 			i++
-			opt.by = args[i]
+			if !opt.unsorted() || !tx.at(LevelBacklog) { // as in Redis, no later BY turns sorting on again
+				opt.by = args[i]
+			}
 		case resp.Is(word, "GET") && left >= 1:
 			i++
 			opt.get = append(opt.get, args[i])
@@ -71,7 +73,7 @@ func (opt *sortOptions) unsorted() bool { return opt.by != nil && !bytes.Contain
 
 func sortKey(tx *Tx, args [][]byte) resp.Value {
 	readOnly := resp.Is(args[0], "SORT_RO")
-	opt, fail := parseSortOptions(args[2:], readOnly)
+	opt, fail := parseSortOptions(tx, args[2:], readOnly)
 	if fail.IsError() {
 		return fail
 	}

@@ -158,8 +158,8 @@ func cleanup(name string, args []string) [][]string {
 				return [][]string{{"DEL", args[i+1]}}
 			}
 		}
-	case name == "MSETEX": // saysExpired: Redis counts an expired key until it looks at it
-		return [][]string{append([]string{"EXISTS"}, args...)}
+	case name == "MSETEX" && has(args, "EXAT", "PXAT"): // saysExpired: both count an expired key until they remove it
+		return [][]string{append([]string{"DEL"}, args...)}
 	}
 	return nil
 }
