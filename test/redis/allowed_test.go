@@ -59,6 +59,9 @@ var allowances = []allowance{
 	{saysOrder, "KEYS SMEMBERS SINTER SUNION SDIFF SPOP SRANDMEMBER HKEYS HVALS PUBSUB|CHANNELS PUBSUB|SHARDCHANNELS ACL|CAT COMMAND|LIST FUNCTION|LIST", inAnyOrder(1)},
 	{saysOrder, "HGETALL CONFIG|GET", inAnyOrder(2)},
 	{saysOrder, "SORT SORT_RO", func(d difference) bool { return sortsFreely(d.args) && len(d.theirs.Elems) == len(d.ours.Elems) }},
+	{saysOrder, "GEOSEARCH GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO", func(d difference) bool {
+		return has(d.args, "COUNT") && len(d.theirs.Elems) > 0 && len(d.theirs.Elems) == len(d.ours.Elems) // COUNT may cut through a tie
+	}},
 	{saysRandom, "RANDOMKEY SPOP SRANDMEMBER HRANDFIELD ZRANDMEMBER ACL|GENPASS", sameSample},
 	{saysCursor, "SCAN SSCAN HSCAN ZSCAN", samePage},
 	{saysClock, "TTL EXPIRETIME HTTL HEXPIRETIME", sameTimes(time.Second)},
@@ -152,9 +155,11 @@ func cleanup(name string, args []string) [][]string {
 	case name == "SPOP" && len(args) > 1, // saysRandom
 		name == "PFCOUNT" && len(args) == 2: // saysPFCount
 		return [][]string{{"DEL", args[1]}}
-	case name == "SORT" && sortsFreely(args): // saysOrder
+	case name == "GEOSEARCHSTORE" && has(args, "COUNT"): // saysOrder
+		return [][]string{{"DEL", args[1]}}
+	case name == "SORT" && sortsFreely(args), strings.HasPrefix(name, "GEORADIUS") && has(args, "COUNT"): // saysOrder
 		for i := len(args) - 2; i > 1; i-- {
-			if strings.EqualFold(args[i], "STORE") {
+			if has(args[i:i+1], "STORE", "STOREDIST") {
 				return [][]string{{"DEL", args[i+1]}}
 			}
 		}
