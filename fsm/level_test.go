@@ -89,6 +89,7 @@ func TestAnswersOfRedis88(t *testing.T) {
 		{"BZMPOP 0 1 z MIN COUNT 0 more", errSyntax.Str, errCount.Str},
 		{"ZINCRBY z NX p", errNotFloat.Str, errSyntax.Str},
 		{"SORT l BY nosort BY k*", errSortScore.Str, `1) ""`},
+		{"EVAL return(redis.call('SELECT','2147483648')) 0", errDBIndex.Str, errInt32.Str},
 		{"BITCOUNT none 0", "(integer) 0", errSyntax.Str},
 		{"BITPOS none 1 x", "(integer) -1", errNotInteger.Str},
 		{"LREM l -9223372036854775808 a", "(integer) 0", errRange.Str},

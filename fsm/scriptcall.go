@@ -231,7 +231,11 @@ func scriptTime(tx *Tx, _ [][]byte) resp.Value {
 
 // scriptSelect changes the database until the script ends.
 func scriptSelect(tx *Tx, args [][]byte) resp.Value {
-	db, fail := parseDB(args[1], errNotInteger, errDBIndex)
+	tooLarge := errDBIndex
+	if tx.at(LevelBacklog) {
+		tooLarge = errInt32
+	}
+	db, fail := parseDB(args[1], errNotInteger, tooLarge)
 	if fail.IsError() {
 		return fail
 	}
