@@ -145,6 +145,7 @@ func (s *session) refuse(r *row, fail resp.Value) error {
 		return err
 	}
 	r.stats.rejected.Add(1)
+	s.endCaching(r)
 	return s.reply(fail)
 }
 
@@ -258,7 +259,7 @@ func (s *session) finish(r *row, args [][]byte, start time.Time, v resp.Value, e
 // passed is called after each command, for what lasts until the next one.
 func (s *session) passed() error {
 	s.comeIn()
-	s.endCaching()
+	s.endCaching(s.gauges.last.Load())
 	switch s.replies {
 	case skipNext:
 		s.replies = skipThis

@@ -110,11 +110,11 @@ func clientCaching(s *session, args [][]byte) resp.Value {
 	return resp.OK
 }
 
-// endCaching is called after each command: CLIENT CACHING holds for the next command
-// other than CLIENT, or for a whole transaction.
-func (s *session) endCaching() {
+// endCaching is called after each command, even a refused one: CLIENT CACHING holds for the next
+// command other than CLIENT, or for a whole transaction.
+func (s *session) endCaching(r *row) {
 	t := &s.feeds.tracking
-	if r := s.gauges.last.Load(); t.Caching && !s.tx.open && (r == nil || !strings.HasPrefix(r.Name, "CLIENT|")) {
+	if t.Caching && !s.tx.open && (r == nil || !strings.HasPrefix(r.Name, "CLIENT|")) {
 		t.Caching = false
 	}
 }

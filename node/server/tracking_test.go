@@ -52,6 +52,8 @@ var trackingCases = []struct{ options, commands, want string }{
 	{"OPTIN", `CLIENT CACHING YES; CLIENT ID; GET k`, "/ k"},
 	{"OPTIN", `MULTI; GET j; CLIENT CACHING YES; GET k; EXEC`, "/ k"},
 	{"OPTOUT", `CLIENT CACHING NO; FCALL get 0 k; FCALL get 0 j`, "/ j"},
+	{"OPTOUT", `CLIENT CACHING NO; GET; GET k; CLIENT CACHING NO; NOSUCH; GET j`, "/ k j"},
+	{"OPTOUT", `CLIENT CACHING NO; CLIENT ID x; GET k`, "/"},
 	{"BCAST PREFIX k PREFIX j", `MSET k2 1 x 1 k1 1 k2 2`, "k1,k2 / j k"},
 }
 

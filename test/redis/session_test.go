@@ -171,7 +171,7 @@ func (s *session) track() {
 	s.runOn(theirs, ours, []string{"RESET"})
 	if !slices.Equal(a, b) {
 		odd := slices.DeleteFunc(slices.Concat(a, b), func(key string) bool { return slices.Contains(a, key) && slices.Contains(b, key) })
-		s.differ("invalidation", odd, "%q\nRedis:  %q\ntrivet: %q", mode, a, b)
+		s.differ("invalidation", odd, "The cache has read %.100q\nRedis:  %q\ntrivet: %q", cached, a, b)
 	}
 }
 
