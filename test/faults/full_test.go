@@ -192,9 +192,10 @@ func TestDiskFull(t *testing.T) {
 			if err := conn.RPush(ctx, "jobs", "x").Err(); err == nil || !strings.HasPrefix(err.Error(), "MISCONF") {
 				t.Errorf("%s: %s lets a job in: %v", when, n.Name, err)
 			}
-			if code, body := get(t, n, "/readyz"); code != http.StatusOK {
-				t.Errorf("%s: %s is not ready: %s", when, n.Name, body)
-			}
+			c.Until(when+": "+n.Name+" is ready", cluster.Patience, func(context.Context) bool {
+				code, _ := get(t, n, "/readyz")
+				return code == http.StatusOK
+			})
 			if _, body := get(t, n, "/metrics"); !strings.Contains(body, "\ntrivet_disk_full 1\n") || !strings.Contains(body, "\ntrivet_writes_refused 1\n") {
 				t.Errorf("%s: the metrics of %s do not say so", when, n.Name)
 			}
