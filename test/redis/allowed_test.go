@@ -45,6 +45,7 @@ const (
 	saysIndex    = "take an index beyond 32 bits for out of range"
 	saysSwap     = "Clients are told to flush their caches at SWAPDB"
 	saysCluster  = "**CLUSTER** shows one shard with all slots"
+	saysAlpha    = "**SORT ALPHA** compares bytes, also after a zero byte"
 	saysReads    = "READONLY means LOCAL"
 )
 
@@ -59,6 +60,7 @@ var allowances = []allowance{
 	{saysOrder, "KEYS SMEMBERS SINTER SUNION SDIFF SPOP SRANDMEMBER HKEYS HVALS PUBSUB|CHANNELS PUBSUB|SHARDCHANNELS ACL|CAT COMMAND|LIST FUNCTION|LIST", inAnyOrder(1)},
 	{saysOrder, "HGETALL CONFIG|GET", inAnyOrder(2)},
 	{saysOrder, "SORT SORT_RO", func(d difference) bool { return sortsFreely(d.args) && len(d.theirs.Elems) == len(d.ours.Elems) }},
+	{saysAlpha, "SORT SORT_RO", sameUpToZeroBytes},
 	{saysOrder, "GEOSEARCH GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO", func(d difference) bool {
 		return has(d.args, "COUNT") && len(d.theirs.Elems) > 0 && len(d.theirs.Elems) == len(d.ours.Elems) // COUNT may cut through a tie
 	}},
@@ -157,7 +159,8 @@ func cleanup(name string, args []string) [][]string {
 		return [][]string{{"DEL", args[1]}}
 	case name == "GEOSEARCHSTORE" && has(args, "COUNT"): // saysOrder
 		return [][]string{{"DEL", args[1]}}
-	case name == "SORT" && sortsFreely(args), strings.HasPrefix(name, "GEORADIUS") && has(args, "COUNT"): // saysOrder
+	case name == "SORT" && (sortsFreely(args) || has(args, "ALPHA")), // saysOrder, saysAlpha
+		strings.HasPrefix(name, "GEORADIUS") && has(args, "COUNT"): // saysOrder
 		for i := len(args) - 2; i > 1; i-- {
 			if has(args[i:i+1], "STORE", "STOREDIST") {
 				return [][]string{{"DEL", args[i+1]}}
@@ -258,6 +261,15 @@ func plainScores(v resp.Value, shorten bool) resp.Value {
 		v.Elems[i] = plainScores(elem, shorten)
 	}
 	return v
+}
+
+// sameUpToZeroBytes compares the elements of SORT ALPHA as C strings, as Redis does to sort them.
+func sameUpToZeroBytes(d difference) bool {
+	return has(d.args, "ALPHA") && d.theirs.Kind == resp.Array && slices.EqualFunc(d.theirs.Elems, d.ours.Elems, func(a, b resp.Value) bool {
+		a.Str, _, _ = strings.Cut(a.Str, "\x00")
+		b.Str, _, _ = strings.Cut(b.Str, "\x00")
+		return equal(a, b)
+	})
 }
 
 func anyContent(difference) bool { return true }
