@@ -150,6 +150,7 @@ func TestLongNames(t *testing.T) {
 	w.ask("HELLO 2 SETNAME "+long, "-ERR client name is longer than 512 bytes\r\n")
 	w.ask("CLIENT SETINFO lib-name "+long, "-ERR lib-name is longer than 512 bytes\r\n")
 	w.ask("CLIENT SETINFO LIB-VER "+long, "-ERR lib-ver is longer than 512 bytes\r\n")
+	w.ask("HELLO 2 SETNAME "+long+" SETNAME short", "-ERR client name is longer than 512 bytes\r\n")
 	w.ask("CLIENT SETNAME "+long[1:], "+OK\r\n")
 	w.ask("CONFIG SET slowlog-max-len 10001", "-ERR CONFIG SET failed (possibly related to argument 'slowlog-max-len') - argument must be between 0 and 10000 inclusive\r\n")
 	w.ask("CONFIG SET acllog-max-len 1001", "-ERR CONFIG SET failed (possibly related to argument 'acllog-max-len') - argument must be between 0 and 1000 inclusive\r\n")

@@ -117,6 +117,9 @@ func parseHello(args [][]byte) (o helloOptions, fail resp.Value) {
 			o.user, o.password = args[i+1], args[i+2]
 			i += 2
 		case resp.Is(args[i], "SETNAME") && left >= 1:
+			if fail := badName(args[i+1]); fail.IsError() {
+				return o, fail
+			}
 			o.name = args[i+1]
 			i++
 		default:
@@ -149,9 +152,6 @@ func hello(s *session, args [][]byte) resp.Value {
 		if o, fail = parseHello(args[2:]); fail.IsError() {
 			return fail
 		}
-	}
-	if fail := badName(o.name); fail.IsError() {
-		return fail
 	}
 	switch {
 	case o.user != nil && !s.authenticate(args[0], o.user, o.password):
