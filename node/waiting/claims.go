@@ -23,7 +23,7 @@ const (
 type Claimer struct {
 	*Waiter
 	left  chan struct{}
-	leave func() // removes it from its Claimers; may be nil
+	leave *func() // removes it from its Claimers; may be nil. A pointer keeps the type comparable.
 }
 
 // Claim has a waiter look for what it can claim until it leaves. Next returns in how many
@@ -54,7 +54,7 @@ func (c *Claimer) Leave() {
 	close(c.left)
 	c.Waiter.Leave()
 	if c.leave != nil {
-		c.leave()
+		(*c.leave)()
 	}
 }
 
@@ -101,7 +101,8 @@ func (cs *Claimers) Add(w *Waiter, db int, wait fsm.Wait) *Claimer {
 		cs.view(func(s *fsm.State) { ms = s.Claimable(db, &cl.wait, cs.now()) })
 		return ms
 	})
-	c.leave = func() { cs.remove(db, cl) }
+	leave := func() { cs.remove(db, cl) }
+	c.leave = &leave
 	return c
 }
 
