@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -77,11 +78,25 @@ func reopen(t *testing.T, old, this, form, dialect string) {
 
 	for i, s := range stored {
 		for j, got := range ask(t, n, s.dialect, s.reads) {
+			if words := s.reads[j].Elems; len(words) > 1 && words[0].Str == "XINFO" && words[1].Str == "STREAM" {
+				got = withFieldsOf(want[i][j], got)
+			}
 			if got, want := wire(got), wire(want[i][j]); got != want {
 				t.Errorf("%.100q:\nthe release answered  %.500q\nthis version answers %.500q", wire(s.reads[j]), want, got)
 			}
 		}
 	}
+}
+
+// withFieldsOf returns a list of names and values without the fields that have been added since a release.
+func withFieldsOf(released, now resp.Value) resp.Value {
+	var kept []resp.Value
+	for field := range slices.Chunk(now.Elems, 2) {
+		if slices.ContainsFunc(released.Elems, func(v resp.Value) bool { return v.Str == field[0].Str }) {
+			kept = append(kept, field...)
+		}
+	}
+	return resp.List(kept...)
 }
 
 // takeOver kills a node, so that it takes no last snapshot, and starts another program on its directory.
