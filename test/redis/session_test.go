@@ -234,6 +234,8 @@ func (s *session) administer() {
 		s.runOn(theirs, ours, args)
 		if name := nameOf(args); name == "CLIENT|TRACKING" { // before a flush can push a message
 			s.runOn(theirs, ours, []string{"CLIENT", "TRACKINGINFO"}, []string{"CLIENT", "TRACKING", "OFF"})
+		} else if name == "FLUSHALL" || name == "FLUSHDB" { // a follower applies it before a read, and so before tracking starts
+			s.runOn(theirs, ours, []string{"DBSIZE"})
 		} else if name == "QUIT" || name == "MONITOR" || name == "MULTI" {
 			return
 		}
