@@ -18,6 +18,7 @@ type scanOptions struct {
 	match    string
 	matching bool
 	typeName string // of SCAN
+	typed    bool   // by typeName
 	noValues bool   // of HSCAN
 }
 
@@ -72,7 +73,7 @@ func parseScanOptions(tx *Tx, args [][]byte, own string) (opt scanOptions, fail 
 		case resp.Is(args[i], "MATCH"):
 			opt.match, opt.matching = string(value), string(value) != "*"
 		case own == "TYPE" && resp.Is(args[i], own):
-			opt.typeName = string(value)
+			opt.typeName, opt.typed = string(value), len(value) > 0 || tx.at(LevelBacklog)
 		default:
 			return opt, errSyntax
 		}
@@ -98,7 +99,7 @@ func scan(tx *Tx, args [][]byte) resp.Value {
 	for _, key := range found {
 		o := tx.peek([]byte(key))
 		if o == nil || opt.matching && !tx.matches(opt.match, key) ||
-			opt.typeName != "" && !resp.Is([]byte(opt.typeName), upper(typeName(o))) {
+			opt.typed && !resp.Is([]byte(opt.typeName), upper(typeName(o))) {
 			continue
 		}
 		shownKeys = append(shownKeys, room.more(key))
