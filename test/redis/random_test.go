@@ -4,6 +4,7 @@ package redis
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -22,9 +23,12 @@ func compareAtRandom(t *testing.T, steps int, draw func(drawer) []string) {
 	d := drawer{rand.New(rand.NewPCG(*seed, 0))}
 	for i := range steps {
 		words := draw(d)
-		want := transcript.Format(r.do(words...))
+		theirs := r.do(words...)
 		got, _, err := resp.ParseValue(st.do(t, words).Append(nil, resp.RESP2), resp.NoLimits)
-		if err != nil || transcript.Format(got) != want {
+		if strings.HasPrefix(words[0], "GEO") { // saysScores
+			theirs, got = plainScores(theirs, false), plainScores(got, false)
+		}
+		if want := transcript.Format(theirs); err != nil || transcript.Format(got) != want {
 			t.Fatalf("seed %d, step %d, %q:\ngot\n%swant\n%s%v", *seed, i, words, transcript.Format(got), want, err)
 		}
 	}
