@@ -290,10 +290,11 @@ func sumOf(f *Frozen) uint64 {
 	return d.Sum64()
 }
 
-// effects is sumOf without what every command leaves: that a batch was seen, and its scripts.
+// effects is sumOf without what every command leaves: that a batch was seen, and its scripts. A long
+// one also gives unfinished large writes more time.
 func effects(f *Frozen) uint64 {
 	g := *f
-	g.index, g.origins, g.scripts = 0, nil, scripts{}
+	g.index, g.origins, g.scripts, g.large = 0, nil, scripts{}, nil
 	return sumOf(&g)
 }
 
