@@ -47,6 +47,7 @@ const (
 	saysCluster  = "**CLUSTER** shows one shard with all slots"
 	saysAlpha    = "**SORT ALPHA** compares bytes, also after a zero byte"
 	saysReads    = "READONLY means LOCAL"
+	saysTrim     = "may differ once a part of one of Redis's nodes"
 )
 
 // An allowance lets the replies of some commands differ.
@@ -72,6 +73,9 @@ var allowances = []allowance{
 	{saysRadix, "XINFO|STREAM", sameStream("radix-tree-keys", "radix-tree-nodes")},
 	{saysLag, "XINFO|STREAM XINFO|GROUPS", sameButNegativeLag},
 	{saysClaims, "XREADGROUP", sameClaims},
+	{saysTrim, "XTRIM", func(d difference) bool { // Redis compares MINID with a node's last entry even if that is deleted
+		return has(d.args, "~") && has(d.args, "MINID") && d.theirs.Int < d.ours.Int
+	}},
 	{saysDump, "DUMP FUNCTION|DUMP", anyContent},
 	{saysObject, "OBJECT|ENCODING", anyContent},
 	{saysUsage, "OBJECT|IDLETIME OBJECT|REFCOUNT MEMORY|USAGE", anyContent},

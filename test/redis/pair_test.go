@@ -157,6 +157,7 @@ func (p *pair) compare(args []string, theirs, ours resp.Value) {
 	}
 	if says := (difference{args, theirs, ours, time.Since(p.began)}).allowed(); says != "" {
 		p.allowed[says]++
+		p.differs = says == saysTrim // it leaves other data
 		return
 	}
 	p.differ(name, args, "%.200q\nRedis:  %.1500q\ntrivet: %.1500q", args, theirs.Append(nil, resp.RESP3), ours.Append(nil, resp.RESP3))
