@@ -95,12 +95,8 @@ type coldRun struct {
 	last  StreamID // of a stream's chunk
 }
 
-// How far ahead of a consumer chunks are prefetched. One that takes several chunks in an epoch could pass
-// the first distance within an entry. Only few can be so fast at once, so the cache has room for the second.
-const (
-	chunksAhead     = 8
-	chunksAheadFast = 32
-)
+// chunksAhead is how far ahead of a consumer chunks are prefetched.
+const chunksAhead = 8
 
 // prefetch hints that a consumer will reach the chunk, which may be nil.
 func (r *coldRun) prefetch(decode func(r *coldRun, record []byte) any) {

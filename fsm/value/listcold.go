@@ -49,20 +49,13 @@ func (l *List) thaw(r *coldRun) *chunk {
 
 // readAhead prefetches for a consumer if a cold chunk is at an end of the list.
 func (l *List) readAhead(p, c int) {
-	l.prefetchAt(p, c, chunksAhead)
-	if l.thawed > l.pages[p].chunks[c].cold.bytes {
-		l.prefetchAt(p, c, chunksAheadFast)
-	}
-}
-
-func (l *List) prefetchAt(p, c, distance int) {
 	switch last := len(l.pages) - 1; {
 	case p == 0 && c == 0:
-		for c += distance; p < last && c >= len(l.pages[p].chunks); p++ {
+		for c += chunksAhead; p < last && c >= len(l.pages[p].chunks); p++ {
 			c -= len(l.pages[p].chunks)
 		}
 	case p == last && c == len(l.pages[p].chunks)-1:
-		for c -= distance; p > 0 && c < 0; p-- {
+		for c -= chunksAhead; p > 0 && c < 0; p-- {
 			c += len(l.pages[p-1].chunks)
 		}
 	default:

@@ -60,23 +60,3 @@ func TestConsumersFindChunksPrefetched(t *testing.T) {
 		s.Each(StreamID{}, StreamID{math.MaxUint64, 0}, false, func(*StreamEntry) bool { return true })
 	})
 }
-
-// A consumer that takes many chunks in one entry finds those of its next entry prefetched.
-func TestFastConsumerIsPrefetchedFurther(t *testing.T) {
-	store := &hintedStore{cachingStore: cachingStore{cache: map[Stub]any{}}}
-	l := NewList(1)
-	for range 100 * maxChunk {
-		l.PushBack("job")
-	}
-	(&Spiller{Store: store, Resident: true, Left: math.MaxInt}).Spill(l, 0)
-	for range chunksAheadFast * maxChunk {
-		l.Pop(true)
-	}
-	store.surprises = 0
-	for i := range chunksAheadFast {
-		l.At(i * maxChunk)
-	}
-	if store.surprises > 0 {
-		t.Errorf("%d of the next %d chunks were not prefetched", store.surprises, chunksAheadFast)
-	}
-}

@@ -26,26 +26,3 @@ func TestPrefetch(t *testing.T) {
 		}
 	})
 }
-
-// A burst of hints is kept, and each record is read once even if the consumer overtakes its hint.
-func TestOvertakenHintsAreDropped(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const hinted, overtaken = 20, 15
-		f := newFixture(t, 200)
-		f.snapshot()
-		decode := func(record []byte) any { return string(record) }
-		reads := f.Stats().Reads
-		for _, stub := range f.stubs[:hinted] {
-			f.Prefetch(stub, decode)
-			f.Prefetch(stub, decode)
-		}
-		for _, stub := range f.stubs[:overtaken] {
-			f.Load(stub, false, decode)
-		}
-		go f.followHints(t.Context())
-		synctest.Wait()
-		if got := f.Stats().Reads - reads; got != hinted {
-			t.Errorf("%d reads for %d records", got, hinted)
-		}
-	})
-}

@@ -89,7 +89,6 @@ func (s *Store) Load(stub value.Stub, keep bool, decode func(record []byte) any)
 		s.hits.Add(1)
 		return v
 	}
-	s.hints.cancel(stub)
 	if s.Read(stub, func(record []byte) { v = decode(record) }); keep {
 		s.cache.add(stub, v)
 	}

@@ -43,7 +43,7 @@ type Store struct {
 	opts  Options
 	cache *cache
 	ahead *readAhead
-	hints *hintQueue
+	hints chan hint
 	fault atomic.Pointer[error]
 
 	writing, syncing, receiving task.Mutex
@@ -80,7 +80,7 @@ var ErrDamaged = errors.New("cold data are damaged")
 func Open(opts Options, snapshot Manifest) (*Store, error) {
 	opts.SegmentSize = cmp.Or(opts.SegmentSize, 16<<20)
 	s := &Store{
-		opts: opts, cache: newCache(opts.CacheBytes), ahead: newReadAhead(), hints: &hintQueue{added: make(chan struct{}, 1)},
+		opts: opts, cache: newCache(opts.CacheBytes), ahead: newReadAhead(), hints: make(chan hint, maxHints),
 		writing: task.NewMutex(), syncing: task.NewMutex(), receiving: task.NewMutex(), syncDue: make(chan struct{}, 1),
 		segments: map[uint64]*segment{}, pins: map[*pin]bool{}, clock: 1,
 	}
