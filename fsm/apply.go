@@ -53,6 +53,7 @@ func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 	}
 	s.stretch.begin(s)
 	before := s.mark()
+	before.effects = effectMark{} // each entry begins them anew
 	first := &applying{guarded: true}
 	results, err := s.applyEntry(first, index, e)
 	if err != errAgain {
@@ -74,6 +75,7 @@ func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error) {
 	s.index = index
 	s.now = max(s.now, e.Time)
+	s.beginEffects()
 	s.removeDue()
 	s.bytesBefore, s.pinnedBefore = int(s.Bytes()), s.pinned()
 	s.valve = valve{}
@@ -86,6 +88,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	if err == nil {
 		s.keepUp()
 		s.excuseLarge(a.spent)
+		s.endEffects()
 	}
 	if err != errAgain {
 		s.raise()
@@ -302,6 +305,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 	a.spent += tx.meter.Spent()
 	a.replied += tx.replied
 	if why == nil || err != nil {
+		s.effects.seal(before.effects)
 		return err
 	}
 	switch {
@@ -336,7 +340,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		a.spent += tx.meter.Spent()
 		a.replied += tx.replied
 	}()
-	first, short := tx.place, s.shortage.active()
+	first, short, effects := tx.place, s.shortage.active(), s.effects.mark()
 	if short {
 		s.beginEffect(tx, false)
 	}
@@ -372,6 +376,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 			return s.aborted(a, d, n, c, why)
 		}
 	}
+	s.effects.seal(effects)
 	return replies, d.err
 }
 
@@ -439,7 +444,7 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 	if s.readsWanted != nil {
 		tx.onRead = s.readListener(tx)
 	}
-	*reply = c.Run(tx, s.argv)
+	*reply = tx.call(c, s.argv)
 	tx.noteReads(c, s.argv)
 	if s.shortage.active() {
 		tx.effect.add(s, c, s.argv, reply)

@@ -76,8 +76,12 @@ func WaitOf(c *Command, args [][]byte) (w Wait, fail resp.Value) {
 // Elements returns the kind of a key's value, as far as clients wait for it, and the
 // number of its elements. Now hides what has expired by then, like Request.Now.
 func (s *State) Elements(db int, key string, now int64) (kind WaitKind, n int) {
-	tx := Tx{st: s, db: db, now: max(s.now, now), meter: cost.Unlimited()}
-	switch o := tx.peek([]byte(key)); {
+	return s.elementsAt(db, []byte(key), max(s.now, now))
+}
+
+func (s *State) elementsAt(db int, key []byte, now int64) (kind WaitKind, n int) {
+	tx := Tx{st: s, db: db, now: now, meter: cost.Unlimited()}
+	switch o := tx.peek(key); {
 	case o == nil:
 		return WaitNone, 0
 	case o.kind == kindList:
@@ -127,7 +131,7 @@ func attempt(name string) func(*Tx, [][]byte) resp.Value {
 		tx.woken = false
 		for _, key := range w.Keys {
 			tx.charge(cost.Lookup + cost.Read(len(key)))
-			switch kind, _ := tx.st.Elements(tx.db, string(key), tx.now); {
+			switch kind, _ := tx.st.elementsAt(tx.db, key, tx.expiredBy()); {
 			case kind == w.Kind:
 				v := b.pop(tx, args, key)
 				tx.st.noteTake()

@@ -13,6 +13,7 @@ type Command struct {
 
 	blocker      *blocker // nil unless the command waits for data
 	bytesPerStep int      // see that function
+	rewrite      rewriter // nil unless the row is spec.Rewritten
 
 	// Spec is a copy of the row, for the commands that Lookup and Commands return.
 	//
@@ -42,7 +43,7 @@ var commands, table = buildTable(
 	databaseCode,
 	sortCode, transactionCode, blockingCode, pubsubCode, scriptCode, functionCode, slotCode, userCode,
 	classicCode, simpleCode, simpleQueueCode, simpleHashCode, simpleSetCode, scheduleCode, settingCode, loadCode,
-	levelCode, largeCode, undeliveredCode, queueCode,
+	levelCode, largeCode, undeliveredCode, queueCode, feedCode, linkCode,
 )
 
 // largeRun is carried out by Apply itself.
@@ -65,6 +66,9 @@ func buildTable(families ...code) ([]*Command, map[string]*Command) {
 	for _, row := range spec.All() {
 		if c := byName[row.Name]; c != nil {
 			c.Row, c.Spec = row, *row
+			if row.Propagation == spec.Rewritten {
+				c.rewrite = rewriterOf(row)
+			}
 			list = append(list, c)
 		}
 	}

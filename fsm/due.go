@@ -54,6 +54,10 @@ func (s *State) removeDue() {
 		s.sweep = sweep{}
 		return
 	}
+	if s.link.follows() { // the primary says what is due
+		s.sweep = sweep{}
+		return
+	}
 	jobs := s.returnJobs(maxExpiredPerEntry)
 	keys := s.removeEarliest(jobsDB, maxExpiredPerEntry)
 	s.sweep = sweep{keysLeft: keys >= maxExpiredPerEntry, jobsLeft: jobs >= maxExpiredPerEntry, extra: maxExtraPerEntry}
@@ -67,6 +71,9 @@ func (s *State) removeDue() {
 // remove them, and the backlog would grow without limit.
 func (s *State) keepUp() {
 	w := &s.sweep
+	if s.link.follows() {
+		return
+	}
 	if w.jobsLeft {
 		w.extra -= s.returnJobs(min(w.newJobs, w.extra))
 	}
@@ -84,7 +91,7 @@ func (s *State) keepUp() {
 func (s *State) reclaim() {
 	const step = 16 // between two looks at the size
 	w := &s.sweep
-	for w.keysLeft && w.extra > 0 && (s.full() || s.crowded()) {
+	for w.keysLeft && w.extra > 0 && !s.link.follows() && (s.full() || s.crowded()) {
 		before, allocated := s.expiringKeys(), s.allocated
 		n := s.removeEarliest(jobsDB, step)
 		s.allocated = allocated // not the request's doing
@@ -141,7 +148,10 @@ func (s *State) removeEarliest(dbs, most int) (n int) {
 func (s *State) removeExpired(db int, o *object) {
 	s.gone(db, o.key, o)
 	s.expire(db, o.key)
-	if o.expireAt() != 0 && o.expireAt() <= s.now {
+	if s.feed.on() {
+		s.effects.add(db, "DEL", o.key)
+	}
+	if !o.fieldsExpire() || o.expireAt() != 0 && o.expireAt() <= s.now {
 		s.expired.keys++
 		s.notify(db, notifyExpired, "expired", o.key)
 		return
@@ -158,6 +168,7 @@ func (s *State) removeFields(db int, o *object, most int) int {
 	k := &s.dbs[db]
 	o = k.own(s, []byte(o.key), o)
 	names := s.dueFields(o, most)
+	s.emitExpiredFields(db, o, most)
 	n := o.val().(*value.ExpiringHash).Expire(s.now, most)
 	s.expired.fields += uint64(n)
 	s.accountDirty()

@@ -151,13 +151,13 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	was := tx.keys().live(args[1], tx.now)
+	was := tx.keys().live(args[1], tx.expiredBy())
 	replaced, past := tx.remove(args[1]), false
 	if at != 0 && !opt.absolute {
 		at, _ = num.Add(at, tx.now) // 0 on overflow, so it has expired, as in Redis
 		past = at == 0
 	}
-	if past || at != 0 && at <= tx.now {
+	if past || at != 0 && at <= tx.expiredBy() {
 		if replaced {
 			tx.notifyDeleted(args[1])
 		}

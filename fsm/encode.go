@@ -168,6 +168,8 @@ type section struct {
 
 // Marks are part of the snapshot format and never change.
 const (
+	markFeed       = 201
+	markLink       = 204
 	markShortage   = 207
 	markDeliveries = 210
 	markLarge      = 215
@@ -212,6 +214,10 @@ var sections = [...]section{
 	{markDeliveries, func(f *Frozen) bool { return len(f.deliveries.list) > 0 }, encodeDeliveries, decodeDeliveries},
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v)
 	{markShortage, func(f *Frozen) bool { return f.shortage != shortage{} }, encodeShortage, decodeShortage},
+	// id(s) offset(v) previous(s) end(v) keptAt(v)
+	{markFeed, func(f *Frozen) bool { return f.feed.on() }, encodeFeed, decodeFeed},
+	// addr(s) user(s) password(s) state(s) detail(s) id(s) offset(v) session(v) db(v) asOf(v) flags(v)
+	{markLink, func(f *Frozen) bool { return f.link.Session > 0 }, encodeLink, decodeLink},
 }
 
 // sectionOf returns the section with that mark, or nil.

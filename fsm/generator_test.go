@@ -38,11 +38,14 @@ func (g *generator) row(flags spec.Flag) *Command {
 	for {
 		c := commands[g.IntN(len(commands))]
 		flush := strings.HasPrefix(c.Name, "FLUSH") || strings.HasSuffix(c.Name, "|FLUSH")
-		if c.Flags&flags != 0 && (!flush || g.IntN(5) == 0) {
+		if c.Flags&flags != 0 && !ofLink(c) && (!flush || g.IntN(5) == 0) {
 			return c
 		}
 	}
 }
+
+// ofLink reports whether a row is for following a primary, which would refuse all other writes. See feed_test.go.
+func ofLink(c *Command) bool { return strings.HasPrefix(c.Name, "LINK|") }
 
 var words = []string{
 	"0", "1", "-1", "7", "1000", "1.5", "1e3", "9223372036854775807", "-9223372036854775808",
@@ -153,6 +156,7 @@ var tails = map[string][][]string{
 	"LARGE|BEGIN":          {{"1", "8"}, {"1", "0"}, {"2", "8"}},
 	"LARGE|PART":           {{"1", "0", "\x02\x08INCR"}, {"1", "6", "\x02n"}, {"2", "0", "\x02\x08INCR\x02n"}},
 	"LARGE|RUN":            {{"1", "0", ""}, {"2", "0", LargeAtomic}},
+	"FEED|KEEP":            {{""}},
 	"TX|LEVEL":             {{"0"}, {"1"}, {"x"}},
 	"TX|POP":               {{"1", "LPOP", "list:0"}, {"2", "RPOP", "list:1", "3"}, {"3", "BLPOP", "list:2", "list:0", "0"}, {"4", "ZPOPMAX", "sorted-set:0", "2"}, {"1", "BZMPOP", "0", "1", "sorted-set:1", "MIN"}},
 	"TX|DELIVERED":         {{"1"}, {"2", "3"}},

@@ -129,7 +129,7 @@ func expire(tx *Tx, args [][]byte) resp.Value {
 	if o == nil || !c.allow(o.expireAt(), at) {
 		return resp.Int(0)
 	}
-	if at <= tx.now {
+	if at <= tx.expiredBy() {
 		tx.remove(args[1])
 		tx.notifyDeleted(args[1])
 	} else {
@@ -208,7 +208,7 @@ func move(tx *Tx, from, to []byte) bool {
 		tx.charge(copyWork(o))
 		moved := o.cloneUnloaded(tx.st.epoch)
 		tx.remove(from)
-		was := tx.keys().live(to, tx.now)
+		was := tx.keys().live(to, tx.expiredBy())
 		tx.remove(to) // as in Redis, the destination counts as a new key
 		tx.st.noteMoved(tx.putClone(to, moved))
 		tx.notify(notifyGeneric, "rename_from", from)

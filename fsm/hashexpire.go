@@ -95,7 +95,7 @@ func (r *retiming) edit() {
 func (r *retiming) expire(field string, at int64) int64 {
 	r.edit()
 	r.names = r.tx.appendField(r.names, field)
-	if at <= r.tx.now {
+	if at <= r.tx.expiredBy() {
 		r.hash.remove(field)
 		r.deleted = true
 		return fieldDeleted
@@ -250,7 +250,7 @@ type hashView struct {
 // hashIn returns the hash in an object.
 func (tx *Tx) hashIn(o *object) hashView {
 	if t, ok := o.val().(*value.ExpiringHash); ok {
-		return hashView{&t.Hash, t, tx.now}
+		return hashView{&t.Hash, t, tx.expiredBy()}
 	}
 	return hashView{Hash: o.val().(*value.Hash)}
 }
@@ -350,7 +350,7 @@ const fieldLook = cost.Push
 // living returns the hash without its expired fields. The result may be a copy and must
 // not be kept.
 func living(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
-	n := h.Passed(tx.now)
+	n := h.Passed(tx.expiredBy())
 	if n == 0 {
 		return h
 	}

@@ -255,7 +255,7 @@ func (o *increxOptions) store(tx *Tx, key []byte, old *object, sum *big.Float, a
 	if o.has("ENX") && expires {
 		at = 0
 	}
-	if at != 0 && at <= tx.now {
+	if at != 0 && at <= tx.expiredBy() {
 		if tx.remove(key) {
 			tx.notifyDeleted(key)
 		}

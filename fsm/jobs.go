@@ -199,6 +199,7 @@ func (tx *Tx) rejoin(list []byte, j job, element string, front bool) bool {
 		return false
 	}
 	d.Push(element, front)
+	tx.emitPush(list, element, front)
 	tx.notify(notifyList, pushed(front), list)
 	if j.tries > 0 {
 		tx.remember(list, element, j.tries)
@@ -261,21 +262,37 @@ func (s *State) jobsDue(db int, key string, most int) (n int) {
 		}
 		name := h.Due.At(0).Member
 		n += 1 + (len(key)+len(name))/1024
-		if o := tx.get(list); t == jobsTried && name == usedName && o != nil && o.kind == kindList {
-			tx.retimeJob(t, list, name, s.now+usedTime)
-			continue
+		if loaded := tx.jobDue(t, list, name); unit > 0 {
+			n += loaded / unit
+			s.sweep.loaded += loaded
 		}
-		element, _ := h.Get(name)
-		if unit > 0 {
-			n += len(element) / unit
-			s.sweep.loaded += len(element)
-		}
-		if (t == jobsTaken || t == jobsDelayed) && !tx.rejoin(list, jobOf(name), element, t == jobsDelayed) {
-			tx.retimeJob(t, list, name, s.now+jobAgain)
-			continue
-		}
-		tx.dropJob(t, list, name)
 	}
 	s.accountDirty()
 	return n
+}
+
+// jobDue does what is due for a field of a table, and returns the size of the element that it has loaded.
+func (tx *Tx) jobDue(t jobTable, list []byte, name string) (loaded int) {
+	if tx.st.feed.on() {
+		r := &tx.st.effects
+		r.use(tx.db)
+		start := r.mark()
+		defer func() {
+			r.insert(start, noteWords, noteDue, int64(r.commands-start.commands), tx.now, t.key(list), name)
+			if !tx.followed { // else it is within a request
+				r.seal(start)
+			}
+		}()
+	}
+	if o := tx.get(list); t == jobsTried && name == usedName && o != nil && o.kind == kindList {
+		tx.retimeJob(t, list, name, tx.now+usedTime)
+		return 0
+	}
+	element, _ := tx.jobs(t, list).Get(name)
+	if (t == jobsTaken || t == jobsDelayed) && !tx.rejoin(list, jobOf(name), element, t == jobsDelayed) {
+		tx.retimeJob(t, list, name, tx.now+jobAgain)
+	} else {
+		tx.dropJob(t, list, name)
+	}
+	return len(element)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -51,7 +52,19 @@ const (
 
 // overKeys reports whether a state may be loaded although there are keys.
 func (tx *Tx) overKeys(how []byte) bool {
-	return string(how) == loadForce || string(how) == loadMerge && tx.at(LevelAnswers)
+	return string(how) == loadForce || string(how) == loadMerge && tx.at(LevelAnswers) || tx.st.syncsStandby(how)
+}
+
+// againstLink returns an error if a load is not the full sync of the cluster's present link, and yet has to be.
+func (tx *Tx) againstLink(how []byte) resp.Value {
+	switch {
+	case tx.st.syncsStandby(how) || !tx.at(LevelBacklog):
+	case strings.HasPrefix(string(how), loadStandby):
+		return ErrStaleSession
+	case tx.st.link.follows():
+		return errLinkRestore
+	}
+	return resp.Nil
 }
 
 // Keys returns the number of keys of all databases, including expired ones that are not
@@ -68,6 +81,9 @@ func (s *State) Keys() (n int) {
 func (s *State) Loads() uint64 { return s.loads }
 
 func loadBegin(tx *Tx, args [][]byte) resp.Value {
+	if fail := tx.againstLink(args[2]); fail.IsError() {
+		return fail
+	}
 	if !tx.overKeys(args[2]) && tx.st.Keys() > 0 {
 		return errLoadKeys
 	}
@@ -105,6 +121,9 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		return resp.OK
 	case len(l.parts) == 0:
 		return errLoadOrder
+	case tx.againstLink(args[2]).IsError():
+		tx.st.loading = nil
+		return tx.againstLink(args[2])
 	case !tx.overKeys(args[2]) && tx.st.Keys() > 0:
 		tx.st.loading = nil
 		return errLoadKeys
@@ -138,9 +157,12 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		tx.st.loading = nil
 		return errLoadLevel
 	}
-	if string(args[2]) == loadMerge && tx.at(LevelAnswers) {
+	switch tx.st.effects.ending = cutOff; {
+	case string(args[2]) == loadMerge && tx.at(LevelAnswers):
 		tx.merge(from)
-	} else {
+	case tx.st.syncsStandby(args[2]):
+		tx.st.takeFromPrimary(from)
+	default:
 		tx.st.take(from)
 	}
 	tx.st.loading = &loading{id: l.id, at: tx.st.now, done: true}

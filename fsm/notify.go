@@ -181,7 +181,7 @@ func (tx *Tx) notifyReplaced(key []byte, was, now *object) {
 // notifyOverwrite is notifyReplaced for a key that is about to get the value o.
 func (tx *Tx) notifyOverwrite(key []byte, o *object) {
 	if tx.st.settings.notify&(notifyOverwritten|notifyTypeChanged) != 0 {
-		tx.notifyReplaced(key, tx.keys().live(key, tx.now), o)
+		tx.notifyReplaced(key, tx.keys().live(key, tx.expiredBy()), o)
 	}
 }
 

@@ -43,6 +43,16 @@ var silent = map[string]string{
 	"TX|LEVEL":         "it changes no key",
 	"LARGE|BEGIN":      "nothing is seen of it yet",
 
+	"FEED|KEEP":   "it changes no key",
+	"LINK|FOLLOW": "it changes no key",
+	"LINK|END":    "it changes no key",
+	"LINK|OPEN":   "it changes no key",
+	"LINK|AT":     "it changes no key",
+	"LINK|STATUS": "it changes nothing",
+	"LINK|CLEAR":  "like FLUSHALL, it is about no single key",
+	"LINK|LOAD":   "like Redis, a full sync tells nothing",
+	"LINK|APPLY":  "what it runs tells",
+
 	"SIMPLEDB|MAKE":           "only that a key is new",
 	"SIMPLEDB|ADD":            "no key is concerned",
 	"SIMPLEDB|READ":           "no key is concerned",

@@ -154,6 +154,7 @@ func takeJobs(tx *Tx, args [][]byte, list []byte) resp.Value {
 		tx.putJob(jobsTaken, list, lease, s, tx.now+t.lease)
 		jobs = append(jobs, resp.List(resp.Str(lease), resp.Str(s), resp.Int(j.tries)))
 	}
+	tx.emit("RPOP", list, int64(n))
 	tx.notify(notifyList, popped(false), list)
 	tx.dropEmpty(list)
 	return resp.List(resp.Str(string(list)), resp.List(jobs...))

@@ -20,7 +20,7 @@ func TestRandomCommands(t *testing.T) {
 	ran := map[string]int{}
 	never := func() (names []string) {
 		for _, c := range commands {
-			if ran[c.Name] == 0 && c.Group != "stream" && c.Flags&spec.Local == 0 {
+			if ran[c.Name] == 0 && c.Group != "stream" && !ofLink(c) && c.Flags&spec.Local == 0 {
 				names = append(names, c.Name)
 			}
 		}

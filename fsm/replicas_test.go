@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -56,7 +57,7 @@ func init() {
 			continue
 		}
 		row := *c.Row
-		row.Name = "METERED|" + c.Name
+		row.Name, row.Propagation = "METERED|"+c.Name, spec.Indirect
 		metered[c] = &Command{Row: &row, Run: func(tx *Tx, args [][]byte) resp.Value {
 			args[0] = []byte(c.Name)
 			before, trace := tx.meter.Spent(), &chargeTrace{tx: tx}
@@ -64,7 +65,7 @@ func init() {
 				tx.meter = cost.Renewing(0, trace)
 				tx.running(c)
 			}
-			v := c.Run(tx, args)
+			v := tx.call(c, args)
 			tx.st.accountDirty()
 			if tx.meter.Renews() {
 				trace.add(tx.st.allocated - tx.budget.allocated)
@@ -131,6 +132,8 @@ func (r *replicas) apply(at int64, db int, g *Group, what any) []resp.Value {
 			r.t.Fatalf("entry %d, %.200q: replies and steps differ\nsteady: %s\n%s: %s", r.index, what, brief(want.Replies), name, brief(got.Replies))
 		case sum != wantSum || steps != wantSteps:
 			r.t.Fatalf("entry %d, %.200q: the %s replica has checksum %x and %d steps, want %x and %d", r.index, what, name, sum, steps, wantSum, wantSteps)
+		case !bytes.Equal(s.Effects().Bytes, r.steady.Effects().Bytes):
+			r.t.Fatalf("entry %d, %.200q: the %s replica has the effects %.500q, want %.500q", r.index, what, name, s.Effects().Bytes, r.steady.Effects().Bytes)
 		case !slices.Equal(messages, wantMessages):
 			r.t.Fatalf("entry %d, %.200q: the %s replica publishes other messages", r.index, what, name)
 		case s.Bytes() != r.steady.Bytes() || s.pinned() != r.steady.pinned():

@@ -68,9 +68,7 @@ func init() {
 	for name, c := range scriptRows {
 		add(name, callable{Command: c, late: name == "WAIT", later: name == "WAITAOF"})
 	}
-	for _, name := range []string{"MIGRATE", "REPLICAOF", "SLAVEOF", "SYNC"} { // of Redis, not of trivet
-		add(name, callable{Command: &Command{Row: &spec.Row{Name: name}}, node: true})
-	}
+	add("MIGRATE", callable{Command: &Command{Row: &spec.Row{Name: "MIGRATE"}}, node: true}) // of Redis, not of trivet
 	lateTable = table
 }
 
@@ -101,6 +99,8 @@ func (h *scriptHost) find(args [][]byte) (*Command, resp.Value) {
 		c = findRow(c.Name + "|" + strings.ToUpper(string(args[1])))
 	}
 	switch {
+	case found.node && !h.tx.at(LevelBacklog) && (c.Name == "PSYNC" || c.Name == "REPLCONF"): // they had no row
+		return nil, errScriptName
 	case found.node:
 		return c, h.forbidden(args)
 	case found.late && !h.tx.at(LevelAnswers), found.later && !h.tx.at(LevelBacklog):
@@ -153,7 +153,7 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 func (h *scriptHost) run(c *Command, args [][]byte) resp.Value {
 	tx, allocated := h.tx, h.tx.st.allocated
 	tx.running(c)
-	v := c.Run(tx, args)
+	v := tx.call(c, args)
 	tx.calls.note(c, true, v)
 	tx.noteReads(c, args)
 	if tx.write {

@@ -18,6 +18,8 @@ func (s *State) Skip(index uint64, e Entry) ([]Result, error) {
 	s.stretch.end(s)
 	s.index, s.steps = index, 0
 	s.now = max(s.now, e.Time)
+	s.beginEffects()
+	s.endEffects()
 	s.skipped = append(slices.Clip(s.skipped), index)
 	results := make([]Result, len(e.Batches))
 	for i := range e.Batches {

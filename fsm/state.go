@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -40,6 +41,8 @@ type State struct {
 	deliveries  deliveries   // that may not have been delivered
 	shortage    shortage     // of disk space or memory
 	tombstones  tombstones   // recently deleted keys
+	feed        Feed         // for external replicas
+	link        Link         // to the primary that the cluster follows
 	loads       uint64       // states loaded
 	expired     expiredCount
 	changes     uint64      // see Changes
@@ -81,6 +84,7 @@ type outbox struct {
 	deleted      []string  // deleted users
 	panics       []Panic   // of commands
 	flows        []Flow    // how queues grew and shrank
+	effects      recorder  // for the feed
 }
 
 // An origin is what the state remembers of a node that sends batches: enough to recognize
@@ -134,7 +138,7 @@ func (s *State) Changes() uint64 { return s.changes }
 // whether there is one.
 func (s *State) NextDue() (at int64, ok bool) {
 	d, _ := s.nextDue(allDBs)
-	if d == nil {
+	if d == nil || s.link.follows() {
 		return 0, false
 	}
 	return d.At, true
@@ -183,6 +187,9 @@ type Scratch struct{ tx Tx }
 // Read answers a command of a Read row. It never changes the state. Like all methods that look at
 // values, it panics with a value.StorageFault if cold data cannot be read.
 func (s *State) Read(r Request) resp.Value {
+	if s.link.Loading && r.Command.Group != spec.Server && r.Command.Flags&spec.Internal == 0 {
+		return errLinkLoading
+	}
 	var tx *Tx
 	if r.Scratch != nil {
 		tx = &r.Scratch.tx
@@ -247,6 +254,8 @@ type Frozen struct {
 	large      []largeWrite
 	deliveries deliveries
 	shortage   shortage
+	feed       Feed
+	link       Link
 	tombstones tombstones
 	level      uint64
 	skipped    []uint64
@@ -260,7 +269,7 @@ func (s *State) Freeze() *Frozen {
 	f := &Frozen{
 		index: s.index, now: s.now, origins: maps.Clone(s.origins), scripts: s.scripts.clone(),
 		functions: s.functions, settings: s.settings, users: s.users, loading: s.loading.clone(), large: s.large, deliveries: s.deliveries,
-		level: s.level, skipped: s.skipped, shortage: s.shortage,
+		level: s.level, skipped: s.skipped, shortage: s.shortage, feed: s.feed, link: s.link,
 		tombstones: tombstones{floor: s.tombstones.floor, all: slices.Clone(s.tombstones.all)},
 	}
 	for db := range s.dbs {

@@ -119,6 +119,7 @@ func xadd(tx *Tx, args [][]byte) resp.Value {
 	case ok:
 		last, exists = s.Last, true
 		if id, again := tx.sentBefore(args[1], s, &opt.message); again {
+			tx.st.effects.inexact = true // it counts the duplicate
 			return resp.Str(id.String())
 		}
 	case opt.existing:
@@ -143,8 +144,10 @@ func xadd(tx *Tx, args [][]byte) resp.Value {
 	}
 	s.Add(id, fields)
 	opt.message.remember(tx, s, id)
+	tx.emitEntry(args[1], s, id, &opt)
 	tx.notify(notifyStream, "xadd", args[1])
 	if opt.trim.run(tx, s) > 0 {
+		tx.emitTrim(args[1], s, &opt.trim)
 		tx.notify(notifyStream, "xtrim", args[1])
 	}
 	return resp.Str(id.String())
@@ -187,6 +190,7 @@ func xtrim(tx *Tx, args [][]byte) resp.Value {
 	}
 	s, _ = change[*value.Stream](tx, args[1], kindStream)
 	n := trim.run(tx, s)
+	tx.emitTrim(args[1], s, &trim)
 	tx.notify(notifyStream, "xtrim", args[1])
 	return resp.Int(n)
 }

@@ -20,6 +20,8 @@ type trimming struct {
 	limit   int64 // the most entries to remove; negative for no limit
 	limited bool  // LIMIT was given
 	refs    references
+
+	removed []value.StreamID // by a run that heeds references
 }
 
 type trimBy uint8
@@ -148,6 +150,7 @@ func cutStream(tx *Tx, s *value.Stream, n int) {
 type trimParser struct {
 	trimming
 	newer bool // reads KEEPREF, DELREF and ACKED, too
+	obeys bool // the command is a primary's, which has made it exact and left LIMIT in it
 }
 
 // option parses an option at the start of args and returns how many arguments it has, 0 if
@@ -201,6 +204,8 @@ func (p *trimParser) strategy(tx *Tx, args [][]byte) (n int, fail resp.Value) {
 // has one, so that no backlog makes it fail.
 func (p *trimParser) done(wanted bool) (trimming, resp.Value) {
 	switch {
+	case p.obeys && p.by != trimNone:
+		p.limit = -1
 	case p.limit > 0 && p.by == trimNone:
 		return p.trimming, errTrimLimitAlone
 	case wanted && p.by == trimNone:
@@ -217,7 +222,7 @@ func (p *trimParser) done(wanted bool) (trimming, resp.Value) {
 
 // parseXTrim parses: XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED].
 func parseXTrim(tx *Tx, args [][]byte) (trimming, resp.Value) {
-	p := trimParser{newer: tx.at(LevelAnswers)}
+	p := trimParser{newer: tx.at(LevelAnswers), obeys: tx.timeless}
 	for rest := args[2:]; len(rest) > 0; {
 		n, fail := p.option(tx, rest)
 		switch {
@@ -245,7 +250,7 @@ type xaddOptions struct {
 // parseXAdd parses: XADD key [NOMKSTREAM] [IDMP producer-id idempotent-id |
 // IDMPAUTO producer-id] [trimming] id field value ... Below LevelAnswers there is no IDMP.
 func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
-	p := trimParser{newer: tx.at(LevelAnswers)}
+	p := trimParser{newer: tx.at(LevelAnswers), obeys: tx.timeless}
 	rest := args[2:]
 	for len(rest) > 0 && string(rest[0]) != "*" {
 		n, fail := p.option(tx, rest)
@@ -269,7 +274,7 @@ func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
 		if fail := opt.parseID(tx, rest[0]); fail.IsError() {
 			return opt, fail
 		}
-		if opt.message.producer != nil && !opt.auto {
+		if opt.message.producer != nil && !opt.auto && !tx.timeless {
 			return opt, errIdmpEntryID
 		}
 	}

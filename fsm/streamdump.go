@@ -18,11 +18,17 @@ func idOf(id rdb.ID) value.StreamID { return value.StreamID{Ms: id.Ms, Seq: id.S
 // describeStream converts a stream for DUMP. Below LevelBacklog it keeps to the format of Redis 7.0,
 // even in a read, so that the cluster can restore its own payloads.
 func (tx *Tx) describeStream(s *value.Stream) *rdb.Stream {
-	d := &rdb.Stream{Last: rdbID(s.Last), MaxDeleted: rdbID(s.Deleted), Added: s.Added}
+	d := tx.describeStreamState(s)
 	s.Each(value.StreamID{}, value.MaxStreamID, false, func(e *value.StreamEntry) bool {
 		d.Entries = append(d.Entries, rdb.Entry{ID: rdbID(e.ID), Fields: e.Fields})
 		return true
 	})
+	return d
+}
+
+// describeStreamState is describeStream without the entries.
+func (tx *Tx) describeStreamState(s *value.Stream) *rdb.Stream {
+	d := &rdb.Stream{Last: rdbID(s.Last), MaxDeleted: rdbID(s.Deleted), Added: s.Added}
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
 		d.Groups = append(d.Groups, describeGroup(name, g))
 		return true

@@ -169,7 +169,7 @@ func set(tx *Tx, args [][]byte) resp.Value {
 		return resp.Nil
 	}
 	expires := at != 0
-	if expires && at <= tx.now && tx.at(LevelBacklog) {
+	if expires && at <= tx.expiredBy() && tx.at(LevelBacklog) {
 		if old != nil {
 			tx.removeIf(args[1], old, condition{})
 		}
@@ -246,7 +246,7 @@ func getEX(tx *Tx, args [][]byte) resp.Value {
 	switch {
 	case fail.IsError():
 		return fail
-	case at != 0 && at <= tx.now:
+	case at != 0 && at <= tx.expiredBy():
 		tx.remove(args[1])
 		tx.notifyDeleted(args[1])
 	case at != 0:
@@ -319,7 +319,7 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 			if old := tx.get(pairs[i]); old != nil {
 				until = old.expireAt()
 			}
-		} else if at != 0 && at <= tx.now && tx.at(LevelBacklog) {
+		} else if at != 0 && at <= tx.expiredBy() && tx.at(LevelBacklog) {
 			tx.get(pairs[i]) // a key that is named twice expires in between
 		}
 		tx.putString(pairs[i], pairs[i+1], until)

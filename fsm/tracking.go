@@ -79,7 +79,12 @@ func (s *State) TakeTouched() []Signal {
 // tracksEachKey reports whether changed keys are still collected one by one.
 func (s *State) tracksEachKey() bool { return s.tracks && (len(s.touched) == 0 || !s.touched[0].All) }
 
-func (s *State) touch(db int, key string) { s.addTouched(Signal{DB: db, Key: key}) }
+func (s *State) touch(db int, key string) {
+	if s.effects.collects {
+		s.effects.collect(db, key)
+	}
+	s.addTouched(Signal{DB: db, Key: key})
+}
 
 // addTouched adds a key unless it repeats the last one, as those of a script in a loop do.
 func (s *State) addTouched(sig Signal) {
@@ -102,7 +107,7 @@ func (s *State) touchAll() {
 
 // touch records that a key changes, for client-side caching.
 func (tx *Tx) touch(key []byte) {
-	if tx.st.tracksEachKey() {
+	if tx.st.tracksEachKey() || tx.st.effects.collects {
 		tx.st.touch(tx.db, string(key))
 	}
 }

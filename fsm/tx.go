@@ -28,6 +28,9 @@ type Tx struct {
 	mixed  bool      // the script has written something else than what removes does
 	large  bool      // runs the commands of a large write
 
+	followed bool // the command comes from the cluster's primary
+	timeless bool // nothing has expired, since the primary has not said so
+
 	admitted bool   // the OOM check was passed once, for the whole transaction
 	worker   bool   // see Group.Worker
 	effect   effect // of the request, during a shortage
@@ -55,6 +58,14 @@ type Tx struct {
 
 func (tx *Tx) keys() *keyspace { return &tx.st.dbs[tx.db] }
 
+// expiredBy returns the time up to which deadlines have passed.
+func (tx *Tx) expiredBy() int64 {
+	if tx.timeless {
+		return 0
+	}
+	return tx.now
+}
+
 // get returns the object at key, or nil if there is none or it has expired.
 func (tx *Tx) get(key []byte) *object {
 	o := tx.peek(key)
@@ -69,7 +80,7 @@ func (tx *Tx) get(key []byte) *object {
 func (tx *Tx) peek(key []byte) *object {
 	tx.charge(cost.Lookup + cost.Read(len(key)))
 	o := tx.keys().get(key)
-	if o == nil || !o.expired(tx.now) {
+	if o == nil || !o.expired(tx.expiredBy()) {
 		if tx.write { // reads run side by side
 			tx.keys().last = o
 		}
@@ -80,7 +91,7 @@ func (tx *Tx) peek(key []byte) *object {
 		return o
 	}
 	tx.looked.count(false)
-	if tx.write {
+	if tx.write && (tx.followed || !tx.st.link.follows()) {
 		tx.st.removeExpired(tx.db, o)
 	}
 	return nil

@@ -87,7 +87,7 @@ func txPop(tx *Tx, args [][]byte) resp.Value {
 	tx.number, tx.mixed = uint64(id), false
 	defer func() { tx.number = 0 }()
 	if c.Pops {
-		return c.Run(tx, args[2:])
+		return tx.call(c, args[2:])
 	}
 	before := tx.st.deliveries
 	v := c.Run(tx, args[2:])
@@ -294,6 +294,7 @@ func (tx *Tx) giveBack(back []delivery) resp.Value {
 		}
 		if returned += n; recreates {
 			tx.expire(key, p.expireAt)
+			tx.emit("PEXPIREAT", key, p.expireAt)
 		}
 	}
 	return resp.List(resp.Int(int64(returned)), resp.Int(int64(refused)))
@@ -309,6 +310,7 @@ func (tx *Tx) putBack(p *delivery) resp.Value {
 		}
 		for _, e := range slices.Backward(p.elems) {
 			l.Push(e.Str, p.front)
+			tx.emitPush(key, e.Str, p.front)
 		}
 		tx.notify(notifyList, pushed(p.front), key)
 		return resp.Nil
@@ -320,6 +322,7 @@ func (tx *Tx) putBack(p *delivery) resp.Value {
 	for _, it := range p.items {
 		if _, exists := z.Score(it.Member); !exists {
 			z.Insert(it)
+			tx.emit("ZADD", key, resp.AppendFloat(nil, it.Score), it.Member)
 		}
 	}
 	tx.notify(notifyZSet, "zadd", key)

@@ -93,11 +93,13 @@ func (u *undo) forget() {
 type mark struct {
 	changes, messages, signals, refused, deleted, panics, flows int
 	writes                                                      uint64
+	effects                                                     effectMark
 }
 
 func (s *State) mark() mark {
 	return mark{
 		len(s.undo.changes), len(s.messages), len(s.signals), len(s.refused), len(s.deleted), len(s.panics), len(s.flows), s.undo.writes,
+		s.effects.mark(),
 	}
 }
 
@@ -106,6 +108,7 @@ func (s *State) dropOutbox(m mark) {
 	s.messages, s.signals = s.messages[:m.messages], s.signals[:m.signals]
 	s.refused, s.deleted = s.refused[:m.refused], s.deleted[:m.deleted]
 	s.panics, s.flows = s.panics[:m.panics], s.flows[:m.flows]
+	s.effects.drop(m.effects)
 }
 
 // A savepoint is what rollback returns to. It has copies of small fields; the undo log
@@ -123,6 +126,8 @@ type savepoint struct {
 	large      []largeWrite
 	deliveries deliveries
 	shortage   shortage
+	feed       Feed
+	link       Link
 	loads      uint64
 	raised     uint64
 	expired    expiredCount
@@ -143,7 +148,7 @@ func (s *State) save() savepoint {
 	p := savepoint{
 		mark: s.mark(), now: s.now, level: s.level, functions: s.functions, settings: s.settings, users: s.users,
 		loading: s.loading, large: s.large, deliveries: s.deliveries, loads: s.loads, raised: s.raised, expired: s.expired, changed: s.changes, overruns: s.overruns,
-		shortage: s.shortage,
+		shortage: s.shortage, feed: s.feed, link: s.link,
 	}
 	for db := range s.dbs {
 		p.dbs[db] = savedSums{s.dbs[db].size, s.dbs[db].sizes}
@@ -169,7 +174,7 @@ func (s *State) rollback(p *savepoint) {
 	}
 	s.now, s.level, s.functions, s.settings, s.users = p.now, p.level, p.functions, p.settings, p.users
 	s.loading, s.large, s.deliveries, s.loads, s.raised, s.overruns = p.loading, p.large, p.deliveries, p.loads, p.raised, p.overruns
-	s.expired, s.changes, s.shortage = p.expired, p.changed, p.shortage
+	s.expired, s.changes, s.shortage, s.feed, s.link = p.expired, p.changed, p.shortage, p.feed, p.link
 	s.epoch++ // objects made since p may share parts with those that remain
 }
 

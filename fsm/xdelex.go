@@ -224,6 +224,6 @@ func (t *trimming) runRefs(tx *Tx, s *value.Stream) int64 {
 	for _, id := range ids {
 		t.refs.remove(s, id)
 	}
-	s.Deleted = deleted
+	s.Deleted, t.removed = deleted, ids
 	return int64(len(ids))
 }

@@ -95,7 +95,7 @@ func (m *message) identify(tx *Tx, fields [][]byte) {
 // sentBefore returns the entry that a message became when it was sent before, and counts
 // the duplicate. The entry may have been deleted since.
 func (tx *Tx) sentBefore(key []byte, s *value.Stream, m *message) (id value.StreamID, ok bool) {
-	if m.producer == nil {
+	if m.producer == nil || tx.timeless { // a primary has decided that already
 		return id, false
 	}
 	by := value.Name(m.producer)

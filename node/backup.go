@@ -17,6 +17,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/store"
 )
 
@@ -48,12 +49,27 @@ func openBackups(c *Config, r *replica.Replica, dir *store.Dir, disk *health.Dis
 // take returns a view that has everything that was acknowledged before the call. The caller must
 // release it.
 func (b *backups) take(ctx context.Context) (*fsm.Frozen, backup.Header, error) {
+	frozen, header, err := b.freeze(ctx)
+	if err == nil {
+		frozen.Detach()
+	}
+	return frozen, header, err
+}
+
+var errIncomplete = server.SyncRefusal("LOADING the cluster is loading the data of its primary")
+
+// freeze is take for a view that still has the cluster's link and feed.
+func (b *backups) freeze(ctx context.Context) (*fsm.Frozen, backup.Header, error) {
 	if _, err := b.replica.CatchUp(ctx, true); err != nil {
 		return nil, backup.Header{}, err
 	}
 	frozen, err := b.replica.Freeze()
 	if err != nil {
 		return nil, backup.Header{}, err
+	}
+	if frozen.Link().Loading {
+		frozen.Release()
+		return nil, backup.Header{}, errIncomplete
 	}
 	return frozen, b.header(frozen), nil
 }

@@ -65,6 +65,8 @@ type Config struct {
 	PeerAuth         string        // AuthRequired, AuthMixed or AuthOff
 	GossipKeyFile    string        // file of keys that encrypt gossip, see gossip.ParseKeys
 	UsersFile        string        // file of users, see server.ParseUsers
+	StandbyOf        string        // host:port of the primary that a new cluster follows
+	Primary          Primary       // how to log in to that, or to any other
 	// Recover, as NAME:TOKEN, makes the node of that name the only voter of the
 	// cluster, once for each token: for when most voters are lost for good. It may
 	// lack what only those knew.

@@ -9,19 +9,33 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/replica"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server"
 )
 
 // events implements replica.Events. The server has the methods that concern clients.
 type events struct {
 	*server.Server
-	metrics *metrics
-	log     *slog.Logger
-	fail    func(error)
-	logged  sync.Map // by command, an *atomic.Int64 with the time when a panic in it was last logged
+	external *external
+	metrics  *metrics
+	log      *slog.Logger
+	fail     func(error)
+	logged   sync.Map // by command, an *atomic.Int64 with the time when a panic in it was last logged
 }
 
 func (e *events) Fail(err error) { e.fail(err) }
+
+func (e *events) Fed(effects fsm.Effects) { e.external.backlog.Add(effects) }
+
+func (e *events) Linked(l fsm.Link) {
+	e.SetReadOnly(l.Addr != "")
+	task.Signal(e.external.changed)
+}
+
+func (e *events) Missed() {
+	e.external.backlog.Missed()
+	e.Server.Missed()
+}
 
 func (e *events) Applied(took time.Duration) {
 	e.Delayed(server.EventApply, took)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/gossip"
 	"github.com/trivetdb/trivet/node/textfile"
@@ -62,6 +63,8 @@ func openFiles(c *Config) (f files, err error) {
 	fault("peer-auth", f.openSecrets(c))
 	f.passwords, err = configuredPasswords(c)
 	fault("password-file", err)
+	_, err = c.Primary.credentials(fsm.Link{TLS: true})
+	faults = append(faults, err)
 	if c.GossipKeyFile != "" {
 		f.gossip, err = readKeys(c.GossipKeyFile)
 		fault("gossip-key-file", err)

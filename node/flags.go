@@ -130,6 +130,15 @@ func (c *Config) nodeFlags() []Flag {
 			newFlag(&c.SnapshotBytes, "snapshot-bytes", "64mb", "take a snapshot when the log has grown by this much, or by the size of the data if that is larger; lower values mean faster restarts and more frequent snapshots", checkBytes).of("size"),
 			newFlag(&c.MaxClientMemory, "max-client-memory", "", "memory limit for all clients of this node together, such as for unread replies, above which the clients that use the most are disconnected; 0 means no limit; CONFIG SET maxmemory-clients overrides it (default: one eighth of the available memory, at least 192mb)", optional(checkBytes)).of("size"),
 		),
+		group("Following a primary",
+			newFlag(&c.StandbyOf, "standby-of", "", "host:port of a cluster or a Redis that a new, empty cluster follows; ignored once the cluster has followed any, so a promoted one stays writable (default: none)", optional(checkPrimary)),
+			newFlag(&c.Primary.User, "primary-user", "", "user that logs in to the primary with --primary-password-file (default: the user \"default\")"),
+			newFlag(&c.Primary.PasswordFile, "primary-password-file", "", "file with the primary's password, unless trivet import --follow was given one (default: none)"),
+			newChoice(&c.Primary.TLS, "primary-tls", "no", "whether to connect to the primary with TLS even if trivet import --follow was not given rediss://: yes or no", "yes", "no"),
+			newFlag(&c.Primary.Certificate.CA, "primary-ca-cert-file", "", "CA certificate for verifying the primary (default: the system's CAs)"),
+			newFlag(&c.Primary.Certificate.Cert, "primary-cert-file", "", "client certificate, if the primary requires one (default: none)"),
+			newFlag(&c.Primary.Certificate.Key, "primary-key-file", "", "private key for --primary-cert-file (default: none)"),
+		),
 		group("Monitoring",
 			newListFlag(&c.HTTPHosts, "http-hosts", "extra host names to accept in HTTP requests; IP addresses, localhost, the node's own names and Kubernetes Service names are always accepted; .example.org matches all subdomains (default: none)"),
 			newListFlag(&c.QueueMetrics, "queue-metrics", "keys whose lengths are exported as the metric trivet_queue_length: KEY, or DB/KEY for a database other than 0 (default: none)",
@@ -239,6 +248,13 @@ func checkHost(s string) error {
 func checkAnnounced(s string) error {
 	if host, _, _ := net.SplitHostPort(s); host == "" || checkAddress(s) != nil {
 		return errors.New("use host:port, where clients reach the redis port")
+	}
+	return nil
+}
+
+func checkPrimary(s string) error {
+	if checkAnnounced(s) != nil {
+		return errors.New("use the primary's host:port; its password and TLS have flags of their own")
 	}
 	return nil
 }

@@ -46,6 +46,7 @@ type Node struct {
 	audited    *audited
 
 	backups   *backups
+	external  *external
 	users     *userSync
 	passwords *passwordMonitor
 	status    *reporter
@@ -85,6 +86,7 @@ func Open(cfg Config) (_ *Node, err error) {
 	if err := n.openLinks(); err != nil {
 		return nil, err
 	}
+	n.external = newExternal(&n.cfg)
 	n.openFront(listeners)
 	if err := n.openAudit(); err != nil {
 		return nil, err

@@ -75,7 +75,7 @@ func (n *Node) openFront(l listeners) {
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,
 		RedisAddr: l.redis.Addr().String(), ClassicAddr: l.classic.Addr().String(), TLS: c.files.clients != nil,
-		RedisVersion: c.RedisVersion, LikelyLevel: likelyLevel, Queues: &n.queueHistory,
+		RedisVersion: c.RedisVersion, LikelyLevel: likelyLevel, Queues: &n.queueHistory, Feeder: n.external,
 		OnSlow: func(c stats.SlowCommand) { n.telemetry.Slow(c) }, // it is opened after the front
 	})
 	n.links.router.Handle(peer.CallAsk, func(_ context.Context, question []byte) ([]byte, error) { return n.front.Answer(question) })
@@ -107,7 +107,7 @@ func (n *Node) openReplica() (err error) {
 			DeadAfter: c.DeadAfter, MinVoters: max(c.BootstrapExpect, 3),
 			HasClients: n.front.HasClients, Quarantined: n.auditor.Diverged, Restart: n.restart,
 		},
-		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, metrics: n.metrics, log: c.Log, fail: n.fail},
+		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, external: n.external, metrics: n.metrics, log: c.Log, fail: n.fail},
 		Observer: n.auditor, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
 		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, Memory: c.dataMemory(), DiskFull: n.disk.Full, FreeSpace: n.disk.Free,
 	}
@@ -152,12 +152,13 @@ func (n *Node) openServices() {
 		Restart: func(why error) { n.restart(why, nil) }, RefuseGrowth: n.front.SetShort,
 	})
 	n.backups = openBackups(&n.cfg, n.replica, n.dir, n.disk, n.links.peers)
+	n.external.open(&n.cfg, n.backups)
 	n.users = &userSync{file: n.cfg.UsersFile, replica: n.replica, front: n.front, dir: n.dir, log: n.cfg.Log, hasPassword: n.cfg.hasPassword()}
 	n.passwords = newPasswordMonitor(n.cfg.files.passwords, n.cfg.Log)
 	n.status = &reporter{
 		cfg: &n.cfg, addresses: n.addresses, stopping: &n.stopping, dir: n.dir, disk: n.disk, links: n.links,
 		replica: n.replica, group: n.group, membership: n.membership, health: n.health, backups: n.backups, users: n.users,
-		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring,
+		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring, external: n.external,
 	}
 	n.audited.Replica, n.audited.membership = n.replica, n.membership
 	n.links.router.Handle(peer.CallAudit, n.auditor.Serve)
@@ -168,6 +169,7 @@ func (n *Node) openServices() {
 func (n *Node) start(l listeners) (err error) {
 	n.onClose(n.tasks.Stop)
 	n.metrics.observe(n.status, n.clock, n.front, n.diskSpace)
+	n.metrics.registry.MustRegister(n.external)
 	n.onClose(n.site.close) // before what it reads is taken apart
 	n.telemetry, err = telemetry.Open(telemetry.Options{
 		Endpoint: n.cfg.OTLPEndpoint, Node: n.cfg.Name, Version: n.cfg.Version, Metrics: n.metrics.registry, Log: n.cfg.Log,
@@ -192,6 +194,7 @@ func (n *Node) start(l listeners) (err error) {
 	n.health.Start(n.tasks)
 	n.tasks.Go(n.auditor.Run)
 	n.tasks.Go(n.users.settle)
+	n.tasks.Go(func(ctx context.Context) { n.group.WhileLeading(ctx, n.external.follower.Run) })
 	(&reloader{cfg: &n.cfg, tasks: n.tasks, metrics: n.metrics, front: n.front, gossip: n.gossip, users: n.users, monitor: n.passwords}).start()
 	(&redirector{status: n.status, group: n.group, front: n.front, redirects: n.cfg.OnFollower == Redirect}).start(n.tasks)
 	recordQueues(n.tasks, &n.queueHistory, stateReader{n.replica, n.front, &n.stopping}, n.site.ready)

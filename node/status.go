@@ -36,6 +36,7 @@ type reporter struct {
 	membership *membership.Membership
 	health     *health.Monitor
 	backups    *backups
+	external   *external
 	users      *userSync
 	passwords  *passwordMonitor
 	keyring    *peerauth.Keyring // may be nil
@@ -110,6 +111,7 @@ func (r *reporter) local() server.Status {
 			s.Keys[db] = [2]int{keys, sum.Expiring[db]}
 		}
 	}
+	s.Link, s.Feed = r.external.status()
 	s.ExpiredKeys, s.DataBytes = sum.Expired, sum.Bytes
 	s.ExpiringHashes, s.ExpiredFields = sum.ExpiringHashes, sum.ExpiredFields
 	return s

@@ -23,6 +23,9 @@ type decoder struct {
 	inflated uint64 // bytes of strings that were compressed
 	most     uint64 // the limit of inflated, 0 for none
 
+	longest        uint64 // see Reader.Limit; 0 for no limits
+	mostHeld, held int    // elements
+
 	spend func(elems, bytes int) // see ParseDumpWithin; may be nil
 
 	allTypes bool  // also reads the types of newer.go
@@ -40,6 +43,17 @@ func (d *decoder) take(elems, bytes int) {
 	if d.spend != nil {
 		d.spend(elems, bytes)
 	}
+	if d.held += elems; d.longest > 0 && d.held > d.mostHeld && d.err == nil {
+		d.err = fmt.Errorf("more than %d elements that belong together: %w", d.mostHeld, ErrLong)
+	}
+}
+
+// tooLong fails if a string exceeds the limit.
+func (d *decoder) tooLong(n uint64) bool {
+	if d.longest > 0 && n > d.longest && d.err == nil {
+		d.err = fmt.Errorf("string of %d bytes: %w", n, ErrLong)
+	}
+	return d.longest > 0 && n > d.longest
 }
 
 func bad(format string, args ...any) error {
@@ -91,6 +105,9 @@ func (d *decoder) fixed64() uint64 { return binary.LittleEndian.Uint64(d.full(d.
 func (d *decoder) bytes(n uint64) []byte {
 	if d.all != nil && n > uint64(d.r.Buffered()+d.all.Len()) {
 		d.fail("data that ends too early")
+		return nil
+	}
+	if d.tooLong(n) {
 		return nil
 	}
 	const step = 64 << 10
@@ -176,7 +193,7 @@ func (d *decoder) blob() []byte {
 	case stringLZF:
 		packed, size := d.length(), d.length()
 		b := d.bytes(packed)
-		if d.err != nil {
+		if d.tooLong(size) || d.err != nil {
 			return nil
 		}
 		if d.inflated += size; d.most > 0 && (size > d.most || d.inflated > d.most) {

@@ -108,16 +108,25 @@ func (e *encoder) stream(s *Stream) {
 	}
 	e.length(uint64(len(nodes)))
 	for _, entries := range nodes {
-		e.length(16)
-		e.rawID(entries[0].ID)
-		e.text(string(packEntries(entries)))
+		e.streamNode(entries)
 	}
-	e.length(uint64(len(s.Entries)))
-	e.streamID(s.Last)
 	first := ID{}
 	if len(s.Entries) > 0 {
 		first = s.Entries[0].ID
 	}
+	e.streamState(s, len(s.Entries), first)
+}
+
+func (e *encoder) streamNode(entries []Entry) {
+	e.length(16)
+	e.rawID(entries[0].ID)
+	e.text(string(packEntries(entries)))
+}
+
+// streamState writes what follows the n entries of a stream.
+func (e *encoder) streamState(s *Stream, n int, first ID) {
+	e.length(uint64(n))
+	e.streamID(s.Last)
 	e.streamID(first)
 	e.streamID(s.MaxDeleted)
 	e.length(s.Added)

@@ -22,6 +22,7 @@ type Reader struct {
 	version   int
 	db        int
 	libraries []string
+	streamDB  int
 	keys      uint64 // read so far
 	announced uint64 // keys, by the headers of the databases
 	err       error  // ended the reading
@@ -47,6 +48,13 @@ func (e *KeyError) Unwrap() error { return e.Err }
 
 // Libraries returns the code of the function libraries. In the file they precede all keys.
 func (r *Reader) Libraries() []string { return r.libraries }
+
+// StreamDB returns the database that is selected in the replication stream that follows the file.
+func (r *Reader) StreamDB() int { return r.streamDB }
+
+// Limit makes it an error, which wraps ErrLong, if a string has more than so many bytes, or if more than so
+// many elements would have to be held at once. Call it before Next.
+func (r *Reader) Limit(bytes, elements int) { r.d.longest, r.d.mostHeld = uint64(bytes), elements }
 
 // Offset returns how many bytes of the file Next has read.
 func (r *Reader) Offset() int64 { return int64(r.d.pos) }
@@ -122,6 +130,7 @@ func (r *Reader) next() (*Key, error) {
 func (r *Reader) key(k *Key, typ byte, at uint64) (*Key, error) {
 	k.DB, k.Name = r.db, r.d.string()
 	r.d.split.begin(k, r.d.consumed())
+	r.d.held = 0
 	moduleData := k.Value.ModuleData
 	k.Value = r.d.value(typ)
 	k.Value.ModuleData = moduleData
@@ -154,8 +163,9 @@ func (r *Reader) special(op byte) {
 		r.d.length()
 		r.d.length()
 	case opAux:
-		r.d.blob()
-		r.d.blob()
+		if name, text := r.d.string(), r.d.string(); name == "repl-stream-db" {
+			r.streamDB, _ = strconv.Atoi(text)
+		}
 	case opIdle:
 		r.d.length()
 	case opFreq:

@@ -51,7 +51,7 @@ func (d *decoder) offer(v *Value) {
 	if d.flaw == nil && !d.split.take(part, int(min(d.consumed()-d.split.start, math.MaxInt32))) {
 		return
 	}
-	d.split.start = d.consumed()
+	d.split.start, d.held = d.consumed(), 0
 	v.Elems, v.Scores, v.Deadlines = nil, nil, nil
 	if v.Stream != nil {
 		d.split.entries = d.extent(v.Stream)

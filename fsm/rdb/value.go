@@ -113,6 +113,7 @@ var (
 	ErrChecksum = errors.New("version or checksum of RDB data are wrong")
 	ErrOpcode   = errors.New("RDB data of another kind than expected")
 	ErrTooLarge = errors.New("RDB data that is too large once it is decompressed")
+	ErrLong     = errors.New("more than trivet can hold")
 	ErrNewer    = errors.New("RDB data of a newer version or another product")
 	ErrForeign  = errors.New("trivet has no such type")
 )

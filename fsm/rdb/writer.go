@@ -12,6 +12,10 @@ type Writer struct {
 	sum uint64
 	db  int
 	e   encoder
+	err error
+
+	format   Format
+	earliest int64 // deadline in the hash that is being written
 }
 
 // NewWriter writes the header to w and returns a Writer.
@@ -25,9 +29,9 @@ func NewWriter(w io.Writer) *Writer {
 // send writes the encoder's bytes. bufio keeps an error until Close.
 func (f *Writer) send() error {
 	f.sum = update(f.sum, f.e.b)
-	_, err := f.w.Write(f.e.b)
+	_, f.err = f.w.Write(f.e.b)
 	f.e.b = f.e.b[:0]
-	return err
+	return f.err
 }
 
 // Library writes the code of a function library. Libraries must precede all keys.
@@ -39,6 +43,14 @@ func (f *Writer) Library(code string) error {
 
 // Write writes a key. Keys should be grouped by database, as each change takes some bytes.
 func (f *Writer) Write(k *Key) error {
+	typ, _ := k.Value.form()
+	f.head(k, typ)
+	f.e.value(&k.Value)
+	return f.send()
+}
+
+// head encodes all that precedes a key's value.
+func (f *Writer) head(k *Key, typ byte) {
 	if k.DB != f.db {
 		f.db = k.DB
 		f.e.byte(opSelectDB)
@@ -48,11 +60,8 @@ func (f *Writer) Write(k *Key) error {
 		f.e.byte(opExpireMs)
 		f.e.fixed64(uint64(k.ExpireAt))
 	}
-	typ, _ := k.Value.form()
 	f.e.byte(typ)
 	f.e.string(k.Name)
-	f.e.value(&k.Value)
-	return f.send()
 }
 
 // Close writes the end of the file. It does not close the underlying writer.

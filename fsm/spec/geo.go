@@ -1,7 +1,7 @@
 package spec
 
 var geoRows = []Row{
-	{Name: "GEOADD", Arity: -5, Flags: Write | DenyOOM, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes}, Group: Geo, Since: "3.2.0",
+	{Name: "GEOADD", Arity: -5, Flags: Write | DenyOOM, Propagation: Verbatim, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes}, Group: Geo, Since: "3.2.0",
 		Usage:   "key [NX|XX] [CH] longitude latitude member [longitude latitude member ...]",
 		Summary: "Add members with a longitude and latitude, or move them."},
 	{Name: "GEODIST", Arity: -4, Flags: Read, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads}, Group: Geo, Since: "3.2.0",
@@ -16,16 +16,16 @@ var geoRows = []Row{
 	{Name: "GEOSEARCH", Arity: -7, Flags: Read, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads}, Group: Geo, Since: "6.2.0",
 		Usage:   "key <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius M|KM|FT|MI | BYBOX width height M|KM|FT|MI> [ASC|DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
 		Summary: "Find the members in a circle or a box."},
-	{Name: "GEOSEARCHSTORE", Arity: -8, Flags: Write | DenyOOM, Keys: Keys{1, 2, 1}, Uses: []KeyUse{overwrites, reads}, Group: Geo, Since: "6.2.0",
+	{Name: "GEOSEARCHSTORE", Arity: -8, Flags: Write | DenyOOM, Propagation: Rewritten, Keys: Keys{1, 2, 1}, Uses: []KeyUse{overwrites, reads}, Group: Geo, Since: "6.2.0",
 		Usage:   "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius M|KM|FT|MI | BYBOX width height M|KM|FT|MI> [ASC|DESC] [COUNT count [ANY]] [STOREDIST]",
 		Summary: "Store the members in a circle or a box."},
-	{Name: "GEORADIUS", Arity: -6, Flags: Write | DenyOOM | MovableKeys, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads, overwrites}, Find: afterStore, Group: Geo, Since: "3.2.0",
+	{Name: "GEORADIUS", Arity: -6, Flags: Write | DenyOOM | MovableKeys, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads, overwrites}, Find: afterStore, Group: Geo, Since: "3.2.0",
 		Usage:   "key longitude latitude radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC|DESC] [STORE key | STOREDIST key]",
 		Summary: "Find or store the members in a circle. Superseded by GEOSEARCH."},
 	{Name: "GEORADIUS_RO", Arity: -6, Flags: Read, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads}, Group: Geo, Since: "3.2.10",
 		Usage:   "key longitude latitude radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC|DESC]",
 		Summary: "Find the members in a circle. Superseded by GEOSEARCH."},
-	{Name: "GEORADIUSBYMEMBER", Arity: -5, Flags: Write | DenyOOM | MovableKeys, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads, overwrites}, Find: afterStore, Group: Geo, Since: "3.2.0",
+	{Name: "GEORADIUSBYMEMBER", Arity: -5, Flags: Write | DenyOOM | MovableKeys, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads, overwrites}, Find: afterStore, Group: Geo, Since: "3.2.0",
 		Usage:   "key member radius M|KM|FT|MI [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC|DESC] [STORE key | STOREDIST key]",
 		Summary: "Find or store the members around a member. Superseded by GEOSEARCH."},
 	{Name: "GEORADIUSBYMEMBER_RO", Arity: -5, Flags: Read, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads}, Group: Geo, Since: "3.2.10",

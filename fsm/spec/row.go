@@ -16,6 +16,8 @@ type Row struct {
 	Group Group
 	Since string // the first version of Redis with it
 
+	Propagation Propagation // of a Write or Logged row
+
 	Keys  Keys                       // the positions of keys
 	Find  *Finder                    // for keys whose positions depend on options; may be nil
 	Uses  []KeyUse                   // what the command does with each key; the last applies to all further ones
@@ -68,7 +70,7 @@ var (
 func init() {
 	for _, group := range [][]Row{
 		stringRows, bitsRows, geoRows, listRows, hashRows, setRows, sortedsetRows, streamRows, genericRows, transactionsRows,
-		pubsubRows, scriptingRows, connectionRows, serverRows, queueRows, clusterRows, classicRows, simpledbRows,
+		pubsubRows, scriptingRows, connectionRows, serverRows, replicationRows, queueRows, clusterRows, classicRows, simpledbRows,
 	} {
 		for i := range group {
 			add(&group[i])

@@ -22,8 +22,6 @@ var absentCommands = []struct {
 		cluster|setslot cluster|syncslots restore-asking trimslots`)},
 	{"trivet manages its nodes with Raft. Try RAFT HELP.", strings.Fields(`cluster|count-failure-reports cluster|failover
 		cluster|forget cluster|meet cluster|replicate cluster|reset cluster|saveconfig`)},
-	{`trivet does not replicate to or from Redis; use "trivet import" or "trivet backup"`, strings.Fields(`psync replconf replicaof
-		slaveof sync`)},
 	{"trivet does not support it; use DUMP and RESTORE", []string{"migrate"}},
 	{"trivet does not count accesses to keys", strings.Fields(`hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop`)},
 	{"trivet does not support it", strings.Fields(`pfdebug pfselftest`)},

@@ -240,6 +240,8 @@ type Status struct {
 	Entries      uint64         `json:"entries"`        // entries applied by this node
 	Resent       uint64         `json:"batches_resent"` // batches that this node sent more than once
 	LeaderChange uint64         `json:"leader_changes"` // leaders seen since the start
+	Link         *LinkStatus    `json:"link,omitempty"` // nil unless the cluster follows a primary
+	Feed         FeedStatus     `json:"feed"`
 
 	// These are only for INFO.
 	ExpiringHashes [fsm.Databases]int `json:"-"` // by database, the hashes with fields that expire

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -17,12 +19,23 @@ const backupChunk = 256 << 10
 
 // raftBackup replies with the backup in bulk strings, and then an array of its length and
 // SHA-256. The backup is of one log index; writes go on meanwhile. Once the first part is
-// sent, an error can only be told by closing the connection.
-func raftBackup(s *session, _ [][]byte) resp.Value {
-	if s.replies.omits(resp.OK) {
+// sent, an error can only be told by closing the connection. For an RDB file the array also has
+// the index, the number of keys, and what the file lacks.
+func raftBackup(s *session, args [][]byte) resp.Value {
+	asRDB := len(args) == 4 && resp.Is(args[2], "RDB")
+	format, known := rdbFormats[strings.ToLower(string(args[len(args)-1]))]
+	switch {
+	case len(args) > 2 && !asRDB:
+		return errSyntax
+	case asRDB && !known:
+		return errRDBFormat
+	case s.replies.omits(resp.OK):
 		return resp.Err("ERR a backup is a series of replies: use CLIENT REPLY ON")
 	}
 	view, header, err := s.srv.opts.Backend.Backup(s.ctx)
+	if refusal := SyncRefusal(""); errors.As(err, &refusal) {
+		return resp.Err(string(refusal))
+	}
 	if err != nil {
 		s.call.fault = err
 		return noReply
@@ -35,8 +48,13 @@ func raftBackup(s *session, _ [][]byte) resp.Value {
 	c := &chunks{s: s}
 	sum := sha256.New()
 	w := bufio.NewWriterSize(io.MultiWriter(c, sum), backupChunk)
-	w.Write(head) // an error comes back from Flush
-	err = view.Encode(w)
+	var lost fsm.Losses
+	if asRDB {
+		lost, err = view.WriteRDB(w, format)
+	} else {
+		w.Write(head) // an error comes back from Flush
+		err = view.Encode(w)
+	}
 	if err == nil {
 		err = w.Flush()
 	}
@@ -44,8 +62,13 @@ func raftBackup(s *session, _ [][]byte) resp.Value {
 		s.call.fault = err
 		return noReply
 	}
-	s.srv.opts.Backend.BackedUp(header.Time)
-	return resp.List(resp.Int(c.bytes), resp.Str(hex.EncodeToString(sum.Sum(nil))))
+	summary := []resp.Value{resp.Int(c.bytes), resp.Str(hex.EncodeToString(sum.Sum(nil)))}
+	if asRDB {
+		summary = append(summary, resp.Int(int64(header.Index)), resp.Int(int64(header.Keys)), resp.Str(DescribeLosses(lost)))
+	} else {
+		s.srv.opts.Backend.BackedUp(header.Time)
+	}
+	return resp.List(summary...)
 }
 
 // chunks are an io.Writer that sends each write as a bulk string.

@@ -193,6 +193,9 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 	recycleGroup(group)
 	s.writes.acked = max(s.writes.acked, index)
 	v := replies[len(replies)-1]
+	if v.IsError() && v.Str == fsm.ErrReadOnly.Str && s.srv.pause.on.Load() { // a cutover is about to disconnect the client
+		v = resp.Nil
+	}
 	if !nullOf(v) {
 		s.awaitInvalidations(nil)
 	}

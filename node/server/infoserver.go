@@ -252,6 +252,7 @@ func infoReplication(r *report) {
 	r.line("repl_backlog_active", 1) // the backlog is the log; offsets are indexes
 	r.line("repl_backlog_first_byte_offset", r.status.FirstIndex)
 	r.line("repl_backlog_histlen", r.status.LastIndex-min(r.status.LastIndex, r.status.FirstIndex-min(r.status.FirstIndex, 1)))
+	infoLinks(r)
 }
 
 func lastIO(milliseconds int64) int64 {

@@ -160,6 +160,9 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 	if err != nil {
 		return err
 	}
+	if s.refusesWrites(r) { // after the pause, by which a cutover spares clients the error
+		return s.refuse(r, fsm.ErrReadOnly)
+	}
 	if len(s.writes.pushed) > 0 && !r.brings {
 		if err := s.yieldToWaiters(r, args); err != nil {
 			return err

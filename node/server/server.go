@@ -51,6 +51,7 @@ type Options struct {
 	Log          *slog.Logger          // default: none
 	Registerer   prometheus.Registerer // where metrics go; default: nowhere
 	Queues       *queues.Recorder      // answers QUEUE HISTORY; default: one without samples
+	Feeder       Feeder                // serves PSYNC; default: replication is refused
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients
@@ -90,6 +91,7 @@ type Server struct {
 	pops        *delivery.Tracker
 	untracked   sync.Once   // see warnUntracked
 	short       atomic.Bool // see SetShort
+	readOnly    atomic.Bool // see SetReadOnly
 	removed     atomic.Bool // see Dismiss
 	quarantined atomic.Bool // see Quarantine
 

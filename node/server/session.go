@@ -40,6 +40,7 @@ type session struct {
 	feeds     feeds                   // what is pushed to the client
 	blocked   atomic.Pointer[blocked] // nil while the client does not wait
 	incoming  *incoming               // a backup that the client sends; nil for none
+	sync      *SyncRequest            // what REPLCONF has said; nil for nothing
 	end       ending
 }
 

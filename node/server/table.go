@@ -51,7 +51,7 @@ func functions() code {
 	for _, family := range []code{
 		connectionCode, clientCode, commandCode, infoCode, configCode, queueCode, raftCode, transactionCode, scriptCode, pubsubCode,
 		sentinelCode, clusterCode, pauseCode, trackingCode, slowlogCode, latencyCode, monitorCode, waitCode, debugCode,
-		lolwutCode, shutdownCode, saveCode, memoryCode, aclCode, simpleCode,
+		lolwutCode, shutdownCode, saveCode, memoryCode, aclCode, simpleCode, replicationCode, followCode,
 	} {
 		maps.Copy(all, family)
 	}

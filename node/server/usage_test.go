@@ -89,6 +89,7 @@ func fewest(args []usage.Argument) (n int, always bool) {
 // looser are the rows whose arity says less than their usage.
 var looser = map[string]string{
 	"CLIENT|KILL": "filters are options, but one there must be",
+	"PSYNC":       "what follows is ignored",
 	"QUIT":        "what follows is ignored",
 }
 

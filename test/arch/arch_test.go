@@ -33,6 +33,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{cli + "backupstore"}, []string{cli + "input", "node/backup", "node/textfile", cli + "usage"}},
 	{[]string{cli + "admin"}, []string{cli + "input", "node/textfile", cli + "display", cli + "usage", "node/backup", "node/server"}},
 	{[]string{cli + "bench", cli + "doctor", cli + "jobs"}, []string{cli + "admin", cli + "display", "node/queues", "node/server"}},
+	{[]string{cli + "move"}, []string{cli + "admin", cli + "display", cli + "input", "node/server"}},
 	{[]string{cli + "support"}, []string{cli + "admin", cli + "display", cli + "doctor", "node/server"}},
 	{[]string{cli + "demo"}, []string{cli + "admin", cli + "display", "node", "node/server"}},
 	{[]string{cli + "helmhook"}, []string{cli + "admin", cli + "backupstore", "node", "node/kubernetes", "node/server"}},
@@ -50,6 +51,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "fsm", "resp"})},
 	{[]string{"node/internal/peerauth"}, []string{"node/internal/peer", "node/internal/task", "node/gossip", "fsm", "fsm/acl", "transport"}},
 	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/spec", "fsm/value", "resp", "transport"})},
+	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/task", "node/server", "fsm", "fsm/rdb", "resp"}},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
@@ -88,7 +90,7 @@ var owners = map[string][]string{
 	"github.com/hashicorp/...": {"node", "node/..."},
 	"go.etcd.io/...":           {"node/store", "test/bench/load"}, // where it is a server to compare with
 	"github.com/spf13/...":     {"cmd/trivet"},
-	"github.com/redis/...":     {"cmd/trivet", "cmd/trivet/ingest", cli + "admin", cli + "bench", cli + "helmhook", cli + "jobs", "test/..."},
+	"github.com/redis/...":     {"cmd/trivet", "cmd/trivet/ingest", cli + "admin", cli + "bench", cli + "helmhook", cli + "jobs", cli + "move", "test/..."},
 	"github.com/yuin/...":      {"fsm/lua", "fsm/lua/..."},
 	"github.com/minio/...":     {cli + "backupstore"},
 	"go.opentelemetry.io/...":  {"node/telemetry"},

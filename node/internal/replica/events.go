@@ -30,6 +30,8 @@ type StateEvents interface {
 	Changed([]fsm.Signal)            // keys, before anybody can read their new values
 	Flowed(int64, []fsm.Flow)        // how queues grew and shrank, and at what time
 	Called(fsm.Calls)                // what scripts of this node's clients have called
+	Fed(fsm.Effects)                 // what an entry has added to the feed, also during a replay
+	Linked(fsm.Link)                 // the link has another session
 	Configure(*fsm.Settings)
 	SetUsers(users *acl.Users, deleted []string)
 	Refused([]acl.Refusal) // what was denied to scripts of this node's clients
@@ -61,6 +63,8 @@ func (noEvents) TrackedReads() func(uint64) bool { return nil }
 func (noEvents) Changed([]fsm.Signal)            {}
 func (noEvents) Flowed(int64, []fsm.Flow)        {}
 func (noEvents) Called(fsm.Calls)                {}
+func (noEvents) Fed(fsm.Effects)                 {}
+func (noEvents) Linked(fsm.Link)                 {}
 func (noEvents) Configure(*fsm.Settings)         {}
 func (noEvents) SetUsers(*acl.Users, []string)   {}
 func (noEvents) Refused([]acl.Refusal)           {}
@@ -83,9 +87,19 @@ func (m *machine) publish(live bool) {
 	if calls := m.state.TakeCalls(); calls.Commands != nil {
 		m.events.Called(calls)
 	}
+	m.events.Fed(m.state.Effects())
 	m.publishSettings()
 	m.copyFacts()
+	m.publishLink()
 	m.publishUsers(live)
+}
+
+// publishLink reports a new session, once the summary has it. The caller holds mu.
+func (m *machine) publishLink() {
+	if l := m.state.Link(); l.Session != m.session {
+		m.session = l.Session
+		m.events.Linked(l)
+	}
 }
 
 // publishSettings applies new settings before a command that depends on them is answered. The

@@ -53,6 +53,7 @@ func (m *machine) restore(r io.Reader) error {
 	m.events.Missed()
 	m.publishSettings()
 	m.copyFacts()
+	m.publishLink()
 	m.publishRestoredUsers()
 	m.applied.advance(state.Index())
 	if m.cold != nil {

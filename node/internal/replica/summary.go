@@ -12,12 +12,15 @@ type Summary struct {
 	ExpiredFields  uint64 // see fsm.State.ExpiredFields
 	Overruns       uint64 // see fsm.State.Overruns
 	Footprint      fsm.Footprint
+	Link           fsm.Link
+	Feed           fsm.Position
 	changes        uint64
 }
 
 func summarize(s *fsm.State) Summary {
 	sum := Summary{Bytes: s.Bytes(), MaxMemory: s.Settings().MaxMemory(), Expired: s.Expired(), Overruns: s.Overruns(), changes: s.Changes()}
 	sum.Footprint, sum.ExpiredFields = s.Footprint(), s.ExpiredFields()
+	sum.Link, sum.Feed = s.Link(), s.Feed().Position
 	for db := range fsm.Databases {
 		sum.Keys[db], sum.Expiring[db], sum.ExpiringHashes[db] = s.Len(db), s.Expiring(db), s.ExpiringHashes(db)
 	}
@@ -31,6 +34,9 @@ func (r *Replica) Summary() Summary {
 	defer m.summaryMu.Unlock()
 	return m.summary
 }
+
+// Link returns the link to the cluster's primary.
+func (r *Replica) Link() fsm.Link { return r.Summary().Link }
 
 func (m *machine) footprint() fsm.Footprint {
 	m.summaryMu.Lock()

@@ -43,6 +43,10 @@ function* cluster({ members, node, paused }) {
     if (node.pinned_bytes > node.pinned_limit_bytes) yield ['bad', 'Keys have filled the memory, so writes that add data fail.', todo]
     else yield ['late', 'Keys are close to filling the memory.', `At the limit, writes that add data fail. ${todo}`]
   }
+  if (node.link) yield link(node.link)
+  for (const r of node.feed?.replicas ?? []) {
+    yield ['hint', `${r.standby ? 'A standby' : 'A Redis'} at ${r.addr} follows this node.`, r.online ? `It is ${bytes(r.lag_bytes)} behind.` : 'It is getting a full sync.']
+  }
   if (paused) yield ['late', 'Writes are paused.', 'Clients wait until you resume writes below, or until the pause expires.']
   if (new Set(members.filter(m => m.alive).map(m => m.version)).size > 1) {
     yield ['late', 'The nodes run different versions.', 'Finish the upgrade. New features stay off until then.']
@@ -51,6 +55,16 @@ function* cluster({ members, node, paused }) {
   if (!last) yield ['hint', 'No backup has been recorded.', 'Take one below, or schedule trivet backup.']
   else if (Date.now() / 1000 - last > 7 * 86400) yield ['hint', `The last backup was taken ${ago(last)}.`, 'Take another below.']
   if (node.removed) yield ['bad', 'This node was removed from the cluster.', 'Restart it to rejoin.']
+}
+
+/**
+ * link describes how the cluster follows its primary.
+ * @param {{primary: string, state: string, detail: string, lag_ms: number}} l
+ */
+function link(l) {
+  const kind = l.state === 'stopped' ? 'bad' : l.state === 'up' && l.lag_ms < 60000 ? 'hint' : 'late'
+  const lag = l.lag_ms < 0 ? '' : ` It is at most ${span(Math.ceil(l.lag_ms / 1000))} behind.`
+  return [kind, `The cluster is read-only and follows ${l.primary}: ${l.state}.`, `${l.detail && `${l.detail}.`}${lag}`]
 }
 
 const scarce = 5 * 2 ** 30 // bytes of disk space

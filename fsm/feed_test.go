@@ -1,0 +1,311 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
+)
+
+func TestEveryWriteSaysHowItPropagates(t *testing.T) {
+	for _, c := range commands {
+		switch logged := c.Flags&(spec.Write|spec.Logged) != 0; {
+		case logged != (c.Propagation != 0):
+			t.Errorf("%s: a row has a Propagation if and only if it is Write or Logged", c.Name)
+		case c.Propagation == spec.Rewritten && c.rewrite == nil:
+			t.Errorf("%s is Rewritten, and rewriterOf has nothing for it", c.Name)
+		case c.Propagation != spec.Rewritten && c.Propagation != spec.Indirect && logged && rewriterOf(c.Row) != nil:
+			t.Errorf("%s has a rewriter, and is not Rewritten", c.Name)
+		}
+	}
+}
+
+// feeding returns a machine whose feed is on.
+func feeding(t testing.TB) *machine {
+	m := newMachine(t)
+	m.do(1000, "FEED|KEEP", "")
+	return m
+}
+
+// effects returns those of the last entry, a line for each command.
+func (m *machine) effects() string {
+	var lines []string
+	for b := m.st.Effects().Bytes; len(b) > 0; {
+		args, size, err := readCommand(nil, b)
+		if size == 0 {
+			m.t.Fatalf("effects %q: %v", b, err)
+		}
+		line := string(bytes.Join(args, []byte(" ")))
+		lines, b = append(lines, strings.NewReplacer("EVAL "+tryScript+" 0", "try", "EVAL "+noteScript+" 0", "note").Replace(line)), b[size:]
+	}
+	return strings.Join(lines, "; ")
+}
+
+func TestEffects(t *testing.T) {
+	m := feeding(t)
+	for _, step := range []struct {
+		at            int64
+		command, want string
+	}{
+		{1000, "SET k v EX 1", "SELECT 0; SET k v PXAT 2000"},
+		{1000, "SETNX k w", ""},
+		{1000, "LPUSH k x", ""},
+		{1000, "RPUSH l a b", "SELECT 0; RPUSH l a b"},
+		{1000, "TX|POP 1 BLPOP none l 0", "SELECT 0; LPOP l"},
+		{1000, "TX|UNDELIVERED 1", "SELECT 0; LPUSH l a"},
+		{1000, "EVAL redis.call('incr','n')redis.call('select',2)redis.call('incrbyfloat','f',0.5) 0", "MULTI; SELECT 0; INCR n; SELECT 2; SET f 0.5; EXEC"},
+		{1000, "HSETEX h PX 5000 FIELDS 1 f v", "MULTI; SELECT 0; HSET h f v; try HPEXPIREAT h 6000 FIELDS 1 f; EXEC"},
+		{1500, "XADD s MAXLEN ~ 0 * f v", "MULTI; SELECT 0; XADD s 1500-0 f v; XTRIM s MAXLEN 0; EXEC"},
+		{2000, "FEED|KEEP ", "SELECT 0; DEL k; note TIME 2000"},
+	} {
+		before := m.st.Feed().Offset
+		m.do(step.at, strings.Split(step.command, " ")...)
+		if got := m.effects(); got != step.want {
+			t.Errorf("%s:\n got %s\nwant %s", step.command, got, step.want)
+		}
+		if e := m.st.Effects(); e.Offset != before || m.st.Feed().Offset != before+int64(len(e.Bytes)) {
+			t.Errorf("%s: %d bytes at %d take the feed from %d to %d", step.command, len(e.Bytes), e.Offset, before, m.st.Feed().Offset)
+		}
+	}
+}
+
+func TestRolledBackRequestsHaveNoEffects(t *testing.T) {
+	m := feeding(t).leastWorkLimit()
+	m.do(1000, "SET", "earlier", "entry")
+	before := m.st.Feed().Offset
+	var g Group
+	g.Add(Lookup("SET"), bulks("", "a", "1"), nil)
+	g.Add(Lookup("EVAL"), bulks("", "redis.call('set','b',2) while true do end", "0"), nil)
+	m.seq++
+	m.entry(1000, Batch{Origin: testOrigin, Seq: m.seq, Body: g.Append(nil, 0)})
+	if got, want := m.effects(), "SELECT 0; SET a 1"; got != want || m.st.Effects().Offset != before {
+		t.Errorf("got %s at %d, want %s at %d", got, m.st.Effects().Offset, want, before)
+	}
+}
+
+func TestFeedEnds(t *testing.T) {
+	for name, end := range map[string]func(*machine){
+		"without replicas": func(m *machine) { m.do(1001+feedLife, "SET", "k", "v") },
+		"with a restore": func(m *machine) {
+			m.do(1000, "LOAD|BEGIN", "a", loadForce)
+			m.do(1000, "LOAD|PART", "a", "0", emptyState(NewestLevel))
+			m.do(1000, "LOAD|END", "a", loadForce)
+		},
+		"with too many effects": func(m *machine) {
+			long := strings.Repeat("x", minEffectRoom/2)
+			if v := m.do(1000, "MSET", "a", long, "b", long); v.IsError() {
+				t.Errorf("the write has failed: %v", v)
+			}
+		},
+	} {
+		m := feeding(t)
+		if end(m); m.st.Feed() != (Feed{}) || len(m.st.Effects().Bytes) > 0 {
+			t.Errorf("%s: the feed is %+v, and has got %d bytes", name, m.st.Feed(), len(m.st.Effects().Bytes))
+		}
+	}
+}
+
+// A follower is a machine that follows a primary.
+type follower struct {
+	*machine
+	session string
+}
+
+var testStream = strings.Repeat("a", replicationIDSize)
+
+func following(t testing.TB, standby bool) *follower {
+	f := &follower{machine: newMachine(t)}
+	f.do(1000, "LINK|FOLLOW", "primary:6379", "", "secret", "", "")
+	f.session = num.Format(f.do(1000, "LINK|OPEN").Int)
+	f.do(1000, "LINK|AT", f.session, testStream, "0", "0", num.Format(truth(standby).Int), "")
+	return f
+}
+
+// send applies a stream as far as it can, and returns the last reply.
+func (f *follower) send(at int64, stream []byte) resp.Value {
+	for {
+		v := f.do(at, "LINK|APPLY", f.session, num.Format(f.st.Link().Offset), "0", string(stream))
+		if stream = stream[v.Int:]; v.IsError() || len(stream) == 0 {
+			return v
+		}
+	}
+}
+
+// wire encodes commands, which semicolons separate.
+func wire(commands string) (b []byte) {
+	for command := range strings.SplitSeq(commands, "; ") {
+		b = appendCommand(b, []any{strings.Fields(command)})
+	}
+	return b
+}
+
+// holdings describes all that a standby has to keep, a line for each key.
+func holdingsOf(t *testing.T, s *State) []string {
+	var lines []string
+	for db := range s.dbs {
+		for o := range s.dbs[db].all() {
+			var b bytes.Buffer
+			e := value.NewEncoder(&b)
+			encodeValue(e, o, o.form())
+			if err := e.Finish(); err != nil {
+				t.Fatal(err)
+			}
+			lines = append(lines, fmt.Sprintf("db %d, %q, kind %d, until %d: %q", db, o.key, o.form(), o.expireAt(), b.Bytes()))
+		}
+	}
+	for l := range s.functions.all {
+		lines = append(lines, l.Code)
+	}
+	for _, name := range s.users.Names() {
+		lines = append(lines, fmt.Sprint(name, s.users.Get(name).Rules()))
+	}
+	return append(lines, s.settings.values["notify-keyspace-events"])
+}
+
+// A standby and the standby of that one stay equal to their primary, whatever their clocks say.
+func TestStandbyAtRandom(t *testing.T) {
+	t.Parallel()
+	g := newGenerator(t)
+	primary, standbys := feeding(t), []*follower{following(t, true), following(t, true)}
+	standbys[0].do(1000, "FEED|KEEP", "")
+	primary.check, standbys[0].check, standbys[1].check = false, false, false
+	for i := range random.Size(6000, 200_000) {
+		c := g.row(spec.Write | spec.Logged)
+		if strings.HasPrefix(c.Name, "LOAD|") {
+			continue
+		}
+		args, typed := g.args(c)
+		if i%100 == 0 {
+			c, args, typed = Lookup("FEED|KEEP"), bulks("", ""), nil
+			standbys[0].do(0, "FEED|KEEP", "")
+			standbys[1].send(0, append(wire("PING"), standbys[0].st.Effects().Bytes...))
+		}
+		primary.write(primary.st.Now()+int64(g.IntN(10)), g.IntN(3), c, args, typed)
+		from := primary
+		for n, standby := range standbys {
+			stream, effects := append(wire("PING"), from.st.Effects().Bytes...), from.effects()
+			if v := standby.send(1000+primary.st.Now()*int64(1-n)*11/10, stream); v.IsError() {
+				t.Fatalf("step %d, %.300q: %s\n%.2000q", i, args, v.Str, effects)
+			}
+			if from = standby.machine; i%random.Size(20, 5) != 0 {
+				continue
+			}
+			want, got := append(holdingsOf(t, primary.st), "end"), append(holdingsOf(t, standby.st), "end")
+			for at := range min(len(want), len(got)) {
+				if want[at] != got[at] {
+					t.Fatalf("step %d, %.300q: standby %d differs after %.2000q\nprimary: %.1000s\nstandby: %.1000s", i, args, n, effects, want[at], got[at])
+				}
+			}
+		}
+		if i%500 == 0 {
+			primary.st, standbys[0].st = restored(t, primary.st), restored(t, standbys[0].st)
+		}
+	}
+}
+
+func TestFollowerTakesOnlyThePrimarysWrites(t *testing.T) {
+	f := following(t, false)
+	f.send(1000, wire("SET k v PXAT 2000; HSET h f v g w; HPEXPIREAT h 2000 FIELDS 1 f; RPUSH l a"))
+	for _, command := range []string{"SET a b", "TX|POP 1 LPOP l", "EVAL return(redis.pcall('del','l')) 0", "FUNCTION|FLUSH FLUSH"} {
+		if v := f.do(1000, strings.Fields(command)...); v.Str != ErrReadOnly.Str {
+			t.Errorf("%s: got %v", command, v)
+		}
+	}
+	// The primary's renewals arrive late, and a logged read has met the key meanwhile.
+	if v := f.do(5000, "EVAL", "return redis.call('exists','k') + redis.call('hexists','h','f')", "0"); v.Int != 0 {
+		t.Errorf("an expired key or field is visible: %v", v)
+	}
+	if _, due := f.st.NextDue(); due {
+		t.Error("the leader would propose entries for what is due")
+	}
+	f.send(5000, wire("PEXPIREAT k 9000; HPEXPIREAT h 9000 FIELDS 1 f"))
+	if k, h := f.do(5000, "GET", "k"), f.do(5000, "HGET", "h", "f"); k.Str != "v" || h.Str != "v" {
+		t.Errorf("after the renewals: got %v and %v", k, h)
+	}
+	end := f.st.Link().Position
+	if v := f.do(7000, "LINK|END", ""); v.Elems[0].Int != 2000 || f.st.Feed().Previous != end {
+		t.Errorf("promoted with %v, and the feed %+v; the link was at %+v", v, f.st.Feed(), end)
+	}
+	if f.do(9000, "SET", "a", "b"); f.st.Len(0) != 3 || bytes.Contains(encoded(t, f.st), []byte("secret")) {
+		t.Errorf("after the promotion there are %d keys, want 3, or the password is still stored", f.st.Len(0))
+	}
+}
+
+func TestFollowerAppliesNothingTwice(t *testing.T) {
+	f := following(t, false)
+	incr := string(wire("INCR n"))
+	f.do(1000, "LINK|APPLY", f.session, "0", "0", incr)
+	repeated := f.do(1000, "LINK|APPLY", f.session, "0", "0", incr)
+	f.do(1000, "LINK|OPEN")
+	overtaken := f.send(1000, []byte(incr))
+	if n := f.do(1000, "GET", "n"); n.Str != "1" || repeated.Str != ErrStaleSession.Str || overtaken.Str != ErrStaleSession.Str {
+		t.Errorf("n is %v after the replies %v and %v", n, repeated, overtaken)
+	}
+}
+
+func TestFollowerStopsAtWhatItCannotApply(t *testing.T) {
+	for commands, want := range map[string]string{
+		"JSON.SET doc $ 1": `"JSON.SET" "doc": trivet has no such write`,
+		"SELECT 16":        `"SELECT" "16": DB index is out of range`,
+		"MULTI; SET b 1; SETBIT big 4000000000 1; EXEC": `"SETBIT" "big"`,
+		"MULTI; SET b 1":                           "ends within",
+		"ACL SETUSER default off":                  "no such write",
+		"LINK|END force":                           "no such write",
+		"EVAL repeat(function()end)()until(nil) 0": `"EVAL"`,
+	} {
+		f := following(t, false)
+		f.send(1000, wire("SET a 1"))
+		offset := f.st.Link().Offset
+		if v := f.send(1000, wire(commands)); !v.IsError() || !strings.Contains(v.Str, want) || f.st.Keys() != 1 || f.st.Link().Offset != offset {
+			t.Errorf("%s: got %v with %d keys at offset %d, want %q with 1 at %d", commands, v, f.st.Keys(), f.st.Link().Offset, want, offset)
+		}
+	}
+	f := following(t, false)
+	if v := f.send(1000, wire("SET a 1; JSON.SET doc $ 1")); !v.IsError() || f.st.Keys() != 1 {
+		t.Errorf("the write before the bad one: got %v with %d keys", v, f.st.Keys())
+	}
+}
+
+func TestFullFollowerPauses(t *testing.T) {
+	f := following(t, false)
+	f.send(1000, wire("SET a 1"))
+	f.set("maxmemory", "1")
+	if v := f.send(1000, wire("SET b 1")); !LacksRoom(v) || f.st.Keys() != 1 {
+		t.Errorf("got %v with %d keys", v, f.st.Keys())
+	}
+}
+
+// Whatever a primary sends, the state stays sound, and the scanner does not depend on how the bytes arrive.
+func FuzzPrimaryStream(f *testing.F) {
+	m := feeding(f)
+	for _, command := range []string{"QUEUE|ADD ADD q job DELAY 5", "XADD s IDMP p 1 * f v", "XGROUP|CREATE CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >", "HSETEX h PX 9 FIELDS 1 f v"} {
+		m.do(m.st.Now()+10, strings.Fields(command)...)
+		f.Add(bytes.Clone(m.st.Effects().Bytes))
+	}
+	f.Add(append(wire("SELECT 3; MULTI; SET k v; REPLCONF GETACK *; EXEC"), "*2\r\n$3\r\nDEL\r\n$-1\r\n"...))
+	f.Fuzz(func(t *testing.T, stream []byte) {
+		whole, _ := new(BlockScanner).Scan(stream, math.MaxInt)
+		var slowly BlockScanner
+		got := 0
+		for n := range len(stream) + 1 {
+			got, _ = slowly.Scan(stream[:n], math.MaxInt)
+		}
+		if got != whole {
+			t.Fatalf("%d bytes are whole blocks, or %d if they come one by one", whole, got)
+		}
+		standby := following(t, true)
+		standby.leastWorkLimit()
+		v := standby.send(2000, append(wire("PING"), stream...))
+		if panics := standby.st.TakePanics(); len(panics) > 0 || !v.IsError() && whole != len(stream) {
+			t.Fatalf("%d of %d bytes are whole: got %v, %v", whole, len(stream), v, panics)
+		}
+		restored(t, standby.st)
+	})
+}

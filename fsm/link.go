@@ -1,0 +1,270 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// A cluster can follow a primary, which is a Redis or another cluster. The leader holds the connection and
+// puts what it receives into the log. The offset advances in the same step as the data, so any leader can resume.
+var linkCode = code{
+	"LINK|FOLLOW": linkFollow,
+	"LINK|END":    linkEnd,
+	"LINK|OPEN":   linkOpen,
+	"LINK|STATUS": inSession(linkStatus),
+	"LINK|CLEAR":  inSession(linkClear),
+	"LINK|LOAD":   inSession(linkLoad),
+	"LINK|AT":     inSession(linkAt),
+	"LINK|APPLY":  inSession(linkApply),
+}
+
+// What a link is doing.
+const (
+	LinkConnecting = "connecting"
+	LinkSyncing    = "syncing"
+	LinkUp         = "up"
+	LinkPaused     = "paused"  // until there is memory or disk space
+	LinkStopped    = "stopped" // until an operator starts it again
+)
+
+var linkStates = []string{LinkConnecting, LinkSyncing, LinkUp, LinkPaused, LinkStopped}
+
+// Arguments of LINK|FOLLOW and LINK|END, which may also be empty.
+const (
+	FollowIfEmpty = "empty" // not if that would replace keys
+	FollowIfNew   = "new"   // nor if the cluster has ever followed a primary
+	EndByForce    = "force" // even during a full sync
+)
+
+// Errors of the link.
+var (
+	// ErrStaleSession is the reply to a leader that another session or an operator has overtaken.
+	ErrStaleSession = resp.Err("ERR this session with the primary has ended")
+
+	errFollowKeys  = resp.Err("ERR there are keys already, which the primary's data would replace")
+	errLinkPartial = resp.Err("ERR the full sync has not finished, so the data are incomplete: wait for it, or force the promotion")
+	errLinkLoading = resp.Err("LOADING the cluster is loading the data of its primary")
+	errLinkRestore = resp.Err("ERR the cluster follows a primary: promote it before you restore a backup")
+)
+
+// A Link is what the state knows of its primary.
+type Link struct {
+	Addr           string // "" if the cluster follows none
+	User, Password string // "" leaves them to the leader's flags
+	TLS            bool
+
+	// Session counts the connections that leaders have opened, and the changes by operators. It is 0 in a
+	// cluster that has never followed a primary.
+	Session int64
+	State   string // one of the Link constants
+	Detail  string // why, or how far
+
+	Position       // up to which the stream is applied; without an ID, a full sync is due
+	DB       int   // that the stream has selected
+	Standby  bool  // the primary is a trivet
+	Loading  bool  // the data are a part of a full sync
+	AsOf     int64 // the data have all that the primary had at this time, in milliseconds since 1970; 0 if not known
+}
+
+func (l *Link) follows() bool { return l.Addr != "" }
+
+// Link returns the present link.
+func (s *State) Link() Link { return s.link }
+
+// Link returns the link as it was when the view was taken.
+func (f *Frozen) Link() Link { return f.link }
+
+// Detach removes the link and the feed from a view that is to leave the cluster, as a backup does. They
+// mean nothing elsewhere, and the link has a password.
+func (f *Frozen) Detach() { f.link, f.feed = Link{}, Feed{} }
+
+// linkFollow takes an address, a user, a password, whether to use TLS, and a condition. A link that was
+// stopped begins with a full sync, since it would stop at the same place again.
+func linkFollow(tx *Tx, args [][]byte) resp.Value {
+	s, l, condition := tx.st, &tx.st.link, string(args[5])
+	switch {
+	case !tx.at(LevelBacklog) || len(args[1]) == 0:
+		return errSyntax
+	case condition == FollowIfNew && l.Session > 0:
+		return resp.OK
+	case condition != "" && l.Addr != string(args[1]) && s.Keys() > 0:
+		return errFollowKeys
+	}
+	tx.charge(cost.Made(sizeOfAll(args)))
+	if l.State == LinkStopped {
+		l.Position = Position{}
+	}
+	if !l.follows() {
+		s.deliveries = deliveries{}
+		s.effects.ending = max(s.effects.ending, handedOver)
+	}
+	l.Addr, l.User, l.Password, l.TLS = string(args[1]), string(args[2]), string(args[3]), string(args[4]) == "1"
+	l.Session, l.State, l.Detail = l.Session+1, LinkConnecting, ""
+	return resp.OK
+}
+
+// linkEnd replies with how many milliseconds the data were behind, or -1, and with the offset. The feed
+// continues the primary's stream, so that the primary can follow without a full sync.
+func linkEnd(tx *Tx, args [][]byte) resp.Value {
+	s, was := tx.st, tx.st.link
+	switch {
+	case !was.follows():
+		return resp.Nil
+	case was.Loading && string(args[1]) != EndByForce:
+		return errLinkPartial
+	}
+	if s.link = (Link{Session: was.Session + 1}); was.ID != "" && !s.feed.on() {
+		tx.startFeed(was.Position)
+	}
+	behind := int64(-1)
+	if was.AsOf > 0 {
+		behind = max(tx.now-was.AsOf, 0)
+	}
+	return resp.List(resp.Int(behind), resp.Int(was.Offset))
+}
+
+// linkOpen replies with the number of the new session.
+func linkOpen(tx *Tx, _ [][]byte) resp.Value {
+	l := &tx.st.link
+	if !l.follows() || l.State == LinkStopped {
+		return ErrStaleSession
+	}
+	l.Session++
+	return resp.Int(l.Session)
+}
+
+// inSession runs a command only if its first argument is the present session. A former leader's commands
+// can still reach the log.
+func inSession(run func(*Tx, [][]byte) resp.Value) func(*Tx, [][]byte) resp.Value {
+	return func(tx *Tx, args [][]byte) resp.Value {
+		if !tx.st.link.has(args[1]) {
+			return ErrStaleSession
+		}
+		return run(tx, args[2:])
+	}
+}
+
+func (l *Link) has(session []byte) bool {
+	n, ok := num.Parse(session)
+	return ok && l.follows() && n == l.Session
+}
+
+func linkStatus(tx *Tx, args [][]byte) resp.Value {
+	if !slices.Contains(linkStates, string(args[0])) {
+		return errSyntax
+	}
+	tx.charge(cost.Made(len(args[1])))
+	tx.st.link.State, tx.st.link.Detail = string(args[0]), string(args[1])
+	return resp.OK
+}
+
+func linkClear(tx *Tx, _ [][]byte) resp.Value {
+	s := tx.st
+	flushAll(tx, [][]byte{nil})
+	s.functions, s.effects.ending = functions{}, cutOff
+	s.link.Position, s.link.AsOf, s.link.Loading = Position{}, 0, true
+	return resp.OK
+}
+
+// linkAt takes an ID, an offset, a database, whether the primary is a trivet, and after a full sync how many
+// milliseconds ago that began.
+func linkAt(tx *Tx, args [][]byte) resp.Value {
+	offset, ok := num.Parse(args[1])
+	db, fail := parseDB(args[2], errSyntax, errSyntax)
+	at := Position{string(args[0]), offset}
+	if !ok || fail.IsError() || !at.Valid() || offset > maxOffset {
+		return errSyntax
+	}
+	l := &tx.st.link
+	l.Position, l.DB, l.Standby, l.Loading = at, db, string(args[3]) == "1", false
+	l.State, l.Detail = LinkUp, ""
+	if age, ok := num.Parse(args[4]); ok && age >= 0 && !l.Standby {
+		l.AsOf = max(tx.now-age, 1)
+	}
+	return resp.OK
+}
+
+// LoadOfSession returns the last argument of LOAD|BEGIN and LOAD|END for the full sync of a standby.
+func LoadOfSession(session int64) string { return loadStandby + num.Format(session) }
+
+const loadStandby = "standby:"
+
+// syncsStandby reports whether a state is loaded for the present session.
+func (s *State) syncsStandby(how []byte) bool {
+	return s.link.follows() && string(how) == LoadOfSession(s.link.Session)
+}
+
+// takeFromPrimary is take for a standby, which keeps the settings that describe its own machines.
+func (s *State) takeFromPrimary(from *State) {
+	values := maps.Clone(s.settings.values)
+	if values == nil {
+		values = map[string]string{}
+	}
+	maps.DeleteFunc(values, func(name, _ string) bool { return isShared(name) })
+	for name, text := range from.settings.values {
+		if isShared(name) {
+			values[name] = text
+		}
+	}
+	now := s.now
+	from.settings = newSettings(values)
+	s.take(from)
+	s.now = now // the primary's clock is not this cluster's
+	s.link.Position, s.link.AsOf, s.link.Loading = Position{}, from.now, false
+}
+
+// isShared reports whether a standby gets a setting from its primary.
+func isShared(name string) bool {
+	switch name {
+	case "maxmemory", "maxmemory-clients", "work-memory", "maxclients", "protected-mode":
+		return false
+	}
+	return slices.ContainsFunc(knownSettings, func(s setting) bool { return s.name == name })
+}
+
+// sharedSettings returns those pairs of names and values that are shared.
+func sharedSettings(pairs [][]byte) (shared [][]byte) {
+	for ; len(pairs) > 1; pairs = pairs[2:] {
+		if isShared(string(pairs[0])) {
+			shared = append(shared, pairs[:2]...)
+		}
+	}
+	return shared
+}
+
+// The flags of an encoded link.
+const (
+	linkTLS = 1 << iota
+	linkStandby
+	linkLoading
+	linkFlagsEnd
+)
+
+func encodeLink(e *value.Encoder, f *Frozen) {
+	l := &f.link
+	for _, text := range []string{l.Addr, l.User, l.Password, l.State, l.Detail} {
+		e.String(text)
+	}
+	l.Position.encode(e)
+	flags := linkTLS*truth(l.TLS).Int + linkStandby*truth(l.Standby).Int + linkLoading*truth(l.Loading).Int
+	for _, n := range []int64{l.Session, int64(l.DB), l.AsOf, flags} {
+		e.Uvarint(uint64(n))
+	}
+}
+
+func decodeLink(d *value.Decoder, s *State) {
+	l := Link{Addr: d.String(), User: d.String(), Password: d.String(), State: d.String(), Detail: d.String(), Position: decodePosition(d)}
+	session, db, asOf, flags := d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint()
+	if s.link.Session != 0 || s.level < LevelBacklog || session == 0 || max(session, asOf) > maxOffset || db >= Databases || flags >= linkFlagsEnd {
+		d.Fail("invalid record of the primary")
+		return
+	}
+	l.Session, l.DB, l.AsOf = int64(session), int(db), int64(asOf)
+	l.TLS, l.Standby, l.Loading = flags&linkTLS != 0, flags&linkStandby != 0, flags&linkLoading != 0
+	s.link = l
+}

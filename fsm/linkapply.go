@@ -1,0 +1,289 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// linkApply takes the offset of some blocks, how many milliseconds ago the primary sent nothing newer, and
+// the blocks. It replies with how many bytes it has applied, which may be fewer.
+func linkApply(tx *Tx, args [][]byte) resp.Value {
+	l := tx.st.link
+	offset, ok := num.Parse(args[0])
+	age, ok2 := num.Parse(args[1])
+	if !ok || !ok2 || age < 0 || l.ID == "" || offset != l.Offset {
+		return ErrStaleSession
+	}
+	p := playback{tx: tx, link: &l}
+	v := p.play(args[2])
+	if v.IsError() {
+		return v
+	}
+	if l.Offset += v.Int; !l.Standby && v.Int == int64(len(args[2])) {
+		l.AsOf = max(l.AsOf, tx.now-age)
+	}
+	l.State, l.Detail = LinkUp, ""
+	tx.st.link = l
+	return v
+}
+
+// linkLoad is linkApply for the commands into which the leader has turned a part of a full sync.
+func linkLoad(tx *Tx, args [][]byte) resp.Value {
+	l := tx.st.link
+	if !l.Loading {
+		return ErrStaleSession
+	}
+	l.Standby = false
+	v := (&playback{tx: tx, link: &l}).play(args[0])
+	if !v.IsError() {
+		tx.st.link.DB = l.DB
+	}
+	return v
+}
+
+// LacksRoom reports whether a reply to LINK|APPLY or LINK|LOAD asks to send the same again later.
+func LacksRoom(v resp.Value) bool {
+	return v.IsError() && (v.Str == errOOM.Str || v.Str == ErrDiskFull.Str)
+}
+
+// A playback runs the commands of a primary. They are charged like a client's, since a hostile primary must
+// not stop the nodes.
+type playback struct {
+	tx      *Tx
+	link    *Link // a copy, which becomes the state's if all goes well
+	args    [][]byte
+	inMulti bool
+	ran     bool  // a command of the present block has succeeded
+	skipped int64 // commands to come that a note has replaced
+}
+
+// play applies whole blocks until the entry is full or one fails, and returns their size. A failure is
+// reported when it is in the first block, or cannot be undone alone.
+func (p *playback) play(b []byte) resp.Value {
+	tx, s := p.tx, p.tx.st
+	switch {
+	case s.shortage.active():
+		return s.shortage.refusal()
+	case s.full():
+		return errOOM
+	}
+	db, typed, admitted := tx.db, tx.typed, tx.admitted
+	tx.followed, tx.timeless, tx.admitted, tx.typed = true, true, true, nil
+	defer func() {
+		tx.followed, tx.timeless, tx.db, tx.typed, tx.admitted = false, false, db, typed, admitted
+		why := recover()
+		if o, ok := why.(overrun); ok && p.args != nil {
+			why = overrun{resp.Err("ERR " + cannotApply(p.args, o.why).Error())}
+		}
+		if why != nil {
+			panic(why)
+		}
+	}()
+	s.undo.writes++ // so that a failure rolls back functions and users, too
+	done := 0
+	for done < len(b) && tx.meter.Spent() < enough {
+		before, selected := s.mark(), p.link.DB
+		size, err := p.block(b[done:])
+		if err == nil {
+			done += size
+			continue
+		}
+		if done == 0 || p.ran || s.undo.wrote(before) {
+			p.args = nil
+			panic(overrun{resp.Err("ERR " + err.Error())})
+		}
+		s.dropOutbox(before)
+		p.link.DB = selected
+		break
+	}
+	return resp.Int(int64(done))
+}
+
+// block runs the block at the start of b, and returns its size.
+func (p *playback) block(b []byte) (at int, err error) {
+	p.inMulti, p.ran, p.skipped = false, false, 0
+	for at == 0 || p.inMulti {
+		var size int
+		if p.args, size, err = readCommand(p.args[:0], b[at:]); size == 0 {
+			return 0, cmp.Or(err, errStreamCut)
+		}
+		at += size
+		p.tx.charge(cost.Times(len(p.args), cost.Element))
+		if v := p.command(p.args); v.IsError() {
+			return 0, cannotApply(p.args, v)
+		}
+	}
+	return at, nil
+}
+
+func cannotApply(args [][]byte, why resp.Value) error {
+	if len(args) > 3 && (string(args[1]) == tryScript || string(args[1]) == noteScript) {
+		args = args[3:]
+	}
+	return fmt.Errorf("trivet cannot apply the primary's %s: %.300s", nameOfCommand(args), strings.TrimPrefix(why.Str, "ERR "))
+}
+
+var (
+	errNotFollowed = resp.Err("ERR trivet has no such write")
+	errBadNote     = resp.Err("ERR it is malformed, or of a newer version")
+)
+
+func (p *playback) command(args [][]byte) resp.Value {
+	tx := p.tx
+	tx.db = p.link.DB
+	switch name := args[0]; {
+	case resp.Is(name, "MULTI"):
+		p.inMulti = true
+	case resp.Is(name, "EXEC"):
+		p.inMulti = false
+	case resp.Is(name, "SELECT") && len(args) == 2:
+		db, fail := parseDB(args[1], errNotInteger, errDBIndex)
+		if fail.IsError() {
+			return fail
+		}
+		p.link.DB = db
+	case p.skipped > 0:
+		p.skipped--
+	case resp.Is(name, "PING"), resp.Is(name, "REPLCONF"), resp.Is(name, "PFCOUNT"): // trivet caches no count
+	case carries(args, noteScript):
+		return p.note(args[len(noteWords):])
+	case carries(args, tryScript):
+		return p.run(followedRow(args[len(tryWords):]), args[len(tryWords):])
+	default:
+		return p.run(followedRow(args), args)
+	}
+	return resp.OK
+}
+
+// carries reports whether a command is one of the two scripts that wrap effects.
+func carries(args [][]byte, script string) bool {
+	return len(args) > 3 && string(args[1]) == script && resp.Is(args[0], "EVAL")
+}
+
+// followedRow returns the command that a primary means, or nil if it may not send that.
+func followedRow(args [][]byte) *Command {
+	if len(args[0]) > maxCommandName {
+		return nil
+	}
+	c := findRow(string(args[0]))
+	if c == nil || c.Flags&spec.Container != 0 {
+		row := declaredRow(args)
+		if row == nil {
+			return nil
+		}
+		c = findRow(row.Name)
+	}
+	if c == nil || c.Propagation == 0 || c.Flags&(spec.Internal|spec.ClassicOnly|spec.Admin) != 0 {
+		return nil
+	}
+	return c
+}
+
+// run runs a command, and accounts for it as Apply does.
+func (p *playback) run(c *Command, args [][]byte) resp.Value {
+	switch {
+	case c == nil:
+		return errNotFollowed
+	case !c.ArityOK(len(args)):
+		return errArity(c.FullName())
+	}
+	tx, sent, allocated := p.tx, args[0], p.tx.st.allocated
+	if string(sent) != c.Name {
+		args[0] = []byte(c.Name)
+	}
+	tx.running(c)
+	v := tx.call(c, args)
+	tx.st.accountDirty()
+	tx.st.noteStored(c, args, allocated)
+	tx.st.relieve()
+	args[0], p.ran = sent, p.ran || !v.IsError() || RunsScript(c)
+	return v
+}
+
+// note acts on what a trivet has added for a standby. Anyone else gets the commands for Redis.
+func (p *playback) note(args [][]byte) resp.Value {
+	if !p.link.Standby {
+		return resp.OK
+	}
+	if string(args[0]) == noteTime && len(args) == 2 {
+		at, ok := noteClock(args[1])
+		if !ok {
+			return errBadNote
+		}
+		p.link.AsOf = at
+		return resp.OK
+	}
+	if len(args) < 5 {
+		return errBadNote
+	}
+	tx := p.tx
+	skipped, ok := num.Parse(args[1])
+	at, ok2 := noteClock(args[2])
+	if !ok || !ok2 {
+		return errBadNote
+	}
+	now, random := tx.now, tx.chance
+	defer func() { tx.now, tx.chance, tx.timeless, tx.typed, tx.woken = now, random, true, nil, false }()
+	tx.now, tx.timeless, p.skipped = at, false, skipped
+	switch string(args[0]) {
+	case noteRun:
+		return p.repeat(args[3:])
+	case noteDue:
+		return p.returnJob(args[3], string(args[4]))
+	}
+	return errBadNote
+}
+
+func noteClock(arg []byte) (int64, bool) {
+	at, ok := num.Parse(arg)
+	return at, ok && at >= 0 && at <= value.MaxFieldDeadline/2
+}
+
+// repeat runs a command as the primary did; see noteRun for the arguments.
+func (p *playback) repeat(args [][]byte) resp.Value {
+	if len(args) < 4 {
+		return errBadNote
+	}
+	tx, mask, command := p.tx, args[2], args[3:]
+	random, err := strconv.ParseUint(string(args[1]), 10, 64)
+	c := findRow(string(command[0]))
+	if err != nil || c == nil || c.Propagation != spec.Rewritten || len(mask) > 0 && len(mask) != len(command) {
+		return errBadNote
+	}
+	for _, typed := range mask {
+		tx.typed = append(tx.typed, typed == '1')
+	}
+	if c.Name == "SETTINGS|SET" {
+		command = slices.Concat(command[:1], sharedSettings(command[1:]))
+	}
+	tx.timeless, tx.chance, tx.woken = string(args[0]) == "1", newChance(random), true
+	return p.run(c, command)
+}
+
+var errNoSuchJob = resp.Err("ERR this cluster does not have the job")
+
+// returnJob does what was due in a job table of the primary.
+func (p *playback) returnJob(table []byte, name string) resp.Value {
+	if len(table) == 0 {
+		return errBadNote
+	}
+	t, list := jobTable(table[0]), table[1:]
+	f, ok := p.tx.findJob(t, list, name)
+	if !ok {
+		return errNoSuchJob
+	}
+	p.tx.charge(3*jobWork + cost.Read(f.Len()))
+	p.tx.jobDue(t, list, name)
+	p.tx.st.accountDirty()
+	p.ran = true
+	return resp.OK
+}

@@ -1,0 +1,260 @@
+package replication
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/backup"
+	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// FeederConfig is what a Feeder needs.
+type FeederConfig struct {
+	Node
+	Backlog *Backlog
+	// Freeze returns a view with all that was acknowledged, and the header of its backup.
+	Freeze func(context.Context) (*fsm.Frozen, backup.Header, error)
+}
+
+// A Feeder serves the external replicas of one node. It implements server.Feeder.
+type Feeder struct {
+	cfg           FeederConfig
+	full, resumed atomic.Uint64
+
+	mu       sync.Mutex
+	replicas []*attached
+}
+
+// NewFeeder returns a Feeder without replicas.
+func NewFeeder(cfg FeederConfig) *Feeder { return &Feeder{cfg: cfg} }
+
+// An attached is a replica that is being served.
+type attached struct {
+	server.SyncRequest
+	conn   net.Conn
+	cancel context.CancelCauseFunc
+	acked  chan struct{}
+	offset atomic.Int64 // that it has acknowledged
+	heard  atomic.Int64 // when it last sent or took something, in Unix nanoseconds
+	online atomic.Bool
+}
+
+// gather is how long effects are collected before they are sent, which saves system calls.
+const gather = 2 * time.Millisecond
+
+var errOwnPrimary = server.SyncRefusal("NOMASTERLINK Can't SYNC while not connected with my master")
+
+// Feed implements server.Feeder.
+func (f *Feeder) Feed(ctx context.Context, conn net.Conn, req server.SyncRequest) error {
+	r := &attached{SyncRequest: req, conn: conn, acked: make(chan struct{}, 1)}
+	ctx, r.cancel = context.WithCancelCause(ctx)
+	defer r.cancel(nil)
+	from, view, header, err := f.prepare(ctx, &req)
+	if err != nil {
+		return err
+	}
+	if view != nil {
+		defer view.Release()
+	}
+	defer f.attach(r)()
+	var helpers sync.WaitGroup
+	defer helpers.Wait()
+	context.AfterFunc(ctx, func() { conn.Close() })
+	r.hear()
+	helpers.Go(func() { r.cancel(r.listen()) })
+	if from != nil {
+		helpers.Go(func() { r.cancel(f.keep(ctx, r, from.history.id)) })
+	}
+	r.cancel(f.send(ctx, r, from, view, header))
+	f.cfg.Log.Info("an external replica has left", "replica", conn.RemoteAddr(), "reason", context.Cause(ctx))
+	return nil
+}
+
+// prepare finds out where the replica's stream begins, and takes a view unless it can resume. From is nil if
+// it wants no stream.
+func (f *Feeder) prepare(ctx context.Context, req *server.SyncRequest) (from *tail, view *fsm.Frozen, h backup.Header, err error) {
+	if req.Cluster != "" && req.Cluster == f.cfg.Cluster() {
+		return nil, nil, h, server.SyncRefusal("ERR a cluster cannot follow itself")
+	}
+	// This comes before the feed is turned on, which could then not continue the stream at the promotion.
+	if l := f.cfg.Replica.Link(); l.ID != "" && l.ID == req.From.ID {
+		return nil, nil, h, errOwnPrimary
+	}
+	if !req.DataOnly {
+		switch v, err := f.cfg.Replica.Do(ctx, "FEED|KEEP", ""); {
+		case err != nil:
+			return nil, nil, h, server.ErrNoLeader // whatever became of it
+		case v.IsError():
+			return nil, nil, h, server.SyncRefusal(v.Str)
+		}
+		if _, err := f.cfg.Replica.CatchUp(ctx, false); err != nil {
+			return nil, nil, h, err
+		}
+		if from = f.cfg.Backlog.tail(req.From); from != nil {
+			return from, nil, h, nil
+		}
+	}
+	if !req.Marked {
+		return nil, nil, h, server.SyncRefusal("ERR trivet streams a full sync without knowing its size: send REPLCONF capa eof first")
+	}
+	if view, h, err = f.cfg.Freeze(ctx); err != nil || req.DataOnly {
+		return nil, view, h, err
+	}
+	if from = f.cfg.Backlog.tail(view.Feed().Position); from == nil {
+		view.Release()
+		return nil, nil, h, server.SyncRefusal("TRYAGAIN the replication stream has just ended")
+	}
+	return from, view, h, nil
+}
+
+func (f *Feeder) attach(r *attached) (detach func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.replicas = append(f.replicas, r)
+	return func() {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.replicas = slices.DeleteFunc(f.replicas, func(other *attached) bool { return other == r })
+	}
+}
+
+func (r *attached) hear() { r.heard.Store(time.Now().UnixNano()) }
+
+// listen reads acknowledgements. While a Redis loads its data, it sends empty lines.
+func (r *attached) listen() error {
+	reader := resp.NewReader(readerFunc(func(b []byte) (int, error) {
+		defer r.hear()
+		return r.conn.Read(b)
+	}), resp.GuestLimits)
+	for {
+		args, err := reader.ReadCommand()
+		if err != nil {
+			return err
+		}
+		if len(args) >= 3 && resp.Is(args[0], "REPLCONF") && resp.Is(args[1], "ACK") {
+			offset, _ := strconv.ParseInt(string(args[2]), 10, 64)
+			r.offset.Store(offset)
+			task.Signal(r.acked)
+		}
+	}
+}
+
+// keep has the feed stay on. A node that cannot reach the log sends its replica away, so that it finds another.
+func (f *Feeder) keep(ctx context.Context, r *attached, id string) error {
+	for task.Sleep(ctx, beat) == nil {
+		if !r.Old && time.Since(time.Unix(0, r.heard.Load())) > silence {
+			return fmt.Errorf("it has been silent for %v", silence)
+		}
+		if _, err := f.cfg.Replica.Do(ctx, "FEED|KEEP", id); err != nil {
+			return err
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// send sends the view, if there is one, and then the stream, if there is one.
+func (f *Feeder) send(ctx context.Context, r *attached, from *tail, view *fsm.Frozen, h backup.Header) error {
+	out := timedWriter{r.conn}
+	if from == nil {
+		return cmp.Or(f.sendData(r, view, h), errors.New("it has got the data"))
+	}
+	r.offset.Store(from.offset)
+	stream := startSpool(ctx, f.cfg.Disk, func(ctx context.Context, b []byte) (int, error) {
+		n, err := from.read(ctx, b)
+		if n < len(b)/4 {
+			_ = task.Sleep(ctx, gather) // the next read reports the end
+		}
+		return n, err
+	})
+	defer stream.close()
+	if view == nil {
+		f.resumed.Add(1)
+		f.cfg.Log.Info("an external replica resumes", "replica", r.conn.RemoteAddr(), "offset", r.From.Offset)
+		if _, err := fmt.Fprintf(out, "+CONTINUE %s\r\n", from.history.id); err != nil {
+			return err
+		}
+	} else if err := f.sendData(r, view, h); err != nil {
+		return err
+	} else if !r.Old {
+		select { // a replica finds the end of the data only if nothing follows it
+		case <-r.acked:
+		case <-ctx.Done():
+		}
+	}
+	r.online.Store(true)
+	return pump(out, stream)
+}
+
+// sendData sends a full sync, and releases the view.
+func (f *Feeder) sendData(r *attached, view *fsm.Frozen, h backup.Header) error {
+	defer view.Release()
+	f.full.Add(1)
+	at, mark := view.Feed().Position, (rand.Text() + rand.Text())[:markSize]
+	f.cfg.Log.Info("sending a full sync to an external replica", "replica", r.conn.RemoteAddr(), "keys", h.Keys, "standby", r.Cluster != "")
+	w := bufio.NewWriterSize(writerFunc(func(b []byte) (int, error) {
+		defer r.hear()
+		return timedWriter{r.conn}.Write(b)
+	}), copySize)
+	if !r.Old {
+		fmt.Fprintf(w, "+FULLRESYNC %s %d\r\n", cmp.Or(at.ID, fmt.Sprintf("%040d", 0)), at.Offset)
+	}
+	fmt.Fprintf(w, "$EOF:%s\r\n", mark)
+	if err := cmp.Or(w.Flush(), f.encode(w, r, view, h)); err != nil {
+		return err
+	}
+	w.WriteString(mark)
+	return w.Flush()
+}
+
+func (f *Feeder) encode(w io.Writer, r *attached, view *fsm.Frozen, h backup.Header) error {
+	if r.Cluster == "" {
+		lost, err := view.WriteRDB(w, r.Format)
+		if text := server.DescribeLosses(lost); text != "" {
+			f.cfg.Log.Warn("an external replica cannot hold all data", "replica", r.conn.RemoteAddr(), "left_out", text)
+		}
+		return err
+	}
+	head, err := h.Append(nil)
+	if err == nil {
+		_, err = w.Write(head)
+	}
+	if view.Detach(); err == nil {
+		err = view.Encode(w)
+	}
+	return err
+}
+
+type writerFunc func([]byte) (int, error)
+
+func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
+
+// Status describes the replicas of this node, given where the feed is.
+func (f *Feeder) Status(feed fsm.Position) server.FeedStatus {
+	s := server.FeedStatus{ID: feed.ID, Offset: feed.Offset, FullSyncs: f.full.Load(), Resumed: f.resumed.Load()}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, r := range f.replicas {
+		addr := r.conn.RemoteAddr().String()
+		if host, _, err := net.SplitHostPort(addr); err == nil && r.Port != 0 {
+			addr = net.JoinHostPort(host, strconv.Itoa(r.Port))
+		}
+		s.Replicas = append(s.Replicas, server.ExternalReplica{
+			Addr: addr, Standby: r.Cluster != "", Online: r.online.Load(), LagBytes: max(feed.Offset-r.offset.Load(), 0),
+		})
+	}
+	return s
+}

@@ -1,0 +1,102 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/task"
+)
+
+// FollowerConfig is what a Follower needs.
+type FollowerConfig struct {
+	Node
+	// Changed is signalled when the link's session changes.
+	Changed <-chan struct{}
+	// Credentials completes those of the link from the node's flags.
+	Credentials func(fsm.Link) (Credentials, error)
+	// Restore loads a backup on all nodes; how is the last argument of LOAD|END.
+	Restore func(ctx context.Context, backup io.ReadSeeker, how string) error
+	// StandbyOf is the address that a new cluster follows by itself; "" for none.
+	StandbyOf string
+	Level     func() uint64
+}
+
+// A Follower keeps the link to the cluster's primary, while this node leads.
+type Follower struct{ cfg FollowerConfig }
+
+// NewFollower returns a Follower that does nothing before Run.
+func NewFollower(cfg FollowerConfig) *Follower { return &Follower{cfg} }
+
+// The pause before the next connection doubles from minRetry to maxRetry.
+const (
+	minRetry = 50 * time.Millisecond
+	maxRetry = 2 * time.Second
+)
+
+// Run does the work of one term, until ctx ends.
+func (f *Follower) Run(ctx context.Context) {
+	retry := minRetry
+	for ctx.Err() == nil {
+		var again <-chan time.Time
+		switch l := f.cfg.Replica.Link(); {
+		case l.Session == 0 && f.cfg.StandbyOf != "":
+			if !f.begin(ctx) {
+				again = time.After(beat)
+			}
+		case l.Addr != "" && l.State != fsm.LinkStopped:
+			if f.follow(ctx) {
+				retry = minRetry
+			}
+			if task.Sleep(ctx, retry) == nil {
+				retry = min(2*retry, maxRetry)
+			}
+			continue
+		}
+		select {
+		case <-f.cfg.Changed:
+		case <-again:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// begin makes a new cluster a standby, and reports whether that is settled.
+func (f *Follower) begin(ctx context.Context) bool {
+	if f.cfg.Level() < fsm.LevelBacklog {
+		return false
+	}
+	v, err := f.cfg.Replica.Do(ctx, "LINK|FOLLOW", f.cfg.StandbyOf, "", "", "", fsm.FollowIfNew)
+	if v.IsError() {
+		f.cfg.Log.Error("--standby-of is ignored, because the cluster has keys; to replace them, run: trivet import --follow --replace", "primary", f.cfg.StandbyOf)
+	}
+	return err == nil
+}
+
+// follow runs one session, and reports whether it got as far as the stream.
+func (f *Follower) follow(parent context.Context) (streamed bool) {
+	ctx, cancel := context.WithCancelCause(parent)
+	defer cancel(nil)
+	v, err := f.cfg.Replica.Do(ctx, "LINK|OPEN")
+	if err != nil || v.IsError() {
+		return false
+	}
+	s := &session{FollowerConfig: &f.cfg, number: v.Int}
+	if _, err := f.cfg.Replica.CatchUp(ctx, false); err != nil {
+		return false
+	}
+	watched := make(chan struct{})
+	go func() {
+		defer close(watched)
+		cancel(s.awaitEnd(ctx))
+	}()
+	err = s.run(ctx)
+	overtaken := ctx.Err() != nil || errors.Is(err, errStale)
+	cancel(nil)
+	if <-watched; !overtaken {
+		s.report(parent, err)
+	}
+	return s.streamed
+}

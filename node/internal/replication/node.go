@@ -1,0 +1,88 @@
+package replication
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// A Replica is this node's copy of the cluster's state.
+type Replica interface {
+	// Do applies one of the nodes' internal commands, and returns its reply.
+	Do(ctx context.Context, name string, words ...string) (resp.Value, error)
+	// CatchUp waits until the state has all that this node, or with linearizable any node, has acknowledged.
+	CatchUp(ctx context.Context, linearizable bool) (now int64, err error)
+	// Link returns the link as of the last applied entry.
+	Link() fsm.Link
+}
+
+// A Node is what both directions need of their node.
+type Node struct {
+	Replica Replica
+	Disk    Disk
+	Cluster func() string // returns the cluster's identity
+	Log     *slog.Logger
+}
+
+// A Disk is the one with the data directory.
+type Disk struct {
+	Scratch func() (*os.File, error) // returns an empty file that is deleted when it is closed
+	Free    func() int64             // returns how many bytes are free; 0 while the disk counts as full
+}
+
+const (
+	// silence is how long the other side may neither send nor take anything. It is Redis's repl-timeout.
+	silence = time.Minute
+	// beat is the time between heartbeats, and between acknowledgements.
+	beat = time.Second
+	// markSize is the length of the mark that ends a full sync.
+	markSize = 40
+	// copySize is how many bytes are read or written at once.
+	copySize = 256 << 10
+)
+
+// A timedWriter gives each write a deadline.
+type timedWriter struct{ net.Conn }
+
+func (w timedWriter) Write(b []byte) (int, error) {
+	written := 0
+	for written < len(b) {
+		_ = w.SetWriteDeadline(time.Now().Add(silence)) // a closed connection fails the write
+		n, err := w.Conn.Write(b[written:min(len(b), written+copySize)])
+		if written += n; err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
+// A readerFunc is a function as an io.Reader.
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
+
+// pump copies until either side fails. It returns io.EOF at the end of the source.
+func pump(to io.Writer, from io.Reader) error {
+	buf := make([]byte, copySize)
+	for {
+		n, err := from.Read(buf)
+		if n > 0 {
+			if _, err := to.Write(buf[:n]); err != nil {
+				return err
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func appendCommand(dst []byte, words ...string) []byte {
+	return resp.Strs(words...).Append(dst, resp.RESP2)
+}

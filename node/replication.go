@@ -1,0 +1,161 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/replica"
+	"github.com/trivetdb/trivet/node/internal/replication"
+	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/node/textfile"
+)
+
+// Primary says how a node logs in to the primary that its cluster follows. Its files are read for each
+// connection.
+type Primary struct {
+	User         string
+	PasswordFile string
+	TLS          string      // "yes" or "no"
+	Certificate  Certificate // each part may be missing
+}
+
+// credentials returns those of a link. What an operator has given with it takes precedence.
+func (p *Primary) credentials(l fsm.Link) (c replication.Credentials, err error) {
+	c.User, c.Password = l.User, l.Password
+	if l.Password == "" && p.PasswordFile != "" {
+		passwords, err := textfile.Passwords(p.PasswordFile)
+		if err == nil && len(passwords) == 0 {
+			err = errors.New("the file has no password")
+		}
+		if err != nil {
+			return c, fmt.Errorf("primary-password-file: %w", err)
+		}
+		c.User, c.Password = cmp.Or(l.User, p.User), passwords[0]
+	}
+	if l.TLS || p.TLS == "yes" {
+		c.TLS, err = p.tlsConfig()
+	}
+	return c, err
+}
+
+func (p *Primary) tlsConfig() (*tls.Config, error) {
+	config, files := &tls.Config{MinVersion: tls.VersionTLS12}, p.Certificate
+	if files.CA != "" {
+		pem, err := textfile.Read(files.CA)
+		if config.RootCAs = x509.NewCertPool(); err == nil && !config.RootCAs.AppendCertsFromPEM(pem) {
+			err = errors.New("the file has no certificate in PEM")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("primary-ca-cert-file: %w", err)
+		}
+	}
+	if files.Cert == "" && files.Key == "" {
+		return config, nil
+	}
+	cert, err := textfile.Read(files.Cert)
+	key, keyErr := textfile.Read(files.Key)
+	if err = cmp.Or(err, keyErr); err == nil {
+		config.Certificates = make([]tls.Certificate, 1)
+		config.Certificates[0], err = tls.X509KeyPair(cert, key)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("primary-cert-file and primary-key-file: %w", err)
+	}
+	return config, nil
+}
+
+// external wires replication from and to servers outside the cluster. It exists before the replica, whose
+// entries fill the backlog from the start.
+type external struct {
+	backlog *replication.Backlog
+	changed chan struct{} // the link's session
+
+	replica  *replica.Replica
+	feeder   *replication.Feeder
+	follower *replication.Follower
+}
+
+func newExternal(c *Config) *external {
+	return &external{backlog: replication.NewBacklog(c.dataMemory()), changed: make(chan struct{}, 1)}
+}
+
+func (e *external) open(c *Config, b *backups) {
+	node := replication.Node{
+		Replica: b.replica, Log: c.Log, Cluster: func() string { return b.dir.Identity().Cluster },
+		Disk: replication.Disk{Scratch: b.scratch, Free: func() int64 {
+			if b.disk.Full() {
+				return 0
+			}
+			return b.disk.Free()
+		}},
+	}
+	e.replica = b.replica
+	e.feeder = replication.NewFeeder(replication.FeederConfig{Node: node, Backlog: e.backlog, Freeze: b.freeze})
+	e.follower = replication.NewFollower(replication.FollowerConfig{
+		Node: node, Changed: e.changed, Credentials: c.Primary.credentials, StandbyOf: c.StandbyOf, Level: b.replica.Level,
+		Restore: func(ctx context.Context, f io.ReadSeeker, how string) error {
+			_, err := b.restore(ctx, f, how)
+			return err
+		},
+	})
+}
+
+// Feed implements server.Feeder.
+func (e *external) Feed(ctx context.Context, conn net.Conn, r server.SyncRequest) error {
+	return e.feeder.Feed(ctx, conn, r)
+}
+
+// status describes both directions. The link is nil if the cluster follows no primary.
+func (e *external) status() (link *server.LinkStatus, feed server.FeedStatus) {
+	sum := e.replica.Summary()
+	if l := sum.Link; l.Addr != "" {
+		link = &server.LinkStatus{Primary: l.Addr, Standby: l.Standby, State: l.State, Detail: l.Detail, ID: l.ID, Offset: l.Offset, LagMillis: -1}
+		if l.AsOf > 0 {
+			link.LagMillis = max(e.replica.Now()-l.AsOf, 0)
+		}
+	}
+	return link, e.feeder.Status(sum.Feed)
+}
+
+var (
+	linkUpDesc    = prometheus.NewDesc("trivet_link_up", "1 if the cluster applies its primary's writes. Absent unless it follows one.", nil, nil)
+	linkLagDesc   = prometheus.NewDesc("trivet_link_lag_seconds", "Age of the oldest write of the primary that the cluster may lack. Absent before the first full sync.", nil, nil)
+	replicasDesc  = prometheus.NewDesc("trivet_external_replicas", "Redis replicas and standbys that follow this node.", nil, nil)
+	feedLagDesc   = prometheus.NewDesc("trivet_external_replica_lag_bytes", "Bytes that the slowest external replica of this node has not acknowledged.", nil, nil)
+	fullSyncsDesc = prometheus.NewDesc("trivet_external_full_syncs_total", "Full syncs that this node has sent to external replicas.", nil, nil)
+)
+
+// Describe implements prometheus.Collector.
+func (e *external) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{linkUpDesc, linkLagDesc, replicasDesc, feedLagDesc, fullSyncsDesc} {
+		ch <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (e *external) Collect(ch chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, v float64) { ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v) }
+	link, feed := e.status()
+	if link != nil {
+		gauge(linkUpDesc, truth(link.State == fsm.LinkUp))
+		if link.LagMillis >= 0 {
+			gauge(linkLagDesc, float64(link.LagMillis)/1000)
+		}
+	}
+	var lag int64
+	for _, r := range feed.Replicas {
+		lag = max(lag, r.LagBytes)
+	}
+	gauge(replicasDesc, float64(len(feed.Replicas)))
+	gauge(feedLagDesc, float64(lag))
+	ch <- prometheus.MustNewConstMetric(fullSyncsDesc, prometheus.CounterValue, float64(feed.FullSyncs))
+}

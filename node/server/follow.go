@@ -1,0 +1,156 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/resp"
+)
+
+var followCode = code{
+	"REPLICAOF":     replicaOf,
+	"SLAVEOF":       replicaOf,
+	"RAFT|FOLLOW":   raftFollow,
+	"RAFT|UNFOLLOW": raftUnfollow,
+}
+
+// A LinkStatus describes the link of a cluster that follows a primary. All its nodes show the same.
+type LinkStatus struct {
+	Primary string `json:"primary"` // its address
+	Standby bool   `json:"standby"` // it is a trivet
+	State   string `json:"state"`   // connecting, syncing, up, paused or stopped
+	Detail  string `json:"detail"`  // why, or how far
+	ID      string `json:"id"`      // of the primary's stream; "" before a full sync has ended
+	Offset  int64  `json:"offset"`  // up to which it is applied
+	// LagMillis is how old a write may be that the data lack; -1 if that is not known. An idle Redis
+	// is heard from every 10 s, and a trivet every second.
+	LagMillis int64 `json:"lag_ms"`
+}
+
+// The states of a link.
+const (
+	LinkConnecting = fsm.LinkConnecting
+	LinkSyncing    = fsm.LinkSyncing
+	LinkUp         = fsm.LinkUp
+	LinkPaused     = fsm.LinkPaused
+	LinkStopped    = fsm.LinkStopped
+)
+
+// SetReadOnly says whether the cluster follows a primary.
+func (s *Server) SetReadOnly(on bool) { s.readOnly.Store(on) }
+
+// refusesWrites reports whether a command fails because the cluster follows a primary. The state would refuse
+// it too, but a transaction has to fail as a whole, and a blocking command at once.
+func (s *session) refusesWrites(r *row) bool {
+	if !s.srv.readOnly.Load() || r.command == nil || !r.command.Changes() {
+		return false
+	}
+	_, err := s.srv.opts.Backend.CatchUp(s.ctx, true) // another node may have acknowledged a promotion
+	return err == nil && s.srv.readOnly.Load()
+}
+
+func replicaOf(s *session, args [][]byte) resp.Value {
+	if resp.Is(args[1], "NO") && resp.Is(args[2], "ONE") {
+		if v := s.changeLink("LINK|END", ""); v.IsError() || s.call.fault != nil {
+			return v
+		}
+		return resp.OK
+	}
+	return s.follow(net.JoinHostPort(string(args[1]), string(args[2])), "", "", "", "")
+}
+
+func raftFollow(s *session, args [][]byte) resp.Value {
+	var user, password, secure, condition string
+	for rest := args[3:]; len(rest) > 0; rest = rest[1:] {
+		switch {
+		case resp.Is(rest[0], "AUTH") && len(rest) > 2:
+			user, password, rest = string(rest[1]), string(rest[2]), rest[2:]
+		case resp.Is(rest[0], "TLS"):
+			secure = "1"
+		case resp.Is(rest[0], "IFEMPTY"):
+			condition = fsm.FollowIfEmpty
+		default:
+			return errSyntax
+		}
+	}
+	return s.follow(string(args[2]), user, password, secure, condition)
+}
+
+// maxLinkText bounds the address and the credentials together, in bytes.
+const maxLinkText = 16 << 10
+
+func (s *session) follow(addr, user, password, secure, condition string) resp.Value {
+	host, port, _ := net.SplitHostPort(addr)
+	switch n, err := strconv.ParseUint(port, 10, 16); {
+	case err != nil || n == 0:
+		return resp.Err("ERR Invalid master port")
+	case host == "" || len(host) > 253 || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r > '~' }):
+		return resp.Err("ERR Invalid master host")
+	case len(user)+len(password) > maxLinkText:
+		return resp.Err("ERR the user name and the password are too long")
+	}
+	v := s.changeLink("LINK|FOLLOW", addr, user, password, secure, condition)
+	if v.Kind == resp.Simple {
+		s.srv.log.Warn("the cluster is now a read-only replica", "primary", addr, "user", s.who.user, "client", s.conn.RemoteAddr())
+	}
+	return v
+}
+
+func raftUnfollow(s *session, args [][]byte) resp.Value {
+	switch {
+	case len(args) == 2:
+		return s.changeLink("LINK|END", "")
+	case len(args) == 3 && resp.Is(args[2], "FORCE"):
+		return s.changeLink("LINK|END", fsm.EndByForce)
+	}
+	return errSyntax
+}
+
+// changeLink applies one of the state's commands for the link.
+func (s *session) changeLink(name string, words ...string) resp.Value {
+	if fail := s.replicates(); fail.IsError() {
+		return fail
+	}
+	args := [][]byte{nil}
+	for _, word := range words {
+		args = append(args, []byte(word))
+	}
+	var g fsm.Group
+	g.Add(fsm.Lookup(name), args, nil)
+	replies, _, err := s.srv.opts.Backend.Write(s.ctx, 0, &g)
+	switch {
+	case errors.Is(err, ErrNoLeader):
+		return s.srv.notDone(err)
+	case err != nil:
+		s.call.fault = errors.Join(ErrUnknown, err)
+		return noReply
+	case replies[0].Kind == resp.Array:
+		s.srv.log.Warn("the cluster was promoted, and accepts writes", "behind_ms", replies[0].Elems[0].Int, "user", s.who.user, "client", s.conn.RemoteAddr())
+	}
+	return replies[0]
+}
+
+// infoLinks adds fields of trivet's own, because Redis's describe Raft, by which clients find the leader.
+func infoLinks(r *report) {
+	if l := r.status.Link; l != nil {
+		r.line("link_primary", l.Primary)
+		r.line("link_state", l.State)
+		r.line("link_detail", strings.Join(strings.Fields(l.Detail), " "))
+		r.line("link_replid", l.ID)
+		r.line("link_offset", l.Offset)
+		r.line("link_lag_ms", l.LagMillis)
+	}
+	feed := r.status.Feed
+	if feed.ID != "" {
+		r.line("feed_replid", feed.ID)
+		r.line("feed_offset", feed.Offset)
+	}
+	r.line("external_replicas", len(feed.Replicas))
+	for i, e := range feed.Replicas {
+		r.line(fmt.Sprint("external_replica", i), fmt.Sprintf("addr=%s,standby=%d,online=%d,lag_bytes=%d", e.Addr, truth(e.Standby), truth(e.Online), e.LagBytes))
+	}
+}

@@ -1,0 +1,188 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// These commands are those of an external replica. What makes the cluster follow a primary is in follow.go.
+var replicationCode = code{
+	"REPLCONF": replconf,
+	"PSYNC":    psync,
+	"SYNC":     psync,
+}
+
+// A Feeder serves external replicas.
+type Feeder interface {
+	// Feed has the connection for as long as the replica follows, and closes it. An error means that it has
+	// not touched the connection, and is a SyncRefusal or ErrNoLeader.
+	Feed(ctx context.Context, conn net.Conn, r SyncRequest) error
+}
+
+// A SyncRefusal is the text of an error reply to PSYNC.
+type SyncRefusal string
+
+func (r SyncRefusal) Error() string { return string(r) }
+
+// A SyncRequest is what a replica has said about itself.
+type SyncRequest struct {
+	From     fsm.Position  // up to which it has the stream
+	Port     int           // on which it serves clients; 0 if not known
+	Marked   bool          // it finds the end of the data by a mark, without a length
+	DataOnly bool          // it wants no stream
+	Old      bool          // it has sent SYNC, and will not acknowledge anything
+	Format   fsm.RDBFormat // that it can read
+	Cluster  string        // the identity of a standby; "" for a Redis
+}
+
+// A FeedStatus describes the replication stream, and the external replicas of one node.
+type FeedStatus struct {
+	ID        string            `json:"id"` // "" while nobody follows the cluster
+	Offset    int64             `json:"offset"`
+	Replicas  []ExternalReplica `json:"replicas"`
+	FullSyncs uint64            `json:"full_syncs"` // that this node has sent
+	Resumed   uint64            `json:"resumed"`    // how often a replica needed none
+}
+
+// An ExternalReplica is a Redis or a standby that follows a node.
+type ExternalReplica struct {
+	Addr     string `json:"addr"`
+	Standby  bool   `json:"standby"`
+	Online   bool   `json:"online"`    // its full sync is over
+	LagBytes int64  `json:"lag_bytes"` // of the stream that it has not acknowledged
+}
+
+// rdbFormats are the names that operators use.
+var rdbFormats = map[string]fsm.RDBFormat{"redis-7.2": fsm.Redis72, "redis-7.4": fsm.Redis74, "redis-8.8": fsm.Redis88, "valkey-9": fsm.Valkey9}
+
+var errRDBFormat = resp.Err("ERR unknown RDB format: use redis-7.2, redis-7.4, redis-8.8 or valkey-9")
+
+// DescribeLosses says what an RDB file lacks, and returns "" for nothing.
+func DescribeLosses(l fsm.Losses) string {
+	var all []string
+	for _, loss := range []struct {
+		n    int
+		what string
+	}{
+		{l.Jobs, "leased, delayed or scheduled jobs"}, {l.ClassicValues, "keys with values of the classic protocol"},
+		{l.FieldDeadlines, "hashes' field expiry times"}, {l.StreamState, "streams' IDMP state or released entries"},
+	} {
+		if loss.n > 0 {
+			all = append(all, fmt.Sprintf("%s: %d", loss.what, loss.n))
+		}
+	}
+	return strings.Join(all, "; ")
+}
+
+func replconf(s *session, args [][]byte) resp.Value {
+	if len(args)%2 == 0 {
+		return errSyntax
+	}
+	if s.sync == nil {
+		s.sync = &SyncRequest{}
+	}
+	for pair := range slices.Chunk(args[1:], 2) {
+		if v := s.describeReplica(strings.ToLower(string(pair[0])), string(pair[1])); v.Kind != resp.Simple {
+			return v
+		}
+	}
+	return resp.OK
+}
+
+// describeReplica takes one option of REPLCONF. Redis does not say its version, but its capabilities tell.
+func (s *session) describeReplica(option, text string) resp.Value {
+	r := s.sync
+	switch option {
+	case "listening-port":
+		port, ok := num.Parse([]byte(text))
+		if !ok {
+			return errNotInteger
+		}
+		r.Port = int(uint16(port))
+	case "capa":
+		r.Marked = r.Marked || strings.EqualFold(text, "eof")
+		if strings.EqualFold(text, "rdb-channel-repl") { // since Redis 8.0
+			r.Format = max(r.Format, fsm.Redis74)
+		}
+	case "version": // only Valkey sends it
+		major, _, _ := strings.Cut(text, ".")
+		if n, _ := strconv.Atoi(major); n >= 9 {
+			r.Format = fsm.Valkey9
+		}
+	case "rdb-only":
+		r.DataOnly = text == "1"
+	case "trivet-cluster": // a standby gets the users, too
+		if fail := s.permit(s.srv.table.findPath([]byte("RAFT|BACKUP")), [][]byte{[]byte("RAFT"), []byte("BACKUP")}); fail.IsError() {
+			return fail
+		}
+		r.Cluster = text
+	case "ack", "getack":
+		return noReply
+	case "ip-address", "rdb-no-compress", "rdb-no-checksum":
+	default:
+		return resp.Err(fmt.Sprintf("ERR Unrecognized REPLCONF option: %.100s", option))
+	}
+	return resp.OK
+}
+
+var errNoReplication = resp.Err("ERR replication needs cluster level 4: upgrade all nodes, and see trivet status")
+
+// replicates returns an error unless the cluster can replicate to and from others.
+func (s *session) replicates() resp.Value {
+	if _, err := s.srv.opts.Backend.CatchUp(s.ctx, false); err != nil {
+		return s.srv.loading()
+	}
+	if s.srv.opts.Feeder == nil || s.srv.opts.Backend.Level() < fsm.LevelBacklog {
+		return errNoReplication
+	}
+	return resp.Nil
+}
+
+// psync hands the connection over. Redis counts the offset of the first byte that it lacks, from 1.
+func psync(s *session, args [][]byte) resp.Value {
+	var r SyncRequest
+	if s.sync != nil {
+		r = *s.sync
+	}
+	if r.Old = len(args) == 1; !r.Old {
+		offset, ok := num.Parse(args[2])
+		if !ok {
+			return errNotInteger
+		}
+		if r.DataOnly { // trivet import asks so, and on a refusal scans, which also finds what RDB cannot hold
+			return resp.Err("ERR PSYNC does not take rdb-only: use SYNC, or RAFT BACKUP RDB")
+		}
+		r.From = fsm.Position{ID: string(args[1]), Offset: offset - 1}
+	}
+	if s.visitor || s.feeds.any() || s.feeds.monitor {
+		return resp.Err("ERR this connection cannot become a replica's")
+	}
+	if fail := s.replicates(); fail.IsError() {
+		return fail
+	}
+	s.call.keep(args)
+	if s.call.fault = errors.Join(s.flush(), s.out.Drain()); s.call.fault != nil {
+		return noReply
+	}
+	var refusal SyncRefusal
+	switch err := s.srv.opts.Feeder.Feed(s.ctx, s.conn, r); {
+	case errors.As(err, &refusal):
+		return resp.Err(string(refusal))
+	case errors.Is(err, ErrNoLeader):
+		return s.srv.loading()
+	case err != nil:
+		return done(err)
+	}
+	s.call.fault = io.EOF
+	return noReply
+}
