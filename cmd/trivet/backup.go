@@ -11,24 +11,38 @@ import (
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/backupstore"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 )
 
 func backupCommand() *cobra.Command {
 	c := &admin.Client{}
-	output, keep := "", 0
+	output, keep, format, reader := "", 0, "", ""
 	cmd := &cobra.Command{
 		Use: "backup", Short: "Take a point-in-time backup of a running cluster",
 		Long: `Take a consistent point-in-time backup while the cluster keeps serving clients.
 If --output is a directory or ends with /, the backup gets a timestamped name
 there, such as trivet-20261122T204100Z.backup. A file appears under its final
-name only when it is complete. It replaces an older backup, but no other file.`,
+name only when it is complete. It replaces an older backup, but no other file.
+
+With --format rdb it writes a file that Redis or Valkey opens, and lists what
+that cannot hold. "trivet import" reads such a file, "trivet restore" does not.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			to, err := backupstore.NewDestination(output, keep, cmd.OutOrStdout())
 			if err != nil {
 				return err
 			}
-			info, err := saveBackup(cmd.Context(), c, to)
+			start := c.Backup
+			switch {
+			case strings.EqualFold(format, "rdb") && strings.HasSuffix(to.Name(), ".backup"):
+				return usage.Errorf("an RDB file needs a name that is not a backup's, such as --output dump.rdb")
+			case strings.EqualFold(format, "rdb"):
+				start = func(ctx context.Context) (*admin.Download, error) { return c.BackupRDB(ctx, reader) }
+			case format != "trivet" && cmd.Flags().Changed("format"): // TRIVET_FORMAT is for the commands that list something
+				return usage.Errorf("format %q: use trivet or rdb", format)
+			}
+			info, err := saveBackup(cmd.Context(), c, start, to)
 			if err != nil {
 				return err
 			}
@@ -38,18 +52,23 @@ name only when it is complete. It replaces an older backup, but no other file.`,
 			}
 			fmt.Fprintf(summary, "output  %s\nindex   %d\nkeys    %d\nbytes   %d\nsha256  %s\n",
 				to.Name(), info.Index, info.Keys, info.Bytes, info.SHA256)
+			if info.Lost != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), "The file lacks", display.Escape(info.Lost))
+			}
 			return to.Prune(cmd.Context())
 		},
 	}
 	addConnectionFlags(cmd, c)
 	cmd.Flags().StringVar(&output, "output", "./", "where to write the backup: a file, a directory/, - for standard output, s3://bucket/key or s3://bucket/prefix/")
+	cmd.Flags().StringVar(&format, "format", "trivet", "file format: trivet or rdb")
+	cmd.Flags().StringVar(&reader, "for", "redis-7.2", "oldest server that must open an RDB file: redis-7.2, redis-7.4, redis-8.8 or valkey-9")
 	cmd.Flags().IntVar(&keep, "keep", 0, "number of backups to keep; older ones are deleted after a successful backup; requires an --output that is a directory or ends with /; 0 keeps all (default 0)")
 	return cmd
 }
 
 // saveBackup connects before it creates anything at the destination.
-func saveBackup(ctx context.Context, c *admin.Client, to backupstore.Destination) (info admin.BackupInfo, err error) {
-	download, err := c.Backup(ctx)
+func saveBackup(ctx context.Context, c *admin.Client, start func(context.Context) (*admin.Download, error), to backupstore.Destination) (info admin.BackupInfo, err error) {
+	download, err := start(ctx)
 	if err != nil {
 		return info, err
 	}

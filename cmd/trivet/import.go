@@ -15,13 +15,14 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 	"github.com/trivetdb/trivet/node/textfile"
 )
 
 func importCommand() *cobra.Command {
 	c := &admin.Client{}
-	replace := false
+	replace, follow := false, false
 	cmd := &cobra.Command{
 		Use:   "import FILE.rdb | redis://[user:password@]host:port[/db]",
 		Short: "Import keys from a Redis server or an RDB file",
@@ -36,14 +37,26 @@ during the import. See docs/import.md for migration steps and supported
 versions.
 
 If a key cannot be written, or not in full, the report says why and the exit
-status is 1.`,
+status is 1.
+
+With --follow, the cluster becomes a read-only replica of the server, which may
+be another trivet cluster, and keeps applying its writes. The command returns
+once the cluster has caught up. Finish with "trivet cutover".`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return importFrom(cmd, c, args[0], replace)
+			if !follow {
+				return importFrom(cmd, c, args[0], replace)
+			}
+			primary := &admin.Client{}
+			if err := parseOther(primary, args[0]); err != nil {
+				return err
+			}
+			return move.Follow(cmd.Context(), c, primary, replace, cmd.OutOrStdout())
 		},
 	}
 	addConnectionFlags(cmd, c)
-	cmd.Flags().BoolVar(&replace, "replace", false, "overwrite existing keys and function libraries (default false)")
+	cmd.Flags().BoolVar(&replace, "replace", false, "overwrite existing keys and function libraries; with --follow, delete all of them (default false)")
+	cmd.Flags().BoolVar(&follow, "follow", false, "keep following the server as its replica (default false)")
 	return cmd
 }
 

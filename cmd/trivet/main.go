@@ -83,6 +83,7 @@ func rootCommand() *cobra.Command {
 		}},
 		{"Manage a cluster", []*cobra.Command{membersCommand(), transferCommand(), kubernetesCommand()}},
 		{"Back up and import data", []*cobra.Command{backupCommand(), restoreCommand(), importCommand()}},
+		{"Move between servers", []*cobra.Command{verifyCommand(), cutoverCommand(), promoteCommand()}},
 		{otherCommands, []*cobra.Command{contextCommand(), docsCommand(), versionCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title + ":"})

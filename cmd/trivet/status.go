@@ -46,6 +46,7 @@ will be full, if it is filling.`,
 			}
 			err = f.Print(cmd.OutOrStdout(), json.RawMessage(text), table)
 			noteBusy(cmd.ErrOrStderr(), s.Members)
+			noteReplication(cmd.ErrOrStderr(), &s.Node)
 			return errors.Join(err, admin.Problems(s))
 		},
 	}
@@ -64,6 +65,20 @@ func noteBusy(out io.Writer, members []server.Member) {
 		if m.BusyMillis > 0 {
 			fmt.Fprintf(out, "%s has been busy with one command for %d s; clients wait until it ends\n", m.Name, m.BusyMillis/1000)
 		}
+	}
+}
+
+// noteReplication describes the cluster's primary, and the external replicas of the node that answers.
+func noteReplication(out io.Writer, node *server.Status) {
+	if node.Link != nil {
+		fmt.Fprintln(out, "read-only,", admin.DescribeLink(node.Link))
+	}
+	for _, r := range node.Feed.Replicas {
+		state := fmt.Sprintf("%s behind", display.Bytes(float64(r.LagBytes)))
+		if !r.Online {
+			state = "in a full sync"
+		}
+		fmt.Fprintf(out, "%s is followed by %s, %s\n", node.Name, r.Addr, state)
 	}
 }
 

@@ -47,6 +47,7 @@ const (
 	saysCluster  = "**CLUSTER** shows one shard with all slots"
 	saysAlpha    = "**SORT ALPHA** compares bytes, also after a zero byte"
 	saysReads    = "READONLY means LOCAL"
+	saysReplica  = "**REPLICAOF** applies to the whole cluster"
 	saysTrim     = "may differ once a part of one of Redis's nodes"
 )
 
@@ -99,8 +100,11 @@ var errorAllowances = []allowance{
 	{saysFilters, "CLIENT|LIST", func(d difference) bool { return d.theirs.IsError() && d.ours.IsError() && len(d.args) > 4 }},
 }
 
-// notGenerated has the commands that a Redis without a cluster refuses.
-var notGenerated = map[string]string{"CLUSTER": saysCluster, "ASKING": saysCluster, "READONLY": saysReads, "READWRITE": saysReads}
+// notGenerated has the commands that a Redis without a cluster refuses, and those of replication_test.go.
+var notGenerated = map[string]string{
+	"CLUSTER": saysCluster, "ASKING": saysCluster, "READONLY": saysReads, "READWRITE": saysReads,
+	"REPLICAOF": saysReplica, "SLAVEOF": saysReplica, "REPLCONF": saysReplica, "PSYNC": saysReplica, "SYNC": saysReplica,
+}
 
 func TestAllowancesAreDocumented(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/commands.md")

@@ -26,11 +26,17 @@ type client struct {
 // startRedis starts the reference, which ends with the test.
 func startRedis(t *testing.T, options ...string) *client {
 	t.Helper()
+	return startServer(t, reference.Server(t), options...)
+}
+
+// startServer is startRedis for any version.
+func startServer(t *testing.T, program string, options ...string) *client {
+	t.Helper()
 	addr := freeAddr(t)
 	_, port, _ := net.SplitHostPort(addr)
 	args := []string{"--port", port, "--bind", "127.0.0.1",
 		"--save", "", "--appendonly", "no", "--dir", t.TempDir(), "--daemonize", "no"}
-	cmd := exec.Command(reference.Server(t), append(args, options...)...)
+	cmd := exec.Command(program, append(args, options...)...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -18,26 +18,37 @@ import (
 )
 
 // A Download is a backup that a node is sending.
-type Download struct{ s *stream }
+type Download struct {
+	s   *stream
+	rdb bool
+}
 
 // BackupInfo describes a complete backup.
 type BackupInfo struct {
 	backup.Header
 	Bytes  int64
 	SHA256 string // in hexadecimal
+	Lost   string // what an RDB file cannot hold; "" for nothing
 }
 
 // Backup asks a node for a backup. The caller closes the Download.
-func (c *Client) Backup(ctx context.Context) (*Download, error) {
+func (c *Client) Backup(ctx context.Context) (*Download, error) { return c.download(ctx) }
+
+// BackupRDB is Backup for an RDB file that a server such as redis-7.2 can open.
+func (c *Client) BackupRDB(ctx context.Context, server string) (*Download, error) {
+	return c.download(ctx, "RDB", server)
+}
+
+func (c *Client) download(ctx context.Context, format ...string) (*Download, error) {
 	s, err := c.openStream(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.send("RAFT", "BACKUP"); err != nil {
+	if err := s.send(append([]string{"RAFT", "BACKUP"}, format...)...); err != nil {
 		s.close()
 		return nil, err
 	}
-	return &Download{s}, nil
+	return &Download{s, format != nil}, nil
 }
 
 // Close closes the connection.
@@ -62,8 +73,14 @@ func (d *Download) CopyTo(out io.Writer) (info BackupInfo, err error) {
 				return info, err
 			}
 			info.SHA256 = hex.EncodeToString(sum.Sum(nil))
-			if len(end) != 2 || end[0] != strconv.FormatInt(info.Bytes, 10) || end[1] != info.SHA256 {
+			if len(end) < 2 || end[0] != strconv.FormatInt(info.Bytes, 10) || end[1] != info.SHA256 {
 				return info, fmt.Errorf("received %d bytes with SHA-256 %s, expected %q", info.Bytes, info.SHA256, end)
+			}
+			if d.rdb && len(end) == 5 {
+				info.Index, _ = strconv.ParseUint(end[2], 10, 64)
+				info.Keys, _ = strconv.Atoi(end[3])
+				info.Lost = end[4]
+				return info, nil
 			}
 			info.Header, err = backup.Read(&start)
 			return info, err

@@ -28,7 +28,7 @@ func Problems(s server.ClusterStatus) error {
 	if len(s.Members) == 0 {
 		return fmt.Errorf("%s has not joined a cluster yet; its log says what it is waiting for", s.Node.Name)
 	}
-	var errs []error
+	errs := []error{linkProblem(s.Node.Link)}
 	if s.Node.LeaderID == "" {
 		errs = append(errs, errors.New("there is no leader: start the voters that do not answer; a majority of them elects one"))
 	}

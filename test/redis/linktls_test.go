@@ -1,0 +1,32 @@
+//go:build redis
+
+package redis
+
+import (
+	"context"
+	"net"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/trivetdb/trivet/test/certs"
+	"github.com/trivetdb/trivet/test/cluster"
+)
+
+// Redis demands a client certificate. The node first has files of another authority, and reads the right ones without a restart.
+func TestFollowsOverTLS(t *testing.T) {
+	authority, here, there, addr := certs.New(t), t.TempDir(), t.TempDir(), freeAddr(t)
+	authority.Issue(t, there)
+	certs.New(t).Issue(t, here)
+	_, port, _ := net.SplitHostPort(addr)
+	theirs := startRedis(t, append(noDelay, "--tls-port", port, "--tls-cert-file", filepath.Join(there, "tls.crt"),
+		"--tls-key-file", filepath.Join(there, "tls.key"), "--tls-ca-cert-file", filepath.Join(there, "ca.crt"))...)
+	c := cluster.Start(t, 1, "--primary-cert-file", filepath.Join(here, "tls.crt"),
+		"--primary-key-file", filepath.Join(here, "tls.key"), "--primary-ca-cert-file", filepath.Join(here, "ca.crt"))
+	ours := newestLevel(t, c)
+	ours.must("RAFT", "FOLLOW", addr, "TLS")
+	c.Until("the certificate is refused", time.Minute, func(context.Context) bool { return strings.Contains(ours.info("link_detail"), "unknown authority") })
+	authority.Issue(t, here)
+	awaitCopy(c, theirs, ours)
+}

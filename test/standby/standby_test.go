@@ -1,0 +1,158 @@
+// Package standby tests a standby and its primary, as two clusters of real processes.
+package standby
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/trivetdb/trivet/test/cluster"
+)
+
+// do runs a command, and returns its reply or its error as text.
+func do(t *testing.T, n *cluster.Node, command string) string {
+	var args []any
+	for word := range strings.FieldsSeq(command) {
+		args = append(args, word)
+	}
+	c := n.Client()
+	defer c.Close()
+	v, err := c.Do(t.Context(), args...).Result()
+	if err != nil {
+		return err.Error()
+	}
+	return fmt.Sprint(v)
+}
+
+func want(t *testing.T, got, part string) {
+	t.Helper()
+	if !strings.Contains(got, part) {
+		t.Errorf("got %q, want %q in it", got, part)
+	}
+}
+
+func trivet(t *testing.T, n *cluster.Node, args ...string) string {
+	t.Helper()
+	out, errs, status := cluster.Run(t, append(args, "--addr", n.Redis)...)
+	if status != 0 {
+		t.Fatalf("trivet %q: status %d\n%s%s", args, status, out, errs)
+	}
+	return out + errs
+}
+
+func metrics(t *testing.T, n *cluster.Node) string {
+	t.Helper()
+	r, err := http.Get("http://" + n.HTTP + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Body.Close()
+	text, err := io.ReadAll(r.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func await(t *testing.T, c *cluster.Cluster, n *cluster.Node, command, part string) {
+	t.Helper()
+	c.Until(command+" has "+part, time.Minute, func(context.Context) bool { return strings.Contains(do(t, n, command), part) })
+}
+
+func TestStandby(t *testing.T) {
+	first := cluster.Start(t, 1)
+	a := first.Nodes[0]
+	for _, command := range []string{
+		"ACL SETUSER standby on >secret +psync +replconf +raft|backup", "RPUSH jobs one two", "QUEUE TAKE 1 jobs LEASE 9000000",
+		"XADD events IDMP producer 1 * f v",
+	} {
+		do(t, a, command)
+	}
+	password := filepath.Join(t.TempDir(), "password")
+	if err := os.WriteFile(password, []byte("\ufeffsecret\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	second := cluster.Start(t, 1, "--standby-of", a.Redis, "--primary-user", "standby", "--primary-password-file", password)
+	b := second.Nodes[0]
+	await(t, second, b, "INFO replication", "link_state:up")
+	do(t, a, "QUEUE ADD jobs three DELAY 9000000")
+	do(t, a, "ACL SETUSER later on")
+	entry := do(t, a, "XADD events IDMP producer 2 * f v")
+	await(t, second, b, "XLEN events", "2")
+	want(t, do(t, b, "BRPOP none 0"), "READONLY")
+	want(t, trivet(t, a, "status"), "is followed by")
+	want(t, metrics(t, a), "\ntrivet_external_replicas 1\n")
+	want(t, metrics(t, b), "\ntrivet_link_up 1\n")
+	want(t, metrics(t, b), "\ntrivet_link_lag_seconds ")
+
+	// The primary is lost, and comes back with a write that the standby never got.
+	a.Kill()
+	want(t, trivet(t, b, "promote"), "It has the primary's writes up to")
+	b.Stop()
+	b.Start()
+	second.Settled()
+	want(t, do(t, b, "QUEUE PEEK jobs TAKEN"), "two")
+	want(t, do(t, b, "QUEUE PEEK jobs DELAYED"), "three")
+	want(t, do(t, b, "ACL USERS"), "later")
+	want(t, do(t, b, "XADD events IDMP producer 2 * f v"), entry)
+	a.Start()
+	first.Settled()
+	do(t, a, "SET only here")
+	trivet(t, a, "import", "--follow", "--replace", "redis://"+b.Redis)
+	want(t, trivet(t, a, "verify", "redis://"+b.Redis), "2 keys, 0 different")
+
+	// A planned switch back needs no full sync, and the new standby still gets leases.
+	trivet(t, a, "cutover", "redis://"+b.Redis, "--reverse", a.Redis)
+	want(t, do(t, b, "SET k v"), "READONLY")
+	do(t, a, "QUEUE TAKE 1 jobs LEASE 9000000")
+	await(t, second, b, "QUEUE PEEK jobs TAKEN", "one")
+	if s, err := a.Status(t.Context()); err != nil || s.Node.Feed.FullSyncs != 0 || s.Node.Feed.Resumed == 0 {
+		t.Errorf("the feed is %+v, %v", s.Node.Feed, err)
+	}
+}
+
+func TestLinkIsRefused(t *testing.T) {
+	first, second := cluster.Start(t, 1), cluster.Start(t, 1)
+	a, b := first.Nodes[0], second.Nodes[0]
+	do(t, a, "ACL SETUSER reader on >secret +@read")
+	do(t, a, "ACL SETUSER redis on >secret +psync +replconf")
+	do(t, b, "SET own key")
+	for follow, why := range map[string]string{
+		a.Redis + " AUTH reader wrong": "WRONGPASS", a.Redis + " AUTH reader secret": "'replconf'", a.Redis + " AUTH redis secret": "'raft|backup'",
+		b.Redis: "cannot follow itself",
+	} {
+		want(t, do(t, b, "RAFT FOLLOW "+follow), "OK")
+		await(t, second, b, "INFO replication", why)
+	}
+	want(t, trivet(t, b, "promote"), "never caught up")
+	want(t, do(t, b, "GETDEL own"), "key")
+}
+
+// A cutover pauses the writes, has the cluster follow, and then disconnects the clients. An error would end a Celery worker.
+func TestPausedClientsGetNoError(t *testing.T) {
+	first, second := cluster.Start(t, 1), cluster.Start(t, 1)
+	a, b := first.Nodes[0], second.Nodes[0]
+	replies := make(chan string, 2)
+	go func() { replies <- do(t, a, "BRPOP jobs 0") }()
+	await(t, first, a, "INFO clients", "blocked_clients:1")
+	do(t, a, "CLIENT PAUSE 600000 WRITE")
+	do(t, a, "RAFT FOLLOW "+b.Redis)
+	await(t, first, a, "INFO replication", "link_state:up")
+	go func() { replies <- do(t, a, "SET k v") }()
+	do(t, b, "LPUSH jobs one")
+	await(t, first, a, "LLEN jobs", "1")
+	await(t, first, a, "CLIENT LIST", "cmd=set")
+	do(t, a, "CLIENT KILL TYPE normal")
+	do(t, a, "CLIENT UNPAUSE")
+	for range 2 {
+		if got := <-replies; strings.Contains(got, "READONLY") {
+			t.Errorf("a client got %q", got)
+		}
+	}
+}
