@@ -61,6 +61,8 @@ func init() {
 			pause: 5 * time.Second, calm: true},
 		{name: "first-steps", about: "the commands of docs/kubernetes-start.md as they are printed there, in two namespaces", run: firstSteps,
 			before: prepareFirstSteps, pause: 5 * time.Second, calm: true, kit: true},
+		{name: "standby", about: "the commands of docs/standby.md as they are printed there, in two namespaces", run: standby,
+			before: func(ctx context.Context, s *suite) error { return s.loadDefaultImage(ctx) }, pause: 10 * time.Second, calm: true, kit: true},
 		{name: "keda", about: "the commands of docs/kubernetes-keda.md; the first time KEDA is compiled, which takes long", run: scaleWorkers,
 			before: prepareWorkers, pause: 10 * time.Second, calm: true, kit: true, long: true},
 		{name: "drain", about: "kubectl drain of the machine, which then takes pods again", run: drain, pause: 5 * time.Second, calm: true},

@@ -2,6 +2,23 @@
 rule_files: [alerts.yaml, backup-alerts.yaml]
 evaluation_interval: 15s
 tests:
+  - name: a link that lags, and one that is down
+    interval: 1m
+    input_series:
+      - {series: 'trivet_link_up{job="t",instance="a"}', values: '1x10 0x5'}
+      - {series: 'trivet_link_lag_seconds{job="t",instance="a"}', values: '1x2 90x3 1x9'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: TrivetLinkBehind, exp_alerts: []}
+      - eval_time: 6m
+        alertname: TrivetLinkBehind
+        exp_alerts: &linkBehind
+          - exp_labels: {severity: warning, job: t}
+            exp_annotations:
+              summary: trivet is not keeping up with the primary that it follows
+              description: The link is down or more than a minute behind. "trivet status" says why.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetlinkbehind
+      - {eval_time: 9m, alertname: TrivetLinkBehind, exp_alerts: []}
+      - {eval_time: 14m, alertname: TrivetLinkBehind, exp_alerts: *linkBehind}
   - name: no leader
     interval: 15s
     input_series:

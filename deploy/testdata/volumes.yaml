@@ -11,3 +11,4 @@ restore: {source: last.trivet, existingClaim: old-backup}
 affinity: {nodeAffinity: {}}
 persistence: {storageClass: "-"}
 openshift: true
+standby: {of: "trivet.east.svc:6379", user: standby, existingSecret: east, tls: true, caSecret: east-ca}

@@ -413,6 +413,18 @@ restore:
   # -- Claim that holds the backup, such as a previous release's FULLNAME-backup
   existingClaim: ""
 
+standby:
+  # -- `host:port` of the cluster or Redis that a new release follows until it is promoted; see docs/standby.md
+  of: ""
+  # -- User that logs in there
+  user: ""
+  # -- Secret with that user's `password`
+  existingSecret: ""
+  # -- Connect to the primary with TLS
+  tls: false
+  # -- Secret with the `ca.crt` that verifies the primary; without it, the system's CAs do
+  caSecret: ""
+
 recover:
   # -- Pod to recover from after a permanent loss of quorum. Read docs/kubernetes.md first
   pod: ""

@@ -196,3 +196,11 @@ groups:
           summary: trivet's nodes support level {{ $value }}, but the cluster is below it
           description: New features stay off until all members are upgraded and reachable, and none sets a lower --max-level. "trivet status" shows which are behind.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetupgradeunfinished
+      - alert: TrivetLinkBehind
+        expr: max by (namespace, job) (trivet_link_up) == 0 or min by (namespace, job) (trivet_link_lag_seconds) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: trivet is not keeping up with the primary that it follows
+          description: The link is down or more than a minute behind. "trivet status" says why.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetlinkbehind

@@ -106,6 +106,12 @@ spec:
         {{- if .Values.peerTLS.enabled }}
         - {name: peer-tls, mountPath: /etc/trivet/peer-tls, readOnly: true}
         {{- end }}
+        {{- if (.Values.standby).existingSecret }}
+        - {name: primary, mountPath: /etc/trivet/primary, readOnly: true}
+        {{- end }}
+        {{- if (.Values.standby).caSecret }}
+        - {name: primary-ca, mountPath: /etc/trivet/primary-ca, readOnly: true}
+        {{- end }}
         {{- with .Values.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -80,6 +80,23 @@
 {{- /* The index is the last digit of the port, as the base ends in 0. */}}
 - {name: TRIVET_ANNOUNCE, value: {{ .Values.external.announce | default (printf "$(HOST_IP):%d$(POD_INDEX)" (div .Values.external.nodePortBase 10)) | quote }}}
 {{- end }}
+{{- with .Values.standby }}
+{{- with .of }}
+- {name: TRIVET_STANDBY_OF, value: {{ . | quote }}}
+{{- end }}
+{{- with .user }}
+- {name: TRIVET_PRIMARY_USER, value: {{ . | quote }}}
+{{- end }}
+{{- if .existingSecret }}
+- {name: TRIVET_PRIMARY_PASSWORD_FILE, value: /etc/trivet/primary/password}
+{{- end }}
+{{- if .tls }}
+- {name: TRIVET_PRIMARY_TLS, value: "yes"}
+{{- end }}
+{{- if .caSecret }}
+- {name: TRIVET_PRIMARY_CA_CERT_FILE, value: /etc/trivet/primary-ca/ca.crt}
+{{- end }}
+{{- end }}
 {{- with .Values.recover }}
 {{- if .pod }}
 - {name: TRIVET_RECOVER, value: {{ printf "%s:%s" .pod .token | quote }}}
@@ -138,6 +155,18 @@ topologySpreadConstraints:
 {{- with .Values.auth.usersSecret }}
 - name: users
   secret: {secretName: {{ . }}}
+{{- end }}
+{{- with (.Values.standby).existingSecret }}
+- name: primary
+  secret:
+    secretName: {{ . }}
+    items: [{key: password, path: password}]
+{{- end }}
+{{- with (.Values.standby).caSecret }}
+- name: primary-ca
+  secret:
+    secretName: {{ . }}
+    items: [{key: ca.crt, path: ca.crt}]
 {{- end }}
 {{- if .Values.tls.enabled }}
 - name: tls
