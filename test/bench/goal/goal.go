@@ -56,6 +56,9 @@ var Kinds = []Kind{
 	{"timers", 10 * time.Second, timers},
 	{"silence", 10 * time.Second, silence},
 	{"exits", 10 * time.Second, exits},
+	{"link-lag", 50 * time.Second, linkLag},
+	{"link-cpu", time.Minute, linkCPU},
+	{"link-promotion", 15 * time.Second, promotion},
 	{"elections", 6 * time.Minute, elections}, // last: it makes the run's load up to ten minutes
 }
 

@@ -1,5 +1,7 @@
 """Tasks of Celery."""
 
+import os
+
 import ledger
 from celery import Celery
 
@@ -21,6 +23,8 @@ app.conf.update(
 # What a worker had reserved when its connection died runs again after this time,
 # which must be longer than any task: an hour by default.
 visibility = {'visibility_timeout': 60}
+if 'RETRY' in os.environ:  # see docs/import.md
+    visibility['retry_on_timeout'] = True
 if ledger.MODE == 'sentinel':
     options = {'master_name': 'mymaster', **visibility}
     app.conf.update(broker_url=urls('sentinel'), result_backend=urls('sentinel'),
