@@ -57,6 +57,7 @@ nav:
       - docs/operating.md
       - docs/upgrading.md
       - docs/backup.md
+      - docs/standby.md
       - docs/security.md
       - docs/console.md
       - docs/queues.md
