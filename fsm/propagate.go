@@ -34,7 +34,7 @@ func (tx *Tx) callReplicated(c *Command, args [][]byte) resp.Value {
 		return ErrReadOnly
 	case !s.feed.on() || c.Propagation == 0 || c.Propagation == spec.Indirect:
 		return c.Run(tx, args)
-	case c.Propagation == spec.Rewritten:
+	case c.Propagation == spec.Rewritten && !tx.isPlainSet(c, args):
 		return tx.callRewritten(c, args)
 	}
 	before := s.mark()
@@ -47,6 +47,12 @@ func (tx *Tx) callReplicated(c *Command, args [][]byte) resp.Value {
 		}
 	}
 	return v
+}
+
+// isPlainSet reports whether a command is a SET without options. Rewriting it would give the same words, and
+// cost nearly as much as running it.
+func (tx *Tx) isPlainSet(c *Command, args [][]byte) bool {
+	return len(args) == 3 && c.Name == "SET" && c.Flags&spec.ClassicOnly == 0 && !slices.Contains(tx.typed, true)
 }
 
 // callRewritten records what Redis needs in place of a command. If that loses something, a note with the

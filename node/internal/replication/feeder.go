@@ -54,7 +54,7 @@ type attached struct {
 }
 
 // gather is how long effects are collected before they are sent, which saves system calls.
-const gather = 2 * time.Millisecond
+const gather = 10 * time.Millisecond
 
 var errOwnPrimary = server.SyncRefusal("NOMASTERLINK Can't SYNC while not connected with my master")
 
