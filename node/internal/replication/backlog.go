@@ -26,6 +26,7 @@ type history struct {
 	previous   fsm.Position
 	start, end int64 // the offsets of chunks
 	chunks     [][]byte
+	spare      []byte // a dropped chunk; readers copy under the lock, so none has it
 	ended      bool
 	grown      chan struct{} // closed when it grows or ends; nil if nobody waits
 }
@@ -69,11 +70,17 @@ func (b *Backlog) end() {
 func (h *history) add(p []byte, size int64) {
 	last := len(h.chunks) - 1
 	if last < 0 || len(p) > cap(h.chunks[last])-len(h.chunks[last]) {
-		h.chunks, last = append(h.chunks, make([]byte, 0, max(len(p), copySize))), last+1
+		if len(p) > cap(h.spare) {
+			h.spare = make([]byte, 0, max(len(p), copySize))
+		}
+		h.chunks, h.spare, last = append(h.chunks, h.spare), nil, last+1
 	}
 	h.chunks[last] = append(h.chunks[last], p...)
 	h.end += int64(len(p))
 	for first := int64(len(h.chunks[0])); h.end-h.start-first >= size; first = int64(len(h.chunks[0])) {
+		if cap(h.chunks[0]) == copySize {
+			h.spare = h.chunks[0][:0]
+		}
 		h.chunks[0] = nil
 		h.chunks, h.start = h.chunks[1:], h.start+first
 	}
