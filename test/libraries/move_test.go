@@ -52,7 +52,9 @@ func TestMove(t *testing.T) {
 	if err := os.WriteFile(primary, []byte(theirs.addr), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	switchTo := func(addr string) string { return fmt.Sprintf("echo %s > %[2]s.new && mv %[2]s.new %[2]s", addr, primary) }
+	switchTo := func(addr string) string {
+		return fmt.Sprintf("echo %s > %[2]s.new && mv %[2]s.new %[2]s", addr, primary)
+	}
 	front := startSwitch(t, primary)
 	var scenarios []*scenario
 	for _, l := range []library{bullmq, celery, sidekiq} {

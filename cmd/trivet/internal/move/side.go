@@ -49,7 +49,9 @@ func (s *Side) open(db int) *redis.Client {
 	options := s.dialer.Options(s.Addr)
 	options.DB, options.Protocol, options.DisableIdentity = db, 2, true
 	if s.trivet { // behind a Service, each connection may reach another node
-		options.OnConnect = func(ctx context.Context, c *redis.Conn) error { return c.Do(ctx, "CLIENT", "READS", "LINEARIZABLE").Err() }
+		options.OnConnect = func(ctx context.Context, c *redis.Conn) error {
+			return c.Do(ctx, "CLIENT", "READS", "LINEARIZABLE").Err()
+		}
 	}
 	return redis.NewClient(options)
 }
