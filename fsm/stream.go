@@ -118,7 +118,7 @@ func xadd(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	case ok:
 		last, exists = s.Last, true
-		if id, again := tx.sentBefore(args[1], s, &opt.message); again {
+		if id, again := tx.sentBefore(args[1], s, &opt); again {
 			tx.st.effects.inexact = true // it counts the duplicate
 			return resp.Str(id.String())
 		}

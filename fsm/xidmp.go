@@ -94,13 +94,16 @@ func (m *message) identify(tx *Tx, fields [][]byte) {
 
 // sentBefore returns the entry that a message became when it was sent before, and counts
 // the duplicate. The entry may have been deleted since.
-func (tx *Tx) sentBefore(key []byte, s *value.Stream, m *message) (id value.StreamID, ok bool) {
-	if m.producer == nil || tx.timeless { // a primary has decided that already
+func (tx *Tx) sentBefore(key []byte, s *value.Stream, opt *xaddOptions) (id value.StreamID, ok bool) {
+	m := &opt.message
+	if m.producer == nil {
 		return id, false
 	}
 	by := value.Name(m.producer)
 	id, ok = s.Producers.Entry(by, value.Name(m.id), tx.now)
-	if !ok && m.auto && tx.at(LevelBacklog) && len(s.Producers.Oldest(by)) == oldContentIDSize {
+	if tx.timeless { // the primary has decided: Redis sends a new entry with its ID, and a duplicate with *
+		ok = opt.auto
+	} else if !ok && m.auto && tx.at(LevelBacklog) && len(s.Producers.Oldest(by)) == oldContentIDSize {
 		// The first attempt may have come before the level rose.
 		id, ok = s.Producers.Entry(by, value.Name(oldContentID(tx, m.fields)), tx.now)
 	}
