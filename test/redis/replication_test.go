@@ -160,6 +160,12 @@ func sameStreamState(t *testing.T, ours, theirs *client, withIdleConsumers bool)
 				return !withIdleConsumers && fieldsNamed(&c, "pel-count")[0].Int == 0
 			})
 		}
+		// After XSETID a group may have read more than was added. XGROUP SETID, which replicates the count, caps it.
+		for _, info := range []*resp.Value{&d.theirs, &d.ours} {
+			for _, read := range fieldsNamed(info, "entries-read") {
+				read.Int = min(read.Int, fieldsNamed(info, "entries-added")[0].Int)
+			}
+		}
 		if !same(d) {
 			t.Fatalf("%q\nRedis:  %q\ntrivet: %q", args, text(d.theirs), text(d.ours))
 		}
