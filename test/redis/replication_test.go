@@ -141,10 +141,10 @@ func followAtRandom(t *testing.T, c *cluster.Cluster, ours, theirs *client, ours
 		}
 		write(g, primary, round/2, skipped...)
 		awaitCopy(c, primary, replica)
-		wantText(t, trivet(t, 0, ours.addr(), "verify", "redis://"+theirs.addr()), " 0 different, 0 not compared")
 		if version == "Redis 8.8" {
 			sameStreamState(t, ours, theirs, oursLeads)
 		}
+		wantText(t, trivet(t, 0, ours.addr(), "verify", "redis://"+theirs.addr()), " 0 different, 0 not compared")
 	}
 }
 
@@ -243,7 +243,7 @@ func TestMoveInAndOut(t *testing.T) {
 		}
 		if version == "Redis 6.2" {
 			trivet(t, 0, addr, "cutover", url)
-			wantText(t, theirs.do("SET", "k", "v").Str, "NOREPLICAS")
+			wantText(t, dial(t, theirs.addr()).do("SET", "k", "v").Str, "NOREPLICAS")
 			ours.must("SET", "k", "v")
 			wantText(t, trivet(t, 1, addr, "verify", url), `key "k": missing in Redis`)
 			return
