@@ -63,17 +63,19 @@ func (c *client) replicaOf(addr string) {
 	c.must("REPLICAOF", host, port)
 }
 
-// awaitCopy waits until a replica has all that its primary has now.
-func awaitCopy(c *cluster.Cluster, primary, replica *client) {
+// awaitCopy waits until replicas have all that their primary has now.
+func awaitCopy(c *cluster.Cluster, primary *client, replicas ...*client) {
 	primary.t.Helper()
 	mark := strconv.FormatInt(time.Now().UnixNano(), 10)
 	primary.must("SET", "mark", mark)
-	c.Until("the replica has caught up", time.Minute, func(context.Context) bool {
-		if replica.info("link_state") == "stopped" {
-			replica.t.Fatal(replica.info("link_detail"))
-		}
-		return replica.do("GET", "mark").Str == mark
-	})
+	for _, replica := range replicas {
+		c.Until("the replica has caught up", time.Minute, func(context.Context) bool {
+			if replica.info("link_state") == "stopped" {
+				replica.t.Fatal(replica.info("link_detail"))
+			}
+			return replica.do("GET", "mark").Str == mark
+		})
+	}
 }
 
 // trivet runs the command line against a cluster, and returns all that it has printed.
@@ -120,14 +122,22 @@ func write(g *grammar.Generator, to *client, n int, skipped ...string) {
 }
 
 // followAtRandom writes to a primary, in rounds that begin without data, and compares its replica after each.
-func followAtRandom(t *testing.T, c *cluster.Cluster, ours, theirs *client, oursLeads bool, version string, link func()) {
-	primary, replica := theirs, ours
-	if oursLeads {
-		primary, replica = ours, theirs
+func followAtRandom(t *testing.T, c *cluster.Cluster, ours, theirs *client, oursLeads bool, program, version string, link func()) {
+	primary, replicas := ours, []*client{theirs}
+	if !oursLeads { // an approximate trim can leave Redis's own replica with other entries, so that is the reference
+		primary, theirs = theirs, startServer(t, program)
+		replicas = []*client{theirs, ours}
+		theirs.replicaOf(primary.addr())
+		awaitCopy(c, primary, theirs)
 	}
 	var skipped []string
 	if !oursLeads { // Redis sends these as they are, and the order of equal distances is open
 		skipped = []string{"GEOSEARCHSTORE", "GEORADIUS", "GEORADIUSBYMEMBER"}
+		if version == "Redis 6.2" { // it lets the smallest integer overflow, which stops the link
+			skipped = append(skipped, "DECRBY")
+		} else if version == "Valkey 9.1" { // it passes on EX 1 EX 2 as EX 1 PXAT ..., which does too
+			skipped = append(skipped, "MSETEX")
+		}
 	} else if version != "Redis 8.8" { // it cannot hold released entries
 		skipped = []string{"XNACK"}
 	}
@@ -140,7 +150,7 @@ func followAtRandom(t *testing.T, c *cluster.Cluster, ours, theirs *client, ours
 			link()
 		}
 		write(g, primary, round/2, skipped...)
-		awaitCopy(c, primary, replica)
+		awaitCopy(c, primary, replicas...)
 		if version == "Redis 8.8" {
 			sameStreamState(t, ours, theirs, oursLeads)
 		}
@@ -181,7 +191,7 @@ func TestRedisFollowsAtRandom(t *testing.T) {
 			return
 		}
 		theirs, ours := startServer(t, program), dial(t, ours.addr())
-		followAtRandom(t, c, ours, theirs, true, version, func() {
+		followAtRandom(t, c, ours, theirs, true, program, version, func() {
 			theirs.replicaOf(ours.addr())
 			awaitCopy(c, ours, theirs)
 		})
@@ -196,11 +206,11 @@ func TestFollowsRedisAtRandom(t *testing.T) {
 	ours := newestLevel(t, c)
 	eachServer(t, func(t *testing.T, program, version string) {
 		theirs, ours := startServer(t, program, noDelay...), dial(t, ours.addr())
-		followAtRandom(t, c, ours, theirs, false, version, func() {
+		followAtRandom(t, c, ours, theirs, false, program, version, func() {
 			wantText(t, trivet(t, 0, ours.addr(), "import", "--follow", "--replace", "redis://"+theirs.addr()), ": up")
 		})
-		if n := theirs.info("sync_full"); n != "1" {
-			t.Errorf("%s full syncs", n)
+		if n := theirs.info("sync_full"); n != "2" {
+			t.Errorf("%s full syncs for two replicas", n)
 		}
 	})
 }
