@@ -17,6 +17,7 @@ var superseded = map[string]struct{ since, by string }{
 	"RPOPLPUSH":            {"6.2.0", "`LMOVE`"},
 	"SETEX":                {"2.6.12", "`SET`"},
 	"SETNX":                {"2.6.12", "`SET`"},
+	"SLAVEOF":              {"5.0.0", "`REPLICAOF`"},
 	"SUBSTR":               {"2.0.0", "`GETRANGE`"},
 	"ZRANGEBYLEX":          {"6.2.0", "`ZRANGE`"},
 	"ZRANGEBYSCORE":        {"6.2.0", "`ZRANGE`"},
