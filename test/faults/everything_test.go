@@ -23,7 +23,20 @@ var serverCommands string
 
 // never are the commands that are not sent with any words: they end a node, change the
 // cluster, or take away the data of the other clients.
-var never = []string{"SHUTDOWN", "FAILOVER", "DEBUG", "RAFT|KEEP", "RAFT|REMOVE", "RAFT|PROMOTE", "RAFT|TRANSFER", "RAFT|RESTORE", "FLUSHALL", "SWAPDB"}
+var never = []string{"SHUTDOWN", "FAILOVER", "DEBUG", "RAFT|KEEP", "RAFT|REMOVE", "RAFT|PROMOTE", "RAFT|TRANSFER", "RAFT|RESTORE",
+	"REPLICAOF", "SLAVEOF", "RAFT|FOLLOW", "FLUSHALL", "SWAPDB"}
+
+// harmless are the other commands that may change the cluster. A new one must be put in either list.
+var harmless = []string{"RAFT|BACKUP", "RAFT|UNFOLLOW", "PSYNC", "SYNC"}
+
+// Random words once in a while make a valid address, so a command like REPLICAOF breaks only a rare run.
+func TestCommandsThatChangeTheClusterAreSorted(t *testing.T) {
+	for _, s := range newEverything(0, 0).specs {
+		if s.Changes && !slices.Contains(harmless, s.Name) {
+			t.Errorf("%s changes the cluster: add it to never, to harmless or to everything.txt", s.Name)
+		}
+	}
+}
 
 // everything sends every command of this version to every node, again and again.
 type everything struct {

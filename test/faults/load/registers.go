@@ -115,6 +115,8 @@ func (r *registers) watch(c *client, key string, fresh int64) {
 		switch last := replies[2]; {
 		case last.IsError():
 			return last, refusal(last.Str)
+		case last.Kind == resp.Array && last.Elems[0].IsError():
+			return last, refusal(last.Elems[0].Str)
 		case last.Kind == resp.Array:
 			return resp.Int(1), nil
 		default:
