@@ -111,6 +111,8 @@ command, it says which side is writable. See docs/import.md.`,
 	cmd.Flags().StringVar(&c.Reverse, "reverse", "", "host:port at which the old primary follows the new one afterwards, with the credentials that this command uses (default: none; with --back, the URL's)")
 	cmd.Flags().BoolVar(&back, "back", false, "move the writes from the cluster to the other server (default false)")
 	cmd.Flags().StringVar(&command, "switch", "", "shell command that sends new connections to the new primary; it runs before clients are disconnected (default: none)")
+	cmd.Flags().DurationVar(&c.SwitchTimeout, "switch-timeout", 30*time.Second, "how long the --switch command may take")
+	cmd.Flags().BoolVar(&c.Finish, "finish", false, "complete a cutover that was killed after it had made the new primary writable (default false)")
 	cmd.Flags().DurationVar(&c.Timeout, "timeout", 5*time.Second, "how long to wait for the replica before giving up")
 	return betweenSides(cmd, func(cluster, other *move.Side) error {
 		if c.From, c.To, c.Out = other, cluster, cmd.OutOrStdout(); back {
@@ -118,6 +120,9 @@ command, it says which side is writable. See docs/import.md.`,
 		}
 		if host, _, _ := net.SplitHostPort(c.Reverse); c.Reverse != "" && host == "" {
 			return usage.Errorf("reverse %q: use host:port", c.Reverse)
+		}
+		if c.SwitchTimeout <= 0 {
+			return usage.Errorf("switch-timeout %v: use more than 0", c.SwitchTimeout)
 		}
 		if command != "" {
 			c.Switch = func(ctx context.Context) error {

@@ -160,6 +160,8 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 		return errNoExec
 	case tx.failed:
 		return errExecAbort
+	case slices.ContainsFunc(tx.queue, func(q queued) bool { return s.refusesWrites(q.row) }):
+		return errExecBecause(fsm.ErrReadOnly)
 	case tx.lacksSpace(s):
 		return errExecBecause(errFull)
 	}

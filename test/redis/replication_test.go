@@ -346,6 +346,38 @@ func TestFailedCutoverIsUndone(t *testing.T) {
 	wantText(t, ours.do("SET", "k", "v").Str, "READONLY")
 }
 
+func TestKilledCutoverIsFinished(t *testing.T) {
+	c := cluster.Start(t, 1)
+	ours, theirs := newestLevel(t, c), startRedis(t, noDelay...)
+	url := "redis://" + theirs.addr()
+	wantText(t, trivet(t, 1, ours.addr(), "cutover", url, "--finish"), "is writable too")
+	trivet(t, 0, ours.addr(), "import", "--follow", url)
+	wantText(t, trivet(t, 1, ours.addr(), "cutover", url, "--finish"), "leave out --finish")
+	trivet(t, -1, ours.addr(), "cutover", url, "--switch", "kill -9 $PPID")
+	ours.must("SET", "k", "v")
+	wantText(t, trivet(t, 1, ours.addr(), "cutover", url), "add --finish")
+	wantText(t, trivet(t, 0, ours.addr(), "cutover", url, "--finish", "--reverse", ours.addr()), "is complete")
+	awaitCopy(c, ours, dial(t, theirs.addr()))
+}
+
+func TestSlowSwitchDoesNotLeaveRedisPaused(t *testing.T) {
+	c := cluster.Start(t, 1)
+	ours, theirs := newestLevel(t, c), startRedis(t, noDelay...)
+	url := "redis://" + theirs.addr()
+	trivet(t, 0, ours.addr(), "import", "--follow", url)
+	wantText(t, trivet(t, 1, ours.addr(), "cutover", url, "--switch", "exec sleep 60", "--switch-timeout", "50ms"), "stopped after 50ms\nOnly trivet")
+	wantText(t, dial(t, theirs.addr()).do("SET", "k", "v").Str, "NOREPLICAS")
+}
+
+func TestOpenTransactionFailsOnceTheClusterFollows(t *testing.T) {
+	c := cluster.Start(t, 1)
+	ours, theirs := newestLevel(t, c), startRedis(t, noDelay...)
+	ours.must("MULTI")
+	ours.must("SET", "k", "v")
+	trivet(t, 0, ours.addr(), "import", "--follow", "redis://"+theirs.addr())
+	wantText(t, ours.do("EXEC").Str, "EXECABORT Transaction discarded because of: READONLY")
+}
+
 func TestVerifyWhileWritesGoOn(t *testing.T) {
 	c := cluster.Start(t, 1)
 	ours, theirs := newestLevel(t, c), startRedis(t, noDelay...)

@@ -19,7 +19,10 @@ type Cutover struct {
 	// Timeout limits the wait for the replica, and so the pause.
 	Timeout time.Duration
 	// Switch sends new connections to To. It may be nil.
-	Switch func(context.Context) error
+	Switch        func(context.Context) error
+	SwitchTimeout time.Duration
+	// Finish does only what follows the promotion, for a cutover that was killed after it.
+	Finish bool
 	Out    io.Writer
 
 	follows bool // From was told to follow To
@@ -34,48 +37,75 @@ const (
 
 // Run does the cutover. An error says which side is writable.
 func (c *Cutover) Run(ctx context.Context) error {
-	if err := c.check(ctx); err != nil {
-		return err
+	if c.From.trivet && c.Reverse == "" {
+		return errors.New("a trivet cluster stops writing by following the other: give --reverse\nNothing was changed")
+	}
+	check := c.check
+	if c.Finish {
+		check = c.checkPromoted
+	}
+	if err := check(ctx); err != nil {
+		return fmt.Errorf("%w\nNothing was changed", err)
 	}
 	began := time.Now()
-	err := c.stopWrites(ctx)
-	sure, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTime)
-	defer cancel()
-	if err != nil {
-		return c.undo(sure, err)
-	}
-	if err := c.promote(sure); err != nil {
-		return err
+	if !c.Finish {
+		if err := c.handOver(ctx); err != nil {
+			return err
+		}
 	}
 	fmt.Fprintf(c.Out, "%v is writable, and %v refuses writes.\n", c.To, c.From)
-	if err := c.finish(sure, began); err != nil {
+	if err := c.finish(ctx, began); err != nil {
 		return fmt.Errorf("%w\nOnly %v is writable", err, c.To)
 	}
 	return nil
+}
+
+// settling returns a context for a step that must not be left half done.
+func settling(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), settleTime)
+}
+
+// handOver fences From and promotes To.
+func (c *Cutover) handOver(ctx context.Context) error {
+	err := c.stopWrites(ctx)
+	ctx, cancel := settling(ctx)
+	defer cancel()
+	if err != nil {
+		return c.undo(ctx, err)
+	}
+	return c.promote(ctx)
 }
 
 // check makes sure that To follows From, and waits until it is close behind.
 func (c *Cutover) check(ctx context.Context) error {
 	from, err := c.From.position(ctx)
 	if err != nil {
-		return fmt.Errorf("%w\nNothing was changed", err)
+		return err
 	}
-	to, err := c.To.position(ctx)
-	switch {
+	switch to, err := c.To.position(ctx); {
 	case err != nil:
+		return err
 	case !to.follows:
-		err = fmt.Errorf("%v follows no primary, and is writable", c.To)
+		return fmt.Errorf("%v follows no primary, and is writable. To complete a cutover that was killed, add --finish", c.To)
 	case to.id == "" || to.id != from.id:
-		err = fmt.Errorf("%v does not follow %v, or has not finished its full sync", c.To, c.From)
-	case c.From.trivet && c.Reverse == "":
-		err = errors.New("a trivet cluster stops writing by following the other: give --reverse")
-	default:
-		err = c.catchUp(ctx)
+		return fmt.Errorf("%v does not follow %v, or has not finished its full sync", c.To, c.From)
 	}
-	if err != nil {
-		return fmt.Errorf("%w\nNothing was changed", err)
+	return c.catchUp(ctx)
+}
+
+// checkPromoted makes sure that only To is writable. If From is too, it may have writes that To lacks.
+func (c *Cutover) checkPromoted(ctx context.Context) error {
+	switch to, err := c.To.position(ctx); {
+	case err != nil:
+		return err
+	case to.follows:
+		return fmt.Errorf("%v is still read-only: leave out --finish", c.To)
 	}
-	return nil
+	writable, err := c.From.writable(ctx)
+	if writable {
+		return fmt.Errorf("%v is writable too, so there is no cutover to finish", c.From)
+	}
+	return err
 }
 
 // catchUp waits until To has what From has now.
@@ -110,7 +140,7 @@ func catchUp(ctx context.Context, primary, replica *Side) error {
 // stopWrites returns once To has all writes, and From takes no more. The pause holds clients, so that they get
 // no errors. It ends by itself, so the fence is what guarantees that no write follows.
 func (c *Cutover) stopWrites(ctx context.Context) error {
-	if err := c.From.do(ctx, "CLIENT", "PAUSE", (2*c.Timeout + settleTime).Milliseconds(), "WRITE"); err != nil {
+	if err := c.From.do(ctx, "CLIENT", "PAUSE", (2*c.Timeout + settleTime + c.SwitchTimeout).Milliseconds(), "WRITE"); err != nil {
 		return err
 	}
 	if err := c.catchUp(ctx); err != nil {
@@ -169,7 +199,7 @@ func (c *Cutover) howToFinish() string {
 	if c.From.trivet {
 		back = "REPLICAOF NO ONE"
 	}
-	return fmt.Sprintf("run the cutover again, or, if the other side is still read-only, send %s to %v", back, c.From)
+	return fmt.Sprintf("run the cutover again, with --finish if the other side is writable; or, if that is still read-only, send %s to %v", back, c.From)
 }
 
 // promote makes To writable. A request without an answer may still take effect, so after one there is no way back.
@@ -194,10 +224,15 @@ func (c *Cutover) promote(ctx context.Context) error {
 func (c *Cutover) finish(ctx context.Context, paused time.Time) error {
 	var errs []error
 	if c.Switch != nil {
-		errs = append(errs, c.Switch(ctx))
+		errs = append(errs, c.switchClients(ctx))
 	}
+	ctx, cancel := settling(ctx)
+	defer cancel()
 	errs = append(errs, c.disconnect(ctx))
 	notes := []string{fmt.Sprintf("Writes paused for %v.", time.Since(paused).Round(time.Millisecond))}
+	if c.Finish {
+		notes[0] = "The cutover is complete."
+	}
 	if !c.From.trivet {
 		if err := c.retire(ctx); err != nil { // so the pause must stay
 			return errors.Join(append(errs, err)...)
@@ -214,6 +249,16 @@ func (c *Cutover) finish(ctx context.Context, paused time.Time) error {
 		notes = append(notes, "A restart would make Redis writable again: run CONFIG REWRITE there, or shut it down.")
 	}
 	_, err := fmt.Fprintln(c.Out, strings.Join(notes, " "))
+	return err
+}
+
+func (c *Cutover) switchClients(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.SwitchTimeout)
+	defer cancel()
+	err := c.Switch(ctx)
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%w; it was stopped after %v", err, c.SwitchTimeout)
+	}
 	return err
 }
 

@@ -3,11 +3,14 @@ package move
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -128,6 +131,28 @@ func (s *Side) position(ctx context.Context) (p position, err error) {
 	p.id = info[id]
 	p.offset, _ = strconv.ParseInt(info[offset], 10, 64) // 0 if there is no stream
 	return p, err
+}
+
+// probeTime is how long a write must be held to count as paused.
+const probeTime = time.Second
+
+// writable reports whether a write succeeds now. It deletes a key that does not exist.
+func (s *Side) writable(ctx context.Context) (bool, error) {
+	if _, err := s.position(ctx); err != nil { // so that silence means a pause
+		return false, err
+	}
+	options := s.dialer.Options(s.Addr)
+	options.ReadTimeout = probeTime
+	probe := redis.NewClient(options)
+	defer probe.Close()
+	err := probe.Del(ctx, "trivet-cutover:"+rand.Text()).Err()
+	if errors.Is(err, os.ErrDeadlineExceeded) || redis.HasErrorPrefix(err, "READONLY") || redis.HasErrorPrefix(err, "NOREPLICAS") {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("%v: DEL: %w", s, err)
+	}
+	return true, nil
 }
 
 // follow makes s a replica of the server at addr, which is primary.
