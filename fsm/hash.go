@@ -76,6 +76,7 @@ func hset(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
+	h.Reserve(len(args)/2 - 1)
 	created := int64(0)
 	for i := 2; i < len(args); i += 2 {
 		if h.put(string(args[i]), tx.keep(args[i+1])) {

@@ -71,6 +71,7 @@ func (tx *Tx) runLua(keys, argv [][]byte, readOnly, full bool, code func(*lua.Ma
 	m := &lua.Machine{Stop: tx.stop} // reads run concurrently
 	if tx.write {
 		m = &tx.st.machine
+		m.Exclusive = true
 	}
 	m.Redis8 = tx.st.level >= LevelBacklog // also for reads, which must see the same version
 	defer func() {
@@ -137,10 +138,10 @@ func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) res
 	var err error
 	tx.chargeCompile(sha, body)
 	if readOnly && (!tx.write || !tx.at(LevelBacklog)) {
-		p, err = tx.st.scripts.compile(sha, body, tx.bounded())
+		p, err = tx.st.scripts.compile(sha, body, tx.scriptForm())
 	} else {
 		tx.st.allocated += undoBytes + copyBytes
-		p, err = tx.st.scripts.remember(&tx.st.undo, sha, body, false, tx.bounded())
+		p, err = tx.st.scripts.remember(&tx.st.undo, sha, body, false, tx.scriptForm())
 	}
 	if err != nil {
 		return resp.Err(err.Error())
@@ -168,7 +169,7 @@ func scriptLoad(tx *Tx, args [][]byte) resp.Value {
 		return errOOM
 	}
 	tx.chargeCompile(sha, body)
-	if fail := tx.st.scripts.load(&tx.st.undo, sha, body, tx.bounded()); fail.IsError() {
+	if fail := tx.st.scripts.load(&tx.st.undo, sha, body, tx.scriptForm()); fail.IsError() {
 		return fail
 	}
 	return resp.Str(sha)
@@ -180,7 +181,7 @@ func scriptKeep(tx *Tx, args [][]byte) resp.Value {
 	body := string(args[1])
 	sha := lua.Sum(body)
 	tx.chargeCompile(sha, body)
-	if _, err := tx.st.scripts.remember(&tx.st.undo, sha, body, false, tx.bounded()); err != nil {
+	if _, err := tx.st.scripts.remember(&tx.st.undo, sha, body, false, tx.scriptForm()); err != nil {
 		return resp.Err(err.Error())
 	}
 	return resp.OK

@@ -73,23 +73,36 @@ func (s *scripts) body(sha string) (string, bool) {
 	return known.body, ok
 }
 
-// compile returns the program of a script by its SHA1. It does not change the cache, since
-// reads run concurrently.
-func (s *scripts) compile(sha, body string, bounded bool) (*lua.Program, error) {
-	if known := s.bySHA[sha]; known.program != nil && known.program.Strict() == bounded {
-		return known.program, nil
+// formAt returns how scripts are compiled at a level. Bounded is Tx.bounded.
+func formAt(level uint64, bounded bool) lua.Form {
+	switch {
+	case level >= LevelBacklog:
+		return lua.Hoisted
+	case bounded:
+		return lua.Strict
 	}
-	return lua.Compile(body, bounded)
+	return lua.Plain
 }
 
-// remember returns the program of a script, caches it, and marks it as used. Bounded says
-// whether maxScriptBytes applies. Changes are recorded in u.
-func (s *scripts) remember(u *undo, sha, body string, load, bounded bool) (*lua.Program, error) {
+func (tx *Tx) scriptForm() lua.Form { return formAt(tx.st.level, tx.bounded()) }
+
+// compile returns the program of a script by its SHA1. It does not change the cache, since
+// reads run concurrently.
+func (s *scripts) compile(sha, body string, form lua.Form) (*lua.Program, error) {
+	if known := s.bySHA[sha]; known.program != nil && known.program.Form() == form {
+		return known.program, nil
+	}
+	return lua.CompileAs(body, form)
+}
+
+// remember returns the program of a script, caches it, and marks it as used. Except for
+// the form Plain, maxScriptBytes applies. Changes are recorded in u.
+func (s *scripts) remember(u *undo, sha, body string, load bool, form lua.Form) (*lua.Program, error) {
 	known, ok := s.bySHA[sha]
 	was, kept := *s, known
-	if known.program == nil || known.program.Strict() != bounded {
+	if known.program == nil || known.program.Form() != form {
 		var err error
-		if known.program, err = lua.Compile(body, bounded); err != nil {
+		if known.program, err = lua.CompileAs(body, form); err != nil {
 			return nil, err
 		}
 	}
@@ -111,18 +124,18 @@ func (s *scripts) remember(u *undo, sha, body string, load, bounded bool) (*lua.
 	known.body, known.used = body, s.uses
 	known.loaded = known.loaded || load
 	s.put(sha, known)
-	for len(s.evaluated) > maxEvaluated || bounded && len(s.evaluated) > 0 && s.bytes > maxScriptBytes {
+	for len(s.evaluated) > maxEvaluated || form != lua.Plain && len(s.evaluated) > 0 && s.bytes > maxScriptBytes {
 		s.forget(u)
 	}
 	return known.program, nil
 }
 
 // load caches a script for good, unless those of SCRIPT LOAD take too much.
-func (s *scripts) load(u *undo, sha, body string, bounded bool) (fail resp.Value) {
-	if bounded && !s.bySHA[sha].loaded && s.loaded+codeBytes(body) > maxScriptBytes {
+func (s *scripts) load(u *undo, sha, body string, form lua.Form) (fail resp.Value) {
+	if form != lua.Plain && !s.bySHA[sha].loaded && s.loaded+codeBytes(body) > maxScriptBytes {
 		return errScriptsFull
 	}
-	if _, err := s.remember(u, sha, body, true, bounded); err != nil {
+	if _, err := s.remember(u, sha, body, true, form); err != nil {
 		return resp.Err(err.Error())
 	}
 	return resp.Nil

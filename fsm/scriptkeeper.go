@@ -47,8 +47,8 @@ func (k *scriptKeeper) keep(args [][]byte) {
 		k.meter.Spend(steps)
 	}
 	if load {
-		s.scripts.load(&s.undo, sha, body, true)
+		s.scripts.load(&s.undo, sha, body, formAt(s.level, true))
 	} else {
-		_, _ = s.scripts.remember(&s.undo, sha, body, false, true)
+		_, _ = s.scripts.remember(&s.undo, sha, body, false, formAt(s.level, true))
 	}
 }

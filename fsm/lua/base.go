@@ -321,7 +321,7 @@ func (c call) load(code, name string) int {
 	c.Charge(faultCost + 20*len(code))
 	c.Pay(cost.Times(len(code), compileCost))
 	c.PayRead(len(name))
-	form, err := compile(code, chunkName(name), c.Strict())
+	form, err := compile(code, chunkName(name), formOf(c.Strict()))
 	if err != nil {
 		c.Push(lua.LNil)
 		c.Push(lua.LString(err.Error()))

@@ -7,34 +7,55 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// A code is the source of a script or a library with its compiled form, which is either
-// for strict runs or for others.
+// A Form is how code is compiled. It decides the steps of a run, so it follows from the cluster's level.
+type Form uint8
+
+// The forms.
+const (
+	Plain   Form = iota // for runs that are not strict
+	Strict              // see bounds.go
+	Hoisted             // for strict runs of scripts with Redis8, see hoist.go
+)
+
+func formOf(strict bool) Form {
+	if strict {
+		return Strict
+	}
+	return Plain
+}
+
+// A code is the source of a script or a library, and one compiled form of it.
 type code struct {
 	body   string
 	source string // its name in errors
-	strict bool   // whether form is for strict runs
+	kept   Form   // of form
 	form   *compiled
 }
 
-// A compiled form never changes.
 type compiled struct {
-	proto *lua.FunctionProto
-	names names
+	proto   *lua.FunctionProto
+	names   names
+	hoisted bool
+	script  *lua.LFunction // what proto has returned, if hoisted; for Exclusive machines only
 }
 
-// use returns the form for a kind of run. If that is not the one that is kept, the code is
+// use returns the code in a form. If that is not the one that is kept, the code is
 // compiled for this call only.
-func (c *code) use(strict bool) (*compiled, error) {
-	if c.form != nil && c.strict == strict {
+func (c *code) use(form Form) (*compiled, error) {
+	if c.form != nil && c.kept == form {
 		return c.form, nil
 	}
-	return compile(c.body, c.source, strict)
+	result, err := compile(c.body, c.source, form)
+	if err != nil && form == Hoisted { // the constants may exceed a limit on variables
+		return compile(c.body, c.source, Strict)
+	}
+	return result, err
 }
 
 // keep compiles the code and keeps the form. Nobody else may use the code meanwhile.
-func (c *code) keep(strict bool) (err error) {
-	if c.form, err = c.use(strict); err == nil {
-		c.strict = strict
+func (c *code) keep(form Form) (err error) {
+	if c.form, err = c.use(form); err == nil {
+		c.kept = form
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package lua
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	lua "github.com/yuin/gopher-lua"
 
@@ -135,10 +136,24 @@ func (r *run) enter(s *scope) {
 	}
 }
 
+// sharedText is up to how many bytes the strings of a list share one allocation, which each of them keeps alive.
+const sharedText = 1 << 10
+
 func list(items [][]byte) *lua.LTable {
+	var shared strings.Builder
+	size := 0
+	for _, item := range items {
+		size += len(item)
+	}
+	shared.Grow(min(size, sharedText))
 	t := native.NewTable(len(items), 0)
 	for i, item := range items {
-		t.RawSetInt(i+1, lua.LString(item))
+		if start := shared.Len(); start+len(item) <= sharedText {
+			shared.Write(item)
+			t.RawSetInt(i+1, lua.LString(shared.String()[start:]))
+		} else {
+			t.RawSetInt(i+1, lua.LString(item))
+		}
 	}
 	return t
 }

@@ -72,10 +72,10 @@ func flagOf(name string) (Flags, bool) {
 // Prepare compiles the library for strict runs or for others, unless it already is. Nobody
 // may use the library meanwhile.
 func (l *Library) Prepare(strict bool) error {
-	if l.code.strict == strict && l.code.form != nil {
+	if l.code.kept == formOf(strict) && l.code.form != nil {
 		return nil
 	}
-	if err := l.code.keep(strict); err != nil {
+	if err := l.code.keep(formOf(strict)); err != nil {
 		return l.wrong(err)
 	}
 	return nil

@@ -45,6 +45,9 @@ type Machine struct {
 	// Without it they have those of Redis 7.2.
 	Redis8 bool
 
+	// Exclusive says that no other machine runs a program at the same time, so it may keep its constants there.
+	Exclusive bool
+
 	// Relayed says that the last run returned an error that came from the host.
 	Relayed bool
 
@@ -56,18 +59,28 @@ type Machine struct {
 
 // Run runs a script and returns its reply. The host is called from within.
 func (m *Machine) Run(p *Program, host Host, keys, argv [][]byte) resp.Value {
-	form, err := p.code.use(m.Meter != nil)
+	want := formOf(m.Meter != nil)
+	if want == Strict && m.Redis8 {
+		want = Hoisted
+	}
+	form, err := p.code.use(want)
 	if err != nil {
 		return resp.Err(p.wrong(err).Error())
 	}
 	r := m.newRun(form.names, source, host)
 	r.noteArguments(keys, argv)
-	return m.finish(r, p.SHA, keys, argv, func(L *lua.LState) lua.LValue { return r.chunk(L, form.proto) })
+	return m.finish(r, p.SHA, keys, argv, func(L *lua.LState) lua.LValue {
+		if !form.hoisted {
+			return r.chunk(L, form.proto)
+		}
+		L.Push(m.script(r, L, form))
+		return r.try(L, 0, 1)
+	})
 }
 
 // Call calls a function of a library and returns its reply.
 func (m *Machine) Call(l *Library, f *Function, host Host, keys, argv [][]byte) resp.Value {
-	form, err := l.code.use(m.Meter != nil)
+	form, err := l.code.use(formOf(m.Meter != nil))
 	if err != nil {
 		return resp.Err(l.wrong(err).Error())
 	}
@@ -137,9 +150,6 @@ func (m *Machine) end(r *run, L *lua.LState) {
 		native.ClearStack(L)
 		m.idle = L
 	}
-	if r.loading == nil {
-		m.around = r.bequeath()
-	}
 	if cap(r.command.buf) <= keepBuffer {
 		m.command = r.command
 	}
@@ -151,6 +161,9 @@ func (m *Machine) end(r *run, L *lua.LState) {
 func (m *Machine) finish(r *run, id string, keys, argv [][]byte, code func(*lua.LState) lua.LValue) resp.Value {
 	reply := m.attempt(r, id, keys, argv, code)
 	m.Relayed, m.running = r.relayed, nil
+	if r.loading == nil { // also after an error, or a kept script would keep the arguments
+		m.around = r.bequeath()
+	}
 	if r.Strict() {
 		r.Give()
 	}
@@ -196,14 +209,18 @@ const errKilled = "Script killed by user with SCRIPT KILL..."
 // chunk runs compiled code: the function that rewrite has put around the script, with the
 // operators as its arguments, and then the script.
 func (r *run) chunk(L *lua.LState, proto *lua.FunctionProto) (fault lua.LValue) {
-	L.Push(&lua.LFunction{Env: r.env, Proto: proto})
-	for _, op := range operators {
-		L.Push(op)
-	}
+	r.pushChunk(L, proto)
 	if fault = r.try(L, len(operators), 1); fault == nil {
 		fault = r.try(L, 0, 1)
 	}
 	return fault
+}
+
+func (r *run) pushChunk(L *lua.LState, proto *lua.FunctionProto) {
+	L.Push(&lua.LFunction{Env: r.env, Proto: proto})
+	for _, op := range operators {
+		L.Push(op)
+	}
 }
 
 // failed returns the error reply of a run.

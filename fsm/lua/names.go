@@ -52,6 +52,7 @@ type variable struct {
 	level    int  // how many functions are around it
 	function bool // certainly holds a function
 	number   bool // certainly holds a number
+	constant bool // see hoist.go
 }
 
 // scoped calls f and then removes the variables that f declared.

@@ -14,7 +14,7 @@ import (
 // source is the name of a script in its errors.
 const source = "user_script"
 
-// A Program is a compiled script. It never changes.
+// A Program is a compiled script. Only an Exclusive machine changes it.
 type Program struct {
 	SHA      string // of the source, in hexadecimal
 	ReadOnly bool   // the script declares that it writes nothing
@@ -34,22 +34,27 @@ func Sum(script string) string {
 
 // Compile compiles a script for strict runs or for others, see bounds.go. The error's text
 // is for the client.
-func Compile(script string, strict bool) (*Program, error) {
+func Compile(script string, strict bool) (*Program, error) { return CompileAs(script, formOf(strict)) }
+
+// CompileAs is Compile for any form.
+func CompileAs(script string, form Form) (*Program, error) {
 	p := &Program{SHA: Sum(script)}
 	body, err := p.shebang(script)
 	if err != nil {
 		return nil, err
 	}
 	p.code.body, p.code.source = body, source
-	if err = p.code.keep(strict); err != nil {
+	if err = p.code.keep(form); err != nil {
 		return nil, p.wrong(err)
 	}
 	return p, nil
 }
 
-// Strict reports whether the script is compiled for strict runs. In others it would be
-// compiled again each time.
-func (p *Program) Strict() bool { return p.code.strict }
+// Strict reports whether the script is compiled for strict runs.
+func (p *Program) Strict() bool { return p.code.kept != Plain }
+
+// Form returns how the script is compiled. A run that needs another form compiles it again each time.
+func (p *Program) Form() Form { return p.code.kept }
 
 // wrong returns the client's error for a script that does not compile.
 func (p *Program) wrong(err error) error {
@@ -97,7 +102,7 @@ func (p *Program) shebang(script string) (body string, err error) {
 
 // compile compiles Lua code. The result is a function that takes the operators and returns
 // the script as a function, see rewrite.
-func compile(code, name string, strict bool) (form *compiled, err error) {
+func compile(code, name string, form Form) (_ *compiled, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%s: cannot compile: %v", name, p)
@@ -107,7 +112,7 @@ func compile(code, name string, strict bool) (form *compiled, err error) {
 	if err != nil {
 		return nil, compileError(err, name, 1+strings.Count(code, "\n"))
 	}
-	chunk, variables, err := rewrite(chunk, strict)
+	chunk, variables, err := rewrite(chunk, form)
 	if err != nil {
 		return nil, fmt.Errorf("%s:%w", name, err)
 	}
@@ -115,10 +120,10 @@ func compile(code, name string, strict bool) (form *compiled, err error) {
 	if err != nil {
 		return nil, compileError(err, name, 1)
 	}
-	if line := clip(proto); line > 0 && strict {
+	if line := clip(proto); line > 0 && form != Plain {
 		return nil, fmt.Errorf("%s:%d: function uses more than %d variables of others", name, line, maxUpvalues)
 	}
-	return &compiled{proto, variables}, nil
+	return &compiled{proto: proto, names: variables, hoisted: form == Hoisted}, nil
 }
 
 // compileError turns an error of gopher-lua's parser or compiler into Lua's text. Last is

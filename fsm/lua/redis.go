@@ -81,6 +81,9 @@ func (c call) invoke(raise bool) int {
 		}
 	}
 	r.replied = 0
+	if v.Kind == resp.Simple && native.Discards(c.LState) { // it costs the same steps as a string, which needs no table
+		v.Kind = resp.Bulk
+	}
 	l := r.value(v)
 	// The arguments made no strings, and a command charges for those that it does not share.
 	if r.copies {

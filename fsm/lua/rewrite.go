@@ -70,6 +70,8 @@ type rewriter struct {
 	level  int              // how many functions are around the current place
 	strict bool             // for strict runs, see rewritestrict.go
 
+	hoist *hoister // nil unless the form is Hoisted
+
 	// These are for strict runs.
 	uses      uses
 	constants map[any]struct{} // of the current function
@@ -79,10 +81,13 @@ type rewriter struct {
 
 // rewrite returns a chunk that takes the operators as its arguments and returns the given
 // chunk as a function, and the names of variables for errors.
-func rewrite(chunk []ast.Stmt, strict bool) ([]ast.Stmt, names, error) {
-	r := &rewriter{names: names{}, strict: strict, places: map[string][]int{}}
+func rewrite(chunk []ast.Stmt, form Form) ([]ast.Stmt, names, error) {
+	r := &rewriter{names: names{}, strict: form != Plain, places: map[string][]int{}}
+	if form == Hoisted {
+		r.hoist = &hoister{globals: map[string]bool{}}
+	}
 	names := operatorNames[:plainOperators]
-	if strict {
+	if r.strict {
 		names = operatorNames
 		r.uses.look(chunk)
 	}
@@ -102,7 +107,11 @@ func rewrite(chunk []ast.Stmt, strict bool) ([]ast.Stmt, names, error) {
 	operators := &ast.LocalAssignStmt{Names: names, Exprs: []ast.Expr{&ast.Comma3Expr{}}}
 	back := &ast.ReturnStmt{Exprs: []ast.Expr{script}}
 	back.SetLine(last)
-	return []ast.Stmt{operators, back}, r.names, nil
+	around := []ast.Stmt{operators}
+	if r.hoist != nil {
+		around = append(around, r.hoisted()...)
+	}
+	return append(around, back), r.names, nil
 }
 
 // enter counts a level of nesting and reports whether it is allowed.
@@ -332,6 +341,7 @@ func (r *rewriter) expr(e *ast.Expr) {
 		r.constant(x.Value, x)
 	case *ast.IdentExpr:
 		r.identifier(x.Value, x.Line())
+		r.noteUse(x.Value)
 		if _, ok := r.local(x.Value); !ok {
 			r.constant(x.Value, x)
 		}

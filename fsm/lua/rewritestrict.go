@@ -162,8 +162,14 @@ func (r *rewriter) statements(stmts []ast.Stmt) []ast.Stmt {
 		if labels {
 			pay(fields(s), s)
 		}
-		name := localFunction(s)
-		all = append(all, r.stmt(s))
+		name, outermost := localFunction(s), r.hoist != nil && r.depth == 0
+		if outermost {
+			r.mayHoist(s)
+		}
+		if s = r.stmt(s); outermost && r.hoists(s) {
+			continue
+		}
+		all = append(all, s)
 		if name != "" { // it may call itself, so it cannot be wrapped
 			all = append(all, r.call(closureOp, s, &ast.IdentExpr{Value: name}))
 		}

@@ -73,6 +73,7 @@ func TestStrictAnswersAlike(t *testing.T) {
 		if fmt.Sprint(plain) != fmt.Sprint(strict) || left < 0 {
 			t.Errorf("%s: got %v, want %v, %d left", script, strict, plain, left)
 		}
+		checkHoisted(t, script)
 	}
 }
 

@@ -159,6 +159,13 @@ func (d *Dict[V]) put(e Entry[V]) bool {
 	return d.root.n > n
 }
 
+// Reserve makes room for the first n entries of a dict.
+func (d *Dict[V]) Reserve(n int) {
+	if d.root == nil && len(d.small) == 0 {
+		d.small = slices.Grow(d.small, min(n, MaxSmall))
+	}
+}
+
 // spread makes d a large dict. There is no way back: a dict that shrinks keeps the order
 // that clients have seen.
 func (d *Dict[V]) spread() {

@@ -132,10 +132,14 @@ func (r *reader) text(n int) lua.LValue {
 	return r.call.Part(s, r.size)
 }
 
-// array reads n elements. It makes no room for n in advance: the input may be much shorter.
+// room is for how many elements a table has room in advance. It is what gopher-lua gives to any other
+// table. More would trust a length that the input may not have.
+const room = 32
+
+// array reads n elements.
 func (r *reader) array(n, depth int) lua.LValue {
 	r.call.ChargeTable()
-	t := native.NewTable(0, 0)
+	t := native.NewTable(min(n, room), 0)
 	for i := 1; i <= n; i++ {
 		r.call.PayElement(i)
 		t.RawSet(lua.LNumber(i), r.value(depth+1))
@@ -145,7 +149,7 @@ func (r *reader) array(n, depth int) lua.LValue {
 
 func (r *reader) table(n, depth int) lua.LValue {
 	r.call.ChargeTable()
-	t := native.NewTable(0, 0)
+	t := native.NewTable(0, min(n, room))
 	for range n {
 		key := r.value(depth + 1)
 		r.call.PayKey(key)

@@ -164,6 +164,14 @@ func (h *Heap) thread(L *lua.LState) {
 // stack. A Heap would count them, and they depend on what this node has run before.
 func ClearStack(L *lua.LState) { clear(registrySlots.of(threadSlots.of(unsafe.Pointer(L)))) }
 
+// Discards reports whether the caller of the running function takes none of its results.
+func Discards(L *lua.LState) bool { return frameResults.of(threadFrame.of(unsafe.Pointer(L))) == 0 }
+
+var (
+	threadFrame  = fieldOf[unsafe.Pointer](reflect.TypeFor[lua.LState](), fieldIndex(reflect.TypeFor[lua.LState](), "currentFrame"))
+	frameResults = fieldOf[int](frameType(), fieldIndex(frameType(), "NRet"))
+)
+
 // The unexported fields that a Heap follows. Reflection cannot return their contents as values.
 var (
 	tableElements   = fieldOf[[]lua.LValue](reflect.TypeFor[lua.LTable](), tableArray)
