@@ -181,8 +181,16 @@ func (g *Group) Reset() { *g = Group{buf: g.buf[:0]} }
 // arguments that are values in canonical encoding; nil means none.
 func (g *Group) Add(c *Command, args [][]byte, typed []bool) {
 	g.buf = binary.AppendUvarint(g.buf, uint64(len(args)))
-	g.buf = binary.AppendUvarint(g.buf, uint64(len(c.Name))<<1)
-	g.buf = append(g.buf, c.Name...)
+	g.addWord(c.Name)
+	g.addArguments(args, typed)
+}
+
+func (g *Group) addWord(word string) {
+	g.buf = append(binary.AppendUvarint(g.buf, uint64(len(word))<<1), word...)
+}
+
+// addArguments ends a command with all args but the first.
+func (g *Group) addArguments(args [][]byte, typed []bool) {
 	for i := 1; i < len(args); i++ {
 		head := uint64(len(args[i])) << 1
 		if typed != nil && typed[i] {

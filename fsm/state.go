@@ -53,6 +53,7 @@ type State struct {
 	machine     lua.Machine // of scripts that Apply runs
 	typed       []bool      // reused by Apply
 	previous    *Command    // the command applied last, which is likely to come again
+	previousPop *Command    // the same within TX|POP
 	argv        [][]byte
 	dirty       []dirtyItem // changed by the running command
 	skipped     []uint64    // indexes of skipped entries, see skip.go

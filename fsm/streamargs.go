@@ -127,6 +127,9 @@ func (t *trimming) runNodes(tx *Tx, s *value.Stream) (gone int64) {
 	for {
 		left := t.freed(tx, s, true, gone)
 		if left == 0 {
+			if gone > 0 { // or each XTRIM that finds nothing to remove would go through the next node
+				s.FirstNode(true, func(int) {})
+			}
 			return gone
 		}
 		for gone += int64(left); left > 0; {

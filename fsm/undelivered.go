@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"encoding/binary"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,8 +72,12 @@ func (g *Group) AddPop(number uint64, c *Command, args [][]byte, typed []bool) {
 		g.Add(c, args, typed)
 		return
 	}
-	wrapped := append(make([][]byte, 1, 16), strconv.AppendUint(make([]byte, 0, 20), number, 10), []byte(c.Name))
-	g.Add(findRow("TX|POP"), append(wrapped, args[1:]...), nil)
+	var digits [20]byte
+	g.buf = binary.AppendUvarint(g.buf, uint64(PopArgs+len(args)))
+	g.addWord("TX|POP")
+	g.addWord(string(strconv.AppendUint(digits[:0], number, 10)))
+	g.addWord(c.Name)
+	g.addArguments(args, nil)
 }
 
 // PopArgs is how many arguments AddPop puts before those of a command.
@@ -80,7 +85,11 @@ const PopArgs = 2
 
 func txPop(tx *Tx, args [][]byte) resp.Value {
 	id, ok := num.Parse(args[1])
-	c := findRow(string(args[2]))
+	c := tx.st.previousPop
+	if c == nil || c.Name != string(args[2]) {
+		c = findRow(string(args[2]))
+		tx.st.previousPop = c
+	}
 	if !ok || id <= 0 || c == nil || !Delivers(c) || !c.ArityOK(len(args)-2) {
 		return errSyntax
 	}

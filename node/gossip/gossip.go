@@ -133,6 +133,7 @@ func (g *Gossip) config(opts Options) (*memberlist.Config, error) {
 	c := memberlist.DefaultLANConfig()
 	c.Name, c.Delegate, c.Events, c.Conflict, c.Alive = opts.ID, g.self, g.peers, g.peers, g.peers
 	c.Logger = logging.Lines(opts.Log, "memberlist: ")
+	c.EnableCompression = false // each ping would allocate a compressor of 64 KB
 	c.GossipInterval = 100 * time.Millisecond
 	c.ProbeInterval = 500 * time.Millisecond
 	c.ProbeTimeout = 200 * time.Millisecond

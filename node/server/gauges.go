@@ -73,7 +73,9 @@ func (g *gauges) setArgs(args [][]byte) {
 	for _, arg := range args {
 		n += len(arg)
 	}
-	g.args.Store(int64(n))
+	if g.args.Load() != int64(n) {
+		g.args.Store(int64(n))
+	}
 }
 
 // updateGauges is called after all that may change them: local commands, and queueing. Others

@@ -19,8 +19,8 @@ type rowStats struct {
 	calls, usec      atomic.Uint64
 	rejected, failed atomic.Uint64
 	slow             slowStats
-	times            atomic.Pointer[stats.Histogram]     // nil before the first call
-	seconds          atomic.Pointer[prometheus.Observer] // the same
+	times            atomic.Pointer[stats.Histogram]  // nil before the first call
+	seconds          atomic.Pointer[secondsHistogram] // the same
 }
 
 func (r *rowStats) reset() {
@@ -32,8 +32,8 @@ func (r *rowStats) reset() {
 	r.slow.reset()
 }
 
-// timed counts how long a command took.
-func (r *rowStats) timed(d time.Duration) {
+// timed counts n commands that took d each.
+func (r *rowStats) timed(d time.Duration, n uint64) {
 	h := r.times.Load()
 	if h == nil {
 		h = new(stats.Histogram)
@@ -42,7 +42,7 @@ func (r *rowStats) timed(d time.Duration) {
 		}
 	}
 	if h != nil { // reset may have come in between
-		h.Add(d)
+		h.AddMany(d, n)
 	}
 }
 
@@ -100,20 +100,14 @@ func (s *Server) sampleRates() {
 // series are what Prometheus gets beyond the counters. CONFIG RESETSTAT sets those to
 // zero, which Prometheus takes for a restart, as it should.
 type series struct {
-	seconds *prometheus.HistogramVec // nil for none
+	seconds *commandSeconds // nil for none
 }
 
 func newSeries(s *Server, reg prometheus.Registerer) *series {
 	if reg == nil {
 		return &series{}
 	}
-	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "trivet_command_seconds",
-		Help: "Time from reading a command to its reply. Pipelined writes each count the time of their whole group.",
-		Buckets: []float64{
-			.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5,
-		},
-	}, []string{"command"})
+	seconds := new(commandSeconds)
 	reg.MustRegister(seconds)
 	gauge := func(name, help string, labels prometheus.Labels, value func() float64) {
 		reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels}, value))
@@ -171,29 +165,25 @@ func (s *Server) Called(calls fsm.Calls) {
 
 // observe counts a command of the session's client.
 func (s *session) observe(r *row, took time.Duration, v resp.Value) {
-	s.gauges.ran.Add(1)
-	s.srv.observe(r, took, v)
+	s.countCalls(r, took, 1)
+	r.stats.answered(v)
 }
 
-// observe counts a command that was carried out.
-func (s *Server) observe(r *row, took time.Duration, v resp.Value) {
-	s.counts.commands.Add(1)
-	st := &r.stats
-	st.calls.Add(1)
-	st.usec.Add(uint64(took.Microseconds()))
-	st.timed(took)
+// countCalls counts n commands that took the same time.
+func (s *session) countCalls(r *row, took time.Duration, n uint64) {
+	s.gauges.ran.Add(int64(n))
+	s.srv.counts.commands.Add(n)
+	r.stats.calls.Add(n)
+	r.stats.usec.Add(n * uint64(took.Microseconds()))
+	r.stats.timed(took, n)
+	if seconds := s.srv.series.seconds; seconds != nil {
+		seconds.of(r).add(took, n)
+	}
+}
+
+// answered counts a command's reply if that is an error.
+func (r *rowStats) answered(v resp.Value) {
 	if v.IsError() {
-		st.failed.Add(1)
+		r.failed.Add(1)
 	}
-	if s.series.seconds == nil {
-		return
-	}
-	o := st.seconds.Load()
-	if o == nil {
-		// Two sessions that come here at once get the same observer.
-		first := s.series.seconds.WithLabelValues(r.full)
-		o = &first
-		st.seconds.Store(o)
-	}
-	(*o).Observe(took.Seconds())
 }

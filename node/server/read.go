@@ -105,8 +105,12 @@ func (s *session) readUpTo(size readSize, r *row, args [][]byte) (resp.Value, er
 	if err == nil && tooLarge(v) {
 		return v, nil
 	}
-	s.srv.counts.hits.Add(s.reads.lookups.Hits)
-	s.srv.counts.misses.Add(s.reads.lookups.Misses)
+	if n := s.reads.lookups.Hits; n > 0 {
+		s.srv.counts.hits.Add(n)
+	}
+	if n := s.reads.lookups.Misses; n > 0 {
+		s.srv.counts.misses.Add(n)
+	}
 	if err != nil && !errors.Is(err, ErrNoLeader) && s.ctx.Err() == nil {
 		s.srv.log.Warn("read for a client", "err", err)
 	}

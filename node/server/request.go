@@ -98,7 +98,9 @@ func (s *session) resolve(args [][]byte) (r *row, fail resp.Value) {
 		s.end.leaving.Store(true)
 		return r, errDiverged
 	}
-	s.gauges.last.Store(r)
+	if s.gauges.last.Load() != r { // an atomic store costs far more than a load
+		s.gauges.last.Store(r)
+	}
 	if fail := s.permit(r, args); fail.IsError() {
 		return r, fail
 	}
@@ -183,7 +185,7 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 		return err
 	}
 	s.gauges.setArgs(args)
-	start := time.Now()
+	start := s.who.born.Add(time.Since(s.who.born)) // time.Now would read two clocks
 	if to == toOther {
 		addr, err := s.leader()
 		switch {

@@ -160,6 +160,12 @@ func (s *session) submit() error {
 // which err tells.
 func (s *session) replyToWrites(replies []resp.Value, err error, took time.Duration) error {
 	w := &s.writes
+	for from, to := 0, 0; from < len(w.rows); from = to {
+		for to < len(w.rows) && w.rows[to] == w.rows[from] {
+			to++
+		}
+		s.countCalls(w.rows[from], took, uint64(to-from))
+	}
 	for i, r := range w.rows {
 		var v resp.Value
 		if replies == nil {
@@ -177,7 +183,7 @@ func (s *session) replyToWrites(replies []resp.Value, err error, took time.Durat
 			s.logJobAction(w.actions[0], v)
 			w.actions = w.actions[1:]
 		}
-		s.observe(r, took, v)
+		r.stats.answered(v)
 		if err := s.reply(v); err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ import (
 // need are the programs that must be on this machine, and Debian's packages that
 // have them. NATS is built: Debian's has no sync_interval.
 var need = map[string]string{
-	"redis-server": "redis-server", "redis-benchmark": "redis-tools", "etcd": "etcd-server",
+	"redis-benchmark": "redis-tools", "etcd": "etcd-server",
 }
 
 // missing returns the packages whose programs are not there.
@@ -29,10 +29,10 @@ func missing() (packages []string) {
 	return packages
 }
 
-// build makes the programs of this repository and of NATS in dir.
-func build(ctx context.Context, dir string) (m peer.Machine, err error) {
+// build makes the programs of this repository in dir, and that of NATS if it is needed.
+func build(ctx context.Context, dir string, nats bool) (m peer.Machine, err error) {
 	m = peer.Machine{Dir: dir, NATS: filepath.Join(dir, "nats-server")}
-	if m.Trivet, err = buildTrivet(ctx, "../..", filepath.Join(dir, "trivet")); err != nil {
+	if m.Trivet, err = buildTrivet(ctx, "../..", filepath.Join(dir, "trivet")); err != nil || !nats {
 		return m, err
 	}
 	return m, goRun(ctx, ".", "build", "-o", m.NATS, "github.com/nats-io/nats-server/v2")
@@ -66,7 +66,7 @@ func describeCommit() string { return output("git", "describe", "--always", "--d
 
 func versions(m peer.Machine) map[string]string {
 	return map[string]string{
-		"redis": output("redis-server", "--version"), "etcd": output("etcd", "--version"),
+		"redis": output(peer.RedisServer, "--version"), "etcd": output("etcd", "--version"),
 		"nats": output(m.NATS, "--version"), "go": runtime.Version(),
 	}
 }

@@ -22,16 +22,17 @@ import (
 
 	"github.com/trivetdb/trivet/test/bench/backlog"
 	"github.com/trivetdb/trivet/test/bench/goal"
+	"github.com/trivetdb/trivet/test/bench/load"
 	"github.com/trivetdb/trivet/test/bench/peer"
 	"github.com/trivetdb/trivet/test/bench/report"
 )
 
 type options struct {
-	out, tmp, only, render string
-	compare, short         bool
-	rounds                 int
-	cell                   time.Duration
-	backlog                backlog.Options
+	out, tmp, only, render, record string
+	compare, short                 bool
+	rounds                         int
+	cell                           time.Duration
+	backlog                        backlog.Options
 }
 
 func main() {
@@ -43,6 +44,7 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 0, "how often each cell is measured (default: 3; 1 with -short; 6 with -compare; 5 with -backlog)")
 	flag.DurationVar(&o.cell, "time", 0, "for how long a cell is measured in a round (default: 1.5s, and three times that for goal/close; 0.2s with -short; 5s with -backlog)")
 	flag.StringVar(&o.render, "render", "", "write the tables and plots of this results.json into docs, and measure nothing; arguments are the results of repeated runs")
+	flag.StringVar(&o.record, "record", "", "write the requests of the queue libraries into this directory, for test/replay, and measure nothing")
 	flag.BoolVar(&o.compare, "compare", false, "compare two commits, which are the arguments, by benchstat")
 	o.backlog.Register(flag.CommandLine)
 	flag.Parse()
@@ -67,6 +69,9 @@ func start(ctx context.Context, o options) error {
 		return err
 	}
 	defer os.RemoveAll(tmp)
+	if o.record != "" {
+		return goal.Record(ctx, &goal.Env{Machine: peer.Machine{Dir: tmp}}, o.record)
+	}
 	b := &bench{only: only, short: o.short, rounds: o.rounds, cell: o.cell, out: o.out, begun: time.Now()}
 	b.defaults(o)
 	if o.backlog.Rows != "" {
@@ -76,10 +81,10 @@ func start(ctx context.Context, o options) error {
 		b.say("programs are missing, and what needs them will fail: apt-get install %s", strings.Join(m, " "))
 	}
 	b.say("building")
-	if b.machine, err = build(ctx, tmp); err != nil {
+	if b.machine, err = build(ctx, tmp, slices.ContainsFunc(cells(), func(w load.Work) bool { return b.wants("nats", w) })); err != nil {
 		return err
 	}
-	b.env = goal.Env{Machine: b.machine, Short: b.short, Say: b.say}
+	b.env = goal.Env{Machine: b.machine, RabbitMQ: o.backlog.RabbitMQ, Short: b.short, Say: b.say}
 	if o.compare {
 		return compare(ctx, b, flag.Args())
 	}

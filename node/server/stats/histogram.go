@@ -35,7 +35,10 @@ func upTo(bucket int) time.Duration {
 }
 
 // Add counts a duration.
-func (h *Histogram) Add(d time.Duration) { h.buckets[bucketOf(d)].Add(1) }
+func (h *Histogram) Add(d time.Duration) { h.AddMany(d, 1) }
+
+// AddMany counts a duration n times.
+func (h *Histogram) AddMany(d time.Duration, n uint64) { h.buckets[bucketOf(d)].Add(n) }
 
 // Total returns how many durations were counted.
 func (h *Histogram) Total() uint64 {

@@ -36,7 +36,7 @@ func (o *Options) Register(flags *flag.FlagSet) {
 	flags.Var(&o.LibraryMemory, "library-memory", "with -backlog, the memory `size` of a node for the libraries and the row cpu (default: 1GiB)")
 	flags.Var(&o.OthersMemory, "others-memory", "with -backlog, the memory `size` of a node of RabbitMQ or Kvrocks (default: 4GiB)")
 	flags.StringVar(&o.Before, "before", "", "with -backlog, the `commit` that the row cpu compares with")
-	flags.StringVar(&o.RabbitMQ, "rabbitmq", "rabbitmq-server", "with -backlog, the `path` of RabbitMQ's server")
+	flags.StringVar(&o.RabbitMQ, "rabbitmq", "rabbitmq-server", "the `path` of RabbitMQ's server")
 	flags.StringVar(&o.Kvrocks, "kvrocks", "kvrocks", "with -backlog, the `path` of Kvrocks")
 }
 

@@ -3,6 +3,7 @@ package backlog
 import (
 	"context"
 
+	"github.com/trivetdb/trivet/test/bench/load"
 	"github.com/trivetdb/trivet/test/bench/peer"
 )
 
@@ -15,7 +16,7 @@ func measureKvrocks(ctx context.Context, e *Env) error {
 func measureRabbitMQ(ctx context.Context, e *Env) error {
 	return withCluster(ctx, e.Machine, peer.RabbitMQ(e.RabbitMQ), e.OthersMemory, func(ctx context.Context, c *cluster) error {
 		q := &quorumQueue{}
-		if err := q.declare(ctx, c.addr()); err != nil {
+		if err := (load.QuorumBroker{Addr: c.addr(), Queue: key}).Declare(ctx); err != nil {
 			return err
 		}
 		for _, addr := range c.Addrs { // a node that has not joined the cluster does not know the queue

@@ -3,9 +3,10 @@ package backlog
 import (
 	"context"
 	"fmt"
-	"net"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/trivetdb/trivet/test/bench/load"
 )
 
 // A quorumQueue is a queue of RabbitMQ. It has as many jobs in flight as a [pipeline].
@@ -14,35 +15,10 @@ type quorumQueue struct {
 	deliveries <-chan amqp.Delivery
 }
 
-// openChannel connects to RabbitMQ until ctx ends.
-func openChannel(ctx context.Context, addr string) (*amqp.Channel, error) {
-	socket, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	context.AfterFunc(ctx, func() { socket.Close() })
-	conn, err := amqp.Open(socket, amqp.Config{SASL: []amqp.Authentication{&amqp.PlainAuth{Username: "guest", Password: "guest"}}, Vhost: "/", Locale: "en_US"})
-	if err != nil {
-		return nil, err
-	}
-	return conn.Channel()
-}
-
-func (q *quorumQueue) declare(ctx context.Context, addr string) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	ch, err := openChannel(ctx, addr)
-	if err != nil {
-		return err
-	}
-	_, err = ch.QueueDeclare(key, true, false, false, false, amqp.Table{"x-queue-type": "quorum", "x-quorum-initial-group-size": 3})
-	return err
-}
-
 func (q *quorumQueue) push(ctx context.Context, addr string, from, to int64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ch, err := openChannel(ctx, addr)
+	ch, err := load.DialAMQP(ctx, addr)
 	if err != nil {
 		return err
 	}
@@ -69,7 +45,7 @@ func (q *quorumQueue) push(ctx context.Context, addr string, from, to int64) err
 
 func (q *quorumQueue) pop(ctx context.Context, addr string, from, to int64) error {
 	if q.deliveries == nil {
-		ch, err := openChannel(ctx, addr)
+		ch, err := load.DialAMQP(ctx, addr)
 		if err != nil {
 			return err
 		}
@@ -101,7 +77,7 @@ func (q *quorumQueue) pop(ctx context.Context, addr string, from, to int64) erro
 func (q *quorumQueue) holds(ctx context.Context, addr string, from, to int64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ch, err := openChannel(ctx, addr)
+	ch, err := load.DialAMQP(ctx, addr)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,8 @@ package goal
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/trivetdb/trivet/test/bench/load"
@@ -13,11 +15,12 @@ import (
 
 // An Env is what a run gives to each goal.
 type Env struct {
-	Machine peer.Machine
-	Short   bool // do a little of all
-	Say     func(format string, args ...any)
-	Busy    time.Duration // of full load on trivet so far in this run
-	Changes uint64        // of trivet's leader under that load
+	Machine  peer.Machine
+	RabbitMQ string // path of rabbitmq-server
+	Short    bool   // do a little of all
+	Say      func(format string, args ...any)
+	Busy     time.Duration // of full load on trivet so far in this run
+	Changes  uint64        // of trivet's leader under that load
 }
 
 // scale chooses how much is done.
@@ -37,9 +40,11 @@ type Kind struct {
 
 // Kinds are all, in the order of a run.
 var Kinds = []Kind{
-	{"bullmq", time.Minute, bullmq.measure},
+	{"bullmq", 3 * time.Minute, bullmq.measure},
 	{"asynq", time.Minute, asynq.measure},
 	{"celery", 3 * time.Minute, celery.measure},
+	{"acknowledged", 2 * time.Minute, acknowledged},
+	{"zones", time.Minute, zones},
 	{"half-load", 15 * time.Second, halfLoad},
 	{"delivery", 10 * time.Second, delivery},
 	{"idle", 30 * time.Second, idle},
@@ -60,6 +65,17 @@ var Kinds = []Kind{
 	{"link-cpu", time.Minute, linkCPU},
 	{"link-promotion", 15 * time.Second, promotion},
 	{"elections", 6 * time.Minute, elections}, // last: it makes the run's load up to ten minutes
+}
+
+// ratio completes a goal with the median of the rounds' ratios.
+func ratio(g report.Goal, unit string, mine, theirs []float64) report.Goal {
+	var ratios []float64
+	for i := range mine {
+		ratios = append(ratios, mine[i]/theirs[i])
+	}
+	g.Unit, g.Measured = "×", report.Median(ratios)
+	g.Note = fmt.Sprintf("%.0f against %.0f %s; rounds %.2f to %.2f", report.Median(mine), report.Median(theirs), unit, slices.Min(ratios), slices.Max(ratios))
+	return g
 }
 
 // dialAll connects to each address.

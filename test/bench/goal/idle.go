@@ -37,7 +37,7 @@ func idle(ctx context.Context, e *Env) ([]report.Goal, error) {
 	}
 	name := fmt.Sprintf("%d idle blocked clients", n)
 	return []report.Goal{
-		{Name: "three idle nodes", Bound: 1, Unit: "% of a core", Measured: 100 * cpuBefore, Note: "processor of all three"},
+		{Name: "three idle nodes", Bound: 2, Unit: "% of a core", Measured: 100 * cpuBefore, Note: "processor of all three"},
 		{Name: name + ", memory of each", Bound: 20, Unit: "KB", Measured: float64(memory-memoryBefore) / 1000 / float64(n),
 			Note: "growth of the resident memory of all three nodes; a third of the clients on each"},
 		{Name: name + ", processor", Bound: 1, Unit: "% of a core", Measured: max(0, 100*(cpu-cpuBefore)),

@@ -81,7 +81,7 @@ func (l link) caughtUp(ctx context.Context) error {
 
 // linkLag measures how long 20,000 writes a second take to show at the replica, from when they were due.
 func linkLag(ctx context.Context, e *Env) (goals []report.Goal, err error) {
-	for _, kinds := range [][2]peer.Kind{{peer.Reference, peer.Trivet}, {peer.Trivet, peer.Reference}} {
+	for _, kinds := range [][2]peer.Kind{{peer.Redis, peer.Trivet}, {peer.Trivet, peer.Redis}} {
 		l, err := startLink(ctx, e, kinds[0], kinds[1])
 		if err != nil {
 			return nil, err
@@ -143,7 +143,7 @@ func (l link) lags(ctx context.Context, batches int) (lags []time.Duration, err 
 
 // linkCPU loads a cluster with a replica and one without at the same time, which cancels the machine's noise.
 func linkCPU(ctx context.Context, e *Env) (goals []report.Goal, err error) {
-	l, err := startLink(ctx, e, peer.Trivet, peer.Reference)
+	l, err := startLink(ctx, e, peer.Trivet, peer.Redis)
 	if err != nil {
 		return nil, err
 	}

@@ -63,6 +63,11 @@ func (c *Conn) Flush() error { return c.w.Flush() }
 // that is an error comes as an Error.
 func (c *Conn) Receive() (any, error) {
 	line, err := c.r.ReadSlice('\n')
+	if err == bufio.ErrBufferFull { // MONITOR shows whole scripts
+		start := string(line)
+		line, err = c.r.ReadBytes('\n')
+		line = append([]byte(start), line...)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -12,15 +12,15 @@ import (
 )
 
 // Redis is a single redis-server.
-var Redis = Kind{"redis", "redis-server, one node, appendonly with appendfsync always", redis("redis-server", 0)}
+var Redis = Kind{"redis", "redis-server, one node, appendonly with appendfsync always", redis(0)}
 
 // Replicated is a redis-server with replicas.
-var Replicated = Kind{"redis+2", "redis-server and two replicas, appendfsync always on each; acknowledges before the replicas have the write", redis("redis-server", 2)}
+var Replicated = Kind{"redis+2", "redis-server and two replicas, appendfsync always on each; acknowledges before the replicas have the write", redis(2)}
 
-// Reference is a single Redis 8.8, which can follow trivet.
-var Reference = Kind{"redis", Redis.What, redis(cmp.Or(os.Getenv("REDIS_SERVER"), "redis-server"), 0)}
+// RedisServer is the path of Redis 8.8.
+var RedisServer = cmp.Or(os.Getenv("REDIS_SERVER"), "redis-server")
 
-func redis(program string, replicas int) func(ctx context.Context, m Machine, s *Server) error {
+func redis(replicas int) func(ctx context.Context, m Machine, s *Server) error {
 	return func(ctx context.Context, m Machine, s *Server) error {
 		free, err := freeAddresses(1 + replicas)
 		if err != nil {
@@ -36,7 +36,7 @@ func redis(program string, replicas int) func(ctx context.Context, m Machine, s 
 				return err
 			}
 			s.Addrs = append(s.Addrs, addr)
-			if _, err := s.add(fmt.Sprintf("r%d", i+1), program, func(p *Process) []string {
+			if _, err := s.add(fmt.Sprintf("r%d", i+1), RedisServer, func(p *Process) []string {
 				args := []string{"--port", own, "--bind", first, "--dir", p.Dir, "--save", "", "--appendonly", "yes", "--appendfsync", "always",
 					"--repl-diskless-sync-delay", "0"}
 				if i > 0 {

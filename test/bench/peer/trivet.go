@@ -20,15 +20,36 @@ func TrivetWith(flags ...string) Kind {
 	return Kind{Trivet.Name, Trivet.What, trivet(flags...)}
 }
 
+// Zoned is trivet with a delay on each link between nodes, in each direction.
+func Zoned(delay time.Duration) Kind {
+	return Kind{"trivet-zoned", fmt.Sprint("trivet with a round trip of ", 2*delay, " between nodes"), trivetApart(delay)}
+}
+
 func trivet(flags ...string) func(ctx context.Context, m Machine, s *Server) error {
+	return trivetApart(0, flags...)
+}
+
+func trivetApart(delay time.Duration, flags ...string) func(ctx context.Context, m Machine, s *Server) error {
 	return func(ctx context.Context, m Machine, s *Server) error {
 		const nodes, ports = 3, 6
 		free, err := freeAddresses(nodes * ports)
 		if err != nil {
 			return err
 		}
+		flags := flags
+		if delay > 0 {
+			flags = append([]string{"--advertise", relayHost}, flags...)
+		}
 		for i := range nodes {
 			a := free[i*ports:]
+			if delay > 0 { // nodes advertise one host, where only the peer port is a relay
+				a[0], a[3] = atRelayHost(a[0]), atRelayHost(a[3])
+				stop, err := Relay(atRelayHost(a[2]), a[2], delay)
+				if err != nil {
+					return err
+				}
+				s.closers = append(s.closers, stop)
+			}
 			s.Addrs, s.Profiles = append(s.Addrs, a[0]), append(s.Profiles, a[5])
 			if _, err := s.add(fmt.Sprintf("n%d", i+1), m.Trivet, func(p *Process) []string {
 				return append([]string{"serve", "--name", p.Name, "--data", p.Dir, "--redis", a[0], "--classic", a[1], "--peer", a[2],

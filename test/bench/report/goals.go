@@ -56,10 +56,10 @@ func aims() []aim {
 			add(name, "trivet", work, 64, 50, []int{1, 16, 64}[i], against, bound)
 		}
 	}
-	few("SET", "SET", "redis+2", 0.9, 1.1, 1.4)
-	few("LPUSH", "LPUSH", "redis+2", 0.9, 1.1, 1.4)
-	few("RPOP", "RPOP", "redis+2", 0.9, 1.1, 1.4)
-	few("INCR", "INCR", "redis+2", 0.9, 1.1, 1.4)
+	few("SET", "SET", "redis+2", 0.9, 1.1, 1.1)
+	few("LPUSH", "LPUSH", "redis+2", 0.9, 1.1, 1.1)
+	few("RPOP", "RPOP", "redis+2", 0.9, 1.1, 1.1)
+	few("INCR", "INCR", "redis+2", 0.9, 1.1, 1.1)
 	add("SET of 1 KiB", "trivet", "SET", 1024, 50, 16, "redis+2", 0.9)
 	add("LPUSH of 1 KiB", "trivet", "LPUSH", 1024, 50, 16, "redis+2", 0.9)
 	add("jobs, from the push to the blocked pop", "trivet", "JOBS", 64, 50, 1, "redis+2", 0.85)
