@@ -102,3 +102,16 @@ func TestHelpersCostNothingUntilCalled(t *testing.T) {
 		t.Errorf("hoisting saves only %d steps", saved)
 	}
 }
+
+// A kept script refers to its globals, which must not keep a failed run's arguments in memory.
+func TestFailedRunLeavesNoArguments(t *testing.T) {
+	p, err := CompileAs("error('x')", Hoisted)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &Machine{Exclusive: true}
+	runOn(m, p)
+	if p.code.form.script.Env != m.around.env || m.around.globals.RawGetString("KEYS").String() != "false" {
+		t.Error("the script keeps the globals of its failed run")
+	}
+}
