@@ -250,6 +250,20 @@ func TestFollowerAppliesNothingTwice(t *testing.T) {
 	}
 }
 
+// Redis 7.2 and Valkey accept a little more than Redis 8.8.
+func TestFollowerAcceptsWhatOtherVersionsDo(t *testing.T) {
+	f := following(t, false)
+	stream := wire("MSETEX 1 s v EX 1 PXAT 7000; HSETEX h EX 1 PXAT 8000 FIELDS 1 EX v; HSETEX h KEEPTTL KEEPTTL FIELDS 1 EX w")
+	stream = appendCommand(stream, []any{[]string{"RPUSH", "l", " 2", ""}})
+	if v := f.send(1000, append(stream, wire("SORT l STORE sorted")...)); v.IsError() {
+		t.Fatal(v.Str)
+	}
+	got := fmt.Sprint(f.do(1000, "PEXPIRETIME", "s").Int, f.do(1000, "HPEXPIRETIME", "h", "FIELDS", "1", "EX").Elems[0].Int, f.do(1000, "LINDEX", "sorted", "1").Str)
+	if got != "7000 8000 2" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestFollowerStopsAtWhatItCannotApply(t *testing.T) {
 	for commands, want := range map[string]string{
 		"JSON.SET doc $ 1": `"JSON.SET" "doc": trivet has no such write`,

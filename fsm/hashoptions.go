@@ -101,7 +101,7 @@ var (
 
 // parse reads what follows the key.
 func (s *fieldSyntax) parse(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.Value) {
-	for len(args) > 0 && !fail.IsError() {
+	for args = tx.withoutRepeats(args); len(args) > 0 && !fail.IsError(); {
 		arg := args[0]
 		option, timed := optionOf(arg, s.words)
 		args = args[1:]

@@ -90,6 +90,29 @@ func optionOf(arg []byte, words []string) (word string, takesTime bool) {
 	return "", false
 }
 
+// withoutRepeats keeps only the last of a primary's options that repeat, up to FIELDS. Valkey accepts
+// EX 1 EX 2, and passes it on as EX 1 PXAT with the time.
+func (tx *Tx) withoutRepeats(args [][]byte) [][]byte {
+	if !tx.followed {
+		return args
+	}
+	var time, flags [][]byte
+	for len(args) > 0 {
+		switch word, takesTime := optionOf(args[0], []string{"KEEPTTL", "NX", "XX", "FNX", "FXX"}); {
+		case word == "" || takesTime && len(args) == 1:
+			return slices.Concat(time, flags, args)
+		case takesTime:
+			time, args = args[:2], args[2:]
+		default:
+			if !slices.ContainsFunc(flags, func(flag []byte) bool { return resp.Is(flag, word) }) {
+				flags = append(flags, args[0])
+			}
+			args = args[1:]
+		}
+	}
+	return slices.Concat(time, flags)
+}
+
 // clashes reports whether word excludes an option that was given before. Repeating an
 // option is allowed, and the last time counts. As in Redis, NX or XX may follow a condition.
 func (o *setOptions) clashes(word string) bool {

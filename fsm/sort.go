@@ -240,9 +240,9 @@ func alphabetically(a, b *sortItem) int {
 }
 
 // sortScore reads a weight. Below LevelBacklog it is as lenient as C's strtod: leading blanks are
-// skipped, an empty string is 0, and a zero byte ends it.
+// skipped, an empty string is 0, and a zero byte ends it. So it is for a primary, which may be Redis 7.2.
 func sortScore(tx *Tx, s string) (float64, bool) {
-	if tx.at(LevelBacklog) {
+	if tx.at(LevelBacklog) && !tx.followed {
 		score, fits, ok := strtod(s)
 		return score, fits && ok
 	}

@@ -299,7 +299,7 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 		return errMsetPairs
 	}
 	pairs, rest := args[2:2+2*n], args[2+2*n:]
-	opt, ok := parseSetOptions(rest, "NX", "XX", "KEEPTTL")
+	opt, ok := parseSetOptions(tx.withoutRepeats(rest), "NX", "XX", "KEEPTTL")
 	if !ok {
 		return errSyntax
 	}

@@ -135,8 +135,6 @@ func followAtRandom(t *testing.T, c *cluster.Cluster, ours, theirs *client, ours
 		skipped = []string{"GEOSEARCHSTORE", "GEORADIUS", "GEORADIUSBYMEMBER"}
 		if version == "Redis 6.2" { // it lets the smallest integer overflow, which stops the link
 			skipped = append(skipped, "DECRBY")
-		} else if version == "Valkey 9.1" { // it passes on EX 1 EX 2 as EX 1 PXAT ..., which does too
-			skipped = append(skipped, "MSETEX")
 		}
 	} else if version != "Redis 8.8" { // it cannot hold released entries
 		skipped = []string{"XNACK"}
