@@ -271,16 +271,21 @@ func cutPower(b *backlog) error {
 	return errors.Join(b.losePower(b.nodes[:voters]...), <-pushed)
 }
 
-// fillDisks leaves all nodes less than their reserve. Taking the jobs has to end the refusal of pushes.
+// fillDisks leaves the nodes just less than their reserve, which grows with the other clients' data. Taking
+// the jobs then frees enough to end the refusal of pushes.
 func fillDisks(b *backlog) (err error) {
 	for _, n := range b.nodes[:voters] {
 		defer func() { err = errors.Join(err, n.disk.Heal()) }()
-		if err := n.disk.Full(160 << 20); err != nil {
-			return err
-		}
 	}
+	free := int64(280 << 20)
 	err = until(time.Minute, func() error {
-		time.Sleep(500 * time.Millisecond) // the disks are checked once a second
+		free = max(free-8<<20, 160<<20)
+		for _, n := range b.nodes[:voters] {
+			if err := n.disk.Full(free); err != nil {
+				return err
+			}
+		}
+		time.Sleep(2 * time.Second) // each second the nodes check their disks, and the leader asks them
 		if err := b.tryPush(); err == nil || !strings.HasPrefix(err.Error(), "MISCONF") {
 			return fmt.Errorf("pushes are not refused: %v", err)
 		}

@@ -20,6 +20,9 @@ func (s *scenario) count() {
 	}
 	var odd []string
 	for _, id := range repeated {
+		if s.hard > 0 && s.service != nil && s.service.inFlightAtCut(id) {
+			continue
+		}
 		if _, unsure := l.unsure[id]; !unsure || s.mode == url {
 			odd = append(odd, id)
 		}

@@ -93,6 +93,15 @@ func (s *service) cuts() (all, taking int) {
 	return all, taking
 }
 
+// inFlightAtCut reports whether a job passed over a worker's connection just before its node ended. Any library may
+// then run it again: the node has not told the others of the delivery yet, or the worker's last request was lost.
+func (s *service) inFlightAtCut(job string) (found bool) {
+	s.mentions(job, func(w *wire, i int) {
+		found = found || w.worker && w.cut && w.ended.Sub(w.parts[i].at) < 500*time.Millisecond
+	})
+	return found
+}
+
 // waiting returns the connections on which a worker waits for a job, or has last asked for one.
 func (s *service) waiting() (wires []*wire) {
 	s.mu.Lock()
