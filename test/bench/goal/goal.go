@@ -45,6 +45,9 @@ var Kinds = []Kind{
 	{"celery", 3 * time.Minute, celery.measure},
 	{"acknowledged", 2 * time.Minute, acknowledged},
 	{"zones", time.Minute, zones},
+	{"link-lag", 50 * time.Second, linkLag},
+	{"link-cpu", time.Minute, linkCPU},
+	{"link-promotion", 15 * time.Second, promotion},
 	{"half-load", 15 * time.Second, halfLoad},
 	{"delivery", 10 * time.Second, delivery},
 	{"idle", 30 * time.Second, idle},
@@ -61,9 +64,6 @@ var Kinds = []Kind{
 	{"timers", 10 * time.Second, timers},
 	{"silence", 10 * time.Second, silence},
 	{"exits", 10 * time.Second, exits},
-	{"link-lag", 50 * time.Second, linkLag},
-	{"link-cpu", time.Minute, linkCPU},
-	{"link-promotion", 15 * time.Second, promotion},
 	{"elections", 6 * time.Minute, elections}, // last: it makes the run's load up to ten minutes
 }
 
