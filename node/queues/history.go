@@ -41,7 +41,7 @@ type Recorder struct {
 	mu       sync.Mutex
 	queues   map[queueID]*recording
 	scanned  time.Time     // when the last discovery ended
-	scanTook time.Duration // and how long it took
+	scanTook time.Duration // and how long it took, without its rests
 	missed   bool          // somebody has asked for an unknown queue since then
 }
 
@@ -69,11 +69,11 @@ type sample struct {
 
 // Discover looks for new queues, unless it is too soon after the last time.
 func (r *Recorder) Discover(ctx context.Context, do Do) {
-	began := time.Now()
-	if !r.discoveryDue(began) {
+	if !r.discoveryDue(time.Now()) {
 		return
 	}
-	c := &client{ctx: ctx, Conn: Conn{Do: do}}
+	pace := newPacer(do)
+	c := &client{ctx: ctx, Conn: Conn{Do: pace.call}}
 	defer c.leave()
 	var found []Queue
 	if all, err := discover(c); err == nil { // after an error the known queues stay, and the next call tries again
@@ -82,7 +82,7 @@ func (r *Recorder) Discover(ctx context.Context, do Do) {
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.scanned, r.scanTook, r.missed = time.Now(), time.Since(began), false
+	r.scanned, r.scanTook, r.missed = time.Now(), pace.worked(), false
 	r.track(found, r.scanned)
 }
 
