@@ -103,7 +103,7 @@ func Open(cfg Config) (*Replica, error) {
 	r.blocking.open(r.origin, r.group, r.machine, c.Router)
 	r.snapshots = &snapshotter{
 		take: r.group.Snapshot, needed: r.group.OldestNeeded, machine: r.machine, dir: c.Dir, log: c.Log, events: cfg.Events,
-		least: cfg.SnapshotBytes, diskFull: cfg.DiskFull, freeSpace: cfg.FreeSpace,
+		least: cfg.SnapshotBytes, diskFull: cfg.DiskFull, freeSpace: cfg.FreeSpace, turn: task.NewMutex(),
 	}
 	r.failpoint()
 	return r, nil

@@ -169,3 +169,26 @@ func TestQuarantine(t *testing.T) {
 		}
 	})
 }
+
+// TestNoSnapshotQueuesBehindSave has the log pass its threshold during a slow SAVE, which cuts it.
+func TestNoSnapshotQueuesBehindSave(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *virtual.World) {
+		s := startSolo(t, w.Machine("a"), 1<<20)
+		snapshots := *s.snapshots // for the replica's own none is due
+		snapshots.least = 10_000
+		var taken atomic.Int32
+		snapshots.take = func(uint64) error {
+			taken.Add(1)
+			time.Sleep(time.Minute)
+			return nil
+		}
+		saved := make(chan error)
+		go func() { saved <- snapshots.save(0) }()
+		testbed.Until(t, "SAVE has begun", func() bool { return taken.Load() == 1 })
+		s.must("SET", "k", strings.Repeat("x", 20_000))
+		snapshots.takeIfDue(t.Context())
+		if err := <-saved; err != nil || taken.Load() != 1 {
+			t.Errorf("%d snapshots were taken, want 1; SAVE returned %v", taken.Load(), err)
+		}
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/node/internal/consensus"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/store"
 )
 
@@ -45,6 +46,10 @@ type snapshotter struct {
 	diskFull  func() bool
 	freeSpace func() int64
 
+	// turn is held from the decision to take a snapshot until its end. Raft would queue a second one,
+	// although the first cuts the log that made it due.
+	turn task.Mutex
+
 	// Only takeIfDue uses these.
 	failed    time.Time // when one last failed
 	compacted bool      // since the last one
@@ -52,7 +57,11 @@ type snapshotter struct {
 
 // takeIfDue takes a snapshot once the log is longer than is worth replaying. If the disk has no
 // space for more log, one is due at once, and no log is kept for followers.
-func (s *snapshotter) takeIfDue(context.Context) {
+func (s *snapshotter) takeIfDue(ctx context.Context) {
+	if s.turn.LockContext(ctx) != nil {
+		return
+	}
+	defer s.turn.Unlock()
 	full := s.diskFull() && s.dir.Cuttable()
 	s.compact()
 	due := s.slowToReplay() || s.freesSpace(s.diskFull())
@@ -100,6 +109,8 @@ func (s *snapshotter) threshold() int64 {
 func (s *snapshotter) spaceAfter() int64 { return s.freeSpace() - s.size() }
 
 func (s *snapshotter) save(threshold int64) error {
+	s.turn.Lock()
+	defer s.turn.Unlock()
 	if err := s.run(threshold); !errors.Is(err, consensus.ErrNothingNew) {
 		return err
 	}
