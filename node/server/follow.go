@@ -149,6 +149,9 @@ func infoLinks(r *report) {
 		r.line("feed_replid", feed.ID)
 		r.line("feed_offset", feed.Offset)
 	}
+	if feed.PreviousID != "" {
+		r.line("feed_replid2", feed.PreviousID)
+	}
 	r.line("external_replicas", len(feed.Replicas))
 	for i, e := range feed.Replicas {
 		r.line(fmt.Sprint("external_replica", i), fmt.Sprintf("addr=%s,standby=%d,online=%d,lag_bytes=%d", e.Addr, truth(e.Standby), truth(e.Online), e.LagBytes))

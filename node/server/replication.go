@@ -52,6 +52,9 @@ type FeedStatus struct {
 	Replicas  []ExternalReplica `json:"replicas"`
 	FullSyncs uint64            `json:"full_syncs"` // that this node has sent
 	Resumed   uint64            `json:"resumed"`    // how often a replica needed none
+
+	// PreviousID is that of the primary's stream, which this one continues after a promotion.
+	PreviousID string `json:"previous_id,omitempty"`
 }
 
 // An ExternalReplica is a Redis or a standby that follows a node.

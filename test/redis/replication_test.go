@@ -354,6 +354,8 @@ func TestKilledCutoverIsFinished(t *testing.T) {
 	trivet(t, -1, ours.addr(), "cutover", url, "--switch", "kill -9 $PPID")
 	ours.must("SET", "k", "v")
 	wantText(t, trivet(t, 1, ours.addr(), "cutover", url), "add --finish")
+	unrelated := startRedis(t, "--min-replicas-to-write", "1")
+	wantText(t, trivet(t, 1, ours.addr(), "cutover", "redis://"+unrelated.addr(), "--finish"), "took over from another server")
 	wantText(t, trivet(t, 0, ours.addr(), "cutover", url, "--finish", "--reverse", ours.addr()), "is complete")
 	awaitCopy(c, ours, dial(t, theirs.addr()))
 }

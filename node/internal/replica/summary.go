@@ -13,14 +13,14 @@ type Summary struct {
 	Overruns       uint64 // see fsm.State.Overruns
 	Footprint      fsm.Footprint
 	Link           fsm.Link
-	Feed           fsm.Position
+	Feed           fsm.Feed
 	changes        uint64
 }
 
 func summarize(s *fsm.State) Summary {
 	sum := Summary{Bytes: s.Bytes(), MaxMemory: s.Settings().MaxMemory(), Expired: s.Expired(), Overruns: s.Overruns(), changes: s.Changes()}
 	sum.Footprint, sum.ExpiredFields = s.Footprint(), s.ExpiredFields()
-	sum.Link, sum.Feed = s.Link(), s.Feed().Position
+	sum.Link, sum.Feed = s.Link(), s.Feed()
 	for db := range fsm.Databases {
 		sum.Keys[db], sum.Expiring[db], sum.ExpiringHashes[db] = s.Len(db), s.Expiring(db), s.ExpiringHashes(db)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 )
@@ -95,15 +96,28 @@ func (c *Cutover) check(ctx context.Context) error {
 
 // checkPromoted makes sure that only To is writable. If From is too, it may have writes that To lacks.
 func (c *Cutover) checkPromoted(ctx context.Context) error {
-	switch to, err := c.To.position(ctx); {
-	case err != nil:
+	to, err := c.To.position(ctx)
+	if err != nil {
 		return err
-	case to.follows:
+	}
+	if to.follows {
 		return fmt.Errorf("%v is still read-only: leave out --finish", c.To)
 	}
-	writable, err := c.From.writable(ctx)
-	if writable {
+	switch writable, err := c.From.writable(ctx); {
+	case err != nil:
+		return err
+	case writable:
 		return fmt.Errorf("%v is writable too, so there is no cutover to finish", c.From)
+	}
+	return c.checkPredecessor(ctx, to)
+}
+
+// checkPredecessor refuses a From that is not the primary which To remembers, since its clients would be
+// disconnected. From may already follow To, and then has To's stream, or none during a full sync.
+func (c *Cutover) checkPredecessor(ctx context.Context, to position) error {
+	from, err := c.From.position(ctx)
+	if err == nil && to.previous != "" && !slices.Contains([]string{to.previous, to.id, ""}, from.id) {
+		return fmt.Errorf("%v took over from another server than %v: its primary had the replication ID %s", c.To, c.From, to.previous)
 	}
 	return err
 }

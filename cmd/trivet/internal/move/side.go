@@ -115,6 +115,8 @@ type position struct {
 	offset  int64
 	follows bool
 	up      bool // its link
+	// previous is the stream that a promoted side has followed; "" if it has none, or has forgotten it.
+	previous string
 }
 
 func (s *Side) position(ctx context.Context) (p position, err error) {
@@ -123,10 +125,13 @@ func (s *Side) position(ctx context.Context) (p position, err error) {
 	switch {
 	case !s.trivet:
 		p.follows, p.up = info["role"] == "slave", info["master_link_status"] == "up"
+		if previous := info["master_replid2"]; strings.Trim(previous, "0") != "" {
+			p.previous = previous
+		}
 	case info["link_primary"] != "":
 		id, offset, p.follows, p.up = "link_replid", "link_offset", true, info["link_state"] == "up"
 	default:
-		id, offset = "feed_replid", "feed_offset"
+		id, offset, p.previous = "feed_replid", "feed_offset", info["feed_replid2"]
 	}
 	p.id = info[id]
 	p.offset, _ = strconv.ParseInt(info[offset], 10, 64) // 0 if there is no stream
