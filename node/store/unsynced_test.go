@@ -79,8 +79,6 @@ func TestUnsynced(t *testing.T) {
 	var had raft.Log
 	follower := ends(func() error { return d.Log().GetLog(4, &had) })
 	waits(t, "GetLog of a follower", follower)
-	remove := ends(func() error { return d.Log().DeleteRange(5, 5) })
-	waits(t, "DeleteRange", remove)
 
 	disk.Release(nil)
 	for what, done := range map[string]<-chan error{"Durable": durable, "the next storing": store, "GetLog": follower} {
@@ -88,9 +86,33 @@ func TestUnsynced(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	<-remove // before the next storing, or refused after it
 	if c := d.Committable(9); c != 9 {
 		t.Errorf("followers may be told that %d is committed, want 9", c)
+	}
+}
+
+// A former leader drops an entry only once its write has ended. Raft never stores and
+// deletes at once, so no other write waits here.
+func TestUnsyncedDelete(t *testing.T) {
+	t.Parallel()
+	disk, leads := faulty.NewDisk(), &atomic.Bool{}
+	d := openDisk(t, t.TempDir(), disk, leads)
+	setTerm(t, d, 1)
+	storeEntries(t, d, 1, 3, 1, 10)
+	leads.Store(true)
+	disk.Hold()
+	storeEntries(t, d, 4, 5, 1, 10)
+	disk.Waiting(1)
+	leads.Store(false)
+
+	remove := ends(func() error { return d.Log().DeleteRange(5, 5) })
+	waits(t, "DeleteRange", remove)
+	disk.Release(nil)
+	if err := <-remove; err != nil {
+		t.Fatal(err)
+	}
+	if last, err := d.Log().LastIndex(); last != 4 || err != nil {
+		t.Errorf("the log reaches %d, %v; want 4", last, err)
 	}
 }
 
