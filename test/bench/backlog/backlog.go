@@ -42,6 +42,7 @@ func scenarios(o Options) []Scenario {
 		{[]string{"restore"}, perJob(o.BackupSize.jobs(), 400*time.Microsecond), measureRestore},
 		{[]string{"bullmq"}, perJob(o.Jobs, time.Millisecond), bullmq.measure},
 		{[]string{"rq"}, perJob(o.Jobs, 10*time.Millisecond), rq.measure},
+		{[]string{"rq1"}, perJob(o.Jobs, 4*time.Millisecond), rq1.measure},
 		{[]string{"sidekiq"}, perJob(o.Jobs, 2*time.Millisecond), sidekiq.measure},
 		{[]string{"cpu"}, 5 * time.Minute, measureCPU},
 		{[]string{"rabbitmq"}, 3*time.Minute + perJob(o.Size.jobs(), 400*time.Microsecond), measureRabbitMQ},

@@ -26,7 +26,7 @@ import (
 // directory to install into. The add command takes the range of job numbers as arguments. A worker
 // checks each job's payload, and prints a line with its number, or with an error.
 type library struct {
-	name               string
+	name, driver       string // driver is the directory
 	install, add, work string
 	sweep              string   // optional: checks the jobs that the workers leave; these must exit after $SHARE jobs each
 	workers            int64    // processes
@@ -39,20 +39,27 @@ type library struct {
 
 var (
 	bullmq = library{
-		name:    "BullMQ",
+		name: "BullMQ", driver: "bullmq",
 		install: `cp package*.json bulk.js "$DIR" && cd "$DIR" && npm install --no-save --ignore-scripts --no-audit`,
 		add:     `node "$DIR/bulk.js" add`, work: `node "$DIR/bulk.js" work`,
 		workers: 1, inFlight: 200, length: []string{"LLEN", "bull:backlog:wait"},
 	}
 	rq = library{
-		name:    "RQ",
+		name: "RQ", driver: "rq",
 		install: `cp bulk.py "$DIR" && python3 -m venv "$DIR" && "$DIR/bin/pip" install -r requirements.txt`,
 		add:     `"$DIR/bin/python" "$DIR/bulk.py" add`, work: `"$DIR/bin/python" "$DIR/bulk.py" work $SHARE`,
 		sweep:   `"$DIR/bin/python" "$DIR/bulk.py" sweep`,
 		workers: 12, inFlight: 12, length: []string{"LLEN", "rq:queue:backlog"},
 	}
+	// rq1 is fast enough to run all jobs on two cores. It sends fewer commands for a job, and works on PyPy 3.9.
+	rq1 = library{
+		name: "RQ 1", driver: "rq",
+		install: `cp bulk*.py "$DIR" && pypy3 -m venv "$DIR" && "$DIR/bin/python" -m pip install -r requirements-rq1.txt`,
+		add:     rq.add, work: `"$DIR/bin/python" "$DIR/bulk_greenlets.py" 100 $SHARE`,
+		workers: 1, inFlight: 100, length: rq.length,
+	}
 	sidekiq = library{
-		name:    "Sidekiq",
+		name: "Sidekiq", driver: "sidekiq",
 		install: `sidekiq --version`,
 		add:     `ruby bulk.rb add`, work: `sidekiq -r ./bulk.rb -c 24`,
 		workers: 1, inFlight: 24 + 17, length: []string{"ZCARD", "retry"}, // threads and pollers
@@ -62,7 +69,7 @@ var (
 // measure compares memory at half and all of the jobs. At a tenth, most would still be resident.
 func (l library) measure(ctx context.Context, e *Env) (err error) {
 	l.env = e
-	if l.dir, err = os.MkdirTemp(e.Machine.Dir, l.name); err != nil {
+	if l.dir, err = os.MkdirTemp(e.Machine.Dir, l.driver); err != nil {
 		return err
 	}
 	defer os.RemoveAll(l.dir)
@@ -105,7 +112,7 @@ func (l library) measure(ctx context.Context, e *Env) (err error) {
 func (l library) shell(ctx context.Context, addr, command string, stdout io.Writer) error {
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, "sh", "-c", command)
-	cmd.Dir, cmd.Env = filepath.Join("../libraries", strings.ToLower(l.name)), append(os.Environ(), "DIR="+l.dir, "ADDRESS="+addr)
+	cmd.Dir, cmd.Env = filepath.Join("../libraries", l.driver), append(os.Environ(), "DIR="+l.dir, "ADDRESS="+addr)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdout, &stderr, time.Second
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Run(); err != nil {
