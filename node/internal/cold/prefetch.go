@@ -2,12 +2,17 @@ package cold
 
 import (
 	"context"
+	"time"
 
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
-// maxHints is small, because a hint that waits for long is overtaken by the consumer.
-const maxHints = 4
+const (
+	// maxHints is small, because a hint that waits for long is overtaken by the consumer.
+	maxHints = 8
+	// keepOpen is how long a segment stays open after a hint. Until then, deleting it frees no space.
+	keepOpen = time.Second
+)
 
 // A hint names a chunk of a list or stream that a consumer is about to reach.
 type hint struct {
@@ -26,15 +31,30 @@ func (s *Store) Prefetch(stub value.Stub, decode func(record []byte) any) {
 	}
 }
 
+// prefetching reports whether a record is a chunk of the segment that hints are about. A consumer that
+// overtakes them must not have the whole segment read a second time.
+func (s *Store) prefetching(stub value.Stub) bool {
+	return stub.Size >= seekBytes && s.hinted.Load() == stub.Segment
+}
+
 // followHints ignores errors. The segment may have been deleted since the hint, and otherwise the
 // consumer meets them again.
 func (s *Store) followHints(ctx context.Context) {
+	var file segmentFile
+	defer file.close()
+	idle := time.NewTimer(keepOpen)
+	defer idle.Stop()
 	for {
 		select {
 		case h := <-s.hints:
+			s.hinted.Store(h.stub.Segment)
 			if s.cache.get(h.stub, true) == nil {
-				_ = s.read(h.stub, func(record []byte) { s.cache.add(h.stub, h.decode(record)) })
+				_ = s.read(&file, h.stub, func(record []byte) { s.cache.add(h.stub, h.decode(record)) })
 			}
+			idle.Reset(keepOpen)
+		case <-idle.C:
+			s.hinted.Store(nil)
+			file.close()
 		case <-ctx.Done():
 			return
 		}

@@ -15,13 +15,17 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Read implements value.ColdStore.
 func (s *Store) Read(stub value.Stub, use func(record []byte)) {
-	s.ahead.note(stub)
-	if err := s.read(stub, use); err != nil {
+	if !s.prefetching(stub) {
+		s.ahead.note(stub)
+	}
+	var file segmentFile
+	defer file.close()
+	if err := s.read(&file, stub, use); err != nil {
 		panic(value.StorageFault{Err: s.distrust(stub.Segment.ID, err)})
 	}
 }
 
-func (s *Store) read(stub value.Stub, use func(record []byte)) error {
+func (s *Store) read(file *segmentFile, stub value.Stub, use func(record []byte)) error {
 	buffer := buffers.Get().(*[]byte)
 	size := headerSize + int(stub.Size)
 	if cap(*buffer) < size {
@@ -30,7 +34,7 @@ func (s *Store) read(stub value.Stub, use func(record []byte)) error {
 	b := (*buffer)[:size]
 	if !s.readPending(stub, b) {
 		s.reads.Add(1)
-		if err := s.readFile(stub, b); err != nil {
+		if err := s.readFile(file, stub, b); err != nil {
 			return err
 		}
 	}
@@ -53,22 +57,37 @@ func (s *Store) readPending(stub value.Stub, b []byte) bool {
 	return false
 }
 
-// readFile opens the segment for each read. That costs a few microseconds, and a terabyte of segments
-// needs no table of open files.
-func (s *Store) readFile(stub value.Stub, b []byte) error {
-	path := s.path(stub.Segment.ID, whole)
-	f, err := vfs.Open(s.opts.FS, path)
-	if err != nil {
-		return err
+// A segmentFile keeps the segment that was read last open. Most readers use one for a single read,
+// so that a terabyte of segments needs no table of open files.
+type segmentFile struct {
+	id   uint64
+	file vfs.File // nil for none
+}
+
+func (f *segmentFile) close() {
+	if f.file != nil {
+		_ = f.file.Close() // nothing was written
 	}
-	defer f.Close()
-	if n, failed := f.ReadAt(b, int64(stub.Offset)); n < len(b) {
+	*f = segmentFile{}
+}
+
+func (s *Store) readFile(f *segmentFile, stub value.Stub, b []byte) (err error) {
+	id := stub.Segment.ID
+	if f.file == nil || f.id != id {
+		f.close()
+		file, err := vfs.Open(s.opts.FS, s.path(id, whole))
+		if err != nil {
+			return err
+		}
+		*f = segmentFile{id, file}
+	}
+	if n, failed := f.file.ReadAt(b, int64(stub.Offset)); n < len(b) {
 		err = failed
 	} else {
-		err = checkRecord(b, stub.Segment.ID, stub.Offset)
+		err = checkRecord(b, id, stub.Offset)
 	}
 	if err != nil {
-		return fmt.Errorf("%s, offset %d: %w", path, stub.Offset, err)
+		return fmt.Errorf("%s, offset %d: %w", s.path(id, whole), stub.Offset, err)
 	}
 	return nil
 }

@@ -40,11 +40,12 @@ type Options struct {
 
 // A Store implements value.ColdStore. Its methods may be called concurrently.
 type Store struct {
-	opts  Options
-	cache *cache
-	ahead *readAhead
-	hints chan hint
-	fault atomic.Pointer[error]
+	opts   Options
+	cache  *cache
+	ahead  *readAhead
+	hints  chan hint
+	hinted atomic.Pointer[value.Segment] // by the last hint, for keepOpen
+	fault  atomic.Pointer[error]
 
 	writing, syncing, receiving task.Mutex
 	syncDue                     chan struct{}
