@@ -335,6 +335,9 @@ type hashedKey struct {
 // sortByHash sorts keys as SCAN returns them.
 func sortByHash(keys []hashedKey) {
 	slices.SortFunc(keys, func(a, b hashedKey) int {
-		return cmp.Or(cmp.Compare(a.hash, b.hash), strings.Compare(a.key, b.key))
+		if a.hash != b.hash { // cmp.Or would compare the keys each time
+			return cmp.Compare(a.hash, b.hash)
+		}
+		return strings.Compare(a.key, b.key)
 	})
 }

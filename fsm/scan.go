@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -96,15 +97,24 @@ func scan(tx *Tx, args [][]byte) resp.Value {
 	found, next := tx.keys().page(tx, cursor, opt.count)
 	room := tx.room(2)
 	shownKeys := []resp.Value{}
+	if !opt.matching && !opt.typed {
+		shownKeys = make([]resp.Value, 0, len(found))
+	}
 	for _, key := range found {
 		o := tx.peek([]byte(key))
 		if o == nil || opt.matching && !tx.matches(opt.match, key) ||
-			opt.typed && !resp.Is([]byte(opt.typeName), upper(typeName(o))) {
+			opt.typed && !isTypeName(opt.typeName, o) {
 			continue
 		}
 		shownKeys = append(shownKeys, room.more(key))
 	}
 	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(shownKeys...))
+}
+
+// isTypeName reports whether name is the object's type, with ASCII letters in either case.
+func isTypeName(name string, o *object) bool {
+	want := typeName(o)
+	return len(name) == len(want) && strings.EqualFold(name, want) // other letters that fold to ASCII are longer
 }
 
 // page returns at least count keys from cursor on, or all that are left, and the next
@@ -115,10 +125,11 @@ func (k *keyspace) page(tx *Tx, cursor uint64, count int) (found []string, next 
 		return nil, 0
 	}
 	last := uint64(0)
+	var part []hashedKey
 	for at := shardOf(cursor); at < shards; at++ {
 		sh := &k.shards[at]
 		tx.charge(1 + cost.Times(sh.size, keyLook))
-		var part []hashedKey
+		part = slices.Grow(part[:0], sh.size)
 		sh.all(func(o *object) {
 			if h := value.HashOf(o.key); h >= cursor {
 				part = append(part, hashedKey{h, o.key})
@@ -126,6 +137,7 @@ func (k *keyspace) page(tx *Tx, cursor uint64, count int) (found []string, next 
 		})
 		tx.charge(cost.Sort(len(part), 0))
 		sortByHash(part)
+		found = slices.Grow(found, min(len(part), count))
 		for _, one := range part {
 			if len(found) >= count && one.hash != last {
 				return found, one.hash

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -187,6 +188,20 @@ func TestElementScanPages(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: pages of %v, want %v", key, got, want)
+		}
+	}
+}
+
+// Each node scans all keys for queues in the background, so a page must not allocate for each key.
+func TestScanAllocations(t *testing.T) {
+	s := filled(10_000)
+	for _, line := range []string{"SCAN 0 COUNT 1000", "SCAN 0 COUNT 1000 TYPE list"} {
+		r := Request{Command: Lookup("SCAN"), Args: bytes.Fields([]byte(line))}
+		if reply := s.Read(r); len(reply.Elems) != 2 || reply.Elems[0].Str == "0" {
+			t.Fatalf("%s: %v", line, reply)
+		}
+		if n := testing.AllocsPerRun(3, func() { s.Read(r) }); n > 50 {
+			t.Errorf("%s allocates %v times", line, n)
 		}
 	}
 }

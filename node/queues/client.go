@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strconv"
 )
 
@@ -147,6 +148,7 @@ func (c *client) texts(args ...any) ([]string, error) {
 func texts(v any) (all []string) {
 	switch v := v.(type) {
 	case []any:
+		all = slices.Grow(all, len(v))
 		for _, e := range v {
 			all = append(all, text(e))
 		}
