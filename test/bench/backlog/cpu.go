@@ -43,6 +43,7 @@ func measureCPU(ctx context.Context, e *Env) (err error) {
 // machine's speed changes by more than the 5 % that the goal allows.
 func compareCPU(ctx context.Context, e *Env, w load.Work, clusters [2]*cluster) error {
 	var micros comparison
+	var seconds, ops [2]float64
 	for range e.Rounds {
 		var runs [2]func(context.Context) (load.Result, error)
 		if err := both(func(side int) (err error) {
@@ -62,15 +63,21 @@ func compareCPU(ctx context.Context, e *Env, w load.Work, clusters [2]*cluster) 
 			}
 			end, err := clusters[side].CPU()
 			micros[side] = append(micros[side], (end-begin)*1e6/float64(result.Ops))
+			seconds[side], ops[side] = seconds[side]+end-begin, ops[side]+float64(result.Ops)
 			return err
 		}); err != nil {
 			return err
 		}
 	}
-	if report.Median(micros[1]) == 0 {
+	if seconds[1] == 0 {
 		return errors.New("too short to measure CPU time; raise -time")
 	}
-	e.Goal(micros.goal(report.Goal{Name: fmt.Sprintf("CPU per operation, %v", w), Against: e.Before, Bound: 1.05}, "%.2f µs"))
+	// The goal compares totals. A median would leave out work that one build does in a single
+	// round, and count it where the other build spreads it over all.
+	g := micros.goal(report.Goal{Name: fmt.Sprintf("CPU per operation, %v", w), Against: e.Before, Bound: 1.05}, "%.2f µs")
+	g.Note += fmt.Sprintf(", median %.2f", g.Measured)
+	g.Measured = seconds[0] / ops[0] / (seconds[1] / ops[1])
+	e.Goal(g)
 	return nil
 }
 
