@@ -2,9 +2,9 @@
 
 Usage: bulk_greenlets.py WORKERS JOBS
 
-A process for each worker costs so much CPU that 2 million jobs take a day's work. Greenlets
-share one compiled copy of RQ, and keep enough requests in flight for the server to batch them.
-Each worker sends the commands that it would send alone.
+Greenlets share one compiled copy of RQ, and keep enough requests in flight for the server to
+batch them. That takes far less CPU than a process for each worker. gevent would do the same, but
+has no build for PyPy.
 """
 
 import os
@@ -12,7 +12,7 @@ import select
 import socket
 import sys
 
-from greenlet import getcurrent, greenlet  # type: ignore[import-not-found, import-untyped, unused-ignore]
+from greenlet import getcurrent, greenlet
 from redis import Connection, ConnectionPool, Redis
 from rq import Queue, SimpleWorker
 
