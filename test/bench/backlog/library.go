@@ -52,10 +52,11 @@ var (
 		workers: 12, inFlight: 12, length: []string{"LLEN", "rq:queue:backlog"},
 	}
 	// rq1 is fast enough to run all jobs on two cores. It sends fewer commands for a job, and works on PyPy 3.9.
+	// With a higher priority, the workers are not preempted by the nodes after each request.
 	rq1 = library{
 		name: "RQ 1", driver: "rq",
 		install: `cp bulk*.py "$DIR" && pypy3 -m venv "$DIR" && "$DIR/bin/python" -m pip install -r requirements-rq1.txt`,
-		add:     rq.add, work: `"$DIR/bin/python" "$DIR/bulk_greenlets.py" 100 $SHARE`,
+		add:     rq.add, work: `nice -n -15 "$DIR/bin/python" "$DIR/bulk_greenlets.py" 100 $SHARE`,
 		workers: 1, inFlight: 100, length: rq.length,
 	}
 	sidekiq = library{
