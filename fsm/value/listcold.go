@@ -34,7 +34,16 @@ func (c *chunk) bytes() int {
 // closed reports whether a push is to begin a new chunk instead of loading this one.
 func (r *coldRun) closed() bool { return r != nil && (r.n == maxChunk || r.bytes >= maxRun/2) }
 
-func (l *List) coldChunk(r *coldRun) *chunk { return &chunk{hi: r.n, cold: r, epoch: l.epoch} }
+// coldChunk allocates a chunk together with a copy of its run. Each collection marks all of a backlog's
+// chunks, and takes its time by the number of objects.
+func (l *List) coldChunk(r *coldRun) *chunk {
+	both := &struct {
+		chunk chunk
+		run   coldRun
+	}{run: *r}
+	both.chunk = chunk{hi: r.n, cold: &both.run, epoch: l.epoch}
+	return &both.chunk
+}
 
 // thaw returns a resident copy of a cold chunk, which the caller puts in its place.
 func (l *List) thaw(r *coldRun) *chunk {
