@@ -138,36 +138,38 @@ func batch(g *rand.Rand, size int, grow bool) int {
 
 func TestColdList(t *testing.T) {
 	t.Parallel()
-	coldModel[*List]{NewList, DecodeList, func(g *rand.Rand, l *List, grow bool) (read []string) {
-		n, front := l.Size(), g.IntN(2) == 0
-		switch choice := g.IntN(8); {
-		case n == 0 || choice == 0:
-			for range batch(g, n, grow) {
-				l.Push(element(g), front)
-			}
-		case choice == 1:
-			for range min(g.IntN(200), n) {
-				read = append(read, l.Pop(front))
-			}
-		case choice == 2:
-			l.Set(g.IntN(n), filler[:g.IntN(maxRun)])
-		case choice == 3 && !grow:
-			l.Trim(g.IntN(n/8+1), n-g.IntN(n/8+1))
-		case choice == 4 && !grow:
-			read = append(read, strconv.Itoa(l.RemoveEqual(element(g), g.IntN(n), front)))
-		case choice == 5:
-			walk := l.Each
-			if front {
-				walk = l.EachBack
-			}
-			walk(g.IntN(n), func(_ int, s string) bool { read = append(read, s); return len(read) < 300 })
-		default:
-			for range 10 {
-				l.Insert(g.IntN(n+1), element(g))
-			}
+	coldModel[*List]{NewList, DecodeList, editList, 100}.run(t)
+}
+
+func editList(g *rand.Rand, l *List, grow bool) (read []string) {
+	n, front := l.Size(), g.IntN(2) == 0
+	switch choice := g.IntN(8); {
+	case n == 0 || choice == 0:
+		for range batch(g, n, grow) {
+			l.Push(element(g), front)
 		}
-		return read
-	}, 100}.run(t)
+	case choice == 1:
+		for range min(g.IntN(200), n) {
+			read = append(read, l.Pop(front))
+		}
+	case choice == 2:
+		l.Set(g.IntN(n), filler[:g.IntN(maxRun)])
+	case choice == 3 && !grow:
+		l.Trim(g.IntN(n/8+1), n-g.IntN(n/8+1))
+	case choice == 4 && !grow:
+		read = append(read, strconv.Itoa(l.RemoveEqual(element(g), g.IntN(n), front)))
+	case choice == 5:
+		walk := l.Each
+		if front {
+			walk = l.EachBack
+		}
+		walk(g.IntN(n), func(_ int, s string) bool { read = append(read, s); return len(read) < 300 })
+	default:
+		for range 10 {
+			l.Insert(g.IntN(n+1), element(g))
+		}
+	}
+	return read
 }
 
 func TestColdStream(t *testing.T) {

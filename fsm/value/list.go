@@ -32,13 +32,6 @@ const (
 	maxPage  = 128 // chunks in a page
 )
 
-// A page is a run of chunks, never empty.
-type page struct {
-	chunks []*chunk
-	n      int // elements
-	epoch  uint64
-}
-
 // A chunk is a run of elements, never empty: buf[lo:hi]. The room around them
 // lets both ends grow. A cold chunk has no buf.
 type chunk struct {
@@ -82,11 +75,11 @@ func (l *List) Clone(epoch uint64) Container {
 	return &List{pages: slices.Clone(l.pages), n: l.n, epoch: epoch, taken: l.taken, cold: l.cold}
 }
 
-// page returns page p, no longer shared.
+// page returns page p, no longer shared or condensed.
 func (l *List) page(p int) *page {
 	pg := l.pages[p]
-	if pg.epoch != l.epoch {
-		pg = &page{chunks: slices.Clone(pg.chunks), n: pg.n, epoch: l.epoch}
+	if pg.epoch != l.epoch || pg.cold != nil {
+		pg = &page{chunks: pg.copyChunks(), n: pg.n, epoch: l.epoch}
 		l.pages[p] = pg
 	}
 	return pg
@@ -155,7 +148,7 @@ func (c *chunk) room(front bool) bool {
 
 // withRoom returns a chunk at one end of the list, with room at that end, or nil if it is full.
 func (l *List) withRoom(p, c int, front bool) *chunk {
-	if l.pages[p].chunks[c].cold.closed() {
+	if l.pages[p].at(c).cold.closed() {
 		return nil
 	}
 	if ch := l.chunk(p, c); ch.room(front) {
@@ -166,8 +159,9 @@ func (l *List) withRoom(p, c int, front bool) *chunk {
 
 // appendChunk adds a chunk behind all, and returns its page. The caller counts its elements.
 func (l *List) appendChunk(ch *chunk) *page {
-	if p := len(l.pages) - 1; p < 0 || len(l.pages[p].chunks) == maxPage {
+	if p := len(l.pages) - 1; p < 0 || l.pages[p].size() == maxPage {
 		l.pages = append(l.pages, &page{epoch: l.epoch})
+		l.condense(p)
 	}
 	pg := l.page(len(l.pages) - 1)
 	pg.chunks = append(pg.chunks, ch)
@@ -218,7 +212,7 @@ func (l *List) PushBack(s string) {
 		l.pages = []*page{l.newPage()}
 	}
 	p := len(l.pages) - 1
-	ch := l.withRoom(p, len(l.pages[p].chunks)-1, false)
+	ch := l.withRoom(p, l.pages[p].size()-1, false)
 	if ch == nil {
 		ch = &chunk{buf: make([]string, maxChunk), epoch: l.epoch}
 		l.appendChunk(ch)
@@ -244,7 +238,7 @@ func (l *List) popFront() string {
 // PopBack removes the last element; there must be one.
 func (l *List) PopBack() string {
 	p := len(l.pages) - 1
-	c := len(l.pages[p].chunks) - 1
+	c := l.pages[p].size() - 1
 	ch := l.chunk(p, c)
 	ch.hi--
 	s := ch.buf[ch.hi]
@@ -302,18 +296,14 @@ func (l *List) locate(i int) (p, c, at int) {
 			i += l.pages[p].n
 		}
 	}
-	chunks := l.pages[p].chunks
-	for i >= chunks[c].len() {
-		i -= chunks[c].len()
-		c++
-	}
-	return p, c, i
+	c, at = l.pages[p].locate(i)
+	return p, c, at
 }
 
 // At returns the element at index i, which must exist.
 func (l *List) At(i int) string {
 	p, c, at := l.locate(i)
-	return l.pages[p].chunks[c].elems()[at]
+	return l.pages[p].at(c).elems()[at]
 }
 
 // Set replaces the element at index i, which must exist.
@@ -403,7 +393,7 @@ func (l *List) RemoveEqualFrom(s string, from, limit int, back bool) int {
 			break
 		}
 		if c = 0; back {
-			c = len(l.pages[p].chunks) - 1
+			c = l.pages[p].size() - 1
 		}
 	}
 	l.joinPages()
@@ -414,8 +404,8 @@ func (l *List) RemoveEqualFrom(s string, from, limit int, back bool) int {
 // empty then.
 func (l *List) dropFromPage(p, c int, s string, limit int, back bool) int {
 	n := 0
-	for ; c >= 0 && c < len(l.pages[p].chunks) && n < limit; c += direction(back) {
-		if slices.Contains(l.pages[p].chunks[c].elems(), s) {
+	for ; c >= 0 && c < l.pages[p].size() && n < limit; c += direction(back) {
+		if slices.Contains(l.pages[p].at(c).elems(), s) {
 			n += l.dropEqual(p, c, s, limit-n, back)
 		}
 	}
@@ -482,9 +472,9 @@ func (l *List) joinPages() {
 		last := len(kept) - 1
 		switch {
 		case pg.n == 0:
-		case last >= 0 && len(kept[last].chunks)+len(pg.chunks) <= maxPage/2:
+		case last >= 0 && kept[last].size()+pg.size() <= maxPage/2:
 			joined := &page{n: kept[last].n + pg.n, epoch: l.epoch}
-			joined.chunks = slices.Concat(kept[last].chunks, pg.chunks)
+			joined.chunks = append(kept[last].copyChunks(), pg.copyChunks()...)
 			kept[last] = joined
 		default:
 			kept = append(kept, pg)
@@ -524,7 +514,7 @@ func (l *List) Trim(from, to int) {
 // page.
 func (l *List) cutFront(n *int, sum bool) bool {
 	first := l.pages[0]
-	size := first.chunks[0].len()
+	size := first.at(0).len()
 	switch {
 	case *n == 0:
 		return false
@@ -536,7 +526,7 @@ func (l *List) cutFront(n *int, sum bool) bool {
 		l.pages = slices.Delete(l.pages, 0, 1)
 		l.n -= size
 	case *n >= size:
-		l.loseChunk(first.chunks[0])
+		l.loseChunk(first.at(0))
 		pg := l.page(0)
 		pg.chunks = slices.Delete(pg.chunks, 0, 1)
 		pg.n -= size
@@ -555,17 +545,17 @@ func (l *List) cutFront(n *int, sum bool) bool {
 
 // losePage subtracts the bytes of all elements of a page.
 func (l *List) losePage(pg *page) {
-	for _, ch := range pg.chunks {
-		l.loseChunk(ch)
+	for c := range pg.size() {
+		l.loseChunk(pg.at(c))
 	}
 }
 
 // cutBack is cutFront for the other end.
 func (l *List) cutBack(n *int, sum bool) bool {
 	p := len(l.pages) - 1
-	c := len(l.pages[p].chunks) - 1
+	c := l.pages[p].size() - 1
 	last := l.pages[p]
-	size := last.chunks[c].len()
+	size := last.at(c).len()
 	switch {
 	case *n == 0:
 		return false
@@ -577,7 +567,7 @@ func (l *List) cutBack(n *int, sum bool) bool {
 		l.pages = slices.Delete(l.pages, p, p+1)
 		l.n -= size
 	case *n >= size:
-		l.loseChunk(last.chunks[c])
+		l.loseChunk(last.at(c))
 		pg := l.page(p)
 		pg.chunks = slices.Delete(pg.chunks, c, c+1)
 		pg.n -= size
@@ -602,9 +592,8 @@ func (l *List) Each(i int, f func(i int, s string) bool) {
 	}
 	p, c, at := l.locate(i)
 	for ; p < len(l.pages); p, c = p+1, 0 {
-		chunks := l.pages[p].chunks
-		for ; c < len(chunks); c, at = c+1, 0 {
-			for _, s := range chunks[c].elems()[at:] {
+		for pg := l.pages[p]; c < pg.size(); c, at = c+1, 0 {
+			for _, s := range pg.at(c).elems()[at:] {
 				if !f(i, s) {
 					return
 				}
@@ -621,7 +610,7 @@ func (l *List) EachBack(i int, f func(i int, s string) bool) {
 	}
 	p, c, at := l.locate(i)
 	for {
-		elems := l.pages[p].chunks[c].elems()
+		elems := l.pages[p].at(c).elems()
 		for ; at >= 0; at-- {
 			if !f(i, elems[at]) {
 				return
@@ -632,9 +621,9 @@ func (l *List) EachBack(i int, f func(i int, s string) bool) {
 			if p--; p < 0 {
 				return
 			}
-			c = len(l.pages[p].chunks) - 1
+			c = l.pages[p].size() - 1
 		}
-		at = l.pages[p].chunks[c].len() - 1
+		at = l.pages[p].at(c).len() - 1
 	}
 }
 
@@ -659,7 +648,13 @@ func (l *List) FitsListpack(max int) bool {
 func (l *List) Encode(e *Encoder) {
 	e.Uvarint(uint64(l.n))
 	for _, pg := range l.pages {
-		for _, ch := range pg.chunks {
+		for c := range pg.size() {
+			if pg.cold != nil {
+				r := pg.cold.run(c) // unlike at, this allocates nothing
+				e.run(&r, r.n)
+				continue
+			}
+			ch := pg.chunks[c]
 			if e.run(ch.cold, ch.len()); ch.cold == nil {
 				ch.encodeElems(e)
 			}
@@ -695,7 +690,7 @@ func (l *List) Check() error {
 	n, cold := 0, 0
 	for p, pg := range l.pages {
 		inPage := 0
-		for c, ch := range pg.chunks {
+		for c, ch := range pg.copyChunks() {
 			inPage += len(ch.elems())
 			if ch.cold != nil {
 				cold += ch.bytes()
@@ -713,8 +708,8 @@ func (l *List) Check() error {
 			}
 		}
 		switch {
-		case len(pg.chunks) == 0 || len(pg.chunks) > maxPage:
-			return fmt.Errorf("page %d has %d chunks", p, len(pg.chunks))
+		case pg.size() == 0 || pg.size() > maxPage:
+			return fmt.Errorf("page %d has %d chunks", p, pg.size())
 		case pg.n != inPage:
 			return fmt.Errorf("page %d counts %d elements, and has %d", p, pg.n, inPage)
 		case pg.epoch > l.epoch:

@@ -34,14 +34,13 @@ func (c *chunk) bytes() int {
 // closed reports whether a push is to begin a new chunk instead of loading this one.
 func (r *coldRun) closed() bool { return r != nil && (r.n == maxChunk || r.bytes >= maxRun/2) }
 
-// coldChunk allocates a chunk together with a copy of its run. Each collection marks all of a backlog's
-// chunks, and takes its time by the number of objects.
-func (l *List) coldChunk(r *coldRun) *chunk {
+// coldChunk allocates a chunk together with its run.
+func coldChunk(r coldRun) *chunk {
 	both := &struct {
 		chunk chunk
 		run   coldRun
-	}{run: *r}
-	both.chunk = chunk{hi: r.n, cold: &both.run, epoch: l.epoch}
+	}{run: r}
+	both.chunk = chunk{hi: r.n, cold: &both.run}
 	return &both.chunk
 }
 
@@ -60,25 +59,25 @@ func (l *List) thaw(r *coldRun) *chunk {
 func (l *List) readAhead(p, c int) {
 	switch last := len(l.pages) - 1; {
 	case p == 0 && c == 0:
-		for c += chunksAhead; p < last && c >= len(l.pages[p].chunks); p++ {
-			c -= len(l.pages[p].chunks)
+		for c += chunksAhead; p < last && c >= l.pages[p].size(); p++ {
+			c -= l.pages[p].size()
 		}
-	case p == last && c == len(l.pages[p].chunks)-1:
+	case p == last && c == l.pages[p].size()-1:
 		for c -= chunksAhead; p > 0 && c < 0; p-- {
-			c += len(l.pages[p-1].chunks)
+			c += l.pages[p-1].size()
 		}
 	default:
 		return
 	}
-	if chunks := l.pages[p].chunks; c >= 0 && c < len(chunks) {
-		chunks[c].cold.prefetch((*coldRun).decodeElems)
+	if pg := l.pages[p]; c >= 0 && c < pg.size() {
+		pg.at(c).cold.prefetch((*coldRun).decodeElems)
 	}
 }
 
 // respill spills the chunks that need not be split for it. All indexes stay as they are.
 func (l *List) respill(w *Spiller) {
 	for p := range l.pages {
-		for c, ch := range l.pages[p].chunks {
+		for c, ch := range l.pages[p].chunks { // none of a condensed page
 			if ch.cold == nil && ch.len() > 0 && (ch.len() == 1 || ch.bytes() <= maxRun) {
 				l.spillChunk(w, p, c)
 			}
@@ -88,8 +87,8 @@ func (l *List) respill(w *Spiller) {
 
 func (l *List) spillChunk(w *Spiller, p, c int) {
 	ch := l.pages[p].chunks[c]
-	r := &coldRun{Stub: w.Put(ch.encodeElems), n: ch.len(), bytes: ch.bytes()}
-	l.page(p).chunks[c] = l.coldChunk(r)
+	r := coldRun{Stub: w.Put(ch.encodeElems), n: ch.len(), bytes: ch.bytes()}
+	l.page(p).chunks[c] = coldChunk(r)
 	l.cold += r.bytes
 }
 
@@ -102,10 +101,13 @@ func (c *chunk) encodeElems(e *Encoder) {
 // spill implements spillable. The cursor is a page.
 func (l *List) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
 	for p := int(cursor); p < len(l.pages); p++ {
+		if cold := l.pages[p].cold; cold != nil && w.Sparse != nil && slices.ContainsFunc(cold.segments, w.Sparse) {
+			l.page(p)
+		}
 		for c := 0; c < len(l.pages[p].chunks); c++ {
 			switch ch := l.pages[p].chunks[c]; {
 			case ch.cold != nil && w.Moves(ch.cold.Stub):
-				l.page(p).chunks[c] = l.coldChunk(w.moveRun(ch.cold))
+				l.page(p).chunks[c] = coldChunk(*w.moveRun(ch.cold))
 			case ch.cold != nil || !w.Resident:
 				continue
 			case ch.len() > 1 && ch.bytes() > maxRun:
@@ -119,7 +121,8 @@ func (l *List) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
 				return uint64(p), false
 			}
 		}
-		if w.Left -= VisitWork * len(l.pages[p].chunks); w.Left <= 0 {
+		w.Left -= VisitWork * max(len(l.pages[p].chunks), 1)
+		if l.condense(p); w.Left <= 0 {
 			return uint64(p + 1), p+1 == len(l.pages)
 		}
 	}
@@ -128,9 +131,11 @@ func (l *List) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
 
 func (l *List) eachStub(f func(Stub)) {
 	for _, pg := range l.pages {
-		for _, ch := range pg.chunks {
-			if ch.cold != nil {
-				f(ch.cold.Stub)
+		for c := range pg.size() {
+			if pg.cold != nil {
+				f(pg.cold.run(c).Stub)
+			} else if r := pg.chunks[c].cold; r != nil {
+				f(r.Stub)
 			}
 		}
 	}
@@ -138,7 +143,7 @@ func (l *List) eachStub(f func(Stub)) {
 
 // appendRun adds a cold chunk behind all elements.
 func (l *List) appendRun(r *coldRun) {
-	l.appendChunk(l.coldChunk(r)).n += r.n
+	l.appendChunk(coldChunk(*r)).n += r.n
 	l.n += r.n
 	l.taken += r.bytes
 	l.cold += r.bytes

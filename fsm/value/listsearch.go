@@ -55,9 +55,9 @@ func (m *Matches) add(index int) {
 func (l *List) runs(back bool) iter.Seq[[]string] {
 	return func(yield func([]string) bool) {
 		for p := firstIndex(len(l.pages), back); p >= 0 && p < len(l.pages); p += direction(back) {
-			chunks := l.pages[p].chunks
-			for c := firstIndex(len(chunks), back); c >= 0 && c < len(chunks); c += direction(back) {
-				if !yield(chunks[c].elems()) {
+			pg := l.pages[p]
+			for c := firstIndex(pg.size(), back); c >= 0 && c < pg.size(); c += direction(back) {
+				if !yield(pg.at(c).elems()) {
 					return
 				}
 			}
