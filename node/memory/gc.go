@@ -7,7 +7,9 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"sync/atomic"
+	"time"
 )
 
 // heapLimitPercent is the runtime's soft memory limit, as a percentage of the cgroup's limit. The
@@ -34,13 +36,30 @@ func TuneGC(log *slog.Logger) (start func(context.Context)) {
 	}
 }
 
-// CollectAfterSnapshot runs a collection after a snapshot has released its frozen view of the
+// collectWithin is how long CollectAfterSnapshot waits for the runtime to collect by itself.
+const collectWithin = 2 * time.Second
+
+// CollectAfterSnapshot sees to a collection soon after a snapshot has released its frozen view of the
 // state. The view may have kept a lot of garbage alive, and an idle node allocates too little to
-// trigger a collection. It does nothing unless the process has called [TuneGC].
+// trigger a collection. A busy node is left alone: after a forced collection the runtime would release
+// pages that it needs again at once. It does nothing unless the process has called [TuneGC].
 func CollectAfterSnapshot() {
-	if tuned.Load() {
-		runtime.GC()
+	if !tuned.Load() {
+		return
 	}
+	enough := collections() + 2 // the first may have begun already, and have marked the view
+	time.AfterFunc(collectWithin, func() {
+		if collections() < enough {
+			runtime.GC()
+		}
+	})
+}
+
+// collections returns how many collections have finished.
+func collections() uint64 {
+	cycles := []metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}}
+	metrics.Read(cycles)
+	return cycles[0].Value.Uint64()
 }
 
 // limitHeap makes the garbage collector work harder as the process nears its cgroup's memory

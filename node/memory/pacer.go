@@ -18,6 +18,9 @@ const (
 	maxGOGC       = 400
 	// targetCPU is the fraction of a core that collections may use before GOGC is raised.
 	targetCPU = 0.05
+	// keepPeak is how long the heap may keep a size that it needed. It outlasts the time between two
+	// evictions of a busy queue.
+	keepPeak = 10 * time.Second
 )
 
 // nextGOGC returns GOGC for a heap with live bytes in use, given that collections used the
@@ -25,6 +28,22 @@ const (
 func nextGOGC(live uint64, previous int, cpu float64) int {
 	forLoad := int(min(float64(previous)*cpu/targetCPU, busyGOGC))
 	return max(int(min(100*targetGarbage/max(live, 1), maxGOGC)), minGOGC, forLoad)
+}
+
+// A peak is the largest heap that was recently allowed. The live heap rises and falls with each
+// eviction. If the allowance followed it, the runtime would release pages only to fault them in again.
+type peak struct {
+	bytes uint64
+	at    time.Time
+}
+
+// raise notes the heap that gogc allows, and returns a GOGC that allows as much as the peak.
+func (p *peak) raise(now time.Time, live uint64, gogc int) int {
+	if allowed := live + live*uint64(gogc)/100; allowed >= p.bytes || now.Sub(p.at) > keepPeak {
+		*p = peak{allowed, now}
+		return gogc
+	}
+	return max(gogc, int(min(100*(p.bytes-live)/max(live, 1), maxGOGC)))
 }
 
 // startPacer sets GOGC now, and again after each collection until ctx ends. It does nothing if
@@ -40,6 +59,7 @@ type pacer struct {
 	at         time.Time
 	cpuSeconds float64 // used by all collections so far
 	gogc       int
+	peak       peak
 }
 
 func (p *pacer) pace(ctx context.Context) {
@@ -50,7 +70,8 @@ func (p *pacer) pace(ctx context.Context) {
 	metrics.Read(samples)
 	live, cpuSeconds := samples[0].Value.Uint64(), samples[1].Value.Float64()
 	cpu := (cpuSeconds - p.cpuSeconds) / max(time.Since(p.at), time.Millisecond).Seconds()
-	next := &pacer{time.Now(), cpuSeconds, nextGOGC(live, p.gogc, cpu)}
+	next := &pacer{at: time.Now(), cpuSeconds: cpuSeconds, peak: p.peak}
+	next.gogc = next.peak.raise(next.at, live, nextGOGC(live, p.gogc, cpu))
 	debug.SetGCPercent(next.gogc)
 	// The object is unreachable from the start, so its cleanup runs after the next collection.
 	runtime.AddCleanup(new(*byte), next.pace, ctx)

@@ -46,3 +46,26 @@ func TestPacer(t *testing.T) {
 	}
 	runtime.KeepAlive(data)
 }
+
+func TestHeapKeepsItsPeak(t *testing.T) {
+	var p peak
+	began := time.Now()
+	for _, c := range []struct {
+		name       string
+		after      time.Duration
+		live       uint64
+		gogc, want int
+	}{
+		{"before an eviction", 0, 100 << 20, 50, 50},
+		{"after it", time.Second, 50 << 20, 100, 200},
+		{"nearly empty", 2 * time.Second, 0, maxGOGC, maxGOGC},
+		{"growing again", keepPeak, 75 << 20, 64, 100},
+		{"the peak has lapsed", keepPeak + time.Second, 50 << 20, 100, 100},
+		{"a new peak", keepPeak + 2*time.Second, 400 << 20, 25, 25},
+		{"below that", 2 * keepPeak, 250 << 20, 25, 100},
+	} {
+		if got := p.raise(began.Add(c.after), c.live, c.gogc); got != c.want {
+			t.Errorf("%s: GOGC is %d, want %d", c.name, got, c.want)
+		}
+	}
+}
