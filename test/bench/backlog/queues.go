@@ -77,6 +77,12 @@ func (p plan) fill(ctx context.Context, t *trial) (err error) {
 				return err
 			}
 		}
+		if p.restart && (p.memory || p.rates) {
+			// The digest keeps the jobs that the restart has replayed in memory, and takes CPU time.
+			if err := t.cluster.AwaitDigest(ctx); err != nil {
+				return err
+			}
+		}
 		if p.memory { // last, because its snapshot would shorten the restart
 			if footprints[stage], err = readFootprint(ctx, t.cluster, jobs); err != nil {
 				return err

@@ -74,6 +74,7 @@ type Status struct {
 		Term        uint64 `json:"term"`
 		NewestLevel uint64 `json:"newest_level"`
 		SnapshotAt  uint64 `json:"snapshot_index"`
+		AuditTime   int64  `json:"audit_time"`
 	} `json:"node"`
 	Members []struct {
 		Voter   bool   `json:"voter"`
@@ -127,5 +128,21 @@ func (s *Server) Settle(ctx context.Context) error {
 			return fmt.Errorf("%d of %d nodes are voters and even", even, len(s.Addrs))
 		}
 		return fmt.Errorf("no node leads")
+	})
+}
+
+// AwaitDigest waits until each node has finished the digest of its data that follows its start.
+func (s *Server) AwaitDigest(ctx context.Context) error {
+	return s.until(ctx, func(ctx context.Context) error {
+		for i, p := range s.Processes {
+			status, err := s.Status(ctx, i)
+			if err != nil {
+				return err
+			}
+			if status.Node.AuditTime == 0 {
+				return fmt.Errorf("%s has not compared its data with the others", p.Name)
+			}
+		}
+		return nil
 	})
 }
