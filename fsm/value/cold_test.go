@@ -174,32 +174,34 @@ func editList(g *rand.Rand, l *List, grow bool) (read []string) {
 
 func TestColdStream(t *testing.T) {
 	t.Parallel()
-	coldModel[*Stream]{NewStream, DecodeStream, func(g *rand.Rand, s *Stream, grow bool) (read []string) {
-		n := s.Size()
-		id := StreamID{Ms: s.Last.Ms - g.Uint64N(min(uint64(2*n), s.Last.Ms)+1)}
-		switch choice := g.IntN(5); {
-		case n == 0 || choice == 0:
-			for range batch(g, n, grow) {
-				s.Add(StreamID{Ms: s.Last.Ms + 1 + g.Uint64N(2)}, []string{"f", element(g)})
-			}
-		case choice == 1:
-			for range g.IntN(300) {
-				read = append(read, strconv.FormatBool(s.Remove(id)))
-				id.Ms++
-			}
-		case choice == 2 && !grow:
-			s.DropFront(g.IntN(n/4 + 2))
-		case choice == 3:
-			first, last := s.FirstNode(true, func(steps int) { read = append(read, strconv.Itoa(steps)) })
-			read = append(read, strconv.Itoa(first), last.String(), strconv.Itoa(s.CountAhead(id)))
-		default:
-			s.Each(id, StreamID{Ms: id.Ms + 500}, g.IntN(2) == 0, func(e *StreamEntry) bool {
-				read = append(read, e.ID.String(), e.Fields[1])
-				return true
-			})
+	coldModel[*Stream]{NewStream, DecodeStream, editStream, 100}.run(t)
+}
+
+func editStream(g *rand.Rand, s *Stream, grow bool) (read []string) {
+	n := s.Size()
+	id := StreamID{Ms: s.Last.Ms - g.Uint64N(min(uint64(2*n), s.Last.Ms)+1)}
+	switch choice := g.IntN(5); {
+	case n == 0 || choice == 0:
+		for range batch(g, n, grow) {
+			s.Add(StreamID{Ms: s.Last.Ms + 1 + g.Uint64N(2)}, []string{"f", element(g)})
 		}
-		return read
-	}, 100}.run(t)
+	case choice == 1:
+		for range g.IntN(300) {
+			read = append(read, strconv.FormatBool(s.Remove(id)))
+			id.Ms++
+		}
+	case choice == 2 && !grow:
+		s.DropFront(g.IntN(n/4 + 2))
+	case choice == 3:
+		first, last := s.FirstNode(true, func(steps int) { read = append(read, strconv.Itoa(steps)) })
+		read = append(read, strconv.Itoa(first), last.String(), strconv.Itoa(s.CountAhead(id)))
+	default:
+		s.Each(id, StreamID{Ms: id.Ms + 500}, g.IntN(2) == 0, func(e *StreamEntry) bool {
+			read = append(read, e.ID.String(), e.Fields[1])
+			return true
+		})
+	}
+	return read
 }
 
 // names returns members or fields: short ones, long ones, and long ones that share a hash, enough of them

@@ -101,7 +101,7 @@ func (c *chunk) encodeElems(e *Encoder) {
 // spill implements spillable. The cursor is a page.
 func (l *List) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
 	for p := int(cursor); p < len(l.pages); p++ {
-		if cold := l.pages[p].cold; cold != nil && w.Sparse != nil && slices.ContainsFunc(cold.segments, w.Sparse) {
+		if w.movesAny(l.pages[p].cold) {
 			l.page(p)
 		}
 		for c := 0; c < len(l.pages[p].chunks); c++ {

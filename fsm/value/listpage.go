@@ -11,25 +11,6 @@ type page struct {
 	epoch  uint64
 }
 
-// A coldPage stands for a page's chunks when all are cold. The garbage collector takes its time by
-// pointers, and would follow three for each chunk of a backlog. A coldPage never changes.
-type coldPage struct {
-	runs     []pageRun
-	segments []*Segment
-}
-
-// A pageRun is a coldRun without a pointer.
-type pageRun struct {
-	bytes        int
-	offset, size uint32
-	n, segment   int32
-}
-
-func (pg *coldPage) run(c int) coldRun {
-	r := pg.runs[c]
-	return coldRun{Stub: Stub{pg.segments[r.segment], r.offset, r.size}, n: int(r.n), bytes: r.bytes}
-}
-
 // size returns the number of chunks.
 func (pg *page) size() int {
 	if pg.cold != nil {
@@ -75,20 +56,11 @@ func (pg *page) copyChunks() []*chunk {
 // condense gives page p a coldPage if all its chunks are cold. It leaves the ends of the list, where the
 // next push or pop would undo that.
 func (l *List) condense(p int) {
-	if p <= 0 || p >= len(l.pages)-1 {
+	if p <= 0 || p >= len(l.pages)-1 || l.pages[p].cold != nil {
 		return
 	}
 	pg := l.pages[p]
-	if pg.cold != nil || slices.ContainsFunc(pg.chunks, func(ch *chunk) bool { return ch.cold == nil }) {
-		return
+	if cold := newColdPage(len(pg.chunks), func(c int) *coldRun { return pg.chunks[c].cold }); cold != nil {
+		l.pages[p] = &page{cold: cold, n: pg.n, epoch: l.epoch}
 	}
-	cold := &coldPage{runs: make([]pageRun, len(pg.chunks))}
-	for c, ch := range pg.chunks {
-		r := ch.cold
-		if c == 0 || r.Segment != pg.chunks[c-1].cold.Segment {
-			cold.segments = append(cold.segments, r.Segment)
-		}
-		cold.runs[c] = pageRun{r.bytes, r.Offset, r.Size, int32(r.n), int32(len(cold.segments) - 1)}
-	}
-	l.pages[p] = &page{cold: cold, n: pg.n, epoch: l.epoch}
 }

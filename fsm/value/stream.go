@@ -32,12 +32,6 @@ type Stream struct {
 	node     streamNode // the first; not encoded, as it follows from the entries
 }
 
-// A streamPage is a run of chunks, never empty.
-type streamPage struct {
-	chunks []*streamChunk
-	epoch  uint64
-}
-
 // A streamChunk is a run of entries, never empty.
 type streamChunk struct {
 	resident []StreamEntry // nil if it is cold
@@ -86,11 +80,11 @@ func (s *Stream) Clone(epoch uint64) Container {
 	return &clone
 }
 
-// page returns page p, no longer shared.
+// page returns page p, no longer shared or condensed.
 func (s *Stream) page(p int) *streamPage {
 	pg := s.pages[p]
-	if pg.epoch != s.epoch {
-		pg = &streamPage{slices.Clone(pg.chunks), s.epoch}
+	if pg.epoch != s.epoch || pg.cold != nil {
+		pg = &streamPage{chunks: pg.copyChunks(), epoch: s.epoch}
 		s.pages[p] = pg
 	}
 	return pg
@@ -117,8 +111,6 @@ func (c *streamChunk) last() StreamID {
 	return c.resident[len(c.resident)-1].ID
 }
 
-func (p *streamPage) last() StreamID { return p.chunks[len(p.chunks)-1].last() }
-
 // find returns how many entries of the chunk are ahead of id.
 func (c *streamChunk) find(id StreamID) int {
 	entries := c.entries()
@@ -132,26 +124,26 @@ func (s *Stream) seek(id StreamID) (p, c, at int) {
 	if p == len(s.pages) {
 		return p, 0, 0
 	}
-	chunks := s.pages[p].chunks
-	c = sort.Search(len(chunks), func(i int) bool { return !chunks[i].last().Less(id) })
-	return p, c, chunks[c].find(id)
+	pg := s.pages[p]
+	c = sort.Search(pg.size(), func(i int) bool { return !pg.lastOf(i).Less(id) })
+	return p, c, pg.at(c).find(id)
 }
 
 // Front returns the entries of the first chunk; there must be one. With Ahead and
 // DropFront, a stream is trimmed chunk by chunk, and the work is charged before.
-func (s *Stream) Front() []StreamEntry { return s.pages[0].chunks[0].entries() }
+func (s *Stream) Front() []StreamEntry { return s.pages[0].at(0).entries() }
 
 // Ahead returns how many entries of the first chunk are ahead of id.
-func (s *Stream) Ahead(id StreamID) int { return s.pages[0].chunks[0].find(id) }
+func (s *Stream) Ahead(id StreamID) int { return s.pages[0].at(0).find(id) }
 
 // CountAhead returns how many entries are ahead of id. It loads one chunk at most.
 func (s *Stream) CountAhead(id StreamID) (n int) {
 	for _, pg := range s.pages {
-		for _, ch := range pg.chunks {
-			if !ch.last().Less(id) {
-				return n + ch.find(id)
+		for c := range pg.size() {
+			if !pg.lastOf(c).Less(id) {
+				return n + pg.at(c).find(id)
 			}
-			n += ch.len()
+			n += pg.lenOf(c)
 		}
 	}
 	return n
@@ -160,10 +152,10 @@ func (s *Stream) CountAhead(id StreamID) (n int) {
 // Edge returns the last entry, or the first; there must be one.
 func (s *Stream) Edge(last bool) *StreamEntry {
 	if !last {
-		return &s.pages[0].chunks[0].entries()[0]
+		return &s.pages[0].at(0).entries()[0]
 	}
-	chunks := s.pages[len(s.pages)-1].chunks
-	entries := chunks[len(chunks)-1].entries()
+	pg := s.pages[len(s.pages)-1]
+	entries := pg.at(pg.size() - 1).entries()
 	return &entries[len(entries)-1]
 }
 
@@ -180,8 +172,8 @@ func (s *Stream) Put(e StreamEntry) {
 	s.taken += e.weight()
 	p := len(s.pages) - 1
 	if p >= 0 {
-		c := len(s.pages[p].chunks) - 1
-		if ch := s.pages[p].chunks[c]; ch.len() < maxChunk && !ch.cold.closed() {
+		c := s.pages[p].size() - 1
+		if ch := s.pages[p].at(c); ch.len() < maxChunk && !ch.cold.closed() {
 			ch = s.chunk(p, c)
 			ch.resident = append(ch.resident, e)
 			return
@@ -192,20 +184,21 @@ func (s *Stream) Put(e StreamEntry) {
 
 // appendChunk adds a chunk behind all. The caller counts its entries.
 func (s *Stream) appendChunk(ch *streamChunk) {
-	if p := len(s.pages) - 1; p >= 0 && len(s.pages[p].chunks) < maxPage {
+	if p := len(s.pages) - 1; p >= 0 && s.pages[p].size() < maxPage {
 		pg := s.page(p)
 		pg.chunks = append(pg.chunks, ch)
 		return
 	}
-	s.pages = append(s.pages, &streamPage{[]*streamChunk{ch}, s.epoch})
+	s.pages = append(s.pages, &streamPage{chunks: []*streamChunk{ch}, epoch: s.epoch})
+	s.condense(len(s.pages) - 2)
 }
 
 // dropChunk removes chunk c of page p, and the page with its last chunk.
 func (s *Stream) dropChunk(p, c int) {
-	if r := s.pages[p].chunks[c].cold; r != nil {
+	if r := s.pages[p].at(c).cold; r != nil {
 		s.cold -= r.heap()
 	}
-	if len(s.pages[p].chunks) == 1 {
+	if s.pages[p].size() == 1 {
 		s.pages = slices.Delete(s.pages, p, p+1)
 		return
 	}
@@ -218,8 +211,8 @@ func (s *Stream) dropChunk(p, c int) {
 func (s *Stream) DropFront(n int) {
 	s.node = streamNode{}
 	s.n -= n
-	for n > 0 && n >= s.pages[0].chunks[0].len() {
-		first := s.pages[0].chunks[0]
+	for n > 0 && n >= s.pages[0].lenOf(0) {
+		first := s.pages[0].at(0)
 		n -= first.len()
 		s.taken -= first.bytes()
 		s.dropChunk(0, 0)
@@ -238,10 +231,10 @@ func (s *Stream) DropFront(n int) {
 // Entry returns the entry of this ID, or nil.
 func (s *Stream) Entry(id StreamID) *StreamEntry {
 	p, c, at := s.seek(id)
-	if p == len(s.pages) || s.pages[p].chunks[c].entries()[at].ID != id {
+	if p == len(s.pages) || s.pages[p].at(c).entries()[at].ID != id {
 		return nil
 	}
-	return &s.pages[p].chunks[c].entries()[at]
+	return &s.pages[p].at(c).entries()[at]
 }
 
 // Has reports whether there is an entry of this ID.
@@ -250,16 +243,16 @@ func (s *Stream) Has(id StreamID) bool { return s.Entry(id) != nil }
 // Remove takes the entry of this ID away and reports whether there was one.
 func (s *Stream) Remove(id StreamID) bool {
 	p, c, at := s.seek(id)
-	if p == len(s.pages) || s.pages[p].chunks[c].entries()[at].ID != id {
+	if p == len(s.pages) || s.pages[p].at(c).entries()[at].ID != id {
 		return false
 	}
 	s.node = streamNode{}
 	s.n--
-	s.taken -= s.pages[p].chunks[c].entries()[at].weight()
+	s.taken -= s.pages[p].at(c).entries()[at].weight()
 	if s.Deleted.Less(id) {
 		s.Deleted = id
 	}
-	if s.pages[p].chunks[c].len() == 1 {
+	if s.pages[p].lenOf(c) == 1 {
 		s.dropChunk(p, c)
 		return true
 	}
@@ -280,10 +273,9 @@ func (s *Stream) Each(from, to StreamID, back bool, f func(e *StreamEntry) bool)
 	}
 	p, c, at := s.seek(from)
 	for ; p < len(s.pages); p, c = p+1, 0 {
-		chunks := s.pages[p].chunks
-		for ; c < len(chunks); c, at = c+1, 0 {
+		for pg := s.pages[p]; c < pg.size(); c, at = c+1, 0 {
 			s.readAhead(p, c)
-			entries := chunks[c].entries()
+			entries := pg.at(c).entries()
 			for ; at < len(entries); at++ {
 				if to.Less(entries[at].ID) || !f(&entries[at]) {
 					return
@@ -306,11 +298,11 @@ func (s *Stream) eachBack(from, to StreamID, f func(e *StreamEntry) bool) {
 				if p--; p < 0 {
 					return
 				}
-				c = len(s.pages[p].chunks) - 1
+				c = s.pages[p].size() - 1
 			}
-			at = s.pages[p].chunks[c].len() - 1
+			at = s.pages[p].lenOf(c) - 1
 		}
-		e := &s.pages[p].chunks[c].entries()[at]
+		e := &s.pages[p].at(c).entries()[at]
 		if e.ID.Less(from) || !f(e) {
 			return
 		}
@@ -338,7 +330,15 @@ func (s *Stream) Encode(e *Encoder) {
 	e.streamID(s.Deleted)
 	e.Uvarint(s.Added)
 	for _, pg := range s.pages {
-		for _, ch := range pg.chunks {
+		for c := range pg.size() {
+			if pg.cold != nil {
+				r := pg.cold.run(c) // unlike at, this allocates nothing
+				if e.run(&r, r.n); e.Image() {
+					e.streamID(r.last)
+				}
+				continue
+			}
+			ch := pg.chunks[c]
 			if e.run(ch.cold, ch.len()); ch.cold == nil {
 				ch.encodeEntries(e)
 			} else if e.Image() {
@@ -376,8 +376,8 @@ func DecodeStream(d *Decoder, epoch uint64) Container {
 		for ; inRun > 0 && d.Err == nil; inRun-- {
 			if e := decodeEntry(d); follows(e.ID) {
 				s.Put(e)
-				last := s.pages[len(s.pages)-1].chunks
-				tail.added(d, e.weight(), last[len(last)-1].len(), len(s.pages))
+				last := s.pages[len(s.pages)-1]
+				tail.added(d, e.weight(), last.lenOf(last.size()-1), len(s.pages))
 			}
 		}
 	}
@@ -400,10 +400,10 @@ func decodeEntry(d *Decoder) StreamEntry {
 func (s *Stream) Check() error {
 	n, cold, before, started := 0, 0, StreamID{}, false
 	for p, pg := range s.pages {
-		if len(pg.chunks) == 0 || len(pg.chunks) > maxPage || pg.epoch > s.epoch {
-			return fmt.Errorf("page %d has %d chunks, and the epoch %d of %d", p, len(pg.chunks), pg.epoch, s.epoch)
+		if pg.size() == 0 || pg.size() > maxPage || pg.epoch > s.epoch {
+			return fmt.Errorf("page %d has %d chunks, and the epoch %d of %d", p, pg.size(), pg.epoch, s.epoch)
 		}
-		for c, ch := range pg.chunks {
+		for c, ch := range pg.copyChunks() {
 			if ch.cold != nil {
 				cold += ch.cold.heap()
 			}

@@ -47,23 +47,23 @@ func (s *Stream) thaw(r *coldRun) *streamChunk {
 
 // readAhead prefetches for a consumer if a chunk is cold. Consumers read a stream forwards.
 func (s *Stream) readAhead(p, c int) {
-	if s.pages[p].chunks[c].cold == nil {
+	if pg := s.pages[p]; pg.cold == nil && pg.chunks[c].cold == nil {
 		return
 	}
 	for c += chunksAhead; p < len(s.pages); p++ {
-		chunks := s.pages[p].chunks
-		if c < len(chunks) {
-			chunks[c].cold.prefetch((*coldRun).decodeEntries)
+		pg := s.pages[p]
+		if c < pg.size() {
+			pg.at(c).cold.prefetch((*coldRun).decodeEntries)
 			return
 		}
-		c -= len(chunks)
+		c -= pg.size()
 	}
 }
 
 // respill spills the chunks that need not be split for it. All indexes stay as they are.
 func (s *Stream) respill(w *Spiller) {
 	for p := range s.pages {
-		for c, ch := range s.pages[p].chunks {
+		for c, ch := range s.pages[p].chunks { // none of a condensed page
 			if ch.cold == nil && (ch.len() == 1 || ch.bytes() <= maxRun) {
 				s.spillChunk(w, p, c)
 			}
@@ -99,7 +99,7 @@ func (s *Stream) split(p, c int) {
 		&streamChunk{resident: slices.Clone(entries[half:]), epoch: s.epoch})
 	if len(pg.chunks) > maxPage {
 		const middle = maxPage / 2
-		s.pages = slices.Insert(s.pages, p+1, &streamPage{slices.Clone(pg.chunks[middle:]), s.epoch})
+		s.pages = slices.Insert(s.pages, p+1, &streamPage{chunks: slices.Clone(pg.chunks[middle:]), epoch: s.epoch})
 		pg.chunks = slices.Delete(pg.chunks, middle, len(pg.chunks))
 	}
 }
@@ -107,6 +107,9 @@ func (s *Stream) split(p, c int) {
 // spill implements spillable. The cursor is a page.
 func (s *Stream) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
 	for p := int(cursor); p < len(s.pages); p++ {
+		if w.movesAny(s.pages[p].cold) {
+			s.page(p)
+		}
 		for c := 0; c < len(s.pages[p].chunks); c++ {
 			switch ch := s.pages[p].chunks[c]; {
 			case ch.cold != nil && w.Moves(ch.cold.Stub):
@@ -124,7 +127,8 @@ func (s *Stream) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
 				return uint64(p), false
 			}
 		}
-		if w.Left -= VisitWork * len(s.pages[p].chunks); w.Left <= 0 {
+		w.Left -= VisitWork * max(len(s.pages[p].chunks), 1)
+		if s.condense(p); w.Left <= 0 {
 			return uint64(p + 1), p+1 == len(s.pages)
 		}
 	}
@@ -133,9 +137,11 @@ func (s *Stream) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
 
 func (s *Stream) eachStub(f func(Stub)) {
 	for _, pg := range s.pages {
-		for _, ch := range pg.chunks {
-			if ch.cold != nil {
-				f(ch.cold.Stub)
+		for c := range pg.size() {
+			if pg.cold != nil {
+				f(pg.cold.run(c).Stub)
+			} else if r := pg.chunks[c].cold; r != nil {
+				f(r.Stub)
 			}
 		}
 	}
