@@ -31,13 +31,16 @@ func measureBacklogs(ctx context.Context, b *bench, o options, dir string) error
 		return err
 	}
 	b.say("building")
-	b.machine = peer.Machine{Dir: dir}
+	b.machine = peer.Machine{Dir: dir, Single: env.SingleNode}
 	if b.machine.Trivet, err = buildTrivet(ctx, "../..", filepath.Join(dir, "trivet")); err != nil {
 		return err
 	}
 	b.run = &report.Run{
 		Commit: describeCommit(), Began: b.begun.Format(time.RFC3339), Machine: machine(dir),
 		Versions: map[string]string{"go": runtime.Version()}, Rounds: env.Rounds, Seconds: env.Time.Seconds(),
+	}
+	if env.SingleNode {
+		b.run.Machine += "; a single node of trivet"
 	}
 	env.Machine = b.machine
 	env.Build = func(ctx context.Context, commit string) (string, error) {

@@ -20,7 +20,8 @@ type Options struct {
 	Memory            Size  // of a node
 	Jobs, RunJobs     int64 // that a library adds, and that it runs
 	LibraryMemory     Size
-	OthersMemory      Size   // of a node of RabbitMQ or Kvrocks
+	OthersMemory      Size // of a node of RabbitMQ or Kvrocks
+	SingleNode        bool
 	Before            string // the commit to compare CPU time with
 	RabbitMQ, Kvrocks string // binaries
 }
@@ -35,6 +36,7 @@ func (o *Options) Register(flags *flag.FlagSet) {
 	flags.Int64Var(&o.RunJobs, "run-jobs", 0, "with -backlog, how many of the jobs a library's workers run (default: all)")
 	flags.Var(&o.LibraryMemory, "library-memory", "with -backlog, the memory `size` of a node for the libraries and the row cpu (default: 1GiB)")
 	flags.Var(&o.OthersMemory, "others-memory", "with -backlog, the memory `size` of a node of RabbitMQ or Kvrocks (default: 4GiB)")
+	flags.BoolVar(&o.SingleNode, "single-node", false, "with -backlog, run one node of trivet, which shares no cores with other nodes")
 	flags.StringVar(&o.Before, "before", "", "with -backlog, the `commit` that the row cpu compares with")
 	flags.StringVar(&o.RabbitMQ, "rabbitmq", "rabbitmq-server", "the `path` of RabbitMQ's server")
 	flags.StringVar(&o.Kvrocks, "kvrocks", "kvrocks", "with -backlog, the `path` of Kvrocks")

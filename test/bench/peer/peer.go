@@ -18,6 +18,7 @@ type Machine struct {
 	Trivet string // path of the program
 	NATS   string // likewise
 	Memory int64  // limit in bytes for each process; 0 for none
+	Single bool   // trivet has one node instead of three
 }
 
 // A Kind is a server, and how it is run.

@@ -31,7 +31,11 @@ func trivet(flags ...string) func(ctx context.Context, m Machine, s *Server) err
 
 func trivetApart(delay time.Duration, flags ...string) func(ctx context.Context, m Machine, s *Server) error {
 	return func(ctx context.Context, m Machine, s *Server) error {
-		const nodes, ports = 3, 6
+		const ports = 6
+		nodes := 3
+		if m.Single {
+			nodes = 1
+		}
 		free, err := freeAddresses(nodes * ports)
 		if err != nil {
 			return err
@@ -133,6 +137,9 @@ func (s *Server) Settle(ctx context.Context) error {
 
 // AwaitDigest waits until each node has finished the digest of its data that follows its start.
 func (s *Server) AwaitDigest(ctx context.Context) error {
+	if len(s.Processes) == 1 { // it has no other node to compare with
+		return nil
+	}
 	return s.until(ctx, func(ctx context.Context) error {
 		for i, p := range s.Processes {
 			status, err := s.Status(ctx, i)
