@@ -122,7 +122,8 @@ func (l *List) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
 			}
 		}
 		w.Left -= VisitWork * max(len(l.pages[p].chunks), 1)
-		if l.condense(p); w.Left <= 0 {
+		l.condense(p)
+		if w.Left <= 0 {
 			return uint64(p + 1), p+1 == len(l.pages)
 		}
 	}

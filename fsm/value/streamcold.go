@@ -128,7 +128,8 @@ func (s *Stream) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
 			}
 		}
 		w.Left -= VisitWork * max(len(s.pages[p].chunks), 1)
-		if s.condense(p); w.Left <= 0 {
+		s.condense(p)
+		if w.Left <= 0 {
 			return uint64(p + 1), p+1 == len(s.pages)
 		}
 	}

@@ -68,11 +68,16 @@ func (p *pacer) pace(ctx context.Context) {
 	}
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/cpu/classes/gc/total:cpu-seconds"}}
 	metrics.Read(samples)
-	live, cpuSeconds := samples[0].Value.Uint64(), samples[1].Value.Float64()
-	cpu := (cpuSeconds - p.cpuSeconds) / max(time.Since(p.at), time.Millisecond).Seconds()
-	next := &pacer{at: time.Now(), cpuSeconds: cpuSeconds, peak: p.peak}
-	next.gogc = next.peak.raise(next.at, live, nextGOGC(live, p.gogc, cpu))
+	next := p.next(time.Now(), samples[0].Value.Uint64(), samples[1].Value.Float64())
 	debug.SetGCPercent(next.gogc)
 	// The object is unreachable from the start, so its cleanup runs after the next collection.
 	runtime.AddCleanup(new(*byte), next.pace, ctx)
+}
+
+// next returns the pacer for the collection that has just ended.
+func (p *pacer) next(now time.Time, live uint64, cpuSeconds float64) *pacer {
+	cpu := (cpuSeconds - p.cpuSeconds) / max(now.Sub(p.at), time.Millisecond).Seconds()
+	next := &pacer{at: now, cpuSeconds: cpuSeconds, peak: p.peak}
+	next.gogc = next.peak.raise(now, live, nextGOGC(live, p.gogc, cpu))
+	return next
 }

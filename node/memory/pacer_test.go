@@ -48,24 +48,23 @@ func TestPacer(t *testing.T) {
 }
 
 func TestHeapKeepsItsPeak(t *testing.T) {
-	var p peak
-	began := time.Now()
+	p, began := new(pacer), time.Now()
 	for _, c := range []struct {
-		name       string
-		after      time.Duration
-		live       uint64
-		gogc, want int
+		name  string
+		after time.Duration
+		live  uint64
+		want  int
 	}{
-		{"before an eviction", 0, 100 << 20, 50, 50},
-		{"after it", time.Second, 50 << 20, 100, 200},
-		{"nearly empty", 2 * time.Second, 0, maxGOGC, maxGOGC},
-		{"growing again", keepPeak, 75 << 20, 64, 100},
-		{"the peak has lapsed", keepPeak + time.Second, 50 << 20, 100, 100},
-		{"a new peak", keepPeak + 2*time.Second, 400 << 20, 25, 25},
-		{"below that", 2 * keepPeak, 250 << 20, 25, 100},
+		{"before an eviction", 0, 96 << 20, 50},
+		{"after it", time.Second, 48 << 20, 200},
+		{"nearly empty", 2 * time.Second, 0, maxGOGC},
+		{"growing again", keepPeak, 72 << 20, 100},
+		{"the peak has lapsed", keepPeak + time.Second, 48 << 20, 100},
+		{"a new peak", keepPeak + 2*time.Second, 400 << 20, 25},
+		{"below that", 2 * keepPeak, 250 << 20, 100},
 	} {
-		if got := p.raise(began.Add(c.after), c.live, c.gogc); got != c.want {
-			t.Errorf("%s: GOGC is %d, want %d", c.name, got, c.want)
+		if p = p.next(began.Add(c.after), c.live, 0); p.gogc != c.want {
+			t.Errorf("%s: GOGC is %d, want %d", c.name, p.gogc, c.want)
 		}
 	}
 }
