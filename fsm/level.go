@@ -29,8 +29,11 @@ const (
 	// limits of a request grow with the data that it handles, see budget.go.
 	LevelBacklog = 4
 
+	// LevelGuards makes a link remember whom it follows, see link.go.
+	LevelGuards = 5
+
 	// NewestLevel is the highest level that this version knows.
-	NewestLevel = LevelBacklog
+	NewestLevel = LevelGuards
 )
 
 // at reports whether the command may use what came with a level. A read always may: its
