@@ -18,6 +18,8 @@ type Plan struct {
 	// Objections refuse the plan. Each names the flag that overrules it, or another remedy.
 	Objections []error
 
+	// Confirm asks the operator before a real run. Its error is returned as it is. It may be nil.
+	Confirm func() error
 	// Act makes the changes. Its error says in which state it has left the servers.
 	Act func(context.Context) error
 	// Checks run in order after Act.
@@ -49,6 +51,11 @@ func Run(ctx context.Context, o Options, look func(context.Context) (*Plan, erro
 	if o.DryRun {
 		_, err := fmt.Fprintln(o.Out, "This was a dry run. Nothing was changed.")
 		return err
+	}
+	if p.Confirm != nil {
+		if err := p.Confirm(); err != nil {
+			return err
+		}
 	}
 	for _, warning := range p.Warnings {
 		fmt.Fprintln(o.Err, display.Escape(warning))

@@ -12,13 +12,15 @@ func TestRun(t *testing.T) {
 		name              string
 		dryRun            bool
 		objection, failed error // failed is the first check's
+		declined          error
 		acts              bool
 		out, err          string
 	}{
 		{name: "real", acts: true, out: "first\nsecond\n"},
 		{name: "failed check", failed: errors.New("not so"), acts: true, out: "second\n", err: "not so"},
 		{name: "objection", objection: errors.New("add --force"), err: "add --force\nNothing was changed"},
-		{name: "dry", dryRun: true, out: "Would change:\n  a: \\x1b[2J\nWould be lost:\n  nothing\nThis was a dry run. Nothing was changed.\n"},
+		{name: "declined", declined: errors.New("answer yes"), err: "answer yes"},
+		{name: "dry", dryRun: true, declined: errors.New("a dry run does not ask"), out: "Would change:\n  a: \\x1b[2J\nWould be lost:\n  nothing\nThis was a dry run. Nothing was changed.\n"},
 		{name: "dry with objection", dryRun: true, objection: errors.New("add --force"),
 			out: "Would change:\n  a: \\x1b[2J\nWould be lost:\n  nothing\n", err: "add --force\nNothing was changed"},
 	} {
@@ -28,7 +30,8 @@ func TestRun(t *testing.T) {
 			err := Run(t.Context(), Options{DryRun: c.dryRun, Out: &out, Err: &out}, func(context.Context) (*Plan, error) {
 				return &Plan{
 					Steps: []string{"a: \x1b[2J"}, Objections: []error{c.objection},
-					Act: func(context.Context) error { acted = true; return nil },
+					Confirm: func() error { return c.declined },
+					Act:     func(context.Context) error { acted = true; return nil },
 					Checks: []Check{
 						func(context.Context) (string, error) { return "first", c.failed },
 						func(context.Context) (string, error) { return "second", nil },
