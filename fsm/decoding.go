@@ -98,7 +98,7 @@ func (e Eviction) Inspect(r io.ReadSeeker, thorough bool, limit int) (level uint
 		return 0, err
 	}
 	if !thorough {
-		if level, ok := skim(r); ok {
+		if level, ok := Skim(r); ok {
 			return level, nil
 		}
 		if _, err := r.Seek(start, io.SeekStart); err != nil { // the decoder names the cause
@@ -112,8 +112,11 @@ func (e Eviction) Inspect(r io.ReadSeeker, thorough bool, limit int) (level uint
 	return s.level, nil
 }
 
-// skim reads an encoded state up to its level, and reports whether the checksum of all of it is right.
-func skim(r io.Reader) (level uint64, ok bool) {
+// ErrTruncated is in the error for an encoded state that ends too early.
+var ErrTruncated = value.ErrMissingEnd
+
+// Skim reads an encoded state up to its level, and reports whether the checksum of all of it is right.
+func Skim(r io.Reader) (level uint64, ok bool) {
 	const residue = 0x48674bc7 // the CRC-32C of any bytes that end with their own
 	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
 	r = io.TeeReader(r, sum)

@@ -216,7 +216,7 @@ var sections = [...]section{
 	{markShortage, func(f *Frozen) bool { return f.shortage != shortage{} }, encodeShortage, decodeShortage},
 	// id(s) offset(v) previous(s) end(v) keptAt(v)
 	{markFeed, func(f *Frozen) bool { return f.feed.on() }, encodeFeed, decodeFeed},
-	// addr(s) user(s) password(s) state(s) detail(s) id(s) offset(v) session(v) db(v) asOf(v) flags(v)
+	// addr(s) user(s) password(s) state(s) detail(s) id(s) offset(v) session(v) db(v) asOf(v) flags(v) [cluster(s) id(s) offset(v)]
 	{markLink, func(f *Frozen) bool { return f.link.Session > 0 }, encodeLink, decodeLink},
 }
 

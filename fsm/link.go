@@ -17,6 +17,7 @@ var linkCode = code{
 	"LINK|END":    linkEnd,
 	"LINK|OPEN":   linkOpen,
 	"LINK|STATUS": inSession(linkStatus),
+	"LINK|ACCEPT": inSession(linkAccept),
 	"LINK|CLEAR":  inSession(linkClear),
 	"LINK|LOAD":   inSession(linkLoad),
 	"LINK|AT":     inSession(linkAt),
@@ -38,6 +39,7 @@ var linkStates = []string{LinkConnecting, LinkSyncing, LinkUp, LinkPaused, LinkS
 const (
 	FollowIfEmpty = "empty" // not if that would replace keys
 	FollowIfNew   = "new"   // nor if the cluster has ever followed a primary
+	FollowIfSame  = "same"  // from LevelGuards on: stop unless the primary continues what the cluster has
 	EndByForce    = "force" // even during a full sync
 )
 
@@ -69,6 +71,9 @@ type Link struct {
 	Standby  bool  // the primary is a trivet
 	Loading  bool  // the data are a part of a full sync
 	AsOf     int64 // the data have all that the primary had at this time, in milliseconds since 1970; 0 if not known
+
+	Source     Source // outlives a promotion
+	MayReplace bool   // an operator has agreed that the next full sync replaces the data, whatever it holds
 }
 
 func (l *Link) follows() bool { return l.Addr != "" }
@@ -92,10 +97,14 @@ func linkFollow(tx *Tx, args [][]byte) resp.Value {
 		return errSyntax
 	case condition == FollowIfNew && l.Session > 0:
 		return resp.OK
+	case condition == FollowIfSame && tx.at(LevelGuards):
 	case condition != "" && l.Addr != string(args[1]) && s.Keys() > 0:
 		return errFollowKeys
 	}
 	tx.charge(cost.Made(sizeOfAll(args)))
+	if tx.at(LevelGuards) {
+		l.remember(string(args[1]), condition, s.Keys() == 0)
+	}
 	if l.State == LinkStopped {
 		l.Position = Position{}
 	}
@@ -120,6 +129,9 @@ func linkEnd(tx *Tx, args [][]byte) resp.Value {
 	}
 	if s.link = (Link{Session: was.Session + 1}); was.ID != "" && !s.feed.on() {
 		tx.startFeed(was.Position)
+	}
+	if tx.at(LevelGuards) {
+		s.link.Source = Source{was.Source.Cluster, was.Reached()}
 	}
 	behind := int64(-1)
 	if was.AsOf > 0 {
@@ -221,7 +233,7 @@ func (s *State) takeFromPrimary(from *State) {
 // isShared reports whether a standby gets a setting from its primary.
 func isShared(name string) bool {
 	switch name {
-	case "maxmemory", "maxmemory-clients", "work-memory", "maxclients", "protected-mode":
+	case "maxmemory", "maxmemory-clients", "work-memory", "maxclients", "protected-mode", SentinelName, SentinelSaved:
 		return false
 	}
 	return slices.ContainsFunc(knownSettings, func(s setting) bool { return s.name == name })
@@ -242,6 +254,8 @@ const (
 	linkTLS = 1 << iota
 	linkStandby
 	linkLoading
+	linkMayReplace // this one and the next from LevelGuards on
+	linkSource     // a Source follows the flags
 	linkFlagsEnd
 )
 
@@ -252,19 +266,29 @@ func encodeLink(e *value.Encoder, f *Frozen) {
 	}
 	l.Position.encode(e)
 	flags := linkTLS*truth(l.TLS).Int + linkStandby*truth(l.Standby).Int + linkLoading*truth(l.Loading).Int
+	flags += linkMayReplace*truth(l.MayReplace).Int + linkSource*truth(l.Source != Source{}).Int
 	for _, n := range []int64{l.Session, int64(l.DB), l.AsOf, flags} {
 		e.Uvarint(uint64(n))
+	}
+	if flags&linkSource != 0 {
+		e.String(l.Source.Cluster)
+		l.Source.encode(e)
 	}
 }
 
 func decodeLink(d *value.Decoder, s *State) {
 	l := Link{Addr: d.String(), User: d.String(), Password: d.String(), State: d.String(), Detail: d.String(), Position: decodePosition(d)}
 	session, db, asOf, flags := d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint()
-	if s.link.Session != 0 || s.level < LevelBacklog || session == 0 || max(session, asOf) > maxOffset || db >= Databases || flags >= linkFlagsEnd {
+	if flags&linkSource != 0 {
+		l.Source = Source{d.String(), decodePosition(d)}
+	}
+	if s.link.Session != 0 || s.level < LevelBacklog || session == 0 || max(session, asOf) > maxOffset || db >= Databases || flags >= linkFlagsEnd ||
+		flags >= linkMayReplace && s.level < LevelGuards || (flags&linkSource != 0) == (l.Source == Source{}) {
 		d.Fail("invalid record of the primary")
 		return
 	}
 	l.Session, l.DB, l.AsOf = int64(session), int(db), int64(asOf)
 	l.TLS, l.Standby, l.Loading = flags&linkTLS != 0, flags&linkStandby != 0, flags&linkLoading != 0
+	l.MayReplace = flags&linkMayReplace != 0
 	s.link = l
 }

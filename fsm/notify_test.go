@@ -47,6 +47,7 @@ var silent = map[string]string{
 	"LINK|FOLLOW": "it changes no key",
 	"LINK|END":    "it changes no key",
 	"LINK|OPEN":   "it changes no key",
+	"LINK|ACCEPT": "it changes no key",
 	"LINK|AT":     "it changes no key",
 	"LINK|STATUS": "it changes nothing",
 	"LINK|CLEAR":  "like FLUSHALL, it is about no single key",

@@ -27,6 +27,12 @@ var settingCode = code{
 // limit. A maxmemory of CONFIG SET has precedence.
 const MemoryFlag = "maxmemory-flag"
 
+// Settings of a cluster that takes the place of a Redis under Sentinel, from LevelGuards on.
+const (
+	SentinelName  = "sentinel-name"  // the group's name, under which Sentinel clients find the cluster
+	SentinelSaved = "sentinel-saved" // what trivet cutover needs to give the group back to its Sentinels
+)
+
 // Unset is the value that removes a setting, so that the node's flag or the default
 // applies again.
 const Unset = "default"
@@ -72,6 +78,8 @@ var knownSettings = []setting{
 	{"maxmemory-policy", parsePolicy},
 	{"notify-keyspace-events", parseEventText},
 	{"protected-mode", yesOrNo},
+	{SentinelName, parseSentinelName},
+	{SentinelSaved, textUpTo(16 << 10)},
 	{"slowlog-log-slower-than", wholeNumber(-1, math.MaxInt64)},
 	{"slowlog-max-len", wholeNumber(0, MaxSlow)},
 	{idmpDurationSetting, wholeNumber(1, maxIdmpDuration)},
@@ -102,6 +110,9 @@ func SettingLevel(name, value string) uint64 {
 	}
 	if (name == idmpDurationSetting || name == idmpSizeSetting) && value != Unset {
 		return LevelBacklog
+	}
+	if (name == SentinelName || name == SentinelSaved) && value != Unset {
+		return LevelGuards
 	}
 	return 0
 }
@@ -252,6 +263,23 @@ func wholeNumber(least, most int64) func(string) (string, error) {
 		}
 		return text, nil
 	}
+}
+
+func textUpTo(size int) func(string) (string, error) {
+	return func(text string) (string, error) {
+		if len(text) > size {
+			return "", fmt.Errorf("argument must be at most %d bytes long", size)
+		}
+		return text, nil
+	}
+}
+
+// parseSentinelName keeps spaces around the word, by which a group may be called "default".
+func parseSentinelName(text string) (string, error) {
+	if len(strings.Fields(text)) > 1 {
+		return "", errors.New("argument must be one word")
+	}
+	return textUpTo(256)(text)
 }
 
 func byteNumber(text string) (string, error) {

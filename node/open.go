@@ -75,7 +75,7 @@ func (n *Node) openFront(l listeners) {
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,
 		RedisAddr: l.redis.Addr().String(), ClassicAddr: l.classic.Addr().String(), TLS: c.files.clients != nil,
-		RedisVersion: c.RedisVersion, LikelyLevel: likelyLevel, Queues: &n.queueHistory, Feeder: n.external,
+		RedisVersion: c.RedisVersion, LikelyLevel: likelyLevel, Queues: &n.queueHistory, Feeder: n.external, Probe: n.external.probe,
 		OnSlow: func(c stats.SlowCommand) { n.telemetry.Slow(c) }, // it is opened after the front
 	})
 	n.links.router.Handle(peer.CallAsk, func(_ context.Context, question []byte) ([]byte, error) { return n.front.Answer(question) })

@@ -102,8 +102,14 @@ func (e *external) open(c *Config, b *backups) {
 	e.feeder = replication.NewFeeder(replication.FeederConfig{Node: node, Backlog: e.backlog, Freeze: b.freeze})
 	e.follower = replication.NewFollower(replication.FollowerConfig{
 		Node: node, Changed: e.changed, Credentials: c.Primary.credentials, StandbyOf: c.StandbyOf, Level: b.replica.Level,
+		Keys: func() (n int) {
+			for _, keys := range b.replica.Summary().Keys {
+				n += keys
+			}
+			return n
+		},
 		Restore: func(ctx context.Context, f io.ReadSeeker, how string) error {
-			_, err := b.restore(ctx, f, how)
+			_, err := b.install(ctx, f, how)
 			return err
 		},
 	})
@@ -114,20 +120,31 @@ func (e *external) Feed(ctx context.Context, conn net.Conn, r server.SyncRequest
 	return e.feeder.Feed(ctx, conn, r)
 }
 
+func (e *external) probe(ctx context.Context, l fsm.Link) (string, error) {
+	return e.follower.Probe(ctx, l)
+}
+
 // status describes both directions. The link is nil if the cluster follows no primary.
 func (e *external) status() (link *server.LinkStatus, feed server.FeedStatus) {
 	sum := e.replica.Summary()
-	if l := sum.Link; l.Addr != "" {
-		link = &server.LinkStatus{Primary: l.Addr, Standby: l.Standby, State: l.State, Detail: l.Detail, ID: l.ID, Offset: l.Offset, LagMillis: -1}
+	feed = e.feeder.Status(sum.Feed)
+	if l := sum.Link; l.Addr == "" {
+		feed.PreviousID = cmp.Or(feed.PreviousID, l.Source.ID)
+	} else {
+		link = &server.LinkStatus{
+			Primary: l.Addr, Standby: l.Standby, State: l.State, Detail: l.Detail, ID: l.ID, Offset: l.Offset, LagMillis: -1,
+			Cluster: l.Source.Cluster, Incomplete: l.Loading,
+		}
 		if l.AsOf > 0 {
 			link.LagMillis = max(e.replica.Now()-l.AsOf, 0)
 		}
 	}
-	return link, e.feeder.Status(sum.Feed)
+	return link, feed
 }
 
 var (
 	linkUpDesc    = prometheus.NewDesc("trivet_link_up", "1 if the cluster applies its primary's writes. Absent unless it follows one.", nil, nil)
+	linkStopDesc  = prometheus.NewDesc("trivet_link_stopped", "1 if the link has stopped, and waits for an operator. Absent unless the cluster follows a primary.", nil, nil)
 	linkLagDesc   = prometheus.NewDesc("trivet_link_lag_seconds", "Age of the oldest write of the primary that the cluster may lack. Absent before the first full sync.", nil, nil)
 	replicasDesc  = prometheus.NewDesc("trivet_external_replicas", "Redis replicas and standbys that follow this node.", nil, nil)
 	feedLagDesc   = prometheus.NewDesc("trivet_external_replica_lag_bytes", "Bytes that the slowest external replica of this node has not acknowledged.", nil, nil)
@@ -136,7 +153,7 @@ var (
 
 // Describe implements prometheus.Collector.
 func (e *external) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{linkUpDesc, linkLagDesc, replicasDesc, feedLagDesc, fullSyncsDesc} {
+	for _, d := range []*prometheus.Desc{linkUpDesc, linkStopDesc, linkLagDesc, replicasDesc, feedLagDesc, fullSyncsDesc} {
 		ch <- d
 	}
 }
@@ -147,6 +164,7 @@ func (e *external) Collect(ch chan<- prometheus.Metric) {
 	link, feed := e.status()
 	if link != nil {
 		gauge(linkUpDesc, truth(link.State == fsm.LinkUp))
+		gauge(linkStopDesc, truth(link.State == fsm.LinkStopped))
 		if link.LagMillis >= 0 {
 			gauge(linkLagDesc, float64(link.LagMillis)/1000)
 		}

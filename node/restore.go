@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/replica"
@@ -35,12 +36,22 @@ const (
 	levelTimeout = 5 * time.Second
 )
 
-// restore loads a backup on all nodes. It checks the whole file first, since what every node is to
+// restore installs an operator's backup, and logs the outcome.
+func (b *backups) restore(ctx context.Context, f io.ReadSeeker, how string) (h backup.Header, err error) {
+	if h, err = b.install(ctx, f, how); err != nil {
+		b.log.Warn("a backup was not restored", "err", err)
+	} else {
+		b.log.Info("restored a backup", "cluster", h.Cluster, "index", h.Index, "keys", h.Keys)
+	}
+	return h, err
+}
+
+// install loads a backup on all nodes. It checks the whole file first, since what every node is to
 // load must be sound.
 //
 // The backup goes through the log, in parts. With Raft's own Restore the leader would have a state
 // that no other node has yet, and if it died then, it would differ from them for ever.
-func (b *backups) restore(ctx context.Context, f io.ReadSeeker, how string) (backup.Header, error) {
+func (b *backups) install(ctx context.Context, f io.ReadSeeker, how string) (backup.Header, error) {
 	h, err := backup.Read(f)
 	if err != nil {
 		return h, err
@@ -50,7 +61,9 @@ func (b *backups) restore(ctx context.Context, f io.ReadSeeker, how string) (bac
 		return h, err
 	}
 	level, err := b.replica.Inspect(f)
-	if err != nil {
+	if errors.Is(err, fsm.ErrTruncated) {
+		return h, fmt.Errorf("the backup is incomplete, because the file ends too early: copy it again, or use another (%w)", fsm.ErrDamaged)
+	} else if err != nil {
 		return h, fmt.Errorf("the backup cannot be read: %w", err)
 	}
 	size, err := f.Seek(0, io.SeekEnd)
@@ -67,12 +80,10 @@ func (b *backups) restore(ctx context.Context, f io.ReadSeeker, how string) (bac
 		return h, err
 	}
 	id := rand.Text()
-	b.log.Info("restoring a backup", "cluster", h.Cluster, "index", h.Index, "keys", h.Keys, "how", how)
 	if err := b.load(ctx, f, id, how); err != nil {
 		b.loadStep(ctx, "LOAD|DROP", id) // otherwise the state drops the parts after ten minutes
 		return h, err
 	}
-	b.log.Info("restored a backup", "cluster", h.Cluster, "index", h.Index, "keys", h.Keys)
 	return h, nil
 }
 

@@ -31,6 +31,8 @@ var replicationRows = []Row{
 		Summary: "Begin a session with the primary, which ends all earlier ones."},
 	{Name: "LINK|STATUS", Arity: 4, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Record what a session is doing."},
+	{Name: "LINK|ACCEPT", Arity: 5, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+		Summary: "Remember the identity, stream and offset of the primary that a session has accepted."},
 	{Name: "LINK|CLEAR", Arity: 2, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Delete all data for a full sync."},
 	{Name: "LINK|LOAD", Arity: 3, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",

@@ -82,6 +82,9 @@ func (d *Decoder) next(n uint64) []byte {
 	return b
 }
 
+// ErrMissingEnd is in the error of a decoder whose input has ended too early.
+var ErrMissingEnd = errors.New("missing end")
+
 // NewDecoder returns a decoder whose errors wrap damaged where an Encoder cannot have
 // written the bytes.
 func NewDecoder(r io.Reader, damaged error) *Decoder {
@@ -116,7 +119,7 @@ func (d *Decoder) full(b []byte) []byte {
 	if _, err := io.ReadFull(d.r, b); err != nil {
 		clear(b)
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			d.Fail("missing end")
+			d.Err = fmt.Errorf("state with a %w: %w", ErrMissingEnd, d.damaged)
 		} else {
 			d.Err = err
 		}

@@ -55,6 +55,8 @@ var parameters = map[string]parameter{
 	"protected-mode":             {func(s *Server) string { return yesOrNo(s.protectedMode()) }, false},
 	"requirepass":                {hiddenPassword, false},
 	"save":                       {constant(""), false},
+	fsm.SentinelName:             {constant(""), false},
+	fsm.SentinelSaved:            {constant(""), false},
 	"set-max-intset-entries":     {constant("512"), false},
 	"set-max-listpack-entries":   {constant("128"), false},
 	"set-max-listpack-value":     {constant("64"), false},

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -29,6 +30,9 @@ type LinkStatus struct {
 	// LagMillis is how old a write may be that the data lack; -1 if that is not known. An idle Redis
 	// is heard from every 10 s, and a trivet every second.
 	LagMillis int64 `json:"lag_ms"`
+
+	Cluster    string `json:"cluster,omitempty"`    // the identity of the trivet whose data it has; "" if not known
+	Incomplete bool   `json:"incomplete,omitempty"` // the data are a part of a full sync
 }
 
 // The states of a link.
@@ -39,6 +43,9 @@ const (
 	LinkPaused     = fsm.LinkPaused
 	LinkStopped    = fsm.LinkStopped
 )
+
+// LinkKeepsData is in the detail of a link that has stopped rather than replace the cluster's data.
+const LinkKeepsData = "so the link keeps this cluster's data"
 
 // SetReadOnly says whether the cluster follows a primary.
 func (s *Server) SetReadOnly(on bool) { s.readOnly.Store(on) }
@@ -60,40 +67,70 @@ func replicaOf(s *session, args [][]byte) resp.Value {
 		}
 		return resp.OK
 	}
-	return s.follow(net.JoinHostPort(string(args[1]), string(args[2])), "", "", "", "")
+	return s.follow(fsm.Link{Addr: net.JoinHostPort(string(args[1]), string(args[2]))}, "")
 }
 
 func raftFollow(s *session, args [][]byte) resp.Value {
-	var user, password, secure, condition string
+	l, condition, dryRun := fsm.Link{Addr: string(args[2])}, "", false
 	for rest := args[3:]; len(rest) > 0; rest = rest[1:] {
 		switch {
 		case resp.Is(rest[0], "AUTH") && len(rest) > 2:
-			user, password, rest = string(rest[1]), string(rest[2]), rest[2:]
+			l.User, l.Password, rest = string(rest[1]), string(rest[2]), rest[2:]
 		case resp.Is(rest[0], "TLS"):
-			secure = "1"
+			l.TLS = true
 		case resp.Is(rest[0], "IFEMPTY"):
 			condition = fsm.FollowIfEmpty
+		case resp.Is(rest[0], "NOREPLACE") && s.reached(fsm.LevelGuards):
+			condition = fsm.FollowIfSame
+		case resp.Is(rest[0], "DRYRUN") && s.srv.opts.Probe != nil:
+			dryRun = true
 		default:
 			return errSyntax
 		}
 	}
-	return s.follow(string(args[2]), user, password, secure, condition)
+	if dryRun {
+		return s.srv.probe(s.ctx, l)
+	}
+	return s.follow(l, condition)
 }
 
 // maxLinkText bounds the address and the credentials together, in bytes.
 const maxLinkText = 16 << 10
 
-func (s *session) follow(addr, user, password, secure, condition string) resp.Value {
-	host, port, _ := net.SplitHostPort(addr)
+// checkLink returns an error if an address or credentials cannot be a link's.
+func checkLink(l fsm.Link) resp.Value {
+	host, port, _ := net.SplitHostPort(l.Addr)
 	switch n, err := strconv.ParseUint(port, 10, 16); {
 	case err != nil || n == 0:
 		return resp.Err("ERR Invalid master port")
 	case host == "" || len(host) > 253 || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r > '~' }):
 		return resp.Err("ERR Invalid master host")
-	case len(user)+len(password) > maxLinkText:
+	case len(l.User)+len(l.Password) > maxLinkText:
 		return resp.Err("ERR the user name and the password are too long")
 	}
-	v := s.changeLink("LINK|FOLLOW", addr, user, password, secure, condition)
+	return resp.Nil
+}
+
+func (s *Server) probe(ctx context.Context, l fsm.Link) resp.Value {
+	if fail := checkLink(l); fail.IsError() {
+		return fail
+	}
+	fields, err := s.opts.Probe(ctx, l)
+	if err != nil {
+		return done(err)
+	}
+	return resp.Str(fields)
+}
+
+func (s *session) follow(l fsm.Link, condition string) resp.Value {
+	if fail := checkLink(l); fail.IsError() {
+		return fail
+	}
+	addr, secure := l.Addr, ""
+	if l.TLS {
+		secure = "1"
+	}
+	v := s.changeLink("LINK|FOLLOW", addr, l.User, l.Password, secure, condition)
 	if v.Kind == resp.Simple {
 		s.srv.log.Warn("the cluster is now a read-only replica", "primary", addr, "user", s.who.user, "client", s.conn.RemoteAddr())
 	}
@@ -143,6 +180,8 @@ func infoLinks(r *report) {
 		r.line("link_replid", l.ID)
 		r.line("link_offset", l.Offset)
 		r.line("link_lag_ms", l.LagMillis)
+		r.line("link_cluster_id", l.Cluster)
+		r.line("link_incomplete", truth(l.Incomplete))
 	}
 	feed := r.status.Feed
 	if feed.ID != "" {

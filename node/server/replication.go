@@ -53,7 +53,7 @@ type FeedStatus struct {
 	FullSyncs uint64            `json:"full_syncs"` // that this node has sent
 	Resumed   uint64            `json:"resumed"`    // how often a replica needed none
 
-	// PreviousID is that of the primary's stream, which this one continues after a promotion.
+	// PreviousID is that of the former primary's stream, after a promotion.
 	PreviousID string `json:"previous_id,omitempty"`
 }
 
@@ -90,6 +90,9 @@ func DescribeLosses(l fsm.Losses) string {
 func replconf(s *session, args [][]byte) resp.Value {
 	if len(args)%2 == 0 {
 		return errSyntax
+	}
+	if len(args) == 3 && resp.Is(args[1], "trivet-id") { // a standby asks who answers
+		return resp.Status(s.srv.opts.Backend.Status().Cluster)
 	}
 	if s.sync == nil {
 		s.sync = &SyncRequest{}

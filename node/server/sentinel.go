@@ -37,6 +37,19 @@ var sentinelCode = code{
 	"SENTINEL|SLAVES":                   sentinelReplicas,
 }
 
+// masterNames returns the names under which Sentinel clients find the cluster. One that stands in for a group of
+// Redis servers has none while it follows a primary, so that clients ask that group's Sentinels.
+func (s *Server) masterNames() []string {
+	switch name := strings.TrimSpace(s.parameter(fsm.SentinelName)); {
+	case name == "":
+		return []string{MasterName}
+	case s.readOnly.Load():
+		return nil
+	default:
+		return slices.Compact([]string{name, MasterName})
+	}
+}
+
 // leading returns the leader, and waits up to membersTime for one. A removed node does not
 // look for one, so that its clients ask another node.
 func (s *Server) leading(ctx context.Context) (Member, bool) {
@@ -53,7 +66,7 @@ func (s *Server) leading(ctx context.Context) (Member, bool) {
 // node.
 func sentinelAddr(s *session, _ [][]byte) resp.Value {
 	m, ok := s.srv.leading(s.ctx)
-	if !ok {
+	if !ok || s.srv.masterNames() == nil {
 		return resp.Value{Kind: resp.NullArray}
 	}
 	host, _ := splitAddr(m.Redis)
@@ -77,9 +90,19 @@ func sentinelQuorum(s *session, _ [][]byte) resp.Value {
 	return resp.Status(fmt.Sprintf("OK %d usable Sentinels. Quorum and failover authorization can be reached", alive))
 }
 
-// sentinelMaster describes this node while there is no leader, with flags that say that the
+func sentinelMaster(s *session, args [][]byte) resp.Value {
+	switch names := s.srv.masterNames(); {
+	case names == nil:
+		return resp.Err("ERR No such master with that name")
+	case string(args[2]) == names[0]:
+		return describeMaster(s, names[0])
+	}
+	return describeMaster(s, MasterName)
+}
+
+// describeMaster describes this node while there is no leader, with flags that say that the
 // master is down.
-func sentinelMaster(s *session, _ [][]byte) resp.Value {
+func describeMaster(s *session, name string) resp.Value {
 	members := s.srv.members(s.ctx)
 	m, ok := s.srv.leading(s.ctx)
 	flags := "master"
@@ -88,7 +111,7 @@ func sentinelMaster(s *session, _ [][]byte) resp.Value {
 		m = s.srv.opts.Backend.Status().Member
 	}
 	others := strconv.Itoa(max(0, len(members)-1))
-	return describe(MasterName, m, flags,
+	return describe(name, m, flags,
 		"role-reported", "master", "config-epoch", strconv.FormatUint(m.Term, 10), "num-slaves", others,
 		"num-other-sentinels", others, "quorum", strconv.Itoa(len(members)/2+1),
 		"failover-timeout", "180000", "parallel-syncs", "1")
@@ -126,8 +149,12 @@ func sentinelReset(_ *session, args [][]byte) resp.Value {
 	return resp.Int(0)
 }
 
-func sentinelMasters(s *session, args [][]byte) resp.Value {
-	return resp.List(sentinelMaster(s, args))
+func sentinelMasters(s *session, _ [][]byte) resp.Value {
+	list := resp.List()
+	for _, name := range s.srv.masterNames() {
+		list.Elems = append(list.Elems, describeMaster(s, name))
+	}
+	return list
 }
 
 func sentinelReplicas(s *session, _ [][]byte) resp.Value {
@@ -186,6 +213,8 @@ func describe(name string, m Member, flags string, more ...string) resp.Value {
 func (s *Server) SwitchMaster(from, to Member) {
 	fromHost, _ := splitAddr(from.Redis)
 	toHost, _ := splitAddr(to.Redis)
-	text := fmt.Sprintf("%s %s %s %s %s", MasterName, fromHost, portOf(from.Redis), toHost, portOf(to.Redis))
-	s.Deliver([]fsm.Message{{Channel: "+switch-master", Text: text}, {Channel: "switch-master", Text: text}})
+	for _, name := range s.masterNames() {
+		text := fmt.Sprintf("%s %s %s %s %s", name, fromHost, portOf(from.Redis), toHost, portOf(to.Redis))
+		s.Deliver([]fsm.Message{{Channel: "+switch-master", Text: text}, {Channel: "switch-master", Text: text}})
+	}
 }

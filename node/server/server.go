@@ -52,6 +52,8 @@ type Options struct {
 	Registerer   prometheus.Registerer // where metrics go; default: nowhere
 	Queues       *queues.Recorder      // answers QUEUE HISTORY; default: one without samples
 	Feeder       Feeder                // serves PSYNC; default: replication is refused
+	// Probe answers RAFT FOLLOW with DRYRUN. Default: that is refused.
+	Probe func(context.Context, fsm.Link) (string, error)
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients

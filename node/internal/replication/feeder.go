@@ -34,6 +34,7 @@ type FeederConfig struct {
 type Feeder struct {
 	cfg           FeederConfig
 	full, resumed atomic.Uint64
+	brake         syncBrake
 
 	mu       sync.Mutex
 	replicas []*attached
@@ -50,7 +51,25 @@ type attached struct {
 	acked  chan struct{}
 	offset atomic.Int64 // that it has acknowledged
 	heard  atomic.Int64 // when it last sent or took something, in Unix nanoseconds
-	online atomic.Bool
+	online atomic.Int64 // when its stream began, in Unix nanoseconds; 0 before that
+}
+
+// addr returns where the replica serves clients, if it has told its port.
+func (r *attached) addr() string {
+	if r.Port == 0 {
+		return r.conn.RemoteAddr().String()
+	}
+	return net.JoinHostPort(r.host(), strconv.Itoa(r.Port))
+}
+
+func (r *attached) host() string {
+	host, _, _ := net.SplitHostPort(r.conn.RemoteAddr().String())
+	return host
+}
+
+// name is the same for all connections of a replica.
+func (r *attached) name() string {
+	return cmp.Or(fmt.Sprintf("%.128s", r.Cluster), net.JoinHostPort(r.host(), strconv.Itoa(r.Port)))
 }
 
 // gather is how long effects are collected before they are sent, which saves system calls.
@@ -63,7 +82,7 @@ func (f *Feeder) Feed(ctx context.Context, conn net.Conn, req server.SyncRequest
 	r := &attached{SyncRequest: req, conn: conn, acked: make(chan struct{}, 1)}
 	ctx, r.cancel = context.WithCancelCause(ctx)
 	defer r.cancel(nil)
-	from, view, header, err := f.prepare(ctx, &req)
+	from, view, header, err := f.prepare(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -81,12 +100,25 @@ func (f *Feeder) Feed(ctx context.Context, conn net.Conn, req server.SyncRequest
 	}
 	r.cancel(f.send(ctx, r, from, view, header))
 	f.cfg.Log.Info("an external replica has left", "replica", conn.RemoteAddr(), "reason", context.Cause(ctx))
+	if from != nil && view != nil {
+		f.countSync(r, context.Cause(ctx))
+	}
 	return nil
+}
+
+// countSync records whether a full sync has served its replica, whose connection has ended.
+func (f *Feeder) countSync(r *attached, why error) {
+	online := r.online.Load()
+	failed := (online == 0 || time.Since(time.Unix(0, online)) < lasting) && !errors.Is(why, errEnded)
+	if pause := f.brake.record(r.name(), failed); pause > 0 {
+		f.cfg.Log.Warn("full syncs of an external replica keep failing, so the next has to wait; see its log, and check that a Redis has version 7.2 or later",
+			"replica", r.addr(), "wait", pause)
+	}
 }
 
 // prepare finds out where the replica's stream begins, and takes a view unless it can resume. From is nil if
 // it wants no stream.
-func (f *Feeder) prepare(ctx context.Context, req *server.SyncRequest) (from *tail, view *fsm.Frozen, h backup.Header, err error) {
+func (f *Feeder) prepare(ctx context.Context, req *attached) (from *tail, view *fsm.Frozen, h backup.Header, err error) {
 	if req.Cluster != "" && req.Cluster == f.cfg.Cluster() {
 		return nil, nil, h, server.SyncRefusal("ERR a cluster cannot follow itself")
 	}
@@ -110,6 +142,9 @@ func (f *Feeder) prepare(ctx context.Context, req *server.SyncRequest) (from *ta
 	}
 	if !req.Marked {
 		return nil, nil, h, server.SyncRefusal("ERR trivet streams a full sync without knowing its size: send REPLCONF capa eof first")
+	}
+	if left := f.brake.left(req.name()); left > 0 && !req.DataOnly { // after other errors Redis tries SYNC
+		return nil, nil, h, server.SyncRefusal(fmt.Sprintf("LOADING this replica's last full syncs have failed: try again in %d s", left/time.Second+1))
 	}
 	if view, h, err = f.cfg.Freeze(ctx); err != nil || req.DataOnly {
 		return nil, view, h, err
@@ -195,7 +230,7 @@ func (f *Feeder) send(ctx context.Context, r *attached, from *tail, view *fsm.Fr
 		case <-ctx.Done():
 		}
 	}
-	r.online.Store(true)
+	r.online.Store(time.Now().UnixNano())
 	return pump(out, stream)
 }
 
@@ -248,12 +283,8 @@ func (f *Feeder) Status(feed fsm.Feed) server.FeedStatus {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range f.replicas {
-		addr := r.conn.RemoteAddr().String()
-		if host, _, err := net.SplitHostPort(addr); err == nil && r.Port != 0 {
-			addr = net.JoinHostPort(host, strconv.Itoa(r.Port))
-		}
 		s.Replicas = append(s.Replicas, server.ExternalReplica{
-			Addr: addr, Standby: r.Cluster != "", Online: r.online.Load(), LagBytes: max(feed.Offset-r.offset.Load(), 0),
+			Addr: r.addr(), Standby: r.Cluster != "", Online: r.online.Load() > 0, LagBytes: max(feed.Offset-r.offset.Load(), 0),
 		})
 	}
 	return s

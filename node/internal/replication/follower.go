@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -22,6 +23,7 @@ type FollowerConfig struct {
 	// StandbyOf is the address that a new cluster follows by itself; "" for none.
 	StandbyOf string
 	Level     func() uint64
+	Keys      func() int // that the cluster has
 }
 
 // A Follower keeps the link to the cluster's primary, while this node leads.
@@ -39,6 +41,7 @@ const (
 // Run does the work of one term, until ctx ends.
 func (f *Follower) Run(ctx context.Context) {
 	retry := minRetry
+	var tries attempts
 	for ctx.Err() == nil {
 		var again <-chan time.Time
 		switch l := f.cfg.Replica.Link(); {
@@ -47,7 +50,7 @@ func (f *Follower) Run(ctx context.Context) {
 				again = time.After(beat)
 			}
 		case l.Addr != "" && l.State != fsm.LinkStopped:
-			if f.follow(ctx) {
+			if f.follow(ctx, &tries) {
 				retry = minRetry
 			}
 			if task.Sleep(ctx, retry) == nil {
@@ -75,8 +78,15 @@ func (f *Follower) begin(ctx context.Context) bool {
 	return err == nil
 }
 
-// follow runs one session, and reports whether it got as far as the stream.
-func (f *Follower) follow(parent context.Context) (streamed bool) {
+// attempts is what one session passes on to the next.
+type attempts struct {
+	session     int64
+	failedSyncs int // in a row
+}
+
+// follow runs one session, and reports whether it got as far as the stream. If full syncs keep failing, it
+// then waits, unless an operator changes the link.
+func (f *Follower) follow(parent context.Context, tries *attempts) (streamed bool) {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	v, err := f.cfg.Replica.Do(ctx, "LINK|OPEN")
@@ -87,16 +97,41 @@ func (f *Follower) follow(parent context.Context) (streamed bool) {
 	if _, err := f.cfg.Replica.CatchUp(ctx, false); err != nil {
 		return false
 	}
+	if tries.session++; tries.session != s.number { // an operator has changed the link
+		*tries = attempts{session: s.number}
+	}
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
 		cancel(s.awaitEnd(ctx))
 	}()
-	err = s.run(ctx)
-	overtaken := ctx.Err() != nil || errors.Is(err, errStale)
-	cancel(nil)
-	if <-watched; !overtaken {
-		s.report(parent, err)
+	if err = s.run(ctx); ctx.Err() == nil && !errors.Is(err, errStale) {
+		pause, err := tries.after(s, err)
+		s.report(ctx, err)
+		_ = task.Sleep(ctx, pause)
 	}
-	return s.streamed
+	cancel(nil)
+	<-watched
+	return !s.streamed.IsZero()
+}
+
+// after returns the pause that follows a session, and adds it to the error that has ended that.
+func (a *attempts) after(s *session, err error) (time.Duration, error) {
+	if !s.streamed.IsZero() && time.Since(s.streamed) >= lasting {
+		a.failedSyncs = 0
+		return 0, err
+	}
+	if !s.offer.full && !s.synced || errors.As(err, new(stop)) {
+		return 0, err
+	}
+	a.failedSyncs++
+	pause := syncPause(a.failedSyncs)
+	if pause == 0 {
+		return 0, err
+	}
+	advice := "see the primary's log"
+	if !s.offer.trivet {
+		advice = "if Redis's log mentions output buffer limits, raise its client-output-buffer-limit for replicas"
+	}
+	return pause, fmt.Errorf("%w; %d full syncs in a row have failed, and the next begins after %v: %s", err, a.failedSyncs, pause, advice)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/rdb"
+	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -51,9 +52,11 @@ func (s *session) load(ctx context.Context, data io.ReadSeeker) (db int, err err
 		return 0, s.loadBackup(ctx, data)
 	}
 	// The first pass finds what trivet cannot hold, while nothing has changed.
-	keys := 0
-	if db, err = readRDB(data, func(k *rdb.Key, _ piece) error {
-		keys++
+	keys, pieces := 0, 0
+	if db, err = readRDB(data, func(k *rdb.Key, p piece) error {
+		if pieces++; p.first {
+			keys++
+		}
 		return s.progress(ctx, "checked %d keys", keys)
 	}, func(string) error { return nil }); err != nil {
 		return 0, err
@@ -61,6 +64,11 @@ func (s *session) load(ctx context.Context, data io.ReadSeeker) (db int, err err
 	if _, err := data.Seek(0, io.SeekStart); err != nil {
 		return 0, err
 	}
+	s.offer.empty = keys == 0
+	if err := s.accept(ctx); err != nil {
+		return 0, err
+	}
+	s.Log.Warn("replacing the data with the primary's", "keys", s.Keys(), "primary_keys", keys)
 	if _, err := s.do(ctx, "LINK|CLEAR"); err != nil {
 		return 0, err
 	}
@@ -73,7 +81,7 @@ func (s *session) load(ctx context.Context, data io.ReadSeeker) (db int, err err
 			}
 			l.commands = l.commands[:copy(l.commands, l.commands[n:])]
 		}
-		return s.progress(ctx, "loaded %d %% of the data", 100*loaded/max(keys, 1))
+		return s.progress(ctx, "loaded %d %% of the data", 100*loaded/max(pieces, 1))
 	}
 	if _, err := readRDB(data, func(k *rdb.Key, p piece) error {
 		loaded++
@@ -89,10 +97,22 @@ func (s *session) load(ctx context.Context, data io.ReadSeeker) (db int, err err
 }
 
 func (s *session) loadBackup(ctx context.Context, data io.ReadSeeker) error {
+	h, err := backup.Read(data)
+	if err == nil {
+		_, err = data.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		return stop{fmt.Errorf("load the primary's data: %w", err)}
+	}
+	s.offer.cluster, s.offer.empty = h.Cluster, h.Keys == 0
+	if err := s.accept(ctx); err != nil {
+		return err
+	}
 	if err := s.setStatus(ctx, fsm.LinkSyncing, "loading the data"); err != nil {
 		return err
 	}
-	err := s.Restore(ctx, data, fsm.LoadOfSession(s.number))
+	s.Log.Warn("replacing the data with the primary's", "keys", s.Keys(), "primary_keys", h.Keys)
+	err = s.Restore(ctx, data, fsm.LoadOfSession(s.number))
 	if err == nil || ctx.Err() != nil || errors.Is(err, server.ErrNoLeader) || errors.Is(err, server.ErrUnknown) {
 		return err
 	}

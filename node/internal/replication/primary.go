@@ -28,13 +28,14 @@ type primary struct {
 	r        *bufio.Reader
 	patience time.Duration // for the next bytes
 	trivet   bool
+	cluster  string // a trivet's identity; "" if it is too old to tell
 }
 
 // greetTime is how long a primary may take to accept the connection, and to answer each step before PSYNC.
 const greetTime = 5 * time.Second
 
-// connect returns a connection that is ready for PSYNC, and closes when ctx ends.
-func connect(ctx context.Context, addr string, c Credentials, cluster string) (*primary, error) {
+// connect returns a connection that is logged in, and closes when ctx ends.
+func connect(ctx context.Context, addr string, c Credentials) (*primary, error) {
 	dial := (&net.Dialer{Timeout: greetTime}).DialContext
 	if c.TLS != nil {
 		dial = (&tls.Dialer{NetDialer: &net.Dialer{Timeout: greetTime}, Config: c.TLS}).DialContext
@@ -45,7 +46,7 @@ func connect(ctx context.Context, addr string, c Credentials, cluster string) (*
 	}
 	context.AfterFunc(ctx, func() { conn.Close() })
 	p := newPrimary(conn)
-	return p, p.greet(c, cluster)
+	return p, p.logIn(c)
 }
 
 func newPrimary(conn net.Conn) *primary {
@@ -57,16 +58,23 @@ func newPrimary(conn net.Conn) *primary {
 	return p
 }
 
-func (p *primary) greet(c Credentials, cluster string) error {
-	if c.Password != "" {
-		login := []string{"AUTH", c.Password}
-		if c.User != "" {
-			login = []string{"AUTH", c.User, c.Password}
-		}
-		if _, err := p.ask(login...); err != nil {
-			return fmt.Errorf("log in: %w", err)
-		}
+func (p *primary) logIn(c Credentials) error {
+	if c.Password == "" {
+		return nil
 	}
+	login := []string{"AUTH", c.Password}
+	if c.User != "" {
+		login = []string{"AUTH", c.User, c.Password}
+	}
+	if _, err := p.ask(login...); err != nil {
+		return fmt.Errorf("log in: %w", err)
+	}
+	return nil
+}
+
+// greet prepares the connection for PSYNC. It sends no listening-port: a Sentinel then cannot reach the cluster,
+// which it would otherwise reconfigure or promote.
+func (p *primary) greet(cluster string) error {
 	if _, err := p.ask("REPLCONF", "capa", "eof", "capa", "psync2"); err != nil {
 		return err
 	}
@@ -78,7 +86,14 @@ func (p *primary) greet(c Credentials, cluster string) error {
 	_, err := p.ask("REPLCONF", "trivet-cluster", cluster)
 	if p.trivet = err == nil; errors.As(err, &refused) && strings.HasPrefix(string(refused), "ERR") {
 		return nil
+	} else if err != nil {
+		return err
 	}
+	id, err := p.ask("REPLCONF", "trivet-id", "?")
+	if errors.As(err, &refused) {
+		return nil
+	}
+	p.cluster = strings.TrimPrefix(id, "+")
 	return err
 }
 
@@ -96,7 +111,11 @@ func (p *primary) ask(words ...string) (string, error) {
 	if err := p.send(words...); err != nil {
 		return "", err
 	}
-	return p.line()
+	line, err := p.line()
+	if err == nil && line[0] != '+' {
+		return "", fmt.Errorf("this is not a Redis port: it answers %.40q", line)
+	}
+	return line, err
 }
 
 // line returns the next line that is not empty. Those mean that the primary is at work.

@@ -23,7 +23,10 @@ type session struct {
 	primary  *primary
 	applied  atomic.Int64 // the offset that a majority has stored; 0 during a full sync
 	advanced chan struct{}
-	streamed bool
+	offer    offer
+	accepted bool      // the state remembers the offer
+	synced   bool      // a full sync has been loaded
+	streamed time.Time // since when; zero before that
 	reported time.Time // the progress of a full sync
 }
 
@@ -51,19 +54,13 @@ func (s *session) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	l := s.Replica.Link()
-	credentials, err := s.Credentials(l)
-	if err != nil {
-		return err
-	}
-	if s.primary, err = connect(ctx, l.Addr, credentials, s.Cluster()); err != nil {
-		return err
-	}
 	asked := time.Now()
-	at, full, err := s.primary.resume(l.Position)
-	if err != nil {
+	if err := s.open(ctx, l); err != nil {
 		return err
 	}
+	at, full := s.offer.at, s.offer.full
 	var data io.ReadSeekCloser
+	var err error
 	if full {
 		s.Log.Info("receiving a full sync from the primary", "primary", l.Addr)
 		if data, err = s.download(ctx); err != nil {
@@ -84,6 +81,9 @@ func (s *session) run(ctx context.Context) error {
 		data.Close() // frees its space
 		age = itoa(time.Since(asked).Milliseconds())
 	}
+	if err := s.accept(ctx); err != nil {
+		return err
+	}
 	standby := "0"
 	if s.primary.trivet && (full || l.Standby || l.AsOf == 0) { // not on top of a Redis's copy of the same stream
 		standby = "1"
@@ -92,8 +92,33 @@ func (s *session) run(ctx context.Context) error {
 		return err
 	}
 	s.Log.Info("following the primary", "primary", l.Addr, "offset", at.Offset, "full_sync", full)
-	s.streamed = true
+	s.streamed = time.Now()
+	s.offer.full, s.synced = false, full
 	return s.apply(ctx, stream, at.Offset)
+}
+
+// open connects, and asks for the stream after the link's position.
+func (s *session) open(ctx context.Context, l fsm.Link) error {
+	credentials, err := s.Credentials(l)
+	if err != nil {
+		return err
+	}
+	if s.primary, err = connect(ctx, l.Addr, credentials); err != nil {
+		return err
+	}
+	if err := s.primary.greet(s.Cluster()); err != nil {
+		return err
+	}
+	s.offer = offer{trivet: s.primary.trivet, cluster: s.primary.cluster}
+	if err := s.judge(); err != nil {
+		return err
+	}
+	at, full, err := s.primary.resume(l.Position)
+	if err != nil {
+		return err
+	}
+	s.offer.at, s.offer.full = at, full
+	return s.judge()
 }
 
 func itoa(n int64) string { return strconv.FormatInt(n, 10) }
@@ -124,6 +149,9 @@ func (s *session) apply(ctx context.Context, stream *spool, offset int64) error 
 		task.Signal(s.advanced)
 		whole, err := fill(&buf, &scanner, stream)
 		if err != nil {
+			return err
+		}
+		if err := s.accept(ctx); err != nil { // the level may have been raised since the session began
 			return err
 		}
 		age, _ := stream.waiting()
@@ -213,7 +241,7 @@ func (s *session) report(ctx context.Context, why error) {
 	l, state, detail := s.Replica.Link(), fsm.LinkConnecting, fmt.Sprintf("%.1000s", why)
 	if errors.As(why, new(stop)) {
 		state = fsm.LinkStopped
-		s.Log.Error("the link to the primary has stopped; remove the cause, and follow it again", "primary", l.Addr, "err", why)
+		s.Log.Error("the link to the primary has stopped, and waits for an operator", "primary", l.Addr, "err", why)
 	} else if l.Detail != detail {
 		s.Log.Warn("cannot follow the primary; trying again", "primary", l.Addr, "err", why)
 	}

@@ -1,0 +1,49 @@
+package fsm
+
+import (
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// A Source is the primary whose data a cluster has, from LevelGuards on. The leader compares it with the server
+// that answers, before a full sync replaces those data.
+type Source struct {
+	Cluster  string // its identity if it is a trivet that has told it
+	Position        // the last one that the link had in its stream
+}
+
+// maxClusterID is the length of the longest identity that a Source holds.
+const maxClusterID = 128
+
+// Reached returns the link's position, or its last one while a full sync is due and after a promotion.
+func (l *Link) Reached() Position {
+	if l.ID != "" {
+		return l.Position
+	}
+	return l.Source.Position
+}
+
+// remember is called before the link turns to addr. An operator who sets no condition has agreed to lose the
+// data, and so has one whose cluster is empty.
+func (l *Link) remember(addr, condition string, empty bool) {
+	switch l.Source.Position = l.Reached(); {
+	case !l.follows():
+		l.Source = Source{}
+	case addr != l.Addr: // only the stream can tell whether this server has taken over
+		l.Source.Cluster = ""
+	}
+	l.MayReplace = l.MayReplace && addr == l.Addr || condition == "" || empty
+}
+
+// linkAccept takes the identity, the stream's ID and the offset of the primary that the leader has accepted.
+func linkAccept(tx *Tx, args [][]byte) resp.Value {
+	offset, ok := num.Parse(args[2])
+	source := Source{string(args[0]), Position{string(args[1]), offset}}
+	if !tx.at(LevelGuards) || !ok || !source.Valid() || offset > maxOffset || len(source.Cluster) > maxClusterID {
+		return errSyntax
+	}
+	tx.charge(cost.Made(sizeOfAll(args)))
+	tx.st.link.Source, tx.st.link.MayReplace = source, false
+	return resp.OK
+}

@@ -1,0 +1,91 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// probeLimits bound the replies to a probe.
+var probeLimits = func() resp.Limits {
+	l := resp.DefaultLimits
+	l.Bulk, l.Total = 1<<20, 2<<20
+	return l
+}()
+
+// Probe reaches a server as a link would, and changes nothing on either side. It returns fields in the form of
+// INFO: the server's own, as far as the link's user may see them, and replication_refused if it would not serve
+// this cluster.
+func (f *Follower) Probe(ctx context.Context, l fsm.Link) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*greetTime)
+	defer cancel()
+	credentials, err := f.cfg.Credentials(l)
+	if err != nil {
+		return "", err
+	}
+	p, err := connect(ctx, l.Addr, credentials)
+	if err != nil {
+		return "", err
+	}
+	var fields strings.Builder
+	refused := p.greet(f.cfg.Cluster())
+	if refused == nil {
+		refused = p.tryPSYNC()
+	}
+	if reply := refusal(""); errors.As(refused, &reply) && !strings.HasPrefix(string(reply), "NOAUTH") {
+		fmt.Fprintf(&fields, "replication_refused:%.300s\r\n", string(reply))
+	} else if refused != nil {
+		return "", refused
+	}
+	err = p.describe(&fields)
+	return fields.String(), err
+}
+
+// tryPSYNC sends a PSYNC that every server rejects without starting a sync, and looks at the reason.
+func (p *primary) tryPSYNC() error {
+	_, err := p.ask("PSYNC", "none", "none", "FAILOVER")
+	var reply refusal
+	if errors.As(err, &reply) && !strings.Contains(string(reply), "unknown") {
+		for _, reason := range []string{"PSYNC FAILOVER", "not an integer", "wrong number of arguments"} {
+			if strings.Contains(string(reply), reason) {
+				return nil
+			}
+		}
+	}
+	return err
+}
+
+// describe writes the server's INFO. If the user may not run that, HELLO still tells the most important facts.
+func (p *primary) describe(fields *strings.Builder) error {
+	r := resp.NewReader(p.r, probeLimits)
+	call := func(words ...string) (resp.Value, error) {
+		if err := p.send(words...); err != nil {
+			return resp.Nil, err
+		}
+		return r.ReadValue()
+	}
+	if p.trivet {
+		fmt.Fprintf(fields, "trivet_version:unknown\r\ncluster_id:%s\r\n", p.cluster)
+	}
+	info, err := call("INFO")
+	if err == nil && !info.IsError() {
+		fields.WriteString(info.Str)
+		return nil
+	}
+	if err != nil || p.trivet {
+		return err
+	}
+	hello, err := call("HELLO", "2")
+	names := map[string]string{"mode": "redis_mode", "version": "redis_version", "role": "role"}
+	for pair := range slices.Chunk(hello.Elems, 2) {
+		if name := names[pair[0].Str]; name != "" && len(pair) == 2 {
+			fmt.Fprintf(fields, "%s:%s\r\n", name, pair[1].Str)
+		}
+	}
+	return err
+}
