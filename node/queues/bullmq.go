@@ -26,7 +26,7 @@ var bullMQ = &library{
 		}}
 	},
 	ids: true, decode: decodeBull, reads: bullReads, log: bullLog, inspect: inspectBullMQ, workers: bullMQWorkers,
-	actions: usualActions, script: bullMQLua, pauses: true,
+	actions: usualActions, script: bullMQLua, pauses: true, deleting: reviewFlows,
 }
 
 func bullReads(q *Queue, e element) [][]any { return [][]any{{"HGETALL", q.Name + ":" + e.text}} }
@@ -65,12 +65,34 @@ func inspectBullMQ(c *client, q *Queue) error {
 	version := meta[0]
 	q.Paused = new(meta[1] != "")
 	switch {
+	case version == "" && !*q.Paused && usedByBullMQ5(c, q):
+		q.unpausable = fmt.Sprintf("%s cannot be paused or resumed: %s", printable(q.Name), noBullMQVersion)
 	case version == "":
-		q.ReadOnly = fmt.Sprintf("%s is read-only: it does not record its version of BullMQ, so trivet does not recognize its layout", printable(q.Name))
+		q.ReadOnly = fmt.Sprintf("%s is read-only: %s", printable(q.Name), noBullMQVersion)
 	case !strings.HasPrefix(version, "bullmq:5.") && !strings.HasPrefix(version, "bullmq:6."):
 		q.ReadOnly = fmt.Sprintf("%s is read-only: trivet recognizes the layouts of BullMQ 5 and 6, but not that of %s", printable(q.Name), printable(version))
 	}
 	return nil
+}
+
+const noBullMQVersion = "it does not record its version of BullMQ. Workers and FlowProducers record none; " +
+	"open the queue once with new Queue(name) in BullMQ 5 or 6"
+
+// usedByBullMQ5 looks for traces that BullMQ leaves from version 5 on: the marker, and the count
+// of started attempts. Versions 5 and 6 have the same layout as long as a queue is not paused.
+func usedByBullMQ5(c *client, q *Queue) bool {
+	if groups, err := c.integer("EXISTS", q.prefix+"groups"); err != nil || groups > 0 { // BullMQ Pro's
+		return false
+	}
+	if kind, _ := c.text("TYPE", q.prefix+"marker"); kind == "zset" {
+		return true
+	}
+	for _, read := range [][]any{{"ZRANGE", q.prefix + "failed", -1, -1}, {"ZRANGE", q.prefix + "completed", -1, -1}, {"LRANGE", q.prefix + "active", 0, 0}} {
+		if newest, _ := c.texts(read...); len(newest) == 1 && c.hasField(q.prefix+newest[0], "ats") {
+			return true
+		}
+	}
+	return false
 }
 
 // bullMQWorkers finds workers by the names of their connections: the prefix, the queue's name in

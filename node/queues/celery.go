@@ -16,6 +16,31 @@ var celery = &library{
 	shared: map[State]place{Running: at("unacked", front)},
 	decode: decodeCelery,
 	owns:   func(key string) bool { return strings.Contains(key, kombuSeparator) },
+	format: &format{
+		matches: func(job string) bool {
+			return strings.Contains(job, `"delivery_info"`) && strings.HasPrefix(jsonAt(job, "properties", "delivery_info"), "{")
+		},
+		// Celery itself sends to a queue through the exchange without a name, which needs no binding.
+		reroute: func(job, queue string) string {
+			job = replaceJSON(job, "", "properties", "delivery_info", "exchange")
+			return replaceJSON(job, queue, "properties", "delivery_info", "routing_key")
+		},
+		sibling: func(from *Queue, name string) (string, bool) {
+			separator := celerySeparator(from)
+			return name + kombuSeparator + separator, !strings.Contains(name, separator) && !strings.Contains(name, kombuSeparator)
+		},
+		registration: func(q *Queue) (set, member string) {
+			return bindingPrefix + q.Name, strings.Join([]string{q.Name, "", q.Name}, celerySeparator(q))
+		},
+	},
+}
+
+// bindingPrefix and the name of an exchange make the key of its bindings.
+const bindingPrefix = "_kombu.binding."
+
+func celerySeparator(q *Queue) string {
+	s := q.places[Waiting][1]
+	return s.key[len(q.Name) : len(s.key)-len(s.part)]
 }
 
 // celeryQueue has a list for each priority, because the option priority_steps is not stored.
@@ -36,7 +61,7 @@ func celeryQueue(binding string) Queue {
 // bindings finds the queues of kombu's exchanges, other than those by which Celery's workers
 // talk to one another. If a queue has its own separator, that follows the name after the default one.
 func bindings(c *client, key string) (names []string) {
-	if !strings.HasPrefix(key, "_kombu.binding.") {
+	if !strings.HasPrefix(key, bindingPrefix) {
 		return nil
 	}
 	all, _ := c.texts("SMEMBERS", key)

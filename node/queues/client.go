@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // A Do runs a command on one connection, as go-redis does: replies are strings, int64, float64,
@@ -98,6 +99,30 @@ func (c *client) prefetch(commands [][]any) error {
 }
 
 func (c *client) forget() { c.fetched = nil }
+
+// callEach sends the commands for each key, in one round trip if it can, and returns their replies
+// by key. A key of another type counts as missing.
+func (c *client) callEach(keys []string, commandsFor func(key string) [][]any) ([][]any, error) {
+	commands := make([][][]any, len(keys))
+	for i, key := range keys {
+		commands[i] = commandsFor(key)
+	}
+	if err := c.prefetch(slices.Concat(commands...)); err != nil {
+		return nil, err
+	}
+	defer c.forget()
+	replies := make([][]any, len(keys))
+	for i := range keys {
+		for _, args := range commands[i] {
+			v, err := c.call(args...)
+			if err != nil && !strings.HasPrefix(err.Error(), "WRONGTYPE") {
+				return nil, err
+			}
+			replies[i] = append(replies[i], v)
+		}
+	}
+	return replies, nil
+}
 
 func commandKey(args []any) string {
 	var key []byte

@@ -99,9 +99,14 @@ func (d *discovery) share() {
 		case 1:
 			maps.Copy(own[0].places, l.shared)
 		default:
-			d.queues = append(d.queues, Queue{ID: encodeID(db, l.name, All), Library: l.name, Name: All, DB: db, library: l, places: l.shared})
+			d.queues = append(d.queues, l.all(db))
 		}
 	}
+}
+
+// all returns the queue that stands for all of a library.
+func (l *library) all(db int) Queue {
+	return Queue{ID: encodeID(db, l.name, All), Library: l.name, Name: All, DB: db, library: l, places: l.shared}
 }
 
 // addLeased adds the lists that are used with leases.

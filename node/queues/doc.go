@@ -4,7 +4,8 @@
 // It is a client like any other: it only sends commands on one connection, so the user's ACL
 // applies. A [Finder] finds queues, [Queue.Page] reads jobs, and a [Plan] changes them.
 //
-// A plan counts its jobs first and never touches others. Each job changes atomically.
+// A plan counts its jobs first and never touches others. Each job changes atomically. While it
+// counts, its reviews find what else would happen, such as to the parents of flows, and warn or refuse.
 //
 // A library is one entry of the table in libraries.go. test/libraries checks each entry, and each
 // script in the lua directory, against the library itself.

@@ -3,6 +3,7 @@ package queues
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 )
@@ -13,6 +14,7 @@ type Progress struct {
 	Gone     int64            `json:"gone"`              // had left the state since they were counted
 	Refused  map[string]int64 `json:"refused,omitempty"` // were left alone, by reason
 	Finished bool             `json:"finished"`
+	Relatives
 }
 
 // The most that one script is given, so that it does not hold up other clients.
@@ -29,6 +31,11 @@ type execution struct {
 	place   place
 	turn    chan struct{} // held during a step; a waiting step can be cancelled
 
+	// What the reviews have found.
+	move     *move
+	parents  Parents
+	children map[string][]string // keys of the finished descendants that go with a job, by its ID
+
 	tally    tally
 	kept     []element
 	keptSize int
@@ -41,6 +48,9 @@ type execution struct {
 
 func newExecution(q Queue, r Request) *execution {
 	x := &execution{queue: q, request: r, place: slices.Clone(q.places[r.State]), turn: make(chan struct{}, 1)}
+	if q.shares(r.State) {
+		x.place = slices.Clone(q.library.shared[r.State])
+	}
 	for i, s := range x.place {
 		if s.held && r.Action == RunNow {
 			x.place[i].read = nil
@@ -85,7 +95,7 @@ func (x *execution) step(ctx context.Context, conn Conn) (Progress, error) {
 	switch action := x.request.Action; {
 	case x.progress.Finished:
 	case action == Pause || action == Resume:
-		_, err = x.evaluate(c, nil)
+		err = x.setPaused(c, action == Pause)
 		x.progress.Finished = err == nil
 	case x.open == 0:
 		x.finish()
@@ -97,6 +107,21 @@ func (x *execution) step(ctx context.Context, conn Conn) (Progress, error) {
 	progress := x.progress
 	progress.Refused = maps.Clone(progress.Refused)
 	return progress, err
+}
+
+// setPaused fails unless the queue is then seen in that state.
+func (x *execution) setPaused(c *client, paused bool) error {
+	if _, err := x.evaluate(c, nil); err != nil {
+		return err
+	}
+	q := x.queue
+	if err := q.library.inspect(c, &q); err != nil {
+		return fmt.Errorf("%w; the %s was accepted, but its result could not be read", err, x.request.Action)
+	}
+	if *q.Paused != paused {
+		return fmt.Errorf("another client has undone the %s of %s", x.request.Action, printable(q.Name))
+	}
+	return nil
 }
 
 // finish counts the jobs that were not found again as gone.
@@ -165,9 +190,10 @@ func (x *execution) apply(c *client, batch []element) (handled int, removed []bo
 	var chosen []element
 	var indexes []int
 	var depth int64
-	for handled < len(batch) && depth < stepDepth {
+	for children := 0; handled < len(batch) && depth < stepDepth && children < maxChildren; {
 		if e := batch[handled]; x.tally.claim(e) {
 			chosen, indexes = append(chosen, e), append(indexes, handled)
+			children += len(x.children[e.text])
 			if e.holder == fromFront || e.holder == fromBack {
 				depth += e.after.index
 			}
@@ -182,6 +208,7 @@ func (x *execution) apply(c *client, batch []element) (handled int, removed []bo
 	if errors.Is(err, errNoReply) {
 		// Sending the jobs again could remove equal elements that were not counted.
 		outcomes = slices.Repeat([]outcome{{refusal: "the connection failed, so the outcome is unknown"}}, len(chosen))
+		err = errorf(errNoReply, "%v; the outcome for %s is unknown", err, plural(int64(len(chosen)), "job"))
 	}
 	for i, o := range outcomes {
 		removed[indexes[i]] = o.refusal == ""

@@ -19,7 +19,7 @@ var leases = &library{
 	},
 	decode:  decodeAny,
 	actions: usualActions,
-	requeue: func(q *Queue, e element) (push, string) { return push{q.Key, "LPUSH", e.text}, "" },
+	requeue: func(q *Queue, e element) (push, string) { return push{key: q.Key, command: "LPUSH", body: e.text}, "" },
 }
 
 // deadLetters is the place of dead jobs, which are pushed to the front of their list.

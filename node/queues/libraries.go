@@ -40,6 +40,12 @@ type library struct {
 	pauseWarning string
 	// requeue says how lua/plain.lua retries or runs a job. It may refuse with a reason.
 	requeue func(q *Queue, e element) (to push, refusal string)
+	// queueOf returns the queue of a job in a shared place. A library needs it to have actions there.
+	queueOf func(job string) string
+	// deleting returns the review of a Delete. It may be nil.
+	deleting func(x *execution) review
+	// format is set if the queues hold whole jobs of a known form.
+	format *format
 }
 
 // usualActions are those of a library that has them all.
@@ -54,6 +60,7 @@ var libraries = []*library{
 			return Queue{Key: key, places: map[State]place{Waiting: inList(key, back), Delayed: at("huey.schedule."+name, front)}}
 		},
 		decode: decodeHuey,
+		format: hueyFormat,
 		owns:   hasPrefix("huey."),
 	},
 	rq, celery, sidekiq, bullMQ,
@@ -125,13 +132,14 @@ var libraries = []*library{
 	{
 		name: "taskiq",
 		names: func(_ *client, key string) []string {
-			if key == "taskiq" || strings.HasPrefix(key, "taskiq:") {
-				return []string{key}
+			if name, ok := taskiqName(key); ok {
+				return []string{name}
 			}
 			return nil
 		},
 		queue:  func(name string) Queue { return Queue{Key: name, places: plain(name, back)} },
 		decode: decodeTaskiq,
+		format: taskiqFormat,
 		owns:   hasPrefix("taskiq"),
 	},
 	{

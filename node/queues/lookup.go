@@ -84,6 +84,11 @@ func (f *Finder) Lookup(ctx context.Context, do Do, db int, library, name string
 		if found := matching(known, db, library, name); len(found) > 0 {
 			return only(found, name)
 		}
+		// Sidekiq can schedule jobs for queues that it has not listed yet, so even one queue needs All.
+		listed := slices.ContainsFunc(known, func(q Queue) bool { return q.DB == db && q.library == sidekiq })
+		if name == All && listed && (library == "" || library == sidekiq.name) {
+			return sidekiq.all(db), nil
+		}
 		q, kind, err := c.unlisted(known, db, name)
 		if err != nil {
 			return q, err
@@ -100,28 +105,6 @@ func (f *Finder) Lookup(ctx context.Context, do Do, db int, library, name string
 			return q, errorf(ErrInvalid, "%s is a %s, not a queue", printable(name), typeName(kind))
 		}
 		return q, nil
-	})
-}
-
-// Destination returns the queue that Move puts jobs into, which may be a new list or stream. If
-// several libraries use the name and none is given, the one that the jobs come from is meant.
-func (f *Finder) Destination(ctx context.Context, do Do, from *Queue, library, name string) (Queue, error) {
-	return f.one(ctx, do, func(c *client, known []Queue) (Queue, error) {
-		found := matching(known, from.DB, library, name)
-		if own := matching(found, from.DB, from.Library, name); len(own) > 0 {
-			found = own
-		}
-		if len(found) > 0 {
-			return only(found, name)
-		}
-		q, kind, err := c.unlisted(known, from.DB, name)
-		if err == nil && kind != "none" && kind != "list" && kind != "stream" {
-			err = errorf(ErrInvalid, "%s is a %s, not a queue", printable(name), typeName(kind))
-		}
-		if q.absent {
-			q.hint = suggest(slices.DeleteFunc(slices.Clone(known), func(q Queue) bool { return q.ID == from.ID }), from.DB, name)
-		}
-		return q, err
 	})
 }
 

@@ -86,7 +86,7 @@ func (q *Queue) offerActions() {
 	if q.ReadOnly != "" {
 		return
 	}
-	q.Pausable = l.pauses
+	q.Pausable = l.pauses && q.unpausable == ""
 	for _, state := range q.States {
 		actions := slices.Clone(l.actions[state])
 		if state == Waiting && q.Whole() {

@@ -1,7 +1,6 @@
 package queues
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -32,6 +31,8 @@ type Request struct {
 	Filter
 	Limit int64  `json:"limit,omitempty"` // with All, only the first so many in the order of [Page]
 	To    *Queue `json:"-"`               // for Move, from [Finder.Destination]
+
+	Parents Parents `json:"parents,omitempty"` // for Delete
 }
 
 // A Plan is an action whose jobs are counted, for the user to confirm. Its steps touch no other
@@ -42,8 +43,16 @@ type Plan struct {
 	Question string   `json:"question"`
 	Warning  string   `json:"warning,omitempty"`
 	Creates  bool     `json:"creates,omitempty"` // Move makes a list or stream that is no known queue
+	// Unrecognized counts the jobs of a Move that the destination's workers may be unable to read.
+	Unrecognized int64 `json:"unrecognized,omitempty"`
+	Relatives
 
 	run *execution
+}
+
+// warn adds a sentence to the warning.
+func (p *Plan) warn(format string, args ...any) {
+	p.Warning = strings.TrimSpace(p.Warning + " " + fmt.Sprintf(format, args...))
 }
 
 // Plan counts the jobs of a request, and changes nothing.
@@ -59,16 +68,15 @@ func (q *Queue) Plan(ctx context.Context, conn Conn, r Request) (*Plan, error) {
 	}
 	c := q.open(ctx, conn)
 	defer c.leave()
-	var err error
-	if r.Action == Move {
-		if p.Creates, err = q.checkMove(c, r.To); err != nil {
-			return nil, err
-		}
+	reviews, err := x.reviews(c)
+	if err != nil {
+		return nil, err
 	}
+	take := func(batch []element) (int, error) { return x.admit(c, reviews, batch) }
 	if r.All {
-		err = q.selectAll(c, r.State, x.place, r.Filter, r.Limit, x.count)
+		err = q.selectAll(c, r.State, x.place, r.Filter, r.Limit, take)
 	} else {
-		p.Missing, err = q.selectNamed(c, r.State, x.place, slices.Concat(r.Refs, r.IDs), x.count)
+		p.Missing, err = x.takeNamed(c, take)
 	}
 	if err != nil {
 		return nil, err
@@ -76,11 +84,36 @@ func (q *Queue) Plan(ctx context.Context, conn Conn, r Request) (*Plan, error) {
 	if p.Count = x.seal(); p.Count == 0 && len(p.Missing) > 0 {
 		return nil, q.notFound(r, p.Missing)
 	}
-	p.Question = q.question(r, p.Count)
-	if p.Creates {
-		p.Warning = fmt.Sprintf("No queue is called %s%s", printable(r.To.Name), cmp.Or(r.To.hint, ", so no worker may be reading it."))
+	for _, review := range reviews {
+		if err := review.conclude(c, p); err != nil {
+			return nil, err
+		}
 	}
+	p.Question = q.question(r, p.Count)
 	return p, nil
+}
+
+// takeNamed passes the named jobs to take, in as few batches as their size allows.
+func (x *execution) takeNamed(c *client, take func([]element) (int, error)) (missing []string, refusal error) {
+	var batch []element
+	size := 0
+	flush := func() {
+		if refusal == nil {
+			_, refusal = take(batch)
+		}
+		batch, size = nil, 0
+	}
+	r := x.request
+	missing, err := x.queue.selectNamed(c, r.State, x.place, slices.Concat(r.Refs, r.IDs), func(e element) {
+		if batch, size = append(batch, e), size+len(e.text); size > batchBytes {
+			flush()
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	flush()
+	return missing, refusal
 }
 
 var verbs = map[Action]string{Retry: "Retry", Delete: "Delete", RunNow: "Run", Move: "Move", Pause: "Pause", Resume: "Resume"}
@@ -104,20 +137,25 @@ func (q *Queue) question(r Request, count int64) string {
 	return fmt.Sprintf("%s %d %s %s of %s%s?", verbs[r.Action], count, r.State, jobs, of, rest)
 }
 
-func (q *Queue) notFound(r Request, names []string) error {
+// someOf lists the first few names.
+func someOf(names []string) string {
 	const shown = 5
-	list := make([]string, 0, shown+1)
-	for _, name := range names[:min(len(names), shown)] {
-		list = append(list, printable(name))
-	}
 	if len(names) > shown {
-		list = append(list, "...")
+		names = append(names[:shown:shown], "...")
+	}
+	return strings.Join(names, ", ")
+}
+
+func (q *Queue) notFound(r Request, names []string) error {
+	list := make([]string, len(names))
+	for i, name := range names {
+		list[i] = printable(name)
 	}
 	hint := ""
 	if r.Action == RunNow && slices.ContainsFunc(q.places[r.State], func(s source) bool { return s.held }) {
 		hint = "; a job that waits for other jobs cannot be run early"
 	}
-	return errorf(ErrNotFound, "%s has no %s job %s%s", printable(q.Name), r.State, strings.Join(list, ", "), hint)
+	return errorf(ErrNotFound, "%s has no %s job %s%s", printable(q.Name), r.State, someOf(list), hint)
 }
 
 // maxNamed limits the refs and IDs of a request.
@@ -131,6 +169,8 @@ func (q *Queue) allows(r Request) error {
 		return errorf(ErrInvalid, "action %q: use retry, delete, run, move, pause or resume", r.Action)
 	case q.ReadOnly != "":
 		return errorf(ErrUnsupported, "%s", q.ReadOnly)
+	case (r.Action == Pause || r.Action == Resume) && q.unpausable != "":
+		return errorf(ErrUnsupported, "%s", q.unpausable)
 	case (r.Action == Pause || r.Action == Resume) && !q.Pausable:
 		return errorf(ErrUnsupported, "%s cannot be paused or resumed: only BullMQ, RQ and asynq have that operation", printable(q.Name))
 	case r.Action == Pause || r.Action == Resume:
@@ -139,12 +179,20 @@ func (q *Queue) allows(r Request) error {
 		return errorf(ErrInvalid, "name some jobs or ask for all, but not both")
 	case !r.All && (r.Filter != Filter{} || r.Limit != 0):
 		return errorf(ErrInvalid, "a search, a group or a limit cannot be combined with named jobs")
+	case slices.Contains(r.IDs, "") || slices.Contains(r.Refs, ""):
+		return errorf(ErrInvalid, "the ID of a job cannot be empty")
+	case r.Parents != "" && (r.Action != Delete || r.Parents != DeleteParents && r.Parents != RunParents):
+		return errorf(ErrInvalid, `parents is "delete" or "run", and only goes with the action delete`)
+	case r.Action != Move && r.To != nil:
+		return errorf(ErrInvalid, "only the action move has a destination")
 	case r.Limit < 0:
 		return errorf(ErrInvalid, "the limit cannot be negative")
 	case named > maxNamed:
 		return errorf(ErrInvalid, "name at most %d jobs at a time", maxNamed)
 	case r.Action == Move && (r.To == nil || r.To.library == nil):
 		return errorf(ErrInvalid, "name the queue to move the jobs to")
+	case q.shares(r.State) && slices.Contains(q.library.actions[r.State], r.Action):
+		return nil
 	}
 	if err := q.lists(r.State); err != nil {
 		return err
@@ -158,41 +206,13 @@ func (q *Queue) allows(r Request) error {
 	return errorf(ErrUnsupported, "the %s jobs of %s do not have the action %s", r.State, printable(q.Name), r.Action)
 }
 
-func (q *Queue) keptApart() error {
-	return errorf(ErrUnsupported, "%s keeps the jobs of %s apart from the queue, which has only their IDs: use its own tools", q.Library, printable(q.Name))
+// shares reports whether a queue's jobs of a state are among those of other queues, and can be told from them.
+func (q *Queue) shares(s State) bool {
+	return q.library != nil && q.Key != "" && q.library.shared[s] != nil && q.library.queueOf != nil
 }
 
-// checkMove returns an error unless jobs can go to the other queue, and reports whether that
-// would make a key that nobody is known to read.
-func (q *Queue) checkMove(c *client, to *Queue) (creates bool, _ error) {
-	switch {
-	case to.DB != q.DB:
-		return false, errorf(ErrInvalid, "jobs cannot be moved to another database")
-	case to.Key == "":
-		return false, errorf(ErrInvalid, "%s stands for all queues of %s; name one of them", All, to.Library)
-	case to.Key == q.Key:
-		return false, errorf(ErrInvalid, "the jobs are in %s already; name another queue", printable(to.Name))
-	case !to.Whole():
-		return false, to.keptApart()
-	case to.ReadOnly != "":
-		return false, errorf(ErrUnsupported, "%s", to.ReadOnly)
-	}
-	from, err := c.text("TYPE", q.Key)
-	if err != nil {
-		return false, err
-	}
-	kind, err := c.text("TYPE", to.Key)
-	if from != "stream" {
-		from = "list"
-	}
-	if kind == "none" && to.places[Waiting][0].kind == "list" {
-		kind = "list"
-	}
-	if err == nil && kind != "none" && kind != from {
-		err = errorf(ErrInvalid, "%s is a %s, so it cannot take the jobs of a %s", printable(to.Name), typeName(kind), from)
-	}
-	// The list that a dead-letter list is named after is no typing mistake.
-	return to.absent && q.Key != to.Key+deadSuffix, err
+func (q *Queue) keptApart() error {
+	return errorf(ErrUnsupported, "%s keeps the jobs of %s apart from the queue, which has only their IDs: use its own tools", q.Library, printable(q.Name))
 }
 
 // typeName returns what people call a reply of TYPE.

@@ -275,7 +275,7 @@ func testLostReply(s server) {
 		s.do(args...)
 		return nil, io.EOF
 	}})
-	s.fails(err, nil, "EOF")
+	s.fails(err, nil, "EOF; the outcome for 2 jobs is unknown")
 	s.equal(len(s.execute(plan).Refused), 1)
 	s.equal(s.run("LLEN same"), 2)
 }

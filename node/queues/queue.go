@@ -41,6 +41,9 @@ type Queue struct {
 	absent  bool   // no key has its name, and the node remembers none
 	hint    string // suggests other names for an absent queue
 	prefix  string // of keys that belong to the queue; "" if the library's owns knows them
+
+	unlisted   bool   // it is a library's, but discovery has not found it
+	unpausable string // why Pausable is false although the library can pause
 }
 
 // Whole reports whether what is at Key is all that there is of a job, so that jobs can be moved

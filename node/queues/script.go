@@ -30,7 +30,9 @@ var (
 type push struct {
 	key     string
 	command string // LPUSH or RPUSH; an entry of a stream is always added with XADD
-	body    string // what to push; a job that is moved stays as it is
+	body    string // what to push; "" for the job as it is
+
+	register []string // a set and the member to add to it, or nil
 }
 
 // An outcome is what became of one job. The zero value means that it was gone.
@@ -61,7 +63,7 @@ func (x *execution) evaluate(c *client, jobs []element) ([]outcome, error) {
 	args := []any{
 		"EVAL", preludeLua + cmp.Or(q.library.script, plainLua) + mainLua, 1, key,
 		string(r.Action), q.Library, q.Name, string(r.State), x.describe(c, jobs), to,
-		now.UnixMilli(), now.UTC().Format("2006-01-02T15:04:05.000000Z"),
+		now.UnixMilli(), now.UTC().Format("2006-01-02T15:04:05.000000Z"), string(x.parentRule()),
 	}
 	for _, e := range jobs {
 		s, score := x.place[e.after.source], ""
@@ -70,6 +72,11 @@ func (x *execution) evaluate(c *client, jobs []element) ([]outcome, error) {
 		}
 		to, refusal := x.destination(e)
 		args = append(args, s.key, s.part, string(e.holder), cmp.Or(e.id, e.text), score, to.key, to.command, to.body, refusal)
+		more := x.details(e, to)
+		args = append(args, len(more))
+		for _, word := range more {
+			args = append(args, word)
+		}
 	}
 	if err := c.selectDB(); err != nil {
 		return nil, err
@@ -82,11 +89,16 @@ func (x *execution) evaluate(c *client, jobs []element) ([]outcome, error) {
 		return nil, err
 	}
 	reply, _ := v.([]any)
-	if len(reply) < 2 || len(reply) > 2+len(jobs) {
+	const head = 5
+	if len(reply) < head || len(reply) > head+len(jobs) {
 		return nil, errorf(errNoReply, "unexpected reply from the script: %.100s", fmt.Sprint(v))
 	}
+	for i, total := range []*int64{&x.progress.ParentsDeleted, &x.progress.ParentsStarted, &x.progress.ChildrenDeleted} {
+		n, _ := reply[2+i].(int64)
+		*total += n
+	}
 	var outcomes []outcome
-	for _, v := range reply[2:] {
+	for _, v := range reply[head:] {
 		refusal, _ := v.(string)
 		outcomes = append(outcomes, outcome{done: v == int64(1), refusal: refusal})
 	}
@@ -94,6 +106,26 @@ func (x *execution) evaluate(c *client, jobs []element) ([]outcome, error) {
 		return outcomes, errors.New(failure)
 	}
 	return outcomes, nil
+}
+
+// parentRule says how lua/bullmq.lua treats the parents of flows.
+func (x *execution) parentRule() Parents {
+	if x.request.Action == Retry && !x.request.All {
+		return RunParents // as Job.retry does
+	}
+	return cmp.Or(x.parents, keepParents)
+}
+
+// details returns job.details for a library's script.
+func (x *execution) details(e element, to push) []string {
+	switch {
+	case x.request.Action != Delete:
+		return to.register
+	case x.queue.library == sidekiq:
+		lock, _ := uniqueLock(e.text)
+		return lock
+	}
+	return x.children[e.text]
 }
 
 // describe lists the first IDs of a step for the audit log. It never quotes a job's data.
@@ -121,19 +153,7 @@ func (x *execution) destination(e element) (to push, refusal string) {
 	q, r := &x.queue, x.request
 	switch {
 	case r.Action == Move:
-		// A job keeps its priority if the other queue has a list for it.
-		waiting := r.To.places[Waiting]
-		target := waiting[0]
-		for _, s := range waiting {
-			if q.library == r.To.library && s.part == x.place[e.after.source].part {
-				target = s
-				break
-			}
-		}
-		if target.next == back {
-			return push{key: target.key, command: "LPUSH"}, ""
-		}
-		return push{key: target.key, command: "RPUSH"}, ""
+		return x.move.push(e, x.place[e.after.source].part), ""
 	case r.Action != Delete && q.library.requeue != nil:
 		return q.library.requeue(q, e)
 	}

@@ -91,9 +91,12 @@ func (p place) find(c *client, id string) ([]element, error) {
 	return nil, nil
 }
 
-// selectAll passes the jobs that match a filter to take, in the order of Page, up to a limit
-// unless that is 0. It leaves out stream entries that a group is working on.
-func (q *Queue) selectAll(c *client, s State, p place, f Filter, limit int64, take func(element)) error {
+// selectAll passes the jobs that match a filter to take, in the order of Page, until take has
+// accepted as many as a limit that is not 0. It leaves out stream entries that a group is working on.
+func (q *Queue) selectAll(c *client, s State, p place, f Filter, limit int64, take func([]element) (int, error)) error {
+	if limit == 0 {
+		limit = math.MaxInt64
+	}
 	for i, src := range p {
 		// The length at the start ends the walk even if producers are faster than it.
 		left, err := src.count(c)
@@ -113,11 +116,13 @@ func (q *Queue) selectAll(c *client, s State, p place, f Filter, limit int64, ta
 			if found, err = q.filter(c, s, f, found); err != nil {
 				return err
 			}
-			for _, e := range found {
-				take(e)
-				if limit--; limit == 0 {
-					return nil
+			for len(found) > 0 {
+				n := min(int64(len(found)), limit)
+				accepted, err := take(found[:n:n])
+				if limit -= int64(accepted); err != nil || limit == 0 {
+					return err
 				}
+				found = found[n:]
 			}
 		}
 	}

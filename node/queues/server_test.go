@@ -43,7 +43,9 @@ func TestOnNode(t *testing.T) {
 		{"Move", testMove}, {"Stream", testStream}, {"Leases", testLeases}, {"OnlyCounted", testOnlyCounted},
 		{"LargeList", testLargeList}, {"Requests", testRequests}, {"ReadOnly", testReadOnly}, {"BullMQ5", testBullMQ5},
 		{"Sidekiq", testSidekiq}, {"Atomic", testAtomic}, {"LostReply", testLostReply}, {"Full", testFull},
-		{"BullMQGuards", testBullMQGuards}, {"LargeJobs", testLargeJobs}, {"Restart", testRestart},
+		{"BullMQGuards", testBullMQGuards}, {"LargeJobs", testLargeJobs}, {"Flows", testFlows}, {"FlowEdges", testFlowEdges},
+		{"Unversioned", testUnversioned}, {"PauseObserved", testPauseObserved}, {"Reroute", testReroute}, {"ForeignJobs", testForeignJobs},
+		{"SharedSets", testSharedSets}, {"UniqueLocks", testUniqueLocks}, {"Restart", testRestart},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := connect(t, nodes, "")

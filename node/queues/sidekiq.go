@@ -18,6 +18,64 @@ var sidekiq = &library{
 	shared: map[State]place{Running: sidekiqWork, Delayed: several(inSorted("schedule"), inSorted("retry")), Failed: newestFirst("dead")},
 	owns:   hasPrefix("queue:"), decode: decodeSidekiq, workers: sidekiqWorkers,
 	actions: usualActions, requeue: requeueSidekiq,
+	queueOf:  func(job string) string { return jsonString(job, "queue") },
+	deleting: func(*execution) review { return &uniqueLocks{} },
+	format: &format{
+		matches: func(job string) bool {
+			return strings.Contains(job, `"class"`) && jsonString(job, "class") != "" && strings.HasPrefix(jsonAt(job, "args"), "[")
+		},
+		reroute: rerouteSidekiq, nameOf: afterPrefix("queue:"),
+		registration: func(q *Queue) (set, member string) { return "queues", q.Name },
+	},
+}
+
+// rerouteSidekiq also changes the copy of the name by which Active Job's retry_on enqueues.
+func rerouteSidekiq(job, queue string) string {
+	if jsonString(job, "wrapped") != "" {
+		job = replaceJSON(job, queue, "args", "0", "queue_name")
+	}
+	return replaceJSON(job, queue, "queue")
+}
+
+// uniqueLocks is the review of Sidekiq jobs that are to be deleted. A job's lock makes producers
+// drop equal jobs for as long as it exists.
+type uniqueLocks struct{ released, expiring int64 }
+
+// uniqueLock returns the digest and the holder of the lock of sidekiq-unique-jobs that goes with a
+// job, or nil. Expiring says that the job has a lock that is meant to last for a set time.
+func uniqueLock(job string) (lock []string, expiring bool) {
+	if !strings.Contains(job, `"lock_digest"`) && !strings.Contains(job, `"unique_for"`) {
+		return nil, false
+	}
+	digest := jsonString(job, "lock_digest")
+	if period, _ := decimal(jsonAt(job, "unique_for")); period > 0 || digest != "" && jsonString(job, "lock") == "until_expired" {
+		return nil, true // unique_for is Sidekiq Enterprise's
+	}
+	if digest == "" {
+		return nil, false
+	}
+	return []string{digest, jsonString(job, "jid")}, false
+}
+
+func (u *uniqueLocks) admit(_ *client, batch []element) ([]element, error) {
+	for _, e := range batch {
+		if lock, expiring := uniqueLock(e.text); lock != nil {
+			u.released++
+		} else if expiring {
+			u.expiring++
+		}
+	}
+	return batch, nil
+}
+
+func (u *uniqueLocks) conclude(_ *client, p *Plan) error {
+	if u.released > 0 {
+		p.warn("This releases the unique locks of %s.", plural(u.released, "job"))
+	}
+	if u.expiring > 0 {
+		p.warn("The unique locks of %s stay, and block equal jobs until they expire.", plural(u.expiring, "job"))
+	}
+	return nil
 }
 
 // sidekiqWork has the jobs that processes say they run.
@@ -124,7 +182,7 @@ func requeueSidekiq(_ *Queue, e element) (push, string) {
 	if err := encoder.Encode(fields); err != nil {
 		return push{}, err.Error()
 	}
-	return push{"queue:" + job.Queue, "LPUSH", strings.TrimSpace(body.String())}, ""
+	return push{key: "queue:" + job.Queue, command: "LPUSH", body: strings.TrimSpace(body.String()), register: []string{"queues", job.Queue}}, ""
 }
 
 func sidekiqWorkers(c *client, q *Queue, known *census) ([]Worker, error) {

@@ -1,4 +1,5 @@
 -- BullMQ 5 and 6: the effects of Job.retry, Job.promote, Job.remove, Queue.pause and Queue.resume.
+-- bullmq_flows.go explains the values of parentRule, and finds the children in job.details.
 
 -- A Bull is one BullMQ queue. The parent of a job can be in another one.
 local Bull = {}
@@ -13,7 +14,9 @@ local function open(name)
       'version', 'paused', 'concurrency', 'opts.maxLenEvents'))
     opened[name] = setmetatable({
       prefix = prefix,
-      major = tonumber(string.match(version or '', '^bullmq:(%d+)%.') or 0),
+      versioned = version,
+      -- Workers and FlowProducers record no version. It only matters for a pause.
+      major = tonumber(string.match(version or '', '^bullmq:(%d+)%.') or not version and not paused and 6 or 0),
       paused = paused,
       full = concurrency and call('LLEN', prefix .. 'active') >= tonumber(concurrency),
       maxEvents = string.match(maxEvents or '', '^%d+$') or '10000',
@@ -61,9 +64,18 @@ local function own()
 end
 
 local function retry(id, key, parent, priority, options)
+  local careful = parentRule ~= 'run' -- a parent must not run before its children
+  if careful and call('EXISTS', key .. ':unsuccessful') == 1 then
+    return 'it has failed children; retry those first, or name it by its ID'
+  end
   write('HDEL', key, 'failedReason', 'finishedOn', 'processedOn')
-  local readable, decoded = pcall(cjson.decode, options or '{}')
-  bull:enqueue(id, 'failed', priority, readable and type(decoded) == 'table' and decoded.lifo == true)
+  if careful and call('EXISTS', key .. ':dependencies') == 1 then
+    write('ZADD', bull.prefix .. 'waiting-children', nowMillis, id)
+    bull:emit('waiting-children', 'jobId', id, 'prev', 'failed')
+  else
+    local readable, decoded = pcall(cjson.decode, options or '{}')
+    bull:enqueue(id, 'failed', priority, readable and type(decoded) == 'table' and decoded.lifo == true)
+  end
   -- A parent that has recorded the failure depends on the job again.
   if not parent or call('EXISTS', parent) == 0 then
     return
@@ -77,23 +89,63 @@ local function retry(id, key, parent, priority, options)
   write('SADD', parent .. ':dependencies', key)
 end
 
--- leaveParent ends a parent's dependency on a job. Without dependencies, the parent can run.
-local function leaveParent(key, parent)
-  local dependencies = parent .. ':dependencies'
-  if call('SISMEMBER', dependencies, key) == 0 then
-    return
+-- erase deletes the data of a job that has left its state.
+function Bull:erase(id, previous)
+  local key = self.prefix .. id
+  local deduplication = call('HMGET', key, 'deid')[1]
+  write('DEL', key, key .. ':logs', key .. ':dependencies', key .. ':processed', key .. ':failed', key .. ':unsuccessful')
+  if deduplication and call('GET', self.prefix .. 'de:' .. deduplication) == id then
+    write('DEL', self.prefix .. 'de:' .. deduplication, self.prefix .. 'dn:' .. deduplication)
   end
-  write('SREM', dependencies, key)
-  local name, id = string.match(parent, '^(.*):([^:]*)$')
-  if name and call('SCARD', dependencies) == 1 and call('ZSCORE', name .. ':waiting-children', id) then
-    write('ZREM', name .. ':waiting-children', id)
-    local other = open(name)
-    other.major = other:known() and other.major or bull.major -- a FlowProducer records no version
-    other:enqueue(id, 'waiting-children', 0, true)
+  self:emit('removed', 'jobId', id, 'prev', previous)
+end
+
+-- locate returns the queue and the ID of a job in a flow.
+local function locate(key)
+  local name, id = string.match(key, '^(.*):([^:]*)$')
+  local other = open(name or '')
+  other.major = other:known() and other.major or bull.major
+  return other, id or key
+end
+
+-- finishedIn returns the name of the set that has a finished job, or nil.
+function Bull:finishedIn(id)
+  return call('ZSCORE', self.prefix .. 'completed', id) and 'completed' or call('ZSCORE', self.prefix .. 'failed', id) and 'failed' or nil
+end
+
+-- leaveParent ends a parent's dependency on a deleted job, and returns a refusal if the rule does
+-- not allow what follows. A parent that merely lost the dependency would run once its other
+-- children are done, so it is deleted even if it has some.
+local function leaveParent(key, parent)
+  local seen = {}
+  while parent and not seen[parent] and call('SISMEMBER', parent .. ':dependencies', key) == 1 do
+    seen[parent] = true
+    write('SREM', parent .. ':dependencies', key)
+    local other, id = locate(parent)
+    local waiting = other.prefix .. 'waiting-children'
+    local waits = call('ZSCORE', waiting, id)
+    if not waits and (parentRule == 'run' or call('EXISTS', parent) == 0 or other:finishedIn(id)) then
+      return
+    elseif not waits then
+      return 'its parent is running, or is about to'
+    elseif parentRule == 'run' then
+      if call('SCARD', parent .. ':dependencies') == 1 then
+        write('ZREM', waiting, id)
+        other:enqueue(id, 'waiting-children', 0, true)
+        relatives.parentsStarted = 1
+      end
+      return
+    elseif parentRule == 'keep' or parentRule == 'own' and other ~= bull then
+      return 'a parent has begun to wait for it since the count'
+    end
+    write('ZREM', waiting, id)
+    other:erase(id, 'waiting-children')
+    relatives.parentsDeleted = relatives.parentsDeleted + 1
+    key, parent = parent, call('HMGET', parent, 'parentKey')[1]
   end
 end
 
-local function delete(job, key, parent, scheduler, deduplication)
+local function delete(job, key, parent, scheduler)
   local due = scheduler and call('ZSCORE', bull.prefix .. 'repeat', scheduler)
   if due and job.member == 'repeat:' .. scheduler .. ':' .. due then
     return 'it is the next run of a job scheduler'
@@ -102,31 +154,36 @@ local function delete(job, key, parent, scheduler, deduplication)
   elseif call('EXISTS', key .. ':dependencies') == 1 then
     return 'it has unfinished children'
   end
-  write('DEL', key, key .. ':logs', key .. ':processed', key .. ':failed', key .. ':unsuccessful')
-  if deduplication and call('GET', bull.prefix .. 'de:' .. deduplication) == job.member then
-    write('DEL', bull.prefix .. 'de:' .. deduplication, bull.prefix .. 'dn:' .. deduplication)
+  for _, child in ipairs(job.details) do
+    local other, id = locate(child)
+    local state = other:finishedIn(id)
+    if state then
+      write('ZREM', other.prefix .. state, id)
+      other:erase(id, state)
+      relatives.childrenDeleted = relatives.childrenDeleted + 1
+    end
   end
-  if parent then
-    leaveParent(key, parent)
-  end
-  bull:emit('removed', 'jobId', job.member, 'prev', job.part)
+  bull:erase(job.member, job.part)
+  return leaveParent(key, parent)
 end
 
 function act(job)
   local key = own().prefix .. job.member
-  local name, priority, options, parent, scheduler, deduplication = unpack(call('HMGET', key,
-    'name', 'priority', 'opts', 'parentKey', 'rjk', 'deid'))
+  local name, priority, options, parent, scheduler, group = unpack(call('HMGET', key,
+    'name', 'priority', 'opts', 'parentKey', 'rjk', 'gid'))
   priority, parent = tonumber(priority or 0) or 0, parent ~= '' and parent
   take(job)
-  if action == 'delete' then
+  if group then
+    return 'it is in a group of BullMQ Pro'
+  elseif action == 'delete' then
     if not name and call('EXISTS', key) == 1 then
       return 'its key does not hold a job' -- such as an ID called "meta"
     end
-    return delete(job, key, parent, scheduler, deduplication)
+    return delete(job, key, parent, scheduler)
   elseif not name then
     return NO_DATA
   elseif action == 'retry' then
-    retry(job.member, key, parent, bull.major >= 6 and priority or 0, options)
+    return retry(job.member, key, parent, bull.major >= 6 and priority or 0, options)
   else
     write('HSET', key, 'delay', 0)
     bull:enqueue(job.member, 'delayed', priority, false)
@@ -150,7 +207,9 @@ end
 
 function setPaused(pause)
   local prefix = own().prefix
-  if pause and bull.paused then
+  if not bull.versioned then
+    error({err = 'ERR the queue does not record its version of BullMQ'})
+  elseif pause and bull.paused then
     return
   elseif pause then
     write('HSET', prefix .. 'meta', 'paused', 1)

@@ -10,7 +10,7 @@ local function prepare(job)
 end
 
 local function perform(job)
-  writes = {}
+  writes, relatives = {}, {parentsDeleted = 0, parentsStarted = 0, childrenDeleted = 0}
   local outcome = prepare(job)
   if outcome then
     return outcome
@@ -24,7 +24,7 @@ local function perform(job)
   return 1
 end
 
-local reply = {0, ''}
+local reply = {0, '', 0, 0, 0}
 local ok, failure = pcall(function()
   if action == 'pause' or action == 'resume' then
     writes = {}
@@ -33,14 +33,21 @@ local ok, failure = pcall(function()
       call(unpack(command))
     end
   end
-  for i = 9, #ARGV, 9 do
+  local i = 10
+  while i <= #ARGV do
+    local last = i + 9 + ARGV[i + 9]
     local outcome = perform({
       key = ARGV[i], part = ARGV[i + 1], holder = ARGV[i + 2], member = ARGV[i + 3], score = ARGV[i + 4],
       to = ARGV[i + 5], push = ARGV[i + 6], body = ARGV[i + 7], refusal = ARGV[i + 8],
+      details = {unpack(ARGV, i + 10, last)},
     })
+    i = last + 1
     reply[#reply + 1] = outcome
     if outcome == 1 then
       reply[1] = reply[1] + 1
+      reply[3] = reply[3] + relatives.parentsDeleted
+      reply[4] = reply[4] + relatives.parentsStarted
+      reply[5] = reply[5] + relatives.childrenDeleted
     end
   end
 end)

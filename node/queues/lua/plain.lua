@@ -29,6 +29,20 @@ local function stillWaits(job)
   return unread
 end
 
+-- unlock releases a lock of sidekiq-unique-jobs, if this job holds it. Several jobs may share one.
+local function unlock(digest, jid)
+  local holders = digest .. ':LOCKED'
+  if call('HEXISTS', holders, jid) == 0 then
+    return
+  end
+  write('HDEL', holders, jid)
+  if call('HLEN', holders) == 1 then
+    write('DEL', digest, digest .. ':INFO', digest .. ':PRIMED')
+    write('ZREM', 'uniquejobs:digests', digest)
+  end
+end
+
+-- job.details is the lock of a job to delete, or else the set and member that register job.to.
 function act(job)
   if job.holder == 'stream' then
     local entry = call('XRANGE', job.key, job.member, job.member)[1]
@@ -37,17 +51,20 @@ function act(job)
     end
     take(job)
     if action == 'move' then
-      write('XADD', job.to, '*', unpack(entry[2]))
+      local fields = entry[2]
+      if job.body ~= '' and #fields == 2 then
+        fields[2] = job.body
+      end
+      write('XADD', job.to, '*', unpack(fields))
     end
     return
   end
   take(job)
-  if action == 'move' then
-    write(job.push, job.to, job.member)
-  elseif action ~= 'delete' then
-    write(job.push, job.to, job.body)
-    if library == 'sidekiq' then
-      write('SADD', 'queues', string.sub(job.to, #'queue:' + 1))
-    end
+  if action == 'delete' then
+    return job.details[1] and unlock(unpack(job.details))
+  end
+  write(job.push, job.to, job.body ~= '' and job.body or job.member)
+  if job.details[1] then
+    write('SADD', unpack(job.details))
   end
 end

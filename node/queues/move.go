@@ -1,0 +1,223 @@
+package queues
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"unicode/utf8"
+)
+
+// Destination returns the queue that Move puts jobs into. If several libraries use the name and
+// none is given, the one that the jobs come from is meant. A new queue gets the layout of that library.
+func (f *Finder) Destination(ctx context.Context, do Do, from *Queue, library, name string) (Queue, error) {
+	if name == "" || name == All {
+		return Queue{}, errorf(ErrInvalid, "jobs cannot be moved to %s, which does not stand for one queue; name one of them", printable(name))
+	}
+	return f.one(ctx, do, func(c *client, known []Queue) (Queue, error) {
+		found := matching(known, from.DB, library, name)
+		if own := matching(found, from.DB, from.Library, name); len(own) > 0 {
+			found = own
+		}
+		if len(found) > 0 {
+			return only(found, name)
+		}
+		q, err := c.newDestination(known, from, name)
+		if err == nil && library != "" && library != q.Library && !q.unknown() {
+			err = errorf(ErrNotFound, "%s has no queue called %s", printable(library), printable(name))
+		}
+		if q.absent {
+			q.hint = suggest(slices.DeleteFunc(slices.Clone(known), func(q Queue) bool { return q.ID == from.ID }), from.DB, name)
+		}
+		return q, err
+	})
+}
+
+// newDestination returns a queue that discovery has not found.
+func (c *client) newDestination(known []Queue, from *Queue, name string) (Queue, error) {
+	plain, kind, err := c.unlisted(known, from.DB, name)
+	switch {
+	case err != nil:
+		return plain, err
+	case kind != "none" && kind != "list" && kind != "stream":
+		return plain, errorf(ErrInvalid, "%s is a %s, not a queue", printable(name), typeName(kind))
+	case plain.ReadOnly != "":
+		return plain, nil
+	}
+	l, argument := c.layoutFor(from, &plain)
+	if l == nil {
+		return plain, nil
+	}
+	q := l.make(from.DB, argument)
+	key, _, err := c.unlisted(known, q.DB, q.Key)
+	q.absent, q.unlisted = key.absent, true
+	return q, err
+}
+
+// layoutFor returns the library that an unlisted key belongs to, with the argument of its queue
+// function, or nil if the key is a plain list or stream.
+func (c *client) layoutFor(from, plain *Queue) (*library, string) {
+	source := from.library
+	for _, l := range libraries {
+		if l.format == nil || l.format.nameOf == nil {
+			continue
+		}
+		// Many plain lists are called queue:NAME, like those of Sidekiq.
+		if name, ok := l.format.nameOf(plain.Key); ok && (l != sidekiq || source.format != nil || c.libraryOfFirst(from) == l) {
+			return l, name
+		}
+	}
+	switch {
+	case !plain.absent || source.format == nil:
+		return nil, ""
+	case source.format.sibling == nil:
+		return source, plain.Key
+	}
+	if argument, ok := source.format.sibling(from, plain.Key); ok {
+		return source, argument
+	}
+	return nil, ""
+}
+
+// libraryOfFirst returns the library whose format a queue's first job has. It is nil if there is
+// none, or if the user may not read it.
+func (c *client) libraryOfFirst(q *Queue) *library {
+	w := walker{c: c, place: q.places[Waiting]}
+	if first, _ := w.next(1); len(first) > 0 {
+		return libraryOfJob(first[0].text)
+	}
+	return nil
+}
+
+// A move is the review of jobs that go to another queue, whose workers drop what they cannot read.
+type move struct {
+	from, to *Queue
+	reader   *library // whose jobs the destination holds; nil if that is not known
+	creates  bool     // a key that nobody is known to read
+	register []string // the set and the member that make the destination known
+
+	unrecognized int64
+	stale        int64 // jobs that will still name their old queue
+}
+
+// newMove returns an error unless the jobs of one queue can go to the other.
+func newMove(c *client, from, to *Queue) (*move, error) {
+	if err := checkDestination(c, from, to); err != nil {
+		return nil, err
+	}
+	// The list that a dead-letter list is named after is no typing mistake.
+	m := &move{from: from, to: to, reader: to.library, creates: to.absent && from.Key != to.Key+deadSuffix}
+	f := to.library.format
+	if f == nil {
+		m.reader = c.libraryOfFirst(to)
+	}
+	switch {
+	case from.library.format != nil && to.library == leases:
+		return nil, m.mismatch(from.library, leases)
+	case from.library.format != nil && m.reader != nil && m.reader != from.library:
+		return nil, m.mismatch(from.library, m.reader)
+	case f != nil && f.reroute != nil && !utf8.ValidString(to.Name):
+		return nil, errorf(ErrInvalid, "%s cannot have a queue called %s; use a name in UTF-8", to.Library, printable(to.Name))
+	case f == nil || f.registration == nil || !to.unlisted:
+		return m, nil
+	}
+	set, member := f.registration(to)
+	if to.library == celery { // a binding in an existing exchange would change where its messages go
+		if n, err := c.integer("EXISTS", set); err != nil || n > 0 {
+			return m, err
+		}
+	}
+	m.register = []string{set, member}
+	return m, nil
+}
+
+func checkDestination(c *client, q, to *Queue) error {
+	switch {
+	case to.DB != q.DB:
+		return errorf(ErrInvalid, "jobs cannot be moved to another database")
+	case to.Key == "":
+		return errorf(ErrInvalid, "%s stands for all queues of %s; name one of them", All, to.Library)
+	case to.Key == q.Key:
+		return errorf(ErrInvalid, "the jobs are in %s already; name another queue", printable(to.Name))
+	case !to.Whole():
+		return to.keptApart()
+	case to.ReadOnly != "":
+		return errorf(ErrUnsupported, "%s", to.ReadOnly)
+	}
+	from, err := c.text("TYPE", q.Key)
+	if err != nil {
+		return err
+	}
+	kind, err := c.text("TYPE", to.Key)
+	if from != "stream" {
+		from = "list"
+	}
+	if kind == "none" && to.places[Waiting][0].kind == "list" {
+		kind = "list"
+	}
+	if err == nil && kind != "none" && kind != from {
+		err = errorf(ErrInvalid, "%s is a %s, so it cannot take the jobs of a %s", printable(to.Name), typeName(kind), from)
+	}
+	return err
+}
+
+func (m *move) mismatch(jobs, reader *library) error {
+	return errorf(ErrUnsupported, "%s has jobs of %s, but %s is a queue of %s, whose workers cannot run them; name a queue of %s",
+		printable(m.from.Name), jobs.name, printable(m.to.Name), reader.name, jobs.name)
+}
+
+// admit looks at the jobs of a plain list or stream, which can hold anything.
+func (m *move) admit(_ *client, batch []element) ([]element, error) {
+	if m.from.library.format != nil {
+		return batch, nil
+	}
+	expected := m.to.library.format
+	for _, e := range batch {
+		switch l := libraryOfJob(e.text); {
+		case l != nil && m.reader != nil && l != m.reader:
+			return nil, m.mismatch(l, m.reader)
+		case l != nil && expected == nil && l.format.reroute != nil && l.format.reroute(e.text, m.to.Name) != e.text:
+			m.stale++
+		case l != nil || expected == nil:
+		case expected.pluggable:
+			m.unrecognized++
+		default:
+			return nil, errorf(ErrUnsupported, "%s has jobs that are not in the format of %s, so the workers of %s would drop them; name another queue",
+				printable(m.from.Name), m.to.Library, printable(m.to.Name))
+		}
+	}
+	return batch, nil
+}
+
+func (m *move) conclude(_ *client, p *Plan) error {
+	p.Creates, p.Unrecognized = m.creates, m.unrecognized
+	if served := m.to.Workers != nil && *m.to.Workers > 0; m.creates && !served {
+		p.warn("No queue is called %s%s", printable(m.to.Name), cmp.Or(m.to.hint, ", so no worker may be reading it."))
+	}
+	if m.unrecognized > 0 {
+		p.warn("trivet does not recognize %s as %s's. Its workers drop jobs that they cannot read.", plural(m.unrecognized, "job"), m.to.Library)
+	}
+	if m.stale > 0 {
+		p.warn("%s is no known queue of a library, so a retry would send %s back to the old queue.", printable(m.to.Name), plural(m.stale, "job"))
+	}
+	return nil
+}
+
+// push returns where a job goes, and in which form. Part is that of the job's source.
+func (m *move) push(e element, part string) push {
+	// A job keeps its priority if the other queue has a list for it.
+	waiting := m.to.places[Waiting]
+	target := waiting[0]
+	if i := slices.IndexFunc(waiting, func(s source) bool { return s.part == part }); i >= 0 && m.from.library == m.to.library {
+		target = waiting[i]
+	}
+	p := push{key: target.key, command: "RPUSH", register: m.register}
+	if target.next == back {
+		p.command = "LPUSH"
+	}
+	if f := m.to.library.format; f != nil && f.reroute != nil {
+		if body := f.reroute(e.text, m.to.Name); body != e.text {
+			p.body = body
+		}
+	}
+	return p
+}

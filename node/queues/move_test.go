@@ -1,0 +1,82 @@
+package queues_test
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/trivetdb/trivet/node/queues"
+)
+
+// The generated tests of every action and every move are in cmd/trivet/internal/jobs.
+
+func testReroute(s server) {
+	const task = `{ "headers": {"routing_key": "slow"}, "properties": {"delivery_info": { "exchange" : %s,"routing_key":%s } }, "n": 1.0}`
+	s.bindCelery(":", "slow")
+	s.do("LPUSH", "slow:3", fmt.Sprintf(task, `"topics"`, "null"))
+	s.mustMove("slow", `qu"ick`, 0, 1)
+	s.equal(s.run(`LRANGE qu"ick:3 0 -1`), "["+fmt.Sprintf(task, `""`, `"qu\"ick"`)+"]")
+	s.equal(*s.queue(`qu"ick`).Waiting, 1)
+
+	const activeJob = `{"class":"Wrapper","wrapped":"Pay","queue":"Q","args":[{"queue_name":"Q","arguments":[{"queue":"old"}]}]}`
+	s.run("SADD queues old", "LPUSH queue:old "+strings.ReplaceAll(activeJob, "Q", "old"))
+	s.mustMove("old", "queue:new", 0, 1)
+	s.equal(s.run("LINDEX queue:new 0"), strings.ReplaceAll(activeJob, "Q", "new"))
+	s.equal(s.run("SISMEMBER queues new"), 1)
+}
+
+func testForeignJobs(s server) {
+	const task = `{"properties":{"delivery_info":{"exchange":"","routing_key":"tasks"}}}`
+	s.bindCelery("\x06\x16", "tasks")
+	s.run("LPUSH tasks "+task, "RPUSH mixed "+task+" text", "RPUSH texts a b", "RPUSH spare "+task, `RPUSH ruby {"class":"Pay","args":[]}`, "RPUSH huey.redis.app x")
+	for _, c := range [][3]string{
+		{"tasks", "huey.redis.empty", "a queue of huey"}, {"tasks", "queue:empty", "a queue of sidekiq"}, {"tasks", "taskiq", "a queue of taskiq"},
+		{"spare", "huey.redis.empty", "a queue of huey"}, {"tasks", "ruby", "a queue of sidekiq"}, {"ruby", "spare", "a queue of celery"},
+		{"mixed", "tasks", "not in the format of celery"}, {"tasks", "", "name one"}, {"tasks", "\xff", "UTF-8"},
+	} {
+		_, err := s.move(c[0], c[1], 0)
+		s.fails(err, nil, c[2])
+	}
+	plan, err := s.move("texts", "app", 0) // huey may have another serializer
+	s.check(err)
+	s.equal(plan.Unrecognized, 2)
+	plan, err = s.move("spare", "texts", 0)
+	s.check(err)
+	s.equal(strings.Contains(plan.Warning, "back to the old queue"), true)
+	s.mustMove("mixed", "tasks", 1, 1)
+	s.mustMove("texts", "queue:plain", 0, 2)
+	s.equal(s.run("EXISTS queues"), 0)
+}
+
+// Sidekiq does not list a queue that has only scheduled jobs.
+func testSharedSets(s server) {
+	s.run("SADD queues default")
+	for i, queue := range []string{"billing", "default", "billing", "default"} {
+		s.do("ZADD", "schedule", i, fmt.Sprintf(`{"class":"Pay","args":[],"jid":"j%d","queue":%q}`, i, queue))
+	}
+	_, err := s.queue("default").Plan(s.Context(), s.conn, queues.Request{Action: queues.Delete, State: queues.Delayed, IDs: []string{"j0"}})
+	s.fails(err, queues.ErrNotFound, "does not belong to default")
+	r := all(queues.RunNow, queues.Delayed)
+	r.Limit = 1
+	s.act("default", r, 1)
+	s.equal(s.waiting("default"), "[j1]")
+	plan := s.plan("default", all(queues.Delete, queues.Delayed))
+	s.equal(plan.Warning, "This leaves alone 2 delayed jobs of other queues. The queue called * has them all.")
+	s.equal(s.execute(plan).Done, 1)
+	s.act("*", all(queues.RunNow, queues.Delayed), 2)
+	s.equal(s.waiting("billing"), "[j0 j2]")
+}
+
+func testUniqueLocks(s server) {
+	s.run("SADD queues export")
+	for digest, holders := range map[string]string{"own": "own 1", "shared": "shared 1 other 1", "taken": "other 1", "timed": "timed 1"} {
+		lock := map[bool]string{true: "until_expired", false: "until_executed"}[digest == "timed"]
+		s.run(fmt.Sprintf(`LPUSH queue:export {"class":"E","args":[],"jid":%q,"lock":%q,"lock_digest":"uniquejobs:%[1]s"}`, digest, lock),
+			"HSET uniquejobs:"+digest+":LOCKED "+holders, "SET uniquejobs:"+digest+" 1", "ZADD uniquejobs:digests 1 uniquejobs:"+digest)
+	}
+	plan := s.plan("export", all(queues.Delete, queues.Waiting))
+	s.equal(plan.Warning, "This releases the unique locks of 3 jobs. The unique locks of 1 job stay, and block equal jobs until they expire.")
+	s.equal(s.execute(plan).Done, 4)
+	s.equal(s.run("EXISTS uniquejobs:own uniquejobs:own:LOCKED"), 0)
+	s.equal(s.run("HKEYS uniquejobs:shared:LOCKED"), "[other]")
+	s.equal(s.run("ZRANGE uniquejobs:digests 0 -1"), "[uniquejobs:shared uniquejobs:taken uniquejobs:timed]")
+}

@@ -1,0 +1,77 @@
+package queues
+
+import (
+	"fmt"
+	"slices"
+)
+
+// A review looks at the jobs of a plan while they are counted, for what the action would do
+// beyond them. It only reads.
+type review interface {
+	// admit returns the jobs of a batch that belong in the plan. An error refuses the plan.
+	admit(c *client, batch []element) ([]element, error)
+	// conclude adds its findings to the plan, once all jobs are counted.
+	conclude(c *client, p *Plan) error
+}
+
+// reviews returns those that the request needs.
+func (x *execution) reviews(c *client) (all []review, err error) {
+	q, r := &x.queue, x.request
+	if q.shares(r.State) {
+		all = append(all, &ownJobs{queue: q, request: r})
+	}
+	switch {
+	case r.Action == Move:
+		x.move, err = newMove(c, q, r.To)
+		all = append(all, x.move)
+	case r.Action == Delete && q.library.deleting != nil:
+		all = append(all, q.library.deleting(x))
+	}
+	return all, err
+}
+
+// admit passes a batch through the reviews, and counts the jobs that are left.
+func (x *execution) admit(c *client, reviews []review, batch []element) (n int, err error) {
+	for _, r := range reviews {
+		if batch, err = r.admit(c, batch); err != nil {
+			return 0, err
+		}
+	}
+	for _, e := range batch {
+		x.count(e)
+	}
+	return len(batch), nil
+}
+
+// An ownJobs review keeps an action on one queue from the other jobs in a place that all queues
+// of a library share.
+type ownJobs struct {
+	queue   *Queue
+	request Request
+	others  int64
+}
+
+func (o *ownJobs) admit(_ *client, batch []element) ([]element, error) {
+	size := len(batch)
+	batch = slices.DeleteFunc(batch, func(e element) bool { return o.queue.library.queueOf(e.text) != o.queue.Name })
+	if o.others += int64(size - len(batch)); o.others > 0 && !o.request.All {
+		return nil, errorf(ErrNotFound, "a job that you named does not belong to %s; the queue called %s has the %s jobs of all %s queues",
+			printable(o.queue.Name), All, o.request.State, o.queue.Library)
+	}
+	return batch, nil
+}
+
+func (o *ownJobs) conclude(_ *client, p *Plan) error {
+	if o.others > 0 {
+		p.warn("This leaves alone %s of other queues. The queue called %s has them all.", plural(o.others, string(o.request.State)+" job"), All)
+	}
+	return nil
+}
+
+// plural returns a number with its noun, such as "1 job" or "2 jobs".
+func plural(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
