@@ -9,18 +9,55 @@ import (
 	"github.com/trivetdb/trivet/node/queues"
 )
 
-// plan counts the jobs of an action, and returns a token with which the user can run it.
-func (c *Console) plan(r queueRequest) (any, error) {
-	var request struct {
-		queues.Request
-		Destination string `json:"to"`
-		Library     string `json:"to_library"`
-	}
-	// A mistyped "search" or "limit" must not select all jobs.
+// A planRequest is the body that asks for a plan.
+type planRequest struct {
+	queues.Request
+	Destination string `json:"to"`
+	Library     string `json:"to_library"`
+
+	// These hide the fields of the Request, to tell an empty value from none.
+	Search *string `json:"search"`
+	Group  *string `json:"group"`
+	Limit  *int64  `json:"limit"`
+}
+
+// readPlanRequest refuses a selection that is mistyped or empty, and so would select all jobs.
+func readPlanRequest(r *http.Request) (p planRequest, _ error) {
 	body := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxRequest))
 	body.DisallowUnknownFields()
-	if err := body.Decode(&request); err != nil {
-		return nil, badRequest("the request is not the expected JSON: " + err.Error())
+	if err := body.Decode(&p); err != nil {
+		return p, badRequest("the request is not the expected JSON: " + err.Error())
+	}
+	empty := ""
+	if p.Search != nil {
+		if p.Request.Search = *p.Search; *p.Search == "" {
+			empty = "search"
+		}
+	}
+	if p.Group != nil {
+		if p.Request.Group = *p.Group; *p.Group == "" {
+			empty = "group"
+		}
+	}
+	if p.Limit != nil {
+		if p.Request.Limit = *p.Limit; *p.Limit == 0 && p.Action != queues.Move { // as in "trivet move --count 0"
+			empty = "limit"
+		}
+	}
+	if (p.IDs != nil || p.Refs != nil) && len(p.IDs)+len(p.Refs) == 0 {
+		empty = "the list of jobs"
+	}
+	if p.All && empty != "" {
+		return p, badRequest(empty + " is empty or 0, which would select all jobs; give a value, or leave it out")
+	}
+	return p, nil
+}
+
+// plan counts the jobs of an action, and returns a token with which the user can run it.
+func (c *Console) plan(r queueRequest) (any, error) {
+	request, err := readPlanRequest(r.Request)
+	if err != nil {
+		return nil, err
 	}
 	if request.Destination != "" {
 		to, err := c.finders.of(r.user).Destination(finderContext(r.Request), r.conn.Do, r.queue, request.Library, request.Destination)

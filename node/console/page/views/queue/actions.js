@@ -37,10 +37,13 @@ const targetField = { label: 'Destination queue', name: 'to', spellcheck: 'false
  * @param {Queue} queue
  * @param {Request & Selection} request
  * @param {() => void} changed Called when jobs may have changed.
- * @param {boolean} [limited] Asks how many of the jobs to take.
+ * @param {{limited?: boolean, shared?: boolean}} [options] `limited` asks how many of the jobs to take.
+ *   `shared` is for jobs of other queues, which Sidekiq keeps together with this one's.
  * @returns {Action}
  */
-export function jobAction(queue, request, changed, limited = false) {
+export function jobAction(queue, request, changed, { limited = false, shared = false } = {}) {
+  /** @type {Record<string, string>} */
+  const where = shared ? { name: '*', library: queue.library, db: `${queue.db}` } : { id: queue.id }
   const title = `${label(request.action, 'jobs')} in ${queue.name}`
   const fields = []
   if (request.action === 'move') fields.push(targetField)
@@ -51,10 +54,21 @@ export function jobAction(queue, request, changed, limited = false) {
     text: 'Nothing changes until you confirm the number of jobs.',
     run: async ({ to, limit }, { signal, report }) => {
       report('Counting jobs…')
-      const plan = await makePlan(queue.id, { ...request, to, limit: Number(limit) || undefined }, signal)
+      const plan = await makePlan(where, { ...request, ...defaults(request), to, limit: limit ? Number(limit) : undefined }, signal)
       return plan.count ? confirmJobs(request.action, plan, changed) : { title, text: 'There are no such jobs.' }
     },
   }
+}
+
+/**
+ * Returns the fields that a bulk action adds or leaves out. The node refuses an empty filter. The
+ * dialog says how many parents of flows are deleted, so those in other queues can go too.
+ * @param {Request & Selection} request
+ */
+function defaults(request) {
+  const bulk = 'all' in request || request.refs.length > 1
+  const filter = 'all' in request && { search: request.search || undefined, group: request.group || undefined }
+  return { ...filter, parents: bulk && request.action === 'delete' ? 'delete' : undefined }
 }
 
 /**
@@ -88,10 +102,13 @@ function confirmJobs(action, plan, changed) {
  * @param {Progress} progress
  * @returns {string | Action} A dialog if the user should not miss it.
  */
-function outcome(action, { done, gone, refused = {}, finished }) {
+function outcome(action, { done, gone, refused = {}, finished, ...relatives }) {
   const text = [
     finished ? '' : 'Stopped.', `${wording[action].done} ${plural(done, 'job')}.`,
     gone ? `${count(gone)} had already left this state.` : '',
+    relatives.parents_deleted ? `Deleted ${plural(relatives.parents_deleted, 'parent job')}.` : '',
+    relatives.parents_started ? `Started ${plural(relatives.parents_started, 'parent job')}.` : '',
+    relatives.children_deleted ? `Deleted ${plural(relatives.children_deleted, 'finished child job')}.` : '',
   ].filter(Boolean).join(' ')
   const warnings = Object.entries(refused).map(([why, n]) => `Skipped ${plural(n, 'job')}: ${why}`)
   return warnings.length && finished ? { title: 'Some jobs were skipped', text, warnings } : [text, ...warnings].join(' ')
@@ -107,7 +124,7 @@ export function queueAction(queue, action) {
   return {
     title: label(action, queue.name), text: 'Checking the queue…', immediate: true,
     run: async (_, { signal }) => {
-      const plan = await makePlan(queue.id, { action }, signal)
+      const plan = await makePlan({ id: queue.id }, { action }, signal)
       return {
         title: plan.question, text, verb, warnings: plan.warning ? [plan.warning] : [],
         run: async () => {

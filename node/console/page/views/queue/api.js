@@ -50,7 +50,8 @@ import { request } from '../../api.js'
 /** @typedef {{name: string, host?: string, busy: number | null, seen: number}} Worker */
 /** @typedef {{times: number[]} & Record<State | 'in' | 'out', (number | null)[] | null>} History */
 /** @typedef {{plan: string, count: number, question: string, warning?: string, missing?: string[]}} Plan */
-/** @typedef {{done: number, gone: number, refused?: Record<string, number>, finished: boolean}} Progress */
+/** @typedef {{parents_deleted?: number, parents_started?: number, children_deleted?: number}} Relatives */
+/** @typedef {{done: number, gone: number, refused?: Record<string, number>, finished: boolean} & Relatives} Progress */
 
 /**
  * @param {string} path
@@ -83,8 +84,8 @@ export const getJob = (id, state, job) => get('/queues/job', { id, state, job })
 /** @type {(id: string, cursor: string, signal: AbortSignal) => Promise<Scan & {groups: ErrorGroup[]}>} */
 export const getErrors = (id, cursor, signal) => get('/queues/errors', { id, cursor }, signal)
 
-/** @type {(id: string, what: object, signal: AbortSignal) => Promise<Plan>} */
-export const makePlan = (id, what, signal) => request('POST', `/api/queues/plans?${new URLSearchParams({ id })}`, what, signal)
+/** @type {(queue: Record<string, string>, what: object, signal: AbortSignal) => Promise<Plan>} */
+export const makePlan = (queue, what, signal) => request('POST', `/api/queues/plans?${new URLSearchParams(queue)}`, what, signal)
 
 /** @type {(plan: Plan) => Promise<Progress>} */
 export const runPlan = plan => request('POST', `/api/queues/plans/${plan.plan}`)

@@ -119,7 +119,7 @@ export class JobList {
     return h('div', { class: 'buttons' },
       actions.map(action => button(label(action, what), queue.denied, jobAction(queue, { action, state, ...selection }, this.#changed))),
       what === 'all' && state === 'waiting' && actions.includes('delete') &&
-        button('Delete first…', queue.denied, jobAction(queue, { action: 'delete', state, all: true }, this.#changed, true)))
+        button('Delete first…', queue.denied, jobAction(queue, { action: 'delete', state, all: true }, this.#changed, { limited: true })))
   }
 
   /**
@@ -173,7 +173,8 @@ export class JobList {
       h('details', { 'data-key': `${this.#generation}`, ontoggle: (/** @type {Event & {target: HTMLDetailsElement}} */ event) => this.#toggle(job, event.target.open) },
         jobSummary(job, state), open && jobDetails(open.job ?? job, open.problem)),
       h('div', { class: 'buttons' }, actions.map(action => button(label(action), queue.denied,
-        jobAction(queue, { action, state, refs: [job.ref] }, this.#changed), { class: 'small', 'aria-label': `${label(action)}: ${title}` }))),
+        jobAction(queue, { action, state, refs: [job.ref] }, this.#changed, { shared: Boolean(job.queue) && state !== 'waiting' }),
+        { class: 'small', 'aria-label': `${label(action)}: ${title}` }))),
     ]
   }
 
