@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -42,23 +43,36 @@ func addFilterFlags(cmd *cobra.Command, f *queueFlags) {
 	cmd.Flags().StringVar(&f.filter.Group, "group", "", `only jobs in this group of "trivet failures" (default: all)`)
 }
 
-// withQueue connects, finds the queue, and calls do. Its errors may quote users' text.
-func (f *queueFlags) withQueue(cmd *cobra.Command, name string, do func(*jobs.Session, *queues.Queue) error) error {
+// open connects and finds the queue. The caller closes the session.
+func (f *queueFlags) open(ctx context.Context, name string) (*jobs.Session, *queues.Queue, error) {
 	if _, err := queues.ParseState(f.state); err != nil && f.state != "" {
-		return usage.Wrap(err)
+		return nil, nil, usage.Wrap(err)
 	}
-	s, err := jobs.Connect(cmd.Context(), &f.client)
+	s, err := jobs.Connect(ctx, &f.client)
+	if err != nil {
+		return nil, nil, err
+	}
+	f.target.Name = name
+	q, err := s.LookupState(ctx, f.target, queues.State(f.state))
+	if err != nil {
+		s.Close()
+		return nil, nil, errors.New(display.Escape(lookupHints.Replace(err.Error())))
+	}
+	return s, &q, nil
+}
+
+// withQueue opens a queue and calls do, whose errors may quote users' text.
+func (f *queueFlags) withQueue(cmd *cobra.Command, name string, do func(*jobs.Session, *queues.Queue) error) error {
+	s, q, err := f.open(cmd.Context(), name)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	f.target.Name = name
-	q, err := s.LookupState(cmd.Context(), f.target, queues.State(f.state))
-	if err == nil {
-		err = do(s, &q)
-	} else {
-		err = errors.New(lookupHints.Replace(err.Error()))
-	}
+	return escapeError(do(s, q))
+}
+
+// escapeError makes an error that may quote users' text safe for a terminal.
+func escapeError(err error) error {
 	if err == nil || usage.Is(err) {
 		return err
 	}
@@ -96,7 +110,7 @@ shows.`,
 					return err
 				}
 				if len(found) == 0 && query.Group != "" {
-					return noSuchGroup(q, query.State, query.Group)
+					return jobs.NoSuchGroup(q, query.State, query.Group)
 				}
 				found = found[min(more, len(found)):]
 				return format.Print(cmd.OutOrStdout(), found, jobsTable(found, format.Wide))
@@ -111,10 +125,6 @@ shows.`,
 	cmd.Flags().IntVar(&n, "count", 10, "number of jobs to show")
 	cmd.Flags().Int64Var(&skip, "skip", 0, "number of jobs to leave out at the start (default 0)")
 	return cmd
-}
-
-func noSuchGroup(q *queues.Queue, state queues.State, group string) error {
-	return fmt.Errorf(`no %s job of %s matches the group %s; "trivet failures" lists the groups`, state, q.Name, group)
 }
 
 // errorWidth is how many characters of an error a table shows without --wide.

@@ -2,16 +2,16 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/jobs"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
@@ -21,14 +21,22 @@ import (
 // actionFlags are the flags of the commands that change a queue.
 type actionFlags struct {
 	queueFlags
-	yes   bool
-	all   bool
-	limit int64
+	yes     bool
+	all     bool
+	limit   int64
+	parents string
+	options func() change.Options
 }
 
-func addActionFlags(cmd *cobra.Command, f *actionFlags) {
+func addActionFlags(cmd *cobra.Command, f *actionFlags, action queues.Action) {
 	addQueueFlags(cmd, &f.queueFlags)
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation (default false)")
+	f.options = addDryRunFlag(cmd)
+	if action == queues.Delete {
+		cmd.Flags().StringVar(&f.parents, "parents", "", "what happens to BullMQ jobs that wait for a deleted child: delete or run "+
+			"(default: run if jobs are named by ID; otherwise delete those in the same queue, and refuse if there are others)")
+		completeChoices(cmd, "parents", "delete", "run")
+	}
 }
 
 const selectionHelp = `
@@ -75,17 +83,25 @@ func selectionCommand(f *actionFlags, action queues.Action, cmd *cobra.Command) 
 			Action: action, State: queues.State(f.state), IDs: args[1:],
 			All: f.all || f.filter != queues.Filter{}, Filter: f.filter, Limit: f.limit,
 		}
+		// An empty variable in a script must not select all jobs.
+		flags := cmd.Flags()
 		switch {
-		case r.Limit < 0:
-			return usage.Errorf("count %d: use 0 for all, or more", r.Limit)
+		case r.Limit < 0 || r.All && r.Limit == 0 && given(flags, "count"):
+			return usage.Errorf("count %d: use 1 or more, or leave out --count to act on all selected jobs", r.Limit)
+		case r.All && r.Search == "" && given(flags, "search"):
+			return usage.Errorf("search is empty, which would match every job; give a text, or leave out --search")
+		case r.All && r.Group == "" && given(flags, "group"):
+			return usage.Errorf("group is empty, which would match every job; give a group, or leave out --group")
+		case slices.Contains(r.IDs, ""):
+			return usage.Errorf("the ID of a job cannot be empty")
 		case len(r.IDs) > 0 && (r.All || r.Limit > 0):
 			return usage.Errorf("IDs cannot be combined with --all, --search, --group or --count")
 		case len(r.IDs) == 0 && !r.All:
 			return usage.Errorf("name the jobs by ID, or select them with --all, --search or --group")
 		}
-		return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error { return f.act(cmd, s, q, r) })
+		return f.act(cmd, args, r)
 	}
-	addActionFlags(cmd, f)
+	addActionFlags(cmd, f, action)
 	addFilterFlags(cmd, &f.queueFlags)
 	cmd.Flags().BoolVar(&f.all, "all", false, "select all jobs (default false)")
 	cmd.Flags().Int64Var(&f.limit, "count", 0, `act only on this many selected jobs, the first that "trivet peek" shows (default: all)`)
@@ -98,23 +114,18 @@ func moveCommand() *cobra.Command {
 		Use: "move FROM TO", Short: "Move jobs from one queue to another",
 		Long: `Move the first waiting jobs, those that "trivet peek" shows, to the end of
 another queue. Each job moves atomically, so it is always in exactly one of the
-two. If TO is not a known queue, the command asks before it creates the key.`,
+two, and is retried in its new queue. Jobs cannot move to another library. If TO
+is not a known queue, the command asks before it creates one like FROM.`,
 		Example: "  trivet move mail:dead mail --count 10",
 		Args:    exactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.limit < 0 {
 				return usage.Errorf("count %d: use 0 for all, or more", f.limit)
 			}
-			return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error {
-				to, err := s.Destination(cmd.Context(), q, args[1])
-				if err != nil {
-					return errors.New(strings.Replace(err.Error(), "name the library too", "use its key", 1))
-				}
-				return f.act(cmd, s, q, queues.Request{Action: queues.Move, State: queues.Waiting, All: true, Limit: f.limit, To: &to})
-			})
+			return f.act(cmd, args, queues.Request{Action: queues.Move, State: queues.Waiting, All: true, Limit: f.limit})
 		},
 	}
-	addActionFlags(cmd, f)
+	addActionFlags(cmd, f, queues.Move)
 	cmd.Flags().Int64Var(&f.limit, "count", 0, "number of jobs to move; 0 moves all that are in the queue now (default 0)")
 	return cmd
 }
@@ -123,10 +134,8 @@ two. If TO is not a known queue, the command asks before it creates the key.`,
 func wholeQueueCommand(r queues.Request, cmd *cobra.Command) *cobra.Command {
 	f := &actionFlags{}
 	cmd.Args = exactArgs(1)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error { return f.act(cmd, s, q, r) })
-	}
-	addActionFlags(cmd, f)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return f.act(cmd, args, r) }
+	addActionFlags(cmd, f, r.Action)
 	return cmd
 }
 
@@ -154,70 +163,43 @@ func resumeCommand() *cobra.Command {
 	})
 }
 
-// act counts the jobs of a request, asks, carries it out, and reports the result.
-func (f *actionFlags) act(cmd *cobra.Command, s *jobs.Session, q *queues.Queue, r queues.Request) error {
-	plan, err := q.Plan(cmd.Context(), s.Conn(), r)
+// act carries out a request on the queue that args name. A move's destination follows it.
+func (f *actionFlags) act(cmd *cobra.Command, args []string, r queues.Request) error {
+	if r.Parents = queues.Parents(f.parents); r.Parents != "" && r.Parents != queues.DeleteParents && r.Parents != queues.RunParents {
+		return usage.Errorf("parents %q: use delete or run", f.parents)
+	}
+	s, q, err := f.open(cmd.Context(), args[0])
 	if err != nil {
-		return err
+		return change.Refuse(err)
 	}
-	if len(plan.Missing) > 0 {
-		return fmt.Errorf("nothing was changed: %s has no %s job %s", q.Name, r.State, strings.Join(plan.Missing, ", "))
+	defer s.Close()
+	options := f.options()
+	action := jobs.Action{Queue: q, Request: r, Out: options.Out, Err: options.Err}
+	if !f.yes && !options.DryRun {
+		action.Ask = func(question string) bool { return confirmed(cmd, question) }
 	}
-	if plan.Count == 0 && r.Group != "" {
-		return noSuchGroup(q, r.State, r.Group)
-	}
-	// A move between known queues loses nothing, and scripts rely on it not asking.
-	asks := (plan.Count > 0 || !r.All) && (r.Action != queues.Move || plan.Creates)
-	question := strings.TrimSpace(plan.Warning + " " + plan.Question)
-	switch {
-	case asks && !f.yes && !confirmed(cmd, display.Escape(question)):
-		return fmt.Errorf("nothing was %s: answer yes, or give --yes. %s", pastTense[r.Action], question)
-	case asks && f.yes && plan.Warning != "":
-		fmt.Fprintln(cmd.ErrOrStderr(), display.Escape(plan.Warning))
-	}
-	reported := time.Now()
-	progress, err := s.Execute(cmd.Context(), plan, func(p queues.Progress) {
-		if time.Since(reported) >= progressInterval {
-			reported = time.Now()
-			fmt.Fprintf(cmd.ErrOrStderr(), "%s %d of %d jobs\n", pastTense[r.Action], p.Done, plan.Count)
+	return change.Run(cmd.Context(), options, func(ctx context.Context) (*change.Plan, error) {
+		if r.Action == queues.Move {
+			to, err := s.Destination(ctx, q, args[1])
+			if err != nil {
+				return nil, explainAction(err)
+			}
+			action.Request.To = &to
 		}
+		plan, err := s.Look(ctx, action)
+		if err != nil {
+			return nil, explainAction(err)
+		}
+		return plan, nil
 	})
-	if err == nil || progress.Done > 0 {
-		fmt.Fprintln(cmd.OutOrStdout(), display.Escape(summary(q, r, progress)))
-	}
-	if err != nil || len(progress.Refused) == 0 {
-		return err
-	}
-	var reasons []string
-	for _, reason := range slices.Sorted(maps.Keys(progress.Refused)) {
-		reasons = append(reasons, fmt.Sprintf("%d because %s", progress.Refused[reason], reason))
-	}
-	return fmt.Errorf("some jobs were not %s: %s", pastTense[r.Action], strings.Join(reasons, "; "))
 }
 
-const progressInterval = 5 * time.Second
+// actionHints name the flags that the messages of package queues cannot know.
+var actionHints = strings.NewReplacer("name the library too", "use its key",
+	`set parents to "delete"`, "add --parents delete", `set parents to "run"`, "add --parents run")
 
-var pastTense = map[queues.Action]string{
-	queues.Retry: "retried", queues.Delete: "deleted", queues.RunNow: "queued",
-	queues.Move: "moved", queues.Pause: "paused", queues.Resume: "resumed",
-}
-
-func summary(q *queues.Queue, r queues.Request, p queues.Progress) string {
-	var line string
-	switch {
-	case r.Action == queues.Pause || r.Action == queues.Resume:
-		return pastTense[r.Action] + " " + q.Name
-	case r.Action == queues.Move:
-		line = fmt.Sprintf("moved %d jobs from %s to %s", p.Done, q.Key, r.To.Key)
-	case r.State == queues.Waiting && q.Whole():
-		line = fmt.Sprintf("deleted %d jobs of %s", p.Done, q.Key)
-	default:
-		line = fmt.Sprintf("%s %d %s jobs of %s", pastTense[r.Action], p.Done, r.State, q.Name)
-	}
-	if p.Gone > 0 {
-		line += fmt.Sprintf("; %d others were no longer %s", p.Gone, r.State)
-	}
-	return line
+func explainAction(err error) error {
+	return errors.New(display.Escape(actionHints.Replace(err.Error())))
 }
 
 // confirmed asks a question on the terminal. Without a terminal, the answer is no.

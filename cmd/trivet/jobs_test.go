@@ -1,6 +1,7 @@
 package main
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -26,6 +27,11 @@ func TestJobCommands(t *testing.T) {
 		{"HSET", "bull:mail:4", "name", "remind"},
 		{"ZADD", "bull:mail:failed", 1, 1, 2, 2, 3, 3},
 		{"ZADD", "bull:mail:delayed", 1 << 53, 4},
+		{"HSET", "bull:parts:meta", "version", "bullmq:6.7.0"},
+		{"HSET", "bull:parts:c", "name", "child", "parentKey", "bull:mail:p"},
+		{"LPUSH", "bull:parts:wait", "c"},
+		{"SADD", "bull:mail:p:dependencies", "bull:parts:c"},
+		{"ZADD", "bull:mail:waiting-children", 1, "p"},
 		{"RPUSH", "odd\xff\x1b[2J", "job"},
 		{"RPUSH", "reports", "a", "b"},
 		{"SADD", "queues", "reports"},
@@ -59,7 +65,16 @@ func TestJobCommands(t *testing.T) {
 		{"retry bull:mail --group timeout --yes", failed, `"trivet failures" lists the groups`},
 		{"retry bull:mail", misused, "--all"},
 		{"retry bull:mail 1 --all", misused, "cannot be combined"},
-		{"retry bull:mail 1 9 --yes", failed, "nothing was changed: bull:mail has no failed job 9"},
+		{"retry bull:mail 1 9 --yes", failed, "bull:mail has no failed job 9 Nothing was changed"},
+		{"delete bull:mail --all --search= --yes", misused, "search is empty"},
+		{"delete bull:mail --search timeout --group= --yes", misused, "group is empty"},
+		{"retry bull:mail --all --count 0 --yes", misused, "use 1 or more"},
+		{"purge bull:mail --parents keep", misused, "use delete or run"},
+		{"delete bull:mail --all --dry-run --yes", ok, "Delete 3 failed jobs of bull:mail permanently Would be lost: 3 failed jobs of bull:mail This was a dry run"},
+		{"delete bull:mail 1 --dry-run", ok, "Found: " + node.Redis + " is trivet"},
+		{"purge bull:parts --yes", failed, "1 waiting parent in bull:mail; add --parents delete"},
+		{"delete bull:parts c --state waiting", failed, "This starts 1 parent job in bull:mail"},
+		{"purge bull:parts --yes --parents delete", ok, "deleted 1 waiting jobs of bull:parts; deleted 1 parents"},
 		{"retry bull:mail --search timeout", failed, "nothing was retried: answer yes, or give --yes. Retry 2 failed jobs of bull:mail?"},
 		{"retry bull:mail --search timeout --yes", ok, "retried 2 failed jobs of bull:mail"},
 		{"delete bull:mail 1 --yes", ok, "deleted 1 failed jobs"},
@@ -71,7 +86,7 @@ func TestJobCommands(t *testing.T) {
 		{"resume bull:mail --yes", ok, "resumed bull:mail"},
 		{"purge bull:mail --yes", ok, "deleted 3 waiting jobs of bull:mail"},
 		{"move reports reprots --library list", failed, "No queue is called reprots; did you mean reports? Move 2 waiting jobs"},
-		{"move reports archive --library list --yes", ok, "moved 2 jobs from reports to archive"},
+		{"move reports archive --library list --yes --count 0", ok, "moved 2 jobs from reports to archive"},
 		{"move archive archive", failed, "already"},
 		{"move archive bull:mail:meta", failed, "bull:mail:meta is a hash"},
 		{`purge odd\xff\x1b[2J --yes`, ok, `deleted 1 jobs of odd\xff\x1b[2J`},
@@ -89,5 +104,20 @@ func TestJobCommands(t *testing.T) {
 		if display.EscapeLines(out) != out {
 			t.Errorf("%s prints control characters: %q", step.line, out)
 		}
+	}
+}
+
+// An empty variable is refused before the command connects.
+func TestEmptySelection(t *testing.T) {
+	for _, c := range [][2]string{{"TRIVET_SEARCH", ""}, {"TRIVET_GROUP", ""}, {"TRIVET_COUNT", "0"}} {
+		t.Run(c[0], func(t *testing.T) {
+			t.Setenv(c[0], c[1])
+			if _, err := call(t, "delete", "mail", "--all", "--yes", "--addr", filepath.Join(t.TempDir(), "none")); !usage.Is(err) {
+				t.Error(err)
+			}
+		})
+	}
+	if _, err := call(t, "delete", "mail", "1", "", "--yes", "--addr", filepath.Join(t.TempDir(), "none")); !usage.Is(err) {
+		t.Error(err)
 	}
 }

@@ -102,13 +102,19 @@ func unreachable(errs []error) error {
 
 // Conn returns a connection to the first node that answers. The caller closes it.
 func (c *Client) Conn(ctx context.Context) (*redis.Conn, error) {
+	conn, _, err := c.Connect(ctx)
+	return conn, err
+}
+
+// Connect is Conn, and also returns the node's address.
+func (c *Client) Connect(ctx context.Context) (*redis.Conn, string, error) {
 	_, addr, err := c.do(ctx, "PING")
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	d, err := c.Dialer()
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	return d.Open(addr).Conn(), nil
+	return d.Open(addr).Conn(), addr, nil
 }

@@ -19,17 +19,18 @@ import (
 type Session struct {
 	client admin.Client
 	conn   *redis.Conn
-	db     any // the argument of the last SELECT, which a new connection needs too
+	addr   string // of conn
+	db     any    // the argument of the last SELECT, which a new connection needs too
 	finder queues.Finder
 }
 
 // Connect opens a session at the first node that answers. The caller closes it.
 func Connect(ctx context.Context, c *admin.Client) (*Session, error) {
-	conn, err := c.Conn(ctx)
+	conn, addr, err := c.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &Session{client: *c, conn: conn, db: 0}, nil
+	return &Session{client: *c, conn: conn, addr: addr, db: 0}, nil
 }
 
 // Close closes the connection.
@@ -77,7 +78,7 @@ func (s *Session) reconnect(ctx context.Context, addr string) error {
 		return err
 	}
 	s.conn.Close()
-	s.conn = conn
+	s.conn, s.addr = conn, addr
 	return nil
 }
 
