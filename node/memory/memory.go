@@ -11,7 +11,8 @@ import (
 )
 
 // Allowed returns how many bytes the control groups of this process allow, of version 1 or
-// 2; math.MaxInt64 for no limit. Root is the root of the file system.
+// 2; math.MaxInt64 for no limit. That includes memory.high, above which the kernel throttles the
+// process until it hardly runs. Root is the root of the file system.
 func Allowed(root string) int64 {
 	mounts, err := os.ReadFile(filepath.Join(root, "proc/self/mountinfo"))
 	groups, err2 := os.ReadFile(filepath.Join(root, "proc/self/cgroup"))
@@ -26,12 +27,13 @@ func Allowed(root string) int64 {
 		if !ok || len(left) < 5 || len(right) < 3 {
 			continue
 		}
-		file, path := "", ""
+		var files []string
+		var path string
 		switch {
 		case right[0] == "cgroup2":
-			file, path = "memory.max", groupPath(groups, "")
+			files, path = []string{"memory.max", "memory.high"}, groupPath(groups, "")
 		case right[0] == "cgroup" && has(right[2], "memory"):
-			file, path = "memory.limit_in_bytes", groupPath(groups, "memory")
+			files, path = []string{"memory.limit_in_bytes"}, groupPath(groups, "memory")
 		default:
 			continue
 		}
@@ -40,7 +42,9 @@ func Allowed(root string) int64 {
 		path = filepath.Clean("/" + strings.TrimPrefix(path, strings.TrimSuffix(left[3], "/")))
 		mount := filepath.Join(root, left[4])
 		for {
-			allowed = min(allowed, readLimit(filepath.Join(mount, path, file)))
+			for _, file := range files {
+				allowed = min(allowed, readLimit(filepath.Join(mount, path, file)))
+			}
 			if path == "/" {
 				break
 			}

@@ -26,6 +26,9 @@ func TestAllowed(t *testing.T) {
 			"sys/fs/cgroup/memory/a/b/memory.limit_in_bytes": "4096000\n", "sys/fs/cgroup/memory/a/memory.limit_in_bytes": "2048000\n"}, 2048000},
 		"v2":      {v2, "0::/system.slice/trivet.service\n", map[string]string{"sys/fs/cgroup/system.slice/trivet.service/memory.max": "536870912\n"}, 512 << 20},
 		"v2 none": {v2, "0::/a\n", map[string]string{"sys/fs/cgroup/a/memory.max": "max\n"}, math.MaxInt64},
+		"v2 high": {v2, "0::/a\n", map[string]string{"sys/fs/cgroup/a/memory.max": "max\n", "sys/fs/cgroup/a/memory.high": "1048576\n"}, 1 << 20},
+		"v2 a parent's high": {v2, "0::/a/b\n", map[string]string{
+			"sys/fs/cgroup/a/b/memory.max": "4096000\n", "sys/fs/cgroup/a/b/memory.high": "max\n", "sys/fs/cgroup/a/memory.high": "2048000\n"}, 2048000},
 		"v2 container": {"35 31 0:32 /docker/1234 /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n", "0::/docker/1234\n",
 			map[string]string{"sys/fs/cgroup/memory.max": "1048576\n"}, 1 << 20},
 		"v2 namespace": {v2, "0::/\n", map[string]string{"sys/fs/cgroup/memory.max": "1048576\n"}, 1 << 20},
