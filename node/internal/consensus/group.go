@@ -103,7 +103,8 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 	g.in.abort, g.in.admit = abort, segments{g}.admit
 	g.out = newOutbound(g, m, started)
 	g.failpoint()
-	g.raft, err = raft.NewRaft(raftConfig(cfg), &adapter{m, cfg.Dir, &g.in.backlog}, cfg.Dir.Log(), g.terms, cfg.Dir.Snapshots(), g.out)
+	log := &truncationGuard{LogStore: cfg.Dir.Log(), abort: abort}
+	g.raft, err = raft.NewRaft(raftConfig(cfg), &adapter{m, cfg.Dir, &g.in.backlog}, log, g.terms, cfg.Dir.Snapshots(), g.out)
 	if err != nil {
 		return nil, fmt.Errorf("start raft: %w", errors.Join(err, g.out.Close()))
 	}

@@ -1,0 +1,35 @@
+package consensus
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+)
+
+// TestWriteFailsAfterTruncation has a deposed leader delete its own tail, and then find no space for its
+// successor's entries. Raft alone would refuse them for ever, also once there is space.
+func TestWriteFailsAfterTruncation(t *testing.T) {
+	run(t, 3, func(t *testing.T, c *cluster) {
+		old := c.leader()
+		common, term := old.LastIndex(), old.Term()
+		next := c.divide(old, 5)
+		next.writeSome(2)
+		old.machine.FillDisk(0)
+		large := entry(strings.Repeat("x", 3*int(old.bed.Process.Host.SegmentSize)))
+		old.deliver(&raft.AppendEntriesRequest{
+			RPCHeader: next.header(), Term: next.Term(), PrevLogEntry: common, PrevLogTerm: term,
+			Entries: []*raft.Log{{Index: common + 1, Term: next.Term(), Data: large}},
+		})
+		if stored, _ := old.bed.Dir.Log().LastIndex(); stored >= old.LastIndex() {
+			t.Fatalf("the log ends at %d, as Raft believes", stored)
+		}
+		old.machine.UnfillDisk()
+		if len(old.restarts) > 0 {
+			old.kill()
+			old.start()
+		}
+		c.world.Net.HealAll()
+		c.agree()
+	})
+}
