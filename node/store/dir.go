@@ -68,7 +68,8 @@ type Dir struct {
 	lock      io.Closer
 	life      uint32
 	bolt      database
-	wal       *walLog // nil where the log is in bolt
+	wal       *walLog  // nil where the log is in bolt
+	boltLog   *boltLog // nil where it is not
 	log       *checkedLog
 	stable    *checkedStable
 	snapshots *checkedSnapshots
@@ -205,6 +206,10 @@ func (d *Dir) openStores(opts Options, found bool) (err error) {
 	entries, err := d.openLog(opts, found, end.index)
 	if err != nil {
 		return errors.Join(err, end.file.Close())
+	}
+	if d.wal == nil {
+		d.boltLog = &boltLog{database: d.bolt, files: d.files, path: filepath.Join(string(d.at), boltName)}
+		entries = d.boltLog
 	}
 	d.log = &checkedLog{at: d.at, entries: entries, onSync: opts.OnSync, tail: end, broken: broken, wal: d.wal}
 	files, err := openSnapshotFiles(d.files, string(d.at), opts.Log)

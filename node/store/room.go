@@ -126,15 +126,23 @@ func sizeOf(entries []*raft.Log) (bytes int) {
 // also what finds room again.
 func (d *Dir) Full() bool {
 	reserve := d.reserve.Load()
-	return d.wal != nil && d.wal.full() || reserve > 0 && !d.free(reserve)
+	return d.wal != nil && d.wal.full() || d.boltLog != nil && d.boltLog.full() || reserve > 0 && !d.free(reserve)
 }
 
 // Cuttable reports whether cutting the log would free disk space.
-func (d *Dir) Cuttable() bool { return d.wal != nil && d.wal.complete() }
+func (d *Dir) Cuttable() bool {
+	if d.boltLog != nil {
+		return d.LogBytes() >= boltGrowth
+	}
+	return d.wal != nil && d.wal.complete()
+}
 
 // Room returns an error that wraps syscall.ENOSPC if a client's log entry of so many bytes
 // would take the last room that raft itself needs.
 func (d *Dir) Room(bytes int) error {
+	if d.boltLog != nil {
+		return d.boltLog.room(bytes, boltClientFloor)
+	}
 	if d.wal == nil {
 		return nil
 	}

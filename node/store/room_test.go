@@ -115,6 +115,34 @@ func TestCopyOnWriteLeader(t *testing.T) {
 	reopenWith(t, d, opts, last)
 }
 
+// TestBoltWithoutSpace refuses producers first, then all clients, and then Raft's own entries.
+func TestBoltWithoutSpace(t *testing.T) {
+	t.Parallel()
+	files := &cowFiles{}
+	files.free.Store(1 << 30)
+	opts := Options{Path: t.TempDir(), Name: "a", LogStore: Bolt, Host: &host.Host{FS: cowFS{vfs.OS, files}}}
+	d, err := Open(opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	setTerm(t, d, 1)
+	last := uint64(0)
+	for _, step := range []struct {
+		free                uint64
+		full, clients, raft bool
+	}{{1 << 30, false, true, true}, {40 << 20, true, true, true}, {10 << 20, true, false, true}, {1 << 20, true, false, false}, {1 << 30, false, true, true}} {
+		files.free.Store(step.free)
+		full, room, stored := d.Full(), d.Room(10), d.Log().StoreLog(entry(last+1, 1, 10))
+		if full != step.full || errors.Is(room, syscall.ENOSPC) == step.clients || errors.Is(stored, syscall.ENOSPC) == step.raft {
+			t.Errorf("%d bytes free: Full: %v, Room: %v, StoreLog: %v", step.free, full, room, stored)
+		}
+		if stored == nil {
+			last++
+		}
+	}
+	reopenWith(t, d, opts, last)
+}
+
 // TestCopyOnWriteFollower fails a follower's writes without warning. It goes on once there is space,
 // with fewer entries than those that failed.
 func TestCopyOnWriteFollower(t *testing.T) {

@@ -88,13 +88,13 @@ func (v *volume) free() {
 }
 
 // onVolumes runs three nodes, each on a volume of its own.
-func onVolumes(t *testing.T) (*cluster.Cluster, map[*cluster.Node]*volume) {
+func onVolumes(t *testing.T, flags ...string) (*cluster.Cluster, map[*cluster.Node]*volume) {
 	t.Helper()
 	var made []*volume // before the cluster, so that they are taken away after it
 	for range 3 {
 		made = append(made, newVolume(t, 448))
 	}
-	c := cluster.New(t, "--on-follower", "forward")
+	c := cluster.New(t, append(flags, "--on-follower", "forward")...)
 	volumes := map[*cluster.Node]*volume{}
 	for _, v := range made {
 		n := c.Add("--bootstrap-expect", "3", "--data", v.data())
@@ -143,7 +143,13 @@ func refused(t *testing.T, r *rand.Rand, conn *redis.Client, most int) {
 // what takes jobs out go on, and no node dies or has to be started again. Nor does it
 // when all are killed. When there is room again, writes go on.
 func TestDiskFull(t *testing.T) {
-	c, volumes := onVolumes(t)
+	for _, store := range []string{"wal", "bolt"} {
+		t.Run(store, func(t *testing.T) { fillAll(t, store) })
+	}
+}
+
+func fillAll(t *testing.T, store string) {
+	c, volumes := onVolumes(t, "--log-store", store)
 	r := random.New(t)
 	ctx := context.Background()
 	conn := c.Leader().Client()
@@ -159,7 +165,7 @@ func TestDiskFull(t *testing.T) {
 	}
 	c.Until("all nodes have room for the next segment", time.Minute, func(context.Context) bool {
 		for _, v := range volumes {
-			if _, err := os.Stat(filepath.Join(v.data(), "wal", "spare")); err != nil {
+			if _, err := os.Stat(filepath.Join(v.data(), "wal", "spare")); err != nil && store == "wal" {
 				return false
 			}
 		}

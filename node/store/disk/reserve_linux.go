@@ -21,6 +21,16 @@ func Reserve(path string, off, bytes int64) error {
 	return nil
 }
 
+// Reserved reports whether the blocks that a file has can be written without more disk space.
+func Reserved(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return reserved(f)
+}
+
 // zfsMagic is ZFS's file system type. Package unix has only those in the kernel's tree.
 const zfsMagic = 0x2fc12fc1
 
