@@ -12,8 +12,7 @@ import (
 // TestRecorded applies entries that an earlier version has written, each file at its
 // level, and comes to the state that it came to, whose snapshot is the last line. What
 // is in a log or a snapshot must be understood for ever, so files are added here, never
-// renewed. Level 3 has all sections of an encoded state; until a version with it is
-// released, what that level changes may renew it.
+// renewed. TestStored in test/internal/promises covers the later levels.
 func TestRecorded(t *testing.T) {
 	for _, level := range []uint64{0, 1, 3} {
 		text, err := os.ReadFile(fmt.Sprintf("testdata/recorded/level%d", level))

@@ -168,7 +168,8 @@ func TestDivergedWithoutMajority(t *testing.T) {
 }
 
 // TestDivergedBeforeUpgrade changes one byte in a node's snapshot while each release runs. After
-// a rolling upgrade that holds the level back, that node is replaced.
+// a rolling upgrade that holds the level back, that node is replaced. If the release has the audit,
+// only that node is upgraded: the two versions must compare their data.
 func TestDivergedBeforeUpgrade(t *testing.T) {
 	older.Each(t, func(t *testing.T, before older.Release) {
 		u := newUpgrade(t, before)
@@ -182,16 +183,21 @@ func TestDivergedBeforeUpgrade(t *testing.T) {
 		for _, dir := range snapshots {
 			flipInSnapshot(t, dir)
 		}
-		victim.Start()
-		c.Settled()
-		if got := mustDo(t, victim, "GET", "key"); got != flipped {
-			t.Fatalf("the doctored node has %q", got)
-		}
-		for _, n := range c.Nodes {
+		if u.level >= fsm.LevelBacklog {
+			u.new(victim, "")
+			victim.Start()
+		} else {
+			victim.Start()
 			c.Settled()
-			n.Stop()
-			u.new(n, fmt.Sprint(u.level))
-			n.Start()
+			if got := mustDo(t, victim, "GET", "key"); got != flipped {
+				t.Fatalf("the doctored node has %q", got)
+			}
+			for _, n := range c.Nodes {
+				c.Settled()
+				n.Stop()
+				u.new(n, fmt.Sprint(u.level))
+				n.Start()
+			}
 		}
 		awaitAgreement(c, victim)
 		c.SameState()

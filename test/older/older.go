@@ -11,7 +11,7 @@ import (
 )
 
 // untagged are the commits that count as released, although they have no tag.
-var untagged = []string{"ebad5f3", "09001d7"}
+var untagged = []string{"ebad5f3", "09001d7", "9b8aed42"}
 
 // A Release is the source of a version.
 type Release struct {

@@ -31,8 +31,15 @@ func output(t *testing.T, dir, program string, args ...string) string {
 // startNode starts a cluster of one, and waits until it has the newest level that it knows.
 func startNode(t *testing.T, program string, flags ...string) *cluster.Node {
 	t.Helper()
+	return startThrough(t, nil, program, flags...)
+}
+
+// startThrough is startNode with a command that runs the program; see cluster.Node.Through.
+func startThrough(t *testing.T, through []string, program string, flags ...string) *cluster.Node {
+	t.Helper()
 	c := cluster.Of(t, program, flags...)
 	n := c.Add("--bootstrap-expect", "1")
+	n.Through = through
 	n.Drop("--peer-secret") // which the first release does not know
 	n.Start()
 	c.Until("the node leads at its newest level", cluster.Patience, func(ctx context.Context) bool {

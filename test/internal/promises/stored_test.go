@@ -12,13 +12,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/older"
 )
 
 // TestStored has the real program of each release store all samples. This version opens
-// the log, the snapshot or the backup, and gives the replies that the release gave.
+// the log, the snapshot with or without cold segments, or the backup, and gives the replies that the release gave.
 func TestStored(t *testing.T) {
 	this := cluster.Binary(t)
 	older.Each(t, func(t *testing.T, r older.Release) {
@@ -35,7 +39,40 @@ func TestStored(t *testing.T) {
 				})
 			}
 		}
+		if knownLevel(t, old) >= fsm.LevelBacklog {
+			t.Run("segments", func(t *testing.T) {
+				t.Parallel()
+				reopen(t, old, this, "segments", "article")
+			})
+		}
 	})
+}
+
+// knownLevel returns the newest level of a program.
+func knownLevel(t *testing.T, program string) uint64 {
+	n := startNode(t, program)
+	defer n.Kill()
+	return statusOf(t, n).Node.Level
+}
+
+func statusOf(t *testing.T, n *cluster.Node) server.ClusterStatus {
+	t.Helper()
+	status, err := n.Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return status
+}
+
+// segmentBytes returns the size of a node's cold data.
+func segmentBytes(n *cluster.Node) (bytes int64) {
+	paths, _ := filepath.Glob(filepath.Join(n.Dir, "cold", "*.seg"))
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil {
+			bytes += info.Size()
+		}
+	}
+	return bytes
 }
 
 func reopen(t *testing.T, old, this, form, dialect string) {
@@ -46,20 +83,29 @@ func reopen(t *testing.T, old, this, form, dialect string) {
 	if form == "wal" || form == "bolt" {
 		flags = append(flags, "--log-store", form)
 	}
-	n := startNode(t, old, flags...)
-	status, err := n.Status(t.Context())
-	if err != nil {
-		t.Fatal(err)
+	var through []string
+	if form == "segments" {
+		through = []string{"env", smallMemory}
 	}
+	n := startThrough(t, through, old, flags...)
+	status := statusOf(t, n)
 	if status.Node.Level > sampledLevel {
 		t.Fatalf("add samples of what level %d stores, and raise sampledLevel", status.Node.Level)
 	}
 	stored := samplesFor(status.Node.Level, dialect)
+	if form == "segments" {
+		// The largest string would take most of this node's memory for clients.
+		stored = append(slices.DeleteFunc(stored, func(s sample) bool { return wire(s.reads[0]) == wire(resp.Strs("GET", "large")) }), backlog())
+	}
 	for _, s := range stored {
 		ask(t, n, s.dialect, s.writes)
 	}
-	if form == "snapshot" {
+	saved := form == "snapshot" || form == "segments"
+	if saved {
 		ask(t, n, "", commands("SAVE", "RPUSH list after"))
+	}
+	if cold := segmentBytes(n); form == "segments" && cold < backlogBytes/2 {
+		t.Fatalf("only %d of %d bytes are cold", cold, backlogBytes)
 	}
 	var want [][]resp.Value
 	for _, s := range stored {
@@ -73,7 +119,7 @@ func reopen(t *testing.T, old, this, form, dialect string) {
 		n = startNode(t, this, flags...)
 		output(t, "", this, "restore", file, "--addr", n.Redis)
 	} else {
-		takeOver(t, n, this, form == "snapshot")
+		takeOver(t, n, this, saved)
 	}
 
 	for i, s := range stored {
@@ -109,7 +155,7 @@ func takeOver(t *testing.T, n *cluster.Node, program string, fromSnapshot bool) 
 	conn := n.Client()
 	defer conn.Close()
 	// A write is answered after all entries before it are applied.
-	for conn.Del(ctx, "nothing").Err() != nil {
+	for !answersWrites(ctx, conn) {
 		if !n.Running() || ctx.Err() != nil {
 			t.Fatal("this version does not serve from the release's directory")
 		}
@@ -123,6 +169,12 @@ func takeOver(t *testing.T, n *cluster.Node, program string, fromSnapshot bool) 
 	if restored := strings.Contains(string(log), "restored from snapshot"); restored != fromSnapshot {
 		t.Errorf("the node started from a snapshot: %v, want %v", restored, fromSnapshot)
 	}
+}
+
+// answersWrites reports whether a node has applied a write, or has refused it as a standby.
+func answersWrites(ctx context.Context, conn *redis.Client) bool {
+	err := conn.Del(ctx, "nothing").Err()
+	return err == nil || redis.HasErrorPrefix(err, "READONLY")
 }
 
 // ask sends requests over one connection. Each reply has to hold something.
@@ -140,10 +192,10 @@ func ask(t *testing.T, n *cluster.Node, dialect string, requests []resp.Value) (
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(cluster.Patience))
 	in := resp.NewReader(conn, resp.NoLimits)
 	in.Speak(speak)
 	for _, q := range requests {
+		conn.SetDeadline(time.Now().Add(cluster.Patience))
 		if _, err := conn.Write(q.Append(nil, speak)); err != nil {
 			t.Fatal(err)
 		}

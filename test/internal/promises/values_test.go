@@ -20,7 +20,7 @@ type sample struct {
 }
 
 // sampledLevel is the newest level whose values are among the samples.
-const sampledLevel = fsm.LevelAnswers
+const sampledLevel = fsm.LevelBacklog
 
 // far is a time that does not come while this test is in use, in Unix milliseconds.
 const far = "32000000000000"
@@ -67,6 +67,50 @@ var samples = []sample{
 		writes: []resp.Value{classicSet("nested", resp.Dict(resp.Str("k"), resp.List(resp.Int(1)))), resp.Strs("RPUSH", "q", "a"), resp.Strs("HSET", "h", "f", "v"),
 			resp.Strs("SADD", "s", "a"), resp.Strs("ADD", "2024-02-29 10:00:00", "due")},
 		reads: commands("GET nested", "GET q", "HGETALL h", "SMEMBERS s", "LENGTH_SCHEDULE")},
+
+	// Two messages of a producer that share an entry.
+	{level: fsm.LevelBacklog,
+		writes: commands("XADD recorded "+far+"-1 f v", "XIDMPRECORD recorded p a "+far+"-1", "XIDMPRECORD recorded p b "+far+"-1"),
+		reads:  commands("XADD recorded IDMP p a * f x", "XADD recorded IDMP p b * f x", "XRANGE recorded - +")},
+	// A group whose unread entries were trimmed, with an entry that was given back and one that was deleted.
+	{level: fsm.LevelBacklog,
+		writes: commands("XADD trimmed 1-1 f v", "XADD trimmed 2-1 f v", "XADD trimmed 3-1 f v", "XADD trimmed 4-1 f v", "XADD trimmed 5-1 f v",
+			"XGROUP CREATE trimmed g 0", "XTRIM trimmed MAXLEN 4", "XREADGROUP GROUP g joe COUNT 3 STREAMS trimmed >",
+			"XNACK trimmed g FAIL IDS 1 2-1", "XDEL trimmed 3-1"),
+		reads: commands("XINFO GROUPS trimmed", "XINFO STREAM trimmed FULL")},
+	// The leases of a list that expires, one with a limit on its attempts.
+	{level: fsm.LevelBacklog,
+		writes: commands("RPUSH leased a b c", "PEXPIREAT leased "+far, "QUEUE TAKE 1 leased LEASE 86400000 MAXTRIES 3", "QUEUE TAKE 1 leased LEASE 86400000"),
+		reads:  commands("QUEUE PEEK leased TAKEN", "LRANGE leased 0 -1", "PEXPIRETIME leased")},
+	{level: fsm.LevelBacklog, writes: commands("CONFIG SET stream-idmp-duration 500 notify-keyspace-events KocS"),
+		reads: commands("CONFIG GET stream-idmp-duration", "CONFIG GET notify-keyspace-events")},
+}
+
+// backlogBytes is the size of the values in backlog, and smallMemory a limit at which most of them are cold.
+const (
+	backlogBytes = 6 * backlogJobs * backlogJob
+	backlogJobs  = 2000
+	backlogJob   = 4 << 10
+	smallMemory  = "GOMEMLIMIT=64MiB"
+)
+
+// backlog returns a sample with jobs in each kind of value that can move to disk. A tenth of those in the list are leased.
+func backlog() (s sample) {
+	for i := range backlogJobs {
+		n := strconv.Itoa(i + 1)
+		fill := strings.NewReplacer("#", n, "@", strings.Repeat(n+",", backlogJob)[:backlogJob]).Replace
+		s.writes = append(s.writes, commands(fill("RPUSH cold:list @"), fill("XADD cold:stream #-1 f @"), fill("HSET cold:hash f# @"),
+			fill("ZADD cold:zset # @"), fill("SET cold:string:# @"), fill("HSET cold:job:# data @ attempts #"))...)
+		s.reads = append(s.reads, commands(fill("XRANGE cold:stream # #"), fill("HGET cold:hash f#"), fill("ZRANGE cold:zset # # BYSCORE"),
+			fill("GET cold:string:#"), fill("HMGET cold:job:# data attempts"))...)
+		if i%10 == 0 {
+			s.writes = append(s.writes, commands("QUEUE TAKE 1 cold:list LEASE 86400000")...)
+			s.reads = append(s.reads, commands("QUEUE PEEK cold:list TAKEN COUNT 1 OFFSET "+strconv.Itoa(i/10))...)
+		} else {
+			s.reads = append(s.reads, commands("LINDEX cold:list "+strconv.Itoa(i-i/10-1))...)
+		}
+	}
+	return s
 }
 
 // samplesFor returns those that a node can store.
