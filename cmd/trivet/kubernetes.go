@@ -73,12 +73,12 @@ happens, so GitOps tools can run the command on every sync.`,
 }
 
 func preStopCommand(c *admin.Client) *cobra.Command {
-	g := &helmhook.Guard{Outage: 15 * time.Second, Poll: time.Second}
+	g := &helmhook.Guard{Outage: 15 * time.Second, Turn: 30 * time.Second, Poll: time.Second}
 	cmd := &cobra.Command{
 		Use:   "pre-stop STATEFULSET",
 		Short: "Wait until this pod's node may stop",
-		Long: `Wait until this pod's node may stop. If a rolling update has deleted the pod,
-that is when all other members are up.`,
+		Long: `Wait until the quorum can spare this pod's node. If a rolling update has deleted
+the pod, wait until all other members are up.`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if g.API, err = kubernetes.InPod(kubernetes.Directory); err != nil {

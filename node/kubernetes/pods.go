@@ -135,8 +135,10 @@ func (p *Pods) patch(ctx context.Context, pod, role string) error {
 
 // A StatusError is what the API server answers to a request that it refuses.
 type StatusError struct {
-	Code    int
-	message string
+	Code int
+	// TokenExpired tells a 401 for an outdated token from one for a deleted service account.
+	TokenExpired bool
+	message      string
 }
 
 // Error implements error.
@@ -184,7 +186,7 @@ func (p *Pods) Call(ctx context.Context, method, api, resource, name string, bod
 	text, err = io.ReadAll(io.LimitReader(answer.Body, 4<<20)) // all of it, to reuse the connection
 	switch {
 	case answer.StatusCode >= 300:
-		return &StatusError{answer.StatusCode, message(answer.Status, text)}
+		return &StatusError{answer.StatusCode, answer.StatusCode == http.StatusUnauthorized && expired(token), message(answer.Status, text)}
 	case err != nil || reply == nil:
 		return err
 	}

@@ -2,12 +2,12 @@ package helmhook
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
-	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/node/kubernetes"
 )
 
 // Annotations of a terminating pod.
@@ -16,94 +16,103 @@ const (
 	stopAnnotation    = "trivet.dev/stop"        // "now" ends the wait
 )
 
-// apiTimeout limits one look at the pods, so that an unreachable API server delays a stop only briefly.
-const apiTimeout = 10 * time.Second
+const (
+	// apiTimeout limits one look at the pods, so that an unreachable API server delays a stop only briefly.
+	apiTimeout = 10 * time.Second
+	// shutdownTime is what a guard leaves of the grace period, for the node to stop in order.
+	shutdownTime = 15 * time.Second
+)
 
-// A Guard is the preStop hook of a node's pod. If a rolling update deletes the pod while another
-// member is missing, the guard keeps the node running and voting until that member is back. The
-// StatefulSet controller waits for a terminating pod, so the whole rollout waits.
+// A Guard is the preStop hook of a node's pod. It keeps the node of a deleted pod running and voting
+// while the quorum needs it. A pod that a rolling update has deleted waits until all other members are
+// up. The StatefulSet controller waits for a terminating pod, so the whole rollout waits.
 //
-// Any other deletion, such as an uninstall, an eviction or a scale-down, only waits for Delay.
+// A pod that is not ready or will not be replaced, as in an uninstall or a scale-down, only waits for Delay.
 type Guard struct {
 	Release // Cluster is the pod's own node
 
 	Pod     string
 	Delay   time.Duration // for the Services to drop the pod
 	Timeout time.Duration // for missing members
-	// Outage is how long all other pods must be unready before the guard concludes that there is no
-	// quorum left to protect. It must outlast an election.
+	// Outage is how long waiting must look futile before the guard gives up. It must outlast an
+	// election, and the moment between a pod and its replacement.
 	Outage time.Duration
-	Poll   time.Duration
+	// Turn separates the stops of pods that have lost the API server. It must outlast a node's shutdown.
+	Turn time.Duration
+	Poll time.Duration
+
+	replicas  int    // of the StatefulSet, when it was last seen
+	announced string // the value of waitingAnnotation
 }
 
 // Wait returns when the node may stop. kubelet stops it after an error too, and records an event.
 func (g *Guard) Wait(ctx context.Context) error {
-	drained := time.Now().Add(g.Delay)
-	set, err := g.rollingUpdate(ctx)
-	if err := sleep(ctx, time.Until(drained)); err != nil {
+	began := time.Now()
+	self, set, err := g.deletion(ctx)
+	if err := sleep(ctx, g.Delay-time.Since(began)); err != nil {
 		return err
 	}
-	if isDenied(err) { // an uninstall deletes the Role
+	if isUninstall(err) {
 		return nil
 	}
 	if err != nil || set == nil {
 		return err
 	}
-	return g.hold(ctx, set.Spec.Replicas)
+	limit := g.Delay + g.Timeout
+	if seconds := self.Metadata.DeletionGracePeriodSeconds; seconds > 0 { // a drain with a deadline shortens it
+		limit = min(limit, time.Duration(seconds)*time.Second-shutdownTime)
+	}
+	g.replicas, g.announced = set.Spec.Replicas, self.Metadata.Annotations[waitingAnnotation]
+	return g.hold(ctx, set.replaces(self), began.Add(limit))
 }
 
-// rollingUpdate returns the StatefulSet if it is replacing this pod and the pod is ready, or else nil.
-func (g *Guard) rollingUpdate(ctx context.Context) (*statefulSet, error) {
+// deletion returns this pod and its StatefulSet. The set is nil unless the pod is ready and deleted.
+func (g *Guard) deletion(ctx context.Context) (self pod, set *statefulSet, err error) {
 	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
-	self, err := g.pod(ctx, g.Pod)
-	if err != nil || !self.ready() || !self.terminating() {
-		return nil, err
+	if self, err = g.pod(ctx, g.Pod); err == nil && self.ready() && self.terminating() {
+		set, err = g.statefulSet(ctx)
 	}
-	for {
-		set, err := g.statefulSet(ctx)
-		if err != nil || set == nil || set.paused() || isSurplus(g.Pod, g.Name, set.Spec.Replicas) {
-			return nil, err
-		}
-		// The controller deletes a pod before it records the new revision.
-		if set.Status.ObservedGeneration >= set.Metadata.Generation {
-			if self.revision() == set.Status.UpdateRevision {
-				return nil, nil
-			}
-			return set, nil
-		}
-		if err := sleep(ctx, g.Poll); err != nil {
-			return nil, fmt.Errorf("wait for the status of the StatefulSet %s: %w", g.Name, err)
-		}
-	}
+	return self, set, err
 }
 
-// hold waits until no member is missing. It goes on if the rollout is undone or paused meanwhile,
-// because the pod's deletion cannot be.
-func (g *Guard) hold(ctx context.Context, replicas int) error {
-	end, lastQuorum, waiting := time.Now().Add(g.Timeout), time.Now(), ""
+// isUninstall reports whether err says that the Role or the service account is gone. An expired token
+// does not: kubelet stops renewing it when the pod is deleted.
+func isUninstall(err error) bool {
+	var refused *kubernetes.StatusError
+	return isDenied(err) && errors.As(err, &refused) && !refused.TokenExpired
+}
+
+// hold waits until the quorum can spare the node, or in a rollout until no member is missing. It goes on
+// if the rollout is undone or paused meanwhile, because the pod's deletion cannot be.
+func (g *Guard) hold(ctx context.Context, rollout bool, end time.Time) error {
+	var futile, spare streak
+	var missing string
 	for {
-		view, err := g.look(ctx, replicas)
-		switch {
-		case isDenied(err):
+		v, err := g.look(ctx)
+		if isUninstall(err) || v.released || futile.lasted(v.futile, g.Outage) {
 			return nil
-		case err == nil:
-			replicas = len(view.pods)
-			if view.othersReady {
-				lastQuorum = time.Now()
-			}
-			noQuorum := !view.othersReady && time.Since(lastQuorum) > g.Outage
-			if len(view.missing) == 0 || view.released || noQuorum {
-				return nil
-			}
-			if names := strings.Join(view.missing, ","); names != waiting {
-				waiting = names
-				g.announce(ctx, names)
-			}
-			g.makeWay(ctx, view.status, replicas)
+		}
+		free := len(v.missing) == 0 || v.spare && !rollout
+		if !free {
+			missing = strings.Join(v.missing, ",")
+		}
+		// Without the API server, pods cannot see that others are waiting too. The higher ones go first.
+		if spare.lasted(err != nil && free && len(v.status.Members) > 0, g.turn()) {
+			return nil
+		}
+		switch {
+		case err != nil:
+		case !free:
+			g.announce(ctx, missing)
+			g.makeWay(ctx, v)
+		case g.announced == "":
+			return nil
+		case g.announce(ctx, ""):
+			continue // a higher pod may just have counted on this one
 		}
 		if time.Now().After(end) {
-			return fmt.Errorf("stopping after %v, although these members may still be missing: %s", g.Timeout, waiting)
+			return fmt.Errorf("out of time, so stopping although these members may still be missing: %s", missing)
 		}
 		if err := sleep(ctx, g.Poll); err != nil {
 			return err
@@ -111,76 +120,54 @@ func (g *Guard) hold(ctx context.Context, replicas int) error {
 	}
 }
 
-// A view is what a guard knows of the rest of the cluster at one time.
-type view struct {
-	pods        []pod
-	status      server.ClusterStatus // zero if the node does not tell
-	missing     []string             // sorted names
-	othersReady bool                 // a ready pod implies a leader
-	released    bool                 // by an operator
+// turn returns how long this pod lets those above it go first.
+func (g *Guard) turn() (d time.Duration) {
+	for i := g.replicas - 1; i >= 0; i-- {
+		if d += g.Turn; g.podName(i) == g.Pod {
+			break
+		}
+	}
+	return d
 }
 
-// look asks Kubernetes and the node. Each knows something that the other does not: Kubernetes that
-// a pod is about to stop or has not caught up, and the node that a machine has just died.
-func (g *Guard) look(ctx context.Context, replicas int) (v view, err error) {
+// A streak times a condition.
+type streak struct{ since time.Time }
+
+// lasted takes an observation, and reports whether the condition has held for d.
+func (s *streak) lasted(holds bool, d time.Duration) bool {
+	if !holds {
+		s.since = time.Time{}
+		return false
+	}
+	if s.since.IsZero() {
+		s.since = time.Now()
+	}
+	return time.Since(s.since) >= d
+}
+
+// announce tells operators and the other guards whom the pod waits for, and reports whether that worked.
+func (g *Guard) announce(ctx context.Context, names string) bool {
+	if names == g.announced {
+		return true
+	}
 	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
-	set, err := g.statefulSet(ctx)
-	if err != nil {
-		return v, err
+	if g.annotate(ctx, coreAPI, "pods", g.Pod, map[string]string{waitingAnnotation: names}) != nil {
+		g.announced = "?" // the patch may have taken effect
+		return false
 	}
-	if set != nil { // it is gone for a moment while the volumes grow
-		replicas = set.Spec.Replicas
-	}
-	if v.pods, err = g.pods(ctx, replicas); err != nil {
-		return v, err
-	}
-	// Without the node's answer, as after ACL SETUSER has changed the password, readiness must do.
-	v.status, _, _ = g.Cluster.Status(ctx)
-	g.judge(&v)
-	return v, nil
-}
-
-// judge fills in what follows from the pods and the status.
-func (g *Guard) judge(v *view) {
-	members, higher := v.status.Members, false
-	for i, p := range v.pods {
-		name := g.podName(i)
-		if name == g.Pod {
-			v.released, higher = p.Metadata.Annotations[stopAnnotation] == "now", true
-			continue
-		}
-		v.othersReady = v.othersReady || p.ready()
-		votes := len(members) == 0 || slices.ContainsFunc(members, func(m server.Member) bool { return m.Name == name && m.Voter })
-		// Of two terminating pods the higher one goes first, or each would wait for the other.
-		if !p.ready() || !votes || p.terminating() && higher {
-			v.missing = append(v.missing, name)
-		}
-	}
-	for _, m := range members {
-		if m.Voter && m.Name != g.Pod && (!m.Alive || isSurplus(m.Name, g.Name, len(v.pods))) {
-			v.missing = append(v.missing, m.Name)
-		}
-	}
-	slices.Sort(v.missing)
-	v.missing = slices.Compact(v.missing)
-}
-
-// announce shows operators whom the pod waits for. kubelet discards a hook's output.
-func (g *Guard) announce(ctx context.Context, names string) {
-	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
-	defer cancel()
-	_ = g.annotate(ctx, coreAPI, "pods", g.Pod, map[string]string{waitingAnnotation: names}) // only informative
+	g.announced = names
+	return true
 }
 
 // makeWay hands over the leadership, because Services avoid a terminating pod. It also removes the
 // members that a scale-down has stopped: the Job for that runs only after the rollout. After an
 // error, the next call tries again.
-func (g *Guard) makeWay(ctx context.Context, s server.ClusterStatus, replicas int) {
-	if s.Node.Role == "leader" {
-		_, _ = g.Cluster.Do(ctx, "RAFT", "TRANSFER")
+func (g *Guard) makeWay(ctx context.Context, v view) {
+	if v.status.Node.Role == "leader" && v.successor != "" {
+		_, _ = g.Cluster.Do(ctx, "RAFT", "TRANSFER", v.successor)
 	}
-	for _, m := range surplusMembers(s.Members, g.Name, replicas) {
+	for _, m := range surplusMembers(v.status.Members, g.Name, g.replicas) {
 		if !m.Alive {
 			_, _ = g.Cluster.RemoveMember(ctx, m.Name, true)
 		}

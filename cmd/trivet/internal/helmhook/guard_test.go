@@ -2,15 +2,18 @@ package helmhook
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/kubeapi"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // newGuard returns the guard of set-2, which a rolling update has deleted.
@@ -62,23 +65,29 @@ func ends(t *testing.T, done <-chan error) {
 	}
 }
 
-// TestGuardOnlyRollouts waits for set-0 only if a rolling update takes down a healthy pod.
-func TestGuardOnlyRollouts(t *testing.T) {
+// TestGuardHolds waits only if a healthy pod that will be replaced is deleted, and then only if the
+// quorum needs it or a rolling update has deleted it.
+func TestGuardHolds(t *testing.T) {
 	for name, c := range map[string]struct {
 		pods  string
 		set   kubeapi.Object
 		deny  bool
 		waits bool
 	}{
-		"rollout":          {pods: "DRT", waits: true},
-		"pod 0 is absent":  {pods: "-RT", waits: true},
-		"all are up":       {pods: "RRT"},
-		"a broken pod":     {pods: "DRX"},
-		"a liveness probe": {pods: "DRR"},
-		"an eviction":      {pods: "DRT", set: rollingSet(3, "RollingUpdate", "old")},
-		"paused":           {pods: "DRT", set: rollingSet(3, "OnDelete", "new")},
-		"a scale-down":     {pods: "DRT", set: rollingSet(2, "RollingUpdate", "new")},
-		"an uninstall":     {pods: "DRT", deny: true},
+		"rollout":             {pods: "DRT", waits: true},
+		"pod 0 is absent":     {pods: "-RT", waits: true},
+		"pod 0 is stopping":   {pods: "TRT", waits: true},
+		"pod 0 waits":         {pods: "WRT"},
+		"all are up":          {pods: "RRT"},
+		"a broken pod":        {pods: "DRX"},
+		"a liveness probe":    {pods: "DRR"},
+		"a deletion":          {pods: "DRT", set: rollingSet(3, "RollingUpdate", "old"), waits: true},
+		"paused":              {pods: "DRT", set: rollingSet(3, "OnDelete", "new"), waits: true},
+		"a deletion, of five": {pods: "DRTRR", set: rollingSet(5, "RollingUpdate", "old")},
+		"a rollout, of five":  {pods: "DRTRR", set: rollingSet(5, "RollingUpdate", "new"), waits: true},
+		"a scale-down":        {pods: "DRT", set: rollingSet(2, "RollingUpdate", "new")},
+		"a scale-down to 0":   {pods: "TTT", set: rollingSet(0, "RollingUpdate", "old")},
+		"an uninstall":        {pods: "DRT", deny: true},
 	} {
 		g, api := newGuard(t, c.pods)
 		g.Timeout = 0
@@ -92,12 +101,100 @@ func TestGuardOnlyRollouts(t *testing.T) {
 	}
 }
 
+// TestGuardsKeepQuorum deletes pods at about the same time, and plays kubelet and the controller. All of
+// them are replaced, and a majority runs throughout.
+func TestGuardsKeepQuorum(t *testing.T) {
+	rng := random.New(t)
+	for range random.Size(12, 200) {
+		n := 3 + 2*rng.IntN(2)
+		first, api := newGuard(t, strings.Repeat("R", n))
+		api.Put("statefulsets/set", rollingSet(n, "RollingUpdate", "old"))
+		var stopped atomic.Int64
+		var guards []<-chan error
+		deleted := rng.Perm(n)[:n/2+1+rng.IntN(n-n/2)]
+		for _, i := range deleted {
+			g, done := *first, make(chan error, 1)
+			g.Pod, guards = g.podName(i), append(guards, done)
+			before, step := time.Duration(rng.IntN(3)*rng.IntN(20))*time.Millisecond, time.Duration(rng.IntN(30))*time.Millisecond
+			go func() {
+				time.Sleep(before)
+				api.Put("pods/"+g.Pod, podOf('T'))
+				err := g.Wait(t.Context())
+				if down := stopped.Add(1); down > int64(n/2) {
+					err = fmt.Errorf("with the pods %v of %d deleted, %d have stopped", deleted, n, down)
+				}
+				time.Sleep(step) // the node shuts down, and its pod still looks ready
+				api.Put("pods/"+g.Pod, podOf('D'))
+				time.Sleep(step)
+				stopped.Add(-1)
+				api.Put("pods/"+g.Pod, podOf('R'))
+				done <- err
+			}()
+		}
+		for _, done := range guards {
+			ends(t, done)
+		}
+	}
+}
+
+// TestGuardShortGracePeriod leaves the node time to stop if the deletion allows less than the pod asks for.
+func TestGuardShortGracePeriod(t *testing.T) {
+	g, api := newGuard(t, "DRT")
+	self := podOf('T')
+	self["metadata"].(kubeapi.Object)["deletionGracePeriodSeconds"] = shutdownTime.Seconds()
+	api.Put("pods/set-2", self)
+	ctx, cancel := context.WithTimeout(t.Context(), cluster.Patience)
+	defer cancel()
+	if err := g.Wait(ctx); err == nil || !strings.HasSuffix(err.Error(), "missing: set-0") {
+		t.Error(err)
+	}
+}
+
+// TestGuardOfDeletedNamespace stops waiting if all pods are deleted and none comes back.
+func TestGuardOfDeletedNamespace(t *testing.T) {
+	g, api := newGuard(t, "-RT")
+	g.Outage = 20 * time.Millisecond
+	done := start(t, g)
+	holds(t, api, done, "set-0")
+	putPods(api, "-W")
+	ends(t, done)
+}
+
+// TestGuardWithExpiredToken goes by its real node once the API server no longer takes the pod's token.
+func TestGuardWithExpiredToken(t *testing.T) {
+	c, nodes := startSet(t, 3)
+	nodes[0].Kill()
+	g, api := newGuard(t, "DRT", nodes[2].Redis)
+	api.Renew("e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"exp":1}`)) + ".signature")
+	done := start(t, g)
+	holds(t, api, done, "set-0")
+	api.Fail(http.StatusUnauthorized)
+	holds(t, api, done, "set-0")
+	nodes[0].Start()
+	c.Settled()
+	ends(t, done)
+}
+
+// startSet starts a cluster whose nodes have the names of pods.
+func startSet(t *testing.T, size int) (c *cluster.Cluster, nodes []*cluster.Node) {
+	c = cluster.New(t)
+	for i := range size {
+		n := c.Add("--bootstrap-expect", fmt.Sprint(size), "--name", fmt.Sprint("set-", i))
+		n.Name = fmt.Sprint("set-", i)
+		n.Start()
+		nodes = append(nodes, n)
+	}
+	c.Settled()
+	return c, nodes
+}
+
 // TestGuardEnds holds a pod through a rollback, a pause and a recreated StatefulSet, until one of the
 // things happens that end the wait.
 func TestGuardEnds(t *testing.T) {
 	for name, event := range map[string]func(*kubeapi.Server){
 		"the pod is back": func(api *kubeapi.Server) { putPods(api, "R") },
 		"an uninstall":    func(api *kubeapi.Server) { api.Fail(http.StatusUnauthorized) },
+		"a scale-down":    func(api *kubeapi.Server) { api.Put("statefulsets/set", rollingSet(2, "RollingUpdate", "new")) },
 		"an operator": func(api *kubeapi.Server) {
 			api.Put("pods/set-2", kubeapi.Object{"metadata": kubeapi.Object{"annotations": kubeapi.Object{stopAnnotation: "now"}}})
 		},
@@ -149,23 +246,25 @@ func TestMissingMembers(t *testing.T) {
 		{"RTR", "LVV", "set-0"},
 		{"RTR", "-VV", "set-0"},
 		{"RTT", "VVV", "set-2"},
-		{"TTR", "VVV", ""},
+		{"TTR", "VVV", "set-0"}, // it may be stopping
+		{"WTR", "VVV", ""},
+		{"RTW", "VVV", "set-2"},
 		{"RTR", "VVVVD", "set-3 set-4"}, // a scale-down in the same upgrade
 		{"RTR", "VVVLL", ""},
 	} {
 		g, _ := newGuard(t, c.pods)
-		g.Pod = "set-1"
-		v := view{}
-		var err error
-		if v.pods, err = g.pods(t.Context(), len(c.pods)); err != nil {
+		g.Pod, g.replicas = "set-1", len(c.pods)
+		pods, err := g.pods(t.Context(), len(c.pods))
+		if err != nil {
 			t.Fatal(err)
 		}
+		var status server.ClusterStatus
 		for i, kind := range c.members {
 			if kind != '-' {
-				v.status.Members = append(v.status.Members, server.Member{Name: g.podName(i), Voter: kind != 'L', Alive: kind != 'D'})
+				status.Members = append(status.Members, server.Member{Name: g.podName(i), Voter: kind != 'L', Alive: kind != 'D'})
 			}
 		}
-		if g.judge(&v); strings.Join(v.missing, " ") != c.want {
+		if v := g.judge(pods, status); strings.Join(v.missing, " ") != c.want {
 			t.Errorf("%+v: %q", c, v.missing)
 		}
 	}
@@ -174,15 +273,7 @@ func TestMissingMembers(t *testing.T) {
 // TestGuardOfLeader guards a real leader in an upgrade that also scales from four pods to three. It
 // hands over the leadership, and removes the surplus member once that has stopped.
 func TestGuardOfLeader(t *testing.T) {
-	c := cluster.New(t)
-	var nodes []*cluster.Node
-	for i := range 4 {
-		n := c.Add("--bootstrap-expect", "4", "--name", fmt.Sprint("set-", i))
-		n.Name = fmt.Sprint("set-", i)
-		n.Start()
-		nodes = append(nodes, n)
-	}
-	c.Settled()
+	c, nodes := startSet(t, 4)
 	g, api := newGuard(t, "RRT", nodes[2].Redis)
 	g.Poll = 50 * time.Millisecond
 	status := func(ctx context.Context) server.ClusterStatus {

@@ -8,8 +8,8 @@ import (
 	"github.com/trivetdb/trivet/test/kubeapi"
 )
 
-// putPods stores a pod for each letter, from set-0 on: Ready, Down, ready and Terminating, down and
-// terminating (X), or none (-). All are of the revision "old".
+// putPods stores a pod for each letter, from set-0 on: Ready, Down, ready and Terminating, the same and Waiting,
+// down and terminating (X), or none (-). All are of the revision "old".
 func putPods(api *kubeapi.Server, states string) {
 	for i, state := range states {
 		if state != '-' {
@@ -19,11 +19,14 @@ func putPods(api *kubeapi.Server, states string) {
 }
 
 func podOf(state rune) kubeapi.Object {
-	metadata, ready := kubeapi.Object{"labels": kubeapi.Object{"controller-revision-hash": "old"}}, "False"
-	if state == 'R' || state == 'T' {
+	metadata, ready := kubeapi.Object{"uid": "u", "labels": kubeapi.Object{"controller-revision-hash": "old"}}, "False"
+	if strings.ContainsRune("RTW", state) {
 		ready = "True"
 	}
-	if state == 'T' || state == 'X' {
+	if state == 'W' {
+		metadata["annotations"] = kubeapi.Object{waitingAnnotation: "set-9"}
+	}
+	if strings.ContainsRune("TWX", state) {
 		metadata["deletionTimestamp"] = "2026-01-01T00:00:00Z"
 	}
 	return kubeapi.Object{"metadata": metadata, "status": kubeapi.Object{"conditions": []any{kubeapi.Object{"type": "Ready", "status": ready}}}}

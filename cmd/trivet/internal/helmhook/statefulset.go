@@ -31,6 +31,12 @@ type statefulSet struct {
 // paused reports whether the controller leaves outdated pods alone.
 func (s *statefulSet) paused() bool { return s.Spec.UpdateStrategy.Type == "OnDelete" }
 
+// replaces reports whether a rolling update may have deleted a pod. The controller deletes it before it
+// records the new revision.
+func (s *statefulSet) replaces(p pod) bool {
+	return !s.paused() && (s.Status.ObservedGeneration < s.Metadata.Generation || p.revision() != s.Status.UpdateRevision)
+}
+
 // statefulSet returns the release's StatefulSet, or nil if it does not exist yet.
 func (r *Release) statefulSet(ctx context.Context) (*statefulSet, error) {
 	set := &statefulSet{}
@@ -58,6 +64,9 @@ type pod struct {
 		Labels            map[string]string `json:"labels"`
 		Annotations       map[string]string `json:"annotations"`
 		DeletionTimestamp string            `json:"deletionTimestamp"`
+		UID               string            `json:"uid"`
+
+		DeletionGracePeriodSeconds int64 `json:"deletionGracePeriodSeconds"`
 	} `json:"metadata"`
 	Status struct {
 		Conditions []podCondition `json:"conditions"`
@@ -72,6 +81,8 @@ type podCondition struct {
 func (p pod) ready() bool {
 	return slices.Contains(p.Status.Conditions, podCondition{"Ready", "True"})
 }
+
+func (p pod) exists() bool { return p.Metadata.UID != "" }
 
 func (p pod) terminating() bool { return p.Metadata.DeletionTimestamp != "" }
 
