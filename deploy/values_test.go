@@ -87,6 +87,28 @@ func TestRejects(t *testing.T) {
 	}
 }
 
+// TestMemoryRequest requests the memory that a node plans to use, unless the values say otherwise.
+func TestMemoryRequest(t *testing.T) {
+	for _, c := range []struct {
+		values, request string
+		warns           bool
+	}{
+		{"", "1Gi", false},
+		{"resources: {limits: {memory: 4Gi}}", "4Gi", false},
+		{"resources: {limits: {memory: 512Mi}, requests: null}", "512Mi", false},
+		{"resources: {limits: {memory: 4Gi}, requests: {cpu: 1}}", "4Gi", false},
+		{"resources: {requests: {memory: 1024Mi}}", "1024Mi", false},
+		{"resources: {requests: {memory: 256Mi}}", "256Mi", true},
+		{"resources: {limits: null}", "256Mi", true},
+	} {
+		files := mustRender(t, c.values)
+		got := at(t, objects(t, files)["StatefulSet/trivet"], "spec", "template", "spec", "containers", 0, "resources", "requests", "memory")
+		if warns := strings.Contains(files["NOTES.txt"], "more memory than"); got != c.request || warns != c.warns {
+			t.Errorf("%q: the request is %v, and the notes warn: %v", c.values, got, warns)
+		}
+	}
+}
+
 // TestMemory follows the memory limit: 80 % for the garbage collector. It does not limit the data.
 func TestMemory(t *testing.T) {
 	for _, c := range []struct{ limit, heap string }{

@@ -224,11 +224,10 @@ serviceAccount:
   # -- ServiceAccount annotations
   annotations: {}
 
-# -- Container resources. The Go heap is kept within 80 % of the memory limit, and data that does not fit moves to the volume
+# -- Container resources. The Go heap is kept within 80 % of the memory limit, and data that does not fit moves to the volume. The memory request defaults to the limit
 resources:
   requests:
     cpu: 100m
-    memory: 256Mi
   limits:
     memory: 1Gi
 
@@ -316,7 +315,7 @@ minReadySeconds: 5
 rollout:
   # -- Replace pods only when you delete them, to repair a pod that is down. See docs/kubernetes.md, Update while a pod is down
   paused: false
-  # -- Seconds that a pod deleted by a rollout keeps running while another member is missing; 0 for none. Added to terminationGracePeriodSeconds. Needs leaderService.enabled
+  # -- Seconds that a deleted pod keeps running while the quorum needs it or, in a rollout, while any member is missing; 0 for none. Added to terminationGracePeriodSeconds. Needs leaderService.enabled
   maxWaitSeconds: 3600
 
 scaleDown:

@@ -84,9 +84,9 @@ spec:
       {{- end }}
       securityContext:
         {{- toYaml (.Values.securityContext | default dict) | nindent 8 }}
-      {{- with .Values.resources }}
+      {{- if .Values.resources }}
       resources:
-        {{- toYaml . | nindent 8 }}
+        {{- include "trivet.resources" . | nindent 8 }}
       {{- end }}
       volumeMounts:
         - {name: data, mountPath: /data}
@@ -125,7 +125,28 @@ spec:
     {{- end }}
 {{- end }}
 
-{{/* How long a pod that a rollout deletes waits for missing members; 0 for not at all. Its
+{{/* The resources of a node. It sizes itself by its memory limit, and kubelet first evicts the pods that
+use more than they request, whatever their disruption budget. So the request defaults to the limit. */}}
+{{- define "trivet.resources" -}}
+{{- $r := deepCopy .Values.resources }}
+{{- $requests := $r.requests | default dict }}
+{{- if kindIs "invalid" $requests.memory }}
+{{- $_ := set $r "requests" (set $requests "memory" (($r.limits).memory | default "256Mi")) }}
+{{- end }}
+{{- toYaml $r }}
+{{- end }}
+
+{{/* Not empty if a node may use more memory than its pod requests. */}}
+{{- define "trivet.overcommitted" -}}
+{{- $limit := include "trivet.memoryLimit" . }}
+{{- $request := ((.Values.resources).requests).memory | default $limit | toString }}
+{{- if not $limit }}true
+{{- else if regexMatch "^[0-9.]+([kMGT]|[KMGT]i)?$" $request }}
+{{- if lt (int64 (include "trivet.bytes" $request)) (int64 $limit) }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* How long a deleted pod waits for missing members; 0 for not at all. Its
 preStop hook needs the token that comes with the leader's Service. */}}
 {{- define "trivet.rolloutWait" -}}
 {{ ternary (int .Values.rollout.maxWaitSeconds) 0 .Values.leaderService.enabled }}
