@@ -19,6 +19,24 @@ tests:
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetlinkbehind
       - {eval_time: 9m, alertname: TrivetLinkBehind, exp_alerts: []}
       - {eval_time: 14m, alertname: TrivetLinkBehind, exp_alerts: *linkBehind}
+  - name: a link that stops until the cluster is promoted, and one that is only down
+    interval: 1m
+    input_series:
+      - {series: 'trivet_link_stopped{job="t",instance="a"}', values: '0x2 1x4 stale'}
+      - {series: 'trivet_link_stopped{job="t",instance="b"}', values: '0x2 1x4 stale'}
+      - {series: 'trivet_link_stopped{job="down",instance="c"}', values: '0x10'}
+      - {series: 'trivet_link_up{job="down",instance="c"}', values: '0x10'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: TrivetLinkStopped, exp_alerts: []}
+      - eval_time: 5m
+        alertname: TrivetLinkStopped
+        exp_alerts:
+          - exp_labels: {severity: critical, job: t}
+            exp_annotations:
+              summary: trivet has stopped following its primary, and waits for an operator
+              description: The cluster keeps its data, but gets no more writes. "trivet status" says why.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetlinkstopped
+      - {eval_time: 9m, alertname: TrivetLinkStopped, exp_alerts: []}
   - name: no leader
     interval: 15s
     input_series:

@@ -196,6 +196,14 @@ groups:
           summary: trivet's nodes support level {{ $value }}, but the cluster is below it
           description: New features stay off until all members are upgraded and reachable, and none sets a lower --max-level. "trivet status" shows which are behind.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetupgradeunfinished
+      - alert: TrivetLinkStopped
+        expr: max by (namespace, job) (trivet_link_stopped) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: trivet has stopped following its primary, and waits for an operator
+          description: The cluster keeps its data, but gets no more writes. "trivet status" says why.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetlinkstopped
       - alert: TrivetLinkBehind
         expr: max by (namespace, job) (trivet_link_up) == 0 or min by (namespace, job) (trivet_link_lag_seconds) > 60
         for: 2m
