@@ -36,7 +36,12 @@ func init() {
 		{name: "helm-test", about: "helm test", run: helmTest, pause: 2 * time.Second, calm: true},
 		{name: "delete-follower", about: "delete the pods of both followers, one after the other", run: deleteFollowers, pause: 5 * time.Second, calm: true},
 		{name: "delete-leader", about: "delete the leader's pod", run: deleteLeader, pause: 5 * time.Second, calm: true},
-		{name: "delete-all", about: "delete all pods at once", run: deleteAll, pause: time.Minute},
+		{name: "delete-two", about: "delete the leader's pod and another at once, as Karpenter does near a deadline; they take turns", run: deleteTwo,
+			pause: 5 * time.Second, calm: true},
+		{name: "delete-three", about: "delete all pods at once; they take turns", run: deleteThree, pause: 10 * time.Second, steady: true},
+		{name: "delete-all", about: "delete all pods at once, and do not let them wait", run: deleteAll, pause: time.Minute},
+		{name: "delete-namespace", about: "delete the namespace of a second release, whose pods must not wait for each other", run: deleteWithNamespace,
+			pause: 5 * time.Second, calm: true},
 		{name: "lost-disk", about: "delete the leader's pod and its claim", run: lostDisk, pause: 5 * time.Second, calm: true},
 		{name: "upgrade", about: "helm upgrade to another image and other settings", run: upgrade, pause: 5 * time.Second, calm: true},
 		{name: "rollback", about: "helm rollback", run: rollback, pause: 5 * time.Second, calm: true},
@@ -135,7 +140,7 @@ func deleteAll(ctx context.Context, s *suite) (string, error) {
 	addresses := map[string]bool{}
 	for _, p := range pods {
 		addresses[p.Status.PodIP] = true
-		if err := s.kube.CoreV1().Pods(s.kube.namespace).Delete(ctx, p.Name, meta.DeleteOptions{}); err != nil {
+		if err := s.on.stopNow(ctx, p.Name); err != nil {
 			return "", err
 		}
 	}
@@ -183,7 +188,7 @@ func (r *release) loseDisks(ctx context.Context, names ...string) error {
 			err = claims.Delete(ctx, claim.Name, meta.DeleteOptions{})
 		}
 		if err == nil {
-			err = r.CoreV1().Pods(r.namespace).Delete(ctx, name, meta.DeleteOptions{})
+			err = r.stopNow(ctx, name)
 		}
 		if err != nil {
 			return err
