@@ -46,7 +46,14 @@ func bullMQActions(version string) actionLibrary {
 			client = []string{"node", absolute(t, "bullmq/actions.js")}
 			return client, append(slices.Clip(client), "work"), node(version)(t, url).env
 		},
-		more: []func(*actionTest){(*actionTest).unique, (*actionTest).priority, (*actionTest).flows},
+		more: []func(*actionTest){(*actionTest).unique, (*actionTest).priority, (*actionTest).flows, (*actionTest).bulkFlows},
+	}
+}
+
+func sidekiqActions(queue string) func(t *testing.T) (client, worker, env []string) {
+	return func(t *testing.T) (client, worker, env []string) {
+		file := sidekiq.install(t, url).file("actions.rb")
+		return []string{"ruby", file}, []string{"sidekiq", "-r", file, "-c", "1", "-q", queue}, nil
 	}
 }
 
@@ -62,11 +69,8 @@ var actionLibraries = []actionLibrary{
 		},
 	},
 	{
-		name: "sidekiq", queue: "pay", stack: "actions.rb",
-		install: func(t *testing.T) (client, worker, env []string) {
-			file := sidekiq.install(t, url).file("actions.rb")
-			return []string{"ruby", file}, []string{"sidekiq", "-r", file, "-c", "1", "-q", "pay"}, nil
-		},
+		name: "sidekiq", queue: "pay", stack: "actions.rb", install: sidekiqActions("pay"),
+		more: []func(*actionTest){(*actionTest).sharedSets},
 	},
 	{
 		name: "asynq", queue: "pay", pauses: true,
@@ -84,7 +88,8 @@ var actionLibraries = []actionLibrary{
 func TestActions(t *testing.T) {
 	for _, l := range actionLibraries {
 		t.Run(l.name, func(t *testing.T) {
-			a := startActionTest(t, l)
+			a := connectActionTest(t, l)
+			a.startWorker()
 			a.failed()
 			a.delayed()
 			for _, f := range l.more {
@@ -108,7 +113,7 @@ type actionTest struct {
 	ran                []string // the jobs that must have run
 }
 
-func startActionTest(t *testing.T, l actionLibrary) *actionTest {
+func connectActionTest(t *testing.T, l actionLibrary) *actionTest {
 	client, worker, env := l.install(t)
 	a := &actionTest{T: t, library: l, nodes: cluster.Start(t, 1), workerCommand: worker}
 	addr := a.nodes.Nodes[0].Redis
@@ -124,7 +129,6 @@ func startActionTest(t *testing.T, l actionLibrary) *actionTest {
 	}
 	a.client = (&driver{command: client, env: env}).start(t, addr, "serve", 0)
 	t.Cleanup(a.client.kill)
-	a.startWorker()
 	return a
 }
 
@@ -193,6 +197,11 @@ func (a *actionTest) act(action queues.Action, state queues.State, ids ...string
 	a.Helper()
 	plan, err := a.queue().Plan(a.Context(), a.conn, queues.Request{Action: action, State: state, IDs: ids, All: state != "" && len(ids) == 0})
 	a.check(err)
+	return a.execute(plan)
+}
+
+func (a *actionTest) execute(plan *queues.Plan) queues.Progress {
+	a.Helper()
 	for {
 		progress, err := plan.Step(a.Context(), a.conn)
 		a.check(err)
@@ -335,4 +344,64 @@ func (a *actionTest) flows() {
 		}
 		a.expect(jobCounts{}, parent)
 	}
+}
+
+// bulkFlows checks that tidying up runs no parent, and that a bulk retry runs it after its child.
+// Only a FlowProducer knows the queue "ship", so it records no version.
+func (a *actionTest) bulkFlows() {
+	a.setBroken(true)
+	parent, _, _ := strings.Cut(a.ask("flow"), " ")
+	a.expect(jobCounts{Delayed: 1, Failed: 1})
+	a.setBroken(false)
+	if p := a.act(queues.Delete, queues.Failed); p.ParentsDeleted != 1 || a.ask("exists", parent) != "false" {
+		a.Errorf("deleting all failed children: %+v", p)
+	}
+	a.expect(jobCounts{})
+
+	// The children wait in a queue without a worker, and their parents in this one.
+	own := a.library.queue
+	a.ask("flow", "ship")
+	a.library.queue = "bull:ship"
+	purge := queues.Request{Action: queues.Delete, State: queues.Waiting, All: true}
+	if _, err := a.queue().Plan(a.Context(), a.conn, purge); err == nil || !strings.Contains(err.Error(), "1 waiting parent in "+own) {
+		a.Errorf("a purge with a parent in another queue: %v", err)
+	}
+	purge.Parents = queues.DeleteParents
+	plan, err := a.queue().Plan(a.Context(), a.conn, purge)
+	a.check(err)
+	a.execute(plan)
+	a.library.queue = own
+	a.expect(jobCounts{})
+
+	a.setBroken(true)
+	parent, child, _ := strings.Cut(a.ask("fragile"), " ")
+	a.expect(jobCounts{Failed: 2})
+	a.delete(queues.Failed, parent)
+	if a.ask("exists", child) != "false" {
+		a.Error("the failed child of a deleted parent is left")
+	}
+	a.expect(jobCounts{})
+
+	parent, child, _ = strings.Cut(a.ask("fragile"), " ")
+	a.expect(jobCounts{Failed: 2})
+	a.setBroken(false)
+	a.act(queues.Pause, "")
+	a.act(queues.Retry, queues.Failed, child)
+	a.act(queues.Retry, queues.Failed)
+	a.expect(jobCounts{Waiting: 1, Delayed: 1, Paused: true})
+	a.act(queues.Resume, "")
+	a.expect(jobCounts{}, child, parent)
+}
+
+// sharedSets checks that an action leaves a job that is scheduled for a queue that Sidekiq has not listed.
+func (a *actionTest) sharedSets() {
+	other := a.ask("elsewhere")
+	a.ask("delay")
+	if p := a.act(queues.Delete, queues.Delayed); p.Done != 1 || a.ask("exists", other) != "true" {
+		a.Errorf("deleting the delayed jobs of one queue: %+v", p)
+	}
+	own := a.library.queue
+	a.library.queue = queues.All
+	a.delete(queues.Delayed, other)
+	a.library.queue = own
 }

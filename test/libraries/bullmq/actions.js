@@ -25,6 +25,12 @@ async function serve() {
   const flows = new FlowProducer({ connection });
   /** @param {import('bullmq').JobsOptions} options */
   const add = async (options) => (await queue.add('charge', { cents: 5 }, options)).id;
+  /** @param {Partial<import('bullmq').FlowChildJob>} child */
+  const flow = async (child) => {
+    const job = { name: 'charge', queueName: 'pay' };
+    const tree = await flows.add({ ...job, children: [{ ...job, ...child }] });
+    return `${tree.job.id} ${tree.children[0].job.id}`;
+  };
   /** @type {Record<string, (id: string) => Promise<unknown>>} */
   const commands = {
     add: () => add({}),
@@ -32,11 +38,8 @@ async function serve() {
     delay: () => add({ delay: hour }),
     flaky: () => add({ attempts: 2, backoff: hour }),
     unique: () => add({ delay: hour, deduplication: { id: 'once' } }),
-    flow: async () => {
-      const job = { name: 'charge', queueName: 'pay' };
-      const tree = await flows.add({ ...job, children: [job] });
-      return `${tree.job.id} ${tree.children[0].job.id}`;
-    },
+    flow: (queueName = 'pay') => flow({ queueName }),
+    fragile: () => flow({ opts: { failParentOnFailure: true } }),
     exists: async (id) => Boolean(await queue.getJob(id)),
     pause: () => queue.pause(),
     counts: async () => {

@@ -23,12 +23,27 @@ class Charge
   end
 end
 
+# Stray fails at its first attempt.
+class Stray
+  include Sidekiq::Worker
+  sidekiq_options queue: 'slow', retry: 1
+  sidekiq_retry_in { 3600 }
+
+  def perform(cents)
+    raise ArgumentError, 'declined' if Sidekiq.redis { |redis| redis.incr("attempts:#{jid}") } == 1
+
+    Sidekiq.redis { |redis| redis.sadd('ran', jid) } if cents == 2**70
+  end
+end
+
 def answer(command, id = nil)
   sets = [Sidekiq::Queue.new('pay'), Sidekiq::ScheduledSet.new, Sidekiq::RetrySet.new, Sidekiq::DeadSet.new]
   case command
   when 'add' then Charge.perform_async(5)
   when 'delay' then Charge.perform_in(3600, 5)
   when 'flaky' then Charge.set(retry: 1).perform_async(5)
+  when 'elsewhere' then Charge.set(queue: 'billing').perform_in(3600, 5)
+  when 'stray' then Stray.perform_async(2**70)
   when 'exists' then sets.any? { |set| set.find_job(id) }
   when 'counts' then { waiting: sets[0].size, delayed: sets[1].size + sets[2].size, failed: sets[3].size }.to_json
   else raise "unknown command #{command}"
