@@ -149,6 +149,7 @@ test('a backlog on disk is shown, with the limits that it nears', async () => {
   await state(other, 'The disk on n2 is filling up.').waitFor()
   const row = other.getByRole('region', { name: 'Storage' }).getByRole('row').filter({ hasText: 'n2' })
   assert.match(await row.innerText(), /400 MB\s+3.0 GB\s+350 MB of 410 MB\s+40 min/)
+  assert.match(await other.getByRole('region', { name: 'Nodes' }).innerText(), /Data\s+3.4 GB\s+Scripts\s+\d/)
   assert.deepEqual(await inspect(other), [])
   await other.unrouteAll({ behavior: 'wait' })
   await other.context().close()

@@ -226,6 +226,21 @@ test('markup in names, errors and logs stays text', async () => {
   await confirm('Retry 1 failed job', 'Retry 1 job', 'Retried 1 job.')
 })
 
+test('the parents of flows are named before they are started or deleted', async () => {
+  await run(['HSET', 'bull:ship:meta', 'version', 'bullmq:5.58.0'], ...['1', '2'].flatMap(id => [
+    ['HSET', `bull:mail:c${id}`, 'name', 'pay', 'parentKey', `bull:ship:p${id}`], ['ZADD', 'bull:mail:failed', id, `c${id}`],
+    ['HSET', `bull:ship:p${id}`, 'name', 'ship'], ['SADD', `bull:ship:p${id}:dependencies`, `bull:mail:c${id}`], ['ZADD', 'bull:ship:waiting-children', id, `p${id}`],
+  ]))
+  await page.goto('/#/queues/bullmq/0/bull%3Amail/failed')
+  await button('Delete: pay c1').click()
+  await see('This starts 1 parent job in bull:ship', page.getByRole('dialog'))
+  await button('Cancel').click()
+  await button('Delete all').click()
+  await see('This also deletes 2 parent jobs in bull:ship', page.getByRole('dialog'))
+  await confirm('Delete 2 failed jobs', 'Delete 2 jobs', 'Deleted 2 jobs. Deleted 2 parent jobs.')
+  assert.deepEqual(await run(['EXISTS', 'bull:ship:wait', 'bull:ship:waiting-children']), [0])
+})
+
 test('a long action shows its progress, and can be stopped', async () => {
   await page.route('/api/queues/plans/*', route => route.fulfill({ json: { done: 500, gone: 0, finished: false } }))
   await page.goto('/#/queues/sidekiq/0/billing/waiting')

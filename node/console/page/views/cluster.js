@@ -5,7 +5,7 @@ import { chart } from '../chart.js'
 import { table } from '../table.js'
 import { ago, bytes, count, micros, plural } from '../format.js'
 import { picture } from './picture.js'
-import { storage } from './storage.js'
+import { dataSize, storage } from './storage.js'
 import { troubles } from './troubles.js'
 import * as actions from './operate.js'
 
@@ -16,11 +16,11 @@ const names = {
 
 async function load() {
   const [status, [history, clients], refused] = await Promise.all([
-    one('RAFT', 'STATUS'), run([['RAFT', 'HISTORY'], ['INFO', 'clients']]), refusals(names),
+    one('RAFT', 'STATUS'), run([['RAFT', 'HISTORY'], ['INFO', 'clients', 'memory']]), refusals(names),
   ])
   const info = typeof clients === 'string' ? Object.fromEntries(clients.split('\r\n').map(l => l.split(':'))) : {}
   return {
-    ...JSON.parse(status), refused, clients: info.connected_clients,
+    ...JSON.parse(status), refused, clients: info.connected_clients, scripts: Number(info.used_memory_scripts ?? 0),
     paused: info.paused_actions && info.paused_actions !== 'none',
     history: typeof history === 'string' ? JSON.parse(history) : [],
   }
@@ -34,12 +34,13 @@ function render(data) {
     h('div', { class: 'overview' }, h('section', { class: 'panel', 'aria-label': 'Nodes' },
       picture(members, node),
       h('dl', { class: 'facts' },
-        fact('Keys', count(keys)), fact('Data', bytes(node.data_bytes)), data.clients && fact('Clients', count(+data.clients)),
+        fact('Keys', count(keys)), fact('Data', bytes(dataSize(node))), data.scripts ? fact('Scripts', bytes(data.scripts)) : null,
+        data.clients && fact('Clients', count(+data.clients)),
         fact('Level', `${node.level}`), fact('Term', `${node.term}`))),
     plots(data.history)),
     h('section', { 'aria-labelledby': 'members' },
       h('div', { class: 'title' }, h('h2', { id: 'members' }, 'Members'), h('span', { class: 'grow' }),
-        button('Take a backup', refused.backup, actions.backup(keys, node.data_bytes)),
+        button('Take a backup', refused.backup, actions.backup(keys, dataSize(node))),
         paused ? button('Resume writes', refused.resume, actions.resume) : button('Pause writes', refused.pause, actions.pause)),
       table('Cluster members', columns(members, refused), members, { key: m => m.id })),
     storage(members),

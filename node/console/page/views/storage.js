@@ -15,6 +15,13 @@ import { table } from '../table.js'
 /** @param {Member} m */
 const reports = m => Boolean(m.resident_bytes || m.pinned_limit_bytes)
 
+/**
+ * Returns the size of a node's keys and values, as the sum of the table's columns. Its data_bytes
+ * is another estimate, which includes cached scripts.
+ * @param {Member & {data_bytes: number}} node
+ */
+export const dataSize = node => reports(node) ? (node.resident_bytes ?? 0) + (node.cold_bytes ?? 0) : node.data_bytes
+
 /** @type {{head: string, number?: boolean, cell: (m: Member) => string}[]} */
 const columns = [
   { head: 'Node', cell: m => m.name },
