@@ -17,6 +17,7 @@ import (
 type events struct {
 	*server.Server
 	external *external
+	users    *userSync
 	metrics  *metrics
 	log      *slog.Logger
 	fail     func(error)
@@ -26,6 +27,8 @@ type events struct {
 func (e *events) Fail(err error) { e.fail(err) }
 
 func (e *events) Fed(effects fsm.Effects) { e.external.backlog.Add(effects) }
+
+func (e *events) ReplacingUsers() { e.users.invalidate() }
 
 func (e *events) Linked(l fsm.Link) {
 	e.SetReadOnly(l.Addr != "")

@@ -85,6 +85,9 @@ func (f *files) warn(log *slog.Logger) {
 	if f.users.users == nil {
 		return
 	}
+	if len(f.users.lines) == 0 {
+		log.Warn("the users file has no users")
+	}
 	if f.passwords.overriddenBy(f.users.users.Get(acl.Default)) != "" {
 		log.Warn("the users file overrides the configured password; remove the password, or the file's line for the default user")
 	}

@@ -111,7 +111,23 @@ func TestUsersFile(t *testing.T) {
 			m.start()
 		}
 		users("[bob default eve]")
-		put("", "a", "b", "c")
+
+		// An empty file deletes nobody, also after a restart. It is valid once its users are gone.
+		faulty := func(want string) {
+			t.Helper()
+			for _, m := range c.members {
+				until(t, m.host+" has faulty="+want, func() bool { return m.metric(`trivet_file_faulty{file="users"}`) == want })
+			}
+		}
+		put("", "a", "b")
+		put("# generated\n", "c")
+		faulty("1")
+		c.members[0].kill()
+		c.members[0].start()
+		faulty("1")
+		users("[bob default eve]")
+		c.members[0].acl("DELUSER", "bob")
+		faulty("0")
 		users("[default eve]")
 		c.sameState()
 	})

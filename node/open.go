@@ -78,6 +78,7 @@ func (n *Node) openFront(l listeners) {
 		RedisVersion: c.RedisVersion, LikelyLevel: likelyLevel, Queues: &n.queueHistory, Feeder: n.external, Probe: n.external.probe,
 		OnSlow: func(c stats.SlowCommand) { n.telemetry.Slow(c) }, // it is opened after the front
 	})
+	n.users = newUserSync(c, n.front, n.dir)
 	n.links.router.Handle(peer.CallAsk, func(_ context.Context, question []byte) ([]byte, error) { return n.front.Answer(question) })
 }
 
@@ -107,7 +108,7 @@ func (n *Node) openReplica() (err error) {
 			DeadAfter: c.DeadAfter, MinVoters: max(c.BootstrapExpect, 3),
 			HasClients: n.front.HasClients, Quarantined: n.auditor.Diverged, Restart: n.restart,
 		},
-		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, external: n.external, metrics: n.metrics, log: c.Log, fail: n.fail},
+		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, external: n.external, users: n.users, metrics: n.metrics, log: c.Log, fail: n.fail},
 		Observer: n.auditor, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
 		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, Memory: c.dataMemory(), DiskFull: n.disk.Full, FreeSpace: n.disk.Free,
 	}
@@ -153,7 +154,7 @@ func (n *Node) openServices() {
 	})
 	n.backups = openBackups(&n.cfg, n.replica, n.dir, n.disk, n.links.peers)
 	n.external.open(&n.cfg, n.backups)
-	n.users = &userSync{file: n.cfg.UsersFile, replica: n.replica, front: n.front, dir: n.dir, log: n.cfg.Log, hasPassword: n.cfg.hasPassword()}
+	n.users.replica = n.replica
 	n.passwords = newPasswordMonitor(n.cfg.files.passwords, n.cfg.Log)
 	n.status = &reporter{
 		cfg: &n.cfg, addresses: n.addresses, stopping: &n.stopping, dir: n.dir, disk: n.disk, links: n.links,
@@ -182,7 +183,7 @@ func (n *Node) start(l listeners) (err error) {
 	if n.keyring != nil {
 		n.keyring.Start(n.tasks, peerauth.Cluster{
 			Self: n.links.id, Members: n.group.Members, Level: n.replica.Level, Call: n.links.call, Router: n.links.router,
-			Gossip: n.gossip, Users: n.front.Users, Configured: func() []string { return configuredHashes(*n.passwords.configured.Load(), n.cfg.files.users) },
+			Gossip: n.gossip, Users: n.front.Users, Configured: func() []string { return configuredHashes(*n.passwords.configured.Load(), *n.users.valid.Load()) },
 		})
 	}
 	if n.cfg.intercept != nil {
@@ -193,7 +194,7 @@ func (n *Node) start(l listeners) (err error) {
 	n.membership.Start(n.tasks)
 	n.health.Start(n.tasks)
 	n.tasks.Go(n.auditor.Run)
-	n.tasks.Go(n.users.settle)
+	n.tasks.Go(n.users.run)
 	n.tasks.Go(func(ctx context.Context) { n.group.WhileLeading(ctx, n.external.follower.Run) })
 	(&reloader{cfg: &n.cfg, tasks: n.tasks, metrics: n.metrics, front: n.front, gossip: n.gossip, users: n.users, monitor: n.passwords}).start()
 	(&redirector{status: n.status, group: n.group, front: n.front, redirects: n.cfg.OnFollower == Redirect}).start(n.tasks)

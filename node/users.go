@@ -1,24 +1,28 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/replica"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/store"
 	"github.com/trivetdb/trivet/node/textfile"
 )
 
-// A userSync brings the users of a file into the replicated state.
+// A userSync brings the users of a file into the replicated state. Whenever the state may lack
+// them, the server checks clients against the file itself; see server.PendingUsers.
 type userSync struct {
-	file    string
+	file    string // "" for none
 	replica *replica.Replica
 	front   *server.Server
 	dir     *store.Dir
@@ -26,69 +30,165 @@ type userSync struct {
 
 	hasPassword bool // the configuration gives the default user one
 
-	applied atomic.Bool // the file has been applied since the start
+	valid   atomic.Pointer[usersFile] // the last contents that were accepted
+	applied atomic.Bool               // the file has been applied since the start
+	due     chan struct{}             // wakes run
+
+	mu         sync.Mutex // guards the next two, and orders the calls of SetPendingUsers
+	pending    bool
+	generation int // counts the calls of invalidate
+
+	applying task.Mutex // held while the file is applied
 
 	// Only reload uses these.
-	text  string // that was applied last
-	loads uint64 // how many backups had been restored by then
+	seen         string // the text at the last call
+	startedEmpty bool   // and it is not known yet whether that would delete users
 }
 
-// settle tells the server once this node's users are those of the cluster.
-func (u *userSync) settle(ctx context.Context) {
+// newUserSync must be called before the replica is opened, and its field replica set afterwards.
+func newUserSync(c *Config, front *server.Server, dir *store.Dir) *userSync {
+	file := c.files.users
+	u := &userSync{
+		file: c.UsersFile, front: front, dir: dir, log: c.Log, hasPassword: c.hasPassword(),
+		due: make(chan struct{}, 1), applying: task.NewMutex(), seen: file.text, startedEmpty: len(file.lines) == 0,
+	}
+	u.valid.Store(&file)
+	u.applied.Store(len(file.lines) == 0)
+	if len(file.lines) > 0 {
+		before, _ := dir.UserNames() // apply reports the error
+		u.setPending(file.missing(before))
+	}
+	return u
+}
+
+// invalidate is called before the replicated users are replaced as a whole. It does not block.
+func (u *userSync) invalidate() {
+	if len(u.valid.Load().lines) == 0 {
+		return
+	}
+	u.mu.Lock()
+	u.generation++
+	if !u.pending {
+		u.setPending(nil)
+	}
+	u.mu.Unlock()
+	task.Signal(u.due)
+}
+
+// setPending needs mu, once the replica is open.
+func (u *userSync) setPending(gone []string) {
+	file, p := u.valid.Load(), &server.PendingUsers{Gone: gone}
+	for _, line := range file.lines {
+		p.Users = append(p.Users, file.users.Get(line.Name))
+	}
+	u.pending = true
+	u.front.SetPendingUsers(p)
+}
+
+// run tells the server once this node has caught up, and then applies the file as soon as it is
+// pending.
+func (u *userSync) run(ctx context.Context) {
 	for ctx.Err() == nil && u.front.Settle(ctx) != nil {
 		lead.Retry(ctx)
 	}
+	for {
+		_ = u.applyPending(ctx) // reload tries again, and reports the error
+		select {
+		case <-u.due:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
-// reload applies the file if it has changed. A restored backup brings users of its own, so the file
-// is applied again after that, too.
+// reload applies the file if it has changed, or is still pending.
 func (u *userSync) reload(ctx context.Context) error {
-	text, err := textfile.Read(u.file)
+	return cmp.Or(u.readFile(), u.applyPending(ctx))
+}
+
+// readFile makes the file pending if it has changed and is valid. A change counts once two reads
+// agree, because the file may be in the middle of being written.
+func (u *userSync) readFile() error {
+	raw, err := textfile.Read(u.file)
 	if err != nil {
 		return err
 	}
-	var loads uint64
-	u.replica.View(func(s *fsm.State) { loads = s.Loads() })
-	if u.applied.Load() && string(text) == u.text && loads == u.loads {
+	text, before := string(raw), u.seen
+	if u.seen = text; text != before || text == u.valid.Load().text && !u.startedEmpty {
 		return nil
 	}
-	file, err := parseUsersFile(text, u.hasPassword)
+	file, err := parseUsersFile(raw, u.hasPassword)
 	if err != nil {
 		return err
 	}
-	switch err := u.apply(ctx, file.lines); {
+	u.applying.Lock()
+	defer u.applying.Unlock()
+	names, _ := u.dir.UserNames() // apply reports the error
+	gone := file.missing(names)
+	if len(file.lines) == 0 {
+		if users := u.front.Users(); users != nil {
+			gone = slices.DeleteFunc(gone, func(name string) bool { return users.Get(name) == nil })
+		}
+		if len(gone) > 0 {
+			return errEmptied(gone)
+		}
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.startedEmpty = false
+	u.valid.Store(&file)
+	if len(file.lines) > 0 || len(names) > 0 {
+		u.setPending(gone)
+	}
+	return nil
+}
+
+// applyPending applies the file if it is pending. Without a leader it stays so, which is no error.
+func (u *userSync) applyPending(ctx context.Context) error {
+	u.applying.Lock()
+	defer u.applying.Unlock()
+	u.mu.Lock()
+	pending, generation := u.pending, u.generation
+	u.mu.Unlock()
+	if !pending {
+		return nil
+	}
+	file := u.valid.Load()
+	switch err := u.apply(ctx, file); {
 	case errors.Is(err, server.ErrNoLeader), errors.Is(err, server.ErrUnknown):
-		return nil // the file is fine, and the next call tries again
+		return nil
 	case err != nil:
 		return err
 	}
-	u.text, u.loads = string(text), loads
-	u.applied.Store(true)
-	u.log.Info("applied the users file", "users", len(file.lines))
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if generation == u.generation { // or the users were replaced meanwhile
+		u.pending = false
+		u.front.SetPendingUsers(nil)
+		u.applied.Store(true)
+		u.log.Info("applied the users file", "users", len(file.lines))
+	}
 	return nil
 }
 
 // apply creates the users of the file, and deletes those that this node created from it before and
 // that are gone. Their names are saved first, or a crash could leave users that nobody deletes.
-func (u *userSync) apply(ctx context.Context, users []server.UserLine) error {
+func (u *userSync) apply(ctx context.Context, file *usersFile) error {
+	if err := u.replica.AwaitCurrent(ctx); err != nil {
+		return err
+	}
 	before, err := u.dir.UserNames()
 	if err != nil {
 		u.log.Error("users removed from the file may still exist: delete them with ACL DELUSER", "err", err)
 	}
-	var now, gone []string
-	for _, user := range users {
-		now = append(now, user.Name)
-	}
-	slices.Sort(now)
-	for _, name := range before {
-		if !slices.Contains(now, name) {
-			gone = append(gone, name)
-		}
-	}
+	now, gone := file.names(), file.missing(before)
 	if err := u.dir.SetUserNames(slices.Concat(now, gone)); err != nil {
 		return err
 	}
-	if err := u.set(ctx, users, gone); err != nil {
+	if err := u.set(ctx, file.lines, gone); err != nil {
+		return err
+	}
+	if _, err := u.replica.CatchUp(ctx, false); err != nil { // the leader may have applied it before this node
 		return err
 	}
 	return u.dir.SetUserNames(now)

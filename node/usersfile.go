@@ -2,6 +2,9 @@ package node
 
 import (
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/server"
@@ -11,8 +14,14 @@ import (
 var errNoPass = errors.New("the line \"user default ... nopass\" would turn off the configured password, so clients would need none: " +
 	"remove that line, or replace nopass with >PASSWORD")
 
+// errEmptied refuses a file without users, which is what a failed `render > file` leaves.
+func errEmptied(users []string) error {
+	return fmt.Errorf("the file has no users, which would delete all that came from it; if you want that, run: ACL DELUSER %s", strings.Join(users, " "))
+}
+
 // A usersFile is the parsed contents of --users-file.
 type usersFile struct {
+	text  string
 	lines []server.UserLine
 	users *acl.Users // those of a new cluster after the lines are applied
 }
@@ -22,7 +31,7 @@ func parseUsersFile(text []byte, hasPassword bool) (f usersFile, err error) {
 	if f.lines, err = server.ParseUsers(string(text)); err != nil {
 		return usersFile{}, err
 	}
-	f.users = acl.NewUsers()
+	f.text, f.users = string(text), acl.NewUsers()
 	for _, line := range f.lines {
 		var fault string
 		if f.users, fault = f.users.Edit(line.Name, acl.Sealed(append([]string{"reset"}, line.Rules...)), nil); fault != "" {
@@ -33,4 +42,20 @@ func parseUsersFile(text []byte, hasPassword bool) (f usersFile, err error) {
 		return usersFile{}, errNoPass
 	}
 	return f, nil
+}
+
+// names returns those of the file's users, sorted.
+func (f *usersFile) names() (names []string) {
+	for _, line := range f.lines {
+		names = append(names, line.Name)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// missing returns those of the names that the file lacks, except for the default user, who cannot
+// be deleted.
+func (f *usersFile) missing(names []string) []string {
+	own := f.names()
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == acl.Default || slices.Contains(own, name) })
 }

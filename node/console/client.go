@@ -134,6 +134,8 @@ func (cl *client) admitted(w http.ResponseWriter, r *http.Request, args ...strin
 	switch {
 	case err != nil:
 		fail(w, http.StatusServiceUnavailable, err.Error())
+	case v.IsError() && strings.HasPrefix(v.Str, "LOADING "):
+		fail(w, http.StatusServiceUnavailable, v.Str)
 	case v.IsError() && !strings.HasPrefix(v.Str, "NOPERM "): // logged in, and may not even PING
 		fail(w, http.StatusUnauthorized, v.Str)
 	default:

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/web"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -58,22 +60,74 @@ func (s *session) judge(r *row, args [][]byte) (acl.Reason, resp.Value) {
 	return why, resp.Nil
 }
 
-// lookupUser learns the user's permissions. A command that changes something or shows data
-// waits until this node knows them for certain.
+// pendingWait is how long a command waits for pending users to be applied.
+const pendingWait = 5 * time.Second
+
+var errUsersPending = resp.Err("LOADING the users file has not been applied yet; try again shortly")
+
+// needsUsers reports whether a command waits until this node knows the users for certain: it shows
+// data or changes something. What helps to diagnose a node without a leader does not wait.
+func (r *row) needsUsers() bool {
+	switch name, _, _ := strings.Cut(r.Name, "|"); {
+	case r.command != nil, r.Changes:
+		return true
+	case r.Name == "RAFT|STATUS", r.Name == "RAFT|HISTORY", r.Name == "RAFT|DIGEST", r.Name == "CONFIG|GET", name == "SLOWLOG", name == "LATENCY":
+		return false
+	}
+	return r.Flags&spec.Admin != 0
+}
+
+// settle waits until this node has caught up with the leader once, and reports whether it has.
+func (s *session) settle() bool {
+	if s.srv.users.settled.Load() {
+		return true
+	}
+	if time.Since(s.grants.failed) < unsettledPause {
+		return false
+	}
+	if s.srv.Settle(s.ctx) != nil || s.ctx.Err() != nil {
+		s.grants.failed = time.Now()
+		return false
+	}
+	return true
+}
+
+// awaitPending waits until no users are pending, and reports whether none are.
+func (s *session) awaitPending() bool {
+	_, applied := s.srv.users.view()
+	if applied == nil {
+		return true
+	}
+	if time.Since(s.grants.failed) < unsettledPause {
+		return false
+	}
+	select {
+	case <-applied:
+		return true
+	case <-time.After(pendingWait):
+	case <-s.ctx.Done():
+	}
+	s.grants.failed = time.Now()
+	return false
+}
+
+// lookupUser learns the user's permissions.
 func (s *session) lookupUser(r *row) resp.Value {
-	if (r.command != nil || r.Changes) && !s.srv.users.settled.Load() {
-		if time.Since(s.grants.failed) < unsettledPause {
-			return s.srv.loading()
-		}
-		if s.srv.Settle(s.ctx) != nil || s.ctx.Err() != nil {
-			s.grants.failed = time.Now()
+	if !s.srv.users.settled.Load() && r.needsUsers() {
+		// A node that finds no leader can still be stopped.
+		if !s.settle() && (r.Name != "SHUTDOWN" || s.ctx.Err() != nil) {
 			return s.srv.loading()
 		}
 		if !s.who.authed && !s.admit() {
 			return errNoAuth
 		}
 	}
-	settled, users := s.srv.users.settled.Load(), s.srv.users.get()
+	// Scripts and changes of users meet the replicated users, and not the pending ones.
+	if r.special && !s.awaitPending() {
+		return errUsersPending
+	}
+	settled := s.srv.users.settled.Load()
+	users, pending := s.srv.users.view()
 	u := users.Get(s.who.user)
 	switch {
 	case u == nil:
@@ -81,8 +135,8 @@ func (s *session) lookupUser(r *row) resp.Value {
 	case u.Everything():
 		u = nil
 	}
-	s.grants = grants{user: u}
-	if settled {
+	s.grants.user, s.grants.of = u, nil
+	if settled && pending == nil {
 		s.grants.of = users
 	}
 	return resp.Nil
@@ -227,8 +281,10 @@ func (s *Server) httpAccess(path, subcommand string, from net.Addr, user, passwo
 		name = cmp.Or(user, acl.Default)
 	}
 	u := s.users.get().Get(name)
-	switch {
-	case given && (u == nil || !u.Admits(acl.Hash([]byte(password)))):
+	switch wrong := given && (u == nil || !u.Admits(acl.Hash([]byte(password)))); {
+	case wrong && !s.users.settled.Load():
+		return web.Unavailable
+	case wrong:
 		s.deny(acl.Refusal{User: name, Reason: acl.DeniedAuth, Object: path}, "toplevel", "addr="+from.String())
 		return web.Unknown
 	case !given && (u == nil || !u.Open()):

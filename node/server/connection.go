@@ -98,12 +98,15 @@ func auth(s *session, args [][]byte) resp.Value {
 	case len(args) == 3:
 		user = args[1]
 	case s.srv.users.get().Get(acl.Default).NoPass:
-		return errNoPassword
+		// A client with a password may know more than a node that has just started.
+		if !s.settle() {
+			return s.srv.loading()
+		}
+		if s.srv.users.get().Get(acl.Default).NoPass {
+			return errNoPassword
+		}
 	}
-	if !s.authenticate(args[0], user, args[len(args)-1]) {
-		return errWrongPass
-	}
-	return resp.OK
+	return s.authenticate(args[0], user, args[len(args)-1])
 }
 
 // helloOptions are the options of HELLO; nil for one that is missing.
@@ -153,10 +156,12 @@ func hello(s *session, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	switch {
-	case o.user != nil && !s.authenticate(args[0], o.user, o.password):
-		return errWrongPass
-	case !s.who.authed && !s.admit():
+	if o.user != nil {
+		if v := s.authenticate(args[0], o.user, o.password); v.IsError() {
+			return v
+		}
+	}
+	if !s.who.authed && !s.admit() {
 		return errHelloNoAuth
 	}
 	s.who.set(func(who *identity) {

@@ -2,10 +2,7 @@ package server
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -23,33 +20,55 @@ import (
 // replicated passwords count, on all nodes.
 //
 // There are several configured passwords while one is being replaced by another.
+//
+// The users of a file reach the replicated state through the log, which takes a leader. Until
+// they have, they are pending, and override the replicated ones on this node.
 type userTable struct {
-	mu         sync.Mutex // guards the next two, of which now is made
+	mu         sync.Mutex // guards the next three, of which now is made
 	replicated *acl.Users
-	configured []string // hashes; none: the default user needs no password
+	configured []string      // hashes; none: the default user needs no password
+	pending    *PendingUsers // nil for none
 	now        atomic.Pointer[acl.Users]
+	// applied is closed when pending becomes nil.
+	applied chan struct{}
 	// settled says that this node has once caught up with the leader since its start.
 	// Before that its users may be long out of date.
 	settled atomic.Bool
 }
 
+// PendingUsers are the changes of a users file that the replicated state may not have yet.
+type PendingUsers struct {
+	Users []*acl.User
+	Gone  []string // names; not that of the default user
+}
+
 func (t *userTable) get() *acl.Users { return t.now.Load() }
 
-// set changes the replicated users, unless they are nil, and returns the users before and after.
-func (t *userTable) set(users *acl.Users, configured []string) (old, now *acl.Users) {
+// set makes a change under the lock, and returns the users before and after.
+func (t *userTable) set(change func()) (old, now *acl.Users) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if users != nil {
-		t.replicated = users
-	}
-	if configured != nil {
-		t.configured = configured
-	}
+	change()
 	now = t.replicated
+	if t.pending != nil {
+		for _, name := range t.pending.Gone {
+			now = now.Without(name)
+		}
+		for _, u := range t.pending.Users {
+			now = now.With(u)
+		}
+	}
 	if len(t.configured) > 0 {
 		now = now.WithPassword(t.configured...)
 	}
 	return t.now.Swap(now), now
+}
+
+// view returns the users. While some are pending, applied is not nil.
+func (t *userTable) view() (users *acl.Users, applied <-chan struct{}) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.get(), t.applied
 }
 
 // first returns the hash of the first configured password, "" for none.
@@ -73,7 +92,26 @@ func (s *Server) Users() *acl.Users {
 
 // SetPasswords replaces the configured passwords of the default user. Clients that are logged
 // in stay so.
-func (s *Server) SetPasswords(passwords []string) { s.users.set(nil, hashes(passwords)) }
+func (s *Server) SetPasswords(passwords []string) {
+	s.users.set(func() { s.users.configured = hashes(passwords) })
+}
+
+// SetPendingUsers has clients checked against p before the replicated state has it. Nil says that
+// the state has caught up. It does not block.
+func (s *Server) SetPendingUsers(p *PendingUsers) {
+	t := &s.users
+	old, now := t.set(func() {
+		switch {
+		case p != nil && t.pending == nil:
+			t.applied = make(chan struct{})
+		case p == nil && t.pending != nil:
+			close(t.applied)
+			t.applied = nil
+		}
+		t.pending = p
+	})
+	s.recheckSessions(old, now, nil)
+}
 
 func hashes(passwords []string) (all []string) {
 	for _, p := range passwords {
@@ -86,11 +124,22 @@ func hashes(passwords []string) (all []string) {
 // any client is told so. It closes the connections of users who were deleted, even if new
 // ones have their names by now, and of those who subscribe to what they may not any more.
 func (s *Server) SetUsers(users *acl.Users, deleted []string) {
-	old, users := s.users.set(users, nil)
-	if old == nil {
-		return
+	t := &s.users
+	old, now := t.set(func() {
+		t.replicated = users
+		if t.pending != nil { // its users stay, whatever a restore does to the replicated ones
+			deleted = slices.DeleteFunc(slices.Clone(deleted), func(name string) bool {
+				return slices.ContainsFunc(t.pending.Users, func(u *acl.User) bool { return u.Name == name })
+			})
+		}
+	})
+	if old != nil {
+		s.throttle.Reset() // a user's limit may have been raised
+		s.recheckSessions(old, now, deleted)
 	}
-	s.throttle.Reset() // a user's limit may have been raised
+}
+
+func (s *Server) recheckSessions(old, users *acl.Users, deleted []string) {
 	settled := s.users.settled.Load()
 	for _, se := range s.conns.list() {
 		if user, _ := se.who.userAndDialect(); slices.Contains(deleted, user) {
@@ -155,23 +204,27 @@ func (s *session) admit() bool {
 	return true
 }
 
-// authenticate logs the client in, and reports whether name and password are right. How is
-// the command that asks.
-func (s *session) authenticate(how, name, password []byte) bool {
-	u, hash := s.srv.users.get().Get(string(name)), acl.Hash(password)
-	if u == nil || !u.Admits(hash) {
+// authenticate logs the client in, or returns the error. How is the command that asks.
+func (s *session) authenticate(how, name, password []byte) resp.Value {
+	hash := acl.Hash(password)
+	admitted := func() bool {
+		u := s.srv.users.get().Get(string(name))
+		return u != nil && u.Admits(hash)
+	}
+	if !admitted() {
+		if !s.settle() {
+			return s.srv.loading()
+		}
 		// The user may have been made, or the password changed, at another node just now.
-		if _, err := s.srv.opts.Backend.CatchUp(s.ctx, true); err == nil {
-			u = s.srv.users.get().Get(string(name))
+		_, _ = s.srv.opts.Backend.CatchUp(s.ctx, true) // without a leader, the known users have to do
+		if !admitted() {
+			s.deny(acl.Refusal{User: string(name), Reason: acl.DeniedAuth, Object: string(how)})
+			return errWrongPass
 		}
 	}
-	if u == nil || !u.Admits(hash) {
-		s.deny(acl.Refusal{User: string(name), Reason: acl.DeniedAuth, Object: string(how)})
-		return false
-	}
-	s.become(u.Name)
+	s.become(string(name))
 	s.trust(true)
-	return true
+	return resp.OK
 }
 
 // become changes the user. The grants are looked up again at the next command.
@@ -242,74 +295,4 @@ func (s *Server) checkUsers(r *row, args [][]byte, users **acl.Users) ([][]byte,
 		out = append(out, []byte(rule))
 	}
 	return out, resp.Nil
-}
-
-// A UserLine is what a file says of a user.
-type UserLine struct {
-	Name  string
-	Rules []string // as for ACL SETUSER, for a user without any
-}
-
-// ParseUsers reads users, one per line as ACL LIST shows them: "user joe on >secret ~*
-// +@read". It skips empty lines, those that begin with #, and what follows a # that stands
-// alone. The error lists all faults, and contains no password.
-func ParseUsers(text string) (users []UserLine, err error) {
-	var faults []error
-	names := vocabulary{newTable()}
-	number := 0
-	for line := range strings.Lines(text) {
-		number++
-		words := strings.Fields(line)
-		if len(words) == 0 || words[0][0] == '#' {
-			continue
-		}
-		if comment := slices.Index(words, "#"); comment > 1 {
-			words = words[:comment]
-		}
-		if len(words) < 2 || words[0] != "user" {
-			faults = append(faults, fmt.Errorf("line %d does not start with: user name", number))
-			continue
-		}
-		u := UserLine{words[1], words[2:]}
-		_, fault := acl.NewUsers().Edit(u.Name, u.fromScratch(), names)
-		switch {
-		case fault != "":
-			faults = append(faults, fmt.Errorf("line %d, user %s: %s", number, u.Name, u.hide(fault)))
-		case slices.ContainsFunc(users, func(v UserLine) bool { return v.Name == u.Name }):
-			faults = append(faults, fmt.Errorf("line %d: user %s is there twice", number, u.Name))
-		}
-		users = append(users, u)
-	}
-	return users, errors.Join(faults...)
-}
-
-// fromScratch returns rules that also remove what the user had before.
-func (u UserLine) fromScratch() []string { return append([]string{"reset"}, u.Rules...) }
-
-// hide removes the line's passwords from an error text.
-func (u UserLine) hide(text string) string {
-	for _, rule := range u.Rules {
-		if len(rule) > 1 && strings.ContainsRune("<>#!", rune(rule[0])) {
-			text = strings.ReplaceAll(text, "'"+rule+"'", "'"+rule[:1]+"...'")
-		}
-	}
-	return text
-}
-
-// UserChange returns the arguments of an ACL SETUSER that makes a user what the line says,
-// or nil if the user is so already.
-func (s *Server) UserChange(users *acl.Users, u UserLine) (args [][]byte, err error) {
-	rules := u.fromScratch()
-	changed, fault := users.Edit(u.Name, rules, vocabulary{s.table})
-	if fault != "" {
-		return nil, fmt.Errorf("user %s: %s", u.Name, u.hide(fault))
-	}
-	if old := users.Get(u.Name); old != nil && slices.Equal(old.Rules(), changed.Get(u.Name).Rules()) {
-		return nil, nil
-	}
-	args = [][]byte{nil, []byte("SETUSER"), []byte(u.Name)}
-	for _, rule := range acl.Sealed(rules) {
-		args = append(args, []byte(rule))
-	}
-	return args, nil
 }

@@ -26,6 +26,9 @@ func authorized(w http.ResponseWriter, r *http.Request, command string, look fun
 	case Unknown:
 		w.Header().Set("WWW-Authenticate", `Basic realm="trivet", charset="UTF-8"`)
 		text(w, http.StatusUnauthorized, "a user who may run "+command+", and the password\n")
+	case Unavailable:
+		w.Header().Set("Retry-After", "1")
+		text(w, http.StatusServiceUnavailable, "this node does not know this user and password, and has not caught up with a leader yet\n")
 	default:
 		text(w, http.StatusForbidden, "only a user who may run "+command+" sees this; from another machine, only if a password is set\n")
 	}

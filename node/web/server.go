@@ -42,9 +42,10 @@ type Access uint8
 
 // What Look returns.
 const (
-	Granted   Access = iota
-	Unknown          // needs another user and password: 401
-	Forbidden        // 403
+	Granted     Access = iota
+	Unknown            // needs another user and password: 401
+	Forbidden          // 403
+	Unavailable        // the node does not know the users yet: 503
 )
 
 // A Condition is one of the things that must hold for a node to be ready.

@@ -33,6 +33,7 @@ type StateEvents interface {
 	Fed(fsm.Effects)                 // what an entry has added to the feed, also during a replay
 	Linked(fsm.Link)                 // the link has another session
 	Configure(*fsm.Settings)
+	ReplacingUsers() // the next SetUsers has those of a snapshot, a backup or a full sync
 	SetUsers(users *acl.Users, deleted []string)
 	Refused([]acl.Refusal) // what was denied to scripts of this node's clients
 }
@@ -66,6 +67,7 @@ func (noEvents) Called(fsm.Calls)                {}
 func (noEvents) Fed(fsm.Effects)                 {}
 func (noEvents) Linked(fsm.Link)                 {}
 func (noEvents) Configure(*fsm.Settings)         {}
+func (noEvents) ReplacingUsers()                 {}
 func (noEvents) SetUsers(*acl.Users, []string)   {}
 func (noEvents) Refused([]acl.Refusal)           {}
 
@@ -114,6 +116,10 @@ func (m *machine) publishSettings() {
 // publishUsers reports the users if they have changed and, if live is set, what was denied to
 // scripts of this node's clients. The caller holds mu.
 func (m *machine) publishUsers(live bool) {
+	if loads := m.state.Loads(); loads != m.loads {
+		m.loads = loads
+		m.events.ReplacingUsers()
+	}
 	deleted := m.state.TakeDeleted()
 	if users := m.state.Users(); users != m.users {
 		m.users = users
@@ -134,6 +140,8 @@ func (m *machine) publishUsers(live bool) {
 // deleted, since the entries that the snapshot replaces may have deleted that user and created
 // another of the same name. The caller holds mu.
 func (m *machine) publishRestoredUsers() {
+	m.loads = m.state.Loads()
+	m.events.ReplacingUsers() // the entries that the snapshot replaces may have restored a backup
 	users := m.state.Users()
 	if m.users == nil || users == m.users {
 		m.publishUsers(false)

@@ -39,6 +39,7 @@ type machine struct {
 	broken    bool          // nothing more may be applied or read
 	settings  *fsm.Settings // as last published
 	users     *acl.Users    // as last published
+	loads     uint64        // as last published; see fsm.State.Loads
 	session   int64         // of the link, as last published
 	abandoned bool          // the entry at hand, because the node stops
 
