@@ -207,7 +207,7 @@ func likelyCommands(before, bytesBefore, bytesLeft int) int {
 func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err error) {
 	d := decoder{b: b.Body}
 	tx := Tx{st: s, now: s.now, write: true, chance: a.chance, batch: b, calls: a.calls, progress: s.progress}
-	for cold := len(d.b); len(d.b) > 0 && d.err == nil; {
+	for cold := len(d.b); len(d.b) > 0 && d.err == nil; tx.group++ {
 		if len(d.b) <= cold {
 			cold = len(d.b) - s.prefetch(d.b)
 		}

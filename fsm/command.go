@@ -59,7 +59,7 @@ func buildTable(families ...code) ([]*Command, map[string]*Command) {
 			if byName[name] != nil {
 				panic("command " + name + " has two functions")
 			}
-			byName[name] = &Command{Run: run, blocker: blockers[name], bytesPerStep: bytesPerStep(name)}
+			byName[name] = &Command{Run: recordingActions(name, run), blocker: blockers[name], bytesPerStep: bytesPerStep(name)}
 		}
 	}
 	var list []*Command

@@ -83,6 +83,7 @@ type outbox struct {
 	touchedBytes int       // of their names
 	refused      []Refused // calls that scripts' users were denied
 	deleted      []string  // deleted users
+	actions      []Action  // for the node's log
 	panics       []Panic   // of commands
 	flows        []Flow    // how queues grew and shrank
 	effects      recorder  // for the feed

@@ -23,6 +23,7 @@ type Tx struct {
 
 	user   *acl.User // whose permissions apply to a script; nil for no limits
 	batch  *Batch    // with the command; nil for a read
+	group  int       // in that batch, from 0
 	place  int       // of the reply in that batch; -1 for a large write
 	number uint64    // the number under which to keep what is popped, 0 for none; see txPop
 	mixed  bool      // the script has written something else than what removes does

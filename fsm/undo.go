@@ -91,14 +91,14 @@ func (u *undo) forget() {
 
 // A mark is a position in the undo log and in each list of the outbox.
 type mark struct {
-	changes, messages, signals, refused, deleted, panics, flows int
-	writes                                                      uint64
-	effects                                                     effectMark
+	changes, messages, signals, refused, deleted, actions, panics, flows int
+	writes                                                               uint64
+	effects                                                              effectMark
 }
 
 func (s *State) mark() mark {
 	return mark{
-		len(s.undo.changes), len(s.messages), len(s.signals), len(s.refused), len(s.deleted), len(s.panics), len(s.flows), s.undo.writes,
+		len(s.undo.changes), len(s.messages), len(s.signals), len(s.refused), len(s.deleted), len(s.actions), len(s.panics), len(s.flows), s.undo.writes,
 		s.effects.mark(),
 	}
 }
@@ -107,7 +107,7 @@ func (s *State) mark() mark {
 func (s *State) dropOutbox(m mark) {
 	s.messages, s.signals = s.messages[:m.messages], s.signals[:m.signals]
 	s.refused, s.deleted = s.refused[:m.refused], s.deleted[:m.deleted]
-	s.panics, s.flows = s.panics[:m.panics], s.flows[:m.flows]
+	s.actions, s.panics, s.flows = s.actions[:m.actions], s.panics[:m.panics], s.flows[:m.flows]
 	s.effects.drop(m.effects)
 }
 

@@ -17,6 +17,7 @@ import (
 type events struct {
 	*server.Server
 	external *external
+	actions  *actionLog
 	users    *userSync
 	metrics  *metrics
 	log      *slog.Logger
@@ -27,6 +28,8 @@ type events struct {
 func (e *events) Fail(err error) { e.fail(err) }
 
 func (e *events) Fed(effects fsm.Effects) { e.external.backlog.Add(effects) }
+
+func (e *events) Acted(a replica.Action) { e.actions.add(a) }
 
 func (e *events) ReplacingUsers() { e.users.invalidate() }
 

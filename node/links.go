@@ -59,6 +59,14 @@ func (l *links) isSelf(addr string) bool {
 	return ok && self.Addr == addr
 }
 
+// members returns the cluster's members, or nil while Raft is starting.
+func (l *links) members() []peer.Member {
+	if g := l.group.Load(); g != nil {
+		return g.Members()
+	}
+	return nil
+}
+
 // admit refuses a connection that is meant for another node, or comes from another cluster. Node is
 // whom the peer expects here, and cluster its own. Either may be "".
 func (l *links) admit(_ byte, cluster, node string) error {

@@ -48,6 +48,7 @@ type Node struct {
 	backups   *backups
 	external  *external
 	users     *userSync
+	actions   *actionLog
 	passwords *passwordMonitor
 	status    *reporter
 	telemetry *telemetry.Exporter // nil if no collector is configured

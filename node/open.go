@@ -101,6 +101,8 @@ func (n *Node) openReplica() (err error) {
 	c := &n.cfg
 	n.clock = clock.New(c.Clock, c.Log)
 	maxMemory, _ := fsm.ParseBytes(c.MaxMemory)
+	n.actions = newActionLog(c.Log, n.links.members, func() bool { return n.front.Users() != nil })
+	n.onClose(func() { n.actions.summarize(true) })
 	cfg := replica.Config{
 		Consensus: consensus.Config{
 			Addr: n.links.addr, Dir: n.dir, Mux: n.links.mux, Call: n.links.call, Router: n.links.router, Peers: n.links.peers, Log: c.Log,
@@ -108,7 +110,7 @@ func (n *Node) openReplica() (err error) {
 			DeadAfter: c.DeadAfter, MinVoters: max(c.BootstrapExpect, 3),
 			HasClients: n.front.HasClients, Quarantined: n.auditor.Diverged, Restart: n.restart,
 		},
-		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, external: n.external, users: n.users, metrics: n.metrics, log: c.Log, fail: n.fail},
+		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, external: n.external, users: n.users, actions: n.actions, metrics: n.metrics, log: c.Log, fail: n.fail},
 		Observer: n.auditor, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
 		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, Memory: c.dataMemory(), DiskFull: n.disk.Full, FreeSpace: n.disk.Free,
 	}
@@ -193,9 +195,14 @@ func (n *Node) start(l listeners) (err error) {
 	n.replica.Start()
 	n.membership.Start(n.tasks)
 	n.health.Start(n.tasks)
+	n.actions.start(n.tasks)
 	n.tasks.Go(n.auditor.Run)
 	n.tasks.Go(n.users.run)
-	n.tasks.Go(func(ctx context.Context) { n.group.WhileLeading(ctx, n.external.follower.Run) })
+	n.tasks.Go(func(ctx context.Context) {
+		n.group.WhileLeading(ctx, func(term context.Context) {
+			n.external.follower.Run(server.WithActor(term, server.Actor{Source: "standby-of"}))
+		})
+	})
 	(&reloader{cfg: &n.cfg, tasks: n.tasks, metrics: n.metrics, front: n.front, gossip: n.gossip, users: n.users, monitor: n.passwords}).start()
 	(&redirector{status: n.status, group: n.group, front: n.front, redirects: n.cfg.OnFollower == Redirect}).start(n.tasks)
 	recordQueues(n.tasks, &n.queueHistory, stateReader{n.replica, n.front, &n.stopping}, n.site.ready)

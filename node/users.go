@@ -185,7 +185,7 @@ func (u *userSync) apply(ctx context.Context, file *usersFile) error {
 	if err := u.dir.SetUserNames(slices.Concat(now, gone)); err != nil {
 		return err
 	}
-	if err := u.set(ctx, file.lines, gone); err != nil {
+	if err := u.set(server.WithActor(ctx, server.Actor{Source: "users-file"}), file.lines, gone); err != nil {
 		return err
 	}
 	if _, err := u.replica.CatchUp(ctx, false); err != nil { // the leader may have applied it before this node

@@ -32,6 +32,7 @@ type StateEvents interface {
 	Called(fsm.Calls)                // what scripts of this node's clients have called
 	Fed(fsm.Effects)                 // what an entry has added to the feed, also during a replay
 	Linked(fsm.Link)                 // the link has another session
+	Acted(Action)                    // not during a replay
 	Configure(*fsm.Settings)
 	ReplacingUsers() // the next SetUsers has those of a snapshot, a backup or a full sync
 	SetUsers(users *acl.Users, deleted []string)
@@ -66,6 +67,7 @@ func (noEvents) Flowed(int64, []fsm.Flow)        {}
 func (noEvents) Called(fsm.Calls)                {}
 func (noEvents) Fed(fsm.Effects)                 {}
 func (noEvents) Linked(fsm.Link)                 {}
+func (noEvents) Acted(Action)                    {}
 func (noEvents) Configure(*fsm.Settings)         {}
 func (noEvents) ReplacingUsers()                 {}
 func (noEvents) SetUsers(*acl.Users, []string)   {}

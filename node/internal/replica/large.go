@@ -48,7 +48,7 @@ func (p *proposer) writeLarge(ctx context.Context, db int, g *fsm.Group) ([]resp
 	case refused.IsError():
 		return refuseAll(nil, g, refused), 0, nil
 	}
-	return p.runLarge(db, g, id)
+	return p.runLarge(server.ActorOf(ctx), db, g, id)
 }
 
 // sendParts brings all bytes into the state. Refused says why the state does not take them.
@@ -81,7 +81,7 @@ func (p *proposer) sendParts(ctx context.Context, id string, b []byte) (refused 
 
 // runLarge applies the commands whose bytes the state has, in several entries if one has no room
 // for all. Each step says how many commands have replies, and the state goes on from there.
-func (p *proposer) runLarge(db int, g *fsm.Group, id string) (replies []resp.Value, index uint64, err error) {
+func (p *proposer) runLarge(actor server.Actor, db int, g *fsm.Group, id string) (replies []resp.Value, index uint64, err error) {
 	how := ""
 	if g.Atomic {
 		how = fsm.LargeAtomic
@@ -89,7 +89,7 @@ func (p *proposer) runLarge(db int, g *fsm.Group, id string) (replies []resp.Val
 	for len(replies) < g.Len() {
 		run := internalCommand("LARGE|RUN", []string{id, strconv.Itoa(len(replies)), how})
 		run.WorkLimit, run.Worker = g.WorkLimit, g.Worker
-		v, at, err := p.submitOne(db, run)
+		v, at, err := p.submitOne(actor, db, run)
 		switch {
 		case err != nil && len(replies) == 0:
 			return nil, 0, err
@@ -119,12 +119,12 @@ func refuseAll(replies []resp.Value, g *fsm.Group, why resp.Value) []resp.Value 
 
 // step applies one of the nodes' internal commands.
 func (p *proposer) step(db int, name string, words ...string) (resp.Value, uint64, error) {
-	return p.submitOne(db, internalCommand(name, words))
+	return p.submitOne(server.Actor{}, db, internalCommand(name, words))
 }
 
 // submitOne applies a group of one command.
-func (p *proposer) submitOne(db int, g *fsm.Group) (resp.Value, uint64, error) {
-	replies, index, err := p.submit(db, g)
+func (p *proposer) submitOne(actor server.Actor, db int, g *fsm.Group) (resp.Value, uint64, error) {
+	replies, index, err := p.submit(actor, db, g)
 	if err != nil {
 		return resp.Nil, 0, err
 	}

@@ -33,6 +33,7 @@ type machine struct {
 	claimers   *waiting.Claimers      // and those in XREADGROUP with CLAIM
 	panicked   func(fsm.Panic)        // events.Panicked, kept so that no read allocates it
 	reported   func(steps int)        // activity.report, likewise
+	actors     actors                 // of this node's writes
 
 	mu        stateLock // guards what follows
 	state     *fsm.State
@@ -202,6 +203,7 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	}
 	m.observer.Applied(index, data, results, m.state)
 	m.publish(index > m.replayed)
+	m.publishActions(index, e, results)
 	m.entries.Add(1)
 	m.applied.advance(index)
 	return results, m.state.TakeSignals()

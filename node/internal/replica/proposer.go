@@ -49,7 +49,8 @@ type proposerConfig struct {
 	timing     Timing
 	delay      *delay
 	send       sendFunc
-	level      func() uint64 // the cluster's
+	level      func() uint64                     // the cluster's
+	sending    func(seq uint64, writes []*write) // hears of each batch; may be nil
 	// works reports whether a leader answers, and is applying entries or has applied some since
 	// it was last asked.
 	works func(ctx context.Context, to lead.Leader) bool
@@ -64,6 +65,7 @@ type sendFunc func(ctx context.Context, to lead.Leader, b *fsm.Batch) (uint64, f
 type write struct {
 	db     int
 	group  *fsm.Group
+	actor  server.Actor
 	size   int
 	pushes []fsm.Push // for blocked clients
 	queued time.Time
@@ -101,7 +103,7 @@ func (p *proposer) write(ctx context.Context, db int, g *fsm.Group) ([]resp.Valu
 		return nil, 0, err
 	}
 	defer p.space.Release(size)
-	return p.submit(db, g)
+	return p.submit(server.ActorOf(ctx), db, g)
 }
 
 // reserve waits until the queue has space for a write of this size.
@@ -123,8 +125,8 @@ func (p *proposer) reserve(ctx context.Context, size int64) error {
 }
 
 // submit queues a group that fits into a batch, and waits for its replies.
-func (p *proposer) submit(db int, g *fsm.Group) ([]resp.Value, uint64, error) {
-	w := &write{db: db, group: g, size: g.Size(), done: p.dones.Get().(chan written), queued: time.Now()}
+func (p *proposer) submit(actor server.Actor, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
+	w := &write{db: db, group: g, actor: actor, size: g.Size(), done: p.dones.Get().(chan written), queued: time.Now()}
 	p.queue.add(w)
 	r := <-w.done
 	p.dones.Put(w.done)
@@ -171,6 +173,9 @@ func (p *proposer) awaitLeader(ctx context.Context) bool {
 func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 	p.seq++
 	b := &fsm.Batch{Origin: p.origin, Seq: p.seq, Body: body}
+	if p.sending != nil {
+		p.sending(p.seq, writes)
+	}
 	p.batches.Add(1)
 	defer p.stalled.Store(false)
 	began, hold, giveUp := time.Now(), p.timing.Hold, server.ErrNoLeader

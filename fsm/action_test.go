@@ -1,0 +1,91 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm/spec"
+)
+
+// actions returns what the state has recorded, one action a line.
+func (m *machine) actions() string {
+	var lines []string
+	for _, a := range m.st.TakeActions() {
+		line := fmt.Sprintf("%s[%s] %d", a.Name, a.Target, a.Keys)
+		if a.Script {
+			line += " script"
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func TestActions(t *testing.T) {
+	m := newMachine(t)
+	for _, step := range [][2]string{
+		{"FLUSHALL", "FLUSHALL[] 2"},
+		{"FLUSHALL NOW", ""},
+		{"FLUSHDB ASYNC", "FLUSHDB[db0] 2"},
+		{"FLUSH", "FLUSHDB[db0] 2"},
+		{"CLASSIC|FLUSH", "FLUSHDB[db0] 2"},
+		{"SIMPLEDB|FLUSH", "FLUSHDB[db0] 2"},
+		{"SIMPLEDB|FLUSHALL", "FLUSHDB[db0] 2"},
+		{"SIMPLEDB|FLUSH_SCHEDULE", "FLUSH_SCHEDULE[] 0"},
+		{"FUNCTION|FLUSH FLUSH", "FUNCTION FLUSH[] 0"},
+		{"EVAL redis.call('FLUSHDB');redis.call('SELECT',1);redis.call('FLUSHDB');error('x') 0", "FLUSHDB[db0] 2 script\nFLUSHDB[db1] 0 script"},
+		{"SWAPDB 0 3", "SWAPDB[db0 db3] 0"},
+		{"SWAPDB 3 3", ""},
+		{"SWAPDB 0 99", ""},
+		{"ACL|SETUSER SETUSER joe on >pw", "ACL SETUSER[joe] 0"},
+		{"ACL|SETUSER SETUSER joe on >pw", ""},
+		{"ACL|DELUSER DELUSER nobody joe", "ACL DELUSER[joe] 0"},
+		{"ACL|DELUSER DELUSER joe", ""},
+		{"SETTINGS|SET timeout 5 maxclients 9", "CONFIG SET[maxclients=9 timeout=5] 0"},
+		{"SETTINGS|SET timeout 5 maxclients default", "CONFIG SET[maxclients=default] 0"},
+		{"SETTINGS|SET timeout 5", ""},
+		{"SETTINGS|SET " + NodeMemory + " 1000000000", ""},
+	} {
+		m.do(1, "MSET", "a", "1", "b", "2")
+		m.do(1, strings.Fields(step[0])...)
+		if got := m.actions(); got != step[1] {
+			t.Errorf("%s: got %q, want %q", step[0], got, step[1])
+		}
+	}
+}
+
+// Rolling an entry back replays the entries before it, whose actions must not be recorded again.
+func TestActionsThatAreRolledBack(t *testing.T) {
+	m := newMachine(t).leastWorkLimit()
+	m.check = false // it would end the stretch
+	m.actions()
+	m.do(1, "SET", "a", "1")
+	m.do(1, "FLUSHDB")
+	m.do(1, "SET", "a", "1")
+	const endless = "while true do end"
+	if v := m.do(1, "EVAL", "redis.call('FLUSHALL') "+endless, "0"); !AtLimit(v) {
+		t.Fatal(v)
+	}
+	if v := m.transaction([]string{"FLUSHALL"}, []string{"EVAL", endless, "0"})[0]; !AtLimit(v) {
+		t.Fatal(v)
+	}
+	if got := m.actions(); got != "FLUSHDB[db0] 1" || m.st.Len(0) != 1 {
+		t.Errorf("%d keys are left after %q", m.st.Len(0), got)
+	}
+}
+
+func TestEveryFlushIsAnAction(t *testing.T) {
+	harmless := []string{"SCRIPT|FLUSH", "SIMPLEDB|LFLUSH"} // a cache, and one key
+	for _, c := range Commands() {
+		changes := c.Flags&spec.Admin != 0 && c.Flags&spec.Internal == 0 || strings.Contains(c.Name, "FLUSH")
+		if changes && describers[c.Name] == nil && !slices.Contains(harmless, c.Name) {
+			t.Errorf("%s is not in describers", c.Name)
+		}
+	}
+	for name := range describers {
+		if Lookup(name) == nil {
+			t.Errorf("describers has %s, which is no command", name)
+		}
+	}
+}
