@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 
@@ -28,10 +29,10 @@ type links struct {
 }
 
 // openLinks opens the peer port. Calls wait until the mux is served.
-func openLinks(c *Config, dir *store.Dir, secrets *transport.Secrets) (_ *links, err error) {
+func openLinks(c *Config, dir *store.Dir, secrets *transport.Secrets, log *slog.Logger) (_ *links, err error) {
 	l := &links{id: string(dir.RaftID()), dir: dir, router: &peer.Router{}}
 	l.mux, err = transport.Listen(c.Network, c.Peer, transport.Options{
-		Logger: c.Log, TLS: c.files.peers, Secrets: secrets, Unproved: c.PeerAuth == AuthMixed,
+		Logger: log, TLS: c.files.peers, Secrets: secrets, Unproved: c.PeerAuth == AuthMixed,
 		Quick: l.router.Inline, Self: l.isSelf, Admit: l.admit,
 		Cluster: func() string { return dir.Identity().Cluster },
 	})

@@ -42,6 +42,7 @@ type Node struct {
 	keyring    *peerauth.Keyring // nil unless the password protects the peer port
 	membership *membership.Membership
 	health     *health.Monitor
+	attendance *health.Attendance
 	auditor    *audit.Auditor
 	audited    *audited
 

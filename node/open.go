@@ -55,7 +55,8 @@ func (n *Node) diskSpace() (size, free uint64, err error) { return n.cfg.Host.FS
 func (n *Node) openLinks() (err error) {
 	secrets, keyring := openPeerAuth(&n.cfg, n.dir)
 	n.keyring = keyring
-	if n.links, err = openLinks(&n.cfg, n.dir, secrets); err != nil {
+	n.attendance = health.NewAttendance(n.cfg.Log)
+	if n.links, err = openLinks(&n.cfg, n.dir, secrets, n.attendance.Quiet()); err != nil {
 		return err
 	}
 	n.addresses.peer = n.links.addr
@@ -105,7 +106,7 @@ func (n *Node) openReplica() (err error) {
 	n.onClose(func() { n.actions.summarize(true) })
 	cfg := replica.Config{
 		Consensus: consensus.Config{
-			Addr: n.links.addr, Dir: n.dir, Mux: n.links.mux, Call: n.links.call, Router: n.links.router, Peers: n.links.peers, Log: c.Log,
+			Addr: n.links.addr, Dir: n.dir, Mux: n.links.mux, Call: n.links.call, Router: n.links.router, Peers: n.links.peers, Log: n.attendance.Quiet(),
 			HeartbeatTimeout: c.HeartbeatTimeout, ElectionTimeout: c.ElectionTimeout, ReadIndexTimeout: c.Timing.Hold / 2,
 			DeadAfter: c.DeadAfter, MinVoters: max(c.BootstrapExpect, 3),
 			HasClients: n.front.HasClients, Quarantined: n.auditor.Diverged, Restart: n.restart,
@@ -133,7 +134,7 @@ func (n *Node) openMembership() (err error) {
 	_, member := n.group.Self()
 	n.gossip, err = peerauth.StartGossip(n.keyring, gossip.Options{
 		ID: self.ID, Bind: c.Gossip, Advertise: c.gossipAdvertised(), Join: c.Join, Meta: self.Meta(n.dir.Identity().Cluster, member),
-		Host: c.Host, Log: c.Log, Keys: c.files.gossip, Mixed: c.PeerAuth == AuthMixed && c.GossipKeyFile == "",
+		Host: c.Host, Log: n.attendance.Quiet(), Keys: c.files.gossip, Mixed: c.PeerAuth == AuthMixed && c.GossipKeyFile == "",
 	})
 	if err != nil {
 		return listenError("gossip", c.Gossip, err)
@@ -195,6 +196,7 @@ func (n *Node) start(l listeners) (err error) {
 	n.replica.Start()
 	n.membership.Start(n.tasks)
 	n.health.Start(n.tasks)
+	n.attendance.Start(n.tasks, n.links.id, n.group.Members, n.links.peers)
 	n.actions.start(n.tasks)
 	n.tasks.Go(n.auditor.Run)
 	n.tasks.Go(n.users.run)

@@ -182,7 +182,7 @@ func (r *reporter) members(ctx context.Context) []server.Member {
 func (r *reporter) recall(m peer.Member) server.Member {
 	s, _ := r.links.peers.Last(m.ID)
 	return server.Member{
-		Name: m.Name, ID: m.ID, Peer: m.Addr,
+		Name: m.Name, ID: m.ID, Peer: m.Addr, Displaced: r.links.peers.Displaced(m.ID),
 		Redis: s.Redis, Classic: s.Classic, HTTP: s.HTTP, Version: s.Version, NewestLevel: s.NewestLevel,
 		SnapshotTime: s.SnapshotTime, BackupTime: s.BackupTime,
 	}

@@ -187,6 +187,8 @@ type Member struct {
 	Level       uint64 `json:"level"`
 	NewestLevel uint64 `json:"newest_level"`
 	DiskFull    bool   `json:"disk_full"` // no room for the next segment of its log
+	// Displaced means that another node answers at its address, as after a start with an empty data directory.
+	Displaced bool `json:"displaced,omitempty"`
 	// BusyMillis is how long it has been applying its current log entry; 0 for less than a second.
 	BusyMillis int64 `json:"busy_ms"`
 	Usage

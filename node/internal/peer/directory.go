@@ -33,8 +33,9 @@ type Directory struct {
 }
 
 type heard struct {
-	status Status
-	at     time.Time
+	status    Status
+	at        time.Time
+	displaced bool // see Directory.Displaced
 }
 
 // NewDirectory returns the Directory of the node with the ID self.
@@ -48,9 +49,14 @@ func (d *Directory) Status(ctx context.Context, m Member) (Status, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil {
-		d.heard[m.ID] = heard{s, time.Now()}
+		d.heard[m.ID] = heard{status: s, at: time.Now()}
 		delete(d.failing, m.ID)
-	} else if _, known := d.failing[m.ID]; !known && d.failing != nil {
+		return s, nil
+	}
+	h := d.heard[m.ID]
+	h.displaced = errors.Is(err, ErrWrongNode)
+	d.heard[m.ID] = h
+	if _, known := d.failing[m.ID]; !known && d.failing != nil {
 		d.failing[m.ID] = time.Now()
 	}
 	return s, err
@@ -102,6 +108,13 @@ func (d *Directory) Last(id string) (Status, time.Time) {
 	defer d.mu.Unlock()
 	h := d.heard[id]
 	return h.status, h.at
+}
+
+// Displaced reports whether another node answered at a member's address when it was last asked.
+func (d *Directory) Displaced(id string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.heard[id].displaced
 }
 
 // Unreachable reports whether calls to a member have failed for longer than limit. Only the
