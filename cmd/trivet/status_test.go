@@ -32,3 +32,25 @@ func TestStorageStatus(t *testing.T) {
 		t.Errorf("over the limit: %v", err)
 	}
 }
+
+func TestProblemsWithoutQuorum(t *testing.T) {
+	alive, down, displaced := server.Member{Alive: true}, server.Member{}, server.Member{Displaced: true}
+	for _, c := range []struct {
+		leader    string
+		n2, n3    server.Member
+		want, not string
+	}{
+		{"", displaced, displaced, `too few voters have their data to elect one: start them with their old data directories, or restart n1 with --recover n1:TOKEN; first read "Recover from a lost quorum" in docs/backup.md`, "members remove"},
+		{"", down, down, "If a majority is lost for good, restart n1 with --recover n1:TOKEN", "members remove"},
+		{"", displaced, down, "start the voters that do not answer", "too few"},
+		{"n1", alive, down, "trivet members remove n3", "--recover"},
+	} {
+		s := server.ClusterStatus{Node: server.Status{LeaderID: c.leader}, Members: []server.Member{alive, c.n2, c.n3}}
+		for i, name := range []string{"n1", "n2", "n3"} {
+			s.Members[i].Name, s.Members[i].Voter = name, true
+		}
+		if got := admin.Problems(s).Error(); !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
+			t.Errorf("got %q, want %q without %q", got, c.want, c.not)
+		}
+	}
+}

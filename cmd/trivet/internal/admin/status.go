@@ -30,7 +30,7 @@ func Problems(s server.ClusterStatus) error {
 	}
 	errs := []error{linkProblem(s.Node.Link)}
 	if s.Node.LeaderID == "" {
-		errs = append(errs, errors.New("there is no leader: start the voters that do not answer; a majority of them elects one"))
+		errs = append(errs, noLeader(s))
 	}
 	if s.Node.PinnedLimit > 0 && s.Node.Pinned > s.Node.PinnedLimit {
 		errs = append(errs, errors.New("keys and other pinned data have reached their memory limit, so commands that add data fail: drain queues, delete keys, or give every node more memory"))
@@ -44,7 +44,7 @@ func Problems(s server.ClusterStatus) error {
 			errs = append(errs, fmt.Errorf("%s has diverged from the majority and serves no clients: it is getting a fresh copy; if this persists, check its log", m.Name))
 		}
 		if !m.Alive {
-			errs = append(errs, fmt.Errorf("%s does not answer: start it, or check its log; if it is gone for good: trivet members remove %s", m.Name, m.Name))
+			errs = append(errs, noAnswer(m, s.Node.LeaderID != ""))
 		}
 		if m.DiskFull {
 			errs = append(errs, fmt.Errorf("%s has a full disk: drain queues, free some space, or enlarge it", m.Name))
@@ -54,4 +54,36 @@ func Problems(s server.ClusterStatus) error {
 		errs = append(errs, fmt.Errorf("the data on %s differs, and no copy has a majority: start any voter that is down, or choose a copy: trivet members keep NAME", strings.Join(disputed, ", ")))
 	}
 	return errors.Join(errs...)
+}
+
+// noLeader says how a cluster gets a leader again.
+func noLeader(s server.ClusterStatus) error {
+	voters, lost, survivor := 0, 0, server.Member{Name: "NAME"}
+	for _, m := range s.Members {
+		if !m.Voter {
+			continue
+		}
+		if voters++; m.Displaced {
+			lost++
+		}
+		if m.Alive && (!survivor.Alive || m.Applied > survivor.Applied) {
+			survivor = m
+		}
+	}
+	recovery := fmt.Sprintf("restart %s with --recover %s:TOKEN; first read \"Recover from a lost quorum\" in docs/backup.md", survivor.Name, survivor.Name)
+	if voters-lost <= voters/2 {
+		return fmt.Errorf("there is no leader, and too few voters have their data to elect one: start them with their old data directories, or %s", recovery)
+	}
+	return fmt.Errorf("there is no leader: start the voters that do not answer; a majority of them elects one. If a majority is lost for good, %s", recovery)
+}
+
+// noAnswer says what to do about a member that does not answer. Only a leader can remove it.
+func noAnswer(m server.Member, hasLeader bool) error {
+	switch {
+	case m.Displaced:
+		return fmt.Errorf("%s runs without its data, or another node has its address: it cannot vote until a leader admits it as a new member", m.Name)
+	case hasLeader:
+		return fmt.Errorf("%s does not answer: start it, or check its log; if it is gone for good: trivet members remove %s", m.Name, m.Name)
+	}
+	return fmt.Errorf("%s does not answer: start it, or check its log", m.Name)
 }
