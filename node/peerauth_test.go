@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -152,6 +153,47 @@ func TestPeerPortFollowsPassword(t *testing.T) {
 		c.restartEach(withPassword(""))
 		c.awaitPorts(true)
 		c.admitsNode(withPassword(""))
+	})
+}
+
+// TestPeerPortUnderRestrictedDefaultUser also revokes a password of the users file while a member is down.
+func TestPeerPortUnderRestrictedDefaultUser(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		const restricted = "user default on nopass -@all +ping\n"
+		logs, file := nodeLogs{}, saveFile(t, restricted)
+		c := startCluster(t, 3, func(conf *Config) {
+			withPassword("")(conf)
+			logs.record(conf)
+			conf.UsersFile = file
+		})
+		a, late := c.members[0], c.members[2]
+		expect := func(text string) {
+			t.Helper()
+			until(t, "the log says "+text, func() bool { return len(logs.with(a, text)) > 0 })
+		}
+		setPassword := func(password string) {
+			if err := os.WriteFile(file, []byte(restricted+"user ops on >"+password+" ~* &* +@all\n"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		expect("no user has a password")
+		setPassword("first")
+		c.awaitPorts(false)
+		for _, m := range c.members { // so that the password is one that they started with
+			m.stop()
+			m.start()
+			c.settled()
+		}
+
+		late.stop()
+		setPassword("second")
+		expect(`still accepts a revoked password" reason="these members are down, run an older version or have another password: c"`)
+		late.start()
+		expect("no longer accepts the revoked password")
+		if stored, err := a.dir.PeerSecrets(); len(stored) != 1 || err != nil {
+			t.Errorf("%d secrets are stored: %v", len(stored), err)
+		}
 	})
 }
 

@@ -25,7 +25,8 @@ import (
 //
 //   - Fresh nonces make a recorded proof useless, and the role a reflected one.
 //   - The dialer proves itself first. So nobody can get a proof from a node by dialing it, to
-//     guess a weak secret from.
+//     guess a weak secret from. Gossip does offer that: it answers anybody with an error that
+//     is encrypted with a key derived from the secret.
 //   - The address stops a relay: a node that was tricked into dialing an attacker proves nothing
 //     that another node would accept.
 //   - With TLS a proof is valid for one session only. Without TLS, an attacker who can change

@@ -25,9 +25,9 @@ const noPassword transport.Secret = ""
 
 // HashesOf returns the password hashes that may admit a node: those of the users who may do
 // everything, because a peer can too. If there are none, any user's password is better than an open
-// port. It returns nil if users is nil, or if clients need no password.
+// port. It returns nil if users is nil, or if clients may do everything without a password.
 func HashesOf(users *acl.Users) []string {
-	if users == nil || users.Get(acl.Default).Open() {
+	if users == nil || unprotected(users) {
 		return nil
 	}
 	var admins, others []string
@@ -46,6 +46,12 @@ func HashesOf(users *acl.Users) []string {
 		return admins
 	}
 	return others
+}
+
+// unprotected reports whether a client without a password may do all that a peer can.
+func unprotected(users *acl.Users) bool {
+	u := users.Get(acl.Default)
+	return u.Open() && u.Everything()
 }
 
 // A deriver turns password hashes into secrets. It caches the last results, since the derivation

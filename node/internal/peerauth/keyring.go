@@ -61,9 +61,9 @@ type Keyring struct {
 	cluster Cluster
 	deriver deriver
 	saved   []transport.Secret
-	joining bool   // the node started without a cluster, and had not caught up with one at the last update
-	unsaved bool   // the last attempt to save failed
-	waiting string // why the port is open, as last logged
+	joining bool    // the node started without a cluster, and had not caught up with one at the last update
+	unsaved bool    // the last attempt to save failed
+	logged  warning // the last one
 }
 
 // Open returns the keyring of a node that starts.
@@ -148,7 +148,7 @@ func (k *Keyring) update(ctx context.Context) {
 		r, waiting = k.prune(ctx, r)
 		k.use(r)
 	}
-	k.report(waiting)
+	k.report(users, waiting)
 	if err := c.Gossip.follow(r); err != nil {
 		k.log.Error("cannot change the keys of gossip; still trying", "err", err)
 	}
@@ -189,16 +189,29 @@ func (k *Keyring) lagging(ctx context.Context, members []peer.Member, secrets []
 	return names
 }
 
-// report logs why the port is open whenever the reason changes, and when it closes.
-func (k *Keyring) report(waiting string) {
-	switch {
-	case k.Exposed() && waiting != k.waiting:
-		k.log.Warn("local processes can read and write all data through the peer port, without the password", "reason", waiting)
-	case !k.Exposed():
-		if k.waiting != "" && !k.ring.Load().open() {
-			k.log.Info("the peer port requires the password")
-		}
-		waiting = ""
+// A warning says that the port admits more than it should.
+type warning struct{ message, reason, resolved string }
+
+// report logs a warning whenever it or its reason changes, and when it has been resolved. Waiting is
+// why previous secrets stay.
+func (k *Keyring) report(users *acl.Users, waiting string) {
+	var w warning
+	switch r := k.ring.Load(); {
+	case k.Exposed():
+		w = warning{"local processes can read and write all data through the peer port, without the password", waiting, "the peer port requires the password"}
+	case users == nil:
+	case r.open() && !unprotected(users):
+		w = warning{"local processes can get around the users' permissions through the peer port",
+			"no user has a password to derive a secret from; give the nodes a peer secret", "the peer port requires the password"}
+	case !r.open() && len(r.previous) > 0:
+		w = warning{"the peer port still accepts a revoked password", waiting, "the peer port no longer accepts the revoked password"}
 	}
-	k.waiting = waiting
+	switch {
+	case w == k.logged:
+	case w.message != "":
+		k.log.Warn(w.message, "reason", w.reason)
+	case !k.ring.Load().open():
+		k.log.Info(k.logged.resolved)
+	}
+	k.logged = w
 }

@@ -24,6 +24,8 @@ func TestHashesOf(t *testing.T) {
 	for lines, want := range map[string]string{
 		"ops on >o ~* &* +@all":                                   "",
 		"default >d;app on >a ~* +@read;admin on >o ~* &* +@all":  "d o",
+		"default -@all +ping;ops on >o ~* &* +@all":               "o",
+		"default -@all +ping;app on >a ~* +@read":                 "a",
 		"default >d -@admin;ops on >o ~* &* +@all":                "o",
 		"default off;app on >a ~* +@read;gone off >g ~* &* +@all": "a",
 	} {
