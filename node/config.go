@@ -18,6 +18,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/host"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/memory"
+	"github.com/trivetdb/trivet/node/textfile"
 	"github.com/trivetdb/trivet/transport"
 )
 
@@ -166,6 +167,11 @@ func (c *Config) Validate() error {
 	}
 	c.files, c.memory = &files, availableMemory()
 	files.warn(c.Log)
+	for _, secret := range [][2]string{{"password", c.Password}, {"peer-secret", c.PeerSecret}} {
+		if textfile.IsVariable(secret[1]) {
+			c.Log.Warn("a secret looks like a variable that was not expanded, and is easy to guess", "setting", secret[0])
+		}
+	}
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -57,6 +58,47 @@ func TestPasswordFiles(t *testing.T) {
 	})
 }
 
+// TestFilesCutOff truncates and empties each file of secrets while the node runs.
+func TestFilesCutOff(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		files := []struct {
+			label, text string
+			cut         int // leaves something valid
+			path        string
+		}{
+			{label: "password", text: "s3cret\n", cut: 1},
+			{label: "users", text: "user joe on >pw ~* +@all -flushall\n", cut: len("user joe on >pw ~* +@all")},
+			{label: "peer-secret", text: testSecret + "\n", cut: 20},
+			{label: "gossip-key", text: strings.Repeat("MDEy", 10) + "MDE=\n", cut: 32},
+		}
+		for i := range files {
+			files[i].path = saveFile(t, files[i].text)
+		}
+		m := startCluster(t, 1, func(conf *Config) {
+			conf.PasswordFiles, conf.UsersFile = []string{files[0].path}, files[1].path
+			conf.PeerSecret, conf.PeerSecretFile, conf.GossipKeyFile = "", files[2].path, files[3].path
+		}).members[0]
+		for _, f := range files {
+			for _, size := range []int{f.cut, len(f.text), 0, f.cut, len(f.text)} {
+				if err := os.WriteFile(f.path, []byte(f.text[:size]), 0o600); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(5 * reloadPeriod)
+				if faulty := m.metric(`trivet_file_faulty{file="` + f.label + `"}`); (faulty == "0") != (size == len(f.text)) {
+					t.Errorf("%s with %d bytes: faulty is %s", f.label, size, faulty)
+				}
+				if err := m.client(login("", "s3cret")).Ping(t.Context()).Err(); err != nil {
+					t.Errorf("%s with %d bytes: the password gets %v", f.label, size, err)
+				}
+				if err := m.as("joe").FlushAll(t.Context()).Err(); !strings.HasPrefix(fmt.Sprint(err), "NOPERM") {
+					t.Errorf("%s with %d bytes: joe's FLUSHALL gets %v", f.label, size, err)
+				}
+			}
+		}
+	})
+}
+
 // saveFile writes a file as it is, and returns its path.
 func saveFile(t *testing.T, text string) string {
 	t.Helper()
@@ -83,6 +125,12 @@ func TestFilesAsSaved(t *testing.T) {
 		"trailing space": {conf: Config{PasswordFiles: passwordFile("s3cret \n")}, accepted: []string{"s3cret", "s3cret "}, warning: "ends with a space"},
 		"only a comment": {conf: Config{PasswordFiles: passwordFile("# s3cret\n \n")}, fault: `lines that start with "# " do not count`},
 		"comment or not": {conf: Config{PasswordFiles: passwordFile("#s3cret\nnew\n")}, fault: "line 1 could be a comment or a password"},
+
+		"variable in a password file": {conf: Config{PasswordFiles: passwordFile("${s3cret}\n")}, fault: "set TRIVET_PASSWORD instead"},
+		"variable in a secret file":   {conf: Config{PeerSecretFile: saveFile(t, "${s3cret_of_all_peers}\n")}, fault: "set TRIVET_PEER_SECRET instead"},
+		"variable in a users file":    {conf: Config{UsersFile: saveFile(t, "user joe on >${s3cret}\n")}, fault: "user joe looks like a variable"},
+		"variable in a flag":          {conf: Config{Password: "$(s3cret)"}, accepted: []string{"$(s3cret)"}, warning: "looks like a variable"},
+		"no users":                    {conf: Config{UsersFile: saveFile(t, "")}, warning: "the users file has no users"},
 
 		"nopass alone":        {conf: Config{UsersFile: saveFile(t, redisUsers)}},
 		"nopass and password": {conf: Config{Password: "s3cret", UsersFile: saveFile(t, redisUsers)}, fault: "would turn off the configured password"},

@@ -44,6 +44,9 @@ func readPasswords(files []string) (p passwords, err error) {
 		}
 		for _, line := range lines {
 			clean := strings.TrimSpace(line)
+			if textfile.IsVariable(clean) {
+				return passwords{}, errVariable(name, "TRIVET_PASSWORD")
+			}
 			if !slices.Contains(p.clean, clean) {
 				p.clean = append(p.clean, clean)
 			}
@@ -56,6 +59,11 @@ func readPasswords(files []string) (p passwords, err error) {
 		return passwords{}, fmt.Errorf("no password in %s; blank lines and lines that start with \"# \" do not count", strings.Join(files, ", "))
 	}
 	return p, nil
+}
+
+// errVariable refuses a file of secrets that is an unexpanded template.
+func errVariable(file, alternative string) error {
+	return fmt.Errorf("%s has a line that looks like a variable, and trivet does not expand those: write the value itself, or set %s instead", file, alternative)
 }
 
 // accepted returns all that clients may log in with.

@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/node/textfile"
 	"github.com/trivetdb/trivet/transport"
 )
 
@@ -84,6 +85,30 @@ func (r *reloader) watch(file string, reload func(context.Context) error) {
 	})
 }
 
+// unlessTruncated returns a reload function that first checks that none of the files is cut off.
+func unlessTruncated(files []string, reload func() error) func(context.Context) error {
+	last := map[string]string{}
+	check := func() error {
+		for _, name := range files {
+			text, _ := textfile.Read(name) // reload reports the error
+			if err := textfile.CheckComplete(name, last[name], string(text)); err != nil {
+				return err
+			}
+			if len(text) > 0 {
+				last[name] = string(text)
+			}
+		}
+		return nil
+	}
+	_ = check() // there is nothing to compare with yet
+	return func(context.Context) error {
+		if err := check(); err != nil {
+			return err
+		}
+		return reload()
+	}
+}
+
 // watchCertificate keeps the metric of a certificate's expiry up to date. New connections read a
 // changed certificate by themselves.
 func (r *reloader) watchCertificate(label, file string, c *transport.Certificates) {
@@ -105,7 +130,7 @@ func (r *reloader) watchCertificate(label, file string, c *transport.Certificate
 
 func (r *reloader) watchKeys() {
 	last := r.cfg.files.gossip
-	r.watch("gossip-key", func(context.Context) error {
+	r.watch("gossip-key", unlessTruncated([]string{r.cfg.GossipKeyFile}, func() error {
 		keys, err := readKeys(r.cfg.GossipKeyFile)
 		if err != nil || slices.EqualFunc(keys, last, bytes.Equal) {
 			return err
@@ -116,12 +141,12 @@ func (r *reloader) watchKeys() {
 		last = keys
 		r.cfg.Log.Info("gossip has new keys", "keys", len(keys))
 		return nil
-	})
+	}))
 }
 
 func (r *reloader) watchSecrets() {
 	last := r.cfg.files.said
-	r.watch("peer-secret", func(context.Context) error {
+	r.watch("peer-secret", unlessTruncated([]string{r.cfg.PeerSecretFile}, func() error {
 		secrets, err := readSecrets(r.cfg)
 		if err != nil || slices.Equal(secrets, last) {
 			return err
@@ -135,11 +160,11 @@ func (r *reloader) watchSecrets() {
 		last = secrets
 		r.cfg.Log.Info("peers have new secrets", "secrets", len(secrets))
 		return nil
-	})
+	}))
 }
 
 func (r *reloader) watchPasswords() {
-	r.watch("password", func(context.Context) error {
+	r.watch("password", unlessTruncated(r.cfg.PasswordFiles, func() error {
 		now, err := readPasswords(r.cfg.PasswordFiles)
 		if err != nil || slices.Equal(now.accepted(), r.monitor.configured.Load().accepted()) {
 			return err
@@ -149,5 +174,5 @@ func (r *reloader) watchPasswords() {
 		r.cfg.Log.Info("clients have new passwords", "passwords", len(now.clean))
 		now.warnOfSpaces(r.cfg.Log)
 		return nil
-	})
+	}))
 }

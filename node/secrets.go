@@ -78,6 +78,9 @@ func readSecrets(c *Config) ([]transport.Secret, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
+	if c.PeerSecretFile != "" && slices.ContainsFunc(secrets, func(s transport.Secret) bool { return textfile.IsVariable(string(s)) }) {
+		return nil, errVariable(name, "TRIVET_PEER_SECRET")
+	}
 	return append(secrets, markedSecrets(c, secrets)...), nil
 }
 

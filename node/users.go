@@ -117,6 +117,9 @@ func (u *userSync) readFile() error {
 	if u.seen = text; text != before || text == u.valid.Load().text && !u.startedEmpty {
 		return nil
 	}
+	if err := textfile.CheckComplete(u.file, u.valid.Load().text, text); err != nil {
+		return err
+	}
 	file, err := parseUsersFile(raw, u.hasPassword)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/node/textfile"
 )
 
 // errNoPass refuses the line that Redis's ACL SAVE writes for a default user that was never changed.
@@ -33,6 +34,9 @@ func parseUsersFile(text []byte, hasPassword bool) (f usersFile, err error) {
 	}
 	f.text, f.users = string(text), acl.NewUsers()
 	for _, line := range f.lines {
+		if slices.ContainsFunc(line.Rules, func(rule string) bool { return rule[0] == '>' && textfile.IsVariable(rule[1:]) }) {
+			return usersFile{}, fmt.Errorf("a password of user %s looks like a variable, and trivet does not expand those: write the password itself, or # and its SHA-256", line.Name)
+		}
 		var fault string
 		if f.users, fault = f.users.Edit(line.Name, acl.Sealed(append([]string{"reset"}, line.Rules...)), nil); fault != "" {
 			return usersFile{}, errors.New(fault)

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,6 +20,8 @@ func noArgs(cmd *cobra.Command, args []string) error {
 		return nil
 	case cmd.HasSubCommands():
 		return usage.Errorf("%w%s", cobra.NoArgs(cmd, args), suggest(cmd, args[0], ""))
+	case slices.ContainsFunc(secretFlags, cmd.Flags().Changed):
+		return usage.Errorf("unexpected argument, which is not shown because it may be part of a secret: put a secret with spaces in quotes%s", misplaced(cmd.Flags(), args[0]))
 	}
 	return usage.Errorf("unexpected argument %q%s", args[0], misplaced(cmd.Flags(), args[0]))
 }

@@ -53,7 +53,7 @@ func TestPasswordIsHidden(t *testing.T) {
 	if err != nil || r.StatusCode != http.StatusUnauthorized {
 		t.Errorf("/status without a user: %v %v", r, err)
 	}
-	for _, args := range [][]string{{"serve", "--pasword=" + secret}, {"serve", "-password=" + secret}, {"status", "-password=" + secret}} {
+	for _, args := range [][]string{{"serve", "--pasword=" + secret}, {"serve", "-password=" + secret}, {"status", "-password=" + secret}, {"serve", "--password", "my", secret}} {
 		if _, errs, status := cluster.Run(t, args...); status != 2 || strings.Contains(errs, secret) {
 			t.Errorf("%s: %d, %s", args[1], status, errs)
 		}

@@ -21,6 +21,7 @@ import (
 type settings struct {
 	file   string
 	values map[string]yaml.Node
+	ofNode bool // its secrets protect a node, so they must not be guessable
 }
 
 // secretFlags are the flags whose loss leaves a node open, and whose values no error may show.
@@ -32,12 +33,14 @@ func readSettings(file string) (settings, error) {
 	if err := input.ReadYAML(file, &values); err != nil {
 		return settings{}, err
 	}
-	return newSettings(file, values)
+	s, err := newSettings(file, values)
+	s.ofNode = true
+	return s, err
 }
 
 // newSettings files values under the canonical names of their flags.
 func newSettings(file string, values map[string]yaml.Node) (settings, error) {
-	s := settings{file, map[string]yaml.Node{}}
+	s := settings{file: file, values: map[string]yaml.Node{}}
 	var errs []error
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		name, value := canonicalName(key), values[key]
@@ -76,7 +79,11 @@ func fill(flags *pflag.FlagSet, from settings) error {
 			return
 		}
 		if value, ok := from.values[f.Name]; ok {
-			if err := setFrom(f, value); err != nil {
+			err := setFrom(f, value)
+			if err == nil && from.ofNode && slices.Contains(secretFlags, f.Name) {
+				err = input.CheckLiteral(value, variable)
+			}
+			if err != nil {
 				errs = append(errs, fmt.Errorf("%s:%d: %s: %w", from.file, value.Line, f.Name, err))
 			}
 		}

@@ -167,3 +167,20 @@ func testContexts(t *testing.T, addr string) {
 		t.Errorf("a context that is gone: %v", err)
 	}
 }
+
+func TestSecretsThatAreVariables(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"password: ${QUEUE_PASSWORD}":          "set TRIVET_PASSWORD",
+		`password: "${QUEUE_PASSWORD}"`:        "set TRIVET_PASSWORD",
+		"password: $QUEUE_PASSWORD":            "set TRIVET_PASSWORD",
+		"peer-secret: ${QUEUE_PASSWORD_PEERS}": "set TRIVET_PEER_SECRET",
+		"password: '${QUEUE_PASSWORD}'":        "",
+		"password: $ecret":                     "",
+	} {
+		_, errs, status := cluster.Run(t, "serve", "--check-config", "--config", writeFile(t, "trivet.yaml", "bootstrap-expect: 1\n"+line+"\n"))
+		if (status == 0) != (want == "") || !strings.Contains(errs, want) || strings.Contains(errs, "QUEUE_") {
+			t.Errorf("%s: status %d, %s", line, status, errs)
+		}
+	}
+}

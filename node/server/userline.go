@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -39,7 +40,7 @@ func ParseUsers(text string) (users []UserLine, err error) {
 		_, fault := acl.NewUsers().Edit(u.Name, u.fromScratch(), names)
 		switch {
 		case fault != "":
-			faults = append(faults, fmt.Errorf("line %d, user %s: %s", number, u.Name, u.hide(fault)))
+			faults = append(faults, fmt.Errorf("line %d%s: %s", number, u.label(), u.hide(fault)))
 		case slices.ContainsFunc(users, func(v UserLine) bool { return v.Name == u.Name }):
 			faults = append(faults, fmt.Errorf("line %d: user %s is there twice", number, u.Name))
 		}
@@ -51,14 +52,42 @@ func ParseUsers(text string) (users []UserLine, err error) {
 // fromScratch returns rules that also remove what the user had before.
 func (u UserLine) fromScratch() []string { return append([]string{"reset"}, u.Rules...) }
 
-// hide removes the line's passwords from an error text.
-func (u UserLine) hide(text string) string {
-	for _, rule := range u.Rules {
-		if len(rule) > 1 && strings.ContainsRune("<>#!", rune(rule[0])) {
-			text = strings.ReplaceAll(text, "'"+rule+"'", "'"+rule[:1]+"...'")
-		}
+var (
+	plainName   = regexp.MustCompile(`^[\w.@-]+$`)
+	commandRule = regexp.MustCompile(`^[+-]@?[a-zA-Z|._-]+$`)
+	// quotedRule matches the errors of acl.Users.Edit that quote a rule.
+	quotedRule = regexp.MustCompile(`^(?:Error in ACL SETUSER modifier '(.*)': ([A-Z].*)|(Unmatched parenthesis in acl selector) starting at '(.*)'\.)$`)
+)
+
+// label names the user in an error, unless a missing space may have joined a password to the name.
+func (u UserLine) label() string {
+	if !plainName.MatchString(u.Name) {
+		return ""
 	}
-	return text
+	return ", user " + u.Name
+}
+
+// hide replaces the rule in an error text by its position. Any word that is not a valid rule may be
+// a password without its >, or the rest of one that has a space.
+func (u UserLine) hide(text string) string {
+	m := quotedRule.FindStringSubmatch(text)
+	if m == nil {
+		return text
+	}
+	rule, why := m[1]+m[4], m[2]+m[3]
+	first, _, _ := strings.Cut(rule, " ") // of a selector
+	at := slices.Index(u.Rules, first)
+	afterPassword := at > 0 && strings.ContainsRune("<>", rune(u.Rules[at-1][0]))
+	word := fmt.Sprintf("word %d", at+3) // after "user" and the name
+	switch {
+	case afterPassword:
+		return fmt.Sprintf("%s: %s; if it belongs to the password before it, give that as # and its SHA-256, since > allows no spaces", word, why)
+	case commandRule.MatchString(rule):
+		return fmt.Sprintf("%s, %s: %s", word, rule, why)
+	case why == "Syntax error":
+		return word + " is not a valid rule; a password needs > in front of it"
+	}
+	return word + ": " + why
 }
 
 // UserChange returns the arguments of an ACL SETUSER that makes a user what the line says,

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,13 +22,13 @@ func TestParseUsers(t *testing.T) {
 	}
 	lines := strings.Split(err.Error(), "\n")
 	for i, want := range []string{
-		"line 1, user joe: Error in ACL SETUSER modifier '+nosuch': Unknown command",
+		"line 1, user joe: word 4, +nosuch: Unknown command",
 		"line 2 does not start with: user name",
-		"line 3, user ann: Error in ACL SETUSER modifier '<...': The password",
+		"line 3, user ann: word 3: The password",
 		"line 4 does not start with: user name",
-		"line 5, user bob: Error in ACL SETUSER modifier '#...': The password hash",
+		"line 5, user bob: word 3: The password hash",
 		"line 6: user joe is there twice",
-		"line 7, user eve: Error in ACL SETUSER modifier 'oops': Syntax error",
+		"line 7, user eve: word 5: Syntax error; if it belongs to the password",
 	} {
 		if i >= len(lines) || !strings.HasPrefix(lines[i], want) {
 			t.Errorf("no %q at %d in:\n%v", want, i, err)
@@ -35,6 +36,29 @@ func TestParseUsers(t *testing.T) {
 	}
 	if len(lines) != 7 || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("got:\n%v", err)
+	}
+}
+
+// TestParseUsersShowsNoPassword puts a password, with and without its sign, at each place of a line.
+func TestParseUsersShowsNoPassword(t *testing.T) {
+	words := strings.Fields("user joe on ~* (+get ~x) +@read")
+	for _, password := range []string{"s3cr3t", "s3cr3t'", "': As3cr3t", "(s3cr3t", "+s3cr3t", "%s3cr3t", "=s3cr3t", "a s3cr3t", "a -s3cr3t", "a (s3cr3t"} {
+		for _, sign := range []string{"", ">", "> ", "<", "#", "!"} {
+			for at := 2; at <= len(words); at++ {
+				line := strings.Join(slices.Insert(slices.Clone(words), at, sign+password), " ")
+				if _, err := ParseUsers(line); err != nil && strings.Contains(err.Error(), "3cr3t") {
+					t.Errorf("%s: %v", line, err)
+				}
+			}
+		}
+	}
+	for line, want := range map[string]string{
+		"user joe on s3cr3t ~* +@all": "line 1, user joe: word 4 is not a valid rule; a password needs > in front of it",
+		"user joe>s3cr3t on x":        "line 1: word 4 is not a valid rule; a password needs > in front of it",
+	} {
+		if _, err := ParseUsers(line); err == nil || err.Error() != want {
+			t.Errorf("%s: %v", line, err)
+		}
 	}
 }
 

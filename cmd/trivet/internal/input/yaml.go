@@ -112,4 +112,13 @@ func CheckSecret(n yaml.Node) error {
 	return nil
 }
 
+// CheckLiteral refuses a secret that looks like a variable, unless it is in single quotes. The error
+// names the variable that trivet does read.
+func CheckLiteral(n yaml.Node, variable string) error {
+	if n.Style&yaml.SingleQuotedStyle != 0 || !textfile.IsVariable(strings.TrimSpace(n.Value)) {
+		return nil
+	}
+	return fmt.Errorf("this looks like a variable, and trivet does not expand those: remove the line and set %s; if you mean this very text, %s", variable, useQuotes)
+}
+
 func isQuoted(n yaml.Node) bool { return n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0 }
