@@ -188,6 +188,9 @@ func simpleLIndex(tx *Tx, d *value.List, _ bool, args [][]byte) resp.Value {
 }
 
 func simpleLRange(tx *Tx, d *value.List, _ bool, args [][]byte) resp.Value {
+	if len(args) > 4 {
+		return errUnhandled
+	}
 	from, to, ok := tx.slice(args[2:], d.Size())
 	if !ok {
 		return errUnhandled
