@@ -76,12 +76,15 @@ func faults[T any](name string, values []T, checks []func(T) error) (all []error
 	for _, v := range values {
 		for _, check := range checks {
 			if err := check(v); err != nil {
-				all = append(all, fmt.Errorf("%s "+verb+": %w", name, v, err))
+				all = append(all, fmt.Errorf("%s %s: %w", name, bareCredentials.ReplaceAllString(fmt.Sprintf(verb, v), `"xxxxx@`), err))
 			}
 		}
 	}
 	return all
 }
+
+// bareCredentials matches the start of a quoted user:password@host that has no scheme.
+var bareCredentials = regexp.MustCompile(`^"[^:/]*:([^/].*)?@`)
 
 // The least and the most that HeartbeatTimeout and ElectionTimeout may be.
 const (

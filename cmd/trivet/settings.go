@@ -60,6 +60,8 @@ func fill(flags *pflag.FlagSet, from settings) error {
 		line := from.values[name].Line
 		if before, _, found := strings.Cut(name, ":"); found { // {password:x} is one key
 			errs = append(errs, fmt.Errorf("%s:%d: %s: put a space after the colon", from.file, line, before))
+		} else if end := strings.IndexAny(name, " \t="); end > 0 { // the rest may be a password with a colon
+			errs = append(errs, fmt.Errorf("%s:%d: %s: put a colon and a space after the name", from.file, line, name[:end]))
 		} else if flags.Lookup(name) == nil || slices.Contains([]string{"help", "config", "check-config"}, name) {
 			errs = append(errs, fmt.Errorf("%s:%d: there is no setting %q%s", from.file, line, name, suggestFlag(flags, name, "")))
 		}
@@ -79,9 +81,12 @@ func fill(flags *pflag.FlagSet, from settings) error {
 			return
 		}
 		if value, ok := from.values[f.Name]; ok {
-			err := setFrom(f, value)
-			if err == nil && from.ofNode && slices.Contains(secretFlags, f.Name) {
+			var err error
+			if from.ofNode && slices.Contains(secretFlags, f.Name) {
 				err = input.CheckLiteral(value, variable)
+			}
+			if err == nil {
+				err = setFrom(f, value)
 			}
 			if err != nil {
 				errs = append(errs, fmt.Errorf("%s:%d: %s: %w", from.file, value.Line, f.Name, err))

@@ -184,3 +184,12 @@ func TestSecretsThatAreVariables(t *testing.T) {
 		}
 	}
 }
+
+func TestConfigErrorsShowNoPassword(t *testing.T) {
+	t.Parallel()
+	lines := []string{"password s3cr3t: x", "password=s3cr3t: x", "standby-of: joe:s3cr3t@h:1", "join: :s3cr3t@h:1", "otlp-endpoint: ftp://joe:s3cr3t@h"}
+	_, errs, status := cluster.Run(t, "serve", "--check-config", "--config", writeFile(t, "trivet.yaml", strings.Join(lines, "\n")))
+	if status != 2 || strings.Count(errs, "\n") != 1+len(lines) || strings.Contains(errs, "s3cr3t") {
+		t.Errorf("status %d, %s", status, errs)
+	}
+}
