@@ -107,10 +107,10 @@ func (k *kube) pods(ctx context.Context, release string) ([]core.Pod, error) {
 }
 
 // isReady reports whether a pod is ready and not on its way out.
-func isReady(p core.Pod) bool {
-	if p.DeletionTimestamp != nil {
-		return false
-	}
+func isReady(p core.Pod) bool { return p.DeletionTimestamp == nil && serves(p) }
+
+// serves reports whether a pod is ready, even if it is deleted.
+func serves(p core.Pod) bool {
 	for _, c := range p.Status.Conditions {
 		if c.Type == core.PodReady {
 			return c.Status == core.ConditionTrue

@@ -53,8 +53,8 @@ func (r *release) deleteTogether(ctx context.Context, names ...string) (string, 
 		if err != nil {
 			return err
 		}
-		fewest = min(fewest, count(pods, isReady))
-		if n := count(pods, func(p core.Pod) bool { return isReady(p) && p.DeletionTimestamp == nil }); n < replicas {
+		fewest = min(fewest, count(pods, serves))
+		if n := count(pods, isReady); n < replicas {
 			return fmt.Errorf("%d are ready and not deleted", n)
 		}
 		return nil
