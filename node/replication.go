@@ -133,7 +133,7 @@ func (e *external) status() (link *server.LinkStatus, feed server.FeedStatus) {
 	} else {
 		link = &server.LinkStatus{
 			Primary: l.Addr, Standby: l.Standby, State: l.State, Detail: l.Detail, ID: l.ID, Offset: l.Offset, LagMillis: -1,
-			Cluster: l.Source.Cluster, Incomplete: l.Loading,
+			Cluster: l.Source.Cluster, Incomplete: l.Loading, MayReplace: l.MayReplace,
 		}
 		if l.AsOf > 0 {
 			link.LagMillis = max(e.replica.Now()-l.AsOf, 0)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/backupstore"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 )
 
@@ -94,22 +94,19 @@ running cluster. If the cluster already has keys, the restore is refused unless
 you pass --force, which replaces all of them. Nothing changes until the whole
 backup has been received and verified.`,
 		Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			in, err := backupstore.Open(cmd.Context(), args[0], cmd.InOrStdin())
-			if err != nil {
-				return err
-			}
-			defer in.Close()
-			index, keys, err := c.Restore(cmd.Context(), in, force)
-			if err != nil && strings.Contains(err.Error(), "with FORCE") {
-				return errors.New("there are keys already: restore into an empty cluster, or add --force to replace all of its data")
-			}
-			if err != nil {
-				return err
-			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "restored %s keys from a backup taken at index %s\n", keys, index)
+	}
+	options := addDryRunFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		in, err := backupstore.Open(cmd.Context(), args[0], cmd.InOrStdin())
+		if err != nil {
 			return err
-		},
+		}
+		defer in.Close()
+		r := &move.Restore{Client: c, Force: force, Preview: options().DryRun}
+		if err := r.Read(in); err != nil {
+			return err
+		}
+		return changeCluster(cmd, c, options(), r.Look)
 	}
 	addConnectionFlags(cmd, c)
 	cmd.Flags().BoolVar(&force, "force", false, "replace all existing data in the cluster (default false)")

@@ -2,17 +2,15 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"strings"
-	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/spf13/cobra"
 
 	"github.com/trivetdb/trivet/cmd/trivet/ingest"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
@@ -33,8 +31,8 @@ rediss:// for TLS. If the URL has no password, REDISCLI_AUTH is used.
 
 trivet reads from a server as a replica would. If the server refuses, as managed
 services do, trivet falls back to SCAN, DUMP and PTTL, and may miss writes made
-during the import. See docs/import.md for migration steps and supported
-versions.
+during the import. Any node of a Redis Cluster stands for all its shards.
+See docs/import.md for migration steps and supported versions.
 
 If a key cannot be written, or not in full, the report says why and the exit
 status is 1.
@@ -43,16 +41,17 @@ With --follow, the cluster becomes a read-only replica of the server, which may
 be another trivet cluster, and keeps applying its writes. The command returns
 once the cluster has caught up. Finish with "trivet cutover".`,
 		Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if !follow {
-				return importFrom(cmd, c, args[0], replace)
-			}
-			primary := &admin.Client{}
-			if err := parseOther(primary, args[0]); err != nil {
-				return err
-			}
-			return move.Follow(cmd.Context(), c, primary, replace, cmd.OutOrStdout())
-		},
+	}
+	options := addDryRunFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !follow {
+			return importOnce(cmd, c, args[0], replace, options())
+		}
+		f := &move.Follow{Primary: &admin.Client{}, Replace: replace, Out: cmd.OutOrStdout()}
+		if err := parseOther(f.Primary, args[0]); err != nil {
+			return err
+		}
+		return changeCluster(cmd, c, options(), f.Look)
 	}
 	addConnectionFlags(cmd, c)
 	cmd.Flags().BoolVar(&replace, "replace", false, "overwrite existing keys and function libraries; with --follow, delete all of them (default false)")
@@ -60,58 +59,24 @@ once the cluster has caught up. Finish with "trivet cutover".`,
 	return cmd
 }
 
-// importTime is how long a node may take to answer a pipeline. A large value has to reach
-// the disks first.
-const importTime = time.Minute
-
-// importFrom prints the report in any case. The error decides the exit status.
-func importFrom(cmd *cobra.Command, c *admin.Client, from string, replace bool) error {
-	ctx := cmd.Context()
-	d, err := c.Dialer()
-	if err != nil {
-		return err
-	}
+func importOnce(cmd *cobra.Command, c *admin.Client, from string, replace bool, o change.Options) (err error) {
 	progress := &ingest.Progress{Out: cmd.ErrOrStderr(), Terminal: display.IsTerminal(os.Stderr)}
 	defer progress.Finish()
-	src, err := openSource(cmd, from, progress)
-	if ctx.Err() != nil {
-		return errors.New("stopped; nothing was written yet")
+	m := &move.Import{Replace: replace, Preview: o.DryRun, Progress: progress, Out: cmd.OutOrStdout()}
+	if ingest.IsURL(from) {
+		m.Origin, err = ingest.ParseURL(from)
+		err = usage.Wrap(err)
+	} else {
+		m.Source, err = openFile(from)
 	}
 	if err != nil {
 		return err
 	}
-	defer src.Close()
-	to := ingest.Target{Addresses: c.Addresses, Replace: replace, Client: func(addr string, db int) *redis.Client {
-		opt := d.Options(addr)
-		opt.DB, opt.ReadTimeout, opt.WriteTimeout = db, importTime, importTime
-		return redis.NewClient(opt)
-	}}
-	report, err := ingest.Run(ctx, src, to, progress)
-	progress.Finish()
-	report.Print(cmd.OutOrStdout())
-	switch {
-	case err != nil && ctx.Err() != nil:
-		return errors.New("stopped after writing the keys listed above; to continue, import again with --replace")
-	case errors.Is(err, ingest.ErrFile):
-		return fmt.Errorf("not all of the file was imported: %w", err)
-	case err != nil:
-		return fmt.Errorf("the import stopped before everything was written; import again with --replace: %w", err)
+	err = changeCluster(cmd, c, o, m.Look)
+	if m.Source != nil {
+		m.Source.Close()
 	}
-	if n := report.Failures(); n > 0 {
-		return fmt.Errorf("%d failed; see above", n)
-	}
-	return nil
-}
-
-func openSource(cmd *cobra.Command, from string, p *ingest.Progress) (ingest.Source, error) {
-	if !ingest.IsURL(from) {
-		return openFile(from)
-	}
-	origin, err := ingest.ParseURL(from)
-	if err != nil {
-		return nil, usage.Wrap(err)
-	}
-	return origin.Open(cmd.Context(), p)
+	return err
 }
 
 func openFile(name string) (ingest.Source, error) {

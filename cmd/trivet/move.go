@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
@@ -40,9 +40,19 @@ func parseOther(other *admin.Client, text string) error {
 	return nil
 }
 
+// changeCluster connects to a cluster, and prints or carries out the plan that look makes for it.
+func changeCluster(cmd *cobra.Command, c *admin.Client, o change.Options, look func(context.Context, *move.Side) (*change.Plan, error)) error {
+	cluster, err := move.Open(cmd.Context(), c)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	return change.Run(cmd.Context(), o, func(ctx context.Context) (*change.Plan, error) { return look(ctx, cluster) })
+}
+
 // betweenSides defines a command that works on the cluster and on the server that its argument names.
-func betweenSides(cmd *cobra.Command, run func(cluster, other *move.Side) error) *cobra.Command {
-	c, o := &admin.Client{}, &admin.Client{}
+func betweenSides(cmd *cobra.Command, o *admin.Client, run func(cluster, other *move.Side) error) *cobra.Command {
+	c := &admin.Client{}
 	cmd.Args = exactArgs(1)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := parseOther(o, args[0]); err != nil {
@@ -53,7 +63,7 @@ func betweenSides(cmd *cobra.Command, run func(cluster, other *move.Side) error)
 			return err
 		}
 		defer cluster.Close()
-		other, err := move.Open(cmd.Context(), o)
+		other, err := move.OpenOther(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
@@ -74,12 +84,13 @@ func verifyCommand() *cobra.Command {
 		Long: `Compare the keys, values, expiry times and function libraries of the cluster with
 those of another server. If one side follows the other, writes may go on: a key
 that differs is read again once the replica has caught up. A key that never
-holds still is listed as not compared, unless --pause is given.
+holds still is listed as not compared, unless --pause is given. Any node of a
+Redis Cluster stands for all its shards.
 
 The exit status is 1 if anything differs.`,
 	}
 	cmd.Flags().DurationVar(&v.Pause, "pause", 0, "pause the primary's writes for up to this long for each key that keeps changing (default 0s)")
-	return betweenSides(cmd, func(cluster, other *move.Side) error {
+	return betweenSides(cmd, &admin.Client{}, func(cluster, other *move.Side) error {
 		v.A, v.B, v.Out = other, cluster, cmd.OutOrStdout()
 		r, err := v.Run(cmd.Context())
 		if err != nil {
@@ -95,7 +106,7 @@ The exit status is 1 if anything differs.`,
 
 func cutoverCommand() *cobra.Command {
 	c := &move.Cutover{}
-	back, command := false, ""
+	o, sentinel := &admin.Client{}, ""
 	cmd := &cobra.Command{
 		Use: "cutover redis://[user:password@]host:port", Short: "Move the writes from the cluster's primary to the cluster, or back",
 		Long: `Pause writes at the primary, wait until the cluster has all of them, make the
@@ -103,39 +114,62 @@ primary refuse writes, and make the cluster writable. Then disconnect the
 primary's clients. With --back the roles are swapped: the other server follows
 the cluster, and becomes the primary.
 
-The two sides are never writable at once. If a step fails, or you interrupt the
+The two sides are never writable at once. Redis's users come along, and a Redis
+that Sentinels watch needs --sentinel. If a step fails, or you interrupt the
 command, it says which side is writable. See docs/import.md.`,
 		Example: `  trivet cutover redis://redis:6379 --reverse trivet:6379 --switch ./repoint
+  trivet cutover redis://redis:6379 --sentinel redis://sentinel:26379 --dry-run
   trivet cutover redis://redis:6379 --back`,
 	}
-	cmd.Flags().StringVar(&c.Reverse, "reverse", "", "host:port at which the old primary follows the new one afterwards, with the credentials that this command uses (default: none; with --back, the URL's)")
-	cmd.Flags().BoolVar(&back, "back", false, "move the writes from the cluster to the other server (default false)")
-	cmd.Flags().StringVar(&command, "switch", "", "shell command that sends new connections to the new primary; it runs before clients are disconnected (default: none)")
-	cmd.Flags().DurationVar(&c.SwitchTimeout, "switch-timeout", 30*time.Second, "how long the --switch command may take")
+	cmd.Flags().StringVar(&c.Reverse, "reverse", "", "host:port at which the old primary follows the new one afterwards (default: none; with --back, the URL's)")
+	cmd.Flags().BoolVar(&c.Back, "back", false, "move the writes from the cluster to the other server (default false)")
+	cmd.Flags().StringVar(&c.Switch.Command, "switch", "", "shell command that sends new connections to the new primary; it runs before clients are disconnected (default: none)")
+	cmd.Flags().DurationVar(&c.Switch.Timeout, "switch-timeout", 30*time.Second, "how long the --switch command may take")
 	cmd.Flags().BoolVar(&c.Finish, "finish", false, "complete a cutover that was killed after it had made the new primary writable (default false)")
 	cmd.Flags().DurationVar(&c.Timeout, "timeout", 5*time.Second, "how long to wait for the replica before giving up")
-	return betweenSides(cmd, func(cluster, other *move.Side) error {
-		if c.From, c.To, c.Out = other, cluster, cmd.OutOrStdout(); back {
-			c.From, c.To, c.Reverse = cluster, other, cmp.Or(c.Reverse, other.Addr)
-		}
-		if host, _, _ := net.SplitHostPort(c.Reverse); c.Reverse != "" && host == "" {
+	cmd.Flags().BoolVar(&c.Abort, "abort", false, "undo a cutover that was killed before it had made the new primary writable (default false)")
+	cmd.Flags().StringVar(&sentinel, "sentinel", "", "URL of a Sentinel that watches the Redis; all its Sentinels forget the group, or with --back watch it again (default: none)")
+	cmd.Flags().BoolVar(&c.SkipUsers, "skip-users", false, "copy no users, and go on although clients could not log in at the new primary as they do now (default false)")
+	cmd.Flags().BoolVar(&c.Force, "force", false, "go on although leased or delayed jobs stay behind, or the --reverse address seems wrong (default false)")
+	options := addDryRunFlag(cmd)
+	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
+		switch host, port, _ := net.SplitHostPort(c.Reverse); {
+		case c.Reverse != "" && (host == "" || strings.Trim(port, "0123456789") != "" || port == ""):
 			return usage.Errorf("reverse %q: use host:port", c.Reverse)
+		case c.Switch.Timeout <= 0:
+			return usage.Errorf("switch-timeout %v: use more than 0", c.Switch.Timeout)
+		case c.Finish && c.Abort:
+			return usage.Errorf("use either --finish or --abort")
+		case sentinel != "":
+			c.Sentinels, err = parseSentinel(sentinel, *o)
 		}
-		if c.SwitchTimeout <= 0 {
-			return usage.Errorf("switch-timeout %v: use more than 0", c.SwitchTimeout)
-		}
-		if command != "" {
-			c.Switch = func(ctx context.Context) error {
-				shell := exec.CommandContext(ctx, "sh", "-c", command)
-				shell.Stdout, shell.Stderr = cmd.ErrOrStderr(), cmd.ErrOrStderr()
-				if err := shell.Run(); err != nil {
-					return fmt.Errorf("the --switch command has failed: %w", err)
-				}
-				return nil
-			}
-		}
-		return c.Run(cmd.Context())
+		return err
+	}
+	return betweenSides(cmd, o, func(cluster, other *move.Side) error {
+		c.Cluster, c.Other, c.Switch.Out = cluster, other, cmd.ErrOrStderr()
+		return change.Run(cmd.Context(), options(), c.Look)
 	})
+}
+
+// parseSentinel reads a Sentinel's URL or address. It has the TLS files of the other side, but not its password.
+func parseSentinel(text string, other admin.Client) (*admin.Client, error) {
+	if !input.IsURL(text) {
+		text = "redis://" + text
+	}
+	u, err := input.RedisURL(text)
+	if err != nil {
+		return nil, usage.Wrap(err)
+	}
+	c := admin.Client{Addresses: []string{net.JoinHostPort(cmp.Or(u.Hostname(), "localhost"), cmp.Or(u.Port(), "26379"))}, TLS: u.Scheme == "rediss"}
+	if password, named := u.User.Password(); named {
+		c.User, c.Password = u.User.Username(), password
+	} else {
+		c.Password = u.User.Username()
+	}
+	if c.TLS {
+		c.CAFile, c.CertFile, c.KeyFile = other.CAFile, other.CertFile, other.KeyFile
+	}
+	return &c, nil
 }
 
 func promoteCommand() *cobra.Command {
@@ -147,9 +181,10 @@ cluster was: what the primary acknowledged after that time may be lost.
 
 This does not stop the primary. If that still runs, use "trivet cutover", which
 loses nothing. See docs/standby.md.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return move.Promote(cmd.Context(), c, force, cmd.OutOrStdout())
-		},
+	}
+	options := addDryRunFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return changeCluster(cmd, c, options(), func(_ context.Context, cluster *move.Side) (*change.Plan, error) { return move.Promote(cluster, force) })
 	}
 	addConnectionFlags(cmd, c)
 	cmd.Flags().BoolVar(&force, "force", false, "promote even during a full sync from a Redis, and keep the incomplete data (default false)")

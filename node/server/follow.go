@@ -31,8 +31,9 @@ type LinkStatus struct {
 	// is heard from every 10 s, and a trivet every second.
 	LagMillis int64 `json:"lag_ms"`
 
-	Cluster    string `json:"cluster,omitempty"`    // the identity of the trivet whose data it has; "" if not known
-	Incomplete bool   `json:"incomplete,omitempty"` // the data are a part of a full sync
+	Cluster    string `json:"cluster,omitempty"`     // the identity of the trivet whose data it has; "" if not known
+	Incomplete bool   `json:"incomplete,omitempty"`  // the data are a part of a full sync
+	MayReplace bool   `json:"may_replace,omitempty"` // an operator has agreed that the next full sync replaces the data
 }
 
 // The states of a link.
@@ -126,15 +127,11 @@ func (s *session) follow(l fsm.Link, condition string) resp.Value {
 	if fail := checkLink(l); fail.IsError() {
 		return fail
 	}
-	addr, secure := l.Addr, ""
+	secure := ""
 	if l.TLS {
 		secure = "1"
 	}
-	v := s.changeLink("LINK|FOLLOW", addr, l.User, l.Password, secure, condition)
-	if v.Kind == resp.Simple {
-		s.srv.log.Warn("the cluster is now a read-only replica", "primary", addr, "user", s.who.user, "client", s.conn.RemoteAddr())
-	}
-	return v
+	return s.changeLink("LINK|FOLLOW", l.Addr, l.User, l.Password, secure, condition)
 }
 
 func raftUnfollow(s *session, args [][]byte) resp.Value {
@@ -166,7 +163,7 @@ func (s *session) changeLink(name string, words ...string) resp.Value {
 		s.call.fault = errors.Join(ErrUnknown, err)
 		return noReply
 	case replies[0].Kind == resp.Array:
-		s.srv.log.Warn("the cluster was promoted, and accepts writes", "behind_ms", replies[0].Elems[0].Int, "user", s.who.user, "client", s.conn.RemoteAddr())
+		s.srv.log.Warn("the cluster was promoted, and accepts writes", "behind_ms", replies[0].Elems[0].Int)
 	}
 	return replies[0]
 }
@@ -182,6 +179,7 @@ func infoLinks(r *report) {
 		r.line("link_lag_ms", l.LagMillis)
 		r.line("link_cluster_id", l.Cluster)
 		r.line("link_incomplete", truth(l.Incomplete))
+		r.line("link_may_replace", truth(l.MayReplace))
 	}
 	feed := r.status.Feed
 	if feed.ID != "" {

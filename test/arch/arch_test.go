@@ -34,7 +34,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{cli + "backupstore"}, []string{cli + "input", "node/backup", "node/textfile", cli + "usage"}},
 	{[]string{cli + "admin"}, []string{cli + "input", "node/textfile", cli + "display", cli + "usage", "node/backup", "node/server"}},
 	{[]string{cli + "bench", cli + "doctor", cli + "jobs"}, []string{cli + "admin", cli + "change", cli + "display", "node/queues", "node/server"}},
-	{[]string{cli + "move"}, []string{cli + "admin", cli + "change", cli + "display", cli + "input", "node/server"}},
+	{[]string{cli + "move"}, []string{cli + "admin", cli + "change", cli + "display", cli + "input", "cmd/trivet/ingest", "fsm", "fsm/acl", "node/backup", "node/server"}},
 	{[]string{cli + "support"}, []string{cli + "admin", cli + "display", cli + "doctor", "node/server"}},
 	{[]string{cli + "demo"}, []string{cli + "admin", cli + "display", "node", "node/server"}},
 	{[]string{cli + "helmhook"}, []string{cli + "admin", cli + "backupstore", "node", "node/kubernetes", "node/server"}},

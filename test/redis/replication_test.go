@@ -332,14 +332,14 @@ func TestLinkStopsAtWhatTrivetCannotHold(t *testing.T) {
 	}
 }
 
-// A cutover that cannot fence the primary leaves that writable, and the cluster read-only.
-func TestFailedCutoverIsUndone(t *testing.T) {
+// A cutover that could not fence the primary leaves that writable, and the cluster read-only.
+func TestCutoverWithoutRightsIsRefused(t *testing.T) {
 	c := cluster.Start(t, 1)
 	ours, theirs := newestLevel(t, c), startRedis(t, noDelay...)
 	theirs.must("ACL", "SETUSER", "mover", "on", ">pw", "~*", "+@all", "-config")
 	url := "redis://mover:pw@" + theirs.addr()
 	trivet(t, 0, ours.addr(), "import", "--follow", url)
-	wantText(t, trivet(t, 1, ours.addr(), "cutover", url), "undone: only Redis at "+theirs.addr()+" is writable")
+	wantText(t, trivet(t, 1, ours.addr(), "cutover", url), "does not let this user run CONFIG GET, CONFIG SET")
 	awaitCopy(c, theirs, ours)
 	wantText(t, ours.do("SET", "k", "v").Str, "READONLY")
 }

@@ -156,3 +156,74 @@ func TestPausedClientsGetNoError(t *testing.T) {
 		}
 	}
 }
+
+// The primary loses its disks, and its supervisor starts it again. Producers may reach it before the standby does.
+func TestStandbyOutlivesItsPrimarysDisks(t *testing.T) {
+	t.Parallel()
+	first := cluster.Start(t, 1)
+	a := first.Nodes[0]
+	do(t, a, "RPUSH jobs one two")
+	second := cluster.Start(t, 1, "--standby-of", a.Redis)
+	b := second.Nodes[0]
+	await(t, second, b, "LLEN jobs", "2")
+	await(t, second, b, "INFO replication", "link_state:up")
+	b.Stop()
+	a.Kill()
+	if err := os.RemoveAll(a.Dir); err != nil {
+		t.Fatal(err)
+	}
+	a.Start()
+	first.Leveled()
+	do(t, a, "RPUSH jobs new")
+	b.Start()
+	await(t, second, b, "INFO replication", "link_state:stopped")
+	want(t, metrics(t, b), "\ntrivet_link_stopped 1\n")
+	for command, text := range map[string]string{"status": "another cluster answers", "doctor": "link", "import --follow redis://" + a.Redis: "--replace"} {
+		out, errs, status := cluster.Run(t, append(strings.Fields(command), "--addr", b.Redis)...)
+		if want(t, out+errs, text); status != 1 || strings.Contains(out, "some do not work") {
+			t.Errorf("trivet %s: status %d\n%s", command, status, out)
+		}
+	}
+	do(t, b, "RAFT FOLLOW "+a.Redis+" IFEMPTY")
+	await(t, second, b, "INFO replication", "link_state:stopped")
+	want(t, do(t, b, "LRANGE jobs 0 -1"), "[one two]")
+	trivet(t, b, "import", "--follow", "--replace", "redis://"+a.Redis)
+	want(t, do(t, b, "LRANGE jobs 0 -1"), "[new]")
+}
+
+func TestRestoreLooksFirst(t *testing.T) {
+	t.Parallel()
+	n, dir := cluster.Start(t, 1).Nodes[0], t.TempDir()
+	do(t, n, "RPUSH jobs one two")
+	file := filepath.Join(dir, "all.backup")
+	trivet(t, n, "backup", "--output", file)
+	whole, err := os.ReadFile(file)
+	if err == nil {
+		err = os.WriteFile(file+".cut", whole[:len(whole)-9], 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	do(t, n, "QUEUE ADD jobs three DELAY 9000000")
+	want(t, trivet(t, n, "restore", file, "--force", "--dry-run"), "its 1 key and 1 leased or delayed job")
+	for _, c := range [][]string{
+		{"add --force", file}, {file, dir}, {"incomplete", file + ".cut", "--force"}, {"incomplete", file + ".cut", "--force", "--dry-run"},
+	} {
+		_, errs, status := cluster.Run(t, append(append([]string{"restore"}, c[1:]...), "--addr", n.Redis)...)
+		if want(t, errs, c[0]); status != 1 {
+			t.Errorf("trivet restore %q: status %d", c[1:], status)
+		}
+	}
+	want(t, do(t, n, "QUEUE PEEK jobs DELAYED"), "three")
+	log, _ := os.ReadFile(n.Log)
+	want(t, string(log), "a backup was not restored")
+}
+
+func TestFollowWaitsForANewCluster(t *testing.T) {
+	t.Parallel()
+	a, second := cluster.Start(t, 1).Nodes[0], cluster.New(t)
+	b := second.Add("--bootstrap-expect", "1")
+	b.Start()
+	await(t, second, b, "PING", "PONG")
+	trivet(t, b, "import", "--follow", "redis://"+a.Redis)
+}

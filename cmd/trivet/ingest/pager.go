@@ -61,7 +61,7 @@ func (p *pager) read(ctx context.Context) (*Record, error) {
 			return nil, err
 		}
 		if p.begun = true; left >= 0 {
-			p.key.ExpireAt = time.Now().UnixMilli() + max(left, 1)
+			p.key.ExpireAt = expiry(p.client.Do(ctx, "PEXPIRETIME", p.key.Name), time.Now().UnixMilli()+max(left, 1))
 		}
 	}
 	part, page := p.key, p.scanPage

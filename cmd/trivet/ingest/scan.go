@@ -195,6 +195,13 @@ func (s *scan) dump(ctx context.Context, names []string) error {
 	}
 	exec(ctx, pipe)
 	now, bytes := time.Now().UnixMilli(), 0
+	exact := make([]*redis.Cmd, len(names))
+	for i, name := range names {
+		if left, _ := times[i].Int64(); left > 0 {
+			exact[i] = pipe.Do(ctx, "PEXPIRETIME", name)
+		}
+	}
+	exec(ctx, pipe)
 	for i, name := range names {
 		payload, err := dumps[i].Result()
 		left, fault := times[i].Int64()
@@ -209,7 +216,7 @@ func (s *scan) dump(ctx context.Context, names []string) error {
 			r.Fault = fmt.Sprintf("DUMP and PTTL: %v", err)
 		default:
 			if left >= 0 {
-				r.ExpireAt = now + max(left, 1)
+				r.ExpireAt = expiry(exact[i], now+max(left, 1))
 			}
 			r.hold(payload)
 		}
@@ -219,6 +226,16 @@ func (s *scan) dump(ctx context.Context, names []string) error {
 	s.read += int64(len(names))
 	s.at = max(1, min(scanMost, 2*s.at, s.at*scanBytes/max(bytes, 1)))
 	return nil
+}
+
+// expiry returns the reply to PEXPIRETIME, which verify compares, or the estimate if there is none, as before Redis 7.
+func expiry(reply *redis.Cmd, estimate int64) int64 {
+	if reply != nil {
+		if at, _ := reply.Int64(); at > 0 {
+			return at
+		}
+	}
+	return estimate
 }
 
 // hold keeps what DUMP answered: as it is, if a node takes that.

@@ -47,6 +47,16 @@ func ParseURL(s string) (*Origin, error) {
 	return o, nil
 }
 
+// Options returns how the server is reached.
+func (o *Origin) Options() redis.Options { return *o.options }
+
+// At returns the Origin with another address, for another shard.
+func (o *Origin) At(addr string) *Origin {
+	options := *o.options
+	options.Addr = addr
+	return &Origin{&options, o.db}
+}
+
 // Open returns the Source that the Redis is: the file that it sends to a replica,
 // or, where it refuses that, what SCAN and DUMP answer.
 func (o *Origin) Open(ctx context.Context, p *Progress) (Source, error) {

@@ -152,7 +152,9 @@ func (c *Client) Restore(ctx context.Context, in io.Reader, force bool) (index, 
 		}
 	}
 	end, err := s.call(restoreTimeout(size), "RAFT", "RESTORE", "END")
-	if err != nil {
+	if err != nil && !errors.As(err, new(replyError)) {
+		return "", "", fmt.Errorf("the backup was sent, and may or may not be restored; see trivet status: %w", err)
+	} else if err != nil {
 		return "", "", err
 	}
 	if len(end) != 2 {

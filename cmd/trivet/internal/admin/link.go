@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/node/server"
@@ -19,11 +20,13 @@ func DescribeLink(l *server.LinkStatus) string {
 	return display.Escape(line)
 }
 
-// linkProblem returns what is wrong with a link, or nil.
-func linkProblem(l *server.LinkStatus) error {
+// LinkProblem returns what is wrong with a link, or nil.
+func LinkProblem(l *server.LinkStatus) error {
 	switch {
 	case l == nil || l.State == server.LinkUp || l.State == server.LinkSyncing || l.Detail == "":
 		return nil
+	case l.State == server.LinkStopped && strings.Contains(l.Detail, server.LinkKeepsData):
+		return fmt.Errorf("the link to %s has stopped to keep the data: choose between trivet promote and trivet import --follow --replace", l.Primary)
 	case l.State == server.LinkStopped:
 		return fmt.Errorf("the link to %s has stopped: remove the cause, and run trivet import --follow again", l.Primary)
 	case l.State == server.LinkPaused:

@@ -28,7 +28,7 @@ func Problems(s server.ClusterStatus) error {
 	if len(s.Members) == 0 {
 		return fmt.Errorf("%s has not joined a cluster yet; its log says what it is waiting for", s.Node.Name)
 	}
-	errs := []error{linkProblem(s.Node.Link)}
+	errs := []error{LinkProblem(s.Node.Link)}
 	if s.Node.LeaderID == "" {
 		errs = append(errs, noLeader(s))
 	}

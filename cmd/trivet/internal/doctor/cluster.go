@@ -20,8 +20,16 @@ func Examine(ctx context.Context, c *admin.Client) ([]Finding, error) {
 	return append(checkCluster(s), slices.Concat(ofNodes...)...), nil
 }
 
-// checkCluster checks the membership, the versions, the cluster level and the replicas.
+// checkCluster checks the membership, the versions, the cluster level, the replicas and the link to a primary.
 func checkCluster(s server.ClusterStatus) []Finding {
+	var link []Finding
+	if l := s.Node.Link; l != nil {
+		link = []Finding{{"cluster", "link", OK, admin.DescribeLink(l), ""}}
+		if err := admin.LinkProblem(l); err != nil {
+			link[0].State, link[0].Advice = Wrong, err.Error()
+		}
+		s.Node.Link = nil // so that it does not count against the members
+	}
 	members := Finding{"cluster", "members", OK, fmt.Sprintf("%d, all answer", len(s.Members)), ""}
 	if err := admin.Problems(s); err != nil {
 		members.State, members.Detail, members.Advice = Wrong, "some do not work", strings.ReplaceAll(err.Error(), "\n", "; ")
@@ -43,7 +51,7 @@ func checkCluster(s server.ClusterStatus) []Finding {
 		levels.State, levels.Detail = Warning, fmt.Sprintf("%d, all know %d", level, newest)
 		levels.Advice = "the leader raises it within seconds once all members answer; if not, a node has --max-level"
 	}
-	return []Finding{members, checkVoters(s.Members), version, levels, checkReplicas(s.Members, time.Now())}
+	return append([]Finding{members, checkVoters(s.Members), version, levels, checkReplicas(s.Members, time.Now())}, link...)
 }
 
 // checkVoters reports how many more voters can fail before the cluster loses its majority.

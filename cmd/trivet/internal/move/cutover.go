@@ -1,281 +1,192 @@
 package move
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
+	"github.com/trivetdb/trivet/node/server"
 )
 
 // A Cutover moves the writes from a primary to its replica. Both are never writable at once: the primary is
 // fenced before the replica is promoted.
 type Cutover struct {
-	From, To *Side
-	// Reverse is the address at which From follows To afterwards; "" if it does not. A trivet needs it, since
-	// following is what fences it.
+	Cluster, Other *Side
+	Back           bool // the writes move from the cluster to the other side
+	// Reverse is the address at which the old primary follows the new one afterwards; "" if it does not. A trivet
+	// needs it, since following is what fences it.
 	Reverse string
+	// Sentinels says how to reach one of the Sentinels that watch the other side. It may be nil.
+	Sentinels *admin.Client
+	Switch    Switch
 	// Timeout limits the wait for the replica, and so the pause.
 	Timeout time.Duration
-	// Switch sends new connections to To. It may be nil.
-	Switch        func(context.Context) error
-	SwitchTimeout time.Duration
-	// Finish does only what follows the promotion, for a cutover that was killed after it.
-	Finish bool
-	Out    io.Writer
+	// Finish does what follows the promotion, and Abort undoes what precedes it, for a cutover that was killed.
+	Finish, Abort bool
+	SkipUsers     bool // go on although clients could not log in at the new primary
+	Force         bool // go on although jobs stay behind, or Reverse seems wrong
 
-	follows bool // From was told to follow To
+	from, to *Side
+	plan     plan
+	handover
 }
 
-const (
-	// settleTime is how long a step that must not be left half done is tried, even after an interrupt.
-	settleTime = 30 * time.Second
-	// forever is the length of the pause that fences a Redis.
-	forever = 10 * 365 * 24 * time.Hour
-)
-
-// Run does the cutover. An error says which side is writable.
-func (c *Cutover) Run(ctx context.Context) error {
-	if c.From.trivet && c.Reverse == "" {
-		return errors.New("a trivet cluster stops writing by following the other: give --reverse\nNothing was changed")
+// Look returns the plan.
+func (c *Cutover) Look(ctx context.Context) (*change.Plan, error) {
+	if err := cmp.Or(checkCluster(c.Cluster.facts), checkOther(c.Cluster.facts, c.Other.facts)); err != nil {
+		return nil, err
 	}
-	check := c.check
-	if c.Finish {
-		check = c.checkPromoted
+	if c.from, c.to = c.Other, c.Cluster; c.Back {
+		c.from, c.to, c.Reverse = c.Cluster, c.Other, cmp.Or(c.Reverse, c.Other.addr)
 	}
-	if err := check(ctx); err != nil {
-		return fmt.Errorf("%w\nNothing was changed", err)
+	c.plan.found(c.from.facts, c.to.facts)
+	looks := []func(context.Context) error{c.checkRights, c.checkRoles, c.planSentinels, c.planUsers, c.planReverse, c.planLosses, c.Switch.check}
+	if c.Abort {
+		looks = looks[:3]
 	}
-	began := time.Now()
-	if !c.Finish {
-		if err := c.handOver(ctx); err != nil {
-			return err
+	for _, look := range looks {
+		if err := look(ctx); err != nil {
+			return nil, err
 		}
 	}
-	fmt.Fprintf(c.Out, "%v is writable, and %v refuses writes.\n", c.To, c.From)
-	if err := c.finish(ctx, began); err != nil {
-		return fmt.Errorf("%w\nOnly %v is writable", err, c.To)
+	c.planHandover()
+	return &c.plan.Plan, nil
+}
+
+func (c *Cutover) checkRights(ctx context.Context) error {
+	from, to := []right{mayInfo, mayPause, mayKill, mayGet, maySet}, []right{mayInfo, mayFollow}
+	switch {
+	case c.Other.shard && !c.Other.ownsAllSlots(ctx):
+		return fmt.Errorf("%v is one shard of a Redis Cluster, and the others would stay writable. To move all shards, %s", c.Other, copyOnce)
+	case c.from.trivet:
+		from = []right{mayInfo, mayPause, mayKill, mayFollow, mayLink}
+	case c.Reverse != "":
+		from = append(from, mayFollow)
+	}
+	if !c.to.trivet {
+		to = append(to, mayGet)
+	}
+	if err := errors.Join(c.from.need(ctx, from...), c.from.needUnpause(ctx), c.to.need(ctx, to...)); err != nil {
+		return fmt.Errorf("%w\nThe cutover needs that. If you cannot grant it, stop the producers and workers, run trivet verify, and then trivet promote", err)
 	}
 	return nil
 }
 
-// settling returns a context for a step that must not be left half done.
-func settling(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), settleTime)
-}
-
-// handOver fences From and promotes To.
-func (c *Cutover) handOver(ctx context.Context) error {
-	err := c.stopWrites(ctx)
-	ctx, cancel := settling(ctx)
-	defer cancel()
-	if err != nil {
-		return c.undo(ctx, err)
-	}
-	return c.promote(ctx)
-}
-
-// check makes sure that To follows From, and waits until it is close behind.
-func (c *Cutover) check(ctx context.Context) error {
-	from, err := c.From.position(ctx)
-	if err != nil {
-		return err
-	}
-	switch to, err := c.To.position(ctx); {
+// checkRoles makes sure that the sides are the primary and its replica, or were so before a cutover was killed.
+func (c *Cutover) checkRoles(ctx context.Context) error {
+	from, to := c.from.facts, c.to.facts
+	refusal, err := c.from.tryWrite(ctx)
+	switch {
+	case from.follows && !from.trivet && !c.Finish && (to.follows || !from.followsCluster(to)):
+		return fmt.Errorf("%v is a replica, and its primary would stay writable. Run the cutover with the primary's address, %s", from, from.primary)
 	case err != nil:
 		return err
+	case c.Finish:
+		return c.checkPromoted(refusal == "")
 	case !to.follows:
-		return fmt.Errorf("%v follows no primary, and is writable. To complete a cutover that was killed, add --finish", c.To)
+		return c.explainPrimary()
+	case from.follows && !c.handedOver():
+		return fmt.Errorf("%v follows %s, so it has no writes to hand over: run the cutover with the primary", from, from.primary)
+	case c.Abort:
+		return nil
+	case to.state == server.LinkStopped && (to.id != from.id || to.offset >= from.offset):
+		return fmt.Errorf("the link of %v has stopped: see trivet status", to)
 	case to.id == "" || to.id != from.id:
-		return fmt.Errorf("%v does not follow %v, or has not finished its full sync", c.To, c.From)
+		return fmt.Errorf("%v does not follow %v, or has not finished its full sync: its link to %s is %s. "+
+			"After a failover of Redis, first run trivet import --follow with the new primary", to, from, to.primary, to.state)
+	case from.trivet && c.Reverse == "":
+		return fmt.Errorf("%v stops writing by following the other cluster: add --reverse with the address at which it reaches %v", from, to)
 	}
-	return c.catchUp(ctx)
+	if err := c.to.seeFenced(ctx); err != nil {
+		return fmt.Errorf("%w. A replica must be read-only: set its replica-read-only to yes", err)
+	}
+	return catchUp(ctx, c.from, c.to, c.Timeout)
 }
 
-// checkPromoted makes sure that only To is writable. If From is too, it may have writes that To lacks.
-func (c *Cutover) checkPromoted(ctx context.Context) error {
-	to, err := c.To.position(ctx)
-	if err != nil {
-		return err
-	}
-	if to.follows {
-		return fmt.Errorf("%v is still read-only: leave out --finish", c.To)
-	}
-	switch writable, err := c.From.writable(ctx); {
-	case err != nil:
-		return err
-	case writable:
-		return fmt.Errorf("%v is writable too, so there is no cutover to finish", c.From)
-	}
-	return c.checkPredecessor(ctx, to)
+// handedOver reports whether a cutover was killed while the sides followed each other. The old one then has the
+// stream that the new one follows, and has never had a write from its link.
+func (c *Cutover) handedOver() bool {
+	return c.from.id != "" && c.from.id == c.to.id && c.from.fields.number("link_lag_ms") < 0
 }
 
-// checkPredecessor refuses a From that is not the primary which To remembers, since its clients would be
-// disconnected. From may already follow To, and then has To's stream, or none during a full sync.
-func (c *Cutover) checkPredecessor(ctx context.Context, to position) error {
-	from, err := c.From.position(ctx)
-	if err == nil && to.previous != "" && !slices.Contains([]string{to.previous, to.id, ""}, from.id) {
-		return fmt.Errorf("%v took over from another server than %v: its primary had the replication ID %s", c.To, c.From, to.previous)
+// explainPrimary says what to do if the new side is not a replica.
+func (c *Cutover) explainPrimary() error {
+	from, to := c.from.facts, c.to.facts
+	switch {
+	case c.Abort:
+		return fmt.Errorf("%v is writable already, so there is nothing to abort. If a cutover was killed, complete it with --finish", to)
+	case from.follows && from.followsCluster(to) && from.up():
+		return fmt.Errorf("%v is the primary already, and %v follows it. To move the writes there, add or remove --back. "+
+			"To complete a cutover that was killed, add --finish", to, from)
+	case c.tookOver():
+		return fmt.Errorf("%v follows no primary, and is writable. To complete a cutover that was killed, add --finish", to)
+	case c.Back:
+		return fmt.Errorf("%v does not follow the cluster: make it a replica first, see docs/import.md", to)
 	}
-	return err
+	return fmt.Errorf("%v does not follow %v: run trivet import --follow first", to, from)
 }
 
-// catchUp waits until To has what From has now.
-func (c *Cutover) catchUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
-	return catchUp(ctx, c.From, c.To)
+// tookOver reports whether the new side remembers the old one as its primary. That may already follow it, and
+// then has its stream, or none during a full sync.
+func (c *Cutover) tookOver() bool {
+	from, to := c.from.facts, c.to.facts
+	if from.follows && from.up() {
+		return to.previous != "" && from.id == to.id
+	}
+	return to.previous != "" && (from.id == to.previous || from.follows && slices.Contains([]string{to.id, ""}, from.id))
 }
 
-func catchUp(ctx context.Context, primary, replica *Side) error {
-	want, err := primary.position(ctx)
-	if err != nil {
-		return err
-	}
-	for ; ; time.Sleep(2 * time.Millisecond) {
-		got, err := replica.position(context.WithoutCancel(ctx))
-		switch {
-		case err != nil:
-			return err
-		case got.id != want.id:
-			return fmt.Errorf("%v no longer follows %v", replica, primary)
-		case got.offset >= want.offset:
-			return nil
-		case errors.Is(ctx.Err(), context.Canceled):
-			return errors.New("interrupted")
-		case ctx.Err() != nil:
-			return fmt.Errorf("%v is still %d bytes behind", replica, want.offset-got.offset)
-		}
-	}
-}
-
-// stopWrites returns once To has all writes, and From takes no more. The pause holds clients, so that they get
-// no errors. It ends by itself, so the fence is what guarantees that no write follows.
-func (c *Cutover) stopWrites(ctx context.Context) error {
-	if err := c.From.do(ctx, "CLIENT", "PAUSE", (2*c.Timeout + settleTime + c.SwitchTimeout).Milliseconds(), "WRITE"); err != nil {
-		return err
-	}
-	if err := c.catchUp(ctx); err != nil {
-		return err
-	}
-	if err := c.fence(ctx); err != nil {
-		return err
-	}
-	return c.catchUp(ctx)
-}
-
-// fence uses an endless pause for a Redis, which checks all other ways of refusing a write before it looks at
-// a pause. Clients would get errors, and those end a Celery worker.
-func (c *Cutover) fence(ctx context.Context) error {
-	if c.From.trivet {
-		c.follows = true
-		return c.From.follow(ctx, c.To.login, c.Reverse)
-	}
-	// This changes nothing, but shows in time whether retire will be allowed.
-	const setting = "min-replicas-to-write"
-	was, err := c.From.client.ConfigGet(ctx, setting).Result()
-	if err != nil {
-		return fmt.Errorf("%v: CONFIG GET: %w", c.From, err)
-	}
-	if err := c.From.do(ctx, "CONFIG", "SET", setting, was[setting]); err != nil {
-		return err
-	}
-	return c.From.do(ctx, "CLIENT", "PAUSE", forever.Milliseconds(), "WRITE")
-}
-
-func (c *Cutover) unfence(ctx context.Context) error {
-	if c.follows {
-		return c.From.do(ctx, "REPLICAOF", "NO", "ONE")
+// checkPromoted makes sure that only the new side is writable, and that it has taken over from the old one. If
+// that is writable too, it may have writes that the new side lacks.
+func (c *Cutover) checkPromoted(fromWritable bool) error {
+	from, to := c.from.facts, c.to.facts
+	switch {
+	case to.follows:
+		return fmt.Errorf("%v is still read-only: leave out --finish", to)
+	case fromWritable:
+		return fmt.Errorf("%v is writable too, so there is no cutover to finish", from)
+	case to.previous == "":
+		return fmt.Errorf("%v has no record of a cutover. To begin one, run trivet import --follow", to)
+	case !c.tookOver():
+		return fmt.Errorf("%v took over from another server than %v: its primary had the replication ID %s", to, from, to.previous)
+	case from.trivet && c.Reverse == "":
+		c.Reverse = from.primary
 	}
 	return nil
 }
 
-// retire makes a Redis refuse writes without the pause: as a replica, or for lack of replicas.
-func (c *Cutover) retire(ctx context.Context) error {
-	if c.Reverse != "" {
-		return c.From.follow(ctx, c.To.login, c.Reverse)
+// planLosses notes what the new side lacks, and who else is concerned.
+func (c *Cutover) planLosses(ctx context.Context) error {
+	p := &c.plan
+	if others := c.from.replicaAddrs(); len(others) > 0 && !c.grouped {
+		p.warn("%v has other replicas, %s. They stay read-only: make sure that nothing promotes one of them.", c.from, quoteAll(others))
 	}
-	return errors.Join(c.From.do(ctx, "CONFIG", "SET", "min-replicas-max-lag", "10"), c.From.do(ctx, "CONFIG", "SET", "min-replicas-to-write", "1000000"))
+	if c.to.trivet {
+		return nil
+	}
+	has, err := c.from.contents(ctx)
+	if has.jobs > 0 {
+		what := count(has.jobs, "leased or delayed job")
+		p.lose(fmt.Sprintf("%v: %s, which Redis cannot hold", c.from, what), c.Force,
+			fmt.Errorf("%v has %s, which Redis cannot hold: finish or return them, or add --force to lose them", c.from, what))
+	}
+	return cmp.Or(err, c.planUnfence(ctx))
 }
 
-// undo lets From write again.
-func (c *Cutover) undo(ctx context.Context, cause error) error {
-	if err := errors.Join(c.unfence(ctx), c.From.do(ctx, "CLIENT", "UNPAUSE")); err != nil {
-		return fmt.Errorf("%w\n%w\n%v is read-only, and %v may still refuse writes: %s", cause, err, c.To, c.From, c.howToFinish())
+// planUnfence lifts the fence that an earlier cutover has left on a Redis, which counts once it is promoted.
+func (c *Cutover) planUnfence(ctx context.Context) error {
+	own, fenced, err := c.to.minReplicas(ctx)
+	if fenced {
+		c.prepare.add(c.to, "lift the fence, "+minReplicas, c.to.liftFence)
+		err = c.to.need(ctx, maySet)
 	}
-	return fmt.Errorf("%w\nThe cutover was undone: only %v is writable", cause, c.From)
-}
-
-func (c *Cutover) howToFinish() string {
-	back := "CLIENT UNPAUSE"
-	if c.From.trivet {
-		back = "REPLICAOF NO ONE"
-	}
-	return fmt.Sprintf("run the cutover again, with --finish if the other side is writable; or, if that is still read-only, send %s to %v", back, c.From)
-}
-
-// promote makes To writable. A request without an answer may still take effect, so after one there is no way back.
-func (c *Cutover) promote(ctx context.Context) error {
-	for unknown := false; ; time.Sleep(50 * time.Millisecond) {
-		err := c.To.do(ctx, "REPLICAOF", "NO", "ONE")
-		unknown = unknown || !isReply(err)
-		switch {
-		case err == nil:
-			return nil
-		case !unknown:
-			return c.undo(ctx, err)
-		case ctx.Err() != nil:
-			return fmt.Errorf("%w\n%v refuses writes, and %v may or may not be writable: %s", err, c.From, c.To, c.howToFinish())
-		}
-	}
-}
-
-// finish sends the clients over. Those that were paused lose their connection instead of getting an error, so
-// they send their commands again. So do those in a blocking pop, which a replica would answer with an error
-// that ends a Celery worker.
-func (c *Cutover) finish(ctx context.Context, paused time.Time) error {
-	var errs []error
-	if c.Switch != nil {
-		errs = append(errs, c.switchClients(ctx))
-	}
-	ctx, cancel := settling(ctx)
-	defer cancel()
-	errs = append(errs, c.disconnect(ctx))
-	notes := []string{fmt.Sprintf("Writes paused for %v.", time.Since(paused).Round(time.Millisecond))}
-	if c.Finish {
-		notes[0] = "The cutover is complete."
-	}
-	if !c.From.trivet {
-		if err := c.retire(ctx); err != nil { // so the pause must stay
-			return errors.Join(append(errs, err)...)
-		}
-		errs = append(errs, c.disconnect(ctx))
-	}
-	if err := errors.Join(append(errs, c.From.do(ctx, "CLIENT", "UNPAUSE"))...); err != nil {
-		return err
-	}
-	if c.Reverse != "" {
-		notes = append(notes, fmt.Sprintf("%v follows %s.", c.From, c.Reverse))
-	}
-	if !c.From.trivet {
-		notes = append(notes, "A restart would make Redis writable again: run CONFIG REWRITE there, or shut it down.")
-	}
-	_, err := fmt.Fprintln(c.Out, strings.Join(notes, " "))
-	return err
-}
-
-func (c *Cutover) switchClients(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.SwitchTimeout)
-	defer cancel()
-	err := c.Switch(ctx)
-	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("%w; it was stopped after %v", err, c.SwitchTimeout)
+	if have := c.to.replicas() + 1; int64(own) > have { // the cluster will be one
+		c.plan.object(fmt.Errorf("%v would refuse writes, because its %s is %d and it would have %s: lower that", c.to, minReplicas, own, count(have, "replica")))
 	}
 	return err
-}
-
-func (c *Cutover) disconnect(ctx context.Context) error {
-	return errors.Join(c.From.do(ctx, "CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"), c.From.do(ctx, "CLIENT", "KILL", "TYPE", "pubsub"))
 }

@@ -2,7 +2,6 @@ package move
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"hash/maphash"
 	"strconv"
@@ -10,11 +9,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 )
-
-func isNil(err error) bool { return errors.Is(err, redis.Nil) }
-
-// isReply reports whether an error is a server's answer.
-func isReply(err error) bool { return errors.As(err, new(redis.Error)) }
 
 // A digest sums up a key.
 type digest struct {
@@ -47,6 +41,7 @@ var seed = maphash.MakeSeed()
 
 // A digester reads the keys of one database of one side.
 type digester struct {
+	side                      *Side
 	client                    *redis.Client
 	deadlines, fieldDeadlines bool // both sides can tell them exactly
 }
@@ -58,7 +53,7 @@ func (d digester) digests(ctx context.Context, keys []string) ([]digest, error) 
 	for i, key := range keys {
 		readers = append(readers, func(ask asker) { all[i] = d.read(ask, key) })
 	}
-	return all, inLockstep(ctx, d.client, readers)
+	return all, d.side.fail("read keys", inLockstep(ctx, d.client, readers))
 }
 
 func (d digester) read(ask asker, key string) (sum digest) {

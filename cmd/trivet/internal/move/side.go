@@ -3,30 +3,26 @@ package move
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 )
 
-// A Side is a Redis, a Valkey or a trivet cluster.
+// A Side is a connection to a Redis, a Valkey, a Sentinel or a trivet cluster, and what that was when it was opened.
 type Side struct {
-	Addr   string
-	login  *admin.Client
+	facts
 	dialer admin.Dialer
 	client *redis.Client
-	trivet bool
+	peers  []*Side // that were opened through it
 }
 
-// Open connects to the first address that answers. The caller closes the Side.
+// Open connects to the first of a cluster's addresses that answers. The caller closes the Side.
 func Open(ctx context.Context, c *admin.Client) (*Side, error) {
 	d, err := c.Dialer()
 	if err != nil {
@@ -34,46 +30,125 @@ func Open(ctx context.Context, c *admin.Client) (*Side, error) {
 	}
 	var errs []error
 	for _, addr := range c.Addresses {
-		s := &Side{Addr: addr, login: c, dialer: d}
-		s.client = s.open(0)
-		info, err := s.info(ctx, "server")
-		if s.Close(); err == nil {
-			s.trivet = info["trivet_version"] != ""
-			s.client = s.open(0)
-			return s, nil
+		s, err := connect(ctx, d, addr)
+		if err == nil || isReply(err) {
+			return s, err
 		}
 		errs = append(errs, err)
 	}
-	return nil, errors.Join(errs...)
+	return nil, fmt.Errorf("no node answers; name one with --addr:\n%w", errors.Join(errs...))
+}
+
+// OpenOther connects to the server that a URL has named. The caller closes the Side.
+func OpenOther(ctx context.Context, c *admin.Client) (*Side, error) {
+	d, err := c.Dialer()
+	if err != nil {
+		return nil, err
+	}
+	s, err := connect(ctx, d, c.Addresses[0])
+	return s, explainOther(c.Addresses[0], err)
+}
+
+// explainOther words an error so that nobody takes it for one of the cluster.
+func explainOther(addr string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case strings.Contains(err.Error(), "NOAUTH"):
+		return fmt.Errorf("%s needs a password: set REDISCLI_AUTH, or use redis://:PASSWORD@host:port", addr)
+	case strings.Contains(err.Error(), "HTTP/1."):
+		return fmt.Errorf("%s is not a Redis port: it speaks HTTP", addr)
+	case errors.As(err, new(*net.DNSError)) || isReply(err):
+		return err
+	}
+	return fmt.Errorf("%w; check the port, and use rediss:// if and only if the server uses TLS", err)
+}
+
+func connect(ctx context.Context, d admin.Dialer, addr string) (*Side, error) {
+	s := &Side{facts: facts{addr: addr}, dialer: d}
+	s.client = s.open(0)
+	err := s.look(ctx)
+	if s.Close(); err != nil {
+		return nil, err
+	}
+	s.client = s.open(0)
+	if s.trivet { // a node that lags has told old news
+		if err := s.look(ctx); err != nil {
+			s.Close()
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// peer connects to a server that this one has named, with the same credentials. Servers name each other by IP
+// address, so this one's host name will do in a certificate.
+func (s *Side) peer(ctx context.Context, addr string) (*Side, error) {
+	p, err := connect(ctx, s.dialer, addr)
+	if errors.As(err, new(*tls.CertificateVerificationError)) {
+		d := s.dialer
+		d.TLS = d.TLS.Clone()
+		d.TLS.ServerName, _, _ = net.SplitHostPort(s.addr)
+		p, err = connect(ctx, d, addr)
+	}
+	if err == nil {
+		s.peers = append(s.peers, p)
+	}
+	return p, err
 }
 
 // open returns a client of a database. It speaks RESP2, whose replies are alike on all servers.
-func (s *Side) open(db int) *redis.Client {
-	options := s.dialer.Options(s.Addr)
+func (s *Side) open(db int) *redis.Client { return redis.NewClient(s.options(db)) }
+
+// clientName tells these connections from those of applications.
+const clientName = "trivet-cli"
+
+func (s *Side) options(db int) *redis.Options {
+	options := s.dialer.Options(s.addr)
 	options.DB, options.Protocol, options.DisableIdentity = db, 2, true
-	if s.trivet { // behind a Service, each connection may reach another node
-		options.OnConnect = func(ctx context.Context, c *redis.Conn) error {
-			return c.Do(ctx, "CLIENT", "READS", "LINEARIZABLE").Err()
+	options.OnConnect = func(ctx context.Context, c *redis.Conn) error {
+		if err := c.ClientSetName(ctx, clientName).Err(); err != nil && !isReply(err) {
+			return err
 		}
+		if !s.trivet {
+			return nil
+		}
+		if err := c.Do(ctx, "CLIENT", "READS", "LINEARIZABLE").Err(); !isForbidden(err) { // behind a Service, each connection may reach another node
+			return err
+		}
+		return nil
 	}
-	return redis.NewClient(options)
+	return options
 }
 
-// Close closes the connections.
-func (s *Side) Close() { s.client.Close() }
-
-func (s *Side) String() string {
-	if s.trivet {
-		return "trivet at " + s.Addr
+// Close closes the connections, also those of its peers.
+func (s *Side) Close() {
+	s.client.Close()
+	for _, p := range s.peers {
+		p.Close()
 	}
-	return "Redis at " + s.Addr
+}
+
+// fail names the side and the command in an error.
+func (s *Side) fail(command string, err error) error {
+	if err == nil || isNil(err) {
+		return nil
+	}
+	return fmt.Errorf("%v: %s: %w", s, command, err)
 }
 
 func (s *Side) do(ctx context.Context, args ...any) error {
-	if err := s.client.Do(ctx, args...).Err(); err != nil && !errors.Is(err, redis.Nil) {
-		return fmt.Errorf("%v: %s: %w", s, args[0], err)
-	}
-	return nil
+	return s.fail(fmt.Sprint(args[0]), s.client.Do(ctx, args...).Err())
+}
+
+// setting returns the value of a parameter, or "" if the server has none of that name.
+func (s *Side) setting(ctx context.Context, name string) (string, error) {
+	values, err := s.client.ConfigGet(ctx, name).Result()
+	return values[name], s.fail("CONFIG GET", err)
+}
+
+func (s *Side) set(ctx context.Context, name, value string) error {
+	return s.fail("CONFIG SET "+name, s.client.ConfigSet(ctx, name, value).Err())
 }
 
 // report runs a command that describes the server. A trivet node answers from what it has applied, so a read
@@ -85,105 +160,27 @@ func (s *Side) report(ctx context.Context, args ...any) (string, error) {
 		pipe.DBSize(ctx)
 	}
 	reply := pipe.Do(ctx, args...)
-	if all, _ := pipe.Exec(ctx); !redis.IsLoadingError(all[0].Err()) {
-		read = all[0].Err()
+	all, sent := pipe.Exec(ctx)
+	if first := all[0].Err(); !redis.IsLoadingError(first) && !isForbidden(first) {
+		read = cmp.Or(first, sent)
 	}
 	text, err := reply.Text()
 	if err = cmp.Or(read, err); err != nil {
-		return "", fmt.Errorf("%s: %w", s.Addr, err)
+		return "", fmt.Errorf("%s: %w", s.addr, err)
 	}
 	return text, nil
 }
 
-func (s *Side) info(ctx context.Context, section string) (map[string]string, error) {
-	text, err := s.report(ctx, "INFO", section)
-	if err != nil {
-		return nil, err
-	}
-	fields := map[string]string{}
-	for line := range strings.Lines(text) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
-			fields[name] = value
-		}
-	}
-	return fields, nil
+func isNil(err error) bool { return errors.Is(err, redis.Nil) }
+
+// isReply reports whether an error is a server's answer.
+func isReply(err error) bool { return errors.As(err, new(redis.Error)) }
+
+func isUnknown(err error) bool {
+	return isReply(err) && (strings.Contains(strings.ToLower(err.Error()), "unknown command") || strings.Contains(strings.ToLower(err.Error()), "unknown subcommand"))
 }
 
-// A position is where a side is in a replication stream: its primary's if it follows one, else its own.
-type position struct {
-	id      string
-	offset  int64
-	follows bool
-	up      bool // its link
-	// previous is the stream that a promoted side has followed; "" if it has none, or has forgotten it.
-	previous string
-}
-
-func (s *Side) position(ctx context.Context) (p position, err error) {
-	info, err := s.info(ctx, "replication")
-	id, offset := "master_replid", "master_repl_offset"
-	switch {
-	case !s.trivet:
-		p.follows, p.up = info["role"] == "slave", info["master_link_status"] == "up"
-		if previous := info["master_replid2"]; strings.Trim(previous, "0") != "" {
-			p.previous = previous
-		}
-	case info["link_primary"] != "":
-		id, offset, p.follows, p.up = "link_replid", "link_offset", true, info["link_state"] == "up"
-	default:
-		id, offset, p.previous = "feed_replid", "feed_offset", info["feed_replid2"]
-	}
-	p.id = info[id]
-	p.offset, _ = strconv.ParseInt(info[offset], 10, 64) // 0 if there is no stream
-	return p, err
-}
-
-// probeTime is how long a write must be held to count as paused.
-const probeTime = time.Second
-
-// writable reports whether a write succeeds now. It deletes a key that does not exist.
-func (s *Side) writable(ctx context.Context) (bool, error) {
-	if _, err := s.position(ctx); err != nil { // so that silence means a pause
-		return false, err
-	}
-	options := s.dialer.Options(s.Addr)
-	options.ReadTimeout = probeTime
-	probe := redis.NewClient(options)
-	defer probe.Close()
-	err := probe.Del(ctx, "trivet-cutover:"+rand.Text()).Err()
-	if errors.Is(err, os.ErrDeadlineExceeded) || redis.HasErrorPrefix(err, "READONLY") || redis.HasErrorPrefix(err, "NOREPLICAS") {
-		return false, nil
-	}
-	if err != nil {
-		return false, fmt.Errorf("%v: DEL: %w", s, err)
-	}
-	return true, nil
-}
-
-// follow makes s a replica of the server at addr, which is primary.
-func (s *Side) follow(ctx context.Context, primary *admin.Client, addr string, options ...any) error {
-	if s.trivet {
-		args := append([]any{"RAFT", "FOLLOW", addr}, options...)
-		if primary.Password != "" {
-			args = append(args, "AUTH", primary.User, primary.Password)
-		}
-		if primary.TLS {
-			args = append(args, "TLS")
-		}
-		return s.do(ctx, args...)
-	}
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return err
-	}
-	commands := [][]any{{"CONFIG", "SET", "masteruser", primary.User}, {"CONFIG", "SET", "masterauth", primary.Password}}
-	if primary.TLS {
-		commands = append(commands, []any{"CONFIG", "SET", "tls-replication", "yes"})
-	}
-	for _, command := range append(commands, []any{"REPLICAOF", host, port}) {
-		if err := s.do(ctx, command...); err != nil {
-			return err
-		}
-	}
-	return nil
+// isForbidden reports whether the user may not run a command, or the server has it turned off.
+func isForbidden(err error) bool {
+	return isUnknown(err) || isReply(err) && (strings.Contains(err.Error(), "NOPERM") || strings.Contains(err.Error(), "not allowed"))
 }

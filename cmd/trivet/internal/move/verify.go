@@ -1,14 +1,13 @@
 package move
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -38,50 +37,94 @@ const (
 	lagTime = time.Minute
 )
 
-// Run compares all databases and the function libraries.
+// Run compares all databases and the function libraries. One side may be a Redis Cluster.
 func (v *Verifier) Run(ctx context.Context) (Result, error) {
-	a, err := v.A.position(ctx)
-	b, errB := v.B.position(ctx)
-	if err = errors.Join(err, errB); err != nil {
+	if err := cmp.Or(checkOther(v.B.facts, v.A.facts), checkOther(v.A.facts, v.B.facts)); err != nil {
 		return v.result, err
 	}
-	if v.primary, v.replica, v.linked = v.A, v.B, a.id != "" && a.id == b.id && a.follows != b.follows; a.follows {
-		v.primary, v.replica = v.B, v.A
+	if v.B.shard {
+		return v.result, checkCluster(v.B.facts)
 	}
-	dbs, err := v.databases(ctx)
-	for i := 0; err == nil && i < len(dbs); i++ {
-		err = v.database(ctx, dbs[i])
+	for _, s := range []*Side{v.A, v.B} {
+		if err := s.need(ctx, mayInfo, mayScan); err != nil {
+			return v.result, fmt.Errorf("%w\n%s", err, verifyRights)
+		}
+	}
+	shards, err := v.A.shards(ctx)
+	if len(shards) > 1 {
+		fmt.Fprintf(v.Out, "%v is a node of a Redis Cluster: comparing all %d shards.\n", v.A, len(shards))
+	}
+	for i := 0; err == nil && i < len(shards); i++ {
+		err = v.pair(ctx, shards[i], v.B, i == 0)
 	}
 	if err == nil {
-		err = v.libraries(ctx)
+		err = v.libraries(ctx, shards)
+	}
+	if isForbidden(err) {
+		err = fmt.Errorf("%w\n%s", err, verifyRights)
 	}
 	return v.result, err
 }
 
-// databases returns those that have keys on either side.
-func (v *Verifier) databases(ctx context.Context) ([]int, error) {
-	dbs := map[int]bool{}
-	for _, s := range []*Side{v.A, v.B} {
-		info, err := s.info(ctx, "keyspace")
-		if err != nil {
-			return nil, err
-		}
-		for name := range info {
-			if db, err := strconv.Atoi(strings.TrimPrefix(name, "db")); err == nil {
-				dbs[db] = true
+var mayScan = right{"SCAN", []any{"SCAN", "none"}}
+
+const verifyRights = "On both sides, verify needs ~* +@read +@transaction +info +select +function|list"
+
+// pair compares a server, which may be one shard, with the cluster.
+func (v *Verifier) pair(ctx context.Context, a, b *Side, first bool) error {
+	if v.primary, v.replica, v.linked = a, b, a.id != "" && a.id == b.id && a.follows != b.follows; a.follows && !a.shard {
+		v.primary, v.replica = b, a
+	}
+	dbs := a.fields.databases()
+	maps.Copy(dbs, b.fields.databases())
+	for _, db := range slices.Sorted(maps.Keys(dbs)) {
+		if !a.shard || a.hasDatabase(ctx, db) {
+			if err := v.database(ctx, db); err != nil {
+				return err
 			}
+		} else if first {
+			fmt.Fprintf(v.Out, "database %d, %s: missing in %v\n", db, count(dbs[db], "key"), a)
+			v.result.Different += int(dbs[db])
 		}
 	}
-	return slices.Sorted(maps.Keys(dbs)), nil
+	return nil
+}
+
+// hasDatabase is false for all but the first in a Redis Cluster.
+func (s *Side) hasDatabase(ctx context.Context, db int) bool {
+	client := s.open(db)
+	defer client.Close()
+	err := client.DBSize(ctx).Err()
+	return err == nil || !isReply(err)
+}
+
+var errDiffers = errors.New("a key differs")
+
+// contains reports whether a cluster is known to have all keys of a server, with equal values.
+func contains(ctx context.Context, cluster, server *Side) bool {
+	v := &Verifier{primary: server, replica: cluster}
+	for db := range server.fields.databases() {
+		c := v.comparison(ctx, db)
+		err := c.ours.scan(ctx, func(keys []string) error {
+			differ, _, err := c.differing(ctx, keys, false)
+			if len(differ) > 0 {
+				return errDiffers
+			}
+			return err
+		})
+		if c.close(); err != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // bothKnow reports whether both sides have a command.
 func (v *Verifier) bothKnow(ctx context.Context, args ...any) bool {
 	unknown := func(s *Side) bool {
-		err := s.client.Do(ctx, args...).Err()
-		return err != nil && strings.Contains(err.Error(), "unknown command")
+		return isUnknown(s.client.Do(ctx, args...).Err())
 	}
-	return !unknown(v.A) && !unknown(v.B)
+	return !unknown(v.primary) && !unknown(v.replica)
 }
 
 // A comparison is that of one database.
@@ -91,21 +134,30 @@ type comparison struct {
 	ours, theirs digester // of the primary and of the replica
 }
 
-func (v *Verifier) database(ctx context.Context, db int) error {
-	c := comparison{Verifier: v, db: db}
-	c.ours = digester{v.primary.open(db), v.bothKnow(ctx, "PEXPIRETIME", ""), v.bothKnow(ctx, "HPEXPIRETIME", "", "FIELDS", 1, "")}
+func (v *Verifier) comparison(ctx context.Context, db int) *comparison {
+	c := &comparison{Verifier: v, db: db}
+	c.ours = digester{v.primary, v.primary.open(db), v.bothKnow(ctx, "PEXPIRETIME", ""), v.bothKnow(ctx, "HPEXPIRETIME", "", "FIELDS", 1, "")}
 	c.theirs = c.ours
-	c.theirs.client = v.replica.open(db)
-	defer c.ours.client.Close()
-	defer c.theirs.client.Close()
-	if err := scan(ctx, c.ours.client, func(keys []string) error {
+	c.theirs.side, c.theirs.client = v.replica, v.replica.open(db)
+	return c
+}
+
+func (c *comparison) close() {
+	c.ours.client.Close()
+	c.theirs.client.Close()
+}
+
+func (v *Verifier) database(ctx context.Context, db int) error {
+	c := v.comparison(ctx, db)
+	defer c.close()
+	if err := c.ours.scan(ctx, func(keys []string) error {
 		v.result.Keys += len(keys)
 		return c.compare(ctx, keys)
 	}); err != nil {
 		return err
 	}
-	return scan(ctx, c.theirs.client, func(keys []string) error {
-		extra, err := missing(ctx, c.ours.client, keys)
+	return c.theirs.scan(ctx, func(keys []string) error {
+		extra, err := c.ours.missing(ctx, keys)
 		if err != nil {
 			return err
 		}
@@ -113,10 +165,10 @@ func (v *Verifier) database(ctx context.Context, db int) error {
 	})
 }
 
-func scan(ctx context.Context, client *redis.Client, each func(keys []string) error) error {
+func (d digester) scan(ctx context.Context, each func(keys []string) error) error {
 	for cursor := uint64(0); ; {
-		keys, next, err := client.Scan(ctx, cursor, "", pageSize).Result()
-		if err == nil {
+		keys, next, err := d.client.Scan(ctx, cursor, "", pageSize).Result()
+		if err = d.side.fail("SCAN", err); err == nil {
 			err = each(keys)
 		}
 		if cursor = next; err != nil || cursor == 0 {
@@ -125,18 +177,25 @@ func scan(ctx context.Context, client *redis.Client, each func(keys []string) er
 	}
 }
 
-// missing returns the keys that do not exist.
-func missing(ctx context.Context, client *redis.Client, keys []string) (absent []string, err error) {
-	var readers []func(asker)
-	for _, key := range keys {
-		readers = append(readers, func(ask asker) {
-			if ask("EXISTS", key) == int64(0) {
-				absent = append(absent, key)
-			}
-		})
+// missing returns the keys that do not exist. A shard is not asked for those of others.
+func (d digester) missing(ctx context.Context, keys []string) (absent []string, _ error) {
+	pipe, replies := d.client.Pipeline(), make([]*redis.IntCmd, len(keys))
+	for i, key := range keys {
+		replies[i] = pipe.Exists(ctx, key)
 	}
-	err = inLockstep(ctx, client, readers)
-	return absent, err
+	if _, err := pipe.Exec(ctx); err != nil && !redis.HasErrorPrefix(err, "MOVED") {
+		return nil, d.side.fail("EXISTS", err)
+	}
+	for i, reply := range replies {
+		switch n, err := reply.Result(); {
+		case d.side.shard && redis.HasErrorPrefix(err, "MOVED"):
+		case err != nil:
+			return nil, d.side.fail("EXISTS", err)
+		case n == 0:
+			absent = append(absent, keys[i])
+		}
+	}
+	return absent, nil
 }
 
 // compare reads the keys that differ again, until they are equal or have held still on the primary.
@@ -155,9 +214,7 @@ func (c *comparison) compare(ctx context.Context, keys []string) error {
 func (c *comparison) differing(ctx context.Context, keys []string, wait bool) (differ []string, pairs [][2]digest, err error) {
 	ours, err := c.ours.digests(ctx, keys)
 	if err == nil && wait && c.linked {
-		ctx, cancel := context.WithTimeout(ctx, lagTime)
-		defer cancel()
-		err = catchUp(ctx, c.primary, c.replica)
+		err = catchUp(ctx, c.primary, c.replica, lagTime)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -198,7 +255,7 @@ func (c *comparison) atRest(ctx context.Context, key string, pause bool) (why st
 		defer func() { err = errors.Join(err, c.primary.do(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE")) }()
 	}
 	if err := watcher.Do(ctx, "WATCH", key).Err(); err != nil {
-		return "", false, err
+		return "", false, c.primary.fail("WATCH", err)
 	}
 	_, pairs, err := c.differing(ctx, []string{key}, true)
 	again, errAgain := c.ours.digests(ctx, []string{key})
@@ -219,20 +276,17 @@ func (v *Verifier) report(count *int, format string, args ...any) {
 	}
 }
 
-func (v *Verifier) libraries(ctx context.Context) error {
-	var code [2]map[any]any
-	for i, s := range []*Side{v.A, v.B} {
-		all, err := s.client.Do(ctx, "FUNCTION", "LIST", "WITHCODE").Slice()
-		if err != nil && !strings.Contains(err.Error(), "unknown command") { // Redis 6.2 has none
-			return err
-		}
-		code[i] = map[any]any{}
-		for _, library := range all {
-			code[i][field(library, "library_name")] = field(library, "library_code")
-		}
+// libraries compares the cluster's with those of all shards together.
+func (v *Verifier) libraries(ctx context.Context, shards []*Side) error {
+	ours, err := v.B.libraries(ctx)
+	theirs := map[string]any{}
+	for _, s := range shards {
+		some, errShard := s.libraries(ctx)
+		maps.Copy(theirs, some)
+		err = errors.Join(err, errShard)
 	}
-	if !maps.Equal(code[0], code[1]) {
+	if err == nil && !maps.Equal(ours, theirs) {
 		v.report(&v.result.Different, "the function libraries differ")
 	}
-	return nil
+	return err
 }

@@ -1,0 +1,144 @@
+package move
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/cmd/trivet/ingest"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
+)
+
+// An Import copies a file, a server or all shards of a Redis Cluster once.
+type Import struct {
+	Source   ingest.Source  // a file, or what Look makes of Origin; the caller closes it
+	Origin   *ingest.Origin // nil for a file
+	Replace  bool
+	Preview  bool // read the source, to tell which keys clash or cannot be held
+	Progress *ingest.Progress
+	Out      io.Writer // gets the report
+
+	cluster *Side
+	plan    plan
+}
+
+// importTime is how long a node may take to answer a pipeline. A large value has to reach the disks first.
+const importTime = time.Minute
+
+// Look returns the plan.
+func (m *Import) Look(ctx context.Context, cluster *Side) (*change.Plan, error) {
+	m.cluster = cluster
+	if err := checkCluster(m.cluster.facts); err != nil {
+		return nil, err
+	}
+	p := &m.plan
+	if m.Origin != nil {
+		origins, err := m.origins(ctx)
+		if err != nil {
+			return nil, err
+		}
+		m.Source = ingest.Chain(origins, m.Progress)
+	}
+	if m.cluster.follows {
+		return nil, fmt.Errorf("%v follows %s, and is read-only: import there, or first run trivet promote", m.cluster, m.cluster.primary)
+	}
+	p.found(m.cluster.facts)
+	if m.Preview {
+		return &p.Plan, m.preview(ctx, m.Source)
+	}
+	p.Act = func(ctx context.Context) error { return m.copy(ctx, m.Source) }
+	return &p.Plan, nil
+}
+
+// origins returns the servers to read.
+func (m *Import) origins(ctx context.Context) (all []*ingest.Origin, _ error) {
+	o := m.Origin.Options()
+	server, err := connect(ctx, admin.Dialer{User: o.Username, Password: o.Password, TLS: o.TLSConfig}, o.Addr)
+	if err != nil {
+		return nil, explainOther(o.Addr, err)
+	}
+	m.cluster.peers = append(m.cluster.peers, server)
+	if err := checkOther(m.cluster.facts, server.facts); err != nil {
+		return nil, err
+	}
+	if server.follows && !server.trivet && server.state != "" && !server.up() && !server.shard {
+		m.plan.warn("%v is a replica whose link is down, so it may lack writes of its primary, %s.", server, server.primary)
+	}
+	shards, err := server.shards(ctx)
+	if len(shards) > 1 {
+		m.plan.warn("%v is a node of a Redis Cluster: copying all %d shards, one after the other.", server, len(shards))
+	}
+	for _, shard := range shards {
+		m.plan.found(shard.facts)
+		// Scripts that import each primary in turn find the others done.
+		if len(shards) > 1 && !m.Replace && shard.keys > 0 && m.cluster.keys >= shard.keys && contains(ctx, m.cluster, shard) {
+			m.plan.warn("The cluster already has all keys of %v, with equal values.", shard)
+			continue
+		}
+		all = append(all, m.Origin.At(shard.addr))
+	}
+	return all, err
+}
+
+// copy prints the report in any case.
+func (m *Import) copy(ctx context.Context, source ingest.Source) error {
+	to := ingest.Target{Addresses: []string{m.cluster.addr}, Replace: m.Replace, Client: func(addr string, db int) *redis.Client {
+		opt := m.cluster.dialer.Options(addr)
+		opt.DB, opt.ReadTimeout, opt.WriteTimeout = db, importTime, importTime
+		return redis.NewClient(opt)
+	}}
+	report, err := ingest.Run(ctx, source, to, m.Progress)
+	m.Progress.Finish()
+	report.Print(m.Out)
+	switch {
+	case err != nil && len(report.Keys)+report.Libraries+report.Failures() == 0 && !errors.Is(err, ingest.ErrFile):
+		return cmp.Or(interrupted(ctx, "stopped; nothing was written yet"), err)
+	case err != nil && ctx.Err() != nil:
+		return errors.New("stopped after writing the keys listed above; to continue, import again with --replace")
+	case errors.Is(err, ingest.ErrFile):
+		return fmt.Errorf("not all of the file was imported: %w", err)
+	case err != nil:
+		return fmt.Errorf("the import stopped before everything was written; import again with --replace: %w", err)
+	case report.Failures() > 0:
+		return fmt.Errorf("%d failed; see above", report.Failures())
+	}
+	return nil
+}
+
+func interrupted(ctx context.Context, text string) error {
+	if ctx.Err() == nil {
+		return nil
+	}
+	return errors.New(text)
+}
+
+func (m *Import) preview(ctx context.Context, source ingest.Source) error {
+	v, err := ingest.Preview(ctx, source, m.cluster.open)
+	if err != nil {
+		return err
+	}
+	p := &m.plan
+	p.Steps = append(p.Steps, fmt.Sprintf("%v: write %s and %s", m.cluster, count(v.Keys, "key"), countLibraries(v.Libraries)))
+	if n := v.Existing.Count; n > 0 && m.Replace {
+		p.Losses = append(p.Losses, fmt.Sprintf("%v: the present values of %s: %v", m.cluster, count(n, "key"), &v.Existing))
+	} else if n > 0 {
+		p.object(fmt.Errorf("the import would fail for %s that the cluster has: %v. --replace overwrites them", count(n, "key"), &v.Existing))
+	}
+	if n := v.Unfit.Count; n > 0 {
+		p.object(fmt.Errorf("the import would fail for %s that trivet cannot hold in full: %v", count(n, "key"), &v.Unfit))
+	}
+	return nil
+}
+
+func countLibraries(n int) string {
+	if n == 1 {
+		return "1 function library"
+	}
+	return fmt.Sprint(n, " function libraries")
+}

@@ -1,0 +1,104 @@
+package move
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/backup"
+)
+
+// A Restore replaces a cluster's contents by a backup.
+type Restore struct {
+	Client  *admin.Client
+	Force   bool
+	Preview bool // read the whole backup here, which the nodes otherwise do
+
+	header backup.Header
+	head   bytes.Buffer // the bytes of the header
+	state  io.Reader    // those after them
+}
+
+var errRestoreKeys = errors.New("there are keys already: restore into an empty cluster, or add --force to replace all of its data")
+
+// Read takes the backup, and reads its header.
+func (r *Restore) Read(in io.Reader) (err error) {
+	file := bufio.NewReader(in)
+	start, err := file.Peek(input.HeadSize)
+	if err == nil || errors.Is(err, io.EOF) {
+		err = input.CheckBackup(start)
+	}
+	if r.state = file; err == nil {
+		r.header, err = backup.Read(io.TeeReader(file, &r.head))
+	}
+	return err
+}
+
+// Look returns the plan.
+func (r *Restore) Look(ctx context.Context, cluster *Side) (*change.Plan, error) {
+	h, p := r.header, &plan{}
+	if err := checkCluster(cluster.facts); err != nil {
+		return nil, err
+	}
+	if cluster.follows {
+		return nil, fmt.Errorf("%v follows %s, and is read-only: restore there, or first run trivet promote", cluster, cluster.primary)
+	}
+	p.Found = append(p.Found, fmt.Sprintf("a backup of cluster %.12s from %s, index %d, %s", h.Cluster, h.Time.Format(time.RFC3339), h.Index, count(h.Keys, "key")))
+	p.found(cluster.facts)
+	p.Steps = append(p.Steps, fmt.Sprintf("%v: replace all keys, users, settings and function libraries by those of the backup", cluster))
+	if err := r.weighData(ctx, cluster, p); err != nil {
+		return nil, err
+	}
+	if r.Preview {
+		p.object(checkState(r.state, cluster.facts))
+	}
+	var result string
+	p.Act = func(ctx context.Context) error {
+		index, keys, err := r.Client.Restore(ctx, io.MultiReader(&r.head, r.state), r.Force)
+		result = fmt.Sprintf("restored %s keys from a backup taken at index %s", keys, index)
+		if err != nil && strings.Contains(err.Error(), "with FORCE") {
+			return change.Refuse(errRestoreKeys)
+		}
+		return err
+	}
+	// The node answers once the log has applied the restore. This user may not exist any more to look again.
+	p.Checks = append(p.Checks, func(context.Context) (string, error) { return result, nil })
+	return &p.Plan, nil
+}
+
+func (r *Restore) weighData(ctx context.Context, cluster *Side, p *plan) error {
+	has, err := cluster.contents(ctx)
+	if has.any() {
+		p.lose(fmt.Sprintf("%v: its %v", cluster, has), r.Force, errRestoreKeys)
+	}
+	if len(has.libraries) > 0 {
+		p.Losses = append(p.Losses, fmt.Sprintf("%v: the function libraries %s, unless the backup has them", cluster, quoteAll(has.libraries)))
+	}
+	if names, _ := cluster.client.Do(ctx, "ACL", "USERS").Slice(); len(names) > 1 {
+		p.Losses = append(p.Losses, fmt.Sprintf("%v: those of its %d users that neither the backup nor a users file has", cluster, len(names)))
+	}
+	if cluster.replicas() > 0 {
+		p.Losses = append(p.Losses, "the present data of the cluster's standbys and replicas, which copy the restore")
+	}
+	return err
+}
+
+// checkState reads what follows a backup's header.
+func checkState(state io.Reader, cluster facts) error {
+	switch level, whole := fsm.Skim(state); {
+	case !whole:
+		return errors.New("the backup is incomplete or damaged, or of a newer version: copy it again, or use another")
+	case cluster.fields["newest_level"] != "" && level > uint64(cluster.fields.number("newest_level")):
+		return fmt.Errorf("the backup is of level %d, which %v cannot reach: upgrade it", level, cluster)
+	}
+	return nil
+}

@@ -1,0 +1,58 @@
+package move
+
+import (
+	"context"
+	"fmt"
+	"strings"
+)
+
+// A right is a command that a later step needs. Its arguments are wrong on purpose: a server checks that it
+// has the command and that the user may run it, and only then rejects them.
+type right struct {
+	name string
+	args []any
+}
+
+var (
+	mayPause   = right{"CLIENT PAUSE", []any{"CLIENT", "PAUSE", "never", "WRITE"}}
+	mayKill    = right{"CLIENT KILL", []any{"CLIENT", "KILL", "TYPE", "none"}}
+	mayGet     = right{"CONFIG GET", []any{"CONFIG", "GET", "none"}}
+	maySet     = right{"CONFIG SET", []any{"CONFIG", "SET", "timeout", "never"}}
+	mayFollow  = right{"REPLICAOF", []any{"REPLICAOF", "none", "none"}}
+	mayLink    = right{"RAFT FOLLOW", []any{"RAFT", "FOLLOW", "none"}}
+	mayInfo    = right{"INFO", []any{"INFO", "none"}}
+	maySetUser = right{"ACL SETUSER", []any{"ACL", "SETUSER", "no name"}}
+)
+
+// need returns an error that names the rights which the side lacks.
+func (s *Side) need(ctx context.Context, rights ...right) error {
+	var lacking []string
+	for _, r := range rights {
+		switch err := s.client.Do(ctx, r.args...).Err(); {
+		case isForbidden(err):
+			lacking = append(lacking, r.name)
+		case err != nil && !isReply(err):
+			return s.fail(r.name, err)
+		}
+	}
+	return s.lacks(lacking...)
+}
+
+func (s *Side) lacks(commands ...string) error {
+	if len(commands) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%v does not let this user run %s", s, strings.Join(commands, ", "))
+}
+
+// needUnpause is need for a command that has no argument to get wrong, so it is queued and discarded. A user
+// without MULTI gets the benefit of the doubt.
+func (s *Side) needUnpause(ctx context.Context) error {
+	client := s.open(0)
+	defer client.Close() // which discards the transaction
+	conn := client.Conn()
+	if conn.Do(ctx, "MULTI").Err() == nil && isForbidden(conn.Do(ctx, "CLIENT", "UNPAUSE").Err()) {
+		return s.lacks("CLIENT UNPAUSE")
+	}
+	return nil
+}

@@ -1,0 +1,159 @@
+package move
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/server"
+)
+
+// A user is the rules of a line of ACL LIST.
+type user []string
+
+func (u user) on() bool   { return slices.Contains(u, "on") }
+func (u user) open() bool { return u.on() && slices.Contains(u, "nopass") }
+
+// admits reports whether a client of the other user can log in as this one, given the same name.
+func (u user) admits(other user) bool {
+	return u.open() || u.on() && slices.ContainsFunc(other, func(rule string) bool { return rule[0] == '#' && slices.Contains(u, rule) })
+}
+
+// users returns nil if this user may not list them.
+func (s *Side) users(ctx context.Context) (map[string]user, error) {
+	lines, err := s.client.Do(ctx, "ACL", "LIST").StringSlice()
+	if isForbidden(err) {
+		return nil, nil
+	}
+	all := map[string]user{}
+	for _, line := range lines {
+		if words := strings.Fields(line); len(words) > 2 {
+			all[words[1]] = slices.DeleteFunc(words[2:], func(rule string) bool { return rule == "alldbs" }) // Valkey's, and true of every user here
+		}
+	}
+	return all, s.fail("ACL LIST", err)
+}
+
+// A connection is a line of CLIENT LIST.
+type connection map[string]string
+
+// sentinel returns the start of the ID of the Sentinel whose connection it is, or "".
+func (c connection) sentinel() string {
+	if parts := strings.Split(c["name"], "-"); len(parts) == 3 && parts[0] == "sentinel" && (parts[2] == "cmd" || parts[2] == "pubsub") {
+		return parts[1]
+	}
+	return ""
+}
+
+// connections returns nothing if this user may not list them.
+func (s *Side) connections(ctx context.Context) (all []connection) {
+	for line := range strings.Lines(s.client.ClientList(ctx).Val()) {
+		c := connection{}
+		for word := range strings.FieldsSeq(line) {
+			name, value, _ := strings.Cut(word, "=")
+			c[name] = value
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+// usersAtWork returns the users of applications that are connected now.
+func (s *Side) usersAtWork(ctx context.Context) map[string]bool {
+	names := map[string]bool{}
+	for _, c := range s.connections(ctx) {
+		if c["name"] != clientName && c.sentinel() == "" && !strings.ContainsAny(c["flags"], "SM") && c["cmd"] != "psync" && c["user"] != "" {
+			names[c["user"]] = true
+		}
+	}
+	return names
+}
+
+// planUsers brings along the users and settings that a cluster lacks. It changes none that is there. A standby
+// has its primary's already.
+func (c *Cutover) planUsers(ctx context.Context) error {
+	if c.from.trivet && c.to.trivet {
+		return nil
+	}
+	old, err := c.from.users(ctx)
+	present, errPresent := c.to.users(ctx)
+	if err = errors.Join(err, errPresent); err != nil {
+		return err
+	}
+	if old == nil || present == nil {
+		c.plan.warn("Users are not compared or copied, because this user may not run ACL LIST on both sides.")
+	}
+	atWork := c.from.usersAtWork(ctx)
+	for name := range atWork {
+		if _, known := present[name]; old == nil && present != nil && !known {
+			c.leaveUser(name, "it cannot be read", true)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(old)) {
+		switch u, there := old[name], present[name]; {
+		case present == nil || !u.on() || strings.HasPrefix(name, replicaUser) || there.admits(u):
+		case there != nil: // whoever has given a cluster a password knows that clients need it
+			c.leaveUser(name, "it has another password there, or is off", atWork[name] && (name != acl.Default || c.to.trivet && !u.open()))
+		case !c.to.trivet:
+			c.leaveUser(name, "it does not exist there", atWork[name])
+		default:
+			c.copyUser(ctx, name, u, present[acl.Default].open())
+		}
+	}
+	return c.planSettings(ctx)
+}
+
+func (c *Cutover) copyUser(ctx context.Context, name string, u user, clusterOpen bool) {
+	_, unfit := server.ParseUsers("user " + name + " " + strings.Join(u, " "))
+	switch {
+	case c.SkipUsers:
+		c.leaveUser(name, "you gave --skip-users", true)
+	case unfit != nil:
+		c.leaveUser(name, fmt.Sprintf("trivet cannot hold its rules (%v)", unfit), true)
+	case u.open() && !clusterOpen:
+		c.leaveUser(name, "it has no password, and would open the cluster", true)
+	case c.to.need(ctx, maySetUser) != nil:
+		c.leaveUser(name, "this user may not run ACL SETUSER there", true)
+	default:
+		args := []any{"ACL", "SETUSER", name}
+		for _, rule := range u {
+			args = append(args, rule)
+		}
+		c.prepare.add(c.to, fmt.Sprintf("add the user %q, with its passwords and rules", name), func(ctx context.Context) error { return c.to.do(ctx, args...) })
+	}
+}
+
+// leaveUser notes a user that does not come along.
+func (c *Cutover) leaveUser(name, why string, needsConsent bool) {
+	text := fmt.Sprintf("clients of user %q cannot log in at %v as they do now, because %s", name, c.to, why)
+	if !needsConsent || c.SkipUsers {
+		c.plan.warn("Note that %s.", text)
+		return
+	}
+	c.plan.lose("the login of user "+quoteAll([]string{name}), false,
+		fmt.Errorf("%s: set it up there with ACL SETUSER, or add --skip-users if the clients get other credentials", text))
+}
+
+func (c *Cutover) planSettings(ctx context.Context) error {
+	const events = "notify-keyspace-events"
+	old, err := c.from.setting(ctx, events)
+	present, errPresent := c.to.setting(ctx, events)
+	sameLetters := slices.Equal(slices.Sorted(slices.Values([]byte(old))), slices.Sorted(slices.Values([]byte(present))))
+	switch err = errors.Join(err, errPresent); {
+	case err != nil && !isReply(err):
+		return err
+	case old == "" || sameLetters:
+	case err == nil && present == "" && c.to.trivet && c.to.need(ctx, maySet) == nil:
+		c.prepare.add(c.to, fmt.Sprintf("set %s to %q", events, old), func(ctx context.Context) error { return c.to.set(ctx, events, old) })
+	default:
+		c.plan.warn("%v has %s %q. Set it at %v if your applications use keyspace notifications.", c.from, events, old, c.to)
+	}
+	if policy := c.from.fields["maxmemory_policy"]; c.to.trivet && policy != "" && policy != "noeviction" && c.from.fields.number("maxmemory") > 0 {
+		c.plan.warn("%v evicts keys (%s), and trivet never does: keys without an expiry time will pile up.", c.from, policy)
+	}
+	return nil
+}
