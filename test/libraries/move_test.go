@@ -3,20 +3,26 @@
 package libraries
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/reference"
 )
 
 var moveKeys = flag.Int("move-keys", 100_000, "keys that TestMove moves besides the jobs")
+
+var moveRounds = flag.Int("move-rounds", 1, "how often TestMoveFromSentinel then goes back to Redis, and to trivet again")
 
 const fillScript = `for i = ARGV[1], ARGV[2] do redis.call('SET', 'filler:' .. i, string.rep(i, 10)) end return 1`
 
@@ -62,31 +68,136 @@ func TestMove(t *testing.T) {
 		s.env = append(append(s.environment(), "RETRY=yes"), s.tools.env...)
 		scenarios = append(scenarios, s)
 	}
-	for _, s := range scenarios {
-		s.work()
-		s.produce("JOBS=1", "STEADY=yes")
-	}
+	m := startMoving(t, ours, scenarios)
 	for _, args := range [][]string{
 		{"import", "--follow", url}, {"verify", url},
 		{"cutover", url, "--reverse", ours, "--switch", switchTo(ours)}, {"verify", url},
 		{"cutover", url, "--back", "--switch", switchTo(theirs.addr)}, {"verify", url},
 	} {
-		for _, s := range scenarios {
-			before := read(t, s.dir)
-			s.until("jobs are made and run", func(l *ledger) bool { return len(l.made) > len(before.made)+50 && len(l.runs) > len(before.runs)+50 })
-		}
-		began := time.Now()
-		out, err := exec.CommandContext(t.Context(), cluster.Binary(t), append(args, "--addr", ours)...).CombinedOutput()
-		if t.Logf("trivet %s, %v:\n%s", args[0], time.Since(began), out[max(0, len(out)-*tail):]); err != nil {
-			t.Fatal(err)
+		m.trivet(args...)
+	}
+	m.count()
+	c.SameState()
+}
+
+// TestMoveFromSentinel runs the commands of docs/import.md for a Redis under Sentinel, while huey and Celery work
+// through their Sentinel clients. Redis fails over in the middle.
+func TestMoveFromSentinel(t *testing.T) {
+	const password = "secret"
+	c, g := startCluster(t, sentinel), reference.Setup{Password: password}.Group(t, "jobs", 2, 3*time.Second)
+	admin := c.Nodes[0].Client()
+	defer admin.Close()
+	if err := admin.Do(t.Context(), "ACL", "SETUSER", "default", "resetpass", ">"+password).Err(); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("TRIVET_PASSWORD", password)
+	t.Setenv("REDISCLI_AUTH", password)
+	ours, primary, watcher := startService(t, c.Nodes).addr, g.Servers[0], "redis://"+g.Sentinels[0].Addr
+	(&moving{t: t, addr: ours}).trivet("import", "--follow", "redis://"+primary.Addr)
+
+	listed := &service{}
+	for i, n := range c.Nodes {
+		listed.fronts = append(listed.fronts, n.Redis, g.Sentinels[i].Addr)
+	}
+	var scenarios []*scenario
+	for _, l := range []library{huey, celery} {
+		s := &scenario{t: t, library: l, mode: sentinel, dir: t.TempDir(), cluster: c, service: listed, tools: l.install(t, sentinel)}
+		s.env = append(append(s.environment(), "RETRY=yes", "GROUP="+g.Name, "PASSWORD="+password), s.tools.env...)
+		scenarios = append(scenarios, s)
+	}
+	m := startMoving(t, ours, scenarios)
+	m.trivet("verify", "redis://"+primary.Addr)
+	primary = m.failOver(g)
+	url := "redis://" + primary.Addr
+	m.trivet("import", "--follow", "--replace", url)
+	m.trivet("cutover", url, "--sentinel", watcher, "--reverse", ours)
+	m.trivet("verify", url)
+	for range *moveRounds {
+		m.trivet("cutover", url, "--sentinel", watcher, "--back")
+		g.Settle(t)
+		m.trivet("cutover", url, "--sentinel", watcher, "--reverse", ours)
+	}
+	m.count()
+}
+
+// failOver kills the primary at a moment when no job is on its way, since Redis's own failover loses those. It
+// returns the next primary, which the old one follows.
+func (m *moving) failOver(g *reference.Group) (next *reference.Redis) {
+	t, old := m.t, g.Servers[0]
+	signal := func(sig syscall.Signal) {
+		for _, s := range m.scenarios {
+			if err := s.producers[0].cmd.Process.Signal(sig); err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
+	signal(syscall.SIGSTOP)
+	for _, s := range m.scenarios {
+		s.until("the workers have run all jobs", func(l *ledger) bool { return len(l.missing()) == 0 })
+	}
+	time.Sleep(time.Second) // for a last one that its producer has not noted
+	if err := old.Client.Do(t.Context(), "CLIENT", "PAUSE", 600_000, "WRITE").Err(); err != nil {
+		t.Fatal(err)
+	}
+	signal(syscall.SIGCONT)
+	for _, r := range g.Servers[1:] {
+		reference.Until(t, "a replica has all writes", func(context.Context) bool { return r.Info("master_repl_offset") == old.Info("master_repl_offset") })
+	}
+	old.Kill()
+	reference.Until(t, "the Sentinels agree on another primary", func(context.Context) bool {
+		at := slices.IndexFunc(g.Servers[1:], func(r *reference.Redis) bool {
+			return !slices.ContainsFunc(g.Sentinels, func(s *reference.Redis) bool { return g.View(s)["runid"] != r.Info("run_id") })
+		})
+		next = g.Servers[at+1]
+		return at >= 0
+	})
+	old.Restart()
+	reference.Until(t, "the old primary follows", func(context.Context) bool { return old.Info("master_link_status") == "up" })
+	g.Settle(t)
+	return next
+}
+
+// A moving runs commands while libraries work.
+type moving struct {
+	t         *testing.T
+	addr      string
+	scenarios []*scenario
+}
+
+func startMoving(t *testing.T, addr string, scenarios []*scenario) *moving {
 	for _, s := range scenarios {
+		s.work()
+		s.produce("JOBS=1", "STEADY=yes")
+	}
+	return &moving{t, addr, scenarios}
+}
+
+func (m *moving) awaitWork() {
+	for _, s := range m.scenarios {
+		before := read(m.t, s.dir)
+		s.until("jobs are made and run", func(l *ledger) bool { return len(l.made) > len(before.made)+50 && len(l.runs) > len(before.runs)+50 })
+	}
+}
+
+func (m *moving) trivet(args ...string) {
+	m.t.Helper()
+	m.awaitWork()
+	began := time.Now()
+	out, err := exec.CommandContext(m.t.Context(), cluster.Binary(m.t), append(args, "--addr", m.addr)...).CombinedOutput()
+	if m.t.Logf("trivet %s, %v:\n%s", args[0], time.Since(began), out[max(0, len(out)-*tail):]); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// count stops the producers, and fails the test unless all jobs run.
+func (m *moving) count() {
+	t := m.t
+	for _, s := range m.scenarios {
 		if err := os.WriteFile(filepath.Join(s.dir, "stop"), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, s := range scenarios {
+	for _, s := range m.scenarios {
 		if status := s.producers[0].ends(patience); status != 0 {
 			t.Fatalf("the producer of %s ended with status %d", s.library.name, status)
 		}
@@ -100,5 +211,4 @@ func TestMove(t *testing.T) {
 			t.Errorf("%s: lost %.300q, wrong %.300q", s.library.name, l.missing(), l.wrong)
 		}
 	}
-	c.SameState()
 }

@@ -7,7 +7,8 @@ from celery import Celery
 
 
 def urls(scheme):
-    return ';'.join('%s://%s:%d/0' % (scheme, host, port) for host, port in ledger.NODES)
+    login = ':%s@' % ledger.PASSWORD if ledger.PASSWORD else ''
+    return ';'.join('%s://%s%s:%d/0' % (scheme, login, host, port) for host, port in ledger.NODES)
 
 
 app = Celery('app')
@@ -26,7 +27,7 @@ visibility = {'visibility_timeout': 60}
 if 'RETRY' in os.environ:  # see docs/import.md
     visibility['retry_on_timeout'] = True
 if ledger.MODE == 'sentinel':
-    options = {'master_name': 'mymaster', **visibility}
+    options = {'master_name': ledger.GROUP, 'sentinel_kwargs': ledger.SENTINEL_LOGIN, **visibility}
     app.conf.update(broker_url=urls('sentinel'), result_backend=urls('sentinel'),
                     broker_transport_options=options, result_backend_transport_options=options)
 else:

@@ -13,6 +13,10 @@ import time
 MODE = os.environ['MODE']
 NODES = [(h, int(p)) for h, p in (n.split(':') for n in os.environ['NODES'].split(','))]
 NAME = os.environ['NAME']
+GROUP = os.environ.get('GROUP', 'mymaster')
+PASSWORD = os.environ.get('PASSWORD')
+# With the user's name, a Sentinel that has no password accepts any. See docs/import.md.
+SENTINEL_LOGIN = {'username': 'default', 'password': PASSWORD} if PASSWORD else {}
 
 # A test that fails asks who hangs where.
 faulthandler.register(signal.SIGUSR1, all_threads=True)

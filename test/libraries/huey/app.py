@@ -9,8 +9,8 @@ from redis.sentinel import Sentinel
 
 def connect():
     if ledger.MODE == 'sentinel':
-        sentinel = Sentinel(ledger.NODES, socket_timeout=5)
-        pool = sentinel.master_for('mymaster', socket_timeout=10).connection_pool
+        sentinel = Sentinel(ledger.NODES, socket_timeout=5, sentinel_kwargs={'socket_timeout': 5, **ledger.SENTINEL_LOGIN})
+        pool = sentinel.master_for(ledger.GROUP, socket_timeout=10, password=ledger.PASSWORD).connection_pool
         return RedisHuey('trivet', connection_pool=pool)
     if ledger.MODE == 'service':
         host, port = ledger.NODES[0]
