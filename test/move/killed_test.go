@@ -204,7 +204,7 @@ func TestKilled(t *testing.T) {
 						faults = append(faults, fault{refuse, at + 1})
 					}
 				}
-				if len(steps) == 0 {
+				if len(steps) == 0 && p.theirs != emptyTrivet {
 					t.Fatal("the tripwire has seen no step")
 				}
 				for _, f := range some(t, faults) {

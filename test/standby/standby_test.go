@@ -227,3 +227,15 @@ func TestFollowWaitsForANewCluster(t *testing.T) {
 	await(t, second, b, "PING", "PONG")
 	trivet(t, b, "import", "--follow", "redis://"+a.Redis)
 }
+
+func TestImportReportsLeasedJobs(t *testing.T) {
+	t.Parallel()
+	a, b := cluster.Start(t, 1).Nodes[0], cluster.Start(t, 1).Nodes[0]
+	do(t, a, "QUEUE ADD jobs one DELAY 9000000")
+	for _, command := range []string{"import", "verify"} {
+		out, errs, status := cluster.Run(t, command, "redis://"+a.Redis, "--addr", b.Redis)
+		if want(t, out+errs, "1 leased or delayed job"); status != 1 {
+			t.Errorf("trivet %s: status %d", command, status)
+		}
+	}
+}

@@ -79,6 +79,11 @@ func (c *Cutover) checkRights(ctx context.Context) error {
 
 // checkRoles makes sure that the sides are the primary and its replica, or were so before a cutover was killed.
 func (c *Cutover) checkRoles(ctx context.Context) error {
+	if c.to.follows && c.to.id != "" && c.to.id == c.from.previous && c.to.seeFollows(ctx, c.from, c.Timeout) == nil { // after an undone cutover
+		if err := c.to.look(ctx); err != nil {
+			return err
+		}
+	}
 	from, to := c.from.facts, c.to.facts
 	refusal, err := c.from.tryWrite(ctx)
 	switch {

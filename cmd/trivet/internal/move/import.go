@@ -70,6 +70,9 @@ func (m *Import) origins(ctx context.Context) (all []*ingest.Origin, _ error) {
 	if server.follows && !server.trivet && server.state != "" && !server.up() && !server.shard {
 		m.plan.warn("%v is a replica whose link is down, so it may lack writes of its primary, %s.", server, server.primary)
 	}
+	if server.trivet {
+		m.weighJobs(ctx, server)
+	}
 	shards, err := server.shards(ctx)
 	if len(shards) > 1 {
 		m.plan.warn("%v is a node of a Redis Cluster: copying all %d shards, one after the other.", server, len(shards))
@@ -84,6 +87,18 @@ func (m *Import) origins(ctx context.Context) (all []*ingest.Origin, _ error) {
 		all = append(all, m.Origin.At(shard.addr))
 	}
 	return all, err
+}
+
+// weighJobs makes the import of another cluster fail, like one of a key, if that has jobs which are in no key.
+func (m *Import) weighJobs(ctx context.Context, source *Side) {
+	has, _ := source.contents(ctx) // the import meets the same error
+	if has.jobs == 0 {
+		return
+	}
+	err := fmt.Errorf("%v has %s, which an import does not copy: use trivet backup and restore, or import --follow", source, count(has.jobs, "leased or delayed job"))
+	if m.plan.check("", func(context.Context) error { return err }); m.Preview {
+		m.plan.object(err)
+	}
 }
 
 // copy prints the report in any case.

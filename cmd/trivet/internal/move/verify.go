@@ -60,6 +60,9 @@ func (v *Verifier) Run(ctx context.Context) (Result, error) {
 	if err == nil {
 		err = v.libraries(ctx, shards)
 	}
+	if err == nil && v.A.trivet && v.B.trivet && !v.linked {
+		err = v.jobs(ctx)
+	}
 	if isForbidden(err) {
 		err = fmt.Errorf("%w\n%s", err, verifyRights)
 	}
@@ -287,6 +290,16 @@ func (v *Verifier) libraries(ctx context.Context, shards []*Side) error {
 	}
 	if err == nil && !maps.Equal(ours, theirs) {
 		v.report(&v.result.Different, "the function libraries differ")
+	}
+	return err
+}
+
+// jobs compares how many jobs two clusters have outside their keys.
+func (v *Verifier) jobs(ctx context.Context) error {
+	a, err := v.A.contents(ctx)
+	b, errB := v.B.contents(ctx)
+	if err = errors.Join(err, errB); err == nil && a.jobs != b.jobs {
+		v.report(&v.result.Different, "%v has %s, and %v has %d", v.A, count(a.jobs, "leased or delayed job"), v.B, b.jobs)
 	}
 	return err
 }
