@@ -354,3 +354,11 @@ func TestSimpleDBFieldsExpire(t *testing.T) {
 		}
 	}
 }
+
+func TestSimpleLRangeWithThreeIndexes(t *testing.T) {
+	m := newMachine(t)
+	m.simple(0, "RPUSH", "q", "a")
+	if got := m.simple(0, "LRANGE", "q", 0, 1, 2); got != repr(errUnhandled) {
+		t.Errorf("got %s", got)
+	}
+}
