@@ -12,6 +12,7 @@ import (
 type offer struct {
 	trivet  bool
 	cluster string       // a trivet's identity; "" until it is known
+	running bool         // a Redis is known to have been running since before the link last heard from it
 	at      fsm.Position // where its stream begins; without an ID before PSYNC
 	full    bool         // a full sync comes first
 	empty   bool         // which has no keys
@@ -29,16 +30,16 @@ func objection(l fsm.Link, keys int, o offer) string {
 	case !o.full || keys == 0:
 	case o.empty:
 		return "the primary has no keys"
-	case !known && !related(l.Reached(), o.at):
-		return "the primary has restarted without its replication history, or another server answers"
+	case !known && !o.continues(l.Reached()):
+		return "the primary has restarted, or another server answers, and it may lack writes"
 	}
 	return ""
 }
 
-// related reports whether a stream can be the one that a link has followed. A Redis has no identity, and a
-// failover changes its stream's ID. But the offset goes on, while a restart or another server has an unrelated one.
-func related(was, is fsm.Position) bool {
-	return was.ID == is.ID || was.Offset/2 < is.Offset && is.Offset/2 < was.Offset
+// continues reports whether the offer has the history that a link has followed. A Redis has no identity, and a
+// failover changes its stream's ID. But then the server has not restarted, and the offset goes on.
+func (o offer) continues(was fsm.Position) bool {
+	return was.ID == o.at.ID || o.running && was.Offset/2 < o.at.Offset && o.at.Offset/2 < was.Offset
 }
 
 // judge stops the link if what is known of the offer so far would cost the cluster its data.

@@ -29,10 +29,11 @@ func TestObjections(t *testing.T) {
 		{"the same cluster without keys", standby, 5, offer{trivet: true, cluster: "east", full: true, empty: true}, "no keys"},
 		{"the same Redis", ofRedis, 5, offer{full: true, at: fsm.Position{ID: testID, Offset: 1e9}}, ""},
 		{"the same Redis without keys", ofRedis, 5, offer{full: true, empty: true, at: here}, "no keys"},
-		{"a failover", ofRedis, 5, offer{full: true, at: fsm.Position{ID: other, Offset: 990}}, ""},
+		{"a restart that has reached a similar offset", ofRedis, 5, offer{full: true, at: fsm.Position{ID: other, Offset: 990}}, "restarted"},
+		{"a failover", ofRedis, 5, offer{running: true, full: true, at: fsm.Position{ID: other, Offset: 990}}, ""},
 		{"a restart", ofRedis, 5, offer{full: true, at: fsm.Position{ID: other, Offset: 14}}, "restarted"},
 		{"a restart of an idle Redis", fsm.Link{Position: fsm.Position{ID: testID}}, 5, offer{full: true, at: fsm.Position{ID: other}}, "restarted"},
-		{"a busier server", ofRedis, 5, offer{full: true, at: fsm.Position{ID: other, Offset: 1e6}}, "another server"},
+		{"a busier server", ofRedis, 5, offer{running: true, full: true, at: fsm.Position{ID: other, Offset: 1e6}}, "another server"},
 		{"nothing to lose", ofRedis, 0, offer{full: true, empty: true, at: fsm.Position{ID: other}}, ""},
 		{"consent", fsm.Link{Source: standby.Source, MayReplace: true}, 5, offer{full: true, empty: true}, ""},
 	} {

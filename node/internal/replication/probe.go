@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/resp"
@@ -60,19 +61,29 @@ func (p *primary) tryPSYNC() error {
 	return err
 }
 
+// call sends a command whose reply may have several lines. Nothing else may be on its way.
+func (p *primary) call(words ...string) (resp.Value, error) {
+	if err := p.send(words...); err != nil {
+		return resp.Nil, err
+	}
+	return resp.NewReader(p.r, probeLimits).ReadValue()
+}
+
+// runsSince reports whether a Redis says that it has started before a time.
+func (p *primary) runsSince(t time.Time) (bool, error) {
+	info, err := p.call("INFO", "server")
+	_, rest, _ := strings.Cut(info.Str, "\nuptime_in_seconds:")
+	var seconds int64
+	_, _ = fmt.Sscanf(rest, "%d", &seconds) // 0 if the user may not run INFO
+	return seconds-1 > int64(time.Since(t).Seconds()), err
+}
+
 // describe writes the server's INFO. If the user may not run that, HELLO still tells the most important facts.
 func (p *primary) describe(fields *strings.Builder) error {
-	r := resp.NewReader(p.r, probeLimits)
-	call := func(words ...string) (resp.Value, error) {
-		if err := p.send(words...); err != nil {
-			return resp.Nil, err
-		}
-		return r.ReadValue()
-	}
 	if p.trivet {
 		fmt.Fprintf(fields, "trivet_version:unknown\r\ncluster_id:%s\r\n", p.cluster)
 	}
-	info, err := call("INFO")
+	info, err := p.call("INFO")
 	if err == nil && !info.IsError() {
 		fields.WriteString(info.Str)
 		return nil
@@ -80,7 +91,7 @@ func (p *primary) describe(fields *strings.Builder) error {
 	if err != nil || p.trivet {
 		return err
 	}
-	hello, err := call("HELLO", "2")
+	hello, err := p.call("HELLO", "2")
 	names := map[string]string{"mode": "redis_mode", "version": "redis_version", "role": "role"}
 	for pair := range slices.Chunk(hello.Elems, 2) {
 		if name := names[pair[0].Str]; name != "" && len(pair) == 2 {

@@ -110,6 +110,11 @@ func (s *session) open(ctx context.Context, l fsm.Link) error {
 		return err
 	}
 	s.offer = offer{trivet: s.primary.trivet, cluster: s.primary.cluster}
+	if !s.offer.trivet && l.AsOf > 0 {
+		if s.offer.running, err = s.primary.runsSince(time.UnixMilli(l.AsOf)); err != nil {
+			return err
+		}
+	}
 	if err := s.judge(); err != nil {
 		return err
 	}
