@@ -54,6 +54,16 @@ func (f *functions) all(yield func(*lua.Library) bool) {
 }
 
 // add adds a library to a clone. After an error the clone must be dropped.
+// covers reports whether f has a library of each name that other has.
+func (f *functions) covers(other *functions) bool {
+	for l := range other.all {
+		if f.library(l.Name) == nil {
+			return false
+		}
+	}
+	return true
+}
+
 func (f *functions) add(l *lua.Library) (fail resp.Value) {
 	if f.library(l.Name) != nil {
 		return resp.Err("ERR Library " + l.Name + " already exists")

@@ -41,6 +41,8 @@ var (
 	errLoadOrder = resp.Err("ERR a part is missing: begin again")
 	errLoadLevel = resp.Err("ERR there are values that not all nodes of this cluster know, such as hashes with fields that expire: upgrade the nodes, and begin again")
 	errLoadKeys  = resp.Err("ERR there are keys already: restore into an empty cluster, or with FORCE to replace all that is there")
+
+	errLoadLibraries = resp.Err("ERR there are function libraries that the backup lacks: delete them, or restore with FORCE")
 )
 
 // How to load a state if there are keys already: replace them, or merge as simpledb's
@@ -156,6 +158,10 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	if !tx.at(LevelBacklog) && from.hasExtendedStreams() {
 		tx.st.loading = nil
 		return errLoadLevel
+	}
+	if tx.at(LevelGuards) && !tx.overKeys(args[2]) && !from.functions.covers(&tx.st.functions) {
+		tx.st.loading = nil
+		return errLoadLibraries
 	}
 	switch tx.st.effects.ending = cutOff; {
 	case string(args[2]) == loadMerge && tx.at(LevelAnswers):
