@@ -19,7 +19,7 @@ import (
 )
 
 func importCommand() *cobra.Command {
-	c := &admin.Client{}
+	c, other := &admin.Client{}, &admin.Client{}
 	replace, follow := false, false
 	cmd := &cobra.Command{
 		Use:   "import FILE.rdb | redis://[user:password@]host:port[/db]",
@@ -45,29 +45,33 @@ once the cluster has caught up. Finish with "trivet cutover".`,
 	options := addDryRunFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !follow {
-			return importOnce(cmd, c, args[0], replace, options())
+			return importOnce(cmd, c, other, args[0], replace, options())
 		}
-		f := &move.Follow{Primary: &admin.Client{}, Replace: replace, Out: cmd.OutOrStdout()}
+		f := &move.Follow{Primary: other, Replace: replace, Out: cmd.OutOrStdout()}
 		if err := parseOther(f.Primary, args[0]); err != nil {
 			return err
 		}
 		return changeCluster(cmd, c, options(), f.Look)
 	}
 	addConnectionFlags(cmd, c)
+	addOtherFlags(cmd, other)
 	cmd.Flags().BoolVar(&replace, "replace", false, "overwrite existing keys and function libraries; with --follow, delete all of them (default false)")
 	cmd.Flags().BoolVar(&follow, "follow", false, "keep following the server as its replica (default false)")
 	return cmd
 }
 
-func importOnce(cmd *cobra.Command, c *admin.Client, from string, replace bool, o change.Options) (err error) {
+func importOnce(cmd *cobra.Command, c, other *admin.Client, from string, replace bool, o change.Options) (err error) {
 	progress := &ingest.Progress{Out: cmd.ErrOrStderr(), Terminal: display.IsTerminal(os.Stderr)}
 	defer progress.Finish()
 	m := &move.Import{Replace: replace, Preview: o.DryRun, Progress: progress, Out: cmd.OutOrStdout()}
 	if ingest.IsURL(from) {
-		m.Origin, err = ingest.ParseURL(from)
-		err = usage.Wrap(err)
+		m.Origin, err = parseOrigin(from, other)
 	} else {
 		m.Source, err = openFile(from)
+		path, _ := textfile.ExpandHome(from) // openFile has met the same error
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+			m.Again = func() (ingest.Source, error) { return openFile(from) }
+		}
 	}
 	if err != nil {
 		return err
@@ -77,6 +81,21 @@ func importOnce(cmd *cobra.Command, c *admin.Client, from string, replace bool, 
 		m.Source.Close()
 	}
 	return err
+}
+
+// parseOrigin reads a server's URL, and adds the TLS files of the flags.
+func parseOrigin(url string, other *admin.Client) (*ingest.Origin, error) {
+	origin, err := ingest.ParseURL(url)
+	if err != nil {
+		return nil, usage.Wrap(err)
+	}
+	secure := origin.Options().TLSConfig
+	other.TLS = secure != nil
+	d, err := other.Dialer()
+	if err == nil && other.TLS {
+		secure.RootCAs, secure.Certificates = d.TLS.RootCAs, d.TLS.Certificates
+	}
+	return origin, err
 }
 
 func openFile(name string) (ingest.Source, error) {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -71,16 +73,22 @@ func betweenSides(cmd *cobra.Command, o *admin.Client, run func(cluster, other *
 		return run(cluster, other)
 	}
 	addConnectionFlags(cmd, c)
+	addOtherFlags(cmd, o)
+	return cmd
+}
+
+func addOtherFlags(cmd *cobra.Command, o *admin.Client) {
 	cmd.Flags().StringVar(&o.CAFile, "other-cacert", "", "CA certificate file for verifying the other server (default: the system's CAs)")
 	cmd.Flags().StringVar(&o.CertFile, "other-cert", "", "client certificate file, if the other server requires one (default: none)")
 	cmd.Flags().StringVar(&o.KeyFile, "other-key", "", "private key file for --other-cert (default: none)")
-	return cmd
 }
+
+var withDatabase = regexp.MustCompile(`^(.+://[^/]+)/(\d{1,5})$`)
 
 func verifyCommand() *cobra.Command {
 	v := &move.Verifier{}
 	cmd := &cobra.Command{
-		Use: "verify redis://[user:password@]host:port", Short: "Compare the cluster with a Redis or another cluster, key by key",
+		Use: "verify redis://[user:password@]host:port[/db]", Short: "Compare the cluster with a Redis or another cluster, key by key",
 		Long: `Compare the keys, values, expiry times and function libraries of the cluster with
 those of another server. If one side follows the other, writes may go on: a key
 that differs is read again once the replica has caught up. A key that never
@@ -90,6 +98,12 @@ Redis Cluster stands for all its shards.
 The exit status is 1 if anything differs.`,
 	}
 	cmd.Flags().DurationVar(&v.Pause, "pause", 0, "pause the primary's writes for up to this long for each key that keeps changing (default 0s)")
+	cmd.PreRun = func(_ *cobra.Command, args []string) { // a link has all databases, but an import may have had one
+		if m := withDatabase.FindStringSubmatch(args[0]); m != nil {
+			db, _ := strconv.Atoi(m[2]) // it has few digits
+			args[0], v.Databases = m[1], []int{db}
+		}
+	}
 	return betweenSides(cmd, &admin.Client{}, func(cluster, other *move.Side) error {
 		v.A, v.B, v.Out = other, cluster, cmd.OutOrStdout()
 		r, err := v.Run(cmd.Context())

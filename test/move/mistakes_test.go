@@ -139,6 +139,7 @@ func TestWayBackAfterAFence(t *testing.T) {
 	}
 	before, users := settings(), ours.do("ACL", "USERS")
 	trivet(t, ours.server, "cutover", theirs.url()).want(t, 0)
+	refused(t, both, "a cutover has fenced", "import", "--follow", "--replace", theirs.url())
 	trivet(t, ours.server, "cutover", theirs.url(), "--finish", "--reverse", ours.addr).want(t, 0)
 	refused(t, both, "follows this cluster", "import", "--follow", "--replace", theirs.url())
 	ours.must(t, "QUEUE", "ADD", "later", "job", "DELAY", 1000000)
@@ -201,9 +202,13 @@ func TestRedisThatComesBackWithoutItsData(t *testing.T) {
 		fill(t, theirs)
 		admit()
 		trivet(t, ours.server, "import", "--follow", url).want(t, 0)
+		padding := strings.Repeat("x", 10_000)
+		theirs.must(t, "RPUSH", "padding", padding)
+		reference.Until(t, "the link has the padding", func(context.Context) bool { return len(ours.data()) == 13 })
 		data := ours.data()
-		if r.Restart(); pushed {
-			theirs.must(t, "RPUSH", strings.Split(data[0], "=")[0], "new")
+		if r.Restart(); pushed { // with a replica of its own it reaches a similar offset
+			reference.Setup{}.Replica(t, r.Addr)
+			theirs.must(t, "RPUSH", "padding", padding)
 		}
 		admit()
 		reference.Until(t, "the link stops", func(context.Context) bool { return ours.info("link_state") == "stopped" || !subset(data, ours.data()) })
@@ -268,4 +273,46 @@ func TestCutoverLetsAWorkerRecordItsJob(t *testing.T) {
 			t.Errorf("the job is lost after %v", o)
 		}
 	}
+}
+
+// The old primary gets a new replication ID and a full sync, but has not restarted.
+func TestLinkOutlivesAFailover(t *testing.T) {
+	t.Parallel()
+	ours, theirs, _ := following(t, reference.Setup{})
+	next := ofRedis(reference.Setup{}.Replica(t, theirs.addr))
+	theirs.must(t, "RPUSH", "padding", strings.Repeat("x", 10_000))
+	reference.Until(t, "Redis has run for a while", func(context.Context) bool {
+		seconds, _ := strconv.Atoi(theirs.info("uptime_in_seconds"))
+		return seconds > 10 && next.do("LLEN", "padding") == "1"
+	})
+	next.must(t, "REPLICAOF", "NO", "ONE")
+	theirs.must(t, "RPUSH", "lost", "in the failover")
+	theirs.must(t, "REPLICAOF", "127.0.0.1", reference.Port(next.addr))
+	reference.Until(t, "the link goes on or stops", func(context.Context) bool {
+		return ours.info("link_replid") == next.info("master_replid") || ours.info("link_state") == "stopped"
+	})
+	if !ours.linked() {
+		t.Error(ours.info("link_detail"))
+	}
+}
+
+func TestImportOfOneDatabaseAndOfADamagedFile(t *testing.T) {
+	t.Parallel()
+	ours, theirs := start(t, reference.Setup{}, emptyTrivet), start(t, reference.Setup{}, primary)
+	theirs.must(t, "EVAL", "for i = 1, 3000 do redis.call('rpush', i, 'a good value') end redis.call('select', 3) return redis.call('set', 'k', 'v')", 0)
+	trivet(t, ours.server, "import", theirs.url()+"/3").want(t, 0)
+	trivet(t, ours.server, "verify", theirs.url()+"/3").want(t, 0, "1 keys, 0 different")
+	trivet(t, ours.server, "verify", theirs.url()).want(t, 1, " 3012 different")
+
+	name := t.TempDir() + "/dump.rdb"
+	ours.must(t, "RPUSH", "job", "a good value")
+	trivet(t, ours.server, "backup", "--format", "rdb", "--output", name).want(t, 0)
+	file, err := os.ReadFile(name)
+	if err == nil {
+		err = os.WriteFile(name, []byte(strings.Replace(string(file), "good", "evil", 1)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	refused(t, []*side{ours}, "checksum", "import", "--replace", name)
 }

@@ -84,8 +84,18 @@ func TestSentinelMove(t *testing.T) {
 	}
 	dead.must(t, "REPLICAOF", "127.0.0.1", reference.Port(next.addr))
 
+	reference.Until(t, "the replica follows", func(context.Context) bool { return dead.linked() })
 	trivet(t, ours.server, "cutover", url(), "--back").want(t, 1, "add --sentinel")
-	trivet(t, ours.server, append([]string{"cutover", url(), "--back"}, theirs.sentinelFlag()...)...).want(t, 0, "3 Sentinels watch")
+	back := append([]string{"cutover", "--back"}, theirs.sentinelFlag()...)
+	refused(t, both, "run the cutover with "+next.addr, append(back, "redis://:secret@"+dead.addr)...)
+	for _, s := range []*server{dead, next} {
+		s.must(t, words("ACL SETUSER mover on >word ~* +info +dbsize +del +client +config +replicaof +acl +psync +replconf")...)
+	}
+	refused(t, both, "The Sentinels need that", append(back, "redis://mover:word@"+next.addr)...)
+	for _, s := range []*server{dead, next} {
+		s.must(t, words("ACL SETUSER mover &__sentinel__:hello +ping +publish +subscribe +multi +exec +slaveof")...)
+	}
+	trivet(t, ours.server, append(back, "redis://mover:word@"+next.addr)...).want(t, 0, "3 Sentinels watch")
 	if why := untrueOfCutover(ours, theirs, true, true); why != "" {
 		t.Fatal(why)
 	}

@@ -215,6 +215,17 @@ func TestRestoreLooksFirst(t *testing.T) {
 		}
 	}
 	want(t, do(t, n, "QUEUE PEEK jobs DELAYED"), "three")
+
+	other := cluster.Start(t, 1).Nodes[0]
+	do(t, other, "ACL SETUSER app on")
+	if err := other.Client().FunctionLoad(t.Context(), "#!lua name=own\nredis.register_function('f', function() end)").Err(); err != nil {
+		t.Fatal(err)
+	}
+	_, errs, _ := cluster.Run(t, "restore", file, "--addr", other.Redis)
+	want(t, errs, "libraries that the backup lacks")
+	want(t, do(t, other, "FUNCTION LIST"), "own")
+	want(t, trivet(t, other, "import", "--follow", "--replace", "--dry-run", "redis://"+n.Redis), `the users "app"`)
+	want(t, trivet(t, other, "restore", file, "--force"), `This deletes the users "app"`)
 	log, _ := os.ReadFile(n.Log)
 	want(t, string(log), "a backup was not restored")
 }

@@ -97,7 +97,7 @@ func (c *Cutover) checkRoles(ctx context.Context) error {
 		return c.explainPrimary()
 	case from.follows && !c.handedOver():
 		return fmt.Errorf("%v follows %s, so it has no writes to hand over: run the cutover with the primary", from, from.primary)
-	case c.Abort:
+	case c.Abort && to.id != "" && (to.id == from.id || to.id == from.previous):
 		return nil
 	case to.state == server.LinkStopped && (to.id != from.id || to.offset >= from.offset):
 		return fmt.Errorf("the link of %v has stopped: see trivet status", to)
@@ -153,6 +153,9 @@ func (c *Cutover) checkPromoted(fromWritable bool) error {
 	switch {
 	case to.follows:
 		return fmt.Errorf("%v is still read-only: leave out --finish", to)
+	case fromWritable && to.previous != "" && !from.trivet:
+		return fmt.Errorf("%v is writable too, so there is no cutover to finish. If it is the former primary, and has restarted, "+
+			"stop it at once or send it CONFIG SET %s %d. It may have writes that %v lacks", from, minReplicas, unreachable, to)
 	case fromWritable:
 		return fmt.Errorf("%v is writable too, so there is no cutover to finish", from)
 	case to.previous == "":

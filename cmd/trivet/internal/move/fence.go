@@ -26,6 +26,12 @@ func (s *Side) minReplicas(ctx context.Context) (own int, fenced bool, _ error) 
 	return n % unreachable, n >= unreachable, errors.Join(err, errLag)
 }
 
+// isFenced is false if the user may not look.
+func (s *Side) isFenced(ctx context.Context) bool {
+	_, fenced, _ := s.minReplicas(ctx)
+	return fenced
+}
+
 // tryFence changes nothing, but shows in time whether a managed service allows the setting.
 func (s *Side) tryFence(ctx context.Context) error {
 	was, err := s.setting(ctx, minReplicas)

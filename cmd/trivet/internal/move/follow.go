@@ -84,11 +84,20 @@ func (f *Follow) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 	if err != nil {
 		return nil, err
 	}
+	if f.source.trivet && !f.cluster.follows {
+		var theirs map[string]user
+		if f.direct != nil {
+			theirs, _ = f.direct.users(ctx) // then all are named
+		}
+		p.weighUsers(ctx, f.cluster, theirs, "the primary")
+	}
 	var all steps
 	all.add(f.cluster, "become a read-only replica of "+addr, func(ctx context.Context) error {
 		err := f.cluster.do(ctx, append(followCommand(addr, login), condition...)...)
 		if err != nil && strings.Contains(err.Error(), "there are keys already") {
 			return change.Refuse(errHasKeys)
+		} else if err != nil && !isReply(err) {
+			return fmt.Errorf("%w\nThe cluster may or may not follow the primary: see trivet status", err)
 		}
 		return err
 	})
@@ -146,6 +155,9 @@ func (f *Follow) checkSource(ctx context.Context) error {
 		return fmt.Errorf("%v does not allow replication, like most managed services: %q. Instead, %s", source, refusal, copyOnce)
 	case source.follows && !cluster.follows && source.followsCluster(cluster):
 		return fmt.Errorf("%v follows this cluster, so neither would take writes. To move the writes there: trivet cutover --back", source)
+	case f.direct != nil && !source.trivet && !source.follows && f.direct.isFenced(ctx):
+		return fmt.Errorf("a cutover has fenced %v, so neither side would take writes. To move back, run trivet cutover with --finish --reverse, "+
+			"and then with --back. To use Redis's older data instead, first set its %s to 0", source, minReplicas)
 	case source.follows && !source.trivet:
 		f.plan.warn("%v is a replica. For the cutover, name its primary, %s.", source, source.primary)
 	}

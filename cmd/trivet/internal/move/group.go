@@ -40,7 +40,7 @@ func (c *Cutover) planSentinels(ctx context.Context) error {
 	}
 	if c.Back {
 		g.planReturn(&c.handover, &c.plan)
-		return nil
+		return g.checkReturn(ctx, &c.plan)
 	}
 	g.planLeaving(&c.handover, c.Reverse != "")
 	if users, _ := c.Cluster.users(ctx); users != nil && !users["default"].open() && c.Sentinels.Password == "" {
@@ -276,10 +276,32 @@ func (g *group) await(ctx context.Context, s *Side) error {
 	return eventually(ctx, settleTime/3, func() error {
 		m, err := s.master(ctx, g.Name)
 		if err == nil && (m["runid"] != g.primary.identity || m["flags"] != "master") {
-			return fmt.Errorf("%v does not see %v as the primary of %q", s, g.primary, g.Name)
+			return fmt.Errorf("%v does not see %v as the primary of %q, but flags it %q: check that it can reach %s and log in", s, g.primary, g.Name, m["flags"], g.primaryAddr)
 		}
 		return err
 	})
+}
+
+// ofSentinels are the rights that a Sentinel needs at a Redis, besides those of a cutover.
+var ofSentinels = []right{
+	{"PING", []any{"PING"}}, {"SLAVEOF", []any{"SLAVEOF", "none", "none"}}, {"MULTI", []any{"MULTI"}}, {"EXEC", []any{"EXEC"}},
+	{"PUBLISH " + helloChannel, []any{"PUBLISH", helloChannel, "none"}}, {"SUBSCRIBE " + helloChannel, []any{"SUBSCRIBE", helloChannel}},
+}
+
+// checkReturn makes sure that the Sentinels will find a primary with its replicas, and can work with them.
+func (g *group) checkReturn(ctx context.Context, p *plan) error {
+	if g.primaryAddr != g.Servers[0] {
+		return fmt.Errorf("%v is a replica in the group %q, whose other servers would not follow it: run the cutover with %s", g.primary, g.Name, g.Servers[0])
+	}
+	for _, s := range append([]*Side{g.primary}, g.replicas...) {
+		if err := s.need(ctx, ofSentinels...); err != nil {
+			return fmt.Errorf("%w\nThe Sentinels need that, and will log in as the user of the URL", err)
+		}
+		if s != g.primary && !s.up() {
+			p.warn("%v is not following its primary, so the Sentinels may not find it.", s)
+		}
+	}
+	return nil
 }
 
 // planReturn has the Sentinels watch the primary again, before the cluster's clients come to ask them.
@@ -306,7 +328,14 @@ func (g *group) planReturn(h *handover, p *plan) {
 			return cmp.Or(err, g.tell(ctx, s, "SET", options...))
 		})
 	}
-	h.promoted.add(g.primary, "wait until the Sentinels see it", g.seeWatched)
+	h.promoted.add(g.primary, "wait until the Sentinels see it", func(ctx context.Context) error {
+		for _, s := range g.sentinels {
+			if g.await(ctx, s) != nil {
+				break // it is reported at the end
+			}
+		}
+		return nil
+	})
 	h.tidy.add(g.cluster, "forget the group's members", g.forget)
 	if login.password != "" {
 		p.warn("The Sentinels will log in to Redis with the credentials of the URL, since they do not reveal their former ones.")

@@ -17,8 +17,9 @@ import (
 
 // An Import copies a file, a server or all shards of a Redis Cluster once.
 type Import struct {
-	Source   ingest.Source  // a file, or what Look makes of Origin; the caller closes it
-	Origin   *ingest.Origin // nil for a file
+	Source   ingest.Source                 // a file, or what Look makes of Origin; the caller closes it
+	Origin   *ingest.Origin                // nil for a file
+	Again    func() (ingest.Source, error) // opens the file once more; nil for a pipe or a server
 	Replace  bool
 	Preview  bool // read the source, to tell which keys clash or cannot be held
 	Progress *ingest.Progress
@@ -52,8 +53,29 @@ func (m *Import) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 	if m.Preview {
 		return &p.Plan, m.preview(ctx, m.Source)
 	}
+	if m.Replace && m.Again != nil && m.cluster.keys != 0 {
+		if err := m.checkFile(ctx); err != nil {
+			return nil, err
+		}
+	}
 	p.Act = func(ctx context.Context) error { return m.copy(ctx, m.Source) }
 	return &p.Plan, nil
+}
+
+// checkFile reads a file to its checksum, so that damaged values overwrite no good ones.
+func (m *Import) checkFile(ctx context.Context) error {
+	file, err := m.Again()
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	for err == nil && ctx.Err() == nil {
+		_, err = file.Next(ctx)
+	}
+	if err == io.EOF || err == nil {
+		return ctx.Err()
+	}
+	return fmt.Errorf("%w\nTo save what can be read, import the file without --replace, or into an empty cluster", err)
 }
 
 // origins returns the servers to read.

@@ -65,7 +65,10 @@ func (r *Restore) Look(ctx context.Context, cluster *Side) (*change.Plan, error)
 	p.Act = func(ctx context.Context) error {
 		index, keys, err := r.Client.Restore(ctx, io.MultiReader(&r.head, r.state), r.Force)
 		result = fmt.Sprintf("restored %s keys from a backup taken at index %s", keys, index)
-		if err != nil && strings.Contains(err.Error(), "with FORCE") {
+		switch {
+		case err != nil && strings.Contains(err.Error(), "libraries that the backup lacks"):
+			return change.Refuse(errors.New("the cluster has function libraries that the backup lacks: add --force to delete them"))
+		case err != nil && strings.Contains(err.Error(), "with FORCE"):
 			return change.Refuse(errRestoreKeys)
 		}
 		return err
@@ -81,11 +84,9 @@ func (r *Restore) weighData(ctx context.Context, cluster *Side, p *plan) error {
 		p.lose(fmt.Sprintf("%v: its %v", cluster, has), r.Force, errRestoreKeys)
 	}
 	if len(has.libraries) > 0 {
-		p.Losses = append(p.Losses, fmt.Sprintf("%v: the function libraries %s, unless the backup has them", cluster, quoteAll(has.libraries)))
+		p.Losses = append(p.Losses, fmt.Sprintf("%v: the function libraries %s, unless the backup has them; that needs --force", cluster, quoteAll(has.libraries)))
 	}
-	if names, _ := cluster.client.Do(ctx, "ACL", "USERS").Slice(); len(names) > 1 {
-		p.Losses = append(p.Losses, fmt.Sprintf("%v: those of its %d users that neither the backup nor a users file has", cluster, len(names)))
-	}
+	p.weighUsers(ctx, cluster, nil, "the backup")
 	if cluster.replicas() > 0 {
 		p.Losses = append(p.Losses, "the present data of the cluster's standbys and replicas, which copy the restore")
 	}

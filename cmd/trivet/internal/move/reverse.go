@@ -71,7 +71,9 @@ func (c *Cutover) checkReverse(ctx context.Context) {
 	case err == nil && !found.is(c.to.facts):
 		why = fmt.Sprintf("that is %v, not %v", found, c.to)
 	case err == nil && found.fields["replication_refused"] != "" && certain:
-		why = fmt.Sprintf("it refuses replication: %q", found.fields["replication_refused"])
+		c.plan.object(fmt.Errorf("%v must follow %v afterwards, which refuses that: %q. Its user needs +psync +replconf, and at a trivet +raft|backup",
+			c.from, c.to, found.fields["replication_refused"]))
+		return
 	case err == nil:
 		return
 	case !certain && (errors.As(err, &unknown) || strings.Contains(err.Error(), "timeout") || strings.Contains(err.Error(), "unreachable")):

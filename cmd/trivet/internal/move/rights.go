@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A right is a command that a later step needs. Its arguments are wrong on purpose: a server checks that it
+// A right is a command that a later step needs. If it would change anything, its arguments are wrong: a server checks that it
 // has the command and that the user may run it, and only then rejects them.
 type right struct {
 	name string
@@ -28,7 +28,9 @@ var (
 func (s *Side) need(ctx context.Context, rights ...right) error {
 	var lacking []string
 	for _, r := range rights {
-		switch err := s.client.Do(ctx, r.args...).Err(); {
+		client := s.open(0) // some commands change their connection
+		err := client.Do(ctx, r.args...).Err()
+		switch client.Close(); {
 		case isForbidden(err):
 			lacking = append(lacking, r.name)
 		case err != nil && !isReply(err):

@@ -58,6 +58,10 @@ func explainOther(addr string, err error) error {
 		return fmt.Errorf("%s needs a password: set REDISCLI_AUTH, or use redis://:PASSWORD@host:port", addr)
 	case strings.Contains(err.Error(), "HTTP/1."):
 		return fmt.Errorf("%s is not a Redis port: it speaks HTTP", addr)
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return fmt.Errorf("%w; name its CA with --other-cacert", err)
+	case strings.Contains(err.Error(), "x509: "): // as a node reports it
+		return fmt.Errorf("%w; give the nodes its CA with --primary-ca-cert-file", err)
 	case errors.As(err, new(*net.DNSError)) || isReply(err):
 		return err
 	}

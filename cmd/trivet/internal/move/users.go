@@ -38,6 +38,18 @@ func (s *Side) users(ctx context.Context) (map[string]user, error) {
 	return all, s.fail("ACL LIST", err)
 }
 
+// weighUsers notes the users that a cluster loses when it takes those of a source, which is known to have some.
+// It cannot be a refusal, since nothing tells which of them a users file brings back.
+func (p *plan) weighUsers(ctx context.Context, cluster *Side, known map[string]user, source string) {
+	ours, _ := cluster.users(ctx) // the next step meets the same error
+	maps.DeleteFunc(ours, func(name string, _ user) bool { return name == acl.Default || known[name] != nil })
+	if len(ours) > 0 {
+		what := fmt.Sprintf("the users %s, unless %s or a users file has them", quoteAll(slices.Sorted(maps.Keys(ours))), source)
+		p.Losses = append(p.Losses, fmt.Sprintf("%v: %s", cluster, what))
+		p.warn("This deletes %s.", what)
+	}
+}
+
 // A connection is a line of CLIENT LIST.
 type connection map[string]string
 

@@ -15,7 +15,8 @@ import (
 
 // A Verifier compares two sides key by key. One may follow the other and take writes meanwhile.
 type Verifier struct {
-	A, B *Side
+	A, B      *Side
+	Databases []int // nil for all
 	// Pause is how long the primary's writes may be paused to compare the keys that never hold still; 0 for not at all.
 	Pause time.Duration
 	Out   io.Writer // gets a line for each difference
@@ -80,6 +81,7 @@ func (v *Verifier) pair(ctx context.Context, a, b *Side, first bool) error {
 	}
 	dbs := a.fields.databases()
 	maps.Copy(dbs, b.fields.databases())
+	maps.DeleteFunc(dbs, func(db int, _ int64) bool { return v.Databases != nil && !slices.Contains(v.Databases, db) })
 	for _, db := range slices.Sorted(maps.Keys(dbs)) {
 		if !a.shard || a.hasDatabase(ctx, db) {
 			if err := v.database(ctx, db); err != nil {
@@ -204,10 +206,12 @@ func (d digester) missing(ctx context.Context, keys []string) (absent []string, 
 // compare reads the keys that differ again, until they are equal or have held still on the primary.
 func (c *comparison) compare(ctx context.Context, keys []string) error {
 	keys, _, err := c.differing(ctx, keys, false)
-	for _, key := range keys {
-		if err == nil {
-			err = c.recheck(ctx, key)
-		}
+	for ; err == nil && len(keys) > 0 && c.result.Different < maxShown; keys = keys[1:] {
+		err = c.recheck(ctx, keys[0])
+	}
+	if err == nil && len(keys) > 0 { // the verdict is clear, and the rest is only counted
+		keys, _, err = c.differing(ctx, keys, true)
+		c.result.Different += len(keys)
 	}
 	return err
 }
