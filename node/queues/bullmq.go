@@ -26,7 +26,7 @@ var bullMQ = &library{
 		}}
 	},
 	ids: true, decode: decodeBull, reads: bullReads, log: bullLog, inspect: inspectBullMQ, workers: bullMQWorkers,
-	actions: usualActions, script: bullMQLua, pauses: true, deleting: reviewFlows,
+	actions: usualActions, script: bullMQLua, pauses: true, deleting: reviewFlows, retrying: reviewRetriedParents,
 }
 
 func bullReads(q *Queue, e element) [][]any { return [][]any{{"HGETALL", q.Name + ":" + e.text}} }

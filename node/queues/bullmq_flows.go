@@ -250,3 +250,40 @@ func listedChildren(c *client, job string) ([]string, error) {
 	}
 	return all, err
 }
+
+// retriedParents is the review of BullMQ jobs that are to be retried, and may have children.
+type retriedParents struct {
+	x                  *execution
+	failed, unfinished int64 // jobs that have such children
+}
+
+func reviewRetriedParents(x *execution) review { return &retriedParents{x: x} }
+
+func (r *retriedParents) admit(c *client, batch []element) ([]element, error) {
+	if r.x.request.All { // the script skips those with failed children, and says so
+		return batch, nil
+	}
+	facts, err := c.callEach(textsOf(batch), func(id string) [][]any {
+		key := r.x.queue.prefix + id
+		return [][]any{{"EXISTS", key + ":unsuccessful"}, {"EXISTS", key + ":dependencies"}}
+	})
+	for _, has := range facts {
+		if has[0] == int64(1) {
+			r.failed++
+		}
+		if has[1] == int64(1) {
+			r.unfinished++
+		}
+	}
+	return batch, err
+}
+
+func (r *retriedParents) conclude(_ *client, p *Plan) error {
+	if r.failed > 0 {
+		p.warn("This runs %s without the results of failed children; retry the children first.", plural(r.failed, "parent job"))
+	}
+	if r.unfinished > 0 {
+		p.warn("%s will first wait for unfinished children.", plural(r.unfinished, "parent job"))
+	}
+	return nil
+}

@@ -71,10 +71,22 @@ func (c *client) call(args ...any) (v any, err error) {
 			c.received += replySize(v)
 		}
 	}
+	if denied(err) && strings.Contains(err.Error(), " key") { // the server does not say which
+		err = fmt.Errorf("%w: %s", err, printable(keyOf(args)))
+	}
 	if err != nil {
 		c.failure = err
 	}
 	return v, err
+}
+
+// keyOf returns the first key of a command that this package sends.
+func keyOf(args []any) string {
+	at := 1
+	if args[0] == "QUEUE" || args[0] == "XINFO" {
+		at = 2
+	}
+	return text(args[min(at, len(args)-1)])
 }
 
 // prefetch sends commands in one round trip, if the connection can. Until forget, call answers

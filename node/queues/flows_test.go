@@ -153,3 +153,41 @@ func testPauseObserved(s server) {
 	s.fails(err, nil, "undone the pause")
 	s.equal(progress.Finished, false)
 }
+
+// A parent that is named by its ID does not overtake its children either.
+func testRetryParent(s server) {
+	retry := func(id string) queues.Request {
+		return queues.Request{Action: queues.Retry, State: queues.Failed, IDs: []string{id}}
+	}
+	s.child("q:p", "failed", "")
+	s.child("r:c", "failed", "q:p")
+	s.run("DEL bull:q:p:dependencies", "ZADD bull:q:p:unsuccessful 1 bull:r:c")
+	s.equal(s.plan("bull:q", retry("p")).Warning, "This runs 1 parent job without the results of failed children; retry the children first.")
+	s.act("bull:r", retry("c"), 1)
+	s.equal(s.plan("bull:q", retry("p")).Warning, "1 parent job will first wait for unfinished children.")
+	s.act("bull:q", retry("p"), 1)
+	s.equal(s.run("ZRANGE bull:q:waiting-children 0 -1")+s.run("LLEN bull:q:wait"), "[p]0")
+}
+
+// A refusal names the key, whether the plan or the script meets it.
+func testDeniedParent(s server) {
+	s.child("q:p", "waiting-children", "")
+	s.child("r:c", "wait", "q:p")
+	s.run("ACL SETUSER nanny on >secret ~bull:r:* +eval +@read +@write +@connection")
+	nanny, r := connect(s.T, s.nodes, "nanny"), all(queues.Delete, queues.Waiting)
+	r.Parents = queues.DeleteParents
+	_, err := s.queue("bull:r").Plan(s.Context(), nanny.conn, r)
+	s.fails(err, nil, "bull:q:p:dependencies")
+	_, err = s.plan("bull:r", r).Step(s.Context(), nanny.conn)
+	s.fails(err, nil, "NOPERM this user may not run SISMEMBER on the key bull:q:p:dependencies")
+}
+
+// The plan counts each job that RQ would leave deferred, unless it is deleted too.
+func testDependents(s server) {
+	s.run("SADD rq:queues rq:queue:q", "RPUSH rq:queue:q a b", "ZADD rq:deferred:q 1 both 1 next",
+		"SADD rq:job:a:dependents both expired canceled", "SADD rq:job:b:dependents both", "SADD rq:job:both:dependents next",
+		"HSET rq:job:both status deferred", "HSET rq:job:next status deferred", "HSET rq:job:canceled status canceled")
+	s.equal(s.plan("q", all(queues.Delete, queues.Waiting)).Warning,
+		"This leaves 2 dependent jobs deferred forever, waiting for the deleted jobs: both, next.")
+	s.equal(s.plan("q", all(queues.Delete, queues.Delayed)).Warning, "")
+}

@@ -43,12 +43,15 @@ func afterPrefix(prefix string) func(string) (string, bool) {
 	}
 }
 
-// hueyName matches the names of huey's queues. It removes all other characters.
-var hueyName = regexp.MustCompile(`^\w+$`)
+// hueyDrops matches the characters that huey removes from its name to make its keys.
+var hueyDrops = regexp.MustCompile(`\W`)
 
 var hueyFormat = &format{
 	matches: isHueyMessage, pluggable: true, nameOf: afterPrefix("huey.redis."),
-	sibling: func(_ *Queue, name string) (string, bool) { return name, hueyName.MatchString(name) },
+	sibling: func(_ *Queue, name string) (string, bool) {
+		name = hueyDrops.ReplaceAllString(name, "")
+		return name, name != ""
+	},
 }
 
 // isHueyMessage looks for the class that starts the pickle, which may be compressed or signed.

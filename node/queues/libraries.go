@@ -42,8 +42,8 @@ type library struct {
 	requeue func(q *Queue, e element) (to push, refusal string)
 	// queueOf returns the queue of a job in a shared place. A library needs it to have actions there.
 	queueOf func(job string) string
-	// deleting returns the review of a Delete. It may be nil.
-	deleting func(x *execution) review
+	// deleting and retrying return the review of a Delete and of a Retry. They may be nil.
+	deleting, retrying func(x *execution) review
 	// format is set if the queues hold whole jobs of a known form.
 	format *format
 }

@@ -47,14 +47,23 @@ func (c *client) newDestination(known []Queue, from *Queue, name string) (Queue,
 	if l == nil {
 		return plain, nil
 	}
+	if sibling := l.format.sibling; sibling != nil && kind == "none" {
+		var ok bool
+		if argument, ok = sibling(from, argument); !ok {
+			return plain, errorf(ErrInvalid, "%s cannot have a queue called %s; choose another name", l.name, printable(name))
+		}
+	}
 	q := l.make(from.DB, argument)
+	if i := slices.IndexFunc(known, func(k Queue) bool { return k.ID == q.ID }); i >= 0 {
+		return known[i], nil
+	}
 	key, _, err := c.unlisted(known, q.DB, q.Key)
 	q.absent, q.unlisted = key.absent, true
 	return q, err
 }
 
-// layoutFor returns the library that an unlisted key belongs to, with the argument of its queue
-// function, or nil if the key is a plain list or stream.
+// layoutFor returns the library that an unlisted key belongs to, with the name of its queue,
+// or nil if the key is a plain list or stream.
 func (c *client) layoutFor(from, plain *Queue) (*library, string) {
 	source := from.library
 	for _, l := range libraries {
@@ -66,16 +75,10 @@ func (c *client) layoutFor(from, plain *Queue) (*library, string) {
 			return l, name
 		}
 	}
-	switch {
-	case !plain.absent || source.format == nil:
+	if !plain.absent || source.format == nil {
 		return nil, ""
-	case source.format.sibling == nil:
-		return source, plain.Key
 	}
-	if argument, ok := source.format.sibling(from, plain.Key); ok {
-		return source, argument
-	}
-	return nil, ""
+	return source, plain.Key
 }
 
 // libraryOfFirst returns the library whose format a queue's first job has. It is nil if there is

@@ -80,3 +80,45 @@ func testUniqueLocks(s server) {
 	s.equal(s.run("HKEYS uniquejobs:shared:LOCKED"), "[other]")
 	s.equal(s.run("ZRANGE uniquejobs:digests 0 -1"), "[uniquejobs:shared uniquejobs:taken uniquejobs:timed]")
 }
+
+// A new name becomes a queue that the library reads, or is refused. It never becomes a plain list.
+func testNewNames(s server) {
+	s.run("LPUSH huey.redis.ha 1 2 3")
+	s.mustMove("ha", "my-app", 1, 1)
+	s.mustMove("ha", "huey.redis.my.app", 1, 1)
+	s.equal(s.run("LRANGE huey.redis.myapp 0 -1"), "[2 1]")
+	s.bindCelery(":", "slow")
+	for _, c := range [][3]string{{"ha", "h-a", "already"}, {"ha", "--", "huey cannot have"}, {"slow", "very:slow", "celery cannot have"}} {
+		_, err := s.move(c[0], c[1], 0)
+		s.fails(err, queues.ErrInvalid, c[2])
+	}
+}
+
+// A Celery queue with a global_keyprefix is listed as plain lists, which actions must not mistake for the queue.
+func testPrefixedCelery(s server) {
+	const task = `{"properties":{"delivery_info":{"exchange":"","routing_key":"slow"}}}`
+	for _, sep := range []string{"\x06\x16", ":"} {
+		s.run("FLUSHALL", "SADD app:_kombu.binding.slow slow"+sep+sep+"slow", "SADD app:_kombu.binding.celery fast"+sep+sep+"fast",
+			"LPUSH app:slow "+task, "LPUSH app:slow"+sep+"3 "+task+" "+task)
+		_, err := s.move("app:slow", "parked", 0)
+		s.fails(err, queues.ErrUnsupported, "2 jobs in lists of other priorities")
+		s.run("LPOP app:slow")
+		_, err = s.queue("app:slow").Plan(s.Context(), s.conn, all(queues.Delete, queues.Waiting))
+		s.fails(err, queues.ErrUnsupported, "2 jobs in lists of other priorities")
+
+		s.run("DEL app:slow"+sep+"3", "LPUSH app:slow "+task)
+		for _, to := range []string{"app:fast", "app:new"} {
+			_, err = s.move("app:slow", to, 0)
+			s.fails(err, queues.ErrUnsupported, "global_keyprefix")
+		}
+		// Jobs can be parked, and return to their own queue.
+		s.mustMove("app:slow", "parked", 0, 1)
+		_, err = s.move("parked", "app:fast", 0)
+		s.fails(err, queues.ErrUnsupported, "global_keyprefix")
+		plan, err := s.move("parked", "app:slow", 0)
+		s.check(err)
+		s.equal(strings.Contains(plan.Warning, "ahead of"), true)
+		s.equal(s.execute(plan).Done, 1)
+		s.act("app:slow", all(queues.Delete, queues.Waiting), 1)
+	}
+}

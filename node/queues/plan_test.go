@@ -230,7 +230,7 @@ func testAtomic(s server) {
 
 	s.run("ACL SETUSER clerk +xadd -zscore")
 	_, err = plan.Step(s.Context(), clerk.conn)
-	s.fails(err, nil, "NOPERM The user executing the script")
+	s.fails(err, nil, "NOPERM this user may not run ZSCORE on the key bull:mail:failed")
 
 	s.run("ACL SETUSER clerk +zscore", "HSET bull:mail:0000002 priority 1", "SET bull:mail:prioritized oops")
 	progress, err := plan.Step(s.Context(), clerk.conn)

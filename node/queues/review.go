@@ -26,6 +26,13 @@ func (x *execution) reviews(c *client) (all []review, err error) {
 		all = append(all, x.move)
 	case r.Action == Delete && q.library.deleting != nil:
 		all = append(all, q.library.deleting(x))
+	case r.Action == Retry && q.library.retrying != nil:
+		all = append(all, q.library.retrying(x))
+	}
+	if err == nil && (q.library == &plainList || x.move != nil && r.To.library == &plainList) {
+		var prefixed review
+		prefixed, err = reviewPrefixedCelery(c, q, r)
+		all = append(all, prefixed)
 	}
 	return all, err
 }
@@ -66,6 +73,14 @@ func (o *ownJobs) conclude(_ *client, p *Plan) error {
 		p.warn("This leaves alone %s of other queues. The queue called %s has them all.", plural(o.others, string(o.request.State)+" job"), All)
 	}
 	return nil
+}
+
+func textsOf(batch []element) []string {
+	all := make([]string, len(batch))
+	for i, e := range batch {
+		all[i] = e.text
+	}
+	return all
 }
 
 // plural returns a number with its noun, such as "1 job" or "2 jobs".

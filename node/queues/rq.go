@@ -21,7 +21,7 @@ var rq = &library{
 	},
 	ids: true, owns: hasPrefix("rq:"), decode: decodeRQ, reads: rqReads, workers: rqWorkers,
 	inspect: pausedBy(func(*Queue) string { return "rq:suspended" }),
-	actions: usualActions, script: rqLua, pauses: true,
+	actions: usualActions, script: rqLua, pauses: true, deleting: reviewDependents,
 	pauseWarning: "RQ pauses and resumes all queues of a database together.",
 }
 

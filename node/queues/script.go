@@ -111,7 +111,7 @@ func (x *execution) evaluate(c *client, jobs []element) ([]outcome, error) {
 // parentRule says how lua/bullmq.lua treats the parents of flows.
 func (x *execution) parentRule() Parents {
 	if x.request.Action == Retry && !x.request.All {
-		return RunParents // as Job.retry does
+		return RunParents // even if they have failed children, as Job.retry does
 	}
 	return cmp.Or(x.parents, keepParents)
 }

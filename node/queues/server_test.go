@@ -45,7 +45,8 @@ func TestOnNode(t *testing.T) {
 		{"Sidekiq", testSidekiq}, {"Atomic", testAtomic}, {"LostReply", testLostReply}, {"Full", testFull},
 		{"BullMQGuards", testBullMQGuards}, {"LargeJobs", testLargeJobs}, {"Flows", testFlows}, {"FlowEdges", testFlowEdges},
 		{"Unversioned", testUnversioned}, {"PauseObserved", testPauseObserved}, {"Reroute", testReroute}, {"ForeignJobs", testForeignJobs},
-		{"SharedSets", testSharedSets}, {"UniqueLocks", testUniqueLocks}, {"Restart", testRestart},
+		{"SharedSets", testSharedSets}, {"UniqueLocks", testUniqueLocks}, {"RetryParent", testRetryParent}, {"NewNames", testNewNames},
+		{"PrefixedCelery", testPrefixedCelery}, {"Dependents", testDependents}, {"DeniedParent", testDeniedParent}, {"Restart", testRestart},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := connect(t, nodes, "")

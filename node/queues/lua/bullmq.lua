@@ -64,12 +64,11 @@ local function own()
 end
 
 local function retry(id, key, parent, priority, options)
-  local careful = parentRule ~= 'run' -- a parent must not run before its children
-  if careful and call('EXISTS', key .. ':unsuccessful') == 1 then
+  if parentRule ~= 'run' and call('EXISTS', key .. ':unsuccessful') == 1 then
     return 'it has failed children; retry those first, or name it by its ID'
   end
   write('HDEL', key, 'failedReason', 'finishedOn', 'processedOn')
-  if careful and call('EXISTS', key .. ':dependencies') == 1 then
+  if call('EXISTS', key .. ':dependencies') == 1 then -- Job.retry would run it before its children
     write('ZADD', bull.prefix .. 'waiting-children', nowMillis, id)
     bull:emit('waiting-children', 'jobId', id, 'prev', 'failed')
   else

@@ -52,8 +52,6 @@ local ok, failure = pcall(function()
   end
 end)
 if not ok then
-  local text = type(failure) == 'table' and failure.err or tostring(failure)
-  -- A read that the ACL denies has another code in a script than outside.
-  reply[2] = string.gsub(text, '^ERR (The user executing)', 'NOPERM %1')
+  reply[2] = type(failure) == 'table' and failure.err or tostring(failure)
 end
 return reply

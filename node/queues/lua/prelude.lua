@@ -13,21 +13,35 @@
 
 local action, library, queue = ARGV[1], ARGV[2], ARGV[3]
 local nowMillis, nowISO, parentRule = ARGV[7], ARGV[8], ARGV[9]
-local call = redis.call
 local writes
 local relatives -- what the writes do to other jobs than the one at hand
 
 local typeFor = {LPUSH = 'list', RPUSH = 'list', ZADD = 'zset', SADD = 'set', XADD = 'stream', HSET = 'hash'}
 local checked = {}
 
-local function write(...)
+-- permit fails unless the user may run a command. The server's own error names no key.
+local function permit(...)
   local command, key = ...
-  if command == 'QUEUE' then
+  if command == 'QUEUE' or command == 'XINFO' then
     key = select(3, ...)
   end
   if not redis.acl_check_cmd(...) then
     error({err = 'NOPERM this user may not run ' .. command .. ' on the key ' .. key})
   end
+end
+
+local function call(...)
+  local reply = redis.pcall(...)
+  if type(reply) == 'table' and reply.err then
+    permit(...)
+    error(reply)
+  end
+  return reply
+end
+
+local function write(...)
+  permit(...)
+  local command, key = ...
   local wanted = typeFor[command]
   if wanted and checked[key] ~= wanted then
     local found = call('TYPE', key).ok
