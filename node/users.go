@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -42,7 +44,7 @@ type userSync struct {
 
 	// Only reload uses these.
 	seen         string // the text at the last call
-	startedEmpty bool   // and it is not known yet whether that would delete users
+	startedEmpty bool   // or truncated, and no file has been accepted since
 }
 
 // newUserSync must be called before the replica is opened, and its field replica set afterwards.
@@ -50,15 +52,48 @@ func newUserSync(c *Config, front *server.Server, dir *store.Dir) *userSync {
 	file := c.files.users
 	u := &userSync{
 		file: c.UsersFile, front: front, dir: dir, log: c.Log, hasPassword: c.hasPassword(),
-		due: make(chan struct{}, 1), applying: task.NewMutex(), seen: file.text, startedEmpty: len(file.lines) == 0,
+		due: make(chan struct{}, 1), applying: task.NewMutex(), seen: file.text,
 	}
+	if err := u.checkAgainstOutline(file.text); err != nil {
+		u.log.Error("ignoring the users file; the cluster's users stay as they are", "err", err)
+		file = usersFile{users: acl.NewUsers()}
+	}
+	u.startedEmpty = len(file.lines) == 0
 	u.valid.Store(&file)
 	u.applied.Store(len(file.lines) == 0)
 	if len(file.lines) > 0 {
+		u.saveOutline(file.text)
 		before, _ := dir.UserNames() // apply reports the error
 		u.setPending(file.missing(before))
 	}
 	return u
+}
+
+// checkComplete returns an error if text is the last accepted file, cut off inside a line.
+func (u *userSync) checkComplete(text string) error {
+	if u.startedEmpty {
+		return u.checkAgainstOutline(text)
+	}
+	return textfile.CheckComplete(u.file, u.valid.Load().text, text)
+}
+
+// checkAgainstOutline is checkComplete for a file that an earlier process accepted.
+func (u *userSync) checkAgainstOutline(text string) error {
+	if text == "" || strings.HasSuffix(text, "\n") {
+		return nil
+	}
+	before, err := u.dir.UsersOutline()
+	if err != nil {
+		return fmt.Errorf("cannot tell whether %s is truncated; end it with a newline: %w", u.file, err)
+	}
+	return textfile.CheckComplete(u.file, before, outline(text))
+}
+
+// saveOutline only logs a failure, because a full disk must not keep a password from being revoked.
+func (u *userSync) saveOutline(text string) {
+	if err := u.dir.SetUsersOutline(outline(text)); err != nil {
+		u.log.Warn("a truncated users file may go unnoticed at the next start", "err", err)
+	}
 }
 
 // invalidate is called before the replicated users are replaced as a whole. It does not block.
@@ -117,7 +152,7 @@ func (u *userSync) readFile() error {
 	if u.seen = text; text != before || text == u.valid.Load().text && !u.startedEmpty {
 		return nil
 	}
-	if err := textfile.CheckComplete(u.file, u.valid.Load().text, text); err != nil {
+	if err := u.checkComplete(text); err != nil {
 		return err
 	}
 	file, err := parseUsersFile(raw, u.hasPassword)
@@ -136,6 +171,7 @@ func (u *userSync) readFile() error {
 			return errEmptied(gone)
 		}
 	}
+	u.saveOutline(text)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.startedEmpty = false

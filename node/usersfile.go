@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -62,4 +63,22 @@ func (f *usersFile) names() (names []string) {
 func (f *usersFile) missing(names []string) []string {
 	own := f.names()
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == acl.Default || slices.Contains(own, name) })
+}
+
+// secretText matches the comments, passwords and hashes of a users file, also if they are cut off.
+var secretText = regexp.MustCompile(`(?m)^[\s\pZ]*#.*|[<>!]\S*|#[0-9a-f]{64}|#.*`)
+
+// outline masks the secrets in a users file, byte for byte, so the outline of a truncated file is a
+// prefix of the whole file's. Hashes of all prefixes would be exact, but would give a password away
+// one character at a time.
+func outline(text string) string {
+	return secretText.ReplaceAllStringFunc(text, func(secret string) string {
+		masked := []byte(secret)
+		for i := strings.IndexAny(secret, "<>!#") + 1; i < len(masked); i++ {
+			if masked[i] != ' ' && masked[i] != '\t' {
+				masked[i] = '*'
+			}
+		}
+		return string(masked)
+	})
 }

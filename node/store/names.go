@@ -11,7 +11,10 @@ import (
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
 
-const userNames = "users.json"
+const (
+	userNames    = "users.json"
+	usersOutline = "users.outline"
+)
 
 // UserNames returns what SetUserNames recorded last, nil for nothing.
 func (d *Dir) UserNames() (names []string, err error) {
@@ -40,4 +43,22 @@ func (d *Dir) SetUserNames(names []string) error {
 		return err
 	}
 	return vfs.Replace(d.files, filepath.Join(string(d.at), userNames), append(b, '\n'))
+}
+
+// UsersOutline returns what SetUsersOutline recorded last, "" for nothing.
+func (d *Dir) UsersOutline() (string, error) {
+	b, err := vfs.ReadFile(d.files, filepath.Join(string(d.at), usersOutline))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", fmt.Errorf("read %s: %w", usersOutline, err)
+	}
+	return string(b), nil
+}
+
+// SetUsersOutline records durably the text of the users file, with its secrets masked by the caller,
+// so that a truncated file is recognized even after a restart.
+func (d *Dir) SetUsersOutline(outline string) error {
+	if old, err := d.UsersOutline(); err == nil && old == outline {
+		return nil
+	}
+	return vfs.Replace(d.files, filepath.Join(string(d.at), usersOutline), []byte(outline))
 }
