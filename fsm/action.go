@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -13,7 +14,7 @@ import (
 // users, settings or the link. It is not replicated, and recording it is not charged.
 type Action struct {
 	Name   string // "FLUSHALL", "ACL SETUSER"
-	Target string // databases, users, settings or the primary; never a password or its hash
+	Target string // databases, users, settings, backup or primary; never a password or its hash
 	Keys   int    // that it deleted or replaced
 
 	Script  bool // a script or function called it
@@ -125,7 +126,7 @@ func describeSetUser(tx *Tx, args [][]byte, before *overview) Action {
 	if before.users.Get(name) != nil && sameRules(before.users, tx.st.users, name) {
 		return Action{}
 	}
-	return Action{Name: "ACL SETUSER", Target: name}
+	return Action{Name: "ACL SETUSER", Target: userTarget(name)}
 }
 
 func describeDelUser(tx *Tx, _ [][]byte, before *overview) Action {
@@ -133,7 +134,19 @@ func describeDelUser(tx *Tx, _ [][]byte, before *overview) Action {
 		return Action{}
 	}
 	gone := slices.DeleteFunc(slices.Clone(before.users.Names()), func(name string) bool { return tx.st.users.Get(name) != nil })
-	return Action{Name: "ACL DELUSER", Target: strings.Join(gone, " ")}
+	return Action{Name: "ACL DELUSER", Target: userTarget(gone...)}
+}
+
+// userTarget lists users. It hides a name that holds a password because the real name, or the
+// space after it, was left out.
+func userTarget(names ...string) string {
+	shown := slices.Clone(names)
+	for i, name := range names {
+		if acl.HoldsPassword(name) || strings.Contains(name, ">") {
+			shown[i] = "(redacted)"
+		}
+	}
+	return strings.Join(shown, " ")
 }
 
 // describeSettings leaves out what the nodes record about their machines.
@@ -164,11 +177,20 @@ func describeLoad(tx *Tx, args [][]byte, before *overview) Action {
 	case tx.st.loads != before.loads && before.link.follows():
 		return Action{Name: fullSync, Keys: before.keys}
 	case tx.st.loads != before.loads:
-		return Action{Name: "RESTORE", Keys: before.keys}
+		return Action{Name: "RESTORE", Target: backupTarget(before.loading), Keys: before.keys}
 	case string(args[2]) == loadMerge && tx.st.loading != before.loading:
-		return Action{Name: "MERGE"}
+		return Action{Name: "MERGE", Target: backupTarget(before.loading)}
 	}
 	return Action{} // it was sent again
+}
+
+// backupTarget names a state that has just been loaded by the index at which it was saved.
+func backupTarget(l *loading) string {
+	d := value.NewDecoder(&partReader{parts: l.parts}, ErrDamaged)
+	if decodeHeader(d) != nil {
+		return ""
+	}
+	return fmt.Sprint("backup@", d.Fixed64())
 }
 
 func describeLink(tx *Tx, _ [][]byte, before *overview) Action {

@@ -47,6 +47,7 @@ func TestActionLog(t *testing.T) {
 		m.acl("SETUSER", name, "on", ">pw", "~*", "+@all")
 		joe := m.as(name)
 		saved := m.backupBytes()
+		savedAt := m.replica.Applied()
 
 		// The client's node says who it was, and the others name that node.
 		seen := 0
@@ -109,7 +110,7 @@ func TestActionLog(t *testing.T) {
 		do("RAFT", "RESTORE", "BEGIN", "FORCE")
 		do("RAFT", "RESTORE", "DATA", saved)
 		do("RAFT", "RESTORE", "END")
-		expect("RESTORE keys=1", byJoe)
+		expect(fmt.Sprintf("RESTORE target=backup@%d keys=1", savedAt), byJoe)
 		m.acl("DELUSER", name)
 		expect(`"ACL DELUSER" target="jo\\x1b\[2Je"`, byDefault)
 

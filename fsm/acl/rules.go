@@ -194,6 +194,15 @@ func (e *editor) password(kind byte, text string) fault {
 	return faultNone
 }
 
+// HoldsPassword reports whether a word is a rule with a password or its hash. A user gets such a
+// name if the real one is left out.
+func HoldsPassword(word string) bool {
+	if word == "" {
+		return false
+	}
+	return word[0] == '>' || word[0] == '<' || (word[0] == '#' || word[0] == '!') && validHash(strings.ToLower(word[1:]))
+}
+
 func validHash(hash string) bool {
 	return len(hash) == 64 && strings.Trim(hash, "0123456789abcdef") == ""
 }

@@ -39,6 +39,8 @@ func ParseUsers(text string) (users []UserLine, err error) {
 		u := UserLine{words[1], words[2:]}
 		_, fault := acl.NewUsers().Edit(u.Name, u.fromScratch(), names)
 		switch {
+		case u.lacksName():
+			faults = append(faults, fmt.Errorf("line %d has no user name: the word after \"user\" is a rule", number))
 		case fault != "":
 			faults = append(faults, fmt.Errorf("line %d%s: %s", number, u.label(), u.hide(fault)))
 		case slices.ContainsFunc(users, func(v UserLine) bool { return v.Name == u.Name }):
@@ -47,6 +49,13 @@ func ParseUsers(text string) (users []UserLine, err error) {
 		users = append(users, u)
 	}
 	return users, errors.Join(faults...)
+}
+
+// lacksName reports whether the first rule has taken the place of the name, as after an empty
+// template variable. A user may be called on or off if the line also says which of them it is.
+func (u UserLine) lacksName() bool {
+	isSwitch := func(word string) bool { return strings.EqualFold(word, "on") || strings.EqualFold(word, "off") }
+	return acl.HoldsPassword(u.Name) || isSwitch(u.Name) && !slices.ContainsFunc(u.Rules, isSwitch)
 }
 
 // fromScratch returns rules that also remove what the user had before.

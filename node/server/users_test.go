@@ -62,6 +62,19 @@ func TestParseUsersShowsNoPassword(t *testing.T) {
 	}
 }
 
+func TestParseUsersWithoutName(t *testing.T) {
+	hash := acl.Hash([]byte("s3cr3t"))
+	for _, first := range []string{">s3cr3t on", "<s3cr3t", "#" + hash + " on", "!" + hash, "#" + strings.ToUpper(hash), "on >s3cr3t", "OFF >s3cr3t", ">s3cr3t oops"} {
+		_, err := ParseUsers("user " + first + " ~* +@all")
+		if err == nil || err.Error() != `line 1 has no user name: the word after "user" is a rule` {
+			t.Errorf("%s: %v", first, err)
+		}
+	}
+	if _, err := ParseUsers("user on on >pw\nuser off off\nuser #ops on\nuser !x\n"); err != nil {
+		t.Errorf("unusual names: %v", err)
+	}
+}
+
 func TestUserChange(t *testing.T) {
 	f := start(t, Options{})
 	users := acl.NewUsers()
