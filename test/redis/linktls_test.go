@@ -29,4 +29,9 @@ func TestFollowsOverTLS(t *testing.T) {
 	c.Until("the certificate is refused", time.Minute, func(context.Context) bool { return strings.Contains(ours.info("link_detail"), "unknown authority") })
 	authority.Issue(t, here)
 	awaitCopy(c, theirs, ours)
+
+	url, files := "rediss://"+addr, []string{"--other-cacert", here + "/ca.crt", "--other-cert", here + "/tls.crt", "--other-key", here + "/tls.key"}
+	trivet(t, 0, ours.addr(), "promote")
+	wantText(t, trivet(t, 1, ours.addr(), "import", "--replace", url), "--other-cacert")
+	wantText(t, trivet(t, 0, ours.addr(), append([]string{"import", "--replace", url}, files...)...), "1 key written")
 }
