@@ -36,6 +36,9 @@ type execution struct {
 	parents  Parents
 	children map[string][]string // keys of the finished descendants that go with a job, by its ID
 
+	rehearsal bool           // the scripts leave out their writes
+	freed     map[string]int // children that a rehearsal would have taken off a parent, by its key
+
 	tally    tally
 	kept     []element
 	keptSize int
@@ -111,7 +114,7 @@ func (x *execution) step(ctx context.Context, conn Conn) (Progress, error) {
 
 // setPaused fails unless the queue is then seen in that state.
 func (x *execution) setPaused(c *client, paused bool) error {
-	if _, err := x.evaluate(c, nil); err != nil {
+	if _, err := x.evaluate(c, nil); err != nil || x.rehearsal {
 		return err
 	}
 	q := x.queue
@@ -194,7 +197,7 @@ func (x *execution) apply(c *client, batch []element) (handled int, removed []bo
 		if e := batch[handled]; x.tally.claim(e) {
 			chosen, indexes = append(chosen, e), append(indexes, handled)
 			children += len(x.children[e.text])
-			if e.holder == fromFront || e.holder == fromBack {
+			if (e.holder == fromFront || e.holder == fromBack) && !x.rehearsal {
 				depth += e.after.index
 			}
 		}
@@ -205,13 +208,13 @@ func (x *execution) apply(c *client, batch []element) (handled int, removed []bo
 		return handled, removed, nil
 	}
 	outcomes, err := x.evaluate(c, chosen)
-	if errors.Is(err, errNoReply) {
+	if errors.Is(err, errNoReply) && !x.rehearsal {
 		// Sending the jobs again could remove equal elements that were not counted.
 		outcomes = slices.Repeat([]outcome{{refusal: "the connection failed, so the outcome is unknown"}}, len(chosen))
 		err = errorf(errNoReply, "%v; the outcome for %s is unknown", err, plural(int64(len(chosen)), "job"))
 	}
 	for i, o := range outcomes {
-		removed[indexes[i]] = o.refusal == ""
+		removed[indexes[i]] = o.refusal == "" && !x.rehearsal
 		x.record(o)
 	}
 	for _, e := range chosen[len(outcomes):] {

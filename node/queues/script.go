@@ -59,11 +59,15 @@ func (x *execution) evaluate(c *client, jobs []element) ([]outcome, error) {
 	if r.To != nil {
 		to = r.To.Key
 	}
+	script, mode := preludeLua+cmp.Or(q.library.script, plainLua)+mainLua, "act"
+	if x.rehearsal {
+		script, mode = rehearsalMark+script, "rehearse"
+	}
 	now := time.Now()
 	args := []any{
-		"EVAL", preludeLua + cmp.Or(q.library.script, plainLua) + mainLua, 1, key,
+		"EVAL", script, 1, key,
 		string(r.Action), q.Library, q.Name, string(r.State), x.describe(c, jobs), to,
-		now.UnixMilli(), now.UTC().Format("2006-01-02T15:04:05.000000Z"), string(x.parentRule()),
+		now.UnixMilli(), now.UTC().Format("2006-01-02T15:04:05.000000Z"), string(x.parentRule()), mode,
 	}
 	for _, e := range jobs {
 		s, score := x.place[e.after.source], ""
@@ -71,7 +75,7 @@ func (x *execution) evaluate(c *client, jobs []element) ([]outcome, error) {
 			score = formatScore(e.at)
 		}
 		to, refusal := x.destination(e)
-		args = append(args, s.key, s.part, string(e.holder), cmp.Or(e.id, e.text), score, to.key, to.command, to.body, refusal)
+		args = append(args, s.key, s.part, string(e.holder), cmp.Or(e.id, e.text), score, to.key, to.command, to.body, refusal, x.freed[q.prefix+e.text])
 		more := x.details(e, to)
 		args = append(args, len(more))
 		for _, word := range more {
@@ -99,6 +103,10 @@ func (x *execution) evaluate(c *client, jobs []element) ([]outcome, error) {
 	}
 	var outcomes []outcome
 	for _, v := range reply[head:] {
+		if parent := texts(v); len(parent) == 1 {
+			x.freed[parent[0]]++
+			v = int64(1)
+		}
 		refusal, _ := v.(string)
 		outcomes = append(outcomes, outcome{done: v == int64(1), refusal: refusal})
 	}

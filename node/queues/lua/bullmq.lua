@@ -63,8 +63,14 @@ local function own()
   return bull
 end
 
-local function retry(id, key, parent, priority, options)
-  if parentRule ~= 'run' and call('EXISTS', key .. ':unsuccessful') == 1 then
+-- hasChildren reports whether one of a job's sets has children, other than those that a rehearsal has dealt with.
+local function hasChildren(job, key, set, count)
+  return call('EXISTS', key .. set) == 1 and (not rehearsal or call(count, key .. set) > job.freed + (freed[key] or 0))
+end
+
+local function retry(job, key, parent, priority, options)
+  local id = job.member
+  if parentRule ~= 'run' and hasChildren(job, key, ':unsuccessful', 'ZCARD') then
     return 'it has failed children; retry those first, or name it by its ID'
   end
   write('HDEL', key, 'failedReason', 'finishedOn', 'processedOn')
@@ -80,6 +86,7 @@ local function retry(id, key, parent, priority, options)
     return
   elseif call('ZSCORE', parent .. ':unsuccessful', key) then
     write('ZREM', parent .. ':unsuccessful', key)
+    relatives.freed = parent
   elseif call('HEXISTS', parent .. ':failed', key) == 1 then
     write('HDEL', parent .. ':failed', key)
   else
@@ -118,7 +125,7 @@ end
 local function leaveParent(key, parent)
   local seen = {}
   while parent and not seen[parent] and call('SISMEMBER', parent .. ':dependencies', key) == 1 do
-    seen[parent] = true
+    seen[parent], relatives.freed = true, relatives.freed or parent
     write('SREM', parent .. ':dependencies', key)
     local other, id = locate(parent)
     local waiting = other.prefix .. 'waiting-children'
@@ -150,7 +157,7 @@ local function delete(job, key, parent, scheduler)
     return 'it is the next run of a job scheduler'
   elseif call('EXISTS', key .. ':lock') == 1 then
     return 'a worker has locked it'
-  elseif call('EXISTS', key .. ':dependencies') == 1 then
+  elseif hasChildren(job, key, ':dependencies', 'SCARD') then
     return 'it has unfinished children'
   end
   for _, child in ipairs(job.details) do
@@ -182,7 +189,7 @@ function act(job)
   elseif not name then
     return NO_DATA
   elseif action == 'retry' then
-    return retry(job.member, key, parent, bull.major >= 6 and priority or 0, options)
+    return retry(job, key, parent, bull.major >= 6 and priority or 0, options)
   else
     write('HSET', key, 'delay', 0)
     bull:enqueue(job.member, 'delayed', priority, false)

@@ -14,6 +14,11 @@ local function perform(job)
   local outcome = prepare(job)
   if outcome then
     return outcome
+  elseif rehearsal and relatives.freed then
+    freed[relatives.freed] = (freed[relatives.freed] or 0) + 1
+    return {relatives.freed}
+  elseif rehearsal then
+    return 1
   end
   if call(unpack(writes[1])) == 0 then
     return GONE
@@ -29,17 +34,17 @@ local ok, failure = pcall(function()
   if action == 'pause' or action == 'resume' then
     writes = {}
     setPaused(action == 'pause')
-    for _, command in ipairs(writes) do
+    for _, command in ipairs(rehearsal and {} or writes) do
       call(unpack(command))
     end
   end
-  local i = 10
+  local i = 11
   while i <= #ARGV do
-    local last = i + 9 + ARGV[i + 9]
+    local last = i + 10 + ARGV[i + 10]
     local outcome = perform({
       key = ARGV[i], part = ARGV[i + 1], holder = ARGV[i + 2], member = ARGV[i + 3], score = ARGV[i + 4],
       to = ARGV[i + 5], push = ARGV[i + 6], body = ARGV[i + 7], refusal = ARGV[i + 8],
-      details = {unpack(ARGV, i + 10, last)},
+      freed = ARGV[i + 9], details = {unpack(ARGV, i + 11, last)},
     })
     i = last + 1
     reply[#reply + 1] = outcome

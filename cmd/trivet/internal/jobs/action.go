@@ -20,6 +20,7 @@ import (
 type Action struct {
 	Queue   *queues.Queue
 	Request queues.Request
+	DryRun  bool
 	// Ask puts a question to the operator. It is nil if the command is not to ask.
 	Ask      func(question string) bool
 	Out, Err io.Writer
@@ -46,8 +47,12 @@ func (s *Session) Look(ctx context.Context, a Action) (*change.Plan, error) {
 	case plan.Count == 0 && r.Group != "":
 		return nil, NoSuchGroup(q, r.State, r.Group)
 	}
-	p := a.describe(server, plan)
-	p.Objections = []error{escaped(objection)}
+	var expected queues.Progress
+	if a.DryRun && objection == nil {
+		expected, objection = plan.Rehearse(ctx, s.Conn())
+	}
+	p := a.describe(server, plan, expected)
+	p.Objections = []error{escaped(objection), a.refusals("would not be", expected)}
 	// A move between known queues loses nothing, and scripts rely on it not asking.
 	if a.Ask != nil && (plan.Count > 0 || !r.All) && (r.Action != queues.Move || plan.Creates || plan.Unrecognized > 0) {
 		question := display.Escape(strings.TrimSpace(plan.Warning + " " + plan.Question))
@@ -69,7 +74,7 @@ func (s *Session) Look(ctx context.Context, a Action) (*change.Plan, error) {
 	}
 	p.Checks = []change.Check{
 		func(context.Context) (string, error) { return a.summary(totals), nil },
-		func(context.Context) (string, error) { return "", a.refusals(totals) },
+		func(context.Context) (string, error) { return "", a.refusals("were not", totals) },
 	}
 	return p, nil
 }
@@ -87,7 +92,7 @@ func escaped(err error) error {
 }
 
 // describe returns what a dry run prints.
-func (a Action) describe(on server, plan *queues.Plan) *change.Plan {
+func (a Action) describe(on server, plan *queues.Plan, expected queues.Progress) *change.Plan {
 	q, r := a.Queue, a.Request
 	p := &change.Plan{Found: []string{on.String(), describeQueue(q)}}
 	if r.To != nil {
@@ -96,11 +101,19 @@ func (a Action) describe(on server, plan *queues.Plan) *change.Plan {
 	if plan.Count == 0 && r.All && r.Action == queues.Move {
 		return p
 	}
-	if plan.Count > 0 || !r.All {
-		p.Steps = []string{on.addr + ": " + strings.TrimSuffix(plan.Question, "?")}
+	count := plan.Count
+	for _, n := range expected.Refused {
+		count -= n
 	}
-	if r.Action == queues.Delete && plan.Count > 0 {
-		p.Losses = append(p.Losses, fmt.Sprintf("%d %s jobs of %s", plan.Count, r.State, q.Name))
+	step := on.addr + ": " + strings.TrimSuffix(plan.Question, "?")
+	if count < plan.Count {
+		step += fmt.Sprintf(", except for %d", plan.Count-count)
+	}
+	if count > 0 || r.Action == queues.Pause || r.Action == queues.Resume {
+		p.Steps = []string{step}
+	}
+	if r.Action == queues.Delete && count > 0 {
+		p.Losses = append(p.Losses, fmt.Sprintf("%d %s jobs of %s", count, r.State, q.Name))
 	}
 	if plan.ParentsDeleted > 0 {
 		p.Losses = append(p.Losses, fmt.Sprintf("%d parents", plan.ParentsDeleted))
@@ -159,7 +172,7 @@ func (a Action) summary(p queues.Progress) string {
 	return line
 }
 
-func (a Action) refusals(p queues.Progress) error {
+func (a Action) refusals(verb string, p queues.Progress) error {
 	if len(p.Refused) == 0 {
 		return nil
 	}
@@ -167,5 +180,5 @@ func (a Action) refusals(p queues.Progress) error {
 	for _, reason := range slices.Sorted(maps.Keys(p.Refused)) {
 		reasons = append(reasons, fmt.Sprintf("%d because %s", p.Refused[reason], reason))
 	}
-	return escaped(fmt.Errorf("some jobs were not %s: %s", pastTense[a.Request.Action], strings.Join(reasons, "; ")))
+	return escaped(fmt.Errorf("some jobs %s %s: %s", verb, pastTense[a.Request.Action], strings.Join(reasons, "; ")))
 }

@@ -180,7 +180,7 @@ func (b bench) call(c call) (string, error) {
 			}
 			c.request.To = &to
 		}
-		p, err := s.Look(ctx, Action{Queue: &q, Request: c.request, Ask: func(string) bool { return !c.decline }, Out: &out, Err: &out})
+		p, err := s.Look(ctx, Action{Queue: &q, Request: c.request, DryRun: c.dryRun, Ask: func(string) bool { return !c.decline }, Out: &out, Err: &out})
 		if err == nil {
 			act := p.Act
 			p.Act = func(ctx context.Context) error { return act(pausing{ctx, c.afterBatch}) }
@@ -361,6 +361,49 @@ func TestEveryMove(t *testing.T) {
 					}
 				})
 			}
+		}
+	}
+}
+
+// TestDryRunPredictsRefusals compares dry runs with real ones, for jobs that only the script refuses.
+func TestDryRunPredictsRefusals(t *testing.T) {
+	t.Parallel()
+	b := startBench(t)
+	const parent = "HSET bull:q:p name n;ZADD bull:q:failed 9 p;"
+	const child = "HSET bull:q:c name n parentKey bull:q:p;ZADD bull:q:failed 0 c;"
+	for name, c := range map[string]struct{ command, setup, refusal string }{
+		"scheduler":      {"delete-delayed", "ZADD bull:q:repeat 5 s;ZADD bull:q:delayed 1 repeat:s:5;HSET bull:q:repeat:s:5 name n rjk s", "job scheduler"},
+		"locked":         {"delete-failed", parent + "SET bull:q:p:lock 1", "locked"},
+		"no data":        {"run-now", "ZADD bull:q:delayed 1 lost", "data is missing"},
+		"wrong type":     {"retry", parent + "SET bull:q:events text", "WRONGTYPE"},
+		"failed child":   {"retry", parent + "ZADD bull:q:p:unsuccessful 1 bull:r:c", "failed children"},
+		"one child left": {"retry", parent + child + "ZADD bull:q:p:unsuccessful 1 bull:q:c 1 bull:r:c", "failed children"},
+		"retried child":  {"retry", parent + child + "ZADD bull:q:p:unsuccessful 1 bull:q:c", ""},
+		"deleted child":  {"delete-failed", parent + child + "SADD bull:q:p:dependencies bull:q:c", ""},
+	} {
+		for _, others := range []int{0, 510} { // which put a child and its parent into different scripts
+			b.run(fmt.Sprint(name, "/", others), func(b bench) {
+				b.addQueue(layouts["bullmq6"], "q", requests[c.command].State, others)
+				for command := range strings.SplitSeq(c.setup, ";") {
+					b.send(fill(command, "", ""))
+				}
+				run, digest := call{queue: "bull:q", request: requests[c.command], dryRun: true}, b.digest()
+				plan, predicted := b.call(run)
+				if b.digest() != digest {
+					b.Error("the dry run has changed data")
+				}
+				run.dryRun = false
+				_, err := b.call(run)
+				if (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
+					b.Fatalf("the real run: %v", err)
+				}
+				if got := strings.Replace(fmt.Sprint(predicted), "would not be", "were not", 1); !strings.HasPrefix(got, fmt.Sprint(err)) {
+					b.Errorf("the dry run says %v, and the real one %v", predicted, err)
+				}
+				if name == "scheduler" && others == 0 && !strings.Contains(plan, "change:\n  nothing\nWould be lost:\n  nothing") {
+					b.Errorf("the plan is\n%s", plan)
+				}
+			})
 		}
 	}
 }
