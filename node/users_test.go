@@ -198,3 +198,9 @@ func TestUsersGivenAtStart(t *testing.T) {
 		until(t, "ann is gone", func() bool { return fmt.Sprint(c.members[1].acl("USERS")) == "[default joe]" })
 	})
 }
+
+func TestUserNameThatIsAVariable(t *testing.T) {
+	if _, err := parseUsersFile([]byte("user ${NAME} on >secret\n"), false); err == nil {
+		t.Error("the file was accepted")
+	}
+}

@@ -35,6 +35,9 @@ func parseUsersFile(text []byte, hasPassword bool) (f usersFile, err error) {
 	}
 	f.text, f.users = string(text), acl.NewUsers()
 	for _, line := range f.lines {
+		if textfile.IsVariable(line.Name) {
+			return usersFile{}, fmt.Errorf("the user name %s looks like a variable, and trivet does not expand those", line.Name)
+		}
 		if slices.ContainsFunc(line.Rules, func(rule string) bool { return rule[0] == '>' && textfile.IsVariable(rule[1:]) }) {
 			return usersFile{}, fmt.Errorf("a password of user %s looks like a variable, and trivet does not expand those: write the password itself, or # and its SHA-256", line.Name)
 		}

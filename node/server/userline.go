@@ -39,6 +39,10 @@ func ParseUsers(text string) (users []UserLine, err error) {
 		u := UserLine{words[1], words[2:]}
 		_, fault := acl.NewUsers().Edit(u.Name, u.fromScratch(), names)
 		switch {
+		case strings.Contains(line, "\x00"): // a crash can leave zeros at the end of a file
+			faults = append(faults, fmt.Errorf("line %d has a zero byte, so the file is probably damaged", number))
+		case strings.Index(u.Name, ">") > 0:
+			faults = append(faults, fmt.Errorf("line %d has no space between the user name and the > of a password", number))
 		case u.lacksName():
 			faults = append(faults, fmt.Errorf("line %d has no user name: the word after \"user\" is a rule", number))
 		case fault != "":
@@ -55,14 +59,16 @@ func ParseUsers(text string) (users []UserLine, err error) {
 // template variable. A user may be called on or off if the line also says which of them it is.
 func (u UserLine) lacksName() bool {
 	isSwitch := func(word string) bool { return strings.EqualFold(word, "on") || strings.EqualFold(word, "off") }
-	return acl.HoldsPassword(u.Name) || isSwitch(u.Name) && !slices.ContainsFunc(u.Rules, isSwitch)
+	return acl.HoldsPassword(u.Name) || ruleOnly.MatchString(u.Name) || isSwitch(u.Name) && !slices.ContainsFunc(u.Rules, isSwitch)
 }
 
 // fromScratch returns rules that also remove what the user had before.
 func (u UserLine) fromScratch() []string { return append([]string{"reset"}, u.Rules...) }
 
 var (
-	plainName   = regexp.MustCompile(`^[\w.@-]+$`)
+	plainName = regexp.MustCompile(`^[\w.@-]+$`)
+	// ruleOnly matches the rules that nobody takes for a name.
+	ruleOnly    = regexp.MustCompile(`(?i)^([~&+]|-@|%[RW]+~|(all(keys|channels|commands)|no(pass|commands)|reset(pass|keys|channels)?)$)`)
 	commandRule = regexp.MustCompile(`^[+-]@?[a-zA-Z|._-]+$`)
 	// quotedRule matches the errors of acl.Users.Edit that quote a rule.
 	quotedRule = regexp.MustCompile(`^(?:Error in ACL SETUSER modifier '(.*)': ([A-Z].*)|(Unmatched parenthesis in acl selector) starting at '(.*)'\.)$`)

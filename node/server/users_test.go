@@ -64,13 +64,20 @@ func TestParseUsersShowsNoPassword(t *testing.T) {
 
 func TestParseUsersWithoutName(t *testing.T) {
 	hash := acl.Hash([]byte("s3cr3t"))
-	for _, first := range []string{">s3cr3t on", "<s3cr3t", "#" + hash + " on", "!" + hash, "#" + strings.ToUpper(hash), "on >s3cr3t", "OFF >s3cr3t", ">s3cr3t oops"} {
+	for _, first := range []string{">s3cr3t on", "<s3cr3t", "#" + hash + " on", "!" + hash, "#" + strings.ToUpper(hash), "on >s3cr3t", "OFF >s3cr3t", ">s3cr3t oops",
+		"~* on >s3cr3t", "+@all on", "-@all on", "&* on", "%R~x on", "reset on", "ALLKEYS on",
+	} {
 		_, err := ParseUsers("user " + first + " ~* +@all")
 		if err == nil || err.Error() != `line 1 has no user name: the word after "user" is a rule` {
 			t.Errorf("%s: %v", first, err)
 		}
 	}
-	if _, err := ParseUsers("user on on >pw\nuser off off\nuser #ops on\nuser !x\n"); err != nil {
+	for line, want := range map[string]string{"user ann>s3cr3t on": "no space", "user ann on >s3cr3t\x00\x00": "zero byte"} {
+		if _, err := ParseUsers(line); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "s3cr3t") {
+			t.Errorf("%q: %v", line, err)
+		}
+	}
+	if _, err := ParseUsers("user resetter on\nuser on on >pw\nuser off off\nuser #ops on\nuser !x\n"); err != nil {
 		t.Errorf("unusual names: %v", err)
 	}
 }
