@@ -39,13 +39,14 @@ func (c *client) findPrefixed(key string) (prefixedQueue, error) {
 // prefixedCelery is the review of an action on plain lists, which may be parts of such queues.
 type prefixedCelery struct {
 	request  Request
+	move     *move // nil for other actions
 	from, to prefixedQueue
 	looked   bool // for the destination's binding
 }
 
 // reviewPrefixedCelery refuses a selection that would miss the jobs of other priorities.
-func reviewPrefixedCelery(c *client, q *Queue, r Request) (_ review, err error) {
-	p := &prefixedCelery{request: r}
+func reviewPrefixedCelery(c *client, q *Queue, r Request, m *move) (_ review, err error) {
+	p := &prefixedCelery{request: r, move: m}
 	if empty := q.Waiting != nil && *q.Waiting == 0; q.library != &plainList || !empty && c.libraryOfFirst(q) != celery {
 		return p, nil
 	}
@@ -92,6 +93,9 @@ func (p *prefixedCelery) admit(c *client, batch []element) (_ []element, err err
 	if p.to.name != "" && slices.ContainsFunc(batch, foreign) {
 		return nil, errorf(ErrUnsupported, "%s is under Celery's global_keyprefix %s, where trivet cannot route jobs to another queue: use Celery's own tools",
 			printable(to.Name), printable(p.to.prefix))
+	}
+	if p.to.name != "" {
+		p.move.stale = 0 // the jobs name the destination, without its prefix
 	}
 	return batch, nil
 }

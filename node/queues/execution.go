@@ -44,6 +44,9 @@ type execution struct {
 	keptSize int
 	large    bool
 
+	last      []element       // jobs of a large plan that follow its walk, in this order
+	postponed map[string]bool // their texts, which the walk passes over
+
 	walker   walker
 	open     int64 // jobs that no step has dealt with
 	progress Progress
@@ -83,6 +86,19 @@ func (x *execution) seal() int64 {
 	}
 	x.open = int64(len(x.tally.hashes))
 	return x.open
+}
+
+// postpone makes some jobs of a sealed plan its last ones, in the given order.
+func (x *execution) postpone(jobs []element) {
+	postponed := map[string]bool{}
+	for _, e := range jobs {
+		postponed[e.text] = true
+	}
+	if x.large {
+		x.last, x.postponed = jobs, postponed
+		return
+	}
+	x.kept = append(slices.DeleteFunc(x.kept, func(e element) bool { return postponed[e.text] }), jobs...)
 }
 
 func (x *execution) step(ctx context.Context, conn Conn) (Progress, error) {
@@ -135,7 +151,7 @@ func (x *execution) finish() {
 }
 
 func (x *execution) stepKept(c *client) error {
-	handled, _, err := x.apply(c, x.kept)
+	handled, _, err := x.apply(c, x.kept[:min(len(x.kept), stepJobs)])
 	if x.kept = x.kept[handled:]; len(x.kept) == 0 {
 		x.finish()
 	}
@@ -154,8 +170,8 @@ func (x *execution) stepWalking(c *client) error {
 			return err
 		}
 		if len(batch) == 0 {
-			x.finish()
-			return nil
+			x.large, x.kept, x.last, x.postponed = false, x.last, nil, nil
+			return x.stepKept(c)
 		}
 		scanned += len(batch)
 		handled, removed, err := x.apply(c, batch)
@@ -194,7 +210,7 @@ func (x *execution) apply(c *client, batch []element) (handled int, removed []bo
 	var indexes []int
 	var depth int64
 	for children := 0; handled < len(batch) && depth < stepDepth && children < maxChildren; {
-		if e := batch[handled]; x.tally.claim(e) {
+		if e := batch[handled]; !x.postponed[e.text] && x.tally.claim(e) {
 			chosen, indexes = append(chosen, e), append(indexes, handled)
 			children += len(x.children[e.text])
 			if (e.holder == fromFront || e.holder == fromBack) && !x.rehearsal {

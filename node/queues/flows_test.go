@@ -169,6 +169,71 @@ func testRetryParent(s server) {
 	s.equal(s.run("ZRANGE bull:q:waiting-children 0 -1")+s.run("LLEN bull:q:wait"), "[p]0")
 }
 
+// Parents wait for the children of the same retry, in whatever order they are named or have failed.
+func testRetryOrder(s server) {
+	for _, order := range []string{"cpg", "cgp", "pcg", "pgc", "gcp", "gpc"} {
+		for _, others := range []int{0, 510} { // a small plan, and a large one
+			for _, named := range []bool{false, true} {
+				s.run("FLUSHALL")
+				s.child("q:g", "failed", "")
+				s.child("q:p", "failed", "q:g")
+				s.child("q:c", "failed", "q:p")
+				s.run("DEL bull:q:g:dependencies bull:q:p:dependencies", "ZADD bull:q:g:unsuccessful 1 bull:q:p", "ZADD bull:q:p:unsuccessful 1 bull:q:c")
+				ids := strings.Split(order, "")
+				for i, id := range ids {
+					s.do("ZADD", "bull:q:failed", i*505, id)
+				}
+				s.do("EVAL", `for i = 1, tonumber(ARGV[1]) do
+					redis.call('HSET', 'bull:q:' .. i, 'name', 'n')
+					redis.call('ZADD', 'bull:q:failed', i, i)
+				end return 1`, 0, others)
+				r, warning := all(queues.Retry, queues.Failed), ""
+				if named {
+					for i := range others {
+						ids = append(ids, fmt.Sprint(i+1))
+					}
+					r.All, r.IDs, warning = false, ids, "2 parent jobs will first wait for unfinished children."
+				}
+				plan := s.plan("bull:q", r)
+				s.equal(plan.Warning, warning)
+				rehearsed, err := plan.Rehearse(s.Context(), s.conn)
+				s.check(err)
+				s.equal(len(rehearsed.Refused), 0)
+				s.equal(s.execute(plan).Done, others+3)
+				s.equal(s.run("ZCARD bull:q:waiting-children")+" "+s.run("LLEN bull:q:wait"), fmt.Sprint("2 ", others+1))
+			}
+		}
+	}
+}
+
+// A parent whose failed child was deleted is retried by its ID, and BullMQ can then complete it.
+func testDeletedChild(s server) {
+	s.child("q:p", "failed", "")
+	s.run("ZADD bull:q:p:unsuccessful 1 bull:r:c")
+	refused := s.execute(s.plan("bull:q", all(queues.Retry, queues.Failed))).Refused
+	s.equal(refused["it had failed children that were deleted; name it by its ID to run it without them"], 1)
+	s.equal(s.run("EXISTS bull:q:p:unsuccessful"), "1")
+	plan := s.plan("bull:q", queues.Request{Action: queues.Retry, State: queues.Failed, IDs: []string{"p"}})
+	s.equal(plan.Warning, "This runs 1 parent job without the results of deleted children.")
+	s.equal(s.execute(plan).Done, 1)
+	s.equal(s.run("LRANGE bull:q:wait 0 -1")+s.run("EXISTS bull:q:p:unsuccessful"), "[p]0")
+}
+
+// RQ runs a dependent of a deleted job if another of its dependencies is still to finish.
+func testOtherDependencies(s server) {
+	s.run("SADD rq:queues rq:queue:q", "RPUSH rq:queue:q a b", "HSET rq:job:a status queued", "HSET rq:job:b status queued",
+		"HSET rq:job:other status queued", "HSET rq:job:done status finished")
+	for id, needs := range map[string]string{"runs": "a other", "after": "runs", "both": "a b", "late": "a done expired", "blocked": "a other late"} {
+		s.run("HSET rq:job:"+id+" status deferred", "SADD rq:job::"+id+":dependencies "+needs)
+		for need := range strings.FieldsSeq(needs) {
+			s.do("SADD", "rq:job:"+need+":dependents", id)
+		}
+	}
+	s.equal(s.plan("q", all(queues.Delete, queues.Waiting)).Warning,
+		"This lets 1 dependent job run without the deleted jobs, once the other dependencies finish: runs. "+
+			"This leaves 3 dependent jobs deferred forever, waiting for the deleted jobs: blocked, both, late.")
+}
+
 // A refusal names the key, whether the plan or the script meets it.
 func testDeniedParent(s server) {
 	s.child("q:p", "waiting-children", "")

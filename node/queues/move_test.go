@@ -118,6 +118,7 @@ func testPrefixedCelery(s server) {
 		plan, err := s.move("parked", "app:slow", 0)
 		s.check(err)
 		s.equal(strings.Contains(plan.Warning, "ahead of"), true)
+		s.equal(strings.Contains(plan.Warning, "old queue"), false)
 		s.equal(s.execute(plan).Done, 1)
 		s.act("app:slow", all(queues.Delete, queues.Waiting), 1)
 	}

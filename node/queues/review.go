@@ -31,7 +31,7 @@ func (x *execution) reviews(c *client) (all []review, err error) {
 	}
 	if err == nil && (q.library == &plainList || x.move != nil && r.To.library == &plainList) {
 		var prefixed review
-		prefixed, err = reviewPrefixedCelery(c, q, r)
+		prefixed, err = reviewPrefixedCelery(c, q, r, x.move)
 		all = append(all, prefixed)
 	}
 	return all, err

@@ -5,70 +5,136 @@ import (
 	"slices"
 )
 
-// dependents is the review of RQ jobs that are to be deleted. RQ queues a deferred job when its
-// last dependency finishes, which a deleted one never does.
+// dependents is the review of RQ jobs that are to be deleted. RQ looks at a deferred job only when
+// one of its dependencies finishes, and then ignores those that are missing. So the job runs if it
+// still has another one to wait for, and otherwise stays deferred.
 type dependents struct {
-	x        *execution
-	deferred map[string]bool // IDs of the jobs that wait for one of the plan, directly or not
-	deleted  []string        // IDs of the plan's own deferred jobs
-	hidden   bool            // the user may not look for dependents
+	x       *execution
+	deleted map[string]bool     // IDs of the plan's jobs that are deferred, or have dependents
+	waiting map[string][]string // IDs of the deferred jobs that depend on a job, by its ID
+	hidden  bool                // the user may not look for dependents
 }
 
-func reviewDependents(x *execution) review { return &dependents{x: x, deferred: map[string]bool{}} }
+func reviewDependents(x *execution) review {
+	return &dependents{x: x, deleted: map[string]bool{}, waiting: map[string][]string{}}
+}
 
-func (d *dependents) admit(c *client, batch []element) (_ []element, err error) {
+func (d *dependents) admit(c *client, batch []element) ([]element, error) {
+	if d.hidden {
+		return batch, nil
+	}
+	err := d.find(c, textsOf(batch))
 	for _, e := range batch {
-		if d.x.place[e.after.source].held {
-			d.deleted = append(d.deleted, e.text)
+		if d.x.place[e.after.source].held || d.waiting[e.text] != nil {
+			d.deleted[e.text] = true
 		}
 	}
-	for ids := textsOf(batch); len(ids) > 0 && !d.hidden; {
-		if ids, err = d.find(c, ids); denied(err) {
-			d.hidden = true
-		} else if err != nil {
+	if d.hidden = denied(err); d.hidden {
+		return batch, nil
+	}
+	return batch, err
+}
+
+// find records the deferred jobs that depend on some others.
+func (d *dependents) find(c *client, ids []string) error {
+	sets, err := rqSets(c, ids, "rq:job:", ":dependents")
+	if err != nil {
+		return err
+	}
+	status, err := rqStatuses(c, slices.Concat(sets...))
+	for i, set := range sets {
+		if set = slices.DeleteFunc(set, func(id string) bool { return status[id] != "deferred" }); len(set) > 0 {
+			d.waiting[ids[i]] = set
+		}
+	}
+	return err
+}
+
+// rqSets returns the members of a set of each job.
+func rqSets(c *client, ids []string, prefix, suffix string) (sets [][]string, _ error) {
+	for part := range slices.Chunk(ids, stepJobs) {
+		replies, err := c.callEach(part, func(id string) [][]any { return [][]any{{"SMEMBERS", prefix + id + suffix}} })
+		if err != nil {
 			return nil, err
 		}
+		for _, reply := range replies {
+			sets = append(sets, texts(reply[0]))
+		}
 	}
-	return batch, nil
+	return sets, nil
 }
 
-// find records the deferred jobs that depend on some others, and returns those that are new.
-func (d *dependents) find(c *client, ids []string) (found []string, _ error) {
-	sets, err := c.callEach(ids, func(id string) [][]any { return [][]any{{"SMEMBERS", "rq:job:" + id + ":dependents"}} })
-	if err != nil {
-		return nil, err
-	}
-	var listed []string
-	for _, set := range sets {
-		listed = append(listed, texts(set[0])...)
-	}
-	for part := range slices.Chunk(listed, stepJobs) {
-		statuses, err := c.callEach(part, func(id string) [][]any { return [][]any{{"HGET", "rq:job:" + id, "status"}} })
+// rqStatuses returns the status of each job by its ID, which is "" for a missing job.
+func rqStatuses(c *client, ids []string) (map[string]string, error) {
+	status := map[string]string{}
+	for part := range slices.Chunk(ids, stepJobs) {
+		replies, err := c.callEach(part, func(id string) [][]any { return [][]any{{"HGET", "rq:job:" + id, "status"}} })
 		if err != nil {
 			return nil, err
 		}
 		for i, id := range part {
-			if statuses[i][0] == "deferred" && !d.deferred[id] {
-				d.deferred[id], found = true, append(found, id)
-			}
+			status[id] = text(replies[i][0])
 		}
 	}
-	return found, nil
+	return status, nil
 }
 
-func (d *dependents) conclude(_ *client, p *Plan) error {
-	for _, id := range d.deleted {
-		delete(d.deferred, id)
+// survivors returns the deferred jobs that depend on some others, and are not deleted.
+func (d *dependents) survivors(ids []string) (found []string) {
+	for _, id := range ids {
+		found = append(found, d.waiting[id]...)
 	}
-	ids := slices.Sorted(maps.Keys(d.deferred))
-	for i, id := range ids {
-		ids[i] = printable(id)
+	slices.Sort(found)
+	return slices.DeleteFunc(slices.Compact(found), func(id string) bool { return d.deleted[id] })
+}
+
+// fates returns the jobs that can run without a deleted dependency, and those that stay deferred.
+func (d *dependents) fates(c *client) (run, stay []string, _ error) {
+	direct := d.survivors(slices.Collect(maps.Keys(d.deleted)))
+	needs, err := rqSets(c, direct, "rq:job::", ":dependencies") // RQ's key does have two colons
+	if err != nil {
+		return nil, nil, err
 	}
-	switch {
-	case d.hidden:
-		p.warn("Jobs that depend on the deleted ones stay deferred forever. You may not read whether there are any.")
-	case len(ids) > 0:
-		p.warn("This leaves %s deferred forever, waiting for the deleted jobs: %s.", plural(int64(len(ids)), "dependent job"), someOf(ids))
+	status, err := rqStatuses(c, slices.Concat(needs...))
+	if err != nil {
+		return nil, nil, err
 	}
-	return nil
+	pending := func(id string) bool { return !d.deleted[id] && status[id] != "" && status[id] != "finished" }
+	canceled := func(id string) bool { return !d.deleted[id] && status[id] == "canceled" }
+	var next []string
+	for i, id := range direct {
+		if !slices.ContainsFunc(needs[i], pending) || slices.ContainsFunc(needs[i], canceled) {
+			next = append(next, id)
+		}
+	}
+	stuck := map[string]bool{}
+	isStuck := func(id string) bool { return stuck[id] }
+	for ; len(next) > 0; next = slices.DeleteFunc(d.survivors(next), isStuck) {
+		for _, id := range next {
+			stuck[id] = true
+		}
+		if err := d.find(c, next); err != nil {
+			return nil, nil, err
+		}
+	}
+	return slices.DeleteFunc(direct, isStuck), slices.Sorted(maps.Keys(stuck)), nil
+}
+
+func (d *dependents) conclude(c *client, p *Plan) error {
+	run, stay, err := d.fates(c)
+	if d.hidden || denied(err) {
+		p.warn("Jobs that depend on the deleted ones run without them, or stay deferred forever. You may not read whether there are any.")
+		return nil
+	}
+	warn := func(format string, ids []string) {
+		for i, id := range ids {
+			ids[i] = printable(id)
+		}
+		if len(ids) > 0 {
+			p.warn(format, plural(int64(len(ids)), "dependent job"), someOf(ids))
+		}
+	}
+	warn("This lets %s run without the deleted jobs, once the other dependencies finish: %s.", run)
+	warn("This leaves %s deferred forever, waiting for the deleted jobs: %s.", stay)
+	return err
 }

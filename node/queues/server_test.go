@@ -46,6 +46,7 @@ func TestOnNode(t *testing.T) {
 		{"BullMQGuards", testBullMQGuards}, {"LargeJobs", testLargeJobs}, {"Flows", testFlows}, {"FlowEdges", testFlowEdges},
 		{"Unversioned", testUnversioned}, {"PauseObserved", testPauseObserved}, {"Reroute", testReroute}, {"ForeignJobs", testForeignJobs},
 		{"SharedSets", testSharedSets}, {"UniqueLocks", testUniqueLocks}, {"RetryParent", testRetryParent}, {"NewNames", testNewNames},
+		{"RetryOrder", testRetryOrder}, {"DeletedChild", testDeletedChild}, {"OtherDependencies", testOtherDependencies},
 		{"PrefixedCelery", testPrefixedCelery}, {"Dependents", testDependents}, {"DeniedParent", testDeniedParent}, {"Restart", testRestart},
 	} {
 		t.Run(c.name, func(t *testing.T) {

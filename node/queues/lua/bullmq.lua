@@ -63,15 +63,36 @@ local function own()
   return bull
 end
 
--- hasChildren reports whether one of a job's sets has children, other than those that a rehearsal has dealt with.
-local function hasChildren(job, key, set, count)
-  return call('EXISTS', key .. set) == 1 and (not rehearsal or call(count, key .. set) > job.freed + (freed[key] or 0))
+-- rehearsed returns how many children of a job a rehearsal has dealt with. They are still in its sets.
+local function rehearsed(job, key)
+  return rehearsal and job.freed + (freed[key] or 0) or 0
+end
+
+-- settleFailedChildren returns a refusal if a bulk retry must skip a job. A named job forgets the
+-- failed children that were deleted, because BullMQ completes no job that lists any.
+local function settleFailedChildren(job, key)
+  local named, left, deleted = parentRule == 'run', -rehearsed(job, key), false
+  for _, child in ipairs(call('ZRANGE', key .. ':unsuccessful', 0, -1)) do
+    if not redis.acl_check_cmd('EXISTS', child) or call('EXISTS', child) == 1 then
+      left = left + 1
+    else
+      deleted = true
+      write('ZREM', key .. ':unsuccessful', child)
+    end
+    if left > 0 and not named then
+      return 'it has failed children; retry those first'
+    end
+  end
+  if deleted and not named then
+    return 'it had failed children that were deleted; name it by its ID to run it without them'
+  end
 end
 
 local function retry(job, key, parent, priority, options)
   local id = job.member
-  if parentRule ~= 'run' and hasChildren(job, key, ':unsuccessful', 'ZCARD') then
-    return 'it has failed children; retry those first, or name it by its ID'
+  local refusal = call('EXISTS', key .. ':unsuccessful') == 1 and settleFailedChildren(job, key)
+  if refusal then
+    return refusal
   end
   write('HDEL', key, 'failedReason', 'finishedOn', 'processedOn')
   if call('EXISTS', key .. ':dependencies') == 1 then -- Job.retry would run it before its children
@@ -157,7 +178,7 @@ local function delete(job, key, parent, scheduler)
     return 'it is the next run of a job scheduler'
   elseif call('EXISTS', key .. ':lock') == 1 then
     return 'a worker has locked it'
-  elseif hasChildren(job, key, ':dependencies', 'SCARD') then
+  elseif call('EXISTS', key .. ':dependencies') == 1 and call('SCARD', key .. ':dependencies') > rehearsed(job, key) then
     return 'it has unfinished children'
   end
   for _, child in ipairs(job.details) do
