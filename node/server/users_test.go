@@ -54,7 +54,7 @@ func TestParseUsersShowsNoPassword(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"user joe on s3cr3t ~* +@all": "line 1, user joe: word 4 is not a valid rule; a password needs > in front of it",
-		"user joe>s3cr3t on x":        "line 1: word 4 is not a valid rule; a password needs > in front of it",
+		"user joe>s3cr3t on x":        "line 1 has no space between the user name and the > of a password",
 	} {
 		if _, err := ParseUsers(line); err == nil || err.Error() != want {
 			t.Errorf("%s: %v", line, err)

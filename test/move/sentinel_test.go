@@ -38,7 +38,9 @@ func TestSentinelMove(t *testing.T) {
 			t.Fatalf("the job %q has not gone to %s", job, s.addr)
 		}
 	}
-	pushesTo(theirs.server, "first")
+	dead, next := theirs.server, theirs.all[1]
+	pushesTo(dead, "first")
+	reference.Until(t, "both replicas have the job", func(context.Context) bool { return next.do("LLEN", "jobs") == "1" && ours.do("LLEN", "jobs") == "1" })
 	refused(t, both, "--sentinel redis://127.0.0.1:", "cutover", url(), "--reverse", ours.addr)
 
 	// A Sentinel must never be able to reach the cluster as a replica.
@@ -47,8 +49,6 @@ func TestSentinelMove(t *testing.T) {
 		t.Errorf("a Sentinel has the replicas %s", replicas)
 	}
 
-	dead, next := theirs.server, theirs.all[1]
-	reference.Until(t, "both replicas have the job", func(context.Context) bool { return next.do("LLEN", "jobs") == "1" && ours.do("LLEN", "jobs") == "1" })
 	g.Servers[0].Kill()
 	reference.Until(t, "the failover", func(context.Context) bool {
 		return !slices.ContainsFunc(g.Sentinels, func(s *reference.Redis) bool { return g.View(s)["runid"] != next.info("run_id") })
@@ -84,7 +84,7 @@ func TestSentinelMove(t *testing.T) {
 	}
 	dead.must(t, "REPLICAOF", "127.0.0.1", reference.Port(next.addr))
 
-	reference.Until(t, "the replica follows", func(context.Context) bool { return dead.linked() })
+	reference.Until(t, "the replica follows", func(context.Context) bool { return dead.linked() && slices.Equal(dead.data(), ours.data()) })
 	trivet(t, ours.server, "cutover", url(), "--back").want(t, 1, "add --sentinel")
 	back := append([]string{"cutover", "--back"}, theirs.sentinelFlag()...)
 	refused(t, both, "run the cutover with "+next.addr, append(back, "redis://:secret@"+dead.addr)...)
