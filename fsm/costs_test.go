@@ -327,7 +327,7 @@ TX|JOBS jobs
 var otherwise = map[string]string{
 	"FLUSHDB": "", "FLUSH": "", "FLUSHALL": "", "SIMPLEDB|FLUSH": "", "SIMPLEDB|FLUSHALL": "", "SWAPDB": "", "RANDOMKEY": "", "XCFGSET": "",
 	"LOAD|END": "an operator's", "TX|AS": "what it runs counts", "TX|POP": "the same", "TX|LEVEL": "", "SCRIPT|KEEP": "see TestCompilationIsBounded", "TX|SKIPPED": "", "LARGE|RUN": "what it runs counts",
-	"FEED|KEEP": "the leader's", "LINK|FOLLOW": "an operator's", "LINK|END": "an operator's", "LINK|STATUS": "an operator's", "LINK|OPEN": "the leader's",
+	"FEED|KEEP": "the leader's", "FEED|OPEN": "the same", "LINK|FOLLOW": "an operator's", "LINK|END": "an operator's", "LINK|STATUS": "an operator's", "LINK|OPEN": "the leader's",
 	"LINK|AT": "the leader's", "LINK|ACCEPT": "the leader's", "LINK|CLEAR": "like FLUSHALL", "LINK|LOAD": "what it runs counts", "LINK|APPLY": "the same",
 }
 

@@ -214,7 +214,7 @@ var sections = [...]section{
 	{markDeliveries, func(f *Frozen) bool { return len(f.deliveries.list) > 0 }, encodeDeliveries, decodeDeliveries},
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v)
 	{markShortage, func(f *Frozen) bool { return f.shortage != shortage{} }, encodeShortage, decodeShortage},
-	// id(s) offset(v) previous(s) end(v) keptAt(v)
+	// id(s) offset(v) previous(s) end(v) keptAt(v), and from LevelGuards on cluster(s)
 	{markFeed, func(f *Frozen) bool { return f.feed.on() }, encodeFeed, decodeFeed},
 	// addr(s) user(s) password(s) state(s) detail(s) id(s) offset(v) session(v) db(v) asOf(v) flags(v) [cluster(s) id(s) offset(v)]
 	{markLink, func(f *Frozen) bool { return f.link.Session > 0 }, encodeLink, decodeLink},

@@ -9,7 +9,7 @@ import (
 
 // The feed is the replication stream that external replicas follow. Its ID and offset are replicated, so
 // all nodes produce the same bytes, and a replica can resume at any of them. It is off until one asks.
-var feedCode = code{"FEED|KEEP": feedKeep}
+var feedCode = code{"FEED|KEEP": feedKeep, "FEED|OPEN": feedOpen}
 
 const (
 	// feedLife is how many milliseconds the feed stays on without a replica.
@@ -34,7 +34,8 @@ type Feed struct {
 	// Previous is the end of the stream that this one continues, after a promotion.
 	Previous Position
 
-	keptAt int64 // when a replica was last attached, in milliseconds since 1970
+	cluster string // the identity under which replicas have got it, from LevelGuards on; "" if not known
+	keptAt  int64  // when a replica was last attached, in milliseconds since 1970
 }
 
 func (f *Feed) on() bool { return f.ID != "" }
@@ -79,6 +80,26 @@ func feedKeep(tx *Tx, args [][]byte) resp.Value {
 		tx.emit(noteWords, noteTime, tx.now)
 	}
 	return resp.OK
+}
+
+var errFeedRecovered = resp.Err("LOADING the cluster was recovered, so its replication stream begins anew")
+
+// feedOpen turns the feed on for a replica, and takes the cluster's identity. A recovery changes that, and may drop
+// writes that replicas have. Their offsets then mean nothing, so the feed ends.
+func feedOpen(tx *Tx, args [][]byte) resp.Value {
+	s, cluster := tx.st, string(args[1])
+	switch {
+	case !tx.at(LevelGuards) || cluster == "" || len(cluster) > maxClusterID:
+		return errSyntax
+	case s.feed.cluster != "" && s.feed.cluster != cluster:
+		s.effects.ending = cutOff
+		return errFeedRecovered
+	}
+	v := feedKeep(tx, [][]byte{nil, nil})
+	if !v.IsError() {
+		s.feed.cluster = cluster
+	}
+	return v
 }
 
 // beginEffects is called at the start of an entry.
@@ -134,12 +155,17 @@ func (p Position) Valid() bool {
 func encodeFeed(e *value.Encoder, f *Frozen) {
 	f.feed.Position.encode(e)
 	f.feed.Previous.encode(e)
-	e.Uvarint(uint64(f.feed.keptAt))
+	if e.Uvarint(uint64(f.feed.keptAt)); f.level >= LevelGuards {
+		e.String(f.feed.cluster)
+	}
 }
 
 func decodeFeed(d *value.Decoder, s *State) {
 	again := s.feed.on()
-	s.feed = Feed{decodePosition(d), decodePosition(d), int64(d.Uvarint())}
+	s.feed = Feed{Position: decodePosition(d), Previous: decodePosition(d), keptAt: int64(d.Uvarint())}
+	if s.level >= LevelGuards {
+		s.feed.cluster = d.String()
+	}
 	if again || !s.feed.on() || s.level < LevelBacklog || s.feed.keptAt < 0 || s.feed.keptAt > s.now {
 		d.Fail("invalid record of the replication stream")
 	}

@@ -93,6 +93,14 @@ func TestRolledBackRequestsHaveNoEffects(t *testing.T) {
 func TestFeedEnds(t *testing.T) {
 	for name, end := range map[string]func(*machine){
 		"without replicas": func(m *machine) { m.do(1001+feedLife, "SET", "k", "v") },
+		"after a recovery": func(m *machine) {
+			m.do(1000, "FEED|OPEN", "before")
+			m.do(1000, "FEED|OPEN", "before")
+			if s, err := Decode(bytes.NewReader(encoded(t, m.st))); err != nil || !s.feed.on() || s.feed != m.st.feed {
+				t.Errorf("the feed %+v does not survive a snapshot: %v", m.st.feed, err)
+			}
+			m.do(1000, "FEED|OPEN", "after")
+		},
 		"with a restore": func(m *machine) {
 			m.do(1000, "LOAD|BEGIN", "a", loadForce)
 			m.do(1000, "LOAD|PART", "a", "0", emptyState(NewestLevel))

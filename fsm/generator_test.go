@@ -44,8 +44,9 @@ func (g *generator) row(flags spec.Flag) *Command {
 	}
 }
 
-// ofLink reports whether a row is for following a primary, which would refuse all other writes. See feed_test.go.
-func ofLink(c *Command) bool { return strings.HasPrefix(c.Name, "LINK|") }
+// ofLink reports whether a row is for following a primary, which would refuse all other writes, or ends the feed.
+// See feed_test.go.
+func ofLink(c *Command) bool { return strings.HasPrefix(c.Name, "LINK|") || c.Name == "FEED|OPEN" }
 
 var words = []string{
 	"0", "1", "-1", "7", "1000", "1.5", "1e3", "9223372036854775807", "-9223372036854775808",

@@ -29,7 +29,8 @@ const (
 	// limits of a request grow with the data that it handles, see budget.go.
 	LevelBacklog = 4
 
-	// LevelGuards makes a link remember whom it follows, see link.go.
+	// LevelGuards makes a link remember whom it follows (linksource.go), ends the feed after a recovery, keeps
+	// function libraries from a restore without FORCE, and adds the settings for Sentinel groups.
 	LevelGuards = 5
 
 	// NewestLevel is the highest level that this version knows.

@@ -44,6 +44,7 @@ var silent = map[string]string{
 	"LARGE|BEGIN":      "nothing is seen of it yet",
 
 	"FEED|KEEP":   "it changes no key",
+	"FEED|OPEN":   "it changes no key",
 	"LINK|FOLLOW": "it changes no key",
 	"LINK|END":    "it changes no key",
 	"LINK|OPEN":   "it changes no key",

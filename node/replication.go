@@ -90,7 +90,7 @@ func newExternal(c *Config) *external {
 
 func (e *external) open(c *Config, b *backups) {
 	node := replication.Node{
-		Replica: b.replica, Log: c.Log, Cluster: func() string { return b.dir.Identity().Cluster },
+		Replica: b.replica, Log: c.Log, Level: b.replica.Level, Cluster: func() string { return b.dir.Identity().Cluster },
 		Disk: replication.Disk{Scratch: b.scratch, Free: func() int64 {
 			if b.disk.Full() {
 				return 0
@@ -101,7 +101,7 @@ func (e *external) open(c *Config, b *backups) {
 	e.replica = b.replica
 	e.feeder = replication.NewFeeder(replication.FeederConfig{Node: node, Backlog: e.backlog, Freeze: b.freeze})
 	e.follower = replication.NewFollower(replication.FollowerConfig{
-		Node: node, Changed: e.changed, Credentials: c.Primary.credentials, StandbyOf: c.StandbyOf, Level: b.replica.Level,
+		Node: node, Changed: e.changed, Credentials: c.Primary.credentials, StandbyOf: c.StandbyOf,
 		Keys: func() (n int) {
 			for _, keys := range b.replica.Summary().Keys {
 				n += keys

@@ -23,6 +23,8 @@ var replicationRows = []Row{
 		Summary: "Get a full sync, and then the replication stream."},
 	{Name: "FEED|KEEP", Arity: 2, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Keep the replication stream with this ID on, or turn it on if the ID is empty."},
+	{Name: "FEED|OPEN", Arity: 2, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+		Summary: "Turn the replication stream on for the cluster with this identity, or end it if another has begun it."},
 	{Name: "LINK|FOLLOW", Arity: 6, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Follow the primary at an address, with a user, a password, TLS and a condition."},
 	{Name: "LINK|END", Arity: 2, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",

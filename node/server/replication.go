@@ -91,7 +91,7 @@ func replconf(s *session, args [][]byte) resp.Value {
 	if len(args)%2 == 0 {
 		return errSyntax
 	}
-	if len(args) == 3 && resp.Is(args[1], "trivet-id") { // a standby asks who answers
+	if len(args) == 3 && resp.Is(args[1], "TRIVET-ID") { // a standby asks who answers
 		return resp.Status(s.srv.opts.Backend.Status().Cluster)
 	}
 	if s.sync == nil {

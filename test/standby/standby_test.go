@@ -250,3 +250,35 @@ func TestImportReportsLeasedJobs(t *testing.T) {
 		}
 	}
 }
+
+// A recovered cluster may lack writes that its replicas have, so none of them may resume its stream. This standby
+// has become one by a switch, without a full sync.
+func TestRecoveredPrimaryIsAnotherCluster(t *testing.T) {
+	t.Parallel()
+	first, second := cluster.Start(t, 1), cluster.Start(t, 1)
+	a, b := first.Nodes[0], second.Nodes[0]
+	do(t, b, "RPUSH jobs one")
+	trivet(t, a, "import", "--follow", "redis://"+b.Redis)
+	trivet(t, a, "cutover", "redis://"+b.Redis, "--reverse", a.Redis)
+	before, err := a.Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	want(t, do(t, b, "INFO replication"), "link_cluster_id:"+before.Node.Cluster)
+	a.Kill()
+	a.Start("--recover", a.Name+":token")
+	first.Settled()
+	await(t, second, b, "INFO replication", "another cluster answers")
+	for _, command := range []string{"import --follow", "cutover --reverse " + b.Redis} {
+		if out, errs, status := cluster.Run(t, append(strings.Fields(command), "redis://"+a.Redis, "--dry-run", "--addr", b.Redis)...); status != 1 {
+			t.Errorf("trivet %s: status %d\n%s%s", command, status, out, errs)
+		}
+	}
+	feed := before.Node.Feed
+	for range 2 { // as a Redis would ask
+		if got := do(t, a, fmt.Sprint("PSYNC ", feed.ID, " ", feed.Offset+1)); strings.Contains(got, "CONTINUE") {
+			t.Fatalf("a replica gets %q", got)
+		}
+	}
+	trivet(t, b, "import", "--follow", "--replace", "redis://"+a.Redis)
+}

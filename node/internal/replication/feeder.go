@@ -127,7 +127,11 @@ func (f *Feeder) prepare(ctx context.Context, req *attached) (from *tail, view *
 		return nil, nil, h, errOwnPrimary
 	}
 	if !req.DataOnly {
-		switch v, err := f.cfg.Replica.Do(ctx, "FEED|KEEP", ""); {
+		name, word := "FEED|KEEP", ""
+		if cluster := f.cfg.Cluster(); cluster != "" && f.cfg.Level() >= fsm.LevelGuards {
+			name, word = "FEED|OPEN", cluster
+		}
+		switch v, err := f.cfg.Replica.Do(ctx, name, word); {
 		case err != nil:
 			return nil, nil, h, server.ErrNoLeader // whatever became of it
 		case v.IsError():

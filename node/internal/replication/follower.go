@@ -22,7 +22,6 @@ type FollowerConfig struct {
 	Restore func(ctx context.Context, backup io.ReadSeeker, how string) error
 	// StandbyOf is the address that a new cluster follows by itself; "" for none.
 	StandbyOf string
-	Level     func() uint64
 	Keys      func() int // that the cluster has
 }
 

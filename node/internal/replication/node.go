@@ -27,6 +27,7 @@ type Node struct {
 	Replica Replica
 	Disk    Disk
 	Cluster func() string // returns the cluster's identity
+	Level   func() uint64
 	Log     *slog.Logger
 }
 

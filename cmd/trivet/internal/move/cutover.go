@@ -99,13 +99,18 @@ func (c *Cutover) checkRoles(ctx context.Context) error {
 		return fmt.Errorf("%v follows %s, so it has no writes to hand over: run the cutover with the primary", from, from.primary)
 	case c.Abort && to.id != "" && (to.id == from.id || to.id == from.previous):
 		return nil
-	case to.state == server.LinkStopped && (to.id != from.id || to.offset >= from.offset):
-		return fmt.Errorf("the link of %v has stopped: see trivet status", to)
+	case to.state == server.LinkStopped && (to.id != from.id || to.offset >= from.offset), from.trivet && to.followsAnother(from):
+		return fmt.Errorf("the link of %v has stopped, or it has the data of another cluster: see trivet status", to)
 	case to.id == "" || to.id != from.id:
 		return fmt.Errorf("%v does not follow %v, or has not finished its full sync: its link to %s is %s. "+
 			"After a failover of Redis, first run trivet import --follow with the new primary", to, from, to.primary, to.state)
 	case from.trivet && c.Reverse == "":
 		return fmt.Errorf("%v stops writing by following the other cluster: add --reverse with the address at which it reaches %v", from, to)
+	}
+	if !c.handedOver() && to.state != server.LinkStopped { // equal offsets prove nothing while the link is down
+		if err := c.to.seeFollows(ctx, c.from, c.Timeout); err != nil {
+			return err
+		}
 	}
 	if err := c.to.seeFenced(ctx); err != nil {
 		return fmt.Errorf("%w. A replica must be read-only: set its replica-read-only to yes", err)
@@ -116,7 +121,7 @@ func (c *Cutover) checkRoles(ctx context.Context) error {
 // handedOver reports whether a cutover was killed while the sides followed each other. The old one then has the
 // stream that the new one follows, and has never had a write from its link.
 func (c *Cutover) handedOver() bool {
-	return c.from.id != "" && c.from.id == c.to.id && c.from.fields.number("link_lag_ms") < 0
+	return c.from.follows && c.from.id != "" && c.from.id == c.to.id && c.from.fields.number("link_lag_ms") < 0
 }
 
 // explainPrimary says what to do if the new side is not a replica.

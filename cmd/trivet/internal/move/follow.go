@@ -84,6 +84,9 @@ func (f *Follow) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 	if err != nil {
 		return nil, err
 	}
+	if level := f.cluster.level(); level > 0 && level < fsm.LevelGuards {
+		p.warn("Below level %d the link takes any full sync, even from a primary that has lost its data: see docs/upgrading.md.", fsm.LevelGuards)
+	}
 	if f.source.trivet && !f.cluster.follows {
 		var theirs map[string]user
 		if f.direct != nil {
@@ -146,6 +149,7 @@ func (f *Follow) checkSource(ctx context.Context) error {
 	if err := checkOther(cluster, source); err != nil {
 		return err
 	}
+	_, continues := f.continues()
 	switch refusal := source.fields["replication_refused"]; {
 	case source.shard && (f.direct == nil || !f.direct.ownsAllSlots(ctx)):
 		return fmt.Errorf("%v is one shard of a Redis Cluster, and a link can follow only one server. To move all shards, %s", source, copyOnce)
@@ -153,6 +157,8 @@ func (f *Follow) checkSource(ctx context.Context) error {
 		return fmt.Errorf("%v does not let this user replicate: %q. It needs +psync +replconf, and at a trivet +raft|backup. If you cannot grant that, %s", source, refusal, copyOnce)
 	case refusal != "":
 		return fmt.Errorf("%v does not allow replication, like most managed services: %q. Instead, %s", source, refusal, copyOnce)
+	case source.trivet && !continues && cluster.fields["newest_level"] != "" && source.level() > uint64(cluster.fields.number("newest_level")):
+		return fmt.Errorf("%v has level %d, whose data %v cannot load: upgrade it first, and remove --max-level", source, source.level(), cluster)
 	case source.follows && !cluster.follows && source.followsCluster(cluster):
 		return fmt.Errorf("%v follows this cluster, so neither would take writes. To move the writes there: trivet cutover --back", source)
 	case f.direct != nil && !source.trivet && !source.follows && f.direct.isFenced(ctx):
@@ -168,6 +174,12 @@ func (f *Follow) checkSource(ctx context.Context) error {
 func (x facts) followsCluster(cluster facts) bool {
 	return x.id != "" && (x.id == cluster.id || x.id == cluster.previous && !x.up()) || x.primary == cluster.addr ||
 		cluster.identity != "" && x.fields["link_cluster_id"] == cluster.identity
+}
+
+// followsAnother reports whether a cluster's link remembers another cluster than the server.
+func (x facts) followsAnother(server facts) bool {
+	known := x.fields["link_cluster_id"]
+	return known != "" && server.identity != "" && known != server.identity
 }
 
 var errHasKeys = errors.New("the cluster has keys, and following replaces all of them: add --replace if that is what you want")
@@ -186,6 +198,8 @@ func (f *Follow) weighData(ctx context.Context) (condition []any, _ error) {
 		f.weighLibraries(ctx, has.libraries)
 	case sameAddr && cluster.fields["link_may_replace"] == "1": // an earlier command had the flag, and has not got so far
 		p.Losses = append(p.Losses, all)
+	case sameAddr && cluster.followsAnother(f.source):
+		p.lose(all, f.Replace, fmt.Errorf("%v is not the cluster whose data this one has (%v). To use them: trivet promote. To replace them: add --replace", f.source, has))
 	case f.source.keys == 0 && (keeps || !continues):
 		p.lose(all, f.Replace, fmt.Errorf("%v has no keys, and following it would erase the cluster's %v. "+
 			"To use them: trivet promote. To erase them: add --replace", f.source, has))

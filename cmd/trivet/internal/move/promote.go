@@ -35,8 +35,8 @@ func Promote(cluster *Side, force bool) (*change.Plan, error) {
 			return change.Refuse(cluster.fail("RAFT UNFOLLOW", err))
 		case err != nil:
 			return fmt.Errorf("%w\nThe cluster may or may not be writable: run this command again", cluster.fail("RAFT UNFOLLOW", err))
-		case len(was) == 2 && was[0] < 0 && cluster.id != "": // just after a cutover
-			result = fmt.Sprintf("The cluster is writable. It has the primary's writes up to offset %d. Later ones may be lost.", was[1])
+		case len(was) == 2 && was[0] < 0 && cluster.id != "": // as just after a cutover
+			result = "The cluster is writable. It has the data with which it began to follow, and no later write of its primary."
 		case len(was) < 2 || was[0] < 0:
 			result = "The cluster is writable. It never caught up with its primary."
 		default:
@@ -62,7 +62,7 @@ func weighPromotion(p *plan, cluster facts, force bool) {
 	case cluster.fields["link_incomplete"] == "1":
 		p.lose("the part of the primary's data that is not loaded yet", force, errIncomplete)
 	case lag < 0 && cluster.id != "":
-		p.Losses = append(p.Losses, fmt.Sprintf("the primary's writes after offset %d", cluster.offset))
+		p.Losses = append(p.Losses, "the primary's writes since the cluster began to follow it")
 	case lag < 0:
 		p.Losses = append(p.Losses, "all writes of the primary, with which the cluster has never caught up")
 	default:
