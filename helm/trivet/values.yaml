@@ -228,6 +228,7 @@ serviceAccount:
 resources:
   requests:
     cpu: 100m
+    memory: ""
   limits:
     memory: 1Gi
 

@@ -130,7 +130,7 @@ use more than they request, whatever their disruption budget. So the request def
 {{- define "trivet.resources" -}}
 {{- $r := deepCopy .Values.resources }}
 {{- $requests := $r.requests | default dict }}
-{{- if kindIs "invalid" $requests.memory }}
+{{- if or (kindIs "invalid" $requests.memory) (eq (toString $requests.memory) "") }}
 {{- $_ := set $r "requests" (set $requests "memory" (($r.limits).memory | default "256Mi")) }}
 {{- end }}
 {{- toYaml $r }}
