@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"strings"
+
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -11,6 +13,15 @@ import (
 type Source struct {
 	Cluster  string // its identity if it is a trivet that has told it
 	Position        // the last one that the link had in its stream
+}
+
+// LinkKeepsData is in the detail of a link that has stopped rather than replace the cluster's data.
+const LinkKeepsData = "so the link keeps this cluster's data"
+
+// keepsFrom reports whether the link has stopped so at addr. Then only an operator's consent starts it again,
+// whatever that server has by now.
+func (l *Link) keepsFrom(addr string) bool {
+	return l.State == LinkStopped && l.Addr == addr && strings.Contains(l.Detail, LinkKeepsData)
 }
 
 // maxClusterID is the length of the longest identity that a Source holds.

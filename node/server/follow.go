@@ -46,7 +46,7 @@ const (
 )
 
 // LinkKeepsData is in the detail of a link that has stopped rather than replace the cluster's data.
-const LinkKeepsData = "so the link keeps this cluster's data"
+const LinkKeepsData = fsm.LinkKeepsData
 
 // SetReadOnly says whether the cluster follows a primary.
 func (s *Server) SetReadOnly(on bool) { s.readOnly.Store(on) }

@@ -282,3 +282,24 @@ func TestRecoveredPrimaryIsAnotherCluster(t *testing.T) {
 	}
 	trivet(t, b, "import", "--follow", "--replace", "redis://"+a.Redis)
 }
+
+// One write at the emptied primary must not be enough to give up the standby's data.
+func TestStoppedLinkWaitsForConsent(t *testing.T) {
+	t.Parallel()
+	a, second, empty := cluster.Start(t, 1).Nodes[0], cluster.Start(t, 1), filepath.Join(t.TempDir(), "empty.backup")
+	b := second.Nodes[0]
+	trivet(t, a, "backup", "--output", empty)
+	do(t, a, "RPUSH jobs one")
+	trivet(t, b, "import", "--follow", "redis://"+a.Redis)
+	trivet(t, a, "restore", "--force", empty)
+	await(t, second, b, "INFO replication", "the primary has no keys")
+	do(t, a, "SET heartbeat 1")
+	_, errs, _ := cluster.Run(t, "import", "--follow", "redis://"+a.Redis, "--dry-run", "--addr", b.Redis)
+	want(t, errs, "add --replace")
+	for _, condition := range []string{"IFEMPTY", "NOREPLACE"} {
+		want(t, do(t, b, "RAFT FOLLOW "+a.Redis+" "+condition), "there are keys already")
+	}
+	want(t, do(t, b, "LLEN jobs"), "1")
+	trivet(t, b, "import", "--follow", "--replace", "redis://"+a.Redis)
+	want(t, do(t, b, "KEYS *"), "[heartbeat]")
+}

@@ -198,8 +198,8 @@ func (f *Follow) weighData(ctx context.Context) (condition []any, _ error) {
 		f.weighLibraries(ctx, has.libraries)
 	case sameAddr && cluster.fields["link_may_replace"] == "1": // an earlier command had the flag, and has not got so far
 		p.Losses = append(p.Losses, all)
-	case sameAddr && cluster.followsAnother(f.source):
-		p.lose(all, f.Replace, fmt.Errorf("%v is not the cluster whose data this one has (%v). To use them: trivet promote. To replace them: add --replace", f.source, has))
+	case sameAddr && (keeps || cluster.followsAnother(f.source)):
+		p.lose(all, f.Replace, fmt.Errorf("%v may have lost the data that the cluster keeps (%v). To use them: trivet promote. To replace them: add --replace", f.source, has))
 	case f.source.keys == 0 && (keeps || !continues):
 		p.lose(all, f.Replace, fmt.Errorf("%v has no keys, and following it would erase the cluster's %v. "+
 			"To use them: trivet promote. To erase them: add --replace", f.source, has))
@@ -208,7 +208,7 @@ func (f *Follow) weighData(ctx context.Context) (condition []any, _ error) {
 			fmt.Errorf("%v has taken over without the last %d bytes of writes that the cluster has: add --replace to drop those, as Redis has", f.source, ahead))
 	case continues && !f.Replace && !sameAddr && cluster.level() >= fsm.LevelGuards:
 		return []any{"NOREPLACE"}, nil
-	case sameAddr && (continues || !keeps):
+	case sameAddr:
 	default:
 		p.lose(all, f.Replace, errHasKeys)
 	}

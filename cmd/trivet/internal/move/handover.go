@@ -54,7 +54,11 @@ func (c *Cutover) planHandover() {
 	}
 	if !c.Finish {
 		stop.add(from, fmt.Sprintf("pause writes, until %v has them all", to), c.pause)
-		stop.add(from, "refuse writes from then on", c.fence)
+		how := "stay paused"
+		if from.trivet {
+			how = "follow " + c.Reverse + ", and so refuse writes"
+		}
+		stop.add(from, how, c.fence)
 	}
 	if c.Switch.Command != "" {
 		rest = append(rest, step{"here: run " + c.Switch.Command, c.Switch.run})
@@ -205,7 +209,7 @@ func (c *Cutover) conclude(ctx context.Context) (string, error) {
 	ways := fmt.Sprintf("To go on, remove the cause, point the clients at %v, and run the same command with --finish. To go back, %s", c.to, back)
 	switch {
 	case !c.seen:
-		return "", errors.Join(c.failure, errors.New(ways))
+		return "", errors.Join(c.failure, fmt.Errorf("%v was fenced and %v promoted, but that could not be confirmed. %s", c.from, c.to, ways))
 	case c.failure != nil:
 		return "", fmt.Errorf("%w\nOnly %v is writable. %s", c.failure, c.to, ways)
 	case c.Finish:

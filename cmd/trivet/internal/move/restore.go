@@ -87,7 +87,7 @@ func (r *Restore) weighData(ctx context.Context, cluster *Side, p *plan) error {
 		p.Losses = append(p.Losses, fmt.Sprintf("%v: the function libraries %s, unless the backup has them; that needs --force", cluster, quoteAll(has.libraries)))
 	}
 	p.weighUsers(ctx, cluster, nil, "the backup")
-	if cluster.replicas() > 0 {
+	if cluster.id != "" { // its stream is on, so a replica has been there lately
 		p.Losses = append(p.Losses, "the present data of the cluster's standbys and replicas, which copy the restore")
 	}
 	return err
