@@ -97,7 +97,7 @@ func linkFollow(tx *Tx, args [][]byte) resp.Value {
 		return errSyntax
 	case condition == FollowIfNew && l.Session > 0:
 		return resp.OK
-	case condition != "" && tx.at(LevelGuards) && l.keepsFrom(string(args[1])) && s.Keys() > 0:
+	case condition != "" && tx.at(LevelGuards) && l.keepsData() && s.Keys() > 0:
 		return errFollowKeys
 	case condition == FollowIfSame && tx.at(LevelGuards):
 	case condition != "" && l.Addr != string(args[1]) && s.Keys() > 0:

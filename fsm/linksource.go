@@ -18,10 +18,10 @@ type Source struct {
 // LinkKeepsData is in the detail of a link that has stopped rather than replace the cluster's data.
 const LinkKeepsData = "so the link keeps this cluster's data"
 
-// keepsFrom reports whether the link has stopped so at addr. Then only an operator's consent starts it again,
-// whatever that server has by now.
-func (l *Link) keepsFrom(addr string) bool {
-	return l.State == LinkStopped && l.Addr == addr && strings.Contains(l.Detail, LinkKeepsData)
+// keepsData reports whether the link has stopped so. Then only an operator's consent starts it again, whatever
+// any server has by now.
+func (l *Link) keepsData() bool {
+	return l.State == LinkStopped && strings.Contains(l.Detail, LinkKeepsData)
 }
 
 // maxClusterID is the length of the longest identity that a Source holds.

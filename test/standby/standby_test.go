@@ -294,11 +294,15 @@ func TestStoppedLinkWaitsForConsent(t *testing.T) {
 	trivet(t, a, "restore", "--force", empty)
 	await(t, second, b, "INFO replication", "the primary has no keys")
 	do(t, a, "SET heartbeat 1")
-	_, errs, _ := cluster.Run(t, "import", "--follow", "redis://"+a.Redis, "--dry-run", "--addr", b.Redis)
-	want(t, errs, "add --replace")
-	for _, condition := range []string{"IFEMPTY", "NOREPLACE"} {
-		want(t, do(t, b, "RAFT FOLLOW "+a.Redis+" "+condition), "there are keys already")
+	for _, addr := range []string{a.Redis, strings.Replace(a.Redis, "127.0.0.1", "localhost", 1)} {
+		_, errs, _ := cluster.Run(t, "import", "--follow", "redis://"+addr, "--dry-run", "--addr", b.Redis)
+		want(t, errs, "add --replace")
+		for _, condition := range []string{"IFEMPTY", "NOREPLACE"} {
+			want(t, do(t, b, "RAFT FOLLOW "+addr+" "+condition), "there are keys already")
+		}
 	}
+	_, errs, _ := cluster.Run(t, "cutover", "redis://"+a.Redis, "--back", "--finish", "--dry-run", "--addr", b.Redis)
+	want(t, errs, "its link has stopped")
 	want(t, do(t, b, "LLEN jobs"), "1")
 	trivet(t, b, "import", "--follow", "--replace", "redis://"+a.Redis)
 	want(t, do(t, b, "KEYS *"), "[heartbeat]")

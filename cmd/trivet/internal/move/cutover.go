@@ -91,6 +91,8 @@ func (c *Cutover) checkRoles(ctx context.Context) error {
 		return fmt.Errorf("%v is a replica, and its primary would stay writable. Run the cutover with the primary's address, %s", from, from.primary)
 	case err != nil:
 		return err
+	case from.state == server.LinkStopped:
+		return fmt.Errorf("%v follows %s, and its link has stopped: see trivet status", from, from.primary)
 	case c.Finish:
 		return c.checkPromoted(refusal == "")
 	case !to.follows:

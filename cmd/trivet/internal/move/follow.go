@@ -198,9 +198,9 @@ func (f *Follow) weighData(ctx context.Context) (condition []any, _ error) {
 		f.weighLibraries(ctx, has.libraries)
 	case sameAddr && cluster.fields["link_may_replace"] == "1": // an earlier command had the flag, and has not got so far
 		p.Losses = append(p.Losses, all)
-	case sameAddr && (keeps || cluster.followsAnother(f.source)):
+	case keeps || sameAddr && cluster.followsAnother(f.source):
 		p.lose(all, f.Replace, fmt.Errorf("%v may have lost the data that the cluster keeps (%v). To use them: trivet promote. To replace them: add --replace", f.source, has))
-	case f.source.keys == 0 && (keeps || !continues):
+	case f.source.keys == 0 && !continues:
 		p.lose(all, f.Replace, fmt.Errorf("%v has no keys, and following it would erase the cluster's %v. "+
 			"To use them: trivet promote. To erase them: add --replace", f.source, has))
 	case continues && ahead > 0:

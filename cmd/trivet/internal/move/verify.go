@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/node/server"
 )
 
 // A Verifier compares two sides key by key. One may follow the other and take writes meanwhile.
@@ -76,7 +78,7 @@ const verifyRights = "On both sides, verify needs ~* +@read +@transaction +info 
 
 // pair compares a server, which may be one shard, with the cluster.
 func (v *Verifier) pair(ctx context.Context, a, b *Side, first bool) error {
-	if v.primary, v.replica, v.linked = a, b, a.id != "" && a.id == b.id && a.follows != b.follows; a.follows && !a.shard {
+	if v.primary, v.replica, v.linked = a, b, a.id != "" && a.id == b.id && a.follows != b.follows && cmp.Or(a.state, b.state) != server.LinkStopped; a.follows && !a.shard {
 		v.primary, v.replica = b, a
 	}
 	dbs := a.fields.databases()
@@ -106,9 +108,9 @@ func (s *Side) hasDatabase(ctx context.Context, db int) bool {
 var errDiffers = errors.New("a key differs")
 
 // contains reports whether a cluster is known to have all keys of a server, with equal values.
-func contains(ctx context.Context, cluster, server *Side) bool {
-	v := &Verifier{primary: server, replica: cluster}
-	for db := range server.fields.databases() {
+func contains(ctx context.Context, cluster, source *Side) bool {
+	v := &Verifier{primary: source, replica: cluster}
+	for db := range source.fields.databases() {
 		c := v.comparison(ctx, db)
 		err := c.ours.scan(ctx, func(keys []string) error {
 			differ, _, err := c.differing(ctx, keys, false)
