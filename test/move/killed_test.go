@@ -6,13 +6,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -67,11 +67,19 @@ func (w *tripwire) pass(client net.Conn, addr string) {
 		return
 	}
 	defer server.Close()
-	answered := make(chan struct{})
+	var dying atomic.Bool // the command line is killed when the server has answered
 	go func() {
-		_, _ = io.Copy(client, server)
-		client.Close()
-		close(answered)
+		defer client.Close()
+		for buf := make([]byte, 1<<16); ; {
+			n, err := server.Read(buf)
+			if dying.Load() {
+				w.kill()
+				return
+			}
+			if _, errWrite := client.Write(buf[:n]); err != nil || errWrite != nil {
+				return
+			}
+		}
 	}()
 	buf, ours := make([]byte, 1<<16), false
 	for first := true; ; first = false {
@@ -88,13 +96,20 @@ func (w *tripwire) pass(client net.Conn, addr string) {
 			_, _ = client.Write([]byte("-ERR the test refuses this\r\n"))
 			continue
 		}
+		if fault == kill {
+			dying.Store(true)
+		}
 		if _, err := server.Write(buf[:n]); err != nil {
 			return
 		}
-		if fault == kill { // the reply finds the connection closed
-			<-answered
-			return
-		}
+	}
+}
+
+func (w *tripwire) kill() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.process != nil {
+		_ = w.process.Process.Kill() // it waits for the reply
 	}
 }
 
@@ -110,9 +125,6 @@ func (w *tripwire) count(request []byte) (fault string) {
 	w.seen = append(w.seen, fmt.Sprintf("%.40s", strings.Join(regexp.MustCompile(`(?m)^[A-Za-z-]+`).FindAllString(string(request), 3), " ")))
 	if len(w.seen) != w.at {
 		return ""
-	}
-	if w.fault == kill {
-		_ = w.process.Process.Kill() // it waits for the reply
 	}
 	return w.fault
 }
