@@ -129,7 +129,9 @@ func (e *external) status() (link *server.LinkStatus, feed server.FeedStatus) {
 	sum := e.replica.Summary()
 	feed = e.feeder.Status(sum.Feed)
 	if l := sum.Link; l.Addr == "" {
-		feed.PreviousID = cmp.Or(feed.PreviousID, l.Source.ID)
+		if feed.PreviousID == "" {
+			feed.PreviousID, feed.PreviousOffset = l.Source.ID, l.Source.Offset
+		}
 	} else {
 		link = &server.LinkStatus{
 			Primary: l.Addr, Standby: l.Standby, State: l.State, Detail: l.Detail, ID: l.ID, Offset: l.Offset, LagMillis: -1,

@@ -188,6 +188,7 @@ func infoLinks(r *report) {
 	}
 	if feed.PreviousID != "" {
 		r.line("feed_replid2", feed.PreviousID)
+		r.line("feed_offset2", feed.PreviousOffset)
 	}
 	r.line("external_replicas", len(feed.Replicas))
 	for i, e := range feed.Replicas {

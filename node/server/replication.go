@@ -55,6 +55,8 @@ type FeedStatus struct {
 
 	// PreviousID is that of the former primary's stream, after a promotion.
 	PreviousID string `json:"previous_id,omitempty"`
+	// PreviousOffset is how much of that stream the cluster had.
+	PreviousOffset int64 `json:"previous_offset,omitempty"`
 }
 
 // An ExternalReplica is a Redis or a standby that follows a node.

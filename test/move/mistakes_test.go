@@ -316,3 +316,24 @@ func TestImportOfOneDatabaseAndOfADamagedFile(t *testing.T) {
 	}
 	refused(t, []*side{ours}, "checksum", "import", "--replace", name)
 }
+
+func TestFinishKeepsWritesAfterAPromotion(t *testing.T) {
+	t.Parallel()
+	ours, theirs, both := following(t, reference.Setup{})
+	trivet(t, ours.server, "promote").want(t, 0)
+	theirs.must(t, "RPUSH", "late", "job")
+	theirs.must(t, "CONFIG", "SET", "min-replicas-to-write", 1000000)
+	reference.Until(t, "the cluster has left", func(context.Context) bool { return theirs.info("connected_slaves") == "0" })
+	refused(t, both, "never got", "cutover", theirs.url(), "--finish", "--reverse", ours.addr)
+	trivet(t, ours.server, "cutover", theirs.url(), "--finish", "--reverse", ours.addr, "--force").want(t, 0)
+}
+
+func TestFollowingASuccessor(t *testing.T) {
+	t.Parallel()
+	ours, theirs, _ := following(t, config("repl-ping-replica-period 3600"))
+	next := &side{server: ofRedis(reference.Setup{}.Replica(t, theirs.addr))}
+	next.must(t, "REPLICAOF", "NO", "ONE")
+	trivet(t, ours.server, "import", "--follow", next.url(), "--dry-run").want(t, 0, "still runs")
+	next.must(t, "FLUSHALL")
+	refused(t, []*side{ours}, "has no keys", "import", "--follow", next.url())
+}

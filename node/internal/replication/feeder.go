@@ -284,6 +284,7 @@ func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 // Status describes the replicas of this node, given where the feed is.
 func (f *Feeder) Status(feed fsm.Feed) server.FeedStatus {
 	s := server.FeedStatus{ID: feed.ID, Offset: feed.Offset, PreviousID: feed.Previous.ID, FullSyncs: f.full.Load(), Resumed: f.resumed.Load()}
+	s.PreviousOffset = feed.Previous.Offset
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range f.replicas {

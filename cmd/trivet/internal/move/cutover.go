@@ -182,6 +182,7 @@ func (c *Cutover) planLosses(ctx context.Context) error {
 		p.warn("%v has other replicas, %s. They stay read-only: make sure that nothing promotes one of them.", c.from, quoteAll(others))
 	}
 	if c.to.trivet {
+		c.weighLateWrites()
 		return nil
 	}
 	has, err := c.from.contents(ctx)
@@ -191,6 +192,24 @@ func (c *Cutover) planLosses(ctx context.Context) error {
 			fmt.Errorf("%v has %s, which Redis cannot hold: finish or return them, or add --force to lose them", c.from, what))
 	}
 	return cmp.Or(err, c.planUnfence(ctx))
+}
+
+// pingSize is what a heartbeat adds to a Redis's offset. It sends them to its replicas even during a pause.
+const pingSize = 14
+
+// weighLateWrites notes what a Redis has written since the cluster left it, as after trivet promote. It would
+// lose that as a replica.
+func (c *Cutover) weighLateWrites() {
+	from, to := c.from.facts, c.to.facts
+	if !c.Finish || c.Reverse == "" || from.trivet || from.follows || to.fields["feed_offset2"] == "" {
+		return
+	}
+	late := from.offset - to.fields.number("feed_offset2")
+	if late%pingSize != 0 || late > pingSize && from.replicas() == 0 {
+		c.plan.lose(fmt.Sprintf("%v: %d bytes of writes since the promotion", from, late), c.Force,
+			fmt.Errorf("%v has %d bytes of writes that %v never got, and would lose them by following it. They may only be expired keys: "+
+				"save what you need, and add --force", from, late, to))
+	}
 }
 
 // planUnfence lifts the fence that an earlier cutover has left on a Redis, which counts once it is promoted.

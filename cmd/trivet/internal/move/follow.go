@@ -164,6 +164,8 @@ func (f *Follow) checkSource(ctx context.Context) error {
 	case f.direct != nil && !source.trivet && !source.follows && f.direct.isFenced(ctx):
 		return fmt.Errorf("a cutover has fenced %v, so neither side would take writes. To move back, run trivet cutover with --finish --reverse, "+
 			"and then with --back. To use Redis's older data instead, first set its %s to 0", source, minReplicas)
+	case cluster.up() && cluster.id == source.previous && cluster.primary != source.addr:
+		f.plan.warn("%v has left %s, which still runs and may take writes. A cutover will not fence that one.", source, cluster.primary)
 	case source.follows && !source.trivet:
 		f.plan.warn("%v is a replica. For the cutover, name its primary, %s.", source, source.primary)
 	}
@@ -200,7 +202,7 @@ func (f *Follow) weighData(ctx context.Context) (condition []any, _ error) {
 		p.Losses = append(p.Losses, all)
 	case keeps || sameAddr && cluster.followsAnother(f.source):
 		p.lose(all, f.Replace, fmt.Errorf("%v may have lost the data that the cluster keeps (%v). To use them: trivet promote. To replace them: add --replace", f.source, has))
-	case f.source.keys == 0 && !continues:
+	case f.source.keys == 0 && !(continues && sameAddr && cluster.up()):
 		p.lose(all, f.Replace, fmt.Errorf("%v has no keys, and following it would erase the cluster's %v. "+
 			"To use them: trivet promote. To erase them: add --replace", f.source, has))
 	case continues && ahead > 0:
