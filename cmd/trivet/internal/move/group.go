@@ -73,7 +73,7 @@ func (c *Cutover) findGroup(ctx context.Context) (*group, error) {
 		return nil, nil
 	case c.Sentinels == nil:
 		h, _ := c.Other.overhear(ctx)
-		return nil, fmt.Errorf("Sentinels watch %v. They would answer the cutover by promoting a replica, and both sides would take writes. "+
+		return nil, fmt.Errorf("%v is watched by Sentinels. They would answer the cutover by promoting a replica, and both sides would take writes. "+
 			"Add --sentinel redis://%s, with their password if they have one, to take the group from them: see docs/import.md", c.Other, cmp.Or(h.sentinel, "HOST:26379"))
 	case c.Cluster.level() < fsm.LevelGuards:
 		return nil, fmt.Errorf("a move from Sentinel needs cluster level %d: upgrade all nodes, and see trivet status", fsm.LevelGuards)

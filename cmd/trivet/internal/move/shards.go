@@ -14,6 +14,7 @@ const slots = 16384
 
 // owners returns the addresses of a Redis Cluster's primaries, and how many slots they serve together.
 func (s *Side) owners(ctx context.Context) (addrs []string, served int, _ error) {
+	//lint:ignore SA1019 Redis 6.2 has no CLUSTER SHARDS
 	ranges, err := s.client.ClusterSlots(ctx).Result()
 	if err != nil {
 		return nil, 0, fmt.Errorf("%v is a node of a Redis Cluster, and its other shards are unknown: CLUSTER SLOTS: %w", s, err)
