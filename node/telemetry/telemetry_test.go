@@ -3,6 +3,7 @@ package telemetry_test
 import (
 	"bytes"
 	"compress/gzip"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -38,6 +39,9 @@ func receive(t *testing.T) *receiver {
 		data, err := io.ReadAll(body)
 		if bytes.Contains(data, []byte("xyzzy")) {
 			t.Errorf("%s: keys or values were sent: %q", q.URL, data)
+		}
+		if errors.Is(err, io.ErrUnexpectedEOF) { // the node has ended in the middle of an export
+			return
 		}
 		if err == nil {
 			err = r.take(q.URL.Path, data)
