@@ -298,7 +298,7 @@ func TestNodeThatCatchesUp(t *testing.T) {
 	close(behind)
 	open.closed()
 	for _, w := range []*wire{writer, joe} { // what they asked for is refused at most
-		if rest, err := io.ReadAll(w.r); len(rest) > 0 && string(rest) != "-"+f.loading().Str+"\r\n" || err != nil {
+		if rest, err := io.ReadAll(w.In); len(rest) > 0 && string(rest) != "-"+f.loading().Str+"\r\n" || err != nil {
 			t.Errorf("got %q (%v)", rest, err)
 		}
 	}

@@ -61,7 +61,7 @@ func TestOversizedReply(t *testing.T) {
 
 	for range count {
 		w.expect("$" + strconv.Itoa(size) + "\r\n")
-		if _, err := io.CopyN(io.Discard, w.r, size); err != nil {
+		if _, err := io.CopyN(io.Discard, w.In, size); err != nil {
 			t.Fatal(err)
 		}
 		w.expect("\r\n")

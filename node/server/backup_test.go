@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // TestRestoreThatDoesNotFit ends a restore before its file fills the node's disk.
@@ -14,7 +14,7 @@ func TestRestoreThatDoesNotFit(t *testing.T) {
 	f.node.set(func() { f.node.scratch, f.node.usage = t.TempDir(), Usage{Disk: 1 << 30, DiskFree: 3 * restoreStep} })
 	w := dial(t, f.redis)
 	w.ask("RAFT RESTORE BEGIN", "+OK\r\n")
-	part := string(resp.Strs("RAFT", "RESTORE", "DATA", strings.Repeat("x", restoreStep)).Append(nil, resp.RESP2))
+	part := string(raw.Encode("RAFT", "RESTORE", "DATA", strings.Repeat("x", restoreStep)))
 	w.send(part)
 	w.expect("+OK\r\n")
 	w.send(part)

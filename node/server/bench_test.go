@@ -20,7 +20,7 @@ func BenchmarkSession(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			f := start(b, Options{})
 			w := dial(b, f.redis)
-			in := w.r
+			in := w.In
 			request, reply := strings.Repeat(c.request, c.times), int64(len(c.reply)*c.times)
 			b.ReportAllocs()
 			for b.Loop() {

@@ -54,13 +54,13 @@ func TestBlockingServed(t *testing.T) {
 	f.awaitBlocked(1)
 	w.send("ECHO after\r\n")
 	other.ask("CLIENT LIST ID 1", "$")
-	if line, _ := other.r.ReadString('\n'); line == "" {
+	if line, _ := other.In.ReadString('\n'); line == "" {
 		t.Fatal("no list")
 	}
-	if line, _ := other.r.ReadString('\n'); !strings.Contains(line, " flags=b ") || !strings.Contains(line, " cmd=blmove ") {
+	if line, _ := other.In.ReadString('\n'); !strings.Contains(line, " flags=b ") || !strings.Contains(line, " cmd=blmove ") {
 		t.Errorf("CLIENT LIST: %s", line)
 	}
-	other.r.ReadString('\n')
+	other.In.ReadString('\n')
 	if text := other.value("INFO clients").Str; !strings.Contains(text, "blocked_clients:1\r\n") {
 		t.Errorf("INFO: %s", text)
 	}
@@ -70,7 +70,7 @@ func TestBlockingServed(t *testing.T) {
 	// In a transaction nobody waits.
 	for line, want := range map[string]string{"BLPOP q 0": nullArray, "BLMOVE none q LEFT LEFT 0": "$-1\r\n", "BZMPOP 0 1 z MIN": nullArray} {
 		w.ask("DEL q", ":")
-		w.r.ReadString('\n')
+		w.In.ReadString('\n')
 		w.ask("MULTI", "+OK\r\n")
 		w.ask(line, "+QUEUED\r\n")
 		w.ask("EXEC", "*1\r\n"+want)
@@ -135,7 +135,7 @@ func TestBlockedClientGoes(t *testing.T) {
 	}
 	f.awaitBlocked(3)
 	gone.Close()
-	half.Conn.(interface{ CloseWrite() error }).CloseWrite()
+	half.CloseWrite()
 	f.awaitBlocked(1)
 	half.closed()
 	dial(t, f.redis).ask(fmt.Sprint("CLIENT KILL ID ", id), ":1\r\n")

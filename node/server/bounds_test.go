@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/server/netio"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // A client that writes a whole pipeline before it reads the first reply gets all
@@ -55,13 +56,7 @@ func TestPipelineWithoutEnd(t *testing.T) {
 // ended when there is too much, and others go on.
 func TestClientsMemory(t *testing.T) {
 	mb := strings.Repeat("x", 1<<20)
-	bulk := func(words ...string) string {
-		s := fmt.Sprintf("*%d\r\n", len(words))
-		for _, word := range words {
-			s += fmt.Sprintf("$%d\r\n%s\r\n", len(word), word)
-		}
-		return s
-	}
+	bulk := func(words ...string) string { return string(raw.Encode(words...)) }
 	for _, c := range []struct{ name, first, again string }{
 		{"replies", "", strings.Repeat("GET big\r\n", 8)},
 		{"a request", "*2\r\n$4\r\nECHO\r\n$60000000\r\n", mb},
@@ -167,7 +162,7 @@ func TestHeavyReadsAreBounded(t *testing.T) {
 	f.awaitCommand("LRANGE")
 	light.ask("GET a", "$-1\r\n")
 	heavy.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
-	if got, err := heavy.r.Peek(1); err == nil {
+	if got, err := heavy.In.Peek(1); err == nil {
 		t.Fatalf("a heavy read was answered with %q", got)
 	}
 	heavy.SetReadDeadline(time.Now().Add(hangGuard))
@@ -196,7 +191,7 @@ func TestReaderGoesAway(t *testing.T) {
 		gone = append(gone, w, c)
 	}
 	for _, w := range gone {
-		w.r.ReadByte()
+		w.In.ReadByte()
 	}
 	time.Sleep(200 * time.Millisecond)
 	for _, w := range gone {

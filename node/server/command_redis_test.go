@@ -73,17 +73,6 @@ func TestCommandInfoAgreesWithRedis(t *testing.T) {
 	}
 }
 
-// large is value for replies that are long.
-func (w *wire) large(line string) resp.Value {
-	w.t.Helper()
-	w.send(line + "\r\n")
-	v, err := resp.NewReader(w.r, resp.DefaultLimits).ReadValue()
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return v
-}
-
 // fields returns a map that came as a list.
 func fields(v resp.Value) map[string]resp.Value {
 	m := map[string]resp.Value{}
@@ -134,7 +123,7 @@ var valueName = regexp.MustCompile(`[a-z][a-z0-9-]*`)
 
 func TestCommandDocsAgreeWithRedis(t *testing.T) {
 	real, ours := realRedis(t), dial(t, start(t, Options{}).redis)
-	theirs, all := fields(real.large("COMMAND DOCS")), fields(ours.large("COMMAND DOCS"))
+	theirs, all := fields(real.value("COMMAND DOCS")), fields(ours.value("COMMAND DOCS"))
 	docs := func(of map[string]resp.Value, name string) map[string]resp.Value {
 		container, _, nested := strings.Cut(name, "|")
 		if nested {
@@ -261,7 +250,7 @@ func TestCategoriesAgreeWithRedis(t *testing.T) {
 	real, ours := realRedis(t), dial(t, start(t, Options{}).redis)
 	rows := sharedRows(t, real)
 	for _, category := range acl.Categories {
-		want, got := real.large("ACL CAT "+category), ours.large("ACL CAT "+category)
+		want, got := real.value("ACL CAT "+category), ours.value("ACL CAT "+category)
 		for _, r := range rows {
 			is := func(e resp.Value) bool { return e.Str == r.full }
 			if a, b := slices.ContainsFunc(got.Elems, is), slices.ContainsFunc(want.Elems, is); a != b {

@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/faults/load"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -305,7 +304,7 @@ func stallPipeline(t *testing.T, w *workplace, end func(*workplace, *worker)) {
 	for i := range jobs {
 		push = append(push, job(i))
 	}
-	w.admin.send(string(resp.Strs(push...).Append(nil, resp.RESP2)))
+	w.admin.sendWords(push...)
 	w.admin.next()
 	w.admin.ask("ACL SETUSER ann on nopass ~* +@all", "+OK\r\n")
 	k := w.connect()
@@ -324,7 +323,7 @@ func stallPipeline(t *testing.T, w *workplace, end func(*workplace, *worker)) {
 	}
 	w.awaitOutcome(k)
 	got := 0
-	for v, err := readValue(k.r); err == nil; v, err = readValue(k.r) {
+	for v, err := k.Conn.Receive(); err == nil; v, err = k.Conn.Receive() {
 		if v.Str != job(got) {
 			t.Fatalf("reply %d is %.20v", got, v)
 		}

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bufio"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -53,9 +52,7 @@ func dialTLS(t *testing.T, addr string, conf *tls.Config) *wire {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(hangGuard))
-	return &wire{t, conn, bufio.NewReader(conn)}
+	return wireOf(t, conn)
 }
 
 // TestTLSClients do over TLS what they do without.

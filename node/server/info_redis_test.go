@@ -31,6 +31,7 @@ client_query_buffer_limit_disconnections evicted_scripts expired_keys_active exp
 
 func TestInfoHasRedisFields(t *testing.T) {
 	real, ours := realRedis(t), dial(t, start(t, Options{}).redis)
+	ours.value("PING") // Redis has answered one at its start, and lists statistics for it
 	want, got := infoFields(t, real, "INFO everything"), infoFields(t, ours, "INFO everything")
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		if _, there := got[name]; there == slices.Contains(notInInfo, name) {
@@ -90,11 +91,11 @@ func TestPauseAgreesWithRedis(t *testing.T) {
 	real := realRedis(t)
 	real.value("FUNCTION LOAD \"#!lua name=l\\nredis.register_function{function_name='r', callback=function() return 1 end, flags={'no-writes'}} redis.register_function('w', function() return 1 end)\"")
 	sha := real.value("SCRIPT LOAD \"#!lua flags=no-writes\\nreturn 1\"").Str
-	socket := real.RemoteAddr().String()
+	addr := real.RemoteAddr().String()
 	for line := range strings.SplitSeq(pausedAsRedis, "\n") {
 		line, held := strings.CutPrefix(strings.ReplaceAll(line, "$1", sha), "held: ")
 		real.ask("CLIENT PAUSE 100000 WRITE", "+OK\r\n")
-		other := dialUnix(t, socket)
+		other := dial(t, addr)
 		other.send(line + "\r\n")
 		if held {
 			eventually(t, line+" to wait", func() bool { return infoFields(t, real, "INFO clients")["blocked_clients"] == "1" })

@@ -74,7 +74,7 @@ func monitored(t *testing.T, m, w *wire) []string {
 
 func TestMonitorAgreesWithRedis(t *testing.T) {
 	m := realRedis(t)
-	w := dialUnix(t, m.RemoteAddr().String())
+	w := dial(t, m.RemoteAddr().String())
 	want := monitored(t, m, w)
 	f := start(t, Options{})
 	got := monitored(t, dial(t, f.redis), dial(t, f.redis))

@@ -87,7 +87,7 @@ func TestSlowMonitor(t *testing.T) {
 	w.SetDeadline(time.Now().Add(2 * time.Minute))
 	text := strings.Repeat("x", 5<<20)
 	for range 20 {
-		w.send(fmt.Sprintf("*2\r\n$6\r\nEXISTS\r\n$%d\r\n%s\r\n", len(text), text))
+		w.sendWords("EXISTS", text)
 		w.expect(":0\r\n")
 	}
 	eventually(t, "the monitor is given up", func() bool { return f.monitors.count.Load() == 0 })

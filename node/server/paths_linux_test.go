@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bufio"
 	"crypto/tls"
 	"io"
 	"net"
@@ -10,7 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -140,8 +138,7 @@ func (w *workplace) connect() *worker {
 	if w.secure != nil {
 		conn = tls.Client(socket, w.secure)
 	}
-	conn.SetDeadline(time.Now().Add(hangGuard))
-	k := &worker{wire: &wire{w.t, conn, bufio.NewReader(conn)}, socket: socket.(halfCloser)}
+	k := &worker{wire: wireOf(w.t, conn), socket: socket.(halfCloser)}
 	k.session = w.conns.find(k.value("CLIENT ID").Int)
 	k.ask("PING", "+PONG\r\n")
 	return k

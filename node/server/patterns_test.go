@@ -8,7 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/server/pubsub"
-	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // What a pattern may take is bounded wherever a client can give one.
@@ -25,7 +25,7 @@ func TestPatternsAreBounded(t *testing.T) {
 		{"CONFIG", "GET", "*" + class},
 		{"PUBSUB", "CHANNELS", "*" + class},
 	} {
-		you.send(string(resp.Strs(args...).Append(nil, resp.RESP2)))
+		you.sendWords(args...)
 		if got := you.next(); !strings.Contains(got.Str, "more work than one command may") {
 			t.Errorf("%s: %.60q", args[0], got.Str)
 		}
@@ -42,7 +42,7 @@ func TestPatternsHoldNobodyUp(t *testing.T) {
 	few := dial(t, f.redis)
 	few.value("PSUBSCRIBE a*")
 	slow := dial(t, f.redis)
-	slow.send(string(resp.Strs("PSUBSCRIBE", "*"+strings.Repeat("a", 1<<20)+"b").Append(nil, resp.RESP2)))
+	slow.sendWords("PSUBSCRIBE", "*"+strings.Repeat("a", 1<<20)+"b")
 	slow.next()
 	long := strings.Repeat("a", 4<<20)
 	f.Deliver([]fsm.Message{{Channel: "a", Text: "first"}, {Channel: long, Text: "second"}, {Channel: "a", Text: "third"}})
@@ -75,7 +75,7 @@ func TestSubscribedBeforeConfirmation(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if _, err := conn.Write(resp.Strs("SUBSCRIBE", name).Append(nil, resp.RESP2)); err != nil {
+	if _, err := conn.Write(raw.Encode("SUBSCRIBE", name)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := conn.Read(make([]byte, 1)); err != nil {

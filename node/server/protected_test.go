@@ -1,10 +1,8 @@
 package server
 
 import (
-	"bufio"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/trivetdb/trivet/resp"
 )
@@ -19,11 +17,6 @@ func (remoteConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(10, 1
 func (l remote) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	return remoteConn{conn}, err
-}
-
-func wireOf(t testing.TB, conn net.Conn) *wire {
-	conn.SetDeadline(time.Now().Add(hangGuard))
-	return &wire{t, conn, bufio.NewReader(conn)}
 }
 
 // afar lets clients in from another machine, and returns where.

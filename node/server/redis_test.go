@@ -3,13 +3,9 @@
 package server
 
 import (
-	"bufio"
 	"bytes"
-	"net"
-	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/reference"
@@ -19,21 +15,7 @@ import (
 // fails: who asks for these tests wants them.
 func realRedis(t *testing.T) *wire {
 	t.Helper()
-	socket := t.TempDir() + "/s"
-	cmd := exec.Command(reference.Server(t), "--port", "0", "--enable-debug-command", "yes", "--unixsocket", socket, "--save", "", "--appendonly", "no", "--dir", t.TempDir())
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	})
-	var w *wire
-	eventually(t, "a redis-server", func() bool {
-		w = dialUnix(t, socket)
-		return w != nil
-	})
-	return w
+	return dial(t, reference.Setup{}.Start(t, "enable-debug-command yes").Addr)
 }
 
 // Replies of local commands that must be the same bytes as Redis's.
@@ -372,15 +354,4 @@ func TestFullAgreesWithRedis(t *testing.T) {
 			t.Errorf("%s: %q, in Redis %q", line, a, b)
 		}
 	}
-}
-
-// dialUnix returns nil where nobody listens.
-func dialUnix(t *testing.T, path string) *wire {
-	conn, err := net.Dial("unix", path)
-	if err != nil {
-		return nil
-	}
-	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(20 * time.Second))
-	return &wire{t, conn, bufio.NewReader(conn)}
 }

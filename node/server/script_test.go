@@ -1,7 +1,6 @@
 package server
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -11,11 +10,7 @@ import (
 // sendWords sends a command whose arguments may hold spaces.
 func (w *wire) sendWords(words ...string) {
 	w.t.Helper()
-	text := fmt.Sprintf("*%d\r\n", len(words))
-	for _, word := range words {
-		text += fmt.Sprintf("$%d\r\n%s\r\n", len(word), word)
-	}
-	w.send(text)
+	w.Send(words)
 }
 
 // errText is an error as it is sent.

@@ -51,7 +51,7 @@ func TestShutdownInTime(t *testing.T) {
 	if err := f.Shutdown(ctx); err != context.DeadlineExceeded {
 		t.Errorf("Shutdown: %v", err)
 	}
-	io.Copy(io.Discard, w.r) // ends, in one way or the other
+	io.Copy(io.Discard, w.In) // ends, in one way or the other
 }
 
 // TestShutdownParts stops the server while a client with a pool asks one thing

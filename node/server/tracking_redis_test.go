@@ -6,8 +6,8 @@ import "testing"
 
 // TestTrackingAgreesWithRedis checks what the tests of tracking expect.
 func TestTrackingAgreesWithRedis(t *testing.T) {
-	socket := realRedis(t).RemoteAddr().String()
-	connect := func() *wire { return dialUnix(t, socket) }
+	addr := realRedis(t).RemoteAddr().String()
+	connect := func() *wire { return dial(t, addr) }
 	checkTracking(t, connect)
 	checkRedirect(t, connect)
 }

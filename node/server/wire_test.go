@@ -1,8 +1,6 @@
 package server
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/raw"
 	"github.com/trivetdb/trivet/transport"
 )
 
@@ -99,7 +98,6 @@ func (f *fixture) dial(addr string) *wire {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	f.t.Cleanup(func() { conn.Close() })
 	return wireOf(f.t, conn)
 }
 
@@ -130,88 +128,30 @@ func (f *fixture) awaitCommand(name string) {
 	})
 }
 
-// A wire is a raw connection.
+// A wire is a raw.Client that sends commands inline.
 type wire struct {
+	*raw.Client
 	t testing.TB
-	net.Conn
-	r *bufio.Reader
 }
 
 func dial(t testing.TB, addr string) *wire {
 	t.Helper()
-	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(hangGuard))
-	return &wire{t, conn, bufio.NewReader(conn)}
+	return &wire{raw.Connect(t, addr), t}
 }
 
-func (w *wire) send(text string) {
-	w.t.Helper()
-	if _, err := io.WriteString(w, text); err != nil {
-		w.t.Fatal(err)
-	}
-}
+func wireOf(t testing.TB, conn net.Conn) *wire { return &wire{raw.NewClient(t, conn), t} }
 
-// expect reads as many bytes as want has.
-func (w *wire) expect(want string) {
-	w.t.Helper()
-	got := make([]byte, len(want))
-	if n, err := io.ReadFull(w.r, got); err != nil || string(got) != want {
-		w.t.Fatalf("got %q (%v), want %q", got[:n], err, want)
-	}
-}
-
-// ask sends a line and expects an answer.
-func (w *wire) ask(line, want string) {
-	w.t.Helper()
-	w.send(line + "\r\n")
-	w.expect(want)
-}
-
-// closed expects the end of the stream, and nothing ahead of it.
-func (w *wire) closed() {
-	w.t.Helper()
-	if rest, err := io.ReadAll(w.r); len(rest) > 0 || err != nil {
-		w.t.Fatalf("got %q (%v), want the end of the stream", rest, err)
-	}
-}
+func (w *wire) send(text string)      { w.t.Helper(); w.SendText(text) }
+func (w *wire) expect(want string)    { w.t.Helper(); w.Expect(want) }
+func (w *wire) ask(line, want string) { w.t.Helper(); w.Ask(line+"\r\n", want) }
+func (w *wire) closed()               { w.t.Helper(); w.ExpectEOF() }
+func (w *wire) next() resp.Value      { w.t.Helper(); return w.Receive() }
 
 // value sends a line and reads one value.
 func (w *wire) value(line string) resp.Value {
 	w.t.Helper()
-	w.send(line + "\r\n")
-	return w.next()
-}
-
-func (w *wire) next() resp.Value {
-	w.t.Helper()
-	v, err := readValue(w.r)
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	return v
-}
-
-// readValue reads one value and no byte more.
-func readValue(r *bufio.Reader) (resp.Value, error) {
-	return resp.NewReader(lineByLine{r}, resp.NoLimits).ReadValue()
-}
-
-// lineByLine never reads past the end of a line, which is where values end.
-type lineByLine struct{ r *bufio.Reader }
-
-func (l lineByLine) Read(p []byte) (int, error) {
-	if _, err := l.r.Peek(1); err != nil {
-		return 0, err
-	}
-	b, _ := l.r.Peek(min(len(p), l.r.Buffered()))
-	if i := bytes.IndexByte(b, '\n'); i >= 0 {
-		b = b[:i+1]
-	}
-	return l.r.Read(p[:len(b)])
+	w.SendText(line + "\r\n")
+	return w.Receive()
 }
 
 func TestPipeline(t *testing.T) {
@@ -296,7 +236,7 @@ func TestQuitAnswersAndCloses(t *testing.T) {
 func TestHalfClosedClientGetsItsReplies(t *testing.T) {
 	w := dial(t, start(t, Options{}).redis)
 	w.send("SET a 1\r\nGET a\r\n")
-	w.Conn.(*net.TCPConn).CloseWrite()
+	w.CloseWrite()
 	w.expect("+OK\r\n$1\r\n1\r\n")
 	w.closed()
 }

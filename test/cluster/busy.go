@@ -3,6 +3,8 @@ package cluster
 import (
 	"os/exec"
 	"testing"
+
+	"github.com/trivetdb/trivet/test/internal/orphan"
 )
 
 // Busy runs processes that do nothing but compute, until free is called or the test
@@ -22,7 +24,7 @@ func Busy(t testing.TB, processes int) (free func()) {
 	t.Cleanup(free)
 	for range processes {
 		cmd := exec.Command("sh", "-c", "while :; do :; done")
-		cmd.SysProcAttr = processAttributes()
+		cmd.SysProcAttr = orphan.Prevent()
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}

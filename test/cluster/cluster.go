@@ -23,6 +23,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/test/internal/orphan"
 )
 
 // The client reports each refused connection, and these tests kill nodes.
@@ -189,7 +190,7 @@ func (n *Node) Start(more ...string) {
 	argv := slices.Concat(n.Through, []string{cmp.Or(n.Program, n.cluster.bin)}, n.args)
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = processAttributes()
+	cmd.SysProcAttr = orphan.Prevent()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -358,7 +359,7 @@ func Run(t testing.TB, args ...string) (stdout, stderr string, status int) {
 	cmd := exec.CommandContext(ctx, bin, args...)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
-	cmd.SysProcAttr = processAttributes()
+	cmd.SysProcAttr = orphan.Prevent()
 	cmd.Run()
 	if ctx.Err() != nil {
 		t.Errorf("trivet %s does not end", strings.Join(args, " "))

@@ -19,7 +19,7 @@ import (
 	"github.com/trivetdb/trivet/test/reference"
 )
 
-var oldRedis = flag.String("old-redis", "redis-server", "a Redis before 7.2, such as Debian 12's")
+var oldRedis = flag.String("old-redis", reference.Any, "a Redis before 7.2, such as Debian 12's")
 
 // following returns a cluster that follows a Redis with keys.
 func following(t *testing.T, setup reference.Setup) (ours, theirs *side, both []*side) {

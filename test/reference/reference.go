@@ -1,6 +1,5 @@
-// Package reference finds the Redis that tests compare trivet with.
-//
-// Tests that work with any version, such as benchmarks, take redis-server from PATH instead.
+// Package reference finds the Redis that tests compare trivet with, and starts every Redis, Valkey,
+// Sentinel and Redis Cluster that tests use. See [Setup].
 package reference
 
 import (
@@ -28,7 +27,7 @@ func Server(t testing.TB) string {
 }
 
 var server = sync.OnceValues(func() (string, error) {
-	return check(cmp.Or(os.Getenv("REDIS_SERVER"), "redis-server"))
+	return check(cmp.Or(os.Getenv("REDIS_SERVER"), Any))
 })
 
 // check returns the path of a program if it is the reference.

@@ -13,11 +13,17 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/test/internal/orphan"
+	"github.com/trivetdb/trivet/test/raw"
 )
+
+// Any is the Redis in PATH, for tests that work with any version.
+const Any = "redis-server"
 
 // A Setup says how to start Redis servers. The zero value starts the reference without a password.
 type Setup struct {
-	Program  string
+	Program  string   // another server than the reference, such as Valkey or [Any]
 	Password string   // of the default user, which replicas and Sentinels use too
 	Config   []string // lines for each Redis
 	// Front returns the address at which others reach a server, such as a proxy's.
@@ -30,7 +36,9 @@ type Redis struct {
 	Client *redis.Client // connects directly, and retries nothing
 	t      testing.TB
 	args   []string
+	log    string // a file with all its output
 	cmd    *exec.Cmd
+	ended  chan struct{}
 }
 
 // Start runs a Redis with more lines in its configuration.
@@ -46,11 +54,11 @@ func (s Setup) Start(t testing.TB, config ...string) *Redis {
 func (s Setup) start(t testing.TB, password string, config []string, flags ...string) *Redis {
 	t.Helper()
 	dir, own := t.TempDir(), reserve(t)
-	r := &Redis{Addr: own, t: t, Client: redis.NewClient(&redis.Options{Addr: own, Password: password, Protocol: 2, MaxRetries: -1, ReadTimeout: time.Minute})}
+	r := &Redis{Addr: own, t: t, log: filepath.Join(dir, "log"), Client: redis.NewClient(&redis.Options{Addr: own, Password: password, Protocol: 2, MaxRetries: -1, ReadTimeout: time.Minute})}
 	if s.Front != nil {
 		r.Addr = s.Front(own)
 	}
-	text := fmt.Sprintf("bind 127.0.0.1\nport %s\ndir %q\nlogfile log\n%s\n", Port(own), dir, strings.Join(config, "\n"))
+	text := fmt.Sprintf("bind 127.0.0.1\nport %s\ndir %q\n%s\n", Port(own), dir, strings.Join(config, "\n"))
 	file := filepath.Join(dir, "redis.conf")
 	if err := os.WriteFile(file, []byte(strings.ReplaceAll(text, "FRONT", Port(r.Addr))), 0o600); err != nil {
 		t.Fatal(err)
@@ -73,18 +81,57 @@ func Port(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
 func (r *Redis) Restart() {
 	r.t.Helper()
 	r.Kill()
-	r.cmd = exec.Command(r.args[0], r.args[1:]...)
-	if err := r.cmd.Start(); err != nil {
+	log, err := os.OpenFile(r.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
 		r.t.Fatal(err)
 	}
-	Until(r.t, r.Addr+" answers", func(ctx context.Context) bool { return r.Client.Ping(ctx).Err() == nil })
+	defer log.Close()
+	cmd, ended := exec.Command(r.args[0], r.args[1:]...), make(chan struct{})
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, orphan.Prevent()
+	if err := cmd.Start(); err != nil {
+		r.t.Fatal(err)
+	}
+	go func() {
+		_ = cmd.Wait() // it is killed, or its log says why it ended
+		close(ended)
+	}()
+	r.cmd, r.ended = cmd, ended
+	Until(r.t, r.Addr+" answers", func(context.Context) bool {
+		select {
+		case <-ended:
+			text, _ := os.ReadFile(r.log)
+			r.t.Fatalf("%s has ended:\n%s", r.args[0], text)
+		default:
+		}
+		return r.ping()
+	})
 }
+
+// ping leaves no connection open, since tests count a server's clients.
+func (r *Redis) ping() bool {
+	options := r.Client.Options()
+	c, err := raw.Dial("tcp", options.Addr, time.Second)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	_ = c.SetDeadline(time.Now().Add(raw.Patience)) // it is open
+	commands := [][]string{{"PING"}}
+	if options.Password != "" {
+		commands = [][]string{{"AUTH", options.Password}, {"PING"}}
+	}
+	replies, err := c.Pipeline(commands...)
+	return err == nil && !replies[len(replies)-1].IsError()
+}
+
+// PID returns the ID of the running process.
+func (r *Redis) PID() int { return r.cmd.Process.Pid }
 
 // Kill ends the process, if it runs.
 func (r *Redis) Kill() {
 	if r.cmd != nil {
 		_ = r.cmd.Process.Kill() // it may have ended
-		_ = r.cmd.Wait()
+		<-r.ended
 		r.cmd = nil
 	}
 }
