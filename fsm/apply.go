@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -48,7 +49,7 @@ const enoughReplies = MaxReply / 4
 // the others.
 func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 	defer catchStorageFault(&err)
-	if s.level < LevelBounds {
+	if !level.Bounds.On(s.level) {
 		return s.applyEntry(&applying{}, index, e)
 	}
 	s.stretch.begin(s)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -310,7 +311,7 @@ func runFields(tx *Tx, args [][]byte, readOnly bool) resp.Value {
 	wrote := false
 	for i := range ops {
 		v, changed := ops[i].run(tx, &f)
-		grew := f.size > t.Len() && ops[i].verb != 'G' && v.Kind == resp.Integer && tx.at(LevelBacklog)
+		grew := f.size > t.Len() && ops[i].verb != 'G' && v.Kind == resp.Integer && tx.has(level.Redis8Events)
 		wrote = wrote || changed || grew
 		replies = append(replies, v)
 	}

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -142,10 +143,10 @@ func checkCountRange(args [][]byte) resp.Value {
 	return fail
 }
 
-// bitCount checks its arguments before the key, as bitPos does. Below LevelBacklog, both check them
+// bitCount checks its arguments before the key, as bitPos does. Below level 4, both check them
 // only if they need them.
 func bitCount(tx *Tx, args [][]byte) resp.Value {
-	if fail := checkCountRange(args[2:]); fail.IsError() && tx.at(LevelBacklog) {
+	if fail := checkCountRange(args[2:]); fail.IsError() && tx.has(level.Redis8Arguments) {
 		return fail
 	}
 	t, exists, fail := textAt(tx, args[1])
@@ -262,7 +263,7 @@ func bitPos(tx *Tx, args [][]byte) resp.Value {
 	case n != 0 && n != 1:
 		return errBitArgument
 	}
-	if _, fail := parseBitRange(args[3:], 0); fail.IsError() && tx.at(LevelBacklog) {
+	if _, fail := parseBitRange(args[3:], 0); fail.IsError() && tx.has(level.Redis8Arguments) {
 		return fail
 	}
 	bit := n == 1

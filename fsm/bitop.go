@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -14,7 +15,7 @@ var errBitNot = resp.Err("ERR BITOP NOT must be called with a single source key.
 func bitOp(tx *Tx, args [][]byte) resp.Value {
 	do := bitOperationOf(args[1])
 	switch {
-	case do == 0, do > bitNot && !tx.at(LevelAnswers):
+	case do == 0, do > bitNot && !tx.has(level.BitOperators):
 		return errSyntax
 	case do == bitNot && len(args) != 4:
 		return errBitNot

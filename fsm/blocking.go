@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -120,7 +121,7 @@ func attempt(name string) func(*Tx, [][]byte) resp.Value {
 	b := blockers[name]
 	return func(tx *Tx, args [][]byte) resp.Value {
 		w, fail := b.parse(args)
-		if fail.Str == errCount.Str && !tx.at(LevelBacklog) && (name == "BLMPOP" || name == "BZMPOP") {
+		if fail.Str == errCount.Str && !tx.has(level.Redis8Arguments) && (name == "BLMPOP" || name == "BZMPOP") {
 			n, _ := num.Parse(args[2])
 			_, fail = parsePopCount(args[4+n:], false)
 		}

@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/resp"
 )
 
 // A request is a command, a script or a transaction. Any request may take cost.Limit steps. From
-// LevelBacklog on it may go on beyond that, until it reaches one of three limits:
+// level 4 on it may go on beyond that, until it reaches one of three limits:
 //
 //   - the setting work-limit, see worklimits.go;
 //   - for scripts, the steps that they have earned by handling data, see earnings.go;
@@ -40,7 +41,7 @@ type budget struct {
 // beginRequest gives the next request its meter.
 func (tx *Tx) beginRequest() {
 	tx.replied = 0
-	if tx.st.level < LevelBacklog {
+	if !tx.has(level.WorkLimits) {
 		tx.meter = cost.New(cost.Limit)
 		return
 	}
@@ -106,7 +107,7 @@ func errWorkLimit(steps int) resp.Value {
 
 // OnProgress has Apply call f during a long command, about once per million steps. Its
 // argument is how many steps may pass until the next call: a command that is charged in advance,
-// such as the removal of a million members, announces all of them at once. Below LevelBacklog no
+// such as the removal of a million members, announces all of them at once. Below level 4 no
 // command is long, and f is not called. A decoded state has no f.
 func (s *State) OnProgress(f func(steps int)) { s.progress = f }
 

@@ -67,7 +67,7 @@ func classicMSet(tx *Tx, args [][]byte) resp.Value {
 	return resp.Int(int64(len(objects)))
 }
 
-// classicFlush deletes all keys and returns how many there were. Below LevelBounds it
+// classicFlush deletes all keys and returns how many there were. Below level 1 it
 // looks at each key to count them, which also sends the notifications of expired ones.
 func classicFlush(tx *Tx, _ [][]byte) resp.Value {
 	n := tx.keys().size - tx.keys().due.Passed(tx.now)

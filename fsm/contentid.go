@@ -10,13 +10,14 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 )
 
 // contentID returns the ID that IDMPAUTO derives from an entry's fields in Redis. Payloads
 // carry such IDs, so a stream that moves between servers recognizes duplicates only if both
 // derive the same.
 func contentID(tx *Tx, fields [][]byte) []byte {
-	if !tx.at(LevelBacklog) {
+	if !tx.has(level.ContentIDs) {
 		return oldContentID(tx, fields)
 	}
 	tx.charge(cost.Times(len(fields), cost.Lookup) + cost.Made(sizeOfAll(fields)))
@@ -36,7 +37,7 @@ func contentID(tx *Tx, fields [][]byte) []byte {
 
 const oldContentIDSize = sha256.Size
 
-// oldContentID is contentID below LevelBacklog.
+// oldContentID is contentID below level 4.
 func oldContentID(tx *Tx, fields [][]byte) []byte {
 	const hashed = 20 // steps for a block of SHA-256 and less
 	size := 0

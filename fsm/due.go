@@ -3,6 +3,7 @@ package fsm
 import (
 	"math"
 
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -11,7 +12,7 @@ import (
 // entry removes is replicated behaviour: other amounts or another order need a new level.
 const (
 	// maxExpiredPerEntry is how many keys and fields an entry removes before its commands. From
-	// LevelBacklog on it returns as many jobs besides; below, they share the amount.
+	// level 4 on it returns as many jobs besides; below, they share the amount.
 	maxExpiredPerEntry = 1000
 	// maxExtraPerEntry bounds what keepUp and reclaim remove on top of that.
 	maxExtraPerEntry = 100_000
@@ -35,7 +36,7 @@ type sweep struct {
 // jobUnit returns how many bytes of a job count as one more job, or 0 if no job has to be loaded. An
 // entry's amount then is a generation of the smallest member, see Eviction.
 func (s *State) jobUnit() int {
-	if s.level < LevelBacklog || !s.mayBeCold(int(s.Bytes())) {
+	if !level.PacedExpiry.On(s.level) || !s.mayBeCold(int(s.Bytes())) {
 		return 0
 	}
 	return max(s.settings.work.nodeMemory/generationShare/maxExpiredPerEntry, 1)
@@ -49,7 +50,7 @@ func (s *State) loadedEnough() bool {
 // removeDue begins an entry: it returns jobs that are due, and removes expired keys and fields.
 func (s *State) removeDue() {
 	s.sweep.loaded = 0
-	if s.level < LevelBacklog {
+	if !level.PacedExpiry.On(s.level) {
 		s.removeEarliest(allDBs, maxExpiredPerEntry)
 		s.sweep = sweep{}
 		return

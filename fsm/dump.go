@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -41,7 +42,7 @@ func dump(tx *Tx, args [][]byte) resp.Value {
 		o = &object{kind: kindHash, box: boxed(living(tx, h))}
 	}
 	elems, bytes := dumpSize(o)
-	if o.kind == kindStream && tx.at(LevelBacklog) { // its groups and producers may have more elements than it has
+	if o.kind == kindStream && tx.has(level.StreamDumpWork) { // its groups and producers may have more elements than it has
 		elems = o.bytes() / value.Overhead
 	}
 	tx.charge(cost.Times(elems, 2*cost.Element) + cost.Made(2*bytes)) // copied twice, with a checksum
@@ -94,7 +95,7 @@ func (tx *Tx) parseRestoreOptions(args [][]byte) (opt restoreOptions, fail resp.
 			opt.replace = true
 		case resp.Is(args[i], "ABSTTL"):
 			opt.absolute = true
-		case resp.Is(args[i], "MERGE") && len(args) == 1 && tx.at(LevelBacklog):
+		case resp.Is(args[i], "MERGE") && len(args) == 1 && tx.has(level.NewerDumps):
 			opt.merge = true
 		case resp.Is(args[i], "IDLETIME") && more && !freq:
 			i++
@@ -173,11 +174,11 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 // parseDump returns the value in a DUMP payload, and charges for building it.
 func (tx *Tx) parseDump(payload []byte) (rdb.Value, resp.Value) {
 	tx.charge(cost.Made(len(payload)))
-	if !tx.at(LevelAnswers) && rdb.ExpiringDump(payload) {
+	if !tx.has(level.FieldExpiry) && rdb.ExpiringDump(payload) {
 		return rdb.Value{}, errDumpFormat
 	}
 	parse := rdb.ParseDumpWithin
-	if tx.at(LevelBacklog) {
+	if tx.has(level.NewerDumps) {
 		parse = rdb.ParseNewerDump
 	}
 	v, err := parse(payload, func(elems, bytes int) {

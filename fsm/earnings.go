@@ -135,7 +135,7 @@ func (e *earnings) cover(tx *Tx, total int) bool {
 	return e.spent+total-e.began+tx.budget.overhead <= earned
 }
 
-// beginScript lets a script earn steps, from LevelBacklog on. It returns what endScript needs.
+// beginScript lets a script earn steps, from level 4 on. It returns what endScript needs.
 func (tx *Tx) beginScript(m *lua.Machine, keys, argv [][]byte) (outer *Command) {
 	outer = tx.budget.command
 	if !tx.meter.Renews() {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -13,9 +14,9 @@ import (
 // Shared by hashes and sets: SCAN pages and random members.
 
 // listed reports whether a SCAN returns all elements at once, as Redis does for compact
-// encodings. Below LevelAnswers, small decides.
+// encodings. Below level 3, small decides.
 func (tx *Tx) listed(c value.Container, small bool) bool {
-	if !tx.at(LevelAnswers) {
+	if !tx.has(level.CompactScan) {
 		return small
 	}
 	tx.charge(cost.Times(min(c.Size(), maxFields), cost.Element))
@@ -90,7 +91,7 @@ func hscan(tx *Tx, args [][]byte) resp.Value {
 		return h.Hash, &h.Dict, fail
 	}
 	own := ""
-	if tx.at(LevelAnswers) {
+	if tx.has(level.NoValues) {
 		own = "NOVALUES"
 	}
 	return scanElements(tx, args, own, find, 2, func(to []resp.Value, r *room, e *value.Entry[string], opt *scanOptions) []resp.Value {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -200,7 +201,7 @@ var sections = [...]section{
 	{markScripts, func(f *Frozen) bool { return f.scripts.uses > 0 }, encodeScripts, decodeScripts},
 	// n(v) { code(s) }: by name
 	librarySection(markLibraries, false),
-	// the same for libraries that were loaded from LevelBacklog on
+	// the same for libraries that were loaded from level 4 on
 	librarySection(markLibraries8, true),
 	// n(v) { name(s) value(s) }: by name
 	{markSettings, func(f *Frozen) bool { return len(f.settings.values) > 0 }, encodeSettings, decodeSettings},
@@ -214,7 +215,7 @@ var sections = [...]section{
 	{markDeliveries, func(f *Frozen) bool { return len(f.deliveries.list) > 0 }, encodeDeliveries, decodeDeliveries},
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v)
 	{markShortage, func(f *Frozen) bool { return f.shortage != shortage{} }, encodeShortage, decodeShortage},
-	// id(s) offset(v) previous(s) end(v) keptAt(v), and from LevelGuards on cluster(s)
+	// id(s) offset(v) previous(s) end(v) keptAt(v), and from level 5 on cluster(s)
 	{markFeed, func(f *Frozen) bool { return f.feed.on() }, encodeFeed, decodeFeed},
 	// addr(s) user(s) password(s) state(s) detail(s) id(s) offset(v) session(v) db(v) asOf(v) flags(v) [cluster(s) id(s) offset(v)]
 	{markLink, func(f *Frozen) bool { return f.link.Session > 0 }, encodeLink, decodeLink},
@@ -317,7 +318,7 @@ func (d *decoding) keyspace(s *State, db int) {
 		case o.rev > s.index || o.expireAt() < 0:
 			d.Fail("key of another time")
 			return
-		case s.level < LevelAnswers && o.needsLevelAnswers():
+		case !level.NewerValues.On(s.level) && o.hasNewerValue():
 			d.Fail("value of a later level")
 			return
 		}

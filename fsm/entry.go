@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -136,13 +137,13 @@ func DecodeBatch(data []byte) (Batch, error) {
 // body is a sequence of encoded groups.
 type Group struct {
 	// Atomic groups are rolled back as a whole if a command exceeds a limit. It needs
-	// LevelBounds.
+	// level 1.
 	Atomic bool
 	// WorkLimit is that of the client's user, see Settings.WorkLimit. Unless it is 0 it needs
-	// LevelBacklog.
+	// level 4.
 	WorkLimit int
 	// Worker says that the client pops jobs, and so holds their only copy. It may put them back even
-	// if the disk or the memory is full. It needs LevelBacklog.
+	// if the disk or the memory is full. It needs level 4.
 	Worker bool
 	// Turn is the client's place in the queue if it was blocked: the groups of a batch that
 	// have one are sorted by it. 0 means none. It is not encoded.
@@ -247,15 +248,15 @@ type groupHeader struct {
 }
 
 // group reads the header of a group, and the number of its commands.
-func (d *decoder) group(level uint64) (h groupHeader, commands uint64) {
+func (d *decoder) group(at uint64) (h groupHeader, commands uint64) {
 	head := d.byte()
-	if level >= LevelBounds {
+	if level.Bounds.On(at) {
 		h.atomic, head = head&atomicGroup != 0, head&^atomicGroup
 	}
-	if level >= LevelBacklog {
+	if level.Shortages.On(at) {
 		h.worker, head = head&workerGroup != 0, head&^workerGroup
 	}
-	if level >= LevelBacklog && head&limitedGroup != 0 {
+	if level.WorkLimits.On(at) && head&limitedGroup != 0 {
 		h.workLimit, head = int(min(max(d.uvarint(), cost.Limit), maxWorkLimit)), head&^limitedGroup
 	}
 	if commands = d.uvarint(); head >= Databases {

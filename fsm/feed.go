@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -34,7 +35,7 @@ type Feed struct {
 	// Previous is the end of the stream that this one continues, after a promotion.
 	Previous Position
 
-	cluster string // the identity under which replicas have got it, from LevelGuards on; "" if not known
+	cluster string // the identity under which replicas have got it, from level 5 on; "" if not known
 	keptAt  int64  // when a replica was last attached, in milliseconds since 1970
 }
 
@@ -68,7 +69,7 @@ func (tx *Tx) startFeed(previous Position) {
 func feedKeep(tx *Tx, args [][]byte) resp.Value {
 	s := tx.st
 	switch {
-	case !tx.at(LevelBacklog):
+	case !tx.has(level.Replication):
 		return errSyntax
 	case len(args[1]) > 0 && string(args[1]) != s.feed.ID: // that stream has ended
 	case s.link.Loading:
@@ -89,7 +90,7 @@ var errFeedRecovered = resp.Err("LOADING the cluster was recovered, so its repli
 func feedOpen(tx *Tx, args [][]byte) resp.Value {
 	s, cluster := tx.st, string(args[1])
 	switch {
-	case !tx.at(LevelGuards) || cluster == "" || len(cluster) > maxClusterID:
+	case !tx.has(level.FeedIdentity) || cluster == "" || len(cluster) > maxClusterID:
 		return errSyntax
 	case s.feed.cluster != "" && s.feed.cluster != cluster:
 		s.effects.ending = cutOff
@@ -155,7 +156,7 @@ func (p Position) Valid() bool {
 func encodeFeed(e *value.Encoder, f *Frozen) {
 	f.feed.Position.encode(e)
 	f.feed.Previous.encode(e)
-	if e.Uvarint(uint64(f.feed.keptAt)); f.level >= LevelGuards {
+	if e.Uvarint(uint64(f.feed.keptAt)); level.FeedIdentity.On(f.level) {
 		e.String(f.feed.cluster)
 	}
 }
@@ -163,10 +164,10 @@ func encodeFeed(e *value.Encoder, f *Frozen) {
 func decodeFeed(d *value.Decoder, s *State) {
 	again := s.feed.on()
 	s.feed = Feed{Position: decodePosition(d), Previous: decodePosition(d), keptAt: int64(d.Uvarint())}
-	if s.level >= LevelGuards {
+	if level.FeedIdentity.On(s.level) {
 		s.feed.cluster = d.String()
 	}
-	if again || !s.feed.on() || s.level < LevelBacklog || s.feed.keptAt < 0 || s.feed.keptAt > s.now {
+	if again || !s.feed.on() || !level.Replication.On(s.level) || s.feed.keptAt < 0 || s.feed.keptAt > s.now {
 		d.Fail("invalid record of the replication stream")
 	}
 }

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/trivetdb/trivet/fsm/value"
+import (
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/value"
+)
 
 // A Footprint estimates where the data are, in bytes of heap.
 type Footprint struct {
@@ -137,7 +140,7 @@ func (s *State) pinned() (n int) {
 
 // pinnedLimit returns how many bytes may be pinned, or 0 for any number.
 func (s *State) pinnedLimit() int {
-	if s.level < LevelBacklog {
+	if !level.Shortages.On(s.level) {
 		return 0
 	}
 	return s.settings.work.nodeMemory / pinnedShare

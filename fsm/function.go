@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/resp"
@@ -165,7 +166,7 @@ func describeLibrary(l *lua.Library, withCode bool) resp.Value {
 // bytes, then the number of cached scripts and their size.
 func functionCounts(tx *Tx, _ [][]byte) resp.Value {
 	counts := []resp.Value{resp.Int(int64(tx.st.functions.libraries.Len())), resp.Int(int64(tx.st.functions.count))}
-	if known := &tx.st.scripts; tx.at(LevelAnswers) {
+	if known := &tx.st.scripts; tx.has(level.ScriptInspection) {
 		counts = append(counts, resp.Int(int64(tx.st.functions.bytes)), resp.Int(int64(len(known.bySHA))), resp.Int(int64(known.bytes)))
 	}
 	return resp.List(counts...)
@@ -178,10 +179,10 @@ var (
 	errFunctionFlush = resp.Err("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 )
 
-// errFunctionSyntax names the subcommand as the client wrote it, or below LevelAnswers by
+// errFunctionSyntax names the subcommand as the client wrote it, or below level 3 by
 // name.
 func (tx *Tx) errFunctionSyntax(name string, args [][]byte) resp.Value {
-	if !tx.at(LevelAnswers) {
+	if !tx.has(level.Redis72Errors) {
 		return errSubcommandArgs("FUNCTION", []byte(name))
 	}
 	return errSubcommandArgs("FUNCTION", args[1])
@@ -238,7 +239,7 @@ func functionRestore(tx *Tx, args [][]byte) resp.Value {
 // parseFunctionDump returns the code of each library.
 func (tx *Tx) parseFunctionDump(b []byte) (codes []string, fail resp.Value) {
 	parse := rdb.ParseLibraries
-	if tx.at(LevelBacklog) {
+	if tx.has(level.NewerDumps) {
 		parse = rdb.ParseNewerLibraries
 	}
 	codes, err := parse(b, maxLibraryBytes)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -279,7 +280,7 @@ func randomKey(tx *Tx, _ [][]byte) resp.Value {
 			return resp.Str(key)
 		}
 	}
-	if tx.at(LevelBacklog) {
+	if tx.has(level.CheapRandomKey) {
 		return k.anyLive(tx)
 	}
 	tx.charge(cost.Times(k.size, cost.Lookup))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/geo"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -167,10 +168,10 @@ func geoPos(tx *Tx, args [][]byte) resp.Value {
 	return eachPoint(tx, args, resp.Value{Kind: resp.NullArray}, 3, tx.pointReply)
 }
 
-// pointReply shows a position with the fewest digits that identify it, and below LevelBacklog with 17
+// pointReply shows a position with the fewest digits that identify it, and below level 4 with 17
 // decimals.
 func (tx *Tx) pointReply(p geo.Point) resp.Value {
-	if tx.at(LevelBacklog) {
+	if tx.has(level.ShortGeoDigits) {
 		return resp.List(resp.Float(p.Lon), resp.Float(p.Lat))
 	}
 	return resp.List(degreesReply(p.Lon), degreesReply(p.Lat))

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -334,7 +335,7 @@ func (h hashView) all(tx *Tx) *value.Hash {
 
 // live charges for a walk over the fields in order, and returns that walk.
 func (h hashView) live(tx *Tx) iter.Seq[value.Field] {
-	if h.Size() == h.Hash.Size() || !tx.at(LevelBacklog) {
+	if h.Size() == h.Hash.Size() || !tx.has(level.CheapExpiredFields) {
 		return h.all(tx).Fields
 	}
 	tx.charge(cost.Times(h.Hash.Size(), fieldLook))
@@ -354,7 +355,7 @@ func living(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
 	if n == 0 {
 		return h
 	}
-	if n > max(h.Size()/2, maxExpiredPerEntry) && tx.at(LevelBacklog) {
+	if n > max(h.Size()/2, maxExpiredPerEntry) && tx.has(level.CheapExpiredFields) {
 		return survivors(tx, h)
 	}
 	tx.charge(cost.Times(n, 2*cost.Rank) + value.CloneWork(h))

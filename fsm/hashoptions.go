@@ -3,6 +3,7 @@ package fsm
 import (
 	"math"
 
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -28,7 +29,7 @@ func errOneExpiry(untimed string) resp.Value {
 	return resp.Err("ERR Only one of EX, PX, EXAT, PXAT or " + untimed + " arguments can be specified")
 }
 
-// fieldOptions are the options of HEXPIRE and its variants, HGETEX and HSETEX. From LevelBacklog on
+// fieldOptions are the options of HEXPIRE and its variants, HGETEX and HSETEX. From level 4 on
 // they may come in any order, before or after the fields.
 type fieldOptions struct {
 	fields   [][]byte // for HSETEX, each is followed by its value
@@ -54,7 +55,7 @@ func (o *fieldOptions) takeFields(args [][]byte, width int64, badNumber resp.Val
 
 // parseHExpire reads what follows the time of HEXPIRE or a variant.
 func parseHExpire(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.Value) {
-	if !tx.at(LevelBacklog) {
+	if !tx.has(level.FieldOptions) {
 		return parseHExpireInOrder(args)
 	}
 	several := false
@@ -112,7 +113,7 @@ func (s *fieldSyntax) parse(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.
 			fail = errFieldsTwice
 		case option == "FIELDS" && len(args) == 0:
 			fail = errArity(s.name)
-		case option == "FIELDS" && !tx.at(LevelBacklog):
+		case option == "FIELDS" && !tx.has(level.FieldOptions):
 			return opt, opt.takeLastPairs(args)
 		case option == "FIELDS":
 			args, fail = opt.takeFields(args, s.width, errFieldsNumber)
@@ -145,13 +146,13 @@ func fieldTime(tx *Tx, option string, arg []byte, name string) (int64, resp.Valu
 
 // parseHGetEX reads what follows the key of HGETEX.
 func parseHGetEX(tx *Tx, args [][]byte) (fieldOptions, resp.Value) {
-	if !tx.at(LevelBacklog) {
+	if !tx.has(level.FieldOptions) {
 		return parseHGetEXInOrder(tx, args)
 	}
 	return hgetexSyntax.parse(tx, args)
 }
 
-// Below LevelBacklog the fields come last, and errors have other texts. The rest of this file
+// Below level 4 the fields come last, and errors have other texts. The rest of this file
 // replays such logs.
 
 func parseHExpireInOrder(args [][]byte) (opt fieldOptions, fail resp.Value) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -76,7 +77,7 @@ func (o *increxOptions) parse(args [][]byte) bool {
 	return true
 }
 
-// number parses a number of the kind that INCREX adds. Below LevelBacklog, an infinity is the
+// number parses a number of the kind that INCREX adds. Below level 4, an infinity is the
 // greatest number.
 func (o *increxOptions) number(tx *Tx, text []byte) (f *big.Float, finite, ok bool) {
 	if !o.float {
@@ -85,7 +86,7 @@ func (o *increxOptions) number(tx *Tx, text []byte) (f *big.Float, finite, ok bo
 	}
 	tx.charge(cost.Times(min(len(text), maxFloat), floatStep) + floatSum)
 	if f, finite, ok = parseFloat(text); ok && !finite {
-		if f = newFloat().SetInf(false); !tx.at(LevelBacklog) {
+		if f = newFloat().SetInf(false); !tx.has(level.InfiniteIncrements) {
 			f.Set(greatestFloat)
 		}
 		if text[0] == '-' {
@@ -198,7 +199,7 @@ func (o *increxOptions) reply(f *big.Float) resp.Value {
 func increx(tx *Tx, args [][]byte) resp.Value {
 	var opt increxOptions
 	valid := opt.parse(args[2:])
-	if !valid && !tx.at(LevelBacklog) {
+	if !valid && !tx.has(level.Redis8Arguments) {
 		return errSyntax
 	}
 	// Redis checks the increment as soon as it gets there, before any later mistake.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -119,7 +120,7 @@ func (tx *Tx) findJob(t jobTable, list []byte, name string) (f value.Field, ok b
 // the ID in its table for longer.
 func (tx *Tx) seen(list []byte, id string) bool {
 	_, found := tx.findJob(jobsSeen, list, id)
-	if !found || !tx.at(LevelBacklog) {
+	if !found || !tx.has(level.QueueIDWindow) {
 		return found
 	}
 	until, _ := tx.jobs(jobsSeen, list).Due.Score(id)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -20,7 +21,7 @@ var largeCode = code{
 }
 
 const (
-	// maxLarge bounds a large write, in bytes. From LevelBacklog on, one may have a largeShare of the
+	// maxLarge bounds a large write, in bytes. From level 4 on, one may have a largeShare of the
 	// smallest node's memory if that is more, up to maxLargest.
 	maxLarge   = 256 << 20
 	maxLargest = 1 << 30
@@ -91,7 +92,7 @@ func (s *State) forgetLarge() {
 		return
 	}
 	for i, w := range s.large {
-		if w.at == heldUp && s.level >= LevelBacklog {
+		if w.at == heldUp && level.LongLargeWrites.On(s.level) {
 			w.at = s.now
 			s.setLarge(i, w)
 		}
@@ -104,7 +105,7 @@ const heldUp = 0
 
 // excuseLarge is called after an entry of so many steps. No part could come during a long one.
 func (s *State) excuseLarge(steps int) {
-	if steps <= cost.Limit || s.level < LevelBacklog {
+	if steps <= cost.Limit || !level.LongLargeWrites.On(s.level) {
 		return
 	}
 	for i, w := range s.large {
@@ -124,7 +125,7 @@ func (s *State) takesParts(at int) bool {
 
 // largest returns how many bytes a large write may have.
 func (s *State) largest() int64 {
-	if s.level < LevelBacklog {
+	if !level.LongLargeWrites.On(s.level) {
 		return maxLarge
 	}
 	return int64(min(max(s.settings.work.nodeMemory/largeShare, maxLarge), maxLargest))

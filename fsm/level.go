@@ -3,53 +3,15 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
-	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// The cluster's level is a feature gate: new behaviour stays off until every member
-// supports it. The leader raises the level through the log, so that an entry is always
-// applied at the level it was written for, also when the log is replayed.
-const (
-	// LevelBounds limits the work and the replies of a command, see work.go. A command
-	// that exceeds them is rolled back.
-	LevelBounds = 1
-
-	// LevelParts allows large writes, which come in parts, see large.go.
-	LevelParts = 2
-
-	// LevelAnswers gives the replies of Redis 7.2 where those of 7.0 differ, and lets scripts
-	// call blocking commands, which do not wait there. It also adds commands (those with the
-	// flag Recent) and options of Redis 7.4 and later.
-	LevelAnswers = 3
-
-	// LevelBacklog keeps queues working when their backlog is large. Among other things, the
-	// limits of a request grow with the data that it handles, see budget.go.
-	LevelBacklog = 4
-
-	// LevelGuards makes a link remember whom it follows (linksource.go), ends the feed after a recovery, keeps
-	// function libraries from a restore without FORCE, and adds the settings for Sentinel groups.
-	LevelGuards = 5
-
-	// NewestLevel is the highest level that this version knows.
-	NewestLevel = LevelGuards
-)
-
-// at reports whether the command may use what came with a level. A read always may: its
-// reply concerns one node only.
-func (tx *Tx) at(level uint64) bool { return !tx.write || tx.st.level >= level }
-
-// LevelOf returns the level below which a command with these flags is unknown.
-func LevelOf(flags spec.Flag) uint64 {
-	switch {
-	case flags&spec.Newer != 0:
-		return LevelBacklog
-	case flags&spec.Recent != 0:
-		return LevelAnswers
-	}
-	return 0
+// has reports whether the command may use a feature.
+func (tx *Tx) has(f *Feature) bool {
+	return !tx.write && level.ReadsIgnore(f) || f.On(tx.st.level)
 }
 
 var levelCode = code{

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -136,17 +137,17 @@ func (tx *Tx) installLibraries(base *functions, replace bool, more ...*lua.Libra
 	return resp.Nil
 }
 
-// chargeIndexing charges for adding or removing a library, from LevelBacklog on.
+// chargeIndexing charges for adding or removing a library, from level 4 on.
 func (tx *Tx) chargeIndexing(l *lua.Library) {
 	const pathBytes = 4 << 10 // of the nodes that are copied for one name
-	if tx.at(LevelBacklog) {
+	if tx.has(level.CheapCode) {
 		tx.charge(cost.Times(1+len(l.Functions), cost.Made(pathBytes)))
 	}
 }
 
-// chargeAllFunctions is what any change of the libraries is charged below LevelBacklog.
+// chargeAllFunctions is what any change of the libraries is charged below level 4.
 func (tx *Tx) chargeAllFunctions() {
-	if !tx.at(LevelBacklog) {
+	if !tx.has(level.CheapCode) {
 		tx.charge(cost.Times(tx.st.functions.byName.Len(), cost.Insert))
 	}
 }
@@ -154,7 +155,7 @@ func (tx *Tx) chargeAllFunctions() {
 // loadLibrary compiles a library and runs its code, and charges the command for both.
 func (tx *Tx) loadLibrary(code string) (*lua.Library, error) {
 	m := &tx.st.machine
-	m.Redis8 = tx.at(LevelBacklog)
+	m.Redis8 = tx.has(level.Redis8Scripts)
 	if !tx.bounded() {
 		return m.Load(code)
 	}
@@ -202,9 +203,9 @@ func librarySection(mark byte, redis8 bool) section {
 
 // reloadLibrary loads a library of a snapshot in the mode in which FUNCTION LOAD ran it: code
 // can register other functions in a strict run than in a lenient one. A library from before
-// LevelBounds may exceed the limits of a strict run.
+// level 1 may exceed the limits of a strict run.
 func (s *State) reloadLibrary(code string) (*lua.Library, error) {
-	if s.level >= LevelBounds {
+	if level.Bounds.On(s.level) {
 		meter := cost.Unlimited()
 		s.machine.Meter = &meter
 		l, err := s.machine.Load(code)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -39,7 +40,7 @@ var linkStates = []string{LinkConnecting, LinkSyncing, LinkUp, LinkPaused, LinkS
 const (
 	FollowIfEmpty = "empty" // not if that would replace keys
 	FollowIfNew   = "new"   // nor if the cluster has ever followed a primary
-	FollowIfSame  = "same"  // from LevelGuards on: stop unless the primary continues what the cluster has
+	FollowIfSame  = "same"  // from level 5 on: stop unless the primary continues what the cluster has
 	EndByForce    = "force" // even during a full sync
 )
 
@@ -93,18 +94,18 @@ func (f *Frozen) Detach() { f.link, f.feed = Link{}, Feed{} }
 func linkFollow(tx *Tx, args [][]byte) resp.Value {
 	s, l, condition := tx.st, &tx.st.link, string(args[5])
 	switch {
-	case !tx.at(LevelBacklog) || len(args[1]) == 0:
+	case !tx.has(level.Replication) || len(args[1]) == 0:
 		return errSyntax
 	case condition == FollowIfNew && l.Session > 0:
 		return resp.OK
-	case condition != "" && tx.at(LevelGuards) && l.keepsData() && s.Keys() > 0:
+	case condition != "" && tx.has(level.LinkSource) && l.keepsData() && s.Keys() > 0:
 		return errFollowKeys
-	case condition == FollowIfSame && tx.at(LevelGuards):
+	case condition == FollowIfSame && tx.has(level.LinkSource):
 	case condition != "" && l.Addr != string(args[1]) && s.Keys() > 0:
 		return errFollowKeys
 	}
 	tx.charge(cost.Made(sizeOfAll(args)))
-	if tx.at(LevelGuards) {
+	if tx.has(level.LinkSource) {
 		l.remember(string(args[1]), condition, s.Keys() == 0)
 	}
 	if l.State == LinkStopped {
@@ -132,7 +133,7 @@ func linkEnd(tx *Tx, args [][]byte) resp.Value {
 	if s.link = (Link{Session: was.Session + 1}); was.ID != "" && !s.feed.on() {
 		tx.startFeed(was.Position)
 	}
-	if tx.at(LevelGuards) {
+	if tx.has(level.LinkSource) {
 		s.link.Source = Source{was.Source.Cluster, was.Reached()}
 	}
 	behind := int64(-1)
@@ -256,7 +257,7 @@ const (
 	linkTLS = 1 << iota
 	linkStandby
 	linkLoading
-	linkMayReplace // this one and the next from LevelGuards on
+	linkMayReplace // this one and the next from level 5 on
 	linkSource     // a Source follows the flags
 	linkFlagsEnd
 )
@@ -284,8 +285,8 @@ func decodeLink(d *value.Decoder, s *State) {
 	if flags&linkSource != 0 {
 		l.Source = Source{d.String(), decodePosition(d)}
 	}
-	if s.link.Session != 0 || s.level < LevelBacklog || session == 0 || max(session, asOf) > maxOffset || db >= Databases || flags >= linkFlagsEnd ||
-		flags >= linkMayReplace && s.level < LevelGuards || (flags&linkSource != 0) == (l.Source == Source{}) {
+	if s.link.Session != 0 || !level.Replication.On(s.level) || session == 0 || max(session, asOf) > maxOffset || db >= Databases || flags >= linkFlagsEnd ||
+		flags >= linkMayReplace && !level.LinkSource.On(s.level) || (flags&linkSource != 0) == (l.Source == Source{}) {
 		d.Fail("invalid record of the primary")
 		return
 	}

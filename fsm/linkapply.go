@@ -157,9 +157,9 @@ func (p *playback) command(args [][]byte) resp.Value {
 	case carries(args, noteScript):
 		return p.note(args[len(noteWords):])
 	case carries(args, tryScript):
-		return p.run(followedRow(args[len(tryWords):]), args[len(tryWords):])
+		return p.run(tx.followedRow(args[len(tryWords):]), args[len(tryWords):])
 	default:
-		return p.run(followedRow(args), args)
+		return p.run(tx.followedRow(args), args)
 	}
 	return resp.OK
 }
@@ -170,19 +170,19 @@ func carries(args [][]byte, script string) bool {
 }
 
 // followedRow returns the command that a primary means, or nil if it may not send that.
-func followedRow(args [][]byte) *Command {
+func (tx *Tx) followedRow(args [][]byte) *Command {
 	if len(args[0]) > maxCommandName {
 		return nil
 	}
 	c := findRow(string(args[0]))
 	if c == nil || c.Flags&spec.Container != 0 {
-		row := declaredRow(args)
+		row := tx.declaredRow(args)
 		if row == nil {
 			return nil
 		}
 		c = findRow(row.Name)
 	}
-	if c == nil || c.Propagation == 0 || c.Flags&(spec.Internal|spec.ClassicOnly|spec.Admin) != 0 {
+	if c == nil || !tx.has(c.Feature) || c.Propagation == 0 || c.Flags&(spec.Internal|spec.ClassicOnly|spec.Admin) != 0 {
 		return nil
 	}
 	return c
@@ -256,7 +256,7 @@ func (p *playback) repeat(args [][]byte) resp.Value {
 	tx, mask, command := p.tx, args[2], args[3:]
 	random, err := strconv.ParseUint(string(args[1]), 10, 64)
 	c := findRow(string(command[0]))
-	if err != nil || c == nil || c.Propagation != spec.Rewritten || len(mask) > 0 && len(mask) != len(command) {
+	if err != nil || c == nil || !tx.has(c.Feature) || c.Propagation != spec.Rewritten || len(mask) > 0 && len(mask) != len(command) {
 		return errBadNote
 	}
 	for _, typed := range mask {

@@ -4,11 +4,12 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// A Source is the primary whose data a cluster has, from LevelGuards on. The leader compares it with the server
+// A Source is the primary whose data a cluster has, from level 5 on. The leader compares it with the server
 // that answers, before a full sync replaces those data.
 type Source struct {
 	Cluster  string // its identity if it is a trivet that has told it
@@ -51,7 +52,7 @@ func (l *Link) remember(addr, condition string, empty bool) {
 func linkAccept(tx *Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[2])
 	source := Source{string(args[0]), Position{string(args[1]), offset}}
-	if !tx.at(LevelGuards) || !ok || !source.Valid() || offset > maxOffset || len(source.Cluster) > maxClusterID {
+	if !tx.has(level.LinkSource) || !ok || !source.Valid() || offset > maxOffset || len(source.Cluster) > maxClusterID {
 		return errSyntax
 	}
 	tx.charge(cost.Made(sizeOfAll(args)))

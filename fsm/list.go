@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -262,7 +263,7 @@ func lrem(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errNotInteger
 	}
-	if n == math.MinInt64 && tx.at(LevelBacklog) {
+	if n == math.MinInt64 && tx.has(level.Redis8Arguments) {
 		return errRange
 	}
 	d, ok, fail := tx.list(args[1])

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -88,7 +89,7 @@ func lmpop(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errSyntax
 	}
-	count, fail := parsePopCount(rest[1:], tx.at(LevelBacklog))
+	count, fail := parsePopCount(rest[1:], tx.has(level.Redis8Arguments))
 	if fail.IsError() {
 		return fail
 	}

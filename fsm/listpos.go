@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -32,11 +33,11 @@ func findElem(tx *Tx, d *value.List, s string) int {
 }
 
 // findToRemove returns up to limit elements that equal s, and charges for their removal. From
-// LevelBacklog on, it charges only for the part of the list that it has to look at: libraries
+// level 4 on, it charges only for the part of the list that it has to look at: libraries
 // remove jobs near the end of a long queue, many in one script.
 func findToRemove(tx *Tx, d *value.List, s string, limit int, back bool) value.Matches {
 	tx.charge(cost.Made(len(s)))
-	if tx.st.level < LevelBacklog {
+	if !tx.has(level.CheapListSearch) {
 		tx.charge(compareElems(d, d.Size(), s))
 		if findElem(tx, d, s) < 0 {
 			return value.Matches{}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -49,18 +50,18 @@ var (
 // MERGE does.
 const (
 	loadForce = "force"
-	loadMerge = "merge" // from LevelAnswers on
+	loadMerge = "merge" // from level 3 on
 )
 
 // overKeys reports whether a state may be loaded although there are keys.
 func (tx *Tx) overKeys(how []byte) bool {
-	return string(how) == loadForce || string(how) == loadMerge && tx.at(LevelAnswers) || tx.st.syncsStandby(how)
+	return string(how) == loadForce || string(how) == loadMerge && tx.has(level.Simpledb) || tx.st.syncsStandby(how)
 }
 
 // againstLink returns an error if a load is not the full sync of the cluster's present link, and yet has to be.
 func (tx *Tx) againstLink(how []byte) resp.Value {
 	switch {
-	case tx.st.syncsStandby(how) || !tx.at(LevelBacklog):
+	case tx.st.syncsStandby(how) || !tx.has(level.Replication):
 	case strings.HasPrefix(string(how), loadStandby):
 		return ErrStaleSession
 	case tx.st.link.follows():
@@ -143,7 +144,7 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	}
 	if err != nil {
 		// The node that received the parts has not decoded them, or not in this version.
-		if tx.at(LevelBacklog) || tx.bounded() && !errors.Is(err, ErrNewer) {
+		if tx.has(level.CheckedRestore) || tx.bounded() && !errors.Is(err, ErrNewer) {
 			tx.st.loading = nil
 			return errLoadParts
 		}
@@ -151,20 +152,20 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		tx.fault = fmt.Errorf("a state that was restored: %w", err)
 		return resp.Nil
 	}
-	if !tx.at(LevelAnswers) && from.needsLevelAnswers() || !tx.at(LevelBacklog) && from.functions.redis8 > 0 {
+	if !tx.has(level.NewerValues) && from.hasNewerValue() || !tx.has(level.NewestValues) && from.functions.redis8 > 0 {
 		tx.st.loading = nil
 		return errLoadLevel
 	}
-	if !tx.at(LevelBacklog) && from.hasExtendedStreams() {
+	if !tx.has(level.NewestValues) && from.hasExtendedStreams() {
 		tx.st.loading = nil
 		return errLoadLevel
 	}
-	if tx.at(LevelGuards) && !tx.overKeys(args[2]) && !from.functions.covers(&tx.st.functions) {
+	if tx.has(level.KeptLibraries) && !tx.overKeys(args[2]) && !from.functions.covers(&tx.st.functions) {
 		tx.st.loading = nil
 		return errLoadLibraries
 	}
 	switch tx.st.effects.ending = cutOff; {
-	case string(args[2]) == loadMerge && tx.at(LevelAnswers):
+	case string(args[2]) == loadMerge && tx.has(level.Simpledb):
 		tx.merge(from)
 	case tx.st.syncsStandby(args[2]):
 		tx.st.takeFromPrimary(from)
@@ -175,11 +176,11 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	return resp.OK
 }
 
-// needsLevelAnswers reports whether there are values that are only known from LevelAnswers on.
-func (s *State) needsLevelAnswers() bool {
+// hasNewerValue reports whether there are values that are only known from level 3 on.
+func (s *State) hasNewerValue() bool {
 	for i := range s.dbs {
 		for o := range s.dbs[i].all() {
-			if o.needsLevelAnswers() {
+			if o.hasNewerValue() {
 				return true
 			}
 		}
@@ -187,7 +188,7 @@ func (s *State) needsLevelAnswers() bool {
 	return false
 }
 
-// hasExtendedStreams reports whether there are streams that need LevelBacklog.
+// hasExtendedStreams reports whether there are streams that need level 4.
 func (s *State) hasExtendedStreams() bool {
 	for i := range s.dbs {
 		for o := range s.dbs[i].all() {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -86,14 +87,14 @@ func (s *State) accountDirty() {
 	s.dirty = s.dirty[:0]
 }
 
-// Bytes estimates the size of the data: keys, values and, from LevelBounds on, scripts and
+// Bytes estimates the size of the data: keys, values and, from level 1 on, scripts and
 // libraries. The process needs more.
 func (s *State) Bytes() int64 {
 	n := 0
 	for db := range s.dbs {
 		n += s.dbs[db].bytes
 	}
-	if s.level >= LevelBounds {
+	if level.CodeSize.On(s.level) {
 		n += s.scripts.bytes + s.functions.bytes
 	}
 	return int64(n)

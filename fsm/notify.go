@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 )
 
 // Keyspace notifications are made by each node as it applies an entry, for its own
@@ -40,7 +41,7 @@ const (
 	notifyAll = notifyArray<<1 - 1
 	toSubkeys = toSubkeyspace | toSubkeyevent | toSubkeyspaceItem | toSubkeyspaceEvent
 
-	// backlogEvents are unknown below LevelBacklog. An A is valid at all levels.
+	// backlogEvents are unknown below level 4. An A is valid at all levels.
 	backlogEvents = notifyArray | notifyOverwritten | notifyTypeChanged | toSubkeys
 )
 
@@ -108,7 +109,7 @@ func parseEventText(text string) (string, error) {
 // eventsLevel returns the lowest level that knows all letters.
 func eventsLevel(text string) uint64 {
 	if flags, _ := eventsOf(strings.ReplaceAll(text, "A", "")); flags&backlogEvents != 0 {
-		return LevelBacklog
+		return level.NewerEvents.Level()
 	}
 	return 0
 }

@@ -101,8 +101,8 @@ func (o *object) fieldsExpire() bool {
 	return ok
 }
 
-// needsLevelAnswers reports whether o has what is only known from LevelAnswers on.
-func (o *object) needsLevelAnswers() bool {
+// hasNewerValue reports whether o has what is only known from level 3 on.
+func (o *object) hasNewerValue() bool {
 	s, ok := o.val().(*value.Stream)
 	return ok && (s.Releases() || s.Producers.Has()) || o.fieldsExpire()
 }

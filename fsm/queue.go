@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -238,7 +239,7 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 		return errSyntax
 	}
 	count, offset := int64(10), int64(0)
-	if last := len(args) - 1; last > 4 && resp.Is(args[last-1], "OFFSET") && tx.at(LevelBacklog) {
+	if last := len(args) - 1; last > 4 && resp.Is(args[last-1], "OFFSET") && tx.has(level.QueueOffsets) {
 		var ok bool
 		if offset, ok = num.Parse(args[last]); !ok || offset < 0 {
 			return errNotInteger

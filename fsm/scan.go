@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -25,14 +26,14 @@ type scanOptions struct {
 
 var errNoValues = resp.Err("ERR NOVALUES option can only be used in HSCAN")
 
-// parseCursor reads a cursor. From LevelBacklog on it may start with blanks and a sign, as in Redis,
+// parseCursor reads a cursor. From level 4 on it may start with blanks and a sign, as in Redis,
 // unless it is a plain negative number.
 func parseCursor(tx *Tx, arg []byte) (cursor uint64, ok bool) {
 	digits, negative := string(arg), false
 	if n, plain := num.Parse(arg); plain {
 		return uint64(n), n >= 0
 	}
-	if tx.at(LevelBacklog) {
+	if tx.has(level.Redis8Arguments) {
 		if digits, negative = strings.CutPrefix(strings.TrimLeft(digits, " \t\n\v\f\r"), "-"); !negative {
 			digits = strings.TrimPrefix(digits, "+")
 		}
@@ -54,7 +55,7 @@ func parseScanOptions(tx *Tx, args [][]byte, own string) (opt scanOptions, fail 
 			i-- // it has no argument
 			continue
 		}
-		if resp.Is(args[i], "NOVALUES") && tx.at(LevelBacklog) {
+		if resp.Is(args[i], "NOVALUES") && tx.has(level.Redis8Arguments) {
 			return opt, errNoValues
 		}
 		if i+1 == len(args) {
@@ -74,7 +75,7 @@ func parseScanOptions(tx *Tx, args [][]byte, own string) (opt scanOptions, fail 
 		case resp.Is(args[i], "MATCH"):
 			opt.match, opt.matching = string(value), string(value) != "*"
 		case own == "TYPE" && resp.Is(args[i], own):
-			opt.typeName, opt.typed = string(value), len(value) > 0 || tx.at(LevelBacklog)
+			opt.typeName, opt.typed = string(value), len(value) > 0 || tx.has(level.Redis8Arguments)
 		default:
 			return opt, errSyntax
 		}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -73,7 +74,7 @@ func (tx *Tx) runLua(keys, argv [][]byte, readOnly, full bool, code func(*lua.Ma
 		m = &tx.st.machine
 		m.Exclusive = true
 	}
-	m.Redis8 = tx.st.level >= LevelBacklog // also for reads, which must see the same version
+	m.Redis8 = tx.has(level.Redis8Scripts) // also for reads, which must see the same version
 	defer func() {
 		if m.Relayed {
 			tx.calls.passOn(v)
@@ -82,7 +83,7 @@ func (tx *Tx) runLua(keys, argv [][]byte, readOnly, full bool, code func(*lua.Ma
 	if !tx.bounded() {
 		return code(m, &scriptHost{tx: tx, readOnly: readOnly, full: full})
 	}
-	m.Meter, m.Deep, m.Unshared = &tx.meter, tx.at(LevelAnswers), tx.loads()
+	m.Meter, m.Deep, m.Unshared = &tx.meter, tx.has(level.DeepScripts), tx.loads()
 	defer func() { m.Meter, m.Deep, m.Unshared = nil, false, false }()
 	host := &scriptHost{tx: tx, readOnly: readOnly, full: full}
 	outer := tx.beginScript(m, keys, argv)
@@ -137,7 +138,7 @@ func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) res
 	var p *lua.Program
 	var err error
 	tx.chargeCompile(sha, body)
-	if readOnly && (!tx.write || !tx.at(LevelBacklog)) {
+	if readOnly && (!tx.write || !tx.has(level.KeptScripts)) {
 		p, err = tx.st.scripts.compile(sha, body, tx.scriptForm())
 	} else {
 		tx.st.allocated += undoBytes + copyBytes
@@ -165,7 +166,7 @@ func scriptLoad(tx *Tx, args [][]byte) resp.Value {
 	tx.charge(cost.Made(len(args[2])))
 	body := string(args[2])
 	sha := lua.Sum(body)
-	if tx.bounded() && !tx.at(LevelBacklog) && tx.full() {
+	if tx.bounded() && !tx.has(level.KeptScripts) && tx.full() {
 		return errOOM
 	}
 	tx.chargeCompile(sha, body)
@@ -175,7 +176,7 @@ func scriptLoad(tx *Tx, args [][]byte) resp.Value {
 	return resp.Str(sha)
 }
 
-// scriptKeep is for the node, from LevelBacklog on: it caches a script that has run as a read.
+// scriptKeep is for the node, from level 4 on: it caches a script that has run as a read.
 func scriptKeep(tx *Tx, args [][]byte) resp.Value {
 	tx.charge(cost.Made(len(args[1])))
 	body := string(args[1])

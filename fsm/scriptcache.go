@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -22,7 +23,7 @@ const (
 )
 
 // maxScriptBytes bounds the size of all cached scripts, and likewise of all libraries:
-// about two megabytes of source each. It applies from LevelBounds on.
+// about two megabytes of source each. It applies from level 1 on.
 const maxScriptBytes = 64 << 20
 
 var errScriptsFull = resp.Err("OOM scripts take too much memory: SCRIPT FLUSH forgets them")
@@ -74,9 +75,9 @@ func (s *scripts) body(sha string) (string, bool) {
 }
 
 // formAt returns how scripts are compiled at a level. Bounded is Tx.bounded.
-func formAt(level uint64, bounded bool) lua.Form {
+func formAt(at uint64, bounded bool) lua.Form {
 	switch {
-	case level >= LevelBacklog:
+	case level.Redis8Scripts.On(at):
 		return lua.Hoisted
 	case bounded:
 		return lua.Strict
@@ -156,8 +157,8 @@ func (s *scripts) forget(u *undo) {
 }
 
 // forgetSteps returns what a new script is charged for forget.
-func (s *scripts) forgetSteps(level uint64) int {
-	if level < LevelBacklog {
+func (s *scripts) forgetSteps(at uint64) int {
+	if !level.CheapCode.On(at) {
 		return cost.Times(len(s.bySHA), cost.Element)
 	}
 	return cost.Times(len(s.evaluated), cost.Element)

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -37,16 +38,15 @@ var scriptRows = map[string]*Command{
 	"ECHO":    {Row: &spec.Row{Name: "ECHO", Arity: 2, Flags: spec.Read}, Run: func(_ *Tx, args [][]byte) resp.Value { return resp.Str(string(args[1])) }},
 	"TIME":    {Row: &spec.Row{Name: "TIME", Arity: 1, Flags: spec.Read}, Run: scriptTime},
 	"SELECT":  {Row: &spec.Row{Name: "SELECT", Arity: 2, Flags: spec.Read}, Run: scriptSelect},
-	"WAIT":    {Row: &spec.Row{Name: "WAIT", Arity: 3, Flags: spec.Read}, Run: scriptWait},
-	"WAITAOF": {Row: &spec.Row{Name: "WAITAOF", Arity: 4, Flags: spec.Read}, Run: scriptWaitAOF},
+	"WAIT":    {Row: &spec.Row{Name: "WAIT", Arity: 3, Flags: spec.Read, Feature: level.BlockingInScripts}, Run: scriptWait},
+	"WAITAOF": {Row: &spec.Row{Name: "WAITAOF", Arity: 4, Flags: spec.Read, Feature: level.Redis8ScriptCalls}, Run: scriptWaitAOF},
 }
 
 // A callable is a command as scripts find it by name.
 type callable struct {
 	*Command
-	node  bool // answered by the node itself, so not allowed in scripts
-	late  bool // allowed from LevelAnswers on
-	later bool // allowed from LevelBacklog on
+	node  bool     // answered by the node itself, so not allowed in scripts
+	needs *Feature // to be allowed in scripts; may be nil
 }
 
 // callables has each name in upper and lower case, which saves most calls a conversion.
@@ -59,14 +59,17 @@ func init() {
 			continue
 		}
 		if c := Lookup(row.Name); c != nil {
-			late := row.Group == spec.Queue || c.blocker != nil && c.Flags&spec.MovableKeys == 0
-			add(row.Name, callable{Command: c, late: late})
+			found := callable{Command: c}
+			if row.Group == spec.Queue || c.blocker != nil && c.Flags&spec.MovableKeys == 0 {
+				found.needs = level.BlockingInScripts
+			}
+			add(row.Name, found)
 		} else {
-			add(row.Name, callable{Command: &Command{Row: &spec.Row{Name: row.Name}}, node: true})
+			add(row.Name, callable{Command: &Command{Row: &spec.Row{Name: row.Name, Feature: row.Feature}}, node: true})
 		}
 	}
 	for name, c := range scriptRows {
-		add(name, callable{Command: c, late: name == "WAIT", later: name == "WAITAOF"})
+		add(name, callable{Command: c, needs: c.Feature})
 	}
 	add("MIGRATE", callable{Command: &Command{Row: &spec.Row{Name: "MIGRATE"}}, node: true}) // of Redis, not of trivet
 	lateTable = table
@@ -99,13 +102,13 @@ func (h *scriptHost) find(args [][]byte) (*Command, resp.Value) {
 		c = findRow(c.Name + "|" + strings.ToUpper(string(args[1])))
 	}
 	switch {
-	case found.node && !h.tx.at(LevelBacklog) && (c.Name == "PSYNC" || c.Name == "REPLCONF"): // they had no row
+	case found.node && !h.tx.has(level.Replication) && (c.Name == "PSYNC" || c.Name == "REPLCONF"): // they had no row
 		return nil, errScriptName
-	case found.node:
+	case found.node && h.tx.has(c.Feature):
 		return c, h.forbidden(args)
-	case found.late && !h.tx.at(LevelAnswers), found.later && !h.tx.at(LevelBacklog):
+	case !h.tx.has(found.needs):
 		return c, errInScript
-	case c == nil || c.Flags&spec.Internal != 0 || !h.tx.at(LevelOf(c.Flags)):
+	case c == nil || c.Flags&spec.Internal != 0 || !h.tx.has(c.Feature):
 		return nil, errScriptName
 	case !c.ArityOK(len(args)) || c.Flags&spec.Container != 0:
 		return c, errScriptArity
@@ -119,7 +122,7 @@ func (h *scriptHost) find(args [][]byte) (*Command, resp.Value) {
 
 // Call runs a command for a script. If the command panics, at a limit or by a bug, the
 // script has to end: the panic must not become a Lua error, which the script could catch.
-// Below LevelBounds it did.
+// Below level 1 it did.
 func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 	reads := h.tx.reads
 	defer func() {
@@ -137,7 +140,7 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 	if !fail.IsError() {
 		fail = h.refuse(c)
 	}
-	if !fail.IsError() && c.Group == "stream" && h.tx.at(LevelAnswers) && !h.tx.at(LevelBacklog) && Waits(c, args) {
+	if !fail.IsError() && c.Group == "stream" && h.tx.has(level.BlockingInScripts) && !h.tx.has(level.Redis8ScriptCalls) && Waits(c, args) {
 		fail = resp.Err("ERR " + string(args[0]) + " command is not allowed with BLOCK option from scripts")
 	}
 	if fail.IsError() {
@@ -194,21 +197,21 @@ func (h *scriptHost) Known(args [][]byte) bool {
 }
 
 // Allowed reports whether the user may call a command. Without limits on the user it is
-// true for any command. Else, below LevelBacklog, it is false for those that scripts must not call.
+// true for any command. Else, below level 4, it is false for those that scripts must not call.
 func (h *scriptHost) Allowed(args [][]byte) bool {
 	if h.tx.user == nil {
 		return true
 	}
 	c, fail := h.find(args)
 	if fail.IsError() {
-		row := declaredRow(args)
-		if row == nil || !h.tx.at(LevelBacklog) {
+		row := h.tx.declaredRow(args)
+		if row == nil || !h.tx.has(level.Redis8Permissions) {
 			return false
 		}
 		c = &Command{Row: row}
 	}
 	why, _ := h.tx.user.Check(h.tx.callOf(c, args))
-	return why == acl.Allowed || why == acl.DeniedPattern && h.tx.at(LevelAnswers)
+	return why == acl.Allowed || why == acl.DeniedPattern && h.tx.has(level.ScriptPermissions)
 }
 
 // Seed returns a random number, the same one on all nodes.
@@ -232,7 +235,7 @@ func scriptTime(tx *Tx, _ [][]byte) resp.Value {
 // scriptSelect changes the database until the script ends.
 func scriptSelect(tx *Tx, args [][]byte) resp.Value {
 	tooLarge := errDBIndex
-	if tx.at(LevelBacklog) {
+	if tx.has(level.Redis8ScriptCalls) {
 		tooLarge = errInt32
 	}
 	db, fail := parseDB(args[1], errNotInteger, tooLarge)

@@ -2,10 +2,11 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 )
 
-// A scriptKeeper caches the scripts of a request that was rolled back, from LevelBacklog on.
+// A scriptKeeper caches the scripts of a request that was rolled back, from level 4 on.
 //
 // Redis never rolls back, so a client that has sent a script once sends only its SHA1 from then on.
 // In a pipeline or transaction it may not even look at the NOSCRIPT that follows, and lose jobs.
@@ -20,7 +21,7 @@ func (s *State) scriptKeeper() scriptKeeper { return scriptKeeper{s, cost.New(co
 // as are those that there are no steps left for.
 func (k *scriptKeeper) keep(args [][]byte) {
 	s := k.st
-	if s.level < LevelBacklog {
+	if !level.KeptScripts.On(s.level) {
 		return
 	}
 	for len(args) > 2 && wraps(args[0]) {

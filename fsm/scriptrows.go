@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -17,7 +18,7 @@ var (
 
 // scriptWait counts no followers, because the state does not know the other nodes.
 func scriptWait(tx *Tx, args [][]byte) resp.Value {
-	if !tx.at(LevelBacklog) {
+	if !tx.has(level.Redis8ScriptCalls) {
 		return resp.Int(0)
 	}
 	if _, ok := num.Parse(args[1]); !ok {
@@ -59,22 +60,25 @@ func (tx *Tx) checkWaitTimeout(arg []byte) (fail resp.Value) {
 }
 
 // declaredRow returns the row of a command, or of its subcommand if args name one, whether or not
-// scripts may call it. It is nil if there is none.
-func declaredRow(args [][]byte) *spec.Row {
+// scripts may call it. It is nil if there is none at the cluster's level.
+func (tx *Tx) declaredRow(args [][]byte) *spec.Row {
 	row := spec.Lookup(strings.ToUpper(string(args[0])))
 	if row != nil && row.Flags&spec.Container != 0 && len(args) > 1 {
-		return spec.Lookup(row.Name + "|" + strings.ToUpper(string(args[1][:min(len(args[1]), maxCommandName)])))
+		row = spec.Lookup(row.Name + "|" + strings.ToUpper(string(args[1][:min(len(args[1]), maxCommandName)])))
+	}
+	if row == nil || !tx.has(row.Feature) {
+		return nil
 	}
 	return row
 }
 
-// forbidden returns the error for a command that the node answers itself. From LevelBacklog on its
+// forbidden returns the error for a command that the node answers itself. From level 4 on its
 // subcommand and arity are checked first, as in Redis.
 func (h *scriptHost) forbidden(args [][]byte) resp.Value {
-	if !h.tx.at(LevelBacklog) || spec.Lookup(strings.ToUpper(string(args[0]))) == nil {
+	if !h.tx.has(level.Redis8ScriptCalls) || spec.Lookup(strings.ToUpper(string(args[0]))) == nil {
 		return errInScript
 	}
-	switch row := declaredRow(args); {
+	switch row := h.tx.declaredRow(args); {
 	case row == nil:
 		return errScriptName
 	case !row.ArityOK(len(args)):
@@ -85,6 +89,6 @@ func (h *scriptHost) forbidden(args [][]byte) resp.Value {
 
 // ArityOK reports whether a known command has the right number of arguments.
 func (h *scriptHost) ArityOK(args [][]byte) bool {
-	row := declaredRow(args)
+	row := h.tx.declaredRow(args)
 	return row == nil || row.ArityOK(len(args))
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -222,7 +223,7 @@ func delEX(tx *Tx, args [][]byte) resp.Value {
 	if len(args) != 2 && len(args) != 4 {
 		return errArity("delex")
 	}
-	if len(args) == 4 && tx.at(LevelBacklog) {
+	if len(args) == 4 && tx.has(level.Redis8Events) {
 		tx.missing(args[1])
 	}
 	o := tx.get(args[1])

@@ -11,6 +11,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -27,7 +28,7 @@ var settingCode = code{
 // limit. A maxmemory of CONFIG SET has precedence.
 const MemoryFlag = "maxmemory-flag"
 
-// Settings of a cluster that takes the place of a Redis under Sentinel, from LevelGuards on.
+// Settings of a cluster that takes the place of a Redis under Sentinel, from level 5 on.
 const (
 	SentinelName  = "sentinel-name"  // the group's name, under which Sentinel clients find the cluster
 	SentinelSaved = "sentinel-saved" // what trivet cutover needs to give the group back to its Sentinels
@@ -109,10 +110,10 @@ func SettingLevel(name, value string) uint64 {
 		return eventsLevel(value)
 	}
 	if (name == idmpDurationSetting || name == idmpSizeSetting) && value != Unset {
-		return LevelBacklog
+		return level.IdempotenceRecords.Level()
 	}
 	if (name == SentinelName || name == SentinelSaved) && value != Unset {
-		return LevelGuards
+		return level.SentinelGroups.Level()
 	}
 	return 0
 }

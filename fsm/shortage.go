@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -11,7 +12,7 @@ import (
 // nothing. The others share a fixed headroom above the size at which the shortage began.
 
 // DiskFull is the setting that says that the cluster is out of disk space. The leader sets and
-// removes it, from LevelBacklog on.
+// removes it, from level 4 on.
 const DiskFull = "disk-full"
 
 // ErrDiskFull is the reply to a write for which there is no disk space.
@@ -80,7 +81,7 @@ func (h *shortage) draining() bool { return h.takenAt != 0 }
 // checkResources begins or ends a shortage. It runs once per entry, so that requests pay nothing
 // while there is none.
 func (s *State) checkResources() {
-	if s.level < LevelBacklog {
+	if !level.Shortages.On(s.level) {
 		return
 	}
 	h := &s.shortage
@@ -105,7 +106,7 @@ func (s *State) checkResources() {
 
 // noteTake records that a job was taken.
 func (s *State) noteTake() {
-	if s.level >= LevelBacklog {
+	if level.Shortages.On(s.level) {
 		s.shortage.takenAt = s.now
 	}
 }
@@ -213,7 +214,7 @@ func encodeShortage(e *value.Encoder, f *Frozen) {
 func decodeShortage(d *value.Decoder, s *State) {
 	const most = 1 << 60 // so that sums cannot overflow
 	h := &s.shortage
-	wrong := *h != shortage{} || s.level < LevelBacklog
+	wrong := *h != shortage{} || !level.Shortages.On(s.level)
 	number := func() int64 {
 		n := d.Uvarint()
 		wrong = wrong || n > most

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -53,7 +54,7 @@ func (o *object) emptyKind() (k kind, shown resp.Value, ok bool) {
 // holdsNone reports whether o holds an empty container of kind k.
 func (tx *Tx) holdsNone(o *object, k kind) bool {
 	is, _, ok := o.emptyKind()
-	return ok && is == k && tx.at(LevelAnswers)
+	return ok && is == k && tx.has(level.Simpledb)
 }
 
 // leave stores an empty container of kind k if the key is missing or its container has

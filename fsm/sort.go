@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -54,7 +55,7 @@ func parseSortOptions(tx *Tx, args [][]byte, readOnly bool) (opt sortOptions, fa
 			opt.store = args[i]
 		case resp.Is(word, "BY") && left >= 1:
 			i++
-			if !opt.unsorted() || !tx.at(LevelBacklog) { // as in Redis, no later BY turns sorting on again
+			if !opt.unsorted() || !tx.has(level.Redis8Arguments) { // as in Redis, no later BY turns sorting on again
 				opt.by = args[i]
 			}
 		case resp.Is(word, "GET") && left >= 1:
@@ -239,10 +240,10 @@ func alphabetically(a, b *sortItem) int {
 	return strings.Compare(a.weight, b.weight)
 }
 
-// sortScore reads a weight. Below LevelBacklog it is as lenient as C's strtod: leading blanks are
+// sortScore reads a weight. Below level 4 it is as lenient as C's strtod: leading blanks are
 // skipped, an empty string is 0, and a zero byte ends it. So it is for a primary, which may be Redis 7.2.
 func sortScore(tx *Tx, s string) (float64, bool) {
-	if tx.at(LevelBacklog) && !tx.followed {
+	if tx.has(level.Redis8Arguments) && !tx.followed {
 		score, fits, ok := strtod(s)
 		return score, fits && ok
 	}

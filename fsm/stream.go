@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -48,12 +49,12 @@ func (tx *Tx) stream(key []byte) (s *value.Stream, ok bool, fail resp.Value) {
 }
 
 // ownStream returns a stream, which must exist, for a change that leaves its entries alone. It
-// signals nothing. From LevelBacklog on WATCH does not see the change, as in Redis.
+// signals nothing. From level 4 on WATCH does not see the change, as in Redis.
 func (tx *Tx) ownStream(key []byte) *value.Stream {
 	o := tx.keys().get(key)
 	rev, allocated := o.rev, tx.st.allocated
 	o = tx.own(key, o)
-	if tx.at(LevelBacklog) {
+	if tx.has(level.StreamRevisions) {
 		o.rev = rev
 		// Without a new revision, own counts a copy each time. One is enough for a script's loop.
 		k := dbKey{tx.db, o.key}
@@ -65,10 +66,10 @@ func (tx *Tx) ownStream(key []byte) *value.Stream {
 	return o.val().(*value.Stream)
 }
 
-// amendStream is ownStream for a change that blocked clients may wait for. Below LevelBacklog it
+// amendStream is ownStream for a change that blocked clients may wait for. Below level 4 it
 // also invalidates client-side caches.
 func (tx *Tx) amendStream(key []byte) *value.Stream {
-	if !tx.at(LevelBacklog) {
+	if !tx.has(level.StreamRevisions) {
 		s, _ := change[*value.Stream](tx, key, kindStream)
 		return s
 	}
@@ -269,7 +270,7 @@ func xsetid(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	case !ok:
 		return errNoSuchKey
-	case tx.at(LevelAnswers) && opt.id.Less(s.Deleted):
+	case tx.has(level.Redis72Errors) && opt.id.Less(s.Deleted):
 		return errSetIDDeleted
 	case s.Size() > 0 && opt.id.Less(s.Edge(true).ID):
 		return errSetIDTop
@@ -277,7 +278,7 @@ func xsetid(tx *Tx, args [][]byte) resp.Value {
 		return errSetIDLength
 	}
 	s = tx.amendStream(args[1])
-	if opt.id.Less(s.Last) && tx.at(LevelBacklog) {
+	if opt.id.Less(s.Last) && tx.has(level.StreamLag) {
 		tx.unskipAfter(s, opt.id)
 	}
 	s.Last = opt.id

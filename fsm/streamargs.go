@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -99,8 +100,8 @@ func (t *trimming) runUnread(tx *Tx, s *value.Stream) int64 {
 }
 
 // byNodes reports whether to remove whole nodes only. That is what ~ means in Redis;
-// below LevelAnswers it means the same as =.
-func (t *trimming) byNodes(tx *Tx) bool { return t.approx && tx.at(LevelAnswers) }
+// below level 3 it means the same as =.
+func (t *trimming) byNodes(tx *Tx) bool { return t.approx && tx.has(level.ApproximateTrim) }
 
 // freed returns the size of the first node of s if it may be removed after gone entries,
 // else 0. Own says that s may be changed.
@@ -225,7 +226,7 @@ func (p *trimParser) done(wanted bool) (trimming, resp.Value) {
 
 // parseXTrim parses: XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED].
 func parseXTrim(tx *Tx, args [][]byte) (trimming, resp.Value) {
-	p := trimParser{newer: tx.at(LevelAnswers), obeys: tx.timeless}
+	p := trimParser{newer: tx.has(level.StreamReferences), obeys: tx.timeless}
 	for rest := args[2:]; len(rest) > 0; {
 		n, fail := p.option(tx, rest)
 		switch {
@@ -251,9 +252,9 @@ type xaddOptions struct {
 }
 
 // parseXAdd parses: XADD key [NOMKSTREAM] [IDMP producer-id idempotent-id |
-// IDMPAUTO producer-id] [trimming] id field value ... Below LevelAnswers there is no IDMP.
+// IDMPAUTO producer-id] [trimming] id field value ... Below level 3 there is no IDMP.
 func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
-	p := trimParser{newer: tx.at(LevelAnswers), obeys: tx.timeless}
+	p := trimParser{newer: tx.has(level.StreamReferences), obeys: tx.timeless}
 	rest := args[2:]
 	for len(rest) > 0 && string(rest[0]) != "*" {
 		n, fail := p.option(tx, rest)
@@ -263,7 +264,7 @@ func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
 		case n == 0 && resp.Is(rest[0], "NOMKSTREAM"):
 			opt.existing = true
 			n = 1
-		case n == 0 && tx.at(LevelAnswers):
+		case n == 0 && tx.has(level.Idempotence):
 			if n, fail = opt.message.option(rest); fail.IsError() {
 				return opt, fail
 			}
@@ -302,7 +303,7 @@ func (opt *xaddOptions) parseID(tx *Tx, arg []byte) resp.Value {
 	if opt.id, opt.autoSeq = value.ParseOpenID(arg); opt.autoSeq {
 		return resp.Nil
 	}
-	if ms, open := bytes.CutSuffix(arg, []byte("-*")); open && tx.at(LevelBacklog) && len(arg) <= maxIDText && !bytes.Contains(ms, []byte("-")) {
+	if ms, open := bytes.CutSuffix(arg, []byte("-*")); open && tx.has(level.StreamArguments) && len(arg) <= maxIDText && !bytes.Contains(ms, []byte("-")) {
 		if opt.id, opt.autoSeq = tx.parseID(ms, 0); opt.autoSeq {
 			return resp.Nil
 		}
@@ -316,10 +317,10 @@ func (opt *xaddOptions) parseID(tx *Tx, arg []byte) resp.Value {
 // maxIDText is how many bytes of an ID Redis reads.
 const maxIDText = 127
 
-// parseID reads ms-seq, or ms alone with the given seq. From LevelBacklog on both numbers may be
+// parseID reads ms-seq, or ms alone with the given seq. From level 4 on both numbers may be
 // written as loosely as a cursor, as in Redis.
 func (tx *Tx) parseID(arg []byte, seq uint64) (id value.StreamID, ok bool) {
-	if id, ok = value.ParseStreamID(arg, seq); ok || !tx.at(LevelBacklog) || len(arg) > maxIDText {
+	if id, ok = value.ParseStreamID(arg, seq); ok || !tx.has(level.StreamArguments) || len(arg) > maxIDText {
 		return id, ok
 	}
 	ms, rest, both := bytes.Cut(arg, []byte("-"))

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -15,7 +16,7 @@ func rdbID(id value.StreamID) rdb.ID { return rdb.ID{Ms: id.Ms, Seq: id.Seq} }
 
 func idOf(id rdb.ID) value.StreamID { return value.StreamID{Ms: id.Ms, Seq: id.Seq} }
 
-// describeStream converts a stream for DUMP. Below LevelBacklog it keeps to the format of Redis 7.0,
+// describeStream converts a stream for DUMP. Below level 4 it keeps to the format of Redis 7.0,
 // even in a read, so that the cluster can restore its own payloads.
 func (tx *Tx) describeStream(s *value.Stream) *rdb.Stream {
 	d := tx.describeStreamState(s)
@@ -33,7 +34,7 @@ func (tx *Tx) describeStreamState(s *value.Stream) *rdb.Stream {
 		d.Groups = append(d.Groups, describeGroup(name, g))
 		return true
 	})
-	if tx.st.level >= LevelBacklog {
+	if tx.has(level.StreamDumps) {
 		d.IDMP = tx.describeIDMP(&s.Producers)
 		return d
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -132,16 +133,16 @@ func (tx *Tx) putString(key, value []byte, expireAt int64) {
 	tx.put(key, &object{str: tx.keep(value), due: dueAt(expireAt, "")})
 }
 
-// setWords are the options of SET that take no time. Those from LevelAnswers on come last.
+// setWords are the options of SET that take no time. Those from level 3 on come last.
 var setWords = append([]string{"NX", "XX", "GET", "KEEPTTL"}, conditions...)
 
 func set(tx *Tx, args [][]byte) resp.Value {
 	words := setWords
-	if !tx.at(LevelAnswers) {
+	if !tx.has(level.NewerStrings) {
 		words = words[:len(words)-len(conditions)]
 	}
 	opt, ok := parseSetOptions(args[3:], words...)
-	if !ok || opt.cond.word != "" && (opt.has("NX") || opt.has("XX")) && !tx.at(LevelBacklog) {
+	if !ok || opt.cond.word != "" && (opt.has("NX") || opt.has("XX")) && !tx.has(level.Redis8Arguments) {
 		return errSyntax
 	}
 	at, fail := opt.deadline(tx, "set")
@@ -169,7 +170,7 @@ func set(tx *Tx, args [][]byte) resp.Value {
 		return resp.Nil
 	}
 	expires := at != 0
-	if expires && at <= tx.expiredBy() && tx.at(LevelBacklog) {
+	if expires && at <= tx.expiredBy() && tx.has(level.PastDeadlines) {
 		if old != nil {
 			tx.removeIf(args[1], old, condition{})
 		}
@@ -319,7 +320,7 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 			if old := tx.get(pairs[i]); old != nil {
 				until = old.expireAt()
 			}
-		} else if at != 0 && at <= tx.expiredBy() && tx.at(LevelBacklog) {
+		} else if at != 0 && at <= tx.expiredBy() && tx.has(level.PastDeadlines) {
 			tx.get(pairs[i]) // a key that is named twice expires in between
 		}
 		tx.putString(pairs[i], pairs[i+1], until)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -44,7 +45,7 @@ type delivery struct {
 	elems  []resp.Value // of a list, in the order of the reply
 	items  []value.Item // of a sorted set
 
-	expireAt int64 // of the key at the pop, from LevelBacklog on; 0 for none
+	expireAt int64 // of the key at the pop, from level 4 on; 0 for none
 }
 
 // deliveries are in the order in which they were applied. Frozen views and savepoints share the
@@ -163,7 +164,7 @@ func (tx *Tx) deliver(key []byte, front bool, elems []resp.Value, items []value.
 		return
 	}
 	p := delivery{origin: tx.batch.Origin, id: tx.number, seq: tx.batch.Seq, place: tx.place, db: tx.db, front: front, elems: elems, items: items}
-	if tx.st.level >= LevelBacklog {
+	if tx.has(level.ReturnedDeadlines) {
 		p.expireAt = tx.keys().get(key).expireAt()
 	}
 	all := &tx.st.deliveries
@@ -414,7 +415,7 @@ func decodeDeliveries(d *value.Decoder, s *State) {
 	for ; n > 0 && d.Err == nil; n-- {
 		p := delivery{origin: Origin{d.Fixed64(), d.Fixed32()}, id: d.Uvarint(), seq: d.Uvarint(), place: int(d.Uvarint()) - 1, db: int(d.Byte()), key: d.String()}
 		end := d.Byte()
-		if end&endExpires != 0 && s.level >= LevelBacklog {
+		if end&endExpires != 0 && level.ReturnedDeadlines.On(s.level) {
 			end &^= endExpires
 			if p.expireAt = int64(d.Fixed64()); p.expireAt <= 0 {
 				d.Fail("deadline of a pop that is wrong")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -119,7 +120,7 @@ func (tx *Tx) permit(c *Command, args [][]byte) resp.Value {
 	switch {
 	case why == acl.Allowed:
 		return resp.Nil
-	case why == acl.DeniedPattern && tx.at(LevelAnswers):
+	case why == acl.DeniedPattern && tx.has(level.ScriptPermissions):
 		return SortDenied(args)
 	case why == acl.DeniedPattern:
 		why = acl.DeniedKey
@@ -131,13 +132,13 @@ func (tx *Tx) permit(c *Command, args [][]byte) resp.Value {
 // callOf describes a script's call for the ACL check, as it was at the cluster's level.
 func (tx *Tx) callOf(c *Command, args [][]byte) *acl.Call {
 	call := c.CallOf(args, tx.categoriesOf(c))
-	if c.Name == "DELEX" && !tx.at(LevelBacklog) { // it was a read even without a condition
+	if c.Name == "DELEX" && !tx.has(level.Redis8Permissions) { // it was a read even without a condition
 		call.Keys[0].Access = acl.Read | acl.Write
 	}
-	if tx.at(LevelAnswers) {
+	if tx.has(level.ScriptPermissions) {
 		return call
 	}
-	if c.Name == "SET" && !spec.Said(args, 3, "GET") { // below LevelAnswers, only GET made SET a read
+	if c.Name == "SET" && !spec.Said(args, 3, "GET") { // below level 3, only GET made SET a read
 		call.Keys[0].Access = acl.Write
 	}
 	return call
@@ -146,13 +147,13 @@ func (tx *Tx) callOf(c *Command, args [][]byte) *acl.Call {
 // categoriesOf returns the ACL categories of a command that a script calls, or nil if they
 // are those of its row.
 func (tx *Tx) categoriesOf(c *Command) []string {
-	if before := categoriesBefore[c.Name]; before != nil && !tx.at(LevelAnswers) {
+	if before := categoriesBefore[c.Name]; before != nil && !tx.has(level.ScriptPermissions) {
 		return before
 	}
-	if c.Group == spec.Queue && !tx.at(LevelBacklog) { // they were not in @list
+	if c.Group == spec.Queue && !tx.has(level.Redis8Permissions) { // they were not in @list
 		return slices.DeleteFunc(c.ACLCategories(), func(name string) bool { return name == "@list" })
 	}
-	if c.Name == "WAIT" && !tx.at(LevelBacklog) { // it was not in @blocking
+	if c.Name == "WAIT" && !tx.has(level.Redis8Permissions) { // it was not in @blocking
 		return []string{"@slow", "@connection"}
 	}
 	return scriptCategories[c.Name]
@@ -165,7 +166,7 @@ var scriptCategories = map[string][]string{
 	"WAITAOF": {"@slow", "@blocking", "@connection"},
 }
 
-// categoriesBefore are the categories that LevelAnswers has changed, as they were before.
+// categoriesBefore are the categories that level 3 has changed, as they were before.
 var categoriesBefore = map[string][]string{
 	"OBJECT|HELP": {"@keyspace", "@read", "@slow"}, "MEMORY|USAGE": {"@keyspace", "@read", "@slow"},
 	"XGROUP|HELP": {"@read", "@stream", "@slow"}, "XINFO|HELP": {"@read", "@stream", "@slow"},

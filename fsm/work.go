@@ -7,13 +7,14 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
 // MaxReply bounds the reply to a command or transaction, in bytes: those of its strings,
-// and resp.ElemCost for each value. From LevelBacklog on it may be larger if the data are, see
+// and resp.ElemCost for each value. From level 4 on it may be larger if the data are, see
 // checkReply.
 const MaxReply = 128 << 20
 
@@ -69,8 +70,8 @@ func (tx *Tx) chargeReply(values, bytes int) {
 	tx.charge(values * cost.Element)
 }
 
-// bounded reports whether the limits apply. To writes they do from LevelBounds on.
-func (tx *Tx) bounded() bool { return !tx.write || tx.st.level >= LevelBounds }
+// bounded reports whether the limits apply. To writes they do from level 1 on.
+func (tx *Tx) bounded() bool { return tx.has(level.Bounds) }
 
 // run runs a read and recovers its panics.
 func (tx *Tx) run(c *Command, args [][]byte, faulty func(Panic)) (v resp.Value) {

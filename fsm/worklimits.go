@@ -22,7 +22,7 @@ const maxWorkLimit = 1_000_000_000_000_000
 // keeps it up to date. What a request may hold follows from it, unless work-memory is set.
 const NodeMemory = "node-memory"
 
-// workLimits are the settings that limit a request, from LevelBacklog on.
+// workLimits are the settings that limit a request, from level 4 on.
 type workLimits struct {
 	all        int            // steps
 	users      map[string]int // exceptions

@@ -136,7 +136,7 @@ func (tx *Tx) scriptFits(bytes, margin int) bool {
 }
 
 // checkReply ends a request if its next reply is too large. It is for replies that take the request
-// past MaxReply. From LevelBacklog on, their strings may be as large as all the data.
+// past MaxReply. From level 4 on, their strings may be as large as all the data.
 func (tx *Tx) checkReply(values, bytes int) {
 	if !tx.meter.Renews() || values < 0 || bytes < 0 || values > maxWorkLimit || bytes > maxWorkLimit {
 		panic(overrun{errReply})

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -153,7 +154,7 @@ func deleteEntries(tx *Tx, key []byte, group, args [][]byte) resp.Value {
 		}
 	}
 	if deleted {
-		if tx.at(LevelBacklog) { // the key has changed after all
+		if tx.has(level.StreamRevisions) { // the key has changed after all
 			tx.edit(key, tx.keys().get(key))
 		}
 		tx.notify(notifyStream, "xdel", key)
@@ -167,13 +168,13 @@ func (t *trimming) heeds() bool {
 }
 
 // deletable returns the entries to remove of a trim that heeds references, up to most. Below
-// LevelBacklog it looks at no more entries than the limit.
+// level 4 it looks at no more entries than the limit.
 func (t *trimming) deletable(tx *Tx, s *value.Stream, most int) (ids []value.StreamID) {
 	end := value.MaxStreamID
 	if t.refs == refsAcked {
 		end = s.Given()
 	}
-	kept, steps, byNodes := int64(0), t.refs.steps(s), tx.at(LevelBacklog)
+	kept, steps, byNodes := int64(0), t.refs.steps(s), tx.has(level.ReferenceTrim)
 	s.Each(value.StreamID{}, end, false, func(e *value.StreamEntry) bool {
 		short := t.by == trimMaxLen && int64(s.Size()-len(ids)) <= t.maxLen
 		spent := int64(len(ids))+kept == t.limit

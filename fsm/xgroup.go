@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -68,7 +69,7 @@ func parseXGroup(args [][]byte, create bool) (opt xgroupOptions, fail resp.Value
 
 // entriesRead returns the count that the group starts with. It cannot have read more than was added.
 func (opt *xgroupOptions) entriesRead(tx *Tx, s *value.Stream) int64 {
-	if opt.read > 0 && uint64(opt.read) > s.Added && tx.at(LevelBacklog) {
+	if opt.read > 0 && uint64(opt.read) > s.Added && tx.has(level.StreamLag) {
 		return int64(s.Added)
 	}
 	return opt.read

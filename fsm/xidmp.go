@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -103,7 +104,7 @@ func (tx *Tx) sentBefore(key []byte, s *value.Stream, opt *xaddOptions) (id valu
 	id, ok = s.Producers.Entry(by, value.Name(m.id), tx.now)
 	if tx.timeless { // the primary has decided: Redis sends a new entry with its ID, and a duplicate with *
 		ok = opt.auto
-	} else if !ok && m.auto && tx.at(LevelBacklog) && len(s.Producers.Oldest(by)) == oldContentIDSize {
+	} else if !ok && m.auto && tx.has(level.ContentIDs) && len(s.Producers.Oldest(by)) == oldContentIDSize {
 		// The first attempt may have come before the level rose.
 		id, ok = s.Producers.Entry(by, value.Name(oldContentID(tx, m.fields)), tx.now)
 	}
@@ -126,7 +127,7 @@ func (m *message) remember(tx *Tx, s *value.Stream, entry value.StreamID) {
 	}
 	switch {
 	case m.producer == nil:
-	case tx.at(LevelBacklog):
+	case tx.has(level.IdempotenceRecords):
 		s.Producers.Record(s, value.Name(m.producer), value.Name(m.id), entry, tx.now)
 		s.Producers.Added++
 	default:
@@ -169,7 +170,7 @@ func xidmpRecord(tx *Tx, args [][]byte) resp.Value {
 func (tx *Tx) adoptIdmpSettings(s *value.Stream) {
 	duration := tx.st.settings.Int(idmpDurationSetting, value.SentDuration)
 	size := tx.st.settings.Int(idmpSizeSetting, value.SentMaxSize)
-	if tx.at(LevelBacklog) && (duration != value.SentDuration || size != value.SentMaxSize) {
+	if tx.has(level.IdempotenceRecords) && (duration != value.SentDuration || size != value.SentMaxSize) {
 		// A restored backup may have any values.
 		s.Producers.Configure(min(max(duration, 1), maxIdmpDuration), int(min(max(size, 1), maxIdmpSize)))
 	}
@@ -209,7 +210,7 @@ func parseXCfgSet(args [][]byte) (duration, maxSize int64, fail resp.Value) {
 // those that it has.
 func xcfgset(tx *Tx, args [][]byte) resp.Value {
 	duration, maxSize, fail := parseXCfgSet(args[2:])
-	if fail.IsError() && !tx.at(LevelBacklog) {
+	if fail.IsError() && !tx.has(level.StreamArguments) {
 		return fail
 	}
 	switch _, ok, wrongType := tx.stream(args[1]); {

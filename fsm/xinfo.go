@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -50,10 +51,10 @@ func xinfoStream(tx *Tx, args [][]byte) resp.Value {
 		resp.Str("entries-added"), resp.Int(int64(s.Added)),
 		resp.Str("recorded-first-entry-id"), resp.Str(firstID.String()),
 	}
-	if p := &s.Producers; p.Has() || tx.at(LevelBacklog) {
+	if p := &s.Producers; p.Has() || tx.has(level.StreamInfo) {
 		room.take(12, 0)
 		producers, ids := p.Tracked()
-		if tx.at(LevelBacklog) {
+		if tx.has(level.StreamInfo) {
 			producers, ids = p.Live(tx.now, func() { tx.charge(cost.Lookup) })
 		}
 		info = append(info,
@@ -105,7 +106,7 @@ func lagOf(tx *Tx, s *value.Stream, g *value.Group) (read, lag resp.Value) {
 		read = resp.Int(g.Read)
 	}
 	unread := g.Unread
-	if !tx.at(LevelBacklog) {
+	if !tx.has(level.StreamLag) {
 		unread = g.Lag
 	}
 	if n, ok := unread(s); ok {
@@ -142,7 +143,7 @@ func fullGroups(s *value.Stream, r *room, count int64) resp.Value {
 			resp.Str("lag"), lag,
 			resp.Str("pel-count"), resp.Int(int64(g.Pending.Len())),
 		}
-		if n := g.Released.Len(); n > 0 || r.tx.at(LevelBacklog) {
+		if n := g.Released.Len(); n > 0 || r.tx.has(level.StreamInfo) {
 			r.take(2, 0)
 			info = append(info, resp.Str("nacked-count"), resp.Int(int64(n)))
 		}

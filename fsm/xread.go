@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -23,9 +24,9 @@ var (
 	errReadNoAck       = resp.Err("ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
 	errReadNew         = resp.Err("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
 	errReadUnbalanced  = resp.Err("ERR Unbalanced 'xread' list of streams: for each stream key an ID, '+', or '$' must be specified.")
-	errUnbalanced72    = resp.Err("ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.") // below LevelBacklog
+	errUnbalanced72    = resp.Err("ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.") // below level 4
 	errGroupUnbalanced = resp.Err("ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.")
-	errUnbalanced70    = resp.Err("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.") // below LevelAnswers
+	errUnbalanced70    = resp.Err("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.") // below level 3
 	errReadTimeout     = resp.Err("ERR timeout is not an integer or out of range")
 	errReadGroupless   = resp.Err("ERR Missing GROUP option for XREADGROUP")
 )
@@ -55,7 +56,7 @@ type xreadOptions struct {
 
 // parseXRead parses: XREAD|XREADGROUP [GROUP group consumer] [COUNT count]
 // [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key ... id ... Below
-// LevelAnswers there is no CLAIM. The time plus BLOCK must not overflow.
+// level 3 there is no CLAIM. The time plus BLOCK must not overflow.
 func parseXRead(args [][]byte, claim bool, now int64) (opt xreadOptions, fail resp.Value) {
 	grouped := false
 	opt.ofGroup = resp.Is(args[0], "XREADGROUP")
@@ -125,12 +126,12 @@ func parseReadTimeout(arg []byte, now int64) (ms int64, fail resp.Value) {
 
 // parseXRead parses XREAD or XREADGROUP as the cluster's level has them.
 func (tx *Tx) parseXRead(args [][]byte) (opt xreadOptions, fail resp.Value) {
-	if tx.at(LevelBacklog) {
+	if tx.has(level.StreamArguments) {
 		return parseXRead(args, true, max(0, tx.now))
 	}
-	opt, fail = parseXRead(args, tx.at(LevelAnswers), 0)
+	opt, fail = parseXRead(args, tx.has(level.StreamClaims), 0)
 	switch {
-	case !tx.at(LevelAnswers) && (fail.Str == errReadUnbalanced.Str || fail.Str == errGroupUnbalanced.Str):
+	case !tx.has(level.Redis72Errors) && (fail.Str == errReadUnbalanced.Str || fail.Str == errGroupUnbalanced.Str):
 		fail = errUnbalanced70
 	case fail.Str == errReadUnbalanced.Str:
 		fail = errUnbalanced72
@@ -162,11 +163,11 @@ func (opt *xreadOptions) readings(tx *Tx) (rs []reading, fail resp.Value) {
 			return nil, fail
 		case opt.ofGroup && (!ok || s.Group(opt.group) == nil):
 			return nil, errReadNoGroup(key, opt.group)
-		case opt.ofGroup && (id == "$" || id == "+" && tx.at(LevelBacklog)):
+		case opt.ofGroup && (id == "$" || id == "+" && tx.has(level.StreamArguments)):
 			return nil, errMeaninglessID(id)
 		case id == "$":
 			r.after = value.MaxStreamID
-		case id == "+" && tx.at(LevelBacklog):
+		case id == "+" && tx.has(level.StreamArguments):
 			if ok && s.Size() > 0 {
 				r.after, _ = s.Edge(true).ID.Before()
 			}
@@ -197,7 +198,7 @@ func xread(tx *Tx, args [][]byte) resp.Value {
 	room := tx.room(1)
 	var found []resp.Value
 	for _, r := range streams {
-		if r.s == nil && tx.at(LevelBacklog) {
+		if r.s == nil && tx.has(level.Redis8Events) {
 			tx.miss(r.key) // Redis looks each key up twice
 		}
 		from, ok := r.after.Next()
@@ -269,10 +270,10 @@ func (tx *Tx) editGroup(key, group []byte) (*value.Stream, *value.Group) {
 	return s, s.EditGroup(value.Name(group))
 }
 
-// assign makes an entry pending with a consumer. From LevelBacklog on CLAIM takes the deliveries of
+// assign makes an entry pending with a consumer. From level 4 on CLAIM takes the deliveries of
 // one millisecond in the order in which they were made, and below that by ID.
 func (tx *Tx) assign(s *value.Stream, g *value.Group, id value.StreamID, d value.Delivery) {
-	if tx.at(LevelBacklog) {
+	if tx.has(level.ClaimOrder) {
 		d.Order = g.Pending.NextOrder(id, d.At)
 	}
 	g.Assign(s, id, d)
@@ -289,7 +290,7 @@ func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *r
 		return found
 	}
 	s.Each(from, value.MaxStreamID, false, func(e *value.StreamEntry) bool {
-		if r.tx.at(LevelBacklog) {
+		if r.tx.has(level.StreamLag) {
 			g.Advance(s, e.ID)
 		} else {
 			g.Pass(s, e.ID)

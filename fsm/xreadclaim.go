@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -34,15 +35,15 @@ func (opt *xreadOptions) parseClaim(arg []byte) resp.Value {
 
 // How many deleted entries an XREADGROUP with CLAIM gets past. The next one goes on from there.
 const (
-	maxVanished = 1000 // below LevelBacklog
+	maxVanished = 1000 // below level 4
 	maxSkipped  = 10_000
 )
 
 // giveIdle delivers entries again that have been pending for long, those first that have
 // waited longest. An entry that was deleted from the stream stays pending, so that XAUTOCLAIM
-// can report it, but no CLAIM looks at it again. Below LevelBacklog it is dropped.
+// can report it, but no CLAIM looks at it again. Below level 4 it is dropped.
 func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *room) (found []resp.Value) {
-	keeps, most := r.tx.at(LevelBacklog), maxVanished
+	keeps, most := r.tx.has(level.ClaimOrder), maxVanished
 	if keeps {
 		if opt.minIdle > now { // even released entries are only idle since 1970
 			return nil

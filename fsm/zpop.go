@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -93,7 +94,7 @@ func zmpop(tx *Tx, args [][]byte) resp.Value {
 	if !highest && !resp.Is(rest[0], "MIN") {
 		return errSyntax
 	}
-	count, fail := parsePopCount(rest[1:], tx.at(LevelBacklog))
+	count, fail := parsePopCount(rest[1:], tx.has(level.Redis8Arguments))
 	if fail.IsError() {
 		return fail
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -121,7 +122,7 @@ func zadd(tx *Tx, args [][]byte) resp.Value {
 
 func zincrby(tx *Tx, args [][]byte) resp.Value {
 	opt := zaddOptions{incr: true}
-	if opt.flag(args[2]) != nil && tx.at(LevelBacklog) { // Redis takes it for an option of ZADD
+	if opt.flag(args[2]) != nil && tx.has(level.Redis8Arguments) { // Redis takes it for an option of ZADD
 		return errSyntax
 	}
 	return addScored(tx, args[1], opt, args[2:])

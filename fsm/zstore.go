@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -163,7 +164,7 @@ func (c *combination) parseOptions(args [][]byte, takes combineOptions) (fail re
 				}
 			}
 		case takes.weights && len(args) > 1 && resp.Is(word, "AGGREGATE"):
-			if c.count = resp.Is(args[1], "COUNT") && c.tx.at(LevelBacklog); c.count {
+			if c.count = resp.Is(args[1], "COUNT") && c.tx.has(level.WeightedCount); c.count {
 				c.add = addScores
 			} else if c.add = aggregate(args[1]); c.add == nil {
 				return errSyntax

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/store"
@@ -120,7 +121,7 @@ func openPeerAuth(c *Config, dir *store.Dir) (*transport.Secrets, *peerauth.Keyr
 	}
 	keyring := peerauth.Open(peerauth.Config{
 		Store: dir, Log: c.Log, Hashes: configuredHashes(f.passwords, f.users),
-		Member: dir.Identity().Cluster != "", HeldBack: min(c.maxLevel(), c.newestLevel()) < peerauth.Level,
+		Member: dir.Identity().Cluster != "", HeldBack: !fsm.FeatureDerivedSecret.On(min(c.maxLevel(), c.newestLevel())),
 	})
 	return keyring.Secrets(), keyring
 }

@@ -1,5 +1,7 @@
 package spec
 
+import "github.com/trivetdb/trivet/fsm/internal/level"
+
 // The LINK commands are for the leader of a cluster that follows a primary, see fsm/link.go.
 var replicationRows = []Row{
 	{Name: "REPLICAOF", Arity: 3, Flags: Local | Admin | NoScript | Stale | NoAsyncLoading, Group: Server, Since: "5.0.0",
@@ -21,28 +23,28 @@ var replicationRows = []Row{
 	{Name: "SYNC", Arity: 1, Flags: Local | Admin | NoScript | NoAsyncLoading | NoMulti, Group: Server, Since: "1.0.0",
 		Changes: true,
 		Summary: "Get a full sync, and then the replication stream."},
-	{Name: "FEED|KEEP", Arity: 2, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "FEED|KEEP", Arity: 2, Flags: ofLink, Feature: level.Replication, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Keep the replication stream with this ID on, or turn it on if the ID is empty."},
-	{Name: "FEED|OPEN", Arity: 2, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "FEED|OPEN", Arity: 2, Flags: ofLink, Feature: level.FeedIdentity, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Turn the replication stream on for the cluster with this identity, or end it if another has begun it."},
-	{Name: "LINK|FOLLOW", Arity: 6, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "LINK|FOLLOW", Arity: 6, Flags: ofLink, Feature: level.Replication, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Follow the primary at an address, with a user, a password, TLS and a condition."},
-	{Name: "LINK|END", Arity: 2, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "LINK|END", Arity: 2, Flags: ofLink, Feature: level.Replication, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Stop following the primary, and accept writes."},
-	{Name: "LINK|OPEN", Arity: 1, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "LINK|OPEN", Arity: 1, Flags: ofLink, Feature: level.Replication, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Begin a session with the primary, which ends all earlier ones."},
-	{Name: "LINK|STATUS", Arity: 4, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "LINK|STATUS", Arity: 4, Flags: ofLink, Feature: level.Replication, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Record what a session is doing."},
-	{Name: "LINK|ACCEPT", Arity: 5, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "LINK|ACCEPT", Arity: 5, Flags: ofLink, Feature: level.LinkSource, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Remember the identity, stream and offset of the primary that a session has accepted."},
-	{Name: "LINK|CLEAR", Arity: 2, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "LINK|CLEAR", Arity: 2, Flags: ofLink, Feature: level.Replication, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Delete all data for a full sync."},
-	{Name: "LINK|LOAD", Arity: 3, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "LINK|LOAD", Arity: 3, Flags: ofLink, Feature: level.Replication, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Run commands that load a part of a full sync."},
-	{Name: "LINK|AT", Arity: 7, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "LINK|AT", Arity: 7, Flags: ofLink, Feature: level.Replication, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Record the ID, offset, database and kind of the primary's stream, and the age of a full sync."},
-	{Name: "LINK|APPLY", Arity: 5, Flags: ofLink, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "LINK|APPLY", Arity: 5, Flags: ofLink, Feature: level.Replication, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Apply bytes of the primary's stream, given their offset and age."},
 }
 
-const ofLink = Write | Internal | Alias | Newer
+const ofLink = Write | Internal | Alias

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/trivetdb/trivet/fsm/internal/level"
 )
 
 // A Row has everything about a command except its code. Valid says which fields a row
@@ -15,6 +17,9 @@ type Row struct {
 	Flags Flag
 	Group Group
 	Since string // the first version of Redis with it
+
+	// Feature is what the cluster needs for the command to exist. It is nil for those of level 0.
+	Feature *level.Feature
 
 	Propagation Propagation // of a Write or Logged row
 
@@ -87,6 +92,12 @@ func init() {
 func add(r *Row) {
 	if table[r.Name] != nil {
 		panic("command " + r.Name + " is in the table twice")
+	}
+	switch {
+	case r.Feature.Level() > level.Leases.Level(): // the first commands that needed a level
+		r.Flags |= Newer
+	case r.Feature != nil:
+		r.Flags |= Recent
 	}
 	table[r.Name] = r
 	rows = append(rows, r)

@@ -1,5 +1,7 @@
 package spec
 
+import "github.com/trivetdb/trivet/fsm/internal/level"
+
 var scriptingRows = []Row{
 	{Name: "EVAL", Arity: -3, Flags: NoScript | Stale | SkipMonitor | MovableKeys | NoMandatoryKeys | Logged | CountAt2, Propagation: Indirect, Uses: []KeyUse{reworks}, Group: Scripting, Since: "2.6.0",
 		Usage:   "script numkeys [key ...] [arg ...]",
@@ -27,7 +29,7 @@ var scriptingRows = []Row{
 		Tips:    AllNodes | AllSucceeded,
 		Usage:   "[ASYNC|SYNC]",
 		Summary: "Clear the script cache."},
-	{Name: "SCRIPT|SHOW", Arity: 3, Flags: Read | NoScript | Stale | Recent, Group: Scripting, Since: "8.0.0",
+	{Name: "SCRIPT|SHOW", Arity: 3, Flags: Read | NoScript | Stale, Feature: level.ScriptInspection, Group: Scripting, Since: "8.0.0",
 		Unlike:  Read,
 		Usage:   "sha1",
 		Summary: "Get the source of a cached script."},

@@ -1,5 +1,7 @@
 package spec
 
+import "github.com/trivetdb/trivet/fsm/internal/level"
+
 var streamRows = []Row{
 	{Name: "XADD", Arity: -5, Flags: Write | DenyOOM | Fast, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes}, Group: Stream, Since: "5.0.0",
 		Tips:    Nondeterministic,
@@ -24,10 +26,10 @@ var streamRows = []Row{
 	{Name: "XSETID", Arity: -3, Flags: Write | DenyOOM | Fast, Propagation: Verbatim, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes}, Group: Stream, Since: "5.0.0",
 		Usage:   "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]",
 		Summary: "Set the last ID of a stream."},
-	{Name: "XCFGSET", Arity: -2, Flags: Write | Fast | Recent, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes}, Group: Stream, Since: "8.6.0",
+	{Name: "XCFGSET", Arity: -2, Flags: Write | Fast, Feature: level.Idempotence, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes}, Group: Stream, Since: "8.6.0",
 		Usage:   "key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]",
 		Summary: "Set how long a stream keeps the deduplication IDs of XADD IDMP, and how many per producer."},
-	{Name: "XIDMPRECORD", Arity: 5, Flags: Write | DenyOOM | Fast | Newer, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes}, Group: Stream, Since: "8.6.2",
+	{Name: "XIDMPRECORD", Arity: 5, Flags: Write | DenyOOM | Fast, Feature: level.IdempotenceRecords, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes}, Group: Stream, Since: "8.6.2",
 		Usage:   "key producer-id idempotent-id id",
 		Summary: "Record a deduplication ID for an existing entry, as XADD IDMP does for a new one."},
 	{Name: "XREAD", Arity: -4, Flags: Read | Blocking | MovableKeys, Uses: []KeyUse{reads}, Find: afterStreams, Group: Stream, Since: "5.0.0",
@@ -61,13 +63,13 @@ var streamRows = []Row{
 	{Name: "XACK", Arity: -4, Flags: Write | Fast, Propagation: Verbatim, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes}, Group: Stream, Since: "5.0.0",
 		Usage:   "key group id [id ...]",
 		Summary: "Acknowledge a group's pending entries."},
-	{Name: "XDELEX", Arity: -5, Flags: Write | Fast | Recent, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{deletes}, Group: Stream, Since: "8.2.0",
+	{Name: "XDELEX", Arity: -5, Flags: Write | Fast, Feature: level.StreamReferences, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{deletes}, Group: Stream, Since: "8.2.0",
 		Usage:   "key [KEEPREF|DELREF|ACKED] IDS numids id [id ...]",
 		Summary: "Remove entries from a stream, with control over consumer groups' references to them."},
-	{Name: "XACKDEL", Arity: -6, Flags: Write | Fast | Recent, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes | deletes}, Group: Stream, Since: "8.2.0",
+	{Name: "XACKDEL", Arity: -6, Flags: Write | Fast, Feature: level.StreamReferences, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes | deletes}, Group: Stream, Since: "8.2.0",
 		Usage:   "key group [KEEPREF|DELREF|ACKED] IDS numids id [id ...]",
 		Summary: "Acknowledge entries and remove them from the stream."},
-	{Name: "XNACK", Arity: -7, Flags: Write | Fast | Recent, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes}, Group: Stream, Since: "8.8.0",
+	{Name: "XNACK", Arity: -7, Flags: Write | Fast, Feature: level.StreamClaims, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{changes}, Group: Stream, Since: "8.8.0",
 		Usage:   "key group SILENT|FAIL|FATAL IDS numids id [id ...] [RETRYCOUNT count] [FORCE]",
 		Summary: "Release pending entries, so that other consumers can claim them immediately."},
 	{Name: "XPENDING", Arity: -3, Flags: Read, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads}, Group: Stream, Since: "5.0.0",

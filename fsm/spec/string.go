@@ -1,5 +1,7 @@
 package spec
 
+import "github.com/trivetdb/trivet/fsm/internal/level"
+
 var stringRows = []Row{
 	{Name: "GET", Arity: 2, Flags: Read | Fast, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads}, Group: String, Since: "1.0.0",
 		Usage:   "key",
@@ -36,7 +38,7 @@ var stringRows = []Row{
 	{Name: "MSETNX", Arity: -3, Flags: Write | DenyOOM, Propagation: Verbatim, Keys: Keys{1, -1, 2}, Uses: []KeyUse{creates}, Group: String, Since: "1.0.1",
 		Usage:   "key value [key value ...]",
 		Summary: "Set several keys to strings, unless any of them exists."},
-	{Name: "MSETEX", Arity: -4, Flags: Write | DenyOOM | MovableKeys | Recent | CountAt1 | Paired, Propagation: Rewritten, Uses: []KeyUse{overwrites}, Group: String, Since: "8.4.0",
+	{Name: "MSETEX", Arity: -4, Flags: Write | DenyOOM | MovableKeys | CountAt1 | Paired, Feature: level.NewerStrings, Propagation: Rewritten, Uses: []KeyUse{overwrites}, Group: String, Since: "8.4.0",
 		Tips:    MultiShard | AllSucceeded,
 		Usage:   "numkeys key value [key value ...] [NX|XX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
 		Summary: "Set several keys to strings, with a shared expiry."},
@@ -67,7 +69,7 @@ var stringRows = []Row{
 	{Name: "INCRBYFLOAT", Arity: 3, Flags: Write | DenyOOM | Fast, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reworks}, Group: String, Since: "2.6.0",
 		Usage:   "key increment",
 		Summary: "Increment the floating-point number at a key."},
-	{Name: "INCREX", Arity: -2, Flags: Write | DenyOOM | Fast | Recent, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reworks}, Group: String, Since: "8.8.0",
+	{Name: "INCREX", Arity: -2, Flags: Write | DenyOOM | Fast, Feature: level.NewerStrings, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reworks}, Group: String, Since: "8.8.0",
 		Usage:   "key [BYFLOAT increment | BYINT increment] [SATURATE] [LBOUND lowerbound] [UBOUND upperbound] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]",
 		Summary: "Increment the number at a key within limits, and set its expiry."},
 	{Name: "DECR", Arity: 2, Flags: Write | DenyOOM | Fast, Propagation: Verbatim, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reworks}, Group: String, Since: "1.0.0",
@@ -76,13 +78,13 @@ var stringRows = []Row{
 	{Name: "DECRBY", Arity: 3, Flags: Write | DenyOOM | Fast, Propagation: Verbatim, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reworks}, Group: String, Since: "1.0.0",
 		Usage:   "key decrement",
 		Summary: "Decrement the integer at a key by the given amount."},
-	{Name: "DIGEST", Arity: 2, Flags: Read | Fast | Recent, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads}, Group: String, Since: "8.4.0",
+	{Name: "DIGEST", Arity: 2, Flags: Read | Fast, Feature: level.NewerStrings, Keys: Keys{1, 1, 1}, Uses: []KeyUse{reads}, Group: String, Since: "8.4.0",
 		Usage:   "key",
 		Summary: "Get the XXH3 digest of the string at a key."},
-	{Name: "DELEX", Arity: -2, Flags: Write | Fast | Recent, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{takes | KeyVariable}, UseOf: useOfDelex, Group: String, Since: "8.4.0",
+	{Name: "DELEX", Arity: -2, Flags: Write | Fast, Feature: level.NewerStrings, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{takes | KeyVariable}, UseOf: useOfDelex, Group: String, Since: "8.4.0",
 		Usage:   "key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]",
 		Summary: "Delete a key if its value or digest matches, or differs from, the given one."},
-	{Name: "DELIFEQ", Arity: 3, Flags: Write | Recent, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{removes}, Group: String, Since: "9.0.0",
+	{Name: "DELIFEQ", Arity: 3, Flags: Write, Feature: level.NewerStrings, Propagation: Rewritten, Keys: Keys{1, 1, 1}, Uses: []KeyUse{removes}, Group: String, Since: "9.0.0",
 		Usage:   "key value",
 		Summary: "Delete a key if it has the given value. From Valkey."},
 }

@@ -1,5 +1,7 @@
 package spec
 
+import "github.com/trivetdb/trivet/fsm/internal/level"
+
 // The TX commands are for nodes alone, see fsm/watch.go.
 var transactionsRows = []Row{
 	{Name: "TX|WATCH", Arity: -1, Flags: Write | Internal | Alias, Propagation: Indirect, Group: Transactions, Since: "1.0.0",
@@ -12,13 +14,13 @@ var transactionsRows = []Row{
 		Summary: "Get the revision of a key."},
 	{Name: "TX|WOKEN", Arity: 1, Flags: Write | Internal | Alias, Propagation: Indirect, Group: Transactions, Since: "2.0.0",
 		Summary: "Make the next blocking command ignore keys of the wrong type, because it has already waited."},
-	{Name: "TX|POP", Arity: -4, Flags: Write | Internal | Alias | Recent, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
+	{Name: "TX|POP", Arity: -4, Flags: Write | Internal | Alias, Feature: level.TrackedPops, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
 		Summary: "Run a command that pops, and keep what it pops under a number until the client has it."},
-	{Name: "TX|DELIVERED", Arity: -2, Flags: Write | Internal | Alias | Recent, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
+	{Name: "TX|DELIVERED", Arity: -2, Flags: Write | Internal | Alias, Feature: level.TrackedPops, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
 		Summary: "Forget pops whose clients have the reply."},
-	{Name: "TX|UNDELIVERED", Arity: -2, Flags: Write | Internal | Alias | Recent, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
+	{Name: "TX|UNDELIVERED", Arity: -2, Flags: Write | Internal | Alias, Feature: level.TrackedPops, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
 		Summary: "Return the elements of pops to their keys, since the clients never got the reply."},
-	{Name: "TX|LOST", Arity: 3, Flags: Write | Internal | Alias | Recent, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
+	{Name: "TX|LOST", Arity: 3, Flags: Write | Internal | Alias, Feature: level.TrackedPops, Propagation: Indirect, Group: Transactions, Since: "7.2.0",
 		Summary: "Return the elements of all pops that a node's clients may not have got: the node is lost, or was started again."},
 	{Name: "TX|AS", Arity: -3, Flags: Write | Internal | Alias, Propagation: Indirect, Group: Transactions, Since: "6.0.0",
 		Summary: "Run a script as a user, who may be denied what it calls."},

@@ -30,7 +30,7 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 	switch {
 	case r.Flags&spec.DenyOOM == 0 || !s.srv.short.Load():
 		return false
-	case s.srv.opts.Backend.Level() < fsm.LevelBacklog: // the state would accept anything
+	case !fsm.FeatureShortages.On(s.srv.opts.Backend.Level()): // the state would accept anything
 		return true
 	case s.tx.open || s.worker:
 		return false
@@ -61,7 +61,7 @@ func mayTake(r *row) bool {
 
 // isWorker returns the fsm.Group.Worker for the session's writes.
 func (s *session) isWorker() bool {
-	return s.worker && s.srv.opts.Backend.Level() >= fsm.LevelBacklog
+	return s.worker && fsm.FeatureShortages.On(s.srv.opts.Backend.Level())
 }
 
 // paceRefusals waits for fullDelay for each reply that reports a full disk.

@@ -81,7 +81,7 @@ func raftFollow(s *session, args [][]byte) resp.Value {
 			l.TLS = true
 		case resp.Is(rest[0], "IFEMPTY"):
 			condition = fsm.FollowIfEmpty
-		case resp.Is(rest[0], "NOREPLACE") && s.reached(fsm.LevelGuards):
+		case resp.Is(rest[0], "NOREPLACE") && s.reached(fsm.FeatureLinkSource.Level()):
 			condition = fsm.FollowIfSame
 		case resp.Is(rest[0], "DRYRUN") && s.srv.opts.Probe != nil:
 			dryRun = true

@@ -130,7 +130,7 @@ func (s *Server) keepEvicting() {
 
 // workLimit returns the fsm.Group.WorkLimit for the session's writes.
 func (s *session) workLimit() int {
-	if n := s.srv.settings.Load().WorkLimit(s.who.user); n > 0 && s.srv.opts.Backend.Level() >= fsm.LevelBacklog {
+	if n := s.srv.settings.Load().WorkLimit(s.who.user); n > 0 && fsm.FeatureWorkLimits.On(s.srv.opts.Backend.Level()) {
 		return n
 	}
 	return 0

@@ -33,7 +33,7 @@ func (s *session) mayPop(r *row) bool {
 // A node that has just started does not, and would send a pop that a broken connection loses.
 func (s *session) awaitTracking(r *row) resp.Value {
 	backend := s.srv.opts.Backend
-	if !s.mayPop(r) || backend.Level() >= fsm.LevelAnswers {
+	if !s.mayPop(r) || fsm.FeatureTrackedPops.On(backend.Level()) {
 		return resp.Nil
 	}
 	if _, err := backend.CatchUp(s.ctx, false); err != nil {
@@ -44,7 +44,7 @@ func (s *session) awaitTracking(r *row) resp.Value {
 
 // tracksPops reports whether the state is to keep what a command pops until the client has it.
 func (s *session) tracksPops(r *row, args [][]byte) bool {
-	if !s.mayPop(r) || s.srv.opts.Backend.Level() < fsm.LevelAnswers {
+	if !s.mayPop(r) || !fsm.FeatureTrackedPops.On(s.srv.opts.Backend.Level()) {
 		return false
 	}
 	settings := s.srv.settings.Load()

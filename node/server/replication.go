@@ -150,7 +150,7 @@ func (s *session) replicates() resp.Value {
 	if _, err := s.srv.opts.Backend.CatchUp(s.ctx, false); err != nil {
 		return s.srv.loading()
 	}
-	if s.srv.opts.Feeder == nil || s.srv.opts.Backend.Level() < fsm.LevelBacklog {
+	if s.srv.opts.Feeder == nil || !fsm.FeatureReplication.On(s.srv.opts.Backend.Level()) {
 		return errNoReplication
 	}
 	return resp.Nil

@@ -118,8 +118,8 @@ func (s *session) resolve(args [][]byte) (r *row, fail resp.Value) {
 // early refuses a command that not all nodes know yet. A node that has just started does not know
 // the cluster's level, and first waits for its state.
 func (s *session) early(r *row, args [][]byte) resp.Value {
-	level, needed := s.srv.opts.Backend.Level, fsm.LevelOf(r.Flags)
-	if needed == 0 || level() >= needed {
+	level := s.srv.opts.Backend.Level
+	if r.Feature == nil || r.Feature.On(level()) {
 		return resp.Nil
 	}
 	if _, err := s.srv.opts.Backend.CatchUp(s.ctx, false); err != nil {
@@ -127,7 +127,7 @@ func (s *session) early(r *row, args [][]byte) resp.Value {
 	}
 	container, _, sub := strings.Cut(r.Name, "|")
 	switch {
-	case level() >= needed:
+	case r.Feature.On(level()):
 		return resp.Nil
 	case sub:
 		return errUnknownSubcommand(container, args[1])

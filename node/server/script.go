@@ -178,7 +178,7 @@ var scriptExists, scriptKeep = fsm.Lookup("SCRIPT|EXISTS"), fsm.Lookup("SCRIPT|K
 // by its SHA1 next. Without a leader the read must not wait, and that call gets NOSCRIPT.
 func (s *session) keepScript(body []byte) {
 	backend, sum := s.srv.opts.Backend, sha1.Sum(body)
-	if backend.Level() < fsm.LevelBacklog {
+	if !fsm.FeatureKeptScripts.On(backend.Level()) {
 		return
 	}
 	known, err := s.ask(fsm.Request{Command: scriptExists, Args: [][]byte{nil, nil, hex.AppendEncode(nil, sum[:])}})

@@ -34,7 +34,7 @@ func (s *session) nextSimple() error {
 	switch {
 	case fail.IsError():
 		return s.refuse(unknown, fail)
-	case s.srv.opts.Backend.Level() < fsm.LevelAnswers:
+	case !fsm.FeatureSimpledb.On(s.srv.opts.Backend.Level()):
 		return s.refuse(unknown, errSimpleLevel)
 	}
 	r := s.srv.table.findSimple([]byte(request[0].Str))

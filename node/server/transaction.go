@@ -166,7 +166,7 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 		return errExecBecause(errFull)
 	}
 	db := s.who.db
-	group := fsm.Group{Atomic: s.srv.opts.Backend.Level() >= fsm.LevelBounds}
+	group := fsm.Group{Atomic: fsm.FeatureBounds.On(s.srv.opts.Backend.Level())}
 	admits := s.srv.limited() && tx.grows()
 	if admits {
 		group.Add(txAdmit, [][]byte{nil}, nil)

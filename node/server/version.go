@@ -4,7 +4,7 @@ import "github.com/trivetdb/trivet/fsm"
 
 // The versions of Redis whose behaviour clients can rely on.
 const (
-	newestRedis = "8.8.0" // from fsm.LevelBacklog on
+	newestRedis = "8.8.0" // from level 4 on
 	olderRedis  = "7.2.4"
 )
 
@@ -14,7 +14,7 @@ func (s *Server) redisVersion() string {
 	switch {
 	case s.opts.RedisVersion != "":
 		return s.opts.RedisVersion
-	case s.opts.LikelyLevel() >= fsm.LevelBacklog:
+	case fsm.FeatureRedis8Version.On(s.opts.LikelyLevel()):
 		return newestRedis
 	}
 	return olderRedis

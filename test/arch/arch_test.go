@@ -58,15 +58,15 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/waiting"}, []string{"node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
-	{[]string{"fsm"}, []string{"fsm/acl", "fsm/calc", "fsm/cost", "fsm/geo", "fsm/glob", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},
-	{[]string{"fsm/spec"}, []string{"fsm/acl", "fsm/num", "resp"}},
+	{[]string{"fsm"}, []string{"fsm/acl", "fsm/calc", "fsm/cost", "fsm/geo", "fsm/glob", "fsm/internal/...", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},
+	{[]string{"fsm/spec"}, []string{"fsm/acl", "fsm/internal/level", "fsm/num", "resp"}},
 	{[]string{"fsm/geo"}, []string{"fsm/calc"}},
 	{[]string{"fsm/value"}, []string{"fsm/cost", "fsm/num", "resp"}}, // it knows no command
 	{[]string{"fsm/acl"}, []string{"fsm/cost", "fsm/glob"}},
 	{[]string{"fsm/lua"}, []string{"fsm/calc", "fsm/cost", "fsm/lua/...", "resp"}},
 	{[]string{"fsm/lua/cjson", "fsm/lua/cmsgpack", "fsm/lua/cstruct"}, []string{"fsm/cost", "fsm/lua/native", "fsm/lua/number"}},
 	{[]string{"fsm/lua/native"}, []string{"fsm/cost", "fsm/lua/number"}},
-	{[]string{"fsm/calc", "fsm/cost", "fsm/glob", "fsm/lua/number", "fsm/lua/pattern", "fsm/num", "fsm/rdb"}, nil},
+	{[]string{"fsm/calc", "fsm/cost", "fsm/glob", "fsm/internal/level", "fsm/lua/number", "fsm/lua/pattern", "fsm/num", "fsm/rdb"}, nil},
 	{[]string{"resp", "transport"}, nil},
 	{[]string{"test/..."}, []string{"cmd/...", "node", "node/...", "transport", "fsm", "fsm/...", "resp", "test/..."}},
 }

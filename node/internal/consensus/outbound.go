@@ -164,7 +164,7 @@ var errHungUp = errors.New("the member has hung up")
 // send uses package appends, or Raft's own encoding for members that may not know it. With an
 // error the answer is zero.
 func (t *outbound) send(to appends.Member, q *raft.AppendEntriesRequest) (appends.Answer, error) {
-	if t.level() >= fsm.LevelAnswers {
+	if fsm.FeatureCompactAppends.On(t.level()) {
 		if a, err := t.sender.Send(to, q); err != errHungUp {
 			return a, err
 		}

@@ -51,7 +51,7 @@ func (s segments) register() {
 // sendAhead sends the segments that a member lacks, and returns a reader of the whole snapshot.
 func (s segments) sendAhead(id raft.ServerID, addr raft.ServerAddress, q *raft.InstallSnapshotRequest, snapshot io.Reader) (io.Reader, error) {
 	manifest, snapshot, err := cold.PeekManifest(snapshot)
-	if err != nil || manifest == nil && s.g.out.level() < fsm.LevelBacklog { // older versions know no offers
+	if err != nil || manifest == nil && !fsm.FeatureColdSnapshots.On(s.g.out.level()) { // older versions know no offers
 		return snapshot, err
 	}
 	store := s.g.cfg.Dir.Cold()

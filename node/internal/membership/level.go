@@ -45,7 +45,7 @@ func (m *Membership) raiseLevel(ctx context.Context) {
 	if !slices.Equal(members, m.cfg.Group.Members()) { // a node was added meanwhile, at the old level
 		return
 	}
-	if next >= fsm.LevelBacklog { // so that the first request at that level has its limit
+	if fsm.FeatureWorkLimits.On(next) { // so that the first request at that level has its limit
 		m.proposeMemory(ctx)
 	}
 	if _, err := m.cfg.Replica.Do(ctx, "TX|LEVEL", strconv.FormatUint(next, 10)); err != nil {

@@ -11,7 +11,7 @@ import (
 // Every member has to be able to apply every request, so that is what limits a request's memory.
 // The setting goes up only if the leader has heard from all members.
 func (m *Membership) publishMemory(ctx context.Context) {
-	if m.cfg.Group.Leads() && m.cfg.Replica.Level() >= fsm.LevelBacklog {
+	if m.cfg.Group.Leads() && fsm.FeatureWorkLimits.On(m.cfg.Replica.Level()) {
 		m.proposeMemory(ctx)
 	}
 }

@@ -16,10 +16,6 @@ import (
 	"github.com/trivetdb/trivet/transport"
 )
 
-// Level is the cluster level from which every member derives secrets. Below it, a node may be
-// rolled back to a version that does not, so an open port stays open.
-const Level = fsm.LevelBacklog
-
 const (
 	period      = time.Second // between looks at the passwords
 	callTimeout = 500 * time.Millisecond
@@ -31,7 +27,7 @@ type Config struct {
 	Log      *slog.Logger
 	Hashes   []string // of the configured passwords
 	Member   bool     // the data directory belongs to a cluster
-	HeldBack bool     // --max-level keeps the cluster below Level
+	HeldBack bool     // --max-level keeps the cluster below fsm.FeatureDerivedSecret
 }
 
 // A Cluster is what a running Keyring works with.
@@ -164,7 +160,7 @@ func (k *Keyring) prune(ctx context.Context, r ring) (_ ring, waiting string) {
 		return r, "these members are down, run an older version or have another password: " + strings.Join(lagging, ", ")
 	}
 	pruned := ring{current: r.current}
-	if r.open() && k.cluster.Level() < Level {
+	if r.open() && !fsm.FeatureDerivedSecret.On(k.cluster.Level()) { // a node may be rolled back to a version that derives none
 		return pruned.opened(), "the cluster's level has not been raised, so nodes can still be rolled back; see --max-level"
 	}
 	return pruned, ""

@@ -86,7 +86,7 @@ func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 	if full {
 		most = transport.MaxFrame - MaxWhole // the caller waits for its own state once more
 	}
-	if f.machine.Level() >= fsm.LevelParts && weight(result.Replies) > most {
+	if fsm.FeatureLargeWrites.On(f.machine.Level()) && weight(result.Replies) > most {
 		return f.group.AppendCommit(binary.AppendUvarint([]byte{replyWithheld, byte(result.Outcome)}, index), index)
 	}
 	out := binary.AppendUvarint([]byte{replyDone, byte(result.Outcome)}, index)

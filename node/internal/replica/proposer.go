@@ -95,7 +95,7 @@ func (p *proposer) hopeless(since time.Time) bool {
 
 // write has a group applied; see server.Data.
 func (p *proposer) write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
-	if g.Size() > MaxWhole && p.level() >= fsm.LevelParts {
+	if g.Size() > MaxWhole && fsm.FeatureLargeWrites.On(p.level()) {
 		return p.writeLarge(ctx, db, g)
 	}
 	size := min(int64(g.Size()), maxQueued)

@@ -87,9 +87,9 @@ func (m *machine) eviction() fsm.Eviction {
 }
 
 // Inspect checks an encoded state before it is restored through the log, and returns its level. From
-// fsm.LevelBacklog on, all nodes refuse alike what they cannot decode, so its checksum is enough.
+// level 4 on, all nodes refuse alike what they cannot decode, so its checksum is enough.
 func (r *Replica) Inspect(state io.ReadSeeker) (level uint64, err error) {
 	defer r.machine.cold.PinAll()()
 	room := max(r.cfg.Memory/2-r.Summary().Footprint.Pinned, 1)
-	return r.machine.eviction().Inspect(state, r.Level() < fsm.LevelBacklog, int(room))
+	return r.machine.eviction().Inspect(state, !fsm.FeatureCheckedRestore.On(r.Level()), int(room))
 }

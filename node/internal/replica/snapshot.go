@@ -18,7 +18,7 @@ func (m *machine) Snapshot() (consensus.Snapshot, error) {
 	if m.broken {
 		return nil, errBroken
 	}
-	s := &snapshot{of: m, frozen: m.state.Freeze(), changes: m.state.Changes(), image: m.state.Level() >= fsm.LevelBacklog, usage: cold.Usage{}}
+	s := &snapshot{of: m, frozen: m.state.Freeze(), changes: m.state.Changes(), image: fsm.FeatureColdSnapshots.On(m.state.Level()), usage: cold.Usage{}}
 	if m.cold != nil {
 		s.mark, s.balance = m.cold.Seal(), m.coldBalance(m.state.Footprint())
 	}

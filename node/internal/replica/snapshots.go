@@ -174,7 +174,7 @@ func (s *snapshotter) freesSpace(full bool) bool {
 }
 
 // images reports whether snapshots leave cold data where they are.
-func (s *snapshotter) images() bool { return s.machine.Level() >= fsm.LevelBacklog }
+func (s *snapshotter) images() bool { return fsm.FeatureColdSnapshots.On(s.machine.Level()) }
 
 // size estimates the bytes of the next snapshot.
 func (s *snapshotter) size() int64 {

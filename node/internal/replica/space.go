@@ -11,7 +11,7 @@ import (
 // PublishDiskFull has the leader record in the log whether the cluster is out of disk space, so that
 // all nodes refuse the same requests. It is called regularly, and so needs no retry.
 func (r *Replica) PublishDiskFull(ctx context.Context, full bool) {
-	if _, published := r.Settings().Get(fsm.DiskFull); published == full || r.Level() < fsm.LevelBacklog {
+	if _, published := r.Settings().Get(fsm.DiskFull); published == full || !fsm.FeatureShortages.On(r.Level()) {
 		return
 	}
 	value := fsm.Unset

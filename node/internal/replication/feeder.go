@@ -128,7 +128,7 @@ func (f *Feeder) prepare(ctx context.Context, req *attached) (from *tail, view *
 	}
 	if !req.DataOnly {
 		name, word := "FEED|KEEP", ""
-		if cluster := f.cfg.Cluster(); cluster != "" && f.cfg.Level() >= fsm.LevelGuards {
+		if cluster := f.cfg.Cluster(); cluster != "" && fsm.FeatureFeedIdentity.On(f.cfg.Level()) {
 			name, word = "FEED|OPEN", cluster
 		}
 		switch v, err := f.cfg.Replica.Do(ctx, name, word); {

@@ -67,7 +67,7 @@ func (f *Follower) Run(ctx context.Context) {
 
 // begin makes a new cluster a standby, and reports whether that is settled.
 func (f *Follower) begin(ctx context.Context) bool {
-	if f.cfg.Level() < fsm.LevelBacklog {
+	if !fsm.FeatureReplication.On(f.cfg.Level()) {
 		return false
 	}
 	v, err := f.cfg.Replica.Do(ctx, "LINK|FOLLOW", f.cfg.StandbyOf, "", "", "", fsm.FollowIfNew)

@@ -45,16 +45,16 @@ func (o offer) continues(was fsm.Position) bool {
 // judge stops the link if what is known of the offer so far would cost the cluster its data.
 func (s *session) judge() error {
 	keys := s.Keys()
-	if why := objection(s.Replica.Link(), keys, s.offer); why != "" && s.Level() >= fsm.LevelGuards {
+	if why := objection(s.Replica.Link(), keys, s.offer); why != "" && fsm.FeatureLinkSource.On(s.Level()) {
 		return stop{fmt.Errorf("%s, %s (keys: %d). To use them: trivet promote. To replace them: trivet import --follow --replace",
 			why, server.LinkKeepsData, keys)}
 	}
 	return nil
 }
 
-// accept judges the whole offer, and has the cluster remember it. Below LevelGuards it does nothing.
+// accept judges the whole offer, and has the cluster remember it. Below level 5 it does nothing.
 func (s *session) accept(ctx context.Context) error {
-	if s.accepted || s.Level() < fsm.LevelGuards {
+	if s.accepted || !fsm.FeatureLinkSource.On(s.Level()) {
 		return nil
 	}
 	if err := s.judge(); err != nil {

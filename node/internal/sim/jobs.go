@@ -27,7 +27,7 @@ func newJobs(healthy *atomic.Bool) *jobs {
 
 func (js *jobs) work(ctx context.Context, c *client) {
 	// A node of a new cluster tracks its pops only once it has applied the entry that raises the level.
-	for c.level() < fsm.LevelAnswers && sleep(ctx, 10*time.Millisecond) {
+	for !fsm.FeatureLeases.On(c.level()) && sleep(ctx, 10*time.Millisecond) {
 	}
 	for c.think(ctx) {
 		switch c.rand.IntN(6) {

@@ -84,8 +84,8 @@ func (f *Follow) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 	if err != nil {
 		return nil, err
 	}
-	if level := f.cluster.level(); level > 0 && level < fsm.LevelGuards {
-		p.warn("Below level %d the link takes any full sync, even from a primary that has lost its data: see docs/upgrading.md.", fsm.LevelGuards)
+	if level := f.cluster.level(); level > 0 && !fsm.FeatureLinkSource.On(level) {
+		p.warn("Below level %d the link takes any full sync, even from a primary that has lost its data: see docs/upgrading.md.", fsm.FeatureLinkSource.Level())
 	}
 	if f.source.trivet && !f.cluster.follows {
 		var theirs map[string]user
@@ -114,7 +114,7 @@ func (f *Follow) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 // awaitLevel waits until a new cluster can replicate.
 func (s *Side) awaitLevel(ctx context.Context) error {
 	return eventually(ctx, levelTime, func() error {
-		if _, known := s.fields["level"]; !known || s.level() >= fsm.LevelBacklog {
+		if _, known := s.fields["level"]; !known || fsm.FeatureReplication.On(s.level()) {
 			return nil
 		}
 		if err := s.look(ctx); err != nil {
@@ -208,7 +208,7 @@ func (f *Follow) weighData(ctx context.Context) (condition []any, _ error) {
 	case continues && ahead > 0:
 		p.lose(fmt.Sprintf("%v: the last %d bytes of its former primary's writes, which %v never got", cluster, ahead, f.source), f.Replace,
 			fmt.Errorf("%v has taken over without the last %d bytes of writes that the cluster has: add --replace to drop those, as Redis has", f.source, ahead))
-	case continues && !f.Replace && !sameAddr && cluster.level() >= fsm.LevelGuards:
+	case continues && !f.Replace && !sameAddr && fsm.FeatureLinkSource.On(cluster.level()):
 		return []any{"NOREPLACE"}, nil
 	case sameAddr:
 	default:
@@ -254,7 +254,7 @@ func (f *Follow) adoptName(ctx context.Context, all *steps) {
 		return
 	}
 	hello, ok := f.direct.overhear(ctx)
-	if !ok || f.cluster.level() < fsm.LevelGuards || f.cluster.need(ctx, maySet) != nil {
+	if !ok || !fsm.FeatureLinkSource.On(f.cluster.level()) || f.cluster.need(ctx, maySet) != nil {
 		f.plan.warn("Sentinels watch %v. Do not list the cluster among your clients' Sentinels before you have set its %s: see docs/import.md.", f.source, fsm.SentinelName)
 		return
 	}

@@ -75,8 +75,8 @@ func (c *Cutover) findGroup(ctx context.Context) (*group, error) {
 		h, _ := c.Other.overhear(ctx)
 		return nil, fmt.Errorf("%v is watched by Sentinels. They would answer the cutover by promoting a replica, and both sides would take writes. "+
 			"Add --sentinel redis://%s, with their password if they have one, to take the group from them: see docs/import.md", c.Other, cmp.Or(h.sentinel, "HOST:26379"))
-	case c.Cluster.level() < fsm.LevelGuards:
-		return nil, fmt.Errorf("a move from Sentinel needs cluster level %d: upgrade all nodes, and see trivet status", fsm.LevelGuards)
+	case !fsm.FeatureSentinelGroups.On(c.Cluster.level()):
+		return nil, fmt.Errorf("a move from Sentinel needs cluster level %d: upgrade all nodes, and see trivet status", fsm.FeatureSentinelGroups.Level())
 	}
 	first, err := OpenOther(ctx, c.Sentinels)
 	if err != nil {

@@ -90,7 +90,7 @@ func (c *Cutover) checkReverse(ctx context.Context) {
 // followBack makes a trivet follow the new primary, and keep its data if another server answers there.
 func (c *Cutover) followBack(ctx context.Context) error {
 	args := followCommand(c.Reverse, c.to.credentials())
-	if c.from.level() >= fsm.LevelGuards {
+	if fsm.FeatureLinkSource.On(c.from.level()) {
 		args = append(args, "NOREPLACE")
 	}
 	return c.from.do(ctx, args...)

@@ -1,0 +1,55 @@
+package fsm
+
+import (
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/spec"
+)
+
+// A Feature is behaviour that is off until the cluster has some level. docs/levels.md lists them all.
+type Feature = level.Feature
+
+// The features that code outside the state machine asks for.
+var (
+	FeatureBounds         = level.Bounds
+	FeatureLargeWrites    = level.LargeWrites
+	FeatureCompactAppends = level.CompactAppends
+	FeatureTrackedPops    = level.TrackedPops
+	FeatureLeases         = level.Leases
+	FeatureSimpledb       = level.Simpledb
+	FeatureRedis8Version  = level.Redis8Version
+	FeatureDerivedSecret  = level.DerivedSecret
+	FeatureColdSnapshots  = level.ColdSnapshots
+	FeatureWorkLimits     = level.WorkLimits
+	FeatureShortages      = level.Shortages
+	FeatureReplication    = level.Replication
+	FeatureCheckedRestore = level.CheckedRestore
+	FeatureKeptScripts    = level.KeptScripts
+	FeatureLinkSource     = level.LinkSource
+	FeatureFeedIdentity   = level.FeedIdentity
+	FeatureSentinelGroups = level.SentinelGroups
+)
+
+// The levels of a cluster. To find out what one allows, ask a Feature.
+const (
+	LevelBounds  = 1
+	LevelParts   = 2
+	LevelAnswers = 3
+	LevelBacklog = 4
+	LevelGuards  = 5
+
+	// NewestLevel is the highest level that this version knows.
+	NewestLevel = level.Newest
+)
+
+// LevelOf returns the level below which a command with these flags is unknown, if that is at most 4.
+//
+// Deprecated: Use the Feature of the command's row.
+func LevelOf(flags spec.Flag) uint64 {
+	switch {
+	case flags&spec.Newer != 0:
+		return LevelBacklog
+	case flags&spec.Recent != 0:
+		return LevelAnswers
+	}
+	return 0
+}
