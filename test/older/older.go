@@ -2,6 +2,8 @@
 package older
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,40 +27,69 @@ type Release struct {
 // release, and fails where the history is not there.
 func Each(t *testing.T, test func(*testing.T, Release)) {
 	t.Helper()
-	root := Root(t)
-	tags, err := git(root, "tag", "--list", "--merged", "HEAD", "--sort", "version:refname", "v[0-9]*")
-	if err != nil {
-		t.Fatalf("git tag: %v\n%s", err, tags)
+	root, names, err := history()
+	must(t, err)
+	for _, name := range names {
+		t.Run(name, func(t *testing.T) {
+			r := Release{name, t.TempDir(), root}
+			must(t, r.unpack())
+			test(t, r)
+		})
 	}
-	for _, name := range slices.Concat(untagged, strings.Fields(tags)) {
-		t.Run(name, func(t *testing.T) { test(t, unpack(t, root, name)) })
+}
+
+// Unpack unpacks all releases below dir, the oldest first. Root is the directory of this version's source.
+func Unpack(dir string) (root string, releases []Release, err error) {
+	root, names, err := history()
+	for _, name := range names {
+		r := Release{name, filepath.Join(dir, name), root}
+		if err := errors.Join(os.Mkdir(r.Dir, 0o700), r.unpack()); err != nil {
+			return "", nil, err
+		}
+		releases = append(releases, r)
 	}
+	return root, releases, err
 }
 
 // Root returns the directory of this version's source.
 func Root(t testing.TB) string {
 	t.Helper()
-	root, err := git("", "rev-parse", "--show-toplevel")
-	if err != nil {
-		t.Fatalf("releases are taken from git's history, which is not here: %v\n%s", err, root)
-	}
+	root, _, err := history()
+	must(t, err)
 	return root
 }
 
-func unpack(t testing.TB, root, name string) Release {
+func must(t testing.TB, err error) {
 	t.Helper()
-	r := Release{name, t.TempDir(), root}
-	if _, err := git(root, "rev-parse", "--verify", "--quiet", name+"^{commit}"); err != nil {
-		t.Fatalf("the release %s is not in the history here: this test needs a full clone, see git fetch --unshallow --tags", name)
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// history returns the directory of this version's source, and the names of the releases.
+func history() (root string, names []string, err error) {
+	if root, err = git("", "rev-parse", "--show-toplevel"); err != nil {
+		return "", nil, fmt.Errorf("releases are taken from git's history, which is not here: %w\n%s", err, root)
+	}
+	tags, err := git(root, "tag", "--list", "--merged", "HEAD", "--sort", "version:refname", "v[0-9]*")
+	if err != nil {
+		return "", nil, fmt.Errorf("git tag: %w\n%s", err, tags)
+	}
+	return root, slices.Concat(untagged, strings.Fields(tags)), nil
+}
+
+func (r Release) unpack() error {
+	if _, err := git(r.root, "rev-parse", "--verify", "--quiet", r.Name+"^{commit}"); err != nil {
+		return fmt.Errorf("the release %s is not in the history here: this test needs a full clone, see git fetch --unshallow --tags", r.Name)
 	}
 	archive := filepath.Join(r.Dir, "source.tar")
-	if out, err := git(root, "archive", "--output", archive, name); err != nil {
-		t.Fatalf("git archive %s: %v\n%s", name, err, out)
+	if out, err := git(r.root, "archive", "--output", archive, r.Name); err != nil {
+		return fmt.Errorf("git archive %s: %w\n%s", r.Name, err, out)
 	}
 	if out, err := exec.Command("tar", "-xf", archive, "-C", r.Dir).CombinedOutput(); err != nil {
-		t.Fatalf("unpack %s: %v\n%s", name, err, out)
+		return fmt.Errorf("unpack %s: %w\n%s", r.Name, err, out)
 	}
-	return r
+	return nil
 }
 
 func git(dir string, args ...string) (string, error) {
@@ -72,31 +103,30 @@ func git(dir string, args ...string) (string, error) {
 func (r Release) Build(t testing.TB, program string) string {
 	t.Helper()
 	bin := filepath.Join(r.Dir, "bin", filepath.Base(program))
+	must(t, r.Compile(program, bin))
+	return bin
+}
+
+// Compile builds a program of the release into the file bin.
+func (r Release) Compile(program, bin string) error {
 	cmd := exec.Command("go", "build", "-trimpath", "-o", bin, "./"+program) // the path changes, and is to cost no new build
 	cmd.Dir = r.Dir
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build %s of %s: %v\n%s", program, r.Name, err, out)
+		return fmt.Errorf("build %s of %s: %w\n%s", program, r.Name, err, out)
 	}
-	return bin
+	return nil
 }
 
 // Add puts a program of this version's source into the release, to be built there.
 func (r Release) Add(t testing.TB, program string) {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(r.root, program, "*.go"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no program in %s: %v", program, err)
+	must(t, r.Copy(program))
+}
+
+// Copy puts a package of this version's source into the release, in place of the one that it may have.
+func (r Release) Copy(pkg string) error {
+	if err := os.RemoveAll(filepath.Join(r.Dir, pkg)); err != nil {
+		return err
 	}
-	if err := os.MkdirAll(filepath.Join(r.Dir, program), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range files {
-		b, err := os.ReadFile(f)
-		if err == nil {
-			err = os.WriteFile(filepath.Join(r.Dir, program, filepath.Base(f)), b, 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	return os.CopyFS(filepath.Join(r.Dir, pkg), os.DirFS(filepath.Join(r.root, pkg)))
 }
