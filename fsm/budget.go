@@ -2,12 +2,12 @@ package fsm
 
 import (
 	"cmp"
-	"strconv"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -102,7 +102,7 @@ func (src *source) Grant(spent, need int) int {
 }
 
 func errWorkLimit(steps int) resp.Value {
-	return resp.Err(limitPrefix + "it would take more than the " + strconv.Itoa(steps) + " steps that the setting work-limit allows")
+	return spec.ErrorID("work-limit").Reply(steps)
 }
 
 // OnProgress has Apply call f during a long command, about once per million steps. Its
@@ -111,15 +111,12 @@ func errWorkLimit(steps int) resp.Value {
 // command is long, and f is not called. A decoded state has no f.
 func (s *State) OnProgress(f func(steps int)) { s.progress = f }
 
-// limitPrefix begins the reply to a command that has ended at a limit.
-const limitPrefix = "ERR command ended without effect: "
-
 // AtLimit reports whether v is the reply to a command, script or transaction that has ended at a
 // limit of work, memory or reply size.
 func AtLimit(v resp.Value) bool {
 	if !v.IsError() {
 		return false
 	}
-	text := strings.TrimPrefix(v.Str, ExecAbort)
-	return strings.HasPrefix(text, limitPrefix) || strings.Contains(text, lua.OutOfSteps)
+	v.Str = strings.TrimPrefix(v.Str, ExecAbort)
+	return spec.ErrorID("at-limit").Matches(v) || strings.Contains(v.Str, lua.OutOfSteps)
 }

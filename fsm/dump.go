@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -19,16 +20,16 @@ var dumpCode = code{
 
 // About DUMP and RESTORE.
 var (
-	errDumpClassic  = resp.Err("ERR Redis has no encoding for an array, a dictionary or a null of the classic protocol")
+	errDumpClassic  = spec.ErrorID("dump-classic").Reply()
 	errDumpChecksum = resp.Err("ERR DUMP payload version or checksum are wrong")
 	errDumpFormat   = resp.Err("ERR Bad data format")
-	errDumpLarge    = resp.Err("ERR The value is too large once it is decompressed")
+	errDumpLarge    = spec.ErrorID("dump-too-large").Reply()
 	errRestoreBusy  = resp.Err("BUSYKEY Target key name already exists.")
 	errRestoreTTL   = resp.Err("ERR Invalid TTL value, must be >= 0")
 	errRestoreIdle  = resp.Err("ERR Invalid IDLETIME value, must be >= 0")
 	errRestoreFreq  = resp.Err("ERR Invalid FREQ value, must be >= 0 and <= 255")
-	errMergeTTL     = resp.Err("ERR MERGE keeps the key's expiry time, so the TTL must be 0")
-	errDumpModule   = resp.Err(errDumpFormat.Str + ": the key has metadata of a module, and trivet has no modules")
+	errMergeTTL     = spec.ErrorID("merge-ttl").Reply()
+	errDumpModule   = spec.ErrorID("dump-module").Reply()
 )
 
 // dump leaves out fields that have expired and are not removed yet.

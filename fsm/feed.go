@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -83,7 +84,7 @@ func feedKeep(tx *Tx, args [][]byte) resp.Value {
 	return resp.OK
 }
 
-var errFeedRecovered = resp.Err("LOADING the cluster was recovered, so its replication stream begins anew")
+var errFeedRecovered = spec.ErrorID("sync-recovered").Reply()
 
 // feedOpen turns the feed on for a replica, and takes the cluster's identity. A recovery changes that, and may drop
 // writes that replicas have. Their offsets then mean nothing, so the feed ends.

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -42,9 +43,9 @@ const (
 )
 
 var (
-	errLargeGone   = resp.Err("ERR command not carried out: parts of it are missing on the way through the cluster, send it again")
-	errLargeBytes  = resp.Err("ERR command not carried out: what has come of it through the cluster are no commands")
-	errLargeNested = resp.Err("ERR a large write cannot be a part of another")
+	errLargeGone   = spec.ErrorID("large-gone").Reply()
+	errLargeBytes  = spec.ErrorID("large-garbled").Reply()
+	errLargeNested = spec.ErrorID("large-nested").Reply()
 )
 
 // A largeWrite is what has arrived of an origin's large write. States, frozen views and
@@ -132,7 +133,7 @@ func (s *State) largest() int64 {
 }
 
 func errLargeSize(most int64) resp.Value {
-	return resp.Err("ERR command or transaction refused: it has more than " + num.Format(most>>20) + " MB")
+	return spec.ErrorID("large-size").Reply(most >> 20)
 }
 
 // largeBegin replies whether the origin may send parts. If not, the origin asks again. A

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -112,7 +113,7 @@ func libraryBytes(l *lua.Library) int {
 // functionOverhead is the size of a function besides its name and description, in bytes.
 const functionOverhead = 200
 
-var errLibrariesFull = resp.Err("OOM libraries of functions take too much memory: FUNCTION DELETE and FUNCTION FLUSH delete them")
+var errLibrariesFull = spec.ErrorID("libraries-full").Reply()
 
 // installLibraries adds all of the libraries to those of base, or none, and makes the result the
 // state's. It must not grow beyond maxScriptBytes.

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -47,12 +48,12 @@ const (
 // Errors of the link.
 var (
 	// ErrStaleSession is the reply to a leader that another session or an operator has overtaken.
-	ErrStaleSession = resp.Err("ERR this session with the primary has ended")
+	ErrStaleSession = spec.ErrorID("link-stale").Reply()
 
-	errFollowKeys  = resp.Err("ERR there are keys already, which the primary's data would replace")
-	errLinkPartial = resp.Err("ERR the full sync has not finished, so the data are incomplete: wait for it, or force the promotion")
-	errLinkLoading = resp.Err("LOADING the cluster is loading the data of its primary")
-	errLinkRestore = resp.Err("ERR the cluster follows a primary: promote it before you restore a backup")
+	errFollowKeys  = spec.ErrorID("link-has-keys").Reply()
+	errLinkPartial = spec.ErrorID("link-incomplete").Reply()
+	errLinkLoading = spec.ErrorID("link-loading").Reply()
+	errLinkRestore = spec.ErrorID("restore-following").Reply()
 )
 
 // A Link is what the state knows of its primary.

@@ -133,8 +133,8 @@ func cannotApply(args [][]byte, why resp.Value) error {
 }
 
 var (
-	errNotFollowed = resp.Err("ERR trivet has no such write")
-	errBadNote     = resp.Err("ERR it is malformed, or of a newer version")
+	errNotFollowed = spec.ErrorID("link-no-write").Reply()
+	errBadNote     = spec.ErrorID("link-bad-note").Reply()
 )
 
 func (p *playback) command(args [][]byte) resp.Value {
@@ -269,7 +269,7 @@ func (p *playback) repeat(args [][]byte) resp.Value {
 	return p.run(c, command)
 }
 
-var errNoSuchJob = resp.Err("ERR this cluster does not have the job")
+var errNoSuchJob = spec.ErrorID("link-no-job").Reply()
 
 // returnJob does what was due in a job table of the primary.
 func (p *playback) returnJob(table []byte, name string) resp.Value {

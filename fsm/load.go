@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -37,13 +38,13 @@ type loading struct {
 }
 
 var (
-	errLoadNone  = resp.Err("ERR this restore was ended, or another has begun: begin again")
-	errLoadParts = resp.Err("ERR the parts are no state that this version can read: begin again")
-	errLoadOrder = resp.Err("ERR a part is missing: begin again")
-	errLoadLevel = resp.Err("ERR there are values that not all nodes of this cluster know, such as hashes with fields that expire: upgrade the nodes, and begin again")
-	errLoadKeys  = resp.Err("ERR there are keys already: restore into an empty cluster, or with FORCE to replace all that is there")
+	errLoadNone  = spec.ErrorID("restore-ended").Reply()
+	errLoadParts = spec.ErrorID("restore-unreadable").Reply()
+	errLoadOrder = spec.ErrorID("restore-part-missing").Reply()
+	errLoadLevel = spec.ErrorID("restore-level").Reply()
+	errLoadKeys  = spec.ErrorID("restore-has-keys").Reply()
 
-	errLoadLibraries = resp.Err("ERR there are function libraries that the backup lacks: delete them, or restore with FORCE")
+	errLoadLibraries = spec.ErrorID("restore-libraries").Reply()
 )
 
 // How to load a state if there are keys already: replace them, or merge as simpledb's
@@ -251,8 +252,7 @@ func (tx *Tx) merge(from *State) {
 }
 
 func errLoadMemory(limit, present int) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR the backup does not fit, and nothing was changed: its keys and the %d MB of those that are here "+
-		"need more than %d MB, half of the smallest node's memory: give the nodes more, or empty the cluster first", present>>20, limit>>20))
+	return spec.ErrorID("restore-memory").Reply(present>>20, limit>>20)
 }
 
 // partSpiller returns what makes the parts of a restore cold, or nil.

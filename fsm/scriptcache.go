@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -26,7 +27,7 @@ const (
 // about two megabytes of source each. It applies from level 1 on.
 const maxScriptBytes = 64 << 20
 
-var errScriptsFull = resp.Err("OOM scripts take too much memory: SCRIPT FLUSH forgets them")
+var errScriptsFull = spec.ErrorID("scripts-full").Reply()
 
 // codeBytes estimates the size of a script or library.
 func codeBytes(source string) int { return codeOverhead + codePerByte*len(source) }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -16,7 +17,7 @@ import (
 const DiskFull = "disk-full"
 
 // ErrDiskFull is the reply to a write for which there is no disk space.
-var ErrDiskFull = resp.Err("MISCONF Errors writing to the log: No space left on device. Free some space on the nodes' volumes, and writes resume automatically.")
+var ErrDiskFull = spec.ErrorID("disk-full").Reply()
 
 // These numbers decide what is refused, so changing one needs a new level.
 const (

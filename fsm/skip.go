@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -11,7 +12,7 @@ import (
 // again. An operator can make all nodes skip it: its commands reply with an error. The
 // state remembers the index, so that a node that did apply the entry is found out.
 
-var errSkipped = resp.Err("ERR this request was left out by an operator, since it ended the nodes that applied it")
+var errSkipped = spec.ErrorID("entry-skipped").Reply()
 
 // Skip takes the place of Apply for an entry that must have no effect.
 func (s *State) Skip(index uint64, e Entry) ([]Result, error) {

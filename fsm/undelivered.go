@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -31,7 +32,7 @@ const (
 
 // ErrReturned is the reply to a pop whose elements have returned to their key before the
 // client's node asked for the reply.
-var ErrReturned = resp.Err("LOADING this node could not be reached for a while, and the elements have returned to their key: send the command again")
+var ErrReturned = spec.ErrorID("pop-returned").Reply()
 
 // A delivery is what a command has popped, on its way to the client.
 type delivery struct {

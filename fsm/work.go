@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/glob"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -20,14 +21,14 @@ const MaxReply = 128 << 20
 
 // Replies to a command that was ended.
 var (
-	errWork  = resp.Err("ERR command ended without effect: it would take more work than one command may, see docs/commands.md")
-	errFault = resp.Err("ERR command ended without effect by a fault of trivet, which the node has logged: please report it")
-	errReply = resp.Err("ERR command ended without effect: its reply would be larger than 128 MB")
+	errWork  = spec.ErrorID("too-much-work").Reply()
+	errFault = spec.ErrorID("command-fault").Reply()
+	errReply = spec.ErrorID("reply-size").Reply()
 )
 
 // TooLarge is Read's result if the read exceeds Request.Light or Request.Modest. Clients never
 // see it.
-var TooLarge = resp.Err("ERR the reply is not a light one")
+var TooLarge = spec.ErrorID("heavy-read").Reply()
 
 // An overrun is the panic that ends a command at a limit. Apply and Read recover it, roll
 // back what the command wrote, and reply why.

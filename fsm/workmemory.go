@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"strconv"
-
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -163,10 +161,10 @@ func (tx *Tx) checkReply(values, bytes int) {
 	}
 }
 
-var errReplyOfData = resp.Err(errReply.Str + ", and than all stored data")
+var errReplyOfData = spec.ErrorID("reply-over-data").Reply()
 
 func errWorkMemory(limit int) resp.Value {
-	return resp.Err(limitPrefix + "it would need more than the " + strconv.Itoa(limit>>20) + " MB of memory that the setting work-memory allows")
+	return spec.ErrorID("work-memory").Reply(limit >> 20)
 }
 
 // copySize returns the memory of the copy that the first change of an object makes.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/health"
 	"github.com/trivetdb/trivet/node/internal/peer"
@@ -56,7 +57,7 @@ func (b *backups) take(ctx context.Context) (*fsm.Frozen, backup.Header, error) 
 	return frozen, header, err
 }
 
-var errIncomplete = server.SyncRefusal("LOADING the cluster is loading the data of its primary")
+var errIncomplete = server.SyncRefusal(spec.ErrorID("link-loading").Reply().Str)
 
 // freeze is take for a view that still has the cluster's link and feed.
 func (b *backups) freeze(ctx context.Context) (*fsm.Frozen, backup.Header, error) {

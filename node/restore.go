@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/replica"
@@ -101,8 +102,7 @@ func (b *backups) checkRoom(ctx context.Context, size int64) error {
 			continue
 		}
 		if free < 2*size {
-			return fmt.Errorf("the backup does not fit, and nothing was changed: a restore needs %d MB of free disk space on each node, and %s has %d MB",
-				2*size>>20, m.Name, free>>20)
+			return errors.New(spec.ErrorID("restore-disk").Text(2*size>>20, m.Name, free>>20))
 		}
 	}
 	return nil

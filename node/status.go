@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/audit"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
@@ -206,15 +207,15 @@ func (r *reporter) trouble() string {
 	since, vacant := r.group.Leaders().Vacant()
 	switch to, _ := r.group.Leaders().Current(); {
 	case r.replica.Restoring():
-		return "this node is loading its data; try again shortly"
+		return spec.ErrorID("node-loading").Text()
 	case vacant && !r.membership.Joined():
-		return fmt.Sprintf("this node, %s, has not joined a cluster yet", r.cfg.Name)
+		return spec.ErrorID("node-not-joined").Text(r.cfg.Name)
 	case vacant:
-		return fmt.Sprintf("the cluster has had no leader for %v, as far as this node knows; it elects one as soon as a majority of the nodes can reach each other", since.Round(100*time.Millisecond))
+		return spec.ErrorID("no-leader").Text(since.Round(100 * time.Millisecond))
 	case !r.replica.Current():
-		return "this node is catching up with the cluster; try again shortly"
+		return spec.ErrorID("node-behind").Text()
 	default:
-		return fmt.Sprintf("the leader, %s, has not answered in time", consensus.MemberOf(to).Name)
+		return spec.ErrorID("leader-silent").Text(consensus.MemberOf(to).Name)
 	}
 }
 

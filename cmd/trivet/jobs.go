@@ -16,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/jobs"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/queues"
 )
 
@@ -80,7 +81,7 @@ func escapeError(err error) error {
 }
 
 // lookupHints name the flags that the messages of package queues cannot know.
-var lookupHints = strings.NewReplacer("name the library too", "choose one with --library", " in database ", " with --db ")
+var lookupHints = strings.NewReplacer(spec.ErrorID("name-library").Text(), "choose one with --library", spec.ErrorID("in-database").Text(), " with --db ")
 
 func peekCommand() *cobra.Command {
 	f, format := &queueFlags{}, &display.Format{}

@@ -15,6 +15,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/jobs"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/queues"
 )
 
@@ -195,8 +196,8 @@ func (f *actionFlags) act(cmd *cobra.Command, args []string, r queues.Request) e
 }
 
 // actionHints name the flags that the messages of package queues cannot know.
-var actionHints = strings.NewReplacer("name the library too", "use its key",
-	`set parents to "delete"`, "add --parents delete", `set parents to "run"`, "add --parents run")
+var actionHints = strings.NewReplacer(spec.ErrorID("name-library").Text(), "use its key",
+	spec.ErrorID("delete-parents").Text(), "add --parents delete", spec.ErrorID("run-parents").Text(), "add --parents run")
 
 func explainAction(err error) error {
 	return errors.New(display.Escape(actionHints.Replace(err.Error())))

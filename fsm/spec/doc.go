@@ -6,4 +6,6 @@
 // of package fsm, or of node/server where it needs the connection. [Row.Valid]
 // rejects a row that lacks what its flags require. A row without a function makes every
 // test fail.
+//
+// The package also has the catalogue of trivet's own errors; see [ErrorID].
 package spec

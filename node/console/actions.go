@@ -105,7 +105,7 @@ func (c *Console) runPlan(w http.ResponseWriter, r *http.Request, cl *client) {
 		answer(w, statusOf(err), struct {
 			failure
 			queues.Progress
-		}{failure{err.Error()}, progress})
+		}{failure{Error: err.Error()}, progress})
 		return
 	}
 	answer(w, http.StatusOK, progress)

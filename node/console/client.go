@@ -199,9 +199,9 @@ func unavailable(words [][]byte) resp.Value {
 	const subscribes = spec.PubSub | spec.Subscriber
 	switch row := find(words); {
 	case len(words) == 0:
-		return resp.Err("ERR the command is empty")
+		return spec.ErrorID("http-empty").Reply()
 	case row != nil && (fsm.Waits(fsm.Lookup(row.Name), words) || row.Flags&subscribes == subscribes || row.Name == "MONITOR"):
-		return resp.Err("ERR only commands that reply immediately are available over HTTP")
+		return spec.ErrorID("http-blocking").Reply()
 	}
 	return resp.Nil
 }

@@ -6,8 +6,10 @@ import (
 	"math"
 	"net/http"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -53,7 +55,7 @@ func (c *Console) command(w http.ResponseWriter, r *http.Request, cl *client) {
 			v, broken = cl.run(r.Context(), args...)
 		}
 		if replies[i] = plain(v); broken != nil {
-			replies[i] = failure{broken.Error()}
+			replies[i] = failure{Error: broken.Error()}
 		}
 	}
 	answer(w, http.StatusOK, replies)
@@ -74,7 +76,7 @@ func plain(v resp.Value) any {
 	case resp.Null, resp.NullArray:
 		return nil
 	case resp.Error:
-		return failure{v.Str}
+		return failure{v.Str, strings.Join(spec.ErrorID("removal-unconfirmed").Parts(v), "")}
 	case resp.Integer:
 		if v.Int > maxExact || v.Int < -maxExact {
 			return strconv.FormatInt(v.Int, 10)

@@ -142,9 +142,11 @@ func answer(w http.ResponseWriter, code int, v any) {
 // A failure is the answer to a request that was not carried out.
 type failure struct {
 	Error string `json:"error"`
+	// Consequences are those of a removal that was refused until they are confirmed.
+	Consequences string `json:"consequences,omitempty"`
 }
 
-func fail(w http.ResponseWriter, code int, text string) { answer(w, code, failure{text}) }
+func fail(w http.ResponseWriter, code int, text string) { answer(w, code, failure{Error: text}) }
 
 // maxRequest is how many bytes a request may have.
 const maxRequest = 1 << 20

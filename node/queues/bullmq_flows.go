@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/trivetdb/trivet/fsm/spec"
 )
 
 // Parents says what a Delete does with the BullMQ jobs that wait for a deleted child.
@@ -79,7 +81,7 @@ func (f *flows) admit(c *client, batch []element) (admitted []element, _ error) 
 			case f.parents[key] == nil:
 				admitted, keys = append(admitted, e), append(keys, key)
 			case f.choice == RunParents:
-				return nil, errorf(ErrInvalid, `job %s is selected too, but deleting its child would let it run; set parents to "delete"`, printable(e.text))
+				return nil, errorf(ErrInvalid, "job %s is selected too, but deleting its child would let it run; %s", printable(e.text), spec.ErrorID("delete-parents").Text())
 			}
 		}
 		if !f.x.request.All {
@@ -157,8 +159,8 @@ func (f *flows) conclude(c *client, p *Plan) error {
 	case all == 0:
 		f.x.parents = keepParents
 	case f.choice == deleteOwnParents && foreign > 0:
-		return errorf(ErrUnsupported, `these jobs have %s in %s; set parents to "delete" to delete them too, or set parents to "run" to let them run without these children`,
-			plural(all, "waiting parent"), where)
+		return errorf(ErrUnsupported, "these jobs have %s in %s; %s to delete them too, or %s to let them run without these children",
+			plural(all, "waiting parent"), where, spec.ErrorID("delete-parents").Text(), spec.ErrorID("run-parents").Text())
 	case f.choice != RunParents:
 		p.ParentsDeleted = all
 		p.warn("This also deletes %s in %s, which cannot run without these children.", plural(all, "parent job"), where)

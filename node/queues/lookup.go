@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/trivetdb/trivet/fsm/spec"
 )
 
 func encodeID(db int, library, name string) string {
@@ -134,7 +136,7 @@ func only(found []Queue, name string) (Queue, error) {
 	for _, q := range found {
 		owners = append(owners, q.Library)
 	}
-	return Queue{}, errorf(ErrInvalid, "%s is ambiguous: %s each have a queue of that name; name the library too", printable(name), strings.Join(owners, " and "))
+	return Queue{}, errorf(ErrInvalid, "%s is ambiguous: %s each have a queue of that name; %s", printable(name), strings.Join(owners, " and "), spec.ErrorID("name-library").Text())
 }
 
 // unlisted returns a key as a plain list or stream, and the key's type.
@@ -173,7 +175,7 @@ func suggest(known []Queue, db int, name string) string {
 		}
 		text := printable(q.Name)
 		if q.DB != db {
-			text += fmt.Sprintf(" in database %d", q.DB)
+			text += fmt.Sprint(spec.ErrorID("in-database").Text(), q.DB)
 		} else if q.Name == name {
 			text += " of " + q.Library
 		}

@@ -63,7 +63,7 @@ func (s *session) judge(r *row, args [][]byte) (acl.Reason, resp.Value) {
 // pendingWait is how long a command waits for pending users to be applied.
 const pendingWait = 5 * time.Second
 
-var errUsersPending = resp.Err("LOADING the users file has not been applied yet; try again shortly")
+var errUsersPending = spec.ErrorID("users-pending").Reply()
 
 // needsUsers reports whether a command waits until this node knows the users for certain: it shows
 // data or changes something. What helps to diagnose a node without a leader does not wait.

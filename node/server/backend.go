@@ -26,6 +26,8 @@ var ErrUnknown = errors.New("outcome unknown")
 
 // NotSure begins the error of a removal that is only carried out if its consequences are
 // confirmed.
+//
+// Deprecated: Use spec.ErrorID("removal-unconfirmed").
 const NotSure = "not without YES: "
 
 // A Backend is the node as its sessions see it. All methods may be called from many
@@ -153,7 +155,7 @@ type Operator interface {
 
 	// Remove takes a member out of the cluster, by its name or raft ID. It is refused if the
 	// quorum would not be safe. If fewer than three voters would be left, or the leader has
-	// to step down first, sure must be set; else the error begins with NotSure and tells the
+	// to step down first, sure must be set; else the error is removal-unconfirmed, and tells the
 	// consequences.
 	Remove(ctx context.Context, name string, sure bool) error
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -30,7 +31,7 @@ func raftBackup(s *session, args [][]byte) resp.Value {
 	case asRDB && !known:
 		return errRDBFormat
 	case s.replies.omits(resp.OK):
-		return resp.Err("ERR a backup is a series of replies: use CLIENT REPLY ON")
+		return spec.ErrorID("backup-no-replies").Reply()
 	}
 	view, header, err := s.srv.opts.Backend.Backup(s.ctx)
 	if refusal := SyncRefusal(""); errors.As(err, &refusal) {
@@ -122,8 +123,8 @@ func (in *incoming) add(part []byte, node Cluster) error {
 }
 
 var (
-	errRestoreNone = resp.Err("ERR no restore is in progress on this connection: send RAFT RESTORE BEGIN")
-	errRestoreTwo  = resp.Err("ERR a restore is already in progress on this connection")
+	errRestoreNone = spec.ErrorID("restore-not-begun").Reply()
+	errRestoreTwo  = spec.ErrorID("restore-begun").Reply()
 )
 
 // raftRestore takes BEGIN [FORCE], any number of DATA with bytes, and END. Nothing changes

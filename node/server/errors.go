@@ -24,9 +24,9 @@ var (
 	errDBIndex       = resp.Err("ERR DB index is out of range")
 	errMaxClients    = resp.Err("ERR max number of clients reached")
 	errFull          = fsm.ErrDiskFull
-	errRemoved       = resp.Err("MASTERDOWN This node was removed from the cluster: use another node. Restart this one to rejoin.")
-	errDiverged      = resp.Err("LOADING this node has diverged from the cluster, and is getting a fresh copy of the data")
-	errNoKeep        = resp.Err("ERR this node does not compare replicas")
+	errRemoved       = spec.ErrorID("node-removed").Reply()
+	errDiverged      = spec.ErrorID("node-diverged").Reply()
+	errNoKeep        = spec.ErrorID("no-audit").Reply()
 	errClientName    = resp.Err("ERR Client names cannot contain spaces, newlines or special characters.")
 	errNoSuchClient  = resp.Err("ERR No such client")
 	errUnblocked     = resp.Err("UNBLOCKED client unblocked via CLIENT UNBLOCK")
@@ -52,7 +52,7 @@ func (s *Server) notDone(err error) resp.Value {
 func (s *Server) loading() resp.Value { return resp.Err("LOADING " + s.opts.Backend.Trouble()) }
 
 func errLongName(what string) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR %s is longer than %d bytes", what, maxClientName))
+	return spec.ErrorID("too-long").Reply(what, maxClientName)
 }
 
 func errConfigUnknown(name []byte) resp.Value {
@@ -78,7 +78,7 @@ var (
 
 // errExecBecause is the reply to an EXEC that is refused.
 func errExecBecause(fail resp.Value) resp.Value {
-	return resp.Err("EXECABORT Transaction discarded because of: " + strings.TrimPrefix(fail.Str, "ERR "))
+	return resp.Err(fsm.ExecAbort + strings.TrimPrefix(fail.Str, "ERR "))
 }
 
 // maxShown bounds what an error text repeats of a request.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -105,9 +106,9 @@ func checkLink(l fsm.Link) resp.Value {
 	case err != nil || n == 0:
 		return resp.Err("ERR Invalid master port")
 	case host == "" || len(host) > 253 || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return resp.Err("ERR Invalid master host")
+		return spec.ErrorID("link-host").Reply()
 	case len(l.User)+len(l.Password) > maxLinkText:
-		return resp.Err("ERR the user name and the password are too long")
+		return spec.ErrorID("link-credentials").Reply()
 	}
 	return resp.Nil
 }

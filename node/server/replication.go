@@ -12,6 +12,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -70,7 +71,7 @@ type ExternalReplica struct {
 // rdbFormats are the names that operators use.
 var rdbFormats = map[string]fsm.RDBFormat{"redis-7.2": fsm.Redis72, "redis-7.4": fsm.Redis74, "redis-8.8": fsm.Redis88, "valkey-9": fsm.Valkey9}
 
-var errRDBFormat = resp.Err("ERR unknown RDB format: use redis-7.2, redis-7.4, redis-8.8 or valkey-9")
+var errRDBFormat = spec.ErrorID("backup-format").Reply()
 
 // DescribeLosses says what an RDB file lacks, and returns "" for nothing.
 func DescribeLosses(l fsm.Losses) string {
@@ -143,7 +144,7 @@ func (s *session) describeReplica(option, text string) resp.Value {
 	return resp.OK
 }
 
-var errNoReplication = resp.Err("ERR replication needs cluster level 4: upgrade all nodes, and see trivet status")
+var errNoReplication = spec.ErrorID("replication-level").Reply()
 
 // replicates returns an error unless the cluster can replicate to and from others.
 func (s *session) replicates() resp.Value {
@@ -168,12 +169,12 @@ func psync(s *session, args [][]byte) resp.Value {
 			return errNotInteger
 		}
 		if r.DataOnly { // trivet import asks so, and on a refusal scans, which also finds what RDB cannot hold
-			return resp.Err("ERR PSYNC does not take rdb-only: use SYNC, or RAFT BACKUP RDB")
+			return spec.ErrorID("sync-rdb-only").Reply()
 		}
 		r.From = fsm.Position{ID: string(args[1]), Offset: offset - 1}
 	}
 	if s.visitor || s.feeds.any() || s.feeds.monitor {
-		return resp.Err("ERR this connection cannot become a replica's")
+		return spec.ErrorID("sync-connection").Reply()
 	}
 	if fail := s.replicates(); fail.IsError() {
 		return fail

@@ -58,7 +58,7 @@ var (
 	errBusyFunction = resp.Err("BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.")
 	errUnkillable   = resp.Err("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.")
 	errScriptDebug  = resp.Err("ERR Use SCRIPT DEBUG YES/SYNC/NO")
-	errNoDebugger   = resp.Err("ERR script debugging is not supported")
+	errNoDebugger   = spec.ErrorID("no-debugger").Reply()
 )
 
 // luaRuns are the scripts and functions that run for clients of this node.

@@ -21,7 +21,7 @@ var simpleCode = code{
 	"SIMPLEDB|SHUTDOWN": simpleShutdown,
 }
 
-var errSimpleLevel = resp.Err("LOADING Some nodes of the cluster do not know the dialect of simpledb yet.")
+var errSimpleLevel = spec.ErrorID("simpledb-level").Reply()
 
 // nextSimple reads and handles one request of a client of simpledb.
 func (s *session) nextSimple() error {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server/internal/throttle"
 	"github.com/trivetdb/trivet/resp"
@@ -22,7 +23,7 @@ const (
 	throttleSweep = 10 * time.Second
 )
 
-var errThrottled = resp.Err("ERR command ended without effect: it was not run, because requests like it keep ending at a limit; try again later")
+var errThrottled = spec.ErrorID("throttled").Reply()
 
 func throttleCommand(r *row, args [][]byte) throttle.Command {
 	c := throttle.Command{Name: r.Name, Args: args[1:]}

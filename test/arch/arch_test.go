@@ -27,14 +27,14 @@ var basics = []string{"node/internal/cold", "node/internal/consensus", "node/int
 // arrows say what the packages may import of this module. A pattern that ends
 // with /... means what lies below.
 var arrows = []struct{ from, to []string }{
-	{[]string{"cmd/trivet"}, []string{"cmd/trivet/...", "node", "node/..."}},
+	{[]string{"cmd/trivet"}, []string{"cmd/trivet/...", "fsm/spec", "node", "node/..."}},
 	{[]string{cli + "display", cli + "process", cli + "usage"}, nil},
 	{[]string{cli + "change"}, []string{cli + "display"}},
 	{[]string{cli + "input"}, []string{"node/textfile"}},
 	{[]string{cli + "backupstore"}, []string{cli + "input", "node/backup", "node/textfile", cli + "usage"}},
-	{[]string{cli + "admin"}, []string{cli + "input", "node/textfile", cli + "display", cli + "usage", "node/backup", "node/server"}},
+	{[]string{cli + "admin"}, []string{cli + "input", "node/textfile", cli + "display", cli + "usage", "fsm/spec", "node/backup", "node/server"}},
 	{[]string{cli + "bench", cli + "doctor", cli + "jobs"}, []string{cli + "admin", cli + "change", cli + "display", "node/queues", "node/server"}},
-	{[]string{cli + "move"}, []string{cli + "admin", cli + "change", cli + "display", cli + "input", "cmd/trivet/ingest", "fsm", "fsm/acl", "node/backup", "node/server"}},
+	{[]string{cli + "move"}, []string{cli + "admin", cli + "change", cli + "display", cli + "input", "cmd/trivet/ingest", "fsm", "fsm/acl", "fsm/spec", "node/backup", "node/server"}},
 	{[]string{cli + "support"}, []string{cli + "admin", cli + "display", cli + "doctor", "node/server"}},
 	{[]string{cli + "demo"}, []string{cli + "admin", cli + "display", "node", "node/server"}},
 	{[]string{cli + "helmhook"}, []string{cli + "admin", cli + "backupstore", "node", "node/kubernetes", "node/server"}},
@@ -49,12 +49,12 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/consensus"}, slices.Concat(basics, []string{"node/logging", "fsm", "transport"})},
 	{[]string{"node/internal/audit"}, []string{"node/internal/peer", "node/internal/task", "node/internal/vfs", "node/backup", "node/tick", "fsm"}},
 	{[]string{"node/internal/health"}, slices.Concat(basics, []string{"node/memory"})},
-	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "fsm", "resp"})},
+	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "fsm", "fsm/spec", "resp"})},
 	{[]string{"node/internal/peerauth"}, []string{"node/internal/peer", "node/internal/task", "node/gossip", "fsm", "fsm/acl", "transport"}},
 	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/spec", "fsm/value", "resp", "transport"})},
-	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/task", "node/server", "fsm", "fsm/rdb", "resp"}},
+	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/task", "node/server", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp"}}, // it runs whole nodes
-	{[]string{"node/queues"}, []string{"resp"}},
+	{[]string{"node/queues"}, []string{"fsm/spec", "resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},

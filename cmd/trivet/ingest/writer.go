@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 )
 
 // A Target is the trivet that is written to.
@@ -92,7 +94,7 @@ func (w *Writer) connect(ctx context.Context) error {
 		faults = append(faults, fmt.Errorf("%s: %w", addr, err))
 		w.hangUp()
 	}
-	return fmt.Errorf("no node answers; name one with --addr:\n%w", errors.Join(faults...))
+	return input.Unreachable(faults)
 }
 
 func (w *Writer) client(db int) *redis.Client {

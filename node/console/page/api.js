@@ -11,7 +11,7 @@ export async function request(method, path, body, signal) {
     throw new Error('This node is not responding. Wait for it to return, or open another node’s console.')
   }
   const answer = await reply.json().catch(() => null)
-  if (reply.status === 401) throw new LoginNeeded(answer?.error ?? 'Log in')
+  if (reply.status === 401) throw new LoginNeeded(answer?.error ?? '')
   if (!reply.ok) throw new Error(sentence(answer?.error ?? `The request for ${path} failed with status ${reply.status}`))
   return answer
 }

@@ -86,7 +86,7 @@ function enter(why) {
   api.forget()
   dispatchEvent(new Event('logout'))
   header()
-  const needed = !why || /^Authentication required|^Log in/.test(api.sentence(why))
+  const needed = !why || /^Authentication required/.test(api.sentence(why))
   fill($('main'), h('form', { class: 'login', onsubmit: submit },
     h('h1', {}, 'Log in'),
     h('p', { class: 'dim' }, 'Use a trivet user. You have the same permissions here as in any client.'),

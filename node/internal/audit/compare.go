@@ -42,8 +42,7 @@ func (a *Auditor) compareChecksums(ctx context.Context) {
 		case own.replies == r.Value && own.steps != r.Steps && a.due("steps"):
 			// That is a bug, but the data may still be equal, and a fresh copy may be
 			// charged differently again. So the digests decide.
-			a.cfg.Log.Warn("another node charged different steps for the same log entries; comparing the whole state",
-				"peer", id, "from", s.From+1, "to", s.To)
+			a.cfg.Log.Warn(StepsDiffer, "peer", id, "from", s.From+1, "to", s.To)
 			a.doubt = s.To
 		}
 	}
@@ -147,3 +146,6 @@ func (a *Auditor) dispute(q *inquiry, others []string) {
 		a.doubt = q.span.To
 	}
 }
+
+// StepsDiffer is logged when two nodes charged different steps. The simulator fails on it.
+const StepsDiffer = "another node charged different steps for the same log entries; comparing the whole state"

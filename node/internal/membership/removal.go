@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/peer"
-	"github.com/trivetdb/trivet/node/server"
 )
 
 // remove takes a member out, on the leader. It refuses if too few of the remaining voters answer,
@@ -23,7 +23,7 @@ func (m *Membership) remove(ctx context.Context, target peer.Member, sure bool) 
 	}
 	self := m.cfg.Self.ID
 	if follows := consequences(target, target.ID == self, voters); follows != "" && !sure {
-		return errors.New(server.NotSure + follows)
+		return errors.New(spec.ErrorID("removal-unconfirmed").Text(follows))
 	}
 	if target.ID == self {
 		if err := m.cfg.Group.Transfer(ctx, ""); err != nil {

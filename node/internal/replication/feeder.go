@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server"
@@ -120,7 +121,7 @@ func (f *Feeder) countSync(r *attached, why error) {
 // it wants no stream.
 func (f *Feeder) prepare(ctx context.Context, req *attached) (from *tail, view *fsm.Frozen, h backup.Header, err error) {
 	if req.Cluster != "" && req.Cluster == f.cfg.Cluster() {
-		return nil, nil, h, server.SyncRefusal("ERR a cluster cannot follow itself")
+		return nil, nil, h, server.SyncRefusal(spec.ErrorID("sync-self").Reply().Str)
 	}
 	// This comes before the feed is turned on, which could then not continue the stream at the promotion.
 	if l := f.cfg.Replica.Link(); l.ID != "" && l.ID == req.From.ID {
@@ -145,17 +146,17 @@ func (f *Feeder) prepare(ctx context.Context, req *attached) (from *tail, view *
 		}
 	}
 	if !req.Marked {
-		return nil, nil, h, server.SyncRefusal("ERR trivet streams a full sync without knowing its size: send REPLCONF capa eof first")
+		return nil, nil, h, server.SyncRefusal(spec.ErrorID("sync-needs-eof").Reply().Str)
 	}
 	if left := f.brake.left(req.name()); left > 0 && !req.DataOnly { // after other errors Redis tries SYNC
-		return nil, nil, h, server.SyncRefusal(fmt.Sprintf("LOADING this replica's last full syncs have failed: try again in %d s", left/time.Second+1))
+		return nil, nil, h, server.SyncRefusal(spec.ErrorID("sync-backoff").Reply(int64(left/time.Second) + 1).Str)
 	}
 	if view, h, err = f.cfg.Freeze(ctx); err != nil || req.DataOnly {
 		return nil, view, h, err
 	}
 	if from = f.cfg.Backlog.tail(view.Feed().Position); from == nil {
 		view.Release()
-		return nil, nil, h, server.SyncRefusal("TRYAGAIN the replication stream has just ended")
+		return nil, nil, h, server.SyncRefusal(spec.ErrorID("sync-ended").Reply().Str)
 	}
 	return from, view, h, nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -201,7 +202,7 @@ func (s *session) do(ctx context.Context, name string, words ...string) (resp.Va
 		return v, err
 	case v.Str == fsm.ErrStaleSession.Str:
 		return v, errStale
-	case strings.HasPrefix(v.Str, "ERR command not carried out"): // parts of a large write were dropped
+	case spec.ErrorID("large-dropped").Matches(v): // parts of a large write were dropped
 		return v, errors.New(v.Str)
 	}
 	return v, stop{errors.New(strings.TrimPrefix(v.Str, "ERR "))}

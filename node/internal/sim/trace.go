@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/trivetdb/trivet/node/internal/audit"
 )
 
 // The kinds of lines in a trace. The first two are most of it.
@@ -90,7 +92,7 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 	})
 	h.process.note(kindLog, "%v %s%s", r.Level, r.Message, line.String())
 	// The audit reports this only in its log, since the states may still be equal.
-	if strings.Contains(r.Message, "different steps") {
+	if r.Message == audit.StepsDiffer {
 		h.process.member.cluster.trace.violate("the audit finds a difference: %s: %s%s", h.process.name, r.Message, line.String())
 	}
 	return nil

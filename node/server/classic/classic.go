@@ -13,8 +13,8 @@ var (
 	errRequest = resp.Err("Request must be list or simple string.")
 	errMissing = resp.Err("Missing command")
 	errName    = resp.Err("Command name must be a string.")
-	errKey     = resp.Err("ERR a key must be a string or an integer")
-	errValue   = resp.Err("ERR a list or dictionary can only be stored with SET or MSET on the classic port")
+	errKey     = spec.ErrorID("classic-key").Reply()
+	errValue   = spec.ErrorID("classic-value").Reply()
 )
 
 // Parse returns the elements of a request, a list or a string that is split at white space,

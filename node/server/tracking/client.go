@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -52,7 +53,7 @@ func (c *Client) Check(next *Options) resp.Value {
 	case next.OptIn && c.OptOut, next.OptOut && c.OptIn:
 		return resp.Err("ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode.")
 	case len(c.Prefixes)+len(next.Prefixes) > maxPrefixes:
-		return resp.Err(fmt.Sprintf("ERR a client may have %d prefixes at most", maxPrefixes))
+		return spec.ErrorID("tracking-prefixes").Reply(maxPrefixes)
 	}
 	for i, p := range next.Prefixes {
 		for _, q := range c.Prefixes {

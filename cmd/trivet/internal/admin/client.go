@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 	"github.com/trivetdb/trivet/node/textfile"
 )
@@ -92,12 +93,7 @@ func (c *Client) do(ctx context.Context, args ...any) (reply, addr string, err e
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", addr, err))
 	}
-	return "", "", unreachable(errs)
-}
-
-// unreachable combines the errors of all addresses.
-func unreachable(errs []error) error {
-	return fmt.Errorf("no node answers; name one with --addr:\n%w", errors.Join(errs...))
+	return "", "", input.Unreachable(errs)
 }
 
 // Conn returns a connection to the first node that answers. The caller closes it.

@@ -3,6 +3,8 @@ package admin
 import (
 	"fmt"
 	"regexp"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 )
 
 // A hint says what to do about errors that match a pattern. go-redis reports most of these as
@@ -19,11 +21,11 @@ var (
 		{regexp.MustCompile(`"HTTP/1\.`), "This is an HTTP port. Use the node's Redis port, which is 6379 by default."},
 	}
 	tlsHint = hint{
-		regexp.MustCompile(`(?s)no node answers.*(TLS handshake: context deadline exceeded|not look like a TLS handshake)`),
+		regexp.MustCompile(`(?s)` + input.NoNode + `.*(TLS handshake: context deadline exceeded|not look like a TLS handshake)`),
 		"If the node is up and does not use TLS, remove --tls, or use redis:// instead of rediss://.",
 	}
 	plainHint = hint{
-		regexp.MustCompile(`(?s)no node answers.*(EOF|connection reset|\\x15\\x03)`),
+		regexp.MustCompile(`(?s)` + input.NoNode + `.*(EOF|connection reset|\\x15\\x03)`),
 		"If the node uses TLS, add --tls.",
 	}
 )

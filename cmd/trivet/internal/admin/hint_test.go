@@ -9,6 +9,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 )
 
 func TestExplain(t *testing.T) {
@@ -20,8 +22,8 @@ func TestExplain(t *testing.T) {
 		want string
 	}{
 		{notTrivet, false, "not a trivet node"},
-		{unreachable([]error{io.EOF}), false, "add --tls"},
-		{unreachable([]error{fmt.Errorf("TLS handshake: %w", context.DeadlineExceeded)}), true, "remove --tls"},
+		{input.Unreachable([]error{io.EOF}), false, "add --tls"},
+		{input.Unreachable([]error{fmt.Errorf("TLS handshake: %w", context.DeadlineExceeded)}), true, "remove --tls"},
 	} {
 		if got := Explain(c.err, c.tls); !errors.Is(got, c.err) || !strings.Contains(got.Error(), c.want) {
 			t.Errorf("got %v, want %q", got, c.want)
@@ -30,7 +32,7 @@ func TestExplain(t *testing.T) {
 	if got := Explain(io.EOF, false); got != io.EOF {
 		t.Errorf("an unrelated error becomes %v", got)
 	}
-	down := unreachable([]error{&net.OpError{Op: "dial", Net: "tcp", Err: os.ErrDeadlineExceeded}})
+	down := input.Unreachable([]error{&net.OpError{Op: "dial", Net: "tcp", Err: os.ErrDeadlineExceeded}})
 	if got := Explain(down, true); got != down {
 		t.Errorf("TLS is blamed for a machine that is down: %v", got)
 	}

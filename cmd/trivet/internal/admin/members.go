@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server"
 )
 
@@ -109,12 +110,12 @@ func (c *Client) RemoveMember(ctx context.Context, name string, confirmed bool) 
 	if err == nil {
 		return reply, nil
 	}
-	_, risk, risky := strings.Cut(err.Error(), server.NotSure)
+	risk := spec.ErrorID("removal-unconfirmed").Parts(err)
 	switch {
-	case !risky:
+	case risk == nil:
 		return "", err
 	case !confirmed:
-		return "", fmt.Errorf("not without --yes: %s", risk)
+		return "", fmt.Errorf("not without --yes: %s", risk[0])
 	}
 	return c.Do(ctx, "RAFT", "REMOVE", name, "YES")
 }

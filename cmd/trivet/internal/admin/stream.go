@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 )
 
 // idleTimeout is how long a node may stay silent while a reply is due.
@@ -45,7 +47,7 @@ func (c *Client) openStream(ctx context.Context) (*stream, error) {
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", addr, err))
 	}
-	return nil, unreachable(errs)
+	return nil, input.Unreachable(errs)
 }
 
 func dialStream(ctx context.Context, o *redis.Options) (*stream, error) {

@@ -1,6 +1,8 @@
 package input
 
 import (
+	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"regexp"
@@ -43,4 +45,12 @@ func LooksLikeAddress(text string) bool {
 	first, _, _ := strings.Cut(text, ",")
 	_, port, err := net.SplitHostPort(ListenAddress(first, "0"))
 	return IsURL(text) || err == nil && portPattern.MatchString(port)
+}
+
+// NoNode begins the error of [Unreachable].
+const NoNode = "no node answers; name one with --addr"
+
+// Unreachable combines the errors of all addresses that were tried.
+func Unreachable(errs []error) error {
+	return fmt.Errorf(NoNode+":\n%w", errors.Join(errs...))
 }

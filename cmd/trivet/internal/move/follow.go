@@ -14,6 +14,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server"
 )
 
@@ -97,7 +98,7 @@ func (f *Follow) Look(ctx context.Context, cluster *Side) (*change.Plan, error) 
 	var all steps
 	all.add(f.cluster, "become a read-only replica of "+addr, func(ctx context.Context) error {
 		err := f.cluster.do(ctx, append(followCommand(addr, login), condition...)...)
-		if err != nil && strings.Contains(err.Error(), "there are keys already") {
+		if spec.ErrorID("link-has-keys").Matches(err) {
 			return change.Refuse(errHasKeys)
 		} else if err != nil && !isReply(err) {
 			return fmt.Errorf("%w\nThe cluster may or may not follow the primary: see trivet status", err)

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
+	"github.com/trivetdb/trivet/fsm/spec"
 )
 
 var errIncomplete = errors.New("the full sync has not finished, so the data are incomplete: wait for it, or add --force")
@@ -29,7 +29,7 @@ func Promote(cluster *Side, force bool) (*change.Plan, error) {
 		}
 		switch was, err := cluster.client.Do(ctx, args...).Int64Slice(); {
 		case isNil(err):
-		case isReply(err) && strings.Contains(err.Error(), "force the promotion"):
+		case spec.ErrorID("link-incomplete").Matches(err):
 			return change.Refuse(errIncomplete)
 		case isReply(err):
 			return change.Refuse(cluster.fail("RAFT UNFOLLOW", err))

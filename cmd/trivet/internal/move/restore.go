@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/backup"
 )
 
@@ -66,9 +66,9 @@ func (r *Restore) Look(ctx context.Context, cluster *Side) (*change.Plan, error)
 		index, keys, err := r.Client.Restore(ctx, io.MultiReader(&r.head, r.state), r.Force)
 		result = fmt.Sprintf("restored %s keys from a backup taken at index %s", keys, index)
 		switch {
-		case err != nil && strings.Contains(err.Error(), "libraries that the backup lacks"):
+		case spec.ErrorID("restore-libraries").Matches(err):
 			return change.Refuse(errors.New("the cluster has function libraries that the backup lacks: add --force to delete them"))
-		case err != nil && strings.Contains(err.Error(), "with FORCE"):
+		case spec.ErrorID("restore-has-keys").Matches(err):
 			return change.Refuse(errRestoreKeys)
 		}
 		return err

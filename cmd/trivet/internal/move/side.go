@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 )
 
 // A Side is a connection to a Redis, a Valkey, a Sentinel or a trivet cluster, and what that was when it was opened.
@@ -36,7 +37,7 @@ func Open(ctx context.Context, c *admin.Client) (*Side, error) {
 		}
 		errs = append(errs, err)
 	}
-	return nil, fmt.Errorf("no node answers; name one with --addr:\n%w", errors.Join(errs...))
+	return nil, input.Unreachable(errs)
 }
 
 // OpenOther connects to the server that a URL has named. The caller closes the Side.

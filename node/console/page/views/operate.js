@@ -18,7 +18,7 @@ export const remove = m => ({
   text: `${m.name} leaves the cluster and loses its vote, and its clients are disconnected. It can rejoin after a restart.`,
   run: async () => {
     const [reply] = await run([['RAFT', 'REMOVE', m.name]])
-    const consequences = reply?.error?.match(/not without YES: (.*)/s)?.[1]
+    const consequences = reply?.consequences
     if (!consequences) {
       sound(reply)
       return `Removed ${m.name}.`
