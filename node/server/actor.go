@@ -2,36 +2,24 @@ package server
 
 import (
 	"context"
-	"net"
+
+	"github.com/trivetdb/trivet/node/internal/backend"
 )
-
-// An Actor is on whose behalf a write is made. It travels in the write's context, and never leaves
-// its node. The zero Actor is the node itself.
-type Actor struct {
-	Source string   // "client", "console", or what else made the write
-	User   string   // "" unless it is a client
-	Addr   net.Addr // likewise
-}
-
-type actorKey struct{}
 
 // WithActor returns a context whose writes are a's.
 func WithActor(ctx context.Context, a Actor) context.Context {
-	return context.WithValue(ctx, actorKey{}, a)
+	return backend.WithActor(ctx, func() Actor { return a })
 }
 
 // ActorOf returns whose writes those of a context are.
-func ActorOf(ctx context.Context) Actor {
-	switch v := ctx.Value(actorKey{}).(type) {
-	case Actor:
-		return v
-	case *session: // its user may change
-		user, _ := v.who.userAndDialect()
-		a := Actor{Source: "client", User: user, Addr: v.conn.RemoteAddr()}
-		if v.visitor {
-			a.Source = visitorName
-		}
-		return a
+func ActorOf(ctx context.Context) Actor { return backend.ActorOf(ctx) }
+
+// actor returns the session's client. Any goroutine may call it.
+func (s *session) actor() Actor {
+	user, _ := s.who.userAndDialect()
+	a := Actor{Source: "client", User: user, Addr: s.conn.RemoteAddr()}
+	if s.visitor {
+		a.Source = visitorName
 	}
-	return Actor{}
+	return a
 }

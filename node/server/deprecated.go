@@ -20,3 +20,9 @@ func (o *Options) passwords() []string {
 	}
 	return append([]string{o.Password}, o.Passwords...)
 }
+
+// NotSure begins the error of a removal that is only carried out if its consequences are
+// confirmed.
+//
+// Deprecated: Use spec.ErrorID("removal-unconfirmed").
+const NotSure = "not without YES: "

@@ -3,7 +3,8 @@
 // DESIGN.md has the decisions and their reasons.
 //
 // A [Server] holds the listeners and the command table. A session serves one connection in
-// one goroutine. A [Backend], which the node implements, applies writes and answers reads.
+// one goroutine. A [Backend], which the node implements, applies writes and answers reads;
+// node/internal/backend defines it.
 // What needs no session is in packages below this one: netio sends and reads ahead, pubsub
 // and tracking know who is told of what, stats counts, classic and usage parse.
 //

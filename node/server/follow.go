@@ -20,23 +20,6 @@ var followCode = code{
 	"RAFT|UNFOLLOW": raftUnfollow,
 }
 
-// A LinkStatus describes the link of a cluster that follows a primary. All its nodes show the same.
-type LinkStatus struct {
-	Primary string `json:"primary"` // its address
-	Standby bool   `json:"standby"` // it is a trivet
-	State   string `json:"state"`   // connecting, syncing, up, paused or stopped
-	Detail  string `json:"detail"`  // why, or how far
-	ID      string `json:"id"`      // of the primary's stream; "" before a full sync has ended
-	Offset  int64  `json:"offset"`  // up to which it is applied
-	// LagMillis is how old a write may be that the data lack; -1 if that is not known. An idle Redis
-	// is heard from every 10 s, and a trivet every second.
-	LagMillis int64 `json:"lag_ms"`
-
-	Cluster    string `json:"cluster,omitempty"`     // the identity of the trivet whose data it has; "" if not known
-	Incomplete bool   `json:"incomplete,omitempty"`  // the data are a part of a full sync
-	MayReplace bool   `json:"may_replace,omitempty"` // an operator has agreed that the next full sync replaces the data
-}
-
 // The states of a link.
 const (
 	LinkConnecting = fsm.LinkConnecting

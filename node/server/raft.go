@@ -28,12 +28,6 @@ var raftCode = code{
 // membersTime is how long a client's command waits for the members' answers.
 const membersTime = 2 * time.Second
 
-// A ClusterStatus is what RAFT STATUS answers, as JSON.
-type ClusterStatus struct {
-	Node    Status   `json:"node"`    // the one that answers
-	Members []Member `json:"members"` // all, with that one
-}
-
 // members asks all nodes. Those that do not answer in time are listed, but not alive.
 func (s *Server) members(ctx context.Context) []Member {
 	ctx, cancel := context.WithTimeout(ctx, membersTime)

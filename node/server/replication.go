@@ -1,11 +1,9 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,72 +21,10 @@ var replicationCode = code{
 	"SYNC":     psync,
 }
 
-// A Feeder serves external replicas.
-type Feeder interface {
-	// Feed has the connection for as long as the replica follows, and closes it. An error means that it has
-	// not touched the connection, and is a SyncRefusal or ErrNoLeader.
-	Feed(ctx context.Context, conn net.Conn, r SyncRequest) error
-}
-
-// A SyncRefusal is the text of an error reply to PSYNC.
-type SyncRefusal string
-
-func (r SyncRefusal) Error() string { return string(r) }
-
-// A SyncRequest is what a replica has said about itself.
-type SyncRequest struct {
-	From     fsm.Position  // up to which it has the stream
-	Port     int           // on which it serves clients; 0 if not known
-	Marked   bool          // it finds the end of the data by a mark, without a length
-	DataOnly bool          // it wants no stream
-	Old      bool          // it has sent SYNC, and will not acknowledge anything
-	Format   fsm.RDBFormat // that it can read
-	Cluster  string        // the identity of a standby; "" for a Redis
-}
-
-// A FeedStatus describes the replication stream, and the external replicas of one node.
-type FeedStatus struct {
-	ID        string            `json:"id"` // "" while nobody follows the cluster
-	Offset    int64             `json:"offset"`
-	Replicas  []ExternalReplica `json:"replicas"`
-	FullSyncs uint64            `json:"full_syncs"` // that this node has sent
-	Resumed   uint64            `json:"resumed"`    // how often a replica needed none
-
-	// PreviousID is that of the former primary's stream, after a promotion.
-	PreviousID string `json:"previous_id,omitempty"`
-	// PreviousOffset is how much of that stream the cluster had.
-	PreviousOffset int64 `json:"previous_offset,omitempty"`
-}
-
-// An ExternalReplica is a Redis or a standby that follows a node.
-type ExternalReplica struct {
-	Addr     string `json:"addr"`
-	Standby  bool   `json:"standby"`
-	Online   bool   `json:"online"`    // its full sync is over
-	LagBytes int64  `json:"lag_bytes"` // of the stream that it has not acknowledged
-}
-
 // rdbFormats are the names that operators use.
 var rdbFormats = map[string]fsm.RDBFormat{"redis-7.2": fsm.Redis72, "redis-7.4": fsm.Redis74, "redis-8.8": fsm.Redis88, "valkey-9": fsm.Valkey9}
 
 var errRDBFormat = spec.ErrorID("backup-format").Reply()
-
-// DescribeLosses says what an RDB file lacks, and returns "" for nothing.
-func DescribeLosses(l fsm.Losses) string {
-	var all []string
-	for _, loss := range []struct {
-		n    int
-		what string
-	}{
-		{l.Jobs, "leased, delayed or scheduled jobs"}, {l.ClassicValues, "keys with values of the classic protocol"},
-		{l.FieldDeadlines, "hashes' field expiry times"}, {l.StreamState, "streams' IDMP state or released entries"},
-	} {
-		if loss.n > 0 {
-			all = append(all, fmt.Sprintf("%s: %d", loss.what, loss.n))
-		}
-	}
-	return strings.Join(all, "; ")
-}
 
 func replconf(s *session, args [][]byte) resp.Value {
 	if len(args)%2 == 0 {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/transport"
@@ -121,7 +122,7 @@ func (who *identity) userAndDialect() (user string, d resp.Dialect) {
 func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	s := &session{srv: srv, id: srv.conns.lastID.Add(1)}
 	s.conn, s.usage = conn, srv.usage.NewUsage()
-	s.ctx, s.cancel = context.WithCancel(context.WithValue(srv.ctx, actorKey{}, s))
+	s.ctx, s.cancel = context.WithCancel(backend.WithActor(srv.ctx, s.actor))
 	s.reader = resp.NewReader(source{s}, resp.DefaultLimits)
 	s.out = netio.NewOutput(netio.Config{
 		Conn: conn, Try: transport.TryWriter(conn), Unacked: func() (int, error) { return transport.Unacked(conn) },

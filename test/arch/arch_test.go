@@ -22,7 +22,7 @@ const (
 )
 
 // basics are what the parts of a node share. No part imports another, save for these.
-var basics = []string{"node/internal/cold", "node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/task", "node/server", "node/store", "node/tick"}
+var basics = []string{"node/internal/cold", "node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/task", "node/internal/backend", "node/store", "node/tick"}
 
 // arrows say what the packages may import of this module. A pattern that ends
 // with /... means what lies below.
@@ -42,9 +42,10 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/consensus/lead", "node/textfile", "node/tick"}, nil},
 	{[]string{"node/internal/consensus/appends"}, []string{"transport"}},
 	{[]string{"node/lead", "node/appends"}, []string{"node/internal/consensus/..."}}, // deprecated aliases
+	{[]string{"node/internal/backend"}, []string{"node/backup", "fsm", "resp"}},
 	{[]string{"node/internal/task"}, []string{"node/tick"}},
 	{[]string{"node/internal/cold"}, []string{"node/internal/task", "node/internal/vfs", "fsm/value"}},
-	{[]string{"node/internal/peer"}, []string{"node/server", "transport"}},
+	{[]string{"node/internal/peer"}, []string{"node/internal/backend", "transport"}},
 	{[]string{"node/internal/clock"}, []string{"node/internal/peer", "node/internal/task", "transport"}},
 	{[]string{"node/internal/consensus"}, slices.Concat(basics, []string{"node/logging", "fsm", "transport"})},
 	{[]string{"node/internal/audit"}, []string{"node/internal/peer", "node/internal/task", "node/internal/vfs", "node/backup", "node/tick", "fsm"}},
@@ -52,7 +53,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "fsm", "fsm/spec", "resp"})},
 	{[]string{"node/internal/peerauth"}, []string{"node/internal/peer", "node/internal/task", "node/gossip", "fsm", "fsm/acl", "transport"}},
 	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/spec", "fsm/value", "resp", "transport"})},
-	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/task", "node/server", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
+	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"fsm/spec", "resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
@@ -206,6 +207,17 @@ func TestStrangers(t *testing.T) {
 				if matches([]string{pattern}, i) && !matches(dirs, f.dir) {
 					t.Errorf("%s: %s is for %s alone", f.path, i, strings.Join(dirs, ", "))
 				}
+			}
+		}
+	}
+}
+
+// TestParts keeps the parts of a node, their tests and the simulator from importing the server. They share package backend with it.
+func TestParts(t *testing.T) {
+	for _, f := range files(t) {
+		for _, i := range f.imports {
+			if matches([]string{"node/internal/..."}, f.dir) && matches([]string{module + "/node/server", module + "/node/server/..."}, i) {
+				t.Errorf("%s imports %s", f.path, i)
 			}
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/memory"
-	"github.com/trivetdb/trivet/node/server"
 )
 
 // syncMemory is the time after which the weight of a sync in the average has fallen to 1/e.
@@ -20,7 +20,7 @@ type Disk struct {
 	space func() (size, free uint64, err error)
 	log   *slog.Logger
 	full  atomic.Bool
-	usage atomic.Pointer[server.Usage]
+	usage atomic.Pointer[backend.Usage]
 
 	forecast forecast // only measureUsage uses it
 
@@ -88,16 +88,16 @@ func (d *Disk) Free() int64 {
 }
 
 // Usage returns what the node had and used of its machine at the last check.
-func (d *Disk) Usage() server.Usage {
+func (d *Disk) Usage() backend.Usage {
 	if u := d.usage.Load(); u != nil {
 		return *u
 	}
-	return server.Usage{}
+	return backend.Usage{}
 }
 
 // measureUsage is called from one goroutine only.
 func (d *Disk) measureUsage(store Store, withMemory bool) {
-	var u server.Usage
+	var u backend.Usage
 	u.Disk, u.DiskFree, _ = d.space() // zeros if it is not known
 	if u.Disk > 0 {
 		usable := int64(u.DiskFree) - store.Reserved() // the disk counts as full at 0

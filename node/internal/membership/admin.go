@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/server"
 )
 
 // An adminRequest asks the leader to change the cluster.
@@ -19,7 +19,7 @@ type adminRequest struct {
 	Sure bool // the operator has confirmed the consequences
 }
 
-// Remove has the leader remove a member; see server.Operator.
+// Remove has the leader remove a member; see backend.Operator.
 func (m *Membership) Remove(ctx context.Context, name string, sure bool) error {
 	return m.request(ctx, adminRequest{"remove", name, sure})
 }
@@ -51,7 +51,7 @@ func (m *Membership) request(ctx context.Context, q adminRequest) error {
 	for {
 		to, _, err := m.cfg.Group.Leaders().Wait(ctx)
 		if err != nil {
-			return server.ErrNoLeader
+			return backend.ErrNoLeader
 		}
 		if string(to.ID) == m.cfg.Self.ID {
 			_, err = m.serveAdmin(q)

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/peer"
-	"github.com/trivetdb/trivet/node/server"
 )
 
 // A JoinRequest asks the leader to add a node, or to record its new address.
@@ -81,7 +81,7 @@ func (m *Membership) serveJoin(q JoinRequest) (JoinReply, error) {
 	}
 	to, _, err := m.cfg.Group.Leaders().Wait(ctx)
 	if err != nil {
-		return JoinReply{}, server.ErrNoLeader
+		return JoinReply{}, backend.ErrNoLeader
 	}
 	q.Forwarded = true
 	return peer.CallJSON[JoinReply](ctx, m.cfg.Call, string(to.Addr), peer.CallJoin, q)

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/fsm/spec"
 )
 
 func (w *world) three(options ...func(*Config)) (a, b, c *fakeNode) {
@@ -93,7 +93,7 @@ func TestRemoval(t *testing.T) {
 		if err := b.m.Remove(t.Context(), "b", true); err == nil || !strings.Contains(err.Error(), "too few for a quorum") {
 			t.Errorf("removing the only other voter that answers: %v", err)
 		}
-		if err := b.m.Remove(t.Context(), "c", false); err == nil || !strings.HasPrefix(err.Error(), server.NotSure+"two voters will remain") {
+		if err := b.m.Remove(t.Context(), "c", false); err == nil || !strings.HasPrefix(err.Error(), spec.ErrorID("removal-unconfirmed").Text("")+"two voters will remain") {
 			t.Errorf("unconfirmed: %v", err)
 		}
 		if err := b.m.Remove(t.Context(), "c", true); err != nil {

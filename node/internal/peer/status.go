@@ -3,7 +3,7 @@ package peer
 import (
 	"time"
 
-	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/node/internal/backend"
 )
 
 // A Member is a node in the cluster's configuration.
@@ -17,7 +17,7 @@ type Member struct {
 
 // A Status is what a node says about itself to another, as JSON.
 type Status struct {
-	server.Member
+	backend.Member
 	Skipped   []uint64 // indexes of the entries that its state leaves out
 	Applying  bool     // it is applying an entry now
 	Delayed   bool     // a long entry, there or on a node that it depends on, holds up its clients

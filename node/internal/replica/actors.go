@@ -5,16 +5,16 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/node/internal/backend"
 )
 
 // An Action is an fsm.Action with what this node knows about it.
 type Action struct {
 	fsm.Action
 	Index uint64
-	Time  time.Time    // of its entry
-	Own   bool         // this process has proposed it
-	Actor server.Actor // only known if Own
+	Time  time.Time     // of its entry
+	Own   bool          // this process has proposed it
+	Actor backend.Actor // only known if Own
 }
 
 // maxRemembered limits the writes whose actors are kept. A node that has fallen behind still
@@ -31,12 +31,12 @@ type actors struct {
 
 type batchActors struct {
 	seq    uint64
-	actors []server.Actor // one for each group
+	actors []backend.Actor // one for each group
 }
 
 // remember is called before a batch is sent.
 func (a *actors) remember(seq uint64, writes []*write) {
-	b := batchActors{seq, make([]server.Actor, len(writes))}
+	b := batchActors{seq, make([]backend.Actor, len(writes))}
 	for i, w := range writes {
 		b.actors[i] = w.actor
 	}
@@ -49,7 +49,7 @@ func (a *actors) remember(seq uint64, writes []*write) {
 }
 
 // find returns the actor of a group.
-func (a *actors) find(seq uint64, group int) server.Actor {
+func (a *actors) find(seq uint64, group int) backend.Actor {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, b := range a.batches {
@@ -57,7 +57,7 @@ func (a *actors) find(seq uint64, group int) server.Actor {
 			return b.actors[group]
 		}
 	}
-	return server.Actor{Source: "unknown"}
+	return backend.Actor{Source: "unknown"}
 }
 
 // forget drops the batches up to seq.

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/waiting"
 )
 
@@ -43,15 +43,15 @@ func (b *Blocking) start(tasks *task.Group) {
 	})
 }
 
-// Ready reports whether a blocking command should be tried at once; see server.Data. A client that
+// Ready reports whether a blocking command should be tried at once; see backend.Data. A client that
 // reads a stream always queues first, and learns of a wrong type or group that way.
 func (b *Blocking) Ready(db int, w fsm.Wait) bool {
 	return w.Kind == fsm.WaitStream || w.Kind == fsm.WaitGroup || b.machine.dispatcher.Ready(db, w)
 }
 
-// Queue adds a blocked client; see server.Data. XREAD takes nothing away, so it waits for this
+// Queue adds a blocked client; see backend.Data. XREAD takes nothing away, so it waits for this
 // node's own state. All other commands wait at the leader, which decides who is next.
-func (b *Blocking) Queue(db int, w fsm.Wait, wake func(wrongType bool)) server.Place {
+func (b *Blocking) Queue(db int, w fsm.Wait, wake func(wrongType bool)) backend.Place {
 	if w.Kind == fsm.WaitStream {
 		return b.machine.streams.Add(db, w, wake)
 	}

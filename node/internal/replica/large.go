@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -28,11 +28,11 @@ const (
 func (p *proposer) writeLarge(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
 	began := time.Now()
 	if p.large.Acquire(ctx, 1) != nil {
-		return nil, 0, server.ErrNoLeader
+		return nil, 0, backend.ErrNoLeader
 	}
 	defer p.large.Release(1)
 	if p.hopeless(began) {
-		return nil, 0, server.ErrNoLeader
+		return nil, 0, backend.ErrNoLeader
 	}
 	p.largeID++
 	id := strconv.FormatUint(p.largeID, 10)
@@ -41,14 +41,14 @@ func (p *proposer) writeLarge(ctx context.Context, db int, g *fsm.Group) ([]resp
 		p.step(0, "LARGE|BEGIN", id, "0") // frees the space at once
 	}
 	switch {
-	case err == server.ErrUnknown: // parts have no effect, whatever became of them
-		return nil, 0, server.ErrNoLeader
+	case err == backend.ErrUnknown: // parts have no effect, whatever became of them
+		return nil, 0, backend.ErrNoLeader
 	case err != nil:
 		return nil, 0, err
 	case refused.IsError():
 		return refuseAll(nil, g, refused), 0, nil
 	}
-	return p.runLarge(server.ActorOf(ctx), db, g, id)
+	return p.runLarge(backend.ActorOf(ctx), db, g, id)
 }
 
 // sendParts brings all bytes into the state. Refused says why the state does not take them.
@@ -64,12 +64,12 @@ func (p *proposer) sendParts(ctx context.Context, id string, b []byte) (refused 
 			break
 		}
 		if task.Sleep(ctx, reservePause) != nil {
-			return v, server.ErrNoLeader
+			return v, backend.ErrNoLeader
 		}
 	}
 	for at := 0; at < len(b); at += partBytes {
 		if ctx.Err() != nil {
-			return resp.Nil, server.ErrNoLeader
+			return resp.Nil, backend.ErrNoLeader
 		}
 		v, _, err := p.step(0, "LARGE|PART", id, strconv.Itoa(at), string(b[at:min(at+partBytes, len(b))]))
 		if err != nil || v.IsError() {
@@ -81,7 +81,7 @@ func (p *proposer) sendParts(ctx context.Context, id string, b []byte) (refused 
 
 // runLarge applies the commands whose bytes the state has, in several entries if one has no room
 // for all. Each step says how many commands have replies, and the state goes on from there.
-func (p *proposer) runLarge(actor server.Actor, db int, g *fsm.Group, id string) (replies []resp.Value, index uint64, err error) {
+func (p *proposer) runLarge(actor backend.Actor, db int, g *fsm.Group, id string) (replies []resp.Value, index uint64, err error) {
 	how := ""
 	if g.Atomic {
 		how = fsm.LargeAtomic
@@ -94,7 +94,7 @@ func (p *proposer) runLarge(actor server.Actor, db int, g *fsm.Group, id string)
 		case err != nil && len(replies) == 0:
 			return nil, 0, err
 		case err != nil || !v.IsError() && len(v.Elems) == 0:
-			return nil, 0, server.ErrUnknown
+			return nil, 0, backend.ErrUnknown
 		case v.IsError():
 			replies = refuseAll(replies, g, v)
 		default:
@@ -119,11 +119,11 @@ func refuseAll(replies []resp.Value, g *fsm.Group, why resp.Value) []resp.Value 
 
 // step applies one of the nodes' internal commands.
 func (p *proposer) step(db int, name string, words ...string) (resp.Value, uint64, error) {
-	return p.submitOne(server.Actor{}, db, internalCommand(name, words))
+	return p.submitOne(backend.Actor{}, db, internalCommand(name, words))
 }
 
 // submitOne applies a group of one command.
-func (p *proposer) submitOne(actor server.Actor, db int, g *fsm.Group) (resp.Value, uint64, error) {
+func (p *proposer) submitOne(actor backend.Actor, db int, g *fsm.Group) (resp.Value, uint64, error) {
 	replies, index, err := p.submit(actor, db, g)
 	if err != nil {
 		return resp.Nil, 0, err

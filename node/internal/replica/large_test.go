@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
-	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/test/random"
 )
 
@@ -79,7 +79,7 @@ func TestLargeWithoutLeader(t *testing.T) {
 		for range 3 {
 			wait.Go(func() {
 				_, _, err := s.write(t.Context(), 0, command("SET", "n", manyParts))
-				if took := time.Since(began); !errors.Is(err, server.ErrNoLeader) || took > 2*timing.Hold {
+				if took := time.Since(began); !errors.Is(err, backend.ErrNoLeader) || took > 2*timing.Hold {
 					t.Errorf("%v after %v", err, took)
 				}
 			})
@@ -130,7 +130,7 @@ func TestLargeGone(t *testing.T) {
 			s.mu.Unlock()
 			return s.apply(ctx, b)
 		})
-		if _, _, err := s.write(ctx, 0, command("SET", "n", manyParts)); !errors.Is(err, server.ErrNoLeader) {
+		if _, _, err := s.write(ctx, 0, command("SET", "n", manyParts)); !errors.Is(err, backend.ErrNoLeader) {
 			t.Errorf("got %v", err)
 		}
 		time.Sleep(time.Second)

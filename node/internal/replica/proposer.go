@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
-	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/waiting"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -65,7 +65,7 @@ type sendFunc func(ctx context.Context, to lead.Leader, b *fsm.Batch) (uint64, f
 type write struct {
 	db     int
 	group  *fsm.Group
-	actor  server.Actor
+	actor  backend.Actor
 	size   int
 	pushes []fsm.Push // for blocked clients
 	queued time.Time
@@ -93,7 +93,7 @@ func (p *proposer) hopeless(since time.Time) bool {
 	return p.stalled.Load() && p.timing.overdue(p.leaders, p.delay.start(since))
 }
 
-// write has a group applied; see server.Data.
+// write has a group applied; see backend.Data.
 func (p *proposer) write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
 	if g.Size() > MaxWhole && fsm.FeatureLargeWrites.On(p.level()) {
 		return p.writeLarge(ctx, db, g)
@@ -103,7 +103,7 @@ func (p *proposer) write(ctx context.Context, db int, g *fsm.Group) ([]resp.Valu
 		return nil, 0, err
 	}
 	defer p.space.Release(size)
-	return p.submit(server.ActorOf(ctx), db, g)
+	return p.submit(backend.ActorOf(ctx), db, g)
 }
 
 // reserve waits until the queue has space for a write of this size.
@@ -119,13 +119,13 @@ func (p *proposer) reserve(ctx context.Context, size int64) error {
 			return nil
 		}
 		if ctx.Err() != nil || time.Since(p.delay.start(began)) >= p.timing.Hold {
-			return server.ErrNoLeader
+			return backend.ErrNoLeader
 		}
 	}
 }
 
 // submit queues a group that fits into a batch, and waits for its replies.
-func (p *proposer) submit(actor server.Actor, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
+func (p *proposer) submit(actor backend.Actor, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
 	w := &write{db: db, group: g, actor: actor, size: g.Size(), done: p.dones.Get().(chan written), queued: time.Now()}
 	p.queue.add(w)
 	r := <-w.done
@@ -169,7 +169,7 @@ func (p *proposer) awaitLeader(ctx context.Context) bool {
 
 // deliver sends a batch until its outcome is known or its time is up. After any error but
 // ErrNotProposed the batch may be in the log, and no reply may say that it failed. From then on it
-// waits for HoldSent, and ends with server.ErrUnknown.
+// waits for HoldSent, and ends with backend.ErrUnknown.
 func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 	p.seq++
 	b := &fsm.Batch{Origin: p.origin, Seq: p.seq, Body: body}
@@ -178,7 +178,7 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 	}
 	p.batches.Add(1)
 	defer p.stalled.Store(false)
-	began, hold, giveUp := time.Now(), p.timing.Hold, server.ErrNoLeader
+	began, hold, giveUp := time.Now(), p.timing.Hold, backend.ErrNoLeader
 	for tries := 0; ; tries++ {
 		if tries > 0 {
 			p.resent.Add(1)
@@ -191,7 +191,7 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 			continue
 		// The state no longer has the replies to this batch.
 		case err == nil && (result.Outcome == fsm.Superseded || len(result.Replies) == 0):
-			abort(writes, server.ErrUnknown)
+			abort(writes, backend.ErrUnknown)
 			return
 		case err == nil:
 			p.queue.expect(writes)
@@ -203,14 +203,14 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 			return
 		// A full disk does not pass soon, so the client is told at once, unless an earlier try may
 		// have got the batch into the log.
-		case errors.Is(err, errFull) && giveUp != server.ErrUnknown:
-			abort(writes, server.ErrFull)
+		case errors.Is(err, errFull) && giveUp != backend.ErrUnknown:
+			abort(writes, backend.ErrFull)
 			return
 		case !errors.Is(err, consensus.ErrNotProposed):
-			hold, giveUp = p.timing.HoldSent, server.ErrUnknown
+			hold, giveUp = p.timing.HoldSent, backend.ErrUnknown
 		}
 		began = p.delay.start(began)
-		if ctx.Err() == nil && time.Since(began) >= hold && giveUp == server.ErrUnknown && !errors.Is(err, errFull) && p.leaderWorks(ctx) {
+		if ctx.Err() == nil && time.Since(began) >= hold && giveUp == backend.ErrUnknown && !errors.Is(err, errFull) && p.leaderWorks(ctx) {
 			began = time.Now() // the entry is long, or many are ahead of it
 			continue
 		}
@@ -286,7 +286,7 @@ func yield(writes []*write, index uint64) []*write {
 func abort(writes []*write, err error) {
 	for _, w := range writes {
 		if len(w.got) > 0 {
-			w.done <- written{err: server.ErrUnknown}
+			w.done <- written{err: backend.ErrUnknown}
 		} else {
 			w.done <- written{err: err}
 		}

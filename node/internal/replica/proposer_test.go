@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/waiting"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -227,7 +227,7 @@ func TestProposerSuperseded(t *testing.T) {
 		s.answers = append(s.answers, func(context.Context, *fsm.Batch) (uint64, fsm.Result, error) {
 			return 9, fsm.Result{Outcome: fsm.Superseded}, nil
 		})
-		if _, err := s.incr(); !errors.Is(err, server.ErrUnknown) {
+		if _, err := s.incr(); !errors.Is(err, backend.ErrUnknown) {
 			t.Errorf("superseded: %v", err)
 		}
 	})
@@ -240,7 +240,7 @@ func TestProposerFewReplies(t *testing.T) {
 		s.answers = append(s.answers, func(context.Context, *fsm.Batch) (uint64, fsm.Result, error) {
 			return 9, fsm.Result{Outcome: fsm.Replayed}, nil
 		})
-		if _, err := s.incr(); !errors.Is(err, server.ErrUnknown) {
+		if _, err := s.incr(); !errors.Is(err, backend.ErrUnknown) {
 			t.Errorf("no reply: %v", err)
 		}
 	})
@@ -274,7 +274,7 @@ func TestProposerWithoutLeader(t *testing.T) {
 				time.Sleep(time.Duration(i) * 100 * time.Millisecond)
 				asked := time.Now()
 				_, err := s.incr()
-				if took := time.Since(asked); !errors.Is(err, server.ErrNoLeader) || took > timing.Hold {
+				if took := time.Since(asked); !errors.Is(err, backend.ErrNoLeader) || took > timing.Hold {
 					t.Errorf("write %d: %v after %v", i, err, took)
 				}
 			})
@@ -308,11 +308,11 @@ func TestProposerUnknown(t *testing.T) {
 				}()
 				time.Sleep(time.Second)
 				_, err := s.incr()
-				if took := time.Since(began); !errors.Is(err, server.ErrNoLeader) || took != time.Second+timing.HoldBehind {
+				if took := time.Since(began); !errors.Is(err, backend.ErrNoLeader) || took != time.Second+timing.HoldBehind {
 					t.Errorf("the write behind: %v after %v", err, took)
 				}
 				err = <-first
-				if took := time.Since(began); !errors.Is(err, server.ErrUnknown) || took != timing.HoldSent {
+				if took := time.Since(began); !errors.Is(err, backend.ErrUnknown) || took != timing.HoldSent {
 					t.Errorf("the write sent: %v after %v", err, took)
 				}
 				if tries := len(s.sent); tries > int(timing.HoldSent/lead.RetryPause)+1 {
@@ -334,8 +334,8 @@ func TestProposerStops(t *testing.T) {
 		now  lead.Leader
 		want error
 	}{
-		"without a leader": {lead.Leader{}, server.ErrNoLeader},
-		"with a batch out": {leaderA, server.ErrUnknown},
+		"without a leader": {lead.Leader{}, backend.ErrNoLeader},
+		"with a batch out": {leaderA, backend.ErrUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			scripted(t, func(t *testing.T, s *script) {
@@ -353,13 +353,13 @@ func TestProposerStops(t *testing.T) {
 				synctest.Wait()
 				s.stop()
 				got := []error{<-errs, <-errs}
-				if errors.Is(got[0], server.ErrNoLeader) {
+				if errors.Is(got[0], backend.ErrNoLeader) {
 					got[0], got[1] = got[1], got[0]
 				}
-				if !errors.Is(got[0], test.want) || !errors.Is(got[1], server.ErrNoLeader) || time.Since(began) > 0 {
+				if !errors.Is(got[0], test.want) || !errors.Is(got[1], backend.ErrNoLeader) || time.Since(began) > 0 {
 					t.Errorf("%v after %v", got, time.Since(began))
 				}
-				if _, err := s.incr(); !errors.Is(err, server.ErrNoLeader) || time.Since(began) > 0 {
+				if _, err := s.incr(); !errors.Is(err, backend.ErrNoLeader) || time.Since(began) > 0 {
 					t.Errorf("after the end: %v, after %v", err, time.Since(began))
 				}
 			})
@@ -375,7 +375,7 @@ func TestProposerFullAfterLostReply(t *testing.T) {
 		s.works = func(context.Context, lead.Leader) bool { return true }
 		s.answers = append(s.answers[:0], full)
 		began := time.Now()
-		if _, err := s.incr(); err != server.ErrFull || time.Since(began) > lead.RetryPause {
+		if _, err := s.incr(); err != backend.ErrFull || time.Since(began) > lead.RetryPause {
 			t.Errorf("never proposed: %v after %v", err, time.Since(began))
 		}
 		s.answers = append(s.answers[:0], s.loseAnswer, full, s.apply)
@@ -383,7 +383,7 @@ func TestProposerFullAfterLostReply(t *testing.T) {
 			t.Errorf("with space again: %d, %v", n, err)
 		}
 		s.answers = append(s.answers[:0], s.loseAnswer, full)
-		if _, err := s.incr(); err != server.ErrUnknown {
+		if _, err := s.incr(); err != backend.ErrUnknown {
 			t.Errorf("the counter is %s, and the client gets %v", s.value(), err)
 		}
 	})

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/node/internal/backend"
 )
 
 // A readBatcher lets linearizable reads share their requests for a read point. A round counts only
@@ -63,7 +63,7 @@ func (b *readBatcher) get(ctx context.Context) (readPoint, error) {
 	case <-r.done:
 		return r.at, r.err
 	case <-ctx.Done():
-		return readPoint{}, server.ErrNoLeader
+		return readPoint{}, backend.ErrNoLeader
 	}
 }
 
@@ -80,7 +80,7 @@ func (b *readBatcher) runAlone(ctx context.Context) (readPoint, error) {
 		b.busy = false
 	}
 	if err != nil && ctx.Err() != nil {
-		err = server.ErrNoLeader
+		err = backend.ErrNoLeader
 	}
 	return at, err
 }

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/node/internal/backend"
 )
 
 // TestReadBatcherShares asks from many goroutines at all times: a round that began
@@ -55,7 +55,7 @@ func TestReadBatcherFails(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), limit/2)
 		defer cancel()
 		began := time.Now()
-		if _, err := b.get(ctx); !errors.Is(err, server.ErrNoLeader) || time.Since(began) != limit/2 {
+		if _, err := b.get(ctx); !errors.Is(err, backend.ErrNoLeader) || time.Since(began) != limit/2 {
 			t.Errorf("impatient: %v after %v", err, time.Since(began))
 		}
 		if _, err := b.get(t.Context()); !errors.Is(err, fault) || time.Since(began) != limit/2+limit {

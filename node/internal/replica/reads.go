@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
-	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Read answers a read once the state is recent enough; see server.Data.
+// Read answers a read once the state is recent enough; see backend.Data.
 func (r *Replica) Read(ctx context.Context, q fsm.Request, linearizable bool) (resp.Value, error) {
 	now, err := r.CatchUp(ctx, linearizable)
 	if err != nil {
@@ -27,7 +27,7 @@ func (r *Replica) Read(ctx context.Context, q fsm.Request, linearizable bool) (r
 	q.Seed = rand.Uint64()
 	v, err := r.machine.read(q)
 	if err != nil {
-		return resp.Nil, server.ErrNoLeader
+		return resp.Nil, backend.ErrNoLeader
 	}
 	return v, nil
 }
@@ -131,13 +131,13 @@ func (r *reader) tryFor(ctx context.Context, d time.Duration, linearizable bool)
 func (r *reader) try(ctx context.Context, linearizable bool) (now int64, err error) {
 	if !linearizable {
 		if r.awaitApplied(ctx, r.acknowledged.Load()) != nil {
-			return 0, server.ErrNoLeader
+			return 0, backend.ErrNoLeader
 		}
 		return r.machine.clock.Local(), nil
 	}
 	at, err := r.batcher.get(ctx)
 	if err != nil {
-		return 0, server.ErrNoLeader
+		return 0, backend.ErrNoLeader
 	}
 	if !r.current.Load() {
 		r.current.Store(true)
@@ -154,7 +154,7 @@ func (r *reader) round(ctx context.Context) (readPoint, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), r.timing.Hold)
 	defer cancel()
 	if r.awaitApplied(ctx, at.index) != nil {
-		return at, server.ErrNoLeader
+		return at, backend.ErrNoLeader
 	}
 	return at, nil
 }

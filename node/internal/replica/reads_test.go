@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
-	"github.com/trivetdb/trivet/node/server"
 )
 
 // TestReadWaitsForLeader reads when the leader has just died or was cut off: until
@@ -57,7 +57,7 @@ func TestReadWaitsForLeader(t *testing.T) {
 				began := time.Now()
 				_, err := n.catchUp(t.Context(), true)
 				took := time.Since(began)
-				if c.gaveUp != errors.Is(err, server.ErrNoLeader) || !c.gaveUp && err != nil {
+				if c.gaveUp != errors.Is(err, backend.ErrNoLeader) || !c.gaveUp && err != nil {
 					t.Errorf("after %v: %v", took, err)
 				}
 				if took < c.after || took > c.after+2*lead.RetryPause {

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/testbed"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/sim/virtual"
-	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -164,7 +164,7 @@ func TestQuarantine(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *virtual.World) {
 		s := startSolo(t, w.Machine("a"), 1<<30)
 		s.quarantined.Store(true)
-		if _, _, err := s.Write(t.Context(), 0, command("SET", "k", "v")); !errors.Is(err, server.ErrNoLeader) {
+		if _, _, err := s.Write(t.Context(), 0, command("SET", "k", "v")); !errors.Is(err, backend.ErrNoLeader) {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/node/internal/backend"
 )
 
 // PublishDiskFull has the leader record in the log whether the cluster is out of disk space, so that
@@ -20,7 +20,7 @@ func (r *Replica) PublishDiskFull(ctx context.Context, full bool) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.Timing.Hold)
 	defer cancel()
-	if _, err := r.Do(ctx, "SETTINGS|SET", fsm.DiskFull, value); err != nil && !errors.Is(err, server.ErrFull) {
+	if _, err := r.Do(ctx, "SETTINGS|SET", fsm.DiskFull, value); err != nil && !errors.Is(err, backend.ErrFull) {
 		r.log.Warn("cannot record whether the disks are full yet", "err", err)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/waiting"
 )
 
@@ -171,7 +171,7 @@ func (q *writeQueue) refuseOverdue() {
 // refuse ends a write whose remaining commands were never sent.
 func (q *writeQueue) refuse(w *write) {
 	q.dispatcher.Unqueued(w.pushes)
-	abort([]*write{w}, server.ErrNoLeader)
+	abort([]*write{w}, backend.ErrNoLeader)
 }
 
 // close refuses all writes, now and from now on.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
-	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -153,7 +153,7 @@ func TestProposerWaitsForWork(t *testing.T) {
 		s.answers = []func(context.Context, *fsm.Batch) (uint64, fsm.Result, error){silent}
 		s.mu.Unlock()
 		asked, began = 100, time.Now()
-		if _, err := s.incr(); !errors.Is(err, server.ErrUnknown) || time.Since(began) > timing.HoldSent+time.Second {
+		if _, err := s.incr(); !errors.Is(err, backend.ErrUnknown) || time.Since(began) > timing.HoldSent+time.Second {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 	})

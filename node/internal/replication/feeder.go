@@ -18,8 +18,8 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/backup"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -31,7 +31,7 @@ type FeederConfig struct {
 	Freeze func(context.Context) (*fsm.Frozen, backup.Header, error)
 }
 
-// A Feeder serves the external replicas of one node. It implements server.Feeder.
+// A Feeder serves the external replicas of one node. It implements backend.Feeder.
 type Feeder struct {
 	cfg           FeederConfig
 	full, resumed atomic.Uint64
@@ -46,7 +46,7 @@ func NewFeeder(cfg FeederConfig) *Feeder { return &Feeder{cfg: cfg} }
 
 // An attached is a replica that is being served.
 type attached struct {
-	server.SyncRequest
+	backend.SyncRequest
 	conn   net.Conn
 	cancel context.CancelCauseFunc
 	acked  chan struct{}
@@ -76,10 +76,10 @@ func (r *attached) name() string {
 // gather is how long effects are collected before they are sent, which saves system calls.
 const gather = 10 * time.Millisecond
 
-var errOwnPrimary = server.SyncRefusal("NOMASTERLINK Can't SYNC while not connected with my master")
+var errOwnPrimary = backend.SyncRefusal("NOMASTERLINK Can't SYNC while not connected with my master")
 
-// Feed implements server.Feeder.
-func (f *Feeder) Feed(ctx context.Context, conn net.Conn, req server.SyncRequest) error {
+// Feed implements backend.Feeder.
+func (f *Feeder) Feed(ctx context.Context, conn net.Conn, req backend.SyncRequest) error {
 	r := &attached{SyncRequest: req, conn: conn, acked: make(chan struct{}, 1)}
 	ctx, r.cancel = context.WithCancelCause(ctx)
 	defer r.cancel(nil)
@@ -121,7 +121,7 @@ func (f *Feeder) countSync(r *attached, why error) {
 // it wants no stream.
 func (f *Feeder) prepare(ctx context.Context, req *attached) (from *tail, view *fsm.Frozen, h backup.Header, err error) {
 	if req.Cluster != "" && req.Cluster == f.cfg.Cluster() {
-		return nil, nil, h, server.SyncRefusal(spec.ErrorID("sync-self").Reply().Str)
+		return nil, nil, h, backend.SyncRefusal(spec.ErrorID("sync-self").Reply().Str)
 	}
 	// This comes before the feed is turned on, which could then not continue the stream at the promotion.
 	if l := f.cfg.Replica.Link(); l.ID != "" && l.ID == req.From.ID {
@@ -134,9 +134,9 @@ func (f *Feeder) prepare(ctx context.Context, req *attached) (from *tail, view *
 		}
 		switch v, err := f.cfg.Replica.Do(ctx, name, word); {
 		case err != nil:
-			return nil, nil, h, server.ErrNoLeader // whatever became of it
+			return nil, nil, h, backend.ErrNoLeader // whatever became of it
 		case v.IsError():
-			return nil, nil, h, server.SyncRefusal(v.Str)
+			return nil, nil, h, backend.SyncRefusal(v.Str)
 		}
 		if _, err := f.cfg.Replica.CatchUp(ctx, false); err != nil {
 			return nil, nil, h, err
@@ -146,17 +146,17 @@ func (f *Feeder) prepare(ctx context.Context, req *attached) (from *tail, view *
 		}
 	}
 	if !req.Marked {
-		return nil, nil, h, server.SyncRefusal(spec.ErrorID("sync-needs-eof").Reply().Str)
+		return nil, nil, h, backend.SyncRefusal(spec.ErrorID("sync-needs-eof").Reply().Str)
 	}
 	if left := f.brake.left(req.name()); left > 0 && !req.DataOnly { // after other errors Redis tries SYNC
-		return nil, nil, h, server.SyncRefusal(spec.ErrorID("sync-backoff").Reply(int64(left/time.Second) + 1).Str)
+		return nil, nil, h, backend.SyncRefusal(spec.ErrorID("sync-backoff").Reply(int64(left/time.Second) + 1).Str)
 	}
 	if view, h, err = f.cfg.Freeze(ctx); err != nil || req.DataOnly {
 		return nil, view, h, err
 	}
 	if from = f.cfg.Backlog.tail(view.Feed().Position); from == nil {
 		view.Release()
-		return nil, nil, h, server.SyncRefusal(spec.ErrorID("sync-ended").Reply().Str)
+		return nil, nil, h, backend.SyncRefusal(spec.ErrorID("sync-ended").Reply().Str)
 	}
 	return from, view, h, nil
 }
@@ -263,7 +263,7 @@ func (f *Feeder) sendData(r *attached, view *fsm.Frozen, h backup.Header) error 
 func (f *Feeder) encode(w io.Writer, r *attached, view *fsm.Frozen, h backup.Header) error {
 	if r.Cluster == "" {
 		lost, err := view.WriteRDB(w, r.Format)
-		if text := server.DescribeLosses(lost); text != "" {
+		if text := backend.DescribeLosses(lost); text != "" {
 			f.cfg.Log.Warn("an external replica cannot hold all data", "replica", r.conn.RemoteAddr(), "left_out", text)
 		}
 		return err
@@ -283,13 +283,13 @@ type writerFunc func([]byte) (int, error)
 func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 
 // Status describes the replicas of this node, given where the feed is.
-func (f *Feeder) Status(feed fsm.Feed) server.FeedStatus {
-	s := server.FeedStatus{ID: feed.ID, Offset: feed.Offset, PreviousID: feed.Previous.ID, FullSyncs: f.full.Load(), Resumed: f.resumed.Load()}
+func (f *Feeder) Status(feed fsm.Feed) backend.FeedStatus {
+	s := backend.FeedStatus{ID: feed.ID, Offset: feed.Offset, PreviousID: feed.Previous.ID, FullSyncs: f.full.Load(), Resumed: f.resumed.Load()}
 	s.PreviousOffset = feed.Previous.Offset
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, r := range f.replicas {
-		s.Replicas = append(s.Replicas, server.ExternalReplica{
+		s.Replicas = append(s.Replicas, backend.ExternalReplica{
 			Addr: r.addr(), Standby: r.Cluster != "", Online: r.online.Load() > 0, LagBytes: max(feed.Offset-r.offset.Load(), 0),
 		})
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/node/backup"
-	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -113,7 +113,7 @@ func (s *session) loadBackup(ctx context.Context, data io.ReadSeeker) error {
 	}
 	s.Log.Warn("replacing the data with the primary's", "keys", s.Keys(), "primary_keys", h.Keys)
 	err = s.Restore(ctx, data, fsm.LoadOfSession(s.number))
-	if err == nil || ctx.Err() != nil || errors.Is(err, server.ErrNoLeader) || errors.Is(err, server.ErrUnknown) {
+	if err == nil || ctx.Err() != nil || errors.Is(err, backend.ErrNoLeader) || errors.Is(err, backend.ErrUnknown) {
 		return err
 	}
 	return stop{fmt.Errorf("load the primary's data: %w", err)}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/node/server"
 )
 
 // An offer is what a session has learned of the server that answers. It grows as the session goes on.
@@ -47,7 +46,7 @@ func (s *session) judge() error {
 	keys := s.Keys()
 	if why := objection(s.Replica.Link(), keys, s.offer); why != "" && fsm.FeatureLinkSource.On(s.Level()) {
 		return stop{fmt.Errorf("%s, %s (keys: %d). To use them: trivet promote. To replace them: trivet import --follow --replace",
-			why, server.LinkKeepsData, keys)}
+			why, fsm.LinkKeepsData, keys)}
 	}
 	return nil
 }

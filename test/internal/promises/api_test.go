@@ -56,17 +56,23 @@ func incompatible(t *testing.T, before, now *version) set {
 		output(t, before.dir, tool, "-w", old, path.Join(module, from))
 		output(t, now.dir, tool, "-w", current, path.Join(module, to))
 		for line := range strings.Lines(output(t, "", tool, "-allow-internal", "-incompatible", old, current)) {
-			changes["./"+from+"."+strings.TrimPrefix(strings.TrimSpace(line), "- ")] = true
+			if change := strings.TrimPrefix(strings.TrimSpace(line), "- "); !stayed.MatchString(change) {
+				changes["./"+from+"."+change] = true
+			}
 		}
 	}
 	return changes
 }
 
-// moved are the packages that only have aliases left, with their new places. A program notices
+// stayed matches a name that the new place lacks. The comparison of the modules requires it in the old one.
+var stayed = regexp.MustCompile(`^\w+: removed$`)
+
+// moved are the packages that have aliases for some or all of their types, with the new places. A program notices
 // nothing, but apidiff takes a type in another package for another type.
 var moved = map[string]string{
 	"node/appends": "node/internal/consensus/appends",
 	"node/lead":    "node/internal/consensus/lead",
+	"node/server":  "node/internal/backend",
 }
 
 // onlyMoved reports whether a change is from a type to the same one in its new place.
@@ -75,8 +81,9 @@ func onlyMoved(change string) bool {
 	was, is, ok := strings.Cut(types, " to ")
 	concerned := false
 	for from, to := range moved {
-		concerned = concerned || strings.HasPrefix(change, "./"+from+".") || strings.Contains(is, to+".")
-		was, is = strings.ReplaceAll(was, module+"/"+from+".", ""), strings.ReplaceAll(is, module+"/"+to+".", "")
+		concerned = concerned || strings.HasPrefix(change, "./"+from+".") || strings.Contains(is, to+".") || strings.Contains(is, from+".")
+		unqualified := strings.NewReplacer(module+"/"+from+".", "", module+"/"+to+".", "")
+		was, is = unqualified.Replace(was), unqualified.Replace(is)
 	}
 	return ok && concerned && was == is
 }

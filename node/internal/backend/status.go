@@ -1,0 +1,131 @@
+package backend
+
+import "github.com/trivetdb/trivet/fsm"
+
+// A Member is one node of the cluster.
+type Member struct {
+	Name    string `json:"name"`
+	ID      string `json:"id"`      // raft's ID: the name, and what tells its data directories apart
+	Role    string `json:"role"`    // leader, follower or candidate; "" if the node does not answer
+	Voter   bool   `json:"voter"`   // counts for the quorum
+	Alive   bool   `json:"alive"`   // answered just now
+	Term    uint64 `json:"term"`    // raft's
+	Applied uint64 `json:"applied"` // index of the log entry that its state holds
+	Lag     uint64 `json:"lag"`     // log entries behind the leader
+	Peer    string `json:"peer"`    // addresses, as host:port, for other nodes
+	Redis   string `json:"redis"`   // for Redis clients
+	Classic string `json:"classic"` // for classic clients
+	HTTP    string `json:"http"`    // for probes and metrics
+	Version string `json:"version"`
+	// Level is the cluster's level in the node's state, NewestLevel the highest one that
+	// its version knows; see fsm.NewestLevel.
+	Level       uint64 `json:"level"`
+	NewestLevel uint64 `json:"newest_level"`
+	DiskFull    bool   `json:"disk_full"` // no room for the next segment of its log
+	// Displaced means that another node answers at its address, as after a start with an empty data directory.
+	Displaced bool `json:"displaced,omitempty"`
+	// BusyMillis is how long it has been applying its current log entry; 0 for less than a second.
+	BusyMillis int64 `json:"busy_ms"`
+	Usage
+	SnapshotTime int64 `json:"snapshot_time"` // of its newest snapshot, Unix seconds; 0 for none
+	BackupTime   int64 `json:"backup_time"`   // of the last backup that a client got from it, Unix seconds; 0 for none
+	// Diverged means that its data differs from the majority's: it serves no clients, and is being
+	// replaced. Disputed means that it differs from another voter's, and no copy has a majority.
+	Diverged     bool  `json:"diverged"`
+	Disputed     bool  `json:"disputed"`
+	AuditTime    int64 `json:"audit_time"`    // when a majority last shared the digest of its data, Unix seconds; 0 if not since its start
+	EvidenceTime int64 `json:"evidence_time"` // of the diverged copy that it keeps on disk, Unix seconds; 0 for none
+}
+
+// Usage is what a node has and uses of its machine, in bytes; 0 for not known.
+type Usage struct {
+	Disk        uint64 `json:"disk_bytes"`      // the size of the file system that its data are on
+	DiskFree    uint64 `json:"disk_free_bytes"` // what is left of that
+	Memory      uint64 `json:"memory_bytes"`    // that its process takes
+	MemoryLimit uint64 `json:"memory_limit_bytes"`
+
+	// SecondsToFull is when the disk will be full at the recent rate; 0 if it is not filling.
+	SecondsToFull int64 `json:"disk_seconds_to_full"`
+
+	// Where its data is; see fsm.Footprint.
+	Resident    int64 `json:"resident_bytes"`
+	Cold        int64 `json:"cold_bytes"`
+	Pinned      int64 `json:"pinned_bytes"`
+	PinnedLimit int64 `json:"pinned_limit_bytes"`
+}
+
+// A Status is what a node knows of itself.
+type Status struct {
+	Member
+	Removed      bool           `json:"removed"`         // taken out of the cluster by an operator: serves no clients
+	Cluster      string         `json:"cluster"`         // identity of the cluster, "" before there is one
+	LeaderID     string         `json:"leader_id"`       // "" for none known
+	LeaderRedis  string         `json:"leader_redis"`    // address for Redis clients, "" for not known
+	CommitIndex  uint64         `json:"commit_index"`    // raft's
+	LastIndex    uint64         `json:"last_index"`      // of the log
+	LastTerm     uint64         `json:"last_term"`       // of the log
+	FirstIndex   uint64         `json:"first_index"`     // of the log
+	SnapshotAt   uint64         `json:"snapshot_index"`  // index of the newest snapshot
+	LogBytes     int64          `json:"log_bytes"`       // of entries since the newest snapshot
+	Unsaved      uint64         `json:"unsaved_changes"` // changes of keys since the newest snapshot
+	LastContact  int64          `json:"last_contact_ms"` // milliseconds since the leader was heard of; 0 at the leader, -1 for never
+	Peers        int            `json:"peers"`           // members besides this one
+	Keys         map[int][2]int `json:"keys"`            // database -> keys, keys that expire; only databases with keys
+	ExpiredKeys  uint64         `json:"expired_keys"`
+	DataBytes    int64          `json:"data_bytes"`     // of keys and values, the estimate that maxmemory limits
+	Batches      uint64         `json:"batches"`        // batches proposed by this node
+	Entries      uint64         `json:"entries"`        // entries applied by this node
+	Resent       uint64         `json:"batches_resent"` // batches that this node sent more than once
+	LeaderChange uint64         `json:"leader_changes"` // leaders seen since the start
+	Link         *LinkStatus    `json:"link,omitempty"` // nil unless the cluster follows a primary
+	Feed         FeedStatus     `json:"feed"`
+
+	// These are only for INFO.
+	ExpiringHashes [fsm.Databases]int `json:"-"` // by database, the hashes with fields that expire
+	ExpiredFields  uint64             `json:"-"`
+}
+
+// A ClusterStatus is what RAFT STATUS answers, as JSON.
+type ClusterStatus struct {
+	Node    Status   `json:"node"`    // the one that answers
+	Members []Member `json:"members"` // all, with that one
+}
+
+// A LinkStatus describes the link of a cluster that follows a primary. All its nodes show the same.
+type LinkStatus struct {
+	Primary string `json:"primary"` // its address
+	Standby bool   `json:"standby"` // it is a trivet
+	State   string `json:"state"`   // connecting, syncing, up, paused or stopped
+	Detail  string `json:"detail"`  // why, or how far
+	ID      string `json:"id"`      // of the primary's stream; "" before a full sync has ended
+	Offset  int64  `json:"offset"`  // up to which it is applied
+	// LagMillis is how old a write may be that the data lack; -1 if that is not known. An idle Redis
+	// is heard from every 10 s, and a trivet every second.
+	LagMillis int64 `json:"lag_ms"`
+
+	Cluster    string `json:"cluster,omitempty"`     // the identity of the trivet whose data it has; "" if not known
+	Incomplete bool   `json:"incomplete,omitempty"`  // the data are a part of a full sync
+	MayReplace bool   `json:"may_replace,omitempty"` // an operator has agreed that the next full sync replaces the data
+}
+
+// A FeedStatus describes the replication stream, and the external replicas of one node.
+type FeedStatus struct {
+	ID        string            `json:"id"` // "" while nobody follows the cluster
+	Offset    int64             `json:"offset"`
+	Replicas  []ExternalReplica `json:"replicas"`
+	FullSyncs uint64            `json:"full_syncs"` // that this node has sent
+	Resumed   uint64            `json:"resumed"`    // how often a replica needed none
+
+	// PreviousID is that of the former primary's stream, after a promotion.
+	PreviousID string `json:"previous_id,omitempty"`
+	// PreviousOffset is how much of that stream the cluster had.
+	PreviousOffset int64 `json:"previous_offset,omitempty"`
+}
+
+// An ExternalReplica is a Redis or a standby that follows a node.
+type ExternalReplica struct {
+	Addr     string `json:"addr"`
+	Standby  bool   `json:"standby"`
+	Online   bool   `json:"online"`    // its full sync is over
+	LagBytes int64  `json:"lag_bytes"` // of the stream that it has not acknowledged
+}
