@@ -63,9 +63,7 @@ var allowances = []allowance{
 	{saysOrder, "HGETALL CONFIG|GET", inAnyOrder(2)},
 	{saysOrder, "SORT SORT_RO", func(d difference) bool { return sortsFreely(d.args) && len(d.theirs.Elems) == len(d.ours.Elems) }},
 	{saysAlpha, "SORT SORT_RO", sameUpToZeroBytes},
-	{saysOrder, "GEOSEARCH GEORADIUS GEORADIUS_RO GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO", func(d difference) bool {
-		return has(d.args, "COUNT") && len(d.theirs.Elems) > 0 && len(d.theirs.Elems) == len(d.ours.Elems) // COUNT may cut through a tie
-	}},
+	{saysOrder, geoSearches, sameButForTies},
 	{saysRandom, "RANDOMKEY SPOP SRANDMEMBER HRANDFIELD ZRANDMEMBER ACL|GENPASS", sameSample},
 	{saysCursor, "SCAN SSCAN HSCAN ZSCAN", samePage},
 	{saysClock, "TTL EXPIRETIME HTTL HEXPIRETIME", sameTimes(time.Second)},
@@ -74,9 +72,7 @@ var allowances = []allowance{
 	{saysRadix, "XINFO|STREAM", sameStream("radix-tree-keys", "radix-tree-nodes")},
 	{saysLag, "XINFO|STREAM XINFO|GROUPS", sameButNegativeLag},
 	{saysClaims, "XREADGROUP", sameClaims},
-	{saysTrim, "XTRIM", func(d difference) bool { // Redis compares MINID with a node's last entry even if that is deleted
-		return has(d.args, "~") && has(d.args, "MINID") && d.theirs.Int < d.ours.Int
-	}},
+	{saysTrim, "XTRIM", trimsOneMoreNode},
 	{saysDump, "DUMP FUNCTION|DUMP", anyContent},
 	{saysObject, "OBJECT|ENCODING", anyContent},
 	{saysUsage, "OBJECT|IDLETIME OBJECT|REFCOUNT MEMORY|USAGE", anyContent},
@@ -130,6 +126,7 @@ func TestAllowancesAreDocumented(t *testing.T) {
 type difference struct {
 	args         []string
 	theirs, ours resp.Value
+	probed       resp.Value    // what Redis answered to the probe of the command
 	skew         time.Duration // the most by which the sides can have run a command apart
 }
 

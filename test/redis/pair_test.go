@@ -49,6 +49,7 @@ type pair struct {
 	began   time.Time  // the round
 	history [][]string // of the round
 	differs bool       // in the round
+	last    resp.Value // Redis's reply to the command before
 
 	done        int
 	succeeded   map[string]bool // by command
@@ -147,7 +148,7 @@ func (p *pair) compare(args []string, theirs, ours resp.Value) {
 		return // the data may differ too
 	}
 	p.done++
-	defer func() { p.history = append(p.history, args) }()
+	defer func() { p.history, p.last = append(p.history, args), theirs }()
 	name := nameOf(args)
 	if spec.Lookup(name) != nil {
 		p.succeeded[name] = p.succeeded[name] || !theirs.IsError()
@@ -155,7 +156,7 @@ func (p *pair) compare(args []string, theirs, ours resp.Value) {
 	if equal(theirs, ours) {
 		return
 	}
-	if says := (difference{args, theirs, ours, time.Since(p.began)}).allowed(); says != "" {
+	if says := (difference{args, theirs, ours, p.last, time.Since(p.began)}).allowed(); says != "" {
 		p.allowed[says]++
 		p.differs = says == saysTrim // it leaves other data
 		return
@@ -333,5 +334,5 @@ func repeatable(g *grammar.Generator, args []string) [][]string {
 	if name == "XADD" && has(args[1:], "*") { // after an ID in the future, the next one does not depend on the clock
 		return [][]string{{"XADD", args[1], "9999999999999-*", "f", "v"}, args}
 	}
-	return append([][]string{args}, cleanup(name, args)...)
+	return slices.Concat(probe(args), [][]string{args}, cleanup(name, args))
 }
