@@ -6,7 +6,6 @@ import (
 	"os"
 	"runtime"
 	"testing"
-	"time"
 )
 
 // TestWireFull sends until the kernel takes only a part of a frame, and more once it has room again, but before
@@ -48,8 +47,8 @@ func TestWireFull(t *testing.T) {
 	for len(from.rest) == 0 {
 		send()
 	}
-	last := sent + 10
-	all := make(chan uint64, 1)
+	partial, last := sent, sent+10
+	drained, all := make(chan struct{}), make(chan uint64, 1)
 	go func() {
 		next := uint64(1)
 		to.read(func(f frame) bool {
@@ -57,12 +56,18 @@ func TestWireFull(t *testing.T) {
 				t.Errorf("frame %d in the place of %d", f.id, next)
 				return false
 			}
-			next++
+			if next++; next == partial {
+				close(drained)
+			}
 			return next <= last
 		})
 		all <- next - 1
 	}()
-	time.Sleep(100 * time.Millisecond) // until there is room
+	select {
+	case <-drained: // all whole frames are read, so the kernel has room
+	case got := <-all:
+		t.Fatalf("%d of the first %d frames came", got, partial-1)
+	}
 	for range 10 {
 		send()
 	}
