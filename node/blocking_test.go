@@ -1,10 +1,8 @@
 package node
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,27 +14,25 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/test/random"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // A popper is a connection whose client waits.
-type popper struct {
-	conn net.Conn
-	r    *bufio.Reader
-}
+type popper struct{ conn *raw.Conn }
 
 // pop sends a command on a new connection and returns without the answer.
 func (m *member) pop(line string) *popper {
 	m.c.t.Helper()
 	conn := m.connect()
 	fmt.Fprintf(conn, "%s\r\n", line)
-	return &popper{conn, bufio.NewReaderSize(conn, 64)}
+	return &popper{raw.New(conn)}
 }
 
 // answer reads a reply, its lines joined by blanks.
 func (p *popper) answer() string {
 	p.conn.SetReadDeadline(time.Now().Add(patience))
 	line := func() string {
-		s, err := p.r.ReadString('\n')
+		s, err := p.conn.In.ReadString('\n')
 		if err != nil {
 			return kindOf(err)
 		}
@@ -266,7 +262,7 @@ func TestBlockingClientGone(t *testing.T) {
 		p, half := m.pop(line), m.pop(line)
 		c.queued(2)
 		p.conn.Close()
-		half.conn.(*net.TCPConn).CloseWrite()
+		half.conn.CloseWrite()
 		c.queued(0)
 		leader.must("RPUSH", fmt.Sprint("q", i), "v")
 		if n := leader.must("LLEN", fmt.Sprint("q", i)); n != int64(1) {

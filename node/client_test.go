@@ -15,6 +15,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
+
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // dial connects a client to a port of a node.
@@ -109,7 +111,7 @@ func kindOf(err error) string {
 
 // A rawConn is a connection that is not opened again when it ends.
 type rawConn struct {
-	net.Conn
+	*raw.Client
 	t    testing.TB
 	line string
 }
@@ -119,15 +121,13 @@ func (m *member) dial(line string) *rawConn {
 	m.c.t.Helper()
 	conn := m.connect()
 	fmt.Fprintf(conn, "%s\r\n", line)
-	return &rawConn{conn, m.c.t, line}
+	return &rawConn{raw.NewClient(m.c.t, conn), m.c.t, line}
 }
 
 // ask sends a line.
 func (r *rawConn) ask(line string) {
 	r.t.Helper()
-	if _, err := fmt.Fprintf(r, "%s\r\n", line); err != nil {
-		r.t.Fatal(err)
-	}
+	r.SendText(line + "\r\n")
 }
 
 // says waits until the connection has brought a text.

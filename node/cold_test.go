@@ -281,9 +281,9 @@ func TestColdViews(t *testing.T) {
 		c, q := startBacklog(t, 3)
 		m := c.members[1]
 		c.sameState()
-		for replies := resp.NewReader(m.dial("RAFT BACKUP"), resp.NoLimits); ; {
-			if v, err := replies.ReadValue(); err != nil || v.IsError() {
-				t.Fatalf("backup: %q, %v", v.Str, err)
+		for replies := m.dial("RAFT BACKUP"); ; {
+			if v := replies.Receive(); v.IsError() {
+				t.Fatalf("backup: %q", v.Str)
 			} else if v.Kind == resp.Array { // the last
 				break
 			}

@@ -1,17 +1,14 @@
 package node
 
 import (
-	"bufio"
 	"bytes"
 	"fmt"
-	"net"
 	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 const closedUsers = "user default off\nuser app on >pw ~* &* +@all\n"
@@ -24,13 +21,9 @@ func (m *member) reply(network, addr, line string) string {
 		m.c.t.Fatal(err)
 	}
 	defer conn.Close()
-	return replyOn(conn, line)
-}
-
-func replyOn(conn net.Conn, line string) string {
-	conn.SetDeadline(time.Now().Add(patience))
-	conn.Write(resp.Strs(strings.Fields(line)...).Append(nil, resp.RESP2))
-	text, err := bufio.NewReader(conn).ReadString('\n')
+	c := raw.NewClient(m.c.t, conn)
+	c.Conn.Send(strings.Fields(line)) // the node may have refused the connection, and said why
+	text, err := c.In.ReadString('\n')
 	if err != nil {
 		return err.Error()
 	}

@@ -13,7 +13,7 @@ import (
 // value reads a whole reply, as text.
 func (p *popper) value() string {
 	p.conn.SetReadDeadline(time.Now().Add(2 * time.Minute))
-	v, err := resp.NewReader(p.r, resp.NoLimits).ReadValue()
+	v, err := p.conn.Receive()
 	if err != nil {
 		return kindOf(err)
 	}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -10,19 +9,18 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // A cacher is a client that keeps copies, by RESP3.
 type cacher struct {
 	t    *testing.T
-	conn net.Conn
-	r    *resp.Reader
+	conn *raw.Conn
 	told []string // "*" for all keys
 }
 
 func newCacher(t *testing.T, m *member) *cacher {
-	conn := m.connect()
-	c := &cacher{t: t, conn: conn, r: resp.NewReader(conn, resp.NoLimits)}
+	c := &cacher{t: t, conn: raw.New(m.connect())}
 	c.do("HELLO 3")
 	return c
 }
@@ -30,7 +28,7 @@ func newCacher(t *testing.T, m *member) *cacher {
 // next reads a reply, and notes the invalidations before it.
 func (c *cacher) next() (resp.Value, error) {
 	for {
-		v, err := c.r.ReadValue()
+		v, err := c.conn.Receive()
 		if err != nil || v.Kind != resp.Push {
 			return v, err
 		}

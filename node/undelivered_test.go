@@ -17,6 +17,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/test/certs"
 	"github.com/trivetdb/trivet/test/random"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // TestUndelivered has workers die between a pop and its reply: no job may be lost, and none be
@@ -63,9 +64,7 @@ func testUndelivered(t *testing.T, change func(*Config), secure *tls.Config) {
 			if i%2 == 0 {
 				socket.(*net.TCPConn).SetLinger(0)
 			}
-			ping := &rawConn{worker, t, "PING"} // the handshake is over when this is answered
-			ping.ask("PING")
-			ping.says("+PONG\r\n")
+			raw.NewClient(t, worker).Ask("PING\r\n", "+PONG\r\n") // the handshake is then over
 			// However slow this test is, no reply comes before the connection is closed.
 			release := leader.stopProposing()
 			fmt.Fprintf(worker, "%s\r\n", []string{"LPOP jobs 3", "BLPOP jobs 0", "RPOP jobs", "BRPOP none jobs 0", "BLMPOP 0 1 jobs LEFT COUNT 2"}[i%5])

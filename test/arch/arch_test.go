@@ -54,7 +54,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/peerauth"}, []string{"node/internal/peer", "node/internal/task", "node/gossip", "fsm", "fsm/acl", "transport"}},
 	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/spec", "fsm/value", "resp", "transport"})},
 	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
-	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp"}}, // it runs whole nodes
+	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"fsm/spec", "resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session

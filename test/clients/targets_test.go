@@ -5,7 +5,6 @@ package clients
 import (
 	"context"
 	"fmt"
-	"net"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -47,7 +46,7 @@ func tours(t *testing.T, names []string, protocols []int, tour func(t *testing.T
 				var nodes *cluster.Cluster
 				switch name {
 				case "redis-server":
-					at = target{name, "plain", []string{startRedis(t)}}
+					at = target{name, "plain", []string{reference.Setup{}.Start(t).Addr}}
 					empty(t, at.addrs[0])
 				case "leader", "follower":
 					nodes = forwarding.With(t)
@@ -99,35 +98,6 @@ func empty(t *testing.T, addr string) {
 	defer c.Close()
 	same(t, "FLUSHALL", c.FlushAll(t.Context()).Err(), nil)
 	same(t, "FUNCTION FLUSH", c.FunctionFlush(t.Context()).Err(), nil)
-}
-
-// startRedis starts a redis-server that ends with the test.
-func startRedis(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	l.Close()
-	cmd := exec.Command(reference.Server(t), "--port", port(addr), "--bind", "127.0.0.1",
-		"--save", "", "--appendonly", "no", "--dir", t.TempDir())
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	})
-	for range 600 {
-		if conn, err := net.Dial("tcp", addr); err == nil {
-			conn.Close()
-			return addr
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	t.Fatalf("redis-server does not listen on %s", addr)
-	return ""
 }
 
 // needs fails the test where a program is missing.

@@ -4,8 +4,6 @@ package faults
 
 import (
 	"context"
-	_ "embed"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -13,30 +11,10 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/grammar"
+	"github.com/trivetdb/trivet/test/raw"
 )
-
-//go:embed everything.txt
-var serverCommands string
-
-// never are the commands that are not sent with any words: they end a node, change the
-// cluster, or take away the data of the other clients.
-var never = []string{"SHUTDOWN", "FAILOVER", "DEBUG", "RAFT|KEEP", "RAFT|REMOVE", "RAFT|PROMOTE", "RAFT|TRANSFER", "RAFT|RESTORE",
-	"REPLICAOF", "SLAVEOF", "RAFT|FOLLOW", "FLUSHALL", "SWAPDB"}
-
-// harmless are the other commands that may change the cluster. A new one must be put in either list.
-var harmless = []string{"RAFT|BACKUP", "RAFT|UNFOLLOW", "PSYNC", "SYNC"}
-
-// Random words once in a while make a valid address, so a command like REPLICAOF breaks only a rare run.
-func TestCommandsThatChangeTheClusterAreSorted(t *testing.T) {
-	for _, s := range newEverything(0, 0).specs {
-		if s.Changes && !slices.Contains(harmless, s.Name) {
-			t.Errorf("%s changes the cluster: add it to never, to harmless or to everything.txt", s.Name)
-		}
-	}
-}
 
 // everything sends every command of this version to every node, again and again.
 type everything struct {
@@ -50,13 +28,7 @@ type everything struct {
 }
 
 func newEverything(seed uint64, nodes int) *everything {
-	e := &everything{ran: map[string]int{}}
-	for _, s := range spec.All() {
-		line := "\n" + strings.ReplaceAll(s.Name, "|", " ") + " "
-		if !strings.HasPrefix(s.Name, "CLASSIC|") && s.Flags&spec.Internal == 0 && !slices.Contains(never, s.Name) && !strings.Contains(serverCommands, line) {
-			e.specs = append(e.specs, s)
-		}
-	}
+	e := &everything{specs: drawnRows(), ran: map[string]int{}}
 	for i := range nodes {
 		e.words = append(e.words, grammar.New(seed, 2+2*i, serverCommands))
 		e.next = append(e.next, i*len(e.specs)/nodes)
@@ -121,29 +93,18 @@ func fitting(s *spec.Row, g *grammar.Generator) []string {
 // send sends commands over a connection of their own. It does not wait long for the
 // replies: some commands have none.
 func (e *everything) send(addr string, commands [][]string) {
-	conn, err := net.DialTimeout("tcp", addr, time.Second)
+	conn, err := raw.Dial("tcp", addr, time.Second)
 	if err != nil {
 		return
 	}
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(500 * time.Millisecond))
-	var out []byte
-	for _, words := range commands {
-		out = resp.Strs(words...).Append(out, resp.RESP2)
-	}
-	if _, err := conn.Write(out); err != nil {
-		return
-	}
-	in := resp.NewReader(conn, resp.NoLimits)
-	for _, words := range commands {
-		v, err := in.ReadValue()
-		if err != nil {
-			return
-		}
+	replies, _ := conn.Pipeline(commands...)
+	for i, v := range replies {
 		e.mu.Lock()
 		e.sent++
 		if !v.IsError() && v.Str != "QUEUED" {
-			e.ran[strings.ToUpper(words[0])]++
+			e.ran[strings.ToUpper(commands[i][0])]++
 		}
 		e.mu.Unlock()
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -12,10 +11,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/cluster"
 	clients "github.com/trivetdb/trivet/test/faults/load"
 	"github.com/trivetdb/trivet/test/random"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 var killsFlag = flag.Int("kills", random.Size(3, 20), "how many nodes TestUndelivered kills")
@@ -101,25 +100,18 @@ func TestReturns(t *testing.T) {
 	own, other := c.Nodes[1], c.Nodes[0].Client()
 	defer other.Close()
 	for _, end := range []string{"connection", "node"} {
-		var workers []net.Conn
+		var workers []*raw.Client
 		for i, u := range undelivered {
 			key := fmt.Sprint(end, i)
 			abcd(t, other, u.pop, key)
-			worker, err := net.Dial("tcp", own.Redis)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer worker.Close()
+			worker := raw.Connect(t, own.Redis)
 			workers = append(workers, worker)
-			send(t, worker, "RPUSH", end, key)
-			send(t, worker, "LPOP", end)
-			replies := resp.NewReader(worker, resp.NoLimits)
-			replies.ReadValue()
-			if v, err := replies.ReadValue(); v.Str != key {
-				t.Fatalf("LPOP: %v, %v", v, err)
+			worker.Do("RPUSH", end, key)
+			if v := worker.Do("LPOP", end); v.Str != key {
+				t.Fatalf("LPOP: %v", v)
 			}
-			clients.Vanish(worker)
-			send(t, worker, strings.Fields(strings.NewReplacer("list", key, "zset", key).Replace(u.pop))...)
+			clients.Vanish(worker.Conn.Conn)
+			worker.Send(strings.Fields(strings.NewReplacer("list", key, "zset", key).Replace(u.pop)))
 			c.Until(u.pop+" has popped", cluster.Patience, func(context.Context) bool { return elements(t, other, u.pop, key) == u.left })
 		}
 		if end == "node" {
@@ -186,13 +178,6 @@ func told(t *testing.T, c *cluster.Cluster, n *cluster.Node) {
 			t.Fatal(err)
 		}
 		c.Until(n.Name+" tells what has arrived", cluster.Patience, func(context.Context) bool { return applied() >= before+2 })
-	}
-}
-
-func send(t *testing.T, conn net.Conn, command ...string) {
-	t.Helper()
-	if _, err := conn.Write(resp.Strs(command...).Append(nil, resp.RESP2)); err != nil {
-		t.Fatal(err)
 	}
 }
 

@@ -6,21 +6,17 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // A client is one connection. Its methods fail nothing: a connection that breaks is
 // what some inputs are about.
-type client struct {
-	net.Conn
-	r *resp.Reader
-}
+type client struct{ *raw.Conn }
 
 // connect dials a node and, where there is a password, gives it.
 func (f *field) connect(n *cluster.Node) (*client, error) { return f.login(dial(n.Redis)) }
@@ -42,11 +38,11 @@ func dial(addr string) (*client, error) { return dialOn("tcp", addr) }
 func dialUnix(path string) (*client, error) { return dialOn("unix", path) }
 
 func dialOn(network, addr string) (*client, error) {
-	conn, err := net.DialTimeout(network, addr, 5*time.Second)
+	conn, err := raw.Dial(network, addr, 5*time.Second)
 	if err != nil {
 		return nil, err
 	}
-	return &client{conn, resp.NewReader(conn, resp.NoLimits)}, nil
+	return &client{conn}, nil
 }
 
 // do sends a command and returns its reply. It reads while it writes, as the answer to
@@ -58,7 +54,7 @@ func (c *client) do(within time.Duration, args ...string) (resp.Value, error) {
 		_, err := c.Write(words(args...))
 		wrote <- err
 	}()
-	v, err := c.r.ReadValue()
+	v, err := c.Receive()
 	if err != nil {
 		c.Close()
 		return v, errors.Join(err, <-wrote)
@@ -75,7 +71,7 @@ func (c *client) pipeline(within time.Duration, replies int, request []byte) (la
 	}
 	fault := resp.Nil
 	for i := range replies {
-		if last, err = c.r.ReadValue(); err != nil {
+		if last, err = c.Receive(); err != nil {
 			return last, fmt.Errorf("reply %d of %d: %w", i+1, replies, err)
 		}
 		if last.IsError() && !fault.IsError() {
@@ -90,17 +86,7 @@ func (c *client) pipeline(within time.Duration, replies int, request []byte) (la
 
 // words encodes a request.
 func words(args ...string) []byte {
-	size := 16
-	for _, a := range args {
-		size += len(a) + 16
-	}
-	b := append(make([]byte, 0, size), '*')
-	b = append(strconv.AppendInt(b, int64(len(args)), 10), "\r\n"...)
-	for _, a := range args {
-		b = append(strconv.AppendInt(append(b, '$'), int64(len(a)), 10), "\r\n"...)
-		b = append(append(b, a...), "\r\n"...)
-	}
-	return b
+	return raw.Encode(args...)
 }
 
 // parallel calls f so many times at once and returns the last reply, or the first

@@ -4,7 +4,6 @@ package libraries
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -44,21 +43,9 @@ func startTrivet(t *testing.T) *backlogServer {
 
 // startReference starts the reference Redis without persistence.
 func startReference(t *testing.T) *backlogServer {
-	program, port := reference.Server(t), freePort(t)
 	// Other clients wait for a long script, as they do on trivet, and do not get BUSY.
-	p := start(t, t.TempDir(), "redis-server", nil, []string{program, "--port", port, "--bind", "127.0.0.1", "--save", "", "--busy-reply-threshold", "600000"})
-	addr := net.JoinHostPort("127.0.0.1", port)
-	for deadline := time.Now().Add(cluster.Patience); ; time.Sleep(10 * time.Millisecond) {
-		conn, err := net.Dial("tcp", addr)
-		if err == nil {
-			conn.Close()
-			break
-		}
-		if !p.running() || time.Now().After(deadline) {
-			t.Fatalf("%s does not listen: %v", program, err)
-		}
-	}
-	return newBacklogServer(t, "Redis", addr, p.cmd.Process.Pid)
+	r := reference.Setup{}.Start(t, "busy-reply-threshold 600000")
+	return newBacklogServer(t, "Redis", r.Addr, r.PID())
 }
 
 // prepare fills a backlog up to a number of jobs. It reuses the jobs that earlier operations have

@@ -8,11 +8,11 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/reference"
 )
 
 // TestSpread runs each library with its default settings, its connections spread
@@ -23,7 +23,7 @@ func TestSpread(t *testing.T) {
 	for _, l := range libraries {
 		t.Run(l.name, func(t *testing.T) {
 			tools := l.install(t, url)
-			want := calm(t, l, tools, startRedis(t))
+			want := calm(t, l, tools, reference.Setup{Program: reference.Any}.Start(t).Addr)
 			nodes := cluster.Start(t, 3, "--on-follower", "forward")
 			nodes.Leveled()
 			got := calm(t, l, tools, startService(t, nodes.Nodes).addr)
@@ -89,23 +89,6 @@ func left(t *testing.T, addr string) map[string]int {
 		t.Fatal(err)
 	}
 	return counts
-}
-
-// startRedis runs a redis-server until the test ends.
-func startRedis(t *testing.T) string {
-	t.Helper()
-	port := freePort(t)
-	addr := net.JoinHostPort("127.0.0.1", port)
-	start(t, t.TempDir(), "redis-server", nil, []string{"redis-server", "--port", port, "--bind", "127.0.0.1", "--save", ""})
-	for range 600 {
-		if conn, err := net.Dial("tcp", addr); err == nil {
-			conn.Close()
-			return addr
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	t.Fatalf("redis-server does not listen on %s", addr)
-	return ""
 }
 
 func freePort(t *testing.T) string {

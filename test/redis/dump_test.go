@@ -269,9 +269,7 @@ func TestFiles(t *testing.T) {
 	defer written.Close()
 	copyFile(t, saved, written)
 
-	again := startRedis(t, "--dir", dir)
-	for again.do("PING").Str != "PONG" { // it loads
-	}
+	again := startRedis(t, "dir "+strconv.Quote(dir))
 	if got := again.do("FCALL", "f", "0"); got.Int != 5 {
 		t.Errorf("the function: %v", got)
 	}

@@ -23,7 +23,7 @@ type ear struct {
 
 func listen(t *testing.T, c *client) *ear {
 	t.Helper()
-	e := &ear{c, dial(t, c.conn.RemoteAddr().String())}
+	e := &ear{c, dial(t, c.addr())}
 	e.sub.do("PSUBSCRIBE", "__*")
 	if v := c.do("CONFIG", "SET", "notify-keyspace-events", allEvents); v.IsError() {
 		t.Fatal(v.Str)
@@ -34,7 +34,7 @@ func listen(t *testing.T, c *client) *ear {
 func (e *ear) events() (events []string) {
 	const end = "__end"
 	e.do("PUBLISH", end, "")
-	e.sub.conn.SetDeadline(time.Now().Add(time.Minute))
+	e.sub.SetDeadline(time.Now().Add(time.Minute))
 	for _, v := range until(e.sub, end) {
 		events = append(events, v.Elems[2].Str+" "+v.Elems[3].Str)
 	}
@@ -45,8 +45,8 @@ func (e *ear) events() (events []string) {
 func (e *ear) close() {
 	e.events()
 	e.sub.do("RESET")
-	e.sub.conn.Close()
-	e.conn.Close()
+	e.sub.Close()
+	e.Close()
 }
 
 // A twin is a side without a node: a State that answers in RESP3.

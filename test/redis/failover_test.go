@@ -86,7 +86,7 @@ func killLeaders(c *cluster.Cluster, caughtUp func()) {
 func TestLinksSurviveKills(t *testing.T) {
 	c := cluster.Start(t, 3, "--on-follower", "forward", "--snapshot-bytes", "256kb") // so that starts stay short
 	c.Leveled()
-	addr, theirs := service(t, c), startRedis(t, append(noDelay, "--repl-backlog-size", "64mb")...)
+	addr, theirs := service(t, c), startRedis(t, noDelay, "repl-backlog-size 64mb")
 	url := "redis://" + theirs.addr()
 
 	trivet(t, 0, addr, "import", "--follow", url)

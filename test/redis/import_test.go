@@ -101,7 +101,7 @@ func TestImport(t *testing.T) {
 	r, ours := startRedis(t), dial(t, leader.Redis)
 	fillMore(r)
 	r.do("ACL", "SETUSER", "joe", "on", ">secret", "~*", "+@all", "-psync", "-sync")
-	addr := r.conn.RemoteAddr().String()
+	addr := r.addr()
 	r.do("SELECT", "3")
 	r.do("SET", "soon", "gone", "PX", "500")
 	r.do("SELECT", "0")
@@ -165,7 +165,7 @@ func TestMove(t *testing.T) {
 	c := cluster.Start(t, 3, "--on-follower", "forward", "--reads", "linearizable")
 	leader := c.Settled()
 	r, ours := startRedis(t), dial(t, leader.Redis)
-	addr := r.conn.RemoteAddr().String()
+	addr := r.addr()
 	r.do("RPUSH", "practice", "job")
 	accepted := make(chan int)
 	go func() {

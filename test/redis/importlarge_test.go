@@ -54,7 +54,7 @@ func TestImportLargeKeys(t *testing.T) {
 		fmt.Fprintln(&b, c.do("XINFO", "STREAM", key).Elems[14:26]) // IDMP
 		return b.String() + transcript.Format(c.do("XINFO", "GROUPS", key))
 	}
-	addr := r.conn.RemoteAddr().String()
+	addr := r.addr()
 	for _, from := range []string{"redis://" + addr, "redis://pages:secret@" + addr} {
 		ours.do("FLUSHALL")
 		mustImport(t, leader, "database 0: 5 keys written\n", from)

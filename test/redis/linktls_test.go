@@ -4,7 +4,6 @@ package redis
 
 import (
 	"context"
-	"net"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,16 +11,16 @@ import (
 
 	"github.com/trivetdb/trivet/test/certs"
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/reference"
 )
 
 // Redis demands a client certificate. The node first has files of another authority, and reads the right ones without a restart.
 func TestFollowsOverTLS(t *testing.T) {
-	authority, here, there, addr := certs.New(t), t.TempDir(), t.TempDir(), freeAddr(t)
+	authority, here, there, addr := certs.New(t), t.TempDir(), t.TempDir(), reference.Closed(t)
 	authority.Issue(t, there)
 	certs.New(t).Issue(t, here)
-	_, port, _ := net.SplitHostPort(addr)
-	theirs := startRedis(t, append(noDelay, "--tls-port", port, "--tls-cert-file", filepath.Join(there, "tls.crt"),
-		"--tls-key-file", filepath.Join(there, "tls.key"), "--tls-ca-cert-file", filepath.Join(there, "ca.crt"))...)
+	theirs := startRedis(t, noDelay, "tls-port "+reference.Port(addr),
+		"tls-cert-file "+there+"/tls.crt", "tls-key-file "+there+"/tls.key", "tls-ca-cert-file "+there+"/ca.crt")
 	c := cluster.Start(t, 1, "--primary-cert-file", filepath.Join(here, "tls.crt"),
 		"--primary-key-file", filepath.Join(here, "tls.key"), "--primary-ca-cert-file", filepath.Join(here, "ca.crt"))
 	ours := newestLevel(t, c)

@@ -36,10 +36,8 @@ func eachServer(t *testing.T, run func(t *testing.T, program, version string)) {
 	}
 }
 
-// noDelay has a Redis begin a full sync at once, and end waits on time.
-var noDelay = []string{"--repl-diskless-sync-delay", "0", "--hz", "500"}
-
-func (c *client) addr() string { return c.conn.RemoteAddr().String() }
+// noDelay has a Redis end waits on time, which it does only at its next tick.
+const noDelay = "hz 500"
 
 func (c *client) must(args ...string) string {
 	c.t.Helper()
@@ -203,7 +201,7 @@ func TestFollowsRedisAtRandom(t *testing.T) {
 	c := cluster.Start(t, 1)
 	ours := newestLevel(t, c)
 	eachServer(t, func(t *testing.T, program, version string) {
-		theirs, ours := startServer(t, program, noDelay...), dial(t, ours.addr())
+		theirs, ours := startServer(t, program, noDelay), dial(t, ours.addr())
 		followAtRandom(t, c, ours, theirs, false, program, version, func() {
 			wantText(t, trivet(t, 0, ours.addr(), "import", "--follow", "--replace", "redis://"+theirs.addr()), ": up")
 		})
@@ -232,7 +230,7 @@ func TestMoveInAndOut(t *testing.T) {
 	eachServer(t, func(t *testing.T, program, version string) {
 		c := cluster.Start(t, 1)
 		addr := c.Nodes[0].Redis
-		ours, theirs := dial(t, addr), startServer(t, program, noDelay...)
+		ours, theirs := dial(t, addr), startServer(t, program, noDelay)
 		ours.must("ACL", "SETUSER", "default", "resetpass", ">ours")
 		t.Setenv("TRIVET_PASSWORD", "ours")
 		theirs.must("ACL", "SETUSER", "mover", "on", ">theirs", "~*", "&*", "+@all")
@@ -292,8 +290,7 @@ func TestRDBFiles(t *testing.T) {
 			return
 		}
 		opens := func(dir string) {
-			theirs := startServer(t, program, "--dir", dir)
-			c.Until("the file is loaded", time.Minute, func(context.Context) bool { return theirs.info("loading") == "0" })
+			theirs := startServer(t, program, "dir "+strconv.Quote(dir))
 			wantText(t, trivet(t, 0, ours.addr(), "verify", "redis://"+theirs.addr()), " 0 different")
 		}
 		dir := t.TempDir()
@@ -311,7 +308,7 @@ func TestRDBFiles(t *testing.T) {
 
 func TestLinkStopsAtWhatTrivetCannotHold(t *testing.T) {
 	c := cluster.Start(t, 1)
-	ours, theirs := newestLevel(t, c), startRedis(t, append(noDelay, "--databases", "32")...)
+	ours, theirs := newestLevel(t, c), startRedis(t, noDelay, "databases 32")
 	url := "redis://" + theirs.addr()
 	ours.must("SET", "earlier", "key")
 	theirs.must("ARSET", "an array", "0", "x")
@@ -335,7 +332,7 @@ func TestLinkStopsAtWhatTrivetCannotHold(t *testing.T) {
 // A cutover that could not fence the primary leaves that writable, and the cluster read-only.
 func TestCutoverWithoutRightsIsRefused(t *testing.T) {
 	c := cluster.Start(t, 1)
-	ours, theirs := newestLevel(t, c), startRedis(t, noDelay...)
+	ours, theirs := newestLevel(t, c), startRedis(t, noDelay)
 	theirs.must("ACL", "SETUSER", "mover", "on", ">pw", "~*", "+@all", "-config")
 	url := "redis://mover:pw@" + theirs.addr()
 	trivet(t, 0, ours.addr(), "import", "--follow", url)
@@ -346,7 +343,7 @@ func TestCutoverWithoutRightsIsRefused(t *testing.T) {
 
 func TestKilledCutoverIsFinished(t *testing.T) {
 	c := cluster.Start(t, 1)
-	ours, theirs := newestLevel(t, c), startRedis(t, noDelay...)
+	ours, theirs := newestLevel(t, c), startRedis(t, noDelay)
 	url := "redis://" + theirs.addr()
 	wantText(t, trivet(t, 1, ours.addr(), "cutover", url, "--finish"), "is writable too")
 	trivet(t, 0, ours.addr(), "import", "--follow", url)
@@ -354,7 +351,7 @@ func TestKilledCutoverIsFinished(t *testing.T) {
 	trivet(t, -1, ours.addr(), "cutover", url, "--switch", "kill -9 $PPID")
 	ours.must("SET", "k", "v")
 	wantText(t, trivet(t, 1, ours.addr(), "cutover", url), "add --finish")
-	unrelated := startRedis(t, "--min-replicas-to-write", "1")
+	unrelated := startRedis(t, "min-replicas-to-write 1")
 	wantText(t, trivet(t, 1, ours.addr(), "cutover", "redis://"+unrelated.addr(), "--finish"), "took over from another server")
 	wantText(t, trivet(t, 0, ours.addr(), "cutover", url, "--finish", "--reverse", ours.addr()), "is complete")
 	awaitCopy(c, ours, dial(t, theirs.addr()))
@@ -362,7 +359,7 @@ func TestKilledCutoverIsFinished(t *testing.T) {
 
 func TestSlowSwitchDoesNotLeaveRedisPaused(t *testing.T) {
 	c := cluster.Start(t, 1)
-	ours, theirs := newestLevel(t, c), startRedis(t, noDelay...)
+	ours, theirs := newestLevel(t, c), startRedis(t, noDelay)
 	url := "redis://" + theirs.addr()
 	trivet(t, 0, ours.addr(), "import", "--follow", url)
 	wantText(t, trivet(t, 1, ours.addr(), "cutover", url, "--switch", "exec sleep 60", "--switch-timeout", "50ms"), "stopped after 50ms\nOnly trivet")
@@ -371,7 +368,7 @@ func TestSlowSwitchDoesNotLeaveRedisPaused(t *testing.T) {
 
 func TestOpenTransactionFailsOnceTheClusterFollows(t *testing.T) {
 	c := cluster.Start(t, 1)
-	ours, theirs := newestLevel(t, c), startRedis(t, noDelay...)
+	ours, theirs := newestLevel(t, c), startRedis(t, noDelay)
 	ours.must("MULTI")
 	ours.must("SET", "k", "v")
 	trivet(t, 0, ours.addr(), "import", "--follow", "redis://"+theirs.addr())
@@ -380,7 +377,7 @@ func TestOpenTransactionFailsOnceTheClusterFollows(t *testing.T) {
 
 func TestVerifyWhileWritesGoOn(t *testing.T) {
 	c := cluster.Start(t, 1)
-	ours, theirs := newestLevel(t, c), startRedis(t, noDelay...)
+	ours, theirs := newestLevel(t, c), startRedis(t, noDelay)
 	url := "redis://" + theirs.addr()
 	fillLarge(theirs)
 	trivet(t, 0, ours.addr(), "import", "--follow", url)

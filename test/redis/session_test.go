@@ -37,13 +37,13 @@ func newSession(t *testing.T, redis *ear) *session {
 		server:     grammar.Only(*sideSeed+1, 0, serverShapes),
 		subscriber: grammar.Only(*sideSeed+2, 0, subscriberShapes),
 		publisher:  grammar.Only(*sideSeed+3, 0, publisherShapes),
-		addrs:      [2]string{redis.conn.RemoteAddr().String()},
+		addrs:      [2]string{redis.addr()},
 	}
 }
 
 // connect makes a node the other side.
 func (s *session) connect(node *ear) {
-	s.ours, s.addrs[1], s.db, s.differs = node, node.conn.RemoteAddr().String(), "0", false
+	s.ours, s.addrs[1], s.db, s.differs = node, node.addr(), "0", false
 	s.run([]string{"HELLO", "2"}, []string{"SELECT", s.db})
 }
 
@@ -107,11 +107,11 @@ func (s *session) protocol() string { return itoa(2 + s.IntN(2)) }
 
 // another returns a new connection to each side, and a function that closes them.
 func (s *session) another(protocol string) (theirs, ours *client, done func()) {
-	theirs, ours = connect(s.t, s.addrs[0]), connect(s.t, s.addrs[1])
+	theirs, ours = dial(s.t, s.addrs[0]), dial(s.t, s.addrs[1])
 	s.runOn(theirs, ours, []string{"HELLO", protocol}, []string{"SELECT", s.db})
 	return theirs, ours, func() {
-		theirs.conn.Close()
-		ours.conn.Close()
+		theirs.Close()
+		ours.Close()
 	}
 }
 

@@ -26,8 +26,7 @@ var (
 // snapshot, and at the end all three have the same state.
 func TestSideBySide(t *testing.T) {
 	c := cluster.Start(t, 3, "--on-follower", "forward")
-	// Redis ends a wait only at its next tick.
-	redis := startRedis(t, "--hz", "500", "--enable-debug-command", "yes")
+	redis := startRedis(t, noDelay, "enable-debug-command yes")
 	s := newSession(t, listen(t, redis))
 	parts := len(c.Nodes) + 1
 	for part := range parts {

@@ -70,8 +70,8 @@ type streamOutcome struct {
 
 func newStreamPair(t *testing.T) *streamPair {
 	const classes = "EAmn"
-	r := startRedis(t, "--notify-keyspace-events", classes)
-	p := &streamPair{t: t, redis: r, watcher: dial(t, r.conn.RemoteAddr().String()), state: fsm.NewStateAt(fsm.NewestLevel)}
+	r := startRedis(t, "notify-keyspace-events "+classes)
+	p := &streamPair{t: t, redis: r, watcher: dial(t, r.addr()), state: fsm.NewStateAt(fsm.NewestLevel)}
 	p.watcher.do("HELLO", "3")
 	p.watcher.do("PSUBSCRIBE", "*")
 	p.apply("SETTINGS|SET", []string{"", "notify-keyspace-events", classes})

@@ -20,6 +20,7 @@ import (
 	"github.com/trivetdb/trivet/node"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 var recordings = flag.String("recordings", "", "directory that `go run . -record DIR` in test/bench has filled")
@@ -167,15 +168,14 @@ func BenchmarkSession(b *testing.B) {
 			out, n := wire(some)
 			pipelines, replies = append(pipelines, out), append(replies, n)
 		}
-		conn := startNode(b)
-		in := resp.NewReader(conn, resp.NoLimits)
+		conn := raw.New(startNode(b))
 		return func() {
 			for i, out := range pipelines {
 				if _, err := conn.Write(out); err != nil {
 					b.Fatal(err)
 				}
 				for range replies[i] {
-					v, err := in.ReadValue()
+					v, err := conn.Receive()
 					if err != nil {
 						b.Fatal(err)
 					}
@@ -187,7 +187,7 @@ func BenchmarkSession(b *testing.B) {
 }
 
 func wire(requests []request) (out []byte, commands int) {
-	add := func(words ...string) { out, commands = resp.Strs(words...).Append(out, resp.RESP2), commands+1 }
+	add := func(words ...string) { out, commands = append(out, raw.Encode(words...)...), commands+1 }
 	for _, r := range requests {
 		if r.atomic {
 			add("MULTI")

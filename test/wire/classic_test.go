@@ -3,6 +3,8 @@ package wire
 import (
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // session is that of docs/classic_client.py: what the client sends, and what it
@@ -26,16 +28,16 @@ const nested = "%1\r\n$2\r\nvx\r\n%2\r\n$2\r\nvy\r\n:0\r\n$2\r\nvz\r\n*3\r\n:1\r
 func TestClassicSession(t *testing.T) {
 	leader, forwards, _ := roles(t)
 	for _, addr := range []string{leader.Classic, forwards.Classic} {
-		c := dial(t, addr)
-		c.send("+FLUSH\r\n")
-		c.r.ReadString('\n')
+		c := raw.Connect(t, addr)
+		c.SendText("+FLUSH\r\n")
+		c.In.ReadString('\n')
 		for _, s := range session {
-			c.ask(s.send, s.want)
+			c.Ask(s.send, s.want)
 		}
 	}
 	// The requests that are simple strings, in any case.
-	c := dial(t, leader.Classic)
-	c.ask("+mset a 1 b 2\r\n+Get a\r\n+mget a b x\r\n+delete a\r\n+flush\r\n",
+	c := raw.Connect(t, leader.Classic)
+	c.Ask("+mset a 1 b 2\r\n+Get a\r\n+mget a b x\r\n+delete a\r\n+flush\r\n",
 		":2\r\n$1\r\n1\r\n*3\r\n$1\r\n1\r\n$1\r\n2\r\n$-1\r\n:1\r\n:1\r\n")
 }
 
@@ -44,20 +46,20 @@ func TestClassicSession(t *testing.T) {
 func TestClassicSessionAtFollower(t *testing.T) {
 	leader, _, redirects := roles(t)
 	moved := "-MOVED 0 " + leader.Classic + "\r\n"
-	c, follower := dial(t, leader.Classic), dial(t, redirects.Classic)
-	c.send("+FLUSH\r\n")
-	c.r.ReadString('\n')
+	c, follower := raw.Connect(t, leader.Classic), raw.Connect(t, redirects.Classic)
+	c.SendText("+FLUSH\r\n")
+	c.In.ReadString('\n')
 	for _, s := range session {
 		name := strings.Split(s.send, "\r\n")[2]
 		if name == "GET" || name == "MGET" {
 			shared.With(t).Settled() // reads are local, and this connection wrote nothing
-			follower.ask(s.send, s.want)
+			follower.Ask(s.send, s.want)
 		} else {
-			follower.ask(s.send, moved)
+			follower.Ask(s.send, moved)
 		}
-		c.ask(s.send, s.want)
+		c.Ask(s.send, s.want)
 	}
-	follower.ask("+SET k v\r\n+GET k\r\n+MGET k\r\n+PING\r\n", moved+"$-1\r\n*1\r\n$-1\r\n"+pong)
+	follower.Ask("+SET k v\r\n+GET k\r\n+MGET k\r\n+PING\r\n", moved+"$-1\r\n*1\r\n$-1\r\n"+pong)
 	// A Redis client is sent to the other port.
-	dial(t, redirects.Redis).ask("SET k v\r\nGET k\r\n", "-MOVED 0 "+leader.Redis+"\r\n$-1\r\n")
+	raw.Connect(t, redirects.Redis).Ask("SET k v\r\nGET k\r\n", "-MOVED 0 "+leader.Redis+"\r\n$-1\r\n")
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // A frame is what a client sends, and what becomes of the connection.
@@ -184,16 +186,16 @@ func TestFrames(t *testing.T) {
 
 // try sends the frame; ping is a request in the words of the port.
 func (f frame) try(t *testing.T, addr, ping string) {
-	c := dial(t, addr)
+	c := raw.Connect(t, addr)
 	defer c.Close()
 	c.Write([]byte(f.send)) // the node may close before all is sent
-	c.expect(f.want)
+	c.Expect(f.want)
 	switch f.after {
 	case goesOn:
-		c.ask(ping, pong)
+		c.Ask(ping, pong)
 	case closes:
-		c.ends()
+		c.ExpectEOF()
 	case waits:
-		c.silent()
+		silent(t, c)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/random"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // room is what a node may hold for some hundred idle clients.
@@ -32,17 +33,17 @@ func TestClaims(t *testing.T) {
 	} {
 		t.Run(claim.name, func(t *testing.T) {
 			before := look(t)
-			var open []*conn
+			var open []*raw.Client
 			for i := range 200 {
 				for _, n := range shared.Nodes[i%3 : i%3+1] {
-					r, c := dial(t, n.Redis), dial(t, n.Classic)
-					r.send(claim.redis)
-					c.send(claim.classic)
+					r, c := raw.Connect(t, n.Redis), raw.Connect(t, n.Classic)
+					r.SendText(claim.redis)
+					c.SendText(claim.classic)
 					open = append(open, r, c)
 				}
 			}
-			open[len(open)-2].silent()
-			open[len(open)-1].silent()
+			silent(t, open[len(open)-2])
+			silent(t, open[len(open)-1])
 			before.grown("with all connections open", room)
 			for _, c := range open {
 				c.Close()
@@ -86,35 +87,35 @@ func TestDeepValue(t *testing.T) {
 	dicts := strings.Repeat("%1\r\n$1\r\nk\r\n", depth) + ":7\r\n"
 	for _, value := range []string{lists, dicts} {
 		before := look(t)
-		classic := dial(t, forwards.Classic)
-		classic.ask("*3\r\n+SET\r\n+wire:deep\r\n"+value, ":1\r\n")
-		classic.ask("+GET wire:deep\r\n", value)
-		resp3 := dial(t, leader.Redis)
-		resp3.send("HELLO 3\r\n")
-		resp3.expect("%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n")
-		resp3.send("GET wire:deep\r\nECHO end\r\n")
-		if got := resp3.until("$3\r\nend\r\n"); !strings.HasSuffix(got, value) {
+		classic := raw.Connect(t, forwards.Classic)
+		classic.Ask("*3\r\n+SET\r\n+wire:deep\r\n"+value, ":1\r\n")
+		classic.Ask("+GET wire:deep\r\n", value)
+		resp3 := raw.Connect(t, leader.Redis)
+		resp3.SendText("HELLO 3\r\n")
+		resp3.Expect("%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n")
+		resp3.SendText("GET wire:deep\r\nECHO end\r\n")
+		if got := until(t, resp3, "$3\r\nend\r\n"); !strings.HasSuffix(got, value) {
 			t.Errorf("RESP3 got %.100q...", got)
 		}
-		resp2 := dial(t, leader.Redis)
-		resp2.send("GET wire:deep\r\nECHO end\r\n")
-		if got, want := resp2.until("$3\r\nend\r\n"), strings.ReplaceAll(value, "%1", "*2"); got != want {
+		resp2 := raw.Connect(t, leader.Redis)
+		resp2.SendText("GET wire:deep\r\nECHO end\r\n")
+		if got, want := until(t, resp2, "$3\r\nend\r\n"), strings.ReplaceAll(value, "%1", "*2"); got != want {
 			t.Errorf("RESP2 got %.100q...", got)
 		}
-		classic.ask("+DELETE wire:deep\r\n", ":1\r\n")
+		classic.Ask("+DELETE wire:deep\r\n", ":1\r\n")
 		before.same()
 	}
 	shared.With(t).SameState()
 }
 
 // until reads up to end, and returns what came ahead of it.
-func (c *conn) until(end string) string {
-	c.t.Helper()
+func until(t *testing.T, c *raw.Client, end string) string {
+	t.Helper()
 	var b strings.Builder
 	for !strings.HasSuffix(b.String(), end) {
-		line, err := c.r.ReadString('\n')
+		line, err := c.In.ReadString('\n')
 		if err != nil {
-			c.t.Fatalf("got %.200q (%v) ahead of %q", b.String(), err, end)
+			t.Fatalf("got %.200q (%v) ahead of %q", b.String(), err, end)
 		}
 		b.WriteString(line)
 	}

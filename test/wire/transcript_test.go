@@ -3,7 +3,6 @@ package wire
 import (
 	"context"
 	"fmt"
-	"net"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/raw"
 	"github.com/trivetdb/trivet/test/transcript"
 )
 
@@ -90,23 +90,23 @@ type player struct {
 
 // A speaker is one connection.
 type speaker struct {
-	net.Conn
-	r       *resp.Reader
-	dialect resp.Dialect
-	db      int
+	*raw.Conn
+	db int
 }
 
 // newPlayer connects to n, whose keys it deletes. As it reads on one connection
 // what it wrote on another, reads are linearizable.
 func newPlayer(t *testing.T, n *cluster.Node) (*player, error) {
-	p := &player{redis: &speaker{dialect: resp.RESP2}, classic: &speaker{dialect: resp.Classic}}
+	p := &player{redis: &speaker{}, classic: &speaker{}}
 	for addr, s := range map[string]*speaker{n.Redis: p.redis, n.Classic: p.classic} {
-		c, err := net.Dial("tcp", addr)
-		if err != nil {
+		var err error
+		if s.Conn, err = raw.Dial("tcp", addr, cluster.Patience); err != nil {
 			return nil, err
 		}
-		t.Cleanup(func() { c.Close() })
-		s.Conn, s.r = c, resp.NewReader(c, resp.NoLimits)
+		t.Cleanup(func() { s.Close() })
+		if s == p.classic {
+			s.Speak(resp.Classic)
+		}
 		if v, err := s.send(resp.Strs("CLIENT", "READS", "LINEARIZABLE")); err != nil || v.IsError() {
 			return nil, fmt.Errorf("CLIENT READS: %v %w", v, err)
 		}
@@ -139,8 +139,5 @@ func (p *player) do(c transcript.Command) (resp.Value, error) {
 // send sends a request and reads the reply.
 func (s *speaker) send(request resp.Value) (resp.Value, error) {
 	s.SetDeadline(time.Now().Add(time.Minute))
-	if _, err := s.Write(request.Append(nil, s.dialect)); err != nil {
-		return resp.Value{}, err
-	}
-	return s.r.ReadValue()
+	return s.Exchange(request)
 }

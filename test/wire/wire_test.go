@@ -7,18 +7,14 @@
 package wire
 
 import (
-	"bufio"
 	"context"
-	"fmt"
-	"io"
-	"net"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 var shared *cluster.Cluster
@@ -131,76 +127,20 @@ func (v *view) same() {
 			return n.Files() <= v.files[n]+20
 		})
 	}
-	set := dial(v.t, c.Nodes[0].Redis)
-	set.send("SET wire:same 1\r\n")
-	set.expect("+OK\r\n")
-}
-
-// A conn is a raw connection that fails the test.
-type conn struct {
-	t *testing.T
-	net.Conn
-	r *bufio.Reader
-}
-
-func dial(t *testing.T, addr string) *conn {
-	t.Helper()
-	c, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	c.SetDeadline(time.Now().Add(cluster.Patience))
-	return &conn{t, c, bufio.NewReader(c)}
-}
-
-func (c *conn) send(text string) {
-	c.t.Helper()
-	if _, err := io.WriteString(c, text); err != nil {
-		c.t.Fatalf("send %.40q: %v", text, err)
-	}
-}
-
-// expect reads as many bytes as want has.
-func (c *conn) expect(want string) {
-	c.t.Helper()
-	got := make([]byte, len(want))
-	if n, err := io.ReadFull(c.r, got); err != nil || string(got) != want {
-		c.t.Fatalf("got %.200q (%v), want %.200q", got[:n], err, want)
-	}
-}
-
-// ask sends text and expects an answer.
-func (c *conn) ask(text, want string) {
-	c.t.Helper()
-	c.send(text)
-	c.expect(want)
-}
-
-// ends expects the end of the stream, and nothing ahead of it.
-func (c *conn) ends() {
-	c.t.Helper()
-	if rest, err := io.ReadAll(c.r); len(rest) > 0 || err != nil {
-		c.t.Fatalf("got %.200q (%v), want the end of the stream", rest, err)
-	}
+	set := raw.Connect(v.t, c.Nodes[0].Redis)
+	set.SendText("SET wire:same 1\r\n")
+	set.Expect("+OK\r\n")
 }
 
 // silent expects that nothing comes for a moment.
-func (c *conn) silent() {
-	c.t.Helper()
+func silent(t *testing.T, c *raw.Client) {
+	t.Helper()
 	c.SetReadDeadline(time.Now().Add(30 * time.Millisecond))
-	if b, err := c.r.ReadByte(); err == nil || !os.IsTimeout(err) {
-		c.t.Fatalf("got %q (%v), want nothing", b, err)
+	if b, err := c.In.ReadByte(); err == nil || !os.IsTimeout(err) {
+		t.Fatalf("got %q (%v), want nothing", b, err)
 	}
-	c.SetReadDeadline(time.Now().Add(cluster.Patience))
+	c.SetReadDeadline(time.Now().Add(raw.Patience))
 }
 
 // words returns a request, an array of strings.
-func words(args ...string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(args))
-	for _, a := range args {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(a), a)
-	}
-	return b.String()
-}
+func words(args ...string) string { return string(raw.Encode(args...)) }

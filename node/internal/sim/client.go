@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // An outcome is what a client knows about a command.
@@ -25,16 +25,15 @@ const (
 // A client speaks the Redis protocol with one node at a time. It never retries a command.
 type client struct {
 	*cluster
-	name    string
-	rand    *rand.Rand
-	local   bool // its reads are local instead of linearizable
-	conn    net.Conn
-	replies *resp.Reader
-	node    string // the host of conn
-	serial  int
+	name   string
+	rand   *rand.Rand
+	local  bool // its reads are local instead of linearizable
+	conn   *raw.Conn
+	node   string // the host of conn
+	serial int
 }
 
-type command []string
+type command = []string
 
 // unique returns a value that no other call returns.
 func (c *client) unique() string {
@@ -65,7 +64,7 @@ func (c *client) connect() bool {
 	if err != nil {
 		return false
 	}
-	c.conn, c.replies = conn, resp.NewReader(conn, resp.Limits{})
+	c.conn = raw.New(conn)
 	if c.local {
 		if _, result := c.do(command{"READONLY"}); result != done {
 			c.close()
@@ -101,16 +100,12 @@ func (c *client) doWithin(timeout time.Duration, commands ...command) (reply res
 }
 
 func (c *client) exchange(timeout time.Duration, commands []command) (reply resp.Value, result outcome, err error) {
-	var request []byte
-	for _, words := range commands {
-		request = resp.Strs(words...).Append(request, resp.RESP2)
-	}
 	c.conn.SetDeadline(time.Now().Add(timeout))
-	if _, err := c.conn.Write(request); err != nil {
+	if err := c.conn.Send(commands...); err != nil {
 		return reply, refused, err
 	}
 	for range commands {
-		if reply, err = c.replies.ReadValue(); err != nil {
+		if reply, err = c.conn.Receive(); err != nil {
 			return reply, unknown, err
 		}
 		if !reply.IsError() {

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // errUnknown is the error of a request that may have been applied, or may still be.
@@ -36,8 +36,7 @@ type client struct {
 	timeout      time.Duration
 
 	addr    string
-	conn    net.Conn
-	reader  *resp.Reader
+	conn    *raw.Conn
 	session int // counts connections
 }
 
@@ -97,7 +96,7 @@ func (c *client) connect() error {
 		c.hangUp()
 		return fmt.Errorf("connect: %w", err)
 	}
-	c.conn, c.reader = conn, resp.NewReader(conn, resp.NoLimits)
+	c.conn = raw.New(conn)
 	c.session++
 	var hello [][]string
 	if c.load.config.Password != "" {
@@ -166,22 +165,11 @@ func (c *client) send(wait time.Duration, commands ...[]string) ([]resp.Value, e
 }
 
 func (c *client) exchange(within time.Duration, commands [][]string) (replies []resp.Value, err error) {
-	var out []byte
-	for _, args := range commands {
-		out = resp.Strs(args...).Append(out, resp.RESP2)
-	}
 	c.conn.SetDeadline(time.Now().Add(within))
-	if _, err := c.conn.Write(out); err != nil {
-		return nil, fmt.Errorf("%w: %w", errUnknown, err)
+	if replies, err = c.conn.Pipeline(commands...); err != nil {
+		err = fmt.Errorf("%w: %w", errUnknown, err)
 	}
-	for range commands {
-		v, err := c.reader.ReadValue()
-		if err != nil {
-			return replies, fmt.Errorf("%w: %w", errUnknown, err)
-		}
-		replies = append(replies, v)
-	}
-	return replies, nil
+	return replies, err
 }
 
 // must tries a read until it is answered, or ctx ends.

@@ -7,8 +7,6 @@ import (
 	"os"
 	"sync"
 	"time"
-
-	"github.com/trivetdb/trivet/resp"
 )
 
 // pubsub has publishers that number their messages, and subscribers. These see one order, and
@@ -101,9 +99,9 @@ func (w *pubsub) subscribe(c *client) {
 	var stopped time.Time
 	for last := time.Now(); ; {
 		c.conn.SetDeadline(time.Now().Add(time.Second))
-		v, err := c.reader.ReadValue()
+		v, err := c.conn.Receive()
 		if errors.Is(err, os.ErrDeadlineExceeded) && time.Since(last) < c.timeout {
-			_, err = c.conn.Write(resp.Strs("PING").Append(nil, resp.RESP2))
+			err = c.conn.Send([]string{"PING"})
 		} else {
 			last = time.Now()
 		}

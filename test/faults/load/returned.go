@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/trivetdb/trivet/resp"
 )
 
 const (
@@ -86,7 +84,7 @@ func (q *returned) work(c *client) {
 func (q *returned) pop(c, killer *client, over *line, command []string) {
 	began := q.load.since()
 	c.conn.SetDeadline(time.Now().Add(c.timeout + blockTime))
-	_, err := c.conn.Write(resp.Strs(command...).Append(nil, resp.RESP2))
+	err := c.conn.Send(command)
 	hasty := c.rand.IntN(2) == 0
 	if hasty {
 		c.conn.SetReadDeadline(time.Now().Add(time.Duration(c.rand.Int64N(int64(time.Millisecond << c.rand.IntN(6))))))
@@ -108,7 +106,7 @@ func (q *returned) pop(c, killer *client, over *line, command []string) {
 		err = q.receive(c, over, command)
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		Vanish(c.conn)
+		Vanish(c.conn.Conn)
 		for err = nil; err == nil; {
 			err = q.receive(c, over, command)
 		}
@@ -123,9 +121,9 @@ func (q *returned) end(c, killer *client) {
 		// ADDR alone is not one connection: another may go from the same port to another node.
 		killer.do("CLIENT", "KILL", "ADDR", c.conn.LocalAddr().String(), "LADDR", c.conn.RemoteAddr().String())
 	case 1:
-		c.conn.(interface{ CloseWrite() error }).CloseWrite()
+		c.conn.CloseWrite()
 	case 2:
-		Vanish(c.conn)
+		Vanish(c.conn.Conn)
 		return
 	}
 	c.conn.SetReadDeadline(time.Now().Add(time.Second))
@@ -133,7 +131,7 @@ func (q *returned) end(c, killer *client) {
 
 // receive notes the jobs of the next reply.
 func (q *returned) receive(c *client, over *line, command []string) error {
-	v, err := c.reader.ReadValue()
+	v, err := c.conn.Receive()
 	if err != nil {
 		return err
 	}

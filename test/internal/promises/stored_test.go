@@ -4,7 +4,6 @@ package promises
 
 import (
 	"context"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/older"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // TestStored has the real program of each release store all samples. This version opens
@@ -187,19 +187,12 @@ func ask(t *testing.T, n *cluster.Node, dialect string, requests []resp.Value) (
 	case "simpledb":
 		speak = resp.SimpleDB
 	}
-	conn, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	conn := raw.Connect(t, addr)
 	defer conn.Close()
-	in := resp.NewReader(conn, resp.NoLimits)
-	in.Speak(speak)
+	conn.Speak(speak)
 	for _, q := range requests {
 		conn.SetDeadline(time.Now().Add(cluster.Patience))
-		if _, err := conn.Write(q.Append(nil, speak)); err != nil {
-			t.Fatal(err)
-		}
-		v, err := in.ReadValue()
+		v, err := conn.Exchange(q)
 		if err != nil || v.IsError() || v.Kind != resp.Integer && v.Str == "" && len(v.Elems) == 0 {
 			t.Fatalf("%.100q: %.200q, %v", wire(q), wire(v), err)
 		}
