@@ -43,18 +43,32 @@ need_reference() {
 # The released versions are built from the history, which a shallow clone lacks.
 need_history() { [ "$(git rev-parse --is-shallow-repository)" = false ] || git fetch --unshallow --tags; }
 
-# gotest is go test without its cache, which cannot see the programs that a suite runs. A
-# pattern that matches no test of a package is a failure.
+# gotest is go test without its cache, which cannot see the programs that a suite runs. It fails
+# if no test runs. Unless packages are chosen with /..., it also fails if a pattern selects no test of one of them.
 gotest() {
 	go test -count=1 -timeout 60m "$@" | {
-		local line none=0
+		local line ran=0 idle=0
 		while IFS= read -r line; do
 			printf '%s\n' "$line"
-			[[ $line != *'[no tests to run]' ]] || none=1
+			case $line in
+			*'[no tests to run]') [[ "$* " == *'/... '* ]] || idle=1 ;;
+			'ok  '* | FAIL*) ran=1 ;;
+			esac
 		done
-		[ "$none" = 0 ]
+		[ "$ran$idle" = 10 ] || { echo "no test is selected in a package of: go test $*" >&2 && false; }
 	}
 }
+
+# find_tests prints the package and the name of each test or fuzz target that a pattern matches.
+find_tests() { # PATTERN
+	git grep --untracked -E "^func ($1)\(\w+ \*testing\.[TF]\)" -- '*_test.go' | sed -E 's|^(.*)/[^/]*_test\.go:func (\w+).*|./\1 \2|'
+}
+
+# package_of prints the package of a test, for a step that passes it flags which other packages lack.
+package_of() { find_tests "$1" | cut -d ' ' -f 1; }
+
+# commit_seed differs from one commit to the next, and is the same when a run is repeated.
+commit_seed() { echo $((16#$(git rev-parse HEAD | cut -c 1-8))); }
 
 # race runs tests under the race detector. In Go 1.26 the detector itself can crash if two threads
 # fire timers of one synctest bubble at once (https://go.dev/issue/78156). Give packages on virtual
