@@ -1,8 +1,11 @@
 package fsm_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/test/older/recording"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -22,17 +25,13 @@ func recordedRuns(t *testing.T) (runs []recordedRun) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	newest := 0
 	for _, f := range files {
 		for _, r := range f.Recordings {
-			newest = max(newest, r.Level)
 			if c := f.Case(r.Case); !c.Long || random.Long {
 				runs = append(runs, recordedRun{r, c})
 			}
 		}
-	}
-	for _, f := range files {
-		if missing := f.Missing(newest); len(missing) > 0 {
+		if missing := f.Missing(level.Released); len(missing) > 0 {
 			t.Errorf("%s has no recording of %v: go run ./test/older/record", f.Path, missing)
 		}
 	}
@@ -54,4 +53,110 @@ func TestRecordings(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestFeaturesTooEarly switches each feature on one level too early, and wants a recording to notice. It must not be
+// parallel, since the switch holds for the whole process.
+func TestFeaturesTooEarly(t *testing.T) {
+	runs := recordedRuns(t)
+	for _, f := range level.Features() {
+		if !level.Replicated(f) || f.Level() > level.Released+1 || unnoticeable[f] != "" {
+			continue
+		}
+		switch r, ok := firstToNotice(runs, f); {
+		case !ok:
+			t.Errorf("no recording notices this at level %d, so add a case to testdata/recorded/gates.txt: %v", f.Level()-1, f)
+		case r.check() != nil:
+			t.Fatalf("%v fails with all features at their levels", r.Run)
+		default:
+			t.Logf("%v notices: %v", r.Run, f)
+		}
+	}
+}
+
+// unnoticeable says why a feature alone can make no difference to a log.
+var unnoticeable = map[*level.Feature]string{
+	level.Leases: "only a script's call asks for it, and that needs BlockingInScripts first, of the same level",
+}
+
+// likely has the start of the name of a case that notices a feature. It only saves the search through all others.
+var likely = map[*level.Feature]string{
+	level.Bounds:             "atomic-flag",
+	level.CodeSize:           "scripts-and-maxmemory",
+	level.Simpledb:           "load-by-merging",
+	level.NewerStrings:       "transcript-condition",
+	level.BitOperators:       "transcript-bitmap",
+	level.FieldExpiry:        "transcript-hashexpire",
+	level.NoValues:           "transcript-hash",
+	level.CompactScan:        "transcript-hash",
+	level.StreamReferences:   "transcript-streamreferences",
+	level.ApproximateTrim:    "transcript-stream",
+	level.Idempotence:        "transcript-idempotent",
+	level.StreamClaims:       "transcript-streamclaim",
+	level.NewerValues:        "load-of-expiring-fields",
+	level.Redis72Errors:      "transcript-function",
+	level.BlockingInScripts:  "transcript-streamgroup",
+	level.DeepScripts:        "transcript-script",
+	level.ScriptPermissions:  "permissions-of-scripts",
+	level.ScriptInspection:   "loose-arguments",
+	level.WorkLimits:         "limit-flag",
+	level.LongLargeWrites:    "large-write-behind-long-entry",
+	level.Shortages:          "settings-of-level-4",
+	level.PacedExpiry:        "due-jobs-and-keys",
+	level.ReturnedDeadlines:  "raise-to-4",
+	level.Replication:        "loose-arguments",
+	level.CheckedRestore:     "load-of-newer-state",
+	level.NewestValues:       "load-of-newer-library",
+	level.NewerDumps:         "newer-dumps",
+	level.Redis8Arguments:    "loose-arguments",
+	level.Redis8Events:       "transcript-condition",
+	level.PastDeadlines:      "transcript-setoptions",
+	level.InfiniteIncrements: "transcript-increx",
+	level.ShortGeoDigits:     "transcript-geo",
+	level.WeightedCount:      "transcript-zstore",
+	level.FieldOptions:       "transcript-hashexpire",
+	level.CheapExpiredFields: "expired-fields",
+	level.CheapRandomKey:     "expired-keys",
+	level.CheapListSearch:    "transcript-list",
+	level.QueueOffsets:       "transcript-queue",
+	level.QueueIDWindow:      "due-jobs",
+	level.StreamArguments:    "loose-arguments",
+	level.StreamDumps:        "message-from",
+	level.StreamDumpWork:     "message-from",
+	level.StreamInfo:         "message-from",
+	level.StreamLag:          "transcript-streamlag",
+	level.StreamRevisions:    "watched-stream",
+	level.ReferenceTrim:      "transcript-streamref",
+	level.ClaimOrder:         "transcript-streamclaim",
+	level.IdempotenceRecords: "settings-of-level-4",
+	level.ContentIDs:         "message-from",
+	level.Redis8Scripts:      "raise-to-4",
+	level.Redis8ScriptCalls:  "loose-arguments",
+	level.Redis8Permissions:  "permissions",
+	level.KeptScripts:        "scripts-and-max",
+	level.CheapCode:          "transcript-function",
+	level.LinkSource:         "link",
+	level.FeedIdentity:       "feed",
+	level.KeptLibraries:      "load",
+}
+
+// firstToNotice returns a run that fails if a feature comes one level too early.
+func firstToNotice(runs []recordedRun, f *level.Feature) (_ recordedRun, ok bool) {
+	var first, rest []recordedRun
+	for _, r := range runs {
+		switch {
+		case uint64(r.Level) != f.Level()-1:
+		case strings.HasPrefix(r.Case, likely[f]):
+			first = append(first, r)
+		default:
+			rest = append(rest, r)
+		}
+	}
+	defer level.SwitchOnEarly(f)()
+	for _, r := range slices.Concat(first, rest) {
+		if r.check() != nil {
+			return r, true
+		}
+	}
+	return recordedRun{}, false
 }

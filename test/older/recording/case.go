@@ -16,6 +16,7 @@ type Case struct {
 	Levels Range
 	Feed   bool     // it is also played with the replication stream on
 	Long   bool     // it is left out of the default run
+	Stops  bool     // fsm.ErrNewer is its outcome, and no sign that a release is too old
 	Not    []string // releases that are not asked
 	Dense  bool     // hash the state after every entry, unlike a recording
 
@@ -87,6 +88,8 @@ func (c *Case) parseHeader(words []string) (err error) {
 			c.Not = append(c.Not, release)
 		case option == "feed":
 			c.Feed = true
+		case option == "stops":
+			c.Stops = true
 		case option == "long":
 			c.Long = true
 		default:

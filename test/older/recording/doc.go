@@ -19,6 +19,7 @@
 //
 //	feed          play it again with the replication stream on, from level 4
 //	long          it takes too much time or memory for the default run
+//	stops         it ends with fsm.ErrNewer; else a release that says so is too old for it, and is not asked
 //	not=RELEASE   that release does something else, and is not asked; say why in a comment
 //
 // A line that starts with a range counts only at those levels. "repeat N" repeats the rest of the line. That is one of:

@@ -60,7 +60,7 @@ func (c *Case) Play(r Run, each func(*Outcome) error) error {
 			return err
 		}
 	}
-	p.feed = r.Feed
+	p.feed, p.stops = r.Feed, c.Stops
 	for _, l := range c.lines {
 		for i := 0; i < l.times && l.levels.has(r.Level); i++ {
 			p.place, p.line = c.file, &l
@@ -90,6 +90,7 @@ type player struct {
 	state *fsm.State
 	each  func(*Outcome) error
 	feed  bool
+	stops bool // see Case
 
 	index uint64
 	time  int64
@@ -160,7 +161,7 @@ func (p *player) apply(tokens []token, count int, skip bool) error {
 	o := p.newOutcome()
 	o.set(input, data)
 	results, err := p.submit(data, skip)
-	if errors.Is(err, fsm.ErrDamaged) {
+	if errors.Is(err, fsm.ErrDamaged) || p.stops && errors.Is(err, fsm.ErrNewer) {
 		o.set(replies, []byte(errStopped.Error()))
 		return cmp.Or(p.each(o), errStopped)
 	} else if err != nil {
