@@ -95,19 +95,6 @@ type coldRun struct {
 	last  StreamID // of a stream's chunk
 }
 
-// chunksAhead is how far ahead of a consumer chunks are prefetched.
-const chunksAhead = 8
-
-// prefetch hints that a consumer will reach the chunk, which may be nil.
-func (r *coldRun) prefetch(decode func(r *coldRun, record []byte) any) {
-	if r == nil || r.bytes > maxRun {
-		return
-	}
-	if store, ok := r.Segment.Store.(prefetcher); ok {
-		store.Prefetch(r.Stub, func(record []byte) any { return decode(r, record) })
-	}
-}
-
 // Memory estimates the heap that a container takes, in bytes.
 type Memory struct {
 	Pinned  int // cannot be spilled; depends on the contents alone

@@ -18,19 +18,25 @@ type pageRun struct {
 }
 
 // newColdPage condenses n chunks. It returns nil if one is resident, which has no run.
-func newColdPage(n int, run func(c int) *coldRun) *coldPage {
+func newColdPage(n int, hasIDs bool, run func(c int) *coldRun) *coldPage {
 	for c := range n {
 		if run(c) == nil {
 			return nil
 		}
 	}
 	pg := &coldPage{runs: make([]pageRun, n)}
+	if hasIDs {
+		pg.lasts = make([]StreamID, n)
+	}
 	for c := range n {
 		r := run(c)
 		if c == 0 || r.Segment != run(c-1).Segment {
 			pg.segments = append(pg.segments, r.Segment)
 		}
 		pg.runs[c] = pageRun{r.bytes, r.Offset, r.Size, int32(r.n), int32(len(pg.segments) - 1)}
+		if hasIDs {
+			pg.lasts[c] = r.last
+		}
 	}
 	return pg
 }

@@ -2,120 +2,74 @@ package value
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 )
 
-// A List has its elements in chunks, and the chunks in pages. A clone copies
-// the pages' addresses, one for some 16,000 elements; pages and chunks are
-// shared until they change. Only the order of the elements is part of the
-// value: how they are spread over chunks is never seen, nor encoded.
-//
-// Reads walk over the pages as they are. Whatever changes an element gets its chunk from
-// the method chunk, which copies it where a clone shares it.
+// A List is a sequence of strings that is cheap to change at both ends.
 type List struct {
-	pages []*page
-	n     int // elements
-	epoch uint64
-	taken int // bytes, as Container.Bytes has them
-
-	cold   int // the part of taken that is in cold chunks
-	thawed int // see maxThawed
+	listPager
 }
 
-// These bound what the first change after a freeze copies: a chunk, and the addresses of a
-// page's chunks.
-const (
-	maxChunk = 128 // elements in a chunk
-	maxPage  = 128 // chunks in a page
+type (
+	listPager = pager[string, listLayout]
+	listPage  = page[string, listLayout]
+	listChunk = chunk[string, listLayout]
 )
 
-// A chunk is a run of elements, never empty: buf[lo:hi]. The room around them
-// lets both ends grow. A cold chunk has no buf.
-type chunk struct {
-	buf    []string
-	lo, hi int
-	epoch  uint64
-	cold   *coldRun
+type listLayout struct{}
+
+func (listLayout) heap(r *coldRun) int      { return r.bytes }
+func (listLayout) hasIDs() bool             { return false }
+func (listLayout) lastID([]string) StreamID { return StreamID{} }
+
+func (listLayout) bytes(elems []string) (n int) {
+	for _, s := range elems {
+		n += Overhead + len(s)
+	}
+	return n
 }
 
-func (c *chunk) len() int { return c.hi - c.lo }
-
-func (c *chunk) elems() []string {
-	if c.cold != nil {
-		return c.cold.elems(true)
+func (listLayout) encode(e *Encoder, elems []string) {
+	for _, s := range elems {
+		e.String(s)
 	}
-	return c.buf[c.lo:c.hi]
+}
+
+func (listLayout) decode(d *Decoder, elems []string) {
+	for i := range elems {
+		elems[i] = d.String()
+	}
 }
 
 // NewList returns an empty list.
-func NewList(epoch uint64) *List { return &List{epoch: epoch} }
+func NewList(epoch uint64) *List { return &List{listPager{epoch: epoch}} }
 
 func (l *List) Size() int  { return l.n }
 func (l *List) Bytes() int { return l.taken }
 
-// lose subtracts the bytes of elements that are removed.
-func (l *List) lose(elems ...string) {
-	for _, s := range elems {
-		l.taken -= Overhead + len(s)
+func (l *List) Clone(epoch uint64) Container { return &List{l.clone(epoch)} }
+
+// edit is pager.chunk that prefetches for a consumer if a cold chunk is at an end of the list.
+func (l *List) edit(p, c int) *listChunk {
+	ch := l.page(p).chunks[c]
+	if ch.cold == nil && ch.epoch == l.epoch {
+		return ch
 	}
-}
-
-// loseChunk subtracts the bytes of a chunk that is removed.
-func (l *List) loseChunk(ch *chunk) {
-	l.taken -= ch.bytes()
-	if ch.cold != nil {
-		l.cold -= ch.cold.bytes
+	front := p == 0 && c == 0
+	if lastP, lastC := l.end(true); ch.cold != nil && (front || p == lastP && c == lastC) {
+		l.readAhead(p, c, !front)
 	}
-}
-
-func (l *List) Clone(epoch uint64) Container {
-	return &List{pages: slices.Clone(l.pages), n: l.n, epoch: epoch, taken: l.taken, cold: l.cold}
-}
-
-// page returns page p, no longer shared or condensed.
-func (l *List) page(p int) *page {
-	pg := l.pages[p]
-	if pg.epoch != l.epoch || pg.cold != nil {
-		pg = &page{chunks: pg.copyChunks(), n: pg.n, epoch: l.epoch}
-		l.pages[p] = pg
-	}
-	return pg
-}
-
-// chunk returns chunk c of page p; both are resident and no longer shared.
-func (l *List) chunk(p, c int) *chunk {
-	pg := l.page(p)
-	ch := pg.chunks[c]
-	if ch.cold != nil {
-		l.readAhead(p, c)
-		ch = l.thaw(ch.cold)
-		pg.chunks[c] = ch
-	} else if ch.epoch != l.epoch {
-		ch = &chunk{buf: slices.Clone(ch.buf), lo: ch.lo, hi: ch.hi, epoch: l.epoch}
-		pg.chunks[c] = ch
-	}
-	return ch
-}
-
-// newChunk returns a full chunk, which keeps elems.
-func (l *List) newChunk(elems ...string) *chunk {
-	return &chunk{buf: elems, hi: len(elems), epoch: l.epoch}
-}
-
-// newPage returns a page of one empty chunk.
-func (l *List) newPage() *page {
-	return &page{chunks: []*chunk{l.newChunk()}, epoch: l.epoch}
+	return l.chunk(p, c)
 }
 
 // move gives c a buffer of the given size, with its elements from at on. It keeps the
 // old buffer if that has the size.
-func (c *chunk) move(size, at int) {
+func (c *chunk[E, L]) move(size, at int) {
 	buf := c.buf
 	if len(buf) != size {
-		buf = make([]string, size)
+		buf = make([]E, size)
 	}
 	n := copy(buf[at:], c.elems())
 	if len(c.buf) == size {
@@ -127,7 +81,7 @@ func (c *chunk) move(size, at int) {
 
 // room makes room at one end, and reports whether there is some. Elements are moved only
 // if at least as many places become free, so a push costs little on average.
-func (c *chunk) room(front bool) bool {
+func (c *chunk[E, L]) room(front bool) bool {
 	n, size := c.hi-c.lo, len(c.buf)
 	switch {
 	case front && c.lo > 0, !front && c.hi < size:
@@ -147,25 +101,14 @@ func (c *chunk) room(front bool) bool {
 }
 
 // withRoom returns a chunk at one end of the list, with room at that end, or nil if it is full.
-func (l *List) withRoom(p, c int, front bool) *chunk {
-	if l.pages[p].at(c).cold.closed() {
+func (l *List) withRoom(p, c int, front bool) *listChunk {
+	if pg := l.pages[p]; pg.isCold(c) && pg.closed(c) {
 		return nil
 	}
-	if ch := l.chunk(p, c); ch.room(front) {
+	if ch := l.edit(p, c); ch.room(front) {
 		return ch
 	}
 	return nil
-}
-
-// appendChunk adds a chunk behind all, and returns its page. The caller counts its elements.
-func (l *List) appendChunk(ch *chunk) *page {
-	if p := len(l.pages) - 1; p < 0 || l.pages[p].size() == maxPage {
-		l.pages = append(l.pages, &page{epoch: l.epoch})
-		l.condense(p)
-	}
-	pg := l.page(len(l.pages) - 1)
-	pg.chunks = append(pg.chunks, ch)
-	return pg
 }
 
 // Push adds an element at one end.
@@ -188,80 +131,61 @@ func (l *List) Pop(front bool) string {
 // PushFront adds an element ahead of all.
 func (l *List) PushFront(s string) {
 	if len(l.pages) == 0 {
-		l.pages = []*page{l.newPage()}
+		l.appendChunk(l.newChunk())
 	}
 	ch := l.withRoom(0, 0, true)
 	if ch == nil {
-		ch = &chunk{buf: make([]string, maxChunk), lo: maxChunk, hi: maxChunk, epoch: l.epoch}
+		ch = &listChunk{buf: make([]string, maxChunk), lo: maxChunk, hi: maxChunk, epoch: l.epoch}
 		if pg := l.page(0); len(pg.chunks) < maxPage {
 			pg.chunks = slices.Insert(pg.chunks, 0, ch)
 		} else {
-			l.pages = slices.Insert(l.pages, 0, &page{chunks: []*chunk{ch}, epoch: l.epoch})
+			l.pages = slices.Insert(l.pages, 0, &listPage{chunks: []*listChunk{ch}, epoch: l.epoch})
 		}
 	}
 	ch.lo--
 	ch.buf[ch.lo] = s
-	l.page(0).n++
-	l.n++
-	l.taken += Overhead + len(s)
+	l.grew(0, 1, Overhead+len(s))
 }
 
 // PushBack adds an element behind all.
 func (l *List) PushBack(s string) {
 	if len(l.pages) == 0 {
-		l.pages = []*page{l.newPage()}
+		l.appendChunk(l.newChunk())
 	}
-	p := len(l.pages) - 1
-	ch := l.withRoom(p, l.pages[p].size()-1, false)
+	p, c := l.end(true)
+	ch := l.withRoom(p, c, false)
 	if ch == nil {
-		ch = &chunk{buf: make([]string, maxChunk), epoch: l.epoch}
+		ch = &listChunk{buf: make([]string, maxChunk), epoch: l.epoch}
 		l.appendChunk(ch)
 	}
 	ch.buf[ch.hi] = s
 	ch.hi++
-	l.page(len(l.pages)-1).n++
-	l.n++
-	l.taken += Overhead + len(s)
+	l.grew(len(l.pages)-1, 1, Overhead+len(s))
 }
 
 // popFront removes the first element; there must be one.
 func (l *List) popFront() string {
-	ch := l.chunk(0, 0)
+	ch := l.edit(0, 0)
 	s := ch.buf[ch.lo]
 	ch.buf[ch.lo] = ""
 	ch.lo++
-	l.lose(s)
-	l.shrank(0, 0, 1)
+	if l.grew(0, -1, -Overhead-len(s)); ch.len() == 0 {
+		l.dropChunk(0, 0)
+	}
 	return s
 }
 
 // PopBack removes the last element; there must be one.
 func (l *List) PopBack() string {
-	p := len(l.pages) - 1
-	c := l.pages[p].size() - 1
-	ch := l.chunk(p, c)
+	p, c := l.end(true)
+	ch := l.edit(p, c)
 	ch.hi--
 	s := ch.buf[ch.hi]
 	ch.buf[ch.hi] = ""
-	l.lose(s)
-	l.shrank(p, c, 1)
+	if l.grew(p, -1, -Overhead-len(s)); ch.len() == 0 {
+		l.dropChunk(p, c)
+	}
 	return s
-}
-
-// shrank counts n elements less after chunk c of page p, which is not shared, has lost
-// them, and removes the chunk and the page if they are empty.
-func (l *List) shrank(p, c, n int) {
-	l.n -= n
-	pg := l.pages[p]
-	pg.n -= n
-	ch := pg.chunks[c]
-	if ch.lo < ch.hi {
-		return
-	}
-	pg.chunks = slices.Delete(pg.chunks, c, c+1)
-	if len(pg.chunks) == 0 {
-		l.pages = slices.Delete(l.pages, p, p+1)
-	}
 }
 
 // IndexOf turns an index that may count from the back into one from the front,
@@ -296,20 +220,29 @@ func (l *List) locate(i int) (p, c, at int) {
 			i += l.pages[p].n
 		}
 	}
-	c, at = l.pages[p].locate(i)
-	return p, c, at
+	pg := l.pages[p]
+	if pg.cold != nil {
+		for runs := pg.cold.runs; i >= int(runs[c].n); c++ {
+			i -= int(runs[c].n)
+		}
+		return p, c, i
+	}
+	for ; i >= pg.chunks[c].len(); c++ {
+		i -= pg.chunks[c].len()
+	}
+	return p, c, i
 }
 
 // At returns the element at index i, which must exist.
 func (l *List) At(i int) string {
 	p, c, at := l.locate(i)
-	return l.pages[p].at(c).elems()[at]
+	return l.pages[p].elems(c)[at]
 }
 
 // Set replaces the element at index i, which must exist.
 func (l *List) Set(i int, s string) {
 	p, c, at := l.locate(i)
-	old := &l.chunk(p, c).elems()[at]
+	old := &l.edit(p, c).elems()[at]
 	l.taken += len(s) - len(*old)
 	*old = s
 }
@@ -325,10 +258,10 @@ func (l *List) Insert(i int, s string) {
 		return
 	}
 	p, c, at := l.locate(i)
-	ch := l.chunk(p, c)
+	ch := l.edit(p, c)
 	if len(ch.elems()) == maxChunk {
 		p, c, at = l.split(p, c, at)
-		ch = l.chunk(p, c)
+		ch = l.edit(p, c)
 	}
 	switch {
 	case ch.hi < len(ch.buf):
@@ -341,36 +274,7 @@ func (l *List) Insert(i int, s string) {
 	copy(ch.buf[at+1:ch.hi+1], ch.buf[at:ch.hi])
 	ch.buf[at] = s
 	ch.hi++
-	l.pages[p].n++
-	l.n++
-	l.taken += Overhead + len(s)
-}
-
-// split makes two chunks of one, and returns where its place at is then.
-func (l *List) split(p, c, at int) (int, int, int) {
-	ch, pg := l.chunk(p, c), l.page(p)
-	half := ch.len() / 2
-	right := l.newChunk(slices.Clone(ch.elems()[half:])...)
-	clear(ch.elems()[half:])
-	ch.hi = ch.lo + half
-	pg.chunks = slices.Insert(pg.chunks, c+1, right)
-	if at >= half {
-		c, at = c+1, at-half
-	}
-	if len(pg.chunks) > maxPage {
-		const middle = maxPage / 2
-		next := &page{chunks: slices.Clone(pg.chunks[middle:]), epoch: l.epoch}
-		for _, ch := range next.chunks {
-			next.n += ch.len()
-		}
-		pg.chunks = slices.Delete(pg.chunks, middle, len(pg.chunks))
-		pg.n -= next.n
-		l.pages = slices.Insert(l.pages, p+1, next)
-		if c >= middle {
-			p, c = p+1, c-middle
-		}
-	}
-	return p, c, at
+	l.grew(p, 1, Overhead+len(s))
 }
 
 // RemoveEqual removes up to limit elements that equal s, from the front or from the back, and
@@ -405,7 +309,7 @@ func (l *List) RemoveEqualFrom(s string, from, limit int, back bool) int {
 func (l *List) dropFromPage(p, c int, s string, limit int, back bool) int {
 	n := 0
 	for ; c >= 0 && c < l.pages[p].size() && n < limit; c += direction(back) {
-		if slices.Contains(l.pages[p].at(c).elems(), s) {
+		if slices.Contains(l.pages[p].elems(c), s) {
 			n += l.dropEqual(p, c, s, limit-n, back)
 		}
 	}
@@ -417,7 +321,7 @@ func (l *List) dropFromPage(p, c int, s string, limit int, back bool) int {
 
 // dropEqual does the work of RemoveEqual in one chunk, which may be empty then.
 func (l *List) dropEqual(p, c int, s string, limit int, back bool) int {
-	ch := l.chunk(p, c)
+	ch := l.edit(p, c)
 	n, left := len(ch.elems()), limit
 	drop := func(v string) bool {
 		if v != s || left == 0 {
@@ -435,15 +339,13 @@ func (l *List) dropEqual(p, c int, s string, limit int, back bool) int {
 		slices.Reverse(kept)
 	}
 	n -= len(kept)
-	l.pages[p].n -= n
-	l.n -= n
-	l.taken -= n * (Overhead + len(s))
+	l.grew(p, -n, -n*(Overhead+len(s)))
 	return n
 }
 
 // small reports whether a chunk may be joined with another small one. The result is at
 // most half full, so that it is not split again by the next insertions.
-func (c *chunk) small() bool { return c.cold == nil && c.len() <= maxChunk/4 }
+func (c *chunk[E, L]) small() bool { return c.cold == nil && c.len() <= maxChunk/4 }
 
 // joinChunks drops the chunks of a page that are empty after elements were removed from
 // the middle, and joins neighbours that are small, so that a list does not become mostly
@@ -473,7 +375,7 @@ func (l *List) joinPages() {
 		switch {
 		case pg.n == 0:
 		case last >= 0 && kept[last].size()+pg.size() <= maxPage/2:
-			joined := &page{n: kept[last].n + pg.n, epoch: l.epoch}
+			joined := &listPage{n: kept[last].n + pg.n, epoch: l.epoch}
 			joined.chunks = append(kept[last].copyChunks(), pg.copyChunks()...)
 			kept[last] = joined
 		default:
@@ -499,89 +401,12 @@ func (l *List) Trim(from, to int) {
 			return i+1 < to
 		})
 	}
-	front, back := from, l.n-to
-	for l.cutFront(&front, !few) {
-	}
-	for l.cutBack(&back, !few) {
-	}
+	back := l.n - to
+	l.cut(from, false, !few, l.edit)
+	l.cut(back, true, !few, l.edit)
 	if few {
 		l.taken = left
 	}
-}
-
-// cutFront removes some of the first n elements, a whole page or chunk if it can, and
-// reports whether there is more to do. Sum says whether to subtract the bytes of a whole
-// page.
-func (l *List) cutFront(n *int, sum bool) bool {
-	first := l.pages[0]
-	size := first.at(0).len()
-	switch {
-	case *n == 0:
-		return false
-	case *n >= first.n:
-		size = first.n
-		if sum {
-			l.losePage(first)
-		}
-		l.pages = slices.Delete(l.pages, 0, 1)
-		l.n -= size
-	case *n >= size:
-		l.loseChunk(first.at(0))
-		pg := l.page(0)
-		pg.chunks = slices.Delete(pg.chunks, 0, 1)
-		pg.n -= size
-		l.n -= size
-	default:
-		ch := l.chunk(0, 0)
-		l.lose(ch.elems()[:*n]...)
-		clear(ch.elems()[:*n])
-		ch.lo += *n
-		size = *n
-		l.shrank(0, 0, size)
-	}
-	*n -= size
-	return true
-}
-
-// losePage subtracts the bytes of all elements of a page.
-func (l *List) losePage(pg *page) {
-	for c := range pg.size() {
-		l.loseChunk(pg.at(c))
-	}
-}
-
-// cutBack is cutFront for the other end.
-func (l *List) cutBack(n *int, sum bool) bool {
-	p := len(l.pages) - 1
-	c := l.pages[p].size() - 1
-	last := l.pages[p]
-	size := last.at(c).len()
-	switch {
-	case *n == 0:
-		return false
-	case *n >= last.n:
-		size = last.n
-		if sum {
-			l.losePage(last)
-		}
-		l.pages = slices.Delete(l.pages, p, p+1)
-		l.n -= size
-	case *n >= size:
-		l.loseChunk(last.at(c))
-		pg := l.page(p)
-		pg.chunks = slices.Delete(pg.chunks, c, c+1)
-		pg.n -= size
-		l.n -= size
-	default:
-		ch := l.chunk(p, c)
-		l.lose(ch.elems()[size-*n:]...)
-		clear(ch.elems()[size-*n:])
-		ch.hi -= *n
-		size = *n
-		l.shrank(p, c, size)
-	}
-	*n -= size
-	return true
 }
 
 // Each calls f with the elements from index i on, with their indexes, until it
@@ -593,7 +418,7 @@ func (l *List) Each(i int, f func(i int, s string) bool) {
 	p, c, at := l.locate(i)
 	for ; p < len(l.pages); p, c = p+1, 0 {
 		for pg := l.pages[p]; c < pg.size(); c, at = c+1, 0 {
-			for _, s := range pg.at(c).elems()[at:] {
+			for _, s := range pg.elems(c)[at:] {
 				if !f(i, s) {
 					return
 				}
@@ -610,7 +435,7 @@ func (l *List) EachBack(i int, f func(i int, s string) bool) {
 	}
 	p, c, at := l.locate(i)
 	for {
-		elems := l.pages[p].at(c).elems()
+		elems := l.pages[p].elems(c)
 		for ; at >= 0; at-- {
 			if !f(i, elems[at]) {
 				return
@@ -623,7 +448,7 @@ func (l *List) EachBack(i int, f func(i int, s string) bool) {
 			}
 			c = l.pages[p].size() - 1
 		}
-		at = l.pages[p].at(c).len() - 1
+		at = l.pages[p].lenOf(c) - 1
 	}
 }
 
@@ -647,19 +472,7 @@ func (l *List) FitsListpack(max int) bool {
 
 func (l *List) Encode(e *Encoder) {
 	e.Uvarint(uint64(l.n))
-	for _, pg := range l.pages {
-		for c := range pg.size() {
-			if pg.cold != nil {
-				r := pg.cold.run(c) // unlike at, this allocates nothing
-				e.run(&r, r.n)
-				continue
-			}
-			ch := pg.chunks[c]
-			if e.run(ch.cold, ch.len()); ch.cold == nil {
-				ch.encodeElems(e)
-			}
-		}
-	}
+	l.encode(e)
 }
 
 // DecodeList reads what Encode wrote.
@@ -679,46 +492,24 @@ func DecodeList(d *Decoder, epoch uint64) Container {
 		for ; n > 0 && d.Err == nil; n-- {
 			s := d.String()
 			l.PushBack(s)
-			last := l.pages[len(l.pages)-1].chunks
-			tail.added(d, Overhead+len(s), last[len(last)-1].len(), len(l.pages))
+			p, c := l.end(true)
+			tail.added(d, Overhead+len(s), l.pages[p].lenOf(c), len(l.pages))
 		}
 	}
 	return l
 }
 
 func (l *List) Check() error {
-	n, cold := 0, 0
-	for p, pg := range l.pages {
-		inPage := 0
-		for c, ch := range pg.copyChunks() {
-			inPage += len(ch.elems())
-			if ch.cold != nil {
-				cold += ch.bytes()
-			}
-			switch {
-			case ch.lo >= ch.hi || len(ch.buf) > maxChunk:
-				return fmt.Errorf("chunk %d of page %d has %d elements", c, p, ch.hi-ch.lo)
-			case ch.epoch > pg.epoch:
-				return fmt.Errorf("chunk %d of page %d is newer than its page", c, p)
-			}
-			for i, s := range ch.buf {
-				if s != "" && (i < ch.lo || i >= ch.hi) {
-					return fmt.Errorf("chunk %d of page %d keeps what it lost", c, p)
-				}
+	cold, err := l.check(func(ch *listChunk, _ []string) error {
+		for i, s := range ch.buf {
+			if s != "" && (i < ch.lo || i >= ch.hi) {
+				return errors.New("it keeps what it lost")
 			}
 		}
-		switch {
-		case pg.size() == 0 || pg.size() > maxPage:
-			return fmt.Errorf("page %d has %d chunks", p, pg.size())
-		case pg.n != inPage:
-			return fmt.Errorf("page %d counts %d elements, and has %d", p, pg.n, inPage)
-		case pg.epoch > l.epoch:
-			return fmt.Errorf("page %d is newer than its list", p)
-		}
-		n += inPage
+		return nil
+	})
+	if err != nil {
+		return err
 	}
-	if n != l.n {
-		return fmt.Errorf("a list counts %d elements, and has %d", l.n, n)
-	}
-	return errors.Join(checkBytes(l.taken, n, l.Sizes), checkCold(MemoryOf(l), l.taken, cold))
+	return errors.Join(checkBytes(l.taken, l.n, l.Sizes), checkCold(MemoryOf(l), l.taken, cold))
 }

@@ -57,7 +57,7 @@ func (l *List) runs(back bool) iter.Seq[[]string] {
 		for p := firstIndex(len(l.pages), back); p >= 0 && p < len(l.pages); p += direction(back) {
 			pg := l.pages[p]
 			for c := firstIndex(pg.size(), back); c >= 0 && c < pg.size(); c += direction(back) {
-				if !yield(pg.at(c).elems()) {
+				if !yield(pg.elems(c)) {
 					return
 				}
 			}

@@ -82,13 +82,6 @@ func (w *Spiller) wantsString(s string, c *coldString) bool {
 	return w.Resident && len(s) >= MinColdString
 }
 
-// moveRun returns a new copy of a cold chunk.
-func (w *Spiller) moveRun(r *coldRun) *coldRun {
-	moved := *r
-	moved.Stub = w.Move(r.Stub)
-	return &moved
-}
-
 // A tailSpiller spills a list or stream while it is decoded.
 type tailSpiller struct {
 	of    spillable
