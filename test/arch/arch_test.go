@@ -38,7 +38,8 @@ var arrows = []struct{ from, to []string }{
 	{[]string{cli + "support"}, []string{cli + "admin", cli + "display", cli + "doctor", "node/server"}},
 	{[]string{cli + "demo"}, []string{cli + "admin", cli + "display", "node", "node/server"}},
 	{[]string{cli + "helmhook"}, []string{cli + "admin", cli + "backupstore", "node", "node/kubernetes", "node/server"}},
-	{[]string{"cmd/trivet/ingest"}, []string{cli + "input", "fsm/rdb", "resp"}},
+	{[]string{"cmd/trivet/ingest"}, []string{cli + "input", "fsm/rdb", "node/backup", "resp"}},
+	{[]string{"node/internal/psync"}, []string{"resp"}},
 	{[]string{"node/internal/consensus/lead", "node/textfile", "node/tick"}, nil},
 	{[]string{"node/internal/consensus/appends"}, []string{"transport"}},
 	{[]string{"node/lead", "node/appends"}, []string{"node/internal/consensus/..."}}, // deprecated aliases
@@ -53,7 +54,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "fsm", "fsm/spec", "resp"})},
 	{[]string{"node/internal/peerauth"}, []string{"node/internal/peer", "node/internal/task", "node/gossip", "fsm", "fsm/acl", "transport"}},
 	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/spec", "fsm/value", "resp", "transport"})},
-	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
+	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/psync", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"fsm/spec", "resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},

@@ -19,6 +19,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/internal/psync"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -243,7 +244,7 @@ func (f *Feeder) send(ctx context.Context, r *attached, from *tail, view *fsm.Fr
 func (f *Feeder) sendData(r *attached, view *fsm.Frozen, h backup.Header) error {
 	defer view.Release()
 	f.full.Add(1)
-	at, mark := view.Feed().Position, (rand.Text() + rand.Text())[:markSize]
+	at, mark := view.Feed().Position, (rand.Text() + rand.Text())[:psync.MarkSize]
 	f.cfg.Log.Info("sending a full sync to an external replica", "replica", r.conn.RemoteAddr(), "keys", h.Keys, "standby", r.Cluster != "")
 	w := bufio.NewWriterSize(writerFunc(func(b []byte) (int, error) {
 		defer r.hear()

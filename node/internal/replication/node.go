@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/psync"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -38,12 +39,9 @@ type Disk struct {
 }
 
 const (
-	// silence is how long the other side may neither send nor take anything. It is Redis's repl-timeout.
-	silence = time.Minute
+	silence = psync.Silence
 	// beat is the time between heartbeats, and between acknowledgements.
 	beat = time.Second
-	// markSize is the length of the mark that ends a full sync.
-	markSize = 40
 	// copySize is how many bytes are read or written at once.
 	copySize = 256 << 10
 )

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/psync"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -38,7 +39,7 @@ func (f *Follower) Probe(ctx context.Context, l fsm.Link) (string, error) {
 	if refused == nil {
 		refused = p.tryPSYNC()
 	}
-	if reply := refusal(""); errors.As(refused, &reply) && !strings.HasPrefix(string(reply), "NOAUTH") {
+	if reply := psync.Refusal(""); errors.As(refused, &reply) && !strings.HasPrefix(string(reply), "NOAUTH") {
 		fmt.Fprintf(&fields, "replication_refused:%.300s\r\n", string(reply))
 	} else if refused != nil {
 		return "", refused
@@ -49,8 +50,8 @@ func (f *Follower) Probe(ctx context.Context, l fsm.Link) (string, error) {
 
 // tryPSYNC sends a PSYNC that every server rejects without starting a sync, and looks at the reason.
 func (p *primary) tryPSYNC() error {
-	_, err := p.ask("PSYNC", "none", "none", "FAILOVER")
-	var reply refusal
+	_, err := p.Ask("PSYNC", "none", "none", "FAILOVER")
+	var reply psync.Refusal
 	if errors.As(err, &reply) && !strings.Contains(string(reply), "unknown") {
 		for _, reason := range []string{"PSYNC FAILOVER", "not an integer", "wrong number of arguments"} {
 			if strings.Contains(string(reply), reason) {
@@ -63,10 +64,10 @@ func (p *primary) tryPSYNC() error {
 
 // call sends a command whose reply may have several lines. Nothing else may be on its way.
 func (p *primary) call(words ...string) (resp.Value, error) {
-	if err := p.send(words...); err != nil {
+	if err := p.Send(words...); err != nil {
 		return resp.Nil, err
 	}
-	return resp.NewReader(p.r, probeLimits).ReadValue()
+	return resp.NewReader(p.Reader, probeLimits).ReadValue()
 }
 
 // runsSince reports whether a Redis says that it has started before a time.

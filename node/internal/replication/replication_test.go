@@ -14,6 +14,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/rdb"
+	"github.com/trivetdb/trivet/node/internal/psync"
 	"github.com/trivetdb/trivet/test/random"
 )
 
@@ -100,7 +101,7 @@ func (scripted) Write(b []byte) (int, error)  { return len(b), nil }
 func primaryThatSays(text []byte) *primary {
 	conn, _ := net.Pipe()
 	conn.Close()
-	return newPrimary(scripted{conn, iotest.OneByteReader(bytes.NewReader(text))})
+	return &primary{Conn: psync.NewConn(scripted{conn, iotest.OneByteReader(bytes.NewReader(text))}, greetTime)}
 }
 
 var testID = strings.Repeat("a", 40)

@@ -69,7 +69,7 @@ func (s *session) run(ctx context.Context) error {
 		}
 		defer data.Close()
 	}
-	stream := startSpool(ctx, s.Disk, func(_ context.Context, b []byte) (int, error) { return s.primary.r.Read(b) })
+	stream := startSpool(ctx, s.Disk, func(_ context.Context, b []byte) (int, error) { return s.primary.Read(b) })
 	defer stream.close()
 	defer cancel()
 	s.advanced = make(chan struct{}, 1)
@@ -133,7 +133,7 @@ func itoa(n int64) string { return strconv.FormatInt(n, 10) }
 func (s *session) acknowledge(ctx context.Context) {
 	ticker := time.NewTicker(beat)
 	defer ticker.Stop()
-	for s.primary.send("REPLCONF", "ACK", itoa(s.applied.Load())) == nil {
+	for s.primary.Send("REPLCONF", "ACK", itoa(s.applied.Load())) == nil {
 		select {
 		case <-ticker.C:
 		case <-s.advanced:
