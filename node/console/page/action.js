@@ -1,7 +1,7 @@
 // Buttons and dialogs for actions. Each action says what it will do, and asks first.
 
 import { h } from './dom.js'
-import { refresh } from './app.js'
+import { refresh } from './update.js'
 
 /**
  * @typedef {object} Task What a running action gets from its dialog.

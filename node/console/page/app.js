@@ -1,6 +1,7 @@
 import { h, fill } from './dom.js'
 import * as api from './api.js'
 import { draw } from './chart.js'
+import { attach } from './update.js'
 import cluster from './views/cluster.js'
 import queues from './views/queues.js'
 import keys from './views/keys.js'
@@ -25,7 +26,7 @@ function route() {
   return views[name] ? { name, args } : { name: 'cluster', args: [] }
 }
 
-export async function refresh() {
+async function refresh() {
   clearTimeout(timer)
   if (!who || document.hidden) return
   const { name, args } = route(), view = views[name], mine = ++turn
@@ -42,9 +43,6 @@ export async function refresh() {
   }
   if (view.every) timer = setTimeout(refresh, view.every)
 }
-
-// redraw renders the view again without loading it.
-export const redraw = () => shown?.()
 
 function show(view, content) {
   fill($('main'), h('h1', {}, view.title), content)
@@ -132,5 +130,6 @@ addEventListener('hashchange', () => {
   refresh()
 })
 document.addEventListener('visibilitychange', refresh)
+attach({ refresh, redraw: () => shown?.() })
 header()
 begin()

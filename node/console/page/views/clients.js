@@ -3,7 +3,7 @@ import { one, refusals } from '../api.js'
 import { button } from '../action.js'
 import { table } from '../table.js'
 import { bytes, plural, span } from '../format.js'
-import { refresh } from '../app.js'
+import { refresh } from '../update.js'
 
 const most = 200 // rows
 let filter = ''

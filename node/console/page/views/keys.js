@@ -2,7 +2,7 @@ import { h } from '../dom.js'
 import { one, run, sound } from '../api.js'
 import { table } from '../table.js'
 import { bytes, count, plural, span, text } from '../format.js'
-import { refresh } from '../app.js'
+import { refresh } from '../update.js'
 
 const page = 100 // keys at a time
 let more = page

@@ -1,5 +1,5 @@
 import { h } from '../../dom.js'
-import { redraw } from '../../app.js'
+import { redraw } from '../../update.js'
 import { count, plural } from '../../format.js'
 import { getErrors } from './api.js'
 

@@ -1,6 +1,6 @@
 import { h } from '../../dom.js'
 import { button } from '../../action.js'
-import { redraw } from '../../app.js'
+import { redraw } from '../../update.js'
 import { count, plural } from '../../format.js'
 import { jobAction, label } from './actions.js'
 import { getJob } from './api.js'

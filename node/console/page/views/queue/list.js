@@ -1,7 +1,7 @@
 // The list of all queues.
 
 import { h } from '../../dom.js'
-import { redraw } from '../../app.js'
+import { redraw } from '../../update.js'
 import { sentence } from '../../api.js'
 import { count, plural } from '../../format.js'
 import { table } from '../../table.js'

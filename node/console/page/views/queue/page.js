@@ -2,7 +2,7 @@
 
 import { h } from '../../dom.js'
 import { button } from '../../action.js'
-import { refresh } from '../../app.js'
+import { refresh } from '../../update.js'
 import { ago, count } from '../../format.js'
 import { table } from '../../table.js'
 import { label, queueAction } from './actions.js'

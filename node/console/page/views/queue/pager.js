@@ -1,4 +1,4 @@
-import { redraw } from '../../app.js'
+import { redraw } from '../../update.js'
 import { getJobs } from './api.js'
 
 /** @import { Filter, Job, Position, State } from './api.js' */
