@@ -15,11 +15,15 @@ import (
 	"github.com/trivetdb/trivet/node/internal/vfs"
 	"github.com/trivetdb/trivet/node/logging"
 	"github.com/trivetdb/trivet/node/store/disk"
-	"github.com/trivetdb/trivet/node/store/internal/portable"
 )
 
-// bbolt, raft's snapshot store and package disk need the operating system's files. On any other
-// file system package portable stands in for them.
+// A simulated is a file system that brings its own stores, since bbolt, raft's snapshot store and
+// package disk need the operating system's files. Only tests have one.
+type simulated interface {
+	OpenDB(path string) (raft.LogStore, error) // which is a database
+	OpenSnapshots(dir string, retain int) (raft.SnapshotStore, error)
+	Segments() types.VFS
+}
 
 // A database is raft.db.
 type database interface {
@@ -30,12 +34,12 @@ type database interface {
 }
 
 func openDatabase(files vfs.FS, path string) (database, error) {
-	if files != vfs.OS {
-		db, err := portable.OpenDB(files, path)
+	if s, ok := files.(simulated); ok {
+		db, err := s.OpenDB(path)
 		if err != nil {
 			return nil, err
 		}
-		return db, nil
+		return db.(database), nil
 	}
 	db, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(), MsgpackUseNewTimeFormat: true})
 	if err != nil {
@@ -65,16 +69,15 @@ func boltOptions() *bbolt.Options {
 }
 
 func openSnapshotFiles(files vfs.FS, dir string, log *slog.Logger) (raft.SnapshotStore, error) {
-	if files != vfs.OS {
-		s := portable.Snapshots{FS: files, Dir: filepath.Join(dir, snapshotsName), Retain: retain}
-		return s, files.MkdirAll(s.Dir, 0o755)
+	if s, ok := files.(simulated); ok {
+		return s.OpenSnapshots(filepath.Join(dir, snapshotsName), retain)
 	}
 	return raft.NewFileSnapshotStoreWithLogger(dir, retain, logging.HCLog(log))
 }
 
 func newSegmentFiles(files vfs.FS) types.VFS {
-	if files != vfs.OS {
-		return &portable.Segments{FS: files}
+	if s, ok := files.(simulated); ok {
+		return s.Segments()
 	}
 	return &disk.Files{}
 }

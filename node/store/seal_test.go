@@ -10,6 +10,7 @@ import (
 
 	"github.com/trivetdb/trivet/node/internal/host"
 	"github.com/trivetdb/trivet/node/internal/sim/memfs"
+	"github.com/trivetdb/trivet/node/internal/sim/portable"
 )
 
 // sparseFiles are segments that can run out of space although it was reserved, as on ZFS.
@@ -40,8 +41,9 @@ func (f sparseFile) WriteAt(b []byte, at int64) (int, error) {
 // start would find the log damaged.
 func TestFailedTruncation(t *testing.T) {
 	disk := memfs.New()
-	files := &sparseFiles{VFS: newSegmentFiles(disk)}
-	opts := Options{Path: "/data", Name: "a", Files: files, Host: &host.Host{FS: disk, SegmentSize: 1 << 20}}
+	simulated := portable.FS{FS: disk}
+	files := &sparseFiles{VFS: simulated.Segments()}
+	opts := Options{Path: "/data", Name: "a", Files: files, Host: &host.Host{FS: simulated, SegmentSize: 1 << 20}}
 	d, err := Open(opts)
 	if err != nil {
 		t.Fatal(err)

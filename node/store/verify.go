@@ -30,7 +30,7 @@ func (d *Dir) checkFile(found bool) error {
 		}
 		return nil // new, or stopped in the middle of the first start
 	}
-	if d.files != vfs.OS {
+	if _, ok := d.files.(simulated); ok {
 		return nil // it is not a file of bolt; see openDatabase
 	}
 	c := contents{}

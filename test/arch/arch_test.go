@@ -226,7 +226,7 @@ func TestParts(t *testing.T) {
 
 // TestRaft keeps hashicorp/raft inside package consensus and the stores, in tests too.
 func TestRaft(t *testing.T) {
-	drivers := []string{"node/internal/consensus", "node/internal/consensus/...", "node/store", "node/store/..."}
+	drivers := []string{"node/internal/consensus", "node/internal/consensus/...", "node/store", "node/store/...", "node/internal/sim/portable"}
 	for _, f := range files(t) {
 		for _, i := range f.imports {
 			if (i == "github.com/hashicorp/raft" || i == "github.com/hashicorp/raft-autopilot") && !matches(drivers, f.dir) {

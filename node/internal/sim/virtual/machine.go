@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/host"
 	"github.com/trivetdb/trivet/node/internal/sim/memfs"
 	"github.com/trivetdb/trivet/node/internal/sim/memnet"
+	"github.com/trivetdb/trivet/node/internal/sim/portable"
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
 
@@ -45,7 +46,7 @@ func (m *Machine) Start(observer host.Observer) *Process {
 	}
 	p := &Process{Network: w.Net.Start(m.Name), machine: m, ended: make(chan struct{})}
 	p.Host = &host.Host{
-		FS: m.disk, SegmentSize: w.opts.SegmentSize, Lookup: w.Net.Lookup, Gossip: p.Network.Gossip, Observer: observer, Shared: true, Compute: p.compute,
+		FS: portable.FS{FS: m.disk}, SegmentSize: w.opts.SegmentSize, Lookup: w.Net.Lookup, Gossip: p.Network.Gossip, Observer: observer, Shared: true, Compute: p.compute,
 		Listen: func(_, addr string) (net.Listener, error) { return p.Network.Listen(addr) },
 	}
 	m.disk.Hook, m.process = p.access, p

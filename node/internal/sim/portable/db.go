@@ -39,8 +39,7 @@ const (
 	slotHead = 16 // checksum of the rest 4, length 4, version 8
 )
 
-// OpenDB opens or creates a DB.
-func OpenDB(files vfs.FS, dir string) (*DB, error) {
+func openDB(files vfs.FS, dir string) (*DB, error) {
 	if err := files.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
