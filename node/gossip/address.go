@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/internal/host"
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // resolveFor is how long a node waits at its start for the name that it advertises. A name
@@ -44,10 +45,8 @@ func resolve(machine *host.Host, host string, log func(error)) (string, error) {
 			log(err)
 			said = true
 		}
-		select {
-		case <-ctx.Done():
+		if task.Sleep(ctx, 200*time.Millisecond) != nil {
 			return "", err
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/trivetdb/trivet/node/internal/host"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/logging"
 )
 
@@ -200,10 +201,7 @@ func (g *Gossip) SetMeta(m Meta) error {
 	if err != nil || !changed {
 		return err
 	}
-	select {
-	case g.changed <- struct{}{}:
-	default: // the next message has this change, too
-	}
+	task.Signal(g.changed) // if one is pending, the next message has this change, too
 	return nil
 }
 

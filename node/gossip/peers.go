@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // A Peer is another node, as it last told of itself.
@@ -64,10 +66,7 @@ func (p *peers) NotifyConflict(n, other *memberlist.Node) {
 	p.mu.Lock()
 	p.moved[other.Address()] = time.Now()
 	p.mu.Unlock()
-	select {
-	case p.kick <- struct{}{}:
-	default:
-	}
+	task.Signal(p.kick)
 }
 
 // sought returns addresses that nodes have moved to and where they are not known to be alive

@@ -4,6 +4,8 @@ import (
 	"context"
 	"runtime"
 	"time"
+
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 const (
@@ -18,7 +20,7 @@ func (p *peer) next() []wakeup {
 	wakeups := p.wakeups
 	if len(wakeups) > maxWakeups {
 		wakeups = wakeups[:maxWakeups]
-		signal(p.pending)
+		task.Signal(p.pending)
 	}
 	if p.wakeups = p.wakeups[len(wakeups):]; len(p.wakeups) == 0 {
 		p.wakeups = nil
@@ -54,12 +56,4 @@ func (d *Dispatcher) send(ctx context.Context, to *peer, wakeups []wakeup) bool 
 	ctx, cancel := context.WithTimeout(ctx, wakeupTimeout)
 	defer cancel()
 	return d.cfg.Send(ctx, to.addr, Wakeups{to.origin, to.epoch, wakeups}) == nil
-}
-
-// signal fills a channel of one, unless it is full.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // A queue has the tickets that wait for a key or, of a stream, for a consumer group. Woken tickets
@@ -142,7 +143,7 @@ func (d *Dispatcher) wakeOne(k *link, wrongType bool) {
 	t.startTrying(k, d.wakeups)
 	index := slices.IndexFunc(t.links, func(other link) bool { return other.queue == k.queue })
 	t.of.wakeups = append(t.of.wakeups, wakeup{t.id, t.wakeup, index, wrongType})
-	signal(t.of.pending)
+	task.Signal(t.of.pending)
 }
 
 // Applied looks at the keys that an entry has changed, once it is applied. Batches are
@@ -204,9 +205,7 @@ func (d *Dispatcher) WaitTaken(ctx context.Context, db int, name string) {
 	last := d.tickets
 	d.mu.Unlock()
 	for d.busy(key{db, name}, last) {
-		select {
-		case <-time.After(takenPoll):
-		case <-ctx.Done():
+		if task.Sleep(ctx, takenPoll) != nil {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/tick"
 )
 
@@ -112,7 +113,7 @@ func (w *Waiters) Add(db int, wait fsm.Wait, wake func(wrongType bool)) *Waiter 
 // report has a change reported soon. The caller holds mu.
 func (w *Waiters) report(c pendingChange) {
 	w.pending = append(w.pending, c)
-	signal(w.wake)
+	task.Signal(w.wake)
 }
 
 // Known is closed once the leader has heard of the client and has woken it for what was

@@ -22,7 +22,7 @@ const (
 )
 
 // basics are what the parts of a node share. No part imports another, save for these.
-var basics = []string{"node/internal/cold", "node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/task", "node/internal/backend", "node/store", "node/tick"}
+var basics = []string{"node/internal/codec", "node/internal/cold", "node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/task", "node/internal/backend", "node/store", "node/tick"}
 
 // arrows say what the packages may import of this module. A pattern that ends
 // with /... means what lies below.
@@ -40,14 +40,15 @@ var arrows = []struct{ from, to []string }{
 	{[]string{cli + "helmhook"}, []string{cli + "admin", cli + "backupstore", "node", "node/kubernetes", "node/server"}},
 	{[]string{"cmd/trivet/ingest"}, []string{cli + "input", "fsm/rdb", "node/backup", "resp"}},
 	{[]string{"node/internal/psync"}, []string{"resp"}},
-	{[]string{"node/internal/consensus/lead", "node/textfile", "node/tick"}, nil},
-	{[]string{"node/internal/consensus/appends"}, []string{"transport"}},
+	{[]string{"node/internal/codec", "node/textfile", "node/tick"}, nil},
+	{[]string{"node/internal/consensus/lead"}, []string{"node/internal/task"}},
+	{[]string{"node/internal/consensus/appends"}, []string{"node/internal/codec", "transport"}},
 	{[]string{"node/lead", "node/appends"}, []string{"node/internal/consensus/..."}}, // deprecated aliases
 	{[]string{"node/internal/backend"}, []string{"node/backup", "fsm", "resp"}},
 	{[]string{"node/internal/task"}, []string{"node/tick"}},
 	{[]string{"node/internal/cold"}, []string{"node/internal/task", "node/internal/vfs", "fsm/value"}},
 	{[]string{"node/internal/peer"}, []string{"node/internal/backend", "transport"}},
-	{[]string{"node/internal/clock"}, []string{"node/internal/peer", "node/internal/task", "transport"}},
+	{[]string{"node/internal/clock"}, []string{"node/internal/codec", "node/internal/peer", "node/internal/task", "transport"}},
 	{[]string{"node/internal/consensus"}, slices.Concat(basics, []string{"node/logging", "fsm", "transport"})},
 	{[]string{"node/internal/audit"}, []string{"node/internal/peer", "node/internal/task", "node/internal/vfs", "node/backup", "node/tick", "fsm"}},
 	{[]string{"node/internal/health"}, slices.Concat(basics, []string{"node/memory"})},
@@ -57,7 +58,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/psync", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"fsm/spec", "resp"}},
-	{[]string{"node/waiting"}, []string{"node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
+	{[]string{"node/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{"fsm"}, []string{"fsm/acl", "fsm/calc", "fsm/cost", "fsm/geo", "fsm/glob", "fsm/internal/...", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/trivetdb/trivet/node/internal/codec"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/transport"
@@ -109,19 +110,12 @@ func (a answer) encode() []byte {
 var errTruncated = errors.New("truncated message")
 
 func decodeAnswer(b []byte) (answer, error) {
-	term, n := binary.Uvarint(b)
-	if n <= 0 {
+	d := codec.Decoder{Rest: b}
+	a := answer{d.Uvarint(), d.Varint(), d.Varint()}
+	if d.Bad {
 		return answer{}, errTruncated
 	}
-	wall, m := binary.Varint(b[n:])
-	if m <= 0 {
-		return answer{}, errTruncated
-	}
-	latest, k := binary.Varint(b[n+m:])
-	if k <= 0 {
-		return answer{}, errTruncated
-	}
-	return answer{term, wall, latest}, nil
+	return a, nil
 }
 
 // answer answers for this node. It records the leader's time before it looks at its term. So

@@ -2,13 +2,13 @@ package consensus
 
 import (
 	"context"
-	"encoding/binary"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/trivetdb/trivet/node/internal/codec"
 	"github.com/trivetdb/trivet/node/internal/consensus/appends"
 	"github.com/trivetdb/trivet/node/internal/task"
 )
@@ -87,16 +87,13 @@ func (f *inbound) deliverCommit() {
 // AppendCommit adds to the leader's reply that index is committed. Older versions do not read
 // that far.
 func (g *Group) AppendCommit(reply []byte, index uint64) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(reply, g.Term()), index)
+	return codec.AppendUvarints(reply, g.Term(), index)
 }
 
 // LearnCommit reads what AppendCommit has added to a reply, if anything.
 func (g *Group) LearnCommit(rest []byte) {
-	term, size := binary.Uvarint(rest)
-	if size <= 0 {
-		return
-	}
-	if index, size := binary.Uvarint(rest[size:]); size > 0 {
+	d := codec.Decoder{Rest: rest}
+	if term, index := d.Uvarint(), d.Uvarint(); !d.Bad {
 		g.in.commits.learn(term, index)
 	}
 }

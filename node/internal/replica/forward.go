@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/codec"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
@@ -157,20 +158,12 @@ var errTruncated = errors.New("truncated reply")
 
 // decodeResult reads the reply to a batch, and returns what follows it.
 func decodeResult(b []byte) (index uint64, result fsm.Result, rest []byte, err error) {
-	if len(b) == 0 {
+	d := codec.Decoder{Rest: b}
+	result.Outcome = fsm.Outcome(d.Byte())
+	index, count := d.Uvarint(), d.Uvarint()
+	if b = d.Rest; d.Bad || count > uint64(len(b)) {
 		return 0, result, nil, errTruncated
 	}
-	result.Outcome, b = fsm.Outcome(b[0]), b[1:]
-	index, size := binary.Uvarint(b)
-	if size <= 0 {
-		return 0, result, nil, errTruncated
-	}
-	b = b[size:]
-	count, size := binary.Uvarint(b)
-	if size <= 0 || count > uint64(len(b)) {
-		return 0, result, nil, errTruncated
-	}
-	b = b[size:]
 	result.Replies = make([]resp.Value, count)
 	for i := range result.Replies {
 		if result.Replies[i], b, err = resp.ParseValue(b, resp.NoLimits); err != nil {

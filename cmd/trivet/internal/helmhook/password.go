@@ -89,9 +89,7 @@ func (r *Release) awaitPassword(ctx context.Context, set *statefulSet) error {
 				"If the pods come from a chart older than 0.1.0, upgrade without a new password first. "+
 				"If the default user's password was set with ACL SETUSER, change it that way", strings.Join(rejecting, ", "))
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if sleep(ctx, time.Second) != nil {
 			return ctx.Err()
 		}
 	}

@@ -39,9 +39,7 @@ func CheckScale(ctx context.Context, c *admin.Client, name string, replicas int,
 			return fmt.Errorf("cannot check with the cluster whether %s can be scaled to %d: %w\n"+
 				"To change a cluster in this state, skip the check: helm upgrade --set scaleDown.check=false, or helm rollback --no-hooks", name, replicas, err)
 		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
+		if sleep(ctx, pollInterval) != nil {
 			return errors.Join(err, ctx.Err())
 		}
 	}
@@ -126,9 +124,7 @@ func Trim(ctx context.Context, c *admin.Client, name string, replicas int, out i
 		if len(running) == 0 {
 			return nil
 		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
+		if sleep(ctx, pollInterval) != nil {
 			return fmt.Errorf("still running, so not removed: %s; scale the StatefulSet down to %d first",
 				strings.Join(running, ", "), replicas)
 		}

@@ -64,9 +64,7 @@ func (r *Release) fillSecret(ctx context.Context, set *statefulSet) error {
 		if !isStatus(err, http.StatusConflict) {
 			return err
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if sleep(ctx, time.Second) != nil {
 			return errors.Join(err, ctx.Err())
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/trivetdb/trivet/node/internal/codec"
 	"github.com/trivetdb/trivet/transport"
 )
 
@@ -37,33 +38,34 @@ const (
 // encodeRequest returns the message for a request, in the memory of b.
 func encodeRequest(b []byte, q *raft.AppendEntriesRequest) []byte {
 	//lint:ignore SA1019 raft 1.8.0 still fills it in
-	b = appendBytes(begin(b, &q.RPCHeader), q.Leader)
-	b = appendNumbers(b, q.Term, q.PrevLogEntry, q.PrevLogTerm, q.LeaderCommitIndex, uint64(len(q.Entries)))
+	b = codec.AppendBytes(begin(b, &q.RPCHeader), q.Leader)
+	b = codec.AppendUvarints(b, q.Term, q.PrevLogEntry, q.PrevLogTerm, q.LeaderCommitIndex, uint64(len(q.Entries)))
 	for _, e := range q.Entries {
-		b = appendNumbers(b, e.Index, e.Term, uint64(e.Type), uint64(e.AppendedAt.UnixMicro()))
-		b = appendBytes(appendBytes(b, e.Extensions), e.Data)
+		b = codec.AppendUvarints(b, e.Index, e.Term, uint64(e.Type), uint64(e.AppendedAt.UnixMicro()))
+		b = codec.AppendBytes(codec.AppendBytes(b, e.Extensions), e.Data)
 	}
 	return end(b)
 }
 
 // readRequest reads a request. Its entries share one piece of memory.
 func readRequest(r *bufio.Reader) (*raft.AppendEntriesRequest, error) {
-	d := readMessage(r)
-	q := &raft.AppendEntriesRequest{RPCHeader: d.header()}
+	body, err := readMessage(r)
+	d := codec.Decoder{Rest: body}
+	q := &raft.AppendEntriesRequest{RPCHeader: readHeader(&d)}
 	//lint:ignore SA1019 as above
-	q.Leader = d.bytes()
-	q.Term, q.PrevLogEntry, q.PrevLogTerm, q.LeaderCommitIndex = d.number(), d.number(), d.number(), d.number()
-	n := d.number()
+	q.Leader = d.Bytes()
+	q.Term, q.PrevLogEntry, q.PrevLogTerm, q.LeaderCommitIndex = d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint()
+	n := d.Uvarint()
 	if n > MaxEntries {
 		return nil, errMalformed
 	}
-	for ; n > 0 && d.err == nil; n-- {
+	for ; n > 0 && !d.Bad; n-- {
 		q.Entries = append(q.Entries, &raft.Log{
-			Index: d.number(), Term: d.number(), Type: raft.LogType(d.number()), AppendedAt: time.UnixMicro(int64(d.number())).UTC(),
-			Extensions: d.bytes(), Data: d.bytes(),
+			Index: d.Uvarint(), Term: d.Uvarint(), Type: raft.LogType(d.Uvarint()), AppendedAt: time.UnixMicro(int64(d.Uvarint())).UTC(),
+			Extensions: d.Bytes(), Data: d.Bytes(),
 		})
 	}
-	return q, d.err
+	return q, failure(&d, err)
 }
 
 // MaxEntries is how many entries a request may have.
@@ -72,16 +74,17 @@ const MaxEntries = 1024
 // encodeAnswer returns the message for an answer, in the memory of b.
 func encodeAnswer(b []byte, a *Answer) []byte {
 	bits := bitIf(a.Success, bitSuccess) | bitIf(a.NoRetryBackoff, bitNoRetryBackoff) | bitIf(a.Clients, bitClients)
-	return end(appendBytes(appendNumbers(begin(b, &a.RPCHeader), a.Term, a.LastLog, bits), []byte(a.fault)))
+	return end(codec.AppendBytes(codec.AppendUvarints(begin(b, &a.RPCHeader), a.Term, a.LastLog, bits), []byte(a.fault)))
 }
 
 func readAnswer(r *bufio.Reader) (a Answer, err error) {
-	d := readMessage(r)
-	a.RPCHeader, a.Term, a.LastLog = d.header(), d.number(), d.number()
-	bits := d.number()
+	body, err := readMessage(r)
+	d := codec.Decoder{Rest: body}
+	a.RPCHeader, a.Term, a.LastLog = readHeader(&d), d.Uvarint(), d.Uvarint()
+	bits := d.Uvarint()
 	a.Success, a.NoRetryBackoff, a.Clients = bits&bitSuccess != 0, bits&bitNoRetryBackoff != 0, bits&bitClients != 0
-	a.fault = string(d.bytes())
-	return a, d.err
+	a.fault = string(d.Bytes())
+	return a, failure(&d, err)
 }
 
 func bitIf(set bool, bit uint64) uint64 {
@@ -93,7 +96,7 @@ func bitIf(set bool, bit uint64) uint64 {
 
 func begin(b []byte, h *raft.RPCHeader) []byte {
 	b = append(b[:0], make([]byte, lengthSize)...)
-	return appendBytes(appendBytes(appendNumbers(b, uint64(h.ProtocolVersion)), h.ID), h.Addr)
+	return codec.AppendBytes(codec.AppendBytes(codec.AppendUvarints(b, uint64(h.ProtocolVersion)), h.ID), h.Addr)
 }
 
 func end(b []byte) []byte {
@@ -101,63 +104,28 @@ func end(b []byte) []byte {
 	return b
 }
 
-func appendNumbers(b []byte, numbers ...uint64) []byte {
-	for _, n := range numbers {
-		b = binary.AppendUvarint(b, n)
-	}
-	return b
-}
-
-func appendBytes(b, field []byte) []byte {
-	return append(appendNumbers(b, uint64(len(field))), field...)
-}
-
-// A decoder has the rest of a message. After an error all fields are zero.
-type decoder struct {
-	rest []byte
-	err  error
-}
-
-func readMessage(r *bufio.Reader) (d decoder) {
+// readMessage returns the fields of the next message.
+func readMessage(r *bufio.Reader) ([]byte, error) {
 	head, err := r.Peek(lengthSize)
 	if err != nil {
-		return decoder{err: err}
+		return nil, err
 	}
 	size := binary.BigEndian.Uint32(head)
 	if size > math.MaxInt32 {
-		return decoder{err: errMalformed}
+		return nil, errMalformed
 	}
 	r.Discard(lengthSize)
-	d.rest, d.err = transport.ReadBody(r, int(size))
-	return d
+	return transport.ReadBody(r, int(size))
 }
 
-func (d *decoder) fail() {
-	if d.rest = nil; d.err == nil {
-		d.err = errMalformed
+// failure returns why a message was not read or decoded, or nil.
+func failure(d *codec.Decoder, read error) error {
+	if read == nil && d.Bad {
+		return errMalformed
 	}
+	return read
 }
 
-func (d *decoder) number() uint64 {
-	n, size := binary.Uvarint(d.rest)
-	if size <= 0 {
-		d.fail()
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
-
-// bytes returns nil for none.
-func (d *decoder) bytes() (field []byte) {
-	if n := d.number(); n > uint64(len(d.rest)) {
-		d.fail()
-	} else if n > 0 {
-		field, d.rest = d.rest[:n:n], d.rest[n:]
-	}
-	return field
-}
-
-func (d *decoder) header() raft.RPCHeader {
-	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersion(d.number()), ID: d.bytes(), Addr: d.bytes()}
+func readHeader(d *codec.Decoder) raft.RPCHeader {
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersion(d.Uvarint()), ID: d.Bytes(), Addr: d.Bytes()}
 }

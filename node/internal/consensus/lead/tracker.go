@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // A Leader is the node that leads, as far as raft knows. The zero Leader means none.
@@ -127,11 +129,4 @@ const RetryPause = 10 * time.Millisecond
 
 // Retry waits a moment before a leader is asked again. It returns ctx's error where
 // that ends first.
-func Retry(ctx context.Context) error {
-	select {
-	case <-time.After(RetryPause):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
+func Retry(ctx context.Context) error { return task.Sleep(ctx, RetryPause) }
