@@ -154,25 +154,22 @@ func describeContext(c contexts, name string) *admin.Client {
 }
 
 func useContext() *cobra.Command {
-	return &cobra.Command{
-		Use: "use NAME", Short: "Set the current context", Args: exactArgs(1), ValidArgsFunction: completeContext,
-		RunE: func(_ *cobra.Command, args []string) error {
-			c, err := readContexts()
-			if err != nil {
-				return err
-			}
-			if _, err := c.find(args[0]); err != nil {
-				return err
-			}
-			c.Current = args[0]
-			return c.write()
-		},
-	}
+	return changeContext("use NAME", "Set the current context", func(c *contexts, name string) { c.Current = name })
 }
 
 func removeContext() *cobra.Command {
+	return changeContext("remove NAME", "Remove a context", func(c *contexts, name string) {
+		delete(c.Contexts, name)
+		if c.Current == name {
+			c.Current = ""
+		}
+	})
+}
+
+// changeContext returns a command that changes the file of contexts, and takes the name of one.
+func changeContext(use, short string, change func(c *contexts, name string)) *cobra.Command {
 	return &cobra.Command{
-		Use: "remove NAME", Short: "Remove a context", Args: exactArgs(1), ValidArgsFunction: completeContext,
+		Use: use, Short: short, Args: exactArgs(1), ValidArgsFunction: completeContext,
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, err := readContexts()
 			if err != nil {
@@ -181,10 +178,7 @@ func removeContext() *cobra.Command {
 			if _, err := c.find(args[0]); err != nil {
 				return err
 			}
-			delete(c.Contexts, args[0])
-			if c.Current == args[0] {
-				c.Current = ""
-			}
+			change(&c, args[0])
 			return c.write()
 		},
 	}

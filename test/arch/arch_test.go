@@ -32,7 +32,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{cli + "change"}, []string{cli + "display"}},
 	{[]string{cli + "input"}, []string{"node/textfile"}},
 	{[]string{cli + "backupstore"}, []string{cli + "input", "node/backup", "node/textfile", cli + "usage"}},
-	{[]string{cli + "admin"}, []string{cli + "input", "node/textfile", cli + "display", cli + "usage", "fsm/spec", "node/backup", "node/server"}},
+	{[]string{cli + "admin"}, []string{cli + "input", "node/textfile", cli + "display", cli + "usage", "fsm/spec", "node/backup", "node/server", "resp"}},
 	{[]string{cli + "bench", cli + "doctor", cli + "jobs"}, []string{cli + "admin", cli + "change", cli + "display", "node/queues", "node/server"}},
 	{[]string{cli + "move"}, []string{cli + "admin", cli + "change", cli + "display", cli + "input", "cmd/trivet/ingest", "fsm", "fsm/acl", "fsm/spec", "node/backup", "node/server"}},
 	{[]string{cli + "support"}, []string{cli + "admin", cli + "display", cli + "doctor", "node/server"}},

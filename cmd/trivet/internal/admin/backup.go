@@ -15,6 +15,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/node/backup"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // A Download is a backup that a node is sending.
@@ -62,16 +63,12 @@ func (d *Download) CopyTo(out io.Writer) (info BackupInfo, err error) {
 	sum := sha256.New()
 	var start bytes.Buffer
 	for {
-		d.s.extendDeadline()
-		kind, head, err := d.s.readHeader()
+		v, err := d.s.read(idleTimeout)
 		if err != nil {
 			return info, err
 		}
-		if kind != '$' {
-			end, err := d.s.readReply(kind, head)
-			if err != nil {
-				return info, err
-			}
+		if v.Kind != resp.Bulk {
+			end := texts(v)
 			info.SHA256 = hex.EncodeToString(sum.Sum(nil))
 			if len(end) < 2 || end[0] != strconv.FormatInt(info.Bytes, 10) || end[1] != info.SHA256 {
 				return info, fmt.Errorf("received %d bytes with SHA-256 %s, expected %q", info.Bytes, info.SHA256, end)
@@ -85,10 +82,7 @@ func (d *Download) CopyTo(out io.Writer) (info BackupInfo, err error) {
 			info.Header, err = backup.Read(&start)
 			return info, err
 		}
-		b, err := d.s.readBulk(head)
-		if err != nil {
-			return info, err
-		}
+		b := []byte(v.Str)
 		if info.Bytes == 0 {
 			start.Write(b) // the header is in the first chunk
 		}
@@ -151,12 +145,13 @@ func (c *Client) Restore(ctx context.Context, in io.Reader, force bool) (index, 
 			return "", "", err
 		}
 	}
-	end, err := s.call(restoreTimeout(size), "RAFT", "RESTORE", "END")
+	reply, err := s.call(restoreTimeout(size), "RAFT", "RESTORE", "END")
 	if err != nil && !errors.As(err, new(replyError)) {
 		return "", "", fmt.Errorf("the backup was sent, and may or may not be restored; see trivet status: %w", err)
 	} else if err != nil {
 		return "", "", err
 	}
+	end := texts(reply)
 	if len(end) != 2 {
 		return "", "", fmt.Errorf("unexpected reply from the node: %q", end)
 	}

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bufio"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -90,7 +89,7 @@ func TestBackupStalls(t *testing.T) {
 				connected <- time.Since(began)
 				node.Close()
 			}()
-			(&Download{s: &stream{conn: client, r: bufio.NewReader(client)}}).CopyTo(slowWriter(stall))
+			(&Download{s: newStream(t.Context(), client)}).CopyTo(slowWriter(stall))
 			if got := <-connected; got < want || got > want+time.Minute {
 				t.Errorf("in a stall of %v, the node hung up after %v", stall, got)
 			}

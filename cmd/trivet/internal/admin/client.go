@@ -96,13 +96,7 @@ func (c *Client) do(ctx context.Context, args ...any) (reply, addr string, err e
 	return "", "", input.Unreachable(errs)
 }
 
-// Conn returns a connection to the first node that answers. The caller closes it.
-func (c *Client) Conn(ctx context.Context) (*redis.Conn, error) {
-	conn, _, err := c.Connect(ctx)
-	return conn, err
-}
-
-// Connect is Conn, and also returns the node's address.
+// Connect returns a connection to the first node that answers, and its address. The caller closes it.
 func (c *Client) Connect(ctx context.Context) (*redis.Conn, string, error) {
 	_, addr, err := c.do(ctx, "PING")
 	if err != nil {

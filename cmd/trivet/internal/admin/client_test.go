@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -13,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // nobody is an address that refuses connections.
@@ -48,16 +48,12 @@ func startFake(t *testing.T, replies map[string]string) *fakeNode {
 
 func (f *fakeNode) serve(conn net.Conn, replies map[string]string) {
 	defer conn.Close()
-	for s := (&stream{r: bufio.NewReader(conn)}); ; {
-		kind, header, err := s.readHeader()
+	for r := raw.New(conn); ; {
+		command, err := r.Receive()
 		if err != nil {
 			return
 		}
-		words, err := s.readReply(kind, header)
-		if err != nil {
-			return
-		}
-		line := strings.Join(words, " ")
+		line := strings.Join(texts(command), " ")
 		reply, ok := replies[line]
 		if ok {
 			f.mu.Lock()

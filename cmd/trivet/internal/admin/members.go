@@ -73,13 +73,18 @@ func (m Member) Info(ctx context.Context) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, MemberTimeout)
 	defer cancel()
 	text, err := m.Client.Info(ctx).Result()
+	return InfoFields(text), err
+}
+
+// InfoFields returns the fields of a reply to INFO.
+func InfoFields(text string) map[string]string {
 	fields := map[string]string{}
 	for line := range strings.Lines(text) {
 		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
 			fields[name] = value
 		}
 	}
-	return fields, err
+	return fields
 }
 
 // Metrics returns the member's metrics in Prometheus's text format.

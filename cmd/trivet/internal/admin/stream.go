@@ -1,29 +1,26 @@
 package admin
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // idleTimeout is how long a node may stay silent while a reply is due.
 const idleTimeout = 2 * time.Minute
 
-// A stream is a RESP connection that reads replies piece by piece. go-redis reads each reply
-// whole, and a backup may not fit in memory.
+// A stream is a RESP connection on which a command may have many replies, as a backup does.
+// go-redis expects one.
 type stream struct {
 	conn    net.Conn
-	r       *bufio.Reader
+	r       *resp.Reader
 	unwatch func() bool // stops watching the context
 }
 
@@ -50,12 +47,16 @@ func (c *Client) openStream(ctx context.Context) (*stream, error) {
 	return nil, input.Unreachable(errs)
 }
 
+func newStream(ctx context.Context, conn net.Conn) *stream {
+	return &stream{conn, resp.NewReader(conn, resp.Limits{}), context.AfterFunc(ctx, func() { conn.Close() })}
+}
+
 func dialStream(ctx context.Context, o *redis.Options) (*stream, error) {
 	conn, err := o.Dialer(ctx, o.Network, o.Addr)
 	if err != nil {
 		return nil, err
 	}
-	s := &stream{conn, bufio.NewReaderSize(conn, 64<<10), context.AfterFunc(ctx, func() { conn.Close() })}
+	s := newStream(ctx, conn)
 	if o.Password != "" {
 		words := []string{"AUTH", o.Password}
 		if o.Username != "" {
@@ -76,91 +77,39 @@ func (s *stream) close() error {
 
 // send writes a command.
 func (s *stream) send(words ...string) error {
-	b := fmt.Appendf(nil, "*%d\r\n", len(words))
-	for _, word := range words {
-		b = fmt.Appendf(b, "$%d\r\n", len(word))
-		b = append(append(b, word...), '\r', '\n')
-	}
 	s.conn.SetDeadline(time.Now().Add(idleTimeout))
-	_, err := s.conn.Write(b)
+	_, err := s.conn.Write(resp.Strs(words...).Append(nil, resp.RESP2))
 	return err
 }
 
-// call sends a command and returns its reply, flattened as by readReply.
-func (s *stream) call(timeout time.Duration, words ...string) ([]string, error) {
+// call sends a command and returns its reply.
+func (s *stream) call(timeout time.Duration, words ...string) (resp.Value, error) {
 	if err := s.send(words...); err != nil {
-		return nil, err
+		return resp.Nil, err
 	}
+	return s.read(timeout)
+}
+
+// read returns the next reply. An error reply becomes a replyError.
+func (s *stream) read(timeout time.Duration) (resp.Value, error) {
 	s.conn.SetDeadline(time.Now().Add(timeout))
-	kind, header, err := s.readHeader()
-	if err != nil {
-		return nil, err
+	v, err := s.r.ReadValue()
+	if err == nil && v.IsError() {
+		err = replyError(v.Str)
 	}
-	return s.readReply(kind, header)
+	return v, err
 }
 
-// readHeader reads the first line of a reply and returns its type byte and the rest. An error
-// reply becomes a replyError. Empty lines, which Redis sends as keepalives, are skipped.
-func (s *stream) readHeader() (kind byte, text string, err error) {
-	for {
-		line, err := s.r.ReadString('\n')
-		if err != nil {
-			return 0, "", err
+// texts returns the strings and integers of an array.
+func texts(v resp.Value) (all []string) {
+	for _, e := range v.Elems {
+		if e.Kind == resp.Integer {
+			e.Str = fmt.Sprint(e.Int)
 		}
-		line = strings.TrimRight(line, "\r\n")
-		switch {
-		case line == "":
-		case line[0] == '-':
-			return 0, "", replyError(line[1:])
-		default:
-			return line[0], line[1:], nil
-		}
+		all = append(all, e.Str)
 	}
+	return all
 }
-
-// readReply reads the rest of a reply: one string, or an array flattened into strings.
-func (s *stream) readReply(kind byte, header string) ([]string, error) {
-	switch kind {
-	case '+', ':':
-		return []string{header}, nil
-	case '$':
-		b, err := s.readBulk(header)
-		return []string{string(b)}, err
-	case '*':
-		n, err := strconv.Atoi(header)
-		if err != nil {
-			return nil, err
-		}
-		var all []string
-		for range n {
-			kind, header, err := s.readHeader()
-			if err != nil {
-				return nil, err
-			}
-			one, err := s.readReply(kind, header)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, one...)
-		}
-		return all, nil
-	}
-	return nil, fmt.Errorf("unexpected reply: %.40q", string(kind)+header)
-}
-
-// readBulk reads the bulk string that header announces. It trusts the node with the length.
-func (s *stream) readBulk(header string) ([]byte, error) {
-	n, err := strconv.Atoi(header)
-	if err != nil || n < 0 {
-		return nil, fmt.Errorf("a string of %q bytes", header)
-	}
-	b := make([]byte, n+2)
-	_, err = io.ReadFull(s.r, b)
-	return b[:n], err
-}
-
-// extendDeadline gives the node another idleTimeout to send more.
-func (s *stream) extendDeadline() { s.conn.SetDeadline(time.Now().Add(idleTimeout)) }
 
 const (
 	// keepAlivePeriod is well below the 30 s after which a node disconnects a client that neither

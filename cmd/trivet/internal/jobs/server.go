@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/node/queues"
 )
 
@@ -52,12 +53,8 @@ func (s *Session) inspect(ctx context.Context, q, to *queues.Queue) (_ server, o
 	if err != nil && !errors.As(err, new(redis.Error)) {
 		return server{}, nil, err
 	}
-	found := server{s.addr, map[string]string{}}
 	text, _ := v.(string)
-	for line := range strings.Lines(text) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
-		found.info[name] = value
-	}
+	found := server{s.addr, admin.InfoFields(text)}
 	return found, found.objection(readOnly == int64(1), refusal, q, to), nil
 }
 

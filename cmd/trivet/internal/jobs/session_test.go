@@ -17,7 +17,7 @@ func TestMain(m *testing.M) { os.Exit(cluster.Main(m, func(testing.TB) {})) }
 func TestFollower(t *testing.T) {
 	ctx, nodes := t.Context(), cluster.Steady(t, 3, "--on-follower", "redirect")
 	leader := nodes.Settled()
-	conn, err := (&admin.Client{Addresses: []string{leader.Redis}}).Conn(ctx)
+	conn, _, err := (&admin.Client{Addresses: []string{leader.Redis}}).Connect(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}

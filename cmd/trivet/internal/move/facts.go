@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/node/server"
 )
 
@@ -28,15 +29,7 @@ const unknownKeys = -1
 // fields are the lines of INFO.
 type fields map[string]string
 
-func parseFields(text string) fields {
-	f := fields{}
-	for line := range strings.Lines(text) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
-			f[name] = value
-		}
-	}
-	return f
-}
+func parseFields(text string) fields { return admin.InfoFields(text) }
 
 // number returns 0 for a field that is missing.
 func (f fields) number(name string) int64 {
