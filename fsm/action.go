@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -48,7 +49,7 @@ type overview struct {
 
 func (s *State) overview() *overview {
 	o := &overview{users: s.users, settings: s.settings, link: s.link, loads: s.loads, loading: s.loading}
-	for db := range Databases {
+	for db := range keyspace.Databases {
 		o.keys += s.Len(db)
 	}
 	return o

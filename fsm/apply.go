@@ -52,21 +52,21 @@ func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 	if !level.Bounds.On(s.level) {
 		return s.applyEntry(&applying{}, index, e)
 	}
-	s.stretch.begin(s)
+	s.window.begin(s)
 	before := s.mark()
 	before.effects = effectMark{} // each entry begins them anew
 	first := &applying{guarded: true}
 	results, err := s.applyEntry(first, index, e)
 	if err != errAgain {
-		s.stretch.add(s, index, e, first.spent)
+		s.window.add(s, index, e, first.spent)
 		return results, err
 	}
 	s.dropOutbox(before)
 	s.calls = Calls{}
-	if err := s.stretch.replay(s); err != nil {
+	if err := s.window.replay(s); err != nil {
 		return nil, err
 	}
-	defer s.stretch.end(s)
+	defer s.window.end(s)
 	return s.applyEntry(&applying{guarded: true, broken: first.broken}, index, e)
 }
 
@@ -74,12 +74,12 @@ func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 // due is removed before the first command, so that all batches see the same keys. A new
 // level holds from the next entry on.
 func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error) {
-	s.index = index
+	s.keys.Index = index
 	s.now = max(s.now, e.Time)
 	s.beginEffects()
 	s.removeDue()
-	s.bytesBefore, s.pinnedBefore = int(s.Bytes()), s.pinned()
-	s.valve = valve{}
+	s.bytesBefore, s.pinnedBefore = int(s.Bytes()), s.keys.Pinned()
+	s.keys.BeginEntry()
 	s.checkResources()
 	s.forgetLoading()
 	s.forgetLarge()
@@ -94,7 +94,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	if err != errAgain {
 		s.raise()
 	}
-	s.pinnedBefore = s.pinned()
+	s.pinnedBefore = s.keys.Pinned()
 	return results, err
 }
 
@@ -150,7 +150,7 @@ func (s *State) applyBatches(a *applying, batches []Batch) ([]Result, error) {
 			return nil, err
 		}
 		if err != nil {
-			return nil, fmt.Errorf("entry %d: %w", s.index, err)
+			return nil, fmt.Errorf("entry %d: %w", s.keys.Index, err)
 		}
 		results[i] = r
 	}
@@ -182,10 +182,10 @@ func (s *State) applyBatch(a *applying, b *Batch) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	// The stretch may be rolled back to before this entry, and the record must go with
+	// The undo window may be rolled back to before this entry, and the record must go with
 	// it.
 	if a.guarded && a.broken == nil {
-		s.undo.other(func() {
+		s.keys.Undo.OnUndo(func() {
 			if known {
 				s.origins[b.Origin.ID] = o
 			} else {
@@ -312,7 +312,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 	switch {
 	case start != nil:
 		s.rollback(start)
-	case s.undo.wrote(before):
+	case s.keys.Undo.Wrote(before.undo):
 		return a.breaks(c, why, tx)
 	}
 	s.dropOutbox(before)
@@ -450,7 +450,7 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 	if s.shortage.active() {
 		tx.effect.add(s, c, s.argv, reply)
 	}
-	s.accountDirty()
-	s.relieve()
+	s.measure()
+	s.keys.EvictLoaded()
 	return tx.fault
 }

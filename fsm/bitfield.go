@@ -221,7 +221,7 @@ func (f *fieldBytes) store(tx *Tx, b []byte, at int) {
 		number := at / value.PartSize
 		p := f.part(number)
 		if p == nil {
-			tx.charge(cost.Made(min(value.PartSize, f.size-number*value.PartSize)))
+			tx.Charge(cost.Made(min(value.PartSize, f.size-number*value.PartSize)))
 			p = make([]byte, min(value.PartSize, f.size-number*value.PartSize))
 			f.t.Fill(p, number*value.PartSize)
 			if len(f.parts) == fewParts {
@@ -283,7 +283,7 @@ func bitFieldRO(tx *Tx, args [][]byte) resp.Value { return runFields(tx, args, t
 // are. A write extends the string to the end of its field even if the number does not fit,
 // as in Redis.
 func runFields(tx *Tx, args [][]byte, readOnly bool) resp.Value {
-	tx.charge(cost.Times(len(args), fieldSteps))
+	tx.Charge(cost.Times(len(args), fieldSteps))
 	ops, fail := parseFieldOps(args[2:])
 	if fail.IsError() {
 		return fail

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -61,10 +62,10 @@ func setBit(tx *Tx, args [][]byte) resp.Value {
 		return errBitValue
 	}
 	o := tx.get(args[1])
-	if !isString(o) {
+	if !keyspace.IsString(o) {
 		return errWrongType
 	}
-	t, i := o.text(), int(at>>3)
+	t, i := o.Text(), int(at>>3)
 	b, mask := byte(0), byte(0x80)>>(at&7)
 	within := i < t.Len()
 	if within {
@@ -179,7 +180,7 @@ func bitCount(tx *Tx, args [][]byte) resp.Value {
 }
 
 func (tx *Tx) countBits(t value.Text, r bitRange) int64 {
-	tx.charge(cost.Read(r.bytes()))
+	tx.Charge(cost.Read(r.bytes()))
 	return r.count(t)
 }
 
@@ -288,7 +289,7 @@ func bitPos(tx *Tx, args [][]byte) resp.Value {
 	if at >= 0 {
 		seen.to = at + 1
 	}
-	tx.charge(cost.Read(seen.bytes())) // after the work, but that is limited
+	tx.Charge(cost.Read(seen.bytes())) // after the work, but that is limited
 	if at < 0 && !bit && len(args) < 5 {
 		return resp.Int(r.to) // without an end, the string counts as followed by zeros
 	}

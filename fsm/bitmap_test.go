@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -161,13 +162,13 @@ func TestBitmapsUnchanged(t *testing.T) {
 		return m.write(1, 0, Lookup(words[0]), bulks(words...), nil)
 	}
 	run("SETBIT", "b", "9", "1")
-	o := m.st.dbs[0].get([]byte("b"))
-	rev := o.rev
+	o := m.st.keys.DBs[0].Get([]byte("b"))
+	rev := o.Rev
 	run("SETBIT", "b", "9", "1")
 	run("BITFIELD", "b", "GET", "u8", "0", "GET", "u8", "99")
 	run("BITFIELD", "b", "SET", "u8", "8", "64")
 	run("BITFIELD", "none", "GET", "u8", "0")
-	if now := m.st.dbs[0].get([]byte("b")); now.rev != rev {
+	if now := m.st.keys.DBs[0].Get([]byte("b")); now.Rev != rev {
 		t.Error("a command that changed nothing changed the object")
 	}
 	if m.st.Len(0) != 1 {
@@ -193,7 +194,7 @@ func BenchmarkSetBit(b *testing.B) {
 		b.Run(num.Format(int64(size)), func(b *testing.B) {
 			s := NewState()
 			tx := Tx{st: s, write: true, meter: cost.Unlimited()}
-			tx.put([]byte("b"), &object{str: strings.Repeat("\x00", size)})
+			tx.put([]byte("b"), &keyspace.Object{Str: strings.Repeat("\x00", size)})
 			bits := [][][]byte{bulks("SETBIT", "b", "4000", "1"), bulks("SETBIT", "b", "4000", "0")}
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {

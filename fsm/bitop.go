@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -22,7 +23,7 @@ func bitOp(tx *Tx, args [][]byte) resp.Value {
 	case do.firstApart() && len(args) < 5:
 		return resp.Err("ERR BITOP " + bitOperations[do-1] + " must be called with at least two source keys.")
 	}
-	tx.charge(cost.Times(len(args)-3, cost.Lookup))
+	tx.Charge(cost.Times(len(args)-3, cost.Lookup))
 	tx.missing(args[3:]...)
 	sources := make([]value.Text, 0, len(args)-3)
 	size := 0
@@ -41,8 +42,8 @@ func bitOp(tx *Tx, args [][]byte) resp.Value {
 		}
 		return resp.Int(0)
 	}
-	tx.charge(cost.Times(len(sources), cost.Read(size)) + cost.Made(size))
-	tx.put(args[2], &object{str: combineBits(sources, size, do)})
+	tx.Charge(cost.Times(len(sources), cost.Read(size)) + cost.Made(size))
+	tx.put(args[2], &keyspace.Object{Str: combineBits(sources, size, do)})
 	tx.notify(notifyString, "set", args[2])
 	return resp.Int(int64(size))
 }

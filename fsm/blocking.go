@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -85,10 +86,10 @@ func (s *State) elementsAt(db int, key []byte, now int64) (kind WaitKind, n int)
 	switch o := tx.peek(key); {
 	case o == nil:
 		return WaitNone, 0
-	case o.kind == kindList:
-		return WaitList, o.length()
-	case o.kind == kindZSet:
-		return WaitZSet, o.length()
+	case o.Kind == keyspace.List:
+		return WaitList, o.Length()
+	case o.Kind == keyspace.ZSet:
+		return WaitZSet, o.Length()
 	}
 	return waitOther, 0
 }
@@ -131,7 +132,7 @@ func attempt(name string) func(*Tx, [][]byte) resp.Value {
 		woken := tx.woken
 		tx.woken = false
 		for _, key := range w.Keys {
-			tx.charge(cost.Lookup + cost.Read(len(key)))
+			tx.Charge(cost.Lookup + cost.Read(len(key)))
 			switch kind, _ := tx.st.elementsAt(tx.db, key, tx.expiredBy()); {
 			case kind == w.Kind:
 				v := b.pop(tx, args, key)

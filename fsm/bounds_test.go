@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -28,7 +29,7 @@ func boundedBy(st *State, meter cost.Meter, words ...string) resp.Value {
 	st.argv, st.typed = bulks(words...), nil
 	var v resp.Value
 	why, err := st.guard(tx, c, &v)
-	st.accountDirty()
+	st.measure()
 	switch why := why.(type) {
 	case overrun:
 		return why.why
@@ -46,8 +47,8 @@ func boundedBy(st *State, meter cost.Meter, words ...string) resp.Value {
 func large(n int) *State {
 	st := NewStateAt(NewestLevel)
 	tx := &Tx{st: st, write: true, meter: cost.Unlimited()}
-	list, set, hash := value.NewList(st.epoch), value.NewSet(st.epoch), value.NewHash(st.epoch)
-	zset, entries := value.NewSortedSet(st.epoch), value.NewStream(st.epoch)
+	list, set, hash := value.NewList(st.keys.Epoch()), value.NewSet(st.keys.Epoch()), value.NewHash(st.keys.Epoch())
+	zset, entries := value.NewSortedSet(st.keys.Epoch()), value.NewStream(st.keys.Epoch())
 	for i := range n {
 		s := fmt.Sprintf("member %d", i)
 		list.PushBack(s)
@@ -56,13 +57,13 @@ func large(n int) *State {
 		zset.Put(s, float64(i*7919%n))
 		entries.Add(value.StreamID{Ms: uint64(i + 1), Seq: 0}, []string{s, s})
 	}
-	tx.put([]byte("list"), &object{kind: kindList, box: boxed(list)})
-	tx.put([]byte("set"), &object{kind: kindSet, box: boxed(set)})
-	tx.put([]byte("hash"), &object{kind: kindHash, box: boxed(hash)})
-	tx.put([]byte("zset"), &object{kind: kindZSet, box: boxed(zset)})
-	tx.put([]byte("stream"), &object{kind: kindStream, box: boxed(entries)})
-	tx.put([]byte("string"), &object{str: "text"})
-	st.accountDirty()
+	tx.put([]byte("list"), &keyspace.Object{Kind: keyspace.List, Box: keyspace.Boxed(list)})
+	tx.put([]byte("set"), &keyspace.Object{Kind: keyspace.Set, Box: keyspace.Boxed(set)})
+	tx.put([]byte("hash"), &keyspace.Object{Kind: keyspace.Hash, Box: keyspace.Boxed(hash)})
+	tx.put([]byte("zset"), &keyspace.Object{Kind: keyspace.ZSet, Box: keyspace.Boxed(zset)})
+	tx.put([]byte("stream"), &keyspace.Object{Kind: keyspace.Stream, Box: keyspace.Boxed(entries)})
+	tx.put([]byte("string"), &keyspace.Object{Str: "text"})
+	st.measure()
 	return st
 }
 

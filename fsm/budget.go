@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -26,13 +27,13 @@ const modestSteps = 2 * cost.Limit
 
 // A budget is what the checks need to know about the running request.
 type budget struct {
-	command   *Command // that is running; nil while a script runs its own code
-	began     int      // steps spent when that command began, or the last one of the script ended
-	overhead  int      // steps of measuring scripts' memory
-	values    int      // in the replies to a transaction's commands so far
-	allocated int      // State.allocated when the request began
-	dropping  int      // steps since began that need no memory, see chargeDropping
-	amended   dbKey    // the last stream that it changed without a new revision, see ownStream
+	command   *Command     // that is running; nil while a script runs its own code
+	began     int          // steps spent when that command began, or the last one of the script ended
+	overhead  int          // steps of measuring scripts' memory
+	values    int          // in the replies to a transaction's commands so far
+	allocated int          // State.allocated when the request began
+	dropping  int          // steps since began that need no memory, see chargeDropping
+	amended   keyspace.Key // the last stream that it changed without a new revision, see ownStream
 	holds     holdings
 	script    *earnings
 	refusal   *resp.Value // why the meter is exhausted; nil if the request has not earned more
@@ -47,7 +48,7 @@ func (tx *Tx) beginRequest() {
 	}
 	tx.meter = cost.Renewing(checkEvery, (*source)(tx))
 	tx.budget = budget{}
-	tx.budget.allocated = tx.st.allocated
+	tx.budget.allocated = tx.st.keys.Allocated
 }
 
 // running notes which command the steps from now on are for; nil for a script's own code.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -111,7 +112,7 @@ func TestModestReads(t *testing.T) {
 func init() {
 	table["TEST|SPEND"] = &Command{
 		Row: &spec.Row{Name: "TEST|SPEND", Arity: 1, Flags: spec.Write},
-		Run: func(tx *Tx, _ [][]byte) resp.Value { tx.charge(cost.Limit); return resp.OK },
+		Run: func(tx *Tx, _ [][]byte) resp.Value { tx.Charge(cost.Limit); return resp.OK },
 	}
 }
 
@@ -200,7 +201,7 @@ func TestMemoryLimit(t *testing.T) {
 		{"0", 100, 256}, {"1gb", 0, 256}, {"1gb", 30, 492}, {"1gb", 300, 312}, {"1gb", 9000, 256}, {"256mb", 0, 128}, {"64gb", 1000, 8256},
 	} {
 		m := backlogMachine(t, c.node)
-		m.st.dbs[0].bytes = c.data << 20
+		m.st.keys.DBs[0].Bytes = c.data << 20
 		if got := (&Tx{st: m.st}).memoryLimit() >> 20; got != c.want {
 			t.Errorf("nodes of %s with %d MiB of data: %d MiB, want %d", c.node, c.data, got, c.want)
 		}
@@ -214,7 +215,7 @@ func TestSignalsAreBounded(t *testing.T) {
 	for i := range 2 * maxSignals {
 		s.signal(Signal{Key: strconv.Itoa(i % 2)})
 	}
-	if got := s.TakeSignals(); len(got) != maxSignals+Databases || got[len(got)-1] != (Signal{DB: Databases - 1, All: true}) {
+	if got := s.TakeSignals(); len(got) != maxSignals+keyspace.Databases || got[len(got)-1] != (Signal{DB: keyspace.Databases - 1, All: true}) {
 		t.Errorf("%d signals, the last is %+v", len(got), got[len(got)-1])
 	}
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -18,9 +19,9 @@ var classicCode = code{
 
 // typedAnswer returns the value of o with the type that a classic client stored. The
 // caller has charged for the reply.
-func (tx *Tx) typedAnswer(o *object) resp.Value {
-	if o != nil && o.kind == kindInteger {
-		n, _ := o.integer()
+func (tx *Tx) typedAnswer(o *keyspace.Object) resp.Value {
+	if o != nil && o.Kind == keyspace.Integer {
+		n, _ := o.Integer()
 		return resp.Int(n)
 	}
 	return tx.answer(o)
@@ -28,7 +29,7 @@ func (tx *Tx) typedAnswer(o *object) resp.Value {
 
 func classicGet(tx *Tx, args [][]byte) resp.Value {
 	o := tx.get(args[1])
-	tx.chargeReply(o.weigh())
+	tx.chargeReply(replySize(o))
 	return tx.typedAnswer(o)
 }
 
@@ -37,7 +38,7 @@ func classicMGet(tx *Tx, args [][]byte) resp.Value {
 }
 
 func classicSet(tx *Tx, args [][]byte) resp.Value {
-	tx.charge(cost.Insert)
+	tx.Charge(cost.Insert)
 	o, fail := tx.value(args, 2)
 	if fail.IsError() {
 		return fail
@@ -51,8 +52,8 @@ func classicMSet(tx *Tx, args [][]byte) resp.Value {
 	if len(args)%2 == 0 {
 		return errArity("mset")
 	}
-	tx.charge(cost.Times(len(args)/2, cost.Insert))
-	objects := make([]*object, 0, len(args)/2)
+	tx.Charge(cost.Times(len(args)/2, cost.Insert))
+	objects := make([]*keyspace.Object, 0, len(args)/2)
 	for i := 2; i < len(args); i += 2 {
 		o, fail := tx.value(args, i)
 		if fail.IsError() {
@@ -70,14 +71,14 @@ func classicMSet(tx *Tx, args [][]byte) resp.Value {
 // classicFlush deletes all keys and returns how many there were. Below level 1 it
 // looks at each key to count them, which also sends the notifications of expired ones.
 func classicFlush(tx *Tx, _ [][]byte) resp.Value {
-	n := tx.keys().size - tx.keys().due.Passed(tx.now)
+	n := tx.keys().Len() - tx.keys().Due.Passed(tx.now)
 	if tx.bounded() {
 		tx.st.clear(tx.db)
 		return resp.Int(int64(n))
 	}
 	n = 0
-	for o := range tx.keys().all() {
-		if tx.get([]byte(o.key)) != nil {
+	for o := range tx.keys().All() {
+		if tx.get([]byte(o.Key)) != nil {
 			n++
 		}
 	}

@@ -90,11 +90,11 @@ func throughImage(t *testing.T, s *State) *State {
 	var image bytes.Buffer
 	view := s.Freeze()
 	segments := used(view)
-	s.eviction.Store.(*memoryStore).keepOnly(view)
+	s.keys.Eviction.Store.(*memoryStore).keepOnly(view)
 	if err := view.EncodeImage(&image, segments); err != nil {
 		t.Fatal(err)
 	}
-	next, err := s.eviction.Decode(&image, segments)
+	next, err := Eviction(s.keys.Eviction).Decode(&image, segments)
 	if err != nil {
 		t.Fatal(err)
 	}

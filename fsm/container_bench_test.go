@@ -106,9 +106,9 @@ func BenchmarkWriteAfterFreeze(b *testing.B) {
 		b.Run(tt.name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				tt.tx.st.epoch++
+				tt.tx.st.keys.Share()
 				Lookup(tt.args[0]).Run(tt.tx, args)
-				tt.tx.st.accountDirty() // as at the end of an entry
+				tt.tx.st.measure() // as at the end of an entry
 			}
 		})
 	}

@@ -20,7 +20,7 @@ func contentID(tx *Tx, fields [][]byte) []byte {
 	if !tx.has(level.ContentIDs) {
 		return oldContentID(tx, fields)
 	}
-	tx.charge(cost.Times(len(fields), cost.Lookup) + cost.Made(sizeOfAll(fields)))
+	tx.Charge(cost.Times(len(fields), cost.Lookup) + cost.Made(sizeOfAll(fields)))
 	var sum, xor xxh3.Uint128 // neither depends on the order of the fields
 	var text []byte
 	for i := 0; i < len(fields); i += 2 {
@@ -44,7 +44,7 @@ func oldContentID(tx *Tx, fields [][]byte) []byte {
 	for _, f := range fields {
 		size += len(f)
 	}
-	tx.charge(cost.Times(len(fields), hashed) + cost.Sort(len(fields), len(fields)*sha256.Size) + 2*cost.Made(size))
+	tx.Charge(cost.Times(len(fields), hashed) + cost.Sort(len(fields), len(fields)*sha256.Size) + 2*cost.Made(size))
 	pairs := make([][]byte, 0, len(fields)/2)
 	for i := 0; i < len(fields); i += 2 {
 		h := sha256.New()

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -32,25 +33,17 @@ func decrBy(tx *Tx, args [][]byte) resp.Value {
 	return addTo(tx, args[1], -n)
 }
 
-// integer parses a string as an integer.
-func (o *object) integer() (int64, bool) {
-	if o.held() != nil { // a long string
-		return 0, false
-	}
-	return num.Parse([]byte(o.str))
-}
-
 // addTo adds n to the integer at key. A value that a classic client stored as an integer
 // stays one.
 func addTo(tx *Tx, key []byte, n int64) resp.Value {
 	o := tx.get(key)
-	if !isString(o) {
+	if !keyspace.IsString(o) {
 		return errWrongType
 	}
 	old := int64(0)
 	if o != nil {
 		var ok bool
-		if old, ok = o.integer(); !ok {
+		if old, ok = o.Integer(); !ok {
 			return errNotInteger
 		}
 	}
@@ -59,9 +52,9 @@ func addTo(tx *Tx, key []byte, n int64) resp.Value {
 		return errOverflow
 	}
 	if o == nil {
-		tx.put(key, &object{str: num.Format(sum)})
+		tx.put(key, &keyspace.Object{Str: num.Format(sum)})
 	} else {
-		tx.edit(key, o).str = num.Format(sum)
+		tx.edit(key, o).Str = num.Format(sum)
 	}
 	tx.notify(notifyString, "incrby", key)
 	return resp.Int(sum)
@@ -126,14 +119,14 @@ func formatFloat(f *big.Float) string {
 
 func incrByFloat(tx *Tx, args [][]byte) resp.Value {
 	o := tx.get(args[1])
-	if !isString(o) {
+	if !keyspace.IsString(o) {
 		return errWrongType
 	}
 	text := "0"
 	if o != nil {
-		text = o.text().Head(maxFloat)
+		text = o.Text().Head(maxFloat)
 	}
-	tx.charge(cost.Times(min(len(text), maxFloat)+min(len(args[2]), maxFloat), floatStep) + floatSum)
+	tx.Charge(cost.Times(min(len(text), maxFloat)+min(len(args[2]), maxFloat), floatStep) + floatSum)
 	old, finite, ok := parseFloat([]byte(text))
 	by, byFinite, byOK := parseFloat(args[2])
 	switch {
@@ -148,9 +141,9 @@ func incrByFloat(tx *Tx, args [][]byte) resp.Value {
 	}
 	sum := formatFloat(f)
 	if o == nil {
-		tx.put(args[1], &object{str: sum})
+		tx.put(args[1], &keyspace.Object{Str: sum})
 	} else {
-		tx.edit(args[1], o).setText(sum)
+		tx.edit(args[1], o).SetText(sum)
 	}
 	tx.notify(notifyString, "incrbyfloat", args[1])
 	return resp.Str(sum)

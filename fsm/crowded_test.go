@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -26,12 +27,12 @@ func crowded() *State {
 		fill("QUEUE|ADD", "ADD", "jobs", s)
 		fill("XADD", "stream", num.Format(int64(i+1)), s, s)
 		fill("XGROUP|CREATE", "CREATE", "groups", s, "0", "MKSTREAM")
-		tx.put([]byte(s), &object{str: s})
+		tx.put([]byte(s), &keyspace.Object{Str: s})
 		nested = append(nested, resp.Str(s))
 	}
 	fill("XREADGROUP", "GROUP", "g", "c", "STREAMS", "stream", ">")
 	fill("QUEUE|TAKE", "TAKE", "1", "jobs", "LEASE", "9", "COUNT", "4000")
-	tx.put([]byte("classic"), &object{kind: kindClassic, box: boxed(resp.List(nested...))})
+	tx.put([]byte("classic"), &keyspace.Object{Kind: keyspace.Classic, Box: keyspace.Boxed(resp.List(nested...))})
 	fill("LOAD|BEGIN", "a", "force")
 	fill("LARGE|BEGIN", "1", "100000")
 	for i := range 100 {
@@ -40,6 +41,6 @@ func crowded() *State {
 	}
 	users, _ := st.users.Edit("user", nil, nil)
 	st.users = users
-	st.accountDirty()
+	st.measure()
 	return st
 }

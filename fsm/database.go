@@ -2,9 +2,9 @@ package fsm
 
 import (
 	"math"
-	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -25,7 +25,7 @@ var (
 	errSecondDB = resp.Err("ERR invalid second DB index")
 )
 
-func dbSize(tx *Tx, _ [][]byte) resp.Value { return resp.Int(int64(tx.keys().len())) }
+func dbSize(tx *Tx, _ [][]byte) resp.Value { return resp.Int(int64(tx.keys().Len())) }
 
 // flushMode checks the option of the FLUSH commands. ASYNC and SYNC do the same here: a
 // flush drops the whole keyspace at once.
@@ -33,15 +33,11 @@ func flushMode(args [][]byte) bool {
 	return len(args) == 1 || len(args) == 2 && (resp.Is(args[1], "ASYNC") || resp.Is(args[1], "SYNC"))
 }
 
-// clearWork is the most steps that clearing a database takes, including
-// its tombstones.
-const clearWork = shards*cost.Element + maxClearTombstones*cost.Insert
-
 func flushDB(tx *Tx, args [][]byte) resp.Value {
 	if !flushMode(args) {
 		return errSyntax
 	}
-	tx.charge(clearWork)
+	tx.Charge(keyspace.ClearWork)
 	tx.forgetDeliveries(tx.db)
 	tx.st.clear(tx.db)
 	return resp.OK
@@ -51,8 +47,8 @@ func flushAll(tx *Tx, args [][]byte) resp.Value {
 	if !flushMode(args) {
 		return errSyntax
 	}
-	tx.charge(Databases * clearWork)
-	for db := range Databases {
+	tx.Charge(keyspace.Databases * keyspace.ClearWork)
+	for db := range keyspace.Databases {
 		tx.forgetDeliveries(db)
 		tx.st.clear(db)
 	}
@@ -80,9 +76,9 @@ func moveKey(tx *Tx, args [][]byte) resp.Value {
 	if tx.get(args[1]) != nil {
 		return resp.Int(0)
 	}
-	tx.charge(copyWork(o))
-	moved := o.clone(tx.st.epoch)
-	tx.st.noteMoved(tx.put(args[1], moved))
+	tx.Charge(copyWork(o))
+	moved := o.Clone(tx.st.keys.Epoch())
+	tx.st.keys.Allocated -= tx.put(args[1], moved).Allocation() // the value has only changed its key
 	tx.db = from
 	tx.remove(args[1])
 	tx.notify(notifyGeneric, "move_from", args[1])
@@ -91,9 +87,7 @@ func moveKey(tx *Tx, args [][]byte) resp.Value {
 	return resp.Int(1)
 }
 
-// swapDB swaps the contents of two databases in constant time. Clients stay in theirs.
-// For WATCH all keys of both have changed: rev says so of those that exist, tombstones of
-// those that do not.
+// swapDB swaps the contents of two databases. Clients stay in theirs.
 func swapDB(tx *Tx, args [][]byte) resp.Value {
 	first, fail := parseDB(args[1], errFirstDB, errFirstDB)
 	if fail.IsError() && fail.Str != errDBIndex.Str {
@@ -109,20 +103,9 @@ func swapDB(tx *Tx, args [][]byte) resp.Value {
 		return resp.OK
 	}
 	s := tx.st
-	tx.charge(2 * clearWork)
-	s.allocated += clearBytes
-	s.accountDirty() // before the keyspaces change places
-	s.addTombstones(int(first))
-	s.addTombstones(int(second))
-	a, b := &s.dbs[first], &s.dbs[second]
-	jobs, jobs2 := &s.dbs[jobsDB+first], &s.dbs[jobsDB+second]
-	was, was2 := a.rev, b.rev
-	s.undo.other(func() {
-		*a, *b, *jobs, *jobs2 = *b, *a, *jobs2, *jobs
-		a.rev, b.rev = was, was2
-	})
-	*a, *b, *jobs, *jobs2 = *b, *a, *jobs2, *jobs
-	a.rev, b.rev = s.index, s.index
+	tx.Charge(2 * keyspace.ClearWork)
+	s.measure()
+	s.keys.Swap(first, second)
 	s.touchAll()
 	s.changes++
 	s.signal(Signal{DB: first, All: true})
@@ -176,12 +159,12 @@ func copyKey(tx *Tx, args [][]byte) resp.Value {
 	if old != nil && !opt.replace {
 		return resp.Int(0)
 	}
-	tx.charge(copyWork(o))
-	if _, ok := o.held().(value.Container); ok {
-		tx.st.epoch++ // both share the parts now, as after a freeze
+	tx.Charge(copyWork(o))
+	if _, ok := o.Held().(value.Container); ok {
+		tx.st.keys.Share() // both share the parts now, as after a freeze
 	}
 	tx.remove(args[2]) // as in Redis, the copy counts as a new key
-	tx.putClone(args[2], o.cloneUnloaded(tx.st.epoch))
+	tx.put(args[2], o.CloneUnloaded(tx.st.keys.Epoch()))
 	tx.notify(notifyGeneric, "copy_to", args[2])
 	tx.notifyReplaced(args[2], old, o)
 	return resp.Int(1)
@@ -189,9 +172,9 @@ func copyKey(tx *Tx, args [][]byte) resp.Value {
 
 // copyWork returns the steps of cloning an object and storing the clone. A container's
 // parts are shared, but their list is copied.
-func copyWork(o *object) int {
-	if o.kind >= kindList {
-		return cost.Insert + value.CloneWork(o.val().(value.Container))
+func copyWork(o *keyspace.Object) int {
+	if o.Kind >= keyspace.List {
+		return cost.Insert + value.CloneWork(o.Value().(value.Container))
 	}
 	return cost.Insert
 }
@@ -204,34 +187,9 @@ func parseDB(arg []byte, notInteger, tooLarge resp.Value) (int, resp.Value) {
 		return 0, notInteger
 	case n < math.MinInt32 || n > math.MaxInt32:
 		return 0, tooLarge
-	case n < 0 || n >= Databases:
+	case n < 0 || n >= keyspace.Databases:
 		return 0, errDBIndex
 	default:
 		return int(n), resp.Nil
-	}
-}
-
-func encodeSwaps(e *value.Encoder, f *Frozen) {
-	for db := range f.dbs[:Databases] {
-		e.Uvarint(f.dbs[db].rev)
-	}
-}
-
-func (f *Frozen) swapped() bool {
-	return slices.ContainsFunc(f.dbs[:Databases], func(k keyspace) bool { return k.rev != 0 })
-}
-
-func decodeSwaps(d *value.Decoder, s *State) {
-	newest := uint64(0)
-	for db := range s.dbs[:Databases] {
-		k := &s.dbs[db]
-		if k.rev != 0 || k.size != 0 {
-			d.Fail("second list of swaps, or one too late")
-		}
-		k.rev = d.Uvarint()
-		newest = max(newest, k.rev)
-	}
-	if newest == 0 || newest > s.index {
-		d.Fail("swap of another time")
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"testing"
 	"testing/iotest"
+
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 )
 
 // sampleState encodes a state with something of everything.
@@ -82,7 +84,7 @@ func head(rest ...byte) []byte {
 
 func TestDecodeRefusesWhatWeNeverWrite(t *testing.T) {
 	key := func(name byte, rev byte, expire ...byte) []byte {
-		b := []byte{1, name, byte(kindString)}
+		b := []byte{1, name, byte(keyspace.String)}
 		b = append(b, append(expire, make([]byte, 8-len(expire))...)...)
 		return append(b, rev, 1, 'v')
 	}

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"errors"
 	"hash/crc32"
 	"io"
 
@@ -21,7 +20,7 @@ func (e Eviction) Decode(r io.Reader, segments []*value.Segment) (_ *State, err 
 	if segments != nil {
 		d.ReadImage(segments)
 	}
-	return (&decoding{Decoder: d, eviction: e}).state()
+	return decodeState(d, e, 0, nil)
 }
 
 // catchStorageFault is deferred, and turns a value.StorageFault into an error.
@@ -33,60 +32,6 @@ func catchStorageFault(err *error) {
 	default:
 		panic(p)
 	}
-}
-
-// A decoding builds a state in bounded memory.
-type decoding struct {
-	*value.Decoder
-	eviction Eviction
-	limit    int   // of pinned bytes; 0 for none
-	sums     sizes // of what is decoded, and of any state that stays in memory meanwhile
-	pass     *Pass // once memory is short
-}
-
-var errTooMuchPinned = errors.New("its keys need more memory than this node has left")
-
-// weigh checks the sums with those of a value that is not yet counted, and decides which classes of
-// data are evicted from here on.
-func (d *decoding) weigh(z sizes) {
-	if z.add(d.sums); d.limit > 0 && z.pinned > d.limit && d.Err == nil {
-		d.Err = errTooMuchPinned
-	}
-	if d.eviction.Store == nil {
-		return
-	}
-	if queues, others := d.eviction.excess(z); queues > 0 || others > 0 {
-		if d.pass == nil {
-			d.pass = d.eviction.evictAll(true, false)
-		}
-		d.pass.others = d.pass.others || others > 0
-	}
-}
-
-// Grown implements value.Watcher.
-func (d *decoding) Grown(c value.Container) *value.Spiller {
-	if c.Bytes() <= maxWhole {
-		return nil
-	}
-	o := object{kind: kindHash}
-	switch c.(type) {
-	case *value.List, *value.Stream:
-		o.kind = kindList
-	}
-	if d.weigh(o.containerSizes(c)); d.pass == nil || o.kind == kindHash && !d.pass.others {
-		return nil
-	}
-	d.pass.spiller.Resident = true
-	return &d.pass.spiller
-}
-
-// added counts a key that is decoded, and evicts its value if memory is short.
-func (d *decoding) added(k *keyspace, o *object) {
-	if d.weigh(o.sizes()); d.pass != nil && d.pass.wants(o.sizes()) {
-		d.pass.evict(k, o, 0)
-	}
-	d.sums.add(keySizes(len(o.key)))
-	d.sums.add(o.sizes())
 }
 
 // Inspect checks what Frozen.Encode wrote, and returns its level. Unless thorough, a right checksum is
@@ -105,7 +50,7 @@ func (e Eviction) Inspect(r io.ReadSeeker, thorough bool, limit int) (level uint
 			return 0, err
 		}
 	}
-	s, err := (&decoding{Decoder: value.NewDecoder(r, ErrDamaged), eviction: e, limit: limit}).state()
+	s, err := decodeState(value.NewDecoder(r, ErrDamaged), e, limit, nil)
 	if err != nil {
 		return 0, err
 	}
@@ -124,7 +69,7 @@ func Skim(r io.Reader) (level uint64, ok bool) {
 	if decodeHeader(d) != nil {
 		return 0, false
 	}
-	s.index, s.now = d.Fixed64(), int64(d.Fixed64())
+	s.keys.Index, s.now = d.Fixed64(), int64(d.Fixed64())
 	if decodeOrigins(d, s); d.Byte() == markLevel {
 		decodeLevel(d, s)
 	}

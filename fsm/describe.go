@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -8,10 +9,10 @@ import (
 )
 
 // describe converts an object for package rdb, which encodes it.
-func (tx *Tx) describe(o *object) (v rdb.Value, fail resp.Value) {
-	switch c := o.val().(type) {
+func (tx *Tx) describe(o *keyspace.Object) (v rdb.Value, fail resp.Value) {
+	switch c := o.Value().(type) {
 	case nil, *value.LongString:
-		v.Str = o.text().String()
+		v.Str = o.Text().String()
 	case *value.List:
 		v.Kind, v.Elems = rdb.List, make([]string, 0, c.Size())
 		c.Each(0, func(_ int, s string) bool {
@@ -31,7 +32,7 @@ func (tx *Tx) describe(o *object) (v rdb.Value, fail resp.Value) {
 			return true
 		})
 	case *value.ExpiringHash:
-		v, _ = tx.describe(&object{kind: kindHash, box: boxed(&c.Hash)})
+		v, _ = tx.describe(keyspace.New(keyspace.Hash, &c.Hash))
 		if c.Due.Size() > 0 {
 			c.Each(func(e *value.Entry[string]) bool {
 				at, _ := c.Due.Score(e.Key)
@@ -56,17 +57,17 @@ func (tx *Tx) describe(o *object) (v rdb.Value, fail resp.Value) {
 // build converts a value of package rdb to an object, which may share v's memory. The
 // payload comes from a client, and package rdb checks only its format: members that come
 // twice are refused here.
-func (tx *Tx) build(v *rdb.Value) (*object, resp.Value) {
-	epoch := tx.st.epoch
+func (tx *Tx) build(v *rdb.Value) (*keyspace.Object, resp.Value) {
+	epoch := tx.st.keys.Epoch()
 	switch v.Kind {
 	case rdb.String:
-		return &object{str: v.Str}, resp.Nil
+		return &keyspace.Object{Str: v.Str}, resp.Nil
 	case rdb.List:
 		d := value.NewList(epoch)
 		for _, s := range v.Elems {
 			d.PushBack(s)
 		}
-		return &object{kind: kindList, box: boxed(d)}, resp.Nil
+		return keyspace.New(keyspace.List, d), resp.Nil
 	case rdb.Set:
 		return buildSet(v, epoch)
 	case rdb.Hash:
@@ -77,9 +78,9 @@ func (tx *Tx) build(v *rdb.Value) (*object, resp.Value) {
 			}
 		}
 		if v.Deadlines != nil {
-			return &object{kind: kindHash, box: boxed(buildExpiring(h, v))}, resp.Nil
+			return keyspace.New(keyspace.Hash, buildExpiring(h, v)), resp.Nil
 		}
-		return &object{kind: kindHash, box: boxed(h)}, resp.Nil
+		return keyspace.New(keyspace.Hash, h), resp.Nil
 	case rdb.ZSet:
 		z := value.NewSortedSet(epoch)
 		for i, member := range v.Elems {
@@ -88,7 +89,7 @@ func (tx *Tx) build(v *rdb.Value) (*object, resp.Value) {
 			}
 			z.Put(member, v.Scores[i])
 		}
-		return &object{kind: kindZSet, box: boxed(z)}, resp.Nil
+		return keyspace.New(keyspace.ZSet, z), resp.Nil
 	}
 	return tx.buildStream(v.Stream)
 }
@@ -104,7 +105,7 @@ func buildExpiring(h *value.Hash, v *rdb.Value) *value.ExpiringHash {
 }
 
 // buildSet keeps the order of a small set unless all members are integers, as Redis does.
-func buildSet(v *rdb.Value, epoch uint64) (*object, resp.Value) {
+func buildSet(v *rdb.Value, epoch uint64) (*keyspace.Object, resp.Value) {
 	m := value.NewSet(epoch)
 	for _, member := range v.Elems {
 		if _, ok := num.Parse([]byte(member)); !ok || len(v.Elems) > value.MaxInts {
@@ -117,5 +118,5 @@ func buildSet(v *rdb.Value, epoch uint64) (*object, resp.Value) {
 			return nil, errDumpFormat
 		}
 	}
-	return &object{kind: kindSet, box: boxed(m)}, resp.Nil
+	return keyspace.New(keyspace.Set, m), resp.Nil
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"math"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -39,19 +40,19 @@ func (s *State) jobUnit() int {
 	if !level.PacedExpiry.On(s.level) || !s.mayBeCold(int(s.Bytes())) {
 		return 0
 	}
-	return max(s.settings.work.nodeMemory/generationShare/maxExpiredPerEntry, 1)
+	return max(s.settings.work.nodeMemory/keyspace.GenerationShare/maxExpiredPerEntry, 1)
 }
 
 // loadedEnough reports whether the entry must not load more jobs, whatever keepUp asks for.
 func (s *State) loadedEnough() bool {
-	return s.sweep.loaded > 2*(s.settings.work.nodeMemory/generationShare)
+	return s.sweep.loaded > 2*(s.settings.work.nodeMemory/keyspace.GenerationShare)
 }
 
 // removeDue begins an entry: it returns jobs that are due, and removes expired keys and fields.
 func (s *State) removeDue() {
 	s.sweep.loaded = 0
 	if !level.PacedExpiry.On(s.level) {
-		s.removeEarliest(allDBs, maxExpiredPerEntry)
+		s.removeEarliest(keyspace.AllDBs, maxExpiredPerEntry)
 		s.sweep = sweep{}
 		return
 	}
@@ -60,7 +61,7 @@ func (s *State) removeDue() {
 		return
 	}
 	jobs := s.returnJobs(maxExpiredPerEntry)
-	keys := s.removeEarliest(jobsDB, maxExpiredPerEntry)
+	keys := s.removeEarliest(keyspace.JobsDB, maxExpiredPerEntry)
 	s.sweep = sweep{keysLeft: keys >= maxExpiredPerEntry, jobsLeft: jobs >= maxExpiredPerEntry, extra: maxExtraPerEntry}
 	if s.sweep.keysLeft {
 		s.sweep.expiring = s.expiringKeys()
@@ -80,10 +81,10 @@ func (s *State) keepUp() {
 	}
 	if w.keysLeft {
 		added := max(s.expiringKeys()-w.expiring, 0) + w.newFields
-		w.extra -= s.removeEarliest(jobsDB, min(added, w.extra))
+		w.extra -= s.removeEarliest(keyspace.JobsDB, min(added, w.extra))
 	}
 	if (w.jobsLeft || w.keysLeft) && maxExtraPerEntry-w.extra > maxExpiredPerEntry {
-		s.stretch.endAfterEntry() // its steps do not tell how long a replay would take
+		s.window.endAfterEntry() // its steps do not tell how long a replay would take
 	}
 }
 
@@ -93,9 +94,9 @@ func (s *State) reclaim() {
 	const step = 16 // between two looks at the size
 	w := &s.sweep
 	for w.keysLeft && w.extra > 0 && !s.link.follows() && (s.full() || s.crowded()) {
-		before, allocated := s.expiringKeys(), s.allocated
-		n := s.removeEarliest(jobsDB, step)
-		s.allocated = allocated // not the request's doing
+		before, allocated := s.expiringKeys(), s.keys.Allocated
+		n := s.removeEarliest(keyspace.JobsDB, step)
+		s.keys.Allocated = allocated // not the request's doing
 		w.extra, w.keysLeft = w.extra-n, n >= step
 		w.expiring -= before - s.expiringKeys()
 	}
@@ -103,8 +104,8 @@ func (s *State) reclaim() {
 
 // expiringKeys returns how many keys of all databases have a deadline.
 func (s *State) expiringKeys() (n int) {
-	for db := range s.dbs[:jobsDB] {
-		n += s.dbs[db].due.Len()
+	for db := range s.keys.DBs[:keyspace.JobsDB] {
+		n += s.keys.DBs[db].Due.Len()
 	}
 	return n
 }
@@ -112,11 +113,11 @@ func (s *State) expiringKeys() (n int) {
 // nextDue returns the earliest deadline of a key or field in the first dbs databases, and its
 // database, the lowest one if several are equal. It returns nil if nothing expires.
 func (s *State) nextDue(dbs int) (d *value.Deadline, db int) {
-	for i := range s.dbs[:dbs] {
-		if s.dbs[i].size == 0 { // most are, and each entry looks here
+	for i := range s.keys.DBs[:dbs] {
+		if s.keys.DBs[i].Size == 0 { // most are, and each entry looks here
 			continue
 		}
-		for _, due := range [...]*value.Deadline{s.dbs[i].due.First(), s.dbs[i].hashes.First()} {
+		for _, due := range [...]*value.Deadline{s.keys.DBs[i].Due.First(), s.keys.DBs[i].Hashes.First()} {
 			if due != nil && (d == nil || due.At < d.At) {
 				d, db = due, i
 			}
@@ -133,9 +134,9 @@ func (s *State) removeEarliest(dbs, most int) (n int) {
 		if d == nil || d.At > s.now {
 			break
 		}
-		if db >= jobsDB {
+		if db >= keyspace.JobsDB {
 			n += s.jobsDue(db, d.Key, most-n)
-		} else if o := s.dbs[db].get([]byte(d.Key)); o.expired(s.now) {
+		} else if o := s.keys.DBs[db].Get([]byte(d.Key)); o.Expired(s.now) {
 			s.removeExpired(db, o)
 			n++
 		} else {
@@ -146,34 +147,37 @@ func (s *State) removeEarliest(dbs, most int) (n int) {
 }
 
 // removeExpired removes a key that has expired, or a hash all of whose fields have.
-func (s *State) removeExpired(db int, o *object) {
-	s.gone(db, o.key, o)
-	s.expire(db, o.key)
+func (s *State) removeExpired(db int, o *keyspace.Object) {
+	s.gone(db, o.Key, o)
+	s.touch(db, o.Key)
+	// The tombstone gets the index of the key's last change: a WATCH that already saw the key as expired
+	// must not fail because it is removed only now.
+	s.keys.Delete(db, o.Key, o, o.Rev)
 	if s.feed.on() {
-		s.effects.add(db, "DEL", o.key)
+		s.effects.add(db, "DEL", o.Key)
 	}
-	if !o.fieldsExpire() || o.expireAt() != 0 && o.expireAt() <= s.now {
+	if !o.FieldsExpire() || o.ExpireAt() != 0 && o.ExpireAt() <= s.now {
 		s.expired.keys++
-		s.notify(db, notifyExpired, "expired", o.key)
+		s.notify(db, notifyExpired, "expired", o.Key)
 		return
 	}
-	s.expired.fields += uint64(o.val().(*value.ExpiringHash).Size())
-	s.notifyExpiredFields(db, o.key, s.dueFields(o, math.MaxInt))
-	s.notify(db, notifyGeneric, "del", o.key)
+	s.expired.fields += uint64(o.Value().(*value.ExpiringHash).Size())
+	s.notifyExpiredFields(db, o.Key, s.dueFields(o, math.MaxInt))
+	s.notify(db, notifyGeneric, "del", o.Key)
 }
 
 // removeFields removes at most that many expired fields from a hash that also has others,
 // and returns how many it removed.
-func (s *State) removeFields(db int, o *object, most int) int {
-	s.touch(db, o.key)
-	k := &s.dbs[db]
-	o = k.own(s, []byte(o.key), o)
+func (s *State) removeFields(db int, o *keyspace.Object, most int) int {
+	s.touch(db, o.Key)
+	k := &s.keys.DBs[db]
+	o = s.keys.Own(k, []byte(o.Key), o)
 	names := s.dueFields(o, most)
 	s.emitExpiredFields(db, o, most)
-	n := o.val().(*value.ExpiringHash).Expire(s.now, most)
+	n := o.Value().(*value.ExpiringHash).Expire(s.now, most)
 	s.expired.fields += uint64(n)
-	s.accountDirty()
-	s.notifyExpiredFields(db, o.key, names)
+	s.measure()
+	s.notifyExpiredFields(db, o.Key, names)
 	return n
 }
 
@@ -187,7 +191,7 @@ func (s *State) returnJobs(most int) (n int) {
 		}
 		share := max((most-n)/len(tables), 1)
 		for i := 0; i < len(tables) && n < most; i++ {
-			n += s.jobsDue(tables[i].db, tables[i].key, share)
+			n += s.jobsDue(tables[i].DB, tables[i].Name, share)
 		}
 	}
 	return n
@@ -196,16 +200,16 @@ func (s *State) returnJobs(most int) (n int) {
 // dueTables returns up to maxTablesPerRound job tables in which something is due, an equal number
 // for each database. If a database has more, it takes those that have waited longest, so that none
 // starves, and those that have just become due, so that a queue without a backlog stays on time.
-func (s *State) dueTables() (tables []dbKey) {
+func (s *State) dueTables() (tables []keyspace.Key) {
 	var due []int
-	for db := jobsDB; db < allDBs; db++ {
-		if first := s.dbs[db].hashes.First(); first != nil && first.At <= s.now {
+	for db := keyspace.JobsDB; db < keyspace.AllDBs; db++ {
+		if first := s.keys.DBs[db].Hashes.First(); first != nil && first.At <= s.now {
 			due = append(due, db)
 		}
 	}
 	for _, db := range due {
 		half := maxTablesPerRound / len(due) / 2
-		s.dbs[db].hashes.ends(s.now, half, func(key string) { tables = append(tables, dbKey{db, key}) })
+		s.keys.DBs[db].Hashes.Ends(s.now, half, func(key string) { tables = append(tables, keyspace.Key{DB: db, Name: key}) })
 	}
 	return tables
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
@@ -38,15 +39,15 @@ func dump(tx *Tx, args [][]byte) resp.Value {
 	if o == nil {
 		return resp.Nil
 	}
-	if h, ok := o.held().(*value.ExpiringHash); ok {
-		tx.charge(cost.Times(h.Size(), cost.Lookup))
-		o = &object{kind: kindHash, box: boxed(living(tx, h))}
+	if h, ok := o.Held().(*value.ExpiringHash); ok {
+		tx.Charge(cost.Times(h.Size(), cost.Lookup))
+		o = keyspace.New(keyspace.Hash, living(tx, h))
 	}
 	elems, bytes := dumpSize(o)
-	if o.kind == kindStream && tx.has(level.StreamDumpWork) { // its groups and producers may have more elements than it has
-		elems = o.bytes() / value.Overhead
+	if o.Kind == keyspace.Stream && tx.has(level.StreamDumpWork) { // its groups and producers may have more elements than it has
+		elems = o.Bytes() / value.Overhead
 	}
-	tx.charge(cost.Times(elems, 2*cost.Element) + cost.Made(2*bytes)) // copied twice, with a checksum
+	tx.Charge(cost.Times(elems, 2*cost.Element) + cost.Made(2*bytes)) // copied twice, with a checksum
 	tx.chargeReply(1, bytes)
 	tx.holdMany(3 * bytes) // the elements, the payload and its copy as a string
 	v, fail := tx.describe(o)
@@ -58,12 +59,12 @@ func dump(tx *Tx, args [][]byte) resp.Value {
 
 // dumpSize returns the number of elements in a dump of o, and an estimate of its bytes
 // that is seldom too low.
-func dumpSize(o *object) (elems, bytes int) {
-	if o.kind < kindList {
-		return 1, o.textLen() + 32
+func dumpSize(o *keyspace.Object) (elems, bytes int) {
+	if o.Kind < keyspace.List {
+		return 1, o.TextLen() + 32
 	}
 	const ahead = 16 // bytes for an element's length or score
-	return o.length(), o.bytes() - o.length()*(value.Overhead-ahead) + 64
+	return o.Length(), o.Bytes() - o.Length()*(value.Overhead-ahead) + 64
 }
 
 // buildSteps returns the steps of building an object from v.
@@ -153,7 +154,7 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	was := tx.keys().live(args[1], tx.expiredBy())
+	was := tx.keys().Live(args[1], tx.expiredBy())
 	replaced, past := tx.remove(args[1]), false
 	if at != 0 && !opt.absolute {
 		at, _ = num.Add(at, tx.now) // 0 on overflow, so it has expired, as in Redis
@@ -165,7 +166,7 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 		}
 		return resp.OK
 	}
-	o.due = dueAt(at, "")
+	o.Due = keyspace.DueAt(at, "")
 	tx.put(args[1], o)
 	tx.notify(notifyGeneric, "restore", args[1])
 	tx.notifyReplaced(args[1], was, o)
@@ -174,7 +175,7 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 
 // parseDump returns the value in a DUMP payload, and charges for building it.
 func (tx *Tx) parseDump(payload []byte) (rdb.Value, resp.Value) {
-	tx.charge(cost.Made(len(payload)))
+	tx.Charge(cost.Made(len(payload)))
 	if !tx.has(level.FieldExpiry) && rdb.ExpiringDump(payload) {
 		return rdb.Value{}, errDumpFormat
 	}
@@ -186,7 +187,7 @@ func (tx *Tx) parseDump(payload []byte) (rdb.Value, resp.Value) {
 		if bytes > maxString && tx.bounded() {
 			panic(overrun{errDumpLarge})
 		}
-		tx.charge(cost.Times(elems, cost.Element) + cost.Made(2*bytes)) // as they are, and as strings
+		tx.Charge(cost.Times(elems, cost.Element) + cost.Made(2*bytes)) // as they are, and as strings
 	})
 	switch {
 	case errors.Is(err, rdb.ErrChecksum):
@@ -200,6 +201,6 @@ func (tx *Tx) parseDump(payload []byte) (rdb.Value, resp.Value) {
 	case v.ModuleData:
 		return v, errDumpModule
 	}
-	tx.charge(buildSteps(&v))
+	tx.Charge(buildSteps(&v))
 	return v, resp.Nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -77,8 +78,8 @@ func TestDumpAndRestore(t *testing.T) {
 		if v := m.do(0, "RESTORE", "copy", "0", payload.Str, "REPLACE"); v.Str != "OK" {
 			t.Fatalf("%s: %v", key.Str, v)
 		}
-		a, b := m.st.dbs[0].get([]byte(key.Str)), m.st.dbs[0].get([]byte("copy"))
-		b.rev = a.rev
+		a, b := m.st.keys.DBs[0].Get([]byte(key.Str)), m.st.keys.DBs[0].Get([]byte("copy"))
+		b.Rev = a.Rev
 		if o, p := encodedObject(a), encodedObject(b); o != p {
 			t.Errorf("%s: the copy is\n%q, not\n%q", key.Str, p, o)
 		}
@@ -89,10 +90,10 @@ func TestDumpAndRestore(t *testing.T) {
 	restored(t, m.st)
 }
 
-func encodedObject(o *object) string {
+func encodedObject(o *keyspace.Object) string {
 	var b strings.Builder
 	e := value.NewEncoder(&b)
-	encodeObject(e, o)
+	keyspace.EncodeObject(e, o)
 	e.Flush()
 	return b.String()
 }
@@ -134,7 +135,7 @@ func TestDumpOfClassicValues(t *testing.T) {
 		args := bulks("", "k", string(v.Append(nil, resp.Canonical)))
 		m.write(0, 0, Lookup("CLASSIC|SET"), args, []bool{false, false, true})
 		got := m.do(0, "DUMP", "k")
-		if o := m.st.dbs[0].get([]byte("k")); (o.kind == kindClassic) != (got.Str == errDumpClassic.Str) {
+		if o := m.st.keys.DBs[0].Get([]byte("k")); (o.Kind == keyspace.Classic) != (got.Str == errDumpClassic.Str) {
 			t.Errorf("value %d: %v", i, got)
 		}
 	}

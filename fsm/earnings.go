@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -35,7 +36,7 @@ type amount struct{ elements, bytes int }
 
 // A visit is the lookup of a key that existed.
 type visit struct {
-	dbKey
+	keyspace.Key
 	amount
 }
 
@@ -49,7 +50,7 @@ type earnings struct {
 	handled amount
 	stored  amount
 	visits  []visit // not in stored yet: most scripts end before anybody asks
-	visited map[dbKey]struct{}
+	visited map[keyspace.Key]struct{}
 
 	data   int64 // State.Bytes when the first script began
 	spent  int   // steps of the scripts that have ended
@@ -72,36 +73,36 @@ func (tx *Tx) earnings() *earnings {
 }
 
 // visit notes that a script's command has found a key.
-func (e *earnings) visit(db int, o *object) {
+func (e *earnings) visit(db int, o *keyspace.Object) {
 	a := amount{elements: 1}
 	switch {
-	case o.kind < kindClassic:
-		a.bytes = o.bytes()
-	case o.kind == kindStream: // its groups may have more pending entries than it has entries
-		a = amount{o.bytes() / value.Overhead, o.bytes()}
-	case o.kind >= kindList:
-		a = amount{o.length(), o.bytes()}
+	case o.Kind < keyspace.Classic:
+		a.bytes = o.Bytes()
+	case o.Kind == keyspace.Stream: // its groups may have more pending entries than it has entries
+		a = amount{o.Bytes() / value.Overhead, o.Bytes()}
+	case o.Kind >= keyspace.List:
+		a = amount{o.Length(), o.Bytes()}
 	}
-	e.visits = append(e.visits, visit{dbKey{db, o.key}, a})
+	e.visits = append(e.visits, visit{keyspace.Key{DB: db, Name: o.Key}, a})
 }
 
 // visitAll notes that a script's command goes through all keys of a database.
 func (e *earnings) visitAll(db, keys int) {
-	e.visits = append(e.visits, visit{dbKey{db: -1 - db}, amount{elements: keys}})
+	e.visits = append(e.visits, visit{keyspace.Key{DB: -1 - db}, amount{elements: keys}})
 }
 
 // fold adds the keys that were visited for the first time to stored.
 func (e *earnings) fold() {
 	if e.visited == nil {
-		e.visited = map[dbKey]struct{}{}
+		e.visited = map[keyspace.Key]struct{}{}
 	}
 	for _, v := range e.visits {
 		if len(e.visited) == maxVisited {
 			e.stored = amount{math.MaxInt32, int(e.data)}
 			break
 		}
-		if _, ok := e.visited[v.dbKey]; !ok {
-			e.visited[v.dbKey] = struct{}{}
+		if _, ok := e.visited[v.Key]; !ok {
+			e.visited[v.Key] = struct{}{}
 			e.stored.elements += v.elements
 			e.stored.bytes += v.bytes
 		}

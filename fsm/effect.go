@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -32,7 +33,7 @@ type effect struct {
 // moves reports whether the request takes, finishes or moves jobs, without multiplying them.
 func (e *effect) moves() bool { return e.taken > 0 && e.queued <= e.taken }
 
-// add records a command that has just run. It must be called before accountDirty.
+// add records a command that has just run. It must be called before measure.
 func (e *effect) add(s *State, c *Command, args [][]byte, reply *resp.Value) {
 	if reply.IsError() {
 		return
@@ -40,7 +41,7 @@ func (e *effect) add(s *State, c *Command, args [][]byte, reply *resp.Value) {
 	stores := c.Flags&spec.DenyOOM != 0
 	e.stores = e.stores || stores
 	e.payload = e.payload || stores && !storesNames(c, args)
-	if len(s.dirty) == 0 {
+	if len(s.keys.Changes()) == 0 {
 		return
 	}
 	switch c.Name {
@@ -61,8 +62,8 @@ func (e *effect) add(s *State, c *Command, args [][]byte, reply *resp.Value) {
 		e.taken += min(len(reply.Elems), 1)
 		return
 	}
-	for i := range s.dirty {
-		e.addLength(&s.dirty[i], stores)
+	for _, change := range s.keys.Changes() {
+		e.addLength(&change, stores)
 	}
 }
 
@@ -73,16 +74,16 @@ func storesNames(c *Command, args [][]byte) bool {
 
 // addLength records how the length of a container has changed. Commands such as RENAME seem to add
 // elements, but do not store any.
-func (e *effect) addLength(u *dirtyItem, stores bool) {
-	kind, length := u.o.kind, u.o.length()
-	switch added := length - u.length; {
-	case kind == kindHash || kind == kindSet:
-	case added < 0 && kind != kindStream:
+func (e *effect) addLength(u *keyspace.Change, stores bool) {
+	kind, before, length := u.Lengths()
+	switch added := length - before; {
+	case kind == keyspace.Hash || kind == keyspace.Set:
+	case added < 0 && kind != keyspace.Stream:
 		e.taken -= added
 	case added <= 0 || !stores:
-	case kind == kindList:
+	case kind == keyspace.List:
 		e.queued += added
-	case kind == kindZSet && length <= maxRegistry:
+	case kind == keyspace.ZSet && length <= maxRegistry:
 		e.noted += added
 	default:
 		e.filed += added

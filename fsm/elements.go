@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -19,8 +20,8 @@ func (tx *Tx) listed(c value.Container, small bool) bool {
 	if !tx.has(level.CompactScan) {
 		return small
 	}
-	tx.charge(cost.Times(min(c.Size(), maxFields), cost.Element))
-	encoding := encodingOf(&object{box: boxed(c)})
+	tx.Charge(cost.Times(min(c.Size(), maxFields), cost.Element))
+	encoding := encodingOf(keyspace.New(keyspace.String, c))
 	return encoding != "hashtable" && encoding != "skiplist"
 }
 
@@ -50,9 +51,9 @@ func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.C
 	}
 	found, next := room.scanned(opt, d.Size(), values), uint64(0)
 	look := func(e *value.Entry[V]) bool {
-		tx.charge(cost.Element)
+		tx.Charge(cost.Element)
 		if !opt.matching || tx.matches(opt.match, e.Key) {
-			tx.charge(cost.Lookup)
+			tx.Charge(cost.Lookup)
 			found = show(found, &room, e, &opt)
 		}
 		return true
@@ -61,7 +62,7 @@ func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.C
 		d.Each(look)
 	} else {
 		if d.InOrder() { // Page has to sort it
-			tx.charge(cost.Sort(d.Size(), 0) + cost.Read(d.Bytes()))
+			tx.Charge(cost.Sort(d.Size(), 0) + cost.Read(d.Bytes()))
 		}
 		next = d.Page(cursor, opt.count, look)
 	}
@@ -130,10 +131,10 @@ func (tx *Tx) draws(n int, count int64, values int) (drawn int, r room, fail res
 	default:
 		drawn = int(min(count, int64(n)))
 		if drawn < n {
-			tx.charge(cost.Times(drawn, cost.Insert)) // for the set of those drawn
+			tx.Charge(cost.Times(drawn, cost.Insert)) // for the set of those drawn
 		}
 	}
-	tx.charge(cost.Times(drawn, cost.Lookup))
+	tx.Charge(cost.Times(drawn, cost.Lookup))
 	return drawn, tx.room(cost.Times(drawn, values)), resp.Nil
 }
 
@@ -179,7 +180,7 @@ func hrandField(tx *Tx, args [][]byte) resp.Value {
 		if !ok {
 			return fail
 		}
-		tx.charge(cost.Lookup)
+		tx.Charge(cost.Lookup)
 		return resp.Str(h.all(tx).At(tx.random(h.Size())).Key)
 	}
 	count, fail := parseDraws(args[2])

@@ -6,10 +6,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
-	"github.com/trivetdb/trivet/resp"
 )
 
 // A state is encoded as
@@ -18,7 +17,7 @@ import (
 //	index(8) now(8)
 //	n { id(8) life(4) seq(v) n(v) { reply(s) } }    origins by id
 //	{ mark(1) section }                             see sections; empty ones are left out
-//	{ db+1(1) n(v) { key(s) kind(1) expireAt(8) rev(v) value } } 0(1)    see scheduleDB, jobsDB
+//	{ db+1(1) n(v) { key(s) kind(1) ExpireAt(8) rev(v) value } } 0(1)    see ScheduleDB, JobsDB
 //	crc32c(4) of all before
 //
 // where v is a varint, s a string after its length as a varint, and a number in
@@ -59,7 +58,7 @@ func (f *Frozen) encode(e *value.Encoder) (err error) {
 	} else {
 		e.Byte(levelFormat)
 	}
-	e.Fixed64(f.index)
+	e.Fixed64(f.keys.Index)
 	e.Fixed64(uint64(f.now))
 	encodeOrigins(e, f.origins)
 	for i := range sections {
@@ -68,12 +67,7 @@ func (f *Frozen) encode(e *value.Encoder) (err error) {
 			sec.encode(e, f)
 		}
 	}
-	for db := range f.dbs {
-		if f.dbs[db].size > 0 {
-			e.Byte(byte(db + 1))
-			encodeKeyspace(e, &f.dbs[db])
-		}
-	}
+	f.keys.EncodeKeys(e)
 	e.Byte(0)
 	return e.Finish()
 }
@@ -88,69 +82,6 @@ func encodeOrigins(e *value.Encoder, origins map[uint64]origin) {
 		e.Uvarint(uint64(len(o.replies)))
 		for _, v := range o.replies {
 			e.Value(v)
-		}
-	}
-}
-
-func encodeKeyspace(e *value.Encoder, k *keyspace) {
-	e.Uvarint(uint64(k.size))
-	for o := range k.all() {
-		e.String(o.key)
-		encodeObject(e, o)
-	}
-}
-
-// form returns the kind in the encoding. Streams with groups or producers have their own, and so have
-// hashes with fields that expire. Versions that do not know these stop there, and do not lose a part
-// of the value.
-func (o *object) form() kind {
-	switch v := o.held().(type) {
-	case *coldValue:
-		return v.form
-	case *value.ExpiringHash:
-		return kindExpiringHash
-	case *value.Stream:
-		if v.Producers.Has() {
-			return kindProducedStream
-		}
-		if v.Groups.Len() > 0 {
-			return kindGroupedStream
-		}
-	}
-	return o.kind
-}
-
-func encodeObject(e *value.Encoder, o *object) {
-	form, cold := o.form(), o.cold()
-	if cold != nil && e.Image() {
-		e.Byte(byte(form) | coldForm)
-	} else {
-		e.Byte(byte(form))
-	}
-	e.Fixed64(uint64(o.expireAt()))
-	e.Uvarint(o.rev)
-	if cold != nil {
-		cold.encode(e)
-	} else {
-		encodeValue(e, o, form)
-	}
-}
-
-// encodeValue writes the value of an object that is not cold as a whole.
-func encodeValue(e *value.Encoder, o *object, kind kind) {
-	s, _ := o.held().(*value.Stream)
-	switch o.kind {
-	case kindString, kindInteger:
-		o.text().Encode(e)
-	case kindClassic:
-		e.Value(o.val().(resp.Value))
-	default:
-		o.val().(value.Container).Encode(e)
-		if kind == kindGroupedStream || kind == kindProducedStream {
-			s.EncodeGroups(e)
-		}
-		if kind == kindProducedStream {
-			s.EncodeProducers(e)
 		}
 	}
 }
@@ -194,9 +125,11 @@ var sections = [...]section{
 	// n(v) { index(v) }: skipped entries
 	{markSkipped, func(f *Frozen) bool { return len(f.skipped) > 0 }, encodeSkipped, decodeSkipped},
 	// { rev(v) }: each database's last swap
-	{markSwaps, (*Frozen).swapped, encodeSwaps, decodeSwaps},
+	{markSwaps, func(f *Frozen) bool { return f.keys.Swapped() },
+		func(e *value.Encoder, f *Frozen) { f.keys.EncodeSwaps(e) }, func(d *value.Decoder, s *State) { s.keys.DecodeSwaps(d) }},
 	// floor(v) n(v) { db(1) key(s) index(v) }
-	{markTombstones, func(f *Frozen) bool { return len(f.tombstones.all) > 0 || f.tombstones.floor > 0 }, encodeTombstones, decodeTombstones},
+	{markTombstones, func(f *Frozen) bool { return f.keys.HasTombstones() },
+		func(e *value.Encoder, f *Frozen) { f.keys.EncodeTombstones(e) }, func(d *value.Decoder, s *State) { s.keys.DecodeTombstones(d) }},
 	// uses(v) n(v) { body(s) used(v) loaded(1) }: by SHA1
 	{markScripts, func(f *Frozen) bool { return f.scripts.uses > 0 }, encodeScripts, decodeScripts},
 	// n(v) { code(s) }: by name
@@ -211,7 +144,7 @@ var sections = [...]section{
 	{markLoading, func(f *Frozen) bool { return f.loading != nil }, encodeLoading, decodeLoading},
 	// n(v) { origin(8) id(8) size(v) at(8) got(s) }
 	{markLarge, func(f *Frozen) bool { return len(f.large) > 0 }, encodeLarge, decodeLarge},
-	// n(v) { origin(8) life(4) id(v) seq(v) place+1(v) db(1) key(s) end(1) [expireAt(8)] elements }: see endBack
+	// n(v) { origin(8) life(4) id(v) seq(v) place+1(v) db(1) key(s) end(1) [ExpireAt(8)] elements }: see endBack
 	{markDeliveries, func(f *Frozen) bool { return len(f.deliveries.list) > 0 }, encodeDeliveries, decodeDeliveries},
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v)
 	{markShortage, func(f *Frozen) bool { return f.shortage != shortage{} }, encodeShortage, decodeShortage},
@@ -231,36 +164,46 @@ func sectionOf(mark byte) *section {
 	return nil
 }
 
-func (d *decoding) state() (*State, error) {
+// decodeState reads a state. See Keyspace.NewLoader for limit and beside.
+func decodeState(d *value.Decoder, e Eviction, limit int, beside *keyspace.Keyspace) (*State, error) {
 	s := NewState()
-	s.eviction = d.eviction
-	d.Watch(d)
-	if err := decodeHeader(d.Decoder); err != nil {
+	s.SetEviction(e)
+	loader := s.keys.NewLoader(d, limit, beside)
+	if err := decodeHeader(d); err != nil {
 		return nil, err
 	}
-	s.index = d.Fixed64()
+	s.keys.Index = d.Fixed64()
 	if s.now = int64(d.Fixed64()); s.now < 0 {
 		d.Fail("time before 1970")
 	}
-	decodeOrigins(d.Decoder, s)
+	decodeOrigins(d, s)
 	for mark := d.Byte(); mark != 0 && d.Err == nil; mark = d.Byte() {
 		if sec := sectionOf(mark); sec != nil {
-			sec.decode(d.Decoder, s)
+			sec.decode(d, s)
 			continue
 		}
 		db := int(mark) - 1
-		if db >= len(s.dbs) || s.dbs[db].size > 0 {
-			d.Fail("database %d", db)
-			break
-		}
-		d.keyspace(s, db)
+		loader.Database(db, func(key string, o *keyspace.Object) string { return s.misplaced(db, key, o) })
 	}
 	d.Finish()
 	if d.Err != nil {
 		return nil, d.Err
 	}
-	s.pinnedBefore = s.pinned()
+	s.pinnedBefore = s.keys.Pinned()
 	return s, nil
+}
+
+// misplaced says why a decoded object cannot be at a key, or returns "".
+func (s *State) misplaced(db int, key string, o *keyspace.Object) string {
+	switch {
+	case db == keyspace.ScheduleDB && (key != string(scheduleKey) || o.Kind != keyspace.ZSet):
+		return "schedule that is none"
+	case db >= keyspace.JobsDB && !isJobTable(key, o):
+		return "jobs that are none"
+	case !level.NewerValues.On(s.level) && o.HasNewerValue():
+		return "value of a later level"
+	}
+	return ""
 }
 
 func decodeHeader(d *value.Decoder) error {
@@ -291,88 +234,4 @@ func decodeOrigins(d *value.Decoder, s *State) {
 		}
 		s.origins[id] = o
 	}
-}
-
-func (d *decoding) keyspace(s *State, db int) {
-	k := &s.dbs[db]
-	n := d.Uvarint()
-	if n == 0 {
-		d.Fail("empty database")
-	}
-	for ; n > 0 && d.Err == nil; n-- {
-		key := []byte(d.String())
-		o := decodeObject(d.Decoder)
-		if d.Err != nil {
-			return
-		}
-		switch {
-		case db == scheduleDB && (string(key) != string(scheduleKey) || o.kind != kindZSet):
-			d.Fail("schedule that is none")
-			return
-		case db >= jobsDB && !isJobTable(string(key), o):
-			d.Fail("jobs that are none")
-			return
-		case k.get(key) != nil:
-			d.Fail("key that comes twice")
-			return
-		case o.rev > s.index || o.expireAt() < 0:
-			d.Fail("key of another time")
-			return
-		case !level.NewerValues.On(s.level) && o.hasNewerValue():
-			d.Fail("value of a later level")
-			return
-		}
-		// put takes o for a change at the state's index; the key keeps the index of its
-		// last one.
-		kept, _ := k.put(s, key, o)
-		s.accountDirty()
-		kept.rev = o.rev
-		if c := kept.cold(); c != nil {
-			kept.hold(c)
-		}
-		d.added(k, kept)
-	}
-}
-
-func decodeObject(d *value.Decoder) *object {
-	o := &object{kind: kind(d.Byte()), due: dueAt(int64(d.Fixed64()), ""), rev: d.Uvarint()}
-	if form := o.kind &^ coldForm; d.Image() && form != o.kind {
-		o.kind = form.plain()
-		o.hold(decodeColdValue(d, form))
-		return o
-	}
-	decodeValue(d, o, 1) // 1 is the epoch in which a state begins, see NewStateAt
-	return o
-}
-
-// decodeValue reads the value of an object, whose kind is still that of the encoding.
-func decodeValue(d *value.Decoder, o *object, epoch uint64) {
-	switch o.kind {
-	case kindString:
-		o.str = d.String()
-	case kindInteger:
-		o.str = d.String()
-		if _, ok := num.Parse([]byte(o.str)); !ok {
-			d.Fail("bad integer")
-		}
-	case kindClassic:
-		o.box = boxed(d.Value())
-	default:
-		if k, ok := containerKinds[o.kind]; ok {
-			o.kind, o.box = o.kind.plain(), boxed(k.decode(d, epoch))
-		} else if d.Err == nil {
-			d.Err = fmt.Errorf("value of kind %d: %w", o.kind, ErrNewer)
-		}
-	}
-}
-
-// plain returns the kind of an object whose kind in the encoding is k.
-func (k kind) plain() kind {
-	switch k {
-	case kindGroupedStream, kindProducedStream:
-		return kindStream
-	case kindExpiringHash:
-		return kindHash
-	}
-	return k
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -40,7 +41,7 @@ var ErrDamaged = errors.New("damaged data")
 
 // ErrNewer is wrapped by the errors of entries and snapshots that only a newer
 // version of trivet can read.
-var ErrNewer = errors.New("written by a newer version of trivet")
+var ErrNewer = level.ErrNewer
 
 // An entry is encoded as
 //
@@ -259,7 +260,7 @@ func (d *decoder) group(at uint64) (h groupHeader, commands uint64) {
 	if level.WorkLimits.On(at) && head&limitedGroup != 0 {
 		h.workLimit, head = int(min(max(d.uvarint(), cost.Limit), maxWorkLimit)), head&^limitedGroup
 	}
-	if commands = d.uvarint(); head >= Databases {
+	if commands = d.uvarint(); head >= keyspace.Databases {
 		d.fail()
 	}
 	h.db = int(head)

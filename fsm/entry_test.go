@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
@@ -114,7 +115,7 @@ func TestApplyRefusesWhatItDoesNotKnow(t *testing.T) {
 	}{
 		"command":   {unknown.Append(nil, 0), ErrNewer},
 		"arity":     {groupOf(Lookup("GET"), bulks("GET"), nil).Append(nil, 0), ErrNewer},
-		"database":  {groupOf(Lookup("DEL"), bulks("DEL", "k"), nil).Append(nil, Databases), ErrDamaged},
+		"database":  {groupOf(Lookup("DEL"), bulks("DEL", "k"), nil).Append(nil, keyspace.Databases), ErrDamaged},
 		"end":       {[]byte{0, 1, 2}, ErrDamaged},
 		"no name":   {[]byte{0, 1, 0}, ErrDamaged},
 		"many args": {append([]byte{0, 1}, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f), ErrDamaged},

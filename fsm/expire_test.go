@@ -58,10 +58,10 @@ func TestExpiryIsInOrderAndBounded(t *testing.T) {
 // due returns all deadlines, and the database of each.
 func due(s *State) map[*value.Deadline]int {
 	all := map[*value.Deadline]int{}
-	for db := range s.dbs {
-		for o := range s.dbs[db].all() {
-			if o.due != nil {
-				all[o.due] = db
+	for db := range s.keys.DBs {
+		for o := range s.keys.DBs[db].All() {
+			if o.Due != nil {
+				all[o.Due] = db
 			}
 		}
 	}

@@ -50,7 +50,7 @@ var failpoints = map[string]func(handler) handler{
 	"forget": sometimes(func(tx *Tx, args [][]byte, do handler) resp.Value {
 		before := tx.st.save()
 		v := do(tx, args)
-		tx.st.accountDirty()
+		tx.st.measure()
 		tx.st.rollback(&before)
 		tx.st.dropOutbox(before.mark)
 		return v
@@ -69,7 +69,7 @@ var failpoints = map[string]func(handler) handler{
 			}
 			was, ok := replies[string(args[1])]
 			replies[string(args[1])] = v
-			if ok && tx.st.index%8 == 0 {
+			if ok && tx.st.keys.Index%8 == 0 {
 				return was
 			}
 			return v
@@ -102,7 +102,7 @@ var failpoints = map[string]func(handler) handler{
 func sometimes(f func(tx *Tx, args [][]byte, do handler) resp.Value) func(handler) handler {
 	return func(do handler) handler {
 		return func(tx *Tx, args [][]byte) resp.Value {
-			if tx.st.index%8 != 0 {
+			if tx.st.keys.Index%8 != 0 {
 				return do(tx, args)
 			}
 			return f(tx, args, do)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -157,15 +158,15 @@ func wire(commands string) (b []byte) {
 // holdings describes all that a standby has to keep, a line for each key.
 func holdingsOf(t *testing.T, s *State) []string {
 	var lines []string
-	for db := range s.dbs {
-		for o := range s.dbs[db].all() {
+	for db := range s.keys.DBs {
+		for o := range s.keys.DBs[db].All() {
 			var b bytes.Buffer
 			e := value.NewEncoder(&b)
-			encodeValue(e, o, o.form())
+			keyspace.EncodeValue(e, o, o.Form())
 			if err := e.Finish(); err != nil {
 				t.Fatal(err)
 			}
-			lines = append(lines, fmt.Sprintf("db %d, %q, kind %d, until %d: %q", db, o.key, o.form(), o.expireAt(), b.Bytes()))
+			lines = append(lines, fmt.Sprintf("db %d, %q, kind %d, until %d: %q", db, o.Key, o.Form(), o.ExpireAt(), b.Bytes()))
 		}
 	}
 	for l := range s.functions.all {

@@ -26,16 +26,19 @@ func (s *State) TakeFlows() []Flow {
 	return flows
 }
 
-// flow records how an object changed that was just measured.
-func (s *State) flow(u *dirtyItem) {
-	length := u.o.length()
-	if kind := u.o.kind; kind == kindHash || kind == kindSet || length == u.length || len(s.flows) == maxFlows {
-		return
+// measure is Keyspace.Measure with flows.
+func (s *State) measure() {
+	switch {
+	case len(s.keys.Changes()) == 0:
+	case s.flowing:
+		s.keys.Measure(s.flow)
+	default:
+		s.keys.Measure(nil)
 	}
-	for db := range s.dbs {
-		if &s.dbs[db] == u.in {
-			s.flows = append(s.flows, Flow{db, u.o.key, length - u.length, length})
-			return
-		}
+}
+
+func (s *State) flow(db int, key string, change, length int) {
+	if len(s.flows) < maxFlows {
+		s.flows = append(s.flows, Flow{db, key, change, length})
 	}
 }

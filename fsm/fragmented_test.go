@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/test/grammar"
 	"github.com/trivetdb/trivet/test/random"
@@ -98,7 +99,7 @@ func TestRandomReplicas(t *testing.T) {
 // The commands work on copies, which have the layout of their originals.
 func TestFragmentedValues(t *testing.T) {
 	t.Parallel()
-	const originalsDB = Databases - 1
+	const originalsDB = keyspace.Databases - 1
 	r := newReplicas(t, NewestLevel)
 	w := newWorkload(t, func(c *Command) bool { // these would drop the originals, or refuse the copies
 		return c.Name == "FLUSHALL" || c.Name == "SWAPDB" || c.Name == "LOAD|END" || c.Name == "SETTINGS|SET" || c.Name == "SIMPLEDB|FLUSHALL"
@@ -265,7 +266,7 @@ func (f fragmenter) keys() {
 	f.each(3*f.size, []string{"MSET"}, func(i int) []string { return []string{member(i), "v"} })
 	f.r.do("EVAL", "for i = 1, ARGV[1] do redis.call('PEXPIRE', i, 1 + i * 7919 % 10007) end", "0", strconv.Itoa(f.size/2))
 	f.each(2*f.size, []string{"DEL"}, f.doomed)
-	colliding := random.SameHash(2 * splitSize)
+	colliding := random.SameHash(2 * keyspace.SplitSize)
 	f.each(len(colliding), []string{"MSET"}, func(i int) []string { return []string{colliding[i], "v"} })
-	f.r.do(append([]string{"DEL"}, colliding[splitSize/2:]...)...) // the shard stays split, unless it is decoded
+	f.r.do(append([]string{"DEL"}, colliding[keyspace.SplitSize/2:]...)...) // the shard stays split, unless it is decoded
 }

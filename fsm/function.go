@@ -194,7 +194,7 @@ const maxLibraryBytes = 64 << 20
 func functionDump(tx *Tx, _ [][]byte) resp.Value {
 	var code []string
 	for l := range tx.st.functions.all {
-		tx.charge(cost.Made(2 * len(l.Code)))
+		tx.Charge(cost.Made(2 * len(l.Code)))
 		code = append(code, l.Code)
 	}
 	return resp.Str(string(rdb.AppendLibraries(nil, code)))
@@ -212,7 +212,7 @@ func functionRestore(tx *Tx, args [][]byte) resp.Value {
 	if policy != "FLUSH" && policy != "APPEND" && policy != "REPLACE" {
 		return errRestorePolicy
 	}
-	tx.charge(cost.Made(len(args[2])))
+	tx.Charge(cost.Made(len(args[2])))
 	codes, fail := tx.parseFunctionDump(args[2])
 	if fail.IsError() {
 		return fail

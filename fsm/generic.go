@@ -1,13 +1,12 @@
 package fsm
 
 import (
-	"cmp"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -40,7 +39,7 @@ var genericCode = code{
 func del(tx *Tx, args [][]byte) resp.Value {
 	n := int64(0)
 	for _, key := range args[1:] {
-		tx.charge(cost.Insert)
+		tx.Charge(cost.Insert)
 		if tx.remove(key) {
 			tx.notifyDeleted(key)
 			n++
@@ -59,21 +58,7 @@ func exists(tx *Tx, args [][]byte) resp.Value {
 	return resp.Int(n)
 }
 
-// typeName returns the reply of TYPE. Arrays, dictionaries and nulls of classic clients
-// have a type of their own, which Redis does not know.
-func typeName(o *object) string {
-	switch {
-	case o == nil:
-		return "none"
-	case o.kind == kindClassic:
-		return "classic"
-	case o.kind > kindClassic:
-		return containerKinds[o.kind].name
-	}
-	return "string"
-}
-
-func typeOf(tx *Tx, args [][]byte) resp.Value { return resp.Status(typeName(tx.get(args[1]))) }
+func typeOf(tx *Tx, args [][]byte) resp.Value { return resp.Status(keyspace.TypeName(tx.get(args[1]))) }
 
 // expireConditions are the options of the EXPIRE commands.
 type expireConditions struct{ nx, xx, gt, lt bool }
@@ -125,9 +110,9 @@ func expire(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errExpireTime(name)
 	}
-	tx.charge(cost.Insert)
+	tx.Charge(cost.Insert)
 	o := tx.get(args[1])
-	if o == nil || !c.allow(o.expireAt(), at) {
+	if o == nil || !c.allow(o.ExpireAt(), at) {
 		return resp.Int(0)
 	}
 	if at <= tx.expiredBy() {
@@ -141,7 +126,7 @@ func expire(tx *Tx, args [][]byte) resp.Value {
 }
 
 func persist(tx *Tx, args [][]byte) resp.Value {
-	if o := tx.get(args[1]); o == nil || o.expireAt() == 0 {
+	if o := tx.get(args[1]); o == nil || o.ExpireAt() == 0 {
 		return resp.Int(0)
 	}
 	tx.expire(args[1], 0)
@@ -156,10 +141,10 @@ func remaining(tx *Tx, key []byte, answer func(at int64) int64) resp.Value {
 	switch {
 	case o == nil:
 		return resp.Int(-2)
-	case o.expireAt() == 0:
+	case o.ExpireAt() == 0:
 		return resp.Int(-1)
 	}
-	return resp.Int(answer(o.expireAt()))
+	return resp.Int(answer(o.ExpireAt()))
 }
 
 // seconds rounds milliseconds to seconds like Redis, but without overflow.
@@ -206,12 +191,12 @@ func move(tx *Tx, from, to []byte) bool {
 		return false
 	}
 	if string(from) != string(to) {
-		tx.charge(copyWork(o))
-		moved := o.cloneUnloaded(tx.st.epoch)
+		tx.Charge(copyWork(o))
+		moved := o.CloneUnloaded(tx.st.keys.Epoch())
 		tx.remove(from)
-		was := tx.keys().live(to, tx.expiredBy())
-		tx.remove(to) // as in Redis, the destination counts as a new key
-		tx.st.noteMoved(tx.putClone(to, moved))
+		was := tx.keys().Live(to, tx.expiredBy())
+		tx.remove(to)                                          // as in Redis, the destination counts as a new key
+		tx.st.keys.Allocated -= tx.put(to, moved).Allocation() // the value has only changed its key
 		tx.notify(notifyGeneric, "rename_from", from)
 		tx.notify(notifyGeneric, "rename_to", to)
 		tx.notifyReplaced(to, was, moved)
@@ -224,45 +209,22 @@ func keys(tx *Tx, args [][]byte) resp.Value {
 	return resp.Strs(tx.pick(math.MaxInt, func(key string, steps int) (bool, int) { return glob.Count(pattern, key, steps) })...)
 }
 
-// keyLook is the steps of visiting one of all keys, which is a cache miss.
-const keyLook = cost.Push
-
-// pick returns up to most keys for which want is true, in the order of keyspace.all and
-// without expired ones. It calls want in an order that differs between nodes, so want must neither
-// change the state nor charge. It is told how many steps it may take, and returns those it took.
+// pick returns up to most keys that have not expired, and for which want is true; see DB.Select.
 func (tx *Tx) pick(most int, want func(key string, steps int) (bool, int)) (found []string) {
 	room := tx.room(1)
-	if tx.keys().size == 0 { // whether it still has shards depends on the node's history
+	if tx.keys().Len() == 0 { // whether it still has shards depends on the node's history
 		return nil
 	}
 	if tx.script && tx.budget.script != nil {
-		tx.budget.script.visitAll(tx.db, tx.keys().size)
+		tx.budget.script.visitAll(tx.db, tx.keys().Len())
 	}
-	for at := range tx.keys().shards {
-		sh := &tx.keys().shards[at]
-		tx.charge(cost.Element + cost.Times(sh.size, keyLook))
-		var part []string
-		spent, allowed := 0, tx.meter.AtOnce()
-		sh.all(func(o *object) {
-			if spent > allowed {
-				return
-			}
-			ok, steps := want(o.key, allowed-spent)
-			if spent += steps; ok {
-				part = append(part, o.key)
-			}
-		})
-		tx.chargeAtOnce(spent)
-		tx.charge(cost.Sort(len(part), 0))
-		slices.Sort(part)
-		for _, key := range part {
-			if len(found) == most {
-				return found
-			}
-			if tx.peek([]byte(key)) != nil {
-				room.take(1, len(key))
-				found = append(found, key)
-			}
+	for key := range tx.keys().Select(tx, want) {
+		if len(found) == most {
+			break
+		}
+		if tx.peek([]byte(key)) != nil {
+			room.take(1, len(key))
+			found = append(found, key)
 		}
 	}
 	return found
@@ -273,72 +235,24 @@ func randomKey(tx *Tx, _ [][]byte) resp.Value {
 	// Expired keys do not count, but are rare: draw again up to 100 times, then
 	// search for a key that has not expired.
 	for range 100 {
-		if k.size == 0 {
+		if k.Len() == 0 {
 			return resp.Nil
 		}
-		if key := k.at(tx, tx.random(k.size)); tx.peek([]byte(key)) != nil {
+		if key := k.KeyAt(tx, tx.random(k.Len())); tx.peek([]byte(key)) != nil {
 			return resp.Str(key)
 		}
 	}
 	if tx.has(level.CheapRandomKey) {
-		return k.anyLive(tx)
+		if o := k.AnyLive(tx, tx.random, tx.now); o != nil {
+			return resp.Str(o.Key)
+		}
+		return resp.Nil
 	}
-	tx.charge(cost.Times(k.size, cost.Lookup))
-	for o := range k.all() {
-		if tx.peek([]byte(o.key)) != nil {
-			return resp.Str(o.key)
+	tx.Charge(cost.Times(k.Len(), cost.Lookup))
+	for o := range k.All() {
+		if tx.peek([]byte(o.Key)) != nil {
+			return resp.Str(o.Key)
 		}
 	}
 	return resp.Nil
-}
-
-// anyLive returns a key that has not expired, or null: the least one of the first shard that has
-// any, from a random shard on. It leaves the expired ones to later entries.
-func (k *keyspace) anyLive(tx *Tx) resp.Value {
-	start := tx.random(shards)
-	for i := 0; i < shards && k.size > 0; i++ {
-		sh := &k.shards[(start+i)%shards]
-		tx.charge(1 + cost.Times(sh.size, keyLook))
-		var least *object
-		sh.all(func(o *object) {
-			if !o.expired(tx.now) && (least == nil || o.key < least.key) {
-				least = o
-			}
-		})
-		if least != nil {
-			return resp.Str(least.key)
-		}
-	}
-	return resp.Nil
-}
-
-// at returns the key at an index in the order of keyspace.all. Sorting one shard makes it
-// the same key on all nodes.
-func (k *keyspace) at(tx *Tx, place int) string {
-	tx.charge(shards / 8)
-	for at := range k.shards {
-		sh := &k.shards[at]
-		if place < sh.size {
-			tx.charge(cost.Times(sh.size, keyLook) + cost.Sort(sh.size, 0))
-			return sh.sorted()[place].key
-		}
-		place -= sh.size
-	}
-	return ""
-}
-
-// A hashedKey is a key with its hash, which is its position for SCAN.
-type hashedKey struct {
-	hash uint64
-	key  string
-}
-
-// sortByHash sorts keys as SCAN returns them.
-func sortByHash(keys []hashedKey) {
-	slices.SortFunc(keys, func(a, b hashedKey) int {
-		if a.hash != b.hash { // cmp.Or would compare the keys each time
-			return cmp.Compare(a.hash, b.hash)
-		}
-		return strings.Compare(a.key, b.key)
-	})
 }

@@ -202,9 +202,9 @@ func searchShape(tx *Tx, z *value.SortedSet, s *geo.Shape, limit int64) (hits []
 	for _, cell := range s.Cells() {
 		low, high := cell.Scores()
 		from, to := z.ScoreRange(value.ScoreBound{Score: float64(low)}, value.ScoreBound{Score: float64(high), Open: true})
-		tx.charge(2 * cost.Lookup)
+		tx.Charge(2 * cost.Lookup)
 		for ; from < to; from += searchChunk {
-			tx.charge(min(to-from, searchChunk) * geoLook)
+			tx.Charge(min(to-from, searchChunk) * geoLook)
 			z.Each(from, min(to, from+searchChunk), false, func(it value.Item) {
 				if limit > 0 && int64(len(hits)) >= limit {
 					return

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/geo"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -207,7 +208,7 @@ func (q *geoQuery) run(tx *Tx, z *value.SortedSet) resp.Value {
 		order = 1
 	}
 	if order != 0 {
-		tx.charge(3 * cost.Sort(len(hits), 0)) // hits are large
+		tx.Charge(3 * cost.Sort(len(hits), 0)) // hits are large
 		slices.SortStableFunc(hits, func(a, b geoHit) int { return order * a.compare(b) })
 	}
 	if q.count > 0 {
@@ -238,7 +239,7 @@ func (h geoHit) compare(other geoHit) int {
 
 // keep stores the hits.
 func (q *geoQuery) keep(tx *Tx, hits []geoHit) resp.Value {
-	tx.charge(cost.Times(len(hits), cost.Push))
+	tx.Charge(cost.Times(len(hits), cost.Push))
 	items := make([]value.Item, 0, len(hits))
 	for i := range hits {
 		it := hits[i].Item
@@ -287,7 +288,7 @@ func (q *geoQuery) show(tx *Tx, h *geoHit) resp.Value {
 // positionsAt returns the sorted set at a key, or nil.
 func positionsAt(tx *Tx, key []byte) (*value.SortedSet, resp.Value) {
 	tx.missing(key)
-	z, ok, fail := view[*value.SortedSet](tx, key, kindZSet)
+	z, ok, fail := view[*value.SortedSet](tx, key, keyspace.ZSet)
 	if !ok {
 		z = nil
 	}

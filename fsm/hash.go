@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -35,9 +36,9 @@ var hashCode = code{
 func (tx *Tx) hash(key []byte) (h hashView, ok bool, fail resp.Value) {
 	o := tx.get(key)
 	switch {
-	case o == nil || o.kind != kindHash && tx.holdsNone(o, kindHash):
+	case o == nil || o.Kind != keyspace.Hash && tx.holdsNone(o, keyspace.Hash):
 		return h, false, resp.Nil
-	case o.kind != kindHash:
+	case o.Kind != keyspace.Hash:
 		return h, false, errWrongType
 	}
 	return tx.hashIn(o), true, resp.Nil
@@ -48,13 +49,13 @@ func (tx *Tx) hash(key []byte) (h hashView, ok bool, fail resp.Value) {
 func (tx *Tx) changeHash(key []byte, n int) (h hashView, fail resp.Value) {
 	o := tx.get(key)
 	switch {
-	case o == nil || o.kind != kindHash && tx.holdsNone(o, kindHash):
-		o = tx.begin(key, o, kindHash)
-	case o.kind != kindHash:
+	case o == nil || o.Kind != keyspace.Hash && tx.holdsNone(o, keyspace.Hash):
+		o = tx.begin(key, o, keyspace.Hash)
+	case o.Kind != keyspace.Hash:
 		return h, errWrongType
 	default:
-		if o.fieldsExpire() {
-			tx.charge(cost.Times(n, 2*cost.Rank))
+		if o.FieldsExpire() {
+			tx.Charge(cost.Times(n, 2*cost.Rank))
 		}
 		o = tx.edit(key, o)
 	}
@@ -70,7 +71,7 @@ func hset(tx *Tx, args [][]byte) resp.Value {
 		if !ok {
 			h = hashView{Hash: &value.Hash{}}
 		}
-		tx.charge(h.Comparing(args[2:], 2, n))
+		tx.Charge(h.Comparing(args[2:], 2, n))
 	}
 	h, fail := tx.changeHash(args[1], len(args)/2-1)
 	if fail.IsError() {
@@ -96,12 +97,12 @@ func hsetNX(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	if ok {
-		tx.charge(h.Search(len(args[2])))
+		tx.Charge(h.Search(len(args[2])))
 		if h.has(string(args[2])) {
 			return resp.Int(0)
 		}
 	}
-	tx.charge(cost.Insert + cost.Made(len(args[2])+len(args[3])))
+	tx.Charge(cost.Insert + cost.Made(len(args[2])+len(args[3])))
 	h, _ = tx.changeHash(args[1], 1)
 	h.put(string(args[2]), tx.keep(args[3]))
 	tx.notifyFields("hset", args[1], tx.fieldNames(args[2:], 2))
@@ -112,7 +113,7 @@ func hsetNX(tx *Tx, args [][]byte) resp.Value {
 func (tx *Tx) field(args [][]byte) (value string, ok bool, fail resp.Value) {
 	h, ok, fail := tx.hash(args[1])
 	if ok {
-		tx.charge(h.Search(len(args[2])))
+		tx.Charge(h.Search(len(args[2])))
 		if tx.modest && h.Bytes() > holdStep { // it may have to wait for its turn before it loads a long value
 			n, _ := h.length(string(args[2]))
 			tx.glance(n)
@@ -126,7 +127,7 @@ func (tx *Tx) field(args [][]byte) (value string, ok bool, fail resp.Value) {
 func (tx *Tx) fieldLength(args [][]byte) (n int, ok bool, fail resp.Value) {
 	h, ok, fail := tx.hash(args[1])
 	if ok {
-		tx.charge(h.Search(len(args[2])))
+		tx.Charge(h.Search(len(args[2])))
 		n, ok = h.length(string(args[2]))
 	}
 	return n, ok, fail
@@ -157,7 +158,7 @@ func hstrlen(tx *Tx, args [][]byte) resp.Value {
 }
 
 func hlen(tx *Tx, args [][]byte) resp.Value {
-	return tx.lengthAt(args[1], kindHash)
+	return tx.lengthAt(args[1], keyspace.Hash)
 }
 
 func hmget(tx *Tx, args [][]byte) resp.Value {
@@ -171,7 +172,7 @@ func hmget(tx *Tx, args [][]byte) resp.Value {
 		if !ok {
 			break
 		}
-		tx.charge(h.Search(len(field)))
+		tx.Charge(h.Search(len(field)))
 		if value, there := h.get(string(field)); there {
 			values[i] = room.str(value)
 		}
@@ -231,7 +232,7 @@ func hdel(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return orZero(fail)
 	}
-	tx.charge(h.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
+	tx.Charge(h.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
 	deleted := int64(0)
 	var names []string
 	for _, arg := range args[2:] {
@@ -272,7 +273,7 @@ func hincrBy(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errOverflow
 	}
-	tx.charge(cost.Insert + cost.Made(len(args[2])))
+	tx.Charge(cost.Insert + cost.Made(len(args[2])))
 	h, _ := tx.changeHash(args[1], 1)
 	h.update(string(args[2]), num.Format(sum))
 	tx.notifyFields("hincrby", args[1], tx.fieldNames(args[2:], 2))
@@ -283,7 +284,7 @@ func hincrBy(tx *Tx, args [][]byte) resp.Value {
 const floatWork = 1000
 
 func hincrByFloat(tx *Tx, args [][]byte) resp.Value {
-	tx.charge(floatWork + cost.Made(len(args[2])+len(args[3])))
+	tx.Charge(floatWork + cost.Made(len(args[2])+len(args[3])))
 	by, byFinite, ok := parseFloat(args[3])
 	switch {
 	case !ok:

@@ -42,7 +42,7 @@ func (r *retiming) values(list [][]byte, f func(field string)) resp.Value {
 		if r.hash.Hash == nil {
 			break
 		}
-		r.tx.charge(r.hash.Search(len(name)))
+		r.tx.Charge(r.hash.Search(len(name)))
 		if value, there := r.hash.get(string(name)); there {
 			values[i] = room.str(value)
 			f(string(name))
@@ -72,7 +72,7 @@ func (opt *fieldOptions) admits(tx *Tx, h hashView, pairs [][]byte) bool {
 		return true
 	}
 	for i := 0; i < len(pairs); i += 2 {
-		tx.charge(h.Search(len(pairs[i])))
+		tx.Charge(h.Search(len(pairs[i])))
 		if h.has(string(pairs[i])) != opt.fxx {
 			return false
 		}
@@ -93,12 +93,12 @@ func hsetEX(tx *Tx, args [][]byte) resp.Value {
 		h.Hash = &value.Hash{}
 	}
 	pairs := opt.fields
-	tx.charge(h.Comparing(pairs, 2, tx.chargeEach(pairs, cost.Insert/2)))
+	tx.Charge(h.Comparing(pairs, 2, tx.chargeEach(pairs, cost.Insert/2)))
 	if !opt.admits(tx, h, pairs) {
 		return resp.Int(0)
 	}
 	if opt.timed {
-		tx.charge(cost.Times(len(pairs)/2, retimeWork))
+		tx.Charge(cost.Times(len(pairs)/2, retimeWork))
 	}
 	h, _ = tx.changeHash(args[1], len(pairs)/2)
 	r := retiming{tx: tx, key: args[1], hash: h}

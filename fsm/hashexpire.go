@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -112,12 +113,8 @@ func (r *retiming) expire(field string, at int64) int64 {
 
 // begin makes a hash ready for deadlines.
 func (r *retiming) begin() {
-	k := r.tx.keys()
-	o := k.get(r.key)
-	h := value.NewExpiringHash(o.val().(*value.Hash))
-	h.Next = &value.Deadline{At: h.First(), Key: o.key}
-	k.hashes.Add(h.Next) // accountDirty corrects the time after the command
-	o.box = boxed(h)
+	o := r.tx.keys().Get(r.key)
+	r.tx.keys().ExpireFields(o)
 	r.hash = r.tx.hashIn(o)
 }
 
@@ -153,7 +150,7 @@ func eachField(tx *Tx, h *hashView, fields [][]byte, steps int, f func(field str
 		if h.Hash == nil {
 			continue
 		}
-		tx.charge(h.Search(len(name)))
+		tx.Charge(h.Search(len(name)))
 		if h.has(string(name)) {
 			answers[i] = resp.Int(f(string(name)))
 		}
@@ -249,11 +246,11 @@ type hashView struct {
 }
 
 // hashIn returns the hash in an object.
-func (tx *Tx) hashIn(o *object) hashView {
-	if t, ok := o.val().(*value.ExpiringHash); ok {
+func (tx *Tx) hashIn(o *keyspace.Object) hashView {
+	if t, ok := o.Value().(*value.ExpiringHash); ok {
 		return hashView{&t.Hash, t, tx.expiredBy()}
 	}
-	return hashView{Hash: o.val().(*value.Hash)}
+	return hashView{Hash: o.Value().(*value.Hash)}
 }
 
 // deadline returns when a field expires, 0 for never.
@@ -338,7 +335,7 @@ func (h hashView) live(tx *Tx) iter.Seq[value.Field] {
 	if h.Size() == h.Hash.Size() || !tx.has(level.CheapExpiredFields) {
 		return h.all(tx).Fields
 	}
-	tx.charge(cost.Times(h.Hash.Size(), fieldLook))
+	tx.Charge(cost.Times(h.Hash.Size(), fieldLook))
 	return func(yield func(value.Field) bool) {
 		h.Fields(func(f value.Field) bool { return h.expired(f.Name()) || yield(f) })
 	}
@@ -358,16 +355,16 @@ func living(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
 	if n > max(h.Size()/2, maxExpiredPerEntry) && tx.has(level.CheapExpiredFields) {
 		return survivors(tx, h)
 	}
-	tx.charge(cost.Times(n, 2*cost.Rank) + value.CloneWork(h))
-	c := h.Clone(tx.st.epoch + 1).(*value.ExpiringHash) // a new epoch: changes copy
+	tx.Charge(cost.Times(n, 2*cost.Rank) + value.CloneWork(h))
+	c := h.Clone(tx.st.keys.Epoch() + 1).(*value.ExpiringHash) // a new epoch: changes copy
 	c.Expire(tx.now, n)
 	return c
 }
 
 // survivors is living for a hash most of whose fields have expired: it copies the others.
 func survivors(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
-	view, c := hashView{&h.Hash, h, tx.now}, value.NewExpiringHash(value.NewHash(tx.st.epoch))
-	tx.charge(cost.Times(view.Size(), 2*cost.Rank))
+	view, c := hashView{&h.Hash, h, tx.now}, value.NewExpiringHash(value.NewHash(tx.st.keys.Epoch()))
+	tx.Charge(cost.Times(view.Size(), 2*cost.Rank))
 	for f := range view.live(tx) {
 		c.PutField(f)
 		if at := view.deadline(f.Name()); at != 0 {

@@ -188,7 +188,7 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 	if at, ok := m.st.NextDue(); !ok || at != 50 {
 		t.Fatalf("next due at %d, %v", at, ok)
 	}
-	left := func() int { return m.st.dbs[0].get([]byte("h")).val().(value.Container).Size() }
+	left := func() int { return m.st.keys.DBs[0].Get([]byte("h")).Value().(value.Container).Size() }
 	for i, want := range []int{n + 2 - maxExpiredPerEntry, n + 2 - 2*maxExpiredPerEntry} {
 		m.entry(300)
 		if got := left(); got != want || m.st.Len(0) != 2 {
@@ -204,7 +204,7 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 	if got := left(); got != 3 {
 		t.Errorf("%d fields are left", got)
 	}
-	if o := m.st.dbs[0].get([]byte("h")); o.fieldsExpire() {
+	if o := m.st.keys.DBs[0].Get([]byte("h")); o.FieldsExpire() {
 		t.Error("a hash without deadlines is kept as one that has some")
 	}
 	if _, ok := m.st.NextDue(); ok {
@@ -267,7 +267,7 @@ func TestExpiringHashEncoding(t *testing.T) {
 	plain := encoded(t, m.st)
 	m.do(0, "HPEXPIREAT", "h", "300", "FIELDS", "1", "field")
 	data := encoded(t, m.st)
-	if back := restored(t, m.st); back.dbs[0].get([]byte("h")).val().(*value.ExpiringHash).Due.Size() != 1 {
+	if back := restored(t, m.st); back.keys.DBs[0].Get([]byte("h")).Value().(*value.ExpiringHash).Due.Size() != 1 {
 		t.Error("the deadline is lost")
 	}
 	fields := []byte("\x05field\x01v\x05other\x01w")
@@ -276,7 +276,7 @@ func TestExpiringHashEncoding(t *testing.T) {
 		t.Fatalf("the encodings are %q and %q", plain, data)
 	}
 	m.do(0, "HPERSIST", "h", "FIELDS", "1", "field")
-	if o := m.st.dbs[0].get([]byte("h")); o.fieldsExpire() || bytes.Contains(encoded(t, m.st), deadlines) {
+	if o := m.st.keys.DBs[0].Get([]byte("h")); o.FieldsExpire() || bytes.Contains(encoded(t, m.st), deadlines) {
 		t.Error("a hash without deadlines is not what it was")
 	}
 	if _, err := Decode(bytes.NewReader(sealed(data))); err != nil {

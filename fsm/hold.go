@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -33,7 +34,7 @@ type holdings struct {
 // MayBeCold reports whether so many bytes of data are too many for the smallest member's memory. Strings
 // that are taken from the state may then be copies.
 func (s *Settings) MayBeCold(data int64) bool {
-	return s.work.nodeMemory > 0 && data > int64(s.work.nodeMemory/residentShare)
+	return s.work.nodeMemory > 0 && data > int64(s.work.nodeMemory/keyspace.ResidentShare)
 }
 
 // loads reports whether strings count as loaded.
@@ -65,8 +66,8 @@ func (tx *Tx) holdMany(bytes int) {
 
 // holdWhole is hold for a container that the command keeps, if that is one that is loaded as a whole.
 func (tx *Tx) holdWhole(c value.Container) {
-	if c.Bytes() <= maxWhole {
-		tx.hold(c.Bytes() + elementHeap*c.Size())
+	if c.Bytes() <= keyspace.MaxWhole {
+		tx.hold(c.Bytes() + keyspace.ElementHeap*c.Size())
 	}
 }
 
@@ -192,5 +193,5 @@ func (tx *Tx) chargeDropping(steps int) {
 	if steps > checkEvery && tx.loads() {
 		tx.budget.dropping += steps
 	}
-	tx.charge(steps)
+	tx.Charge(steps)
 }

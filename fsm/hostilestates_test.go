@@ -100,7 +100,7 @@ func (h *hostileStates) do(s *hostileStep) error {
 	h.index++ // what is due goes first, so that it is no effect of the step
 	for _, st := range h.all {
 		st.Apply(h.index, Entry{Time: s.At})
-		st.stretch.end(st) // a step may have changed or replaced the settings
+		st.window.end(st) // a step may have changed or replaced the settings
 		st.settings = st.settings.with(bulks("work-limit", strconv.Itoa(*hostileWork*cost.Limit), "work-memory", Unset, NodeMemory, "1gb"))
 	}
 	before := h.all[1].Freeze()
@@ -294,7 +294,7 @@ func sumOf(f *Frozen) uint64 {
 // one also gives unfinished large writes more time.
 func effects(f *Frozen) uint64 {
 	g := *f
-	g.index, g.origins, g.scripts, g.large = 0, nil, scripts{}, nil
+	g.keys.Index, g.origins, g.scripts, g.large = 0, nil, scripts{}, nil
 	return sumOf(&g)
 }
 

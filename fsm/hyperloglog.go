@@ -86,14 +86,14 @@ func pfAdd(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.charge(cost.Made(len(s)))
+	tx.Charge(cost.Made(len(s)))
 	h := hyperLogLog{b: []byte(s)}
 	if !exists {
 		h.b = newHLL()
 	}
 	changed := !exists
 	for _, element := range args[2:] {
-		tx.charge(h.steps() + cost.Read(len(element)))
+		tx.Charge(h.steps() + cost.Read(len(element)))
 		grew, ok := h.raise(hllPlace(element))
 		if !ok {
 			return errCorruptHLL
@@ -125,7 +125,7 @@ const hllSteps = 2 * hllRegisters
 func pfCount(tx *Tx, args [][]byte) resp.Value {
 	var all registers
 	for _, key := range args[1:] {
-		tx.charge(cost.Lookup)
+		tx.Charge(cost.Lookup)
 		s, exists, fail := hllAt(tx, key)
 		switch {
 		case fail.IsError():
@@ -135,7 +135,7 @@ func pfCount(tx *Tx, args [][]byte) resp.Value {
 		case len(args) == 2 && s[hllHeader-1]&hllStale == 0:
 			return resp.Int(int64(binary.LittleEndian.Uint64([]byte(s[hllHeader-8 : hllHeader]))))
 		}
-		tx.charge(mergeSteps)
+		tx.Charge(mergeSteps)
 		if !all.merge(s) {
 			return errCorruptHLL
 		}
@@ -146,7 +146,7 @@ func pfCount(tx *Tx, args [][]byte) resp.Value {
 // pfMerge merges into the first key, which is a source, too. The result is dense if one
 // of the sources is.
 func pfMerge(tx *Tx, args [][]byte) resp.Value {
-	tx.charge(cost.Times(len(args), cost.Lookup))
+	tx.Charge(cost.Times(len(args), cost.Lookup))
 	tx.missing(args[1:]...)
 	var all registers
 	dense := false
@@ -158,14 +158,14 @@ func pfMerge(tx *Tx, args [][]byte) resp.Value {
 		case !exists:
 			continue
 		}
-		tx.charge(mergeSteps)
+		tx.Charge(mergeSteps)
 		dense = dense || s[4] == hllDense
 		if !all.merge(s) {
 			return errCorruptHLL
 		}
 	}
 	s, exists, _ := hllAt(tx, args[1])
-	tx.charge(cost.Made(len(s)) + mergeSteps)
+	tx.Charge(cost.Made(len(s)) + mergeSteps)
 	h := hyperLogLog{b: []byte(s)}
 	if !exists {
 		h.b = newHLL()
@@ -176,7 +176,7 @@ func pfMerge(tx *Tx, args [][]byte) resp.Value {
 	for i, rank := range all {
 		if rank > 0 {
 			if h.b[4] == hllSparse {
-				tx.charge(cost.Insert + cost.Made(max(len(h.b)-maxSparse, 0)))
+				tx.Charge(cost.Insert + cost.Made(max(len(h.b)-maxSparse, 0)))
 			}
 			h.raise(i, rank) // always ok, since merge has checked the encoding
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -84,7 +85,7 @@ func (o *increxOptions) number(tx *Tx, text []byte) (f *big.Float, finite, ok bo
 		n, ok := num.Parse(text)
 		return newFloat().SetInt64(n), true, ok
 	}
-	tx.charge(cost.Times(min(len(text), maxFloat), floatStep) + floatSum)
+	tx.Charge(cost.Times(min(len(text), maxFloat), floatStep) + floatSum)
 	if f, finite, ok = parseFloat(text); ok && !finite {
 		if f = newFloat().SetInf(false); !tx.has(level.InfiniteIncrements) {
 			f.Set(greatestFloat)
@@ -223,13 +224,13 @@ func increx(tx *Tx, args [][]byte) resp.Value {
 		}
 	}
 	o := tx.get(args[1])
-	if !isString(o) {
+	if !keyspace.IsString(o) {
 		return errWrongType
 	}
 	old := newFloat()
 	if o != nil {
 		var finite, ok bool
-		old, finite, ok = opt.number(tx, []byte(o.text().Head(maxFloat)))
+		old, finite, ok = opt.number(tx, []byte(o.Text().Head(maxFloat)))
 		switch {
 		case !ok && opt.float:
 			return errNotFloat
@@ -251,8 +252,8 @@ func increx(tx *Tx, args [][]byte) resp.Value {
 
 // store puts the sum where o is, with its deadline. A deadline that has passed deletes the
 // key.
-func (o *increxOptions) store(tx *Tx, key []byte, old *object, sum *big.Float, at int64) {
-	expires := old != nil && old.expireAt() != 0
+func (o *increxOptions) store(tx *Tx, key []byte, old *keyspace.Object, sum *big.Float, at int64) {
+	expires := old != nil && old.ExpireAt() != 0
 	if o.has("ENX") && expires {
 		at = 0
 	}
@@ -265,11 +266,11 @@ func (o *increxOptions) store(tx *Tx, key []byte, old *object, sum *big.Float, a
 	event := "incrby"
 	switch {
 	case old == nil:
-		tx.put(key, &object{str: o.text(sum)})
+		tx.put(key, &keyspace.Object{Str: o.text(sum)})
 	case o.float:
-		tx.edit(key, old).setText(o.text(sum))
+		tx.edit(key, old).SetText(o.text(sum))
 	default: // a classic client's integer stays one
-		tx.edit(key, old).str = o.text(sum)
+		tx.edit(key, old).Str = o.text(sum)
 	}
 	if o.float {
 		event = "incrbyfloat"

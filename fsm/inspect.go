@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -34,11 +35,11 @@ const (
 
 // encodingOf returns the encoding that Redis would use. HSCAN and its kin depend on
 // it (see listed), also in scripts that write, so it can only change with the level.
-func encodingOf(o *object) string {
-	if o.kind == kindString && o.bytes() > maxEmbedded {
+func encodingOf(o *keyspace.Object) string {
+	if o.Kind == keyspace.String && o.Bytes() > maxEmbedded {
 		return "raw" // without loading it
 	}
-	switch v := o.val().(type) {
+	switch v := o.Value().(type) {
 	case *value.List:
 		return listEncoding(v)
 	case *value.Hash:
@@ -60,10 +61,10 @@ func encodingOf(o *object) string {
 	case resp.Value, *value.LongString:
 		return "raw"
 	}
-	if _, ok := o.integer(); ok {
+	if _, ok := o.Integer(); ok {
 		return "int"
 	}
-	if o.bytes() <= maxEmbedded {
+	if o.Bytes() <= maxEmbedded {
 		return "embstr"
 	}
 	return "raw"
@@ -99,7 +100,7 @@ func objectEncoding(tx *Tx, args [][]byte) resp.Value {
 	if o == nil {
 		return resp.Nil
 	}
-	tx.charge(encodingLook)
+	tx.Charge(encodingLook)
 	return resp.Str(encodingOf(o))
 }
 
@@ -136,14 +137,14 @@ func objectHelp(*Tx, [][]byte) resp.Value {
 }
 
 // chargeBytes charges for object.bytes, which encodes a classic value each time.
-func (tx *Tx) chargeBytes(o *object) {
-	if v, ok := o.held().(resp.Value); ok {
+func (tx *Tx) chargeBytes(o *keyspace.Object) {
+	if v, ok := o.Held().(resp.Value); ok {
 		tx.chargeNested(&v)
 	}
 }
 
 func (tx *Tx) chargeNested(v *resp.Value) {
-	tx.charge(cost.Element + cost.Made(len(v.Str)))
+	tx.Charge(cost.Element + cost.Made(len(v.Str)))
 	for i := range v.Elems {
 		tx.chargeNested(&v.Elems[i])
 	}
@@ -169,5 +170,5 @@ func memoryUsage(tx *Tx, args [][]byte) resp.Value {
 		return resp.Nil
 	}
 	tx.chargeBytes(o)
-	return resp.Int(int64(keyOverhead + len(args[2]) + o.bytes()))
+	return resp.Int(int64(keyspace.KeyOverhead + len(args[2]) + o.Bytes()))
 }

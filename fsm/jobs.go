@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
+
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -16,13 +18,6 @@ import (
 // of its list is in a hidden database, one for each that SELECT reaches. There a list has a
 // hash for each jobTable, under the table's letter and its own key. All fields of these hashes
 // have deadlines, so removeDue finds what is due.
-
-// jobsDB is the hidden database that belongs to database 0, and allDBs is the number of
-// databases with all hidden ones.
-const (
-	jobsDB = scheduleDB + 1
-	allDBs = jobsDB + Databases
-)
 
 // A jobTable is a kind of what is kept. Its letter is part of the encoding.
 type jobTable byte
@@ -57,9 +52,9 @@ const deadSuffix = ":dead"
 func (t jobTable) key(list []byte) []byte { return append([]byte{byte(t)}, list...) }
 
 // isJobTable reports whether a key of a hidden database holds what belongs there.
-func isJobTable(key string, o *object) bool {
-	h, ok := o.val().(*value.ExpiringHash)
-	return ok && key != "" && strings.IndexByte("dstu", key[0]) >= 0 && h.Due.Size() == h.Size() && o.expireAt() == 0
+func isJobTable(key string, o *keyspace.Object) bool {
+	h, ok := o.Value().(*value.ExpiringHash)
+	return ok && key != "" && strings.IndexByte("dstu", key[0]) >= 0 && h.Due.Size() == h.Size() && o.ExpireAt() == 0
 }
 
 // A job is what is known of an element that is out of its list. It is in the job's name, so
@@ -87,9 +82,9 @@ func (j job) dead() bool { return j.most > 0 && j.tries >= j.most }
 
 // jobs returns a table of a list, or nil if it has nothing. It must not be changed.
 func (tx *Tx) jobs(t jobTable, list []byte) *value.ExpiringHash {
-	tx.charge(cost.Lookup + cost.Made(len(list)))
-	if o := tx.st.dbs[jobsDB+tx.db].get(t.key(list)); o != nil {
-		return o.val().(*value.ExpiringHash)
+	tx.Charge(cost.Lookup + cost.Made(len(list)))
+	if o := tx.st.keys.DBs[keyspace.JobsDB+tx.db].Get(t.key(list)); o != nil {
+		return o.Value().(*value.ExpiringHash)
 	}
 	return nil
 }
@@ -107,12 +102,12 @@ func (tx *Tx) firstTable(list []byte) jobTable {
 
 // findJob returns a field of a table.
 func (tx *Tx) findJob(t jobTable, list []byte, name string) (f value.Field, ok bool) {
-	tx.charge(cost.Made(len(name)))
+	tx.Charge(cost.Made(len(name)))
 	h := tx.jobs(t, list)
 	if h == nil {
 		return f, false
 	}
-	tx.charge(h.Search(len(name)))
+	tx.Charge(h.Search(len(name)))
 	return h.Field(name)
 }
 
@@ -129,23 +124,23 @@ func (tx *Tx) seen(list []byte, id string) bool {
 
 // putJob sets a field of a table and its deadline, in milliseconds since 1970.
 func (tx *Tx) putJob(t jobTable, list []byte, name, element string, at int64) {
-	k, key := &tx.st.dbs[jobsDB+tx.db], t.key(list)
-	h := value.NewExpiringHash(value.NewHash(tx.st.epoch))
-	o := k.get(key)
+	k, key := &tx.st.keys.DBs[keyspace.JobsDB+tx.db], t.key(list)
+	h := value.NewExpiringHash(value.NewHash(tx.st.keys.Epoch()))
+	o := k.Get(key)
 	if o != nil {
-		h = k.own(tx.st, key, o).val().(*value.ExpiringHash)
+		h = tx.st.keys.Own(k, key, o).Value().(*value.ExpiringHash)
 	}
 	h.Put(name, element)
 	tx.timeJob(h, name, at)
 	if o == nil {
-		k.put(tx.st, key, &object{kind: kindHash, box: boxed(h)})
+		tx.st.keys.Put(k, key, keyspace.New(keyspace.Hash, h))
 	}
 }
 
 // retimeJob changes the deadline of a field of a table, which must be there. It does not load the job.
 func (tx *Tx) retimeJob(t jobTable, list []byte, name string, at int64) {
-	k, key := &tx.st.dbs[jobsDB+tx.db], t.key(list)
-	tx.timeJob(k.own(tx.st, key, k.get(key)).val().(*value.ExpiringHash), name, at)
+	k, key := &tx.st.keys.DBs[keyspace.JobsDB+tx.db], t.key(list)
+	tx.timeJob(tx.st.keys.Own(k, key, k.Get(key)).Value().(*value.ExpiringHash), name, at)
 }
 
 func (tx *Tx) timeJob(h *value.ExpiringHash, name string, at int64) {
@@ -155,11 +150,11 @@ func (tx *Tx) timeJob(h *value.ExpiringHash, name string, at int64) {
 
 // dropJob removes a field of a table, which must be there.
 func (tx *Tx) dropJob(t jobTable, list []byte, name string) {
-	k, key := &tx.st.dbs[jobsDB+tx.db], t.key(list)
-	o := k.own(tx.st, key, k.get(key))
-	h := o.val().(*value.ExpiringHash)
+	k, key := &tx.st.keys.DBs[keyspace.JobsDB+tx.db], t.key(list)
+	o := tx.st.keys.Own(k, key, k.Get(key))
+	h := o.Value().(*value.ExpiringHash)
 	if h.Remove(name); h.Size() == 0 {
-		k.drop(tx.st, string(key), o)
+		tx.st.keys.Drop(k, string(key), o)
 	}
 }
 
@@ -180,7 +175,7 @@ func (tx *Tx) delay(list []byte, j job, element string, at int64) {
 	for {
 		name := j.name(fmt.Sprintf("%013d-%07d", tx.now, n))
 		if _, taken := tx.findJob(jobsDelayed, list, name); !taken {
-			tx.charge(jobWork)
+			tx.Charge(jobWork)
 			tx.putJob(jobsDelayed, list, name, element, at)
 			return
 		}
@@ -195,7 +190,7 @@ func (tx *Tx) rejoin(list []byte, j job, element string, front bool) bool {
 	if j.dead() {
 		list, j, front = append(list[:len(list):len(list)], deadSuffix...), job{}, true
 	}
-	d, fail := change[*value.List](tx, list, kindList)
+	d, fail := change[*value.List](tx, list, keyspace.List)
 	if fail.IsError() {
 		return false
 	}
@@ -212,7 +207,7 @@ func (tx *Tx) rejoin(list []byte, j job, element string, front bool) bool {
 // long ones with the same start.
 func (tx *Tx) triedName(element string) string {
 	element = element[:min(len(element), 16<<10)]
-	tx.charge(cost.Read(len(element)))
+	tx.Charge(cost.Read(len(element)))
 	return strconv.FormatUint(xxhash.Sum64String(element), 36)
 }
 
@@ -224,12 +219,12 @@ func (tx *Tx) use(list []byte) {
 			return
 		}
 	}
-	tx.charge(jobWork)
+	tx.Charge(jobWork)
 	tx.putJob(jobsTried, list, usedName, "", tx.now+usedTime)
 }
 
 func (tx *Tx) remember(list []byte, element string, tries int64) {
-	tx.charge(jobWork)
+	tx.Charge(jobWork)
 	name := tx.triedName(element)
 	if old, ok := tx.findJob(jobsTried, list, name); ok {
 		n, _ := num.Parse([]byte(old.Value()))
@@ -253,7 +248,7 @@ func (tx *Tx) recall(list []byte, element string) int64 {
 // jobsDue does what is due in a table, the earliest first, until it has done that much. It
 // returns how much it did: 1 for each field, and more for long names and for jobs that may be cold.
 func (s *State) jobsDue(db int, key string, most int) (n int) {
-	tx := &Tx{st: s, db: db - jobsDB, now: s.now, write: true, meter: cost.Unlimited()}
+	tx := &Tx{st: s, db: db - keyspace.JobsDB, now: s.now, write: true, meter: cost.Unlimited()}
 	t, list := jobTable(key[0]), []byte(key[1:])
 	unit := s.jobUnit()
 	for n < most && !s.loadedEnough() {
@@ -268,7 +263,7 @@ func (s *State) jobsDue(db int, key string, most int) (n int) {
 			s.sweep.loaded += loaded
 		}
 	}
-	s.accountDirty()
+	s.measure()
 	return n
 }
 
@@ -285,7 +280,7 @@ func (tx *Tx) jobDue(t jobTable, list []byte, name string) (loaded int) {
 			}
 		}()
 	}
-	if o := tx.get(list); t == jobsTried && name == usedName && o != nil && o.kind == kindList {
+	if o := tx.get(list); t == jobsTried && name == usedName && o != nil && o.Kind == keyspace.List {
 		tx.retimeJob(t, list, name, tx.now+usedTime)
 		return 0
 	}

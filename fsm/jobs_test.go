@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -98,7 +99,7 @@ func TestManyJobsAreDue(t *testing.T) {
 	m.entry(10 + triedTime)
 	m.entry(10 + triedTime)
 	m.entry(10 + triedTime)
-	if _, ok := m.st.NextDue(); ok || m.st.dbs[jobsDB].size > 0 {
+	if _, ok := m.st.NextDue(); ok || m.st.keys.DBs[keyspace.JobsDB].Size > 0 {
 		t.Error("something is left")
 	}
 }
@@ -119,8 +120,8 @@ func TestJobsRollBack(t *testing.T) {
 	if !strings.Contains(v.Str, "budget") {
 		t.Fatalf("got %+v", v)
 	}
-	if got := m.do(5, "LRANGE", "q", "0", "-1"); len(got.Elems) != 1 || m.st.dbs[jobsDB].size != 2 {
-		t.Errorf("%v in the list, %d tables", got, m.st.dbs[jobsDB].size)
+	if got := m.do(5, "LRANGE", "q", "0", "-1"); len(got.Elems) != 1 || m.st.keys.DBs[keyspace.JobsDB].Size != 2 {
+		t.Errorf("%v in the list, %d tables", got, m.st.keys.DBs[keyspace.JobsDB].Size)
 	}
 	if len(encoded(t, m.st)) > len(before)+200 { // the reply
 		t.Error("something is left")
@@ -158,7 +159,7 @@ func TestJobsTakeMemory(t *testing.T) {
 		t.Errorf("got %+v", v)
 	}
 	m.do(6, "QUEUE|DONE", "DONE", "q", m.lease(6, "q", "LEASE", "9"))
-	if n := m.st.Bytes(); n > 300 || m.st.dbs[jobsDB].size > 1 { // that the list had leases
+	if n := m.st.Bytes(); n > 300 || m.st.keys.DBs[keyspace.JobsDB].Size > 1 { // that the list had leases
 		t.Errorf("%d bytes are left", n)
 	}
 	m.entry(6 + usedTime)
@@ -184,7 +185,7 @@ func TestUsedLists(t *testing.T) {
 	}
 	m.do(at, "LPOP", "q")
 	m.entry(at + usedTime)
-	if known(at+usedTime) != 0 || m.st.dbs[jobsDB].size != 0 {
+	if known(at+usedTime) != 0 || m.st.keys.DBs[keyspace.JobsDB].Size != 0 {
 		t.Error("an empty list is not forgotten")
 	}
 }

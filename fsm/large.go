@@ -78,7 +78,7 @@ func (s *State) keepLarge(keep func(*largeWrite) bool) {
 		}
 	}
 	if len(kept) < len(s.large) {
-		s.stretch.endAfterEntry() // free them: the savepoint still has them
+		s.window.endAfterEntry() // free them: the savepoint still has them
 	}
 	s.large = kept
 }
@@ -177,7 +177,7 @@ func largePart(tx *Tx, args [][]byte) resp.Value {
 	if from != int64(len(w.got)) || len(args[3]) > w.size-len(w.got) {
 		return errLargeGone
 	}
-	tx.charge(cost.Made(len(args[3])))
+	tx.Charge(cost.Made(len(args[3])))
 	if cap(w.got) < w.size {
 		w.got = resp.AppendLong(make([]byte, 0, w.size), w.got)
 	}
@@ -217,8 +217,8 @@ func (s *State) runLarge(a *applying, tx *Tx) (resp.Value, error) {
 	tx.large, tx.place = true, -1
 	defer func() {
 		tx.large = false
-		s.argv = nil              // would keep the parts in memory
-		s.stretch.endAfterEntry() // values may share w.got now, so a replay must not write to it
+		s.argv = nil             // would keep the parts in memory
+		s.window.endAfterEntry() // values may share w.got now, so a replay must not write to it
 	}()
 	var replies []resp.Value
 	whole := true

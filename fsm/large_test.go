@@ -108,7 +108,7 @@ func TestLargeKept(t *testing.T) {
 		if words[0] != "SET" {
 			continue
 		}
-		kept := s.ms[0].st.dbs[0].get([]byte(words[1])).str
+		kept := s.ms[0].st.keys.DBs[0].Get([]byte(words[1])).Str
 		first, at := uintptr(unsafe.Pointer(&got[0])), uintptr(unsafe.Pointer(unsafe.StringData(kept)))
 		if in := first <= at && at < first+uintptr(len(got)); in != (words[1] == "most") {
 			t.Errorf("%s: kept in the parts: %v", words[1], in)
@@ -245,7 +245,7 @@ func TestLargeLetGo(t *testing.T) {
 func TestLargeCut(t *testing.T) {
 	s := newSender(t)
 	spend := &Command{Row: &spec.Row{Name: "TEST|LONG", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value {
-		tx.charge(enough / 2)
+		tx.Charge(enough / 2)
 		return resp.OK
 	}}
 	table["TEST|LONG"] = spend

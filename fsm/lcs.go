@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -50,19 +51,19 @@ func parseLCS(args [][]byte) (o lcsOptions, fail resp.Value) {
 // lcs finds the longest common subsequence of two strings.
 func lcs(tx *Tx, args [][]byte) resp.Value {
 	x, y := tx.get(args[1]), tx.get(args[2])
-	if !isString(x) || !isString(y) {
+	if !keyspace.IsString(x) || !keyspace.IsString(y) {
 		return errLCSType
 	}
 	o, fail := parseLCS(args[3:])
 	if fail.IsError() {
 		return fail
 	}
-	a, b := x.text(), y.text()
+	a, b := x.Text(), y.Text()
 	cells := (a.Len() + 1) * (b.Len() + 1)
 	if cells > maxLCS {
 		return errLCSMemory
 	}
-	tx.charge(cost.Read(cells) + cost.Made(a.Len()+b.Len()))
+	tx.Charge(cost.Read(cells) + cost.Made(a.Len()+b.Len()))
 	t := newLCSTable(tx.flat(a, 0, a.Len()), tx.flat(b, 0, b.Len()), !o.length)
 	switch length := resp.Int(int64(t.length)); {
 	case o.length:

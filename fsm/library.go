@@ -142,14 +142,14 @@ func (tx *Tx) installLibraries(base *functions, replace bool, more ...*lua.Libra
 func (tx *Tx) chargeIndexing(l *lua.Library) {
 	const pathBytes = 4 << 10 // of the nodes that are copied for one name
 	if tx.has(level.CheapCode) {
-		tx.charge(cost.Times(1+len(l.Functions), cost.Made(pathBytes)))
+		tx.Charge(cost.Times(1+len(l.Functions), cost.Made(pathBytes)))
 	}
 }
 
 // chargeAllFunctions is what any change of the libraries is charged below level 4.
 func (tx *Tx) chargeAllFunctions() {
 	if !tx.has(level.CheapCode) {
-		tx.charge(cost.Times(tx.st.functions.byName.Len(), cost.Insert))
+		tx.Charge(cost.Times(tx.st.functions.byName.Len(), cost.Insert))
 	}
 }
 
@@ -160,7 +160,7 @@ func (tx *Tx) loadLibrary(code string) (*lua.Library, error) {
 	if !tx.bounded() {
 		return m.Load(code)
 	}
-	tx.chargeAtOnce(lua.CompileCost(code))
+	tx.ChargeAtOnce(lua.CompileCost(code))
 	defer func() { m.Meter = nil }()
 	if !tx.meter.Renews() {
 		m.Meter = &tx.meter
@@ -169,7 +169,7 @@ func (tx *Tx) loadLibrary(code string) (*lua.Library, error) {
 	own := cost.New(cost.Limit) // the code has a small limit of its own, as in reloadLibrary
 	m.Meter = &own
 	l, err := m.Load(code)
-	tx.charge(own.Spent())
+	tx.Charge(own.Spent())
 	return l, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -105,7 +106,7 @@ func linkFollow(tx *Tx, args [][]byte) resp.Value {
 	case condition != "" && l.Addr != string(args[1]) && s.Keys() > 0:
 		return errFollowKeys
 	}
-	tx.charge(cost.Made(sizeOfAll(args)))
+	tx.Charge(cost.Made(sizeOfAll(args)))
 	if tx.has(level.LinkSource) {
 		l.remember(string(args[1]), condition, s.Keys() == 0)
 	}
@@ -174,7 +175,7 @@ func linkStatus(tx *Tx, args [][]byte) resp.Value {
 	if !slices.Contains(linkStates, string(args[0])) {
 		return errSyntax
 	}
-	tx.charge(cost.Made(len(args[1])))
+	tx.Charge(cost.Made(len(args[1])))
 	tx.st.link.State, tx.st.link.Detail = string(args[0]), string(args[1])
 	return resp.OK
 }
@@ -286,7 +287,7 @@ func decodeLink(d *value.Decoder, s *State) {
 	if flags&linkSource != 0 {
 		l.Source = Source{d.String(), decodePosition(d)}
 	}
-	if s.link.Session != 0 || !level.Replication.On(s.level) || session == 0 || max(session, asOf) > maxOffset || db >= Databases || flags >= linkFlagsEnd ||
+	if s.link.Session != 0 || !level.Replication.On(s.level) || session == 0 || max(session, asOf) > maxOffset || db >= keyspace.Databases || flags >= linkFlagsEnd ||
 		flags >= linkMayReplace && !level.LinkSource.On(s.level) || (flags&linkSource != 0) == (l.Source == Source{}) {
 		d.Fail("invalid record of the primary")
 		return

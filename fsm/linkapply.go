@@ -88,7 +88,7 @@ func (p *playback) play(b []byte) resp.Value {
 			panic(why)
 		}
 	}()
-	s.undo.writes++ // so that a failure rolls back functions and users, too
+	s.keys.Undo.NoteWrite() // so that a failure rolls back functions and users, too
 	done := 0
 	for done < len(b) && tx.meter.Spent() < enough {
 		before, selected := s.mark(), p.link.DB
@@ -97,7 +97,7 @@ func (p *playback) play(b []byte) resp.Value {
 			done += size
 			continue
 		}
-		if done == 0 || p.ran || s.undo.wrote(before) {
+		if done == 0 || p.ran || s.keys.Undo.Wrote(before.undo) {
 			p.args = nil
 			panic(overrun{resp.Err("ERR " + err.Error())})
 		}
@@ -117,7 +117,7 @@ func (p *playback) block(b []byte) (at int, err error) {
 			return 0, cmp.Or(err, errStreamCut)
 		}
 		at += size
-		p.tx.charge(cost.Times(len(p.args), cost.Element))
+		p.tx.Charge(cost.Times(len(p.args), cost.Element))
 		if v := p.command(p.args); v.IsError() {
 			return 0, cannotApply(p.args, v)
 		}
@@ -196,15 +196,15 @@ func (p *playback) run(c *Command, args [][]byte) resp.Value {
 	case !c.ArityOK(len(args)):
 		return errArity(c.FullName())
 	}
-	tx, sent, allocated := p.tx, args[0], p.tx.st.allocated
+	tx, sent, allocated := p.tx, args[0], p.tx.st.keys.Allocated
 	if string(sent) != c.Name {
 		args[0] = []byte(c.Name)
 	}
 	tx.running(c)
 	v := tx.call(c, args)
-	tx.st.accountDirty()
+	tx.st.measure()
 	tx.st.noteStored(c, args, allocated)
-	tx.st.relieve()
+	tx.st.keys.EvictLoaded()
 	args[0], p.ran = sent, p.ran || !v.IsError() || RunsScript(c)
 	return v
 }
@@ -281,9 +281,9 @@ func (p *playback) returnJob(table []byte, name string) resp.Value {
 	if !ok {
 		return errNoSuchJob
 	}
-	p.tx.charge(3*jobWork + cost.Read(f.Len()))
+	p.tx.Charge(3*jobWork + cost.Read(f.Len()))
 	p.tx.jobDue(t, list, name)
-	p.tx.st.accountDirty()
+	p.tx.st.measure()
 	p.ran = true
 	return resp.OK
 }

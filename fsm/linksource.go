@@ -55,7 +55,7 @@ func linkAccept(tx *Tx, args [][]byte) resp.Value {
 	if !tx.has(level.LinkSource) || !ok || !source.Valid() || offset > maxOffset || len(source.Cluster) > maxClusterID {
 		return errSyntax
 	}
-	tx.charge(cost.Made(sizeOfAll(args)))
+	tx.Charge(cost.Made(sizeOfAll(args)))
 	tx.st.link.Source, tx.st.link.MayReplace = source, false
 	return resp.OK
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -34,7 +35,7 @@ var listCode = code{
 }
 
 func (tx *Tx) list(key []byte) (d *value.List, ok bool, fail resp.Value) {
-	return view[*value.List](tx, key, kindList)
+	return view[*value.List](tx, key, keyspace.List)
 }
 
 // pushed and popped return the event for one end of a list.
@@ -57,7 +58,7 @@ func atFront(name []byte) bool { return name[0] == 'L' || name[0] == 'l' }
 
 func push(tx *Tx, args [][]byte) resp.Value {
 	tx.chargeEach(args[2:], cost.Push)
-	d, fail := change[*value.List](tx, args[1], kindList)
+	d, fail := change[*value.List](tx, args[1], keyspace.List)
 	if fail.IsError() {
 		return fail
 	}
@@ -135,12 +136,12 @@ func (tx *Tx) popList(key []byte, count int64, front bool) []resp.Value {
 	d, _, _ := tx.list(key)
 	n := int(min(count, int64(d.Size())))
 	room := tx.room(n)
-	tx.charge(cost.Times(n, cost.Push))
+	tx.Charge(cost.Times(n, cost.Push))
 	if d.Bytes() > room.left { // only then can the reply be too large; find out before removing anything
 		chargeList(d, room, n, front)
 		tx.release()
 	}
-	d, _ = change[*value.List](tx, key, kindList)
+	d, _ = change[*value.List](tx, key, keyspace.List)
 	elems := make([]resp.Value, 0, n)
 	for range n {
 		elems = append(elems, room.str(d.Pop(front)))
@@ -166,7 +167,7 @@ func chargeList(d *value.List, r room, n int, front bool) {
 }
 
 func llen(tx *Tx, args [][]byte) resp.Value {
-	return tx.lengthAt(args[1], kindList)
+	return tx.lengthAt(args[1], keyspace.List)
 }
 
 // interval converts an inclusive range of indexes, where negative ones count from the end,
@@ -205,7 +206,7 @@ func lrange(tx *Tx, args [][]byte) resp.Value {
 	}
 	from, to := interval(start, end, d.Size())
 	room := tx.room(to - from)
-	tx.charge(d.Reach())
+	tx.Charge(d.Reach())
 	found := make([]resp.Value, 0, to-from)
 	if from < to {
 		d.Each(from, func(i int, s string) bool {
@@ -229,7 +230,7 @@ func lindex(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return resp.Nil
 	}
-	tx.charge(d.Reach())
+	tx.Charge(d.Reach())
 	return resp.Str(d.At(i))
 }
 
@@ -249,8 +250,8 @@ func lset(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errIndex
 	}
-	tx.charge(d.Reach() + cost.Made(len(args[3])))
-	d, _ = change[*value.List](tx, args[1], kindList)
+	tx.Charge(d.Reach() + cost.Made(len(args[3])))
+	d, _ = change[*value.List](tx, args[1], keyspace.List)
 	d.Set(i, string(args[3]))
 	tx.notify(notifyList, "lset", args[1])
 	return resp.OK
@@ -279,7 +280,7 @@ func lrem(tx *Tx, args [][]byte) resp.Value {
 	if found.Count == 0 {
 		return resp.Int(0)
 	}
-	d, _ = change[*value.List](tx, args[1], kindList)
+	d, _ = change[*value.List](tx, args[1], keyspace.List)
 	removed := d.RemoveEqualFrom(s, found.First, found.Count, n < 0)
 	tx.notify(notifyList, "lrem", args[1])
 	tx.dropEmpty(args[1])
@@ -299,8 +300,8 @@ func ltrim(tx *Tx, args [][]byte) resp.Value {
 		return resp.OK
 	}
 	from, to := interval(start, end, d.Size())
-	tx.charge(d.Reach() + min(to-from, d.Size()-(to-from)))
-	d, _ = change[*value.List](tx, args[1], kindList)
+	tx.Charge(d.Reach() + min(to-from, d.Size()-(to-from)))
+	d, _ = change[*value.List](tx, args[1], keyspace.List)
 	d.Trim(from, to)
 	tx.notify(notifyList, "ltrim", args[1])
 	tx.dropEmpty(args[1])
@@ -316,7 +317,7 @@ func linsert(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return orZero(fail)
 	}
-	tx.charge(d.Reach() + cost.Insert + cost.Made(len(args[3])+len(args[4])))
+	tx.Charge(d.Reach() + cost.Insert + cost.Made(len(args[3])+len(args[4])))
 	i := findElem(tx, d, string(args[3]))
 	if i < 0 {
 		return resp.Int(-1)
@@ -324,7 +325,7 @@ func linsert(tx *Tx, args [][]byte) resp.Value {
 	if after {
 		i++
 	}
-	d, _ = change[*value.List](tx, args[1], kindList)
+	d, _ = change[*value.List](tx, args[1], keyspace.List)
 	d.Insert(i, string(args[4]))
 	tx.notify(notifyList, "linsert", args[1])
 	return resp.Int(int64(d.Size()))

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -36,11 +37,11 @@ func moveElement(tx *Tx, from, to []byte, fromFront, toFront bool) resp.Value {
 	if _, _, fail := tx.list(to); fail.IsError() {
 		return fail
 	}
-	tx.charge(2 * cost.Push)
-	d, _ := change[*value.List](tx, from, kindList)
+	tx.Charge(2 * cost.Push)
+	d, _ := change[*value.List](tx, from, keyspace.List)
 	s := d.Pop(fromFront)
 	if string(from) != string(to) {
-		d, _ = change[*value.List](tx, to, kindList)
+		d, _ = change[*value.List](tx, to, keyspace.List)
 	}
 	d.Push(s, toFront)
 	tx.notify(notifyList, pushed(toFront), to)

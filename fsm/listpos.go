@@ -26,7 +26,7 @@ func compareOne(v, s string) int {
 
 // findElem returns the index of the first element that equals s, or -1.
 func findElem(tx *Tx, d *value.List, s string) int {
-	if m := d.Search(s, 1, false, tx.charge); m.Count > 0 {
+	if m := d.Search(s, 1, false, tx.Charge); m.Count > 0 {
 		return m.First
 	}
 	return -1
@@ -36,18 +36,18 @@ func findElem(tx *Tx, d *value.List, s string) int {
 // level 4 on, it charges only for the part of the list that it has to look at: libraries
 // remove jobs near the end of a long queue, many in one script.
 func findToRemove(tx *Tx, d *value.List, s string, limit int, back bool) value.Matches {
-	tx.charge(cost.Made(len(s)))
+	tx.Charge(cost.Made(len(s)))
 	if !tx.has(level.CheapListSearch) {
-		tx.charge(compareElems(d, d.Size(), s))
+		tx.Charge(compareElems(d, d.Size(), s))
 		if findElem(tx, d, s) < 0 {
 			return value.Matches{}
 		}
 		return d.Search(s, limit, back, func(int) {})
 	}
-	m := d.Search(s, limit, back, tx.charge)
+	m := d.Search(s, limit, back, tx.Charge)
 	if m.Count > 0 {
 		between := max(m.Last-m.First, m.First-m.Last) + 1
-		tx.charge(d.RemovalWork() + compareElems(d, between, s))
+		tx.Charge(d.RemovalWork() + compareElems(d, between, s))
 	}
 	return m
 }
@@ -109,7 +109,7 @@ func lpos(tx *Tx, args [][]byte) resp.Value {
 	}
 	var found []resp.Value
 	if ok {
-		tx.charge(d.Reach() + cost.Made(len(args[2])))
+		tx.Charge(d.Reach() + cost.Made(len(args[2])))
 		found = positions(tx, d, string(args[2]), opt)
 	}
 	switch {
@@ -131,7 +131,7 @@ func positions(tx *Tx, d *value.List, s string, opt posOptions) (found []resp.Va
 	seen := int64(0)
 	walk(from, func(i int, v string) bool {
 		seen++
-		tx.charge(compareOne(v, s))
+		tx.Charge(compareOne(v, s))
 		switch {
 		case v != s:
 		case skip > 0:

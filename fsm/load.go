@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -73,12 +74,7 @@ func (tx *Tx) againstLink(how []byte) resp.Value {
 
 // Keys returns the number of keys of all databases, including expired ones that are not
 // removed yet.
-func (s *State) Keys() (n int) {
-	for db := range s.dbs {
-		n += s.dbs[db].len()
-	}
-	return n
-}
+func (s *State) Keys() int { return s.keys.Count() }
 
 // Loads returns how many states were loaded since the process started or restored a
 // snapshot. It is not replicated.
@@ -107,7 +103,7 @@ func loadPart(tx *Tx, args [][]byte) resp.Value {
 	case !ok || number != int64(len(l.parts)):
 		return errLoadOrder
 	}
-	tx.charge(cost.Made(len(args[3])))
+	tx.Charge(cost.Made(len(args[3])))
 	next := *l // a frozen view may share it
 	next.at = tx.now
 	next.add(value.NewBlob(args[3], tx.st.partSpiller()))
@@ -134,14 +130,11 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	}
 	// This work is not charged: a backup must be restorable whatever its size.
 	// The old data stay in memory until the new are complete, so both count.
-	d := decoding{
-		Decoder:  value.NewDecoder(&partReader{parts: l.parts, progress: tx.progress}, ErrDamaged),
-		eviction: tx.st.eviction, limit: tx.st.pinnedLimit(), sums: tx.st.sizes(),
-	}
-	from, err := d.state()
-	if errors.Is(err, errTooMuchPinned) {
+	d, limit := value.NewDecoder(&partReader{parts: l.parts, progress: tx.progress}, ErrDamaged), tx.st.pinnedLimit()
+	from, err := decodeState(d, Eviction(tx.st.keys.Eviction), limit, &tx.st.keys)
+	if errors.Is(err, keyspace.ErrTooMuchPinned) {
 		tx.st.loading = nil
-		return errLoadMemory(d.limit, tx.st.pinned())
+		return errLoadMemory(limit, tx.st.keys.Pinned())
 	}
 	if err != nil {
 		// The node that received the parts has not decoded them, or not in this version.
@@ -179,9 +172,9 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 
 // hasNewerValue reports whether there are values that are only known from level 3 on.
 func (s *State) hasNewerValue() bool {
-	for i := range s.dbs {
-		for o := range s.dbs[i].all() {
-			if o.hasNewerValue() {
+	for i := range s.keys.DBs {
+		for o := range s.keys.DBs[i].All() {
+			if o.HasNewerValue() {
 				return true
 			}
 		}
@@ -191,9 +184,9 @@ func (s *State) hasNewerValue() bool {
 
 // hasExtendedStreams reports whether there are streams that need level 4.
 func (s *State) hasExtendedStreams() bool {
-	for i := range s.dbs {
-		for o := range s.dbs[i].all() {
-			if o.kind == kindStream && o.val().(*value.Stream).Extended() {
+	for i := range s.keys.DBs {
+		for o := range s.keys.DBs[i].All() {
+			if o.Kind == keyspace.Stream && o.Value().(*value.Stream).Extended() {
 				return true
 			}
 		}
@@ -211,23 +204,19 @@ func loadDrop(tx *Tx, args [][]byte) resp.Value {
 // take replaces the data by that of another state. The index and the origins stay, and
 // time does not go back. For WATCH every key has changed.
 func (s *State) take(from *State) {
-	s.accountDirty()
+	s.measure()
 	s.now = max(s.now, from.now)
 	for _, name := range s.users.Names() {
 		if from.users.Get(name) == nil {
 			s.deleted = append(s.deleted, name)
 		}
 	}
-	dbs, buried, scripts := s.dbs, s.tombstones, s.scripts
-	s.undo.other(func() { s.dbs, s.tombstones, s.scripts = dbs, buried, scripts })
+	scripts := s.scripts
+	s.keys.Undo.OnUndo(func() { s.scripts = scripts })
 	s.scripts, s.functions, s.deliveries = from.scripts, from.functions, deliveries{}
 	s.settings, s.users = from.settings, from.users
-	s.dbs, s.tombstones = from.dbs, tombstones{floor: s.index}
-	for db := range s.dbs {
-		s.dbs[db].rev = s.index
-		for at := range s.dbs[db].shards {
-			s.dbs[db].shards[at].all(func(o *object) { o.rev = s.index })
-		}
+	s.keys.Replace(&from.keys)
+	for db := range s.keys.DBs {
 		s.signal(Signal{DB: db, All: true})
 	}
 	s.touchAll()
@@ -238,16 +227,16 @@ func (s *State) take(from *State) {
 // merge adds the missing keys of the first database of another state, and replaces the
 // schedule.
 func (tx *Tx) merge(from *State) {
-	for o := range from.dbs[0].all() {
-		if key := []byte(o.key); tx.get(key) == nil {
-			tx.put(key, o.clone(tx.st.epoch))
-			tx.st.accountDirty()
-			tx.st.relieve()
+	for o := range from.keys.DBs[0].All() {
+		if key := []byte(o.Key); tx.get(key) == nil {
+			tx.put(key, o.Clone(tx.st.keys.Epoch()))
+			tx.st.measure()
+			tx.st.keys.EvictLoaded()
 		}
 	}
 	tx.dropSchedule()
-	if o := from.dbs[scheduleDB].get(scheduleKey); o != nil {
-		tx.st.dbs[scheduleDB].put(tx.st, scheduleKey, o.clone(tx.st.epoch))
+	if o := from.keys.DBs[keyspace.ScheduleDB].Get(scheduleKey); o != nil {
+		tx.st.keys.Put(&tx.st.keys.DBs[keyspace.ScheduleDB], scheduleKey, o.Clone(tx.st.keys.Epoch()))
 	}
 }
 
@@ -257,10 +246,10 @@ func errLoadMemory(limit, present int) resp.Value {
 
 // partSpiller returns what makes the parts of a restore cold, or nil.
 func (s *State) partSpiller() *value.Spiller {
-	if s.eviction.Store == nil {
+	if s.keys.Eviction.Store == nil {
 		return nil
 	}
-	return &value.Spiller{Store: s.eviction.Store}
+	return &value.Spiller{Store: s.keys.Eviction.Store}
 }
 
 func (l *loading) add(part value.Blob) {

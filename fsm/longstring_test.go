@@ -61,11 +61,11 @@ func (g *generator) stringCommand() []string {
 
 // plain makes all strings of a state plain ones, as a restore does.
 func plain(s *State) {
-	for db := range s.dbs {
-		for o := range s.dbs[db].all() {
-			if _, long := o.val().(*value.LongString); long {
-				s.dbs[db].own(s, []byte(o.key), o).setText(o.text().String())
-				s.accountDirty()
+	for db := range s.keys.DBs {
+		for o := range s.keys.DBs[db].All() {
+			if _, long := o.Value().(*value.LongString); long {
+				s.keys.Own(&s.keys.DBs[db], []byte(o.Key), o).SetText(o.Text().String())
+				s.measure()
 			}
 		}
 	}
@@ -94,16 +94,16 @@ func TestLongStringsUnseen(t *testing.T) {
 		replies, left := [2]resp.Value{}, [2]int{}
 		for j, m := range []*machine{parts, flat} {
 			m.index++
-			m.st.index, m.st.now = m.index, at
+			m.st.keys.Index, m.st.now = m.index, at
 			m.st.removeDue()
 			tx := &Tx{st: m.st, now: at, write: true, chance: newChance(1), meter: cost.New(cost.Limit)}
 			replies[j] = tx.run(c, bulks(words...), nil)
-			m.st.accountDirty()
+			m.st.measure()
 			left[j] = tx.meter.Left()
 		}
-		for db := range parts.st.dbs {
-			for o := range parts.st.dbs[db].all() {
-				if _, long := o.val().(*value.LongString); long {
+		for db := range parts.st.keys.DBs {
+			for o := range parts.st.keys.DBs[db].All() {
+				if _, long := o.Value().(*value.LongString); long {
 					seen++
 				}
 			}
@@ -220,12 +220,12 @@ func TestLongStringsUndone(t *testing.T) {
 
 // withoutOrigins is encoded without the index and what origins were answered.
 func withoutOrigins(t *testing.T, s *State) []byte {
-	origins, index, deliveries := s.origins, s.index, s.deliveries.list
-	s.origins, s.index, s.deliveries.list = map[uint64]origin{}, 0, slices.Clone(deliveries)
+	origins, index, deliveries := s.origins, s.keys.Index, s.deliveries.list
+	s.origins, s.keys.Index, s.deliveries.list = map[uint64]origin{}, 0, slices.Clone(deliveries)
 	for i := range s.deliveries.list {
 		s.deliveries.list[i].seq, s.deliveries.list[i].place = 0, 0 // which follow from the batches
 	}
-	defer func() { s.origins, s.index, s.deliveries.list = origins, index, deliveries }()
+	defer func() { s.origins, s.keys.Index, s.deliveries.list = origins, index, deliveries }()
 	b := encoded(t, s)
 	return b[:len(b)-4] // the checksum
 }

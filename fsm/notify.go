@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 )
 
@@ -127,9 +128,9 @@ const maxReadNotices = 1 << 20
 // addNotices is the rare part of notify, apart so that notify can be inlined.
 func (tx *Tx) addNotices(flags events, event, key string) {
 	if told := tx.notices(); told != nil {
-		tx.charge(cost.Lookup + cost.Made(2*len(key)))
+		tx.Charge(cost.Lookup + cost.Made(2*len(key)))
 		if tx.write {
-			tx.st.allocated += 2 * (messageBytes + len(key))
+			tx.st.keys.Allocated += 2 * (messageBytes + len(key))
 		} else if len(*told) >= maxReadNotices {
 			return
 		}
@@ -169,20 +170,20 @@ func (tx *Tx) notifyDeleted(key []byte) { tx.notify(notifyGeneric, "del", key) }
 
 // notifyReplaced sends the notifications of a key whose value, was, has been replaced as a whole.
 // Was is nil if the key is new.
-func (tx *Tx) notifyReplaced(key []byte, was, now *object) {
+func (tx *Tx) notifyReplaced(key []byte, was, now *keyspace.Object) {
 	if was == nil {
 		return
 	}
 	tx.notify(notifyOverwritten, "overwritten", key)
-	if typeName(was) != typeName(now) {
+	if keyspace.TypeName(was) != keyspace.TypeName(now) {
 		tx.notify(notifyTypeChanged, "type_changed", key)
 	}
 }
 
 // notifyOverwrite is notifyReplaced for a key that is about to get the value o.
-func (tx *Tx) notifyOverwrite(key []byte, o *object) {
+func (tx *Tx) notifyOverwrite(key []byte, o *keyspace.Object) {
 	if tx.st.settings.notify&(notifyOverwritten|notifyTypeChanged) != 0 {
-		tx.notifyReplaced(key, tx.keys().live(key, tx.expiredBy()), o)
+		tx.notifyReplaced(key, tx.keys().Live(key, tx.expiredBy()), o)
 	}
 }
 

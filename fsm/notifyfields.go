@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -56,14 +57,14 @@ func (tx *Tx) notifyFields(event string, key []byte, fields []string) {
 	if flags&toSubkeyspaceItem != 0 {
 		messages += len(fields)
 	}
-	tx.charge(cost.Times(messages, cost.Lookup+cost.Made(len(key))) + cost.Times(len(fields), cost.Push) + cost.Made(4*names))
-	tx.st.allocated += messages*(messageBytes+len(key)) + 4*names
+	tx.Charge(cost.Times(messages, cost.Lookup+cost.Made(len(key))) + cost.Times(len(fields), cost.Push) + cost.Made(4*names))
+	tx.st.keys.Allocated += messages*(messageBytes+len(key)) + 4*names
 	tx.st.messages = appendSubkeyNotices(tx.st.messages, flags, tx.db, event, string(key), fields)
 }
 
 // dueFields returns the names of up to most expired fields of the hash o, if they are wanted.
-func (s *State) dueFields(o *object, most int) (names []string) {
-	if h, ok := o.held().(*value.ExpiringHash); ok && s.settings.namesFields() {
+func (s *State) dueFields(o *keyspace.Object, most int) (names []string) {
+	if h, ok := o.Held().(*value.ExpiringHash); ok && s.settings.namesFields() {
 		h.Due.Each(0, min(h.Passed(s.now), most), false, func(it value.Item) { names = append(names, it.Member) })
 	}
 	return names

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 )
 
 // TestPrefetchDamaged has prefetch, which runs before any check, read batches that are cut or changed.
@@ -13,7 +15,7 @@ func TestPrefetchDamaged(t *testing.T) {
 	if err := s.Freeze().Encode(&before); err != nil {
 		t.Fatal(err)
 	}
-	body := setBatch(0, prefetchWidth+1, 2*prefetchFrom)
+	body := setBatch(0, keyspace.PrefetchWidth+1, 2*prefetchFrom)
 	for i := range body {
 		s.prefetch(body[:i])
 		for _, b := range []byte{0, 1, 0x7f, 0xff} {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -39,7 +40,7 @@ func (tx *Tx) callReplicated(c *Command, args [][]byte) resp.Value {
 	}
 	before := s.mark()
 	v := c.Run(tx, args)
-	if !v.IsError() && (c.Propagation == spec.Always || s.undo.wrote(before)) {
+	if !v.IsError() && (c.Propagation == spec.Always || s.keys.Undo.Wrote(before.undo)) {
 		if name, sub, nested := strings.Cut(c.Name, "|"); nested {
 			tx.emit(name, sub, args[2:])
 		} else {
@@ -65,7 +66,7 @@ func (tx *Tx) callRewritten(c *Command, args [][]byte) resp.Value {
 	r.inexact, r.collects, r.changed = false, true, r.changed[:0]
 	v := c.Run(tx, args)
 	r.collects = false
-	if !v.IsError() && (s.undo.wrote(before) || c.Group == spec.Server || c.Group == spec.Scripting) {
+	if !v.IsError() && (s.keys.Undo.Wrote(before.undo) || c.Group == spec.Server || c.Group == spec.Scripting) {
 		meter := tx.meter
 		tx.meter = cost.Unlimited() // a replica must not change what a request is charged
 		c.rewrite(tx, args, v)
@@ -173,7 +174,7 @@ func classicRewriter(name string) rewriter {
 
 // collect notes that the running command changes a key.
 func (r *recorder) collect(db int, key string) {
-	if k := (dbKey{db, key}); len(r.changed) == 0 || r.changed[len(r.changed)-1] != k {
+	if k := (keyspace.Key{DB: db, Name: key}); len(r.changed) == 0 || r.changed[len(r.changed)-1] != k {
 		r.changed = append(r.changed, k)
 	}
 }
@@ -181,18 +182,18 @@ func (r *recorder) collect(db int, key string) {
 // asValues records the whole value of each changed key.
 func asValues(tx *Tx, _ [][]byte, _ resp.Value) {
 	for _, k := range tx.st.effects.changed {
-		switch o := tx.keys().get([]byte(k.key)); {
-		case o == nil || o.kind == kindClassic:
-			tx.emit("DEL", k.key)
-		case !tx.st.effects.fits(o.bytes()):
-		case o.kind >= kindList:
+		switch o := tx.keys().Get([]byte(k.Name)); {
+		case o == nil || o.Kind == keyspace.Classic:
+			tx.emit("DEL", k.Name)
+		case !tx.st.effects.fits(o.Bytes()):
+		case o.Kind >= keyspace.List:
 			tx.emitContainer(o)
-		case o.due != nil:
-			tx.emit("SET", k.key, o.text().String(), "PXAT", o.expireAt())
+		case o.Due != nil:
+			tx.emit("SET", k.Name, o.Text().String(), "PXAT", o.ExpireAt())
 		default:
-			tx.emit("SET", k.key, o.text().String())
+			tx.emit("SET", k.Name, o.Text().String())
 		}
-		if o := tx.keys().get([]byte(k.key)); o != nil && o.kind == kindInteger {
+		if o := tx.keys().Get([]byte(k.Name)); o != nil && o.Kind == keyspace.Integer {
 			tx.st.effects.inexact = true
 		}
 	}
@@ -210,7 +211,7 @@ func asValuesWith(name string, words ...string) rewriter {
 }
 
 // emitContainer records a payload that Redis 7.2 reads, and then what only newer replicas can hold.
-func (tx *Tx) emitContainer(o *object) {
+func (tx *Tx) emitContainer(o *keyspace.Object) {
 	v, _ := tx.describe(o)
 	deadlines, whole := v.Deadlines, []byte(nil)
 	if v.Deadlines = nil; v.Stream != nil {
@@ -218,23 +219,23 @@ func (tx *Tx) emitContainer(o *object) {
 			whole = payload
 		}
 	}
-	tx.emit("RESTORE", o.key, o.expireAt(), rdb.AppendDump(nil, &v), "REPLACE", "ABSTTL")
+	tx.emit("RESTORE", o.Key, o.ExpireAt(), rdb.AppendDump(nil, &v), "REPLACE", "ABSTTL")
 	if whole != nil {
-		tx.emit(tryWords, "RESTORE", o.key, o.expireAt(), whole, "REPLACE", "ABSTTL")
+		tx.emit(tryWords, "RESTORE", o.Key, o.ExpireAt(), whole, "REPLACE", "ABSTTL")
 	}
 	for i, at := range deadlines {
-		tx.emitFieldDeadline(o.key, v.Elems[2*i], at)
+		tx.emitFieldDeadline(o.Key, v.Elems[2*i], at)
 	}
 }
 
 func asDeadline(tx *Tx, args [][]byte, _ resp.Value) {
-	switch o := tx.keys().get(args[1]); {
+	switch o := tx.keys().Get(args[1]); {
 	case o == nil:
 		tx.emit("DEL", args[1])
-	case o.due == nil:
+	case o.Due == nil:
 		tx.emit("PERSIST", args[1])
 	default:
-		tx.emit("PEXPIREAT", args[1], o.expireAt())
+		tx.emit("PEXPIREAT", args[1], o.ExpireAt())
 	}
 }
 
@@ -273,7 +274,7 @@ func asPlainPop(name string) rewriter {
 func asFields(name string) rewriter {
 	return func(tx *Tx, args [][]byte, _ resp.Value) {
 		var h hashView
-		if o := tx.keys().get(args[1]); o != nil && o.kind == kindHash {
+		if o := tx.keys().Get(args[1]); o != nil && o.Kind == keyspace.Hash {
 			h = tx.hashIn(o)
 		}
 		for _, field := range namedFields(tx, name, args) {
@@ -336,12 +337,12 @@ func (tx *Tx) emitPush(key []byte, element string, front bool) {
 }
 
 // emitExpiredFields records the removal of the next so many expired fields of a hash.
-func (s *State) emitExpiredFields(db int, o *object, most int) {
+func (s *State) emitExpiredFields(db int, o *keyspace.Object, most int) {
 	if !s.feed.on() {
 		return
 	}
 	var names []string
-	h := o.val().(*value.ExpiringHash)
+	h := o.Value().(*value.ExpiringHash)
 	h.Due.Each(0, min(h.Passed(s.now), most), false, func(it value.Item) { names = append(names, it.Member) })
-	(&Tx{st: s, db: db}).emitEach(names, "HDEL", o.key)
+	(&Tx{st: s, db: db}).emitEach(names, "HDEL", o.Key)
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -34,8 +35,8 @@ func streamRewriter(name string) rewriter {
 
 // storedStream returns the stream at a key, or nil.
 func (tx *Tx) storedStream(key []byte) *value.Stream {
-	if o := tx.keys().get(key); o != nil && o.kind == kindStream {
-		return o.val().(*value.Stream)
+	if o := tx.keys().Get(key); o != nil && o.Kind == keyspace.Stream {
+		return o.Value().(*value.Stream)
 	}
 	return nil
 }

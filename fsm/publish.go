@@ -29,9 +29,9 @@ func (s *State) TakeMessages() []Message {
 // since its result must be the same on all nodes. A read-only script cannot publish, since
 // other nodes would not see the message.
 func publish(tx *Tx, args [][]byte) resp.Value {
-	tx.charge(cost.Lookup + cost.Made(len(args[1])+len(args[2])))
+	tx.Charge(cost.Lookup + cost.Made(len(args[1])+len(args[2])))
 	if tx.write {
-		tx.st.allocated += messageBytes + len(args[1]) + len(args[2])
+		tx.st.keys.Allocated += messageBytes + len(args[1]) + len(args[2])
 		tx.st.messages = append(tx.st.messages, Message{args[0][0] == 'S', string(args[1]), tx.keep(args[2])})
 	}
 	return resp.Int(0)

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -66,7 +67,7 @@ func queueAdd(tx *Tx, args [][]byte) resp.Value {
 	if a.id != nil && tx.seen(list, string(a.id)) {
 		return resp.Int(0)
 	}
-	tx.charge(cost.Push + 2*jobWork + cost.Made(len(args[3])+len(a.id)))
+	tx.Charge(cost.Push + 2*jobWork + cost.Made(len(args[3])+len(a.id)))
 	if a.at > tx.now {
 		tx.delay(list, job{}, tx.keep(args[3]), a.at)
 	} else {
@@ -137,16 +138,16 @@ func takeJobs(tx *Tx, args [][]byte, list []byte) resp.Value {
 	n := int(min(t.count, int64(d.Size())))
 	room := tx.room(2 + 4*n)
 	room.take(0, len(list))
-	tx.charge(cost.Times(n, cost.Push+2*jobWork+cost.Made(len(list))))
+	tx.Charge(cost.Times(n, cost.Push+2*jobWork+cost.Made(len(list))))
 	elements := make([]string, 0, n)
 	d.EachBack(d.Size()-1, func(_ int, s string) bool {
 		room.take(0, len(s))
-		tx.charge(cost.Read(len(s)))
+		tx.Charge(cost.Read(len(s)))
 		elements = append(elements, s)
 		return len(elements) < n
 	})
 	tx.use(list)
-	d, _ = change[*value.List](tx, list, kindList)
+	d, _ = change[*value.List](tx, list, keyspace.List)
 	jobs := make([]resp.Value, 0, n)
 	for i, s := range elements {
 		d.Pop(false)
@@ -201,7 +202,7 @@ func queueBack(tx *Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	element := f.Value()
-	tx.charge(cost.Push + 3*jobWork + cost.Read(len(element)))
+	tx.Charge(cost.Push + 3*jobWork + cost.Read(len(element)))
 	j := jobOf(lease)
 	if silent {
 		j.tries--
@@ -225,7 +226,7 @@ func queueExtend(tx *Tx, args [][]byte) resp.Value {
 	if _, ok := tx.findJob(jobsTaken, args[2], string(args[3])); !ok {
 		return resp.Int(0)
 	}
-	tx.charge(jobWork)
+	tx.Charge(jobWork)
 	tx.retimeJob(jobsTaken, args[2], string(args[3]), at)
 	return resp.Int(1)
 }
@@ -245,7 +246,7 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 			return errNotInteger
 		}
 		args = args[:last-1]
-		tx.charge(cost.Rank)
+		tx.Charge(cost.Rank)
 	}
 	if len(args) > 4 {
 		n, ok := num.Parse(args[len(args)-1])
@@ -264,7 +265,7 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 	first := int(min(offset, int64(h.Due.Size())))
 	n := int(min(count, int64(h.Due.Size()-first)))
 	room := tx.room(5 * n)
-	tx.charge(cost.Times(n, cost.Lookup))
+	tx.Charge(cost.Times(n, cost.Lookup))
 	jobs := make([]resp.Value, 0, n)
 	h.Due.Each(first, first+n, false, func(it value.Item) {
 		element, _ := h.Get(it.Member)
@@ -285,7 +286,7 @@ func queueScan(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	found, next := tx.st.dbs[jobsDB+tx.db].page(tx, cursor, opt.count)
+	found, next := tx.st.keys.DBs[keyspace.JobsDB+tx.db].Page(tx, cursor, opt.count)
 	room := tx.room(2)
 	lists := []resp.Value{}
 	for _, key := range found {

@@ -74,7 +74,7 @@ func TestReadsChangeNothing(t *testing.T) {
 	for range random.Size(3, 30) {
 		g.fill(m, 100)
 		before := encoded(t, m.st)
-		epoch, expired := m.st.epoch, m.st.expired
+		epoch, expired := m.st.keys.Epoch(), m.st.expired
 		for _, c := range commands {
 			if c.Flags&spec.Read == 0 {
 				continue
@@ -84,13 +84,13 @@ func TestReadsChangeNothing(t *testing.T) {
 				now := m.st.Now() + int64(g.IntN(100))
 				m.st.Read(Request{Command: c, Args: args, DB: g.IntN(3), Now: now, Seed: g.Uint64()})
 			}
-			if m.st.epoch != epoch || m.st.expired != expired {
+			if m.st.keys.Epoch() != epoch || m.st.expired != expired {
 				t.Fatalf("%s changed a count", c.Name)
 			}
 			if !bytes.Equal(encoded(t, m.st), before) {
 				t.Fatalf("%s changed the state", c.Name)
 			}
-			epoch = m.st.epoch // encoding froze it
+			epoch = m.st.keys.Epoch() // encoding froze it
 			m.verify()
 		}
 	}

@@ -3,6 +3,7 @@ package fsm
 import (
 	"io"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -35,13 +36,13 @@ func (f *Frozen) WriteRDB(w io.Writer, format RDBFormat) (lost Losses, err error
 	for l := range f.functions.all {
 		file.Library(l.Code) // Err has the error
 	}
-	for db := range f.dbs {
-		for o := range f.dbs[db].all() {
+	for db := range f.keys.DBs {
+		for o := range f.keys.DBs[db].All() {
 			switch {
-			case db < Databases:
+			case db < keyspace.Databases:
 				file.key(db, o)
-			case db == scheduleDB || jobTable(o.key[0]) == jobsTaken || jobTable(o.key[0]) == jobsDelayed:
-				file.lost.Jobs += o.length()
+			case db == keyspace.ScheduleDB || jobTable(o.Key[0]) == jobsTaken || jobTable(o.Key[0]) == jobsDelayed:
+				file.lost.Jobs += o.Length()
 			}
 			if err := file.Err(); err != nil {
 				return file.lost, err
@@ -58,14 +59,12 @@ type rdbFile struct {
 	lost   Losses
 }
 
-func (f *rdbFile) key(db int, o *object) {
-	k := &rdb.Key{DB: db, Name: o.key, ExpireAt: o.expireAt()}
-	if c := o.cold(); c != nil {
-		o = c.load(false) // the cache is for clients
-	}
-	switch c := o.val().(type) {
+func (f *rdbFile) key(db int, o *keyspace.Object) {
+	k := &rdb.Key{DB: db, Name: o.Key, ExpireAt: o.ExpireAt()}
+	o = o.Uncached() // the cache is for clients
+	switch c := o.Value().(type) {
 	case nil, *value.LongString:
-		k.Value.Str = o.text().String()
+		k.Value.Str = o.Text().String()
 		f.Write(k) // Err has the error
 	case *value.List:
 		f.Begin(k, rdb.List, c.Size())

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -14,9 +15,9 @@ type recorder struct {
 	recorded
 	from Feed // see Effects
 
-	inexact  bool    // the running command's effects lose something that a standby has to keep
-	collects bool    // changed is wanted
-	changed  []dbKey // by the running command
+	inexact  bool           // the running command's effects lose something that a standby has to keep
+	collects bool           // changed is wanted
+	changed  []keyspace.Key // by the running command
 }
 
 // recorded is the part of a recorder that a rollback restores.

@@ -66,9 +66,9 @@ func init() {
 				tx.running(c)
 			}
 			v := tx.call(c, args)
-			tx.st.accountDirty()
+			tx.st.measure()
 			if tx.meter.Renews() {
-				trace.add(tx.st.allocated - tx.budget.allocated)
+				trace.add(tx.st.keys.Allocated - tx.budget.allocated)
 			}
 			return resp.Value{Kind: resp.Push, Elems: []resp.Value{v, resp.Int(int64(tx.meter.Spent() - before)), resp.Int(trace.sum)}}
 		}}
@@ -136,8 +136,8 @@ func (r *replicas) apply(at int64, db int, g *Group, what any) []resp.Value {
 			r.t.Fatalf("entry %d, %.200q: the %s replica has the effects %.500q, want %.500q", r.index, what, name, s.Effects().Bytes, r.steady.Effects().Bytes)
 		case !slices.Equal(messages, wantMessages):
 			r.t.Fatalf("entry %d, %.200q: the %s replica publishes other messages", r.index, what, name)
-		case s.Bytes() != r.steady.Bytes() || s.pinned() != r.steady.pinned():
-			r.t.Fatalf("entry %d, %.200q: the %s replica counts %d bytes, %d pinned, want %d and %d", r.index, what, name, s.Bytes(), s.pinned(), r.steady.Bytes(), r.steady.pinned())
+		case s.Bytes() != r.steady.Bytes() || s.keys.Pinned() != r.steady.keys.Pinned():
+			r.t.Fatalf("entry %d, %.200q: the %s replica counts %d bytes, %d pinned, want %d and %d", r.index, what, name, s.Bytes(), s.keys.Pinned(), r.steady.Bytes(), r.steady.keys.Pinned())
 		}
 	}
 	replies := slices.Clone(want.Replies)
@@ -215,7 +215,7 @@ func (r *replicas) restart() {
 		r.evicted = throughImage(r.t, r.evicted)
 	case 1:
 		if err == nil {
-			r.small, err = r.small.eviction.Decode(bytes.NewReader(snapshot), nil)
+			r.small, err = Eviction(r.small.keys.Eviction).Decode(bytes.NewReader(snapshot), nil)
 		}
 	}
 	if err != nil {

@@ -1,15 +1,14 @@
 package fsm
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
-	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -20,7 +19,7 @@ type scanOptions struct {
 	match    string
 	matching bool
 	typeName string // of SCAN
-	typed    bool   // by typeName
+	typed    bool   // by TypeName
 	noValues bool   // of HSCAN
 }
 
@@ -95,7 +94,7 @@ func scan(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	found, next := tx.keys().page(tx, cursor, opt.count)
+	found, next := tx.keys().Page(tx, cursor, opt.count)
 	room := tx.room(2)
 	shownKeys := []resp.Value{}
 	if !opt.matching && !opt.typed {
@@ -113,41 +112,9 @@ func scan(tx *Tx, args [][]byte) resp.Value {
 }
 
 // isTypeName reports whether name is the object's type, with ASCII letters in either case.
-func isTypeName(name string, o *object) bool {
-	want := typeName(o)
+func isTypeName(name string, o *keyspace.Object) bool {
+	want := keyspace.TypeName(o)
 	return len(name) == len(want) && strings.EqualFold(name, want) // other letters that fold to ASCII are longer
-}
-
-// page returns at least count keys from cursor on, or all that are left, and the next
-// cursor, 0 at the end. It never splits keys with equal hashes.
-func (k *keyspace) page(tx *Tx, cursor uint64, count int) (found []string, next uint64) {
-	// An empty keyspace has shards on some nodes only, so they must not be charged for.
-	if k.size == 0 || cursor >= 1<<value.HashBits {
-		return nil, 0
-	}
-	last := uint64(0)
-	var part []hashedKey
-	for at := shardOf(cursor); at < shards; at++ {
-		sh := &k.shards[at]
-		tx.charge(1 + cost.Times(sh.size, keyLook))
-		part = slices.Grow(part[:0], sh.size)
-		sh.all(func(o *object) {
-			if h := value.HashOf(o.key); h >= cursor {
-				part = append(part, hashedKey{h, o.key})
-			}
-		})
-		tx.charge(cost.Sort(len(part), 0))
-		sortByHash(part)
-		found = slices.Grow(found, min(len(part), count))
-		for _, one := range part {
-			if len(found) >= count && one.hash != last {
-				return found, one.hash
-			}
-			found = append(found, one.key)
-			last = one.hash
-		}
-	}
-	return found, 0
 }
 
 func upper(s string) string { return strings.ToUpper(s) }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -56,7 +57,7 @@ func (tx *Tx) runScript(p *lua.Program, keys, argv [][]byte, readOnly bool) resp
 // chargeArguments charges for copying a script's arguments.
 func (tx *Tx) chargeArguments(lists ...[][]byte) {
 	for _, list := range lists {
-		tx.charge(cost.Times(len(list), cost.Element) + cost.Read(sizeOfAll(list)))
+		tx.Charge(cost.Times(len(list), cost.Element) + cost.Read(sizeOfAll(list)))
 	}
 }
 
@@ -111,7 +112,7 @@ func (tx *Tx) eval(args [][]byte, readOnly bool) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.charge(cost.Made(len(args[1])))
+	tx.Charge(cost.Made(len(args[1])))
 	body := string(args[1])
 	return tx.evalBody(lua.Sum(body), body, keys, argv, readOnly)
 }
@@ -141,8 +142,8 @@ func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) res
 	if readOnly && (!tx.write || !tx.has(level.KeptScripts)) {
 		p, err = tx.st.scripts.compile(sha, body, tx.scriptForm())
 	} else {
-		tx.st.allocated += undoBytes + copyBytes
-		p, err = tx.st.scripts.remember(&tx.st.undo, sha, body, false, tx.scriptForm())
+		tx.st.keys.Allocated += keyspace.UndoBytes + keyspace.CopyBytes
+		p, err = tx.st.scripts.remember(&tx.st.keys.Undo, sha, body, false, tx.scriptForm())
 	}
 	if err != nil {
 		return resp.Err(err.Error())
@@ -154,23 +155,23 @@ func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) res
 // depend on whether this node has the program already.
 func (tx *Tx) chargeCompile(sha, body string) {
 	if _, ok := tx.st.scripts.body(sha); !ok {
-		tx.chargeAtOnce(lua.CompileCost(body))
-		tx.charge(tx.st.scripts.forgetSteps(tx.st.level))
+		tx.ChargeAtOnce(lua.CompileCost(body))
+		tx.Charge(tx.st.scripts.forgetSteps(tx.st.level))
 		if tx.write {
-			tx.st.allocated += codeBytes(body)
+			tx.st.keys.Allocated += codeBytes(body)
 		}
 	}
 }
 
 func scriptLoad(tx *Tx, args [][]byte) resp.Value {
-	tx.charge(cost.Made(len(args[2])))
+	tx.Charge(cost.Made(len(args[2])))
 	body := string(args[2])
 	sha := lua.Sum(body)
 	if tx.bounded() && !tx.has(level.KeptScripts) && tx.full() {
 		return errOOM
 	}
 	tx.chargeCompile(sha, body)
-	if fail := tx.st.scripts.load(&tx.st.undo, sha, body, tx.scriptForm()); fail.IsError() {
+	if fail := tx.st.scripts.load(&tx.st.keys.Undo, sha, body, tx.scriptForm()); fail.IsError() {
 		return fail
 	}
 	return resp.Str(sha)
@@ -178,18 +179,18 @@ func scriptLoad(tx *Tx, args [][]byte) resp.Value {
 
 // scriptKeep is for the node, from level 4 on: it caches a script that has run as a read.
 func scriptKeep(tx *Tx, args [][]byte) resp.Value {
-	tx.charge(cost.Made(len(args[1])))
+	tx.Charge(cost.Made(len(args[1])))
 	body := string(args[1])
 	sha := lua.Sum(body)
 	tx.chargeCompile(sha, body)
-	if _, err := tx.st.scripts.remember(&tx.st.undo, sha, body, false, tx.scriptForm()); err != nil {
+	if _, err := tx.st.scripts.remember(&tx.st.keys.Undo, sha, body, false, tx.scriptForm()); err != nil {
 		return resp.Err(err.Error())
 	}
 	return resp.OK
 }
 
 func scriptExists(tx *Tx, args [][]byte) resp.Value {
-	tx.charge(cost.Times(len(args), cost.Lookup))
+	tx.Charge(cost.Times(len(args), cost.Lookup))
 	found := resp.List()
 	for _, sha := range args[2:] {
 		n := int64(0)
@@ -228,7 +229,7 @@ func scriptFlush(tx *Tx, args [][]byte) resp.Value {
 		return errScriptFlush
 	}
 	old := tx.st.scripts
-	tx.st.undo.other(func() { tx.st.scripts = old })
+	tx.st.keys.Undo.OnUndo(func() { tx.st.scripts = old })
 	tx.st.scripts = scripts{}
 	return resp.OK
 }

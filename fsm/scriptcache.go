@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -99,7 +100,7 @@ func (s *scripts) compile(sha, body string, form lua.Form) (*lua.Program, error)
 
 // remember returns the program of a script, caches it, and marks it as used. Except for
 // the form Plain, maxScriptBytes applies. Changes are recorded in u.
-func (s *scripts) remember(u *undo, sha, body string, load bool, form lua.Form) (*lua.Program, error) {
+func (s *scripts) remember(u *keyspace.UndoLog, sha, body string, load bool, form lua.Form) (*lua.Program, error) {
 	known, ok := s.bySHA[sha]
 	was, kept := *s, known
 	if known.program == nil || known.program.Form() != form {
@@ -108,7 +109,7 @@ func (s *scripts) remember(u *undo, sha, body string, load bool, form lua.Form) 
 			return nil, err
 		}
 	}
-	u.other(func() {
+	u.OnUndo(func() {
 		s.bytes, s.loaded, s.uses = was.bytes, was.loaded, was.uses
 		if ok {
 			s.put(sha, kept)
@@ -133,7 +134,7 @@ func (s *scripts) remember(u *undo, sha, body string, load bool, form lua.Form) 
 }
 
 // load caches a script for good, unless those of SCRIPT LOAD take too much.
-func (s *scripts) load(u *undo, sha, body string, form lua.Form) (fail resp.Value) {
+func (s *scripts) load(u *keyspace.UndoLog, sha, body string, form lua.Form) (fail resp.Value) {
 	if form != lua.Plain && !s.bySHA[sha].loaded && s.loaded+codeBytes(body) > maxScriptBytes {
 		return errScriptsFull
 	}
@@ -144,7 +145,7 @@ func (s *scripts) load(u *undo, sha, body string, form lua.Form) (fail resp.Valu
 }
 
 // forget drops the least recently used script of EVAL.
-func (s *scripts) forget(u *undo) {
+func (s *scripts) forget(u *keyspace.UndoLog) {
 	oldest, at := "", s.uses+1
 	for sha := range s.evaluated {
 		if known := s.bySHA[sha]; known.used < at { // no two scripts have the same
@@ -152,7 +153,7 @@ func (s *scripts) forget(u *undo) {
 		}
 	}
 	gone := s.bySHA[oldest]
-	u.other(func() { s.put(oldest, gone) })
+	u.OnUndo(func() { s.put(oldest, gone) })
 	s.bytes -= codeBytes(gone.body)
 	s.remove(oldest)
 }

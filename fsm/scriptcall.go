@@ -154,7 +154,7 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 
 // run runs a command that the script may call, and accounts for what it has done.
 func (h *scriptHost) run(c *Command, args [][]byte) resp.Value {
-	tx, allocated := h.tx, h.tx.st.allocated
+	tx, allocated := h.tx, h.tx.st.keys.Allocated
 	tx.running(c)
 	v := tx.call(c, args)
 	tx.calls.note(c, true, v)
@@ -163,9 +163,9 @@ func (h *scriptHost) run(c *Command, args [][]byte) resp.Value {
 		if tx.st.shortage.active() {
 			tx.effect.add(tx.st, c, args, &v)
 		}
-		tx.st.accountDirty()
+		tx.st.measure()
 		tx.st.noteStored(c, args, allocated)
-		tx.st.relieve()
+		tx.st.keys.EvictLoaded()
 	}
 	if e := tx.budget.script; e != nil {
 		e.handle(tx.meter.Spent()-tx.budget.began, &v)

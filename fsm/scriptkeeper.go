@@ -48,8 +48,8 @@ func (k *scriptKeeper) keep(args [][]byte) {
 		k.meter.Spend(steps)
 	}
 	if load {
-		s.scripts.load(&s.undo, sha, body, formAt(s.level, true))
+		s.scripts.load(&s.keys.Undo, sha, body, formAt(s.level, true))
 	} else {
-		_, _ = s.scripts.remember(&s.undo, sha, body, false, formAt(s.level, true))
+		_, _ = s.scripts.remember(&s.keys.Undo, sha, body, false, formAt(s.level, true))
 	}
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -28,7 +29,7 @@ var setCode = code{
 }
 
 func (tx *Tx) set(key []byte) (m *value.Set, ok bool, fail resp.Value) {
-	return view[*value.Set](tx, key, kindSet)
+	return view[*value.Set](tx, key, keyspace.Set)
 }
 
 func sadd(tx *Tx, args [][]byte) resp.Value {
@@ -39,7 +40,7 @@ func sadd(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		m = &value.Set{}
 	}
-	tx.charge(m.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
+	tx.Charge(m.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
 	added := int64(0)
 	for _, arg := range args[2:] {
 		member := string(arg)
@@ -47,7 +48,7 @@ func sadd(tx *Tx, args [][]byte) resp.Value {
 			continue
 		}
 		if added == 0 { // do not mark the set as changed before this
-			m, _ = change[*value.Set](tx, args[1], kindSet)
+			m, _ = change[*value.Set](tx, args[1], keyspace.Set)
 			ok = true
 		}
 		m.Add(member)
@@ -64,7 +65,7 @@ func srem(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return orZero(fail)
 	}
-	tx.charge(m.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
+	tx.Charge(m.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
 	removed := int64(0)
 	for _, arg := range args[2:] {
 		member := string(arg)
@@ -72,7 +73,7 @@ func srem(tx *Tx, args [][]byte) resp.Value {
 			continue
 		}
 		if removed == 0 {
-			m, _ = change[*value.Set](tx, args[1], kindSet)
+			m, _ = change[*value.Set](tx, args[1], keyspace.Set)
 		}
 		m.Remove(member)
 		removed++
@@ -107,7 +108,7 @@ func smembers(tx *Tx, args [][]byte) resp.Value {
 }
 
 func scard(tx *Tx, args [][]byte) resp.Value {
-	return tx.lengthAt(args[1], kindSet)
+	return tx.lengthAt(args[1], keyspace.Set)
 }
 
 func sisMember(tx *Tx, args [][]byte) resp.Value {
@@ -115,7 +116,7 @@ func sisMember(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return orZero(fail)
 	}
-	tx.charge(m.Search(len(args[2])))
+	tx.Charge(m.Search(len(args[2])))
 	return truth(m.Has(string(args[2])))
 }
 
@@ -136,7 +137,7 @@ func smisMember(tx *Tx, args [][]byte) resp.Value {
 	found := make([]resp.Value, 0, len(args)-2)
 	for _, member := range args[2:] {
 		if ok {
-			tx.charge(m.Search(len(member)))
+			tx.Charge(m.Search(len(member)))
 		}
 		found = append(found, truth(ok && m.Has(string(member))))
 	}
@@ -172,8 +173,8 @@ func spop(tx *Tx, args [][]byte) resp.Value {
 		return all
 	}
 	room := tx.room(int(count))
-	tx.charge(cost.Times(int(count), cost.Lookup+cost.Insert))
-	m, _ = change[*value.Set](tx, args[1], kindSet)
+	tx.Charge(cost.Times(int(count), cost.Lookup+cost.Insert))
+	m, _ = change[*value.Set](tx, args[1], keyspace.Set)
 	popped := make([]resp.Value, 0, count)
 	for range count {
 		member := m.At(tx.random(m.Size())).Key
@@ -197,7 +198,7 @@ func srandMember(tx *Tx, args [][]byte) resp.Value {
 		if !ok {
 			return fail
 		}
-		tx.charge(cost.Lookup)
+		tx.Charge(cost.Lookup)
 		return resp.Str(m.At(tx.random(m.Size())).Key)
 	}
 	count, fail := parseDraws(args[2])
@@ -228,7 +229,7 @@ func smove(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.charge(from.Search(len(args[3])) + 2*cost.Insert + cost.Made(len(args[3])))
+	tx.Charge(from.Search(len(args[3])) + 2*cost.Insert + cost.Made(len(args[3])))
 	member := string(args[3])
 	switch {
 	case !from.Has(member):
@@ -236,12 +237,12 @@ func smove(tx *Tx, args [][]byte) resp.Value {
 	case string(args[1]) == string(args[2]):
 		return resp.Int(1)
 	}
-	from, _ = change[*value.Set](tx, args[1], kindSet)
+	from, _ = change[*value.Set](tx, args[1], keyspace.Set)
 	from.Remove(member)
 	tx.notify(notifySet, "srem", args[1])
 	tx.dropEmpty(args[1])
 	if !toOK || !to.Has(member) {
-		to, _ = change[*value.Set](tx, args[2], kindSet)
+		to, _ = change[*value.Set](tx, args[2], keyspace.Set)
 		to.Add(member)
 		tx.notify(notifySet, "sadd", args[2])
 	}

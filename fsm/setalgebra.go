@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -34,13 +35,13 @@ func (tx *Tx) intersection(sets []*value.Set, f func(member string) bool) {
 	if slices.Contains(sets, nil) {
 		return
 	}
-	tx.charge(cost.Sort(len(sets), 0))
+	tx.Charge(cost.Sort(len(sets), 0))
 	sets = slices.Clone(sets)
 	slices.SortStableFunc(sets, func(a, b *value.Set) int { return a.Size() - b.Size() })
 	sets[0].All(func(member string) bool {
-		tx.charge(cost.Element)
+		tx.Charge(cost.Element)
 		for _, other := range sets[1:] {
-			tx.charge(other.Search(len(member)))
+			tx.Charge(other.Search(len(member)))
 			if !other.Has(member) {
 				return true
 			}
@@ -52,7 +53,7 @@ func (tx *Tx) intersection(sets []*value.Set, f func(member string) bool) {
 func intersect(tx *Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
 	tx.intersection(sets, func(member string) bool {
-		tx.charge(cost.Insert)
+		tx.Charge(cost.Insert)
 		out.Add(member)
 		return true
 	})
@@ -63,7 +64,7 @@ func union(tx *Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
 	for _, m := range sets {
 		if m != nil {
-			tx.charge(cost.Times(m.Size(), cost.Insert) + cost.Read(m.MemberBytes()))
+			tx.Charge(cost.Times(m.Size(), cost.Insert) + cost.Read(m.MemberBytes()))
 			m.All(func(member string) bool {
 				out.Add(member)
 				return true
@@ -80,16 +81,16 @@ func difference(tx *Tx, epoch uint64, sets []*value.Set) *value.Set {
 	}
 	sets[0].All(func(member string) bool {
 		for _, other := range sets[1:] {
-			tx.charge(cost.Element)
+			tx.Charge(cost.Element)
 			if other == nil {
 				continue
 			}
-			tx.charge(other.Search(len(member)))
+			tx.Charge(other.Search(len(member)))
 			if other.Has(member) {
 				return true
 			}
 		}
-		tx.charge(cost.Insert + cost.Read(len(member)))
+		tx.Charge(cost.Insert + cost.Read(len(member)))
 		out.Add(member)
 		return true
 	})
@@ -116,14 +117,14 @@ func keep(tx *Tx, event string, args [][]byte, op operation) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	m := op(tx, tx.st.epoch, sets)
+	m := op(tx, tx.st.keys.Epoch(), sets)
 	if m.Size() == 0 {
 		if tx.remove(args[1]) {
 			tx.notifyDeleted(args[1])
 		}
 		return resp.Int(0)
 	}
-	tx.put(args[1], &object{kind: kindSet, box: boxed(m)})
+	tx.put(args[1], keyspace.New(keyspace.Set, m))
 	tx.notify(notifySet, event, args[1])
 	return resp.Int(int64(m.Size()))
 }

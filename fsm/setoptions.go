@@ -5,12 +5,14 @@ import (
 	"math"
 	"slices"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
-	"github.com/zeebo/xxh3"
 )
 
 // Compare-and-set: conditions on the current value of a string.
@@ -176,18 +178,18 @@ type condition struct {
 
 // met reports whether the string in o meets the condition. O is nil if the key is missing,
 // which is equal to nothing.
-func (c *condition) met(tx *Tx, o *object) (ok bool, fail resp.Value) {
+func (c *condition) met(tx *Tx, o *keyspace.Object) (ok bool, fail resp.Value) {
 	wantEqual := c.word == "IFEQ" || c.word == "IFDEQ"
 	switch {
 	case c.word == "":
 		return true, resp.Nil
 	case o == nil:
 		return !wantEqual, resp.Nil
-	case !isString(o):
+	case !keyspace.IsString(o):
 		return false, errWrongType
 	}
-	t := o.text()
-	tx.charge(cost.Read(t.Len()))
+	t := o.Text()
+	tx.Charge(cost.Read(t.Len()))
 	if c.word == "IFEQ" || c.word == "IFNE" {
 		return wantEqual == (t.Len() == len(c.arg) && t.Holds(c.arg, 0)), resp.Nil
 	}
@@ -215,7 +217,7 @@ func digest(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() || !exists {
 		return fail
 	}
-	tx.charge(cost.Read(t.Len()))
+	tx.Charge(cost.Read(t.Len()))
 	return resp.Str(digestOf(t))
 }
 
@@ -234,7 +236,7 @@ func delEX(tx *Tx, args [][]byte) resp.Value {
 	if len(args) == 4 {
 		at := slices.IndexFunc(conditions, func(word string) bool { return resp.Is(args[2], word) })
 		switch {
-		case !isString(o):
+		case !keyspace.IsString(o):
 			return errConditionType
 		case at < 0:
 			return errCondition
@@ -253,7 +255,7 @@ func delIfEq(tx *Tx, args [][]byte) resp.Value {
 }
 
 // removeIf deletes a key, which holds o, if the condition is met.
-func (tx *Tx) removeIf(key []byte, o *object, c condition) resp.Value {
+func (tx *Tx) removeIf(key []byte, o *keyspace.Object, c condition) resp.Value {
 	ok, fail := c.met(tx, o)
 	switch {
 	case fail.IsError():
@@ -261,7 +263,7 @@ func (tx *Tx) removeIf(key []byte, o *object, c condition) resp.Value {
 	case !ok:
 		return resp.Int(0)
 	}
-	tx.charge(cost.Insert)
+	tx.Charge(cost.Insert)
 	tx.remove(key)
 	tx.notifyDeleted(key)
 	return resp.Int(1)

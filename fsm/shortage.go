@@ -57,7 +57,7 @@ var resources = [resourceCount]resource{
 	},
 	pinnedMemory: {
 		short:    (*State).crowded,
-		used:     func(s *State) int64 { return int64(s.pinned()) },
+		used:     func(s *State) int64 { return int64(s.keys.Pinned()) },
 		headroom: func(s *State, _ int64) int64 { return int64(s.pinnedLimit()) / 4 },
 		refusal:  errOOM,
 	},

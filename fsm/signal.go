@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/trivetdb/trivet/fsm/internal/keyspace"
+
 // A Signal names a list, sorted set or stream that was created or changed, so a blocked
 // client may find there what it waits for. A deleted stream is signalled, too, since
 // clients that wait for one of its groups get an error. Signals are not replicated.
@@ -27,9 +29,9 @@ func (s *State) TakeSignals() []Signal {
 }
 
 // signal records that o was created or is about to change.
-func (tx *Tx) signal(o *object) {
-	if tx.st.listens && (o.kind == kindList || o.kind == kindZSet || o.kind == kindStream) {
-		tx.st.signal(Signal{DB: tx.db, Key: o.key})
+func (tx *Tx) signal(o *keyspace.Object) {
+	if tx.st.listens && (o.Kind == keyspace.List || o.Kind == keyspace.ZSet || o.Kind == keyspace.Stream) {
+		tx.st.signal(Signal{DB: tx.db, Key: o.Key})
 	}
 }
 
@@ -41,15 +43,15 @@ func (tx *Tx) signalClaimable(key []byte) {
 }
 
 // gone is State.gone for the transaction's database.
-func (tx *Tx) gone(key []byte, o *object) {
+func (tx *Tx) gone(key []byte, o *keyspace.Object) {
 	if tx.st.listens {
 		tx.st.gone(tx.db, string(key), o)
 	}
 }
 
 // gone records that a key is about to be deleted. It may hold nothing.
-func (s *State) gone(db int, key string, o *object) {
-	if o != nil && o.kind == kindStream {
+func (s *State) gone(db int, key string, o *keyspace.Object) {
+	if o != nil && o.Kind == keyspace.Stream {
 		s.signal(Signal{DB: db, Key: key})
 	}
 }
@@ -62,7 +64,7 @@ func (s *State) signal(sig Signal) {
 	switch n := len(s.signals); {
 	case !s.listens, n > maxSignals, n > 0 && s.signals[n-1] == sig:
 	case n == maxSignals:
-		for db := range Databases {
+		for db := range keyspace.Databases {
 			s.signals = append(s.signals, Signal{DB: db, All: true})
 		}
 	default:

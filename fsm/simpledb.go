@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -65,7 +66,7 @@ func simpleMPop(tx *Tx, args [][]byte) resp.Value {
 	room := tx.room(len(args) - 1)
 	all := make([]resp.Value, len(args)-1)
 	for i, key := range args[1:] {
-		tx.charge(cost.Insert)
+		tx.Charge(cost.Insert)
 		all[i] = room.held(tx.get(key))
 		if !all[i].IsError() && tx.remove(key) {
 			tx.notifyDeleted(key)
@@ -82,7 +83,7 @@ func simpleSet(tx *Tx, args [][]byte) resp.Value {
 		if !ok {
 			return errUnhandled
 		}
-		o.due = dueAt(at, "")
+		o.Due = keyspace.DueAt(at, "")
 	}
 	tx.put(args[1], o)
 	tx.notify(notifyString, "set", args[1])
@@ -111,9 +112,9 @@ func simpleGetSet(tx *Tx, args [][]byte) resp.Value {
 }
 
 // putOver makes a key, which holds o or nothing, hold another value for as long.
-func (tx *Tx) putOver(key []byte, o, next *object) {
+func (tx *Tx) putOver(key []byte, o, next *keyspace.Object) {
 	if o != nil {
-		next.due = o.due
+		next.Due = o.Due
 	}
 	tx.put(key, next)
 	tx.notify(notifyString, "set", key)
@@ -124,10 +125,10 @@ func (tx *Tx) setAll(pairs [][]byte, at int64) resp.Value {
 	if len(pairs)%2 == 1 {
 		return errUnhandled
 	}
-	tx.charge(cost.Times(len(pairs)/2, cost.Insert))
+	tx.Charge(cost.Times(len(pairs)/2, cost.Insert))
 	for i := 0; i < len(pairs); i += 2 {
 		o := tx.single(pairs[i+1])
-		o.due = dueAt(at, "")
+		o.Due = keyspace.DueAt(at, "")
 		tx.put(pairs[i], o)
 		tx.notify(notifyString, "set", pairs[i])
 	}
@@ -178,7 +179,7 @@ func simpleAppend(tx *Tx, args [][]byte) resp.Value {
 	switch {
 	case o == nil:
 		tx.put(args[1], tx.whole(args[2]))
-	case o.kind == kindList || tx.holdsNone(o, kindList):
+	case o.Kind == keyspace.List || tx.holdsNone(o, keyspace.List):
 		tx.extend(args[1], args[2])
 	case !summable(room.held(o), tx.plain(args[2])):
 		return errIncompatible

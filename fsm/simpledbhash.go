@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -44,14 +45,14 @@ func (tx *Tx) simpleField(key, field []byte) (value string, ok bool, fail resp.V
 	if fail.IsError() {
 		return "", false, fail
 	}
-	tx.charge(h.Search(len(field)))
+	tx.Charge(h.Search(len(field)))
 	value, ok = h.get(string(field))
 	return value, ok, resp.Nil
 }
 
 // setField sets a field of the hash at a key, and creates the hash if needed.
 func (tx *Tx) setField(key, field, value []byte) {
-	tx.charge(cost.Insert + cost.Made(len(field)+len(value)))
+	tx.Charge(cost.Insert + cost.Made(len(field)+len(value)))
 	h, _ := tx.changeHash(key, 1)
 	h.put(string(field), tx.keep(value))
 	tx.notifyFields("hset", key, tx.appendField(nil, string(field)))
@@ -93,10 +94,10 @@ func simpleHMSet(tx *Tx, args [][]byte) resp.Value {
 	for i := 0; i < len(entries); i += 2 {
 		field := []byte(tx.asPlain(entries[i]))
 		h, _ := tx.simpleHash(args[1])
-		tx.charge(h.Search(len(field)))
+		tx.Charge(h.Search(len(field)))
 		tx.setField(args[1], field, []byte(tx.asPlain(entries[i+1])))
 	}
-	tx.leave(args[1], kindHash)
+	tx.leave(args[1], keyspace.Hash)
 	return resp.Int(int64(n))
 }
 
@@ -122,7 +123,7 @@ func simpleHIncrBy(tx *Tx, args [][]byte) resp.Value {
 		return errUnhandled
 	}
 	text := tx.asPlain(sum)
-	tx.charge(cost.Insert + cost.Made(len(args[2])))
+	tx.Charge(cost.Insert + cost.Made(len(args[2])))
 	h, _ := tx.changeHash(args[1], 1)
 	h.update(string(args[2]), text)
 	tx.notifyFields("hincrby", args[1], tx.fieldNames(args[2:3], 1))
@@ -135,12 +136,12 @@ func simpleHDel(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	if there {
-		tx.charge(cost.Insert)
+		tx.Charge(cost.Insert)
 		h, _ := tx.changeHash(args[1], 1)
 		h.remove(string(args[2]))
 		tx.notifyFields("hdel", args[1], tx.fieldNames(args[2:3], 1))
 	}
-	tx.leave(args[1], kindHash)
+	tx.leave(args[1], keyspace.Hash)
 	return truth(there)
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -28,13 +29,13 @@ var simpleQueueCode = code{
 }
 
 func (tx *Tx) queue(key []byte) (d *value.List, ok bool, fail resp.Value) {
-	return simpleView[*value.List](tx, key, kindList)
+	return simpleView[*value.List](tx, key, keyspace.List)
 }
 
 // elements returns the elements of a list in a half-open range.
 func (r *room) elements(d *value.List, from, to int) []resp.Value {
 	r.take(to-from, 0)
-	r.tx.charge(d.Reach())
+	r.tx.Charge(d.Reach())
 	list := make([]resp.Value, 0, to-from)
 	if from < to {
 		d.Each(from, func(i int, s string) bool {
@@ -49,13 +50,13 @@ func (r *room) elements(d *value.List, from, to int) []resp.Value {
 func (tx *Tx) pushAll(key []byte, elems [][]byte, front bool) {
 	tx.chargeEach(elems, cost.Push)
 	if len(elems) > 0 {
-		d, _ := change[*value.List](tx, key, kindList)
+		d, _ := change[*value.List](tx, key, keyspace.List)
 		for _, elem := range elems {
 			d.Push(tx.keep(elem), front)
 		}
 		tx.notify(notifyList, pushed(front), key)
 	}
-	tx.leave(key, kindList)
+	tx.leave(key, keyspace.List)
 }
 
 // extend appends a value to a queue, or the elements of an array.
@@ -91,18 +92,18 @@ func simpleTake(front bool) func(*Tx, [][]byte) resp.Value {
 		}
 		elem := resp.Nil
 		if ok {
-			tx.charge(cost.Push)
+			tx.Charge(cost.Push)
 			i := 0
 			if !front {
 				i = d.Size() - 1
 			}
 			room := tx.room(1)
 			elem = room.plain(d.At(i))
-			d, _ = change[*value.List](tx, args[1], kindList)
+			d, _ = change[*value.List](tx, args[1], keyspace.List)
 			d.Pop(front)
 			tx.notify(notifyList, popped(front), args[1])
 		}
-		tx.leave(args[1], kindList)
+		tx.leave(args[1], keyspace.List)
 		return elem
 	}
 }
@@ -182,7 +183,7 @@ func simpleLIndex(tx *Tx, d *value.List, _ bool, args [][]byte) resp.Value {
 	case at < 0:
 		return resp.Nil
 	}
-	tx.charge(d.Reach())
+	tx.Charge(d.Reach())
 	room := tx.room(1)
 	return room.plain(d.At(at))
 }
@@ -205,11 +206,11 @@ func simpleLSet(tx *Tx, d *value.List, _ bool, args [][]byte) resp.Value {
 	case !ok:
 		return errUnhandled
 	case at < 0:
-		tx.leave(args[1], kindList)
+		tx.leave(args[1], keyspace.List)
 		return resp.Int(0)
 	}
-	tx.charge(d.Reach() + cost.Made(len(args[3])))
-	d, _ = change[*value.List](tx, args[1], kindList)
+	tx.Charge(d.Reach() + cost.Made(len(args[3])))
+	d, _ = change[*value.List](tx, args[1], keyspace.List)
 	d.Set(at, string(args[3]))
 	tx.notify(notifyList, "lset", args[1])
 	return resp.Int(1)
@@ -221,12 +222,12 @@ func simpleLTrim(tx *Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 		return errUnhandled
 	}
 	if ok {
-		tx.charge(d.Reach() + min(to-from, d.Size()-(to-from)))
-		d, _ = change[*value.List](tx, args[1], kindList)
+		tx.Charge(d.Reach() + min(to-from, d.Size()-(to-from)))
+		d, _ = change[*value.List](tx, args[1], keyspace.List)
 		d.Trim(from, to)
 		tx.notify(notifyList, "ltrim", args[1])
 	}
-	tx.leave(args[1], kindList)
+	tx.leave(args[1], keyspace.List)
 	return resp.Int(int64(to - from))
 }
 
@@ -239,16 +240,16 @@ func simpleRPopLPush(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	if ok {
-		tx.charge(2 * cost.Push)
-		from, _ := change[*value.List](tx, args[1], kindList)
+		tx.Charge(2 * cost.Push)
+		from, _ := change[*value.List](tx, args[1], keyspace.List)
 		elem := from.PopBack()
-		to, _ := change[*value.List](tx, args[2], kindList)
+		to, _ := change[*value.List](tx, args[2], keyspace.List)
 		to.PushFront(elem)
 		tx.notify(notifyList, "rpop", args[1])
 		tx.notify(notifyList, "lpush", args[2])
 	}
-	tx.leave(args[1], kindList)
-	tx.leave(args[2], kindList)
+	tx.leave(args[1], keyspace.List)
+	tx.leave(args[2], keyspace.List)
 	return truth(ok)
 }
 
@@ -256,11 +257,11 @@ func simpleLFlush(tx *Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 	n := 0
 	if ok {
 		n = d.Size()
-		d, _ = change[*value.List](tx, args[1], kindList)
+		d, _ = change[*value.List](tx, args[1], keyspace.List)
 		d.Trim(0, 0)
 		tx.notify(notifyList, "ltrim", args[1])
 	}
-	tx.leave(args[1], kindList)
+	tx.leave(args[1], keyspace.List)
 	return resp.Int(int64(n))
 }
 
@@ -272,19 +273,19 @@ func simpleLRem(tx *Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 		}
 		found := findToRemove(tx, d, s, 1, false)
 		if ok = found.Count > 0; ok {
-			d, _ = change[*value.List](tx, args[1], kindList)
+			d, _ = change[*value.List](tx, args[1], keyspace.List)
 			d.RemoveEqualFrom(s, found.First, 1, false)
 			tx.notify(notifyList, "lrem", args[1])
 		}
 	}
-	tx.leave(args[1], kindList)
+	tx.leave(args[1], keyspace.List)
 	return truth(ok)
 }
 
 // sameAs returns the first element with an identity, or otherwise.
 func (tx *Tx) sameAs(d *value.List, identity, otherwise string) string {
 	d.Each(0, func(_ int, s string) bool {
-		tx.charge(cost.Element)
+		tx.Charge(cost.Element)
 		if !resp.PlainContainer([]byte(s[:min(len(s), 2)])) || tx.identity(tx.plain([]byte(s))) != identity {
 			return true
 		}
@@ -312,15 +313,15 @@ func (tx *Tx) identity(v resp.Value) string {
 			id := tx.identity(elem)
 			part += num.Format(int64(len(id))) + ":" + id
 		}
-		tx.charge(cost.Push + cost.Made(len(part)))
+		tx.Charge(cost.Push + cost.Made(len(part)))
 		size += len(part)
 		parts = append(parts, part)
 	}
 	if v.Kind != resp.Array {
-		tx.charge(cost.Sort(len(parts), size))
+		tx.Charge(cost.Sort(len(parts), size))
 		slices.Sort(parts)
 	}
-	tx.charge(cost.Made(size))
+	tx.Charge(cost.Made(size))
 	id := []byte{0, byte(v.Kind)}
 	for _, part := range parts {
 		id = append(id, part...)

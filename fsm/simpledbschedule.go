@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -31,28 +32,28 @@ var (
 
 // schedule returns the schedule, or nil if it is empty.
 func (s *State) schedule() *value.SortedSet {
-	if o := s.dbs[scheduleDB].get(scheduleKey); o != nil {
-		return o.val().(*value.SortedSet)
+	if o := s.keys.DBs[keyspace.ScheduleDB].Get(scheduleKey); o != nil {
+		return o.Value().(*value.SortedSet)
 	}
 	return nil
 }
 
 // changeSchedule returns the schedule for changing. It must not be empty afterwards.
 func (s *State) changeSchedule() *value.SortedSet {
-	k := &s.dbs[scheduleDB]
-	o := k.get(scheduleKey)
+	k := &s.keys.DBs[keyspace.ScheduleDB]
+	o := k.Get(scheduleKey)
 	if o == nil {
-		o, _ = k.put(s, scheduleKey, &object{kind: kindZSet, box: boxed(value.NewSortedSet(s.epoch))})
+		o, _ = s.keys.Put(k, scheduleKey, keyspace.New(keyspace.ZSet, value.NewSortedSet(s.keys.Epoch())))
 	} else {
-		o = k.own(s, scheduleKey, o)
+		o = s.keys.Own(k, scheduleKey, o)
 	}
-	return o.val().(*value.SortedSet)
+	return o.Value().(*value.SortedSet)
 }
 
 func (tx *Tx) dropSchedule() {
-	k := &tx.st.dbs[scheduleDB]
-	if o := k.get(scheduleKey); o != nil {
-		k.drop(tx.st, string(scheduleKey), o)
+	k := &tx.st.keys.DBs[keyspace.ScheduleDB]
+	if o := k.Get(scheduleKey); o != nil {
+		tx.st.keys.Drop(k, string(scheduleKey), o)
 	}
 }
 
@@ -128,9 +129,9 @@ const (
 
 // dueMember returns the member for data at a time, with capacity for the last eight bytes.
 func (tx *Tx) dueMember(at uint64, arg []byte) []byte {
-	tx.charge(cost.Read(len(arg)) + cost.Made(len(arg)))
+	tx.Charge(cost.Read(len(arg)) + cost.Made(len(arg)))
 	if len(arg) > 0 && arg[0] == 0 {
-		tx.charge(cost.Made(len(arg)))
+		tx.Charge(cost.Made(len(arg)))
 	}
 	v, _ := resp.ParsePlain(resp.Shared(arg), math.MaxInt) // v does not outlive arg
 	member := binary.BigEndian.AppendUint64(make([]byte, 0, 8+1+max(len(arg), 8)+8), at)
@@ -168,13 +169,13 @@ func scheduleAdd(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errTimestamp
 	}
-	tx.charge(cost.Rank)
+	tx.Charge(cost.Rank)
 	member := tx.dueMember(at, args[2])
 	n := len(member)
 	member = append(member, make([]byte, 8)...)
 	if z := tx.st.schedule(); z != nil {
 		for number := uint64(z.Size()); ; number++ {
-			tx.charge(cost.Lookup + cost.Read(n))
+			tx.Charge(cost.Lookup + cost.Read(n))
 			binary.BigEndian.PutUint64(member[n:], number)
 			if _, taken := z.Score(resp.Shared(member)); !taken {
 				break
@@ -202,7 +203,7 @@ func scheduleRead(tx *Tx, args [][]byte) resp.Value {
 	}
 	end := value.Item{Score: 0, Member: string(binary.BigEndian.AppendUint64(nil, at+1))}
 	n := min(z.Count(func(it value.Item) bool { return it.Before(end) }), maxDue)
-	tx.charge(cost.Times(n, cost.Rank))
+	tx.Charge(cost.Times(n, cost.Rank))
 	list, taken := tx.dueFirst(z, n)
 	if len(taken) == z.Size() {
 		tx.dropSchedule()
@@ -226,7 +227,7 @@ func (tx *Tx) dueFirst(z *value.SortedSet, n int) (list []resp.Value, members []
 	for rank := range n {
 		it := z.At(rank)
 		if len(it.Member) > 8 && it.Member[8] == dueOther {
-			tx.charge(cost.Made(len(it.Member)))
+			tx.Charge(cost.Made(len(it.Member)))
 		}
 		v, ok := dueData(it.Member, room.left)
 		values, bytes := weigh(v)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -26,9 +27,9 @@ var simpleSetCode = code{
 
 // simpleMembers returns the set at a key, an empty one if there is none.
 func (tx *Tx) simpleMembers(key []byte) (m *value.Set, fail resp.Value) {
-	m, ok, fail := simpleView[*value.Set](tx, key, kindSet)
+	m, ok, fail := simpleView[*value.Set](tx, key, keyspace.Set)
 	if !ok {
-		m = value.NewSet(tx.st.epoch)
+		m = value.NewSet(tx.st.keys.Epoch())
 	}
 	return m, fail
 }
@@ -62,7 +63,7 @@ func simpleSAdd(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 		sadd(tx, args)
 		m, _ = tx.simpleMembers(args[1])
 	}
-	tx.leave(args[1], kindSet)
+	tx.leave(args[1], keyspace.Set)
 	return resp.Int(int64(m.Size()))
 }
 
@@ -70,20 +71,20 @@ func simpleSRem(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 	if slices.ContainsFunc(args[2:], resp.PlainContainer) {
 		return errUnhandled
 	}
-	tx.charge(m.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
+	tx.Charge(m.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
 	removed := int64(0)
 	for _, arg := range args[2:] {
 		if !m.Has(string(arg)) {
 			continue
 		}
 		if removed == 0 {
-			m, _ = change[*value.Set](tx, args[1], kindSet)
+			m, _ = change[*value.Set](tx, args[1], keyspace.Set)
 			tx.notify(notifySet, "srem", args[1])
 		}
 		m.Remove(string(arg))
 		removed++
 	}
-	tx.leave(args[1], kindSet)
+	tx.leave(args[1], keyspace.Set)
 	return resp.Int(removed)
 }
 
@@ -100,19 +101,19 @@ func simpleSPop(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 	if count >= int64(m.Size()) {
 		list := room.members(m)
 		if len(list) > 0 {
-			next := none(kindSet)
-			next.due = tx.get(args[1]).due
+			next := none(keyspace.Set)
+			next.Due = tx.get(args[1]).Due
 			tx.convert(args[1], next)
 			tx.notify(notifySet, "spop", args[1])
 		}
-		tx.leave(args[1], kindSet)
+		tx.leave(args[1], keyspace.Set)
 		return resp.List(list...)
 	}
 	room.take(int(count), 0)
-	tx.charge(cost.Times(int(count), cost.Insert))
+	tx.Charge(cost.Times(int(count), cost.Insert))
 	list := make([]resp.Value, 0, count)
 	for range count {
-		m, _ = change[*value.Set](tx, args[1], kindSet)
+		m, _ = change[*value.Set](tx, args[1], keyspace.Set)
 		member := m.At(m.Size() - 1).Key
 		list = append(list, room.plain(member))
 		m.Remove(member)
@@ -127,7 +128,7 @@ func simpleSIsMember(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 	if resp.PlainContainer(args[2]) {
 		return errUnhandled
 	}
-	tx.charge(m.Search(len(args[2])))
+	tx.Charge(m.Search(len(args[2])))
 	return truth(m.Has(string(args[2])))
 }
 
@@ -157,18 +158,18 @@ func simpleStore(op operation, event string) func(*Tx, [][]byte) resp.Value {
 		if tx.get(args[2]) == nil && string(args[1]) != string(args[2]) {
 			return errUnhandled // as in simpledb, which creates only the other missing sets
 		}
-		next := &object{kind: kindSet, box: boxed(op(tx, tx.st.epoch, sets[1:]))}
-		size := next.val().(*value.Set).Size()
+		next := keyspace.New(keyspace.Set, op(tx, tx.st.keys.Epoch(), sets[1:]))
+		size := next.Value().(*value.Set).Size()
 		if size == 0 {
-			next = none(kindSet)
+			next = none(keyspace.Set)
 		}
 		if o := tx.get(args[1]); o != nil {
-			next.due = o.due
+			next.Due = o.Due
 		}
 		tx.put(args[1], next)
 		tx.notify(notifySet, event, args[1])
 		for _, key := range args[2:] {
-			tx.leave(key, kindSet)
+			tx.leave(key, keyspace.Set)
 		}
 		return resp.Int(int64(size))
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -15,24 +16,24 @@ import (
 )
 
 // simpleKinds are the containers of simpledb, which may be empty, unlike those of Redis.
-// An empty one is stored as a kindClassic value without elements and of the kind in empty,
+// An empty one is stored as a Classic value without elements and of the kind in empty,
 // which no client can send. For Redis commands such a key has nothing to read, and accepts
 // elements of its kind.
 var simpleKinds = []struct {
-	kind         kind
+	kind         keyspace.Kind
 	empty, shown resp.Kind
 	letter       byte // the first letter of its commands
 }{
-	{kindList, resp.Push, resp.Array, 'L'},
-	{kindHash, resp.Keyed, resp.Map, 'H'},
-	{kindSet, resp.Pairs, resp.Set, 'S'},
+	{keyspace.List, resp.Push, resp.Array, 'L'},
+	{keyspace.Hash, resp.Keyed, resp.Map, 'H'},
+	{keyspace.Set, resp.Pairs, resp.Set, 'S'},
 }
 
 // none returns an object with an empty container of a kind.
-func none(k kind) *object {
+func none(k keyspace.Kind) *keyspace.Object {
 	for _, row := range simpleKinds {
 		if row.kind == k {
-			return &object{kind: kindClassic, box: boxed(resp.Value{Kind: row.empty})}
+			return keyspace.New(keyspace.Classic, resp.Value{Kind: row.empty})
 		}
 	}
 	panic("a kind that simpledb has not")
@@ -40,8 +41,8 @@ func none(k kind) *object {
 
 // emptyKind returns the kind of the empty container in o, if it has one, and how clients
 // see it.
-func (o *object) emptyKind() (k kind, shown resp.Value, ok bool) {
-	if v, is := o.held().(resp.Value); is && len(v.Elems) == 0 {
+func emptyKind(o *keyspace.Object) (k keyspace.Kind, shown resp.Value, ok bool) {
+	if v, is := o.Held().(resp.Value); is && len(v.Elems) == 0 {
 		for _, row := range simpleKinds {
 			if row.empty == v.Kind {
 				return row.kind, resp.Value{Kind: row.shown}, true
@@ -52,14 +53,14 @@ func (o *object) emptyKind() (k kind, shown resp.Value, ok bool) {
 }
 
 // holdsNone reports whether o holds an empty container of kind k.
-func (tx *Tx) holdsNone(o *object, k kind) bool {
-	is, _, ok := o.emptyKind()
+func (tx *Tx) holdsNone(o *keyspace.Object, k keyspace.Kind) bool {
+	is, _, ok := emptyKind(o)
 	return ok && is == k && tx.has(level.Simpledb)
 }
 
 // leave stores an empty container of kind k if the key is missing or its container has
 // become empty. It creates no key if the data exceeds maxmemory, or during a shortage.
-func (tx *Tx) leave(key []byte, k kind) {
+func (tx *Tx) leave(key []byte, k keyspace.Kind) {
 	o := tx.get(key)
 	if o == nil {
 		if !tx.full() && !tx.st.shortage.active() {
@@ -67,9 +68,9 @@ func (tx *Tx) leave(key []byte, k kind) {
 		}
 		return
 	}
-	if c, ok := o.val().(value.Container); ok && c.Size() == 0 {
+	if c, ok := o.Value().(value.Container); ok && c.Size() == 0 {
 		next := none(k)
-		next.due = o.due
+		next.Due = o.Due
 		tx.convert(key, next)
 	}
 }
@@ -83,7 +84,7 @@ func simpleMake(tx *Tx, args [][]byte) resp.Value {
 			continue
 		}
 		for _, key := range args[2:] {
-			tx.charge(cost.Insert)
+			tx.Charge(cost.Insert)
 			tx.leave(key, row.kind)
 		}
 	}
@@ -91,7 +92,7 @@ func simpleMake(tx *Tx, args [][]byte) resp.Value {
 }
 
 // simpleView is view with simpledb's error.
-func simpleView[C value.Container](tx *Tx, key []byte, k kind) (c C, ok bool, fail resp.Value) {
+func simpleView[C value.Container](tx *Tx, key []byte, k keyspace.Kind) (c C, ok bool, fail resp.Value) {
 	if c, ok, fail = view[C](tx, key, k); fail.IsError() {
 		fail = errKeyType
 	}
@@ -100,56 +101,56 @@ func simpleView[C value.Container](tx *Tx, key []byte, k kind) (c C, ok bool, fa
 
 // plain returns the value of an argument.
 func (tx *Tx) plain(arg []byte) resp.Value {
-	tx.charge(cost.Made(len(arg)))
+	tx.Charge(cost.Made(len(arg)))
 	v, _ := resp.ParsePlain(arg, math.MaxInt)
 	if v.Elems != nil {
 		values, _ := weigh(v)
-		tx.charge(cost.Times(values, cost.Lookup))
+		tx.Charge(cost.Times(values, cost.Lookup))
 	}
 	return v
 }
 
 // asPlain is the inverse of plain.
 func (tx *Tx) asPlain(v resp.Value) string {
-	tx.charge(cost.Push)
+	tx.Charge(cost.Push)
 	b := v.AppendPlain(nil)
-	tx.charge(cost.Made(len(b)))
+	tx.Charge(cost.Made(len(b)))
 	return string(b)
 }
 
 // single returns an object with an argument as one value, whatever its type.
-func (tx *Tx) single(arg []byte) *object {
+func (tx *Tx) single(arg []byte) *keyspace.Object {
 	if len(arg) > 0 && arg[0] == 0 {
-		return &object{kind: kindClassic, box: boxed(tx.plain(arg))}
+		return keyspace.New(keyspace.Classic, tx.plain(arg))
 	}
-	tx.charge(cost.Made(len(arg)))
+	tx.Charge(cost.Made(len(arg)))
 	if _, ok := num.Parse(arg); ok {
-		return &object{kind: kindInteger, str: string(arg)}
+		return &keyspace.Object{Kind: keyspace.Integer, Str: string(arg)}
 	}
-	return &object{str: tx.keep(arg)}
+	return &keyspace.Object{Str: tx.keep(arg)}
 }
 
 // whole returns an object for the argument of SET. A container is stored as one value.
-func (tx *Tx) whole(arg []byte) *object {
+func (tx *Tx) whole(arg []byte) *keyspace.Object {
 	if !resp.PlainContainer(arg) {
 		return tx.single(arg)
 	}
 	v := tx.plain(arg)
-	k := kindList
+	k := keyspace.List
 	switch v.Kind {
 	case resp.Array:
 	case resp.Map:
-		k = kindHash
+		k = keyspace.Hash
 	case resp.Set:
-		k = kindSet
+		k = keyspace.Set
 	default:
 		return tx.single(arg)
 	}
 	if len(v.Elems) == 0 {
 		return none(k)
 	}
-	tx.charge(cost.Times(len(v.Elems), cost.Insert))
-	made := containerKinds[k].create(tx.st.epoch)
+	tx.Charge(cost.Times(len(v.Elems), cost.Insert))
+	made := keyspace.NewContainer(k, tx.st.keys.Epoch())
 	for i := 0; i < len(v.Elems); i++ {
 		elem := tx.asPlain(v.Elems[i])
 		switch c := made.(type) {
@@ -162,18 +163,18 @@ func (tx *Tx) whole(arg []byte) *object {
 			c.Put(elem, tx.asPlain(v.Elems[i]))
 		}
 	}
-	return &object{kind: k, box: boxed(made)}
+	return keyspace.New(k, made)
 }
 
 // held returns the value of o as clients of simpledb see it. The caller has counted one
 // value.
-func (r *room) held(o *object) resp.Value {
+func (r *room) held(o *keyspace.Object) resp.Value {
 	if o == nil {
 		return resp.Nil
 	}
-	switch c := o.val().(type) {
+	switch c := o.Value().(type) {
 	case resp.Value:
-		if _, shown, ok := o.emptyKind(); ok {
+		if _, shown, ok := emptyKind(o); ok {
 			return shown
 		}
 		values, bytes := weigh(c)
@@ -189,7 +190,7 @@ func (r *room) held(o *object) resp.Value {
 	case value.Container:
 		return errKeyType
 	}
-	t := o.text()
+	t := o.Text()
 	return r.plain(r.tx.flat(t, 0, t.Len()))
 }
 
@@ -197,9 +198,9 @@ func (r *room) held(o *object) resp.Value {
 // has counted the value.
 func (r *room) plain(s string) resp.Value {
 	r.take(0, len(s))
-	r.tx.charge(cost.Read(len(s)))
+	r.tx.Charge(cost.Read(len(s)))
 	if strings.HasPrefix(s, "\x00") {
-		r.tx.charge(cost.Made(len(s)))
+		r.tx.Charge(cost.Made(len(s)))
 	}
 	v, ok := resp.ParsePlain(s, r.left)
 	if !ok {
@@ -208,7 +209,7 @@ func (r *room) plain(s string) resp.Value {
 	if v.Elems != nil {
 		values, _ := weigh(v)
 		r.take(values-1, 0)
-		r.tx.charge(cost.Times(values, cost.Lookup))
+		r.tx.Charge(cost.Times(values, cost.Lookup))
 	}
 	return v
 }
@@ -241,7 +242,7 @@ func (tx *Tx) plus(a, b resp.Value) (resp.Value, bool) {
 	case !summable(a, b):
 		return resp.Nil, false
 	case !isNumber(a):
-		tx.charge(cost.Made(len(a.Str)+len(b.Str)) + cost.Times(len(a.Elems)+len(b.Elems), cost.Push))
+		tx.Charge(cost.Made(len(a.Str)+len(b.Str)) + cost.Times(len(a.Elems)+len(b.Elems), cost.Push))
 		return resp.Value{Kind: a.Kind, Str: a.Str + b.Str, Elems: slices.Concat(a.Elems, b.Elems)}, true
 	case a.Kind == resp.Double || b.Kind == resp.Double:
 		f := asFloat(a) + asFloat(b)
@@ -250,7 +251,7 @@ func (tx *Tx) plus(a, b resp.Value) (resp.Value, bool) {
 	if n, ok := num.Add(a.Int, b.Int); ok && a.Kind == resp.Integer && b.Kind == resp.Integer {
 		return resp.Int(n), true
 	}
-	tx.charge(floatWork)
+	tx.Charge(floatWork)
 	sum := asBig(a)
 	sum.Add(sum, asBig(b))
 	if sum.IsInt64() {
@@ -305,7 +306,7 @@ func simpleDecr(tx *Tx, args [][]byte) resp.Value {
 func (tx *Tx) increase(key []byte, by resp.Value) resp.Value {
 	o := tx.get(key)
 	if o != nil {
-		if _, _, empty := o.emptyKind(); empty || o.kind > kindClassic {
+		if _, _, empty := emptyKind(o); empty || o.Kind > keyspace.Classic {
 			return errKeyType
 		}
 		room := tx.room(1)

@@ -16,8 +16,8 @@ var errSkipped = spec.ErrorID("entry-skipped").Reply()
 
 // Skip takes the place of Apply for an entry that must have no effect.
 func (s *State) Skip(index uint64, e Entry) ([]Result, error) {
-	s.stretch.end(s)
-	s.index, s.steps = index, 0
+	s.window.end(s)
+	s.keys.Index, s.steps = index, 0
 	s.now = max(s.now, e.Time)
 	s.beginEffects()
 	s.endEffects()
@@ -57,7 +57,7 @@ func decodeSkipped(d *value.Decoder, s *State) {
 	last := uint64(0)
 	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
 		index := d.Uvarint()
-		if index <= last || index > s.index {
+		if index <= last || index > s.keys.Index {
 			d.Fail("list of entries that were left out, which is wrong")
 		}
 		last = index

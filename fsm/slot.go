@@ -66,7 +66,7 @@ func slotCounts(tx *Tx, args [][]byte) resp.Value {
 	}
 	n := int(last-first) + 1
 	tx.chargeReply(n, 0)
-	tx.charge(cost.Times(n, cost.Element))
+	tx.Charge(cost.Times(n, cost.Element))
 	counts := make([]resp.Value, n)
 	for i := range counts {
 		counts[i] = resp.Int(0)
@@ -76,7 +76,7 @@ func slotCounts(tx *Tx, args [][]byte) resp.Value {
 		if slot < first || slot > last {
 			return false, 0
 		}
-		if !tx.keys().get([]byte(key)).expired(tx.now) { // peek would remove the key
+		if !tx.keys().Get([]byte(key)).Expired(tx.now) { // peek would remove the key
 			counts[slot-first].Int++
 		}
 		return false, cost.Lookup + cost.Read(len(key))

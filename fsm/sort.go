@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -80,17 +81,17 @@ func sortKey(tx *Tx, args [][]byte) resp.Value {
 	}
 	tx.missing(args[1])
 	o := tx.get(args[1])
-	if o != nil && o.kind != kindList && o.kind != kindSet && o.kind != kindZSet {
+	if o != nil && o.Kind != keyspace.List && o.Kind != keyspace.Set && o.Kind != keyspace.ZSet {
 		return errWrongType
 	}
 	keep := opt.unsorted()
-	if keep && o != nil && o.kind == kindSet && (opt.store != nil || tx.script) {
+	if keep && o != nil && o.Kind == keyspace.Set && (opt.store != nil || tx.script) {
 		// As in Redis, since there the order of a set differs between replicas.
 		keep, opt.alpha, opt.by = false, true, nil
 	}
 	elems := []string{}
 	if o != nil {
-		n := o.length()
+		n := o.Length()
 		from, to := opt.limits(n)
 		if keep {
 			elems = inOrder(tx, o, opt.desc, from, to)
@@ -137,8 +138,8 @@ func (opt *sortOptions) limits(n int) (from, to int) {
 
 // inOrder returns a range of the elements in their own order. Back reverses it, except for
 // sets.
-func inOrder(tx *Tx, o *object, back bool, from, to int) []string {
-	tx.charge(cost.Times(to-from, cost.Element) + cost.Lookup)
+func inOrder(tx *Tx, o *keyspace.Object, back bool, from, to int) []string {
+	tx.Charge(cost.Times(to-from, cost.Element) + cost.Lookup)
 	elems := make([]string, 0, to-from)
 	if from == to {
 		return elems
@@ -148,7 +149,7 @@ func inOrder(tx *Tx, o *object, back bool, from, to int) []string {
 		elems = append(elems, s)
 		return len(elems) < to-from
 	}
-	switch c := o.val().(type) {
+	switch c := o.Value().(type) {
 	case *value.List:
 		if back {
 			c.EachBack(c.Size()-1-from, add)
@@ -161,7 +162,7 @@ func inOrder(tx *Tx, o *object, back bool, from, to int) []string {
 		}
 		c.Each(from, to, back, func(it value.Item) { add(0, it.Member) })
 	case *value.Set:
-		tx.charge(cost.Times(from, cost.Element))
+		tx.Charge(cost.Times(from, cost.Element))
 		at := 0
 		c.All(func(member string) bool {
 			at++
@@ -184,7 +185,7 @@ const sortMoves = 2
 
 // sorted sorts elements. Strings compare by bytes, as in Redis with the locale C.
 func (tx *Tx) sorted(elems []string, opt *sortOptions) ([]string, resp.Value) {
-	tx.charge(cost.Times(len(elems), cost.Push))
+	tx.Charge(cost.Times(len(elems), cost.Push))
 	items := make([]sortItem, len(elems))
 	numbers, compared := true, 0
 	for i, elem := range elems {
@@ -197,7 +198,7 @@ func (tx *Tx) sorted(elems []string, opt *sortOptions) ([]string, resp.Value) {
 		}
 		compared += len(it.weight)
 		if !opt.alpha && !it.absent {
-			tx.charge(cost.Push + cost.Made(len(it.weight)))
+			tx.Charge(cost.Push + cost.Made(len(it.weight)))
 			var ok bool
 			it.score, ok = sortScore(tx, it.weight)
 			numbers = numbers && ok
@@ -207,7 +208,7 @@ func (tx *Tx) sorted(elems []string, opt *sortOptions) ([]string, resp.Value) {
 	if !numbers { // after reading all weights, as in Redis, so that each missing key is notified
 		return nil, errSortScore
 	}
-	tx.charge(cost.Times(sortMoves, cost.Sort(len(items), compared)))
+	tx.Charge(cost.Times(sortMoves, cost.Sort(len(items), compared)))
 	order := numerically
 	if opt.alpha {
 		order = alphabetically
@@ -258,11 +259,11 @@ func sortScore(tx *Tx, s string) (float64, bool) {
 // substitute replaces the * in a pattern by elem and returns the string at that key, or in
 // the field of the hash there. The pattern # is elem itself.
 func (tx *Tx) substitute(pattern []byte, elem string) (string, bool) {
-	tx.charge(cost.Element)
+	tx.Charge(cost.Element)
 	if string(pattern) == "#" {
 		return elem, true
 	}
-	tx.charge(cost.Lookup + cost.Made(2*len(pattern)+len(elem)))
+	tx.Charge(cost.Lookup + cost.Made(2*len(pattern)+len(elem)))
 	before, after, ok := strings.Cut(string(pattern), "*")
 	if !ok {
 		return "", false
@@ -278,24 +279,24 @@ func (tx *Tx) substitute(pattern []byte, elem string) (string, bool) {
 	case o == nil:
 		return "", false
 	case field == "":
-		if !isString(o) {
+		if !keyspace.IsString(o) {
 			return "", false
 		}
-		t := o.text()
+		t := o.Text()
 		return tx.flat(t, 0, t.Len()), true
 	}
-	if o.kind != kindHash {
+	if o.Kind != keyspace.Hash {
 		return "", false
 	}
 	h := tx.hashIn(o)
-	tx.charge(h.Search(len(field)))
+	tx.Charge(h.Search(len(field)))
 	return h.get(field)
 }
 
 // storeSorted runs STORE. Missing values of GET become empty strings.
 func (tx *Tx) storeSorted(elems []string, opt *sortOptions) resp.Value {
-	tx.charge(cost.Times(cost.Times(len(elems), max(1, len(opt.get))), cost.Push))
-	d := value.NewList(tx.st.epoch)
+	tx.Charge(cost.Times(cost.Times(len(elems), max(1, len(opt.get))), cost.Push))
+	d := value.NewList(tx.st.keys.Epoch())
 	for _, elem := range elems {
 		if opt.get == nil {
 			d.PushBack(elem)
@@ -312,7 +313,7 @@ func (tx *Tx) storeSorted(elems []string, opt *sortOptions) resp.Value {
 		}
 		return resp.Int(0)
 	}
-	tx.put(opt.store, &object{kind: kindList, box: boxed(d)})
+	tx.put(opt.store, keyspace.New(keyspace.List, d))
 	tx.notify(notifyList, "sortstore", opt.store)
 	return resp.Int(int64(d.Size()))
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -25,7 +26,7 @@ func setOf(n int) *Tx {
 	for i := range n {
 		z.Put(memberName(i, n), float64(i))
 	}
-	tx.put([]byte("z"), &object{kind: kindZSet, box: boxed(z)})
+	tx.put([]byte("z"), &keyspace.Object{Kind: keyspace.ZSet, Box: keyspace.Boxed(z)})
 	return tx
 }
 
@@ -102,7 +103,7 @@ func BenchmarkZAddAfterFreeze(b *testing.B) {
 	eachSize(b, func(b *testing.B, tx *Tx, n int) {
 		args, chance := bulks("ZADD", "z", "", ""), newChance(1)
 		for b.Loop() {
-			tx.st.epoch++
+			tx.st.keys.Share()
 			args[2] = strconv.AppendInt(args[2][:0], int64(chance.below(n)), 10)
 			args[3] = fmt.Appendf(args[3][:0], "job:%012d", chance.below(n))
 			zadd(tx, args)

@@ -2,35 +2,24 @@ package fsm
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// Databases is the number of databases that SELECT reaches.
-const Databases = 16
-
-// scheduleDB holds simpledb's schedule, out of reach of the commands for keys.
-const scheduleDB = Databases
 
 // State is everything that is replicated. Make one with NewState.
 //
 // Whoever adds a field that is replicated also adds it to Frozen, to the sections of the
 // encoding (encode.go), and to savepoint or the undo log (undo.go).
 type State struct {
-	index       uint64 // of the log entry applied last
-	now         int64  // the time of the entries, milliseconds; never goes back
-	epoch       uint64 // counts freezes and savepoints: an older object may be shared with a frozen view or the undo log
-	viewed      uint64 // the epoch that the last freeze began
-	freezes     uint32 // counts freezes: an older shard is shared with a frozen view
-	undo        undo
-	stretch     stretch
+	keys        keyspace.Keyspace
+	now         int64 // the time of the entries, milliseconds; never goes back
+	window      undoWindow
 	sweep       sweep
 	level       uint64 // of the cluster, see level.go
-	dbs         [allDBs]keyspace
 	origins     map[uint64]origin
 	scripts     scripts
 	functions   functions
@@ -40,7 +29,6 @@ type State struct {
 	large       []largeWrite // in the order in which they began
 	deliveries  deliveries   // that may not have been delivered
 	shortage    shortage     // of disk space or memory
-	tombstones  tombstones   // recently deleted keys
 	feed        Feed         // for external replicas
 	link        Link         // to the primary that the cluster follows
 	loads       uint64       // states loaded
@@ -55,20 +43,16 @@ type State struct {
 	previous    *Command    // the command applied last, which is likely to come again
 	previousPop *Command    // the same within TX|POP
 	argv        [][]byte
-	dirty       []dirtyItem // changed by the running command
-	skipped     []uint64    // indexes of skipped entries, see skip.go
-	raised      uint64      // the level after this entry, 0 for no change
-	overruns    uint64      // commands and transactions ended at a limit
-	steps       int         // charged by the entry applied last, see Checksum
-	scratch     []byte      // reused by Checksum
-	progress    func(int)   // see OnProgress
-	earned      earnings    // reused by Apply
-	allocated   int         // bytes, only ever compared with an earlier value of the same request; see workmemory.go
-	bytesBefore int         // Bytes when the entry began
+	skipped     []uint64  // indexes of skipped entries, see skip.go
+	raised      uint64    // the level after this entry, 0 for no change
+	overruns    uint64    // commands and transactions ended at a limit
+	steps       int       // charged by the entry applied last, see Checksum
+	scratch     []byte    // reused by Checksum
+	progress    func(int) // see OnProgress
+	earned      earnings  // reused by Apply
+	bytesBefore int       // Bytes when the entry began
 
-	pinnedBefore int // pinned when the entry began; between entries, now
-	eviction     Eviction
-	valve        valve
+	pinnedBefore int                           // pinned when the entry began; between entries, now
 	readsWanted  func(fingerprint uint64) bool // see TrackReads
 	outbox
 }
@@ -102,28 +86,24 @@ func NewState() *State { return NewStateAt(0) }
 
 // NewStateAt returns an empty state at a level, for a state that does not come from a log.
 func NewStateAt(level uint64) *State {
-	s := &State{origins: map[uint64]origin{}, epoch: 1, freezes: 1, settings: noSettings, users: acl.NewUsers(), level: level}
-	for db := jobsDB; db < allDBs; db++ {
-		s.dbs[db] = newJobKeyspace()
-	}
-	return s
+	return &State{keys: keyspace.Empty(), origins: map[uint64]origin{}, settings: noSettings, users: acl.NewUsers(), level: level}
 }
 
 // Index returns the index of the log entry applied last.
-func (s *State) Index() uint64 { return s.index }
+func (s *State) Index() uint64 { return s.keys.Index }
 
 // Now returns the state's time in milliseconds since 1970.
 func (s *State) Now() int64 { return s.now }
 
 // Len returns the number of keys of a database, including expired ones that are not
 // removed yet.
-func (s *State) Len(db int) int { return s.dbs[db].len() }
+func (s *State) Len(db int) int { return s.keys.DBs[db].Len() }
 
 // Expiring returns the number of keys of a database that have a deadline.
-func (s *State) Expiring(db int) int { return s.dbs[db].due.Len() }
+func (s *State) Expiring(db int) int { return s.keys.DBs[db].Due.Len() }
 
 // ExpiringHashes returns the number of hashes of a database that have fields with a deadline.
-func (s *State) ExpiringHashes(db int) int { return s.dbs[db].hashes.Len() }
+func (s *State) ExpiringHashes(db int) int { return s.keys.DBs[db].Hashes.Len() }
 
 // ExpiredFields is like Expired, for the fields of hashes.
 func (s *State) ExpiredFields() uint64 { return s.expired.fields }
@@ -139,7 +119,7 @@ func (s *State) Changes() uint64 { return s.changes }
 // NextDue returns the earliest deadline in milliseconds since 1970, and
 // whether there is one.
 func (s *State) NextDue() (at int64, ok bool) {
-	d, _ := s.nextDue(allDBs)
+	d, _ := s.nextDue(keyspace.AllDBs)
 	if d == nil || s.link.follows() {
 		return 0, false
 	}
@@ -227,8 +207,8 @@ func (s *State) LastBatch(id uint64) uint64 { return s.origins[id].seq }
 // SetMembers tells the state, at a log index, which origins are members of the cluster. It
 // drops the replies kept for others, but remembers their last batch.
 func (s *State) SetMembers(index uint64, ids []uint64) {
-	s.stretch.end(s)
-	s.index = index
+	s.window.end(s)
+	s.keys.Index = index
 	member := make(map[uint64]bool, len(ids))
 	for _, id := range ids {
 		member[id] = true
@@ -244,9 +224,8 @@ func (s *State) SetMembers(index uint64, ids []uint64) {
 
 // A Frozen is a view of the state at one index. It does not change while Apply goes on.
 type Frozen struct {
-	index      uint64
+	keys       keyspace.View
 	now        int64
-	dbs        [allDBs]keyspace
 	origins    map[uint64]origin
 	scripts    scripts
 	functions  functions
@@ -258,62 +237,36 @@ type Frozen struct {
 	shortage   shortage
 	feed       Feed
 	link       Link
-	tombstones tombstones
 	level      uint64
 	skipped    []uint64
-	release    func() // may be nil
 }
 
 // Freeze returns a view of the present state. It copies only the lists of shards; Apply
 // copies a shard when it first writes to it afterwards.
 func (s *State) Freeze() *Frozen {
-	s.stretch.end(s)
-	f := &Frozen{
-		index: s.index, now: s.now, origins: maps.Clone(s.origins), scripts: s.scripts.clone(),
+	s.window.end(s)
+	return &Frozen{
+		keys: s.keys.Freeze(), now: s.now, origins: maps.Clone(s.origins), scripts: s.scripts.clone(),
 		functions: s.functions, settings: s.settings, users: s.users, loading: s.loading.clone(), large: s.large, deliveries: s.deliveries,
 		level: s.level, skipped: s.skipped, shortage: s.shortage, feed: s.feed, link: s.link,
-		tombstones: tombstones{floor: s.tombstones.floor, all: slices.Clone(s.tombstones.all)},
 	}
-	for db := range s.dbs {
-		k := &s.dbs[db]
-		f.dbs[db].size, f.dbs[db].sizes, f.dbs[db].rev = k.size, k.sizes, k.rev
-		if k.shards != nil {
-			f.dbs[db].shards = slices.Clone(k.shards)
-		}
-	}
-	s.epoch++
-	s.viewed = s.epoch
-	s.freezes++
-	if s.eviction.Pin != nil {
-		f.release = s.eviction.Pin()
-	}
-	return f
 }
 
 // Release ends the use of the view. Until then the node keeps all cold data that it refers to, so
 // disk space does not come back. It may be called more than once.
-func (f *Frozen) Release() {
-	if f.release != nil {
-		f.release()
-	}
-}
+func (f *Frozen) Release() { f.keys.Release() }
 
 // Keys returns the number of keys of all databases, including expired ones that are not
 // removed yet.
 func (f *Frozen) Keys() (n int) {
-	for db := range f.dbs[:Databases] {
-		n += f.dbs[db].size
+	for db := range f.keys.DBs[:keyspace.Databases] {
+		n += f.keys.DBs[db].Len()
 	}
 	return n
 }
 
 // Index returns the index of the log entry applied last.
-func (f *Frozen) Index() uint64 { return f.index }
+func (f *Frozen) Index() uint64 { return f.keys.Index }
 
 // Bytes returns the size of the keys and values, as State.Bytes counts it.
-func (f *Frozen) Bytes() (n int64) {
-	for db := range f.dbs {
-		n += int64(f.dbs[db].bytes)
-	}
-	return n
-}
+func (f *Frozen) Bytes() int64 { return int64(f.keys.Bytes()) }

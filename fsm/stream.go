@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -45,35 +46,35 @@ var (
 )
 
 func (tx *Tx) stream(key []byte) (s *value.Stream, ok bool, fail resp.Value) {
-	return view[*value.Stream](tx, key, kindStream)
+	return view[*value.Stream](tx, key, keyspace.Stream)
 }
 
 // ownStream returns a stream, which must exist, for a change that leaves its entries alone. It
 // signals nothing. From level 4 on WATCH does not see the change, as in Redis.
 func (tx *Tx) ownStream(key []byte) *value.Stream {
-	o := tx.keys().get(key)
-	rev, allocated := o.rev, tx.st.allocated
+	o := tx.keys().Get(key)
+	rev, allocated := o.Rev, tx.st.keys.Allocated
 	o = tx.own(key, o)
 	if tx.has(level.StreamRevisions) {
-		o.rev = rev
+		o.Rev = rev
 		// Without a new revision, own counts a copy each time. One is enough for a script's loop.
-		k := dbKey{tx.db, o.key}
+		k := keyspace.Key{DB: tx.db, Name: o.Key}
 		if tx.budget.amended == k {
-			tx.st.allocated = allocated
+			tx.st.keys.Allocated = allocated
 		}
 		tx.budget.amended = k
 	}
-	return o.val().(*value.Stream)
+	return o.Value().(*value.Stream)
 }
 
 // amendStream is ownStream for a change that blocked clients may wait for. Below level 4 it
 // also invalidates client-side caches.
 func (tx *Tx) amendStream(key []byte) *value.Stream {
 	if !tx.has(level.StreamRevisions) {
-		s, _ := change[*value.Stream](tx, key, kindStream)
+		s, _ := change[*value.Stream](tx, key, keyspace.Stream)
 		return s
 	}
-	tx.signal(tx.keys().get(key))
+	tx.signal(tx.keys().Get(key))
 	return tx.ownStream(key)
 }
 
@@ -84,7 +85,7 @@ func entryReply(e *value.StreamEntry, r *room) resp.Value {
 		n += len(f)
 	}
 	r.take(3+len(e.Fields), n)
-	r.tx.charge(cost.Lookup + len(e.Fields)*cost.Push)
+	r.tx.Charge(cost.Lookup + len(e.Fields)*cost.Push)
 	return resp.List(resp.Str(e.ID.String()), resp.Strs(e.Fields...))
 }
 
@@ -134,12 +135,12 @@ func xadd(tx *Tx, args [][]byte) resp.Value {
 		return errStreamOrder
 	}
 	tx.chargeEach(opt.fields, cost.Push)
-	tx.charge(cost.Insert)
+	tx.Charge(cost.Insert)
 	fields := make([]string, 0, len(opt.fields))
 	for _, f := range opt.fields {
 		fields = append(fields, string(f))
 	}
-	s, _ := change[*value.Stream](tx, args[1], kindStream)
+	s, _ := change[*value.Stream](tx, args[1], keyspace.Stream)
 	if !exists {
 		tx.adoptIdmpSettings(s)
 	}
@@ -174,7 +175,7 @@ func (opt *xaddOptions) next(last value.StreamID, now uint64) (value.StreamID, b
 }
 
 func xlen(tx *Tx, args [][]byte) resp.Value {
-	return tx.lengthAt(args[1], kindStream)
+	return tx.lengthAt(args[1], keyspace.Stream)
 }
 
 func xtrim(tx *Tx, args [][]byte) resp.Value {
@@ -189,7 +190,7 @@ func xtrim(tx *Tx, args [][]byte) resp.Value {
 	if !trim.due(tx, s) {
 		return resp.Int(0)
 	}
-	s, _ = change[*value.Stream](tx, args[1], kindStream)
+	s, _ = change[*value.Stream](tx, args[1], keyspace.Stream)
 	n := trim.run(tx, s)
 	tx.emitTrim(args[1], s, &trim)
 	tx.notify(notifyStream, "xtrim", args[1])
@@ -215,7 +216,7 @@ func xdel(tx *Tx, args [][]byte) resp.Value {
 	if !found {
 		return resp.Int(0)
 	}
-	s, _ = change[*value.Stream](tx, args[1], kindStream)
+	s, _ = change[*value.Stream](tx, args[1], keyspace.Stream)
 	n := int64(0)
 	for _, id := range ids {
 		if s.Remove(id) {

@@ -93,7 +93,7 @@ func (t *trimming) runUnread(tx *Tx, s *value.Stream) int64 {
 		n = min(n, t.limit)
 	}
 	if n > 0 {
-		tx.charge(cost.Times(int(n), cost.Element))
+		tx.Charge(cost.Times(int(n), cost.Element))
 		s.DropFront(int(n))
 	}
 	return n
@@ -113,7 +113,7 @@ func (t *trimming) freed(tx *Tx, s *value.Stream, own bool, gone int64) int {
 	if !t.limited {
 		limit = value.MaxTrimmed
 	}
-	n, last := s.FirstNode(own, tx.charge)
+	n, last := s.FirstNode(own, tx.Charge)
 	switch {
 	case limit >= 0 && gone+int64(n) > limit:
 		return 0
@@ -145,7 +145,7 @@ func (t *trimming) runNodes(tx *Tx, s *value.Stream) (gone int64) {
 // it.
 func cutStream(tx *Tx, s *value.Stream, n int) {
 	for _, e := range s.Front()[:n] {
-		tx.charge(cost.Element + len(e.Fields)/4)
+		tx.Charge(cost.Element + len(e.Fields)/4)
 	}
 	s.DropFront(n)
 }

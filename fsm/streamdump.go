@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -101,11 +102,11 @@ func streamSteps(d *rdb.Stream) int {
 	return steps
 }
 
-func (tx *Tx) buildStream(d *rdb.Stream) (*object, resp.Value) {
+func (tx *Tx) buildStream(d *rdb.Stream) (*keyspace.Object, resp.Value) {
 	if !validStream(d) {
 		return nil, errDumpFormat
 	}
-	s := value.NewStream(tx.st.epoch)
+	s := value.NewStream(tx.st.keys.Epoch())
 	for _, e := range d.Entries {
 		s.Put(value.StreamEntry{ID: idOf(e.ID), Fields: e.Fields})
 	}
@@ -114,7 +115,7 @@ func (tx *Tx) buildStream(d *rdb.Stream) (*object, resp.Value) {
 		tx.adoptIdmpSettings(s)
 	}
 	tx.addStreamState(s, d)
-	return &object{kind: kindStream, box: boxed(s)}, resp.Nil
+	return keyspace.New(keyspace.Stream, s), resp.Nil
 }
 
 // mergeStream is RESTORE with MERGE, which lets an import complete a stream that is too large for
@@ -135,7 +136,7 @@ func (tx *Tx) mergeStream(key, payload []byte) resp.Value {
 	case !ok:
 		return errNoSuchKey
 	}
-	s, _ := change[*value.Stream](tx, key, kindStream)
+	s, _ := change[*value.Stream](tx, key, keyspace.Stream)
 	tx.addStreamState(s, v.Stream)
 	tx.notify(notifyGeneric, "restore", key)
 	return resp.OK

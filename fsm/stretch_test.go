@@ -24,7 +24,7 @@ func TestStretch(t *testing.T) {
 	other := Origin{testOrigin.ID + 1, 1}
 	var view *Frozen
 	var seen []byte // of view
-	enough := func() bool { return again >= n/50 && longest >= maxStretchEntries*3/4 }
+	enough := func() bool { return again >= n/50 && longest >= maxWindowEntries*3/4 }
 	for i := 0; i < n || !enough() && i < 40_000; i++ { // some seeds need more
 		each.check, shared.check = false, i%50 == 0
 		at := shared.st.Now() + int64(g.IntN(4))
@@ -54,7 +54,7 @@ func TestStretch(t *testing.T) {
 			}
 		}
 		each.st.Freeze()
-		before := len(shared.st.stretch.entries)
+		before := len(shared.st.window.entries)
 		longest = max(longest, before)
 		shared.seq++
 		each.seq++

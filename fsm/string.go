@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -46,18 +47,15 @@ var (
 // longest argument of a request.
 var maxString = resp.DefaultLimits.Bulk
 
-// isString reports whether o is a string or missing.
-func isString(o *object) bool { return o == nil || o.kind == kindString || o.kind == kindInteger }
-
-// weigh returns the number of values and bytes in the reply of GET.
-func (o *object) weigh() (values, bytes int) {
+// replySize returns the number of values and bytes in the reply of GET.
+func replySize(o *keyspace.Object) (values, bytes int) {
 	switch {
 	case o == nil:
 		return 1, 0
-	case o.kind == kindClassic:
-		return weigh(o.val().(resp.Value))
+	case o.Kind == keyspace.Classic:
+		return weigh(o.Value().(resp.Value))
 	}
-	return 1, o.textLen()
+	return 1, o.TextLen()
 }
 
 // weigh returns the number of values and bytes in v.
@@ -71,27 +69,27 @@ func weigh(v resp.Value) (values, bytes int) {
 }
 
 // shown returns what a Redis client gets for o with GET.
-func (tx *Tx) shown(o *object) resp.Value {
-	if o != nil && o.kind == kindString {
-		n := o.textLen()
+func (tx *Tx) shown(o *keyspace.Object) resp.Value {
+	if o != nil && o.Kind == keyspace.String {
+		n := o.TextLen()
 		tx.chargeReply(1, n)
 		tx.glance(n)
-		t := o.text()
+		t := o.Text()
 		return resp.Str(tx.flat(t, 0, t.Len()))
 	}
-	tx.chargeReply(o.weigh())
+	tx.chargeReply(replySize(o))
 	return tx.answer(o)
 }
 
 // answer is shown for a reply that the caller has charged for.
-func (tx *Tx) answer(o *object) resp.Value {
+func (tx *Tx) answer(o *keyspace.Object) resp.Value {
 	switch {
 	case o == nil:
 		return resp.Nil
-	case o.kind == kindClassic:
-		return o.val().(resp.Value)
-	case isString(o):
-		t := o.text()
+	case o.Kind == keyspace.Classic:
+		return o.Value().(resp.Value)
+	case keyspace.IsString(o):
+		t := o.Text()
 		return resp.Str(tx.flat(t, 0, t.Len()))
 	}
 	return errWrongType
@@ -100,26 +98,26 @@ func (tx *Tx) answer(o *object) resp.Value {
 func get(tx *Tx, args [][]byte) resp.Value { return tx.shown(tx.get(args[1])) }
 
 // several returns the values of several keys as f shows them.
-func (tx *Tx) several(keys [][]byte, f func(*object) resp.Value) resp.Value {
-	tx.charge(cost.Times(len(keys), cost.Lookup))
-	objects := make([]*object, len(keys))
+func (tx *Tx) several(keys [][]byte, f func(*keyspace.Object) resp.Value) resp.Value {
+	tx.Charge(cost.Times(len(keys), cost.Lookup))
+	objects := make([]*keyspace.Object, len(keys))
 	values, bytes := 0, 0
 	for i, key := range keys {
 		objects[i] = tx.get(key)
-		n, size := objects[i].weigh()
+		n, size := replySize(objects[i])
 		values, bytes = values+n, bytes+size
 	}
 	tx.chargeReply(values, bytes)
 	list := make([]resp.Value, len(keys))
 	for i, o := range objects {
-		tx.hold(o.textLen())
+		tx.hold(o.TextLen())
 		list[i] = f(o)
 	}
 	return resp.List(list...)
 }
 
 func mget(tx *Tx, args [][]byte) resp.Value {
-	return tx.several(args[1:], func(o *object) resp.Value {
+	return tx.several(args[1:], func(o *keyspace.Object) resp.Value {
 		if v := tx.answer(o); !v.IsError() {
 			return v
 		}
@@ -129,8 +127,8 @@ func mget(tx *Tx, args [][]byte) resp.Value {
 
 // putString stores an argument at a key.
 func (tx *Tx) putString(key, value []byte, expireAt int64) {
-	tx.charge(cost.Insert + cost.Made(len(value)))
-	tx.put(key, &object{str: tx.keep(value), due: dueAt(expireAt, "")})
+	tx.Charge(cost.Insert + cost.Made(len(value)))
+	tx.put(key, &keyspace.Object{Str: tx.keep(value), Due: keyspace.DueAt(expireAt, "")})
 }
 
 // setWords are the options of SET that take no time. Those from level 3 on come last.
@@ -177,7 +175,7 @@ func set(tx *Tx, args [][]byte) resp.Value {
 		return reply
 	}
 	if opt.has("KEEPTTL") && old != nil {
-		at = old.expireAt()
+		at = old.ExpireAt()
 	}
 	tx.putString(args[1], args[2], at)
 	tx.notify(notifyString, "set", args[1])
@@ -253,7 +251,7 @@ func getEX(tx *Tx, args [][]byte) resp.Value {
 	case at != 0:
 		tx.expire(args[1], at)
 		tx.notify(notifyGeneric, "expire", args[1])
-	case opt.has("PERSIST") && o.expireAt() != 0:
+	case opt.has("PERSIST") && o.ExpireAt() != 0:
 		tx.expire(args[1], 0)
 		tx.notify(notifyGeneric, "persist", args[1])
 	}
@@ -268,9 +266,9 @@ func mset(tx *Tx, args [][]byte) resp.Value {
 	for i := 2; i < len(args); i += 2 {
 		bytes += len(args[i])
 	}
-	tx.charge(cost.Times(len(args)/2, cost.Insert) + cost.Made(bytes))
+	tx.Charge(cost.Times(len(args)/2, cost.Insert) + cost.Made(bytes))
 	for i := 1; i < len(args); i += 2 {
-		tx.put(args[i], &object{str: tx.keep(args[i+1])})
+		tx.put(args[i], &keyspace.Object{Str: tx.keep(args[i+1])})
 		tx.notify(notifyString, "set", args[i])
 	}
 	return resp.OK
@@ -280,7 +278,7 @@ func msetNX(tx *Tx, args [][]byte) resp.Value {
 	if len(args)%2 == 0 {
 		return errArity("msetnx")
 	}
-	tx.charge(cost.Times(len(args)/2, cost.Lookup))
+	tx.Charge(cost.Times(len(args)/2, cost.Lookup))
 	for i := 1; i < len(args); i += 2 {
 		if tx.get(args[i]) != nil {
 			return resp.Int(0)
@@ -308,7 +306,7 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.charge(cost.Times(len(pairs)/2, cost.Lookup))
+	tx.Charge(cost.Times(len(pairs)/2, cost.Lookup))
 	for i := 0; i < len(pairs) && (opt.has("NX") || opt.has("XX")); i += 2 {
 		if there := tx.get(pairs[i]) != nil; there == opt.has("NX") {
 			return resp.Int(0)
@@ -318,7 +316,7 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 		until := at
 		if opt.has("KEEPTTL") {
 			if old := tx.get(pairs[i]); old != nil {
-				until = old.expireAt()
+				until = old.ExpireAt()
 			}
 		} else if at != 0 && at <= tx.expiredBy() && tx.has(level.PastDeadlines) {
 			tx.get(pairs[i]) // a key that is named twice expires in between
@@ -334,10 +332,10 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 
 func appendString(tx *Tx, args [][]byte) resp.Value {
 	o := tx.get(args[1])
-	if !isString(o) {
+	if !keyspace.IsString(o) {
 		return errWrongType
 	}
-	size := o.textLen()
+	size := o.TextLen()
 	if o != nil && size+len(args[2]) > maxString {
 		return errTooLong
 	}
@@ -348,10 +346,10 @@ func appendString(tx *Tx, args [][]byte) resp.Value {
 
 func strlen(tx *Tx, args [][]byte) resp.Value {
 	o := tx.get(args[1])
-	if !isString(o) {
+	if !keyspace.IsString(o) {
 		return errWrongType
 	}
-	return resp.Int(int64(o.textLen()))
+	return resp.Int(int64(o.TextLen()))
 }
 
 func getRange(tx *Tx, args [][]byte) resp.Value {
@@ -398,12 +396,12 @@ func setRange(tx *Tx, args [][]byte) resp.Value {
 		return errOffset
 	}
 	o := tx.get(args[1])
-	if !isString(o) {
+	if !keyspace.IsString(o) {
 		return errWrongType
 	}
 	patch := args[3]
 	if len(patch) == 0 {
-		return resp.Int(int64(o.textLen()))
+		return resp.Int(int64(o.TextLen()))
 	}
 	if offset > int64(maxString) || int(offset)+len(patch) > maxString {
 		return errTooLong

@@ -104,7 +104,7 @@ func intset(n int) []byte {
 func TestStringsCost(t *testing.T) {
 	m := newMachine(t).leastWorkLimit()
 	fillCostly(m)
-	odd := encodedObject(m.st.dbs[0].get([]byte("odd")))
+	odd := encodedObject(m.st.keys.DBs[0].Get([]byte("odd")))
 	for what, words := range costly() {
 		var v resp.Value
 		if n := taken(func() { v = m.big(words...) }); v.Str != errWorkLimit(cost.Limit).Str || n > 300<<20 { // what has written is run twice
@@ -120,7 +120,7 @@ func TestStringsCost(t *testing.T) {
 			t.Errorf("%s: %.80v", what, v.Str)
 		}
 	}
-	if m.st.dbs[0].get([]byte("to")) != nil || encodedObject(m.st.dbs[0].get([]byte("odd"))) != odd {
+	if m.st.keys.DBs[0].Get([]byte("to")) != nil || encodedObject(m.st.keys.DBs[0].Get([]byte("odd"))) != odd {
 		t.Error("a command that was ended had an effect")
 	}
 	if !random.Long {
@@ -161,10 +161,10 @@ func TestStringCommandsAddUp(t *testing.T) {
 			n := 0
 			for tx.run(c, args, nil).Str != errWork.Str && n <= most {
 				if n++; words[1] == "new" {
-					m.st.dbs[0].drop(m.st, "new", m.st.dbs[0].get([]byte("new")))
+					m.st.keys.Drop(&m.st.keys.DBs[0], "new", m.st.keys.DBs[0].Get([]byte("new")))
 				}
 			}
-			m.st.accountDirty()
+			m.st.measure()
 			if n > most {
 				t.Errorf("%.60q may run more than %d times", words, most)
 			}

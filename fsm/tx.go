@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -57,7 +58,7 @@ type Tx struct {
 	onRead func(key []byte) // hears the keys that were read, for client-side caching; may be nil
 }
 
-func (tx *Tx) keys() *keyspace { return &tx.st.dbs[tx.db] }
+func (tx *Tx) keys() *keyspace.DB { return &tx.st.keys.DBs[tx.db] }
 
 // expiredBy returns the time up to which deadlines have passed.
 func (tx *Tx) expiredBy() int64 {
@@ -68,7 +69,7 @@ func (tx *Tx) expiredBy() int64 {
 }
 
 // get returns the object at key, or nil if there is none or it has expired.
-func (tx *Tx) get(key []byte) *object {
+func (tx *Tx) get(key []byte) *keyspace.Object {
 	o := tx.peek(key)
 	if o == nil && tx.reads {
 		tx.miss(key)
@@ -78,12 +79,12 @@ func (tx *Tx) get(key []byte) *object {
 
 // peek is get without the notification of a missing key. A write removes an expired key
 // that it comes across. A read only hides it, as reads must not change the state.
-func (tx *Tx) peek(key []byte) *object {
-	tx.charge(cost.Lookup + cost.Read(len(key)))
-	o := tx.keys().get(key)
-	if o == nil || !o.expired(tx.expiredBy()) {
-		if tx.write { // reads run side by side
-			tx.keys().last = o
+func (tx *Tx) peek(key []byte) *keyspace.Object {
+	tx.Charge(cost.Lookup + cost.Read(len(key)))
+	o := tx.keys().Get(key)
+	if o == nil || !o.Expired(tx.expiredBy()) {
+		if tx.write {
+			tx.keys().Remember(o)
 		}
 		if tx.script && o != nil && tx.budget.script != nil {
 			tx.budget.script.visit(tx.db, o)
@@ -99,17 +100,17 @@ func (tx *Tx) peek(key []byte) *object {
 }
 
 // put stores a copy of o at key and returns the copy.
-func (tx *Tx) put(key []byte, o *object) *object {
+func (tx *Tx) put(key []byte, o *keyspace.Object) *keyspace.Object {
 	tx.notifyOverwrite(key, o)
 	return tx.convert(key, o)
 }
 
 // convert is put for another form of the same value, which clients do not see as an overwrite.
-func (tx *Tx) convert(key []byte, o *object) *object {
+func (tx *Tx) convert(key []byte, o *keyspace.Object) *keyspace.Object {
 	if tx.st.listens {
-		tx.gone(key, tx.keys().get(key))
+		tx.gone(key, tx.keys().Get(key))
 	}
-	kept, added := tx.keys().put(tx.st, key, o)
+	kept, added := tx.st.keys.Put(tx.keys(), key, o)
 	if added {
 		tx.notify(notifyNew, "new", key)
 	}
@@ -121,18 +122,18 @@ func (tx *Tx) convert(key []byte, o *object) *object {
 
 // edit returns the object at key for changing. O is what get returned, and must not be
 // used any more.
-func (tx *Tx) edit(key []byte, o *object) *object {
+func (tx *Tx) edit(key []byte, o *keyspace.Object) *keyspace.Object {
 	tx.signal(o)
 	tx.touch(key)
 	return tx.own(key, o)
 }
 
 // own is edit without signals. It counts one change per command.
-func (tx *Tx) own(key []byte, o *object) *object {
-	if !o.dirty {
+func (tx *Tx) own(key []byte, o *keyspace.Object) *keyspace.Object {
+	if !o.Dirty {
 		tx.st.changes++
 	}
-	return tx.keys().own(tx.st, key, o)
+	return tx.st.keys.Own(tx.keys(), key, o)
 }
 
 // remove deletes key and reports whether it was there.
@@ -150,13 +151,7 @@ func (tx *Tx) remove(key []byte) bool {
 func (tx *Tx) expire(key []byte, at int64) {
 	tx.touch(key)
 	k := tx.keys()
-	o := tx.own(key, k.get(key))
-	if o.due != nil {
-		k.due.Remove(o.due)
-	}
-	if o.due = dueAt(at, o.key); o.due != nil {
-		k.due.Add(o.due)
-	}
+	k.SetDeadline(tx.own(key, k.Get(key)), at)
 }
 
 // random returns a random number below n, the same one on all nodes.
@@ -168,10 +163,10 @@ func (tx *Tx) random(n int) int {
 }
 
 // value returns an object for argument i of a Typed command.
-func (tx *Tx) value(args [][]byte, i int) (*object, resp.Value) {
-	tx.charge(cost.Made(len(args[i])))
+func (tx *Tx) value(args [][]byte, i int) (*keyspace.Object, resp.Value) {
+	tx.Charge(cost.Made(len(args[i])))
 	if tx.typed == nil || !tx.typed[i] {
-		return &object{str: string(args[i])}, resp.Nil
+		return &keyspace.Object{Str: string(args[i])}, resp.Nil
 	}
 	lim := resp.NoLimits
 	lim.Depth = resp.DefaultLimits.Depth // the parsers of requests allow no more; it bounds the recursion
@@ -180,13 +175,13 @@ func (tx *Tx) value(args [][]byte, i int) (*object, resp.Value) {
 	case err != nil || len(rest) > 0:
 		return nil, errSyntax
 	case v.Kind == resp.Integer:
-		return &object{kind: kindInteger, str: num.Format(v.Int)}, resp.Nil
+		return &keyspace.Object{Kind: keyspace.Integer, Str: num.Format(v.Int)}, resp.Nil
 	case v.Kind == resp.Bulk, v.Kind == resp.BigNumber:
-		return &object{str: v.Str}, resp.Nil
+		return &keyspace.Object{Str: v.Str}, resp.Nil
 	}
 	values, _ := weigh(v)
-	tx.charge(cost.Times(values, cost.Lookup))
-	return &object{kind: kindClassic, box: boxed(v)}, resp.Nil
+	tx.Charge(cost.Times(values, cost.Lookup))
+	return keyspace.New(keyspace.Classic, v), resp.Nil
 }
 
 // chance is a deterministic random number generator, splitmix64. Its numbers must stay as
@@ -216,4 +211,20 @@ func (l *Lookups) count(found bool) {
 	default:
 		l.Misses++
 	}
+}
+
+// remove deletes key, which holds o.
+func (s *State) remove(db int, key string, o *keyspace.Object) {
+	s.touch(db, key)
+	s.changes++
+	s.keys.Delete(db, key, o, s.keys.Index)
+}
+
+// clear deletes all keys of a database, and the jobs that are out of its lists.
+func (s *State) clear(db int) {
+	s.measure()
+	s.signal(Signal{DB: db, All: true})
+	s.touchAll()
+	s.changes += uint64(s.keys.DBs[db].Len())
+	s.keys.Clear(db)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -134,7 +135,7 @@ func (tx *Tx) shows(v resp.Value, popped []delivery) bool {
 	tx.texts(v, texts)
 	for i := range popped {
 		p := &popped[i]
-		tx.charge(cost.Times(len(p.elems)+len(p.items), cost.Lookup))
+		tx.Charge(cost.Times(len(p.elems)+len(p.items), cost.Lookup))
 		for _, e := range p.elems {
 			if !texts[e.Str] {
 				return false
@@ -151,7 +152,7 @@ func (tx *Tx) shows(v resp.Value, popped []delivery) bool {
 
 // texts adds the strings of a reply to found.
 func (tx *Tx) texts(v resp.Value, found map[string]bool) {
-	tx.charge(cost.Insert + cost.Read(len(v.Str)))
+	tx.Charge(cost.Insert + cost.Read(len(v.Str)))
 	found[v.Str] = true
 	for _, e := range v.Elems {
 		tx.texts(e, found)
@@ -166,7 +167,7 @@ func (tx *Tx) deliver(key []byte, front bool, elems []resp.Value, items []value.
 	}
 	p := delivery{origin: tx.batch.Origin, id: tx.number, seq: tx.batch.Seq, place: tx.place, db: tx.db, front: front, elems: elems, items: items}
 	if tx.has(level.ReturnedDeadlines) {
-		p.expireAt = tx.keys().get(key).expireAt()
+		p.expireAt = tx.keys().Get(key).ExpireAt()
 	}
 	all := &tx.st.deliveries
 	if n := len(all.list); n > 0 && all.list[n-1].key == string(key) {
@@ -192,7 +193,7 @@ func (all *deliveries) fits(bytes int) bool {
 // forget removes the pops for which chosen returns true, and returns how many they were.
 func (tx *Tx) forget(chosen func(*delivery) bool) int {
 	all := &tx.st.deliveries
-	tx.charge(cost.Times(len(all.list), cost.Element))
+	tx.Charge(cost.Times(len(all.list), cost.Element))
 	left := make([]delivery, 0, len(all.list)*5/4) // as many are likely to follow
 	for i := range all.list {
 		if p := &all.list[i]; chosen(p) {
@@ -220,7 +221,7 @@ func (tx *Tx) take(chosen func(*delivery) bool) (taken []delivery) {
 
 // numbered chooses the pops of the batch's origin that have the numbers in args.
 func (tx *Tx) numbered(args [][]byte) func(*delivery) bool {
-	tx.charge(cost.Times(len(args), cost.Element))
+	tx.Charge(cost.Times(len(args), cost.Element))
 	ids := make([]int64, 0, len(args))
 	for _, arg := range args {
 		id, _ := num.Parse(arg)
@@ -274,7 +275,7 @@ func (s *State) recall(id uint64, lost []delivery) {
 		}
 	}
 	if recalled {
-		s.undo.other(func() { s.origins[id] = was })
+		s.keys.Undo.OnUndo(func() { s.origins[id] = was })
 		s.origins[id] = o
 	}
 }
@@ -315,7 +316,7 @@ func (tx *Tx) giveBack(back []delivery) resp.Value {
 func (tx *Tx) putBack(p *delivery) resp.Value {
 	key := []byte(p.key)
 	if p.items == nil {
-		l, fail := change[*value.List](tx, key, kindList)
+		l, fail := change[*value.List](tx, key, keyspace.List)
 		if fail.IsError() {
 			return fail
 		}
@@ -326,7 +327,7 @@ func (tx *Tx) putBack(p *delivery) resp.Value {
 		tx.notify(notifyList, pushed(p.front), key)
 		return resp.Nil
 	}
-	z, fail := change[*value.SortedSet](tx, key, kindZSet)
+	z, fail := change[*value.SortedSet](tx, key, keyspace.ZSet)
 	if fail.IsError() {
 		return fail
 	}
@@ -430,7 +431,7 @@ func decodeDeliveries(d *value.Decoder, s *State) {
 				p.elems = append(p.elems, resp.Str(d.String()))
 			}
 		}
-		if end > endNone || p.db >= Databases || p.id == 0 || len(p.elems)+len(p.items) == 0 {
+		if end > endNone || p.db >= keyspace.Databases || p.id == 0 || len(p.elems)+len(p.items) == 0 {
 			d.Fail("pop that is wrong")
 		}
 		s.deliveries.list, s.deliveries.bytes = append(s.deliveries.list, p), s.deliveries.bytes+p.bytes()

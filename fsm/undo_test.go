@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -16,11 +17,11 @@ import (
 // in its group, in the ways in which that can be.
 var endings = map[string]*Command{
 	"TEST|PANIC":   {Row: &spec.Row{Name: "TEST|PANIC", Arity: -1, Flags: spec.Write}, Run: func(*Tx, [][]byte) resp.Value { panic("a fault") }},
-	"TEST|OVERRUN": {Row: &spec.Row{Name: "TEST|OVERRUN", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value { tx.charge(DefaultWorkLimit + 1); return resp.OK }},
+	"TEST|OVERRUN": {Row: &spec.Row{Name: "TEST|OVERRUN", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value { tx.Charge(DefaultWorkLimit + 1); return resp.OK }},
 	"TEST|REPLY":   {Row: &spec.Row{Name: "TEST|REPLY", Arity: -1, Flags: spec.Write}, Run: func(*Tx, [][]byte) resp.Value { return resp.Str(strings.Repeat("x", MaxReply)) }},
 	// writes, then is at fault
 	"TEST|HALF": {Row: &spec.Row{Name: "TEST|HALF", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, args [][]byte) resp.Value {
-		tx.put([]byte("half"), &object{str: "done"})
+		tx.put([]byte("half"), &keyspace.Object{Str: "done"})
 		tx.remove([]byte("key:1"))
 		was := *tx.chance
 		table[string(args[1])].Run(tx, args[1:])
@@ -84,7 +85,7 @@ func TestUndo(t *testing.T) {
 			t.Fatalf("step %d: %d replies to %d commands", i, got, group.Len())
 		}
 		plain.entry(at) // for the index, the time and what is due
-		plain.st.stretch.end(plain.st)
+		plain.st.window.end(plain.st)
 		for d, keeper := (decoder{b: group.Bytes()}), plain.st.scriptKeeper(); len(d.b) > 0; {
 			plain.st.arguments(&d)
 			keeper.keep(plain.st.argv) // its scripts stay known
@@ -222,7 +223,7 @@ func TestFaultAfterASecondWrite(t *testing.T) {
 func TestCut(t *testing.T) {
 	m := newMachine(t)
 	spend := &Command{Row: &spec.Row{Name: "TEST|SPEND", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value {
-		tx.charge(enough / 2)
+		tx.Charge(enough / 2)
 		return resp.OK
 	}}
 	table["TEST|SPEND"] = spend

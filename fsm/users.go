@@ -26,7 +26,7 @@ func (s *State) Users() *acl.Users { return s.users }
 // setUser accepts unknown commands and categories: the node that was asked has checked
 // them, and it may be newer.
 func setUser(tx *Tx, args [][]byte) resp.Value {
-	tx.chargeAtOnce(tx.st.users.EditWork(string(args[2]), args[3:]))
+	tx.ChargeAtOnce(tx.st.users.EditWork(string(args[2]), args[3:]))
 	rules := make([]string, 0, len(args)-3)
 	for _, arg := range args[3:] {
 		rules = append(rules, string(arg))
@@ -46,12 +46,12 @@ func delUser(tx *Tx, args [][]byte) resp.Value {
 		return errDefaultUser
 	}
 	users := tx.st.users
-	tx.charge(cost.Times(len(args)-2, cost.Lookup))
+	tx.Charge(cost.Times(len(args)-2, cost.Lookup))
 	deleted := int64(0)
 	for _, arg := range args[2:] {
 		name := string(arg)
 		if users.Get(name) != nil {
-			tx.charge(cost.Times(len(users.Names()), cost.Push)) // for the copy of the list
+			tx.Charge(cost.Times(len(users.Names()), cost.Push)) // for the copy of the list
 			users = users.Without(name)
 			deleted++
 			if tx.write {
@@ -113,10 +113,10 @@ func (tx *Tx) permit(c *Command, args [][]byte) resp.Value {
 	if tx.user == nil {
 		return resp.Nil
 	}
-	tx.charge(cost.Times(len(args), cost.Element))
+	tx.Charge(cost.Times(len(args), cost.Element))
 	call := tx.callOf(c, args)
-	why, at, steps := tx.user.CheckWithin(call, tx.meter.AtOnce())
-	tx.chargeAtOnce(steps)
+	why, at, steps := tx.user.CheckWithin(call, tx.AtOnce())
+	tx.ChargeAtOnce(steps)
 	switch {
 	case why == acl.Allowed:
 		return resp.Nil

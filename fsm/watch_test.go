@@ -3,6 +3,7 @@ package fsm
 import (
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 )
 
@@ -66,7 +67,7 @@ func TestTombstonesForget(t *testing.T) {
 	m := newMachine(t)
 	m.do(0, "SET", "l", "v")
 	before := m.revision(0, "k")
-	for range maxTombstones / 1000 {
+	for range keyspace.MaxTombstones / 1000 {
 		g := &Group{}
 		for i := range 1000 {
 			key := "key " + num.Format(int64(i))
@@ -92,8 +93,8 @@ func TestTombstonesForget(t *testing.T) {
 			t.Error("a key came and went unnoticed")
 		}
 		m.st = restored(t, m.st)
-		if len(m.st.tombstones.all) > maxTombstones || len(m.st.tombstones.last) > maxTombstones {
-			t.Errorf("%d are remembered, %d keys", len(m.st.tombstones.all), len(m.st.tombstones.last))
+		if len(m.st.keys.Tombstones.All) > keyspace.MaxTombstones || len(m.st.keys.Tombstones.Last) > keyspace.MaxTombstones {
+			t.Errorf("%d are remembered, %d keys", len(m.st.keys.Tombstones.All), len(m.st.keys.Tombstones.Last))
 		}
 	}
 }

@@ -34,24 +34,24 @@ var TooLarge = spec.ErrorID("heavy-read").Reply()
 // back what the command wrote, and reply why.
 type overrun struct{ why resp.Value }
 
-// charge counts steps of work (see package cost) and must be called before the work is
+// Charge counts steps of work (see package cost) and must be called before the work is
 // done. If the command exceeds its limit, charge panics with an overrun. The steps must
 // follow from the state and the arguments alone: all nodes must end at the same command.
 // Commands charge for everything before they write: one that ends after a write makes the
 // whole entry begin again.
-func (tx *Tx) charge(steps int) {
+func (tx *Tx) Charge(steps int) {
 	if !tx.meter.Spend(steps) {
 		panic(overrun{tx.exhausted(errWork)})
 	}
 }
 
-// chargeAtOnce is charge for work that may never take more than cost.Limit, because it cannot be
+// ChargeAtOnce is Charge for work that may never take more than cost.Limit, because it cannot be
 // interrupted, or because nothing else bounds its stack or its result.
-func (tx *Tx) chargeAtOnce(steps int) {
-	if steps > tx.meter.AtOnce() {
+func (tx *Tx) ChargeAtOnce(steps int) {
+	if steps > tx.AtOnce() {
 		steps = -1
 	}
-	tx.charge(steps)
+	tx.Charge(steps)
 }
 
 // chargeReply counts a reply with that many values and bytes of strings, and the work of
@@ -68,7 +68,7 @@ func (tx *Tx) chargeReply(values, bytes int) {
 	if tx.light > 0 && size > tx.light {
 		panic(overrun{TooLarge})
 	}
-	tx.charge(values * cost.Element)
+	tx.Charge(values * cost.Element)
 }
 
 // bounded reports whether the limits apply. To writes they do from level 1 on.
@@ -198,7 +198,7 @@ func (r *room) take(values, bytes int) {
 		r.left = roomStep
 	}
 	r.tx.hold(bytes)
-	r.tx.charge(values * cost.Element)
+	r.tx.Charge(values * cost.Element)
 }
 
 // str returns a string whose value is already counted.
@@ -219,14 +219,14 @@ func (tx *Tx) chargeEach(args [][]byte, each int) (n int) {
 	for _, arg := range args {
 		n += len(arg)
 	}
-	tx.charge(cost.Times(len(args), each) + cost.Made(n))
+	tx.Charge(cost.Times(len(args), each) + cost.Made(n))
 	return n
 }
 
 // matches reports whether s matches a glob pattern, and charges for the work.
 func (tx *Tx) matches(pattern, s string) bool {
-	ok, steps := glob.Count(pattern, s, tx.meter.AtOnce())
-	tx.chargeAtOnce(steps)
+	ok, steps := glob.Count(pattern, s, tx.AtOnce())
+	tx.ChargeAtOnce(steps)
 	return ok
 }
 
@@ -239,3 +239,6 @@ func sizeOf(v *resp.Value) (values, bytes int) {
 	}
 	return values, bytes
 }
+
+// AtOnce returns the most steps that ChargeAtOnce accepts.
+func (tx *Tx) AtOnce() int { return tx.meter.AtOnce() }

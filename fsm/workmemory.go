@@ -4,7 +4,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -25,12 +24,7 @@ const (
 	// leastMemory is what it may hold on a node that has no memory to spare.
 	leastMemory = 64 << 20
 
-	undoBytes      = 96        // of a change in the undo log, with the spare room of the log
-	copyBytes      = 256       // of the copy of a value that changes, besides its elements
-	copiedBytes    = 40        // of an element of a small hash or set in that copy
-	clearBytes     = 256 << 10 // of a cleared database's shards, which the undo log keeps
-	containerBytes = 192       // of an empty container
-	messageBytes   = 96        // of a published message, besides its strings
+	messageBytes = 96 // of a published message, besides its strings
 	// scriptBytesPerStep is the most that a script allocates for a step, garbage included.
 	scriptBytesPerStep = 4
 	// measureSteps is the steps of visiting one of a script's values.
@@ -86,7 +80,7 @@ func (tx *Tx) data() int {
 	if !tx.write {
 		return int(tx.st.Bytes())
 	}
-	added := tx.st.allocated - tx.budget.allocated
+	added := tx.st.keys.Allocated - tx.budget.allocated
 	return max(tx.st.bytesBefore, int(tx.st.Bytes())-added)
 }
 
@@ -102,7 +96,7 @@ func (tx *Tx) checkMemory(total, values int) (fail resp.Value) {
 	if tx.modest {
 		allowed = min(limit, baseMemory)
 	}
-	left := allowed - (tx.st.allocated - b.allocated) - (b.values+values)*resp.ElemCost
+	left := allowed - (tx.st.keys.Allocated - b.allocated) - (b.values+values)*resp.ElemCost
 	if tx.loads() {
 		left -= tx.heldStrings()
 	}
@@ -167,55 +161,11 @@ func errWorkMemory(limit int) resp.Value {
 	return spec.ErrorID("work-memory").Reply(limit >> 20)
 }
 
-// copySize returns the memory of the copy that the first change of an object makes.
-func copySize(o *object) int {
-	n := undoBytes + copyBytes
-	if o.kind == kindHash || o.kind == kindSet {
-		n += copiedBytes * min(o.length(), value.MaxSmall)
-	}
-	return n
-}
-
-// structureBytes returns the memory that a container has taken beyond the bytes by which it has
-// grown, with so many more elements. The size that maxmemory counts is too low for small elements.
-func structureBytes(o *object, added, grown int) int {
-	const (
-		inDict     = 64
-		inTree     = 80  // of a sorted set, with its dictionary
-		withExpiry = 160 // of a field in a hash whose fields expire
-		ofProducer = 400 // of a message that IDMP remembers
-		ofGroups   = 6   // for each byte of consumer groups and their pending entries
-	)
-	added = max(added, 0)
-	switch { // by the kind, since the value may be cold
-	case o.fieldsExpire():
-		return max(added, 1) * withExpiry
-	case o.kind == kindHash, o.kind == kindSet:
-		return added * inDict
-	case o.kind == kindZSet:
-		return added * inTree
-	case o.kind != kindStream:
-		return 0
-	case added == 0:
-		return grown * ofGroups
-	case o.form() == kindProducedStream:
-		return added * ofProducer
-	}
-	return added * inDict
-}
-
-// noteMoved takes back what put has counted for a value that has only changed its key.
-func (s *State) noteMoved(o *object) {
-	if o.kind != kindClassic { // to measure one is to encode it
-		s.allocated -= o.bytes() + structureBytes(o, o.length(), o.bytes())
-	}
-}
-
 // noteStored counts the values among a command's arguments as allocated, unless the command has
 // counted more than that since before. A value that replaces another does not make the data grow,
 // but the undo log keeps the old one.
 func (s *State) noteStored(c *Command, args [][]byte, before int) {
 	if c.Flags&spec.DenyOOM != 0 && len(args) > 2 {
-		s.allocated = max(s.allocated, before+sizeOfAll(args[2:]))
+		s.keys.Allocated = max(s.keys.Allocated, before+sizeOfAll(args[2:]))
 	}
 }

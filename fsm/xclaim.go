@@ -35,7 +35,7 @@ type claiming struct {
 
 // begin looks up the group and the consumer for changing.
 func (c *claiming) begin(tx *Tx, args [][]byte) {
-	tx.charge(value.ConsumerLook + cost.Made(len(args[2])+len(args[3])))
+	tx.Charge(value.ConsumerLook + cost.Made(len(args[2])+len(args[3])))
 	c.s, c.g = tx.editGroup(args[1], args[2])
 	c.to = value.Name(args[3])
 	tx.see(c.s, c.g, c.to, args[1])
@@ -49,7 +49,7 @@ const claimWork = 3 * cost.Insert
 // the entry was pending but is deleted from the stream; claim then drops it from the
 // pending entries.
 func (c *claiming) claim(id value.StreamID) (gone bool) {
-	c.room.tx.charge(claimWork)
+	c.room.tx.Charge(claimWork)
 	e := c.s.Entry(id)
 	if e == nil {
 		return c.g.Forget(c.s, id)
@@ -218,7 +218,7 @@ func xautoClaim(tx *Tx, args [][]byte) resp.Value {
 	deleted := []resp.Value{}
 	next, left := opt.from, true
 	for tries := opt.count * claimAttempts; tries > 0 && int64(len(c.found)+len(deleted)) < opt.count; tries-- {
-		tx.charge(cost.Lookup)
+		tx.Charge(cost.Lookup)
 		id, _, ok := c.g.Pending.Seek(next)
 		if !ok {
 			left = false

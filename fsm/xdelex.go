@@ -155,7 +155,7 @@ func deleteEntries(tx *Tx, key []byte, group, args [][]byte) resp.Value {
 	}
 	if deleted {
 		if tx.has(level.StreamRevisions) { // the key has changed after all
-			tx.edit(key, tx.keys().get(key))
+			tx.edit(key, tx.keys().Get(key))
 		}
 		tx.notify(notifyStream, "xdel", key)
 	}
@@ -184,7 +184,7 @@ func (t *trimming) deletable(tx *Tx, s *value.Stream, most int) (ids []value.Str
 		if short || t.by == trimMinID && !e.ID.Less(t.minID) || spent || len(ids) == most {
 			return false
 		}
-		tx.charge(steps)
+		tx.Charge(steps)
 		if t.refs == refsDropped || !s.Referenced(e.ID) {
 			ids = append(ids, e.ID)
 		} else {
@@ -206,7 +206,7 @@ func (t *trimming) exceeds(n int) bool { return t.approx && t.limit >= 0 && int6
 func (t *trimming) withinNodes(tx *Tx, s *value.Stream, ids []value.StreamID) []value.StreamID {
 	taken := 0
 	for from, covered := (value.StreamID{}), true; covered && taken < len(ids); {
-		n, last := s.NodeFrom(from, tx.charge)
+		n, last := s.NodeFrom(from, tx.Charge)
 		if t.exceeds(taken + n) {
 			break
 		}

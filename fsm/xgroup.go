@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -110,7 +111,7 @@ func xgroupCreate(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.charge(value.ConsumerLook + cost.Made(len(args[3])))
+	tx.Charge(value.ConsumerLook + cost.Made(len(args[3])))
 	s, ok, fail := tx.stream(args[2])
 	switch {
 	case fail.IsError():
@@ -130,7 +131,7 @@ func xgroupCreate(tx *Tx, args [][]byte) resp.Value {
 	if ok {
 		s = tx.amendStream(args[2])
 	} else {
-		s, _ = change[*value.Stream](tx, args[2], kindStream)
+		s, _ = change[*value.Stream](tx, args[2], keyspace.Stream)
 		tx.adoptIdmpSettings(s)
 	}
 	s.AddGroup(value.Name(args[3]), value.Group{Last: id, Read: opt.entriesRead(tx, s)})
@@ -140,7 +141,7 @@ func xgroupCreate(tx *Tx, args [][]byte) resp.Value {
 
 // groupAt returns a stream and one of its groups, or an error if either is missing.
 func (tx *Tx) groupAt(key, group []byte) (s *value.Stream, g *value.Group, fail resp.Value) {
-	tx.charge(value.ConsumerLook + cost.Read(len(group)))
+	tx.Charge(value.ConsumerLook + cost.Read(len(group)))
 	s, ok, fail := tx.stream(key)
 	switch {
 	case fail.IsError():
@@ -178,7 +179,7 @@ func xgroupSetID(tx *Tx, args [][]byte) resp.Value {
 }
 
 func xgroupDestroy(tx *Tx, args [][]byte) resp.Value {
-	tx.charge(value.ConsumerLook + cost.Made(len(args[3])))
+	tx.Charge(value.ConsumerLook + cost.Made(len(args[3])))
 	s, ok, fail := tx.stream(args[2])
 	switch {
 	case fail.IsError():
@@ -201,7 +202,7 @@ func xgroupCreateConsumer(tx *Tx, args [][]byte) resp.Value {
 	case g.Consumers.Get(value.Name(args[4])) != nil:
 		return resp.Int(0)
 	}
-	tx.charge(cost.Insert + cost.Made(len(args[4])))
+	tx.Charge(cost.Insert + cost.Made(len(args[4])))
 	s, g := tx.editGroup(args[2], args[3])
 	g.EditConsumer(s, value.Name(args[4]), tx.now)
 	tx.notify(notifyStream, "xgroup-createconsumer", args[2])
@@ -217,7 +218,7 @@ func xgroupDelConsumer(tx *Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	n := g.Consumers.Get(value.Name(args[4])).Pending.Len()
-	tx.charge(cost.Times(n, cost.Insert) + cost.Made(len(args[4])))
+	tx.Charge(cost.Times(n, cost.Insert) + cost.Made(len(args[4])))
 	s, g := tx.editGroup(args[2], args[3])
 	tx.notify(notifyStream, "xgroup-delconsumer", args[2])
 	return resp.Int(int64(g.RemoveConsumer(s, value.Name(args[4]))))

@@ -90,7 +90,7 @@ func (m *message) identify(tx *Tx, fields [][]byte) {
 	if m.auto {
 		m.id, m.fields = contentID(tx, fields), fields
 	}
-	tx.charge(idmpWork + cost.Made(len(m.producer)+len(m.id)))
+	tx.Charge(idmpWork + cost.Made(len(m.producer)+len(m.id)))
 }
 
 // sentBefore returns the entry that a message became when it was sent before, and counts
@@ -122,7 +122,7 @@ const maxForgotten = 10
 // entry without a message only does the latter.
 func (m *message) remember(tx *Tx, s *value.Stream, entry value.StreamID) {
 	for n := 0; n < maxForgotten && s.Producers.Due(tx.now); n++ {
-		tx.charge(idmpWork)
+		tx.Charge(idmpWork)
 		s.Producers.Forget(s)
 	}
 	switch {

@@ -55,7 +55,7 @@ func xinfoStream(tx *Tx, args [][]byte) resp.Value {
 		room.take(12, 0)
 		producers, ids := p.Tracked()
 		if tx.has(level.StreamInfo) {
-			producers, ids = p.Live(tx.now, func() { tx.charge(cost.Lookup) })
+			producers, ids = p.Live(tx.now, func() { tx.Charge(cost.Lookup) })
 		}
 		info = append(info,
 			resp.Str("idmp-duration"), resp.Int(cmp.Or(p.Duration, value.SentDuration)),
@@ -161,7 +161,7 @@ func fullConsumer(g *value.Group, r *room, name value.Name, c *value.Consumer, c
 		if int64(len(pending.Elems)) == count {
 			return false
 		}
-		r.tx.charge(cost.Lookup)
+		r.tx.Charge(cost.Lookup)
 		r.take(4, idText)
 		d := g.Pending.Get(id)
 		pending.Elems = append(pending.Elems, resp.List(resp.Str(id.String()), resp.Int(d.At), resp.Int(d.Count)))
@@ -210,7 +210,7 @@ func xinfoConsumers(tx *Tx, args [][]byte) resp.Value {
 	case !ok:
 		return errNoSuchKey
 	}
-	tx.charge(value.ConsumerLook + cost.Read(len(args[3])))
+	tx.Charge(value.ConsumerLook + cost.Read(len(args[3])))
 	g := s.Group(args[3])
 	if g == nil {
 		return errNoGroupOf(args[2], args[3])

@@ -122,14 +122,14 @@ func xpending(tx *Tx, args [][]byte) resp.Value {
 	case len(args) == 3:
 		return pendingSummary(tx, g)
 	}
-	tx.charge(value.ConsumerLook + cost.Made(len(opt.consumer)))
+	tx.Charge(value.ConsumerLook + cost.Made(len(opt.consumer)))
 	room := tx.room(1)
 	found := []resp.Value{}
 	look := func(id value.StreamID, d *value.Delivery) bool {
 		if opt.to.Less(id) || int64(len(found)) >= opt.count {
 			return false
 		}
-		tx.charge(cost.Element)
+		tx.Charge(cost.Element)
 		if idle := d.Idle(tx.now); opt.minIdle == 0 || idle >= opt.minIdle {
 			if idle = max(0, idle); d.Turn > 0 {
 				idle = -1
@@ -143,7 +143,7 @@ func xpending(tx *Tx, args [][]byte) resp.Value {
 		g.Pending.Each(opt.from, look)
 	} else if c := g.Consumers.Get(opt.consumer); c != nil {
 		c.Pending.Each(opt.from, func(id value.StreamID, _ *struct{}) bool {
-			tx.charge(cost.Lookup)
+			tx.Charge(cost.Lookup)
 			return look(id, g.Pending.Get(id))
 		})
 	}
@@ -159,7 +159,7 @@ func pendingSummary(tx *Tx, g *value.Group) resp.Value {
 	room := tx.room(5)
 	var consumers []resp.Value
 	g.Consumers.Each("", func(name value.Name, c *value.Consumer) bool {
-		tx.charge(cost.Element)
+		tx.Charge(cost.Element)
 		if c.Pending.Len() > 0 {
 			room.take(3, len(name)+idText)
 			consumers = append(consumers, resp.Strs(string(name), num.Format(int64(c.Pending.Len()))))

@@ -246,7 +246,7 @@ func xreadGroup(tx *Tx, args [][]byte) resp.Value {
 	room := tx.room(1)
 	var found []resp.Value
 	for _, r := range streams {
-		tx.charge(value.ConsumerLook + cost.Read(len(opt.group)+len(opt.consumer)))
+		tx.Charge(value.ConsumerLook + cost.Read(len(opt.group)+len(opt.consumer)))
 		room.take(2, len(r.key))
 		s, g := tx.editGroup(r.key, opt.group)
 		tx.see(s, g, opt.consumer, r.key)
@@ -296,7 +296,7 @@ func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *r
 			g.Pass(s, e.ID)
 		}
 		if !opt.noAck {
-			r.tx.charge(2 * cost.Insert)
+			r.tx.Charge(2 * cost.Insert)
 			r.tx.assign(s, g, e.ID, value.Delivery{To: opt.consumer, At: now, Count: 1})
 		}
 		if opt.claims {
@@ -322,7 +322,7 @@ func giveHistory(s *value.Stream, g *value.Group, opt *xreadOptions, after value
 		return found
 	}
 	g.Consumers.Get(opt.consumer).Pending.Each(from, func(id value.StreamID, _ *struct{}) bool {
-		r.tx.charge(3 * cost.Lookup)
+		r.tx.Charge(3 * cost.Lookup)
 		if e := s.Entry(id); e != nil {
 			d := *g.Pending.Get(id)
 			d.At = now

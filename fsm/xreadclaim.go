@@ -52,7 +52,7 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 	}
 	var ids, vanished []value.StreamID
 	g.Pending.Oldest(now-opt.minIdle, func(id value.StreamID) bool {
-		r.tx.charge(2 * cost.Insert)
+		r.tx.Charge(2 * cost.Insert)
 		if s.Has(id) {
 			ids = append(ids, id)
 		} else {
@@ -68,7 +68,7 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 		}
 	}
 	for _, id := range ids {
-		r.tx.charge(claimWork)
+		r.tx.Charge(claimWork)
 		d := *g.Pending.Get(id)
 		found = append(found, claimedReply(s.Entry(id), r, now-d.At, d.Count))
 		d.To, d.At = opt.consumer, now
@@ -86,10 +86,10 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 func (tx *Tx) unskipAfter(s *value.Stream, last value.StreamID) {
 	from, _ := last.Next()
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
-		tx.charge(cost.Lookup)
+		tx.Charge(cost.Lookup)
 		var ids []value.StreamID
 		g.Pending.Each(from, func(id value.StreamID, _ *value.Delivery) bool {
-			tx.charge(cost.Insert)
+			tx.Charge(cost.Insert)
 			ids = append(ids, id)
 			return true
 		})

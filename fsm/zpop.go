@@ -141,9 +141,9 @@ func zscan(tx *Tx, args [][]byte) resp.Value {
 	}
 	elems, next := room.scanned(opt, z.Size(), 2), uint64(0)
 	show := func(it value.Item) {
-		tx.charge(cost.Element)
+		tx.Charge(cost.Element)
 		if !opt.matching || tx.matches(opt.match, it.Member) {
-			tx.charge(cost.Lookup) // for formatting the score
+			tx.Charge(cost.Lookup) // for formatting the score
 			score := resp.AppendFloat(nil, it.Score)
 			elems = append(elems, room.more(it.Member), room.more(string(score)))
 		}
@@ -166,7 +166,7 @@ func zrandmember(tx *Tx, args [][]byte) resp.Value {
 		if fail.IsError() || z.Size() == 0 {
 			return fail
 		}
-		tx.charge(cost.Lookup)
+		tx.Charge(cost.Lookup)
 		return resp.Str(z.At(tx.random(z.Size())).Member)
 	}
 	count, fail := parseDraws(args[2])

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -100,9 +101,9 @@ func (q *rangeQuery) find(tx *Tx, key, start, stop []byte) (z *value.SortedSet, 
 	if z, fail = membersAt(tx, key); fail.IsError() {
 		return nil, 0, 0, fail
 	}
-	tx.charge(2*cost.Lookup + cost.Read(len(start)+len(stop)))
+	tx.Charge(2*cost.Lookup + cost.Read(len(start)+len(stop)))
 	if q.kind == byLex {
-		tx.charge(z.SearchLex(len(start) + len(stop)))
+		tx.Charge(z.SearchLex(len(start) + len(stop)))
 	}
 	from, to = ranks(z)
 	switch {
@@ -196,7 +197,7 @@ func zrangestore(tx *Tx, args [][]byte) resp.Value {
 
 // itemsReply returns the items in a range of ranks.
 func itemsReply(tx *Tx, z *value.SortedSet, from, to int) []value.Item {
-	tx.charge(cost.Times(to-from, cost.Push))
+	tx.Charge(cost.Times(to-from, cost.Push))
 	items := make([]value.Item, 0, max(0, to-from))
 	z.Each(from, to, false, func(it value.Item) {
 		tx.hold(len(it.Member))
@@ -214,13 +215,13 @@ func storeScored(tx *Tx, event string, key []byte, items []value.Item) resp.Valu
 		}
 		return resp.Int(0)
 	}
-	tx.charge(cost.Times(len(items), cost.Insert+cost.Lookup)) // cheaper than Rank, since they are sorted
-	z := value.NewSortedSet(tx.st.epoch)
+	tx.Charge(cost.Times(len(items), cost.Insert+cost.Lookup)) // cheaper than Rank, since they are sorted
+	z := value.NewSortedSet(tx.st.keys.Epoch())
 	for _, it := range items {
-		tx.charge(cost.Read(len(it.Member)))
+		tx.Charge(cost.Read(len(it.Member)))
 		z.Insert(it)
 	}
-	tx.put(key, &object{kind: kindZSet, box: boxed(z)})
+	tx.put(key, keyspace.New(keyspace.ZSet, z))
 	tx.notify(notifyZSet, event, key)
 	return resp.Int(int64(len(items)))
 }
@@ -260,7 +261,7 @@ func removeRanks(tx *Tx, event string, key []byte, from, to int, items []value.I
 		return
 	}
 	tx.chargeDropping(cost.Times(to-from, cost.Rank))
-	z, _ := change[*value.SortedSet](tx, key, kindZSet)
+	z, _ := change[*value.SortedSet](tx, key, keyspace.ZSet)
 	z.RemoveRanks(from, to)
 	tx.notify(notifyZSet, event, key)
 	tx.deliver(key, false, nil, items)

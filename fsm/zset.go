@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -52,7 +53,7 @@ var noMembers = value.NewSortedSet(0)
 // membersAt returns the sorted set at a key, an empty one if there is none. It must not be
 // changed.
 func membersAt(tx *Tx, key []byte) (*value.SortedSet, resp.Value) {
-	z, ok, fail := view[*value.SortedSet](tx, key, kindZSet)
+	z, ok, fail := view[*value.SortedSet](tx, key, keyspace.ZSet)
 	if !ok {
 		z = noMembers
 	}
@@ -160,7 +161,7 @@ func addScored(tx *Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Value {
 		allowed := opt.allow(old, exists, score)
 		if allowed && (!exists || score != old) {
 			if added+updated == 0 { // do not mark the set as changed before this
-				z, _ = change[*value.SortedSet](tx, key, kindZSet)
+				z, _ = change[*value.SortedSet](tx, key, keyspace.ZSet)
 			}
 			z.Put(member, score)
 			if exists {
@@ -200,7 +201,7 @@ func zrem(tx *Tx, args [][]byte) resp.Value {
 			continue
 		}
 		if removed == 0 {
-			z, _ = change[*value.SortedSet](tx, args[1], kindZSet)
+			z, _ = change[*value.SortedSet](tx, args[1], keyspace.ZSet)
 		}
 		it := value.Item{Score: score, Member: member}
 		z.Remove(it)
@@ -217,7 +218,7 @@ func zrem(tx *Tx, args [][]byte) resp.Value {
 }
 
 func zcard(tx *Tx, args [][]byte) resp.Value {
-	return tx.lengthAt(args[1], kindZSet)
+	return tx.lengthAt(args[1], keyspace.ZSet)
 }
 
 // scoreAt returns the score of a member as a reply.
@@ -233,7 +234,7 @@ func zscore(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.charge(cost.Lookup + cost.Read(len(args[2])))
+	tx.Charge(cost.Lookup + cost.Read(len(args[2])))
 	return scoreAt(z, args[2])
 }
 
@@ -270,7 +271,7 @@ func rankOf(tx *Tx, args [][]byte, back bool) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.charge(2*cost.Lookup + 2*cost.Made(len(args[2])))
+	tx.Charge(2*cost.Lookup + 2*cost.Made(len(args[2])))
 	score, ok := z.Score(string(args[2]))
 	if !ok {
 		return none
@@ -294,7 +295,7 @@ func zcount(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.charge(2 * cost.Lookup)
+	tx.Charge(2 * cost.Lookup)
 	from, to := z.ScoreRange(low, high)
 	return resp.Int(int64(to - from))
 }
@@ -308,7 +309,7 @@ func zlexcount(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.charge(z.SearchLex(len(args[2]) + len(args[3])))
+	tx.Charge(z.SearchLex(len(args[2]) + len(args[3])))
 	from, to := z.LexRange(low, high)
 	return resp.Int(int64(to - from))
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -144,8 +145,8 @@ func sourceAt(tx *Tx, key []byte) (scoreSource, resp.Value) {
 	if tx.write && !tx.reads {
 		tx.missing(key)
 	}
-	if o := tx.peek(key); o != nil && o.kind == kindSet {
-		return scoreSource{set: o.val().(*value.Set), weight: 1}, resp.Nil
+	if o := tx.peek(key); o != nil && o.Kind == keyspace.Set {
+		return scoreSource{set: o.Value().(*value.Set), weight: 1}, resp.Nil
 	}
 	z, fail := membersAt(tx, key)
 	return scoreSource{zset: z, weight: 1}, fail
@@ -198,7 +199,7 @@ func aggregate(word []byte) func(a, b float64) float64 {
 // bySize sorts the sources by size, the smallest first. The order in which scores are
 // added depends on it.
 func (c *combination) bySize() {
-	c.tx.charge(cost.Sort(len(c.sources), 0))
+	c.tx.Charge(cost.Sort(len(c.sources), 0))
 	slices.SortStableFunc(c.sources, func(a, b scoreSource) int { return a.size() - b.size() })
 }
 
@@ -210,7 +211,7 @@ func (c *combination) union() []value.Item {
 	at := map[string]int{}
 	for i := range c.sources {
 		s := &c.sources[i]
-		c.tx.charge(cost.Times(s.size(), cost.Insert) + cost.Read(s.text()))
+		c.tx.Charge(cost.Times(s.size(), cost.Insert) + cost.Read(s.text()))
 		s.each(func(it value.Item) bool {
 			score := s.weigh(c.term(it.Score))
 			if j, ok := at[it.Member]; ok {
@@ -241,11 +242,11 @@ func (c *combination) eachCommon(do func(value.Item)) {
 	found := int64(0)
 	first := &c.sources[0]
 	first.each(func(it value.Item) bool {
-		c.tx.charge(cost.Push)
+		c.tx.Charge(cost.Push)
 		score := first.weigh(c.term(it.Score))
 		for i := range c.sources[1:] {
 			s := &c.sources[1+i]
-			c.tx.charge(s.search(len(it.Member)))
+			c.tx.Charge(s.search(len(it.Member)))
 			other, ok := s.score(it.Member)
 			if !ok {
 				return true
@@ -262,9 +263,9 @@ func (c *combination) eachCommon(do func(value.Item)) {
 func (c *combination) diff() []value.Item {
 	var items []value.Item
 	c.sources[0].each(func(it value.Item) bool {
-		c.tx.charge(cost.Push)
+		c.tx.Charge(cost.Push)
 		for i := range c.sources[1:] {
-			c.tx.charge(c.sources[1+i].search(len(it.Member)))
+			c.tx.Charge(c.sources[1+i].search(len(it.Member)))
 			if _, ok := c.sources[1+i].score(it.Member); ok {
 				return true
 			}
@@ -291,12 +292,12 @@ func combineScored(tx *Tx, name string, args [][]byte, takes combineOptions, do 
 
 // chargeSort charges for sorting items.
 func (tx *Tx) chargeSort(items []value.Item) {
-	tx.charge(len(items))
+	tx.Charge(len(items))
 	n := 0
 	for i := range items {
 		n += len(items[i].Member)
 	}
-	tx.charge(cost.Sort(len(items), n))
+	tx.Charge(cost.Sort(len(items), n))
 }
 
 func listCombined(tx *Tx, name string, args [][]byte, weights bool, do func(*combination) []value.Item) resp.Value {
@@ -352,7 +353,7 @@ func zintercard(tx *Tx, args [][]byte) resp.Value {
 	}
 	n, bytes := 0, 0
 	c.eachCommon(func(it value.Item) { n, bytes = n+1, bytes+len(it.Member) })
-	tx.charge(n) // the charges of chargeSort, which earlier levels have fixed
-	tx.charge(cost.Sort(n, bytes))
+	tx.Charge(n) // the charges of chargeSort, which earlier levels have fixed
+	tx.Charge(cost.Sort(n, bytes))
 	return resp.Int(int64(n))
 }

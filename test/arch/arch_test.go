@@ -19,6 +19,7 @@ const (
 	root   = "../.."
 	module = "github.com/trivetdb/trivet"
 	cli    = "cmd/trivet/internal/"
+	inner  = "fsm/internal/"
 )
 
 // basics are what the parts of a node share. No part imports another, save for these.
@@ -62,6 +63,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{"fsm"}, []string{"fsm/acl", "fsm/calc", "fsm/cost", "fsm/geo", "fsm/glob", "fsm/internal/...", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},
+	{[]string{inner + "keyspace"}, []string{inner + "level", "fsm/cost", "fsm/num", "fsm/value", "resp"}},
 	{[]string{"fsm/spec"}, []string{"fsm/acl", "fsm/internal/level", "fsm/num", "resp"}},
 	{[]string{"fsm/geo"}, []string{"fsm/calc"}},
 	{[]string{"fsm/value"}, []string{"fsm/cost", "fsm/num", "resp"}}, // it knows no command

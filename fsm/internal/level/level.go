@@ -1,5 +1,7 @@
 package level
 
+import "errors"
+
 const (
 	// Released is the highest level of any release. New features get a higher one.
 	Released = 4
@@ -60,3 +62,6 @@ func SwitchOnEarly(f *Feature) (restore func()) {
 	f.level--
 	return func() { f.level++ }
 }
+
+// ErrNewer is wrapped by the errors of what only a newer version of trivet can read.
+var ErrNewer = errors.New("written by a newer version of trivet")

@@ -1,4 +1,4 @@
-package fsm
+package keyspace
 
 import (
 	"maps"
@@ -16,8 +16,8 @@ type shard struct {
 const (
 	partBits = 4
 	parts    = 1 << partBits
-	// splitSize is the number of keys from which a shard is split.
-	splitSize = 256
+	// SplitSize is the number of keys from which a shard is split.
+	SplitSize = 256
 )
 
 // A bucket is a hash table with open addressing and linear probing. A Go map would take
@@ -37,7 +37,7 @@ type bucket struct {
 // keys of a shard have in common anyway.
 type slot struct {
 	tag uint64
-	o   *object
+	o   *Object
 }
 
 const (
@@ -68,11 +68,11 @@ func (sh *shard) own(hash uint64, epoch uint32) {
 }
 
 // get returns the object of a key, or nil.
-func (sh *shard) get(hash uint64, key []byte) *object { return sh.of(hash).get(hash, key) }
+func (sh *shard) get(hash uint64, key []byte) *Object { return sh.of(hash).get(hash, key) }
 
 // set stores an object under its key.
-func (sh *shard) set(hash uint64, key []byte, o *object) {
-	if sh.parts == nil && sh.size >= splitSize {
+func (sh *shard) set(hash uint64, key []byte, o *Object) {
+	if sh.parts == nil && sh.size >= SplitSize {
 		sh.split()
 	}
 	if t := sh.of(hash); t.set(hash, key, o) && sh.parts != nil {
@@ -86,7 +86,7 @@ func (sh *shard) remove(hash uint64, key []byte) {
 	if sh.parts == nil {
 		return
 	}
-	if sh.size--; sh.size < splitSize/4 {
+	if sh.size--; sh.size < SplitSize/4 {
 		sh.join()
 	}
 }
@@ -98,20 +98,20 @@ func (sh *shard) split() {
 	for i := range sh.parts {
 		sh.parts[i].epoch = sh.epoch
 	}
-	whole.each(func(s slot) { sh.of(s.tag).set(s.tag, []byte(s.o.key), s.o) })
+	whole.each(func(s slot) { sh.of(s.tag).set(s.tag, []byte(s.o.Key), s.o) })
 }
 
 // join reverts a split.
 func (sh *shard) join() {
 	whole := bucket{epoch: sh.epoch}
 	for i := range sh.parts {
-		sh.parts[i].each(func(s slot) { whole.set(s.tag, []byte(s.o.key), s.o) })
+		sh.parts[i].each(func(s slot) { whole.set(s.tag, []byte(s.o.Key), s.o) })
 	}
 	sh.bucket, sh.parts = whole, nil
 }
 
 // all calls f with each object. The order differs between nodes and must not show.
-func (sh *shard) all(f func(*object)) {
+func (sh *shard) all(f func(*Object)) {
 	sh.bucket.all(f)
 	if sh.parts != nil {
 		for i := range sh.parts {
@@ -121,13 +121,13 @@ func (sh *shard) all(f func(*object)) {
 }
 
 // sorted returns the objects in the byte order of their keys.
-func (sh *shard) sorted() []*object {
+func (sh *shard) sorted() []*Object {
 	if sh.size == 0 { // as most are in a small database
 		return nil
 	}
-	list := make([]*object, 0, sh.size)
-	sh.all(func(o *object) { list = append(list, o) })
-	slices.SortFunc(list, func(a, b *object) int { return strings.Compare(a.key, b.key) })
+	list := make([]*Object, 0, sh.size)
+	sh.all(func(o *Object) { list = append(list, o) })
+	slices.SortFunc(list, func(a, b *Object) int { return strings.Compare(a.Key, b.Key) })
 	return list
 }
 
@@ -162,7 +162,7 @@ func (t *bucket) distance(from, to int) int {
 func (t *bucket) find(hash uint64, key []byte) int {
 	tag := hash | usedSlot
 	for n, i := 0, t.home(tag); n < maxProbe; n, i = n+1, t.next(i) {
-		if s := &t.slots[i]; s.tag == 0 || s.tag == tag && s.o.key == string(key) {
+		if s := &t.slots[i]; s.tag == 0 || s.tag == tag && s.o.Key == string(key) {
 			return i
 		}
 	}
@@ -170,7 +170,7 @@ func (t *bucket) find(hash uint64, key []byte) int {
 }
 
 // get returns the object of a key, or nil.
-func (t *bucket) get(hash uint64, key []byte) *object {
+func (t *bucket) get(hash uint64, key []byte) *Object {
 	if t.slots == nil {
 		return nil
 	}
@@ -184,7 +184,7 @@ func (t *bucket) get(hash uint64, key []byte) *object {
 }
 
 // set stores an object under its key and reports whether the key is new.
-func (t *bucket) set(hash uint64, key []byte, o *object) (added bool) {
+func (t *bucket) set(hash uint64, key []byte, o *Object) (added bool) {
 	if s, ok := t.far[string(key)]; ok {
 		t.far[string(key)] = slot{s.tag, o}
 		return false
@@ -217,7 +217,7 @@ func (t *bucket) put(s slot) {
 	if t.far == nil {
 		t.far = map[string]slot{}
 	}
-	t.far[s.o.key] = s
+	t.far[s.o.Key] = s
 }
 
 // remove deletes a key, which must exist, and closes the gap in its run of slots. So a
@@ -257,7 +257,7 @@ func (t *bucket) resize(n int) {
 }
 
 // all calls f with each object, in an order that must not show.
-func (t *bucket) all(f func(*object)) { t.each(func(s slot) { f(s.o) }) }
+func (t *bucket) all(f func(*Object)) { t.each(func(s slot) { f(s.o) }) }
 
 // each is all with the slots, which have the hashes.
 func (t *bucket) each(f func(slot)) {

@@ -1,4 +1,4 @@
-package fsm
+package keyspace
 
 import (
 	"fmt"
@@ -13,9 +13,9 @@ type hashDeadlines struct {
 	sorted *value.SortedSet // keys by deadline; nil in other databases. No view shares it.
 }
 
-// newJobKeyspace returns an empty database for job tables.
-func newJobKeyspace() keyspace {
-	return keyspace{hashes: hashDeadlines{sorted: value.NewSortedSet(0)}}
+// newJobDB returns an empty database for job tables.
+func newJobDB() DB {
+	return DB{Hashes: hashDeadlines{sorted: value.NewSortedSet(0)}}
 }
 
 func (h *hashDeadlines) Add(d *value.Deadline) {
@@ -39,9 +39,9 @@ func (h *hashDeadlines) Remove(d *value.Deadline) {
 	}
 }
 
-// ends calls f with the keys of the first n and the last n deadlines that have passed, in order and
+// Ends calls f with the keys of the first n and the last n deadlines that have passed, in order and
 // once each. The deadlines must be those of a database of jobs.
-func (h *hashDeadlines) ends(now int64, n int, f func(key string)) {
+func (h *hashDeadlines) Ends(now int64, n int, f func(key string)) {
 	passed := h.sorted.Count(func(it value.Item) bool { return it.Score <= float64(now) })
 	visit := func(it value.Item) { f(it.Member) }
 	h.sorted.Each(0, min(n, passed), false, visit)

@@ -1,4 +1,4 @@
-package fsm
+package keyspace
 
 import (
 	"math"
@@ -13,71 +13,62 @@ type coldValue struct {
 	box any // itself, which saves each cold key an allocation
 	value.Stub
 	bytes, length uint32 // of the value
-	form          kind   // its kind in the encoding
+	form          Kind   // its kind in the encoding
 }
 
 // coldForm marks the kind of a cold value in an image, where its sizes and its stub follow.
 const coldForm = 0x80
 
 // hold has o hold a cold value. O must not be shared.
-func (o *object) hold(c *coldValue) {
+func (o *Object) hold(c *coldValue) {
 	c.box = c
-	o.str, o.box, o.epoch = "", &c.box, stamp{}
+	o.Str, o.Box, o.epoch = "", &c.box, stamp{}
 }
 
 // cold returns the cold value that o holds, or nil.
-func (o *object) cold() *coldValue {
-	c, _ := o.held().(*coldValue)
+func (o *Object) cold() *coldValue {
+	c, _ := o.Held().(*coldValue)
 	return c
 }
 
 // load returns an object with the value and nothing else. It may be shared; keep says whether it
 // stays cached.
-func (c *coldValue) load(keep bool) *object {
+func (c *coldValue) load(keep bool) *Object {
 	return c.Load(keep, func(record []byte) any {
 		d := value.NewRecordDecoder(record)
-		o := &object{kind: c.form}
+		o := &Object{Kind: c.form}
 		decodeValue(d, o, 0) // no epoch is older, so a clone copies what it changes
 		d.EndRecord()
 		return o
-	}).(*object)
+	}).(*Object)
 }
 
-// cloneUnloaded is clone, but a cold value stays cold. The result must not be edited; see putClone.
-func (o *object) cloneUnloaded(epoch uint64) *object {
+// CloneUnloaded is clone, but a cold value stays cold. The result may be stored, but not edited.
+func (o *Object) CloneUnloaded(epoch uint64) *Object {
 	if o.cold() != nil {
 		same := *o
-		same.dirty = false
+		same.Dirty = false
 		return &same
 	}
-	return o.clone(epoch)
-}
-
-// putClone is put for what cloneUnloaded has returned.
-func (tx *Tx) putClone(key []byte, o *object) *object {
-	kept := tx.put(key, o)
-	if kept.cold() != nil {
-		kept.epoch = stamp{}
-	}
-	return kept
+	return o.Clone(epoch)
 }
 
 // newColdValue stores the value of a resident object.
-func newColdValue(w *value.Spiller, o *object) *coldValue {
-	form := o.form()
-	stub := w.Put(func(e *value.Encoder) { encodeValue(e, o, form) })
-	return &coldValue{Stub: stub, bytes: uint32(o.bytes()), length: uint32(o.length()), form: form}
+func newColdValue(w *value.Spiller, o *Object) *coldValue {
+	form := o.Form()
+	stub := w.Put(func(e *value.Encoder) { EncodeValue(e, o, form) })
+	return &coldValue{Stub: stub, bytes: uint32(o.Bytes()), length: uint32(o.Length()), form: form}
 }
 
 // evictsWhole reports whether o is resident, and of a kind and size that is evicted as a whole.
-func (o *object) evictsWhole() bool {
+func (o *Object) evictsWhole() bool {
 	switch {
-	case o.cold() != nil || o.kind == kindClassic || o.fieldsExpire():
+	case o.cold() != nil || o.Kind == Classic || o.FieldsExpire():
 		return false
-	case o.kind < kindClassic:
-		return o.bytes() >= value.MinColdString
+	case o.Kind < Classic:
+		return o.Bytes() >= value.MinColdString
 	}
-	return o.bytes() <= maxWhole
+	return o.Bytes() <= MaxWhole
 }
 
 func (c *coldValue) encode(e *value.Encoder) {
@@ -90,23 +81,23 @@ func (c *coldValue) encode(e *value.Encoder) {
 	e.Stub(c.Stub)
 }
 
-func decodeColdValue(d *value.Decoder, form kind) *coldValue {
+func decodeColdValue(d *value.Decoder, form Kind) *coldValue {
 	bytes, length := d.Uvarint(), d.Uvarint()
-	if _, ok := containerKinds[form]; !ok && form != kindString || form == kindExpiringHash || max(bytes, length) > math.MaxUint32 {
+	if _, ok := containerKinds[form]; !ok && form != String || form == kindExpiringHash || max(bytes, length) > math.MaxUint32 {
 		d.Fail("cold value of kind %d", form)
 	}
 	return &coldValue{Stub: d.Stub(), bytes: uint32(bytes), length: uint32(length), form: form}
 }
 
 // EachStub calls f with all stubs of the view, in no particular order.
-func (f *Frozen) EachStub(do func(value.Stub)) {
-	for db := range f.dbs {
-		if f.dbs[db].cold == 0 {
+func (f *View) EachStub(do func(value.Stub)) {
+	for db := range f.DBs {
+		if f.DBs[db].cold == 0 {
 			continue
 		}
-		for at := range f.dbs[db].shards {
-			f.dbs[db].shards[at].all(func(o *object) {
-				switch v := o.held().(type) {
+		for at := range f.DBs[db].shards {
+			f.DBs[db].shards[at].all(func(o *Object) {
+				switch v := o.Held().(type) {
 				case *coldValue:
 					do(v.Stub)
 				case value.Container:
@@ -115,11 +106,12 @@ func (f *Frozen) EachStub(do func(value.Stub)) {
 			})
 		}
 	}
-	if f.loading != nil {
-		for _, part := range f.loading.parts {
-			if stub, cold := part.Stub(); cold {
-				do(stub)
-			}
-		}
+}
+
+// Uncached returns an object with the value of o, and keeps a cold one out of the cache.
+func (o *Object) Uncached() *Object {
+	if c := o.cold(); c != nil {
+		return c.load(false)
 	}
+	return o
 }

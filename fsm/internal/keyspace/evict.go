@@ -1,4 +1,4 @@
-package fsm
+package keyspace
 
 import (
 	"math"
@@ -8,32 +8,29 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
-// Eviction says where a node keeps cold data, and how much memory it has. Each node decides for itself
-// what is cold, so nothing here may touch a revision, a counter of changes or the outbox.
-type Eviction struct {
-	Store value.ColdStore // nil keeps everything in memory
-	// Memory is the node's, in bytes. With 0 everything is evicted at once, which is for tests.
-	Memory int
-	// Pin is called for each frozen view, and keeps the segments that exist until the function that it
-	// returns is called. It may be nil.
-	Pin func() (release func())
+// An Evictor says where cold data go, and how much memory there is. Each node decides for itself what is
+// cold, so nothing here may touch a revision or anything else that is replicated.
+type Evictor struct {
+	Store  value.ColdStore // nil keeps everything in memory
+	Memory int             // bytes; with 0 everything is evicted at once
+	Pin    func() (release func())
 }
 
 const (
 	// Data that fit into a quarter of the memory stay there.
-	residentShare = 4
+	ResidentShare = 4
 	// Of data that do not fit, a generation gathers between two passes: a 32nd of the memory.
-	generationShare = 32
+	GenerationShare = 32
 	// maxWarmQueues limits the resident chunks of lists and streams however much memory there is. They
 	// are read in order, so the disk serves them well, and snapshots need not write them again.
 	maxWarmQueues = 256 << 20
 )
 
-func (e *Eviction) generation() int { return min(e.Memory/generationShare, maxWarmQueues) }
+func (e *Evictor) generation() int { return min(e.Memory/GenerationShare, maxWarmQueues) }
 
 // excess returns by how many bytes each class of resident data exceeds its budget.
-func (e *Eviction) excess(z sizes) (queues, others int) {
-	room := e.Memory/residentShare - z.pinned - z.other
+func (e *Evictor) excess(z sizes) (queues, others int) {
+	room := e.Memory/ResidentShare - z.pinned - z.other
 	queues = z.warmQueues - min(max(room, e.generation()), maxWarmQueues)
 	if room < 0 {
 		others = z.warmOther - e.generation()
@@ -41,31 +38,13 @@ func (e *Eviction) excess(z sizes) (queues, others int) {
 	return queues, others
 }
 
-// SetEviction lets the state hold cold data. Call it at most once, before the first entry.
-func (s *State) SetEviction(e Eviction) { s.eviction = e }
-
-// Pressure says how much a state needs a pass of eviction.
-type Pressure int
-
-// The degrees of pressure.
-const (
-	Relaxed Pressure = iota
-	Due              // a pass should begin
-	Urgent           // entries should wait for it
-)
-
-// Pressure returns the present pressure.
-func (s *State) Pressure() Pressure {
-	if s.eviction.Store == nil {
-		return Relaxed
+// Excess reports whether a pass should begin, and whether entries should wait for it.
+func (s *Keyspace) Excess() (due, urgent bool) {
+	if s.Eviction.Store == nil {
+		return false, false
 	}
-	switch queues, others := s.eviction.excess(s.sizes()); {
-	case max(queues, others) > s.eviction.generation():
-		return Urgent
-	case max(queues, others) > 0:
-		return Due
-	}
-	return Relaxed
+	queues, others := s.Eviction.excess(s.sizes())
+	return max(queues, others) > 0, max(queues, others) > s.Eviction.generation()
 }
 
 // A Pass visits all keys once, in slices between entries, and evicts all that it finds of a class. What
@@ -82,24 +61,23 @@ type Pass struct {
 
 // NewPass returns a pass that relieves the present pressure. Ahead of a snapshot it also takes what is
 // due to be evicted later, so that this is written only once. Sparse may be nil; see value.Spiller.
-func (s *State) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
+func (s *Keyspace) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
 	z := s.sizes()
-	queues, others := s.eviction.excess(z)
-	tight := s.eviction.Memory/residentShare < z.pinned+z.other
+	queues, others := s.Eviction.excess(z)
+	tight := s.Eviction.Memory/ResidentShare < z.pinned+z.other
 	return &Pass{
 		queues: queues > 0 || others > 0 || snapshot && z.cold > 0, others: tight && (others > 0 || snapshot),
-		spiller: value.Spiller{Store: s.eviction.Store, Sparse: sparse},
+		spiller: value.Spiller{Store: s.Eviction.Store, Sparse: sparse},
 	}
 }
 
-// Evict goes on with a pass for about so many bytes of work, and reports whether it is done. Like Apply it
-// needs exclusive access to the state.
-func (s *State) Evict(p *Pass, work int) (done bool) {
+// Evict goes on with a pass for about so many bytes of work, and reports whether it is done. It may drop the undo log.
+func (s *Keyspace) Evict(p *Pass, work int) (done bool) {
 	for p.spiller.Left = work; p.spiller.Left > 0; {
-		if p.db == len(s.dbs) {
+		if p.db == len(s.DBs) {
 			return true
 		}
-		switch k := &s.dbs[p.db]; {
+		switch k := &s.DBs[p.db]; {
 		case len(p.keys) > 0:
 			p.visitKey(s, k)
 		case p.shard < len(k.shards) && p.wants(k.sizes):
@@ -119,30 +97,30 @@ func (p *Pass) wants(z sizes) bool {
 func (p *Pass) visitShard(sh *shard) {
 	p.spiller.Left -= value.VisitWork * sh.size
 	compacts := p.spiller.Sparse != nil
-	sh.all(func(o *object) {
+	sh.all(func(o *Object) {
 		switch {
-		case !compacts && (o.epoch == stamp{} || !p.others && o.kind != kindList && o.kind != kindStream):
+		case !compacts && (o.epoch == stamp{} || !p.others && o.Kind != List && o.Kind != Stream):
 			// This is told without a second cache miss.
 		case o.cold() != nil && !p.spiller.Moves(o.cold().Stub):
 		case p.wants(o.sizes()):
-			p.keys = append(p.keys, o.key)
+			p.keys = append(p.keys, o.Key)
 		}
 	})
 }
 
 // visitKey works on the last of the keys, which entries may have changed since its shard was visited.
-func (p *Pass) visitKey(s *State, k *keyspace) {
+func (p *Pass) visitKey(s *Keyspace, k *DB) {
 	key := []byte(p.keys[len(p.keys)-1])
 	done := true
-	if o := k.get(key); o != nil && p.wants(o.sizes()) {
+	if o := k.Get(key); o != nil && p.wants(o.sizes()) {
 		if z := o.sizes(); p.stay <= 0 {
-			p.stay = 2*(z.warmQueues+z.warmOther+z.cold) + value.VisitWork*o.length()
+			p.stay = 2*(z.warmQueues+z.warmOther+z.cold) + value.VisitWork*o.Length()
 		}
-		s.stretch.end(s) // a rollback would restore the old object, and sums that no longer fit
+		s.Undo.Forget() // a rollback would restore the old object, and sums that no longer fit
 		if o.epoch != stampOf(s.epoch) {
-			o = o.cloneUnloaded(s.epoch)
+			o = o.CloneUnloaded(s.epoch)
 			hash := xxhash.Sum64(key)
-			k.writable(s, hash).set(hash, key, o)
+			s.writable(k, hash).set(hash, key, o)
 		}
 		left := p.spiller.Left
 		p.cursor, done = p.evict(k, o, p.cursor)
@@ -154,10 +132,10 @@ func (p *Pass) visitKey(s *State, k *keyspace) {
 }
 
 // evict works on an object that is not shared, and updates the sums of its keyspace.
-func (p *Pass) evict(k *keyspace, o *object, cursor uint64) (next uint64, done bool) {
+func (p *Pass) evict(k *DB, o *Object, cursor uint64) (next uint64, done bool) {
 	w, before := &p.spiller, o.sizes()
 	done = true
-	switch c, isContainer := o.held().(value.Container); {
+	switch c, isContainer := o.Held().(value.Container); {
 	case o.cold() != nil:
 		if moved := *o.cold(); w.Moves(moved.Stub) {
 			moved.Stub = w.Move(moved.Stub)
@@ -175,13 +153,13 @@ func (p *Pass) evict(k *keyspace, o *object, cursor uint64) (next uint64, done b
 }
 
 // evictAll returns a pass that takes all of an object in one go.
-func (e *Eviction) evictAll(queues, others bool) *Pass {
+func (e *Evictor) evictAll(queues, others bool) *Pass {
 	return &Pass{queues: queues, others: others, spiller: value.Spiller{Store: e.Store, Left: math.MaxInt}}
 }
 
-// A valve keeps one entry from loading more cold values than the memory can take, as a script that
+// An entryEviction keeps one entry from loading more cold values than the memory can take, as a script that
 // changes each of a million jobs would. No pass runs during an entry.
-type valve struct {
+type entryEviction struct {
 	warmed int // bytes by which the resident data have grown
 	from   int // place in the undo log up to which objects have been looked at
 	// parted are the large containers before that place. More writes to them add nothing to the log.
@@ -191,31 +169,32 @@ type valve struct {
 	eager bool
 }
 
-// relieve is called between commands, when nothing is dirty. It evicts what the entry has written, if
+// EvictLoaded is called between commands, when nothing is dirty. It evicts what the entry has written, if
 // that is too much. The undo log has the previous objects, so the present ones may be changed in place.
-func (s *State) relieve() {
-	if full := s.valve.warmed > 2*s.eviction.generation(); (full || s.valve.eager) && s.eviction.Store != nil {
+func (s *Keyspace) EvictLoaded() {
+	if full := s.spill.warmed > 2*s.Eviction.generation(); (full || s.spill.eager) && s.Eviction.Store != nil {
 		s.evictWritten(full)
 	}
 }
 
-// evictWritten evicts the objects that were written since the last call. Unless the valve is full, it
+// evictWritten evicts the objects that were written since the last call. Unless too much is loaded, it
 // leaves large containers for later.
-func (s *State) evictWritten(full bool) {
-	v, changes := &s.valve, s.undo.changes
+func (s *Keyspace) evictWritten(full bool) {
+	v, changes := &s.spill, s.Undo.changes
 	written := changes[min(v.from, len(changes)):]
 	if v.from = len(changes); full {
 		written = append(v.parted, written...)
 		v.warmed, v.parted = 0, nil
 	}
-	p, tight := s.NewPass(false, nil), s.Pressure() != Relaxed
+	p := s.NewPass(false, nil)
+	tight, _ := s.Excess()
 	p.spiller.Left = math.MaxInt
-	seen := map[*object]bool{}
+	seen := map[*Object]bool{}
 	for _, c := range written {
 		if c.what != undoneHeld {
 			continue
 		}
-		o := c.k.get([]byte(c.key))
+		o := c.k.Get([]byte(c.key))
 		if o == nil || o.cold() != nil || seen[o] {
 			continue
 		}
@@ -223,7 +202,7 @@ func (s *State) evictWritten(full bool) {
 			v.eager = true
 			continue
 		}
-		large := o.kind >= kindList && !o.evictsWhole()
+		large := o.Kind >= List && !o.evictsWhole()
 		if large {
 			v.parted, seen[o] = append(v.parted, c), true
 		}
@@ -232,3 +211,6 @@ func (s *State) evictWritten(full bool) {
 		}
 	}
 }
+
+// BeginEntry forgets what the last entry has loaded.
+func (s *Keyspace) BeginEntry() { s.spill = entryEviction{} }

@@ -1,4 +1,4 @@
-package fsm
+package keyspace
 
 import (
 	"errors"
@@ -9,12 +9,12 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
-// Check walks the whole state and reports every invariant that does not hold.
+// Check walks the whole keyspace and reports every invariant that does not hold.
 // It is for tests.
-func (s *State) Check() error {
+func (s *Keyspace) Check() error {
 	var errs []error
-	for db := range s.dbs {
-		if err := s.checkKeyspace(&s.dbs[db]); err != nil {
+	for db := range s.DBs {
+		if err := s.checkDB(&s.DBs[db]); err != nil {
 			errs = append(errs, fmt.Errorf("db %d: %w", db, err))
 		}
 	}
@@ -24,11 +24,11 @@ func (s *State) Check() error {
 	return errors.Join(errs...)
 }
 
-// checkKeyspace compares a database's sums and deadlines with its objects.
-func (s *State) checkKeyspace(k *keyspace) error {
+// checkDB compares a database's sums and deadlines with its objects.
+func (s *Keyspace) checkDB(k *DB) error {
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if k.rev > s.index {
+	if k.Rev > s.Index {
 		bad("swapped in the future")
 	}
 	size, due, hashes, sums, found := 0, 0, 0, sizes{}, k.last == nil
@@ -43,56 +43,56 @@ func (s *State) checkKeyspace(k *keyspace) error {
 		for _, o := range sh.sorted() {
 			size++
 			found = found || o == k.last
-			sums.add(keySizes(len(o.key)))
+			sums.add(keySizes(len(o.Key)))
 			sums.add(o.sizes())
-			if o.due != nil {
+			if o.Due != nil {
 				due++
 			}
-			if o.fieldsExpire() {
+			if o.FieldsExpire() {
 				hashes++
 			}
-			if shardOf(value.HashOf(o.key)) != at {
-				bad("key %q is in shard %d", o.key, at)
+			if shardOf(value.HashOf(o.Key)) != at {
+				bad("key %q is in shard %d", o.Key, at)
 			}
 			if err := errors.Join(s.checkObject(o), k.checkDeadlines(o), checkContainer(o)); err != nil {
-				bad("key %q: %w", o.key, err)
+				bad("key %q: %w", o.Key, err)
 			}
 		}
 	}
 	if !found {
-		bad("key %q no longer holds the object that was found last", k.last.key)
+		bad("key %q no longer holds the object that was found last", k.last.Key)
 	}
-	if size != k.size || sums != k.sizes {
-		bad("%d keys of %+v, counted as %d of %+v", size, sums, k.size, k.sizes)
+	if size != k.Size || sums != k.sizes {
+		bad("%d keys of %+v, counted as %d of %+v", size, sums, k.Size, k.sizes)
 	}
-	if due != k.due.Len() || hashes != k.hashes.Len() {
-		bad("%d keys and the fields of %d expire, %d and %d deadlines", due, hashes, k.due.Len(), k.hashes.Len())
+	if due != k.Due.Len() || hashes != k.Hashes.Len() {
+		bad("%d keys and the fields of %d expire, %d and %d deadlines", due, hashes, k.Due.Len(), k.Hashes.Len())
 	}
-	return errors.Join(append(errs, k.due.Check(), k.hashes.Check())...)
+	return errors.Join(append(errs, k.Due.Check(), k.Hashes.Check())...)
 }
 
 // checkObject compares an object with the state's index and epoch.
-func (s *State) checkObject(o *object) error {
+func (s *Keyspace) checkObject(o *Object) error {
 	switch {
-	case o.dirty:
+	case o.Dirty:
 		return errors.New("not accounted for")
-	case o.rev > s.index || o.epoch.number() > s.epoch:
+	case o.Rev > s.Index || o.epoch.number() > s.epoch:
 		return errors.New("of the future")
 	case (o.cold() != nil) != (o.epoch == stamp{}):
 		return errors.New("cold with an epoch, or resident without one")
-	case o.cold() != nil && (o.bytes() != o.cold().load(true).bytes() || o.length() != o.cold().load(true).length()):
+	case o.cold() != nil && (o.Bytes() != o.cold().load(true).Bytes() || o.Length() != o.cold().load(true).Length()):
 		return errors.New("not of the size that its stub says")
 	}
 	return nil
 }
 
 // checkDeadlines reports whether the keyspace knows when o and its fields expire.
-func (k *keyspace) checkDeadlines(o *object) error {
-	if d := o.due; d != nil && (d.At == 0 || d.Key != o.key || !k.due.Has(d)) {
+func (k *DB) checkDeadlines(o *Object) error {
+	if d := o.Due; d != nil && (d.At == 0 || d.Key != o.Key || !k.Due.Has(d)) {
 		return errors.New("its deadline is not kept, or another's")
 	}
-	if h, ok := o.val().(*value.ExpiringHash); ok {
-		if d := h.Next; d == nil || d.At != h.First() || d.Key != o.key || !k.hashes.Has(d) {
+	if h, ok := o.Value().(*value.ExpiringHash); ok {
+		if d := h.Next; d == nil || d.At != h.First() || d.Key != o.Key || !k.Hashes.Has(d) {
 			return errors.New("when its fields expire is not kept")
 		}
 	}
@@ -128,9 +128,9 @@ func (t *bucket) check(sh *shard) error {
 	var err error
 	t.each(func(s slot) {
 		n++
-		hash := xxhash.Sum64String(s.o.key)
-		if s.tag != hash|usedSlot || sh.get(hash, []byte(s.o.key)) != s.o {
-			err = fmt.Errorf("key %q is not found", s.o.key)
+		hash := xxhash.Sum64String(s.o.Key)
+		if s.tag != hash|usedSlot || sh.get(hash, []byte(s.o.Key)) != s.o {
+			err = fmt.Errorf("key %q is not found", s.o.Key)
 		}
 	})
 	if err != nil {
@@ -143,18 +143,18 @@ func (t *bucket) check(sh *shard) error {
 }
 
 // checkContainer is the part of Check for values.
-func checkContainer(o *object) error {
-	if l, ok := o.val().(*value.LongString); ok {
-		if o.kind != kindString || o.str != "" {
+func checkContainer(o *Object) error {
+	if l, ok := o.Value().(*value.LongString); ok {
+		if o.Kind != String || o.Str != "" {
 			return fmt.Errorf("a long string beside something else")
 		}
 		return l.Check()
 	}
-	k, ok := containerKinds[o.kind]
+	k, ok := containerKinds[o.Kind]
 	if !ok {
 		return nil
 	}
-	c, ok := o.val().(value.Container)
+	c, ok := o.Value().(value.Container)
 	switch {
 	case !ok:
 		return fmt.Errorf("a %s without a value", k.name)

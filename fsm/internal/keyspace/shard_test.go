@@ -1,4 +1,4 @@
-package fsm
+package keyspace
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
+
 	"github.com/trivetdb/trivet/test/random"
 )
 
@@ -18,7 +19,7 @@ func TestShard(t *testing.T) {
 		t.Run(fmt.Sprint(hashes), func(t *testing.T) {
 			g := random.New(t)
 			var sh shard
-			want := map[string]*object{}
+			want := map[string]*Object{}
 			wasSplit, wasJoined := false, false
 			hash := func(key string) uint64 {
 				return (uint64(len(key))*7919 + uint64(key[0])<<20) * 0x9e3779b97f4a7c15 % hashes
@@ -28,7 +29,7 @@ func TestShard(t *testing.T) {
 				up := step/4000%2 == 0 // it grows and shrinks again and again
 				switch {
 				case up && g.IntN(5) > 0 || g.IntN(20) == 0:
-					o := &object{key: key}
+					o := &Object{Key: key}
 					sh.set(hash(key), []byte(key), o)
 					want[key] = o
 				case want[key] != nil:
@@ -56,7 +57,7 @@ func TestShard(t *testing.T) {
 			}
 			var keys []string
 			for _, o := range sh.sorted() {
-				keys = append(keys, o.key)
+				keys = append(keys, o.Key)
 			}
 			if !slices.Equal(keys, slices.Sorted(maps.Keys(want))) {
 				t.Errorf("%d keys, not %d", len(keys), len(want))
@@ -67,13 +68,13 @@ func TestShard(t *testing.T) {
 
 // TestBytesPerKey checks what a key takes besides its name and value, however full the tables are.
 func TestBytesPerKey(t *testing.T) {
-	if size := reflect.TypeFor[object]().Size(); size > 64 {
+	if size := reflect.TypeFor[Object]().Size(); size > 64 {
 		t.Errorf("an object has %d bytes", size)
 	}
 	var b bucket
-	for n := 1; n <= splitSize; n++ {
+	for n := 1; n <= SplitSize; n++ {
 		key := fmt.Sprint(n)
-		b.set(xxhash.Sum64String(key), []byte(key), &object{key: key})
+		b.set(xxhash.Sum64String(key), []byte(key), &Object{Key: key})
 		if n > minSlots && cap(b.slots) > 2*n+2 {
 			t.Fatalf("%d keys have %d slots", n, cap(b.slots))
 		}
@@ -83,30 +84,29 @@ func TestBytesPerKey(t *testing.T) {
 // Keys that share a hash, as anybody can make them, take no long search.
 func TestShardCrowd(t *testing.T) {
 	keys := random.SameHash(5000)
-	st := NewStateAt(NewestLevel)
-	tx := freeTx()
-	tx.st, tx.write = st, true
+	st := Empty()
+	db := &st.DBs[0]
 	for _, key := range keys {
-		tx.put([]byte(key), &object{str: key})
+		st.Put(db, []byte(key), &Object{Str: key})
 	}
 	frozen := st.Freeze()
 	for i, key := range keys {
-		o := tx.peek([]byte(key))
-		if o == nil || o.str != key {
+		o := db.Get([]byte(key))
+		if o == nil || o.Str != key {
 			t.Fatalf("key %d is not there", i)
 		}
 		if i%3 == 0 {
-			tx.put([]byte(key), &object{str: "new"})
+			st.Put(db, []byte(key), &Object{Str: "new"})
 		} else if i%3 == 1 {
-			tx.remove([]byte(key))
+			st.Delete(0, key, db.Get([]byte(key)), 1)
 		}
 	}
 	for i, key := range keys {
-		switch o := tx.peek([]byte(key)); {
-		case i%3 == 0 && (o == nil || o.str != "new"), i%3 == 1 && o != nil, i%3 == 2 && (o == nil || o.str != key):
+		switch o := db.Get([]byte(key)); {
+		case i%3 == 0 && (o == nil || o.Str != "new"), i%3 == 1 && o != nil, i%3 == 2 && (o == nil || o.Str != key):
 			t.Fatalf("key %d holds %v", i, o)
 		}
-		if o := frozen.dbs[0].get([]byte(key)); o == nil || o.str != key {
+		if o := frozen.DBs[0].Get([]byte(key)); o == nil || o.Str != key {
 			t.Fatalf("a frozen view has lost key %d", i)
 		}
 	}
@@ -115,7 +115,7 @@ func TestShardCrowd(t *testing.T) {
 	}
 	hash := xxhash.Sum64String(keys[0])
 	used := 0
-	for _, s := range tx.keys().shards[hash>>(64-shardBits)].of(hash).slots {
+	for _, s := range db.shards[hash>>(64-shardBits)].of(hash).slots {
 		if s.tag != 0 {
 			used++
 		}
@@ -124,9 +124,9 @@ func TestShardCrowd(t *testing.T) {
 		t.Errorf("%d keys of one hash are in a row", used)
 	}
 	for _, key := range keys {
-		tx.remove([]byte(key))
+		st.Delete(0, key, db.Get([]byte(key)), 1)
 	}
-	if st.Len(0) != 0 {
-		t.Fatalf("%d keys are left", st.Len(0))
+	if db.Len() != 0 {
+		t.Fatalf("%d keys are left", db.Len())
 	}
 }

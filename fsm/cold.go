@@ -1,0 +1,88 @@
+package fsm
+
+import (
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/value"
+)
+
+// Eviction says where a node keeps cold data, and how much memory it has.
+type Eviction struct {
+	Store value.ColdStore // nil keeps everything in memory
+	// Memory is the node's, in bytes. With 0 everything is evicted at once, which is for tests.
+	Memory int
+	// Pin is called for each frozen view, and keeps the segments that exist until the function that it
+	// returns is called. It may be nil.
+	Pin func() (release func())
+}
+
+// Pressure says how much a state needs a pass of eviction.
+type Pressure int
+
+// The degrees of pressure.
+const (
+	Relaxed Pressure = iota
+	Due              // a pass should begin
+	Urgent           // entries should wait for it
+)
+
+// SetEviction lets the state hold cold data. Call it at most once, before the first entry.
+func (s *State) SetEviction(e Eviction) { s.keys.Eviction = keyspace.Evictor(e) }
+
+// Pressure returns the present pressure.
+func (s *State) Pressure() Pressure {
+	switch due, urgent := s.keys.Excess(); {
+	case urgent:
+		return Urgent
+	case due:
+		return Due
+	}
+	return Relaxed
+}
+
+// A Pass visits all keys once, in slices between entries, and evicts what is over budget.
+type Pass keyspace.Pass
+
+// NewPass returns a pass that relieves the present pressure. Ahead of a snapshot it also takes what is
+// due to be evicted later, so that this is written only once. Sparse may be nil; see value.Spiller.
+func (s *State) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
+	return (*Pass)(s.keys.NewPass(snapshot, sparse))
+}
+
+// Evict goes on with a pass for about so many bytes of work, and reports whether it is done. Like Apply it
+// needs exclusive access to the state.
+func (s *State) Evict(p *Pass, work int) (done bool) {
+	if done = s.keys.Evict((*keyspace.Pass)(p), work); !s.keys.Undo.Recording() {
+		s.window.end(s)
+	}
+	return done
+}
+
+// EachStub calls f with all stubs of the view, in no particular order.
+func (f *Frozen) EachStub(do func(value.Stub)) {
+	f.keys.EachStub(do)
+	if f.loading != nil {
+		for _, part := range f.loading.parts {
+			if stub, cold := part.Stub(); cold {
+				do(stub)
+			}
+		}
+	}
+}
+
+// Check walks the whole state and reports every invariant that does not hold. It is for tests.
+func (s *State) Check() error { return s.keys.Check() }
+
+// A Footprint estimates where the data are, in bytes of heap.
+type Footprint struct {
+	// Pinned cannot leave memory: keys, deadlines, short members and stubs. It is the same on all
+	// nodes. Above PinnedLimit, writes that add data are refused. A limit of 0 means none.
+	Pinned, PinnedLimit int64
+	// Resident is in this node's memory, and includes Pinned. Cold is on its disk only.
+	Resident, Cold int64
+}
+
+// Footprint returns the present estimates.
+func (s *State) Footprint() Footprint {
+	pinned, resident, cold := s.keys.Footprint()
+	return Footprint{Pinned: int64(pinned), PinnedLimit: int64(s.pinnedLimit()), Resident: int64(resident), Cold: int64(cold + s.loading.coldBytes())}
+}

@@ -1,0 +1,263 @@
+package keyspace
+
+import (
+	"iter"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/trivetdb/trivet/fsm/value"
+)
+
+// Keys are spread over shards by the top bits of their hash. Shards are copied on write:
+// a freeze shares them all with the frozen view, and the first write to a shard, or to a
+// part of a large one, copies it. The hash must never change: SCAN's cursors and the
+// encoding depend on it.
+const (
+	shardBits = 12
+	shards    = 1 << shardBits
+)
+
+// shardOf returns the shard of a key by value.HashOf.
+func shardOf(place uint64) int { return int(place >> (value.HashBits - shardBits)) }
+
+// A DB is one database. Frozen views have only its shards, size, sizes and rev.
+type DB struct {
+	shards []shard // nil until the first key
+	Size   int
+	sizes  // of keys and objects
+	Due    value.Deadlines
+	Hashes hashDeadlines // of each hash's first field to expire
+	Rev    uint64        // the index of the last SWAPDB
+	last   *Object       // what a write has found last, and is likely to ask for again; may be nil
+}
+
+func (k *DB) Len() int { return k.Size }
+
+// All yields the objects by shard, and by key within a shard: the same order on all nodes.
+// The caller may remove keys meanwhile.
+func (k *DB) All() iter.Seq[*Object] {
+	return func(yield func(*Object) bool) {
+		for at := range k.shards {
+			for _, o := range k.shards[at].sorted() {
+				if !yield(o) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Get returns the object of key, or nil.
+func (k *DB) Get(key []byte) *Object {
+	switch {
+	case k.last != nil && k.last.Key == string(key):
+		return k.last
+	case k.shards == nil:
+		return nil
+	}
+	hash := xxhash.Sum64(key)
+	return k.shards[hash>>(64-shardBits)].get(hash, key)
+}
+
+// Live is get without expired keys. Unlike Tx.get it charges nothing and removes nothing.
+func (k *DB) Live(key []byte, now int64) *Object {
+	if o := k.Get(key); o != nil && !o.Expired(now) {
+		return o
+	}
+	return nil
+}
+
+// writable returns the shard of a key's hash, copied if a frozen view shares it.
+func (s *Keyspace) writable(k *DB, hash uint64) *shard {
+	if k.shards == nil {
+		k.shards = make([]shard, shards)
+	}
+	k.last = nil
+	sh := &k.shards[hash>>(64-shardBits)]
+	sh.own(hash, s.freezes)
+	return sh
+}
+
+// Put stores a copy of o at key, adds its deadline, and returns the copy and whether the
+// key is new. The key's previous object must not be used afterwards: put reuses its memory
+// if it can.
+func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) {
+	s.Undo.writes++
+	hash := xxhash.Sum64(key)
+	sh := s.writable(k, hash)
+	kept = sh.get(hash, key)
+	added = kept == nil
+	if added {
+		k.Size++
+		k.add(keySizes(len(key)))
+		s.Allocated += UndoBytes + KeyOverhead + len(key)
+	} else {
+		if kept.Rev != s.Index || kept.Kind > Classic || o.Kind > Classic {
+			s.Allocated += UndoBytes + KeyOverhead
+		}
+		k.subtract(kept.sizes())
+		k.leave(kept)
+	}
+	var name string
+	if added {
+		name = string(key)
+	} else {
+		name = kept.Key
+	}
+	// A string overwrites the object that the key held, which saves an allocation, unless
+	// a frozen view shares that object or measure has still to measure it.
+	epoch := stampOf(s.epoch)
+	switch {
+	case added || kept.Dirty || kept.Kind > Classic || o.Kind > Classic || kept.epoch.number() < s.viewed:
+		s.Undo.object(k, name, kept)
+		kept = &Object{Key: name}
+		sh.set(hash, key, kept)
+	case kept.epoch != epoch:
+		s.Undo.contents(k, kept)
+	}
+	*kept = *o
+	kept.Key = name
+	kept.epoch, kept.Rev, kept.Due, kept.Dirty = epoch, s.Index, DueAt(o.ExpireAt(), name), false
+	if kept.cold() != nil {
+		kept.epoch = stamp{}
+	}
+	if kept.Kind <= Classic {
+		size := kept.sizes()
+		k.add(size)
+		s.Allocated += size.Bytes
+	} else {
+		s.Allocated += containerBytes
+		s.markDirty(k, kept, sizes{}) // the caller may fill it now
+	}
+	k.enter(kept)
+	return kept, added
+}
+
+// refill gives an object, which a key still holds, its previous contents.
+func (k *DB) refill(o *Object, was Object) {
+	if o.Due != nil {
+		k.Due.Remove(o.Due)
+	}
+	if *o = was; o.Due != nil {
+		k.Due.Add(o.Due)
+	}
+}
+
+// restore makes key hold its previous object, or nothing. Rollback restores the sums
+// itself.
+func (s *Keyspace) restore(k *DB, key string, old *Object) {
+	name := []byte(key)
+	hash := xxhash.Sum64(name)
+	sh := s.writable(k, hash)
+	now := sh.get(hash, name)
+	if now != nil {
+		k.leave(now)
+	}
+	switch {
+	case old != nil:
+		sh.set(hash, name, old)
+		k.enter(old) // even if a frozen view shares it: views ignore deadlines
+	case now != nil:
+		sh.remove(hash, name)
+	}
+}
+
+// Own returns o, which key holds, or a copy of it that may be changed in place. An object
+// of the present epoch is not shared, and neither is its shard.
+func (s *Keyspace) Own(k *DB, key []byte, o *Object) *Object {
+	s.Undo.writes++
+	was := o
+	switch epoch := stampOf(s.epoch); {
+	case o.epoch == epoch:
+	case o.Box == nil && o.epoch.number() >= s.viewed: // a string that no frozen view shares, as in put
+		s.Undo.contents(k, o)
+		o.epoch = epoch
+	default:
+		s.Undo.object(k, o.Key, o)
+		o = o.Clone(s.epoch)
+		hash := xxhash.Sum64(key)
+		s.writable(k, hash).set(hash, key, o)
+	}
+	if o.Rev != s.Index { // whether o was copied just now differs between nodes, and this does not
+		s.Allocated += copySize(o)
+	}
+	o.Rev = s.Index
+	if !o.Dirty {
+		s.markDirty(k, o, was.sizes()) // which may be cold
+	}
+	return o
+}
+
+// Drop takes key out of its shard, the deadlines and the sums.
+func (s *Keyspace) Drop(k *DB, key string, o *Object) {
+	k.leave(o)
+	s.Allocated += UndoBytes
+	s.Undo.object(k, o.Key, o)
+	name := []byte(key)
+	hash := xxhash.Sum64(name)
+	s.writable(k, hash).remove(hash, name)
+	k.subtract(keySizes(len(key)))
+	k.subtract(o.sizes())
+	k.Size--
+}
+
+// enter adds the deadlines of o, which a key holds now.
+func (k *DB) enter(o *Object) {
+	if o.Due != nil {
+		k.Due.Add(o.Due)
+	}
+	if h, ok := o.Held().(*value.ExpiringHash); ok {
+		h.Next = &value.Deadline{At: h.First(), Key: o.Key}
+		k.Hashes.Add(h.Next)
+	}
+}
+
+// leave removes the deadlines of o, which its key no longer holds.
+func (k *DB) leave(o *Object) {
+	if o.Due != nil {
+		k.Due.Remove(o.Due)
+	}
+	if h, ok := o.Held().(*value.ExpiringHash); ok && h.Next != nil {
+		k.Hashes.Remove(h.Next)
+		h.Next = nil
+	}
+}
+
+// retime updates the deadline of a hash whose fields have changed. If no field expires any
+// more, the hash becomes a plain one.
+func (k *DB) retime(o *Object) {
+	h, ok := o.Held().(*value.ExpiringHash)
+	if !ok || h.Next == nil {
+		return
+	}
+	if h.Due.Size() == 0 {
+		k.Hashes.Remove(h.Next)
+		plain := h.Hash
+		o.Box = Boxed(&plain)
+		return
+	}
+	if first := h.First(); first != h.Next.At {
+		k.Hashes.Move(h.Next, first)
+	}
+}
+
+// ExpireFields makes a hash ready for deadlines of its fields. It must be dirty: Measure corrects the time.
+func (k *DB) ExpireFields(o *Object) {
+	h := value.NewExpiringHash(o.Value().(*value.Hash))
+	h.Next = &value.Deadline{At: h.First(), Key: o.Key}
+	k.Hashes.Add(h.Next)
+	o.Box = Boxed(h)
+}
+
+// SetDeadline sets when o expires, which Own has returned. 0 is never.
+func (k *DB) SetDeadline(o *Object, at int64) {
+	if o.Due != nil {
+		k.Due.Remove(o.Due)
+	}
+	if o.Due = DueAt(at, o.Key); o.Due != nil {
+		k.Due.Add(o.Due)
+	}
+}
+
+// Remember makes the next Get of o quick. Only a write may call it, since reads run side by side.
+func (k *DB) Remember(o *Object) { k.last = o }

@@ -1,0 +1,152 @@
+package keyspace
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// EncodeKeys writes each database that has keys, after its number plus one.
+func (f *View) EncodeKeys(e *value.Encoder) {
+	for db := range f.DBs {
+		if f.DBs[db].Size == 0 {
+			continue
+		}
+		e.Byte(byte(db + 1))
+		e.Uvarint(uint64(f.DBs[db].Size))
+		for o := range f.DBs[db].All() {
+			e.String(o.Key)
+			EncodeObject(e, o)
+		}
+	}
+}
+
+// Form returns the kind in the encoding. Streams with groups or producers have their own, and so have
+// hashes with fields that expire. Versions that do not know these stop there, and do not lose a part
+// of the value.
+func (o *Object) Form() Kind {
+	switch v := o.Held().(type) {
+	case *coldValue:
+		return v.form
+	case *value.ExpiringHash:
+		return kindExpiringHash
+	case *value.Stream:
+		if v.Producers.Has() {
+			return kindProducedStream
+		}
+		if v.Groups.Len() > 0 {
+			return kindGroupedStream
+		}
+	}
+	return o.Kind
+}
+
+func EncodeObject(e *value.Encoder, o *Object) {
+	form, cold := o.Form(), o.cold()
+	if cold != nil && e.Image() {
+		e.Byte(byte(form) | coldForm)
+	} else {
+		e.Byte(byte(form))
+	}
+	e.Fixed64(uint64(o.ExpireAt()))
+	e.Uvarint(o.Rev)
+	if cold != nil {
+		cold.encode(e)
+	} else {
+		EncodeValue(e, o, form)
+	}
+}
+
+// EncodeValue writes the value of an object that is not cold as a whole.
+func EncodeValue(e *value.Encoder, o *Object, kind Kind) {
+	s, _ := o.Held().(*value.Stream)
+	switch o.Kind {
+	case String, Integer:
+		o.Text().Encode(e)
+	case Classic:
+		e.Value(o.Value().(resp.Value))
+	default:
+		o.Value().(value.Container).Encode(e)
+		if kind == kindGroupedStream || kind == kindProducedStream {
+			s.EncodeGroups(e)
+		}
+		if kind == kindProducedStream {
+			s.EncodeProducers(e)
+		}
+	}
+}
+
+func decodeObject(d *value.Decoder) *Object {
+	o := &Object{Kind: Kind(d.Byte()), Due: DueAt(int64(d.Fixed64()), ""), Rev: d.Uvarint()}
+	if form := o.Kind &^ coldForm; d.Image() && form != o.Kind {
+		o.Kind = form.plain()
+		o.hold(decodeColdValue(d, form))
+		return o
+	}
+	decodeValue(d, o, 1) // 1 is the epoch in which a state begins, see Empty
+	return o
+}
+
+// decodeValue reads the value of an object, whose kind is still that of the encoding.
+func decodeValue(d *value.Decoder, o *Object, epoch uint64) {
+	switch o.Kind {
+	case String:
+		o.Str = d.String()
+	case Integer:
+		o.Str = d.String()
+		if _, ok := num.Parse([]byte(o.Str)); !ok {
+			d.Fail("bad integer")
+		}
+	case Classic:
+		o.Box = Boxed(d.Value())
+	default:
+		if k, ok := containerKinds[o.Kind]; ok {
+			o.Kind, o.Box = o.Kind.plain(), Boxed(k.decode(d, epoch))
+		} else if d.Err == nil {
+			d.Err = fmt.Errorf("value of kind %d: %w", o.Kind, level.ErrNewer)
+		}
+	}
+}
+
+// plain returns the kind of an object whose kind in the encoding is k.
+func (k Kind) plain() Kind {
+	switch k {
+	case kindGroupedStream, kindProducedStream:
+		return Stream
+	case kindExpiringHash:
+		return Hash
+	}
+	return k
+}
+
+// Swapped reports whether any database was ever swapped.
+func (f *View) Swapped() bool {
+	return slices.ContainsFunc(f.DBs[:Databases], func(k DB) bool { return k.Rev != 0 })
+}
+
+// EncodeSwaps writes the index of each database's last swap.
+func (f *View) EncodeSwaps(e *value.Encoder) {
+	for db := range f.DBs[:Databases] {
+		e.Uvarint(f.DBs[db].Rev)
+	}
+}
+
+// DecodeSwaps reads what EncodeSwaps wrote.
+func (s *Keyspace) DecodeSwaps(d *value.Decoder) {
+	newest := uint64(0)
+	for db := range s.DBs[:Databases] {
+		k := &s.DBs[db]
+		if k.Rev != 0 || k.Size != 0 {
+			d.Fail("second list of swaps, or one too late")
+		}
+		k.Rev = d.Uvarint()
+		newest = max(newest, k.Rev)
+	}
+	if newest == 0 || newest > s.Index {
+		d.Fail("swap of another time")
+	}
+}

@@ -1,0 +1,141 @@
+package keyspace
+
+import (
+	"slices"
+
+	"github.com/trivetdb/trivet/fsm/cost"
+)
+
+// Databases is the number of databases that SELECT reaches.
+const Databases = 16
+
+// ScheduleDB holds simpledb's schedule, out of reach of the commands for keys.
+const ScheduleDB = Databases
+
+// JobsDB is the hidden database with the jobs that are out of the lists of database 0, and AllDBs is the
+// number of databases with all hidden ones.
+const (
+	JobsDB = ScheduleDB + 1
+	AllDBs = JobsDB + Databases
+)
+
+// A Keyspace is all databases, and the journal of their changes. Make one with Empty.
+type Keyspace struct {
+	Index      uint64 // of the log entry applied last
+	DBs        [AllDBs]DB
+	Tombstones tombstones // recently deleted keys
+
+	epoch   uint64 // counts freezes and savepoints: an older object may be shared with a frozen view or the undo log
+	viewed  uint64 // the epoch that the last freeze began
+	freezes uint32 // counts freezes: an older shard is shared with a frozen view
+
+	Undo      UndoLog
+	dirty     []Change // by the running command
+	Allocated int      // bytes, only ever compared with an earlier value of the same request
+	Eviction  Evictor
+	spill     entryEviction
+}
+
+// Empty returns an empty keyspace.
+func Empty() Keyspace {
+	s := Keyspace{epoch: 1, freezes: 1}
+	for db := JobsDB; db < AllDBs; db++ {
+		s.DBs[db] = newJobDB()
+	}
+	return s
+}
+
+// Epoch returns the epoch for new containers.
+func (s *Keyspace) Epoch() uint64 { return s.epoch }
+
+// Share begins a new epoch, after which two objects may share the parts of a container.
+func (s *Keyspace) Share() { s.epoch++ }
+
+// Count returns the number of keys of all databases, hidden ones included.
+func (s *Keyspace) Count() (n int) {
+	for db := range s.DBs {
+		n += s.DBs[db].Size
+	}
+	return n
+}
+
+// Delete removes key, which holds o. For WATCH it counts as deleted at an index.
+func (s *Keyspace) Delete(db int, key string, o *Object, index uint64) {
+	s.addTombstone(db, key, index)
+	s.Drop(&s.DBs[db], key, o)
+}
+
+// Clear deletes all keys of a database, and the jobs that are out of its lists. Nothing may be dirty.
+func (s *Keyspace) Clear(db int) {
+	s.addTombstones(db)
+	s.Allocated += clearBytes
+	old, jobs := s.DBs[db], s.DBs[JobsDB+db]
+	s.Undo.OnUndo(func() { s.DBs[db], s.DBs[JobsDB+db] = old, jobs })
+	s.DBs[db], s.DBs[JobsDB+db] = DB{Rev: old.Rev}, newJobDB()
+}
+
+// ClearWork is the most steps that clearing a database takes, including its tombstones.
+const ClearWork = shards*cost.Element + maxClearTombstones*cost.Insert
+
+// Swap swaps the contents of two databases in constant time. Nothing may be dirty. For WATCH all keys of
+// both have changed: rev says so of those that exist, tombstones of those that do not.
+func (s *Keyspace) Swap(first, second int) {
+	s.Allocated += clearBytes
+	s.addTombstones(first)
+	s.addTombstones(second)
+	a, b := &s.DBs[first], &s.DBs[second]
+	jobs, jobs2 := &s.DBs[JobsDB+first], &s.DBs[JobsDB+second]
+	was, was2 := a.Rev, b.Rev
+	s.Undo.OnUndo(func() {
+		*a, *b, *jobs, *jobs2 = *b, *a, *jobs2, *jobs
+		a.Rev, b.Rev = was, was2
+	})
+	*a, *b, *jobs, *jobs2 = *b, *a, *jobs2, *jobs
+	a.Rev, b.Rev = s.Index, s.Index
+}
+
+// Replace takes all keys of another keyspace in place of its own. Nothing may be dirty. For WATCH every
+// key has changed.
+func (s *Keyspace) Replace(from *Keyspace) {
+	dbs, deleted := s.DBs, s.Tombstones
+	s.Undo.OnUndo(func() { s.DBs, s.Tombstones = dbs, deleted })
+	s.DBs, s.Tombstones = from.DBs, tombstones{floor: s.Index}
+	for db := range s.DBs {
+		s.DBs[db].Rev = s.Index
+		for at := range s.DBs[db].shards {
+			s.DBs[db].shards[at].all(func(o *Object) { o.Rev = s.Index })
+		}
+	}
+}
+
+// A View is the keyspace at one index. It does not change while the keyspace does.
+type View struct {
+	Index      uint64
+	DBs        [AllDBs]DB
+	tombstones tombstones
+	release    func() // may be nil
+}
+
+// Freeze returns a view. It copies only the lists of shards: the first write to a shard copies that.
+// The undo log must be empty.
+func (s *Keyspace) Freeze() View {
+	f := View{Index: s.Index, tombstones: tombstones{floor: s.Tombstones.floor, All: slices.Clone(s.Tombstones.All)}}
+	for db := range s.DBs {
+		k := &s.DBs[db]
+		f.DBs[db] = DB{shards: slices.Clone(k.shards), Size: k.Size, sizes: k.sizes, Rev: k.Rev}
+	}
+	s.epoch++
+	s.viewed = s.epoch
+	s.freezes++
+	if s.Eviction.Pin != nil {
+		f.release = s.Eviction.Pin()
+	}
+	return f
+}
+
+// Release lets go of the cold data that the view refers to.
+func (f *View) Release() {
+	if f.release != nil {
+		f.release()
+	}
+}

@@ -1,0 +1,111 @@
+package keyspace
+
+import (
+	"errors"
+
+	"github.com/trivetdb/trivet/fsm/value"
+)
+
+// A Loader decodes keys into an empty keyspace in bounded memory. Make one with NewLoader.
+type Loader struct {
+	*value.Decoder
+	into  *Keyspace
+	limit int   // of pinned bytes; 0 for none
+	sums  sizes // of what is decoded, and of any keyspace that stays in memory meanwhile
+	pass  *Pass // once memory is short
+}
+
+// NewLoader returns a loader that fails if more bytes than limit would be pinned, unless that is 0. Beside
+// is a keyspace that stays in memory meanwhile, or nil.
+func (s *Keyspace) NewLoader(d *value.Decoder, limit int, beside *Keyspace) *Loader {
+	l := &Loader{Decoder: d, into: s, limit: limit}
+	if beside != nil {
+		l.sums = beside.sizes()
+	}
+	d.Watch(l)
+	return l
+}
+
+// ErrTooMuchPinned is a Loader's error at its limit.
+var ErrTooMuchPinned = errors.New("its keys need more memory than this node has left")
+
+// weigh checks the sums with those of a value that is not yet counted, and decides which classes of
+// data are evicted from here on.
+func (d *Loader) weigh(z sizes) {
+	if z.add(d.sums); d.limit > 0 && z.pinned > d.limit && d.Err == nil {
+		d.Err = ErrTooMuchPinned
+	}
+	if d.into.Eviction.Store == nil {
+		return
+	}
+	if queues, others := d.into.Eviction.excess(z); queues > 0 || others > 0 {
+		if d.pass == nil {
+			d.pass = d.into.Eviction.evictAll(true, false)
+		}
+		d.pass.others = d.pass.others || others > 0
+	}
+}
+
+// Grown implements value.Watcher.
+func (d *Loader) Grown(c value.Container) *value.Spiller {
+	if c.Bytes() <= MaxWhole {
+		return nil
+	}
+	o := Object{Kind: Hash}
+	switch c.(type) {
+	case *value.List, *value.Stream:
+		o.Kind = List
+	}
+	if d.weigh(o.containerSizes(c)); d.pass == nil || o.Kind == Hash && !d.pass.others {
+		return nil
+	}
+	d.pass.spiller.Resident = true
+	return &d.pass.spiller
+}
+
+// added counts a key that is decoded, and evicts its value if memory is short.
+func (d *Loader) added(k *DB, o *Object) {
+	if d.weigh(o.sizes()); d.pass != nil && d.pass.wants(o.sizes()) {
+		d.pass.evict(k, o, 0)
+	}
+	d.sums.add(keySizes(len(o.Key)))
+	d.sums.add(o.sizes())
+}
+
+// Database reads the keys of one database. Fault says what is wrong with an object, or returns "".
+func (d *Loader) Database(db int, fault func(key string, o *Object) string) {
+	s := d.into
+	if db >= len(s.DBs) || s.DBs[db].Size > 0 {
+		d.Fail("database %d", db)
+		return
+	}
+	k := &s.DBs[db]
+	n := d.Uvarint()
+	if n == 0 {
+		d.Fail("empty database")
+	}
+	for ; n > 0 && d.Err == nil; n-- {
+		key := []byte(d.String())
+		o := decodeObject(d.Decoder)
+		if d.Err != nil {
+			return
+		}
+		switch why := fault(string(key), o); {
+		case why != "":
+			d.Fail("%s", why)
+			return
+		case k.Get(key) != nil:
+			d.Fail("key that comes twice")
+			return
+		case o.Rev > s.Index || o.ExpireAt() < 0:
+			d.Fail("key of another time")
+			return
+		}
+		// put takes o for a change at the state's index; the key keeps the index of its
+		// last one.
+		kept, _ := s.Put(k, key, o)
+		s.Measure(nil)
+		kept.Rev = o.Rev
+		d.added(k, kept)
+	}
+}

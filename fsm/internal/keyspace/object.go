@@ -1,0 +1,118 @@
+package keyspace
+
+import "github.com/trivetdb/trivet/fsm/value"
+
+// A Kind is the type of a value. Its number is part of the encoding and never changes.
+type Kind uint8
+
+const (
+	String  Kind = iota
+	Integer      // a string that a classic client stored as an integer
+	Classic      // a value of the classic dialect: null, array, dictionary
+	List         // this and the following are containers, see containerKinds
+	Hash
+	Set
+	ZSet
+	Stream
+	kindGroupedStream  // a stream with consumer groups; only in the encoding
+	kindExpiringHash   // a hash with fields that expire; only in the encoding
+	kindProducedStream // a stream with producers, and maybe groups; only in the encoding
+)
+
+// An Object is the value of a key with its metadata. One that is shared with a frozen
+// view must not be changed: see keyspace.own. It takes 64 bytes, a line of the processor's cache.
+type Object struct {
+	Key   string          // its key
+	Str   string          // String, Integer
+	Box   *any            // of other kinds; see val
+	Rev   uint64          // the index of the entry that changed it last
+	Due   *value.Deadline // nil for never; among the keyspace's deadlines while the key holds this
+	epoch stamp           // in which it was made or cloned; 0 if it holds a coldValue
+	Kind  Kind
+	Dirty bool // see memory.go
+}
+
+// Value returns a resp.Value for Classic, a container for other kinds and long strings, else nil.
+// It loads a cold value.
+func (o *Object) Value() any {
+	v := o.Held()
+	if c, ok := v.(*coldValue); ok {
+		return c.load(true).Held()
+	}
+	return v
+}
+
+// Held is val without loading: it may return a *coldValue.
+func (o *Object) Held() any {
+	if o.Box == nil {
+		return nil
+	}
+	return *o.Box
+}
+
+// Boxed returns the box for a value. Copies of an object share their box, so it is never refilled.
+func Boxed(v any) *any { return &v }
+
+// ExpireAt returns when the key expires, in milliseconds since 1970; 0 for never.
+func (o *Object) ExpireAt() int64 {
+	if o.Due == nil {
+		return 0
+	}
+	return o.Due.At
+}
+
+// DueAt returns an object's deadline for such a time. Like a box it is replaced, not changed. An object
+// that no key holds yet needs no key in it: put gives it a deadline of its own.
+func DueAt(at int64, key string) *value.Deadline {
+	if at == 0 {
+		return nil
+	}
+	return &value.Deadline{At: at, Key: key}
+}
+
+// A stamp is an epoch in 48 bits, which fit into the padding of an object. At 100,000
+// epochs a second they last for 90 years.
+type stamp [3]uint16
+
+func stampOf(epoch uint64) stamp {
+	return stamp{uint16(epoch), uint16(epoch >> 16), uint16(epoch >> 32)}
+}
+
+// number returns the epoch of a stamp.
+func (s stamp) number() uint64 { return uint64(s[0]) | uint64(s[1])<<16 | uint64(s[2])<<32 }
+
+// Clone returns a copy that may be changed while o stays as it is. It loads a cold value.
+func (o *Object) Clone(epoch uint64) *Object {
+	clone := *o
+	clone.epoch, clone.Dirty = stampOf(epoch), false
+	if c := o.cold(); c != nil {
+		loaded := c.load(false)
+		clone.Str, clone.Box = loaded.Str, loaded.Box
+	}
+	if c, ok := clone.Held().(value.Container); ok {
+		clone.Box = Boxed(c.Clone(epoch))
+	}
+	return &clone
+}
+
+// FieldsExpire reports whether o is a hash with fields that expire.
+func (o *Object) FieldsExpire() bool {
+	_, ok := o.Held().(*value.ExpiringHash)
+	return ok
+}
+
+// HasNewerValue reports whether o has what is only known from level 3 on.
+func (o *Object) HasNewerValue() bool {
+	s, ok := o.Value().(*value.Stream)
+	return ok && (s.Releases() || s.Producers.Has()) || o.FieldsExpire()
+}
+
+// Expired reports whether the key or all of its fields have expired.
+func (o *Object) Expired(now int64) bool {
+	return o.Due != nil && o.Due.At <= now || o.Kind == Hash && fieldsExpired(o, now)
+}
+
+func fieldsExpired(o *Object, now int64) bool {
+	h, ok := o.Held().(*value.ExpiringHash)
+	return ok && h.Gone(now)
+}

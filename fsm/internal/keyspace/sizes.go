@@ -1,0 +1,167 @@
+package keyspace
+
+import (
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// sizes are the sums that a keyspace keeps of its objects. The first three depend on the data alone.
+// The others differ between nodes, and may only decide what is evicted.
+type sizes struct {
+	Bytes  int // what maxmemory limits, see memory.go
+	pinned int // heap that cannot be evicted
+	other  int // heap that can be or is evicted, apart from large lists and streams
+
+	warmOther  int // the resident part of other
+	warmQueues int // the resident chunks of large lists and streams
+	cold       int // heap that eviction has saved
+}
+
+func (z *sizes) add(y sizes) {
+	z.Bytes += y.Bytes
+	z.pinned += y.pinned
+	z.other += y.other
+	z.warmOther += y.warmOther
+	z.warmQueues += y.warmQueues
+	z.cold += y.cold
+}
+
+func (z *sizes) subtract(y sizes) {
+	z.Bytes -= y.Bytes
+	z.pinned -= y.pinned
+	z.other -= y.other
+	z.warmOther -= y.warmOther
+	z.warmQueues -= y.warmQueues
+	z.cold -= y.cold
+}
+
+func (s *Keyspace) sizes() (z sizes) {
+	for db := range s.DBs {
+		if s.DBs[db].Size > 0 {
+			z.add(s.DBs[db].sizes)
+		}
+	}
+	return z
+}
+
+// These numbers decide which writes are refused for lack of memory, so others need a new level.
+const (
+	keyHeap      = 96 // of an object and its slot, without the name
+	deadlineHeap = 48
+	stubHeap     = 48 // of a coldValue
+	ElementHeap  = 56 // of an element of a small container, besides what Bytes counts
+	// MaxWhole is the size up to which a container is evicted as a whole.
+	MaxWhole = 64 << 10
+)
+
+// keySizes returns what a key takes without its value.
+func keySizes(length int) sizes { return sizes{Bytes: KeyOverhead + length, pinned: keyHeap + length} }
+
+// sizes estimates the object without its key.
+func (o *Object) sizes() (z sizes) {
+	switch v := o.Held().(type) {
+	case nil:
+		z = stringSizes(len(o.Str))
+	case *coldValue:
+		z = wholeSizes(o.Kind, int(v.bytes), int(v.length))
+		z.warmOther, z.cold = 0, z.other
+	case *value.LongString:
+		z = stringSizes(v.Size())
+	case value.Container:
+		z = o.containerSizes(v)
+	default:
+		z.Bytes = o.Bytes()
+		z.pinned = z.Bytes
+	}
+	if o.Due != nil {
+		z.pinned += deadlineHeap
+	}
+	return z
+}
+
+func stringSizes(n int) sizes {
+	if n < value.MinColdString {
+		return sizes{Bytes: n, pinned: n}
+	}
+	return wholeSizes(String, n, 0)
+}
+
+// wholeSizes estimates a resident value that is evicted as a whole.
+func wholeSizes(k Kind, bytes, length int) sizes {
+	heap := bytes
+	if k >= List {
+		heap += containerBytes + ElementHeap*length
+	}
+	return sizes{Bytes: bytes, pinned: stubHeap, other: heap, warmOther: heap}
+}
+
+func (o *Object) containerSizes(c value.Container) sizes {
+	m := value.MemoryOf(c)
+	z := sizes{Bytes: c.Bytes(), pinned: containerBytes + m.Pinned, cold: m.Cold}
+	switch {
+	case z.Bytes <= MaxWhole && !o.FieldsExpire():
+		z = wholeSizes(o.Kind, z.Bytes, c.Size())
+		z.warmOther, z.cold = z.warmOther-m.Cold, m.Cold // it may have been larger
+	case o.Kind == List || o.Kind == Stream:
+		z.warmQueues = m.Movable - m.Cold
+	default:
+		z.other, z.warmOther = m.Movable, m.Movable-m.Cold
+	}
+	return z
+}
+
+// Pinned returns the heap that cannot be evicted.
+func (s *Keyspace) Pinned() (n int) {
+	for db := range s.DBs {
+		n += s.DBs[db].pinned
+	}
+	return n
+}
+
+// KeyOverhead is roughly what a key takes besides its name and value, in bytes. Like
+// value.Overhead it decides what maxmemory refuses, so another number needs a new level.
+const KeyOverhead = 160
+
+// Bytes estimates the size of the object without its key.
+func (o *Object) Bytes() int {
+	if c := o.cold(); c != nil {
+		return int(c.bytes)
+	}
+	switch o.Kind {
+	case String, Integer:
+		return o.Text().Len()
+	case Classic:
+		return len(o.Value().(resp.Value).Append(nil, resp.Canonical))
+	}
+	return o.Value().(value.Container).Bytes()
+}
+
+// Length returns the number of elements of a container, else 0.
+func (o *Object) Length() int {
+	if o.Kind < List {
+		return 0
+	}
+	if c := o.cold(); c != nil {
+		return int(c.length)
+	}
+	return o.Value().(value.Container).Size()
+}
+
+// Bytes estimates the size of all keys and values.
+func (s *Keyspace) Bytes() int { return bytesOf(&s.DBs) }
+
+// Bytes estimates the size of all keys and values.
+func (f *View) Bytes() int { return bytesOf(&f.DBs) }
+
+func bytesOf(dbs *[AllDBs]DB) (n int) {
+	for db := range dbs {
+		n += dbs[db].Bytes
+	}
+	return n
+}
+
+// Footprint returns how much heap cannot be evicted, how much is in use in all, and how much eviction has saved.
+func (s *Keyspace) Footprint() (pinned, resident, cold int) {
+	z := s.sizes()
+	return z.pinned, z.pinned + z.warmOther + z.warmQueues, z.cold
+}

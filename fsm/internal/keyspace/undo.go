@@ -1,0 +1,159 @@
+package keyspace
+
+// UndoLog is a log of the previous values of what was written since a savepoint. It rolls
+// back a command, script or transaction that exceeds a limit or panics. A savepoint starts
+// a new epoch, so older containers and their parts are copied before they change, as after
+// a freeze; the log only has to keep what each key held. It covers a undo window of entries.
+type UndoLog struct {
+	on      bool
+	writes  uint64 // counts writes, including repeated ones that add no change
+	changes []undone
+	filled  []Object // previous contents, for undoneContents
+	// replaced says that the log has all tombstones as they were at some point since the last
+	// savepoint. Later changes of them need no record, which saves a purge most of its memory.
+	replaced bool
+}
+
+// An undone is one change to revert.
+type undone struct {
+	what  undoneKind
+	db    uint8 // of a tombstone
+	k     *DB   // of old
+	key   string
+	old   *Object // nil if the key is new
+	index uint64  // of the key's previous tombstone, 0 for none
+	back  func()  // reverts a rarer change
+}
+
+type undoneKind uint8
+
+const (
+	undoneHeld      undoneKind = iota // the key held old
+	undoneContents                    // old was overwritten in place; its contents are the last of filled
+	undoneTombstone                   // a tombstone was added
+	undoneOther
+)
+
+// An UndoMark is a position in the undo log.
+type UndoMark struct {
+	changes int
+	writes  uint64
+}
+
+// Mark returns the present position.
+func (u *UndoLog) Mark() UndoMark { return UndoMark{len(u.changes), u.writes} }
+
+// Wrote reports whether anything was written since m.
+func (u *UndoLog) Wrote(m UndoMark) bool { return u.writes > m.writes || len(u.changes) > m.changes }
+
+// NoteWrite counts a write that a savepoint has a copy for.
+func (u *UndoLog) NoteWrite() { u.writes++ }
+
+// Recording reports whether there is a savepoint.
+func (u *UndoLog) Recording() bool { return u.on }
+
+// Len returns the number of changes in the log.
+func (u *UndoLog) Len() int { return len(u.changes) }
+
+// object records what a key held, nil for nothing.
+func (u *UndoLog) object(k *DB, key string, old *Object) {
+	if u.on {
+		u.changes = append(u.changes, undone{what: undoneHeld, k: k, key: key, old: old})
+	}
+}
+
+// contents records an object that is about to be overwritten in place.
+func (u *UndoLog) contents(k *DB, o *Object) {
+	if u.on {
+		u.changes = append(u.changes, undone{what: undoneContents, k: k, old: o})
+		u.filled = append(u.filled, *o)
+	}
+}
+
+// tombstone records that one is added; index is that of the key's previous one.
+func (u *UndoLog) tombstone(p Key, index uint64) {
+	u.writes++
+	if u.on && !u.replaced {
+		u.changes = append(u.changes, undone{what: undoneTombstone, db: uint8(p.DB), key: p.Name, index: index})
+	}
+}
+
+// OnUndo records a function that reverts any other change.
+func (u *UndoLog) OnUndo(back func()) {
+	if u.on {
+		u.changes = append(u.changes, undone{what: undoneOther, back: back})
+	}
+}
+
+// Forget stops recording and drops the log. It keeps memory of a usual size for reuse.
+func (u *UndoLog) Forget() {
+	const keep = 1 << 13
+	u.on = false
+	clear(u.changes)
+	if u.changes = u.changes[:0]; cap(u.changes) > keep {
+		u.changes = nil
+	}
+	clear(u.filled)
+	if u.filled = u.filled[:0]; cap(u.filled) > keep {
+		u.filled = nil
+	}
+}
+
+// savedSums are those of a keyspace.
+type savedSums struct {
+	size int
+	sizes
+}
+
+// A Savepoint is what Rollback returns to.
+type Savepoint struct {
+	changes int
+	dbs     [AllDBs]savedSums
+}
+
+// Save makes a savepoint. No object may be dirty.
+func (s *Keyspace) Save() Savepoint {
+	s.Undo.on, s.Undo.replaced = true, false
+	s.epoch++
+	p := Savepoint{changes: len(s.Undo.changes)}
+	for db := range s.DBs {
+		p.dbs[db] = savedSums{s.DBs[db].Size, s.DBs[db].sizes}
+	}
+	return p
+}
+
+// Rollback reverts all that the undo log has recorded since p.
+func (s *Keyspace) Rollback(p *Savepoint) {
+	for _, u := range s.dirty {
+		u.object.Dirty = false
+	}
+	clear(s.dirty)
+	s.dirty = s.dirty[:0]
+	s.Undo.on = false
+	for i := len(s.Undo.changes) - 1; i >= p.changes; i-- {
+		s.revert(&s.Undo.changes[i])
+		s.Undo.changes[i] = undone{}
+	}
+	s.Undo.changes, s.Undo.on, s.Undo.replaced = s.Undo.changes[:p.changes], true, false
+	for db := range s.DBs {
+		s.DBs[db].Size, s.DBs[db].sizes = p.dbs[db].size, p.dbs[db].sizes
+	}
+	s.epoch++ // objects made since p may share parts with those that remain
+}
+
+// revert reverts one change. The later ones are reverted already.
+func (s *Keyspace) revert(c *undone) {
+	switch c.what {
+	case undoneHeld:
+		s.restore(c.k, c.key, c.old)
+	case undoneContents:
+		last := len(s.Undo.filled) - 1
+		c.k.refill(c.old, s.Undo.filled[last])
+		s.Undo.filled[last] = Object{}
+		s.Undo.filled = s.Undo.filled[:last]
+	case undoneTombstone:
+		s.Tombstones.undoAdd(Key{int(c.db), c.key}, c.index)
+	default:
+		c.back()
+	}
+}
