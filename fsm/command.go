@@ -11,9 +11,8 @@ type Command struct {
 	*spec.Row
 	Run func(tx *Tx, args [][]byte) resp.Value
 
-	blocker      *blocker // nil unless the command waits for data
-	bytesPerStep int      // see that function
-	rewrite      rewriter // nil unless the row is spec.Rewritten
+	blocker *blocker // nil unless the command waits for data
+	rewrite rewriter // nil unless the row is spec.Rewritten
 
 	// Spec is a copy of the row, for the commands that Lookup and Commands return.
 	//
@@ -59,7 +58,7 @@ func buildTable(families ...code) ([]*Command, map[string]*Command) {
 			if byName[name] != nil {
 				panic("command " + name + " has two functions")
 			}
-			byName[name] = &Command{Run: recordingActions(name, run), blocker: blockers[name], bytesPerStep: bytesPerStep(name)}
+			byName[name] = &Command{Run: recordingActions(name, run), blocker: blockers[name]}
 		}
 	}
 	var list []*Command

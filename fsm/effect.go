@@ -44,21 +44,21 @@ func (e *effect) add(s *State, c *Command, args [][]byte, reply *resp.Value) {
 	if len(s.keys.Changes()) == 0 {
 		return
 	}
-	switch c.Name {
-	case "QUEUE|ADD":
+	switch c.Role {
+	case spec.AddsJob:
 		e.queued++
 		return
-	case "XADD": // its trimming takes no job, and may hide that the stream got an entry
+	case spec.AddsEntry: // its trimming takes no job, and may hide that the stream got an entry
 		if hasWord(args[2:min(len(args), 5)], "MAXLEN") {
 			e.noted++
 		} else {
 			e.filed++
 		}
 		return
-	case "XACK", "XDEL", "QUEUE|DONE", "QUEUE|BACK":
+	case spec.Settles:
 		e.taken += int(reply.Int)
 		return
-	case "XREADGROUP", "XCLAIM", "XACKDEL", "XDELEX":
+	case spec.Claims:
 		e.taken += min(len(reply.Elems), 1)
 		return
 	}
@@ -69,7 +69,7 @@ func (e *effect) add(s *State, c *Command, args [][]byte, reply *resp.Value) {
 
 func storesNames(c *Command, args [][]byte) bool {
 	long := func(arg []byte) bool { return len(arg) > maxName }
-	return c.Name == "SADD" || c.Name == "ZADD" && !slices.ContainsFunc(args[2:], long)
+	return c.Role == spec.AddsNames || c.Role == spec.AddsScored && !slices.ContainsFunc(args[2:], long)
 }
 
 // addLength records how the length of a container has changed. Commands such as RENAME seem to add
@@ -91,7 +91,7 @@ func (e *effect) addLength(u *keyspace.Change, stores bool) {
 }
 
 // Enqueues reports whether a command does nothing but add jobs to a list or stream.
-func Enqueues(c *Command) bool { return c.Pushes || c.Name == "XADD" || c.Name == "QUEUE|ADD" }
+func Enqueues(c *Command) bool { return c.Pushes || c.Role == spec.AddsEntry || c.Role == spec.AddsJob }
 
 // Produces reports whether a command, sent outside a transaction or script, is a producer's: it
 // enqueues, or stores a string without a time to live. A shortage refuses it unless Group.Worker is
@@ -100,10 +100,10 @@ func Produces(c *Command, args [][]byte) bool {
 	if c.Flags&spec.DenyOOM == 0 {
 		return false
 	}
-	switch c.FullName() {
-	case "set":
+	switch c.Role {
+	case spec.SetsString:
 		return len(args) < 4 || !hasWord(args[3:], "EX", "PX", "EXAT", "PXAT", "KEEPTTL")
-	case "setnx", "getset", "mset", "msetnx", "append", "setrange":
+	case spec.StoresString:
 		return true
 	}
 	return Enqueues(c)

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -126,7 +125,7 @@ func OfScript(v resp.Value) (reply resp.Value, kept bool) {
 // removes reports whether a command does nothing but remove elements of lists or sorted sets,
 // which deliver is told of.
 func removes(c *Command) bool {
-	return c.Pops || c.Name == "ZREM" || strings.HasPrefix(c.Name, "ZREMRANGEBY")
+	return c.Pops || c.Role == spec.RemovesMembers
 }
 
 // shows reports whether a reply has all that was popped.

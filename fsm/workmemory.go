@@ -31,19 +31,9 @@ const (
 	measureSteps = 2
 )
 
-// bytesPerStep returns how much memory a command may need for each of its steps while it runs,
-// besides its reply.
-func bytesPerStep(name string) int {
-	switch name {
-	case "LREM", "LPOS", "LINSERT", "LTRIM", "XTRIM", "XADD", "KEYS", "SCAN", "BITCOUNT", "BITPOS", "SINTERCARD", "ZINTERCARD":
-		return 0 // they search, or drop what they pass
-	case "DEL", "UNLINK", "HDEL", "SREM", "SPOP", "ZREM", "XDEL", "XACK", "XDELEX", "XACKDEL",
-		"ZREMRANGEBYRANK", "ZREMRANGEBYSCORE", "ZREMRANGEBYLEX", "ZPOPMIN", "ZPOPMAX", "ZMPOP", "TX|POP",
-		"SADD", "ZADD", "HSET", "HMSET":
-		return 1 // most of their steps are for cache misses
-	}
-	return 8 // see cost.Made
-}
+// bytesPerStep is how much memory a command may need for each of its steps while it runs, besides its
+// reply. See cost.Made for the highest.
+var bytesPerStep = [...]int{spec.Builds: 8, spec.Seeks: 1, spec.Scans: 0}
 
 // scriptMemory is what is known about the memory of the running script.
 type scriptMemory struct {
@@ -101,7 +91,7 @@ func (tx *Tx) checkMemory(total, values int) (fail resp.Value) {
 		left -= tx.heldStrings()
 	}
 	if b.command != nil {
-		left -= cost.Times(total-b.began-b.dropping, b.command.bytesPerStep)
+		left -= cost.Times(total-b.began-b.dropping, bytesPerStep[b.command.Memory])
 	}
 	switch {
 	case left >= 0 && (!tx.script || tx.scriptFits(left, allowed/16)):

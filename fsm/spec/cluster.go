@@ -1,11 +1,11 @@
 package spec
 
 var clusterRows = []Row{
-	{Name: "SLOT|COUNT", Arity: 2, Flags: Read | Internal | Alias, Group: Cluster, Since: "3.0.0",
+	{Name: "SLOT|COUNT", Arity: 2, Flags: Read | Internal | Alias, Memory: Builds, Group: Cluster, Since: "3.0.0",
 		Summary: "Count the keys of a hash slot."},
-	{Name: "SLOT|COUNTS", Arity: 3, Flags: Read | Internal | Alias, Group: Cluster, Since: "8.0.0",
+	{Name: "SLOT|COUNTS", Arity: 3, Flags: Read | Internal | Alias, Memory: Builds, Group: Cluster, Since: "8.0.0",
 		Summary: "Count the keys in each of a range of hash slots."},
-	{Name: "SLOT|KEYS", Arity: 3, Flags: Read | Internal | Alias, Group: Cluster, Since: "3.0.0",
+	{Name: "SLOT|KEYS", Arity: 3, Flags: Read | Internal | Alias, Memory: Builds, Group: Cluster, Since: "3.0.0",
 		Summary: "List some keys of a hash slot."},
 	{Name: "RAFT", Arity: -2, Flags: Local | Admin | Container | Alias, Group: Cluster, Since: "7.2.0",
 		Summary: "Inspect and manage the cluster."},

@@ -1,11 +1,11 @@
 package spec
 
 var pubsubRows = []Row{
-	{Name: "PUBLISH", Arity: 3, Flags: PubSub | Loading | Stale | Fast | Logged | MayReplicate, Propagation: Always, Group: Channels, Since: "2.0.0",
+	{Name: "PUBLISH", Arity: 3, Flags: PubSub | Loading | Stale | Fast | Logged | MayReplicate, Memory: Builds, Propagation: Always, Group: Channels, Since: "2.0.0",
 		Listens: Keys{1, 1, 1},
 		Usage:   "channel message",
 		Summary: "Send a message to a channel's subscribers on all nodes. Returns their count on this node, or 0 in a script."},
-	{Name: "SPUBLISH", Arity: 3, Flags: PubSub | Loading | Stale | Fast | Logged | MayReplicate, Propagation: Always, Keys: Keys{1, 1, 1}, Uses: []KeyUse{KeyNotKey}, Group: Channels, Since: "7.0.0",
+	{Name: "SPUBLISH", Arity: 3, Flags: PubSub | Loading | Stale | Fast | Logged | MayReplicate, Memory: Builds, Propagation: Always, Keys: Keys{1, 1, 1}, Uses: []KeyUse{KeyNotKey}, Group: Channels, Since: "7.0.0",
 		Listens: Keys{1, 1, 1},
 		Usage:   "shardchannel message",
 		Summary: "Send a message to a shard channel's subscribers on all nodes. Returns their count on this node, or 0 in a script."},

@@ -21,6 +21,8 @@ type Row struct {
 	// Feature is what the cluster needs for the command to exist. It is nil for those of level 0.
 	Feature *level.Feature
 
+	Memory      Memory      // of a Read, Write or Logged row
+	Role        Role        // of a Write row
 	Propagation Propagation // of a Write or Logged row
 
 	Keys  Keys                       // the positions of keys

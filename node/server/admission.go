@@ -54,7 +54,7 @@ func (tx *transaction) lacksSpace(s *session) bool {
 func mayTake(r *row) bool {
 	switch r.Group {
 	case spec.List, spec.SortedSet, spec.Stream, spec.Queue:
-		return r.Flags&spec.Write != 0 && !fsm.Enqueues(r.command) && r.Name != "ZADD"
+		return r.Flags&spec.Write != 0 && !fsm.Enqueues(r.command) && r.Role != spec.AddsScored
 	}
 	return runsLua(r)
 }
