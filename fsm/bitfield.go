@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -317,7 +318,7 @@ func runFields(tx *Tx, args [][]byte, readOnly bool) resp.Value {
 	}
 	f.keep(tx, args[1])
 	if wrote {
-		tx.notify(notifyString, "setbit", args[1])
+		tx.notify(notify.String, "setbit", args[1])
 	}
 	return resp.List(replies...)
 }

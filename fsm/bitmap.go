@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -79,7 +80,7 @@ func setBit(tx *Tx, args [][]byte) resp.Value {
 		b |= mask
 	}
 	tx.patch(args[1], o, i, []byte{b})
-	tx.notify(notifyString, "setbit", args[1])
+	tx.notify(notify.String, "setbit", args[1])
 	return bitReply(old)
 }
 

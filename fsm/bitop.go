@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -44,7 +45,7 @@ func bitOp(tx *Tx, args [][]byte) resp.Value {
 	}
 	tx.Charge(cost.Times(len(sources), cost.Read(size)) + cost.Made(size))
 	tx.put(args[2], &keyspace.Object{Str: combineBits(sources, size, do)})
-	tx.notify(notifyString, "set", args[2])
+	tx.notify(notify.String, "set", args[2])
 	return resp.Int(int64(size))
 }
 

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -44,7 +45,7 @@ func classicSet(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	tx.put(args[1], o)
-	tx.notify(notifyString, "set", args[1])
+	tx.notify(notify.String, "set", args[1])
 	return resp.Int(1)
 }
 
@@ -63,7 +64,7 @@ func classicMSet(tx *Tx, args [][]byte) resp.Value {
 	}
 	for i, o := range objects {
 		tx.put(args[2*i+1], o)
-		tx.notify(notifyString, "set", args[2*i+1])
+		tx.notify(notify.String, "set", args[2*i+1])
 	}
 	return resp.Int(int64(len(objects)))
 }

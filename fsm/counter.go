@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -56,7 +57,7 @@ func addTo(tx *Tx, key []byte, n int64) resp.Value {
 	} else {
 		tx.edit(key, o).Str = num.Format(sum)
 	}
-	tx.notify(notifyString, "incrby", key)
+	tx.notify(notify.String, "incrby", key)
 	return resp.Int(sum)
 }
 
@@ -145,6 +146,6 @@ func incrByFloat(tx *Tx, args [][]byte) resp.Value {
 	} else {
 		tx.edit(args[1], o).SetText(sum)
 	}
-	tx.notify(notifyString, "incrbyfloat", args[1])
+	tx.notify(notify.String, "incrbyfloat", args[1])
 	return resp.Str(sum)
 }

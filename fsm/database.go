@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -81,9 +82,9 @@ func moveKey(tx *Tx, args [][]byte) resp.Value {
 	tx.st.keys.Allocated -= tx.put(args[1], moved).Allocation() // the value has only changed its key
 	tx.db = from
 	tx.remove(args[1])
-	tx.notify(notifyGeneric, "move_from", args[1])
+	tx.notify(notify.Generic, "move_from", args[1])
 	tx.db = db
-	tx.notify(notifyGeneric, "move_to", args[1])
+	tx.notify(notify.Generic, "move_to", args[1])
 	return resp.Int(1)
 }
 
@@ -165,7 +166,7 @@ func copyKey(tx *Tx, args [][]byte) resp.Value {
 	}
 	tx.remove(args[2]) // as in Redis, the copy counts as a new key
 	tx.put(args[2], o.CloneUnloaded(tx.st.keys.Epoch()))
-	tx.notify(notifyGeneric, "copy_to", args[2])
+	tx.notify(notify.Generic, "copy_to", args[2])
 	tx.notifyReplaced(args[2], old, o)
 	return resp.Int(1)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -158,12 +159,12 @@ func (s *State) removeExpired(db int, o *keyspace.Object) {
 	}
 	if !o.FieldsExpire() || o.ExpireAt() != 0 && o.ExpireAt() <= s.now {
 		s.expired.keys++
-		s.notify(db, notifyExpired, "expired", o.Key)
+		s.notify(db, notify.Expired, "expired", o.Key)
 		return
 	}
 	s.expired.fields += uint64(o.Value().(*value.ExpiringHash).Size())
 	s.notifyExpiredFields(db, o.Key, s.dueFields(o, math.MaxInt))
-	s.notify(db, notifyGeneric, "del", o.Key)
+	s.notify(db, notify.Generic, "del", o.Key)
 }
 
 // removeFields removes at most that many expired fields from a hash that also has others,

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -168,7 +169,7 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 	}
 	o.Due = keyspace.DueAt(at, "")
 	tx.put(args[1], o)
-	tx.notify(notifyGeneric, "restore", args[1])
+	tx.notify(notify.Generic, "restore", args[1])
 	tx.notifyReplaced(args[1], was, o)
 	return resp.OK
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/glob"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -120,7 +121,7 @@ func expire(tx *Tx, args [][]byte) resp.Value {
 		tx.notifyDeleted(args[1])
 	} else {
 		tx.expire(args[1], at)
-		tx.notify(notifyGeneric, "expire", args[1])
+		tx.notify(notify.Generic, "expire", args[1])
 	}
 	return resp.Int(1)
 }
@@ -130,7 +131,7 @@ func persist(tx *Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	tx.expire(args[1], 0)
-	tx.notify(notifyGeneric, "persist", args[1])
+	tx.notify(notify.Generic, "persist", args[1])
 	return resp.Int(1)
 }
 
@@ -197,8 +198,8 @@ func move(tx *Tx, from, to []byte) bool {
 		was := tx.keys().Live(to, tx.expiredBy())
 		tx.remove(to)                                          // as in Redis, the destination counts as a new key
 		tx.st.keys.Allocated -= tx.put(to, moved).Allocation() // the value has only changed its key
-		tx.notify(notifyGeneric, "rename_from", from)
-		tx.notify(notifyGeneric, "rename_to", to)
+		tx.notify(notify.Generic, "rename_from", from)
+		tx.notify(notify.Generic, "rename_to", to)
 		tx.notifyReplaced(to, was, moved)
 	}
 	return true

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -103,7 +104,7 @@ func pfAdd(tx *Tx, args [][]byte) resp.Value {
 	if changed {
 		h.b[hllHeader-1] |= hllStale
 		tx.putText(args[1], string(h.b))
-		tx.notify(notifyString, "pfadd", args[1])
+		tx.notify(notify.String, "pfadd", args[1])
 	}
 	return bitReply(changed)
 }
@@ -183,7 +184,7 @@ func pfMerge(tx *Tx, args [][]byte) resp.Value {
 	}
 	h.b[hllHeader-1] |= hllStale
 	tx.putText(args[1], string(h.b))
-	tx.notify(notifyString, "pfadd", args[1])
+	tx.notify(notify.String, "pfadd", args[1])
 	return resp.OK
 }
 

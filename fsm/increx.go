@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -275,13 +276,13 @@ func (o *increxOptions) store(tx *Tx, key []byte, old *keyspace.Object, sum *big
 	if o.float {
 		event = "incrbyfloat"
 	}
-	tx.notify(notifyString, event, key)
+	tx.notify(notify.String, event, key)
 	switch {
 	case at != 0:
 		tx.expire(key, at)
-		tx.notify(notifyGeneric, "expire", key)
+		tx.notify(notify.Generic, "expire", key)
 	case o.has("PERSIST") && expires:
 		tx.expire(key, 0)
-		tx.notify(notifyGeneric, "persist", key)
+		tx.notify(notify.Generic, "persist", key)
 	}
 }

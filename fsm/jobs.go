@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -196,7 +197,7 @@ func (tx *Tx) rejoin(list []byte, j job, element string, front bool) bool {
 	}
 	d.Push(element, front)
 	tx.emitPush(list, element, front)
-	tx.notify(notifyList, pushed(front), list)
+	tx.notify(notify.List, pushed(front), list)
 	if j.tries > 0 {
 		tx.remember(list, element, j.tries)
 	}

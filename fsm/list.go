@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -65,7 +66,7 @@ func push(tx *Tx, args [][]byte) resp.Value {
 	for _, arg := range args[2:] {
 		d.Push(tx.keep(arg), atFront(args[0]))
 	}
-	tx.notify(notifyList, pushed(atFront(args[0])), args[1])
+	tx.notify(notify.List, pushed(atFront(args[0])), args[1])
 	return resp.Int(int64(d.Size()))
 }
 
@@ -146,7 +147,7 @@ func (tx *Tx) popList(key []byte, count int64, front bool) []resp.Value {
 	for range n {
 		elems = append(elems, room.str(d.Pop(front)))
 	}
-	tx.notify(notifyList, popped(front), key)
+	tx.notify(notify.List, popped(front), key)
 	tx.deliver(key, front, elems, nil)
 	tx.dropEmpty(key)
 	return elems
@@ -253,7 +254,7 @@ func lset(tx *Tx, args [][]byte) resp.Value {
 	tx.Charge(d.Reach() + cost.Made(len(args[3])))
 	d, _ = change[*value.List](tx, args[1], keyspace.List)
 	d.Set(i, string(args[3]))
-	tx.notify(notifyList, "lset", args[1])
+	tx.notify(notify.List, "lset", args[1])
 	return resp.OK
 }
 
@@ -282,7 +283,7 @@ func lrem(tx *Tx, args [][]byte) resp.Value {
 	}
 	d, _ = change[*value.List](tx, args[1], keyspace.List)
 	removed := d.RemoveEqualFrom(s, found.First, found.Count, n < 0)
-	tx.notify(notifyList, "lrem", args[1])
+	tx.notify(notify.List, "lrem", args[1])
 	tx.dropEmpty(args[1])
 	return resp.Int(int64(removed))
 }
@@ -303,7 +304,7 @@ func ltrim(tx *Tx, args [][]byte) resp.Value {
 	tx.Charge(d.Reach() + min(to-from, d.Size()-(to-from)))
 	d, _ = change[*value.List](tx, args[1], keyspace.List)
 	d.Trim(from, to)
-	tx.notify(notifyList, "ltrim", args[1])
+	tx.notify(notify.List, "ltrim", args[1])
 	tx.dropEmpty(args[1])
 	return resp.OK
 }
@@ -327,6 +328,6 @@ func linsert(tx *Tx, args [][]byte) resp.Value {
 	}
 	d, _ = change[*value.List](tx, args[1], keyspace.List)
 	d.Insert(i, string(args[4]))
-	tx.notify(notifyList, "linsert", args[1])
+	tx.notify(notify.List, "linsert", args[1])
 	return resp.Int(int64(d.Size()))
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -44,8 +45,8 @@ func moveElement(tx *Tx, from, to []byte, fromFront, toFront bool) resp.Value {
 		d, _ = change[*value.List](tx, to, keyspace.List)
 	}
 	d.Push(s, toFront)
-	tx.notify(notifyList, pushed(toFront), to)
-	tx.notify(notifyList, popped(fromFront), from)
+	tx.notify(notify.List, pushed(toFront), to)
+	tx.notify(notify.List, popped(fromFront), from)
 	tx.dropEmpty(from)
 	return resp.Str(s)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -122,7 +123,7 @@ func TestWritesNotify(t *testing.T) {
 	}
 }
 
-func texts(messages []Message) []string {
+func texts(messages []notify.Message) []string {
 	var all []string
 	for _, m := range messages {
 		all = append(all, m.Channel+" "+m.Text)
@@ -158,7 +159,7 @@ func TestNotifications(t *testing.T) {
 func TestMissedKeys(t *testing.T) {
 	m := newMachine(t)
 	ask := func(words ...string) []string {
-		var told []Message
+		var told []notify.Message
 		m.st.Read(Request{Command: Lookup(words[0]), Args: bulks(words...), DB: 2, Now: 1, Notices: &told})
 		return texts(told)
 	}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -10,16 +11,8 @@ var pubsubCode = code{
 	"SPUBLISH": publish,
 }
 
-// A Message was published by an entry. Each node delivers it to its own subscribers, in
-// the order of the log. It is not part of the state.
-type Message struct {
-	Shard   bool // by SPUBLISH
-	Channel string
-	Text    string
-}
-
 // TakeMessages returns the messages since the last call.
-func (s *State) TakeMessages() []Message {
+func (s *State) TakeMessages() []notify.Message {
 	m := s.messages
 	s.messages = nil
 	return m
@@ -32,7 +25,7 @@ func publish(tx *Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Lookup + cost.Made(len(args[1])+len(args[2])))
 	if tx.write {
 		tx.st.keys.Allocated += messageBytes + len(args[1]) + len(args[2])
-		tx.st.messages = append(tx.st.messages, Message{args[0][0] == 'S', string(args[1]), tx.keep(args[2])})
+		tx.st.messages = append(tx.st.messages, notify.Message{Shard: args[0][0] == 'S', Channel: string(args[1]), Text: tx.keep(args[2])})
 	}
 	return resp.Int(0)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -157,7 +158,7 @@ func takeJobs(tx *Tx, args [][]byte, list []byte) resp.Value {
 		jobs = append(jobs, resp.List(resp.Str(lease), resp.Str(s), resp.Int(j.tries)))
 	}
 	tx.emit("RPOP", list, int64(n))
-	tx.notify(notifyList, popped(false), list)
+	tx.notify(notify.List, popped(false), list)
 	tx.dropEmpty(list)
 	return resp.List(resp.Str(string(list)), resp.List(jobs...))
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -108,7 +109,7 @@ func (r *replicas) apply(at int64, db int, g *Group, what any) []resp.Value {
 	r.index++
 	body := g.Append(nil, db)
 	var want Result
-	var wantMessages []Message
+	var wantMessages []notify.Message
 	var wantSum uint64
 	var wantSteps int
 	for i, s := range r.all() {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -55,7 +56,7 @@ func sadd(tx *Tx, args [][]byte) resp.Value {
 		added++
 	}
 	if added > 0 {
-		tx.notify(notifySet, "sadd", args[1])
+		tx.notify(notify.Set, "sadd", args[1])
 	}
 	return resp.Int(added)
 }
@@ -79,7 +80,7 @@ func srem(tx *Tx, args [][]byte) resp.Value {
 		removed++
 	}
 	if removed > 0 {
-		tx.notify(notifySet, "srem", args[1])
+		tx.notify(notify.Set, "srem", args[1])
 	}
 	tx.dropEmpty(args[1])
 	return resp.Int(removed)
@@ -168,7 +169,7 @@ func spop(tx *Tx, args [][]byte) resp.Value {
 	case count >= int64(m.Size()) && len(args) == 3:
 		all := setReply(tx, m)
 		tx.remove(args[1])
-		tx.notify(notifySet, "spop", args[1])
+		tx.notify(notify.Set, "spop", args[1])
 		tx.notifyDeleted(args[1])
 		return all
 	}
@@ -181,7 +182,7 @@ func spop(tx *Tx, args [][]byte) resp.Value {
 		m.Remove(member)
 		popped = append(popped, room.str(member))
 	}
-	tx.notify(notifySet, "spop", args[1])
+	tx.notify(notify.Set, "spop", args[1])
 	tx.dropEmpty(args[1])
 	if len(args) == 2 {
 		return popped[0]
@@ -239,12 +240,12 @@ func smove(tx *Tx, args [][]byte) resp.Value {
 	}
 	from, _ = change[*value.Set](tx, args[1], keyspace.Set)
 	from.Remove(member)
-	tx.notify(notifySet, "srem", args[1])
+	tx.notify(notify.Set, "srem", args[1])
 	tx.dropEmpty(args[1])
 	if !toOK || !to.Has(member) {
 		to, _ = change[*value.Set](tx, args[2], keyspace.Set)
 		to.Add(member)
-		tx.notify(notifySet, "sadd", args[2])
+		tx.notify(notify.Set, "sadd", args[2])
 	}
 	return resp.Int(1)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -125,7 +126,7 @@ func keep(tx *Tx, event string, args [][]byte, op operation) resp.Value {
 		return resp.Int(0)
 	}
 	tx.put(args[1], keyspace.New(keyspace.Set, m))
-	tx.notify(notifySet, event, args[1])
+	tx.notify(notify.Set, event, args[1])
 	return resp.Int(int64(m.Size()))
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -46,7 +47,7 @@ var ErrUnknownSetting = errors.New("unknown setting")
 type Settings struct {
 	values map[string]string
 	memory uint64 // maxmemory in bytes, 0 for no limit
-	notify events
+	notify notify.Events
 	drops  dropped
 	work   workLimits
 
@@ -77,7 +78,7 @@ var knownSettings = []setting{
 	{"maxmemory", byteNumber},
 	{"maxmemory-clients", parseClientMemory},
 	{"maxmemory-policy", parsePolicy},
-	{"notify-keyspace-events", parseEventText},
+	{"notify-keyspace-events", notify.Canonical},
 	{"protected-mode", yesOrNo},
 	{SentinelName, parseSentinelName},
 	{SentinelSaved, textUpTo(16 << 10)},
@@ -107,7 +108,7 @@ func ParseSetting(name, text string) (string, error) {
 // SettingLevel returns the level that the cluster needs for a setting's value.
 func SettingLevel(name, value string) uint64 {
 	if name == "notify-keyspace-events" && value != Unset {
-		return eventsLevel(value)
+		return notify.Needs(value).Level()
 	}
 	if (name == idmpDurationSetting || name == idmpSizeSetting) && value != Unset {
 		return level.IdempotenceRecords.Level()
@@ -136,7 +137,7 @@ func (s *Settings) Int(name string, otherwise int64) int64 {
 func (s *Settings) MaxMemory() uint64 { return s.memory }
 
 // Misses reports whether missing keys are notified.
-func (s *Settings) Misses() bool { return s.notify&notifyMiss != 0 }
+func (s *Settings) Misses() bool { return s.notify&notify.Miss != 0 }
 
 // Settings returns the current settings.
 func (s *State) Settings() *Settings { return s.settings }
@@ -171,7 +172,7 @@ func newSettings(values map[string]string) *Settings {
 	}
 	s.memory, _ = ParseBytes(limit)
 	_, s.diskFull = values[DiskFull]
-	s.notify, _ = parseEvents(values["notify-keyspace-events"])
+	s.notify, _ = notify.Parse(values["notify-keyspace-events"])
 	s.drops, _ = readDropped(values["undelivered-pops"])
 	return s
 }

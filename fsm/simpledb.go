@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -86,7 +87,7 @@ func simpleSet(tx *Tx, args [][]byte) resp.Value {
 		o.Due = keyspace.DueAt(at, "")
 	}
 	tx.put(args[1], o)
-	tx.notify(notifyString, "set", args[1])
+	tx.notify(notify.String, "set", args[1])
 	return resp.Int(1)
 }
 
@@ -95,7 +96,7 @@ func simpleSetNX(tx *Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	tx.put(args[1], tx.single(args[2]))
-	tx.notify(notifyString, "set", args[1])
+	tx.notify(notify.String, "set", args[1])
 	return resp.Int(1)
 }
 
@@ -117,7 +118,7 @@ func (tx *Tx) putOver(key []byte, o, next *keyspace.Object) {
 		next.Due = o.Due
 	}
 	tx.put(key, next)
-	tx.notify(notifyString, "set", key)
+	tx.notify(notify.String, "set", key)
 }
 
 // setAll sets keys to values, which alternate; at is when they expire, 0 for never.
@@ -130,7 +131,7 @@ func (tx *Tx) setAll(pairs [][]byte, at int64) resp.Value {
 		o := tx.single(pairs[i+1])
 		o.Due = keyspace.DueAt(at, "")
 		tx.put(pairs[i], o)
-		tx.notify(notifyString, "set", pairs[i])
+		tx.notify(notify.String, "set", pairs[i])
 	}
 	return resp.Int(int64(len(pairs) / 2))
 }
@@ -166,7 +167,7 @@ func simpleExpire(tx *Tx, args [][]byte) resp.Value {
 	}
 	if tx.get(args[1]) != nil {
 		tx.expire(args[1], at)
-		tx.notify(notifyGeneric, "expire", args[1])
+		tx.notify(notify.Generic, "expire", args[1])
 	}
 	return resp.Nil
 }

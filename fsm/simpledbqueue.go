@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -54,7 +55,7 @@ func (tx *Tx) pushAll(key []byte, elems [][]byte, front bool) {
 		for _, elem := range elems {
 			d.Push(tx.keep(elem), front)
 		}
-		tx.notify(notifyList, pushed(front), key)
+		tx.notify(notify.List, pushed(front), key)
 	}
 	tx.leave(key, keyspace.List)
 }
@@ -101,7 +102,7 @@ func simpleTake(front bool) func(*Tx, [][]byte) resp.Value {
 			elem = room.plain(d.At(i))
 			d, _ = change[*value.List](tx, args[1], keyspace.List)
 			d.Pop(front)
-			tx.notify(notifyList, popped(front), args[1])
+			tx.notify(notify.List, popped(front), args[1])
 		}
 		tx.leave(args[1], keyspace.List)
 		return elem
@@ -212,7 +213,7 @@ func simpleLSet(tx *Tx, d *value.List, _ bool, args [][]byte) resp.Value {
 	tx.Charge(d.Reach() + cost.Made(len(args[3])))
 	d, _ = change[*value.List](tx, args[1], keyspace.List)
 	d.Set(at, string(args[3]))
-	tx.notify(notifyList, "lset", args[1])
+	tx.notify(notify.List, "lset", args[1])
 	return resp.Int(1)
 }
 
@@ -225,7 +226,7 @@ func simpleLTrim(tx *Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 		tx.Charge(d.Reach() + min(to-from, d.Size()-(to-from)))
 		d, _ = change[*value.List](tx, args[1], keyspace.List)
 		d.Trim(from, to)
-		tx.notify(notifyList, "ltrim", args[1])
+		tx.notify(notify.List, "ltrim", args[1])
 	}
 	tx.leave(args[1], keyspace.List)
 	return resp.Int(int64(to - from))
@@ -245,8 +246,8 @@ func simpleRPopLPush(tx *Tx, args [][]byte) resp.Value {
 		elem := from.PopBack()
 		to, _ := change[*value.List](tx, args[2], keyspace.List)
 		to.PushFront(elem)
-		tx.notify(notifyList, "rpop", args[1])
-		tx.notify(notifyList, "lpush", args[2])
+		tx.notify(notify.List, "rpop", args[1])
+		tx.notify(notify.List, "lpush", args[2])
 	}
 	tx.leave(args[1], keyspace.List)
 	tx.leave(args[2], keyspace.List)
@@ -259,7 +260,7 @@ func simpleLFlush(tx *Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 		n = d.Size()
 		d, _ = change[*value.List](tx, args[1], keyspace.List)
 		d.Trim(0, 0)
-		tx.notify(notifyList, "ltrim", args[1])
+		tx.notify(notify.List, "ltrim", args[1])
 	}
 	tx.leave(args[1], keyspace.List)
 	return resp.Int(int64(n))
@@ -275,7 +276,7 @@ func simpleLRem(tx *Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 		if ok = found.Count > 0; ok {
 			d, _ = change[*value.List](tx, args[1], keyspace.List)
 			d.RemoveEqualFrom(s, found.First, 1, false)
-			tx.notify(notifyList, "lrem", args[1])
+			tx.notify(notify.List, "lrem", args[1])
 		}
 	}
 	tx.leave(args[1], keyspace.List)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -79,7 +80,7 @@ func simpleSRem(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 		}
 		if removed == 0 {
 			m, _ = change[*value.Set](tx, args[1], keyspace.Set)
-			tx.notify(notifySet, "srem", args[1])
+			tx.notify(notify.Set, "srem", args[1])
 		}
 		m.Remove(string(arg))
 		removed++
@@ -104,7 +105,7 @@ func simpleSPop(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 			next := none(keyspace.Set)
 			next.Due = tx.get(args[1]).Due
 			tx.convert(args[1], next)
-			tx.notify(notifySet, "spop", args[1])
+			tx.notify(notify.Set, "spop", args[1])
 		}
 		tx.leave(args[1], keyspace.Set)
 		return resp.List(list...)
@@ -118,7 +119,7 @@ func simpleSPop(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 		list = append(list, room.plain(member))
 		m.Remove(member)
 	}
-	tx.notify(notifySet, "spop", args[1])
+	tx.notify(notify.Set, "spop", args[1])
 	return resp.List(list...)
 }
 
@@ -167,7 +168,7 @@ func simpleStore(op operation, event string) func(*Tx, [][]byte) resp.Value {
 			next.Due = o.Due
 		}
 		tx.put(args[1], next)
-		tx.notify(notifySet, event, args[1])
+		tx.notify(notify.Set, event, args[1])
 		for _, key := range args[2:] {
 			tx.leave(key, keyspace.Set)
 		}

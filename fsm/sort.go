@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -314,6 +315,6 @@ func (tx *Tx) storeSorted(elems []string, opt *sortOptions) resp.Value {
 		return resp.Int(0)
 	}
 	tx.put(opt.store, keyspace.New(keyspace.List, d))
-	tx.notify(notifyList, "sortstore", opt.store)
+	tx.notify(notify.List, "sortstore", opt.store)
 	return resp.Int(int64(d.Size()))
 }

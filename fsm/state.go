@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -59,7 +60,7 @@ type State struct {
 
 // outbox is the output of entries that the node has not taken yet. It is not replicated.
 type outbox struct {
-	messages []Message // published
+	messages []notify.Message // published
 	signals  []Signal
 	touched  []Signal // keys that changed
 	calls    Calls    // by scripts of the node's clients
@@ -142,7 +143,7 @@ type Request struct {
 	// Faulty is called if the read panics, which is a bug of trivet; may be nil.
 	Faulty func(Panic)
 	// Notices receives the read's keyspace notifications; may be nil.
-	Notices *[]Message
+	Notices *[]notify.Message
 	// Light limits the reply, in bytes. A larger one is not built, and Read returns
 	// TooLarge. 0 means MaxReply.
 	Light int

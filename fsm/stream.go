@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -147,10 +148,10 @@ func xadd(tx *Tx, args [][]byte) resp.Value {
 	s.Add(id, fields)
 	opt.message.remember(tx, s, id)
 	tx.emitEntry(args[1], s, id, &opt)
-	tx.notify(notifyStream, "xadd", args[1])
+	tx.notify(notify.Stream, "xadd", args[1])
 	if opt.trim.run(tx, s) > 0 {
 		tx.emitTrim(args[1], s, &opt.trim)
-		tx.notify(notifyStream, "xtrim", args[1])
+		tx.notify(notify.Stream, "xtrim", args[1])
 	}
 	return resp.Str(id.String())
 }
@@ -193,7 +194,7 @@ func xtrim(tx *Tx, args [][]byte) resp.Value {
 	s, _ = change[*value.Stream](tx, args[1], keyspace.Stream)
 	n := trim.run(tx, s)
 	tx.emitTrim(args[1], s, &trim)
-	tx.notify(notifyStream, "xtrim", args[1])
+	tx.notify(notify.Stream, "xtrim", args[1])
 	return resp.Int(n)
 }
 
@@ -223,7 +224,7 @@ func xdel(tx *Tx, args [][]byte) resp.Value {
 			n++
 		}
 	}
-	tx.notify(notifyStream, "xdel", args[1])
+	tx.notify(notify.Stream, "xdel", args[1])
 	return resp.Int(n)
 }
 
@@ -289,7 +290,7 @@ func xsetid(tx *Tx, args [][]byte) resp.Value {
 	if opt.deleted != (value.StreamID{}) {
 		s.Deleted = opt.deleted
 	}
-	tx.notify(notifyStream, "xsetid", args[1])
+	tx.notify(notify.Stream, "xsetid", args[1])
 	return resp.OK
 }
 

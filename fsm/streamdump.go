@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -138,7 +139,7 @@ func (tx *Tx) mergeStream(key, payload []byte) resp.Value {
 	}
 	s, _ := change[*value.Stream](tx, key, keyspace.Stream)
 	tx.addStreamState(s, v.Stream)
-	tx.notify(notifyGeneric, "restore", key)
+	tx.notify(notify.Generic, "restore", key)
 	return resp.OK
 }
 

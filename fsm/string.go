@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -178,9 +179,9 @@ func set(tx *Tx, args [][]byte) resp.Value {
 		at = old.ExpireAt()
 	}
 	tx.putString(args[1], args[2], at)
-	tx.notify(notifyString, "set", args[1])
+	tx.notify(notify.String, "set", args[1])
 	if expires {
-		tx.notify(notifyGeneric, "expire", args[1])
+		tx.notify(notify.Generic, "expire", args[1])
 	}
 	return reply
 }
@@ -190,7 +191,7 @@ func setNX(tx *Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	tx.putString(args[1], args[2], 0)
-	tx.notify(notifyString, "set", args[1])
+	tx.notify(notify.String, "set", args[1])
 	return resp.Int(1)
 }
 
@@ -205,8 +206,8 @@ func setEX(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	tx.putString(args[1], args[3], at)
-	tx.notify(notifyString, "set", args[1])
-	tx.notify(notifyGeneric, "expire", args[1])
+	tx.notify(notify.String, "set", args[1])
+	tx.notify(notify.Generic, "expire", args[1])
 	return resp.OK
 }
 
@@ -217,7 +218,7 @@ func getSet(tx *Tx, args [][]byte) resp.Value {
 		return old
 	}
 	tx.putString(args[1], args[2], 0)
-	tx.notify(notifyString, "set", args[1])
+	tx.notify(notify.String, "set", args[1])
 	return old
 }
 
@@ -250,10 +251,10 @@ func getEX(tx *Tx, args [][]byte) resp.Value {
 		tx.notifyDeleted(args[1])
 	case at != 0:
 		tx.expire(args[1], at)
-		tx.notify(notifyGeneric, "expire", args[1])
+		tx.notify(notify.Generic, "expire", args[1])
 	case opt.has("PERSIST") && o.ExpireAt() != 0:
 		tx.expire(args[1], 0)
-		tx.notify(notifyGeneric, "persist", args[1])
+		tx.notify(notify.Generic, "persist", args[1])
 	}
 	return reply
 }
@@ -269,7 +270,7 @@ func mset(tx *Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Times(len(args)/2, cost.Insert) + cost.Made(bytes))
 	for i := 1; i < len(args); i += 2 {
 		tx.put(args[i], &keyspace.Object{Str: tx.keep(args[i+1])})
-		tx.notify(notifyString, "set", args[i])
+		tx.notify(notify.String, "set", args[i])
 	}
 	return resp.OK
 }
@@ -323,9 +324,9 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 		}
 		tx.putString(pairs[i], pairs[i+1], until)
 		if at != 0 {
-			tx.notify(notifyGeneric, "expire", pairs[i])
+			tx.notify(notify.Generic, "expire", pairs[i])
 		}
-		tx.notify(notifyString, "set", pairs[i])
+		tx.notify(notify.String, "set", pairs[i])
 	}
 	return resp.Int(1)
 }
@@ -340,7 +341,7 @@ func appendString(tx *Tx, args [][]byte) resp.Value {
 		return errTooLong
 	}
 	size = tx.patch(args[1], o, size, args[2])
-	tx.notify(notifyString, "append", args[1])
+	tx.notify(notify.String, "append", args[1])
 	return resp.Int(int64(size))
 }
 
@@ -407,6 +408,6 @@ func setRange(tx *Tx, args [][]byte) resp.Value {
 		return errTooLong
 	}
 	size := tx.patch(args[1], o, int(offset), patch)
-	tx.notify(notifyString, "setrange", args[1])
+	tx.notify(notify.String, "setrange", args[1])
 	return resp.Int(int64(size))
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -45,15 +46,15 @@ type Tx struct {
 	workLimit int        // of the client's user, in steps; 0 for that of everybody
 	progress  func(int)  // see State.OnProgress; may be nil
 
-	reads    bool        // a Read row: missing keys are notified
-	notified *[]Message  // receives a read's notifications; may be nil
-	looked   *Lookups    // of a read; may be nil
-	calls    *Calls      // counts what scripts call; may be nil
-	seed     uint64      // of a read
-	stop     func() bool // of a read; see Request
-	light    int         // of a read; see Request
-	modest   bool        // of a read; see Request
-	peers    int         // of a read; see Request
+	reads    bool              // a Read row: missing keys are notified
+	notified *[]notify.Message // receives a read's notifications; may be nil
+	looked   *Lookups          // of a read; may be nil
+	calls    *Calls            // counts what scripts call; may be nil
+	seed     uint64            // of a read
+	stop     func() bool       // of a read; see Request
+	light    int               // of a read; see Request
+	modest   bool              // of a read; see Request
+	peers    int               // of a read; see Request
 
 	onRead func(key []byte) // hears the keys that were read, for client-side caching; may be nil
 }
@@ -112,7 +113,7 @@ func (tx *Tx) convert(key []byte, o *keyspace.Object) *keyspace.Object {
 	}
 	kept, added := tx.st.keys.Put(tx.keys(), key, o)
 	if added {
-		tx.notify(notifyNew, "new", key)
+		tx.notify(notify.New, "new", key)
 	}
 	tx.signal(kept)
 	tx.touch(key)

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -323,7 +324,7 @@ func (tx *Tx) putBack(p *delivery) resp.Value {
 			l.Push(e.Str, p.front)
 			tx.emitPush(key, e.Str, p.front)
 		}
-		tx.notify(notifyList, pushed(p.front), key)
+		tx.notify(notify.List, pushed(p.front), key)
 		return resp.Nil
 	}
 	z, fail := change[*value.SortedSet](tx, key, keyspace.ZSet)
@@ -336,7 +337,7 @@ func (tx *Tx) putBack(p *delivery) resp.Value {
 			tx.emit("ZADD", key, resp.AppendFloat(nil, it.Score), it.Member)
 		}
 	}
-	tx.notify(notifyZSet, "zadd", key)
+	tx.notify(notify.ZSet, "zadd", key)
 	return resp.Nil
 }
 

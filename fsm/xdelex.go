@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -157,7 +158,7 @@ func deleteEntries(tx *Tx, key []byte, group, args [][]byte) resp.Value {
 		if tx.has(level.StreamRevisions) { // the key has changed after all
 			tx.edit(key, tx.keys().Get(key))
 		}
-		tx.notify(notifyStream, "xdel", key)
+		tx.notify(notify.Stream, "xdel", key)
 	}
 	return resp.List(reply...)
 }

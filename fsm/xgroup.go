@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -135,7 +136,7 @@ func xgroupCreate(tx *Tx, args [][]byte) resp.Value {
 		tx.adoptIdmpSettings(s)
 	}
 	s.AddGroup(value.Name(args[3]), value.Group{Last: id, Read: opt.entriesRead(tx, s)})
-	tx.notify(notifyStream, "xgroup-create", args[2])
+	tx.notify(notify.Stream, "xgroup-create", args[2])
 	return resp.OK
 }
 
@@ -174,7 +175,7 @@ func xgroupSetID(tx *Tx, args [][]byte) resp.Value {
 	s = tx.amendStream(args[2])
 	g := s.EditGroup(value.Name(args[3]))
 	g.Last, g.Read = id, opt.entriesRead(tx, s)
-	tx.notify(notifyStream, "xgroup-setid", args[2])
+	tx.notify(notify.Stream, "xgroup-setid", args[2])
 	return resp.OK
 }
 
@@ -190,7 +191,7 @@ func xgroupDestroy(tx *Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	tx.amendStream(args[2]).RemoveGroup(value.Name(args[3]))
-	tx.notify(notifyStream, "xgroup-destroy", args[2])
+	tx.notify(notify.Stream, "xgroup-destroy", args[2])
 	return resp.Int(1)
 }
 
@@ -205,7 +206,7 @@ func xgroupCreateConsumer(tx *Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Insert + cost.Made(len(args[4])))
 	s, g := tx.editGroup(args[2], args[3])
 	g.EditConsumer(s, value.Name(args[4]), tx.now)
-	tx.notify(notifyStream, "xgroup-createconsumer", args[2])
+	tx.notify(notify.Stream, "xgroup-createconsumer", args[2])
 	return resp.Int(1)
 }
 
@@ -220,7 +221,7 @@ func xgroupDelConsumer(tx *Tx, args [][]byte) resp.Value {
 	n := g.Consumers.Get(value.Name(args[4])).Pending.Len()
 	tx.Charge(cost.Times(n, cost.Insert) + cost.Made(len(args[4])))
 	s, g := tx.editGroup(args[2], args[3])
-	tx.notify(notifyStream, "xgroup-delconsumer", args[2])
+	tx.notify(notify.Stream, "xgroup-delconsumer", args[2])
 	return resp.Int(int64(g.RemoveConsumer(s, value.Name(args[4]))))
 }
 
@@ -248,6 +249,6 @@ func (tx *Tx) see(s *value.Stream, g *value.Group, name value.Name, key []byte) 
 	c, made := g.EditConsumer(s, name, tx.now)
 	c.Seen = tx.now
 	if made {
-		tx.notify(notifyStream, "xgroup-createconsumer", key)
+		tx.notify(notify.Stream, "xgroup-createconsumer", key)
 	}
 }

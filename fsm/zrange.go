@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -222,7 +223,7 @@ func storeScored(tx *Tx, event string, key []byte, items []value.Item) resp.Valu
 		z.Insert(it)
 	}
 	tx.put(key, keyspace.New(keyspace.ZSet, z))
-	tx.notify(notifyZSet, event, key)
+	tx.notify(notify.ZSet, event, key)
 	return resp.Int(int64(len(items)))
 }
 
@@ -263,7 +264,7 @@ func removeRanks(tx *Tx, event string, key []byte, from, to int, items []value.I
 	tx.chargeDropping(cost.Times(to-from, cost.Rank))
 	z, _ := change[*value.SortedSet](tx, key, keyspace.ZSet)
 	z.RemoveRanks(from, to)
-	tx.notify(notifyZSet, event, key)
+	tx.notify(notify.ZSet, event, key)
 	tx.deliver(key, false, nil, items)
 	tx.dropEmpty(key)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -175,7 +176,7 @@ func addScored(tx *Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Value {
 		}
 	}
 	if added+updated > 0 {
-		tx.notify(notifyZSet, event, key)
+		tx.notify(notify.ZSet, event, key)
 	}
 	switch {
 	case opt.incr:
@@ -210,7 +211,7 @@ func zrem(tx *Tx, args [][]byte) resp.Value {
 		}
 	}
 	if removed > 0 {
-		tx.notify(notifyZSet, "zrem", args[1])
+		tx.notify(notify.ZSet, "zrem", args[1])
 		tx.deliver(args[1], false, nil, items)
 		tx.dropEmpty(args[1])
 	}
