@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -41,7 +42,7 @@ type describer func(tx *Tx, args [][]byte, before *overview) Action
 type overview struct {
 	keys     int
 	users    *acl.Users
-	settings *Settings
+	settings *settings.Settings
 	link     Link
 	loads    uint64
 	loading  *loading
@@ -150,23 +151,8 @@ func userTarget(names ...string) string {
 	return strings.Join(shown, " ")
 }
 
-// describeSettings leaves out what the nodes record about their machines.
 func describeSettings(tx *Tx, _ [][]byte, before *overview) Action {
-	var changes []string
-	compare := func(name string) {
-		was, wasSet := before.settings.Get(name)
-		switch now, set := tx.st.settings.Get(name); {
-		case now == was && set == wasSet:
-		case set:
-			changes = append(changes, name+"="+now)
-		default:
-			changes = append(changes, name+"="+Unset)
-		}
-	}
-	for _, s := range knownSettings {
-		compare(s.name)
-	}
-	compare(MemoryFlag)
+	changes := settings.Changes(before.settings, tx.st.settings)
 	if changes == nil {
 		return Action{}
 	}

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
 
 // A Message was published by an entry. Each node delivers it to its own subscribers, in the order of the log.
@@ -10,3 +11,43 @@ type Message = notify.Message
 
 // Databases is the number of databases that SELECT reaches.
 const Databases = keyspace.Databases
+
+// Settings are the values of CONFIG SET, the same on all nodes.
+type Settings = settings.Settings
+
+// MemoryFlag is the setting with the leader's --max-memory, so that all nodes use the same limit.
+const MemoryFlag = settings.MemoryFlag
+
+// NodeMemory is the setting with the memory of the cluster's smallest member, in bytes.
+const NodeMemory = settings.NodeMemory
+
+// DiskFull is the setting that says that the cluster is out of disk space.
+const DiskFull = settings.DiskFull
+
+// Unset is the value that removes a setting, so that the node's flag or the default applies again.
+const Unset = settings.Unset
+
+// DefaultWorkLimit is the default of the setting work-limit, in steps.
+const DefaultWorkLimit = settings.DefaultWorkLimit
+
+// ErrUnknownSetting says that a setting does not exist or cannot be changed.
+var ErrUnknownSetting = settings.ErrUnknownSetting
+
+// ParseSetting returns the canonical form of a value.
+func ParseSetting(name, text string) (string, error) { return settings.ParseSetting(name, text) }
+
+// SettingLevel returns the level that the cluster needs for a setting's value.
+func SettingLevel(name, value string) uint64 { return settings.SettingLevel(name, value) }
+
+// ParseBytes reads a size as in redis.conf: 100mb is 100*1024*1024, 100m is 100,000,000.
+func ParseBytes(text string) (n uint64, ok bool) { return settings.ParseBytes(text) }
+
+// BufferLimits returns client-output-buffer-limit for the two limits that trivet has: the bytes that may be
+// buffered for a normal client and for a subscriber.
+func BufferLimits(normal, pubsub uint64) string { return settings.BufferLimits(normal, pubsub) }
+
+// Settings of a cluster that takes the place of a Redis under Sentinel.
+const SentinelName, SentinelSaved = settings.SentinelName, settings.SentinelSaved
+
+// Limits of slowlog-max-len and acllog-max-len.
+const MaxSlow, MaxDenied = settings.MaxSlow, settings.MaxDenied

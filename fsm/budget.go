@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -72,7 +73,7 @@ type source Tx
 // Grant checks the limits of a request that is about to spend need more steps.
 func (src *source) Grant(spent, need int) int {
 	tx := (*Tx)(src)
-	limit := cmp.Or(tx.workLimit, tx.st.settings.work.all)
+	limit := cmp.Or(tx.workLimit, settings.WorkOf(tx.st.settings).Steps)
 	left := limit - spent - tx.budget.overhead - need
 	var why resp.Value
 	switch total := spent + need; {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -73,10 +74,10 @@ func TestWorkLimitSetting(t *testing.T) {
 	for text, want := range map[string]string{
 		"20m":                          "20000000",
 		" 1G  user:b=20m user:a=b=30m": "1000000000 user:a=b=30000000 user:b=20000000",
-		"user:guest=20000000":          strconv.Itoa(DefaultWorkLimit) + " user:guest=20000000",
+		"user:guest=20000000":          strconv.Itoa(settings.DefaultWorkLimit) + " user:guest=20000000",
 		"":                             "", "0": "", "19999999": "", "1gb": "", "-1": "", "20m guest=20m": "", "20m user:=20m": "", "user:a=1": "", "20m user:a": "",
 	} {
-		if got, err := ParseSetting("work-limit", text); got != want || (err == nil) != (want != "") {
+		if got, err := settings.ParseSetting("work-limit", text); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: got %q, %v; want %q", text, got, err, want)
 		}
 	}

@@ -71,11 +71,3 @@ func Match(pattern, s string) bool {
 	ok, _ := glob.Count(pattern, s, math.MaxInt)
 	return ok
 }
-
-// PubSubLimit returns how many bytes may be buffered for a subscriber, or otherwise if that is not set.
-//
-// Deprecated: Use [Settings.BufferLimits].
-func (s *Settings) PubSubLimit(otherwise uint64) uint64 {
-	_, limit := s.BufferLimits(0, otherwise)
-	return limit
-}

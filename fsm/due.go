@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -41,12 +42,12 @@ func (s *State) jobUnit() int {
 	if !level.PacedExpiry.On(s.level) || !s.mayBeCold(int(s.Bytes())) {
 		return 0
 	}
-	return max(s.settings.work.nodeMemory/keyspace.GenerationShare/maxExpiredPerEntry, 1)
+	return max(settings.NodeMemoryOf(s.settings)/keyspace.GenerationShare/maxExpiredPerEntry, 1)
 }
 
 // loadedEnough reports whether the entry must not load more jobs, whatever keepUp asks for.
 func (s *State) loadedEnough() bool {
-	return s.sweep.loaded > 2*(s.settings.work.nodeMemory/keyspace.GenerationShare)
+	return s.sweep.loaded > 2*(settings.NodeMemoryOf(s.settings)/keyspace.GenerationShare)
 }
 
 // removeDue begins an entry: it returns jobs that are due, and removes expired keys and fields.

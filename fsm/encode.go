@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -137,7 +138,8 @@ var sections = [...]section{
 	// the same for libraries that were loaded from level 4 on
 	librarySection(markLibraries8, true),
 	// n(v) { name(s) value(s) }: by name
-	{markSettings, func(f *Frozen) bool { return len(f.settings.values) > 0 }, encodeSettings, decodeSettings},
+	{markSettings, func(f *Frozen) bool { return !settings.Empty(f.settings) },
+		func(e *value.Encoder, f *Frozen) { settings.Encode(e, f.settings) }, func(d *value.Decoder, s *State) { s.settings = settings.Decode(d, s.settings) }},
 	// n(v) { name(s) n(v) { rule(s) } }: by name
 	{markUsers, func(f *Frozen) bool { return !unchanged(f.users) }, encodeUsers, decodeUsers},
 	// id(s) at(8) done(1) n(v) { part(s) }: a state that is being loaded

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -258,7 +259,7 @@ func (d *decoder) group(at uint64) (h groupHeader, commands uint64) {
 		h.worker, head = head&workerGroup != 0, head&^workerGroup
 	}
 	if level.WorkLimits.On(at) && head&limitedGroup != 0 {
-		h.workLimit, head = int(min(max(d.uvarint(), cost.Limit), maxWorkLimit)), head&^limitedGroup
+		h.workLimit, head = int(min(max(d.uvarint(), cost.Limit), settings.MaxWorkLimit)), head&^limitedGroup
 	}
 	if commands = d.uvarint(); head >= keyspace.Databases {
 		d.fail()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -109,7 +110,7 @@ func (s *State) beginEffects() {
 	if s.feed.on() && s.now-s.feed.keptAt > feedLife {
 		s.feed = Feed{}
 	}
-	s.effects.reset(s.settings.work.nodeMemory)
+	s.effects.reset(settings.NodeMemoryOf(s.settings))
 }
 
 // endEffects advances the feed at the end of an entry.

@@ -175,7 +175,7 @@ func holdingsOf(t *testing.T, s *State) []string {
 	for _, name := range s.users.Names() {
 		lines = append(lines, fmt.Sprint(name, s.users.Get(name).Rules()))
 	}
-	return append(lines, s.settings.values["notify-keyspace-events"])
+	return append(lines, s.settings.Values["notify-keyspace-events"])
 }
 
 // A standby and the standby of that one stay equal to their primary, whatever their clocks say.

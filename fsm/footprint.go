@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
 
 // pinnedLimit returns how many bytes may be pinned, or 0 for any number.
@@ -10,7 +11,7 @@ func (s *State) pinnedLimit() int {
 	if !level.Shortages.On(s.level) {
 		return 0
 	}
-	return s.settings.work.nodeMemory / pinnedShare
+	return settings.NodeMemoryOf(s.settings) / pinnedShare
 }
 
 // crowded reports whether too much is pinned. An entry that begins below the limit counts as below
@@ -23,7 +24,7 @@ func (s *State) crowded() bool {
 // residentAtMost returns how much of so many bytes of data a node with the smallest member's memory
 // keeps in it at most. See Eviction for the shares.
 func (s *State) residentAtMost(data int) int {
-	memory := s.settings.work.nodeMemory
+	memory := settings.NodeMemoryOf(s.settings)
 	return min(data, max(memory/keyspace.ResidentShare, s.pinnedBefore)+4*memory/keyspace.GenerationShare)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -173,7 +174,7 @@ var tails = map[string][][]string{
 	"QUEUE|PEEK":           {{"TAKEN"}, {"DELAYED", "COUNT", "3"}, {"TAKEN", "OFFSET", "1"}},
 	"GEORADIUS_RO":         {{"15", "37", "500", "km"}, {"15", "37", "5000", "km", "WITHDIST"}},
 	"GEORADIUSBYMEMBER_RO": {{"a", "500", "km"}, {"b", "5000", "km", "WITHCOORD", "DESC"}},
-	"SETTINGS|SET":         {{"maxmemory", "30000"}, {"maxmemory", Unset}, {"maxmemory", Unset}, {"maxmemory", Unset}, {MemoryFlag, "90000"}, {MemoryFlag, "0"}, {MemoryFlag, "0"}, {"notify-keyspace-events", "AKEmn"}, {"notify-keyspace-events", "AocKSTIV"}, {"notify-keyspace-events", ""}},
+	"SETTINGS|SET":         {{"maxmemory", "30000"}, {"maxmemory", settings.Unset}, {"maxmemory", settings.Unset}, {"maxmemory", settings.Unset}, {settings.MemoryFlag, "90000"}, {settings.MemoryFlag, "0"}, {settings.MemoryFlag, "0"}, {"notify-keyspace-events", "AKEmn"}, {"notify-keyspace-events", "AocKSTIV"}, {"notify-keyspace-events", ""}},
 }
 
 // onlyTails are rows that take no other arguments: those would stop the node.

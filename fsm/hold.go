@@ -31,12 +31,6 @@ type holdings struct {
 	keptKnown bool
 }
 
-// MayBeCold reports whether so many bytes of data are too many for the smallest member's memory. Strings
-// that are taken from the state may then be copies.
-func (s *Settings) MayBeCold(data int64) bool {
-	return s.work.nodeMemory > 0 && data > int64(s.work.nodeMemory/keyspace.ResidentShare)
-}
-
 // loads reports whether strings count as loaded.
 func (tx *Tx) loads() bool {
 	if !tx.meter.Renews() {

@@ -16,6 +16,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -101,7 +102,7 @@ func (h *hostileStates) do(s *hostileStep) error {
 	for _, st := range h.all {
 		st.Apply(h.index, Entry{Time: s.At})
 		st.window.end(st) // a step may have changed or replaced the settings
-		st.settings = st.settings.with(bulks("work-limit", strconv.Itoa(*hostileWork*cost.Limit), "work-memory", Unset, NodeMemory, "1gb"))
+		st.settings = settings.With(st.settings, bulks("work-limit", strconv.Itoa(*hostileWork*cost.Limit), "work-memory", settings.Unset, settings.NodeMemory, "1gb"))
 	}
 	before := h.all[1].Freeze()
 	h.index++

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -129,7 +130,7 @@ func (s *State) largest() int64 {
 	if !level.LongLargeWrites.On(s.level) {
 		return maxLarge
 	}
-	return int64(min(max(s.settings.work.nodeMemory/largeShare, maxLarge), maxLargest))
+	return int64(min(max(settings.NodeMemoryOf(s.settings)/largeShare, maxLarge), maxLargest))
 }
 
 func errLargeSize(most int64) resp.Value {

@@ -1,12 +1,12 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -218,40 +218,11 @@ func (s *State) syncsStandby(how []byte) bool {
 
 // takeFromPrimary is take for a standby, which keeps the settings that describe its own machines.
 func (s *State) takeFromPrimary(from *State) {
-	values := maps.Clone(s.settings.values)
-	if values == nil {
-		values = map[string]string{}
-	}
-	maps.DeleteFunc(values, func(name, _ string) bool { return isShared(name) })
-	for name, text := range from.settings.values {
-		if isShared(name) {
-			values[name] = text
-		}
-	}
 	now := s.now
-	from.settings = newSettings(values)
+	from.settings = settings.ForStandby(s.settings, from.settings)
 	s.take(from)
 	s.now = now // the primary's clock is not this cluster's
 	s.link.Position, s.link.AsOf, s.link.Loading = Position{}, from.now, false
-}
-
-// isShared reports whether a standby gets a setting from its primary.
-func isShared(name string) bool {
-	switch name {
-	case "maxmemory", "maxmemory-clients", "work-memory", "maxclients", "protected-mode", SentinelName, SentinelSaved:
-		return false
-	}
-	return slices.ContainsFunc(knownSettings, func(s setting) bool { return s.name == name })
-}
-
-// sharedSettings returns those pairs of names and values that are shared.
-func sharedSettings(pairs [][]byte) (shared [][]byte) {
-	for ; len(pairs) > 1; pairs = pairs[2:] {
-		if isShared(string(pairs[0])) {
-			shared = append(shared, pairs[:2]...)
-		}
-	}
-	return shared
 }
 
 // The flags of an encoded link.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -263,7 +264,7 @@ func (p *playback) repeat(args [][]byte) resp.Value {
 		tx.typed = append(tx.typed, typed == '1')
 	}
 	if c.Name == "SETTINGS|SET" {
-		command = slices.Concat(command[:1], sharedSettings(command[1:]))
+		command = slices.Concat(command[:1], settings.Shared(command[1:]))
 	}
 	tx.timeless, tx.chance, tx.woken = string(args[0]) == "1", newChance(random), true
 	return p.run(c, command)

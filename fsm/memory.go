@@ -19,7 +19,9 @@ func (s *State) Bytes() int64 {
 }
 
 // full reports whether the data exceeds maxmemory. For the automatic limit see shortage.go.
-func (s *State) full() bool { return s.settings.memory > 0 && uint64(s.Bytes()) > s.settings.memory }
+func (s *State) full() bool {
+	return s.settings.MaxMemory() > 0 && uint64(s.Bytes()) > s.settings.MaxMemory()
+}
 
 // full is State.full, but false in a transaction that has passed the OOM check as a whole.
 func (tx *Tx) full() bool { return !tx.admitted && tx.st.full() }
@@ -28,8 +30,6 @@ func (tx *Tx) full() bool { return !tx.admitted && tx.st.full() }
 func (tx *Tx) refuses(c *Command) bool {
 	return c.Flags&spec.DenyOOM != 0 && tx.full()
 }
-
-func settingsFull(tx *Tx, _ [][]byte) resp.Value { return truth(tx.st.full()) }
 
 // txAdmit is the OOM check of a transaction with commands that may grow the data: all of
 // its commands run, or none.

@@ -4,11 +4,12 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
 
 // notify sends a notification about key, if its class is enabled.
 func (tx *Tx) notify(class notify.Events, event string, key []byte) {
-	if flags := tx.st.settings.notify; flags&class != 0 {
+	if flags := settings.EventsOf(tx.st.settings); flags&class != 0 {
 		tx.addNotices(flags, event, string(key))
 	}
 }
@@ -40,7 +41,7 @@ func (tx *Tx) notices() *[]notify.Message {
 
 // notify sends a notification about a key that has expired.
 func (s *State) notify(db int, class notify.Events, event, key string) {
-	if flags := s.settings.notify; flags&class != 0 {
+	if flags := settings.EventsOf(s.settings); flags&class != 0 {
 		s.messages = append(s.messages, notify.Messages(flags, db, event, key)...)
 	}
 }
@@ -62,7 +63,7 @@ func (tx *Tx) notifyReplaced(key []byte, was, now *keyspace.Object) {
 
 // notifyOverwrite is notifyReplaced for a key that is about to get the value o.
 func (tx *Tx) notifyOverwrite(key []byte, o *keyspace.Object) {
-	if tx.st.settings.notify&(notify.Overwritten|notify.TypeChanged) != 0 {
+	if settings.EventsOf(tx.st.settings)&(notify.Overwritten|notify.TypeChanged) != 0 {
 		tx.notifyReplaced(key, tx.keys().Live(key, tx.expiredBy()), o)
 	}
 }
@@ -72,7 +73,7 @@ func (tx *Tx) miss(key []byte) { tx.notify(notify.Miss, "keymiss", key) }
 
 // missing is miss for keys that a write also reads. For reads, get does it.
 func (tx *Tx) missing(keys ...[]byte) {
-	if tx.reads || tx.st.settings.notify&notify.Miss == 0 {
+	if tx.reads || settings.EventsOf(tx.st.settings)&notify.Miss == 0 {
 		return
 	}
 	for _, key := range keys {

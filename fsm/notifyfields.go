@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -23,7 +24,7 @@ const (
 
 // appendField adds a field to the names for notifyFields, if they are wanted.
 func (tx *Tx) appendField(names []string, field string) []string {
-	if !tx.st.settings.notify.NamesFields() {
+	if !settings.EventsOf(tx.st.settings).NamesFields() {
 		return nil
 	}
 	return append(names, strings.Clone(field)) // the caller's string may stay on its stack
@@ -31,7 +32,7 @@ func (tx *Tx) appendField(names []string, field string) []string {
 
 // fieldNames returns every step-th argument as the names for notifyFields, if they are wanted.
 func (tx *Tx) fieldNames(args [][]byte, step int) (names []string) {
-	if tx.st.settings.notify.NamesFields() {
+	if settings.EventsOf(tx.st.settings).NamesFields() {
 		for i := 0; i < len(args); i += step {
 			names = append(names, string(args[i]))
 		}
@@ -45,7 +46,7 @@ func (tx *Tx) notifyFields(event string, key []byte, fields []string) {
 	if len(fields) == 0 {
 		return
 	}
-	flags, names := tx.st.settings.notify, 0
+	flags, names := settings.EventsOf(tx.st.settings), 0
 	for _, field := range fields {
 		names += len(field)
 	}
@@ -60,7 +61,7 @@ func (tx *Tx) notifyFields(event string, key []byte, fields []string) {
 
 // dueFields returns the names of up to most expired fields of the hash o, if they are wanted.
 func (s *State) dueFields(o *keyspace.Object, most int) (names []string) {
-	if h, ok := o.Held().(*value.ExpiringHash); ok && s.settings.notify.NamesFields() {
+	if h, ok := o.Held().(*value.ExpiringHash); ok && settings.EventsOf(s.settings).NamesFields() {
 		h.Due.Each(0, min(h.Passed(s.now), most), false, func(it value.Item) { names = append(names, it.Member) })
 	}
 	return names
@@ -69,7 +70,7 @@ func (s *State) dueFields(o *keyspace.Object, most int) (names []string) {
 // notifyExpiredFields sends the notifications of fields that have expired.
 func (s *State) notifyExpiredFields(db int, key string, fields []string) {
 	s.notify(db, notify.Hash, "hexpired", key)
-	flags := s.settings.notify
+	flags := settings.EventsOf(s.settings)
 	if len(fields) > maxItemBytes/max(len(key), 1) {
 		flags &^= notify.ToSubkeyspaceItem
 	}

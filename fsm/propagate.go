@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -130,7 +131,7 @@ func rewriterOf(row *spec.Row) rewriter {
 	case "FUNCTION|RESTORE": // its payload may be too new
 		return asLibraries
 	case "SETTINGS|SET":
-		return func(tx *Tx, args [][]byte, _ resp.Value) { tx.st.effects.inexact = len(sharedSettings(args[1:])) > 0 }
+		return func(tx *Tx, args [][]byte, _ resp.Value) { tx.st.effects.inexact = len(settings.Shared(args[1:])) > 0 }
 	case "ACL|SETUSER", "ACL|DELUSER", "QUEUE|ADD", "QUEUE|TAKE", "QUEUE|DONE", "QUEUE|BACK", "QUEUE|EXTEND":
 		return inexact(recordedAlready)
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"math"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
 
 func TestParseSetting(t *testing.T) {
@@ -14,7 +16,7 @@ func TestParseSetting(t *testing.T) {
 		{"maxmemory", "7b", "7"},
 		{"maxmemory", "0", "0"},
 		{"maxmemory", "18446744073709551615", "18446744073709551615"},
-		{"maxmemory", Unset, Unset},
+		{"maxmemory", settings.Unset, settings.Unset},
 		{"maxmemory-policy", "NoEviction", "noeviction"},
 		{"notify-keyspace-events", "", ""},
 		{"notify-keyspace-events", "KEA", "AKE"},
@@ -32,11 +34,11 @@ func TestParseSetting(t *testing.T) {
 		{"undelivered-pops", " Drop  key:Mail:* user:ann ", "drop key:Mail:* user:ann"},
 		{"undelivered-pops", "return", "return"},
 	} {
-		got, err := ParseSetting(c.name, c.text)
+		got, err := settings.ParseSetting(c.name, c.text)
 		if err != nil || got != c.want {
 			t.Errorf("%s %q: %q, %v; want %q", c.name, c.text, got, err, c.want)
 		}
-		if again, err := ParseSetting(c.name, got); err != nil || again != got {
+		if again, err := settings.ParseSetting(c.name, got); err != nil || again != got {
 			t.Errorf("%s %q: the one form %q reads as %q, %v", c.name, c.text, got, again, err)
 		}
 	}
@@ -56,17 +58,17 @@ func TestParseSetting(t *testing.T) {
 		{"acllog-max-len", "1001", "argument must be between 0 and 1000 inclusive"},
 		{"maxmemory-clients", "-1", "argument must be a memory value"},
 		{"maxmemory-clients", "10000000000gb", "argument must be between 0 and 9223372036854775807 inclusive"},
-		{"undelivered-pops", "", errDropped.Error()},
-		{"undelivered-pops", "return keys:*", errDropped.Error()},
-		{"undelivered-pops", "yes", errDropped.Error()},
+		{"undelivered-pops", "", settings.ErrDropped.Error()},
+		{"undelivered-pops", "return keys:*", settings.ErrDropped.Error()},
+		{"undelivered-pops", "yes", settings.ErrDropped.Error()},
 		{"protected-mode", "maybe", "argument must be 'yes' or 'no'"},
 		{"client-output-buffer-limit", "foo 0 0 0", "Invalid client class specified in buffer limit configuration."},
 	} {
-		if got, err := ParseSetting(c.name, c.text); err == nil || err.Error() != c.want {
+		if got, err := settings.ParseSetting(c.name, c.text); err == nil || err.Error() != c.want {
 			t.Errorf("%s %q: %q, %v; want %q", c.name, c.text, got, err, c.want)
 		}
 	}
-	if _, err := ParseSetting("port", "1"); !errors.Is(err, ErrUnknownSetting) {
+	if _, err := settings.ParseSetting("port", "1"); !errors.Is(err, settings.ErrUnknownSetting) {
 		t.Errorf("port: %v", err)
 	}
 }
@@ -77,7 +79,7 @@ func TestSettings(t *testing.T) {
 	m := newMachine(t)
 	before := m.st.Settings()
 	m.do(1, "SETTINGS|SET", "maxmemory", "5000", "timeout", "7", "of-the-future", "x")
-	m.do(1, "SETTINGS|SET", MemoryFlag, "9000")
+	m.do(1, "SETTINGS|SET", settings.MemoryFlag, "9000")
 	if _, ok := before.Get("timeout"); ok || before.MaxMemory() != 0 {
 		t.Error("settings that were read have changed")
 	}
@@ -89,27 +91,27 @@ func TestSettings(t *testing.T) {
 	if s.Int("slowlog-max-len", 128) != 128 || pubsubLimit(s) != 32 {
 		t.Error("what is not set has a value")
 	}
-	m.do(1, "SETTINGS|SET", "maxmemory", Unset, "timeout", Unset, "of-the-future", Unset,
-		"client-output-buffer-limit", BufferLimits(5, 7))
+	m.do(1, "SETTINGS|SET", "maxmemory", settings.Unset, "timeout", settings.Unset, "of-the-future", settings.Unset,
+		"client-output-buffer-limit", settings.BufferLimits(5, 7))
 	if s := m.st.Settings(); s.MaxMemory() != 9000 || s.Int("timeout", 3) != 3 || pubsubLimit(s) != 7 {
 		t.Errorf("settings after some were taken back: %+v", s)
 	}
-	m.do(1, "SETTINGS|SET", MemoryFlag, Unset, "client-output-buffer-limit", Unset)
+	m.do(1, "SETTINGS|SET", settings.MemoryFlag, settings.Unset, "client-output-buffer-limit", settings.Unset)
 	if len(encoded(t, m.st)) >= len(encoded(t, newMachine(t).st))+40 { // the origin
 		t.Error("no settings take room in a snapshot")
 	}
 }
 
 func TestParseBytesBounds(t *testing.T) {
-	if n, ok := ParseBytes("17179869183gb"); !ok || n != (math.MaxUint64>>30)<<30 {
+	if n, ok := settings.ParseBytes("17179869183gb"); !ok || n != (math.MaxUint64>>30)<<30 {
 		t.Error(n, ok)
 	}
-	if _, ok := ParseBytes("17179869184gb"); ok {
+	if _, ok := settings.ParseBytes("17179869184gb"); ok {
 		t.Error("a number that does not fit was taken")
 	}
 }
 
-func pubsubLimit(s *Settings) uint64 {
+func pubsubLimit(s *settings.Settings) uint64 {
 	_, n := s.BufferLimits(0, 32)
 	return n
 }
@@ -128,7 +130,7 @@ func TestReturns(t *testing.T) {
 		{"drop key:mail:*", "joe", "jobs", false},
 		{"drop key:mail:*", "joe", "mail:1", true},
 	} {
-		s := newSettings(map[string]string{"undelivered-pops": c.text})
+		s := settings.NewSettings(map[string]string{"undelivered-pops": c.text})
 		if got := s.Returns(c.user, bulks("other", c.key)); got != c.want {
 			t.Errorf("%q, user %s, key %s: %v", c.text, c.user, c.key, got)
 		}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -11,10 +12,6 @@ import (
 // have to write to do so: they register, lock jobs, move them and store results. So a request is
 // judged by its effect instead of by its commands, and rolled back if it is refused. Producers get
 // nothing. The others share a fixed headroom above the size at which the shortage began.
-
-// DiskFull is the setting that says that the cluster is out of disk space. The leader sets and
-// removes it, from level 4 on.
-const DiskFull = "disk-full"
 
 // ErrDiskFull is the reply to a write for which there is no disk space.
 var ErrDiskFull = spec.ErrorID("disk-full").Reply()
@@ -49,7 +46,7 @@ const (
 
 var resources = [resourceCount]resource{
 	diskSpace: {
-		short: func(s *State) bool { return s.settings.diskFull },
+		short: func(s *State) bool { return settings.IsDiskFull(s.settings) },
 		// Scripts have their own limit, and are cached even if their request is refused.
 		used:     func(s *State) int64 { return s.Bytes() - int64(s.scripts.bytes) },
 		headroom: func(_ *State, base int64) int64 { return max(base/8, minDiskHeadroom) },

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -24,7 +25,7 @@ type State struct {
 	origins     map[uint64]origin
 	scripts     scripts
 	functions   functions
-	settings    *Settings
+	settings    *settings.Settings
 	users       *acl.Users
 	loading     *loading     // a state that is being loaded; nil for none
 	large       []largeWrite // in the order in which they began
@@ -87,7 +88,7 @@ func NewState() *State { return NewStateAt(0) }
 
 // NewStateAt returns an empty state at a level, for a state that does not come from a log.
 func NewStateAt(level uint64) *State {
-	return &State{keys: keyspace.Empty(), origins: map[uint64]origin{}, settings: noSettings, users: acl.NewUsers(), level: level}
+	return &State{keys: keyspace.Empty(), origins: map[uint64]origin{}, settings: settings.None, users: acl.NewUsers(), level: level}
 }
 
 // Index returns the index of the log entry applied last.
@@ -230,7 +231,7 @@ type Frozen struct {
 	origins    map[uint64]origin
 	scripts    scripts
 	functions  functions
-	settings   *Settings
+	settings   *settings.Settings
 	users      *acl.Users
 	loading    *loading
 	large      []largeWrite

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -161,7 +162,7 @@ func validStream(d *rdb.Stream) bool {
 			return false
 		}
 	}
-	return d.IDMP.Duration <= maxIdmpDuration && d.IDMP.MaxSize <= maxIdmpSize
+	return d.IDMP.Duration <= settings.MaxIdmpDuration && d.IDMP.MaxSize <= settings.MaxIdmpSize
 }
 
 // addStreamState gives s the groups and the IDMP state of a valid description, on top of its own.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -127,7 +128,7 @@ func TestRestoreKeepsDefaultSettings(t *testing.T) {
 	m := newMachine(t)
 	m.oneLine(1, "XADD s 1-1 f v")
 	without := m.do(1, "DUMP", "s").Str
-	m.set(idmpDurationSetting, "77")
+	m.set(settings.IdmpDuration, "77")
 	for payload, want := range map[string]string{without: "idmp-duration 77 ", m.do(1, "DUMP", "s").Str: "idmp-duration 100 "} {
 		m.do(1, "RESTORE", "t", "0", payload, "REPLACE")
 		if got := m.oneLine(1, "XINFO STREAM t"); !strings.Contains(got, want) {
@@ -145,7 +146,7 @@ func TestRestoreRefusesStreamState(t *testing.T) {
 	idmp := func(m rdb.Message) rdb.IDMP { return rdb.IDMP{Duration: 1, MaxSize: 1, Messages: []rdb.Message{m}} }
 	nobody, somebody := []rdb.Pending{{ID: one, Consumer: rdb.NoConsumer}}, []rdb.Pending{{ID: one}}
 	for name, s := range map[string]rdb.Stream{
-		"long duration":    {IDMP: rdb.IDMP{Duration: maxIdmpDuration + 1, MaxSize: 1}},
+		"long duration":    {IDMP: rdb.IDMP{Duration: settings.MaxIdmpDuration + 1, MaxSize: 1}},
 		"no size":          {IDMP: rdb.IDMP{Duration: 1}},
 		"large size":       {IDMP: rdb.IDMP{Duration: 1, MaxSize: 1 << 63}},
 		"no producer":      {IDMP: idmp(rdb.Message{ID: "i", Entry: one})},

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 )
 
@@ -40,7 +41,7 @@ type savepoint struct {
 	now        int64
 	level      uint64
 	functions  functions
-	settings   *Settings
+	settings   *settings.Settings
 	users      *acl.Users
 	loading    *loading
 	large      []largeWrite

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -45,11 +46,11 @@ type scriptMemory struct {
 
 // memoryLimit returns how many bytes the request may hold.
 func (tx *Tx) memoryLimit() int {
-	work := &tx.st.settings.work
-	if work.memory > 0 {
-		return work.memory
+	work := settings.WorkOf(tx.st.settings)
+	if work.Memory > 0 {
+		return work.Memory
 	}
-	if work.nodeMemory == 0 { // the leader has not said yet how much there is
+	if work.NodeMemory == 0 { // the leader has not said yet how much there is
 		return baseMemory
 	}
 	data, large := tx.data(), 0
@@ -58,7 +59,7 @@ func (tx *Tx) memoryLimit() int {
 	}
 	// A quarter of a node is for clients, the log and the runtime, and a third of what the resident
 	// data leave of the rest is for garbage and for errors of the estimates.
-	spare := max((work.nodeMemory/4*3-tx.st.residentAtMost(data)-large)/3*2, leastMemory)
+	spare := max((work.NodeMemory/4*3-tx.st.residentAtMost(data)-large)/3*2, leastMemory)
 	if e := tx.budget.script; e != nil {
 		data = min(data, e.stored.bytes)
 	}
@@ -120,7 +121,7 @@ func (tx *Tx) scriptFits(bytes, margin int) bool {
 // checkReply ends a request if its next reply is too large. It is for replies that take the request
 // past MaxReply. From level 4 on, their strings may be as large as all the data.
 func (tx *Tx) checkReply(values, bytes int) {
-	if !tx.meter.Renews() || values < 0 || bytes < 0 || values > maxWorkLimit || bytes > maxWorkLimit {
+	if !tx.meter.Renews() || values < 0 || bytes < 0 || values > settings.MaxWorkLimit || bytes > settings.MaxWorkLimit {
 		panic(overrun{errReply})
 	}
 	now := int(tx.st.Bytes())

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -16,15 +17,6 @@ var idmpCode = code{
 	"XCFGSET":     xcfgset,
 	"XIDMPRECORD": xidmpRecord,
 }
-
-// The settings with the limits of new streams, and their greatest values.
-const (
-	idmpDurationSetting = "stream-idmp-duration"
-	idmpSizeSetting     = "stream-idmp-maxsize"
-
-	maxIdmpDuration = 86400 // seconds
-	maxIdmpSize     = 10000
-)
 
 // Errors of IDMP, IDMPAUTO, XCFGSET and XIDMPRECORD.
 var (
@@ -168,11 +160,11 @@ func xidmpRecord(tx *Tx, args [][]byte) resp.Value {
 
 // adoptIdmpSettings gives a new stream the limits of the settings, which it keeps if they change.
 func (tx *Tx) adoptIdmpSettings(s *value.Stream) {
-	duration := tx.st.settings.Int(idmpDurationSetting, value.SentDuration)
-	size := tx.st.settings.Int(idmpSizeSetting, value.SentMaxSize)
+	duration := tx.st.settings.Int(settings.IdmpDuration, value.SentDuration)
+	size := tx.st.settings.Int(settings.IdmpSize, value.SentMaxSize)
 	if tx.has(level.IdempotenceRecords) && (duration != value.SentDuration || size != value.SentMaxSize) {
 		// A restored backup may have any values.
-		s.Producers.Configure(min(max(duration, 1), maxIdmpDuration), int(min(max(size, 1), maxIdmpSize)))
+		s.Producers.Configure(min(max(duration, 1), settings.MaxIdmpDuration), int(min(max(size, 1), settings.MaxIdmpSize)))
 	}
 }
 
@@ -183,9 +175,9 @@ func parseXCfgSet(args [][]byte) (duration, maxSize int64, fail resp.Value) {
 		return 0, 0, errCfgNone
 	}
 	for ; len(args) > 0; args = args[2:] {
-		to, most, out := &duration, int64(maxIdmpDuration), errCfgDuration
+		to, most, out := &duration, int64(settings.MaxIdmpDuration), errCfgDuration
 		if resp.Is(args[0], "IDMP-MAXSIZE") {
-			to, most, out = &maxSize, maxIdmpSize, errCfgMaxSize
+			to, most, out = &maxSize, settings.MaxIdmpSize, errCfgMaxSize
 		} else if !resp.Is(args[0], "IDMP-DURATION") {
 			return 0, 0, errSyntax
 		}

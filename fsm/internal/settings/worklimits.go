@@ -1,4 +1,4 @@
-package fsm
+package settings
 
 import (
 	"errors"
@@ -15,30 +15,30 @@ import (
 // does in ten seconds.
 const DefaultWorkLimit = 10_000_000_000
 
-// maxWorkLimit bounds work-limit and work-memory, so that sums of them cannot overflow.
-const maxWorkLimit = 1_000_000_000_000_000
+// MaxWorkLimit bounds work-limit and work-memory, so that sums of them cannot overflow.
+const MaxWorkLimit = 1_000_000_000_000_000
 
 // NodeMemory is the setting with the memory of the cluster's smallest member, in bytes. The leader
 // keeps it up to date. What a request may hold follows from it, unless work-memory is set.
 const NodeMemory = "node-memory"
 
-// workLimits are the settings that limit a request, from level 4 on.
-type workLimits struct {
-	all        int            // steps
+// Work are the settings that limit a request, from level 4 on.
+type Work struct {
+	Steps      int            // steps
 	users      map[string]int // exceptions
-	memory     int            // bytes; 0 derives them from nodeMemory
-	nodeMemory int            // bytes; 0 if not known
+	Memory     int            // bytes; 0 derives them from NodeMemory
+	NodeMemory int            // bytes; 0 if not known
 }
 
 // workLimitsOf reads the settings. A value that it cannot read counts as not set.
-func workLimitsOf(values map[string]string) workLimits {
+func workLimitsOf(values map[string]string) Work {
 	w, err := readWorkLimit(values["work-limit"])
 	if err != nil {
-		w = workLimits{all: DefaultWorkLimit}
+		w = Work{Steps: DefaultWorkLimit}
 	}
 	memory, _ := ParseBytes(values["work-memory"])
 	nodeMemory, _ := ParseBytes(values[NodeMemory])
-	w.memory, w.nodeMemory = int(min(memory, maxWorkLimit)), int(min(nodeMemory, maxWorkLimit))
+	w.Memory, w.NodeMemory = int(min(memory, MaxWorkLimit)), int(min(nodeMemory, MaxWorkLimit))
 	return w
 }
 
@@ -48,14 +48,14 @@ func (s *Settings) WorkLimit(user string) int { return s.work.users[user] }
 var errWorkLimitSyntax = errors.New("argument must be a number of steps, and then user:NAME=STEPS for each user with another limit")
 
 // readWorkLimit reads the setting work-limit. The limit for everybody may be left out.
-func readWorkLimit(text string) (w workLimits, err error) {
-	w.all = DefaultWorkLimit
+func readWorkLimit(text string) (w Work, err error) {
+	w.Steps = DefaultWorkLimit
 	words := strings.Fields(text)
 	if len(words) == 0 {
 		return w, errWorkLimitSyntax
 	}
 	if !strings.HasPrefix(words[0], "user:") {
-		if w.all, err = stepsOf(words[0]); err != nil {
+		if w.Steps, err = stepsOf(words[0]); err != nil {
 			return w, err
 		}
 		words = words[1:]
@@ -79,8 +79,8 @@ func stepsOf(text string) (int, error) {
 	switch n, ok := ParseBytes(text); {
 	case !ok || strings.HasSuffix(strings.ToLower(text), "b"):
 		return 0, errWorkLimitSyntax
-	case n < cost.Limit || n > maxWorkLimit:
-		return 0, fmt.Errorf("a number of steps must be between %d and %d inclusive", cost.Limit, maxWorkLimit)
+	case n < cost.Limit || n > MaxWorkLimit:
+		return 0, fmt.Errorf("a number of steps must be between %d and %d inclusive", cost.Limit, MaxWorkLimit)
 	default:
 		return int(n), nil
 	}
@@ -91,7 +91,7 @@ func parseWorkLimit(text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	words := []string{strconv.Itoa(w.all)}
+	words := []string{strconv.Itoa(w.Steps)}
 	for _, name := range slices.Sorted(maps.Keys(w.users)) {
 		words = append(words, "user:"+name+"="+strconv.Itoa(w.users[name]))
 	}

@@ -1,0 +1,248 @@
+package settings
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/value"
+)
+
+// MemoryFlag is the setting with the leader's --max-memory, so that all nodes use the same
+// limit. A maxmemory of CONFIG SET has precedence.
+const MemoryFlag = "maxmemory-flag"
+
+// Settings of a cluster that takes the place of a Redis under Sentinel, from level 5 on.
+const (
+	SentinelName  = "sentinel-name"  // the group's name, under which Sentinel clients find the cluster
+	SentinelSaved = "sentinel-saved" // what trivet cutover needs to give the group back to its Sentinels
+)
+
+// Unset is the value that removes a setting, so that the node's flag or the default
+// applies again.
+const Unset = "default"
+
+// ErrUnknownSetting says that a setting does not exist or cannot be changed.
+var ErrUnknownSetting = errors.New("unknown setting")
+
+// Settings are the values of CONFIG SET, the same on all nodes. They are immutable: a
+// change makes new ones.
+type Settings struct {
+	Values map[string]string
+	memory uint64 // maxmemory in bytes, 0 for no limit
+	notify notify.Events
+	drops  dropped
+	work   Work
+
+	diskFull bool // see DiskFull
+}
+
+var None = &Settings{work: workLimitsOf(nil)}
+
+// Limits of the lengths of logs that a node keeps in memory. Older versions accepted larger
+// values, which count as these.
+const (
+	MaxSlow   = 10_000 // slowlog-max-len: an entry has up to 5 KB
+	MaxDenied = 1_000  // acllog-max-len: the same
+)
+
+// Get returns a setting's value in canonical form, and whether it is set.
+func (s *Settings) Get(name string) (value string, ok bool) {
+	value, ok = s.Values[name]
+	return value, ok
+}
+
+// Int returns the value of an integer setting, or otherwise if it is not set.
+func (s *Settings) Int(name string, otherwise int64) int64 {
+	if n, ok := num.Parse([]byte(s.Values[name])); ok {
+		return n
+	}
+	return otherwise
+}
+
+// MaxMemory returns the limit of the data in bytes, 0 for none.
+func (s *Settings) MaxMemory() uint64 { return s.memory }
+
+// Misses reports whether missing keys are notified.
+func (s *Settings) Misses() bool { return s.notify&notify.Miss != 0 }
+
+// With returns a copy with pairs of names and values added or replaced.
+func With(s *Settings, pairs [][]byte) *Settings {
+	values := maps.Clone(s.Values)
+	if values == nil {
+		values = map[string]string{}
+	}
+	for i := 0; i+1 < len(pairs); i += 2 {
+		name, value := string(pairs[i]), string(pairs[i+1])
+		if value == Unset {
+			delete(values, name)
+		} else {
+			values[name] = value
+		}
+	}
+	return NewSettings(values)
+}
+
+// NewSettings parses the settings that the state itself uses. It ignores a value that this
+// version cannot read, but keeps it for newer ones.
+func NewSettings(values map[string]string) *Settings {
+	if len(values) == 0 {
+		return None
+	}
+	s := &Settings{Values: values, work: workLimitsOf(values)}
+	limit, ok := values["maxmemory"]
+	if !ok {
+		limit = values[MemoryFlag]
+	}
+	s.memory, _ = ParseBytes(limit)
+	_, s.diskFull = values[DiskFull]
+	s.notify, _ = notify.Parse(values["notify-keyspace-events"])
+	s.drops, _ = readDropped(values["undelivered-pops"])
+	return s
+}
+
+// BufferLimits returns client-output-buffer-limit for the two limits that trivet has: the
+// bytes that may be buffered for a normal client and for a subscriber. Replicas are not
+// clients here.
+func BufferLimits(normal, pubsub uint64) string {
+	return fmt.Sprintf("normal %d 0 0 slave 0 0 0 pubsub %d 0 0", normal, pubsub)
+}
+
+// BufferLimits returns how many bytes may be buffered for a normal client and for a
+// subscriber. The arguments are the defaults.
+func (s *Settings) BufferLimits(normal, pubsub uint64) (uint64, uint64) {
+	words := strings.Fields(s.Values["client-output-buffer-limit"])
+	limit := func(class string, otherwise uint64) uint64 {
+		if i := slices.Index(words, class); i >= 0 && i+1 < len(words) {
+			if n, ok := ParseBytes(words[i+1]); ok {
+				return n
+			}
+		}
+		return otherwise
+	}
+	return limit("normal", normal), limit("pubsub", pubsub)
+}
+
+func (e settingError) Error() string { return string(e) }
+
+// Empty reports whether nothing is set.
+func Empty(s *Settings) bool { return len(s.Values) == 0 }
+
+// Encode writes settings that are not empty.
+func Encode(e *value.Encoder, s *Settings) {
+	values := s.Values
+	e.Uvarint(uint64(len(values)))
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		e.String(name)
+		e.String(values[name])
+	}
+}
+
+// Decode reads what Encode wrote. Before are the settings so far, which must be empty.
+func Decode(d *value.Decoder, before *Settings) *Settings {
+	values, last := map[string]string{}, ""
+	n := d.Uvarint()
+	all := n
+	if n == 0 || !Empty(before) {
+		d.Fail("list of settings that is empty or comes twice")
+	}
+	for ; n > 0 && d.Err == nil; n-- {
+		name := d.String()
+		if value := d.String(); n < all && name <= last || value == Unset {
+			d.Fail("list of settings that is out of order")
+		} else {
+			values[name] = value
+		}
+		last = name
+	}
+	return NewSettings(values)
+}
+
+// DiskFull is the setting that says that the cluster is out of disk space. The leader sets and
+// removes it, from level 4 on.
+const DiskFull = "disk-full"
+
+// MayBeCold reports whether so many bytes of data are too many for the smallest member's memory. Strings
+// that are taken from the state may then be copies.
+func (s *Settings) MayBeCold(data int64) bool {
+	return s.work.NodeMemory > 0 && data > int64(s.work.NodeMemory/keyspace.ResidentShare)
+}
+
+// PubSubLimit returns how many bytes may be buffered for a subscriber, or otherwise if that is not set.
+//
+// Deprecated: Use [Settings.BufferLimits].
+func (s *Settings) PubSubLimit(otherwise uint64) uint64 {
+	_, limit := s.BufferLimits(0, otherwise)
+	return limit
+}
+
+// isShared reports whether a standby gets a setting from its primary.
+func isShared(name string) bool {
+	switch name {
+	case "maxmemory", "maxmemory-clients", "work-memory", "maxclients", "protected-mode", SentinelName, SentinelSaved:
+		return false
+	}
+	return slices.ContainsFunc(knownSettings, func(s setting) bool { return s.name == name })
+}
+
+// Shared returns those pairs of names and values that are shared.
+func Shared(pairs [][]byte) (shared [][]byte) {
+	for ; len(pairs) > 1; pairs = pairs[2:] {
+		if isShared(string(pairs[0])) {
+			shared = append(shared, pairs[:2]...)
+		}
+	}
+	return shared
+}
+
+// ForStandby returns the shared settings of a primary, with the standby's own for the rest.
+func ForStandby(own, primary *Settings) *Settings {
+	values := maps.Clone(own.Values)
+	if values == nil {
+		values = map[string]string{}
+	}
+	maps.DeleteFunc(values, func(name, _ string) bool { return isShared(name) })
+	for name, text := range primary.Values {
+		if isShared(name) {
+			values[name] = text
+		}
+	}
+	return NewSettings(values)
+}
+
+// Changes lists the settings that differ, as name=value. It leaves out what the nodes record about their machines.
+func Changes(before, after *Settings) (changes []string) {
+	compare := func(name string) {
+		was, wasSet := before.Get(name)
+		switch now, set := after.Get(name); {
+		case now == was && set == wasSet:
+		case set:
+			changes = append(changes, name+"="+now)
+		default:
+			changes = append(changes, name+"="+Unset)
+		}
+	}
+	for _, s := range knownSettings {
+		compare(s.name)
+	}
+	compare(MemoryFlag)
+	return changes
+}
+
+// EventsOf returns the setting notify-keyspace-events. Like the next ones it is a function, since package fsm
+// would publish a method.
+func EventsOf(s *Settings) notify.Events { return s.notify }
+
+// WorkOf returns the limits of a request.
+func WorkOf(s *Settings) *Work { return &s.work }
+
+// NodeMemoryOf returns the memory of the smallest member in bytes, or 0 if that is not known.
+func NodeMemoryOf(s *Settings) int { return s.work.NodeMemory }
+
+// IsDiskFull reports whether DiskFull is set.
+func IsDiskFull(s *Settings) bool { return s.diskFull }
