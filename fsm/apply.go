@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -438,7 +439,7 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 	}
 	s.reclaim()
 	if tx.refuses(c) {
-		*reply = errOOM
+		*reply = errs.OOM
 		return nil
 	}
 	tx.typed, tx.reads = s.typed, c.Flags&spec.Read != 0

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -82,7 +83,7 @@ func parseFieldOps(args [][]byte) (ops []fieldOp, fail resp.Value) {
 			args = args[2:]
 			continue
 		default:
-			return nil, errSyntax
+			return nil, errs.Syntax
 		}
 		if fail := op.parse(args[1:used]); fail.IsError() {
 			return nil, fail
@@ -121,7 +122,7 @@ func (op *fieldOp) parse(args [][]byte) resp.Value {
 		return errBitOffset
 	}
 	if op.n, ok = num.Parse(args[2]); !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	return resp.Nil
 }

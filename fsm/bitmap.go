@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -64,7 +65,7 @@ func setBit(tx *Tx, args [][]byte) resp.Value {
 	}
 	o := tx.get(args[1])
 	if !keyspace.IsString(o) {
-		return errWrongType
+		return errs.WrongType
 	}
 	t, i := o.Text(), int(at>>3)
 	b, mask := byte(0), byte(0x80)>>(at&7)
@@ -135,7 +136,7 @@ func bitRangeOf(start, end, unit int64, size int) bitRange {
 func checkCountRange(args [][]byte) resp.Value {
 	switch {
 	case len(args) == 1 || len(args) > 3:
-		return errSyntax
+		return errs.Syntax
 	case len(args) > 0:
 		if _, _, fail := parseInterval(args); fail.IsError() {
 			return fail
@@ -160,12 +161,12 @@ func bitCount(tx *Tx, args [][]byte) resp.Value {
 	case len(args) == 2:
 		return resp.Int(tx.countBits(t, bitRange{0, int64(t.Len()) * 8}))
 	case len(args) != 4 && len(args) != 5:
-		return errSyntax
+		return errs.Syntax
 	}
 	start, ok1 := num.Parse(args[2])
 	end, ok2 := num.Parse(args[3])
 	if !ok1 || !ok2 {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	if start < 0 && end < 0 && start > end {
 		return resp.Int(0)
@@ -174,7 +175,7 @@ func bitCount(tx *Tx, args [][]byte) resp.Value {
 	if len(args) == 5 {
 		var ok bool
 		if unit, ok = parseBitUnit(args[4]); !ok {
-			return errSyntax
+			return errs.Syntax
 		}
 	}
 	return resp.Int(tx.countBits(t, bitRangeOf(start, end, unit, t.Len())))
@@ -261,7 +262,7 @@ func bitPos(tx *Tx, args [][]byte) resp.Value {
 	n, ok := num.Parse(args[2])
 	switch {
 	case !ok:
-		return errNotInteger
+		return errs.NotInteger
 	case n != 0 && n != 1:
 		return errBitArgument
 	}
@@ -301,21 +302,21 @@ func bitPos(tx *Tx, args [][]byte) resp.Value {
 func parseBitRange(args [][]byte, size int) (r bitRange, fail resp.Value) {
 	start, end, unit, ok := int64(0), int64(-1), int64(8), true
 	if len(args) > 3 {
-		return r, errSyntax
+		return r, errs.Syntax
 	}
 	if len(args) > 0 {
 		if start, ok = num.Parse(args[0]); !ok {
-			return r, errNotInteger
+			return r, errs.NotInteger
 		}
 	}
 	if len(args) > 2 {
 		if unit, ok = parseBitUnit(args[2]); !ok {
-			return r, errSyntax
+			return r, errs.Syntax
 		}
 	}
 	if len(args) > 1 {
 		if end, ok = num.Parse(args[1]); !ok {
-			return r, errNotInteger
+			return r, errs.NotInteger
 		}
 	}
 	return bitRangeOf(start, end, unit, size), resp.Nil

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -18,7 +19,7 @@ func bitOp(tx *Tx, args [][]byte) resp.Value {
 	do := bitOperationOf(args[1])
 	switch {
 	case do == 0, do > bitNot && !tx.has(level.BitOperators):
-		return errSyntax
+		return errs.Syntax
 	case do == bitNot && len(args) != 4:
 		return errBitNot
 	case do.firstApart() && len(args) < 5:

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -122,7 +123,7 @@ func attempt(name string) func(*Tx, [][]byte) resp.Value {
 	b := blockers[name]
 	return func(tx *Tx, args [][]byte) resp.Value {
 		w, fail := b.parse(args)
-		if fail.Str == errCount.Str && !tx.has(level.Redis8Arguments) && (name == "BLMPOP" || name == "BZMPOP") {
+		if fail.Str == errs.Count.Str && !tx.has(level.Redis8Arguments) && (name == "BLMPOP" || name == "BZMPOP") {
 			n, _ := num.Parse(args[2])
 			_, fail = parsePopCount(args[4+n:], false)
 		}
@@ -139,7 +140,7 @@ func attempt(name string) func(*Tx, [][]byte) resp.Value {
 				tx.st.noteTake()
 				return v
 			case kind != WaitNone && !woken:
-				return errWrongType
+				return errs.WrongType
 			}
 		}
 		return b.null
@@ -188,14 +189,14 @@ func timeoutThenCount(kind WaitKind, wheres ...string) func([][]byte) (Wait, res
 	return func(args [][]byte) (w Wait, fail resp.Value) {
 		n, ok := num.Parse(args[2])
 		if !ok || n <= 0 {
-			return w, errNumKeys
+			return w, errs.NumKeys
 		}
 		if n > int64(len(args)-4) {
-			return w, errSyntax
+			return w, errs.Syntax
 		}
 		rest := args[3+n:]
 		if !resp.Is(rest[0], wheres[0]) && !resp.Is(rest[0], wheres[1]) {
-			return w, errSyntax
+			return w, errs.Syntax
 		}
 		if _, fail := parsePopCount(rest[1:], true); fail.IsError() {
 			return w, fail
@@ -208,7 +209,7 @@ func timeoutThenCount(kind WaitKind, wheres ...string) func([][]byte) (Wait, res
 func parseBLMove(args [][]byte) (w Wait, fail resp.Value) {
 	for _, where := range args[3:5] {
 		if !resp.Is(where, "LEFT") && !resp.Is(where, "RIGHT") {
-			return w, errSyntax
+			return w, errs.Syntax
 		}
 	}
 	ms, fail := parseTimeout(args[5])
@@ -225,11 +226,11 @@ func parseTimeout(arg []byte) (ms int64, fail resp.Value) {
 	f, _, ok := strtod(string(arg))
 	switch f = math.Ceil(f * 1000); {
 	case !ok || len(arg) == 0:
-		return 0, errTimeout
+		return 0, errs.Timeout
 	case f < 0:
-		return 0, errTimeoutNegative
+		return 0, errs.TimeoutNegative
 	case f >= math.MaxInt64:
-		return 0, errTimeoutRange
+		return 0, errs.TimeoutRange
 	}
 	return int64(f), resp.Nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -99,10 +100,10 @@ func TestWoken(t *testing.T) {
 		}
 	}
 	// It is for one command, and a destination of a wrong type is an error still.
-	if v := applied(t, s, 1, "TX|WOKEN", "BLPOP none 0", "BLPOP s 0"); v.Str != errWrongType.Str {
+	if v := applied(t, s, 1, "TX|WOKEN", "BLPOP none 0", "BLPOP s 0"); v.Str != errs.WrongType.Str {
 		t.Errorf("the second command: %s", show(v))
 	}
-	if v := applied(t, s, 1, "TX|WOKEN", "BLMOVE q s LEFT LEFT 0"); v.Str != errWrongType.Str {
+	if v := applied(t, s, 1, "TX|WOKEN", "BLMOVE q s LEFT LEFT 0"); v.Str != errs.WrongType.Str {
 		t.Errorf("to a wrong type: %s", show(v))
 	}
 }
@@ -152,9 +153,9 @@ func TestTimeouts(t *testing.T) {
 		}
 	}
 	for arg, want := range map[string]resp.Value{
-		"": errTimeout, "x": errTimeout, " 1": errTimeout, "1 ": errTimeout, "1_0": errTimeout, "nan": errTimeout,
-		"-1": errTimeoutNegative, "-inf": errTimeoutNegative,
-		"inf": errTimeoutRange, "1e400": errTimeoutRange, fmt.Sprint(math.MaxInt64): errTimeoutRange,
+		"": errs.Timeout, "x": errs.Timeout, " 1": errs.Timeout, "1 ": errs.Timeout, "1_0": errs.Timeout, "nan": errs.Timeout,
+		"-1": errs.TimeoutNegative, "-inf": errs.TimeoutNegative,
+		"inf": errs.TimeoutRange, "1e400": errs.TimeoutRange, fmt.Sprint(math.MaxInt64): errs.TimeoutRange,
 	} {
 		if _, fail := parseTimeout([]byte(arg)); fail.Str != want.Str {
 			t.Errorf("%q: %q, want %q", arg, fail.Str, want.Str)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/resp"
@@ -51,7 +52,7 @@ func classicSet(tx *Tx, args [][]byte) resp.Value {
 
 func classicMSet(tx *Tx, args [][]byte) resp.Value {
 	if len(args)%2 == 0 {
-		return errArity("mset")
+		return errs.Arity("mset")
 	}
 	tx.Charge(cost.Times(len(args)/2, cost.Insert))
 	objects := make([]*keyspace.Object, 0, len(args)/2)

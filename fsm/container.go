@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -15,7 +16,7 @@ func view[C value.Container](tx *Tx, key []byte, k keyspace.Kind) (c C, ok bool,
 	case o == nil || o.Kind != k && tx.holdsNone(o, k):
 		return c, false, resp.Nil
 	case o.Kind != k:
-		return c, false, errWrongType
+		return c, false, errs.WrongType
 	}
 	return o.Value().(C), true, resp.Nil
 }
@@ -27,7 +28,7 @@ func (tx *Tx) lengthAt(key []byte, k keyspace.Kind) resp.Value {
 	case o == nil || o.Kind != k && tx.holdsNone(o, k):
 		return resp.Int(0)
 	case o.Kind != k:
-		return errWrongType
+		return errs.WrongType
 	case o.FieldsExpire():
 		return resp.Int(int64(tx.hashIn(o).Size()))
 	}
@@ -46,7 +47,7 @@ func change[C value.Container](tx *Tx, key []byte, k keyspace.Kind) (c C, fail r
 	case o == nil || o.Kind != k && tx.holdsNone(o, k):
 		o = tx.begin(key, o, k)
 	case o.Kind != k:
-		return c, errWrongType
+		return c, errs.WrongType
 	default:
 		o = tx.edit(key, o)
 	}

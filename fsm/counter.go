@@ -6,11 +6,14 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
+
+var errDecrement = resp.Err("ERR decrement would overflow")
 
 func incr(tx *Tx, args [][]byte) resp.Value { return addTo(tx, args[1], 1) }
 func decr(tx *Tx, args [][]byte) resp.Value { return addTo(tx, args[1], -1) }
@@ -18,7 +21,7 @@ func decr(tx *Tx, args [][]byte) resp.Value { return addTo(tx, args[1], -1) }
 func incrBy(tx *Tx, args [][]byte) resp.Value {
 	n, ok := num.Parse(args[2])
 	if !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	return addTo(tx, args[1], n)
 }
@@ -27,7 +30,7 @@ func decrBy(tx *Tx, args [][]byte) resp.Value {
 	n, ok := num.Parse(args[2])
 	switch {
 	case !ok:
-		return errNotInteger
+		return errs.NotInteger
 	case n == math.MinInt64:
 		return errDecrement
 	}
@@ -39,18 +42,18 @@ func decrBy(tx *Tx, args [][]byte) resp.Value {
 func addTo(tx *Tx, key []byte, n int64) resp.Value {
 	o := tx.get(key)
 	if !keyspace.IsString(o) {
-		return errWrongType
+		return errs.WrongType
 	}
 	old := int64(0)
 	if o != nil {
 		var ok bool
 		if old, ok = o.Integer(); !ok {
-			return errNotInteger
+			return errs.NotInteger
 		}
 	}
 	sum, ok := num.Add(old, n)
 	if !ok {
-		return errOverflow
+		return errs.Overflow
 	}
 	if o == nil {
 		tx.put(key, &keyspace.Object{Str: num.Format(sum)})
@@ -121,7 +124,7 @@ func formatFloat(f *big.Float) string {
 func incrByFloat(tx *Tx, args [][]byte) resp.Value {
 	o := tx.get(args[1])
 	if !keyspace.IsString(o) {
-		return errWrongType
+		return errs.WrongType
 	}
 	text := "0"
 	if o != nil {
@@ -132,13 +135,13 @@ func incrByFloat(tx *Tx, args [][]byte) resp.Value {
 	by, byFinite, byOK := parseFloat(args[2])
 	switch {
 	case !ok || !byOK:
-		return errNotFloat
+		return errs.NotFloat
 	case !finite || !byFinite:
-		return errNaN
+		return errs.NaN
 	}
 	f := new(big.Float).SetPrec(floatBits).Add(old, by)
 	if f.MantExp(nil) > maxFloatExp {
-		return errNaN
+		return errs.NaN
 	}
 	sum := formatFloat(f)
 	if o == nil {

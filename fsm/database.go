@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -22,8 +23,9 @@ var databaseCode = code{
 }
 
 var (
-	errFirstDB  = resp.Err("ERR invalid first DB index")
-	errSecondDB = resp.Err("ERR invalid second DB index")
+	errSameObject = resp.Err("ERR source and destination objects are the same")
+	errFirstDB    = resp.Err("ERR invalid first DB index")
+	errSecondDB   = resp.Err("ERR invalid second DB index")
 )
 
 func dbSize(tx *Tx, _ [][]byte) resp.Value { return resp.Int(int64(tx.keys().Len())) }
@@ -36,7 +38,7 @@ func flushMode(args [][]byte) bool {
 
 func flushDB(tx *Tx, args [][]byte) resp.Value {
 	if !flushMode(args) {
-		return errSyntax
+		return errs.Syntax
 	}
 	tx.Charge(keyspace.ClearWork)
 	tx.forgetDeliveries(tx.db)
@@ -46,7 +48,7 @@ func flushDB(tx *Tx, args [][]byte) resp.Value {
 
 func flushAll(tx *Tx, args [][]byte) resp.Value {
 	if !flushMode(args) {
-		return errSyntax
+		return errs.Syntax
 	}
 	tx.Charge(keyspace.Databases * keyspace.ClearWork)
 	for db := range keyspace.Databases {
@@ -60,7 +62,7 @@ func flushAll(tx *Tx, args [][]byte) resp.Value {
 // moveKey changes tx.db for a while, as reads, writes and notifications go to the
 // database there.
 func moveKey(tx *Tx, args [][]byte) resp.Value {
-	db, fail := parseDB(args[2], errNotInteger, errInt32)
+	db, fail := parseDB(args[2], errs.NotInteger, errs.Int32)
 	switch {
 	case fail.IsError():
 		return fail
@@ -91,7 +93,7 @@ func moveKey(tx *Tx, args [][]byte) resp.Value {
 // swapDB swaps the contents of two databases. Clients stay in theirs.
 func swapDB(tx *Tx, args [][]byte) resp.Value {
 	first, fail := parseDB(args[1], errFirstDB, errFirstDB)
-	if fail.IsError() && fail.Str != errDBIndex.Str {
+	if fail.IsError() && fail.Str != errs.DBIndex.Str {
 		return fail
 	}
 	second, fail2 := parseDB(args[2], errSecondDB, errSecondDB)
@@ -128,11 +130,11 @@ func parseCopyOptions(tx *Tx, args [][]byte) (opt copyOptions, fail resp.Value) 
 			opt.replace = true
 		case resp.Is(args[i], "DB") && i+1 < len(args):
 			i++
-			if opt.db, fail = parseDB(args[i], errNotInteger, errInt32); fail.IsError() {
+			if opt.db, fail = parseDB(args[i], errs.NotInteger, errs.Int32); fail.IsError() {
 				return opt, fail
 			}
 		default:
-			return opt, errSyntax
+			return opt, errs.Syntax
 		}
 	}
 	return opt, resp.Nil
@@ -189,7 +191,7 @@ func parseDB(arg []byte, notInteger, tooLarge resp.Value) (int, resp.Value) {
 	case n < math.MinInt32 || n > math.MaxInt32:
 		return 0, tooLarge
 	case n < 0 || n >= keyspace.Databases:
-		return 0, errDBIndex
+		return 0, errs.DBIndex
 	default:
 		return int(n), resp.Nil
 	}

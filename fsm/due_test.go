@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -181,7 +182,7 @@ func TestExpiredDataMakesRoom(t *testing.T) {
 		m := machineWith(t, b, 6000)
 		limit := m.st.Bytes() / 2
 		m.do(1, "SETTINGS|SET", "maxmemory", fmt.Sprint(limit))
-		if v := m.do(1, "SET", "k", "v"); v.Str != errOOM.Str {
+		if v := m.do(1, "SET", "k", "v"); v.Str != errs.OOM.Str {
 			t.Fatalf("%s: before the deadline: %+v", b.name, v)
 		}
 		if v := m.do(100, "SET", "k", "v"); v.IsError() {

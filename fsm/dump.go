@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -105,7 +106,7 @@ func (tx *Tx) parseRestoreOptions(args [][]byte) (opt restoreOptions, fail resp.
 			n, ok := num.Parse(args[i])
 			switch {
 			case !ok:
-				return opt, errNotInteger
+				return opt, errs.NotInteger
 			case n < 0:
 				return opt, errRestoreIdle
 			}
@@ -115,13 +116,13 @@ func (tx *Tx) parseRestoreOptions(args [][]byte) (opt restoreOptions, fail resp.
 			n, ok := num.Parse(args[i])
 			switch {
 			case !ok:
-				return opt, errNotInteger
+				return opt, errs.NotInteger
 			case n < 0 || n > 255:
 				return opt, errRestoreFreq
 			}
 			freq = true
 		default:
-			return opt, errSyntax
+			return opt, errs.Syntax
 		}
 	}
 	return opt, resp.Nil
@@ -139,7 +140,7 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 	at, ok := num.Parse(args[2])
 	switch {
 	case !ok:
-		return errNotInteger
+		return errs.NotInteger
 	case at < 0:
 		return errRestoreTTL
 	case opt.merge && at != 0:

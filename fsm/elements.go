@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -31,7 +32,7 @@ func (tx *Tx) listed(c value.Container, small bool) bool {
 func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.Container, *value.Dict[V], resp.Value), values int, show func(to []resp.Value, r *room, e *value.Entry[V], opt *scanOptions) []resp.Value) resp.Value {
 	cursor, ok := parseCursor(tx, args[2])
 	if !ok {
-		return errCursor
+		return errs.Cursor
 	}
 	c, d, fail := find()
 	switch {
@@ -125,7 +126,7 @@ func sscan(tx *Tx, args [][]byte) resp.Value {
 func (tx *Tx) draws(n int, count int64, values int) (drawn int, r room, fail resp.Value) {
 	switch {
 	case count < -maxDraws:
-		return 0, r, errOutOfRange
+		return 0, r, errs.OutOfRange
 	case count < 0:
 		drawn = int(-count)
 	default:
@@ -166,9 +167,9 @@ func (tx *Tx) draw(n int, count int64, f func(place int)) {
 func parseDraws(arg []byte) (int64, resp.Value) {
 	switch n, ok := num.Parse(arg); {
 	case !ok:
-		return 0, errNotInteger
+		return 0, errs.NotInteger
 	case n == math.MinInt64:
-		return 0, errRange
+		return 0, errs.Range
 	default:
 		return n, resp.Nil
 	}
@@ -190,9 +191,9 @@ func hrandField(tx *Tx, args [][]byte) resp.Value {
 	withValues := len(args) == 4 && resp.Is(args[3], "WITHVALUES")
 	switch {
 	case len(args) > 3 && !withValues:
-		return errSyntax
+		return errs.Syntax
 	case withValues && (count < -math.MaxInt64/2 || count > math.MaxInt64/2):
-		return errOutOfRange
+		return errs.OutOfRange
 	}
 	view, ok, fail := tx.hash(args[1])
 	if !ok {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -72,7 +73,7 @@ func feedKeep(tx *Tx, args [][]byte) resp.Value {
 	s := tx.st
 	switch {
 	case !tx.has(level.Replication):
-		return errSyntax
+		return errs.Syntax
 	case len(args[1]) > 0 && string(args[1]) != s.feed.ID: // that stream has ended
 	case s.link.Loading:
 		return errFeedSyncing
@@ -93,7 +94,7 @@ func feedOpen(tx *Tx, args [][]byte) resp.Value {
 	s, cluster := tx.st, string(args[1])
 	switch {
 	case !tx.has(level.FeedIdentity) || cluster == "" || len(cluster) > maxClusterID:
-		return errSyntax
+		return errs.Syntax
 	case s.feed.cluster != "" && s.feed.cluster != cluster:
 		s.effects.ending = cutOff
 		return errFeedRecovered

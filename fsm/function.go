@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/rdb"
@@ -36,7 +37,7 @@ func (tx *Tx) fcall(args [][]byte, readOnly bool) resp.Value {
 	}
 	keys, argv, fail := scriptArgs(args)
 	switch noWrites := f.Flags&lua.NoWrites != 0; {
-	case fail.Str == errNotInteger.Str:
+	case fail.Str == errs.NotInteger.Str:
 		return errFunctionKeys
 	case fail.IsError():
 		return fail
@@ -47,7 +48,7 @@ func (tx *Tx) fcall(args [][]byte, readOnly bool) resp.Value {
 	}
 	full := !readOnly && f.Flags&lua.AllowOOM == 0 && tx.full()
 	if full {
-		return errOOM
+		return errs.OOM
 	}
 	tx.chargeArguments(keys, argv)
 	if tx.write { // reads run concurrently
@@ -183,9 +184,9 @@ var (
 // name.
 func (tx *Tx) errFunctionSyntax(name string, args [][]byte) resp.Value {
 	if !tx.has(level.Redis72Errors) {
-		return errSubcommandArgs("FUNCTION", []byte(name))
+		return errs.SubcommandArgs("FUNCTION", []byte(name))
 	}
-	return errSubcommandArgs("FUNCTION", args[1])
+	return errs.SubcommandArgs("FUNCTION", args[1])
 }
 
 // maxLibraryBytes bounds the code in one FUNCTION RESTORE.

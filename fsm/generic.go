@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -76,14 +77,14 @@ func parseExpireConditions(args [][]byte) (c expireConditions, fail resp.Value) 
 		case resp.Is(arg, "LT"):
 			c.lt = true
 		default:
-			return c, errUnsupported(arg)
+			return c, errs.Unsupported(arg)
 		}
 	}
 	switch {
 	case c.nx && (c.xx || c.gt || c.lt):
-		return c, errExpireNX
+		return c, errs.ExpireNX
 	case c.gt && c.lt:
-		return c, errExpireGTLT
+		return c, errs.ExpireGTLT
 	}
 	return c, resp.Nil
 }
@@ -105,11 +106,11 @@ func expire(tx *Tx, args [][]byte) resp.Value {
 	}
 	n, ok := num.Parse(args[2])
 	if !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	at, ok := deadlineOf(tx, n, name[0] != 'p', !strings.HasSuffix(name, "at"))
 	if !ok {
-		return errExpireTime(name)
+		return errs.ExpireTime(name)
 	}
 	tx.Charge(cost.Insert)
 	o := tx.get(args[1])
@@ -169,7 +170,7 @@ func pexpireTime(tx *Tx, args [][]byte) resp.Value {
 
 func rename(tx *Tx, args [][]byte) resp.Value {
 	if !move(tx, args[1], args[2]) {
-		return errNoSuchKey
+		return errs.NoSuchKey
 	}
 	return resp.OK
 }
@@ -177,7 +178,7 @@ func rename(tx *Tx, args [][]byte) resp.Value {
 func renameNX(tx *Tx, args [][]byte) resp.Value {
 	switch {
 	case tx.get(args[1]) == nil:
-		return errNoSuchKey
+		return errs.NoSuchKey
 	case tx.get(args[2]) != nil:
 		return resp.Int(0)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/geo"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -45,7 +46,7 @@ func parsePoint(lon, lat []byte) (p geo.Point, fail resp.Value) {
 	p.Lat, ok2 = parseScore(lat)
 	switch {
 	case !ok1 || !ok2:
-		return p, errNotFloat
+		return p, errs.NotFloat
 	case p.Lon < -geo.MaxLon || p.Lon > geo.MaxLon || p.Lat < -geo.MaxLat || p.Lat > geo.MaxLat:
 		return p, resp.Err(fmt.Sprintf("ERR invalid longitude,latitude pair %s,%s", sixDecimals(p.Lon), sixDecimals(p.Lat)))
 	}
@@ -85,7 +86,7 @@ func geoAdd(tx *Tx, args [][]byte) resp.Value {
 		*flag = true
 	}
 	if len(rest)%3 != 0 || len(rest) == 0 || opt.nx && opt.xx {
-		return errSyntax
+		return errs.Syntax
 	}
 	tx.chargeEach(rest, cost.Lookup)
 	pairs := make([][]byte, 0, len(rest)/3*2)
@@ -122,7 +123,7 @@ func geoDist(tx *Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	default:
-		return errSyntax
+		return errs.Syntax
 	}
 	z, fail := membersAt(tx, args[1])
 	if fail.IsError() {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/geo"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -52,7 +53,7 @@ func (q *geoQuery) parse(args [][]byte, takes geoSyntax, z *value.SortedSet) (fa
 		case fail.IsError():
 			return fail
 		case used == 0:
-			return errSyntax
+			return errs.Syntax
 		}
 		args = args[used:]
 	}
@@ -91,7 +92,7 @@ func (q *geoQuery) parseValue(args [][]byte, takes geoSyntax) (used int, fail re
 	case resp.Is(word, "COUNT"):
 		var ok bool
 		if q.count, ok = num.Parse(args[1]); !ok {
-			return 2, errNotInteger
+			return 2, errs.NotInteger
 		}
 		if q.count <= 0 {
 			return 2, errGeoCount

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -32,6 +33,12 @@ var hashCode = code{
 	"HRANDFIELD":   hrandField,
 }
 
+var (
+	errInfinity  = resp.Err("ERR value is NaN or Infinity")
+	errHashInt   = resp.Err("ERR hash value is not an integer")
+	errHashFloat = resp.Err("ERR hash value is not a float")
+)
+
 // hash returns the hash at a key and whether there is one.
 func (tx *Tx) hash(key []byte) (h hashView, ok bool, fail resp.Value) {
 	o := tx.get(key)
@@ -39,7 +46,7 @@ func (tx *Tx) hash(key []byte) (h hashView, ok bool, fail resp.Value) {
 	case o == nil || o.Kind != keyspace.Hash && tx.holdsNone(o, keyspace.Hash):
 		return h, false, resp.Nil
 	case o.Kind != keyspace.Hash:
-		return h, false, errWrongType
+		return h, false, errs.WrongType
 	}
 	return tx.hashIn(o), true, resp.Nil
 }
@@ -52,7 +59,7 @@ func (tx *Tx) changeHash(key []byte, n int) (h hashView, fail resp.Value) {
 	case o == nil || o.Kind != keyspace.Hash && tx.holdsNone(o, keyspace.Hash):
 		o = tx.begin(key, o, keyspace.Hash)
 	case o.Kind != keyspace.Hash:
-		return h, errWrongType
+		return h, errs.WrongType
 	default:
 		if o.FieldsExpire() {
 			tx.Charge(cost.Times(n, 2*cost.Rank))
@@ -64,7 +71,7 @@ func (tx *Tx) changeHash(key []byte, n int) (h hashView, fail resp.Value) {
 
 func hset(tx *Tx, args [][]byte) resp.Value {
 	if len(args)%2 == 1 {
-		return errArity(strings.ToLower(string(args[0])))
+		return errs.Arity(strings.ToLower(string(args[0])))
 	}
 	if n := tx.chargeEach(args[2:], cost.Insert/2); n > value.LongKeys {
 		h, ok, _ := tx.hash(args[1])
@@ -257,7 +264,7 @@ func hdel(tx *Tx, args [][]byte) resp.Value {
 func hincrBy(tx *Tx, args [][]byte) resp.Value {
 	by, ok := num.Parse(args[3])
 	if !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	value, there, fail := tx.field(args)
 	if fail.IsError() {
@@ -271,7 +278,7 @@ func hincrBy(tx *Tx, args [][]byte) resp.Value {
 	}
 	sum, ok := num.Add(old, by)
 	if !ok {
-		return errOverflow
+		return errs.Overflow
 	}
 	tx.Charge(cost.Insert + cost.Made(len(args[2])))
 	h, _ := tx.changeHash(args[1], 1)
@@ -288,7 +295,7 @@ func hincrByFloat(tx *Tx, args [][]byte) resp.Value {
 	by, byFinite, ok := parseFloat(args[3])
 	switch {
 	case !ok:
-		return errNotFloat
+		return errs.NotFloat
 	case !byFinite:
 		return errInfinity
 	}
@@ -304,11 +311,11 @@ func hincrByFloat(tx *Tx, args [][]byte) resp.Value {
 	case !ok:
 		return errHashFloat
 	case !finite:
-		return errNaN
+		return errs.NaN
 	}
 	f := new(big.Float).SetPrec(floatBits).Add(old, by)
 	if f.MantExp(nil) > maxFloatExp {
-		return errNaN
+		return errs.NaN
 	}
 	sum := formatFloat(f)
 	h, _ := tx.changeHash(args[1], 1)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -64,13 +65,13 @@ func fieldDeadline(tx *Tx, arg []byte, seconds, relative bool, name string) (int
 	n, ok := num.Parse(arg)
 	switch {
 	case !ok:
-		return 0, errNotInteger
+		return 0, errs.NotInteger
 	case n < 0:
 		return 0, errExpireNegative
 	}
 	at, ok := deadlineOf(tx, n, seconds, relative)
 	if !ok || at > value.MaxFieldDeadline {
-		return 0, errExpireTime(name)
+		return 0, errs.ExpireTime(name)
 	}
 	return at, resp.Nil
 }

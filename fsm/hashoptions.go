@@ -3,6 +3,7 @@ package fsm
 import (
 	"math"
 
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -112,7 +113,7 @@ func (s *fieldSyntax) parse(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.
 		case option == "FIELDS" && opt.fields != nil:
 			fail = errFieldsTwice
 		case option == "FIELDS" && len(args) == 0:
-			fail = errArity(s.name)
+			fail = errs.Arity(s.name)
 		case option == "FIELDS" && !tx.has(level.FieldOptions):
 			return opt, opt.takeLastPairs(args)
 		case option == "FIELDS":
@@ -134,7 +135,7 @@ func (s *fieldSyntax) parse(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.
 		}
 	}
 	if opt.fields == nil && !fail.IsError() {
-		fail = errArity(s.name)
+		fail = errs.Arity(s.name)
 	}
 	return opt, fail
 }
@@ -183,14 +184,14 @@ func parseHGetEXInOrder(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.Valu
 // takeLastPairs is takeFields for HSETEX if nothing may follow.
 func (o *fieldOptions) takeLastPairs(args [][]byte) resp.Value {
 	if len(args) < 3 {
-		return errArity("hsetex")
+		return errs.Arity("hsetex")
 	}
 	n, ok := num.Parse(args[0])
 	switch {
 	case !ok || n < 1:
 		return errFieldsNumber
 	case len(args)%2 == 0 || n != int64(len(args)/2):
-		return errArity("hsetex")
+		return errs.Arity("hsetex")
 	}
 	o.fields = args[1:]
 	return resp.Nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -202,14 +203,14 @@ func increx(tx *Tx, args [][]byte) resp.Value {
 	var opt increxOptions
 	valid := opt.parse(args[2:])
 	if !valid && !tx.has(level.Redis8Arguments) {
-		return errSyntax
+		return errs.Syntax
 	}
 	// Redis checks the increment as soon as it gets there, before any later mistake.
 	if fail := opt.increment(tx); fail.IsError() {
 		return fail
 	}
 	if !valid {
-		return errSyntax
+		return errs.Syntax
 	}
 	if fail := opt.bounds(tx); fail.IsError() {
 		return fail
@@ -226,7 +227,7 @@ func increx(tx *Tx, args [][]byte) resp.Value {
 	}
 	o := tx.get(args[1])
 	if !keyspace.IsString(o) {
-		return errWrongType
+		return errs.WrongType
 	}
 	old := newFloat()
 	if o != nil {
@@ -234,9 +235,9 @@ func increx(tx *Tx, args [][]byte) resp.Value {
 		old, finite, ok = opt.number(tx, []byte(o.Text().Head(maxFloat)))
 		switch {
 		case !ok && opt.float:
-			return errNotFloat
+			return errs.NotFloat
 		case !ok:
-			return errNotInteger
+			return errs.NotInteger
 		case !finite:
 			return errIncrexValue
 		}

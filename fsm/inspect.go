@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -21,9 +22,11 @@ var objectCode = code{
 	"MEMORY|USAGE":    memoryUsage,
 }
 
+var errNoFreq = resp.Err("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")
+
 // noSubcommand is the function of container rows, which never run: the subcommand has a
 // row of its own.
-func noSubcommand(*Tx, [][]byte) resp.Value { return errSyntax }
+func noSubcommand(*Tx, [][]byte) resp.Value { return errs.Syntax }
 
 // The limits of Redis's compact encodings.
 const (
@@ -155,14 +158,14 @@ func (tx *Tx) chargeNested(v *resp.Value) {
 func memoryUsage(tx *Tx, args [][]byte) resp.Value {
 	for rest := args[3:]; len(rest) > 0; rest = rest[2:] {
 		if len(rest) == 1 || !resp.Is(rest[0], "SAMPLES") {
-			return errSyntax
+			return errs.Syntax
 		}
 		n, ok := num.Parse(rest[1])
 		switch {
 		case !ok:
-			return errNotInteger
+			return errs.NotInteger
 		case n < 0:
-			return errSyntax
+			return errs.Syntax
 		}
 	}
 	o := tx.peek(args[2])

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -155,7 +156,7 @@ func TestJobsTakeMemory(t *testing.T) {
 		t.Errorf("a delayed job has %d bytes", n)
 	}
 	m.do(1, "SETTINGS|SET", "maxmemory", "1000")
-	if v := m.do(1, "QUEUE|ADD", "ADD", "q", "y"); v.Str != errOOM.Str {
+	if v := m.do(1, "QUEUE|ADD", "ADD", "q", "y"); v.Str != errs.OOM.Str {
 		t.Errorf("got %+v", v)
 	}
 	m.do(6, "QUEUE|DONE", "DONE", "q", m.lease(6, "q", "LEASE", "9"))

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -144,7 +145,7 @@ func largeBegin(tx *Tx, args [][]byte) resp.Value {
 	size, ok2 := num.Parse(args[2])
 	switch most := tx.st.largest(); {
 	case !ok || !ok2 || size < 0:
-		return errSyntax
+		return errs.Syntax
 	case size > most:
 		return errLargeSize(most)
 	}

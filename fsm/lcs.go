@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -14,6 +15,12 @@ import (
 // maxLCS bounds the pairs of prefixes that LCS compares, which take a bit each. That is 8
 // MB, and enough for two strings of 8 KB.
 const maxLCS = 1 << 26
+
+var (
+	errLCSBoth   = resp.Err("ERR If you want both the length and indexes, please just use IDX.")
+	errLCSType   = resp.Err("ERR The specified keys must contain string values")
+	errLCSMemory = resp.Err("ERR Insufficient memory, failed allocating transient memory for LCS")
+)
 
 // lcsOptions are the options of LCS. They stand for LEN, IDX, WITHMATCHLEN and
 // MINMATCHLEN.
@@ -35,11 +42,11 @@ func parseLCS(args [][]byte) (o lcsOptions, fail resp.Value) {
 			i++
 			n, ok := num.Parse(args[i])
 			if !ok {
-				return o, errNotInteger
+				return o, errs.NotInteger
 			}
 			o.shortest = max(n, 0)
 		default:
-			return o, errSyntax
+			return o, errs.Syntax
 		}
 	}
 	if o.length && o.index {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -26,7 +27,7 @@ func txLevel(tx *Tx, args [][]byte) resp.Value {
 	n, ok := num.Parse(args[1])
 	switch {
 	case !ok || n < 0:
-		return errSyntax
+		return errs.Syntax
 	case n > NewestLevel:
 		tx.fault = fmt.Errorf("level %d of the cluster, past %d: %w", n, NewestLevel, ErrNewer)
 		return resp.Nil

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/transcript"
 )
@@ -41,13 +42,13 @@ func TestAnswersBelowTheirLevel(t *testing.T) {
 		line    string
 		old, is string // what the reply has in it
 	}{
-		{"SET k b IFEQ a", errSyntax.Str, "OK"},
-		{"BITOP ONE to k k", errSyntax.Str, "(integer) 1"},
+		{"SET k b IFEQ a", errs.Syntax.Str, "OK"},
+		{"BITOP ONE to k k", errs.Syntax.Str, "(integer) 1"},
 		{"XTRIM s MAXLEN ~ 0 LIMIT 1", "(integer) 1", "(integer) 0"},
-		{"XTRIM s MAXLEN 0 ACKED", errSyntax.Str, "(integer) 2"},
+		{"XTRIM s MAXLEN 0 ACKED", errs.Syntax.Str, "(integer) 2"},
 		{"XADD s ACKED 3 f v", errStreamID.Str, "3-0"},
 		{"HSCAN h 0 COUNT 1", `1) "0"`, `1) "231235753453964"`},
-		{"HSCAN h 0 NOVALUES", errSyntax.Str, long},
+		{"HSCAN h 0 NOVALUES", errs.Syntax.Str, long},
 		{"SSCAN set 0 COUNT 1", `1) "0"`, `1) "231235753453964"`},
 		{"ZSCAN z 0 COUNT 1", `1) "0"`, `1) "231235753453964"`},
 		{"FUNCTION|RESTORE restore a b c", "'RESTORE'", "'restore'"},
@@ -81,21 +82,21 @@ func TestAnswersOfRedis88(t *testing.T) {
 		{"HGETEX h FIELDS 1 a PERSIST", errFieldsMatch.Str, `1) "1"`},
 		{"HGETEX h FIELDS 0 a", errFieldsPositive.Str, errFieldsNumber.Str},
 		{"HSETEX h FIELDS 1 a 2 EX 100", "for 'hsetex'", "(integer) 1"},
-		{"SET k b IFEQ a XX", errSyntax.Str, "OK"},
-		{"ZUNIONSTORE to 1 z AGGREGATE COUNT", errSyntax.Str, "(integer) 1"},
+		{"SET k b IFEQ a XX", errs.Syntax.Str, "OK"},
+		{"ZUNIONSTORE to 1 z AGGREGATE COUNT", errs.Syntax.Str, "(integer) 1"},
 		{"INCREX n BYFLOAT 1 LBOUND inf SATURATE", "118973149535723176", errIncrexBounds.Str},
-		{"INCREX n BYINT x more", errSyntax.Str, errIncrexInteger.Str},
-		{"LMPOP 1 l LEFT COUNT 0 more", errSyntax.Str, errCount.Str},
-		{"BZMPOP 0 1 z MIN COUNT 0 more", errSyntax.Str, errCount.Str},
-		{"ZINCRBY z NX p", errNotFloat.Str, errSyntax.Str},
+		{"INCREX n BYINT x more", errs.Syntax.Str, errIncrexInteger.Str},
+		{"LMPOP 1 l LEFT COUNT 0 more", errs.Syntax.Str, errs.Count.Str},
+		{"BZMPOP 0 1 z MIN COUNT 0 more", errs.Syntax.Str, errs.Count.Str},
+		{"ZINCRBY z NX p", errs.NotFloat.Str, errs.Syntax.Str},
 		{"SORT l BY nosort BY k*", errSortScore.Str, `1) ""`},
-		{"EVAL return(redis.call('SELECT','2147483648')) 0", errDBIndex.Str, errInt32.Str},
-		{"BITCOUNT none 0", "(integer) 0", errSyntax.Str},
-		{"BITPOS none 1 x", "(integer) -1", errNotInteger.Str},
-		{"LREM l -9223372036854775808 a", "(integer) 0", errRange.Str},
+		{"EVAL return(redis.call('SELECT','2147483648')) 0", errs.DBIndex.Str, errs.Int32.Str},
+		{"BITCOUNT none 0", "(integer) 0", errs.Syntax.Str},
+		{"BITPOS none 1 x", "(integer) -1", errs.NotInteger.Str},
+		{"LREM l -9223372036854775808 a", "(integer) 0", errs.Range.Str},
 		{"GEOPOS z p", "13.36138933897018433", `"13.361389338970184"`},
-		{"ZSCAN z 0 NOVALUES", errSyntax.Str, errNoValues.Str},
-		{"ZSCAN z +0", errCursor.Str, `"p"`},
+		{"ZSCAN z 0 NOVALUES", errs.Syntax.Str, errNoValues.Str},
+		{"ZSCAN z +0", errs.Cursor.Str, `"p"`},
 		{"SORT l", `1) ""`, errSortScore.Str},
 	} {
 		for level, want := range map[uint64]string{LevelAnswers: tt.old, LevelBacklog: tt.is} {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -97,7 +98,7 @@ func linkFollow(tx *Tx, args [][]byte) resp.Value {
 	s, l, condition := tx.st, &tx.st.link, string(args[5])
 	switch {
 	case !tx.has(level.Replication) || len(args[1]) == 0:
-		return errSyntax
+		return errs.Syntax
 	case condition == FollowIfNew && l.Session > 0:
 		return resp.OK
 	case condition != "" && tx.has(level.LinkSource) && l.keepsData() && s.Keys() > 0:
@@ -173,7 +174,7 @@ func (l *Link) has(session []byte) bool {
 
 func linkStatus(tx *Tx, args [][]byte) resp.Value {
 	if !slices.Contains(linkStates, string(args[0])) {
-		return errSyntax
+		return errs.Syntax
 	}
 	tx.Charge(cost.Made(len(args[1])))
 	tx.st.link.State, tx.st.link.Detail = string(args[0]), string(args[1])
@@ -192,10 +193,10 @@ func linkClear(tx *Tx, _ [][]byte) resp.Value {
 // milliseconds ago that began.
 func linkAt(tx *Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[1])
-	db, fail := parseDB(args[2], errSyntax, errSyntax)
+	db, fail := parseDB(args[2], errs.Syntax, errs.Syntax)
 	at := Position{string(args[0]), offset}
 	if !ok || fail.IsError() || !at.Valid() || offset > maxOffset {
-		return errSyntax
+		return errs.Syntax
 	}
 	l := &tx.st.link
 	l.Position, l.DB, l.Standby, l.Loading = at, db, string(args[3]) == "1", false

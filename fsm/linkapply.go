@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -53,7 +54,7 @@ func linkLoad(tx *Tx, args [][]byte) resp.Value {
 
 // LacksRoom reports whether a reply to LINK|APPLY or LINK|LOAD asks to send the same again later.
 func LacksRoom(v resp.Value) bool {
-	return v.IsError() && (v.Str == errOOM.Str || v.Str == ErrDiskFull.Str)
+	return v.IsError() && (v.Str == errs.OOM.Str || v.Str == ErrDiskFull.Str)
 }
 
 // A playback runs the commands of a primary. They are charged like a client's, since a hostile primary must
@@ -75,7 +76,7 @@ func (p *playback) play(b []byte) resp.Value {
 	case s.shortage.active():
 		return s.shortage.refusal()
 	case s.full():
-		return errOOM
+		return errs.OOM
 	}
 	db, typed, admitted := tx.db, tx.typed, tx.admitted
 	tx.followed, tx.timeless, tx.admitted, tx.typed = true, true, true, nil
@@ -147,7 +148,7 @@ func (p *playback) command(args [][]byte) resp.Value {
 	case resp.Is(name, "EXEC"):
 		p.inMulti = false
 	case resp.Is(name, "SELECT") && len(args) == 2:
-		db, fail := parseDB(args[1], errNotInteger, errDBIndex)
+		db, fail := parseDB(args[1], errs.NotInteger, errs.DBIndex)
 		if fail.IsError() {
 			return fail
 		}
@@ -195,7 +196,7 @@ func (p *playback) run(c *Command, args [][]byte) resp.Value {
 	case c == nil:
 		return errNotFollowed
 	case !c.ArityOK(len(args)):
-		return errArity(c.FullName())
+		return errs.Arity(c.FullName())
 	}
 	tx, sent, allocated := p.tx, args[0], p.tx.st.keys.Allocated
 	if string(sent) != c.Name {

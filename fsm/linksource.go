@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -53,7 +54,7 @@ func linkAccept(tx *Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[2])
 	source := Source{string(args[0]), Position{string(args[1]), offset}}
 	if !tx.has(level.LinkSource) || !ok || !source.Valid() || offset > maxOffset || len(source.Cluster) > maxClusterID {
-		return errSyntax
+		return errs.Syntax
 	}
 	tx.Charge(cost.Made(sizeOfAll(args)))
 	tx.st.link.Source, tx.st.link.MayReplace = source, false

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -34,6 +35,8 @@ var listCode = code{
 	"LMOVE":     lmove,
 	"LMPOP":     lmpop,
 }
+
+var errIndex = resp.Err("ERR index out of range")
 
 func (tx *Tx) list(key []byte) (d *value.List, ok bool, fail resp.Value) {
 	return view[*value.List](tx, key, keyspace.List)
@@ -103,13 +106,13 @@ func positive(arg []byte, otherwise resp.Value) (int64, resp.Value) {
 
 func pop(tx *Tx, args [][]byte) resp.Value {
 	if len(args) > 3 {
-		return errArity(strings.ToLower(string(args[0])))
+		return errs.Arity(strings.ToLower(string(args[0])))
 	}
 	counted := len(args) == 3
 	count := int64(1)
 	if counted {
 		var fail resp.Value
-		if count, fail = positive(args[2], errPositive); fail.IsError() {
+		if count, fail = positive(args[2], errs.Positive); fail.IsError() {
 			return fail
 		}
 	}
@@ -191,7 +194,7 @@ func parseInterval(args [][]byte) (start, end int64, fail resp.Value) {
 	start, ok1 := num.Parse(args[0])
 	end, ok2 := num.Parse(args[1])
 	if !ok1 || !ok2 {
-		return 0, 0, errNotInteger
+		return 0, 0, errs.NotInteger
 	}
 	return start, end, resp.Nil
 }
@@ -225,7 +228,7 @@ func lindex(tx *Tx, args [][]byte) resp.Value {
 	}
 	n, ok := num.Parse(args[2])
 	if !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	i, ok := d.IndexOf(n)
 	if !ok {
@@ -241,11 +244,11 @@ func lset(tx *Tx, args [][]byte) resp.Value {
 		if fail.IsError() {
 			return fail
 		}
-		return errNoSuchKey
+		return errs.NoSuchKey
 	}
 	n, ok := num.Parse(args[2])
 	if !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	i, ok := d.IndexOf(n)
 	if !ok {
@@ -263,10 +266,10 @@ func lset(tx *Tx, args [][]byte) resp.Value {
 func lrem(tx *Tx, args [][]byte) resp.Value {
 	n, ok := num.Parse(args[2])
 	if !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	if n == math.MinInt64 && tx.has(level.Redis8Arguments) {
-		return errRange
+		return errs.Range
 	}
 	d, ok, fail := tx.list(args[1])
 	if !ok {
@@ -312,7 +315,7 @@ func ltrim(tx *Tx, args [][]byte) resp.Value {
 func linsert(tx *Tx, args [][]byte) resp.Value {
 	after := resp.Is(args[2], "AFTER")
 	if !after && !resp.Is(args[2], "BEFORE") {
-		return errSyntax
+		return errs.Syntax
 	}
 	d, ok, fail := tx.list(args[1])
 	if !ok {

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -24,7 +25,7 @@ func lmove(tx *Tx, args [][]byte) resp.Value {
 	fromFront, ok1 := parseEnd(args[3])
 	toFront, ok2 := parseEnd(args[4])
 	if !ok1 || !ok2 {
-		return errSyntax
+		return errs.Syntax
 	}
 	return moveElement(tx, args[1], args[2], fromFront, toFront)
 }
@@ -56,7 +57,7 @@ func numberOfKeys(arg []byte) (int64, resp.Value) {
 	if n, ok := num.Parse(arg); ok && n > 0 {
 		return n, resp.Nil
 	}
-	return 0, errNumKeys
+	return 0, errs.NumKeys
 }
 
 // parsePopCount reads the optional COUNT that ends LMPOP and its relatives. If more follows a count
@@ -66,14 +67,14 @@ func parsePopCount(args [][]byte, countFirst bool) (int64, resp.Value) {
 	case len(args) == 0:
 		return 1, resp.Nil
 	case len(args) == 1 || !resp.Is(args[0], "COUNT"):
-		return 0, errSyntax
+		return 0, errs.Syntax
 	}
 	count, ok := num.Parse(args[1])
 	switch {
 	case (!ok || count < 1) && (countFirst || len(args) == 2):
-		return 0, errCount
+		return 0, errs.Count
 	case len(args) > 2:
-		return 0, errSyntax
+		return 0, errs.Syntax
 	}
 	return count, resp.Nil
 }
@@ -84,12 +85,12 @@ func lmpop(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	if n >= int64(len(args)-2) {
-		return errSyntax
+		return errs.Syntax
 	}
 	keys, rest := args[2:2+n], args[2+n:]
 	front, ok := parseEnd(rest[0])
 	if !ok {
-		return errSyntax
+		return errs.Syntax
 	}
 	count, fail := parsePopCount(rest[1:], tx.has(level.Redis8Arguments))
 	if fail.IsError() {

@@ -4,10 +4,17 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
+)
+
+var (
+	errRank     = resp.Err("ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list")
+	errPosCount = resp.Err("ERR COUNT can't be negative")
+	errMaxLen   = resp.Err("ERR MAXLEN can't be negative")
 )
 
 // compareElems returns the most steps of comparing n elements with s.
@@ -64,7 +71,7 @@ func parsePosOptions(args [][]byte) (opt posOptions, fail resp.Value) {
 	opt.rank, opt.count = 1, 1
 	for i := 0; i < len(args); i += 2 {
 		if i+1 == len(args) {
-			return opt, errSyntax
+			return opt, errs.Syntax
 		}
 		value := args[i+1]
 		switch {
@@ -76,7 +83,7 @@ func parsePosOptions(args [][]byte) (opt posOptions, fail resp.Value) {
 		case resp.Is(args[i], "MAXLEN"):
 			opt.maxLen, fail = positive(value, errMaxLen)
 		default:
-			fail = errSyntax
+			fail = errs.Syntax
 		}
 		if fail.IsError() {
 			return opt, fail
@@ -88,9 +95,9 @@ func parsePosOptions(args [][]byte) (opt posOptions, fail resp.Value) {
 func parseRank(arg []byte) (int64, resp.Value) {
 	switch n, ok := num.Parse(arg); {
 	case !ok:
-		return 0, errNotInteger
+		return 0, errs.NotInteger
 	case n == math.MinInt64:
-		return 0, errRange
+		return 0, errs.Range
 	case n == 0:
 		return 0, errRank
 	default:

@@ -1,12 +1,11 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
-
-var errOOM = resp.Err("OOM command not allowed when used memory > 'maxmemory'.")
 
 // Bytes estimates the size of the data: keys, values and, from level 1 on, scripts and
 // libraries. The process needs more.
@@ -36,7 +35,7 @@ func (tx *Tx) refuses(c *Command) bool {
 func txAdmit(tx *Tx, _ [][]byte) resp.Value {
 	if tx.st.full() {
 		tx.skip = true
-		return errOOM
+		return errs.OOM
 	}
 	tx.admitted = true
 	return resp.OK

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -42,7 +43,7 @@ func parseAddition(tx *Tx, args [][]byte) (a addition, fail resp.Value) {
 	for i := 0; i < len(args) && !fail.IsError(); i += 2 {
 		switch {
 		case i+1 == len(args):
-			return a, errSyntax
+			return a, errs.Syntax
 		case resp.Is(args[i], "DELAY"), resp.Is(args[i], "AT"):
 			a.at, fail = fieldDeadline(tx, args[i+1], false, resp.Is(args[i], "DELAY"), "queue|add")
 		case resp.Is(args[i], "ID"):
@@ -50,7 +51,7 @@ func parseAddition(tx *Tx, args [][]byte) (a addition, fail resp.Value) {
 		case resp.Is(args[i], "WINDOW"):
 			a.window, fail = fieldDeadline(tx, args[i+1], false, true, "queue|add")
 		default:
-			return a, errSyntax
+			return a, errs.Syntax
 		}
 	}
 	return a, fail
@@ -95,12 +96,12 @@ func parseTaking(args [][]byte) (t taking, fail resp.Value) {
 		return t, fail
 	}
 	if n > int64(len(args)-3) {
-		return t, errSyntax
+		return t, errs.Syntax
 	}
 	t.keys, t.count, t.block = args[3:3+n], 1, -1
 	for rest := args[3+n:]; len(rest) > 0; rest = rest[2:] {
 		if len(rest) == 1 {
-			return t, errSyntax
+			return t, errs.Syntax
 		}
 		n, ok := num.Parse(rest[1])
 		switch {
@@ -113,14 +114,14 @@ func parseTaking(args [][]byte) (t taking, fail resp.Value) {
 		case resp.Is(rest[0], "BLOCK"):
 			t.block, ok = n, ok && n >= 0
 		default:
-			return t, errSyntax
+			return t, errs.Syntax
 		}
 		if !ok {
-			return t, errOutOfRange
+			return t, errs.OutOfRange
 		}
 	}
 	if t.lease == 0 {
-		return t, errSyntax
+		return t, errs.Syntax
 	}
 	return t, resp.Nil
 }
@@ -192,7 +193,7 @@ func queueBack(tx *Tx, args [][]byte) resp.Value {
 			i++
 			at, fail = fieldDeadline(tx, args[i], false, true, "queue|back")
 		default:
-			return errSyntax
+			return errs.Syntax
 		}
 		if fail.IsError() {
 			return fail
@@ -213,7 +214,7 @@ func queueBack(tx *Tx, args [][]byte) resp.Value {
 	if at > tx.now && !j.dead() {
 		tx.delay(list, j, element, at)
 	} else if !tx.rejoin(list, j, element, false) {
-		return errWrongType
+		return errs.WrongType
 	}
 	tx.dropJob(jobsTaken, list, lease)
 	return resp.Int(1)
@@ -238,13 +239,13 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 	if resp.Is(args[3], "DELAYED") {
 		t = jobsDelayed
 	} else if !resp.Is(args[3], "TAKEN") {
-		return errSyntax
+		return errs.Syntax
 	}
 	count, offset := int64(10), int64(0)
 	if last := len(args) - 1; last > 4 && resp.Is(args[last-1], "OFFSET") && tx.has(level.QueueOffsets) {
 		var ok bool
 		if offset, ok = num.Parse(args[last]); !ok || offset < 0 {
-			return errNotInteger
+			return errs.NotInteger
 		}
 		args = args[:last-1]
 		tx.Charge(cost.Rank)
@@ -253,9 +254,9 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 		n, ok := num.Parse(args[len(args)-1])
 		switch {
 		case len(args) != 6 || !resp.Is(args[4], "COUNT"):
-			return errSyntax
+			return errs.Syntax
 		case !ok || n < 1:
-			return errCount
+			return errs.Count
 		}
 		count = n
 	}
@@ -281,7 +282,7 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 func queueScan(tx *Tx, args [][]byte) resp.Value {
 	cursor, ok := parseCursor(tx, args[2])
 	if !ok {
-		return errCursor
+		return errs.Cursor
 	}
 	opt, fail := parseScanOptions(tx, args[3:], "")
 	if fail.IsError() {

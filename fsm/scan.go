@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -58,17 +59,17 @@ func parseScanOptions(tx *Tx, args [][]byte, own string) (opt scanOptions, fail 
 			return opt, errNoValues
 		}
 		if i+1 == len(args) {
-			return opt, errSyntax
+			return opt, errs.Syntax
 		}
 		value := args[i+1]
 		switch {
 		case resp.Is(args[i], "COUNT"):
 			n, ok := num.Parse(value)
 			if !ok {
-				return opt, errNotInteger
+				return opt, errs.NotInteger
 			}
 			if n < 1 {
-				return opt, errSyntax
+				return opt, errs.Syntax
 			}
 			opt.count = int(min(n, 1<<30))
 		case resp.Is(args[i], "MATCH"):
@@ -76,7 +77,7 @@ func parseScanOptions(tx *Tx, args [][]byte, own string) (opt scanOptions, fail 
 		case own == "TYPE" && resp.Is(args[i], own):
 			opt.typeName, opt.typed = string(value), len(value) > 0 || tx.has(level.Redis8Arguments)
 		default:
-			return opt, errSyntax
+			return opt, errs.Syntax
 		}
 	}
 	return opt, resp.Nil
@@ -88,7 +89,7 @@ func parseScanOptions(tx *Tx, args [][]byte, own string) (opt scanOptions, fail 
 func scan(tx *Tx, args [][]byte) resp.Value {
 	cursor, ok := parseCursor(tx, args[1])
 	if !ok {
-		return errCursor
+		return errs.Cursor
 	}
 	opt, fail := parseScanOptions(tx, args[2:], "TYPE")
 	if fail.IsError() {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
@@ -30,9 +31,9 @@ func scriptArgs(args [][]byte) (keys, argv [][]byte, fail resp.Value) {
 	rest := args[3:]
 	switch {
 	case !ok:
-		return nil, nil, errNotInteger
+		return nil, nil, errs.NotInteger
 	case n > int64(len(rest)):
-		return nil, nil, errManyKeys
+		return nil, nil, errs.ManyKeys
 	case n < 0:
 		return nil, nil, errNegativeKeys
 	}
@@ -46,7 +47,7 @@ func (tx *Tx) runScript(p *lua.Program, keys, argv [][]byte, readOnly bool) resp
 	}
 	full := !readOnly && !p.ReadOnly && !p.AllowOOM && tx.full()
 	if full && p.Flagged {
-		return errOOM
+		return errs.OOM
 	}
 	tx.chargeArguments(keys, argv)
 	return tx.runLua(keys, argv, readOnly || p.ReadOnly, full, func(m *lua.Machine, host lua.Host) resp.Value {
@@ -168,7 +169,7 @@ func scriptLoad(tx *Tx, args [][]byte) resp.Value {
 	body := string(args[2])
 	sha := lua.Sum(body)
 	if tx.bounded() && !tx.has(level.KeptScripts) && tx.full() {
-		return errOOM
+		return errs.OOM
 	}
 	tx.chargeCompile(sha, body)
 	if fail := tx.st.scripts.load(&tx.st.keys.Undo, sha, body, tx.scriptForm()); fail.IsError() {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -181,7 +182,7 @@ func (h *scriptHost) run(c *Command, args [][]byte) resp.Value {
 // written may go on, so that it is not stopped half way.
 func (h *scriptHost) refuse(c *Command) resp.Value {
 	if h.full && !h.wrote && c.Flags&spec.DenyOOM != 0 {
-		return errOOM
+		return errs.OOM
 	}
 	if c.Flags&spec.Write != 0 {
 		h.wrote = true
@@ -224,7 +225,7 @@ func scriptPing(_ *Tx, args [][]byte) resp.Value {
 	case 2:
 		return resp.Str(string(args[1]))
 	}
-	return errArity("ping")
+	return errs.Arity("ping")
 }
 
 // scriptTime returns the entry's time, which does not change while a script runs.
@@ -234,11 +235,11 @@ func scriptTime(tx *Tx, _ [][]byte) resp.Value {
 
 // scriptSelect changes the database until the script ends.
 func scriptSelect(tx *Tx, args [][]byte) resp.Value {
-	tooLarge := errDBIndex
+	tooLarge := errs.DBIndex
 	if tx.has(level.Redis8ScriptCalls) {
-		tooLarge = errInt32
+		tooLarge = errs.Int32
 	}
-	db, fail := parseDB(args[1], errNotInteger, tooLarge)
+	db, fail := parseDB(args[1], errs.NotInteger, tooLarge)
 	if fail.IsError() {
 		return fail
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -22,7 +23,7 @@ func scriptWait(tx *Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	if _, ok := num.Parse(args[1]); !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	if fail := tx.checkWaitTimeout(args[2]); fail.IsError() {
 		return fail
@@ -35,7 +36,7 @@ func scriptWaitAOF(tx *Tx, args [][]byte) resp.Value {
 	local, ok := num.Parse(args[1])
 	switch replicas, isNumber := num.Parse(args[2]); {
 	case !ok:
-		return errNotInteger
+		return errs.NotInteger
 	case local < 0 || local > 1:
 		return errWaitLocal
 	case !isNumber || replicas < 0:
@@ -52,9 +53,9 @@ func (tx *Tx) checkWaitTimeout(arg []byte) (fail resp.Value) {
 	case !ok:
 		return errWaitTimeout
 	case ms < 0:
-		return errTimeoutNegative
+		return errs.TimeoutNegative
 	case ms > math.MaxInt64-tx.now:
-		return errTimeoutRange
+		return errs.TimeoutRange
 	}
 	return resp.Nil
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -149,12 +150,12 @@ func smisMember(tx *Tx, args [][]byte) resp.Value {
 // replicate it as SREM.
 func spop(tx *Tx, args [][]byte) resp.Value {
 	if len(args) > 3 {
-		return errSyntax
+		return errs.Syntax
 	}
 	count := int64(1)
 	if len(args) == 3 {
 		var fail resp.Value
-		if count, fail = positive(args[2], errPositive); fail.IsError() {
+		if count, fail = positive(args[2], errs.Positive); fail.IsError() {
 			return fail
 		}
 	}
@@ -192,7 +193,7 @@ func spop(tx *Tx, args [][]byte) resp.Value {
 
 func srandMember(tx *Tx, args [][]byte) resp.Value {
 	if len(args) > 3 {
-		return errSyntax
+		return errs.Syntax
 	}
 	if len(args) == 2 {
 		m, ok, fail := tx.set(args[1])

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -140,14 +141,14 @@ func sinterCard(tx *Tx, args [][]byte) resp.Value {
 	case fail.IsError():
 		return fail
 	case n > int64(len(args)-2):
-		return errManyKeys
+		return errs.ManyKeys
 	}
 	limit := int64(0)
 	for rest := args[2+n:]; len(rest) > 0; rest = rest[2:] {
 		if len(rest) == 1 || !resp.Is(rest[0], "LIMIT") {
-			return errSyntax
+			return errs.Syntax
 		}
-		if limit, fail = positive(rest[1], errLimit); fail.IsError() {
+		if limit, fail = positive(rest[1], errs.Limit); fail.IsError() {
 			return fail
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -140,14 +141,14 @@ func (o *setOptions) clashes(word string) bool {
 func expiry(tx *Tx, option string, arg []byte, name string) (int64, resp.Value) {
 	n, ok := num.Parse(arg)
 	if !ok {
-		return 0, errNotInteger
+		return 0, errs.NotInteger
 	}
 	if n <= 0 {
-		return 0, errExpireTime(name)
+		return 0, errs.ExpireTime(name)
 	}
 	at, ok := deadlineOf(tx, n, option == "EX" || option == "EXAT", option == "EX" || option == "PX")
 	if !ok {
-		return 0, errExpireTime(name)
+		return 0, errs.ExpireTime(name)
 	}
 	return at, resp.Nil
 }
@@ -186,7 +187,7 @@ func (c *condition) met(tx *Tx, o *keyspace.Object) (ok bool, fail resp.Value) {
 	case o == nil:
 		return !wantEqual, resp.Nil
 	case !keyspace.IsString(o):
-		return false, errWrongType
+		return false, errs.WrongType
 	}
 	t := o.Text()
 	tx.Charge(cost.Read(t.Len()))
@@ -223,7 +224,7 @@ func digest(tx *Tx, args [][]byte) resp.Value {
 
 func delEX(tx *Tx, args [][]byte) resp.Value {
 	if len(args) != 2 && len(args) != 4 {
-		return errArity("delex")
+		return errs.Arity("delex")
 	}
 	if len(args) == 4 && tx.has(level.Redis8Events) {
 		tx.missing(args[1])

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -56,7 +57,7 @@ var resources = [resourceCount]resource{
 		short:    (*State).crowded,
 		used:     func(s *State) int64 { return int64(s.keys.Pinned()) },
 		headroom: func(s *State, _ int64) int64 { return int64(s.pinnedLimit()) / 4 },
-		refusal:  errOOM,
+		refusal:  errs.OOM,
 	},
 }
 

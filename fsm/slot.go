@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -87,7 +88,7 @@ func slotCounts(tx *Tx, args [][]byte) resp.Value {
 func slotKeys(tx *Tx, args [][]byte) resp.Value {
 	most, ok := num.Parse(args[2])
 	if !ok || most < 0 {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	keys, fail := keysOfSlot(tx, args[1], int(min(most, 1<<20)))
 	if fail.IsError() {

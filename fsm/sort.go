@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -64,7 +65,7 @@ func parseSortOptions(tx *Tx, args [][]byte, readOnly bool) (opt sortOptions, fa
 			i++
 			opt.get = append(opt.get, args[i])
 		default:
-			return opt, errSyntax
+			return opt, errs.Syntax
 		}
 	}
 	return opt, resp.Nil
@@ -83,7 +84,7 @@ func sortKey(tx *Tx, args [][]byte) resp.Value {
 	tx.missing(args[1])
 	o := tx.get(args[1])
 	if o != nil && o.Kind != keyspace.List && o.Kind != keyspace.Set && o.Kind != keyspace.ZSet {
-		return errWrongType
+		return errs.WrongType
 	}
 	keep := opt.unsorted()
 	if keep && o != nil && o.Kind == keyspace.Set && (opt.store != nil || tx.script) {

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -244,7 +245,7 @@ func parseXSetID(tx *Tx, args [][]byte) (opt setIDOptions, fail resp.Value) {
 		switch {
 		case len(rest) > 1 && resp.Is(rest[0], "ENTRIESADDED"):
 			if opt.added, ok = num.Parse(rest[1]); !ok {
-				return opt, errNotInteger
+				return opt, errs.NotInteger
 			} else if opt.added < 0 {
 				return opt, errSetIDAdded
 			}
@@ -255,7 +256,7 @@ func parseXSetID(tx *Tx, args [][]byte) (opt setIDOptions, fail resp.Value) {
 				return opt, errSetIDGiven
 			}
 		default:
-			return opt, errSyntax
+			return opt, errs.Syntax
 		}
 	}
 	return opt, resp.Nil
@@ -271,7 +272,7 @@ func xsetid(tx *Tx, args [][]byte) resp.Value {
 	case fail.IsError():
 		return fail
 	case !ok:
-		return errNoSuchKey
+		return errs.NoSuchKey
 	case tx.has(level.Redis72Errors) && opt.id.Less(s.Deleted):
 		return errSetIDDeleted
 	case s.Size() > 0 && opt.id.Less(s.Edge(true).ID):
@@ -312,11 +313,11 @@ func xrange(tx *Tx, args [][]byte) resp.Value {
 	count := int64(-1)
 	for rest := args[4:]; len(rest) > 0; rest = rest[2:] {
 		if len(rest) == 1 || !resp.Is(rest[0], "COUNT") {
-			return errSyntax
+			return errs.Syntax
 		}
 		n, ok := num.Parse(rest[1])
 		if !ok {
-			return errNotInteger
+			return errs.NotInteger
 		}
 		count = max(n, 0)
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -169,7 +170,7 @@ func (p *trimParser) option(tx *Tx, args [][]byte) (n int, fail resp.Value) {
 		return p.strategy(tx, args)
 	case resp.Is(args[0], "LIMIT"):
 		if p.limit, ok = num.Parse(args[1]); !ok {
-			return 0, errNotInteger
+			return 0, errs.NotInteger
 		} else if p.limit < 0 {
 			return 0, errTrimLimit
 		}
@@ -191,7 +192,7 @@ func (p *trimParser) strategy(tx *Tx, args [][]byte) (n int, fail resp.Value) {
 	if resp.Is(args[0], "MAXLEN") {
 		p.by = trimMaxLen
 		if p.maxLen, ok = num.Parse(args[at]); !ok {
-			return 0, errNotInteger
+			return 0, errs.NotInteger
 		} else if p.maxLen < 0 {
 			return 0, errTrimMaxLen
 		}
@@ -233,7 +234,7 @@ func parseXTrim(tx *Tx, args [][]byte) (trimming, resp.Value) {
 		case fail.IsError():
 			return p.trimming, fail
 		case n == 0:
-			return p.trimming, errSyntax
+			return p.trimming, errs.Syntax
 		}
 		rest = rest[n:]
 	}
@@ -286,7 +287,7 @@ func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
 		return opt, fail
 	}
 	if len(rest) < 3 || len(rest)%2 == 0 {
-		return opt, errArity("xadd")
+		return opt, errs.Arity("xadd")
 	}
 	if !opt.auto && !opt.autoSeq && opt.id == (value.StreamID{}) {
 		return opt, errStreamZero

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -136,7 +137,7 @@ func (tx *Tx) mergeStream(key, payload []byte) resp.Value {
 	case fail.IsError():
 		return fail
 	case !ok:
-		return errNoSuchKey
+		return errs.NoSuchKey
 	}
 	s, _ := change[*value.Stream](tx, key, keyspace.Stream)
 	tx.addStreamState(s, v.Stream)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/resp"
@@ -182,13 +183,13 @@ func TestRestoreMerge(t *testing.T) {
 		args []string
 		want resp.Value
 	}{
-		{old, []string{"s", "0", state, "MERGE"}, errSyntax},
-		{m, []string{"s", "0", state, "MERGE", "REPLACE"}, errSyntax},
+		{old, []string{"s", "0", state, "MERGE"}, errs.Syntax},
+		{m, []string{"s", "0", state, "MERGE", "REPLACE"}, errs.Syntax},
 		{m, []string{"s", "5", state, "MERGE"}, errMergeTTL},
 		{m, []string{"s", "0", m.do(10, "DUMP", "s").Str, "MERGE"}, errMergePayload},
 		{m, []string{"s", "0", m.do(10, "DUMP", "text").Str, "MERGE"}, errMergePayload},
-		{m, []string{"none", "0", state, "MERGE"}, errNoSuchKey},
-		{m, []string{"text", "0", state, "MERGE"}, errWrongType},
+		{m, []string{"none", "0", state, "MERGE"}, errs.NoSuchKey},
+		{m, []string{"text", "0", state, "MERGE"}, errs.WrongType},
 		{m, []string{"s", "0", state, "MERGE"}, resp.OK},
 	} {
 		if v := c.m.do(10, append([]string{"RESTORE"}, c.args...)...); v.Str != c.want.Str {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -40,6 +41,8 @@ var stringCode = code{
 }
 
 var (
+	errOffset    = resp.Err("ERR offset is out of range")
+	errTooLong   = resp.Err("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
 	errMsetKeys  = resp.Err("ERR invalid numkeys value")
 	errMsetPairs = resp.Err("ERR wrong number of key-value pairs")
 )
@@ -93,7 +96,7 @@ func (tx *Tx) answer(o *keyspace.Object) resp.Value {
 		t := o.Text()
 		return resp.Str(tx.flat(t, 0, t.Len()))
 	}
-	return errWrongType
+	return errs.WrongType
 }
 
 func get(tx *Tx, args [][]byte) resp.Value { return tx.shown(tx.get(args[1])) }
@@ -142,7 +145,7 @@ func set(tx *Tx, args [][]byte) resp.Value {
 	}
 	opt, ok := parseSetOptions(args[3:], words...)
 	if !ok || opt.cond.word != "" && (opt.has("NX") || opt.has("XX")) && !tx.has(level.Redis8Arguments) {
-		return errSyntax
+		return errs.Syntax
 	}
 	at, fail := opt.deadline(tx, "set")
 	if fail.IsError() {
@@ -234,7 +237,7 @@ func getDel(tx *Tx, args [][]byte) resp.Value {
 func getEX(tx *Tx, args [][]byte) resp.Value {
 	opt, ok := parseSetOptions(args[2:], "PERSIST")
 	if !ok {
-		return errSyntax
+		return errs.Syntax
 	}
 	tx.missing(args[1])
 	o := tx.get(args[1])
@@ -261,7 +264,7 @@ func getEX(tx *Tx, args [][]byte) resp.Value {
 
 func mset(tx *Tx, args [][]byte) resp.Value {
 	if len(args)%2 == 0 {
-		return errArity("mset")
+		return errs.Arity("mset")
 	}
 	bytes := 0
 	for i := 2; i < len(args); i += 2 {
@@ -277,7 +280,7 @@ func mset(tx *Tx, args [][]byte) resp.Value {
 
 func msetNX(tx *Tx, args [][]byte) resp.Value {
 	if len(args)%2 == 0 {
-		return errArity("msetnx")
+		return errs.Arity("msetnx")
 	}
 	tx.Charge(cost.Times(len(args)/2, cost.Lookup))
 	for i := 1; i < len(args); i += 2 {
@@ -301,7 +304,7 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 	pairs, rest := args[2:2+2*n], args[2+2*n:]
 	opt, ok := parseSetOptions(tx.withoutRepeats(rest), "NX", "XX", "KEEPTTL")
 	if !ok {
-		return errSyntax
+		return errs.Syntax
 	}
 	at, fail := opt.deadline(tx, "msetex")
 	if fail.IsError() {
@@ -334,7 +337,7 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 func appendString(tx *Tx, args [][]byte) resp.Value {
 	o := tx.get(args[1])
 	if !keyspace.IsString(o) {
-		return errWrongType
+		return errs.WrongType
 	}
 	size := o.TextLen()
 	if o != nil && size+len(args[2]) > maxString {
@@ -348,7 +351,7 @@ func appendString(tx *Tx, args [][]byte) resp.Value {
 func strlen(tx *Tx, args [][]byte) resp.Value {
 	o := tx.get(args[1])
 	if !keyspace.IsString(o) {
-		return errWrongType
+		return errs.WrongType
 	}
 	return resp.Int(int64(o.TextLen()))
 }
@@ -357,7 +360,7 @@ func getRange(tx *Tx, args [][]byte) resp.Value {
 	start, ok1 := num.Parse(args[2])
 	end, ok2 := num.Parse(args[3])
 	if !ok1 || !ok2 {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	t, _, fail := textAt(tx, args[1])
 	if fail.IsError() {
@@ -391,14 +394,14 @@ func span(start, end int64, n int) (from, to int) {
 func setRange(tx *Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[2])
 	if !ok {
-		return errNotInteger
+		return errs.NotInteger
 	}
 	if offset < 0 {
 		return errOffset
 	}
 	o := tx.get(args[1])
 	if !keyspace.IsString(o) {
-		return errWrongType
+		return errs.WrongType
 	}
 	patch := args[3]
 	if len(patch) == 0 {

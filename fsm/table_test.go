@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -93,7 +94,7 @@ func TestParseInt(t *testing.T) {
 }
 
 func TestErrorsAreRedis(t *testing.T) {
-	if v := errArity("get"); v.Kind != resp.Error || v.Str != "ERR wrong number of arguments for 'get' command" {
+	if v := errs.Arity("get"); v.Kind != resp.Error || v.Str != "ERR wrong number of arguments for 'get' command" {
 		t.Errorf("got %v", v)
 	}
 }

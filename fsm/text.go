@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -24,7 +25,7 @@ func (tx *Tx) flat(t value.Text, from, to int) string {
 func textAt(tx *Tx, key []byte) (t value.Text, exists bool, fail resp.Value) {
 	o := tx.get(key)
 	if !keyspace.IsString(o) {
-		return value.Text{}, true, errWrongType
+		return value.Text{}, true, errs.WrongType
 	}
 	tx.glance(o.TextLen())
 	return o.Text(), o != nil, resp.Nil

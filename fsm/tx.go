@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -174,7 +175,7 @@ func (tx *Tx) value(args [][]byte, i int) (*keyspace.Object, resp.Value) {
 	v, rest, err := resp.ParseValue(args[i], lim)
 	switch {
 	case err != nil || len(rest) > 0:
-		return nil, errSyntax
+		return nil, errs.Syntax
 	case v.Kind == resp.Integer:
 		return &keyspace.Object{Kind: keyspace.Integer, Str: num.Format(v.Int)}, resp.Nil
 	case v.Kind == resp.Bulk, v.Kind == resp.BigNumber:

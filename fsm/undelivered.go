@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -94,7 +95,7 @@ func txPop(tx *Tx, args [][]byte) resp.Value {
 		tx.st.previousPop = c
 	}
 	if !ok || id <= 0 || c == nil || !Delivers(c) || !c.ArityOK(len(args)-2) {
-		return errSyntax
+		return errs.Syntax
 	}
 	tx.number, tx.mixed = uint64(id), false
 	defer func() { tx.number = 0 }()
@@ -256,7 +257,7 @@ func txLost(tx *Tx, args [][]byte) resp.Value {
 	id, err := strconv.ParseUint(string(args[1]), 10, 64)
 	life, err2 := strconv.ParseUint(string(args[2]), 10, 32)
 	if err != nil || err2 != nil {
-		return errSyntax
+		return errs.Syntax
 	}
 	lost := tx.take(func(p *delivery) bool { return p.origin.ID == id && p.origin.Life <= uint32(life) })
 	tx.st.recall(id, lost)

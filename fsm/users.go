@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -91,7 +92,7 @@ func As(user string, c *Command, args [][]byte) (*Command, [][]byte) {
 func txAs(tx *Tx, args [][]byte) resp.Value {
 	c := findRow(string(args[2]))
 	if !RunsScript(c) || !c.ArityOK(len(args)-2) {
-		return errSyntax
+		return errs.Syntax
 	}
 	tx.become(string(args[1]))
 	defer func() { tx.user = nil }()

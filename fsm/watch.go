@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -44,7 +45,7 @@ func txWatch(tx *Tx, args [][]byte) resp.Value {
 		db, ok := num.Parse(args[i])
 		rev, ok2 := num.Parse(args[i+2])
 		if !ok || !ok2 || db < 0 || db >= keyspace.Databases {
-			return errSyntax
+			return errs.Syntax
 		}
 		if tx.db = int(db); !tx.same(args[i+1], rev) {
 			tx.skip = true
@@ -57,7 +58,7 @@ func txWatch(tx *Tx, args [][]byte) resp.Value {
 func txSelect(tx *Tx, args [][]byte) resp.Value {
 	db, ok := num.Parse(args[1])
 	if !ok || db < 0 || db >= keyspace.Databases {
-		return errSyntax
+		return errs.Syntax
 	}
 	tx.db = int(db)
 	return resp.OK

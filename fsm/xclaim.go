@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -196,7 +197,7 @@ func parseXAutoClaim(tx *Tx, args [][]byte) (opt xautoClaimOptions, fail resp.Va
 			opt.justID = true
 			rest = rest[1:]
 		default:
-			return opt, errSyntax
+			return opt, errs.Syntax
 		}
 	}
 	return opt, resp.Nil

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -90,7 +91,7 @@ func parseXDelEx(args [][]byte) (refs references, ids [][]byte, fail resp.Value)
 			}
 			ids, args = args[:n], args[n:]
 		default:
-			return refs, nil, errSyntax
+			return refs, nil, errs.Syntax
 		}
 	}
 	return refs, ids, resp.Nil

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -29,12 +30,6 @@ var (
 	errGroupBusy  = resp.Err("BUSYGROUP Consumer Group name already exists")
 )
 
-// errSubcommandArgs is the error for wrong arguments of a subcommand. Name is as the
-// client wrote it.
-func errSubcommandArgs(container string, name []byte) resp.Value {
-	return resp.Err("ERR unknown subcommand or wrong number of arguments for '" + string(name) + "'. Try " + container + " HELP.")
-}
-
 func errNoGroupOf(key, group []byte) resp.Value {
 	return resp.Err("NOGROUP No such consumer group '" + string(group) + "' for key name '" + string(key) + "'")
 }
@@ -56,14 +51,14 @@ func parseXGroup(args [][]byte, create bool) (opt xgroupOptions, fail resp.Value
 			n, ok := num.Parse(rest[1])
 			switch {
 			case !ok:
-				return opt, errNotInteger
+				return opt, errs.NotInteger
 			case n < value.UnknownRead:
 				return opt, errGroupRead
 			}
 			opt.read = n
 			rest = rest[2:]
 		default:
-			return opt, errSubcommandArgs("XGROUP", args[1])
+			return opt, errs.SubcommandArgs("XGROUP", args[1])
 		}
 	}
 	return opt, resp.Nil
@@ -120,7 +115,7 @@ func xgroupCreate(tx *Tx, args [][]byte) resp.Value {
 	case !ok && !opt.mkStream:
 		return errGroupNoKey
 	case len(args) > 8:
-		return errSubcommandArgs("XGROUP", args[1])
+		return errs.SubcommandArgs("XGROUP", args[1])
 	}
 	id, fail := startOf(tx, s, args[4], strictID)
 	switch {
@@ -166,7 +161,7 @@ func xgroupSetID(tx *Tx, args [][]byte) resp.Value {
 	case fail.IsError():
 		return fail
 	case len(args) > 7:
-		return errSubcommandArgs("XGROUP", args[1])
+		return errs.SubcommandArgs("XGROUP", args[1])
 	}
 	id, fail := startOf(tx, s, args[4], looseID)
 	if fail.IsError() {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -145,7 +146,7 @@ func xidmpRecord(tx *Tx, args [][]byte) resp.Value {
 	case fail.IsError():
 		return fail
 	case !ok:
-		return errNoSuchKey
+		return errs.NoSuchKey
 	case !s.Has(entry):
 		return errRecordEntry
 	}
@@ -179,17 +180,17 @@ func parseXCfgSet(args [][]byte) (duration, maxSize int64, fail resp.Value) {
 		if resp.Is(args[0], "IDMP-MAXSIZE") {
 			to, most, out = &maxSize, settings.MaxIdmpSize, errCfgMaxSize
 		} else if !resp.Is(args[0], "IDMP-DURATION") {
-			return 0, 0, errSyntax
+			return 0, 0, errs.Syntax
 		}
 		if len(args) == 1 {
-			return 0, 0, errSyntax
+			return 0, 0, errs.Syntax
 		}
 		n, ok := num.Parse(args[1])
 		switch {
 		case *to != 0:
 			return 0, 0, resp.Err("ERR " + upper(string(args[0])) + " specified multiple times")
 		case !ok:
-			return 0, 0, errNotInteger
+			return 0, 0, errs.NotInteger
 		case n < 1 || n > most:
 			return 0, 0, out
 		}
@@ -209,7 +210,7 @@ func xcfgset(tx *Tx, args [][]byte) resp.Value {
 	case wrongType.IsError():
 		return wrongType
 	case !ok:
-		return errNoSuchKey
+		return errs.NoSuchKey
 	case fail.IsError():
 		return fail
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -29,7 +30,7 @@ func xinfoStream(tx *Tx, args [][]byte) resp.Value {
 	case fail.IsError():
 		return fail
 	case !ok:
-		return errNoSuchKey
+		return errs.NoSuchKey
 	}
 	full, count, fail := parseXInfo(args[1], args[3:])
 	if fail.IsError() {
@@ -81,16 +82,16 @@ func parseXInfo(name []byte, args [][]byte) (full bool, count int64, fail resp.V
 	case len(args) == 0:
 		return false, 0, resp.Nil
 	case len(args) != 1 && len(args) != 3, !resp.Is(args[0], "FULL"):
-		return false, 0, errSubcommandArgs("XINFO", name)
+		return false, 0, errs.SubcommandArgs("XINFO", name)
 	case len(args) == 1:
 		return true, 10, resp.Nil
 	case !resp.Is(args[1], "COUNT"):
-		return false, 0, errSubcommandArgs("XINFO", name)
+		return false, 0, errs.SubcommandArgs("XINFO", name)
 	}
 	count, ok := num.Parse(args[2])
 	switch {
 	case !ok:
-		return false, 0, errNotInteger
+		return false, 0, errs.NotInteger
 	case count == 0:
 		return true, -1, resp.Nil
 	case count < 0:
@@ -182,7 +183,7 @@ func xinfoGroups(tx *Tx, args [][]byte) resp.Value {
 	case fail.IsError():
 		return fail
 	case !ok:
-		return errNoSuchKey
+		return errs.NoSuchKey
 	}
 	room := tx.room(1)
 	reply := resp.List()
@@ -208,7 +209,7 @@ func xinfoConsumers(tx *Tx, args [][]byte) resp.Value {
 	case fail.IsError():
 		return fail
 	case !ok:
-		return errNoSuchKey
+		return errs.NoSuchKey
 	}
 	tx.Charge(value.ConsumerLook + cost.Read(len(args[3])))
 	g := s.Group(args[3])

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -52,7 +53,7 @@ func parseXNack(args [][]byte) (r release, fail resp.Value) {
 		case more && resp.Is(args[0], "RETRYCOUNT"):
 			var ok bool
 			if r.retries, ok = num.Parse(args[1]); !ok {
-				return r, errNotInteger
+				return r, errs.NotInteger
 			} else if r.retries < 0 {
 				return r, errNackRetries
 			}

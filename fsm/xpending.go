@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -82,18 +83,18 @@ type xpendingOptions struct {
 func parseXPending(tx *Tx, args [][]byte) (opt xpendingOptions, fail resp.Value) {
 	var ok bool
 	if len(args) < 3 || len(args) > 6 {
-		return opt, errSyntax
+		return opt, errs.Syntax
 	}
 	if resp.Is(args[0], "IDLE") {
 		if opt.minIdle, ok = num.Parse(args[1]); !ok {
-			return opt, errNotInteger
+			return opt, errs.NotInteger
 		}
 		if args = args[2:]; len(args) < 3 {
-			return opt, errSyntax
+			return opt, errs.Syntax
 		}
 	}
 	if opt.count, ok = num.Parse(args[2]); !ok {
-		return opt, errNotInteger
+		return opt, errs.NotInteger
 	}
 	if opt.from, fail = parseIDEnd(tx, args[0], false); fail.IsError() {
 		return opt, fail

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -71,7 +72,7 @@ func parseXRead(args [][]byte, claim bool, now int64) (opt xreadOptions, fail re
 		case more && resp.Is(rest[0], "COUNT"):
 			count, ok := num.Parse(rest[1])
 			if !ok {
-				return opt, errNotInteger
+				return opt, errs.NotInteger
 			}
 			if opt.count = count; count <= 0 {
 				opt.count = -1
@@ -101,14 +102,14 @@ func parseXRead(args [][]byte, claim bool, now int64) (opt xreadOptions, fail re
 			opt.noAck = true
 			n = 1
 		default:
-			return opt, errSyntax
+			return opt, errs.Syntax
 		}
 		if fail.IsError() {
 			return opt, fail
 		}
 		rest = rest[n:]
 	}
-	return opt, errSyntax
+	return opt, errs.Syntax
 }
 
 func parseReadTimeout(arg []byte, now int64) (ms int64, fail resp.Value) {
@@ -116,9 +117,9 @@ func parseReadTimeout(arg []byte, now int64) (ms int64, fail resp.Value) {
 	case !ok:
 		return 0, errReadTimeout
 	case ms < 0:
-		return 0, errTimeoutNegative
+		return 0, errs.TimeoutNegative
 	case ms > math.MaxInt64-now:
-		return 0, errTimeoutRange
+		return 0, errs.TimeoutRange
 	default:
 		return ms, resp.Nil
 	}

@@ -3,6 +3,8 @@ package fsm
 import (
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 )
 
 // A node looks again when the first entry can be claimed, or one that is delivered just
@@ -78,7 +80,7 @@ func TestClaimHasALevel(t *testing.T) {
 	m := &machine{t: t, st: NewStateAt(LevelAnswers - 1), check: true}
 	m.do(0, strings.Fields("XGROUP|CREATE CREATE s g 0 MKSTREAM")...)
 	for _, line := range []string{"XREADGROUP GROUP g c CLAIM 5 STREAMS s >", "XREADGROUP GROUP g c CLAIM x STREAMS s >"} {
-		if v := m.do(0, strings.Fields(line)...); v.Str != errSyntax.Str {
+		if v := m.do(0, strings.Fields(line)...); v.Str != errs.Syntax.Str {
 			t.Errorf("%s answers %v", line, v)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -61,13 +62,13 @@ func zpopmax(tx *Tx, args [][]byte) resp.Value { return zpop(tx, args, true) }
 
 func zpop(tx *Tx, args [][]byte, highest bool) resp.Value {
 	if len(args) > 3 {
-		return errSyntax
+		return errs.Syntax
 	}
 	count := int64(1)
 	if len(args) == 3 {
 		var ok bool
 		if count, ok = num.Parse(args[2]); !ok || count < 0 {
-			return errPositive
+			return errs.Positive
 		}
 	}
 	z, fail := membersAt(tx, args[1])
@@ -84,15 +85,15 @@ func zpop(tx *Tx, args [][]byte, highest bool) resp.Value {
 func zmpop(tx *Tx, args [][]byte) resp.Value {
 	numKeys, ok := num.Parse(args[1])
 	if !ok || numKeys <= 0 {
-		return errNumKeys
+		return errs.NumKeys
 	}
 	if numKeys > int64(len(args)-3) {
-		return errSyntax
+		return errs.Syntax
 	}
 	keys, rest := args[2:2+numKeys], args[2+numKeys:]
 	highest := resp.Is(rest[0], "MAX")
 	if !highest && !resp.Is(rest[0], "MIN") {
-		return errSyntax
+		return errs.Syntax
 	}
 	count, fail := parsePopCount(rest[1:], tx.has(level.Redis8Arguments))
 	if fail.IsError() {
@@ -121,7 +122,7 @@ func zmpop(tx *Tx, args [][]byte) resp.Value {
 func zscan(tx *Tx, args [][]byte) resp.Value {
 	cursor, ok := parseCursor(tx, args[2])
 	if !ok {
-		return errCursor
+		return errs.Cursor
 	}
 	z, fail := membersAt(tx, args[1])
 	if fail.IsError() {
@@ -175,9 +176,9 @@ func zrandmember(tx *Tx, args [][]byte) resp.Value {
 	case fail.IsError():
 		return fail
 	case len(args) > 4 || withScores && !resp.Is(args[3], "WITHSCORES"):
-		return errSyntax
+		return errs.Syntax
 	case withScores && (count > math.MaxInt64/2 || count < -math.MaxInt64/2):
-		return errOutOfRange
+		return errs.OutOfRange
 	}
 	z, fail := membersAt(tx, args[1])
 	if fail.IsError() || z.Size() == 0 {

@@ -6,11 +6,19 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
+)
+
+var (
+	errScoreRange = resp.Err("ERR min or max is not a float")
+	errLexRange   = resp.Err("ERR min or max not valid string range item")
+	errRangeLimit = resp.Err("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX")
+	errRangeLex   = resp.Err("ERR syntax error, WITHSCORES not supported in combination with BYLEX")
 )
 
 // A rangeKind says how to read the ends of a range.
@@ -44,7 +52,7 @@ func (q *rangeQuery) parseOptions(args [][]byte, plain, store bool) (fail resp.V
 			q.offset, ok1 = num.Parse(args[1])
 			q.limit, ok2 = num.Parse(args[2])
 			if !ok1 || !ok2 {
-				return errNotInteger
+				return errs.NotInteger
 			}
 			args = args[2:]
 		case anyWay && resp.Is(word, "REV"):
@@ -54,7 +62,7 @@ func (q *rangeQuery) parseOptions(args [][]byte, plain, store bool) (fail resp.V
 		case anyKind && resp.Is(word, "BYSCORE"):
 			q.kind, anyKind = byScore, false
 		default:
-			return errSyntax
+			return errs.Syntax
 		}
 		args = args[1:]
 	}
@@ -85,7 +93,7 @@ func parseRange(kind rangeKind, low, high []byte) (rankRange, resp.Value) {
 	l, ok1 := num.Parse(low)
 	h, ok2 := num.Parse(high)
 	if !ok1 || !ok2 {
-		return nil, errNotInteger
+		return nil, errs.NotInteger
 	}
 	return func(z *value.SortedSet) (int, int) { return interval(l, h, z.Size()) }, resp.Nil
 }

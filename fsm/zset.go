@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -51,6 +52,13 @@ var zsetCode = code{
 // noMembers stands for a missing key. All states share it, so nobody may change it.
 var noMembers = value.NewSortedSet(0)
 
+var (
+	errZaddNXXX = resp.Err("ERR XX and NX options at the same time are not compatible")
+	errZaddGTLT = resp.Err("ERR GT, LT, and/or NX options at the same time are not compatible")
+	errZaddIncr = resp.Err("ERR INCR option supports a single increment-element pair")
+	errScoreNaN = resp.Err("ERR resulting score is not a number (NaN)")
+)
+
 // membersAt returns the sorted set at a key, an empty one if there is none. It must not be
 // changed.
 func membersAt(tx *Tx, key []byte) (*value.SortedSet, resp.Value) {
@@ -95,7 +103,7 @@ func parseZaddOptions(args [][]byte) (opt zaddOptions, pairs [][]byte, fail resp
 	}
 	switch {
 	case len(args) == 0 || len(args)%2 == 1:
-		return opt, nil, errSyntax
+		return opt, nil, errs.Syntax
 	case opt.nx && opt.xx:
 		return opt, nil, errZaddNXXX
 	case opt.gt && opt.nx, opt.lt && opt.nx, opt.gt && opt.lt:
@@ -125,7 +133,7 @@ func zadd(tx *Tx, args [][]byte) resp.Value {
 func zincrby(tx *Tx, args [][]byte) resp.Value {
 	opt := zaddOptions{incr: true}
 	if opt.flag(args[2]) != nil && tx.has(level.Redis8Arguments) { // Redis takes it for an option of ZADD
-		return errSyntax
+		return errs.Syntax
 	}
 	return addScored(tx, args[1], opt, args[2:])
 }
@@ -138,7 +146,7 @@ func addScored(tx *Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Value {
 	for i := 0; i < len(pairs); i += 2 {
 		score, ok := parseScore(pairs[i])
 		if !ok {
-			return errNotFloat
+			return errs.NotFloat
 		}
 		scores = append(scores, score)
 	}
@@ -260,11 +268,11 @@ func rankOf(tx *Tx, args [][]byte, back bool) resp.Value {
 	none := resp.Nil
 	switch {
 	case len(args) > 4 && back:
-		return errArity("zrevrank")
+		return errs.Arity("zrevrank")
 	case len(args) > 4:
-		return errArity("zrank")
+		return errs.Arity("zrank")
 	case len(args) == 4 && !resp.Is(args[3], "WITHSCORE"):
-		return errSyntax
+		return errs.Syntax
 	case len(args) == 4:
 		none = resp.Value{Kind: resp.NullArray}
 	}

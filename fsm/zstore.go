@@ -1,16 +1,20 @@
 package fsm
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
+
+var errWeight = resp.Err("ERR weight value is not a float")
 
 // A scoreSource is an input of ZUNION and similar commands: a sorted set, or a set, whose
 // members have the score 1.
@@ -118,11 +122,11 @@ func parseCombination(tx *Tx, name string, args [][]byte, takes combineOptions) 
 	n, ok := num.Parse(args[0])
 	switch {
 	case !ok:
-		return c, errNotInteger
+		return c, errs.NotInteger
 	case n < 1:
 		return c, errNoInput(name)
 	case n > int64(len(args)-1):
-		return c, errSyntax
+		return c, errs.Syntax
 	}
 	c.add, c.tx = addScores, tx
 	for _, key := range args[1 : 1+n] {
@@ -168,16 +172,16 @@ func (c *combination) parseOptions(args [][]byte, takes combineOptions) (fail re
 			if c.count = resp.Is(args[1], "COUNT") && c.tx.has(level.WeightedCount); c.count {
 				c.add = addScores
 			} else if c.add = aggregate(args[1]); c.add == nil {
-				return errSyntax
+				return errs.Syntax
 			}
 		case takes.scores && resp.Is(word, "WITHSCORES"):
 			c.scores, used = true, 1
 		case takes.limit && len(args) > 1 && resp.Is(word, "LIMIT"):
 			if c.limit, ok = num.Parse(args[1]); !ok || c.limit < 0 {
-				return errLimit
+				return errs.Limit
 			}
 		default:
-			return errSyntax
+			return errs.Syntax
 		}
 		args = args[used:]
 	}
@@ -356,4 +360,8 @@ func zintercard(tx *Tx, args [][]byte) resp.Value {
 	tx.Charge(n) // the charges of chargeSort, which earlier levels have fixed
 	tx.Charge(cost.Sort(n, bytes))
 	return resp.Int(int64(n))
+}
+
+func errNoInput(name string) resp.Value {
+	return resp.Err(fmt.Sprintf("ERR at least 1 input key is needed for '%s' command", name))
 }
