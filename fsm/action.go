@@ -87,7 +87,7 @@ func recordingActions(name string, run func(*Tx, [][]byte) resp.Value) func(*Tx,
 		return run
 	}
 	return func(tx *Tx, args [][]byte) resp.Value {
-		if !tx.write {
+		if !tx.Write {
 			return run(tx, args)
 		}
 		before := tx.st.overview()
@@ -96,7 +96,7 @@ func recordingActions(name string, run func(*Tx, [][]byte) resp.Value) func(*Tx,
 			return v
 		}
 		if a := describe(tx, args, before); a.Name != "" {
-			a.Script, a.Primary = tx.script, tx.followed || a.Name == fullSync
+			a.Script, a.Primary = tx.InScript, tx.fromPrimary || a.Name == fullSync
 			a.Origin, a.Seq, a.Group = tx.batch.Origin, tx.batch.Seq, tx.group
 			tx.st.actions = append(tx.st.actions, a)
 		}

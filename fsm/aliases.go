@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
@@ -51,3 +52,13 @@ const SentinelName, SentinelSaved = settings.SentinelName, settings.SentinelSave
 
 // Limits of slowlog-max-len and acllog-max-len.
 const MaxSlow, MaxDenied = settings.MaxSlow, settings.MaxDenied
+
+// MaxReply bounds the reply to a command or transaction, in bytes: those of its strings, and resp.ElemCost for
+// each value.
+const MaxReply = limits.MaxReply
+
+// TooLarge is the result of a read that exceeds Options.MaxReply or what a concurrent one may take.
+var TooLarge = limits.TooLarge
+
+// ErrDiskFull is the reply to a write for which there is no disk space.
+var ErrDiskFull = limits.ErrDiskFull

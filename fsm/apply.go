@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -38,7 +39,7 @@ const enough = cost.Limit / 4
 
 // enoughReplies is how many bytes the replies to a batch may have before the rest of it is
 // left out.
-const enoughReplies = MaxReply / 4
+const enoughReplies = limits.MaxReply / 4
 
 // Apply applies the entry at index and returns a result for each of its batches. An error
 // means that the node must stop: the entry is damaged or from a newer version, or cold data
@@ -81,7 +82,9 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	s.removeDue()
 	s.bytesBefore, s.pinnedBefore = int(s.Bytes()), s.keys.Pinned()
 	s.keys.BeginEntry()
-	s.checkResources()
+	if level.Shortages.On(s.level) {
+		s.shortage.Update((*gauges)(s), s.now)
+	}
 	s.forgetLoading()
 	s.forgetLarge()
 	a.chance = newChance(e.Seed)
@@ -125,7 +128,7 @@ type broken struct {
 
 // breaks records the broken command and returns errAgain.
 func (a *applying) breaks(c *Command, why any, tx *Tx) error {
-	a.broken = &broken{a.begun, c, why, tx.meter.Spent(), tx.replied}
+	a.broken = &broken{a.begun, c, why, tx.Meter.Spent(), tx.Replied}
 	return errAgain
 }
 
@@ -208,7 +211,8 @@ func likelyCommands(before, bytesBefore, bytesLeft int) int {
 // applyGroups applies the groups of a batch until the entry is full.
 func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err error) {
 	d := decoder{b: b.Body}
-	tx := Tx{st: s, now: s.now, write: true, chance: a.chance, batch: b, calls: a.calls, progress: s.progress}
+	tx := s.newTx(true)
+	tx.chance, tx.batch, tx.calls, tx.Progress = a.chance, b, a.calls, s.progress
 	for cold := len(d.b); len(d.b) > 0 && d.err == nil; tx.group++ {
 		if len(d.b) <= cold {
 			cold = len(d.b) - s.prefetch(d.b)
@@ -220,14 +224,14 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 		if a.full() {
 			return replies, nil
 		}
-		tx.db, tx.workLimit, tx.skip, tx.woken, tx.admitted = head.db, head.workLimit, false, false, false
+		tx.db, tx.WorkLimit, tx.skip, tx.woken, tx.admitted = head.db, head.workLimit, false, false, false
 		tx.worker = head.worker
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
 		}
 		tx.place = len(replies)
 		if head.atomic {
-			more, err := s.applyAtomic(a, &tx, &d, n)
+			more, err := s.applyAtomic(a, tx, &d, n)
 			if err != nil {
 				return nil, err
 			}
@@ -235,7 +239,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 			continue
 		}
 		var whole bool
-		if replies, whole, err = s.applyEach(a, &tx, &d, n, replies); !whole || err != nil {
+		if replies, whole, err = s.applyEach(a, tx, &d, n, replies); !whole || err != nil {
 			return replies, err
 		}
 	}
@@ -273,7 +277,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		return err
 	}
 	if !a.guarded {
-		tx.meter = cost.Unlimited()
+		tx.Meter = cost.Unlimited()
 		return s.applyCommand(tx, c, reply)
 	}
 	if c == largeRun && !tx.large {
@@ -284,17 +288,17 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		*reply = s.endedAlone(a, c, b.why)
 		return nil
 	}
-	short := s.shortage.active()
+	short := s.shortage.Active()
 	if short {
-		if s.turnsAway(tx, c) {
-			*reply = s.shortage.refusal()
+		if !tx.skip && s.shortage.TurnsAway(c.Row, s.argv, tx.worker) {
+			*reply = s.shortage.Refusal()
 			return nil
 		}
-		s.beginEffect(tx, c.Flags&spec.DenyOOM != 0)
+		tx.activity = s.shortage.Begin((*gauges)(s), c.Flags&spec.DenyOOM != 0)
 	}
 	db, skip, woken, admitted := tx.db, tx.skip, tx.woken, tx.admitted // what outlasts a command
 	before := s.mark()
-	tx.beginRequest()
+	tx.BeginRequest()
 	var start *savepoint
 	if a.broken != nil {
 		p := s.save()
@@ -302,10 +306,10 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 	}
 	why, err := s.guard(tx, c, reply)
 	if short && why == nil {
-		why = s.judge(tx)
+		why = s.shortage.Judge((*gauges)(s), &tx.activity, tx.worker, s.now)
 	}
-	a.spent += tx.meter.Spent()
-	a.replied += tx.replied
+	a.spent += tx.Meter.Spent()
+	a.replied += tx.Replied
 	if why == nil || err != nil {
 		s.effects.seal(before.effects)
 		return err
@@ -337,14 +341,14 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 	if b := a.begin(); b != nil {
 		return s.aborted(a, d, n, b.command, b.why)
 	}
-	tx.beginRequest()
+	tx.BeginRequest()
 	defer func() {
-		a.spent += tx.meter.Spent()
-		a.replied += tx.replied
+		a.spent += tx.Meter.Spent()
+		a.replied += tx.Replied
 	}()
-	first, short, effects := tx.place, s.shortage.active(), s.effects.mark()
+	first, short, effects := tx.place, s.shortage.Active(), s.effects.mark()
 	if short {
-		s.beginEffect(tx, false)
+		tx.activity = s.shortage.Begin((*gauges)(s), false)
 	}
 	var start savepoint
 	if a.broken != nil {
@@ -364,7 +368,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 			return nil, err
 		}
 		if short && why == nil && left == 1 {
-			why = s.judge(tx)
+			why = s.shortage.Judge((*gauges)(s), &tx.activity, tx.worker, s.now)
 		}
 		switch {
 		case why == nil:
@@ -437,7 +441,7 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 		*reply = resp.Value{Kind: resp.NullArray}
 		return nil
 	}
-	s.reclaim()
+	s.reclaim(&tx.Budget)
 	if tx.refuses(c) {
 		*reply = errs.OOM
 		return nil
@@ -448,8 +452,8 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 	}
 	*reply = tx.call(c, s.argv)
 	tx.noteReads(c, s.argv)
-	if s.shortage.active() {
-		tx.effect.add(s, c, s.argv, reply)
+	if s.shortage.Active() {
+		tx.activity.Add(s.keys.Changes(), c.Row, s.argv, reply)
 	}
 	s.measure()
 	s.keys.EvictLoaded()

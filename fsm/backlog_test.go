@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/resp"
@@ -146,7 +147,7 @@ func TestBacklog(t *testing.T) {
 			if done, v := c.run(m, c.jobs); done != c.jobs || v.IsError() {
 				t.Fatalf("%d of %d jobs: %s", done, c.jobs, v.Str)
 			}
-			if most := slices.Max(slices.Collect(maps.Values(steps))); most <= cost.Limit+checkEvery {
+			if most := slices.Max(slices.Collect(maps.Values(steps))); most <= cost.Limit+limits.CheckEvery {
 				t.Errorf("it announced %d steps, which any request may take", most)
 			}
 		})

@@ -306,14 +306,14 @@ func runFields(tx *Tx, args [][]byte, readOnly bool) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeReply(len(ops), 0)
+	tx.ChargeReply(len(ops), 0)
 	var room [1]fieldPart
 	f := fieldBytes{t: t, size: max(t.Len(), int(end+7)>>3), parts: room[:0]}
 	replies := make([]resp.Value, 0, len(ops))
 	wrote := false
 	for i := range ops {
 		v, changed := ops[i].run(tx, &f)
-		grew := f.size > t.Len() && ops[i].verb != 'G' && v.Kind == resp.Integer && tx.has(level.Redis8Events)
+		grew := f.size > t.Len() && ops[i].verb != 'G' && v.Kind == resp.Integer && tx.Has(level.Redis8Events)
 		wrote = wrote || changed || grew
 		replies = append(replies, v)
 	}

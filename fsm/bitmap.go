@@ -149,7 +149,7 @@ func checkCountRange(args [][]byte) resp.Value {
 // bitCount checks its arguments before the key, as bitPos does. Below level 4, both check them
 // only if they need them.
 func bitCount(tx *Tx, args [][]byte) resp.Value {
-	if fail := checkCountRange(args[2:]); fail.IsError() && tx.has(level.Redis8Arguments) {
+	if fail := checkCountRange(args[2:]); fail.IsError() && tx.Has(level.Redis8Arguments) {
 		return fail
 	}
 	t, exists, fail := textAt(tx, args[1])
@@ -266,7 +266,7 @@ func bitPos(tx *Tx, args [][]byte) resp.Value {
 	case n != 0 && n != 1:
 		return errBitArgument
 	}
-	if _, fail := parseBitRange(args[3:], 0); fail.IsError() && tx.has(level.Redis8Arguments) {
+	if _, fail := parseBitRange(args[3:], 0); fail.IsError() && tx.Has(level.Redis8Arguments) {
 		return fail
 	}
 	bit := n == 1

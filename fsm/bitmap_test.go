@@ -135,7 +135,7 @@ func TestFieldSums(t *testing.T) {
 
 func TestFieldBytes(t *testing.T) {
 	g := newGenerator(t)
-	tx := &Tx{meter: cost.Unlimited()}
+	tx := NewState().newTx(false)
 	for range 20_000 {
 		s := g.bytes(20)
 		f := &fieldBytes{t: value.TextOf(s), size: len(s)}
@@ -193,12 +193,12 @@ func BenchmarkSetBit(b *testing.B) {
 	for _, size := range []int{1 << 10, 1 << 20} {
 		b.Run(num.Format(int64(size)), func(b *testing.B) {
 			s := NewState()
-			tx := Tx{st: s, write: true, meter: cost.Unlimited()}
+			tx := txOn(s, cost.Unlimited())
 			tx.put([]byte("b"), &keyspace.Object{Str: strings.Repeat("\x00", size)})
 			bits := [][][]byte{bulks("SETBIT", "b", "4000", "1"), bulks("SETBIT", "b", "4000", "0")}
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				setBit(&tx, bits[i%2])
+				setBit(tx, bits[i%2])
 			}
 		})
 	}

@@ -18,7 +18,7 @@ var errBitNot = resp.Err("ERR BITOP NOT must be called with a single source key.
 func bitOp(tx *Tx, args [][]byte) resp.Value {
 	do := bitOperationOf(args[1])
 	switch {
-	case do == 0, do > bitNot && !tx.has(level.BitOperators):
+	case do == 0, do > bitNot && !tx.Has(level.BitOperators):
 		return errs.Syntax
 	case do == bitNot && len(args) != 4:
 		return errBitNot
@@ -34,7 +34,7 @@ func bitOp(tx *Tx, args [][]byte) resp.Value {
 		if fail.IsError() {
 			return fail
 		}
-		tx.hold(t.Len())
+		tx.Hold(t.Len())
 		sources = append(sources, t)
 		size = max(size, t.Len())
 	}

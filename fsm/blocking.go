@@ -83,8 +83,7 @@ func (s *State) Elements(db int, key string, now int64) (kind WaitKind, n int) {
 }
 
 func (s *State) elementsAt(db int, key []byte, now int64) (kind WaitKind, n int) {
-	tx := Tx{st: s, db: db, now: now, meter: cost.Unlimited()}
-	switch o := tx.peek(key); {
+	switch o := s.keys.DBs[db].Live(key, now); {
 	case o == nil:
 		return WaitNone, 0
 	case o.Kind == keyspace.List:
@@ -123,7 +122,7 @@ func attempt(name string) func(*Tx, [][]byte) resp.Value {
 	b := blockers[name]
 	return func(tx *Tx, args [][]byte) resp.Value {
 		w, fail := b.parse(args)
-		if fail.Str == errs.Count.Str && !tx.has(level.Redis8Arguments) && (name == "BLMPOP" || name == "BZMPOP") {
+		if fail.Str == errs.Count.Str && !tx.Has(level.Redis8Arguments) && (name == "BLMPOP" || name == "BZMPOP") {
 			n, _ := num.Parse(args[2])
 			_, fail = parsePopCount(args[4+n:], false)
 		}
@@ -279,16 +278,16 @@ func LastIDs(args [][]byte) (keys, ids []int) {
 
 // Arrived reports whether key i of a WaitStream has a new entry.
 func (s *State) Arrived(db int, w *Wait, i int, now int64) bool {
-	tx := Tx{st: s, db: db, now: max(s.now, now), meter: cost.Unlimited()}
-	st, ok, _ := tx.stream(w.Keys[i])
+	now = max(s.now, now)
+	st, ok := liveStream(&s.keys.DBs[db], w.Keys[i], now)
 	return ok && st.Size() > 0 && w.after[i].Less(st.Edge(true).ID)
 }
 
 // Unread counts the entries that were not delivered to a consumer group yet, up to limit.
 // Without such a group ok is false, and clients that wait for it get an error.
 func (s *State) Unread(db int, key, group string, now int64, limit int) (n int, ok bool) {
-	tx := Tx{st: s, db: db, now: max(s.now, now), meter: cost.Unlimited()}
-	st, ok, _ := tx.stream([]byte(key))
+	now = max(s.now, now)
+	st, ok := liveStream(&s.keys.DBs[db], []byte(key), now)
 	if !ok {
 		return 0, false
 	}

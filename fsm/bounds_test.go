@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -25,14 +26,15 @@ func bounded(st *State, words ...string) resp.Value {
 
 func boundedBy(st *State, meter cost.Meter, words ...string) resp.Value {
 	c := Lookup(words[0])
-	tx := &Tx{st: st, now: st.now, write: c.Flags&spec.Read == 0, chance: newChance(1), meter: meter, batch: &Batch{}}
+	tx := txOn(st, meter)
+	tx.Write = c.Flags&spec.Read == 0
 	st.argv, st.typed = bulks(words...), nil
 	var v resp.Value
 	why, err := st.guard(tx, c, &v)
 	st.measure()
 	switch why := why.(type) {
-	case overrun:
-		return why.why
+	case limits.Exceeded:
+		return why.Reply
 	case Panic:
 		panic(why)
 	}
@@ -46,7 +48,7 @@ func boundedBy(st *State, meter cost.Meter, words ...string) resp.Value {
 // without counting.
 func large(n int) *State {
 	st := NewStateAt(NewestLevel)
-	tx := &Tx{st: st, write: true, meter: cost.Unlimited()}
+	tx := txOn(st, cost.Unlimited())
 	list, set, hash := value.NewList(st.keys.Epoch()), value.NewSet(st.keys.Epoch()), value.NewHash(st.keys.Epoch())
 	zset, entries := value.NewSortedSet(st.keys.Epoch()), value.NewStream(st.keys.Epoch())
 	for i := range n {
@@ -170,7 +172,7 @@ func TestHostileCommands(t *testing.T) {
 				runtime.ReadMemStats(&before)
 				v := bounded(st, tt.refuse...)
 				runtime.ReadMemStats(&after)
-				if v.Str != errWork.Str && v.Str != errReply.Str {
+				if v.Str != limits.ErrWork.Str && v.Str != limits.ErrReply.Str {
 					t.Errorf("a command that takes too much answers %.200q and %d elements", v.Str, len(v.Elems))
 				}
 				if taken := after.TotalAlloc - before.TotalAlloc; taken > most {
@@ -200,21 +202,22 @@ func TestRepliesAddUp(t *testing.T) {
 		replies := m.entry(m.st.Now(), Batch{Origin: testOrigin, Seq: m.seq, Body: group.Append(nil, 0)})[0].Replies
 		return replies[len(replies)-1]
 	}
-	if v := transaction(MaxReply/size - 1); len(v.Str) != size {
+	if v := transaction(limits.MaxReply/size - 1); len(v.Str) != size {
 		t.Errorf("replies within the bound: the last is %.100q", v.Str)
 	}
-	if v := transaction(MaxReply / size); !strings.HasPrefix(v.Str, ExecAbort) {
+	if v := transaction(limits.MaxReply / size); !strings.HasPrefix(v.Str, ExecAbort) {
 		t.Errorf("replies past the bound: the last has %d bytes", len(v.Str))
 	}
 	if v := m.do(0, "GET", "counter"); v.Str != "1" {
 		t.Errorf("the transaction that was ended has an effect: %s", v.Str)
 	}
-	tx := &Tx{st: m.st, write: true, meter: cost.New(cost.Limit), replied: MaxReply - size}
+	tx := txOn(m.st, cost.New(cost.Limit))
+	tx.Replied = limits.MaxReply - size
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	v := tx.run(Lookup("DUMP"), bulks("DUMP", "big"), nil)
 	runtime.ReadMemStats(&after)
-	if taken := after.TotalAlloc - before.TotalAlloc; v.Str != errReply.Str || taken > size/2 {
+	if taken := after.TotalAlloc - before.TotalAlloc; v.Str != limits.ErrReply.Str || taken > size/2 {
 		t.Errorf("DUMP past the bound answers %.100q, and took %d bytes", v.Str, taken)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -30,12 +31,12 @@ func TestEndlessScriptsEnd(t *testing.T) {
 		"for i = 1, 1e9 do redis.call('DEL', 'missing' .. i) end",
 		"redis.call('LRANGE', 'backlog', 0, 99) while true do end",
 	} {
-		if v := m.do(1, "EVAL", script, "0"); !AtLimit(v) || m.st.steps < cost.Limit || m.st.steps > cost.Limit+3*checkEvery {
+		if v := m.do(1, "EVAL", script, "0"); !AtLimit(v) || m.st.steps < cost.Limit || m.st.steps > cost.Limit+3*limits.CheckEvery {
 			t.Errorf("%s: %d steps: %s", script, m.st.steps, v.Str)
 		}
 	}
 	busy := []string{"EVAL", "for i = 1, 4e6 do end", "0"}
-	if v := m.transaction(slices.Repeat([][]string{busy}, 100)...)[0]; !AtLimit(v) || m.st.steps > cost.Limit+3*checkEvery {
+	if v := m.transaction(slices.Repeat([][]string{busy}, 100)...)[0]; !AtLimit(v) || m.st.steps > cost.Limit+3*limits.CheckEvery {
 		t.Errorf("a transaction of loops: %d steps: %s", m.st.steps, v.Str)
 	}
 }
@@ -89,7 +90,7 @@ func TestModestReads(t *testing.T) {
 	m := backlogMachine(t, "2gb")
 	m.fill("RPUSH", "l", 100_000, jobID)
 	big := strings.Repeat("x", 1<<20)
-	m.fill("RPUSH", "big", MaxReply>>20+1, func(int) []string { return []string{big} })
+	m.fill("RPUSH", "big", limits.MaxReply>>20+1, func(int) []string { return []string{big} })
 	read := func(modest bool, words ...string) resp.Value {
 		return m.st.Read(Request{Command: Lookup(words[0]), Args: bulks(words...), Modest: modest})
 	}
@@ -97,7 +98,7 @@ func TestModestReads(t *testing.T) {
 		{"EVAL_RO", "for i = 1, 450 do redis.call('LPOS', 'l', 'none') end", "0"},
 		{"LRANGE", "big", "0", "-1"},
 	} {
-		if v := read(true, words...); v.Str != TooLarge.Str {
+		if v := read(true, words...); v.Str != limits.TooLarge.Str {
 			t.Errorf("%q, modest: %.100s", words, v.Str)
 		}
 		if v := read(false, words...); v.IsError() {
@@ -203,7 +204,7 @@ func TestMemoryLimit(t *testing.T) {
 	} {
 		m := backlogMachine(t, c.node)
 		m.st.keys.DBs[0].Bytes = c.data << 20
-		if got := (&Tx{st: m.st}).memoryLimit() >> 20; got != c.want {
+		if got := m.st.newTx(false).MemoryLimit() >> 20; got != c.want {
 			t.Errorf("nodes of %s with %d MiB of data: %d MiB, want %d", c.node, c.data, got, c.want)
 		}
 	}

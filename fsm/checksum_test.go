@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -88,7 +89,7 @@ func TestChecksumOnEveryNode(t *testing.T) {
 
 func TestChecksumDoesNotAllocate(t *testing.T) {
 	s := NewState()
-	results := []Result{{Replies: []resp.Value{resp.OK, errWork, resp.Float(0.1), resp.Dict(resp.Str(value64)), resp.Int(3)}}}
+	results := []Result{{Replies: []resp.Value{resp.OK, limits.ErrWork, resp.Float(0.1), resp.Dict(resp.Str(value64)), resp.Int(3)}}}
 	if n := testing.AllocsPerRun(10, func() { s.Checksum(results) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}

@@ -31,7 +31,7 @@ func (tx *Tx) typedAnswer(o *keyspace.Object) resp.Value {
 
 func classicGet(tx *Tx, args [][]byte) resp.Value {
 	o := tx.get(args[1])
-	tx.chargeReply(replySize(o))
+	tx.ChargeReply(replySize(o))
 	return tx.typedAnswer(o)
 }
 
@@ -74,7 +74,7 @@ func classicMSet(tx *Tx, args [][]byte) resp.Value {
 // looks at each key to count them, which also sends the notifications of expired ones.
 func classicFlush(tx *Tx, _ [][]byte) resp.Value {
 	n := tx.keys().Len() - tx.keys().Due.Passed(tx.now)
-	if tx.bounded() {
+	if tx.Bounded() {
 		tx.st.clear(tx.db)
 		return resp.Int(int64(n))
 	}

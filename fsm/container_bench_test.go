@@ -10,11 +10,13 @@ import (
 
 // benchTx returns a transaction on a state of its own.
 func benchTx() *Tx {
-	return &Tx{st: NewState(), now: 1, write: true, chance: newChance(1), meter: cost.Unlimited()}
+	tx := txOn(NewState(), cost.Unlimited())
+	tx.now = 1
+	return tx
 }
 
 // freeTx returns a transaction that may do any work.
-func freeTx() *Tx { return &Tx{meter: cost.Unlimited()} }
+func freeTx() *Tx { return NewState().newTx(false) }
 
 func run(tx *Tx, words ...string) { Lookup(words[0]).Run(tx, bulks(words...)) }
 

@@ -11,16 +11,17 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 )
 
 // contentID returns the ID that IDMPAUTO derives from an entry's fields in Redis. Payloads
 // carry such IDs, so a stream that moves between servers recognizes duplicates only if both
 // derive the same.
 func contentID(tx *Tx, fields [][]byte) []byte {
-	if !tx.has(level.ContentIDs) {
+	if !tx.Has(level.ContentIDs) {
 		return oldContentID(tx, fields)
 	}
-	tx.Charge(cost.Times(len(fields), cost.Lookup) + cost.Made(sizeOfAll(fields)))
+	tx.Charge(cost.Times(len(fields), cost.Lookup) + cost.Made(limits.ArgBytes(fields)))
 	var sum, xor xxh3.Uint128 // neither depends on the order of the fields
 	var text []byte
 	for i := 0; i < len(fields); i += 2 {

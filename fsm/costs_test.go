@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -370,14 +371,14 @@ func TestWorkIsCounted(t *testing.T) {
 	for _, line := range growing {
 		words := lineOf(line, 400)
 		listed[words[0]] = true
-		if v := try(words); v.Str != errWork.Str {
+		if v := try(words); v.Str != limits.ErrWork.Str {
 			t.Errorf("%s has much to do, and answers %.80q", line, v.Str)
 		}
 	}
 	for _, line := range steady {
 		words := lineOf(line, 1)
 		listed[words[0]] = true
-		if v := try(words); v.Str == errWork.Str || v.Str == errReply.Str {
+		if v := try(words); v.Str == limits.ErrWork.Str || v.Str == limits.ErrReply.Str {
 			t.Errorf("%s has little to do, and answers %q", line, v.Str)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 func crowded() *State {
 	const n = 4000
 	st := NewStateAt(NewestLevel)
-	tx := &Tx{st: st, write: true, meter: cost.Unlimited(), batch: &Batch{}}
+	tx := txOn(st, cost.Unlimited())
 	fill := func(words ...string) { Lookup(words[0]).Run(tx, bulks(words...)) }
 	fill("XGROUP|CREATE", "CREATE", "stream", "g", "0", "MKSTREAM")
 	fill("XGROUP|CREATE", "CREATE", "stream", "new", "0")

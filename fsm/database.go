@@ -81,7 +81,7 @@ func moveKey(tx *Tx, args [][]byte) resp.Value {
 	}
 	tx.Charge(copyWork(o))
 	moved := o.Clone(tx.st.keys.Epoch())
-	tx.st.keys.Allocated -= tx.put(args[1], moved).Allocation() // the value has only changed its key
+	tx.Allocate(-tx.put(args[1], moved).Allocation()) // the value has only changed its key
 	tx.db = from
 	tx.remove(args[1])
 	tx.notify(notify.Generic, "move_from", args[1])

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -92,13 +93,13 @@ func (s *State) keepUp() {
 
 // reclaim runs before each command. It removes expired keys and fields while the data exceeds
 // maxmemory, so that they are no reason to refuse a write.
-func (s *State) reclaim() {
+func (s *State) reclaim(b *limits.Budget) {
 	const step = 16 // between two looks at the size
 	w := &s.sweep
 	for w.keysLeft && w.extra > 0 && !s.link.follows() && (s.full() || s.crowded()) {
-		before, allocated := s.expiringKeys(), s.keys.Allocated
+		before, allocated := s.expiringKeys(), b.Allocated()
 		n := s.removeEarliest(keyspace.JobsDB, step)
-		s.keys.Allocated = allocated // not the request's doing
+		b.Allocate(allocated - b.Allocated()) // not the request's doing
 		w.extra, w.keysLeft = w.extra-n, n >= step
 		w.expiring -= before - s.expiringKeys()
 	}

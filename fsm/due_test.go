@@ -157,7 +157,7 @@ func TestExpiryKeepsUp(t *testing.T) {
 		},
 		{
 			func(i, at string) []string { return []string{"HSETEX", "h", "PXAT", at, "FIELDS", "1", i, "v"} },
-			func(m *machine) int { return (&Tx{}).hashIn(m.st.keys.DBs[0].Get([]byte("h"))).Hash.Size() - 1 },
+			func(m *machine) int { return new(Tx).hashIn(m.st.keys.DBs[0].Get([]byte("h"))).Hash.Size() - 1 },
 		},
 		{
 			func(i, at string) []string { return []string{"QUEUE|ADD", "ADD", "q", i, "AT", at} },

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
@@ -46,12 +47,12 @@ func dump(tx *Tx, args [][]byte) resp.Value {
 		o = keyspace.New(keyspace.Hash, living(tx, h))
 	}
 	elems, bytes := dumpSize(o)
-	if o.Kind == keyspace.Stream && tx.has(level.StreamDumpWork) { // its groups and producers may have more elements than it has
+	if o.Kind == keyspace.Stream && tx.Has(level.StreamDumpWork) { // its groups and producers may have more elements than it has
 		elems = o.Bytes() / value.Overhead
 	}
 	tx.Charge(cost.Times(elems, 2*cost.Element) + cost.Made(2*bytes)) // copied twice, with a checksum
-	tx.chargeReply(1, bytes)
-	tx.holdMany(3 * bytes) // the elements, the payload and its copy as a string
+	tx.ChargeReply(1, bytes)
+	tx.HoldMany(3 * bytes) // the elements, the payload and its copy as a string
 	v, fail := tx.describe(o)
 	if fail.IsError() {
 		return fail
@@ -99,7 +100,7 @@ func (tx *Tx) parseRestoreOptions(args [][]byte) (opt restoreOptions, fail resp.
 			opt.replace = true
 		case resp.Is(args[i], "ABSTTL"):
 			opt.absolute = true
-		case resp.Is(args[i], "MERGE") && len(args) == 1 && tx.has(level.NewerDumps):
+		case resp.Is(args[i], "MERGE") && len(args) == 1 && tx.Has(level.NewerDumps):
 			opt.merge = true
 		case resp.Is(args[i], "IDLETIME") && more && !freq:
 			i++
@@ -178,16 +179,16 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 // parseDump returns the value in a DUMP payload, and charges for building it.
 func (tx *Tx) parseDump(payload []byte) (rdb.Value, resp.Value) {
 	tx.Charge(cost.Made(len(payload)))
-	if !tx.has(level.FieldExpiry) && rdb.ExpiringDump(payload) {
+	if !tx.Has(level.FieldExpiry) && rdb.ExpiringDump(payload) {
 		return rdb.Value{}, errDumpFormat
 	}
 	parse := rdb.ParseDumpWithin
-	if tx.has(level.NewerDumps) {
+	if tx.Has(level.NewerDumps) {
 		parse = rdb.ParseNewerDump
 	}
 	v, err := parse(payload, func(elems, bytes int) {
-		if bytes > maxString && tx.bounded() {
-			panic(overrun{errDumpLarge})
+		if bytes > maxString && tx.Bounded() {
+			panic(limits.Exceeded{Reply: errDumpLarge})
 		}
 		tx.Charge(cost.Times(elems, cost.Element) + cost.Made(2*bytes)) // as they are, and as strings
 	})

@@ -18,7 +18,7 @@ import (
 // listed reports whether a SCAN returns all elements at once, as Redis does for compact
 // encodings. Below level 3, small decides.
 func (tx *Tx) listed(c value.Container, small bool) bool {
-	if !tx.has(level.CompactScan) {
+	if !tx.Has(level.CompactScan) {
 		return small
 	}
 	tx.Charge(cost.Times(min(c.Size(), maxFields), cost.Element))
@@ -29,7 +29,7 @@ func (tx *Tx) listed(c value.Container, small bool) bool {
 // scanElements runs HSCAN or SSCAN. Own is the command's own option, if any. Find returns
 // the container at the key and its elements; show appends an element to the reply, as that
 // many values.
-func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.Container, *value.Dict[V], resp.Value), values int, show func(to []resp.Value, r *room, e *value.Entry[V], opt *scanOptions) []resp.Value) resp.Value {
+func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.Container, *value.Dict[V], resp.Value), values int, show func(to []resp.Value, r *replyBuilder, e *value.Entry[V], opt *scanOptions) []resp.Value) resp.Value {
 	cursor, ok := parseCursor(tx, args[2])
 	if !ok {
 		return errs.Cursor
@@ -45,7 +45,7 @@ func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.C
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.room(2)
+	room := tx.newReply(2)
 	listed := tx.listed(c, d.InOrder())
 	if listed {
 		opt.count = d.Size()
@@ -53,7 +53,7 @@ func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.C
 	found, next := room.scanned(opt, d.Size(), values), uint64(0)
 	look := func(e *value.Entry[V]) bool {
 		tx.Charge(cost.Element)
-		if !opt.matching || tx.matches(opt.match, e.Key) {
+		if !opt.matching || tx.Matches(opt.match, e.Key) {
 			tx.Charge(cost.Lookup)
 			found = show(found, &room, e, &opt)
 		}
@@ -72,7 +72,7 @@ func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.C
 
 // scanned allocates the reply of a scan over n elements, each shown as that many values.
 // Growing the slice with append would take up to five times the memory.
-func (r *room) scanned(opt scanOptions, n, values int) []resp.Value {
+func (r *replyBuilder) scanned(opt scanOptions, n, values int) []resp.Value {
 	if opt.matching {
 		return []resp.Value{}
 	}
@@ -93,10 +93,10 @@ func hscan(tx *Tx, args [][]byte) resp.Value {
 		return h.Hash, &h.Dict, fail
 	}
 	own := ""
-	if tx.has(level.NoValues) {
+	if tx.Has(level.NoValues) {
 		own = "NOVALUES"
 	}
-	return scanElements(tx, args, own, find, 2, func(to []resp.Value, r *room, e *value.Entry[string], opt *scanOptions) []resp.Value {
+	return scanElements(tx, args, own, find, 2, func(to []resp.Value, r *replyBuilder, e *value.Entry[string], opt *scanOptions) []resp.Value {
 		switch {
 		case h.timed != nil && h.expired(e.Key):
 			return to
@@ -115,7 +115,7 @@ func sscan(tx *Tx, args [][]byte) resp.Value {
 		}
 		return m, &m.Dict, fail
 	}
-	return scanElements(tx, args, "", find, 1, func(to []resp.Value, r *room, e *value.Entry[struct{}], _ *scanOptions) []resp.Value {
+	return scanElements(tx, args, "", find, 1, func(to []resp.Value, r *replyBuilder, e *value.Entry[struct{}], _ *scanOptions) []resp.Value {
 		return append(to, r.more(e.Key))
 	})
 }
@@ -123,7 +123,7 @@ func sscan(tx *Tx, args [][]byte) resp.Value {
 // draws returns how many of n elements a count asks for: a positive one asks for different
 // elements, a negative one for exactly that many, which may repeat. It charges for the
 // work and for that many values of the reply per element.
-func (tx *Tx) draws(n int, count int64, values int) (drawn int, r room, fail resp.Value) {
+func (tx *Tx) draws(n int, count int64, values int) (drawn int, r replyBuilder, fail resp.Value) {
 	switch {
 	case count < -maxDraws:
 		return 0, r, errs.OutOfRange
@@ -136,7 +136,7 @@ func (tx *Tx) draws(n int, count int64, values int) (drawn int, r room, fail res
 		}
 	}
 	tx.Charge(cost.Times(drawn, cost.Lookup))
-	return drawn, tx.room(cost.Times(drawn, values)), resp.Nil
+	return drawn, tx.newReply(cost.Times(drawn, values)), resp.Nil
 }
 
 // draw calls f with random indexes below n. Call draws first, which limits the count.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -149,7 +150,8 @@ var sections = [...]section{
 	// n(v) { origin(8) life(4) id(v) seq(v) place+1(v) db(1) key(s) end(1) [ExpireAt(8)] elements }: see endBack
 	{markDeliveries, func(f *Frozen) bool { return len(f.deliveries.list) > 0 }, encodeDeliveries, decodeDeliveries},
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v)
-	{markShortage, func(f *Frozen) bool { return f.shortage != shortage{} }, encodeShortage, decodeShortage},
+	{markShortage, func(f *Frozen) bool { return f.shortage != limits.Shortage{} },
+		func(e *value.Encoder, f *Frozen) { f.shortage.Encode(e) }, func(d *value.Decoder, s *State) { s.shortage.Decode(d, s.level, s.now) }},
 	// id(s) offset(v) previous(s) end(v) keptAt(v), and from level 5 on cluster(s)
 	{markFeed, func(f *Frozen) bool { return f.feed.on() }, encodeFeed, decodeFeed},
 	// addr(s) user(s) password(s) state(s) detail(s) id(s) offset(v) session(v) db(v) asOf(v) flags(v) [cluster(s) id(s) offset(v)]

@@ -64,7 +64,7 @@ var failpoints = map[string]func(handler) handler{
 		replies := map[string]resp.Value{}
 		return func(tx *Tx, args [][]byte) resp.Value {
 			v := do(tx, args)
-			if !tx.write {
+			if !tx.Write {
 				return v
 			}
 			was, ok := replies[string(args[1])]

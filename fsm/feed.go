@@ -72,7 +72,7 @@ func (tx *Tx) startFeed(previous Position) {
 func feedKeep(tx *Tx, args [][]byte) resp.Value {
 	s := tx.st
 	switch {
-	case !tx.has(level.Replication):
+	case !tx.Has(level.Replication):
 		return errs.Syntax
 	case len(args[1]) > 0 && string(args[1]) != s.feed.ID: // that stream has ended
 	case s.link.Loading:
@@ -93,7 +93,7 @@ var errFeedRecovered = spec.ErrorID("sync-recovered").Reply()
 func feedOpen(tx *Tx, args [][]byte) resp.Value {
 	s, cluster := tx.st, string(args[1])
 	switch {
-	case !tx.has(level.FeedIdentity) || cluster == "" || len(cluster) > maxClusterID:
+	case !tx.Has(level.FeedIdentity) || cluster == "" || len(cluster) > maxClusterID:
 		return errs.Syntax
 	case s.feed.cluster != "" && s.feed.cluster != cluster:
 		s.effects.ending = cutOff

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
@@ -19,13 +18,6 @@ func (s *State) pinnedLimit() int {
 func (s *State) crowded() bool {
 	limit := s.pinnedLimit()
 	return limit > 0 && s.pinnedBefore > limit && s.keys.Pinned() > limit
-}
-
-// residentAtMost returns how much of so many bytes of data a node with the smallest member's memory
-// keeps in it at most. See Eviction for the shares.
-func (s *State) residentAtMost(data int) int {
-	memory := settings.NodeMemoryOf(s.settings)
-	return min(data, max(memory/keyspace.ResidentShare, s.pinnedBefore)+4*memory/keyspace.GenerationShare)
 }
 
 // mayBeCold reports whether so many bytes of data are too many for the smallest member's memory.

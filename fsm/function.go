@@ -51,8 +51,8 @@ func (tx *Tx) fcall(args [][]byte, readOnly bool) resp.Value {
 		return errs.OOM
 	}
 	tx.chargeArguments(keys, argv)
-	if tx.write { // reads run concurrently
-		if err := f.library.Prepare(tx.bounded()); err != nil {
+	if tx.Write { // reads run concurrently
+		if err := f.library.Prepare(tx.Bounded()); err != nil {
 			return resp.Err(err.Error())
 		}
 	}
@@ -128,11 +128,11 @@ func functionList(tx *Tx, args [][]byte) resp.Value {
 	}
 	found := resp.List()
 	for l := range tx.st.functions.all {
-		tx.chargeReply(libraryValues*(1+len(l.Functions)), libraryBytes(l)-codePerByte*len(l.Code))
+		tx.ChargeReply(libraryValues*(1+len(l.Functions)), libraryBytes(l)-codePerByte*len(l.Code))
 		if withCode {
-			tx.chargeReply(1, len(l.Code))
+			tx.ChargeReply(1, len(l.Code))
 		}
-		if pattern == nil || tx.matches(*pattern, strings.ToLower(l.Name)) {
+		if pattern == nil || tx.Matches(*pattern, strings.ToLower(l.Name)) {
 			found.Elems = append(found.Elems, describeLibrary(l, withCode))
 		}
 	}
@@ -167,7 +167,7 @@ func describeLibrary(l *lua.Library, withCode bool) resp.Value {
 // bytes, then the number of cached scripts and their size.
 func functionCounts(tx *Tx, _ [][]byte) resp.Value {
 	counts := []resp.Value{resp.Int(int64(tx.st.functions.libraries.Len())), resp.Int(int64(tx.st.functions.count))}
-	if known := &tx.st.scripts; tx.has(level.ScriptInspection) {
+	if known := &tx.st.scripts; tx.Has(level.ScriptInspection) {
 		counts = append(counts, resp.Int(int64(tx.st.functions.bytes)), resp.Int(int64(len(known.bySHA))), resp.Int(int64(known.bytes)))
 	}
 	return resp.List(counts...)
@@ -183,7 +183,7 @@ var (
 // errFunctionSyntax names the subcommand as the client wrote it, or below level 3 by
 // name.
 func (tx *Tx) errFunctionSyntax(name string, args [][]byte) resp.Value {
-	if !tx.has(level.Redis72Errors) {
+	if !tx.Has(level.Redis72Errors) {
 		return errs.SubcommandArgs("FUNCTION", []byte(name))
 	}
 	return errs.SubcommandArgs("FUNCTION", args[1])
@@ -240,7 +240,7 @@ func functionRestore(tx *Tx, args [][]byte) resp.Value {
 // parseFunctionDump returns the code of each library.
 func (tx *Tx) parseFunctionDump(b []byte) (codes []string, fail resp.Value) {
 	parse := rdb.ParseLibraries
-	if tx.has(level.NewerDumps) {
+	if tx.Has(level.NewerDumps) {
 		parse = rdb.ParseNewerLibraries
 	}
 	codes, err := parse(b, maxLibraryBytes)

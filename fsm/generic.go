@@ -197,8 +197,8 @@ func move(tx *Tx, from, to []byte) bool {
 		moved := o.CloneUnloaded(tx.st.keys.Epoch())
 		tx.remove(from)
 		was := tx.keys().Live(to, tx.expiredBy())
-		tx.remove(to)                                          // as in Redis, the destination counts as a new key
-		tx.st.keys.Allocated -= tx.put(to, moved).Allocation() // the value has only changed its key
+		tx.remove(to)                                // as in Redis, the destination counts as a new key
+		tx.Allocate(-tx.put(to, moved).Allocation()) // the value has only changed its key
 		tx.notify(notify.Generic, "rename_from", from)
 		tx.notify(notify.Generic, "rename_to", to)
 		tx.notifyReplaced(to, was, moved)
@@ -213,13 +213,11 @@ func keys(tx *Tx, args [][]byte) resp.Value {
 
 // pick returns up to most keys that have not expired, and for which want is true; see DB.Select.
 func (tx *Tx) pick(most int, want func(key string, steps int) (bool, int)) (found []string) {
-	room := tx.room(1)
+	room := tx.newReply(1)
 	if tx.keys().Len() == 0 { // whether it still has shards depends on the node's history
 		return nil
 	}
-	if tx.script && tx.budget.script != nil {
-		tx.budget.script.visitAll(tx.db, tx.keys().Len())
-	}
+	tx.VisitAll(tx.db, tx.keys().Len())
 	for key := range tx.keys().Select(tx, want) {
 		if len(found) == most {
 			break
@@ -244,7 +242,7 @@ func randomKey(tx *Tx, _ [][]byte) resp.Value {
 			return resp.Str(key)
 		}
 	}
-	if tx.has(level.CheapRandomKey) {
+	if tx.Has(level.CheapRandomKey) {
 		if o := k.AnyLive(tx, tx.random, tx.now); o != nil {
 			return resp.Str(o.Key)
 		}

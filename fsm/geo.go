@@ -88,7 +88,7 @@ func geoAdd(tx *Tx, args [][]byte) resp.Value {
 	if len(rest)%3 != 0 || len(rest) == 0 || opt.nx && opt.xx {
 		return errs.Syntax
 	}
-	tx.chargeEach(rest, cost.Lookup)
+	tx.ChargeEach(rest, cost.Lookup)
 	pairs := make([][]byte, 0, len(rest)/3*2)
 	for ; len(rest) > 0; rest = rest[3:] {
 		p, fail := parsePoint(rest[0], rest[1])
@@ -129,7 +129,7 @@ func geoDist(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeEach(args[2:4], 2*cost.Lookup)
+	tx.ChargeEach(args[2:4], 2*cost.Lookup)
 	a, ok1 := pointOf(z, args[2])
 	b, ok2 := pointOf(z, args[3])
 	if !ok1 || !ok2 {
@@ -148,8 +148,8 @@ func eachPoint(tx *Tx, args [][]byte, none resp.Value, values int, show func(geo
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeReply(cost.Times(len(args)-2, values), cost.Times(len(args)-2, geoText))
-	tx.chargeEach(args[2:], cost.Lookup+cost.Insert)
+	tx.ChargeReply(cost.Times(len(args)-2, values), cost.Times(len(args)-2, geoText))
+	tx.ChargeEach(args[2:], cost.Lookup+cost.Insert)
 	replies := make([]resp.Value, 0, len(args)-2)
 	for _, member := range args[2:] {
 		if p, ok := pointOf(z, member); ok {
@@ -172,7 +172,7 @@ func geoPos(tx *Tx, args [][]byte) resp.Value {
 // pointReply shows a position with the fewest digits that identify it, and below level 4 with 17
 // decimals.
 func (tx *Tx) pointReply(p geo.Point) resp.Value {
-	if tx.has(level.ShortGeoDigits) {
+	if tx.Has(level.ShortGeoDigits) {
 		return resp.List(resp.Float(p.Lon), resp.Float(p.Lat))
 	}
 	return resp.List(degreesReply(p.Lon), degreesReply(p.Lat))
@@ -212,7 +212,7 @@ func searchShape(tx *Tx, z *value.SortedSet, s *geo.Shape, limit int64) (hits []
 				}
 				p := geo.CellOfScore(it.Score).Center()
 				if d, ok := s.Contains(p); ok {
-					tx.hold(len(it.Member))
+					tx.Hold(len(it.Member))
 					hits = append(hits, geoHit{it, p, d})
 				}
 			})

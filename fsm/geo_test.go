@@ -110,10 +110,10 @@ func BenchmarkGeoSearch(b *testing.B) {
 }
 
 func BenchmarkGeoAdd(b *testing.B) {
-	tx := Tx{st: NewState(), write: true, meter: cost.Unlimited()}
+	tx := txOn(NewState(), cost.Unlimited())
 	args := bulks("GEOADD", "g", "13.361389", "38.115556", "Palermo")
 	b.ReportAllocs()
 	for b.Loop() {
-		geoAdd(&tx, args)
+		geoAdd(tx, args)
 	}
 }

@@ -218,8 +218,8 @@ func (q *geoQuery) run(tx *Tx, z *value.SortedSet) resp.Value {
 	if q.store != nil {
 		return q.keep(tx, hits)
 	}
-	tx.release()
-	room := tx.room(len(hits))
+	tx.Release()
+	room := tx.newReply(len(hits))
 	replies := make([]resp.Value, 0, len(hits))
 	for i := range hits {
 		room.take(q.values(), len(hits[i].Member))
@@ -309,7 +309,7 @@ func searchGeo(tx *Tx, args [][]byte, store, key []byte, options [][]byte, takes
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeEach(options, cost.Lookup/2)
+	tx.ChargeEach(options, cost.Lookup/2)
 	q := geoQuery{store: store}
 	if fail := q.parse(options, takes, z); fail.IsError() {
 		return fail
@@ -329,7 +329,7 @@ func radiusGeo(tx *Tx, args [][]byte, takes geoSyntax) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeEach(args[2:], cost.Lookup/2)
+	tx.ChargeEach(args[2:], cost.Lookup/2)
 	var q geoQuery
 	if q.shape.Center, fail = parsePoint(args[2], args[3]); fail.IsError() {
 		return fail
@@ -359,7 +359,7 @@ func memberGeo(tx *Tx, args [][]byte, takes geoSyntax) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeEach(args[2:], cost.Lookup/2)
+	tx.ChargeEach(args[2:], cost.Lookup/2)
 	var q geoQuery
 	if z != nil {
 		if fail := q.parseMember(args[2], z); fail.IsError() {

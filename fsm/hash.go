@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -73,7 +74,7 @@ func hset(tx *Tx, args [][]byte) resp.Value {
 	if len(args)%2 == 1 {
 		return errs.Arity(strings.ToLower(string(args[0])))
 	}
-	if n := tx.chargeEach(args[2:], cost.Insert/2); n > value.LongKeys {
+	if n := tx.ChargeEach(args[2:], cost.Insert/2); n > value.LongKeys {
 		h, ok, _ := tx.hash(args[1])
 		if !ok {
 			h = hashView{Hash: &value.Hash{}}
@@ -121,9 +122,9 @@ func (tx *Tx) field(args [][]byte) (value string, ok bool, fail resp.Value) {
 	h, ok, fail := tx.hash(args[1])
 	if ok {
 		tx.Charge(h.Search(len(args[2])))
-		if tx.modest && h.Bytes() > holdStep { // it may have to wait for its turn before it loads a long value
+		if tx.Concurrent && h.Bytes() > limits.HoldStep { // it may have to wait for its turn before it loads a long value
 			n, _ := h.length(string(args[2]))
-			tx.glance(n)
+			tx.HoldBriefly(n)
 		}
 		value, ok = h.get(string(args[2]))
 	}
@@ -173,7 +174,7 @@ func hmget(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.room(len(args) - 2)
+	room := tx.newReply(len(args) - 2)
 	values := make([]resp.Value, len(args)-2)
 	for i, field := range args[2:] {
 		if !ok {
@@ -194,7 +195,7 @@ func hashReply(tx *Tx, h hashView, keys, values bool) []resp.Value {
 	if keys && values {
 		n *= 2
 	}
-	room := tx.room(n)
+	room := tx.newReply(n)
 	all := make([]resp.Value, 0, n)
 	for f := range each {
 		if keys {
@@ -239,7 +240,7 @@ func hdel(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return orZero(fail)
 	}
-	tx.Charge(h.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
+	tx.Charge(h.Comparing(args[2:], 1, tx.ChargeEach(args[2:], cost.Insert)))
 	deleted := int64(0)
 	var names []string
 	for _, arg := range args[2:] {

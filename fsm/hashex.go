@@ -35,8 +35,8 @@ func hgetEX(tx *Tx, args [][]byte) resp.Value {
 // values returns the values of fields, and calls f for each that exists. F may remove the
 // field.
 func (r *retiming) values(list [][]byte, f func(field string)) resp.Value {
-	room := r.tx.room(len(list))
-	r.tx.chargeEach(list, retimeWork)
+	room := r.tx.newReply(len(list))
+	r.tx.ChargeEach(list, retimeWork)
 	values := make([]resp.Value, len(list))
 	for i, name := range list {
 		if r.hash.Hash == nil {
@@ -93,7 +93,7 @@ func hsetEX(tx *Tx, args [][]byte) resp.Value {
 		h.Hash = &value.Hash{}
 	}
 	pairs := opt.fields
-	tx.Charge(h.Comparing(pairs, 2, tx.chargeEach(pairs, cost.Insert/2)))
+	tx.Charge(h.Comparing(pairs, 2, tx.ChargeEach(pairs, cost.Insert/2)))
 	if !opt.admits(tx, h, pairs) {
 		return resp.Int(0)
 	}

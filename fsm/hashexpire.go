@@ -143,8 +143,8 @@ func (r *retiming) done(event string) {
 
 // eachField replies with a number for each field: f's result if it exists.
 func eachField(tx *Tx, h *hashView, fields [][]byte, steps int, f func(field string) int64) resp.Value {
-	tx.room(len(fields))
-	tx.chargeEach(fields, steps)
+	tx.newReply(len(fields))
+	tx.ChargeEach(fields, steps)
 	answers := make([]resp.Value, len(fields))
 	for i, name := range fields {
 		answers[i] = resp.Int(fieldMissing)
@@ -333,7 +333,7 @@ func (h hashView) all(tx *Tx) *value.Hash {
 
 // live charges for a walk over the fields in order, and returns that walk.
 func (h hashView) live(tx *Tx) iter.Seq[value.Field] {
-	if h.Size() == h.Hash.Size() || !tx.has(level.CheapExpiredFields) {
+	if h.Size() == h.Hash.Size() || !tx.Has(level.CheapExpiredFields) {
 		return h.all(tx).Fields
 	}
 	tx.Charge(cost.Times(h.Hash.Size(), fieldLook))
@@ -353,7 +353,7 @@ func living(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
 	if n == 0 {
 		return h
 	}
-	if n > max(h.Size()/2, maxExpiredPerEntry) && tx.has(level.CheapExpiredFields) {
+	if n > max(h.Size()/2, maxExpiredPerEntry) && tx.Has(level.CheapExpiredFields) {
 		return survivors(tx, h)
 	}
 	tx.Charge(cost.Times(n, 2*cost.Rank) + value.CloneWork(h))

@@ -56,7 +56,7 @@ func (o *fieldOptions) takeFields(args [][]byte, width int64, badNumber resp.Val
 
 // parseHExpire reads what follows the time of HEXPIRE or a variant.
 func parseHExpire(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.Value) {
-	if !tx.has(level.FieldOptions) {
+	if !tx.Has(level.FieldOptions) {
 		return parseHExpireInOrder(args)
 	}
 	several := false
@@ -114,7 +114,7 @@ func (s *fieldSyntax) parse(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.
 			fail = errFieldsTwice
 		case option == "FIELDS" && len(args) == 0:
 			fail = errs.Arity(s.name)
-		case option == "FIELDS" && !tx.has(level.FieldOptions):
+		case option == "FIELDS" && !tx.Has(level.FieldOptions):
 			return opt, opt.takeLastPairs(args)
 		case option == "FIELDS":
 			args, fail = opt.takeFields(args, s.width, errFieldsNumber)
@@ -147,7 +147,7 @@ func fieldTime(tx *Tx, option string, arg []byte, name string) (int64, resp.Valu
 
 // parseHGetEX reads what follows the key of HGETEX.
 func parseHGetEX(tx *Tx, args [][]byte) (fieldOptions, resp.Value) {
-	if !tx.has(level.FieldOptions) {
+	if !tx.Has(level.FieldOptions) {
 		return parseHGetEXInOrder(tx, args)
 	}
 	return hgetexSyntax.parse(tx, args)

@@ -79,35 +79,35 @@ func TestDamagedHyperLogLogs(t *testing.T) {
 func BenchmarkPFAdd(b *testing.B) {
 	for _, n := range []int{100, 1000, 100_000} {
 		b.Run(num.Format(int64(n)), func(b *testing.B) {
-			tx := Tx{st: NewState(), write: true, meter: cost.Unlimited()}
+			tx := txOn(NewState(), cost.Unlimited())
 			for i := range n {
-				pfAdd(&tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i)})
+				pfAdd(tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i)})
 			}
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				pfAdd(&tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i%n)})
+				pfAdd(tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i%n)})
 			}
 		})
 	}
 }
 
 func BenchmarkPFMerge(b *testing.B) {
-	tx := Tx{st: NewState(), write: true, meter: cost.Unlimited()}
+	tx := txOn(NewState(), cost.Unlimited())
 	for i := range 2000 {
-		pfAdd(&tx, [][]byte{nil, fmt.Append(nil, "h", i%2), fmt.Append(nil, i)})
+		pfAdd(tx, [][]byte{nil, fmt.Append(nil, "h", i%2), fmt.Append(nil, i)})
 	}
 	for b.Loop() {
 		tx.remove([]byte("to"))
-		pfMerge(&tx, bulks("PFMERGE", "to", "h0", "h1"))
+		pfMerge(tx, bulks("PFMERGE", "to", "h0", "h1"))
 	}
 }
 
 func BenchmarkPFCount(b *testing.B) {
-	tx := Tx{st: NewState(), write: true, meter: cost.Unlimited()}
+	tx := txOn(NewState(), cost.Unlimited())
 	for i := range 100_000 {
-		pfAdd(&tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i)})
+		pfAdd(tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i)})
 	}
 	for b.Loop() {
-		pfCount(&tx, bulks("PFCOUNT", "h"))
+		pfCount(tx, bulks("PFCOUNT", "h"))
 	}
 }

@@ -89,7 +89,7 @@ func (o *increxOptions) number(tx *Tx, text []byte) (f *big.Float, finite, ok bo
 	}
 	tx.Charge(cost.Times(min(len(text), maxFloat), floatStep) + floatSum)
 	if f, finite, ok = parseFloat(text); ok && !finite {
-		if f = newFloat().SetInf(false); !tx.has(level.InfiniteIncrements) {
+		if f = newFloat().SetInf(false); !tx.Has(level.InfiniteIncrements) {
 			f.Set(greatestFloat)
 		}
 		if text[0] == '-' {
@@ -202,7 +202,7 @@ func (o *increxOptions) reply(f *big.Float) resp.Value {
 func increx(tx *Tx, args [][]byte) resp.Value {
 	var opt increxOptions
 	valid := opt.parse(args[2:])
-	if !valid && !tx.has(level.Redis8Arguments) {
+	if !valid && !tx.Has(level.Redis8Arguments) {
 		return errs.Syntax
 	}
 	// Redis checks the increment as soon as it gets there, before any later mistake.

@@ -116,7 +116,7 @@ func (tx *Tx) findJob(t jobTable, list []byte, name string) (f value.Field, ok b
 // the ID in its table for longer.
 func (tx *Tx) seen(list []byte, id string) bool {
 	_, found := tx.findJob(jobsSeen, list, id)
-	if !found || !tx.has(level.QueueIDWindow) {
+	if !found || !tx.Has(level.QueueIDWindow) {
 		return found
 	}
 	until, _ := tx.jobs(jobsSeen, list).Due.Score(id)
@@ -249,7 +249,8 @@ func (tx *Tx) recall(list []byte, element string) int64 {
 // jobsDue does what is due in a table, the earliest first, until it has done that much. It
 // returns how much it did: 1 for each field, and more for long names and for jobs that may be cold.
 func (s *State) jobsDue(db int, key string, most int) (n int) {
-	tx := &Tx{st: s, db: db - keyspace.JobsDB, now: s.now, write: true, meter: cost.Unlimited()}
+	tx := s.newTx(true)
+	tx.db = db - keyspace.JobsDB
 	t, list := jobTable(key[0]), []byte(key[1:])
 	unit := s.jobUnit()
 	for n < most && !s.loadedEnough() {
@@ -276,7 +277,7 @@ func (tx *Tx) jobDue(t jobTable, list []byte, name string) (loaded int) {
 		start := r.mark()
 		defer func() {
 			r.insert(start, noteWords, noteDue, int64(r.commands-start.commands), tx.now, t.key(list), name)
-			if !tx.followed { // else it is within a request
+			if !tx.fromPrimary { // else it is within a request
 				r.seal(start)
 			}
 		}()

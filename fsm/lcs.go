@@ -78,7 +78,7 @@ func lcs(tx *Tx, args [][]byte) resp.Value {
 	case o.index:
 		return resp.Dict(resp.Str("matches"), resp.List(t.matches(tx, o)...), resp.Str("len"), length)
 	}
-	tx.chargeReply(1, t.length)
+	tx.ChargeReply(1, t.length)
 	var common strings.Builder
 	for _, r := range slices.Backward(t.ranges()) {
 		common.WriteString(t.a[r.a : r.a+r.n])
@@ -238,7 +238,7 @@ func (t *lcsTable) matches(tx *Tx, o lcsOptions) []resp.Value {
 		return resp.List(resp.Int(int64(from)), resp.Int(int64(from+n-1)))
 	}
 	all := slices.DeleteFunc(t.ranges(), func(r lcsRange) bool { return int64(r.n) < o.shortest })
-	tx.chargeReply(8*len(all), 0)
+	tx.ChargeReply(8*len(all), 0)
 	var matches []resp.Value
 	for _, r := range all {
 		m := resp.List(span(r.a, r.n), span(r.b, r.n))

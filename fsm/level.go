@@ -4,16 +4,10 @@ import (
 	"fmt"
 
 	"github.com/trivetdb/trivet/fsm/internal/errs"
-	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// has reports whether the command may use a feature.
-func (tx *Tx) has(f *Feature) bool {
-	return !tx.write && level.ReadsIgnore(f) || f.On(tx.st.level)
-}
 
 var levelCode = code{
 	"TX|LEVEL": txLevel,

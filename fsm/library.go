@@ -131,7 +131,7 @@ func (tx *Tx) installLibraries(base *functions, replace bool, more ...*lua.Libra
 			return fail
 		}
 	}
-	if tx.bounded() && next.bytes > max(maxScriptBytes, tx.st.functions.bytes) {
+	if tx.Bounded() && next.bytes > max(maxScriptBytes, tx.st.functions.bytes) {
 		return errLibrariesFull
 	}
 	tx.st.functions = next
@@ -141,14 +141,14 @@ func (tx *Tx) installLibraries(base *functions, replace bool, more ...*lua.Libra
 // chargeIndexing charges for adding or removing a library, from level 4 on.
 func (tx *Tx) chargeIndexing(l *lua.Library) {
 	const pathBytes = 4 << 10 // of the nodes that are copied for one name
-	if tx.has(level.CheapCode) {
+	if tx.Has(level.CheapCode) {
 		tx.Charge(cost.Times(1+len(l.Functions), cost.Made(pathBytes)))
 	}
 }
 
 // chargeAllFunctions is what any change of the libraries is charged below level 4.
 func (tx *Tx) chargeAllFunctions() {
-	if !tx.has(level.CheapCode) {
+	if !tx.Has(level.CheapCode) {
 		tx.Charge(cost.Times(tx.st.functions.byName.Len(), cost.Insert))
 	}
 }
@@ -156,14 +156,14 @@ func (tx *Tx) chargeAllFunctions() {
 // loadLibrary compiles a library and runs its code, and charges the command for both.
 func (tx *Tx) loadLibrary(code string) (*lua.Library, error) {
 	m := &tx.st.machine
-	m.Redis8 = tx.has(level.Redis8Scripts)
-	if !tx.bounded() {
+	m.Redis8 = tx.Has(level.Redis8Scripts)
+	if !tx.Bounded() {
 		return m.Load(code)
 	}
 	tx.ChargeAtOnce(lua.CompileCost(code))
 	defer func() { m.Meter = nil }()
-	if !tx.meter.Renews() {
-		m.Meter = &tx.meter
+	if !tx.Meter.Renews() {
+		m.Meter = &tx.Meter
 		return m.Load(code)
 	}
 	own := cost.New(cost.Limit) // the code has a small limit of its own, as in reloadLibrary

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -97,18 +98,18 @@ func (f *Frozen) Detach() { f.link, f.feed = Link{}, Feed{} }
 func linkFollow(tx *Tx, args [][]byte) resp.Value {
 	s, l, condition := tx.st, &tx.st.link, string(args[5])
 	switch {
-	case !tx.has(level.Replication) || len(args[1]) == 0:
+	case !tx.Has(level.Replication) || len(args[1]) == 0:
 		return errs.Syntax
 	case condition == FollowIfNew && l.Session > 0:
 		return resp.OK
-	case condition != "" && tx.has(level.LinkSource) && l.keepsData() && s.Keys() > 0:
+	case condition != "" && tx.Has(level.LinkSource) && l.keepsData() && s.Keys() > 0:
 		return errFollowKeys
-	case condition == FollowIfSame && tx.has(level.LinkSource):
+	case condition == FollowIfSame && tx.Has(level.LinkSource):
 	case condition != "" && l.Addr != string(args[1]) && s.Keys() > 0:
 		return errFollowKeys
 	}
-	tx.Charge(cost.Made(sizeOfAll(args)))
-	if tx.has(level.LinkSource) {
+	tx.Charge(cost.Made(limits.ArgBytes(args)))
+	if tx.Has(level.LinkSource) {
 		l.remember(string(args[1]), condition, s.Keys() == 0)
 	}
 	if l.State == LinkStopped {
@@ -136,7 +137,7 @@ func linkEnd(tx *Tx, args [][]byte) resp.Value {
 	if s.link = (Link{Session: was.Session + 1}); was.ID != "" && !s.feed.on() {
 		tx.startFeed(was.Position)
 	}
-	if tx.has(level.LinkSource) {
+	if tx.Has(level.LinkSource) {
 		s.link.Source = Source{was.Source.Cluster, was.Reached()}
 	}
 	behind := int64(-1)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -54,7 +55,7 @@ func linkLoad(tx *Tx, args [][]byte) resp.Value {
 
 // LacksRoom reports whether a reply to LINK|APPLY or LINK|LOAD asks to send the same again later.
 func LacksRoom(v resp.Value) bool {
-	return v.IsError() && (v.Str == errs.OOM.Str || v.Str == ErrDiskFull.Str)
+	return v.IsError() && (v.Str == errs.OOM.Str || v.Str == limits.ErrDiskFull.Str)
 }
 
 // A playback runs the commands of a primary. They are charged like a client's, since a hostile primary must
@@ -73,18 +74,18 @@ type playback struct {
 func (p *playback) play(b []byte) resp.Value {
 	tx, s := p.tx, p.tx.st
 	switch {
-	case s.shortage.active():
-		return s.shortage.refusal()
+	case s.shortage.Active():
+		return s.shortage.Refusal()
 	case s.full():
 		return errs.OOM
 	}
 	db, typed, admitted := tx.db, tx.typed, tx.admitted
-	tx.followed, tx.timeless, tx.admitted, tx.typed = true, true, true, nil
+	tx.fromPrimary, tx.noExpiry, tx.admitted, tx.typed = true, true, true, nil
 	defer func() {
-		tx.followed, tx.timeless, tx.db, tx.typed, tx.admitted = false, false, db, typed, admitted
+		tx.fromPrimary, tx.noExpiry, tx.db, tx.typed, tx.admitted = false, false, db, typed, admitted
 		why := recover()
-		if o, ok := why.(overrun); ok && p.args != nil {
-			why = overrun{resp.Err("ERR " + cannotApply(p.args, o.why).Error())}
+		if o, ok := why.(limits.Exceeded); ok && p.args != nil {
+			why = limits.Exceeded{Reply: resp.Err("ERR " + cannotApply(p.args, o.Reply).Error())}
 		}
 		if why != nil {
 			panic(why)
@@ -92,7 +93,7 @@ func (p *playback) play(b []byte) resp.Value {
 	}()
 	s.keys.Undo.NoteWrite() // so that a failure rolls back functions and users, too
 	done := 0
-	for done < len(b) && tx.meter.Spent() < enough {
+	for done < len(b) && tx.Meter.Spent() < enough {
 		before, selected := s.mark(), p.link.DB
 		size, err := p.block(b[done:])
 		if err == nil {
@@ -101,7 +102,7 @@ func (p *playback) play(b []byte) resp.Value {
 		}
 		if done == 0 || p.ran || s.keys.Undo.Wrote(before.undo) {
 			p.args = nil
-			panic(overrun{resp.Err("ERR " + err.Error())})
+			panic(limits.Exceeded{Reply: resp.Err("ERR " + err.Error())})
 		}
 		s.dropOutbox(before)
 		p.link.DB = selected
@@ -184,7 +185,7 @@ func (tx *Tx) followedRow(args [][]byte) *Command {
 		}
 		c = findRow(row.Name)
 	}
-	if c == nil || !tx.has(c.Feature) || c.Propagation == 0 || c.Flags&(spec.Internal|spec.ClassicOnly|spec.Admin) != 0 {
+	if c == nil || !tx.Has(c.Feature) || c.Propagation == 0 || c.Flags&(spec.Internal|spec.ClassicOnly|spec.Admin) != 0 {
 		return nil
 	}
 	return c
@@ -198,14 +199,14 @@ func (p *playback) run(c *Command, args [][]byte) resp.Value {
 	case !c.ArityOK(len(args)):
 		return errs.Arity(c.FullName())
 	}
-	tx, sent, allocated := p.tx, args[0], p.tx.st.keys.Allocated
+	tx, sent, allocated := p.tx, args[0], p.tx.Allocated()
 	if string(sent) != c.Name {
 		args[0] = []byte(c.Name)
 	}
-	tx.running(c)
+	tx.Running(c.Row)
 	v := tx.call(c, args)
 	tx.st.measure()
-	tx.st.noteStored(c, args, allocated)
+	tx.CountStored(c.Row, args, allocated)
 	tx.st.keys.EvictLoaded()
 	args[0], p.ran = sent, p.ran || !v.IsError() || RunsScript(c)
 	return v
@@ -234,8 +235,8 @@ func (p *playback) note(args [][]byte) resp.Value {
 		return errBadNote
 	}
 	now, random := tx.now, tx.chance
-	defer func() { tx.now, tx.chance, tx.timeless, tx.typed, tx.woken = now, random, true, nil, false }()
-	tx.now, tx.timeless, p.skipped = at, false, skipped
+	defer func() { tx.now, tx.chance, tx.noExpiry, tx.typed, tx.woken = now, random, true, nil, false }()
+	tx.now, tx.noExpiry, p.skipped = at, false, skipped
 	switch string(args[0]) {
 	case noteRun:
 		return p.repeat(args[3:])
@@ -258,7 +259,7 @@ func (p *playback) repeat(args [][]byte) resp.Value {
 	tx, mask, command := p.tx, args[2], args[3:]
 	random, err := strconv.ParseUint(string(args[1]), 10, 64)
 	c := findRow(string(command[0]))
-	if err != nil || c == nil || !tx.has(c.Feature) || c.Propagation != spec.Rewritten || len(mask) > 0 && len(mask) != len(command) {
+	if err != nil || c == nil || !tx.Has(c.Feature) || c.Propagation != spec.Rewritten || len(mask) > 0 && len(mask) != len(command) {
 		return errBadNote
 	}
 	for _, typed := range mask {
@@ -267,7 +268,7 @@ func (p *playback) repeat(args [][]byte) resp.Value {
 	if c.Name == "SETTINGS|SET" {
 		command = slices.Concat(command[:1], settings.Shared(command[1:]))
 	}
-	tx.timeless, tx.chance, tx.woken = string(args[0]) == "1", newChance(random), true
+	tx.noExpiry, tx.chance, tx.woken = string(args[0]) == "1", newChance(random), true
 	return p.run(c, command)
 }
 

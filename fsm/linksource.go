@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -53,10 +54,10 @@ func (l *Link) remember(addr, condition string, empty bool) {
 func linkAccept(tx *Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[2])
 	source := Source{string(args[0]), Position{string(args[1]), offset}}
-	if !tx.has(level.LinkSource) || !ok || !source.Valid() || offset > maxOffset || len(source.Cluster) > maxClusterID {
+	if !tx.Has(level.LinkSource) || !ok || !source.Valid() || offset > maxOffset || len(source.Cluster) > maxClusterID {
 		return errs.Syntax
 	}
-	tx.Charge(cost.Made(sizeOfAll(args)))
+	tx.Charge(cost.Made(limits.ArgBytes(args)))
 	tx.st.link.Source, tx.st.link.MayReplace = source, false
 	return resp.OK
 }

@@ -61,7 +61,7 @@ func popped(front bool) string {
 func atFront(name []byte) bool { return name[0] == 'L' || name[0] == 'l' }
 
 func push(tx *Tx, args [][]byte) resp.Value {
-	tx.chargeEach(args[2:], cost.Push)
+	tx.ChargeEach(args[2:], cost.Push)
 	d, fail := change[*value.List](tx, args[1], keyspace.List)
 	if fail.IsError() {
 		return fail
@@ -139,11 +139,11 @@ func (tx *Tx) popList(key []byte, count int64, front bool) []resp.Value {
 	}
 	d, _, _ := tx.list(key)
 	n := int(min(count, int64(d.Size())))
-	room := tx.room(n)
+	room := tx.newReply(n)
 	tx.Charge(cost.Times(n, cost.Push))
 	if d.Bytes() > room.left { // only then can the reply be too large; find out before removing anything
 		chargeList(d, room, n, front)
-		tx.release()
+		tx.Release()
 	}
 	d, _ = change[*value.List](tx, key, keyspace.List)
 	elems := make([]resp.Value, 0, n)
@@ -157,7 +157,7 @@ func (tx *Tx) popList(key []byte, count int64, front bool) []resp.Value {
 }
 
 // chargeList counts the bytes of n elements at one end in a reply.
-func chargeList(d *value.List, r room, n int, front bool) {
+func chargeList(d *value.List, r replyBuilder, n int, front bool) {
 	take := func(_ int, s string) bool {
 		r.take(0, len(s))
 		n--
@@ -209,7 +209,7 @@ func lrange(tx *Tx, args [][]byte) resp.Value {
 		return orEmpty(fail)
 	}
 	from, to := interval(start, end, d.Size())
-	room := tx.room(to - from)
+	room := tx.newReply(to - from)
 	tx.Charge(d.Reach())
 	found := make([]resp.Value, 0, to-from)
 	if from < to {
@@ -268,7 +268,7 @@ func lrem(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errs.NotInteger
 	}
-	if n == math.MinInt64 && tx.has(level.Redis8Arguments) {
+	if n == math.MinInt64 && tx.Has(level.Redis8Arguments) {
 		return errs.Range
 	}
 	d, ok, fail := tx.list(args[1])

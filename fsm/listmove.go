@@ -92,7 +92,7 @@ func lmpop(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errs.Syntax
 	}
-	count, fail := parsePopCount(rest[1:], tx.has(level.Redis8Arguments))
+	count, fail := parsePopCount(rest[1:], tx.Has(level.Redis8Arguments))
 	if fail.IsError() {
 		return fail
 	}

@@ -44,7 +44,7 @@ func findElem(tx *Tx, d *value.List, s string) int {
 // remove jobs near the end of a long queue, many in one script.
 func findToRemove(tx *Tx, d *value.List, s string, limit int, back bool) value.Matches {
 	tx.Charge(cost.Made(len(s)))
-	if !tx.has(level.CheapListSearch) {
+	if !tx.Has(level.CheapListSearch) {
 		tx.Charge(compareElems(d, d.Size(), s))
 		if findElem(tx, d, s) < 0 {
 			return value.Matches{}
@@ -130,7 +130,7 @@ func lpos(tx *Tx, args [][]byte) resp.Value {
 
 // positions returns the indexes of the elements that equal s, as the options say.
 func positions(tx *Tx, d *value.List, s string, opt posOptions) (found []resp.Value) {
-	room := tx.room(0)
+	room := tx.newReply(0)
 	walk, from, skip := d.Each, 0, opt.rank-1
 	if opt.rank < 0 {
 		walk, from, skip = d.EachBack, d.Size()-1, -opt.rank-1

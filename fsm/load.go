@@ -57,13 +57,13 @@ const (
 
 // overKeys reports whether a state may be loaded although there are keys.
 func (tx *Tx) overKeys(how []byte) bool {
-	return string(how) == loadForce || string(how) == loadMerge && tx.has(level.Simpledb) || tx.st.syncsStandby(how)
+	return string(how) == loadForce || string(how) == loadMerge && tx.Has(level.Simpledb) || tx.st.syncsStandby(how)
 }
 
 // againstLink returns an error if a load is not the full sync of the cluster's present link, and yet has to be.
 func (tx *Tx) againstLink(how []byte) resp.Value {
 	switch {
-	case tx.st.syncsStandby(how) || !tx.has(level.Replication):
+	case tx.st.syncsStandby(how) || !tx.Has(level.Replication):
 	case strings.HasPrefix(string(how), loadStandby):
 		return ErrStaleSession
 	case tx.st.link.follows():
@@ -130,7 +130,7 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	}
 	// This work is not charged: a backup must be restorable whatever its size.
 	// The old data stay in memory until the new are complete, so both count.
-	d, limit := value.NewDecoder(&partReader{parts: l.parts, progress: tx.progress}, ErrDamaged), tx.st.pinnedLimit()
+	d, limit := value.NewDecoder(&partReader{parts: l.parts, progress: tx.Progress}, ErrDamaged), tx.st.pinnedLimit()
 	from, err := decodeState(d, Eviction(tx.st.keys.Eviction), limit, &tx.st.keys)
 	if errors.Is(err, keyspace.ErrTooMuchPinned) {
 		tx.st.loading = nil
@@ -138,7 +138,7 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	}
 	if err != nil {
 		// The node that received the parts has not decoded them, or not in this version.
-		if tx.has(level.CheckedRestore) || tx.bounded() && !errors.Is(err, ErrNewer) {
+		if tx.Has(level.CheckedRestore) || tx.Bounded() && !errors.Is(err, ErrNewer) {
 			tx.st.loading = nil
 			return errLoadParts
 		}
@@ -146,20 +146,20 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		tx.fault = fmt.Errorf("a state that was restored: %w", err)
 		return resp.Nil
 	}
-	if !tx.has(level.NewerValues) && from.hasNewerValue() || !tx.has(level.NewestValues) && from.functions.redis8 > 0 {
+	if !tx.Has(level.NewerValues) && from.hasNewerValue() || !tx.Has(level.NewestValues) && from.functions.redis8 > 0 {
 		tx.st.loading = nil
 		return errLoadLevel
 	}
-	if !tx.has(level.NewestValues) && from.hasExtendedStreams() {
+	if !tx.Has(level.NewestValues) && from.hasExtendedStreams() {
 		tx.st.loading = nil
 		return errLoadLevel
 	}
-	if tx.has(level.KeptLibraries) && !tx.overKeys(args[2]) && !from.functions.covers(&tx.st.functions) {
+	if tx.Has(level.KeptLibraries) && !tx.overKeys(args[2]) && !from.functions.covers(&tx.st.functions) {
 		tx.st.loading = nil
 		return errLoadLibraries
 	}
 	switch tx.st.effects.ending = cutOff; {
-	case string(args[2]) == loadMerge && tx.has(level.Simpledb):
+	case string(args[2]) == loadMerge && tx.Has(level.Simpledb):
 		tx.merge(from)
 	case tx.st.syncsStandby(args[2]):
 		tx.st.takeFromPrimary(from)

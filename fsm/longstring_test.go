@@ -96,10 +96,11 @@ func TestLongStringsUnseen(t *testing.T) {
 			m.index++
 			m.st.keys.Index, m.st.now = m.index, at
 			m.st.removeDue()
-			tx := &Tx{st: m.st, now: at, write: true, chance: newChance(1), meter: cost.New(cost.Limit)}
+			tx := txOn(m.st, cost.New(cost.Limit))
+			tx.now = at
 			replies[j] = tx.run(c, bulks(words...), nil)
 			m.st.measure()
-			left[j] = tx.meter.Left()
+			left[j] = tx.Meter.Left()
 		}
 		for db := range parts.st.keys.DBs {
 			for o := range parts.st.keys.DBs[db].All() {

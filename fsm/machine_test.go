@@ -141,3 +141,10 @@ func restored(t testing.TB, s *State) *State {
 	}
 	return back
 }
+
+// txOn returns a context for writes on a state, outside of any entry.
+func txOn(st *State, meter cost.Meter) *Tx {
+	tx := st.newTx(true)
+	tx.Meter, tx.chance, tx.batch = meter, newChance(1), &Batch{}
+	return tx
+}

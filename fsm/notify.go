@@ -21,8 +21,8 @@ const maxReadNotices = 1 << 20
 func (tx *Tx) addNotices(flags notify.Events, event, key string) {
 	if told := tx.notices(); told != nil {
 		tx.Charge(cost.Lookup + cost.Made(2*len(key)))
-		if tx.write {
-			tx.st.keys.Allocated += 2 * (messageBytes + len(key))
+		if tx.Write {
+			tx.AllocateMessages(2, len(key))
 		} else if len(*told) >= maxReadNotices {
 			return
 		}
@@ -33,7 +33,7 @@ func (tx *Tx) addNotices(flags notify.Events, event, key string) {
 // notices returns where notifications go: to the entry's messages, or to Request.Notices
 // for a read.
 func (tx *Tx) notices() *[]notify.Message {
-	if tx.write {
+	if tx.Write {
 		return &tx.st.messages
 	}
 	return tx.notified

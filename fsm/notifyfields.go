@@ -55,7 +55,8 @@ func (tx *Tx) notifyFields(event string, key []byte, fields []string) {
 		messages += len(fields)
 	}
 	tx.Charge(cost.Times(messages, cost.Lookup+cost.Made(len(key))) + cost.Times(len(fields), cost.Push) + cost.Made(4*names))
-	tx.st.keys.Allocated += messages*(messageBytes+len(key)) + 4*names
+	tx.AllocateMessages(messages, len(key))
+	tx.Allocate(4 * names)
 	tx.st.messages = notify.AppendSubkeys(tx.st.messages, flags, tx.db, event, string(key), fields)
 }
 

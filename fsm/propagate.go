@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -23,7 +24,7 @@ func (c *Command) Changes() bool { return c.Flags&spec.Write != 0 && c.Propagati
 
 // call runs a command that may write. Every such command passes through here, also one that a script calls.
 func (tx *Tx) call(c *Command, args [][]byte) resp.Value {
-	if !tx.st.feed.on() && !tx.st.link.follows() || !tx.write {
+	if !tx.st.feed.on() && !tx.st.link.follows() || !tx.Write {
 		return c.Run(tx, args)
 	}
 	return tx.callReplicated(c, args)
@@ -32,7 +33,7 @@ func (tx *Tx) call(c *Command, args [][]byte) resp.Value {
 func (tx *Tx) callReplicated(c *Command, args [][]byte) resp.Value {
 	s := tx.st
 	switch {
-	case s.link.follows() && !tx.followed && c.Changes():
+	case s.link.follows() && !tx.fromPrimary && c.Changes():
 		return ErrReadOnly
 	case !s.feed.on() || c.Propagation == 0 || c.Propagation == spec.Indirect:
 		return c.Run(tx, args)
@@ -68,13 +69,13 @@ func (tx *Tx) callRewritten(c *Command, args [][]byte) resp.Value {
 	v := c.Run(tx, args)
 	r.collects = false
 	if !v.IsError() && (s.keys.Undo.Wrote(before.undo) || c.Group == spec.Server || c.Group == spec.Scripting) {
-		meter := tx.meter
-		tx.meter = cost.Unlimited() // a replica must not change what a request is charged
+		meter := tx.Meter
+		tx.Meter = cost.Unlimited() // a replica must not change what a request is charged
 		c.rewrite(tx, args, v)
-		tx.meter = meter
+		tx.Meter = meter
 	}
 	if r.inexact && !v.IsError() {
-		r.insert(start, noteWords, noteRun, int64(r.commands-start.commands), tx.now, truth(tx.timeless).Int,
+		r.insert(start, noteWords, noteRun, int64(r.commands-start.commands), tx.now, truth(tx.noExpiry).Int,
 			strconv.FormatUint(random, 10), tx.typedMask(c, args), c.Name, args[1:])
 	}
 	if r.recorded == start.recorded {
@@ -203,7 +204,7 @@ func asValues(tx *Tx, _ [][]byte, _ resp.Value) {
 // asValuesWith is asValues if the command has one of the words, and otherwise records the command.
 func asValuesWith(name string, words ...string) rewriter {
 	return func(tx *Tx, args [][]byte, reply resp.Value) {
-		if hasWord(args[1:], words...) {
+		if limits.HasWord(args[1:], words...) {
 			inexact(asValues)(tx, args, reply)
 		} else {
 			tx.emit(name, args[1:])
@@ -345,5 +346,7 @@ func (s *State) emitExpiredFields(db int, o *keyspace.Object, most int) {
 	var names []string
 	h := o.Value().(*value.ExpiringHash)
 	h.Due.Each(0, min(h.Passed(s.now), most), false, func(it value.Item) { names = append(names, it.Member) })
-	(&Tx{st: s, db: db}).emitEach(names, "HDEL", o.Key)
+	tx := s.newTx(false)
+	tx.db = db
+	tx.emitEach(names, "HDEL", o.Key)
 }

@@ -23,8 +23,8 @@ func (s *State) TakeMessages() []notify.Message {
 // other nodes would not see the message.
 func publish(tx *Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Lookup + cost.Made(len(args[1])+len(args[2])))
-	if tx.write {
-		tx.st.keys.Allocated += messageBytes + len(args[1]) + len(args[2])
+	if tx.Write {
+		tx.AllocateMessages(1, len(args[1])+len(args[2]))
 		tx.st.messages = append(tx.st.messages, notify.Message{Shard: args[0][0] == 'S', Channel: string(args[1]), Text: tx.keep(args[2])})
 	}
 	return resp.Int(0)

@@ -138,7 +138,7 @@ func takeJobs(tx *Tx, args [][]byte, list []byte) resp.Value {
 	t, _ := parseTaking(args)
 	d, _, _ := tx.list(list)
 	n := int(min(t.count, int64(d.Size())))
-	room := tx.room(2 + 4*n)
+	room := tx.newReply(2 + 4*n)
 	room.take(0, len(list))
 	tx.Charge(cost.Times(n, cost.Push+2*jobWork+cost.Made(len(list))))
 	elements := make([]string, 0, n)
@@ -167,7 +167,7 @@ func takeJobs(tx *Tx, args [][]byte, list []byte) resp.Value {
 // queueDone also removes delayed jobs, by the names that QUEUE PEEK shows.
 func queueDone(tx *Tx, args [][]byte) resp.Value {
 	done := int64(0)
-	tx.chargeEach(args[3:], jobWork)
+	tx.ChargeEach(args[3:], jobWork)
 	for _, arg := range args[3:] {
 		for _, t := range [...]jobTable{jobsTaken, jobsDelayed} {
 			if _, ok := tx.findJob(t, args[2], string(arg)); ok {
@@ -242,7 +242,7 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 		return errs.Syntax
 	}
 	count, offset := int64(10), int64(0)
-	if last := len(args) - 1; last > 4 && resp.Is(args[last-1], "OFFSET") && tx.has(level.QueueOffsets) {
+	if last := len(args) - 1; last > 4 && resp.Is(args[last-1], "OFFSET") && tx.Has(level.QueueOffsets) {
 		var ok bool
 		if offset, ok = num.Parse(args[last]); !ok || offset < 0 {
 			return errs.NotInteger
@@ -266,7 +266,7 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 	}
 	first := int(min(offset, int64(h.Due.Size())))
 	n := int(min(count, int64(h.Due.Size()-first)))
-	room := tx.room(5 * n)
+	room := tx.newReply(5 * n)
 	tx.Charge(cost.Times(n, cost.Lookup))
 	jobs := make([]resp.Value, 0, n)
 	h.Due.Each(first, first+n, false, func(it value.Item) {
@@ -289,10 +289,10 @@ func queueScan(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	found, next := tx.st.keys.DBs[keyspace.JobsDB+tx.db].Page(tx, cursor, opt.count)
-	room := tx.room(2)
+	room := tx.newReply(2)
 	lists := []resp.Value{}
 	for _, key := range found {
-		if list := key[1:]; tx.firstTable([]byte(list)) == jobTable(key[0]) && (!opt.matching || tx.matches(opt.match, list)) {
+		if list := key[1:]; tx.firstTable([]byte(list)) == jobTable(key[0]) && (!opt.matching || tx.Matches(opt.match, list)) {
 			lists = append(lists, room.more(list))
 		}
 	}

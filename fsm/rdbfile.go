@@ -32,7 +32,7 @@ type Losses struct {
 func (f *Frozen) WriteRDB(w io.Writer, format RDBFormat) (lost Losses, err error) {
 	defer catchStorageFault(&err)
 	file := rdbFile{Writer: rdb.NewFormatWriter(w, format), format: format}
-	file.tx = &Tx{st: &State{level: f.level, settings: f.settings}, now: f.now}
+	file.tx = (&State{level: f.level, settings: f.settings, now: f.now}).newTx(false)
 	for l := range f.functions.all {
 		file.Library(l.Code) // Err has the error
 	}

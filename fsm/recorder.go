@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -120,7 +121,7 @@ func measureWords(words []any) (args, size int) {
 			}
 			args += len(w)
 		case [][]byte:
-			args, size = args+len(w), size+sizeOfAll(w)
+			args, size = args+len(w), size+limits.ArgBytes(w)
 		case string:
 			args, size = args+1, size+len(w)
 		case []byte:

@@ -61,17 +61,17 @@ func init() {
 		row.Name, row.Propagation = "METERED|"+c.Name, spec.Indirect
 		metered[c] = &Command{Row: &row, Run: func(tx *Tx, args [][]byte) resp.Value {
 			args[0] = []byte(c.Name)
-			before, trace := tx.meter.Spent(), &chargeTrace{tx: tx}
-			if tx.meter.Renews() && before == 0 {
-				tx.meter = cost.Renewing(0, trace)
-				tx.running(c)
+			before, trace := tx.Meter.Spent(), &chargeTrace{tx: tx}
+			if tx.Meter.Renews() && before == 0 {
+				tx.Meter = cost.Renewing(0, trace)
+				tx.Running(c.Row)
 			}
 			v := tx.call(c, args)
 			tx.st.measure()
-			if tx.meter.Renews() {
-				trace.add(tx.st.keys.Allocated - tx.budget.allocated)
+			if tx.Meter.Renews() {
+				trace.add(tx.Allocated())
 			}
-			return resp.Value{Kind: resp.Push, Elems: []resp.Value{v, resp.Int(int64(tx.meter.Spent() - before)), resp.Int(trace.sum)}}
+			return resp.Value{Kind: resp.Push, Elems: []resp.Value{v, resp.Int(int64(tx.Meter.Spent() - before)), resp.Int(trace.sum)}}
 		}}
 		table[row.Name] = metered[c]
 	}
@@ -89,12 +89,12 @@ func (c *chargeTrace) add(n int) { c.sum = c.sum*1_000_003 + int64(n) }
 
 func (c *chargeTrace) Grant(spent, need int) int {
 	c.add(need)
-	left := (*source)(c.tx).Grant(spent, need)
-	if !c.tx.script {
+	left := c.tx.Grant(spent, need)
+	if !c.tx.InScript {
 		return min(left, 0)
 	}
 	if c.grants++; c.grants&(c.grants-1) == 0 {
-		m := c.tx.budget.script.memory.machine
+		m := &c.tx.st.machine
 		held, values := m.Held()
 		c.add(held + values + m.Building())
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -33,7 +34,7 @@ func parseCursor(tx *Tx, arg []byte) (cursor uint64, ok bool) {
 	if n, plain := num.Parse(arg); plain {
 		return uint64(n), n >= 0
 	}
-	if tx.has(level.Redis8Arguments) {
+	if tx.Has(level.Redis8Arguments) {
 		if digits, negative = strings.CutPrefix(strings.TrimLeft(digits, " \t\n\v\f\r"), "-"); !negative {
 			digits = strings.TrimPrefix(digits, "+")
 		}
@@ -55,7 +56,7 @@ func parseScanOptions(tx *Tx, args [][]byte, own string) (opt scanOptions, fail 
 			i-- // it has no argument
 			continue
 		}
-		if resp.Is(args[i], "NOVALUES") && tx.has(level.Redis8Arguments) {
+		if resp.Is(args[i], "NOVALUES") && tx.Has(level.Redis8Arguments) {
 			return opt, errNoValues
 		}
 		if i+1 == len(args) {
@@ -75,7 +76,7 @@ func parseScanOptions(tx *Tx, args [][]byte, own string) (opt scanOptions, fail 
 		case resp.Is(args[i], "MATCH"):
 			opt.match, opt.matching = string(value), string(value) != "*"
 		case own == "TYPE" && resp.Is(args[i], own):
-			opt.typeName, opt.typed = string(value), len(value) > 0 || tx.has(level.Redis8Arguments)
+			opt.typeName, opt.typed = string(value), len(value) > 0 || tx.Has(level.Redis8Arguments)
 		default:
 			return opt, errs.Syntax
 		}
@@ -96,14 +97,14 @@ func scan(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	found, next := tx.keys().Page(tx, cursor, opt.count)
-	room := tx.room(2)
+	room := tx.newReply(2)
 	shownKeys := []resp.Value{}
 	if !opt.matching && !opt.typed {
 		shownKeys = make([]resp.Value, 0, len(found))
 	}
 	for _, key := range found {
 		o := tx.peek([]byte(key))
-		if o == nil || opt.matching && !tx.matches(opt.match, key) ||
+		if o == nil || opt.matching && !tx.Matches(opt.match, key) ||
 			opt.typed && !isTypeName(opt.typeName, o) {
 			continue
 		}
@@ -145,7 +146,7 @@ func (m *Matcher) Left() int { return m.meter.Left() }
 // Err returns the error reply if the limit was exceeded, else Nil.
 func (m *Matcher) Err() resp.Value {
 	if m.Left() < 0 {
-		return errWork
+		return limits.ErrWork
 	}
 	return resp.Nil
 }

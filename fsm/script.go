@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -58,7 +59,7 @@ func (tx *Tx) runScript(p *lua.Program, keys, argv [][]byte, readOnly bool) resp
 // chargeArguments charges for copying a script's arguments.
 func (tx *Tx) chargeArguments(lists ...[][]byte) {
 	for _, list := range lists {
-		tx.Charge(cost.Times(len(list), cost.Element) + cost.Read(sizeOfAll(list)))
+		tx.Charge(cost.Times(len(list), cost.Element) + cost.Read(limits.ArgBytes(list)))
 	}
 }
 
@@ -69,37 +70,35 @@ func (tx *Tx) chargeArguments(lists ...[][]byte) {
 // whole command ends as it would without one.
 func (tx *Tx) runLua(keys, argv [][]byte, readOnly, full bool, code func(*lua.Machine, lua.Host) resp.Value) (v resp.Value) {
 	db, typed := tx.db, tx.typed
-	defer func() { tx.db, tx.typed, tx.script = db, typed, false }()
-	tx.typed, tx.script = nil, true
+	defer func() { tx.db, tx.typed, tx.InScript = db, typed, false }()
+	tx.typed, tx.InScript = nil, true
 	m := &lua.Machine{Stop: tx.stop} // reads run concurrently
-	if tx.write {
+	if tx.Write {
 		m = &tx.st.machine
 		m.Exclusive = true
 	}
-	m.Redis8 = tx.has(level.Redis8Scripts) // also for reads, which must see the same version
+	m.Redis8 = tx.Has(level.Redis8Scripts) // also for reads, which must see the same version
 	defer func() {
 		if m.Relayed {
 			tx.calls.passOn(v)
 		}
 	}()
-	if !tx.bounded() {
+	if !tx.Bounded() {
 		return code(m, &scriptHost{tx: tx, readOnly: readOnly, full: full})
 	}
-	m.Meter, m.Deep, m.Unshared = &tx.meter, tx.has(level.DeepScripts), tx.loads()
+	m.Meter, m.Deep, m.Unshared = &tx.Meter, tx.Has(level.DeepScripts), tx.Loads()
 	defer func() { m.Meter, m.Deep, m.Unshared = nil, false, false }()
 	host := &scriptHost{tx: tx, readOnly: readOnly, full: full}
-	outer := tx.beginScript(m, keys, argv)
+	outer := tx.BeginScript(m, keys, argv)
 	v = code(m, host)
-	tx.script = false
-	tx.endScript(outer)
-	switch {
-	case host.ended != nil: // the panic of a command that the script called
+	tx.InScript = false
+	tx.EndScript(outer)
+	if host.ended != nil { // the panic of a command that the script called
 		panic(host.ended)
-	case tx.meter.Left() < 0:
-		panic(overrun{tx.exhausted(v)})
 	}
-	values, bytes := sizeOf(&v)
-	tx.chargeReply(values, bytes)
+	tx.CheckScript(v)
+	values, bytes := limits.SizeOf(&v)
+	tx.ChargeReply(values, bytes)
 	return v
 }
 
@@ -140,10 +139,10 @@ func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) res
 	var p *lua.Program
 	var err error
 	tx.chargeCompile(sha, body)
-	if readOnly && (!tx.write || !tx.has(level.KeptScripts)) {
+	if readOnly && (!tx.Write || !tx.Has(level.KeptScripts)) {
 		p, err = tx.st.scripts.compile(sha, body, tx.scriptForm())
 	} else {
-		tx.st.keys.Allocated += keyspace.UndoBytes + keyspace.CopyBytes
+		tx.Allocate(keyspace.UndoBytes + keyspace.CopyBytes)
 		p, err = tx.st.scripts.remember(&tx.st.keys.Undo, sha, body, false, tx.scriptForm())
 	}
 	if err != nil {
@@ -158,8 +157,8 @@ func (tx *Tx) chargeCompile(sha, body string) {
 	if _, ok := tx.st.scripts.body(sha); !ok {
 		tx.ChargeAtOnce(lua.CompileCost(body))
 		tx.Charge(tx.st.scripts.forgetSteps(tx.st.level))
-		if tx.write {
-			tx.st.keys.Allocated += codeBytes(body)
+		if tx.Write {
+			tx.Allocate(codeBytes(body))
 		}
 	}
 }
@@ -168,7 +167,7 @@ func scriptLoad(tx *Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Made(len(args[2])))
 	body := string(args[2])
 	sha := lua.Sum(body)
-	if tx.bounded() && !tx.has(level.KeptScripts) && tx.full() {
+	if tx.Bounded() && !tx.Has(level.KeptScripts) && tx.full() {
 		return errs.OOM
 	}
 	tx.chargeCompile(sha, body)
@@ -208,7 +207,7 @@ func scriptShow(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errNoScript
 	}
-	tx.chargeReply(1, len(body))
+	tx.ChargeReply(1, len(body))
 	return resp.Str(body)
 }
 

@@ -87,7 +87,7 @@ func formAt(at uint64, bounded bool) lua.Form {
 	return lua.Plain
 }
 
-func (tx *Tx) scriptForm() lua.Form { return formAt(tx.st.level, tx.bounded()) }
+func (tx *Tx) scriptForm() lua.Form { return formAt(tx.st.level, tx.Bounded()) }
 
 // compile returns the program of a script by its SHA1. It does not change the cache, since
 // reads run concurrently.

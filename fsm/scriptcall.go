@@ -103,13 +103,13 @@ func (h *scriptHost) find(args [][]byte) (*Command, resp.Value) {
 		c = findRow(c.Name + "|" + strings.ToUpper(string(args[1])))
 	}
 	switch {
-	case found.node && !h.tx.has(level.Replication) && (c.Name == "PSYNC" || c.Name == "REPLCONF"): // they had no row
+	case found.node && !h.tx.Has(level.Replication) && (c.Name == "PSYNC" || c.Name == "REPLCONF"): // they had no row
 		return nil, errScriptName
-	case found.node && h.tx.has(c.Feature):
+	case found.node && h.tx.Has(c.Feature):
 		return c, h.forbidden(args)
-	case !h.tx.has(found.needs):
+	case !h.tx.Has(found.needs):
 		return c, errInScript
-	case c == nil || c.Flags&spec.Internal != 0 || !h.tx.has(c.Feature):
+	case c == nil || c.Flags&spec.Internal != 0 || !h.tx.Has(c.Feature):
 		return nil, errScriptName
 	case !c.ArityOK(len(args)) || c.Flags&spec.Container != 0:
 		return c, errScriptArity
@@ -128,7 +128,7 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 	reads := h.tx.reads
 	defer func() {
 		h.tx.reads = reads
-		if h.tx.bounded() {
+		if h.tx.Bounded() {
 			if h.ended = recover(); h.ended != nil {
 				v, ok = resp.Nil, false
 			}
@@ -141,7 +141,7 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 	if !fail.IsError() {
 		fail = h.refuse(c)
 	}
-	if !fail.IsError() && c.Group == "stream" && h.tx.has(level.BlockingInScripts) && !h.tx.has(level.Redis8ScriptCalls) && Waits(c, args) {
+	if !fail.IsError() && c.Group == "stream" && h.tx.Has(level.BlockingInScripts) && !h.tx.Has(level.Redis8ScriptCalls) && Waits(c, args) {
 		fail = resp.Err("ERR " + string(args[0]) + " command is not allowed with BLOCK option from scripts")
 	}
 	if fail.IsError() {
@@ -155,26 +155,20 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 
 // run runs a command that the script may call, and accounts for what it has done.
 func (h *scriptHost) run(c *Command, args [][]byte) resp.Value {
-	tx, allocated := h.tx, h.tx.st.keys.Allocated
-	tx.running(c)
+	tx, allocated := h.tx, h.tx.Allocated()
+	tx.Running(c.Row)
 	v := tx.call(c, args)
 	tx.calls.note(c, true, v)
 	tx.noteReads(c, args)
-	if tx.write {
-		if tx.st.shortage.active() {
-			tx.effect.add(tx.st, c, args, &v)
+	if tx.Write {
+		if tx.st.shortage.Active() {
+			tx.activity.Add(tx.st.keys.Changes(), c.Row, args, &v)
 		}
 		tx.st.measure()
-		tx.st.noteStored(c, args, allocated)
+		tx.CountStored(c.Row, args, allocated)
 		tx.st.keys.EvictLoaded()
 	}
-	if e := tx.budget.script; e != nil {
-		e.handle(tx.meter.Spent()-tx.budget.began, &v)
-		if e.memory.machine.Unshared {
-			tx.passToScript(&v)
-		}
-	}
-	tx.running(nil)
+	tx.EndCall(&v)
 	return v
 }
 
@@ -206,13 +200,13 @@ func (h *scriptHost) Allowed(args [][]byte) bool {
 	c, fail := h.find(args)
 	if fail.IsError() {
 		row := h.tx.declaredRow(args)
-		if row == nil || !h.tx.has(level.Redis8Permissions) {
+		if row == nil || !h.tx.Has(level.Redis8Permissions) {
 			return false
 		}
 		c = &Command{Row: row}
 	}
 	why, _ := h.tx.user.Check(h.tx.callOf(c, args))
-	return why == acl.Allowed || why == acl.DeniedPattern && h.tx.has(level.ScriptPermissions)
+	return why == acl.Allowed || why == acl.DeniedPattern && h.tx.Has(level.ScriptPermissions)
 }
 
 // Seed returns a random number, the same one on all nodes.
@@ -236,7 +230,7 @@ func scriptTime(tx *Tx, _ [][]byte) resp.Value {
 // scriptSelect changes the database until the script ends.
 func scriptSelect(tx *Tx, args [][]byte) resp.Value {
 	tooLarge := errs.DBIndex
-	if tx.has(level.Redis8ScriptCalls) {
+	if tx.Has(level.Redis8ScriptCalls) {
 		tooLarge = errs.Int32
 	}
 	db, fail := parseDB(args[1], errs.NotInteger, tooLarge)

@@ -85,11 +85,11 @@ func TestManyLibraries(t *testing.T) {
 			{"FUNCTION|DELETE", "DELETE", "lib9999"}, {"FUNCTION|RESTORE", "RESTORE", payload}, {"FUNCTION|LOAD", "LOAD", "REPLACE", library(9999)},
 			{"FCALL", "f9999", "0"}, {"SCRIPT|LOAD", "LOAD", script},
 		} {
-			tx := &Tx{st: m.st, write: true, meter: cost.New(cost.Limit), batch: &Batch{}}
+			tx := txOn(m.st, cost.New(cost.Limit))
 			if v := Lookup(words[0]).Run(tx, bulks(words...)); v.IsError() {
 				t.Fatalf("%s: %v", words[0], v)
 			}
-			steps += tx.meter.Spent()
+			steps += tx.Meter.Spent()
 		}
 		runtime.ReadMemStats(&after)
 		return steps, after.TotalAlloc - before.TotalAlloc

@@ -19,7 +19,7 @@ var (
 
 // scriptWait counts no followers, because the state does not know the other nodes.
 func scriptWait(tx *Tx, args [][]byte) resp.Value {
-	if !tx.has(level.Redis8ScriptCalls) {
+	if !tx.Has(level.Redis8ScriptCalls) {
 		return resp.Int(0)
 	}
 	if _, ok := num.Parse(args[1]); !ok {
@@ -67,7 +67,7 @@ func (tx *Tx) declaredRow(args [][]byte) *spec.Row {
 	if row != nil && row.Flags&spec.Container != 0 && len(args) > 1 {
 		row = spec.Lookup(row.Name + "|" + strings.ToUpper(string(args[1][:min(len(args[1]), maxCommandName)])))
 	}
-	if row == nil || !tx.has(row.Feature) {
+	if row == nil || !tx.Has(row.Feature) {
 		return nil
 	}
 	return row
@@ -76,7 +76,7 @@ func (tx *Tx) declaredRow(args [][]byte) *spec.Row {
 // forbidden returns the error for a command that the node answers itself. From level 4 on its
 // subcommand and arity are checked first, as in Redis.
 func (h *scriptHost) forbidden(args [][]byte) resp.Value {
-	if !h.tx.has(level.Redis8ScriptCalls) || spec.Lookup(strings.ToUpper(string(args[0]))) == nil {
+	if !h.tx.Has(level.Redis8ScriptCalls) || spec.Lookup(strings.ToUpper(string(args[0]))) == nil {
 		return errInScript
 	}
 	switch row := h.tx.declaredRow(args); {

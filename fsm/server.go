@@ -14,8 +14,8 @@ var settingCode = code{
 }
 
 func settingsSet(tx *Tx, args [][]byte) resp.Value {
-	tx.chargeEach(args[1:], cost.Insert)
-	if tx.write {
+	tx.ChargeEach(args[1:], cost.Insert)
+	if tx.Write {
 		tx.st.settings = settings.With(tx.st.settings, args[1:])
 	}
 	return resp.OK

@@ -42,7 +42,7 @@ func sadd(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		m = &value.Set{}
 	}
-	tx.Charge(m.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
+	tx.Charge(m.Comparing(args[2:], 1, tx.ChargeEach(args[2:], cost.Insert)))
 	added := int64(0)
 	for _, arg := range args[2:] {
 		member := string(arg)
@@ -67,7 +67,7 @@ func srem(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return orZero(fail)
 	}
-	tx.Charge(m.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
+	tx.Charge(m.Comparing(args[2:], 1, tx.ChargeEach(args[2:], cost.Insert)))
 	removed := int64(0)
 	for _, arg := range args[2:] {
 		member := string(arg)
@@ -89,7 +89,7 @@ func srem(tx *Tx, args [][]byte) resp.Value {
 
 // setReply returns the members in order.
 func setReply(tx *Tx, m *value.Set) resp.Value {
-	tx.chargeReply(m.Size(), m.MemberBytes())
+	tx.ChargeReply(m.Size(), m.MemberBytes())
 	v := resp.Value{Kind: resp.Set, Elems: make([]resp.Value, 0, m.Size())}
 	m.All(func(member string) bool {
 		v.Elems = append(v.Elems, resp.Str(member))
@@ -135,7 +135,7 @@ func smisMember(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeReply(len(args)-2, 0)
+	tx.ChargeReply(len(args)-2, 0)
 	found := make([]resp.Value, 0, len(args)-2)
 	for _, member := range args[2:] {
 		if ok {
@@ -174,7 +174,7 @@ func spop(tx *Tx, args [][]byte) resp.Value {
 		tx.notifyDeleted(args[1])
 		return all
 	}
-	room := tx.room(int(count))
+	room := tx.newReply(int(count))
 	tx.Charge(cost.Times(int(count), cost.Lookup+cost.Insert))
 	m, _ = change[*value.Set](tx, args[1], keyspace.Set)
 	popped := make([]resp.Value, 0, count)

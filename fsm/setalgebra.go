@@ -20,7 +20,7 @@ func (tx *Tx) sets(keys [][]byte) ([]*value.Set, resp.Value) {
 			return nil, fail
 		}
 		if ok {
-			tx.holdWhole(m)
+			tx.HoldContainer(m)
 		}
 		sets = append(sets, m)
 	}

@@ -97,7 +97,7 @@ func optionOf(arg []byte, words []string) (word string, takesTime bool) {
 // withoutRepeats keeps only the last of a primary's options that repeat, up to FIELDS. Valkey accepts
 // EX 1 EX 2, and passes it on as EX 1 PXAT with the time.
 func (tx *Tx) withoutRepeats(args [][]byte) [][]byte {
-	if !tx.followed {
+	if !tx.fromPrimary {
 		return args
 	}
 	var time, flags [][]byte
@@ -226,7 +226,7 @@ func delEX(tx *Tx, args [][]byte) resp.Value {
 	if len(args) != 2 && len(args) != 4 {
 		return errs.Arity("delex")
 	}
-	if len(args) == 4 && tx.has(level.Redis8Events) {
+	if len(args) == 4 && tx.Has(level.Redis8Events) {
 		tx.missing(args[1])
 	}
 	o := tx.get(args[1])

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -26,7 +27,7 @@ type shortCluster struct {
 func eachShortage(t *testing.T, test func(*testing.T, *shortCluster)) {
 	for name, c := range map[string]shortCluster{
 		"disk": {
-			refusal: ErrDiskFull.Str,
+			refusal: limits.ErrDiskFull.Str,
 			begin:   func(c *shortCluster) { c.accepts("SETTINGS|SET " + settings.DiskFull + " yes") },
 			end:     func(c *shortCluster) { c.accepts("SETTINGS|SET " + settings.DiskFull + " " + settings.Unset) },
 		},
@@ -88,11 +89,11 @@ func (c *shortCluster) refuses(requests ...string) {
 	c.t.Helper()
 	for _, request := range requests {
 		c.restart()
-		before, changes := resources[diskSpace].used(c.steady), c.steady.Changes()
+		before, changes := (*gauges)(c.steady).Used(limits.DiskSpace), c.steady.Changes()
 		if v := c.send(request); strings.TrimPrefix(v.Str, ExecAbort) != c.refusal {
 			c.t.Errorf("%.100s: %+v, want a refusal", request, v)
 		}
-		if after := resources[diskSpace].used(c.steady); after != before || c.steady.Changes() != changes {
+		if after := (*gauges)(c.steady).Used(limits.DiskSpace); after != before || c.steady.Changes() != changes {
 			c.t.Errorf("%.100s: refused, but the data went from %d to %d bytes", request, before, after)
 		}
 	}
@@ -124,7 +125,7 @@ func TestShortageRefusesProducers(t *testing.T) {
 		c.begin(c)
 		c.refuses(producerRequests...)
 		c.refuses("ZADD later 3 z", "HSET job:z data 1; ZADD later 3 z", "worker LPUSH q new")
-		c.refuses("lua ZADD later 3 " + strings.Repeat("j", maxName+1))
+		c.refuses("lua ZADD later 3 " + strings.Repeat("j", limits.MaxName+1))
 		c.accepts("LMOVE q active LEFT RIGHT")
 		c.refuses(producerRequests...)
 		c.end(c)
@@ -172,7 +173,7 @@ func TestWorkersReturnNoMoreThanWasTaken(t *testing.T) {
 
 // Jobs that were popped just before a shortage exist only in their workers.
 func TestShortageBeginsUnderWorkers(t *testing.T) {
-	for pause, admitted := range map[int64]bool{recentTake: true, recentTake + 1: false} {
+	for pause, admitted := range map[int64]bool{limits.RecentTake: true, limits.RecentTake + 1: false} {
 		eachShortage(t, func(t *testing.T, c *shortCluster) {
 			c.accepts("BRPOP q 0")
 			c.now += pause
@@ -189,7 +190,7 @@ func TestShortageBeginsUnderWorkers(t *testing.T) {
 func TestLargeSortedSetIsABacklog(t *testing.T) {
 	eachShortage(t, func(t *testing.T, c *shortCluster) {
 		var members strings.Builder
-		for i := range maxRegistry - 1 {
+		for i := range limits.MaxRegistry - 1 {
 			fmt.Fprintf(&members, " 1 %d", i)
 		}
 		c.accepts("ZADD retries" + members.String())
@@ -205,27 +206,27 @@ func TestShortageBoundsGrowth(t *testing.T) {
 	eachShortage(t, func(t *testing.T, c *shortCluster) {
 		c.begin(c)
 		c.accepts("PUBLISH c m") // the next entry begins the shortage
-		var r *resource
+		var r limits.Resource
 		var base int64
-		for i, n := range c.steady.shortage.base {
+		for i, n := range c.steady.shortage.Base {
 			if n != 0 {
-				r, base = &resources[i], n
+				r, base = limits.Resource(i), n
 			}
 		}
-		headroom, keys := r.headroom(c.steady, base), 0
+		headroom, keys := r.Headroom((*gauges)(c.steady), base), 0
 		step := max(headroom/25, 550)
 		padding, grow := "k", "SETRANGE %[1]s "+strconv.FormatInt(step, 10)+" v"
-		if r == &resources[pinnedMemory] {
+		if r == limits.PinnedMemory {
 			padding, grow = strings.Repeat("k", 400), "SET %[1]s v" // only keys stay in memory
 		}
 		fill := func(format string, line int64) {
 			t.Helper()
-			for ; r.used(c.steady)-base <= headroom; keys++ {
+			for ; (*gauges)(c.steady).Used(r)-base <= headroom; keys++ {
 				if c.send(fmt.Sprintf(format+grow, strconv.Itoa(keys)+padding)).IsError() {
 					break
 				}
 			}
-			if grown := r.used(c.steady) - base; grown < line-2*step || grown > min(line+2*step, headroom) {
+			if grown := (*gauges)(c.steady).Used(r) - base; grown < line-2*step || grown > min(line+2*step, headroom) {
 				t.Fatalf("%s: the data grew by %d bytes, want about %d", format, grown, line)
 			}
 		}
@@ -249,7 +250,7 @@ func TestStartupAllowance(t *testing.T) {
 		c.begin(c)
 		padding := strings.Repeat("k", 1000)
 		for n := 0; !c.send(fmt.Sprintf("HSET %d%s f v", n, padding)).IsError(); n++ {
-			if n > startupBytes/len(padding) {
+			if n > limits.StartupBytes/len(padding) {
 				t.Fatalf("%d keys were accepted", n)
 			}
 		}
@@ -275,7 +276,7 @@ func TestRefusalInAPipeline(t *testing.T) {
 		if want := []string{"b", c.refusal, "c", c.refusal, "d"}; fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if len(c.steady.scripts.bySHA) != 1 || c.steady.Overruns() != 0 || c.steady.shortage.returns != 4 {
+		if len(c.steady.scripts.bySHA) != 1 || c.steady.Overruns() != 0 || c.steady.shortage.Returns != 4 {
 			t.Errorf("%d scripts, %d overruns, %+v", len(c.steady.scripts.bySHA), c.steady.Overruns(), c.steady.shortage)
 		}
 	})
@@ -293,7 +294,7 @@ func TestMaxMemoryAdmitsNoWorker(t *testing.T) {
 func TestNoShortageBelowLevelBacklog(t *testing.T) {
 	c := &shortCluster{replicas: newReplicas(t, LevelAnswers), now: 1000}
 	c.accepts("SETTINGS|SET "+settings.DiskFull+" yes", "LPUSH q a b", "BRPOP q 0")
-	if c.steady.shortage != (shortage{}) {
+	if c.steady.shortage != (limits.Shortage{}) {
 		t.Errorf("%+v", c.steady.shortage)
 	}
 }

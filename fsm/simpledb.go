@@ -53,7 +53,7 @@ var (
 func simpleGet(tx *Tx, args [][]byte) resp.Value { return simpleMGet(tx, args).Elems[0] }
 
 func simpleMGet(tx *Tx, args [][]byte) resp.Value {
-	room := tx.room(len(args) - 1)
+	room := tx.newReply(len(args) - 1)
 	all := make([]resp.Value, len(args)-1)
 	for i, key := range args[1:] {
 		all[i] = room.held(tx.get(key))
@@ -64,7 +64,7 @@ func simpleMGet(tx *Tx, args [][]byte) resp.Value {
 func simplePop(tx *Tx, args [][]byte) resp.Value { return simpleMPop(tx, args).Elems[0] }
 
 func simpleMPop(tx *Tx, args [][]byte) resp.Value {
-	room := tx.room(len(args) - 1)
+	room := tx.newReply(len(args) - 1)
 	all := make([]resp.Value, len(args)-1)
 	for i, key := range args[1:] {
 		tx.Charge(cost.Insert)
@@ -102,7 +102,7 @@ func simpleSetNX(tx *Tx, args [][]byte) resp.Value {
 
 // simpleGetSet keeps the deadline, as do all that change a number.
 func simpleGetSet(tx *Tx, args [][]byte) resp.Value {
-	room := tx.room(1)
+	room := tx.newReply(1)
 	o := tx.get(args[1])
 	old := room.held(o)
 	if old.IsError() {
@@ -176,7 +176,7 @@ func simpleExpire(tx *Tx, args [][]byte) resp.Value {
 // simpledb, which makes the sum and forgets it.
 func simpleAppend(tx *Tx, args [][]byte) resp.Value {
 	o := tx.get(args[1])
-	room := tx.room(1)
+	room := tx.newReply(1)
 	switch {
 	case o == nil:
 		tx.put(args[1], tx.whole(args[2]))
@@ -185,7 +185,7 @@ func simpleAppend(tx *Tx, args [][]byte) resp.Value {
 	case !summable(room.held(o), tx.plain(args[2])):
 		return errIncompatible
 	}
-	room = tx.room(1)
+	room = tx.newReply(1)
 	return room.held(tx.get(args[1]))
 }
 

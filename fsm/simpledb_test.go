@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -326,7 +327,7 @@ func TestScheduleIsBounded(t *testing.T) {
 	for i := range 300 {
 		m.simple(0, "ADD", when, i)
 	}
-	if v := boundedBy(m.st, cost.New(fewSteps), spec.SimpleName("READ"), when); v.Str != errWork.Str {
+	if v := boundedBy(m.st, cost.New(fewSteps), spec.SimpleName("READ"), when); v.Str != limits.ErrWork.Str {
 		t.Errorf("got %.80q", v.Str)
 	}
 }

@@ -115,7 +115,7 @@ func simpleHIncrBy(tx *Tx, args [][]byte) resp.Value {
 	}
 	old := resp.Int(0)
 	if there {
-		room := tx.room(1)
+		room := tx.newReply(1)
 		old = room.plain(value)
 	}
 	sum, ok := tx.plus(old, by)
@@ -150,7 +150,7 @@ func simpleHGet(tx *Tx, args [][]byte) resp.Value {
 	if !there {
 		return fail
 	}
-	room := tx.room(1)
+	room := tx.newReply(1)
 	return room.plain(value)
 }
 
@@ -158,7 +158,7 @@ func simpleHMGet(tx *Tx, args [][]byte) resp.Value {
 	if _, fail := tx.simpleHash(args[1]); fail.IsError() {
 		return fail
 	}
-	room := tx.room(2 * (len(args) - 2))
+	room := tx.newReply(2 * (len(args) - 2))
 	found := resp.Dict()
 	for _, field := range args[2:] {
 		value, there, fail := tx.simpleField(args[1], field)
@@ -191,7 +191,7 @@ func simpleHLen(tx *Tx, args [][]byte) resp.Value {
 }
 
 // entries returns the fields, their values or both, in order.
-func (r *room) entries(view hashView, keys, values bool) []resp.Value {
+func (r *replyBuilder) entries(view hashView, keys, values bool) []resp.Value {
 	h := view.all(r.tx)
 	n := h.Size()
 	if keys && values {
@@ -216,7 +216,7 @@ func simpleHGetAll(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.room(0)
+	room := tx.newReply(0)
 	return resp.Dict(room.entries(h, true, true)...)
 }
 
@@ -225,7 +225,7 @@ func simpleHKeys(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.room(0)
+	room := tx.newReply(0)
 	return resp.List(room.entries(h, true, false)...)
 }
 
@@ -234,6 +234,6 @@ func simpleHVals(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.room(0)
+	room := tx.newReply(0)
 	return resp.List(room.entries(h, false, true)...)
 }

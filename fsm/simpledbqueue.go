@@ -34,7 +34,7 @@ func (tx *Tx) queue(key []byte) (d *value.List, ok bool, fail resp.Value) {
 }
 
 // elements returns the elements of a list in a half-open range.
-func (r *room) elements(d *value.List, from, to int) []resp.Value {
+func (r *replyBuilder) elements(d *value.List, from, to int) []resp.Value {
 	r.take(to-from, 0)
 	r.tx.Charge(d.Reach())
 	list := make([]resp.Value, 0, to-from)
@@ -49,7 +49,7 @@ func (r *room) elements(d *value.List, from, to int) []resp.Value {
 
 // pushAll adds elements, encoded by AppendPlain, to one end of a queue.
 func (tx *Tx) pushAll(key []byte, elems [][]byte, front bool) {
-	tx.chargeEach(elems, cost.Push)
+	tx.ChargeEach(elems, cost.Push)
 	if len(elems) > 0 {
 		d, _ := change[*value.List](tx, key, keyspace.List)
 		for _, elem := range elems {
@@ -98,7 +98,7 @@ func simpleTake(front bool) func(*Tx, [][]byte) resp.Value {
 			if !front {
 				i = d.Size() - 1
 			}
-			room := tx.room(1)
+			room := tx.newReply(1)
 			elem = room.plain(d.At(i))
 			d, _ = change[*value.List](tx, args[1], keyspace.List)
 			d.Pop(front)
@@ -185,7 +185,7 @@ func simpleLIndex(tx *Tx, d *value.List, _ bool, args [][]byte) resp.Value {
 		return resp.Nil
 	}
 	tx.Charge(d.Reach())
-	room := tx.room(1)
+	room := tx.newReply(1)
 	return room.plain(d.At(at))
 }
 
@@ -197,7 +197,7 @@ func simpleLRange(tx *Tx, d *value.List, _ bool, args [][]byte) resp.Value {
 	if !ok {
 		return errUnhandled
 	}
-	room := tx.room(0)
+	room := tx.newReply(0)
 	return resp.List(room.elements(d, from, to)...)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -218,11 +219,11 @@ func scheduleRead(tx *Tx, args [][]byte) resp.Value {
 // dueFirst returns the data of the first n members, and the members. It returns fewer if
 // the reply would be too large.
 func (tx *Tx) dueFirst(z *value.SortedSet, n int) (list []resp.Value, members []value.Item) {
-	room := tx.room(0)
+	room := tx.newReply(0)
 	full := false
 	most := math.MaxInt // bytes; a read that failed for its size would fail again
-	if tx.loads() {
-		most = tx.memoryLimit() / keptShare
+	if tx.Loads() {
+		most = tx.MemoryLimit() / limits.KeptShare
 	}
 	for rank := range n {
 		it := z.At(rank)
@@ -230,7 +231,7 @@ func (tx *Tx) dueFirst(z *value.SortedSet, n int) (list []resp.Value, members []
 			tx.Charge(cost.Made(len(it.Member)))
 		}
 		v, ok := dueData(it.Member, room.left)
-		values, bytes := weigh(v)
+		values, bytes := limits.SizeOf(&v)
 		if full = !ok || values*resp.ElemCost+bytes > room.left || rank > 0 && room.bytes+bytes > most; full {
 			break
 		}
@@ -238,7 +239,7 @@ func (tx *Tx) dueFirst(z *value.SortedSet, n int) (list []resp.Value, members []
 		list, members = append(list, v), append(members, it)
 	}
 	if full && len(list) == 0 {
-		panic(overrun{errReply})
+		panic(limits.Exceeded{Reply: limits.ErrReply})
 	}
 	return list, members
 }

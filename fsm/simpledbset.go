@@ -46,7 +46,7 @@ func onSet(f func(tx *Tx, m *value.Set, args [][]byte) resp.Value) func(*Tx, [][
 	}
 }
 
-func (r *room) members(m *value.Set) []resp.Value {
+func (r *replyBuilder) members(m *value.Set) []resp.Value {
 	r.take(m.Size(), 0)
 	list := make([]resp.Value, 0, m.Size())
 	m.All(func(member string) bool {
@@ -72,7 +72,7 @@ func simpleSRem(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 	if slices.ContainsFunc(args[2:], resp.PlainContainer) {
 		return errUnhandled
 	}
-	tx.Charge(m.Comparing(args[2:], 1, tx.chargeEach(args[2:], cost.Insert)))
+	tx.Charge(m.Comparing(args[2:], 1, tx.ChargeEach(args[2:], cost.Insert)))
 	removed := int64(0)
 	for _, arg := range args[2:] {
 		if !m.Has(string(arg)) {
@@ -98,7 +98,7 @@ func simpleSPop(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 		}
 		count = max(n, 0)
 	}
-	room := tx.room(0)
+	room := tx.newReply(0)
 	if count >= int64(m.Size()) {
 		list := room.members(m)
 		if len(list) > 0 {
@@ -134,7 +134,7 @@ func simpleSIsMember(tx *Tx, m *value.Set, args [][]byte) resp.Value {
 }
 
 func simpleSMembers(tx *Tx, m *value.Set, _ [][]byte) resp.Value {
-	room := tx.room(0)
+	room := tx.newReply(0)
 	return resp.Value{Kind: resp.Set, Elems: room.members(m)}
 }
 
@@ -144,7 +144,7 @@ func simpleSets(op operation) func(*Tx, [][]byte) resp.Value {
 		if fail.IsError() {
 			return errKeyType
 		}
-		room := tx.room(0)
+		room := tx.newReply(0)
 		return resp.List(room.members(op(tx, 0, sets))...)
 	}
 }

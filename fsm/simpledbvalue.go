@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -55,7 +56,7 @@ func emptyKind(o *keyspace.Object) (k keyspace.Kind, shown resp.Value, ok bool) 
 // holdsNone reports whether o holds an empty container of kind k.
 func (tx *Tx) holdsNone(o *keyspace.Object, k keyspace.Kind) bool {
 	is, _, ok := emptyKind(o)
-	return ok && is == k && tx.has(level.Simpledb)
+	return ok && is == k && tx.Has(level.Simpledb)
 }
 
 // leave stores an empty container of kind k if the key is missing or its container has
@@ -63,7 +64,7 @@ func (tx *Tx) holdsNone(o *keyspace.Object, k keyspace.Kind) bool {
 func (tx *Tx) leave(key []byte, k keyspace.Kind) {
 	o := tx.get(key)
 	if o == nil {
-		if !tx.full() && !tx.st.shortage.active() {
+		if !tx.full() && !tx.st.shortage.Active() {
 			tx.put(key, none(k))
 		}
 		return
@@ -104,7 +105,7 @@ func (tx *Tx) plain(arg []byte) resp.Value {
 	tx.Charge(cost.Made(len(arg)))
 	v, _ := resp.ParsePlain(arg, math.MaxInt)
 	if v.Elems != nil {
-		values, _ := weigh(v)
+		values, _ := limits.SizeOf(&v)
 		tx.Charge(cost.Times(values, cost.Lookup))
 	}
 	return v
@@ -168,7 +169,7 @@ func (tx *Tx) whole(arg []byte) *keyspace.Object {
 
 // held returns the value of o as clients of simpledb see it. The caller has counted one
 // value.
-func (r *room) held(o *keyspace.Object) resp.Value {
+func (r *replyBuilder) held(o *keyspace.Object) resp.Value {
 	if o == nil {
 		return resp.Nil
 	}
@@ -177,7 +178,7 @@ func (r *room) held(o *keyspace.Object) resp.Value {
 		if _, shown, ok := emptyKind(o); ok {
 			return shown
 		}
-		values, bytes := weigh(c)
+		values, bytes := limits.SizeOf(&c)
 		r.take(values-1, bytes)
 		return c
 	case *value.List:
@@ -196,7 +197,7 @@ func (r *room) held(o *keyspace.Object) resp.Value {
 
 // plain returns the value that is encoded in a string, and counts its bytes. The caller
 // has counted the value.
-func (r *room) plain(s string) resp.Value {
+func (r *replyBuilder) plain(s string) resp.Value {
 	r.take(0, len(s))
 	r.tx.Charge(cost.Read(len(s)))
 	if strings.HasPrefix(s, "\x00") {
@@ -204,10 +205,10 @@ func (r *room) plain(s string) resp.Value {
 	}
 	v, ok := resp.ParsePlain(s, r.left)
 	if !ok {
-		panic(overrun{errReply})
+		panic(limits.Exceeded{Reply: limits.ErrReply})
 	}
 	if v.Elems != nil {
-		values, _ := weigh(v)
+		values, _ := limits.SizeOf(&v)
 		r.take(values-1, 0)
 		r.tx.Charge(cost.Times(values, cost.Lookup))
 	}
@@ -309,7 +310,7 @@ func (tx *Tx) increase(key []byte, by resp.Value) resp.Value {
 		if _, _, empty := emptyKind(o); empty || o.Kind > keyspace.Classic {
 			return errKeyType
 		}
-		room := tx.room(1)
+		room := tx.newReply(1)
 		old := room.held(o)
 		if !isNumber(old) {
 			return errValueType

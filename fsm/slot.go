@@ -66,7 +66,7 @@ func slotCounts(tx *Tx, args [][]byte) resp.Value {
 		return errSlot
 	}
 	n := int(last-first) + 1
-	tx.chargeReply(n, 0)
+	tx.ChargeReply(n, 0)
 	tx.Charge(cost.Times(n, cost.Element))
 	counts := make([]resp.Value, n)
 	for i := range counts {

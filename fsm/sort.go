@@ -58,7 +58,7 @@ func parseSortOptions(tx *Tx, args [][]byte, readOnly bool) (opt sortOptions, fa
 			opt.store = args[i]
 		case resp.Is(word, "BY") && left >= 1:
 			i++
-			if !opt.unsorted() || !tx.has(level.Redis8Arguments) { // as in Redis, no later BY turns sorting on again
+			if !opt.unsorted() || !tx.Has(level.Redis8Arguments) { // as in Redis, no later BY turns sorting on again
 				opt.by = args[i]
 			}
 		case resp.Is(word, "GET") && left >= 1:
@@ -87,7 +87,7 @@ func sortKey(tx *Tx, args [][]byte) resp.Value {
 		return errs.WrongType
 	}
 	keep := opt.unsorted()
-	if keep && o != nil && o.Kind == keyspace.Set && (opt.store != nil || tx.script) {
+	if keep && o != nil && o.Kind == keyspace.Set && (opt.store != nil || tx.InScript) {
 		// As in Redis, since there the order of a set differs between replicas.
 		keep, opt.alpha, opt.by = false, true, nil
 	}
@@ -107,10 +107,10 @@ func sortKey(tx *Tx, args [][]byte) resp.Value {
 		return tx.storeSorted(elems, &opt)
 	}
 	if opt.get == nil {
-		tx.release()
+		tx.Release()
 	}
 	values := cost.Times(len(elems), max(1, len(opt.get)))
-	room := tx.room(values)
+	room := tx.newReply(values)
 	found := make([]resp.Value, 0, values)
 	for _, elem := range elems {
 		if opt.get == nil {
@@ -147,7 +147,7 @@ func inOrder(tx *Tx, o *keyspace.Object, back bool, from, to int) []string {
 		return elems
 	}
 	add := func(_ int, s string) bool {
-		tx.hold(len(s))
+		tx.Hold(len(s))
 		elems = append(elems, s)
 		return len(elems) < to-from
 	}
@@ -196,7 +196,7 @@ func (tx *Tx) sorted(elems []string, opt *sortOptions) ([]string, resp.Value) {
 			var ok bool
 			it.weight, ok = tx.substitute(opt.by, elem)
 			it.absent = !ok
-			tx.hold(len(it.weight))
+			tx.Hold(len(it.weight))
 		}
 		compared += len(it.weight)
 		if !opt.alpha && !it.absent {
@@ -246,7 +246,7 @@ func alphabetically(a, b *sortItem) int {
 // sortScore reads a weight. Below level 4 it is as lenient as C's strtod: leading blanks are
 // skipped, an empty string is 0, and a zero byte ends it. So it is for a primary, which may be Redis 7.2.
 func sortScore(tx *Tx, s string) (float64, bool) {
-	if tx.has(level.Redis8Arguments) && !tx.followed {
+	if tx.Has(level.Redis8Arguments) && !tx.fromPrimary {
 		score, fits, ok := strtod(s)
 		return score, fits && ok
 	}
@@ -305,7 +305,7 @@ func (tx *Tx) storeSorted(elems []string, opt *sortOptions) resp.Value {
 		}
 		for _, pattern := range opt.get {
 			s, _ := tx.substitute(pattern, elem)
-			tx.hold(len(s))
+			tx.Hold(len(s))
 			d.PushBack(s)
 		}
 	}

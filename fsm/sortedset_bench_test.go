@@ -21,7 +21,7 @@ func setSizes() []int {
 // setOf returns a writing transaction on a state with a sorted set of n members
 // at z.
 func setOf(n int) *Tx {
-	tx := &Tx{st: NewState(), write: true, meter: cost.Unlimited()}
+	tx := txOn(NewState(), cost.Unlimited())
 	z := value.NewSortedSet(1)
 	for i := range n {
 		z.Put(memberName(i, n), float64(i))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
@@ -27,13 +28,13 @@ type State struct {
 	functions   functions
 	settings    *settings.Settings
 	users       *acl.Users
-	loading     *loading     // a state that is being loaded; nil for none
-	large       []largeWrite // in the order in which they began
-	deliveries  deliveries   // that may not have been delivered
-	shortage    shortage     // of disk space or memory
-	feed        Feed         // for external replicas
-	link        Link         // to the primary that the cluster follows
-	loads       uint64       // states loaded
+	loading     *loading        // a state that is being loaded; nil for none
+	large       []largeWrite    // in the order in which they began
+	deliveries  deliveries      // that may not have been delivered
+	shortage    limits.Shortage // of disk space or memory
+	feed        Feed            // for external replicas
+	link        Link            // to the primary that the cluster follows
+	loads       uint64          // states loaded
 	expired     expiredCount
 	changes     uint64      // see Changes
 	own         Origin      // the node whose scripts' calls are counted
@@ -45,14 +46,14 @@ type State struct {
 	previous    *Command    // the command applied last, which is likely to come again
 	previousPop *Command    // the same within TX|POP
 	argv        [][]byte
-	skipped     []uint64  // indexes of skipped entries, see skip.go
-	raised      uint64    // the level after this entry, 0 for no change
-	overruns    uint64    // commands and transactions ended at a limit
-	steps       int       // charged by the entry applied last, see Checksum
-	scratch     []byte    // reused by Checksum
-	progress    func(int) // see OnProgress
-	earned      earnings  // reused by Apply
-	bytesBefore int       // Bytes when the entry began
+	skipped     []uint64      // indexes of skipped entries, see skip.go
+	raised      uint64        // the level after this entry, 0 for no change
+	overruns    uint64        // commands and transactions ended at a limit
+	steps       int           // charged by the entry applied last, see Checksum
+	scratch     []byte        // reused by Checksum
+	progress    func(int)     // see OnProgress
+	credit      limits.Credit // reused by Apply
+	bytesBefore int           // Bytes when the entry began
 
 	pinnedBefore int                           // pinned when the entry began; between entries, now
 	readsWanted  func(fingerprint uint64) bool // see TrackReads
@@ -181,10 +182,12 @@ func (s *State) Read(r Request) resp.Value {
 	} else {
 		tx = new(Tx)
 	}
-	*tx = Tx{st: s, db: r.DB, now: max(s.now, r.Now), seed: r.Seed, stop: r.Stop, looked: r.Lookups, reads: true, notified: r.Notices, light: r.Light, calls: r.Calls}
-	tx.modest, tx.peers, tx.workLimit, tx.progress = r.Modest, r.Peers, r.WorkLimit, r.Progress
-	tx.beginRequest()
-	tx.running(r.Command)
+	s.reuseTx(tx, false)
+	tx.db, tx.now, tx.seed, tx.reads = r.DB, max(s.now, r.Now), r.Seed, true
+	tx.stop, tx.looked, tx.notified, tx.calls = r.Stop, r.Lookups, r.Notices, r.Calls
+	tx.MaxReply, tx.Concurrent, tx.Peers, tx.WorkLimit, tx.Progress = r.Light, r.Modest, r.Peers, r.WorkLimit, r.Progress
+	tx.BeginRequest()
+	tx.Running(r.Command.Row)
 	if r.User != "" {
 		tx.become(r.User)
 	}
@@ -236,7 +239,7 @@ type Frozen struct {
 	loading    *loading
 	large      []largeWrite
 	deliveries deliveries
-	shortage   shortage
+	shortage   limits.Shortage
 	feed       Feed
 	link       Link
 	level      uint64

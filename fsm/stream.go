@@ -55,16 +55,11 @@ func (tx *Tx) stream(key []byte) (s *value.Stream, ok bool, fail resp.Value) {
 // signals nothing. From level 4 on WATCH does not see the change, as in Redis.
 func (tx *Tx) ownStream(key []byte) *value.Stream {
 	o := tx.keys().Get(key)
-	rev, allocated := o.Rev, tx.st.keys.Allocated
+	rev, allocated := o.Rev, tx.Allocated()
 	o = tx.own(key, o)
-	if tx.has(level.StreamRevisions) {
+	if tx.Has(level.StreamRevisions) {
 		o.Rev = rev
-		// Without a new revision, own counts a copy each time. One is enough for a script's loop.
-		k := keyspace.Key{DB: tx.db, Name: o.Key}
-		if tx.budget.amended == k {
-			tx.st.keys.Allocated = allocated
-		}
-		tx.budget.amended = k
+		tx.CountCopyOnce(keyspace.Key{DB: tx.db, Name: o.Key}, allocated)
 	}
 	return o.Value().(*value.Stream)
 }
@@ -72,7 +67,7 @@ func (tx *Tx) ownStream(key []byte) *value.Stream {
 // amendStream is ownStream for a change that blocked clients may wait for. Below level 4 it
 // also invalidates client-side caches.
 func (tx *Tx) amendStream(key []byte) *value.Stream {
-	if !tx.has(level.StreamRevisions) {
+	if !tx.Has(level.StreamRevisions) {
 		s, _ := change[*value.Stream](tx, key, keyspace.Stream)
 		return s
 	}
@@ -81,7 +76,7 @@ func (tx *Tx) amendStream(key []byte) *value.Stream {
 }
 
 // entryReply returns an entry as Redis shows it.
-func entryReply(e *value.StreamEntry, r *room) resp.Value {
+func entryReply(e *value.StreamEntry, r *replyBuilder) resp.Value {
 	n := idText
 	for _, f := range e.Fields {
 		n += len(f)
@@ -96,7 +91,7 @@ const idText = 2*20 + 1
 
 // entriesBetween returns up to count entries from one ID to another, or all if count is
 // negative.
-func entriesBetween(s *value.Stream, r *room, from, to value.StreamID, count int64, back bool) []resp.Value {
+func entriesBetween(s *value.Stream, r *replyBuilder, from, to value.StreamID, count int64, back bool) []resp.Value {
 	found := []resp.Value{}
 	if count == 0 {
 		return found
@@ -136,7 +131,7 @@ func xadd(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errStreamOrder
 	}
-	tx.chargeEach(opt.fields, cost.Push)
+	tx.ChargeEach(opt.fields, cost.Push)
 	tx.Charge(cost.Insert)
 	fields := make([]string, 0, len(opt.fields))
 	for _, f := range opt.fields {
@@ -204,7 +199,7 @@ func xdel(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return orZero(fail)
 	}
-	tx.chargeEach(args[2:], 3*cost.Lookup)
+	tx.ChargeEach(args[2:], 3*cost.Lookup)
 	found := false
 	ids := make([]value.StreamID, 0, len(args)-2)
 	for _, arg := range args[2:] {
@@ -273,7 +268,7 @@ func xsetid(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	case !ok:
 		return errs.NoSuchKey
-	case tx.has(level.Redis72Errors) && opt.id.Less(s.Deleted):
+	case tx.Has(level.Redis72Errors) && opt.id.Less(s.Deleted):
 		return errSetIDDeleted
 	case s.Size() > 0 && opt.id.Less(s.Edge(true).ID):
 		return errSetIDTop
@@ -281,7 +276,7 @@ func xsetid(tx *Tx, args [][]byte) resp.Value {
 		return errSetIDLength
 	}
 	s = tx.amendStream(args[1])
-	if opt.id.Less(s.Last) && tx.has(level.StreamLag) {
+	if opt.id.Less(s.Last) && tx.Has(level.StreamLag) {
 		tx.unskipAfter(s, opt.id)
 	}
 	s.Last = opt.id
@@ -328,6 +323,6 @@ func xrange(tx *Tx, args [][]byte) resp.Value {
 	case count == 0:
 		return resp.Value{Kind: resp.NullArray}
 	}
-	room := tx.room(1)
+	room := tx.newReply(1)
 	return resp.List(entriesBetween(s, &room, from, to, count, back)...)
 }

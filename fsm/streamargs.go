@@ -65,7 +65,7 @@ func (t *trimming) run(tx *Tx, s *value.Stream) int64 {
 	if t.byNodes(tx) {
 		return t.runNodes(tx, s)
 	}
-	if t.by != trimNone && tx.loads() {
+	if t.by != trimNone && tx.Loads() {
 		return t.runUnread(tx, s)
 	}
 	gone := int64(0)
@@ -102,7 +102,7 @@ func (t *trimming) runUnread(tx *Tx, s *value.Stream) int64 {
 
 // byNodes reports whether to remove whole nodes only. That is what ~ means in Redis;
 // below level 3 it means the same as =.
-func (t *trimming) byNodes(tx *Tx) bool { return t.approx && tx.has(level.ApproximateTrim) }
+func (t *trimming) byNodes(tx *Tx) bool { return t.approx && tx.Has(level.ApproximateTrim) }
 
 // freed returns the size of the first node of s if it may be removed after gone entries,
 // else 0. Own says that s may be changed.
@@ -227,7 +227,7 @@ func (p *trimParser) done(wanted bool) (trimming, resp.Value) {
 
 // parseXTrim parses: XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED].
 func parseXTrim(tx *Tx, args [][]byte) (trimming, resp.Value) {
-	p := trimParser{newer: tx.has(level.StreamReferences), obeys: tx.timeless}
+	p := trimParser{newer: tx.Has(level.StreamReferences), obeys: tx.noExpiry}
 	for rest := args[2:]; len(rest) > 0; {
 		n, fail := p.option(tx, rest)
 		switch {
@@ -255,7 +255,7 @@ type xaddOptions struct {
 // parseXAdd parses: XADD key [NOMKSTREAM] [IDMP producer-id idempotent-id |
 // IDMPAUTO producer-id] [trimming] id field value ... Below level 3 there is no IDMP.
 func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
-	p := trimParser{newer: tx.has(level.StreamReferences), obeys: tx.timeless}
+	p := trimParser{newer: tx.Has(level.StreamReferences), obeys: tx.noExpiry}
 	rest := args[2:]
 	for len(rest) > 0 && string(rest[0]) != "*" {
 		n, fail := p.option(tx, rest)
@@ -265,7 +265,7 @@ func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
 		case n == 0 && resp.Is(rest[0], "NOMKSTREAM"):
 			opt.existing = true
 			n = 1
-		case n == 0 && tx.has(level.Idempotence):
+		case n == 0 && tx.Has(level.Idempotence):
 			if n, fail = opt.message.option(rest); fail.IsError() {
 				return opt, fail
 			}
@@ -279,7 +279,7 @@ func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
 		if fail := opt.parseID(tx, rest[0]); fail.IsError() {
 			return opt, fail
 		}
-		if opt.message.producer != nil && !opt.auto && !tx.timeless {
+		if opt.message.producer != nil && !opt.auto && !tx.noExpiry {
 			return opt, errIdmpEntryID
 		}
 	}
@@ -304,7 +304,7 @@ func (opt *xaddOptions) parseID(tx *Tx, arg []byte) resp.Value {
 	if opt.id, opt.autoSeq = value.ParseOpenID(arg); opt.autoSeq {
 		return resp.Nil
 	}
-	if ms, open := bytes.CutSuffix(arg, []byte("-*")); open && tx.has(level.StreamArguments) && len(arg) <= maxIDText && !bytes.Contains(ms, []byte("-")) {
+	if ms, open := bytes.CutSuffix(arg, []byte("-*")); open && tx.Has(level.StreamArguments) && len(arg) <= maxIDText && !bytes.Contains(ms, []byte("-")) {
 		if opt.id, opt.autoSeq = tx.parseID(ms, 0); opt.autoSeq {
 			return resp.Nil
 		}
@@ -321,7 +321,7 @@ const maxIDText = 127
 // parseID reads ms-seq, or ms alone with the given seq. From level 4 on both numbers may be
 // written as loosely as a cursor, as in Redis.
 func (tx *Tx) parseID(arg []byte, seq uint64) (id value.StreamID, ok bool) {
-	if id, ok = value.ParseStreamID(arg, seq); ok || !tx.has(level.StreamArguments) || len(arg) > maxIDText {
+	if id, ok = value.ParseStreamID(arg, seq); ok || !tx.Has(level.StreamArguments) || len(arg) > maxIDText {
 		return id, ok
 	}
 	ms, rest, both := bytes.Cut(arg, []byte("-"))

@@ -39,7 +39,7 @@ func (tx *Tx) describeStreamState(s *value.Stream) *rdb.Stream {
 		d.Groups = append(d.Groups, describeGroup(name, g))
 		return true
 	})
-	if tx.has(level.StreamDumps) {
+	if tx.Has(level.StreamDumps) {
 		d.IDMP = tx.describeIDMP(&s.Producers)
 		return d
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -96,7 +95,7 @@ func TestRandomGroups(t *testing.T) {
 			}
 		}
 		for key := range 4 {
-			s, ok, _ := (&Tx{st: a.st, meter: cost.Unlimited()}).stream([]byte("stream:" + num.Format(int64(key))))
+			s, ok, _ := a.st.newTx(false).stream([]byte("stream:" + num.Format(int64(key))))
 			if ok && s.Group([]byte("g")) != nil {
 				most = max(most, s.Group([]byte("g")).Pending.Len())
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -57,31 +58,22 @@ func replySize(o *keyspace.Object) (values, bytes int) {
 	case o == nil:
 		return 1, 0
 	case o.Kind == keyspace.Classic:
-		return weigh(o.Value().(resp.Value))
+		v := o.Value().(resp.Value)
+		return limits.SizeOf(&v)
 	}
 	return 1, o.TextLen()
-}
-
-// weigh returns the number of values and bytes in v.
-func weigh(v resp.Value) (values, bytes int) {
-	values, bytes = 1, len(v.Str)
-	for _, elem := range v.Elems {
-		n, size := weigh(elem)
-		values, bytes = values+n, bytes+size
-	}
-	return values, bytes
 }
 
 // shown returns what a Redis client gets for o with GET.
 func (tx *Tx) shown(o *keyspace.Object) resp.Value {
 	if o != nil && o.Kind == keyspace.String {
 		n := o.TextLen()
-		tx.chargeReply(1, n)
-		tx.glance(n)
+		tx.ChargeReply(1, n)
+		tx.HoldBriefly(n)
 		t := o.Text()
 		return resp.Str(tx.flat(t, 0, t.Len()))
 	}
-	tx.chargeReply(replySize(o))
+	tx.ChargeReply(replySize(o))
 	return tx.answer(o)
 }
 
@@ -111,10 +103,10 @@ func (tx *Tx) several(keys [][]byte, f func(*keyspace.Object) resp.Value) resp.V
 		n, size := replySize(objects[i])
 		values, bytes = values+n, bytes+size
 	}
-	tx.chargeReply(values, bytes)
+	tx.ChargeReply(values, bytes)
 	list := make([]resp.Value, len(keys))
 	for i, o := range objects {
-		tx.hold(o.TextLen())
+		tx.Hold(o.TextLen())
 		list[i] = f(o)
 	}
 	return resp.List(list...)
@@ -140,11 +132,11 @@ var setWords = append([]string{"NX", "XX", "GET", "KEEPTTL"}, conditions...)
 
 func set(tx *Tx, args [][]byte) resp.Value {
 	words := setWords
-	if !tx.has(level.NewerStrings) {
+	if !tx.Has(level.NewerStrings) {
 		words = words[:len(words)-len(conditions)]
 	}
 	opt, ok := parseSetOptions(args[3:], words...)
-	if !ok || opt.cond.word != "" && (opt.has("NX") || opt.has("XX")) && !tx.has(level.Redis8Arguments) {
+	if !ok || opt.cond.word != "" && (opt.has("NX") || opt.has("XX")) && !tx.Has(level.Redis8Arguments) {
 		return errs.Syntax
 	}
 	at, fail := opt.deadline(tx, "set")
@@ -172,7 +164,7 @@ func set(tx *Tx, args [][]byte) resp.Value {
 		return resp.Nil
 	}
 	expires := at != 0
-	if expires && at <= tx.expiredBy() && tx.has(level.PastDeadlines) {
+	if expires && at <= tx.expiredBy() && tx.Has(level.PastDeadlines) {
 		if old != nil {
 			tx.removeIf(args[1], old, condition{})
 		}
@@ -322,7 +314,7 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 			if old := tx.get(pairs[i]); old != nil {
 				until = old.ExpireAt()
 			}
-		} else if at != 0 && at <= tx.expiredBy() && tx.has(level.PastDeadlines) {
+		} else if at != 0 && at <= tx.expiredBy() && tx.Has(level.PastDeadlines) {
 			tx.get(pairs[i]) // a key that is named twice expires in between
 		}
 		tx.putString(pairs[i], pairs[i+1], until)
@@ -367,7 +359,7 @@ func getRange(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	from, to := span(start, end, t.Len())
-	tx.chargeReply(1, to-from)
+	tx.ChargeReply(1, to-from)
 	return resp.Str(tx.flat(t, from, to))
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -107,7 +108,7 @@ func TestStringsCost(t *testing.T) {
 	odd := encodedObject(m.st.keys.DBs[0].Get([]byte("odd")))
 	for what, words := range costly() {
 		var v resp.Value
-		if n := taken(func() { v = m.big(words...) }); v.Str != errWorkLimit(cost.Limit).Str || n > 300<<20 { // what has written is run twice
+		if n := taken(func() { v = m.big(words...) }); v.Str != limits.ErrWorkLimit(cost.Limit).Str || n > 300<<20 { // what has written is run twice
 			t.Errorf("%s: %d MB, %.80v", what, n>>20, v)
 		}
 	}
@@ -116,7 +117,7 @@ func TestStringsCost(t *testing.T) {
 		t.Errorf("a string that is too long: %.80v", v)
 	}
 	for what, words := range replying() {
-		if v := m.big(words...); v.Str != errReplyOfData.Str {
+		if v := m.big(words...); v.Str != limits.ErrReplyOfData.Str {
 			t.Errorf("%s: %.80v", what, v.Str)
 		}
 	}
@@ -157,9 +158,10 @@ func TestStringCommandsAddUp(t *testing.T) {
 	} {
 		for _, words := range commands {
 			c, args := Lookup(words[0]), bulks(words...)
-			tx := &Tx{st: m.st, now: 1, write: true, chance: newChance(1), meter: cost.New(cost.Limit)}
+			tx := txOn(m.st, cost.New(cost.Limit))
+			tx.now = 1
 			n := 0
-			for tx.run(c, args, nil).Str != errWork.Str && n <= most {
+			for tx.run(c, args, nil).Str != limits.ErrWork.Str && n <= most {
 				if n++; words[1] == "new" {
 					m.st.keys.Drop(&m.st.keys.DBs[0], "new", m.st.keys.DBs[0].Get([]byte("new")))
 				}

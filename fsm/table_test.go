@@ -3,6 +3,7 @@ package fsm
 import (
 	"go/parser"
 	"go/token"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -53,7 +54,13 @@ func TestImports(t *testing.T) {
 		"io", "iter", "maps", "math", "math/big", "math/bits", "slices", "sort", "strconv", "strings",
 		"github.com/cespare/xxhash/v2", "github.com/zeebo/xxh3",
 	}
-	files, err := filepath.Glob("*.go")
+	var files []string
+	err := filepath.WalkDir(".", func(name string, d fs.DirEntry, err error) error {
+		if strings.HasSuffix(name, ".go") && (name == d.Name() || strings.HasPrefix(name, "internal")) {
+			files = append(files, name)
+		}
+		return err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ func textAt(tx *Tx, key []byte) (t value.Text, exists bool, fail resp.Value) {
 	if !keyspace.IsString(o) {
 		return value.Text{}, true, errs.WrongType
 	}
-	tx.glance(o.TextLen())
+	tx.HoldBriefly(o.TextLen())
 	return o.Text(), o != nil, resp.Nil
 }
 

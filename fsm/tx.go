@@ -5,6 +5,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -14,12 +15,11 @@ import (
 // numbers. Only writes may call methods that change the state. It serves one batch, one
 // group after another, or one read.
 type Tx struct {
+	limits.Budget
 	st     *State
 	db     int
-	now    int64 // milliseconds since 1970
-	write  bool
+	now    int64  // milliseconds since 1970
 	skip   bool   // skip the rest of the group
-	script bool   // called by a script
 	woken  bool   // the next command is a blocking one whose client has waited
 	typed  []bool // which arguments are encoded values; nil for none
 	chance *chance
@@ -32,20 +32,14 @@ type Tx struct {
 	mixed  bool      // the script has written something else than what removes does
 	large  bool      // runs the commands of a large write
 
-	followed bool // the command comes from the cluster's primary
-	timeless bool // nothing has expired, since the primary has not said so
+	fromPrimary bool // the command comes from the cluster's primary
+	noExpiry    bool // nothing has expired, since the primary has not said so
 
-	admitted bool   // the OOM check was passed once, for the whole transaction
-	worker   bool   // see Group.Worker
-	effect   effect // of the request, during a shortage
+	admitted bool            // the OOM check was passed once, for the whole transaction
+	worker   bool            // see Group.Worker
+	activity limits.Activity // of the request, during a shortage
 
 	fault error // why this node must stop
-
-	meter     cost.Meter // the work that is left
-	replied   int        // bytes of the group's replies so far
-	budget    budget     // grants more work
-	workLimit int        // of the client's user, in steps; 0 for that of everybody
-	progress  func(int)  // see State.OnProgress; may be nil
 
 	reads    bool              // a Read row: missing keys are notified
 	notified *[]notify.Message // receives a read's notifications; may be nil
@@ -53,18 +47,28 @@ type Tx struct {
 	calls    *Calls            // counts what scripts call; may be nil
 	seed     uint64            // of a read
 	stop     func() bool       // of a read; see Request
-	light    int               // of a read; see Request
-	modest   bool              // of a read; see Request
-	peers    int               // of a read; see Request
 
 	onRead func(key []byte) // hears the keys that were read, for client-side caching; may be nil
+}
+
+// NewTx returns a context at the state's time, in database 0. It has no limit of work until a request begins.
+func (s *State) newTx(write bool) *Tx { return s.reuseTx(new(Tx), write) }
+
+// reuseTx is NewTx in the memory of a zero Tx.
+func (s *State) reuseTx(tx *Tx, write bool) *Tx {
+	tx.st, tx.now, tx.Level, tx.Write = s, s.now, s.level, write
+	if write {
+		tx.Spare = &s.credit
+	}
+	tx.Init((*txData)(tx))
+	return tx
 }
 
 func (tx *Tx) keys() *keyspace.DB { return &tx.st.keys.DBs[tx.db] }
 
 // expiredBy returns the time up to which deadlines have passed.
 func (tx *Tx) expiredBy() int64 {
-	if tx.timeless {
+	if tx.noExpiry {
 		return 0
 	}
 	return tx.now
@@ -85,17 +89,17 @@ func (tx *Tx) peek(key []byte) *keyspace.Object {
 	tx.Charge(cost.Lookup + cost.Read(len(key)))
 	o := tx.keys().Get(key)
 	if o == nil || !o.Expired(tx.expiredBy()) {
-		if tx.write {
+		if tx.Write {
 			tx.keys().Remember(o)
 		}
-		if tx.script && o != nil && tx.budget.script != nil {
-			tx.budget.script.visit(tx.db, o)
+		if tx.InScript && o != nil {
+			tx.Visit(tx.db, o)
 		}
 		tx.looked.count(o != nil)
 		return o
 	}
 	tx.looked.count(false)
-	if tx.write && (tx.followed || !tx.st.link.follows()) {
+	if tx.Write && (tx.fromPrimary || !tx.st.link.follows()) {
 		tx.st.removeExpired(tx.db, o)
 	}
 	return nil
@@ -181,7 +185,7 @@ func (tx *Tx) value(args [][]byte, i int) (*keyspace.Object, resp.Value) {
 	case v.Kind == resp.Bulk, v.Kind == resp.BigNumber:
 		return &keyspace.Object{Str: v.Str}, resp.Nil
 	}
-	values, _ := weigh(v)
+	values, _ := limits.SizeOf(&v)
 	tx.Charge(cost.Times(values, cost.Lookup))
 	return keyspace.New(keyspace.Classic, v), resp.Nil
 }

@@ -167,7 +167,7 @@ func (tx *Tx) deliver(key []byte, front bool, elems []resp.Value, items []value.
 		return
 	}
 	p := delivery{origin: tx.batch.Origin, id: tx.number, seq: tx.batch.Seq, place: tx.place, db: tx.db, front: front, elems: elems, items: items}
-	if tx.has(level.ReturnedDeadlines) {
+	if tx.Has(level.ReturnedDeadlines) {
 		p.expireAt = tx.keys().Get(key).ExpireAt()
 	}
 	all := &tx.st.deliveries
@@ -288,9 +288,9 @@ func (s *State) recall(id uint64, lost []delivery) {
 //
 // A key that has to be created again gets the deadline that it had. One that exists keeps its own.
 func (tx *Tx) giveBack(back []delivery) resp.Value {
-	db, meter := tx.db, tx.meter
-	tx.meter = cost.Unlimited()
-	defer func() { tx.db, tx.meter = db, meter }()
+	db, meter := tx.db, tx.Meter
+	tx.Meter = cost.Unlimited()
+	defer func() { tx.db, tx.Meter = db, meter }()
 	returned, refused := 0, 0
 	for i := len(back) - 1; i >= 0; i-- {
 		p := &back[i]

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -19,7 +20,7 @@ import (
 var endings = map[string]*Command{
 	"TEST|PANIC":   {Row: &spec.Row{Name: "TEST|PANIC", Arity: -1, Flags: spec.Write}, Run: func(*Tx, [][]byte) resp.Value { panic("a fault") }},
 	"TEST|OVERRUN": {Row: &spec.Row{Name: "TEST|OVERRUN", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value { tx.Charge(settings.DefaultWorkLimit + 1); return resp.OK }},
-	"TEST|REPLY":   {Row: &spec.Row{Name: "TEST|REPLY", Arity: -1, Flags: spec.Write}, Run: func(*Tx, [][]byte) resp.Value { return resp.Str(strings.Repeat("x", MaxReply)) }},
+	"TEST|REPLY":   {Row: &spec.Row{Name: "TEST|REPLY", Arity: -1, Flags: spec.Write}, Run: func(*Tx, [][]byte) resp.Value { return resp.Str(strings.Repeat("x", limits.MaxReply)) }},
 	// writes, then is at fault
 	"TEST|HALF": {Row: &spec.Row{Name: "TEST|HALF", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, args [][]byte) resp.Value {
 		tx.put([]byte("half"), &keyspace.Object{Str: "done"})

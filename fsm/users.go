@@ -36,7 +36,7 @@ func setUser(tx *Tx, args [][]byte) resp.Value {
 	if fault != "" {
 		return resp.Err("ERR " + fault)
 	}
-	if tx.write {
+	if tx.Write {
 		tx.st.users = users
 	}
 	return resp.OK
@@ -55,12 +55,12 @@ func delUser(tx *Tx, args [][]byte) resp.Value {
 			tx.Charge(cost.Times(len(users.Names()), cost.Push)) // for the copy of the list
 			users = users.Without(name)
 			deleted++
-			if tx.write {
+			if tx.Write {
 				tx.st.deleted = append(tx.st.deleted, name)
 			}
 		}
 	}
-	if tx.write {
+	if tx.Write {
 		tx.st.users = users
 	}
 	return resp.Int(deleted)
@@ -121,7 +121,7 @@ func (tx *Tx) permit(c *Command, args [][]byte) resp.Value {
 	switch {
 	case why == acl.Allowed:
 		return resp.Nil
-	case why == acl.DeniedPattern && tx.has(level.ScriptPermissions):
+	case why == acl.DeniedPattern && tx.Has(level.ScriptPermissions):
 		return SortDenied(args)
 	case why == acl.DeniedPattern:
 		why = acl.DeniedKey
@@ -133,10 +133,10 @@ func (tx *Tx) permit(c *Command, args [][]byte) resp.Value {
 // callOf describes a script's call for the ACL check, as it was at the cluster's level.
 func (tx *Tx) callOf(c *Command, args [][]byte) *acl.Call {
 	call := c.CallOf(args, tx.categoriesOf(c))
-	if c.Name == "DELEX" && !tx.has(level.Redis8Permissions) { // it was a read even without a condition
+	if c.Name == "DELEX" && !tx.Has(level.Redis8Permissions) { // it was a read even without a condition
 		call.Keys[0].Access = acl.Read | acl.Write
 	}
-	if tx.has(level.ScriptPermissions) {
+	if tx.Has(level.ScriptPermissions) {
 		return call
 	}
 	if c.Name == "SET" && !spec.Said(args, 3, "GET") { // below level 3, only GET made SET a read
@@ -148,13 +148,13 @@ func (tx *Tx) callOf(c *Command, args [][]byte) *acl.Call {
 // categoriesOf returns the ACL categories of a command that a script calls, or nil if they
 // are those of its row.
 func (tx *Tx) categoriesOf(c *Command) []string {
-	if before := categoriesBefore[c.Name]; before != nil && !tx.has(level.ScriptPermissions) {
+	if before := categoriesBefore[c.Name]; before != nil && !tx.Has(level.ScriptPermissions) {
 		return before
 	}
-	if c.Group == spec.Queue && !tx.has(level.Redis8Permissions) { // they were not in @list
+	if c.Group == spec.Queue && !tx.Has(level.Redis8Permissions) { // they were not in @list
 		return slices.DeleteFunc(c.ACLCategories(), func(name string) bool { return name == "@list" })
 	}
-	if c.Name == "WAIT" && !tx.has(level.Redis8Permissions) { // it was not in @blocking
+	if c.Name == "WAIT" && !tx.Has(level.Redis8Permissions) { // it was not in @blocking
 		return []string{"@slow", "@connection"}
 	}
 	return scriptCategories[c.Name]
@@ -197,7 +197,7 @@ func (s *State) TakeRefusals() []Refused {
 
 // refuse records a denied call. Reads run concurrently and record nothing.
 func (tx *Tx) refuse(r acl.Refusal) {
-	if tx.write && len(tx.st.refused) < maxRefusals {
+	if tx.Write && len(tx.st.refused) < maxRefusals {
 		tx.st.refused = append(tx.st.refused, Refused{r, tx.batch.Origin.ID})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 )
@@ -46,7 +47,7 @@ type savepoint struct {
 	loading    *loading
 	large      []largeWrite
 	deliveries deliveries
-	shortage   shortage
+	shortage   limits.Shortage
 	feed       Feed
 	link       Link
 	loads      uint64

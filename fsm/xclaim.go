@@ -31,7 +31,7 @@ type claiming struct {
 	justID  bool
 	force   bool
 	found   []resp.Value
-	room    room
+	room    replyBuilder
 }
 
 // begin looks up the group and the consumer for changing.
@@ -40,7 +40,7 @@ func (c *claiming) begin(tx *Tx, args [][]byte) {
 	c.s, c.g = tx.editGroup(args[1], args[2])
 	c.to = value.Name(args[3])
 	tx.see(c.s, c.g, c.to, args[1])
-	c.found, c.room = []resp.Value{}, tx.room(3)
+	c.found, c.room = []resp.Value{}, tx.newReply(3)
 }
 
 // claimWork is the steps of checking and claiming an entry.
@@ -150,7 +150,7 @@ func xclaim(tx *Tx, args [][]byte) resp.Value {
 	if _, _, fail := tx.pendingAt(args[1], args[2]); fail.IsError() {
 		return fail
 	}
-	tx.chargeEach(args[4:], cost.Element)
+	tx.ChargeEach(args[4:], cost.Element)
 	c, ids, last, fail := parseXClaim(tx, args[4:], tx.now)
 	if fail.IsError() {
 		return fail

@@ -127,12 +127,12 @@ func deleteEntries(tx *Tx, key []byte, group, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeReply(len(texts), 0)
+	tx.ChargeReply(len(texts), 0)
 	reply := slices.Repeat([]resp.Value{resp.Int(-1)}, len(texts))
 	if !ok || group != nil && s.Group(group[0]) == nil {
 		return resp.List(reply...)
 	}
-	tx.chargeEach(texts, cost.Insert+2*refs.steps(s))
+	tx.ChargeEach(texts, cost.Insert+2*refs.steps(s))
 	ids, fail := parseIDs(tx, texts)
 	if fail.IsError() {
 		return fail
@@ -156,7 +156,7 @@ func deleteEntries(tx *Tx, key []byte, group, args [][]byte) resp.Value {
 		}
 	}
 	if deleted {
-		if tx.has(level.StreamRevisions) { // the key has changed after all
+		if tx.Has(level.StreamRevisions) { // the key has changed after all
 			tx.edit(key, tx.keys().Get(key))
 		}
 		tx.notify(notify.Stream, "xdel", key)
@@ -176,7 +176,7 @@ func (t *trimming) deletable(tx *Tx, s *value.Stream, most int) (ids []value.Str
 	if t.refs == refsAcked {
 		end = s.Given()
 	}
-	kept, steps, byNodes := int64(0), t.refs.steps(s), tx.has(level.ReferenceTrim)
+	kept, steps, byNodes := int64(0), t.refs.steps(s), tx.Has(level.ReferenceTrim)
 	s.Each(value.StreamID{}, end, false, func(e *value.StreamEntry) bool {
 		short := t.by == trimMaxLen && int64(s.Size()-len(ids)) <= t.maxLen
 		spent := int64(len(ids))+kept == t.limit

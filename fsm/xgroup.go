@@ -66,7 +66,7 @@ func parseXGroup(args [][]byte, create bool) (opt xgroupOptions, fail resp.Value
 
 // entriesRead returns the count that the group starts with. It cannot have read more than was added.
 func (opt *xgroupOptions) entriesRead(tx *Tx, s *value.Stream) int64 {
-	if opt.read > 0 && uint64(opt.read) > s.Added && tx.has(level.StreamLag) {
+	if opt.read > 0 && uint64(opt.read) > s.Added && tx.Has(level.StreamLag) {
 		return int64(s.Added)
 	}
 	return opt.read

@@ -95,9 +95,9 @@ func (tx *Tx) sentBefore(key []byte, s *value.Stream, opt *xaddOptions) (id valu
 	}
 	by := value.Name(m.producer)
 	id, ok = s.Producers.Entry(by, value.Name(m.id), tx.now)
-	if tx.timeless { // the primary has decided: Redis sends a new entry with its ID, and a duplicate with *
+	if tx.noExpiry { // the primary has decided: Redis sends a new entry with its ID, and a duplicate with *
 		ok = opt.auto
-	} else if !ok && m.auto && tx.has(level.ContentIDs) && len(s.Producers.Oldest(by)) == oldContentIDSize {
+	} else if !ok && m.auto && tx.Has(level.ContentIDs) && len(s.Producers.Oldest(by)) == oldContentIDSize {
 		// The first attempt may have come before the level rose.
 		id, ok = s.Producers.Entry(by, value.Name(oldContentID(tx, m.fields)), tx.now)
 	}
@@ -120,7 +120,7 @@ func (m *message) remember(tx *Tx, s *value.Stream, entry value.StreamID) {
 	}
 	switch {
 	case m.producer == nil:
-	case tx.has(level.IdempotenceRecords):
+	case tx.Has(level.IdempotenceRecords):
 		s.Producers.Record(s, value.Name(m.producer), value.Name(m.id), entry, tx.now)
 		s.Producers.Added++
 	default:
@@ -163,7 +163,7 @@ func xidmpRecord(tx *Tx, args [][]byte) resp.Value {
 func (tx *Tx) adoptIdmpSettings(s *value.Stream) {
 	duration := tx.st.settings.Int(settings.IdmpDuration, value.SentDuration)
 	size := tx.st.settings.Int(settings.IdmpSize, value.SentMaxSize)
-	if tx.has(level.IdempotenceRecords) && (duration != value.SentDuration || size != value.SentMaxSize) {
+	if tx.Has(level.IdempotenceRecords) && (duration != value.SentDuration || size != value.SentMaxSize) {
 		// A restored backup may have any values.
 		s.Producers.Configure(min(max(duration, 1), settings.MaxIdmpDuration), int(min(max(size, 1), settings.MaxIdmpSize)))
 	}
@@ -203,7 +203,7 @@ func parseXCfgSet(args [][]byte) (duration, maxSize int64, fail resp.Value) {
 // those that it has.
 func xcfgset(tx *Tx, args [][]byte) resp.Value {
 	duration, maxSize, fail := parseXCfgSet(args[2:])
-	if fail.IsError() && !tx.has(level.StreamArguments) {
+	if fail.IsError() && !tx.Has(level.StreamArguments) {
 		return fail
 	}
 	switch _, ok, wrongType := tx.stream(args[1]); {

@@ -36,7 +36,7 @@ func xinfoStream(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.room(20)
+	room := tx.newReply(20)
 	var first, last resp.Value
 	var firstID value.StreamID
 	if s.Size() > 0 {
@@ -52,10 +52,10 @@ func xinfoStream(tx *Tx, args [][]byte) resp.Value {
 		resp.Str("entries-added"), resp.Int(int64(s.Added)),
 		resp.Str("recorded-first-entry-id"), resp.Str(firstID.String()),
 	}
-	if p := &s.Producers; p.Has() || tx.has(level.StreamInfo) {
+	if p := &s.Producers; p.Has() || tx.Has(level.StreamInfo) {
 		room.take(12, 0)
 		producers, ids := p.Tracked()
-		if tx.has(level.StreamInfo) {
+		if tx.Has(level.StreamInfo) {
 			producers, ids = p.Live(tx.now, func() { tx.Charge(cost.Lookup) })
 		}
 		info = append(info,
@@ -107,7 +107,7 @@ func lagOf(tx *Tx, s *value.Stream, g *value.Group) (read, lag resp.Value) {
 		read = resp.Int(g.Read)
 	}
 	unread := g.Unread
-	if !tx.has(level.StreamLag) {
+	if !tx.Has(level.StreamLag) {
 		unread = g.Lag
 	}
 	if n, ok := unread(s); ok {
@@ -118,7 +118,7 @@ func lagOf(tx *Tx, s *value.Stream, g *value.Group) (read, lag resp.Value) {
 
 // fullGroups describes the groups with up to count pending entries each, or all if count
 // is negative.
-func fullGroups(s *value.Stream, r *room, count int64) resp.Value {
+func fullGroups(s *value.Stream, r *replyBuilder, count int64) resp.Value {
 	reply := resp.List()
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
 		r.take(15, len(name)+2*idText)
@@ -144,7 +144,7 @@ func fullGroups(s *value.Stream, r *room, count int64) resp.Value {
 			resp.Str("lag"), lag,
 			resp.Str("pel-count"), resp.Int(int64(g.Pending.Len())),
 		}
-		if n := g.Released.Len(); n > 0 || r.tx.has(level.StreamInfo) {
+		if n := g.Released.Len(); n > 0 || r.tx.Has(level.StreamInfo) {
 			r.take(2, 0)
 			info = append(info, resp.Str("nacked-count"), resp.Int(int64(n)))
 		}
@@ -155,7 +155,7 @@ func fullGroups(s *value.Stream, r *room, count int64) resp.Value {
 	return reply
 }
 
-func fullConsumer(g *value.Group, r *room, name value.Name, c *value.Consumer, count int64) resp.Value {
+func fullConsumer(g *value.Group, r *replyBuilder, name value.Name, c *value.Consumer, count int64) resp.Value {
 	r.take(11, len(name))
 	pending := resp.List()
 	c.Pending.Each(value.StreamID{}, func(id value.StreamID, _ *struct{}) bool {
@@ -185,7 +185,7 @@ func xinfoGroups(tx *Tx, args [][]byte) resp.Value {
 	case !ok:
 		return errs.NoSuchKey
 	}
-	room := tx.room(1)
+	room := tx.newReply(1)
 	reply := resp.List()
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
 		room.take(13, len(name)+idText)
@@ -216,7 +216,7 @@ func xinfoConsumers(tx *Tx, args [][]byte) resp.Value {
 	if g == nil {
 		return errNoGroupOf(args[2], args[3])
 	}
-	room := tx.room(1)
+	room := tx.newReply(1)
 	reply := resp.List()
 	g.Consumers.Each("", func(name value.Name, c *value.Consumer) bool {
 		room.take(9, len(name))

@@ -94,7 +94,7 @@ func xnack(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeEach(r.ids, 3*cost.Lookup+3*cost.Insert)
+	tx.ChargeEach(r.ids, 3*cost.Lookup+3*cost.Insert)
 	ids, fail := parseIDs(tx, r.ids)
 	if fail.IsError() {
 		return fail

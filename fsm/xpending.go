@@ -45,7 +45,7 @@ func xack(tx *Tx, args [][]byte) resp.Value {
 	if g == nil {
 		return resp.Int(0)
 	}
-	tx.chargeEach(args[3:], 2*cost.Lookup+cost.Insert)
+	tx.ChargeEach(args[3:], 2*cost.Lookup+cost.Insert)
 	found := false
 	ids := make([]value.StreamID, 0, len(args)-3)
 	for _, arg := range args[3:] {
@@ -124,7 +124,7 @@ func xpending(tx *Tx, args [][]byte) resp.Value {
 		return pendingSummary(tx, g)
 	}
 	tx.Charge(value.ConsumerLook + cost.Made(len(opt.consumer)))
-	room := tx.room(1)
+	room := tx.newReply(1)
 	found := []resp.Value{}
 	look := func(id value.StreamID, d *value.Delivery) bool {
 		if opt.to.Less(id) || int64(len(found)) >= opt.count {
@@ -157,7 +157,7 @@ func pendingSummary(tx *Tx, g *value.Group) resp.Value {
 		return resp.List(resp.Int(0), resp.Nil, resp.Nil, resp.Value{Kind: resp.NullArray})
 	}
 	first, _, _ := g.Pending.Seek(value.StreamID{})
-	room := tx.room(5)
+	room := tx.newReply(5)
 	var consumers []resp.Value
 	g.Consumers.Each("", func(name value.Name, c *value.Consumer) bool {
 		tx.Charge(cost.Element)

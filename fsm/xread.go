@@ -127,12 +127,12 @@ func parseReadTimeout(arg []byte, now int64) (ms int64, fail resp.Value) {
 
 // parseXRead parses XREAD or XREADGROUP as the cluster's level has them.
 func (tx *Tx) parseXRead(args [][]byte) (opt xreadOptions, fail resp.Value) {
-	if tx.has(level.StreamArguments) {
+	if tx.Has(level.StreamArguments) {
 		return parseXRead(args, true, max(0, tx.now))
 	}
-	opt, fail = parseXRead(args, tx.has(level.StreamClaims), 0)
+	opt, fail = parseXRead(args, tx.Has(level.StreamClaims), 0)
 	switch {
-	case !tx.has(level.Redis72Errors) && (fail.Str == errReadUnbalanced.Str || fail.Str == errGroupUnbalanced.Str):
+	case !tx.Has(level.Redis72Errors) && (fail.Str == errReadUnbalanced.Str || fail.Str == errGroupUnbalanced.Str):
 		fail = errUnbalanced70
 	case fail.Str == errReadUnbalanced.Str:
 		fail = errUnbalanced72
@@ -157,18 +157,18 @@ func (opt *xreadOptions) readings(tx *Tx) (rs []reading, fail resp.Value) {
 		r := reading{key: key}
 		if ok {
 			r.s = s
-			tx.holdWhole(s)
+			tx.HoldContainer(s)
 		}
 		switch id := string(opt.ids[i]); {
 		case fail.IsError():
 			return nil, fail
 		case opt.ofGroup && (!ok || s.Group(opt.group) == nil):
 			return nil, errReadNoGroup(key, opt.group)
-		case opt.ofGroup && (id == "$" || id == "+" && tx.has(level.StreamArguments)):
+		case opt.ofGroup && (id == "$" || id == "+" && tx.Has(level.StreamArguments)):
 			return nil, errMeaninglessID(id)
 		case id == "$":
 			r.after = value.MaxStreamID
-		case id == "+" && tx.has(level.StreamArguments):
+		case id == "+" && tx.Has(level.StreamArguments):
 			if ok && s.Size() > 0 {
 				r.after, _ = s.Edge(true).ID.Before()
 			}
@@ -196,10 +196,10 @@ func xread(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.room(1)
+	room := tx.newReply(1)
 	var found []resp.Value
 	for _, r := range streams {
-		if r.s == nil && tx.has(level.Redis8Events) {
+		if r.s == nil && tx.Has(level.Redis8Events) {
 			tx.miss(r.key) // Redis looks each key up twice
 		}
 		from, ok := r.after.Next()
@@ -244,7 +244,7 @@ func xreadGroup(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.room(1)
+	room := tx.newReply(1)
 	var found []resp.Value
 	for _, r := range streams {
 		tx.Charge(value.ConsumerLook + cost.Read(len(opt.group)+len(opt.consumer)))
@@ -274,14 +274,14 @@ func (tx *Tx) editGroup(key, group []byte) (*value.Stream, *value.Group) {
 // assign makes an entry pending with a consumer. From level 4 on CLAIM takes the deliveries of
 // one millisecond in the order in which they were made, and below that by ID.
 func (tx *Tx) assign(s *value.Stream, g *value.Group, id value.StreamID, d value.Delivery) {
-	if tx.has(level.ClaimOrder) {
+	if tx.Has(level.ClaimOrder) {
 		d.Order = g.Pending.NextOrder(id, d.At)
 	}
 	g.Assign(s, id, d)
 }
 
 // giveNew delivers the group's new entries to a consumer, behind those that it claims.
-func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *room) []resp.Value {
+func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *replyBuilder) []resp.Value {
 	var found []resp.Value
 	if opt.claims {
 		found = giveIdle(s, g, opt, now, r)
@@ -291,7 +291,7 @@ func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *r
 		return found
 	}
 	s.Each(from, value.MaxStreamID, false, func(e *value.StreamEntry) bool {
-		if r.tx.has(level.StreamLag) {
+		if r.tx.Has(level.StreamLag) {
 			g.Advance(s, e.ID)
 		} else {
 			g.Pass(s, e.ID)
@@ -316,7 +316,7 @@ func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *r
 
 // giveHistory returns a consumer's pending entries after an ID again. A deleted entry is
 // only an ID.
-func giveHistory(s *value.Stream, g *value.Group, opt *xreadOptions, after value.StreamID, now int64, r *room) []resp.Value {
+func giveHistory(s *value.Stream, g *value.Group, opt *xreadOptions, after value.StreamID, now int64, r *replyBuilder) []resp.Value {
 	found := []resp.Value{}
 	from, ok := after.Next()
 	if !ok {

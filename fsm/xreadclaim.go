@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -42,8 +43,8 @@ const (
 // giveIdle delivers entries again that have been pending for long, those first that have
 // waited longest. An entry that was deleted from the stream stays pending, so that XAUTOCLAIM
 // can report it, but no CLAIM looks at it again. Below level 4 it is dropped.
-func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *room) (found []resp.Value) {
-	keeps, most := r.tx.has(level.ClaimOrder), maxVanished
+func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *replyBuilder) (found []resp.Value) {
+	keeps, most := r.tx.Has(level.ClaimOrder), maxVanished
 	if keeps {
 		if opt.minIdle > now { // even released entries are only idle since 1970
 			return nil
@@ -102,7 +103,7 @@ func (tx *Tx) unskipAfter(s *value.Stream, last value.StreamID) {
 
 // claimedReply returns an entry as CLAIM shows it: with the milliseconds since its last
 // delivery, and how often it was delivered before. Both are 0 for a new one.
-func claimedReply(e *value.StreamEntry, r *room, idle, count int64) resp.Value {
+func claimedReply(e *value.StreamEntry, r *replyBuilder, idle, count int64) resp.Value {
 	v := entryReply(e, r)
 	r.take(2, 0)
 	v.Elems = append(v.Elems, resp.Int(max(0, idle)), resp.Int(count))
@@ -137,17 +138,25 @@ func (s *State) ClaimableNow(db int, key string, w *Wait, now int64, limit int) 
 // eachClaimable calls f with the milliseconds until each pending entry can be claimed, the least
 // first. A deleted entry counts until a CLAIM has found it.
 func (s *State) eachClaimable(db int, key []byte, w *Wait, now int64, f func(in int64) bool) {
-	tx := Tx{st: s, db: db, now: max(s.now, now), meter: cost.Unlimited()}
-	st, ok, _ := tx.stream(key)
+	now = max(s.now, now)
+	st, ok := liveStream(&s.keys.DBs[db], key, now)
 	if !ok || st.Group([]byte(w.Group)) == nil {
 		return
 	}
 	g, beyond := st.Group([]byte(w.Group)), 0
-	g.Pending.Oldest(tx.now, func(id value.StreamID) bool {
+	g.Pending.Oldest(now, func(id value.StreamID) bool {
 		if st.Last.Less(id) { // it has no entry, and CLAIM cannot skip it
 			beyond++
 			return beyond < maxSkipped
 		}
-		return f(max(0, g.Pending.Get(id).At-(tx.now-w.MinIdle)))
+		return f(max(0, g.Pending.Get(id).At-(now-w.MinIdle)))
 	})
+}
+
+// liveStream returns the stream at a key, outside of any command.
+func liveStream(db *keyspace.DB, key []byte, now int64) (*value.Stream, bool) {
+	if o := db.Live(key, now); o != nil && o.Kind == keyspace.Stream {
+		return o.Value().(*value.Stream), true
+	}
+	return nil, false
 }

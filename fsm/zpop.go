@@ -32,8 +32,8 @@ func takeScored(tx *Tx, key []byte, z *value.SortedSet, count int64, highest boo
 
 // chargeScored charges for a reply with that many values per item.
 func (tx *Tx) chargeScored(items []value.Item, values int) {
-	tx.release()
-	room := tx.room(len(items) * values)
+	tx.Release()
+	room := tx.newReply(len(items) * values)
 	for i := range items {
 		room.take(0, len(items[i].Member))
 	}
@@ -95,7 +95,7 @@ func zmpop(tx *Tx, args [][]byte) resp.Value {
 	if !highest && !resp.Is(rest[0], "MIN") {
 		return errs.Syntax
 	}
-	count, fail := parsePopCount(rest[1:], tx.has(level.Redis8Arguments))
+	count, fail := parsePopCount(rest[1:], tx.Has(level.Redis8Arguments))
 	if fail.IsError() {
 		return fail
 	}
@@ -135,7 +135,7 @@ func zscan(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.room(2)
+	room := tx.newReply(2)
 	listed := tx.listed(z, z.Size() <= value.MaxSmall)
 	if listed {
 		opt.count = z.Size()
@@ -143,7 +143,7 @@ func zscan(tx *Tx, args [][]byte) resp.Value {
 	elems, next := room.scanned(opt, z.Size(), 2), uint64(0)
 	show := func(it value.Item) {
 		tx.Charge(cost.Element)
-		if !opt.matching || tx.matches(opt.match, it.Member) {
+		if !opt.matching || tx.Matches(opt.match, it.Member) {
 			tx.Charge(cost.Lookup) // for formatting the score
 			score := resp.AppendFloat(nil, it.Score)
 			elems = append(elems, room.more(it.Member), room.more(string(score)))

@@ -145,12 +145,12 @@ func (q *rangeQuery) cut(from, to int) (int, int) {
 // rangeReply returns the members in a range of ranks.
 func rangeReply(tx *Tx, z *value.SortedSet, from, to int, back, scores bool) resp.Value {
 	if !scores {
-		room := tx.room(to - from)
+		room := tx.newReply(to - from)
 		elems := make([]resp.Value, 0, to-from)
 		z.Each(from, to, back, func(it value.Item) { elems = append(elems, room.str(it.Member)) })
 		return resp.List(elems...)
 	}
-	room := tx.room(2 * (to - from))
+	room := tx.newReply(2 * (to - from))
 	elems := make([]resp.Value, 0, 2*(to-from))
 	z.Each(from, to, back, func(it value.Item) {
 		elems = append(elems, room.str(it.Member), resp.Float(it.Score))
@@ -209,7 +209,7 @@ func itemsReply(tx *Tx, z *value.SortedSet, from, to int) []value.Item {
 	tx.Charge(cost.Times(to-from, cost.Push))
 	items := make([]value.Item, 0, max(0, to-from))
 	z.Each(from, to, false, func(it value.Item) {
-		tx.hold(len(it.Member))
+		tx.Hold(len(it.Member))
 		items = append(items, it)
 	})
 	return items
@@ -253,7 +253,7 @@ func removeRange(tx *Tx, event string, args [][]byte, kind rangeKind) resp.Value
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeDropping(cost.Times(to-from, cost.Push))
+	tx.ChargeDropping(cost.Times(to-from, cost.Push))
 	var items []value.Item
 	if tx.delivers(args[1], z, from, to) {
 		items = make([]value.Item, 0, to-from)
@@ -269,7 +269,7 @@ func removeRanks(tx *Tx, event string, key []byte, from, to int, items []value.I
 	if from == to {
 		return
 	}
-	tx.chargeDropping(cost.Times(to-from, cost.Rank))
+	tx.ChargeDropping(cost.Times(to-from, cost.Rank))
 	z, _ := change[*value.SortedSet](tx, key, keyspace.ZSet)
 	z.RemoveRanks(from, to)
 	tx.notify(notify.ZSet, event, key)

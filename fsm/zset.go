@@ -132,7 +132,7 @@ func zadd(tx *Tx, args [][]byte) resp.Value {
 
 func zincrby(tx *Tx, args [][]byte) resp.Value {
 	opt := zaddOptions{incr: true}
-	if opt.flag(args[2]) != nil && tx.has(level.Redis8Arguments) { // Redis takes it for an option of ZADD
+	if opt.flag(args[2]) != nil && tx.Has(level.Redis8Arguments) { // Redis takes it for an option of ZADD
 		return errs.Syntax
 	}
 	return addScored(tx, args[1], opt, args[2:])
@@ -141,7 +141,7 @@ func zincrby(tx *Tx, args [][]byte) resp.Value {
 // addScored runs ZADD with pairs of score and member. A score that stays the same is no
 // change, and is not counted by CH.
 func addScored(tx *Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Value {
-	tx.chargeEach(pairs, cost.Rank/2)
+	tx.ChargeEach(pairs, cost.Rank/2)
 	scores := make([]float64, 0, 8)
 	for i := 0; i < len(pairs); i += 2 {
 		score, ok := parseScore(pairs[i])
@@ -200,7 +200,7 @@ func zrem(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeEach(args[2:], cost.Rank)
+	tx.ChargeEach(args[2:], cost.Rank)
 	var items []value.Item // if somebody asks for them
 	removed := int64(0)
 	for _, arg := range args[2:] {
@@ -252,8 +252,8 @@ func zmscore(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeReply(len(args)-2, 0)
-	tx.chargeEach(args[2:], cost.Lookup)
+	tx.ChargeReply(len(args)-2, 0)
+	tx.ChargeEach(args[2:], cost.Lookup)
 	scores := make([]resp.Value, 0, len(args)-2)
 	for _, member := range args[2:] {
 		scores = append(scores, scoreAt(z, member))

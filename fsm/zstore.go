@@ -135,9 +135,9 @@ func parseCombination(tx *Tx, name string, args [][]byte, takes combineOptions) 
 			return c, fail
 		}
 		if source.set != nil {
-			tx.holdWhole(source.set)
+			tx.HoldContainer(source.set)
 		} else {
-			tx.holdWhole(source.zset)
+			tx.HoldContainer(source.zset)
 		}
 		c.sources = append(c.sources, source)
 	}
@@ -146,7 +146,7 @@ func parseCombination(tx *Tx, name string, args [][]byte, takes combineOptions) 
 
 // sourceAt returns the source at a key, an empty one if the key is missing.
 func sourceAt(tx *Tx, key []byte) (scoreSource, resp.Value) {
-	if tx.write && !tx.reads {
+	if tx.Write && !tx.reads {
 		tx.missing(key)
 	}
 	if o := tx.peek(key); o != nil && o.Kind == keyspace.Set {
@@ -169,7 +169,7 @@ func (c *combination) parseOptions(args [][]byte, takes combineOptions) (fail re
 				}
 			}
 		case takes.weights && len(args) > 1 && resp.Is(word, "AGGREGATE"):
-			if c.count = resp.Is(args[1], "COUNT") && c.tx.has(level.WeightedCount); c.count {
+			if c.count = resp.Is(args[1], "COUNT") && c.tx.Has(level.WeightedCount); c.count {
 				c.add = addScores
 			} else if c.add = aggregate(args[1]); c.add == nil {
 				return errs.Syntax
@@ -221,7 +221,7 @@ func (c *combination) union() []value.Item {
 			if j, ok := at[it.Member]; ok {
 				items[j].Score = c.add(items[j].Score, score)
 			} else {
-				c.tx.hold(len(it.Member))
+				c.tx.Hold(len(it.Member))
 				at[it.Member] = len(items)
 				items = append(items, value.Item{Score: score, Member: it.Member})
 			}
@@ -234,7 +234,7 @@ func (c *combination) union() []value.Item {
 // inter returns the intersection, at most limit items unless limit is 0.
 func (c *combination) inter() (items []value.Item) {
 	c.eachCommon(func(it value.Item) {
-		c.tx.hold(len(it.Member))
+		c.tx.Hold(len(it.Member))
 		items = append(items, it)
 	})
 	return items
@@ -274,7 +274,7 @@ func (c *combination) diff() []value.Item {
 				return true
 			}
 		}
-		c.tx.hold(len(it.Member))
+		c.tx.Hold(len(it.Member))
 		items = append(items, it)
 		return true
 	})

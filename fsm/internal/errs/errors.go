@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
+// Errors of arguments and values.
 var (
 	Syntax     = resp.Err("ERR syntax error")
 	WrongType  = resp.Err("WRONGTYPE Operation against a key holding the wrong kind of value")
@@ -27,11 +28,8 @@ var (
 	Int32      = resp.Err("ERR value is out of range, value must between -2147483648 and 2147483647")
 	DBIndex    = resp.Err("ERR DB index is out of range")
 	ExpireGTLT = resp.Err("ERR GT and LT options at the same time are not compatible")
-)
-
-// Errors of sorted sets.
-var (
-	Limit = resp.Err("ERR LIMIT can't be negative")
+	OOM        = resp.Err("OOM command not allowed when used memory > 'maxmemory'.")
+	Limit      = resp.Err("ERR LIMIT can't be negative")
 )
 
 // Errors of blocking commands.
@@ -41,19 +39,20 @@ var (
 	TimeoutRange    = resp.Err("ERR timeout is out of range")
 )
 
+// Arity is the error for a wrong number of arguments.
 func Arity(name string) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR wrong number of arguments for '%s' command", name))
 }
 
+// ExpireTime is the error for a deadline that is out of range.
 func ExpireTime(name string) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR invalid expire time in '%s' command", name))
 }
 
+// Unsupported is the error for an unknown option of EXPIRE.
 func Unsupported(option []byte) resp.Value {
 	return resp.Err(fmt.Sprintf("ERR Unsupported option %s", option))
 }
-
-var OOM = resp.Err("OOM command not allowed when used memory > 'maxmemory'.")
 
 // SubcommandArgs is the error for wrong arguments of a subcommand. Name is as the
 // client wrote it.

@@ -38,7 +38,7 @@ func (s *Keyspace) Measure(resized func(db int, key string, change, length int))
 		u.in.add(change)
 		s.spill.warmed += change.warmOther + change.warmQueues
 		if grown := change.Bytes; grown > 0 {
-			s.Allocated += grown + structureBytes(u.object, u.object.Length()-u.length, grown)
+			s.allocated += grown + structureBytes(u.object, u.object.Length()-u.length, grown)
 		}
 		u.object.Dirty = false
 		if resized != nil {
@@ -123,3 +123,7 @@ func (o *Object) Allocation() int {
 	}
 	return o.Bytes() + structureBytes(o, o.Length(), o.Bytes())
 }
+
+// Allocated counts the bytes that writes have added to the data and to the undo log. Only the difference
+// between two values in one request means anything, and that is the same on all nodes.
+func (s *Keyspace) Allocated() int { return s.allocated }

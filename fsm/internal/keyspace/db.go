@@ -90,10 +90,10 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 	if added {
 		k.Size++
 		k.add(keySizes(len(key)))
-		s.Allocated += UndoBytes + KeyOverhead + len(key)
+		s.allocated += UndoBytes + KeyOverhead + len(key)
 	} else {
 		if kept.Rev != s.Index || kept.Kind > Classic || o.Kind > Classic {
-			s.Allocated += UndoBytes + KeyOverhead
+			s.allocated += UndoBytes + KeyOverhead
 		}
 		k.subtract(kept.sizes())
 		k.leave(kept)
@@ -124,9 +124,9 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 	if kept.Kind <= Classic {
 		size := kept.sizes()
 		k.add(size)
-		s.Allocated += size.Bytes
+		s.allocated += size.Bytes
 	} else {
-		s.Allocated += containerBytes
+		s.allocated += containerBytes
 		s.markDirty(k, kept, sizes{}) // the caller may fill it now
 	}
 	k.enter(kept)
@@ -179,7 +179,7 @@ func (s *Keyspace) Own(k *DB, key []byte, o *Object) *Object {
 		s.writable(k, hash).set(hash, key, o)
 	}
 	if o.Rev != s.Index { // whether o was copied just now differs between nodes, and this does not
-		s.Allocated += copySize(o)
+		s.allocated += copySize(o)
 	}
 	o.Rev = s.Index
 	if !o.Dirty {
@@ -191,7 +191,7 @@ func (s *Keyspace) Own(k *DB, key []byte, o *Object) *Object {
 // Drop takes key out of its shard, the deadlines and the sums.
 func (s *Keyspace) Drop(k *DB, key string, o *Object) {
 	k.leave(o)
-	s.Allocated += UndoBytes
+	s.allocated += UndoBytes
 	s.Undo.object(k, o.Key, o)
 	name := []byte(key)
 	hash := xxhash.Sum64(name)

@@ -31,7 +31,7 @@ type Keyspace struct {
 
 	Undo      UndoLog
 	dirty     []Change // by the running command
-	Allocated int      // bytes, only ever compared with an earlier value of the same request
+	allocated int      // see Allocated
 	Eviction  Evictor
 	spill     entryEviction
 }
@@ -68,7 +68,7 @@ func (s *Keyspace) Delete(db int, key string, o *Object, index uint64) {
 // Clear deletes all keys of a database, and the jobs that are out of its lists. Nothing may be dirty.
 func (s *Keyspace) Clear(db int) {
 	s.addTombstones(db)
-	s.Allocated += clearBytes
+	s.allocated += clearBytes
 	old, jobs := s.DBs[db], s.DBs[JobsDB+db]
 	s.Undo.OnUndo(func() { s.DBs[db], s.DBs[JobsDB+db] = old, jobs })
 	s.DBs[db], s.DBs[JobsDB+db] = DB{Rev: old.Rev}, newJobDB()
@@ -80,7 +80,7 @@ const ClearWork = shards*cost.Element + maxClearTombstones*cost.Insert
 // Swap swaps the contents of two databases in constant time. Nothing may be dirty. For WATCH all keys of
 // both have changed: rev says so of those that exist, tombstones of those that do not.
 func (s *Keyspace) Swap(first, second int) {
-	s.Allocated += clearBytes
+	s.allocated += clearBytes
 	s.addTombstones(first)
 	s.addTombstones(second)
 	a, b := &s.DBs[first], &s.DBs[second]

@@ -1,4 +1,4 @@
-package fsm
+package limits
 
 import (
 	"slices"
@@ -8,16 +8,16 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// maxRegistry is the size up to which a sorted set may be a registry of running jobs or of workers,
+// MaxRegistry is the size up to which a sorted set may be a registry of running jobs or of workers,
 // as opposed to a backlog. It errs on the high side: a refused registry entry loses its job, while an
 // accepted delayed job only takes space.
-const maxRegistry = 10_000
+const MaxRegistry = 10_000
 
-// maxName is the length up to which a member of a sorted set may be a name instead of a job.
-const maxName = 100
+// MaxName is the length up to which a member of a sorted set may be a name instead of a job.
+const MaxName = 100
 
-// An effect is what a request has done to queues. It is only recorded during a shortage.
-type effect struct {
+// An Activity is what a request has done to queues. It is only recorded during a shortage.
+type Activity struct {
 	before usage
 	stores bool // it has run a command that may grow the data
 	// payload says that it may have stored a job: anything but members of sets, and names in sorted sets.
@@ -31,17 +31,17 @@ type effect struct {
 }
 
 // moves reports whether the request takes, finishes or moves jobs, without multiplying them.
-func (e *effect) moves() bool { return e.taken > 0 && e.queued <= e.taken }
+func (e *Activity) moves() bool { return e.taken > 0 && e.queued <= e.taken }
 
-// add records a command that has just run. It must be called before measure.
-func (e *effect) add(s *State, c *Command, args [][]byte, reply *resp.Value) {
+// Add records a command that has just run. Changes are what it has changed.
+func (e *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, reply *resp.Value) {
 	if reply.IsError() {
 		return
 	}
 	stores := c.Flags&spec.DenyOOM != 0
 	e.stores = e.stores || stores
 	e.payload = e.payload || stores && !storesNames(c, args)
-	if len(s.keys.Changes()) == 0 {
+	if len(changes) == 0 {
 		return
 	}
 	switch c.Role {
@@ -49,7 +49,7 @@ func (e *effect) add(s *State, c *Command, args [][]byte, reply *resp.Value) {
 		e.queued++
 		return
 	case spec.AddsEntry: // its trimming takes no job, and may hide that the stream got an entry
-		if hasWord(args[2:min(len(args), 5)], "MAXLEN") {
+		if HasWord(args[2:min(len(args), 5)], "MAXLEN") {
 			e.noted++
 		} else {
 			e.filed++
@@ -62,19 +62,19 @@ func (e *effect) add(s *State, c *Command, args [][]byte, reply *resp.Value) {
 		e.taken += min(len(reply.Elems), 1)
 		return
 	}
-	for _, change := range s.keys.Changes() {
+	for _, change := range changes {
 		e.addLength(&change, stores)
 	}
 }
 
-func storesNames(c *Command, args [][]byte) bool {
-	long := func(arg []byte) bool { return len(arg) > maxName }
+func storesNames(c *spec.Row, args [][]byte) bool {
+	long := func(arg []byte) bool { return len(arg) > MaxName }
 	return c.Role == spec.AddsNames || c.Role == spec.AddsScored && !slices.ContainsFunc(args[2:], long)
 }
 
 // addLength records how the length of a container has changed. Commands such as RENAME seem to add
 // elements, but do not store any.
-func (e *effect) addLength(u *keyspace.Change, stores bool) {
+func (e *Activity) addLength(u *keyspace.Change, stores bool) {
 	kind, before, length := u.Lengths()
 	switch added := length - before; {
 	case kind == keyspace.Hash || kind == keyspace.Set:
@@ -83,7 +83,7 @@ func (e *effect) addLength(u *keyspace.Change, stores bool) {
 	case added <= 0 || !stores:
 	case kind == keyspace.List:
 		e.queued += added
-	case kind == keyspace.ZSet && length <= maxRegistry:
+	case kind == keyspace.ZSet && length <= MaxRegistry:
 		e.noted += added
 	default:
 		e.filed += added
@@ -91,26 +91,28 @@ func (e *effect) addLength(u *keyspace.Change, stores bool) {
 }
 
 // Enqueues reports whether a command does nothing but add jobs to a list or stream.
-func Enqueues(c *Command) bool { return c.Pushes || c.Role == spec.AddsEntry || c.Role == spec.AddsJob }
+func Enqueues(c *spec.Row) bool {
+	return c.Pushes || c.Role == spec.AddsEntry || c.Role == spec.AddsJob
+}
 
 // Produces reports whether a command, sent outside a transaction or script, is a producer's: it
-// enqueues, or stores a string without a time to live. A shortage refuses it unless Group.Worker is
-// set. Workers' locks, heartbeats and results expire.
-func Produces(c *Command, args [][]byte) bool {
+// enqueues, or stores a string without a time to live. A shortage refuses it unless it comes
+// from a worker. Workers' locks, heartbeats and results expire.
+func Produces(c *spec.Row, args [][]byte) bool {
 	if c.Flags&spec.DenyOOM == 0 {
 		return false
 	}
 	switch c.Role {
 	case spec.SetsString:
-		return len(args) < 4 || !hasWord(args[3:], "EX", "PX", "EXAT", "PXAT", "KEEPTTL")
+		return len(args) < 4 || !HasWord(args[3:], "EX", "PX", "EXAT", "PXAT", "KEEPTTL")
 	case spec.StoresString:
 		return true
 	}
 	return Enqueues(c)
 }
 
-// hasWord reports whether one of the arguments is one of the words, in any case.
-func hasWord(args [][]byte, words ...string) bool {
+// HasWord reports whether one of the arguments is one of the words, in any case.
+func HasWord(args [][]byte, words ...string) bool {
 	return slices.ContainsFunc(args, func(arg []byte) bool {
 		return slices.ContainsFunc(words, func(word string) bool { return resp.Is(arg, word) })
 	})

@@ -1,4 +1,4 @@
-package fsm
+package limits
 
 import (
 	"math"
@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -40,11 +41,11 @@ type visit struct {
 	amount
 }
 
-// Earnings are what the scripts of one request have earned and spent.
+// A Credit is what the scripts of one request have earned and spent.
 //
 // What their commands do and return counts as handled, but no more than the keys that they have
 // visited held at the first visit. Reading the same data again earns nothing in the end.
-type earnings struct {
+type Credit struct {
 	scripts int
 	request amount // their arguments
 	handled amount
@@ -52,28 +53,32 @@ type earnings struct {
 	visits  []visit // not in stored yet: most scripts end before anybody asks
 	visited map[keyspace.Key]struct{}
 
-	data   int64 // State.Bytes when the first script began
-	spent  int   // steps of the scripts that have ended
-	began  int   // what the meter had spent when the running one began
+	data   int // Data.Bytes when the first script began
+	spent  int // steps of the scripts that have ended
+	began  int // what the meter had spent when the running one began
 	memory scriptMemory
 }
 
-// earnings returns those of the request. Writes reuse the same memory.
-func (tx *Tx) earnings() *earnings {
-	if tx.budget.script == nil {
-		e := &tx.st.earned
-		if !tx.write { // reads run concurrently
-			e = new(earnings)
+// openCredit returns that of the request.
+func (b *Budget) openCredit() *Credit {
+	if b.credit == nil {
+		e := b.Spare
+		if e == nil {
+			e = new(Credit)
 		}
 		clear(e.visits)
-		*e = earnings{visits: e.visits[:0], data: tx.st.Bytes()}
-		tx.budget.script = e
+		*e = Credit{visits: e.visits[:0], data: b.data.Bytes()}
+		b.credit = e
 	}
-	return tx.budget.script
+	return b.credit
 }
 
-// visit notes that a script's command has found a key.
-func (e *earnings) visit(db int, o *keyspace.Object) {
+// Visit notes that a script's command has found a key.
+func (b *Budget) Visit(db int, o *keyspace.Object) {
+	e := b.credit
+	if e == nil {
+		return
+	}
 	a := amount{elements: 1}
 	switch {
 	case o.Kind < keyspace.Classic:
@@ -86,19 +91,21 @@ func (e *earnings) visit(db int, o *keyspace.Object) {
 	e.visits = append(e.visits, visit{keyspace.Key{DB: db, Name: o.Key}, a})
 }
 
-// visitAll notes that a script's command goes through all keys of a database.
-func (e *earnings) visitAll(db, keys int) {
-	e.visits = append(e.visits, visit{keyspace.Key{DB: -1 - db}, amount{elements: keys}})
+// VisitAll notes that a command, which a script may have called, goes through all keys of a database.
+func (b *Budget) VisitAll(db, keys int) {
+	if e := b.credit; b.InScript && e != nil {
+		e.visits = append(e.visits, visit{keyspace.Key{DB: -1 - db}, amount{elements: keys}})
+	}
 }
 
 // fold adds the keys that were visited for the first time to stored.
-func (e *earnings) fold() {
+func (e *Credit) fold() {
 	if e.visited == nil {
 		e.visited = map[keyspace.Key]struct{}{}
 	}
 	for _, v := range e.visits {
 		if len(e.visited) == maxVisited {
-			e.stored = amount{math.MaxInt32, int(e.data)}
+			e.stored = amount{math.MaxInt32, e.data}
 			break
 		}
 		if _, ok := e.visited[v.Key]; !ok {
@@ -112,11 +119,11 @@ func (e *earnings) fold() {
 }
 
 // handle notes a command that a script has called, by its steps and its reply.
-func (e *earnings) handle(steps int, reply *resp.Value) {
+func (e *Credit) handle(steps int, reply *resp.Value) {
 	e.handled.elements += steps / stepsPerHandled
 	e.handled.bytes += steps / stepsPerHandled * value.Overhead
 	if reply.Kind == resp.Bulk || len(reply.Elems) > 0 {
-		values, bytes := sizeOf(reply)
+		values, bytes := SizeOf(reply)
 		e.handled.elements += values
 		e.handled.bytes += bytes
 	}
@@ -124,47 +131,65 @@ func (e *earnings) handle(steps int, reply *resp.Value) {
 
 // cover reports whether the running script may go on until the request has spent total steps. A
 // command that it has called may always finish, since only then is it known what that has earned.
-func (e *earnings) cover(tx *Tx, total int) bool {
-	if tx.budget.command != nil {
-		total = tx.budget.began
+func (e *Credit) cover(b *Budget, total int) bool {
+	if b.command != nil {
+		total = b.began
 	}
 	e.fold()
 	elements := min(e.handled.elements, e.stored.elements)
-	bytes := e.request.bytes + min(e.handled.bytes, e.stored.bytes) + int(max(tx.st.Bytes()-e.data, 0))
+	bytes := e.request.bytes + min(e.handled.bytes, e.stored.bytes) + max(b.data.Bytes()-e.data, 0)
 	earned := cost.Limit + earnedPerScript*e.scripts + earnedPerArgument*e.request.elements + earnedPerByte*bytes +
 		cost.Times(elements, earnedPerPair*(elements+e.request.elements))
-	return e.spent+total-e.began+tx.budget.overhead <= earned
+	return e.spent+total-e.began+b.overhead <= earned
 }
 
-// beginScript lets a script earn steps, from level 4 on. It returns what endScript needs.
-func (tx *Tx) beginScript(m *lua.Machine, keys, argv [][]byte) (outer *Command) {
-	outer = tx.budget.command
-	if !tx.meter.Renews() {
+// BeginScript lets a script earn steps, from level 4 on. It returns what EndScript needs.
+func (b *Budget) BeginScript(m *lua.Machine, keys, argv [][]byte) (outer *spec.Row) {
+	outer = b.command
+	if !b.Meter.Renews() {
 		return outer
 	}
-	e := tx.earnings()
+	e := b.openCredit()
 	e.scripts++
 	e.request.elements += len(keys) + len(argv)
-	e.request.bytes += sizeOfAll(keys) + sizeOfAll(argv)
-	e.began = tx.meter.Spent()
+	e.request.bytes += ArgBytes(keys) + ArgBytes(argv)
+	e.began = b.Meter.Spent()
 	e.memory = scriptMemory{machine: m, at: e.began}
-	tx.running(nil)
+	b.Running(nil)
 	return outer
 }
 
-// endScript continues with the command that has run the script.
-func (tx *Tx) endScript(outer *Command) {
-	if e := tx.budget.script; e != nil {
-		e.spent += tx.meter.Spent() - e.began
+// EndScript continues with the command that has run the script.
+func (b *Budget) EndScript(outer *spec.Row) {
+	if e := b.credit; e != nil {
+		e.spent += b.Meter.Spent() - e.began
 		e.memory = scriptMemory{}
-		tx.running(outer)
+		b.Running(outer)
 	}
 }
 
-// sizeOfAll returns the bytes of all arguments.
-func sizeOfAll(args [][]byte) (bytes int) {
+// ArgBytes returns the bytes of all arguments.
+func ArgBytes(args [][]byte) (bytes int) {
 	for _, arg := range args {
 		bytes += len(arg)
 	}
 	return bytes
+}
+
+// EndCall follows each command that a script has called.
+func (b *Budget) EndCall(reply *resp.Value) {
+	if e := b.credit; e != nil {
+		e.handle(b.Meter.Spent()-b.began, reply)
+		if e.memory.machine.Unshared {
+			b.passToScript(reply)
+		}
+	}
+	b.Running(nil)
+}
+
+// CheckScript ends the request if its script has run out of steps. Reply is the script's error.
+func (b *Budget) CheckScript(reply resp.Value) {
+	if b.Meter.Left() < 0 {
+		panic(Exceeded{b.exhausted(reply)})
+	}
 }
