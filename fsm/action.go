@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -43,7 +44,7 @@ type overview struct {
 	keys     int
 	users    *acl.Users
 	settings *settings.Settings
-	link     Link
+	link     replication.Link
 	loads    uint64
 	loading  *loading
 }
@@ -161,7 +162,7 @@ func describeSettings(tx *Tx, _ [][]byte, before *overview) Action {
 
 func describeLoad(tx *Tx, args [][]byte, before *overview) Action {
 	switch {
-	case tx.st.loads != before.loads && before.link.follows():
+	case tx.st.loads != before.loads && before.link.Follows():
 		return Action{Name: fullSync, Keys: before.keys}
 	case tx.st.loads != before.loads:
 		return Action{Name: "RESTORE", Target: backupTarget(before.loading), Keys: before.keys}
@@ -184,7 +185,7 @@ func describeLink(tx *Tx, _ [][]byte, before *overview) Action {
 	switch now := &tx.st.link; {
 	case now.Session == before.link.Session:
 		return Action{}
-	case now.follows():
+	case now.Follows():
 		return Action{Name: "FOLLOW", Target: now.Addr}
 	}
 	return Action{Name: "UNFOLLOW", Target: before.link.Addr}

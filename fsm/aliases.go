@@ -4,6 +4,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
 
@@ -62,3 +63,27 @@ var TooLarge = limits.TooLarge
 
 // ErrDiskFull is the reply to a write for which there is no disk space.
 var ErrDiskFull = limits.ErrDiskFull
+
+// A Position is a place in a replication stream: so many bytes after its start.
+type Position = replication.Position
+
+// A Feed says where the feed is.
+type Feed = replication.Feed
+
+// Effects are what an entry has added to the feed.
+type Effects = replication.Effects
+
+// A Link is what the state knows of its primary.
+type Link = replication.Link
+
+// A Source is the primary whose data a cluster has, from level 5 on.
+type Source = replication.Source
+
+// What a link is doing.
+const (
+	LinkConnecting = replication.LinkConnecting
+	LinkSyncing    = replication.LinkSyncing
+	LinkUp         = replication.LinkUp
+	LinkPaused     = replication.LinkPaused
+	LinkStopped    = replication.LinkStopped
+)

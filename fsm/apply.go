@@ -9,6 +9,8 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -56,7 +58,7 @@ func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 	}
 	s.window.begin(s)
 	before := s.mark()
-	before.effects = effectMark{} // each entry begins them anew
+	before.effects = replication.Mark{} // each entry begins them anew
 	first := &applying{guarded: true}
 	results, err := s.applyEntry(first, index, e)
 	if err != errAgain {
@@ -78,7 +80,7 @@ func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error) {
 	s.keys.Index = index
 	s.now = max(s.now, e.Time)
-	s.beginEffects()
+	s.effects.Begin(&s.feed, s.now, settings.NodeMemoryOf(s.settings))
 	s.removeDue()
 	s.bytesBefore, s.pinnedBefore = int(s.Bytes()), s.keys.Pinned()
 	s.keys.BeginEntry()
@@ -93,7 +95,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	if err == nil {
 		s.keepUp()
 		s.excuseLarge(a.spent)
-		s.endEffects()
+		s.effects.End(&s.feed, &s.link)
 	}
 	if err != errAgain {
 		s.raise()
@@ -311,7 +313,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 	a.spent += tx.Meter.Spent()
 	a.replied += tx.Replied
 	if why == nil || err != nil {
-		s.effects.seal(before.effects)
+		s.effects.Seal(before.effects)
 		return err
 	}
 	switch {
@@ -346,7 +348,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		a.spent += tx.Meter.Spent()
 		a.replied += tx.Replied
 	}()
-	first, short, effects := tx.place, s.shortage.Active(), s.effects.mark()
+	first, short, effects := tx.place, s.shortage.Active(), s.effects.Mark()
 	if short {
 		tx.activity = s.shortage.Begin((*gauges)(s), false)
 	}
@@ -382,7 +384,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 			return s.aborted(a, d, n, c, why)
 		}
 	}
-	s.effects.seal(effects)
+	s.effects.Seal(effects)
 	return replies, d.err
 }
 

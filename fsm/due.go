@@ -59,7 +59,7 @@ func (s *State) removeDue() {
 		s.sweep = sweep{}
 		return
 	}
-	if s.link.follows() { // the primary says what is due
+	if s.link.Follows() { // the primary says what is due
 		s.sweep = sweep{}
 		return
 	}
@@ -76,7 +76,7 @@ func (s *State) removeDue() {
 // remove them, and the backlog would grow without limit.
 func (s *State) keepUp() {
 	w := &s.sweep
-	if s.link.follows() {
+	if s.link.Follows() {
 		return
 	}
 	if w.jobsLeft {
@@ -96,7 +96,7 @@ func (s *State) keepUp() {
 func (s *State) reclaim(b *limits.Budget) {
 	const step = 16 // between two looks at the size
 	w := &s.sweep
-	for w.keysLeft && w.extra > 0 && !s.link.follows() && (s.full() || s.crowded()) {
+	for w.keysLeft && w.extra > 0 && !s.link.Follows() && (s.full() || s.crowded()) {
 		before, allocated := s.expiringKeys(), b.Allocated()
 		n := s.removeEarliest(keyspace.JobsDB, step)
 		b.Allocate(allocated - b.Allocated()) // not the request's doing
@@ -156,8 +156,8 @@ func (s *State) removeExpired(db int, o *keyspace.Object) {
 	// The tombstone gets the index of the key's last change: a WATCH that already saw the key as expired
 	// must not fail because it is removed only now.
 	s.keys.Delete(db, o.Key, o, o.Rev)
-	if s.feed.on() {
-		s.effects.add(db, "DEL", o.Key)
+	if s.feed.On() {
+		s.effects.Add(db, "DEL", o.Key)
 	}
 	if !o.FieldsExpire() || o.ExpireAt() != 0 && o.ExpireAt() <= s.now {
 		s.expired.keys++

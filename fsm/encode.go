@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -152,10 +153,14 @@ var sections = [...]section{
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v)
 	{markShortage, func(f *Frozen) bool { return f.shortage != limits.Shortage{} },
 		func(e *value.Encoder, f *Frozen) { f.shortage.Encode(e) }, func(d *value.Decoder, s *State) { s.shortage.Decode(d, s.level, s.now) }},
-	// id(s) offset(v) previous(s) end(v) keptAt(v), and from level 5 on cluster(s)
-	{markFeed, func(f *Frozen) bool { return f.feed.on() }, encodeFeed, decodeFeed},
+	// id(s) offset(v) previous(s) end(v) KeptAt(v), and from level 5 on cluster(s)
+	{markFeed, func(f *Frozen) bool { return f.feed.On() },
+		func(e *value.Encoder, f *Frozen) { replication.EncodeFeed(e, &f.feed, f.level) },
+		func(d *value.Decoder, s *State) { replication.DecodeFeed(d, &s.feed, s.level, s.now) }},
 	// addr(s) user(s) password(s) state(s) detail(s) id(s) offset(v) session(v) db(v) asOf(v) flags(v) [cluster(s) id(s) offset(v)]
-	{markLink, func(f *Frozen) bool { return f.link.Session > 0 }, encodeLink, decodeLink},
+	{markLink, func(f *Frozen) bool { return f.link.Session > 0 },
+		func(e *value.Encoder, f *Frozen) { replication.EncodeLink(e, &f.link) },
+		func(d *value.Decoder, s *State) { replication.DecodeLink(d, &s.link, s.level) }},
 }
 
 // sectionOf returns the section with that mark, or nil.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -44,7 +45,7 @@ func (m *machine) effects() string {
 			m.t.Fatalf("effects %q: %v", b, err)
 		}
 		line := string(bytes.Join(args, []byte(" ")))
-		lines, b = append(lines, strings.NewReplacer("EVAL "+tryScript+" 0", "try", "EVAL "+noteScript+" 0", "note").Replace(line)), b[size:]
+		lines, b = append(lines, strings.NewReplacer("EVAL "+replication.TryScript+" 0", "try", "EVAL "+replication.NoteScript+" 0", "note").Replace(line)), b[size:]
 	}
 	return strings.Join(lines, "; ")
 }
@@ -93,11 +94,11 @@ func TestRolledBackRequestsHaveNoEffects(t *testing.T) {
 
 func TestFeedEnds(t *testing.T) {
 	for name, end := range map[string]func(*machine){
-		"without replicas": func(m *machine) { m.do(1001+feedLife, "SET", "k", "v") },
+		"without replicas": func(m *machine) { m.do(1001+replication.FeedLife, "SET", "k", "v") },
 		"after a recovery": func(m *machine) {
 			m.do(1000, "FEED|OPEN", "before")
 			m.do(1000, "FEED|OPEN", "before")
-			if s, err := Decode(bytes.NewReader(encoded(t, m.st))); err != nil || !s.feed.on() || s.feed != m.st.feed {
+			if s, err := Decode(bytes.NewReader(encoded(t, m.st))); err != nil || !s.feed.On() || s.feed != m.st.feed {
 				t.Errorf("the feed %+v does not survive a snapshot: %v", m.st.feed, err)
 			}
 			m.do(1000, "FEED|OPEN", "after")
@@ -108,14 +109,14 @@ func TestFeedEnds(t *testing.T) {
 			m.do(1000, "LOAD|END", "a", loadForce)
 		},
 		"with too many effects": func(m *machine) {
-			long := strings.Repeat("x", minEffectRoom/2)
+			long := strings.Repeat("x", replication.MinEffectRoom/2)
 			if v := m.do(1000, "MSET", "a", long, "b", long); v.IsError() {
 				t.Errorf("the write has failed: %v", v)
 			}
 		},
 	} {
 		m := feeding(t)
-		if end(m); m.st.Feed() != (Feed{}) || len(m.st.Effects().Bytes) > 0 {
+		if end(m); m.st.Feed() != (replication.Feed{}) || len(m.st.Effects().Bytes) > 0 {
 			t.Errorf("%s: the feed is %+v, and has got %d bytes", name, m.st.Feed(), len(m.st.Effects().Bytes))
 		}
 	}
@@ -127,7 +128,7 @@ type follower struct {
 	session string
 }
 
-var testStream = strings.Repeat("a", replicationIDSize)
+var testStream = strings.Repeat("a", replication.ReplicationIDSize)
 
 func following(t testing.TB, standby bool) *follower {
 	f := &follower{machine: newMachine(t)}
@@ -150,7 +151,7 @@ func (f *follower) send(at int64, stream []byte) resp.Value {
 // wire encodes commands, which semicolons separate.
 func wire(commands string) (b []byte) {
 	for command := range strings.SplitSeq(commands, "; ") {
-		b = appendCommand(b, []any{strings.Fields(command)})
+		b = replication.AppendCommand(b, []any{strings.Fields(command)})
 	}
 	return b
 }
@@ -263,7 +264,7 @@ func TestFollowerAppliesNothingTwice(t *testing.T) {
 func TestFollowerAcceptsWhatOtherVersionsDo(t *testing.T) {
 	f := following(t, false)
 	stream := wire("MSETEX 1 s v EX 1 PXAT 7000; HSETEX h EX 1 PXAT 8000 FIELDS 1 EX v; HSETEX h KEEPTTL KEEPTTL FIELDS 1 EX w")
-	stream = appendCommand(stream, []any{[]string{"RPUSH", "l", " 2", ""}})
+	stream = replication.AppendCommand(stream, []any{[]string{"RPUSH", "l", " 2", ""}})
 	if v := f.send(1000, append(stream, wire("SORT l STORE sorted")...)); v.IsError() {
 		t.Fatal(v.Str)
 	}

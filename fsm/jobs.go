@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -271,14 +272,14 @@ func (s *State) jobsDue(db int, key string, most int) (n int) {
 
 // jobDue does what is due for a field of a table, and returns the size of the element that it has loaded.
 func (tx *Tx) jobDue(t jobTable, list []byte, name string) (loaded int) {
-	if tx.st.feed.on() {
+	if tx.st.feed.On() {
 		r := &tx.st.effects
-		r.use(tx.db)
-		start := r.mark()
+		r.Use(tx.db)
+		start := r.Mark()
 		defer func() {
-			r.insert(start, noteWords, noteDue, int64(r.commands-start.commands), tx.now, t.key(list), name)
+			r.Insert(start, replication.NoteWords, replication.NoteDue, r.Since(start), tx.now, t.key(list), name)
 			if !tx.fromPrimary { // else it is within a request
-				r.seal(start)
+				r.Seal(start)
 			}
 		}()
 	}

@@ -5,13 +5,12 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
-	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -29,16 +28,7 @@ var linkCode = code{
 	"LINK|APPLY":  inSession(linkApply),
 }
 
-// What a link is doing.
-const (
-	LinkConnecting = "connecting"
-	LinkSyncing    = "syncing"
-	LinkUp         = "up"
-	LinkPaused     = "paused"  // until there is memory or disk space
-	LinkStopped    = "stopped" // until an operator starts it again
-)
-
-var linkStates = []string{LinkConnecting, LinkSyncing, LinkUp, LinkPaused, LinkStopped}
+var linkStates = []string{replication.LinkConnecting, replication.LinkSyncing, replication.LinkUp, replication.LinkPaused, replication.LinkStopped}
 
 // Arguments of LINK|FOLLOW and LINK|END, which may also be empty.
 const (
@@ -59,39 +49,15 @@ var (
 	errLinkRestore = spec.ErrorID("restore-following").Reply()
 )
 
-// A Link is what the state knows of its primary.
-type Link struct {
-	Addr           string // "" if the cluster follows none
-	User, Password string // "" leaves them to the leader's flags
-	TLS            bool
-
-	// Session counts the connections that leaders have opened, and the changes by operators. It is 0 in a
-	// cluster that has never followed a primary.
-	Session int64
-	State   string // one of the Link constants
-	Detail  string // why, or how far
-
-	Position       // up to which the stream is applied; without an ID, a full sync is due
-	DB       int   // that the stream has selected
-	Standby  bool  // the primary is a trivet
-	Loading  bool  // the data are a part of a full sync
-	AsOf     int64 // the data have all that the primary had at this time, in milliseconds since 1970; 0 if not known
-
-	Source     Source // outlives a promotion
-	MayReplace bool   // an operator has agreed that the next full sync replaces the data, whatever it holds
-}
-
-func (l *Link) follows() bool { return l.Addr != "" }
-
 // Link returns the present link.
-func (s *State) Link() Link { return s.link }
+func (s *State) Link() replication.Link { return s.link }
 
 // Link returns the link as it was when the view was taken.
-func (f *Frozen) Link() Link { return f.link }
+func (f *Frozen) Link() replication.Link { return f.link }
 
 // Detach removes the link and the feed from a view that is to leave the cluster, as a backup does. They
 // mean nothing elsewhere, and the link has a password.
-func (f *Frozen) Detach() { f.link, f.feed = Link{}, Feed{} }
+func (f *Frozen) Detach() { f.link, f.feed = replication.Link{}, replication.Feed{} }
 
 // linkFollow takes an address, a user, a password, whether to use TLS, and a condition. A link that was
 // stopped begins with a full sync, since it would stop at the same place again.
@@ -102,7 +68,7 @@ func linkFollow(tx *Tx, args [][]byte) resp.Value {
 		return errs.Syntax
 	case condition == FollowIfNew && l.Session > 0:
 		return resp.OK
-	case condition != "" && tx.Has(level.LinkSource) && l.keepsData() && s.Keys() > 0:
+	case condition != "" && tx.Has(level.LinkSource) && keepsData(l) && s.Keys() > 0:
 		return errFollowKeys
 	case condition == FollowIfSame && tx.Has(level.LinkSource):
 	case condition != "" && l.Addr != string(args[1]) && s.Keys() > 0:
@@ -110,17 +76,17 @@ func linkFollow(tx *Tx, args [][]byte) resp.Value {
 	}
 	tx.Charge(cost.Made(limits.ArgBytes(args)))
 	if tx.Has(level.LinkSource) {
-		l.remember(string(args[1]), condition, s.Keys() == 0)
+		rememberSource(l, string(args[1]), condition, s.Keys() == 0)
 	}
-	if l.State == LinkStopped {
-		l.Position = Position{}
+	if l.State == replication.LinkStopped {
+		l.Position = replication.Position{}
 	}
-	if !l.follows() {
+	if !l.Follows() {
 		s.deliveries = deliveries{}
-		s.effects.ending = max(s.effects.ending, handedOver)
+		s.effects.HandOver()
 	}
 	l.Addr, l.User, l.Password, l.TLS = string(args[1]), string(args[2]), string(args[3]), string(args[4]) == "1"
-	l.Session, l.State, l.Detail = l.Session+1, LinkConnecting, ""
+	l.Session, l.State, l.Detail = l.Session+1, replication.LinkConnecting, ""
 	return resp.OK
 }
 
@@ -129,16 +95,16 @@ func linkFollow(tx *Tx, args [][]byte) resp.Value {
 func linkEnd(tx *Tx, args [][]byte) resp.Value {
 	s, was := tx.st, tx.st.link
 	switch {
-	case !was.follows():
+	case !was.Follows():
 		return resp.Nil
 	case was.Loading && string(args[1]) != EndByForce:
 		return errLinkPartial
 	}
-	if s.link = (Link{Session: was.Session + 1}); was.ID != "" && !s.feed.on() {
+	if s.link = (replication.Link{Session: was.Session + 1}); was.ID != "" && !s.feed.On() {
 		tx.startFeed(was.Position)
 	}
 	if tx.Has(level.LinkSource) {
-		s.link.Source = Source{was.Source.Cluster, was.Reached()}
+		s.link.Source = replication.Source{Cluster: was.Source.Cluster, Position: was.Reached()}
 	}
 	behind := int64(-1)
 	if was.AsOf > 0 {
@@ -150,7 +116,7 @@ func linkEnd(tx *Tx, args [][]byte) resp.Value {
 // linkOpen replies with the number of the new session.
 func linkOpen(tx *Tx, _ [][]byte) resp.Value {
 	l := &tx.st.link
-	if !l.follows() || l.State == LinkStopped {
+	if !l.Follows() || l.State == replication.LinkStopped {
 		return ErrStaleSession
 	}
 	l.Session++
@@ -161,16 +127,16 @@ func linkOpen(tx *Tx, _ [][]byte) resp.Value {
 // can still reach the log.
 func inSession(run func(*Tx, [][]byte) resp.Value) func(*Tx, [][]byte) resp.Value {
 	return func(tx *Tx, args [][]byte) resp.Value {
-		if !tx.st.link.has(args[1]) {
+		if !isSession(&tx.st.link, args[1]) {
 			return ErrStaleSession
 		}
 		return run(tx, args[2:])
 	}
 }
 
-func (l *Link) has(session []byte) bool {
+func isSession(l *replication.Link, session []byte) bool {
 	n, ok := num.Parse(session)
-	return ok && l.follows() && n == l.Session
+	return ok && l.Follows() && n == l.Session
 }
 
 func linkStatus(tx *Tx, args [][]byte) resp.Value {
@@ -185,8 +151,9 @@ func linkStatus(tx *Tx, args [][]byte) resp.Value {
 func linkClear(tx *Tx, _ [][]byte) resp.Value {
 	s := tx.st
 	flushAll(tx, [][]byte{nil})
-	s.functions, s.effects.ending = functions{}, cutOff
-	s.link.Position, s.link.AsOf, s.link.Loading = Position{}, 0, true
+	s.functions = functions{}
+	s.effects.CutOff()
+	s.link.Position, s.link.AsOf, s.link.Loading = replication.Position{}, 0, true
 	return resp.OK
 }
 
@@ -195,13 +162,13 @@ func linkClear(tx *Tx, _ [][]byte) resp.Value {
 func linkAt(tx *Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[1])
 	db, fail := parseDB(args[2], errs.Syntax, errs.Syntax)
-	at := Position{string(args[0]), offset}
-	if !ok || fail.IsError() || !at.Valid() || offset > maxOffset {
+	at := replication.Position{ID: string(args[0]), Offset: offset}
+	if !ok || fail.IsError() || !at.Valid() || offset > replication.MaxOffset {
 		return errs.Syntax
 	}
 	l := &tx.st.link
 	l.Position, l.DB, l.Standby, l.Loading = at, db, string(args[3]) == "1", false
-	l.State, l.Detail = LinkUp, ""
+	l.State, l.Detail = replication.LinkUp, ""
 	if age, ok := num.Parse(args[4]); ok && age >= 0 && !l.Standby {
 		l.AsOf = max(tx.now-age, 1)
 	}
@@ -215,7 +182,7 @@ const loadStandby = "standby:"
 
 // syncsStandby reports whether a state is loaded for the present session.
 func (s *State) syncsStandby(how []byte) bool {
-	return s.link.follows() && string(how) == LoadOfSession(s.link.Session)
+	return s.link.Follows() && string(how) == LoadOfSession(s.link.Session)
 }
 
 // takeFromPrimary is take for a standby, which keeps the settings that describe its own machines.
@@ -224,49 +191,5 @@ func (s *State) takeFromPrimary(from *State) {
 	from.settings = settings.ForStandby(s.settings, from.settings)
 	s.take(from)
 	s.now = now // the primary's clock is not this cluster's
-	s.link.Position, s.link.AsOf, s.link.Loading = Position{}, from.now, false
-}
-
-// The flags of an encoded link.
-const (
-	linkTLS = 1 << iota
-	linkStandby
-	linkLoading
-	linkMayReplace // this one and the next from level 5 on
-	linkSource     // a Source follows the flags
-	linkFlagsEnd
-)
-
-func encodeLink(e *value.Encoder, f *Frozen) {
-	l := &f.link
-	for _, text := range []string{l.Addr, l.User, l.Password, l.State, l.Detail} {
-		e.String(text)
-	}
-	l.Position.encode(e)
-	flags := linkTLS*truth(l.TLS).Int + linkStandby*truth(l.Standby).Int + linkLoading*truth(l.Loading).Int
-	flags += linkMayReplace*truth(l.MayReplace).Int + linkSource*truth(l.Source != Source{}).Int
-	for _, n := range []int64{l.Session, int64(l.DB), l.AsOf, flags} {
-		e.Uvarint(uint64(n))
-	}
-	if flags&linkSource != 0 {
-		e.String(l.Source.Cluster)
-		l.Source.encode(e)
-	}
-}
-
-func decodeLink(d *value.Decoder, s *State) {
-	l := Link{Addr: d.String(), User: d.String(), Password: d.String(), State: d.String(), Detail: d.String(), Position: decodePosition(d)}
-	session, db, asOf, flags := d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint()
-	if flags&linkSource != 0 {
-		l.Source = Source{d.String(), decodePosition(d)}
-	}
-	if s.link.Session != 0 || !level.Replication.On(s.level) || session == 0 || max(session, asOf) > maxOffset || db >= keyspace.Databases || flags >= linkFlagsEnd ||
-		flags >= linkMayReplace && !level.LinkSource.On(s.level) || (flags&linkSource != 0) == (l.Source == Source{}) {
-		d.Fail("invalid record of the primary")
-		return
-	}
-	l.Session, l.DB, l.AsOf = int64(session), int(db), int64(asOf)
-	l.TLS, l.Standby, l.Loading = flags&linkTLS != 0, flags&linkStandby != 0, flags&linkLoading != 0
-	l.MayReplace = flags&linkMayReplace != 0
-	s.link = l
+	s.link.Position, s.link.AsOf, s.link.Loading = replication.Position{}, from.now, false
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -34,7 +35,7 @@ func linkApply(tx *Tx, args [][]byte) resp.Value {
 	if l.Offset += v.Int; !l.Standby && v.Int == int64(len(args[2])) {
 		l.AsOf = max(l.AsOf, tx.now-age)
 	}
-	l.State, l.Detail = LinkUp, ""
+	l.State, l.Detail = replication.LinkUp, ""
 	tx.st.link = l
 	return v
 }
@@ -62,7 +63,7 @@ func LacksRoom(v resp.Value) bool {
 // not stop the nodes.
 type playback struct {
 	tx      *Tx
-	link    *Link // a copy, which becomes the state's if all goes well
+	link    *replication.Link // a copy, which becomes the state's if all goes well
 	args    [][]byte
 	inMulti bool
 	ran     bool  // a command of the present block has succeeded
@@ -129,7 +130,7 @@ func (p *playback) block(b []byte) (at int, err error) {
 }
 
 func cannotApply(args [][]byte, why resp.Value) error {
-	if len(args) > 3 && (string(args[1]) == tryScript || string(args[1]) == noteScript) {
+	if len(args) > 3 && (string(args[1]) == replication.TryScript || string(args[1]) == replication.NoteScript) {
 		args = args[3:]
 	}
 	return fmt.Errorf("trivet cannot apply the primary's %s: %.300s", nameOfCommand(args), strings.TrimPrefix(why.Str, "ERR "))
@@ -157,10 +158,10 @@ func (p *playback) command(args [][]byte) resp.Value {
 	case p.skipped > 0:
 		p.skipped--
 	case resp.Is(name, "PING"), resp.Is(name, "REPLCONF"), resp.Is(name, "PFCOUNT"): // trivet caches no count
-	case carries(args, noteScript):
-		return p.note(args[len(noteWords):])
-	case carries(args, tryScript):
-		return p.run(tx.followedRow(args[len(tryWords):]), args[len(tryWords):])
+	case carries(args, replication.NoteScript):
+		return p.note(args[len(replication.NoteWords):])
+	case carries(args, replication.TryScript):
+		return p.run(tx.followedRow(args[len(replication.TryWords):]), args[len(replication.TryWords):])
 	default:
 		return p.run(tx.followedRow(args), args)
 	}
@@ -217,7 +218,7 @@ func (p *playback) note(args [][]byte) resp.Value {
 	if !p.link.Standby {
 		return resp.OK
 	}
-	if string(args[0]) == noteTime && len(args) == 2 {
+	if string(args[0]) == replication.NoteTime && len(args) == 2 {
 		at, ok := noteClock(args[1])
 		if !ok {
 			return errBadNote
@@ -238,9 +239,9 @@ func (p *playback) note(args [][]byte) resp.Value {
 	defer func() { tx.now, tx.chance, tx.noExpiry, tx.typed, tx.woken = now, random, true, nil, false }()
 	tx.now, tx.noExpiry, p.skipped = at, false, skipped
 	switch string(args[0]) {
-	case noteRun:
+	case replication.NoteRun:
 		return p.repeat(args[3:])
-	case noteDue:
+	case replication.NoteDue:
 		return p.returnJob(args[3], string(args[4]))
 	}
 	return errBadNote
@@ -251,7 +252,7 @@ func noteClock(arg []byte) (int64, bool) {
 	return at, ok && at >= 0 && at <= value.MaxFieldDeadline/2
 }
 
-// repeat runs a command as the primary did; see noteRun for the arguments.
+// repeat runs a command as the primary did; see NoteRun for the arguments.
 func (p *playback) repeat(args [][]byte) resp.Value {
 	if len(args) < 4 {
 		return errBadNote

@@ -7,43 +7,29 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// A Source is the primary whose data a cluster has, from level 5 on. The leader compares it with the server
-// that answers, before a full sync replaces those data.
-type Source struct {
-	Cluster  string // its identity if it is a trivet that has told it
-	Position        // the last one that the link had in its stream
-}
 
 // LinkKeepsData is in the detail of a link that has stopped rather than replace the cluster's data.
 const LinkKeepsData = "so the link keeps this cluster's data"
 
 // keepsData reports whether the link has stopped so. Then only an operator's consent starts it again, whatever
 // any server has by now.
-func (l *Link) keepsData() bool {
-	return l.State == LinkStopped && strings.Contains(l.Detail, LinkKeepsData)
+func keepsData(l *replication.Link) bool {
+	return l.State == replication.LinkStopped && strings.Contains(l.Detail, LinkKeepsData)
 }
 
 // maxClusterID is the length of the longest identity that a Source holds.
 const maxClusterID = 128
 
-// Reached returns the link's position, or its last one while a full sync is due and after a promotion.
-func (l *Link) Reached() Position {
-	if l.ID != "" {
-		return l.Position
-	}
-	return l.Source.Position
-}
-
-// remember is called before the link turns to addr. An operator who sets no condition has agreed to lose the
+// rememberSource is called before the link turns to addr. An operator who sets no condition has agreed to lose the
 // data, and so has one whose cluster is empty.
-func (l *Link) remember(addr, condition string, empty bool) {
+func rememberSource(l *replication.Link, addr, condition string, empty bool) {
 	switch l.Source.Position = l.Reached(); {
-	case !l.follows():
-		l.Source = Source{}
+	case !l.Follows():
+		l.Source = replication.Source{}
 	case addr != l.Addr: // only the stream can tell whether this server has taken over
 		l.Source.Cluster = ""
 	}
@@ -53,8 +39,8 @@ func (l *Link) remember(addr, condition string, empty bool) {
 // linkAccept takes the identity, the stream's ID and the offset of the primary that the leader has accepted.
 func linkAccept(tx *Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[2])
-	source := Source{string(args[0]), Position{string(args[1]), offset}}
-	if !tx.Has(level.LinkSource) || !ok || !source.Valid() || offset > maxOffset || len(source.Cluster) > maxClusterID {
+	source := replication.Source{Cluster: string(args[0]), Position: replication.Position{ID: string(args[1]), Offset: offset}}
+	if !tx.Has(level.LinkSource) || !ok || !source.Valid() || offset > replication.MaxOffset || len(source.Cluster) > maxClusterID {
 		return errs.Syntax
 	}
 	tx.Charge(cost.Made(limits.ArgBytes(args)))

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -21,12 +22,12 @@ func TestLinkSourceIsGatedAndStored(t *testing.T) {
 				{"LINK|FOLLOW", pick("a:1", "b:1"), "", "", "", pick("", FollowIfEmpty, FollowIfSame, FollowIfNew)},
 				{"LINK|ACCEPT", session, pick("", "cluster"), testStream, pick("0", "7")},
 				{"LINK|AT", session, testStream, "9", "0", "0", ""},
-				{"LINK|STATUS", session, LinkStopped, ""},
+				{"LINK|STATUS", session, replication.LinkStopped, ""},
 				{"LINK|CLEAR", session}, {"LINK|END", EndByForce}, {"SET", "k", "v"},
 			}[r.IntN(7)]
 			m.do(1000, command...)
 			l := m.st.Link()
-			remembered = remembered || l.MayReplace || l.Source != Source{}
+			remembered = remembered || l.MayReplace || l.Source != replication.Source{}
 			if s, err := Decode(bytes.NewReader(encoded(t, m.st))); err != nil || s.Link() != l {
 				t.Fatalf("level %d, after %q: %+v does not survive a snapshot: %v", level, command, l, err)
 			}
@@ -48,7 +49,7 @@ func TestOnlyAnOperatorLetsALinkReplaceData(t *testing.T) {
 		m.do(1000, "LINK|AT", "1", testStream, "0", "0", "0", "")
 		(&follower{m, "1"}).send(1000, wire("SET k v"))
 		reached := m.st.Link().Position
-		m.do(1000, "LINK|STATUS", "1", LinkStopped, "")
+		m.do(1000, "LINK|STATUS", "1", replication.LinkStopped, "")
 		for step := range strings.SplitSeq(steps, ",") {
 			addr, condition, _ := strings.Cut(step, " ")
 			m.do(1000, "LINK|FOLLOW", addr, "", "", "", condition)

@@ -66,7 +66,7 @@ func (tx *Tx) againstLink(how []byte) resp.Value {
 	case tx.st.syncsStandby(how) || !tx.Has(level.Replication):
 	case strings.HasPrefix(string(how), loadStandby):
 		return ErrStaleSession
-	case tx.st.link.follows():
+	case tx.st.link.Follows():
 		return errLinkRestore
 	}
 	return resp.Nil
@@ -158,7 +158,8 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		tx.st.loading = nil
 		return errLoadLibraries
 	}
-	switch tx.st.effects.ending = cutOff; {
+	tx.st.effects.CutOff()
+	switch {
 	case string(args[2]) == loadMerge && tx.Has(level.Simpledb):
 		tx.merge(from)
 	case tx.st.syncsStandby(args[2]):

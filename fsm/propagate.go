@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -24,7 +25,7 @@ func (c *Command) Changes() bool { return c.Flags&spec.Write != 0 && c.Propagati
 
 // call runs a command that may write. Every such command passes through here, also one that a script calls.
 func (tx *Tx) call(c *Command, args [][]byte) resp.Value {
-	if !tx.st.feed.on() && !tx.st.link.follows() || !tx.Write {
+	if !tx.st.feed.On() && !tx.st.link.Follows() || !tx.Write {
 		return c.Run(tx, args)
 	}
 	return tx.callReplicated(c, args)
@@ -33,9 +34,9 @@ func (tx *Tx) call(c *Command, args [][]byte) resp.Value {
 func (tx *Tx) callReplicated(c *Command, args [][]byte) resp.Value {
 	s := tx.st
 	switch {
-	case s.link.follows() && !tx.fromPrimary && c.Changes():
+	case s.link.Follows() && !tx.fromPrimary && c.Changes():
 		return ErrReadOnly
-	case !s.feed.on() || c.Propagation == 0 || c.Propagation == spec.Indirect:
+	case !s.feed.On() || c.Propagation == 0 || c.Propagation == spec.Indirect:
 		return c.Run(tx, args)
 	case c.Propagation == spec.Rewritten && !tx.isPlainSet(c, args):
 		return tx.callRewritten(c, args)
@@ -63,26 +64,26 @@ func (tx *Tx) isPlainSet(c *Command, args [][]byte) bool {
 func (tx *Tx) callRewritten(c *Command, args [][]byte) resp.Value {
 	s, r, random := tx.st, &tx.st.effects, tx.chance.state
 	before := s.mark()
-	r.use(tx.db)
-	start := r.mark()
-	r.inexact, r.collects, r.changed = false, true, r.changed[:0]
+	r.Use(tx.db)
+	start := r.Mark()
+	r.Lossy, r.Collects, r.Changed = false, true, r.Changed[:0]
 	v := c.Run(tx, args)
-	r.collects = false
+	r.Collects = false
 	if !v.IsError() && (s.keys.Undo.Wrote(before.undo) || c.Group == spec.Server || c.Group == spec.Scripting) {
 		meter := tx.Meter
 		tx.Meter = cost.Unlimited() // a replica must not change what a request is charged
 		c.rewrite(tx, args, v)
 		tx.Meter = meter
 	}
-	if r.inexact && !v.IsError() {
-		r.insert(start, noteWords, noteRun, int64(r.commands-start.commands), tx.now, truth(tx.noExpiry).Int,
+	if r.Lossy && !v.IsError() {
+		r.Insert(start, replication.NoteWords, replication.NoteRun, r.Since(start), tx.now, truth(tx.noExpiry).Int,
 			strconv.FormatUint(random, 10), tx.typedMask(c, args), c.Name, args[1:])
 	}
-	if r.recorded == start.recorded {
-		r.drop(before.effects)
+	if r.Unchanged(start) {
+		r.Drop(before.effects)
 	}
-	if clear(r.changed); cap(r.changed) > maxEffectItems {
-		r.changed = nil
+	if clear(r.Changed); cap(r.Changed) > maxEffectItems {
+		r.Changed = nil
 	}
 	return v
 }
@@ -132,7 +133,7 @@ func rewriterOf(row *spec.Row) rewriter {
 	case "FUNCTION|RESTORE": // its payload may be too new
 		return asLibraries
 	case "SETTINGS|SET":
-		return func(tx *Tx, args [][]byte, _ resp.Value) { tx.st.effects.inexact = len(settings.Shared(args[1:])) > 0 }
+		return func(tx *Tx, args [][]byte, _ resp.Value) { tx.st.effects.Lossy = len(settings.Shared(args[1:])) > 0 }
 	case "ACL|SETUSER", "ACL|DELUSER", "QUEUE|ADD", "QUEUE|TAKE", "QUEUE|DONE", "QUEUE|BACK", "QUEUE|EXTEND":
 		return inexact(recordedAlready)
 	}
@@ -145,7 +146,7 @@ func recordedAlready(*Tx, [][]byte, resp.Value) {}
 // inexact has a standby repeat the command instead of what rewrite records.
 func inexact(rewrite rewriter) rewriter {
 	return func(tx *Tx, args [][]byte, reply resp.Value) {
-		tx.st.effects.inexact = true
+		tx.st.effects.Lossy = true
 		rewrite(tx, args, reply)
 	}
 }
@@ -174,20 +175,13 @@ func classicRewriter(name string) rewriter {
 	return asValues
 }
 
-// collect notes that the running command changes a key.
-func (r *recorder) collect(db int, key string) {
-	if k := (keyspace.Key{DB: db, Name: key}); len(r.changed) == 0 || r.changed[len(r.changed)-1] != k {
-		r.changed = append(r.changed, k)
-	}
-}
-
 // asValues records the whole value of each changed key.
 func asValues(tx *Tx, _ [][]byte, _ resp.Value) {
-	for _, k := range tx.st.effects.changed {
+	for _, k := range tx.st.effects.Changed {
 		switch o := tx.keys().Get([]byte(k.Name)); {
 		case o == nil || o.Kind == keyspace.Classic:
 			tx.emit("DEL", k.Name)
-		case !tx.st.effects.fits(o.Bytes()):
+		case !tx.st.effects.Fits(o.Bytes()):
 		case o.Kind >= keyspace.List:
 			tx.emitContainer(o)
 		case o.Due != nil:
@@ -196,7 +190,7 @@ func asValues(tx *Tx, _ [][]byte, _ resp.Value) {
 			tx.emit("SET", k.Name, o.Text().String())
 		}
 		if o := tx.keys().Get([]byte(k.Name)); o != nil && o.Kind == keyspace.Integer {
-			tx.st.effects.inexact = true
+			tx.st.effects.Lossy = true
 		}
 	}
 }
@@ -223,7 +217,7 @@ func (tx *Tx) emitContainer(o *keyspace.Object) {
 	}
 	tx.emit("RESTORE", o.Key, o.ExpireAt(), rdb.AppendDump(nil, &v), "REPLACE", "ABSTTL")
 	if whole != nil {
-		tx.emit(tryWords, "RESTORE", o.Key, o.ExpireAt(), whole, "REPLACE", "ABSTTL")
+		tx.emit(replication.TryWords, "RESTORE", o.Key, o.ExpireAt(), whole, "REPLACE", "ABSTTL")
 	}
 	for i, at := range deadlines {
 		tx.emitFieldDeadline(o.Key, v.Elems[2*i], at)
@@ -318,7 +312,7 @@ func namedFields(tx *Tx, name string, args [][]byte) (fields [][]byte) {
 
 func (tx *Tx) emitFieldDeadline(key, field string, at int64) {
 	if at != 0 {
-		tx.emit(tryWords, "HPEXPIREAT", key, at, "FIELDS", "1", field)
+		tx.emit(replication.TryWords, "HPEXPIREAT", key, at, "FIELDS", "1", field)
 	}
 }
 
@@ -340,7 +334,7 @@ func (tx *Tx) emitPush(key []byte, element string, front bool) {
 
 // emitExpiredFields records the removal of the next so many expired fields of a hash.
 func (s *State) emitExpiredFields(db int, o *keyspace.Object, most int) {
-	if !s.feed.on() {
+	if !s.feed.On() {
 		return
 	}
 	var names []string
@@ -349,4 +343,21 @@ func (s *State) emitExpiredFields(db int, o *keyspace.Object, most int) {
 	tx := s.newTx(false)
 	tx.db = db
 	tx.emitEach(names, "HDEL", o.Key)
+}
+
+// emit records an effect in the selected database, if the feed is on.
+func (tx *Tx) emit(words ...any) {
+	if tx.st.feed.On() {
+		tx.st.effects.Add(tx.db, words...)
+	}
+}
+
+// maxEffectItems is how many members, fields or IDs one effect names.
+const maxEffectItems = 1000
+
+// emitEach records a command for each run of items, which follow its words.
+func (tx *Tx) emitEach(items []string, words ...any) {
+	for some := range slices.Chunk(items, maxEffectItems) {
+		tx.emit(append(words[:len(words):len(words)], some)...)
+	}
 }

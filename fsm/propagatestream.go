@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -16,7 +17,7 @@ func streamRewriter(name string) rewriter {
 	case "XGROUP|CREATECONSUMER":
 		return inexact(func(tx *Tx, args [][]byte, _ resp.Value) { tx.emit("XGROUP", "CREATECONSUMER", args[2:]) })
 	case "XCFGSET", "XIDMPRECORD":
-		return inexact(func(tx *Tx, args [][]byte, _ resp.Value) { tx.emit(tryWords, name, args[1:]) })
+		return inexact(func(tx *Tx, args [][]byte, _ resp.Value) { tx.emit(replication.TryWords, name, args[1:]) })
 	case "XNACK":
 		return inexact(asReleases)
 	case "XREADGROUP":
@@ -43,19 +44,19 @@ func (tx *Tx) storedStream(key []byte) *value.Stream {
 
 // emitEntry records what XADD has added.
 func (tx *Tx) emitEntry(key []byte, s *value.Stream, id value.StreamID, opt *xaddOptions) {
-	if !tx.st.feed.on() {
+	if !tx.st.feed.On() {
 		return
 	}
 	tx.emit("XADD", key, id.String(), opt.fields)
 	if m := &opt.message; m.producer != nil {
-		tx.emit(tryWords, "XIDMPRECORD", key, m.producer, m.id, id.String())
+		tx.emit(replication.TryWords, "XIDMPRECORD", key, m.producer, m.id, id.String())
 	}
-	tx.st.effects.inexact = s.Producers.Has()
+	tx.st.effects.Lossy = s.Producers.Has()
 }
 
 // emitTrim records a trim that has removed entries. It is exact, since Redis's nodes may differ from trivet's.
 func (tx *Tx) emitTrim(key []byte, s *value.Stream, t *trimming) {
-	if !tx.st.feed.on() {
+	if !tx.st.feed.On() {
 		return
 	}
 	if t.refs == refsDropped {
@@ -75,9 +76,9 @@ func (tx *Tx) emitTrim(key []byte, s *value.Stream, t *trimming) {
 	}
 	// ACKED has skipped entries. XDEL also raises max-deleted-entry-id, so it is the second choice.
 	end, _ := t.removed[len(t.removed)-1].Next()
-	tx.st.effects.inexact = true
+	tx.st.effects.Lossy = true
 	tx.emit("XTRIM", key, "MINID", first.String())
-	tx.emit(tryWords, "XTRIM", key, "MINID", end.String(), "ACKED")
+	tx.emit(replication.TryWords, "XTRIM", key, "MINID", end.String(), "ACKED")
 	tx.emitEach(idTexts(t.removed[behind:]), "XDEL", key)
 }
 
@@ -119,7 +120,7 @@ func asReleases(tx *Tx, args [][]byte, _ resp.Value) {
 		options = append(options, "FORCE")
 	}
 	for ids := range slices.Chunk(r.ids, maxEffectItems) { // a script takes only so many arguments
-		tx.emit(append([]any{tryWords, "XNACK", args[1:4], "IDS", int64(len(ids)), ids}, options...)...)
+		tx.emit(append([]any{replication.TryWords, "XNACK", args[1:4], "IDS", int64(len(ids)), ids}, options...)...)
 	}
 }
 

@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -19,8 +20,8 @@ func (s *State) Skip(index uint64, e Entry) ([]Result, error) {
 	s.window.end(s)
 	s.keys.Index, s.steps = index, 0
 	s.now = max(s.now, e.Time)
-	s.beginEffects()
-	s.endEffects()
+	s.effects.Begin(&s.feed, s.now, settings.NodeMemoryOf(s.settings))
+	s.effects.End(&s.feed, &s.link)
 	s.skipped = append(slices.Clip(s.skipped), index)
 	results := make([]Result, len(e.Batches))
 	for i := range e.Batches {

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -28,13 +29,13 @@ type State struct {
 	functions   functions
 	settings    *settings.Settings
 	users       *acl.Users
-	loading     *loading        // a state that is being loaded; nil for none
-	large       []largeWrite    // in the order in which they began
-	deliveries  deliveries      // that may not have been delivered
-	shortage    limits.Shortage // of disk space or memory
-	feed        Feed            // for external replicas
-	link        Link            // to the primary that the cluster follows
-	loads       uint64          // states loaded
+	loading     *loading         // a state that is being loaded; nil for none
+	large       []largeWrite     // in the order in which they began
+	deliveries  deliveries       // that may not have been delivered
+	shortage    limits.Shortage  // of disk space or memory
+	feed        replication.Feed // for external replicas
+	link        replication.Link // to the primary that the cluster follows
+	loads       uint64           // states loaded
 	expired     expiredCount
 	changes     uint64      // see Changes
 	own         Origin      // the node whose scripts' calls are counted
@@ -67,13 +68,13 @@ type outbox struct {
 	touched  []Signal // keys that changed
 	calls    Calls    // by scripts of the node's clients
 
-	touchedBytes int       // of their names
-	refused      []Refused // calls that scripts' users were denied
-	deleted      []string  // deleted users
-	actions      []Action  // for the node's log
-	panics       []Panic   // of commands
-	flows        []Flow    // how queues grew and shrank
-	effects      recorder  // for the feed
+	touchedBytes int                  // of their names
+	refused      []Refused            // calls that scripts' users were denied
+	deleted      []string             // deleted users
+	actions      []Action             // for the node's log
+	panics       []Panic              // of commands
+	flows        []Flow               // how queues grew and shrank
+	effects      replication.Recorder // for the feed
 }
 
 // An origin is what the state remembers of a node that sends batches: enough to recognize
@@ -123,7 +124,7 @@ func (s *State) Changes() uint64 { return s.changes }
 // whether there is one.
 func (s *State) NextDue() (at int64, ok bool) {
 	d, _ := s.nextDue(keyspace.AllDBs)
-	if d == nil || s.link.follows() {
+	if d == nil || s.link.Follows() {
 		return 0, false
 	}
 	return d.At, true
@@ -240,8 +241,8 @@ type Frozen struct {
 	large      []largeWrite
 	deliveries deliveries
 	shortage   limits.Shortage
-	feed       Feed
-	link       Link
+	feed       replication.Feed
+	link       replication.Link
 	level      uint64
 	skipped    []uint64
 }

@@ -118,7 +118,7 @@ func xadd(tx *Tx, args [][]byte) resp.Value {
 	case ok:
 		last, exists = s.Last, true
 		if id, again := tx.sentBefore(args[1], s, &opt); again {
-			tx.st.effects.inexact = true // it counts the duplicate
+			tx.st.effects.Lossy = true // it counts the duplicate
 			return resp.Str(id.String())
 		}
 	case opt.existing:

@@ -80,8 +80,8 @@ func (s *State) TakeTouched() []Signal {
 func (s *State) tracksEachKey() bool { return s.tracks && (len(s.touched) == 0 || !s.touched[0].All) }
 
 func (s *State) touch(db int, key string) {
-	if s.effects.collects {
-		s.effects.collect(db, key)
+	if s.effects.Collects {
+		s.effects.Collect(db, key)
 	}
 	s.addTouched(Signal{DB: db, Key: key})
 }
@@ -107,7 +107,7 @@ func (s *State) touchAll() {
 
 // touch records that a key changes, for client-side caching.
 func (tx *Tx) touch(key []byte) {
-	if tx.st.tracksEachKey() || tx.st.effects.collects {
+	if tx.st.tracksEachKey() || tx.st.effects.Collects {
 		tx.st.touch(tx.db, string(key))
 	}
 }

@@ -99,7 +99,7 @@ func (tx *Tx) peek(key []byte) *keyspace.Object {
 		return o
 	}
 	tx.looked.count(false)
-	if tx.Write && (tx.fromPrimary || !tx.st.link.follows()) {
+	if tx.Write && (tx.fromPrimary || !tx.st.link.Follows()) {
 		tx.st.removeExpired(tx.db, o)
 	}
 	return nil

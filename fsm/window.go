@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 )
@@ -15,13 +16,13 @@ import (
 type mark struct {
 	messages, signals, refused, deleted, actions, panics, flows int
 	undo                                                        keyspace.UndoMark
-	effects                                                     effectMark
+	effects                                                     replication.Mark
 }
 
 func (s *State) mark() mark {
 	return mark{
 		len(s.messages), len(s.signals), len(s.refused), len(s.deleted), len(s.actions), len(s.panics), len(s.flows), s.keys.Undo.Mark(),
-		s.effects.mark(),
+		s.effects.Mark(),
 	}
 }
 
@@ -30,7 +31,7 @@ func (s *State) dropOutbox(m mark) {
 	s.messages, s.signals = s.messages[:m.messages], s.signals[:m.signals]
 	s.refused, s.deleted = s.refused[:m.refused], s.deleted[:m.deleted]
 	s.actions, s.panics, s.flows = s.actions[:m.actions], s.panics[:m.panics], s.flows[:m.flows]
-	s.effects.drop(m.effects)
+	s.effects.Drop(m.effects)
 }
 
 // A savepoint is what rollback returns to. It has copies of small fields; the undo log
@@ -48,8 +49,8 @@ type savepoint struct {
 	large      []largeWrite
 	deliveries deliveries
 	shortage   limits.Shortage
-	feed       Feed
-	link       Link
+	feed       replication.Feed
+	link       replication.Link
 	loads      uint64
 	raised     uint64
 	expired    expiredCount

@@ -68,6 +68,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{inner + "settings"}, []string{inner + "keyspace", inner + "level", inner + "notify", "fsm/cost", "fsm/glob", "fsm/num", "fsm/value"}},
 	{[]string{inner + "errs"}, []string{"resp"}},
 	{[]string{inner + "limits"}, []string{inner + "errs", inner + "keyspace", inner + "level", inner + "settings", "fsm/cost", "fsm/glob", "fsm/lua", "fsm/spec", "fsm/value", "resp"}},
+	{[]string{inner + "replication"}, []string{inner + "keyspace", inner + "level", "fsm/value", "resp"}},
 	{[]string{"fsm/spec"}, []string{"fsm/acl", "fsm/internal/level", "fsm/num", "resp"}},
 	{[]string{"fsm/geo"}, []string{"fsm/calc"}},
 	{[]string{"fsm/value"}, []string{"fsm/cost", "fsm/num", "resp"}}, // it knows no command

@@ -1,0 +1,235 @@
+package replication
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// A Recorder encodes the effects of one entry for the feed.
+type Recorder struct {
+	buf  []byte
+	room int // the most that buf may hold
+	recorded
+	from Feed // see Effects
+
+	Lossy    bool           // the running command's effects lose something that a standby has to keep
+	Collects bool           // changed is wanted
+	Changed  []keyspace.Key // by the running command
+}
+
+// recorded is the part of a recorder that a rollback restores.
+type recorded struct {
+	commands int32 // in buf, without SELECT
+	db       uint8 // selected in buf, plus one; 0 for none
+	ending   ending
+}
+
+// An ending says whether the feed ends with the entry.
+type ending uint8
+
+const (
+	goesOn     ending = iota
+	handedOver        // the cluster follows a primary now, which may be a former replica
+	cutOff            // the entry's effects are unknown, so replicas need a full sync
+)
+
+// An Mark is a position in a recorder.
+type Mark struct {
+	size int
+	recorded
+}
+
+// Limits of an entry's effects, which get an eighth of the smallest member's memory.
+const (
+	MinEffectRoom  = 80 << 20
+	maxEffectRoom  = 160 << 20
+	keptEffectRoom = 1 << 20
+)
+
+// Begin is called at the start of an entry. It ends a feed that has had no replica for long.
+func (r *Recorder) Begin(f *Feed, now int64, nodeMemory int) {
+	if f.On() && now-f.KeptAt > FeedLife {
+		*f = Feed{}
+	}
+	if r.buf = r.buf[:0]; cap(r.buf) > keptEffectRoom {
+		r.buf = nil
+	}
+	r.recorded, r.room = recorded{}, min(max(nodeMemory/8, MinEffectRoom), maxEffectRoom)
+}
+
+// End advances the feed at the end of an entry.
+func (r *Recorder) End(f *Feed, l *Link) {
+	if r.ending == cutOff {
+		r.buf = nil
+	}
+	r.from = *f
+	f.Offset += int64(len(r.buf))
+	if r.ending == handedOver && l.Follows() && l.ID == "" && !l.Loading {
+		l.Position = f.Position
+	}
+	if r.ending != goesOn {
+		*f = Feed{}
+	}
+}
+
+// Effects returns those of the last entry.
+func (r *Recorder) Effects() Effects { return Effects{r.from, r.buf, r.ending != goesOn} }
+
+// CutOff ends the feed with this entry, whose effects are unknown.
+func (r *Recorder) CutOff() { r.ending = cutOff }
+
+// HandOver ends the feed with this entry, since the cluster begins to follow a primary.
+func (r *Recorder) HandOver() { r.ending = max(r.ending, handedOver) }
+
+// Since returns how many commands were recorded since m.
+func (r *Recorder) Since(m Mark) int64 { return int64(r.commands - m.commands) }
+
+// Unchanged reports whether nothing has happened since m.
+func (r *Recorder) Unchanged(m Mark) bool { return r.recorded == m.recorded }
+
+// Mark returns the present position.
+func (r *Recorder) Mark() Mark { return Mark{len(r.buf), r.recorded} }
+
+// Drop forgets what was recorded since m.
+func (r *Recorder) Drop(m Mark) {
+	r.buf, r.recorded, r.Collects = r.buf[:m.size], m.recorded, false
+}
+
+// Fits reports whether so many more bytes can be recorded. If not, the feed ends.
+func (r *Recorder) Fits(bytes int) bool {
+	if len(r.buf)+bytes > r.room {
+		r.ending = cutOff
+	}
+	return r.ending != cutOff
+}
+
+// Use selects a database. Each entry begins with that, so a replica can start at any.
+func (r *Recorder) Use(db int) {
+	if r.db != uint8(db+1) {
+		r.db = uint8(db + 1)
+		r.buf = AppendCommand(r.buf, []any{"SELECT", int64(db)})
+	}
+}
+
+// Add records a command. Words are strings, byte slices, slices of these, or int64.
+func (r *Recorder) Add(db int, words ...any) {
+	if _, size := measureWords(words); r.Fits(size) {
+		r.Use(db)
+		r.buf = AppendCommand(r.buf, words)
+		r.commands++
+	}
+}
+
+// Insert records a command ahead of those since m.
+func (r *Recorder) Insert(m Mark, words ...any) {
+	if _, size := measureWords(words); r.Fits(size) {
+		r.buf = slices.Insert(r.buf, m.size, AppendCommand(nil, words)...)
+		r.commands++
+	}
+}
+
+const (
+	wireMulti = "*1\r\n$5\r\nMULTI\r\n"
+	wireExec  = "*1\r\n$4\r\nEXEC\r\n"
+)
+
+// Seal makes the commands since m a transaction, if they are several.
+func (r *Recorder) Seal(m Mark) {
+	if r.commands > m.commands+1 {
+		r.buf = append(slices.Insert(r.buf, m.size, []byte(wireMulti)...), wireExec...)
+	}
+}
+
+// wordOverhead is the most bytes that frame a word.
+const wordOverhead = 16
+
+// measureWords returns the number of arguments, and about the size of their encoding.
+func measureWords(words []any) (args, size int) {
+	for _, word := range words {
+		switch w := word.(type) {
+		case []string:
+			for _, s := range w {
+				size += len(s)
+			}
+			args += len(w)
+		case [][]byte:
+			for _, b := range w {
+				size += len(b)
+			}
+			args += len(w)
+		case string:
+			args, size = args+1, size+len(w)
+		case []byte:
+			args, size = args+1, size+len(w)
+		default:
+			args++
+		}
+	}
+	return args, size + args*wordOverhead
+}
+
+func AppendCommand(dst []byte, words []any) []byte {
+	args, _ := measureWords(words)
+	dst = appendLength(dst, '*', args)
+	for _, word := range words {
+		switch w := word.(type) {
+		case []string:
+			for _, s := range w {
+				dst = appendWord(dst, s)
+			}
+		case [][]byte:
+			for _, b := range w {
+				dst = appendWord(dst, b)
+			}
+		case string:
+			dst = appendWord(dst, w)
+		case []byte:
+			dst = appendWord(dst, w)
+		case int64:
+			var digits [20]byte
+			dst = appendWord(dst, strconv.AppendInt(digits[:0], w, 10))
+		default:
+			panic("a word of an effect has an unknown type")
+		}
+	}
+	return dst
+}
+
+func appendLength(dst []byte, mark byte, n int) []byte {
+	return append(strconv.AppendInt(append(dst, mark), int64(n), 10), '\r', '\n')
+}
+
+func appendWord[S string | []byte](dst []byte, word S) []byte {
+	return append(resp.AppendLong(appendLength(dst, '$', len(word)), word), '\r', '\n')
+}
+
+// An unknown command would abort the transaction that it is in. So two scripts carry what Redis 7.2 does
+// not know. trivet recognizes them by their text.
+const (
+	// TryScript runs its arguments as a command, if the replica can.
+	TryScript = "redis.pcall(unpack(ARGV))"
+	// NoteScript does nothing. Its arguments are for a standby.
+	NoteScript = "-- trivet"
+)
+
+var (
+	TryWords  = []string{"EVAL", TryScript, "0"}
+	NoteWords = []string{"EVAL", NoteScript, "0"}
+)
+
+// The notes, with their arguments. A standby skips the next so many commands, which are for Redis.
+const (
+	NoteTime = "TIME" // time
+	NoteRun  = "RUN"  // skipped, time, timeless, random state, typed arguments, command...
+	NoteDue  = "DUE"  // skipped, time, table, job
+)
+
+// Collect notes that the running command changes a key.
+func (r *Recorder) Collect(db int, key string) {
+	if k := (keyspace.Key{DB: db, Name: key}); len(r.Changed) == 0 || r.Changed[len(r.Changed)-1] != k {
+		r.Changed = append(r.Changed, k)
+	}
+}
