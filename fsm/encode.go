@@ -134,7 +134,8 @@ var sections = [...]section{
 	{markTombstones, func(f *Frozen) bool { return f.keys.HasTombstones() },
 		func(e *value.Encoder, f *Frozen) { f.keys.EncodeTombstones(e) }, func(d *value.Decoder, s *State) { s.keys.DecodeTombstones(d) }},
 	// uses(v) n(v) { body(s) used(v) loaded(1) }: by SHA1
-	{markScripts, func(f *Frozen) bool { return f.scripts.uses > 0 }, encodeScripts, decodeScripts},
+	{markScripts, func(f *Frozen) bool { return f.scripts.Used() },
+		func(e *value.Encoder, f *Frozen) { f.scripts.Encode(e) }, func(d *value.Decoder, s *State) { s.scripts.Decode(d) }},
 	// n(v) { code(s) }: by name
 	librarySection(markLibraries, false),
 	// the same for libraries that were loaded from level 4 on
@@ -161,6 +162,14 @@ var sections = [...]section{
 	{markLink, func(f *Frozen) bool { return f.link.Session > 0 },
 		func(e *value.Encoder, f *Frozen) { replication.EncodeLink(e, &f.link) },
 		func(d *value.Decoder, s *State) { replication.DecodeLink(d, &s.link, s.level) }},
+}
+
+// librarySection returns the section with the libraries that were loaded with the globals of Redis 8.8, or
+// with the others.
+func librarySection(mark byte, redis8 bool) section {
+	return section{mark, func(f *Frozen) bool { return f.functions.Len(redis8) > 0 },
+		func(e *value.Encoder, f *Frozen) { f.functions.Encode(e, redis8) },
+		func(d *value.Decoder, s *State) { s.functions.Decode(d, redis8, s.level) }}
 }
 
 // sectionOf returns the section with that mark, or nil.

@@ -170,7 +170,7 @@ func holdingsOf(t *testing.T, s *State) []string {
 			lines = append(lines, fmt.Sprintf("db %d, %q, kind %d, until %d: %q", db, o.Key, o.Form(), o.ExpireAt(), b.Bytes()))
 		}
 	}
-	for l := range s.functions.all {
+	for l := range s.functions.All {
 		lines = append(lines, l.Code)
 	}
 	for _, name := range s.users.Names() {

@@ -7,8 +7,10 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/rdb"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -31,7 +33,7 @@ func fcallReadOnly(tx *Tx, args [][]byte) resp.Value { return tx.fcall(args, tru
 // fcall runs a function of a library. One that is registered with no-writes is held to
 // that, also by FCALL.
 func (tx *Tx) fcall(args [][]byte, readOnly bool) resp.Value {
-	f, ok := tx.st.functions.find(string(args[1]))
+	f, ok := tx.st.functions.Find(string(args[1]))
 	if !ok {
 		return errNoFunction
 	}
@@ -52,12 +54,12 @@ func (tx *Tx) fcall(args [][]byte, readOnly bool) resp.Value {
 	}
 	tx.chargeArguments(keys, argv)
 	if tx.Write { // reads run concurrently
-		if err := f.library.Prepare(tx.Bounded()); err != nil {
+		if err := f.Library.Prepare(tx.Bounded()); err != nil {
 			return resp.Err(err.Error())
 		}
 	}
 	return tx.runLua(keys, argv, readOnly, full, func(m *lua.Machine, host lua.Host) resp.Value {
-		return m.Call(f.library, f.Function, host, keys, argv)
+		return m.Call(f.Library, f.Function, host, keys, argv)
 	})
 }
 
@@ -76,7 +78,7 @@ func functionLoad(tx *Tx, args [][]byte) resp.Value {
 	if err != nil {
 		return resp.Err(err.Error())
 	}
-	if !replace && tx.st.functions.library(l.Name) != nil {
+	if !replace && tx.st.functions.Library(l.Name) != nil {
 		return resp.Err("ERR Library '" + l.Name + "' already exists")
 	}
 	if fail := tx.installLibraries(&tx.st.functions, replace, l); fail.IsError() {
@@ -86,14 +88,14 @@ func functionLoad(tx *Tx, args [][]byte) resp.Value {
 }
 
 func functionDelete(tx *Tx, args [][]byte) resp.Value {
-	l := tx.st.functions.library(string(args[2]))
+	l := tx.st.functions.Library(string(args[2]))
 	if l == nil {
 		return errNoLibrary
 	}
 	tx.chargeAllFunctions()
 	tx.chargeIndexing(l)
-	tx.st.functions = tx.st.functions.clone()
-	tx.st.functions.remove(l)
+	tx.st.functions = tx.st.functions.Clone()
+	tx.st.functions.Remove(l)
 	return resp.OK
 }
 
@@ -104,7 +106,7 @@ func functionFlush(tx *Tx, args [][]byte) resp.Value {
 	case len(args) == 3 && !resp.Is(args[2], "SYNC") && !resp.Is(args[2], "ASYNC"):
 		return errFunctionFlush
 	}
-	tx.st.functions = functions{}
+	tx.st.functions = cache.Libraries{}
 	return resp.OK
 }
 
@@ -127,8 +129,8 @@ func functionList(tx *Tx, args [][]byte) resp.Value {
 		}
 	}
 	found := resp.List()
-	for l := range tx.st.functions.all {
-		tx.ChargeReply(libraryValues*(1+len(l.Functions)), libraryBytes(l)-codePerByte*len(l.Code))
+	for l := range tx.st.functions.All {
+		tx.ChargeReply(libraryValues*(1+len(l.Functions)), cache.LibraryBytes(l)-cache.CodePerByte*len(l.Code))
 		if withCode {
 			tx.ChargeReply(1, len(l.Code))
 		}
@@ -166,9 +168,9 @@ func describeLibrary(l *lua.Library, withCode bool) resp.Value {
 // functionCounts replies with the numbers of libraries and functions and their size in
 // bytes, then the number of cached scripts and their size.
 func functionCounts(tx *Tx, _ [][]byte) resp.Value {
-	counts := []resp.Value{resp.Int(int64(tx.st.functions.libraries.Len())), resp.Int(int64(tx.st.functions.count))}
+	counts := []resp.Value{resp.Int(int64(tx.st.functions.ByName.Len())), resp.Int(int64(tx.st.functions.FunctionCount))}
 	if known := &tx.st.scripts; tx.Has(level.ScriptInspection) {
-		counts = append(counts, resp.Int(int64(tx.st.functions.bytes)), resp.Int(int64(len(known.bySHA))), resp.Int(int64(known.bytes)))
+		counts = append(counts, resp.Int(int64(tx.st.functions.Bytes)), resp.Int(int64(known.Len())), resp.Int(int64(known.Bytes)))
 	}
 	return resp.List(counts...)
 }
@@ -194,7 +196,7 @@ const maxLibraryBytes = 64 << 20
 
 func functionDump(tx *Tx, _ [][]byte) resp.Value {
 	var code []string
-	for l := range tx.st.functions.all {
+	for l := range tx.st.functions.All {
 		tx.Charge(cost.Made(2 * len(l.Code)))
 		code = append(code, l.Code)
 	}
@@ -229,7 +231,7 @@ func functionRestore(tx *Tx, args [][]byte) resp.Value {
 	}
 	base := &tx.st.functions
 	if policy == "FLUSH" {
-		base = &functions{}
+		base = &cache.Libraries{}
 	}
 	if fail := tx.installLibraries(base, policy == "REPLACE", more...); fail.IsError() {
 		return fail
@@ -260,3 +262,63 @@ var (
 	errDumpKind      = resp.Err("ERR given type is not a function")
 	errDumpBroken    = resp.Err("ERR failed loading functions payload")
 )
+
+var errLibrariesFull = spec.ErrorID("libraries-full").Reply()
+
+// installLibraries adds all of the libraries to those of base, or none, and makes the result the
+// state's. It must not grow beyond MaxBytes.
+func (tx *Tx) installLibraries(base *cache.Libraries, replace bool, more ...*lua.Library) (fail resp.Value) {
+	next := base.Clone()
+	for _, l := range more {
+		if old := next.Library(l.Name); replace && old != nil {
+			tx.chargeIndexing(old)
+			next.Remove(old)
+		}
+	}
+	for _, l := range more {
+		tx.chargeIndexing(l)
+		if fail := next.Add(l); fail.IsError() {
+			return fail
+		}
+	}
+	if tx.Bounded() && next.Bytes > max(cache.MaxBytes, tx.st.functions.Bytes) {
+		return errLibrariesFull
+	}
+	tx.st.functions = next
+	return resp.Nil
+}
+
+// chargeIndexing charges for adding or removing a library, from level 4 on.
+func (tx *Tx) chargeIndexing(l *lua.Library) {
+	const pathBytes = 4 << 10 // of the nodes that are copied for one name
+	if tx.Has(level.CheapCode) {
+		tx.Charge(cost.Times(1+len(l.Functions), cost.Made(pathBytes)))
+	}
+}
+
+// chargeAllFunctions is what any change of the libraries is charged below level 4.
+func (tx *Tx) chargeAllFunctions() {
+	if !tx.Has(level.CheapCode) {
+		tx.Charge(cost.Times(tx.st.functions.Functions.Len(), cost.Insert))
+	}
+}
+
+// loadLibrary compiles a library and runs its code, and charges the command for both.
+func (tx *Tx) loadLibrary(code string) (*lua.Library, error) {
+	m := &tx.st.machine
+	m.Redis8 = tx.Has(level.Redis8Scripts)
+	if !tx.Bounded() {
+		return m.Load(code)
+	}
+	tx.ChargeAtOnce(lua.CompileCost(code))
+	defer func() { m.Meter = nil }()
+	if !tx.Meter.Renews() {
+		m.Meter = &tx.Meter
+		return m.Load(code)
+	}
+	own := cost.New(cost.Limit) // the code has a small limit of its own, as in reloadLibrary
+	m.Meter = &own
+	l, err := m.Load(code)
+	tx.Charge(own.Spent())
+	return l, err
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -295,7 +296,7 @@ func sumOf(f *Frozen) uint64 {
 // one also gives unfinished large writes more time.
 func effects(f *Frozen) uint64 {
 	g := *f
-	g.keys.Index, g.origins, g.scripts, g.large = 0, nil, scripts{}, nil
+	g.keys.Index, g.origins, g.scripts, g.large = 0, nil, cache.Scripts{}, nil
 	return sumOf(&g)
 }
 

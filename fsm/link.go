@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
+	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -151,7 +152,7 @@ func linkStatus(tx *Tx, args [][]byte) resp.Value {
 func linkClear(tx *Tx, _ [][]byte) resp.Value {
 	s := tx.st
 	flushAll(tx, [][]byte{nil})
-	s.functions = functions{}
+	s.functions = cache.Libraries{}
 	s.effects.CutOff()
 	s.link.Position, s.link.AsOf, s.link.Loading = replication.Position{}, 0, true
 	return resp.OK

@@ -146,7 +146,7 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		tx.fault = fmt.Errorf("a state that was restored: %w", err)
 		return resp.Nil
 	}
-	if !tx.Has(level.NewerValues) && from.hasNewerValue() || !tx.Has(level.NewestValues) && from.functions.redis8 > 0 {
+	if !tx.Has(level.NewerValues) && from.hasNewerValue() || !tx.Has(level.NewestValues) && from.functions.Len(true) > 0 {
 		tx.st.loading = nil
 		return errLoadLevel
 	}
@@ -154,7 +154,7 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		tx.st.loading = nil
 		return errLoadLevel
 	}
-	if tx.Has(level.KeptLibraries) && !tx.overKeys(args[2]) && !from.functions.covers(&tx.st.functions) {
+	if tx.Has(level.KeptLibraries) && !tx.overKeys(args[2]) && !from.functions.Covers(&tx.st.functions) {
 		tx.st.loading = nil
 		return errLoadLibraries
 	}

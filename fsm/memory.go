@@ -12,7 +12,7 @@ import (
 func (s *State) Bytes() int64 {
 	n := s.keys.Bytes()
 	if level.CodeSize.On(s.level) {
-		n += s.scripts.bytes + s.functions.bytes
+		n += s.scripts.Bytes + s.functions.Bytes
 	}
 	return int64(n)
 }

@@ -318,7 +318,7 @@ func (tx *Tx) emitFieldDeadline(key, field string, at int64) {
 
 func asLibraries(tx *Tx, _ [][]byte, _ resp.Value) {
 	tx.emit("FUNCTION", "FLUSH")
-	for l := range tx.st.functions.all {
+	for l := range tx.st.functions.All {
 		tx.emit("FUNCTION", "LOAD", l.Code)
 	}
 }

@@ -33,7 +33,7 @@ func (f *Frozen) WriteRDB(w io.Writer, format RDBFormat) (lost Losses, err error
 	defer catchStorageFault(&err)
 	file := rdbFile{Writer: rdb.NewFormatWriter(w, format), format: format}
 	file.tx = (&State{level: f.level, settings: f.settings, now: f.now}).newTx(false)
-	for l := range f.functions.all {
+	for l := range f.functions.All {
 		file.Library(l.Code) // Err has the error
 	}
 	for db := range f.keys.DBs {

@@ -27,7 +27,7 @@ func (g *gauges) Short(r limits.Resource) bool {
 
 func (g *gauges) Used(r limits.Resource) int64 {
 	if r == limits.DiskSpace { // scripts have their own limit, and are cached even if their request is refused
-		return (*State)(g).Bytes() - int64(g.scripts.bytes)
+		return (*State)(g).Bytes() - int64(g.scripts.Bytes)
 	}
 	return int64(g.keys.Pinned())
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -126,7 +127,7 @@ func (tx *Tx) evalSHA(args [][]byte, readOnly bool) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	body, ok := tx.st.scripts.body(sha)
+	body, ok := tx.st.scripts.Body(sha)
 	if !ok {
 		return errNoScript
 	}
@@ -140,10 +141,10 @@ func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) res
 	var err error
 	tx.chargeCompile(sha, body)
 	if readOnly && (!tx.Write || !tx.Has(level.KeptScripts)) {
-		p, err = tx.st.scripts.compile(sha, body, tx.scriptForm())
+		p, err = tx.st.scripts.Compile(sha, body, tx.scriptForm())
 	} else {
 		tx.Allocate(keyspace.UndoBytes + keyspace.CopyBytes)
-		p, err = tx.st.scripts.remember(&tx.st.keys.Undo, sha, body, false, tx.scriptForm())
+		p, err = tx.st.scripts.Remember(&tx.st.keys.Undo, sha, body, false, tx.scriptForm())
 	}
 	if err != nil {
 		return resp.Err(err.Error())
@@ -154,11 +155,11 @@ func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) res
 // chargeCompile charges for compiling a script that is not in the cache. It must not
 // depend on whether this node has the program already.
 func (tx *Tx) chargeCompile(sha, body string) {
-	if _, ok := tx.st.scripts.body(sha); !ok {
+	if _, ok := tx.st.scripts.Body(sha); !ok {
 		tx.ChargeAtOnce(lua.CompileCost(body))
-		tx.Charge(tx.st.scripts.forgetSteps(tx.st.level))
+		tx.Charge(tx.st.scripts.ForgetSteps(tx.st.level))
 		if tx.Write {
-			tx.Allocate(codeBytes(body))
+			tx.Allocate(cache.CodeBytes(body))
 		}
 	}
 }
@@ -171,7 +172,7 @@ func scriptLoad(tx *Tx, args [][]byte) resp.Value {
 		return errs.OOM
 	}
 	tx.chargeCompile(sha, body)
-	if fail := tx.st.scripts.load(&tx.st.keys.Undo, sha, body, tx.scriptForm()); fail.IsError() {
+	if fail := tx.st.scripts.Load(&tx.st.keys.Undo, sha, body, tx.scriptForm()); fail.IsError() {
 		return fail
 	}
 	return resp.Str(sha)
@@ -183,7 +184,7 @@ func scriptKeep(tx *Tx, args [][]byte) resp.Value {
 	body := string(args[1])
 	sha := lua.Sum(body)
 	tx.chargeCompile(sha, body)
-	if _, err := tx.st.scripts.remember(&tx.st.keys.Undo, sha, body, false, tx.scriptForm()); err != nil {
+	if _, err := tx.st.scripts.Remember(&tx.st.keys.Undo, sha, body, false, tx.scriptForm()); err != nil {
 		return resp.Err(err.Error())
 	}
 	return resp.OK
@@ -194,7 +195,7 @@ func scriptExists(tx *Tx, args [][]byte) resp.Value {
 	found := resp.List()
 	for _, sha := range args[2:] {
 		n := int64(0)
-		if _, ok := tx.st.scripts.body(strings.ToLower(string(sha))); ok {
+		if _, ok := tx.st.scripts.Body(strings.ToLower(string(sha))); ok {
 			n = 1
 		}
 		found.Elems = append(found.Elems, resp.Int(n))
@@ -203,7 +204,7 @@ func scriptExists(tx *Tx, args [][]byte) resp.Value {
 }
 
 func scriptShow(tx *Tx, args [][]byte) resp.Value {
-	body, ok := tx.st.scripts.body(strings.ToLower(string(args[2])))
+	body, ok := tx.st.scripts.Body(strings.ToLower(string(args[2])))
 	if !ok {
 		return errNoScript
 	}
@@ -216,10 +217,10 @@ func scriptReads(tx *Tx, args [][]byte) resp.Value {
 	what := string(args[2])
 	switch string(args[1]) {
 	case "FCALL":
-		f, ok := tx.st.functions.find(what)
+		f, ok := tx.st.functions.Find(what)
 		return truth(ok && f.Flags&lua.NoWrites != 0)
 	case "EVALSHA":
-		what, _ = tx.st.scripts.body(strings.ToLower(what))
+		what, _ = tx.st.scripts.Body(strings.ToLower(what))
 	}
 	return truth(lua.Reads(what))
 }
@@ -230,6 +231,8 @@ func scriptFlush(tx *Tx, args [][]byte) resp.Value {
 	}
 	old := tx.st.scripts
 	tx.st.keys.Undo.OnUndo(func() { tx.st.scripts = old })
-	tx.st.scripts = scripts{}
+	tx.st.scripts = cache.Scripts{}
 	return resp.OK
 }
+
+func (tx *Tx) scriptForm() lua.Form { return cache.FormAt(tx.st.level, tx.Bounded()) }

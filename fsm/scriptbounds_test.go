@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/test/transcript"
 )
@@ -154,25 +155,25 @@ func TestScriptsAreBounded(t *testing.T) {
 	count := func(want int) {
 		t.Helper()
 		n := 0
-		for _, s := range m.st.scripts.bySHA {
-			n += codeBytes(s.body)
+		for _, s := range m.st.scripts.BySHA {
+			n += cache.CodeBytes(s.Body)
 		}
-		if n != m.st.scripts.bytes || m.st.Bytes() != int64(n+m.st.functions.bytes) || n > maxScriptBytes {
-			t.Errorf("%d bytes are counted, %d remembered", m.st.scripts.bytes, n)
+		if n != m.st.scripts.Bytes || m.st.Bytes() != int64(n+m.st.functions.Bytes) || n > cache.MaxBytes {
+			t.Errorf("%d bytes are counted, %d remembered", m.st.scripts.Bytes, n)
 		}
 		if got := restarted(t, m.st); got.Bytes() != m.st.Bytes() {
 			t.Errorf("%d bytes after a restart, %d before", got.Bytes(), m.st.Bytes())
 		}
-		if len(m.st.scripts.bySHA) != want {
-			t.Errorf("%d scripts are remembered, want %d", len(m.st.scripts.bySHA), want)
+		if len(m.st.scripts.BySHA) != want {
+			t.Errorf("%d scripts are remembered, want %d", len(m.st.scripts.BySHA), want)
 		}
 	}
 	script := func(i int) string { return fmt.Sprintf("return %d --%s", i, strings.Repeat("x", 100_000)) }
-	each := codeBytes(script(10))
+	each := cache.CodeBytes(script(10))
 	for i := range 30 {
 		m.do(1, "EVAL", script(i+10), "0")
 	}
-	count(maxScriptBytes / each)
+	count(cache.MaxBytes / each)
 	if v := m.do(1, "EVALSHA", lua.Sum(script(10)), "0"); !v.IsError() {
 		t.Errorf("got %v", v)
 	}
@@ -181,11 +182,11 @@ func TestScriptsAreBounded(t *testing.T) {
 		v := m.doSub(1, "SCRIPT|LOAD", script(i+100))
 		if !v.IsError() {
 			loaded++
-		} else if v.Str != errScriptsFull.Str {
+		} else if v.Str != cache.ErrScriptsFull.Str {
 			t.Fatalf("got %v", v)
 		}
 	}
-	if loaded != maxScriptBytes/each {
+	if loaded != cache.MaxBytes/each {
 		t.Errorf("%d were loaded", loaded)
 	}
 	count(loaded)
@@ -211,7 +212,7 @@ func TestLibrariesAreBounded(t *testing.T) {
 			t.Fatalf("got %v", v)
 		}
 	}
-	if loaded < 15 || loaded > 25 || m.st.Bytes() != int64(m.st.functions.bytes) || m.st.functions.bytes > maxScriptBytes {
+	if loaded < 15 || loaded > 25 || m.st.Bytes() != int64(m.st.functions.Bytes) || m.st.functions.Bytes > cache.MaxBytes {
 		t.Errorf("%d were loaded, %d bytes", loaded, m.st.Bytes())
 	}
 	if got := restarted(t, m.st); got.Bytes() != m.st.Bytes() {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -20,15 +21,15 @@ func TestScriptsAreForgotten(t *testing.T) {
 	m.doSub(1, "SCRIPT|LOAD", "return 'loaded'")
 	m.do(1, "EVAL", "return 'promoted'", "0")
 	m.doSub(1, "SCRIPT|LOAD", "return 'promoted'")
-	for i := range maxEvaluated {
+	for i := range cache.MaxEvaluated {
 		m.do(1, "EVAL", script(i), "0")
 	}
 	m.do(1, "EVALSHA", lua.Sum(script(0)), "0") // used: it stays
 	m.st = restored(t, m.st)
-	m.do(1, "EVAL", script(maxEvaluated), "0")
+	m.do(1, "EVAL", script(cache.MaxEvaluated), "0")
 	for s, want := range map[string]bool{
 		"return 'loaded'": true, "return 'promoted'": true, script(0): true, script(1): false, script(2): true,
-		script(maxEvaluated): true,
+		script(cache.MaxEvaluated): true,
 	} {
 		if exists(s) != want {
 			t.Errorf("%s: remembered %v", s, !want)

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/lua"
 )
 
@@ -40,16 +41,16 @@ func (k *scriptKeeper) keep(args [][]byte) {
 	}
 	body := string(source)
 	sha := lua.Sum(body)
-	if _, known := s.scripts.body(sha); !known {
-		steps := lua.CompileCost(body) + s.scripts.forgetSteps(s.level)
+	if _, known := s.scripts.Body(sha); !known {
+		steps := lua.CompileCost(body) + s.scripts.ForgetSteps(s.level)
 		if steps > k.meter.Left() {
 			return
 		}
 		k.meter.Spend(steps)
 	}
 	if load {
-		s.scripts.load(&s.keys.Undo, sha, body, formAt(s.level, true))
+		s.scripts.Load(&s.keys.Undo, sha, body, cache.FormAt(s.level, true))
 	} else {
-		_, _ = s.scripts.remember(&s.keys.Undo, sha, body, false, formAt(s.level, true))
+		_, _ = s.scripts.Remember(&s.keys.Undo, sha, body, false, cache.FormAt(s.level, true))
 	}
 }

@@ -276,8 +276,8 @@ func TestRefusalInAPipeline(t *testing.T) {
 		if want := []string{"b", c.refusal, "c", c.refusal, "d"}; fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if len(c.steady.scripts.bySHA) != 1 || c.steady.Overruns() != 0 || c.steady.shortage.Returns != 4 {
-			t.Errorf("%d scripts, %d overruns, %+v", len(c.steady.scripts.bySHA), c.steady.Overruns(), c.steady.shortage)
+		if len(c.steady.scripts.BySHA) != 1 || c.steady.Overruns() != 0 || c.steady.shortage.Returns != 4 {
+			t.Errorf("%d scripts, %d overruns, %+v", len(c.steady.scripts.BySHA), c.steady.Overruns(), c.steady.shortage)
 		}
 	})
 }

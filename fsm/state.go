@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
+	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -25,8 +26,8 @@ type State struct {
 	sweep       sweep
 	level       uint64 // of the cluster, see level.go
 	origins     map[uint64]origin
-	scripts     scripts
-	functions   functions
+	scripts     cache.Scripts
+	functions   cache.Libraries
 	settings    *settings.Settings
 	users       *acl.Users
 	loading     *loading         // a state that is being loaded; nil for none
@@ -233,8 +234,8 @@ type Frozen struct {
 	keys       keyspace.View
 	now        int64
 	origins    map[uint64]origin
-	scripts    scripts
-	functions  functions
+	scripts    cache.Scripts
+	functions  cache.Libraries
 	settings   *settings.Settings
 	users      *acl.Users
 	loading    *loading
@@ -252,7 +253,7 @@ type Frozen struct {
 func (s *State) Freeze() *Frozen {
 	s.window.end(s)
 	return &Frozen{
-		keys: s.keys.Freeze(), now: s.now, origins: maps.Clone(s.origins), scripts: s.scripts.clone(),
+		keys: s.keys.Freeze(), now: s.now, origins: maps.Clone(s.origins), scripts: s.scripts.Clone(),
 		functions: s.functions, settings: s.settings, users: s.users, loading: s.loading.clone(), large: s.large, deliveries: s.deliveries,
 		level: s.level, skipped: s.skipped, shortage: s.shortage, feed: s.feed, link: s.link,
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
+	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 )
@@ -42,7 +43,7 @@ type savepoint struct {
 	keys       keyspace.Savepoint
 	now        int64
 	level      uint64
-	functions  functions
+	functions  cache.Libraries
 	settings   *settings.Settings
 	users      *acl.Users
 	loading    *loading
