@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
@@ -85,13 +86,9 @@ func TestEveryFlushIsAnAction(t *testing.T) {
 	harmless := []string{"SCRIPT|FLUSH", "SIMPLEDB|LFLUSH"} // a cache, and one key
 	for _, c := range Commands() {
 		changes := c.Flags&spec.Admin != 0 && c.Flags&spec.Internal == 0 || strings.Contains(c.Name, "FLUSH")
-		if changes && describers[c.Name] == nil && !slices.Contains(harmless, c.Name) {
-			t.Errorf("%s is not in describers", c.Name)
+		if changes && exec.HandlerOf(c).Describe == nil && !slices.Contains(harmless, c.Name) {
+			t.Errorf("%s has no Describe", c.Name)
 		}
 	}
-	for name := range describers {
-		if Lookup(name) == nil {
-			t.Errorf("describers has %s, which is no command", name)
-		}
-	}
+
 }

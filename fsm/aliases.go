@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -86,4 +87,64 @@ const (
 	LinkUp         = replication.LinkUp
 	LinkPaused     = replication.LinkPaused
 	LinkStopped    = replication.LinkStopped
+)
+
+// A Command is a row of the table with the function that runs it.
+type Command = exec.Command
+
+// An Origin is one run of a node: a process on a data directory.
+type Origin = exec.Origin
+
+// An Action is a change that operators must be able to trace: a flush, a restore, or a change of users, settings
+// or the link.
+type Action = exec.Action
+
+// A Signal names a list, sorted set or stream that was created or changed, so a blocked client may find there what
+// it waits for.
+type Signal = exec.Signal
+
+// A Flow says how a command changed the length of a list, sorted set or stream, in any of which libraries keep
+// jobs.
+type Flow = exec.Flow
+
+// A Panic is a bug of trivet that ended a command without effect.
+type Panic = exec.Panic
+
+// A Refused is a call that a script's user was denied, for ACL LOG.
+type Refused = exec.Refused
+
+// Lookups count the keys that a read found and missed.
+type Lookups = exec.Lookups
+
+// Calls count the commands that scripts have called, for the statistics of the node whose clients ran them.
+type Calls = exec.Calls
+
+// A CallCount has the calls of one command.
+type CallCount = exec.CallCount
+
+// A Wait is what a blocking command waits for: an element in one of the keys.
+type Wait = exec.Wait
+
+// A WaitKind is a kind of value that can be waited for.
+type WaitKind = exec.WaitKind
+
+// ErrReadOnly is the reply to a write while the cluster follows a primary.
+var ErrReadOnly = exec.ErrReadOnly
+
+// RunsScript reports whether a command runs a script.
+func RunsScript(c *Command) bool { return exec.RunsScript(c) }
+
+// Fingerprint returns a hash of a command's arguments after its name.
+func Fingerprint(args [][]byte) uint64 { return exec.Fingerprint(args) }
+
+// A Tx is the context of a command. Its fields and methods are for trivet's own commands, and may change.
+type Tx = exec.Tx
+
+// The kinds that can be waited for.
+const (
+	WaitNone   = exec.WaitNone
+	WaitList   = exec.WaitList
+	WaitZSet   = exec.WaitZSet
+	WaitStream = exec.WaitStream
+	WaitGroup  = exec.WaitGroup
 )

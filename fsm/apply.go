@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
@@ -53,20 +54,20 @@ const enoughReplies = limits.MaxReply / 4
 // the others.
 func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 	defer catchStorageFault(&err)
-	if !level.Bounds.On(s.level) {
+	if !level.Bounds.On(s.store.Level) {
 		return s.applyEntry(&applying{}, index, e)
 	}
 	s.window.begin(s)
-	before := s.mark()
-	before.effects = replication.Mark{} // each entry begins them anew
+	before := s.store.Mark()
+	before.Effects = replication.Mark{} // each entry begins them anew
 	first := &applying{guarded: true}
 	results, err := s.applyEntry(first, index, e)
 	if err != errAgain {
 		s.window.add(s, index, e, first.spent)
 		return results, err
 	}
-	s.dropOutbox(before)
-	s.calls = Calls{}
+	s.store.DropOutbox(before)
+	s.store.Calls = exec.Calls{}
 	if err := s.window.replay(s); err != nil {
 		return nil, err
 	}
@@ -78,29 +79,25 @@ func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 // due is removed before the first command, so that all batches see the same keys. A new
 // level holds from the next entry on.
 func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error) {
-	s.keys.Index = index
-	s.now = max(s.now, e.Time)
-	s.effects.Begin(&s.feed, s.now, settings.NodeMemoryOf(s.settings))
+	s.store.Keys.Index = index
+	s.store.Now = max(s.store.Now, e.Time)
+	s.store.Recorder.Begin(&s.store.Feed, s.store.Now, settings.NodeMemoryOf(s.store.Settings))
 	s.removeDue()
-	s.bytesBefore, s.pinnedBefore = int(s.Bytes()), s.keys.Pinned()
-	s.keys.BeginEntry()
-	if level.Shortages.On(s.level) {
-		s.shortage.Update((*gauges)(s), s.now)
-	}
+	s.store.BeginEntry()
 	s.forgetLoading()
-	s.forgetLarge()
-	a.chance = newChance(e.Seed)
+	forgetLarge(&s.store)
+	a.rand = exec.NewPRNG(e.Seed)
 	results, err := s.applyBatches(a, e.Batches)
 	s.steps = a.spent
 	if err == nil {
 		s.keepUp()
-		s.excuseLarge(a.spent)
-		s.effects.End(&s.feed, &s.link)
+		excuseLarge(&s.store, a.spent)
+		s.store.Recorder.End(&s.store.Feed, &s.store.Link)
 	}
 	if err != errAgain {
 		s.raise()
 	}
-	s.pinnedBefore = s.keys.Pinned()
+	s.store.EndEntry()
 	return results, err
 }
 
@@ -110,26 +107,26 @@ var errAgain = errors.New("the entry is to be applied with savepoints")
 
 // applying is the progress of one entry.
 type applying struct {
-	chance  *chance
-	guarded bool    // limits apply, and panics end commands only
-	begun   int     // commands and transactions so far
-	broken  *broken // set if the entry is applied again: then each command has a savepoint
-	spent   int     // steps
-	replied int     // bytes of replies to the current batch
-	calls   *Calls  // counts calls by the batch's scripts; nil if another node sent it
+	rand    *exec.PRNG
+	guarded bool        // limits apply, and panics end commands only
+	begun   int         // commands and transactions so far
+	broken  *broken     // set if the entry is applied again: then each command has a savepoint
+	spent   int         // steps
+	replied int         // bytes of replies to the current batch
+	calls   *exec.Calls // counts calls by the batch's scripts; nil if another node sent it
 }
 
 // broken is the command or transaction that made the entry start again. It is not run
 // again, since it would end the same way.
 type broken struct {
 	at             int // its number by applying.begun
-	command        *Command
+	command        *exec.Command
 	why            any // an overrun, a rejection or a Panic
 	spent, replied int
 }
 
 // breaks records the broken command and returns errAgain.
-func (a *applying) breaks(c *Command, why any, tx *Tx) error {
+func (a *applying) breaks(c *exec.Command, why any, tx *exec.Tx) error {
 	a.broken = &broken{a.begun, c, why, tx.Meter.Spent(), tx.Replied}
 	return errAgain
 }
@@ -156,7 +153,7 @@ func (s *State) applyBatches(a *applying, batches []Batch) ([]Result, error) {
 			return nil, err
 		}
 		if err != nil {
-			return nil, fmt.Errorf("entry %d: %w", s.keys.Index, err)
+			return nil, fmt.Errorf("entry %d: %w", s.store.Keys.Index, err)
 		}
 		results[i] = r
 	}
@@ -167,22 +164,22 @@ func (s *State) applyBatches(a *applying, batches []Batch) ([]Result, error) {
 // the origin has gone on without it. The record decides before the room in the entry
 // does: a batch that was applied must get its replies.
 func (s *State) applyBatch(a *applying, b *Batch) (Result, error) {
-	o, known := s.origins[b.Origin.ID]
+	o, known := s.store.Origins[b.Origin.ID]
 	switch {
-	case b.Origin.Life == o.life && b.Seq == o.seq:
-		return Result{Outcome: Replayed, Replies: o.replies}, nil
-	case b.Origin.Life < o.life, b.Origin.Life == o.life && b.Seq < o.seq:
+	case b.Origin.Life == o.Life && b.Seq == o.Seq:
+		return Result{Outcome: Replayed, Replies: o.Replies}, nil
+	case b.Origin.Life < o.Life, b.Origin.Life == o.Life && b.Seq < o.Seq:
 		return Result{Outcome: Superseded}, nil
 	}
 	if a.full() {
 		return Result{Outcome: Deferred}, nil
 	}
-	if b.Origin.Life > o.life && len(s.large) > 0 {
-		s.dropLarge(b.Origin.ID)
+	if b.Origin.Life > o.Life && len(s.store.Large) > 0 {
+		dropLarge(&s.store, b.Origin.ID)
 	}
 	a.replied, a.calls = 0, nil
-	if b.Origin == s.own {
-		a.calls = &s.calls
+	if b.Origin == s.store.Self {
+		a.calls = &s.store.Calls
 	}
 	replies, err := s.applyGroups(a, b)
 	if err != nil {
@@ -191,15 +188,15 @@ func (s *State) applyBatch(a *applying, b *Batch) (Result, error) {
 	// The undo window may be rolled back to before this entry, and the record must go with
 	// it.
 	if a.guarded && a.broken == nil {
-		s.keys.Undo.OnUndo(func() {
+		s.store.Keys.Undo.OnUndo(func() {
 			if known {
-				s.origins[b.Origin.ID] = o
+				s.store.Origins[b.Origin.ID] = o
 			} else {
-				delete(s.origins, b.Origin.ID)
+				delete(s.store.Origins, b.Origin.ID)
 			}
 		})
 	}
-	s.origins[b.Origin.ID] = origin{b.Origin.Life, b.Seq, replies}
+	s.store.Origins[b.Origin.ID] = exec.LastBatch{Life: b.Origin.Life, Seq: b.Seq, Replies: replies}
 	return Result{Applied, replies}, nil
 }
 
@@ -213,25 +210,25 @@ func likelyCommands(before, bytesBefore, bytesLeft int) int {
 // applyGroups applies the groups of a batch until the entry is full.
 func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err error) {
 	d := decoder{b: b.Body}
-	tx := s.newTx(true)
-	tx.chance, tx.batch, tx.calls, tx.Progress = a.chance, b, a.calls, s.progress
-	for cold := len(d.b); len(d.b) > 0 && d.err == nil; tx.group++ {
+	tx := s.store.NewTx(true)
+	tx.Rand, tx.Origin, tx.Seq, tx.Calls, tx.Progress = a.rand, b.Origin, b.Seq, a.calls, s.progress
+	for cold := len(d.b); len(d.b) > 0 && d.err == nil; tx.Group++ {
 		if len(d.b) <= cold {
 			cold = len(d.b) - s.prefetch(d.b)
 		}
-		head, n := d.group(s.level)
+		head, n := d.group(s.store.Level)
 		if d.err != nil {
 			break
 		}
 		if a.full() {
 			return replies, nil
 		}
-		tx.db, tx.WorkLimit, tx.skip, tx.woken, tx.admitted = head.db, head.workLimit, false, false, false
-		tx.worker = head.worker
+		tx.DB, tx.WorkLimit, tx.Skip, tx.Woken, tx.Admitted = head.db, head.workLimit, false, false, false
+		tx.Worker = head.worker
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
 		}
-		tx.place = len(replies)
+		tx.Place = len(replies)
 		if head.atomic {
 			more, err := s.applyAtomic(a, tx, &d, n)
 			if err != nil {
@@ -251,13 +248,13 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 // applyEach applies the commands of a group that is not atomic and appends their replies.
 // Whole is false if the entry was full before the end. Commands such as TX|WATCH and
 // TX|WOKEN concern the rest of their group, so it is not cut behind them.
-func (s *State) applyEach(a *applying, tx *Tx, d *decoder, n uint64, replies []resp.Value) (_ []resp.Value, whole bool, err error) {
+func (s *State) applyEach(a *applying, tx *exec.Tx, d *decoder, n uint64, replies []resp.Value) (_ []resp.Value, whole bool, err error) {
 	for ; n > 0 && d.err == nil; n-- {
-		if a.full() && !tx.skip && !tx.woken && !tx.admitted {
+		if a.full() && !tx.Skip && !tx.Woken && !tx.Admitted {
 			return replies, false, nil
 		}
-		if tx.place = len(replies); tx.large {
-			tx.place = -1
+		if tx.Place = len(replies); tx.Large != nil {
+			tx.Place = -1
 		}
 		replies = append(replies, resp.Value{})
 		if err := s.applyAlone(a, tx, d, &replies[len(replies)-1]); err != nil {
@@ -273,7 +270,7 @@ func (s *State) applyEach(a *applying, tx *Tx, d *decoder, n uint64, replies []r
 // If it fails and has written nothing, only its messages are dropped. If it has written
 // something, the entry begins again (errAgain). The second time there is a savepoint to
 // return to.
-func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) error {
+func (s *State) applyAlone(a *applying, tx *exec.Tx, d *decoder, reply *resp.Value) error {
 	c, err := s.command(d)
 	if err != nil {
 		return err
@@ -282,7 +279,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		tx.Meter = cost.Unlimited()
 		return s.applyCommand(tx, c, reply)
 	}
-	if c == largeRun && !tx.large {
+	if c == largeRun && tx.Large == nil {
 		*reply, err = s.runLarge(a, tx)
 		return err
 	}
@@ -290,46 +287,46 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		*reply = s.endedAlone(a, c, b.why)
 		return nil
 	}
-	short := s.shortage.Active()
+	short := s.store.Shortage.Active()
 	if short {
-		if !tx.skip && s.shortage.TurnsAway(c.Row, s.argv, tx.worker) {
-			*reply = s.shortage.Refusal()
+		if !tx.Skip && s.store.Shortage.TurnsAway(c.Row, s.argv, tx.Worker) {
+			*reply = s.store.Shortage.Refusal()
 			return nil
 		}
-		tx.activity = s.shortage.Begin((*gauges)(s), c.Flags&spec.DenyOOM != 0)
+		tx.BeginActivity(c.Flags&spec.DenyOOM != 0)
 	}
-	db, skip, woken, admitted := tx.db, tx.skip, tx.woken, tx.admitted // what outlasts a command
-	before := s.mark()
+	db, skip, woken, admitted := tx.DB, tx.Skip, tx.Woken, tx.Admitted // what outlasts a command
+	before := s.store.Mark()
 	tx.BeginRequest()
-	var start *savepoint
+	var start *exec.Savepoint
 	if a.broken != nil {
-		p := s.save()
+		p := s.store.Save()
 		start = &p
 	}
 	why, err := s.guard(tx, c, reply)
 	if short && why == nil {
-		why = s.shortage.Judge((*gauges)(s), &tx.activity, tx.worker, s.now)
+		why = tx.Judge()
 	}
 	a.spent += tx.Meter.Spent()
 	a.replied += tx.Replied
 	if why == nil || err != nil {
-		s.effects.Seal(before.effects)
+		s.store.Recorder.Seal(before.Effects)
 		return err
 	}
 	switch {
 	case start != nil:
-		s.rollback(start)
-	case s.keys.Undo.Wrote(before.undo):
+		s.store.Rollback(start)
+	case s.store.Wrote(before):
 		return a.breaks(c, why, tx)
 	}
-	s.dropOutbox(before)
-	tx.db, tx.skip, tx.woken, tx.admitted = db, skip, woken, admitted
+	s.store.DropOutbox(before)
+	tx.DB, tx.Skip, tx.Woken, tx.Admitted = db, skip, woken, admitted
 	*reply = s.endedAlone(a, c, why)
 	return nil
 }
 
 // endedAlone returns the reply to the command in argv, which was ended and rolled back.
-func (s *State) endedAlone(a *applying, c *Command, why any) resp.Value {
+func (s *State) endedAlone(a *applying, c *exec.Command, why any) resp.Value {
 	keeper := s.scriptKeeper()
 	keeper.keep(s.argv)
 	a.spent += keeper.meter.Spent()
@@ -338,7 +335,7 @@ func (s *State) endedAlone(a *applying, c *Command, why any) resp.Value {
 
 // applyAtomic applies all commands of an atomic group, or none. Its commands share one
 // limit of work and of replies.
-func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies []resp.Value, err error) {
+func (s *State) applyAtomic(a *applying, tx *exec.Tx, d *decoder, n uint64) (replies []resp.Value, err error) {
 	all := *d
 	if b := a.begin(); b != nil {
 		return s.aborted(a, d, n, b.command, b.why)
@@ -348,13 +345,13 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		a.spent += tx.Meter.Spent()
 		a.replied += tx.Replied
 	}()
-	first, short, effects := tx.place, s.shortage.Active(), s.effects.Mark()
+	first, short, effects := tx.Place, s.store.Shortage.Active(), s.store.Recorder.Mark()
 	if short {
-		tx.activity = s.shortage.Begin((*gauges)(s), false)
+		tx.BeginActivity(false)
 	}
-	var start savepoint
+	var start exec.Savepoint
 	if a.broken != nil {
-		start = s.save()
+		start = s.store.Save()
 	}
 	for left := n; left > 0; left-- {
 		c, err := s.command(d)
@@ -362,7 +359,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 			return nil, err
 		}
 		if first >= 0 {
-			tx.place = first + len(replies)
+			tx.Place = first + len(replies)
 		}
 		var v resp.Value
 		why, err := s.guard(tx, c, &v)
@@ -370,7 +367,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 			return nil, err
 		}
 		if short && why == nil && left == 1 {
-			why = s.shortage.Judge((*gauges)(s), &tx.activity, tx.worker, s.now)
+			why = tx.Judge()
 		}
 		switch {
 		case why == nil:
@@ -378,19 +375,19 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		case a.broken == nil:
 			return nil, a.breaks(c, why, tx)
 		default:
-			s.rollback(&start)
-			s.dropOutbox(start.mark)
+			s.store.Rollback(&start)
+			s.store.DropOutbox(start.Mark)
 			*d = all
 			return s.aborted(a, d, n, c, why)
 		}
 	}
-	s.effects.Seal(effects)
+	s.store.Recorder.Seal(effects)
 	return replies, d.err
 }
 
 // aborted returns the replies to the n commands of a transaction that c ended, and that was rolled
 // back. It reads them all from d.
-func (s *State) aborted(a *applying, d *decoder, n uint64, c *Command, why any) ([]resp.Value, error) {
+func (s *State) aborted(a *applying, d *decoder, n uint64, c *exec.Command, why any) ([]resp.Value, error) {
 	v := resp.Err(ExecAbort + s.ended(c, why).Str)
 	keeper := s.scriptKeeper()
 	for left := n; left > 0 && d.err == nil; left-- {
@@ -416,7 +413,7 @@ func (s *State) arguments(d *decoder) {
 }
 
 // command reads the next command into argv and returns its row.
-func (s *State) command(d *decoder) (*Command, error) {
+func (s *State) command(d *decoder) (*exec.Command, error) {
 	s.arguments(d)
 	if d.err == nil && len(s.argv) == 0 {
 		d.fail()
@@ -425,7 +422,7 @@ func (s *State) command(d *decoder) (*Command, error) {
 		return nil, d.err
 	}
 	if s.previous == nil || s.previous.Name != string(s.argv[0]) {
-		s.previous = table[string(s.argv[0])]
+		s.previous = exec.Lookup(string(s.argv[0]))
 	}
 	c := s.previous
 	if c == nil {
@@ -438,26 +435,26 @@ func (s *State) command(d *decoder) (*Command, error) {
 }
 
 // applyCommand runs the command in argv.
-func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
-	if tx.skip {
+func (s *State) applyCommand(tx *exec.Tx, c *exec.Command, reply *resp.Value) error {
+	if tx.Skip {
 		*reply = resp.Value{Kind: resp.NullArray}
 		return nil
 	}
 	s.reclaim(&tx.Budget)
-	if tx.refuses(c) {
+	if c.Flags&spec.DenyOOM != 0 && tx.Full() {
 		*reply = errs.OOM
 		return nil
 	}
-	tx.typed, tx.reads = s.typed, c.Flags&spec.Read != 0
-	if s.readsWanted != nil {
-		tx.onRead = s.readListener(tx)
+	tx.Args, tx.Typed, tx.Reads = s.argv, s.typed, c.Flags&spec.Read != 0
+	if s.store.ReadsWanted != nil {
+		tx.OnRead = tx.ReadListener()
 	}
-	*reply = tx.call(c, s.argv)
-	tx.noteReads(c, s.argv)
-	if s.shortage.Active() {
-		tx.activity.Add(s.keys.Changes(), c.Row, s.argv, reply)
+	*reply = tx.Call(c, s.argv)
+	tx.NoteReads(c, s.argv)
+	if s.store.Shortage.Active() {
+		tx.Activity.Add(s.store.Keys.Changes(), c.Row, s.argv, reply)
 	}
-	s.measure()
-	s.keys.EvictLoaded()
-	return tx.fault
+	s.store.Measure()
+	s.store.Keys.EvictLoaded()
+	return tx.Fault
 }

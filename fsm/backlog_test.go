@@ -158,7 +158,7 @@ func TestBacklog(t *testing.T) {
 func TestRolledBackScriptsStayKnown(t *testing.T) {
 	const endless, before, after, loaded = "while true do end", "return 1", "return 2", "return 3"
 	known := func(m *machine, script string) bool {
-		_, ok := m.st.scripts.Body(lua.Sum(script))
+		_, ok := m.st.store.Scripts.Body(lua.Sum(script))
 		return ok
 	}
 	for level, want := range map[uint64]bool{LevelAnswers: false, LevelBacklog: true} {

@@ -92,7 +92,7 @@ func BenchmarkFreeze(b *testing.B) {
 	})
 	b.Run("batch after", func(b *testing.B) {
 		body := setBatch(5, 64, 1_000_000)
-		seq := s.keys.Index + 1<<30
+		seq := s.store.Keys.Index + 1<<30
 		for b.Loop() {
 			s.Freeze()
 			seq++

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -218,7 +219,7 @@ func (f *fieldBytes) load(b []byte, at int) {
 }
 
 // store writes b at an offset.
-func (f *fieldBytes) store(tx *Tx, b []byte, at int) {
+func (f *fieldBytes) store(tx *exec.Tx, b []byte, at int) {
 	for len(b) > 0 {
 		number := at / value.PartSize
 		p := f.part(number)
@@ -241,7 +242,7 @@ func (f *fieldBytes) store(tx *Tx, b []byte, at int) {
 }
 
 // write stores n at a bit offset.
-func (t fieldType) write(tx *Tx, f *fieldBytes, at, n int64) {
+func (t fieldType) write(tx *exec.Tx, f *fieldBytes, at, n int64) {
 	var raw [maxField]byte
 	b := raw[:int(at&7+int64(t.width)+7)>>3]
 	f.load(b, int(at>>3))
@@ -257,7 +258,7 @@ func (t fieldType) write(tx *Tx, f *fieldBytes, at, n int64) {
 }
 
 // run performs the operation and returns its reply and whether the field has changed.
-func (op *fieldOp) run(tx *Tx, f *fieldBytes) (reply resp.Value, changed bool) {
+func (op *fieldOp) run(tx *exec.Tx, f *fieldBytes) (reply resp.Value, changed bool) {
 	old := op.read(f, op.at)
 	if op.verb == 'G' {
 		return resp.Int(old), false
@@ -277,14 +278,14 @@ func (op *fieldOp) run(tx *Tx, f *fieldBytes) (reply resp.Value, changed bool) {
 	return resp.Int(shown), sum != old
 }
 
-func bitField(tx *Tx, args [][]byte) resp.Value { return runFields(tx, args, false) }
+func bitField(tx *exec.Tx, args [][]byte) resp.Value { return runFields(tx, args, false) }
 
-func bitFieldRO(tx *Tx, args [][]byte) resp.Value { return runFields(tx, args, true) }
+func bitFieldRO(tx *exec.Tx, args [][]byte) resp.Value { return runFields(tx, args, true) }
 
 // runFields runs BITFIELD. It copies each part at most once, however many operations there
 // are. A write extends the string to the end of its field even if the number does not fit,
 // as in Redis.
-func runFields(tx *Tx, args [][]byte, readOnly bool) resp.Value {
+func runFields(tx *exec.Tx, args [][]byte, readOnly bool) resp.Value {
 	tx.Charge(cost.Times(len(args), fieldSteps))
 	ops, fail := parseFieldOps(args[2:])
 	if fail.IsError() {
@@ -300,7 +301,7 @@ func runFields(tx *Tx, args [][]byte, readOnly bool) resp.Value {
 		return errFieldRO
 	}
 	if end == 0 {
-		tx.missing(args[1])
+		tx.Missing(args[1])
 	}
 	t, _, fail := textAt(tx, args[1])
 	if fail.IsError() {
@@ -319,13 +320,13 @@ func runFields(tx *Tx, args [][]byte, readOnly bool) resp.Value {
 	}
 	f.keep(tx, args[1])
 	if wrote {
-		tx.notify(notify.String, "setbit", args[1])
+		tx.Notify(notify.String, "setbit", args[1])
 	}
 	return resp.List(replies...)
 }
 
 // keep stores the string if it has changed.
-func (f *fieldBytes) keep(tx *Tx, key []byte) {
+func (f *fieldBytes) keep(tx *exec.Tx, key []byte) {
 	changed := f.parts[:0]
 	for _, p := range f.parts {
 		if !f.t.Holds(p.b, p.number*value.PartSize) {
@@ -333,9 +334,9 @@ func (f *fieldBytes) keep(tx *Tx, key []byte) {
 		}
 	}
 	if f.size > f.t.Len() {
-		tx.patch(key, tx.get(key), f.size, nil)
+		patchText(tx, key, tx.Get(key), f.size, nil)
 	}
 	for _, p := range changed {
-		tx.patch(key, tx.get(key), p.number*value.PartSize, p.b)
+		patchText(tx, key, tx.Get(key), p.number*value.PartSize, p.b)
 	}
 }

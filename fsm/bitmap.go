@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -13,17 +14,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// Bitmaps are strings. Bit 0 is the highest of the first byte, as in Redis.
-var bitmapCode = code{
-	"SETBIT":      setBit,
-	"GETBIT":      getBit,
-	"BITCOUNT":    bitCount,
-	"BITPOS":      bitPos,
-	"BITOP":       bitOp,
-	"BITFIELD":    bitField,
-	"BITFIELD_RO": bitFieldRO,
-}
 
 var (
 	errBitOffset   = resp.Err("ERR bit offset is not an integer or out of range")
@@ -54,7 +44,7 @@ func parseBitOffset(arg []byte, width int64) (int64, bool) {
 
 // setBit does not count as a change of the key if the bit has the value already, as in
 // Redis.
-func setBit(tx *Tx, args [][]byte) resp.Value {
+func setBit(tx *exec.Tx, args [][]byte) resp.Value {
 	at, ok := parseBitOffset(args[2], 0)
 	if !ok {
 		return errBitOffset
@@ -63,7 +53,7 @@ func setBit(tx *Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errBitValue
 	}
-	o := tx.get(args[1])
+	o := tx.Get(args[1])
 	if !keyspace.IsString(o) {
 		return errs.WrongType
 	}
@@ -80,8 +70,8 @@ func setBit(tx *Tx, args [][]byte) resp.Value {
 	if b &^= mask; bit {
 		b |= mask
 	}
-	tx.patch(args[1], o, i, []byte{b})
-	tx.notify(notify.String, "setbit", args[1])
+	patchText(tx, args[1], o, i, []byte{b})
+	tx.Notify(notify.String, "setbit", args[1])
 	return bitReply(old)
 }
 
@@ -92,7 +82,7 @@ func bitReply(bit bool) resp.Value {
 	return resp.Int(0)
 }
 
-func getBit(tx *Tx, args [][]byte) resp.Value {
+func getBit(tx *exec.Tx, args [][]byte) resp.Value {
 	at, ok := parseBitOffset(args[2], 0)
 	if !ok {
 		return errBitOffset
@@ -148,7 +138,7 @@ func checkCountRange(args [][]byte) resp.Value {
 
 // bitCount checks its arguments before the key, as bitPos does. Below level 4, both check them
 // only if they need them.
-func bitCount(tx *Tx, args [][]byte) resp.Value {
+func bitCount(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail := checkCountRange(args[2:]); fail.IsError() && tx.Has(level.Redis8Arguments) {
 		return fail
 	}
@@ -159,7 +149,7 @@ func bitCount(tx *Tx, args [][]byte) resp.Value {
 	case !exists:
 		return resp.Int(0)
 	case len(args) == 2:
-		return resp.Int(tx.countBits(t, bitRange{0, int64(t.Len()) * 8}))
+		return resp.Int(countBits(tx, t, bitRange{0, int64(t.Len()) * 8}))
 	case len(args) != 4 && len(args) != 5:
 		return errs.Syntax
 	}
@@ -178,10 +168,10 @@ func bitCount(tx *Tx, args [][]byte) resp.Value {
 			return errs.Syntax
 		}
 	}
-	return resp.Int(tx.countBits(t, bitRangeOf(start, end, unit, t.Len())))
+	return resp.Int(countBits(tx, t, bitRangeOf(start, end, unit, t.Len())))
 }
 
-func (tx *Tx) countBits(t value.Text, r bitRange) int64 {
+func countBits(tx *exec.Tx, t value.Text, r bitRange) int64 {
 	tx.Charge(cost.Read(r.bytes()))
 	return r.count(t)
 }
@@ -258,7 +248,7 @@ func (r bitRange) find(t value.Text, bit bool) int64 {
 
 // bitPos looks for a 0 past the end, too, if no end was given: it replies with the first
 // bit behind the string then.
-func bitPos(tx *Tx, args [][]byte) resp.Value {
+func bitPos(tx *exec.Tx, args [][]byte) resp.Value {
 	n, ok := num.Parse(args[2])
 	switch {
 	case !ok:

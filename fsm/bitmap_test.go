@@ -135,7 +135,7 @@ func TestFieldSums(t *testing.T) {
 
 func TestFieldBytes(t *testing.T) {
 	g := newGenerator(t)
-	tx := NewState().newTx(false)
+	tx := NewState().store.NewTx(false)
 	for range 20_000 {
 		s := g.bytes(20)
 		f := &fieldBytes{t: value.TextOf(s), size: len(s)}
@@ -162,13 +162,13 @@ func TestBitmapsUnchanged(t *testing.T) {
 		return m.write(1, 0, Lookup(words[0]), bulks(words...), nil)
 	}
 	run("SETBIT", "b", "9", "1")
-	o := m.st.keys.DBs[0].Get([]byte("b"))
+	o := m.st.store.Keys.DBs[0].Get([]byte("b"))
 	rev := o.Rev
 	run("SETBIT", "b", "9", "1")
 	run("BITFIELD", "b", "GET", "u8", "0", "GET", "u8", "99")
 	run("BITFIELD", "b", "SET", "u8", "8", "64")
 	run("BITFIELD", "none", "GET", "u8", "0")
-	if now := m.st.keys.DBs[0].Get([]byte("b")); now.Rev != rev {
+	if now := m.st.store.Keys.DBs[0].Get([]byte("b")); now.Rev != rev {
 		t.Error("a command that changed nothing changed the object")
 	}
 	if m.st.Len(0) != 1 {
@@ -194,7 +194,7 @@ func BenchmarkSetBit(b *testing.B) {
 		b.Run(num.Format(int64(size)), func(b *testing.B) {
 			s := NewState()
 			tx := txOn(s, cost.Unlimited())
-			tx.put([]byte("b"), &keyspace.Object{Str: strings.Repeat("\x00", size)})
+			tx.Put([]byte("b"), &keyspace.Object{Str: strings.Repeat("\x00", size)})
 			bits := [][][]byte{bulks("SETBIT", "b", "4000", "1"), bulks("SETBIT", "b", "4000", "0")}
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {

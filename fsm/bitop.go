@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -15,7 +16,7 @@ import (
 
 var errBitNot = resp.Err("ERR BITOP NOT must be called with a single source key.")
 
-func bitOp(tx *Tx, args [][]byte) resp.Value {
+func bitOp(tx *exec.Tx, args [][]byte) resp.Value {
 	do := bitOperationOf(args[1])
 	switch {
 	case do == 0, do > bitNot && !tx.Has(level.BitOperators):
@@ -26,7 +27,7 @@ func bitOp(tx *Tx, args [][]byte) resp.Value {
 		return resp.Err("ERR BITOP " + bitOperations[do-1] + " must be called with at least two source keys.")
 	}
 	tx.Charge(cost.Times(len(args)-3, cost.Lookup))
-	tx.missing(args[3:]...)
+	tx.Missing(args[3:]...)
 	sources := make([]value.Text, 0, len(args)-3)
 	size := 0
 	for _, key := range args[3:] {
@@ -39,14 +40,14 @@ func bitOp(tx *Tx, args [][]byte) resp.Value {
 		size = max(size, t.Len())
 	}
 	if size == 0 {
-		if tx.remove(args[2]) {
-			tx.notifyDeleted(args[2])
+		if tx.Remove(args[2]) {
+			tx.NotifyDeleted(args[2])
 		}
 		return resp.Int(0)
 	}
 	tx.Charge(cost.Times(len(sources), cost.Read(size)) + cost.Made(size))
-	tx.put(args[2], &keyspace.Object{Str: combineBits(sources, size, do)})
-	tx.notify(notify.String, "set", args[2])
+	tx.Put(args[2], &keyspace.Object{Str: combineBits(sources, size, do)})
+	tx.Notify(notify.String, "set", args[2])
 	return resp.Int(int64(size))
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -36,13 +37,13 @@ func CheckBody(body []byte, level uint64) error {
 // check reads a command and reports what is wrong with it.
 func (d *decoder) check() error {
 	argc := d.uvarint()
-	var c *Command
+	var c *exec.Command
 	for i := uint64(0); i < argc && d.err == nil; i++ {
 		arg, typed := d.argument()
 		switch {
 		case d.err != nil:
 		case i == 0:
-			if c = table[string(arg)]; c == nil {
+			if c = exec.Lookup(string(arg)); c == nil {
 				return fmt.Errorf("unknown command %.64q", arg)
 			}
 		case typed:
@@ -81,7 +82,7 @@ func (d *decoder) name(names []string) []string {
 	for i := uint64(0); i < argc && d.err == nil; i++ {
 		switch arg, _ := d.argument(); {
 		case i != at || d.err != nil:
-		case wraps(arg) && at+2 < argc:
+		case exec.Wraps(arg) && at+2 < argc:
 			at += 2
 		case !slices.Contains(names, string(arg)):
 			names = append(names, string(arg))
@@ -89,9 +90,6 @@ func (d *decoder) name(names []string) []string {
 	}
 	return names
 }
-
-// wraps reports whether a command of that name runs the command that begins at its argument 2.
-func wraps(name []byte) bool { return string(name) == "TX|POP" || string(name) == "TX|AS" }
 
 // CountCommands returns the number of commands in a batch's body.
 func CountCommands(body []byte) int {
@@ -134,7 +132,7 @@ func (d *decoder) pushes(found []Push, db int, commands uint64) []Push {
 	for ; commands > 0 && d.err == nil; commands-- {
 		args := d.uvarint()
 		name := d.bytes(d.uvarint() >> 1)
-		c := table[string(name)]
+		c := exec.Lookup(string(name))
 		push := args > 2 && c != nil && c.Pushes
 		for i := uint64(1); i < args && d.err == nil; i++ {
 			arg := d.bytes(d.uvarint() >> 1)

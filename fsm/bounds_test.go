@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -31,11 +32,11 @@ func boundedBy(st *State, meter cost.Meter, words ...string) resp.Value {
 	st.argv, st.typed = bulks(words...), nil
 	var v resp.Value
 	why, err := st.guard(tx, c, &v)
-	st.measure()
+	st.store.Measure()
 	switch why := why.(type) {
 	case limits.Exceeded:
 		return why.Reply
-	case Panic:
+	case exec.Panic:
 		panic(why)
 	}
 	if err != nil {
@@ -49,8 +50,8 @@ func boundedBy(st *State, meter cost.Meter, words ...string) resp.Value {
 func large(n int) *State {
 	st := NewStateAt(NewestLevel)
 	tx := txOn(st, cost.Unlimited())
-	list, set, hash := value.NewList(st.keys.Epoch()), value.NewSet(st.keys.Epoch()), value.NewHash(st.keys.Epoch())
-	zset, entries := value.NewSortedSet(st.keys.Epoch()), value.NewStream(st.keys.Epoch())
+	list, set, hash := value.NewList(st.store.Keys.Epoch()), value.NewSet(st.store.Keys.Epoch()), value.NewHash(st.store.Keys.Epoch())
+	zset, entries := value.NewSortedSet(st.store.Keys.Epoch()), value.NewStream(st.store.Keys.Epoch())
 	for i := range n {
 		s := fmt.Sprintf("member %d", i)
 		list.PushBack(s)
@@ -59,13 +60,13 @@ func large(n int) *State {
 		zset.Put(s, float64(i*7919%n))
 		entries.Add(value.StreamID{Ms: uint64(i + 1), Seq: 0}, []string{s, s})
 	}
-	tx.put([]byte("list"), &keyspace.Object{Kind: keyspace.List, Box: keyspace.Boxed(list)})
-	tx.put([]byte("set"), &keyspace.Object{Kind: keyspace.Set, Box: keyspace.Boxed(set)})
-	tx.put([]byte("hash"), &keyspace.Object{Kind: keyspace.Hash, Box: keyspace.Boxed(hash)})
-	tx.put([]byte("zset"), &keyspace.Object{Kind: keyspace.ZSet, Box: keyspace.Boxed(zset)})
-	tx.put([]byte("stream"), &keyspace.Object{Kind: keyspace.Stream, Box: keyspace.Boxed(entries)})
-	tx.put([]byte("string"), &keyspace.Object{Str: "text"})
-	st.measure()
+	tx.Put([]byte("list"), &keyspace.Object{Kind: keyspace.List, Box: keyspace.Boxed(list)})
+	tx.Put([]byte("set"), &keyspace.Object{Kind: keyspace.Set, Box: keyspace.Boxed(set)})
+	tx.Put([]byte("hash"), &keyspace.Object{Kind: keyspace.Hash, Box: keyspace.Boxed(hash)})
+	tx.Put([]byte("zset"), &keyspace.Object{Kind: keyspace.ZSet, Box: keyspace.Boxed(zset)})
+	tx.Put([]byte("stream"), &keyspace.Object{Kind: keyspace.Stream, Box: keyspace.Boxed(entries)})
+	tx.Put([]byte("string"), &keyspace.Object{Str: "text"})
+	st.store.Measure()
 	return st
 }
 
@@ -215,7 +216,7 @@ func TestRepliesAddUp(t *testing.T) {
 	tx.Replied = limits.MaxReply - size
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	v := tx.run(Lookup("DUMP"), bulks("DUMP", "big"), nil)
+	v := runRead(tx, Lookup("DUMP"), bulks("DUMP", "big"), nil)
 	runtime.ReadMemStats(&after)
 	if taken := after.TotalAlloc - before.TotalAlloc; v.Str != limits.ErrReply.Str || taken > size/2 {
 		t.Errorf("DUMP past the bound answers %.100q, and took %d bytes", v.Str, taken)

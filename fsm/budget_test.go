@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -112,9 +113,9 @@ func TestModestReads(t *testing.T) {
 
 // TEST|SPEND takes the steps that a request gets without a check of its memory.
 func init() {
-	table["TEST|SPEND"] = &Command{
+	exec.Table["TEST|SPEND"] = &exec.Command{
 		Row: &spec.Row{Name: "TEST|SPEND", Arity: 1, Flags: spec.Write},
-		Run: func(tx *Tx, _ [][]byte) resp.Value { tx.Charge(cost.Limit); return resp.OK },
+		Run: func(tx *exec.Tx, _ [][]byte) resp.Value { tx.Charge(cost.Limit); return resp.OK },
 	}
 }
 
@@ -203,8 +204,8 @@ func TestMemoryLimit(t *testing.T) {
 		{"0", 100, 256}, {"1gb", 0, 256}, {"1gb", 30, 492}, {"1gb", 300, 312}, {"1gb", 9000, 256}, {"256mb", 0, 128}, {"64gb", 1000, 8256},
 	} {
 		m := backlogMachine(t, c.node)
-		m.st.keys.DBs[0].Bytes = c.data << 20
-		if got := m.st.newTx(false).MemoryLimit() >> 20; got != c.want {
+		m.st.store.Keys.DBs[0].Bytes = c.data << 20
+		if got := m.st.store.NewTx(false).MemoryLimit() >> 20; got != c.want {
 			t.Errorf("nodes of %s with %d MiB of data: %d MiB, want %d", c.node, c.data, got, c.want)
 		}
 	}
@@ -214,10 +215,10 @@ func TestMemoryLimit(t *testing.T) {
 func TestSignalsAreBounded(t *testing.T) {
 	s := NewState()
 	s.Listen(true)
-	for i := range 2 * maxSignals {
-		s.signal(Signal{Key: strconv.Itoa(i % 2)})
+	for i := range 2 * exec.MaxSignals {
+		s.store.AddSignal(exec.Signal{Key: strconv.Itoa(i % 2)})
 	}
-	if got := s.TakeSignals(); len(got) != maxSignals+keyspace.Databases || got[len(got)-1] != (Signal{DB: keyspace.Databases - 1, All: true}) {
+	if got := s.TakeSignals(); len(got) != exec.MaxSignals+keyspace.Databases || got[len(got)-1] != (exec.Signal{DB: keyspace.Databases - 1, All: true}) {
 		t.Errorf("%d signals, the last is %+v", len(got), got[len(got)-1])
 	}
 }
@@ -229,7 +230,7 @@ func TestLargestWrite(t *testing.T) {
 		if v := m.do(1, "LARGE|BEGIN", "1", strconv.Itoa(most+1)); !strings.Contains(v.Str, "more than "+strconv.Itoa(most>>20)+" MB") {
 			t.Errorf("nodes of %s, past the limit: %v", node, v)
 		}
-		if v := m.do(1, "LARGE|BEGIN", "2", strconv.Itoa(most)); v.Int != 1 || restored(t, m.st).large[0].size != most {
+		if v := m.do(1, "LARGE|BEGIN", "2", strconv.Itoa(most)); v.Int != 1 || restored(t, m.st).store.Large[0].Size != most {
 			t.Errorf("nodes of %s, at the limit: %v", node, v)
 		}
 	}

@@ -26,11 +26,11 @@ const (
 )
 
 // SetEviction lets the state hold cold data. Call it at most once, before the first entry.
-func (s *State) SetEviction(e Eviction) { s.keys.Eviction = keyspace.Evictor(e) }
+func (s *State) SetEviction(e Eviction) { s.store.Keys.Eviction = keyspace.Evictor(e) }
 
 // Pressure returns the present pressure.
 func (s *State) Pressure() Pressure {
-	switch due, urgent := s.keys.Excess(); {
+	switch due, urgent := s.store.Keys.Excess(); {
 	case urgent:
 		return Urgent
 	case due:
@@ -45,13 +45,13 @@ type Pass keyspace.Pass
 // NewPass returns a pass that relieves the present pressure. Ahead of a snapshot it also takes what is
 // due to be evicted later, so that this is written only once. Sparse may be nil; see value.Spiller.
 func (s *State) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
-	return (*Pass)(s.keys.NewPass(snapshot, sparse))
+	return (*Pass)(s.store.Keys.NewPass(snapshot, sparse))
 }
 
 // Evict goes on with a pass for about so many bytes of work, and reports whether it is done. Like Apply it
 // needs exclusive access to the state.
 func (s *State) Evict(p *Pass, work int) (done bool) {
-	if done = s.keys.Evict((*keyspace.Pass)(p), work); !s.keys.Undo.Recording() {
+	if done = s.store.Keys.Evict((*keyspace.Pass)(p), work); !s.store.Keys.Undo.Recording() {
 		s.window.end(s)
 	}
 	return done
@@ -60,8 +60,8 @@ func (s *State) Evict(p *Pass, work int) (done bool) {
 // EachStub calls f with all stubs of the view, in no particular order.
 func (f *Frozen) EachStub(do func(value.Stub)) {
 	f.keys.EachStub(do)
-	if f.loading != nil {
-		for _, part := range f.loading.parts {
+	if f.fields.Loading != nil {
+		for _, part := range f.fields.Loading.Parts {
 			if stub, cold := part.Stub(); cold {
 				do(stub)
 			}
@@ -70,7 +70,7 @@ func (f *Frozen) EachStub(do func(value.Stub)) {
 }
 
 // Check walks the whole state and reports every invariant that does not hold. It is for tests.
-func (s *State) Check() error { return s.keys.Check() }
+func (s *State) Check() error { return s.store.Keys.Check() }
 
 // A Footprint estimates where the data are, in bytes of heap.
 type Footprint struct {
@@ -83,6 +83,6 @@ type Footprint struct {
 
 // Footprint returns the present estimates.
 func (s *State) Footprint() Footprint {
-	pinned, resident, cold := s.keys.Footprint()
-	return Footprint{Pinned: int64(pinned), PinnedLimit: int64(s.pinnedLimit()), Resident: int64(resident), Cold: int64(cold + s.loading.coldBytes())}
+	pinned, resident, cold := s.store.Keys.Footprint()
+	return Footprint{Pinned: int64(pinned), PinnedLimit: int64(s.store.PinnedLimit()), Resident: int64(resident), Cold: int64(cold + coldPartBytes(s.store.Loading))}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -90,11 +91,11 @@ func throughImage(t *testing.T, s *State) *State {
 	var image bytes.Buffer
 	view := s.Freeze()
 	segments := used(view)
-	s.keys.Eviction.Store.(*memoryStore).keepOnly(view)
+	s.store.Keys.Eviction.Store.(*memoryStore).keepOnly(view)
 	if err := view.EncodeImage(&image, segments); err != nil {
 		t.Fatal(err)
 	}
-	next, err := Eviction(s.keys.Eviction).Decode(&image, segments)
+	next, err := Eviction(s.store.Keys.Eviction).Decode(&image, segments)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -262,7 +263,7 @@ func TestStorageFaultIsNoReply(t *testing.T) {
 			}
 			continue
 		}
-		batch := Batch{Origin: Origin{ID: 99, Life: 1}, Seq: 1, Body: groupOf(c, bulks(words...), nil).Append(nil, 0)}
+		batch := Batch{Origin: exec.Origin{ID: 99, Life: 1}, Seq: 1, Body: groupOf(c, bulks(words...), nil).Append(nil, 0)}
 		if results, err := m.st.Apply(m.st.Index()+1, Entry{Time: 1, Batches: []Batch{batch}}); !errors.Is(err, errUnreadable) {
 			t.Errorf("%q is answered with %+v, %v", words, results, err)
 		}

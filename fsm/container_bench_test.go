@@ -6,22 +6,23 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
 // benchTx returns a transaction on a state of its own.
-func benchTx() *Tx {
+func benchTx() *exec.Tx {
 	tx := txOn(NewState(), cost.Unlimited())
-	tx.now = 1
+	tx.Now = 1
 	return tx
 }
 
 // freeTx returns a transaction that may do any work.
-func freeTx() *Tx { return NewState().newTx(false) }
+func freeTx() *exec.Tx { return NewState().store.NewTx(false) }
 
-func run(tx *Tx, words ...string) { Lookup(words[0]).Run(tx, bulks(words...)) }
+func run(tx *exec.Tx, words ...string) { Lookup(words[0]).Run(tx, bulks(words...)) }
 
 // listOfSize makes the list l of n elements.
-func listOfSize(n int) *Tx {
+func listOfSize(n int) *exec.Tx {
 	tx := benchTx()
 	for i := range n {
 		run(tx, "RPUSH", "l", "element "+strconv.Itoa(i))
@@ -30,7 +31,7 @@ func listOfSize(n int) *Tx {
 }
 
 // hashOfSize makes the hash h of n fields.
-func hashOfSize(n int) *Tx {
+func hashOfSize(n int) *exec.Tx {
 	tx := benchTx()
 	for i := range n {
 		run(tx, "HSET", "h", "field"+strconv.Itoa(i), "value")
@@ -97,7 +98,7 @@ func BenchmarkWriteAfterFreeze(b *testing.B) {
 	const n = 1_000_000
 	for _, tt := range []struct {
 		name string
-		tx   *Tx
+		tx   *exec.Tx
 		args []string
 	}{
 		{"LPUSH", listOfSize(n), []string{"LPUSH", "l", "element"}},
@@ -108,9 +109,9 @@ func BenchmarkWriteAfterFreeze(b *testing.B) {
 		b.Run(tt.name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				tt.tx.st.keys.Share()
+				tt.tx.Store().Keys.Share()
 				Lookup(tt.args[0]).Run(tt.tx, args)
-				tt.tx.st.measure() // as at the end of an entry
+				tt.tx.Store().Measure() // as at the end of an entry
 			}
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 )
@@ -17,7 +18,7 @@ import (
 // contentID returns the ID that IDMPAUTO derives from an entry's fields in Redis. Payloads
 // carry such IDs, so a stream that moves between servers recognizes duplicates only if both
 // derive the same.
-func contentID(tx *Tx, fields [][]byte) []byte {
+func contentID(tx *exec.Tx, fields [][]byte) []byte {
 	if !tx.Has(level.ContentIDs) {
 		return oldContentID(tx, fields)
 	}
@@ -39,7 +40,7 @@ func contentID(tx *Tx, fields [][]byte) []byte {
 const oldContentIDSize = sha256.Size
 
 // oldContentID is contentID below level 4.
-func oldContentID(tx *Tx, fields [][]byte) []byte {
+func oldContentID(tx *exec.Tx, fields [][]byte) []byte {
 	const hashed = 20 // steps for a block of SHA-256 and less
 	size := 0
 	for _, f := range fields {

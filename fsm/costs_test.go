@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -348,7 +349,7 @@ func lineOf(line string, n int) (words []string) {
 }
 
 // elsewhere reports whether a row's costs are tested elsewhere.
-func elsewhere(c *Command) bool {
+func elsewhere(c *exec.Command) bool {
 	return slices.Contains([]spec.Group{spec.String, spec.Bitmap, spec.HyperLogLog, spec.Scripting, spec.Classic}, c.Group) ||
 		c.Name == "DUMP" || strings.HasPrefix(c.Name, "RESTORE")
 }
@@ -363,8 +364,8 @@ func TestWorkIsCounted(t *testing.T) {
 		if random.Long {
 			return boundedBy(crowded(), cost.New(fewSteps), words...)
 		}
-		p := st.save()
-		defer st.rollback(&p)
+		p := st.store.Save()
+		defer st.store.Rollback(&p)
 		return boundedBy(st, cost.New(fewSteps), words...)
 	}
 	listed := map[string]bool{}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -15,10 +16,10 @@ import (
 
 var errDecrement = resp.Err("ERR decrement would overflow")
 
-func incr(tx *Tx, args [][]byte) resp.Value { return addTo(tx, args[1], 1) }
-func decr(tx *Tx, args [][]byte) resp.Value { return addTo(tx, args[1], -1) }
+func incr(tx *exec.Tx, args [][]byte) resp.Value { return addTo(tx, args[1], 1) }
+func decr(tx *exec.Tx, args [][]byte) resp.Value { return addTo(tx, args[1], -1) }
 
-func incrBy(tx *Tx, args [][]byte) resp.Value {
+func incrBy(tx *exec.Tx, args [][]byte) resp.Value {
 	n, ok := num.Parse(args[2])
 	if !ok {
 		return errs.NotInteger
@@ -26,7 +27,7 @@ func incrBy(tx *Tx, args [][]byte) resp.Value {
 	return addTo(tx, args[1], n)
 }
 
-func decrBy(tx *Tx, args [][]byte) resp.Value {
+func decrBy(tx *exec.Tx, args [][]byte) resp.Value {
 	n, ok := num.Parse(args[2])
 	switch {
 	case !ok:
@@ -39,8 +40,8 @@ func decrBy(tx *Tx, args [][]byte) resp.Value {
 
 // addTo adds n to the integer at key. A value that a classic client stored as an integer
 // stays one.
-func addTo(tx *Tx, key []byte, n int64) resp.Value {
-	o := tx.get(key)
+func addTo(tx *exec.Tx, key []byte, n int64) resp.Value {
+	o := tx.Get(key)
 	if !keyspace.IsString(o) {
 		return errs.WrongType
 	}
@@ -56,11 +57,11 @@ func addTo(tx *Tx, key []byte, n int64) resp.Value {
 		return errs.Overflow
 	}
 	if o == nil {
-		tx.put(key, &keyspace.Object{Str: num.Format(sum)})
+		tx.Put(key, &keyspace.Object{Str: num.Format(sum)})
 	} else {
-		tx.edit(key, o).Str = num.Format(sum)
+		tx.Edit(key, o).Str = num.Format(sum)
 	}
-	tx.notify(notify.String, "incrby", key)
+	tx.Notify(notify.String, "incrby", key)
 	return resp.Int(sum)
 }
 
@@ -121,8 +122,8 @@ func formatFloat(f *big.Float) string {
 	return s
 }
 
-func incrByFloat(tx *Tx, args [][]byte) resp.Value {
-	o := tx.get(args[1])
+func incrByFloat(tx *exec.Tx, args [][]byte) resp.Value {
+	o := tx.Get(args[1])
 	if !keyspace.IsString(o) {
 		return errs.WrongType
 	}
@@ -145,10 +146,10 @@ func incrByFloat(tx *Tx, args [][]byte) resp.Value {
 	}
 	sum := formatFloat(f)
 	if o == nil {
-		tx.put(args[1], &keyspace.Object{Str: sum})
+		tx.Put(args[1], &keyspace.Object{Str: sum})
 	} else {
-		tx.edit(args[1], o).SetText(sum)
+		tx.Edit(args[1], o).SetText(sum)
 	}
-	tx.notify(notify.String, "incrbyfloat", args[1])
+	tx.Notify(notify.String, "incrbyfloat", args[1])
 	return resp.Str(sum)
 }

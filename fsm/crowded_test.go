@@ -27,20 +27,20 @@ func crowded() *State {
 		fill("QUEUE|ADD", "ADD", "jobs", s)
 		fill("XADD", "stream", num.Format(int64(i+1)), s, s)
 		fill("XGROUP|CREATE", "CREATE", "groups", s, "0", "MKSTREAM")
-		tx.put([]byte(s), &keyspace.Object{Str: s})
+		tx.Put([]byte(s), &keyspace.Object{Str: s})
 		nested = append(nested, resp.Str(s))
 	}
 	fill("XREADGROUP", "GROUP", "g", "c", "STREAMS", "stream", ">")
 	fill("QUEUE|TAKE", "TAKE", "1", "jobs", "LEASE", "9", "COUNT", "4000")
-	tx.put([]byte("classic"), &keyspace.Object{Kind: keyspace.Classic, Box: keyspace.Boxed(resp.List(nested...))})
+	tx.Put([]byte("classic"), &keyspace.Object{Kind: keyspace.Classic, Box: keyspace.Boxed(resp.List(nested...))})
 	fill("LOAD|BEGIN", "a", "force")
 	fill("LARGE|BEGIN", "1", "100000")
 	for i := range 100 {
-		users, _ := st.users.Edit(fmt.Sprint("user", i), []string{"on"}, nil)
-		st.users = users
+		users, _ := st.store.Users.Edit(fmt.Sprint("user", i), []string{"on"}, nil)
+		st.store.Users = users
 	}
-	users, _ := st.users.Edit("user", nil, nil)
-	st.users = users
-	st.measure()
+	users, _ := st.store.Users.Edit("user", nil, nil)
+	st.store.Users = users
+	st.store.Measure()
 	return st
 }

@@ -1,10 +1,12 @@
 package fsm
 
 import (
+	"fmt"
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -12,23 +14,13 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Commands for whole databases and between them.
-var databaseCode = code{
-	"DBSIZE":   dbSize,
-	"FLUSHDB":  flushDB,
-	"FLUSH":    flushDB,
-	"FLUSHALL": flushAll,
-	"MOVE":     moveKey,
-	"SWAPDB":   swapDB,
-}
-
 var (
 	errSameObject = resp.Err("ERR source and destination objects are the same")
 	errFirstDB    = resp.Err("ERR invalid first DB index")
 	errSecondDB   = resp.Err("ERR invalid second DB index")
 )
 
-func dbSize(tx *Tx, _ [][]byte) resp.Value { return resp.Int(int64(tx.keys().Len())) }
+func dbSize(tx *exec.Tx, _ [][]byte) resp.Value { return resp.Int(int64(tx.Keys().Len())) }
 
 // flushMode checks the option of the FLUSH commands. ASYNC and SYNC do the same here: a
 // flush drops the whole keyspace at once.
@@ -36,62 +28,62 @@ func flushMode(args [][]byte) bool {
 	return len(args) == 1 || len(args) == 2 && (resp.Is(args[1], "ASYNC") || resp.Is(args[1], "SYNC"))
 }
 
-func flushDB(tx *Tx, args [][]byte) resp.Value {
+func flushDB(tx *exec.Tx, args [][]byte) resp.Value {
 	if !flushMode(args) {
 		return errs.Syntax
 	}
 	tx.Charge(keyspace.ClearWork)
-	tx.forgetDeliveries(tx.db)
-	tx.st.clear(tx.db)
+	tx.ForgetPopsOf(tx.DB)
+	tx.Clear(tx.DB)
 	return resp.OK
 }
 
-func flushAll(tx *Tx, args [][]byte) resp.Value {
+func flushAll(tx *exec.Tx, args [][]byte) resp.Value {
 	if !flushMode(args) {
 		return errs.Syntax
 	}
 	tx.Charge(keyspace.Databases * keyspace.ClearWork)
 	for db := range keyspace.Databases {
-		tx.forgetDeliveries(db)
-		tx.st.clear(db)
+		tx.ForgetPopsOf(db)
+		tx.Clear(db)
 	}
-	tx.dropSchedule()
+	tx.Keyspace().DropSchedule()
 	return resp.OK
 }
 
 // moveKey changes tx.db for a while, as reads, writes and notifications go to the
 // database there.
-func moveKey(tx *Tx, args [][]byte) resp.Value {
+func moveKey(tx *exec.Tx, args [][]byte) resp.Value {
 	db, fail := parseDB(args[2], errs.NotInteger, errs.Int32)
 	switch {
 	case fail.IsError():
 		return fail
-	case db == tx.db:
+	case db == tx.DB:
 		return errSameObject
 	}
-	o := tx.get(args[1])
+	o := tx.Get(args[1])
 	if o == nil {
 		return resp.Int(0)
 	}
-	from := tx.db
-	tx.db = db
-	defer func() { tx.db = from }()
-	if tx.get(args[1]) != nil {
+	from := tx.DB
+	tx.DB = db
+	defer func() { tx.DB = from }()
+	if tx.Get(args[1]) != nil {
 		return resp.Int(0)
 	}
 	tx.Charge(copyWork(o))
-	moved := o.Clone(tx.st.keys.Epoch())
-	tx.Allocate(-tx.put(args[1], moved).Allocation()) // the value has only changed its key
-	tx.db = from
-	tx.remove(args[1])
-	tx.notify(notify.Generic, "move_from", args[1])
-	tx.db = db
-	tx.notify(notify.Generic, "move_to", args[1])
+	moved := o.Clone(tx.Epoch())
+	tx.Allocate(-tx.Put(args[1], moved).Allocation()) // the value has only changed its key
+	tx.DB = from
+	tx.Remove(args[1])
+	tx.Notify(notify.Generic, "move_from", args[1])
+	tx.DB = db
+	tx.Notify(notify.Generic, "move_to", args[1])
 	return resp.Int(1)
 }
 
 // swapDB swaps the contents of two databases. Clients stay in theirs.
-func swapDB(tx *Tx, args [][]byte) resp.Value {
+func swapDB(tx *exec.Tx, args [][]byte) resp.Value {
 	first, fail := parseDB(args[1], errFirstDB, errFirstDB)
 	if fail.IsError() && fail.Str != errs.DBIndex.Str {
 		return fail
@@ -105,14 +97,8 @@ func swapDB(tx *Tx, args [][]byte) resp.Value {
 	case first == second:
 		return resp.OK
 	}
-	s := tx.st
 	tx.Charge(2 * keyspace.ClearWork)
-	s.measure()
-	s.keys.Swap(first, second)
-	s.touchAll()
-	s.changes++
-	s.signal(Signal{DB: first, All: true})
-	s.signal(Signal{DB: second, All: true})
+	exec.SwapDatabases(tx, first, second)
 	return resp.OK
 }
 
@@ -122,8 +108,8 @@ type copyOptions struct {
 	replace bool
 }
 
-func parseCopyOptions(tx *Tx, args [][]byte) (opt copyOptions, fail resp.Value) {
-	opt.db = tx.db
+func parseCopyOptions(tx *exec.Tx, args [][]byte) (opt copyOptions, fail resp.Value) {
+	opt.db = tx.DB
 	for i := 0; i < len(args); i++ {
 		switch {
 		case resp.Is(args[i], "REPLACE"):
@@ -142,34 +128,34 @@ func parseCopyOptions(tx *Tx, args [][]byte) (opt copyOptions, fail resp.Value) 
 
 // copyKey reads in one database and writes in another. A copy of a container costs
 // little, as both share the parts.
-func copyKey(tx *Tx, args [][]byte) resp.Value {
+func copyKey(tx *exec.Tx, args [][]byte) resp.Value {
 	opt, fail := parseCopyOptions(tx, args[3:])
 	if fail.IsError() {
 		return fail
 	}
-	if opt.db == tx.db && string(args[1]) == string(args[2]) {
+	if opt.db == tx.DB && string(args[1]) == string(args[2]) {
 		return errSameObject
 	}
-	tx.missing(args[1])
-	o := tx.get(args[1])
+	tx.Missing(args[1])
+	o := tx.Get(args[1])
 	if o == nil {
 		return resp.Int(0)
 	}
-	was := tx.db
-	tx.db = opt.db
-	defer func() { tx.db = was }()
-	old := tx.get(args[2])
+	was := tx.DB
+	tx.DB = opt.db
+	defer func() { tx.DB = was }()
+	old := tx.Get(args[2])
 	if old != nil && !opt.replace {
 		return resp.Int(0)
 	}
 	tx.Charge(copyWork(o))
 	if _, ok := o.Held().(value.Container); ok {
-		tx.st.keys.Share() // both share the parts now, as after a freeze
+		tx.Keyspace().Share() // both share the parts now, as after a freeze
 	}
-	tx.remove(args[2]) // as in Redis, the copy counts as a new key
-	tx.put(args[2], o.CloneUnloaded(tx.st.keys.Epoch()))
-	tx.notify(notify.Generic, "copy_to", args[2])
-	tx.notifyReplaced(args[2], old, o)
+	tx.Remove(args[2]) // as in Redis, the copy counts as a new key
+	tx.Put(args[2], o.CloneUnloaded(tx.Epoch()))
+	tx.Notify(notify.Generic, "copy_to", args[2])
+	tx.NotifyReplaced(args[2], old, o)
 	return resp.Int(1)
 }
 
@@ -195,4 +181,11 @@ func parseDB(arg []byte, notInteger, tooLarge resp.Value) (int, resp.Value) {
 	default:
 		return int(n), resp.Nil
 	}
+}
+
+func describeSwap(_ *exec.Tx, args [][]byte, _ *exec.Overview) exec.Action {
+	if string(args[1]) == string(args[2]) {
+		return exec.Action{}
+	}
+	return exec.Action{Name: "SWAPDB", Target: fmt.Sprintf("db%s db%s", args[1], args[2])}
 }

@@ -54,7 +54,7 @@ func (e Eviction) Inspect(r io.ReadSeeker, thorough bool, limit int) (level uint
 	if err != nil {
 		return 0, err
 	}
-	return s.level, nil
+	return s.store.Level, nil
 }
 
 // ErrTruncated is in the error for an encoded state that ends too early.
@@ -69,10 +69,10 @@ func Skim(r io.Reader) (level uint64, ok bool) {
 	if decodeHeader(d) != nil {
 		return 0, false
 	}
-	s.keys.Index, s.now = d.Fixed64(), int64(d.Fixed64())
+	s.store.Keys.Index, s.store.Now = d.Fixed64(), int64(d.Fixed64())
 	if decodeOrigins(d, s); d.Byte() == markLevel {
 		decodeLevel(d, s)
 	}
 	_, err := io.Copy(io.Discard, r)
-	return s.level, d.Err == nil && err == nil && sum.Sum32() == residue
+	return s.store.Level, d.Err == nil && err == nil && sum.Sum32() == residue
 }

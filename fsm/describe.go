@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
@@ -8,8 +9,8 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// describe converts an object for package rdb, which encodes it.
-func (tx *Tx) describe(o *keyspace.Object) (v rdb.Value, fail resp.Value) {
+// toRDB converts an object for package rdb, which encodes it.
+func toRDB(tx *exec.Tx, o *keyspace.Object) (v rdb.Value, fail resp.Value) {
 	switch c := o.Value().(type) {
 	case nil, *value.LongString:
 		v.Str = o.Text().String()
@@ -32,7 +33,7 @@ func (tx *Tx) describe(o *keyspace.Object) (v rdb.Value, fail resp.Value) {
 			return true
 		})
 	case *value.ExpiringHash:
-		v, _ = tx.describe(keyspace.New(keyspace.Hash, &c.Hash))
+		v, _ = toRDB(tx, keyspace.New(keyspace.Hash, &c.Hash))
 		if c.Due.Size() > 0 {
 			c.Each(func(e *value.Entry[string]) bool {
 				at, _ := c.Due.Score(e.Key)
@@ -47,18 +48,18 @@ func (tx *Tx) describe(o *keyspace.Object) (v rdb.Value, fail resp.Value) {
 			v.Scores = append(v.Scores, it.Score)
 		})
 	case *value.Stream:
-		v.Kind, v.Stream = rdb.Streams, tx.describeStream(c)
+		v.Kind, v.Stream = rdb.Streams, describeStream(tx, c)
 	default:
 		return v, errDumpClassic
 	}
 	return v, resp.Nil
 }
 
-// build converts a value of package rdb to an object, which may share v's memory. The
+// fromRDB converts a value of package rdb to an object, which may share v's memory. The
 // payload comes from a client, and package rdb checks only its format: members that come
 // twice are refused here.
-func (tx *Tx) build(v *rdb.Value) (*keyspace.Object, resp.Value) {
-	epoch := tx.st.keys.Epoch()
+func fromRDB(tx *exec.Tx, v *rdb.Value) (*keyspace.Object, resp.Value) {
+	epoch := tx.Epoch()
 	switch v.Kind {
 	case rdb.String:
 		return &keyspace.Object{Str: v.Str}, resp.Nil
@@ -91,7 +92,7 @@ func (tx *Tx) build(v *rdb.Value) (*keyspace.Object, resp.Value) {
 		}
 		return keyspace.New(keyspace.ZSet, z), resp.Nil
 	}
-	return tx.buildStream(v.Stream)
+	return buildStream(tx, v.Stream)
 }
 
 func buildExpiring(h *value.Hash, v *rdb.Value) *value.ExpiringHash {

@@ -1,12 +1,10 @@
 package fsm
 
 import (
-	"math"
-
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
-	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -15,17 +13,11 @@ import (
 // clients do not wait long. Expired keys and fields are hidden until their turn comes. What an
 // entry removes is replicated behaviour: other amounts or another order need a new level.
 const (
-	// maxExpiredPerEntry is how many keys and fields an entry removes before its commands. From
-	// level 4 on it returns as many jobs besides; below, they share the amount.
-	maxExpiredPerEntry = 1000
 	// maxExtraPerEntry bounds what keepUp and reclaim remove on top of that.
 	maxExtraPerEntry = 100_000
 	// maxTablesPerRound is how many job tables share an entry's amount at a time.
 	maxTablesPerRound = 250
 )
-
-// An expiredCount says how many keys and fields were removed because they expired.
-type expiredCount struct{ keys, fields uint64 }
 
 // A sweep is what the current entry knows of the backlog of due things. Each entry begins a new
 // one, also when it is applied again, so it is in neither the encoding nor a savepoint.
@@ -33,39 +25,39 @@ type sweep struct {
 	keysLeft, jobsLeft bool // more was due than removeDue took
 	extra              int  // what is left of maxExtraPerEntry
 	expiring           int  // keys with a deadline, before the commands; set with keysLeft
-	newFields, newJobs int  // deadlines that the commands have set
 	loaded             int  // bytes of the jobs that were returned, if they may have been cold
 }
 
 // jobUnit returns how many bytes of a job count as one more job, or 0 if no job has to be loaded. An
 // entry's amount then is a generation of the smallest member, see Eviction.
 func (s *State) jobUnit() int {
-	if !level.PacedExpiry.On(s.level) || !s.mayBeCold(int(s.Bytes())) {
+	if !level.PacedExpiry.On(s.store.Level) || !s.store.Settings.MayBeCold(s.Bytes()) {
 		return 0
 	}
-	return max(settings.NodeMemoryOf(s.settings)/keyspace.GenerationShare/maxExpiredPerEntry, 1)
+	return max(settings.NodeMemoryOf(s.store.Settings)/keyspace.GenerationShare/exec.MaxExpiredPerEntry, 1)
 }
 
 // loadedEnough reports whether the entry must not load more jobs, whatever keepUp asks for.
 func (s *State) loadedEnough() bool {
-	return s.sweep.loaded > 2*(settings.NodeMemoryOf(s.settings)/keyspace.GenerationShare)
+	return s.sweep.loaded > 2*(settings.NodeMemoryOf(s.store.Settings)/keyspace.GenerationShare)
 }
 
 // removeDue begins an entry: it returns jobs that are due, and removes expired keys and fields.
 func (s *State) removeDue() {
 	s.sweep.loaded = 0
-	if !level.PacedExpiry.On(s.level) {
-		s.removeEarliest(keyspace.AllDBs, maxExpiredPerEntry)
+	defer func() { s.store.Entry.Deadlines = exec.NewDeadlines{} }() // those of returned jobs do not count
+	if !level.PacedExpiry.On(s.store.Level) {
+		s.removeEarliest(keyspace.AllDBs, exec.MaxExpiredPerEntry)
 		s.sweep = sweep{}
 		return
 	}
-	if s.link.Follows() { // the primary says what is due
+	if s.store.Link.Follows() { // the primary says what is due
 		s.sweep = sweep{}
 		return
 	}
-	jobs := s.returnJobs(maxExpiredPerEntry)
-	keys := s.removeEarliest(keyspace.JobsDB, maxExpiredPerEntry)
-	s.sweep = sweep{keysLeft: keys >= maxExpiredPerEntry, jobsLeft: jobs >= maxExpiredPerEntry, extra: maxExtraPerEntry}
+	jobs := s.returnJobs(exec.MaxExpiredPerEntry)
+	keys := s.removeEarliest(keyspace.JobsDB, exec.MaxExpiredPerEntry)
+	s.sweep = sweep{keysLeft: keys >= exec.MaxExpiredPerEntry, jobsLeft: jobs >= exec.MaxExpiredPerEntry, extra: maxExtraPerEntry}
 	if s.sweep.keysLeft {
 		s.sweep.expiring = s.expiringKeys()
 	}
@@ -76,18 +68,18 @@ func (s *State) removeDue() {
 // remove them, and the backlog would grow without limit.
 func (s *State) keepUp() {
 	w := &s.sweep
-	if s.link.Follows() {
+	if s.store.Link.Follows() {
 		return
 	}
 	if w.jobsLeft {
-		w.extra -= s.returnJobs(min(w.newJobs, w.extra))
+		w.extra -= s.returnJobs(min(s.store.Entry.Deadlines.Jobs, w.extra))
 	}
 	if w.keysLeft {
-		added := max(s.expiringKeys()-w.expiring, 0) + w.newFields
+		added := max(s.expiringKeys()-w.expiring, 0) + s.store.Entry.Deadlines.Fields
 		w.extra -= s.removeEarliest(keyspace.JobsDB, min(added, w.extra))
 	}
-	if (w.jobsLeft || w.keysLeft) && maxExtraPerEntry-w.extra > maxExpiredPerEntry {
-		s.window.endAfterEntry() // its steps do not tell how long a replay would take
+	if (w.jobsLeft || w.keysLeft) && maxExtraPerEntry-w.extra > exec.MaxExpiredPerEntry {
+		s.store.Entry.EndsWindow = true // its steps do not tell how long a replay would take
 	}
 }
 
@@ -96,7 +88,7 @@ func (s *State) keepUp() {
 func (s *State) reclaim(b *limits.Budget) {
 	const step = 16 // between two looks at the size
 	w := &s.sweep
-	for w.keysLeft && w.extra > 0 && !s.link.Follows() && (s.full() || s.crowded()) {
+	for w.keysLeft && w.extra > 0 && !s.store.Link.Follows() && (s.store.Full() || s.store.Crowded()) {
 		before, allocated := s.expiringKeys(), b.Allocated()
 		n := s.removeEarliest(keyspace.JobsDB, step)
 		b.Allocate(allocated - b.Allocated()) // not the request's doing
@@ -107,8 +99,8 @@ func (s *State) reclaim(b *limits.Budget) {
 
 // expiringKeys returns how many keys of all databases have a deadline.
 func (s *State) expiringKeys() (n int) {
-	for db := range s.keys.DBs[:keyspace.JobsDB] {
-		n += s.keys.DBs[db].Due.Len()
+	for db := range s.store.Keys.DBs[:keyspace.JobsDB] {
+		n += s.store.Keys.DBs[db].Due.Len()
 	}
 	return n
 }
@@ -116,11 +108,11 @@ func (s *State) expiringKeys() (n int) {
 // nextDue returns the earliest deadline of a key or field in the first dbs databases, and its
 // database, the lowest one if several are equal. It returns nil if nothing expires.
 func (s *State) nextDue(dbs int) (d *value.Deadline, db int) {
-	for i := range s.keys.DBs[:dbs] {
-		if s.keys.DBs[i].Size == 0 { // most are, and each entry looks here
+	for i := range s.store.Keys.DBs[:dbs] {
+		if s.store.Keys.DBs[i].Size == 0 { // most are, and each entry looks here
 			continue
 		}
-		for _, due := range [...]*value.Deadline{s.keys.DBs[i].Due.First(), s.keys.DBs[i].Hashes.First()} {
+		for _, due := range [...]*value.Deadline{s.store.Keys.DBs[i].Due.First(), s.store.Keys.DBs[i].Hashes.First()} {
 			if due != nil && (d == nil || due.At < d.At) {
 				d, db = due, i
 			}
@@ -134,53 +126,18 @@ func (s *State) nextDue(dbs int) (d *value.Deadline, db int) {
 func (s *State) removeEarliest(dbs, most int) (n int) {
 	for n < most {
 		d, db := s.nextDue(dbs)
-		if d == nil || d.At > s.now {
+		if d == nil || d.At > s.store.Now {
 			break
 		}
 		if db >= keyspace.JobsDB {
 			n += s.jobsDue(db, d.Key, most-n)
-		} else if o := s.keys.DBs[db].Get([]byte(d.Key)); o.Expired(s.now) {
-			s.removeExpired(db, o)
+		} else if o := s.store.Keys.DBs[db].Get([]byte(d.Key)); o.Expired(s.store.Now) {
+			s.store.RemoveExpired(db, o)
 			n++
 		} else {
-			n += s.removeFields(db, o, most-n)
+			n += s.store.RemoveFields(db, o, most-n)
 		}
 	}
-	return n
-}
-
-// removeExpired removes a key that has expired, or a hash all of whose fields have.
-func (s *State) removeExpired(db int, o *keyspace.Object) {
-	s.gone(db, o.Key, o)
-	s.touch(db, o.Key)
-	// The tombstone gets the index of the key's last change: a WATCH that already saw the key as expired
-	// must not fail because it is removed only now.
-	s.keys.Delete(db, o.Key, o, o.Rev)
-	if s.feed.On() {
-		s.effects.Add(db, "DEL", o.Key)
-	}
-	if !o.FieldsExpire() || o.ExpireAt() != 0 && o.ExpireAt() <= s.now {
-		s.expired.keys++
-		s.notify(db, notify.Expired, "expired", o.Key)
-		return
-	}
-	s.expired.fields += uint64(o.Value().(*value.ExpiringHash).Size())
-	s.notifyExpiredFields(db, o.Key, s.dueFields(o, math.MaxInt))
-	s.notify(db, notify.Generic, "del", o.Key)
-}
-
-// removeFields removes at most that many expired fields from a hash that also has others,
-// and returns how many it removed.
-func (s *State) removeFields(db int, o *keyspace.Object, most int) int {
-	s.touch(db, o.Key)
-	k := &s.keys.DBs[db]
-	o = s.keys.Own(k, []byte(o.Key), o)
-	names := s.dueFields(o, most)
-	s.emitExpiredFields(db, o, most)
-	n := o.Value().(*value.ExpiringHash).Expire(s.now, most)
-	s.expired.fields += uint64(n)
-	s.measure()
-	s.notifyExpiredFields(db, o.Key, names)
 	return n
 }
 
@@ -206,13 +163,13 @@ func (s *State) returnJobs(most int) (n int) {
 func (s *State) dueTables() (tables []keyspace.Key) {
 	var due []int
 	for db := keyspace.JobsDB; db < keyspace.AllDBs; db++ {
-		if first := s.keys.DBs[db].Hashes.First(); first != nil && first.At <= s.now {
+		if first := s.store.Keys.DBs[db].Hashes.First(); first != nil && first.At <= s.store.Now {
 			due = append(due, db)
 		}
 	}
 	for _, db := range due {
 		half := maxTablesPerRound / len(due) / 2
-		s.keys.DBs[db].Hashes.Ends(s.now, half, func(key string) { tables = append(tables, keyspace.Key{DB: db, Name: key}) })
+		s.store.Keys.DBs[db].Hashes.Ends(s.store.Now, half, func(key string) { tables = append(tables, keyspace.Key{DB: db, Name: key}) })
 	}
 	return tables
 }

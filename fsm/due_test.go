@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -108,7 +109,7 @@ func TestJobsComeFirst(t *testing.T) {
 			if got := m.do(200, "LLEN", "mail").Int; got != 2 {
 				t.Errorf("%d of 2 jobs have returned", got)
 			}
-			if got, want := m.drain(200), n/maxExpiredPerEntry; got < want-1 || got > want {
+			if got, want := m.drain(200), n/exec.MaxExpiredPerEntry; got < want-1 || got > want {
 				t.Errorf("the backlog took %d more entries, want %d", got, want)
 			}
 			if err := m.st.Check(); err != nil {
@@ -146,7 +147,7 @@ func TestQueuesShareEntries(t *testing.T) {
 // Clients that add deadlines faster than entries usually remove them do not make the backlog grow.
 func TestExpiryKeepsUp(t *testing.T) {
 	t.Parallel()
-	const each = 3 * maxExpiredPerEntry
+	const each = 3 * exec.MaxExpiredPerEntry
 	for _, tt := range []struct {
 		add  func(i, at string) []string
 		left func(m *machine) int
@@ -157,7 +158,9 @@ func TestExpiryKeepsUp(t *testing.T) {
 		},
 		{
 			func(i, at string) []string { return []string{"HSETEX", "h", "PXAT", at, "FIELDS", "1", i, "v"} },
-			func(m *machine) int { return new(Tx).hashIn(m.st.keys.DBs[0].Get([]byte("h"))).Hash.Size() - 1 },
+			func(m *machine) int {
+				return hashIn(new(exec.Tx), m.st.store.Keys.DBs[0].Get([]byte("h"))).Hash.Size() - 1
+			},
 		},
 		{
 			func(i, at string) []string { return []string{"QUEUE|ADD", "ADD", "q", i, "AT", at} },

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -15,12 +16,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// A payload has the format of Redis, so values can move between the two.
-var dumpCode = code{
-	"DUMP":    dump,
-	"RESTORE": restore,
-}
 
 // About DUMP and RESTORE.
 var (
@@ -37,8 +32,8 @@ var (
 )
 
 // dump leaves out fields that have expired and are not removed yet.
-func dump(tx *Tx, args [][]byte) resp.Value {
-	o := tx.get(args[1])
+func dump(tx *exec.Tx, args [][]byte) resp.Value {
+	o := tx.Get(args[1])
 	if o == nil {
 		return resp.Nil
 	}
@@ -53,7 +48,7 @@ func dump(tx *Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Times(elems, 2*cost.Element) + cost.Made(2*bytes)) // copied twice, with a checksum
 	tx.ChargeReply(1, bytes)
 	tx.HoldMany(3 * bytes) // the elements, the payload and its copy as a string
-	v, fail := tx.describe(o)
+	v, fail := toRDB(tx, o)
 	if fail.IsError() {
 		return fail
 	}
@@ -91,7 +86,7 @@ func buildSteps(v *rdb.Value) int {
 // since trivet never evicts keys.
 type restoreOptions struct{ replace, absolute, merge bool }
 
-func (tx *Tx) parseRestoreOptions(args [][]byte) (opt restoreOptions, fail resp.Value) {
+func parseRestoreOptions(tx *exec.Tx, args [][]byte) (opt restoreOptions, fail resp.Value) {
 	idle, freq := false, false
 	for i := 0; i < len(args); i++ {
 		more := i+1 < len(args)
@@ -130,12 +125,12 @@ func (tx *Tx) parseRestoreOptions(args [][]byte) (opt restoreOptions, fail resp.
 }
 
 // restore stores nothing if the given deadline has passed, and deletes what the key held.
-func restore(tx *Tx, args [][]byte) resp.Value {
-	opt, fail := tx.parseRestoreOptions(args[4:])
+func restore(tx *exec.Tx, args [][]byte) resp.Value {
+	opt, fail := parseRestoreOptions(tx, args[4:])
 	if fail.IsError() {
 		return fail
 	}
-	if !opt.replace && !opt.merge && tx.get(args[1]) != nil {
+	if !opt.replace && !opt.merge && tx.Get(args[1]) != nil {
 		return errRestoreBusy
 	}
 	at, ok := num.Parse(args[2])
@@ -147,37 +142,37 @@ func restore(tx *Tx, args [][]byte) resp.Value {
 	case opt.merge && at != 0:
 		return errMergeTTL
 	case opt.merge:
-		return tx.mergeStream(args[1], args[3])
+		return mergeStream(tx, args[1], args[3])
 	}
-	v, fail := tx.parseDump(args[3])
+	v, fail := parseDump(tx, args[3])
 	if fail.IsError() {
 		return fail
 	}
-	o, fail := tx.build(&v)
+	o, fail := fromRDB(tx, &v)
 	if fail.IsError() {
 		return fail
 	}
-	was := tx.keys().Live(args[1], tx.expiredBy())
-	replaced, past := tx.remove(args[1]), false
+	was := tx.Keys().Live(args[1], tx.ExpiredBy())
+	replaced, past := tx.Remove(args[1]), false
 	if at != 0 && !opt.absolute {
-		at, _ = num.Add(at, tx.now) // 0 on overflow, so it has expired, as in Redis
+		at, _ = num.Add(at, tx.Now) // 0 on overflow, so it has expired, as in Redis
 		past = at == 0
 	}
-	if past || at != 0 && at <= tx.expiredBy() {
+	if past || at != 0 && at <= tx.ExpiredBy() {
 		if replaced {
-			tx.notifyDeleted(args[1])
+			tx.NotifyDeleted(args[1])
 		}
 		return resp.OK
 	}
 	o.Due = keyspace.DueAt(at, "")
-	tx.put(args[1], o)
-	tx.notify(notify.Generic, "restore", args[1])
-	tx.notifyReplaced(args[1], was, o)
+	tx.Put(args[1], o)
+	tx.Notify(notify.Generic, "restore", args[1])
+	tx.NotifyReplaced(args[1], was, o)
 	return resp.OK
 }
 
 // parseDump returns the value in a DUMP payload, and charges for building it.
-func (tx *Tx) parseDump(payload []byte) (rdb.Value, resp.Value) {
+func parseDump(tx *exec.Tx, payload []byte) (rdb.Value, resp.Value) {
 	tx.Charge(cost.Made(len(payload)))
 	if !tx.Has(level.FieldExpiry) && rdb.ExpiringDump(payload) {
 		return rdb.Value{}, errDumpFormat

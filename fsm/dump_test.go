@@ -78,7 +78,7 @@ func TestDumpAndRestore(t *testing.T) {
 		if v := m.do(0, "RESTORE", "copy", "0", payload.Str, "REPLACE"); v.Str != "OK" {
 			t.Fatalf("%s: %v", key.Str, v)
 		}
-		a, b := m.st.keys.DBs[0].Get([]byte(key.Str)), m.st.keys.DBs[0].Get([]byte("copy"))
+		a, b := m.st.store.Keys.DBs[0].Get([]byte(key.Str)), m.st.store.Keys.DBs[0].Get([]byte("copy"))
 		b.Rev = a.Rev
 		if o, p := encodedObject(a), encodedObject(b); o != p {
 			t.Errorf("%s: the copy is\n%q, not\n%q", key.Str, p, o)
@@ -135,7 +135,7 @@ func TestDumpOfClassicValues(t *testing.T) {
 		args := bulks("", "k", string(v.Append(nil, resp.Canonical)))
 		m.write(0, 0, Lookup("CLASSIC|SET"), args, []bool{false, false, true})
 		got := m.do(0, "DUMP", "k")
-		if o := m.st.keys.DBs[0].Get([]byte("k")); (o.Kind == keyspace.Classic) != (got.Str == errDumpClassic.Str) {
+		if o := m.st.store.Keys.DBs[0].Get([]byte("k")); (o.Kind == keyspace.Classic) != (got.Str == errDumpClassic.Str) {
 			t.Errorf("value %d: %v", i, got)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -15,9 +16,9 @@ import (
 
 // Shared by hashes and sets: SCAN pages and random members.
 
-// listed reports whether a SCAN returns all elements at once, as Redis does for compact
+// scansWhole reports whether a SCAN returns all elements at once, as Redis does for compact
 // encodings. Below level 3, small decides.
-func (tx *Tx) listed(c value.Container, small bool) bool {
+func scansWhole(tx *exec.Tx, c value.Container, small bool) bool {
 	if !tx.Has(level.CompactScan) {
 		return small
 	}
@@ -29,7 +30,7 @@ func (tx *Tx) listed(c value.Container, small bool) bool {
 // scanElements runs HSCAN or SSCAN. Own is the command's own option, if any. Find returns
 // the container at the key and its elements; show appends an element to the reply, as that
 // many values.
-func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.Container, *value.Dict[V], resp.Value), values int, show func(to []resp.Value, r *replyBuilder, e *value.Entry[V], opt *scanOptions) []resp.Value) resp.Value {
+func scanElements[V any](tx *exec.Tx, args [][]byte, own string, find func() (value.Container, *value.Dict[V], resp.Value), values int, show func(to []resp.Value, r *exec.Reply, e *value.Entry[V], opt *scanOptions) []resp.Value) resp.Value {
 	cursor, ok := parseCursor(tx, args[2])
 	if !ok {
 		return errs.Cursor
@@ -45,12 +46,12 @@ func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.C
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.newReply(2)
-	listed := tx.listed(c, d.InOrder())
+	room := tx.NewReply(2)
+	listed := scansWhole(tx, c, d.InOrder())
 	if listed {
 		opt.count = d.Size()
 	}
-	found, next := room.scanned(opt, d.Size(), values), uint64(0)
+	found, next := newScanReply(&room, opt, d.Size(), values), uint64(0)
 	look := func(e *value.Entry[V]) bool {
 		tx.Charge(cost.Element)
 		if !opt.matching || tx.Matches(opt.match, e.Key) {
@@ -70,21 +71,21 @@ func scanElements[V any](tx *Tx, args [][]byte, own string, find func() (value.C
 	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(found...))
 }
 
-// scanned allocates the reply of a scan over n elements, each shown as that many values.
+// newScanReply allocates the reply of a scan over n elements, each shown as that many values.
 // Growing the slice with append would take up to five times the memory.
-func (r *replyBuilder) scanned(opt scanOptions, n, values int) []resp.Value {
+func newScanReply(r *exec.Reply, opt scanOptions, n, values int) []resp.Value {
 	if opt.matching {
 		return []resp.Value{}
 	}
-	return make([]resp.Value, 0, min(min(n, opt.count)*values, r.left/resp.ElemCost))
+	return make([]resp.Value, 0, min(min(n, opt.count)*values, r.Left/resp.ElemCost))
 }
 
-func hscan(tx *Tx, args [][]byte) resp.Value {
+func hscan(tx *exec.Tx, args [][]byte) resp.Value {
 	var h hashView
 	find := func() (value.Container, *value.Dict[string], resp.Value) {
 		var ok bool
 		var fail resp.Value
-		switch h, ok, fail = tx.hash(args[1]); {
+		switch h, ok, fail = hashAt(tx, args[1]); {
 		case !ok:
 			return nil, nil, fail
 		case h.timed != nil:
@@ -96,34 +97,34 @@ func hscan(tx *Tx, args [][]byte) resp.Value {
 	if tx.Has(level.NoValues) {
 		own = "NOVALUES"
 	}
-	return scanElements(tx, args, own, find, 2, func(to []resp.Value, r *replyBuilder, e *value.Entry[string], opt *scanOptions) []resp.Value {
+	return scanElements(tx, args, own, find, 2, func(to []resp.Value, r *exec.Reply, e *value.Entry[string], opt *scanOptions) []resp.Value {
 		switch {
 		case h.timed != nil && h.expired(e.Key):
 			return to
 		case opt.noValues:
-			return append(to, r.more(e.Key))
+			return append(to, r.More(e.Key))
 		}
-		return append(to, r.more(e.Key), r.more(e.Val))
+		return append(to, r.More(e.Key), r.More(e.Val))
 	})
 }
 
-func sscan(tx *Tx, args [][]byte) resp.Value {
+func sscan(tx *exec.Tx, args [][]byte) resp.Value {
 	find := func() (value.Container, *value.Dict[struct{}], resp.Value) {
-		m, ok, fail := tx.set(args[1])
+		m, ok, fail := setAt(tx, args[1])
 		if !ok {
 			return nil, nil, fail
 		}
 		return m, &m.Dict, fail
 	}
-	return scanElements(tx, args, "", find, 1, func(to []resp.Value, r *replyBuilder, e *value.Entry[struct{}], _ *scanOptions) []resp.Value {
-		return append(to, r.more(e.Key))
+	return scanElements(tx, args, "", find, 1, func(to []resp.Value, r *exec.Reply, e *value.Entry[struct{}], _ *scanOptions) []resp.Value {
+		return append(to, r.More(e.Key))
 	})
 }
 
-// draws returns how many of n elements a count asks for: a positive one asks for different
+// chargeDraws returns how many of n elements a count asks for: a positive one asks for different
 // elements, a negative one for exactly that many, which may repeat. It charges for the
 // work and for that many values of the reply per element.
-func (tx *Tx) draws(n int, count int64, values int) (drawn int, r replyBuilder, fail resp.Value) {
+func chargeDraws(tx *exec.Tx, n int, count int64, values int) (drawn int, r exec.Reply, fail resp.Value) {
 	switch {
 	case count < -maxDraws:
 		return 0, r, errs.OutOfRange
@@ -136,15 +137,15 @@ func (tx *Tx) draws(n int, count int64, values int) (drawn int, r replyBuilder, 
 		}
 	}
 	tx.Charge(cost.Times(drawn, cost.Lookup))
-	return drawn, tx.newReply(cost.Times(drawn, values)), resp.Nil
+	return drawn, tx.NewReply(cost.Times(drawn, values)), resp.Nil
 }
 
 // draw calls f with random indexes below n. Call draws first, which limits the count.
-func (tx *Tx) draw(n int, count int64, f func(place int)) {
+func draw(tx *exec.Tx, n int, count int64, f func(place int)) {
 	switch {
 	case count < 0:
 		for ; count < 0; count++ {
-			f(tx.random(n))
+			f(tx.Random(n))
 		}
 	case count >= int64(n):
 		for place := range n {
@@ -153,7 +154,7 @@ func (tx *Tx) draw(n int, count int64, f func(place int)) {
 	default: // Floyd's algorithm: if an index was drawn before, take the last one instead
 		drawn := make(map[int]bool, count)
 		for last := n - int(count); last < n; last++ {
-			place := tx.random(last + 1)
+			place := tx.Random(last + 1)
 			if drawn[place] {
 				place = last
 			}
@@ -175,14 +176,14 @@ func parseDraws(arg []byte) (int64, resp.Value) {
 	}
 }
 
-func hrandField(tx *Tx, args [][]byte) resp.Value {
+func hrandField(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) == 2 {
-		h, ok, fail := tx.hash(args[1])
+		h, ok, fail := hashAt(tx, args[1])
 		if !ok {
 			return fail
 		}
 		tx.Charge(cost.Lookup)
-		return resp.Str(h.all(tx).At(tx.random(h.Size())).Key)
+		return resp.Str(h.all(tx).At(tx.Random(h.Size())).Key)
 	}
 	count, fail := parseDraws(args[2])
 	if fail.IsError() {
@@ -195,25 +196,25 @@ func hrandField(tx *Tx, args [][]byte) resp.Value {
 	case withValues && (count < -math.MaxInt64/2 || count > math.MaxInt64/2):
 		return errs.OutOfRange
 	}
-	view, ok, fail := tx.hash(args[1])
+	view, ok, fail := hashAt(tx, args[1])
 	if !ok {
-		return orEmpty(fail)
+		return exec.OrEmpty(fail)
 	}
 	h := view.all(tx)
 	each := 1
 	if withValues {
 		each = 2
 	}
-	n, room, fail := tx.draws(h.Size(), count, each)
+	n, room, fail := chargeDraws(tx, h.Size(), count, each)
 	if fail.IsError() {
 		return fail
 	}
 	drawn := make([]resp.Value, 0, n*each)
-	tx.draw(h.Size(), count, func(place int) {
+	draw(tx, h.Size(), count, func(place int) {
 		e := h.At(place)
-		drawn = append(drawn, room.str(e.Key))
+		drawn = append(drawn, room.Str(e.Key))
 		if withValues {
-			drawn = append(drawn, room.str(e.Val))
+			drawn = append(drawn, room.Str(e.Val))
 		}
 	})
 	if withValues {

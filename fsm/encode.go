@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -56,13 +57,13 @@ func magicOf(image bool) string {
 func (f *Frozen) encode(e *value.Encoder) (err error) {
 	defer catchStorageFault(&err)
 	e.Raw([]byte(magicOf(e.Image())))
-	if f.level == 0 {
+	if f.fields.Level == 0 {
 		e.Byte(stateFormat)
 	} else {
 		e.Byte(levelFormat)
 	}
 	e.Fixed64(f.keys.Index)
-	e.Fixed64(uint64(f.now))
+	e.Fixed64(uint64(f.fields.Now))
 	encodeOrigins(e, f.origins)
 	for i := range sections {
 		if sec := &sections[i]; sec.has(f) {
@@ -75,15 +76,15 @@ func (f *Frozen) encode(e *value.Encoder) (err error) {
 	return e.Finish()
 }
 
-func encodeOrigins(e *value.Encoder, origins map[uint64]origin) {
+func encodeOrigins(e *value.Encoder, origins map[uint64]exec.LastBatch) {
 	e.Uvarint(uint64(len(origins)))
 	for _, id := range slices.Sorted(maps.Keys(origins)) {
 		o := origins[id]
 		e.Fixed64(id)
-		e.Fixed32(o.life)
-		e.Uvarint(o.seq)
-		e.Uvarint(uint64(len(o.replies)))
-		for _, v := range o.replies {
+		e.Fixed32(o.Life)
+		e.Uvarint(o.Seq)
+		e.Uvarint(uint64(len(o.Replies)))
+		for _, v := range o.Replies {
 			e.Value(v)
 		}
 	}
@@ -124,52 +125,53 @@ const (
 // others depend on it. See stateMagic for the notation.
 var sections = [...]section{
 	// level(v)
-	{markLevel, func(f *Frozen) bool { return f.level > 0 }, encodeLevel, decodeLevel},
+	{markLevel, func(f *Frozen) bool { return f.fields.Level > 0 }, encodeLevel, decodeLevel},
 	// n(v) { index(v) }: skipped entries
-	{markSkipped, func(f *Frozen) bool { return len(f.skipped) > 0 }, encodeSkipped, decodeSkipped},
+	{markSkipped, func(f *Frozen) bool { return len(f.fields.Skipped) > 0 }, encodeSkipped, decodeSkipped},
 	// { rev(v) }: each database's last swap
 	{markSwaps, func(f *Frozen) bool { return f.keys.Swapped() },
-		func(e *value.Encoder, f *Frozen) { f.keys.EncodeSwaps(e) }, func(d *value.Decoder, s *State) { s.keys.DecodeSwaps(d) }},
+		func(e *value.Encoder, f *Frozen) { f.keys.EncodeSwaps(e) }, func(d *value.Decoder, s *State) { s.store.Keys.DecodeSwaps(d) }},
 	// floor(v) n(v) { db(1) key(s) index(v) }
 	{markTombstones, func(f *Frozen) bool { return f.keys.HasTombstones() },
-		func(e *value.Encoder, f *Frozen) { f.keys.EncodeTombstones(e) }, func(d *value.Decoder, s *State) { s.keys.DecodeTombstones(d) }},
+		func(e *value.Encoder, f *Frozen) { f.keys.EncodeTombstones(e) }, func(d *value.Decoder, s *State) { s.store.Keys.DecodeTombstones(d) }},
 	// uses(v) n(v) { body(s) used(v) loaded(1) }: by SHA1
 	{markScripts, func(f *Frozen) bool { return f.scripts.Used() },
-		func(e *value.Encoder, f *Frozen) { f.scripts.Encode(e) }, func(d *value.Decoder, s *State) { s.scripts.Decode(d) }},
+		func(e *value.Encoder, f *Frozen) { f.scripts.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Scripts.Decode(d) }},
 	// n(v) { code(s) }: by name
 	librarySection(markLibraries, false),
 	// the same for libraries that were loaded from level 4 on
 	librarySection(markLibraries8, true),
 	// n(v) { name(s) value(s) }: by name
-	{markSettings, func(f *Frozen) bool { return !settings.Empty(f.settings) },
-		func(e *value.Encoder, f *Frozen) { settings.Encode(e, f.settings) }, func(d *value.Decoder, s *State) { s.settings = settings.Decode(d, s.settings) }},
+	{markSettings, func(f *Frozen) bool { return !settings.Empty(f.fields.Settings) },
+		func(e *value.Encoder, f *Frozen) { settings.Encode(e, f.fields.Settings) }, func(d *value.Decoder, s *State) { s.store.Settings = settings.Decode(d, s.store.Settings) }},
 	// n(v) { name(s) n(v) { rule(s) } }: by name
-	{markUsers, func(f *Frozen) bool { return !unchanged(f.users) }, encodeUsers, decodeUsers},
+	{markUsers, func(f *Frozen) bool { return !unchanged(f.fields.Users) }, encodeUsers, decodeUsers},
 	// id(s) at(8) done(1) n(v) { part(s) }: a state that is being loaded
-	{markLoading, func(f *Frozen) bool { return f.loading != nil }, encodeLoading, decodeLoading},
+	{markLoading, func(f *Frozen) bool { return f.fields.Loading != nil }, encodeLoading, decodeLoading},
 	// n(v) { origin(8) id(8) size(v) at(8) got(s) }
-	{markLarge, func(f *Frozen) bool { return len(f.large) > 0 }, encodeLarge, decodeLarge},
+	{markLarge, func(f *Frozen) bool { return len(f.fields.Large) > 0 }, encodeLarge, decodeLarge},
 	// n(v) { origin(8) life(4) id(v) seq(v) place+1(v) db(1) key(s) end(1) [ExpireAt(8)] elements }: see endBack
-	{markDeliveries, func(f *Frozen) bool { return len(f.deliveries.list) > 0 }, encodeDeliveries, decodeDeliveries},
+	{markDeliveries, func(f *Frozen) bool { return len(f.fields.Deliveries.List) > 0 },
+		func(e *value.Encoder, f *Frozen) { f.fields.Deliveries.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Deliveries.Decode(d, s.store.Level) }},
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v)
-	{markShortage, func(f *Frozen) bool { return f.shortage != limits.Shortage{} },
-		func(e *value.Encoder, f *Frozen) { f.shortage.Encode(e) }, func(d *value.Decoder, s *State) { s.shortage.Decode(d, s.level, s.now) }},
+	{markShortage, func(f *Frozen) bool { return f.fields.Shortage != limits.Shortage{} },
+		func(e *value.Encoder, f *Frozen) { f.fields.Shortage.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Shortage.Decode(d, s.store.Level, s.store.Now) }},
 	// id(s) offset(v) previous(s) end(v) KeptAt(v), and from level 5 on cluster(s)
-	{markFeed, func(f *Frozen) bool { return f.feed.On() },
-		func(e *value.Encoder, f *Frozen) { replication.EncodeFeed(e, &f.feed, f.level) },
-		func(d *value.Decoder, s *State) { replication.DecodeFeed(d, &s.feed, s.level, s.now) }},
+	{markFeed, func(f *Frozen) bool { return f.fields.Feed.On() },
+		func(e *value.Encoder, f *Frozen) { replication.EncodeFeed(e, &f.fields.Feed, f.fields.Level) },
+		func(d *value.Decoder, s *State) { replication.DecodeFeed(d, &s.store.Feed, s.store.Level, s.store.Now) }},
 	// addr(s) user(s) password(s) state(s) detail(s) id(s) offset(v) session(v) db(v) asOf(v) flags(v) [cluster(s) id(s) offset(v)]
-	{markLink, func(f *Frozen) bool { return f.link.Session > 0 },
-		func(e *value.Encoder, f *Frozen) { replication.EncodeLink(e, &f.link) },
-		func(d *value.Decoder, s *State) { replication.DecodeLink(d, &s.link, s.level) }},
+	{markLink, func(f *Frozen) bool { return f.fields.Link.Session > 0 },
+		func(e *value.Encoder, f *Frozen) { replication.EncodeLink(e, &f.fields.Link) },
+		func(d *value.Decoder, s *State) { replication.DecodeLink(d, &s.store.Link, s.store.Level) }},
 }
 
 // librarySection returns the section with the libraries that were loaded with the globals of Redis 8.8, or
 // with the others.
 func librarySection(mark byte, redis8 bool) section {
-	return section{mark, func(f *Frozen) bool { return f.functions.Len(redis8) > 0 },
-		func(e *value.Encoder, f *Frozen) { f.functions.Encode(e, redis8) },
-		func(d *value.Decoder, s *State) { s.functions.Decode(d, redis8, s.level) }}
+	return section{mark, func(f *Frozen) bool { return f.fields.Functions.Len(redis8) > 0 },
+		func(e *value.Encoder, f *Frozen) { f.fields.Functions.Encode(e, redis8) },
+		func(d *value.Decoder, s *State) { s.store.Functions.Decode(d, redis8, s.store.Level) }}
 }
 
 // sectionOf returns the section with that mark, or nil.
@@ -186,12 +188,12 @@ func sectionOf(mark byte) *section {
 func decodeState(d *value.Decoder, e Eviction, limit int, beside *keyspace.Keyspace) (*State, error) {
 	s := NewState()
 	s.SetEviction(e)
-	loader := s.keys.NewLoader(d, limit, beside)
+	loader := s.store.Keys.NewLoader(d, limit, beside)
 	if err := decodeHeader(d); err != nil {
 		return nil, err
 	}
-	s.keys.Index = d.Fixed64()
-	if s.now = int64(d.Fixed64()); s.now < 0 {
+	s.store.Keys.Index = d.Fixed64()
+	if s.store.Now = int64(d.Fixed64()); s.store.Now < 0 {
 		d.Fail("time before 1970")
 	}
 	decodeOrigins(d, s)
@@ -207,18 +209,18 @@ func decodeState(d *value.Decoder, e Eviction, limit int, beside *keyspace.Keysp
 	if d.Err != nil {
 		return nil, d.Err
 	}
-	s.pinnedBefore = s.keys.Pinned()
+	s.store.EndEntry()
 	return s, nil
 }
 
 // misplaced says why a decoded object cannot be at a key, or returns "".
 func (s *State) misplaced(db int, key string, o *keyspace.Object) string {
 	switch {
-	case db == keyspace.ScheduleDB && (key != string(scheduleKey) || o.Kind != keyspace.ZSet):
+	case db == keyspace.ScheduleDB && (key != string(keyspace.ScheduleKey) || o.Kind != keyspace.ZSet):
 		return "schedule that is none"
 	case db >= keyspace.JobsDB && !isJobTable(key, o):
 		return "jobs that are none"
-	case !level.NewerValues.On(s.level) && o.HasNewerValue():
+	case !level.NewerValues.On(s.store.Level) && o.HasNewerValue():
 		return "value of a later level"
 	}
 	return ""
@@ -243,13 +245,13 @@ func decodeHeader(d *value.Decoder) error {
 func decodeOrigins(d *value.Decoder, s *State) {
 	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
 		id := d.Fixed64()
-		o := origin{life: d.Fixed32(), seq: d.Uvarint()}
+		o := exec.LastBatch{Life: d.Fixed32(), Seq: d.Uvarint()}
 		for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
-			o.replies = append(o.replies, d.Value())
+			o.Replies = append(o.Replies, d.Value())
 		}
-		if _, twice := s.origins[id]; twice {
+		if _, twice := s.store.Origins[id]; twice {
 			d.Fail("origin that comes twice")
 		}
-		s.origins[id] = o
+		s.store.Origins[id] = o
 	}
 }

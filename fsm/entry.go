@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -26,15 +27,9 @@ type Entry struct {
 // in flight, so a new one says that the origin has the replies to all before it, or has
 // given them up.
 type Batch struct {
-	Origin Origin
+	Origin exec.Origin
 	Seq    uint64 // counts up from 1 within a life
 	Body   []byte // groups, see Group
-}
-
-// An Origin is one run of a node: a process on a data directory.
-type Origin struct {
-	ID   uint64 // random, chosen with the data directory
-	Life uint32 // counts the starts on that directory
 }
 
 // ErrDamaged is wrapped by the errors of corrupt entries and snapshots.
@@ -182,7 +177,7 @@ func (g *Group) Reset() { *g = Group{buf: g.buf[:0]} }
 
 // Add appends a command under its row's name and ignores args[0]. Typed marks the
 // arguments that are values in canonical encoding; nil means none.
-func (g *Group) Add(c *Command, args [][]byte, typed []bool) {
+func (g *Group) Add(c *exec.Command, args [][]byte, typed []bool) {
 	g.buf = binary.AppendUvarint(g.buf, uint64(len(args)))
 	g.addWord(c.Name)
 	g.addArguments(args, typed)
@@ -345,7 +340,7 @@ func (d *decoder) skip() {
 }
 
 func (d *decoder) batch() Batch {
-	b := Batch{Origin: Origin{ID: d.fixed64(), Life: d.fixed32()}, Seq: d.uvarint()}
+	b := Batch{Origin: exec.Origin{ID: d.fixed64(), Life: d.fixed32()}, Seq: d.uvarint()}
 	b.Body = d.bytes(d.uvarint())
 	return b
 }

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
@@ -17,8 +18,8 @@ func sampleEntry() Entry {
 	a.Add(Lookup("DEL"), bulks("del", "k"), nil)
 	b.Add(Lookup("CLASSIC|SET"), bulks("SET", "n", ":5\r\n"), []bool{false, false, true})
 	return Entry{Time: 1234, Seed: 99, Batches: []Batch{
-		{Origin: Origin{ID: 1, Life: 2}, Seq: 3, Body: a.Append(nil, 4)},
-		{Origin: Origin{ID: 1 << 63, Life: 1 << 31}, Seq: 1 << 63, Body: b.Append(a.Append(nil, 0), 15)},
+		{Origin: exec.Origin{ID: 1, Life: 2}, Seq: 3, Body: a.Append(nil, 4)},
+		{Origin: exec.Origin{ID: 1 << 63, Life: 1 << 31}, Seq: 1 << 63, Body: b.Append(a.Append(nil, 0), 15)},
 	}}
 }
 
@@ -108,7 +109,7 @@ func TestGroup(t *testing.T) {
 // What no version of ours wrote stops the node; it must not pass as applied.
 func TestApplyRefusesWhatItDoesNotKnow(t *testing.T) {
 	unknown := &Group{}
-	unknown.Add(&Command{Row: &spec.Row{Name: "NOVEL"}}, bulks("NOVEL"), nil)
+	unknown.Add(&exec.Command{Row: &spec.Row{Name: "NOVEL"}}, bulks("NOVEL"), nil)
 	for name, tt := range map[string]struct {
 		body []byte
 		want error

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -15,7 +16,7 @@ func TestExpiryIsInOrderAndBounded(t *testing.T) {
 	m.check = false
 	const extra = 300
 	psetex := Lookup("PSETEX")
-	for i := range maxExpiredPerEntry + extra {
+	for i := range exec.MaxExpiredPerEntry + extra {
 		// Deadlines 100, 99, ... repeat, over two databases.
 		args := bulks("PSETEX", fmt.Sprintf("key:%04d", i), num.Format(int64(100-i%100)), "v")
 		m.write(0, i%2, psetex, args, nil)
@@ -58,8 +59,8 @@ func TestExpiryIsInOrderAndBounded(t *testing.T) {
 // due returns all deadlines, and the database of each.
 func due(s *State) map[*value.Deadline]int {
 	all := map[*value.Deadline]int{}
-	for db := range s.keys.DBs {
-		for o := range s.keys.DBs[db].All() {
+	for db := range s.store.Keys.DBs {
+		for o := range s.store.Keys.DBs[db].All() {
 			if o.Due != nil {
 				all[o.Due] = db
 			}

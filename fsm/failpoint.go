@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -27,7 +28,7 @@ func Break(failpoint string) bool {
 	what, name, _ := strings.Cut(failpoint, "=")
 	switch what {
 	case "flip":
-		table["SET"].Run = flipping("flip:"+name, table["SET"].Run)
+		exec.Lookup("SET").Run = flipping("flip:"+name, exec.Lookup("SET").Run)
 		return true
 	case "watch":
 		name = "TX|WATCH"
@@ -36,7 +37,7 @@ func Break(failpoint string) bool {
 	case "early-expiry", "undone-expiry":
 		name = "GET"
 	}
-	wrap, c := failpoints[what], table[name]
+	wrap, c := failpoints[what], exec.Lookup(name)
 	if wrap == nil || c == nil {
 		return false
 	}
@@ -44,65 +45,65 @@ func Break(failpoint string) bool {
 	return true
 }
 
-type handler = func(*Tx, [][]byte) resp.Value
+type handler = func(*exec.Tx, [][]byte) resp.Value
 
 var failpoints = map[string]func(handler) handler{
-	"forget": sometimes(func(tx *Tx, args [][]byte, do handler) resp.Value {
-		before := tx.st.save()
+	"forget": sometimes(func(tx *exec.Tx, args [][]byte, do handler) resp.Value {
+		before := tx.Store().Save()
 		v := do(tx, args)
-		tx.st.measure()
-		tx.st.rollback(&before)
-		tx.st.dropOutbox(before.mark)
+		tx.Store().Measure()
+		tx.Store().Rollback(&before)
+		tx.Store().DropOutbox(before.Mark)
 		return v
 	}),
-	"repeat": sometimes(func(tx *Tx, args [][]byte, do handler) resp.Value {
+	"repeat": sometimes(func(tx *exec.Tx, args [][]byte, do handler) resp.Value {
 		v := do(tx, args)
 		do(tx, args)
 		return v
 	}),
 	"stale": func(do handler) handler {
 		replies := map[string]resp.Value{}
-		return func(tx *Tx, args [][]byte) resp.Value {
+		return func(tx *exec.Tx, args [][]byte) resp.Value {
 			v := do(tx, args)
 			if !tx.Write {
 				return v
 			}
 			was, ok := replies[string(args[1])]
 			replies[string(args[1])] = v
-			if ok && tx.st.keys.Index%8 == 0 {
+			if ok && tx.Store().Keys.Index%8 == 0 {
 				return was
 			}
 			return v
 		}
 	},
-	"watch": func(handler) handler { return func(*Tx, [][]byte) resp.Value { return resp.OK } },
+	"watch": func(handler) handler { return func(*exec.Tx, [][]byte) resp.Value { return resp.OK } },
 	"delivered": func(do handler) handler {
-		return func(tx *Tx, args [][]byte) resp.Value {
-			before := tx.st.deliveries
+		return func(tx *exec.Tx, args [][]byte) resp.Value {
+			before := tx.Store().Deliveries
 			v := do(tx, args)
-			tx.st.deliveries = before
+			tx.Store().Deliveries = before
 			return v
 		}
 	},
 	"early-expiry": func(do handler) handler {
-		return func(tx *Tx, args [][]byte) resp.Value {
-			tx.now += 500
+		return func(tx *exec.Tx, args [][]byte) resp.Value {
+			tx.Now += 500
 			return do(tx, args)
 		}
 	},
 	"undone-expiry": func(do handler) handler {
-		return func(tx *Tx, args [][]byte) resp.Value {
-			tx.now += 500 * (tx.now / 64 % 2)
+		return func(tx *exec.Tx, args [][]byte) resp.Value {
+			tx.Now += 500 * (tx.Now / 64 % 2)
 			return do(tx, args)
 		}
 	},
 }
 
 // sometimes makes f run a command in one of eight entries.
-func sometimes(f func(tx *Tx, args [][]byte, do handler) resp.Value) func(handler) handler {
+func sometimes(f func(tx *exec.Tx, args [][]byte, do handler) resp.Value) func(handler) handler {
 	return func(do handler) handler {
-		return func(tx *Tx, args [][]byte) resp.Value {
-			if tx.st.keys.Index%8 != 0 {
+		return func(tx *exec.Tx, args [][]byte) resp.Value {
+			if tx.Store().Keys.Index%8 != 0 {
 				return do(tx, args)
 			}
 			return f(tx, args, do)
@@ -113,7 +114,7 @@ func sometimes(f func(tx *Tx, args [][]byte, do handler) resp.Value) func(handle
 // flipping makes SET store another last byte under one key. Nodes that are given different
 // keys diverge when a client sets one of them.
 func flipping(key string, set handler) handler {
-	return func(tx *Tx, args [][]byte) resp.Value {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
 		if last := len(args[2]) - 1; string(args[1]) == key && last >= 0 {
 			args = slices.Clone(args)
 			args[2] = slices.Clone(args[2]) // the original belongs to the log entry

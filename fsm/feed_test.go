@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -15,19 +16,6 @@ import (
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 )
-
-func TestEveryWriteSaysHowItPropagates(t *testing.T) {
-	for _, c := range commands {
-		switch logged := c.Flags&(spec.Write|spec.Logged) != 0; {
-		case logged != (c.Propagation != 0):
-			t.Errorf("%s: a row has a Propagation if and only if it is Write or Logged", c.Name)
-		case c.Propagation == spec.Rewritten && c.rewrite == nil:
-			t.Errorf("%s is Rewritten, and rewriterOf has nothing for it", c.Name)
-		case c.Propagation != spec.Rewritten && c.Propagation != spec.Indirect && logged && rewriterOf(c.Row) != nil:
-			t.Errorf("%s has a rewriter, and is not Rewritten", c.Name)
-		}
-	}
-}
 
 // feeding returns a machine whose feed is on.
 func feeding(t testing.TB) *machine {
@@ -98,8 +86,8 @@ func TestFeedEnds(t *testing.T) {
 		"after a recovery": func(m *machine) {
 			m.do(1000, "FEED|OPEN", "before")
 			m.do(1000, "FEED|OPEN", "before")
-			if s, err := Decode(bytes.NewReader(encoded(t, m.st))); err != nil || !s.feed.On() || s.feed != m.st.feed {
-				t.Errorf("the feed %+v does not survive a snapshot: %v", m.st.feed, err)
+			if s, err := Decode(bytes.NewReader(encoded(t, m.st))); err != nil || !s.store.Feed.On() || s.store.Feed != m.st.store.Feed {
+				t.Errorf("the feed %+v does not survive a snapshot: %v", m.st.store.Feed, err)
 			}
 			m.do(1000, "FEED|OPEN", "after")
 		},
@@ -134,7 +122,7 @@ func following(t testing.TB, standby bool) *follower {
 	f := &follower{machine: newMachine(t)}
 	f.do(1000, "LINK|FOLLOW", "primary:6379", "", "secret", "", "")
 	f.session = num.Format(f.do(1000, "LINK|OPEN").Int)
-	f.do(1000, "LINK|AT", f.session, testStream, "0", "0", num.Format(truth(standby).Int), "")
+	f.do(1000, "LINK|AT", f.session, testStream, "0", "0", num.Format(exec.Bool(standby).Int), "")
 	return f
 }
 
@@ -159,8 +147,8 @@ func wire(commands string) (b []byte) {
 // holdings describes all that a standby has to keep, a line for each key.
 func holdingsOf(t *testing.T, s *State) []string {
 	var lines []string
-	for db := range s.keys.DBs {
-		for o := range s.keys.DBs[db].All() {
+	for db := range s.store.Keys.DBs {
+		for o := range s.store.Keys.DBs[db].All() {
 			var b bytes.Buffer
 			e := value.NewEncoder(&b)
 			keyspace.EncodeValue(e, o, o.Form())
@@ -170,13 +158,13 @@ func holdingsOf(t *testing.T, s *State) []string {
 			lines = append(lines, fmt.Sprintf("db %d, %q, kind %d, until %d: %q", db, o.Key, o.Form(), o.ExpireAt(), b.Bytes()))
 		}
 	}
-	for l := range s.functions.All {
+	for l := range s.store.Functions.All {
 		lines = append(lines, l.Code)
 	}
-	for _, name := range s.users.Names() {
-		lines = append(lines, fmt.Sprint(name, s.users.Get(name).Rules()))
+	for _, name := range s.store.Users.Names() {
+		lines = append(lines, fmt.Sprint(name, s.store.Users.Get(name).Rules()))
 	}
-	return append(lines, s.settings.Values["notify-keyspace-events"])
+	return append(lines, s.store.Settings.Values["notify-keyspace-events"])
 }
 
 // A standby and the standby of that one stay equal to their primary, whatever their clocks say.
@@ -224,7 +212,7 @@ func TestFollowerTakesOnlyThePrimarysWrites(t *testing.T) {
 	f := following(t, false)
 	f.send(1000, wire("SET k v PXAT 2000; HSET h f v g w; HPEXPIREAT h 2000 FIELDS 1 f; RPUSH l a"))
 	for _, command := range []string{"SET a b", "TX|POP 1 LPOP l", "EVAL return(redis.pcall('del','l')) 0", "FUNCTION|FLUSH FLUSH"} {
-		if v := f.do(1000, strings.Fields(command)...); v.Str != ErrReadOnly.Str {
+		if v := f.do(1000, strings.Fields(command)...); v.Str != exec.ErrReadOnly.Str {
 			t.Errorf("%s: got %v", command, v)
 		}
 	}

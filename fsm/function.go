@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/lua"
@@ -14,26 +15,13 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// These are the commands; library.go keeps the libraries.
-var functionCode = code{
-	"FCALL":            fcall,
-	"FCALL_RO":         fcallReadOnly,
-	"FUNCTION|DELETE":  functionDelete,
-	"FUNCTION|DUMP":    functionDump,
-	"FUNCTION|FLUSH":   functionFlush,
-	"FUNCTION|LIST":    functionList,
-	"FUNCTION|LOAD":    functionLoad,
-	"FUNCTION|RESTORE": functionRestore,
-	"FUNCTION|COUNTS":  functionCounts,
-}
+func fcall(tx *exec.Tx, args [][]byte) resp.Value         { return callFunction(tx, args, false) }
+func fcallReadOnly(tx *exec.Tx, args [][]byte) resp.Value { return callFunction(tx, args, true) }
 
-func fcall(tx *Tx, args [][]byte) resp.Value         { return tx.fcall(args, false) }
-func fcallReadOnly(tx *Tx, args [][]byte) resp.Value { return tx.fcall(args, true) }
-
-// fcall runs a function of a library. One that is registered with no-writes is held to
+// callFunction runs a function of a library. One that is registered with no-writes is held to
 // that, also by FCALL.
-func (tx *Tx) fcall(args [][]byte, readOnly bool) resp.Value {
-	f, ok := tx.st.functions.Find(string(args[1]))
+func callFunction(tx *exec.Tx, args [][]byte, readOnly bool) resp.Value {
+	f, ok := tx.Store().Functions.Find(string(args[1]))
 	if !ok {
 		return errNoFunction
 	}
@@ -48,23 +36,23 @@ func (tx *Tx) fcall(args [][]byte, readOnly bool) resp.Value {
 	default:
 		readOnly = noWrites
 	}
-	full := !readOnly && f.Flags&lua.AllowOOM == 0 && tx.full()
+	full := !readOnly && f.Flags&lua.AllowOOM == 0 && tx.Full()
 	if full {
 		return errs.OOM
 	}
-	tx.chargeArguments(keys, argv)
+	chargeArguments(tx, keys, argv)
 	if tx.Write { // reads run concurrently
 		if err := f.Library.Prepare(tx.Bounded()); err != nil {
 			return resp.Err(err.Error())
 		}
 	}
-	return tx.runLua(keys, argv, readOnly, full, func(m *lua.Machine, host lua.Host) resp.Value {
+	return runLua(tx, keys, argv, readOnly, full, func(m *lua.Machine, host lua.Host) resp.Value {
 		return m.Call(f.Library, f.Function, host, keys, argv)
 	})
 }
 
 // functionLoad takes options in args[2:]; the last argument is the code.
-func functionLoad(tx *Tx, args [][]byte) resp.Value {
+func functionLoad(tx *exec.Tx, args [][]byte) resp.Value {
 	replace := false
 	last := len(args) - 1
 	for _, option := range args[2:last] {
@@ -73,45 +61,45 @@ func functionLoad(tx *Tx, args [][]byte) resp.Value {
 		}
 		replace = true
 	}
-	tx.chargeAllFunctions()
-	l, err := tx.loadLibrary(string(args[last]))
+	chargeAllFunctions(tx)
+	l, err := loadLibrary(tx, string(args[last]))
 	if err != nil {
 		return resp.Err(err.Error())
 	}
-	if !replace && tx.st.functions.Library(l.Name) != nil {
+	if !replace && tx.Store().Functions.Library(l.Name) != nil {
 		return resp.Err("ERR Library '" + l.Name + "' already exists")
 	}
-	if fail := tx.installLibraries(&tx.st.functions, replace, l); fail.IsError() {
+	if fail := installLibraries(tx, &tx.Store().Functions, replace, l); fail.IsError() {
 		return fail
 	}
 	return resp.Str(l.Name)
 }
 
-func functionDelete(tx *Tx, args [][]byte) resp.Value {
-	l := tx.st.functions.Library(string(args[2]))
+func functionDelete(tx *exec.Tx, args [][]byte) resp.Value {
+	l := tx.Store().Functions.Library(string(args[2]))
 	if l == nil {
 		return errNoLibrary
 	}
-	tx.chargeAllFunctions()
-	tx.chargeIndexing(l)
-	tx.st.functions = tx.st.functions.Clone()
-	tx.st.functions.Remove(l)
+	chargeAllFunctions(tx)
+	chargeIndexing(tx, l)
+	tx.Store().Functions = tx.Store().Functions.Clone()
+	tx.Store().Functions.Remove(l)
 	return resp.OK
 }
 
-func functionFlush(tx *Tx, args [][]byte) resp.Value {
+func functionFlush(tx *exec.Tx, args [][]byte) resp.Value {
 	switch {
 	case len(args) > 3:
-		return tx.errFunctionSyntax("FLUSH", args)
+		return errFunctionSyntax(tx, "FLUSH", args)
 	case len(args) == 3 && !resp.Is(args[2], "SYNC") && !resp.Is(args[2], "ASYNC"):
 		return errFunctionFlush
 	}
-	tx.st.functions = cache.Libraries{}
+	tx.Store().Functions = cache.Libraries{}
 	return resp.OK
 }
 
 // functionList takes [LIBRARYNAME pattern] [WITHCODE] in any order, each at most once.
-func functionList(tx *Tx, args [][]byte) resp.Value {
+func functionList(tx *exec.Tx, args [][]byte) resp.Value {
 	var pattern *string
 	withCode := false
 	for i := 2; i < len(args); i++ {
@@ -129,7 +117,7 @@ func functionList(tx *Tx, args [][]byte) resp.Value {
 		}
 	}
 	found := resp.List()
-	for l := range tx.st.functions.All {
+	for l := range tx.Store().Functions.All {
 		tx.ChargeReply(libraryValues*(1+len(l.Functions)), cache.LibraryBytes(l)-cache.CodePerByte*len(l.Code))
 		if withCode {
 			tx.ChargeReply(1, len(l.Code))
@@ -167,10 +155,10 @@ func describeLibrary(l *lua.Library, withCode bool) resp.Value {
 
 // functionCounts replies with the numbers of libraries and functions and their size in
 // bytes, then the number of cached scripts and their size.
-func functionCounts(tx *Tx, _ [][]byte) resp.Value {
-	counts := []resp.Value{resp.Int(int64(tx.st.functions.ByName.Len())), resp.Int(int64(tx.st.functions.FunctionCount))}
-	if known := &tx.st.scripts; tx.Has(level.ScriptInspection) {
-		counts = append(counts, resp.Int(int64(tx.st.functions.Bytes)), resp.Int(int64(known.Len())), resp.Int(int64(known.Bytes)))
+func functionCounts(tx *exec.Tx, _ [][]byte) resp.Value {
+	counts := []resp.Value{resp.Int(int64(tx.Store().Functions.ByName.Len())), resp.Int(int64(tx.Store().Functions.FunctionCount))}
+	if known := &tx.Store().Scripts; tx.Has(level.ScriptInspection) {
+		counts = append(counts, resp.Int(int64(tx.Store().Functions.Bytes)), resp.Int(int64(known.Len())), resp.Int(int64(known.Bytes)))
 	}
 	return resp.List(counts...)
 }
@@ -184,7 +172,7 @@ var (
 
 // errFunctionSyntax names the subcommand as the client wrote it, or below level 3 by
 // name.
-func (tx *Tx) errFunctionSyntax(name string, args [][]byte) resp.Value {
+func errFunctionSyntax(tx *exec.Tx, name string, args [][]byte) resp.Value {
 	if !tx.Has(level.Redis72Errors) {
 		return errs.SubcommandArgs("FUNCTION", []byte(name))
 	}
@@ -194,9 +182,9 @@ func (tx *Tx) errFunctionSyntax(name string, args [][]byte) resp.Value {
 // maxLibraryBytes bounds the code in one FUNCTION RESTORE.
 const maxLibraryBytes = 64 << 20
 
-func functionDump(tx *Tx, _ [][]byte) resp.Value {
+func functionDump(tx *exec.Tx, _ [][]byte) resp.Value {
 	var code []string
-	for l := range tx.st.functions.All {
+	for l := range tx.Store().Functions.All {
 		tx.Charge(cost.Made(2 * len(l.Code)))
 		code = append(code, l.Code)
 	}
@@ -204,10 +192,10 @@ func functionDump(tx *Tx, _ [][]byte) resp.Value {
 }
 
 // functionRestore takes a payload [FLUSH | APPEND | REPLACE].
-func functionRestore(tx *Tx, args [][]byte) resp.Value {
+func functionRestore(tx *exec.Tx, args [][]byte) resp.Value {
 	policy := "APPEND"
 	if len(args) > 4 {
-		return tx.errFunctionSyntax("RESTORE", args)
+		return errFunctionSyntax(tx, "RESTORE", args)
 	}
 	if len(args) == 4 {
 		policy = upper(string(args[3][:min(len(args[3]), maxCommandName)]))
@@ -216,31 +204,31 @@ func functionRestore(tx *Tx, args [][]byte) resp.Value {
 		return errRestorePolicy
 	}
 	tx.Charge(cost.Made(len(args[2])))
-	codes, fail := tx.parseFunctionDump(args[2])
+	codes, fail := parseFunctionDump(tx, args[2])
 	if fail.IsError() {
 		return fail
 	}
-	tx.chargeAllFunctions()
+	chargeAllFunctions(tx)
 	var more []*lua.Library
 	for _, code := range codes {
-		l, err := tx.loadLibrary(code)
+		l, err := loadLibrary(tx, code)
 		if err != nil {
 			return resp.Err(err.Error())
 		}
 		more = append(more, l)
 	}
-	base := &tx.st.functions
+	base := &tx.Store().Functions
 	if policy == "FLUSH" {
 		base = &cache.Libraries{}
 	}
-	if fail := tx.installLibraries(base, policy == "REPLACE", more...); fail.IsError() {
+	if fail := installLibraries(tx, base, policy == "REPLACE", more...); fail.IsError() {
 		return fail
 	}
 	return resp.OK
 }
 
 // parseFunctionDump returns the code of each library.
-func (tx *Tx) parseFunctionDump(b []byte) (codes []string, fail resp.Value) {
+func parseFunctionDump(tx *exec.Tx, b []byte) (codes []string, fail resp.Value) {
 	parse := rdb.ParseLibraries
 	if tx.Has(level.NewerDumps) {
 		parse = rdb.ParseNewerLibraries
@@ -267,29 +255,29 @@ var errLibrariesFull = spec.ErrorID("libraries-full").Reply()
 
 // installLibraries adds all of the libraries to those of base, or none, and makes the result the
 // state's. It must not grow beyond MaxBytes.
-func (tx *Tx) installLibraries(base *cache.Libraries, replace bool, more ...*lua.Library) (fail resp.Value) {
+func installLibraries(tx *exec.Tx, base *cache.Libraries, replace bool, more ...*lua.Library) (fail resp.Value) {
 	next := base.Clone()
 	for _, l := range more {
 		if old := next.Library(l.Name); replace && old != nil {
-			tx.chargeIndexing(old)
+			chargeIndexing(tx, old)
 			next.Remove(old)
 		}
 	}
 	for _, l := range more {
-		tx.chargeIndexing(l)
+		chargeIndexing(tx, l)
 		if fail := next.Add(l); fail.IsError() {
 			return fail
 		}
 	}
-	if tx.Bounded() && next.Bytes > max(cache.MaxBytes, tx.st.functions.Bytes) {
+	if tx.Bounded() && next.Bytes > max(cache.MaxBytes, tx.Store().Functions.Bytes) {
 		return errLibrariesFull
 	}
-	tx.st.functions = next
+	tx.Store().Functions = next
 	return resp.Nil
 }
 
 // chargeIndexing charges for adding or removing a library, from level 4 on.
-func (tx *Tx) chargeIndexing(l *lua.Library) {
+func chargeIndexing(tx *exec.Tx, l *lua.Library) {
 	const pathBytes = 4 << 10 // of the nodes that are copied for one name
 	if tx.Has(level.CheapCode) {
 		tx.Charge(cost.Times(1+len(l.Functions), cost.Made(pathBytes)))
@@ -297,15 +285,15 @@ func (tx *Tx) chargeIndexing(l *lua.Library) {
 }
 
 // chargeAllFunctions is what any change of the libraries is charged below level 4.
-func (tx *Tx) chargeAllFunctions() {
+func chargeAllFunctions(tx *exec.Tx) {
 	if !tx.Has(level.CheapCode) {
-		tx.Charge(cost.Times(tx.st.functions.Functions.Len(), cost.Insert))
+		tx.Charge(cost.Times(tx.Store().Functions.Functions.Len(), cost.Insert))
 	}
 }
 
 // loadLibrary compiles a library and runs its code, and charges the command for both.
-func (tx *Tx) loadLibrary(code string) (*lua.Library, error) {
-	m := &tx.st.machine
+func loadLibrary(tx *exec.Tx, code string) (*lua.Library, error) {
+	m := &tx.Store().Machine
 	m.Redis8 = tx.Has(level.Redis8Scripts)
 	if !tx.Bounded() {
 		return m.Load(code)
@@ -321,4 +309,11 @@ func (tx *Tx) loadLibrary(code string) (*lua.Library, error) {
 	l, err := m.Load(code)
 	tx.Charge(own.Spent())
 	return l, err
+}
+
+func asLibraries(tx *exec.Tx, _ [][]byte, _ resp.Value) {
+	tx.Propagate("FUNCTION", "FLUSH")
+	for l := range tx.Store().Functions.All {
+		tx.Propagate("FUNCTION", "LOAD", l.Code)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -35,7 +36,7 @@ func (g *generator) keyOf(group string) string {
 }
 
 // row draws a row with any of the flags.
-func (g *generator) row(flags spec.Flag) *Command {
+func (g *generator) row(flags spec.Flag) *exec.Command {
 	for {
 		c := commands[g.IntN(len(commands))]
 		flush := strings.HasPrefix(c.Name, "FLUSH") || strings.HasSuffix(c.Name, "|FLUSH")
@@ -47,7 +48,7 @@ func (g *generator) row(flags spec.Flag) *Command {
 
 // ofLink reports whether a row is for following a primary, which would refuse all other writes, or ends the feed.
 // See feed_test.go.
-func ofLink(c *Command) bool { return strings.HasPrefix(c.Name, "LINK|") || c.Name == "FEED|OPEN" }
+func ofLink(c *exec.Command) bool { return strings.HasPrefix(c.Name, "LINK|") || c.Name == "FEED|OPEN" }
 
 var words = []string{
 	"0", "1", "-1", "7", "1000", "1.5", "1e3", "9223372036854775807", "-9223372036854775808",
@@ -204,7 +205,7 @@ var typedValues = []resp.Value{
 
 // args draws arguments that fit the arity: keys where keys belong, and words
 // or options elsewhere.
-func (g *generator) args(c *Command) (args [][]byte, typed []bool) {
+func (g *generator) args(c *exec.Command) (args [][]byte, typed []bool) {
 	all := []string{c.Name}
 	n := c.Arity
 	if n < 0 {

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -14,53 +15,31 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-var genericCode = code{
-	"DEL":         del,
-	"DELETE":      del,
-	"UNLINK":      del,
-	"EXISTS":      exists,
-	"TOUCH":       exists,
-	"TYPE":        typeOf,
-	"EXPIRE":      expire,
-	"PEXPIRE":     expire,
-	"EXPIREAT":    expire,
-	"PEXPIREAT":   expire,
-	"TTL":         ttl,
-	"PTTL":        pttl,
-	"EXPIRETIME":  expireTime,
-	"PEXPIRETIME": pexpireTime,
-	"PERSIST":     persist,
-	"RENAME":      rename,
-	"RENAMENX":    renameNX,
-	"COPY":        copyKey,
-	"KEYS":        keys,
-	"SCAN":        scan,
-	"RANDOMKEY":   randomKey,
-}
-
-func del(tx *Tx, args [][]byte) resp.Value {
+func del(tx *exec.Tx, args [][]byte) resp.Value {
 	n := int64(0)
 	for _, key := range args[1:] {
 		tx.Charge(cost.Insert)
-		if tx.remove(key) {
-			tx.notifyDeleted(key)
+		if tx.Remove(key) {
+			tx.NotifyDeleted(key)
 			n++
 		}
 	}
 	return resp.Int(n)
 }
 
-func exists(tx *Tx, args [][]byte) resp.Value {
+func exists(tx *exec.Tx, args [][]byte) resp.Value {
 	n := int64(0)
 	for _, key := range args[1:] {
-		if tx.get(key) != nil {
+		if tx.Get(key) != nil {
 			n++
 		}
 	}
 	return resp.Int(n)
 }
 
-func typeOf(tx *Tx, args [][]byte) resp.Value { return resp.Status(keyspace.TypeName(tx.get(args[1]))) }
+func typeOf(tx *exec.Tx, args [][]byte) resp.Value {
+	return resp.Status(keyspace.TypeName(tx.Get(args[1])))
+}
 
 // expireConditions are the options of the EXPIRE commands.
 type expireConditions struct{ nx, xx, gt, lt bool }
@@ -98,7 +77,7 @@ func (c expireConditions) allow(old, next int64) bool {
 
 // expire is also for PEXPIRE, EXPIREAT and PEXPIREAT: the name says the unit, and what
 // the number counts from. A deadline that has passed deletes the key.
-func expire(tx *Tx, args [][]byte) resp.Value {
+func expire(tx *exec.Tx, args [][]byte) resp.Value {
 	name := strings.ToLower(string(args[0]))
 	c, fail := parseExpireConditions(args[3:])
 	if fail.IsError() {
@@ -113,33 +92,33 @@ func expire(tx *Tx, args [][]byte) resp.Value {
 		return errs.ExpireTime(name)
 	}
 	tx.Charge(cost.Insert)
-	o := tx.get(args[1])
+	o := tx.Get(args[1])
 	if o == nil || !c.allow(o.ExpireAt(), at) {
 		return resp.Int(0)
 	}
-	if at <= tx.expiredBy() {
-		tx.remove(args[1])
-		tx.notifyDeleted(args[1])
+	if at <= tx.ExpiredBy() {
+		tx.Remove(args[1])
+		tx.NotifyDeleted(args[1])
 	} else {
-		tx.expire(args[1], at)
-		tx.notify(notify.Generic, "expire", args[1])
+		tx.Expire(args[1], at)
+		tx.Notify(notify.Generic, "expire", args[1])
 	}
 	return resp.Int(1)
 }
 
-func persist(tx *Tx, args [][]byte) resp.Value {
-	if o := tx.get(args[1]); o == nil || o.ExpireAt() == 0 {
+func persist(tx *exec.Tx, args [][]byte) resp.Value {
+	if o := tx.Get(args[1]); o == nil || o.ExpireAt() == 0 {
 		return resp.Int(0)
 	}
-	tx.expire(args[1], 0)
-	tx.notify(notify.Generic, "persist", args[1])
+	tx.Expire(args[1], 0)
+	tx.Notify(notify.Generic, "persist", args[1])
 	return resp.Int(1)
 }
 
 // remaining runs TTL and similar commands: -2 if the key is missing, -1 if it has no
 // deadline.
-func remaining(tx *Tx, key []byte, answer func(at int64) int64) resp.Value {
-	o := tx.get(key)
+func remaining(tx *exec.Tx, key []byte, answer func(at int64) int64) resp.Value {
+	o := tx.Get(key)
 	switch {
 	case o == nil:
 		return resp.Int(-2)
@@ -152,34 +131,34 @@ func remaining(tx *Tx, key []byte, answer func(at int64) int64) resp.Value {
 // seconds rounds milliseconds to seconds like Redis, but without overflow.
 func seconds(ms int64) int64 { return ms/1000 + (ms%1000+500)/1000 }
 
-func ttl(tx *Tx, args [][]byte) resp.Value {
-	return remaining(tx, args[1], func(at int64) int64 { return seconds(at - tx.now) })
+func ttl(tx *exec.Tx, args [][]byte) resp.Value {
+	return remaining(tx, args[1], func(at int64) int64 { return seconds(at - tx.Now) })
 }
 
-func pttl(tx *Tx, args [][]byte) resp.Value {
-	return remaining(tx, args[1], func(at int64) int64 { return at - tx.now })
+func pttl(tx *exec.Tx, args [][]byte) resp.Value {
+	return remaining(tx, args[1], func(at int64) int64 { return at - tx.Now })
 }
 
-func expireTime(tx *Tx, args [][]byte) resp.Value {
+func expireTime(tx *exec.Tx, args [][]byte) resp.Value {
 	return remaining(tx, args[1], seconds)
 }
 
-func pexpireTime(tx *Tx, args [][]byte) resp.Value {
+func pexpireTime(tx *exec.Tx, args [][]byte) resp.Value {
 	return remaining(tx, args[1], func(at int64) int64 { return at })
 }
 
-func rename(tx *Tx, args [][]byte) resp.Value {
+func rename(tx *exec.Tx, args [][]byte) resp.Value {
 	if !move(tx, args[1], args[2]) {
 		return errs.NoSuchKey
 	}
 	return resp.OK
 }
 
-func renameNX(tx *Tx, args [][]byte) resp.Value {
+func renameNX(tx *exec.Tx, args [][]byte) resp.Value {
 	switch {
-	case tx.get(args[1]) == nil:
+	case tx.Get(args[1]) == nil:
 		return errs.NoSuchKey
-	case tx.get(args[2]) != nil:
+	case tx.Get(args[2]) != nil:
 		return resp.Int(0)
 	}
 	move(tx, args[1], args[2])
@@ -187,70 +166,70 @@ func renameNX(tx *Tx, args [][]byte) resp.Value {
 }
 
 // move moves the object at one key, with its deadline, to another.
-func move(tx *Tx, from, to []byte) bool {
-	o := tx.get(from)
+func move(tx *exec.Tx, from, to []byte) bool {
+	o := tx.Get(from)
 	if o == nil {
 		return false
 	}
 	if string(from) != string(to) {
 		tx.Charge(copyWork(o))
-		moved := o.CloneUnloaded(tx.st.keys.Epoch())
-		tx.remove(from)
-		was := tx.keys().Live(to, tx.expiredBy())
-		tx.remove(to)                                // as in Redis, the destination counts as a new key
-		tx.Allocate(-tx.put(to, moved).Allocation()) // the value has only changed its key
-		tx.notify(notify.Generic, "rename_from", from)
-		tx.notify(notify.Generic, "rename_to", to)
-		tx.notifyReplaced(to, was, moved)
+		moved := o.CloneUnloaded(tx.Epoch())
+		tx.Remove(from)
+		was := tx.Keys().Live(to, tx.ExpiredBy())
+		tx.Remove(to)                                // as in Redis, the destination counts as a new key
+		tx.Allocate(-tx.Put(to, moved).Allocation()) // the value has only changed its key
+		tx.Notify(notify.Generic, "rename_from", from)
+		tx.Notify(notify.Generic, "rename_to", to)
+		tx.NotifyReplaced(to, was, moved)
 	}
 	return true
 }
 
-func keys(tx *Tx, args [][]byte) resp.Value {
+func keys(tx *exec.Tx, args [][]byte) resp.Value {
 	pattern := string(args[1])
-	return resp.Strs(tx.pick(math.MaxInt, func(key string, steps int) (bool, int) { return glob.Count(pattern, key, steps) })...)
+	return resp.Strs(pickKeys(tx, math.MaxInt, func(key string, steps int) (bool, int) { return glob.Count(pattern, key, steps) })...)
 }
 
-// pick returns up to most keys that have not expired, and for which want is true; see DB.Select.
-func (tx *Tx) pick(most int, want func(key string, steps int) (bool, int)) (found []string) {
-	room := tx.newReply(1)
-	if tx.keys().Len() == 0 { // whether it still has shards depends on the node's history
+// pickKeys returns up to most keys that have not expired, and for which want is true; see DB.Select.
+func pickKeys(tx *exec.Tx, most int, want func(key string, steps int) (bool, int)) (found []string) {
+	room := tx.NewReply(1)
+	if tx.Keys().Len() == 0 { // whether it still has shards depends on the node's history
 		return nil
 	}
-	tx.VisitAll(tx.db, tx.keys().Len())
-	for key := range tx.keys().Select(tx, want) {
+	tx.VisitAll(tx.DB, tx.Keys().Len())
+	for key := range tx.Keys().Select(tx, want) {
 		if len(found) == most {
 			break
 		}
-		if tx.peek([]byte(key)) != nil {
-			room.take(1, len(key))
+		if tx.Peek([]byte(key)) != nil {
+			room.Take(1, len(key))
 			found = append(found, key)
 		}
 	}
 	return found
 }
 
-func randomKey(tx *Tx, _ [][]byte) resp.Value {
-	k := tx.keys()
+func randomKey(tx *exec.Tx, _ [][]byte) resp.Value {
+	k := tx.Keys()
 	// Expired keys do not count, but are rare: draw again up to 100 times, then
 	// search for a key that has not expired.
 	for range 100 {
 		if k.Len() == 0 {
 			return resp.Nil
 		}
-		if key := k.KeyAt(tx, tx.random(k.Len())); tx.peek([]byte(key)) != nil {
+		if key := k.KeyAt(tx, tx.Random(k.Len())); tx.Peek([]byte(key)) != nil {
 			return resp.Str(key)
 		}
 	}
 	if tx.Has(level.CheapRandomKey) {
-		if o := k.AnyLive(tx, tx.random, tx.now); o != nil {
+		if o := k.AnyLive(tx, tx.Random, tx.Now); o != nil {
 			return resp.Str(o.Key)
 		}
 		return resp.Nil
 	}
 	tx.Charge(cost.Times(k.Len(), cost.Lookup))
 	for o := range k.All() {
-		if tx.peek([]byte(o.Key)) != nil {
+		if tx.Peek([]byte(o.Key)) != nil {
 			return resp.Str(o.Key)
 		}
 	}

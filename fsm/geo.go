@@ -8,24 +8,11 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/geo"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// Positions are stored as scores of sorted sets, see geo.CellOf.
-var geoCode = code{
-	"GEOADD":               geoAdd,
-	"GEODIST":              geoDist,
-	"GEOHASH":              geoHash,
-	"GEOPOS":               geoPos,
-	"GEOSEARCH":            geoSearch,
-	"GEOSEARCHSTORE":       geoSearchStore,
-	"GEORADIUS":            geoRadius,
-	"GEORADIUS_RO":         geoRadiusRO,
-	"GEORADIUSBYMEMBER":    geoRadiusByMember,
-	"GEORADIUSBYMEMBER_RO": geoRadiusByMemberRO,
-}
 
 var (
 	errGeoUnit        = resp.Err("ERR unsupported unit provided. please use M, KM, FT, MI")
@@ -75,7 +62,7 @@ func parseUnit(arg []byte) (meters float64, fail resp.Value) {
 }
 
 // geoAdd is ZADD with positions as scores.
-func geoAdd(tx *Tx, args [][]byte) resp.Value {
+func geoAdd(tx *exec.Tx, args [][]byte) resp.Value {
 	var opt zaddOptions
 	rest := args[2:]
 	for ; len(rest) > 0; rest = rest[1:] {
@@ -113,7 +100,7 @@ func pointOf(z *value.SortedSet, member []byte) (geo.Point, bool) {
 // distanceReply formats a distance with four decimals, as Redis does.
 func distanceReply(d float64) resp.Value { return resp.Str(strconv.FormatFloat(d, 'f', 4, 64)) }
 
-func geoDist(tx *Tx, args [][]byte) resp.Value {
+func geoDist(tx *exec.Tx, args [][]byte) resp.Value {
 	unit := 1.0
 	switch len(args) {
 	case 4:
@@ -143,7 +130,7 @@ const geoText = 48
 
 // eachPoint replies with show for each member, or none for a missing one. Values is the
 // number of values that show returns.
-func eachPoint(tx *Tx, args [][]byte, none resp.Value, values int, show func(geo.Point) resp.Value) resp.Value {
+func eachPoint(tx *exec.Tx, args [][]byte, none resp.Value, values int, show func(geo.Point) resp.Value) resp.Value {
 	z, fail := membersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
@@ -161,17 +148,17 @@ func eachPoint(tx *Tx, args [][]byte, none resp.Value, values int, show func(geo
 	return resp.List(replies...)
 }
 
-func geoHash(tx *Tx, args [][]byte) resp.Value {
+func geoHash(tx *exec.Tx, args [][]byte) resp.Value {
 	return eachPoint(tx, args, resp.Nil, 1, func(p geo.Point) resp.Value { return resp.Str(p.Geohash()) })
 }
 
-func geoPos(tx *Tx, args [][]byte) resp.Value {
-	return eachPoint(tx, args, resp.Value{Kind: resp.NullArray}, 3, tx.pointReply)
+func geoPos(tx *exec.Tx, args [][]byte) resp.Value {
+	return eachPoint(tx, args, resp.Value{Kind: resp.NullArray}, 3, func(p geo.Point) resp.Value { return pointReply(tx, p) })
 }
 
 // pointReply shows a position with the fewest digits that identify it, and below level 4 with 17
 // decimals.
-func (tx *Tx) pointReply(p geo.Point) resp.Value {
+func pointReply(tx *exec.Tx, p geo.Point) resp.Value {
 	if tx.Has(level.ShortGeoDigits) {
 		return resp.List(resp.Float(p.Lon), resp.Float(p.Lat))
 	}
@@ -199,7 +186,7 @@ type geoHit struct {
 // The cells around the center cover the shape. The members of a cell have successive
 // scores, so each cell is one range of the sorted set, and only what is in there is
 // measured.
-func searchShape(tx *Tx, z *value.SortedSet, s *geo.Shape, limit int64) (hits []geoHit) {
+func searchShape(tx *exec.Tx, z *value.SortedSet, s *geo.Shape, limit int64) (hits []geoHit) {
 	for _, cell := range s.Cells() {
 		low, high := cell.Scores()
 		from, to := z.ScoreRange(value.ScoreBound{Score: float64(low)}, value.ScoreBound{Score: float64(high), Open: true})

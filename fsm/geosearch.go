@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/geo"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -192,7 +193,7 @@ func errGeoStore(what string) resp.Value {
 }
 
 // run runs the query and replies with the hits or stores them.
-func (q *geoQuery) run(tx *Tx, z *value.SortedSet) resp.Value {
+func (q *geoQuery) run(tx *exec.Tx, z *value.SortedSet) resp.Value {
 	if z == nil {
 		if q.store != nil {
 			return storeScored(tx, q.event, q.store, nil)
@@ -219,10 +220,10 @@ func (q *geoQuery) run(tx *Tx, z *value.SortedSet) resp.Value {
 		return q.keep(tx, hits)
 	}
 	tx.Release()
-	room := tx.newReply(len(hits))
+	room := tx.NewReply(len(hits))
 	replies := make([]resp.Value, 0, len(hits))
 	for i := range hits {
-		room.take(q.values(), len(hits[i].Member))
+		room.Take(q.values(), len(hits[i].Member))
 		replies = append(replies, q.show(tx, &hits[i]))
 	}
 	return resp.List(replies...)
@@ -239,7 +240,7 @@ func (h geoHit) compare(other geoHit) int {
 }
 
 // keep stores the hits.
-func (q *geoQuery) keep(tx *Tx, hits []geoHit) resp.Value {
+func (q *geoQuery) keep(tx *exec.Tx, hits []geoHit) resp.Value {
 	tx.Charge(cost.Times(len(hits), cost.Push))
 	items := make([]value.Item, 0, len(hits))
 	for i := range hits {
@@ -249,7 +250,7 @@ func (q *geoQuery) keep(tx *Tx, hits []geoHit) resp.Value {
 		}
 		items = append(items, it)
 	}
-	tx.chargeSort(items)
+	chargeSort(tx, items)
 	slices.SortFunc(items, value.ByOrder)
 	return storeScored(tx, q.event, q.store, items)
 }
@@ -268,7 +269,7 @@ func (q *geoQuery) values() (n int) {
 	return n
 }
 
-func (q *geoQuery) show(tx *Tx, h *geoHit) resp.Value {
+func (q *geoQuery) show(tx *exec.Tx, h *geoHit) resp.Value {
 	member := resp.Str(h.Member)
 	if !q.withDist && !q.withHash && !q.withCoord {
 		return member
@@ -281,30 +282,30 @@ func (q *geoQuery) show(tx *Tx, h *geoHit) resp.Value {
 		parts = append(parts, resp.Int(int64(h.Score)))
 	}
 	if q.withCoord {
-		parts = append(parts, tx.pointReply(h.point))
+		parts = append(parts, pointReply(tx, h.point))
 	}
 	return resp.List(parts...)
 }
 
 // positionsAt returns the sorted set at a key, or nil.
-func positionsAt(tx *Tx, key []byte) (*value.SortedSet, resp.Value) {
-	tx.missing(key)
-	z, ok, fail := view[*value.SortedSet](tx, key, keyspace.ZSet)
+func positionsAt(tx *exec.Tx, key []byte) (*value.SortedSet, resp.Value) {
+	tx.Missing(key)
+	z, ok, fail := exec.View[*value.SortedSet](tx, key, keyspace.ZSet)
 	if !ok {
 		z = nil
 	}
 	return z, fail
 }
 
-func geoSearch(tx *Tx, args [][]byte) resp.Value {
+func geoSearch(tx *exec.Tx, args [][]byte) resp.Value {
 	return searchGeo(tx, args, nil, args[1], args[2:], geoSyntax{search: true})
 }
 
-func geoSearchStore(tx *Tx, args [][]byte) resp.Value {
+func geoSearchStore(tx *exec.Tx, args [][]byte) resp.Value {
 	return searchGeo(tx, args, args[1], args[2], args[3:], geoSyntax{search: true, distFlag: true})
 }
 
-func searchGeo(tx *Tx, args [][]byte, store, key []byte, options [][]byte, takes geoSyntax) resp.Value {
+func searchGeo(tx *exec.Tx, args [][]byte, store, key []byte, options [][]byte, takes geoSyntax) resp.Value {
 	z, fail := positionsAt(tx, key)
 	if fail.IsError() {
 		return fail
@@ -320,11 +321,13 @@ func searchGeo(tx *Tx, args [][]byte, store, key []byte, options [][]byte, takes
 	return q.run(tx, z)
 }
 
-func geoRadius(tx *Tx, args [][]byte) resp.Value   { return radiusGeo(tx, args, geoSyntax{store: true}) }
-func geoRadiusRO(tx *Tx, args [][]byte) resp.Value { return radiusGeo(tx, args, geoSyntax{}) }
+func geoRadius(tx *exec.Tx, args [][]byte) resp.Value {
+	return radiusGeo(tx, args, geoSyntax{store: true})
+}
+func geoRadiusRO(tx *exec.Tx, args [][]byte) resp.Value { return radiusGeo(tx, args, geoSyntax{}) }
 
 // radiusGeo runs GEORADIUS and GEORADIUS_RO.
-func radiusGeo(tx *Tx, args [][]byte, takes geoSyntax) resp.Value {
+func radiusGeo(tx *exec.Tx, args [][]byte, takes geoSyntax) resp.Value {
 	z, fail := positionsAt(tx, args[1])
 	if fail.IsError() {
 		return fail
@@ -346,15 +349,17 @@ func radiusGeo(tx *Tx, args [][]byte, takes geoSyntax) resp.Value {
 	return q.run(tx, z)
 }
 
-func geoRadiusByMember(tx *Tx, args [][]byte) resp.Value {
+func geoRadiusByMember(tx *exec.Tx, args [][]byte) resp.Value {
 	return memberGeo(tx, args, geoSyntax{store: true})
 }
 
-func geoRadiusByMemberRO(tx *Tx, args [][]byte) resp.Value { return memberGeo(tx, args, geoSyntax{}) }
+func geoRadiusByMemberRO(tx *exec.Tx, args [][]byte) resp.Value {
+	return memberGeo(tx, args, geoSyntax{})
+}
 
 // memberGeo runs GEORADIUSBYMEMBER and GEORADIUSBYMEMBER_RO. If the key is missing, the
 // radius is not checked, as in Redis.
-func memberGeo(tx *Tx, args [][]byte, takes geoSyntax) resp.Value {
+func memberGeo(tx *exec.Tx, args [][]byte, takes geoSyntax) resp.Value {
 	z, fail := positionsAt(tx, args[1])
 	if fail.IsError() {
 		return fail

@@ -5,6 +5,7 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -12,8 +13,8 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// run runs a read and recovers its panics.
-func (tx *Tx) run(c *Command, args [][]byte, faulty func(Panic)) (v resp.Value) {
+// runRead runs a read and recovers its panics.
+func runRead(tx *exec.Tx, c *exec.Command, args [][]byte, faulty func(exec.Panic)) (v resp.Value) {
 	defer func() {
 		p := recover()
 		if p == nil {
@@ -22,7 +23,7 @@ func (tx *Tx) run(c *Command, args [][]byte, faulty func(Panic)) (v resp.Value) 
 		switch why := reasonOf(c, p).(type) {
 		case limits.Exceeded:
 			v = why.Reply
-		case Panic:
+		case exec.Panic:
 			if faulty != nil {
 				faulty(why)
 			}
@@ -36,7 +37,7 @@ func (tx *Tx) run(c *Command, args [][]byte, faulty func(Panic)) (v resp.Value) 
 
 // guard is run for a write, the command in argv. If the command panicked, why is the
 // overrun or a Panic, and the reply means nothing.
-func (s *State) guard(tx *Tx, c *Command, reply *resp.Value) (why any, err error) {
+func (s *State) guard(tx *exec.Tx, c *exec.Command, reply *resp.Value) (why any, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			why = reasonOf(c, p)
@@ -50,43 +51,33 @@ func (s *State) guard(tx *Tx, c *Command, reply *resp.Value) (why any, err error
 }
 
 // ended records that a command was ended and returns the error reply.
-func (s *State) ended(c *Command, why any) resp.Value {
+func (s *State) ended(c *exec.Command, why any) resp.Value {
 	if r, ok := why.(limits.Rejection); ok {
 		return r.Reply
 	}
 	if o, ok := why.(limits.Exceeded); ok {
-		s.overruns++
+		s.store.Overruns++
 		return o.Reply
 	}
-	s.panics = append(s.panics, why.(Panic))
-	s.machine = lua.Machine{} // the panic may have interrupted it
+	s.store.Panics = append(s.store.Panics, why.(exec.Panic))
+	s.store.Machine = lua.Machine{} // the panic may have interrupted it
 	return errFault
-}
-
-// A Panic is a bug of trivet that ended a command without effect.
-type Panic struct{ Command, Value, Stack string }
-
-// TakePanics returns the panics of commands since the last call.
-func (s *State) TakePanics() []Panic {
-	panics := s.panics
-	s.panics = nil
-	return panics
 }
 
 // Overruns returns how many commands and transactions exceeded a limit since the process
 // started or restored a snapshot. It is not replicated.
-func (s *State) Overruns() uint64 { return s.overruns }
+func (s *State) Overruns() uint64 { return s.store.Overruns }
 
 // reasonOf returns why a command panicked: an overrun, or a Panic for anything else. A StorageFault
 // goes on, since other nodes do not end the command.
-func reasonOf(c *Command, p any) any {
+func reasonOf(c *exec.Command, p any) any {
 	switch p.(type) {
 	case limits.Exceeded:
 		return p
 	case value.StorageFault:
 		panic(p)
 	}
-	return Panic{c.Name, fmt.Sprint(p), string(debug.Stack())}
+	return exec.Panic{Command: c.Name, Value: fmt.Sprint(p), Stack: string(debug.Stack())}
 }
 
 var errFault = spec.ErrorID("command-fault").Reply()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -13,94 +14,73 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Commands see a hash through hashView, which hides fields that have expired. Only hashes
-// with such fields pay for that.
-var hashCode = code{
-	"HSET":         hset,
-	"HSETNX":       hsetNX,
-	"HMSET":        hset,
-	"HGET":         hget,
-	"HMGET":        hmget,
-	"HGETALL":      hgetAll,
-	"HKEYS":        hkeys,
-	"HVALS":        hvals,
-	"HDEL":         hdel,
-	"HEXISTS":      hexists,
-	"HLEN":         hlen,
-	"HSTRLEN":      hstrlen,
-	"HINCRBY":      hincrBy,
-	"HINCRBYFLOAT": hincrByFloat,
-	"HSCAN":        hscan,
-	"HRANDFIELD":   hrandField,
-}
-
 var (
 	errInfinity  = resp.Err("ERR value is NaN or Infinity")
 	errHashInt   = resp.Err("ERR hash value is not an integer")
 	errHashFloat = resp.Err("ERR hash value is not a float")
 )
 
-// hash returns the hash at a key and whether there is one.
-func (tx *Tx) hash(key []byte) (h hashView, ok bool, fail resp.Value) {
-	o := tx.get(key)
+// hashAt returns the hash at a key and whether there is one.
+func hashAt(tx *exec.Tx, key []byte) (h hashView, ok bool, fail resp.Value) {
+	o := tx.Get(key)
 	switch {
-	case o == nil || o.Kind != keyspace.Hash && tx.holdsNone(o, keyspace.Hash):
+	case o == nil || o.Kind != keyspace.Hash && tx.HoldsNone(o, keyspace.Hash):
 		return h, false, resp.Nil
 	case o.Kind != keyspace.Hash:
 		return h, false, errs.WrongType
 	}
-	return tx.hashIn(o), true, resp.Nil
+	return hashIn(tx, o), true, resp.Nil
 }
 
 // changeHash returns the hash at a key for changing n fields, and creates it if needed.
-// The caller must leave a field in it or call dropEmpty.
-func (tx *Tx) changeHash(key []byte, n int) (h hashView, fail resp.Value) {
-	o := tx.get(key)
+// The caller must leave a field in it or call DropEmpty.
+func changeHash(tx *exec.Tx, key []byte, n int) (h hashView, fail resp.Value) {
+	o := tx.Get(key)
 	switch {
-	case o == nil || o.Kind != keyspace.Hash && tx.holdsNone(o, keyspace.Hash):
-		o = tx.begin(key, o, keyspace.Hash)
+	case o == nil || o.Kind != keyspace.Hash && tx.HoldsNone(o, keyspace.Hash):
+		o = tx.Begin(key, o, keyspace.Hash)
 	case o.Kind != keyspace.Hash:
 		return h, errs.WrongType
 	default:
 		if o.FieldsExpire() {
 			tx.Charge(cost.Times(n, 2*cost.Rank))
 		}
-		o = tx.edit(key, o)
+		o = tx.Edit(key, o)
 	}
-	return tx.hashIn(o), resp.Nil
+	return hashIn(tx, o), resp.Nil
 }
 
-func hset(tx *Tx, args [][]byte) resp.Value {
+func hset(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args)%2 == 1 {
 		return errs.Arity(strings.ToLower(string(args[0])))
 	}
 	if n := tx.ChargeEach(args[2:], cost.Insert/2); n > value.LongKeys {
-		h, ok, _ := tx.hash(args[1])
+		h, ok, _ := hashAt(tx, args[1])
 		if !ok {
 			h = hashView{Hash: &value.Hash{}}
 		}
 		tx.Charge(h.Comparing(args[2:], 2, n))
 	}
-	h, fail := tx.changeHash(args[1], len(args)/2-1)
+	h, fail := changeHash(tx, args[1], len(args)/2-1)
 	if fail.IsError() {
 		return fail
 	}
 	h.Reserve(len(args)/2 - 1)
 	created := int64(0)
 	for i := 2; i < len(args); i += 2 {
-		if h.put(string(args[i]), tx.keep(args[i+1])) {
+		if h.put(string(args[i]), tx.Keep(args[i+1])) {
 			created++
 		}
 	}
-	tx.notifyFields("hset", args[1], tx.fieldNames(args[2:], 2))
+	notifyFields(tx, "hset", args[1], fieldNames(tx, args[2:], 2))
 	if resp.Is(args[0], "HMSET") {
 		return resp.OK
 	}
 	return resp.Int(created)
 }
 
-func hsetNX(tx *Tx, args [][]byte) resp.Value {
-	h, ok, fail := tx.hash(args[1])
+func hsetNX(tx *exec.Tx, args [][]byte) resp.Value {
+	h, ok, fail := hashAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -111,15 +91,15 @@ func hsetNX(tx *Tx, args [][]byte) resp.Value {
 		}
 	}
 	tx.Charge(cost.Insert + cost.Made(len(args[2])+len(args[3])))
-	h, _ = tx.changeHash(args[1], 1)
-	h.put(string(args[2]), tx.keep(args[3]))
-	tx.notifyFields("hset", args[1], tx.fieldNames(args[2:], 2))
+	h, _ = changeHash(tx, args[1], 1)
+	h.put(string(args[2]), tx.Keep(args[3]))
+	notifyFields(tx, "hset", args[1], fieldNames(tx, args[2:], 2))
 	return resp.Int(1)
 }
 
-// field returns the value of a field and whether it exists.
-func (tx *Tx) field(args [][]byte) (value string, ok bool, fail resp.Value) {
-	h, ok, fail := tx.hash(args[1])
+// fieldAt returns the value of a field and whether it exists.
+func fieldAt(tx *exec.Tx, args [][]byte) (value string, ok bool, fail resp.Value) {
+	h, ok, fail := hashAt(tx, args[1])
 	if ok {
 		tx.Charge(h.Search(len(args[2])))
 		if tx.Concurrent && h.Bytes() > limits.HoldStep { // it may have to wait for its turn before it loads a long value
@@ -132,8 +112,8 @@ func (tx *Tx) field(args [][]byte) (value string, ok bool, fail resp.Value) {
 }
 
 // fieldLength is field for the length of the value, which it does not load.
-func (tx *Tx) fieldLength(args [][]byte) (n int, ok bool, fail resp.Value) {
-	h, ok, fail := tx.hash(args[1])
+func fieldLength(tx *exec.Tx, args [][]byte) (n int, ok bool, fail resp.Value) {
+	h, ok, fail := hashAt(tx, args[1])
 	if ok {
 		tx.Charge(h.Search(len(args[2])))
 		n, ok = h.length(string(args[2]))
@@ -141,40 +121,40 @@ func (tx *Tx) fieldLength(args [][]byte) (n int, ok bool, fail resp.Value) {
 	return n, ok, fail
 }
 
-func hget(tx *Tx, args [][]byte) resp.Value {
-	value, ok, fail := tx.field(args)
+func hget(tx *exec.Tx, args [][]byte) resp.Value {
+	value, ok, fail := fieldAt(tx, args)
 	if !ok {
 		return fail
 	}
 	return resp.Str(value)
 }
 
-func hexists(tx *Tx, args [][]byte) resp.Value {
-	_, ok, fail := tx.fieldLength(args)
+func hexists(tx *exec.Tx, args [][]byte) resp.Value {
+	_, ok, fail := fieldLength(tx, args)
 	if !ok {
-		return orZero(fail)
+		return exec.OrZero(fail)
 	}
 	return resp.Int(1)
 }
 
-func hstrlen(tx *Tx, args [][]byte) resp.Value {
-	n, ok, fail := tx.fieldLength(args)
+func hstrlen(tx *exec.Tx, args [][]byte) resp.Value {
+	n, ok, fail := fieldLength(tx, args)
 	if !ok {
-		return orZero(fail)
+		return exec.OrZero(fail)
 	}
 	return resp.Int(int64(n))
 }
 
-func hlen(tx *Tx, args [][]byte) resp.Value {
-	return tx.lengthAt(args[1], keyspace.Hash)
+func hlen(tx *exec.Tx, args [][]byte) resp.Value {
+	return tx.LengthAt(args[1], keyspace.Hash)
 }
 
-func hmget(tx *Tx, args [][]byte) resp.Value {
-	h, ok, fail := tx.hash(args[1])
+func hmget(tx *exec.Tx, args [][]byte) resp.Value {
+	h, ok, fail := hashAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.newReply(len(args) - 2)
+	room := tx.NewReply(len(args) - 2)
 	values := make([]resp.Value, len(args)-2)
 	for i, field := range args[2:] {
 		if !ok {
@@ -182,34 +162,34 @@ func hmget(tx *Tx, args [][]byte) resp.Value {
 		}
 		tx.Charge(h.Search(len(field)))
 		if value, there := h.get(string(field)); there {
-			values[i] = room.str(value)
+			values[i] = room.Str(value)
 		}
 	}
 	return resp.List(values...)
 }
 
 // hashReply returns the fields, their values or both, in order.
-func hashReply(tx *Tx, h hashView, keys, values bool) []resp.Value {
+func hashReply(tx *exec.Tx, h hashView, keys, values bool) []resp.Value {
 	each := h.live(tx)
 	n := h.Size()
 	if keys && values {
 		n *= 2
 	}
-	room := tx.newReply(n)
+	room := tx.NewReply(n)
 	all := make([]resp.Value, 0, n)
 	for f := range each {
 		if keys {
-			all = append(all, room.str(f.Name()))
+			all = append(all, room.Str(f.Name()))
 		}
 		if values {
-			all = append(all, room.str(f.Value()))
+			all = append(all, room.Str(f.Value()))
 		}
 	}
 	return all
 }
 
-func hgetAll(tx *Tx, args [][]byte) resp.Value {
-	h, ok, fail := tx.hash(args[1])
+func hgetAll(tx *exec.Tx, args [][]byte) resp.Value {
+	h, ok, fail := hashAt(tx, args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -219,26 +199,26 @@ func hgetAll(tx *Tx, args [][]byte) resp.Value {
 	return resp.Dict(hashReply(tx, h, true, true)...)
 }
 
-func hkeys(tx *Tx, args [][]byte) resp.Value {
-	h, ok, fail := tx.hash(args[1])
+func hkeys(tx *exec.Tx, args [][]byte) resp.Value {
+	h, ok, fail := hashAt(tx, args[1])
 	if !ok {
-		return orEmpty(fail)
+		return exec.OrEmpty(fail)
 	}
 	return resp.List(hashReply(tx, h, true, false)...)
 }
 
-func hvals(tx *Tx, args [][]byte) resp.Value {
-	h, ok, fail := tx.hash(args[1])
+func hvals(tx *exec.Tx, args [][]byte) resp.Value {
+	h, ok, fail := hashAt(tx, args[1])
 	if !ok {
-		return orEmpty(fail)
+		return exec.OrEmpty(fail)
 	}
 	return resp.List(hashReply(tx, h, false, true)...)
 }
 
-func hdel(tx *Tx, args [][]byte) resp.Value {
-	h, ok, fail := tx.hash(args[1])
+func hdel(tx *exec.Tx, args [][]byte) resp.Value {
+	h, ok, fail := hashAt(tx, args[1])
 	if !ok {
-		return orZero(fail)
+		return exec.OrZero(fail)
 	}
 	tx.Charge(h.Comparing(args[2:], 1, tx.ChargeEach(args[2:], cost.Insert)))
 	deleted := int64(0)
@@ -249,25 +229,25 @@ func hdel(tx *Tx, args [][]byte) resp.Value {
 			continue
 		}
 		if deleted == 0 { // do not mark the hash as changed before this
-			h, _ = tx.changeHash(args[1], len(args)-2)
+			h, _ = changeHash(tx, args[1], len(args)-2)
 		}
 		h.remove(field)
-		names = tx.appendField(names, field)
+		names = appendField(tx, names, field)
 		deleted++
 	}
 	if deleted > 0 {
-		tx.notifyFields("hdel", args[1], names)
+		notifyFields(tx, "hdel", args[1], names)
 	}
-	tx.dropEmpty(args[1])
+	tx.DropEmpty(args[1])
 	return resp.Int(deleted)
 }
 
-func hincrBy(tx *Tx, args [][]byte) resp.Value {
+func hincrBy(tx *exec.Tx, args [][]byte) resp.Value {
 	by, ok := num.Parse(args[3])
 	if !ok {
 		return errs.NotInteger
 	}
-	value, there, fail := tx.field(args)
+	value, there, fail := fieldAt(tx, args)
 	if fail.IsError() {
 		return fail
 	}
@@ -282,16 +262,16 @@ func hincrBy(tx *Tx, args [][]byte) resp.Value {
 		return errs.Overflow
 	}
 	tx.Charge(cost.Insert + cost.Made(len(args[2])))
-	h, _ := tx.changeHash(args[1], 1)
+	h, _ := changeHash(tx, args[1], 1)
 	h.update(string(args[2]), num.Format(sum))
-	tx.notifyFields("hincrby", args[1], tx.fieldNames(args[2:], 2))
+	notifyFields(tx, "hincrby", args[1], fieldNames(tx, args[2:], 2))
 	return resp.Int(sum)
 }
 
 // floatWork is the steps of adding two numbers of up to 5000 digits.
 const floatWork = 1000
 
-func hincrByFloat(tx *Tx, args [][]byte) resp.Value {
+func hincrByFloat(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(floatWork + cost.Made(len(args[2])+len(args[3])))
 	by, byFinite, ok := parseFloat(args[3])
 	switch {
@@ -300,7 +280,7 @@ func hincrByFloat(tx *Tx, args [][]byte) resp.Value {
 	case !byFinite:
 		return errInfinity
 	}
-	value, there, fail := tx.field(args)
+	value, there, fail := fieldAt(tx, args)
 	if fail.IsError() {
 		return fail
 	}
@@ -319,8 +299,8 @@ func hincrByFloat(tx *Tx, args [][]byte) resp.Value {
 		return errs.NaN
 	}
 	sum := formatFloat(f)
-	h, _ := tx.changeHash(args[1], 1)
+	h, _ := changeHash(tx, args[1], 1)
 	h.update(string(args[2]), sum)
-	tx.notifyFields("hincrbyfloat", args[1], tx.fieldNames(args[2:], 2))
+	notifyFields(tx, "hincrbyfloat", args[1], fieldNames(tx, args[2:], 2))
 	return resp.Str(sum)
 }

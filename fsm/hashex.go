@@ -2,12 +2,13 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-func hgetEX(tx *Tx, args [][]byte) resp.Value {
-	h, _, fail := tx.hash(args[1])
+func hgetEX(tx *exec.Tx, args [][]byte) resp.Value {
+	h, _, fail := hashAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -35,7 +36,7 @@ func hgetEX(tx *Tx, args [][]byte) resp.Value {
 // values returns the values of fields, and calls f for each that exists. F may remove the
 // field.
 func (r *retiming) values(list [][]byte, f func(field string)) resp.Value {
-	room := r.tx.newReply(len(list))
+	room := r.tx.NewReply(len(list))
 	r.tx.ChargeEach(list, retimeWork)
 	values := make([]resp.Value, len(list))
 	for i, name := range list {
@@ -44,15 +45,15 @@ func (r *retiming) values(list [][]byte, f func(field string)) resp.Value {
 		}
 		r.tx.Charge(r.hash.Search(len(name)))
 		if value, there := r.hash.get(string(name)); there {
-			values[i] = room.str(value)
+			values[i] = room.Str(value)
 			f(string(name))
 		}
 	}
 	return resp.List(values...)
 }
 
-func hgetDel(tx *Tx, args [][]byte) resp.Value {
-	h, _, fail := tx.hash(args[1])
+func hgetDel(tx *exec.Tx, args [][]byte) resp.Value {
+	h, _, fail := hashAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -67,7 +68,7 @@ func hgetDel(tx *Tx, args [][]byte) resp.Value {
 }
 
 // admits reports whether the fields of pairs meet FNX or FXX.
-func (opt *fieldOptions) admits(tx *Tx, h hashView, pairs [][]byte) bool {
+func (opt *fieldOptions) admits(tx *exec.Tx, h hashView, pairs [][]byte) bool {
 	if !opt.fxx && !opt.fnx {
 		return true
 	}
@@ -80,12 +81,12 @@ func (opt *fieldOptions) admits(tx *Tx, h hashView, pairs [][]byte) bool {
 	return true
 }
 
-func hsetEX(tx *Tx, args [][]byte) resp.Value {
+func hsetEX(tx *exec.Tx, args [][]byte) resp.Value {
 	opt, fail := hsetexSyntax.parse(tx, args[2:])
 	if fail.IsError() {
 		return fail
 	}
-	h, ok, fail := tx.hash(args[1])
+	h, ok, fail := hashAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -100,10 +101,10 @@ func hsetEX(tx *Tx, args [][]byte) resp.Value {
 	if opt.timed {
 		tx.Charge(cost.Times(len(pairs)/2, retimeWork))
 	}
-	h, _ = tx.changeHash(args[1], len(pairs)/2)
+	h, _ = changeHash(tx, args[1], len(pairs)/2)
 	r := retiming{tx: tx, key: args[1], hash: h}
 	for i := 0; i < len(pairs); i += 2 {
-		field, value := string(pairs[i]), tx.keep(pairs[i+1])
+		field, value := string(pairs[i]), tx.Keep(pairs[i+1])
 		if opt.untimed || opt.timed {
 			r.hash.update(field, value)
 		} else {
@@ -113,7 +114,7 @@ func hsetEX(tx *Tx, args [][]byte) resp.Value {
 			r.expire(field, opt.at)
 		}
 	}
-	tx.notifyFields("hset", args[1], tx.fieldNames(pairs, 2))
+	notifyFields(tx, "hset", args[1], fieldNames(tx, pairs, 2))
 	r.done("hexpire")
 	return resp.Int(1)
 }

@@ -6,28 +6,13 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// hashExpireCode has the commands for the deadlines of fields.
-var hashExpireCode = code{
-	"HEXPIRE":      hexpire,
-	"HPEXPIRE":     hexpire,
-	"HEXPIREAT":    hexpire,
-	"HPEXPIREAT":   hexpire,
-	"HTTL":         httl,
-	"HPTTL":        hpttl,
-	"HEXPIRETIME":  hexpireTime,
-	"HPEXPIRETIME": hpexpireTime,
-	"HPERSIST":     hpersist,
-	"HGETEX":       hgetEX,
-	"HSETEX":       hsetEX,
-	"HGETDEL":      hgetDel,
-}
 
 // Errors of these commands.
 var (
@@ -61,7 +46,7 @@ func parseFields(args [][]byte, wrong resp.Value) ([][]byte, resp.Value) {
 }
 
 // fieldDeadline reads a deadline of fields and returns it in milliseconds since 1970.
-func fieldDeadline(tx *Tx, arg []byte, seconds, relative bool, name string) (int64, resp.Value) {
+func fieldDeadline(tx *exec.Tx, arg []byte, seconds, relative bool, name string) (int64, resp.Value) {
 	n, ok := num.Parse(arg)
 	switch {
 	case !ok:
@@ -79,7 +64,7 @@ func fieldDeadline(tx *Tx, arg []byte, seconds, relative bool, name string) (int
 // A retiming changes deadlines of a hash's fields. The hash counts as changed from the
 // first change on.
 type retiming struct {
-	tx               *Tx
+	tx               *exec.Tx
 	key              []byte
 	hash             hashView // with nil fields if the key is missing
 	changed, deleted bool
@@ -89,7 +74,7 @@ type retiming struct {
 // edit marks the hash as changed, and makes r.hash the one that may be changed.
 func (r *retiming) edit() {
 	if !r.changed {
-		r.hash, r.changed = r.tx.hashIn(r.tx.edit(r.key, r.tx.get(r.key))), true
+		r.hash, r.changed = hashIn(r.tx, r.tx.Edit(r.key, r.tx.Get(r.key))), true
 	}
 }
 
@@ -97,8 +82,8 @@ func (r *retiming) edit() {
 // deadline has passed.
 func (r *retiming) expire(field string, at int64) int64 {
 	r.edit()
-	r.names = r.tx.appendField(r.names, field)
-	if at <= r.tx.expiredBy() {
+	r.names = appendField(r.tx, r.names, field)
+	if at <= r.tx.ExpiredBy() {
 		r.hash.remove(field)
 		r.deleted = true
 		return fieldDeleted
@@ -108,15 +93,15 @@ func (r *retiming) expire(field string, at int64) int64 {
 	}
 	f, _ := r.hash.Field(field)
 	r.hash.timed.Due.Put(f.Name(), float64(at))
-	r.tx.st.sweep.newFields++
+	r.tx.NewDeadlines().Fields++
 	return fieldChanged
 }
 
 // begin makes a hash ready for deadlines.
 func (r *retiming) begin() {
-	o := r.tx.keys().Get(r.key)
-	r.tx.keys().ExpireFields(o)
-	r.hash = r.tx.hashIn(o)
+	o := r.tx.Keys().Get(r.key)
+	r.tx.Keys().ExpireFields(o)
+	r.hash = hashIn(r.tx, o)
 }
 
 // persist removes the deadline of a field, if it has one.
@@ -125,7 +110,7 @@ func (r *retiming) persist(field string) int64 {
 		return fieldEternal
 	}
 	r.edit()
-	r.names = r.tx.appendField(r.names, field)
+	r.names = appendField(r.tx, r.names, field)
 	r.hash.timed.Persist(field)
 	return fieldChanged
 }
@@ -136,14 +121,14 @@ func (r *retiming) done(event string) {
 		event = "hdel"
 	}
 	if r.changed {
-		r.tx.notifyFields(event, r.key, r.names)
-		r.tx.dropEmpty(r.key)
+		notifyFields(r.tx, event, r.key, r.names)
+		r.tx.DropEmpty(r.key)
 	}
 }
 
 // eachField replies with a number for each field: f's result if it exists.
-func eachField(tx *Tx, h *hashView, fields [][]byte, steps int, f func(field string) int64) resp.Value {
-	tx.newReply(len(fields))
+func eachField(tx *exec.Tx, h *hashView, fields [][]byte, steps int, f func(field string) int64) resp.Value {
+	tx.NewReply(len(fields))
 	tx.ChargeEach(fields, steps)
 	answers := make([]resp.Value, len(fields))
 	for i, name := range fields {
@@ -162,9 +147,9 @@ func eachField(tx *Tx, h *hashView, fields [][]byte, steps int, f func(field str
 // retimeWork is the steps of changing a field's deadline.
 const retimeWork = 2 * cost.Rank
 
-func hexpire(tx *Tx, args [][]byte) resp.Value {
+func hexpire(tx *exec.Tx, args [][]byte) resp.Value {
 	name := strings.ToLower(string(args[0]))
-	h, _, fail := tx.hash(args[1])
+	h, _, fail := hashAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -187,8 +172,8 @@ func hexpire(tx *Tx, args [][]byte) resp.Value {
 	return reply
 }
 
-func hpersist(tx *Tx, args [][]byte) resp.Value {
-	h, _, fail := tx.hash(args[1])
+func hpersist(tx *exec.Tx, args [][]byte) resp.Value {
+	h, _, fail := hashAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -203,8 +188,8 @@ func hpersist(tx *Tx, args [][]byte) resp.Value {
 }
 
 // fieldTimes runs HTTL and similar commands.
-func fieldTimes(tx *Tx, args [][]byte, answer func(at int64) int64) resp.Value {
-	h, _, fail := tx.hash(args[1])
+func fieldTimes(tx *exec.Tx, args [][]byte, answer func(at int64) int64) resp.Value {
+	h, _, fail := hashAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -223,17 +208,17 @@ func fieldTimes(tx *Tx, args [][]byte, answer func(at int64) int64) resp.Value {
 // wholeSeconds rounds milliseconds up, as Redis does for fields but not for keys.
 func wholeSeconds(ms int64) int64 { return (ms + 999) / 1000 }
 
-func httl(tx *Tx, args [][]byte) resp.Value {
-	return fieldTimes(tx, args, func(at int64) int64 { return wholeSeconds(at - tx.now) })
+func httl(tx *exec.Tx, args [][]byte) resp.Value {
+	return fieldTimes(tx, args, func(at int64) int64 { return wholeSeconds(at - tx.Now) })
 }
 
-func hpttl(tx *Tx, args [][]byte) resp.Value {
-	return fieldTimes(tx, args, func(at int64) int64 { return at - tx.now })
+func hpttl(tx *exec.Tx, args [][]byte) resp.Value {
+	return fieldTimes(tx, args, func(at int64) int64 { return at - tx.Now })
 }
 
-func hexpireTime(tx *Tx, args [][]byte) resp.Value { return fieldTimes(tx, args, wholeSeconds) }
+func hexpireTime(tx *exec.Tx, args [][]byte) resp.Value { return fieldTimes(tx, args, wholeSeconds) }
 
-func hpexpireTime(tx *Tx, args [][]byte) resp.Value {
+func hpexpireTime(tx *exec.Tx, args [][]byte) resp.Value {
 	return fieldTimes(tx, args, func(at int64) int64 { return at })
 }
 
@@ -247,9 +232,9 @@ type hashView struct {
 }
 
 // hashIn returns the hash in an object.
-func (tx *Tx) hashIn(o *keyspace.Object) hashView {
+func hashIn(tx *exec.Tx, o *keyspace.Object) hashView {
 	if t, ok := o.Value().(*value.ExpiringHash); ok {
-		return hashView{&t.Hash, t, tx.expiredBy()}
+		return hashView{&t.Hash, t, tx.ExpiredBy()}
 	}
 	return hashView{Hash: o.Value().(*value.Hash)}
 }
@@ -324,7 +309,7 @@ func (h hashView) remove(field string) {
 }
 
 // all returns the fields in order. The caller must not change or keep the result.
-func (h hashView) all(tx *Tx) *value.Hash {
+func (h hashView) all(tx *exec.Tx) *value.Hash {
 	if h.timed == nil {
 		return h.Hash
 	}
@@ -332,7 +317,7 @@ func (h hashView) all(tx *Tx) *value.Hash {
 }
 
 // live charges for a walk over the fields in order, and returns that walk.
-func (h hashView) live(tx *Tx) iter.Seq[value.Field] {
+func (h hashView) live(tx *exec.Tx) iter.Seq[value.Field] {
 	if h.Size() == h.Hash.Size() || !tx.Has(level.CheapExpiredFields) {
 		return h.all(tx).Fields
 	}
@@ -348,23 +333,23 @@ const fieldLook = cost.Push
 
 // living returns the hash without its expired fields. The result may be a copy and must
 // not be kept.
-func living(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
-	n := h.Passed(tx.expiredBy())
+func living(tx *exec.Tx, h *value.ExpiringHash) *value.ExpiringHash {
+	n := h.Passed(tx.ExpiredBy())
 	if n == 0 {
 		return h
 	}
-	if n > max(h.Size()/2, maxExpiredPerEntry) && tx.Has(level.CheapExpiredFields) {
+	if n > max(h.Size()/2, exec.MaxExpiredPerEntry) && tx.Has(level.CheapExpiredFields) {
 		return survivors(tx, h)
 	}
 	tx.Charge(cost.Times(n, 2*cost.Rank) + value.CloneWork(h))
-	c := h.Clone(tx.st.keys.Epoch() + 1).(*value.ExpiringHash) // a new epoch: changes copy
-	c.Expire(tx.now, n)
+	c := h.Clone(tx.Epoch() + 1).(*value.ExpiringHash) // a new epoch: changes copy
+	c.Expire(tx.Now, n)
 	return c
 }
 
 // survivors is living for a hash most of whose fields have expired: it copies the others.
-func survivors(tx *Tx, h *value.ExpiringHash) *value.ExpiringHash {
-	view, c := hashView{&h.Hash, h, tx.now}, value.NewExpiringHash(value.NewHash(tx.st.keys.Epoch()))
+func survivors(tx *exec.Tx, h *value.ExpiringHash) *value.ExpiringHash {
+	view, c := hashView{&h.Hash, h, tx.Now}, value.NewExpiringHash(value.NewHash(tx.Epoch()))
 	tx.Charge(cost.Times(view.Size(), 2*cost.Rank))
 	for f := range view.live(tx) {
 		c.PutField(f)

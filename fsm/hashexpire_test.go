@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -54,7 +55,7 @@ func (h modelHash) step(g *generator, now int64, fields int) (words []string, wa
 	switch g.IntN(14) {
 	case 0, 1, 2:
 		h[name] = modelField{fmt.Sprint(at), 0}
-		return []string{"HSET", "h", name, fmt.Sprint(at)}, truth(!there)
+		return []string{"HSET", "h", name, fmt.Sprint(at)}, exec.Bool(!there)
 	case 3, 4, 5, 6:
 		c := []string{"NX", "XX", "GT", "LT", ""}[g.IntN(5)]
 		words = slices.DeleteFunc([]string{"HPEXPIREAT", "h", fmt.Sprint(max(at, 0)), c, "FIELDS", "1", name}, func(w string) bool { return w == "" })
@@ -70,7 +71,7 @@ func (h modelHash) step(g *generator, now int64, fields int) (words []string, wa
 		return []string{"HPERSIST", "h", "FIELDS", "1", name}, resp.List(want)
 	case 8:
 		delete(h, name)
-		return []string{"HDEL", "h", name}, truth(there)
+		return []string{"HDEL", "h", name}, exec.Bool(there)
 	case 9:
 		n, _ := num.Parse([]byte(f.value))
 		h[name] = modelField{fmt.Sprint(n + 2), f.at}
@@ -91,7 +92,7 @@ func (h modelHash) step(g *generator, now int64, fields int) (words []string, wa
 		}
 		return []string{"HGETEX", "h", "PXAT", fmt.Sprint(max(at, 0)), "FIELDS", "1", name}, resp.List(want)
 	}
-	return []string{"COPY", "h", "g", "REPLACE"}, truth(len(h) > 0)
+	return []string{"COPY", "h", "g", "REPLACE"}, exec.Bool(len(h) > 0)
 }
 
 // compareReads compares what reads of a key see at a time with the model, which has
@@ -175,7 +176,7 @@ func TestFieldsExpireAsInAModel(t *testing.T) {
 
 // What is due beyond the bound of an entry is hidden, and goes with the next ones.
 func TestFieldExpiryIsBounded(t *testing.T) {
-	const n = 2*maxExpiredPerEntry + 500
+	const n = 2*exec.MaxExpiredPerEntry + 500
 	m := newMachine(t)
 	words := []string{"HSETEX", "h", "PXAT", "100", "FIELDS", fmt.Sprint(n)}
 	for i := range n {
@@ -188,8 +189,8 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 	if at, ok := m.st.NextDue(); !ok || at != 50 {
 		t.Fatalf("next due at %d, %v", at, ok)
 	}
-	left := func() int { return m.st.keys.DBs[0].Get([]byte("h")).Value().(value.Container).Size() }
-	for i, want := range []int{n + 2 - maxExpiredPerEntry, n + 2 - 2*maxExpiredPerEntry} {
+	left := func() int { return m.st.store.Keys.DBs[0].Get([]byte("h")).Value().(value.Container).Size() }
+	for i, want := range []int{n + 2 - exec.MaxExpiredPerEntry, n + 2 - 2*exec.MaxExpiredPerEntry} {
 		m.entry(300)
 		if got := left(); got != want || m.st.Len(0) != 2 {
 			t.Fatalf("entry %d: %d fields and %d keys are left, want %d fields", i, got, m.st.Len(0), want)
@@ -204,7 +205,7 @@ func TestFieldExpiryIsBounded(t *testing.T) {
 	if got := left(); got != 3 {
 		t.Errorf("%d fields are left", got)
 	}
-	if o := m.st.keys.DBs[0].Get([]byte("h")); o.FieldsExpire() {
+	if o := m.st.store.Keys.DBs[0].Get([]byte("h")); o.FieldsExpire() {
 		t.Error("a hash without deadlines is kept as one that has some")
 	}
 	if _, ok := m.st.NextDue(); ok {
@@ -267,7 +268,7 @@ func TestExpiringHashEncoding(t *testing.T) {
 	plain := encoded(t, m.st)
 	m.do(0, "HPEXPIREAT", "h", "300", "FIELDS", "1", "field")
 	data := encoded(t, m.st)
-	if back := restored(t, m.st); back.keys.DBs[0].Get([]byte("h")).Value().(*value.ExpiringHash).Due.Size() != 1 {
+	if back := restored(t, m.st); back.store.Keys.DBs[0].Get([]byte("h")).Value().(*value.ExpiringHash).Due.Size() != 1 {
 		t.Error("the deadline is lost")
 	}
 	fields := []byte("\x05field\x01v\x05other\x01w")
@@ -276,7 +277,7 @@ func TestExpiringHashEncoding(t *testing.T) {
 		t.Fatalf("the encodings are %q and %q", plain, data)
 	}
 	m.do(0, "HPERSIST", "h", "FIELDS", "1", "field")
-	if o := m.st.keys.DBs[0].Get([]byte("h")); o.FieldsExpire() || bytes.Contains(encoded(t, m.st), deadlines) {
+	if o := m.st.store.Keys.DBs[0].Get([]byte("h")); o.FieldsExpire() || bytes.Contains(encoded(t, m.st), deadlines) {
 		t.Error("a hash without deadlines is not what it was")
 	}
 	if _, err := Decode(bytes.NewReader(sealed(data))); err != nil {

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -55,7 +56,7 @@ func (o *fieldOptions) takeFields(args [][]byte, width int64, badNumber resp.Val
 }
 
 // parseHExpire reads what follows the time of HEXPIRE or a variant.
-func parseHExpire(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.Value) {
+func parseHExpire(tx *exec.Tx, args [][]byte) (opt fieldOptions, fail resp.Value) {
 	if !tx.Has(level.FieldOptions) {
 		return parseHExpireInOrder(args)
 	}
@@ -102,8 +103,8 @@ var (
 )
 
 // parse reads what follows the key.
-func (s *fieldSyntax) parse(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.Value) {
-	for args = tx.withoutRepeats(args); len(args) > 0 && !fail.IsError(); {
+func (s *fieldSyntax) parse(tx *exec.Tx, args [][]byte) (opt fieldOptions, fail resp.Value) {
+	for args = withoutRepeats(tx, args); len(args) > 0 && !fail.IsError(); {
 		arg := args[0]
 		option, timed := optionOf(arg, s.words)
 		args = args[1:]
@@ -141,12 +142,12 @@ func (s *fieldSyntax) parse(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.
 }
 
 // fieldTime returns the deadline of fields for an option such as EX and its argument.
-func fieldTime(tx *Tx, option string, arg []byte, name string) (int64, resp.Value) {
+func fieldTime(tx *exec.Tx, option string, arg []byte, name string) (int64, resp.Value) {
 	return fieldDeadline(tx, arg, option == "EX" || option == "EXAT", option == "EX" || option == "PX", name)
 }
 
 // parseHGetEX reads what follows the key of HGETEX.
-func parseHGetEX(tx *Tx, args [][]byte) (fieldOptions, resp.Value) {
+func parseHGetEX(tx *exec.Tx, args [][]byte) (fieldOptions, resp.Value) {
 	if !tx.Has(level.FieldOptions) {
 		return parseHGetEXInOrder(tx, args)
 	}
@@ -167,7 +168,7 @@ func parseHExpireInOrder(args [][]byte) (opt fieldOptions, fail resp.Value) {
 	return opt, fail
 }
 
-func parseHGetEXInOrder(tx *Tx, args [][]byte) (opt fieldOptions, fail resp.Value) {
+func parseHGetEXInOrder(tx *exec.Tx, args [][]byte) (opt fieldOptions, fail resp.Value) {
 	switch option, timed := optionOf(args[0], []string{"PERSIST"}); {
 	case timed:
 		if opt.at, fail = fieldTime(tx, option, args[1], "hgetex"); fail.IsError() {

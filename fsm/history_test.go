@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -148,7 +149,7 @@ func TestExpiredKeysGoInOrder(t *testing.T) {
 	t.Parallel()
 	for _, words := range [][]string{{"KEYS", "*"}, {"SCAN", "0", "COUNT", "100000"}, {"RANDOMKEY"}, {"SLOT|COUNTS", "0", "16383"}} {
 		r := newReplicas(t, NewestLevel)
-		r.do("EVAL", "for i = 1, ARGV[1] do redis.call('SET', i, '', 'PX', 5) end", "0", strconv.Itoa(6*maxExpiredPerEntry))
+		r.do("EVAL", "for i = 1, ARGV[1] do redis.call('SET', i, '', 'PX', 5) end", "0", strconv.Itoa(6*exec.MaxExpiredPerEntry))
 		r.restart()
 		if v := r.write(10, 0, Lookup(words[0]), bulks(words...), nil); v.Kind == resp.Error {
 			t.Fatalf("%s: %s", words[0], v.Str)

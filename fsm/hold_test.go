@@ -199,11 +199,11 @@ func TestRequestsHoldLittleColdData(t *testing.T) {
 		for _, line := range slices.Sorted(maps.Keys(cases)) {
 			want := cases[line]
 			t.Run(shape+"/"+line, func(t *testing.T) {
-				cold, changes, uses := fresh(true), warm.st.Changes(), warm.st.scripts.Uses
+				cold, changes, uses := fresh(true), warm.st.Changes(), warm.st.store.Scripts.Uses
 				warm.st.steps = 0
 				defer func() {
 					keepsReplies := strings.HasPrefix(line, "MULTI ") // which lower the next request's limit
-					if warm.st.Changes() != changes || warm.st.scripts.Uses > uses || keepsReplies || t.Failed() {
+					if warm.st.Changes() != changes || warm.st.store.Scripts.Uses > uses || keepsReplies || t.Failed() {
 						warm = fresh(false)
 					}
 				}()

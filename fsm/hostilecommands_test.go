@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
@@ -59,7 +60,7 @@ func (h *attacker) text() string {
 }
 
 // extreme draws a word that a command may not be ready for.
-func (h *attacker) extreme(c *Command) string {
+func (h *attacker) extreme(c *exec.Command) string {
 	switch h.IntN(8) {
 	case 0, 1, 2, 3:
 		return pick(h, edges)
@@ -96,7 +97,7 @@ var optionWords = sync.OnceValue(func() map[string][]string {
 })
 
 // optionWordsOf returns words that could be options of a command.
-func optionWordsOf(c *Command) []string {
+func optionWordsOf(c *exec.Command) []string {
 	file, _ := runtime.FuncForPC(reflect.ValueOf(c.Run).Pointer()).FileLine(0)
 	if words := optionWords()[filepath.Base(file)]; len(words) > 0 {
 		return words
@@ -175,7 +176,7 @@ func (h *attacker) command() hostileCommand {
 		if h.out != nil && h.out.MatchString(c.Name) || !Lookup(c.Name).ArityOK(len(c.Args)) {
 			continue
 		}
-		if RunsScript(Lookup(c.Name)) && h.IntN(8) == 0 {
+		if exec.RunsScript(Lookup(c.Name)) && h.IntN(8) == 0 {
 			return hostileCommand{"TX|AS", slices.Concat(bulks("TX|AS", pick(h, []string{"u", "user:1", "default", "nobody"})), c.Args), nil}
 		}
 		return c
@@ -219,7 +220,7 @@ func (h *attacker) anyCommand() hostileCommand {
 }
 
 // hostileRow draws a row, seldom one that takes away what others work on.
-func (h *attacker) hostileRow() *Command {
+func (h *attacker) hostileRow() *exec.Command {
 	for {
 		c := h.row(spec.Read | spec.Write | spec.Logged)
 		rare := strings.HasPrefix(c.Name, "FLUSH") || strings.HasPrefix(c.Name, "SETTINGS|") || strings.HasPrefix(c.Name, "LOAD|")
@@ -230,7 +231,7 @@ func (h *attacker) hostileRow() *Command {
 }
 
 // repeated writes some of a command's arguments many times.
-func (h *attacker) repeated(c *Command, args [][]byte) [][]byte {
+func (h *attacker) repeated(c *exec.Command, args [][]byte) [][]byte {
 	if c.Arity > 0 {
 		return args
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
@@ -103,7 +104,7 @@ func (h *hostileStates) do(s *hostileStep) error {
 	for _, st := range h.all {
 		st.Apply(h.index, Entry{Time: s.At})
 		st.window.end(st) // a step may have changed or replaced the settings
-		st.settings = settings.With(st.settings, bulks("work-limit", strconv.Itoa(*hostileWork*cost.Limit), "work-memory", settings.Unset, settings.NodeMemory, "1gb"))
+		st.store.Settings = settings.With(st.store.Settings, bulks("work-limit", strconv.Itoa(*hostileWork*cost.Limit), "work-memory", settings.Unset, settings.NodeMemory, "1gb"))
 	}
 	before := h.all[1].Freeze()
 	h.index++
@@ -174,7 +175,7 @@ func (h *hostileStates) one(st *State, s *hostileStep) (a hostileAnswer, err err
 	cpu, taken := cpuTime(), allocated()
 	h.watch.begin()
 	if s.Read && c != nil {
-		faulty := func(p Panic) { a.panic = p.Value + "\n" + p.Stack }
+		faulty := func(p exec.Panic) { a.panic = p.Value + "\n" + p.Stack }
 		replies = []resp.Value{st.Read(Request{Command: c, Args: s.Commands[0].Args, DB: s.DB, Now: s.At, Seed: s.Seed, Faulty: faulty})}
 	} else if e, err := DecodeEntry(data); err != nil {
 		a.failed = err
@@ -276,8 +277,8 @@ func (h *hostileStates) throughSnapshot(st *State) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	if back.level != st.level {
-		return nil, fmt.Errorf("level %d became %d", st.level, back.level)
+	if back.store.Level != st.store.Level {
+		return nil, fmt.Errorf("level %d became %d", st.store.Level, back.store.Level)
 	}
 	if sumOf(back.Freeze()) != sum {
 		return nil, errors.New("a restored state encodes to other bytes")
@@ -296,7 +297,7 @@ func sumOf(f *Frozen) uint64 {
 // one also gives unfinished large writes more time.
 func effects(f *Frozen) uint64 {
 	g := *f
-	g.keys.Index, g.origins, g.scripts, g.large = 0, nil, cache.Scripts{}, nil
+	g.keys.Index, g.origins, g.scripts, g.fields.Large = 0, nil, cache.Scripts{}, nil
 	return sumOf(&g)
 }
 

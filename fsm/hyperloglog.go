@@ -5,23 +5,10 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// A HyperLogLog is a string with exactly the bytes that Redis would store, so that data
-// can move between the two:
-//
-//	"HYLL" encoding(1) zero(3) cached(8) registers
-//
-// The cached cardinality is little-endian, and its highest bit says that it is stale.
-// PFCOUNT is a read here and cannot update it, so PFADD and PFMERGE always leave it stale.
-// A valid cardinality from a SET is used, as in Redis.
-var hyperLogLogCode = code{
-	"PFADD":   pfAdd,
-	"PFCOUNT": pfCount,
-	"PFMERGE": pfMerge,
-}
 
 var (
 	errNotHLL     = resp.Err("WRONGTYPE Key is not a valid HyperLogLog string value.")
@@ -57,7 +44,7 @@ func newHLL() []byte {
 }
 
 // hllAt returns the HyperLogLog at a key.
-func hllAt(tx *Tx, key []byte) (s string, exists bool, fail resp.Value) {
+func hllAt(tx *exec.Tx, key []byte) (s string, exists bool, fail resp.Value) {
 	t, exists, fail := textAt(tx, key)
 	if !exists || fail.IsError() {
 		return "", exists, fail
@@ -67,7 +54,7 @@ func hllAt(tx *Tx, key []byte) (s string, exists bool, fail resp.Value) {
 		head[4] == hllDense && t.Len() != hllDenseSize:
 		return "", true, errNotHLL
 	}
-	return tx.flat(t, 0, t.Len()), true, resp.Nil
+	return flatText(tx, t, 0, t.Len()), true, resp.Nil
 }
 
 // hllPlace returns an element's register and the rank to raise it to: the position of the
@@ -82,7 +69,7 @@ func hllPlace(element []byte) (index int, rank uint8) {
 }
 
 // pfAdd creates the key even if no elements are given.
-func pfAdd(tx *Tx, args [][]byte) resp.Value {
+func pfAdd(tx *exec.Tx, args [][]byte) resp.Value {
 	s, exists, fail := hllAt(tx, args[1])
 	if fail.IsError() {
 		return fail
@@ -103,8 +90,8 @@ func pfAdd(tx *Tx, args [][]byte) resp.Value {
 	}
 	if changed {
 		h.b[hllHeader-1] |= hllStale
-		tx.putText(args[1], string(h.b))
-		tx.notify(notify.String, "pfadd", args[1])
+		putText(tx, args[1], string(h.b))
+		tx.Notify(notify.String, "pfadd", args[1])
 	}
 	return bitReply(changed)
 }
@@ -123,7 +110,7 @@ const hllSteps = 2 * hllRegisters
 
 // pfCount trusts the cached cardinality only for a single key: that of several is not the
 // sum of theirs.
-func pfCount(tx *Tx, args [][]byte) resp.Value {
+func pfCount(tx *exec.Tx, args [][]byte) resp.Value {
 	var all registers
 	for _, key := range args[1:] {
 		tx.Charge(cost.Lookup)
@@ -146,9 +133,9 @@ func pfCount(tx *Tx, args [][]byte) resp.Value {
 
 // pfMerge merges into the first key, which is a source, too. The result is dense if one
 // of the sources is.
-func pfMerge(tx *Tx, args [][]byte) resp.Value {
+func pfMerge(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Times(len(args), cost.Lookup))
-	tx.missing(args[1:]...)
+	tx.Missing(args[1:]...)
 	var all registers
 	dense := false
 	for _, key := range args[1:] {
@@ -183,8 +170,8 @@ func pfMerge(tx *Tx, args [][]byte) resp.Value {
 		}
 	}
 	h.b[hllHeader-1] |= hllStale
-	tx.putText(args[1], string(h.b))
-	tx.notify(notify.String, "pfadd", args[1])
+	putText(tx, args[1], string(h.b))
+	tx.Notify(notify.String, "pfadd", args[1])
 	return resp.OK
 }
 

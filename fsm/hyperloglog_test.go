@@ -97,7 +97,7 @@ func BenchmarkPFMerge(b *testing.B) {
 		pfAdd(tx, [][]byte{nil, fmt.Append(nil, "h", i%2), fmt.Append(nil, i)})
 	}
 	for b.Loop() {
-		tx.remove([]byte("to"))
+		tx.Remove([]byte("to"))
 		pfMerge(tx, bulks("PFMERGE", "to", "h0", "h1"))
 	}
 }

@@ -7,17 +7,13 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// INCREX adds to a number within bounds and sets its deadline: a rate limit in one command.
-var increxCode = code{
-	"INCREX": increx,
-}
 
 // Errors of INCREX.
 var (
@@ -82,7 +78,7 @@ func (o *increxOptions) parse(args [][]byte) bool {
 
 // number parses a number of the kind that INCREX adds. Below level 4, an infinity is the
 // greatest number.
-func (o *increxOptions) number(tx *Tx, text []byte) (f *big.Float, finite, ok bool) {
+func (o *increxOptions) number(tx *exec.Tx, text []byte) (f *big.Float, finite, ok bool) {
 	if !o.float {
 		n, ok := num.Parse(text)
 		return newFloat().SetInt64(n), true, ok
@@ -104,7 +100,7 @@ func newFloat() *big.Float { return new(big.Float).SetPrec(floatBits) }
 // greatestFloat is the greatest number of the x87 extended format.
 var greatestFloat = newFloat().SetMantExp(newFloat().SetUint64(math.MaxUint64), maxFloatExp-floatBits)
 
-func (o *increxOptions) increment(tx *Tx) resp.Value {
+func (o *increxOptions) increment(tx *exec.Tx) resp.Value {
 	finite, ok := true, true
 	o.by = newFloat().SetInt64(1)
 	by := o.given["BYINT"]
@@ -125,7 +121,7 @@ func (o *increxOptions) increment(tx *Tx) resp.Value {
 	return resp.Nil
 }
 
-func (o *increxOptions) bounds(tx *Tx) resp.Value {
+func (o *increxOptions) bounds(tx *exec.Tx) resp.Value {
 	o.lower, o.upper = newFloat().SetInt64(math.MinInt64), newFloat().SetInt64(math.MaxInt64)
 	what := " is not an integer or out of range"
 	if o.float {
@@ -199,7 +195,7 @@ func (o *increxOptions) reply(f *big.Float) resp.Value {
 	return v
 }
 
-func increx(tx *Tx, args [][]byte) resp.Value {
+func increx(tx *exec.Tx, args [][]byte) resp.Value {
 	var opt increxOptions
 	valid := opt.parse(args[2:])
 	if !valid && !tx.Has(level.Redis8Arguments) {
@@ -225,7 +221,7 @@ func increx(tx *Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	o := tx.get(args[1])
+	o := tx.Get(args[1])
 	if !keyspace.IsString(o) {
 		return errs.WrongType
 	}
@@ -254,36 +250,36 @@ func increx(tx *Tx, args [][]byte) resp.Value {
 
 // store puts the sum where o is, with its deadline. A deadline that has passed deletes the
 // key.
-func (o *increxOptions) store(tx *Tx, key []byte, old *keyspace.Object, sum *big.Float, at int64) {
+func (o *increxOptions) store(tx *exec.Tx, key []byte, old *keyspace.Object, sum *big.Float, at int64) {
 	expires := old != nil && old.ExpireAt() != 0
 	if o.has("ENX") && expires {
 		at = 0
 	}
-	if at != 0 && at <= tx.expiredBy() {
-		if tx.remove(key) {
-			tx.notifyDeleted(key)
+	if at != 0 && at <= tx.ExpiredBy() {
+		if tx.Remove(key) {
+			tx.NotifyDeleted(key)
 		}
 		return
 	}
 	event := "incrby"
 	switch {
 	case old == nil:
-		tx.put(key, &keyspace.Object{Str: o.text(sum)})
+		tx.Put(key, &keyspace.Object{Str: o.text(sum)})
 	case o.float:
-		tx.edit(key, old).SetText(o.text(sum))
+		tx.Edit(key, old).SetText(o.text(sum))
 	default: // a classic client's integer stays one
-		tx.edit(key, old).Str = o.text(sum)
+		tx.Edit(key, old).Str = o.text(sum)
 	}
 	if o.float {
 		event = "incrbyfloat"
 	}
-	tx.notify(notify.String, event, key)
+	tx.Notify(notify.String, event, key)
 	switch {
 	case at != 0:
-		tx.expire(key, at)
-		tx.notify(notify.Generic, "expire", key)
+		tx.Expire(key, at)
+		tx.Notify(notify.Generic, "expire", key)
 	case o.has("PERSIST") && expires:
-		tx.expire(key, 0)
-		tx.notify(notify.Generic, "persist", key)
+		tx.Expire(key, 0)
+		tx.Notify(notify.Generic, "persist", key)
 	}
 }

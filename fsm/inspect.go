@@ -3,30 +3,14 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// OBJECT and MEMORY show how Redis would store a value, as far as that follows from the
-// value.
-var objectCode = code{
-	"OBJECT":          noSubcommand,
-	"OBJECT|ENCODING": objectEncoding,
-	"OBJECT|REFCOUNT": objectRefCount,
-	"OBJECT|IDLETIME": objectIdleTime,
-	"OBJECT|FREQ":     objectFreq,
-	"OBJECT|HELP":     objectHelp,
-	"MEMORY":          noSubcommand,
-	"MEMORY|USAGE":    memoryUsage,
-}
-
 var errNoFreq = resp.Err("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")
-
-// noSubcommand is the function of container rows, which never run: the subcommand has a
-// row of its own.
-func noSubcommand(*Tx, [][]byte) resp.Value { return errs.Syntax }
 
 // The limits of Redis's compact encodings.
 const (
@@ -98,8 +82,8 @@ func listEncoding(d *value.List) string {
 // encodingLook is the steps of checking as many elements as a compact encoding may have.
 const encodingLook = maxFields * cost.Element
 
-func objectEncoding(tx *Tx, args [][]byte) resp.Value {
-	o := tx.peek(args[2])
+func objectEncoding(tx *exec.Tx, args [][]byte) resp.Value {
+	o := tx.Peek(args[2])
 	if o == nil {
 		return resp.Nil
 	}
@@ -107,28 +91,28 @@ func objectEncoding(tx *Tx, args [][]byte) resp.Value {
 	return resp.Str(encodingOf(o))
 }
 
-func objectRefCount(tx *Tx, args [][]byte) resp.Value {
-	if tx.peek(args[2]) == nil {
+func objectRefCount(tx *exec.Tx, args [][]byte) resp.Value {
+	if tx.Peek(args[2]) == nil {
 		return resp.Nil
 	}
 	return resp.Int(1)
 }
 
-func objectIdleTime(tx *Tx, args [][]byte) resp.Value {
-	if tx.peek(args[2]) == nil {
+func objectIdleTime(tx *exec.Tx, args [][]byte) resp.Value {
+	if tx.Peek(args[2]) == nil {
 		return resp.Nil
 	}
 	return resp.Int(0)
 }
 
-func objectFreq(tx *Tx, args [][]byte) resp.Value {
-	if tx.peek(args[2]) == nil {
+func objectFreq(tx *exec.Tx, args [][]byte) resp.Value {
+	if tx.Peek(args[2]) == nil {
 		return resp.Nil
 	}
 	return errNoFreq
 }
 
-func objectHelp(*Tx, [][]byte) resp.Value {
+func objectHelp(*exec.Tx, [][]byte) resp.Value {
 	return resp.List(
 		resp.Status("OBJECT <subcommand> <key>. Subcommands are:"),
 		resp.Status("ENCODING: the encoding that Redis would use for the value."),
@@ -140,22 +124,22 @@ func objectHelp(*Tx, [][]byte) resp.Value {
 }
 
 // chargeBytes charges for object.bytes, which encodes a classic value each time.
-func (tx *Tx) chargeBytes(o *keyspace.Object) {
+func chargeBytes(tx *exec.Tx, o *keyspace.Object) {
 	if v, ok := o.Held().(resp.Value); ok {
-		tx.chargeNested(&v)
+		chargeNested(tx, &v)
 	}
 }
 
-func (tx *Tx) chargeNested(v *resp.Value) {
+func chargeNested(tx *exec.Tx, v *resp.Value) {
 	tx.Charge(cost.Element + cost.Made(len(v.Str)))
 	for i := range v.Elems {
-		tx.chargeNested(&v.Elems[i])
+		chargeNested(tx, &v.Elems[i])
 	}
 }
 
 // memoryUsage returns a key's size as maxmemory counts it. It ignores SAMPLES, since the
 // size is known.
-func memoryUsage(tx *Tx, args [][]byte) resp.Value {
+func memoryUsage(tx *exec.Tx, args [][]byte) resp.Value {
 	for rest := args[3:]; len(rest) > 0; rest = rest[2:] {
 		if len(rest) == 1 || !resp.Is(rest[0], "SAMPLES") {
 			return errs.Syntax
@@ -168,10 +152,10 @@ func memoryUsage(tx *Tx, args [][]byte) resp.Value {
 			return errs.Syntax
 		}
 	}
-	o := tx.peek(args[2])
+	o := tx.Peek(args[2])
 	if o == nil {
 		return resp.Nil
 	}
-	tx.chargeBytes(o)
+	chargeBytes(tx, o)
 	return resp.Int(int64(keyspace.KeyOverhead + len(args[2]) + o.Bytes()))
 }

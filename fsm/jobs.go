@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -82,10 +83,10 @@ func jobOf(name string) (j job) {
 // dead reports whether the job may not be taken again.
 func (j job) dead() bool { return j.most > 0 && j.tries >= j.most }
 
-// jobs returns a table of a list, or nil if it has nothing. It must not be changed.
-func (tx *Tx) jobs(t jobTable, list []byte) *value.ExpiringHash {
+// tableOf returns a table of a list, or nil if it has nothing. It must not be changed.
+func tableOf(tx *exec.Tx, t jobTable, list []byte) *value.ExpiringHash {
 	tx.Charge(cost.Lookup + cost.Made(len(list)))
-	if o := tx.st.keys.DBs[keyspace.JobsDB+tx.db].Get(t.key(list)); o != nil {
+	if o := tx.Keyspace().DBs[keyspace.JobsDB+tx.DB].Get(t.key(list)); o != nil {
 		return o.Value().(*value.ExpiringHash)
 	}
 	return nil
@@ -93,9 +94,9 @@ func (tx *Tx) jobs(t jobTable, list []byte) *value.ExpiringHash {
 
 // firstTable returns the first table that a list has of those that say that it is used with
 // leases, or 0.
-func (tx *Tx) firstTable(list []byte) jobTable {
+func firstTable(tx *exec.Tx, list []byte) jobTable {
 	for _, t := range [...]jobTable{jobsTried, jobsTaken, jobsDelayed} {
-		if tx.jobs(t, list) != nil {
+		if tableOf(tx, t, list) != nil {
 			return t
 		}
 	}
@@ -103,9 +104,9 @@ func (tx *Tx) firstTable(list []byte) jobTable {
 }
 
 // findJob returns a field of a table.
-func (tx *Tx) findJob(t jobTable, list []byte, name string) (f value.Field, ok bool) {
+func findJob(tx *exec.Tx, t jobTable, list []byte, name string) (f value.Field, ok bool) {
 	tx.Charge(cost.Made(len(name)))
-	h := tx.jobs(t, list)
+	h := tableOf(tx, t, list)
 	if h == nil {
 		return f, false
 	}
@@ -113,185 +114,185 @@ func (tx *Tx) findJob(t jobTable, list []byte, name string) (f value.Field, ok b
 	return h.Field(name)
 }
 
-// seen reports whether QUEUE ADD was given an ID whose window has not ended. A backlog can keep
+// seenID reports whether QUEUE ADD was given an ID whose window has not ended. A backlog can keep
 // the ID in its table for longer.
-func (tx *Tx) seen(list []byte, id string) bool {
-	_, found := tx.findJob(jobsSeen, list, id)
+func seenID(tx *exec.Tx, list []byte, id string) bool {
+	_, found := findJob(tx, jobsSeen, list, id)
 	if !found || !tx.Has(level.QueueIDWindow) {
 		return found
 	}
-	until, _ := tx.jobs(jobsSeen, list).Due.Score(id)
-	return int64(until) > tx.now
+	until, _ := tableOf(tx, jobsSeen, list).Due.Score(id)
+	return int64(until) > tx.Now
 }
 
 // putJob sets a field of a table and its deadline, in milliseconds since 1970.
-func (tx *Tx) putJob(t jobTable, list []byte, name, element string, at int64) {
-	k, key := &tx.st.keys.DBs[keyspace.JobsDB+tx.db], t.key(list)
-	h := value.NewExpiringHash(value.NewHash(tx.st.keys.Epoch()))
+func putJob(tx *exec.Tx, t jobTable, list []byte, name, element string, at int64) {
+	k, key := &tx.Keyspace().DBs[keyspace.JobsDB+tx.DB], t.key(list)
+	h := value.NewExpiringHash(value.NewHash(tx.Epoch()))
 	o := k.Get(key)
 	if o != nil {
-		h = tx.st.keys.Own(k, key, o).Value().(*value.ExpiringHash)
+		h = tx.Keyspace().Own(k, key, o).Value().(*value.ExpiringHash)
 	}
 	h.Put(name, element)
-	tx.timeJob(h, name, at)
+	timeJob(tx, h, name, at)
 	if o == nil {
-		tx.st.keys.Put(k, key, keyspace.New(keyspace.Hash, h))
+		tx.Keyspace().Put(k, key, keyspace.New(keyspace.Hash, h))
 	}
 }
 
 // retimeJob changes the deadline of a field of a table, which must be there. It does not load the job.
-func (tx *Tx) retimeJob(t jobTable, list []byte, name string, at int64) {
-	k, key := &tx.st.keys.DBs[keyspace.JobsDB+tx.db], t.key(list)
-	tx.timeJob(tx.st.keys.Own(k, key, k.Get(key)).Value().(*value.ExpiringHash), name, at)
+func retimeJob(tx *exec.Tx, t jobTable, list []byte, name string, at int64) {
+	k, key := &tx.Keyspace().DBs[keyspace.JobsDB+tx.DB], t.key(list)
+	timeJob(tx, tx.Keyspace().Own(k, key, k.Get(key)).Value().(*value.ExpiringHash), name, at)
 }
 
-func (tx *Tx) timeJob(h *value.ExpiringHash, name string, at int64) {
-	tx.st.sweep.newJobs++
+func timeJob(tx *exec.Tx, h *value.ExpiringHash, name string, at int64) {
+	tx.NewDeadlines().Jobs++
 	h.Due.Put(name, float64(min(max(at, 1), value.MaxFieldDeadline))) // 0 is no deadline
 }
 
 // dropJob removes a field of a table, which must be there.
-func (tx *Tx) dropJob(t jobTable, list []byte, name string) {
-	k, key := &tx.st.keys.DBs[keyspace.JobsDB+tx.db], t.key(list)
-	o := tx.st.keys.Own(k, key, k.Get(key))
+func dropJob(tx *exec.Tx, t jobTable, list []byte, name string) {
+	k, key := &tx.Keyspace().DBs[keyspace.JobsDB+tx.DB], t.key(list)
+	o := tx.Keyspace().Own(k, key, k.Get(key))
 	h := o.Value().(*value.ExpiringHash)
 	if h.Remove(name); h.Size() == 0 {
-		tx.st.keys.Drop(k, string(key), o)
+		tx.Keyspace().Drop(k, string(key), o)
 	}
 }
 
 // leaseName returns a name that no lease had before. If leases end at the same time, those
 // with a lower rank return first, so the job with the highest one is the next to be taken.
-func (tx *Tx) leaseName(j job, rank int) string {
-	return j.name(fmt.Sprintf("%06d-%s", rank, strconv.FormatInt(int64(tx.random(1<<62)), 36)))
+func leaseName(tx *exec.Tx, j job, rank int) string {
+	return j.name(fmt.Sprintf("%06d-%s", rank, strconv.FormatInt(int64(tx.Random(1<<62)), 36)))
 }
 
-// delay keeps an element that is added to the list later. Jobs that are due at the same time
+// delayJob keeps an element that is added to the list later. Jobs that are due at the same time
 // come in the order of their names.
-func (tx *Tx) delay(list []byte, j job, element string, at int64) {
+func delayJob(tx *exec.Tx, list []byte, j job, element string, at int64) {
 	n := 0
-	if h := tx.jobs(jobsDelayed, list); h != nil {
+	if h := tableOf(tx, jobsDelayed, list); h != nil {
 		n = h.Size()
 	}
-	tx.use(list)
+	markUsed(tx, list)
 	for {
-		name := j.name(fmt.Sprintf("%013d-%07d", tx.now, n))
-		if _, taken := tx.findJob(jobsDelayed, list, name); !taken {
+		name := j.name(fmt.Sprintf("%013d-%07d", tx.Now, n))
+		if _, taken := findJob(tx, jobsDelayed, list, name); !taken {
 			tx.Charge(jobWork)
-			tx.putJob(jobsDelayed, list, name, element, at)
+			putJob(tx, jobsDelayed, list, name, element, at)
 			return
 		}
 		n++
 	}
 }
 
-// rejoin puts a job into its list: at the front, where jobs are added, or at the end, where
+// requeueJob puts a job into its list: at the front, where jobs are added, or at the end, where
 // they are taken. A dead one goes to the list of those. It reports false if it cannot, since
 // the key has another type.
-func (tx *Tx) rejoin(list []byte, j job, element string, front bool) bool {
+func requeueJob(tx *exec.Tx, list []byte, j job, element string, front bool) bool {
 	if j.dead() {
 		list, j, front = append(list[:len(list):len(list)], deadSuffix...), job{}, true
 	}
-	d, fail := change[*value.List](tx, list, keyspace.List)
+	d, fail := exec.Change[*value.List](tx, list, keyspace.List)
 	if fail.IsError() {
 		return false
 	}
 	d.Push(element, front)
-	tx.emitPush(list, element, front)
-	tx.notify(notify.List, pushed(front), list)
+	tx.PropagatePush(list, element, front)
+	tx.Notify(notify.List, notify.Pushed(front), list)
 	if j.tries > 0 {
-		tx.remember(list, element, j.tries)
+		rememberTries(tx, list, element, j.tries)
 	}
 	return true
 }
 
 // triedName returns the name of an element in jobsTried. Equal elements share one, and so do
 // long ones with the same start.
-func (tx *Tx) triedName(element string) string {
+func triedName(tx *exec.Tx, element string) string {
 	element = element[:min(len(element), 16<<10)]
 	tx.Charge(cost.Read(len(element)))
 	return strconv.FormatUint(xxhash.Sum64String(element), 36)
 }
 
-// use notes that a list is used with leases, for usedTime or a little less, so that most calls
+// markUsed notes that a list is used with leases, for usedTime or a little less, so that most calls
 // change nothing.
-func (tx *Tx) use(list []byte) {
-	if h := tx.jobs(jobsTried, list); h != nil {
-		if until, ok := h.Due.Score(usedName); ok && int64(until) > tx.now+usedTime*9/10 {
+func markUsed(tx *exec.Tx, list []byte) {
+	if h := tableOf(tx, jobsTried, list); h != nil {
+		if until, ok := h.Due.Score(usedName); ok && int64(until) > tx.Now+usedTime*9/10 {
 			return
 		}
 	}
 	tx.Charge(jobWork)
-	tx.putJob(jobsTried, list, usedName, "", tx.now+usedTime)
+	putJob(tx, jobsTried, list, usedName, "", tx.Now+usedTime)
 }
 
-func (tx *Tx) remember(list []byte, element string, tries int64) {
+func rememberTries(tx *exec.Tx, list []byte, element string, tries int64) {
 	tx.Charge(jobWork)
-	name := tx.triedName(element)
-	if old, ok := tx.findJob(jobsTried, list, name); ok {
+	name := triedName(tx, element)
+	if old, ok := findJob(tx, jobsTried, list, name); ok {
 		n, _ := num.Parse([]byte(old.Value()))
 		tries = max(tries, n)
 	}
-	tx.putJob(jobsTried, list, name, num.Format(tries), tx.now+triedTime)
+	putJob(tx, jobsTried, list, name, num.Format(tries), tx.Now+triedTime)
 }
 
-// recall returns how often an element was taken before, and forgets it.
-func (tx *Tx) recall(list []byte, element string) int64 {
-	name := tx.triedName(element)
-	f, ok := tx.findJob(jobsTried, list, name)
+// recallTries returns how often an element was taken before, and forgets it.
+func recallTries(tx *exec.Tx, list []byte, element string) int64 {
+	name := triedName(tx, element)
+	f, ok := findJob(tx, jobsTried, list, name)
 	if !ok {
 		return 0
 	}
 	n, _ := num.Parse([]byte(f.Value()))
-	tx.dropJob(jobsTried, list, name)
+	dropJob(tx, jobsTried, list, name)
 	return n
 }
 
 // jobsDue does what is due in a table, the earliest first, until it has done that much. It
 // returns how much it did: 1 for each field, and more for long names and for jobs that may be cold.
 func (s *State) jobsDue(db int, key string, most int) (n int) {
-	tx := s.newTx(true)
-	tx.db = db - keyspace.JobsDB
+	tx := s.store.NewTx(true)
+	tx.DB = db - keyspace.JobsDB
 	t, list := jobTable(key[0]), []byte(key[1:])
 	unit := s.jobUnit()
 	for n < most && !s.loadedEnough() {
-		h := tx.jobs(t, list)
-		if h == nil || h.First() > s.now {
+		h := tableOf(tx, t, list)
+		if h == nil || h.First() > s.store.Now {
 			break
 		}
 		name := h.Due.At(0).Member
 		n += 1 + (len(key)+len(name))/1024
-		if loaded := tx.jobDue(t, list, name); unit > 0 {
+		if loaded := jobDue(tx, t, list, name); unit > 0 {
 			n += loaded / unit
 			s.sweep.loaded += loaded
 		}
 	}
-	s.measure()
+	s.store.Measure()
 	return n
 }
 
 // jobDue does what is due for a field of a table, and returns the size of the element that it has loaded.
-func (tx *Tx) jobDue(t jobTable, list []byte, name string) (loaded int) {
-	if tx.st.feed.On() {
-		r := &tx.st.effects
-		r.Use(tx.db)
+func jobDue(tx *exec.Tx, t jobTable, list []byte, name string) (loaded int) {
+	if tx.Propagating() {
+		r := tx.Recorder()
+		r.Use(tx.DB)
 		start := r.Mark()
 		defer func() {
-			r.Insert(start, replication.NoteWords, replication.NoteDue, r.Since(start), tx.now, t.key(list), name)
-			if !tx.fromPrimary { // else it is within a request
+			r.Insert(start, replication.NoteWords, replication.NoteDue, r.Since(start), tx.Now, t.key(list), name)
+			if !tx.FromPrimary { // else it is within a request
 				r.Seal(start)
 			}
 		}()
 	}
-	if o := tx.get(list); t == jobsTried && name == usedName && o != nil && o.Kind == keyspace.List {
-		tx.retimeJob(t, list, name, tx.now+usedTime)
+	if o := tx.Get(list); t == jobsTried && name == usedName && o != nil && o.Kind == keyspace.List {
+		retimeJob(tx, t, list, name, tx.Now+usedTime)
 		return 0
 	}
-	element, _ := tx.jobs(t, list).Get(name)
-	if (t == jobsTaken || t == jobsDelayed) && !tx.rejoin(list, jobOf(name), element, t == jobsDelayed) {
-		tx.retimeJob(t, list, name, tx.now+jobAgain)
+	element, _ := tableOf(tx, t, list).Get(name)
+	if (t == jobsTaken || t == jobsDelayed) && !requeueJob(tx, list, jobOf(name), element, t == jobsDelayed) {
+		retimeJob(tx, t, list, name, tx.Now+jobAgain)
 	} else {
-		tx.dropJob(t, list, name)
+		dropJob(tx, t, list, name)
 	}
 	return len(element)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -52,14 +53,14 @@ func TestJobsAreHeardOf(t *testing.T) {
 		if got := texts(m.st.TakeMessages()); !slices.Equal(got, []string{"__keyspace@0__:" + step.key + " " + step.event}) {
 			t.Errorf("%+v: notifications %q", step, got)
 		}
-		want := []Signal{{DB: 0, Key: step.key}}
+		want := []exec.Signal{{DB: 0, Key: step.key}}
 		if got := m.st.TakeSignals(); !slices.Equal(got, want) {
 			t.Errorf("%+v: signals %v", step, got)
 		}
 		if got := m.st.TakeTouched(); !slices.Equal(got, want) {
 			t.Errorf("%+v: touched %v", step, got)
 		}
-		if got := m.st.TakeFlows(); !slices.Equal(got, []Flow{{0, step.key, 1, step.length}}) {
+		if got := m.st.TakeFlows(); !slices.Equal(got, []exec.Flow{{DB: 0, Key: step.key, Change: 1, Length: step.length}}) {
 			t.Errorf("%+v: flows %v", step, got)
 		}
 	}
@@ -100,7 +101,7 @@ func TestManyJobsAreDue(t *testing.T) {
 	m.entry(10 + triedTime)
 	m.entry(10 + triedTime)
 	m.entry(10 + triedTime)
-	if _, ok := m.st.NextDue(); ok || m.st.keys.DBs[keyspace.JobsDB].Size > 0 {
+	if _, ok := m.st.NextDue(); ok || m.st.store.Keys.DBs[keyspace.JobsDB].Size > 0 {
 		t.Error("something is left")
 	}
 }
@@ -121,8 +122,8 @@ func TestJobsRollBack(t *testing.T) {
 	if !strings.Contains(v.Str, "budget") {
 		t.Fatalf("got %+v", v)
 	}
-	if got := m.do(5, "LRANGE", "q", "0", "-1"); len(got.Elems) != 1 || m.st.keys.DBs[keyspace.JobsDB].Size != 2 {
-		t.Errorf("%v in the list, %d tables", got, m.st.keys.DBs[keyspace.JobsDB].Size)
+	if got := m.do(5, "LRANGE", "q", "0", "-1"); len(got.Elems) != 1 || m.st.store.Keys.DBs[keyspace.JobsDB].Size != 2 {
+		t.Errorf("%v in the list, %d tables", got, m.st.store.Keys.DBs[keyspace.JobsDB].Size)
 	}
 	if len(encoded(t, m.st)) > len(before)+200 { // the reply
 		t.Error("something is left")
@@ -160,7 +161,7 @@ func TestJobsTakeMemory(t *testing.T) {
 		t.Errorf("got %+v", v)
 	}
 	m.do(6, "QUEUE|DONE", "DONE", "q", m.lease(6, "q", "LEASE", "9"))
-	if n := m.st.Bytes(); n > 300 || m.st.keys.DBs[keyspace.JobsDB].Size > 1 { // that the list had leases
+	if n := m.st.Bytes(); n > 300 || m.st.store.Keys.DBs[keyspace.JobsDB].Size > 1 { // that the list had leases
 		t.Errorf("%d bytes are left", n)
 	}
 	m.entry(6 + usedTime)
@@ -186,7 +187,7 @@ func TestUsedLists(t *testing.T) {
 	}
 	m.do(at, "LPOP", "q")
 	m.entry(at + usedTime)
-	if known(at+usedTime) != 0 || m.st.keys.DBs[keyspace.JobsDB].Size != 0 {
+	if known(at+usedTime) != 0 || m.st.store.Keys.DBs[keyspace.JobsDB].Size != 0 {
 		t.Error("an empty list is not forgotten")
 	}
 }

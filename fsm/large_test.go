@@ -10,6 +10,7 @@ import (
 	"unsafe"
 	"weak"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -19,7 +20,7 @@ import (
 type sender struct {
 	t      *testing.T
 	ms     []*machine
-	origin Origin
+	origin exec.Origin
 	seq    uint64
 	now    int64
 }
@@ -78,7 +79,7 @@ func TestLarge(t *testing.T) {
 		if len(v.Elems) != 3 || v.Elems[0].Str != "OK" || v.Elems[1].Int != int64(i+1) || len(v.Elems[2].Str) != 4000 {
 			t.Errorf("%q: got %.200v", how, v)
 		}
-		if len(s.ms[0].st.large) > 0 {
+		if len(s.ms[0].st.store.Large) > 0 {
 			t.Error("the parts are kept")
 		}
 		if v := s.do("LARGE|RUN", id, "0", how); v.Str != errLargeGone.Str {
@@ -91,30 +92,30 @@ func TestLarge(t *testing.T) {
 // much beside it, which would stay in memory with it, and what a script made of it.
 func TestLargeKept(t *testing.T) {
 	s := newSender(t)
-	value := strings.Repeat("0123456789", minShared/5)
+	value := strings.Repeat("0123456789", exec.MinShared/5)
 	var g Group
 	for _, words := range [][]string{
-		{"SET", "most", value}, {"SET", "less", value[:minShared]}, {"HSET", "h", "f", value}, {"RPUSH", "l", value},
+		{"SET", "most", value}, {"SET", "less", value[:exec.MinShared]}, {"HSET", "h", "f", value}, {"RPUSH", "l", value},
 		{"EVAL", "redis.call('SET', KEYS[1], ARGV[1])", "1", "script", value},
 	} {
 		g.Reset()
 		g.Add(Lookup(words[0]), append([][]byte{nil}, bulks(words[1:]...)...), nil)
-		g.Add(Lookup("SET"), bulks("", "other", value[:minShared/6]), nil)
+		g.Add(Lookup("SET"), bulks("", "other", value[:exec.MinShared/6]), nil)
 		s.parts("1", g.Bytes(), 500_000)
-		got := s.ms[0].st.large[0].got
+		got := s.ms[0].st.store.Large[0].Got
 		if v := s.do("LARGE|RUN", "1", "0", ""); len(v.Elems) != 2 || v.Elems[0].IsError() {
 			t.Fatalf("%s %s: %.200v", words[0], words[1], v)
 		}
 		if words[0] != "SET" {
 			continue
 		}
-		kept := s.ms[0].st.keys.DBs[0].Get([]byte(words[1])).Str
+		kept := s.ms[0].st.store.Keys.DBs[0].Get([]byte(words[1])).Str
 		first, at := uintptr(unsafe.Pointer(&got[0])), uintptr(unsafe.Pointer(unsafe.StringData(kept)))
 		if in := first <= at && at < first+uintptr(len(got)); in != (words[1] == "most") {
 			t.Errorf("%s: kept in the parts: %v", words[1], in)
 		}
 	}
-	s.parts("2", bytes.Repeat([]byte("x"), 3*minShared), 200_000) // what has come before stays as it is
+	s.parts("2", bytes.Repeat([]byte("x"), 3*exec.MinShared), 200_000) // what has come before stays as it is
 	for _, words := range [][]string{{"GET", "most"}, {"HGET", "h", "f"}, {"LINDEX", "l", "0"}, {"GET", "script"}} {
 		if v := s.do(words...); v.Str != value {
 			t.Errorf("%q: %.100v", words, v)
@@ -209,7 +210,7 @@ func TestLargeRoom(t *testing.T) {
 		t.Error("parts that nobody adds to are kept")
 	}
 	s.origin.Life++
-	if s.do("SET", "k", "v"); len(s.ms[0].st.large) != 0 {
+	if s.do("SET", "k", "v"); len(s.ms[0].st.store.Large) != 0 {
 		t.Error("the parts of an earlier life are kept")
 	}
 	begin(6, 1)
@@ -217,8 +218,8 @@ func TestLargeRoom(t *testing.T) {
 	for _, m := range s.ms {
 		m.index++
 		m.st.SetMembers(m.index, []uint64{7})
-		if len(m.st.large) != 1 || m.st.large[0].origin != 7 {
-			t.Errorf("after a removal: %v", m.st.large)
+		if len(m.st.store.Large) != 1 || m.st.store.Large[0].Origin != 7 {
+			t.Errorf("after a removal: %v", m.st.store.Large)
 		}
 	}
 }
@@ -231,7 +232,7 @@ func TestLargeLetGo(t *testing.T) {
 	b := groupOf(Lookup("MSET"), bulks("", "a", strings.Repeat("a", 1000), "b", strings.Repeat("b", 1000)), nil).Bytes()
 	do("LARGE|BEGIN", "1", fmt.Sprint(len(b)))
 	do("LARGE|PART", "1", "0", string(b))
-	got := weak.Make(&m.st.large[0].got[0])
+	got := weak.Make(&m.st.store.Large[0].Got[0])
 	if v := do("LARGE|RUN", "1", "0", ""); len(v.Elems) != 1 || v.Elems[0].Str != "OK" {
 		t.Fatalf("got %v", v)
 	}
@@ -244,12 +245,12 @@ func TestLargeLetGo(t *testing.T) {
 // TestLargeCut carries out a group that one entry has no room for.
 func TestLargeCut(t *testing.T) {
 	s := newSender(t)
-	spend := &Command{Row: &spec.Row{Name: "TEST|LONG", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value {
+	spend := &exec.Command{Row: &spec.Row{Name: "TEST|LONG", Arity: -1, Flags: spec.Write}, Run: func(tx *exec.Tx, _ [][]byte) resp.Value {
 		tx.Charge(enough / 2)
 		return resp.OK
 	}}
-	table["TEST|LONG"] = spend
-	defer delete(table, "TEST|LONG")
+	exec.Table["TEST|LONG"] = spend
+	defer delete(exec.Table, "TEST|LONG")
 	var g Group
 	for range 5 {
 		g.Add(spend, [][]byte{nil}, nil)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -56,8 +57,8 @@ func parseLCS(args [][]byte) (o lcsOptions, fail resp.Value) {
 }
 
 // lcs finds the longest common subsequence of two strings.
-func lcs(tx *Tx, args [][]byte) resp.Value {
-	x, y := tx.get(args[1]), tx.get(args[2])
+func lcs(tx *exec.Tx, args [][]byte) resp.Value {
+	x, y := tx.Get(args[1]), tx.Get(args[2])
 	if !keyspace.IsString(x) || !keyspace.IsString(y) {
 		return errLCSType
 	}
@@ -71,7 +72,7 @@ func lcs(tx *Tx, args [][]byte) resp.Value {
 		return errLCSMemory
 	}
 	tx.Charge(cost.Read(cells) + cost.Made(a.Len()+b.Len()))
-	t := newLCSTable(tx.flat(a, 0, a.Len()), tx.flat(b, 0, b.Len()), !o.length)
+	t := newLCSTable(flatText(tx, a, 0, a.Len()), flatText(tx, b, 0, b.Len()), !o.length)
 	switch length := resp.Int(int64(t.length)); {
 	case o.length:
 		return length
@@ -233,7 +234,7 @@ func (t *lcsTable) ranges() []lcsRange {
 }
 
 // matches returns the elements of IDX's reply, the last run first, as in Redis.
-func (t *lcsTable) matches(tx *Tx, o lcsOptions) []resp.Value {
+func (t *lcsTable) matches(tx *exec.Tx, o lcsOptions) []resp.Value {
 	span := func(from, n int) resp.Value {
 		return resp.List(resp.Int(int64(from)), resp.Int(int64(from+n-1)))
 	}

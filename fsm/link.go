@@ -5,29 +5,15 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
-	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// A cluster can follow a primary, which is a Redis or another cluster. The leader holds the connection and
-// puts what it receives into the log. The offset advances in the same step as the data, so any leader can resume.
-var linkCode = code{
-	"LINK|FOLLOW": linkFollow,
-	"LINK|END":    linkEnd,
-	"LINK|OPEN":   linkOpen,
-	"LINK|STATUS": inSession(linkStatus),
-	"LINK|ACCEPT": inSession(linkAccept),
-	"LINK|CLEAR":  inSession(linkClear),
-	"LINK|LOAD":   inSession(linkLoad),
-	"LINK|AT":     inSession(linkAt),
-	"LINK|APPLY":  inSession(linkApply),
-}
 
 var linkStates = []string{replication.LinkConnecting, replication.LinkSyncing, replication.LinkUp, replication.LinkPaused, replication.LinkStopped}
 
@@ -50,41 +36,40 @@ var (
 	errLinkRestore = spec.ErrorID("restore-following").Reply()
 )
 
-// Link returns the present link.
-func (s *State) Link() replication.Link { return s.link }
-
 // Link returns the link as it was when the view was taken.
-func (f *Frozen) Link() replication.Link { return f.link }
+func (f *Frozen) Link() replication.Link { return f.fields.Link }
 
 // Detach removes the link and the feed from a view that is to leave the cluster, as a backup does. They
 // mean nothing elsewhere, and the link has a password.
-func (f *Frozen) Detach() { f.link, f.feed = replication.Link{}, replication.Feed{} }
+func (f *Frozen) Detach() {
+	f.fields.Link, f.fields.Feed = replication.Link{}, replication.Feed{}
+}
 
 // linkFollow takes an address, a user, a password, whether to use TLS, and a condition. A link that was
 // stopped begins with a full sync, since it would stop at the same place again.
-func linkFollow(tx *Tx, args [][]byte) resp.Value {
-	s, l, condition := tx.st, &tx.st.link, string(args[5])
+func linkFollow(tx *exec.Tx, args [][]byte) resp.Value {
+	s, l, condition := tx.Store(), &tx.Store().Link, string(args[5])
 	switch {
 	case !tx.Has(level.Replication) || len(args[1]) == 0:
 		return errs.Syntax
 	case condition == FollowIfNew && l.Session > 0:
 		return resp.OK
-	case condition != "" && tx.Has(level.LinkSource) && keepsData(l) && s.Keys() > 0:
+	case condition != "" && tx.Has(level.LinkSource) && keepsData(l) && s.Keys.Count() > 0:
 		return errFollowKeys
 	case condition == FollowIfSame && tx.Has(level.LinkSource):
-	case condition != "" && l.Addr != string(args[1]) && s.Keys() > 0:
+	case condition != "" && l.Addr != string(args[1]) && s.Keys.Count() > 0:
 		return errFollowKeys
 	}
 	tx.Charge(cost.Made(limits.ArgBytes(args)))
 	if tx.Has(level.LinkSource) {
-		rememberSource(l, string(args[1]), condition, s.Keys() == 0)
+		rememberSource(l, string(args[1]), condition, s.Keys.Count() == 0)
 	}
 	if l.State == replication.LinkStopped {
 		l.Position = replication.Position{}
 	}
 	if !l.Follows() {
-		s.deliveries = deliveries{}
-		s.effects.HandOver()
+		s.Deliveries = exec.Deliveries{}
+		s.Recorder.HandOver()
 	}
 	l.Addr, l.User, l.Password, l.TLS = string(args[1]), string(args[2]), string(args[3]), string(args[4]) == "1"
 	l.Session, l.State, l.Detail = l.Session+1, replication.LinkConnecting, ""
@@ -93,30 +78,30 @@ func linkFollow(tx *Tx, args [][]byte) resp.Value {
 
 // linkEnd replies with how many milliseconds the data were behind, or -1, and with the offset. The feed
 // continues the primary's stream, so that the primary can follow without a full sync.
-func linkEnd(tx *Tx, args [][]byte) resp.Value {
-	s, was := tx.st, tx.st.link
+func linkEnd(tx *exec.Tx, args [][]byte) resp.Value {
+	s, was := tx.Store(), tx.Store().Link
 	switch {
 	case !was.Follows():
 		return resp.Nil
 	case was.Loading && string(args[1]) != EndByForce:
 		return errLinkPartial
 	}
-	if s.link = (replication.Link{Session: was.Session + 1}); was.ID != "" && !s.feed.On() {
-		tx.startFeed(was.Position)
+	if s.Link = (replication.Link{Session: was.Session + 1}); was.ID != "" && !s.Feed.On() {
+		startFeed(tx, was.Position)
 	}
 	if tx.Has(level.LinkSource) {
-		s.link.Source = replication.Source{Cluster: was.Source.Cluster, Position: was.Reached()}
+		s.Link.Source = replication.Source{Cluster: was.Source.Cluster, Position: was.Reached()}
 	}
 	behind := int64(-1)
 	if was.AsOf > 0 {
-		behind = max(tx.now-was.AsOf, 0)
+		behind = max(tx.Now-was.AsOf, 0)
 	}
 	return resp.List(resp.Int(behind), resp.Int(was.Offset))
 }
 
 // linkOpen replies with the number of the new session.
-func linkOpen(tx *Tx, _ [][]byte) resp.Value {
-	l := &tx.st.link
+func linkOpen(tx *exec.Tx, _ [][]byte) resp.Value {
+	l := &tx.Store().Link
 	if !l.Follows() || l.State == replication.LinkStopped {
 		return ErrStaleSession
 	}
@@ -126,9 +111,9 @@ func linkOpen(tx *Tx, _ [][]byte) resp.Value {
 
 // inSession runs a command only if its first argument is the present session. A former leader's commands
 // can still reach the log.
-func inSession(run func(*Tx, [][]byte) resp.Value) func(*Tx, [][]byte) resp.Value {
-	return func(tx *Tx, args [][]byte) resp.Value {
-		if !isSession(&tx.st.link, args[1]) {
+func inSession(run func(*exec.Tx, [][]byte) resp.Value) func(*exec.Tx, [][]byte) resp.Value {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		if !isSession(&tx.Store().Link, args[1]) {
 			return ErrStaleSession
 		}
 		return run(tx, args[2:])
@@ -140,38 +125,38 @@ func isSession(l *replication.Link, session []byte) bool {
 	return ok && l.Follows() && n == l.Session
 }
 
-func linkStatus(tx *Tx, args [][]byte) resp.Value {
+func linkStatus(tx *exec.Tx, args [][]byte) resp.Value {
 	if !slices.Contains(linkStates, string(args[0])) {
 		return errs.Syntax
 	}
 	tx.Charge(cost.Made(len(args[1])))
-	tx.st.link.State, tx.st.link.Detail = string(args[0]), string(args[1])
+	tx.Store().Link.State, tx.Store().Link.Detail = string(args[0]), string(args[1])
 	return resp.OK
 }
 
-func linkClear(tx *Tx, _ [][]byte) resp.Value {
-	s := tx.st
+func linkClear(tx *exec.Tx, _ [][]byte) resp.Value {
+	s := tx.Store()
 	flushAll(tx, [][]byte{nil})
-	s.functions = cache.Libraries{}
-	s.effects.CutOff()
-	s.link.Position, s.link.AsOf, s.link.Loading = replication.Position{}, 0, true
+	s.Functions = cache.Libraries{}
+	s.Recorder.CutOff()
+	s.Link.Position, s.Link.AsOf, s.Link.Loading = replication.Position{}, 0, true
 	return resp.OK
 }
 
 // linkAt takes an ID, an offset, a database, whether the primary is a trivet, and after a full sync how many
 // milliseconds ago that began.
-func linkAt(tx *Tx, args [][]byte) resp.Value {
+func linkAt(tx *exec.Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[1])
 	db, fail := parseDB(args[2], errs.Syntax, errs.Syntax)
 	at := replication.Position{ID: string(args[0]), Offset: offset}
 	if !ok || fail.IsError() || !at.Valid() || offset > replication.MaxOffset {
 		return errs.Syntax
 	}
-	l := &tx.st.link
+	l := &tx.Store().Link
 	l.Position, l.DB, l.Standby, l.Loading = at, db, string(args[3]) == "1", false
 	l.State, l.Detail = replication.LinkUp, ""
 	if age, ok := num.Parse(args[4]); ok && age >= 0 && !l.Standby {
-		l.AsOf = max(tx.now-age, 1)
+		l.AsOf = max(tx.Now-age, 1)
 	}
 	return resp.OK
 }
@@ -182,15 +167,16 @@ func LoadOfSession(session int64) string { return loadStandby + num.Format(sessi
 const loadStandby = "standby:"
 
 // syncsStandby reports whether a state is loaded for the present session.
-func (s *State) syncsStandby(how []byte) bool {
-	return s.link.Follows() && string(how) == LoadOfSession(s.link.Session)
+func syncsStandby(s *exec.Store, how []byte) bool {
+	return s.Link.Follows() && string(how) == LoadOfSession(s.Link.Session)
 }
 
-// takeFromPrimary is take for a standby, which keeps the settings that describe its own machines.
-func (s *State) takeFromPrimary(from *State) {
-	now := s.now
-	from.settings = settings.ForStandby(s.settings, from.settings)
-	s.take(from)
-	s.now = now // the primary's clock is not this cluster's
-	s.link.Position, s.link.AsOf, s.link.Loading = replication.Position{}, from.now, false
+func describeLink(tx *exec.Tx, _ [][]byte, before *exec.Overview) exec.Action {
+	switch now := &tx.Store().Link; {
+	case now.Session == before.Link.Session:
+		return exec.Action{}
+	case now.Follows():
+		return exec.Action{Name: "FOLLOW", Target: now.Addr}
+	}
+	return exec.Action{Name: "UNFOLLOW", Target: before.Link.Addr}
 }

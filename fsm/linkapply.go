@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -20,8 +21,8 @@ import (
 
 // linkApply takes the offset of some blocks, how many milliseconds ago the primary sent nothing newer, and
 // the blocks. It replies with how many bytes it has applied, which may be fewer.
-func linkApply(tx *Tx, args [][]byte) resp.Value {
-	l := tx.st.link
+func linkApply(tx *exec.Tx, args [][]byte) resp.Value {
+	l := tx.Store().Link
 	offset, ok := num.Parse(args[0])
 	age, ok2 := num.Parse(args[1])
 	if !ok || !ok2 || age < 0 || l.ID == "" || offset != l.Offset {
@@ -33,23 +34,23 @@ func linkApply(tx *Tx, args [][]byte) resp.Value {
 		return v
 	}
 	if l.Offset += v.Int; !l.Standby && v.Int == int64(len(args[2])) {
-		l.AsOf = max(l.AsOf, tx.now-age)
+		l.AsOf = max(l.AsOf, tx.Now-age)
 	}
 	l.State, l.Detail = replication.LinkUp, ""
-	tx.st.link = l
+	tx.Store().Link = l
 	return v
 }
 
 // linkLoad is linkApply for the commands into which the leader has turned a part of a full sync.
-func linkLoad(tx *Tx, args [][]byte) resp.Value {
-	l := tx.st.link
+func linkLoad(tx *exec.Tx, args [][]byte) resp.Value {
+	l := tx.Store().Link
 	if !l.Loading {
 		return ErrStaleSession
 	}
 	l.Standby = false
 	v := (&playback{tx: tx, link: &l}).play(args[0])
 	if !v.IsError() {
-		tx.st.link.DB = l.DB
+		tx.Store().Link.DB = l.DB
 	}
 	return v
 }
@@ -62,7 +63,7 @@ func LacksRoom(v resp.Value) bool {
 // A playback runs the commands of a primary. They are charged like a client's, since a hostile primary must
 // not stop the nodes.
 type playback struct {
-	tx      *Tx
+	tx      *exec.Tx
 	link    *replication.Link // a copy, which becomes the state's if all goes well
 	args    [][]byte
 	inMulti bool
@@ -73,17 +74,17 @@ type playback struct {
 // play applies whole blocks until the entry is full or one fails, and returns their size. A failure is
 // reported when it is in the first block, or cannot be undone alone.
 func (p *playback) play(b []byte) resp.Value {
-	tx, s := p.tx, p.tx.st
+	tx, s := p.tx, p.tx.Store()
 	switch {
-	case s.shortage.Active():
-		return s.shortage.Refusal()
-	case s.full():
+	case s.Shortage.Active():
+		return s.Shortage.Refusal()
+	case s.Full():
 		return errs.OOM
 	}
-	db, typed, admitted := tx.db, tx.typed, tx.admitted
-	tx.fromPrimary, tx.noExpiry, tx.admitted, tx.typed = true, true, true, nil
+	db, typed, admitted := tx.DB, tx.Typed, tx.Admitted
+	tx.FromPrimary, tx.NoExpiry, tx.Admitted, tx.Typed = true, true, true, nil
 	defer func() {
-		tx.fromPrimary, tx.noExpiry, tx.db, tx.typed, tx.admitted = false, false, db, typed, admitted
+		tx.FromPrimary, tx.NoExpiry, tx.DB, tx.Typed, tx.Admitted = false, false, db, typed, admitted
 		why := recover()
 		if o, ok := why.(limits.Exceeded); ok && p.args != nil {
 			why = limits.Exceeded{Reply: resp.Err("ERR " + cannotApply(p.args, o.Reply).Error())}
@@ -92,20 +93,20 @@ func (p *playback) play(b []byte) resp.Value {
 			panic(why)
 		}
 	}()
-	s.keys.Undo.NoteWrite() // so that a failure rolls back functions and users, too
+	s.Keys.Undo.NoteWrite() // so that a failure rolls back functions and users, too
 	done := 0
 	for done < len(b) && tx.Meter.Spent() < enough {
-		before, selected := s.mark(), p.link.DB
+		before, selected := s.Mark(), p.link.DB
 		size, err := p.block(b[done:])
 		if err == nil {
 			done += size
 			continue
 		}
-		if done == 0 || p.ran || s.keys.Undo.Wrote(before.undo) {
+		if done == 0 || p.ran || s.Wrote(before) {
 			p.args = nil
 			panic(limits.Exceeded{Reply: resp.Err("ERR " + err.Error())})
 		}
-		s.dropOutbox(before)
+		s.DropOutbox(before)
 		p.link.DB = selected
 		break
 	}
@@ -143,7 +144,7 @@ var (
 
 func (p *playback) command(args [][]byte) resp.Value {
 	tx := p.tx
-	tx.db = p.link.DB
+	tx.DB = p.link.DB
 	switch name := args[0]; {
 	case resp.Is(name, "MULTI"):
 		p.inMulti = true
@@ -161,9 +162,9 @@ func (p *playback) command(args [][]byte) resp.Value {
 	case carries(args, replication.NoteScript):
 		return p.note(args[len(replication.NoteWords):])
 	case carries(args, replication.TryScript):
-		return p.run(tx.followedRow(args[len(replication.TryWords):]), args[len(replication.TryWords):])
+		return p.run(followedRow(tx, args[len(replication.TryWords):]), args[len(replication.TryWords):])
 	default:
-		return p.run(tx.followedRow(args), args)
+		return p.run(followedRow(tx, args), args)
 	}
 	return resp.OK
 }
@@ -174,17 +175,17 @@ func carries(args [][]byte, script string) bool {
 }
 
 // followedRow returns the command that a primary means, or nil if it may not send that.
-func (tx *Tx) followedRow(args [][]byte) *Command {
+func followedRow(tx *exec.Tx, args [][]byte) *exec.Command {
 	if len(args[0]) > maxCommandName {
 		return nil
 	}
-	c := findRow(string(args[0]))
+	c := exec.Lookup(string(args[0]))
 	if c == nil || c.Flags&spec.Container != 0 {
-		row := tx.declaredRow(args)
+		row := declaredRow(tx, args)
 		if row == nil {
 			return nil
 		}
-		c = findRow(row.Name)
+		c = exec.Lookup(row.Name)
 	}
 	if c == nil || !tx.Has(c.Feature) || c.Propagation == 0 || c.Flags&(spec.Internal|spec.ClassicOnly|spec.Admin) != 0 {
 		return nil
@@ -193,7 +194,7 @@ func (tx *Tx) followedRow(args [][]byte) *Command {
 }
 
 // run runs a command, and accounts for it as Apply does.
-func (p *playback) run(c *Command, args [][]byte) resp.Value {
+func (p *playback) run(c *exec.Command, args [][]byte) resp.Value {
 	switch {
 	case c == nil:
 		return errNotFollowed
@@ -205,11 +206,11 @@ func (p *playback) run(c *Command, args [][]byte) resp.Value {
 		args[0] = []byte(c.Name)
 	}
 	tx.Running(c.Row)
-	v := tx.call(c, args)
-	tx.st.measure()
+	v := tx.Call(c, args)
+	tx.Store().Measure()
 	tx.CountStored(c.Row, args, allocated)
-	tx.st.keys.EvictLoaded()
-	args[0], p.ran = sent, p.ran || !v.IsError() || RunsScript(c)
+	tx.Store().Keys.EvictLoaded()
+	args[0], p.ran = sent, p.ran || !v.IsError() || exec.RunsScript(c)
 	return v
 }
 
@@ -235,9 +236,9 @@ func (p *playback) note(args [][]byte) resp.Value {
 	if !ok || !ok2 {
 		return errBadNote
 	}
-	now, random := tx.now, tx.chance
-	defer func() { tx.now, tx.chance, tx.noExpiry, tx.typed, tx.woken = now, random, true, nil, false }()
-	tx.now, tx.noExpiry, p.skipped = at, false, skipped
+	now, random := tx.Now, tx.Rand
+	defer func() { tx.Now, tx.Rand, tx.NoExpiry, tx.Typed, tx.Woken = now, random, true, nil, false }()
+	tx.Now, tx.NoExpiry, p.skipped = at, false, skipped
 	switch string(args[0]) {
 	case replication.NoteRun:
 		return p.repeat(args[3:])
@@ -259,17 +260,17 @@ func (p *playback) repeat(args [][]byte) resp.Value {
 	}
 	tx, mask, command := p.tx, args[2], args[3:]
 	random, err := strconv.ParseUint(string(args[1]), 10, 64)
-	c := findRow(string(command[0]))
+	c := exec.Lookup(string(command[0]))
 	if err != nil || c == nil || !tx.Has(c.Feature) || c.Propagation != spec.Rewritten || len(mask) > 0 && len(mask) != len(command) {
 		return errBadNote
 	}
 	for _, typed := range mask {
-		tx.typed = append(tx.typed, typed == '1')
+		tx.Typed = append(tx.Typed, typed == '1')
 	}
 	if c.Name == "SETTINGS|SET" {
 		command = slices.Concat(command[:1], settings.Shared(command[1:]))
 	}
-	tx.noExpiry, tx.chance, tx.woken = string(args[0]) == "1", newChance(random), true
+	tx.NoExpiry, tx.Rand, tx.Woken = string(args[0]) == "1", exec.NewPRNG(random), true
 	return p.run(c, command)
 }
 
@@ -281,13 +282,13 @@ func (p *playback) returnJob(table []byte, name string) resp.Value {
 		return errBadNote
 	}
 	t, list := jobTable(table[0]), table[1:]
-	f, ok := p.tx.findJob(t, list, name)
+	f, ok := findJob(p.tx, t, list, name)
 	if !ok {
 		return errNoSuchJob
 	}
 	p.tx.Charge(3*jobWork + cost.Read(f.Len()))
-	p.tx.jobDue(t, list, name)
-	p.tx.st.measure()
+	jobDue(p.tx, t, list, name)
+	p.tx.Store().Measure()
 	p.ran = true
 	return resp.OK
 }

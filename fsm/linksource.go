@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
@@ -37,13 +38,13 @@ func rememberSource(l *replication.Link, addr, condition string, empty bool) {
 }
 
 // linkAccept takes the identity, the stream's ID and the offset of the primary that the leader has accepted.
-func linkAccept(tx *Tx, args [][]byte) resp.Value {
+func linkAccept(tx *exec.Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[2])
 	source := replication.Source{Cluster: string(args[0]), Position: replication.Position{ID: string(args[1]), Offset: offset}}
 	if !tx.Has(level.LinkSource) || !ok || !source.Valid() || offset > replication.MaxOffset || len(source.Cluster) > maxClusterID {
 		return errs.Syntax
 	}
 	tx.Charge(cost.Made(limits.ArgBytes(args)))
-	tx.st.link.Source, tx.st.link.MayReplace = source, false
+	tx.Store().Link.Source, tx.Store().Link.MayReplace = source, false
 	return resp.OK
 }

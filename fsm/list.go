@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -14,86 +15,33 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Commands for the two ends share a function, which looks at the first letter of the
-// name: see atFront.
-var listCode = code{
-	"LPUSH":     push,
-	"RPUSH":     push,
-	"LPUSHX":    pushExisting,
-	"RPUSHX":    pushExisting,
-	"LPOP":      pop,
-	"RPOP":      pop,
-	"LLEN":      llen,
-	"LRANGE":    lrange,
-	"LINDEX":    lindex,
-	"LSET":      lset,
-	"LREM":      lrem,
-	"LTRIM":     ltrim,
-	"LINSERT":   linsert,
-	"LPOS":      lpos,
-	"RPOPLPUSH": rpoplpush,
-	"LMOVE":     lmove,
-	"LMPOP":     lmpop,
-}
-
 var errIndex = resp.Err("ERR index out of range")
 
-func (tx *Tx) list(key []byte) (d *value.List, ok bool, fail resp.Value) {
-	return view[*value.List](tx, key, keyspace.List)
-}
-
-// pushed and popped return the event for one end of a list.
-func pushed(front bool) string {
-	if front {
-		return "lpush"
-	}
-	return "rpush"
-}
-
-func popped(front bool) string {
-	if front {
-		return "lpop"
-	}
-	return "rpop"
+func listAt(tx *exec.Tx, key []byte) (d *value.List, ok bool, fail resp.Value) {
+	return exec.View[*value.List](tx, key, keyspace.List)
 }
 
 // atFront reports whether a command such as LPUSH or rpop is for the front.
 func atFront(name []byte) bool { return name[0] == 'L' || name[0] == 'l' }
 
-func push(tx *Tx, args [][]byte) resp.Value {
+func push(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.ChargeEach(args[2:], cost.Push)
-	d, fail := change[*value.List](tx, args[1], keyspace.List)
+	d, fail := exec.Change[*value.List](tx, args[1], keyspace.List)
 	if fail.IsError() {
 		return fail
 	}
 	for _, arg := range args[2:] {
-		d.Push(tx.keep(arg), atFront(args[0]))
+		d.Push(tx.Keep(arg), atFront(args[0]))
 	}
-	tx.notify(notify.List, pushed(atFront(args[0])), args[1])
+	tx.Notify(notify.List, notify.Pushed(atFront(args[0])), args[1])
 	return resp.Int(int64(d.Size()))
 }
 
-func pushExisting(tx *Tx, args [][]byte) resp.Value {
-	if _, ok, fail := tx.list(args[1]); !ok {
-		return orZero(fail)
+func pushExisting(tx *exec.Tx, args [][]byte) resp.Value {
+	if _, ok, fail := listAt(tx, args[1]); !ok {
+		return exec.OrZero(fail)
 	}
 	return push(tx, args)
-}
-
-// orZero is the reply for a missing key, 0, or the error.
-func orZero(fail resp.Value) resp.Value {
-	if fail.IsError() {
-		return fail
-	}
-	return resp.Int(0)
-}
-
-// orEmpty is the reply for a missing key, an empty array, or the error.
-func orEmpty(fail resp.Value) resp.Value {
-	if fail.IsError() {
-		return fail
-	}
-	return resp.List()
 }
 
 // positive reads a count, which may also be 0.
@@ -104,7 +52,7 @@ func positive(arg []byte, otherwise resp.Value) (int64, resp.Value) {
 	return 0, otherwise
 }
 
-func pop(tx *Tx, args [][]byte) resp.Value {
+func pop(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) > 3 {
 		return errs.Arity(strings.ToLower(string(args[0])))
 	}
@@ -116,7 +64,7 @@ func pop(tx *Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	_, ok, fail := tx.list(args[1])
+	_, ok, fail := listAt(tx, args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -125,7 +73,7 @@ func pop(tx *Tx, args [][]byte) resp.Value {
 	case !ok:
 		return resp.Nil
 	}
-	elems := tx.popList(args[1], count, atFront(args[0]))
+	elems := popList(tx, args[1], count, atFront(args[0]))
 	if counted {
 		return resp.List(elems...)
 	}
@@ -133,33 +81,33 @@ func pop(tx *Tx, args [][]byte) resp.Value {
 }
 
 // popList removes and returns up to count elements of the list at key, which must exist.
-func (tx *Tx) popList(key []byte, count int64, front bool) []resp.Value {
+func popList(tx *exec.Tx, key []byte, count int64, front bool) []resp.Value {
 	if count == 0 {
 		return nil
 	}
-	d, _, _ := tx.list(key)
+	d, _, _ := listAt(tx, key)
 	n := int(min(count, int64(d.Size())))
-	room := tx.newReply(n)
+	room := tx.NewReply(n)
 	tx.Charge(cost.Times(n, cost.Push))
-	if d.Bytes() > room.left { // only then can the reply be too large; find out before removing anything
+	if d.Bytes() > room.Left { // only then can the reply be too large; find out before removing anything
 		chargeList(d, room, n, front)
 		tx.Release()
 	}
-	d, _ = change[*value.List](tx, key, keyspace.List)
+	d, _ = exec.Change[*value.List](tx, key, keyspace.List)
 	elems := make([]resp.Value, 0, n)
 	for range n {
-		elems = append(elems, room.str(d.Pop(front)))
+		elems = append(elems, room.Str(d.Pop(front)))
 	}
-	tx.notify(notify.List, popped(front), key)
-	tx.deliver(key, front, elems, nil)
-	tx.dropEmpty(key)
+	tx.Notify(notify.List, notify.Popped(front), key)
+	tx.TrackPop(key, front, elems, nil)
+	tx.DropEmpty(key)
 	return elems
 }
 
 // chargeList counts the bytes of n elements at one end in a reply.
-func chargeList(d *value.List, r replyBuilder, n int, front bool) {
+func chargeList(d *value.List, r exec.Reply, n int, front bool) {
 	take := func(_ int, s string) bool {
-		r.take(0, len(s))
+		r.Take(0, len(s))
 		n--
 		return n > 0
 	}
@@ -170,8 +118,8 @@ func chargeList(d *value.List, r replyBuilder, n int, front bool) {
 	}
 }
 
-func llen(tx *Tx, args [][]byte) resp.Value {
-	return tx.lengthAt(args[1], keyspace.List)
+func llen(tx *exec.Tx, args [][]byte) resp.Value {
+	return tx.LengthAt(args[1], keyspace.List)
 }
 
 // interval converts an inclusive range of indexes, where negative ones count from the end,
@@ -199,30 +147,30 @@ func parseInterval(args [][]byte) (start, end int64, fail resp.Value) {
 	return start, end, resp.Nil
 }
 
-func lrange(tx *Tx, args [][]byte) resp.Value {
+func lrange(tx *exec.Tx, args [][]byte) resp.Value {
 	start, end, fail := parseInterval(args[2:])
 	if fail.IsError() {
 		return fail
 	}
-	d, ok, fail := tx.list(args[1])
+	d, ok, fail := listAt(tx, args[1])
 	if !ok {
-		return orEmpty(fail)
+		return exec.OrEmpty(fail)
 	}
 	from, to := interval(start, end, d.Size())
-	room := tx.newReply(to - from)
+	room := tx.NewReply(to - from)
 	tx.Charge(d.Reach())
 	found := make([]resp.Value, 0, to-from)
 	if from < to {
 		d.Each(from, func(i int, s string) bool {
-			found = append(found, room.str(s))
+			found = append(found, room.Str(s))
 			return i+1 < to
 		})
 	}
 	return resp.List(found...)
 }
 
-func lindex(tx *Tx, args [][]byte) resp.Value {
-	d, ok, fail := tx.list(args[1])
+func lindex(tx *exec.Tx, args [][]byte) resp.Value {
+	d, ok, fail := listAt(tx, args[1])
 	if !ok {
 		return fail
 	}
@@ -238,8 +186,8 @@ func lindex(tx *Tx, args [][]byte) resp.Value {
 	return resp.Str(d.At(i))
 }
 
-func lset(tx *Tx, args [][]byte) resp.Value {
-	d, ok, fail := tx.list(args[1])
+func lset(tx *exec.Tx, args [][]byte) resp.Value {
+	d, ok, fail := listAt(tx, args[1])
 	if !ok {
 		if fail.IsError() {
 			return fail
@@ -255,15 +203,15 @@ func lset(tx *Tx, args [][]byte) resp.Value {
 		return errIndex
 	}
 	tx.Charge(d.Reach() + cost.Made(len(args[3])))
-	d, _ = change[*value.List](tx, args[1], keyspace.List)
+	d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 	d.Set(i, string(args[3]))
-	tx.notify(notify.List, "lset", args[1])
+	tx.Notify(notify.List, "lset", args[1])
 	return resp.OK
 }
 
 // lrem looks for the element before it changes the list, so that the key does not count
 // as changed without need.
-func lrem(tx *Tx, args [][]byte) resp.Value {
+func lrem(tx *exec.Tx, args [][]byte) resp.Value {
 	n, ok := num.Parse(args[2])
 	if !ok {
 		return errs.NotInteger
@@ -271,9 +219,9 @@ func lrem(tx *Tx, args [][]byte) resp.Value {
 	if n == math.MinInt64 && tx.Has(level.Redis8Arguments) {
 		return errs.Range
 	}
-	d, ok, fail := tx.list(args[1])
+	d, ok, fail := listAt(tx, args[1])
 	if !ok {
-		return orZero(fail)
+		return exec.OrZero(fail)
 	}
 	limit := d.Size()
 	if n != 0 && n != math.MinInt64 {
@@ -284,19 +232,19 @@ func lrem(tx *Tx, args [][]byte) resp.Value {
 	if found.Count == 0 {
 		return resp.Int(0)
 	}
-	d, _ = change[*value.List](tx, args[1], keyspace.List)
+	d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 	removed := d.RemoveEqualFrom(s, found.First, found.Count, n < 0)
-	tx.notify(notify.List, "lrem", args[1])
-	tx.dropEmpty(args[1])
+	tx.Notify(notify.List, "lrem", args[1])
+	tx.DropEmpty(args[1])
 	return resp.Int(int64(removed))
 }
 
-func ltrim(tx *Tx, args [][]byte) resp.Value {
+func ltrim(tx *exec.Tx, args [][]byte) resp.Value {
 	start, end, fail := parseInterval(args[2:])
 	if fail.IsError() {
 		return fail
 	}
-	d, ok, fail := tx.list(args[1])
+	d, ok, fail := listAt(tx, args[1])
 	if !ok {
 		if fail.IsError() {
 			return fail
@@ -305,21 +253,21 @@ func ltrim(tx *Tx, args [][]byte) resp.Value {
 	}
 	from, to := interval(start, end, d.Size())
 	tx.Charge(d.Reach() + min(to-from, d.Size()-(to-from)))
-	d, _ = change[*value.List](tx, args[1], keyspace.List)
+	d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 	d.Trim(from, to)
-	tx.notify(notify.List, "ltrim", args[1])
-	tx.dropEmpty(args[1])
+	tx.Notify(notify.List, "ltrim", args[1])
+	tx.DropEmpty(args[1])
 	return resp.OK
 }
 
-func linsert(tx *Tx, args [][]byte) resp.Value {
+func linsert(tx *exec.Tx, args [][]byte) resp.Value {
 	after := resp.Is(args[2], "AFTER")
 	if !after && !resp.Is(args[2], "BEFORE") {
 		return errs.Syntax
 	}
-	d, ok, fail := tx.list(args[1])
+	d, ok, fail := listAt(tx, args[1])
 	if !ok {
-		return orZero(fail)
+		return exec.OrZero(fail)
 	}
 	tx.Charge(d.Reach() + cost.Insert + cost.Made(len(args[3])+len(args[4])))
 	i := findElem(tx, d, string(args[3]))
@@ -329,8 +277,8 @@ func linsert(tx *Tx, args [][]byte) resp.Value {
 	if after {
 		i++
 	}
-	d, _ = change[*value.List](tx, args[1], keyspace.List)
+	d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 	d.Insert(i, string(args[4]))
-	tx.notify(notify.List, "linsert", args[1])
+	tx.Notify(notify.List, "linsert", args[1])
 	return resp.Int(int64(d.Size()))
 }

@@ -24,7 +24,7 @@ func TestLremChargesWhatItScans(t *testing.T) {
 		{LevelAnswers, "1", "member:9", false},
 	} {
 		st := crowded()
-		st.level = c.level
+		st.store.Level = c.level
 		v := boundedBy(st, cost.New(fewSteps), "LREM", "list", c.count, c.element)
 		if removed := !v.IsError() && v.Int == 1; removed != c.fits {
 			t.Errorf("level %d: LREM list %s %s answers %v", c.level, c.count, c.element, v)

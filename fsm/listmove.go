@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -11,7 +12,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-func rpoplpush(tx *Tx, args [][]byte) resp.Value {
+func rpoplpush(tx *exec.Tx, args [][]byte) resp.Value {
 	return moveElement(tx, args[1], args[2], false, true)
 }
 
@@ -21,7 +22,7 @@ func parseEnd(arg []byte) (front, ok bool) {
 	return front, front || resp.Is(arg, "RIGHT")
 }
 
-func lmove(tx *Tx, args [][]byte) resp.Value {
+func lmove(tx *exec.Tx, args [][]byte) resp.Value {
 	fromFront, ok1 := parseEnd(args[3])
 	toFront, ok2 := parseEnd(args[4])
 	if !ok1 || !ok2 {
@@ -32,23 +33,23 @@ func lmove(tx *Tx, args [][]byte) resp.Value {
 
 // moveElement moves an element from one list to another, or within a list. Both types are
 // checked before anything is removed.
-func moveElement(tx *Tx, from, to []byte, fromFront, toFront bool) resp.Value {
-	if _, ok, fail := tx.list(from); !ok {
+func moveElement(tx *exec.Tx, from, to []byte, fromFront, toFront bool) resp.Value {
+	if _, ok, fail := listAt(tx, from); !ok {
 		return fail
 	}
-	if _, _, fail := tx.list(to); fail.IsError() {
+	if _, _, fail := listAt(tx, to); fail.IsError() {
 		return fail
 	}
 	tx.Charge(2 * cost.Push)
-	d, _ := change[*value.List](tx, from, keyspace.List)
+	d, _ := exec.Change[*value.List](tx, from, keyspace.List)
 	s := d.Pop(fromFront)
 	if string(from) != string(to) {
-		d, _ = change[*value.List](tx, to, keyspace.List)
+		d, _ = exec.Change[*value.List](tx, to, keyspace.List)
 	}
 	d.Push(s, toFront)
-	tx.notify(notify.List, pushed(toFront), to)
-	tx.notify(notify.List, popped(fromFront), from)
-	tx.dropEmpty(from)
+	tx.Notify(notify.List, notify.Pushed(toFront), to)
+	tx.Notify(notify.List, notify.Popped(fromFront), from)
+	tx.DropEmpty(from)
 	return resp.Str(s)
 }
 
@@ -79,7 +80,7 @@ func parsePopCount(args [][]byte, countFirst bool) (int64, resp.Value) {
 	return count, resp.Nil
 }
 
-func lmpop(tx *Tx, args [][]byte) resp.Value {
+func lmpop(tx *exec.Tx, args [][]byte) resp.Value {
 	n, fail := numberOfKeys(args[1])
 	if fail.IsError() {
 		return fail
@@ -97,12 +98,12 @@ func lmpop(tx *Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	for _, key := range keys {
-		_, ok, fail := tx.list(key)
+		_, ok, fail := listAt(tx, key)
 		switch {
 		case fail.IsError():
 			return fail
 		case ok:
-			return resp.List(resp.Str(string(key)), resp.List(tx.popList(key, count, front)...))
+			return resp.List(resp.Str(string(key)), resp.List(popList(tx, key, count, front)...))
 		}
 	}
 	return resp.Value{Kind: resp.NullArray}

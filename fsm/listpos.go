@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -32,7 +33,7 @@ func compareOne(v, s string) int {
 }
 
 // findElem returns the index of the first element that equals s, or -1.
-func findElem(tx *Tx, d *value.List, s string) int {
+func findElem(tx *exec.Tx, d *value.List, s string) int {
 	if m := d.Search(s, 1, false, tx.Charge); m.Count > 0 {
 		return m.First
 	}
@@ -42,7 +43,7 @@ func findElem(tx *Tx, d *value.List, s string) int {
 // findToRemove returns up to limit elements that equal s, and charges for their removal. From
 // level 4 on, it charges only for the part of the list that it has to look at: libraries
 // remove jobs near the end of a long queue, many in one script.
-func findToRemove(tx *Tx, d *value.List, s string, limit int, back bool) value.Matches {
+func findToRemove(tx *exec.Tx, d *value.List, s string, limit int, back bool) value.Matches {
 	tx.Charge(cost.Made(len(s)))
 	if !tx.Has(level.CheapListSearch) {
 		tx.Charge(compareElems(d, d.Size(), s))
@@ -105,12 +106,12 @@ func parseRank(arg []byte) (int64, resp.Value) {
 	}
 }
 
-func lpos(tx *Tx, args [][]byte) resp.Value {
+func lpos(tx *exec.Tx, args [][]byte) resp.Value {
 	opt, fail := parsePosOptions(args[3:])
 	if fail.IsError() {
 		return fail
 	}
-	d, ok, fail := tx.list(args[1])
+	d, ok, fail := listAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -129,8 +130,8 @@ func lpos(tx *Tx, args [][]byte) resp.Value {
 }
 
 // positions returns the indexes of the elements that equal s, as the options say.
-func positions(tx *Tx, d *value.List, s string, opt posOptions) (found []resp.Value) {
-	room := tx.newReply(0)
+func positions(tx *exec.Tx, d *value.List, s string, opt posOptions) (found []resp.Value) {
+	room := tx.NewReply(0)
 	walk, from, skip := d.Each, 0, opt.rank-1
 	if opt.rank < 0 {
 		walk, from, skip = d.EachBack, d.Size()-1, -opt.rank-1
@@ -144,7 +145,7 @@ func positions(tx *Tx, d *value.List, s string, opt posOptions) (found []resp.Va
 		case skip > 0:
 			skip--
 		default:
-			room.take(1, 0)
+			room.Take(1, 0)
 			found = append(found, resp.Int(int64(i)))
 		}
 		return (opt.count == 0 || int64(len(found)) < opt.count) && seen != opt.maxLen

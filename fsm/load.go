@@ -4,39 +4,22 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// A restored backup goes through the log as an encoded state: LOAD BEGIN, parts, LOAD END.
-// It becomes visible at the end, on all nodes at the same index. The origins remain those
-// of this cluster, so no batch is lost or applied twice.
-var loadCode = code{
-	"LOAD|BEGIN": loadBegin,
-	"LOAD|PART":  loadPart,
-	"LOAD|END":   loadEnd,
-	"LOAD|DROP":  loadDrop,
-}
-
 // maxLoadPause is how long parts are kept without a new one, in milliseconds.
 const maxLoadPause = 10 * 60 * 1000
-
-// A loading is a state that arrives in parts.
-type loading struct {
-	id    string
-	at    int64        // time of the last part
-	parts []value.Blob // cold if the state has a store
-	cold  int          // bytes
-	done  bool         // it was loaded, and the parts are dropped
-}
 
 var (
 	errLoadNone  = spec.ErrorID("restore-ended").Reply()
@@ -56,17 +39,17 @@ const (
 )
 
 // overKeys reports whether a state may be loaded although there are keys.
-func (tx *Tx) overKeys(how []byte) bool {
-	return string(how) == loadForce || string(how) == loadMerge && tx.Has(level.Simpledb) || tx.st.syncsStandby(how)
+func overKeys(tx *exec.Tx, how []byte) bool {
+	return string(how) == loadForce || string(how) == loadMerge && tx.Has(level.Simpledb) || syncsStandby(tx.Store(), how)
 }
 
 // againstLink returns an error if a load is not the full sync of the cluster's present link, and yet has to be.
-func (tx *Tx) againstLink(how []byte) resp.Value {
+func againstLink(tx *exec.Tx, how []byte) resp.Value {
 	switch {
-	case tx.st.syncsStandby(how) || !tx.Has(level.Replication):
+	case syncsStandby(tx.Store(), how) || !tx.Has(level.Replication):
 	case strings.HasPrefix(string(how), loadStandby):
 		return ErrStaleSession
-	case tx.st.link.Follows():
+	case tx.Store().Link.Follows():
 		return errLinkRestore
 	}
 	return resp.Nil
@@ -74,107 +57,107 @@ func (tx *Tx) againstLink(how []byte) resp.Value {
 
 // Keys returns the number of keys of all databases, including expired ones that are not
 // removed yet.
-func (s *State) Keys() int { return s.keys.Count() }
+func (s *State) Keys() int { return s.store.Keys.Count() }
 
 // Loads returns how many states were loaded since the process started or restored a
 // snapshot. It is not replicated.
-func (s *State) Loads() uint64 { return s.loads }
+func (s *State) Loads() uint64 { return s.store.Loads }
 
-func loadBegin(tx *Tx, args [][]byte) resp.Value {
-	if fail := tx.againstLink(args[2]); fail.IsError() {
+func loadBegin(tx *exec.Tx, args [][]byte) resp.Value {
+	if fail := againstLink(tx, args[2]); fail.IsError() {
 		return fail
 	}
-	if !tx.overKeys(args[2]) && tx.st.Keys() > 0 {
+	if !overKeys(tx, args[2]) && tx.Keyspace().Count() > 0 {
 		return errLoadKeys
 	}
-	tx.st.loading = &loading{id: string(args[1]), at: tx.now}
+	tx.Store().Loading = &exec.Restore{ID: string(args[1]), At: tx.Now}
 	return resp.OK
 }
 
 // loadPart takes the number of a part, from 0, and its bytes.
-func loadPart(tx *Tx, args [][]byte) resp.Value {
-	l := tx.st.loading
+func loadPart(tx *exec.Tx, args [][]byte) resp.Value {
+	l := tx.Store().Loading
 	number, ok := num.Parse(args[2])
 	switch {
-	case l == nil || l.id != string(args[1]) || l.done:
+	case l == nil || l.ID != string(args[1]) || l.Done:
 		return errLoadNone
-	case number >= 0 && number+1 == int64(len(l.parts)) && l.parts[number].String() == string(args[3]):
+	case number >= 0 && number+1 == int64(len(l.Parts)) && l.Parts[number].String() == string(args[3]):
 		return resp.OK // sent again, since the reply was lost
-	case !ok || number != int64(len(l.parts)):
+	case !ok || number != int64(len(l.Parts)):
 		return errLoadOrder
 	}
 	tx.Charge(cost.Made(len(args[3])))
 	next := *l // a frozen view may share it
-	next.at = tx.now
-	next.add(value.NewBlob(args[3], tx.st.partSpiller()))
-	tx.st.loading = &next
+	next.At = tx.Now
+	addPart(&next, value.NewBlob(args[3], partSpiller(tx.Store())))
+	tx.Store().Loading = &next
 	return resp.OK
 }
 
 // loadEnd may be sent again if the reply was lost.
-func loadEnd(tx *Tx, args [][]byte) resp.Value {
-	l := tx.st.loading
+func loadEnd(tx *exec.Tx, args [][]byte) resp.Value {
+	l := tx.Store().Loading
 	switch {
-	case l == nil || l.id != string(args[1]):
+	case l == nil || l.ID != string(args[1]):
 		return errLoadNone
-	case l.done:
+	case l.Done:
 		return resp.OK
-	case len(l.parts) == 0:
+	case len(l.Parts) == 0:
 		return errLoadOrder
-	case tx.againstLink(args[2]).IsError():
-		tx.st.loading = nil
-		return tx.againstLink(args[2])
-	case !tx.overKeys(args[2]) && tx.st.Keys() > 0:
-		tx.st.loading = nil
+	case againstLink(tx, args[2]).IsError():
+		tx.Store().Loading = nil
+		return againstLink(tx, args[2])
+	case !overKeys(tx, args[2]) && tx.Keyspace().Count() > 0:
+		tx.Store().Loading = nil
 		return errLoadKeys
 	}
 	// This work is not charged: a backup must be restorable whatever its size.
 	// The old data stay in memory until the new are complete, so both count.
-	d, limit := value.NewDecoder(&partReader{parts: l.parts, progress: tx.Progress}, ErrDamaged), tx.st.pinnedLimit()
-	from, err := decodeState(d, Eviction(tx.st.keys.Eviction), limit, &tx.st.keys)
+	d, limit := value.NewDecoder(&partReader{parts: l.Parts, progress: tx.Progress}, ErrDamaged), tx.Store().PinnedLimit()
+	from, err := decodeState(d, Eviction(tx.Store().Keys.Eviction), limit, &tx.Store().Keys)
 	if errors.Is(err, keyspace.ErrTooMuchPinned) {
-		tx.st.loading = nil
-		return errLoadMemory(limit, tx.st.keys.Pinned())
+		tx.Store().Loading = nil
+		return errLoadMemory(limit, tx.Store().Keys.Pinned())
 	}
 	if err != nil {
 		// The node that received the parts has not decoded them, or not in this version.
 		if tx.Has(level.CheckedRestore) || tx.Bounded() && !errors.Is(err, ErrNewer) {
-			tx.st.loading = nil
+			tx.Store().Loading = nil
 			return errLoadParts
 		}
 		// The node that received the parts could decode them, so it is a newer version.
-		tx.fault = fmt.Errorf("a state that was restored: %w", err)
+		tx.Fault = fmt.Errorf("a state that was restored: %w", err)
 		return resp.Nil
 	}
-	if !tx.Has(level.NewerValues) && from.hasNewerValue() || !tx.Has(level.NewestValues) && from.functions.Len(true) > 0 {
-		tx.st.loading = nil
+	if !tx.Has(level.NewerValues) && from.hasNewerValue() || !tx.Has(level.NewestValues) && from.store.Functions.Len(true) > 0 {
+		tx.Store().Loading = nil
 		return errLoadLevel
 	}
 	if !tx.Has(level.NewestValues) && from.hasExtendedStreams() {
-		tx.st.loading = nil
+		tx.Store().Loading = nil
 		return errLoadLevel
 	}
-	if tx.Has(level.KeptLibraries) && !tx.overKeys(args[2]) && !from.functions.Covers(&tx.st.functions) {
-		tx.st.loading = nil
+	if tx.Has(level.KeptLibraries) && !overKeys(tx, args[2]) && !from.store.Functions.Covers(&tx.Store().Functions) {
+		tx.Store().Loading = nil
 		return errLoadLibraries
 	}
-	tx.st.effects.CutOff()
+	tx.Store().Recorder.CutOff()
 	switch {
 	case string(args[2]) == loadMerge && tx.Has(level.Simpledb):
-		tx.merge(from)
-	case tx.st.syncsStandby(args[2]):
-		tx.st.takeFromPrimary(from)
+		mergeData(tx, from)
+	case syncsStandby(tx.Store(), args[2]):
+		takeFromPrimary(tx.Store(), from)
 	default:
-		tx.st.take(from)
+		replaceData(tx.Store(), from)
 	}
-	tx.st.loading = &loading{id: l.id, at: tx.st.now, done: true}
+	tx.Store().Loading = &exec.Restore{ID: l.ID, At: tx.Store().Now, Done: true}
 	return resp.OK
 }
 
 // hasNewerValue reports whether there are values that are only known from level 3 on.
 func (s *State) hasNewerValue() bool {
-	for i := range s.keys.DBs {
-		for o := range s.keys.DBs[i].All() {
+	for i := range s.store.Keys.DBs {
+		for o := range s.store.Keys.DBs[i].All() {
 			if o.HasNewerValue() {
 				return true
 			}
@@ -185,8 +168,8 @@ func (s *State) hasNewerValue() bool {
 
 // hasExtendedStreams reports whether there are streams that need level 4.
 func (s *State) hasExtendedStreams() bool {
-	for i := range s.keys.DBs {
-		for o := range s.keys.DBs[i].All() {
+	for i := range s.store.Keys.DBs {
+		for o := range s.store.Keys.DBs[i].All() {
 			if o.Kind == keyspace.Stream && o.Value().(*value.Stream).Extended() {
 				return true
 			}
@@ -195,49 +178,49 @@ func (s *State) hasExtendedStreams() bool {
 	return false
 }
 
-func loadDrop(tx *Tx, args [][]byte) resp.Value {
-	if l := tx.st.loading; l != nil && l.id == string(args[1]) {
-		tx.st.loading = nil
+func loadDrop(tx *exec.Tx, args [][]byte) resp.Value {
+	if l := tx.Store().Loading; l != nil && l.ID == string(args[1]) {
+		tx.Store().Loading = nil
 	}
 	return resp.OK
 }
 
-// take replaces the data by that of another state. The index and the origins stay, and
+// replaceData replaces the data by that of another state. The index and the origins stay, and
 // time does not go back. For WATCH every key has changed.
-func (s *State) take(from *State) {
-	s.measure()
-	s.now = max(s.now, from.now)
-	for _, name := range s.users.Names() {
-		if from.users.Get(name) == nil {
-			s.deleted = append(s.deleted, name)
+func replaceData(s *exec.Store, from *State) {
+	s.Measure()
+	s.Now = max(s.Now, from.store.Now)
+	for _, name := range s.Users.Names() {
+		if from.store.Users.Get(name) == nil {
+			s.Deleted = append(s.Deleted, name)
 		}
 	}
-	scripts := s.scripts
-	s.keys.Undo.OnUndo(func() { s.scripts = scripts })
-	s.scripts, s.functions, s.deliveries = from.scripts, from.functions, deliveries{}
-	s.settings, s.users = from.settings, from.users
-	s.keys.Replace(&from.keys)
-	for db := range s.keys.DBs {
-		s.signal(Signal{DB: db, All: true})
+	scripts := s.Scripts
+	s.Keys.Undo.OnUndo(func() { s.Scripts = scripts })
+	s.Scripts, s.Functions, s.Deliveries = from.store.Scripts, from.store.Functions, exec.Deliveries{}
+	s.Settings, s.Users = from.store.Settings, from.store.Users
+	s.Keys.Replace(&from.store.Keys)
+	for db := range s.Keys.DBs {
+		s.AddSignal(exec.Signal{DB: db, All: true})
 	}
-	s.touchAll()
-	s.changes++
-	s.loads++
+	s.TouchAll()
+	s.Changes++
+	s.Loads++
 }
 
-// merge adds the missing keys of the first database of another state, and replaces the
+// mergeData adds the missing keys of the first database of another state, and replaces the
 // schedule.
-func (tx *Tx) merge(from *State) {
-	for o := range from.keys.DBs[0].All() {
-		if key := []byte(o.Key); tx.get(key) == nil {
-			tx.put(key, o.Clone(tx.st.keys.Epoch()))
-			tx.st.measure()
-			tx.st.keys.EvictLoaded()
+func mergeData(tx *exec.Tx, from *State) {
+	for o := range from.store.Keys.DBs[0].All() {
+		if key := []byte(o.Key); tx.Get(key) == nil {
+			tx.Put(key, o.Clone(tx.Store().Keys.Epoch()))
+			tx.Store().Measure()
+			tx.Store().Keys.EvictLoaded()
 		}
 	}
-	tx.dropSchedule()
-	if o := from.keys.DBs[keyspace.ScheduleDB].Get(scheduleKey); o != nil {
-		tx.st.keys.Put(&tx.st.keys.DBs[keyspace.ScheduleDB], scheduleKey, o.Clone(tx.st.keys.Epoch()))
+	tx.Keyspace().DropSchedule()
+	if o := from.store.Keys.DBs[keyspace.ScheduleDB].Get(keyspace.ScheduleKey); o != nil {
+		tx.Store().Keys.Put(&tx.Store().Keys.DBs[keyspace.ScheduleDB], keyspace.ScheduleKey, o.Clone(tx.Store().Keys.Epoch()))
 	}
 }
 
@@ -246,26 +229,26 @@ func errLoadMemory(limit, present int) resp.Value {
 }
 
 // partSpiller returns what makes the parts of a restore cold, or nil.
-func (s *State) partSpiller() *value.Spiller {
-	if s.keys.Eviction.Store == nil {
+func partSpiller(s *exec.Store) *value.Spiller {
+	if s.Keys.Eviction.Store == nil {
 		return nil
 	}
-	return &value.Spiller{Store: s.keys.Eviction.Store}
+	return &value.Spiller{Store: s.Keys.Eviction.Store}
 }
 
-func (l *loading) add(part value.Blob) {
-	l.parts = append(l.parts, part)
+func addPart(l *exec.Restore, part value.Blob) {
+	l.Parts = append(l.Parts, part)
 	if _, cold := part.Stub(); cold {
-		l.cold += part.Len()
+		l.Cold += part.Len()
 	}
 }
 
-// coldBytes accepts nil.
-func (l *loading) coldBytes() int {
+// coldPartBytes accepts nil.
+func coldPartBytes(l *exec.Restore) int {
 	if l == nil {
 		return 0
 	}
-	return l.cold
+	return l.Cold
 }
 
 // A partReader reads the parts of a restore, and holds one at a time.
@@ -294,45 +277,65 @@ func (r *partReader) Read(b []byte) (int, error) {
 
 // forgetLoading drops a state whose parts have stopped coming.
 func (s *State) forgetLoading() {
-	if s.loading != nil && s.now-s.loading.at > maxLoadPause {
-		s.loading = nil
+	if s.store.Loading != nil && s.store.Now-s.store.Loading.At > maxLoadPause {
+		s.store.Loading = nil
 	}
-}
-
-// clone returns a copy for a frozen view.
-func (l *loading) clone() *loading {
-	if l == nil {
-		return nil
-	}
-	same := *l
-	same.parts = slices.Clip(l.parts)
-	return &same
 }
 
 func encodeLoading(e *value.Encoder, f *Frozen) {
-	l := f.loading
-	e.String(l.id)
-	e.Fixed64(uint64(l.at))
+	l := f.fields.Loading
+	e.String(l.ID)
+	e.Fixed64(uint64(l.At))
 	done := byte(0)
-	if l.done {
+	if l.Done {
 		done = 1
 	}
 	e.Byte(done)
-	e.Uvarint(uint64(len(l.parts)))
-	for _, p := range l.parts {
+	e.Uvarint(uint64(len(l.Parts)))
+	for _, p := range l.Parts {
 		p.Encode(e)
 	}
 }
 
 func decodeLoading(d *value.Decoder, s *State) {
-	l := &loading{id: d.String(), at: int64(d.Fixed64())}
+	l := &exec.Restore{ID: d.String(), At: int64(d.Fixed64())}
 	done := d.Byte()
-	l.done = done == 1
+	l.Done = done == 1
 	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
-		l.add(value.DecodeBlob(d, s.partSpiller()))
+		addPart(l, value.DecodeBlob(d, partSpiller(&s.store)))
 	}
-	if s.loading != nil || done > 1 || l.at < 0 || l.at > s.now || l.done && len(l.parts) > 0 {
+	if s.store.Loading != nil || done > 1 || l.At < 0 || l.At > s.store.Now || l.Done && len(l.Parts) > 0 {
 		d.Fail("restore that is wrong")
 	}
-	s.loading = l
+	s.store.Loading = l
+}
+
+func describeLoad(tx *exec.Tx, args [][]byte, before *exec.Overview) exec.Action {
+	switch {
+	case tx.Store().Loads != before.Loads && before.Link.Follows():
+		return exec.Action{Name: exec.FullSync, Keys: before.Keys}
+	case tx.Store().Loads != before.Loads:
+		return exec.Action{Name: "RESTORE", Target: backupTarget(before.Loading), Keys: before.Keys}
+	case string(args[2]) == loadMerge && tx.Store().Loading != before.Loading:
+		return exec.Action{Name: "MERGE", Target: backupTarget(before.Loading)}
+	}
+	return exec.Action{} // it was sent again
+}
+
+// backupTarget names a state that has just been loaded by the index at which it was saved.
+func backupTarget(l *exec.Restore) string {
+	d := value.NewDecoder(&partReader{parts: l.Parts}, ErrDamaged)
+	if decodeHeader(d) != nil {
+		return ""
+	}
+	return fmt.Sprint("backup@", d.Fixed64())
+}
+
+// takeFromPrimary is take for a standby, which keeps the settings that describe its own machines.
+func takeFromPrimary(s *exec.Store, from *State) {
+	now := s.Now
+	from.store.Settings = settings.ForStandby(s.Settings, from.store.Settings)
+	replaceData(s, from)
+	s.Now = now // the primary's clock is not this cluster's
+	s.Link.Position, s.Link.AsOf, s.Link.Loading = replication.Position{}, from.store.Now, false
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
 // A loader applies entries, one command each.
@@ -16,7 +18,7 @@ type loader struct {
 	now   int64
 }
 
-func (l *loader) apply(origin Origin, seq uint64, args ...string) (Result, error) {
+func (l *loader) apply(origin exec.Origin, seq uint64, args ...string) (Result, error) {
 	l.t.Helper()
 	name := args[0]
 	row := Lookup(name)
@@ -38,7 +40,7 @@ func (l *loader) apply(origin Origin, seq uint64, args ...string) (Result, error
 	return r[0], nil
 }
 
-var loadOrigin = Origin{ID: 7, Life: 1}
+var loadOrigin = exec.Origin{ID: 7, Life: 1}
 
 // must applies a command as the next batch of one origin, and returns its reply's text.
 func (l *loader) must(args ...string) string {
@@ -186,7 +188,7 @@ func TestLoadRefused(t *testing.T) {
 	}
 	to.must("LOAD|BEGIN", "d", "force")
 	to.now += maxLoadPause + 1
-	if to.must("SET", "a", "b"); to.s.loading != nil {
+	if to.must("SET", "a", "b"); to.s.store.Loading != nil {
 		t.Error("parts are kept for ever")
 	}
 }
@@ -230,7 +232,7 @@ func TestLoadGarbage(t *testing.T) {
 	if v := m.do(3, "LOAD|END", "a", loadForce); v.Str != errLoadParts.Str {
 		t.Errorf("got %v", v)
 	}
-	if v := m.do(4, "GET", "k"); v.Str != "v" || m.st.loading != nil {
+	if v := m.do(4, "GET", "k"); v.Str != "v" || m.st.store.Loading != nil {
 		t.Errorf("k is %v", v)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -61,11 +62,11 @@ func (g *generator) stringCommand() []string {
 
 // plain makes all strings of a state plain ones, as a restore does.
 func plain(s *State) {
-	for db := range s.keys.DBs {
-		for o := range s.keys.DBs[db].All() {
+	for db := range s.store.Keys.DBs {
+		for o := range s.store.Keys.DBs[db].All() {
 			if _, long := o.Value().(*value.LongString); long {
-				s.keys.Own(&s.keys.DBs[db], []byte(o.Key), o).SetText(o.Text().String())
-				s.measure()
+				s.store.Keys.Own(&s.store.Keys.DBs[db], []byte(o.Key), o).SetText(o.Text().String())
+				s.store.Measure()
 			}
 		}
 	}
@@ -94,16 +95,16 @@ func TestLongStringsUnseen(t *testing.T) {
 		replies, left := [2]resp.Value{}, [2]int{}
 		for j, m := range []*machine{parts, flat} {
 			m.index++
-			m.st.keys.Index, m.st.now = m.index, at
+			m.st.store.Keys.Index, m.st.store.Now = m.index, at
 			m.st.removeDue()
 			tx := txOn(m.st, cost.New(cost.Limit))
-			tx.now = at
-			replies[j] = tx.run(c, bulks(words...), nil)
-			m.st.measure()
+			tx.Now = at
+			replies[j] = runRead(tx, c, bulks(words...), nil)
+			m.st.store.Measure()
 			left[j] = tx.Meter.Left()
 		}
-		for db := range parts.st.keys.DBs {
-			for o := range parts.st.keys.DBs[db].All() {
+		for db := range parts.st.store.Keys.DBs {
+			for o := range parts.st.store.Keys.DBs[db].All() {
 				if _, long := o.Value().(*value.LongString); long {
 					seen++
 				}
@@ -134,7 +135,7 @@ func TestLongStringsUnseen(t *testing.T) {
 			}
 			if g.IntN(10) == 0 {
 				parts.st = restored(t, parts.st)
-				parts.st.level = NewestLevel
+				parts.st.store.Level = NewestLevel
 			}
 		}
 	}
@@ -221,12 +222,12 @@ func TestLongStringsUndone(t *testing.T) {
 
 // withoutOrigins is encoded without the index and what origins were answered.
 func withoutOrigins(t *testing.T, s *State) []byte {
-	origins, index, deliveries := s.origins, s.keys.Index, s.deliveries.list
-	s.origins, s.keys.Index, s.deliveries.list = map[uint64]origin{}, 0, slices.Clone(deliveries)
-	for i := range s.deliveries.list {
-		s.deliveries.list[i].seq, s.deliveries.list[i].place = 0, 0 // which follow from the batches
+	origins, index, deliveries := s.store.Origins, s.store.Keys.Index, s.store.Deliveries.List
+	s.store.Origins, s.store.Keys.Index, s.store.Deliveries.List = map[uint64]exec.LastBatch{}, 0, slices.Clone(deliveries)
+	for i := range s.store.Deliveries.List {
+		s.store.Deliveries.List[i].Seq, s.store.Deliveries.List[i].Place = 0, 0 // which follow from the batches
 	}
-	defer func() { s.origins, s.keys.Index, s.deliveries.list = origins, index, deliveries }()
+	defer func() { s.store.Origins, s.store.Keys.Index, s.store.Deliveries.List = origins, index, deliveries }()
 	b := encoded(t, s)
 	return b[:len(b)-4] // the checksum
 }

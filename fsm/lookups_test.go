@@ -3,15 +3,17 @@ package fsm
 import (
 	"bytes"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
 func TestLookups(t *testing.T) {
 	s := NewStateAt(NewestLevel)
 	applied(t, s, 1, "SET a 1", "SET b 2")
-	for line, want := range map[string]Lookups{
-		"GET a": {1, 0}, "GET c": {0, 1}, "MGET a b c": {2, 1}, "EXISTS a a c": {2, 1}, "DBSIZE": {},
+	for line, want := range map[string]exec.Lookups{
+		"GET a": {Hits: 1, Misses: 0}, "GET c": {Hits: 0, Misses: 1}, "MGET a b c": {Hits: 2, Misses: 1}, "EXISTS a a c": {Hits: 2, Misses: 1}, "DBSIZE": {},
 	} {
-		var got Lookups
+		var got exec.Lookups
 		args := bytes.Fields([]byte(line))
 		s.Read(Request{Command: Lookup(string(args[0])), Args: args, DB: 2, Lookups: &got})
 		if got != want {

@@ -3,65 +3,41 @@ package fsm
 import (
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// streamRewriter is rewriterOf for the commands of streams.
-func streamRewriter(name string) rewriter {
-	switch name {
-	case "XADD", "XTRIM":
-		return recordedAlready
-	case "XGROUP|CREATECONSUMER":
-		return inexact(func(tx *Tx, args [][]byte, _ resp.Value) { tx.emit("XGROUP", "CREATECONSUMER", args[2:]) })
-	case "XCFGSET", "XIDMPRECORD":
-		return inexact(func(tx *Tx, args [][]byte, _ resp.Value) { tx.emit(replication.TryWords, name, args[1:]) })
-	case "XNACK":
-		return inexact(asReleases)
-	case "XREADGROUP":
-		return inexact(asDeliveries)
-	case "XCLAIM":
-		return inexact(asClaims)
-	case "XAUTOCLAIM":
-		return inexact(asAutoClaims)
-	case "XDELEX":
-		return inexact(func(tx *Tx, args [][]byte, _ resp.Value) { tx.emitDeletions(args[1], nil, args[2:]) })
-	case "XACKDEL":
-		return inexact(func(tx *Tx, args [][]byte, _ resp.Value) { tx.emitDeletions(args[1], args[2], args[3:]) })
-	}
-	return nil
-}
-
 // storedStream returns the stream at a key, or nil.
-func (tx *Tx) storedStream(key []byte) *value.Stream {
-	if o := tx.keys().Get(key); o != nil && o.Kind == keyspace.Stream {
+func storedStream(tx *exec.Tx, key []byte) *value.Stream {
+	if o := tx.Keys().Get(key); o != nil && o.Kind == keyspace.Stream {
 		return o.Value().(*value.Stream)
 	}
 	return nil
 }
 
-// emitEntry records what XADD has added.
-func (tx *Tx) emitEntry(key []byte, s *value.Stream, id value.StreamID, opt *xaddOptions) {
-	if !tx.st.feed.On() {
+// propagateEntry records what XADD has added.
+func propagateEntry(tx *exec.Tx, key []byte, s *value.Stream, id value.StreamID, opt *xaddOptions) {
+	if !tx.Propagating() {
 		return
 	}
-	tx.emit("XADD", key, id.String(), opt.fields)
+	tx.Propagate("XADD", key, id.String(), opt.fields)
 	if m := &opt.message; m.producer != nil {
-		tx.emit(replication.TryWords, "XIDMPRECORD", key, m.producer, m.id, id.String())
+		tx.Propagate(replication.TryWords, "XIDMPRECORD", key, m.producer, m.id, id.String())
 	}
-	tx.st.effects.Lossy = s.Producers.Has()
+	tx.Recorder().Lossy = s.Producers.Has()
 }
 
-// emitTrim records a trim that has removed entries. It is exact, since Redis's nodes may differ from trivet's.
-func (tx *Tx) emitTrim(key []byte, s *value.Stream, t *trimming) {
-	if !tx.st.feed.On() {
+// propagateTrim records a trim that has removed entries. It is exact, since Redis's nodes may differ from trivet's.
+func propagateTrim(tx *exec.Tx, key []byte, s *value.Stream, t *trimming) {
+	if !tx.Propagating() {
 		return
 	}
 	if t.refs == refsDropped {
 		s.Groups.Each("", func(name value.Name, _ *value.Group) bool {
-			tx.emitEach(idTexts(t.removed), "XACK", key, string(name))
+			tx.PropagateEach(idTexts(t.removed), "XACK", key, string(name))
 			return true
 		})
 	}
@@ -71,15 +47,15 @@ func (tx *Tx) emitTrim(key []byte, s *value.Stream, t *trimming) {
 	}
 	behind := slices.IndexFunc(t.removed, first.Less)
 	if behind < 0 {
-		tx.emit("XTRIM", key, "MAXLEN", int64(s.Size()))
+		tx.Propagate("XTRIM", key, "MAXLEN", int64(s.Size()))
 		return
 	}
 	// ACKED has skipped entries. XDEL also raises max-deleted-entry-id, so it is the second choice.
 	end, _ := t.removed[len(t.removed)-1].Next()
-	tx.st.effects.Lossy = true
-	tx.emit("XTRIM", key, "MINID", first.String())
-	tx.emit(replication.TryWords, "XTRIM", key, "MINID", end.String(), "ACKED")
-	tx.emitEach(idTexts(t.removed[behind:]), "XDEL", key)
+	tx.Recorder().Lossy = true
+	tx.Propagate("XTRIM", key, "MINID", first.String())
+	tx.Propagate(replication.TryWords, "XTRIM", key, "MINID", end.String(), "ACKED")
+	tx.PropagateEach(idTexts(t.removed[behind:]), "XDEL", key)
 }
 
 func idTexts(ids []value.StreamID) []string {
@@ -90,9 +66,9 @@ func idTexts(ids []value.StreamID) []string {
 	return texts
 }
 
-// emitDeletions records XDELEX, or XACKDEL if there is a group.
-func (tx *Tx) emitDeletions(key, group []byte, args [][]byte) {
-	s := tx.storedStream(key)
+// propagateDeletions records XDELEX, or XACKDEL if there is a group.
+func propagateDeletions(tx *exec.Tx, key, group []byte, args [][]byte) {
+	s := storedStream(tx, key)
 	refs, texts, _ := parseXDelEx(args)
 	ids, fail := parseIDs(tx, texts)
 	if s == nil || fail.IsError() {
@@ -103,14 +79,14 @@ func (tx *Tx) emitDeletions(key, group []byte, args [][]byte) {
 	}
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
 		if refs == refsDropped || group != nil && string(name) == string(group) {
-			tx.emitEach(without(func(id value.StreamID) bool { return g.Pending.Get(id) != nil }), "XACK", key, string(name))
+			tx.PropagateEach(without(func(id value.StreamID) bool { return g.Pending.Get(id) != nil }), "XACK", key, string(name))
 		}
 		return true
 	})
-	tx.emitEach(without(s.Has), "XDEL", key)
+	tx.PropagateEach(without(s.Has), "XDEL", key)
 }
 
-func asReleases(tx *Tx, args [][]byte, _ resp.Value) {
+func asReleases(tx *exec.Tx, args [][]byte, _ resp.Value) {
 	r, _ := parseXNack(args[3:])
 	var options []any
 	if r.retries >= 0 {
@@ -119,35 +95,35 @@ func asReleases(tx *Tx, args [][]byte, _ resp.Value) {
 	if r.force {
 		options = append(options, "FORCE")
 	}
-	for ids := range slices.Chunk(r.ids, maxEffectItems) { // a script takes only so many arguments
-		tx.emit(append([]any{replication.TryWords, "XNACK", args[1:4], "IDS", int64(len(ids)), ids}, options...)...)
+	for ids := range slices.Chunk(r.ids, exec.MaxEffectItems) { // a script takes only so many arguments
+		tx.Propagate(append([]any{replication.TryWords, "XNACK", args[1:4], "IDS", int64(len(ids)), ids}, options...)...)
 	}
 }
 
-func asDeliveries(tx *Tx, args [][]byte, reply resp.Value) {
-	opt, _ := tx.parseXRead(args)
+func asDeliveries(tx *exec.Tx, args [][]byte, reply resp.Value) {
+	opt, _ := parseXReadAtLevel(tx, args)
 	for _, key := range opt.keys {
-		tx.emit("XGROUP", "CREATECONSUMER", key, opt.group, string(opt.consumer))
+		tx.Propagate("XGROUP", "CREATECONSUMER", key, opt.group, string(opt.consumer))
 	}
 	for found := range slices.Chunk(reply.Elems, 2) {
 		key := []byte(found[0].Str)
-		tx.emitPending(key, opt.group, repliedIDs(found[1].Elems), false)
-		tx.emitGroupPosition(key, opt.group)
+		propagatePending(tx, key, opt.group, repliedIDs(found[1].Elems), false)
+		propagateGroupPosition(tx, key, opt.group)
 	}
 }
 
-func asClaims(tx *Tx, args [][]byte, _ resp.Value) {
-	_, ids, last, _ := parseXClaim(tx, args[4:], tx.now)
-	tx.emit("XGROUP", "CREATECONSUMER", args[1:4])
-	tx.emitPending(args[1], args[2], ids, true)
+func asClaims(tx *exec.Tx, args [][]byte, _ resp.Value) {
+	_, ids, last, _ := parseXClaim(tx, args[4:], tx.Now)
+	tx.Propagate("XGROUP", "CREATECONSUMER", args[1:4])
+	propagatePending(tx, args[1], args[2], ids, true)
 	if last != (value.StreamID{}) {
-		tx.emitGroupPosition(args[1], args[2])
+		propagateGroupPosition(tx, args[1], args[2])
 	}
 }
 
-func asAutoClaims(tx *Tx, args [][]byte, reply resp.Value) {
-	tx.emit("XGROUP", "CREATECONSUMER", args[1:4])
-	tx.emitPending(args[1], args[2], append(repliedIDs(reply.Elems[1].Elems), repliedIDs(reply.Elems[2].Elems)...), true)
+func asAutoClaims(tx *exec.Tx, args [][]byte, reply resp.Value) {
+	tx.Propagate("XGROUP", "CREATECONSUMER", args[1:4])
+	propagatePending(tx, args[1], args[2], append(repliedIDs(reply.Elems[1].Elems), repliedIDs(reply.Elems[2].Elems)...), true)
 }
 
 // repliedIDs returns the IDs of entries in a reply, which may be given by their IDs alone.
@@ -162,15 +138,15 @@ func repliedIDs(entries []resp.Value) []value.StreamID {
 	return ids
 }
 
-// emitPending records with whom the IDs are pending. With drops, the command may have dropped some.
-func (tx *Tx) emitPending(key, group []byte, ids []value.StreamID, drops bool) {
-	s := tx.storedStream(key)
+// propagatePending records with whom the IDs are pending. With drops, the command may have dropped some.
+func propagatePending(tx *exec.Tx, key, group []byte, ids []value.StreamID, drops bool) {
+	s := storedStream(tx, key)
 	g := s.Group(group)
 	var run, dropped []string
 	var like value.Delivery
 	flush := func() {
-		for some := range slices.Chunk(run, maxEffectItems) {
-			tx.emit("XCLAIM", key, group, string(like.To), "0", some, "TIME", like.At, "RETRYCOUNT", like.Count, "FORCE", "JUSTID")
+		for some := range slices.Chunk(run, exec.MaxEffectItems) {
+			tx.Propagate("XCLAIM", key, group, string(like.To), "0", some, "TIME", like.At, "RETRYCOUNT", like.Count, "FORCE", "JUSTID")
 		}
 		run = run[:0]
 	}
@@ -188,10 +164,25 @@ func (tx *Tx) emitPending(key, group []byte, ids []value.StreamID, drops bool) {
 		}
 	}
 	flush()
-	tx.emitEach(dropped, "XACK", key, group)
+	tx.PropagateEach(dropped, "XACK", key, group)
 }
 
-func (tx *Tx) emitGroupPosition(key, group []byte) {
-	g := tx.storedStream(key).Group(group)
-	tx.emit("XGROUP", "SETID", key, group, g.Last.String(), "ENTRIESREAD", g.Read)
+func propagateGroupPosition(tx *exec.Tx, key, group []byte) {
+	g := storedStream(tx, key).Group(group)
+	tx.Propagate("XGROUP", "SETID", key, group, g.Last.String(), "ENTRIESREAD", g.Read)
+}
+
+func asNewConsumer(tx *exec.Tx, args [][]byte, _ resp.Value) {
+	tx.Propagate("XGROUP", "CREATECONSUMER", args[2:])
+}
+func asDeletions(tx *exec.Tx, args [][]byte, _ resp.Value) {
+	propagateDeletions(tx, args[1], nil, args[2:])
+}
+func asAckedDeletions(tx *exec.Tx, args [][]byte, _ resp.Value) {
+	propagateDeletions(tx, args[1], args[2], args[3:])
+}
+
+// asAttempt propagates a command that the replica may not know.
+func asAttempt(name string) exec.Rewriter {
+	return func(tx *exec.Tx, args [][]byte, _ resp.Value) { tx.Propagate(replication.TryWords, name, args[1:]) }
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -12,20 +13,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// queueCode has the commands for jobs with leases, see docs/leases.md. Jobs are added to the
-// front of a list and taken from its end, as most libraries do by LPUSH and BRPOP.
-var queueCode = code{
-	"QUEUE":        noSubcommand,
-	"QUEUE|ADD":    queueAdd,
-	"QUEUE|TAKE":   attempt("QUEUE|TAKE"),
-	"QUEUE|DONE":   queueDone,
-	"QUEUE|BACK":   queueBack,
-	"QUEUE|EXTEND": queueExtend,
-	"QUEUE|PEEK":   queuePeek,
-	"QUEUE|SCAN":   queueScan,
-	"TX|JOBS":      txJobs,
-}
 
 // seenTime is how long an ID is not added again, in milliseconds, unless WINDOW says
 // otherwise.
@@ -38,8 +25,8 @@ type addition struct {
 	window int64 // until when the ID is not added again
 }
 
-func parseAddition(tx *Tx, args [][]byte) (a addition, fail resp.Value) {
-	a.window = tx.now + seenTime
+func parseAddition(tx *exec.Tx, args [][]byte) (a addition, fail resp.Value) {
+	a.window = tx.Now + seenTime
 	for i := 0; i < len(args) && !fail.IsError(); i += 2 {
 		switch {
 		case i+1 == len(args):
@@ -57,26 +44,26 @@ func parseAddition(tx *Tx, args [][]byte) (a addition, fail resp.Value) {
 	return a, fail
 }
 
-func queueAdd(tx *Tx, args [][]byte) resp.Value {
+func queueAdd(tx *exec.Tx, args [][]byte) resp.Value {
 	a, fail := parseAddition(tx, args[4:])
 	if fail.IsError() {
 		return fail
 	}
 	list := args[2]
-	if _, _, fail := tx.list(list); fail.IsError() {
+	if _, _, fail := listAt(tx, list); fail.IsError() {
 		return fail
 	}
-	if a.id != nil && tx.seen(list, string(a.id)) {
+	if a.id != nil && seenID(tx, list, string(a.id)) {
 		return resp.Int(0)
 	}
 	tx.Charge(cost.Push + 2*jobWork + cost.Made(len(args[3])+len(a.id)))
-	if a.at > tx.now {
-		tx.delay(list, job{}, tx.keep(args[3]), a.at)
+	if a.at > tx.Now {
+		delayJob(tx, list, job{}, tx.Keep(args[3]), a.at)
 	} else {
-		tx.rejoin(list, job{}, tx.keep(args[3]), true)
+		requeueJob(tx, list, job{}, tx.Keep(args[3]), true)
 	}
 	if a.id != nil {
-		tx.putJob(jobsSeen, list, string(a.id), "", a.window)
+		putJob(tx, jobsSeen, list, string(a.id), "", a.window)
 	}
 	return resp.Int(1)
 }
@@ -127,51 +114,51 @@ func parseTaking(args [][]byte) (t taking, fail resp.Value) {
 }
 
 // waitForJobs returns what QUEUE TAKE waits for.
-func waitForJobs(args [][]byte) (Wait, resp.Value) {
+func waitForJobs(args [][]byte) (exec.Wait, resp.Value) {
 	t, fail := parseTaking(args)
-	return Wait{Keys: t.keys, Kind: WaitList, Timeout: max(0, t.block)}, fail
+	return exec.Wait{Keys: t.keys, Kind: exec.WaitList, Timeout: max(0, t.block)}, fail
 }
 
 // takeJobs takes jobs of a list that has some. It does not use popList, whose elements return
 // if the reply is not delivered: these return when their leases end.
-func takeJobs(tx *Tx, args [][]byte, list []byte) resp.Value {
+func takeJobs(tx *exec.Tx, args [][]byte, list []byte) resp.Value {
 	t, _ := parseTaking(args)
-	d, _, _ := tx.list(list)
+	d, _, _ := listAt(tx, list)
 	n := int(min(t.count, int64(d.Size())))
-	room := tx.newReply(2 + 4*n)
-	room.take(0, len(list))
+	room := tx.NewReply(2 + 4*n)
+	room.Take(0, len(list))
 	tx.Charge(cost.Times(n, cost.Push+2*jobWork+cost.Made(len(list))))
 	elements := make([]string, 0, n)
 	d.EachBack(d.Size()-1, func(_ int, s string) bool {
-		room.take(0, len(s))
+		room.Take(0, len(s))
 		tx.Charge(cost.Read(len(s)))
 		elements = append(elements, s)
 		return len(elements) < n
 	})
-	tx.use(list)
-	d, _ = change[*value.List](tx, list, keyspace.List)
+	markUsed(tx, list)
+	d, _ = exec.Change[*value.List](tx, list, keyspace.List)
 	jobs := make([]resp.Value, 0, n)
 	for i, s := range elements {
 		d.Pop(false)
-		j := job{tries: tx.recall(list, s) + 1, most: t.most}
-		lease := tx.leaseName(j, n-i)
-		tx.putJob(jobsTaken, list, lease, s, tx.now+t.lease)
+		j := job{tries: recallTries(tx, list, s) + 1, most: t.most}
+		lease := leaseName(tx, j, n-i)
+		putJob(tx, jobsTaken, list, lease, s, tx.Now+t.lease)
 		jobs = append(jobs, resp.List(resp.Str(lease), resp.Str(s), resp.Int(j.tries)))
 	}
-	tx.emit("RPOP", list, int64(n))
-	tx.notify(notify.List, popped(false), list)
-	tx.dropEmpty(list)
+	tx.Propagate("RPOP", list, int64(n))
+	tx.Notify(notify.List, notify.Popped(false), list)
+	tx.DropEmpty(list)
 	return resp.List(resp.Str(string(list)), resp.List(jobs...))
 }
 
 // queueDone also removes delayed jobs, by the names that QUEUE PEEK shows.
-func queueDone(tx *Tx, args [][]byte) resp.Value {
+func queueDone(tx *exec.Tx, args [][]byte) resp.Value {
 	done := int64(0)
 	tx.ChargeEach(args[3:], jobWork)
 	for _, arg := range args[3:] {
 		for _, t := range [...]jobTable{jobsTaken, jobsDelayed} {
-			if _, ok := tx.findJob(t, args[2], string(arg)); ok {
-				tx.dropJob(t, args[2], string(arg))
+			if _, ok := findJob(tx, t, args[2], string(arg)); ok {
+				dropJob(tx, t, args[2], string(arg))
 				done++
 			}
 		}
@@ -179,8 +166,8 @@ func queueDone(tx *Tx, args [][]byte) resp.Value {
 	return resp.Int(done)
 }
 
-func queueBack(tx *Tx, args [][]byte) resp.Value {
-	list, lease, at := args[2], string(args[3]), tx.now
+func queueBack(tx *exec.Tx, args [][]byte) resp.Value {
+	list, lease, at := args[2], string(args[3]), tx.Now
 	silent, fatal := false, false
 	for i := 4; i < len(args); i++ {
 		var fail resp.Value
@@ -199,7 +186,7 @@ func queueBack(tx *Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	f, ok := tx.findJob(jobsTaken, list, lease)
+	f, ok := findJob(tx, jobsTaken, list, lease)
 	if !ok {
 		return resp.Int(0)
 	}
@@ -211,30 +198,30 @@ func queueBack(tx *Tx, args [][]byte) resp.Value {
 	} else if fatal {
 		j.most = j.tries
 	}
-	if at > tx.now && !j.dead() {
-		tx.delay(list, j, element, at)
-	} else if !tx.rejoin(list, j, element, false) {
+	if at > tx.Now && !j.dead() {
+		delayJob(tx, list, j, element, at)
+	} else if !requeueJob(tx, list, j, element, false) {
 		return errs.WrongType
 	}
-	tx.dropJob(jobsTaken, list, lease)
+	dropJob(tx, jobsTaken, list, lease)
 	return resp.Int(1)
 }
 
-func queueExtend(tx *Tx, args [][]byte) resp.Value {
+func queueExtend(tx *exec.Tx, args [][]byte) resp.Value {
 	at, fail := fieldDeadline(tx, args[4], false, true, "queue|extend")
 	if fail.IsError() {
 		return fail
 	}
-	if _, ok := tx.findJob(jobsTaken, args[2], string(args[3])); !ok {
+	if _, ok := findJob(tx, jobsTaken, args[2], string(args[3])); !ok {
 		return resp.Int(0)
 	}
 	tx.Charge(jobWork)
-	tx.retimeJob(jobsTaken, args[2], string(args[3]), at)
+	retimeJob(tx, jobsTaken, args[2], string(args[3]), at)
 	return resp.Int(1)
 }
 
 // queuePeek lists taken or delayed jobs, those that are due first at the start.
-func queuePeek(tx *Tx, args [][]byte) resp.Value {
+func queuePeek(tx *exec.Tx, args [][]byte) resp.Value {
 	t := jobsTaken
 	if resp.Is(args[3], "DELAYED") {
 		t = jobsDelayed
@@ -260,18 +247,18 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 		}
 		count = n
 	}
-	h := tx.jobs(t, args[2])
+	h := tableOf(tx, t, args[2])
 	if h == nil {
 		return resp.List()
 	}
 	first := int(min(offset, int64(h.Due.Size())))
 	n := int(min(count, int64(h.Due.Size()-first)))
-	room := tx.newReply(5 * n)
+	room := tx.NewReply(5 * n)
 	tx.Charge(cost.Times(n, cost.Lookup))
 	jobs := make([]resp.Value, 0, n)
 	h.Due.Each(first, first+n, false, func(it value.Item) {
 		element, _ := h.Get(it.Member)
-		jobs = append(jobs, resp.List(room.str(it.Member), room.str(element),
+		jobs = append(jobs, resp.List(room.Str(it.Member), room.Str(element),
 			resp.Int(jobOf(it.Member).tries), resp.Int(int64(it.Score))))
 	})
 	return resp.List(jobs...)
@@ -279,7 +266,7 @@ func queuePeek(tx *Tx, args [][]byte) resp.Value {
 
 // queueScan walks the lists that are used with leases, as SCAN does keys. They include those
 // whose jobs are all taken or delayed.
-func queueScan(tx *Tx, args [][]byte) resp.Value {
+func queueScan(tx *exec.Tx, args [][]byte) resp.Value {
 	cursor, ok := parseCursor(tx, args[2])
 	if !ok {
 		return errs.Cursor
@@ -288,30 +275,36 @@ func queueScan(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	found, next := tx.st.keys.DBs[keyspace.JobsDB+tx.db].Page(tx, cursor, opt.count)
-	room := tx.newReply(2)
+	found, next := tx.Keyspace().DBs[keyspace.JobsDB+tx.DB].Page(tx, cursor, opt.count)
+	room := tx.NewReply(2)
 	lists := []resp.Value{}
 	for _, key := range found {
-		if list := key[1:]; tx.firstTable([]byte(list)) == jobTable(key[0]) && (!opt.matching || tx.Matches(opt.match, list)) {
-			lists = append(lists, room.more(list))
+		if list := key[1:]; firstTable(tx, []byte(list)) == jobTable(key[0]) && (!opt.matching || tx.Matches(opt.match, list)) {
+			lists = append(lists, room.More(list))
 		}
 	}
 	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(lists...))
 }
 
 // txJobs returns the numbers of taken, delayed and dead jobs of a list, for QUEUE INFO.
-func txJobs(tx *Tx, args [][]byte) resp.Value {
+func txJobs(tx *exec.Tx, args [][]byte) resp.Value {
 	counts := make([]resp.Value, 0, 3)
 	for _, t := range [...]jobTable{jobsTaken, jobsDelayed} {
 		n := 0
-		if h := tx.jobs(t, args[1]); h != nil {
+		if h := tableOf(tx, t, args[1]); h != nil {
 			n = h.Size()
 		}
 		counts = append(counts, resp.Int(int64(n)))
 	}
 	dead := 0
-	if d, ok, _ := tx.list(append(args[1][:len(args[1]):len(args[1])], deadSuffix...)); ok {
+	if d, ok, _ := listAt(tx, append(args[1][:len(args[1]):len(args[1])], deadSuffix...)); ok {
 		dead = d.Size()
 	}
 	return resp.List(append(counts, resp.Int(int64(dead)))...)
+}
+
+// takeBlocks reports whether QUEUE TAKE has BLOCK.
+func takeBlocks(args [][]byte) bool {
+	t, fail := parseTaking(args)
+	return !fail.IsError() && t.block >= 0
 }

@@ -75,7 +75,7 @@ func TestReadsChangeNothing(t *testing.T) {
 	for range random.Size(3, 30) {
 		g.fill(m, 100)
 		before := encoded(t, m.st)
-		epoch, expired := m.st.keys.Epoch(), m.st.expired
+		epoch, expired := m.st.store.Keys.Epoch(), m.st.store.ExpiredKeys+m.st.store.ExpiredFields
 		for _, c := range commands {
 			if c.Flags&spec.Read == 0 {
 				continue
@@ -85,13 +85,13 @@ func TestReadsChangeNothing(t *testing.T) {
 				now := m.st.Now() + int64(g.IntN(100))
 				m.st.Read(Request{Command: c, Args: args, DB: g.IntN(3), Now: now, Seed: g.Uint64()})
 			}
-			if m.st.keys.Epoch() != epoch || m.st.expired != expired {
+			if m.st.store.Keys.Epoch() != epoch || m.st.store.ExpiredKeys+m.st.store.ExpiredFields != expired {
 				t.Fatalf("%s changed a count", c.Name)
 			}
 			if !bytes.Equal(encoded(t, m.st), before) {
 				t.Fatalf("%s changed the state", c.Name)
 			}
-			epoch = m.st.keys.Epoch() // encoding froze it
+			epoch = m.st.store.Keys.Epoch() // encoding froze it
 			m.verify()
 		}
 	}

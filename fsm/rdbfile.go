@@ -3,6 +3,7 @@ package fsm
 import (
 	"io"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -32,8 +33,10 @@ type Losses struct {
 func (f *Frozen) WriteRDB(w io.Writer, format RDBFormat) (lost Losses, err error) {
 	defer catchStorageFault(&err)
 	file := rdbFile{Writer: rdb.NewFormatWriter(w, format), format: format}
-	file.tx = (&State{level: f.level, settings: f.settings, now: f.now}).newTx(false)
-	for l := range f.functions.All {
+	empty := exec.NewStore(f.fields.Level)
+	empty.Settings, empty.Now = f.fields.Settings, f.fields.Now
+	file.tx = empty.NewTx(false)
+	for l := range f.fields.Functions.All {
 		file.Library(l.Code) // Err has the error
 	}
 	for db := range f.keys.DBs {
@@ -55,7 +58,7 @@ func (f *Frozen) WriteRDB(w io.Writer, format RDBFormat) (lost Losses, err error
 type rdbFile struct {
 	*rdb.Writer
 	format RDBFormat
-	tx     *Tx // for describing streams
+	tx     *exec.Tx // for describing streams
 	lost   Losses
 }
 
@@ -105,7 +108,7 @@ func (f *rdbFile) expiringHash(k *rdb.Key, h *value.ExpiringHash) {
 }
 
 func (f *rdbFile) stream(k *rdb.Key, s *value.Stream) {
-	k.Value.Stream = f.tx.describeStreamState(s)
+	k.Value.Stream = describeStreamState(f.tx, s)
 	if f.format != Redis88 && k.Value.Stream.Downgrade() {
 		f.lost.StreamState++
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -49,7 +50,7 @@ func (r *replicas) all() []*State {
 
 // metered has a stand-in for each command, which replies with the command's reply and the
 // steps that it charged, and from LevelBacklog on with their trace.
-var metered = map[*Command]*Command{}
+var metered = map[*exec.Command]*exec.Command{}
 
 func init() {
 	for _, c := range commands {
@@ -59,28 +60,28 @@ func init() {
 		}
 		row := *c.Row
 		row.Name, row.Propagation = "METERED|"+c.Name, spec.Indirect
-		metered[c] = &Command{Row: &row, Run: func(tx *Tx, args [][]byte) resp.Value {
+		metered[c] = &exec.Command{Row: &row, Run: func(tx *exec.Tx, args [][]byte) resp.Value {
 			args[0] = []byte(c.Name)
 			before, trace := tx.Meter.Spent(), &chargeTrace{tx: tx}
 			if tx.Meter.Renews() && before == 0 {
 				tx.Meter = cost.Renewing(0, trace)
 				tx.Running(c.Row)
 			}
-			v := tx.call(c, args)
-			tx.st.measure()
+			v := tx.Call(c, args)
+			tx.Store().Measure()
 			if tx.Meter.Renews() {
 				trace.add(tx.Allocated())
 			}
 			return resp.Value{Kind: resp.Push, Elems: []resp.Value{v, resp.Int(int64(tx.Meter.Spent() - before)), resp.Int(trace.sum)}}
 		}}
-		table[row.Name] = metered[c]
+		exec.Table[row.Name] = metered[c]
 	}
 }
 
 // A chargeTrace is a checksum of each single charge of a command, and of its memory. Limits are
 // checked between charges, so their order and sizes matter, and not only their sum.
 type chargeTrace struct {
-	tx     *Tx
+	tx     *exec.Tx
 	grants int
 	sum    int64
 }
@@ -94,7 +95,7 @@ func (c *chargeTrace) Grant(spent, need int) int {
 		return min(left, 0)
 	}
 	if c.grants++; c.grants&(c.grants-1) == 0 {
-		m := &c.tx.st.machine
+		m := &c.tx.Store().Machine
 		held, values := m.Held()
 		c.add(held + values + m.Building())
 	}
@@ -137,8 +138,8 @@ func (r *replicas) apply(at int64, db int, g *Group, what any) []resp.Value {
 			r.t.Fatalf("entry %d, %.200q: the %s replica has the effects %.500q, want %.500q", r.index, what, name, s.Effects().Bytes, r.steady.Effects().Bytes)
 		case !slices.Equal(messages, wantMessages):
 			r.t.Fatalf("entry %d, %.200q: the %s replica publishes other messages", r.index, what, name)
-		case s.Bytes() != r.steady.Bytes() || s.keys.Pinned() != r.steady.keys.Pinned():
-			r.t.Fatalf("entry %d, %.200q: the %s replica counts %d bytes, %d pinned, want %d and %d", r.index, what, name, s.Bytes(), s.keys.Pinned(), r.steady.Bytes(), r.steady.keys.Pinned())
+		case s.Bytes() != r.steady.Bytes() || s.store.Keys.Pinned() != r.steady.store.Keys.Pinned():
+			r.t.Fatalf("entry %d, %.200q: the %s replica counts %d bytes, %d pinned, want %d and %d", r.index, what, name, s.Bytes(), s.store.Keys.Pinned(), r.steady.Bytes(), r.steady.store.Keys.Pinned())
 		}
 	}
 	replies := slices.Clone(want.Replies)
@@ -179,7 +180,7 @@ func (r *replicas) disturb() {
 	s.Listen(heads())
 	s.Track(heads())
 	s.Flow(heads())
-	s.Count([]Origin{{}, testOrigin}[r.rand.IntN(2)])
+	s.Count([]exec.Origin{{}, testOrigin}[r.rand.IntN(2)])
 	if heads() {
 		s.TakeSignals()
 		s.TakeTouched()
@@ -191,7 +192,7 @@ func (r *replicas) disturb() {
 }
 
 // write applies one command of any row, reads too.
-func (r *replicas) write(at int64, db int, c *Command, args [][]byte, typed []bool) resp.Value {
+func (r *replicas) write(at int64, db int, c *exec.Command, args [][]byte, typed []bool) resp.Value {
 	r.t.Helper()
 	return r.apply(at, db, groupOf(metered[c], args, typed), args)[0]
 }
@@ -216,7 +217,7 @@ func (r *replicas) restart() {
 		r.evicted = throughImage(r.t, r.evicted)
 	case 1:
 		if err == nil {
-			r.small, err = Eviction(r.small.keys.Eviction).Decode(bytes.NewReader(snapshot), nil)
+			r.small, err = Eviction(r.small.store.Keys.Eviction).Decode(bytes.NewReader(snapshot), nil)
 		}
 	}
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -29,7 +30,7 @@ var errNoValues = resp.Err("ERR NOVALUES option can only be used in HSCAN")
 
 // parseCursor reads a cursor. From level 4 on it may start with blanks and a sign, as in Redis,
 // unless it is a plain negative number.
-func parseCursor(tx *Tx, arg []byte) (cursor uint64, ok bool) {
+func parseCursor(tx *exec.Tx, arg []byte) (cursor uint64, ok bool) {
 	digits, negative := string(arg), false
 	if n, plain := num.Parse(arg); plain {
 		return uint64(n), n >= 0
@@ -48,7 +49,7 @@ func parseCursor(tx *Tx, arg []byte) (cursor uint64, ok bool) {
 
 // parseScanOptions reads COUNT, MATCH and own, the command's own option: TYPE, NOVALUES or
 // "" for none.
-func parseScanOptions(tx *Tx, args [][]byte, own string) (opt scanOptions, fail resp.Value) {
+func parseScanOptions(tx *exec.Tx, args [][]byte, own string) (opt scanOptions, fail resp.Value) {
 	opt.count = 10
 	for i := 0; i < len(args); i += 2 {
 		if own == "NOVALUES" && resp.Is(args[i], own) {
@@ -87,7 +88,7 @@ func parseScanOptions(tx *Tx, args [][]byte, own string) (opt scanOptions, fail 
 // scan walks the keys in the order of their hashes. The cursor is the next hash, so it is
 // valid on all nodes and after any change, and a key that exists throughout is always
 // returned.
-func scan(tx *Tx, args [][]byte) resp.Value {
+func scan(tx *exec.Tx, args [][]byte) resp.Value {
 	cursor, ok := parseCursor(tx, args[1])
 	if !ok {
 		return errs.Cursor
@@ -96,19 +97,19 @@ func scan(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	found, next := tx.keys().Page(tx, cursor, opt.count)
-	room := tx.newReply(2)
+	found, next := tx.Keys().Page(tx, cursor, opt.count)
+	room := tx.NewReply(2)
 	shownKeys := []resp.Value{}
 	if !opt.matching && !opt.typed {
 		shownKeys = make([]resp.Value, 0, len(found))
 	}
 	for _, key := range found {
-		o := tx.peek([]byte(key))
+		o := tx.Peek([]byte(key))
 		if o == nil || opt.matching && !tx.Matches(opt.match, key) ||
 			opt.typed && !isTypeName(opt.typeName, o) {
 			continue
 		}
-		shownKeys = append(shownKeys, room.more(key))
+		shownKeys = append(shownKeys, room.More(key))
 	}
 	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(shownKeys...))
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -13,19 +14,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
-
-var scriptCode = code{
-	"EVAL":          eval,
-	"EVALSHA":       evalSHA,
-	"EVAL_RO":       evalReadOnly,
-	"EVALSHA_RO":    evalSHAReadOnly,
-	"SCRIPT|LOAD":   scriptLoad,
-	"SCRIPT|EXISTS": scriptExists,
-	"SCRIPT|FLUSH":  scriptFlush,
-	"SCRIPT|SHOW":   scriptShow,
-	"SCRIPT|READS":  scriptReads,
-	"SCRIPT|KEEP":   scriptKeep,
-}
 
 // scriptArgs parses: script numkeys key [key ...] arg [arg ...].
 func scriptArgs(args [][]byte) (keys, argv [][]byte, fail resp.Value) {
@@ -43,22 +31,22 @@ func scriptArgs(args [][]byte) (keys, argv [][]byte, fail resp.Value) {
 }
 
 // runScript runs a script. What it wrote before an error stays, as in Redis.
-func (tx *Tx) runScript(p *lua.Program, keys, argv [][]byte, readOnly bool) resp.Value {
+func runScript(tx *exec.Tx, p *lua.Program, keys, argv [][]byte, readOnly bool) resp.Value {
 	if readOnly && p.Flagged && !p.ReadOnly {
 		return errScriptWrites
 	}
-	full := !readOnly && !p.ReadOnly && !p.AllowOOM && tx.full()
+	full := !readOnly && !p.ReadOnly && !p.AllowOOM && tx.Full()
 	if full && p.Flagged {
 		return errs.OOM
 	}
-	tx.chargeArguments(keys, argv)
-	return tx.runLua(keys, argv, readOnly || p.ReadOnly, full, func(m *lua.Machine, host lua.Host) resp.Value {
+	chargeArguments(tx, keys, argv)
+	return runLua(tx, keys, argv, readOnly || p.ReadOnly, full, func(m *lua.Machine, host lua.Host) resp.Value {
 		return m.Run(p, host, keys, argv)
 	})
 }
 
 // chargeArguments charges for copying a script's arguments.
-func (tx *Tx) chargeArguments(lists ...[][]byte) {
+func chargeArguments(tx *exec.Tx, lists ...[][]byte) {
 	for _, list := range lists {
 		tx.Charge(cost.Times(len(list), cost.Element) + cost.Read(limits.ArgBytes(list)))
 	}
@@ -69,19 +57,19 @@ func (tx *Tx) chargeArguments(lists ...[][]byte) {
 //
 // A panic of a command that the script called goes on behind the script, so that the
 // whole command ends as it would without one.
-func (tx *Tx) runLua(keys, argv [][]byte, readOnly, full bool, code func(*lua.Machine, lua.Host) resp.Value) (v resp.Value) {
-	db, typed := tx.db, tx.typed
-	defer func() { tx.db, tx.typed, tx.InScript = db, typed, false }()
-	tx.typed, tx.InScript = nil, true
-	m := &lua.Machine{Stop: tx.stop} // reads run concurrently
+func runLua(tx *exec.Tx, keys, argv [][]byte, readOnly, full bool, code func(*lua.Machine, lua.Host) resp.Value) (v resp.Value) {
+	db, typed := tx.DB, tx.Typed
+	defer func() { tx.DB, tx.Typed, tx.InScript = db, typed, false }()
+	tx.Typed, tx.InScript = nil, true
+	m := &lua.Machine{Stop: tx.Stop} // reads run concurrently
 	if tx.Write {
-		m = &tx.st.machine
+		m = &tx.Store().Machine
 		m.Exclusive = true
 	}
 	m.Redis8 = tx.Has(level.Redis8Scripts) // also for reads, which must see the same version
 	defer func() {
 		if m.Relayed {
-			tx.calls.passOn(v)
+			tx.Calls.PassOn(v)
 		}
 	}()
 	if !tx.Bounded() {
@@ -103,22 +91,22 @@ func (tx *Tx) runLua(keys, argv [][]byte, readOnly, full bool, code func(*lua.Ma
 	return v
 }
 
-func eval(tx *Tx, args [][]byte) resp.Value            { return tx.eval(args, false) }
-func evalReadOnly(tx *Tx, args [][]byte) resp.Value    { return tx.eval(args, true) }
-func evalSHA(tx *Tx, args [][]byte) resp.Value         { return tx.evalSHA(args, false) }
-func evalSHAReadOnly(tx *Tx, args [][]byte) resp.Value { return tx.evalSHA(args, true) }
+func eval(tx *exec.Tx, args [][]byte) resp.Value            { return evalSource(tx, args, false) }
+func evalReadOnly(tx *exec.Tx, args [][]byte) resp.Value    { return evalSource(tx, args, true) }
+func evalSHA(tx *exec.Tx, args [][]byte) resp.Value         { return evalCached(tx, args, false) }
+func evalSHAReadOnly(tx *exec.Tx, args [][]byte) resp.Value { return evalCached(tx, args, true) }
 
-func (tx *Tx) eval(args [][]byte, readOnly bool) resp.Value {
+func evalSource(tx *exec.Tx, args [][]byte, readOnly bool) resp.Value {
 	keys, argv, fail := scriptArgs(args)
 	if fail.IsError() {
 		return fail
 	}
 	tx.Charge(cost.Made(len(args[1])))
 	body := string(args[1])
-	return tx.evalBody(lua.Sum(body), body, keys, argv, readOnly)
+	return evalBody(tx, lua.Sum(body), body, keys, argv, readOnly)
 }
 
-func (tx *Tx) evalSHA(args [][]byte, readOnly bool) resp.Value {
+func evalCached(tx *exec.Tx, args [][]byte, readOnly bool) resp.Value {
 	sha := strings.ToLower(string(args[1]))
 	if len(sha) != lua.SumSize {
 		return errNoScript
@@ -127,75 +115,75 @@ func (tx *Tx) evalSHA(args [][]byte, readOnly bool) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	body, ok := tx.st.scripts.Body(sha)
+	body, ok := tx.Store().Scripts.Body(sha)
 	if !ok {
 		return errNoScript
 	}
-	return tx.evalBody(sha, body, keys, argv, readOnly)
+	return evalBody(tx, sha, body, keys, argv, readOnly)
 }
 
 // evalBody runs a script by its SHA1. Reads run concurrently, so they do not change the
 // cache.
-func (tx *Tx) evalBody(sha, body string, keys, argv [][]byte, readOnly bool) resp.Value {
+func evalBody(tx *exec.Tx, sha, body string, keys, argv [][]byte, readOnly bool) resp.Value {
 	var p *lua.Program
 	var err error
-	tx.chargeCompile(sha, body)
+	chargeCompile(tx, sha, body)
 	if readOnly && (!tx.Write || !tx.Has(level.KeptScripts)) {
-		p, err = tx.st.scripts.Compile(sha, body, tx.scriptForm())
+		p, err = tx.Store().Scripts.Compile(sha, body, scriptForm(tx))
 	} else {
 		tx.Allocate(keyspace.UndoBytes + keyspace.CopyBytes)
-		p, err = tx.st.scripts.Remember(&tx.st.keys.Undo, sha, body, false, tx.scriptForm())
+		p, err = tx.Store().Scripts.Remember(&tx.Store().Keys.Undo, sha, body, false, scriptForm(tx))
 	}
 	if err != nil {
 		return resp.Err(err.Error())
 	}
-	return tx.runScript(p, keys, argv, readOnly)
+	return runScript(tx, p, keys, argv, readOnly)
 }
 
 // chargeCompile charges for compiling a script that is not in the cache. It must not
 // depend on whether this node has the program already.
-func (tx *Tx) chargeCompile(sha, body string) {
-	if _, ok := tx.st.scripts.Body(sha); !ok {
+func chargeCompile(tx *exec.Tx, sha, body string) {
+	if _, ok := tx.Store().Scripts.Body(sha); !ok {
 		tx.ChargeAtOnce(lua.CompileCost(body))
-		tx.Charge(tx.st.scripts.ForgetSteps(tx.st.level))
+		tx.Charge(tx.Store().Scripts.ForgetSteps(tx.Store().Level))
 		if tx.Write {
 			tx.Allocate(cache.CodeBytes(body))
 		}
 	}
 }
 
-func scriptLoad(tx *Tx, args [][]byte) resp.Value {
+func scriptLoad(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Made(len(args[2])))
 	body := string(args[2])
 	sha := lua.Sum(body)
-	if tx.Bounded() && !tx.Has(level.KeptScripts) && tx.full() {
+	if tx.Bounded() && !tx.Has(level.KeptScripts) && tx.Full() {
 		return errs.OOM
 	}
-	tx.chargeCompile(sha, body)
-	if fail := tx.st.scripts.Load(&tx.st.keys.Undo, sha, body, tx.scriptForm()); fail.IsError() {
+	chargeCompile(tx, sha, body)
+	if fail := tx.Store().Scripts.Load(&tx.Store().Keys.Undo, sha, body, scriptForm(tx)); fail.IsError() {
 		return fail
 	}
 	return resp.Str(sha)
 }
 
 // scriptKeep is for the node, from level 4 on: it caches a script that has run as a read.
-func scriptKeep(tx *Tx, args [][]byte) resp.Value {
+func scriptKeep(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Made(len(args[1])))
 	body := string(args[1])
 	sha := lua.Sum(body)
-	tx.chargeCompile(sha, body)
-	if _, err := tx.st.scripts.Remember(&tx.st.keys.Undo, sha, body, false, tx.scriptForm()); err != nil {
+	chargeCompile(tx, sha, body)
+	if _, err := tx.Store().Scripts.Remember(&tx.Store().Keys.Undo, sha, body, false, scriptForm(tx)); err != nil {
 		return resp.Err(err.Error())
 	}
 	return resp.OK
 }
 
-func scriptExists(tx *Tx, args [][]byte) resp.Value {
+func scriptExists(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Times(len(args), cost.Lookup))
 	found := resp.List()
 	for _, sha := range args[2:] {
 		n := int64(0)
-		if _, ok := tx.st.scripts.Body(strings.ToLower(string(sha))); ok {
+		if _, ok := tx.Store().Scripts.Body(strings.ToLower(string(sha))); ok {
 			n = 1
 		}
 		found.Elems = append(found.Elems, resp.Int(n))
@@ -203,8 +191,8 @@ func scriptExists(tx *Tx, args [][]byte) resp.Value {
 	return found
 }
 
-func scriptShow(tx *Tx, args [][]byte) resp.Value {
-	body, ok := tx.st.scripts.Body(strings.ToLower(string(args[2])))
+func scriptShow(tx *exec.Tx, args [][]byte) resp.Value {
+	body, ok := tx.Store().Scripts.Body(strings.ToLower(string(args[2])))
 	if !ok {
 		return errNoScript
 	}
@@ -213,26 +201,26 @@ func scriptShow(tx *Tx, args [][]byte) resp.Value {
 }
 
 // scriptReads is for the node: it takes the name of a command and its first argument.
-func scriptReads(tx *Tx, args [][]byte) resp.Value {
+func scriptReads(tx *exec.Tx, args [][]byte) resp.Value {
 	what := string(args[2])
 	switch string(args[1]) {
 	case "FCALL":
-		f, ok := tx.st.functions.Find(what)
-		return truth(ok && f.Flags&lua.NoWrites != 0)
+		f, ok := tx.Store().Functions.Find(what)
+		return exec.Bool(ok && f.Flags&lua.NoWrites != 0)
 	case "EVALSHA":
-		what, _ = tx.st.scripts.Body(strings.ToLower(what))
+		what, _ = tx.Store().Scripts.Body(strings.ToLower(what))
 	}
-	return truth(lua.Reads(what))
+	return exec.Bool(lua.Reads(what))
 }
 
-func scriptFlush(tx *Tx, args [][]byte) resp.Value {
+func scriptFlush(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) > 3 || len(args) == 3 && !resp.Is(args[2], "SYNC") && !resp.Is(args[2], "ASYNC") {
 		return errScriptFlush
 	}
-	old := tx.st.scripts
-	tx.st.keys.Undo.OnUndo(func() { tx.st.scripts = old })
-	tx.st.scripts = cache.Scripts{}
+	old := tx.Store().Scripts
+	tx.Store().Keys.Undo.OnUndo(func() { tx.Store().Scripts = old })
+	tx.Store().Scripts = cache.Scripts{}
 	return resp.OK
 }
 
-func (tx *Tx) scriptForm() lua.Form { return cache.FormAt(tx.st.level, tx.Bounded()) }
+func scriptForm(tx *exec.Tx) lua.Form { return cache.FormAt(tx.Store().Level, tx.Bounded()) }

@@ -23,7 +23,7 @@ func boundedMachine(t testing.TB) *machine {
 // restarted returns what a node finds after a restart.
 func restarted(t *testing.T, s *State) *State {
 	got := restored(t, s)
-	got.level = s.level
+	got.store.Level = s.store.Level
 	return got
 }
 
@@ -155,17 +155,17 @@ func TestScriptsAreBounded(t *testing.T) {
 	count := func(want int) {
 		t.Helper()
 		n := 0
-		for _, s := range m.st.scripts.BySHA {
+		for _, s := range m.st.store.Scripts.BySHA {
 			n += cache.CodeBytes(s.Body)
 		}
-		if n != m.st.scripts.Bytes || m.st.Bytes() != int64(n+m.st.functions.Bytes) || n > cache.MaxBytes {
-			t.Errorf("%d bytes are counted, %d remembered", m.st.scripts.Bytes, n)
+		if n != m.st.store.Scripts.Bytes || m.st.Bytes() != int64(n+m.st.store.Functions.Bytes) || n > cache.MaxBytes {
+			t.Errorf("%d bytes are counted, %d remembered", m.st.store.Scripts.Bytes, n)
 		}
 		if got := restarted(t, m.st); got.Bytes() != m.st.Bytes() {
 			t.Errorf("%d bytes after a restart, %d before", got.Bytes(), m.st.Bytes())
 		}
-		if len(m.st.scripts.BySHA) != want {
-			t.Errorf("%d scripts are remembered, want %d", len(m.st.scripts.BySHA), want)
+		if len(m.st.store.Scripts.BySHA) != want {
+			t.Errorf("%d scripts are remembered, want %d", len(m.st.store.Scripts.BySHA), want)
 		}
 	}
 	script := func(i int) string { return fmt.Sprintf("return %d --%s", i, strings.Repeat("x", 100_000)) }
@@ -212,7 +212,7 @@ func TestLibrariesAreBounded(t *testing.T) {
 			t.Fatalf("got %v", v)
 		}
 	}
-	if loaded < 15 || loaded > 25 || m.st.Bytes() != int64(m.st.functions.Bytes) || m.st.functions.Bytes > cache.MaxBytes {
+	if loaded < 15 || loaded > 25 || m.st.Bytes() != int64(m.st.store.Functions.Bytes) || m.st.store.Functions.Bytes > cache.MaxBytes {
 		t.Errorf("%d were loaded, %d bytes", loaded, m.st.Bytes())
 	}
 	if got := restarted(t, m.st); got.Bytes() != m.st.Bytes() {

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/lua"
@@ -22,10 +23,10 @@ func (s *State) scriptKeeper() scriptKeeper { return scriptKeeper{s, cost.New(co
 // as are those that there are no steps left for.
 func (k *scriptKeeper) keep(args [][]byte) {
 	s := k.st
-	if !level.KeptScripts.On(s.level) {
+	if !level.KeptScripts.On(s.store.Level) {
 		return
 	}
-	for len(args) > 2 && wraps(args[0]) {
+	for len(args) > 2 && exec.Wraps(args[0]) {
 		args = args[2:]
 	}
 	if len(args) < 3 {
@@ -41,16 +42,16 @@ func (k *scriptKeeper) keep(args [][]byte) {
 	}
 	body := string(source)
 	sha := lua.Sum(body)
-	if _, known := s.scripts.Body(sha); !known {
-		steps := lua.CompileCost(body) + s.scripts.ForgetSteps(s.level)
+	if _, known := s.store.Scripts.Body(sha); !known {
+		steps := lua.CompileCost(body) + s.store.Scripts.ForgetSteps(s.store.Level)
 		if steps > k.meter.Left() {
 			return
 		}
 		k.meter.Spend(steps)
 	}
 	if load {
-		s.scripts.Load(&s.keys.Undo, sha, body, cache.FormAt(s.level, true))
+		s.store.Scripts.Load(&s.store.Keys.Undo, sha, body, cache.FormAt(s.store.Level, true))
 	} else {
-		_, _ = s.scripts.Remember(&s.keys.Undo, sha, body, false, cache.FormAt(s.level, true))
+		_, _ = s.store.Scripts.Remember(&s.store.Keys.Undo, sha, body, false, cache.FormAt(s.store.Level, true))
 	}
 }

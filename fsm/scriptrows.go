@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -18,21 +19,21 @@ var (
 )
 
 // scriptWait counts no followers, because the state does not know the other nodes.
-func scriptWait(tx *Tx, args [][]byte) resp.Value {
+func scriptWait(tx *exec.Tx, args [][]byte) resp.Value {
 	if !tx.Has(level.Redis8ScriptCalls) {
 		return resp.Int(0)
 	}
 	if _, ok := num.Parse(args[1]); !ok {
 		return errs.NotInteger
 	}
-	if fail := tx.checkWaitTimeout(args[2]); fail.IsError() {
+	if fail := checkWaitTimeout(tx, args[2]); fail.IsError() {
 		return fail
 	}
 	return resp.Int(0)
 }
 
 // scriptWaitAOF confirms the local disk if it is asked to, since writes are in the log before they run.
-func scriptWaitAOF(tx *Tx, args [][]byte) resp.Value {
+func scriptWaitAOF(tx *exec.Tx, args [][]byte) resp.Value {
 	local, ok := num.Parse(args[1])
 	switch replicas, isNumber := num.Parse(args[2]); {
 	case !ok:
@@ -42,19 +43,19 @@ func scriptWaitAOF(tx *Tx, args [][]byte) resp.Value {
 	case !isNumber || replicas < 0:
 		return errWaitReplicas
 	}
-	if fail := tx.checkWaitTimeout(args[3]); fail.IsError() {
+	if fail := checkWaitTimeout(tx, args[3]); fail.IsError() {
 		return fail
 	}
 	return resp.List(resp.Int(local), resp.Int(0))
 }
 
-func (tx *Tx) checkWaitTimeout(arg []byte) (fail resp.Value) {
+func checkWaitTimeout(tx *exec.Tx, arg []byte) (fail resp.Value) {
 	switch ms, ok := num.Parse(arg); {
 	case !ok:
 		return errWaitTimeout
 	case ms < 0:
 		return errs.TimeoutNegative
-	case ms > math.MaxInt64-tx.now:
+	case ms > math.MaxInt64-tx.Now:
 		return errs.TimeoutRange
 	}
 	return resp.Nil
@@ -62,7 +63,7 @@ func (tx *Tx) checkWaitTimeout(arg []byte) (fail resp.Value) {
 
 // declaredRow returns the row of a command, or of its subcommand if args name one, whether or not
 // scripts may call it. It is nil if there is none at the cluster's level.
-func (tx *Tx) declaredRow(args [][]byte) *spec.Row {
+func declaredRow(tx *exec.Tx, args [][]byte) *spec.Row {
 	row := spec.Lookup(strings.ToUpper(string(args[0])))
 	if row != nil && row.Flags&spec.Container != 0 && len(args) > 1 {
 		row = spec.Lookup(row.Name + "|" + strings.ToUpper(string(args[1][:min(len(args[1]), maxCommandName)])))
@@ -79,7 +80,7 @@ func (h *scriptHost) forbidden(args [][]byte) resp.Value {
 	if !h.tx.Has(level.Redis8ScriptCalls) || spec.Lookup(strings.ToUpper(string(args[0]))) == nil {
 		return errInScript
 	}
-	switch row := h.tx.declaredRow(args); {
+	switch row := declaredRow(h.tx, args); {
 	case row == nil:
 		return errScriptName
 	case !row.ArityOK(len(args)):
@@ -90,6 +91,6 @@ func (h *scriptHost) forbidden(args [][]byte) resp.Value {
 
 // ArityOK reports whether a known command has the right number of arguments.
 func (h *scriptHost) ArityOK(args [][]byte) bool {
-	row := h.tx.declaredRow(args)
+	row := declaredRow(h.tx, args)
 	return row == nil || row.ArityOK(len(args))
 }

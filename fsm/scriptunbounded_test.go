@@ -19,7 +19,7 @@ func TestScriptsBelowTheBounds(t *testing.T) {
 	if v := m.do(1, "EVAL", "local n = 0 for i = 1, 9000000 do n = n + i % 7 end return n", "0"); v.IsError() { // 27 million instructions
 		t.Errorf("got %v", v)
 	}
-	m.st.level = NewestLevel
+	m.st.store.Level = NewestLevel
 	if v := m.do(1, "EVAL", "local n = 0 for i = 1, 9000000 do n = n + i % 7 end return n", "0"); !strings.Contains(v.Str, "budget") {
 		t.Errorf("got %v", v)
 	}

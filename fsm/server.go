@@ -1,27 +1,32 @@
 package fsm
 
 import (
+	"strings"
+
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// settingCode has the internal commands for settings. CONFIG SET sends values that it has
-// checked; a leader sends those of its flags, see MemoryFlag.
-var settingCode = code{
-	"SETTINGS|SET":  settingsSet,
-	"SETTINGS|FULL": settingsFull,
-}
-
-func settingsSet(tx *Tx, args [][]byte) resp.Value {
+func settingsSet(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.ChargeEach(args[1:], cost.Insert)
 	if tx.Write {
-		tx.st.settings = settings.With(tx.st.settings, args[1:])
+		tx.Store().Settings = settings.With(tx.Store().Settings, args[1:])
 	}
 	return resp.OK
 }
 
-func settingsFull(tx *Tx, _ [][]byte) resp.Value { return truth(tx.st.full()) }
+func settingsFull(tx *exec.Tx, _ [][]byte) resp.Value { return exec.Bool(tx.Store().Full()) }
 
-// Settings returns the current settings.
-func (s *State) Settings() *settings.Settings { return s.settings }
+func asSettings(tx *exec.Tx, args [][]byte, _ resp.Value) {
+	tx.Recorder().Lossy = len(settings.Shared(args[1:])) > 0
+}
+
+func describeSettings(tx *exec.Tx, _ [][]byte, before *exec.Overview) exec.Action {
+	changes := settings.Changes(before.Settings, tx.Store().Settings)
+	if changes == nil {
+		return exec.Action{}
+	}
+	return exec.Action{Name: "CONFIG SET", Target: strings.Join(changes, " ")}
+}

@@ -3,39 +3,19 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// The order of the members in a reply is that of value.Set, the same on all nodes.
-var setCode = code{
-	"SADD":        sadd,
-	"SREM":        srem,
-	"SMEMBERS":    smembers,
-	"SCARD":       scard,
-	"SISMEMBER":   sisMember,
-	"SMISMEMBER":  smisMember,
-	"SPOP":        spop,
-	"SRANDMEMBER": srandMember,
-	"SMOVE":       smove,
-	"SSCAN":       sscan,
-	"SINTER":      sinter,
-	"SUNION":      sunion,
-	"SDIFF":       sdiff,
-	"SINTERSTORE": sinterStore,
-	"SUNIONSTORE": sunionStore,
-	"SDIFFSTORE":  sdiffStore,
-	"SINTERCARD":  sinterCard,
+func setAt(tx *exec.Tx, key []byte) (m *value.Set, ok bool, fail resp.Value) {
+	return exec.View[*value.Set](tx, key, keyspace.Set)
 }
 
-func (tx *Tx) set(key []byte) (m *value.Set, ok bool, fail resp.Value) {
-	return view[*value.Set](tx, key, keyspace.Set)
-}
-
-func sadd(tx *Tx, args [][]byte) resp.Value {
-	m, ok, fail := tx.set(args[1])
+func sadd(tx *exec.Tx, args [][]byte) resp.Value {
+	m, ok, fail := setAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -50,22 +30,22 @@ func sadd(tx *Tx, args [][]byte) resp.Value {
 			continue
 		}
 		if added == 0 { // do not mark the set as changed before this
-			m, _ = change[*value.Set](tx, args[1], keyspace.Set)
+			m, _ = exec.Change[*value.Set](tx, args[1], keyspace.Set)
 			ok = true
 		}
 		m.Add(member)
 		added++
 	}
 	if added > 0 {
-		tx.notify(notify.Set, "sadd", args[1])
+		tx.Notify(notify.Set, "sadd", args[1])
 	}
 	return resp.Int(added)
 }
 
-func srem(tx *Tx, args [][]byte) resp.Value {
-	m, ok, fail := tx.set(args[1])
+func srem(tx *exec.Tx, args [][]byte) resp.Value {
+	m, ok, fail := setAt(tx, args[1])
 	if !ok {
-		return orZero(fail)
+		return exec.OrZero(fail)
 	}
 	tx.Charge(m.Comparing(args[2:], 1, tx.ChargeEach(args[2:], cost.Insert)))
 	removed := int64(0)
@@ -75,20 +55,20 @@ func srem(tx *Tx, args [][]byte) resp.Value {
 			continue
 		}
 		if removed == 0 {
-			m, _ = change[*value.Set](tx, args[1], keyspace.Set)
+			m, _ = exec.Change[*value.Set](tx, args[1], keyspace.Set)
 		}
 		m.Remove(member)
 		removed++
 	}
 	if removed > 0 {
-		tx.notify(notify.Set, "srem", args[1])
+		tx.Notify(notify.Set, "srem", args[1])
 	}
-	tx.dropEmpty(args[1])
+	tx.DropEmpty(args[1])
 	return resp.Int(removed)
 }
 
 // setReply returns the members in order.
-func setReply(tx *Tx, m *value.Set) resp.Value {
+func setReply(tx *exec.Tx, m *value.Set) resp.Value {
 	tx.ChargeReply(m.Size(), m.MemberBytes())
 	v := resp.Value{Kind: resp.Set, Elems: make([]resp.Value, 0, m.Size())}
 	m.All(func(member string) bool {
@@ -98,8 +78,8 @@ func setReply(tx *Tx, m *value.Set) resp.Value {
 	return v
 }
 
-func smembers(tx *Tx, args [][]byte) resp.Value {
-	m, ok, fail := tx.set(args[1])
+func smembers(tx *exec.Tx, args [][]byte) resp.Value {
+	m, ok, fail := setAt(tx, args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -109,29 +89,21 @@ func smembers(tx *Tx, args [][]byte) resp.Value {
 	return setReply(tx, m)
 }
 
-func scard(tx *Tx, args [][]byte) resp.Value {
-	return tx.lengthAt(args[1], keyspace.Set)
+func scard(tx *exec.Tx, args [][]byte) resp.Value {
+	return tx.LengthAt(args[1], keyspace.Set)
 }
 
-func sisMember(tx *Tx, args [][]byte) resp.Value {
-	m, ok, fail := tx.set(args[1])
+func sisMember(tx *exec.Tx, args [][]byte) resp.Value {
+	m, ok, fail := setAt(tx, args[1])
 	if !ok {
-		return orZero(fail)
+		return exec.OrZero(fail)
 	}
 	tx.Charge(m.Search(len(args[2])))
-	return truth(m.Has(string(args[2])))
+	return exec.Bool(m.Has(string(args[2])))
 }
 
-// truth is a boolean reply as 0 or 1.
-func truth(b bool) resp.Value {
-	if b {
-		return resp.Int(1)
-	}
-	return resp.Int(0)
-}
-
-func smisMember(tx *Tx, args [][]byte) resp.Value {
-	m, ok, fail := tx.set(args[1])
+func smisMember(tx *exec.Tx, args [][]byte) resp.Value {
+	m, ok, fail := setAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -141,14 +113,14 @@ func smisMember(tx *Tx, args [][]byte) resp.Value {
 		if ok {
 			tx.Charge(m.Search(len(member)))
 		}
-		found = append(found, truth(ok && m.Has(string(member))))
+		found = append(found, exec.Bool(ok && m.Has(string(member))))
 	}
 	return resp.List(found...)
 }
 
 // spop draws by the entry's seed, so all nodes remove the same members. Redis has to
 // replicate it as SREM.
-func spop(tx *Tx, args [][]byte) resp.Value {
+func spop(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) > 3 {
 		return errs.Syntax
 	}
@@ -159,7 +131,7 @@ func spop(tx *Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	m, ok, fail := tx.set(args[1])
+	m, ok, fail := setAt(tx, args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -169,65 +141,65 @@ func spop(tx *Tx, args [][]byte) resp.Value {
 		return resp.Value{Kind: resp.Set}
 	case count >= int64(m.Size()) && len(args) == 3:
 		all := setReply(tx, m)
-		tx.remove(args[1])
-		tx.notify(notify.Set, "spop", args[1])
-		tx.notifyDeleted(args[1])
+		tx.Remove(args[1])
+		tx.Notify(notify.Set, "spop", args[1])
+		tx.NotifyDeleted(args[1])
 		return all
 	}
-	room := tx.newReply(int(count))
+	room := tx.NewReply(int(count))
 	tx.Charge(cost.Times(int(count), cost.Lookup+cost.Insert))
-	m, _ = change[*value.Set](tx, args[1], keyspace.Set)
+	m, _ = exec.Change[*value.Set](tx, args[1], keyspace.Set)
 	popped := make([]resp.Value, 0, count)
 	for range count {
-		member := m.At(tx.random(m.Size())).Key
+		member := m.At(tx.Random(m.Size())).Key
 		m.Remove(member)
-		popped = append(popped, room.str(member))
+		popped = append(popped, room.Str(member))
 	}
-	tx.notify(notify.Set, "spop", args[1])
-	tx.dropEmpty(args[1])
+	tx.Notify(notify.Set, "spop", args[1])
+	tx.DropEmpty(args[1])
 	if len(args) == 2 {
 		return popped[0]
 	}
 	return resp.Value{Kind: resp.Set, Elems: popped}
 }
 
-func srandMember(tx *Tx, args [][]byte) resp.Value {
+func srandMember(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) > 3 {
 		return errs.Syntax
 	}
 	if len(args) == 2 {
-		m, ok, fail := tx.set(args[1])
+		m, ok, fail := setAt(tx, args[1])
 		if !ok {
 			return fail
 		}
 		tx.Charge(cost.Lookup)
-		return resp.Str(m.At(tx.random(m.Size())).Key)
+		return resp.Str(m.At(tx.Random(m.Size())).Key)
 	}
 	count, fail := parseDraws(args[2])
 	if fail.IsError() {
 		return fail
 	}
-	m, ok, fail := tx.set(args[1])
+	m, ok, fail := setAt(tx, args[1])
 	if !ok {
-		return orEmpty(fail)
+		return exec.OrEmpty(fail)
 	}
-	n, room, fail := tx.draws(m.Size(), count, 1)
+	n, room, fail := chargeDraws(tx, m.Size(), count, 1)
 	if fail.IsError() {
 		return fail
 	}
 	drawn := make([]resp.Value, 0, n)
-	tx.draw(m.Size(), count, func(place int) {
-		drawn = append(drawn, room.str(m.At(place).Key))
+	draw(tx, m.Size(), count, func(place int) {
+		drawn = append(drawn, room.Str(m.At(place).Key))
 	})
 	return resp.List(drawn...)
 }
 
-func smove(tx *Tx, args [][]byte) resp.Value {
-	from, ok, fail := tx.set(args[1])
+func smove(tx *exec.Tx, args [][]byte) resp.Value {
+	from, ok, fail := setAt(tx, args[1])
 	if !ok {
-		return orZero(fail)
+		return exec.OrZero(fail)
 	}
-	to, toOK, fail := tx.set(args[2])
+	to, toOK, fail := setAt(tx, args[2])
 	if fail.IsError() {
 		return fail
 	}
@@ -239,14 +211,29 @@ func smove(tx *Tx, args [][]byte) resp.Value {
 	case string(args[1]) == string(args[2]):
 		return resp.Int(1)
 	}
-	from, _ = change[*value.Set](tx, args[1], keyspace.Set)
+	from, _ = exec.Change[*value.Set](tx, args[1], keyspace.Set)
 	from.Remove(member)
-	tx.notify(notify.Set, "srem", args[1])
-	tx.dropEmpty(args[1])
+	tx.Notify(notify.Set, "srem", args[1])
+	tx.DropEmpty(args[1])
 	if !toOK || !to.Has(member) {
-		to, _ = change[*value.Set](tx, args[2], keyspace.Set)
+		to, _ = exec.Change[*value.Set](tx, args[2], keyspace.Set)
 		to.Add(member)
-		tx.notify(notify.Set, "sadd", args[2])
+		tx.Notify(notify.Set, "sadd", args[2])
 	}
 	return resp.Int(1)
+}
+
+func asRemoval(tx *exec.Tx, args [][]byte, reply resp.Value) {
+	if reply.Kind == resp.Bulk {
+		tx.Propagate("SREM", args[1], reply.Str)
+	}
+	tx.PropagateEach(textsOf(reply.Elems), "SREM", args[1])
+}
+
+func textsOf(values []resp.Value) []string {
+	texts := make([]string, len(values))
+	for i := range values {
+		texts[i] = values[i].Str
+	}
+	return texts
 }

@@ -5,17 +5,18 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// sets returns the sets at keys, nil for a missing one.
-func (tx *Tx) sets(keys [][]byte) ([]*value.Set, resp.Value) {
+// setsAt returns the sets at keys, nil for a missing one.
+func setsAt(tx *exec.Tx, keys [][]byte) ([]*value.Set, resp.Value) {
 	sets := make([]*value.Set, 0, len(keys))
 	for _, key := range keys {
-		m, ok, fail := tx.set(key)
+		m, ok, fail := setAt(tx, key)
 		if fail.IsError() {
 			return nil, fail
 		}
@@ -29,11 +30,11 @@ func (tx *Tx) sets(keys [][]byte) ([]*value.Set, resp.Value) {
 
 // An operation combines sets, which may be nil, into a new one. Epoch is that of the
 // state, or 0 if the result is only shown.
-type operation func(tx *Tx, epoch uint64, sets []*value.Set) *value.Set
+type operation func(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set
 
 // intersection calls f with the common members of all sets until it returns false. They
 // are in the order of the smallest set.
-func (tx *Tx) intersection(sets []*value.Set, f func(member string) bool) {
+func intersection(tx *exec.Tx, sets []*value.Set, f func(member string) bool) {
 	if slices.Contains(sets, nil) {
 		return
 	}
@@ -52,9 +53,9 @@ func (tx *Tx) intersection(sets []*value.Set, f func(member string) bool) {
 	})
 }
 
-func intersect(tx *Tx, epoch uint64, sets []*value.Set) *value.Set {
+func intersect(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
-	tx.intersection(sets, func(member string) bool {
+	intersection(tx, sets, func(member string) bool {
 		tx.Charge(cost.Insert)
 		out.Add(member)
 		return true
@@ -62,7 +63,7 @@ func intersect(tx *Tx, epoch uint64, sets []*value.Set) *value.Set {
 	return out
 }
 
-func union(tx *Tx, epoch uint64, sets []*value.Set) *value.Set {
+func union(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
 	for _, m := range sets {
 		if m != nil {
@@ -76,7 +77,7 @@ func union(tx *Tx, epoch uint64, sets []*value.Set) *value.Set {
 	return out
 }
 
-func difference(tx *Tx, epoch uint64, sets []*value.Set) *value.Set {
+func difference(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
 	if sets[0] == nil {
 		return out
@@ -100,42 +101,46 @@ func difference(tx *Tx, epoch uint64, sets []*value.Set) *value.Set {
 }
 
 // answer runs SINTER, SUNION or SDIFF.
-func answer(tx *Tx, args [][]byte, op operation) resp.Value {
-	sets, fail := tx.sets(args[1:])
+func answer(tx *exec.Tx, args [][]byte, op operation) resp.Value {
+	sets, fail := setsAt(tx, args[1:])
 	if fail.IsError() {
 		return fail
 	}
 	return setReply(tx, op(tx, 0, sets))
 }
 
-func sinter(tx *Tx, args [][]byte) resp.Value { return answer(tx, args, intersect) }
-func sunion(tx *Tx, args [][]byte) resp.Value { return answer(tx, args, union) }
-func sdiff(tx *Tx, args [][]byte) resp.Value  { return answer(tx, args, difference) }
+func sinter(tx *exec.Tx, args [][]byte) resp.Value { return answer(tx, args, intersect) }
+func sunion(tx *exec.Tx, args [][]byte) resp.Value { return answer(tx, args, union) }
+func sdiff(tx *exec.Tx, args [][]byte) resp.Value  { return answer(tx, args, difference) }
 
 // keep runs the STORE form of these commands.
-func keep(tx *Tx, event string, args [][]byte, op operation) resp.Value {
-	tx.missing(args[2:]...)
-	sets, fail := tx.sets(args[2:])
+func keep(tx *exec.Tx, event string, args [][]byte, op operation) resp.Value {
+	tx.Missing(args[2:]...)
+	sets, fail := setsAt(tx, args[2:])
 	if fail.IsError() {
 		return fail
 	}
-	m := op(tx, tx.st.keys.Epoch(), sets)
+	m := op(tx, tx.Epoch(), sets)
 	if m.Size() == 0 {
-		if tx.remove(args[1]) {
-			tx.notifyDeleted(args[1])
+		if tx.Remove(args[1]) {
+			tx.NotifyDeleted(args[1])
 		}
 		return resp.Int(0)
 	}
-	tx.put(args[1], keyspace.New(keyspace.Set, m))
-	tx.notify(notify.Set, event, args[1])
+	tx.Put(args[1], keyspace.New(keyspace.Set, m))
+	tx.Notify(notify.Set, event, args[1])
 	return resp.Int(int64(m.Size()))
 }
 
-func sinterStore(tx *Tx, args [][]byte) resp.Value { return keep(tx, "sinterstore", args, intersect) }
-func sunionStore(tx *Tx, args [][]byte) resp.Value { return keep(tx, "sunionstore", args, union) }
-func sdiffStore(tx *Tx, args [][]byte) resp.Value  { return keep(tx, "sdiffstore", args, difference) }
+func sinterStore(tx *exec.Tx, args [][]byte) resp.Value {
+	return keep(tx, "sinterstore", args, intersect)
+}
+func sunionStore(tx *exec.Tx, args [][]byte) resp.Value { return keep(tx, "sunionstore", args, union) }
+func sdiffStore(tx *exec.Tx, args [][]byte) resp.Value {
+	return keep(tx, "sdiffstore", args, difference)
+}
 
-func sinterCard(tx *Tx, args [][]byte) resp.Value {
+func sinterCard(tx *exec.Tx, args [][]byte) resp.Value {
 	n, fail := numberOfKeys(args[1])
 	switch {
 	case fail.IsError():
@@ -152,12 +157,12 @@ func sinterCard(tx *Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	sets, fail := tx.sets(args[2 : 2+n])
+	sets, fail := setsAt(tx, args[2:2+n])
 	if fail.IsError() {
 		return fail
 	}
 	count := int64(0)
-	tx.intersection(sets, func(string) bool {
+	intersection(tx, sets, func(string) bool {
 		count++
 		return count != limit
 	})

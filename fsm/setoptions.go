@@ -9,19 +9,13 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// Compare-and-set: conditions on the current value of a string.
-var conditionCode = code{
-	"DIGEST":  digest,
-	"DELEX":   delEX,
-	"DELIFEQ": delIfEq,
-}
 
 var (
 	errDigest        = resp.Err("ERR must be exactly 16 hexadecimal characters")
@@ -71,7 +65,7 @@ func parseSetOptions(args [][]byte, words ...string) (opt setOptions, ok bool) {
 
 // deadline returns the deadline in milliseconds since 1970, or 0 if no time was given. The
 // error reply contains the command's name.
-func (o *setOptions) deadline(tx *Tx, name string) (int64, resp.Value) {
+func (o *setOptions) deadline(tx *exec.Tx, name string) (int64, resp.Value) {
 	if o.unit == "" {
 		return 0, resp.Nil
 	}
@@ -96,8 +90,8 @@ func optionOf(arg []byte, words []string) (word string, takesTime bool) {
 
 // withoutRepeats keeps only the last of a primary's options that repeat, up to FIELDS. Valkey accepts
 // EX 1 EX 2, and passes it on as EX 1 PXAT with the time.
-func (tx *Tx) withoutRepeats(args [][]byte) [][]byte {
-	if !tx.fromPrimary {
+func withoutRepeats(tx *exec.Tx, args [][]byte) [][]byte {
+	if !tx.FromPrimary {
 		return args
 	}
 	var time, flags [][]byte
@@ -138,7 +132,7 @@ func (o *setOptions) clashes(word string) bool {
 
 // expiry returns the deadline for an option such as EX and its argument, in milliseconds
 // since 1970, or an error reply.
-func expiry(tx *Tx, option string, arg []byte, name string) (int64, resp.Value) {
+func expiry(tx *exec.Tx, option string, arg []byte, name string) (int64, resp.Value) {
 	n, ok := num.Parse(arg)
 	if !ok {
 		return 0, errs.NotInteger
@@ -154,7 +148,7 @@ func expiry(tx *Tx, option string, arg []byte, name string) (int64, resp.Value) 
 }
 
 // deadlineOf converts n to milliseconds since 1970 and reports whether the result fits.
-func deadlineOf(tx *Tx, n int64, seconds, relative bool) (int64, bool) {
+func deadlineOf(tx *exec.Tx, n int64, seconds, relative bool) (int64, bool) {
 	if seconds {
 		if n > math.MaxInt64/1000 || n < math.MinInt64/1000 {
 			return 0, false
@@ -162,7 +156,7 @@ func deadlineOf(tx *Tx, n int64, seconds, relative bool) (int64, bool) {
 		n *= 1000
 	}
 	if relative {
-		return num.Add(n, tx.now)
+		return num.Add(n, tx.Now)
 	}
 	return n, true
 }
@@ -179,7 +173,7 @@ type condition struct {
 
 // met reports whether the string in o meets the condition. O is nil if the key is missing,
 // which is equal to nothing.
-func (c *condition) met(tx *Tx, o *keyspace.Object) (ok bool, fail resp.Value) {
+func (c *condition) met(tx *exec.Tx, o *keyspace.Object) (ok bool, fail resp.Value) {
 	wantEqual := c.word == "IFEQ" || c.word == "IFDEQ"
 	switch {
 	case c.word == "":
@@ -213,7 +207,7 @@ func digestOf(t value.Text) string {
 	return fmt.Sprintf("%0*x", digestSize, h.Sum64())
 }
 
-func digest(tx *Tx, args [][]byte) resp.Value {
+func digest(tx *exec.Tx, args [][]byte) resp.Value {
 	t, exists, fail := textAt(tx, args[1])
 	if fail.IsError() || !exists {
 		return fail
@@ -222,14 +216,14 @@ func digest(tx *Tx, args [][]byte) resp.Value {
 	return resp.Str(digestOf(t))
 }
 
-func delEX(tx *Tx, args [][]byte) resp.Value {
+func delEX(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) != 2 && len(args) != 4 {
 		return errs.Arity("delex")
 	}
 	if len(args) == 4 && tx.Has(level.Redis8Events) {
-		tx.missing(args[1])
+		tx.Missing(args[1])
 	}
-	o := tx.get(args[1])
+	o := tx.Get(args[1])
 	if o == nil {
 		return resp.Int(0)
 	}
@@ -244,19 +238,19 @@ func delEX(tx *Tx, args [][]byte) resp.Value {
 		}
 		c = condition{conditions[at], args[3]}
 	}
-	return tx.removeIf(args[1], o, c)
+	return removeIf(tx, args[1], o, c)
 }
 
-func delIfEq(tx *Tx, args [][]byte) resp.Value {
-	o := tx.get(args[1])
+func delIfEq(tx *exec.Tx, args [][]byte) resp.Value {
+	o := tx.Get(args[1])
 	if o == nil {
 		return resp.Int(0)
 	}
-	return tx.removeIf(args[1], o, condition{"IFEQ", args[2]})
+	return removeIf(tx, args[1], o, condition{"IFEQ", args[2]})
 }
 
 // removeIf deletes a key, which holds o, if the condition is met.
-func (tx *Tx) removeIf(key []byte, o *keyspace.Object, c condition) resp.Value {
+func removeIf(tx *exec.Tx, key []byte, o *keyspace.Object, c condition) resp.Value {
 	ok, fail := c.met(tx, o)
 	switch {
 	case fail.IsError():
@@ -265,7 +259,7 @@ func (tx *Tx) removeIf(key []byte, o *keyspace.Object, c condition) resp.Value {
 		return resp.Int(0)
 	}
 	tx.Charge(cost.Insert)
-	tx.remove(key)
-	tx.notifyDeleted(key)
+	tx.Remove(key)
+	tx.NotifyDeleted(key)
 	return resp.Int(1)
 }

@@ -89,11 +89,11 @@ func (c *shortCluster) refuses(requests ...string) {
 	c.t.Helper()
 	for _, request := range requests {
 		c.restart()
-		before, changes := (*gauges)(c.steady).Used(limits.DiskSpace), c.steady.Changes()
+		before, changes := c.steady.store.Gauges().Used(limits.DiskSpace), c.steady.Changes()
 		if v := c.send(request); strings.TrimPrefix(v.Str, ExecAbort) != c.refusal {
 			c.t.Errorf("%.100s: %+v, want a refusal", request, v)
 		}
-		if after := (*gauges)(c.steady).Used(limits.DiskSpace); after != before || c.steady.Changes() != changes {
+		if after := c.steady.store.Gauges().Used(limits.DiskSpace); after != before || c.steady.Changes() != changes {
 			c.t.Errorf("%.100s: refused, but the data went from %d to %d bytes", request, before, after)
 		}
 	}
@@ -208,12 +208,12 @@ func TestShortageBoundsGrowth(t *testing.T) {
 		c.accepts("PUBLISH c m") // the next entry begins the shortage
 		var r limits.Resource
 		var base int64
-		for i, n := range c.steady.shortage.Base {
+		for i, n := range c.steady.store.Shortage.Base {
 			if n != 0 {
 				r, base = limits.Resource(i), n
 			}
 		}
-		headroom, keys := r.Headroom((*gauges)(c.steady), base), 0
+		headroom, keys := r.Headroom(c.steady.store.Gauges(), base), 0
 		step := max(headroom/25, 550)
 		padding, grow := "k", "SETRANGE %[1]s "+strconv.FormatInt(step, 10)+" v"
 		if r == limits.PinnedMemory {
@@ -221,12 +221,12 @@ func TestShortageBoundsGrowth(t *testing.T) {
 		}
 		fill := func(format string, line int64) {
 			t.Helper()
-			for ; (*gauges)(c.steady).Used(r)-base <= headroom; keys++ {
+			for ; c.steady.store.Gauges().Used(r)-base <= headroom; keys++ {
 				if c.send(fmt.Sprintf(format+grow, strconv.Itoa(keys)+padding)).IsError() {
 					break
 				}
 			}
-			if grown := (*gauges)(c.steady).Used(r) - base; grown < line-2*step || grown > min(line+2*step, headroom) {
+			if grown := c.steady.store.Gauges().Used(r) - base; grown < line-2*step || grown > min(line+2*step, headroom) {
 				t.Fatalf("%s: the data grew by %d bytes, want about %d", format, grown, line)
 			}
 		}
@@ -276,8 +276,8 @@ func TestRefusalInAPipeline(t *testing.T) {
 		if want := []string{"b", c.refusal, "c", c.refusal, "d"}; fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if len(c.steady.scripts.BySHA) != 1 || c.steady.Overruns() != 0 || c.steady.shortage.Returns != 4 {
-			t.Errorf("%d scripts, %d overruns, %+v", len(c.steady.scripts.BySHA), c.steady.Overruns(), c.steady.shortage)
+		if len(c.steady.store.Scripts.BySHA) != 1 || c.steady.Overruns() != 0 || c.steady.store.Shortage.Returns != 4 {
+			t.Errorf("%d scripts, %d overruns, %+v", len(c.steady.store.Scripts.BySHA), c.steady.Overruns(), c.steady.store.Shortage)
 		}
 	})
 }
@@ -294,8 +294,8 @@ func TestMaxMemoryAdmitsNoWorker(t *testing.T) {
 func TestNoShortageBelowLevelBacklog(t *testing.T) {
 	c := &shortCluster{replicas: newReplicas(t, LevelAnswers), now: 1000}
 	c.accepts("SETTINGS|SET "+settings.DiskFull+" yes", "LPUSH q a b", "BRPOP q 0")
-	if c.steady.shortage != (limits.Shortage{}) {
-		t.Errorf("%+v", c.steady.shortage)
+	if c.steady.store.Shortage != (limits.Shortage{}) {
+		t.Errorf("%+v", c.steady.store.Shortage)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -12,35 +13,18 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Indexes and ranges are those of Python, with None for an end that is left out. An empty
-// queue remains as a key, see leave.
-var simpleQueueCode = code{
-	"SIMPLEDB|LPUSH":     simplePush(true),
-	"SIMPLEDB|RPUSH":     simplePush(false),
-	"SIMPLEDB|LPOP":      simpleTake(true),
-	"SIMPLEDB|RPOP":      simpleTake(false),
-	"SIMPLEDB|LREM":      onQueue(simpleLRem),
-	"SIMPLEDB|LLEN":      onQueue(simpleLLen),
-	"SIMPLEDB|LINDEX":    onQueue(simpleLIndex),
-	"SIMPLEDB|LRANGE":    onQueue(simpleLRange),
-	"SIMPLEDB|LSET":      onQueue(simpleLSet),
-	"SIMPLEDB|LTRIM":     onQueue(simpleLTrim),
-	"SIMPLEDB|RPOPLPUSH": simpleRPopLPush,
-	"SIMPLEDB|LFLUSH":    onQueue(simpleLFlush),
-}
-
-func (tx *Tx) queue(key []byte) (d *value.List, ok bool, fail resp.Value) {
+func queueAt(tx *exec.Tx, key []byte) (d *value.List, ok bool, fail resp.Value) {
 	return simpleView[*value.List](tx, key, keyspace.List)
 }
 
-// elements returns the elements of a list in a half-open range.
-func (r *replyBuilder) elements(d *value.List, from, to int) []resp.Value {
-	r.take(to-from, 0)
-	r.tx.Charge(d.Reach())
+// showElements returns the elements of a list in a half-open range.
+func showElements(r *exec.Reply, d *value.List, from, to int) []resp.Value {
+	r.Take(to-from, 0)
+	r.Tx.Charge(d.Reach())
 	list := make([]resp.Value, 0, to-from)
 	if from < to {
 		d.Each(from, func(i int, s string) bool {
-			list = append(list, r.plain(s))
+			list = append(list, showPlain(r, s))
 			return i+1 < to
 		})
 	}
@@ -48,46 +32,46 @@ func (r *replyBuilder) elements(d *value.List, from, to int) []resp.Value {
 }
 
 // pushAll adds elements, encoded by AppendPlain, to one end of a queue.
-func (tx *Tx) pushAll(key []byte, elems [][]byte, front bool) {
+func pushAll(tx *exec.Tx, key []byte, elems [][]byte, front bool) {
 	tx.ChargeEach(elems, cost.Push)
 	if len(elems) > 0 {
-		d, _ := change[*value.List](tx, key, keyspace.List)
+		d, _ := exec.Change[*value.List](tx, key, keyspace.List)
 		for _, elem := range elems {
-			d.Push(tx.keep(elem), front)
+			d.Push(tx.Keep(elem), front)
 		}
-		tx.notify(notify.List, pushed(front), key)
+		tx.Notify(notify.List, notify.Pushed(front), key)
 	}
-	tx.leave(key, keyspace.List)
+	leaveEmpty(tx, key, keyspace.List)
 }
 
 // extend appends a value to a queue, or the elements of an array.
-func (tx *Tx) extend(key, arg []byte) {
+func extend(tx *exec.Tx, key, arg []byte) {
 	elems := [][]byte{arg}
 	if resp.PlainContainer(arg) {
-		if v := tx.plain(arg); v.Kind == resp.Array {
+		if v := plainArgument(tx, arg); v.Kind == resp.Array {
 			elems = make([][]byte, len(v.Elems))
 			for i, elem := range v.Elems {
-				elems[i] = []byte(tx.asPlain(elem))
+				elems[i] = []byte(asPlain(tx, elem))
 			}
 		}
 	}
-	tx.pushAll(key, elems, false)
+	pushAll(tx, key, elems, false)
 }
 
-func simplePush(front bool) func(*Tx, [][]byte) resp.Value {
-	return func(tx *Tx, args [][]byte) resp.Value {
-		if _, _, fail := tx.queue(args[1]); fail.IsError() {
+func simplePush(front bool) func(*exec.Tx, [][]byte) resp.Value {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		if _, _, fail := queueAt(tx, args[1]); fail.IsError() {
 			return fail
 		}
-		tx.pushAll(args[1], args[2:], front)
+		pushAll(tx, args[1], args[2:], front)
 		return resp.Int(int64(len(args) - 2))
 	}
 }
 
 // simpleTake leaves an empty queue where Redis deletes the key, see leave.
-func simpleTake(front bool) func(*Tx, [][]byte) resp.Value {
-	return func(tx *Tx, args [][]byte) resp.Value {
-		d, ok, fail := tx.queue(args[1])
+func simpleTake(front bool) func(*exec.Tx, [][]byte) resp.Value {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		d, ok, fail := queueAt(tx, args[1])
 		if fail.IsError() {
 			return fail
 		}
@@ -98,26 +82,26 @@ func simpleTake(front bool) func(*Tx, [][]byte) resp.Value {
 			if !front {
 				i = d.Size() - 1
 			}
-			room := tx.newReply(1)
-			elem = room.plain(d.At(i))
-			d, _ = change[*value.List](tx, args[1], keyspace.List)
+			room := tx.NewReply(1)
+			elem = showPlain(&room, d.At(i))
+			d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 			d.Pop(front)
-			tx.notify(notify.List, popped(front), args[1])
+			tx.Notify(notify.List, notify.Popped(front), args[1])
 		}
-		tx.leave(args[1], keyspace.List)
+		leaveEmpty(tx, args[1], keyspace.List)
 		return elem
 	}
 }
 
-func simpleLLen(_ *Tx, d *value.List, _ bool, _ [][]byte) resp.Value {
+func simpleLLen(_ *exec.Tx, d *value.List, _ bool, _ [][]byte) resp.Value {
 	return resp.Int(int64(d.Size()))
 }
 
 // onQueue gives a function the queue at argument 1, an empty one that must not be changed if
 // there is none.
-func onQueue(f func(tx *Tx, d *value.List, there bool, args [][]byte) resp.Value) func(*Tx, [][]byte) resp.Value {
-	return func(tx *Tx, args [][]byte) resp.Value {
-		d, ok, fail := tx.queue(args[1])
+func onQueue(f func(tx *exec.Tx, d *value.List, there bool, args [][]byte) resp.Value) func(*exec.Tx, [][]byte) resp.Value {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		d, ok, fail := queueAt(tx, args[1])
 		if fail.IsError() {
 			return fail
 		}
@@ -128,10 +112,10 @@ func onQueue(f func(tx *Tx, d *value.List, there bool, args [][]byte) resp.Value
 	}
 }
 
-// index reads an index or None, as in a Python slice. An integer that exceeds an int64
+// parseIndex reads an index or None, as in a Python slice. An integer that exceeds an int64
 // becomes the nearest one.
-func (tx *Tx) index(arg []byte) (n int64, none, ok bool) {
-	switch v := tx.plain(arg); v.Kind {
+func parseIndex(tx *exec.Tx, arg []byte) (n int64, none, ok bool) {
+	switch v := plainArgument(tx, arg); v.Kind {
 	case resp.Integer:
 		return v.Int, false, true
 	case resp.BigNumber:
@@ -145,11 +129,11 @@ func (tx *Tx) index(arg []byte) (n int64, none, ok bool) {
 	return 0, false, false
 }
 
-// slice converts a start and an end, both optional, to a range of indexes as Python does.
-func (tx *Tx) slice(ends [][]byte, size int) (from, to int, ok bool) {
+// parseSlice converts a start and an end, both optional, to a range of indexes as Python does.
+func parseSlice(tx *exec.Tx, ends [][]byte, size int) (from, to int, ok bool) {
 	at := []int{0, size}
 	for i, arg := range ends {
-		n, none, ok := tx.index(arg)
+		n, none, ok := parseIndex(tx, arg)
 		if !ok {
 			return 0, 0, false
 		}
@@ -165,8 +149,8 @@ func (tx *Tx) slice(ends [][]byte, size int) (from, to int, ok bool) {
 }
 
 // elementAt returns the index of an element for an argument, -1 if there is none.
-func (tx *Tx) elementAt(d *value.List, arg []byte) (at int, ok bool) {
-	n, none, ok := tx.index(arg)
+func elementAt(tx *exec.Tx, d *value.List, arg []byte) (at int, ok bool) {
+	n, none, ok := parseIndex(tx, arg)
 	if !ok || none {
 		return -1, false
 	}
@@ -176,8 +160,8 @@ func (tx *Tx) elementAt(d *value.List, arg []byte) (at int, ok bool) {
 	return -1, true
 }
 
-func simpleLIndex(tx *Tx, d *value.List, _ bool, args [][]byte) resp.Value {
-	at, ok := tx.elementAt(d, args[2])
+func simpleLIndex(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value {
+	at, ok := elementAt(tx, d, args[2])
 	switch {
 	case !ok:
 		return errUnhandled
@@ -185,109 +169,109 @@ func simpleLIndex(tx *Tx, d *value.List, _ bool, args [][]byte) resp.Value {
 		return resp.Nil
 	}
 	tx.Charge(d.Reach())
-	room := tx.newReply(1)
-	return room.plain(d.At(at))
+	room := tx.NewReply(1)
+	return showPlain(&room, d.At(at))
 }
 
-func simpleLRange(tx *Tx, d *value.List, _ bool, args [][]byte) resp.Value {
+func simpleLRange(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value {
 	if len(args) > 4 {
 		return errUnhandled
 	}
-	from, to, ok := tx.slice(args[2:], d.Size())
+	from, to, ok := parseSlice(tx, args[2:], d.Size())
 	if !ok {
 		return errUnhandled
 	}
-	room := tx.newReply(0)
-	return resp.List(room.elements(d, from, to)...)
+	room := tx.NewReply(0)
+	return resp.List(showElements(&room, d, from, to)...)
 }
 
-func simpleLSet(tx *Tx, d *value.List, _ bool, args [][]byte) resp.Value {
-	at, ok := tx.elementAt(d, args[2])
+func simpleLSet(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value {
+	at, ok := elementAt(tx, d, args[2])
 	switch {
 	case !ok:
 		return errUnhandled
 	case at < 0:
-		tx.leave(args[1], keyspace.List)
+		leaveEmpty(tx, args[1], keyspace.List)
 		return resp.Int(0)
 	}
 	tx.Charge(d.Reach() + cost.Made(len(args[3])))
-	d, _ = change[*value.List](tx, args[1], keyspace.List)
+	d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 	d.Set(at, string(args[3]))
-	tx.notify(notify.List, "lset", args[1])
+	tx.Notify(notify.List, "lset", args[1])
 	return resp.Int(1)
 }
 
-func simpleLTrim(tx *Tx, d *value.List, ok bool, args [][]byte) resp.Value {
-	from, to, valid := tx.slice(args[2:], d.Size())
+func simpleLTrim(tx *exec.Tx, d *value.List, ok bool, args [][]byte) resp.Value {
+	from, to, valid := parseSlice(tx, args[2:], d.Size())
 	if !valid {
 		return errUnhandled
 	}
 	if ok {
 		tx.Charge(d.Reach() + min(to-from, d.Size()-(to-from)))
-		d, _ = change[*value.List](tx, args[1], keyspace.List)
+		d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 		d.Trim(from, to)
-		tx.notify(notify.List, "ltrim", args[1])
+		tx.Notify(notify.List, "ltrim", args[1])
 	}
-	tx.leave(args[1], keyspace.List)
+	leaveEmpty(tx, args[1], keyspace.List)
 	return resp.Int(int64(to - from))
 }
 
-func simpleRPopLPush(tx *Tx, args [][]byte) resp.Value {
-	_, ok, fail := tx.queue(args[1])
+func simpleRPopLPush(tx *exec.Tx, args [][]byte) resp.Value {
+	_, ok, fail := queueAt(tx, args[1])
 	if !fail.IsError() {
-		_, _, fail = tx.queue(args[2])
+		_, _, fail = queueAt(tx, args[2])
 	}
 	if fail.IsError() {
 		return fail
 	}
 	if ok {
 		tx.Charge(2 * cost.Push)
-		from, _ := change[*value.List](tx, args[1], keyspace.List)
+		from, _ := exec.Change[*value.List](tx, args[1], keyspace.List)
 		elem := from.PopBack()
-		to, _ := change[*value.List](tx, args[2], keyspace.List)
+		to, _ := exec.Change[*value.List](tx, args[2], keyspace.List)
 		to.PushFront(elem)
-		tx.notify(notify.List, "rpop", args[1])
-		tx.notify(notify.List, "lpush", args[2])
+		tx.Notify(notify.List, "rpop", args[1])
+		tx.Notify(notify.List, "lpush", args[2])
 	}
-	tx.leave(args[1], keyspace.List)
-	tx.leave(args[2], keyspace.List)
-	return truth(ok)
+	leaveEmpty(tx, args[1], keyspace.List)
+	leaveEmpty(tx, args[2], keyspace.List)
+	return exec.Bool(ok)
 }
 
-func simpleLFlush(tx *Tx, d *value.List, ok bool, args [][]byte) resp.Value {
+func simpleLFlush(tx *exec.Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 	n := 0
 	if ok {
 		n = d.Size()
-		d, _ = change[*value.List](tx, args[1], keyspace.List)
+		d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 		d.Trim(0, 0)
-		tx.notify(notify.List, "ltrim", args[1])
+		tx.Notify(notify.List, "ltrim", args[1])
 	}
-	tx.leave(args[1], keyspace.List)
+	leaveEmpty(tx, args[1], keyspace.List)
 	return resp.Int(int64(n))
 }
 
-func simpleLRem(tx *Tx, d *value.List, ok bool, args [][]byte) resp.Value {
+func simpleLRem(tx *exec.Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 	if ok {
 		s := string(args[2])
 		if resp.PlainContainer(args[2]) {
-			s = tx.sameAs(d, tx.identity(tx.plain(args[2])), s)
+			s = sameAs(tx, d, identity(tx, plainArgument(tx, args[2])), s)
 		}
 		found := findToRemove(tx, d, s, 1, false)
 		if ok = found.Count > 0; ok {
-			d, _ = change[*value.List](tx, args[1], keyspace.List)
+			d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 			d.RemoveEqualFrom(s, found.First, 1, false)
-			tx.notify(notify.List, "lrem", args[1])
+			tx.Notify(notify.List, "lrem", args[1])
 		}
 	}
-	tx.leave(args[1], keyspace.List)
-	return truth(ok)
+	leaveEmpty(tx, args[1], keyspace.List)
+	return exec.Bool(ok)
 }
 
-// sameAs returns the first element with an identity, or otherwise.
-func (tx *Tx) sameAs(d *value.List, identity, otherwise string) string {
+// sameAs returns the first element with the wanted identity, or otherwise.
+func sameAs(tx *exec.Tx, d *value.List, want, otherwise string) string {
 	d.Each(0, func(_ int, s string) bool {
 		tx.Charge(cost.Element)
-		if !resp.PlainContainer([]byte(s[:min(len(s), 2)])) || tx.identity(tx.plain([]byte(s))) != identity {
+		if !resp.PlainContainer([]byte(s[:min(len(s), 2)])) || identity(tx, plainArgument(tx, []byte(s))) != want {
 			return true
 		}
 		otherwise = s
@@ -298,20 +282,20 @@ func (tx *Tx) sameAs(d *value.List, identity, otherwise string) string {
 
 // identity returns the same string for all values that Python considers equal:
 // dictionaries and sets in any order.
-func (tx *Tx) identity(v resp.Value) string {
+func identity(tx *exec.Tx, v resp.Value) string {
 	step := 1
 	switch v.Kind {
 	case resp.Array, resp.Set:
 	case resp.Map:
 		step = 2
 	default:
-		return tx.asPlain(v)
+		return asPlain(tx, v)
 	}
 	parts, size := make([]string, 0, len(v.Elems)/step), 0
 	for i := 0; i+step <= len(v.Elems); i += step {
 		part := ""
 		for _, elem := range v.Elems[i : i+step] {
-			id := tx.identity(elem)
+			id := identity(tx, elem)
 			part += num.Format(int64(len(id))) + ":" + id
 		}
 		tx.Charge(cost.Push + cost.Made(len(part)))

@@ -6,62 +6,44 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// simpledb's schedule: data with a time each. READ removes and returns what is due by a
-// time that the client gives. The schedule is a sorted set in a database of its own. The
-// members are sorted by their bytes: the time, the data and a number that makes equal ones
-// distinct.
-var scheduleCode = code{
-	"SIMPLEDB|ADD":             scheduleAdd,
-	"SIMPLEDB|READ":            scheduleRead,
-	"SIMPLEDB|LENGTH_SCHEDULE": scheduleLength,
-	"SIMPLEDB|FLUSH_SCHEDULE":  scheduleFlush,
-}
-
 // maxDue bounds what one READ returns. The next one returns more.
 const maxDue = 100_000
 
 var (
-	scheduleKey  = []byte("schedule")
 	errTimestamp = resp.Err("Timestamp must be formatted Y-m-d H:M:S")
 )
 
 // schedule returns the schedule, or nil if it is empty.
-func (s *State) schedule() *value.SortedSet {
-	if o := s.keys.DBs[keyspace.ScheduleDB].Get(scheduleKey); o != nil {
+func schedule(s *keyspace.Keyspace) *value.SortedSet {
+	if o := s.DBs[keyspace.ScheduleDB].Get(keyspace.ScheduleKey); o != nil {
 		return o.Value().(*value.SortedSet)
 	}
 	return nil
 }
 
 // changeSchedule returns the schedule for changing. It must not be empty afterwards.
-func (s *State) changeSchedule() *value.SortedSet {
-	k := &s.keys.DBs[keyspace.ScheduleDB]
-	o := k.Get(scheduleKey)
+func changeSchedule(s *keyspace.Keyspace) *value.SortedSet {
+	k := &s.DBs[keyspace.ScheduleDB]
+	o := k.Get(keyspace.ScheduleKey)
 	if o == nil {
-		o, _ = s.keys.Put(k, scheduleKey, keyspace.New(keyspace.ZSet, value.NewSortedSet(s.keys.Epoch())))
+		o, _ = s.Put(k, keyspace.ScheduleKey, keyspace.New(keyspace.ZSet, value.NewSortedSet(s.Epoch())))
 	} else {
-		o = s.keys.Own(k, scheduleKey, o)
+		o = s.Own(k, keyspace.ScheduleKey, o)
 	}
 	return o.Value().(*value.SortedSet)
 }
 
-func (tx *Tx) dropSchedule() {
-	k := &tx.st.keys.DBs[keyspace.ScheduleDB]
-	if o := k.Get(scheduleKey); o != nil {
-		tx.st.keys.Drop(k, string(scheduleKey), o)
-	}
-}
-
-// moment parses a time as Python's strptime does with %Y-%m-%d %H:%M:%S, optionally
+// parseMoment parses a time as Python's strptime does with %Y-%m-%d %H:%M:%S, optionally
 // followed by .%f. Later times are larger numbers.
-func (tx *Tx) moment(arg []byte) (at uint64, ok bool) {
-	v := tx.plain(arg)
+func parseMoment(tx *exec.Tx, arg []byte) (at uint64, ok bool) {
+	v := plainArgument(tx, arg)
 	s := v.Str
 	if v.Kind != resp.Verbatim && v.Kind != resp.Bulk || len(s) > 100 {
 		return 0, false
@@ -129,7 +111,7 @@ const (
 )
 
 // dueMember returns the member for data at a time, with capacity for the last eight bytes.
-func (tx *Tx) dueMember(at uint64, arg []byte) []byte {
+func dueMember(tx *exec.Tx, at uint64, arg []byte) []byte {
 	tx.Charge(cost.Read(len(arg)) + cost.Made(len(arg)))
 	if len(arg) > 0 && arg[0] == 0 {
 		tx.Charge(cost.Made(len(arg)))
@@ -165,16 +147,16 @@ func dueData(member string, room int) (resp.Value, bool) {
 }
 
 // scheduleAdd puts a number behind the data, and counts it up until the member is new.
-func scheduleAdd(tx *Tx, args [][]byte) resp.Value {
-	at, ok := tx.moment(args[1])
+func scheduleAdd(tx *exec.Tx, args [][]byte) resp.Value {
+	at, ok := parseMoment(tx, args[1])
 	if !ok {
 		return errTimestamp
 	}
 	tx.Charge(cost.Rank)
-	member := tx.dueMember(at, args[2])
+	member := dueMember(tx, at, args[2])
 	n := len(member)
 	member = append(member, make([]byte, 8)...)
-	if z := tx.st.schedule(); z != nil {
+	if z := schedule(tx.Keyspace()); z != nil {
 		for number := uint64(z.Size()); ; number++ {
 			tx.Charge(cost.Lookup + cost.Read(n))
 			binary.BigEndian.PutUint64(member[n:], number)
@@ -183,19 +165,19 @@ func scheduleAdd(tx *Tx, args [][]byte) resp.Value {
 			}
 		}
 	}
-	tx.st.changeSchedule().Put(resp.Shared(member), 0) // nobody writes to member any more
+	changeSchedule(tx.Keyspace()).Put(resp.Shared(member), 0) // nobody writes to member any more
 	return resp.Int(1)
 }
 
-func scheduleRead(tx *Tx, args [][]byte) resp.Value {
+func scheduleRead(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) > 2 {
 		return errUnhandled
 	}
 	if len(args) == 1 {
 		return errTimestamp
 	}
-	at, ok := tx.moment(args[1])
-	z := tx.st.schedule()
+	at, ok := parseMoment(tx, args[1])
+	z := schedule(tx.Keyspace())
 	switch {
 	case !ok:
 		return errTimestamp
@@ -205,21 +187,21 @@ func scheduleRead(tx *Tx, args [][]byte) resp.Value {
 	end := value.Item{Score: 0, Member: string(binary.BigEndian.AppendUint64(nil, at+1))}
 	n := min(z.Count(func(it value.Item) bool { return it.Before(end) }), maxDue)
 	tx.Charge(cost.Times(n, cost.Rank))
-	list, taken := tx.dueFirst(z, n)
+	list, taken := dueFirst(tx, z, n)
 	if len(taken) == z.Size() {
-		tx.dropSchedule()
+		tx.Keyspace().DropSchedule()
 		return resp.List(list...)
 	}
 	if len(taken) > 0 {
-		tx.st.changeSchedule().RemoveRanks(0, len(taken))
+		changeSchedule(tx.Keyspace()).RemoveRanks(0, len(taken))
 	}
 	return resp.List(list...)
 }
 
 // dueFirst returns the data of the first n members, and the members. It returns fewer if
 // the reply would be too large.
-func (tx *Tx) dueFirst(z *value.SortedSet, n int) (list []resp.Value, members []value.Item) {
-	room := tx.newReply(0)
+func dueFirst(tx *exec.Tx, z *value.SortedSet, n int) (list []resp.Value, members []value.Item) {
+	room := tx.NewReply(0)
 	full := false
 	most := math.MaxInt // bytes; a read that failed for its size would fail again
 	if tx.Loads() {
@@ -230,12 +212,12 @@ func (tx *Tx) dueFirst(z *value.SortedSet, n int) (list []resp.Value, members []
 		if len(it.Member) > 8 && it.Member[8] == dueOther {
 			tx.Charge(cost.Made(len(it.Member)))
 		}
-		v, ok := dueData(it.Member, room.left)
+		v, ok := dueData(it.Member, room.Left)
 		values, bytes := limits.SizeOf(&v)
-		if full = !ok || values*resp.ElemCost+bytes > room.left || rank > 0 && room.bytes+bytes > most; full {
+		if full = !ok || values*resp.ElemCost+bytes > room.Left || rank > 0 && room.Bytes+bytes > most; full {
 			break
 		}
-		room.take(values, bytes)
+		room.Take(values, bytes)
 		list, members = append(list, v), append(members, it)
 	}
 	if full && len(list) == 0 {
@@ -244,15 +226,15 @@ func (tx *Tx) dueFirst(z *value.SortedSet, n int) (list []resp.Value, members []
 	return list, members
 }
 
-func scheduleLength(tx *Tx, _ [][]byte) resp.Value {
-	if z := tx.st.schedule(); z != nil {
+func scheduleLength(tx *exec.Tx, _ [][]byte) resp.Value {
+	if z := schedule(tx.Keyspace()); z != nil {
 		return resp.Int(int64(z.Size()))
 	}
 	return resp.Int(0)
 }
 
-func scheduleFlush(tx *Tx, args [][]byte) resp.Value {
+func scheduleFlush(tx *exec.Tx, args [][]byte) resp.Value {
 	n := scheduleLength(tx, args)
-	tx.dropSchedule()
+	tx.Keyspace().DropSchedule()
 	return n
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
-	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -17,27 +17,14 @@ import (
 )
 
 // simpleKinds are the containers of simpledb, which may be empty, unlike those of Redis.
-// An empty one is stored as a Classic value without elements and of the kind in empty,
-// which no client can send. For Redis commands such a key has nothing to read, and accepts
-// elements of its kind.
 var simpleKinds = []struct {
 	kind         keyspace.Kind
 	empty, shown resp.Kind
 	letter       byte // the first letter of its commands
 }{
-	{keyspace.List, resp.Push, resp.Array, 'L'},
-	{keyspace.Hash, resp.Keyed, resp.Map, 'H'},
-	{keyspace.Set, resp.Pairs, resp.Set, 'S'},
-}
-
-// none returns an object with an empty container of a kind.
-func none(k keyspace.Kind) *keyspace.Object {
-	for _, row := range simpleKinds {
-		if row.kind == k {
-			return keyspace.New(keyspace.Classic, resp.Value{Kind: row.empty})
-		}
-	}
-	panic("a kind that simpledb has not")
+	{keyspace.List, exec.EmptyForms[keyspace.List], resp.Array, 'L'},
+	{keyspace.Hash, exec.EmptyForms[keyspace.Hash], resp.Map, 'H'},
+	{keyspace.Set, exec.EmptyForms[keyspace.Set], resp.Set, 'S'},
 }
 
 // emptyKind returns the kind of the empty container in o, if it has one, and how clients
@@ -53,55 +40,59 @@ func emptyKind(o *keyspace.Object) (k keyspace.Kind, shown resp.Value, ok bool) 
 	return 0, resp.Nil, false
 }
 
-// holdsNone reports whether o holds an empty container of kind k.
-func (tx *Tx) holdsNone(o *keyspace.Object, k keyspace.Kind) bool {
-	is, _, ok := emptyKind(o)
-	return ok && is == k && tx.Has(level.Simpledb)
+// none returns an object with an empty container of a kind.
+func none(k keyspace.Kind) *keyspace.Object {
+	for _, row := range simpleKinds {
+		if row.kind == k {
+			return keyspace.New(keyspace.Classic, resp.Value{Kind: row.empty})
+		}
+	}
+	panic("a kind that simpledb has not")
 }
 
-// leave stores an empty container of kind k if the key is missing or its container has
+// leaveEmpty stores an empty container of kind k if the key is missing or its container has
 // become empty. It creates no key if the data exceeds maxmemory, or during a shortage.
-func (tx *Tx) leave(key []byte, k keyspace.Kind) {
-	o := tx.get(key)
+func leaveEmpty(tx *exec.Tx, key []byte, k keyspace.Kind) {
+	o := tx.Get(key)
 	if o == nil {
-		if !tx.full() && !tx.st.shortage.Active() {
-			tx.put(key, none(k))
+		if !tx.Full() && !tx.Short() {
+			tx.Put(key, none(k))
 		}
 		return
 	}
 	if c, ok := o.Value().(value.Container); ok && c.Size() == 0 {
 		next := none(k)
 		next.Due = o.Due
-		tx.convert(key, next)
+		tx.Convert(key, next)
 	}
 }
 
 // simpleMake takes the name of the command that has read, and its keys. In simpledb a
 // read of a missing key makes an empty value. Here a read cannot write, so the node sends
 // this after it.
-func simpleMake(tx *Tx, args [][]byte) resp.Value {
+func simpleMake(tx *exec.Tx, args [][]byte) resp.Value {
 	for _, row := range simpleKinds {
 		if len(args[1]) == 0 || args[1][0] != row.letter {
 			continue
 		}
 		for _, key := range args[2:] {
 			tx.Charge(cost.Insert)
-			tx.leave(key, row.kind)
+			leaveEmpty(tx, key, row.kind)
 		}
 	}
 	return resp.Int(1)
 }
 
 // simpleView is view with simpledb's error.
-func simpleView[C value.Container](tx *Tx, key []byte, k keyspace.Kind) (c C, ok bool, fail resp.Value) {
-	if c, ok, fail = view[C](tx, key, k); fail.IsError() {
+func simpleView[C value.Container](tx *exec.Tx, key []byte, k keyspace.Kind) (c C, ok bool, fail resp.Value) {
+	if c, ok, fail = exec.View[C](tx, key, k); fail.IsError() {
 		fail = errKeyType
 	}
 	return c, ok, fail
 }
 
-// plain returns the value of an argument.
-func (tx *Tx) plain(arg []byte) resp.Value {
+// plainArgument returns the value of an argument.
+func plainArgument(tx *exec.Tx, arg []byte) resp.Value {
 	tx.Charge(cost.Made(len(arg)))
 	v, _ := resp.ParsePlain(arg, math.MaxInt)
 	if v.Elems != nil {
@@ -112,31 +103,31 @@ func (tx *Tx) plain(arg []byte) resp.Value {
 }
 
 // asPlain is the inverse of plain.
-func (tx *Tx) asPlain(v resp.Value) string {
+func asPlain(tx *exec.Tx, v resp.Value) string {
 	tx.Charge(cost.Push)
 	b := v.AppendPlain(nil)
 	tx.Charge(cost.Made(len(b)))
 	return string(b)
 }
 
-// single returns an object with an argument as one value, whatever its type.
-func (tx *Tx) single(arg []byte) *keyspace.Object {
+// singleArgument returns an object with an argument as one value, whatever its type.
+func singleArgument(tx *exec.Tx, arg []byte) *keyspace.Object {
 	if len(arg) > 0 && arg[0] == 0 {
-		return keyspace.New(keyspace.Classic, tx.plain(arg))
+		return keyspace.New(keyspace.Classic, plainArgument(tx, arg))
 	}
 	tx.Charge(cost.Made(len(arg)))
 	if _, ok := num.Parse(arg); ok {
 		return &keyspace.Object{Kind: keyspace.Integer, Str: string(arg)}
 	}
-	return &keyspace.Object{Str: tx.keep(arg)}
+	return &keyspace.Object{Str: tx.Keep(arg)}
 }
 
-// whole returns an object for the argument of SET. A container is stored as one value.
-func (tx *Tx) whole(arg []byte) *keyspace.Object {
+// wholeArgument returns an object for the argument of SET. A container is stored as one value.
+func wholeArgument(tx *exec.Tx, arg []byte) *keyspace.Object {
 	if !resp.PlainContainer(arg) {
-		return tx.single(arg)
+		return singleArgument(tx, arg)
 	}
-	v := tx.plain(arg)
+	v := plainArgument(tx, arg)
 	k := keyspace.List
 	switch v.Kind {
 	case resp.Array:
@@ -145,15 +136,15 @@ func (tx *Tx) whole(arg []byte) *keyspace.Object {
 	case resp.Set:
 		k = keyspace.Set
 	default:
-		return tx.single(arg)
+		return singleArgument(tx, arg)
 	}
 	if len(v.Elems) == 0 {
 		return none(k)
 	}
 	tx.Charge(cost.Times(len(v.Elems), cost.Insert))
-	made := keyspace.NewContainer(k, tx.st.keys.Epoch())
+	made := keyspace.NewContainer(k, tx.Epoch())
 	for i := 0; i < len(v.Elems); i++ {
-		elem := tx.asPlain(v.Elems[i])
+		elem := asPlain(tx, v.Elems[i])
 		switch c := made.(type) {
 		case *value.List:
 			c.PushBack(elem)
@@ -161,15 +152,15 @@ func (tx *Tx) whole(arg []byte) *keyspace.Object {
 			c.Add(elem)
 		case *value.Hash:
 			i++
-			c.Put(elem, tx.asPlain(v.Elems[i]))
+			c.Put(elem, asPlain(tx, v.Elems[i]))
 		}
 	}
 	return keyspace.New(k, made)
 }
 
-// held returns the value of o as clients of simpledb see it. The caller has counted one
+// showObject returns the value of o as clients of simpledb see it. The caller has counted one
 // value.
-func (r *replyBuilder) held(o *keyspace.Object) resp.Value {
+func showObject(r *exec.Reply, o *keyspace.Object) resp.Value {
 	if o == nil {
 		return resp.Nil
 	}
@@ -179,38 +170,38 @@ func (r *replyBuilder) held(o *keyspace.Object) resp.Value {
 			return shown
 		}
 		values, bytes := limits.SizeOf(&c)
-		r.take(values-1, bytes)
+		r.Take(values-1, bytes)
 		return c
 	case *value.List:
-		return resp.List(r.elements(c, 0, c.Size())...)
+		return resp.List(showElements(r, c, 0, c.Size())...)
 	case *value.Set:
-		return resp.Value{Kind: resp.Set, Elems: r.members(c)}
+		return resp.Value{Kind: resp.Set, Elems: showMembers(r, c)}
 	case *value.Hash, *value.ExpiringHash:
-		return resp.Dict(r.entries(r.tx.hashIn(o), true, true)...)
+		return resp.Dict(showEntries(r, hashIn(r.Tx, o), true, true)...)
 	case *value.LongString: // a string like any other
 	case value.Container:
 		return errKeyType
 	}
 	t := o.Text()
-	return r.plain(r.tx.flat(t, 0, t.Len()))
+	return showPlain(r, flatText(r.Tx, t, 0, t.Len()))
 }
 
-// plain returns the value that is encoded in a string, and counts its bytes. The caller
+// showPlain returns the value that is encoded in a string, and counts its bytes. The caller
 // has counted the value.
-func (r *replyBuilder) plain(s string) resp.Value {
-	r.take(0, len(s))
-	r.tx.Charge(cost.Read(len(s)))
+func showPlain(r *exec.Reply, s string) resp.Value {
+	r.Take(0, len(s))
+	r.Tx.Charge(cost.Read(len(s)))
 	if strings.HasPrefix(s, "\x00") {
-		r.tx.Charge(cost.Made(len(s)))
+		r.Tx.Charge(cost.Made(len(s)))
 	}
-	v, ok := resp.ParsePlain(s, r.left)
+	v, ok := resp.ParsePlain(s, r.Left)
 	if !ok {
 		panic(limits.Exceeded{Reply: limits.ErrReply})
 	}
 	if v.Elems != nil {
 		values, _ := limits.SizeOf(&v)
-		r.take(values-1, 0)
-		r.tx.Charge(cost.Times(values, cost.Lookup))
+		r.Take(values-1, 0)
+		r.Tx.Charge(cost.Times(values, cost.Lookup))
 	}
 	return v
 }
@@ -238,7 +229,7 @@ func summable(a, b resp.Value) bool {
 }
 
 // plus returns Python's a + b, if there is such a value.
-func (tx *Tx) plus(a, b resp.Value) (resp.Value, bool) {
+func plus(tx *exec.Tx, a, b resp.Value) (resp.Value, bool) {
 	switch {
 	case !summable(a, b):
 		return resp.Nil, false
@@ -271,7 +262,7 @@ func asBig(v resp.Value) *big.Int {
 
 // minus returns Python's -1 * v, if there is such a value. For a string or list that is an
 // empty one.
-func (tx *Tx) minus(v resp.Value) (resp.Value, bool) {
+func minus(tx *exec.Tx, v resp.Value) (resp.Value, bool) {
 	switch {
 	case v.Kind == resp.Double:
 		return resp.Float(-v.Float()), true
@@ -285,41 +276,41 @@ func (tx *Tx) minus(v resp.Value) (resp.Value, bool) {
 	return resp.Value{Kind: v.Kind}, summable(v, v)
 }
 
-func simpleIncr(tx *Tx, args [][]byte) resp.Value {
+func simpleIncr(tx *exec.Tx, args [][]byte) resp.Value {
 	by := resp.Int(1)
 	if len(args) == 3 {
-		by = tx.plain(args[2])
+		by = plainArgument(tx, args[2])
 	}
-	return tx.increase(args[1], by)
+	return increase(tx, args[1], by)
 }
 
-func simpleDecr(tx *Tx, args [][]byte) resp.Value {
+func simpleDecr(tx *exec.Tx, args [][]byte) resp.Value {
 	by, ok := resp.Int(-1), true
 	if len(args) == 3 {
-		if by, ok = tx.minus(tx.plain(args[2])); !ok {
+		if by, ok = minus(tx, plainArgument(tx, args[2])); !ok {
 			return errUnhandled
 		}
 	}
-	return tx.increase(args[1], by)
+	return increase(tx, args[1], by)
 }
 
 // increase adds to the number at a key. A missing key is set to by, whatever its type.
-func (tx *Tx) increase(key []byte, by resp.Value) resp.Value {
-	o := tx.get(key)
+func increase(tx *exec.Tx, key []byte, by resp.Value) resp.Value {
+	o := tx.Get(key)
 	if o != nil {
 		if _, _, empty := emptyKind(o); empty || o.Kind > keyspace.Classic {
 			return errKeyType
 		}
-		room := tx.newReply(1)
-		old := room.held(o)
+		room := tx.NewReply(1)
+		old := showObject(&room, o)
 		if !isNumber(old) {
 			return errValueType
 		}
 		var ok bool
-		if by, ok = tx.plus(old, by); !ok {
+		if by, ok = plus(tx, old, by); !ok {
 			return errUnhandled
 		}
 	}
-	tx.putOver(key, o, tx.single([]byte(tx.asPlain(by))))
+	putOver(tx, key, o, singleArgument(tx, []byte(asPlain(tx, by))))
 	return by
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -18,23 +19,23 @@ var errSkipped = spec.ErrorID("entry-skipped").Reply()
 // Skip takes the place of Apply for an entry that must have no effect.
 func (s *State) Skip(index uint64, e Entry) ([]Result, error) {
 	s.window.end(s)
-	s.keys.Index, s.steps = index, 0
-	s.now = max(s.now, e.Time)
-	s.effects.Begin(&s.feed, s.now, settings.NodeMemoryOf(s.settings))
-	s.effects.End(&s.feed, &s.link)
-	s.skipped = append(slices.Clip(s.skipped), index)
+	s.store.Keys.Index, s.steps = index, 0
+	s.store.Now = max(s.store.Now, e.Time)
+	s.store.Recorder.Begin(&s.store.Feed, s.store.Now, settings.NodeMemoryOf(s.store.Settings))
+	s.store.Recorder.End(&s.store.Feed, &s.store.Link)
+	s.store.Skipped = append(slices.Clip(s.store.Skipped), index)
 	results := make([]Result, len(e.Batches))
 	for i := range e.Batches {
 		b := &e.Batches[i]
-		o := s.origins[b.Origin.ID]
+		o := s.store.Origins[b.Origin.ID]
 		switch {
-		case b.Origin.Life == o.life && b.Seq == o.seq:
-			results[i] = Result{Outcome: Replayed, Replies: o.replies}
-		case b.Origin.Life < o.life, b.Origin.Life == o.life && b.Seq < o.seq:
+		case b.Origin.Life == o.Life && b.Seq == o.Seq:
+			results[i] = Result{Outcome: Replayed, Replies: o.Replies}
+		case b.Origin.Life < o.Life, b.Origin.Life == o.Life && b.Seq < o.Seq:
 			results[i] = Result{Outcome: Superseded}
 		default:
 			replies := slices.Repeat([]resp.Value{errSkipped}, CountCommands(b.Body))
-			s.origins[b.Origin.ID] = origin{b.Origin.Life, b.Seq, replies}
+			s.store.Origins[b.Origin.ID] = exec.LastBatch{Life: b.Origin.Life, Seq: b.Seq, Replies: replies}
 			results[i] = Result{Outcome: Applied, Replies: replies}
 		}
 	}
@@ -42,29 +43,29 @@ func (s *State) Skip(index uint64, e Entry) ([]Result, error) {
 }
 
 // Skipped returns the indexes of skipped entries, in order. The slice must not be changed.
-func (s *State) Skipped() []uint64 { return s.skipped }
+func (s *State) Skipped() []uint64 { return s.store.Skipped }
 
 func encodeSkipped(e *value.Encoder, f *Frozen) {
-	e.Uvarint(uint64(len(f.skipped)))
-	for _, index := range f.skipped {
+	e.Uvarint(uint64(len(f.fields.Skipped)))
+	for _, index := range f.fields.Skipped {
 		e.Uvarint(index)
 	}
 }
 
 func decodeSkipped(d *value.Decoder, s *State) {
-	if s.skipped != nil {
+	if s.store.Skipped != nil {
 		d.Fail("second list of entries that were left out")
 	}
 	last := uint64(0)
 	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
 		index := d.Uvarint()
-		if index <= last || index > s.keys.Index {
+		if index <= last || index > s.store.Keys.Index {
 			d.Fail("list of entries that were left out, which is wrong")
 		}
 		last = index
-		s.skipped = append(s.skipped, index)
+		s.store.Skipped = append(s.store.Skipped, index)
 	}
-	if len(s.skipped) == 0 {
+	if len(s.store.Skipped) == 0 {
 		d.Fail("empty list of entries that were left out")
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -43,14 +44,7 @@ var crcTable = func() (table [256]uint16) {
 	return table
 }()
 
-// Keys are not stored by slot, so each of these commands goes over all of them.
-var slotCode = code{
-	"SLOT|COUNT":  slotCount,
-	"SLOT|COUNTS": slotCounts,
-	"SLOT|KEYS":   slotKeys,
-}
-
-func slotCount(tx *Tx, args [][]byte) resp.Value {
+func slotCount(tx *exec.Tx, args [][]byte) resp.Value {
 	keys, fail := keysOfSlot(tx, args[1], math.MaxInt)
 	if fail.IsError() {
 		return fail
@@ -59,7 +53,7 @@ func slotCount(tx *Tx, args [][]byte) resp.Value {
 }
 
 // slotCounts goes over all keys once, whatever the number of slots.
-func slotCounts(tx *Tx, args [][]byte) resp.Value {
+func slotCounts(tx *exec.Tx, args [][]byte) resp.Value {
 	first, ok := num.Parse(args[1])
 	last, ok2 := num.Parse(args[2])
 	if !ok || !ok2 || first < 0 || last >= Slots || first > last {
@@ -72,12 +66,12 @@ func slotCounts(tx *Tx, args [][]byte) resp.Value {
 	for i := range counts {
 		counts[i] = resp.Int(0)
 	}
-	tx.pick(0, func(key string, _ int) (bool, int) {
+	pickKeys(tx, 0, func(key string, _ int) (bool, int) {
 		slot := int64(SlotOf(key))
 		if slot < first || slot > last {
 			return false, 0
 		}
-		if !tx.keys().Get([]byte(key)).Expired(tx.now) { // peek would remove the key
+		if !tx.Keys().Get([]byte(key)).Expired(tx.Now) { // peek would remove the key
 			counts[slot-first].Int++
 		}
 		return false, cost.Lookup + cost.Read(len(key))
@@ -85,7 +79,7 @@ func slotCounts(tx *Tx, args [][]byte) resp.Value {
 	return resp.List(counts...)
 }
 
-func slotKeys(tx *Tx, args [][]byte) resp.Value {
+func slotKeys(tx *exec.Tx, args [][]byte) resp.Value {
 	most, ok := num.Parse(args[2])
 	if !ok || most < 0 {
 		return errs.NotInteger
@@ -100,12 +94,12 @@ func slotKeys(tx *Tx, args [][]byte) resp.Value {
 var errSlot = resp.Err("ERR Invalid or out of range slot")
 
 // keysOfSlot returns up to that many keys of a slot.
-func keysOfSlot(tx *Tx, slot []byte, most int) (found []string, fail resp.Value) {
+func keysOfSlot(tx *exec.Tx, slot []byte, most int) (found []string, fail resp.Value) {
 	n, ok := num.Parse(slot)
 	if !ok || n < 0 || n >= Slots {
 		return nil, errSlot
 	}
-	return tx.pick(most, func(key string, _ int) (bool, int) {
+	return pickKeys(tx, most, func(key string, _ int) (bool, int) {
 		return SlotOf(key) == int(n), cost.Made(len(key))
 	}), resp.Nil
 }

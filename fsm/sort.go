@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -15,11 +16,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-var sortCode = code{
-	"SORT":    sortKey,
-	"SORT_RO": sortKey,
-}
 
 var errSortScore = resp.Err("ERR One or more scores can't be converted into double")
 
@@ -37,7 +33,7 @@ type sortOptions struct {
 	desc, alpha  bool
 }
 
-func parseSortOptions(tx *Tx, args [][]byte, readOnly bool) (opt sortOptions, fail resp.Value) {
+func parseSortOptions(tx *exec.Tx, args [][]byte, readOnly bool) (opt sortOptions, fail resp.Value) {
 	opt.count = -1
 	for i := 0; i < len(args); i++ {
 		left := len(args) - i - 1
@@ -75,14 +71,14 @@ func parseSortOptions(tx *Tx, args [][]byte, readOnly bool) (opt sortOptions, fa
 // the same weight.
 func (opt *sortOptions) unsorted() bool { return opt.by != nil && !bytes.Contains(opt.by, []byte("*")) }
 
-func sortKey(tx *Tx, args [][]byte) resp.Value {
+func sortKey(tx *exec.Tx, args [][]byte) resp.Value {
 	readOnly := resp.Is(args[0], "SORT_RO")
 	opt, fail := parseSortOptions(tx, args[2:], readOnly)
 	if fail.IsError() {
 		return fail
 	}
-	tx.missing(args[1])
-	o := tx.get(args[1])
+	tx.Missing(args[1])
+	o := tx.Get(args[1])
 	if o != nil && o.Kind != keyspace.List && o.Kind != keyspace.Set && o.Kind != keyspace.ZSet {
 		return errs.WrongType
 	}
@@ -97,29 +93,29 @@ func sortKey(tx *Tx, args [][]byte) resp.Value {
 		from, to := opt.limits(n)
 		if keep {
 			elems = inOrder(tx, o, opt.desc, from, to)
-		} else if elems, fail = tx.sorted(inOrder(tx, o, false, 0, n), &opt); fail.IsError() {
+		} else if elems, fail = sortElements(tx, inOrder(tx, o, false, 0, n), &opt); fail.IsError() {
 			return fail
 		} else {
 			elems = elems[from:to]
 		}
 	}
 	if opt.store != nil {
-		return tx.storeSorted(elems, &opt)
+		return storeSorted(tx, elems, &opt)
 	}
 	if opt.get == nil {
 		tx.Release()
 	}
 	values := cost.Times(len(elems), max(1, len(opt.get)))
-	room := tx.newReply(values)
+	room := tx.NewReply(values)
 	found := make([]resp.Value, 0, values)
 	for _, elem := range elems {
 		if opt.get == nil {
-			found = append(found, room.str(elem))
+			found = append(found, room.Str(elem))
 		}
 		for _, pattern := range opt.get {
 			v := resp.Nil
-			if s, ok := tx.substitute(pattern, elem); ok {
-				v = room.str(s)
+			if s, ok := substitute(tx, pattern, elem); ok {
+				v = room.Str(s)
 			}
 			found = append(found, v)
 		}
@@ -140,7 +136,7 @@ func (opt *sortOptions) limits(n int) (from, to int) {
 
 // inOrder returns a range of the elements in their own order. Back reverses it, except for
 // sets.
-func inOrder(tx *Tx, o *keyspace.Object, back bool, from, to int) []string {
+func inOrder(tx *exec.Tx, o *keyspace.Object, back bool, from, to int) []string {
 	tx.Charge(cost.Times(to-from, cost.Element) + cost.Lookup)
 	elems := make([]string, 0, to-from)
 	if from == to {
@@ -185,8 +181,8 @@ type sortItem struct {
 // sortMoves is how much more a stable sort costs.
 const sortMoves = 2
 
-// sorted sorts elements. Strings compare by bytes, as in Redis with the locale C.
-func (tx *Tx) sorted(elems []string, opt *sortOptions) ([]string, resp.Value) {
+// sortElements sorts elements. Strings compare by bytes, as in Redis with the locale C.
+func sortElements(tx *exec.Tx, elems []string, opt *sortOptions) ([]string, resp.Value) {
 	tx.Charge(cost.Times(len(elems), cost.Push))
 	items := make([]sortItem, len(elems))
 	numbers, compared := true, 0
@@ -194,7 +190,7 @@ func (tx *Tx) sorted(elems []string, opt *sortOptions) ([]string, resp.Value) {
 		it := sortItem{elem: elem, weight: elem}
 		if opt.by != nil {
 			var ok bool
-			it.weight, ok = tx.substitute(opt.by, elem)
+			it.weight, ok = substitute(tx, opt.by, elem)
 			it.absent = !ok
 			tx.Hold(len(it.weight))
 		}
@@ -245,8 +241,8 @@ func alphabetically(a, b *sortItem) int {
 
 // sortScore reads a weight. Below level 4 it is as lenient as C's strtod: leading blanks are
 // skipped, an empty string is 0, and a zero byte ends it. So it is for a primary, which may be Redis 7.2.
-func sortScore(tx *Tx, s string) (float64, bool) {
-	if tx.Has(level.Redis8Arguments) && !tx.fromPrimary {
+func sortScore(tx *exec.Tx, s string) (float64, bool) {
+	if tx.Has(level.Redis8Arguments) && !tx.FromPrimary {
 		score, fits, ok := strtod(s)
 		return score, fits && ok
 	}
@@ -260,7 +256,7 @@ func sortScore(tx *Tx, s string) (float64, bool) {
 
 // substitute replaces the * in a pattern by elem and returns the string at that key, or in
 // the field of the hash there. The pattern # is elem itself.
-func (tx *Tx) substitute(pattern []byte, elem string) (string, bool) {
+func substitute(tx *exec.Tx, pattern []byte, elem string) (string, bool) {
 	tx.Charge(cost.Element)
 	if string(pattern) == "#" {
 		return elem, true
@@ -275,8 +271,8 @@ func (tx *Tx) substitute(pattern []byte, elem string) (string, bool) {
 		after, field = key, name
 	}
 	name := []byte(before + elem + after)
-	tx.missing(name)
-	o := tx.get(name)
+	tx.Missing(name)
+	o := tx.Get(name)
 	switch {
 	case o == nil:
 		return "", false
@@ -285,37 +281,37 @@ func (tx *Tx) substitute(pattern []byte, elem string) (string, bool) {
 			return "", false
 		}
 		t := o.Text()
-		return tx.flat(t, 0, t.Len()), true
+		return flatText(tx, t, 0, t.Len()), true
 	}
 	if o.Kind != keyspace.Hash {
 		return "", false
 	}
-	h := tx.hashIn(o)
+	h := hashIn(tx, o)
 	tx.Charge(h.Search(len(field)))
 	return h.get(field)
 }
 
 // storeSorted runs STORE. Missing values of GET become empty strings.
-func (tx *Tx) storeSorted(elems []string, opt *sortOptions) resp.Value {
+func storeSorted(tx *exec.Tx, elems []string, opt *sortOptions) resp.Value {
 	tx.Charge(cost.Times(cost.Times(len(elems), max(1, len(opt.get))), cost.Push))
-	d := value.NewList(tx.st.keys.Epoch())
+	d := value.NewList(tx.Epoch())
 	for _, elem := range elems {
 		if opt.get == nil {
 			d.PushBack(elem)
 		}
 		for _, pattern := range opt.get {
-			s, _ := tx.substitute(pattern, elem)
+			s, _ := substitute(tx, pattern, elem)
 			tx.Hold(len(s))
 			d.PushBack(s)
 		}
 	}
 	if d.Size() == 0 {
-		if tx.remove(opt.store) {
-			tx.notifyDeleted(opt.store)
+		if tx.Remove(opt.store) {
+			tx.NotifyDeleted(opt.store)
 		}
 		return resp.Int(0)
 	}
-	tx.put(opt.store, keyspace.New(keyspace.List, d))
-	tx.notify(notify.List, "sortstore", opt.store)
+	tx.Put(opt.store, keyspace.New(keyspace.List, d))
+	tx.Notify(notify.List, "sortstore", opt.store)
 	return resp.Int(int64(d.Size()))
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -20,13 +21,13 @@ func setSizes() []int {
 
 // setOf returns a writing transaction on a state with a sorted set of n members
 // at z.
-func setOf(n int) *Tx {
+func setOf(n int) *exec.Tx {
 	tx := txOn(NewState(), cost.Unlimited())
 	z := value.NewSortedSet(1)
 	for i := range n {
 		z.Put(memberName(i, n), float64(i))
 	}
-	tx.put([]byte("z"), &keyspace.Object{Kind: keyspace.ZSet, Box: keyspace.Boxed(z)})
+	tx.Put([]byte("z"), &keyspace.Object{Kind: keyspace.ZSet, Box: keyspace.Boxed(z)})
 	return tx
 }
 
@@ -34,7 +35,7 @@ func setOf(n int) *Tx {
 func memberName(i, n int) string { return fmt.Sprintf("job:%012d", i*7919%n) }
 
 // eachSize runs a benchmark for each size.
-func eachSize(b *testing.B, do func(b *testing.B, tx *Tx, n int)) {
+func eachSize(b *testing.B, do func(b *testing.B, tx *exec.Tx, n int)) {
 	for _, n := range setSizes() {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
 			tx := setOf(n)
@@ -46,11 +47,11 @@ func eachSize(b *testing.B, do func(b *testing.B, tx *Tx, n int)) {
 
 // BenchmarkZAddMove gives members other scores, far away.
 func BenchmarkZAddMove(b *testing.B) {
-	eachSize(b, func(b *testing.B, tx *Tx, n int) {
-		args, chance := bulks("ZADD", "z", "", ""), newChance(1)
+	eachSize(b, func(b *testing.B, tx *exec.Tx, n int) {
+		args, chance := bulks("ZADD", "z", "", ""), exec.NewPRNG(1)
 		for b.Loop() {
-			args[2] = strconv.AppendInt(args[2][:0], int64(chance.below(n)), 10)
-			args[3] = fmt.Appendf(args[3][:0], "job:%012d", chance.below(n))
+			args[2] = strconv.AppendInt(args[2][:0], int64(chance.Below(n)), 10)
+			args[3] = fmt.Appendf(args[3][:0], "job:%012d", chance.Below(n))
 			zadd(tx, args)
 		}
 	})
@@ -59,7 +60,7 @@ func BenchmarkZAddMove(b *testing.B) {
 // BenchmarkZAddPop adds a member at the end and pops the first, as a queue of
 // delayed jobs does.
 func BenchmarkZAddPop(b *testing.B) {
-	eachSize(b, func(b *testing.B, tx *Tx, n int) {
+	eachSize(b, func(b *testing.B, tx *exec.Tx, n int) {
 		args, pop := bulks("ZADD", "z", "", ""), bulks("ZPOPMIN", "z")
 		i := n
 		for b.Loop() {
@@ -73,7 +74,7 @@ func BenchmarkZAddPop(b *testing.B) {
 }
 
 func BenchmarkZRangeByScore(b *testing.B) {
-	eachSize(b, func(b *testing.B, tx *Tx, n int) {
+	eachSize(b, func(b *testing.B, tx *exec.Tx, n int) {
 		args := bulks("ZRANGEBYSCORE", "z", "", "inf", "LIMIT", "0", "1")
 		i := 0
 		for b.Loop() {
@@ -87,7 +88,7 @@ func BenchmarkZRangeByScore(b *testing.B) {
 }
 
 func BenchmarkZScore(b *testing.B) {
-	eachSize(b, func(b *testing.B, tx *Tx, n int) {
+	eachSize(b, func(b *testing.B, tx *exec.Tx, n int) {
 		args := bulks("ZSCORE", "z", "")
 		i := 0
 		for b.Loop() {
@@ -100,12 +101,12 @@ func BenchmarkZScore(b *testing.B) {
 
 // BenchmarkZAddAfterFreeze is the clone of a large set and the first write to it.
 func BenchmarkZAddAfterFreeze(b *testing.B) {
-	eachSize(b, func(b *testing.B, tx *Tx, n int) {
-		args, chance := bulks("ZADD", "z", "", ""), newChance(1)
+	eachSize(b, func(b *testing.B, tx *exec.Tx, n int) {
+		args, chance := bulks("ZADD", "z", "", ""), exec.NewPRNG(1)
 		for b.Loop() {
-			tx.st.keys.Share()
-			args[2] = strconv.AppendInt(args[2][:0], int64(chance.below(n)), 10)
-			args[3] = fmt.Appendf(args[3][:0], "job:%012d", chance.below(n))
+			tx.Store().Keys.Share()
+			args[2] = strconv.AppendInt(args[2][:0], int64(chance.Below(n)), 10)
+			args[3] = fmt.Appendf(args[3][:0], "job:%012d", chance.Below(n))
 			zadd(tx, args)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -12,19 +13,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// A stream stays when its last entry goes, unlike other containers. The options of XADD
-// and XTRIM are in streamargs.go, consumer groups in the files xread.go, xgroup.go,
-// xpending.go and xclaim.go.
-var streamCode = code{
-	"XADD":      xadd,
-	"XLEN":      xlen,
-	"XRANGE":    xrange,
-	"XREVRANGE": xrange,
-	"XDEL":      xdel,
-	"XTRIM":     xtrim,
-	"XSETID":    xsetid,
-}
 
 // Errors of streams.
 var (
@@ -47,42 +35,42 @@ var (
 	errSetIDLength    = resp.Err("ERR The entries_added specified in XSETID is smaller than the target stream length")
 )
 
-func (tx *Tx) stream(key []byte) (s *value.Stream, ok bool, fail resp.Value) {
-	return view[*value.Stream](tx, key, keyspace.Stream)
+func streamAt(tx *exec.Tx, key []byte) (s *value.Stream, ok bool, fail resp.Value) {
+	return exec.View[*value.Stream](tx, key, keyspace.Stream)
 }
 
 // ownStream returns a stream, which must exist, for a change that leaves its entries alone. It
 // signals nothing. From level 4 on WATCH does not see the change, as in Redis.
-func (tx *Tx) ownStream(key []byte) *value.Stream {
-	o := tx.keys().Get(key)
+func ownStream(tx *exec.Tx, key []byte) *value.Stream {
+	o := tx.Keys().Get(key)
 	rev, allocated := o.Rev, tx.Allocated()
-	o = tx.own(key, o)
+	o = tx.Own(key, o)
 	if tx.Has(level.StreamRevisions) {
 		o.Rev = rev
-		tx.CountCopyOnce(keyspace.Key{DB: tx.db, Name: o.Key}, allocated)
+		tx.CountCopyOnce(keyspace.Key{DB: tx.DB, Name: o.Key}, allocated)
 	}
 	return o.Value().(*value.Stream)
 }
 
 // amendStream is ownStream for a change that blocked clients may wait for. Below level 4 it
 // also invalidates client-side caches.
-func (tx *Tx) amendStream(key []byte) *value.Stream {
+func amendStream(tx *exec.Tx, key []byte) *value.Stream {
 	if !tx.Has(level.StreamRevisions) {
-		s, _ := change[*value.Stream](tx, key, keyspace.Stream)
+		s, _ := exec.Change[*value.Stream](tx, key, keyspace.Stream)
 		return s
 	}
-	tx.signal(tx.keys().Get(key))
-	return tx.ownStream(key)
+	tx.Signal(tx.Keys().Get(key))
+	return ownStream(tx, key)
 }
 
 // entryReply returns an entry as Redis shows it.
-func entryReply(e *value.StreamEntry, r *replyBuilder) resp.Value {
+func entryReply(e *value.StreamEntry, r *exec.Reply) resp.Value {
 	n := idText
 	for _, f := range e.Fields {
 		n += len(f)
 	}
-	r.take(3+len(e.Fields), n)
-	r.tx.Charge(cost.Lookup + len(e.Fields)*cost.Push)
+	r.Take(3+len(e.Fields), n)
+	r.Tx.Charge(cost.Lookup + len(e.Fields)*cost.Push)
 	return resp.List(resp.Str(e.ID.String()), resp.Strs(e.Fields...))
 }
 
@@ -91,7 +79,7 @@ const idText = 2*20 + 1
 
 // entriesBetween returns up to count entries from one ID to another, or all if count is
 // negative.
-func entriesBetween(s *value.Stream, r *replyBuilder, from, to value.StreamID, count int64, back bool) []resp.Value {
+func entriesBetween(s *value.Stream, r *exec.Reply, from, to value.StreamID, count int64, back bool) []resp.Value {
 	found := []resp.Value{}
 	if count == 0 {
 		return found
@@ -105,20 +93,20 @@ func entriesBetween(s *value.Stream, r *replyBuilder, from, to value.StreamID, c
 
 // xadd trims after it has added the entry, which may go at once: MAXLEN 0 leaves the
 // stream empty.
-func xadd(tx *Tx, args [][]byte) resp.Value {
+func xadd(tx *exec.Tx, args [][]byte) resp.Value {
 	opt, fail := parseXAdd(tx, args)
 	if fail.IsError() {
 		return fail
 	}
 	opt.message.identify(tx, opt.fields)
 	last, exists := value.StreamID{}, false
-	switch s, ok, fail := tx.stream(args[1]); {
+	switch s, ok, fail := streamAt(tx, args[1]); {
 	case fail.IsError():
 		return fail
 	case ok:
 		last, exists = s.Last, true
-		if id, again := tx.sentBefore(args[1], s, &opt); again {
-			tx.st.effects.Lossy = true // it counts the duplicate
+		if id, again := sentBefore(tx, args[1], s, &opt); again {
+			tx.Recorder().Lossy = true // it counts the duplicate
 			return resp.Str(id.String())
 		}
 	case opt.existing:
@@ -127,7 +115,7 @@ func xadd(tx *Tx, args [][]byte) resp.Value {
 	if last == value.MaxStreamID {
 		return errStreamFull
 	}
-	id, ok := opt.next(last, uint64(tx.now))
+	id, ok := opt.next(last, uint64(tx.Now))
 	if !ok {
 		return errStreamOrder
 	}
@@ -137,17 +125,17 @@ func xadd(tx *Tx, args [][]byte) resp.Value {
 	for _, f := range opt.fields {
 		fields = append(fields, string(f))
 	}
-	s, _ := change[*value.Stream](tx, args[1], keyspace.Stream)
+	s, _ := exec.Change[*value.Stream](tx, args[1], keyspace.Stream)
 	if !exists {
-		tx.adoptIdmpSettings(s)
+		adoptIdmpSettings(tx, s)
 	}
 	s.Add(id, fields)
 	opt.message.remember(tx, s, id)
-	tx.emitEntry(args[1], s, id, &opt)
-	tx.notify(notify.Stream, "xadd", args[1])
+	propagateEntry(tx, args[1], s, id, &opt)
+	tx.Notify(notify.Stream, "xadd", args[1])
 	if opt.trim.run(tx, s) > 0 {
-		tx.emitTrim(args[1], s, &opt.trim)
-		tx.notify(notify.Stream, "xtrim", args[1])
+		propagateTrim(tx, args[1], s, &opt.trim)
+		tx.Notify(notify.Stream, "xtrim", args[1])
 	}
 	return resp.Str(id.String())
 }
@@ -171,39 +159,39 @@ func (opt *xaddOptions) next(last value.StreamID, now uint64) (value.StreamID, b
 	return id, last.Less(id)
 }
 
-func xlen(tx *Tx, args [][]byte) resp.Value {
-	return tx.lengthAt(args[1], keyspace.Stream)
+func xlen(tx *exec.Tx, args [][]byte) resp.Value {
+	return tx.LengthAt(args[1], keyspace.Stream)
 }
 
-func xtrim(tx *Tx, args [][]byte) resp.Value {
+func xtrim(tx *exec.Tx, args [][]byte) resp.Value {
 	trim, fail := parseXTrim(tx, args)
 	if fail.IsError() {
 		return fail
 	}
-	s, ok, fail := tx.stream(args[1])
+	s, ok, fail := streamAt(tx, args[1])
 	if !ok {
-		return orZero(fail)
+		return exec.OrZero(fail)
 	}
 	if !trim.due(tx, s) {
 		return resp.Int(0)
 	}
-	s, _ = change[*value.Stream](tx, args[1], keyspace.Stream)
+	s, _ = exec.Change[*value.Stream](tx, args[1], keyspace.Stream)
 	n := trim.run(tx, s)
-	tx.emitTrim(args[1], s, &trim)
-	tx.notify(notify.Stream, "xtrim", args[1])
+	propagateTrim(tx, args[1], s, &trim)
+	tx.Notify(notify.Stream, "xtrim", args[1])
 	return resp.Int(n)
 }
 
-func xdel(tx *Tx, args [][]byte) resp.Value {
-	s, ok, fail := tx.stream(args[1])
+func xdel(tx *exec.Tx, args [][]byte) resp.Value {
+	s, ok, fail := streamAt(tx, args[1])
 	if !ok {
-		return orZero(fail)
+		return exec.OrZero(fail)
 	}
 	tx.ChargeEach(args[2:], 3*cost.Lookup)
 	found := false
 	ids := make([]value.StreamID, 0, len(args)-2)
 	for _, arg := range args[2:] {
-		id, ok := tx.parseID(arg, 0)
+		id, ok := parseID(tx, arg, 0)
 		if !ok {
 			return errStreamID
 		}
@@ -213,14 +201,14 @@ func xdel(tx *Tx, args [][]byte) resp.Value {
 	if !found {
 		return resp.Int(0)
 	}
-	s, _ = change[*value.Stream](tx, args[1], keyspace.Stream)
+	s, _ = exec.Change[*value.Stream](tx, args[1], keyspace.Stream)
 	n := int64(0)
 	for _, id := range ids {
 		if s.Remove(id) {
 			n++
 		}
 	}
-	tx.notify(notify.Stream, "xdel", args[1])
+	tx.Notify(notify.Stream, "xdel", args[1])
 	return resp.Int(n)
 }
 
@@ -230,10 +218,10 @@ type setIDOptions struct {
 	added       int64 // -1 for no change
 }
 
-func parseXSetID(tx *Tx, args [][]byte) (opt setIDOptions, fail resp.Value) {
+func parseXSetID(tx *exec.Tx, args [][]byte) (opt setIDOptions, fail resp.Value) {
 	var ok bool
 	opt.added = -1
-	if opt.id, ok = tx.parseID(args[0], 0); !ok {
+	if opt.id, ok = parseID(tx, args[0], 0); !ok {
 		return opt, errStreamID
 	}
 	for rest := args[1:]; len(rest) > 0; rest = rest[2:] {
@@ -245,7 +233,7 @@ func parseXSetID(tx *Tx, args [][]byte) (opt setIDOptions, fail resp.Value) {
 				return opt, errSetIDAdded
 			}
 		case len(rest) > 1 && resp.Is(rest[0], "MAXDELETEDID"):
-			if opt.deleted, ok = tx.parseID(rest[1], 0); !ok {
+			if opt.deleted, ok = parseID(tx, rest[1], 0); !ok {
 				return opt, errStreamID
 			} else if opt.id.Less(opt.deleted) {
 				return opt, errSetIDGiven
@@ -257,12 +245,12 @@ func parseXSetID(tx *Tx, args [][]byte) (opt setIDOptions, fail resp.Value) {
 	return opt, resp.Nil
 }
 
-func xsetid(tx *Tx, args [][]byte) resp.Value {
+func xsetid(tx *exec.Tx, args [][]byte) resp.Value {
 	opt, fail := parseXSetID(tx, args[2:])
 	if fail.IsError() {
 		return fail
 	}
-	s, ok, fail := tx.stream(args[1])
+	s, ok, fail := streamAt(tx, args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -275,9 +263,9 @@ func xsetid(tx *Tx, args [][]byte) resp.Value {
 	case s.Size() > 0 && opt.added >= 0 && opt.added < int64(s.Size()):
 		return errSetIDLength
 	}
-	s = tx.amendStream(args[1])
+	s = amendStream(tx, args[1])
 	if opt.id.Less(s.Last) && tx.Has(level.StreamLag) {
-		tx.unskipAfter(s, opt.id)
+		unskipAfter(tx, s, opt.id)
 	}
 	s.Last = opt.id
 	if opt.added >= 0 {
@@ -286,12 +274,12 @@ func xsetid(tx *Tx, args [][]byte) resp.Value {
 	if opt.deleted != (value.StreamID{}) {
 		s.Deleted = opt.deleted
 	}
-	tx.notify(notify.Stream, "xsetid", args[1])
+	tx.Notify(notify.Stream, "xsetid", args[1])
 	return resp.OK
 }
 
 // xrange also runs XREVRANGE, which has the ends in reverse order.
-func xrange(tx *Tx, args [][]byte) resp.Value {
+func xrange(tx *exec.Tx, args [][]byte) resp.Value {
 	back := len(args[0]) > len("XRANGE")
 	first, last := args[2], args[3]
 	if back {
@@ -316,13 +304,13 @@ func xrange(tx *Tx, args [][]byte) resp.Value {
 		}
 		count = max(n, 0)
 	}
-	s, ok, fail := tx.stream(args[1])
+	s, ok, fail := streamAt(tx, args[1])
 	switch {
 	case !ok:
-		return orEmpty(fail)
+		return exec.OrEmpty(fail)
 	case count == 0:
 		return resp.Value{Kind: resp.NullArray}
 	}
-	room := tx.newReply(1)
+	room := tx.NewReply(1)
 	return resp.List(entriesBetween(s, &room, from, to, count, back)...)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -47,7 +48,7 @@ func (t *trimming) excess(s *value.Stream) int {
 }
 
 // due reports whether there is an entry of s to remove.
-func (t *trimming) due(tx *Tx, s *value.Stream) bool {
+func (t *trimming) due(tx *exec.Tx, s *value.Stream) bool {
 	if t.heeds() {
 		return len(t.deletable(tx, s, 1)) > 0
 	}
@@ -58,7 +59,7 @@ func (t *trimming) due(tx *Tx, s *value.Stream) bool {
 }
 
 // run trims s and returns the number of removed entries, at most the limit.
-func (t *trimming) run(tx *Tx, s *value.Stream) int64 {
+func (t *trimming) run(tx *exec.Tx, s *value.Stream) int64 {
 	if t.heeds() {
 		return t.runRefs(tx, s)
 	}
@@ -85,7 +86,7 @@ func (t *trimming) run(tx *Tx, s *value.Stream) int64 {
 
 // runUnread is run for a stream that may be cold. It charges by the number of entries alone, so that it
 // need not read them.
-func (t *trimming) runUnread(tx *Tx, s *value.Stream) int64 {
+func (t *trimming) runUnread(tx *exec.Tx, s *value.Stream) int64 {
 	n := max(int64(s.Size())-t.maxLen, 0)
 	if t.by == trimMinID {
 		n = int64(s.CountAhead(t.minID))
@@ -102,11 +103,11 @@ func (t *trimming) runUnread(tx *Tx, s *value.Stream) int64 {
 
 // byNodes reports whether to remove whole nodes only. That is what ~ means in Redis;
 // below level 3 it means the same as =.
-func (t *trimming) byNodes(tx *Tx) bool { return t.approx && tx.Has(level.ApproximateTrim) }
+func (t *trimming) byNodes(tx *exec.Tx) bool { return t.approx && tx.Has(level.ApproximateTrim) }
 
 // freed returns the size of the first node of s if it may be removed after gone entries,
 // else 0. Own says that s may be changed.
-func (t *trimming) freed(tx *Tx, s *value.Stream, own bool, gone int64) int {
+func (t *trimming) freed(tx *exec.Tx, s *value.Stream, own bool, gone int64) int {
 	if s.Size() == 0 || t.by == trimMaxLen && int64(s.Size()) <= t.maxLen {
 		return 0
 	}
@@ -125,7 +126,7 @@ func (t *trimming) freed(tx *Tx, s *value.Stream, own bool, gone int64) int {
 }
 
 // runNodes removes whole nodes and returns the number of entries.
-func (t *trimming) runNodes(tx *Tx, s *value.Stream) (gone int64) {
+func (t *trimming) runNodes(tx *exec.Tx, s *value.Stream) (gone int64) {
 	for {
 		left := t.freed(tx, s, true, gone)
 		if left == 0 {
@@ -144,7 +145,7 @@ func (t *trimming) runNodes(tx *Tx, s *value.Stream) (gone int64) {
 
 // cutStream removes the first n entries, at most those of the first chunk, and charges for
 // it.
-func cutStream(tx *Tx, s *value.Stream, n int) {
+func cutStream(tx *exec.Tx, s *value.Stream, n int) {
 	for _, e := range s.Front()[:n] {
 		tx.Charge(cost.Element + len(e.Fields)/4)
 	}
@@ -160,7 +161,7 @@ type trimParser struct {
 
 // option parses an option at the start of args and returns how many arguments it has, 0 if
 // args starts with something else.
-func (p *trimParser) option(tx *Tx, args [][]byte) (n int, fail resp.Value) {
+func (p *trimParser) option(tx *exec.Tx, args [][]byte) (n int, fail resp.Value) {
 	var ok bool
 	switch {
 	case p.newer && p.refs.parse(args[0]):
@@ -180,7 +181,7 @@ func (p *trimParser) option(tx *Tx, args [][]byte) (n int, fail resp.Value) {
 	return 0, resp.Nil
 }
 
-func (p *trimParser) strategy(tx *Tx, args [][]byte) (n int, fail resp.Value) {
+func (p *trimParser) strategy(tx *exec.Tx, args [][]byte) (n int, fail resp.Value) {
 	if p.by != trimNone {
 		return 0, errTrimTwice
 	}
@@ -199,7 +200,7 @@ func (p *trimParser) strategy(tx *Tx, args [][]byte) (n int, fail resp.Value) {
 		return at + 1, resp.Nil
 	}
 	p.by = trimMinID
-	if p.minID, ok = tx.parseID(args[at], 0); !ok {
+	if p.minID, ok = parseID(tx, args[at], 0); !ok {
 		return 0, errStreamID
 	}
 	return at + 1, resp.Nil
@@ -226,8 +227,8 @@ func (p *trimParser) done(wanted bool) (trimming, resp.Value) {
 }
 
 // parseXTrim parses: XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED].
-func parseXTrim(tx *Tx, args [][]byte) (trimming, resp.Value) {
-	p := trimParser{newer: tx.Has(level.StreamReferences), obeys: tx.noExpiry}
+func parseXTrim(tx *exec.Tx, args [][]byte) (trimming, resp.Value) {
+	p := trimParser{newer: tx.Has(level.StreamReferences), obeys: tx.NoExpiry}
 	for rest := args[2:]; len(rest) > 0; {
 		n, fail := p.option(tx, rest)
 		switch {
@@ -254,8 +255,8 @@ type xaddOptions struct {
 
 // parseXAdd parses: XADD key [NOMKSTREAM] [IDMP producer-id idempotent-id |
 // IDMPAUTO producer-id] [trimming] id field value ... Below level 3 there is no IDMP.
-func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
-	p := trimParser{newer: tx.Has(level.StreamReferences), obeys: tx.noExpiry}
+func parseXAdd(tx *exec.Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
+	p := trimParser{newer: tx.Has(level.StreamReferences), obeys: tx.NoExpiry}
 	rest := args[2:]
 	for len(rest) > 0 && string(rest[0]) != "*" {
 		n, fail := p.option(tx, rest)
@@ -279,7 +280,7 @@ func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
 		if fail := opt.parseID(tx, rest[0]); fail.IsError() {
 			return opt, fail
 		}
-		if opt.message.producer != nil && !opt.auto && !tx.noExpiry {
+		if opt.message.producer != nil && !opt.auto && !tx.NoExpiry {
 			return opt, errIdmpEntryID
 		}
 	}
@@ -296,7 +297,7 @@ func parseXAdd(tx *Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
 	return opt, resp.Nil
 }
 
-func (opt *xaddOptions) parseID(tx *Tx, arg []byte) resp.Value {
+func (opt *xaddOptions) parseID(tx *exec.Tx, arg []byte) resp.Value {
 	var ok bool
 	if opt.auto = string(arg) == "*"; opt.auto {
 		return resp.Nil
@@ -305,11 +306,11 @@ func (opt *xaddOptions) parseID(tx *Tx, arg []byte) resp.Value {
 		return resp.Nil
 	}
 	if ms, open := bytes.CutSuffix(arg, []byte("-*")); open && tx.Has(level.StreamArguments) && len(arg) <= maxIDText && !bytes.Contains(ms, []byte("-")) {
-		if opt.id, opt.autoSeq = tx.parseID(ms, 0); opt.autoSeq {
+		if opt.id, opt.autoSeq = parseID(tx, ms, 0); opt.autoSeq {
 			return resp.Nil
 		}
 	}
-	if opt.id, ok = tx.parseID(arg, 0); !ok {
+	if opt.id, ok = parseID(tx, arg, 0); !ok {
 		return errStreamID
 	}
 	return resp.Nil
@@ -320,7 +321,7 @@ const maxIDText = 127
 
 // parseID reads ms-seq, or ms alone with the given seq. From level 4 on both numbers may be
 // written as loosely as a cursor, as in Redis.
-func (tx *Tx) parseID(arg []byte, seq uint64) (id value.StreamID, ok bool) {
+func parseID(tx *exec.Tx, arg []byte, seq uint64) (id value.StreamID, ok bool) {
 	if id, ok = value.ParseStreamID(arg, seq); ok || !tx.Has(level.StreamArguments) || len(arg) > maxIDText {
 		return id, ok
 	}
@@ -334,7 +335,7 @@ func (tx *Tx) parseID(arg []byte, seq uint64) (id value.StreamID, ok bool) {
 
 // parseIDEnd reads an end of a range of XRANGE. An ID without a sequence number means its
 // first ID, or the last one.
-func parseIDEnd(tx *Tx, arg []byte, last bool) (id value.StreamID, fail resp.Value) {
+func parseIDEnd(tx *exec.Tx, arg []byte, last bool) (id value.StreamID, fail resp.Value) {
 	seq, otherwise, step := uint64(0), errStreamStart, value.StreamID.Next
 	if last {
 		seq, otherwise, step = math.MaxUint64, errStreamEnd, value.StreamID.Before
@@ -346,13 +347,13 @@ func parseIDEnd(tx *Tx, arg []byte, last bool) (id value.StreamID, fail resp.Val
 	case string(arg) == "+":
 		return value.MaxStreamID, resp.Nil
 	case len(arg) > 1 && arg[0] == '(':
-		if id, ok = tx.parseID(arg[1:], seq); ok {
+		if id, ok = parseID(tx, arg[1:], seq); ok {
 			if id, ok = step(id); !ok {
 				return id, otherwise
 			}
 		}
 	default:
-		id, ok = tx.parseID(arg, seq)
+		id, ok = parseID(tx, arg, seq)
 	}
 	if !ok {
 		return id, errStreamID

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -23,8 +24,8 @@ func idOf(id rdb.ID) value.StreamID { return value.StreamID{Ms: id.Ms, Seq: id.S
 
 // describeStream converts a stream for DUMP. Below level 4 it keeps to the format of Redis 7.0,
 // even in a read, so that the cluster can restore its own payloads.
-func (tx *Tx) describeStream(s *value.Stream) *rdb.Stream {
-	d := tx.describeStreamState(s)
+func describeStream(tx *exec.Tx, s *value.Stream) *rdb.Stream {
+	d := describeStreamState(tx, s)
 	s.Each(value.StreamID{}, value.MaxStreamID, false, func(e *value.StreamEntry) bool {
 		d.Entries = append(d.Entries, rdb.Entry{ID: rdbID(e.ID), Fields: e.Fields})
 		return true
@@ -33,14 +34,14 @@ func (tx *Tx) describeStream(s *value.Stream) *rdb.Stream {
 }
 
 // describeStreamState is describeStream without the entries.
-func (tx *Tx) describeStreamState(s *value.Stream) *rdb.Stream {
+func describeStreamState(tx *exec.Tx, s *value.Stream) *rdb.Stream {
 	d := &rdb.Stream{Last: rdbID(s.Last), MaxDeleted: rdbID(s.Deleted), Added: s.Added}
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
 		d.Groups = append(d.Groups, describeGroup(name, g))
 		return true
 	})
 	if tx.Has(level.StreamDumps) {
-		d.IDMP = tx.describeIDMP(&s.Producers)
+		d.IDMP = describeIDMP(tx, &s.Producers)
 		return d
 	}
 	d.Downgrade()
@@ -77,16 +78,16 @@ func describeGroup(name value.Name, g *value.Group) rdb.Group {
 
 // describeIDMP returns nothing if RESTORE would give the stream the same state anyway. Its payload
 // then needs no new format.
-func (tx *Tx) describeIDMP(p *value.Producers) rdb.IDMP {
+func describeIDMP(tx *exec.Tx, p *value.Producers) rdb.IDMP {
 	d := rdb.IDMP{Duration: value.SentDuration, MaxSize: value.SentMaxSize, Added: p.Added, Duplicates: p.Duplicates}
 	if p.Has() {
 		d.Duration, d.MaxSize = uint64(p.Duration), uint64(p.MaxSize)
 	}
-	p.Each(tx.now, func(by, id value.Name, entry value.StreamID) {
+	p.Each(tx.Now, func(by, id value.Name, entry value.StreamID) {
 		d.Messages = append(d.Messages, rdb.Message{Producer: string(by), ID: string(id), Entry: rdbID(entry)})
 	})
 	var fresh value.Stream
-	if tx.adoptIdmpSettings(&fresh); !d.Used() && !fresh.Producers.Has() {
+	if adoptIdmpSettings(tx, &fresh); !d.Used() && !fresh.Producers.Has() {
 		return rdb.IDMP{}
 	}
 	return d
@@ -105,26 +106,26 @@ func streamSteps(d *rdb.Stream) int {
 	return steps
 }
 
-func (tx *Tx) buildStream(d *rdb.Stream) (*keyspace.Object, resp.Value) {
+func buildStream(tx *exec.Tx, d *rdb.Stream) (*keyspace.Object, resp.Value) {
 	if !validStream(d) {
 		return nil, errDumpFormat
 	}
-	s := value.NewStream(tx.st.keys.Epoch())
+	s := value.NewStream(tx.Epoch())
 	for _, e := range d.Entries {
 		s.Put(value.StreamEntry{ID: idOf(e.ID), Fields: e.Fields})
 	}
 	s.Last, s.Deleted, s.Added = idOf(d.Last), idOf(d.MaxDeleted), d.Added
 	if d.IDMP.Duration == 0 {
-		tx.adoptIdmpSettings(s)
+		adoptIdmpSettings(tx, s)
 	}
-	tx.addStreamState(s, d)
+	addStreamState(tx, s, d)
 	return keyspace.New(keyspace.Stream, s), resp.Nil
 }
 
 // mergeStream is RESTORE with MERGE, which lets an import complete a stream that is too large for
 // one payload. No Redis command sets a consumer's times or makes a deleted entry pending.
-func (tx *Tx) mergeStream(key, payload []byte) resp.Value {
-	v, fail := tx.parseDump(payload)
+func mergeStream(tx *exec.Tx, key, payload []byte) resp.Value {
+	v, fail := parseDump(tx, payload)
 	switch {
 	case fail.IsError():
 		return fail
@@ -133,15 +134,15 @@ func (tx *Tx) mergeStream(key, payload []byte) resp.Value {
 	case !validStream(v.Stream):
 		return errDumpFormat
 	}
-	switch _, ok, fail := tx.stream(key); {
+	switch _, ok, fail := streamAt(tx, key); {
 	case fail.IsError():
 		return fail
 	case !ok:
 		return errs.NoSuchKey
 	}
-	s, _ := change[*value.Stream](tx, key, keyspace.Stream)
-	tx.addStreamState(s, v.Stream)
-	tx.notify(notify.Generic, "restore", key)
+	s, _ := exec.Change[*value.Stream](tx, key, keyspace.Stream)
+	addStreamState(tx, s, v.Stream)
+	tx.Notify(notify.Generic, "restore", key)
 	return resp.OK
 }
 
@@ -167,7 +168,7 @@ func validStream(d *rdb.Stream) bool {
 }
 
 // addStreamState gives s the groups and the IDMP state of a valid description, on top of its own.
-func (tx *Tx) addStreamState(s *value.Stream, d *rdb.Stream) {
+func addStreamState(tx *exec.Tx, s *value.Stream, d *rdb.Stream) {
 	for i := range d.Groups {
 		addGroup(s, &d.Groups[i])
 	}
@@ -178,8 +179,8 @@ func (tx *Tx) addStreamState(s *value.Stream, d *rdb.Stream) {
 	p.Configure(int64(m.Duration), int(m.MaxSize))
 	p.Added, p.Duplicates = m.Added, m.Duplicates
 	for _, sent := range m.Messages {
-		if expired := tx.now - p.Duration*1000; expired < 0 || sent.Entry.Ms > uint64(expired) {
-			p.Record(s, value.Name(sent.Producer), value.Name(sent.ID), idOf(sent.Entry), tx.now)
+		if expired := tx.Now - p.Duration*1000; expired < 0 || sent.Entry.Ms > uint64(expired) {
+			p.Record(s, value.Name(sent.Producer), value.Name(sent.ID), idOf(sent.Entry), tx.Now)
 		}
 	}
 }

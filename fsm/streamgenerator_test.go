@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -41,7 +42,7 @@ func init() {
 }
 
 // groupCommand draws a command on few streams, mostly one that makes sense.
-func (g *generator) groupCommand(now int64) (*Command, [][]byte) {
+func (g *generator) groupCommand(now int64) (*exec.Command, [][]byte) {
 	for {
 		c := commands[g.IntN(len(commands))]
 		switch {
@@ -95,7 +96,7 @@ func TestRandomGroups(t *testing.T) {
 			}
 		}
 		for key := range 4 {
-			s, ok, _ := a.st.newTx(false).stream([]byte("stream:" + num.Format(int64(key))))
+			s, ok, _ := streamAt(a.st.store.NewTx(false), []byte("stream:"+num.Format(int64(key))))
 			if ok && s.Group([]byte("g")) != nil {
 				most = max(most, s.Group([]byte("g")).Pending.Len())
 			}

@@ -156,7 +156,7 @@ func TestStreamEncoding(t *testing.T) {
 		applied(t, st, 1000, commands...)
 		var b bytes.Buffer
 		e := value.NewEncoder(&b)
-		st.keys.DBs[2].Get([]byte("s")).Value().(*value.Stream).Encode(e)
+		st.store.Keys.DBs[2].Get([]byte("s")).Value().(*value.Stream).Encode(e)
 		if err := e.Flush(); err != nil {
 			t.Fatal(err)
 		}

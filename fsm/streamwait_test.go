@@ -29,7 +29,7 @@ func TestStreamWaits(t *testing.T) {
 			if fail.IsError() {
 				t.Errorf("%s: %s", line, fail.Str)
 			}
-			got = fmt.Sprintf("%d %s %d %s %d %v", w.Kind, w.Keys, w.Timeout, w.Group, w.Count, w.after)
+			got = fmt.Sprintf("%d %s %d %s %d %v", w.Kind, w.Keys, w.Timeout, w.Group, w.Count, w.After)
 		}
 		if got != want {
 			t.Errorf("%s: %s, want %s", line, got, want)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -13,33 +14,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// Long strings are changed in parts, see Tx.patch.
-var stringCode = code{
-	"GET":         get,
-	"SET":         set,
-	"SETNX":       setNX,
-	"SETEX":       setEX,
-	"PSETEX":      setEX,
-	"GETSET":      getSet,
-	"GETDEL":      getDel,
-	"GETEX":       getEX,
-	"MGET":        mget,
-	"MSET":        mset,
-	"MSETNX":      msetNX,
-	"MSETEX":      msetEX,
-	"APPEND":      appendString,
-	"STRLEN":      strlen,
-	"GETRANGE":    getRange,
-	"SUBSTR":      getRange,
-	"LCS":         lcs,
-	"SETRANGE":    setRange,
-	"INCR":        incr,
-	"INCRBY":      incrBy,
-	"INCRBYFLOAT": incrByFloat,
-	"DECR":        decr,
-	"DECRBY":      decrBy,
-}
 
 var (
 	errOffset    = resp.Err("ERR offset is out of range")
@@ -64,21 +38,21 @@ func replySize(o *keyspace.Object) (values, bytes int) {
 	return 1, o.TextLen()
 }
 
-// shown returns what a Redis client gets for o with GET.
-func (tx *Tx) shown(o *keyspace.Object) resp.Value {
+// getReply returns what a Redis client gets for o with GET.
+func getReply(tx *exec.Tx, o *keyspace.Object) resp.Value {
 	if o != nil && o.Kind == keyspace.String {
 		n := o.TextLen()
 		tx.ChargeReply(1, n)
 		tx.HoldBriefly(n)
 		t := o.Text()
-		return resp.Str(tx.flat(t, 0, t.Len()))
+		return resp.Str(flatText(tx, t, 0, t.Len()))
 	}
 	tx.ChargeReply(replySize(o))
-	return tx.answer(o)
+	return valueReply(tx, o)
 }
 
-// answer is shown for a reply that the caller has charged for.
-func (tx *Tx) answer(o *keyspace.Object) resp.Value {
+// valueReply is shown for a reply that the caller has charged for.
+func valueReply(tx *exec.Tx, o *keyspace.Object) resp.Value {
 	switch {
 	case o == nil:
 		return resp.Nil
@@ -86,20 +60,20 @@ func (tx *Tx) answer(o *keyspace.Object) resp.Value {
 		return o.Value().(resp.Value)
 	case keyspace.IsString(o):
 		t := o.Text()
-		return resp.Str(tx.flat(t, 0, t.Len()))
+		return resp.Str(flatText(tx, t, 0, t.Len()))
 	}
 	return errs.WrongType
 }
 
-func get(tx *Tx, args [][]byte) resp.Value { return tx.shown(tx.get(args[1])) }
+func get(tx *exec.Tx, args [][]byte) resp.Value { return getReply(tx, tx.Get(args[1])) }
 
-// several returns the values of several keys as f shows them.
-func (tx *Tx) several(keys [][]byte, f func(*keyspace.Object) resp.Value) resp.Value {
+// multiGet returns the values of several keys as f shows them.
+func multiGet(tx *exec.Tx, keys [][]byte, f func(*keyspace.Object) resp.Value) resp.Value {
 	tx.Charge(cost.Times(len(keys), cost.Lookup))
 	objects := make([]*keyspace.Object, len(keys))
 	values, bytes := 0, 0
 	for i, key := range keys {
-		objects[i] = tx.get(key)
+		objects[i] = tx.Get(key)
 		n, size := replySize(objects[i])
 		values, bytes = values+n, bytes+size
 	}
@@ -112,9 +86,9 @@ func (tx *Tx) several(keys [][]byte, f func(*keyspace.Object) resp.Value) resp.V
 	return resp.List(list...)
 }
 
-func mget(tx *Tx, args [][]byte) resp.Value {
-	return tx.several(args[1:], func(o *keyspace.Object) resp.Value {
-		if v := tx.answer(o); !v.IsError() {
+func mget(tx *exec.Tx, args [][]byte) resp.Value {
+	return multiGet(tx, args[1:], func(o *keyspace.Object) resp.Value {
+		if v := valueReply(tx, o); !v.IsError() {
 			return v
 		}
 		return resp.Nil
@@ -122,15 +96,15 @@ func mget(tx *Tx, args [][]byte) resp.Value {
 }
 
 // putString stores an argument at a key.
-func (tx *Tx) putString(key, value []byte, expireAt int64) {
+func putString(tx *exec.Tx, key, value []byte, expireAt int64) {
 	tx.Charge(cost.Insert + cost.Made(len(value)))
-	tx.put(key, &keyspace.Object{Str: tx.keep(value), Due: keyspace.DueAt(expireAt, "")})
+	tx.Put(key, &keyspace.Object{Str: tx.Keep(value), Due: keyspace.DueAt(expireAt, "")})
 }
 
 // setWords are the options of SET that take no time. Those from level 3 on come last.
 var setWords = append([]string{"NX", "XX", "GET", "KEEPTTL"}, conditions...)
 
-func set(tx *Tx, args [][]byte) resp.Value {
+func set(tx *exec.Tx, args [][]byte) resp.Value {
 	words := setWords
 	if !tx.Has(level.NewerStrings) {
 		words = words[:len(words)-len(conditions)]
@@ -143,11 +117,11 @@ func set(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	old := tx.get(args[1])
+	old := tx.Get(args[1])
 	reply := resp.OK
 	if opt.has("GET") {
-		tx.missing(args[1])
-		if reply = tx.shown(old); reply.IsError() {
+		tx.Missing(args[1])
+		if reply = getReply(tx, old); reply.IsError() {
 			return reply
 		}
 	}
@@ -164,33 +138,33 @@ func set(tx *Tx, args [][]byte) resp.Value {
 		return resp.Nil
 	}
 	expires := at != 0
-	if expires && at <= tx.expiredBy() && tx.Has(level.PastDeadlines) {
+	if expires && at <= tx.ExpiredBy() && tx.Has(level.PastDeadlines) {
 		if old != nil {
-			tx.removeIf(args[1], old, condition{})
+			removeIf(tx, args[1], old, condition{})
 		}
 		return reply
 	}
 	if opt.has("KEEPTTL") && old != nil {
 		at = old.ExpireAt()
 	}
-	tx.putString(args[1], args[2], at)
-	tx.notify(notify.String, "set", args[1])
+	putString(tx, args[1], args[2], at)
+	tx.Notify(notify.String, "set", args[1])
 	if expires {
-		tx.notify(notify.Generic, "expire", args[1])
+		tx.Notify(notify.Generic, "expire", args[1])
 	}
 	return reply
 }
 
-func setNX(tx *Tx, args [][]byte) resp.Value {
-	if tx.get(args[1]) != nil {
+func setNX(tx *exec.Tx, args [][]byte) resp.Value {
+	if tx.Get(args[1]) != nil {
 		return resp.Int(0)
 	}
-	tx.putString(args[1], args[2], 0)
-	tx.notify(notify.String, "set", args[1])
+	putString(tx, args[1], args[2], 0)
+	tx.Notify(notify.String, "set", args[1])
 	return resp.Int(1)
 }
 
-func setEX(tx *Tx, args [][]byte) resp.Value {
+func setEX(tx *exec.Tx, args [][]byte) resp.Value {
 	name := strings.ToLower(string(args[0]))
 	option := "EX"
 	if name == "psetex" {
@@ -200,40 +174,40 @@ func setEX(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.putString(args[1], args[3], at)
-	tx.notify(notify.String, "set", args[1])
-	tx.notify(notify.Generic, "expire", args[1])
+	putString(tx, args[1], args[3], at)
+	tx.Notify(notify.String, "set", args[1])
+	tx.Notify(notify.Generic, "expire", args[1])
 	return resp.OK
 }
 
-func getSet(tx *Tx, args [][]byte) resp.Value {
-	tx.missing(args[1])
-	old := tx.shown(tx.get(args[1]))
+func getSet(tx *exec.Tx, args [][]byte) resp.Value {
+	tx.Missing(args[1])
+	old := getReply(tx, tx.Get(args[1]))
 	if old.IsError() {
 		return old
 	}
-	tx.putString(args[1], args[2], 0)
-	tx.notify(notify.String, "set", args[1])
+	putString(tx, args[1], args[2], 0)
+	tx.Notify(notify.String, "set", args[1])
 	return old
 }
 
-func getDel(tx *Tx, args [][]byte) resp.Value {
-	tx.missing(args[1])
-	old := tx.shown(tx.get(args[1]))
-	if !old.IsError() && tx.remove(args[1]) {
-		tx.notifyDeleted(args[1])
+func getDel(tx *exec.Tx, args [][]byte) resp.Value {
+	tx.Missing(args[1])
+	old := getReply(tx, tx.Get(args[1]))
+	if !old.IsError() && tx.Remove(args[1]) {
+		tx.NotifyDeleted(args[1])
 	}
 	return old
 }
 
-func getEX(tx *Tx, args [][]byte) resp.Value {
+func getEX(tx *exec.Tx, args [][]byte) resp.Value {
 	opt, ok := parseSetOptions(args[2:], "PERSIST")
 	if !ok {
 		return errs.Syntax
 	}
-	tx.missing(args[1])
-	o := tx.get(args[1])
-	reply := tx.shown(o)
+	tx.Missing(args[1])
+	o := tx.Get(args[1])
+	reply := getReply(tx, o)
 	if o == nil || reply.IsError() {
 		return reply // without checking the time, as in Redis
 	}
@@ -241,20 +215,20 @@ func getEX(tx *Tx, args [][]byte) resp.Value {
 	switch {
 	case fail.IsError():
 		return fail
-	case at != 0 && at <= tx.expiredBy():
-		tx.remove(args[1])
-		tx.notifyDeleted(args[1])
+	case at != 0 && at <= tx.ExpiredBy():
+		tx.Remove(args[1])
+		tx.NotifyDeleted(args[1])
 	case at != 0:
-		tx.expire(args[1], at)
-		tx.notify(notify.Generic, "expire", args[1])
+		tx.Expire(args[1], at)
+		tx.Notify(notify.Generic, "expire", args[1])
 	case opt.has("PERSIST") && o.ExpireAt() != 0:
-		tx.expire(args[1], 0)
-		tx.notify(notify.Generic, "persist", args[1])
+		tx.Expire(args[1], 0)
+		tx.Notify(notify.Generic, "persist", args[1])
 	}
 	return reply
 }
 
-func mset(tx *Tx, args [][]byte) resp.Value {
+func mset(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args)%2 == 0 {
 		return errs.Arity("mset")
 	}
@@ -264,19 +238,19 @@ func mset(tx *Tx, args [][]byte) resp.Value {
 	}
 	tx.Charge(cost.Times(len(args)/2, cost.Insert) + cost.Made(bytes))
 	for i := 1; i < len(args); i += 2 {
-		tx.put(args[i], &keyspace.Object{Str: tx.keep(args[i+1])})
-		tx.notify(notify.String, "set", args[i])
+		tx.Put(args[i], &keyspace.Object{Str: tx.Keep(args[i+1])})
+		tx.Notify(notify.String, "set", args[i])
 	}
 	return resp.OK
 }
 
-func msetNX(tx *Tx, args [][]byte) resp.Value {
+func msetNX(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args)%2 == 0 {
 		return errs.Arity("msetnx")
 	}
 	tx.Charge(cost.Times(len(args)/2, cost.Lookup))
 	for i := 1; i < len(args); i += 2 {
-		if tx.get(args[i]) != nil {
+		if tx.Get(args[i]) != nil {
 			return resp.Int(0)
 		}
 	}
@@ -285,7 +259,7 @@ func msetNX(tx *Tx, args [][]byte) resp.Value {
 }
 
 // msetEX takes the number of keys, each key with its value, and options for all of them.
-func msetEX(tx *Tx, args [][]byte) resp.Value {
+func msetEX(tx *exec.Tx, args [][]byte) resp.Value {
 	n, ok := num.Parse(args[1])
 	switch {
 	case !ok || n < 1 || n > math.MaxInt32:
@@ -294,7 +268,7 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 		return errMsetPairs
 	}
 	pairs, rest := args[2:2+2*n], args[2+2*n:]
-	opt, ok := parseSetOptions(tx.withoutRepeats(rest), "NX", "XX", "KEEPTTL")
+	opt, ok := parseSetOptions(withoutRepeats(tx, rest), "NX", "XX", "KEEPTTL")
 	if !ok {
 		return errs.Syntax
 	}
@@ -304,30 +278,30 @@ func msetEX(tx *Tx, args [][]byte) resp.Value {
 	}
 	tx.Charge(cost.Times(len(pairs)/2, cost.Lookup))
 	for i := 0; i < len(pairs) && (opt.has("NX") || opt.has("XX")); i += 2 {
-		if there := tx.get(pairs[i]) != nil; there == opt.has("NX") {
+		if there := tx.Get(pairs[i]) != nil; there == opt.has("NX") {
 			return resp.Int(0)
 		}
 	}
 	for i := 0; i < len(pairs); i += 2 {
 		until := at
 		if opt.has("KEEPTTL") {
-			if old := tx.get(pairs[i]); old != nil {
+			if old := tx.Get(pairs[i]); old != nil {
 				until = old.ExpireAt()
 			}
-		} else if at != 0 && at <= tx.expiredBy() && tx.Has(level.PastDeadlines) {
-			tx.get(pairs[i]) // a key that is named twice expires in between
+		} else if at != 0 && at <= tx.ExpiredBy() && tx.Has(level.PastDeadlines) {
+			tx.Get(pairs[i]) // a key that is named twice expires in between
 		}
-		tx.putString(pairs[i], pairs[i+1], until)
+		putString(tx, pairs[i], pairs[i+1], until)
 		if at != 0 {
-			tx.notify(notify.Generic, "expire", pairs[i])
+			tx.Notify(notify.Generic, "expire", pairs[i])
 		}
-		tx.notify(notify.String, "set", pairs[i])
+		tx.Notify(notify.String, "set", pairs[i])
 	}
 	return resp.Int(1)
 }
 
-func appendString(tx *Tx, args [][]byte) resp.Value {
-	o := tx.get(args[1])
+func appendString(tx *exec.Tx, args [][]byte) resp.Value {
+	o := tx.Get(args[1])
 	if !keyspace.IsString(o) {
 		return errs.WrongType
 	}
@@ -335,20 +309,20 @@ func appendString(tx *Tx, args [][]byte) resp.Value {
 	if o != nil && size+len(args[2]) > maxString {
 		return errTooLong
 	}
-	size = tx.patch(args[1], o, size, args[2])
-	tx.notify(notify.String, "append", args[1])
+	size = patchText(tx, args[1], o, size, args[2])
+	tx.Notify(notify.String, "append", args[1])
 	return resp.Int(int64(size))
 }
 
-func strlen(tx *Tx, args [][]byte) resp.Value {
-	o := tx.get(args[1])
+func strlen(tx *exec.Tx, args [][]byte) resp.Value {
+	o := tx.Get(args[1])
 	if !keyspace.IsString(o) {
 		return errs.WrongType
 	}
 	return resp.Int(int64(o.TextLen()))
 }
 
-func getRange(tx *Tx, args [][]byte) resp.Value {
+func getRange(tx *exec.Tx, args [][]byte) resp.Value {
 	start, ok1 := num.Parse(args[2])
 	end, ok2 := num.Parse(args[3])
 	if !ok1 || !ok2 {
@@ -360,7 +334,7 @@ func getRange(tx *Tx, args [][]byte) resp.Value {
 	}
 	from, to := span(start, end, t.Len())
 	tx.ChargeReply(1, to-from)
-	return resp.Str(tx.flat(t, from, to))
+	return resp.Str(flatText(tx, t, from, to))
 }
 
 // span converts Redis's inclusive range, where negative ends count from the end, to a
@@ -383,7 +357,7 @@ func span(start, end int64, n int) (from, to int) {
 	return int(start), int(end) + 1
 }
 
-func setRange(tx *Tx, args [][]byte) resp.Value {
+func setRange(tx *exec.Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[2])
 	if !ok {
 		return errs.NotInteger
@@ -391,7 +365,7 @@ func setRange(tx *Tx, args [][]byte) resp.Value {
 	if offset < 0 {
 		return errOffset
 	}
-	o := tx.get(args[1])
+	o := tx.Get(args[1])
 	if !keyspace.IsString(o) {
 		return errs.WrongType
 	}
@@ -402,7 +376,7 @@ func setRange(tx *Tx, args [][]byte) resp.Value {
 	if offset > int64(maxString) || int(offset)+len(patch) > maxString {
 		return errTooLong
 	}
-	size := tx.patch(args[1], o, int(offset), patch)
-	tx.notify(notify.String, "setrange", args[1])
+	size := patchText(tx, args[1], o, int(offset), patch)
+	tx.Notify(notify.String, "setrange", args[1])
 	return resp.Int(int64(size))
 }

@@ -105,7 +105,7 @@ func intset(n int) []byte {
 func TestStringsCost(t *testing.T) {
 	m := newMachine(t).leastWorkLimit()
 	fillCostly(m)
-	odd := encodedObject(m.st.keys.DBs[0].Get([]byte("odd")))
+	odd := encodedObject(m.st.store.Keys.DBs[0].Get([]byte("odd")))
 	for what, words := range costly() {
 		var v resp.Value
 		if n := taken(func() { v = m.big(words...) }); v.Str != limits.ErrWorkLimit(cost.Limit).Str || n > 300<<20 { // what has written is run twice
@@ -121,7 +121,7 @@ func TestStringsCost(t *testing.T) {
 			t.Errorf("%s: %.80v", what, v.Str)
 		}
 	}
-	if m.st.keys.DBs[0].Get([]byte("to")) != nil || encodedObject(m.st.keys.DBs[0].Get([]byte("odd"))) != odd {
+	if m.st.store.Keys.DBs[0].Get([]byte("to")) != nil || encodedObject(m.st.store.Keys.DBs[0].Get([]byte("odd"))) != odd {
 		t.Error("a command that was ended had an effect")
 	}
 	if !random.Long {
@@ -159,14 +159,14 @@ func TestStringCommandsAddUp(t *testing.T) {
 		for _, words := range commands {
 			c, args := Lookup(words[0]), bulks(words...)
 			tx := txOn(m.st, cost.New(cost.Limit))
-			tx.now = 1
+			tx.Now = 1
 			n := 0
-			for tx.run(c, args, nil).Str != limits.ErrWork.Str && n <= most {
+			for runRead(tx, c, args, nil).Str != limits.ErrWork.Str && n <= most {
 				if n++; words[1] == "new" {
-					m.st.keys.Drop(&m.st.keys.DBs[0], "new", m.st.keys.DBs[0].Get([]byte("new")))
+					m.st.store.Keys.Drop(&m.st.store.Keys.DBs[0], "new", m.st.store.Keys.DBs[0].Get([]byte("new")))
 				}
 			}
-			m.st.measure()
+			m.st.store.Measure()
 			if n > most {
 				t.Errorf("%.60q may run more than %d times", words, most)
 			}

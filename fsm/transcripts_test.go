@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -69,7 +70,7 @@ func compare(t *testing.T, f *transcript.File, do player) {
 }
 
 // rowOf finds the row of a step as a node does.
-func rowOf(c transcript.Command) *Command {
+func rowOf(c transcript.Command) *exec.Command {
 	if c.Classic {
 		if row := Lookup(spec.ClassicName(c.Name())); row != nil {
 			return row
@@ -142,7 +143,7 @@ func TestTranscriptsKnowAllCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shown := map[*Command]bool{}
+	shown := map[*exec.Command]bool{}
 	for _, f := range files {
 		_, err := f.Run(nil, func(c transcript.Command) (resp.Value, error) {
 			shown[rowOf(c)] = true

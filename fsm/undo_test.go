@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -17,24 +18,24 @@ import (
 
 // Rows that only tests have: they end the command, and what was written before
 // in its group, in the ways in which that can be.
-var endings = map[string]*Command{
-	"TEST|PANIC":   {Row: &spec.Row{Name: "TEST|PANIC", Arity: -1, Flags: spec.Write}, Run: func(*Tx, [][]byte) resp.Value { panic("a fault") }},
-	"TEST|OVERRUN": {Row: &spec.Row{Name: "TEST|OVERRUN", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value { tx.Charge(settings.DefaultWorkLimit + 1); return resp.OK }},
-	"TEST|REPLY":   {Row: &spec.Row{Name: "TEST|REPLY", Arity: -1, Flags: spec.Write}, Run: func(*Tx, [][]byte) resp.Value { return resp.Str(strings.Repeat("x", limits.MaxReply)) }},
+var endings = map[string]*exec.Command{
+	"TEST|PANIC":   {Row: &spec.Row{Name: "TEST|PANIC", Arity: -1, Flags: spec.Write}, Run: func(*exec.Tx, [][]byte) resp.Value { panic("a fault") }},
+	"TEST|OVERRUN": {Row: &spec.Row{Name: "TEST|OVERRUN", Arity: -1, Flags: spec.Write}, Run: func(tx *exec.Tx, _ [][]byte) resp.Value { tx.Charge(settings.DefaultWorkLimit + 1); return resp.OK }},
+	"TEST|REPLY":   {Row: &spec.Row{Name: "TEST|REPLY", Arity: -1, Flags: spec.Write}, Run: func(*exec.Tx, [][]byte) resp.Value { return resp.Str(strings.Repeat("x", limits.MaxReply)) }},
 	// writes, then is at fault
-	"TEST|HALF": {Row: &spec.Row{Name: "TEST|HALF", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, args [][]byte) resp.Value {
-		tx.put([]byte("half"), &keyspace.Object{Str: "done"})
-		tx.remove([]byte("key:1"))
-		was := *tx.chance
-		table[string(args[1])].Run(tx, args[1:])
-		*tx.chance = was // so that what follows draws as it does without this
+	"TEST|HALF": {Row: &spec.Row{Name: "TEST|HALF", Arity: -1, Flags: spec.Write}, Run: func(tx *exec.Tx, args [][]byte) resp.Value {
+		tx.Put([]byte("half"), &keyspace.Object{Str: "done"})
+		tx.Remove([]byte("key:1"))
+		was := *tx.Rand
+		exec.Table[string(args[1])].Run(tx, args[1:])
+		*tx.Rand = was // so that what follows draws as it does without this
 		panic("a fault in the middle")
 	}},
 }
 
 func init() {
 	for name, c := range endings {
-		table[name] = c
+		exec.Table[name] = c
 	}
 }
 
@@ -210,8 +211,8 @@ func TestFaultAfterASecondWrite(t *testing.T) {
 		first.Add(Lookup(words[0][0]), bulks(words[0]...), nil)
 		g.Add(Lookup(words[0][0]), bulks(words[0]...), nil)
 		g.Add(Lookup("FCALL"), bulks(append([]string{"FCALL", "f", fmt.Sprint(len(words[1]))}, words[1]...)...), nil)
-		r := m.entry(2, Batch{Origin{9, 1}, 1, g.Append(nil, 0)})[0]
-		want.entry(2, Batch{Origin{9, 1}, 1, first.Append(nil, 0)})
+		r := m.entry(2, Batch{exec.Origin{ID: 9, Life: 1}, 1, g.Append(nil, 0)})[0]
+		want.entry(2, Batch{exec.Origin{ID: 9, Life: 1}, 1, first.Append(nil, 0)})
 		if len(r.Replies) != 2 || !r.Replies[1].IsError() {
 			t.Fatalf("%v: got %v", words, r)
 		}
@@ -224,11 +225,11 @@ func TestFaultAfterASecondWrite(t *testing.T) {
 // What an entry has no room for is left out, and has no effect.
 func TestCut(t *testing.T) {
 	m := newMachine(t)
-	spend := &Command{Row: &spec.Row{Name: "TEST|SPEND", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value {
+	spend := &exec.Command{Row: &spec.Row{Name: "TEST|SPEND", Arity: -1, Flags: spec.Write}, Run: func(tx *exec.Tx, _ [][]byte) resp.Value {
 		tx.Charge(enough / 2)
 		return resp.OK
 	}}
-	table["TEST|SPEND"] = spend
+	exec.Table["TEST|SPEND"] = spend
 	var g, late Group
 	for range 3 {
 		g.Add(spend, [][]byte{nil}, nil)
@@ -236,7 +237,7 @@ func TestCut(t *testing.T) {
 	}
 	late.Add(Lookup("INCR"), bulks("", "late"), nil)
 	body := late.Append(g.Append(nil, 0), 0)
-	other := Origin{ID: 8, Life: 1}
+	other := exec.Origin{ID: 8, Life: 1}
 	results := m.entry(1, Batch{testOrigin, 1, body}, Batch{other, 1, late.Append(nil, 0)})
 	if got := len(results[0].Replies); got != 3 {
 		t.Errorf("%d commands were applied, not 3", got)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -174,7 +175,7 @@ func TestQueueCommandsAreInList(t *testing.T) {
 }
 
 func TestRowsNameKnownCategories(t *testing.T) {
-	for _, c := range table {
+	for _, c := range exec.Table {
 		for _, name := range c.Categories {
 			if bare, ok := strings.CutPrefix(name, "@"); !ok || !slices.Contains(acl.Categories, bare) {
 				t.Errorf("%s is in %q, which no rule can name", c.Name, name)

@@ -93,8 +93,8 @@ func TestTombstonesForget(t *testing.T) {
 			t.Error("a key came and went unnoticed")
 		}
 		m.st = restored(t, m.st)
-		if len(m.st.keys.Tombstones.All) > keyspace.MaxTombstones || len(m.st.keys.Tombstones.Last) > keyspace.MaxTombstones {
-			t.Errorf("%d are remembered, %d keys", len(m.st.keys.Tombstones.All), len(m.st.keys.Tombstones.Last))
+		if len(m.st.store.Keys.Tombstones.All) > keyspace.MaxTombstones || len(m.st.store.Keys.Tombstones.Last) > keyspace.MaxTombstones {
+			t.Errorf("%d are remembered, %d keys", len(m.st.store.Keys.Tombstones.All), len(m.st.store.Keys.Tombstones.Last))
 		}
 	}
 }

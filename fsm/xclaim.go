@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -31,16 +32,16 @@ type claiming struct {
 	justID  bool
 	force   bool
 	found   []resp.Value
-	room    replyBuilder
+	room    exec.Reply
 }
 
 // begin looks up the group and the consumer for changing.
-func (c *claiming) begin(tx *Tx, args [][]byte) {
+func (c *claiming) begin(tx *exec.Tx, args [][]byte) {
 	tx.Charge(value.ConsumerLook + cost.Made(len(args[2])+len(args[3])))
-	c.s, c.g = tx.editGroup(args[1], args[2])
+	c.s, c.g = editGroup(tx, args[1], args[2])
 	c.to = value.Name(args[3])
-	tx.see(c.s, c.g, c.to, args[1])
-	c.found, c.room = []resp.Value{}, tx.newReply(3)
+	seeConsumer(tx, c.s, c.g, c.to, args[1])
+	c.found, c.room = []resp.Value{}, tx.NewReply(3)
 }
 
 // claimWork is the steps of checking and claiming an entry.
@@ -50,7 +51,7 @@ const claimWork = 3 * cost.Insert
 // the entry was pending but is deleted from the stream; claim then drops it from the
 // pending entries.
 func (c *claiming) claim(id value.StreamID) (gone bool) {
-	c.room.tx.Charge(claimWork)
+	c.room.Tx.Charge(claimWork)
 	e := c.s.Entry(id)
 	if e == nil {
 		return c.g.Forget(c.s, id)
@@ -70,11 +71,11 @@ func (c *claiming) claim(id value.StreamID) (gone bool) {
 	case !c.justID:
 		d.Again()
 	}
-	c.room.tx.assign(c.s, c.g, id, d)
+	assignEntry(c.room.Tx, c.s, c.g, id, d)
 	to, _ := c.g.EditConsumer(c.s, c.to, c.now)
 	to.Active = c.now
 	if c.justID {
-		c.room.take(1, idText)
+		c.room.Take(1, idText)
 		c.found = append(c.found, resp.Str(id.String()))
 	} else {
 		c.found = append(c.found, entryReply(e, &c.room))
@@ -83,14 +84,14 @@ func (c *claiming) claim(id value.StreamID) (gone bool) {
 }
 
 // parseXClaim parses what follows XCLAIM's consumer: min-idle id ... options.
-func parseXClaim(tx *Tx, args [][]byte, now int64) (c claiming, ids []value.StreamID, last value.StreamID, fail resp.Value) {
+func parseXClaim(tx *exec.Tx, args [][]byte, now int64) (c claiming, ids []value.StreamID, last value.StreamID, fail resp.Value) {
 	var ok bool
 	if c.minIdle, ok = num.Parse(args[0]); !ok {
 		return c, nil, last, errClaimNumber("min-idle-time", "XCLAIM")
 	}
 	rest := args[1:]
 	for ; len(rest) > 0; rest = rest[1:] {
-		id, ok := tx.parseID(rest[0], 0)
+		id, ok := parseID(tx, rest[0], 0)
 		if !ok {
 			break
 		}
@@ -111,7 +112,7 @@ func parseXClaim(tx *Tx, args [][]byte, now int64) (c claiming, ids []value.Stre
 }
 
 // option reads an option of XCLAIM and returns how many arguments it has.
-func (c *claiming) option(tx *Tx, args [][]byte, last *value.StreamID) (n int, fail resp.Value) {
+func (c *claiming) option(tx *exec.Tx, args [][]byte, last *value.StreamID) (n int, fail resp.Value) {
 	more, ok := len(args) > 1, true
 	switch {
 	case resp.Is(args[0], "FORCE"):
@@ -135,7 +136,7 @@ func (c *claiming) option(tx *Tx, args [][]byte, last *value.StreamID) (n int, f
 			return 0, errClaimNumber("RETRYCOUNT option", "XCLAIM")
 		}
 	case more && resp.Is(args[0], "LASTID"):
-		if *last, ok = tx.parseID(args[1], 0); !ok {
+		if *last, ok = parseID(tx, args[1], 0); !ok {
 			return 0, errStreamID
 		}
 	default:
@@ -145,13 +146,13 @@ func (c *claiming) option(tx *Tx, args [][]byte, last *value.StreamID) (n int, f
 }
 
 // xclaim skips IDs that are not pending, unless FORCE makes them so.
-func xclaim(tx *Tx, args [][]byte) resp.Value {
-	tx.missing(args[1])
-	if _, _, fail := tx.pendingAt(args[1], args[2]); fail.IsError() {
+func xclaim(tx *exec.Tx, args [][]byte) resp.Value {
+	tx.Missing(args[1])
+	if _, _, fail := pendingAt(tx, args[1], args[2]); fail.IsError() {
 		return fail
 	}
 	tx.ChargeEach(args[4:], cost.Element)
-	c, ids, last, fail := parseXClaim(tx, args[4:], tx.now)
+	c, ids, last, fail := parseXClaim(tx, args[4:], tx.Now)
 	if fail.IsError() {
 		return fail
 	}
@@ -163,7 +164,7 @@ func xclaim(tx *Tx, args [][]byte) resp.Value {
 		c.claim(id)
 	}
 	if c.at < c.now && len(c.found) > 0 {
-		tx.signalClaimable(args[1])
+		exec.SignalClaimable(tx, args[1])
 	}
 	return resp.List(c.found...)
 }
@@ -177,7 +178,7 @@ type xautoClaimOptions struct {
 }
 
 // parseXAutoClaim parses: min-idle start [COUNT count] [JUSTID].
-func parseXAutoClaim(tx *Tx, args [][]byte) (opt xautoClaimOptions, fail resp.Value) {
+func parseXAutoClaim(tx *exec.Tx, args [][]byte) (opt xautoClaimOptions, fail resp.Value) {
 	var ok bool
 	opt.count = 100
 	if opt.minIdle, ok = num.Parse(args[0]); !ok {
@@ -205,16 +206,16 @@ func parseXAutoClaim(tx *Tx, args [][]byte) (opt xautoClaimOptions, fail resp.Va
 
 // xautoClaim replies with a cursor, the claimed entries, and the IDs of those that were
 // deleted from the stream. The cursor is the next pending ID, or 0-0 when all were seen.
-func xautoClaim(tx *Tx, args [][]byte) resp.Value {
-	tx.missing(args[1])
+func xautoClaim(tx *exec.Tx, args [][]byte) resp.Value {
+	tx.Missing(args[1])
 	opt, fail := parseXAutoClaim(tx, args[4:])
 	if fail.IsError() {
 		return fail
 	}
-	if _, _, fail := tx.pendingAt(args[1], args[2]); fail.IsError() {
+	if _, _, fail := pendingAt(tx, args[1], args[2]); fail.IsError() {
 		return fail
 	}
-	c := claiming{now: tx.now, at: tx.now, minIdle: opt.minIdle, retries: -1, justID: opt.justID}
+	c := claiming{now: tx.Now, at: tx.Now, minIdle: opt.minIdle, retries: -1, justID: opt.justID}
 	c.begin(tx, args)
 	deleted := []resp.Value{}
 	next, left := opt.from, true
@@ -226,7 +227,7 @@ func xautoClaim(tx *Tx, args [][]byte) resp.Value {
 			break
 		}
 		if c.claim(id) {
-			c.room.take(1, idText)
+			c.room.Take(1, idText)
 			deleted = append(deleted, resp.Str(id.String()))
 		}
 		if next, left = id.Next(); !left {

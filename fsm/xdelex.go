@@ -5,19 +5,13 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// referenceCode has the commands that heed what consumer groups have not acknowledged.
-var referenceCode = code{
-	"XDELEX":  xdelex,
-	"XACKDEL": xackdel,
-	"XNACK":   xnack,
-}
 
 // Errors of XDELEX and XACKDEL.
 var (
@@ -97,9 +91,9 @@ func parseXDelEx(args [][]byte) (refs references, ids [][]byte, fail resp.Value)
 	return refs, ids, resp.Nil
 }
 
-func parseIDs(tx *Tx, args [][]byte) (ids []value.StreamID, fail resp.Value) {
+func parseIDs(tx *exec.Tx, args [][]byte) (ids []value.StreamID, fail resp.Value) {
 	for _, arg := range args {
-		id, ok := tx.parseID(arg, 0)
+		id, ok := parseID(tx, arg, 0)
 		if !ok {
 			return nil, errStreamID
 		}
@@ -108,18 +102,18 @@ func parseIDs(tx *Tx, args [][]byte) (ids []value.StreamID, fail resp.Value) {
 	return ids, resp.Nil
 }
 
-func xdelex(tx *Tx, args [][]byte) resp.Value { return deleteEntries(tx, args[1], nil, args[2:]) }
+func xdelex(tx *exec.Tx, args [][]byte) resp.Value { return deleteEntries(tx, args[1], nil, args[2:]) }
 
-func xackdel(tx *Tx, args [][]byte) resp.Value {
-	tx.missing(args[1])
+func xackdel(tx *exec.Tx, args [][]byte) resp.Value {
+	tx.Missing(args[1])
 	return deleteEntries(tx, args[1], args[2:3], args[3:])
 }
 
 // deleteEntries deletes entries, of XACKDEL's group only those that it has pending, and first
 // acknowledges them. For each ID it replies 1 if the entry was deleted, 2 if references keep it, and
 // -1 if there was none.
-func deleteEntries(tx *Tx, key []byte, group, args [][]byte) resp.Value {
-	s, ok, fail := tx.stream(key)
+func deleteEntries(tx *exec.Tx, key []byte, group, args [][]byte) resp.Value {
+	s, ok, fail := streamAt(tx, key)
 	if fail.IsError() {
 		return fail
 	}
@@ -140,7 +134,7 @@ func deleteEntries(tx *Tx, key []byte, group, args [][]byte) resp.Value {
 	if !slices.ContainsFunc(ids, func(id value.StreamID) bool { return s.Has(id) || s.Referenced(id) }) {
 		return resp.List(reply...)
 	}
-	s = tx.amendStream(key)
+	s = amendStream(tx, key)
 	deleted := false
 	for i, id := range ids {
 		if group != nil && !s.EditGroup(value.Name(group[0])).Forget(s, id) {
@@ -157,9 +151,9 @@ func deleteEntries(tx *Tx, key []byte, group, args [][]byte) resp.Value {
 	}
 	if deleted {
 		if tx.Has(level.StreamRevisions) { // the key has changed after all
-			tx.edit(key, tx.keys().Get(key))
+			tx.Edit(key, tx.Keys().Get(key))
 		}
-		tx.notify(notify.Stream, "xdel", key)
+		tx.Notify(notify.Stream, "xdel", key)
 	}
 	return resp.List(reply...)
 }
@@ -171,7 +165,7 @@ func (t *trimming) heeds() bool {
 
 // deletable returns the entries to remove of a trim that heeds references, up to most. Below
 // level 4 it looks at no more entries than the limit.
-func (t *trimming) deletable(tx *Tx, s *value.Stream, most int) (ids []value.StreamID) {
+func (t *trimming) deletable(tx *exec.Tx, s *value.Stream, most int) (ids []value.StreamID) {
 	end := value.MaxStreamID
 	if t.refs == refsAcked {
 		end = s.Given()
@@ -205,7 +199,7 @@ func (t *trimming) exceeds(n int) bool { return t.approx && t.limit >= 0 && int6
 
 // withinNodes returns the first of ids, as far as Redis gets node by node. It stops before a node
 // whose entries could exceed the limit, and after one that MAXLEN does not cover as a whole.
-func (t *trimming) withinNodes(tx *Tx, s *value.Stream, ids []value.StreamID) []value.StreamID {
+func (t *trimming) withinNodes(tx *exec.Tx, s *value.Stream, ids []value.StreamID) []value.StreamID {
 	taken := 0
 	for from, covered := (value.StreamID{}), true; covered && taken < len(ids); {
 		n, last := s.NodeFrom(from, tx.Charge)
@@ -222,7 +216,7 @@ func (t *trimming) withinNodes(tx *Tx, s *value.Stream, ids []value.StreamID) []
 }
 
 // runRefs is run for a trim that heeds references. As with other trims, s.Deleted stays as it is.
-func (t *trimming) runRefs(tx *Tx, s *value.Stream) int64 {
+func (t *trimming) runRefs(tx *exec.Tx, s *value.Stream) int64 {
 	ids, deleted := t.deletable(tx, s, -1), s.Deleted
 	for _, id := range ids {
 		t.refs.remove(s, id)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -12,16 +13,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-var xgroupCode = code{
-	"XGROUP":                noSubcommand,
-	"XGROUP|CREATE":         xgroupCreate,
-	"XGROUP|SETID":          xgroupSetID,
-	"XGROUP|DESTROY":        xgroupDestroy,
-	"XGROUP|CREATECONSUMER": xgroupCreateConsumer,
-	"XGROUP|DELCONSUMER":    xgroupDelConsumer,
-	"XGROUP|HELP":           help(xgroupHelpText),
-}
 
 // Errors of consumer groups.
 var (
@@ -65,7 +56,7 @@ func parseXGroup(args [][]byte, create bool) (opt xgroupOptions, fail resp.Value
 }
 
 // entriesRead returns the count that the group starts with. It cannot have read more than was added.
-func (opt *xgroupOptions) entriesRead(tx *Tx, s *value.Stream) int64 {
+func (opt *xgroupOptions) entriesRead(tx *exec.Tx, s *value.Stream) int64 {
 	if opt.read > 0 && uint64(opt.read) > s.Added && tx.Has(level.StreamLag) {
 		return int64(s.Added)
 	}
@@ -73,7 +64,7 @@ func (opt *xgroupOptions) entriesRead(tx *Tx, s *value.Stream) int64 {
 }
 
 // startOf reads the ID after which a group starts to read.
-func startOf(tx *Tx, s *value.Stream, arg []byte, parse func(*Tx, []byte) (value.StreamID, resp.Value)) (value.StreamID, resp.Value) {
+func startOf(tx *exec.Tx, s *value.Stream, arg []byte, parse func(*exec.Tx, []byte) (value.StreamID, resp.Value)) (value.StreamID, resp.Value) {
 	switch {
 	case string(arg) != "$":
 		return parse(tx, arg)
@@ -83,8 +74,8 @@ func startOf(tx *Tx, s *value.Stream, arg []byte, parse func(*Tx, []byte) (value
 	return value.StreamID{}, resp.Nil
 }
 
-func strictID(tx *Tx, arg []byte) (value.StreamID, resp.Value) {
-	id, ok := tx.parseID(arg, 0)
+func strictID(tx *exec.Tx, arg []byte) (value.StreamID, resp.Value) {
+	id, ok := parseID(tx, arg, 0)
 	if !ok {
 		return id, errStreamID
 	}
@@ -92,7 +83,7 @@ func strictID(tx *Tx, arg []byte) (value.StreamID, resp.Value) {
 }
 
 // looseID also accepts - and +.
-func looseID(tx *Tx, arg []byte) (value.StreamID, resp.Value) {
+func looseID(tx *exec.Tx, arg []byte) (value.StreamID, resp.Value) {
 	switch string(arg) {
 	case "-":
 		return value.StreamID{}, resp.Nil
@@ -102,13 +93,13 @@ func looseID(tx *Tx, arg []byte) (value.StreamID, resp.Value) {
 	return strictID(tx, arg)
 }
 
-func xgroupCreate(tx *Tx, args [][]byte) resp.Value {
+func xgroupCreate(tx *exec.Tx, args [][]byte) resp.Value {
 	opt, fail := parseXGroup(args, true)
 	if fail.IsError() {
 		return fail
 	}
 	tx.Charge(value.ConsumerLook + cost.Made(len(args[3])))
-	s, ok, fail := tx.stream(args[2])
+	s, ok, fail := streamAt(tx, args[2])
 	switch {
 	case fail.IsError():
 		return fail
@@ -125,20 +116,20 @@ func xgroupCreate(tx *Tx, args [][]byte) resp.Value {
 		return errGroupBusy
 	}
 	if ok {
-		s = tx.amendStream(args[2])
+		s = amendStream(tx, args[2])
 	} else {
-		s, _ = change[*value.Stream](tx, args[2], keyspace.Stream)
-		tx.adoptIdmpSettings(s)
+		s, _ = exec.Change[*value.Stream](tx, args[2], keyspace.Stream)
+		adoptIdmpSettings(tx, s)
 	}
 	s.AddGroup(value.Name(args[3]), value.Group{Last: id, Read: opt.entriesRead(tx, s)})
-	tx.notify(notify.Stream, "xgroup-create", args[2])
+	tx.Notify(notify.Stream, "xgroup-create", args[2])
 	return resp.OK
 }
 
 // groupAt returns a stream and one of its groups, or an error if either is missing.
-func (tx *Tx) groupAt(key, group []byte) (s *value.Stream, g *value.Group, fail resp.Value) {
+func groupAt(tx *exec.Tx, key, group []byte) (s *value.Stream, g *value.Group, fail resp.Value) {
 	tx.Charge(value.ConsumerLook + cost.Read(len(group)))
-	s, ok, fail := tx.stream(key)
+	s, ok, fail := streamAt(tx, key)
 	switch {
 	case fail.IsError():
 		return nil, nil, fail
@@ -151,12 +142,12 @@ func (tx *Tx) groupAt(key, group []byte) (s *value.Stream, g *value.Group, fail 
 	return s, g, resp.Nil
 }
 
-func xgroupSetID(tx *Tx, args [][]byte) resp.Value {
+func xgroupSetID(tx *exec.Tx, args [][]byte) resp.Value {
 	opt, fail := parseXGroup(args, false)
 	if fail.IsError() {
 		return fail
 	}
-	s, _, fail := tx.groupAt(args[2], args[3])
+	s, _, fail := groupAt(tx, args[2], args[3])
 	switch {
 	case fail.IsError():
 		return fail
@@ -167,16 +158,16 @@ func xgroupSetID(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	s = tx.amendStream(args[2])
+	s = amendStream(tx, args[2])
 	g := s.EditGroup(value.Name(args[3]))
 	g.Last, g.Read = id, opt.entriesRead(tx, s)
-	tx.notify(notify.Stream, "xgroup-setid", args[2])
+	tx.Notify(notify.Stream, "xgroup-setid", args[2])
 	return resp.OK
 }
 
-func xgroupDestroy(tx *Tx, args [][]byte) resp.Value {
+func xgroupDestroy(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(value.ConsumerLook + cost.Made(len(args[3])))
-	s, ok, fail := tx.stream(args[2])
+	s, ok, fail := streamAt(tx, args[2])
 	switch {
 	case fail.IsError():
 		return fail
@@ -185,13 +176,13 @@ func xgroupDestroy(tx *Tx, args [][]byte) resp.Value {
 	case s.Group(args[3]) == nil:
 		return resp.Int(0)
 	}
-	tx.amendStream(args[2]).RemoveGroup(value.Name(args[3]))
-	tx.notify(notify.Stream, "xgroup-destroy", args[2])
+	amendStream(tx, args[2]).RemoveGroup(value.Name(args[3]))
+	tx.Notify(notify.Stream, "xgroup-destroy", args[2])
 	return resp.Int(1)
 }
 
-func xgroupCreateConsumer(tx *Tx, args [][]byte) resp.Value {
-	_, g, fail := tx.groupAt(args[2], args[3])
+func xgroupCreateConsumer(tx *exec.Tx, args [][]byte) resp.Value {
+	_, g, fail := groupAt(tx, args[2], args[3])
 	switch {
 	case fail.IsError():
 		return fail
@@ -199,14 +190,14 @@ func xgroupCreateConsumer(tx *Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	tx.Charge(cost.Insert + cost.Made(len(args[4])))
-	s, g := tx.editGroup(args[2], args[3])
-	g.EditConsumer(s, value.Name(args[4]), tx.now)
-	tx.notify(notify.Stream, "xgroup-createconsumer", args[2])
+	s, g := editGroup(tx, args[2], args[3])
+	g.EditConsumer(s, value.Name(args[4]), tx.Now)
+	tx.Notify(notify.Stream, "xgroup-createconsumer", args[2])
 	return resp.Int(1)
 }
 
-func xgroupDelConsumer(tx *Tx, args [][]byte) resp.Value {
-	_, g, fail := tx.groupAt(args[2], args[3])
+func xgroupDelConsumer(tx *exec.Tx, args [][]byte) resp.Value {
+	_, g, fail := groupAt(tx, args[2], args[3])
 	switch {
 	case fail.IsError():
 		return fail
@@ -215,8 +206,8 @@ func xgroupDelConsumer(tx *Tx, args [][]byte) resp.Value {
 	}
 	n := g.Consumers.Get(value.Name(args[4])).Pending.Len()
 	tx.Charge(cost.Times(n, cost.Insert) + cost.Made(len(args[4])))
-	s, g := tx.editGroup(args[2], args[3])
-	tx.notify(notify.Stream, "xgroup-delconsumer", args[2])
+	s, g := editGroup(tx, args[2], args[3])
+	tx.Notify(notify.Stream, "xgroup-delconsumer", args[2])
 	return resp.Int(int64(g.RemoveConsumer(s, value.Name(args[4]))))
 }
 
@@ -229,8 +220,8 @@ DELCONSUMER <consumer>: remove a consumer, and what it has pending.
 HELP: this text.`
 
 // help returns the function of a HELP command.
-func help(text string) func(*Tx, [][]byte) resp.Value {
-	return func(*Tx, [][]byte) resp.Value {
+func help(text string) func(*exec.Tx, [][]byte) resp.Value {
+	return func(*exec.Tx, [][]byte) resp.Value {
 		reply := resp.List()
 		for line := range strings.SplitSeq(text, "\n") {
 			reply.Elems = append(reply.Elems, resp.Status(line))
@@ -239,11 +230,11 @@ func help(text string) func(*Tx, [][]byte) resp.Value {
 	}
 }
 
-// see records that a consumer was active, and creates it if needed.
-func (tx *Tx) see(s *value.Stream, g *value.Group, name value.Name, key []byte) {
-	c, made := g.EditConsumer(s, name, tx.now)
-	c.Seen = tx.now
+// seeConsumer records that a consumer was active, and creates it if needed.
+func seeConsumer(tx *exec.Tx, s *value.Stream, g *value.Group, name value.Name, key []byte) {
+	c, made := g.EditConsumer(s, name, tx.Now)
+	c.Seen = tx.Now
 	if made {
-		tx.notify(notify.Stream, "xgroup-createconsumer", key)
+		tx.Notify(notify.Stream, "xgroup-createconsumer", key)
 	}
 }

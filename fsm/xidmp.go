@@ -5,19 +5,13 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// XADD with IDMP adds a message once, however often its producer sends it. What it must
-// remember for that is part of the stream, see value.Producers.
-var idmpCode = code{
-	"XCFGSET":     xcfgset,
-	"XIDMPRECORD": xidmpRecord,
-}
 
 // Errors of IDMP, IDMPAUTO, XCFGSET and XIDMPRECORD.
 var (
@@ -76,7 +70,7 @@ func (m *message) option(args [][]byte) (n int, fail resp.Value) {
 const idmpWork = 4 * cost.Insert
 
 // identify completes the message, if there is one, of an entry with these fields.
-func (m *message) identify(tx *Tx, fields [][]byte) {
+func (m *message) identify(tx *exec.Tx, fields [][]byte) {
 	if m.producer == nil {
 		return
 	}
@@ -88,21 +82,21 @@ func (m *message) identify(tx *Tx, fields [][]byte) {
 
 // sentBefore returns the entry that a message became when it was sent before, and counts
 // the duplicate. The entry may have been deleted since.
-func (tx *Tx) sentBefore(key []byte, s *value.Stream, opt *xaddOptions) (id value.StreamID, ok bool) {
+func sentBefore(tx *exec.Tx, key []byte, s *value.Stream, opt *xaddOptions) (id value.StreamID, ok bool) {
 	m := &opt.message
 	if m.producer == nil {
 		return id, false
 	}
 	by := value.Name(m.producer)
-	id, ok = s.Producers.Entry(by, value.Name(m.id), tx.now)
-	if tx.noExpiry { // the primary has decided: Redis sends a new entry with its ID, and a duplicate with *
+	id, ok = s.Producers.Entry(by, value.Name(m.id), tx.Now)
+	if tx.NoExpiry { // the primary has decided: Redis sends a new entry with its ID, and a duplicate with *
 		ok = opt.auto
 	} else if !ok && m.auto && tx.Has(level.ContentIDs) && len(s.Producers.Oldest(by)) == oldContentIDSize {
 		// The first attempt may have come before the level rose.
-		id, ok = s.Producers.Entry(by, value.Name(oldContentID(tx, m.fields)), tx.now)
+		id, ok = s.Producers.Entry(by, value.Name(oldContentID(tx, m.fields)), tx.Now)
 	}
 	if ok {
-		tx.ownStream(key).Producers.Duplicates++
+		ownStream(tx, key).Producers.Duplicates++
 	}
 	return id, ok
 }
@@ -113,23 +107,23 @@ const maxForgotten = 10
 
 // remember notes the message that became an entry of s, and forgets old ones. An
 // entry without a message only does the latter.
-func (m *message) remember(tx *Tx, s *value.Stream, entry value.StreamID) {
-	for n := 0; n < maxForgotten && s.Producers.Due(tx.now); n++ {
+func (m *message) remember(tx *exec.Tx, s *value.Stream, entry value.StreamID) {
+	for n := 0; n < maxForgotten && s.Producers.Due(tx.Now); n++ {
 		tx.Charge(idmpWork)
 		s.Producers.Forget(s)
 	}
 	switch {
 	case m.producer == nil:
 	case tx.Has(level.IdempotenceRecords):
-		s.Producers.Record(s, value.Name(m.producer), value.Name(m.id), entry, tx.now)
+		s.Producers.Record(s, value.Name(m.producer), value.Name(m.id), entry, tx.Now)
 		s.Producers.Added++
 	default:
-		s.Producers.Note(s, value.Name(m.producer), value.Name(m.id), tx.now)
+		s.Producers.Note(s, value.Name(m.producer), value.Name(m.id), tx.Now)
 	}
 }
 
 // xidmpRecord remembers a message for an entry that exists. Redis writes it into its append-only file.
-func xidmpRecord(tx *Tx, args [][]byte) resp.Value {
+func xidmpRecord(tx *exec.Tx, args [][]byte) resp.Value {
 	m := message{producer: args[2], id: args[3]}
 	entry, fail := strictID(tx, args[4])
 	switch {
@@ -141,7 +135,7 @@ func xidmpRecord(tx *Tx, args [][]byte) resp.Value {
 		return errRecordID
 	}
 	m.identify(tx, nil)
-	s, ok, fail := tx.stream(args[1])
+	s, ok, fail := streamAt(tx, args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -150,9 +144,9 @@ func xidmpRecord(tx *Tx, args [][]byte) resp.Value {
 	case !s.Has(entry):
 		return errRecordEntry
 	}
-	switch known, ok := s.Producers.Entry(value.Name(m.producer), value.Name(m.id), tx.now); {
+	switch known, ok := s.Producers.Entry(value.Name(m.producer), value.Name(m.id), tx.Now); {
 	case !ok:
-		m.remember(tx, tx.ownStream(args[1]), entry)
+		m.remember(tx, ownStream(tx, args[1]), entry)
 	case known != entry:
 		return errRecordTaken
 	}
@@ -160,9 +154,9 @@ func xidmpRecord(tx *Tx, args [][]byte) resp.Value {
 }
 
 // adoptIdmpSettings gives a new stream the limits of the settings, which it keeps if they change.
-func (tx *Tx) adoptIdmpSettings(s *value.Stream) {
-	duration := tx.st.settings.Int(settings.IdmpDuration, value.SentDuration)
-	size := tx.st.settings.Int(settings.IdmpSize, value.SentMaxSize)
+func adoptIdmpSettings(tx *exec.Tx, s *value.Stream) {
+	duration := tx.Settings().Int(settings.IdmpDuration, value.SentDuration)
+	size := tx.Settings().Int(settings.IdmpSize, value.SentMaxSize)
 	if tx.Has(level.IdempotenceRecords) && (duration != value.SentDuration || size != value.SentMaxSize) {
 		// A restored backup may have any values.
 		s.Producers.Configure(min(max(duration, 1), settings.MaxIdmpDuration), int(min(max(size, 1), settings.MaxIdmpSize)))
@@ -201,12 +195,12 @@ func parseXCfgSet(args [][]byte) (duration, maxSize int64, fail resp.Value) {
 
 // xcfgset changes how long and how many messages a stream remembers. A change forgets
 // those that it has.
-func xcfgset(tx *Tx, args [][]byte) resp.Value {
+func xcfgset(tx *exec.Tx, args [][]byte) resp.Value {
 	duration, maxSize, fail := parseXCfgSet(args[2:])
 	if fail.IsError() && !tx.Has(level.StreamArguments) {
 		return fail
 	}
-	switch _, ok, wrongType := tx.stream(args[1]); {
+	switch _, ok, wrongType := streamAt(tx, args[1]); {
 	case wrongType.IsError():
 		return wrongType
 	case !ok:
@@ -214,7 +208,7 @@ func xcfgset(tx *Tx, args [][]byte) resp.Value {
 	case fail.IsError():
 		return fail
 	}
-	p := &tx.ownStream(args[1]).Producers
+	p := &ownStream(tx, args[1]).Producers
 	p.Configure(cmp.Or(duration, p.Duration, value.SentDuration), int(cmp.Or(maxSize, int64(p.MaxSize), value.SentMaxSize)))
 	return resp.OK
 }

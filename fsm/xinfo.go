@@ -5,27 +5,20 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-var xinfoCode = code{
-	"XINFO":           noSubcommand,
-	"XINFO|STREAM":    xinfoStream,
-	"XINFO|GROUPS":    xinfoGroups,
-	"XINFO|CONSUMERS": xinfoConsumers,
-	"XINFO|HELP":      help(xinfoHelpText),
-}
-
 // redisNode is the usual number of entries in a node of Redis's radix tree.
 const redisNode = 100
 
 // xinfoStream describes a stream. The radix tree in the reply is an estimate of the one in
 // Redis.
-func xinfoStream(tx *Tx, args [][]byte) resp.Value {
-	s, ok, fail := tx.stream(args[2])
+func xinfoStream(tx *exec.Tx, args [][]byte) resp.Value {
+	s, ok, fail := streamAt(tx, args[2])
 	switch {
 	case fail.IsError():
 		return fail
@@ -36,7 +29,7 @@ func xinfoStream(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.newReply(20)
+	room := tx.NewReply(20)
 	var first, last resp.Value
 	var firstID value.StreamID
 	if s.Size() > 0 {
@@ -53,10 +46,10 @@ func xinfoStream(tx *Tx, args [][]byte) resp.Value {
 		resp.Str("recorded-first-entry-id"), resp.Str(firstID.String()),
 	}
 	if p := &s.Producers; p.Has() || tx.Has(level.StreamInfo) {
-		room.take(12, 0)
+		room.Take(12, 0)
 		producers, ids := p.Tracked()
 		if tx.Has(level.StreamInfo) {
-			producers, ids = p.Live(tx.now, func() { tx.Charge(cost.Lookup) })
+			producers, ids = p.Live(tx.Now, func() { tx.Charge(cost.Lookup) })
 		}
 		info = append(info,
 			resp.Str("idmp-duration"), resp.Int(cmp.Or(p.Duration, value.SentDuration)),
@@ -102,7 +95,7 @@ func parseXInfo(name []byte, args [][]byte) (full bool, count int64, fail resp.V
 
 // lagOf returns how many entries a group has read and how many it has not. Either is null
 // if unknown.
-func lagOf(tx *Tx, s *value.Stream, g *value.Group) (read, lag resp.Value) {
+func lagOf(tx *exec.Tx, s *value.Stream, g *value.Group) (read, lag resp.Value) {
 	if g.Read != value.UnknownRead {
 		read = resp.Int(g.Read)
 	}
@@ -118,16 +111,16 @@ func lagOf(tx *Tx, s *value.Stream, g *value.Group) (read, lag resp.Value) {
 
 // fullGroups describes the groups with up to count pending entries each, or all if count
 // is negative.
-func fullGroups(s *value.Stream, r *replyBuilder, count int64) resp.Value {
+func fullGroups(s *value.Stream, r *exec.Reply, count int64) resp.Value {
 	reply := resp.List()
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
-		r.take(15, len(name)+2*idText)
+		r.Take(15, len(name)+2*idText)
 		pending := resp.List()
 		g.Pending.Each(value.StreamID{}, func(id value.StreamID, d *value.Delivery) bool {
 			if int64(len(pending.Elems)) == count {
 				return false
 			}
-			r.take(5, idText+len(d.To))
+			r.Take(5, idText+len(d.To))
 			pending.Elems = append(pending.Elems, resp.List(resp.Str(id.String()), resp.Str(string(d.To)), resp.Int(d.At), resp.Int(d.Count)))
 			return true
 		})
@@ -136,7 +129,7 @@ func fullGroups(s *value.Stream, r *replyBuilder, count int64) resp.Value {
 			consumers.Elems = append(consumers.Elems, fullConsumer(g, r, name, c, count))
 			return true
 		})
-		read, lag := lagOf(r.tx, s, g)
+		read, lag := lagOf(r.Tx, s, g)
 		info := []resp.Value{
 			resp.Str("name"), resp.Str(string(name)),
 			resp.Str("last-delivered-id"), resp.Str(g.Last.String()),
@@ -144,8 +137,8 @@ func fullGroups(s *value.Stream, r *replyBuilder, count int64) resp.Value {
 			resp.Str("lag"), lag,
 			resp.Str("pel-count"), resp.Int(int64(g.Pending.Len())),
 		}
-		if n := g.Released.Len(); n > 0 || r.tx.Has(level.StreamInfo) {
-			r.take(2, 0)
+		if n := g.Released.Len(); n > 0 || r.Tx.Has(level.StreamInfo) {
+			r.Take(2, 0)
 			info = append(info, resp.Str("nacked-count"), resp.Int(int64(n)))
 		}
 		info = append(info, resp.Str("pending"), pending, resp.Str("consumers"), consumers)
@@ -155,15 +148,15 @@ func fullGroups(s *value.Stream, r *replyBuilder, count int64) resp.Value {
 	return reply
 }
 
-func fullConsumer(g *value.Group, r *replyBuilder, name value.Name, c *value.Consumer, count int64) resp.Value {
-	r.take(11, len(name))
+func fullConsumer(g *value.Group, r *exec.Reply, name value.Name, c *value.Consumer, count int64) resp.Value {
+	r.Take(11, len(name))
 	pending := resp.List()
 	c.Pending.Each(value.StreamID{}, func(id value.StreamID, _ *struct{}) bool {
 		if int64(len(pending.Elems)) == count {
 			return false
 		}
-		r.tx.Charge(cost.Lookup)
-		r.take(4, idText)
+		r.Tx.Charge(cost.Lookup)
+		r.Take(4, idText)
 		d := g.Pending.Get(id)
 		pending.Elems = append(pending.Elems, resp.List(resp.Str(id.String()), resp.Int(d.At), resp.Int(d.Count)))
 		return true
@@ -177,18 +170,18 @@ func fullConsumer(g *value.Group, r *replyBuilder, name value.Name, c *value.Con
 	)
 }
 
-func xinfoGroups(tx *Tx, args [][]byte) resp.Value {
-	s, ok, fail := tx.stream(args[2])
+func xinfoGroups(tx *exec.Tx, args [][]byte) resp.Value {
+	s, ok, fail := streamAt(tx, args[2])
 	switch {
 	case fail.IsError():
 		return fail
 	case !ok:
 		return errs.NoSuchKey
 	}
-	room := tx.newReply(1)
+	room := tx.NewReply(1)
 	reply := resp.List()
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
-		room.take(13, len(name)+idText)
+		room.Take(13, len(name)+idText)
 		read, lag := lagOf(tx, s, g)
 		reply.Elems = append(reply.Elems, resp.Dict(
 			resp.Str("name"), resp.Str(string(name)),
@@ -203,8 +196,8 @@ func xinfoGroups(tx *Tx, args [][]byte) resp.Value {
 	return reply
 }
 
-func xinfoConsumers(tx *Tx, args [][]byte) resp.Value {
-	s, ok, fail := tx.stream(args[2])
+func xinfoConsumers(tx *exec.Tx, args [][]byte) resp.Value {
+	s, ok, fail := streamAt(tx, args[2])
 	switch {
 	case fail.IsError():
 		return fail
@@ -216,18 +209,18 @@ func xinfoConsumers(tx *Tx, args [][]byte) resp.Value {
 	if g == nil {
 		return errNoGroupOf(args[2], args[3])
 	}
-	room := tx.newReply(1)
+	room := tx.NewReply(1)
 	reply := resp.List()
 	g.Consumers.Each("", func(name value.Name, c *value.Consumer) bool {
-		room.take(9, len(name))
+		room.Take(9, len(name))
 		inactive := int64(-1)
 		if c.Active >= 0 {
-			inactive = max(0, tx.now-c.Active)
+			inactive = max(0, tx.Now-c.Active)
 		}
 		reply.Elems = append(reply.Elems, resp.Dict(
 			resp.Str("name"), resp.Str(string(name)),
 			resp.Str("pending"), resp.Int(int64(c.Pending.Len())),
-			resp.Str("idle"), resp.Int(max(0, tx.now-c.Seen)),
+			resp.Str("idle"), resp.Int(max(0, tx.Now-c.Seen)),
 			resp.Str("inactive"), resp.Int(inactive),
 		))
 		return true

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -85,8 +86,8 @@ func (r *release) count(before int64) int64 {
 }
 
 // xnack gives up pending entries: they have no consumer then, and any may claim them at once.
-func xnack(tx *Tx, args [][]byte) resp.Value {
-	s, g, fail := tx.pendingAt(args[1], args[2])
+func xnack(tx *exec.Tx, args [][]byte) resp.Value {
+	s, g, fail := pendingAt(tx, args[1], args[2])
 	if fail.IsError() {
 		return fail
 	}
@@ -103,8 +104,8 @@ func xnack(tx *Tx, args [][]byte) resp.Value {
 	if !slices.ContainsFunc(ids, pending) {
 		return resp.Int(0)
 	}
-	s = tx.amendStream(args[1])
-	tx.signalClaimable(args[1])
+	s = amendStream(tx, args[1])
+	exec.SignalClaimable(tx, args[1])
 	g = s.EditGroup(value.Name(args[2]))
 	n := int64(0)
 	for _, id := range ids {

@@ -41,7 +41,7 @@ func TestReleasedInOrder(t *testing.T) {
 		}
 		m.st = restored(t, m.st)
 		var got []uint64
-		s := m.st.keys.DBs[0].Get([]byte("s")).Value().(*value.Stream)
+		s := m.st.store.Keys.DBs[0].Get([]byte("s")).Value().(*value.Stream)
 		s.Group([]byte("g")).Released.Each(0, func(_ value.Turn, id *value.StreamID) bool {
 			got = append(got, id.Ms)
 			return true

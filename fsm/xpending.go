@@ -3,26 +3,19 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// pendingCode has the commands for entries that consumers have not acknowledged.
-var pendingCode = code{
-	"XACK":       xack,
-	"XPENDING":   xpending,
-	"XCLAIM":     xclaim,
-	"XAUTOCLAIM": xautoClaim,
-}
 
 func errNoGroup(key, group []byte) resp.Value {
 	return resp.Err("NOGROUP No such key '" + string(key) + "' or consumer group '" + string(group) + "'")
 }
 
 // pendingAt returns a stream and one of its groups.
-func (tx *Tx) pendingAt(key, group []byte) (s *value.Stream, g *value.Group, fail resp.Value) {
-	s, ok, fail := tx.stream(key)
+func pendingAt(tx *exec.Tx, key, group []byte) (s *value.Stream, g *value.Group, fail resp.Value) {
+	s, ok, fail := streamAt(tx, key)
 	if fail.IsError() {
 		return nil, nil, fail
 	}
@@ -35,11 +28,11 @@ func (tx *Tx) pendingAt(key, group []byte) (s *value.Stream, g *value.Group, fai
 	return s, g, resp.Nil
 }
 
-func xack(tx *Tx, args [][]byte) resp.Value {
-	tx.missing(args[1])
-	s, ok, fail := tx.stream(args[1])
+func xack(tx *exec.Tx, args [][]byte) resp.Value {
+	tx.Missing(args[1])
+	s, ok, fail := streamAt(tx, args[1])
 	if !ok {
-		return orZero(fail)
+		return exec.OrZero(fail)
 	}
 	g := s.Group(args[2])
 	if g == nil {
@@ -49,7 +42,7 @@ func xack(tx *Tx, args [][]byte) resp.Value {
 	found := false
 	ids := make([]value.StreamID, 0, len(args)-3)
 	for _, arg := range args[3:] {
-		id, ok := tx.parseID(arg, 0)
+		id, ok := parseID(tx, arg, 0)
 		if !ok {
 			return errStreamID
 		}
@@ -59,7 +52,7 @@ func xack(tx *Tx, args [][]byte) resp.Value {
 	if !found {
 		return resp.Int(0)
 	}
-	s, g = tx.editGroup(args[1], args[2])
+	s, g = editGroup(tx, args[1], args[2])
 	n := int64(0)
 	for _, id := range ids {
 		if g.Forget(s, id) {
@@ -80,7 +73,7 @@ type xpendingOptions struct {
 }
 
 // parseXPending parses: [IDLE min] start end count [consumer].
-func parseXPending(tx *Tx, args [][]byte) (opt xpendingOptions, fail resp.Value) {
+func parseXPending(tx *exec.Tx, args [][]byte) (opt xpendingOptions, fail resp.Value) {
 	var ok bool
 	if len(args) < 3 || len(args) > 6 {
 		return opt, errs.Syntax
@@ -108,7 +101,7 @@ func parseXPending(tx *Tx, args [][]byte) (opt xpendingOptions, fail resp.Value)
 	return opt, resp.Nil
 }
 
-func xpending(tx *Tx, args [][]byte) resp.Value {
+func xpending(tx *exec.Tx, args [][]byte) resp.Value {
 	var opt xpendingOptions
 	if len(args) > 3 {
 		var fail resp.Value
@@ -116,7 +109,7 @@ func xpending(tx *Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	_, g, fail := tx.pendingAt(args[1], args[2])
+	_, g, fail := pendingAt(tx, args[1], args[2])
 	switch {
 	case fail.IsError():
 		return fail
@@ -124,18 +117,18 @@ func xpending(tx *Tx, args [][]byte) resp.Value {
 		return pendingSummary(tx, g)
 	}
 	tx.Charge(value.ConsumerLook + cost.Made(len(opt.consumer)))
-	room := tx.newReply(1)
+	room := tx.NewReply(1)
 	found := []resp.Value{}
 	look := func(id value.StreamID, d *value.Delivery) bool {
 		if opt.to.Less(id) || int64(len(found)) >= opt.count {
 			return false
 		}
 		tx.Charge(cost.Element)
-		if idle := d.Idle(tx.now); opt.minIdle == 0 || idle >= opt.minIdle {
+		if idle := d.Idle(tx.Now); opt.minIdle == 0 || idle >= opt.minIdle {
 			if idle = max(0, idle); d.Turn > 0 {
 				idle = -1
 			}
-			room.take(5, idText+len(d.To))
+			room.Take(5, idText+len(d.To))
 			found = append(found, resp.List(resp.Str(id.String()), resp.Str(string(d.To)), resp.Int(idle), resp.Int(d.Count)))
 		}
 		return true
@@ -152,17 +145,17 @@ func xpending(tx *Tx, args [][]byte) resp.Value {
 }
 
 // pendingSummary is XPENDING without a range.
-func pendingSummary(tx *Tx, g *value.Group) resp.Value {
+func pendingSummary(tx *exec.Tx, g *value.Group) resp.Value {
 	if g.Pending.Len() == 0 {
 		return resp.List(resp.Int(0), resp.Nil, resp.Nil, resp.Value{Kind: resp.NullArray})
 	}
 	first, _, _ := g.Pending.Seek(value.StreamID{})
-	room := tx.newReply(5)
+	room := tx.NewReply(5)
 	var consumers []resp.Value
 	g.Consumers.Each("", func(name value.Name, c *value.Consumer) bool {
 		tx.Charge(cost.Element)
 		if c.Pending.Len() > 0 {
-			room.take(3, len(name)+idText)
+			room.Take(3, len(name)+idText)
 			consumers = append(consumers, resp.Strs(string(name), num.Format(int64(c.Pending.Len()))))
 		}
 		return true

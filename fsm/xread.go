@@ -5,19 +5,12 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// XREAD and XREADGROUP never wait here: they reply with what there is, or null, and ignore
-// BLOCK. The node decides when to try again, see Wait.
-var xreadCode = code{
-	"XREAD":      xread,
-	"XREADGROUP": xreadGroup,
-	"TX|LAST":    txLast,
-}
 
 // Errors of XREAD and XREADGROUP.
 var (
@@ -125,10 +118,10 @@ func parseReadTimeout(arg []byte, now int64) (ms int64, fail resp.Value) {
 	}
 }
 
-// parseXRead parses XREAD or XREADGROUP as the cluster's level has them.
-func (tx *Tx) parseXRead(args [][]byte) (opt xreadOptions, fail resp.Value) {
+// parseXReadAtLevel parses XREAD or XREADGROUP as the cluster's level has them.
+func parseXReadAtLevel(tx *exec.Tx, args [][]byte) (opt xreadOptions, fail resp.Value) {
 	if tx.Has(level.StreamArguments) {
-		return parseXRead(args, true, max(0, tx.now))
+		return parseXRead(args, true, max(0, tx.Now))
 	}
 	opt, fail = parseXRead(args, tx.Has(level.StreamClaims), 0)
 	switch {
@@ -150,10 +143,10 @@ type reading struct {
 }
 
 // readings looks up the streams and parses the IDs.
-func (opt *xreadOptions) readings(tx *Tx) (rs []reading, fail resp.Value) {
+func (opt *xreadOptions) readings(tx *exec.Tx) (rs []reading, fail resp.Value) {
 	for i, key := range opt.keys {
-		tx.missing(key)
-		s, ok, fail := tx.stream(key)
+		tx.Missing(key)
+		s, ok, fail := streamAt(tx, key)
 		r := reading{key: key}
 		if ok {
 			r.s = s
@@ -177,7 +170,7 @@ func (opt *xreadOptions) readings(tx *Tx) (rs []reading, fail resp.Value) {
 		case id == ">":
 			r.fresh = true
 		default:
-			if r.after, ok = tx.parseID(opt.ids[i], 0); !ok {
+			if r.after, ok = parseID(tx, opt.ids[i], 0); !ok {
 				return nil, errStreamID
 			}
 			r.fresh = opt.ofGroup && r.after == value.MaxStreamID
@@ -187,8 +180,8 @@ func (opt *xreadOptions) readings(tx *Tx) (rs []reading, fail resp.Value) {
 	return rs, resp.Nil
 }
 
-func xread(tx *Tx, args [][]byte) resp.Value {
-	opt, fail := tx.parseXRead(args)
+func xread(tx *exec.Tx, args [][]byte) resp.Value {
+	opt, fail := parseXReadAtLevel(tx, args)
 	if fail.IsError() {
 		return fail
 	}
@@ -196,18 +189,18 @@ func xread(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.newReply(1)
+	room := tx.NewReply(1)
 	var found []resp.Value
 	for _, r := range streams {
 		if r.s == nil && tx.Has(level.Redis8Events) {
-			tx.miss(r.key) // Redis looks each key up twice
+			tx.Miss(r.key) // Redis looks each key up twice
 		}
 		from, ok := r.after.Next()
 		if r.s == nil || !ok {
 			continue
 		}
 		if entries := entriesBetween(r.s, &room, from, value.MaxStreamID, opt.count, false); len(entries) > 0 {
-			room.take(2, len(r.key))
+			room.Take(2, len(r.key))
 			found = append(found, resp.Str(string(r.key)), resp.List(entries...))
 		}
 	}
@@ -224,9 +217,9 @@ func tableOrNull(found []resp.Value) resp.Value {
 
 // txLast tells the node the last ID of a stream, for the $ of a client that begins to
 // wait.
-func txLast(tx *Tx, args [][]byte) resp.Value {
+func txLast(tx *exec.Tx, args [][]byte) resp.Value {
 	id := value.StreamID{}
-	if s, ok, _ := tx.stream(args[1]); ok {
+	if s, ok, _ := streamAt(tx, args[1]); ok {
 		id = s.Last
 	}
 	return resp.Str(id.String())
@@ -234,9 +227,9 @@ func txLast(tx *Tx, args [][]byte) resp.Value {
 
 // xreadGroup changes the state even if it finds nothing: the consumer is created, and was
 // seen.
-func xreadGroup(tx *Tx, args [][]byte) resp.Value {
-	tx.woken = false // a client that was blocked gets errors, too
-	opt, fail := tx.parseXRead(args)
+func xreadGroup(tx *exec.Tx, args [][]byte) resp.Value {
+	tx.Woken = false // a client that was blocked gets errors, too
+	opt, fail := parseXReadAtLevel(tx, args)
 	if fail.IsError() {
 		return fail
 	}
@@ -244,20 +237,20 @@ func xreadGroup(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.newReply(1)
+	room := tx.NewReply(1)
 	var found []resp.Value
 	for _, r := range streams {
 		tx.Charge(value.ConsumerLook + cost.Read(len(opt.group)+len(opt.consumer)))
-		room.take(2, len(r.key))
-		s, g := tx.editGroup(r.key, opt.group)
-		tx.see(s, g, opt.consumer, r.key)
+		room.Take(2, len(r.key))
+		s, g := editGroup(tx, r.key, opt.group)
+		seeConsumer(tx, s, g, opt.consumer, r.key)
 		var entries []resp.Value
 		if r.fresh {
-			if entries = giveNew(s, g, &opt, tx.now, &room); entries == nil {
+			if entries = giveNew(s, g, &opt, tx.Now, &room); entries == nil {
 				continue
 			}
 		} else {
-			entries = giveHistory(s, g, &opt, r.after, tx.now, &room)
+			entries = giveHistory(s, g, &opt, r.after, tx.Now, &room)
 		}
 		found = append(found, resp.Str(string(r.key)), resp.List(entries...))
 	}
@@ -266,14 +259,14 @@ func xreadGroup(tx *Tx, args [][]byte) resp.Value {
 
 // editGroup returns a group, which must exist, for changing. It signals nothing, since no
 // blocked client waits for that.
-func (tx *Tx) editGroup(key, group []byte) (*value.Stream, *value.Group) {
-	s := tx.ownStream(key)
+func editGroup(tx *exec.Tx, key, group []byte) (*value.Stream, *value.Group) {
+	s := ownStream(tx, key)
 	return s, s.EditGroup(value.Name(group))
 }
 
-// assign makes an entry pending with a consumer. From level 4 on CLAIM takes the deliveries of
+// assignEntry makes an entry pending with a consumer. From level 4 on CLAIM takes the deliveries of
 // one millisecond in the order in which they were made, and below that by ID.
-func (tx *Tx) assign(s *value.Stream, g *value.Group, id value.StreamID, d value.Delivery) {
+func assignEntry(tx *exec.Tx, s *value.Stream, g *value.Group, id value.StreamID, d value.Delivery) {
 	if tx.Has(level.ClaimOrder) {
 		d.Order = g.Pending.NextOrder(id, d.At)
 	}
@@ -281,7 +274,7 @@ func (tx *Tx) assign(s *value.Stream, g *value.Group, id value.StreamID, d value
 }
 
 // giveNew delivers the group's new entries to a consumer, behind those that it claims.
-func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *replyBuilder) []resp.Value {
+func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *exec.Reply) []resp.Value {
 	var found []resp.Value
 	if opt.claims {
 		found = giveIdle(s, g, opt, now, r)
@@ -291,14 +284,14 @@ func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *r
 		return found
 	}
 	s.Each(from, value.MaxStreamID, false, func(e *value.StreamEntry) bool {
-		if r.tx.Has(level.StreamLag) {
+		if r.Tx.Has(level.StreamLag) {
 			g.Advance(s, e.ID)
 		} else {
 			g.Pass(s, e.ID)
 		}
 		if !opt.noAck {
-			r.tx.Charge(2 * cost.Insert)
-			r.tx.assign(s, g, e.ID, value.Delivery{To: opt.consumer, At: now, Count: 1})
+			r.Tx.Charge(2 * cost.Insert)
+			assignEntry(r.Tx, s, g, e.ID, value.Delivery{To: opt.consumer, At: now, Count: 1})
 		}
 		if opt.claims {
 			found = append(found, claimedReply(e, r, 0, 0))
@@ -316,22 +309,22 @@ func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *r
 
 // giveHistory returns a consumer's pending entries after an ID again. A deleted entry is
 // only an ID.
-func giveHistory(s *value.Stream, g *value.Group, opt *xreadOptions, after value.StreamID, now int64, r *replyBuilder) []resp.Value {
+func giveHistory(s *value.Stream, g *value.Group, opt *xreadOptions, after value.StreamID, now int64, r *exec.Reply) []resp.Value {
 	found := []resp.Value{}
 	from, ok := after.Next()
 	if !ok {
 		return found
 	}
 	g.Consumers.Get(opt.consumer).Pending.Each(from, func(id value.StreamID, _ *struct{}) bool {
-		r.tx.Charge(3 * cost.Lookup)
+		r.Tx.Charge(3 * cost.Lookup)
 		if e := s.Entry(id); e != nil {
 			d := *g.Pending.Get(id)
 			d.At = now
 			d.Again()
-			r.tx.assign(s, g, id, d)
+			assignEntry(r.Tx, s, g, id, d)
 			found = append(found, entryReply(e, r))
 		} else {
-			r.take(3, idText)
+			r.Take(3, idText)
 			found = append(found, resp.List(resp.Str(id.String()), resp.Value{Kind: resp.NullArray}))
 		}
 		return int64(len(found)) != opt.count

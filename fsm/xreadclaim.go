@@ -2,7 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -43,8 +43,8 @@ const (
 // giveIdle delivers entries again that have been pending for long, those first that have
 // waited longest. An entry that was deleted from the stream stays pending, so that XAUTOCLAIM
 // can report it, but no CLAIM looks at it again. Below level 4 it is dropped.
-func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *replyBuilder) (found []resp.Value) {
-	keeps, most := r.tx.Has(level.ClaimOrder), maxVanished
+func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *exec.Reply) (found []resp.Value) {
+	keeps, most := r.Tx.Has(level.ClaimOrder), maxVanished
 	if keeps {
 		if opt.minIdle > now { // even released entries are only idle since 1970
 			return nil
@@ -53,7 +53,7 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 	}
 	var ids, vanished []value.StreamID
 	g.Pending.Oldest(now-opt.minIdle, func(id value.StreamID) bool {
-		r.tx.Charge(2 * cost.Insert)
+		r.Tx.Charge(2 * cost.Insert)
 		if s.Has(id) {
 			ids = append(ids, id)
 		} else {
@@ -69,12 +69,12 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 		}
 	}
 	for _, id := range ids {
-		r.tx.Charge(claimWork)
+		r.Tx.Charge(claimWork)
 		d := *g.Pending.Get(id)
 		found = append(found, claimedReply(s.Entry(id), r, now-d.At, d.Count))
 		d.To, d.At = opt.consumer, now
 		d.Again()
-		r.tx.assign(s, g, id, d)
+		assignEntry(r.Tx, s, g, id, d)
 	}
 	if found != nil {
 		c, _ := g.EditConsumer(s, opt.consumer, now)
@@ -84,7 +84,7 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 }
 
 // unskipAfter has CLAIM look at the pending IDs after last again, because XSETID lets XADD reuse them.
-func (tx *Tx) unskipAfter(s *value.Stream, last value.StreamID) {
+func unskipAfter(tx *exec.Tx, s *value.Stream, last value.StreamID) {
 	from, _ := last.Next()
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
 		tx.Charge(cost.Lookup)
@@ -103,60 +103,9 @@ func (tx *Tx) unskipAfter(s *value.Stream, last value.StreamID) {
 
 // claimedReply returns an entry as CLAIM shows it: with the milliseconds since its last
 // delivery, and how often it was delivered before. Both are 0 for a new one.
-func claimedReply(e *value.StreamEntry, r *replyBuilder, idle, count int64) resp.Value {
+func claimedReply(e *value.StreamEntry, r *exec.Reply, idle, count int64) resp.Value {
 	v := entryReply(e, r)
-	r.take(2, 0)
+	r.Take(2, 0)
 	v.Elems = append(v.Elems, resp.Int(max(0, idle)), resp.Int(count))
 	return v
-}
-
-// Claimable returns in how many milliseconds a client that waits with CLAIM should look
-// again, 0 if there is an entry to claim now. What is delivered later can be claimed no
-// earlier.
-func (s *State) Claimable(db int, w *Wait, now int64) int64 {
-	least := max(1, w.MinIdle)
-	for _, key := range w.Keys {
-		s.eachClaimable(db, key, w, now, func(in int64) bool {
-			least = min(least, in)
-			return false
-		})
-	}
-	return least
-}
-
-// ClaimableNow counts the entries of one stream that a waiting client could claim now, up to limit.
-func (s *State) ClaimableNow(db int, key string, w *Wait, now int64, limit int) (n int) {
-	s.eachClaimable(db, []byte(key), w, now, func(in int64) bool {
-		if in == 0 {
-			n++
-		}
-		return in == 0 && n < limit
-	})
-	return n
-}
-
-// eachClaimable calls f with the milliseconds until each pending entry can be claimed, the least
-// first. A deleted entry counts until a CLAIM has found it.
-func (s *State) eachClaimable(db int, key []byte, w *Wait, now int64, f func(in int64) bool) {
-	now = max(s.now, now)
-	st, ok := liveStream(&s.keys.DBs[db], key, now)
-	if !ok || st.Group([]byte(w.Group)) == nil {
-		return
-	}
-	g, beyond := st.Group([]byte(w.Group)), 0
-	g.Pending.Oldest(now, func(id value.StreamID) bool {
-		if st.Last.Less(id) { // it has no entry, and CLAIM cannot skip it
-			beyond++
-			return beyond < maxSkipped
-		}
-		return f(max(0, g.Pending.Get(id).At-(now-w.MinIdle)))
-	})
-}
-
-// liveStream returns the stream at a key, outside of any command.
-func liveStream(db *keyspace.DB, key []byte, now int64) (*value.Stream, bool) {
-	if o := db.Live(key, now); o != nil && o.Kind == keyspace.Stream {
-		return o.Value().(*value.Stream), true
-	}
-	return nil, false
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -14,7 +15,7 @@ import (
 )
 
 // takeScored removes and returns up to count items at one end of the sorted set at a key.
-func takeScored(tx *Tx, key []byte, z *value.SortedSet, count int64, highest bool) []value.Item {
+func takeScored(tx *exec.Tx, key []byte, z *value.SortedSet, count int64, highest bool) []value.Item {
 	n := z.Size()
 	count = min(count, int64(n))
 	from, to, event := 0, int(count), "zpopmin"
@@ -22,7 +23,7 @@ func takeScored(tx *Tx, key []byte, z *value.SortedSet, count int64, highest boo
 		from, to, event = n-to, n, "zpopmax"
 	}
 	items := itemsReply(tx, z, from, to)
-	tx.chargeScored(items, 3) // before they are removed; at most three values for each
+	chargeScored(tx, items, 3) // before they are removed; at most three values for each
 	if highest {
 		slices.Reverse(items)
 	}
@@ -31,11 +32,11 @@ func takeScored(tx *Tx, key []byte, z *value.SortedSet, count int64, highest boo
 }
 
 // chargeScored charges for a reply with that many values per item.
-func (tx *Tx) chargeScored(items []value.Item, values int) {
+func chargeScored(tx *exec.Tx, items []value.Item, values int) {
 	tx.Release()
-	room := tx.newReply(len(items) * values)
+	room := tx.NewReply(len(items) * values)
 	for i := range items {
-		room.take(0, len(items[i].Member))
+		room.Take(0, len(items[i].Member))
 	}
 }
 
@@ -57,10 +58,10 @@ func listOf(items []value.Item) resp.Value {
 	return resp.List(elems...)
 }
 
-func zpopmin(tx *Tx, args [][]byte) resp.Value { return zpop(tx, args, false) }
-func zpopmax(tx *Tx, args [][]byte) resp.Value { return zpop(tx, args, true) }
+func zpopmin(tx *exec.Tx, args [][]byte) resp.Value { return zpop(tx, args, false) }
+func zpopmax(tx *exec.Tx, args [][]byte) resp.Value { return zpop(tx, args, true) }
 
-func zpop(tx *Tx, args [][]byte, highest bool) resp.Value {
+func zpop(tx *exec.Tx, args [][]byte, highest bool) resp.Value {
 	if len(args) > 3 {
 		return errs.Syntax
 	}
@@ -82,7 +83,7 @@ func zpop(tx *Tx, args [][]byte, highest bool) resp.Value {
 	return resp.List(elems...)
 }
 
-func zmpop(tx *Tx, args [][]byte) resp.Value {
+func zmpop(tx *exec.Tx, args [][]byte) resp.Value {
 	numKeys, ok := num.Parse(args[1])
 	if !ok || numKeys <= 0 {
 		return errs.NumKeys
@@ -119,7 +120,7 @@ func zmpop(tx *Tx, args [][]byte) resp.Value {
 
 // zscan walks the members in the order of their hashes, as scan does with keys. A set with
 // a compact encoding in Redis is returned at once, in the order of the scores.
-func zscan(tx *Tx, args [][]byte) resp.Value {
+func zscan(tx *exec.Tx, args [][]byte) resp.Value {
 	cursor, ok := parseCursor(tx, args[2])
 	if !ok {
 		return errs.Cursor
@@ -135,18 +136,18 @@ func zscan(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.newReply(2)
-	listed := tx.listed(z, z.Size() <= value.MaxSmall)
+	room := tx.NewReply(2)
+	listed := scansWhole(tx, z, z.Size() <= value.MaxSmall)
 	if listed {
 		opt.count = z.Size()
 	}
-	elems, next := room.scanned(opt, z.Size(), 2), uint64(0)
+	elems, next := newScanReply(&room, opt, z.Size(), 2), uint64(0)
 	show := func(it value.Item) {
 		tx.Charge(cost.Element)
 		if !opt.matching || tx.Matches(opt.match, it.Member) {
 			tx.Charge(cost.Lookup) // for formatting the score
 			score := resp.AppendFloat(nil, it.Score)
-			elems = append(elems, room.more(it.Member), room.more(string(score)))
+			elems = append(elems, room.More(it.Member), room.More(string(score)))
 		}
 	}
 	if listed {
@@ -161,14 +162,14 @@ func zscan(tx *Tx, args [][]byte) resp.Value {
 // repeat.
 const maxDraws = 1 << 20
 
-func zrandmember(tx *Tx, args [][]byte) resp.Value {
+func zrandmember(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) == 2 {
 		z, fail := membersAt(tx, args[1])
 		if fail.IsError() || z.Size() == 0 {
 			return fail
 		}
 		tx.Charge(cost.Lookup)
-		return resp.Str(z.At(tx.random(z.Size())).Member)
+		return resp.Str(z.At(tx.Random(z.Size())).Member)
 	}
 	count, fail := parseDraws(args[2])
 	withScores := len(args) == 4
@@ -182,24 +183,32 @@ func zrandmember(tx *Tx, args [][]byte) resp.Value {
 	}
 	z, fail := membersAt(tx, args[1])
 	if fail.IsError() || z.Size() == 0 {
-		return orEmpty(fail)
+		return exec.OrEmpty(fail)
 	}
 	each := 1
 	if withScores {
 		each = 2
 	}
-	n, room, fail := tx.draws(z.Size(), count, each)
+	n, room, fail := chargeDraws(tx, z.Size(), count, each)
 	if fail.IsError() {
 		return fail
 	}
 	items := make([]value.Item, 0, n)
-	tx.draw(z.Size(), count, func(rank int) {
+	draw(tx, z.Size(), count, func(rank int) {
 		it := z.At(rank)
-		room.take(0, len(it.Member))
+		room.Take(0, len(it.Member))
 		items = append(items, it)
 	})
 	if withScores {
 		return resp.Couples(couples(items)...)
 	}
 	return listOf(items)
+}
+
+func popMember(highest bool) func(*exec.Tx, [][]byte, []byte) resp.Value {
+	return func(tx *exec.Tx, _ [][]byte, key []byte) resp.Value {
+		z, _ := membersAt(tx, key)
+		member := couples(takeScored(tx, key, z, 1, highest))
+		return resp.List(append([]resp.Value{resp.Str(string(key))}, member...)...)
+	}
 }

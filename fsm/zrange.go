@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -99,7 +100,7 @@ func parseRange(kind rangeKind, low, high []byte) (rankRange, resp.Value) {
 }
 
 // find returns the sorted set at a key and the ranks that the query selects.
-func (q *rangeQuery) find(tx *Tx, key, start, stop []byte) (z *value.SortedSet, from, to int, fail resp.Value) {
+func (q *rangeQuery) find(tx *exec.Tx, key, start, stop []byte) (z *value.SortedSet, from, to int, fail resp.Value) {
 	if q.back && q.kind != byRank {
 		start, stop = stop, start
 	}
@@ -143,22 +144,22 @@ func (q *rangeQuery) cut(from, to int) (int, int) {
 }
 
 // rangeReply returns the members in a range of ranks.
-func rangeReply(tx *Tx, z *value.SortedSet, from, to int, back, scores bool) resp.Value {
+func rangeReply(tx *exec.Tx, z *value.SortedSet, from, to int, back, scores bool) resp.Value {
 	if !scores {
-		room := tx.newReply(to - from)
+		room := tx.NewReply(to - from)
 		elems := make([]resp.Value, 0, to-from)
-		z.Each(from, to, back, func(it value.Item) { elems = append(elems, room.str(it.Member)) })
+		z.Each(from, to, back, func(it value.Item) { elems = append(elems, room.Str(it.Member)) })
 		return resp.List(elems...)
 	}
-	room := tx.newReply(2 * (to - from))
+	room := tx.NewReply(2 * (to - from))
 	elems := make([]resp.Value, 0, 2*(to-from))
 	z.Each(from, to, back, func(it value.Item) {
-		elems = append(elems, room.str(it.Member), resp.Float(it.Score))
+		elems = append(elems, room.Str(it.Member), resp.Float(it.Score))
 	})
 	return resp.Couples(elems...)
 }
 
-func listRange(tx *Tx, args [][]byte, q rangeQuery, plain bool) resp.Value {
+func listRange(tx *exec.Tx, args [][]byte, q rangeQuery, plain bool) resp.Value {
 	if fail := q.parseOptions(args[4:], plain, false); fail.IsError() {
 		return fail
 	}
@@ -169,29 +170,29 @@ func listRange(tx *Tx, args [][]byte, q rangeQuery, plain bool) resp.Value {
 	return rangeReply(tx, z, from, to, q.back, q.scores)
 }
 
-func zrange(tx *Tx, args [][]byte) resp.Value { return listRange(tx, args, rangeQuery{}, true) }
+func zrange(tx *exec.Tx, args [][]byte) resp.Value { return listRange(tx, args, rangeQuery{}, true) }
 
-func zrevrange(tx *Tx, args [][]byte) resp.Value {
+func zrevrange(tx *exec.Tx, args [][]byte) resp.Value {
 	return listRange(tx, args, rangeQuery{back: true}, false)
 }
 
-func zrangebyscore(tx *Tx, args [][]byte) resp.Value {
+func zrangebyscore(tx *exec.Tx, args [][]byte) resp.Value {
 	return listRange(tx, args, rangeQuery{kind: byScore}, false)
 }
 
-func zrevrangebyscore(tx *Tx, args [][]byte) resp.Value {
+func zrevrangebyscore(tx *exec.Tx, args [][]byte) resp.Value {
 	return listRange(tx, args, rangeQuery{kind: byScore, back: true}, false)
 }
 
-func zrangebylex(tx *Tx, args [][]byte) resp.Value {
+func zrangebylex(tx *exec.Tx, args [][]byte) resp.Value {
 	return listRange(tx, args, rangeQuery{kind: byLex}, false)
 }
 
-func zrevrangebylex(tx *Tx, args [][]byte) resp.Value {
+func zrevrangebylex(tx *exec.Tx, args [][]byte) resp.Value {
 	return listRange(tx, args, rangeQuery{kind: byLex, back: true}, false)
 }
 
-func zrangestore(tx *Tx, args [][]byte) resp.Value {
+func zrangestore(tx *exec.Tx, args [][]byte) resp.Value {
 	q := rangeQuery{}
 	if fail := q.parseOptions(args[5:], true, true); fail.IsError() {
 		return fail
@@ -200,12 +201,12 @@ func zrangestore(tx *Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	tx.missing(args[2])
+	tx.Missing(args[2])
 	return storeScored(tx, "zrangestore", args[1], itemsReply(tx, z, from, to))
 }
 
 // itemsReply returns the items in a range of ranks.
-func itemsReply(tx *Tx, z *value.SortedSet, from, to int) []value.Item {
+func itemsReply(tx *exec.Tx, z *value.SortedSet, from, to int) []value.Item {
 	tx.Charge(cost.Times(to-from, cost.Push))
 	items := make([]value.Item, 0, max(0, to-from))
 	z.Each(from, to, false, func(it value.Item) {
@@ -217,37 +218,37 @@ func itemsReply(tx *Tx, z *value.SortedSet, from, to int) []value.Item {
 
 // storeScored stores a sorted set of items, which must be sorted, and replies with their
 // number. Event is the notification to send.
-func storeScored(tx *Tx, event string, key []byte, items []value.Item) resp.Value {
+func storeScored(tx *exec.Tx, event string, key []byte, items []value.Item) resp.Value {
 	if len(items) == 0 {
-		if tx.remove(key) {
-			tx.notifyDeleted(key)
+		if tx.Remove(key) {
+			tx.NotifyDeleted(key)
 		}
 		return resp.Int(0)
 	}
 	tx.Charge(cost.Times(len(items), cost.Insert+cost.Lookup)) // cheaper than Rank, since they are sorted
-	z := value.NewSortedSet(tx.st.keys.Epoch())
+	z := value.NewSortedSet(tx.Epoch())
 	for _, it := range items {
 		tx.Charge(cost.Read(len(it.Member)))
 		z.Insert(it)
 	}
-	tx.put(key, keyspace.New(keyspace.ZSet, z))
-	tx.notify(notify.ZSet, event, key)
+	tx.Put(key, keyspace.New(keyspace.ZSet, z))
+	tx.Notify(notify.ZSet, event, key)
 	return resp.Int(int64(len(items)))
 }
 
-func zremrangebyrank(tx *Tx, args [][]byte) resp.Value {
+func zremrangebyrank(tx *exec.Tx, args [][]byte) resp.Value {
 	return removeRange(tx, "zremrangebyrank", args, byRank)
 }
 
-func zremrangebyscore(tx *Tx, args [][]byte) resp.Value {
+func zremrangebyscore(tx *exec.Tx, args [][]byte) resp.Value {
 	return removeRange(tx, "zremrangebyscore", args, byScore)
 }
 
-func zremrangebylex(tx *Tx, args [][]byte) resp.Value {
+func zremrangebylex(tx *exec.Tx, args [][]byte) resp.Value {
 	return removeRange(tx, "zremrangebylex", args, byLex)
 }
 
-func removeRange(tx *Tx, event string, args [][]byte, kind rangeKind) resp.Value {
+func removeRange(tx *exec.Tx, event string, args [][]byte, kind rangeKind) resp.Value {
 	q := rangeQuery{kind: kind, limit: -1}
 	z, from, to, fail := q.find(tx, args[1], args[2], args[3])
 	if fail.IsError() {
@@ -255,7 +256,7 @@ func removeRange(tx *Tx, event string, args [][]byte, kind rangeKind) resp.Value
 	}
 	tx.ChargeDropping(cost.Times(to-from, cost.Push))
 	var items []value.Item
-	if tx.delivers(args[1], z, from, to) {
+	if tx.TracksPop(args[1], func() int { return z.RangeBytes(from, to) }) {
 		items = make([]value.Item, 0, to-from)
 		z.Each(from, to, false, func(it value.Item) { items = append(items, it) })
 	}
@@ -265,16 +266,16 @@ func removeRange(tx *Tx, event string, args [][]byte, kind rangeKind) resp.Value
 
 // removeRanks removes a range of ranks from the sorted set at a key, and sends the event. Items are
 // the members for deliver, or nil.
-func removeRanks(tx *Tx, event string, key []byte, from, to int, items []value.Item) {
+func removeRanks(tx *exec.Tx, event string, key []byte, from, to int, items []value.Item) {
 	if from == to {
 		return
 	}
 	tx.ChargeDropping(cost.Times(to-from, cost.Rank))
-	z, _ := change[*value.SortedSet](tx, key, keyspace.ZSet)
+	z, _ := exec.Change[*value.SortedSet](tx, key, keyspace.ZSet)
 	z.RemoveRanks(from, to)
-	tx.notify(notify.ZSet, event, key)
-	tx.deliver(key, false, nil, items)
-	tx.dropEmpty(key)
+	tx.Notify(notify.ZSet, event, key)
+	tx.TrackPop(key, false, nil, items)
+	tx.DropEmpty(key)
 }
 
 // parseScore reads a score or weight as Redis does: like strtod, but without blanks, NaN

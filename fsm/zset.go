@@ -5,49 +5,13 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
-
-// Ranges are in zrange.go, ZUNION and its kin in zstore.go, and what takes or lists
-// members one by one in zpop.go.
-var zsetCode = code{
-	"ZADD":             zadd,
-	"ZINCRBY":          zincrby,
-	"ZREM":             zrem,
-	"ZCARD":            zcard,
-	"ZSCORE":           zscore,
-	"ZMSCORE":          zmscore,
-	"ZRANK":            zrank,
-	"ZREVRANK":         zrevrank,
-	"ZCOUNT":           zcount,
-	"ZLEXCOUNT":        zlexcount,
-	"ZSCAN":            zscan,
-	"ZRANDMEMBER":      zrandmember,
-	"ZPOPMIN":          zpopmin,
-	"ZPOPMAX":          zpopmax,
-	"ZMPOP":            zmpop,
-	"ZRANGE":           zrange,
-	"ZRANGESTORE":      zrangestore,
-	"ZREVRANGE":        zrevrange,
-	"ZRANGEBYSCORE":    zrangebyscore,
-	"ZREVRANGEBYSCORE": zrevrangebyscore,
-	"ZRANGEBYLEX":      zrangebylex,
-	"ZREVRANGEBYLEX":   zrevrangebylex,
-	"ZREMRANGEBYRANK":  zremrangebyrank,
-	"ZREMRANGEBYSCORE": zremrangebyscore,
-	"ZREMRANGEBYLEX":   zremrangebylex,
-	"ZUNION":           zunion,
-	"ZINTER":           zinter,
-	"ZDIFF":            zdiff,
-	"ZINTERCARD":       zintercard,
-	"ZUNIONSTORE":      zunionstore,
-	"ZINTERSTORE":      zinterstore,
-	"ZDIFFSTORE":       zdiffstore,
-}
 
 // noMembers stands for a missing key. All states share it, so nobody may change it.
 var noMembers = value.NewSortedSet(0)
@@ -61,8 +25,8 @@ var (
 
 // membersAt returns the sorted set at a key, an empty one if there is none. It must not be
 // changed.
-func membersAt(tx *Tx, key []byte) (*value.SortedSet, resp.Value) {
-	z, ok, fail := view[*value.SortedSet](tx, key, keyspace.ZSet)
+func membersAt(tx *exec.Tx, key []byte) (*value.SortedSet, resp.Value) {
+	z, ok, fail := exec.View[*value.SortedSet](tx, key, keyspace.ZSet)
 	if !ok {
 		z = noMembers
 	}
@@ -122,7 +86,7 @@ func (o *zaddOptions) allow(old float64, exists bool, score float64) bool {
 	return !(o.nx || o.gt && score <= old || o.lt && score >= old)
 }
 
-func zadd(tx *Tx, args [][]byte) resp.Value {
+func zadd(tx *exec.Tx, args [][]byte) resp.Value {
 	opt, pairs, fail := parseZaddOptions(args[2:])
 	if fail.IsError() {
 		return fail
@@ -130,7 +94,7 @@ func zadd(tx *Tx, args [][]byte) resp.Value {
 	return addScored(tx, args[1], opt, pairs)
 }
 
-func zincrby(tx *Tx, args [][]byte) resp.Value {
+func zincrby(tx *exec.Tx, args [][]byte) resp.Value {
 	opt := zaddOptions{incr: true}
 	if opt.flag(args[2]) != nil && tx.Has(level.Redis8Arguments) { // Redis takes it for an option of ZADD
 		return errs.Syntax
@@ -140,7 +104,7 @@ func zincrby(tx *Tx, args [][]byte) resp.Value {
 
 // addScored runs ZADD with pairs of score and member. A score that stays the same is no
 // change, and is not counted by CH.
-func addScored(tx *Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Value {
+func addScored(tx *exec.Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Value {
 	tx.ChargeEach(pairs, cost.Rank/2)
 	scores := make([]float64, 0, 8)
 	for i := 0; i < len(pairs); i += 2 {
@@ -170,7 +134,7 @@ func addScored(tx *Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Value {
 		allowed := opt.allow(old, exists, score)
 		if allowed && (!exists || score != old) {
 			if added+updated == 0 { // do not mark the set as changed before this
-				z, _ = change[*value.SortedSet](tx, key, keyspace.ZSet)
+				z, _ = exec.Change[*value.SortedSet](tx, key, keyspace.ZSet)
 			}
 			z.Put(member, score)
 			if exists {
@@ -184,7 +148,7 @@ func addScored(tx *Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Value {
 		}
 	}
 	if added+updated > 0 {
-		tx.notify(notify.ZSet, event, key)
+		tx.Notify(notify.ZSet, event, key)
 	}
 	switch {
 	case opt.incr:
@@ -195,7 +159,7 @@ func addScored(tx *Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Value {
 	return resp.Int(added)
 }
 
-func zrem(tx *Tx, args [][]byte) resp.Value {
+func zrem(tx *exec.Tx, args [][]byte) resp.Value {
 	z, fail := membersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
@@ -210,24 +174,24 @@ func zrem(tx *Tx, args [][]byte) resp.Value {
 			continue
 		}
 		if removed == 0 {
-			z, _ = change[*value.SortedSet](tx, args[1], keyspace.ZSet)
+			z, _ = exec.Change[*value.SortedSet](tx, args[1], keyspace.ZSet)
 		}
 		it := value.Item{Score: score, Member: member}
 		z.Remove(it)
-		if removed++; tx.number != 0 {
+		if removed++; tx.PopID != 0 {
 			items = append(items, it)
 		}
 	}
 	if removed > 0 {
-		tx.notify(notify.ZSet, "zrem", args[1])
-		tx.deliver(args[1], false, nil, items)
-		tx.dropEmpty(args[1])
+		tx.Notify(notify.ZSet, "zrem", args[1])
+		tx.TrackPop(args[1], false, nil, items)
+		tx.DropEmpty(args[1])
 	}
 	return resp.Int(removed)
 }
 
-func zcard(tx *Tx, args [][]byte) resp.Value {
-	return tx.lengthAt(args[1], keyspace.ZSet)
+func zcard(tx *exec.Tx, args [][]byte) resp.Value {
+	return tx.LengthAt(args[1], keyspace.ZSet)
 }
 
 // scoreAt returns the score of a member as a reply.
@@ -238,7 +202,7 @@ func scoreAt(z *value.SortedSet, member []byte) resp.Value {
 	return resp.Nil
 }
 
-func zscore(tx *Tx, args [][]byte) resp.Value {
+func zscore(tx *exec.Tx, args [][]byte) resp.Value {
 	z, fail := membersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
@@ -247,7 +211,7 @@ func zscore(tx *Tx, args [][]byte) resp.Value {
 	return scoreAt(z, args[2])
 }
 
-func zmscore(tx *Tx, args [][]byte) resp.Value {
+func zmscore(tx *exec.Tx, args [][]byte) resp.Value {
 	z, fail := membersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
@@ -261,10 +225,10 @@ func zmscore(tx *Tx, args [][]byte) resp.Value {
 	return resp.List(scores...)
 }
 
-func zrank(tx *Tx, args [][]byte) resp.Value    { return rankOf(tx, args, false) }
-func zrevrank(tx *Tx, args [][]byte) resp.Value { return rankOf(tx, args, true) }
+func zrank(tx *exec.Tx, args [][]byte) resp.Value    { return rankOf(tx, args, false) }
+func zrevrank(tx *exec.Tx, args [][]byte) resp.Value { return rankOf(tx, args, true) }
 
-func rankOf(tx *Tx, args [][]byte, back bool) resp.Value {
+func rankOf(tx *exec.Tx, args [][]byte, back bool) resp.Value {
 	none := resp.Nil
 	switch {
 	case len(args) > 4 && back:
@@ -295,7 +259,7 @@ func rankOf(tx *Tx, args [][]byte, back bool) resp.Value {
 	return resp.Int(int64(rank))
 }
 
-func zcount(tx *Tx, args [][]byte) resp.Value {
+func zcount(tx *exec.Tx, args [][]byte) resp.Value {
 	low, high, fail := parseScoreBounds(args[2], args[3])
 	if fail.IsError() {
 		return fail
@@ -309,7 +273,7 @@ func zcount(tx *Tx, args [][]byte) resp.Value {
 	return resp.Int(int64(to - from))
 }
 
-func zlexcount(tx *Tx, args [][]byte) resp.Value {
+func zlexcount(tx *exec.Tx, args [][]byte) resp.Value {
 	low, high, fail := parseLexBounds(args[2], args[3])
 	if fail.IsError() {
 		return fail

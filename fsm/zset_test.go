@@ -77,7 +77,7 @@ func TestZRandMember(t *testing.T) {
 func TestSortedSetRevisions(t *testing.T) {
 	m := newMachine(t)
 	m.do(0, "ZADD", "z", "1", "a", "2", "b")
-	rev := func() uint64 { return m.st.keys.DBs[0].Get([]byte("z")).Rev }
+	rev := func() uint64 { return m.st.store.Keys.DBs[0].Get([]byte("z")).Rev }
 	before := rev()
 	for _, words := range [][]string{
 		{"ZADD", "z", "1", "a"}, {"ZADD", "z", "NX", "5", "a"}, {"ZADD", "z", "XX", "5", "c"},

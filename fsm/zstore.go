@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -70,7 +71,7 @@ type combination struct {
 	count   bool                       // AGGREGATE COUNT: each score counts as 1
 	scores  bool                       // in the reply
 	limit   int64                      // LIMIT of ZINTERCARD, 0 for none
-	tx      *Tx
+	tx      *exec.Tx
 }
 
 // term returns what a score contributes before it is weighted.
@@ -118,7 +119,7 @@ func (s *scoreSource) weigh(score float64) float64 {
 type combineOptions struct{ weights, scores, limit bool }
 
 // parseCombination reads the number of keys, the keys and the options.
-func parseCombination(tx *Tx, name string, args [][]byte, takes combineOptions) (c combination, fail resp.Value) {
+func parseCombination(tx *exec.Tx, name string, args [][]byte, takes combineOptions) (c combination, fail resp.Value) {
 	n, ok := num.Parse(args[0])
 	switch {
 	case !ok:
@@ -145,11 +146,11 @@ func parseCombination(tx *Tx, name string, args [][]byte, takes combineOptions) 
 }
 
 // sourceAt returns the source at a key, an empty one if the key is missing.
-func sourceAt(tx *Tx, key []byte) (scoreSource, resp.Value) {
-	if tx.Write && !tx.reads {
-		tx.missing(key)
+func sourceAt(tx *exec.Tx, key []byte) (scoreSource, resp.Value) {
+	if tx.Write && !tx.Reads {
+		tx.Missing(key)
 	}
-	if o := tx.peek(key); o != nil && o.Kind == keyspace.Set {
+	if o := tx.Peek(key); o != nil && o.Kind == keyspace.Set {
 		return scoreSource{set: o.Value().(*value.Set), weight: 1}, resp.Nil
 	}
 	z, fail := membersAt(tx, key)
@@ -283,19 +284,19 @@ func (c *combination) diff() []value.Item {
 
 // combineScored runs a command and returns its items in order. Args starts with the number
 // of keys.
-func combineScored(tx *Tx, name string, args [][]byte, takes combineOptions, do func(*combination) []value.Item) (items []value.Item, scores bool, fail resp.Value) {
+func combineScored(tx *exec.Tx, name string, args [][]byte, takes combineOptions, do func(*combination) []value.Item) (items []value.Item, scores bool, fail resp.Value) {
 	c, fail := parseCombination(tx, name, args, takes)
 	if fail.IsError() {
 		return nil, false, fail
 	}
 	items = do(&c)
-	tx.chargeSort(items)
+	chargeSort(tx, items)
 	slices.SortFunc(items, value.ByOrder)
 	return items, c.scores, resp.Nil
 }
 
 // chargeSort charges for sorting items.
-func (tx *Tx) chargeSort(items []value.Item) {
+func chargeSort(tx *exec.Tx, items []value.Item) {
 	tx.Charge(len(items))
 	n := 0
 	for i := range items {
@@ -304,21 +305,21 @@ func (tx *Tx) chargeSort(items []value.Item) {
 	tx.Charge(cost.Sort(len(items), n))
 }
 
-func listCombined(tx *Tx, name string, args [][]byte, weights bool, do func(*combination) []value.Item) resp.Value {
+func listCombined(tx *exec.Tx, name string, args [][]byte, weights bool, do func(*combination) []value.Item) resp.Value {
 	takes := combineOptions{weights: weights, scores: true}
 	items, scores, fail := combineScored(tx, name, args[1:], takes, do)
 	switch {
 	case fail.IsError():
 		return fail
 	case scores:
-		tx.chargeScored(items, 2)
+		chargeScored(tx, items, 2)
 		return resp.Couples(couples(items)...)
 	}
-	tx.chargeScored(items, 1)
+	chargeScored(tx, items, 1)
 	return listOf(items)
 }
 
-func storeCombined(tx *Tx, name string, args [][]byte, weights bool, do func(*combination) []value.Item) resp.Value {
+func storeCombined(tx *exec.Tx, name string, args [][]byte, weights bool, do func(*combination) []value.Item) resp.Value {
 	items, _, fail := combineScored(tx, name, args[2:], combineOptions{weights: weights}, do)
 	if fail.IsError() {
 		return fail
@@ -326,31 +327,31 @@ func storeCombined(tx *Tx, name string, args [][]byte, weights bool, do func(*co
 	return storeScored(tx, name, args[1], items)
 }
 
-func zunion(tx *Tx, args [][]byte) resp.Value {
+func zunion(tx *exec.Tx, args [][]byte) resp.Value {
 	return listCombined(tx, "zunion", args, true, (*combination).union)
 }
 
-func zinter(tx *Tx, args [][]byte) resp.Value {
+func zinter(tx *exec.Tx, args [][]byte) resp.Value {
 	return listCombined(tx, "zinter", args, true, (*combination).inter)
 }
 
-func zdiff(tx *Tx, args [][]byte) resp.Value {
+func zdiff(tx *exec.Tx, args [][]byte) resp.Value {
 	return listCombined(tx, "zdiff", args, false, (*combination).diff)
 }
 
-func zunionstore(tx *Tx, args [][]byte) resp.Value {
+func zunionstore(tx *exec.Tx, args [][]byte) resp.Value {
 	return storeCombined(tx, "zunionstore", args, true, (*combination).union)
 }
 
-func zinterstore(tx *Tx, args [][]byte) resp.Value {
+func zinterstore(tx *exec.Tx, args [][]byte) resp.Value {
 	return storeCombined(tx, "zinterstore", args, true, (*combination).inter)
 }
 
-func zdiffstore(tx *Tx, args [][]byte) resp.Value {
+func zdiffstore(tx *exec.Tx, args [][]byte) resp.Value {
 	return storeCombined(tx, "zdiffstore", args, false, (*combination).diff)
 }
 
-func zintercard(tx *Tx, args [][]byte) resp.Value {
+func zintercard(tx *exec.Tx, args [][]byte) resp.Value {
 	c, fail := parseCombination(tx, "zintercard", args[1:], combineOptions{limit: true})
 	if fail.IsError() {
 		return fail

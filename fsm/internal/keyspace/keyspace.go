@@ -139,3 +139,14 @@ func (f *View) Release() {
 		f.release()
 	}
 }
+
+// ScheduleKey is the only key of ScheduleDB.
+var ScheduleKey = []byte("schedule")
+
+// DropSchedule deletes it.
+func (s *Keyspace) DropSchedule() {
+	k := &s.DBs[ScheduleDB]
+	if o := k.Get(ScheduleKey); o != nil {
+		s.Drop(k, o.Key, o)
+	}
+}

@@ -114,3 +114,18 @@ var errLetter = errors.New("Invalid event class character. Use 'Ag$lshzxeKEtmdno
 
 // NamesFields reports whether events of hashes name their fields.
 func (e Events) NamesFields() bool { return e&toSubkeys != 0 && e&Hash != 0 }
+
+// Pushed and Popped return the event for one end of a list.
+func Pushed(front bool) string {
+	if front {
+		return "lpush"
+	}
+	return "rpush"
+}
+
+func Popped(front bool) string {
+	if front {
+		return "lpop"
+	}
+	return "rpop"
+}

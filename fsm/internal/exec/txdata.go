@@ -1,4 +1,4 @@
-package fsm
+package exec
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -8,23 +8,23 @@ import (
 // txData is a Tx as the Data of its own budget.
 type txData Tx
 
-func (d *txData) Settings() *settings.Settings { return d.st.settings }
+func (d *txData) Settings() *settings.Settings { return d.st.Settings }
 func (d *txData) Bytes() int                   { return int(d.st.Bytes()) }
-func (d *txData) EntryBytes() int              { return d.st.bytesBefore }
-func (d *txData) EntryPinned() int             { return d.st.pinnedBefore }
-func (d *txData) Allocated() int               { return d.st.keys.Allocated() }
+func (d *txData) EntryBytes() int              { return d.st.Entry.bytesBefore }
+func (d *txData) EntryPinned() int             { return d.st.Entry.pinnedBefore }
+func (d *txData) Allocated() int               { return d.st.Keys.Allocated() }
 
 func (d *txData) LargeBytes() (n int) {
-	for i := range d.st.large {
-		n += d.st.large[i].size
+	for i := range d.st.Large {
+		n += d.st.Large[i].Size
 	}
 	return n
 }
 
 func (d *txData) KeptReplies() (n int) {
-	for id, o := range d.st.origins {
-		if !d.Write || id != d.batch.Origin.ID {
-			n += bulkBytes(o.replies)
+	for id, o := range d.st.Origins {
+		if !d.Write || id != d.Origin.ID {
+			n += bulkBytes(o.Replies)
 		}
 	}
 	return n

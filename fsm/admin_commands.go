@@ -1,0 +1,15 @@
+package fsm
+
+import "github.com/trivetdb/trivet/fsm/internal/exec"
+
+// adminCommands has the code for the rows of package spec.
+var adminCommands = exec.Family{
+	"SETTINGS|SET":  {Run: settingsSet, Describe: describeSettings, Rewrite: asSettings},
+	"SETTINGS|FULL": {Run: settingsFull},
+	"ACL|DELUSER":   {Run: delUser, Describe: describeDelUser, Rewrite: lossy(recordedAlready)},
+	"ACL|SETUSER":   {Run: setUser, Describe: describeSetUser, Rewrite: lossy(recordedAlready)},
+	"TX|AS":         {Run: txAs},
+	"PUBLISH":       {Run: publish},
+	"SPUBLISH":      {Run: publish},
+	"TX|LEVEL":      {Run: txLevel},
+}

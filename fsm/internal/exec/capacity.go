@@ -1,0 +1,76 @@
+package exec
+
+import (
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
+)
+
+// Bytes estimates the size of the data: keys, values and, from level 1 on, scripts and
+// libraries. The process needs more.
+func (s *Store) Bytes() int64 {
+	n := s.Keys.Bytes()
+	if level.CodeSize.On(s.Level) {
+		n += s.Scripts.Bytes + s.Functions.Bytes
+	}
+	return int64(n)
+}
+
+// Full reports whether the data exceeds maxmemory. For the automatic limit see shortage.go.
+func (s *Store) Full() bool {
+	return s.Settings.MaxMemory() > 0 && uint64(s.Bytes()) > s.Settings.MaxMemory()
+}
+
+// Full is State.full, but false in a transaction that has passed the OOM check as a whole.
+func (tx *Tx) Full() bool { return !tx.Admitted && tx.st.Full() }
+
+// pinnedShare says how much of the smallest member's memory may be pinned: a half.
+const pinnedShare = 2
+
+// PinnedLimit returns how many bytes may be pinned, or 0 for any number.
+func (s *Store) PinnedLimit() int {
+	if !level.Shortages.On(s.Level) {
+		return 0
+	}
+	return settings.NodeMemoryOf(s.Settings) / pinnedShare
+}
+
+// Crowded reports whether too much is pinned. An entry that begins below the limit counts as below
+// it to its end, which saves each write a sum over all databases.
+func (s *Store) Crowded() bool {
+	limit := s.PinnedLimit()
+	return limit > 0 && s.Entry.pinnedBefore > limit && s.Keys.Pinned() > limit
+}
+
+// gauges is a Store as the Gauges of a shortage.
+type gauges Store
+
+func (g *gauges) PinnedLimit() int { return (*Store)(g).PinnedLimit() }
+
+func (g *gauges) Short(r limits.Resource) bool {
+	if r == limits.DiskSpace {
+		return settings.IsDiskFull(g.Settings)
+	}
+	return (*Store)(g).Crowded()
+}
+
+func (g *gauges) Used(r limits.Resource) int64 {
+	if r == limits.DiskSpace { // scripts have their own limit, and are cached even if their request is refused
+		return (*Store)(g).Bytes() - int64(g.Scripts.Bytes)
+	}
+	return int64(g.Keys.Pinned())
+}
+
+// Short reports whether the disk or the memory is full.
+func (tx *Tx) Short() bool { return tx.st.Shortage.Active() }
+
+// BeginActivity starts to record what a request does during a shortage; see limits.Shortage.Begin.
+func (tx *Tx) BeginActivity(single bool) { tx.Activity = tx.st.Shortage.Begin(tx.st.Gauges(), single) }
+
+// Judge returns a limits.Rejection if the shortage refuses the request that has just run, else nil.
+func (tx *Tx) Judge() (why any) {
+	return tx.st.Shortage.Judge(tx.st.Gauges(), &tx.Activity, tx.Worker, tx.st.Now)
+}
+
+// Gauges returns how much of the disk and the memory is in use.
+func (s *Store) Gauges() limits.Gauges { return (*gauges)(s) }

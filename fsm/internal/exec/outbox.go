@@ -1,0 +1,51 @@
+package exec
+
+import (
+	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
+)
+
+// Outbox is the output of entries that the node has not taken yet. It is not replicated.
+type Outbox struct {
+	Messages []notify.Message // published
+	Signals  []Signal
+	Touched  []Signal // keys that changed
+	Calls    Calls    // by scripts of the node's clients
+
+	TouchedBytes int                  // of their names
+	Refused      []Refused            // calls that scripts' users were denied
+	Deleted      []string             // deleted users
+	Actions      []Action             // for the node's log
+	Panics       []Panic              // of commands
+	Flows        []Flow               // how queues grew and shrank
+	Recorder     replication.Recorder // for the feed
+}
+
+// observers say what the node wants in the outbox.
+type observers struct {
+	Self        Origin                        // the node whose scripts' calls are counted
+	Listens     bool                          // collect signals
+	Tracks      bool                          // collect changed keys
+	Flowing     bool                          // collect flows
+	ReadsWanted func(fingerprint uint64) bool // which reads to list among the changed keys; may be nil
+}
+
+// A Panic is a bug of trivet that ended a command without effect.
+type Panic struct{ Command, Value, Stack string }
+
+// A Refused is a call that a script's user was denied, for ACL LOG. It is not replicated.
+type Refused struct {
+	acl.Refusal
+	Origin uint64 // the node whose client ran the script
+}
+
+// maxRefusals bounds how many denied calls are recorded per entry.
+const maxRefusals = 128
+
+// Refuse records a denied call. Reads run concurrently and record nothing.
+func (tx *Tx) Refuse(r acl.Refusal) {
+	if tx.Write && len(tx.st.Refused) < maxRefusals {
+		tx.st.Refused = append(tx.st.Refused, Refused{r, tx.Origin.ID})
+	}
+}

@@ -1,0 +1,185 @@
+package exec
+
+import (
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// Limits of what is kept. What is popped past them is not kept, and does not return.
+const (
+	maxDeliveries    = 100_000
+	maxDeliveryBytes = 64 << 20 // of elements and keys, with value.Overhead for each element
+)
+
+// A Delivery is what a command has popped, on its way to the client.
+type Delivery struct {
+	Origin Origin // the client's node
+	ID     uint64 // given by the origin
+	Seq    uint64 // of the batch
+	Place  int    // of the reply among those to the batch; -1 for a large write
+	DB     int
+	Key    string
+	Front  bool         // popped from the front of a list
+	Elems  []resp.Value // of a list, in the order of the reply
+	Items  []value.Item // of a sorted set
+
+	ExpireAt int64 // of the key at the pop, from level 4 on; 0 for none
+}
+
+// Deliveries are in the order in which they were applied. Frozen views and savepoints share the
+// list: it is appended to, or replaced by another.
+type Deliveries struct {
+	List  []Delivery
+	Bytes int
+}
+
+func (p *Delivery) bytes() int {
+	n := len(p.Key) + value.Overhead*(1+len(p.Elems)+len(p.Items))
+	for i := range p.Elems {
+		n += len(p.Elems[i].Str)
+	}
+	for i := range p.Items {
+		n += len(p.Items[i].Member)
+	}
+	return n
+}
+
+// TrackPop keeps what the running command has popped, if its client's node asked for that. Call it
+// before an emptied key is deleted.
+func (tx *Tx) TrackPop(key []byte, front bool, elems []resp.Value, items []value.Item) {
+	if tx.PopID == 0 || len(elems)+len(items) == 0 {
+		return
+	}
+	p := Delivery{Origin: tx.Origin, ID: tx.PopID, Seq: tx.Seq, Place: tx.Place, DB: tx.DB, Front: front, Elems: elems, Items: items}
+	if tx.Has(level.ReturnedDeadlines) {
+		p.ExpireAt = tx.Keys().Get(key).ExpireAt()
+	}
+	all := &tx.st.Deliveries
+	if n := len(all.List); n > 0 && all.List[n-1].Key == string(key) {
+		p.Key = all.List[n-1].Key
+	} else {
+		p.Key = string(key)
+	}
+	if bytes := p.bytes(); all.fits(bytes) {
+		all.List, all.Bytes = append(all.List, p), all.Bytes+bytes
+	}
+}
+
+// TracksPop reports whether TrackPop would keep a pop from a key. Bytes is called for the size of its elements.
+func (tx *Tx) TracksPop(key []byte, bytes func() int) bool {
+	return tx.PopID != 0 && tx.st.Deliveries.fits(len(key)+value.Overhead+bytes())
+}
+
+// fits reports whether one more delivery of so many bytes can be kept.
+func (all *Deliveries) fits(bytes int) bool {
+	return len(all.List) < maxDeliveries && all.Bytes+bytes <= maxDeliveryBytes
+}
+
+// ForgetPops removes the pops for which chosen returns true, and returns how many they were.
+func (tx *Tx) ForgetPops(chosen func(*Delivery) bool) int {
+	all := &tx.st.Deliveries
+	tx.Charge(cost.Times(len(all.List), cost.Element))
+	left := make([]Delivery, 0, len(all.List)*5/4) // as many are likely to follow
+	for i := range all.List {
+		if p := &all.List[i]; chosen(p) {
+			all.Bytes -= p.bytes()
+		} else {
+			left = append(left, *p)
+		}
+	}
+	n := len(all.List) - len(left)
+	all.List = left
+	return n
+}
+
+// ForgetPopsOf forgets what was popped from a database that is flushed.
+func (tx *Tx) ForgetPopsOf(db int) { tx.ForgetPops(func(p *Delivery) bool { return p.DB == db }) }
+
+// The ends of keys in the encoding.
+const (
+	endBack = iota
+	endFront
+	endNone // of a sorted set
+
+	endExpires = 0x80 // added to the end if a deadline follows
+)
+
+// Encode writes pops, of which there must be some.
+func (all *Deliveries) Encode(e *value.Encoder) {
+	e.Uvarint(uint64(len(all.List)))
+	for i := range all.List {
+		p := &all.List[i]
+		e.Fixed64(p.Origin.ID)
+		e.Fixed32(p.Origin.Life)
+		e.Uvarint(p.ID)
+		e.Uvarint(p.Seq)
+		e.Uvarint(uint64(p.Place + 1))
+		e.Byte(byte(p.DB))
+		e.String(p.Key)
+		p.encodeEnd(e)
+		if p.Items != nil {
+			members := value.NewSortedSet(1)
+			for _, it := range p.Items {
+				members.Insert(it)
+			}
+			members.Encode(e)
+			continue
+		}
+		e.Uvarint(uint64(len(p.Elems)))
+		for _, v := range p.Elems {
+			e.String(v.Str)
+		}
+	}
+}
+
+func (p *Delivery) encodeEnd(e *value.Encoder) {
+	end := byte(endBack)
+	switch {
+	case p.Items != nil:
+		end = endNone
+	case p.Front:
+		end = endFront
+	}
+	if p.ExpireAt == 0 {
+		e.Byte(end)
+		return
+	}
+	e.Byte(end | endExpires)
+	e.Fixed64(uint64(p.ExpireAt))
+}
+
+// Decode reads what Encode wrote, for a state at a level.
+func (all *Deliveries) Decode(d *value.Decoder, at uint64) {
+	if all.List != nil {
+		d.Fail("second list of pops")
+	}
+	n := d.Uvarint()
+	if n == 0 || n > maxDeliveries {
+		d.Fail("list of pops that is empty or too long")
+	}
+	for ; n > 0 && d.Err == nil; n-- {
+		p := Delivery{Origin: Origin{d.Fixed64(), d.Fixed32()}, ID: d.Uvarint(), Seq: d.Uvarint(), Place: int(d.Uvarint()) - 1, DB: int(d.Byte()), Key: d.String()}
+		end := d.Byte()
+		if end&endExpires != 0 && level.ReturnedDeadlines.On(at) {
+			end &^= endExpires
+			if p.ExpireAt = int64(d.Fixed64()); p.ExpireAt <= 0 {
+				d.Fail("deadline of a pop that is wrong")
+			}
+		}
+		if p.Front = end == endFront; end == endNone {
+			members := value.DecodeSortedSet(d, 1).(*value.SortedSet)
+			members.Each(0, members.Size(), false, func(it value.Item) { p.Items = append(p.Items, it) })
+		} else {
+			for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
+				p.Elems = append(p.Elems, resp.Str(d.String()))
+			}
+		}
+		if end > endNone || p.DB >= keyspace.Databases || p.ID == 0 || len(p.Elems)+len(p.Items) == 0 {
+			d.Fail("pop that is wrong")
+		}
+		all.List, all.Bytes = append(all.List, p), all.Bytes+p.bytes()
+	}
+}

@@ -1,0 +1,125 @@
+package exec
+
+import (
+	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
+	"github.com/trivetdb/trivet/fsm/internal/script/cache"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
+	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// A Store is what commands read and change. Make one with NewStore.
+//
+// A small replicated field goes into Replicated, and needs a section in the encoding. Changes of the
+// large ones are recorded in the undo log of keys.
+type Store struct {
+	Replicated
+	Keys    keyspace.Keyspace
+	Origins map[uint64]LastBatch
+	Scripts cache.Scripts
+
+	// The rest is not replicated.
+	counters
+	observers
+	Outbox
+	Entry       entryNotes
+	Machine     lua.Machine   // of scripts that writes run
+	PreviousPop *Command      // that TX|POP has run last, and is likely to run again
+	credit      limits.Credit // reused by writes
+}
+
+// Replicated has the small fields of the state. Frozen views and savepoints copy it whole, so what a
+// field points to is immutable, or only ever appended to.
+type Replicated struct {
+	Now        int64  // the time of the entries, milliseconds; never goes back
+	Level      uint64 // of the cluster
+	Raised     uint64 // the level after this entry, 0 for no change
+	Functions  cache.Libraries
+	Settings   *settings.Settings
+	Users      *acl.Users
+	Loading    *Restore     // a state that is being loaded; nil for none
+	Large      []LargeWrite // in the order in which they began
+	Deliveries Deliveries   // pops that may not have been delivered
+	Shortage   limits.Shortage
+	Feed       replication.Feed
+	Link       replication.Link
+	Skipped    []uint64 // indexes of the entries that an operator had left out
+}
+
+// counters are statistics since the store was made. A rollback restores them.
+type counters struct {
+	Changes       uint64 // keys changed or deleted, once per command
+	Loads         uint64 // states loaded
+	Overruns      uint64 // requests ended at a limit
+	ExpiredKeys   uint64
+	ExpiredFields uint64
+}
+
+// entryNotes are what is known about the running entry.
+type entryNotes struct {
+	bytesBefore  int // Bytes when it began
+	pinnedBefore int // pinned when it began; between entries, now
+	Deadlines    NewDeadlines
+	EndsWindow   bool // it must be the last one that shares a savepoint with earlier ones
+}
+
+// NewDeadlines count those that an entry's commands have set, apart from those of keys.
+type NewDeadlines struct{ Fields, Jobs int }
+
+// NewStore returns an empty store at a level.
+func NewStore(at uint64) Store {
+	return Store{
+		Replicated: Replicated{Level: at, Settings: settings.None, Users: acl.NewUsers()},
+		Keys:       keyspace.Empty(), Origins: map[uint64]LastBatch{},
+	}
+}
+
+// BeginEntry notes the sizes from which the limits of an entry's requests follow.
+func (s *Store) BeginEntry() {
+	s.Entry.bytesBefore, s.Entry.pinnedBefore = int(s.Bytes()), s.Keys.Pinned()
+	s.Keys.BeginEntry()
+	if level.Shortages.On(s.Level) {
+		s.Shortage.Update(s.Gauges(), s.Now)
+	}
+}
+
+// EndEntry notes the size from which the limits of reads follow.
+func (s *Store) EndEntry() { s.Entry.pinnedBefore = s.Keys.Pinned() }
+
+// An Origin is one run of a node: a process on a data directory.
+type Origin struct {
+	ID   uint64 // random, chosen with the data directory
+	Life uint32 // counts the starts on that directory
+}
+
+// A LastBatch is what the state remembers of a node that sends batches: enough to recognize
+// its last batch when it is sent again, and to repeat the replies.
+type LastBatch struct {
+	Life    uint32
+	Seq     uint64
+	Replies []resp.Value
+}
+
+// A Restore is a state that arrives in parts.
+type Restore struct {
+	ID    string
+	At    int64        // time of the last part
+	Parts []value.Blob // cold if the state has a store
+	Cold  int          // bytes
+	Done  bool         // it was loaded, and the parts are dropped
+}
+
+// A LargeWrite is what has arrived of an origin's large write. States, frozen views and
+// savepoints share the bytes of got: it is only ever appended to.
+type LargeWrite struct {
+	Origin uint64
+	ID     int64
+	Size   int
+	At     int64  // when the origin last sent something, or heldUp
+	Got    []byte // with capacity size
+}

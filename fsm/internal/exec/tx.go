@@ -1,0 +1,218 @@
+package exec
+
+import (
+	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
+)
+
+// A Tx is the context of a command: the state, the selected database, the time and random
+// numbers. Only writes may call methods that change the state. It serves one batch, one
+// group after another, or one read.
+type Tx struct {
+	limits.Budget
+	st    *Store
+	DB    int
+	Now   int64  // milliseconds since 1970
+	Skip  bool   // skip the rest of the group
+	Woken bool   // the next command is a blocking one whose client has waited
+	Typed []bool // which arguments are encoded values; nil for none
+	Rand  *PRNG
+
+	User   *acl.User // whose permissions apply to a script; nil for no limits
+	Origin Origin    // of the batch with the command; zero for a read
+	Seq    uint64    // of that batch
+	Group  int       // in that batch, from 0
+	Place  int       // of the reply in that batch; -1 for a large write
+	PopID  uint64    // the number under which to keep what is popped, 0 for none; see txPop
+	Mixed  bool      // the script has written something else than what removes does
+	Large  []byte    // the large write whose commands run; nil for none
+	Args   [][]byte  // of the command in the log
+
+	FromPrimary bool // the command comes from the cluster's primary
+	NoExpiry    bool // nothing has expired, since the primary has not said so
+
+	Admitted bool            // the OOM check was passed once, for the whole transaction
+	Worker   bool            // see Group.Worker
+	Activity limits.Activity // of the request, during a shortage
+
+	Fault error // why this node must stop
+
+	Reads   bool              // a Read row: missing keys are notified
+	Notices *[]notify.Message // receives a read's notifications; may be nil
+	Lookups *Lookups          // of a read; may be nil
+	Calls   *Calls            // counts what scripts call; may be nil
+	Seed    uint64            // of a read
+	Stop    func() bool       // of a read; see Request
+
+	OnRead func(key []byte) // hears the keys that were read, for client-side caching; may be nil
+}
+
+// NewTx returns a context at the state's time, in database 0. It has no limit of work until a request begins.
+func (s *Store) NewTx(write bool) *Tx { return s.ReuseTx(new(Tx), write) }
+
+// ReuseTx is NewTx in the memory of a zero Tx.
+func (s *Store) ReuseTx(tx *Tx, write bool) *Tx {
+	tx.st, tx.Now, tx.Level, tx.Write = s, s.Now, s.Level, write
+	if write {
+		tx.Spare = &s.credit
+	}
+	tx.Init((*txData)(tx))
+	return tx
+}
+
+// Keys returns the selected database.
+func (tx *Tx) Keys() *keyspace.DB { return &tx.st.Keys.DBs[tx.DB] }
+
+// Keyspace returns all databases. Changes through it are seen by no client, so they are for the hidden ones.
+func (tx *Tx) Keyspace() *keyspace.Keyspace { return &tx.st.Keys }
+
+// Epoch returns the epoch for new containers.
+func (tx *Tx) Epoch() uint64 { return tx.st.Keys.Epoch() }
+
+// Settings returns the present settings.
+func (tx *Tx) Settings() *settings.Settings { return tx.st.Settings }
+
+// NewDeadlines counts those that commands set on fields and jobs, so that expiry can keep up.
+func (tx *Tx) NewDeadlines() *NewDeadlines { return &tx.st.Entry.Deadlines }
+
+// Store returns all that is replicated. It is not for commands on data, which test/arch checks.
+func (tx *Tx) Store() *Store { return tx.st }
+
+// ExpiredBy returns the time up to which deadlines have passed.
+func (tx *Tx) ExpiredBy() int64 {
+	if tx.NoExpiry {
+		return 0
+	}
+	return tx.Now
+}
+
+// Get returns the object at key, or nil if there is none or it has expired.
+func (tx *Tx) Get(key []byte) *keyspace.Object {
+	o := tx.Peek(key)
+	if o == nil && tx.Reads {
+		tx.Miss(key)
+	}
+	return o
+}
+
+// Peek is get without the notification of a missing key. A write removes an expired key
+// that it comes across. A read only hides it, as reads must not change the state.
+func (tx *Tx) Peek(key []byte) *keyspace.Object {
+	tx.Charge(cost.Lookup + cost.Read(len(key)))
+	o := tx.Keys().Get(key)
+	if o == nil || !o.Expired(tx.ExpiredBy()) {
+		if tx.Write {
+			tx.Keys().Remember(o)
+		}
+		if tx.InScript && o != nil {
+			tx.Visit(tx.DB, o)
+		}
+		tx.Lookups.count(o != nil)
+		return o
+	}
+	tx.Lookups.count(false)
+	if tx.Write && (tx.FromPrimary || !tx.st.Link.Follows()) {
+		tx.st.RemoveExpired(tx.DB, o)
+	}
+	return nil
+}
+
+// Put stores a copy of o at key and returns the copy.
+func (tx *Tx) Put(key []byte, o *keyspace.Object) *keyspace.Object {
+	tx.notifyOverwrite(key, o)
+	return tx.Convert(key, o)
+}
+
+// Convert is put for another form of the same value, which clients do not see as an overwrite.
+func (tx *Tx) Convert(key []byte, o *keyspace.Object) *keyspace.Object {
+	if tx.st.Listens {
+		tx.signalGone(key, tx.Keys().Get(key))
+	}
+	kept, added := tx.st.Keys.Put(tx.Keys(), key, o)
+	if added {
+		tx.Notify(notify.New, "new", key)
+	}
+	tx.Signal(kept)
+	tx.touch(key)
+	tx.st.Changes++
+	return kept
+}
+
+// Edit returns the object at key for changing. O is what get returned, and must not be
+// used any more.
+func (tx *Tx) Edit(key []byte, o *keyspace.Object) *keyspace.Object {
+	tx.Signal(o)
+	tx.touch(key)
+	return tx.Own(key, o)
+}
+
+// Own is edit without signals. It counts one change per command.
+func (tx *Tx) Own(key []byte, o *keyspace.Object) *keyspace.Object {
+	if !o.Dirty {
+		tx.st.Changes++
+	}
+	return tx.st.Keys.Own(tx.Keys(), key, o)
+}
+
+// Remove deletes key and reports whether it was there.
+func (tx *Tx) Remove(key []byte) bool {
+	o := tx.Get(key)
+	if o == nil {
+		return false
+	}
+	tx.signalGone(key, o)
+	tx.st.touch(tx.DB, o.Key)
+	tx.st.Changes++
+	tx.st.Keys.Delete(tx.DB, o.Key, o, tx.st.Keys.Index)
+	return true
+}
+
+// Expire sets the deadline of the object at key, which must exist. 0 removes it.
+func (tx *Tx) Expire(key []byte, at int64) {
+	tx.touch(key)
+	k := tx.Keys()
+	k.SetDeadline(tx.Own(key, k.Get(key)), at)
+}
+
+// Clear deletes all keys of a database, and the jobs that are out of its lists.
+func (tx *Tx) Clear(db int) {
+	s := tx.st
+	s.Measure()
+	s.AddSignal(Signal{DB: db, All: true})
+	s.TouchAll()
+	s.Changes += uint64(s.Keys.DBs[db].Len())
+	s.Keys.Clear(db)
+}
+
+// NoteTake records that a job was taken, which tells a shortage that workers are running.
+func (tx *Tx) NoteTake() {
+	if level.Shortages.On(tx.Level) {
+		tx.st.Shortage.Taken(tx.st.Now)
+	}
+}
+
+// SwapDatabases swaps the contents of two databases.
+func SwapDatabases(tx *Tx, first, second int) {
+	s := tx.st
+	s.Measure()
+	s.Keys.Swap(first, second)
+	s.TouchAll()
+	s.Changes++
+	s.AddSignal(Signal{DB: first, All: true})
+	s.AddSignal(Signal{DB: second, All: true})
+}
+
+// RunAs applies the permissions of a user to everything after it.
+func (tx *Tx) RunAs(name string) {
+	switch tx.User = tx.st.Users.Get(name); {
+	case tx.User == nil:
+		tx.User = acl.Nobody(name)
+	case tx.User.Everything():
+		tx.User = nil
+	}
+}

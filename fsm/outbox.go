@@ -1,0 +1,98 @@
+package fsm
+
+import (
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/replication"
+)
+
+// TakeActions returns the actions that have taken effect since the last call.
+func (s *State) TakeActions() []exec.Action {
+	actions := s.store.Actions
+	s.store.Actions = nil
+	return actions
+}
+
+// TakeMessages returns the messages since the last call.
+func (s *State) TakeMessages() []notify.Message {
+	m := s.store.Messages
+	s.store.Messages = nil
+	return m
+}
+
+// Listen says whether to collect signals. Only a node with blocked clients needs them.
+func (s *State) Listen(on bool) { s.store.Listens = on }
+
+// TakeSignals returns the signals since the last call.
+func (s *State) TakeSignals() []exec.Signal {
+	signals := s.store.Signals
+	s.store.Signals = nil
+	return signals
+}
+
+// Track says whether to collect changed keys. Only a node with tracking clients needs
+// them.
+func (s *State) Track(on bool) { s.store.Tracks = on }
+
+// TrackReads says which commands of the origin of Count list the keys that they read, among the
+// changed ones. Wanted gets a command's Fingerprint; nil wants none. The log does not say which
+// client sent a command, so the node recognizes it by its arguments.
+func (s *State) TrackReads(wanted func(fingerprint uint64) bool) { s.store.ReadsWanted = wanted }
+
+// TakeTouched returns the keys that were changed, deleted or read (see TrackReads) since the last call, in order.
+// A key may be listed twice, or not have changed after all. If there are too many, or a
+// database was flushed or swapped, the result is one Signal with All, which here means all
+// databases.
+func (s *State) TakeTouched() []exec.Signal {
+	touched := s.store.Touched
+	s.store.Touched, s.store.TouchedBytes = nil, 0
+	return touched
+}
+
+// Flow says whether to collect flows.
+func (s *State) Flow(on bool) { s.store.Flowing = on }
+
+// TakeFlows returns the flows since the last call. They are valid until the next entry.
+func (s *State) TakeFlows() []exec.Flow {
+	flows := s.store.Flows
+	s.store.Flows = flows[:0]
+	if cap(flows) > max(1000, 8*len(flows)) {
+		s.store.Flows = nil
+	}
+	return flows
+}
+
+// TakePanics returns the panics of commands since the last call.
+func (s *State) TakePanics() []exec.Panic {
+	panics := s.store.Panics
+	s.store.Panics = nil
+	return panics
+}
+
+// TakeDeleted returns the users that were deleted since the last call. They may have been
+// created again since.
+func (s *State) TakeDeleted() []string {
+	deleted := s.store.Deleted
+	s.store.Deleted = nil
+	return deleted
+}
+
+// TakeRefusals returns the denied calls since the last call.
+func (s *State) TakeRefusals() []exec.Refused {
+	refused := s.store.Refused
+	s.store.Refused = nil
+	return refused
+}
+
+// Count sets the origin whose scripts' calls are counted.
+func (s *State) Count(own exec.Origin) { s.store.Self = own }
+
+// TakeCalls returns the calls since it was last called.
+func (s *State) TakeCalls() exec.Calls {
+	c := s.store.Calls
+	s.store.Calls = exec.Calls{}
+	return c
+}
+
+// Effects returns those of the last entry.
+func (s *State) Effects() replication.Effects { return s.store.Recorder.Effects() }

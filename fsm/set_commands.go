@@ -1,0 +1,24 @@
+package fsm
+
+import "github.com/trivetdb/trivet/fsm/internal/exec"
+
+// setCommands has the code for the rows of package spec.
+var setCommands = exec.Family{
+	"SADD":        {Run: sadd},
+	"SREM":        {Run: srem},
+	"SMEMBERS":    {Run: smembers},
+	"SCARD":       {Run: scard},
+	"SISMEMBER":   {Run: sisMember},
+	"SMISMEMBER":  {Run: smisMember},
+	"SPOP":        {Run: spop, Rewrite: asRemoval},
+	"SRANDMEMBER": {Run: srandMember},
+	"SMOVE":       {Run: smove},
+	"SSCAN":       {Run: sscan},
+	"SINTER":      {Run: sinter},
+	"SUNION":      {Run: sunion},
+	"SDIFF":       {Run: sdiff},
+	"SINTERSTORE": {Run: sinterStore},
+	"SUNIONSTORE": {Run: sunionStore},
+	"SDIFFSTORE":  {Run: sdiffStore},
+	"SINTERCARD":  {Run: sinterCard},
+}

@@ -1,0 +1,23 @@
+package fsm
+
+import "github.com/trivetdb/trivet/fsm/internal/exec"
+
+// commands are in the order of package spec, whatever that of the families.
+var commands = exec.Register(
+	strCommands, listCommands, hashCommands, setCommands, zsetCommands, streamCommands, geoCommands, keysCommands,
+	queueCommands, simpledbCommands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
+)
+
+// largeRun is carried out by Apply itself.
+var largeRun *exec.Command
+
+func init() {
+	largeRun = exec.Lookup("LARGE|RUN")
+	indexCallables()
+}
+
+// Commands returns the commands that read or write the state, in the order of the table.
+func Commands() []*exec.Command { return commands }
+
+// Lookup returns the command called name (upper case), or nil.
+func Lookup(name string) *exec.Command { return exec.Lookup(name) }

@@ -1,0 +1,42 @@
+package fsm
+
+import "github.com/trivetdb/trivet/fsm/internal/exec"
+
+// zsetCommands has the code for the rows of package spec.
+var zsetCommands = exec.Family{
+	"ZADD":             {Run: zadd},
+	"ZINCRBY":          {Run: zincrby},
+	"ZREM":             {Run: zrem},
+	"ZCARD":            {Run: zcard},
+	"ZSCORE":           {Run: zscore},
+	"ZMSCORE":          {Run: zmscore},
+	"ZRANK":            {Run: zrank},
+	"ZREVRANK":         {Run: zrevrank},
+	"ZCOUNT":           {Run: zcount},
+	"ZLEXCOUNT":        {Run: zlexcount},
+	"ZSCAN":            {Run: zscan},
+	"ZRANDMEMBER":      {Run: zrandmember},
+	"ZPOPMIN":          {Run: zpopmin},
+	"ZPOPMAX":          {Run: zpopmax},
+	"ZMPOP":            {Run: zmpop},
+	"ZRANGE":           {Run: zrange},
+	"ZRANGESTORE":      {Run: zrangestore, Rewrite: asValuesWith("ZRANGESTORE", "BYLEX")}, // its result is not defined if the scores differ
+	"ZREVRANGE":        {Run: zrevrange},
+	"ZRANGEBYSCORE":    {Run: zrangebyscore},
+	"ZREVRANGEBYSCORE": {Run: zrevrangebyscore},
+	"ZRANGEBYLEX":      {Run: zrangebylex},
+	"ZREVRANGEBYLEX":   {Run: zrevrangebylex},
+	"ZREMRANGEBYRANK":  {Run: zremrangebyrank},
+	"ZREMRANGEBYSCORE": {Run: zremrangebyscore},
+	"ZREMRANGEBYLEX":   {Run: zremrangebylex},
+	"ZUNION":           {Run: zunion},
+	"ZINTER":           {Run: zinter},
+	"ZDIFF":            {Run: zdiff},
+	"ZINTERCARD":       {Run: zintercard},
+	"ZUNIONSTORE":      {Run: zunionstore, Rewrite: asValuesWith("ZUNIONSTORE", "COUNT")},
+	"ZINTERSTORE":      {Run: zinterstore, Rewrite: asValuesWith("ZINTERSTORE", "COUNT")},
+	"ZDIFFSTORE":       {Run: zdiffstore},
+	"BZPOPMIN":         blockingPop(keysThenTimeout(exec.WaitZSet), popMember(false), asPopOfKey("ZPOPMIN")),
+	"BZPOPMAX":         blockingPop(keysThenTimeout(exec.WaitZSet), popMember(true), asPopOfKey("ZPOPMAX")),
+	"BZMPOP":           blockingMultiPop("ZMPOP", zmpop, exec.WaitZSet, "MIN", "MAX"),
+}
