@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -119,7 +120,7 @@ func (op *fieldOp) parse(args [][]byte) resp.Value {
 	if op.verb == 'G' {
 		return resp.Nil
 	}
-	if op.at+int64(op.width) > int64(maxString)*8 {
+	if op.at+int64(op.width) > int64(syntax.MaxString)*8 {
 		return errBitOffset
 	}
 	if op.n, ok = num.Parse(args[2]); !ok {

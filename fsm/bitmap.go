@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -35,7 +36,7 @@ func parseBitOffset(arg []byte, width int64) (int64, bool) {
 		arg, unit = arg[1:], width
 	}
 	n, ok := num.Parse(arg)
-	end := int64(maxString) * 8
+	end := int64(syntax.MaxString) * 8
 	if !ok || n < 0 || n >= end || n*unit >= end {
 		return 0, false
 	}
@@ -128,7 +129,7 @@ func checkCountRange(args [][]byte) resp.Value {
 	case len(args) == 1 || len(args) > 3:
 		return errs.Syntax
 	case len(args) > 0:
-		if _, _, fail := parseInterval(args); fail.IsError() {
+		if _, _, fail := syntax.Interval(args); fail.IsError() {
 			return fail
 		}
 	}

@@ -1,9 +1,8 @@
 package fsm
 
 import (
-	"math"
-
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -15,7 +14,7 @@ import (
 func keysThenTimeout(kind exec.WaitKind) func([][]byte) (exec.Wait, resp.Value) {
 	return func(args [][]byte) (exec.Wait, resp.Value) {
 		last := len(args) - 1
-		ms, fail := parseTimeout(args[last])
+		ms, fail := syntax.Timeout(args[last])
 		return exec.Wait{Keys: args[1:last], Kind: kind, Timeout: ms}, fail
 	}
 }
@@ -34,26 +33,12 @@ func timeoutThenCount(kind exec.WaitKind, wheres ...string) func([][]byte) (exec
 		if !resp.Is(rest[0], wheres[0]) && !resp.Is(rest[0], wheres[1]) {
 			return w, errs.Syntax
 		}
-		if _, fail := parsePopCount(rest[1:], true); fail.IsError() {
+		if _, fail := syntax.PopCount(rest[1:], true); fail.IsError() {
 			return w, fail
 		}
-		ms, fail := parseTimeout(args[1])
+		ms, fail := syntax.Timeout(args[1])
 		return exec.Wait{Keys: args[3 : 3+n], Kind: kind, Timeout: ms}, fail
 	}
-}
-
-// parseTimeout reads seconds, which may have a fraction, as milliseconds.
-func parseTimeout(arg []byte) (ms int64, fail resp.Value) {
-	f, _, ok := strtod(string(arg))
-	switch f = math.Ceil(f * 1000); {
-	case !ok || len(arg) == 0:
-		return 0, errs.Timeout
-	case f < 0:
-		return 0, errs.TimeoutNegative
-	case f >= math.MaxInt64:
-		return 0, errs.TimeoutRange
-	}
-	return int64(f), resp.Nil
 }
 
 // A waitParser returns what a command waits for, or the error reply to its arguments.
@@ -122,7 +107,7 @@ func blockingMultiPop(name string, run exec.Func, kind exec.WaitKind, ends ...st
 	h.Run = func(tx *exec.Tx, args [][]byte) resp.Value {
 		v := try(tx, args)
 		if v.IsError() && v.Str == errs.Count.Str && !tx.Has(level.Redis8Arguments) {
-			_, v = parsePopCount(afterKeys(args)[1:], false)
+			_, v = syntax.PopCount(afterKeys(args)[1:], false)
 		}
 		return v
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -149,7 +150,7 @@ func TestTimeouts(t *testing.T) {
 	for arg, want := range map[string]int64{
 		"0": 0, "1": 1000, "0.001": 1, "0.0001": 1, "1e-10": 1, ".5": 500, "1.5e1": 15000, "0x10": 16000, "-0": 0, "-0.0001": 0,
 	} {
-		if ms, fail := parseTimeout([]byte(arg)); ms != want || fail.IsError() {
+		if ms, fail := syntax.Timeout([]byte(arg)); ms != want || fail.IsError() {
 			t.Errorf("%q: %d ms, %s", arg, ms, fail.Str)
 		}
 	}
@@ -158,7 +159,7 @@ func TestTimeouts(t *testing.T) {
 		"-1": errs.TimeoutNegative, "-inf": errs.TimeoutNegative,
 		"inf": errs.TimeoutRange, "1e400": errs.TimeoutRange, fmt.Sprint(math.MaxInt64): errs.TimeoutRange,
 	} {
-		if _, fail := parseTimeout([]byte(arg)); fail.Str != want.Str {
+		if _, fail := syntax.Timeout([]byte(arg)); fail.Str != want.Str {
 			t.Errorf("%q: %q, want %q", arg, fail.Str, want.Str)
 		}
 	}

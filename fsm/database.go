@@ -2,14 +2,13 @@ package fsm
 
 import (
 	"fmt"
-	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -54,7 +53,7 @@ func flushAll(tx *exec.Tx, args [][]byte) resp.Value {
 // moveKey changes tx.db for a while, as reads, writes and notifications go to the
 // database there.
 func moveKey(tx *exec.Tx, args [][]byte) resp.Value {
-	db, fail := parseDB(args[2], errs.NotInteger, errs.Int32)
+	db, fail := syntax.DB(args[2], errs.NotInteger, errs.Int32)
 	switch {
 	case fail.IsError():
 		return fail
@@ -84,11 +83,11 @@ func moveKey(tx *exec.Tx, args [][]byte) resp.Value {
 
 // swapDB swaps the contents of two databases. Clients stay in theirs.
 func swapDB(tx *exec.Tx, args [][]byte) resp.Value {
-	first, fail := parseDB(args[1], errFirstDB, errFirstDB)
+	first, fail := syntax.DB(args[1], errFirstDB, errFirstDB)
 	if fail.IsError() && fail.Str != errs.DBIndex.Str {
 		return fail
 	}
-	second, fail2 := parseDB(args[2], errSecondDB, errSecondDB)
+	second, fail2 := syntax.DB(args[2], errSecondDB, errSecondDB)
 	switch {
 	case fail2.IsError():
 		return fail2
@@ -116,7 +115,7 @@ func parseCopyOptions(tx *exec.Tx, args [][]byte) (opt copyOptions, fail resp.Va
 			opt.replace = true
 		case resp.Is(args[i], "DB") && i+1 < len(args):
 			i++
-			if opt.db, fail = parseDB(args[i], errs.NotInteger, errs.Int32); fail.IsError() {
+			if opt.db, fail = syntax.DB(args[i], errs.NotInteger, errs.Int32); fail.IsError() {
 				return opt, fail
 			}
 		default:
@@ -166,21 +165,6 @@ func copyWork(o *keyspace.Object) int {
 		return cost.Insert + value.CloneWork(o.Value().(value.Container))
 	}
 	return cost.Insert
-}
-
-// parseDB reads the number of a database. The caller gives the errors for an argument that
-// is no integer or exceeds 32 bits, since they differ by command.
-func parseDB(arg []byte, notInteger, tooLarge resp.Value) (int, resp.Value) {
-	switch n, ok := num.Parse(arg); {
-	case !ok:
-		return 0, notInteger
-	case n < math.MinInt32 || n > math.MaxInt32:
-		return 0, tooLarge
-	case n < 0 || n >= keyspace.Databases:
-		return 0, errs.DBIndex
-	default:
-		return int(n), resp.Nil
-	}
 }
 
 func describeSwap(_ *exec.Tx, args [][]byte, _ *exec.Overview) exec.Action {

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -182,7 +183,7 @@ func parseDump(tx *exec.Tx, payload []byte) (rdb.Value, resp.Value) {
 		parse = rdb.ParseNewerDump
 	}
 	v, err := parse(payload, func(elems, bytes int) {
-		if bytes > maxString && tx.Bounded() {
+		if bytes > syntax.MaxString && tx.Bounded() {
 			panic(limits.Exceeded{Reply: errDumpLarge})
 		}
 		tx.Charge(cost.Times(elems, cost.Element) + cost.Made(2*bytes)) // as they are, and as strings

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -30,8 +31,8 @@ func scansWhole(tx *exec.Tx, c value.Container, small bool) bool {
 // scanElements runs HSCAN or SSCAN. Own is the command's own option, if any. Find returns
 // the container at the key and its elements; show appends an element to the reply, as that
 // many values.
-func scanElements[V any](tx *exec.Tx, args [][]byte, own string, find func() (value.Container, *value.Dict[V], resp.Value), values int, show func(to []resp.Value, r *exec.Reply, e *value.Entry[V], opt *scanOptions) []resp.Value) resp.Value {
-	cursor, ok := parseCursor(tx, args[2])
+func scanElements[V any](tx *exec.Tx, args [][]byte, own string, find func() (value.Container, *value.Dict[V], resp.Value), values int, show func(to []resp.Value, r *exec.Reply, e *value.Entry[V], opt *syntax.ScanOptions) []resp.Value) resp.Value {
+	cursor, ok := syntax.Cursor(tx, args[2])
 	if !ok {
 		return errs.Cursor
 	}
@@ -42,19 +43,19 @@ func scanElements[V any](tx *exec.Tx, args [][]byte, own string, find func() (va
 	case d == nil:
 		return resp.List(resp.Str("0"), resp.List())
 	}
-	opt, fail := parseScanOptions(tx, args[3:], own)
+	opt, fail := syntax.ParseScanOptions(tx, args[3:], own)
 	if fail.IsError() {
 		return fail
 	}
 	room := tx.NewReply(2)
 	listed := scansWhole(tx, c, d.InOrder())
 	if listed {
-		opt.count = d.Size()
+		opt.Count = d.Size()
 	}
 	found, next := newScanReply(&room, opt, d.Size(), values), uint64(0)
 	look := func(e *value.Entry[V]) bool {
 		tx.Charge(cost.Element)
-		if !opt.matching || tx.Matches(opt.match, e.Key) {
+		if !opt.Matching || tx.Matches(opt.Match, e.Key) {
 			tx.Charge(cost.Lookup)
 			found = show(found, &room, e, &opt)
 		}
@@ -66,18 +67,18 @@ func scanElements[V any](tx *exec.Tx, args [][]byte, own string, find func() (va
 		if d.InOrder() { // Page has to sort it
 			tx.Charge(cost.Sort(d.Size(), 0) + cost.Read(d.Bytes()))
 		}
-		next = d.Page(cursor, opt.count, look)
+		next = d.Page(cursor, opt.Count, look)
 	}
 	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(found...))
 }
 
 // newScanReply allocates the reply of a scan over n elements, each shown as that many values.
 // Growing the slice with append would take up to five times the memory.
-func newScanReply(r *exec.Reply, opt scanOptions, n, values int) []resp.Value {
-	if opt.matching {
+func newScanReply(r *exec.Reply, opt syntax.ScanOptions, n, values int) []resp.Value {
+	if opt.Matching {
 		return []resp.Value{}
 	}
-	return make([]resp.Value, 0, min(min(n, opt.count)*values, r.Left/resp.ElemCost))
+	return make([]resp.Value, 0, min(min(n, opt.Count)*values, r.Left/resp.ElemCost))
 }
 
 func hscan(tx *exec.Tx, args [][]byte) resp.Value {
@@ -97,11 +98,11 @@ func hscan(tx *exec.Tx, args [][]byte) resp.Value {
 	if tx.Has(level.NoValues) {
 		own = "NOVALUES"
 	}
-	return scanElements(tx, args, own, find, 2, func(to []resp.Value, r *exec.Reply, e *value.Entry[string], opt *scanOptions) []resp.Value {
+	return scanElements(tx, args, own, find, 2, func(to []resp.Value, r *exec.Reply, e *value.Entry[string], opt *syntax.ScanOptions) []resp.Value {
 		switch {
 		case h.timed != nil && h.expired(e.Key):
 			return to
-		case opt.noValues:
+		case opt.NoValues:
 			return append(to, r.More(e.Key))
 		}
 		return append(to, r.More(e.Key), r.More(e.Val))
@@ -116,7 +117,7 @@ func sscan(tx *exec.Tx, args [][]byte) resp.Value {
 		}
 		return m, &m.Dict, fail
 	}
-	return scanElements(tx, args, "", find, 1, func(to []resp.Value, r *exec.Reply, e *value.Entry[struct{}], _ *scanOptions) []resp.Value {
+	return scanElements(tx, args, "", find, 1, func(to []resp.Value, r *exec.Reply, e *value.Entry[struct{}], _ *syntax.ScanOptions) []resp.Value {
 		return append(to, r.More(e.Key))
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -57,7 +58,7 @@ func functionLoad(tx *exec.Tx, args [][]byte) resp.Value {
 	last := len(args) - 1
 	for _, option := range args[2:last] {
 		if !resp.Is(option, "REPLACE") {
-			return resp.Err("ERR Unknown option given: " + string(option[:min(len(option), maxCommandName)]))
+			return resp.Err("ERR Unknown option given: " + string(option[:min(len(option), syntax.MaxCommandName)]))
 		}
 		replace = true
 	}
@@ -113,7 +114,7 @@ func functionList(tx *exec.Tx, args [][]byte) resp.Value {
 			lower := strings.ToLower(string(args[i]))
 			pattern = &lower
 		default:
-			return resp.Err("ERR Unknown argument " + string(args[i][:min(len(args[i]), maxCommandName)]))
+			return resp.Err("ERR Unknown argument " + string(args[i][:min(len(args[i]), syntax.MaxCommandName)]))
 		}
 	}
 	found := resp.List()
@@ -198,7 +199,7 @@ func functionRestore(tx *exec.Tx, args [][]byte) resp.Value {
 		return errFunctionSyntax(tx, "RESTORE", args)
 	}
 	if len(args) == 4 {
-		policy = upper(string(args[3][:min(len(args[3]), maxCommandName)]))
+		policy = strings.ToUpper(string(args[3][:min(len(args[3]), syntax.MaxCommandName)]))
 	}
 	if policy != "FLUSH" && policy != "APPEND" && policy != "REPLACE" {
 		return errRestorePolicy

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/glob"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -41,45 +42,11 @@ func typeOf(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.Status(keyspace.TypeName(tx.Get(args[1])))
 }
 
-// expireConditions are the options of the EXPIRE commands.
-type expireConditions struct{ nx, xx, gt, lt bool }
-
-func parseExpireConditions(args [][]byte) (c expireConditions, fail resp.Value) {
-	for _, arg := range args {
-		switch {
-		case resp.Is(arg, "NX"):
-			c.nx = true
-		case resp.Is(arg, "XX"):
-			c.xx = true
-		case resp.Is(arg, "GT"):
-			c.gt = true
-		case resp.Is(arg, "LT"):
-			c.lt = true
-		default:
-			return c, errs.Unsupported(arg)
-		}
-	}
-	switch {
-	case c.nx && (c.xx || c.gt || c.lt):
-		return c, errs.ExpireNX
-	case c.gt && c.lt:
-		return c, errs.ExpireGTLT
-	}
-	return c, resp.Nil
-}
-
-// allow reports whether the conditions permit a change of the deadline from old to next. 0
-// means no deadline.
-func (c expireConditions) allow(old, next int64) bool {
-	return !(c.nx && old != 0 || c.xx && old == 0 ||
-		c.gt && (old == 0 || next <= old) || c.lt && old != 0 && next >= old)
-}
-
 // expire is also for PEXPIRE, EXPIREAT and PEXPIREAT: the name says the unit, and what
 // the number counts from. A deadline that has passed deletes the key.
 func expire(tx *exec.Tx, args [][]byte) resp.Value {
 	name := strings.ToLower(string(args[0]))
-	c, fail := parseExpireConditions(args[3:])
+	c, fail := syntax.ParseConditions(args[3:])
 	if fail.IsError() {
 		return fail
 	}
@@ -87,13 +54,13 @@ func expire(tx *exec.Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errs.NotInteger
 	}
-	at, ok := deadlineOf(tx, n, name[0] != 'p', !strings.HasSuffix(name, "at"))
+	at, ok := syntax.Deadline(tx, n, name[0] != 'p', !strings.HasSuffix(name, "at"))
 	if !ok {
 		return errs.ExpireTime(name)
 	}
 	tx.Charge(cost.Insert)
 	o := tx.Get(args[1])
-	if o == nil || !c.allow(o.ExpireAt(), at) {
+	if o == nil || !c.Allow(o.ExpireAt(), at) {
 		return resp.Int(0)
 	}
 	if at <= tx.ExpiredBy() {

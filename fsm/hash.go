@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -273,7 +274,7 @@ const floatWork = 1000
 
 func hincrByFloat(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(floatWork + cost.Made(len(args[2])+len(args[3])))
-	by, byFinite, ok := parseFloat(args[3])
+	by, byFinite, ok := syntax.Float(args[3])
 	switch {
 	case !ok:
 		return errs.NotFloat
@@ -287,18 +288,18 @@ func hincrByFloat(tx *exec.Tx, args [][]byte) resp.Value {
 	if !there {
 		value = "0"
 	}
-	old, finite, ok := parseFloat([]byte(value))
+	old, finite, ok := syntax.Float([]byte(value))
 	switch {
 	case !ok:
 		return errHashFloat
 	case !finite:
 		return errs.NaN
 	}
-	f := new(big.Float).SetPrec(floatBits).Add(old, by)
-	if f.MantExp(nil) > maxFloatExp {
+	f := new(big.Float).SetPrec(syntax.FloatBits).Add(old, by)
+	if f.MantExp(nil) > syntax.MaxFloatExp {
 		return errs.NaN
 	}
-	sum := formatFloat(f)
+	sum := syntax.FormatFloat(f)
 	h, _ := changeHash(tx, args[1], 1)
 	h.update(string(args[2]), sum)
 	notifyFields(tx, "hincrbyfloat", args[1], fieldNames(tx, args[2:], 2))

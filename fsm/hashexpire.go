@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -19,7 +19,6 @@ var (
 	errFieldsWord     = resp.Err("ERR Mandatory argument FIELDS is missing or not at the right position")
 	errFieldsPositive = resp.Err("ERR Number of fields must be a positive integer")
 	errFieldsMatch    = resp.Err("ERR The `numfields` parameter must match the number of arguments")
-	errExpireNegative = resp.Err("ERR invalid expire time, must be >= 0")
 )
 
 // The reply for each field.
@@ -43,22 +42,6 @@ func parseFields(args [][]byte, wrong resp.Value) ([][]byte, resp.Value) {
 		return nil, errFieldsMatch
 	}
 	return args[2:], resp.Nil
-}
-
-// fieldDeadline reads a deadline of fields and returns it in milliseconds since 1970.
-func fieldDeadline(tx *exec.Tx, arg []byte, seconds, relative bool, name string) (int64, resp.Value) {
-	n, ok := num.Parse(arg)
-	switch {
-	case !ok:
-		return 0, errs.NotInteger
-	case n < 0:
-		return 0, errExpireNegative
-	}
-	at, ok := deadlineOf(tx, n, seconds, relative)
-	if !ok || at > value.MaxFieldDeadline {
-		return 0, errs.ExpireTime(name)
-	}
-	return at, resp.Nil
 }
 
 // A retiming changes deadlines of a hash's fields. The hash counts as changed from the
@@ -153,7 +136,7 @@ func hexpire(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	at, fail := fieldDeadline(tx, args[2], name[1] != 'p', !strings.HasSuffix(name, "at"), name)
+	at, fail := syntax.FieldDeadline(tx, args[2], name[1] != 'p', !strings.HasSuffix(name, "at"), name)
 	if fail.IsError() {
 		return fail
 	}
@@ -163,7 +146,7 @@ func hexpire(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	r := retiming{tx: tx, key: args[1], hash: h}
 	reply := eachField(tx, &r.hash, opt.fields, retimeWork, func(field string) int64 {
-		if !opt.when.allow(r.hash.deadline(field), at) {
+		if !opt.when.Allow(r.hash.deadline(field), at) {
 			return fieldUnchanged
 		}
 		return r.expire(field, at)

@@ -3,6 +3,7 @@ package fsm
 import (
 	"math"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -35,7 +36,7 @@ func errOneExpiry(untimed string) resp.Value {
 // they may come in any order, before or after the fields.
 type fieldOptions struct {
 	fields   [][]byte // for HSETEX, each is followed by its value
-	when     expireConditions
+	when     syntax.Conditions
 	fnx, fxx bool
 	untimed  bool // KEEPTTL or PERSIST
 	timed    bool // at is the new deadline
@@ -64,9 +65,9 @@ func parseHExpire(tx *exec.Tx, args [][]byte) (opt fieldOptions, fail resp.Value
 	for len(args) > 0 {
 		word := args[:1]
 		args = args[1:]
-		switch when, notOne := parseExpireConditions(word); {
+		switch when, notOne := syntax.ParseConditions(word); {
 		case !notOne.IsError():
-			several = several || opt.when != expireConditions{} && opt.when != when
+			several = several || opt.when != syntax.Conditions{} && opt.when != when
 			opt.when = when
 		case !resp.Is(word[0], "FIELDS"):
 			return opt, errUnknownArgument(word[0])
@@ -104,9 +105,9 @@ var (
 
 // parse reads what follows the key.
 func (s *fieldSyntax) parse(tx *exec.Tx, args [][]byte) (opt fieldOptions, fail resp.Value) {
-	for args = withoutRepeats(tx, args); len(args) > 0 && !fail.IsError(); {
+	for args = syntax.WithoutRepeats(tx, args); len(args) > 0 && !fail.IsError(); {
 		arg := args[0]
-		option, timed := optionOf(arg, s.words)
+		option, timed := syntax.OptionOf(arg, s.words)
 		args = args[1:]
 		switch {
 		case option == "":
@@ -143,7 +144,7 @@ func (s *fieldSyntax) parse(tx *exec.Tx, args [][]byte) (opt fieldOptions, fail 
 
 // fieldTime returns the deadline of fields for an option such as EX and its argument.
 func fieldTime(tx *exec.Tx, option string, arg []byte, name string) (int64, resp.Value) {
-	return fieldDeadline(tx, arg, option == "EX" || option == "EXAT", option == "EX" || option == "PX", name)
+	return syntax.FieldDeadline(tx, arg, option == "EX" || option == "EXAT", option == "EX" || option == "PX", name)
 }
 
 // parseHGetEX reads what follows the key of HGETEX.
@@ -159,7 +160,7 @@ func parseHGetEX(tx *exec.Tx, args [][]byte) (fieldOptions, resp.Value) {
 
 func parseHExpireInOrder(args [][]byte) (opt fieldOptions, fail resp.Value) {
 	if !resp.Is(args[0], "FIELDS") {
-		if opt.when, fail = parseExpireConditions(args[:1]); fail.IsError() {
+		if opt.when, fail = syntax.ParseConditions(args[:1]); fail.IsError() {
 			return opt, errFieldsWord
 		}
 		args = args[1:]
@@ -169,7 +170,7 @@ func parseHExpireInOrder(args [][]byte) (opt fieldOptions, fail resp.Value) {
 }
 
 func parseHGetEXInOrder(tx *exec.Tx, args [][]byte) (opt fieldOptions, fail resp.Value) {
-	switch option, timed := optionOf(args[0], []string{"PERSIST"}); {
+	switch option, timed := syntax.OptionOf(args[0], []string{"PERSIST"}); {
 	case timed:
 		if opt.at, fail = fieldTime(tx, option, args[1], "hgetex"); fail.IsError() {
 			return opt, fail

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -83,8 +84,8 @@ func (o *increxOptions) number(tx *exec.Tx, text []byte) (f *big.Float, finite, 
 		n, ok := num.Parse(text)
 		return newFloat().SetInt64(n), true, ok
 	}
-	tx.Charge(cost.Times(min(len(text), maxFloat), floatStep) + floatSum)
-	if f, finite, ok = parseFloat(text); ok && !finite {
+	tx.Charge(cost.Times(min(len(text), syntax.MaxFloat), syntax.FloatStep) + syntax.FloatSum)
+	if f, finite, ok = syntax.Float(text); ok && !finite {
 		if f = newFloat().SetInf(false); !tx.Has(level.InfiniteIncrements) {
 			f.Set(greatestFloat)
 		}
@@ -95,10 +96,10 @@ func (o *increxOptions) number(tx *exec.Tx, text []byte) (f *big.Float, finite, 
 	return f, finite, ok
 }
 
-func newFloat() *big.Float { return new(big.Float).SetPrec(floatBits) }
+func newFloat() *big.Float { return new(big.Float).SetPrec(syntax.FloatBits) }
 
 // greatestFloat is the greatest number of the x87 extended format.
-var greatestFloat = newFloat().SetMantExp(newFloat().SetUint64(math.MaxUint64), maxFloatExp-floatBits)
+var greatestFloat = newFloat().SetMantExp(newFloat().SetUint64(math.MaxUint64), syntax.MaxFloatExp-syntax.FloatBits)
 
 func (o *increxOptions) increment(tx *exec.Tx) resp.Value {
 	finite, ok := true, true
@@ -148,7 +149,7 @@ func (o *increxOptions) bounds(tx *exec.Tx) resp.Value {
 // of bounds, and the number stays as it is.
 func (o *increxOptions) add(old *big.Float) (sum, added *big.Float, changed bool, fail resp.Value) {
 	sum = newFloat().Add(old, o.by)
-	overflows := sum.MantExp(nil) > maxFloatExp // which even an infinite bound excludes
+	overflows := sum.MantExp(nil) > syntax.MaxFloatExp // which even an infinite bound excludes
 	if over := sum.Cmp(o.upper) > 0 || overflows && sum.Sign() > 0; over || overflows || sum.Cmp(o.lower) < 0 {
 		if !o.has("SATURATE") {
 			return old, newFloat(), false, resp.Nil
@@ -161,7 +162,7 @@ func (o *increxOptions) add(old *big.Float) (sum, added *big.Float, changed bool
 	if _, exact := added.Int64(); !o.float && exact != big.Exact {
 		return nil, nil, false, errIncrexOverflow
 	}
-	if added.IsInf() || added.MantExp(nil) > maxFloatExp {
+	if added.IsInf() || added.MantExp(nil) > syntax.MaxFloatExp {
 		return nil, nil, false, errIncrexUnbounded
 	}
 	return sum, added, true, resp.Nil
@@ -170,7 +171,7 @@ func (o *increxOptions) add(old *big.Float) (sum, added *big.Float, changed bool
 // text returns a number as it is stored.
 func (o *increxOptions) text(f *big.Float) string {
 	if o.float {
-		return formatFloat(f)
+		return syntax.FormatFloat(f)
 	}
 	n, _ := f.Int64()
 	return num.Format(n)
@@ -183,7 +184,7 @@ func (o *increxOptions) reply(f *big.Float) resp.Value {
 		n, _ := f.Int64()
 		return resp.Int(n)
 	}
-	text := formatFloat(f)
+	text := syntax.FormatFloat(f)
 	d, _ := f.Float64()
 	if math.IsInf(d, 0) {
 		return resp.Str(text)
@@ -228,7 +229,7 @@ func increx(tx *exec.Tx, args [][]byte) resp.Value {
 	old := newFloat()
 	if o != nil {
 		var finite, ok bool
-		old, finite, ok = opt.number(tx, []byte(o.Text().Head(maxFloat)))
+		old, finite, ok = opt.number(tx, []byte(o.Text().Head(syntax.MaxFloat)))
 		switch {
 		case !ok && opt.float:
 			return errs.NotFloat

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -95,7 +96,7 @@ func TestAnswersOfRedis88(t *testing.T) {
 		{"BITPOS none 1 x", "(integer) -1", errs.NotInteger.Str},
 		{"LREM l -9223372036854775808 a", "(integer) 0", errs.Range.Str},
 		{"GEOPOS z p", "13.36138933897018433", `"13.361389338970184"`},
-		{"ZSCAN z 0 NOVALUES", errs.Syntax.Str, errNoValues.Str},
+		{"ZSCAN z 0 NOVALUES", errs.Syntax.Str, syntax.ErrNoValues.Str},
 		{"ZSCAN z +0", errs.Cursor.Str, `"p"`},
 		{"SORT l", `1) ""`, errSortScore.Str},
 	} {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -147,7 +148,7 @@ func linkClear(tx *exec.Tx, _ [][]byte) resp.Value {
 // milliseconds ago that began.
 func linkAt(tx *exec.Tx, args [][]byte) resp.Value {
 	offset, ok := num.Parse(args[1])
-	db, fail := parseDB(args[2], errs.Syntax, errs.Syntax)
+	db, fail := syntax.DB(args[2], errs.Syntax, errs.Syntax)
 	at := replication.Position{ID: string(args[0]), Offset: offset}
 	if !ok || fail.IsError() || !at.Valid() || offset > replication.MaxOffset {
 		return errs.Syntax

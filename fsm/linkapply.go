@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -151,7 +152,7 @@ func (p *playback) command(args [][]byte) resp.Value {
 	case resp.Is(name, "EXEC"):
 		p.inMulti = false
 	case resp.Is(name, "SELECT") && len(args) == 2:
-		db, fail := parseDB(args[1], errs.NotInteger, errs.DBIndex)
+		db, fail := syntax.DB(args[1], errs.NotInteger, errs.DBIndex)
 		if fail.IsError() {
 			return fail
 		}
@@ -176,7 +177,7 @@ func carries(args [][]byte, script string) bool {
 
 // followedRow returns the command that a primary means, or nil if it may not send that.
 func followedRow(tx *exec.Tx, args [][]byte) *exec.Command {
-	if len(args[0]) > maxCommandName {
+	if len(args[0]) > syntax.MaxCommandName {
 		return nil
 	}
 	c := exec.Lookup(string(args[0]))

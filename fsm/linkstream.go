@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -52,8 +53,8 @@ func readCommand(args [][]byte, b []byte) (_ [][]byte, size int, err error) {
 		if head == 0 {
 			return args, 0, err
 		}
-		if n > int64(maxString) {
-			return args, 0, fmt.Errorf("the primary sent %s with an argument of %d bytes; trivet's strings end at %d", nameOfCommand(args), n, maxString)
+		if n > int64(syntax.MaxString) {
+			return args, 0, fmt.Errorf("the primary sent %s with an argument of %d bytes; trivet's strings end at %d", nameOfCommand(args), n, syntax.MaxString)
 		}
 		from := at + head
 		to := from + int(n)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -44,14 +45,6 @@ func pushExisting(tx *exec.Tx, args [][]byte) resp.Value {
 	return push(tx, args)
 }
 
-// positive reads a count, which may also be 0.
-func positive(arg []byte, otherwise resp.Value) (int64, resp.Value) {
-	if n, ok := num.Parse(arg); ok && n >= 0 {
-		return n, resp.Nil
-	}
-	return 0, otherwise
-}
-
 func pop(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) > 3 {
 		return errs.Arity(strings.ToLower(string(args[0])))
@@ -60,7 +53,7 @@ func pop(tx *exec.Tx, args [][]byte) resp.Value {
 	count := int64(1)
 	if counted {
 		var fail resp.Value
-		if count, fail = positive(args[2], errs.Positive); fail.IsError() {
+		if count, fail = syntax.Positive(args[2], errs.Positive); fail.IsError() {
 			return fail
 		}
 	}
@@ -122,33 +115,8 @@ func llen(tx *exec.Tx, args [][]byte) resp.Value {
 	return tx.LengthAt(args[1], keyspace.List)
 }
 
-// interval converts an inclusive range of indexes, where negative ones count from the end,
-// to a half-open one within n.
-func interval(start, end int64, n int) (from, to int) {
-	size := int64(n)
-	if start < 0 {
-		start = max(start+size, 0)
-	}
-	if end < 0 {
-		end += size
-	}
-	if end = min(end, size-1); start > end {
-		return 0, 0
-	}
-	return int(start), int(end) + 1
-}
-
-func parseInterval(args [][]byte) (start, end int64, fail resp.Value) {
-	start, ok1 := num.Parse(args[0])
-	end, ok2 := num.Parse(args[1])
-	if !ok1 || !ok2 {
-		return 0, 0, errs.NotInteger
-	}
-	return start, end, resp.Nil
-}
-
 func lrange(tx *exec.Tx, args [][]byte) resp.Value {
-	start, end, fail := parseInterval(args[2:])
+	start, end, fail := syntax.Interval(args[2:])
 	if fail.IsError() {
 		return fail
 	}
@@ -156,7 +124,7 @@ func lrange(tx *exec.Tx, args [][]byte) resp.Value {
 	if !ok {
 		return exec.OrEmpty(fail)
 	}
-	from, to := interval(start, end, d.Size())
+	from, to := syntax.Clamp(start, end, d.Size())
 	room := tx.NewReply(to - from)
 	tx.Charge(d.Reach())
 	found := make([]resp.Value, 0, to-from)
@@ -240,7 +208,7 @@ func lrem(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func ltrim(tx *exec.Tx, args [][]byte) resp.Value {
-	start, end, fail := parseInterval(args[2:])
+	start, end, fail := syntax.Interval(args[2:])
 	if fail.IsError() {
 		return fail
 	}
@@ -251,7 +219,7 @@ func ltrim(tx *exec.Tx, args [][]byte) resp.Value {
 		}
 		return resp.OK
 	}
-	from, to := interval(start, end, d.Size())
+	from, to := syntax.Clamp(start, end, d.Size())
 	tx.Charge(d.Reach() + min(to-from, d.Size()-(to-from)))
 	d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 	d.Trim(from, to)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/resp"
@@ -18,12 +19,12 @@ func parseBLMove(args [][]byte) (w exec.Wait, fail resp.Value) {
 			return w, errs.Syntax
 		}
 	}
-	ms, fail := parseTimeout(args[5])
+	ms, fail := syntax.Timeout(args[5])
 	return exec.Wait{Keys: args[1:2], Kind: exec.WaitList, Timeout: ms}, fail
 }
 
 func parseBRPopLPush(args [][]byte) (exec.Wait, resp.Value) {
-	ms, fail := parseTimeout(args[3])
+	ms, fail := syntax.Timeout(args[3])
 	return exec.Wait{Keys: args[1:2], Kind: exec.WaitList, Timeout: ms}, fail
 }
 

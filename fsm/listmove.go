@@ -2,12 +2,12 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -53,35 +53,8 @@ func moveElement(tx *exec.Tx, from, to []byte, fromFront, toFront bool) resp.Val
 	return resp.Str(s)
 }
 
-// numberOfKeys reads how many keys follow, as in LMPOP 2 a b.
-func numberOfKeys(arg []byte) (int64, resp.Value) {
-	if n, ok := num.Parse(arg); ok && n > 0 {
-		return n, resp.Nil
-	}
-	return 0, errs.NumKeys
-}
-
-// parsePopCount reads the optional COUNT that ends LMPOP and its relatives. If more follows a count
-// that is wrong, countFirst says which of the two is reported.
-func parsePopCount(args [][]byte, countFirst bool) (int64, resp.Value) {
-	switch {
-	case len(args) == 0:
-		return 1, resp.Nil
-	case len(args) == 1 || !resp.Is(args[0], "COUNT"):
-		return 0, errs.Syntax
-	}
-	count, ok := num.Parse(args[1])
-	switch {
-	case (!ok || count < 1) && (countFirst || len(args) == 2):
-		return 0, errs.Count
-	case len(args) > 2:
-		return 0, errs.Syntax
-	}
-	return count, resp.Nil
-}
-
 func lmpop(tx *exec.Tx, args [][]byte) resp.Value {
-	n, fail := numberOfKeys(args[1])
+	n, fail := syntax.NumKeys(args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -93,7 +66,7 @@ func lmpop(tx *exec.Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errs.Syntax
 	}
-	count, fail := parsePopCount(rest[1:], tx.Has(level.Redis8Arguments))
+	count, fail := syntax.PopCount(rest[1:], tx.Has(level.Redis8Arguments))
 	if fail.IsError() {
 		return fail
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -80,9 +81,9 @@ func parsePosOptions(args [][]byte) (opt posOptions, fail resp.Value) {
 			opt.rank, fail = parseRank(value)
 		case resp.Is(args[i], "COUNT"):
 			opt.counted = true
-			opt.count, fail = positive(value, errPosCount)
+			opt.count, fail = syntax.Positive(value, errPosCount)
 		case resp.Is(args[i], "MAXLEN"):
-			opt.maxLen, fail = positive(value, errMaxLen)
+			opt.maxLen, fail = syntax.Positive(value, errMaxLen)
 		default:
 			fail = errs.Syntax
 		}

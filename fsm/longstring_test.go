@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -164,7 +165,7 @@ func taken(f func()) uint64 {
 func TestLongStringChangesCostLittle(t *testing.T) {
 	m := newMachine(t)
 	m.check = false
-	m.big("SETRANGE", "k", num.Format(int64(maxString-99)), "x")
+	m.big("SETRANGE", "k", num.Format(int64(syntax.MaxString-99)), "x")
 	commands := [][]string{
 		{"SETBIT", "k", "77777777", "1"}, {"SETBIT", "k", "77777777", "0"}, {"APPEND", "k", "x"},
 		{"SETRANGE", "k", "33333333", "some text"}, {"BITFIELD", "k", "INCRBY", "u8", "#44444444", "7"},

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -32,11 +33,11 @@ func parseAddition(tx *exec.Tx, args [][]byte) (a addition, fail resp.Value) {
 		case i+1 == len(args):
 			return a, errs.Syntax
 		case resp.Is(args[i], "DELAY"), resp.Is(args[i], "AT"):
-			a.at, fail = fieldDeadline(tx, args[i+1], false, resp.Is(args[i], "DELAY"), "queue|add")
+			a.at, fail = syntax.FieldDeadline(tx, args[i+1], false, resp.Is(args[i], "DELAY"), "queue|add")
 		case resp.Is(args[i], "ID"):
 			a.id = args[i+1]
 		case resp.Is(args[i], "WINDOW"):
-			a.window, fail = fieldDeadline(tx, args[i+1], false, true, "queue|add")
+			a.window, fail = syntax.FieldDeadline(tx, args[i+1], false, true, "queue|add")
 		default:
 			return a, errs.Syntax
 		}
@@ -78,7 +79,7 @@ type taking struct {
 }
 
 func parseTaking(args [][]byte) (t taking, fail resp.Value) {
-	n, fail := numberOfKeys(args[2])
+	n, fail := syntax.NumKeys(args[2])
 	if fail.IsError() {
 		return t, fail
 	}
@@ -178,7 +179,7 @@ func queueBack(tx *exec.Tx, args [][]byte) resp.Value {
 			fatal = true
 		case resp.Is(args[i], "DELAY") && i+1 < len(args):
 			i++
-			at, fail = fieldDeadline(tx, args[i], false, true, "queue|back")
+			at, fail = syntax.FieldDeadline(tx, args[i], false, true, "queue|back")
 		default:
 			return errs.Syntax
 		}
@@ -208,7 +209,7 @@ func queueBack(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func queueExtend(tx *exec.Tx, args [][]byte) resp.Value {
-	at, fail := fieldDeadline(tx, args[4], false, true, "queue|extend")
+	at, fail := syntax.FieldDeadline(tx, args[4], false, true, "queue|extend")
 	if fail.IsError() {
 		return fail
 	}
@@ -267,19 +268,19 @@ func queuePeek(tx *exec.Tx, args [][]byte) resp.Value {
 // queueScan walks the lists that are used with leases, as SCAN does keys. They include those
 // whose jobs are all taken or delayed.
 func queueScan(tx *exec.Tx, args [][]byte) resp.Value {
-	cursor, ok := parseCursor(tx, args[2])
+	cursor, ok := syntax.Cursor(tx, args[2])
 	if !ok {
 		return errs.Cursor
 	}
-	opt, fail := parseScanOptions(tx, args[3:], "")
+	opt, fail := syntax.ParseScanOptions(tx, args[3:], "")
 	if fail.IsError() {
 		return fail
 	}
-	found, next := tx.Keyspace().DBs[keyspace.JobsDB+tx.DB].Page(tx, cursor, opt.count)
+	found, next := tx.Keyspace().DBs[keyspace.JobsDB+tx.DB].Page(tx, cursor, opt.Count)
 	room := tx.NewReply(2)
 	lists := []resp.Value{}
 	for _, key := range found {
-		if list := key[1:]; firstTable(tx, []byte(list)) == jobTable(key[0]) && (!opt.matching || tx.Matches(opt.match, list)) {
+		if list := key[1:]; firstTable(tx, []byte(list)) == jobTable(key[0]) && (!opt.Matching || tx.Matches(opt.Match, list)) {
 			lists = append(lists, room.More(list))
 		}
 	}

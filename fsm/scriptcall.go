@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -77,13 +78,10 @@ func indexCallables() {
 	add("MIGRATE", callable{Command: &exec.Command{Row: &spec.Row{Name: "MIGRATE"}}, node: true}) // of Redis, not of trivet
 }
 
-// maxCommandName bounds the names that are converted to upper case, in bytes.
-const maxCommandName = 64
-
 // find returns the command that a script calls, or nil, and the error if the script must
 // not call it.
 func (h *scriptHost) find(args [][]byte) (*exec.Command, resp.Value) {
-	if len(args[0]) > maxCommandName {
+	if len(args[0]) > syntax.MaxCommandName {
 		return nil, errScriptName
 	}
 	found, ok := callables[string(args[0])]
@@ -92,7 +90,7 @@ func (h *scriptHost) find(args [][]byte) (*exec.Command, resp.Value) {
 	}
 	c := found.Command
 	if c != nil && c.Flags&spec.Container != 0 && len(args) > 1 {
-		if len(args[1]) > maxCommandName {
+		if len(args[1]) > syntax.MaxCommandName {
 			return nil, errScriptName
 		}
 		c = exec.Lookup(c.Name + "|" + strings.ToUpper(string(args[1])))
@@ -228,7 +226,7 @@ func scriptSelect(tx *exec.Tx, args [][]byte) resp.Value {
 	if tx.Has(level.Redis8ScriptCalls) {
 		tooLarge = errs.Int32
 	}
-	db, fail := parseDB(args[1], errs.NotInteger, tooLarge)
+	db, fail := syntax.DB(args[1], errs.NotInteger, tooLarge)
 	if fail.IsError() {
 		return fail
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -66,7 +67,7 @@ func checkWaitTimeout(tx *exec.Tx, arg []byte) (fail resp.Value) {
 func declaredRow(tx *exec.Tx, args [][]byte) *spec.Row {
 	row := spec.Lookup(strings.ToUpper(string(args[0])))
 	if row != nil && row.Flags&spec.Container != 0 && len(args) > 1 {
-		row = spec.Lookup(row.Name + "|" + strings.ToUpper(string(args[1][:min(len(args[1]), maxCommandName)])))
+		row = spec.Lookup(row.Name + "|" + strings.ToUpper(string(args[1][:min(len(args[1]), syntax.MaxCommandName)])))
 	}
 	if row == nil || !tx.Has(row.Feature) {
 		return nil

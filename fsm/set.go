@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -127,7 +128,7 @@ func spop(tx *exec.Tx, args [][]byte) resp.Value {
 	count := int64(1)
 	if len(args) == 3 {
 		var fail resp.Value
-		if count, fail = positive(args[2], errs.Positive); fail.IsError() {
+		if count, fail = syntax.Positive(args[2], errs.Positive); fail.IsError() {
 			return fail
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -141,7 +142,7 @@ func sdiffStore(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func sinterCard(tx *exec.Tx, args [][]byte) resp.Value {
-	n, fail := numberOfKeys(args[1])
+	n, fail := syntax.NumKeys(args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -153,7 +154,7 @@ func sinterCard(tx *exec.Tx, args [][]byte) resp.Value {
 		if len(rest) == 1 || !resp.Is(rest[0], "LIMIT") {
 			return errs.Syntax
 		}
-		if limit, fail = positive(rest[1], errs.Limit); fail.IsError() {
+		if limit, fail = syntax.Positive(rest[1], errs.Limit); fail.IsError() {
 			return fail
 		}
 	}

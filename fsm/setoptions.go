@@ -2,12 +2,13 @@ package fsm
 
 import (
 	"fmt"
-	"math"
 	"slices"
+	"strings"
 
 	"github.com/zeebo/xxh3"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -43,7 +44,7 @@ var exclusive = [][]string{
 // conditions take an argument. Ok is false for a syntax error.
 func parseSetOptions(args [][]byte, words ...string) (opt setOptions, ok bool) {
 	for i := 0; i < len(args); i++ {
-		word, takesTime := optionOf(args[i], words)
+		word, takesTime := syntax.OptionOf(args[i], words)
 		compares := slices.Contains(conditions, word)
 		if word == "" || (takesTime || compares) && i+1 == len(args) || opt.clashes(word) {
 			return opt, false
@@ -70,45 +71,6 @@ func (o *setOptions) deadline(tx *exec.Tx, name string) (int64, resp.Value) {
 		return 0, resp.Nil
 	}
 	return expiry(tx, o.unit, o.when, name)
-}
-
-// optionOf returns the option that arg names: one with a time, or one of words. It
-// returns "" for anything else.
-func optionOf(arg []byte, words []string) (word string, takesTime bool) {
-	for _, w := range exclusive[1][:4] {
-		if resp.Is(arg, w) {
-			return w, true
-		}
-	}
-	for _, w := range words {
-		if resp.Is(arg, w) {
-			return w, false
-		}
-	}
-	return "", false
-}
-
-// withoutRepeats keeps only the last of a primary's options that repeat, up to FIELDS. Valkey accepts
-// EX 1 EX 2, and passes it on as EX 1 PXAT with the time.
-func withoutRepeats(tx *exec.Tx, args [][]byte) [][]byte {
-	if !tx.FromPrimary {
-		return args
-	}
-	var time, flags [][]byte
-	for len(args) > 0 {
-		switch word, takesTime := optionOf(args[0], []string{"KEEPTTL", "NX", "XX", "FNX", "FXX"}); {
-		case word == "" || takesTime && len(args) == 1:
-			return slices.Concat(time, flags, args)
-		case takesTime:
-			time, args = args[:2], args[2:]
-		default:
-			if !slices.ContainsFunc(flags, func(flag []byte) bool { return resp.Is(flag, word) }) {
-				flags = append(flags, args[0])
-			}
-			args = args[1:]
-		}
-	}
-	return slices.Concat(time, flags)
 }
 
 // clashes reports whether word excludes an option that was given before. Repeating an
@@ -140,25 +102,11 @@ func expiry(tx *exec.Tx, option string, arg []byte, name string) (int64, resp.Va
 	if n <= 0 {
 		return 0, errs.ExpireTime(name)
 	}
-	at, ok := deadlineOf(tx, n, option == "EX" || option == "EXAT", option == "EX" || option == "PX")
+	at, ok := syntax.Deadline(tx, n, option == "EX" || option == "EXAT", option == "EX" || option == "PX")
 	if !ok {
 		return 0, errs.ExpireTime(name)
 	}
 	return at, resp.Nil
-}
-
-// deadlineOf converts n to milliseconds since 1970 and reports whether the result fits.
-func deadlineOf(tx *exec.Tx, n int64, seconds, relative bool) (int64, bool) {
-	if seconds {
-		if n > math.MaxInt64/1000 || n < math.MinInt64/1000 {
-			return 0, false
-		}
-		n *= 1000
-	}
-	if relative {
-		return num.Add(n, tx.Now)
-	}
-	return n, true
 }
 
 // conditions are the options that compare the current string, or its digest, with their
@@ -191,7 +139,7 @@ func (c *condition) met(tx *exec.Tx, o *keyspace.Object) (ok bool, fail resp.Val
 	if len(c.arg) != digestSize {
 		return false, errDigest
 	}
-	return wantEqual == resp.Is(c.arg, upper(digestOf(t))), resp.Nil
+	return wantEqual == resp.Is(c.arg, strings.ToUpper(digestOf(t))), resp.Nil
 }
 
 // digestSize is the length of a digest in hexadecimal digits.

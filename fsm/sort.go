@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -21,7 +22,7 @@ var errSortScore = resp.Err("ERR One or more scores can't be converted into doub
 
 // SortDenied returns the error of a SORT with patterns for a user who may not read all keys.
 func SortDenied(args [][]byte) resp.Value {
-	option := upper(string(args[spec.SortPattern(args)-1]))
+	option := strings.ToUpper(string(args[spec.SortPattern(args)-1]))
 	return resp.Err("ERR " + option + " option of SORT denied due to insufficient ACL permissions.")
 }
 
@@ -45,7 +46,7 @@ func parseSortOptions(tx *exec.Tx, args [][]byte, readOnly bool) (opt sortOption
 		case resp.Is(word, "ALPHA"):
 			opt.alpha = true
 		case resp.Is(word, "LIMIT") && left >= 2:
-			if opt.start, opt.count, fail = parseInterval(args[i+1:]); fail.IsError() {
+			if opt.start, opt.count, fail = syntax.Interval(args[i+1:]); fail.IsError() {
 				return opt, fail
 			}
 			i += 2
@@ -243,14 +244,14 @@ func alphabetically(a, b *sortItem) int {
 // skipped, an empty string is 0, and a zero byte ends it. So it is for a primary, which may be Redis 7.2.
 func sortScore(tx *exec.Tx, s string) (float64, bool) {
 	if tx.Has(level.Redis8Arguments) && !tx.FromPrimary {
-		score, fits, ok := strtod(s)
+		score, fits, ok := syntax.Strtod(s)
 		return score, fits && ok
 	}
 	s, _, _ = strings.Cut(s, "\x00")
 	if s == "" {
 		return 0, true
 	}
-	score, fits, ok := strtod(strings.TrimLeft(s, " \t\n\v\f\r"))
+	score, fits, ok := syntax.Strtod(strings.TrimLeft(s, " \t\n\v\f\r"))
 	return score, fits && ok
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -326,9 +327,9 @@ func parseID(tx *exec.Tx, arg []byte, seq uint64) (id value.StreamID, ok bool) {
 		return id, ok
 	}
 	ms, rest, both := bytes.Cut(arg, []byte("-"))
-	id.Ms, ok = parseCursor(tx, ms)
+	id.Ms, ok = syntax.Cursor(tx, ms)
 	if id.Seq = seq; ok && both {
-		id.Seq, ok = parseCursor(tx, rest)
+		id.Seq, ok = syntax.Cursor(tx, rest)
 	}
 	return id, ok
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -21,10 +22,6 @@ var (
 	errMsetKeys  = resp.Err("ERR invalid numkeys value")
 	errMsetPairs = resp.Err("ERR wrong number of key-value pairs")
 )
-
-// maxString is the longest string that a command may build, in bytes. It equals the
-// longest argument of a request.
-var maxString = resp.DefaultLimits.Bulk
 
 // replySize returns the number of values and bytes in the reply of GET.
 func replySize(o *keyspace.Object) (values, bytes int) {
@@ -268,7 +265,7 @@ func msetEX(tx *exec.Tx, args [][]byte) resp.Value {
 		return errMsetPairs
 	}
 	pairs, rest := args[2:2+2*n], args[2+2*n:]
-	opt, ok := parseSetOptions(withoutRepeats(tx, rest), "NX", "XX", "KEEPTTL")
+	opt, ok := parseSetOptions(syntax.WithoutRepeats(tx, rest), "NX", "XX", "KEEPTTL")
 	if !ok {
 		return errs.Syntax
 	}
@@ -306,7 +303,7 @@ func appendString(tx *exec.Tx, args [][]byte) resp.Value {
 		return errs.WrongType
 	}
 	size := o.TextLen()
-	if o != nil && size+len(args[2]) > maxString {
+	if o != nil && size+len(args[2]) > syntax.MaxString {
 		return errTooLong
 	}
 	size = patchText(tx, args[1], o, size, args[2])
@@ -373,7 +370,7 @@ func setRange(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(patch) == 0 {
 		return resp.Int(int64(o.TextLen()))
 	}
-	if offset > int64(maxString) || int(offset)+len(patch) > maxString {
+	if offset > int64(syntax.MaxString) || int(offset)+len(patch) > syntax.MaxString {
 		return errTooLong
 	}
 	size := patchText(tx, args[1], o, int(offset), patch)

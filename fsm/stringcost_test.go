@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -50,7 +51,7 @@ func replying() map[string][]string {
 
 func fillCostly(m *machine) {
 	m.check = false
-	m.big("SETRANGE", "big", num.Format(int64(maxString-1)), "x")
+	m.big("SETRANGE", "big", num.Format(int64(syntax.MaxString-1)), "x")
 	m.big("PFADD", "hll", "a")
 	m.big("SET", "odd", oddHLL())
 }
@@ -112,7 +113,7 @@ func TestStringsCost(t *testing.T) {
 			t.Errorf("%s: %d MB, %.80v", what, n>>20, v)
 		}
 	}
-	bomb := sealedDump([]byte("\x00" + lzfString(maxString+1)))
+	bomb := sealedDump([]byte("\x00" + lzfString(syntax.MaxString+1)))
 	if v := m.big("RESTORE", "to", "0", bomb); v.Str != errDumpLarge.Str {
 		t.Errorf("a string that is too long: %.80v", v)
 	}

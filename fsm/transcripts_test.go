@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -77,7 +78,7 @@ func rowOf(c transcript.Command) *exec.Command {
 		}
 	}
 	if row := spec.Lookup(c.Name()); row != nil && row.Flags&spec.Container != 0 && len(c.Args) > 1 {
-		return Lookup(row.Name + "|" + upper(c.Args[1].Str))
+		return Lookup(row.Name + "|" + strings.ToUpper(c.Args[1].Str))
 	}
 	return Lookup(c.Name())
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
@@ -182,7 +183,7 @@ func parseXCfgSet(args [][]byte) (duration, maxSize int64, fail resp.Value) {
 		n, ok := num.Parse(args[1])
 		switch {
 		case *to != 0:
-			return 0, 0, resp.Err("ERR " + upper(string(args[0])) + " specified multiple times")
+			return 0, 0, resp.Err("ERR " + strings.ToUpper(string(args[0])) + " specified multiple times")
 		case !ok:
 			return 0, 0, errs.NotInteger
 		case n < 1 || n > most:

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -96,7 +97,7 @@ func zmpop(tx *exec.Tx, args [][]byte) resp.Value {
 	if !highest && !resp.Is(rest[0], "MIN") {
 		return errs.Syntax
 	}
-	count, fail := parsePopCount(rest[1:], tx.Has(level.Redis8Arguments))
+	count, fail := syntax.PopCount(rest[1:], tx.Has(level.Redis8Arguments))
 	if fail.IsError() {
 		return fail
 	}
@@ -121,7 +122,7 @@ func zmpop(tx *exec.Tx, args [][]byte) resp.Value {
 // zscan walks the members in the order of their hashes, as scan does with keys. A set with
 // a compact encoding in Redis is returned at once, in the order of the scores.
 func zscan(tx *exec.Tx, args [][]byte) resp.Value {
-	cursor, ok := parseCursor(tx, args[2])
+	cursor, ok := syntax.Cursor(tx, args[2])
 	if !ok {
 		return errs.Cursor
 	}
@@ -132,19 +133,19 @@ func zscan(tx *exec.Tx, args [][]byte) resp.Value {
 	if z.Size() == 0 {
 		return resp.List(resp.Str("0"), resp.List()) // without checking the options, as in Redis
 	}
-	opt, fail := parseScanOptions(tx, args[3:], "")
+	opt, fail := syntax.ParseScanOptions(tx, args[3:], "")
 	if fail.IsError() {
 		return fail
 	}
 	room := tx.NewReply(2)
 	listed := scansWhole(tx, z, z.Size() <= value.MaxSmall)
 	if listed {
-		opt.count = z.Size()
+		opt.Count = z.Size()
 	}
 	elems, next := newScanReply(&room, opt, z.Size(), 2), uint64(0)
 	show := func(it value.Item) {
 		tx.Charge(cost.Element)
-		if !opt.matching || tx.Matches(opt.match, it.Member) {
+		if !opt.Matching || tx.Matches(opt.Match, it.Member) {
 			tx.Charge(cost.Lookup) // for formatting the score
 			score := resp.AppendFloat(nil, it.Score)
 			elems = append(elems, room.More(it.Member), room.More(string(score)))
@@ -153,7 +154,7 @@ func zscan(tx *exec.Tx, args [][]byte) resp.Value {
 	if listed {
 		z.Each(0, z.Size(), false, show)
 	} else {
-		next = z.Page(cursor, opt.count, show)
+		next = z.Page(cursor, opt.Count, show)
 	}
 	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(elems...))
 }

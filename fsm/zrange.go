@@ -1,11 +1,10 @@
 package fsm
 
 import (
-	"math"
-	"strconv"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -96,7 +95,7 @@ func parseRange(kind rangeKind, low, high []byte) (rankRange, resp.Value) {
 	if !ok1 || !ok2 {
 		return nil, errs.NotInteger
 	}
-	return func(z *value.SortedSet) (int, int) { return interval(l, h, z.Size()) }, resp.Nil
+	return func(z *value.SortedSet) (int, int) { return syntax.Clamp(l, h, z.Size()) }, resp.Nil
 }
 
 // find returns the sorted set at a key and the ranks that the query selects.
@@ -281,39 +280,8 @@ func removeRanks(tx *exec.Tx, event string, key []byte, from, to int, items []va
 // parseScore reads a score or weight as Redis does: like strtod, but without blanks, NaN
 // or numbers out of range.
 func parseScore(arg []byte) (float64, bool) {
-	f, fits, ok := strtod(string(arg))
+	f, fits, ok := syntax.Strtod(string(arg))
 	return f, ok && fits && len(arg) > 0
-}
-
-// strtod reads all of s as C does in the default locale, except for NaN. A number out of
-// range becomes an infinity or zero.
-func strtod(s string) (f float64, fits, ok bool) {
-	digits := strings.TrimLeft(s, "+-")
-	if len(s)-len(digits) > 1 || strings.Contains(s, "_") {
-		return 0, false, false
-	}
-	mantissaEnd := "eE"
-	if hex := len(digits) > 1 && digits[0] == '0' && digits[1]|' ' == 'x'; hex {
-		if mantissaEnd = "pP"; !strings.ContainsAny(s, mantissaEnd) {
-			s += "p0" // Go requires an exponent
-		}
-		digits = digits[2:]
-	}
-	f, err := strconv.ParseFloat(s, 64)
-	switch {
-	case math.IsNaN(f):
-		return 0, false, false
-	case err != nil && math.IsInf(f, 0): // out of range: err is nil for inf itself
-		return f, false, true
-	case err != nil:
-		return 0, false, false
-	case f == 0:
-		if end := strings.IndexAny(digits, mantissaEnd); end >= 0 {
-			digits = digits[:end]
-		}
-		return f, strings.Trim(digits, "0.") == "", true
-	}
-	return f, true, true
 }
 
 // parseScoreBound is less strict than parseScore, as in Redis: leading blanks are skipped,
@@ -328,7 +296,7 @@ func parseScoreBound(arg []byte) (b value.ScoreBound, ok bool) {
 	if s == "" {
 		return b, true
 	}
-	b.Score, _, ok = strtod(strings.TrimLeft(s, " \t\n\v\f\r"))
+	b.Score, _, ok = syntax.Strtod(strings.TrimLeft(s, " \t\n\v\f\r"))
 	return b, ok
 }
 

@@ -1,0 +1,106 @@
+package syntax
+
+import (
+	"math"
+
+	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// MaxString is the longest string that a command may build, in bytes. It equals the
+// longest argument of a request.
+var MaxString = resp.DefaultLimits.Bulk
+
+// MaxCommandName bounds the names that are converted to upper case, in bytes.
+const MaxCommandName = 64
+
+// Positive reads a count, which may also be 0.
+func Positive(arg []byte, otherwise resp.Value) (int64, resp.Value) {
+	if n, ok := num.Parse(arg); ok && n >= 0 {
+		return n, resp.Nil
+	}
+	return 0, otherwise
+}
+
+// Clamp converts an inclusive range of indexes, where negative ones count from the end,
+// to a half-open one within n.
+func Clamp(start, end int64, n int) (from, to int) {
+	size := int64(n)
+	if start < 0 {
+		start = max(start+size, 0)
+	}
+	if end < 0 {
+		end += size
+	}
+	if end = min(end, size-1); start > end {
+		return 0, 0
+	}
+	return int(start), int(end) + 1
+}
+
+func Interval(args [][]byte) (start, end int64, fail resp.Value) {
+	start, ok1 := num.Parse(args[0])
+	end, ok2 := num.Parse(args[1])
+	if !ok1 || !ok2 {
+		return 0, 0, errs.NotInteger
+	}
+	return start, end, resp.Nil
+}
+
+// NumKeys reads how many keys follow, as in LMPOP 2 a b.
+func NumKeys(arg []byte) (int64, resp.Value) {
+	if n, ok := num.Parse(arg); ok && n > 0 {
+		return n, resp.Nil
+	}
+	return 0, errs.NumKeys
+}
+
+// PopCount reads the optional COUNT that ends LMPOP and its relatives. If more follows a count
+// that is wrong, countFirst says which of the two is reported.
+func PopCount(args [][]byte, countFirst bool) (int64, resp.Value) {
+	switch {
+	case len(args) == 0:
+		return 1, resp.Nil
+	case len(args) == 1 || !resp.Is(args[0], "COUNT"):
+		return 0, errs.Syntax
+	}
+	count, ok := num.Parse(args[1])
+	switch {
+	case (!ok || count < 1) && (countFirst || len(args) == 2):
+		return 0, errs.Count
+	case len(args) > 2:
+		return 0, errs.Syntax
+	}
+	return count, resp.Nil
+}
+
+// DB reads the number of a database. The caller gives the errors for an argument that
+// is no integer or exceeds 32 bits, since they differ by command.
+func DB(arg []byte, notInteger, tooLarge resp.Value) (int, resp.Value) {
+	switch n, ok := num.Parse(arg); {
+	case !ok:
+		return 0, notInteger
+	case n < math.MinInt32 || n > math.MaxInt32:
+		return 0, tooLarge
+	case n < 0 || n >= keyspace.Databases:
+		return 0, errs.DBIndex
+	default:
+		return int(n), resp.Nil
+	}
+}
+
+// Timeout reads seconds, which may have a fraction, as milliseconds.
+func Timeout(arg []byte) (ms int64, fail resp.Value) {
+	f, _, ok := Strtod(string(arg))
+	switch f = math.Ceil(f * 1000); {
+	case !ok || len(arg) == 0:
+		return 0, errs.Timeout
+	case f < 0:
+		return 0, errs.TimeoutNegative
+	case f >= math.MaxInt64:
+		return 0, errs.TimeoutRange
+	}
+	return int64(f), resp.Nil
+}
