@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
@@ -137,7 +138,7 @@ func FuzzRestore(f *testing.F) {
 		if v := m.do(1, "RESTORE", "again", "0", first.Str); v.IsError() || m.do(1, "DUMP", "again").Str != first.Str {
 			t.Fatalf("what DUMP answers is not what it was: %v", v)
 		}
-		if elems, bytes := dumpSize(m.st.store.Keys.DBs[0].Get([]byte("k"))); len(first.Str) > bytes+elems*maxPacked {
+		if elems, bytes := dumpSize(m.st.store.Keys.DBs[0].Get([]byte("k"))); len(first.Str) > bytes+elems*elements.MaxPacked {
 			t.Fatalf("a dump of %d bytes where %d were charged for", len(first.Str), bytes)
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/resp"
@@ -38,7 +39,7 @@ func TestFormatOfLevels(t *testing.T) {
 // TestAnswersBelowTheirLevel has writes answer as ever where a member may not know the new
 // answers, and otherwise at their level.
 func TestAnswersBelowTheirLevel(t *testing.T) {
-	long := strings.Repeat("x", maxPacked+1)
+	long := strings.Repeat("x", elements.MaxPacked+1)
 	for _, tt := range []struct {
 		line    string
 		old, is string // what the reply has in it

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
 	"github.com/trivetdb/trivet/fsm/num"
 )
 
@@ -152,7 +153,7 @@ func TestElementScanGuarantee(t *testing.T) {
 // what it keeps in one piece at once.
 func TestElementScanPages(t *testing.T) {
 	m := newMachine(t)
-	long := strings.Repeat("x", maxPacked+1)
+	long := strings.Repeat("x", elements.MaxPacked+1)
 	for i := range 72 {
 		name := fmt.Sprint(i)
 		m.do(0, "HSET", "hash", name, long+name)

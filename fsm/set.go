@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -176,7 +177,7 @@ func srandMember(tx *exec.Tx, args [][]byte) resp.Value {
 		tx.Charge(cost.Lookup)
 		return resp.Str(m.At(tx.Random(m.Size())).Key)
 	}
-	count, fail := parseDraws(args[2])
+	count, fail := elements.ParseDraws(args[2])
 	if fail.IsError() {
 		return fail
 	}
@@ -184,12 +185,12 @@ func srandMember(tx *exec.Tx, args [][]byte) resp.Value {
 	if !ok {
 		return exec.OrEmpty(fail)
 	}
-	n, room, fail := chargeDraws(tx, m.Size(), count, 1)
+	n, room, fail := elements.ChargeDraws(tx, m.Size(), count, 1)
 	if fail.IsError() {
 		return fail
 	}
 	drawn := make([]resp.Value, 0, n)
-	draw(tx, m.Size(), count, func(place int) {
+	elements.Draw(tx, m.Size(), count, func(place int) {
 		drawn = append(drawn, room.Str(m.At(place).Key))
 	})
 	return resp.List(drawn...)
@@ -237,4 +238,17 @@ func textsOf(values []resp.Value) []string {
 		texts[i] = values[i].Str
 	}
 	return texts
+}
+
+func sscan(tx *exec.Tx, args [][]byte) resp.Value {
+	find := func() (value.Container, *value.Dict[struct{}], resp.Value) {
+		m, ok, fail := setAt(tx, args[1])
+		if !ok {
+			return nil, nil, fail
+		}
+		return m, &m.Dict, fail
+	}
+	return elements.Scan(tx, args, "", find, 1, func(to []resp.Value, r *exec.Reply, e *value.Entry[struct{}], _ *syntax.ScanOptions) []resp.Value {
+		return append(to, r.More(e.Key))
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -138,11 +139,11 @@ func zscan(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	room := tx.NewReply(2)
-	listed := scansWhole(tx, z, z.Size() <= value.MaxSmall)
+	listed := elements.ScansWhole(tx, z, z.Size() <= value.MaxSmall)
 	if listed {
 		opt.Count = z.Size()
 	}
-	elems, next := newScanReply(&room, opt, z.Size(), 2), uint64(0)
+	elems, next := elements.NewScanReply(&room, opt, z.Size(), 2), uint64(0)
 	show := func(it value.Item) {
 		tx.Charge(cost.Element)
 		if !opt.Matching || tx.Matches(opt.Match, it.Member) {
@@ -159,10 +160,6 @@ func zscan(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(elems...))
 }
 
-// maxDraws bounds a negative count of ZRANDMEMBER and similar commands, where members may
-// repeat.
-const maxDraws = 1 << 20
-
 func zrandmember(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) == 2 {
 		z, fail := membersAt(tx, args[1])
@@ -172,7 +169,7 @@ func zrandmember(tx *exec.Tx, args [][]byte) resp.Value {
 		tx.Charge(cost.Lookup)
 		return resp.Str(z.At(tx.Random(z.Size())).Member)
 	}
-	count, fail := parseDraws(args[2])
+	count, fail := elements.ParseDraws(args[2])
 	withScores := len(args) == 4
 	switch {
 	case fail.IsError():
@@ -190,12 +187,12 @@ func zrandmember(tx *exec.Tx, args [][]byte) resp.Value {
 	if withScores {
 		each = 2
 	}
-	n, room, fail := chargeDraws(tx, z.Size(), count, each)
+	n, room, fail := elements.ChargeDraws(tx, z.Size(), count, each)
 	if fail.IsError() {
 		return fail
 	}
 	items := make([]value.Item, 0, n)
-	draw(tx, z.Size(), count, func(rank int) {
+	elements.Draw(tx, z.Size(), count, func(rank int) {
 		it := z.At(rank)
 		room.Take(0, len(it.Member))
 		items = append(items, it)

@@ -1,0 +1,89 @@
+package fsm
+
+import (
+	"math"
+
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+func hscan(tx *exec.Tx, args [][]byte) resp.Value {
+	var h hashView
+	find := func() (value.Container, *value.Dict[string], resp.Value) {
+		var ok bool
+		var fail resp.Value
+		switch h, ok, fail = hashAt(tx, args[1]); {
+		case !ok:
+			return nil, nil, fail
+		case h.timed != nil:
+			return h.timed, &h.Dict, fail
+		}
+		return h.Hash, &h.Dict, fail
+	}
+	own := ""
+	if tx.Has(level.NoValues) {
+		own = "NOVALUES"
+	}
+	return elements.Scan(tx, args, own, find, 2, func(to []resp.Value, r *exec.Reply, e *value.Entry[string], opt *syntax.ScanOptions) []resp.Value {
+		switch {
+		case h.timed != nil && h.expired(e.Key):
+			return to
+		case opt.NoValues:
+			return append(to, r.More(e.Key))
+		}
+		return append(to, r.More(e.Key), r.More(e.Val))
+	})
+}
+
+func hrandField(tx *exec.Tx, args [][]byte) resp.Value {
+	if len(args) == 2 {
+		h, ok, fail := hashAt(tx, args[1])
+		if !ok {
+			return fail
+		}
+		tx.Charge(cost.Lookup)
+		return resp.Str(h.all(tx).At(tx.Random(h.Size())).Key)
+	}
+	count, fail := elements.ParseDraws(args[2])
+	if fail.IsError() {
+		return fail
+	}
+	withValues := len(args) == 4 && resp.Is(args[3], "WITHVALUES")
+	switch {
+	case len(args) > 3 && !withValues:
+		return errs.Syntax
+	case withValues && (count < -math.MaxInt64/2 || count > math.MaxInt64/2):
+		return errs.OutOfRange
+	}
+	view, ok, fail := hashAt(tx, args[1])
+	if !ok {
+		return exec.OrEmpty(fail)
+	}
+	h := view.all(tx)
+	each := 1
+	if withValues {
+		each = 2
+	}
+	n, room, fail := elements.ChargeDraws(tx, h.Size(), count, each)
+	if fail.IsError() {
+		return fail
+	}
+	drawn := make([]resp.Value, 0, n*each)
+	elements.Draw(tx, h.Size(), count, func(place int) {
+		e := h.At(place)
+		drawn = append(drawn, room.Str(e.Key))
+		if withValues {
+			drawn = append(drawn, room.Str(e.Val))
+		}
+	})
+	if withValues {
+		return resp.Couples(drawn...)
+	}
+	return resp.List(drawn...)
+}

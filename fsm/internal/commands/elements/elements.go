@@ -1,0 +1,139 @@
+package elements
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// ScansWhole reports whether a SCAN returns all elements at once, as Redis does for compact
+// encodings. Below level 3, small decides.
+func ScansWhole(tx *exec.Tx, c value.Container, small bool) bool {
+	if !tx.Has(level.CompactScan) {
+		return small
+	}
+	tx.Charge(cost.Times(min(c.Size(), MaxFields), cost.Element))
+	encoding := Encoding(keyspace.New(keyspace.String, c))
+	return encoding != "hashtable" && encoding != "skiplist"
+}
+
+// Scan runs HSCAN or SSCAN. Own is the command's own option, if any. Find returns
+// the container at the key and its elements; show appends an element to the reply, as that
+// many values.
+func Scan[V any](tx *exec.Tx, args [][]byte, own string, find func() (value.Container, *value.Dict[V], resp.Value), values int, show func(to []resp.Value, r *exec.Reply, e *value.Entry[V], opt *syntax.ScanOptions) []resp.Value) resp.Value {
+	cursor, ok := syntax.Cursor(tx, args[2])
+	if !ok {
+		return errs.Cursor
+	}
+	c, d, fail := find()
+	switch {
+	case fail.IsError():
+		return fail
+	case d == nil:
+		return resp.List(resp.Str("0"), resp.List())
+	}
+	opt, fail := syntax.ParseScanOptions(tx, args[3:], own)
+	if fail.IsError() {
+		return fail
+	}
+	room := tx.NewReply(2)
+	listed := ScansWhole(tx, c, d.InOrder())
+	if listed {
+		opt.Count = d.Size()
+	}
+	found, next := NewScanReply(&room, opt, d.Size(), values), uint64(0)
+	look := func(e *value.Entry[V]) bool {
+		tx.Charge(cost.Element)
+		if !opt.Matching || tx.Matches(opt.Match, e.Key) {
+			tx.Charge(cost.Lookup)
+			found = show(found, &room, e, &opt)
+		}
+		return true
+	}
+	if listed {
+		d.Each(look)
+	} else {
+		if d.InOrder() { // Page has to sort it
+			tx.Charge(cost.Sort(d.Size(), 0) + cost.Read(d.Bytes()))
+		}
+		next = d.Page(cursor, opt.Count, look)
+	}
+	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(found...))
+}
+
+// NewScanReply allocates the reply of a scan over n elements, each shown as that many values.
+// Growing the slice with append would take up to five times the memory.
+func NewScanReply(r *exec.Reply, opt syntax.ScanOptions, n, values int) []resp.Value {
+	if opt.Matching {
+		return []resp.Value{}
+	}
+	return make([]resp.Value, 0, min(min(n, opt.Count)*values, r.Left/resp.ElemCost))
+}
+
+// ChargeDraws returns how many of n elements a count asks for: a positive one asks for different
+// elements, a negative one for exactly that many, which may repeat. It charges for the
+// work and for that many values of the reply per element.
+func ChargeDraws(tx *exec.Tx, n int, count int64, values int) (drawn int, r exec.Reply, fail resp.Value) {
+	switch {
+	case count < -maxDraws:
+		return 0, r, errs.OutOfRange
+	case count < 0:
+		drawn = int(-count)
+	default:
+		drawn = int(min(count, int64(n)))
+		if drawn < n {
+			tx.Charge(cost.Times(drawn, cost.Insert)) // for the set of those drawn
+		}
+	}
+	tx.Charge(cost.Times(drawn, cost.Lookup))
+	return drawn, tx.NewReply(cost.Times(drawn, values)), resp.Nil
+}
+
+// Draw calls f with random indexes below n. Call draws first, which limits the count.
+func Draw(tx *exec.Tx, n int, count int64, f func(place int)) {
+	switch {
+	case count < 0:
+		for ; count < 0; count++ {
+			f(tx.Random(n))
+		}
+	case count >= int64(n):
+		for place := range n {
+			f(place)
+		}
+	default: // Floyd's algorithm: if an index was drawn before, take the last one instead
+		drawn := make(map[int]bool, count)
+		for last := n - int(count); last < n; last++ {
+			place := tx.Random(last + 1)
+			if drawn[place] {
+				place = last
+			}
+			drawn[place] = true
+			f(place)
+		}
+	}
+}
+
+// ParseDraws reads the count of SRANDMEMBER and HRANDFIELD.
+func ParseDraws(arg []byte) (int64, resp.Value) {
+	switch n, ok := num.Parse(arg); {
+	case !ok:
+		return 0, errs.NotInteger
+	case n == math.MinInt64:
+		return 0, errs.Range
+	default:
+		return n, resp.Nil
+	}
+}
+
+// maxDraws bounds a negative count of ZRANDMEMBER and similar commands, where members may
+// repeat.
+const maxDraws = 1 << 20
