@@ -111,7 +111,7 @@ func coldMachine(t *testing.T, memory int) (*machine, *memoryStore) {
 	return m, store
 }
 
-func payload(i, size int) string { return fmt.Sprintf("%0*d", size, i) }
+func payloadOf(i, size int) string { return fmt.Sprintf("%0*d", size, i) }
 
 // shapes add job i as the queue libraries do.
 var shapes = map[string]func(i int, job string) []string{
@@ -130,7 +130,7 @@ var shapes = map[string]func(i int, job string) []string{
 func fill(t *testing.T, m *machine, add func(int, string) []string, jobs int) (most int64) {
 	t.Helper()
 	for i := range jobs {
-		if v := m.do(1, add(i, payload(i, 1024))...); v.IsError() {
+		if v := m.do(1, add(i, payloadOf(i, 1024))...); v.IsError() {
 			t.Fatalf("job %d: %s", i, v.Str)
 		}
 		if most = max(most, m.st.Footprint().Resident); m.st.Pressure() != Relaxed {
@@ -194,7 +194,7 @@ func TestLargeElementsAreColdAlone(t *testing.T) {
 	for _, name := range []string{"list", "stream"} {
 		m, _ := coldMachine(t, 64<<20)
 		for i := range 200 {
-			m.do(1, shapes[name](i, payload(i, 100_000))...)
+			m.do(1, shapes[name](i, payloadOf(i, 100_000))...)
 		}
 		want := encoded(t, m.st)
 		finish(m.st, m.st.NewPass(false, nil))
@@ -280,7 +280,7 @@ func TestPinnedLimit(t *testing.T) {
 		m.check = false
 		fill(t, m, shapes["list"], 2000)
 		n := 0
-		for ; !m.do(1, shapes["hash"](n, payload(n, 200))...).IsError(); n++ {
+		for ; !m.do(1, shapes["hash"](n, payloadOf(n, 200))...).IsError(); n++ {
 			if m.st.Pressure() != Relaxed {
 				finish(m.st, m.st.NewPass(false, nil))
 			}
@@ -292,7 +292,7 @@ func TestPinnedLimit(t *testing.T) {
 		if v := m.do(1, "SET", "k", "v"); !strings.HasPrefix(v.Str, "OOM ") {
 			t.Errorf("SET is answered with %q", v.Str)
 		}
-		if v := m.do(1, "RPOP", "q"); v.Str != payload(0, 1024) {
+		if v := m.do(1, "RPOP", "q"); v.Str != payloadOf(0, 1024) {
 			t.Errorf("RPOP is answered with %.50q", v.Str)
 		}
 		for i := 0; i < n && m.st.Footprint().Pinned > memory/2; i++ {
@@ -325,7 +325,7 @@ func TestRestoreLargerThanMemory(t *testing.T) {
 	if v := restoreOn(m, encoded(t, m.st)); v.IsError() {
 		t.Fatal(v.Str)
 	}
-	if f := m.st.Footprint(); f.Resident > memory/2 || m.do(1, "LLEN", "q").Int != 10_000 || m.do(1, "RPOP", "q").Str != payload(0, 1024) {
+	if f := m.st.Footprint(); f.Resident > memory/2 || m.do(1, "LLEN", "q").Int != 10_000 || m.do(1, "RPOP", "q").Str != payloadOf(0, 1024) {
 		t.Errorf("the list is wrong, or resident: %+v", f)
 	}
 

@@ -1,15 +1,12 @@
 package fsm
 
 import (
-	"errors"
-
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
-	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
@@ -20,16 +17,11 @@ import (
 
 // About DUMP and RESTORE.
 var (
-	errDumpClassic  = spec.ErrorID("dump-classic").Reply()
-	errDumpChecksum = resp.Err("ERR DUMP payload version or checksum are wrong")
-	errDumpFormat   = resp.Err("ERR Bad data format")
-	errDumpLarge    = spec.ErrorID("dump-too-large").Reply()
-	errRestoreBusy  = resp.Err("BUSYKEY Target key name already exists.")
-	errRestoreTTL   = resp.Err("ERR Invalid TTL value, must be >= 0")
-	errRestoreIdle  = resp.Err("ERR Invalid IDLETIME value, must be >= 0")
-	errRestoreFreq  = resp.Err("ERR Invalid FREQ value, must be >= 0 and <= 255")
-	errMergeTTL     = spec.ErrorID("merge-ttl").Reply()
-	errDumpModule   = spec.ErrorID("dump-module").Reply()
+	errRestoreBusy = resp.Err("BUSYKEY Target key name already exists.")
+	errRestoreTTL  = resp.Err("ERR Invalid TTL value, must be >= 0")
+	errRestoreIdle = resp.Err("ERR Invalid IDLETIME value, must be >= 0")
+	errRestoreFreq = resp.Err("ERR Invalid FREQ value, must be >= 0 and <= 255")
+	errMergeTTL    = spec.ErrorID("merge-ttl").Reply()
 )
 
 // dump leaves out fields that have expired and are not removed yet.
@@ -49,7 +41,7 @@ func dump(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Times(elems, 2*cost.Element) + cost.Made(2*bytes)) // copied twice, with a checksum
 	tx.ChargeReply(1, bytes)
 	tx.HoldMany(3 * bytes) // the elements, the payload and its copy as a string
-	v, fail := toRDB(tx, o)
+	v, fail := payload.ToRDB(tx, o)
 	if fail.IsError() {
 		return fail
 	}
@@ -64,23 +56,6 @@ func dumpSize(o *keyspace.Object) (elems, bytes int) {
 	}
 	const ahead = 16 // bytes for an element's length or score
 	return o.Length(), o.Bytes() - o.Length()*(value.Overhead-ahead) + 64
-}
-
-// buildSteps returns the steps of building an object from v.
-func buildSteps(v *rdb.Value) int {
-	switch n := len(v.Elems); v.Kind {
-	case rdb.List:
-		return cost.Times(n, 2*cost.Element)
-	case rdb.Set:
-		return cost.Times(n, 2*cost.Lookup)
-	case rdb.Hash:
-		return cost.Times(n/2, 2*cost.Lookup) + cost.Times(len(v.Deadlines), 2*cost.Rank)
-	case rdb.ZSet:
-		return cost.Times(n, cost.Rank)
-	case rdb.Streams:
-		return streamSteps(v.Stream)
-	}
-	return 0
 }
 
 // restoreOptions are the options of RESTORE. IDLETIME and FREQ are checked but not stored,
@@ -145,11 +120,11 @@ func restore(tx *exec.Tx, args [][]byte) resp.Value {
 	case opt.merge:
 		return mergeStream(tx, args[1], args[3])
 	}
-	v, fail := parseDump(tx, args[3])
+	v, fail := payload.Parse(tx, args[3])
 	if fail.IsError() {
 		return fail
 	}
-	o, fail := fromRDB(tx, &v)
+	o, fail := payload.FromRDB(tx, &v)
 	if fail.IsError() {
 		return fail
 	}
@@ -170,36 +145,4 @@ func restore(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Notify(notify.Generic, "restore", args[1])
 	tx.NotifyReplaced(args[1], was, o)
 	return resp.OK
-}
-
-// parseDump returns the value in a DUMP payload, and charges for building it.
-func parseDump(tx *exec.Tx, payload []byte) (rdb.Value, resp.Value) {
-	tx.Charge(cost.Made(len(payload)))
-	if !tx.Has(level.FieldExpiry) && rdb.ExpiringDump(payload) {
-		return rdb.Value{}, errDumpFormat
-	}
-	parse := rdb.ParseDumpWithin
-	if tx.Has(level.NewerDumps) {
-		parse = rdb.ParseNewerDump
-	}
-	v, err := parse(payload, func(elems, bytes int) {
-		if bytes > syntax.MaxString && tx.Bounded() {
-			panic(limits.Exceeded{Reply: errDumpLarge})
-		}
-		tx.Charge(cost.Times(elems, cost.Element) + cost.Made(2*bytes)) // as they are, and as strings
-	})
-	switch {
-	case errors.Is(err, rdb.ErrChecksum):
-		return v, errDumpChecksum
-	case errors.Is(err, rdb.ErrTooLarge):
-		return v, errDumpLarge
-	case errors.Is(err, rdb.ErrForeign):
-		return v, resp.Err(errDumpFormat.Str + ": " + err.Error())
-	case err != nil || v.Empty():
-		return v, errDumpFormat
-	case v.ModuleData:
-		return v, errDumpModule
-	}
-	tx.Charge(buildSteps(&v))
-	return v, resp.Nil
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -102,7 +103,7 @@ func encodedObject(o *keyspace.Object) string {
 func TestRestoreRefuses(t *testing.T) {
 	entry := func(ms uint64) rdb.Entry { return rdb.Entry{ID: rdb.ID{Ms: ms}, Fields: []string{"f", "v"}} }
 	for want, values := range map[string][]rdb.Value{
-		errDumpFormat.Str: {
+		payload.ErrFormat.Str: {
 			{Kind: rdb.List}, {Kind: rdb.Set}, {Kind: rdb.Hash}, {Kind: rdb.ZSet},
 			{Kind: rdb.Set, Elems: []string{"a", "a"}},
 			{Kind: rdb.Set, Elems: []string{"1", "1"}},
@@ -135,7 +136,7 @@ func TestDumpOfClassicValues(t *testing.T) {
 		args := bulks("", "k", string(v.Append(nil, resp.Canonical)))
 		m.write(0, 0, Lookup("CLASSIC|SET"), args, []bool{false, false, true})
 		got := m.do(0, "DUMP", "k")
-		if o := m.st.store.Keys.DBs[0].Get([]byte("k")); (o.Kind == keyspace.Classic) != (got.Str == errDumpClassic.Str) {
+		if o := m.st.store.Keys.DBs[0].Get([]byte("k")); (o.Kind == keyspace.Classic) != (got.Str == payload.ErrDumpClassic.Str) {
 			t.Errorf("value %d: %v", i, got)
 		}
 	}

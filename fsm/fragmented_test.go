@@ -174,7 +174,7 @@ func member(i int) string {
 		return "abcdef"[i : i+1]
 	}
 	if i > 100 && i%4 == 3 {
-		return payload(i, 128+i%50)
+		return payloadOf(i, 128+i%50)
 	}
 	return strconv.Itoa(i - 6)
 }
@@ -221,7 +221,7 @@ func (f fragmenter) stream(key string) {
 }
 
 func (f fragmenter) hash(key string) {
-	f.each(3*f.size, []string{"HSET", key}, func(i int) []string { return []string{member(i), payload(i, i%3*80)} })
+	f.each(3*f.size, []string{"HSET", key}, func(i int) []string { return []string{member(i), payloadOf(i, i%3*80)} })
 	f.each(2*f.size, []string{"HDEL", key}, f.doomed)
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -237,7 +238,7 @@ func parseFunctionDump(tx *exec.Tx, b []byte) (codes []string, fail resp.Value) 
 	codes, err := parse(b, maxLibraryBytes)
 	switch {
 	case errors.Is(err, rdb.ErrChecksum):
-		return nil, errDumpChecksum
+		return nil, payload.ErrChecksum
 	case errors.Is(err, rdb.ErrOpcode):
 		return nil, errDumpKind
 	case err != nil:

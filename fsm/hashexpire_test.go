@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
@@ -304,7 +305,7 @@ func TestExpiringHashesHaveALevel(t *testing.T) {
 	backup := string(encoded(t, m.st))
 	dump := rdb.AppendDump(nil, &rdb.Value{Kind: rdb.Hash, Elems: []string{"f", "v"}, Deadlines: []int64{4102444800000}})
 	lower := &machine{t: t, st: NewStateAt(LevelAnswers - 1), check: true}
-	if v := lower.do(0, "RESTORE", "h", "0", string(dump)); v.Str != errDumpFormat.Str {
+	if v := lower.do(0, "RESTORE", "h", "0", string(dump)); v.Str != payload.ErrFormat.Str {
 		t.Errorf("RESTORE answers %v", v)
 	}
 	for _, tt := range []struct {

@@ -74,7 +74,7 @@ var coldShapes = map[string]func(i int, job string) []string{
 func coldBacklog(t *testing.T, shape string) (fresh func(cold bool) *machine, store *gaugedStore) {
 	m := backlogMachine(t, strconv.Itoa(coldNodeMemory)).set("work-memory", strconv.Itoa(coldWorkMemory))
 	for i := range coldJobs {
-		if v := m.do(1, coldShapes[shape](i, payload(i, coldJobBytes))...); v.IsError() {
+		if v := m.do(1, coldShapes[shape](i, payloadOf(i, coldJobBytes))...); v.IsError() {
 			t.Fatal(v.Str)
 		}
 	}
@@ -240,7 +240,7 @@ func TestLimitOfLoadedStrings(t *testing.T) {
 	t.Parallel()
 	backlog := func(nodeMemory string) *machine {
 		m := backlogMachine(t, nodeMemory).set("work-memory", strconv.Itoa(coldWorkMemory))
-		m.fill("RPUSH", "q", 60, func(i int) []string { return []string{payload(i, 100_000)} })
+		m.fill("RPUSH", "q", 60, func(i int) []string { return []string{payloadOf(i, 100_000)} })
 		return m
 	}
 	t.Run("data that fit have none", func(t *testing.T) {
@@ -269,7 +269,7 @@ func TestLimitOfLoadedStrings(t *testing.T) {
 	})
 	t.Run("concurrent reads share it", func(t *testing.T) {
 		m := backlog("8mb")
-		m.do(1, "HSET", "h", "f", payload(0, 300_000))
+		m.do(1, "HSET", "h", "f", payloadOf(0, 300_000))
 		for _, r := range []Request{
 			{Args: bulks("HGET", "h", "f"), Light: 64 << 10},
 			{Args: bulks("HMGET", "h", "f"), Light: 64 << 10},

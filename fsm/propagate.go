@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -58,7 +59,7 @@ func asValuesWith(name string, words ...string) exec.Rewriter {
 
 // propagateContainer records a payload that Redis 7.2 reads, and then what only newer replicas can hold.
 func propagateContainer(tx *exec.Tx, o *keyspace.Object) {
-	v, _ := toRDB(tx, o)
+	v, _ := payload.ToRDB(tx, o)
 	deadlines, whole := v.Deadlines, []byte(nil)
 	if v.Deadlines = nil; v.Stream != nil {
 		if payload := rdb.AppendDump(nil, &v); v.Stream.Downgrade() {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"io"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/rdb"
@@ -108,13 +109,13 @@ func (f *rdbFile) expiringHash(k *rdb.Key, h *value.ExpiringHash) {
 }
 
 func (f *rdbFile) stream(k *rdb.Key, s *value.Stream) {
-	k.Value.Stream = describeStreamState(f.tx, s)
+	k.Value.Stream = payload.DescribeStreamState(f.tx, s)
 	if f.format != Redis88 && k.Value.Stream.Downgrade() {
 		f.lost.StreamState++
 	}
 	f.Stream(k, s.Size(), s.Bytes(), func(yield func(rdb.Entry) bool) {
 		s.Each(value.StreamID{}, value.MaxStreamID, false, func(e *value.StreamEntry) bool {
-			return yield(rdb.Entry{ID: rdbID(e.ID), Fields: e.Fields})
+			return yield(rdb.Entry{ID: payload.RDBID(e.ID), Fields: e.Fields})
 		})
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -127,7 +128,7 @@ func xadd(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	s, _ := exec.Change[*value.Stream](tx, args[1], keyspace.Stream)
 	if !exists {
-		adoptIdmpSettings(tx, s)
+		payload.AdoptIdmpSettings(tx, s)
 	}
 	s.Add(id, fields)
 	opt.message.remember(tx, s, id)

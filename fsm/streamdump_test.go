@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/rdb"
@@ -63,7 +64,7 @@ func TestRestoreFromNewerServers(t *testing.T) {
 		},
 	} {
 		old := &machine{t: t, st: NewStateAt(LevelAnswers)}
-		if v := old.do(1, "RESTORE", "k", "0", serverDump(t, name)); v.Str != errDumpChecksum.Str {
+		if v := old.do(1, "RESTORE", "k", "0", serverDump(t, name)); v.Str != payload.ErrChecksum.Str {
 			t.Errorf("%s below the level: %v", name, v)
 		}
 		m := newMachine(t)
@@ -87,7 +88,7 @@ func TestRestoreFromNewerServers(t *testing.T) {
 func TestFunctionRestoreFromNewerServers(t *testing.T) {
 	for _, name := range []string{"redis-8.8/functions", "valkey-9.1/functions"} {
 		old, m := &machine{t: t, st: NewStateAt(LevelAnswers)}, newMachine(t)
-		if v := old.doSub(1, "FUNCTION|RESTORE", serverDump(t, name)); v.Str != errDumpChecksum.Str {
+		if v := old.doSub(1, "FUNCTION|RESTORE", serverDump(t, name)); v.Str != payload.ErrChecksum.Str {
 			t.Errorf("%s below the level: %v", name, v)
 		}
 		m.doSub(1, "FUNCTION|RESTORE", serverDump(t, name))
@@ -162,7 +163,7 @@ func TestRestoreRefusesStreamState(t *testing.T) {
 		m.oneLine(1, "XADD k 1-0 f v")
 		before := m.do(1, "DUMP", "k").Str
 		for _, option := range []string{"REPLACE", "MERGE"} {
-			if v := m.do(1, "RESTORE", "k", "0", streamPayload(s), option); v.Str != errDumpFormat.Str || m.do(1, "DUMP", "k").Str != before {
+			if v := m.do(1, "RESTORE", "k", "0", streamPayload(s), option); v.Str != payload.ErrFormat.Str || m.do(1, "DUMP", "k").Str != before {
 				t.Errorf("%s, %s: %v", name, option, v)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -114,7 +115,7 @@ func TestStringsCost(t *testing.T) {
 		}
 	}
 	bomb := sealedDump([]byte("\x00" + lzfString(syntax.MaxString+1)))
-	if v := m.big("RESTORE", "to", "0", bomb); v.Str != errDumpLarge.Str {
+	if v := m.big("RESTORE", "to", "0", bomb); v.Str != payload.ErrDumpLarge.Str {
 		t.Errorf("a string that is too long: %.80v", v)
 	}
 	for what, words := range replying() {

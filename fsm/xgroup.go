@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -119,7 +120,7 @@ func xgroupCreate(tx *exec.Tx, args [][]byte) resp.Value {
 		s = amendStream(tx, args[2])
 	} else {
 		s, _ = exec.Change[*value.Stream](tx, args[2], keyspace.Stream)
-		adoptIdmpSettings(tx, s)
+		payload.AdoptIdmpSettings(tx, s)
 	}
 	s.AddGroup(value.Name(args[3]), value.Group{Last: id, Read: opt.entriesRead(tx, s)})
 	tx.Notify(notify.Stream, "xgroup-create", args[2])

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -67,9 +68,6 @@ func (m *message) option(args [][]byte) (n int, fail resp.Value) {
 	return n, resp.Nil
 }
 
-// idmpWork is the steps of finding or remembering a message, or of forgetting one.
-const idmpWork = 4 * cost.Insert
-
 // identify completes the message, if there is one, of an entry with these fields.
 func (m *message) identify(tx *exec.Tx, fields [][]byte) {
 	if m.producer == nil {
@@ -78,7 +76,7 @@ func (m *message) identify(tx *exec.Tx, fields [][]byte) {
 	if m.auto {
 		m.id, m.fields = contentID(tx, fields), fields
 	}
-	tx.Charge(idmpWork + cost.Made(len(m.producer)+len(m.id)))
+	tx.Charge(payload.IdmpWork + cost.Made(len(m.producer)+len(m.id)))
 }
 
 // sentBefore returns the entry that a message became when it was sent before, and counts
@@ -110,7 +108,7 @@ const maxForgotten = 10
 // entry without a message only does the latter.
 func (m *message) remember(tx *exec.Tx, s *value.Stream, entry value.StreamID) {
 	for n := 0; n < maxForgotten && s.Producers.Due(tx.Now); n++ {
-		tx.Charge(idmpWork)
+		tx.Charge(payload.IdmpWork)
 		s.Producers.Forget(s)
 	}
 	switch {
@@ -152,16 +150,6 @@ func xidmpRecord(tx *exec.Tx, args [][]byte) resp.Value {
 		return errRecordTaken
 	}
 	return resp.OK
-}
-
-// adoptIdmpSettings gives a new stream the limits of the settings, which it keeps if they change.
-func adoptIdmpSettings(tx *exec.Tx, s *value.Stream) {
-	duration := tx.Settings().Int(settings.IdmpDuration, value.SentDuration)
-	size := tx.Settings().Int(settings.IdmpSize, value.SentMaxSize)
-	if tx.Has(level.IdempotenceRecords) && (duration != value.SentDuration || size != value.SentMaxSize) {
-		// A restored backup may have any values.
-		s.Producers.Configure(min(max(duration, 1), settings.MaxIdmpDuration), int(min(max(size, 1), settings.MaxIdmpSize)))
-	}
 }
 
 // parseXCfgSet parses: [IDMP-DURATION seconds] [IDMP-MAXSIZE count]. What is not given

@@ -1,41 +1,36 @@
-package fsm
+package payload
 
 import (
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
-	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/rdb"
-	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-var errMergePayload = spec.ErrorID("merge-payload").Reply()
-
-func rdbID(id value.StreamID) rdb.ID { return rdb.ID{Ms: id.Ms, Seq: id.Seq} }
+func RDBID(id value.StreamID) rdb.ID { return rdb.ID{Ms: id.Ms, Seq: id.Seq} }
 
 func idOf(id rdb.ID) value.StreamID { return value.StreamID{Ms: id.Ms, Seq: id.Seq} }
 
 // describeStream converts a stream for DUMP. Below level 4 it keeps to the format of Redis 7.0,
 // even in a read, so that the cluster can restore its own payloads.
 func describeStream(tx *exec.Tx, s *value.Stream) *rdb.Stream {
-	d := describeStreamState(tx, s)
+	d := DescribeStreamState(tx, s)
 	s.Each(value.StreamID{}, value.MaxStreamID, false, func(e *value.StreamEntry) bool {
-		d.Entries = append(d.Entries, rdb.Entry{ID: rdbID(e.ID), Fields: e.Fields})
+		d.Entries = append(d.Entries, rdb.Entry{ID: RDBID(e.ID), Fields: e.Fields})
 		return true
 	})
 	return d
 }
 
-// describeStreamState is describeStream without the entries.
-func describeStreamState(tx *exec.Tx, s *value.Stream) *rdb.Stream {
-	d := &rdb.Stream{Last: rdbID(s.Last), MaxDeleted: rdbID(s.Deleted), Added: s.Added}
+// DescribeStreamState is describeStream without the entries.
+func DescribeStreamState(tx *exec.Tx, s *value.Stream) *rdb.Stream {
+	d := &rdb.Stream{Last: RDBID(s.Last), MaxDeleted: RDBID(s.Deleted), Added: s.Added}
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
 		d.Groups = append(d.Groups, describeGroup(name, g))
 		return true
@@ -54,7 +49,7 @@ func describeStreamState(tx *exec.Tx, s *value.Stream) *rdb.Stream {
 }
 
 func describeGroup(name value.Name, g *value.Group) rdb.Group {
-	d := rdb.Group{Name: string(name), Last: rdbID(g.Last), Read: g.Read}
+	d := rdb.Group{Name: string(name), Last: RDBID(g.Last), Read: g.Read}
 	places := make(map[value.Name]int, g.Consumers.Len())
 	g.Consumers.Each("", func(name value.Name, c *value.Consumer) bool {
 		places[name] = len(places)
@@ -62,7 +57,7 @@ func describeGroup(name value.Name, g *value.Group) rdb.Group {
 		return true
 	})
 	g.Pending.Each(value.StreamID{}, func(id value.StreamID, p *value.Delivery) bool {
-		pending := rdb.Pending{ID: rdbID(id), Delivered: p.At, Count: uint64(p.Count), Consumer: places[p.To]}
+		pending := rdb.Pending{ID: RDBID(id), Delivered: p.At, Count: uint64(p.Count), Consumer: places[p.To]}
 		if p.Turn > 0 {
 			pending.Consumer = rdb.NoConsumer
 		}
@@ -70,7 +65,7 @@ func describeGroup(name value.Name, g *value.Group) rdb.Group {
 		return true
 	})
 	g.Released.Each(0, func(_ value.Turn, id *value.StreamID) bool {
-		d.Released = append(d.Released, rdbID(*id))
+		d.Released = append(d.Released, RDBID(*id))
 		return true
 	})
 	return d
@@ -84,10 +79,10 @@ func describeIDMP(tx *exec.Tx, p *value.Producers) rdb.IDMP {
 		d.Duration, d.MaxSize = uint64(p.Duration), uint64(p.MaxSize)
 	}
 	p.Each(tx.Now, func(by, id value.Name, entry value.StreamID) {
-		d.Messages = append(d.Messages, rdb.Message{Producer: string(by), ID: string(id), Entry: rdbID(entry)})
+		d.Messages = append(d.Messages, rdb.Message{Producer: string(by), ID: string(id), Entry: RDBID(entry)})
 	})
 	var fresh value.Stream
-	if adoptIdmpSettings(tx, &fresh); !d.Used() && !fresh.Producers.Has() {
+	if AdoptIdmpSettings(tx, &fresh); !d.Used() && !fresh.Producers.Has() {
 		return rdb.IDMP{}
 	}
 	return d
@@ -101,14 +96,14 @@ func streamSteps(d *rdb.Stream) int {
 		steps += cost.Times(1+len(g.Consumers)+len(g.Pending)+len(g.Released), 2*cost.Insert)
 	}
 	for _, m := range d.IDMP.Messages {
-		steps += idmpWork + cost.Read(len(m.Producer)+len(m.ID))
+		steps += IdmpWork + cost.Read(len(m.Producer)+len(m.ID))
 	}
 	return steps
 }
 
 func buildStream(tx *exec.Tx, d *rdb.Stream) (*keyspace.Object, resp.Value) {
-	if !validStream(d) {
-		return nil, errDumpFormat
+	if !ValidStream(d) {
+		return nil, ErrFormat
 	}
 	s := value.NewStream(tx.Epoch())
 	for _, e := range d.Entries {
@@ -116,38 +111,14 @@ func buildStream(tx *exec.Tx, d *rdb.Stream) (*keyspace.Object, resp.Value) {
 	}
 	s.Last, s.Deleted, s.Added = idOf(d.Last), idOf(d.MaxDeleted), d.Added
 	if d.IDMP.Duration == 0 {
-		adoptIdmpSettings(tx, s)
+		AdoptIdmpSettings(tx, s)
 	}
-	addStreamState(tx, s, d)
+	AddStreamState(tx, s, d)
 	return keyspace.New(keyspace.Stream, s), resp.Nil
 }
 
-// mergeStream is RESTORE with MERGE, which lets an import complete a stream that is too large for
-// one payload. No Redis command sets a consumer's times or makes a deleted entry pending.
-func mergeStream(tx *exec.Tx, key, payload []byte) resp.Value {
-	v, fail := parseDump(tx, payload)
-	switch {
-	case fail.IsError():
-		return fail
-	case v.Kind != rdb.Streams || len(v.Stream.Entries) > 0:
-		return errMergePayload
-	case !validStream(v.Stream):
-		return errDumpFormat
-	}
-	switch _, ok, fail := streamAt(tx, key); {
-	case fail.IsError():
-		return fail
-	case !ok:
-		return errs.NoSuchKey
-	}
-	s, _ := exec.Change[*value.Stream](tx, key, keyspace.Stream)
-	addStreamState(tx, s, v.Stream)
-	tx.Notify(notify.Generic, "restore", key)
-	return resp.OK
-}
-
-// validStream checks what package rdb leaves to its caller.
-func validStream(d *rdb.Stream) bool {
+// ValidStream checks what package rdb leaves to its caller.
+func ValidStream(d *rdb.Stream) bool {
 	groups := map[string]bool{}
 	for _, g := range d.Groups {
 		consumers := map[string]bool{}
@@ -167,8 +138,8 @@ func validStream(d *rdb.Stream) bool {
 	return d.IDMP.Duration <= settings.MaxIdmpDuration && d.IDMP.MaxSize <= settings.MaxIdmpSize
 }
 
-// addStreamState gives s the groups and the IDMP state of a valid description, on top of its own.
-func addStreamState(tx *exec.Tx, s *value.Stream, d *rdb.Stream) {
+// AddStreamState gives s the groups and the IDMP state of a valid description, on top of its own.
+func AddStreamState(tx *exec.Tx, s *value.Stream, d *rdb.Stream) {
 	for i := range d.Groups {
 		addGroup(s, &d.Groups[i])
 	}
@@ -209,3 +180,16 @@ func addGroup(s *value.Stream, d *rdb.Group) {
 		g.Release(s, idOf(id), counts[id])
 	}
 }
+
+// AdoptIdmpSettings gives a new stream the limits of the settings, which it keeps if they change.
+func AdoptIdmpSettings(tx *exec.Tx, s *value.Stream) {
+	duration := tx.Settings().Int(settings.IdmpDuration, value.SentDuration)
+	size := tx.Settings().Int(settings.IdmpSize, value.SentMaxSize)
+	if tx.Has(level.IdempotenceRecords) && (duration != value.SentDuration || size != value.SentMaxSize) {
+		// A restored backup may have any values.
+		s.Producers.Configure(min(max(duration, 1), settings.MaxIdmpDuration), int(min(max(size, 1), settings.MaxIdmpSize)))
+	}
+}
+
+// IdmpWork is the steps of finding or remembering a message, or of forgetting one.
+const IdmpWork = 4 * cost.Insert

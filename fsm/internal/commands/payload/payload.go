@@ -1,16 +1,32 @@
-package fsm
+package payload
 
 import (
+	"errors"
+
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/rdb"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// toRDB converts an object for package rdb, which encodes it.
-func toRDB(tx *exec.Tx, o *keyspace.Object) (v rdb.Value, fail resp.Value) {
+// Errors of payloads.
+var (
+	ErrDumpClassic = spec.ErrorID("dump-classic").Reply()
+	ErrChecksum    = resp.Err("ERR DUMP payload version or checksum are wrong")
+	ErrFormat      = resp.Err("ERR Bad data format")
+	ErrDumpLarge   = spec.ErrorID("dump-too-large").Reply()
+	errDumpModule  = spec.ErrorID("dump-module").Reply()
+)
+
+// ToRDB converts an object for package rdb, which encodes it.
+func ToRDB(tx *exec.Tx, o *keyspace.Object) (v rdb.Value, fail resp.Value) {
 	switch c := o.Value().(type) {
 	case nil, *value.LongString:
 		v.Str = o.Text().String()
@@ -33,7 +49,7 @@ func toRDB(tx *exec.Tx, o *keyspace.Object) (v rdb.Value, fail resp.Value) {
 			return true
 		})
 	case *value.ExpiringHash:
-		v, _ = toRDB(tx, keyspace.New(keyspace.Hash, &c.Hash))
+		v, _ = ToRDB(tx, keyspace.New(keyspace.Hash, &c.Hash))
 		if c.Due.Size() > 0 {
 			c.Each(func(e *value.Entry[string]) bool {
 				at, _ := c.Due.Score(e.Key)
@@ -50,15 +66,15 @@ func toRDB(tx *exec.Tx, o *keyspace.Object) (v rdb.Value, fail resp.Value) {
 	case *value.Stream:
 		v.Kind, v.Stream = rdb.Streams, describeStream(tx, c)
 	default:
-		return v, errDumpClassic
+		return v, ErrDumpClassic
 	}
 	return v, resp.Nil
 }
 
-// fromRDB converts a value of package rdb to an object, which may share v's memory. The
+// FromRDB converts a value of package rdb to an object, which may share v's memory. The
 // payload comes from a client, and package rdb checks only its format: members that come
 // twice are refused here.
-func fromRDB(tx *exec.Tx, v *rdb.Value) (*keyspace.Object, resp.Value) {
+func FromRDB(tx *exec.Tx, v *rdb.Value) (*keyspace.Object, resp.Value) {
 	epoch := tx.Epoch()
 	switch v.Kind {
 	case rdb.String:
@@ -75,7 +91,7 @@ func fromRDB(tx *exec.Tx, v *rdb.Value) (*keyspace.Object, resp.Value) {
 		h := value.NewHash(epoch)
 		for i := 0; i < len(v.Elems); i += 2 {
 			if !h.Put(v.Elems[i], v.Elems[i+1]) {
-				return nil, errDumpFormat
+				return nil, ErrFormat
 			}
 		}
 		if v.Deadlines != nil {
@@ -86,7 +102,7 @@ func fromRDB(tx *exec.Tx, v *rdb.Value) (*keyspace.Object, resp.Value) {
 		z := value.NewSortedSet(epoch)
 		for i, member := range v.Elems {
 			if _, twice := z.Score(member); twice {
-				return nil, errDumpFormat
+				return nil, ErrFormat
 			}
 			z.Put(member, v.Scores[i])
 		}
@@ -116,8 +132,57 @@ func buildSet(v *rdb.Value, epoch uint64) (*keyspace.Object, resp.Value) {
 	}
 	for _, member := range v.Elems {
 		if !m.Add(member) {
-			return nil, errDumpFormat
+			return nil, ErrFormat
 		}
 	}
 	return keyspace.New(keyspace.Set, m), resp.Nil
+}
+
+// Parse returns the value in a DUMP payload, and charges for building it.
+func Parse(tx *exec.Tx, payload []byte) (rdb.Value, resp.Value) {
+	tx.Charge(cost.Made(len(payload)))
+	if !tx.Has(level.FieldExpiry) && rdb.ExpiringDump(payload) {
+		return rdb.Value{}, ErrFormat
+	}
+	parse := rdb.ParseDumpWithin
+	if tx.Has(level.NewerDumps) {
+		parse = rdb.ParseNewerDump
+	}
+	v, err := parse(payload, func(elems, bytes int) {
+		if bytes > syntax.MaxString && tx.Bounded() {
+			panic(limits.Exceeded{Reply: ErrDumpLarge})
+		}
+		tx.Charge(cost.Times(elems, cost.Element) + cost.Made(2*bytes)) // as they are, and as strings
+	})
+	switch {
+	case errors.Is(err, rdb.ErrChecksum):
+		return v, ErrChecksum
+	case errors.Is(err, rdb.ErrTooLarge):
+		return v, ErrDumpLarge
+	case errors.Is(err, rdb.ErrForeign):
+		return v, resp.Err(ErrFormat.Str + ": " + err.Error())
+	case err != nil || v.Empty():
+		return v, ErrFormat
+	case v.ModuleData:
+		return v, errDumpModule
+	}
+	tx.Charge(buildSteps(&v))
+	return v, resp.Nil
+}
+
+// buildSteps returns the steps of building an object from v.
+func buildSteps(v *rdb.Value) int {
+	switch n := len(v.Elems); v.Kind {
+	case rdb.List:
+		return cost.Times(n, 2*cost.Element)
+	case rdb.Set:
+		return cost.Times(n, 2*cost.Lookup)
+	case rdb.Hash:
+		return cost.Times(n/2, 2*cost.Lookup) + cost.Times(len(v.Deadlines), 2*cost.Rank)
+	case rdb.ZSet:
+		return cost.Times(n, cost.Rank)
+	case rdb.Streams:
+		return streamSteps(v.Stream)
+	}
+	return 0
 }

@@ -1,0 +1,39 @@
+package fsm
+
+import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/rdb"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+var errMergePayload = spec.ErrorID("merge-payload").Reply()
+
+// mergeStream is RESTORE with MERGE, which lets an import complete a stream that is too large for
+// one payload. No Redis command sets a consumer's times or makes a deleted entry pending.
+func mergeStream(tx *exec.Tx, key, dumped []byte) resp.Value {
+	v, fail := payload.Parse(tx, dumped)
+	switch {
+	case fail.IsError():
+		return fail
+	case v.Kind != rdb.Streams || len(v.Stream.Entries) > 0:
+		return errMergePayload
+	case !payload.ValidStream(v.Stream):
+		return payload.ErrFormat
+	}
+	switch _, ok, fail := streamAt(tx, key); {
+	case fail.IsError():
+		return fail
+	case !ok:
+		return errs.NoSuchKey
+	}
+	s, _ := exec.Change[*value.Stream](tx, key, keyspace.Stream)
+	payload.AddStreamState(tx, s, v.Stream)
+	tx.Notify(notify.Generic, "restore", key)
+	return resp.OK
+}
