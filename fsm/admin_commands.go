@@ -1,13 +1,16 @@
 package fsm
 
-import "github.com/trivetdb/trivet/fsm/internal/exec"
+import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+)
 
 // adminCommands has the code for the rows of package spec.
 var adminCommands = exec.Family{
 	"SETTINGS|SET":  {Run: settingsSet, Describe: describeSettings, Rewrite: asSettings},
 	"SETTINGS|FULL": {Run: settingsFull},
-	"ACL|DELUSER":   {Run: delUser, Describe: describeDelUser, Rewrite: lossy(recordedAlready)},
-	"ACL|SETUSER":   {Run: setUser, Describe: describeSetUser, Rewrite: lossy(recordedAlready)},
+	"ACL|DELUSER":   {Run: delUser, Describe: describeDelUser, Rewrite: rewrite.Lossy(rewrite.Nothing)},
+	"ACL|SETUSER":   {Run: setUser, Describe: describeSetUser, Rewrite: rewrite.Lossy(rewrite.Nothing)},
 	"TX|AS":         {Run: txAs},
 	"PUBLISH":       {Run: publish},
 	"SPUBLISH":      {Run: publish},

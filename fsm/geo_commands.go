@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/trivetdb/trivet/fsm/internal/exec"
+import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+)
 
 // geoCommands has the code for the rows of package spec.
 var geoCommands = exec.Family{
@@ -9,9 +12,9 @@ var geoCommands = exec.Family{
 	"GEOHASH":              {Run: geoHash},
 	"GEOPOS":               {Run: geoPos},
 	"GEOSEARCH":            {Run: geoSearch},
-	"GEOSEARCHSTORE":       {Run: geoSearchStore, Rewrite: lossy(asValues)},
-	"GEORADIUS":            {Run: geoRadius, Rewrite: lossy(asValues)},
+	"GEOSEARCHSTORE":       {Run: geoSearchStore, Rewrite: rewrite.Lossy(rewrite.Values)},
+	"GEORADIUS":            {Run: geoRadius, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"GEORADIUS_RO":         {Run: geoRadiusRO},
-	"GEORADIUSBYMEMBER":    {Run: geoRadiusByMember, Rewrite: lossy(asValues)},
+	"GEORADIUSBYMEMBER":    {Run: geoRadiusByMember, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"GEORADIUSBYMEMBER_RO": {Run: geoRadiusByMemberRO},
 }

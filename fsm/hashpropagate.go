@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/resp"
@@ -26,7 +27,7 @@ func asFields(named func(tx *exec.Tx, args [][]byte) [][]byte) exec.Rewriter {
 				continue
 			}
 			tx.Propagate("HSET", args[1], field, text)
-			propagateFieldDeadline(tx, string(args[1]), string(field), h.deadline(string(field)))
+			rewrite.FieldDeadline(tx, string(args[1]), string(field), h.deadline(string(field)))
 		}
 	}
 }

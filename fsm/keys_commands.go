@@ -1,19 +1,22 @@
 package fsm
 
-import "github.com/trivetdb/trivet/fsm/internal/exec"
+import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+)
 
 // keysCommands has the code for the rows of package spec.
 var keysCommands = exec.Family{
 	"DEL":             {Run: del},
-	"DELETE":          {Run: del, Rewrite: as("DEL")},
+	"DELETE":          {Run: del, Rewrite: rewrite.As("DEL")},
 	"UNLINK":          {Run: del},
 	"EXISTS":          {Run: exists},
 	"TOUCH":           {Run: exists},
 	"TYPE":            {Run: typeOf},
-	"EXPIRE":          {Run: expire, Rewrite: asDeadline},
-	"PEXPIRE":         {Run: expire, Rewrite: asDeadline},
-	"EXPIREAT":        {Run: expire, Rewrite: asDeadline},
-	"PEXPIREAT":       {Run: expire, Rewrite: asDeadline},
+	"EXPIRE":          {Run: expire, Rewrite: rewrite.Deadline},
+	"PEXPIRE":         {Run: expire, Rewrite: rewrite.Deadline},
+	"EXPIREAT":        {Run: expire, Rewrite: rewrite.Deadline},
+	"PEXPIREAT":       {Run: expire, Rewrite: rewrite.Deadline},
 	"TTL":             {Run: ttl},
 	"PTTL":            {Run: pttl},
 	"EXPIRETIME":      {Run: expireTime},
@@ -34,14 +37,14 @@ var keysCommands = exec.Family{
 	"MEMORY":          {Run: exec.NoSubcommand},
 	"MEMORY|USAGE":    {Run: memoryUsage},
 	"DUMP":            {Run: dump},
-	"RESTORE":         {Run: restore, Rewrite: lossy(asValues)},
+	"RESTORE":         {Run: restore, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"DBSIZE":          {Run: dbSize},
 	"FLUSHDB":         {Run: flushDB, Describe: exec.DescribeFlushDB},
-	"FLUSH":           {Run: flushDB, Describe: exec.DescribeFlushDB, Rewrite: as("FLUSHDB")},
+	"FLUSH":           {Run: flushDB, Describe: exec.DescribeFlushDB, Rewrite: rewrite.As("FLUSHDB")},
 	"FLUSHALL":        {Run: flushAll, Describe: exec.Deletion("FLUSHALL")},
 	"MOVE":            {Run: moveKey},
 	"SWAPDB":          {Run: swapDB, Describe: describeSwap},
-	"SORT":            {Run: sortKey, Rewrite: lossy(asValues)},
+	"SORT":            {Run: sortKey, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SORT_RO":         {Run: sortKey},
 	"SLOT|COUNT":      {Run: slotCount},
 	"SLOT|COUNTS":     {Run: slotCounts},

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/trivetdb/trivet/fsm/internal/exec"
+import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+)
 
 // zsetCommands has the code for the rows of package spec.
 var zsetCommands = exec.Family{
@@ -20,7 +23,7 @@ var zsetCommands = exec.Family{
 	"ZPOPMAX":          {Run: zpopmax},
 	"ZMPOP":            {Run: zmpop},
 	"ZRANGE":           {Run: zrange},
-	"ZRANGESTORE":      {Run: zrangestore, Rewrite: asValuesWith("ZRANGESTORE", "BYLEX")}, // its result is not defined if the scores differ
+	"ZRANGESTORE":      {Run: zrangestore, Rewrite: rewrite.ValuesWith("ZRANGESTORE", "BYLEX")}, // its result is not defined if the scores differ
 	"ZREVRANGE":        {Run: zrevrange},
 	"ZRANGEBYSCORE":    {Run: zrangebyscore},
 	"ZREVRANGEBYSCORE": {Run: zrevrangebyscore},
@@ -33,8 +36,8 @@ var zsetCommands = exec.Family{
 	"ZINTER":           {Run: zinter},
 	"ZDIFF":            {Run: zdiff},
 	"ZINTERCARD":       {Run: zintercard},
-	"ZUNIONSTORE":      {Run: zunionstore, Rewrite: asValuesWith("ZUNIONSTORE", "COUNT")},
-	"ZINTERSTORE":      {Run: zinterstore, Rewrite: asValuesWith("ZINTERSTORE", "COUNT")},
+	"ZUNIONSTORE":      {Run: zunionstore, Rewrite: rewrite.ValuesWith("ZUNIONSTORE", "COUNT")},
+	"ZINTERSTORE":      {Run: zinterstore, Rewrite: rewrite.ValuesWith("ZINTERSTORE", "COUNT")},
 	"ZDIFFSTORE":       {Run: zdiffstore},
 	"BZPOPMIN":         blockingPop(keysThenTimeout(exec.WaitZSet), popMember(false), asPopOfKey("ZPOPMIN")),
 	"BZPOPMAX":         blockingPop(keysThenTimeout(exec.WaitZSet), popMember(true), asPopOfKey("ZPOPMAX")),

@@ -1,4 +1,4 @@
-package fsm
+package rewrite
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
@@ -10,24 +10,24 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// recordedAlready is for commands that record their effects while they run, or have none for Redis.
-func recordedAlready(*exec.Tx, [][]byte, resp.Value) {}
+// Nothing is for commands that record their effects while they run, or have none for Redis.
+func Nothing(*exec.Tx, [][]byte, resp.Value) {}
 
-// lossy has a standby repeat the command instead of what rewrite records.
-func lossy(rewrite exec.Rewriter) exec.Rewriter {
+// Lossy has a standby repeat the command instead of what rewrite records.
+func Lossy(rewrite exec.Rewriter) exec.Rewriter {
 	return func(tx *exec.Tx, args [][]byte, reply resp.Value) {
 		tx.Recorder().Lossy = true
 		rewrite(tx, args, reply)
 	}
 }
 
-// as records the command under another name.
-func as(name string) exec.Rewriter {
+// As records the command under another name.
+func As(name string) exec.Rewriter {
 	return func(tx *exec.Tx, args [][]byte, _ resp.Value) { tx.Propagate(name, args[1:]) }
 }
 
-// asValues records the whole value of each changed key.
-func asValues(tx *exec.Tx, _ [][]byte, _ resp.Value) {
+// Values records the whole value of each changed key.
+func Values(tx *exec.Tx, _ [][]byte, _ resp.Value) {
 	for _, k := range tx.Recorder().Changed {
 		switch o := tx.Keys().Get([]byte(k.Name)); {
 		case o == nil || o.Kind == keyspace.Classic:
@@ -46,11 +46,11 @@ func asValues(tx *exec.Tx, _ [][]byte, _ resp.Value) {
 	}
 }
 
-// asValuesWith is asValues if the command has one of the words, and otherwise records the command.
-func asValuesWith(name string, words ...string) exec.Rewriter {
+// ValuesWith is Values if the command has one of the words, and otherwise records the command.
+func ValuesWith(name string, words ...string) exec.Rewriter {
 	return func(tx *exec.Tx, args [][]byte, reply resp.Value) {
 		if limits.HasWord(args[1:], words...) {
-			lossy(asValues)(tx, args, reply)
+			Lossy(Values)(tx, args, reply)
 		} else {
 			tx.Propagate(name, args[1:])
 		}
@@ -71,11 +71,12 @@ func propagateContainer(tx *exec.Tx, o *keyspace.Object) {
 		tx.Propagate(replication.TryWords, "RESTORE", o.Key, o.ExpireAt(), whole, "REPLACE", "ABSTTL")
 	}
 	for i, at := range deadlines {
-		propagateFieldDeadline(tx, o.Key, v.Elems[2*i], at)
+		FieldDeadline(tx, o.Key, v.Elems[2*i], at)
 	}
 }
 
-func asDeadline(tx *exec.Tx, args [][]byte, _ resp.Value) {
+// Deadline records the deadline of the key, or its removal.
+func Deadline(tx *exec.Tx, args [][]byte, _ resp.Value) {
 	switch o := tx.Keys().Get(args[1]); {
 	case o == nil:
 		tx.Propagate("DEL", args[1])
@@ -86,7 +87,8 @@ func asDeadline(tx *exec.Tx, args [][]byte, _ resp.Value) {
 	}
 }
 
-func propagateFieldDeadline(tx *exec.Tx, key, field string, at int64) {
+// FieldDeadline records when a field expires, unless that is never.
+func FieldDeadline(tx *exec.Tx, key, field string, at int64) {
 	if at != 0 {
 		tx.Propagate(replication.TryWords, "HPEXPIREAT", key, at, "FIELDS", "1", field)
 	}
