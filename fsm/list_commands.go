@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/trivetdb/trivet/fsm/internal/exec"
+import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/blocking"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+)
 
 // listCommands has the code for the rows of package spec.
 var listCommands = exec.Family{
@@ -21,9 +24,9 @@ var listCommands = exec.Family{
 	"RPOPLPUSH":  {Run: rpoplpush},
 	"LMOVE":      {Run: lmove},
 	"LMPOP":      {Run: lmpop},
-	"BLPOP":      blockingPop(keysThenTimeout(exec.WaitList), popElement(true), asPopOfKey("LPOP")),
-	"BRPOP":      blockingPop(keysThenTimeout(exec.WaitList), popElement(false), asPopOfKey("RPOP")),
+	"BLPOP":      blocking.Pop(blocking.KeysThenTimeout(exec.WaitList), popElement(true), blocking.AsPop("LPOP")),
+	"BRPOP":      blocking.Pop(blocking.KeysThenTimeout(exec.WaitList), popElement(false), blocking.AsPop("RPOP")),
 	"BLMOVE":     blockingMove("LMOVE", parseBLMove, lmove),
 	"BRPOPLPUSH": blockingMove("RPOPLPUSH", parseBRPopLPush, rpoplpush),
-	"BLMPOP":     blockingMultiPop("LMPOP", lmpop, exec.WaitList, "LEFT", "RIGHT"),
+	"BLMPOP":     blocking.MultiPop("LMPOP", lmpop, exec.WaitList, "LEFT", "RIGHT"),
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/blocking"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -29,9 +30,9 @@ func parseBRPopLPush(args [][]byte) (exec.Wait, resp.Value) {
 }
 
 // blockingMove returns the handler of the blocking form of LMOVE or RPOPLPUSH, whose name and function it takes.
-func blockingMove(name string, parse waitParser, run exec.Func) exec.Handler {
+func blockingMove(name string, parse blocking.Parser, run exec.Func) exec.Handler {
 	move := func(tx *exec.Tx, args [][]byte, _ []byte) resp.Value { return run(tx, args) }
-	return exec.Handler{Run: attempt(parse, move, resp.Nil), Wait: parse, Rewrite: func(tx *exec.Tx, args [][]byte, reply resp.Value) {
+	return exec.Handler{Run: blocking.Attempt(parse, move, resp.Nil), Wait: parse, Rewrite: func(tx *exec.Tx, args [][]byte, reply resp.Value) {
 		if reply.Kind != resp.Null {
 			tx.Propagate(name, args[1:len(args)-1])
 		}

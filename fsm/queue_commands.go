@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/blocking"
 	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
@@ -9,7 +10,7 @@ import (
 var queueCommands = exec.Family{
 	"QUEUE":        {Run: exec.NoSubcommand},
 	"QUEUE|ADD":    {Run: queueAdd, Rewrite: rewrite.Lossy(rewrite.Nothing)},
-	"QUEUE|TAKE":   {Run: attempt(waitForJobs, takeJobs, nullArray), Rewrite: rewrite.Lossy(rewrite.Nothing), Wait: waitForJobs, Blocks: takeBlocks},
+	"QUEUE|TAKE":   {Run: blocking.Attempt(waitForJobs, takeJobs, blocking.NullArray), Rewrite: rewrite.Lossy(rewrite.Nothing), Wait: waitForJobs, Blocks: takeBlocks},
 	"QUEUE|DONE":   {Run: queueDone, Rewrite: rewrite.Lossy(rewrite.Nothing)},
 	"QUEUE|BACK":   {Run: queueBack, Rewrite: rewrite.Lossy(rewrite.Nothing)},
 	"QUEUE|EXTEND": {Run: queueExtend, Rewrite: rewrite.Lossy(rewrite.Nothing)},

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/blocking"
 	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
@@ -39,7 +40,7 @@ var zsetCommands = exec.Family{
 	"ZUNIONSTORE":      {Run: zunionstore, Rewrite: rewrite.ValuesWith("ZUNIONSTORE", "COUNT")},
 	"ZINTERSTORE":      {Run: zinterstore, Rewrite: rewrite.ValuesWith("ZINTERSTORE", "COUNT")},
 	"ZDIFFSTORE":       {Run: zdiffstore},
-	"BZPOPMIN":         blockingPop(keysThenTimeout(exec.WaitZSet), popMember(false), asPopOfKey("ZPOPMIN")),
-	"BZPOPMAX":         blockingPop(keysThenTimeout(exec.WaitZSet), popMember(true), asPopOfKey("ZPOPMAX")),
-	"BZMPOP":           blockingMultiPop("ZMPOP", zmpop, exec.WaitZSet, "MIN", "MAX"),
+	"BZPOPMIN":         blocking.Pop(blocking.KeysThenTimeout(exec.WaitZSet), popMember(false), blocking.AsPop("ZPOPMIN")),
+	"BZPOPMAX":         blocking.Pop(blocking.KeysThenTimeout(exec.WaitZSet), popMember(true), blocking.AsPop("ZPOPMAX")),
+	"BZMPOP":           blocking.MultiPop("ZMPOP", zmpop, exec.WaitZSet, "MIN", "MAX"),
 }

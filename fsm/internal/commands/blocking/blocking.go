@@ -1,4 +1,4 @@
-package fsm
+package blocking
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -10,8 +10,8 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// keysThenTimeout parses: key [key ...] timeout.
-func keysThenTimeout(kind exec.WaitKind) func([][]byte) (exec.Wait, resp.Value) {
+// KeysThenTimeout parses: key [key ...] timeout.
+func KeysThenTimeout(kind exec.WaitKind) func([][]byte) (exec.Wait, resp.Value) {
 	return func(args [][]byte) (exec.Wait, resp.Value) {
 		last := len(args) - 1
 		ms, fail := syntax.Timeout(args[last])
@@ -41,19 +41,19 @@ func timeoutThenCount(kind exec.WaitKind, wheres ...string) func([][]byte) (exec
 	}
 }
 
-// A waitParser returns what a command waits for, or the error reply to its arguments.
-type waitParser = func(args [][]byte) (exec.Wait, resp.Value)
+// A Parser returns what a command waits for, or the error reply to its arguments.
+type Parser = func(args [][]byte) (exec.Wait, resp.Value)
 
 // A popper serves a command from a key that has elements.
 type popper = func(tx *exec.Tx, args [][]byte, key []byte) resp.Value
 
-// nullArray is the reply of most blocking commands if no key has elements.
-var nullArray = resp.Value{Kind: resp.NullArray}
+// NullArray is the reply of most blocking commands if no key has elements.
+var NullArray = resp.Value{Kind: resp.NullArray}
 
-// attempt returns the function of a blocking command. Keys are tried in order, and the
+// Attempt returns the function of a blocking command. Keys are tried in order, and the
 // first one with elements is served. A key of another type is an error, but not for a
 // client that has waited (TX|WOKEN): it goes on waiting, as in Redis.
-func attempt(parse waitParser, pop popper, null resp.Value) exec.Func {
+func Attempt(parse Parser, pop popper, null resp.Value) exec.Func {
 	return func(tx *exec.Tx, args [][]byte) resp.Value {
 		w, fail := parse(args)
 		if fail.IsError() {
@@ -76,13 +76,13 @@ func attempt(parse waitParser, pop popper, null resp.Value) exec.Func {
 	}
 }
 
-// blockingPop returns the handler of a command that always waits.
-func blockingPop(parse waitParser, pop popper, rewrite exec.Rewriter) exec.Handler {
-	return exec.Handler{Run: attempt(parse, pop, nullArray), Rewrite: rewrite, Wait: parse}
+// Pop returns the handler of a command that always waits.
+func Pop(parse Parser, pop popper, rewrite exec.Rewriter) exec.Handler {
+	return exec.Handler{Run: Attempt(parse, pop, NullArray), Rewrite: rewrite, Wait: parse}
 }
 
-// asPopOfKey propagates the command that does not block, on the key that was served.
-func asPopOfKey(name string) exec.Rewriter {
+// AsPop propagates the command that does not block, on the key that was served.
+func AsPop(name string) exec.Rewriter {
 	return func(tx *exec.Tx, _ [][]byte, reply resp.Value) {
 		if reply.Kind != resp.NullArray {
 			tx.Propagate(name, reply.Elems[0].Str)
@@ -90,13 +90,13 @@ func asPopOfKey(name string) exec.Rewriter {
 	}
 }
 
-// blockingMultiPop returns the handler of the blocking form of LMPOP or ZMPOP, whose name, function and ends it takes.
-func blockingMultiPop(name string, run exec.Func, kind exec.WaitKind, ends ...string) exec.Handler {
+// MultiPop returns the handler of the blocking form of LMPOP or ZMPOP, whose name, function and ends it takes.
+func MultiPop(name string, run exec.Func, kind exec.WaitKind, ends ...string) exec.Handler {
 	afterKeys := func(args [][]byte) [][]byte {
 		n, _ := num.Parse(args[2])
 		return args[3+n:]
 	}
-	h := blockingPop(timeoutThenCount(kind, ends...), func(tx *exec.Tx, args [][]byte, key []byte) resp.Value {
+	h := Pop(timeoutThenCount(kind, ends...), func(tx *exec.Tx, args [][]byte, key []byte) resp.Value {
 		return run(tx, append([][]byte{[]byte(name), []byte("1"), key}, afterKeys(args)...))
 	}, func(tx *exec.Tx, args [][]byte, reply resp.Value) {
 		if reply.Kind != resp.NullArray {
