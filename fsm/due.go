@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -172,4 +173,27 @@ func (s *State) dueTables() (tables []keyspace.Key) {
 		s.store.Keys.DBs[db].Hashes.Ends(s.store.Now, half, func(key string) { tables = append(tables, keyspace.Key{DB: db, Name: key}) })
 	}
 	return tables
+}
+
+// jobsDue does what is due in a table, the earliest first, until it has done that much. It
+// returns how much it did: 1 for each field, and more for long names and for jobs that may be cold.
+func (s *State) jobsDue(db int, key string, most int) (n int) {
+	tx := s.store.NewTx(true)
+	tx.DB = db - keyspace.JobsDB
+	t, list := jobs.Table(key[0]), []byte(key[1:])
+	unit := s.jobUnit()
+	for n < most && !s.loadedEnough() {
+		h := jobs.TableOf(tx, t, list)
+		if h == nil || h.First() > s.store.Now {
+			break
+		}
+		name := h.Due.At(0).Member
+		n += 1 + (len(key)+len(name))/1024
+		if loaded := jobs.Due(tx, t, list, name); unit > 0 {
+			n += loaded / unit
+			s.sweep.loaded += loaded
+		}
+	}
+	s.store.Measure()
+	return n
 }

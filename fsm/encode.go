@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -218,7 +219,7 @@ func (s *State) misplaced(db int, key string, o *keyspace.Object) string {
 	switch {
 	case db == keyspace.ScheduleDB && (key != string(keyspace.ScheduleKey) || o.Kind != keyspace.ZSet):
 		return "schedule that is none"
-	case db >= keyspace.JobsDB && !isJobTable(key, o):
+	case db >= keyspace.JobsDB && !jobs.IsTable(key, o):
 		return "jobs that are none"
 	case !level.NewerValues.On(s.store.Level) && o.HasNewerValue():
 		return "value of a later level"

@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -94,13 +95,13 @@ func TestManyJobsAreDue(t *testing.T) {
 	}
 	m.verify()
 	m.st = restored(t, m.st)
-	if at, ok := m.st.NextDue(); !ok || at != 1+usedTime {
+	if at, ok := m.st.NextDue(); !ok || at != 1+jobs.UsedTime {
 		t.Errorf("that the list had leases is forgotten at %d, %v", at, ok)
 	}
 	m.do(10, "DEL", "q")
-	m.entry(10 + triedTime)
-	m.entry(10 + triedTime)
-	m.entry(10 + triedTime)
+	m.entry(10 + jobs.TriedTime)
+	m.entry(10 + jobs.TriedTime)
+	m.entry(10 + jobs.TriedTime)
 	if _, ok := m.st.NextDue(); ok || m.st.store.Keys.DBs[keyspace.JobsDB].Size > 0 {
 		t.Error("something is left")
 	}
@@ -164,7 +165,7 @@ func TestJobsTakeMemory(t *testing.T) {
 	if n := m.st.Bytes(); n > 300 || m.st.store.Keys.DBs[keyspace.JobsDB].Size > 1 { // that the list had leases
 		t.Errorf("%d bytes are left", n)
 	}
-	m.entry(6 + usedTime)
+	m.entry(6 + jobs.UsedTime)
 	if n := m.st.Bytes(); n != 0 {
 		t.Errorf("%d bytes are left later", n)
 	}
@@ -179,15 +180,15 @@ func TestUsedLists(t *testing.T) {
 	known := func(at int64) int { return len(m.do(at, "QUEUE|SCAN", "SCAN", "0").Elems[1].Elems) }
 	at := int64(1)
 	for range 3 {
-		at += usedTime
+		at += jobs.UsedTime
 		m.entry(at)
 		if known(at) != 1 {
 			t.Errorf("forgotten at %d, though a job waits", at)
 		}
 	}
 	m.do(at, "LPOP", "q")
-	m.entry(at + usedTime)
-	if known(at+usedTime) != 0 || m.st.store.Keys.DBs[keyspace.JobsDB].Size != 0 {
+	m.entry(at + jobs.UsedTime)
+	if known(at+jobs.UsedTime) != 0 || m.st.store.Keys.DBs[keyspace.JobsDB].Size != 0 {
 		t.Error("an empty list is not forgotten")
 	}
 }

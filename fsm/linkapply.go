@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -282,13 +283,13 @@ func (p *playback) returnJob(table []byte, name string) resp.Value {
 	if len(table) == 0 {
 		return errBadNote
 	}
-	t, list := jobTable(table[0]), table[1:]
-	f, ok := findJob(p.tx, t, list, name)
+	t, list := jobs.Table(table[0]), table[1:]
+	f, ok := jobs.Find(p.tx, t, list, name)
 	if !ok {
 		return errNoSuchJob
 	}
-	p.tx.Charge(3*jobWork + cost.Read(f.Len()))
-	jobDue(p.tx, t, list, name)
+	p.tx.Charge(3*jobs.Work + cost.Read(f.Len()))
+	jobs.Due(p.tx, t, list, name)
 	p.tx.Store().Measure()
 	p.ran = true
 	return resp.OK

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -54,17 +55,17 @@ func queueAdd(tx *exec.Tx, args [][]byte) resp.Value {
 	if _, _, fail := listAt(tx, list); fail.IsError() {
 		return fail
 	}
-	if a.id != nil && seenID(tx, list, string(a.id)) {
+	if a.id != nil && jobs.SeenID(tx, list, string(a.id)) {
 		return resp.Int(0)
 	}
-	tx.Charge(cost.Push + 2*jobWork + cost.Made(len(args[3])+len(a.id)))
+	tx.Charge(cost.Push + 2*jobs.Work + cost.Made(len(args[3])+len(a.id)))
 	if a.at > tx.Now {
-		delayJob(tx, list, job{}, tx.Keep(args[3]), a.at)
+		jobs.Delay(tx, list, jobs.Job{}, tx.Keep(args[3]), a.at)
 	} else {
-		requeueJob(tx, list, job{}, tx.Keep(args[3]), true)
+		jobs.Requeue(tx, list, jobs.Job{}, tx.Keep(args[3]), true)
 	}
 	if a.id != nil {
-		putJob(tx, jobsSeen, list, string(a.id), "", a.window)
+		jobs.Put(tx, jobs.Seen, list, string(a.id), "", a.window)
 	}
 	return resp.Int(1)
 }
@@ -128,7 +129,7 @@ func takeJobs(tx *exec.Tx, args [][]byte, list []byte) resp.Value {
 	n := int(min(t.count, int64(d.Size())))
 	room := tx.NewReply(2 + 4*n)
 	room.Take(0, len(list))
-	tx.Charge(cost.Times(n, cost.Push+2*jobWork+cost.Made(len(list))))
+	tx.Charge(cost.Times(n, cost.Push+2*jobs.Work+cost.Made(len(list))))
 	elements := make([]string, 0, n)
 	d.EachBack(d.Size()-1, func(_ int, s string) bool {
 		room.Take(0, len(s))
@@ -136,30 +137,30 @@ func takeJobs(tx *exec.Tx, args [][]byte, list []byte) resp.Value {
 		elements = append(elements, s)
 		return len(elements) < n
 	})
-	markUsed(tx, list)
+	jobs.MarkUsed(tx, list)
 	d, _ = exec.Change[*value.List](tx, list, keyspace.List)
-	jobs := make([]resp.Value, 0, n)
+	tasks := make([]resp.Value, 0, n)
 	for i, s := range elements {
 		d.Pop(false)
-		j := job{tries: recallTries(tx, list, s) + 1, most: t.most}
-		lease := leaseName(tx, j, n-i)
-		putJob(tx, jobsTaken, list, lease, s, tx.Now+t.lease)
-		jobs = append(jobs, resp.List(resp.Str(lease), resp.Str(s), resp.Int(j.tries)))
+		j := jobs.Job{Tries: jobs.RecallTries(tx, list, s) + 1, Most: t.most}
+		lease := jobs.LeaseName(tx, j, n-i)
+		jobs.Put(tx, jobs.Taken, list, lease, s, tx.Now+t.lease)
+		tasks = append(tasks, resp.List(resp.Str(lease), resp.Str(s), resp.Int(j.Tries)))
 	}
 	tx.Propagate("RPOP", list, int64(n))
 	tx.Notify(notify.List, notify.Popped(false), list)
 	tx.DropEmpty(list)
-	return resp.List(resp.Str(string(list)), resp.List(jobs...))
+	return resp.List(resp.Str(string(list)), resp.List(tasks...))
 }
 
 // queueDone also removes delayed jobs, by the names that QUEUE PEEK shows.
 func queueDone(tx *exec.Tx, args [][]byte) resp.Value {
 	done := int64(0)
-	tx.ChargeEach(args[3:], jobWork)
+	tx.ChargeEach(args[3:], jobs.Work)
 	for _, arg := range args[3:] {
-		for _, t := range [...]jobTable{jobsTaken, jobsDelayed} {
-			if _, ok := findJob(tx, t, args[2], string(arg)); ok {
-				dropJob(tx, t, args[2], string(arg))
+		for _, t := range [...]jobs.Table{jobs.Taken, jobs.Delayed} {
+			if _, ok := jobs.Find(tx, t, args[2], string(arg)); ok {
+				jobs.Drop(tx, t, args[2], string(arg))
 				done++
 			}
 		}
@@ -187,24 +188,24 @@ func queueBack(tx *exec.Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	f, ok := findJob(tx, jobsTaken, list, lease)
+	f, ok := jobs.Find(tx, jobs.Taken, list, lease)
 	if !ok {
 		return resp.Int(0)
 	}
 	element := f.Value()
-	tx.Charge(cost.Push + 3*jobWork + cost.Read(len(element)))
-	j := jobOf(lease)
+	tx.Charge(cost.Push + 3*jobs.Work + cost.Read(len(element)))
+	j := jobs.Of(lease)
 	if silent {
-		j.tries--
+		j.Tries--
 	} else if fatal {
-		j.most = j.tries
+		j.Most = j.Tries
 	}
-	if at > tx.Now && !j.dead() {
-		delayJob(tx, list, j, element, at)
-	} else if !requeueJob(tx, list, j, element, false) {
+	if at > tx.Now && !j.Dead() {
+		jobs.Delay(tx, list, j, element, at)
+	} else if !jobs.Requeue(tx, list, j, element, false) {
 		return errs.WrongType
 	}
-	dropJob(tx, jobsTaken, list, lease)
+	jobs.Drop(tx, jobs.Taken, list, lease)
 	return resp.Int(1)
 }
 
@@ -213,19 +214,19 @@ func queueExtend(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	if _, ok := findJob(tx, jobsTaken, args[2], string(args[3])); !ok {
+	if _, ok := jobs.Find(tx, jobs.Taken, args[2], string(args[3])); !ok {
 		return resp.Int(0)
 	}
-	tx.Charge(jobWork)
-	retimeJob(tx, jobsTaken, args[2], string(args[3]), at)
+	tx.Charge(jobs.Work)
+	jobs.Retime(tx, jobs.Taken, args[2], string(args[3]), at)
 	return resp.Int(1)
 }
 
 // queuePeek lists taken or delayed jobs, those that are due first at the start.
 func queuePeek(tx *exec.Tx, args [][]byte) resp.Value {
-	t := jobsTaken
+	t := jobs.Taken
 	if resp.Is(args[3], "DELAYED") {
-		t = jobsDelayed
+		t = jobs.Delayed
 	} else if !resp.Is(args[3], "TAKEN") {
 		return errs.Syntax
 	}
@@ -248,7 +249,7 @@ func queuePeek(tx *exec.Tx, args [][]byte) resp.Value {
 		}
 		count = n
 	}
-	h := tableOf(tx, t, args[2])
+	h := jobs.TableOf(tx, t, args[2])
 	if h == nil {
 		return resp.List()
 	}
@@ -256,13 +257,13 @@ func queuePeek(tx *exec.Tx, args [][]byte) resp.Value {
 	n := int(min(count, int64(h.Due.Size()-first)))
 	room := tx.NewReply(5 * n)
 	tx.Charge(cost.Times(n, cost.Lookup))
-	jobs := make([]resp.Value, 0, n)
+	tasks := make([]resp.Value, 0, n)
 	h.Due.Each(first, first+n, false, func(it value.Item) {
 		element, _ := h.Get(it.Member)
-		jobs = append(jobs, resp.List(room.Str(it.Member), room.Str(element),
-			resp.Int(jobOf(it.Member).tries), resp.Int(int64(it.Score))))
+		tasks = append(tasks, resp.List(room.Str(it.Member), room.Str(element),
+			resp.Int(jobs.Of(it.Member).Tries), resp.Int(int64(it.Score))))
 	})
-	return resp.List(jobs...)
+	return resp.List(tasks...)
 }
 
 // queueScan walks the lists that are used with leases, as SCAN does keys. They include those
@@ -280,7 +281,7 @@ func queueScan(tx *exec.Tx, args [][]byte) resp.Value {
 	room := tx.NewReply(2)
 	lists := []resp.Value{}
 	for _, key := range found {
-		if list := key[1:]; firstTable(tx, []byte(list)) == jobTable(key[0]) && (!opt.Matching || tx.Matches(opt.Match, list)) {
+		if list := key[1:]; jobs.FirstTable(tx, []byte(list)) == jobs.Table(key[0]) && (!opt.Matching || tx.Matches(opt.Match, list)) {
 			lists = append(lists, room.More(list))
 		}
 	}
@@ -290,15 +291,15 @@ func queueScan(tx *exec.Tx, args [][]byte) resp.Value {
 // txJobs returns the numbers of taken, delayed and dead jobs of a list, for QUEUE INFO.
 func txJobs(tx *exec.Tx, args [][]byte) resp.Value {
 	counts := make([]resp.Value, 0, 3)
-	for _, t := range [...]jobTable{jobsTaken, jobsDelayed} {
+	for _, t := range [...]jobs.Table{jobs.Taken, jobs.Delayed} {
 		n := 0
-		if h := tableOf(tx, t, args[1]); h != nil {
+		if h := jobs.TableOf(tx, t, args[1]); h != nil {
 			n = h.Size()
 		}
 		counts = append(counts, resp.Int(int64(n)))
 	}
 	dead := 0
-	if d, ok, _ := listAt(tx, append(args[1][:len(args[1]):len(args[1])], deadSuffix...)); ok {
+	if d, ok, _ := listAt(tx, append(args[1][:len(args[1]):len(args[1])], jobs.DeadSuffix...)); ok {
 		dead = d.Size()
 	}
 	return resp.List(append(counts, resp.Int(int64(dead)))...)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/rdb"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -45,7 +46,7 @@ func (f *Frozen) WriteRDB(w io.Writer, format RDBFormat) (lost Losses, err error
 			switch {
 			case db < keyspace.Databases:
 				file.key(db, o)
-			case db == keyspace.ScheduleDB || jobTable(o.Key[0]) == jobsTaken || jobTable(o.Key[0]) == jobsDelayed:
+			case db == keyspace.ScheduleDB || jobs.Table(o.Key[0]) == jobs.Taken || jobs.Table(o.Key[0]) == jobs.Delayed:
 				file.lost.Jobs += o.Length()
 			}
 			if err := file.Err(); err != nil {
