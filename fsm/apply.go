@@ -82,7 +82,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	s.store.Keys.Index = index
 	s.store.Now = max(s.store.Now, e.Time)
 	s.store.Recorder.Begin(&s.store.Feed, s.store.Now, settings.NodeMemoryOf(s.store.Settings))
-	s.removeDue()
+	s.sweep.Begin(&s.store)
 	s.store.BeginEntry()
 	s.forgetLoading()
 	forgetLarge(&s.store)
@@ -90,7 +90,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	results, err := s.applyBatches(a, e.Batches)
 	s.steps = a.spent
 	if err == nil {
-		s.keepUp()
+		s.sweep.End()
 		excuseLarge(&s.store, a.spent)
 		s.store.Recorder.End(&s.store.Feed, &s.store.Link)
 	}
@@ -440,7 +440,7 @@ func (s *State) applyCommand(tx *exec.Tx, c *exec.Command, reply *resp.Value) er
 		*reply = resp.Value{Kind: resp.NullArray}
 		return nil
 	}
-	s.reclaim(&tx.Budget)
+	s.sweep.Reclaim(&tx.Budget)
 	if c.Flags&spec.DenyOOM != 0 && tx.Full() {
 		*reply = errs.OOM
 		return nil

@@ -218,7 +218,7 @@ func increx(tx *exec.Tx, args [][]byte) resp.Value {
 	at := int64(0)
 	if opt.unit != "" {
 		var fail resp.Value
-		if at, fail = expiry(tx, opt.unit, opt.given[opt.unit], "increx"); fail.IsError() {
+		if at, fail = expiryOf(tx, opt.unit, opt.given[opt.unit], "increx"); fail.IsError() {
 			return fail
 		}
 	}

@@ -97,7 +97,7 @@ func TestLongStringsUnseen(t *testing.T) {
 		for j, m := range []*machine{parts, flat} {
 			m.index++
 			m.st.store.Keys.Index, m.st.store.Now = m.index, at
-			m.st.removeDue()
+			m.st.sweep.Begin(&m.st.store)
 			tx := txOn(m.st, cost.New(cost.Limit))
 			tx.Now = at
 			replies[j] = runRead(tx, c, bulks(words...), nil)

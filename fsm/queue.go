@@ -139,18 +139,18 @@ func takeJobs(tx *exec.Tx, args [][]byte, list []byte) resp.Value {
 	})
 	jobs.MarkUsed(tx, list)
 	d, _ = exec.Change[*value.List](tx, list, keyspace.List)
-	tasks := make([]resp.Value, 0, n)
+	found := make([]resp.Value, 0, n)
 	for i, s := range elements {
 		d.Pop(false)
 		j := jobs.Job{Tries: jobs.RecallTries(tx, list, s) + 1, Most: t.most}
 		lease := jobs.LeaseName(tx, j, n-i)
 		jobs.Put(tx, jobs.Taken, list, lease, s, tx.Now+t.lease)
-		tasks = append(tasks, resp.List(resp.Str(lease), resp.Str(s), resp.Int(j.Tries)))
+		found = append(found, resp.List(resp.Str(lease), resp.Str(s), resp.Int(j.Tries)))
 	}
 	tx.Propagate("RPOP", list, int64(n))
 	tx.Notify(notify.List, notify.Popped(false), list)
 	tx.DropEmpty(list)
-	return resp.List(resp.Str(string(list)), resp.List(tasks...))
+	return resp.List(resp.Str(string(list)), resp.List(found...))
 }
 
 // queueDone also removes delayed jobs, by the names that QUEUE PEEK shows.
@@ -257,13 +257,13 @@ func queuePeek(tx *exec.Tx, args [][]byte) resp.Value {
 	n := int(min(count, int64(h.Due.Size()-first)))
 	room := tx.NewReply(5 * n)
 	tx.Charge(cost.Times(n, cost.Lookup))
-	tasks := make([]resp.Value, 0, n)
+	found := make([]resp.Value, 0, n)
 	h.Due.Each(first, first+n, false, func(it value.Item) {
 		element, _ := h.Get(it.Member)
-		tasks = append(tasks, resp.List(room.Str(it.Member), room.Str(element),
+		found = append(found, resp.List(room.Str(it.Member), room.Str(element),
 			resp.Int(jobs.Of(it.Member).Tries), resp.Int(int64(it.Score))))
 	})
-	return resp.List(tasks...)
+	return resp.List(found...)
 }
 
 // queueScan walks the lists that are used with leases, as SCAN does keys. They include those

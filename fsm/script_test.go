@@ -26,7 +26,7 @@ func TestScripts(t *testing.T) {
 				if other := evalText(b, s.Code); got != other {
 					t.Errorf("%s:%d: one state answers\n%s\nthe other\n%s", f.Name, s.Line, got, other)
 				}
-				if *rewriteOf && s.Differs {
+				if *rewriting && s.Differs {
 					s.Want = got
 				} else if got != s.Want {
 					t.Errorf("%s:%d: %s\ngot\n%s\nwant\n%s", f.Name, s.Line, s.Code, got, s.Want)
@@ -36,7 +36,7 @@ func TestScripts(t *testing.T) {
 				t.Error("the states differ")
 			}
 			restored(t, a.st)
-			if *rewriteOf {
+			if *rewriting {
 				if err := f.Save(); err != nil {
 					t.Fatal(err)
 				}

@@ -70,7 +70,7 @@ func (o *setOptions) deadline(tx *exec.Tx, name string) (int64, resp.Value) {
 	if o.unit == "" {
 		return 0, resp.Nil
 	}
-	return expiry(tx, o.unit, o.when, name)
+	return expiryOf(tx, o.unit, o.when, name)
 }
 
 // clashes reports whether word excludes an option that was given before. Repeating an
@@ -92,9 +92,9 @@ func (o *setOptions) clashes(word string) bool {
 	return false
 }
 
-// expiry returns the deadline for an option such as EX and its argument, in milliseconds
+// expiryOf returns the deadline for an option such as EX and its argument, in milliseconds
 // since 1970, or an error reply.
-func expiry(tx *exec.Tx, option string, arg []byte, name string) (int64, resp.Value) {
+func expiryOf(tx *exec.Tx, option string, arg []byte, name string) (int64, resp.Value) {
 	n, ok := num.Parse(arg)
 	if !ok {
 		return 0, errs.NotInteger

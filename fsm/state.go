@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/expiry"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
@@ -18,7 +19,7 @@ import (
 type State struct {
 	store    exec.Store
 	window   undoWindow
-	sweep    sweep
+	sweep    expiry.Sweep
 	argv     [][]byte      // of the command that is being applied
 	typed    []bool        // which of them are encoded values
 	previous *exec.Command // the command applied last, which is likely to come again
@@ -65,7 +66,7 @@ func (s *State) Changes() uint64 { return s.store.Changes }
 // NextDue returns the earliest deadline in milliseconds since 1970, and
 // whether there is one.
 func (s *State) NextDue() (at int64, ok bool) {
-	d, _ := s.nextDue(keyspace.AllDBs)
+	d, _ := expiry.NextDue(&s.store.Keys, keyspace.AllDBs)
 	if d == nil || s.store.Link.Follows() {
 		return 0, false
 	}

@@ -167,7 +167,7 @@ func setEX(tx *exec.Tx, args [][]byte) resp.Value {
 	if name == "psetex" {
 		option = "PX"
 	}
-	at, fail := expiry(tx, option, args[2], name)
+	at, fail := expiryOf(tx, option, args[2], name)
 	if fail.IsError() {
 		return fail
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/trivetdb/trivet/test/transcript"
 )
 
-var rewriteOf = flag.Bool("rewrite", false, "write the state's replies into the transcripts")
+var rewriting = flag.Bool("rewrite", false, "write the state's replies into the transcripts")
 
 func TestTranscripts(t *testing.T) {
 	files, err := transcript.Load("testdata")
@@ -25,7 +25,7 @@ func TestTranscripts(t *testing.T) {
 	for _, f := range files {
 		t.Run(filepath.Base(f.Name), func(t *testing.T) {
 			t.Parallel()
-			if *rewriteOf {
+			if *rewriting {
 				if err := play(t, f, newMachine(t).step).Save(); err != nil {
 					t.Fatal(err)
 				}

@@ -72,6 +72,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{inner + "script/cache"}, []string{inner + "keyspace", inner + "level", "fsm/cost", "fsm/lua", "fsm/spec", "fsm/value", "resp"}},
 	{[]string{inner + "exec"}, []string{inner + "errs", inner + "keyspace", inner + "level", inner + "limits", inner + "notify", inner + "replication", inner + "script/cache", inner + "settings", "fsm/acl", "fsm/cost", "fsm/lua", "fsm/spec", "fsm/value", "resp"}},
 	{[]string{inner + "jobs"}, []string{"fsm/cost", inner + "exec", inner + "keyspace", inner + "level", inner + "notify", inner + "replication", "fsm/num", "fsm/value"}},
+	{[]string{inner + "expiry"}, []string{inner + "exec", inner + "jobs", inner + "keyspace", inner + "level", inner + "limits", inner + "settings", "fsm/value"}},
 	{[]string{"fsm/spec"}, []string{"fsm/acl", "fsm/internal/level", "fsm/num", "resp"}},
 	{[]string{"fsm/geo"}, []string{"fsm/calc"}},
 	{[]string{"fsm/value"}, []string{"fsm/cost", "fsm/num", "resp"}}, // it knows no command
