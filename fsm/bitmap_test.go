@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -58,17 +59,17 @@ func TestBitRanges(t *testing.T) {
 		s := strings.Repeat(g.bytes(1), g.IntN(30)) + g.bytes(g.IntN(30))
 		n := int64(8 * len(s))
 		from := g.Int64N(n + 1)
-		r := bitRange{from, from + g.Int64N(n-from+1)}
-		part := modelOf(s)[r.from:r.to]
-		if got := r.count(value.TextOf(s)); got != part.count() {
+		r := str.BitRange{From: from, To: from + g.Int64N(n-from+1)}
+		part := modelOf(s)[r.From:r.To]
+		if got := r.Count(value.TextOf(s)); got != part.count() {
 			t.Fatalf("%+v of %x: %d bits, want %d", r, s, got, part.count())
 		}
 		for _, bit := range []bool{false, true} {
 			want := part.find(bit)
 			if want >= 0 {
-				want += r.from
+				want += r.From
 			}
-			if got := r.find(value.TextOf(s), bit); got != want {
+			if got := r.Find(value.TextOf(s), bit); got != want {
 				t.Fatalf("%+v of %x: %v is at %d, want %d", r, s, bit, got, want)
 			}
 		}
@@ -93,7 +94,7 @@ func TestCombineBits(t *testing.T) {
 			xor = append(xor, at(a, i)^at(b, i))
 		}
 		for word, want := range map[string][]byte{"AND": and, "OR": or, "XOR": xor} {
-			if got := combineBits([]value.Text{value.TextOf(a), value.TextOf(b)}, size, bitOperationOf([]byte(word))); got != string(want) {
+			if got := str.CombineBits([]value.Text{value.TextOf(a), value.TextOf(b)}, size, str.BitOperationOf([]byte(word))); got != string(want) {
 				t.Fatalf("%x %s %x: got %x, want %x", a, word, b, got, want)
 			}
 		}
@@ -104,12 +105,12 @@ func TestCombineBits(t *testing.T) {
 func TestFieldSums(t *testing.T) {
 	g := newGenerator(t)
 	for range 100_000 {
-		op := fieldOp{fieldType: fieldType{uint(1 + g.IntN(63)), g.IntN(2) == 0}}
+		op := str.FieldOp{FieldType: str.FieldType{Width: uint(1 + g.IntN(63)), Signed: g.IntN(2) == 0}}
 		if g.IntN(10) == 0 {
-			op.fieldType = fieldType{64, true}
+			op.FieldType = str.FieldType{Width: 64, Signed: true}
 		}
-		op.overflow = overflowRule(g.IntN(3))
-		low, high := op.bounds()
+		op.Overflow = str.OverflowRule(g.IntN(3))
+		low, high := op.Bounds()
 		span := new(big.Int).Sub(big.NewInt(high), big.NewInt(low))
 		span.Add(span, big.NewInt(1))
 		a := new(big.Int).Add(big.NewInt(low), new(big.Int).Mod(new(big.Int).SetUint64(g.Uint64()), span)).Int64()
@@ -118,16 +119,16 @@ func TestFieldSums(t *testing.T) {
 		want, fits := sum, true
 		switch over := sum.Cmp(big.NewInt(high)) > 0; {
 		case !over && sum.Cmp(big.NewInt(low)) >= 0:
-		case op.overflow == overflowSaturate && over:
+		case op.Overflow == str.OverflowSaturate && over:
 			want, fits = big.NewInt(high), false
-		case op.overflow == overflowSaturate:
+		case op.Overflow == str.OverflowSaturate:
 			want, fits = big.NewInt(low), false
 		default:
 			want = new(big.Int).Sub(sum, big.NewInt(low))
 			want.Mod(want, span).Add(want, big.NewInt(low))
 			fits = false
 		}
-		if got, ok := op.add(a, b); ok != fits || got != want.Int64() {
+		if got, ok := op.Add(a, b); ok != fits || got != want.Int64() {
 			t.Fatalf("%+v: %d + %d is %d, %v; want %v, %v", op, a, b, got, ok, want, fits)
 		}
 	}
@@ -138,17 +139,17 @@ func TestFieldBytes(t *testing.T) {
 	tx := NewState().store.NewTx(false)
 	for range 20_000 {
 		s := g.bytes(20)
-		f := &fieldBytes{t: value.TextOf(s), size: len(s)}
-		typ := fieldType{uint(1 + g.IntN(64)), true}
-		at := g.Int64N(160 - int64(typ.width))
-		n := int64(g.Uint64()) >> (64 - typ.width)
-		typ.write(tx, f, at, n)
-		if got := typ.read(f, at); got != n {
+		f := &str.FieldBytes{T: value.TextOf(s), Size: len(s)}
+		typ := str.FieldType{Width: uint(1 + g.IntN(64)), Signed: true}
+		at := g.Int64N(160 - int64(typ.Width))
+		n := int64(g.Uint64()) >> (64 - typ.Width)
+		typ.Write(tx, f, at, n)
+		if got := typ.Read(f, at); got != n {
 			t.Fatalf("%+v at %d: wrote %d, read %d", typ, at, n, got)
 		}
-		before, after := modelOf(s), modelOf(string(f.parts[0].b))
+		before, after := modelOf(s), modelOf(string(f.Parts[0].B))
 		for i := range before {
-			if in := int64(i) >= at && int64(i) < at+int64(typ.width); !in && before[i] != after[i] {
+			if in := int64(i) >= at && int64(i) < at+int64(typ.Width); !in && before[i] != after[i] {
 				t.Fatalf("%+v at %d changed bit %d", typ, at, i)
 			}
 		}
@@ -198,7 +199,7 @@ func BenchmarkSetBit(b *testing.B) {
 			bits := [][][]byte{bulks("SETBIT", "b", "4000", "1"), bulks("SETBIT", "b", "4000", "0")}
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				setBit(tx, bits[i%2])
+				str.SetBit(tx, bits[i%2])
 			}
 		})
 	}
@@ -208,6 +209,6 @@ func BenchmarkBitCount(b *testing.B) {
 	s := strings.Repeat("\x5a", 1<<20)
 	b.SetBytes(int64(len(s)))
 	for b.Loop() {
-		bitRange{3, int64(8*len(s)) - 3}.count(value.TextOf(s))
+		str.BitRange{From: 3, To: int64(8*len(s)) - 3}.Count(value.TextOf(s))
 	}
 }

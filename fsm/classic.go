@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -18,17 +19,17 @@ func typedAnswer(tx *exec.Tx, o *keyspace.Object) resp.Value {
 		n, _ := o.Integer()
 		return resp.Int(n)
 	}
-	return valueReply(tx, o)
+	return str.ValueReply(tx, o)
 }
 
 func classicGet(tx *exec.Tx, args [][]byte) resp.Value {
 	o := tx.Get(args[1])
-	tx.ChargeReply(replySize(o))
+	tx.ChargeReply(str.ReplySize(o))
 	return typedAnswer(tx, o)
 }
 
 func classicMGet(tx *exec.Tx, args [][]byte) resp.Value {
-	return multiGet(tx, args[1:], func(o *keyspace.Object) resp.Value { return typedAnswer(tx, o) })
+	return str.MultiGet(tx, args[1:], func(o *keyspace.Object) resp.Value { return typedAnswer(tx, o) })
 }
 
 func classicSet(tx *exec.Tx, args [][]byte) resp.Value {

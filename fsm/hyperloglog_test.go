@@ -6,30 +6,31 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/test/random"
 )
 
 func TestEstimates(t *testing.T) {
-	h := hyperLogLog{b: newHLL()}
+	h := str.HyperLogLog{B: str.NewHLL()}
 	next := 1
 	for n := 1; n <= 300_000; n++ {
-		if _, ok := h.raise(hllPlace(fmt.Append(nil, "element ", n))); !ok {
+		if _, ok := h.Raise(str.HllPlace(fmt.Append(nil, "element ", n))); !ok {
 			t.Fatal("the encoding is damaged")
 		}
 		if n < next {
 			continue
 		}
 		next = n * 5 / 4
-		var r registers
-		if !r.merge(string(h.b)) {
+		var r str.Registers
+		if !r.Merge(string(h.B)) {
 			t.Fatalf("%d elements: the encoding is damaged", n)
 		}
-		if got := r.estimate(); math.Abs(float64(got-int64(n))) > 0.03*float64(n)+1 {
+		if got := r.Estimate(); math.Abs(float64(got-int64(n))) > 0.03*float64(n)+1 {
 			t.Errorf("%d elements are estimated as %d", n, got)
 		}
 	}
-	if h.b[4] != hllDense {
+	if h.B[4] != str.HllDense {
 		t.Error("the encoding is still sparse")
 	}
 }
@@ -38,26 +39,26 @@ func TestEstimates(t *testing.T) {
 func TestSparseRegisters(t *testing.T) {
 	g := newGenerator(t)
 	for range 30 {
-		h := hyperLogLog{b: newHLL()}
-		var want registers
-		width := 1 + g.IntN(hllRegisters)
+		h := str.HyperLogLog{B: str.NewHLL()}
+		var want str.Registers
+		width := 1 + g.IntN(str.HllRegisters)
 		for range 4000 {
 			i, rank := g.IntN(width), uint8(1+g.IntN(1+g.IntN(10)))
 			if g.IntN(3000) == 0 {
 				rank = uint8(30 + g.IntN(20))
 			}
-			grew, ok := h.raise(i, rank)
+			grew, ok := h.Raise(i, rank)
 			if !ok || grew != (rank > want[i]) {
 				t.Fatalf("register %d of %d raised to %d: %v, %v", i, want[i], rank, grew, ok)
 			}
 			want[i] = max(want[i], rank)
 		}
-		var got registers
-		if !got.merge(string(h.b)) || got != want {
+		var got str.Registers
+		if !got.Merge(string(h.B)) || got != want {
 			t.Fatal("the registers differ")
 		}
-		if h.b[4] == hllSparse && len(h.b) > maxSparse {
-			t.Fatalf("%d bytes of sparse encoding", len(h.b))
+		if h.B[4] == str.HllSparse && len(h.B) > str.MaxSparse {
+			t.Fatalf("%d bytes of sparse encoding", len(h.B))
 		}
 	}
 }
@@ -81,11 +82,11 @@ func BenchmarkPFAdd(b *testing.B) {
 		b.Run(num.Format(int64(n)), func(b *testing.B) {
 			tx := txOn(NewState(), cost.Unlimited())
 			for i := range n {
-				pfAdd(tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i)})
+				str.PfAdd(tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i)})
 			}
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				pfAdd(tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i%n)})
+				str.PfAdd(tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i%n)})
 			}
 		})
 	}
@@ -94,20 +95,20 @@ func BenchmarkPFAdd(b *testing.B) {
 func BenchmarkPFMerge(b *testing.B) {
 	tx := txOn(NewState(), cost.Unlimited())
 	for i := range 2000 {
-		pfAdd(tx, [][]byte{nil, fmt.Append(nil, "h", i%2), fmt.Append(nil, i)})
+		str.PfAdd(tx, [][]byte{nil, fmt.Append(nil, "h", i%2), fmt.Append(nil, i)})
 	}
 	for b.Loop() {
 		tx.Remove([]byte("to"))
-		pfMerge(tx, bulks("PFMERGE", "to", "h0", "h1"))
+		str.PfMerge(tx, bulks("PFMERGE", "to", "h0", "h1"))
 	}
 }
 
 func BenchmarkPFCount(b *testing.B) {
 	tx := txOn(NewState(), cost.Unlimited())
 	for i := range 100_000 {
-		pfAdd(tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i)})
+		str.PfAdd(tx, [][]byte{nil, []byte("h"), fmt.Append(nil, i)})
 	}
 	for b.Loop() {
-		pfCount(tx, bulks("PFCOUNT", "h"))
+		str.PfCount(tx, bulks("PFCOUNT", "h"))
 	}
 }

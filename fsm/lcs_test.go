@@ -5,12 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/resp"
 )
 
 // lcsModel returns what two strings have in common by a whole table of numbers, as
 // Redis does it, the last range first.
-func lcsModel(a, b string) (length int, ranges []lcsRange) {
+func lcsModel(a, b string) (length int, ranges []str.LcsRange) {
 	table := make([][]int, len(a)+1)
 	table[0] = make([]int, len(b)+1)
 	for i := range len(a) {
@@ -28,10 +29,10 @@ func lcsModel(a, b string) (length int, ranges []lcsRange) {
 		case a[i-1] == b[j-1]:
 			i, j = i-1, j-1
 			if !open {
-				ranges = append(ranges, lcsRange{})
+				ranges = append(ranges, str.LcsRange{})
 			}
 			last := &ranges[len(ranges)-1]
-			last.a, last.b, last.n, open = i, j, last.n+1, true
+			last.A, last.B, last.N, open = i, j, last.N+1, true
 		case table[i-1][j] > table[i][j-1]:
 			i, open = i-1, false
 		default:
@@ -53,11 +54,11 @@ func TestLCSModel(t *testing.T) {
 	for range 3000 {
 		a, b := some(), some()
 		length, ranges := lcsModel(a, b)
-		table := newLCSTable(a, b, true)
-		if table.length != length || !slices.Equal(table.ranges(), ranges) {
-			t.Fatalf("%s and %s: %d, %v; want %d, %v", a, b, table.length, table.ranges(), length, ranges)
+		table := str.NewLCSTable(a, b, true)
+		if table.Length != length || !slices.Equal(table.Ranges(), ranges) {
+			t.Fatalf("%s and %s: %d, %v; want %d, %v", a, b, table.Length, table.Ranges(), length, ranges)
 		}
-		if n := newLCSTable(a, b, false).length; n != length {
+		if n := str.NewLCSTable(a, b, false).Length; n != length {
 			t.Fatalf("%s and %s: %d without the way, want %d", a, b, n, length)
 		}
 	}
@@ -68,7 +69,7 @@ func TestLCSMemory(t *testing.T) {
 	m := newMachine(t)
 	m.check = false
 	for _, size := range []int{8 << 10, 1 << 20, 30 << 20} {
-		long, short := strings.Repeat("ab", size/2-1), strings.Repeat("ba", (maxLCS/size-1)/2)
+		long, short := strings.Repeat("ab", size/2-1), strings.Repeat("ba", (str.MaxLCS/size-1)/2)
 		m.big("MSET", "a", long, "b", short)
 		for _, words := range [][]string{{"LCS", "a", "b", "LEN"}, {"LCS", "b", "a"}, {"LCS", "a", "b", "IDX"}} {
 			var v resp.Value

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
+	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/resp"
@@ -86,8 +87,8 @@ func TestAnswersOfRedis88(t *testing.T) {
 		{"HSETEX h FIELDS 1 a 2 EX 100", "for 'hsetex'", "(integer) 1"},
 		{"SET k b IFEQ a XX", errs.Syntax.Str, "OK"},
 		{"ZUNIONSTORE to 1 z AGGREGATE COUNT", errs.Syntax.Str, "(integer) 1"},
-		{"INCREX n BYFLOAT 1 LBOUND inf SATURATE", "118973149535723176", errIncrexBounds.Str},
-		{"INCREX n BYINT x more", errs.Syntax.Str, errIncrexInteger.Str},
+		{"INCREX n BYFLOAT 1 LBOUND inf SATURATE", "118973149535723176", str.ErrIncrexBounds.Str},
+		{"INCREX n BYINT x more", errs.Syntax.Str, str.ErrIncrexInteger.Str},
 		{"LMPOP 1 l LEFT COUNT 0 more", errs.Syntax.Str, errs.Count.Str},
 		{"BZMPOP 0 1 z MIN COUNT 0 more", errs.Syntax.Str, errs.Count.Str},
 		{"ZINCRBY z NX p", errs.NotFloat.Str, errs.Syntax.Str},

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -241,7 +242,7 @@ func TestDigestInParts(t *testing.T) {
 		piece := strings.Repeat(fmt.Sprint(i), 1000+i*997)
 		l.Patch(len(whole), []byte(piece))
 		whole += piece
-		if got, want := digestOf(l.Text()), digestOf(value.TextOf(whole)); got != want {
+		if got, want := str.DigestOf(l.Text()), str.DigestOf(value.TextOf(whole)); got != want {
 			t.Fatalf("%d bytes: got %s, want %s", len(whole), got, want)
 		}
 	}

@@ -1,6 +1,10 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm/internal/commands/str"
+)
 
 // TestRepeatedSetOptions sees that a word that comes again and again is not looked at
 // once more for each of the others.
@@ -9,11 +13,11 @@ func TestRepeatedSetOptions(t *testing.T) {
 	for range 1000 {
 		args = append(args, bulks("nx", "EX", "1", "GET")...)
 	}
-	opt, ok := parseSetOptions(args, "NX", "XX", "GET", "KEEPTTL")
-	if !ok || len(opt.given) != 3 || !opt.has("NX") || !opt.has("GET") || opt.unit != "EX" || string(opt.when) != "1" {
+	opt, ok := str.ParseSetOptions(args, "NX", "XX", "GET", "KEEPTTL")
+	if !ok || len(opt.Given) != 3 || !opt.Has("NX") || !opt.Has("GET") || opt.Unit != "EX" || string(opt.When) != "1" {
 		t.Errorf("got %v, %v", opt, ok)
 	}
-	if _, ok := parseSetOptions(append(args, bulks("PX", "1")...), "NX", "GET"); ok {
+	if _, ok := str.ParseSetOptions(append(args, bulks("PX", "1")...), "NX", "GET"); ok {
 		t.Error("EX and PX go together")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -183,7 +184,7 @@ func showObject(r *exec.Reply, o *keyspace.Object) resp.Value {
 		return errKeyType
 	}
 	t := o.Text()
-	return showPlain(r, flatText(r.Tx, t, 0, t.Len()))
+	return showPlain(r, str.FlatText(r.Tx, t, 0, t.Len()))
 }
 
 // showPlain returns the value that is encoded in a string, and counts its bytes. The caller

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -282,7 +283,7 @@ func substitute(tx *exec.Tx, pattern []byte, elem string) (string, bool) {
 			return "", false
 		}
 		t := o.Text()
-		return flatText(tx, t, 0, t.Len()), true
+		return str.FlatText(tx, t, 0, t.Len()), true
 	}
 	if o.Kind != keyspace.Hash {
 		return "", false

@@ -11,6 +11,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
+	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -59,9 +60,9 @@ func fillCostly(m *machine) {
 
 // oddHLL is a HyperLogLog of the sparse encoding that is as long as one can be.
 func oddHLL() string {
-	b := append([]byte(hllMagic), hllSparse, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, hllStale)
-	for range hllRegisters {
-		b = append(b, valueOp(1, 1))
+	b := append([]byte(str.HllMagic), str.HllSparse, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, str.HllStale)
+	for range str.HllRegisters {
+		b = append(b, str.ValueOp(1, 1))
 	}
 	return string(b)
 }

@@ -1,10 +1,13 @@
 package fsm
 
-import "github.com/trivetdb/trivet/fsm/internal/exec"
+import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/str"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+)
 
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
-	strCommands, listCommands, hashCommands, setCommands, zsetCommands, streamCommands, geoCommands, keysCommands,
+	str.Commands, listCommands, hashCommands, setCommands, zsetCommands, streamCommands, geoCommands, keysCommands,
 	queueCommands, simpledbCommands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
 )
 

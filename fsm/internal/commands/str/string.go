@@ -1,4 +1,4 @@
-package fsm
+package str
 
 import (
 	"math"
@@ -23,8 +23,8 @@ var (
 	errMsetPairs = resp.Err("ERR wrong number of key-value pairs")
 )
 
-// replySize returns the number of values and bytes in the reply of GET.
-func replySize(o *keyspace.Object) (values, bytes int) {
+// ReplySize returns the number of values and bytes in the reply of GET.
+func ReplySize(o *keyspace.Object) (values, bytes int) {
 	switch {
 	case o == nil:
 		return 1, 0
@@ -42,14 +42,14 @@ func getReply(tx *exec.Tx, o *keyspace.Object) resp.Value {
 		tx.ChargeReply(1, n)
 		tx.HoldBriefly(n)
 		t := o.Text()
-		return resp.Str(flatText(tx, t, 0, t.Len()))
+		return resp.Str(FlatText(tx, t, 0, t.Len()))
 	}
-	tx.ChargeReply(replySize(o))
-	return valueReply(tx, o)
+	tx.ChargeReply(ReplySize(o))
+	return ValueReply(tx, o)
 }
 
-// valueReply is shown for a reply that the caller has charged for.
-func valueReply(tx *exec.Tx, o *keyspace.Object) resp.Value {
+// ValueReply is shown for a reply that the caller has charged for.
+func ValueReply(tx *exec.Tx, o *keyspace.Object) resp.Value {
 	switch {
 	case o == nil:
 		return resp.Nil
@@ -57,21 +57,21 @@ func valueReply(tx *exec.Tx, o *keyspace.Object) resp.Value {
 		return o.Value().(resp.Value)
 	case keyspace.IsString(o):
 		t := o.Text()
-		return resp.Str(flatText(tx, t, 0, t.Len()))
+		return resp.Str(FlatText(tx, t, 0, t.Len()))
 	}
 	return errs.WrongType
 }
 
 func get(tx *exec.Tx, args [][]byte) resp.Value { return getReply(tx, tx.Get(args[1])) }
 
-// multiGet returns the values of several keys as f shows them.
-func multiGet(tx *exec.Tx, keys [][]byte, f func(*keyspace.Object) resp.Value) resp.Value {
+// MultiGet returns the values of several keys as f shows them.
+func MultiGet(tx *exec.Tx, keys [][]byte, f func(*keyspace.Object) resp.Value) resp.Value {
 	tx.Charge(cost.Times(len(keys), cost.Lookup))
 	objects := make([]*keyspace.Object, len(keys))
 	values, bytes := 0, 0
 	for i, key := range keys {
 		objects[i] = tx.Get(key)
-		n, size := replySize(objects[i])
+		n, size := ReplySize(objects[i])
 		values, bytes = values+n, bytes+size
 	}
 	tx.ChargeReply(values, bytes)
@@ -84,8 +84,8 @@ func multiGet(tx *exec.Tx, keys [][]byte, f func(*keyspace.Object) resp.Value) r
 }
 
 func mget(tx *exec.Tx, args [][]byte) resp.Value {
-	return multiGet(tx, args[1:], func(o *keyspace.Object) resp.Value {
-		if v := valueReply(tx, o); !v.IsError() {
+	return MultiGet(tx, args[1:], func(o *keyspace.Object) resp.Value {
+		if v := ValueReply(tx, o); !v.IsError() {
 			return v
 		}
 		return resp.Nil
@@ -106,8 +106,8 @@ func set(tx *exec.Tx, args [][]byte) resp.Value {
 	if !tx.Has(level.NewerStrings) {
 		words = words[:len(words)-len(conditions)]
 	}
-	opt, ok := parseSetOptions(args[3:], words...)
-	if !ok || opt.cond.word != "" && (opt.has("NX") || opt.has("XX")) && !tx.Has(level.Redis8Arguments) {
+	opt, ok := ParseSetOptions(args[3:], words...)
+	if !ok || opt.cond.word != "" && (opt.Has("NX") || opt.Has("XX")) && !tx.Has(level.Redis8Arguments) {
 		return errs.Syntax
 	}
 	at, fail := opt.deadline(tx, "set")
@@ -116,20 +116,20 @@ func set(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	old := tx.Get(args[1])
 	reply := resp.OK
-	if opt.has("GET") {
+	if opt.Has("GET") {
 		tx.Missing(args[1])
 		if reply = getReply(tx, old); reply.IsError() {
 			return reply
 		}
 	}
-	met := !(opt.has("NX") && old != nil || opt.has("XX") && old == nil)
+	met := !(opt.Has("NX") && old != nil || opt.Has("XX") && old == nil)
 	if met {
 		if met, fail = opt.cond.met(tx, old); fail.IsError() {
 			return fail
 		}
 	}
 	if !met {
-		if opt.has("GET") {
+		if opt.Has("GET") {
 			return reply
 		}
 		return resp.Nil
@@ -141,7 +141,7 @@ func set(tx *exec.Tx, args [][]byte) resp.Value {
 		}
 		return reply
 	}
-	if opt.has("KEEPTTL") && old != nil {
+	if opt.Has("KEEPTTL") && old != nil {
 		at = old.ExpireAt()
 	}
 	putString(tx, args[1], args[2], at)
@@ -198,7 +198,7 @@ func getDel(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func getEX(tx *exec.Tx, args [][]byte) resp.Value {
-	opt, ok := parseSetOptions(args[2:], "PERSIST")
+	opt, ok := ParseSetOptions(args[2:], "PERSIST")
 	if !ok {
 		return errs.Syntax
 	}
@@ -218,7 +218,7 @@ func getEX(tx *exec.Tx, args [][]byte) resp.Value {
 	case at != 0:
 		tx.Expire(args[1], at)
 		tx.Notify(notify.Generic, "expire", args[1])
-	case opt.has("PERSIST") && o.ExpireAt() != 0:
+	case opt.Has("PERSIST") && o.ExpireAt() != 0:
 		tx.Expire(args[1], 0)
 		tx.Notify(notify.Generic, "persist", args[1])
 	}
@@ -265,7 +265,7 @@ func msetEX(tx *exec.Tx, args [][]byte) resp.Value {
 		return errMsetPairs
 	}
 	pairs, rest := args[2:2+2*n], args[2+2*n:]
-	opt, ok := parseSetOptions(syntax.WithoutRepeats(tx, rest), "NX", "XX", "KEEPTTL")
+	opt, ok := ParseSetOptions(syntax.WithoutRepeats(tx, rest), "NX", "XX", "KEEPTTL")
 	if !ok {
 		return errs.Syntax
 	}
@@ -274,14 +274,14 @@ func msetEX(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	tx.Charge(cost.Times(len(pairs)/2, cost.Lookup))
-	for i := 0; i < len(pairs) && (opt.has("NX") || opt.has("XX")); i += 2 {
-		if there := tx.Get(pairs[i]) != nil; there == opt.has("NX") {
+	for i := 0; i < len(pairs) && (opt.Has("NX") || opt.Has("XX")); i += 2 {
+		if there := tx.Get(pairs[i]) != nil; there == opt.Has("NX") {
 			return resp.Int(0)
 		}
 	}
 	for i := 0; i < len(pairs); i += 2 {
 		until := at
-		if opt.has("KEEPTTL") {
+		if opt.Has("KEEPTTL") {
 			if old := tx.Get(pairs[i]); old != nil {
 				until = old.ExpireAt()
 			}
@@ -331,7 +331,7 @@ func getRange(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	from, to := span(start, end, t.Len())
 	tx.ChargeReply(1, to-from)
-	return resp.Str(flatText(tx, t, from, to))
+	return resp.Str(FlatText(tx, t, from, to))
 }
 
 // span converts Redis's inclusive range, where negative ends count from the end, to a

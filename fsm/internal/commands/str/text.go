@@ -1,4 +1,4 @@
-package fsm
+package str
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -12,10 +12,10 @@ import (
 // Commands read and edit strings through these functions, which hide whether a string is
 // stored in one piece or as a value.LongString.
 
-// flatText returns the bytes of a text from one offset to another as a Go string. For a long
+// FlatText returns the bytes of a text from one offset to another as a Go string. For a long
 // text it always charges for a copy, since the cost must depend on the value alone, not on
 // how this node stores it.
-func flatText(tx *exec.Tx, t value.Text, from, to int) string {
+func FlatText(tx *exec.Tx, t value.Text, from, to int) string {
 	if t.Len() >= value.LongFrom {
 		tx.Charge(cost.Made(to - from))
 	}

@@ -1,12 +1,12 @@
-package fsm
+package str
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// strCommands has the code for the rows of package spec.
-var strCommands = exec.Family{
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
 	"GET":         {Run: get},
 	"SET":         {Run: set, Rewrite: rewrite.Values},
 	"SETNX":       {Run: setNX},
@@ -33,15 +33,15 @@ var strCommands = exec.Family{
 	"DIGEST":      {Run: digest},
 	"DELEX":       {Run: delEX, Rewrite: rewrite.Values},
 	"DELIFEQ":     {Run: delIfEq, Rewrite: rewrite.Values},
-	"SETBIT":      {Run: setBit},
+	"SETBIT":      {Run: SetBit},
 	"GETBIT":      {Run: getBit},
 	"BITCOUNT":    {Run: bitCount},
 	"BITPOS":      {Run: bitPos},
 	"BITOP":       {Run: bitOp, Rewrite: rewrite.ValuesWith("BITOP", "DIFF", "DIFF1", "ANDOR", "ONE")},
 	"BITFIELD":    {Run: bitField},
 	"BITFIELD_RO": {Run: bitFieldRO},
-	"PFADD":       {Run: pfAdd},
-	"PFCOUNT":     {Run: pfCount},
-	"PFMERGE":     {Run: pfMerge},
+	"PFADD":       {Run: PfAdd},
+	"PFCOUNT":     {Run: PfCount},
+	"PFMERGE":     {Run: PfMerge},
 	"INCREX":      {Run: increx, Rewrite: rewrite.Values},
 }

@@ -1,0 +1,2 @@
+// Package str has the commands on strings, bitmaps and HyperLogLogs.
+package str
