@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/list"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -256,7 +257,7 @@ func simpleLRem(tx *exec.Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 		if resp.PlainContainer(args[2]) {
 			s = sameAs(tx, d, identity(tx, plainArgument(tx, args[2])), s)
 		}
-		found := findToRemove(tx, d, s, 1, false)
+		found := list.FindToRemove(tx, d, s, 1, false)
 		if ok = found.Count > 0; ok {
 			d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 			d.RemoveEqualFrom(s, found.First, 1, false)

@@ -1,4 +1,4 @@
-package fsm
+package list
 
 import (
 	"math"
@@ -41,10 +41,10 @@ func findElem(tx *exec.Tx, d *value.List, s string) int {
 	return -1
 }
 
-// findToRemove returns up to limit elements that equal s, and charges for their removal. From
+// FindToRemove returns up to limit elements that equal s, and charges for their removal. From
 // level 4 on, it charges only for the part of the list that it has to look at: libraries
 // remove jobs near the end of a long queue, many in one script.
-func findToRemove(tx *exec.Tx, d *value.List, s string, limit int, back bool) value.Matches {
+func FindToRemove(tx *exec.Tx, d *value.List, s string, limit int, back bool) value.Matches {
 	tx.Charge(cost.Made(len(s)))
 	if !tx.Has(level.CheapListSearch) {
 		tx.Charge(compareElems(d, d.Size(), s))
@@ -112,7 +112,7 @@ func lpos(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	d, ok, fail := listAt(tx, args[1])
+	d, ok, fail := At(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}

@@ -1,12 +1,12 @@
-package fsm
+package list
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/blocking"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// listCommands has the code for the rows of package spec.
-var listCommands = exec.Family{
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
 	"LPUSH":      {Run: push},
 	"RPUSH":      {Run: push},
 	"LPUSHX":     {Run: pushExisting},

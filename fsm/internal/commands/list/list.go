@@ -1,4 +1,4 @@
-package fsm
+package list
 
 import (
 	"math"
@@ -18,7 +18,7 @@ import (
 
 var errIndex = resp.Err("ERR index out of range")
 
-func listAt(tx *exec.Tx, key []byte) (d *value.List, ok bool, fail resp.Value) {
+func At(tx *exec.Tx, key []byte) (d *value.List, ok bool, fail resp.Value) {
 	return exec.View[*value.List](tx, key, keyspace.List)
 }
 
@@ -39,7 +39,7 @@ func push(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func pushExisting(tx *exec.Tx, args [][]byte) resp.Value {
-	if _, ok, fail := listAt(tx, args[1]); !ok {
+	if _, ok, fail := At(tx, args[1]); !ok {
 		return exec.OrZero(fail)
 	}
 	return push(tx, args)
@@ -57,7 +57,7 @@ func pop(tx *exec.Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	_, ok, fail := listAt(tx, args[1])
+	_, ok, fail := At(tx, args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -78,7 +78,7 @@ func popList(tx *exec.Tx, key []byte, count int64, front bool) []resp.Value {
 	if count == 0 {
 		return nil
 	}
-	d, _, _ := listAt(tx, key)
+	d, _, _ := At(tx, key)
 	n := int(min(count, int64(d.Size())))
 	room := tx.NewReply(n)
 	tx.Charge(cost.Times(n, cost.Push))
@@ -120,7 +120,7 @@ func lrange(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	d, ok, fail := listAt(tx, args[1])
+	d, ok, fail := At(tx, args[1])
 	if !ok {
 		return exec.OrEmpty(fail)
 	}
@@ -138,7 +138,7 @@ func lrange(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func lindex(tx *exec.Tx, args [][]byte) resp.Value {
-	d, ok, fail := listAt(tx, args[1])
+	d, ok, fail := At(tx, args[1])
 	if !ok {
 		return fail
 	}
@@ -155,7 +155,7 @@ func lindex(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func lset(tx *exec.Tx, args [][]byte) resp.Value {
-	d, ok, fail := listAt(tx, args[1])
+	d, ok, fail := At(tx, args[1])
 	if !ok {
 		if fail.IsError() {
 			return fail
@@ -187,7 +187,7 @@ func lrem(tx *exec.Tx, args [][]byte) resp.Value {
 	if n == math.MinInt64 && tx.Has(level.Redis8Arguments) {
 		return errs.Range
 	}
-	d, ok, fail := listAt(tx, args[1])
+	d, ok, fail := At(tx, args[1])
 	if !ok {
 		return exec.OrZero(fail)
 	}
@@ -196,7 +196,7 @@ func lrem(tx *exec.Tx, args [][]byte) resp.Value {
 		limit = int(min(max(n, -n), int64(limit)))
 	}
 	s := string(args[3])
-	found := findToRemove(tx, d, s, limit, n < 0)
+	found := FindToRemove(tx, d, s, limit, n < 0)
 	if found.Count == 0 {
 		return resp.Int(0)
 	}
@@ -212,7 +212,7 @@ func ltrim(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	d, ok, fail := listAt(tx, args[1])
+	d, ok, fail := At(tx, args[1])
 	if !ok {
 		if fail.IsError() {
 			return fail
@@ -233,7 +233,7 @@ func linsert(tx *exec.Tx, args [][]byte) resp.Value {
 	if !after && !resp.Is(args[2], "BEFORE") {
 		return errs.Syntax
 	}
-	d, ok, fail := listAt(tx, args[1])
+	d, ok, fail := At(tx, args[1])
 	if !ok {
 		return exec.OrZero(fail)
 	}

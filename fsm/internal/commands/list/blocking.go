@@ -1,4 +1,4 @@
-package fsm
+package list
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/blocking"

@@ -1,4 +1,4 @@
-package fsm
+package list
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -34,10 +34,10 @@ func lmove(tx *exec.Tx, args [][]byte) resp.Value {
 // moveElement moves an element from one list to another, or within a list. Both types are
 // checked before anything is removed.
 func moveElement(tx *exec.Tx, from, to []byte, fromFront, toFront bool) resp.Value {
-	if _, ok, fail := listAt(tx, from); !ok {
+	if _, ok, fail := At(tx, from); !ok {
 		return fail
 	}
-	if _, _, fail := listAt(tx, to); fail.IsError() {
+	if _, _, fail := At(tx, to); fail.IsError() {
 		return fail
 	}
 	tx.Charge(2 * cost.Push)
@@ -71,7 +71,7 @@ func lmpop(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	for _, key := range keys {
-		_, ok, fail := listAt(tx, key)
+		_, ok, fail := At(tx, key)
 		switch {
 		case fail.IsError():
 			return fail

@@ -1,0 +1,2 @@
+// Package list has the commands on lists.
+package list
