@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/resp"
@@ -159,7 +160,7 @@ func TestExpiryKeepsUp(t *testing.T) {
 		{
 			func(i, at string) []string { return []string{"HSETEX", "h", "PXAT", at, "FIELDS", "1", i, "v"} },
 			func(m *machine) int {
-				return hashIn(new(exec.Tx), m.st.store.Keys.DBs[0].Get([]byte("h"))).Hash.Size() - 1
+				return hash.In(new(exec.Tx), m.st.store.Keys.DBs[0].Get([]byte("h"))).Hash.Size() - 1
 			},
 		},
 		{

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -32,7 +33,7 @@ func dump(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	if h, ok := o.Held().(*value.ExpiringHash); ok {
 		tx.Charge(cost.Times(h.Size(), cost.Lookup))
-		o = keyspace.New(keyspace.Hash, living(tx, h))
+		o = keyspace.New(keyspace.Hash, hash.Living(tx, h))
 	}
 	elems, bytes := dumpSize(o)
 	if o.Kind == keyspace.Stream && tx.Has(level.StreamDumpWork) { // its groups and producers may have more elements than it has

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
+	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
@@ -80,10 +81,10 @@ func TestAnswersOfRedis88(t *testing.T) {
 		line    string
 		old, is string // what the reply has in it
 	}{
-		{"HEXPIRE h 100 FIELDS 1 a NX", errFieldsMatch.Str, "1) (integer) 1"},
-		{"HEXPIRE h 100 NX XX FIELDS 1 a", errFieldsWord.Str, errFieldConditions.Str},
-		{"HGETEX h FIELDS 1 a PERSIST", errFieldsMatch.Str, `1) "1"`},
-		{"HGETEX h FIELDS 0 a", errFieldsPositive.Str, errFieldsNumber.Str},
+		{"HEXPIRE h 100 FIELDS 1 a NX", hash.ErrFieldsMatch.Str, "1) (integer) 1"},
+		{"HEXPIRE h 100 NX XX FIELDS 1 a", hash.ErrFieldsWord.Str, hash.ErrFieldConditions.Str},
+		{"HGETEX h FIELDS 1 a PERSIST", hash.ErrFieldsMatch.Str, `1) "1"`},
+		{"HGETEX h FIELDS 0 a", hash.ErrFieldsPositive.Str, hash.ErrFieldsNumber.Str},
 		{"HSETEX h FIELDS 1 a 2 EX 100", "for 'hsetex'", "(integer) 1"},
 		{"SET k b IFEQ a XX", errs.Syntax.Str, "OK"},
 		{"ZUNIONSTORE to 1 z AGGREGATE COUNT", errs.Syntax.Str, "(integer) 1"},

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
@@ -48,11 +49,11 @@ var simpledbCommands = exec.Family{
 	"SIMPLEDB|LTRIM":           {Run: onQueue(simpleLTrim), Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|RPOPLPUSH":       {Run: simpleRPopLPush, Rewrite: rewrite.Lossy(rewrite.As("RPOPLPUSH"))},
 	"SIMPLEDB|LFLUSH":          {Run: onQueue(simpleLFlush), Rewrite: rewrite.Lossy(rewrite.Values)},
-	"SIMPLEDB|HSET":            {Run: simpleHSet, Rewrite: rewrite.Lossy(asFields(secondArgument))},
-	"SIMPLEDB|HSETNX":          {Run: simpleHSetNX, Rewrite: rewrite.Lossy(asFields(secondArgument))},
+	"SIMPLEDB|HSET":            {Run: simpleHSet, Rewrite: rewrite.Lossy(hash.AsFields(hash.SecondArgument))},
+	"SIMPLEDB|HSETNX":          {Run: simpleHSetNX, Rewrite: rewrite.Lossy(hash.AsFields(hash.SecondArgument))},
 	"SIMPLEDB|HMSET":           {Run: simpleHMSet, Rewrite: rewrite.Lossy(rewrite.Values)},
-	"SIMPLEDB|HINCRBY":         {Run: simpleHIncrBy, Rewrite: rewrite.Lossy(asFields(secondArgument))},
-	"SIMPLEDB|HDEL":            {Run: simpleHDel, Rewrite: rewrite.Lossy(asFields(secondArgument))},
+	"SIMPLEDB|HINCRBY":         {Run: simpleHIncrBy, Rewrite: rewrite.Lossy(hash.AsFields(hash.SecondArgument))},
+	"SIMPLEDB|HDEL":            {Run: simpleHDel, Rewrite: rewrite.Lossy(hash.AsFields(hash.SecondArgument))},
 	"SIMPLEDB|HGET":            {Run: simpleHGet},
 	"SIMPLEDB|HMGET":           {Run: simpleHMGet},
 	"SIMPLEDB|HEXISTS":         {Run: simpleHExists},

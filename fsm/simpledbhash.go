@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -9,8 +10,8 @@ import (
 )
 
 // simpleHash returns the hash at a key, an empty one if there is none.
-func simpleHash(tx *exec.Tx, key []byte) (h hashView, fail resp.Value) {
-	h, ok, fail := hashAt(tx, key)
+func simpleHash(tx *exec.Tx, key []byte) (h hash.View, fail resp.Value) {
+	h, ok, fail := hash.At(tx, key)
 	if !ok {
 		h.Hash = &value.Hash{}
 	}
@@ -30,16 +31,16 @@ func simpleField(tx *exec.Tx, key, field []byte) (value string, ok bool, fail re
 		return "", false, fail
 	}
 	tx.Charge(h.Search(len(field)))
-	value, ok = h.get(string(field))
+	value, ok = h.Get(string(field))
 	return value, ok, resp.Nil
 }
 
 // setField sets a field of the hash at a key, and creates the hash if needed.
 func setField(tx *exec.Tx, key, field, value []byte) {
 	tx.Charge(cost.Insert + cost.Made(len(field)+len(value)))
-	h, _ := changeHash(tx, key, 1)
-	h.put(string(field), tx.Keep(value))
-	notifyFields(tx, "hset", key, appendField(tx, nil, string(field)))
+	h, _ := hash.Change(tx, key, 1)
+	h.Put(string(field), tx.Keep(value))
+	hash.NotifyFields(tx, "hset", key, hash.AppendField(tx, nil, string(field)))
 }
 
 func simpleHSet(tx *exec.Tx, args [][]byte) resp.Value {
@@ -108,9 +109,9 @@ func simpleHIncrBy(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	text := asPlain(tx, sum)
 	tx.Charge(cost.Insert + cost.Made(len(args[2])))
-	h, _ := changeHash(tx, args[1], 1)
-	h.update(string(args[2]), text)
-	notifyFields(tx, "hincrby", args[1], fieldNames(tx, args[2:3], 1))
+	h, _ := hash.Change(tx, args[1], 1)
+	h.Update(string(args[2]), text)
+	hash.NotifyFields(tx, "hincrby", args[1], hash.FieldNames(tx, args[2:3], 1))
 	return sum
 }
 
@@ -121,9 +122,9 @@ func simpleHDel(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	if there {
 		tx.Charge(cost.Insert)
-		h, _ := changeHash(tx, args[1], 1)
-		h.remove(string(args[2]))
-		notifyFields(tx, "hdel", args[1], fieldNames(tx, args[2:3], 1))
+		h, _ := hash.Change(tx, args[1], 1)
+		h.Remove(string(args[2]))
+		hash.NotifyFields(tx, "hdel", args[1], hash.FieldNames(tx, args[2:3], 1))
 	}
 	leaveEmpty(tx, args[1], keyspace.Hash)
 	return exec.Bool(there)
@@ -175,8 +176,8 @@ func simpleHLen(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 // showEntries returns the fields, their values or both, in order.
-func showEntries(r *exec.Reply, view hashView, keys, values bool) []resp.Value {
-	h := view.all(r.Tx)
+func showEntries(r *exec.Reply, view hash.View, keys, values bool) []resp.Value {
+	h := view.All(r.Tx)
 	n := h.Size()
 	if keys && values {
 		n *= 2

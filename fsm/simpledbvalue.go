@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -178,7 +179,7 @@ func showObject(r *exec.Reply, o *keyspace.Object) resp.Value {
 	case *value.Set:
 		return resp.Value{Kind: resp.Set, Elems: showMembers(r, c)}
 	case *value.Hash, *value.ExpiringHash:
-		return resp.Dict(showEntries(r, hashIn(r.Tx, o), true, true)...)
+		return resp.Dict(showEntries(r, hash.In(r.Tx, o), true, true)...)
 	case *value.LongString: // a string like any other
 	case value.Container:
 		return errKeyType
@@ -244,7 +245,7 @@ func plus(tx *exec.Tx, a, b resp.Value) (resp.Value, bool) {
 	if n, ok := num.Add(a.Int, b.Int); ok && a.Kind == resp.Integer && b.Kind == resp.Integer {
 		return resp.Int(n), true
 	}
-	tx.Charge(floatWork)
+	tx.Charge(hash.FloatWork)
 	sum := asBig(a)
 	sum.Add(sum, asBig(b))
 	if sum.IsInt64() {

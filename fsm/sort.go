@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
@@ -288,9 +289,9 @@ func substitute(tx *exec.Tx, pattern []byte, elem string) (string, bool) {
 	if o.Kind != keyspace.Hash {
 		return "", false
 	}
-	h := hashIn(tx, o)
+	h := hash.In(tx, o)
 	tx.Charge(h.Search(len(field)))
-	return h.get(field)
+	return h.Get(field)
 }
 
 // storeSorted runs STORE. Missing values of GET become empty strings.

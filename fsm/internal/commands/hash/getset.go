@@ -1,4 +1,4 @@
-package fsm
+package hash
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -8,7 +8,7 @@ import (
 )
 
 func hgetEX(tx *exec.Tx, args [][]byte) resp.Value {
-	h, _, fail := hashAt(tx, args[1])
+	h, _, fail := At(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -44,7 +44,7 @@ func (r *retiming) values(list [][]byte, f func(field string)) resp.Value {
 			break
 		}
 		r.tx.Charge(r.hash.Search(len(name)))
-		if value, there := r.hash.get(string(name)); there {
+		if value, there := r.hash.Get(string(name)); there {
 			values[i] = room.Str(value)
 			f(string(name))
 		}
@@ -53,11 +53,11 @@ func (r *retiming) values(list [][]byte, f func(field string)) resp.Value {
 }
 
 func hgetDel(tx *exec.Tx, args [][]byte) resp.Value {
-	h, _, fail := hashAt(tx, args[1])
+	h, _, fail := At(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
-	list, fail := parseFields(args[2:], errFieldsPositive)
+	list, fail := parseFields(args[2:], ErrFieldsPositive)
 	if fail.IsError() {
 		return fail
 	}
@@ -68,7 +68,7 @@ func hgetDel(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 // admits reports whether the fields of pairs meet FNX or FXX.
-func (opt *fieldOptions) admits(tx *exec.Tx, h hashView, pairs [][]byte) bool {
+func (opt *fieldOptions) admits(tx *exec.Tx, h View, pairs [][]byte) bool {
 	if !opt.fxx && !opt.fnx {
 		return true
 	}
@@ -86,7 +86,7 @@ func hsetEX(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	h, ok, fail := hashAt(tx, args[1])
+	h, ok, fail := At(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -101,20 +101,20 @@ func hsetEX(tx *exec.Tx, args [][]byte) resp.Value {
 	if opt.timed {
 		tx.Charge(cost.Times(len(pairs)/2, retimeWork))
 	}
-	h, _ = changeHash(tx, args[1], len(pairs)/2)
+	h, _ = Change(tx, args[1], len(pairs)/2)
 	r := retiming{tx: tx, key: args[1], hash: h}
 	for i := 0; i < len(pairs); i += 2 {
 		field, value := string(pairs[i]), tx.Keep(pairs[i+1])
 		if opt.untimed || opt.timed {
-			r.hash.update(field, value)
+			r.hash.Update(field, value)
 		} else {
-			r.hash.put(field, value)
+			r.hash.Put(field, value)
 		}
 		if opt.timed {
 			r.expire(field, opt.at)
 		}
 	}
-	notifyFields(tx, "hset", args[1], fieldNames(tx, pairs, 2))
+	NotifyFields(tx, "hset", args[1], FieldNames(tx, pairs, 2))
 	r.done("hexpire")
 	return resp.Int(1)
 }

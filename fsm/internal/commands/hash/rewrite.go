@@ -1,4 +1,4 @@
-package fsm
+package hash
 
 import (
 	"slices"
@@ -9,12 +9,12 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// asFields records the value and the deadline of each field that a command names.
-func asFields(named func(tx *exec.Tx, args [][]byte) [][]byte) exec.Rewriter {
+// AsFields records the value and the deadline of each field that a command names.
+func AsFields(named func(tx *exec.Tx, args [][]byte) [][]byte) exec.Rewriter {
 	return func(tx *exec.Tx, args [][]byte, _ resp.Value) {
-		var h hashView
+		var h View
 		if o := tx.Keys().Get(args[1]); o != nil && o.Kind == keyspace.Hash {
-			h = hashIn(tx, o)
+			h = In(tx, o)
 		}
 		for _, field := range named(tx, args) {
 			var text string
@@ -32,8 +32,8 @@ func asFields(named func(tx *exec.Tx, args [][]byte) [][]byte) exec.Rewriter {
 	}
 }
 
-// secondArgument returns the field of a command that has one. Like the next ones it takes a valid command.
-func secondArgument(_ *exec.Tx, args [][]byte) [][]byte { return args[2:3] }
+// SecondArgument returns the field of a command that has one. Like the next ones it takes a valid command.
+func SecondArgument(_ *exec.Tx, args [][]byte) [][]byte { return args[2:3] }
 
 func listedFields(_ *exec.Tx, args [][]byte) [][]byte { return args[4:] }
 

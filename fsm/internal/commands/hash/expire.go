@@ -1,4 +1,4 @@
-package fsm
+package hash
 
 import (
 	"iter"
@@ -16,9 +16,9 @@ import (
 
 // Errors of these commands.
 var (
-	errFieldsWord     = resp.Err("ERR Mandatory argument FIELDS is missing or not at the right position")
-	errFieldsPositive = resp.Err("ERR Number of fields must be a positive integer")
-	errFieldsMatch    = resp.Err("ERR The `numfields` parameter must match the number of arguments")
+	ErrFieldsWord     = resp.Err("ERR Mandatory argument FIELDS is missing or not at the right position")
+	ErrFieldsPositive = resp.Err("ERR Number of fields must be a positive integer")
+	ErrFieldsMatch    = resp.Err("ERR The `numfields` parameter must match the number of arguments")
 )
 
 // The reply for each field.
@@ -33,13 +33,13 @@ const (
 // parseFields returns the fields after the word FIELDS and their number.
 func parseFields(args [][]byte, wrong resp.Value) ([][]byte, resp.Value) {
 	if len(args) < 2 || !resp.Is(args[0], "FIELDS") {
-		return nil, errFieldsWord
+		return nil, ErrFieldsWord
 	}
 	switch n, ok := num.Parse(args[1]); {
 	case !ok || n < 1:
 		return nil, wrong
 	case n != int64(len(args)-2):
-		return nil, errFieldsMatch
+		return nil, ErrFieldsMatch
 	}
 	return args[2:], resp.Nil
 }
@@ -49,15 +49,15 @@ func parseFields(args [][]byte, wrong resp.Value) ([][]byte, resp.Value) {
 type retiming struct {
 	tx               *exec.Tx
 	key              []byte
-	hash             hashView // with nil fields if the key is missing
+	hash             View // with nil fields if the key is missing
 	changed, deleted bool
-	names            []string // of the changed fields, see notifyFields
+	names            []string // of the changed fields, see NotifyFields
 }
 
 // edit marks the hash as changed, and makes r.hash the one that may be changed.
 func (r *retiming) edit() {
 	if !r.changed {
-		r.hash, r.changed = hashIn(r.tx, r.tx.Edit(r.key, r.tx.Get(r.key))), true
+		r.hash, r.changed = In(r.tx, r.tx.Edit(r.key, r.tx.Get(r.key))), true
 	}
 }
 
@@ -65,9 +65,9 @@ func (r *retiming) edit() {
 // deadline has passed.
 func (r *retiming) expire(field string, at int64) int64 {
 	r.edit()
-	r.names = appendField(r.tx, r.names, field)
+	r.names = AppendField(r.tx, r.names, field)
 	if at <= r.tx.ExpiredBy() {
-		r.hash.remove(field)
+		r.hash.Remove(field)
 		r.deleted = true
 		return fieldDeleted
 	}
@@ -84,7 +84,7 @@ func (r *retiming) expire(field string, at int64) int64 {
 func (r *retiming) begin() {
 	o := r.tx.Keys().Get(r.key)
 	r.tx.Keys().ExpireFields(o)
-	r.hash = hashIn(r.tx, o)
+	r.hash = In(r.tx, o)
 }
 
 // persist removes the deadline of a field, if it has one.
@@ -93,7 +93,7 @@ func (r *retiming) persist(field string) int64 {
 		return fieldEternal
 	}
 	r.edit()
-	r.names = appendField(r.tx, r.names, field)
+	r.names = AppendField(r.tx, r.names, field)
 	r.hash.timed.Persist(field)
 	return fieldChanged
 }
@@ -104,13 +104,13 @@ func (r *retiming) done(event string) {
 		event = "hdel"
 	}
 	if r.changed {
-		notifyFields(r.tx, event, r.key, r.names)
+		NotifyFields(r.tx, event, r.key, r.names)
 		r.tx.DropEmpty(r.key)
 	}
 }
 
 // eachField replies with a number for each field: f's result if it exists.
-func eachField(tx *exec.Tx, h *hashView, fields [][]byte, steps int, f func(field string) int64) resp.Value {
+func eachField(tx *exec.Tx, h *View, fields [][]byte, steps int, f func(field string) int64) resp.Value {
 	tx.NewReply(len(fields))
 	tx.ChargeEach(fields, steps)
 	answers := make([]resp.Value, len(fields))
@@ -132,7 +132,7 @@ const retimeWork = 2 * cost.Rank
 
 func hexpire(tx *exec.Tx, args [][]byte) resp.Value {
 	name := strings.ToLower(string(args[0]))
-	h, _, fail := hashAt(tx, args[1])
+	h, _, fail := At(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -156,11 +156,11 @@ func hexpire(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func hpersist(tx *exec.Tx, args [][]byte) resp.Value {
-	h, _, fail := hashAt(tx, args[1])
+	h, _, fail := At(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
-	list, fail := parseFields(args[2:], errFieldsPositive)
+	list, fail := parseFields(args[2:], ErrFieldsPositive)
 	if fail.IsError() {
 		return fail
 	}
@@ -172,11 +172,11 @@ func hpersist(tx *exec.Tx, args [][]byte) resp.Value {
 
 // fieldTimes runs HTTL and similar commands.
 func fieldTimes(tx *exec.Tx, args [][]byte, answer func(at int64) int64) resp.Value {
-	h, _, fail := hashAt(tx, args[1])
+	h, _, fail := At(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
-	list, fail := parseFields(args[2:], errFieldsPositive)
+	list, fail := parseFields(args[2:], ErrFieldsPositive)
 	if fail.IsError() {
 		return fail
 	}
@@ -205,25 +205,25 @@ func hpexpireTime(tx *exec.Tx, args [][]byte) resp.Value {
 	return fieldTimes(tx, args, func(at int64) int64 { return at })
 }
 
-// A hashView is a hash without its expired fields. Methods that come from Hash itself,
+// A View is a hash without its expired fields. Methods that come from Hash itself,
 // such as Find, Each and At, do see expired fields: use them on the result of
 // all.
-type hashView struct {
+type View struct {
 	*value.Hash
 	timed *value.ExpiringHash // the hash if it has fields that expire, else nil
 	now   int64
 }
 
-// hashIn returns the hash in an object.
-func hashIn(tx *exec.Tx, o *keyspace.Object) hashView {
+// In returns the hash in an object.
+func In(tx *exec.Tx, o *keyspace.Object) View {
 	if t, ok := o.Value().(*value.ExpiringHash); ok {
-		return hashView{&t.Hash, t, tx.ExpiredBy()}
+		return View{&t.Hash, t, tx.ExpiredBy()}
 	}
-	return hashView{Hash: o.Value().(*value.Hash)}
+	return View{Hash: o.Value().(*value.Hash)}
 }
 
 // deadline returns when a field expires, 0 for never.
-func (h hashView) deadline(field string) int64 {
+func (h View) deadline(field string) int64 {
 	if h.timed == nil {
 		return 0
 	}
@@ -232,12 +232,12 @@ func (h hashView) deadline(field string) int64 {
 }
 
 // expired reports whether a field has expired but is not removed yet.
-func (h hashView) expired(field string) bool {
+func (h View) expired(field string) bool {
 	at := h.deadline(field)
 	return at != 0 && at <= h.now
 }
 
-func (h hashView) get(field string) (string, bool) {
+func (h View) Get(field string) (string, bool) {
 	if h.timed != nil && h.expired(field) {
 		return "", false
 	}
@@ -245,7 +245,7 @@ func (h hashView) get(field string) (string, bool) {
 }
 
 // length returns the length of a field's value without loading that.
-func (h hashView) length(field string) (int, bool) {
+func (h View) length(field string) (int, bool) {
 	f, ok := h.Field(field)
 	if !ok || h.timed != nil && h.expired(field) {
 		return 0, false
@@ -253,37 +253,37 @@ func (h hashView) length(field string) (int, bool) {
 	return f.Len(), true
 }
 
-func (h hashView) has(field string) bool {
+func (h View) has(field string) bool {
 	_, ok := h.length(field)
 	return ok
 }
 
-func (h hashView) Size() int {
+func (h View) Size() int {
 	if h.timed == nil {
 		return h.Hash.Size()
 	}
 	return h.Hash.Size() - h.timed.Passed(h.now)
 }
 
-// put sets a field, removes its deadline, and reports whether it is new.
-func (h hashView) put(field, value string) bool {
+// Put sets a field, removes its deadline, and reports whether it is new.
+func (h View) Put(field, value string) bool {
 	if h.timed == nil {
 		return h.Hash.Put(field, value)
 	}
-	added := h.update(field, value)
+	added := h.Update(field, value)
 	h.timed.Persist(field)
 	return added
 }
 
-// update is put without removing the deadline.
-func (h hashView) update(field, value string) bool {
+// Update is put without removing the deadline.
+func (h View) Update(field, value string) bool {
 	if h.timed != nil && h.expired(field) {
 		h.timed.Remove(field)
 	}
 	return h.Hash.Put(field, value)
 }
 
-func (h hashView) remove(field string) {
+func (h View) Remove(field string) {
 	if h.timed == nil {
 		h.Hash.Remove(field)
 	} else {
@@ -291,18 +291,18 @@ func (h hashView) remove(field string) {
 	}
 }
 
-// all returns the fields in order. The caller must not change or keep the result.
-func (h hashView) all(tx *exec.Tx) *value.Hash {
+// All returns the fields in order. The caller must not change or keep the result.
+func (h View) All(tx *exec.Tx) *value.Hash {
 	if h.timed == nil {
 		return h.Hash
 	}
-	return &living(tx, h.timed).Hash
+	return &Living(tx, h.timed).Hash
 }
 
 // live charges for a walk over the fields in order, and returns that walk.
-func (h hashView) live(tx *exec.Tx) iter.Seq[value.Field] {
+func (h View) live(tx *exec.Tx) iter.Seq[value.Field] {
 	if h.Size() == h.Hash.Size() || !tx.Has(level.CheapExpiredFields) {
-		return h.all(tx).Fields
+		return h.All(tx).Fields
 	}
 	tx.Charge(cost.Times(h.Hash.Size(), fieldLook))
 	return func(yield func(value.Field) bool) {
@@ -314,9 +314,9 @@ func (h hashView) live(tx *exec.Tx) iter.Seq[value.Field] {
 // in the same order, so most checks hit the cache.
 const fieldLook = cost.Push
 
-// living returns the hash without its expired fields. The result may be a copy and must
+// Living returns the hash without its expired fields. The result may be a copy and must
 // not be kept.
-func living(tx *exec.Tx, h *value.ExpiringHash) *value.ExpiringHash {
+func Living(tx *exec.Tx, h *value.ExpiringHash) *value.ExpiringHash {
 	n := h.Passed(tx.ExpiredBy())
 	if n == 0 {
 		return h
@@ -332,7 +332,7 @@ func living(tx *exec.Tx, h *value.ExpiringHash) *value.ExpiringHash {
 
 // survivors is living for a hash most of whose fields have expired: it copies the others.
 func survivors(tx *exec.Tx, h *value.ExpiringHash) *value.ExpiringHash {
-	view, c := hashView{&h.Hash, h, tx.Now}, value.NewExpiringHash(value.NewHash(tx.Epoch()))
+	view, c := View{&h.Hash, h, tx.Now}, value.NewExpiringHash(value.NewHash(tx.Epoch()))
 	tx.Charge(cost.Times(view.Size(), 2*cost.Rank))
 	for f := range view.live(tx) {
 		c.PutField(f)

@@ -1,4 +1,4 @@
-package fsm
+package hash
 
 import (
 	"strings"
@@ -12,16 +12,16 @@ import (
 // Subkey notifications are the events of a hash with the names of the fields that they concern.
 // Commands collect these names only if one of the four subkey channels is enabled.
 
-// appendField adds a field to the names for notifyFields, if they are wanted.
-func appendField(tx *exec.Tx, names []string, field string) []string {
+// AppendField adds a field to the names for NotifyFields, if they are wanted.
+func AppendField(tx *exec.Tx, names []string, field string) []string {
 	if !settings.EventsOf(tx.Settings()).NamesFields() {
 		return nil
 	}
 	return append(names, strings.Clone(field)) // the caller's string may stay on its stack
 }
 
-// fieldNames returns every step-th argument as the names for notifyFields, if they are wanted.
-func fieldNames(tx *exec.Tx, args [][]byte, step int) (names []string) {
+// FieldNames returns every step-th argument as the names for NotifyFields, if they are wanted.
+func FieldNames(tx *exec.Tx, args [][]byte, step int) (names []string) {
 	if settings.EventsOf(tx.Settings()).NamesFields() {
 		for i := 0; i < len(args); i += step {
 			names = append(names, string(args[i]))
@@ -30,8 +30,8 @@ func fieldNames(tx *exec.Tx, args [][]byte, step int) (names []string) {
 	return names
 }
 
-// notifyFields sends the notifications of a hash whose fields have changed.
-func notifyFields(tx *exec.Tx, event string, key []byte, fields []string) {
+// NotifyFields sends the notifications of a hash whose fields have changed.
+func NotifyFields(tx *exec.Tx, event string, key []byte, fields []string) {
 	tx.Notify(notify.Hash, event, key)
 	if len(fields) == 0 {
 		return

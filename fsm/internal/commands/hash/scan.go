@@ -1,4 +1,4 @@
-package fsm
+package hash
 
 import (
 	"math"
@@ -14,11 +14,11 @@ import (
 )
 
 func hscan(tx *exec.Tx, args [][]byte) resp.Value {
-	var h hashView
+	var h View
 	find := func() (value.Container, *value.Dict[string], resp.Value) {
 		var ok bool
 		var fail resp.Value
-		switch h, ok, fail = hashAt(tx, args[1]); {
+		switch h, ok, fail = At(tx, args[1]); {
 		case !ok:
 			return nil, nil, fail
 		case h.timed != nil:
@@ -43,12 +43,12 @@ func hscan(tx *exec.Tx, args [][]byte) resp.Value {
 
 func hrandField(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) == 2 {
-		h, ok, fail := hashAt(tx, args[1])
+		h, ok, fail := At(tx, args[1])
 		if !ok {
 			return fail
 		}
 		tx.Charge(cost.Lookup)
-		return resp.Str(h.all(tx).At(tx.Random(h.Size())).Key)
+		return resp.Str(h.All(tx).At(tx.Random(h.Size())).Key)
 	}
 	count, fail := elements.ParseDraws(args[2])
 	if fail.IsError() {
@@ -61,11 +61,11 @@ func hrandField(tx *exec.Tx, args [][]byte) resp.Value {
 	case withValues && (count < -math.MaxInt64/2 || count > math.MaxInt64/2):
 		return errs.OutOfRange
 	}
-	view, ok, fail := hashAt(tx, args[1])
+	view, ok, fail := At(tx, args[1])
 	if !ok {
 		return exec.OrEmpty(fail)
 	}
-	h := view.all(tx)
+	h := view.All(tx)
 	each := 1
 	if withValues {
 		each = 2

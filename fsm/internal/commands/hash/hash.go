@@ -1,4 +1,4 @@
-package fsm
+package hash
 
 import (
 	"math/big"
@@ -21,8 +21,8 @@ var (
 	errHashFloat = resp.Err("ERR hash value is not a float")
 )
 
-// hashAt returns the hash at a key and whether there is one.
-func hashAt(tx *exec.Tx, key []byte) (h hashView, ok bool, fail resp.Value) {
+// At returns the hash at a key and whether there is one.
+func At(tx *exec.Tx, key []byte) (h View, ok bool, fail resp.Value) {
 	o := tx.Get(key)
 	switch {
 	case o == nil || o.Kind != keyspace.Hash && tx.HoldsNone(o, keyspace.Hash):
@@ -30,12 +30,12 @@ func hashAt(tx *exec.Tx, key []byte) (h hashView, ok bool, fail resp.Value) {
 	case o.Kind != keyspace.Hash:
 		return h, false, errs.WrongType
 	}
-	return hashIn(tx, o), true, resp.Nil
+	return In(tx, o), true, resp.Nil
 }
 
-// changeHash returns the hash at a key for changing n fields, and creates it if needed.
+// Change returns the hash at a key for changing n fields, and creates it if needed.
 // The caller must leave a field in it or call DropEmpty.
-func changeHash(tx *exec.Tx, key []byte, n int) (h hashView, fail resp.Value) {
+func Change(tx *exec.Tx, key []byte, n int) (h View, fail resp.Value) {
 	o := tx.Get(key)
 	switch {
 	case o == nil || o.Kind != keyspace.Hash && tx.HoldsNone(o, keyspace.Hash):
@@ -48,7 +48,7 @@ func changeHash(tx *exec.Tx, key []byte, n int) (h hashView, fail resp.Value) {
 		}
 		o = tx.Edit(key, o)
 	}
-	return hashIn(tx, o), resp.Nil
+	return In(tx, o), resp.Nil
 }
 
 func hset(tx *exec.Tx, args [][]byte) resp.Value {
@@ -56,24 +56,24 @@ func hset(tx *exec.Tx, args [][]byte) resp.Value {
 		return errs.Arity(strings.ToLower(string(args[0])))
 	}
 	if n := tx.ChargeEach(args[2:], cost.Insert/2); n > value.LongKeys {
-		h, ok, _ := hashAt(tx, args[1])
+		h, ok, _ := At(tx, args[1])
 		if !ok {
-			h = hashView{Hash: &value.Hash{}}
+			h = View{Hash: &value.Hash{}}
 		}
 		tx.Charge(h.Comparing(args[2:], 2, n))
 	}
-	h, fail := changeHash(tx, args[1], len(args)/2-1)
+	h, fail := Change(tx, args[1], len(args)/2-1)
 	if fail.IsError() {
 		return fail
 	}
 	h.Reserve(len(args)/2 - 1)
 	created := int64(0)
 	for i := 2; i < len(args); i += 2 {
-		if h.put(string(args[i]), tx.Keep(args[i+1])) {
+		if h.Put(string(args[i]), tx.Keep(args[i+1])) {
 			created++
 		}
 	}
-	notifyFields(tx, "hset", args[1], fieldNames(tx, args[2:], 2))
+	NotifyFields(tx, "hset", args[1], FieldNames(tx, args[2:], 2))
 	if resp.Is(args[0], "HMSET") {
 		return resp.OK
 	}
@@ -81,7 +81,7 @@ func hset(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func hsetNX(tx *exec.Tx, args [][]byte) resp.Value {
-	h, ok, fail := hashAt(tx, args[1])
+	h, ok, fail := At(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -92,29 +92,29 @@ func hsetNX(tx *exec.Tx, args [][]byte) resp.Value {
 		}
 	}
 	tx.Charge(cost.Insert + cost.Made(len(args[2])+len(args[3])))
-	h, _ = changeHash(tx, args[1], 1)
-	h.put(string(args[2]), tx.Keep(args[3]))
-	notifyFields(tx, "hset", args[1], fieldNames(tx, args[2:], 2))
+	h, _ = Change(tx, args[1], 1)
+	h.Put(string(args[2]), tx.Keep(args[3]))
+	NotifyFields(tx, "hset", args[1], FieldNames(tx, args[2:], 2))
 	return resp.Int(1)
 }
 
 // fieldAt returns the value of a field and whether it exists.
 func fieldAt(tx *exec.Tx, args [][]byte) (value string, ok bool, fail resp.Value) {
-	h, ok, fail := hashAt(tx, args[1])
+	h, ok, fail := At(tx, args[1])
 	if ok {
 		tx.Charge(h.Search(len(args[2])))
 		if tx.Concurrent && h.Bytes() > limits.HoldStep { // it may have to wait for its turn before it loads a long value
 			n, _ := h.length(string(args[2]))
 			tx.HoldBriefly(n)
 		}
-		value, ok = h.get(string(args[2]))
+		value, ok = h.Get(string(args[2]))
 	}
 	return value, ok, fail
 }
 
 // fieldLength is field for the length of the value, which it does not load.
 func fieldLength(tx *exec.Tx, args [][]byte) (n int, ok bool, fail resp.Value) {
-	h, ok, fail := hashAt(tx, args[1])
+	h, ok, fail := At(tx, args[1])
 	if ok {
 		tx.Charge(h.Search(len(args[2])))
 		n, ok = h.length(string(args[2]))
@@ -151,7 +151,7 @@ func hlen(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func hmget(tx *exec.Tx, args [][]byte) resp.Value {
-	h, ok, fail := hashAt(tx, args[1])
+	h, ok, fail := At(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -162,7 +162,7 @@ func hmget(tx *exec.Tx, args [][]byte) resp.Value {
 			break
 		}
 		tx.Charge(h.Search(len(field)))
-		if value, there := h.get(string(field)); there {
+		if value, there := h.Get(string(field)); there {
 			values[i] = room.Str(value)
 		}
 	}
@@ -170,7 +170,7 @@ func hmget(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 // hashReply returns the fields, their values or both, in order.
-func hashReply(tx *exec.Tx, h hashView, keys, values bool) []resp.Value {
+func hashReply(tx *exec.Tx, h View, keys, values bool) []resp.Value {
 	each := h.live(tx)
 	n := h.Size()
 	if keys && values {
@@ -190,7 +190,7 @@ func hashReply(tx *exec.Tx, h hashView, keys, values bool) []resp.Value {
 }
 
 func hgetAll(tx *exec.Tx, args [][]byte) resp.Value {
-	h, ok, fail := hashAt(tx, args[1])
+	h, ok, fail := At(tx, args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -201,7 +201,7 @@ func hgetAll(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func hkeys(tx *exec.Tx, args [][]byte) resp.Value {
-	h, ok, fail := hashAt(tx, args[1])
+	h, ok, fail := At(tx, args[1])
 	if !ok {
 		return exec.OrEmpty(fail)
 	}
@@ -209,7 +209,7 @@ func hkeys(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func hvals(tx *exec.Tx, args [][]byte) resp.Value {
-	h, ok, fail := hashAt(tx, args[1])
+	h, ok, fail := At(tx, args[1])
 	if !ok {
 		return exec.OrEmpty(fail)
 	}
@@ -217,7 +217,7 @@ func hvals(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func hdel(tx *exec.Tx, args [][]byte) resp.Value {
-	h, ok, fail := hashAt(tx, args[1])
+	h, ok, fail := At(tx, args[1])
 	if !ok {
 		return exec.OrZero(fail)
 	}
@@ -230,14 +230,14 @@ func hdel(tx *exec.Tx, args [][]byte) resp.Value {
 			continue
 		}
 		if deleted == 0 { // do not mark the hash as changed before this
-			h, _ = changeHash(tx, args[1], len(args)-2)
+			h, _ = Change(tx, args[1], len(args)-2)
 		}
-		h.remove(field)
-		names = appendField(tx, names, field)
+		h.Remove(field)
+		names = AppendField(tx, names, field)
 		deleted++
 	}
 	if deleted > 0 {
-		notifyFields(tx, "hdel", args[1], names)
+		NotifyFields(tx, "hdel", args[1], names)
 	}
 	tx.DropEmpty(args[1])
 	return resp.Int(deleted)
@@ -263,17 +263,17 @@ func hincrBy(tx *exec.Tx, args [][]byte) resp.Value {
 		return errs.Overflow
 	}
 	tx.Charge(cost.Insert + cost.Made(len(args[2])))
-	h, _ := changeHash(tx, args[1], 1)
-	h.update(string(args[2]), num.Format(sum))
-	notifyFields(tx, "hincrby", args[1], fieldNames(tx, args[2:], 2))
+	h, _ := Change(tx, args[1], 1)
+	h.Update(string(args[2]), num.Format(sum))
+	NotifyFields(tx, "hincrby", args[1], FieldNames(tx, args[2:], 2))
 	return resp.Int(sum)
 }
 
-// floatWork is the steps of adding two numbers of up to 5000 digits.
-const floatWork = 1000
+// FloatWork is the steps of adding two numbers of up to 5000 digits.
+const FloatWork = 1000
 
 func hincrByFloat(tx *exec.Tx, args [][]byte) resp.Value {
-	tx.Charge(floatWork + cost.Made(len(args[2])+len(args[3])))
+	tx.Charge(FloatWork + cost.Made(len(args[2])+len(args[3])))
 	by, byFinite, ok := syntax.Float(args[3])
 	switch {
 	case !ok:
@@ -300,8 +300,8 @@ func hincrByFloat(tx *exec.Tx, args [][]byte) resp.Value {
 		return errs.NaN
 	}
 	sum := syntax.FormatFloat(f)
-	h, _ := changeHash(tx, args[1], 1)
-	h.update(string(args[2]), sum)
-	notifyFields(tx, "hincrbyfloat", args[1], fieldNames(tx, args[2:], 2))
+	h, _ := Change(tx, args[1], 1)
+	h.Update(string(args[2]), sum)
+	NotifyFields(tx, "hincrbyfloat", args[1], FieldNames(tx, args[2:], 2))
 	return resp.Str(sum)
 }

@@ -1,0 +1,2 @@
+// Package hash has the commands on hashes.
+package hash
