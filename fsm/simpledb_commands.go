@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
+	"github.com/trivetdb/trivet/fsm/internal/commands/set"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
@@ -67,12 +68,12 @@ var simpledbCommands = exec.Family{
 	"SIMPLEDB|SCARD":           {Run: onSet(simpleSCard)},
 	"SIMPLEDB|SISMEMBER":       {Run: onSet(simpleSIsMember)},
 	"SIMPLEDB|SMEMBERS":        {Run: onSet(simpleSMembers)},
-	"SIMPLEDB|SDIFF":           {Run: simpleSets(difference)},
-	"SIMPLEDB|SINTER":          {Run: simpleSets(intersect)},
-	"SIMPLEDB|SUNION":          {Run: simpleSets(union)},
-	"SIMPLEDB|SDIFFSTORE":      {Run: simpleStore(difference, "sdiffstore"), Rewrite: rewrite.Lossy(rewrite.Values)},
-	"SIMPLEDB|SINTERSTORE":     {Run: simpleStore(intersect, "sinterstore"), Rewrite: rewrite.Lossy(rewrite.Values)},
-	"SIMPLEDB|SUNIONSTORE":     {Run: simpleStore(union, "sunionstore"), Rewrite: rewrite.Lossy(rewrite.Values)},
+	"SIMPLEDB|SDIFF":           {Run: simpleSets(set.Difference)},
+	"SIMPLEDB|SINTER":          {Run: simpleSets(set.Intersect)},
+	"SIMPLEDB|SUNION":          {Run: simpleSets(set.Union)},
+	"SIMPLEDB|SDIFFSTORE":      {Run: simpleStore(set.Difference, "sdiffstore"), Rewrite: rewrite.Lossy(rewrite.Values)},
+	"SIMPLEDB|SINTERSTORE":     {Run: simpleStore(set.Intersect, "sinterstore"), Rewrite: rewrite.Lossy(rewrite.Values)},
+	"SIMPLEDB|SUNIONSTORE":     {Run: simpleStore(set.Union, "sunionstore"), Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|ADD":             {Run: scheduleAdd, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|READ":            {Run: scheduleRead, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|LENGTH_SCHEDULE": {Run: scheduleLength},

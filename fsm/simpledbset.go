@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/set"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -46,7 +47,7 @@ func simpleSAdd(tx *exec.Tx, m *value.Set, args [][]byte) resp.Value {
 		return errUnhandled
 	}
 	if len(args) > 2 {
-		sadd(tx, args)
+		set.Add(tx, args)
 		m, _ = simpleMembers(tx, args[1])
 	}
 	leaveEmpty(tx, args[1], keyspace.Set)
@@ -123,9 +124,9 @@ func simpleSMembers(tx *exec.Tx, m *value.Set, _ [][]byte) resp.Value {
 	return resp.Value{Kind: resp.Set, Elems: showMembers(&room, m)}
 }
 
-func simpleSets(op operation) func(*exec.Tx, [][]byte) resp.Value {
+func simpleSets(op set.Operation) func(*exec.Tx, [][]byte) resp.Value {
 	return func(tx *exec.Tx, args [][]byte) resp.Value {
-		sets, fail := setsAt(tx, args[1:])
+		sets, fail := set.SetsAt(tx, args[1:])
 		if fail.IsError() {
 			return errKeyType
 		}
@@ -135,9 +136,9 @@ func simpleSets(op operation) func(*exec.Tx, [][]byte) resp.Value {
 }
 
 // simpleStore runs an operation and stores the result. The destination keeps its deadline.
-func simpleStore(op operation, event string) func(*exec.Tx, [][]byte) resp.Value {
+func simpleStore(op set.Operation, event string) func(*exec.Tx, [][]byte) resp.Value {
 	return func(tx *exec.Tx, args [][]byte) resp.Value {
-		sets, fail := setsAt(tx, args[1:])
+		sets, fail := set.SetsAt(tx, args[1:])
 		if fail.IsError() {
 			return errKeyType
 		}

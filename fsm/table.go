@@ -3,13 +3,14 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/list"
+	"github.com/trivetdb/trivet/fsm/internal/commands/set"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
-	str.Commands, list.Commands, hash.Commands, setCommands, zsetCommands, streamCommands, geoCommands, keysCommands,
+	str.Commands, list.Commands, hash.Commands, set.Commands, zsetCommands, streamCommands, geoCommands, keysCommands,
 	queueCommands, simpledbCommands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
 )
 

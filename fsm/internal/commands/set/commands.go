@@ -1,10 +1,10 @@
-package fsm
+package set
 
 import "github.com/trivetdb/trivet/fsm/internal/exec"
 
-// setCommands has the code for the rows of package spec.
-var setCommands = exec.Family{
-	"SADD":        {Run: sadd},
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
+	"SADD":        {Run: Add},
 	"SREM":        {Run: srem},
 	"SMEMBERS":    {Run: smembers},
 	"SCARD":       {Run: scard},

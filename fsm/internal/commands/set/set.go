@@ -1,4 +1,4 @@
-package fsm
+package set
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -16,7 +16,7 @@ func setAt(tx *exec.Tx, key []byte) (m *value.Set, ok bool, fail resp.Value) {
 	return exec.View[*value.Set](tx, key, keyspace.Set)
 }
 
-func sadd(tx *exec.Tx, args [][]byte) resp.Value {
+func Add(tx *exec.Tx, args [][]byte) resp.Value {
 	m, ok, fail := setAt(tx, args[1])
 	if fail.IsError() {
 		return fail

@@ -1,4 +1,4 @@
-package fsm
+package set
 
 import (
 	"slices"
@@ -13,8 +13,8 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// setsAt returns the sets at keys, nil for a missing one.
-func setsAt(tx *exec.Tx, keys [][]byte) ([]*value.Set, resp.Value) {
+// SetsAt returns the sets at keys, nil for a missing one.
+func SetsAt(tx *exec.Tx, keys [][]byte) ([]*value.Set, resp.Value) {
 	sets := make([]*value.Set, 0, len(keys))
 	for _, key := range keys {
 		m, ok, fail := setAt(tx, key)
@@ -29,9 +29,9 @@ func setsAt(tx *exec.Tx, keys [][]byte) ([]*value.Set, resp.Value) {
 	return sets, resp.Nil
 }
 
-// An operation combines sets, which may be nil, into a new one. Epoch is that of the
+// An Operation combines sets, which may be nil, into a new one. Epoch is that of the
 // state, or 0 if the result is only shown.
-type operation func(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set
+type Operation func(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set
 
 // intersection calls f with the common members of all sets until it returns false. They
 // are in the order of the smallest set.
@@ -54,7 +54,7 @@ func intersection(tx *exec.Tx, sets []*value.Set, f func(member string) bool) {
 	})
 }
 
-func intersect(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
+func Intersect(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
 	intersection(tx, sets, func(member string) bool {
 		tx.Charge(cost.Insert)
@@ -64,7 +64,7 @@ func intersect(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	return out
 }
 
-func union(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
+func Union(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
 	for _, m := range sets {
 		if m != nil {
@@ -78,7 +78,7 @@ func union(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	return out
 }
 
-func difference(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
+func Difference(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
 	if sets[0] == nil {
 		return out
@@ -102,22 +102,22 @@ func difference(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 }
 
 // answer runs SINTER, SUNION or SDIFF.
-func answer(tx *exec.Tx, args [][]byte, op operation) resp.Value {
-	sets, fail := setsAt(tx, args[1:])
+func answer(tx *exec.Tx, args [][]byte, op Operation) resp.Value {
+	sets, fail := SetsAt(tx, args[1:])
 	if fail.IsError() {
 		return fail
 	}
 	return setReply(tx, op(tx, 0, sets))
 }
 
-func sinter(tx *exec.Tx, args [][]byte) resp.Value { return answer(tx, args, intersect) }
-func sunion(tx *exec.Tx, args [][]byte) resp.Value { return answer(tx, args, union) }
-func sdiff(tx *exec.Tx, args [][]byte) resp.Value  { return answer(tx, args, difference) }
+func sinter(tx *exec.Tx, args [][]byte) resp.Value { return answer(tx, args, Intersect) }
+func sunion(tx *exec.Tx, args [][]byte) resp.Value { return answer(tx, args, Union) }
+func sdiff(tx *exec.Tx, args [][]byte) resp.Value  { return answer(tx, args, Difference) }
 
 // keep runs the STORE form of these commands.
-func keep(tx *exec.Tx, event string, args [][]byte, op operation) resp.Value {
+func keep(tx *exec.Tx, event string, args [][]byte, op Operation) resp.Value {
 	tx.Missing(args[2:]...)
-	sets, fail := setsAt(tx, args[2:])
+	sets, fail := SetsAt(tx, args[2:])
 	if fail.IsError() {
 		return fail
 	}
@@ -134,11 +134,11 @@ func keep(tx *exec.Tx, event string, args [][]byte, op operation) resp.Value {
 }
 
 func sinterStore(tx *exec.Tx, args [][]byte) resp.Value {
-	return keep(tx, "sinterstore", args, intersect)
+	return keep(tx, "sinterstore", args, Intersect)
 }
-func sunionStore(tx *exec.Tx, args [][]byte) resp.Value { return keep(tx, "sunionstore", args, union) }
+func sunionStore(tx *exec.Tx, args [][]byte) resp.Value { return keep(tx, "sunionstore", args, Union) }
 func sdiffStore(tx *exec.Tx, args [][]byte) resp.Value {
-	return keep(tx, "sdiffstore", args, difference)
+	return keep(tx, "sdiffstore", args, Difference)
 }
 
 func sinterCard(tx *exec.Tx, args [][]byte) resp.Value {
@@ -158,7 +158,7 @@ func sinterCard(tx *exec.Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	sets, fail := setsAt(tx, args[2:2+n])
+	sets, fail := SetsAt(tx, args[2:2+n])
 	if fail.IsError() {
 		return fail
 	}

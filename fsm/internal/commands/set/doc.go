@@ -1,0 +1,2 @@
+// Package set has the commands on sets.
+package set
