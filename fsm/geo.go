@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/geo"
+	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -29,8 +30,8 @@ var (
 // parsePoint reads a longitude and a latitude.
 func parsePoint(lon, lat []byte) (p geo.Point, fail resp.Value) {
 	var ok1, ok2 bool
-	p.Lon, ok1 = parseScore(lon)
-	p.Lat, ok2 = parseScore(lat)
+	p.Lon, ok1 = zset.ParseScore(lon)
+	p.Lat, ok2 = zset.ParseScore(lat)
 	switch {
 	case !ok1 || !ok2:
 		return p, errs.NotFloat
@@ -63,16 +64,16 @@ func parseUnit(arg []byte) (meters float64, fail resp.Value) {
 
 // geoAdd is ZADD with positions as scores.
 func geoAdd(tx *exec.Tx, args [][]byte) resp.Value {
-	var opt zaddOptions
+	var opt zset.AddOptions
 	rest := args[2:]
 	for ; len(rest) > 0; rest = rest[1:] {
-		flag := opt.flag(rest[0])
-		if flag == nil || flag != &opt.nx && flag != &opt.xx && flag != &opt.ch {
+		flag := opt.Flag(rest[0])
+		if flag == nil || flag != &opt.NX && flag != &opt.XX && flag != &opt.CH {
 			break
 		}
 		*flag = true
 	}
-	if len(rest)%3 != 0 || len(rest) == 0 || opt.nx && opt.xx {
+	if len(rest)%3 != 0 || len(rest) == 0 || opt.NX && opt.XX {
 		return errs.Syntax
 	}
 	tx.ChargeEach(rest, cost.Lookup)
@@ -85,7 +86,7 @@ func geoAdd(tx *exec.Tx, args [][]byte) resp.Value {
 		score := geo.CellOf(p, geo.Steps, geo.MaxLat).Bits()
 		pairs = append(pairs, strconv.AppendUint(nil, score, 10), rest[2])
 	}
-	return addScored(tx, args[1], opt, pairs)
+	return zset.AddScored(tx, args[1], opt, pairs)
 }
 
 // pointOf returns the position of a member.
@@ -112,7 +113,7 @@ func geoDist(tx *exec.Tx, args [][]byte) resp.Value {
 	default:
 		return errs.Syntax
 	}
-	z, fail := membersAt(tx, args[1])
+	z, fail := zset.MembersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -131,7 +132,7 @@ const geoText = 48
 // eachPoint replies with show for each member, or none for a missing one. Values is the
 // number of values that show returns.
 func eachPoint(tx *exec.Tx, args [][]byte, none resp.Value, values int, show func(geo.Point) resp.Value) resp.Value {
-	z, fail := membersAt(tx, args[1])
+	z, fail := zset.MembersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}

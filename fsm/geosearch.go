@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/geo"
+	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -140,7 +141,7 @@ func (q *geoQuery) parseMember(member []byte, z *value.SortedSet) resp.Value {
 
 func parseRadius(s *geo.Shape, radius, unit []byte) (fail resp.Value) {
 	var ok bool
-	if s.Radius, ok = parseScore(radius); !ok {
+	if s.Radius, ok = zset.ParseScore(radius); !ok {
 		return errGeoRadius
 	}
 	if s.Radius < 0 {
@@ -152,10 +153,10 @@ func parseRadius(s *geo.Shape, radius, unit []byte) (fail resp.Value) {
 
 func parseBox(s *geo.Shape, width, height, unit []byte) (fail resp.Value) {
 	var ok bool
-	if s.Width, ok = parseScore(width); !ok {
+	if s.Width, ok = zset.ParseScore(width); !ok {
 		return errGeoWidth
 	}
-	if s.Height, ok = parseScore(height); !ok {
+	if s.Height, ok = zset.ParseScore(height); !ok {
 		return errGeoHeight
 	}
 	if s.Width < 0 || s.Height < 0 {
@@ -196,7 +197,7 @@ func errGeoStore(what string) resp.Value {
 func (q *geoQuery) run(tx *exec.Tx, z *value.SortedSet) resp.Value {
 	if z == nil {
 		if q.store != nil {
-			return storeScored(tx, q.event, q.store, nil)
+			return zset.StoreScored(tx, q.event, q.store, nil)
 		}
 		return resp.List()
 	}
@@ -250,9 +251,9 @@ func (q *geoQuery) keep(tx *exec.Tx, hits []geoHit) resp.Value {
 		}
 		items = append(items, it)
 	}
-	chargeSort(tx, items)
+	zset.ChargeSort(tx, items)
 	slices.SortFunc(items, value.ByOrder)
-	return storeScored(tx, q.event, q.store, items)
+	return zset.StoreScored(tx, q.event, q.store, items)
 }
 
 // values returns the number of values per hit besides the member. A position counts for

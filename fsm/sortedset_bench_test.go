@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -52,7 +53,7 @@ func BenchmarkZAddMove(b *testing.B) {
 		for b.Loop() {
 			args[2] = strconv.AppendInt(args[2][:0], int64(chance.Below(n)), 10)
 			args[3] = fmt.Appendf(args[3][:0], "job:%012d", chance.Below(n))
-			zadd(tx, args)
+			zset.Zadd(tx, args)
 		}
 	})
 }
@@ -67,8 +68,8 @@ func BenchmarkZAddPop(b *testing.B) {
 			i++
 			args[2] = strconv.AppendInt(args[2][:0], int64(i), 10)
 			args[3] = fmt.Appendf(args[3][:0], "job:%012d", i)
-			zadd(tx, args)
-			zpopmin(tx, pop)
+			zset.Zadd(tx, args)
+			zset.Zpopmin(tx, pop)
 		}
 	})
 }
@@ -80,7 +81,7 @@ func BenchmarkZRangeByScore(b *testing.B) {
 		for b.Loop() {
 			i += 104729
 			args[2] = strconv.AppendInt(args[2][:0], int64(i%n), 10)
-			if len(zrangebyscore(tx, args).Elems) != 1 {
+			if len(zset.Zrangebyscore(tx, args).Elems) != 1 {
 				b.Fatal("not found")
 			}
 		}
@@ -94,7 +95,7 @@ func BenchmarkZScore(b *testing.B) {
 		for b.Loop() {
 			i += 104729
 			args[2] = fmt.Appendf(args[2][:0], "job:%012d", i%n)
-			zscore(tx, args)
+			zset.Zscore(tx, args)
 		}
 	})
 }
@@ -107,7 +108,7 @@ func BenchmarkZAddAfterFreeze(b *testing.B) {
 			tx.Store().Keys.Share()
 			args[2] = strconv.AppendInt(args[2][:0], int64(chance.Below(n)), 10)
 			args[3] = fmt.Appendf(args[3][:0], "job:%012d", chance.Below(n))
-			zadd(tx, args)
+			zset.Zadd(tx, args)
 		}
 	})
 }

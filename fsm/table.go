@@ -5,12 +5,13 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/list"
 	"github.com/trivetdb/trivet/fsm/internal/commands/set"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
+	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
-	str.Commands, list.Commands, hash.Commands, set.Commands, zsetCommands, streamCommands, geoCommands, keysCommands,
+	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, streamCommands, geoCommands, keysCommands,
 	queueCommands, simpledbCommands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
 )
 

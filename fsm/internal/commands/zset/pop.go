@@ -1,4 +1,4 @@
-package fsm
+package zset
 
 import (
 	"math"
@@ -60,7 +60,7 @@ func listOf(items []value.Item) resp.Value {
 	return resp.List(elems...)
 }
 
-func zpopmin(tx *exec.Tx, args [][]byte) resp.Value { return zpop(tx, args, false) }
+func Zpopmin(tx *exec.Tx, args [][]byte) resp.Value { return zpop(tx, args, false) }
 func zpopmax(tx *exec.Tx, args [][]byte) resp.Value { return zpop(tx, args, true) }
 
 func zpop(tx *exec.Tx, args [][]byte, highest bool) resp.Value {
@@ -74,7 +74,7 @@ func zpop(tx *exec.Tx, args [][]byte, highest bool) resp.Value {
 			return errs.Positive
 		}
 	}
-	z, fail := membersAt(tx, args[1])
+	z, fail := MembersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -103,7 +103,7 @@ func zmpop(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	for _, key := range keys {
-		z, fail := membersAt(tx, key)
+		z, fail := MembersAt(tx, key)
 		if fail.IsError() {
 			return fail
 		}
@@ -127,7 +127,7 @@ func zscan(tx *exec.Tx, args [][]byte) resp.Value {
 	if !ok {
 		return errs.Cursor
 	}
-	z, fail := membersAt(tx, args[1])
+	z, fail := MembersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -162,7 +162,7 @@ func zscan(tx *exec.Tx, args [][]byte) resp.Value {
 
 func zrandmember(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) == 2 {
-		z, fail := membersAt(tx, args[1])
+		z, fail := MembersAt(tx, args[1])
 		if fail.IsError() || z.Size() == 0 {
 			return fail
 		}
@@ -179,7 +179,7 @@ func zrandmember(tx *exec.Tx, args [][]byte) resp.Value {
 	case withScores && (count > math.MaxInt64/2 || count < -math.MaxInt64/2):
 		return errs.OutOfRange
 	}
-	z, fail := membersAt(tx, args[1])
+	z, fail := MembersAt(tx, args[1])
 	if fail.IsError() || z.Size() == 0 {
 		return exec.OrEmpty(fail)
 	}
@@ -205,7 +205,7 @@ func zrandmember(tx *exec.Tx, args [][]byte) resp.Value {
 
 func popMember(highest bool) func(*exec.Tx, [][]byte, []byte) resp.Value {
 	return func(tx *exec.Tx, _ [][]byte, key []byte) resp.Value {
-		z, _ := membersAt(tx, key)
+		z, _ := MembersAt(tx, key)
 		member := couples(takeScored(tx, key, z, 1, highest))
 		return resp.List(append([]resp.Value{resp.Str(string(key))}, member...)...)
 	}

@@ -1,4 +1,4 @@
-package fsm
+package zset
 
 import (
 	"fmt"
@@ -153,7 +153,7 @@ func sourceAt(tx *exec.Tx, key []byte) (scoreSource, resp.Value) {
 	if o := tx.Peek(key); o != nil && o.Kind == keyspace.Set {
 		return scoreSource{set: o.Value().(*value.Set), weight: 1}, resp.Nil
 	}
-	z, fail := membersAt(tx, key)
+	z, fail := MembersAt(tx, key)
 	return scoreSource{zset: z, weight: 1}, fail
 }
 
@@ -165,7 +165,7 @@ func (c *combination) parseOptions(args [][]byte, takes combineOptions) (fail re
 		case takes.weights && len(args) > len(c.sources) && resp.Is(word, "WEIGHTS"):
 			used = 1 + len(c.sources)
 			for i := range c.sources {
-				if c.sources[i].weight, ok = parseScore(args[1+i]); !ok {
+				if c.sources[i].weight, ok = ParseScore(args[1+i]); !ok {
 					return errWeight
 				}
 			}
@@ -290,13 +290,13 @@ func combineScored(tx *exec.Tx, name string, args [][]byte, takes combineOptions
 		return nil, false, fail
 	}
 	items = do(&c)
-	chargeSort(tx, items)
+	ChargeSort(tx, items)
 	slices.SortFunc(items, value.ByOrder)
 	return items, c.scores, resp.Nil
 }
 
-// chargeSort charges for sorting items.
-func chargeSort(tx *exec.Tx, items []value.Item) {
+// ChargeSort charges for sorting items.
+func ChargeSort(tx *exec.Tx, items []value.Item) {
 	tx.Charge(len(items))
 	n := 0
 	for i := range items {
@@ -324,7 +324,7 @@ func storeCombined(tx *exec.Tx, name string, args [][]byte, weights bool, do fun
 	if fail.IsError() {
 		return fail
 	}
-	return storeScored(tx, name, args[1], items)
+	return StoreScored(tx, name, args[1], items)
 }
 
 func zunion(tx *exec.Tx, args [][]byte) resp.Value {
@@ -358,7 +358,7 @@ func zintercard(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	n, bytes := 0, 0
 	c.eachCommon(func(it value.Item) { n, bytes = n+1, bytes+len(it.Member) })
-	tx.Charge(n) // the charges of chargeSort, which earlier levels have fixed
+	tx.Charge(n) // the charges of ChargeSort, which earlier levels have fixed
 	tx.Charge(cost.Sort(n, bytes))
 	return resp.Int(int64(n))
 }

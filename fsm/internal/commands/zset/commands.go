@@ -1,4 +1,4 @@
-package fsm
+package zset
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/blocking"
@@ -6,13 +6,13 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// zsetCommands has the code for the rows of package spec.
-var zsetCommands = exec.Family{
-	"ZADD":             {Run: zadd},
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
+	"ZADD":             {Run: Zadd},
 	"ZINCRBY":          {Run: zincrby},
 	"ZREM":             {Run: zrem},
 	"ZCARD":            {Run: zcard},
-	"ZSCORE":           {Run: zscore},
+	"ZSCORE":           {Run: Zscore},
 	"ZMSCORE":          {Run: zmscore},
 	"ZRANK":            {Run: zrank},
 	"ZREVRANK":         {Run: zrevrank},
@@ -20,13 +20,13 @@ var zsetCommands = exec.Family{
 	"ZLEXCOUNT":        {Run: zlexcount},
 	"ZSCAN":            {Run: zscan},
 	"ZRANDMEMBER":      {Run: zrandmember},
-	"ZPOPMIN":          {Run: zpopmin},
+	"ZPOPMIN":          {Run: Zpopmin},
 	"ZPOPMAX":          {Run: zpopmax},
 	"ZMPOP":            {Run: zmpop},
 	"ZRANGE":           {Run: zrange},
 	"ZRANGESTORE":      {Run: zrangestore, Rewrite: rewrite.ValuesWith("ZRANGESTORE", "BYLEX")}, // its result is not defined if the scores differ
 	"ZREVRANGE":        {Run: zrevrange},
-	"ZRANGEBYSCORE":    {Run: zrangebyscore},
+	"ZRANGEBYSCORE":    {Run: Zrangebyscore},
 	"ZREVRANGEBYSCORE": {Run: zrevrangebyscore},
 	"ZRANGEBYLEX":      {Run: zrangebylex},
 	"ZREVRANGEBYLEX":   {Run: zrevrangebylex},

@@ -1,4 +1,4 @@
-package fsm
+package zset
 
 import (
 	"math"
@@ -23,9 +23,9 @@ var (
 	errScoreNaN = resp.Err("ERR resulting score is not a number (NaN)")
 )
 
-// membersAt returns the sorted set at a key, an empty one if there is none. It must not be
+// MembersAt returns the sorted set at a key, an empty one if there is none. It must not be
 // changed.
-func membersAt(tx *exec.Tx, key []byte) (*value.SortedSet, resp.Value) {
+func MembersAt(tx *exec.Tx, key []byte) (*value.SortedSet, resp.Value) {
 	z, ok, fail := exec.View[*value.SortedSet](tx, key, keyspace.ZSet)
 	if !ok {
 		z = noMembers
@@ -33,22 +33,22 @@ func membersAt(tx *exec.Tx, key []byte) (*value.SortedSet, resp.Value) {
 	return z, fail
 }
 
-// zaddOptions are the options of ZADD.
-type zaddOptions struct{ nx, xx, gt, lt, ch, incr bool }
+// AddOptions are the options of ZADD.
+type AddOptions struct{ NX, XX, gt, lt, CH, incr bool }
 
-// flag returns the field for an option, or nil.
-func (o *zaddOptions) flag(word []byte) *bool {
+// Flag returns the field for an option, or nil.
+func (o *AddOptions) Flag(word []byte) *bool {
 	switch {
 	case resp.Is(word, "NX"):
-		return &o.nx
+		return &o.NX
 	case resp.Is(word, "XX"):
-		return &o.xx
+		return &o.XX
 	case resp.Is(word, "GT"):
 		return &o.gt
 	case resp.Is(word, "LT"):
 		return &o.lt
 	case resp.Is(word, "CH"):
-		return &o.ch
+		return &o.CH
 	case resp.Is(word, "INCR"):
 		return &o.incr
 	}
@@ -56,9 +56,9 @@ func (o *zaddOptions) flag(word []byte) *bool {
 }
 
 // parseZaddOptions returns the options and the scores and members after them.
-func parseZaddOptions(args [][]byte) (opt zaddOptions, pairs [][]byte, fail resp.Value) {
+func parseZaddOptions(args [][]byte) (opt AddOptions, pairs [][]byte, fail resp.Value) {
 	for len(args) > 0 {
-		flag := opt.flag(args[0])
+		flag := opt.Flag(args[0])
 		if flag == nil {
 			break
 		}
@@ -68,9 +68,9 @@ func parseZaddOptions(args [][]byte) (opt zaddOptions, pairs [][]byte, fail resp
 	switch {
 	case len(args) == 0 || len(args)%2 == 1:
 		return opt, nil, errs.Syntax
-	case opt.nx && opt.xx:
+	case opt.NX && opt.XX:
 		return opt, nil, errZaddNXXX
-	case opt.gt && opt.nx, opt.lt && opt.nx, opt.gt && opt.lt:
+	case opt.gt && opt.NX, opt.lt && opt.NX, opt.gt && opt.lt:
 		return opt, nil, errZaddGTLT
 	case opt.incr && len(args) > 2:
 		return opt, nil, errZaddIncr
@@ -79,42 +79,42 @@ func parseZaddOptions(args [][]byte) (opt zaddOptions, pairs [][]byte, fail resp
 }
 
 // allow reports whether a member may get a score. Old is its present score, if it exists.
-func (o *zaddOptions) allow(old float64, exists bool, score float64) bool {
+func (o *AddOptions) allow(old float64, exists bool, score float64) bool {
 	if !exists {
-		return !o.xx
+		return !o.XX
 	}
-	return !(o.nx || o.gt && score <= old || o.lt && score >= old)
+	return !(o.NX || o.gt && score <= old || o.lt && score >= old)
 }
 
-func zadd(tx *exec.Tx, args [][]byte) resp.Value {
+func Zadd(tx *exec.Tx, args [][]byte) resp.Value {
 	opt, pairs, fail := parseZaddOptions(args[2:])
 	if fail.IsError() {
 		return fail
 	}
-	return addScored(tx, args[1], opt, pairs)
+	return AddScored(tx, args[1], opt, pairs)
 }
 
 func zincrby(tx *exec.Tx, args [][]byte) resp.Value {
-	opt := zaddOptions{incr: true}
-	if opt.flag(args[2]) != nil && tx.Has(level.Redis8Arguments) { // Redis takes it for an option of ZADD
+	opt := AddOptions{incr: true}
+	if opt.Flag(args[2]) != nil && tx.Has(level.Redis8Arguments) { // Redis takes it for an option of ZADD
 		return errs.Syntax
 	}
-	return addScored(tx, args[1], opt, args[2:])
+	return AddScored(tx, args[1], opt, args[2:])
 }
 
-// addScored runs ZADD with pairs of score and member. A score that stays the same is no
+// AddScored runs ZADD with pairs of score and member. A score that stays the same is no
 // change, and is not counted by CH.
-func addScored(tx *exec.Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Value {
+func AddScored(tx *exec.Tx, key []byte, opt AddOptions, pairs [][]byte) resp.Value {
 	tx.ChargeEach(pairs, cost.Rank/2)
 	scores := make([]float64, 0, 8)
 	for i := 0; i < len(pairs); i += 2 {
-		score, ok := parseScore(pairs[i])
+		score, ok := ParseScore(pairs[i])
 		if !ok {
 			return errs.NotFloat
 		}
 		scores = append(scores, score)
 	}
-	z, fail := membersAt(tx, key)
+	z, fail := MembersAt(tx, key)
 	if fail.IsError() {
 		return fail
 	}
@@ -126,7 +126,7 @@ func addScored(tx *exec.Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Va
 	for i, score := range scores {
 		member := string(pairs[2*i+1])
 		old, exists := z.Score(member)
-		if opt.incr && exists && !opt.nx {
+		if opt.incr && exists && !opt.NX {
 			if score += old; math.IsNaN(score) {
 				return errScoreNaN
 			}
@@ -153,14 +153,14 @@ func addScored(tx *exec.Tx, key []byte, opt zaddOptions, pairs [][]byte) resp.Va
 	switch {
 	case opt.incr:
 		return sum
-	case opt.ch:
+	case opt.CH:
 		return resp.Int(added + updated)
 	}
 	return resp.Int(added)
 }
 
 func zrem(tx *exec.Tx, args [][]byte) resp.Value {
-	z, fail := membersAt(tx, args[1])
+	z, fail := MembersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -202,8 +202,8 @@ func scoreAt(z *value.SortedSet, member []byte) resp.Value {
 	return resp.Nil
 }
 
-func zscore(tx *exec.Tx, args [][]byte) resp.Value {
-	z, fail := membersAt(tx, args[1])
+func Zscore(tx *exec.Tx, args [][]byte) resp.Value {
+	z, fail := MembersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -212,7 +212,7 @@ func zscore(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func zmscore(tx *exec.Tx, args [][]byte) resp.Value {
-	z, fail := membersAt(tx, args[1])
+	z, fail := MembersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -240,7 +240,7 @@ func rankOf(tx *exec.Tx, args [][]byte, back bool) resp.Value {
 	case len(args) == 4:
 		none = resp.Value{Kind: resp.NullArray}
 	}
-	z, fail := membersAt(tx, args[1])
+	z, fail := MembersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -264,7 +264,7 @@ func zcount(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	z, fail := membersAt(tx, args[1])
+	z, fail := MembersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
@@ -278,7 +278,7 @@ func zlexcount(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	z, fail := membersAt(tx, args[1])
+	z, fail := MembersAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}

@@ -1,4 +1,4 @@
-package fsm
+package zset
 
 import (
 	"strings"
@@ -107,7 +107,7 @@ func (q *rangeQuery) find(tx *exec.Tx, key, start, stop []byte) (z *value.Sorted
 	if fail.IsError() {
 		return nil, 0, 0, fail
 	}
-	if z, fail = membersAt(tx, key); fail.IsError() {
+	if z, fail = MembersAt(tx, key); fail.IsError() {
 		return nil, 0, 0, fail
 	}
 	tx.Charge(2*cost.Lookup + cost.Read(len(start)+len(stop)))
@@ -175,7 +175,7 @@ func zrevrange(tx *exec.Tx, args [][]byte) resp.Value {
 	return listRange(tx, args, rangeQuery{back: true}, false)
 }
 
-func zrangebyscore(tx *exec.Tx, args [][]byte) resp.Value {
+func Zrangebyscore(tx *exec.Tx, args [][]byte) resp.Value {
 	return listRange(tx, args, rangeQuery{kind: byScore}, false)
 }
 
@@ -201,7 +201,7 @@ func zrangestore(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	tx.Missing(args[2])
-	return storeScored(tx, "zrangestore", args[1], itemsReply(tx, z, from, to))
+	return StoreScored(tx, "zrangestore", args[1], itemsReply(tx, z, from, to))
 }
 
 // itemsReply returns the items in a range of ranks.
@@ -215,9 +215,9 @@ func itemsReply(tx *exec.Tx, z *value.SortedSet, from, to int) []value.Item {
 	return items
 }
 
-// storeScored stores a sorted set of items, which must be sorted, and replies with their
+// StoreScored stores a sorted set of items, which must be sorted, and replies with their
 // number. Event is the notification to send.
-func storeScored(tx *exec.Tx, event string, key []byte, items []value.Item) resp.Value {
+func StoreScored(tx *exec.Tx, event string, key []byte, items []value.Item) resp.Value {
 	if len(items) == 0 {
 		if tx.Remove(key) {
 			tx.NotifyDeleted(key)
@@ -277,14 +277,14 @@ func removeRanks(tx *exec.Tx, event string, key []byte, from, to int, items []va
 	tx.DropEmpty(key)
 }
 
-// parseScore reads a score or weight as Redis does: like strtod, but without blanks, NaN
+// ParseScore reads a score or weight as Redis does: like strtod, but without blanks, NaN
 // or numbers out of range.
-func parseScore(arg []byte) (float64, bool) {
+func ParseScore(arg []byte) (float64, bool) {
 	f, fits, ok := syntax.Strtod(string(arg))
 	return f, ok && fits && len(arg) > 0
 }
 
-// parseScoreBound is less strict than parseScore, as in Redis: leading blanks are skipped,
+// parseScoreBound is less strict than ParseScore, as in Redis: leading blanks are skipped,
 // an empty string is 0, a number out of range becomes an infinity or zero, and a zero byte
 // ends the number.
 func parseScoreBound(arg []byte) (b value.ScoreBound, ok bool) {

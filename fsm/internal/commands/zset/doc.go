@@ -1,0 +1,2 @@
+// Package zset has the commands on sorted sets.
+package zset
