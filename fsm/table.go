@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/geo"
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/list"
 	"github.com/trivetdb/trivet/fsm/internal/commands/set"
@@ -11,7 +12,7 @@ import (
 
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
-	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, streamCommands, geoCommands, keysCommands,
+	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, streamCommands, geo.Commands, keysCommands,
 	queueCommands, simpledbCommands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
 )
 

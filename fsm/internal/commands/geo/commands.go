@@ -1,12 +1,12 @@
-package fsm
+package geo
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// geoCommands has the code for the rows of package spec.
-var geoCommands = exec.Family{
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
 	"GEOADD":               {Run: geoAdd},
 	"GEODIST":              {Run: geoDist},
 	"GEOHASH":              {Run: geoHash},

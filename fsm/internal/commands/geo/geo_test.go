@@ -1,13 +1,14 @@
-package fsm
+package geo
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"slices"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/geo"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -110,10 +111,16 @@ func BenchmarkGeoSearch(b *testing.B) {
 }
 
 func BenchmarkGeoAdd(b *testing.B) {
-	tx := txOn(NewState(), cost.Unlimited())
-	args := bulks("GEOADD", "g", "13.361389", "38.115556", "Palermo")
+	tx := freeTx()
+	args := bytes.Fields([]byte("GEOADD g 13.361389 38.115556 Palermo"))
 	b.ReportAllocs()
 	for b.Loop() {
 		geoAdd(tx, args)
 	}
+}
+
+// freeTx returns a context without limits, on an empty store.
+func freeTx() *exec.Tx {
+	s := exec.NewStore(0)
+	return s.NewTx(true)
 }

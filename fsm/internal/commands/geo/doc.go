@@ -1,0 +1,2 @@
+// Package geo has the commands on positions.
+package geo
