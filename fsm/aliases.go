@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -148,3 +149,6 @@ const (
 	WaitStream = exec.WaitStream
 	WaitGroup  = exec.WaitGroup
 )
+
+// LastIDs returns the argument positions of each $ in an XREAD and of the keys they belong to.
+func LastIDs(args [][]byte) (keys, ids []int) { return stream.LastIDs(args) }

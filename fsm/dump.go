@@ -4,6 +4,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
+	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -119,7 +120,7 @@ func restore(tx *exec.Tx, args [][]byte) resp.Value {
 	case opt.merge && at != 0:
 		return errMergeTTL
 	case opt.merge:
-		return mergeStream(tx, args[1], args[3])
+		return stream.Merge(tx, args[1], args[3])
 	}
 	v, fail := payload.Parse(tx, args[3])
 	if fail.IsError() {

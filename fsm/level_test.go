@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
+	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/resp"
@@ -50,7 +51,7 @@ func TestAnswersBelowTheirLevel(t *testing.T) {
 		{"BITOP ONE to k k", errs.Syntax.Str, "(integer) 1"},
 		{"XTRIM s MAXLEN ~ 0 LIMIT 1", "(integer) 1", "(integer) 0"},
 		{"XTRIM s MAXLEN 0 ACKED", errs.Syntax.Str, "(integer) 2"},
-		{"XADD s ACKED 3 f v", errStreamID.Str, "3-0"},
+		{"XADD s ACKED 3 f v", stream.ErrStreamID.Str, "3-0"},
 		{"HSCAN h 0 COUNT 1", `1) "0"`, `1) "231235753453964"`},
 		{"HSCAN h 0 NOVALUES", errs.Syntax.Str, long},
 		{"SSCAN set 0 COUNT 1", `1) "0"`, `1) "231235753453964"`},

@@ -52,21 +52,21 @@ func queueAdd(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	elems := args[2]
-	if _, _, fail := list.At(tx, elems); fail.IsError() {
+	key := args[2]
+	if _, _, fail := list.At(tx, key); fail.IsError() {
 		return fail
 	}
-	if a.id != nil && jobs.SeenID(tx, elems, string(a.id)) {
+	if a.id != nil && jobs.SeenID(tx, key, string(a.id)) {
 		return resp.Int(0)
 	}
 	tx.Charge(cost.Push + 2*jobs.Work + cost.Made(len(args[3])+len(a.id)))
 	if a.at > tx.Now {
-		jobs.Delay(tx, elems, jobs.Job{}, tx.Keep(args[3]), a.at)
+		jobs.Delay(tx, key, jobs.Job{}, tx.Keep(args[3]), a.at)
 	} else {
-		jobs.Requeue(tx, elems, jobs.Job{}, tx.Keep(args[3]), true)
+		jobs.Requeue(tx, key, jobs.Job{}, tx.Keep(args[3]), true)
 	}
 	if a.id != nil {
-		jobs.Put(tx, jobs.Seen, elems, string(a.id), "", a.window)
+		jobs.Put(tx, jobs.Seen, key, string(a.id), "", a.window)
 	}
 	return resp.Int(1)
 }
@@ -124,13 +124,13 @@ func waitForJobs(args [][]byte) (exec.Wait, resp.Value) {
 
 // takeJobs takes jobs of a list that has some. It does not use popList, whose elements return
 // if the reply is not delivered: these return when their leases end.
-func takeJobs(tx *exec.Tx, args [][]byte, elems []byte) resp.Value {
+func takeJobs(tx *exec.Tx, args [][]byte, key []byte) resp.Value {
 	t, _ := parseTaking(args)
-	d, _, _ := list.At(tx, elems)
+	d, _, _ := list.At(tx, key)
 	n := int(min(t.count, int64(d.Size())))
 	room := tx.NewReply(2 + 4*n)
-	room.Take(0, len(elems))
-	tx.Charge(cost.Times(n, cost.Push+2*jobs.Work+cost.Made(len(elems))))
+	room.Take(0, len(key))
+	tx.Charge(cost.Times(n, cost.Push+2*jobs.Work+cost.Made(len(key))))
 	elements := make([]string, 0, n)
 	d.EachBack(d.Size()-1, func(_ int, s string) bool {
 		room.Take(0, len(s))
@@ -138,20 +138,20 @@ func takeJobs(tx *exec.Tx, args [][]byte, elems []byte) resp.Value {
 		elements = append(elements, s)
 		return len(elements) < n
 	})
-	jobs.MarkUsed(tx, elems)
-	d, _ = exec.Change[*value.List](tx, elems, keyspace.List)
+	jobs.MarkUsed(tx, key)
+	d, _ = exec.Change[*value.List](tx, key, keyspace.List)
 	found := make([]resp.Value, 0, n)
 	for i, s := range elements {
 		d.Pop(false)
-		j := jobs.Job{Tries: jobs.RecallTries(tx, elems, s) + 1, Most: t.most}
+		j := jobs.Job{Tries: jobs.RecallTries(tx, key, s) + 1, Most: t.most}
 		lease := jobs.LeaseName(tx, j, n-i)
-		jobs.Put(tx, jobs.Taken, elems, lease, s, tx.Now+t.lease)
+		jobs.Put(tx, jobs.Taken, key, lease, s, tx.Now+t.lease)
 		found = append(found, resp.List(resp.Str(lease), resp.Str(s), resp.Int(j.Tries)))
 	}
-	tx.Propagate("RPOP", elems, int64(n))
-	tx.Notify(notify.List, notify.Popped(false), elems)
-	tx.DropEmpty(elems)
-	return resp.List(resp.Str(string(elems)), resp.List(found...))
+	tx.Propagate("RPOP", key, int64(n))
+	tx.Notify(notify.List, notify.Popped(false), key)
+	tx.DropEmpty(key)
+	return resp.List(resp.Str(string(key)), resp.List(found...))
 }
 
 // queueDone also removes delayed jobs, by the names that QUEUE PEEK shows.

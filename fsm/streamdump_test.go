@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
+	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/rdb"
@@ -187,8 +188,8 @@ func TestRestoreMerge(t *testing.T) {
 		{old, []string{"s", "0", state, "MERGE"}, errs.Syntax},
 		{m, []string{"s", "0", state, "MERGE", "REPLACE"}, errs.Syntax},
 		{m, []string{"s", "5", state, "MERGE"}, errMergeTTL},
-		{m, []string{"s", "0", m.do(10, "DUMP", "s").Str, "MERGE"}, errMergePayload},
-		{m, []string{"s", "0", m.do(10, "DUMP", "text").Str, "MERGE"}, errMergePayload},
+		{m, []string{"s", "0", m.do(10, "DUMP", "s").Str, "MERGE"}, stream.ErrMergePayload},
+		{m, []string{"s", "0", m.do(10, "DUMP", "text").Str, "MERGE"}, stream.ErrMergePayload},
 		{m, []string{"none", "0", state, "MERGE"}, errs.NoSuchKey},
 		{m, []string{"text", "0", state, "MERGE"}, errs.WrongType},
 		{m, []string{"s", "0", state, "MERGE"}, resp.OK},

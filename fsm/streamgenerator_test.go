@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -96,7 +97,7 @@ func TestRandomGroups(t *testing.T) {
 			}
 		}
 		for key := range 4 {
-			s, ok, _ := streamAt(a.st.store.NewTx(false), []byte("stream:"+num.Format(int64(key))))
+			s, ok, _ := stream.At(a.st.store.NewTx(false), []byte("stream:"+num.Format(int64(key))))
 			if ok && s.Group([]byte("g")) != nil {
 				most = max(most, s.Group([]byte("g")).Pending.Len())
 			}

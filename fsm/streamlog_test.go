@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -51,18 +52,18 @@ func (g *generator) idNear(s *value.Stream) value.StreamID {
 }
 
 // trimming draws one, and returns how many entries of p go by it.
-func (g *generator) trimming(s *value.Stream, p plainStream) (t trimming, n int) {
-	t.limit = -1
+func (g *generator) trimming(s *value.Stream, p plainStream) (t stream.Trimming, n int) {
+	t.Limit = -1
 	if g.IntN(2) == 0 {
-		t.by, t.maxLen = trimMaxLen, int64(max(len(p)-g.IntN(len(p)/4+2), 0))
-		n = len(p) - int(t.maxLen)
+		t.By, t.MaxLen = stream.TrimMaxLen, int64(max(len(p)-g.IntN(len(p)/4+2), 0))
+		n = len(p) - int(t.MaxLen)
 	} else {
-		t.by, t.minID = trimMinID, value.StreamID{Ms: g.Uint64N(s.Last.Ms/3 + 1), Seq: 2}
-		n = len(p.within(value.StreamID{}, value.StreamID{Ms: t.minID.Ms, Seq: 1}))
+		t.By, t.MinID = stream.TrimMinID, value.StreamID{Ms: g.Uint64N(s.Last.Ms/3 + 1), Seq: 2}
+		n = len(p.within(value.StreamID{}, value.StreamID{Ms: t.MinID.Ms, Seq: 1}))
 	}
 	if g.IntN(3) == 0 {
-		t.limit = 1 + int64(g.IntN(300))
-		n = min(n, int(t.limit))
+		t.Limit = 1 + int64(g.IntN(300))
+		n = min(n, int(t.Limit))
 	}
 	return t, n
 }
@@ -97,7 +98,7 @@ func (g *generator) changeStream(t *testing.T, s *value.Stream, p plainStream, g
 		}
 	default:
 		trim, n := g.trimming(s, p)
-		if got := trim.run(freeTx(), s); got != int64(n) {
+		if got := trim.Run(freeTx(), s); got != int64(n) {
 			t.Fatalf("%+v removed %d entries, want %d", trim, got, n)
 		}
 		p = p[n:]

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 )
 
 func lineArgs(line string) [][]byte { return bulks(strings.Fields(line)...) }
@@ -46,7 +48,7 @@ func TestLastIDs(t *testing.T) {
 		"XREADGROUP GROUP g c BLOCK 0 STREAMS s $":            "[] []",
 		"XREAD BLOCK 0 COUNT 1 STREAMS streams $ $ streams $": "[] []",
 	} {
-		keys, ids := LastIDs(lineArgs(line))
+		keys, ids := stream.LastIDs(lineArgs(line))
 		if got := fmt.Sprint(keys, ids); got != want {
 			t.Errorf("%s: %s, want %s", line, got, want)
 		}

@@ -6,13 +6,14 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/list"
 	"github.com/trivetdb/trivet/fsm/internal/commands/set"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
+	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
-	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, streamCommands, geo.Commands, keysCommands,
+	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, stream.Commands, geo.Commands, keysCommands,
 	queueCommands, simpledbCommands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
 )
 

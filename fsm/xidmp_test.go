@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 )
 
 // Below the level that brings it there is no IDMP, neither as an option nor in a backup.
@@ -13,7 +15,7 @@ func TestProducersHaveALevel(t *testing.T) {
 	backup := string(encoded(t, m.st))
 	lower := &machine{t: t, st: NewStateAt(LevelAnswers - 1), check: true}
 	for _, line := range []string{"XADD s IDMP p 1 * f v", "XADD s IDMP  1 * f v", "XADD s IDMP p 1 IDMPAUTO p * f v"} {
-		if v := lower.do(0, strings.Split(line, " ")...); v.Str != errStreamID.Str {
+		if v := lower.do(0, strings.Split(line, " ")...); v.Str != stream.ErrStreamID.Str {
 			t.Errorf("%s answers %v", line, v)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
@@ -46,10 +47,10 @@ const claimOne = "XREADGROUP GROUP g c COUNT 1 CLAIM 0 STREAMS s >"
 // Deleted entries stay pending, but CLAIM looks at each only once, also across a restart. They do not
 // keep waking a blocked client either.
 func TestClaimSkipsDeletedEntriesOnce(t *testing.T) {
-	const n = maxSkipped + 2000
+	const n = stream.MaxSkipped + 2000
 	m := trimmedPending(t, n)
 	if v := m.lines(claimOne); len(v.Elems) > 0 {
-		t.Errorf("the first CLAIM has looked at more than %d entries", maxSkipped)
+		t.Errorf("the first CLAIM has looked at more than %d entries", stream.MaxSkipped)
 	}
 	m.st = restored(t, m.st)
 	if v := m.lines(claimOne); len(v.Elems) == 0 {

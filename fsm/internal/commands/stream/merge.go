@@ -1,4 +1,4 @@
-package fsm
+package stream
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
@@ -12,21 +12,21 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-var errMergePayload = spec.ErrorID("merge-payload").Reply()
+var ErrMergePayload = spec.ErrorID("merge-payload").Reply()
 
-// mergeStream is RESTORE with MERGE, which lets an import complete a stream that is too large for
+// Merge is RESTORE with MERGE, which lets an import complete a stream that is too large for
 // one payload. No Redis command sets a consumer's times or makes a deleted entry pending.
-func mergeStream(tx *exec.Tx, key, dumped []byte) resp.Value {
+func Merge(tx *exec.Tx, key, dumped []byte) resp.Value {
 	v, fail := payload.Parse(tx, dumped)
 	switch {
 	case fail.IsError():
 		return fail
 	case v.Kind != rdb.Streams || len(v.Stream.Entries) > 0:
-		return errMergePayload
+		return ErrMergePayload
 	case !payload.ValidStream(v.Stream):
 		return payload.ErrFormat
 	}
-	switch _, ok, fail := streamAt(tx, key); {
+	switch _, ok, fail := At(tx, key); {
 	case fail.IsError():
 		return fail
 	case !ok:

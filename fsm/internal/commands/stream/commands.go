@@ -1,12 +1,12 @@
-package fsm
+package stream
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// streamCommands has the code for the rows of package spec.
-var streamCommands = exec.Family{
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
 	"XADD":                  {Run: xadd, Rewrite: rewrite.Nothing},
 	"XLEN":                  {Run: xlen},
 	"XRANGE":                {Run: xrange},

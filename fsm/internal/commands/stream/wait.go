@@ -1,4 +1,4 @@
-package fsm
+package stream
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -61,4 +61,69 @@ func liveStream(db *keyspace.DB, key []byte, now int64) (*value.Stream, bool) {
 func readBlocks(args [][]byte) bool {
 	opt, fail := parseXRead(args, true, 0)
 	return !fail.IsError() && opt.block >= 0
+}
+
+// Arrived is fsm.State.Arrived for one database.
+func Arrived(db *keyspace.DB, w *exec.Wait, i int, now int64) bool {
+	st, ok := liveStream(db, w.Keys[i], now)
+	return ok && st.Size() > 0 && w.After[i].Less(st.Edge(true).ID)
+}
+
+// Unread is fsm.State.Unread for one database.
+func Unread(db *keyspace.DB, key, group string, now int64, limit int) (n int, ok bool) {
+	st, ok := liveStream(db, []byte(key), now)
+	if !ok {
+		return 0, false
+	}
+	g := st.Groups.Get(value.Name(group))
+	if g == nil {
+		return 0, false
+	}
+	if from, more := g.Last.Next(); more {
+		st.Each(from, value.MaxStreamID, false, func(*value.StreamEntry) bool {
+			n++
+			return n < limit
+		})
+	}
+	return n, true
+}
+
+// Claimable is fsm.State.Claimable for one database.
+func Claimable(db *keyspace.DB, w *exec.Wait, now int64) int64 {
+	least := max(1, w.MinIdle)
+	for _, key := range w.Keys {
+		eachClaimable(db, key, w, now, func(in int64) bool {
+			least = min(least, in)
+			return false
+		})
+	}
+	return least
+}
+
+// ClaimableNow is fsm.State.ClaimableNow for one database.
+func ClaimableNow(db *keyspace.DB, key string, w *exec.Wait, now int64, limit int) (n int) {
+	eachClaimable(db, []byte(key), w, now, func(in int64) bool {
+		if in == 0 {
+			n++
+		}
+		return in == 0 && n < limit
+	})
+	return n
+}
+
+// eachClaimable calls f with the milliseconds until each pending entry can be claimed, the least
+// first. A deleted entry counts until a CLAIM has found it.
+func eachClaimable(db *keyspace.DB, key []byte, w *exec.Wait, now int64, f func(in int64) bool) {
+	st, ok := liveStream(db, key, now)
+	if !ok || st.Group([]byte(w.Group)) == nil {
+		return
+	}
+	g, beyond := st.Group([]byte(w.Group)), 0
+	g.Pending.Oldest(now, func(id value.StreamID) bool {
+		if st.Last.Less(id) { // it has no entry, and CLAIM cannot skip it
+			beyond++
+			return beyond < MaxSkipped
+		}
+		return f(max(0, g.Pending.Get(id).At-(now-w.MinIdle)))
+	})
 }

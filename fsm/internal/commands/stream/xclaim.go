@@ -1,4 +1,4 @@
-package fsm
+package stream
 
 import (
 	"math"
@@ -137,7 +137,7 @@ func (c *claiming) option(tx *exec.Tx, args [][]byte, last *value.StreamID) (n i
 		}
 	case more && resp.Is(args[0], "LASTID"):
 		if *last, ok = parseID(tx, args[1], 0); !ok {
-			return 0, errStreamID
+			return 0, ErrStreamID
 		}
 	default:
 		return 0, resp.Err("ERR Unrecognized XCLAIM option '" + string(args[0]) + "'")

@@ -1,0 +1,2 @@
+// Package stream has the commands on streams.
+package stream
