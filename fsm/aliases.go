@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -8,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // A Message was published by an entry. Each node delivers it to its own subscribers, in the order of the log.
@@ -152,3 +154,12 @@ const (
 
 // LastIDs returns the argument positions of each $ in an XREAD and of the keys they belong to.
 func LastIDs(args [][]byte) (keys, ids []int) { return stream.LastIDs(args) }
+
+// Slots is the number of hash slots in Redis Cluster.
+const Slots = keys.Slots
+
+// SlotOf returns a key's hash slot.
+func SlotOf(key string) int { return keys.SlotOf(key) }
+
+// SortDenied returns the error of a SORT with patterns for a user who may not read all keys.
+func SortDenied(args [][]byte) resp.Value { return keys.SortDenied(args) }

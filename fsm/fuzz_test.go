@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
+	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
@@ -138,7 +139,7 @@ func FuzzRestore(f *testing.F) {
 		if v := m.do(1, "RESTORE", "again", "0", first.Str); v.IsError() || m.do(1, "DUMP", "again").Str != first.Str {
 			t.Fatalf("what DUMP answers is not what it was: %v", v)
 		}
-		if elems, bytes := dumpSize(m.st.store.Keys.DBs[0].Get([]byte("k"))); len(first.Str) > bytes+elems*elements.MaxPacked {
+		if elems, bytes := keys.DumpSize(m.st.store.Keys.DBs[0].Get([]byte("k"))); len(first.Str) > bytes+elems*elements.MaxPacked {
 			t.Fatalf("a dump of %d bytes where %d were charged for", len(first.Str), bytes)
 		}
 	})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
+	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
@@ -94,7 +95,7 @@ func TestAnswersOfRedis88(t *testing.T) {
 		{"LMPOP 1 l LEFT COUNT 0 more", errs.Syntax.Str, errs.Count.Str},
 		{"BZMPOP 0 1 z MIN COUNT 0 more", errs.Syntax.Str, errs.Count.Str},
 		{"ZINCRBY z NX p", errs.NotFloat.Str, errs.Syntax.Str},
-		{"SORT l BY nosort BY k*", errSortScore.Str, `1) ""`},
+		{"SORT l BY nosort BY k*", keys.ErrSortScore.Str, `1) ""`},
 		{"EVAL return(redis.call('SELECT','2147483648')) 0", errs.DBIndex.Str, errs.Int32.Str},
 		{"BITCOUNT none 0", "(integer) 0", errs.Syntax.Str},
 		{"BITPOS none 1 x", "(integer) -1", errs.NotInteger.Str},
@@ -102,7 +103,7 @@ func TestAnswersOfRedis88(t *testing.T) {
 		{"GEOPOS z p", "13.36138933897018433", `"13.361389338970184"`},
 		{"ZSCAN z 0 NOVALUES", errs.Syntax.Str, syntax.ErrNoValues.Str},
 		{"ZSCAN z +0", errs.Cursor.Str, `"p"`},
-		{"SORT l", `1) ""`, errSortScore.Str},
+		{"SORT l", `1) ""`, keys.ErrSortScore.Str},
 	} {
 		for level, want := range map[uint64]string{LevelAnswers: tt.old, LevelBacklog: tt.is} {
 			m := newMachine(t)

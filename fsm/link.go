@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -137,7 +138,7 @@ func linkStatus(tx *exec.Tx, args [][]byte) resp.Value {
 
 func linkClear(tx *exec.Tx, _ [][]byte) resp.Value {
 	s := tx.Store()
-	flushAll(tx, [][]byte{nil})
+	keys.FlushAll(tx, [][]byte{nil})
 	s.Functions = cache.Libraries{}
 	s.Recorder.CutOff()
 	s.Link.Position, s.Link.AsOf, s.Link.Loading = replication.Position{}, 0, true

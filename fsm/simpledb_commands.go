@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
+	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
 	"github.com/trivetdb/trivet/fsm/internal/commands/set"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -11,7 +12,7 @@ import (
 var simpledbCommands = exec.Family{
 	"CLASSIC|GET":              {Run: classicGet},
 	"CLASSIC|SET":              {Run: classicSet, Rewrite: rewrite.Lossy(rewrite.Values)},
-	"CLASSIC|DELETE":           {Run: del, Rewrite: rewrite.Lossy(rewrite.Values)},
+	"CLASSIC|DELETE":           {Run: keys.Del, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"CLASSIC|FLUSH":            {Run: classicFlush, Describe: exec.DescribeFlushDB, Rewrite: rewrite.Lossy(rewrite.As("FLUSHDB"))},
 	"CLASSIC|MGET":             {Run: classicMGet},
 	"CLASSIC|MSET":             {Run: classicMSet, Rewrite: rewrite.Lossy(rewrite.Values)},
@@ -25,16 +26,16 @@ var simpledbCommands = exec.Family{
 	"SIMPLEDB|MPOP":            {Run: simpleMPop, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|MSET":            {Run: simpleMSet, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|MSETEX":          {Run: simpleMSetEx, Rewrite: rewrite.Lossy(rewrite.Values)},
-	"SIMPLEDB|MDELETE":         {Run: del, Rewrite: rewrite.Lossy(rewrite.Values)},
+	"SIMPLEDB|MDELETE":         {Run: keys.Del, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|APPEND":          {Run: simpleAppend, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|INCR":            {Run: simpleIncr, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|DECR":            {Run: simpleDecr, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|INCRBY":          {Run: simpleIncr, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|DECRBY":          {Run: simpleDecr, Rewrite: rewrite.Lossy(rewrite.Values)},
-	"SIMPLEDB|EXISTS":          {Run: exists},
-	"SIMPLEDB|DELETE":          {Run: del, Rewrite: rewrite.Lossy(rewrite.Values)},
+	"SIMPLEDB|EXISTS":          {Run: keys.Exists},
+	"SIMPLEDB|DELETE":          {Run: keys.Del, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"SIMPLEDB|EXPIRE":          {Run: simpleExpire, Rewrite: rewrite.Lossy(rewrite.Values)},
-	"SIMPLEDB|LEN":             {Run: dbSize},
+	"SIMPLEDB|LEN":             {Run: keys.DBSize},
 	"SIMPLEDB|FLUSH":           {Run: classicFlush, Describe: exec.DescribeFlushDB, Rewrite: rewrite.Lossy(rewrite.As("FLUSHDB"))},
 	"SIMPLEDB|FLUSHALL":        {Run: simpleFlushAll, Describe: exec.DescribeFlushDB, Rewrite: rewrite.Lossy(rewrite.As("FLUSHDB"))},
 	"SIMPLEDB|MAKE":            {Run: simpleMake, Rewrite: rewrite.Lossy(rewrite.Values)},

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
@@ -187,7 +188,7 @@ func TestRestoreMerge(t *testing.T) {
 	}{
 		{old, []string{"s", "0", state, "MERGE"}, errs.Syntax},
 		{m, []string{"s", "0", state, "MERGE", "REPLACE"}, errs.Syntax},
-		{m, []string{"s", "5", state, "MERGE"}, errMergeTTL},
+		{m, []string{"s", "5", state, "MERGE"}, keys.ErrMergeTTL},
 		{m, []string{"s", "0", m.do(10, "DUMP", "s").Str, "MERGE"}, stream.ErrMergePayload},
 		{m, []string{"s", "0", m.do(10, "DUMP", "text").Str, "MERGE"}, stream.ErrMergePayload},
 		{m, []string{"none", "0", state, "MERGE"}, errs.NoSuchKey},

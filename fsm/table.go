@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/geo"
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
+	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/list"
 	"github.com/trivetdb/trivet/fsm/internal/commands/set"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
@@ -13,7 +14,7 @@ import (
 
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
-	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, stream.Commands, geo.Commands, keysCommands,
+	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, stream.Commands, geo.Commands, keys.Commands,
 	queueCommands, simpledbCommands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
 )
 

@@ -1,4 +1,4 @@
-package fsm
+package keys
 
 import (
 	"bytes"
@@ -20,7 +20,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-var errSortScore = resp.Err("ERR One or more scores can't be converted into double")
+var ErrSortScore = resp.Err("ERR One or more scores can't be converted into double")
 
 // SortDenied returns the error of a SORT with patterns for a user who may not read all keys.
 func SortDenied(args [][]byte) resp.Value {
@@ -207,7 +207,7 @@ func sortElements(tx *exec.Tx, elems []string, opt *sortOptions) ([]string, resp
 		items[i] = it
 	}
 	if !numbers { // after reading all weights, as in Redis, so that each missing key is notified
-		return nil, errSortScore
+		return nil, ErrSortScore
 	}
 	tx.Charge(cost.Times(sortMoves, cost.Sort(len(items), compared)))
 	order := numerically

@@ -1,4 +1,4 @@
-package fsm
+package keys
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ var (
 	errSecondDB   = resp.Err("ERR invalid second DB index")
 )
 
-func dbSize(tx *exec.Tx, _ [][]byte) resp.Value { return resp.Int(int64(tx.Keys().Len())) }
+func DBSize(tx *exec.Tx, _ [][]byte) resp.Value { return resp.Int(int64(tx.Keys().Len())) }
 
 // flushMode checks the option of the FLUSH commands. ASYNC and SYNC do the same here: a
 // flush drops the whole keyspace at once.
@@ -37,7 +37,7 @@ func flushDB(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.OK
 }
 
-func flushAll(tx *exec.Tx, args [][]byte) resp.Value {
+func FlushAll(tx *exec.Tx, args [][]byte) resp.Value {
 	if !flushMode(args) {
 		return errs.Syntax
 	}

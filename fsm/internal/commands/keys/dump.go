@@ -1,4 +1,4 @@
-package fsm
+package keys
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -23,7 +23,7 @@ var (
 	errRestoreTTL  = resp.Err("ERR Invalid TTL value, must be >= 0")
 	errRestoreIdle = resp.Err("ERR Invalid IDLETIME value, must be >= 0")
 	errRestoreFreq = resp.Err("ERR Invalid FREQ value, must be >= 0 and <= 255")
-	errMergeTTL    = spec.ErrorID("merge-ttl").Reply()
+	ErrMergeTTL    = spec.ErrorID("merge-ttl").Reply()
 )
 
 // dump leaves out fields that have expired and are not removed yet.
@@ -36,7 +36,7 @@ func dump(tx *exec.Tx, args [][]byte) resp.Value {
 		tx.Charge(cost.Times(h.Size(), cost.Lookup))
 		o = keyspace.New(keyspace.Hash, hash.Living(tx, h))
 	}
-	elems, bytes := dumpSize(o)
+	elems, bytes := DumpSize(o)
 	if o.Kind == keyspace.Stream && tx.Has(level.StreamDumpWork) { // its groups and producers may have more elements than it has
 		elems = o.Bytes() / value.Overhead
 	}
@@ -50,9 +50,9 @@ func dump(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.Str(string(rdb.AppendDump(make([]byte, 0, bytes), &v)))
 }
 
-// dumpSize returns the number of elements in a dump of o, and an estimate of its bytes
+// DumpSize returns the number of elements in a dump of o, and an estimate of its bytes
 // that is seldom too low.
-func dumpSize(o *keyspace.Object) (elems, bytes int) {
+func DumpSize(o *keyspace.Object) (elems, bytes int) {
 	if o.Kind < keyspace.List {
 		return 1, o.TextLen() + 32
 	}
@@ -118,7 +118,7 @@ func restore(tx *exec.Tx, args [][]byte) resp.Value {
 	case at < 0:
 		return errRestoreTTL
 	case opt.merge && at != 0:
-		return errMergeTTL
+		return ErrMergeTTL
 	case opt.merge:
 		return stream.Merge(tx, args[1], args[3])
 	}

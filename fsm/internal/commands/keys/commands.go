@@ -1,17 +1,17 @@
-package fsm
+package keys
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// keysCommands has the code for the rows of package spec.
-var keysCommands = exec.Family{
-	"DEL":             {Run: del},
-	"DELETE":          {Run: del, Rewrite: rewrite.As("DEL")},
-	"UNLINK":          {Run: del},
-	"EXISTS":          {Run: exists},
-	"TOUCH":           {Run: exists},
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
+	"DEL":             {Run: Del},
+	"DELETE":          {Run: Del, Rewrite: rewrite.As("DEL")},
+	"UNLINK":          {Run: Del},
+	"EXISTS":          {Run: Exists},
+	"TOUCH":           {Run: Exists},
 	"TYPE":            {Run: typeOf},
 	"EXPIRE":          {Run: expire, Rewrite: rewrite.Deadline},
 	"PEXPIRE":         {Run: expire, Rewrite: rewrite.Deadline},
@@ -25,7 +25,7 @@ var keysCommands = exec.Family{
 	"RENAME":          {Run: rename},
 	"RENAMENX":        {Run: renameNX},
 	"COPY":            {Run: copyKey},
-	"KEYS":            {Run: keys},
+	"KEYS":            {Run: matchKeys},
 	"SCAN":            {Run: scan},
 	"RANDOMKEY":       {Run: randomKey},
 	"OBJECT":          {Run: exec.NoSubcommand},
@@ -38,10 +38,10 @@ var keysCommands = exec.Family{
 	"MEMORY|USAGE":    {Run: memoryUsage},
 	"DUMP":            {Run: dump},
 	"RESTORE":         {Run: restore, Rewrite: rewrite.Lossy(rewrite.Values)},
-	"DBSIZE":          {Run: dbSize},
+	"DBSIZE":          {Run: DBSize},
 	"FLUSHDB":         {Run: flushDB, Describe: exec.DescribeFlushDB},
 	"FLUSH":           {Run: flushDB, Describe: exec.DescribeFlushDB, Rewrite: rewrite.As("FLUSHDB")},
-	"FLUSHALL":        {Run: flushAll, Describe: exec.Deletion("FLUSHALL")},
+	"FLUSHALL":        {Run: FlushAll, Describe: exec.Deletion("FLUSHALL")},
 	"MOVE":            {Run: moveKey},
 	"SWAPDB":          {Run: swapDB, Describe: describeSwap},
 	"SORT":            {Run: sortKey, Rewrite: rewrite.Lossy(rewrite.Values)},

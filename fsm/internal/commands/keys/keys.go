@@ -1,4 +1,4 @@
-package fsm
+package keys
 
 import (
 	"math"
@@ -16,7 +16,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-func del(tx *exec.Tx, args [][]byte) resp.Value {
+func Del(tx *exec.Tx, args [][]byte) resp.Value {
 	n := int64(0)
 	for _, key := range args[1:] {
 		tx.Charge(cost.Insert)
@@ -28,7 +28,7 @@ func del(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.Int(n)
 }
 
-func exists(tx *exec.Tx, args [][]byte) resp.Value {
+func Exists(tx *exec.Tx, args [][]byte) resp.Value {
 	n := int64(0)
 	for _, key := range args[1:] {
 		if tx.Get(key) != nil {
@@ -152,7 +152,7 @@ func move(tx *exec.Tx, from, to []byte) bool {
 	return true
 }
 
-func keys(tx *exec.Tx, args [][]byte) resp.Value {
+func matchKeys(tx *exec.Tx, args [][]byte) resp.Value {
 	pattern := string(args[1])
 	return resp.Strs(pickKeys(tx, math.MaxInt, func(key string, steps int) (bool, int) { return glob.Count(pattern, key, steps) })...)
 }

@@ -1,4 +1,4 @@
-package fsm
+package keys
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"

@@ -1,0 +1,2 @@
+// Package keys has the commands on keys of any type and on databases.
+package keys
