@@ -5,6 +5,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/list"
+	"github.com/trivetdb/trivet/fsm/internal/commands/queue"
 	"github.com/trivetdb/trivet/fsm/internal/commands/set"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
@@ -15,7 +16,7 @@ import (
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
 	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, stream.Commands, geo.Commands, keys.Commands,
-	queueCommands, simpledbCommands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
+	queue.Commands, simpledbCommands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
 )
 
 // largeRun is carried out by Apply itself.

@@ -1,4 +1,4 @@
-package fsm
+package queue
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/blocking"
@@ -6,8 +6,8 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// queueCommands has the code for the rows of package spec.
-var queueCommands = exec.Family{
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
 	"QUEUE":        {Run: exec.NoSubcommand},
 	"QUEUE|ADD":    {Run: queueAdd, Rewrite: rewrite.Lossy(rewrite.Nothing)},
 	"QUEUE|TAKE":   {Run: blocking.Attempt(waitForJobs, takeJobs, blocking.NullArray), Rewrite: rewrite.Lossy(rewrite.Nothing), Wait: waitForJobs, Blocks: takeBlocks},

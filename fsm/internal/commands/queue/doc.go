@@ -1,0 +1,2 @@
+// Package queue has the commands on jobs with leases.
+package queue
