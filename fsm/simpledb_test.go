@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/simpledb"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -360,7 +361,7 @@ func TestSimpleDBFieldsExpire(t *testing.T) {
 func TestSimpleLRangeWithThreeIndexes(t *testing.T) {
 	m := newMachine(t)
 	m.simple(0, "RPUSH", "q", "a")
-	if got := m.simple(0, "LRANGE", "q", 0, 1, 2); got != repr(errUnhandled) {
+	if got := m.simple(0, "LRANGE", "q", 0, 1, 2); got != repr(simpledb.ErrUnhandled) {
 		t.Errorf("got %s", got)
 	}
 }

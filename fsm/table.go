@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/list"
 	"github.com/trivetdb/trivet/fsm/internal/commands/queue"
 	"github.com/trivetdb/trivet/fsm/internal/commands/set"
+	"github.com/trivetdb/trivet/fsm/internal/commands/simpledb"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
@@ -16,7 +17,7 @@ import (
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
 	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, stream.Commands, geo.Commands, keys.Commands,
-	queue.Commands, simpledbCommands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
+	queue.Commands, simpledb.Commands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
 )
 
 // largeRun is carried out by Apply itself.

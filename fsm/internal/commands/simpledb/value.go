@@ -1,4 +1,4 @@
-package fsm
+package simpledb
 
 import (
 	"math"
@@ -290,7 +290,7 @@ func simpleDecr(tx *exec.Tx, args [][]byte) resp.Value {
 	by, ok := resp.Int(-1), true
 	if len(args) == 3 {
 		if by, ok = minus(tx, plainArgument(tx, args[2])); !ok {
-			return errUnhandled
+			return ErrUnhandled
 		}
 	}
 	return increase(tx, args[1], by)
@@ -310,7 +310,7 @@ func increase(tx *exec.Tx, key []byte, by resp.Value) resp.Value {
 		}
 		var ok bool
 		if by, ok = plus(tx, old, by); !ok {
-			return errUnhandled
+			return ErrUnhandled
 		}
 	}
 	putOver(tx, key, o, singleArgument(tx, []byte(asPlain(tx, by))))

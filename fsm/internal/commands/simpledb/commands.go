@@ -1,4 +1,4 @@
-package fsm
+package simpledb
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
@@ -8,8 +8,8 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// simpledbCommands has the code for the rows of package spec.
-var simpledbCommands = exec.Family{
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
 	"CLASSIC|GET":              {Run: classicGet},
 	"CLASSIC|SET":              {Run: classicSet, Rewrite: rewrite.Lossy(rewrite.Values)},
 	"CLASSIC|DELETE":           {Run: keys.Del, Rewrite: rewrite.Lossy(rewrite.Values)},

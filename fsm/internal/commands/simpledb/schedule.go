@@ -1,4 +1,4 @@
-package fsm
+package simpledb
 
 import (
 	"encoding/binary"
@@ -171,7 +171,7 @@ func scheduleAdd(tx *exec.Tx, args [][]byte) resp.Value {
 
 func scheduleRead(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) > 2 {
-		return errUnhandled
+		return ErrUnhandled
 	}
 	if len(args) == 1 {
 		return errTimestamp

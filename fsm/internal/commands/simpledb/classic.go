@@ -1,4 +1,4 @@
-package fsm
+package simpledb
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
