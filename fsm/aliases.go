@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
+	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
@@ -163,3 +164,10 @@ func SlotOf(key string) int { return keys.SlotOf(key) }
 
 // SortDenied returns the error of a SORT with patterns for a user who may not read all keys.
 func SortDenied(args [][]byte) resp.Value { return keys.SortDenied(args) }
+
+// ErrReturned is the reply to a pop whose elements have returned to their key before the client's node asked for
+// the reply.
+var ErrReturned = transaction.ErrReturned
+
+// Delivers reports whether AddPop may wrap a command: it pops, or runs a script, which may pop.
+func Delivers(c *exec.Command) bool { return transaction.Delivers(c) }

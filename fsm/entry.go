@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -343,4 +344,32 @@ func (d *decoder) batch() Batch {
 	b := Batch{Origin: exec.Origin{ID: d.fixed64(), Life: d.fixed32()}, Seq: d.uvarint()}
 	b.Body = d.bytes(d.uvarint())
 	return b
+}
+
+// AddPop is Add for a command that Delivers: what it pops is kept under a number, unless that is 0.
+// The origin must not use a number again in the same life. For the reply of a script see OfScript.
+func (g *Group) AddPop(number uint64, c *exec.Command, args [][]byte, typed []bool) {
+	if number == 0 {
+		g.Add(c, args, typed)
+		return
+	}
+	var digits [20]byte
+	g.buf = binary.AppendUvarint(g.buf, uint64(PopArgs+len(args)))
+	g.addWord("TX|POP")
+	g.addWord(string(strconv.AppendUint(digits[:0], number, 10)))
+	g.addWord(c.Name)
+	g.addArguments(args, nil)
+}
+
+// PopArgs is how many arguments AddPop puts before those of a command.
+const PopArgs = 2
+
+// OfScript returns the reply of a script that AddPop wrapped, and whether what it has popped is
+// kept. Only a script that does nothing but remove elements, and replies with them, is like a
+// pop. Others keep books of their own.
+func OfScript(v resp.Value) (reply resp.Value, kept bool) {
+	if len(v.Elems) != 2 {
+		return v, false
+	}
+	return v.Elems[1], v.Elems[0].Int == 1
 }

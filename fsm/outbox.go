@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
@@ -96,3 +98,13 @@ func (s *State) TakeCalls() exec.Calls {
 
 // Effects returns those of the last entry.
 func (s *State) Effects() replication.Effects { return s.store.Recorder.Effects() }
+
+// Undelivered returns the origins that have popped elements which may not have been delivered.
+func (s *State) Undelivered() (found []exec.Origin) {
+	for i := range s.store.Deliveries.List {
+		if o := s.store.Deliveries.List[i].Origin; !slices.Contains(found, o) {
+			found = append(found, o)
+		}
+	}
+	return found
+}

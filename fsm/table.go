@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/simpledb"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
+	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
 	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
@@ -17,7 +18,7 @@ import (
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
 	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, stream.Commands, geo.Commands, keys.Commands,
-	queue.Commands, simpledb.Commands, transactionCommands, adminCommands, scriptCommands, linkCommands, entryCommands,
+	queue.Commands, simpledb.Commands, transaction.Commands, adminCommands, scriptCommands, linkCommands, entryCommands,
 )
 
 // largeRun is carried out by Apply itself.

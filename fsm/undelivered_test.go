@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -105,7 +106,7 @@ func TestLostOrigin(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 	lost.seq--
-	expect(t, lost.batch(popping(2, "SET k v", "LPOP l", "INCR n")), Replayed, resp.OK, ErrReturned, resp.Int(1))
+	expect(t, lost.batch(popping(2, "SET k v", "LPOP l", "INCR n")), Replayed, resp.OK, transaction.ErrReturned, resp.Int(1))
 	lost.do("TX|UNDELIVERED", "3")
 	if n := s.ms[0].st.store.Deliveries; len(n.List) != 0 || n.Bytes != 0 {
 		t.Errorf("left: %v", n)

@@ -29,7 +29,7 @@ type Tx struct {
 	Group  int       // in that batch, from 0
 	Place  int       // of the reply in that batch; -1 for a large write
 	PopID  uint64    // the number under which to keep what is popped, 0 for none; see txPop
-	Mixed  bool      // the script has written something else than what removes does
+	Mixed  bool      // the script has done other writes than removing elements
 	Large  []byte    // the large write whose commands run; nil for none
 	Args   [][]byte  // of the command in the log
 

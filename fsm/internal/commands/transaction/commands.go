@@ -1,9 +1,9 @@
-package fsm
+package transaction
 
 import "github.com/trivetdb/trivet/fsm/internal/exec"
 
-// transactionCommands has the code for the rows of package spec.
-var transactionCommands = exec.Family{
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
 	"TX|WATCH":       {Run: txWatch},
 	"TX|SELECT":      {Run: txSelect},
 	"TX|ADMIT":       {Run: txAdmit},

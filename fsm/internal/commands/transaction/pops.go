@@ -1,7 +1,6 @@
-package fsm
+package transaction
 
 import (
-	"encoding/binary"
 	"slices"
 	"strconv"
 
@@ -19,24 +18,6 @@ import (
 // ErrReturned is the reply to a pop whose elements have returned to their key before the
 // client's node asked for the reply.
 var ErrReturned = spec.ErrorID("pop-returned").Reply()
-
-// AddPop is Add for a command that Delivers: what it pops is kept under a number, unless that is 0.
-// The origin must not use a number again in the same life. For the reply of a script see OfScript.
-func (g *Group) AddPop(number uint64, c *exec.Command, args [][]byte, typed []bool) {
-	if number == 0 {
-		g.Add(c, args, typed)
-		return
-	}
-	var digits [20]byte
-	g.buf = binary.AppendUvarint(g.buf, uint64(PopArgs+len(args)))
-	g.addWord("TX|POP")
-	g.addWord(string(strconv.AppendUint(digits[:0], number, 10)))
-	g.addWord(c.Name)
-	g.addArguments(args, nil)
-}
-
-// PopArgs is how many arguments AddPop puts before those of a command.
-const PopArgs = 2
 
 func txPop(tx *exec.Tx, args [][]byte) resp.Value {
 	id, ok := num.Parse(args[1])
@@ -64,22 +45,6 @@ func txPop(tx *exec.Tx, args [][]byte) resp.Value {
 
 // Delivers reports whether AddPop may wrap a command: it pops, or runs a script, which may pop.
 func Delivers(c *exec.Command) bool { return c.Pops || exec.RunsScript(c) || c.Name == "TX|AS" }
-
-// OfScript returns the reply of a script that AddPop wrapped, and whether what it has popped is
-// kept. Only a script that does nothing but remove elements, and replies with them, is like a
-// pop. Others keep books of their own.
-func OfScript(v resp.Value) (reply resp.Value, kept bool) {
-	if len(v.Elems) != 2 {
-		return v, false
-	}
-	return v.Elems[1], v.Elems[0].Int == 1
-}
-
-// removes reports whether a command does nothing but remove elements of lists or sorted sets,
-// which deliver is told of.
-func removes(c *exec.Command) bool {
-	return c.Pops || c.Role == spec.RemovesMembers
-}
 
 // replyShows reports whether a reply has all that was popped.
 func replyShows(tx *exec.Tx, v resp.Value, popped []exec.Delivery) bool {
@@ -243,14 +208,4 @@ func putBack(tx *exec.Tx, p *exec.Delivery) resp.Value {
 	}
 	tx.Notify(notify.ZSet, "zadd", key)
 	return resp.Nil
-}
-
-// Undelivered returns the origins that have popped elements which may not have been delivered.
-func (s *State) Undelivered() (found []exec.Origin) {
-	for i := range s.store.Deliveries.List {
-		if o := s.store.Deliveries.List[i].Origin; !slices.Contains(found, o) {
-			found = append(found, o)
-		}
-	}
-	return found
 }

@@ -1,4 +1,4 @@
-package fsm
+package transaction
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
