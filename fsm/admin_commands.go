@@ -11,7 +11,6 @@ var adminCommands = exec.Family{
 	"SETTINGS|FULL": {Run: settingsFull},
 	"ACL|DELUSER":   {Run: delUser, Describe: describeDelUser, Rewrite: rewrite.Lossy(rewrite.Nothing)},
 	"ACL|SETUSER":   {Run: setUser, Describe: describeSetUser, Rewrite: rewrite.Lossy(rewrite.Nothing)},
-	"TX|AS":         {Run: txAs},
 	"PUBLISH":       {Run: publish},
 	"SPUBLISH":      {Run: publish},
 	"TX|LEVEL":      {Run: txLevel},

@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
+	"github.com/trivetdb/trivet/fsm/internal/script"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -327,9 +328,9 @@ func (s *State) applyAlone(a *applying, tx *exec.Tx, d *decoder, reply *resp.Val
 
 // endedAlone returns the reply to the command in argv, which was ended and rolled back.
 func (s *State) endedAlone(a *applying, c *exec.Command, why any) resp.Value {
-	keeper := s.scriptKeeper()
-	keeper.keep(s.argv)
-	a.spent += keeper.meter.Spent()
+	keeper := script.NewKeeper(&s.store)
+	keeper.Keep(s.argv)
+	a.spent += keeper.Spent()
 	return s.ended(c, why)
 }
 
@@ -389,12 +390,12 @@ func (s *State) applyAtomic(a *applying, tx *exec.Tx, d *decoder, n uint64) (rep
 // back. It reads them all from d.
 func (s *State) aborted(a *applying, d *decoder, n uint64, c *exec.Command, why any) ([]resp.Value, error) {
 	v := resp.Err(ExecAbort + s.ended(c, why).Str)
-	keeper := s.scriptKeeper()
+	keeper := script.NewKeeper(&s.store)
 	for left := n; left > 0 && d.err == nil; left-- {
 		s.arguments(d)
-		keeper.keep(s.argv)
+		keeper.Keep(s.argv)
 	}
-	a.spent += keeper.meter.Spent()
+	a.spent += keeper.Spent()
 	return slices.Repeat([]resp.Value{v}, int(n)), d.err
 }
 

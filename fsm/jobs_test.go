@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/script"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -137,7 +138,7 @@ func TestJobsRollBack(t *testing.T) {
 
 // Scripts of older logs cannot call the commands, and get the error that they got.
 func TestJobsInOldScripts(t *testing.T) {
-	for level, want := range map[uint64]string{LevelParts: errInScript.Str, LevelAnswers: ""} {
+	for level, want := range map[uint64]string{LevelParts: script.ErrInScript.Str, LevelAnswers: ""} {
 		m := newMachine(t)
 		m.st = NewStateAt(level)
 		for _, call := range []string{"'QUEUE', 'ADD', 'q', 'a'", "'QUEUE', 'DONE', 'q', 'a'"} {

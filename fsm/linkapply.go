@@ -178,12 +178,12 @@ func carries(args [][]byte, script string) bool {
 
 // followedRow returns the command that a primary means, or nil if it may not send that.
 func followedRow(tx *exec.Tx, args [][]byte) *exec.Command {
-	if len(args[0]) > syntax.MaxCommandName {
+	if len(args[0]) > exec.MaxName {
 		return nil
 	}
 	c := exec.Lookup(string(args[0]))
 	if c == nil || c.Flags&spec.Container != 0 {
-		row := declaredRow(tx, args)
+		row := exec.DeclaredRow(tx, args)
 		if row == nil {
 			return nil
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/script"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -208,7 +209,7 @@ func TestLibrariesAreBounded(t *testing.T) {
 		v := m.doSub(1, "FUNCTION|LOAD", library(i, 100_000))
 		if !v.IsError() {
 			loaded++
-		} else if v.Str != errLibrariesFull.Str {
+		} else if v.Str != script.ErrLibrariesFull.Str {
 			t.Fatalf("got %v", v)
 		}
 	}

@@ -13,12 +13,13 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
 	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/script"
 )
 
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
 	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, stream.Commands, geo.Commands, keys.Commands,
-	queue.Commands, simpledb.Commands, transaction.Commands, adminCommands, scriptCommands, linkCommands, entryCommands,
+	queue.Commands, simpledb.Commands, transaction.Commands, adminCommands, script.Commands, linkCommands, entryCommands,
 )
 
 // largeRun is carried out by Apply itself.
@@ -26,7 +27,7 @@ var largeRun *exec.Command
 
 func init() {
 	largeRun = exec.Lookup("LARGE|RUN")
-	indexCallables()
+	script.IndexCallables()
 }
 
 // Commands returns the commands that read or write the state, in the order of the table.

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/script"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -89,9 +90,9 @@ func TestUndo(t *testing.T) {
 		}
 		plain.entry(at) // for the index, the time and what is due
 		plain.st.window.end(plain.st)
-		for d, keeper := (decoder{b: group.Bytes()}), plain.st.scriptKeeper(); len(d.b) > 0; {
+		for d, keeper := (decoder{b: group.Bytes()}), script.NewKeeper(&plain.st.store); len(d.b) > 0; {
 			plain.st.arguments(&d)
-			keeper.keep(plain.st.argv) // its scripts stay known
+			keeper.Keep(plain.st.argv) // its scripts stay known
 		}
 		if m, want := undoing.st.TakeMessages(), plain.st.TakeMessages(); !slices.Equal(m, want) {
 			t.Fatalf("step %d: an ended transaction tells of %v, not %v", i, m, want)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/script"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -70,7 +71,7 @@ func TestScriptsOfUsers(t *testing.T) {
 		{"return redis.pcall('PUBLISH', 'd', 'm')", channel},
 		{"return redis.pcall('PUBLISH', 'c', 'm')", ""},
 		{"return redis.pcall('PING')", "PONG"},
-		{"return redis.pcall('CONFIG', 'GET', 'x')", errInScript.Str},
+		{"return redis.pcall('CONFIG', 'GET', 'x')", script.ErrInScript.Str},
 		{"return tostring(redis.acl_check_cmd('GET', 'k'))", "true"},
 		{"return tostring(redis.acl_check_cmd('GET', 'x'))", "false"},
 		{"return tostring(redis.acl_check_cmd('KEYS', '*'))", "false"},

@@ -16,12 +16,6 @@ func (s *State) Elements(db int, key string, now int64) (kind exec.WaitKind, n i
 	return kind, n
 }
 
-// Waits reports whether a command may block with these arguments. Some commands with the
-// Blocking flag only do so on request, others never do here.
-func Waits(c *exec.Command, args [][]byte) bool {
-	return c != nil && exec.HandlerOf(c).Wait != nil && (exec.HandlerOf(c).Blocks == nil || exec.HandlerOf(c).Blocks(args))
-}
-
 // WaitOf returns what a blocking command waits for, or the error reply to its arguments.
 func WaitOf(c *exec.Command, args [][]byte) (w exec.Wait, fail resp.Value) {
 	return exec.HandlerOf(c).Wait(args)
@@ -49,3 +43,7 @@ func (s *State) Claimable(db int, w *exec.Wait, now int64) int64 {
 func (s *State) ClaimableNow(db int, key string, w *exec.Wait, now int64, limit int) (n int) {
 	return stream.ClaimableNow(&s.store.Keys.DBs[db], key, w, max(s.store.Now, now), limit)
 }
+
+// Waits reports whether a command may block with these arguments. Some commands with the
+// Blocking flag only do so on request, others never do here.
+func Waits(c *Command, args [][]byte) bool { return exec.Waits(c, args) }

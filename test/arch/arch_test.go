@@ -73,6 +73,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{inner + "exec"}, []string{inner + "errs", inner + "keyspace", inner + "level", inner + "limits", inner + "notify", inner + "replication", inner + "script/cache", inner + "settings", "fsm/acl", "fsm/cost", "fsm/lua", "fsm/spec", "fsm/value", "resp"}},
 	{[]string{inner + "jobs"}, []string{"fsm/cost", inner + "exec", inner + "keyspace", inner + "level", inner + "notify", inner + "replication", "fsm/num", "fsm/value"}},
 	{[]string{inner + "expiry"}, []string{inner + "exec", inner + "jobs", inner + "keyspace", inner + "level", inner + "limits", inner + "settings", "fsm/value"}},
+	{[]string{inner + "script"}, []string{"fsm/acl", "fsm/cost", inner + "commands/keys", inner + "commands/payload", inner + "commands/syntax", inner + "errs", inner + "exec", inner + "keyspace", inner + "level", inner + "limits", inner + "script/cache", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "resp"}},
 	{[]string{"fsm/spec"}, []string{"fsm/acl", "fsm/internal/level", "fsm/num", "resp"}},
 	{[]string{"fsm/geo"}, []string{"fsm/calc"}},
 	{[]string{"fsm/value"}, []string{"fsm/cost", "fsm/num", "resp"}}, // it knows no command

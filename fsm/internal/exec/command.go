@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"strings"
+
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -95,3 +97,19 @@ func NoSubcommand(*Tx, [][]byte) resp.Value { return errs.Syntax }
 
 // HandlerOf returns the code of a command. It is no method, since package fsm would publish that.
 func HandlerOf(c *Command) *Handler { return &c.handler }
+
+// DeclaredRow returns the row of a command, or of its subcommand if args name one, whether or not
+// scripts may call it. It is nil if there is none at the cluster's level.
+func DeclaredRow(tx *Tx, args [][]byte) *spec.Row {
+	row := spec.Lookup(strings.ToUpper(string(args[0])))
+	if row != nil && row.Flags&spec.Container != 0 && len(args) > 1 {
+		row = spec.Lookup(row.Name + "|" + strings.ToUpper(string(args[1][:min(len(args[1]), MaxName)])))
+	}
+	if row == nil || !tx.Has(row.Feature) {
+		return nil
+	}
+	return row
+}
+
+// MaxName bounds the names of commands that are converted to upper case, in bytes.
+const MaxName = 64

@@ -42,3 +42,9 @@ func WaitKindOf(o *keyspace.Object) WaitKind {
 	}
 	return WaitOther
 }
+
+// Waits reports whether a command may block with these arguments. Some commands with the
+// Blocking flag only do so on request, others never do here.
+func Waits(c *Command, args [][]byte) bool {
+	return c != nil && c.handler.Wait != nil && (c.handler.Blocks == nil || c.handler.Blocks(args))
+}

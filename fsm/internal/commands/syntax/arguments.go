@@ -13,9 +13,6 @@ import (
 // longest argument of a request.
 var MaxString = resp.DefaultLimits.Bulk
 
-// MaxCommandName bounds the names that are converted to upper case, in bytes.
-const MaxCommandName = 64
-
 // Positive reads a count, which may also be 0.
 func Positive(arg []byte, otherwise resp.Value) (int64, resp.Value) {
 	if n, ok := num.Parse(arg); ok && n >= 0 {

@@ -1,10 +1,9 @@
-package fsm
+package script
 
 import (
 	"math"
 	"strings"
 
-	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -62,36 +61,23 @@ func checkWaitTimeout(tx *exec.Tx, arg []byte) (fail resp.Value) {
 	return resp.Nil
 }
 
-// declaredRow returns the row of a command, or of its subcommand if args name one, whether or not
-// scripts may call it. It is nil if there is none at the cluster's level.
-func declaredRow(tx *exec.Tx, args [][]byte) *spec.Row {
-	row := spec.Lookup(strings.ToUpper(string(args[0])))
-	if row != nil && row.Flags&spec.Container != 0 && len(args) > 1 {
-		row = spec.Lookup(row.Name + "|" + strings.ToUpper(string(args[1][:min(len(args[1]), syntax.MaxCommandName)])))
-	}
-	if row == nil || !tx.Has(row.Feature) {
-		return nil
-	}
-	return row
-}
-
 // forbidden returns the error for a command that the node answers itself. From level 4 on its
 // subcommand and arity are checked first, as in Redis.
 func (h *scriptHost) forbidden(args [][]byte) resp.Value {
 	if !h.tx.Has(level.Redis8ScriptCalls) || spec.Lookup(strings.ToUpper(string(args[0]))) == nil {
-		return errInScript
+		return ErrInScript
 	}
-	switch row := declaredRow(h.tx, args); {
+	switch row := exec.DeclaredRow(h.tx, args); {
 	case row == nil:
 		return errScriptName
 	case !row.ArityOK(len(args)):
 		return errScriptArity
 	}
-	return errInScript
+	return ErrInScript
 }
 
 // ArityOK reports whether a known command has the right number of arguments.
 func (h *scriptHost) ArityOK(args [][]byte) bool {
-	row := declaredRow(h.tx, args)
+	row := exec.DeclaredRow(h.tx, args)
 	return row == nil || row.ArityOK(len(args))
 }

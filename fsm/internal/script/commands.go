@@ -1,9 +1,10 @@
-package fsm
+package script
 
 import "github.com/trivetdb/trivet/fsm/internal/exec"
 
-// scriptCommands has the code for the rows of package spec.
-var scriptCommands = exec.Family{
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
+	"TX|AS":            {Run: txAs},
 	"EVAL":             {Run: eval},
 	"EVALSHA":          {Run: evalSHA},
 	"EVAL_RO":          {Run: evalReadOnly},

@@ -1,4 +1,4 @@
-package fsm
+package script
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -8,22 +8,26 @@ import (
 	"github.com/trivetdb/trivet/fsm/lua"
 )
 
-// A scriptKeeper caches the scripts of a request that was rolled back, from level 4 on.
+// A Keeper caches the scripts of a request that was rolled back, from level 4 on.
 //
 // Redis never rolls back, so a client that has sent a script once sends only its SHA1 from then on.
 // In a pipeline or transaction it may not even look at the NOSCRIPT that follows, and lose jobs.
-type scriptKeeper struct {
-	st    *State
+type Keeper struct {
+	st    *exec.Store
 	meter cost.Meter
 }
 
-func (s *State) scriptKeeper() scriptKeeper { return scriptKeeper{s, cost.New(cost.Limit)} }
+// NewKeeper returns a keeper for one request.
+func NewKeeper(s *exec.Store) Keeper { return Keeper{s, cost.New(cost.Limit)} }
 
-// keep caches the script of a command, if it has one. A script that does not compile is left out,
+// Spent returns the steps of compiling the scripts.
+func (k *Keeper) Spent() int { return k.meter.Spent() }
+
+// Keep caches the script of a command, if it has one. A script that does not compile is left out,
 // as are those that there are no steps left for.
-func (k *scriptKeeper) keep(args [][]byte) {
+func (k *Keeper) Keep(args [][]byte) {
 	s := k.st
-	if !level.KeptScripts.On(s.store.Level) {
+	if !level.KeptScripts.On(s.Level) {
 		return
 	}
 	for len(args) > 2 && exec.Wraps(args[0]) {
@@ -42,16 +46,16 @@ func (k *scriptKeeper) keep(args [][]byte) {
 	}
 	body := string(source)
 	sha := lua.Sum(body)
-	if _, known := s.store.Scripts.Body(sha); !known {
-		steps := lua.CompileCost(body) + s.store.Scripts.ForgetSteps(s.store.Level)
+	if _, known := s.Scripts.Body(sha); !known {
+		steps := lua.CompileCost(body) + s.Scripts.ForgetSteps(s.Level)
 		if steps > k.meter.Left() {
 			return
 		}
 		k.meter.Spend(steps)
 	}
 	if load {
-		s.store.Scripts.Load(&s.store.Keys.Undo, sha, body, cache.FormAt(s.store.Level, true))
+		s.Scripts.Load(&s.Keys.Undo, sha, body, cache.FormAt(s.Level, true))
 	} else {
-		_, _ = s.store.Scripts.Remember(&s.store.Keys.Undo, sha, body, false, cache.FormAt(s.store.Level, true))
+		_, _ = s.Scripts.Remember(&s.Keys.Undo, sha, body, false, cache.FormAt(s.Level, true))
 	}
 }

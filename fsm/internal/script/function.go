@@ -1,4 +1,4 @@
-package fsm
+package script
 
 import (
 	"errors"
@@ -6,7 +6,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
-	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -59,7 +58,7 @@ func functionLoad(tx *exec.Tx, args [][]byte) resp.Value {
 	last := len(args) - 1
 	for _, option := range args[2:last] {
 		if !resp.Is(option, "REPLACE") {
-			return resp.Err("ERR Unknown option given: " + string(option[:min(len(option), syntax.MaxCommandName)]))
+			return resp.Err("ERR Unknown option given: " + string(option[:min(len(option), exec.MaxName)]))
 		}
 		replace = true
 	}
@@ -115,7 +114,7 @@ func functionList(tx *exec.Tx, args [][]byte) resp.Value {
 			lower := strings.ToLower(string(args[i]))
 			pattern = &lower
 		default:
-			return resp.Err("ERR Unknown argument " + string(args[i][:min(len(args[i]), syntax.MaxCommandName)]))
+			return resp.Err("ERR Unknown argument " + string(args[i][:min(len(args[i]), exec.MaxName)]))
 		}
 	}
 	found := resp.List()
@@ -200,7 +199,7 @@ func functionRestore(tx *exec.Tx, args [][]byte) resp.Value {
 		return errFunctionSyntax(tx, "RESTORE", args)
 	}
 	if len(args) == 4 {
-		policy = strings.ToUpper(string(args[3][:min(len(args[3]), syntax.MaxCommandName)]))
+		policy = strings.ToUpper(string(args[3][:min(len(args[3]), exec.MaxName)]))
 	}
 	if policy != "FLUSH" && policy != "APPEND" && policy != "REPLACE" {
 		return errRestorePolicy
@@ -253,7 +252,7 @@ var (
 	errDumpBroken    = resp.Err("ERR failed loading functions payload")
 )
 
-var errLibrariesFull = spec.ErrorID("libraries-full").Reply()
+var ErrLibrariesFull = spec.ErrorID("libraries-full").Reply()
 
 // installLibraries adds all of the libraries to those of base, or none, and makes the result the
 // state's. It must not grow beyond MaxBytes.
@@ -272,7 +271,7 @@ func installLibraries(tx *exec.Tx, base *cache.Libraries, replace bool, more ...
 		}
 	}
 	if tx.Bounded() && next.Bytes > max(cache.MaxBytes, tx.Store().Functions.Bytes) {
-		return errLibrariesFull
+		return ErrLibrariesFull
 	}
 	tx.Store().Functions = next
 	return resp.Nil

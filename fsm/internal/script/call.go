@@ -1,4 +1,4 @@
-package fsm
+package script
 
 import (
 	"strings"
@@ -19,7 +19,7 @@ var (
 	errNoScript     = resp.Err("NOSCRIPT No matching script. Please use EVAL.")
 	errScriptFlush  = resp.Err("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	errScriptWrites = resp.Err("ERR Can not execute a script with write flag using *_ro command.")
-	errInScript     = resp.Err("ERR This Redis command is not allowed from script")
+	ErrInScript     = resp.Err("ERR This Redis command is not allowed from script")
 	errInReadOnly   = resp.Err("ERR Write commands are not allowed from read-only scripts.")
 	errScriptName   = resp.Err("ERR Unknown Redis command called from script")
 	errScriptArity  = resp.Err("ERR Wrong number of args calling Redis command from script")
@@ -48,15 +48,15 @@ var scriptRows = map[string]*exec.Command{
 // A callable is a command as scripts find it by name.
 type callable struct {
 	*exec.Command
-	node  bool     // answered by the node itself, so not allowed in scripts
-	needs *Feature // to be allowed in scripts; may be nil
+	node  bool           // answered by the node itself, so not allowed in scripts
+	needs *level.Feature // to be allowed in scripts; may be nil
 }
 
 // callables has each name in upper and lower case, which saves most calls a conversion.
 var callables = map[string]callable{}
 
-// indexCallables must be called once, when all commands are registered.
-func indexCallables() {
+// IndexCallables must be called once, when all commands are registered.
+func IndexCallables() {
 	add := func(name string, c callable) { callables[name], callables[strings.ToLower(name)] = c, c }
 	for _, row := range spec.All() {
 		if strings.Contains(row.Name, "|") || row.Flags&spec.Internal != 0 {
@@ -81,7 +81,7 @@ func indexCallables() {
 // find returns the command that a script calls, or nil, and the error if the script must
 // not call it.
 func (h *scriptHost) find(args [][]byte) (*exec.Command, resp.Value) {
-	if len(args[0]) > syntax.MaxCommandName {
+	if len(args[0]) > exec.MaxName {
 		return nil, errScriptName
 	}
 	found, ok := callables[string(args[0])]
@@ -90,7 +90,7 @@ func (h *scriptHost) find(args [][]byte) (*exec.Command, resp.Value) {
 	}
 	c := found.Command
 	if c != nil && c.Flags&spec.Container != 0 && len(args) > 1 {
-		if len(args[1]) > syntax.MaxCommandName {
+		if len(args[1]) > exec.MaxName {
 			return nil, errScriptName
 		}
 		c = exec.Lookup(c.Name + "|" + strings.ToUpper(string(args[1])))
@@ -101,13 +101,13 @@ func (h *scriptHost) find(args [][]byte) (*exec.Command, resp.Value) {
 	case found.node && h.tx.Has(c.Feature):
 		return c, h.forbidden(args)
 	case !h.tx.Has(found.needs):
-		return c, errInScript
+		return c, ErrInScript
 	case c == nil || c.Flags&spec.Internal != 0 || !h.tx.Has(c.Feature):
 		return nil, errScriptName
 	case !c.ArityOK(len(args)) || c.Flags&spec.Container != 0:
 		return c, errScriptArity
 	case c.Flags&(spec.NoScript|spec.Local) != 0:
-		return c, errInScript
+		return c, ErrInScript
 	case h.readOnly && c.Flags&spec.Read == 0:
 		return c, errInReadOnly
 	}
@@ -134,7 +134,7 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 	if !fail.IsError() {
 		fail = h.refuse(c)
 	}
-	if !fail.IsError() && c.Group == "stream" && h.tx.Has(level.BlockingInScripts) && !h.tx.Has(level.Redis8ScriptCalls) && Waits(c, args) {
+	if !fail.IsError() && c.Group == "stream" && h.tx.Has(level.BlockingInScripts) && !h.tx.Has(level.Redis8ScriptCalls) && exec.Waits(c, args) {
 		fail = resp.Err("ERR " + string(args[0]) + " command is not allowed with BLOCK option from scripts")
 	}
 	if fail.IsError() {
@@ -192,7 +192,7 @@ func (h *scriptHost) Allowed(args [][]byte) bool {
 	}
 	c, fail := h.find(args)
 	if fail.IsError() {
-		row := declaredRow(h.tx, args)
+		row := exec.DeclaredRow(h.tx, args)
 		if row == nil || !h.tx.Has(level.Redis8Permissions) {
 			return false
 		}
