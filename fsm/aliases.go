@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/link"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -171,3 +172,29 @@ var ErrReturned = transaction.ErrReturned
 
 // Delivers reports whether AddPop may wrap a command: it pops, or runs a script, which may pop.
 func Delivers(c *exec.Command) bool { return transaction.Delivers(c) }
+
+// ErrStaleSession is the reply to a leader that another session or an operator has overtaken.
+var ErrStaleSession = link.ErrStaleSession
+
+// LinkKeepsData is in the detail of a link that has stopped rather than replace the cluster's data.
+const LinkKeepsData = link.LinkKeepsData
+
+// MaxBlock is the size of the largest block, in bytes.
+const MaxBlock = link.MaxBlock
+
+// A BlockScanner finds the whole blocks in a stream as it arrives.
+type BlockScanner = link.BlockScanner
+
+// LacksRoom reports whether a reply to LINK|APPLY or LINK|LOAD asks to send the same again later.
+func LacksRoom(v resp.Value) bool { return link.LacksRoom(v) }
+
+// LoadOfSession returns the last argument of LOAD|BEGIN and LOAD|END for the full sync of a standby.
+func LoadOfSession(session int64) string { return link.LoadOfSession(session) }
+
+// Arguments of LINK|FOLLOW and LINK|END, which may also be empty.
+const (
+	FollowIfEmpty = link.FollowIfEmpty
+	FollowIfNew   = link.FollowIfNew
+	FollowIfSame  = link.FollowIfSame
+	EndByForce    = link.EndByForce
+)

@@ -37,10 +37,6 @@ type Result struct {
 	Replies []resp.Value
 }
 
-// enough is how many steps an entry may take before the rest of it is left out. The last
-// request may take its own limit on top.
-const enough = cost.Limit / 4
-
 // enoughReplies is how many bytes the replies to a batch may have before the rest of it is
 // left out.
 const enoughReplies = limits.MaxReply / 4
@@ -144,7 +140,9 @@ func (a *applying) begin() *broken {
 }
 
 // full reports whether the rest of the entry is left out.
-func (a *applying) full() bool { return a.guarded && (a.spent >= enough || a.replied >= enoughReplies) }
+func (a *applying) full() bool {
+	return a.guarded && (a.spent >= limits.EntrySteps || a.replied >= enoughReplies)
+}
 
 func (s *State) applyBatches(a *applying, batches []Batch) ([]Result, error) {
 	results := make([]Result, len(batches))

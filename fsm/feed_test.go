@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/link"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -28,7 +29,7 @@ func feeding(t testing.TB) *machine {
 func (m *machine) effects() string {
 	var lines []string
 	for b := m.st.Effects().Bytes; len(b) > 0; {
-		args, size, err := readCommand(nil, b)
+		args, size, err := link.ReadCommand(nil, b)
 		if size == 0 {
 			m.t.Fatalf("effects %q: %v", b, err)
 		}
@@ -243,7 +244,7 @@ func TestFollowerAppliesNothingTwice(t *testing.T) {
 	repeated := f.do(1000, "LINK|APPLY", f.session, "0", "0", incr)
 	f.do(1000, "LINK|OPEN")
 	overtaken := f.send(1000, []byte(incr))
-	if n := f.do(1000, "GET", "n"); n.Str != "1" || repeated.Str != ErrStaleSession.Str || overtaken.Str != ErrStaleSession.Str {
+	if n := f.do(1000, "GET", "n"); n.Str != "1" || repeated.Str != link.ErrStaleSession.Str || overtaken.Str != link.ErrStaleSession.Str {
 		t.Errorf("n is %v after the replies %v and %v", n, repeated, overtaken)
 	}
 }
@@ -289,7 +290,7 @@ func TestFullFollowerPauses(t *testing.T) {
 	f := following(t, false)
 	f.send(1000, wire("SET a 1"))
 	f.set("maxmemory", "1")
-	if v := f.send(1000, wire("SET b 1")); !LacksRoom(v) || f.st.Keys() != 1 {
+	if v := f.send(1000, wire("SET b 1")); !link.LacksRoom(v) || f.st.Keys() != 1 {
 		t.Errorf("got %v with %d keys", v, f.st.Keys())
 	}
 }
@@ -303,8 +304,8 @@ func FuzzPrimaryStream(f *testing.F) {
 	}
 	f.Add(append(wire("SELECT 3; MULTI; SET k v; REPLCONF GETACK *; EXEC"), "*2\r\n$3\r\nDEL\r\n$-1\r\n"...))
 	f.Fuzz(func(t *testing.T, stream []byte) {
-		whole, _ := new(BlockScanner).Scan(stream, math.MaxInt)
-		var slowly BlockScanner
+		whole, _ := new(link.BlockScanner).Scan(stream, math.MaxInt)
+		var slowly link.BlockScanner
 		got := 0
 		for n := range len(stream) + 1 {
 			got, _ = slowly.Scan(stream[:n], math.MaxInt)

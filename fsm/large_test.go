@@ -11,6 +11,7 @@ import (
 	"weak"
 
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -246,7 +247,7 @@ func TestLargeLetGo(t *testing.T) {
 func TestLargeCut(t *testing.T) {
 	s := newSender(t)
 	spend := &exec.Command{Row: &spec.Row{Name: "TEST|LONG", Arity: -1, Flags: spec.Write}, Run: func(tx *exec.Tx, _ [][]byte) resp.Value {
-		tx.Charge(enough / 2)
+		tx.Charge(limits.EntrySteps / 2)
 		return resp.OK
 	}}
 	exec.Table["TEST|LONG"] = spend

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/internal/link"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/test/random"
@@ -19,11 +20,11 @@ func TestLinkSourceIsGatedAndStored(t *testing.T) {
 		for range 2000 {
 			session := num.Format(m.st.Link().Session)
 			command := [][]string{
-				{"LINK|FOLLOW", pick("a:1", "b:1"), "", "", "", pick("", FollowIfEmpty, FollowIfSame, FollowIfNew)},
+				{"LINK|FOLLOW", pick("a:1", "b:1"), "", "", "", pick("", link.FollowIfEmpty, link.FollowIfSame, link.FollowIfNew)},
 				{"LINK|ACCEPT", session, pick("", "cluster"), testStream, pick("0", "7")},
 				{"LINK|AT", session, testStream, "9", "0", "0", ""},
 				{"LINK|STATUS", session, replication.LinkStopped, ""},
-				{"LINK|CLEAR", session}, {"LINK|END", EndByForce}, {"SET", "k", "v"},
+				{"LINK|CLEAR", session}, {"LINK|END", link.EndByForce}, {"SET", "k", "v"},
 			}[r.IntN(7)]
 			m.do(1000, command...)
 			l := m.st.Link()
@@ -44,7 +45,7 @@ func TestOnlyAnOperatorLetsALinkReplaceData(t *testing.T) {
 		"a:1 ,a:1 empty": true, "a:1 ,b:1 same": false,
 	} {
 		m := newMachine(t)
-		m.do(1000, "LINK|FOLLOW", "a:1", "", "", "", FollowIfEmpty)
+		m.do(1000, "LINK|FOLLOW", "a:1", "", "", "", link.FollowIfEmpty)
 		m.do(1000, "LINK|ACCEPT", "1", "cluster", testStream, "0")
 		m.do(1000, "LINK|AT", "1", testStream, "0", "0", "0", "")
 		(&follower{m, "1"}).send(1000, wire("SET k v"))

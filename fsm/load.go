@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/link"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -40,17 +41,17 @@ const (
 
 // overKeys reports whether a state may be loaded although there are keys.
 func overKeys(tx *exec.Tx, how []byte) bool {
-	return string(how) == loadForce || string(how) == loadMerge && tx.Has(level.Simpledb) || syncsStandby(tx.Store(), how)
+	return string(how) == loadForce || string(how) == loadMerge && tx.Has(level.Simpledb) || link.SyncsStandby(tx.Store(), how)
 }
 
 // againstLink returns an error if a load is not the full sync of the cluster's present link, and yet has to be.
 func againstLink(tx *exec.Tx, how []byte) resp.Value {
 	switch {
-	case syncsStandby(tx.Store(), how) || !tx.Has(level.Replication):
-	case strings.HasPrefix(string(how), loadStandby):
-		return ErrStaleSession
+	case link.SyncsStandby(tx.Store(), how) || !tx.Has(level.Replication):
+	case strings.HasPrefix(string(how), link.LoadStandby):
+		return link.ErrStaleSession
 	case tx.Store().Link.Follows():
-		return errLinkRestore
+		return link.ErrLinkRestore
 	}
 	return resp.Nil
 }
@@ -145,7 +146,7 @@ func loadEnd(tx *exec.Tx, args [][]byte) resp.Value {
 	switch {
 	case string(args[2]) == loadMerge && tx.Has(level.Simpledb):
 		mergeData(tx, from)
-	case syncsStandby(tx.Store(), args[2]):
+	case link.SyncsStandby(tx.Store(), args[2]):
 		takeFromPrimary(tx.Store(), from)
 	default:
 		replaceData(tx.Store(), from)

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/expiry"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/link"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
@@ -117,7 +118,7 @@ type Scratch struct{ tx exec.Tx }
 // values, it panics with a value.StorageFault if cold data cannot be read.
 func (s *State) Read(r Request) resp.Value {
 	if s.store.Link.Loading && r.Command.Group != spec.Server && r.Command.Flags&spec.Internal == 0 {
-		return errLinkLoading
+		return link.ErrLinkLoading
 	}
 	var tx *exec.Tx
 	if r.Scratch != nil {
@@ -223,3 +224,15 @@ func (s *State) Feed() replication.Feed { return s.store.Feed }
 
 // Link returns the present link.
 func (s *State) Link() replication.Link { return s.store.Link }
+
+// Feed returns where the feed was when the view was taken.
+func (f *Frozen) Feed() replication.Feed { return f.fields.Feed }
+
+// Link returns the link as it was when the view was taken.
+func (f *Frozen) Link() replication.Link { return f.fields.Link }
+
+// Detach removes the link and the feed from a view that is to leave the cluster, as a backup does. They
+// mean nothing elsewhere, and the link has a password.
+func (f *Frozen) Detach() {
+	f.fields.Link, f.fields.Feed = replication.Link{}, replication.Feed{}
+}

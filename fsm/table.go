@@ -13,13 +13,14 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
 	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/link"
 	"github.com/trivetdb/trivet/fsm/internal/script"
 )
 
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
 	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, stream.Commands, geo.Commands, keys.Commands,
-	queue.Commands, simpledb.Commands, transaction.Commands, adminCommands, script.Commands, linkCommands, entryCommands,
+	queue.Commands, simpledb.Commands, transaction.Commands, adminCommands, script.Commands, link.Commands, entryCommands,
 )
 
 // largeRun is carried out by Apply itself.

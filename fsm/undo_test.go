@@ -227,7 +227,7 @@ func TestFaultAfterASecondWrite(t *testing.T) {
 func TestCut(t *testing.T) {
 	m := newMachine(t)
 	spend := &exec.Command{Row: &spec.Row{Name: "TEST|SPEND", Arity: -1, Flags: spec.Write}, Run: func(tx *exec.Tx, _ [][]byte) resp.Value {
-		tx.Charge(enough / 2)
+		tx.Charge(limits.EntrySteps / 2)
 		return resp.OK
 	}}
 	exec.Table["TEST|SPEND"] = spend

@@ -74,6 +74,7 @@ var arrows = []struct{ from, to []string }{
 	{[]string{inner + "jobs"}, []string{"fsm/cost", inner + "exec", inner + "keyspace", inner + "level", inner + "notify", inner + "replication", "fsm/num", "fsm/value"}},
 	{[]string{inner + "expiry"}, []string{inner + "exec", inner + "jobs", inner + "keyspace", inner + "level", inner + "limits", inner + "settings", "fsm/value"}},
 	{[]string{inner + "script"}, []string{"fsm/acl", "fsm/cost", inner + "commands/keys", inner + "commands/payload", inner + "commands/syntax", inner + "errs", inner + "exec", inner + "keyspace", inner + "level", inner + "limits", inner + "script/cache", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "resp"}},
+	{[]string{inner + "link"}, []string{"fsm/cost", inner + "commands/keys", inner + "commands/syntax", inner + "errs", inner + "exec", inner + "jobs", inner + "level", inner + "limits", inner + "replication", inner + "script/cache", inner + "settings", "fsm/num", "fsm/spec", "fsm/value", "resp"}},
 	{[]string{"fsm/spec"}, []string{"fsm/acl", "fsm/internal/level", "fsm/num", "resp"}},
 	{[]string{"fsm/geo"}, []string{"fsm/calc"}},
 	{[]string{"fsm/value"}, []string{"fsm/cost", "fsm/num", "resp"}}, // it knows no command

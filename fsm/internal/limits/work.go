@@ -119,3 +119,7 @@ func (b *Budget) CheckRead(v *resp.Value) {
 		b.CheckReply(values, bytes)
 	}
 }
+
+// EntrySteps is how many steps an entry may take before the rest of it is left out. The last
+// request may take its own limit on top.
+const EntrySteps = cost.Limit / 4

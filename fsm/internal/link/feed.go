@@ -1,4 +1,4 @@
-package fsm
+package link
 
 import (
 	"fmt"
@@ -17,9 +17,6 @@ const (
 )
 
 var errFeedSyncing = resp.Err("NOMASTERLINK Can't SYNC while not connected with my master")
-
-// Feed returns where the feed was when the view was taken.
-func (f *Frozen) Feed() replication.Feed { return f.fields.Feed }
 
 // startFeed turns the feed on. It continues the stream that has ended at previous, if that has an ID.
 func startFeed(tx *exec.Tx, previous replication.Position) {

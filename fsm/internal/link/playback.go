@@ -1,4 +1,4 @@
-package fsm
+package link
 
 import (
 	"cmp"
@@ -97,7 +97,7 @@ func (p *playback) play(b []byte) resp.Value {
 	}()
 	s.Keys.Undo.NoteWrite() // so that a failure rolls back functions and users, too
 	done := 0
-	for done < len(b) && tx.Meter.Spent() < enough {
+	for done < len(b) && tx.Meter.Spent() < limits.EntrySteps {
 		before, selected := s.Mark(), p.link.DB
 		size, err := p.block(b[done:])
 		if err == nil {
@@ -120,7 +120,7 @@ func (p *playback) block(b []byte) (at int, err error) {
 	p.inMulti, p.ran, p.skipped = false, false, 0
 	for at == 0 || p.inMulti {
 		var size int
-		if p.args, size, err = readCommand(p.args[:0], b[at:]); size == 0 {
+		if p.args, size, err = ReadCommand(p.args[:0], b[at:]); size == 0 {
 			return 0, cmp.Or(err, errStreamCut)
 		}
 		at += size

@@ -1,4 +1,4 @@
-package fsm
+package link
 
 import (
 	"slices"
@@ -34,18 +34,9 @@ var (
 
 	errFollowKeys  = spec.ErrorID("link-has-keys").Reply()
 	errLinkPartial = spec.ErrorID("link-incomplete").Reply()
-	errLinkLoading = spec.ErrorID("link-loading").Reply()
-	errLinkRestore = spec.ErrorID("restore-following").Reply()
+	ErrLinkLoading = spec.ErrorID("link-loading").Reply()
+	ErrLinkRestore = spec.ErrorID("restore-following").Reply()
 )
-
-// Link returns the link as it was when the view was taken.
-func (f *Frozen) Link() replication.Link { return f.fields.Link }
-
-// Detach removes the link and the feed from a view that is to leave the cluster, as a backup does. They
-// mean nothing elsewhere, and the link has a password.
-func (f *Frozen) Detach() {
-	f.fields.Link, f.fields.Feed = replication.Link{}, replication.Feed{}
-}
 
 // linkFollow takes an address, a user, a password, whether to use TLS, and a condition. A link that was
 // stopped begins with a full sync, since it would stop at the same place again.
@@ -164,12 +155,12 @@ func linkAt(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 // LoadOfSession returns the last argument of LOAD|BEGIN and LOAD|END for the full sync of a standby.
-func LoadOfSession(session int64) string { return loadStandby + num.Format(session) }
+func LoadOfSession(session int64) string { return LoadStandby + num.Format(session) }
 
-const loadStandby = "standby:"
+const LoadStandby = "standby:"
 
-// syncsStandby reports whether a state is loaded for the present session.
-func syncsStandby(s *exec.Store, how []byte) bool {
+// SyncsStandby reports whether a state is loaded for the present session.
+func SyncsStandby(s *exec.Store, how []byte) bool {
 	return s.Link.Follows() && string(how) == LoadOfSession(s.Link.Session)
 }
 

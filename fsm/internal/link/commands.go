@@ -1,9 +1,9 @@
-package fsm
+package link
 
 import "github.com/trivetdb/trivet/fsm/internal/exec"
 
-// linkCommands has the code for the rows of package spec.
-var linkCommands = exec.Family{
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
 	"FEED|KEEP":   {Run: feedKeep},
 	"FEED|OPEN":   {Run: feedOpen},
 	"LINK|FOLLOW": {Run: linkFollow, Describe: describeLink},
