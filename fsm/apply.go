@@ -457,3 +457,9 @@ func (s *State) applyCommand(tx *exec.Tx, c *exec.Command, reply *resp.Value) er
 	s.store.Keys.EvictLoaded()
 	return tx.Fault
 }
+
+// raise applies the level that the entry asked for.
+func (s *State) raise() {
+	s.store.Level = max(s.store.Level, s.store.Raised)
+	s.store.Raised = 0
+}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/commands/admin"
 	"github.com/trivetdb/trivet/fsm/internal/commands/geo"
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
@@ -20,7 +21,7 @@ import (
 // commands are in the order of package spec, whatever that of the families.
 var commands = exec.Register(
 	str.Commands, list.Commands, hash.Commands, set.Commands, zset.Commands, stream.Commands, geo.Commands, keys.Commands,
-	queue.Commands, simpledb.Commands, transaction.Commands, adminCommands, script.Commands, link.Commands, entryCommands,
+	queue.Commands, simpledb.Commands, transaction.Commands, admin.Commands, script.Commands, link.Commands, entryCommands,
 )
 
 // largeRun is carried out by Apply itself.
@@ -36,3 +37,8 @@ func Commands() []*exec.Command { return commands }
 
 // Lookup returns the command called name (upper case), or nil.
 func Lookup(name string) *exec.Command { return exec.Lookup(name) }
+
+// As wraps a command that runs a script, so that it runs with the permissions of a user.
+func As(user string, c *exec.Command, args [][]byte) (*exec.Command, [][]byte) {
+	return exec.Lookup("TX|AS"), append([][]byte{nil, []byte(user), []byte(c.Name)}, args[1:]...)
+}

@@ -1,12 +1,12 @@
-package fsm
+package admin
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// adminCommands has the code for the rows of package spec.
-var adminCommands = exec.Family{
+// Commands has the code for these rows of package spec.
+var Commands = exec.Family{
 	"SETTINGS|SET":  {Run: settingsSet, Describe: describeSettings, Rewrite: asSettings},
 	"SETTINGS|FULL": {Run: settingsFull},
 	"ACL|DELUSER":   {Run: delUser, Describe: describeDelUser, Rewrite: rewrite.Lossy(rewrite.Nothing)},

@@ -1,4 +1,4 @@
-package fsm
+package admin
 
 import (
 	"github.com/trivetdb/trivet/fsm/cost"

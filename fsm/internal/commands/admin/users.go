@@ -1,4 +1,4 @@
-package fsm
+package admin
 
 import (
 	"slices"
@@ -7,7 +7,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -55,64 +54,13 @@ func delUser(tx *exec.Tx, args [][]byte) resp.Value {
 
 var errDefaultUser = resp.Err("ERR The 'default' user cannot be removed")
 
-// As wraps a command that runs a script, so that it runs with the permissions of a user.
-func As(user string, c *exec.Command, args [][]byte) (*exec.Command, [][]byte) {
-	return exec.Lookup("TX|AS"), append([][]byte{nil, []byte(user), []byte(c.Name)}, args[1:]...)
-}
-
-func encodeUsers(e *value.Encoder, f *Frozen) {
-	e.Uvarint(uint64(len(f.fields.Users.Names())))
-	for _, name := range f.fields.Users.Names() {
-		rules := f.fields.Users.Get(name).Rules()
-		e.String(name)
-		e.Uvarint(uint64(len(rules)))
-		for _, rule := range rules {
-			e.String(rule)
-		}
-	}
-}
-
-// unchanged reports whether there is only the default user, as it is in an empty state.
-func unchanged(users *acl.Users) bool {
-	return len(users.Names()) == 1 && sameRules(users, acl.NewUsers(), acl.Default)
-}
-
-func sameRules(a, b *acl.Users, name string) bool {
+func SameRules(a, b *acl.Users, name string) bool {
 	return strings.Join(a.Get(name).Rules(), "\x00") == strings.Join(b.Get(name).Rules(), "\x00")
-}
-
-func decodeUsers(d *value.Decoder, s *State) {
-	users := &acl.Users{}
-	last := ""
-	for n, i := d.Uvarint(), uint64(0); i < n && d.Err == nil; i++ {
-		name := d.String()
-		var rules []string
-		for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
-			rules = append(rules, d.String())
-		}
-		if d.Err != nil {
-			return
-		}
-		var fault string
-		if users, fault = users.Edit(name, rules, nil); fault != "" || i > 0 && name <= last {
-			d.Fail("user that is wrong")
-			return
-		}
-		if strings.Join(users.Get(name).Rules(), "\x00") != strings.Join(rules, "\x00") {
-			d.Fail("user that is not as it was written")
-		}
-		last = name
-	}
-	if d.Err == nil && (users.Get(acl.Default) == nil || unchanged(users)) {
-		d.Fail("list of users that is wrong")
-		return
-	}
-	s.store.Users = users
 }
 
 func describeSetUser(tx *exec.Tx, args [][]byte, before *exec.Overview) exec.Action {
 	name := string(args[2])
-	if before.Users.Get(name) != nil && sameRules(before.Users, tx.Store().Users, name) {
+	if before.Users.Get(name) != nil && SameRules(before.Users, tx.Store().Users, name) {
 		return exec.Action{}
 	}
 	return exec.Action{Name: "ACL SETUSER", Target: userTarget(name)}
