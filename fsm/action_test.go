@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
@@ -52,7 +51,7 @@ func TestActions(t *testing.T) {
 		{"SETTINGS|SET timeout 5 maxclients 9", "CONFIG SET[maxclients=9 timeout=5] 0"},
 		{"SETTINGS|SET timeout 5 maxclients default", "CONFIG SET[maxclients=default] 0"},
 		{"SETTINGS|SET timeout 5", ""},
-		{"SETTINGS|SET " + settings.NodeMemory + " 1000000000", ""},
+		{"SETTINGS|SET " + NodeMemory + " 1000000000", ""},
 	} {
 		m.do(1, "MSET", "a", "1", "b", "2")
 		m.do(1, strings.Fields(step[0])...)

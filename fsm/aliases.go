@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -13,6 +14,8 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
 )
+
+// This file has the public names of what the packages below fsm/internal define.
 
 // A Message was published by an entry. Each node delivers it to its own subscribers, in the order of the log.
 type Message = notify.Message
@@ -64,7 +67,7 @@ const MaxSlow, MaxDenied = settings.MaxSlow, settings.MaxDenied
 // each value.
 const MaxReply = limits.MaxReply
 
-// TooLarge is the result of a read that exceeds Options.MaxReply or what a concurrent one may take.
+// TooLarge is Read's result if the read exceeds Request.Light or Request.Modest. Clients never see it.
 var TooLarge = limits.TooLarge
 
 // ErrDiskFull is the reply to a write for which there is no disk space.
@@ -164,14 +167,14 @@ const Slots = keys.Slots
 func SlotOf(key string) int { return keys.SlotOf(key) }
 
 // SortDenied returns the error of a SORT with patterns for a user who may not read all keys.
-func SortDenied(args [][]byte) resp.Value { return keys.SortDenied(args) }
+func SortDenied(args [][]byte) resp.Value { return syntax.SortDenied(args) }
 
 // ErrReturned is the reply to a pop whose elements have returned to their key before the client's node asked for
 // the reply.
 var ErrReturned = transaction.ErrReturned
 
 // Delivers reports whether AddPop may wrap a command: it pops, or runs a script, which may pop.
-func Delivers(c *exec.Command) bool { return transaction.Delivers(c) }
+func Delivers(c *Command) bool { return transaction.Delivers(c) }
 
 // ErrStaleSession is the reply to a leader that another session or an operator has overtaken.
 var ErrStaleSession = link.ErrStaleSession

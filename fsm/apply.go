@@ -39,7 +39,7 @@ type Result struct {
 
 // enoughReplies is how many bytes the replies to a batch may have before the rest of it is
 // left out.
-const enoughReplies = limits.MaxReply / 4
+const enoughReplies = MaxReply / 4
 
 // Apply applies the entry at index and returns a result for each of its batches. An error
 // means that the node must stop: the entry is damaged or from a newer version, or cold data
@@ -64,7 +64,7 @@ func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 		return results, err
 	}
 	s.store.DropOutbox(before)
-	s.store.Calls = exec.Calls{}
+	s.store.Calls = Calls{}
 	if err := s.window.replay(s); err != nil {
 		return nil, err
 	}
@@ -105,25 +105,25 @@ var errAgain = errors.New("the entry is to be applied with savepoints")
 // applying is the progress of one entry.
 type applying struct {
 	rand    *exec.PRNG
-	guarded bool        // limits apply, and panics end commands only
-	begun   int         // commands and transactions so far
-	broken  *broken     // set if the entry is applied again: then each command has a savepoint
-	spent   int         // steps
-	replied int         // bytes of replies to the current batch
-	calls   *exec.Calls // counts calls by the batch's scripts; nil if another node sent it
+	guarded bool    // limits apply, and panics end commands only
+	begun   int     // commands and transactions so far
+	broken  *broken // set if the entry is applied again: then each command has a savepoint
+	spent   int     // steps
+	replied int     // bytes of replies to the current batch
+	calls   *Calls  // counts calls by the batch's scripts; nil if another node sent it
 }
 
 // broken is the command or transaction that made the entry start again. It is not run
 // again, since it would end the same way.
 type broken struct {
 	at             int // its number by applying.begun
-	command        *exec.Command
+	command        *Command
 	why            any // an overrun, a rejection or a Panic
 	spent, replied int
 }
 
 // breaks records the broken command and returns errAgain.
-func (a *applying) breaks(c *exec.Command, why any, tx *exec.Tx) error {
+func (a *applying) breaks(c *Command, why any, tx *Tx) error {
 	a.broken = &broken{a.begun, c, why, tx.Meter.Spent(), tx.Replied}
 	return errAgain
 }
@@ -247,7 +247,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 // applyEach applies the commands of a group that is not atomic and appends their replies.
 // Whole is false if the entry was full before the end. Commands such as TX|WATCH and
 // TX|WOKEN concern the rest of their group, so it is not cut behind them.
-func (s *State) applyEach(a *applying, tx *exec.Tx, d *decoder, n uint64, replies []resp.Value) (_ []resp.Value, whole bool, err error) {
+func (s *State) applyEach(a *applying, tx *Tx, d *decoder, n uint64, replies []resp.Value) (_ []resp.Value, whole bool, err error) {
 	for ; n > 0 && d.err == nil; n-- {
 		if a.full() && !tx.Skip && !tx.Woken && !tx.Admitted {
 			return replies, false, nil
@@ -269,7 +269,7 @@ func (s *State) applyEach(a *applying, tx *exec.Tx, d *decoder, n uint64, replie
 // If it fails and has written nothing, only its messages are dropped. If it has written
 // something, the entry begins again (errAgain). The second time there is a savepoint to
 // return to.
-func (s *State) applyAlone(a *applying, tx *exec.Tx, d *decoder, reply *resp.Value) error {
+func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) error {
 	c, err := s.command(d)
 	if err != nil {
 		return err
@@ -325,7 +325,7 @@ func (s *State) applyAlone(a *applying, tx *exec.Tx, d *decoder, reply *resp.Val
 }
 
 // endedAlone returns the reply to the command in argv, which was ended and rolled back.
-func (s *State) endedAlone(a *applying, c *exec.Command, why any) resp.Value {
+func (s *State) endedAlone(a *applying, c *Command, why any) resp.Value {
 	keeper := script.NewKeeper(&s.store)
 	keeper.Keep(s.argv)
 	a.spent += keeper.Spent()
@@ -334,7 +334,7 @@ func (s *State) endedAlone(a *applying, c *exec.Command, why any) resp.Value {
 
 // applyAtomic applies all commands of an atomic group, or none. Its commands share one
 // limit of work and of replies.
-func (s *State) applyAtomic(a *applying, tx *exec.Tx, d *decoder, n uint64) (replies []resp.Value, err error) {
+func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies []resp.Value, err error) {
 	all := *d
 	if b := a.begin(); b != nil {
 		return s.aborted(a, d, n, b.command, b.why)
@@ -386,7 +386,7 @@ func (s *State) applyAtomic(a *applying, tx *exec.Tx, d *decoder, n uint64) (rep
 
 // aborted returns the replies to the n commands of a transaction that c ended, and that was rolled
 // back. It reads them all from d.
-func (s *State) aborted(a *applying, d *decoder, n uint64, c *exec.Command, why any) ([]resp.Value, error) {
+func (s *State) aborted(a *applying, d *decoder, n uint64, c *Command, why any) ([]resp.Value, error) {
 	v := resp.Err(ExecAbort + s.ended(c, why).Str)
 	keeper := script.NewKeeper(&s.store)
 	for left := n; left > 0 && d.err == nil; left-- {
@@ -412,7 +412,7 @@ func (s *State) arguments(d *decoder) {
 }
 
 // command reads the next command into argv and returns its row.
-func (s *State) command(d *decoder) (*exec.Command, error) {
+func (s *State) command(d *decoder) (*Command, error) {
 	s.arguments(d)
 	if d.err == nil && len(s.argv) == 0 {
 		d.fail()
@@ -434,7 +434,7 @@ func (s *State) command(d *decoder) (*exec.Command, error) {
 }
 
 // applyCommand runs the command in argv.
-func (s *State) applyCommand(tx *exec.Tx, c *exec.Command, reply *resp.Value) error {
+func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 	if tx.Skip {
 		*reply = resp.Value{Kind: resp.NullArray}
 		return nil

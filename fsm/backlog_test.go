@@ -10,7 +10,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
-	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -20,7 +19,7 @@ import (
 func backlogMachine(t testing.TB, nodeMemory string) *machine {
 	m := newMachine(t)
 	m.check = false
-	return m.set(settings.NodeMemory, nodeMemory)
+	return m.set(NodeMemory, nodeMemory)
 }
 
 // fill adds n jobs to a key, a few thousand to a command. Words returns the arguments for a job.

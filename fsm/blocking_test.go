@@ -27,7 +27,7 @@ func applied(t *testing.T, s *State, at int64, lines ...string) resp.Value {
 		g.Add(Lookup(words[0]), args, nil)
 	}
 	seq := s.Index() + 1
-	results, err := s.Apply(seq, Entry{Time: at, Batches: []Batch{{exec.Origin{ID: 1, Life: 1}, seq, g.Append(nil, 2)}}})
+	results, err := s.Apply(seq, Entry{Time: at, Batches: []Batch{{Origin{ID: 1, Life: 1}, seq, g.Append(nil, 2)}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,17 +131,17 @@ func TestElements(t *testing.T) {
 	for _, test := range []struct {
 		key  string
 		now  int64
-		kind exec.WaitKind
+		kind WaitKind
 		n    int
 	}{
-		{"q", 0, exec.WaitList, 2}, {"z", 0, exec.WaitZSet, 1}, {"none", 0, exec.WaitNone, 0}, {"s", 0, exec.WaitOther, 0},
-		{"due", 1499, exec.WaitList, 1}, {"due", 1500, exec.WaitNone, 0},
+		{"q", 0, WaitList, 2}, {"z", 0, WaitZSet, 1}, {"none", 0, WaitNone, 0}, {"s", 0, exec.WaitOther, 0},
+		{"due", 1499, WaitList, 1}, {"due", 1500, WaitNone, 0},
 	} {
 		if kind, n := s.Elements(2, test.key, test.now); kind != test.kind || n != test.n {
 			t.Errorf("%s at %d: %d of kind %d", test.key, test.now, n, kind)
 		}
 	}
-	if kind, _ := s.Elements(0, "q", 0); kind != exec.WaitNone {
+	if kind, _ := s.Elements(0, "q", 0); kind != WaitNone {
 		t.Error("found in another database")
 	}
 }

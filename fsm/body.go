@@ -37,7 +37,7 @@ func CheckBody(body []byte, level uint64) error {
 // check reads a command and reports what is wrong with it.
 func (d *decoder) check() error {
 	argc := d.uvarint()
-	var c *exec.Command
+	var c *Command
 	for i := uint64(0); i < argc && d.err == nil; i++ {
 		arg, typed := d.argument()
 		switch {

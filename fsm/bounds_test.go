@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -36,7 +35,7 @@ func boundedBy(st *State, meter cost.Meter, words ...string) resp.Value {
 	switch why := why.(type) {
 	case limits.Exceeded:
 		return why.Reply
-	case exec.Panic:
+	case Panic:
 		panic(why)
 	}
 	if err != nil {
@@ -203,17 +202,17 @@ func TestRepliesAddUp(t *testing.T) {
 		replies := m.entry(m.st.Now(), Batch{Origin: testOrigin, Seq: m.seq, Body: group.Append(nil, 0)})[0].Replies
 		return replies[len(replies)-1]
 	}
-	if v := transaction(limits.MaxReply/size - 1); len(v.Str) != size {
+	if v := transaction(MaxReply/size - 1); len(v.Str) != size {
 		t.Errorf("replies within the bound: the last is %.100q", v.Str)
 	}
-	if v := transaction(limits.MaxReply / size); !strings.HasPrefix(v.Str, ExecAbort) {
+	if v := transaction(MaxReply / size); !strings.HasPrefix(v.Str, ExecAbort) {
 		t.Errorf("replies past the bound: the last has %d bytes", len(v.Str))
 	}
 	if v := m.do(0, "GET", "counter"); v.Str != "1" {
 		t.Errorf("the transaction that was ended has an effect: %s", v.Str)
 	}
 	tx := txOn(m.st, cost.New(cost.Limit))
-	tx.Replied = limits.MaxReply - size
+	tx.Replied = MaxReply - size
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	v := runRead(tx, Lookup("DUMP"), bulks("DUMP", "big"), nil)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -76,7 +75,7 @@ func TestWorkLimitSetting(t *testing.T) {
 	for text, want := range map[string]string{
 		"20m":                          "20000000",
 		" 1G  user:b=20m user:a=b=30m": "1000000000 user:a=b=30000000 user:b=20000000",
-		"user:guest=20000000":          strconv.Itoa(settings.DefaultWorkLimit) + " user:guest=20000000",
+		"user:guest=20000000":          strconv.Itoa(DefaultWorkLimit) + " user:guest=20000000",
 		"":                             "", "0": "", "19999999": "", "1gb": "", "-1": "", "20m guest=20m": "", "20m user:=20m": "", "user:a=1": "", "20m user:a": "",
 	} {
 		if got, err := settings.ParseSetting("work-limit", text); got != want || (err == nil) != (want != "") {
@@ -91,7 +90,7 @@ func TestModestReads(t *testing.T) {
 	m := backlogMachine(t, "2gb")
 	m.fill("RPUSH", "l", 100_000, jobID)
 	big := strings.Repeat("x", 1<<20)
-	m.fill("RPUSH", "big", limits.MaxReply>>20+1, func(int) []string { return []string{big} })
+	m.fill("RPUSH", "big", MaxReply>>20+1, func(int) []string { return []string{big} })
 	read := func(modest bool, words ...string) resp.Value {
 		return m.st.Read(Request{Command: Lookup(words[0]), Args: bulks(words...), Modest: modest})
 	}
@@ -99,7 +98,7 @@ func TestModestReads(t *testing.T) {
 		{"EVAL_RO", "for i = 1, 450 do redis.call('LPOS', 'l', 'none') end", "0"},
 		{"LRANGE", "big", "0", "-1"},
 	} {
-		if v := read(true, words...); v.Str != limits.TooLarge.Str {
+		if v := read(true, words...); v.Str != TooLarge.Str {
 			t.Errorf("%q, modest: %.100s", words, v.Str)
 		}
 		if v := read(false, words...); v.IsError() {
@@ -113,9 +112,9 @@ func TestModestReads(t *testing.T) {
 
 // TEST|SPEND takes the steps that a request gets without a check of its memory.
 func init() {
-	exec.Table["TEST|SPEND"] = &exec.Command{
+	exec.Table["TEST|SPEND"] = &Command{
 		Row: &spec.Row{Name: "TEST|SPEND", Arity: 1, Flags: spec.Write},
-		Run: func(tx *exec.Tx, _ [][]byte) resp.Value { tx.Charge(cost.Limit); return resp.OK },
+		Run: func(tx *Tx, _ [][]byte) resp.Value { tx.Charge(cost.Limit); return resp.OK },
 	}
 }
 
@@ -216,9 +215,9 @@ func TestSignalsAreBounded(t *testing.T) {
 	s := NewState()
 	s.Listen(true)
 	for i := range 2 * exec.MaxSignals {
-		s.store.AddSignal(exec.Signal{Key: strconv.Itoa(i % 2)})
+		s.store.AddSignal(Signal{Key: strconv.Itoa(i % 2)})
 	}
-	if got := s.TakeSignals(); len(got) != exec.MaxSignals+keyspace.Databases || got[len(got)-1] != (exec.Signal{DB: keyspace.Databases - 1, All: true}) {
+	if got := s.TakeSignals(); len(got) != exec.MaxSignals+Databases || got[len(got)-1] != (Signal{DB: Databases - 1, All: true}) {
 		t.Errorf("%d signals, the last is %+v", len(got), got[len(got)-1])
 	}
 }

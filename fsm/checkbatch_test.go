@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -46,7 +45,7 @@ func TestCheckBody(t *testing.T) {
 	for i := range n {
 		c := g.row(spec.Read | spec.Write | spec.Logged)
 		args, typed := g.args(c)
-		body := groupOf(c, args, typed).Append(nil, g.IntN(keyspace.Databases))
+		body := groupOf(c, args, typed).Append(nil, g.IntN(Databases))
 		if err := CheckBody(body, NewestLevel); err != nil {
 			t.Fatalf("%q: %v", args, err)
 		}

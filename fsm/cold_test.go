@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -263,7 +262,7 @@ func TestStorageFaultIsNoReply(t *testing.T) {
 			}
 			continue
 		}
-		batch := Batch{Origin: exec.Origin{ID: 99, Life: 1}, Seq: 1, Body: groupOf(c, bulks(words...), nil).Append(nil, 0)}
+		batch := Batch{Origin: Origin{ID: 99, Life: 1}, Seq: 1, Body: groupOf(c, bulks(words...), nil).Append(nil, 0)}
 		if results, err := m.st.Apply(m.st.Index()+1, Entry{Time: 1, Batches: []Batch{batch}}); !errors.Is(err, errUnreadable) {
 			t.Errorf("%q is answered with %+v, %v", words, results, err)
 		}

@@ -6,23 +6,22 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
 // benchTx returns a transaction on a state of its own.
-func benchTx() *exec.Tx {
+func benchTx() *Tx {
 	tx := txOn(NewState(), cost.Unlimited())
 	tx.Now = 1
 	return tx
 }
 
 // freeTx returns a transaction that may do any work.
-func freeTx() *exec.Tx { return NewState().store.NewTx(false) }
+func freeTx() *Tx { return NewState().store.NewTx(false) }
 
-func run(tx *exec.Tx, words ...string) { Lookup(words[0]).Run(tx, bulks(words...)) }
+func run(tx *Tx, words ...string) { Lookup(words[0]).Run(tx, bulks(words...)) }
 
 // listOfSize makes the list l of n elements.
-func listOfSize(n int) *exec.Tx {
+func listOfSize(n int) *Tx {
 	tx := benchTx()
 	for i := range n {
 		run(tx, "RPUSH", "l", "element "+strconv.Itoa(i))
@@ -31,7 +30,7 @@ func listOfSize(n int) *exec.Tx {
 }
 
 // hashOfSize makes the hash h of n fields.
-func hashOfSize(n int) *exec.Tx {
+func hashOfSize(n int) *Tx {
 	tx := benchTx()
 	for i := range n {
 		run(tx, "HSET", "h", "field"+strconv.Itoa(i), "value")
@@ -98,7 +97,7 @@ func BenchmarkWriteAfterFreeze(b *testing.B) {
 	const n = 1_000_000
 	for _, tt := range []struct {
 		name string
-		tx   *exec.Tx
+		tx   *Tx
 		args []string
 	}{
 		{"LPUSH", listOfSize(n), []string{"LPUSH", "l", "element"}},

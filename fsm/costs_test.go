@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -349,7 +348,7 @@ func lineOf(line string, n int) (words []string) {
 }
 
 // elsewhere reports whether a row's costs are tested elsewhere.
-func elsewhere(c *exec.Command) bool {
+func elsewhere(c *Command) bool {
 	return slices.Contains([]spec.Group{spec.String, spec.Bitmap, spec.HyperLogLog, spec.Scripting, spec.Classic}, c.Group) ||
 		c.Name == "DUMP" || strings.HasPrefix(c.Name, "RESTORE")
 }

@@ -13,7 +13,7 @@ func init() {
 	commands = append(commands, exec.Register(exec.Family{"DEADLY": {Run: deadly}})...)
 }
 
-func deadly(tx *exec.Tx, args [][]byte) resp.Value {
+func deadly(tx *Tx, args [][]byte) resp.Value {
 	v := deadly(tx, args)
 	return resp.List(v, v)
 }

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 )
 
@@ -27,7 +26,7 @@ func sampleState(t testing.TB) []byte {
 	m.do(1000, "XGROUP|CREATE", "", "s", "h", "5")
 	m.do(1000, "XREADGROUP", "GROUP", "g", "alice", "COUNT", "1", "STREAMS", "s", ">")
 	m.do(1000, "XREADGROUP", "GROUP", "g", "bob", "STREAMS", "s", ">")
-	m.entry(1000, incrBatch(exec.Origin{ID: 9, Life: 3}, 4))
+	m.entry(1000, incrBatch(Origin{ID: 9, Life: 3}, 4))
 	return encoded(t, m.st)
 }
 

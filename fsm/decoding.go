@@ -1,9 +1,14 @@
 package fsm
 
 import (
+	"fmt"
 	"hash/crc32"
 	"io"
 
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/jobs"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -75,4 +80,76 @@ func Skim(r io.Reader) (level uint64, ok bool) {
 	}
 	_, err := io.Copy(io.Discard, r)
 	return s.store.Level, d.Err == nil && err == nil && sum.Sum32() == residue
+}
+
+// decodeState reads a state. See Keyspace.NewLoader for limit and beside.
+func decodeState(d *value.Decoder, e Eviction, limit int, beside *keyspace.Keyspace) (*State, error) {
+	s := NewState()
+	s.SetEviction(e)
+	loader := s.store.Keys.NewLoader(d, limit, beside)
+	if err := decodeHeader(d); err != nil {
+		return nil, err
+	}
+	s.store.Keys.Index = d.Fixed64()
+	if s.store.Now = int64(d.Fixed64()); s.store.Now < 0 {
+		d.Fail("time before 1970")
+	}
+	decodeOrigins(d, s)
+	for mark := d.Byte(); mark != 0 && d.Err == nil; mark = d.Byte() {
+		if sec := sectionOf(mark); sec != nil {
+			sec.decode(d, s)
+			continue
+		}
+		db := int(mark) - 1
+		loader.Database(db, func(key string, o *keyspace.Object) string { return s.misplaced(db, key, o) })
+	}
+	d.Finish()
+	if d.Err != nil {
+		return nil, d.Err
+	}
+	s.store.EndEntry()
+	return s, nil
+}
+
+// misplaced says why a decoded object cannot be at a key, or returns "".
+func (s *State) misplaced(db int, key string, o *keyspace.Object) string {
+	switch {
+	case db == keyspace.ScheduleDB && (key != string(keyspace.ScheduleKey) || o.Kind != keyspace.ZSet):
+		return "schedule that is none"
+	case db >= keyspace.JobsDB && !jobs.IsTable(key, o):
+		return "jobs that are none"
+	case !level.NewerValues.On(s.store.Level) && o.HasNewerValue():
+		return "value of a later level"
+	}
+	return ""
+}
+
+func decodeHeader(d *value.Decoder) error {
+	magic := d.Bytes(uint64(len(stateMagic)))
+	format := d.Byte()
+	switch {
+	case d.Err != nil:
+		return d.Err
+	case string(magic) != magicOf(d.Image()):
+		d.Fail("wrong start")
+	case format > levelFormat:
+		d.Err = fmt.Errorf("state of format %d: %w", format, ErrNewer)
+	case format < stateFormat:
+		d.Fail("format %d", format)
+	}
+	return d.Err
+}
+
+func decodeOrigins(d *value.Decoder, s *State) {
+	for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
+		id := d.Fixed64()
+		o := exec.LastBatch{Life: d.Fixed32(), Seq: d.Uvarint()}
+		for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
+			o.Replies = append(o.Replies, d.Value())
+		}
+		if _, twice := s.store.Origins[id]; twice {
+			d.Fail("origin that comes twice")
+		}
+		s.store.Origins[id] = o
+	}
 }

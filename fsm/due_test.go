@@ -160,7 +160,7 @@ func TestExpiryKeepsUp(t *testing.T) {
 		{
 			func(i, at string) []string { return []string{"HSETEX", "h", "PXAT", at, "FIELDS", "1", i, "v"} },
 			func(m *machine) int {
-				return hash.In(new(exec.Tx), m.st.store.Keys.DBs[0].Get([]byte("h"))).Hash.Size() - 1
+				return hash.In(new(Tx), m.st.store.Keys.DBs[0].Get([]byte("h"))).Hash.Size() - 1
 			},
 		},
 		{

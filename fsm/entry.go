@@ -9,8 +9,6 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
@@ -28,7 +26,7 @@ type Entry struct {
 // in flight, so a new one says that the origin has the replies to all before it, or has
 // given them up.
 type Batch struct {
-	Origin exec.Origin
+	Origin Origin
 	Seq    uint64 // counts up from 1 within a life
 	Body   []byte // groups, see Group
 }
@@ -178,7 +176,7 @@ func (g *Group) Reset() { *g = Group{buf: g.buf[:0]} }
 
 // Add appends a command under its row's name and ignores args[0]. Typed marks the
 // arguments that are values in canonical encoding; nil means none.
-func (g *Group) Add(c *exec.Command, args [][]byte, typed []bool) {
+func (g *Group) Add(c *Command, args [][]byte, typed []bool) {
 	g.buf = binary.AppendUvarint(g.buf, uint64(len(args)))
 	g.addWord(c.Name)
 	g.addArguments(args, typed)
@@ -257,7 +255,7 @@ func (d *decoder) group(at uint64) (h groupHeader, commands uint64) {
 	if level.WorkLimits.On(at) && head&limitedGroup != 0 {
 		h.workLimit, head = int(min(max(d.uvarint(), cost.Limit), settings.MaxWorkLimit)), head&^limitedGroup
 	}
-	if commands = d.uvarint(); head >= keyspace.Databases {
+	if commands = d.uvarint(); head >= Databases {
 		d.fail()
 	}
 	h.db = int(head)
@@ -341,14 +339,14 @@ func (d *decoder) skip() {
 }
 
 func (d *decoder) batch() Batch {
-	b := Batch{Origin: exec.Origin{ID: d.fixed64(), Life: d.fixed32()}, Seq: d.uvarint()}
+	b := Batch{Origin: Origin{ID: d.fixed64(), Life: d.fixed32()}, Seq: d.uvarint()}
 	b.Body = d.bytes(d.uvarint())
 	return b
 }
 
 // AddPop is Add for a command that Delivers: what it pops is kept under a number, unless that is 0.
 // The origin must not use a number again in the same life. For the reply of a script see OfScript.
-func (g *Group) AddPop(number uint64, c *exec.Command, args [][]byte, typed []bool) {
+func (g *Group) AddPop(number uint64, c *Command, args [][]byte, typed []bool) {
 	if number == 0 {
 		g.Add(c, args, typed)
 		return

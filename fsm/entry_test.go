@@ -6,8 +6,6 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
@@ -18,8 +16,8 @@ func sampleEntry() Entry {
 	a.Add(Lookup("DEL"), bulks("del", "k"), nil)
 	b.Add(Lookup("CLASSIC|SET"), bulks("SET", "n", ":5\r\n"), []bool{false, false, true})
 	return Entry{Time: 1234, Seed: 99, Batches: []Batch{
-		{Origin: exec.Origin{ID: 1, Life: 2}, Seq: 3, Body: a.Append(nil, 4)},
-		{Origin: exec.Origin{ID: 1 << 63, Life: 1 << 31}, Seq: 1 << 63, Body: b.Append(a.Append(nil, 0), 15)},
+		{Origin: Origin{ID: 1, Life: 2}, Seq: 3, Body: a.Append(nil, 4)},
+		{Origin: Origin{ID: 1 << 63, Life: 1 << 31}, Seq: 1 << 63, Body: b.Append(a.Append(nil, 0), 15)},
 	}}
 }
 
@@ -109,14 +107,14 @@ func TestGroup(t *testing.T) {
 // What no version of ours wrote stops the node; it must not pass as applied.
 func TestApplyRefusesWhatItDoesNotKnow(t *testing.T) {
 	unknown := &Group{}
-	unknown.Add(&exec.Command{Row: &spec.Row{Name: "NOVEL"}}, bulks("NOVEL"), nil)
+	unknown.Add(&Command{Row: &spec.Row{Name: "NOVEL"}}, bulks("NOVEL"), nil)
 	for name, tt := range map[string]struct {
 		body []byte
 		want error
 	}{
 		"command":   {unknown.Append(nil, 0), ErrNewer},
 		"arity":     {groupOf(Lookup("GET"), bulks("GET"), nil).Append(nil, 0), ErrNewer},
-		"database":  {groupOf(Lookup("DEL"), bulks("DEL", "k"), nil).Append(nil, keyspace.Databases), ErrDamaged},
+		"database":  {groupOf(Lookup("DEL"), bulks("DEL", "k"), nil).Append(nil, Databases), ErrDamaged},
 		"end":       {[]byte{0, 1, 2}, ErrDamaged},
 		"no name":   {[]byte{0, 1, 0}, ErrDamaged},
 		"many args": {append([]byte{0, 1}, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f), ErrDamaged},

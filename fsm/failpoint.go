@@ -45,10 +45,10 @@ func Break(failpoint string) bool {
 	return true
 }
 
-type handler = func(*exec.Tx, [][]byte) resp.Value
+type handler = func(*Tx, [][]byte) resp.Value
 
 var failpoints = map[string]func(handler) handler{
-	"forget": sometimes(func(tx *exec.Tx, args [][]byte, do handler) resp.Value {
+	"forget": sometimes(func(tx *Tx, args [][]byte, do handler) resp.Value {
 		before := tx.Store().Save()
 		v := do(tx, args)
 		tx.Store().Measure()
@@ -56,14 +56,14 @@ var failpoints = map[string]func(handler) handler{
 		tx.Store().DropOutbox(before.Mark)
 		return v
 	}),
-	"repeat": sometimes(func(tx *exec.Tx, args [][]byte, do handler) resp.Value {
+	"repeat": sometimes(func(tx *Tx, args [][]byte, do handler) resp.Value {
 		v := do(tx, args)
 		do(tx, args)
 		return v
 	}),
 	"stale": func(do handler) handler {
 		replies := map[string]resp.Value{}
-		return func(tx *exec.Tx, args [][]byte) resp.Value {
+		return func(tx *Tx, args [][]byte) resp.Value {
 			v := do(tx, args)
 			if !tx.Write {
 				return v
@@ -76,9 +76,9 @@ var failpoints = map[string]func(handler) handler{
 			return v
 		}
 	},
-	"watch": func(handler) handler { return func(*exec.Tx, [][]byte) resp.Value { return resp.OK } },
+	"watch": func(handler) handler { return func(*Tx, [][]byte) resp.Value { return resp.OK } },
 	"delivered": func(do handler) handler {
-		return func(tx *exec.Tx, args [][]byte) resp.Value {
+		return func(tx *Tx, args [][]byte) resp.Value {
 			before := tx.Store().Deliveries
 			v := do(tx, args)
 			tx.Store().Deliveries = before
@@ -86,13 +86,13 @@ var failpoints = map[string]func(handler) handler{
 		}
 	},
 	"early-expiry": func(do handler) handler {
-		return func(tx *exec.Tx, args [][]byte) resp.Value {
+		return func(tx *Tx, args [][]byte) resp.Value {
 			tx.Now += 500
 			return do(tx, args)
 		}
 	},
 	"undone-expiry": func(do handler) handler {
-		return func(tx *exec.Tx, args [][]byte) resp.Value {
+		return func(tx *Tx, args [][]byte) resp.Value {
 			tx.Now += 500 * (tx.Now / 64 % 2)
 			return do(tx, args)
 		}
@@ -100,9 +100,9 @@ var failpoints = map[string]func(handler) handler{
 }
 
 // sometimes makes f run a command in one of eight entries.
-func sometimes(f func(tx *exec.Tx, args [][]byte, do handler) resp.Value) func(handler) handler {
+func sometimes(f func(tx *Tx, args [][]byte, do handler) resp.Value) func(handler) handler {
 	return func(do handler) handler {
-		return func(tx *exec.Tx, args [][]byte) resp.Value {
+		return func(tx *Tx, args [][]byte) resp.Value {
 			if tx.Store().Keys.Index%8 != 0 {
 				return do(tx, args)
 			}
@@ -114,7 +114,7 @@ func sometimes(f func(tx *exec.Tx, args [][]byte, do handler) resp.Value) func(h
 // flipping makes SET store another last byte under one key. Nodes that are given different
 // keys diverge when a client sets one of them.
 func flipping(key string, set handler) handler {
-	return func(tx *exec.Tx, args [][]byte) resp.Value {
+	return func(tx *Tx, args [][]byte) resp.Value {
 		if last := len(args[2]) - 1; string(args[1]) == key && last >= 0 {
 			args = slices.Clone(args)
 			args[2] = slices.Clone(args[2]) // the original belongs to the log entry

@@ -105,7 +105,7 @@ func TestFeedEnds(t *testing.T) {
 		},
 	} {
 		m := feeding(t)
-		if end(m); m.st.Feed() != (replication.Feed{}) || len(m.st.Effects().Bytes) > 0 {
+		if end(m); m.st.Feed() != (Feed{}) || len(m.st.Effects().Bytes) > 0 {
 			t.Errorf("%s: the feed is %+v, and has got %d bytes", name, m.st.Feed(), len(m.st.Effects().Bytes))
 		}
 	}
@@ -213,7 +213,7 @@ func TestFollowerTakesOnlyThePrimarysWrites(t *testing.T) {
 	f := following(t, false)
 	f.send(1000, wire("SET k v PXAT 2000; HSET h f v g w; HPEXPIREAT h 2000 FIELDS 1 f; RPUSH l a"))
 	for _, command := range []string{"SET a b", "TX|POP 1 LPOP l", "EVAL return(redis.pcall('del','l')) 0", "FUNCTION|FLUSH FLUSH"} {
-		if v := f.do(1000, strings.Fields(command)...); v.Str != exec.ErrReadOnly.Str {
+		if v := f.do(1000, strings.Fields(command)...); v.Str != ErrReadOnly.Str {
 			t.Errorf("%s: got %v", command, v)
 		}
 	}
@@ -244,7 +244,7 @@ func TestFollowerAppliesNothingTwice(t *testing.T) {
 	repeated := f.do(1000, "LINK|APPLY", f.session, "0", "0", incr)
 	f.do(1000, "LINK|OPEN")
 	overtaken := f.send(1000, []byte(incr))
-	if n := f.do(1000, "GET", "n"); n.Str != "1" || repeated.Str != link.ErrStaleSession.Str || overtaken.Str != link.ErrStaleSession.Str {
+	if n := f.do(1000, "GET", "n"); n.Str != "1" || repeated.Str != ErrStaleSession.Str || overtaken.Str != ErrStaleSession.Str {
 		t.Errorf("n is %v after the replies %v and %v", n, repeated, overtaken)
 	}
 }
@@ -304,8 +304,8 @@ func FuzzPrimaryStream(f *testing.F) {
 	}
 	f.Add(append(wire("SELECT 3; MULTI; SET k v; REPLCONF GETACK *; EXEC"), "*2\r\n$3\r\nDEL\r\n$-1\r\n"...))
 	f.Fuzz(func(t *testing.T, stream []byte) {
-		whole, _ := new(link.BlockScanner).Scan(stream, math.MaxInt)
-		var slowly link.BlockScanner
+		whole, _ := new(BlockScanner).Scan(stream, math.MaxInt)
+		var slowly BlockScanner
 		got := 0
 		for n := range len(stream) + 1 {
 			got, _ = slowly.Scan(stream[:n], math.MaxInt)

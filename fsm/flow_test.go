@@ -3,8 +3,6 @@ package fsm
 import (
 	"slices"
 	"testing"
-
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
 // Flows say how each command changed a queue, also the commands of a script. What was rolled
@@ -14,18 +12,18 @@ func TestFlows(t *testing.T) {
 	s.st.Flow(true)
 	for _, c := range []struct {
 		args []string
-		want []exec.Flow
+		want []Flow
 	}{
-		{[]string{"RPUSH", "q", "a", "b", "c"}, []exec.Flow{{DB: 0, Key: "q", Change: 3, Length: 3}}},
-		{[]string{"LMOVE", "q", "running", "LEFT", "RIGHT"}, []exec.Flow{{DB: 0, Key: "q", Change: -1, Length: 2}, {DB: 0, Key: "running", Change: 1, Length: 1}}},
+		{[]string{"RPUSH", "q", "a", "b", "c"}, []Flow{{DB: 0, Key: "q", Change: 3, Length: 3}}},
+		{[]string{"LMOVE", "q", "running", "LEFT", "RIGHT"}, []Flow{{DB: 0, Key: "q", Change: -1, Length: 2}, {DB: 0, Key: "running", Change: 1, Length: 1}}},
 		{[]string{"LMOVE", "q", "q", "LEFT", "RIGHT"}, nil},
-		{[]string{"LREM", "running", "0", "a"}, []exec.Flow{{DB: 0, Key: "running", Change: -1, Length: 0}}},
-		{[]string{"ZADD", "z", "1", "a", "2", "b"}, []exec.Flow{{DB: 0, Key: "z", Change: 2, Length: 2}}},
+		{[]string{"LREM", "running", "0", "a"}, []Flow{{DB: 0, Key: "running", Change: -1, Length: 0}}},
+		{[]string{"ZADD", "z", "1", "a", "2", "b"}, []Flow{{DB: 0, Key: "z", Change: 2, Length: 2}}},
 		{[]string{"ZADD", "z", "3", "a"}, nil},
-		{[]string{"XADD", "s", "1-1", "f", "v"}, []exec.Flow{{DB: 0, Key: "s", Change: 1, Length: 1}}},
+		{[]string{"XADD", "s", "1-1", "f", "v"}, []Flow{{DB: 0, Key: "s", Change: 1, Length: 1}}},
 		{[]string{"SET", "x", "1"}, nil},
 		{[]string{"HSET", "h", "f", "v"}, nil},
-		{[]string{"EVAL", "redis.call('LPOP', 'q') redis.call('RPUSH', 'q', 1, 2)", "0"}, []exec.Flow{{DB: 0, Key: "q", Change: -1, Length: 1}, {DB: 0, Key: "q", Change: 2, Length: 3}}},
+		{[]string{"EVAL", "redis.call('LPOP', 'q') redis.call('RPUSH', 'q', 1, 2)", "0"}, []Flow{{DB: 0, Key: "q", Change: -1, Length: 1}, {DB: 0, Key: "q", Change: 2, Length: 3}}},
 		{[]string{"EVAL", "redis.call('LPOP', 'q') while true do redis.call('TYPE', 'q') end", "0"}, nil},
 	} {
 		s.do(1000, c.args...)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/test/grammar"
@@ -19,14 +18,14 @@ import (
 type workload struct {
 	*generator
 	grammar *grammar.Generator
-	skip    func(*exec.Command) bool
+	skip    func(*Command) bool
 }
 
-func newWorkload(t *testing.T, skip func(*exec.Command) bool) *workload {
+func newWorkload(t *testing.T, skip func(*Command) bool) *workload {
 	return &workload{newGenerator(t), grammar.New(*random.Seed, 0, ""), skip}
 }
 
-func (w *workload) command() (c *exec.Command, args [][]byte, typed []bool) {
+func (w *workload) command() (c *Command, args [][]byte, typed []bool) {
 	for {
 		if w.IntN(2) == 0 {
 			c = w.row(spec.Read | spec.Write | spec.Logged)
@@ -75,7 +74,7 @@ func TestRandomReplicas(t *testing.T) {
 		t.Run(fmt.Sprint("level", level), func(t *testing.T) {
 			t.Parallel()
 			r := newReplicas(t, level)
-			w := newWorkload(t, func(c *exec.Command) bool {
+			w := newWorkload(t, func(c *Command) bool {
 				return c.Name == "TX|LEVEL" || level < LevelOf(c.Flags)
 			})
 			entries := random.Size(500, 4000)
@@ -100,9 +99,9 @@ func TestRandomReplicas(t *testing.T) {
 // The commands work on copies, which have the layout of their originals.
 func TestFragmentedValues(t *testing.T) {
 	t.Parallel()
-	const originalsDB = keyspace.Databases - 1
+	const originalsDB = Databases - 1
 	r := newReplicas(t, NewestLevel)
-	w := newWorkload(t, func(c *exec.Command) bool { // these would drop the originals, or refuse the copies
+	w := newWorkload(t, func(c *Command) bool { // these would drop the originals, or refuse the copies
 		return c.Name == "FLUSHALL" || c.Name == "SWAPDB" || c.Name == "LOAD|END" || c.Name == "SETTINGS|SET" || c.Name == "SIMPLEDB|FLUSHALL"
 	})
 	f := fragmenter{w.generator, r, random.Size(2000, 40_000)}

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -36,7 +34,7 @@ func (g *generator) keyOf(group string) string {
 }
 
 // row draws a row with any of the flags.
-func (g *generator) row(flags spec.Flag) *exec.Command {
+func (g *generator) row(flags spec.Flag) *Command {
 	for {
 		c := commands[g.IntN(len(commands))]
 		flush := strings.HasPrefix(c.Name, "FLUSH") || strings.HasSuffix(c.Name, "|FLUSH")
@@ -48,7 +46,7 @@ func (g *generator) row(flags spec.Flag) *exec.Command {
 
 // ofLink reports whether a row is for following a primary, which would refuse all other writes, or ends the feed.
 // See feed_test.go.
-func ofLink(c *exec.Command) bool { return strings.HasPrefix(c.Name, "LINK|") || c.Name == "FEED|OPEN" }
+func ofLink(c *Command) bool { return strings.HasPrefix(c.Name, "LINK|") || c.Name == "FEED|OPEN" }
 
 var words = []string{
 	"0", "1", "-1", "7", "1000", "1.5", "1e3", "9223372036854775807", "-9223372036854775808",
@@ -175,7 +173,7 @@ var tails = map[string][][]string{
 	"QUEUE|PEEK":           {{"TAKEN"}, {"DELAYED", "COUNT", "3"}, {"TAKEN", "OFFSET", "1"}},
 	"GEORADIUS_RO":         {{"15", "37", "500", "km"}, {"15", "37", "5000", "km", "WITHDIST"}},
 	"GEORADIUSBYMEMBER_RO": {{"a", "500", "km"}, {"b", "5000", "km", "WITHCOORD", "DESC"}},
-	"SETTINGS|SET":         {{"maxmemory", "30000"}, {"maxmemory", settings.Unset}, {"maxmemory", settings.Unset}, {"maxmemory", settings.Unset}, {settings.MemoryFlag, "90000"}, {settings.MemoryFlag, "0"}, {settings.MemoryFlag, "0"}, {"notify-keyspace-events", "AKEmn"}, {"notify-keyspace-events", "AocKSTIV"}, {"notify-keyspace-events", ""}},
+	"SETTINGS|SET":         {{"maxmemory", "30000"}, {"maxmemory", Unset}, {"maxmemory", Unset}, {"maxmemory", Unset}, {MemoryFlag, "90000"}, {MemoryFlag, "0"}, {MemoryFlag, "0"}, {"notify-keyspace-events", "AKEmn"}, {"notify-keyspace-events", "AocKSTIV"}, {"notify-keyspace-events", ""}},
 }
 
 // onlyTails are rows that take no other arguments: those would stop the node.
@@ -205,7 +203,7 @@ var typedValues = []resp.Value{
 
 // args draws arguments that fit the arity: keys where keys belong, and words
 // or options elsewhere.
-func (g *generator) args(c *exec.Command) (args [][]byte, typed []bool) {
+func (g *generator) args(c *Command) (args [][]byte, typed []bool) {
 	all := []string{c.Name}
 	n := c.Arity
 	if n < 0 {

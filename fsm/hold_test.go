@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -277,7 +276,7 @@ func TestLimitOfLoadedStrings(t *testing.T) {
 			{Args: bulks("EVAL_RO", "for i = 0, 4 do redis.call('LINDEX', 'q', i) end", "0"), Peers: 4},
 		} {
 			r.Command, r.Modest = Lookup(string(r.Args[0])), true
-			if v := m.st.Read(r); v.Str != limits.TooLarge.Str {
+			if v := m.st.Read(r); v.Str != TooLarge.Str {
 				t.Errorf("%q does not wait for its turn", r.Args)
 			}
 			if r.Light, r.Peers = 0, 1; m.st.Read(r).IsError() {

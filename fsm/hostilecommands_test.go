@@ -60,7 +60,7 @@ func (h *attacker) text() string {
 }
 
 // extreme draws a word that a command may not be ready for.
-func (h *attacker) extreme(c *exec.Command) string {
+func (h *attacker) extreme(c *Command) string {
 	switch h.IntN(8) {
 	case 0, 1, 2, 3:
 		return pick(h, edges)
@@ -97,7 +97,7 @@ var optionWords = sync.OnceValue(func() map[string][]string {
 })
 
 // optionWordsOf returns words that could be options of a command.
-func optionWordsOf(c *exec.Command) []string {
+func optionWordsOf(c *Command) []string {
 	file, _ := runtime.FuncForPC(reflect.ValueOf(c.Run).Pointer()).FileLine(0)
 	if words := optionWords()[filepath.Base(file)]; len(words) > 0 {
 		return words
@@ -220,7 +220,7 @@ func (h *attacker) anyCommand() hostileCommand {
 }
 
 // hostileRow draws a row, seldom one that takes away what others work on.
-func (h *attacker) hostileRow() *exec.Command {
+func (h *attacker) hostileRow() *Command {
 	for {
 		c := h.row(spec.Read | spec.Write | spec.Logged)
 		rare := strings.HasPrefix(c.Name, "FLUSH") || strings.HasPrefix(c.Name, "SETTINGS|") || strings.HasPrefix(c.Name, "LOAD|")
@@ -231,7 +231,7 @@ func (h *attacker) hostileRow() *exec.Command {
 }
 
 // repeated writes some of a command's arguments many times.
-func (h *attacker) repeated(c *exec.Command, args [][]byte) [][]byte {
+func (h *attacker) repeated(c *Command, args [][]byte) [][]byte {
 	if c.Arity > 0 {
 		return args
 	}

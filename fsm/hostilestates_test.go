@@ -16,7 +16,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
@@ -104,7 +103,7 @@ func (h *hostileStates) do(s *hostileStep) error {
 	for _, st := range h.all {
 		st.Apply(h.index, Entry{Time: s.At})
 		st.window.end(st) // a step may have changed or replaced the settings
-		st.store.Settings = settings.With(st.store.Settings, bulks("work-limit", strconv.Itoa(*hostileWork*cost.Limit), "work-memory", settings.Unset, settings.NodeMemory, "1gb"))
+		st.store.Settings = settings.With(st.store.Settings, bulks("work-limit", strconv.Itoa(*hostileWork*cost.Limit), "work-memory", Unset, NodeMemory, "1gb"))
 	}
 	before := h.all[1].Freeze()
 	h.index++
@@ -175,7 +174,7 @@ func (h *hostileStates) one(st *State, s *hostileStep) (a hostileAnswer, err err
 	cpu, taken := cpuTime(), allocated()
 	h.watch.begin()
 	if s.Read && c != nil {
-		faulty := func(p exec.Panic) { a.panic = p.Value + "\n" + p.Stack }
+		faulty := func(p Panic) { a.panic = p.Value + "\n" + p.Stack }
 		replies = []resp.Value{st.Read(Request{Command: c, Args: s.Commands[0].Args, DB: s.DB, Now: s.At, Seed: s.Seed, Faulty: faulty})}
 	} else if e, err := DecodeEntry(data); err != nil {
 		a.failed = err

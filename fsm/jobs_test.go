@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/errs"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/script"
@@ -55,14 +54,14 @@ func TestJobsAreHeardOf(t *testing.T) {
 		if got := texts(m.st.TakeMessages()); !slices.Equal(got, []string{"__keyspace@0__:" + step.key + " " + step.event}) {
 			t.Errorf("%+v: notifications %q", step, got)
 		}
-		want := []exec.Signal{{DB: 0, Key: step.key}}
+		want := []Signal{{DB: 0, Key: step.key}}
 		if got := m.st.TakeSignals(); !slices.Equal(got, want) {
 			t.Errorf("%+v: signals %v", step, got)
 		}
 		if got := m.st.TakeTouched(); !slices.Equal(got, want) {
 			t.Errorf("%+v: touched %v", step, got)
 		}
-		if got := m.st.TakeFlows(); !slices.Equal(got, []exec.Flow{{DB: 0, Key: step.key, Change: 1, Length: step.length}}) {
+		if got := m.st.TakeFlows(); !slices.Equal(got, []Flow{{DB: 0, Key: step.key, Change: 1, Length: step.length}}) {
 			t.Errorf("%+v: flows %v", step, got)
 		}
 	}

@@ -115,7 +115,7 @@ func errLargeSize(most int64) resp.Value {
 
 // largeBegin replies whether the origin may send parts. If not, the origin asks again. A
 // size of 0 only drops its previous large write.
-func largeBegin(tx *exec.Tx, args [][]byte) resp.Value {
+func largeBegin(tx *Tx, args [][]byte) resp.Value {
 	id, ok := num.Parse(args[1])
 	size, ok2 := num.Parse(args[2])
 	switch most := largest(tx.Store()); {
@@ -142,7 +142,7 @@ func largeBegin(tx *exec.Tx, args [][]byte) resp.Value {
 
 // largePart takes the offset of a part and its bytes. Parts come in order and each once,
 // so any other offset means that the large write was dropped meanwhile.
-func largePart(tx *exec.Tx, args [][]byte) resp.Value {
+func largePart(tx *Tx, args [][]byte) resp.Value {
 	s := tx.Store()
 	id, ok := num.Parse(args[1])
 	from, ok2 := num.Parse(args[2])
@@ -165,13 +165,13 @@ func largePart(tx *exec.Tx, args [][]byte) resp.Value {
 
 // largeNested is the reply to LARGE|RUN inside a transaction or a large write. No node
 // sends that.
-func largeNested(*exec.Tx, [][]byte) resp.Value { return errLargeNested }
+func largeNested(*Tx, [][]byte) resp.Value { return errLargeNested }
 
 // runLarge runs a large write, or as many of its commands as the entry has room for, and
 // replies with a list of their replies. The bytes are checked first: an origin with a bug
 // may have sent anything, and all nodes must reply alike. Argument 2 is how many commands
 // earlier entries have run.
-func (s *State) runLarge(a *applying, tx *exec.Tx) (resp.Value, error) {
+func (s *State) runLarge(a *applying, tx *Tx) (resp.Value, error) {
 	id, ok := num.Parse(s.argv[1])
 	from, ok2 := num.Parse(s.argv[2])
 	atomic := string(s.argv[3]) == LargeAtomic

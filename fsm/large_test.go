@@ -21,7 +21,7 @@ import (
 type sender struct {
 	t      *testing.T
 	ms     []*machine
-	origin exec.Origin
+	origin Origin
 	seq    uint64
 	now    int64
 }
@@ -246,7 +246,7 @@ func TestLargeLetGo(t *testing.T) {
 // TestLargeCut carries out a group that one entry has no room for.
 func TestLargeCut(t *testing.T) {
 	s := newSender(t)
-	spend := &exec.Command{Row: &spec.Row{Name: "TEST|LONG", Arity: -1, Flags: spec.Write}, Run: func(tx *exec.Tx, _ [][]byte) resp.Value {
+	spend := &Command{Row: &spec.Row{Name: "TEST|LONG", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value {
 		tx.Charge(limits.EntrySteps / 2)
 		return resp.OK
 	}}

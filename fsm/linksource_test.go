@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/link"
-	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -20,15 +18,15 @@ func TestLinkSourceIsGatedAndStored(t *testing.T) {
 		for range 2000 {
 			session := num.Format(m.st.Link().Session)
 			command := [][]string{
-				{"LINK|FOLLOW", pick("a:1", "b:1"), "", "", "", pick("", link.FollowIfEmpty, link.FollowIfSame, link.FollowIfNew)},
+				{"LINK|FOLLOW", pick("a:1", "b:1"), "", "", "", pick("", FollowIfEmpty, FollowIfSame, FollowIfNew)},
 				{"LINK|ACCEPT", session, pick("", "cluster"), testStream, pick("0", "7")},
 				{"LINK|AT", session, testStream, "9", "0", "0", ""},
-				{"LINK|STATUS", session, replication.LinkStopped, ""},
-				{"LINK|CLEAR", session}, {"LINK|END", link.EndByForce}, {"SET", "k", "v"},
+				{"LINK|STATUS", session, LinkStopped, ""},
+				{"LINK|CLEAR", session}, {"LINK|END", EndByForce}, {"SET", "k", "v"},
 			}[r.IntN(7)]
 			m.do(1000, command...)
 			l := m.st.Link()
-			remembered = remembered || l.MayReplace || l.Source != replication.Source{}
+			remembered = remembered || l.MayReplace || l.Source != Source{}
 			if s, err := Decode(bytes.NewReader(encoded(t, m.st))); err != nil || s.Link() != l {
 				t.Fatalf("level %d, after %q: %+v does not survive a snapshot: %v", level, command, l, err)
 			}
@@ -45,12 +43,12 @@ func TestOnlyAnOperatorLetsALinkReplaceData(t *testing.T) {
 		"a:1 ,a:1 empty": true, "a:1 ,b:1 same": false,
 	} {
 		m := newMachine(t)
-		m.do(1000, "LINK|FOLLOW", "a:1", "", "", "", link.FollowIfEmpty)
+		m.do(1000, "LINK|FOLLOW", "a:1", "", "", "", FollowIfEmpty)
 		m.do(1000, "LINK|ACCEPT", "1", "cluster", testStream, "0")
 		m.do(1000, "LINK|AT", "1", testStream, "0", "0", "0", "")
 		(&follower{m, "1"}).send(1000, wire("SET k v"))
 		reached := m.st.Link().Position
-		m.do(1000, "LINK|STATUS", "1", replication.LinkStopped, "")
+		m.do(1000, "LINK|STATUS", "1", LinkStopped, "")
 		for step := range strings.SplitSeq(steps, ",") {
 			addr, condition, _ := strings.Cut(step, " ")
 			m.do(1000, "LINK|FOLLOW", addr, "", "", "", condition)

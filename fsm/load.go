@@ -11,7 +11,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/link"
-	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -40,31 +39,23 @@ const (
 )
 
 // overKeys reports whether a state may be loaded although there are keys.
-func overKeys(tx *exec.Tx, how []byte) bool {
+func overKeys(tx *Tx, how []byte) bool {
 	return string(how) == loadForce || string(how) == loadMerge && tx.Has(level.Simpledb) || link.SyncsStandby(tx.Store(), how)
 }
 
 // againstLink returns an error if a load is not the full sync of the cluster's present link, and yet has to be.
-func againstLink(tx *exec.Tx, how []byte) resp.Value {
+func againstLink(tx *Tx, how []byte) resp.Value {
 	switch {
 	case link.SyncsStandby(tx.Store(), how) || !tx.Has(level.Replication):
 	case strings.HasPrefix(string(how), link.LoadStandby):
-		return link.ErrStaleSession
+		return ErrStaleSession
 	case tx.Store().Link.Follows():
 		return link.ErrLinkRestore
 	}
 	return resp.Nil
 }
 
-// Keys returns the number of keys of all databases, including expired ones that are not
-// removed yet.
-func (s *State) Keys() int { return s.store.Keys.Count() }
-
-// Loads returns how many states were loaded since the process started or restored a
-// snapshot. It is not replicated.
-func (s *State) Loads() uint64 { return s.store.Loads }
-
-func loadBegin(tx *exec.Tx, args [][]byte) resp.Value {
+func loadBegin(tx *Tx, args [][]byte) resp.Value {
 	if fail := againstLink(tx, args[2]); fail.IsError() {
 		return fail
 	}
@@ -76,7 +67,7 @@ func loadBegin(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 // loadPart takes the number of a part, from 0, and its bytes.
-func loadPart(tx *exec.Tx, args [][]byte) resp.Value {
+func loadPart(tx *Tx, args [][]byte) resp.Value {
 	l := tx.Store().Loading
 	number, ok := num.Parse(args[2])
 	switch {
@@ -96,7 +87,7 @@ func loadPart(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 // loadEnd may be sent again if the reply was lost.
-func loadEnd(tx *exec.Tx, args [][]byte) resp.Value {
+func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	l := tx.Store().Loading
 	switch {
 	case l == nil || l.ID != string(args[1]):
@@ -179,7 +170,7 @@ func (s *State) hasExtendedStreams() bool {
 	return false
 }
 
-func loadDrop(tx *exec.Tx, args [][]byte) resp.Value {
+func loadDrop(tx *Tx, args [][]byte) resp.Value {
 	if l := tx.Store().Loading; l != nil && l.ID == string(args[1]) {
 		tx.Store().Loading = nil
 	}
@@ -202,7 +193,7 @@ func replaceData(s *exec.Store, from *State) {
 	s.Settings, s.Users = from.store.Settings, from.store.Users
 	s.Keys.Replace(&from.store.Keys)
 	for db := range s.Keys.DBs {
-		s.AddSignal(exec.Signal{DB: db, All: true})
+		s.AddSignal(Signal{DB: db, All: true})
 	}
 	s.TouchAll()
 	s.Changes++
@@ -211,7 +202,7 @@ func replaceData(s *exec.Store, from *State) {
 
 // mergeData adds the missing keys of the first database of another state, and replaces the
 // schedule.
-func mergeData(tx *exec.Tx, from *State) {
+func mergeData(tx *Tx, from *State) {
 	for o := range from.store.Keys.DBs[0].All() {
 		if key := []byte(o.Key); tx.Get(key) == nil {
 			tx.Put(key, o.Clone(tx.Store().Keys.Epoch()))
@@ -311,16 +302,16 @@ func decodeLoading(d *value.Decoder, s *State) {
 	s.store.Loading = l
 }
 
-func describeLoad(tx *exec.Tx, args [][]byte, before *exec.Overview) exec.Action {
+func describeLoad(tx *Tx, args [][]byte, before *exec.Overview) Action {
 	switch {
 	case tx.Store().Loads != before.Loads && before.Link.Follows():
-		return exec.Action{Name: exec.FullSync, Keys: before.Keys}
+		return Action{Name: exec.FullSync, Keys: before.Keys}
 	case tx.Store().Loads != before.Loads:
-		return exec.Action{Name: "RESTORE", Target: backupTarget(before.Loading), Keys: before.Keys}
+		return Action{Name: "RESTORE", Target: backupTarget(before.Loading), Keys: before.Keys}
 	case string(args[2]) == loadMerge && tx.Store().Loading != before.Loading:
-		return exec.Action{Name: "MERGE", Target: backupTarget(before.Loading)}
+		return Action{Name: "MERGE", Target: backupTarget(before.Loading)}
 	}
-	return exec.Action{} // it was sent again
+	return Action{} // it was sent again
 }
 
 // backupTarget names a state that has just been loaded by the index at which it was saved.
@@ -338,5 +329,5 @@ func takeFromPrimary(s *exec.Store, from *State) {
 	from.store.Settings = settings.ForStandby(s.Settings, from.store.Settings)
 	replaceData(s, from)
 	s.Now = now // the primary's clock is not this cluster's
-	s.Link.Position, s.Link.AsOf, s.Link.Loading = replication.Position{}, from.store.Now, false
+	s.Link.Position, s.Link.AsOf, s.Link.Loading = Position{}, from.store.Now, false
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
 // A loader applies entries, one command each.
@@ -18,7 +16,7 @@ type loader struct {
 	now   int64
 }
 
-func (l *loader) apply(origin exec.Origin, seq uint64, args ...string) (Result, error) {
+func (l *loader) apply(origin Origin, seq uint64, args ...string) (Result, error) {
 	l.t.Helper()
 	name := args[0]
 	row := Lookup(name)
@@ -40,7 +38,7 @@ func (l *loader) apply(origin exec.Origin, seq uint64, args ...string) (Result, 
 	return r[0], nil
 }
 
-var loadOrigin = exec.Origin{ID: 7, Life: 1}
+var loadOrigin = Origin{ID: 7, Life: 1}
 
 // must applies a command as the next batch of one origin, and returns its reply's text.
 func (l *loader) must(args ...string) string {

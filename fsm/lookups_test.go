@@ -3,17 +3,15 @@ package fsm
 import (
 	"bytes"
 	"testing"
-
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
 func TestLookups(t *testing.T) {
 	s := NewStateAt(NewestLevel)
 	applied(t, s, 1, "SET a 1", "SET b 2")
-	for line, want := range map[string]exec.Lookups{
+	for line, want := range map[string]Lookups{
 		"GET a": {Hits: 1, Misses: 0}, "GET c": {Hits: 0, Misses: 1}, "MGET a b c": {Hits: 2, Misses: 1}, "EXISTS a a c": {Hits: 2, Misses: 1}, "DBSIZE": {},
 	} {
-		var got exec.Lookups
+		var got Lookups
 		args := bytes.Fields([]byte(line))
 		s.Read(Request{Command: Lookup(string(args[0])), Args: args, DB: 2, Lookups: &got})
 		if got != want {

@@ -22,7 +22,7 @@ type machine struct {
 	check bool // walk the invariants after each entry
 }
 
-var testOrigin = exec.Origin{ID: 7, Life: 1}
+var testOrigin = Origin{ID: 7, Life: 1}
 
 func newMachine(t testing.TB) *machine {
 	return &machine{t: t, st: NewStateAt(NewestLevel), check: true}
@@ -48,7 +48,7 @@ func bulks(words ...string) [][]byte {
 }
 
 // groupOf returns a group of one command.
-func groupOf(c *exec.Command, args [][]byte, typed []bool) *Group {
+func groupOf(c *Command, args [][]byte, typed []bool) *Group {
 	g := &Group{}
 	g.Add(c, args, typed)
 	return g
@@ -83,7 +83,7 @@ func (m *machine) verify() {
 }
 
 // write applies one command of any row, reads too, at a time.
-func (m *machine) write(at int64, db int, c *exec.Command, args [][]byte, typed []bool) resp.Value {
+func (m *machine) write(at int64, db int, c *Command, args [][]byte, typed []bool) resp.Value {
 	m.t.Helper()
 	m.seq++
 	body := groupOf(c, args, typed).Append(nil, db)
@@ -96,7 +96,7 @@ func (m *machine) write(at int64, db int, c *exec.Command, args [][]byte, typed 
 
 // run runs a command where its row says: a write through an entry, a read on
 // the state as it is.
-func (m *machine) run(at int64, db int, c *exec.Command, args [][]byte, typed []bool) resp.Value {
+func (m *machine) run(at int64, db int, c *Command, args [][]byte, typed []bool) resp.Value {
 	m.t.Helper()
 	if c.Flags&spec.Read != 0 {
 		m.seed++
@@ -144,7 +144,7 @@ func restored(t testing.TB, s *State) *State {
 }
 
 // txOn returns a context for writes on a state, outside of any entry.
-func txOn(st *State, meter cost.Meter) *exec.Tx {
+func txOn(st *State, meter cost.Meter) *Tx {
 	tx := st.store.NewTx(true)
 	tx.Meter, tx.Rand = meter, exec.NewPRNG(1)
 	return tx

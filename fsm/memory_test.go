@@ -3,8 +3,6 @@ package fsm
 import (
 	"strings"
 	"testing"
-
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 )
 
 const oom = "OOM command not allowed when used memory > 'maxmemory'."
@@ -112,7 +110,7 @@ func TestBytes(t *testing.T) {
 		t.Errorf("%d bytes, %d after a restore", m.st.Bytes(), back.Bytes())
 	}
 	sum := int64(0)
-	for db := range keyspace.Databases {
+	for db := range Databases {
 		for _, key := range m.run(m.st.Now(), db, Lookup("KEYS"), bulks("KEYS", "*"), nil).Elems {
 			sum += m.run(m.st.Now(), db, Lookup("MEMORY|USAGE"), bulks("MEMORY|USAGE", "MEMORY", key.Str), nil).Int
 		}

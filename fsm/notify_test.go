@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -123,7 +122,7 @@ func TestWritesNotify(t *testing.T) {
 	}
 }
 
-func texts(messages []notify.Message) []string {
+func texts(messages []Message) []string {
 	var all []string
 	for _, m := range messages {
 		all = append(all, m.Channel+" "+m.Text)
@@ -159,7 +158,7 @@ func TestNotifications(t *testing.T) {
 func TestMissedKeys(t *testing.T) {
 	m := newMachine(t)
 	ask := func(words ...string) []string {
-		var told []notify.Message
+		var told []Message
 		m.st.Read(Request{Command: Lookup(words[0]), Args: bulks(words...), DB: 2, Now: 1, Notices: &told})
 		return texts(told)
 	}

@@ -1,22 +1,16 @@
 package fsm
 
-import (
-	"slices"
-
-	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/notify"
-	"github.com/trivetdb/trivet/fsm/internal/replication"
-)
+import "slices"
 
 // TakeActions returns the actions that have taken effect since the last call.
-func (s *State) TakeActions() []exec.Action {
+func (s *State) TakeActions() []Action {
 	actions := s.store.Actions
 	s.store.Actions = nil
 	return actions
 }
 
 // TakeMessages returns the messages since the last call.
-func (s *State) TakeMessages() []notify.Message {
+func (s *State) TakeMessages() []Message {
 	m := s.store.Messages
 	s.store.Messages = nil
 	return m
@@ -26,7 +20,7 @@ func (s *State) TakeMessages() []notify.Message {
 func (s *State) Listen(on bool) { s.store.Listens = on }
 
 // TakeSignals returns the signals since the last call.
-func (s *State) TakeSignals() []exec.Signal {
+func (s *State) TakeSignals() []Signal {
 	signals := s.store.Signals
 	s.store.Signals = nil
 	return signals
@@ -45,7 +39,7 @@ func (s *State) TrackReads(wanted func(fingerprint uint64) bool) { s.store.Reads
 // A key may be listed twice, or not have changed after all. If there are too many, or a
 // database was flushed or swapped, the result is one Signal with All, which here means all
 // databases.
-func (s *State) TakeTouched() []exec.Signal {
+func (s *State) TakeTouched() []Signal {
 	touched := s.store.Touched
 	s.store.Touched, s.store.TouchedBytes = nil, 0
 	return touched
@@ -55,7 +49,7 @@ func (s *State) TakeTouched() []exec.Signal {
 func (s *State) Flow(on bool) { s.store.Flowing = on }
 
 // TakeFlows returns the flows since the last call. They are valid until the next entry.
-func (s *State) TakeFlows() []exec.Flow {
+func (s *State) TakeFlows() []Flow {
 	flows := s.store.Flows
 	s.store.Flows = flows[:0]
 	if cap(flows) > max(1000, 8*len(flows)) {
@@ -65,7 +59,7 @@ func (s *State) TakeFlows() []exec.Flow {
 }
 
 // TakePanics returns the panics of commands since the last call.
-func (s *State) TakePanics() []exec.Panic {
+func (s *State) TakePanics() []Panic {
 	panics := s.store.Panics
 	s.store.Panics = nil
 	return panics
@@ -80,27 +74,27 @@ func (s *State) TakeDeleted() []string {
 }
 
 // TakeRefusals returns the denied calls since the last call.
-func (s *State) TakeRefusals() []exec.Refused {
+func (s *State) TakeRefusals() []Refused {
 	refused := s.store.Refused
 	s.store.Refused = nil
 	return refused
 }
 
 // Count sets the origin whose scripts' calls are counted.
-func (s *State) Count(own exec.Origin) { s.store.Self = own }
+func (s *State) Count(own Origin) { s.store.Self = own }
 
 // TakeCalls returns the calls since it was last called.
-func (s *State) TakeCalls() exec.Calls {
+func (s *State) TakeCalls() Calls {
 	c := s.store.Calls
-	s.store.Calls = exec.Calls{}
+	s.store.Calls = Calls{}
 	return c
 }
 
 // Effects returns those of the last entry.
-func (s *State) Effects() replication.Effects { return s.store.Recorder.Effects() }
+func (s *State) Effects() Effects { return s.store.Recorder.Effects() }
 
 // Undelivered returns the origins that have popped elements which may not have been delivered.
-func (s *State) Undelivered() (found []exec.Origin) {
+func (s *State) Undelivered() (found []Origin) {
 	for i := range s.store.Deliveries.List {
 		if o := s.store.Deliveries.List[i].Origin; !slices.Contains(found, o) {
 			found = append(found, o)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -33,7 +32,7 @@ func TestRandomCommands(t *testing.T) {
 		args, typed := g.args(c)
 		at, db := ms[0].st.Now()+int64(g.IntN(10)), g.IntN(3)
 		var first []byte
-		var told []notify.Message
+		var told []Message
 		check := i%40 == 0 // takes most of the time
 		for j, m := range ms {
 			m.check = check

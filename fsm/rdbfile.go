@@ -44,7 +44,7 @@ func (f *Frozen) WriteRDB(w io.Writer, format RDBFormat) (lost Losses, err error
 	for db := range f.keys.DBs {
 		for o := range f.keys.DBs[db].All() {
 			switch {
-			case db < keyspace.Databases:
+			case db < Databases:
 				file.key(db, o)
 			case db == keyspace.ScheduleDB || jobs.Table(o.Key[0]) == jobs.Taken || jobs.Table(o.Key[0]) == jobs.Delayed:
 				file.lost.Jobs += o.Length()
@@ -60,7 +60,7 @@ func (f *Frozen) WriteRDB(w io.Writer, format RDBFormat) (lost Losses, err error
 type rdbFile struct {
 	*rdb.Writer
 	format RDBFormat
-	tx     *exec.Tx // for describing streams
+	tx     *Tx // for describing streams
 	lost   Losses
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -50,7 +49,7 @@ func (r *replicas) all() []*State {
 
 // metered has a stand-in for each command, which replies with the command's reply and the
 // steps that it charged, and from LevelBacklog on with their trace.
-var metered = map[*exec.Command]*exec.Command{}
+var metered = map[*Command]*Command{}
 
 func init() {
 	for _, c := range commands {
@@ -60,7 +59,7 @@ func init() {
 		}
 		row := *c.Row
 		row.Name, row.Propagation = "METERED|"+c.Name, spec.Indirect
-		metered[c] = &exec.Command{Row: &row, Run: func(tx *exec.Tx, args [][]byte) resp.Value {
+		metered[c] = &Command{Row: &row, Run: func(tx *Tx, args [][]byte) resp.Value {
 			args[0] = []byte(c.Name)
 			before, trace := tx.Meter.Spent(), &chargeTrace{tx: tx}
 			if tx.Meter.Renews() && before == 0 {
@@ -81,7 +80,7 @@ func init() {
 // A chargeTrace is a checksum of each single charge of a command, and of its memory. Limits are
 // checked between charges, so their order and sizes matter, and not only their sum.
 type chargeTrace struct {
-	tx     *exec.Tx
+	tx     *Tx
 	grants int
 	sum    int64
 }
@@ -110,7 +109,7 @@ func (r *replicas) apply(at int64, db int, g *Group, what any) []resp.Value {
 	r.index++
 	body := g.Append(nil, db)
 	var want Result
-	var wantMessages []notify.Message
+	var wantMessages []Message
 	var wantSum uint64
 	var wantSteps int
 	for i, s := range r.all() {
@@ -180,7 +179,7 @@ func (r *replicas) disturb() {
 	s.Listen(heads())
 	s.Track(heads())
 	s.Flow(heads())
-	s.Count([]exec.Origin{{}, testOrigin}[r.rand.IntN(2)])
+	s.Count([]Origin{{}, testOrigin}[r.rand.IntN(2)])
 	if heads() {
 		s.TakeSignals()
 		s.TakeTouched()
@@ -192,7 +191,7 @@ func (r *replicas) disturb() {
 }
 
 // write applies one command of any row, reads too.
-func (r *replicas) write(at int64, db int, c *exec.Command, args [][]byte, typed []bool) resp.Value {
+func (r *replicas) write(at int64, db int, c *Command, args [][]byte, typed []bool) resp.Value {
 	r.t.Helper()
 	return r.apply(at, db, groupOf(metered[c], args, typed), args)[0]
 }

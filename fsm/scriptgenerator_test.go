@@ -3,7 +3,6 @@ package fsm
 import (
 	"strings"
 
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/rdb"
 )
@@ -54,7 +53,7 @@ func init() {
 }
 
 // script draws the first argument of EVAL, EVALSHA or FCALL.
-func (g *generator) script(c *exec.Command) string {
+func (g *generator) script(c *Command) string {
 	if strings.HasPrefix(c.Name, "FCALL") {
 		return []string{"f", "g", "H", "i"}[g.IntN(4)]
 	}

@@ -16,7 +16,7 @@ func TestParseSetting(t *testing.T) {
 		{"maxmemory", "7b", "7"},
 		{"maxmemory", "0", "0"},
 		{"maxmemory", "18446744073709551615", "18446744073709551615"},
-		{"maxmemory", settings.Unset, settings.Unset},
+		{"maxmemory", Unset, Unset},
 		{"maxmemory-policy", "NoEviction", "noeviction"},
 		{"notify-keyspace-events", "", ""},
 		{"notify-keyspace-events", "KEA", "AKE"},
@@ -68,7 +68,7 @@ func TestParseSetting(t *testing.T) {
 			t.Errorf("%s %q: %q, %v; want %q", c.name, c.text, got, err, c.want)
 		}
 	}
-	if _, err := settings.ParseSetting("port", "1"); !errors.Is(err, settings.ErrUnknownSetting) {
+	if _, err := settings.ParseSetting("port", "1"); !errors.Is(err, ErrUnknownSetting) {
 		t.Errorf("port: %v", err)
 	}
 }
@@ -79,7 +79,7 @@ func TestSettings(t *testing.T) {
 	m := newMachine(t)
 	before := m.st.Settings()
 	m.do(1, "SETTINGS|SET", "maxmemory", "5000", "timeout", "7", "of-the-future", "x")
-	m.do(1, "SETTINGS|SET", settings.MemoryFlag, "9000")
+	m.do(1, "SETTINGS|SET", MemoryFlag, "9000")
 	if _, ok := before.Get("timeout"); ok || before.MaxMemory() != 0 {
 		t.Error("settings that were read have changed")
 	}
@@ -91,12 +91,12 @@ func TestSettings(t *testing.T) {
 	if s.Int("slowlog-max-len", 128) != 128 || pubsubLimit(s) != 32 {
 		t.Error("what is not set has a value")
 	}
-	m.do(1, "SETTINGS|SET", "maxmemory", settings.Unset, "timeout", settings.Unset, "of-the-future", settings.Unset,
+	m.do(1, "SETTINGS|SET", "maxmemory", Unset, "timeout", Unset, "of-the-future", Unset,
 		"client-output-buffer-limit", settings.BufferLimits(5, 7))
 	if s := m.st.Settings(); s.MaxMemory() != 9000 || s.Int("timeout", 3) != 3 || pubsubLimit(s) != 7 {
 		t.Errorf("settings after some were taken back: %+v", s)
 	}
-	m.do(1, "SETTINGS|SET", settings.MemoryFlag, settings.Unset, "client-output-buffer-limit", settings.Unset)
+	m.do(1, "SETTINGS|SET", MemoryFlag, Unset, "client-output-buffer-limit", Unset)
 	if len(encoded(t, m.st)) >= len(encoded(t, newMachine(t).st))+40 { // the origin
 		t.Error("no settings take room in a snapshot")
 	}
@@ -111,7 +111,7 @@ func TestParseBytesBounds(t *testing.T) {
 	}
 }
 
-func pubsubLimit(s *settings.Settings) uint64 {
+func pubsubLimit(s *Settings) uint64 {
 	_, n := s.BufferLimits(0, 32)
 	return n
 }

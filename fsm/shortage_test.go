@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/limits"
-	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -27,16 +26,16 @@ type shortCluster struct {
 func eachShortage(t *testing.T, test func(*testing.T, *shortCluster)) {
 	for name, c := range map[string]shortCluster{
 		"disk": {
-			refusal: limits.ErrDiskFull.Str,
-			begin:   func(c *shortCluster) { c.accepts("SETTINGS|SET " + settings.DiskFull + " yes") },
-			end:     func(c *shortCluster) { c.accepts("SETTINGS|SET " + settings.DiskFull + " " + settings.Unset) },
+			refusal: ErrDiskFull.Str,
+			begin:   func(c *shortCluster) { c.accepts("SETTINGS|SET " + DiskFull + " yes") },
+			end:     func(c *shortCluster) { c.accepts("SETTINGS|SET " + DiskFull + " " + Unset) },
 		},
 		"memory": {
 			refusal: oom,
 			begin: func(c *shortCluster) {
-				c.accepts("SET "+strings.Repeat("k", 40_000)+" v", "SETTINGS|SET "+settings.NodeMemory+" 64000")
+				c.accepts("SET "+strings.Repeat("k", 40_000)+" v", "SETTINGS|SET "+NodeMemory+" 64000")
 			},
-			end: func(c *shortCluster) { c.accepts("SETTINGS|SET " + settings.NodeMemory + " " + settings.Unset) },
+			end: func(c *shortCluster) { c.accepts("SETTINGS|SET " + NodeMemory + " " + Unset) },
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -293,7 +292,7 @@ func TestMaxMemoryAdmitsNoWorker(t *testing.T) {
 
 func TestNoShortageBelowLevelBacklog(t *testing.T) {
 	c := &shortCluster{replicas: newReplicas(t, LevelAnswers), now: 1000}
-	c.accepts("SETTINGS|SET "+settings.DiskFull+" yes", "LPUSH q a b", "BRPOP q 0")
+	c.accepts("SETTINGS|SET "+DiskFull+" yes", "LPUSH q a b", "BRPOP q 0")
 	if c.steady.store.Shortage != (limits.Shortage{}) {
 		t.Errorf("%+v", c.steady.store.Shortage)
 	}
@@ -308,7 +307,7 @@ func TestRandomShortage(t *testing.T) {
 				c.restart()
 				c.end(c)
 			} else if i%100 == 30 {
-				c.accepts("SETTINGS|SET maxmemory " + settings.Unset + " " + settings.MemoryFlag + " " + settings.Unset) // a random command may have set them
+				c.accepts("SETTINGS|SET maxmemory " + Unset + " " + MemoryFlag + " " + Unset) // a random command may have set them
 				c.begin(c)
 			}
 			group := &Group{Worker: g.IntN(4) == 0, Atomic: g.IntN(2) == 0}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/simpledb"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -92,7 +91,7 @@ func (m *machine) simple(at int64, name string, args ...any) string {
 	if c.Flags&spec.Read == 0 {
 		return repr(m.write(at, 0, c, words, nil))
 	}
-	var looked exec.Lookups
+	var looked Lookups
 	v := m.st.Read(Request{Command: c, Args: words, Now: at, Lookups: &looked})
 	if c.Flags&spec.Makes != 0 && looked.Misses > 0 {
 		missed := bulks("", name)

@@ -22,7 +22,7 @@ func setSizes() []int {
 
 // setOf returns a writing transaction on a state with a sorted set of n members
 // at z.
-func setOf(n int) *exec.Tx {
+func setOf(n int) *Tx {
 	tx := txOn(NewState(), cost.Unlimited())
 	z := value.NewSortedSet(1)
 	for i := range n {
@@ -36,7 +36,7 @@ func setOf(n int) *exec.Tx {
 func memberName(i, n int) string { return fmt.Sprintf("job:%012d", i*7919%n) }
 
 // eachSize runs a benchmark for each size.
-func eachSize(b *testing.B, do func(b *testing.B, tx *exec.Tx, n int)) {
+func eachSize(b *testing.B, do func(b *testing.B, tx *Tx, n int)) {
 	for _, n := range setSizes() {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {
 			tx := setOf(n)
@@ -48,7 +48,7 @@ func eachSize(b *testing.B, do func(b *testing.B, tx *exec.Tx, n int)) {
 
 // BenchmarkZAddMove gives members other scores, far away.
 func BenchmarkZAddMove(b *testing.B) {
-	eachSize(b, func(b *testing.B, tx *exec.Tx, n int) {
+	eachSize(b, func(b *testing.B, tx *Tx, n int) {
 		args, chance := bulks("ZADD", "z", "", ""), exec.NewPRNG(1)
 		for b.Loop() {
 			args[2] = strconv.AppendInt(args[2][:0], int64(chance.Below(n)), 10)
@@ -61,7 +61,7 @@ func BenchmarkZAddMove(b *testing.B) {
 // BenchmarkZAddPop adds a member at the end and pops the first, as a queue of
 // delayed jobs does.
 func BenchmarkZAddPop(b *testing.B) {
-	eachSize(b, func(b *testing.B, tx *exec.Tx, n int) {
+	eachSize(b, func(b *testing.B, tx *Tx, n int) {
 		args, pop := bulks("ZADD", "z", "", ""), bulks("ZPOPMIN", "z")
 		i := n
 		for b.Loop() {
@@ -75,7 +75,7 @@ func BenchmarkZAddPop(b *testing.B) {
 }
 
 func BenchmarkZRangeByScore(b *testing.B) {
-	eachSize(b, func(b *testing.B, tx *exec.Tx, n int) {
+	eachSize(b, func(b *testing.B, tx *Tx, n int) {
 		args := bulks("ZRANGEBYSCORE", "z", "", "inf", "LIMIT", "0", "1")
 		i := 0
 		for b.Loop() {
@@ -89,7 +89,7 @@ func BenchmarkZRangeByScore(b *testing.B) {
 }
 
 func BenchmarkZScore(b *testing.B) {
-	eachSize(b, func(b *testing.B, tx *exec.Tx, n int) {
+	eachSize(b, func(b *testing.B, tx *Tx, n int) {
 		args := bulks("ZSCORE", "z", "")
 		i := 0
 		for b.Loop() {
@@ -102,7 +102,7 @@ func BenchmarkZScore(b *testing.B) {
 
 // BenchmarkZAddAfterFreeze is the clone of a large set and the first write to it.
 func BenchmarkZAddAfterFreeze(b *testing.B) {
-	eachSize(b, func(b *testing.B, tx *exec.Tx, n int) {
+	eachSize(b, func(b *testing.B, tx *Tx, n int) {
 		args, chance := bulks("ZADD", "z", "", ""), exec.NewPRNG(1)
 		for b.Loop() {
 			tx.Store().Keys.Share()

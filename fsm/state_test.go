@@ -5,12 +5,11 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/resp"
 )
 
 // incrBatch is a batch of one INCR of n.
-func incrBatch(o exec.Origin, seq uint64) Batch {
+func incrBatch(o Origin, seq uint64) Batch {
 	return Batch{Origin: o, Seq: seq, Body: groupOf(Lookup("INCR"), bulks("INCR", "n"), nil).Append(nil, 0)}
 }
 
@@ -24,8 +23,8 @@ func expect(t *testing.T, r Result, outcome Outcome, replies ...resp.Value) {
 
 func TestExactlyOnce(t *testing.T) {
 	m := newMachine(t)
-	a, b := exec.Origin{ID: 1, Life: 1}, exec.Origin{ID: 2, Life: 5}
-	send := func(o exec.Origin, seq uint64) Result {
+	a, b := Origin{ID: 1, Life: 1}, Origin{ID: 2, Life: 5}
+	send := func(o Origin, seq uint64) Result {
 		t.Helper()
 		r := m.entry(0, incrBatch(o, seq))[0]
 		m.st = restored(t, m.st)
@@ -43,7 +42,7 @@ func TestExactlyOnce(t *testing.T) {
 	a.Life++ // the node starts anew, and counts from 1
 	expect(t, send(a, 1), Applied, resp.Int(5))
 	expect(t, send(a, 1), Replayed, resp.Int(5))
-	expect(t, send(exec.Origin{ID: 1, Life: 1}, 11), Superseded)
+	expect(t, send(Origin{ID: 1, Life: 1}, 11), Superseded)
 	expect(t, send(b, 1), Replayed, resp.Int(2))
 	if v := m.do(0, "GET", "n"); v.Str != "5" {
 		t.Errorf("n is %s", v.Str)
@@ -52,7 +51,7 @@ func TestExactlyOnce(t *testing.T) {
 
 func TestOneEntryOfManyBatches(t *testing.T) {
 	m := newMachine(t)
-	a, b := exec.Origin{ID: 1, Life: 1}, exec.Origin{ID: 2, Life: 1}
+	a, b := Origin{ID: 1, Life: 1}, Origin{ID: 2, Life: 1}
 	r := m.entry(0, incrBatch(a, 1), incrBatch(b, 1), incrBatch(a, 1), incrBatch(a, 2), incrBatch(a, 1))
 	expect(t, r[0], Applied, resp.Int(1))
 	expect(t, r[1], Applied, resp.Int(2))
@@ -75,7 +74,7 @@ func TestBatchOfManyGroups(t *testing.T) {
 
 func TestSetMembers(t *testing.T) {
 	m := newMachine(t)
-	stays, goes := exec.Origin{ID: 1, Life: 1}, exec.Origin{ID: 2, Life: 1}
+	stays, goes := Origin{ID: 1, Life: 1}, Origin{ID: 2, Life: 1}
 	m.entry(0, incrBatch(stays, 7), incrBatch(goes, 7))
 	m.index++
 	m.st.SetMembers(m.index, []uint64{1, 3})

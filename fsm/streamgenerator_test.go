@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -43,7 +42,7 @@ func init() {
 }
 
 // groupCommand draws a command on few streams, mostly one that makes sense.
-func (g *generator) groupCommand(now int64) (*exec.Command, [][]byte) {
+func (g *generator) groupCommand(now int64) (*Command, [][]byte) {
 	for {
 		c := commands[g.IntN(len(commands))]
 		switch {

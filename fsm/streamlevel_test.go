@@ -74,7 +74,7 @@ func TestWatchSeesEntriesOnly(t *testing.T) {
 func TestStreamsAdoptIdmpSettings(t *testing.T) {
 	m := readStream(t, NewestLevel).set(settings.IdmpDuration, "7")
 	m.lines("XADD t 1 f v", "XGROUP CREATE u g 0 MKSTREAM", "XADD s * f v")
-	m.set(settings.IdmpDuration, settings.Unset).lines("XADD v 1 f v")
+	m.set(settings.IdmpDuration, Unset).lines("XADD v 1 f v")
 	for key, want := range map[string]int64{"s": 100, "t": 7, "u": 7, "v": 100} {
 		if info := m.lines("XINFO STREAM " + key).Elems; info[14].Str != "idmp-duration" || info[15].Int != want {
 			t.Errorf("%s: %s is %d, want %d", key, info[14].Str, info[15].Int, want)

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -22,7 +21,7 @@ func TestStretch(t *testing.T) {
 	each.st.Listen(true)
 	shared.st.Listen(true)
 	again, longest := 0, 0
-	other := exec.Origin{ID: testOrigin.ID + 1, Life: 1}
+	other := Origin{ID: testOrigin.ID + 1, Life: 1}
 	var view *Frozen
 	var seen []byte // of view
 	enough := func() bool { return again >= n/50 && longest >= maxWindowEntries*3/4 }
@@ -130,7 +129,7 @@ func TestStretch(t *testing.T) {
 // Who was taken out of the cluster stays so when entries begin again.
 func TestStretchMembers(t *testing.T) {
 	m := newMachine(t)
-	other := exec.Origin{ID: testOrigin.ID + 1, Life: 1}
+	other := Origin{ID: testOrigin.ID + 1, Life: 1}
 	write := groupOf(Lookup("SET"), bulks("", "k", "v"), nil).Append(nil, 0)
 	m.entry(1, Batch{other, 1, write})
 	m.st.SetMembers(m.index, []uint64{testOrigin.ID})

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -111,11 +110,11 @@ func TestSwapSignals(t *testing.T) {
 	m.do(0, "RPUSH", "l", "1")
 	m.st.Listen(true)
 	m.do(0, "SWAPDB", "4", "0")
-	if got := m.st.TakeSignals(); !slices.Equal(got, []exec.Signal{{DB: 4, All: true}, {DB: 0, All: true}}) {
+	if got := m.st.TakeSignals(); !slices.Equal(got, []Signal{{DB: 4, All: true}, {DB: 0, All: true}}) {
 		t.Errorf("got %v", got)
 	}
 	m.in(4, 0, "MOVE", "l", "2")
-	if got := m.st.TakeSignals(); !slices.Equal(got, []exec.Signal{{DB: 2, Key: "l"}}) {
+	if got := m.st.TakeSignals(); !slices.Equal(got, []Signal{{DB: 2, Key: "l"}}) {
 		t.Errorf("got %v", got)
 	}
 	m.do(0, "SWAPDB", "4", "4")

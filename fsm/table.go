@@ -14,6 +14,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
 	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/link"
 	"github.com/trivetdb/trivet/fsm/internal/script"
 )
@@ -25,7 +26,7 @@ var commands = exec.Register(
 )
 
 // largeRun is carried out by Apply itself.
-var largeRun *exec.Command
+var largeRun *Command
 
 func init() {
 	largeRun = exec.Lookup("LARGE|RUN")
@@ -33,12 +34,30 @@ func init() {
 }
 
 // Commands returns the commands that read or write the state, in the order of the table.
-func Commands() []*exec.Command { return commands }
+func Commands() []*Command { return commands }
 
 // Lookup returns the command called name (upper case), or nil.
-func Lookup(name string) *exec.Command { return exec.Lookup(name) }
+func Lookup(name string) *Command { return exec.Lookup(name) }
 
 // As wraps a command that runs a script, so that it runs with the permissions of a user.
-func As(user string, c *exec.Command, args [][]byte) (*exec.Command, [][]byte) {
+func As(user string, c *Command, args [][]byte) (*Command, [][]byte) {
 	return exec.Lookup("TX|AS"), append([][]byte{nil, []byte(user), []byte(c.Name)}, args[1:]...)
 }
+
+// entryCommands carry a restored state or a large write through the log in parts.
+var entryCommands = exec.Family{
+	"LOAD|BEGIN":  {Run: loadBegin},
+	"LOAD|PART":   {Run: loadPart},
+	"LOAD|END":    {Run: loadEnd, Describe: describeLoad},
+	"LOAD|DROP":   {Run: loadDrop},
+	"LARGE|BEGIN": {Run: largeBegin},
+	"LARGE|PART":  {Run: largePart},
+	"LARGE|RUN":   {Run: largeNested},
+}
+
+// Enqueues reports whether a command does nothing but add jobs to a list or stream.
+func Enqueues(c *Command) bool { return limits.Enqueues(c.Row) }
+
+// Produces reports whether a command, sent outside a transaction or script, is a producer's: it
+// enqueues, or stores a string without a time to live. A shortage refuses it unless Group.Worker is set.
+func Produces(c *Command, args [][]byte) bool { return limits.Produces(c.Row, args) }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -71,7 +70,7 @@ func compare(t *testing.T, f *transcript.File, do player) {
 }
 
 // rowOf finds the row of a step as a node does.
-func rowOf(c transcript.Command) *exec.Command {
+func rowOf(c transcript.Command) *Command {
 	if c.Classic {
 		if row := Lookup(spec.ClassicName(c.Name())); row != nil {
 			return row
@@ -144,7 +143,7 @@ func TestTranscriptsKnowAllCommands(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shown := map[*exec.Command]bool{}
+	shown := map[*Command]bool{}
 	for _, f := range files {
 		_, err := f.Run(nil, func(c transcript.Command) (resp.Value, error) {
 			shown[rowOf(c)] = true

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -87,11 +85,11 @@ func TestLostOrigin(t *testing.T) {
 	s := newSender(t)
 	s.do("RPUSH", "l", "a", "b", "c")
 	lost := *s
-	lost.origin = exec.Origin{ID: 1 << 63, Life: 3}
+	lost.origin = Origin{ID: 1 << 63, Life: 3}
 	lost.seq = 0
 	lost.batch(popping(1, "LPOP l"))
 	lost.batch(popping(2, "SET k v", "LPOP l", "INCR n"))
-	if got := fmt.Sprint(s.ms[0].st.Undelivered()); got != fmt.Sprint([]exec.Origin{lost.origin}) {
+	if got := fmt.Sprint(s.ms[0].st.Undelivered()); got != fmt.Sprint([]Origin{lost.origin}) {
 		t.Errorf("undelivered of %v", got)
 	}
 	for _, c := range []struct {
@@ -106,7 +104,7 @@ func TestLostOrigin(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 	lost.seq--
-	expect(t, lost.batch(popping(2, "SET k v", "LPOP l", "INCR n")), Replayed, resp.OK, transaction.ErrReturned, resp.Int(1))
+	expect(t, lost.batch(popping(2, "SET k v", "LPOP l", "INCR n")), Replayed, resp.OK, ErrReturned, resp.Int(1))
 	lost.do("TX|UNDELIVERED", "3")
 	if n := s.ms[0].st.store.Deliveries; len(n.List) != 0 || n.Bytes != 0 {
 		t.Errorf("left: %v", n)
@@ -154,9 +152,9 @@ func TestScriptPops(t *testing.T) {
 			plain := newSender(t)
 			plain.do("ZADD", "z", "1", "a", "2", "b", "3", "c")
 			want := plain.do("EVAL", c.script, "1", "z")
-			for _, wrap := range []func(*exec.Command, [][]byte) (*exec.Command, [][]byte){
-				func(c *exec.Command, args [][]byte) (*exec.Command, [][]byte) { return c, args },
-				func(c *exec.Command, args [][]byte) (*exec.Command, [][]byte) { return As("default", c, args) },
+			for _, wrap := range []func(*Command, [][]byte) (*Command, [][]byte){
+				func(c *Command, args [][]byte) (*Command, [][]byte) { return c, args },
+				func(c *Command, args [][]byte) (*Command, [][]byte) { return As("default", c, args) },
 			} {
 				command, args := wrap(Lookup("EVAL"), bulks("", c.script, "1", "z"))
 				var g Group
@@ -185,7 +183,7 @@ func TestUndeliveredLives(t *testing.T) {
 	s.batch(popping(1, "LPOP l"))
 	s.origin.Life++
 	s.batch(popping(1, "LPOP l"))
-	if got := fmt.Sprint(s.ms[0].st.Undelivered()); got != fmt.Sprint([]exec.Origin{first, s.origin}) {
+	if got := fmt.Sprint(s.ms[0].st.Undelivered()); got != fmt.Sprint([]Origin{first, s.origin}) {
 		t.Errorf("undelivered of %v", got)
 	}
 	if v := s.do("TX|LOST", fmt.Sprint(first.ID), fmt.Sprint(first.Life)); v.Elems[0].Int != 1 {

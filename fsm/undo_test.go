@@ -11,7 +11,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/script"
-	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -19,12 +18,12 @@ import (
 
 // Rows that only tests have: they end the command, and what was written before
 // in its group, in the ways in which that can be.
-var endings = map[string]*exec.Command{
-	"TEST|PANIC":   {Row: &spec.Row{Name: "TEST|PANIC", Arity: -1, Flags: spec.Write}, Run: func(*exec.Tx, [][]byte) resp.Value { panic("a fault") }},
-	"TEST|OVERRUN": {Row: &spec.Row{Name: "TEST|OVERRUN", Arity: -1, Flags: spec.Write}, Run: func(tx *exec.Tx, _ [][]byte) resp.Value { tx.Charge(settings.DefaultWorkLimit + 1); return resp.OK }},
-	"TEST|REPLY":   {Row: &spec.Row{Name: "TEST|REPLY", Arity: -1, Flags: spec.Write}, Run: func(*exec.Tx, [][]byte) resp.Value { return resp.Str(strings.Repeat("x", limits.MaxReply)) }},
+var endings = map[string]*Command{
+	"TEST|PANIC":   {Row: &spec.Row{Name: "TEST|PANIC", Arity: -1, Flags: spec.Write}, Run: func(*Tx, [][]byte) resp.Value { panic("a fault") }},
+	"TEST|OVERRUN": {Row: &spec.Row{Name: "TEST|OVERRUN", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value { tx.Charge(DefaultWorkLimit + 1); return resp.OK }},
+	"TEST|REPLY":   {Row: &spec.Row{Name: "TEST|REPLY", Arity: -1, Flags: spec.Write}, Run: func(*Tx, [][]byte) resp.Value { return resp.Str(strings.Repeat("x", MaxReply)) }},
 	// writes, then is at fault
-	"TEST|HALF": {Row: &spec.Row{Name: "TEST|HALF", Arity: -1, Flags: spec.Write}, Run: func(tx *exec.Tx, args [][]byte) resp.Value {
+	"TEST|HALF": {Row: &spec.Row{Name: "TEST|HALF", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, args [][]byte) resp.Value {
 		tx.Put([]byte("half"), &keyspace.Object{Str: "done"})
 		tx.Remove([]byte("key:1"))
 		was := *tx.Rand
@@ -212,8 +211,8 @@ func TestFaultAfterASecondWrite(t *testing.T) {
 		first.Add(Lookup(words[0][0]), bulks(words[0]...), nil)
 		g.Add(Lookup(words[0][0]), bulks(words[0]...), nil)
 		g.Add(Lookup("FCALL"), bulks(append([]string{"FCALL", "f", fmt.Sprint(len(words[1]))}, words[1]...)...), nil)
-		r := m.entry(2, Batch{exec.Origin{ID: 9, Life: 1}, 1, g.Append(nil, 0)})[0]
-		want.entry(2, Batch{exec.Origin{ID: 9, Life: 1}, 1, first.Append(nil, 0)})
+		r := m.entry(2, Batch{Origin{ID: 9, Life: 1}, 1, g.Append(nil, 0)})[0]
+		want.entry(2, Batch{Origin{ID: 9, Life: 1}, 1, first.Append(nil, 0)})
 		if len(r.Replies) != 2 || !r.Replies[1].IsError() {
 			t.Fatalf("%v: got %v", words, r)
 		}
@@ -226,7 +225,7 @@ func TestFaultAfterASecondWrite(t *testing.T) {
 // What an entry has no room for is left out, and has no effect.
 func TestCut(t *testing.T) {
 	m := newMachine(t)
-	spend := &exec.Command{Row: &spec.Row{Name: "TEST|SPEND", Arity: -1, Flags: spec.Write}, Run: func(tx *exec.Tx, _ [][]byte) resp.Value {
+	spend := &Command{Row: &spec.Row{Name: "TEST|SPEND", Arity: -1, Flags: spec.Write}, Run: func(tx *Tx, _ [][]byte) resp.Value {
 		tx.Charge(limits.EntrySteps / 2)
 		return resp.OK
 	}}
@@ -238,7 +237,7 @@ func TestCut(t *testing.T) {
 	}
 	late.Add(Lookup("INCR"), bulks("", "late"), nil)
 	body := late.Append(g.Append(nil, 0), 0)
-	other := exec.Origin{ID: 8, Life: 1}
+	other := Origin{ID: 8, Life: 1}
 	results := m.entry(1, Batch{testOrigin, 1, body}, Batch{other, 1, late.Append(nil, 0)})
 	if got := len(results[0].Replies); got != 3 {
 		t.Errorf("%d commands were applied, not 3", got)

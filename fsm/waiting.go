@@ -8,21 +8,21 @@ import (
 
 // Elements returns the kind of a key's value, as far as clients wait for it, and the
 // number of its elements. Now hides what has expired by then, like Request.Now.
-func (s *State) Elements(db int, key string, now int64) (kind exec.WaitKind, n int) {
+func (s *State) Elements(db int, key string, now int64) (kind WaitKind, n int) {
 	o := s.store.Keys.DBs[db].Live([]byte(key), max(s.store.Now, now))
-	if kind = exec.WaitKindOf(o); kind == exec.WaitList || kind == exec.WaitZSet {
+	if kind = exec.WaitKindOf(o); kind == WaitList || kind == WaitZSet {
 		n = o.Length()
 	}
 	return kind, n
 }
 
 // WaitOf returns what a blocking command waits for, or the error reply to its arguments.
-func WaitOf(c *exec.Command, args [][]byte) (w exec.Wait, fail resp.Value) {
+func WaitOf(c *Command, args [][]byte) (w Wait, fail resp.Value) {
 	return exec.HandlerOf(c).Wait(args)
 }
 
 // Arrived reports whether key i of a WaitStream has a new entry.
-func (s *State) Arrived(db int, w *exec.Wait, i int, now int64) bool {
+func (s *State) Arrived(db int, w *Wait, i int, now int64) bool {
 	return stream.Arrived(&s.store.Keys.DBs[db], w, i, max(s.store.Now, now))
 }
 
@@ -35,12 +35,12 @@ func (s *State) Unread(db int, key, group string, now int64, limit int) (n int, 
 // Claimable returns in how many milliseconds a client that waits with CLAIM should look
 // again, 0 if there is an entry to claim now. What is delivered later can be claimed no
 // earlier.
-func (s *State) Claimable(db int, w *exec.Wait, now int64) int64 {
+func (s *State) Claimable(db int, w *Wait, now int64) int64 {
 	return stream.Claimable(&s.store.Keys.DBs[db], w, max(s.store.Now, now))
 }
 
 // ClaimableNow counts the entries of one stream that a waiting client could claim now, up to limit.
-func (s *State) ClaimableNow(db int, key string, w *exec.Wait, now int64, limit int) (n int) {
+func (s *State) ClaimableNow(db int, key string, w *Wait, now int64, limit int) (n int) {
 	return stream.ClaimableNow(&s.store.Keys.DBs[db], key, w, max(s.store.Now, now), limit)
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
 // A node looks again when the first entry can be claimed, or one that is delivered just
@@ -22,7 +21,7 @@ func TestClaimable(t *testing.T) {
 		group         string
 		minIdle, want int64
 	}{{"g", 100, 50}, {"g", 50, 0}, {"g", 0, 0}, {"h", 100, 100}, {"h", 0, 1}, {"none", 7, 7}, {"g", 1 << 62, 1<<62 - 50}} {
-		w := exec.Wait{Keys: bulks("s", "missing"), Group: tt.group, MinIdle: tt.minIdle}
+		w := Wait{Keys: bulks("s", "missing"), Group: tt.group, MinIdle: tt.minIdle}
 		if got := m.st.Claimable(0, &w, 1050); got != tt.want {
 			t.Errorf("%s, %d: %d, not %d", tt.group, tt.minIdle, got, tt.want)
 		}
@@ -60,7 +59,7 @@ func TestClaimSkipsDeletedEntriesOnce(t *testing.T) {
 		t.Errorf("%d entries are pending, want %d", v.Elems[0].Int, n)
 	}
 	m.lines("XTRIM s MAXLEN 0", claimOne)
-	if ms := m.st.Claimable(0, &exec.Wait{Keys: bulks("s"), Group: "g", MinIdle: 10}, 9000); ms != 10 {
+	if ms := m.st.Claimable(0, &Wait{Keys: bulks("s"), Group: "g", MinIdle: 10}, 9000); ms != 10 {
 		t.Errorf("a blocked client looks again in %d ms", ms)
 	}
 }

@@ -19,7 +19,6 @@ const (
 	root   = "../.."
 	module = "github.com/trivetdb/trivet"
 	cli    = "cmd/trivet/internal/"
-	inner  = "fsm/internal/"
 )
 
 // basics are what the parts of a node share. No part imports another, save for these.
@@ -27,7 +26,7 @@ var basics = []string{"node/internal/codec", "node/internal/cold", "node/interna
 
 // arrows say what the packages may import of this module. A pattern that ends
 // with /... means what lies below.
-var arrows = []struct{ from, to []string }{
+var arrows = append(machineArrows, []arrow{
 	{[]string{"cmd/trivet"}, []string{"cmd/trivet/...", "fsm/spec", "node", "node/..."}},
 	{[]string{cli + "display", cli + "process", cli + "usage"}, nil},
 	{[]string{cli + "change"}, []string{cli + "display"}},
@@ -63,18 +62,6 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{"fsm"}, []string{"fsm/acl", "fsm/calc", "fsm/cost", "fsm/geo", "fsm/glob", "fsm/internal/...", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},
-	{[]string{inner + "keyspace"}, []string{inner + "level", "fsm/cost", "fsm/num", "fsm/value", "resp"}},
-	{[]string{inner + "notify"}, []string{inner + "level"}},
-	{[]string{inner + "settings"}, []string{inner + "keyspace", inner + "level", inner + "notify", "fsm/cost", "fsm/glob", "fsm/num", "fsm/value"}},
-	{[]string{inner + "errs"}, []string{"resp"}},
-	{[]string{inner + "limits"}, []string{inner + "errs", inner + "keyspace", inner + "level", inner + "settings", "fsm/cost", "fsm/glob", "fsm/lua", "fsm/spec", "fsm/value", "resp"}},
-	{[]string{inner + "replication"}, []string{inner + "keyspace", inner + "level", "fsm/value", "resp"}},
-	{[]string{inner + "script/cache"}, []string{inner + "keyspace", inner + "level", "fsm/cost", "fsm/lua", "fsm/spec", "fsm/value", "resp"}},
-	{[]string{inner + "exec"}, []string{inner + "errs", inner + "keyspace", inner + "level", inner + "limits", inner + "notify", inner + "replication", inner + "script/cache", inner + "settings", "fsm/acl", "fsm/cost", "fsm/lua", "fsm/spec", "fsm/value", "resp"}},
-	{[]string{inner + "jobs"}, []string{"fsm/cost", inner + "exec", inner + "keyspace", inner + "level", inner + "notify", inner + "replication", "fsm/num", "fsm/value"}},
-	{[]string{inner + "expiry"}, []string{inner + "exec", inner + "jobs", inner + "keyspace", inner + "level", inner + "limits", inner + "settings", "fsm/value"}},
-	{[]string{inner + "script"}, []string{"fsm/acl", "fsm/cost", inner + "commands/keys", inner + "commands/payload", inner + "commands/syntax", inner + "errs", inner + "exec", inner + "keyspace", inner + "level", inner + "limits", inner + "script/cache", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "resp"}},
-	{[]string{inner + "link"}, []string{"fsm/cost", inner + "commands/keys", inner + "commands/syntax", inner + "errs", inner + "exec", inner + "jobs", inner + "level", inner + "limits", inner + "replication", inner + "script/cache", inner + "settings", "fsm/num", "fsm/spec", "fsm/value", "resp"}},
 	{[]string{"fsm/spec"}, []string{"fsm/acl", "fsm/internal/level", "fsm/num", "resp"}},
 	{[]string{"fsm/geo"}, []string{"fsm/calc"}},
 	{[]string{"fsm/value"}, []string{"fsm/cost", "fsm/num", "resp"}}, // it knows no command
@@ -82,10 +69,12 @@ var arrows = []struct{ from, to []string }{
 	{[]string{"fsm/lua"}, []string{"fsm/calc", "fsm/cost", "fsm/lua/...", "resp"}},
 	{[]string{"fsm/lua/cjson", "fsm/lua/cmsgpack", "fsm/lua/cstruct"}, []string{"fsm/cost", "fsm/lua/native", "fsm/lua/number"}},
 	{[]string{"fsm/lua/native"}, []string{"fsm/cost", "fsm/lua/number"}},
-	{[]string{"fsm/calc", "fsm/cost", "fsm/glob", "fsm/internal/level", "fsm/lua/number", "fsm/lua/pattern", "fsm/num", "fsm/rdb"}, nil},
+	{[]string{"fsm/calc", "fsm/cost", "fsm/glob", "fsm/lua/number", "fsm/lua/pattern", "fsm/num", "fsm/rdb"}, nil},
 	{[]string{"resp", "transport"}, nil},
 	{[]string{"test/..."}, []string{"cmd/...", "node", "node/...", "transport", "fsm", "fsm/...", "resp", "test/..."}},
-}
+}...)
+
+type arrow struct{ from, to []string }
 
 var stateStrangers = []string{"time", "math/rand/...", "math/rand", "sync", "sync/...", "os", "os/...", "net", "net/...", "log", "log/...", "crypto/rand", "unsafe"}
 
@@ -196,7 +185,7 @@ func TestArrows(t *testing.T) {
 		t.Fatalf("only %d files found", len(all))
 	}
 	for _, f := range all {
-		if !slices.ContainsFunc(arrows, func(a struct{ from, to []string }) bool { return matches(a.from, f.dir) }) {
+		if !slices.ContainsFunc(arrows, func(a arrow) bool { return matches(a.from, f.dir) }) {
 			t.Errorf("%s: no package is meant to be there", f.path)
 		}
 		for _, i := range f.imports {

@@ -52,7 +52,7 @@ func levelChecks(f *ast.File) (found []token.Pos) {
 func TestLevels(t *testing.T) {
 	for _, f := range files(t) {
 		otherLevel := f.path == "fsm/lua/redis.go" // that of redis.log
-		if f.test || otherLevel || f.dir == "fsm/internal/level" || f.path == "fsm/levels.go" || strings.HasPrefix(f.dir, "test/") {
+		if f.test || otherLevel || f.dir == "fsm/internal/level" || f.path == "fsm/level.go" || strings.HasPrefix(f.dir, "test/") {
 			continue
 		}
 		positions := token.NewFileSet()

@@ -124,7 +124,9 @@ func TestShardCrowd(t *testing.T) {
 		t.Errorf("%d keys of one hash are in a row", used)
 	}
 	for _, key := range keys {
-		st.Delete(0, key, db.Get([]byte(key)), 1)
+		if o := db.Get([]byte(key)); o != nil {
+			st.Delete(0, key, o, 1)
+		}
 	}
 	if db.Len() != 0 {
 		t.Fatalf("%d keys are left", db.Len())

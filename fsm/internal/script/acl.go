@@ -5,7 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -26,7 +26,7 @@ func permit(tx *exec.Tx, c *exec.Command, args [][]byte) resp.Value {
 	case why == acl.Allowed:
 		return resp.Nil
 	case why == acl.DeniedPattern && tx.Has(level.ScriptPermissions):
-		return keys.SortDenied(args)
+		return syntax.SortDenied(args)
 	case why == acl.DeniedPattern:
 		why = acl.DeniedKey
 	}

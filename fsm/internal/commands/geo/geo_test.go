@@ -4,16 +4,19 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/geo"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/test/random"
 )
 
-func (g *generator) point() geo.Point {
+func randomPoint(g *rand.Rand) geo.Point {
 	p := geo.Point{Lon: g.Float64()*360 - 180, Lat: (2*g.Float64() - 1) * geo.MaxLat}
 	if g.IntN(2) == 0 { // many that are close to one another
 		p = geo.Point{Lon: 13 + g.Float64(), Lat: 38 + g.Float64()}
@@ -23,9 +26,9 @@ func (g *generator) point() geo.Point {
 
 // A point and the center of its cell are less than a meter apart.
 func TestGeoCells(t *testing.T) {
-	g := newGenerator(t)
+	g := random.New(t)
 	for range 20_000 {
-		p := g.point()
+		p := randomPoint(g)
 		c := geo.CellOf(p, geo.Steps, geo.MaxLat)
 		if back := geo.CellOfScore(float64(c.Bits())); back != c {
 			t.Fatalf("%+v: %+v became %+v", p, c, back)
@@ -43,13 +46,13 @@ func TestGeoCells(t *testing.T) {
 
 // A search finds what a look at all members finds.
 func TestGeoSearch(t *testing.T) {
-	g := newGenerator(t)
+	g := random.New(t)
 	z := value.NewSortedSet(0)
 	for i := range 2000 {
-		z.Put(fmt.Sprint(i), float64(geo.CellOf(g.point(), geo.Steps, geo.MaxLat).Bits()))
+		z.Put(fmt.Sprint(i), float64(geo.CellOf(randomPoint(g), geo.Steps, geo.MaxLat).Bits()))
 	}
 	for range random.Size(300, 2000) {
-		s := geo.Shape{Center: g.point(), Unit: 1, Radius: 10 * math.Pow(10, 5.3*g.Float64())}
+		s := geo.Shape{Center: randomPoint(g), Unit: 1, Radius: 10 * math.Pow(10, 5.3*g.Float64())}
 		if math.Abs(s.Center.Lat) > 60 {
 			continue // shapes around a pole are not found whole, as in Redis
 		}
@@ -87,7 +90,7 @@ func TestKeysOfGeoRadius(t *testing.T) {
 		{[]string{"GEORADIUSBYMEMBER", "k", "a", "3", "m", "STORE", "d"}, []int{1, 6}},
 		{[]string{"GEORADIUSBYMEMBER", "k", "a", "3", "m", "STORE"}, []int{1}},
 	} {
-		if got := Lookup(tt.words[0]).KeysOf(bulks(tt.words...)); !slices.Equal(got, tt.want) {
+		if got := spec.Lookup(tt.words[0]).KeysOf(bytes.Fields([]byte(strings.Join(tt.words, " ")))); !slices.Equal(got, tt.want) {
 			t.Errorf("%q: keys at %v, want %v", tt.words, got, tt.want)
 		}
 	}

@@ -15,18 +15,11 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
-	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
 var ErrSortScore = resp.Err("ERR One or more scores can't be converted into double")
-
-// SortDenied returns the error of a SORT with patterns for a user who may not read all keys.
-func SortDenied(args [][]byte) resp.Value {
-	option := strings.ToUpper(string(args[spec.SortPattern(args)-1]))
-	return resp.Err("ERR " + option + " option of SORT denied due to insufficient ACL permissions.")
-}
 
 // sortOptions are the options of SORT.
 type sortOptions struct {

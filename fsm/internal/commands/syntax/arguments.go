@@ -2,10 +2,12 @@ package syntax
 
 import (
 	"math"
+	"strings"
 
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -100,4 +102,10 @@ func Timeout(arg []byte) (ms int64, fail resp.Value) {
 		return 0, errs.TimeoutRange
 	}
 	return int64(f), resp.Nil
+}
+
+// SortDenied returns the error of a SORT with patterns for a user who may not read all keys.
+func SortDenied(args [][]byte) resp.Value {
+	option := strings.ToUpper(string(args[spec.SortPattern(args)-1]))
+	return resp.Err("ERR " + option + " option of SORT denied due to insufficient ACL permissions.")
 }

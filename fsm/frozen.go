@@ -1,0 +1,55 @@
+package fsm
+
+import (
+	"maps"
+
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/script/cache"
+)
+
+// A Frozen is a view of the state at one index. It does not change while Apply goes on.
+type Frozen struct {
+	fields  exec.Replicated
+	keys    keyspace.View
+	origins map[uint64]exec.LastBatch
+	scripts cache.Scripts
+}
+
+// Freeze returns a view of the present state. It copies only the lists of shards; Apply
+// copies a shard when it first writes to it afterwards.
+func (s *State) Freeze() *Frozen {
+	s.window.end(s)
+	return &Frozen{s.store.Replicated, s.store.Keys.Freeze(), maps.Clone(s.store.Origins), s.store.Scripts.Clone()}
+}
+
+// Release ends the use of the view. Until then the node keeps all cold data that it refers to, so
+// disk space does not come back. It may be called more than once.
+func (f *Frozen) Release() { f.keys.Release() }
+
+// Keys returns the number of keys of all databases, including expired ones that are not
+// removed yet.
+func (f *Frozen) Keys() (n int) {
+	for db := range f.keys.DBs[:Databases] {
+		n += f.keys.DBs[db].Len()
+	}
+	return n
+}
+
+// Index returns the index of the log entry applied last.
+func (f *Frozen) Index() uint64 { return f.keys.Index }
+
+// Bytes returns the size of the keys and values, as State.Bytes counts it.
+func (f *Frozen) Bytes() int64 { return int64(f.keys.Bytes()) }
+
+// Feed returns where the feed was when the view was taken.
+func (f *Frozen) Feed() Feed { return f.fields.Feed }
+
+// Link returns the link as it was when the view was taken.
+func (f *Frozen) Link() Link { return f.fields.Link }
+
+// Detach removes the link and the feed from a view that is to leave the cluster, as a backup does. They
+// mean nothing elsewhere, and the link has a password.
+func (f *Frozen) Detach() {
+	f.fields.Link, f.fields.Feed = Link{}, Feed{}
+}

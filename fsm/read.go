@@ -1,0 +1,98 @@
+package fsm
+
+import (
+	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/link"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// A Request is a read-only command with everything it depends on.
+type Request struct {
+	Command *Command
+	Args    [][]byte
+	DB      int
+	Now     int64    // milliseconds since 1970; hides what has expired by then
+	Seed    uint64   // of the random numbers
+	User    string   // whose permissions apply to a script; "" for no limits
+	Lookups *Lookups // counts the keys that were looked for; may be nil
+	// Stop is polled by scripts, which end when it returns true; may be nil.
+	Stop func() bool
+	// Progress is to a read what State.OnProgress is to Apply; may be nil.
+	Progress func(steps int)
+	// Faulty is called if the read panics, which is a bug of trivet; may be nil.
+	Faulty func(Panic)
+	// Notices receives the read's keyspace notifications; may be nil.
+	Notices *[]Message
+	// Light limits the reply, in bytes. A larger one is not built, and Read returns
+	// TooLarge. 0 means MaxReply.
+	Light int
+	// Modest has Read return TooLarge if the read needs much more time or memory than any request
+	// may have. A node can then let such reads take turns.
+	Modest bool
+	// Peers is how many modest reads may run at once. They share the memory for cold data.
+	Peers int
+	// WorkLimit is that of the client's user, see Settings.WorkLimit.
+	WorkLimit int
+	// Scratch saves allocations; may be nil.
+	Scratch *Scratch
+	// Calls counts what a script calls; may be nil.
+	Calls *Calls
+	// Seen is called when the reply is built, before the state can change; may be nil.
+	Seen func()
+	// OnRead is called with each key that the command, or a call of its script, has read; may be nil.
+	OnRead func(key []byte)
+}
+
+// A Scratch is memory that consecutive reads reuse. The zero Scratch is ready.
+type Scratch struct{ tx Tx }
+
+// Read answers a command of a Read row. It never changes the state. Like all methods that look at
+// values, it panics with a value.StorageFault if cold data cannot be read.
+func (s *State) Read(r Request) resp.Value {
+	if s.store.Link.Loading && r.Command.Group != spec.Server && r.Command.Flags&spec.Internal == 0 {
+		return link.ErrLinkLoading
+	}
+	var tx *Tx
+	if r.Scratch != nil {
+		tx = &r.Scratch.tx
+		defer func() { *tx = Tx{} }() // do not keep the state alive
+	} else {
+		tx = new(Tx)
+	}
+	s.store.ReuseTx(tx, false)
+	tx.DB, tx.Now, tx.Seed, tx.Reads = r.DB, max(s.store.Now, r.Now), r.Seed, true
+	tx.Stop, tx.Lookups, tx.Notices, tx.Calls = r.Stop, r.Lookups, r.Notices, r.Calls
+	tx.MaxReply, tx.Concurrent, tx.Peers, tx.WorkLimit, tx.Progress = r.Light, r.Modest, r.Peers, r.WorkLimit, r.Progress
+	tx.BeginRequest()
+	tx.Running(r.Command.Row)
+	if r.User != "" {
+		tx.RunAs(r.User)
+	}
+	tx.OnRead = r.OnRead
+	v := runRead(tx, r.Command, r.Args, r.Faulty)
+	tx.NoteReads(r.Command, r.Args)
+	return v
+}
+
+// runRead runs a read and recovers its panics.
+func runRead(tx *Tx, c *Command, args [][]byte, faulty func(Panic)) (v resp.Value) {
+	defer func() {
+		p := recover()
+		if p == nil {
+			return
+		}
+		switch why := reasonOf(c, p).(type) {
+		case limits.Exceeded:
+			v = why.Reply
+		case Panic:
+			if faulty != nil {
+				faulty(why)
+			}
+			v = errFault
+		}
+	}()
+	v = c.Run(tx, args)
+	tx.CheckRead(&v)
+	return v
+}

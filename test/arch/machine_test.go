@@ -1,0 +1,81 @@
+package arch
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const inner = "fsm/internal/"
+
+// in returns packages below fsm/internal.
+func in(names ...string) (packages []string) {
+	for _, name := range names {
+		packages = append(packages, inner+name)
+	}
+	return packages
+}
+
+var (
+	// values know nothing of the state.
+	values = []string{"fsm/cost", "fsm/glob", "fsm/num", "fsm/value", "resp"}
+	// core is what every command may use.
+	core = slices.Concat(values, []string{"fsm/rdb", "fsm/spec"}, in("errs", "exec", "keyspace", "level", "limits", "notify", "replication", "settings"))
+	// shared is what every family may use.
+	shared = slices.Concat(core, in("commands/blocking", "commands/elements", "commands/payload", "commands/rewrite", "commands/syntax"))
+)
+
+// machineArrows are those within the state machine, from the bottom up.
+var machineArrows = []arrow{
+	{in("level"), nil},
+	{in("errs"), []string{"resp"}},
+	{in("notify"), in("level")},
+	{in("keyspace"), slices.Concat(values, in("level"))},
+	{in("settings", "replication"), slices.Concat(values, in("keyspace", "level", "notify"))},
+	{in("limits", "script/cache"), slices.Concat(values, []string{"fsm/lua", "fsm/spec"}, in("errs", "keyspace", "level", "settings"))},
+	{in("exec"), slices.Concat(core, []string{"fsm/acl", "fsm/lua"}, in("script/cache"))},
+	{in("jobs", "commands/syntax"), core},
+	{in("expiry"), slices.Concat(core, in("jobs"))},
+	{in("commands/blocking", "commands/elements", "commands/payload"), slices.Concat(core, in("commands/syntax"))},
+	{in("commands/rewrite"), slices.Concat(core, in("commands/payload"))},
+	{in("commands/str", "commands/list", "commands/hash", "commands/set", "commands/zset", "commands/stream", "commands/transaction"), shared},
+	{in("commands/admin"), slices.Concat(shared, []string{"fsm/acl"})},
+	{in("commands/geo"), slices.Concat(shared, []string{"fsm/geo"}, in("commands/zset"))},
+	{in("commands/queue"), slices.Concat(shared, in("commands/list", "jobs"))},
+	{in("commands/keys"), slices.Concat(shared, in("commands/hash", "commands/str", "commands/stream"))},
+	{in("commands/simpledb"), slices.Concat(shared, in("commands/hash", "commands/keys", "commands/list", "commands/set", "commands/str"))},
+	{in("script"), slices.Concat(shared, []string{"fsm/acl", "fsm/lua"}, in("script/cache"))},
+	{in("link"), slices.Concat(shared, in("commands/keys", "jobs", "script/cache"))},
+}
+
+// TestStore keeps the commands on data from all that Tx.Store has besides the keys.
+func TestStore(t *testing.T) {
+	mayReach := in("expiry", "link", "script", "commands/admin", "commands/transaction")
+	reaches := map[string]bool{}
+	for _, f := range files(t) {
+		if f.test || !strings.HasPrefix(f.dir, inner) {
+			continue
+		}
+		positions := token.NewFileSet()
+		parsed, err := parser.ParseFile(positions, filepath.Join(root, f.path), nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for n := range ast.Preorder(parsed) {
+			if s, ok := n.(*ast.SelectorExpr); ok && s.Sel.Name == "Store" && f.dir != inner+"keyspace" { // that has a cold store
+				if reaches[f.dir] = true; !slices.Contains(mayReach, f.dir) {
+					t.Errorf("%s:%d: use the methods of Tx, and not its Store", f.path, positions.Position(s.Pos()).Line)
+				}
+			}
+		}
+	}
+	for _, dir := range mayReach {
+		if !reaches[dir] {
+			t.Errorf("%s no longer needs the Store", dir)
+		}
+	}
+}
