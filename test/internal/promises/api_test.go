@@ -18,9 +18,9 @@ const apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261113113407-e3970619a1a4
 // declarations, in bytes as apidiff writes them.
 var importable = map[string]int{".": 200_000, "deploy/e2e/load": 2000}
 
-// unpromised matches what apidiff says of the tests' packages and of the program's, and
-// of the one constant that is meant to grow.
-var unpromised = regexp.MustCompile(`^(\./|package ` + module + `/)(test/|cmd/trivet[.:])|^\./fsm\.NewestLevel: value changed`)
+// unpromised matches what apidiff says of the tests' packages and of the program's, of
+// the one constant that is meant to grow, and of the members of fsm.Tx.
+var unpromised = regexp.MustCompile(`^(\./|package ` + module + `/)(test/|cmd/trivet[.:])|^\./fsm\.NewestLevel: value changed|^\./fsm\.(\(\*Tx\)|Tx)\.`)
 
 // incompatible returns the changes of exported Go names that could break a program.
 func incompatible(t *testing.T, before, now *version) set {
@@ -47,32 +47,57 @@ func incompatible(t *testing.T, before, now *version) set {
 			}
 		}
 	}
-	for from, to := range moved {
+	for from, places := range moved {
 		if _, err := os.Stat(filepath.Join(before.dir, from)); err != nil {
 			continue // the release does not have the package
 		}
-		// The methods and fields behind the aliases are compared with the package's new place.
-		old, current := filepath.Join(t.TempDir(), "api"), filepath.Join(t.TempDir(), "api")
+		// The methods and fields behind the aliases are compared with the types' new places.
+		old := filepath.Join(t.TempDir(), "api")
 		output(t, before.dir, tool, "-w", old, path.Join(module, from))
-		output(t, now.dir, tool, "-w", current, path.Join(module, to))
-		for line := range strings.Lines(output(t, "", tool, "-allow-internal", "-incompatible", old, current)) {
-			if change := strings.TrimPrefix(strings.TrimSpace(line), "- "); !stayed.MatchString(change) {
-				changes["./"+from+"."+change] = true
+		for _, to := range places {
+			current, types := filepath.Join(t.TempDir(), "api"), aliasesOf(t, now, from, path.Base(to))
+			output(t, now.dir, tool, "-w", current, path.Join(module, to))
+			for line := range strings.Lines(output(t, "", tool, "-allow-internal", "-incompatible", old, current)) {
+				change := strings.TrimPrefix(strings.TrimSpace(line), "- ")
+				if full := "./" + from + "." + change; types[subject.FindString(change)] && !unpromised.MatchString(full) && !onlyMoved(full) && !onlyAliased(full) {
+					changes[full] = true
+				}
 			}
 		}
 	}
 	return changes
 }
 
-// stayed matches a name that the new place lacks. The comparison of the modules requires it in the old one.
-var stayed = regexp.MustCompile(`^\w+: removed$`)
+// subject matches the type that a change is about, as in T.Field and (*T).Method.
+var subject = regexp.MustCompile(`\w+`)
+
+// aliasesOf returns the types that the package in dir has as aliases of those in another.
+func aliasesOf(t *testing.T, v *version, dir, other string) set {
+	files, err := filepath.Glob(filepath.Join(v.dir, dir, "*.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	alias, types := regexp.MustCompile(`(?m)^(?:type |\t)(\w+) += `+other+`\.`), set{}
+	for _, name := range files {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range alias.FindAllSubmatch(text, -1) {
+			types[string(m[1])] = true
+		}
+	}
+	plausible(t, v, "aliases of package "+other, len(types), 1)
+	return types
+}
 
 // moved are the packages that have aliases for some or all of their types, with the new places. A program notices
 // nothing, but apidiff takes a type in another package for another type.
-var moved = map[string]string{
-	"node/appends": "node/internal/consensus/appends",
-	"node/lead":    "node/internal/consensus/lead",
-	"node/server":  "node/internal/backend",
+var moved = map[string][]string{
+	"fsm":          {"fsm/internal/exec", "fsm/internal/link", "fsm/internal/notify", "fsm/internal/replication", "fsm/internal/settings"},
+	"node/appends": {"node/internal/consensus/appends"},
+	"node/lead":    {"node/internal/consensus/lead"},
+	"node/server":  {"node/internal/backend"},
 }
 
 // onlyMoved reports whether a change is from a type to the same one in its new place.
@@ -80,10 +105,12 @@ func onlyMoved(change string) bool {
 	_, types, _ := strings.Cut(change, ": changed from ")
 	was, is, ok := strings.Cut(types, " to ")
 	concerned := false
-	for from, to := range moved {
-		concerned = concerned || strings.HasPrefix(change, "./"+from+".") || strings.Contains(is, to+".") || strings.Contains(is, from+".")
-		unqualified := strings.NewReplacer(module+"/"+from+".", "", module+"/"+to+".", "")
-		was, is = unqualified.Replace(was), unqualified.Replace(is)
+	for from, places := range moved {
+		for _, place := range append([]string{from}, places...) {
+			concerned = concerned || strings.Contains(is, place+".") || strings.HasPrefix(change, "./"+from+".") && strings.Contains(was, place+".")
+			was, is = strings.ReplaceAll(was, module+"/"+place+".", ""), strings.ReplaceAll(is, module+"/"+place+".", "")
+		}
+		concerned = concerned || from != "fsm" && strings.HasPrefix(change, "./"+from+".")
 	}
 	return ok && concerned && was == is
 }
