@@ -11,8 +11,8 @@
 // lock or lets the order of a Go map show. Time and the seed come with the
 // entry; iteration is always in a defined order.
 //
-// A command is one row of the table in package spec and one function in the file
-// of its family here; [Commands] joins the two.
+// A command is one row of the table in package spec, and one handler in the package
+// of its family below internal/commands; [Commands] joins the two.
 //
 // State is not safe for concurrent use, with two exceptions: any number of
 // Reads may run together while no Apply runs, and a [Frozen] view may be

@@ -10,7 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/lua/native"
 )
 
-// A run is strict from the cluster's level of bounds on, see fsm/level.go. It shares the
+// A run is strict from the cluster's level of bounds on, see fsm/internal/level. It shares the
 // meter of its command and pays for everything before it takes memory or begins a loop.
 // Below that level a run has its Budget and counts less: entries of the log that ran then
 // must give the same results when they are applied again. Library functions use Charge for

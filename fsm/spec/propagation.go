@@ -10,7 +10,7 @@ const (
 	Verbatim Propagation = 1 + iota
 	// Always sends the command itself, unless it has failed.
 	Always
-	// Rewritten sends other commands with the same effect; see fsm/propagate.go.
+	// Rewritten sends other commands with the same effect, as the Rewrite of its handler says.
 	Rewritten
 	// Indirect sends nothing for the command itself. What it runs, such as a script's calls, propagates.
 	Indirect

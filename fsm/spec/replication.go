@@ -2,7 +2,7 @@ package spec
 
 import "github.com/trivetdb/trivet/fsm/internal/level"
 
-// The LINK commands are for the leader of a cluster that follows a primary, see fsm/link.go.
+// The LINK commands are for the leader of a cluster that follows a primary, see fsm/internal/link.
 var replicationRows = []Row{
 	{Name: "REPLICAOF", Arity: 3, Flags: Local | Admin | NoScript | Stale | NoAsyncLoading, Group: Server, Since: "5.0.0",
 		Changes: true, Members: true,

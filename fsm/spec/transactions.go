@@ -2,7 +2,7 @@ package spec
 
 import "github.com/trivetdb/trivet/fsm/internal/level"
 
-// The TX commands are for nodes alone, see fsm/watch.go.
+// The TX commands are for nodes alone, see fsm/internal/commands/transaction.
 var transactionsRows = []Row{
 	{Name: "TX|WATCH", Arity: -1, Flags: Write | Internal | Alias, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Transactions, Since: "1.0.0",
 		Summary: "Skip the rest of the group unless the keys have the given revisions."},

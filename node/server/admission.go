@@ -11,7 +11,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// On a full disk the state decides which writes are a worker's; see fsm/shortage.go. But a request
+// On a full disk the state decides which writes are a worker's; see fsm/internal/limits. But a request
 // that it refuses has taken space in the log, and workers need what is left of that. So the session
 // refuses what it can tell is a producer's, and slows down clients that the state refuses.
 
