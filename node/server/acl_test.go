@@ -269,7 +269,7 @@ func TestPermissionOfTheBlocked(t *testing.T) {
 	root.ask("ACL SETUSER joe on >pw ~* +@all", "+OK\r\n")
 	joe := f.as("joe")
 	joe.send("BLPOP l 0\r\n")
-	eventually(t, "a client that waits", func() bool { return f.counts.blocked.Load() == 1 })
+	eventually(t, "a client that waits", func() bool { return f.counts.Blocked.Load() == 1 })
 	root.ask("ACL SETUSER joe -blpop", "+OK\r\n")
 	root.ask("RPUSH l a", ":1\r\n")
 	joe.expect(noCommand("joe", "blpop"))

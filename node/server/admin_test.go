@@ -25,7 +25,7 @@ func TestWait(t *testing.T) {
 	w.ask("EXEC", "*1\r\n:1\r\n")
 	waiting := func() {
 		t.Helper()
-		eventually(t, "a client that waits", func() bool { return f.counts.blocked.Load() == 1 })
+		eventually(t, "a client that waits", func() bool { return f.counts.Blocked.Load() == 1 })
 	}
 	w.send("WAIT 2 0\r\nPING\r\n")
 	waiting()
@@ -43,7 +43,7 @@ func TestWait(t *testing.T) {
 	w.send("WAIT 3 0\r\n")
 	waiting()
 	w.Close()
-	eventually(t, "no client", func() bool { return f.counts.blocked.Load() == 0 && f.conns.total() == 1 })
+	eventually(t, "no client", func() bool { return f.counts.Blocked.Load() == 0 && f.conns.total() == 1 })
 	op.send("WAIT 3 0\r\n") // Shutdown ends it
 	waiting()
 }
@@ -104,11 +104,11 @@ func TestStop(t *testing.T) {
 		return infoFields(t, w, "INFO persistence")["rdb_saves"] == "4" || infoFields(t, w, "INFO persistence")["rdb_saves"] == "3"
 	})
 	eventually(t, "a third", func() bool { return w.value("BGREWRITEAOF").Str == "Background append only file rewriting started" })
-	eventually(t, "its end", func() bool { return f.saves.begin() })
+	eventually(t, "its end", func() bool { return f.counts.Saves.Begin() })
 	w.ask("BGREWRITEAOF", "-ERR Background append only file rewriting already in progress\r\n")
 	w.ask("BGSAVE SCHEDULE", "-ERR Background save already in progress\r\n")
 	w.ask("SAVE", "-ERR Background save already in progress\r\n")
-	w.ask("LASTSAVE", fmt.Sprintf(":%d\r\n", f.started.Unix()))
+	w.ask("LASTSAVE", fmt.Sprintf(":%d\r\n", f.counts.Started.Unix()))
 }
 
 func TestMemory(t *testing.T) {
@@ -144,7 +144,7 @@ func TestInfoCounts(t *testing.T) {
 	got := infoFields(t, w, "INFO")
 	for name, want := range map[string]string{
 		"keyspace_hits": "4", "keyspace_misses": "3", "connected_slaves": "1", "pubsub_channels": "0",
-		"slave0": "ip=10.0.0.2,port=6379,state=online,offset=7,lag=0", "rdb_last_save_time": fmt.Sprint(f.started.Unix()),
+		"slave0": "ip=10.0.0.2,port=6379,state=online,offset=7,lag=0", "rdb_last_save_time": fmt.Sprint(f.counts.Started.Unix()),
 		"rdb_bgsave_in_progress": "0", "rdb_last_bgsave_time_sec": "-1", "master_failover_state": "no-failover",
 	} {
 		if got[name] != want {

@@ -97,9 +97,9 @@ func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, bega
 // enterBlocked marks the session as blocked until the function that it returns is called.
 func (s *session) enterBlocked(b *blocked) (leave func()) {
 	s.blocked.Store(b)
-	s.srv.counts.blocked.Add(1)
+	s.srv.counts.Blocked.Add(1)
 	return func() {
-		s.srv.counts.blocked.Add(-1)
+		s.srv.counts.Blocked.Add(-1)
 		s.blocked.Store(nil)
 	}
 }

@@ -17,7 +17,7 @@ func (f *fixture) awaitBlocked(n int) {
 	eventually(f.t, fmt.Sprint(n, " blocked clients"), func() bool {
 		f.node.mu.Lock()
 		defer f.node.mu.Unlock()
-		return len(f.node.queue) == n && f.counts.blocked.Load() == int64(n)
+		return len(f.node.queue) == n && f.counts.Blocked.Load() == int64(n)
 	})
 }
 

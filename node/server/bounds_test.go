@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/test/raw"
 )
@@ -46,7 +47,7 @@ func TestPipelineWithoutEnd(t *testing.T) {
 			t.Errorf("sent %d bytes: %v", sent, err)
 		}
 		eventually(t, "the end of the client", func() bool { return f.conns.total() == 0 && f.usage.Bytes() == 0 })
-		if got := f.counts.silent.Load(); got != 1 {
+		if got := f.counts.Silent.Load(); got != 1 {
 			t.Errorf("%d clients took nothing", got)
 		}
 	})
@@ -79,7 +80,7 @@ func TestClientsMemory(t *testing.T) {
 					}
 				}
 			}
-			eventually(t, "the end of a client", func() bool { return f.counts.ended[endedByMemory].Load() > 0 })
+			eventually(t, "the end of a client", func() bool { return f.counts.Ended[counters.EndedByMemory].Load() > 0 })
 			eventually(t, "less memory", func() bool { return f.usage.Bytes() <= 10<<20 })
 			me.ask("PING", "+PONG\r\n")
 			if got := infoFields(t, me, "INFO stats")["evicted_clients"]; got == "0" {
@@ -111,7 +112,7 @@ func TestSilentReaders(t *testing.T) {
 			t.Fatalf("%d bytes are held", got)
 		}
 	}
-	eventually(t, "the end of most", func() bool { return f.counts.ended[endedByMemory].Load() >= 60-64/8 })
+	eventually(t, "the end of most", func() bool { return f.counts.Ended[counters.EndedByMemory].Load() >= 60-64/8 })
 	me.ask("PING", "+PONG\r\n")
 }
 

@@ -139,7 +139,7 @@ func TestPauseWrites(t *testing.T) {
 			continue
 		}
 		other.SetReadDeadline(time.Now().Add(hangGuard))
-		eventually(t, line+" to wait", func() bool { return f.counts.blocked.Load() == 1 })
+		eventually(t, line+" to wait", func() bool { return f.counts.Blocked.Load() == 1 })
 		w.ask("CLIENT UNPAUSE", "+OK\r\n")
 		other.next()
 		w.ask("CLIENT PAUSE 100000 WRITE", "+OK\r\n")

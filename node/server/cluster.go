@@ -145,7 +145,7 @@ func clusterLinks(s *session, _ [][]byte) resp.Value {
 		}
 		list.Elems = append(list.Elems, resp.Dict(
 			resp.Str("direction"), resp.Str("to"), resp.Str("node"), resp.Str(NodeID(m.ID)),
-			resp.Str("create-time"), resp.Int(s.srv.started.UnixMilli()), resp.Str("events"), resp.Str("rw"),
+			resp.Str("create-time"), resp.Int(s.srv.counts.Started.UnixMilli()), resp.Str("events"), resp.Str("rw"),
 			resp.Str("send-buffer-allocated"), resp.Int(0), resp.Str("send-buffer-used"), resp.Int(0)))
 	}
 	return list

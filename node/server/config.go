@@ -128,11 +128,7 @@ func configGet(s *session, args [][]byte) resp.Value {
 
 // configResetStat resets the counts of this node alone.
 func configResetStat(s *session, _ [][]byte) resp.Value {
-	s.srv.counts.reset()
-	for _, r := range s.srv.table.all {
-		r.stats.reset()
-	}
-	s.srv.table.unknown.stats.reset()
+	s.srv.counts.Reset()
 	return resp.OK
 }
 

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/trivetdb/trivet/node/server/internal/counters"
 )
 
 // Connections that say nothing, or not who they are, end after a time.
@@ -18,7 +20,7 @@ func TestNewcomersHaveATime(t *testing.T) {
 		silent.closed()
 		guest.closed()
 		in.ask("PING", "+PONG\r\n")
-		if got := f.counts.ended[endedAsNewcomer].Load(); got != 2 {
+		if got := f.counts.Ended[counters.EndedAsNewcomer].Load(); got != 2 {
 			t.Errorf("%d newcomers were ended", got)
 		}
 	})

@@ -150,7 +150,7 @@ func (s *Server) clientCounts() resp.Value {
 			}
 		}
 	}
-	return resp.List(resp.Int(int64(s.conns.total())), resp.Int(s.counts.blocked.Load()), all, gone)
+	return resp.List(resp.Int(int64(s.conns.total())), resp.Int(s.counts.Blocked.Load()), all, gone)
 }
 
 // distinctAt counts the different integers in the lists at a place in the answers.

@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/node/server/pubsub"
 	"github.com/trivetdb/trivet/resp"
@@ -35,24 +36,11 @@ type gauges struct {
 
 	// Since the client connected: commands that have run, bytes and reads of the connection.
 	ran, in, reads atomic.Int64
-	pipelines      pipelines
+	pipelines      counters.Pipelines
 
 	// Bytes: the buffer for requests, what is unread in it, the arguments of what is
 	// carried out, and what MULTI and WATCH keep.
 	buffer, unread, args, queue atomic.Int64
-}
-
-// pipelines count how many commands arrive at a time.
-type pipelines struct{ commands, count atomic.Int64 }
-
-func (p *pipelines) add(commands int64) {
-	p.commands.Add(commands)
-	p.count.Add(1)
-}
-
-func (p *pipelines) reset() {
-	p.commands.Store(0)
-	p.count.Store(0)
 }
 
 // watchedKeys returns the keys of WATCH, which must not be changed.
@@ -176,7 +164,7 @@ func (s *session) describe() string {
 		unread, buffer-unread, args, g.queue.Load(), min(unsent, netio.FlushAt), overflow, overflow,
 		sessionBytes+buffer+args+g.queue.Load()+unsent+s.usage.Get(netio.UsedByChannels),
 		last, s.who.user, g.redirect.Load(), proto, s.who.libName, s.who.libVer, g.in.Load(), s.out.Sent(), g.ran.Load(),
-		g.reads.Load(), g.pipelines.commands.Load(), g.pipelines.count.Load(), s.srv.opts.Name, s.waitsFor())
+		g.reads.Load(), g.pipelines.Commands.Load(), g.pipelines.Count.Load(), s.srv.opts.Name, s.waitsFor())
 }
 
 const (

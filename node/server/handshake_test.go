@@ -113,14 +113,14 @@ func TestNoTLS(t *testing.T) {
 		conn.Close()
 		t.Error("a client took a certificate of an authority that it does not know")
 	}
-	eventually(t, "two failures are counted", func() bool { return f.counts.handshakes.Load() == 2 })
+	eventually(t, "two failures are counted", func() bool { return f.counts.Handshakes.Load() == 2 })
 	probe, err := net.Dial("tcp", redisAddr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	probe.Close()
 	eventually(t, "the probe has gone", func() bool { return f.conns.total() == 0 })
-	if n := f.counts.handshakes.Load(); n != 2 {
+	if n := f.counts.Handshakes.Load(); n != 2 {
 		t.Errorf("%d failures, with the probe", n)
 	}
 }
@@ -148,7 +148,7 @@ func TestSilentTLS(t *testing.T) {
 		for range 2 { // the second is one too many
 			f.dial(redisAddr)
 		}
-		eventually(t, "one is refused", func() bool { return f.counts.rejected.Load() == 1 })
+		eventually(t, "one is refused", func() bool { return f.counts.Rejected.Load() == 1 })
 		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 		defer cancel()
 		if err := f.Shutdown(ctx); err != nil && !errors.Is(err, context.Canceled) {

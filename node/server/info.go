@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/pubsub"
 	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/resp"
@@ -95,23 +96,23 @@ func title(name string) string {
 // infoStats and the sections after it also write fields of Redis that mean nothing here, as
 // 0: tools look for them.
 func infoStats(r *report) {
-	r.line("total_connections_received", r.counts.accepted.Load())
-	r.line("total_commands_processed", r.counts.commands.Load())
+	r.line("total_connections_received", r.counts.Accepted.Load())
+	r.line("total_commands_processed", r.counts.Commands.Load())
 	commands, in, out := r.rates.PerSecond()
 	r.line("instantaneous_ops_per_sec", int64(commands))
 	r.line("instantaneous_input_kbps", fmt.Sprintf("%.2f", in/1024))
 	r.line("instantaneous_output_kbps", fmt.Sprintf("%.2f", out/1024))
-	r.line("total_net_input_bytes", r.counts.in.Load())
-	r.line("total_net_output_bytes", r.counts.out.Load())
-	r.line("rejected_connections", r.counts.rejected.Load())
+	r.line("total_net_input_bytes", r.counts.In.Load())
+	r.line("total_net_output_bytes", r.counts.Out.Load())
+	r.line("rejected_connections", r.counts.Rejected.Load())
 	r.line("expired_subkeys", r.status.ExpiredFields)
 	r.line("expired_keys", r.status.ExpiredKeys)
 	r.line("returned_elements", r.pops.Returned())
 	r.line("evicted_keys", 0)
-	r.line("evicted_clients", r.counts.ended[endedByMemory].Load())
-	r.line("client_output_buffer_limit_disconnections", r.counts.ended[endedByReplies].Load()+r.counts.silent.Load())
-	r.line("keyspace_hits", r.counts.hits.Load())
-	r.line("keyspace_misses", r.counts.misses.Load())
+	r.line("evicted_clients", r.counts.Ended[counters.EndedByMemory].Load())
+	r.line("client_output_buffer_limit_disconnections", r.counts.Ended[counters.EndedByReplies].Load()+r.counts.Silent.Load())
+	r.line("keyspace_hits", r.counts.Hits.Load())
+	r.line("keyspace_misses", r.counts.Misses.Load())
 	r.line("pubsub_channels", r.hub.Names(pubsub.Channel))
 	r.line("pubsub_patterns", r.hub.Names(pubsub.Pattern))
 	r.line("pubsubshard_channels", r.hub.Names(pubsub.ShardChannel))
@@ -129,9 +130,9 @@ func infoStats(r *report) {
 	r.line("tracking_total_items", items)
 	r.line("tracking_total_prefixes", prefixes)
 	r.line("unexpected_error_replies", 0)
-	r.line("total_error_replies", r.counts.errors.Load())
-	r.line("total_reads_processed", r.counts.reads.Load())
-	r.line("total_writes_processed", r.counts.writes.Load())
+	r.line("total_error_replies", r.counts.Errors.Load())
+	r.line("total_reads_processed", r.counts.Reads.Load())
+	r.line("total_writes_processed", r.counts.Writes.Load())
 	infoPipelines(r)
 	infoSlow(r)
 	for _, f := range []struct {
@@ -144,20 +145,20 @@ func infoStats(r *report) {
 }
 
 func infoPipelines(r *report) {
-	commands, count := r.counts.pipelines.commands.Load(), r.counts.pipelines.count.Load()
+	commands, count := r.counts.Pipelines.Commands.Load(), r.counts.Pipelines.Count.Load()
 	r.line("avg_pipeline_length_sum", commands)
 	r.line("avg_pipeline_length_cnt", count)
 	r.line("avg_pipeline_length", fmt.Sprintf("%.2f", float64(commands)/float64(max(count, 1))))
 }
 
 func infoSlow(r *report) {
-	var all slowTotals
+	var all counters.Slow
 	for _, row := range r.table.all {
-		all = all.plus(row.stats.slow.get())
+		all = all.Plus(row.stats.Slow())
 	}
-	r.line("slowlog_commands_count", all.count)
-	r.line("slowlog_commands_time_ms_max", inMilliseconds(all.most))
-	r.line("slowlog_commands_time_ms_sum", inMilliseconds(all.sum))
+	r.line("slowlog_commands_count", all.Count)
+	r.line("slowlog_commands_time_ms_max", inMilliseconds(all.Max))
+	r.line("slowlog_commands_time_ms_sum", inMilliseconds(all.Sum))
 }
 
 func inMilliseconds(d time.Duration) string { return fmt.Sprintf("%.2f", d.Seconds()*1000) }
@@ -183,15 +184,15 @@ func infoCPU(r *report) {
 func infoCommandStats(r *report) {
 	for _, row := range r.table.all {
 		st := &row.stats
-		calls, usec := st.calls.Load(), st.usec.Load()
-		rejected, failed := st.rejected.Load(), st.failed.Load()
+		calls, usec := st.Calls.Load(), st.Usec.Load()
+		rejected, failed := st.Rejected.Load(), st.Failed.Load()
 		if calls+rejected == 0 {
 			continue
 		}
 		text := fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
 			calls, usec, float64(usec)/float64(max(calls, 1)), rejected, failed)
-		if slow := st.slow.get(); slow.count > 0 {
-			text += fmt.Sprintf(",slowlog_count=%d,slowlog_time_ms_sum=%s,slowlog_time_ms_max=%s", slow.count, inMilliseconds(slow.sum), inMilliseconds(slow.most))
+		if slow := st.Slow(); slow.Count > 0 {
+			text += fmt.Sprintf(",slowlog_count=%d,slowlog_time_ms_sum=%s,slowlog_time_ms_max=%s", slow.Count, inMilliseconds(slow.Sum), inMilliseconds(slow.Max))
 		}
 		r.line("cmdstat_"+row.full, text)
 	}
@@ -199,14 +200,14 @@ func infoCommandStats(r *report) {
 
 func infoLatencyStats(r *report) {
 	for _, row := range r.table.all {
-		if h := row.stats.times.Load(); h != nil && row.Flags&spec.ClassicOnly == 0 {
+		if h := row.stats.Times.Load(); h != nil && row.Flags&spec.ClassicOnly == 0 {
 			r.line("latency_percentiles_usec_"+row.full, h.Percentiles())
 		}
 	}
 }
 
 func infoErrorStats(r *report) {
-	counts := r.counts.codes.Counts()
+	counts := r.counts.Codes.Counts()
 	for _, code := range slices.Sorted(maps.Keys(counts)) {
 		r.line("errorstat_"+code, fmt.Sprintf("count=%d", counts[code]))
 	}

@@ -21,7 +21,7 @@ func TestInfoFields(t *testing.T) {
 	blocked[0].send("BLPOP q r 100\r\n")
 	blocked[1].send("BLPOP q 0\r\n")
 	blocked[2].send("XREADGROUP GROUP g c BLOCK 0 STREAMS s >\r\n")
-	eventually(t, "three clients that wait", func() bool { return f.counts.blocked.Load() == 3 })
+	eventually(t, "three clients that wait", func() bool { return f.counts.Blocked.Load() == 3 })
 	got := infoFields(t, w, "INFO everything")
 	for name, want := range map[string]string{
 		"total_blocking_keys": "3", "total_blocking_keys_on_nokey": "1", "clients_in_timeout_table": "1",

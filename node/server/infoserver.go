@@ -21,7 +21,7 @@ import (
 )
 
 func infoServer(r *report) {
-	up := int64(time.Since(r.started).Seconds())
+	up := int64(time.Since(r.counts.Started).Seconds())
 	arch := runtime.GOARCH
 	if arch == "amd64" {
 		arch = "x86_64"
@@ -202,24 +202,24 @@ func infoPersistence(r *report) {
 // infoSaves writes about the snapshots that clients asked for. Those that the node takes by
 // itself only change the time of the last one.
 func infoSaves(r *report) {
-	v := r.saves.look()
-	current, last, status := int64(-1), int64(v.took.Seconds()), "ok"
-	if v.running {
-		current = int64(time.Since(v.began).Seconds())
+	v := r.counts.Saves.State()
+	current, last, status := int64(-1), int64(v.Took.Seconds()), "ok"
+	if v.Running {
+		current = int64(time.Since(v.Began).Seconds())
 	}
-	if v.failures > 0 {
+	if v.Failures > 0 {
 		status = "err"
 	}
-	if v.count == 0 && v.failures == 0 {
+	if v.Count == 0 && v.Failures == 0 {
 		last = -1
 	}
-	r.line("rdb_bgsave_in_progress", truth(v.running))
-	r.line("rdb_last_save_time", r.savedAt(&r.status))
+	r.line("rdb_bgsave_in_progress", truth(v.Running))
+	r.line("rdb_last_save_time", r.counts.LastSave(r.status.SnapshotTime))
 	r.line("rdb_last_bgsave_status", status)
 	r.line("rdb_last_bgsave_time_sec", last)
 	r.line("rdb_current_bgsave_time_sec", current)
-	r.line("rdb_saves", v.count)
-	r.line("rdb_saves_consecutive_failures", v.failures)
+	r.line("rdb_saves", v.Count)
+	r.line("rdb_saves_consecutive_failures", v.Failures)
 }
 
 func infoReplication(r *report) {

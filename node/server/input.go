@@ -72,8 +72,8 @@ func (src source) Read(p []byte) (int, error) {
 // endPipeline counts the commands that came with the last read.
 func (s *session) endPipeline() {
 	if s.pipelined > 0 {
-		s.gauges.pipelines.add(s.pipelined)
-		s.srv.counts.pipelines.add(s.pipelined)
+		s.gauges.pipelines.Add(s.pipelined)
+		s.srv.counts.Pipelines.Add(s.pipelined)
 		s.pipelined = 0
 	}
 }
@@ -83,8 +83,8 @@ func (s *session) received(n int) {
 	s.gauges.active.Store(time.Now().UnixMilli())
 	s.gauges.in.Add(int64(n))
 	s.gauges.reads.Add(1)
-	s.srv.counts.in.Add(uint64(n))
-	s.srv.counts.reads.Add(1)
+	s.srv.counts.In.Add(uint64(n))
+	s.srv.counts.Reads.Add(1)
 	s.out.Heard(n > 0)
 }
 

@@ -81,7 +81,7 @@ func latencyReset(s *session, args [][]byte) resp.Value {
 func latencyHistogram(s *session, args [][]byte) resp.Value {
 	d := resp.Dict()
 	add := func(r *row) {
-		h := r.stats.times.Load()
+		h := r.stats.Times.Load()
 		if h == nil || r.Flags&spec.ClassicOnly != 0 {
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -57,7 +58,7 @@ const idleCheck = 200 * time.Millisecond
 // blocked clients and subscribers.
 func (s *Server) endIdleClients() {
 	for se := s.conns.takeNewcomer(s.opts.GuestTime); se != nil; se = s.conns.takeNewcomer(s.opts.GuestTime) {
-		se.endFor(endedAsNewcomer)
+		se.endFor(counters.EndedAsNewcomer)
 	}
 	limit := time.Duration(s.settings.Load().Int("timeout", 0)) * time.Second
 	if limit == 0 {
@@ -70,33 +71,19 @@ func (s *Server) endIdleClients() {
 	}
 }
 
-// An endReason is why the server disconnects a client that takes too much.
-type endReason uint8
-
-const (
-	endedByReplies  endReason = iota // over client-output-buffer-limit
-	endedByMemory                    // all clients are over maxmemory-clients, and this one holds the most
-	endedAsNewcomer                  // too late, or its place was needed; see conns
-	endedByPatterns                  // its patterns make every published message costly
-	endReasons
-)
-
-// endReasonNames are labels of a metric.
-var endReasonNames = [endReasons]string{"output-limit", "clients-memory", "newcomer", "patterns"}
-
 // endFor disconnects a client that takes too much. Any goroutine may call it. Only the first
 // reason counts.
-func (s *session) endFor(why endReason) {
+func (s *session) endFor(why counters.EndReason) {
 	if !s.usage.End() {
 		return
 	}
-	s.srv.counts.ended[why].Add(1)
-	s.srv.log.Warn("closing a client's connection", "client", s.id, "addr", s.conn.RemoteAddr(), "why", endReasonNames[why])
+	s.srv.counts.Ended[why].Add(1)
+	s.srv.log.Warn("closing a client's connection", "client", s.id, "addr", s.conn.RemoteAddr(), "why", counters.EndReasonNames[why])
 	s.out.GiveUp()
 }
 
 // EndForPatterns implements pubsub.Subscriber.
-func (s *session) EndForPatterns() { s.endFor(endedByPatterns) }
+func (s *session) EndForPatterns() { s.endFor(counters.EndedByPatterns) }
 
 // evictClients ends clients, the largest first, until all together hold no more than they
 // may.
@@ -111,7 +98,7 @@ func (s *Server) evictClients() {
 		if most == nil || most.usage.Total() == 0 {
 			return
 		}
-		most.endFor(endedByMemory)
+		most.endFor(counters.EndedByMemory)
 	}
 }
 

@@ -254,7 +254,7 @@ func TestMetrics(t *testing.T) {
 	w.send("SET a 1\r\nSET b 1\r\nGET a\r\n")
 	w.expect("+OK\r\n+OK\r\n$1\r\n1\r\n")
 	dial(t, f.redis).expect("-ERR max number of clients reached\r\n")
-	eventually(t, "the count of the last reply", func() bool { return f.counts.out.Load() == 17 })
+	eventually(t, "the count of the last reply", func() bool { return f.counts.Out.Load() == 17 })
 	got := gather(t, reg)
 	for name, want := range map[string]float64{
 		"trivet_command_seconds set": 2, "trivet_command_seconds get": 1,

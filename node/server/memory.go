@@ -59,12 +59,12 @@ func memoryStats(s *session, _ [][]byte) resp.Value {
 
 // notePeak notes how much memory is used, and returns the most that was noted.
 func (s *Server) notePeak(used uint64) uint64 {
-	peak := s.counts.peak.Load()
-	for used > peak && !s.counts.peak.CompareAndSwap(peak, used) {
-		peak = s.counts.peak.Load()
+	peak := s.peak.Load()
+	for used > peak && !s.peak.CompareAndSwap(peak, used) {
+		peak = s.peak.Load()
 	}
 	if used > peak {
-		s.counts.peakTime.Store(time.Now().Unix())
+		s.peakTime.Store(time.Now().Unix())
 	}
 	return max(used, peak)
 }
@@ -109,7 +109,7 @@ func infoMemory(r *report) {
 	size("used_memory", h.Used)
 	size("used_memory_rss", rss)
 	size("used_memory_peak", peak)
-	r.line("used_memory_peak_time", r.counts.peakTime.Load())
+	r.line("used_memory_peak_time", r.peakTime.Load())
 	r.line("used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*ratio(h.Used, peak)))
 	r.line("used_memory_overhead", rest)
 	r.line("used_memory_startup", r.startup)

@@ -121,7 +121,7 @@ func TestPause(t *testing.T) {
 	w.send("GET a\r\nSET a 2\r\nGET a\r\n")
 	w.expect("$1\r\n1\r\n")
 	f.awaitCommand("SET")
-	eventually(t, "a client that is held back", func() bool { return f.counts.blocked.Load() == 1 })
+	eventually(t, "a client that is held back", func() bool { return f.counts.Blocked.Load() == 1 })
 	list := op.value("CLIENT LIST").Str
 	if !strings.Contains(list, " flags=b ") {
 		t.Errorf("CLIENT LIST: %s", list)
@@ -141,9 +141,9 @@ func TestPause(t *testing.T) {
 	}
 	op.ask("CLIENT PAUSE 1000000 ALL", "+OK\r\n")
 	w.send("PING\r\n")
-	eventually(t, "a client that is held back", func() bool { return f.counts.blocked.Load() == 1 })
+	eventually(t, "a client that is held back", func() bool { return f.counts.Blocked.Load() == 1 })
 	w.Close() // is noticed
-	eventually(t, "no client is held back", func() bool { return f.counts.blocked.Load() == 0 && f.conns.total() == 1 })
+	eventually(t, "no client is held back", func() bool { return f.counts.Blocked.Load() == 0 && f.conns.total() == 1 })
 	op.send("PING\r\n") // Shutdown ends it
 }
 

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -53,7 +54,7 @@ func (s *session) sendPieces(v resp.Value, size int) error {
 	settings := s.srv.settings.Load()
 	loaded := settings.MayBeCold(int64(s.srv.opts.Backend.Status().DataBytes))
 	if !s.srv.oversized.admit(size, settings.Int("maxmemory-clients", s.srv.opts.ClientMemory), loaded) {
-		s.endFor(endedByMemory)
+		s.endFor(counters.EndedByMemory)
 		return io.ErrClosedPipe
 	}
 	defer s.srv.oversized.release(size)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/pubsub"
 	"github.com/trivetdb/trivet/test/raw"
 )
@@ -48,7 +49,7 @@ func TestPatternsHoldNobodyUp(t *testing.T) {
 	f.Deliver([]fsm.Message{{Channel: "a", Text: "first"}, {Channel: long, Text: "second"}, {Channel: "a", Text: "third"}})
 	late := dial(t, f.redis)
 	late.value("SUBSCRIBE a") // what was published before is not for it
-	eventually(t, "the end of the slow one", func() bool { return f.counts.ended[endedByPatterns].Load() == 1 })
+	eventually(t, "the end of the slow one", func() bool { return f.counts.Ended[counters.EndedByPatterns].Load() == 1 })
 	for _, want := range []string{"first", "third"} {
 		if got := fair.next(); got.Elems[2].Str != want {
 			t.Errorf("%q, want %q", got.Elems[2].Str, want)

@@ -218,7 +218,7 @@ func (s *Server) missed(why string) {
 	if len(subscribers) == 0 {
 		return
 	}
-	s.counts.missed.Add(uint64(len(subscribers)))
+	s.counts.Missed.Add(uint64(len(subscribers)))
 	for _, se := range subscribers {
 		se.(*session).leave()
 	}

@@ -37,7 +37,7 @@ func queueInfo(s *session, args [][]byte) resp.Value {
 		// A list that came from a snapshot has waited at least since the node started.
 		length, err := s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: listLength, Args: [][]byte{nil, args[2]}, DB: s.who.db}, false)
 		if known = err == nil && length.Kind == resp.Integer && length.Int > 0; known {
-			flow.Oldest = time.Since(s.srv.started)
+			flow.Oldest = time.Since(s.srv.counts.Started)
 		}
 	}
 	return queueInfoReply(flow, known, jobs)
@@ -111,11 +111,11 @@ func (s *Server) keepHistory() {
 	for now := time.Now(); ; {
 		times := new(stats.Counts)
 		for _, r := range s.table.all {
-			if h := r.stats.times.Load(); h != nil {
+			if h := r.stats.Times.Load(); h != nil {
 				times.Add(h)
 			}
 		}
-		s.history.Add(now, s.counts.commands.Load(), times, int64(s.conns.total()), memory.ReadHeap().Used)
+		s.history.Add(now, s.counts.Commands.Load(), times, int64(s.conns.total()), memory.ReadHeap().Used)
 		select {
 		case now = <-ticker.C:
 		case <-s.ctx.Done():

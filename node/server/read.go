@@ -106,10 +106,10 @@ func (s *session) readUpTo(size readSize, r *row, args [][]byte) (resp.Value, er
 		return v, nil
 	}
 	if n := s.reads.lookups.Hits; n > 0 {
-		s.srv.counts.hits.Add(n)
+		s.srv.counts.Hits.Add(n)
 	}
 	if n := s.reads.lookups.Misses; n > 0 {
-		s.srv.counts.misses.Add(n)
+		s.srv.counts.Misses.Add(n)
 	}
 	if err != nil && !errors.Is(err, ErrNoLeader) && s.ctx.Err() == nil {
 		s.srv.log.Warn("read for a client", "err", err)

@@ -26,7 +26,7 @@ func TestDismissed(t *testing.T) {
 	watcher.ask("WATCH k", "+OK\r\n")
 	old.send(words("GET k"))
 	old.expect("$1\r\nv\r\n")
-	eventually(t, "two clients wait", func() bool { return f.counts.blocked.Load() == 2 })
+	eventually(t, "two clients wait", func() bool { return f.counts.Blocked.Load() == 2 })
 	monitor.ask("MONITOR", "+OK\r\n")
 	f.Dismiss()
 	for _, w := range []*wire{setter, idle, blocked, reader, sub, queued, watcher, monitor, old} {

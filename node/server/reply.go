@@ -3,7 +3,9 @@ package server
 import (
 	"io"
 
+	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/netio"
+	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -43,7 +45,7 @@ var noReply = resp.Value{Kind: 0xff}
 // making.
 func (s *session) reply(v resp.Value) error {
 	if v.IsError() {
-		s.srv.counts.failed(v.Str)
+		s.srv.counts.Failed(stats.CodeOf(v.Str), 1)
 	}
 	n, err := s.queueReply(v)
 	s.leaveReads() // before the session waits for anything
@@ -101,7 +103,7 @@ func (s *session) reserve(size int) bool {
 		most = s.srv.limits.messages.Load()
 	}
 	if most > 0 && int64(n) > most {
-		s.endFor(endedByReplies)
+		s.endFor(counters.EndedByReplies)
 		return false
 	}
 	s.srv.garbage.Made(size)
@@ -136,7 +138,7 @@ func (s *session) Push(v resp.Value) {
 	_, dialect := s.who.userAndDialect()
 	n := s.out.Push(v, dialect)
 	if most := s.srv.limits.messages.Load(); most > 0 && int64(n) > most {
-		s.endFor(endedByReplies)
+		s.endFor(counters.EndedByReplies)
 	}
 }
 

@@ -146,7 +146,7 @@ func (s *session) refuse(r *row, fail resp.Value) error {
 	if err := s.submit(); err != nil {
 		return err
 	}
-	r.stats.rejected.Add(1)
+	r.stats.Rejected.Add(1)
 	s.endCaching(r)
 	return s.reply(fail)
 }

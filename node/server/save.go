@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/trivetdb/trivet/resp"
@@ -17,61 +16,17 @@ var saveCode = code{
 	"LASTSAVE":     lastSave,
 }
 
-// saves are the snapshots that clients asked for. All methods may be called from many
-// goroutines.
-type saves struct {
-	mu sync.Mutex
-	saveState
-}
-
-type saveState struct {
-	running  bool
-	began    time.Time     // of the running one
-	took     time.Duration // of the last one
-	failures int64         // since the last successful one
-	count    int64         // successful ones
-}
-
-// begin notes that one starts, and reports whether none was running.
-func (v *saves) begin() bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	was := v.running
-	v.running = true
-	if !was {
-		v.began = time.Now()
-	}
-	return !was
-}
-
-func (v *saves) end(took time.Duration, err error) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.running, v.took = false, took
-	if err == nil {
-		v.count, v.failures = v.count+1, 0
-	} else {
-		v.failures++
-	}
-}
-
-func (v *saves) look() saveState {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.saveState
-}
-
 // save takes a snapshot, which saves.begin was told of.
 func (s *Server) save(ctx context.Context) error {
 	began := time.Now()
 	err := s.opts.Backend.Save(ctx)
-	s.saves.end(time.Since(began), err)
+	s.counts.Saves.End(time.Since(began), err)
 	return err
 }
 
 // background starts a snapshot, and reports whether none was running. Shutdown waits for it.
 func (s *Server) background() bool {
-	if !s.saves.begin() {
+	if !s.counts.Saves.Begin() {
 		return false
 	}
 	s.conns.running.Go(func() {
@@ -90,10 +45,10 @@ var (
 // save takes a snapshot and waits for it. Other clients are served meanwhile, unlike in
 // Redis.
 func save(s *session, _ [][]byte) resp.Value {
-	if s.srv.saves.look().running {
+	if s.srv.counts.Saves.State().Running {
 		return errSaving
 	}
-	s.srv.saves.begin()
+	s.srv.counts.Saves.Begin()
 	return done(s.srv.save(s.ctx))
 }
 
@@ -116,15 +71,7 @@ func bgRewrite(s *session, _ [][]byte) resp.Value {
 	return resp.Status("Background append only file rewriting started")
 }
 
-// savedAt returns the Unix time of the newest snapshot, or of the start.
-func (s *Server) savedAt(st *Status) int64 {
-	if st.SnapshotTime > 0 {
-		return st.SnapshotTime
-	}
-	return s.started.Unix()
-}
-
 func lastSave(s *session, _ [][]byte) resp.Value {
 	status := s.srv.opts.Backend.Status()
-	return resp.Int(s.srv.savedAt(&status))
+	return resp.Int(s.srv.counts.LastSave(status.SnapshotTime))
 }

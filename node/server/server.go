@@ -17,6 +17,7 @@ import (
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server/delivery"
+	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/throttle"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/node/server/pubsub"
@@ -75,7 +76,6 @@ type Server struct {
 	table    *table
 	users    userTable
 	log      *slog.Logger
-	started  time.Time
 	ctx      context.Context // ends when the remaining connections are cut off
 	cancel   context.CancelFunc
 	chores   sync.Once // starts what runs beside the sessions
@@ -89,7 +89,6 @@ type Server struct {
 	pause       pause
 	throttle    throttle.Throttle
 	turns       atomic.Uint64 // numbers the turns of blocked clients
-	saves       saves
 	pops        *delivery.Tracker
 	untracked   sync.Once   // see warnUntracked
 	short       atomic.Bool // see SetShort
@@ -100,8 +99,9 @@ type Server struct {
 	usage    *netio.TotalUsage // of all clients
 	garbage  memory.Collector  // of large replies
 	startup  uint64            // bytes of the heap at the start, for INFO
-	counts   counters
-	series   *series
+	counts   counters.Totals
+	peak     atomic.Uint64
+	peakTime atomic.Int64
 	rates    stats.Rates
 	history  stats.Recorder
 	flows    stats.Flows
@@ -135,7 +135,6 @@ func New(opts Options) *Server {
 		opts:      opts,
 		table:     newTable(),
 		log:       opts.Log,
-		started:   time.Now(),
 		startup:   memory.ReadHeap().Used,
 		usage:     netio.NewTotalUsage(),
 		reads:     newSlots(),
@@ -151,7 +150,13 @@ func New(opts Options) *Server {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Configure(&fsm.Settings{})
 	s.conns.lastID.Store(opts.FirstID)
-	s.series = newSeries(s, opts.Registerer)
+	s.counts.Started = time.Now()
+	for _, r := range s.table.all {
+		s.counts.ByCommand = append(s.counts.ByCommand, &r.stats)
+	}
+	if opts.Registerer != nil {
+		s.register(opts.Registerer)
+	}
 	return s
 }
 
@@ -199,14 +204,14 @@ func (s *Server) accept(conn net.Conn, classic bool) {
 	se := newSession(s, conn, classic)
 	full, stopping, oldest := s.conns.add(se, s.maxClients())
 	if oldest != nil {
-		oldest.endFor(endedAsNewcomer)
+		oldest.endFor(counters.EndedAsNewcomer)
 	}
 	switch {
 	case stopping:
 		se.kill()
 	case full:
 		se.cancel()
-		s.counts.rejected.Add(1)
+		s.counts.Rejected.Add(1)
 		go func() {
 			defer s.conns.running.Done()
 			conn.SetDeadline(time.Now().Add(time.Second)) // TLS reads before it writes
@@ -215,7 +220,7 @@ func (s *Server) accept(conn net.Conn, classic bool) {
 			conn.Close()
 		}()
 	default:
-		s.counts.accepted.Add(1)
+		s.counts.Accepted.Add(1)
 		go func() {
 			defer s.conns.running.Done()
 			defer s.conns.remove(se)

@@ -127,7 +127,7 @@ func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	s.out = netio.NewOutput(netio.Config{
 		Conn: conn, Try: transport.TryWriter(conn), Unacked: func() (int, error) { return transport.Unacked(conn) },
 		Timeout: srv.opts.WriteTimeout, Abort: s.kill, Usage: s.usage, Untracked: srv.warnUntracked,
-		Bytes: &srv.counts.out, Writes: &srv.counts.writes, TimedOut: &srv.counts.silent,
+		Bytes: &srv.counts.Out, Writes: &srv.counts.Writes, TimedOut: &srv.counts.Silent,
 	})
 	_, operator := conn.RemoteAddr().(*net.UnixAddr)
 	s.origin = origin{classic: classic, simple: classic && srv.opts.SimpleDB, operator: operator, isNew: true}
@@ -166,7 +166,7 @@ func (s *session) run() {
 		return
 	}
 	if fail := s.protection(); fail.IsError() {
-		s.srv.counts.rejected.Add(1)
+		s.srv.counts.Rejected.Add(1)
 		s.out.Push(fail, s.who.dialect)
 		s.end.linger = true
 		s.sendRest()
@@ -248,7 +248,7 @@ func (s *session) handshake() error {
 	defer cancel()
 	err := conn.HandshakeContext(ctx)
 	if err != nil && !errors.Is(err, io.EOF) && s.ctx.Err() == nil {
-		s.srv.counts.handshakes.Add(1)
+		s.srv.counts.Handshakes.Add(1)
 		s.srv.log.Debug("no TLS with a client", "client", s.conn.RemoteAddr(), "err", err)
 	}
 	return err

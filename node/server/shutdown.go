@@ -40,7 +40,7 @@ func shutdown(s *session, args [][]byte) resp.Value {
 		return errNoShutdown
 	}
 	if save {
-		s.srv.saves.begin() // even if another one is running
+		s.srv.counts.Saves.Begin() // even if another one is running
 		if err := s.srv.save(s.ctx); err != nil && !force {
 			s.srv.log.Error("SHUTDOWN SAVE", "err", err)
 			return errShutdown

@@ -123,9 +123,9 @@ func simpleInfo(s *session, _ [][]byte) resp.Value {
 	c := &s.srv.counts
 	return resp.Dict(
 		resp.Text("active_connections"), resp.Int(int64(s.srv.conns.count(true))),
-		resp.Text("commands_processed"), resp.Int(int64(c.commands.Load())),
-		resp.Text("command_errors"), resp.Int(int64(c.errors.Load())),
-		resp.Text("connections"), resp.Int(int64(c.accepted.Load())),
+		resp.Text("commands_processed"), resp.Int(int64(c.Commands.Load())),
+		resp.Text("command_errors"), resp.Int(int64(c.Errors.Load())),
+		resp.Text("connections"), resp.Int(int64(c.Accepted.Load())),
 		resp.Text("keys"), keys,
 		resp.Text("timestamp"), resp.Int(time.Now().Unix()),
 	)

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"sync"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -80,45 +79,11 @@ func (s *session) addSlow(r *row, took time.Duration, args [][]byte, more int) {
 		At: time.Now(), Took: took, Command: r.FullName(), Keys: len(r.KeysOf(args)), More: more, Args: stats.SlowArgs(r.Redacted(args), more),
 		Addr: s.conn.RemoteAddr().String(), Name: s.who.name, User: s.who.user,
 	}
-	r.stats.slow.add(took)
+	r.stats.AddSlow(took)
 	s.srv.slowLog.Add(c, s.srv.limits.slowMaxLen.Load())
 	if s.srv.opts.OnSlow != nil {
 		s.srv.opts.OnSlow(c)
 	}
-}
-
-// slowTotals sum up entries of SLOWLOG, including those that it has dropped.
-type slowTotals struct {
-	count     int64
-	sum, most time.Duration
-}
-
-func (t slowTotals) plus(o slowTotals) slowTotals {
-	return slowTotals{t.count + o.count, t.sum + o.sum, max(t.most, o.most)}
-}
-
-// slowStats are a command's slowTotals. Any goroutine may use them.
-type slowStats struct {
-	mu     sync.Mutex
-	totals slowTotals
-}
-
-func (s *slowStats) add(took time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.totals = s.totals.plus(slowTotals{1, took, took})
-}
-
-func (s *slowStats) get() slowTotals {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.totals
-}
-
-func (s *slowStats) reset() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.totals = slowTotals{}
 }
 
 func slowlogGet(s *session, args [][]byte) resp.Value {

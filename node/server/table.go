@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -31,7 +32,7 @@ type row struct {
 	parent  *row                                       // of a subcommand
 	subs    map[string]*row                            // of a container, by the subcommand's name
 	order   []*row                                     // subs as they stand in the table
-	stats   rowStats
+	stats   counters.Command
 }
 
 // A table finds rows by name. It belongs to one server, as rows count.
@@ -110,6 +111,7 @@ func (t *table) setPermissions() {
 // add puts r where it belongs. A container stands ahead of its subcommands.
 func (t *table) add(r *row) {
 	r.full = strings.ToLower(r.Name)
+	r.stats.Name, r.stats.Classic = r.full, r.Flags&spec.ClassicOnly != 0
 	t.all = append(t.all, r)
 	container, sub, nested := strings.Cut(r.Name, "|")
 	into, name := t.redis, r.Name

@@ -52,7 +52,7 @@ func (s *Server) throttled(name string, identify func() throttle.Request, run fu
 	}
 	if gate != nil {
 		if !gate.Enter() {
-			s.counts.throttled.Add(1)
+			s.counts.Throttled.Add(1)
 			return false
 		}
 		defer func() { gate.Leave(wasted) }()

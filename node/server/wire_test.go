@@ -367,7 +367,7 @@ func TestSlowReaderIsClosed(t *testing.T) {
 	w := dial(t, f.redis)
 	f.write("SET", "a", strings.Repeat("x", 1<<20)) // even a short reply could time out
 	w.send(strings.Repeat("GET a\r\n", 100))
-	eventually(t, "the end of a client that does not read", func() bool { return f.counts.accepted.Load() == 1 && f.conns.total() == 0 })
+	eventually(t, "the end of a client that does not read", func() bool { return f.counts.Accepted.Load() == 1 && f.conns.total() == 0 })
 }
 
 func TestPanicEndsOneConnection(t *testing.T) {

@@ -183,7 +183,7 @@ func (s *session) replyToWrites(replies []resp.Value, err error, took time.Durat
 			s.logJobAction(w.actions[0], v)
 			w.actions = w.actions[1:]
 		}
-		r.stats.answered(v)
+		r.stats.Answered(v)
 		if err := s.reply(v); err != nil {
 			return err
 		}

@@ -59,6 +59,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"fsm/spec", "resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
+	{[]string{"node/server/internal/counters"}, []string{"node/server/stats", "resp"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{"fsm"}, []string{"fsm/acl", "fsm/calc", "fsm/cost", "fsm/geo", "fsm/glob", "fsm/internal/...", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},

@@ -1,4 +1,4 @@
-package server
+package counters
 
 import (
 	"sync"
@@ -34,25 +34,25 @@ func (h *secondsHistogram) add(d time.Duration, n uint64) {
 	h.micros.Add(n * uint64((d + time.Microsecond/2).Microseconds()))
 }
 
-// commandSeconds collects the histograms of the commands that have run.
-type commandSeconds struct{ byName sync.Map }
+// Seconds collects the histograms of the commands that have run.
+type Seconds struct{ byName sync.Map }
 
-func (c *commandSeconds) of(r *row) *secondsHistogram {
-	h := r.stats.seconds.Load()
+func (s *Seconds) of(c *Command) *secondsHistogram {
+	h := c.seconds.Load()
 	if h == nil {
-		shared, _ := c.byName.LoadOrStore(r.full, new(secondsHistogram))
+		shared, _ := s.byName.LoadOrStore(c.Name, new(secondsHistogram))
 		h = shared.(*secondsHistogram)
-		r.stats.seconds.Store(h)
+		c.seconds.Store(h)
 	}
 	return h
 }
 
 // Describe implements prometheus.Collector.
-func (c *commandSeconds) Describe(ch chan<- *prometheus.Desc) { ch <- secondsDesc }
+func (s *Seconds) Describe(ch chan<- *prometheus.Desc) { ch <- secondsDesc }
 
 // Collect implements prometheus.Collector.
-func (c *commandSeconds) Collect(ch chan<- prometheus.Metric) {
-	for name, value := range c.byName.Range {
+func (s *Seconds) Collect(ch chan<- prometheus.Metric) {
+	for name, value := range s.byName.Range {
 		h, buckets, total := value.(*secondsHistogram), map[float64]uint64{}, uint64(0)
 		for i := range h.counts {
 			if total += h.counts[i].Load(); i < len(secondsBounds) {
