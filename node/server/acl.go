@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -80,7 +81,7 @@ func describeSelector(s *acl.Selector) []resp.Value {
 
 func aclCat(s *session, args [][]byte) resp.Value {
 	if len(args) > 3 {
-		return errSubcommandSyntax(args)
+		return reply.SubcommandSyntax(args)
 	}
 	if len(args) == 2 {
 		return resp.Strs(acl.Categories...)
@@ -104,7 +105,7 @@ const maxGenPass = 4096
 func aclGenPass(_ *session, args [][]byte) resp.Value {
 	bits := int64(256)
 	if len(args) > 3 {
-		return errSubcommandSyntax(args)
+		return reply.SubcommandSyntax(args)
 	}
 	if len(args) == 3 {
 		var ok bool
@@ -158,7 +159,7 @@ func aclLog(s *session, args [][]byte) resp.Value {
 	most := int64(10)
 	switch {
 	case len(args) > 3:
-		return errSubcommandSyntax(args)
+		return reply.SubcommandSyntax(args)
 	case len(args) == 3 && resp.Is(args[2], "RESET"):
 		s.srv.aclLog.Reset()
 		return resp.OK
@@ -190,13 +191,13 @@ func aclLog(s *session, args [][]byte) resp.Value {
 var errGenPass = resp.Err(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to %d", maxGenPass))
 
 func errCategory(name []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR Unknown category '%s'", shown(name, maxShown)))
+	return resp.Err(fmt.Sprintf("ERR Unknown category '%s'", reply.Shown(name, reply.MaxShown)))
 }
 
 func errUserNotFound(name []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR User '%s' not found", shown(name, maxShown)))
+	return resp.Err(fmt.Sprintf("ERR User '%s' not found", reply.Shown(name, reply.MaxShown)))
 }
 
 func errCommandNotFound(name []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR Command '%s' not found", shown(name, maxShown)))
+	return resp.Err(fmt.Sprintf("ERR Command '%s' not found", reply.Shown(name, reply.MaxShown)))
 }

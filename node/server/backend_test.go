@@ -44,7 +44,6 @@ type alone struct {
 	holders   int // followers that hold all writes
 	configure func(*fsm.Settings)
 
-	scratch  string     // directory of temporary files
 	restored *fsm.State // by the last restore
 	forced   bool
 	usage    Usage
@@ -314,7 +313,7 @@ func (a *alone) Backup(context.Context) (*fsm.Frozen, backup.Header, error) {
 	return a.state.Freeze(), backup.Header{Cluster: "test", Index: a.state.Index(), Keys: a.state.Keys()}, nil
 }
 
-func (a *alone) Scratch() (*os.File, error) { return os.CreateTemp(a.scratch, "") }
+func (a *alone) Scratch() (*os.File, error) { return os.CreateTemp("", "") }
 
 // Restore reads the backup and keeps it for the test.
 func (a *alone) Restore(_ context.Context, f io.ReadSeeker, force bool) (backup.Header, error) {

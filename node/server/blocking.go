@@ -13,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -363,7 +364,7 @@ func clientUnblock(s *session, args [][]byte) resp.Value {
 	e := timedOut
 	switch {
 	case len(args) > 4:
-		return errSubcommandSyntax(args)
+		return reply.SubcommandSyntax(args)
 	case len(args) == 4 && resp.Is(args[3], "ERROR"):
 		e = interrupted
 	case len(args) == 4 && !resp.Is(args[3], "TIMEOUT"):

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -155,7 +156,7 @@ func lettersOf(of func(*session) string, known, what, value string, not bool) (f
 		if not {
 			where = "NOT-" + strings.ToUpper(what)
 		}
-		fail = resp.Err(fmt.Sprintf("ERR Unknown %s found in the %s filter: %s", what, where, shown([]byte(value), maxShown)))
+		fail = resp.Err(fmt.Sprintf("ERR Unknown %s found in the %s filter: %s", what, where, reply.Shown([]byte(value), reply.MaxShown)))
 	}
 	return func(s *session) bool {
 		has := of(s)

@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -50,7 +51,7 @@ var parameters = map[string]parameter{
 	"maxmemory-clients":          {func(s *Server) string { return strconv.FormatInt(s.opts.ClientMemory, 10) }, false},
 	"maxmemory-policy":           {constant("noeviction"), false},
 	"notify-keyspace-events":     {constant(""), false},
-	"port":                       {func(s *Server) string { return portOf(s.opts.RedisAddr) }, false},
+	"port":                       {func(s *Server) string { return backend.PortOf(s.opts.RedisAddr) }, false},
 	"proto-max-bulk-len":         {constant(strconv.Itoa(resp.DefaultLimits.Bulk)), false},
 	"protected-mode":             {func(s *Server) string { return yesOrNo(s.protectedMode()) }, false},
 	"requirepass":                {hiddenPassword, false},
@@ -153,7 +154,7 @@ func configSet(s *session, args [][]byte) resp.Value {
 		}
 		value, err := fsm.ParseSetting(name, text)
 		switch {
-		case err == nil && !s.reached(fsm.SettingLevel(name, value)):
+		case err == nil && !backend.Reached(s.ctx, s.srv.opts.Backend, fsm.SettingLevel(name, value)):
 			return errConfigSet(pairs[i], fmt.Sprintf("this value needs cluster level %d: finish the upgrade first", fsm.SettingLevel(name, value)))
 		case err == nil:
 			changes = append(changes, []byte(name), []byte(value))
@@ -167,16 +168,6 @@ func configSet(s *session, args [][]byte) resp.Value {
 		s.call.fault = s.applySettings(changes)
 	}
 	return resp.OK
-}
-
-// reached reports whether the cluster has a level. A node that has just started does not know,
-// and first waits for its state.
-func (s *session) reached(level uint64) bool {
-	backend := s.srv.opts.Backend
-	if backend.Level() < level {
-		_, _ = backend.CatchUp(s.ctx, true) // without a leader, the level that is known has to do
-	}
-	return backend.Level() >= level
 }
 
 // settable returns the error for a name that cannot be set.

@@ -13,14 +13,17 @@ import (
 
 // connectionCode has the commands that need neither data nor a leader.
 var connectionCode = code{
-	"PING":   ping,
-	"ECHO":   echo,
-	"HELLO":  hello,
-	"AUTH":   auth,
-	"SELECT": selectDB,
-	"QUIT":   quit,
-	"RESET":  reset,
-	"TIME":   timeNow,
+	"ASKING":    accepted,
+	"READONLY":  readOnly,
+	"READWRITE": readWrite,
+	"PING":      ping,
+	"ECHO":      echo,
+	"HELLO":     hello,
+	"AUTH":      auth,
+	"SELECT":    selectDB,
+	"QUIT":      quit,
+	"RESET":     reset,
+	"TIME":      timeNow,
 }
 
 // ping answers subscribers of RESP2 with an array, as they take all that comes for messages.
@@ -216,4 +219,19 @@ func validName(name []byte) bool {
 		}
 	}
 	return true
+}
+
+func accepted(*session, [][]byte) resp.Value { return resp.OK }
+
+// readOnly has the client read what this node knows. In Redis Cluster READONLY also accepts
+// that replicas may be behind.
+func readOnly(s *session, _ [][]byte) resp.Value {
+	s.who.set(func(who *identity) { who.linearizable = false })
+	return resp.OK
+}
+
+// readWrite undoes readOnly: reads are as the server is configured.
+func readWrite(s *session, _ [][]byte) resp.Value {
+	s.who.set(func(who *identity) { who.linearizable = s.srv.opts.Linearizable })
+	return resp.OK
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -37,7 +38,7 @@ func debugging(s *session, args [][]byte) resp.Value {
 			resp.Status("    Show the subcommands."),
 		)
 	}
-	return errSubcommandSyntax(args)
+	return reply.SubcommandSyntax(args)
 }
 
 // oneLine makes text fit into a status or an error.

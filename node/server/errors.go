@@ -2,12 +2,12 @@ package server
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -19,14 +19,13 @@ var (
 	errNoPassword    = resp.Err("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
 	errNoProto       = resp.Err("NOPROTO unsupported protocol version")
 	errProtoInteger  = resp.Err("ERR Protocol version is not an integer or out of range")
-	errSyntax        = resp.Err("ERR syntax error")
-	errNotInteger    = resp.Err("ERR value is not an integer or out of range")
+	errSyntax        = reply.Syntax
+	errNotInteger    = reply.NotInteger
 	errDBIndex       = resp.Err("ERR DB index is out of range")
 	errMaxClients    = resp.Err("ERR max number of clients reached")
 	errFull          = fsm.ErrDiskFull
 	errRemoved       = spec.ErrorID("node-removed").Reply()
 	errDiverged      = spec.ErrorID("node-diverged").Reply()
-	errNoKeep        = spec.ErrorID("no-audit").Reply()
 	errClientName    = resp.Err("ERR Client names cannot contain spaces, newlines or special characters.")
 	errNoSuchClient  = resp.Err("ERR No such client")
 	errUnblocked     = resp.Err("UNBLOCKED client unblocked via CLIENT UNBLOCK")
@@ -39,28 +38,20 @@ var (
 	errKeysNone      = resp.Err("ERR The command has no key arguments")
 )
 
-// notDone is the reply to a command that was certainly not applied.
-func (s *Server) notDone(err error) resp.Value {
-	if errors.Is(err, ErrFull) {
-		return errFull
-	}
-	return s.loading()
-}
+func (s *Server) notDone(err error) resp.Value { return reply.NotDone(s.opts.Backend, err) }
 
-// loading is the reply to a command that had to wait too long. Clients recognize the first
-// word, and try again.
-func (s *Server) loading() resp.Value { return resp.Err("LOADING " + s.opts.Backend.Trouble()) }
+func (s *Server) loading() resp.Value { return reply.Loading(s.opts.Backend) }
 
 func errLongName(what string) resp.Value {
 	return spec.ErrorID("too-long").Reply(what, maxClientName)
 }
 
 func errConfigUnknown(name []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR Unknown option or number of arguments for CONFIG SET - '%s'", shown(name, maxShown)))
+	return resp.Err(fmt.Sprintf("ERR Unknown option or number of arguments for CONFIG SET - '%s'", reply.Shown(name, reply.MaxShown)))
 }
 
 func errConfigSet(name []byte, reason string) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", shown(name, maxShown), reason))
+	return resp.Err(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", reply.Shown(name, reply.MaxShown), reason))
 }
 
 // About transactions.
@@ -81,21 +72,9 @@ func errExecBecause(fail resp.Value) resp.Value {
 	return resp.Err(fsm.ExecAbort + strings.TrimPrefix(fail.Str, "ERR "))
 }
 
-// maxShown bounds what an error text repeats of a request.
-const maxShown = 128
-
-// shown returns the part of b that an error text repeats. Like Redis it stops at a zero
-// byte.
-func shown(b []byte, most int) []byte {
-	if i := bytes.IndexByte(b, 0); i >= 0 {
-		b = b[:i]
-	}
-	return b[:min(len(b), most)]
-}
-
 func errUnknownCommand(args [][]byte) resp.Value {
-	text := fmt.Sprintf("ERR unknown command '%s'", shown(args[0], maxShown))
-	if why := whyAbsent(strings.ToLower(string(shown(args[0], maxShown)))); why != "" {
+	text := fmt.Sprintf("ERR unknown command '%s'", reply.Shown(args[0], reply.MaxShown))
+	if why := whyAbsent(strings.ToLower(string(reply.Shown(args[0], reply.MaxShown)))); why != "" {
 		return resp.Err(text + ": " + why)
 	}
 	if len(args) == 1 {
@@ -103,16 +82,16 @@ func errUnknownCommand(args [][]byte) resp.Value {
 	}
 	var rest strings.Builder
 	for _, arg := range args[1:] {
-		if rest.Len() >= maxShown {
+		if rest.Len() >= reply.MaxShown {
 			break
 		}
-		fmt.Fprintf(&rest, "'%s' ", shown(arg, maxShown-rest.Len()))
+		fmt.Fprintf(&rest, "'%s' ", reply.Shown(arg, reply.MaxShown-rest.Len()))
 	}
 	return resp.Err(text + ", with args beginning with: " + rest.String())
 }
 
 func errUnknownSubcommand(container string, sub []byte) resp.Value {
-	sub = shown(sub, maxShown)
+	sub = reply.Shown(sub, reply.MaxShown)
 	if why := whyAbsent(strings.ToLower(container + "|" + string(sub))); why != "" {
 		return resp.Err(fmt.Sprintf("ERR unknown subcommand '%s': %s", sub, why))
 	}
@@ -120,7 +99,7 @@ func errUnknownSubcommand(container string, sub []byte) resp.Value {
 }
 
 func errUnknownClassic(name []byte) resp.Value {
-	return resp.Err("Unrecognized command: " + string(bytes.ToUpper(shown(name, maxShown))))
+	return resp.Err("Unrecognized command: " + string(bytes.ToUpper(reply.Shown(name, reply.MaxShown))))
 }
 
 func errArity(s *spec.Row) resp.Value {
@@ -130,11 +109,11 @@ func errArity(s *spec.Row) resp.Value {
 func errMoved(addr string) resp.Value { return resp.Err("MOVED 0 " + addr) }
 
 func errHelloOption(option []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR Syntax error in HELLO option '%s'", shown(option, maxShown)))
+	return resp.Err(fmt.Sprintf("ERR Syntax error in HELLO option '%s'", reply.Shown(option, reply.MaxShown)))
 }
 
 func errSetInfo(option []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR Unrecognized option '%s'", shown(option, maxShown)))
+	return resp.Err(fmt.Sprintf("ERR Unrecognized option '%s'", reply.Shown(option, reply.MaxShown)))
 }
 
 func errSetInfoValue(option []byte) resp.Value {
@@ -142,11 +121,11 @@ func errSetInfoValue(option []byte) resp.Value {
 }
 
 func errClientType(kind []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR Unknown client type '%s'", shown(kind, maxShown)))
+	return resp.Err(fmt.Sprintf("ERR Unknown client type '%s'", reply.Shown(kind, reply.MaxShown)))
 }
 
 func errNoSuchUser(name []byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR No such user '%s'", shown(name, maxShown)))
+	return resp.Err(fmt.Sprintf("ERR No such user '%s'", reply.Shown(name, reply.MaxShown)))
 }
 
 func errSubscriber(spec *spec.Row) resp.Value {

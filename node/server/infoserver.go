@@ -16,6 +16,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -48,8 +49,8 @@ func infoServer(r *report) {
 	r.line("process_id", os.Getpid())
 	r.line("process_supervised", "no")
 	r.line("run_id", r.opts.RunID)
-	r.line("tcp_port", portOf(r.opts.RedisAddr))
-	r.line("classic_port", portOf(r.opts.ClassicAddr))
+	r.line("tcp_port", backend.PortOf(r.opts.RedisAddr))
+	r.line("classic_port", backend.PortOf(r.opts.ClassicAddr))
 	r.line("server_time_usec", time.Now().UnixMicro())
 	r.line("uptime_in_seconds", up)
 	r.line("uptime_in_days", up/86400)
@@ -227,7 +228,7 @@ func infoReplication(r *report) {
 		r.line("role", "master")
 		infoFollowers(r)
 	} else {
-		host, port := splitAddr(r.status.LeaderRedis)
+		host, port := backend.SplitAddr(r.status.LeaderRedis)
 		link := "up"
 		if r.status.LeaderID == "" {
 			link = "down"
@@ -267,7 +268,7 @@ func lastIO(milliseconds int64) int64 {
 func infoFollowers(r *report) {
 	var lines []string
 	for _, m := range r.opts.Backend.Replicas() {
-		host, port := splitAddr(m.Redis)
+		host, port := backend.SplitAddr(m.Redis)
 		lines = append(lines, fmt.Sprintf("ip=%s,port=%d,state=online,offset=%d,lag=0", host, port, m.Applied))
 	}
 	r.line("connected_slaves", len(lines))
@@ -275,4 +276,32 @@ func infoFollowers(r *report) {
 		r.line(fmt.Sprintf("slave%d", i), line)
 	}
 	r.line("master_failover_state", "no-failover")
+}
+
+// infoLinks adds fields of trivet's own, because Redis's describe Raft, by which clients find the leader.
+func infoLinks(r *report) {
+	if l := r.status.Link; l != nil {
+		r.line("link_primary", l.Primary)
+		r.line("link_state", l.State)
+		r.line("link_detail", strings.Join(strings.Fields(l.Detail), " "))
+		r.line("link_replid", l.ID)
+		r.line("link_offset", l.Offset)
+		r.line("link_lag_ms", l.LagMillis)
+		r.line("link_cluster_id", l.Cluster)
+		r.line("link_incomplete", truth(l.Incomplete))
+		r.line("link_may_replace", truth(l.MayReplace))
+	}
+	feed := r.status.Feed
+	if feed.ID != "" {
+		r.line("feed_replid", feed.ID)
+		r.line("feed_offset", feed.Offset)
+	}
+	if feed.PreviousID != "" {
+		r.line("feed_replid2", feed.PreviousID)
+		r.line("feed_offset2", feed.PreviousOffset)
+	}
+	r.line("external_replicas", len(feed.Replicas))
+	for i, e := range feed.Replicas {
+		r.line(fmt.Sprint("external_replica", i), fmt.Sprintf("addr=%s,standby=%d,online=%d,lag_bytes=%d", e.Addr, truth(e.Standby), truth(e.Online), e.LagBytes))
+	}
 }

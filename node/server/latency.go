@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -153,7 +154,7 @@ const (
 func latencyGraph(s *session, args [][]byte) resp.Value {
 	e, ok := s.srv.latency.Event(string(args[2]))
 	if !ok {
-		return resp.Err(fmt.Sprintf("ERR No samples available for event '%s'", shown(args[2], maxShown)))
+		return resp.Err(fmt.Sprintf("ERR No samples available for event '%s'", reply.Shown(args[2], reply.MaxShown)))
 	}
 	delays := e.Delays[max(0, len(e.Delays)-graphColumns):]
 	low, high := delays[0].Millis, delays[0].Millis

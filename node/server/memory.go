@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/memory"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -72,7 +73,7 @@ func (s *Server) notePeak(used uint64) uint64 {
 func memoryDoctor(*session, [][]byte) resp.Value {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	text := fmt.Sprintf("%s are in use, of %s that the process holds. ", human(m.HeapAlloc), human(m.Sys-m.HeapReleased))
+	text := fmt.Sprintf("%s are in use, of %s that the process holds. ", reply.Human(m.HeapAlloc), reply.Human(m.Sys-m.HeapReleased))
 	switch {
 	case m.HeapAlloc < 16<<20:
 		text += "That is too little to say more about.\n"
@@ -104,7 +105,7 @@ func infoMemory(r *report) {
 	rest := h.Used - min(h.Used, inHeap) // inHeap is an estimate, and may be the larger one
 	size := func(name string, n uint64) {
 		r.line(name, n)
-		r.line(name+"_human", human(n))
+		r.line(name+"_human", reply.Human(n))
 	}
 	size("used_memory", h.Used)
 	size("used_memory_rss", rss)
@@ -165,15 +166,3 @@ func infoScripts(r *report, size func(string, uint64)) {
 }
 
 func ratio(a, b uint64) float64 { return float64(a) / float64(max(b, 1)) }
-
-// human writes a number of bytes as Redis does: 1.49M.
-func human(n uint64) string {
-	f, unit := float64(n), -1
-	for f >= 1024 && unit < len("KMGTPE")-1 {
-		f, unit = f/1024, unit+1
-	}
-	if unit < 0 {
-		return fmt.Sprintf("%dB", n)
-	}
-	return fmt.Sprintf("%.2f%c", f, "KMGTPE"[unit])
-}

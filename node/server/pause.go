@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -144,7 +145,7 @@ func clientPause(s *session, args [][]byte) resp.Value {
 	all := true
 	switch {
 	case len(args) > 4:
-		return errSubcommandSyntax(args)
+		return reply.SubcommandSyntax(args)
 	case len(args) == 4 && resp.Is(args[3], "WRITE"):
 		all = false
 	case len(args) == 4 && !resp.Is(args[3], "ALL"):

@@ -1,12 +1,12 @@
 package server
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/node/server/pubsub"
 	"github.com/trivetdb/trivet/node/server/tracking"
 	"github.com/trivetdb/trivet/resp"
@@ -152,7 +152,7 @@ func listChannels(k pubsub.Kind) func(*session, [][]byte) resp.Value {
 		pattern := "*"
 		switch {
 		case len(args) > 3:
-			return errSubcommandSyntax(args)
+			return reply.SubcommandSyntax(args)
 		case len(args) == 3:
 			pattern = string(args[2])
 		}
@@ -183,11 +183,6 @@ func numSub(k pubsub.Kind) func(*session, [][]byte) resp.Value {
 		}
 		return counts
 	}
-}
-
-func errSubcommandSyntax(args [][]byte) resp.Value {
-	return resp.Err(fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%s'. Try %s HELP.",
-		shown(args[1], maxShown), upperText(args[0])))
 }
 
 func upperText(b []byte) string {

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/node/memory"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -51,7 +52,7 @@ func queueHistory(s *session, args [][]byte) resp.Value {
 	span := time.Hour
 	switch {
 	case len(args) > 5:
-		return errSubcommandSyntax(args)
+		return reply.SubcommandSyntax(args)
 	case len(args) == 5:
 		n, ok := num.Parse(args[4])
 		if !ok || n < 0 {

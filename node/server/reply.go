@@ -4,6 +4,7 @@ import (
 	"io"
 
 	"github.com/trivetdb/trivet/node/server/internal/counters"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/resp"
@@ -36,9 +37,6 @@ func clientReply(s *session, args [][]byte) resp.Value {
 	}
 	return noReply
 }
-
-// noReply is what a local command returns that has replied itself.
-var noReply = resp.Value{Kind: 0xff}
 
 // reply queues a reply, and sends what is queued if that is much. The error ends the
 // session. The slot of a heavy read is held until here, which bounds the large replies in the
@@ -162,3 +160,5 @@ func (s *session) releasePushes() {
 		s.out.Release(s.who.dialect)
 	}
 }
+
+var noReply = reply.None

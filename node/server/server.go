@@ -18,6 +18,7 @@ import (
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server/delivery"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
+	"github.com/trivetdb/trivet/node/server/internal/operator"
 	"github.com/trivetdb/trivet/node/server/internal/throttle"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/node/server/pubsub"
@@ -89,6 +90,7 @@ type Server struct {
 	pause       pause
 	throttle    throttle.Throttle
 	turns       atomic.Uint64 // numbers the turns of blocked clients
+	admin       *operator.Service
 	pops        *delivery.Tracker
 	untracked   sync.Once   // see warnUntracked
 	short       atomic.Bool // see SetShort
@@ -145,6 +147,7 @@ func New(opts Options) *Server {
 		replies, _, err := opts.Backend.Write(ctx, 0, g)
 		return replies, err
 	}})
+	s.admin = s.newOperatorService()
 	s.users.configured = hashes(opts.passwords())
 	s.SetUsers(acl.NewUsers(), nil)
 	s.ctx, s.cancel = context.WithCancel(context.Background())

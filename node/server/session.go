@@ -13,6 +13,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/operator"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/transport"
@@ -40,8 +41,7 @@ type session struct {
 	worker    bool                    // has sent a blocking pop, or a script that only pops; see fsm.Group.Worker
 	feeds     feeds                   // what is pushed to the client
 	blocked   atomic.Pointer[blocked] // nil while the client does not wait
-	incoming  *incoming               // a backup that the client sends; nil for none
-	sync      *SyncRequest            // what REPLCONF has said; nil for nothing
+	admin     *operator.Session       // nil before its first command of that package
 	end       ending
 }
 
@@ -129,8 +129,8 @@ func newSession(srv *Server, conn net.Conn, classic bool) *session {
 		Timeout: srv.opts.WriteTimeout, Abort: s.kill, Usage: s.usage, Untracked: srv.warnUntracked,
 		Bytes: &srv.counts.Out, Writes: &srv.counts.Writes, TimedOut: &srv.counts.Silent,
 	})
-	_, operator := conn.RemoteAddr().(*net.UnixAddr)
-	s.origin = origin{classic: classic, simple: classic && srv.opts.SimpleDB, operator: operator, isNew: true}
+	_, local := conn.RemoteAddr().(*net.UnixAddr)
+	s.origin = origin{classic: classic, simple: classic && srv.opts.SimpleDB, operator: local, isNew: true}
 	s.who.born = time.Now()
 	s.who.user = acl.Default
 	s.who.linearizable = srv.opts.Linearizable
@@ -222,7 +222,9 @@ func (s *session) sendRest() {
 
 // release gives back what the session holds, and closes the connection.
 func (s *session) release() {
-	s.leaveRestore()
+	if s.admin != nil {
+		s.admin.Close()
+	}
 	s.leaveMonitors()
 	s.srv.tracked.Stop(&s.feeds.tracking)
 	s.leaveChannels()

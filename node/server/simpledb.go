@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/classic"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -142,7 +143,7 @@ func simpleQuit(s *session, _ [][]byte) resp.Value {
 // connection.
 func simpleShutdown(s *session, args [][]byte) resp.Value {
 	if stop := s.srv.table.redis["SHUTDOWN"]; s.who.authed && !s.permit(stop, args).IsError() {
-		shutdown(s, args)
+		stop.run(s, args)
 	}
 	return simpleQuit(s, args)
 }
@@ -165,7 +166,7 @@ func (s *Server) filed(found bool, err error) resp.Value {
 	case errors.Is(err, ErrNoLeader):
 		return s.loading()
 	case err != nil:
-		return done(err)
+		return reply.Done(err)
 	}
 	return resp.Truth(found)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -89,7 +90,7 @@ func (s *session) addSlow(r *row, took time.Duration, args [][]byte, more int) {
 func slowlogGet(s *session, args [][]byte) resp.Value {
 	count := int64(10)
 	if len(args) > 3 {
-		return errSubcommandSyntax(args)
+		return reply.SubcommandSyntax(args)
 	}
 	if len(args) == 3 {
 		n, ok := num.Parse(args[2])

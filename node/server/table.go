@@ -50,9 +50,9 @@ type table struct {
 func functions() code {
 	all := code{}
 	for _, family := range []code{
-		connectionCode, clientCode, commandCode, infoCode, configCode, queueCode, raftCode, transactionCode, scriptCode, pubsubCode,
-		sentinelCode, clusterCode, pauseCode, trackingCode, slowlogCode, latencyCode, monitorCode, waitCode, debugCode,
-		lolwutCode, shutdownCode, saveCode, memoryCode, aclCode, simpleCode, replicationCode, followCode,
+		connectionCode, clientCode, commandCode, infoCode, configCode, queueCode, transactionCode, scriptCode, pubsubCode,
+		pauseCode, trackingCode, slowlogCode, latencyCode, monitorCode, waitCode, debugCode,
+		lolwutCode, memoryCode, aclCode, simpleCode, operatorCode(),
 	} {
 		maps.Copy(all, family)
 	}

@@ -19,6 +19,7 @@ const (
 	root   = "../.."
 	module = "github.com/trivetdb/trivet"
 	cli    = "cmd/trivet/internal/"
+	front  = "node/server/internal/"
 )
 
 // basics are what the parts of a node share. No part imports another, save for these.
@@ -59,7 +60,9 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"fsm/spec", "resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
-	{[]string{"node/server/internal/counters"}, []string{"node/server/stats", "resp"}},
+	{[]string{front + "counters"}, []string{"node/server/stats", "resp"}},
+	{[]string{front + "reply"}, []string{"node/internal/backend", "fsm", "resp"}},
+	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "fsm", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{"fsm"}, []string{"fsm/acl", "fsm/calc", "fsm/cost", "fsm/geo", "fsm/glob", "fsm/internal/...", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},
@@ -267,6 +270,7 @@ func TestRules(t *testing.T) {
 		{"node/waiting", "node/server", false, false},
 		{"fsm/value", "fsm/spec", false, false},
 		{"node/server/netio", "node/server", false, false},
+		{front + "operator", "node/server", true, false},
 		{"fsm", "resp", false, true},
 		{"fsm", "transport", true, false},
 		{"resp", "fsm", false, false},

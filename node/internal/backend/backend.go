@@ -162,3 +162,12 @@ type Operator interface {
 	// Stop asks the process to stop this node in order, as SIGTERM does. It does not wait.
 	Stop()
 }
+
+// Reached reports whether the cluster has a level. A node that has just started does not know,
+// and first waits for its state.
+func Reached(ctx context.Context, node Data, level uint64) bool {
+	if node.Level() < level {
+		_, _ = node.CatchUp(ctx, true) // without a leader, the level that is known has to do
+	}
+	return node.Level() >= level
+}

@@ -1,6 +1,11 @@
 package backend
 
-import "github.com/trivetdb/trivet/fsm"
+import (
+	"net"
+	"strconv"
+
+	"github.com/trivetdb/trivet/fsm"
+)
 
 // A Member is one node of the cluster.
 type Member struct {
@@ -128,4 +133,20 @@ type ExternalReplica struct {
 	Standby  bool   `json:"standby"`
 	Online   bool   `json:"online"`    // its full sync is over
 	LagBytes int64  `json:"lag_bytes"` // of the stream that it has not acknowledged
+}
+
+// SplitAddr splits host:port. It returns "" and 0 if addr is none.
+func SplitAddr(addr string) (host string, port int64) {
+	host, text, err := net.SplitHostPort(addr)
+	if err != nil {
+		return "", 0
+	}
+	port, _ = strconv.ParseInt(text, 10, 32)
+	return host, port
+}
+
+// PortOf returns the port of host:port, and "0" if addr is none.
+func PortOf(addr string) string {
+	_, port := SplitAddr(addr)
+	return strconv.FormatInt(port, 10)
 }

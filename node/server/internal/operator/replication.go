@@ -1,4 +1,4 @@
-package server
+package operator
 
 import (
 	"errors"
@@ -11,6 +11,8 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -26,15 +28,15 @@ var rdbFormats = map[string]fsm.RDBFormat{"redis-7.2": fsm.Redis72, "redis-7.4":
 
 var errRDBFormat = spec.ErrorID("backup-format").Reply()
 
-func replconf(s *session, args [][]byte) resp.Value {
+func replconf(s *Session, args [][]byte) resp.Value {
 	if len(args)%2 == 0 {
-		return errSyntax
+		return reply.Syntax
 	}
 	if len(args) == 3 && resp.Is(args[1], "TRIVET-ID") { // a standby asks who answers
-		return resp.Status(s.srv.opts.Backend.Status().Cluster)
+		return resp.Status(s.Backend.Status().Cluster)
 	}
 	if s.sync == nil {
-		s.sync = &SyncRequest{}
+		s.sync = &backend.SyncRequest{}
 	}
 	for pair := range slices.Chunk(args[1:], 2) {
 		if v := s.describeReplica(strings.ToLower(string(pair[0])), string(pair[1])); v.Kind != resp.Simple {
@@ -45,13 +47,13 @@ func replconf(s *session, args [][]byte) resp.Value {
 }
 
 // describeReplica takes one option of REPLCONF. Redis does not say its version, but its capabilities tell.
-func (s *session) describeReplica(option, text string) resp.Value {
+func (s *Session) describeReplica(option, text string) resp.Value {
 	r := s.sync
 	switch option {
 	case "listening-port":
 		port, ok := num.Parse([]byte(text))
 		if !ok {
-			return errNotInteger
+			return reply.NotInteger
 		}
 		r.Port = int(uint16(port))
 	case "capa":
@@ -67,12 +69,12 @@ func (s *session) describeReplica(option, text string) resp.Value {
 	case "rdb-only":
 		r.DataOnly = text == "1"
 	case "trivet-cluster": // a standby gets the users, too
-		if fail := s.permit(s.srv.table.findPath([]byte("RAFT|BACKUP")), [][]byte{[]byte("RAFT"), []byte("BACKUP")}); fail.IsError() {
+		if fail := s.conn.Permit("RAFT|BACKUP"); fail.IsError() {
 			return fail
 		}
 		r.Cluster = text
 	case "ack", "getack":
-		return noReply
+		return reply.None
 	case "ip-address", "rdb-no-compress", "rdb-no-checksum":
 	default:
 		return resp.Err(fmt.Sprintf("ERR Unrecognized REPLCONF option: %.100s", option))
@@ -83,51 +85,50 @@ func (s *session) describeReplica(option, text string) resp.Value {
 var errNoReplication = spec.ErrorID("replication-level").Reply()
 
 // replicates returns an error unless the cluster can replicate to and from others.
-func (s *session) replicates() resp.Value {
-	if _, err := s.srv.opts.Backend.CatchUp(s.ctx, false); err != nil {
-		return s.srv.loading()
+func (s *Session) replicates() resp.Value {
+	if _, err := s.Backend.CatchUp(s.ctx, false); err != nil {
+		return reply.Loading(s.Backend)
 	}
-	if s.srv.opts.Feeder == nil || !fsm.FeatureReplication.On(s.srv.opts.Backend.Level()) {
+	if s.Feeder == nil || !fsm.FeatureReplication.On(s.Backend.Level()) {
 		return errNoReplication
 	}
 	return resp.Nil
 }
 
 // psync hands the connection over. Redis counts the offset of the first byte that it lacks, from 1.
-func psync(s *session, args [][]byte) resp.Value {
-	var r SyncRequest
+func psync(s *Session, args [][]byte) resp.Value {
+	var r backend.SyncRequest
 	if s.sync != nil {
 		r = *s.sync
 	}
 	if r.Old = len(args) == 1; !r.Old {
 		offset, ok := num.Parse(args[2])
 		if !ok {
-			return errNotInteger
+			return reply.NotInteger
 		}
 		if r.DataOnly { // trivet import asks so, and on a refusal scans, which also finds what RDB cannot hold
 			return spec.ErrorID("sync-rdb-only").Reply()
 		}
 		r.From = fsm.Position{ID: string(args[1]), Offset: offset - 1}
 	}
-	if s.visitor || s.feeds.any() || s.feeds.monitor {
+	if !s.conn.CanDetach() {
 		return spec.ErrorID("sync-connection").Reply()
 	}
 	if fail := s.replicates(); fail.IsError() {
 		return fail
 	}
-	s.call.keep(args)
-	if s.call.fault = errors.Join(s.flush(), s.out.Drain()); s.call.fault != nil {
-		return noReply
+	conn, err := s.conn.Detach(args)
+	if err != nil {
+		return s.fail(err)
 	}
-	var refusal SyncRefusal
-	switch err := s.srv.opts.Feeder.Feed(s.ctx, s.conn, r); {
+	var refusal backend.SyncRefusal
+	switch err := s.Feeder.Feed(s.ctx, conn, r); {
 	case errors.As(err, &refusal):
 		return resp.Err(string(refusal))
-	case errors.Is(err, ErrNoLeader):
-		return s.srv.loading()
+	case errors.Is(err, backend.ErrNoLeader):
+		return reply.Loading(s.Backend)
 	case err != nil:
-		return done(err)
+		return reply.Done(err)
 	}
-	s.call.fault = io.EOF
-	return noReply
+	return s.fail(io.EOF)
 }

@@ -1,7 +1,9 @@
-package server
+package operator
 
 import (
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -15,7 +17,7 @@ var shutdownCode = code{
 // shutdown stops the node as SIGTERM does. With SAVE it takes a snapshot first; otherwise
 // the options make no difference, as all acknowledged writes are on disk. It cannot be
 // aborted.
-func shutdown(s *session, args [][]byte) resp.Value {
+func shutdown(s *Session, args [][]byte) resp.Value {
 	var save, noSave, abort, force, now bool
 	for _, arg := range args[1:] {
 		switch {
@@ -30,26 +32,26 @@ func shutdown(s *session, args [][]byte) resp.Value {
 		case resp.Is(arg, "ABORT"):
 			abort = true
 		default:
-			return errSyntax
+			return reply.Syntax
 		}
 	}
 	switch {
 	case save && noSave, abort && (save || noSave || now || force):
-		return errSyntax
+		return reply.Syntax
 	case abort:
 		return errNoShutdown
 	}
 	if save {
-		s.srv.counts.Saves.Begin() // even if another one is running
-		if err := s.srv.save(s.ctx); err != nil && !force {
-			s.srv.log.Error("SHUTDOWN SAVE", "err", err)
+		s.Counts.Saves.Begin() // even if another one is running
+		if err := s.save(s.ctx); err != nil && !force {
+			s.Log.Error("SHUTDOWN SAVE", "err", err)
 			return errShutdown
 		}
 	}
-	s.srv.log.Info("a client asked this node to stop", "client", s.conn.RemoteAddr())
-	s.srv.opts.Backend.Stop()
-	s.end.quit = true
-	return noReply
+	s.Log.Info("a client asked this node to stop", "client", s.conn.RemoteAddr())
+	s.Backend.Stop()
+	s.conn.Quit()
+	return reply.None
 }
 
 var (
@@ -76,7 +78,7 @@ func parseFailover(args [][]byte) (o failoverOptions, fail resp.Value) {
 		switch {
 		case resp.Is(args[i], "TIMEOUT") && left >= 1 && !o.limited:
 			if o.timeout, ok = num.Parse(args[i+1]); !ok {
-				return o, errNotInteger
+				return o, reply.NotInteger
 			}
 			if o.timeout <= 0 {
 				return o, errFailTimeout
@@ -85,14 +87,14 @@ func parseFailover(args [][]byte) (o failoverOptions, fail resp.Value) {
 			i++
 		case resp.Is(args[i], "TO") && left >= 2 && !o.to:
 			if o.port, ok = num.Parse(args[i+2]); !ok {
-				return o, errNotInteger
+				return o, reply.NotInteger
 			}
 			o.host, o.to = string(args[i+1]), true
 			i += 2
 		case resp.Is(args[i], "FORCE") && !o.forced:
 			o.forced = true
 		default:
-			return o, errSyntax
+			return o, reply.Syntax
 		}
 	}
 	return o, resp.Nil
@@ -100,7 +102,7 @@ func parseFailover(args [][]byte) (o failoverOptions, fail resp.Value) {
 
 // failover replies once another node leads, while Redis replies at once. FORCE forces
 // nothing: a node that lags could not be elected.
-func failover(s *session, args [][]byte) resp.Value {
+func failover(s *Session, args [][]byte) resp.Value {
 	if len(args) == 2 && resp.Is(args[1], "ABORT") {
 		return errNoFailover
 	}
@@ -108,23 +110,23 @@ func failover(s *session, args [][]byte) resp.Value {
 	switch {
 	case fail.IsError():
 		return fail
-	case !s.srv.opts.Backend.Leads():
+	case !s.Backend.Leads():
 		return errFailReplica
-	case s.srv.opts.Backend.Status().Peers == 0:
+	case s.Backend.Status().Peers == 0:
 		return errFailNobody
 	case o.forced && !(o.limited && o.to):
 		return errFailForce
 	}
 	name := ""
 	if o.to {
-		for _, m := range s.srv.members(s.ctx) {
-			if host, port := splitAddr(m.Redis); host == o.host && port == o.port {
+		for _, m := range s.members(s.ctx) {
+			if host, port := backend.SplitAddr(m.Redis); host == o.host && port == o.port {
 				name = m.ID
 			}
 		}
-		if name == "" || name == s.srv.opts.Backend.Status().ID {
+		if name == "" || name == s.Backend.Status().ID {
 			return errFailTarget
 		}
 	}
-	return done(s.srv.opts.Backend.Transfer(s.ctx, name))
+	return reply.Done(s.Backend.Transfer(s.ctx, name))
 }

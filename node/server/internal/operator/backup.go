@@ -1,4 +1,4 @@
-package server
+package operator
 
 import (
 	"bufio"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -22,29 +24,28 @@ const backupChunk = 256 << 10
 // SHA-256. The backup is of one log index; writes go on meanwhile. Once the first part is
 // sent, an error can only be told by closing the connection. For an RDB file the array also has
 // the index, the number of keys, and what the file lacks.
-func raftBackup(s *session, args [][]byte) resp.Value {
+func raftBackup(s *Session, args [][]byte) resp.Value {
 	asRDB := len(args) == 4 && resp.Is(args[2], "RDB")
 	format, known := rdbFormats[strings.ToLower(string(args[len(args)-1]))]
 	switch {
 	case len(args) > 2 && !asRDB:
-		return errSyntax
+		return reply.Syntax
 	case asRDB && !known:
 		return errRDBFormat
-	case s.replies.omits(resp.OK):
+	case s.conn.RepliesOff():
 		return spec.ErrorID("backup-no-replies").Reply()
 	}
-	view, header, err := s.srv.opts.Backend.Backup(s.ctx)
-	if refusal := SyncRefusal(""); errors.As(err, &refusal) {
+	view, header, err := s.Backend.Backup(s.ctx)
+	if refusal := backend.SyncRefusal(""); errors.As(err, &refusal) {
 		return resp.Err(string(refusal))
 	}
 	if err != nil {
-		s.call.fault = err
-		return noReply
+		return s.fail(err)
 	}
 	defer view.Release()
 	head, err := header.Append(nil)
 	if err != nil {
-		return done(err)
+		return reply.Done(err)
 	}
 	c := &chunks{s: s}
 	sum := sha256.New()
@@ -60,21 +61,20 @@ func raftBackup(s *session, args [][]byte) resp.Value {
 		err = w.Flush()
 	}
 	if err != nil { // the client has gone or does not read
-		s.call.fault = err
-		return noReply
+		return s.fail(err)
 	}
 	summary := []resp.Value{resp.Int(c.bytes), resp.Str(hex.EncodeToString(sum.Sum(nil)))}
 	if asRDB {
-		summary = append(summary, resp.Int(int64(header.Index)), resp.Int(int64(header.Keys)), resp.Str(DescribeLosses(lost)))
+		summary = append(summary, resp.Int(int64(header.Index)), resp.Int(int64(header.Keys)), resp.Str(backend.DescribeLosses(lost)))
 	} else {
-		s.srv.opts.Backend.BackedUp(header.Time)
+		s.Backend.BackedUp(header.Time)
 	}
 	return resp.List(summary...)
 }
 
 // chunks are an io.Writer that sends each write as a bulk string.
 type chunks struct {
-	s     *session
+	s     *Session
 	bytes int64
 }
 
@@ -84,9 +84,7 @@ func (c *chunks) Write(p []byte) (int, error) {
 	if err := c.s.ctx.Err(); err != nil {
 		return 0, err
 	}
-	v := resp.Str(string(p))
-	c.s.out.Push(v, c.s.who.dialect)
-	if err := c.s.flush(); err != nil {
+	if err := c.s.conn.Send(resp.Str(string(p))); err != nil {
 		return 0, err
 	}
 	c.bytes += int64(len(p))
@@ -107,7 +105,7 @@ const restoreStep = 16 << 20
 
 // add stores a part. It fails once the disk lacks the space that restoring the file would need, so that
 // a backup that is too large does not fill the disk of a running node.
-func (in *incoming) add(part []byte, node Cluster) error {
+func (in *incoming) add(part []byte, node backend.Cluster) error {
 	if _, err := in.file.Write(part); err != nil {
 		return err
 	}
@@ -116,7 +114,7 @@ func (in *incoming) add(part []byte, node Cluster) error {
 	}
 	if u := node.Status().Usage; u.Disk > 0 && u.DiskFree < 2*in.size {
 		return fmt.Errorf("the backup does not fit on this node's disk, which has %s free after receiving %s: "+
-			"a restore needs twice the backup's size on each node, and here also space for the file; enlarge the disks and try again", human(u.DiskFree), human(in.size))
+			"a restore needs twice the backup's size on each node, and here also space for the file; enlarge the disks and try again", reply.Human(u.DiskFree), reply.Human(in.size))
 	}
 	in.synced = in.size
 	return in.file.Sync()
@@ -129,54 +127,54 @@ var (
 
 // raftRestore takes BEGIN [FORCE], any number of DATA with bytes, and END. Nothing changes
 // before END.
-func raftRestore(s *session, args [][]byte) resp.Value {
+func raftRestore(s *Session, args [][]byte) resp.Value {
 	switch force := len(args) == 4 && resp.Is(args[3], "FORCE"); {
 	case resp.Is(args[2], "BEGIN") && (len(args) == 3 || force):
 		if s.incoming != nil {
 			return errRestoreTwo
 		}
-		file, err := s.srv.opts.Backend.Scratch()
+		file, err := s.Backend.Scratch()
 		if err == nil {
 			s.incoming = &incoming{file: file, force: force}
 		}
-		return done(err)
+		return reply.Done(err)
 	case resp.Is(args[2], "DATA") && len(args) == 4:
 		if s.incoming == nil {
 			return errRestoreNone
 		}
-		err := s.incoming.add(args[3], s.srv.opts.Backend)
+		err := s.incoming.add(args[3], s.Backend)
 		if err != nil {
-			s.leaveRestore()
+			s.Close()
 		}
-		return done(err)
+		return reply.Done(err)
 	case resp.Is(args[2], "END") && len(args) == 3:
 		if s.incoming == nil {
 			return errRestoreNone
 		}
-		defer s.leaveRestore()
+		defer s.Close()
 		return s.restore()
 	}
-	return errSyntax
+	return reply.Syntax
 }
 
 // restore replies with the log index and the number of keys of the backup.
-func (s *session) restore() resp.Value {
+func (s *Session) restore() resp.Value {
 	file := s.incoming.file
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return done(err)
+		return reply.Done(err)
 	}
-	h, err := s.srv.opts.Backend.Restore(s.ctx, file, s.incoming.force)
-	if errors.Is(err, ErrNoLeader) {
-		return s.srv.loading()
+	h, err := s.Backend.Restore(s.ctx, file, s.incoming.force)
+	if errors.Is(err, backend.ErrNoLeader) {
+		return reply.Loading(s.Backend)
 	}
 	if err != nil {
-		return done(err)
+		return reply.Done(err)
 	}
 	return resp.List(resp.Int(int64(h.Index)), resp.Int(int64(h.Keys)))
 }
 
-// leaveRestore drops an unfinished restore.
-func (s *session) leaveRestore() {
+// Close drops an unfinished restore.
+func (s *Session) Close() {
 	if s.incoming != nil {
 		s.incoming.file.Close()
 		s.incoming = nil

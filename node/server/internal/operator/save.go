@@ -1,9 +1,10 @@
-package server
+package operator
 
 import (
 	"context"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -16,22 +17,22 @@ var saveCode = code{
 	"LASTSAVE":     lastSave,
 }
 
-// save takes a snapshot, which saves.begin was told of.
-func (s *Server) save(ctx context.Context) error {
+// save takes a snapshot, which Saves.Begin was told of.
+func (s *Service) save(ctx context.Context) error {
 	began := time.Now()
-	err := s.opts.Backend.Save(ctx)
-	s.counts.Saves.End(time.Since(began), err)
+	err := s.Backend.Save(ctx)
+	s.Counts.Saves.End(time.Since(began), err)
 	return err
 }
 
 // background starts a snapshot, and reports whether none was running. Shutdown waits for it.
-func (s *Server) background() bool {
-	if !s.counts.Saves.Begin() {
+func (s *Service) background() bool {
+	if !s.Counts.Saves.Begin() {
 		return false
 	}
-	s.conns.running.Go(func() {
-		if err := s.save(s.ctx); err != nil {
-			s.log.Error("take a snapshot", "err", err)
+	s.Go(func(ctx context.Context) {
+		if err := s.save(ctx); err != nil {
+			s.Log.Error("take a snapshot", "err", err)
 		}
 	})
 	return true
@@ -44,19 +45,19 @@ var (
 
 // save takes a snapshot and waits for it. Other clients are served meanwhile, unlike in
 // Redis.
-func save(s *session, _ [][]byte) resp.Value {
-	if s.srv.counts.Saves.State().Running {
+func save(s *Session, _ [][]byte) resp.Value {
+	if s.Counts.Saves.State().Running {
 		return errSaving
 	}
-	s.srv.counts.Saves.Begin()
-	return done(s.srv.save(s.ctx))
+	s.Counts.Saves.Begin()
+	return reply.Done(s.save(s.ctx))
 }
 
-func bgSave(s *session, args [][]byte) resp.Value {
+func bgSave(s *Session, args [][]byte) resp.Value {
 	switch {
 	case len(args) > 2, len(args) == 2 && !resp.Is(args[1], "SCHEDULE"):
-		return errSyntax
-	case !s.srv.background():
+		return reply.Syntax
+	case !s.background():
 		return errSaving
 	}
 	return resp.Status("Background saving started")
@@ -64,14 +65,14 @@ func bgSave(s *session, args [][]byte) resp.Value {
 
 // bgRewrite takes a snapshot, too: that is what cuts the log, as a rewrite shortens Redis's
 // AOF.
-func bgRewrite(s *session, _ [][]byte) resp.Value {
-	if !s.srv.background() {
+func bgRewrite(s *Session, _ [][]byte) resp.Value {
+	if !s.background() {
 		return errRewriting
 	}
 	return resp.Status("Background append only file rewriting started")
 }
 
-func lastSave(s *session, _ [][]byte) resp.Value {
-	status := s.srv.opts.Backend.Status()
-	return resp.Int(s.srv.counts.LastSave(status.SnapshotTime))
+func lastSave(s *Session, _ [][]byte) resp.Value {
+	status := s.Backend.Status()
+	return resp.Int(s.Counts.LastSave(status.SnapshotTime))
 }

@@ -1,4 +1,4 @@
-package server
+package operator
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -25,7 +27,6 @@ var sentinelCode = code{
 	"SENTINEL|FAILOVER":                 sentinelFailover,
 	"SENTINEL|GET-PRIMARY-ADDR-BY-NAME": sentinelAddr,
 	"SENTINEL|GET-MASTER-ADDR-BY-NAME":  sentinelAddr,
-	"SENTINEL|HELP":                     helpOf("SENTINEL"),
 	"SENTINEL|MASTER":                   sentinelMaster,
 	"SENTINEL|MASTERS":                  sentinelMasters,
 	"SENTINEL|MYID":                     clusterMyID,
@@ -37,13 +38,13 @@ var sentinelCode = code{
 	"SENTINEL|SLAVES":                   sentinelReplicas,
 }
 
-// masterNames returns the names under which Sentinel clients find the cluster. One that stands in for a group of
+// MasterNames returns the names under which Sentinel clients find the cluster. One that stands in for a group of
 // Redis servers has none while it follows a primary, so that clients ask that group's Sentinels.
-func (s *Server) masterNames() []string {
-	switch name := strings.TrimSpace(s.parameter(fsm.SentinelName)); {
+func (s *Service) MasterNames() []string {
+	switch name := strings.TrimSpace(s.SentinelName()); {
 	case name == "":
 		return []string{MasterName}
-	case s.readOnly.Load():
+	case s.ReadOnly.Load():
 		return nil
 	default:
 		return slices.Compact([]string{name, MasterName})
@@ -52,31 +53,31 @@ func (s *Server) masterNames() []string {
 
 // leading returns the leader, and waits up to membersTime for one. A removed node does not
 // look for one, so that its clients ask another node.
-func (s *Server) leading(ctx context.Context) (Member, bool) {
-	if s.removed.Load() {
-		return Member{}, false
+func (s *Service) leading(ctx context.Context) (backend.Member, bool) {
+	if s.Removed.Load() {
+		return backend.Member{}, false
 	}
 	ctx, cancel := context.WithTimeout(ctx, membersTime)
 	defer cancel()
-	m, err := s.opts.Backend.Leader(ctx)
+	m, err := s.Backend.Leader(ctx)
 	return m, err == nil && m.Redis != ""
 }
 
 // sentinelAddr is what clients of Sentinel ask before they connect. Null has them ask another
 // node.
-func sentinelAddr(s *session, _ [][]byte) resp.Value {
-	m, ok := s.srv.leading(s.ctx)
-	if !ok || s.srv.masterNames() == nil {
+func sentinelAddr(s *Session, _ [][]byte) resp.Value {
+	m, ok := s.leading(s.ctx)
+	if !ok || s.MasterNames() == nil {
 		return resp.Value{Kind: resp.NullArray}
 	}
-	host, _ := splitAddr(m.Redis)
-	return resp.Strs(host, portOf(m.Redis))
+	host, _ := backend.SplitAddr(m.Redis)
+	return resp.Strs(host, backend.PortOf(m.Redis))
 }
 
 // sentinelQuorum counts voters, since they decide who leads.
-func sentinelQuorum(s *session, _ [][]byte) resp.Value {
+func sentinelQuorum(s *Session, _ [][]byte) resp.Value {
 	voters, alive := 0, 0
-	for _, m := range s.srv.members(s.ctx) {
+	for _, m := range s.members(s.ctx) {
 		if m.Voter {
 			voters++
 			if m.Alive {
@@ -90,8 +91,8 @@ func sentinelQuorum(s *session, _ [][]byte) resp.Value {
 	return resp.Status(fmt.Sprintf("OK %d usable Sentinels. Quorum and failover authorization can be reached", alive))
 }
 
-func sentinelMaster(s *session, args [][]byte) resp.Value {
-	switch names := s.srv.masterNames(); {
+func sentinelMaster(s *Session, args [][]byte) resp.Value {
+	switch names := s.MasterNames(); {
 	case names == nil:
 		return resp.Err("ERR No such master with that name")
 	case string(args[2]) == names[0]:
@@ -102,13 +103,13 @@ func sentinelMaster(s *session, args [][]byte) resp.Value {
 
 // describeMaster describes this node while there is no leader, with flags that say that the
 // master is down.
-func describeMaster(s *session, name string) resp.Value {
-	members := s.srv.members(s.ctx)
-	m, ok := s.srv.leading(s.ctx)
+func describeMaster(s *Session, name string) resp.Value {
+	members := s.members(s.ctx)
+	m, ok := s.leading(s.ctx)
 	flags := "master"
 	if !ok { // clients understand these flags: they wait and ask again
 		flags = "master,s_down,o_down"
-		m = s.srv.opts.Backend.Status().Member
+		m = s.Backend.Status().Member
 	}
 	others := strconv.Itoa(max(0, len(members)-1))
 	return describe(name, m, flags,
@@ -120,9 +121,9 @@ func describeMaster(s *session, name string) resp.Value {
 // sentinelParameters are those of SENTINEL CONFIG GET.
 var sentinelParameters = map[string]string{"announce-hostnames": "yes", "loglevel": "notice", "resolve-hostnames": "yes"}
 
-func sentinelConfig(_ *session, args [][]byte) resp.Value {
+func sentinelConfig(_ *Session, args [][]byte) resp.Value {
 	if !resp.Is(args[2], "GET") {
-		return errSubcommandSyntax(args)
+		return reply.SubcommandSyntax(args)
 	}
 	d, names := resp.Dict(), fsm.NewMatcher(cost.Limit)
 	for _, name := range slices.Sorted(maps.Keys(sentinelParameters)) {
@@ -137,11 +138,11 @@ func sentinelConfig(_ *session, args [][]byte) resp.Value {
 }
 
 // sentinelFailover transfers the leadership to the follower with the newest log.
-func sentinelFailover(s *session, _ [][]byte) resp.Value {
-	return done(s.srv.opts.Backend.Transfer(s.ctx, ""))
+func sentinelFailover(s *Session, _ [][]byte) resp.Value {
+	return reply.Done(s.Backend.Transfer(s.ctx, ""))
 }
 
-func sentinelReset(_ *session, args [][]byte) resp.Value {
+func sentinelReset(_ *Session, args [][]byte) resp.Value {
 	names := fsm.NewMatcher(cost.Limit)
 	if names.Match(string(args[2]), MasterName) {
 		return resp.Int(1)
@@ -149,19 +150,19 @@ func sentinelReset(_ *session, args [][]byte) resp.Value {
 	return resp.Int(0)
 }
 
-func sentinelMasters(s *session, _ [][]byte) resp.Value {
+func sentinelMasters(s *Session, _ [][]byte) resp.Value {
 	list := resp.List()
-	for _, name := range s.srv.masterNames() {
+	for _, name := range s.MasterNames() {
 		list.Elems = append(list.Elems, describeMaster(s, name))
 	}
 	return list
 }
 
-func sentinelReplicas(s *session, _ [][]byte) resp.Value {
-	leader, _ := s.srv.leading(s.ctx)
-	host, _ := splitAddr(leader.Redis)
+func sentinelReplicas(s *Session, _ [][]byte) resp.Value {
+	leader, _ := s.leading(s.ctx)
+	host, _ := backend.SplitAddr(leader.Redis)
 	list := resp.List()
-	for _, m := range s.srv.members(s.ctx) {
+	for _, m := range s.members(s.ctx) {
 		if m.Redis == "" || m.ID == leader.ID {
 			continue
 		}
@@ -171,16 +172,16 @@ func sentinelReplicas(s *session, _ [][]byte) resp.Value {
 		}
 		list.Elems = append(list.Elems, describe(m.Redis, m, flags,
 			"role-reported", "slave", "master-link-status", link, "master-host", host,
-			"master-port", portOf(leader.Redis), "slave-priority", "100",
+			"master-port", backend.PortOf(leader.Redis), "slave-priority", "100",
 			"slave-repl-offset", strconv.FormatUint(m.Applied, 10)))
 	}
 	return list
 }
 
-func sentinelSentinels(s *session, _ [][]byte) resp.Value {
-	self := s.srv.opts.Backend.Status().ID
+func sentinelSentinels(s *Session, _ [][]byte) resp.Value {
+	self := s.Backend.Status().ID
 	list := resp.List()
-	for _, m := range s.srv.members(s.ctx) {
+	for _, m := range s.members(s.ctx) {
 		if m.Redis == "" || m.ID == self {
 			continue
 		}
@@ -195,10 +196,10 @@ func sentinelSentinels(s *session, _ [][]byte) resp.Value {
 }
 
 // describe returns the map by which a Sentinel describes an instance.
-func describe(name string, m Member, flags string, more ...string) resp.Value {
-	host, _ := splitAddr(m.Redis)
+func describe(name string, m backend.Member, flags string, more ...string) resp.Value {
+	host, _ := backend.SplitAddr(m.Redis)
 	fields := append([]string{
-		"name", name, "ip", host, "port", portOf(m.Redis), "runid", NodeID(m.ID), "flags", flags,
+		"name", name, "ip", host, "port", backend.PortOf(m.Redis), "runid", NodeID(m.ID), "flags", flags,
 		"link-pending-commands", "0", "link-refcount", "1", "last-ping-sent", "0",
 		"last-ok-ping-reply", "0", "last-ping-reply", "0", "down-after-milliseconds", "1000",
 		"info-refresh", "0", "role-reported-time", "0",
@@ -206,15 +207,4 @@ func describe(name string, m Member, flags string, more ...string) resp.Value {
 	v := resp.Strs(fields...)
 	v.Kind = resp.Map
 	return v
-}
-
-// SwitchMaster tells subscribers that the leadership went from one node to another, as
-// Sentinels do. Some clients listen to the name without the plus sign.
-func (s *Server) SwitchMaster(from, to Member) {
-	fromHost, _ := splitAddr(from.Redis)
-	toHost, _ := splitAddr(to.Redis)
-	for _, name := range s.masterNames() {
-		text := fmt.Sprintf("%s %s %s %s %s", name, fromHost, portOf(from.Redis), toHost, portOf(to.Redis))
-		s.Deliver([]fsm.Message{{Channel: "+switch-master", Text: text}, {Channel: "switch-master", Text: text}})
-	}
 }

@@ -1,4 +1,4 @@
-package server
+package operator
 
 import (
 	"cmp"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -20,7 +22,6 @@ import (
 var clusterCode = code{
 	"CLUSTER|COUNTKEYSINSLOT": clusterRead("SLOT|COUNT"),
 	"CLUSTER|GETKEYSINSLOT":   clusterRead("SLOT|KEYS"),
-	"CLUSTER|HELP":            helpOf("CLUSTER"),
 	"CLUSTER|INFO":            clusterInfo,
 	"CLUSTER|KEYSLOT":         clusterKeySlot,
 	"CLUSTER|LINKS":           clusterLinks,
@@ -32,9 +33,6 @@ var clusterCode = code{
 	"CLUSTER|SLAVES":          clusterReplicas,
 	"CLUSTER|SLOT-STATS":      clusterSlotStats,
 	"CLUSTER|SLOTS":           clusterSlots,
-	"READONLY":                readOnly,
-	"READWRITE":               readWrite,
-	"ASKING":                  accepted,
 }
 
 var errClusterDown = resp.Err("CLUSTERDOWN The cluster is down")
@@ -46,49 +44,33 @@ func NodeID(raftID string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-func accepted(*session, [][]byte) resp.Value { return resp.OK }
-
-// readOnly has the client read what this node knows. In Redis Cluster READONLY also accepts
-// that replicas may be behind.
-func readOnly(s *session, _ [][]byte) resp.Value {
-	s.who.set(func(who *identity) { who.linearizable = false })
-	return resp.OK
+func clusterMyID(s *Session, _ [][]byte) resp.Value {
+	return resp.Str(NodeID(s.Backend.Status().ID))
 }
 
-// readWrite undoes readOnly: reads are as the server is configured.
-func readWrite(s *session, _ [][]byte) resp.Value {
-	s.who.set(func(who *identity) { who.linearizable = s.srv.opts.Linearizable })
-	return resp.OK
-}
-
-func clusterMyID(s *session, _ [][]byte) resp.Value {
-	return resp.Str(NodeID(s.srv.opts.Backend.Status().ID))
-}
-
-func clusterKeySlot(_ *session, args [][]byte) resp.Value {
+func clusterKeySlot(_ *Session, args [][]byte) resp.Value {
 	return resp.Int(int64(fsm.SlotOf(string(args[2]))))
 }
 
 // clusterRead answers by an internal row of package fsm, which takes what follows the
 // subcommand.
-func clusterRead(row string) func(*session, [][]byte) resp.Value {
+func clusterRead(row string) func(*Session, [][]byte) resp.Value {
 	c := fsm.Lookup(row)
-	return func(s *session, args [][]byte) resp.Value {
-		req := fsm.Request{Command: c, Args: args[1:], DB: s.who.db}
-		v, err := s.ask(req)
-		s.call.fault = err
+	return func(s *Session, args [][]byte) resp.Value {
+		v, err := s.conn.Read(c, args[1:])
+		s.conn.Fail(err)
 		return v
 	}
 }
 
 // shard returns the nodes that clients can reach, the leader first. Ok is false without a
 // leader.
-func (s *Server) shard(ctx context.Context) (nodes []Member, ok bool) {
+func (s *Service) shard(ctx context.Context) (nodes []backend.Member, ok bool) {
 	leader, ok := s.leading(ctx)
 	if !ok {
 		return nil, false
 	}
-	nodes = []Member{leader}
+	nodes = []backend.Member{leader}
 	for _, m := range s.members(ctx) {
 		if m.ID != leader.ID && m.Redis != "" && m.Alive {
 			nodes = append(nodes, m)
@@ -97,30 +79,30 @@ func (s *Server) shard(ctx context.Context) (nodes []Member, ok bool) {
 	return nodes, true
 }
 
-func clusterSlots(s *session, _ [][]byte) resp.Value {
-	nodes, ok := s.srv.shard(s.ctx)
+func clusterSlots(s *Session, _ [][]byte) resp.Value {
+	nodes, ok := s.shard(s.ctx)
 	if !ok {
 		return errClusterDown
 	}
 	slots := resp.List(resp.Int(0), resp.Int(fsm.Slots-1))
 	for _, m := range nodes {
-		host, port := splitAddr(m.Redis)
+		host, port := backend.SplitAddr(m.Redis)
 		slots.Elems = append(slots.Elems, resp.List(resp.Str(host), resp.Int(port), resp.Str(NodeID(m.ID)), resp.List()))
 	}
 	return resp.List(slots)
 }
 
-func clusterShards(s *session, _ [][]byte) resp.Value {
-	nodes, ok := s.srv.shard(s.ctx)
+func clusterShards(s *Session, _ [][]byte) resp.Value {
+	nodes, ok := s.shard(s.ctx)
 	if !ok {
 		return errClusterDown
 	}
 	list, kind := resp.List(), "port"
-	if s.srv.opts.TLS {
+	if s.TLS {
 		kind = "tls-port"
 	}
 	for i, m := range nodes {
-		host, port := splitAddr(m.Redis)
+		host, port := backend.SplitAddr(m.Redis)
 		role := "replica"
 		if i == 0 {
 			role = "master"
@@ -137,58 +119,58 @@ func clusterShards(s *session, _ [][]byte) resp.Value {
 }
 
 // clusterLinks lists the nodes that this one reaches. The sizes of buffers are not known.
-func clusterLinks(s *session, _ [][]byte) resp.Value {
-	self, list := s.srv.opts.Backend.Status().ID, resp.List()
-	for _, m := range s.srv.members(s.ctx) {
+func clusterLinks(s *Session, _ [][]byte) resp.Value {
+	self, list := s.Backend.Status().ID, resp.List()
+	for _, m := range s.members(s.ctx) {
 		if m.ID == self || !m.Alive {
 			continue
 		}
 		list.Elems = append(list.Elems, resp.Dict(
 			resp.Str("direction"), resp.Str("to"), resp.Str("node"), resp.Str(NodeID(m.ID)),
-			resp.Str("create-time"), resp.Int(s.srv.counts.Started.UnixMilli()), resp.Str("events"), resp.Str("rw"),
+			resp.Str("create-time"), resp.Int(s.Counts.Started.UnixMilli()), resp.Str("events"), resp.Str("rw"),
 			resp.Str("send-buffer-allocated"), resp.Int(0), resp.Str("send-buffer-used"), resp.Int(0)))
 	}
 	return list
 }
 
 // clusterMyShardID answers the same on all nodes, as there is one shard.
-func clusterMyShardID(s *session, _ [][]byte) resp.Value {
-	return resp.Str(NodeID(s.srv.opts.Backend.Status().Cluster))
+func clusterMyShardID(s *Session, _ [][]byte) resp.Value {
+	return resp.Str(NodeID(s.Backend.Status().Cluster))
 }
 
-func clusterReplicas(s *session, args [][]byte) resp.Value {
-	nodes, ok := s.srv.shard(s.ctx)
+func clusterReplicas(s *Session, args [][]byte) resp.Value {
+	nodes, ok := s.shard(s.ctx)
 	if !ok {
 		return errClusterDown
 	}
-	at := slices.IndexFunc(nodes, func(m Member) bool { return NodeID(m.ID) == string(args[2]) })
+	at := slices.IndexFunc(nodes, func(m backend.Member) bool { return NodeID(m.ID) == string(args[2]) })
 	switch {
 	case at < 0:
-		return resp.Err(fmt.Sprintf("ERR Unknown node %s", shown(args[2], maxShown)))
+		return resp.Err(fmt.Sprintf("ERR Unknown node %s", reply.Shown(args[2], reply.MaxShown)))
 	case at > 0:
 		return resp.Err("ERR The specified node is not a master")
 	}
 	lines := resp.List()
-	for _, line := range s.srv.nodeLines(nodes)[1:] {
+	for _, line := range s.nodeLines(nodes)[1:] {
 		lines.Elems = append(lines.Elems, resp.Str(line))
 	}
 	return lines
 }
 
-func clusterNodes(s *session, _ [][]byte) resp.Value {
-	nodes, ok := s.srv.shard(s.ctx)
+func clusterNodes(s *Session, _ [][]byte) resp.Value {
+	nodes, ok := s.shard(s.ctx)
 	if !ok {
 		return errClusterDown
 	}
-	return resp.Text(strings.Join(s.srv.nodeLines(nodes), "\n") + "\n")
+	return resp.Text(strings.Join(s.nodeLines(nodes), "\n") + "\n")
 }
 
 // nodeLines returns the lines of CLUSTER NODES. Redis wants a port of the cluster bus behind
 // the @. It is made up: clients never use it.
-func (s *Server) nodeLines(nodes []Member) (lines []string) {
-	self := s.opts.Backend.Status().ID
+func (s *Service) nodeLines(nodes []backend.Member) (lines []string) {
+	self := s.Backend.Status().ID
 	for i, m := range nodes {
-		host, port := splitAddr(m.Redis)
+		host, port := backend.SplitAddr(m.Redis)
 		flags, master, slots := "slave", NodeID(nodes[0].ID), ""
 		if i == 0 {
 			flags, master, slots = "master", "-", fmt.Sprintf(" 0-%d", fsm.Slots-1)
@@ -201,13 +183,13 @@ func (s *Server) nodeLines(nodes []Member) (lines []string) {
 	return lines
 }
 
-func clusterInfo(s *session, _ [][]byte) resp.Value {
-	_, ok := s.srv.leading(s.ctx)
+func clusterInfo(s *Session, _ [][]byte) resp.Value {
+	_, ok := s.leading(s.ctx)
 	state := "ok"
 	if !ok {
 		state = "fail"
 	}
-	status := s.srv.opts.Backend.Status()
+	status := s.Backend.Status()
 	return resp.Text(strings.Join([]string{
 		"cluster_state:" + state, "cluster_slots_assigned:16384", "cluster_slots_ok:16384",
 		"cluster_slots_pfail:0", "cluster_slots_fail:0", fmt.Sprintf("cluster_known_nodes:%d", status.Peers+1),
@@ -224,7 +206,7 @@ type slotStat struct {
 	keys int64
 }
 
-func clusterSlotStats(s *session, args [][]byte) resp.Value {
+func clusterSlotStats(s *Session, args [][]byte) resp.Value {
 	first, last, most := 0, fsm.Slots-1, fsm.Slots
 	var order func(a, b slotStat) int
 	var fail resp.Value
@@ -234,15 +216,14 @@ func clusterSlotStats(s *session, args [][]byte) resp.Value {
 	case resp.Is(args[2], "ORDERBY"):
 		most, order, fail = parseSlotOrder(args[3:])
 	default:
-		fail = errSubcommandSyntax(args)
+		fail = reply.SubcommandSyntax(args)
 	}
 	if fail.IsError() {
 		return fail
 	}
-	req := fsm.Request{Command: slotCounts, Args: [][]byte{nil, strconv.AppendInt(nil, int64(first), 10), strconv.AppendInt(nil, int64(last), 10)}, DB: s.who.db}
-	v, err := s.ask(req)
+	v, err := s.conn.Read(slotCounts, [][]byte{nil, strconv.AppendInt(nil, int64(first), 10), strconv.AppendInt(nil, int64(last), 10)})
 	if err != nil || v.IsError() {
-		s.call.fault = err
+		s.conn.Fail(err)
 		return v
 	}
 	stats := make([]slotStat, len(v.Elems))
@@ -290,7 +271,7 @@ func parseSlotOrder(args [][]byte) (most int, order func(a, b slotStat) int, fai
 			}
 			most, args = int(n), args[1:]
 		case !resp.Is(args[0], "ASC") && !resp.Is(args[0], "DESC"):
-			return 0, nil, errSyntax
+			return 0, nil, reply.Syntax
 		case order != nil:
 			return 0, nil, errSlotFilters
 		case resp.Is(args[0], "ASC"):

@@ -1,0 +1,88 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/operator"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// MasterName is the name of the cluster in SENTINEL MASTERS. Clients may ask for any name:
+// all mean the cluster.
+const MasterName = operator.MasterName
+
+// NodeID returns the ID of a node for Redis clients: 40 hexadecimal digits made from its
+// raft ID.
+func NodeID(raftID string) string { return operator.NodeID(raftID) }
+
+func (s *Server) newOperatorService() *operator.Service {
+	return &operator.Service{
+		Backend: s.opts.Backend, Feeder: s.opts.Feeder, Probe: s.opts.Probe, TLS: s.opts.TLS,
+		Log: s.log, Counts: &s.counts, Removed: &s.removed, ReadOnly: &s.readOnly,
+		SentinelName: func() string { return s.parameter(fsm.SentinelName) },
+		Go:           func(f func(context.Context)) { s.conns.running.Go(func() { f(s.ctx) }) },
+	}
+}
+
+// operatorCode returns the commands of package operator, and their siblings that need the table or the other members.
+func operatorCode() code {
+	all := code{
+		"CLUSTER|HELP":  helpOf("CLUSTER"),
+		"RAFT|HELP":     helpOf("RAFT"),
+		"RAFT|HISTORY":  everywhere(raftHistory, historyOfAll),
+		"SENTINEL|HELP": helpOf("SENTINEL"),
+	}
+	for name, run := range operator.Commands() {
+		all[name] = func(s *session, args [][]byte) resp.Value {
+			if s.admin == nil {
+				s.admin = s.srv.admin.NewSession(s.ctx, operatorConn{s})
+			}
+			return run(s.admin, args)
+		}
+	}
+	return all
+}
+
+// An operatorConn implements operator.Conn.
+type operatorConn struct{ s *session }
+
+func (c operatorConn) Fail(err error)       { c.s.call.fault = err }
+func (c operatorConn) Quit()                { c.s.end.quit = true }
+func (c operatorConn) RemoteAddr() net.Addr { return c.s.conn.RemoteAddr() }
+func (c operatorConn) RepliesOff() bool     { return c.s.replies.omits(resp.OK) }
+func (c operatorConn) CanDetach() bool      { return !c.s.visitor && !c.s.feeds.any() && !c.s.feeds.monitor }
+
+func (c operatorConn) Read(command *fsm.Command, args [][]byte) (resp.Value, error) {
+	return c.s.ask(fsm.Request{Command: command, Args: args, DB: c.s.who.db})
+}
+
+func (c operatorConn) Permit(name string) resp.Value {
+	return c.s.permit(c.s.srv.table.findPath([]byte(name)), bytes.Split([]byte(name), []byte("|")))
+}
+
+func (c operatorConn) Send(v resp.Value) error {
+	c.s.out.Push(v, c.s.who.dialect)
+	return c.s.flush()
+}
+
+func (c operatorConn) Detach(args [][]byte) (net.Conn, error) {
+	c.s.call.keep(args)
+	return c.s.conn, errors.Join(c.s.flush(), c.s.out.Drain())
+}
+
+// SwitchMaster tells subscribers that the leadership went from one node to another, as
+// Sentinels do. Some clients listen to the name without the plus sign.
+func (s *Server) SwitchMaster(from, to Member) {
+	fromHost, _ := backend.SplitAddr(from.Redis)
+	toHost, _ := backend.SplitAddr(to.Redis)
+	for _, name := range s.admin.MasterNames() {
+		text := fmt.Sprintf("%s %s %s %s %s", name, fromHost, backend.PortOf(from.Redis), toHost, backend.PortOf(to.Redis))
+		s.Deliver([]fsm.Message{{Channel: "+switch-master", Text: text}, {Channel: "switch-master", Text: text}})
+	}
+}
