@@ -190,7 +190,7 @@ func (s *session) greeting() resp.Value {
 		resp.Str("version"), resp.Str(s.srv.redisVersion()),
 		resp.Str("proto"), resp.Int(proto),
 		resp.Str("id"), resp.Int(s.id),
-		resp.Str("mode"), resp.Str(s.srv.mode()),
+		resp.Str("mode"), resp.Str(s.srv.info.Mode()),
 		resp.Str("role"), resp.Str(role),
 		resp.Str("modules"), resp.List(),
 	)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"container/list"
+	"fmt"
 	"net"
 	"slices"
 	"sync"
@@ -208,4 +209,21 @@ func (c *conns) total() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.sessions)
+}
+
+// addresses describes the listeners as INFO does.
+func (c *conns) addresses() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var found []string
+	for l := range c.listeners {
+		host, port, err := net.SplitHostPort(l.Addr().String())
+		if err != nil {
+			found = append(found, "name=unix,bind="+l.Addr().String())
+			continue
+		}
+		found = append(found, fmt.Sprintf("name=tcp,bind=%s,port=%s", host, port))
+	}
+	slices.Sort(found)
+	return found
 }

@@ -13,11 +13,11 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
-	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server/delivery"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
+	"github.com/trivetdb/trivet/node/server/internal/info"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
 	"github.com/trivetdb/trivet/node/server/internal/throttle"
 	"github.com/trivetdb/trivet/node/server/netio"
@@ -100,11 +100,8 @@ type Server struct {
 
 	usage    *netio.TotalUsage // of all clients
 	garbage  memory.Collector  // of large replies
-	startup  uint64            // bytes of the heap at the start, for INFO
 	counts   counters.Totals
-	peak     atomic.Uint64
-	peakTime atomic.Int64
-	rates    stats.Rates
+	info     *info.Reporter
 	history  stats.Recorder
 	flows    stats.Flows
 	latency  stats.Latency
@@ -112,8 +109,7 @@ type Server struct {
 	aclLog   stats.ACLLog
 	monitors monitors
 
-	oversized    oversized
-	scriptCounts task.Latest[resp.Value] // so that INFO does not wait for a long entry
+	oversized oversized
 }
 
 // New returns a server. It serves nothing before Serve is called.
@@ -137,7 +133,6 @@ func New(opts Options) *Server {
 		opts:      opts,
 		table:     newTable(),
 		log:       opts.Log,
-		startup:   memory.ReadHeap().Used,
 		usage:     netio.NewTotalUsage(),
 		reads:     newSlots(),
 		longReads: make(slots, 1),
@@ -157,8 +152,9 @@ func New(opts Options) *Server {
 	for _, r := range s.table.all {
 		s.counts.ByCommand = append(s.counts.ByCommand, &r.stats)
 	}
+	s.info = s.newReporter()
 	if opts.Registerer != nil {
-		s.register(opts.Registerer)
+		s.info.Register(opts.Registerer)
 	}
 	return s
 }
@@ -172,7 +168,7 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 	}
 	defer s.conns.unlisten(l)
 	s.chores.Do(func() {
-		go s.sampleRates()
+		go s.info.SampleRates(s.ctx)
 		go s.keepHistory()
 		go tick.Every(s.ctx.Done(), idleCheck, s.endIdleClients)
 		go tick.Every(s.ctx.Done(), throttleSweep, s.throttle.Expire)

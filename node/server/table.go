@@ -52,7 +52,7 @@ func functions() code {
 	for _, family := range []code{
 		connectionCode, clientCode, commandCode, infoCode, configCode, queueCode, transactionCode, scriptCode, pubsubCode,
 		pauseCode, trackingCode, slowlogCode, latencyCode, monitorCode, waitCode, debugCode,
-		lolwutCode, memoryCode, aclCode, simpleCode, operatorCode(),
+		lolwutCode, aclCode, simpleCode, operatorCode(),
 	} {
 		maps.Copy(all, family)
 	}

@@ -1,4 +1,4 @@
-package server
+package info
 
 import (
 	"fmt"
@@ -13,26 +13,17 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// memoryCode has the functions of MEMORY that need no data. MEMORY USAGE is in package fsm.
-var memoryCode = code{
-	"MEMORY|DOCTOR":       memoryDoctor,
-	"MEMORY|HELP":         helpOf("MEMORY"),
-	"MEMORY|MALLOC-STATS": mallocStats,
-	"MEMORY|PURGE":        memoryPurge,
-	"MEMORY|STATS":        memoryStats,
-}
-
-// memoryPurge collects garbage first, which may take long on a large heap.
-func memoryPurge(*session, [][]byte) resp.Value {
+// Purge answers MEMORY PURGE. It collects garbage first, which may take long on a large heap.
+func Purge() resp.Value {
 	rtdebug.FreeOSMemory()
 	return resp.OK
 }
 
-// memoryStats has those of Redis's fields that are known here.
-func memoryStats(s *session, _ [][]byte) resp.Value {
+// MemoryStats answers MEMORY STATS with those of Redis's fields that are known here.
+func (s *Reporter) MemoryStats() resp.Value {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	status := s.srv.opts.Backend.Status()
+	status := s.Backend.Status()
 	keys := 0
 	for _, n := range status.Keys {
 		keys += n[0]
@@ -43,9 +34,9 @@ func memoryStats(s *session, _ [][]byte) resp.Value {
 	ratio := func(name string, a, b uint64) {
 		d.Elems = append(d.Elems, resp.Str(name), resp.Float(float64(a)/float64(max(b, 1))))
 	}
-	number("peak.allocated", s.srv.notePeak(m.HeapAlloc))
+	number("peak.allocated", s.notePeak(m.HeapAlloc))
 	number("total.allocated", m.HeapAlloc)
-	number("clients.normal", uint64(max(0, s.srv.usage.Bytes())))
+	number("clients.normal", uint64(max(0, s.Usage.Bytes())))
 	number("keys.count", uint64(keys))
 	number("keys.bytes-per-key", m.HeapAlloc/uint64(max(keys, 1)))
 	number("allocator.allocated", m.HeapAlloc)
@@ -59,7 +50,7 @@ func memoryStats(s *session, _ [][]byte) resp.Value {
 }
 
 // notePeak notes how much memory is used, and returns the most that was noted.
-func (s *Server) notePeak(used uint64) uint64 {
+func (s *Reporter) notePeak(used uint64) uint64 {
 	peak := s.peak.Load()
 	for used > peak && !s.peak.CompareAndSwap(peak, used) {
 		peak = s.peak.Load()
@@ -70,7 +61,8 @@ func (s *Server) notePeak(used uint64) uint64 {
 	return max(used, peak)
 }
 
-func memoryDoctor(*session, [][]byte) resp.Value {
+// Doctor answers MEMORY DOCTOR.
+func Doctor() resp.Value {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	text := fmt.Sprintf("%s are in use, of %s that the process holds. ", reply.Human(m.HeapAlloc), reply.Human(m.Sys-m.HeapReleased))
@@ -85,7 +77,8 @@ func memoryDoctor(*session, [][]byte) resp.Value {
 	return resp.Text(text)
 }
 
-func mallocStats(*session, [][]byte) resp.Value {
+// MallocStats answers MEMORY MALLOC-STATS.
+func MallocStats() resp.Value {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return resp.Text(fmt.Sprintf("Go runtime %s\nallocated now: %d bytes in %d objects\nallocated ever: %d bytes in %d objects\n"+
@@ -95,7 +88,7 @@ func mallocStats(*session, [][]byte) resp.Value {
 		m.HeapSys, m.HeapInuse, m.HeapIdle, m.HeapReleased, m.StackSys, m.Sys, m.NumGC, m.PauseTotalNs))
 }
 
-func infoMemory(r *report) {
+func writeMemory(r *report) {
 	h, rss := memory.ReadHeap(), memory.Resident()
 	peak, data := r.notePeak(h.Used), uint64(r.status.DataBytes)
 	inHeap := data
@@ -126,8 +119,8 @@ func infoMemory(r *report) {
 	if total := memory.Machine("/"); total < math.MaxInt64 {
 		size("total_system_memory", uint64(total))
 	}
-	infoScripts(r, size)
-	size("maxmemory", r.settings.Load().MaxMemory())
+	writeScripts(r, size)
+	size("maxmemory", r.Settings.Load().MaxMemory())
 	r.line("maxmemory_policy", "noeviction")
 	compare := func(name, bytes string, a, b uint64) {
 		r.line(name, fmt.Sprintf("%.2f", ratio(a, b)))
@@ -139,20 +132,21 @@ func infoMemory(r *report) {
 	compare("mem_fragmentation_ratio", "mem_fragmentation_bytes", rss, h.Used)
 	r.line("mem_not_counted_for_evict", rest) // maxmemory counts the data alone
 	r.line("mem_clients_slaves", 0)           // followers are no clients
-	r.line("mem_clients_normal", r.usage.Bytes())
+	r.line("mem_clients_normal", r.Usage.Bytes())
 	r.line("mem_allocator", "go")
 	r.line("active_defrag_running", 0)
 	r.line("lazyfree_pending_objects", 0) // deletion is immediate
 	r.line("lazyfreed_objects", 0)
 }
 
-// infoScripts writes what scripts and libraries take on each node, with the compiled code.
-func infoScripts(r *report, size func(string, uint64)) {
-	backend := r.opts.Backend
+var functionCounts = fsm.Lookup("FUNCTION|COUNTS")
+
+// writeScripts writes what scripts and libraries take on each node, with the compiled code.
+func writeScripts(r *report, size func(string, uint64)) {
 	v := r.scriptCounts.Get(func() resp.Value {
-		v, _ := backend.Read(r.ctx, fsm.Request{Command: functionCounts, Args: [][]byte{nil}}, false)
+		v, _ := r.Backend.Read(r.ctx, fsm.Request{Command: functionCounts, Args: [][]byte{nil}}, false)
 		return v
-	}, func() bool { return backend.Status().BusyMillis > 0 })
+	}, func() bool { return r.Backend.Status().BusyMillis > 0 })
 	if v.Kind != resp.Array {
 		return
 	}

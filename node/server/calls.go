@@ -1,0 +1,41 @@
+package server
+
+import (
+	"time"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// Called counts the commands that scripts of this node's clients have called. Their time
+// counts for the scripts alone.
+func (s *Server) Called(calls fsm.Calls) {
+	for c, n := range calls.Commands {
+		r := s.table.findPath([]byte(c.Name))
+		if r == nil || r.Flags&spec.Container != 0 { // the subcommand is not known
+			continue
+		}
+		s.counts.Commands.Add(n.Run)
+		r.stats.Calls.Add(n.Run)
+		r.stats.Failed.Add(n.Failed)
+		r.stats.Rejected.Add(n.Rejected)
+	}
+	for code, n := range calls.Errors {
+		if n > 0 {
+			s.counts.Failed(code, n)
+		}
+	}
+}
+
+// observe counts a command of the session's client.
+func (s *session) observe(r *row, took time.Duration, v resp.Value) {
+	s.countCalls(r, took, 1)
+	r.stats.Answered(v)
+}
+
+// countCalls counts n commands that took the same time.
+func (s *session) countCalls(r *row, took time.Duration, n uint64) {
+	s.gauges.ran.Add(int64(n))
+	s.srv.counts.Ran(&r.stats, took, n)
+}

@@ -1,0 +1,5 @@
+// Package info reports on a server: INFO, MEMORY and the Prometheus metrics of commands and clients.
+//
+// A [Reporter] reads the server's counters and the node's status. It knows no session: the server gives it a
+// census of its [Clients].
+package info

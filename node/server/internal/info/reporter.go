@@ -1,0 +1,49 @@
+package info
+
+import (
+	"sync/atomic"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/memory"
+	"github.com/trivetdb/trivet/node/server/internal/counters"
+	"github.com/trivetdb/trivet/node/server/netio"
+	"github.com/trivetdb/trivet/node/server/pubsub"
+	"github.com/trivetdb/trivet/node/server/stats"
+	"github.com/trivetdb/trivet/node/server/tracking"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// Sources are what a Reporter reads.
+type Sources struct {
+	Backend  backend.Backend
+	Counts   *counters.Totals
+	Settings *atomic.Pointer[fsm.Settings]
+	Hub      *pubsub.Hub
+	Tracked  *tracking.Table
+	ACLLog   *stats.ACLLog
+	Usage    *netio.TotalUsage
+
+	Version, RunID, RedisAddr, ClassicAddr string
+	Redirect                               bool // followers answer MOVED
+
+	RedisVersion func() string
+	Listeners    func() []string
+	Connections  func(classic bool) int
+	Clients      func() Clients
+	Returned     func() uint64 // popped elements that were not delivered
+}
+
+// A Reporter may be used by many goroutines.
+type Reporter struct {
+	Sources
+	rates        stats.Rates
+	startup      uint64                  // bytes of the heap at the start
+	peak         atomic.Uint64           // of the heap, as far as INFO has seen it
+	peakTime     atomic.Int64            // when it did, Unix seconds
+	scriptCounts task.Latest[resp.Value] // so that INFO does not wait for a long entry
+}
+
+// New returns a reporter, and notes the size of the heap.
+func New(s Sources) *Reporter { return &Reporter{Sources: s, startup: memory.ReadHeap().Used} }
