@@ -12,7 +12,7 @@ import (
 // TestRecorded applies entries that an earlier version has written, each file at its
 // level, and comes to the state that it came to, whose snapshot is the last line. What
 // is in a log or a snapshot must be understood for ever, so files are added here, never
-// renewed. TestStored in test/internal/promises covers the later levels.
+// renewed. TestRecordings covers all levels.
 func TestRecorded(t *testing.T) {
 	for _, level := range []uint64{0, 1, 3} {
 		text, err := os.ReadFile(fmt.Sprintf("testdata/recorded/level%d", level))

@@ -79,7 +79,7 @@ func (w *caseWriter) command(args []resp.Value, classic bool) {
 		return
 	}
 	words := []string{c.Name}
-	if level := fsm.LevelOf(c.Flags); level > 0 {
+	if level := c.Feature.Level(); level > 0 {
 		words[0] = fmt.Sprintf("[%d-] %s", level, c.Name)
 	}
 	for _, a := range args[1:] {
