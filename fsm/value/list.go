@@ -227,8 +227,12 @@ func (l *List) locate(i int) (p, c, at int) {
 		}
 		return p, c, i
 	}
-	for ; i >= pg.chunks[c].len(); c++ {
-		i -= pg.chunks[c].len()
+	for _, ch := range pg.chunks {
+		if i < ch.hi-ch.lo {
+			break
+		}
+		i -= ch.hi - ch.lo
+		c++
 	}
 	return p, c, i
 }

@@ -159,8 +159,11 @@ func (s *Stream) Put(e StreamEntry) {
 		p, c := s.end(true)
 		if pg := s.pages[p]; pg.lenOf(c) < maxChunk && !(pg.isCold(c) && pg.closed(c)) {
 			ch := s.chunk(p, c)
-			ch.buf = append(ch.buf[ch.lo:ch.hi], e)
-			ch.lo, ch.hi = 0, len(ch.buf)
+			if ch.lo > 0 || ch.hi < len(ch.buf) { // after a trim or a split
+				ch.buf, ch.lo, ch.hi = ch.elems(), 0, ch.len()
+			}
+			ch.buf = append(ch.buf, e)
+			ch.hi++
 			s.grew(p, 1, e.weight())
 			return
 		}
