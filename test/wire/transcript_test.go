@@ -10,6 +10,7 @@ import (
 
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/test/raw"
 	"github.com/trivetdb/trivet/test/transcript"
 )
@@ -23,8 +24,13 @@ func TestTranscripts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, f := range files {
-		for _, at := range []string{"leader", "follower"} {
+	for i, f := range files {
+		// What a follower forwards runs at the leader too, so by default only some files are sent there directly.
+		places := []string{"follower"}
+		if i%random.Size(4, 1) == 0 {
+			places = append(places, "leader")
+		}
+		for _, at := range places {
 			t.Run(filepath.Base(f.Name)+"/"+at, func(t *testing.T) {
 				for tries := 1; ; tries++ {
 					node, forwards, _ := roles(t)
