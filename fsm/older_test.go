@@ -35,9 +35,6 @@ func compareRelease(t *testing.T, before older.Release) {
 	}
 	known := newestKnown(t, old)
 	for level := uint64(0); level <= known; level++ {
-		if testing.Short() && level < known {
-			continue // a cluster of the release is at its newest level, unless it was held back
-		}
 		t.Run("level"+strconv.FormatUint(level, 10), func(t *testing.T) {
 			compareVersions(t, startReplay(t, old), startReplay(t, this), level)
 		})

@@ -106,11 +106,11 @@ func onlyMoved(change string) bool {
 	was, is, ok := strings.Cut(types, " to ")
 	concerned := false
 	for from, places := range moved {
+		concerned = concerned || strings.HasPrefix(change, "./"+from+".")
 		for _, place := range append([]string{from}, places...) {
-			concerned = concerned || strings.Contains(is, place+".") || strings.HasPrefix(change, "./"+from+".") && strings.Contains(was, place+".")
+			concerned = concerned || strings.Contains(is, place+".")
 			was, is = strings.ReplaceAll(was, module+"/"+place+".", ""), strings.ReplaceAll(is, module+"/"+place+".", "")
 		}
-		concerned = concerned || from != "fsm" && strings.HasPrefix(change, "./"+from+".")
 	}
 	return ok && concerned && was == is
 }
@@ -147,7 +147,7 @@ func TestOnlyMoved(t *testing.T) {
 		"./node/lead.Leader: removed":                                                          false,
 		"./node/waiting.C.F: changed from func(" + old + "Leader) to func(" + now + "Leader)":  true,
 		"./node/waiting.C.F: changed from func(" + old + "Leader) to func(*" + now + "Leader)": false,
-		"./fsm.F: changed from func() *T to func() *T":                                         false,
+		"./resp.F: changed from func() *T to func() *T":                                        false,
 	} {
 		if onlyMoved(change) != want {
 			t.Errorf("%s: got %v", change, !want)
