@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/peer"
-	"github.com/trivetdb/trivet/node/server"
 )
 
 // remove has the node remove a member. On real time it asks again while the leader refuses because
@@ -68,7 +68,7 @@ func TestRemoveSurely(t *testing.T) {
 			t.Helper()
 			err := ask.remove(who, false)
 			if len(meaning) > 0 {
-				if err == nil || !strings.HasPrefix(err.Error(), server.NotSure) || len(ask.group.Members()) != left+1 {
+				if err == nil || !spec.ErrorID("removal-unconfirmed").Matches(err) || len(ask.group.Members()) != left+1 {
 					t.Fatalf("not sure: %v, %d members", err, len(ask.group.Members()))
 				}
 				for _, text := range meaning {

@@ -14,7 +14,7 @@ func TestRecentCommands(t *testing.T) {
 	f := start(t, Options{})
 	w := dial(t, f.redis)
 	for _, r := range spec.All() {
-		level := fsm.LevelOf(r.Flags)
+		level := r.Feature.Level()
 		if level == 0 || r.Flags&(spec.Internal|spec.ClassicOnly) != 0 {
 			continue
 		}

@@ -90,7 +90,7 @@ func TestDo(t *testing.T) {
 
 func TestRemoveMember(t *testing.T) {
 	n := startFake(t, map[string]string{
-		"RAFT REMOVE n1":     "-ERR " + server.NotSure + "n1 is the leader\r\n",
+		"RAFT REMOVE n1":     "-ERR not without YES: n1 is the leader\r\n",
 		"RAFT REMOVE n1 YES": "+OK\r\n",
 	})
 	c := &Client{Addresses: []string{n.addr}}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"time"
 
@@ -21,6 +22,7 @@ const idleTimeout = 2 * time.Minute
 type stream struct {
 	conn    net.Conn
 	r       *resp.Reader
+	opening *opening
 	unwatch func() bool // stops watching the context
 }
 
@@ -47,8 +49,17 @@ func (c *Client) openStream(ctx context.Context) (*stream, error) {
 	return nil, input.Unreachable(errs)
 }
 
+// An opening keeps the first bytes that a server sends. They tell what it speaks if that is not RESP.
+type opening []byte
+
+func (o *opening) Write(b []byte) (int, error) {
+	*o = append(*o, b[:min(len(b), 40-len(*o))]...)
+	return len(b), nil
+}
+
 func newStream(ctx context.Context, conn net.Conn) *stream {
-	return &stream{conn, resp.NewReader(conn, resp.Limits{}), context.AfterFunc(ctx, func() { conn.Close() })}
+	first := new(opening)
+	return &stream{conn, resp.NewReader(io.TeeReader(conn, first), resp.Limits{}), first, context.AfterFunc(ctx, func() { conn.Close() })}
 }
 
 func dialStream(ctx context.Context, o *redis.Options) (*stream, error) {
@@ -94,7 +105,9 @@ func (s *stream) call(timeout time.Duration, words ...string) (resp.Value, error
 func (s *stream) read(timeout time.Duration) (resp.Value, error) {
 	s.conn.SetDeadline(time.Now().Add(timeout))
 	v, err := s.r.ReadValue()
-	if err == nil && v.IsError() {
+	if errors.As(err, new(resp.ProtocolError)) {
+		err = fmt.Errorf("unexpected reply from a server that began with %q: %w", *s.opening, err)
+	} else if err == nil && v.IsError() {
 		err = replyError(v.Str)
 	}
 	return v, err
