@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -8,7 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/resp"
@@ -16,44 +18,33 @@ import (
 )
 
 // backlogMachine returns a state whose nodes have that much memory.
-func backlogMachine(t testing.TB, nodeMemory string) *machine {
-	m := newMachine(t)
-	m.check = false
-	return m.set(NodeMemory, nodeMemory)
+func backlogMachine(t testing.TB, nodeMemory string) *fsmtest.Machine {
+	m := fsmtest.New(t)
+	m.Checks = false
+	return m.Set(fsm.NodeMemory, nodeMemory)
 }
 
-// fill adds n jobs to a key, a few thousand to a command. Words returns the arguments for a job.
-func (m *machine) fill(command, key string, n int, words func(job int) []string) {
-	m.t.Helper()
+// fillBacklog adds n jobs to a key, a few thousand to a command. Words returns the arguments for a job.
+func fillBacklog(m *fsmtest.Machine, command, key string, n int, words func(job int) []string) {
+	m.T.Helper()
 	for at := 0; at < n; at += 5000 {
 		all := []string{command, key}
 		for job := at; job < min(at+5000, n); job++ {
 			all = append(all, words(job)...)
 		}
-		if v := m.do(1, all...); v.IsError() {
-			m.t.Fatal(v.Str)
+		if v := m.Do(1, all...); v.IsError() {
+			m.T.Fatal(v.Str)
 		}
 	}
 }
 
 // fillJobs adds a hash for each of n jobs.
-func (m *machine) fillJobs(n int) {
-	m.t.Helper()
+func fillJobs(m *fsmtest.Machine, n int) {
+	m.T.Helper()
 	for at := 0; at < n; at += 10_000 {
-		m.do(1, "EVAL", "for i = ARGV[1], ARGV[2] - 1 do redis.call('HSET', 'job:' .. i, 'name', 'mail', 'data', '{}') end", "0",
+		m.Do(1, "EVAL", "for i = ARGV[1], ARGV[2] - 1 do redis.call('HSET', 'job:' .. i, 'name', 'mail', 'data', '{}') end", "0",
 			strconv.Itoa(at), strconv.Itoa(min(at+10_000, n)))
 	}
-}
-
-// transaction applies commands as an atomic group and returns their replies.
-func (m *machine) transaction(commands ...[]string) []resp.Value {
-	m.t.Helper()
-	g := Group{Atomic: true}
-	for _, words := range commands {
-		g.Add(Lookup(words[0]), bulks(words...), nil)
-	}
-	m.seq++
-	return m.entry(m.st.Now(), Batch{Origin: testOrigin, Seq: m.seq, Body: g.Append(nil, 0)})[0].Replies
 }
 
 func jobID(job int) []string { return []string{strconv.Itoa(job)} }
@@ -70,17 +61,17 @@ func TestBacklog(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		jobs int
-		run  func(m *machine, jobs int) (done int, fail resp.Value)
+		run  func(m *fsmtest.Machine, jobs int) (done int, fail resp.Value)
 	}{
-		"a scheduler returns all that is due": {random.Size(120_000, 1_000_000), func(m *machine, jobs int) (int, resp.Value) {
-			m.fill("ZADD", "due", jobs, scoredPayload(200))
-			v := m.do(1, "EVAL", `local due = redis.call('ZRANGEBYSCORE', 'due', '-inf', '+inf')
+		"a scheduler returns all that is due": {random.Size(120_000, 1_000_000), func(m *fsmtest.Machine, jobs int) (int, resp.Value) {
+			fillBacklog(m, "ZADD", "due", jobs, scoredPayload(200))
+			v := m.Do(1, "EVAL", `local due = redis.call('ZRANGEBYSCORE', 'due', '-inf', '+inf')
 				if redis.call('ZREMRANGEBYSCORE', 'due', '-inf', '+inf') == #due then return due end`, "0")
 			return len(v.Elems), v
 		}},
-		"a pop moves all that is due": {random.Size(25_000, 700_000), func(m *machine, jobs int) (int, resp.Value) {
-			m.fill("ZADD", "due", jobs, scoredPayload(600))
-			v := m.do(1, "EVAL", `local due = redis.call('ZRANGE', 'due', '-inf', '+inf', 'BYSCORE')
+		"a pop moves all that is due": {random.Size(25_000, 700_000), func(m *fsmtest.Machine, jobs int) (int, resp.Value) {
+			fillBacklog(m, "ZADD", "due", jobs, scoredPayload(600))
+			v := m.Do(1, "EVAL", `local due = redis.call('ZRANGE', 'due', '-inf', '+inf', 'BYSCORE')
 				redis.call('ZREMRANGEBYRANK', 'due', 0, #due - 1)
 				for first = 1, #due, 100 do
 					local last = math.min(first + 99, #due)
@@ -88,61 +79,61 @@ func TestBacklog(t *testing.T) {
 					for _ = first, last do redis.call('RPUSH', 'tokens', 1) end
 				end
 				return due`, "0")
-			return int(m.do(1, "LLEN", "ready").Int), v
+			return int(m.Do(1, "LLEN", "ready").Int), v
 		}},
-		"a history is cut": {random.Size(25_000, 1_000_000), func(m *machine, jobs int) (int, resp.Value) {
-			m.fillJobs(jobs)
-			m.fill("ZADD", "completed", jobs, scoredID)
-			v := m.do(1, "EVAL", `for _, id in ipairs(redis.call('ZREVRANGE', 'completed', 0, -1)) do
+		"a history is cut": {random.Size(25_000, 1_000_000), func(m *fsmtest.Machine, jobs int) (int, resp.Value) {
+			fillJobs(m, jobs)
+			fillBacklog(m, "ZADD", "completed", jobs, scoredID)
+			v := m.Do(1, "EVAL", `for _, id in ipairs(redis.call('ZREVRANGE', 'completed', 0, -1)) do
 					local key, seen = 'job:' .. id, {}
 					seen.parent = redis.call('HMGET', key, 'parent', 'deduplication')
 					redis.call('DEL', key, key .. ':logs', key .. ':dependencies', key .. ':processed', key .. ':failed')
 				end
 				redis.call('ZREMRANGEBYRANK', 'completed', 0, -1)`, "0")
-			return jobs - m.st.Len(0), v
+			return jobs - m.State.Len(0), v
 		}},
-		"a queue is emptied job by job": {random.Size(60_000, 1_000_000), func(m *machine, jobs int) (int, resp.Value) {
-			m.fillJobs(jobs)
-			m.fill("RPUSH", "queue", jobs, jobID)
-			v := m.do(1, "EVAL", `while true do
+		"a queue is emptied job by job": {random.Size(60_000, 1_000_000), func(m *fsmtest.Machine, jobs int) (int, resp.Value) {
+			fillJobs(m, jobs)
+			fillBacklog(m, "RPUSH", "queue", jobs, jobID)
+			v := m.Do(1, "EVAL", `while true do
 					local id = redis.call('LPOP', 'queue')
 					if not id then break end
 					redis.call('DEL', 'job:' .. id)
 					redis.call('DEL', 'job:' .. id .. ':dependents')
 				end`, "0")
-			return jobs - m.st.Len(0), v
+			return jobs - m.State.Len(0), v
 		}},
-		"a list is searched for each of a thousand jobs": {random.Size(30_000, 500_000), func(m *machine, jobs int) (int, resp.Value) {
-			m.fill("RPUSH", "wait", jobs, jobID)
-			v := m.do(1, "EVAL", `local last = redis.call('LINDEX', 'wait', -1)
+		"a list is searched for each of a thousand jobs": {random.Size(30_000, 500_000), func(m *fsmtest.Machine, jobs int) (int, resp.Value) {
+			fillBacklog(m, "RPUSH", "wait", jobs, jobID)
+			v := m.Do(1, "EVAL", `local last = redis.call('LINDEX', 'wait', -1)
 				for i = 1, 1000 do redis.call('LINSERT', 'wait', 'BEFORE', last, 'urgent' .. i) end`, "0")
-			return int(m.do(1, "LLEN", "wait").Int) - 1000, v
+			return int(m.Do(1, "LLEN", "wait").Int) - 1000, v
 		}},
-		"a list is searched for each of its jobs": {random.Size(7_000, 30_000), func(m *machine, jobs int) (int, resp.Value) {
-			m.fill("RPUSH", "active", jobs, jobID)
-			v := m.do(1, "EVAL", `for _, id in ipairs(redis.call('LRANGE', 'active', 0, -1)) do redis.call('LREM', 'active', 0, id) end`, "0")
-			return jobs - int(m.do(1, "LLEN", "active").Int), v
+		"a list is searched for each of its jobs": {random.Size(7_000, 30_000), func(m *fsmtest.Machine, jobs int) (int, resp.Value) {
+			fillBacklog(m, "RPUSH", "active", jobs, jobID)
+			v := m.Do(1, "EVAL", `for _, id in ipairs(redis.call('LRANGE', 'active', 0, -1)) do redis.call('LREM', 'active', 0, id) end`, "0")
+			return jobs - int(m.Do(1, "LLEN", "active").Int), v
 		}},
-		"a transaction has a script for each job": {random.Size(5_000, 200_000), func(m *machine, jobs int) (int, resp.Value) {
-			sha := m.doSub(1, "SCRIPT|LOAD", `for _ = 1, 5 do local options = cjson.decode(ARGV[2]) end
+		"a transaction has a script for each job": {random.Size(5_000, 200_000), func(m *fsmtest.Machine, jobs int) (int, resp.Value) {
+			sha := m.DoSub(1, "SCRIPT|LOAD", `for _ = 1, 5 do local options = cjson.decode(ARGV[2]) end
 				redis.call('HSET', 'job:' .. ARGV[1], 'options', ARGV[2])
 				return redis.call('LPUSH', 'wait', ARGV[1])`).Str
 			var commands [][]string
 			for job := range jobs {
 				commands = append(commands, []string{"EVALSHA", sha, "0", strconv.Itoa(job), `{"attempts":3,"backoff":{"delay":1000}}`})
 			}
-			v := m.transaction(commands...)[jobs-1]
+			v := m.Transaction(commands...)[jobs-1]
 			return int(v.Int), v
 		}},
-		"one command removes them": {random.Size(170_000, 2_000_000), func(m *machine, jobs int) (int, resp.Value) {
-			m.fill("ZADD", "dead", jobs, scoredID)
-			v := m.do(1, "ZREMRANGEBYSCORE", "dead", "-inf", "+inf")
+		"one command removes them": {random.Size(170_000, 2_000_000), func(m *fsmtest.Machine, jobs int) (int, resp.Value) {
+			fillBacklog(m, "ZADD", "dead", jobs, scoredID)
+			v := m.Do(1, "ZREMRANGEBYSCORE", "dead", "-inf", "+inf")
 			return int(v.Int), v
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m, steps := backlogMachine(t, "2gb"), map[uint64]int{}
-			m.st.OnProgress(func(n int) { steps[m.index] += n })
+			m.State.OnProgress(func(n int) { steps[m.Index] += n })
 			if done, v := c.run(m, c.jobs); done != c.jobs || v.IsError() {
 				t.Fatalf("%d of %d jobs: %s", done, c.jobs, v.Str)
 			}
@@ -156,20 +147,20 @@ func TestBacklog(t *testing.T) {
 // A script that a client has sent stays known although its request is rolled back.
 func TestRolledBackScriptsStayKnown(t *testing.T) {
 	const endless, before, after, loaded = "while true do end", "return 1", "return 2", "return 3"
-	known := func(m *machine, script string) bool {
-		_, ok := m.st.store.Scripts.Body(lua.Sum(script))
+	known := func(m *fsmtest.Machine, script string) bool {
+		_, ok := fsmtest.StoreOf(m.State).Scripts.Body(lua.Sum(script))
 		return ok
 	}
-	for level, want := range map[uint64]bool{LevelAnswers: false, LevelBacklog: true} {
-		m := newMachine(t)
-		m.st = NewStateAt(level)
-		replies := m.transaction(
+	for level, want := range map[uint64]bool{fsm.LevelAnswers: false, fsm.LevelBacklog: true} {
+		m := fsmtest.New(t)
+		m.State = fsm.NewStateAt(level)
+		replies := m.Transaction(
 			[]string{"EVAL", before, "0"}, []string{"SET", "k", "v"}, []string{"TEST|PANIC"}, []string{"EVAL", "not lua", "0"},
 			[]string{"TX|POP", "1", "TX|AS", "default", "EVAL", after, "0"}, []string{"SCRIPT|LOAD", "", loaded})
-		if !strings.HasPrefix(replies[0].Str, ExecAbort) || m.st.Len(0) != 0 {
+		if !strings.HasPrefix(replies[0].Str, fsm.ExecAbort) || m.State.Len(0) != 0 {
 			t.Fatalf("level %d: %v", level, replies)
 		}
-		m.do(1, "EVAL", endless, "0")
+		m.Do(1, "EVAL", endless, "0")
 		for _, script := range []string{endless, before, after, loaded} {
 			if known(m, script) != want {
 				t.Errorf("level %d: %q is known: %v", level, script, !want)
@@ -183,13 +174,13 @@ func TestRolledBackScriptsStayKnown(t *testing.T) {
 
 // A queue that has filled the memory can be emptied by a script that nobody has loaded yet.
 func TestScriptsLoadWhenFull(t *testing.T) {
-	for level, want := range map[uint64]bool{LevelAnswers: false, LevelBacklog: true} {
-		m := newMachine(t)
-		m.st = NewStateAt(level)
-		m.fill("RPUSH", "queue", 1000, jobID)
-		m.set("maxmemory", "1000")
-		m.do(1, "EVALSHA", m.doSub(1, "SCRIPT|LOAD", "return redis.call('DEL', 'queue')").Str, "0")
-		if emptied := m.st.Len(0) == 0; emptied != want {
+	for level, want := range map[uint64]bool{fsm.LevelAnswers: false, fsm.LevelBacklog: true} {
+		m := fsmtest.New(t)
+		m.State = fsm.NewStateAt(level)
+		fillBacklog(m, "RPUSH", "queue", 1000, jobID)
+		m.Set("maxmemory", "1000")
+		m.Do(1, "EVALSHA", m.DoSub(1, "SCRIPT|LOAD", "return redis.call('DEL', 'queue')").Str, "0")
+		if emptied := m.State.Len(0) == 0; emptied != want {
 			t.Errorf("level %d: emptied: %v", level, emptied)
 		}
 	}

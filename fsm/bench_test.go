@@ -1,60 +1,38 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
 	"fmt"
 	"io"
-	"strings"
 	"sync"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 )
 
-var value64 = strings.Repeat("v", 64)
-
-// setBatch is a body of n SETs of 64 bytes; the keys count on from first.
-func setBatch(first, n, keys int) []byte {
-	g := &Group{}
-	set := Lookup("SET")
-	for i := range n {
-		g.Add(set, bulks("SET", fmt.Sprintf("key:%012d", (first+i)%keys), value64), nil)
-	}
-	return g.Append(nil, 0)
-}
-
-// filled returns a state of n keys.
-func filled(n int) *State {
-	s := NewStateAt(NewestLevel)
-	for i := 0; i < n; i += 1000 {
-		b := Batch{Origin: testOrigin, Seq: uint64(i + 1), Body: setBatch(i, min(1000, n-i), n)}
-		if _, err := s.Apply(uint64(i+1), Entry{Time: 1, Batches: []Batch{b}}); err != nil {
-			panic(err)
-		}
-	}
-	return s
-}
-
 // million is a state that benchmarks share; -short makes it small.
-var million = sync.OnceValue(func() *State {
+var million = sync.OnceValue(func() *fsm.State {
 	n := 1_000_000
 	if testing.Short() {
 		n = 10_000
 	}
-	return filled(n)
+	return fsmtest.Filled(n)
 })
 
 func BenchmarkApplySet(b *testing.B) {
 	const size, keys = 64, 100_000
-	s := filled(keys)
+	s := fsmtest.Filled(keys)
 	var bodies [][]byte
 	for i := range 100 {
-		bodies = append(bodies, setBatch(i*7919, size, keys))
+		bodies = append(bodies, fsmtest.SetBatch(i*7919, size, keys))
 	}
 	b.ReportAllocs()
 	i := uint64(1 << 20)
 	for b.Loop() {
 		i++
-		batch := Batch{Origin: testOrigin, Seq: i, Body: bodies[i%100]}
-		if _, err := s.Apply(i, Entry{Time: int64(i), Batches: []Batch{batch}}); err != nil {
+		batch := fsm.Batch{Origin: fsmtest.Origin, Seq: i, Body: bodies[i%100]}
+		if _, err := s.Apply(i, fsm.Entry{Time: int64(i), Batches: []fsm.Batch{batch}}); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -63,18 +41,18 @@ func BenchmarkApplySet(b *testing.B) {
 
 func BenchmarkReadGet(b *testing.B) {
 	const keys = 100_000
-	s := filled(keys)
+	s := fsmtest.Filled(keys)
 	var names [][]byte
 	for i := range 1000 {
 		names = append(names, fmt.Appendf(nil, "key:%012d", i*97))
 	}
-	r := Request{Command: Lookup("GET"), Args: bulks("GET", ""), Scratch: new(Scratch)}
+	r := fsm.Request{Command: fsm.Lookup("GET"), Args: fsmtest.Bulks("GET", ""), Scratch: new(fsm.Scratch)}
 	b.ReportAllocs()
 	i := 0
 	for b.Loop() {
 		i++
 		r.Args[1] = names[i%1000]
-		if s.Read(r).Str != value64 {
+		if s.Read(r).Str != fsmtest.Value64 {
 			b.Fatal("not found")
 		}
 	}
@@ -91,12 +69,12 @@ func BenchmarkFreeze(b *testing.B) {
 		}
 	})
 	b.Run("batch after", func(b *testing.B) {
-		body := setBatch(5, 64, 1_000_000)
-		seq := s.store.Keys.Index + 1<<30
+		body := fsmtest.SetBatch(5, 64, 1_000_000)
+		seq := fsmtest.StoreOf(s).Keys.Index + 1<<30
 		for b.Loop() {
 			s.Freeze()
 			seq++
-			if _, err := s.Apply(seq, Entry{Time: 1, Batches: []Batch{{Origin: testOrigin, Seq: seq, Body: body}}}); err != nil {
+			if _, err := s.Apply(seq, fsm.Entry{Time: 1, Batches: []fsm.Batch{{Origin: fsmtest.Origin, Seq: seq, Body: body}}}); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -105,7 +83,7 @@ func BenchmarkFreeze(b *testing.B) {
 
 func BenchmarkEncode(b *testing.B) {
 	f := million().Freeze()
-	n := len(encoded(b, million()))
+	n := len(fsmtest.Encoded(b, million()))
 	b.SetBytes(int64(n))
 	b.ReportAllocs()
 	for b.Loop() {
@@ -116,11 +94,11 @@ func BenchmarkEncode(b *testing.B) {
 }
 
 func BenchmarkDecode(b *testing.B) {
-	data := encoded(b, million())
+	data := fsmtest.Encoded(b, million())
 	b.SetBytes(int64(len(data)))
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := Decode(bytes.NewReader(data)); err != nil {
+		if _, err := fsm.Decode(bytes.NewReader(data)); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"runtime"
@@ -7,8 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -20,8 +22,8 @@ import (
 func TestEndlessScriptsEnd(t *testing.T) {
 	t.Parallel()
 	m := backlogMachine(t, "16gb")
-	m.fill("RPUSH", "backlog", 100_000, jobID)
-	m.do(1, "SET", "small", "value")
+	fillBacklog(m, "RPUSH", "backlog", 100_000, jobID)
+	m.Do(1, "SET", "small", "value")
 	for _, script := range []string{
 		"while true do end",
 		"while redis.call('LLEN', 'backlog') > 0 do end",
@@ -31,13 +33,13 @@ func TestEndlessScriptsEnd(t *testing.T) {
 		"for i = 1, 1e9 do redis.call('DEL', 'missing' .. i) end",
 		"redis.call('LRANGE', 'backlog', 0, 99) while true do end",
 	} {
-		if v := m.do(1, "EVAL", script, "0"); !AtLimit(v) || m.st.steps < cost.Limit || m.st.steps > cost.Limit+3*limits.CheckEvery {
-			t.Errorf("%s: %d steps: %s", script, m.st.steps, v.Str)
+		if v := m.Do(1, "EVAL", script, "0"); !fsm.AtLimit(v) || m.State.Steps() < cost.Limit || m.State.Steps() > cost.Limit+3*limits.CheckEvery {
+			t.Errorf("%s: %d steps: %s", script, m.State.Steps(), v.Str)
 		}
 	}
 	busy := []string{"EVAL", "for i = 1, 4e6 do end", "0"}
-	if v := m.transaction(slices.Repeat([][]string{busy}, 100)...)[0]; !AtLimit(v) || m.st.steps > cost.Limit+3*limits.CheckEvery {
-		t.Errorf("a transaction of loops: %d steps: %s", m.st.steps, v.Str)
+	if v := m.Transaction(slices.Repeat([][]string{busy}, 100)...)[0]; !fsm.AtLimit(v) || m.State.Steps() > cost.Limit+3*limits.CheckEvery {
+		t.Errorf("a transaction of loops: %d steps: %s", m.State.Steps(), v.Str)
 	}
 }
 
@@ -45,27 +47,27 @@ func TestEndlessScriptsEnd(t *testing.T) {
 func TestWorkLimit(t *testing.T) {
 	t.Parallel()
 	m := backlogMachine(t, "1gb")
-	m.fill("RPUSH", "l", 100_000, jobID)
+	fillBacklog(m, "RPUSH", "l", 100_000, jobID)
 	const script = "for i = 1, 300 do redis.call('LPOS', 'l', 'none') end return 1" // 30 million steps
 	write := func(limit int) resp.Value {
-		g := groupOf(Lookup("EVAL"), bulks("EVAL", script, "0"), nil)
+		g := fsmtest.GroupOf(fsm.Lookup("EVAL"), fsmtest.Bulks("EVAL", script, "0"), nil)
 		g.WorkLimit = limit
-		m.seq++
+		m.Seq++
 		body := g.From(0).Append(nil, 0)
-		if err := CheckBody(body, LevelBacklog); err != nil || limit > 0 && CheckBody(body, LevelAnswers) == nil {
+		if err := fsm.CheckBody(body, fsm.LevelBacklog); err != nil || limit > 0 && fsm.CheckBody(body, fsm.LevelAnswers) == nil {
 			t.Errorf("a group with a limit of %d: %v", limit, err)
 		}
-		return m.entry(1, Batch{Origin: testOrigin, Seq: m.seq, Body: body})[0].Replies[0]
+		return m.Entry(1, fsm.Batch{Origin: fsmtest.Origin, Seq: m.Seq, Body: body})[0].Replies[0]
 	}
 	read := func(limit int) resp.Value {
-		return m.st.Read(Request{Command: Lookup("EVAL_RO"), Args: bulks("EVAL_RO", script, "0"), WorkLimit: limit})
+		return m.State.Read(fsm.Request{Command: fsm.Lookup("EVAL_RO"), Args: fsmtest.Bulks("EVAL_RO", script, "0"), WorkLimit: limit})
 	}
-	m.set("work-limit", "25000000 user:trusted=50000000")
+	m.Set("work-limit", "25000000 user:trusted=50000000")
 	for name, run := range map[string]func(int) resp.Value{"write": write, "read": read} {
-		if v := run(m.st.Settings().WorkLimit("other")); !AtLimit(v) || !strings.Contains(v.Str, "25000000 steps that the setting work-limit") {
+		if v := run(m.State.Settings().WorkLimit("other")); !fsm.AtLimit(v) || !strings.Contains(v.Str, "25000000 steps that the setting work-limit") {
 			t.Errorf("a %s at the limit: %v", name, v)
 		}
-		if v := run(m.st.Settings().WorkLimit("trusted")); v.Int != 1 {
+		if v := run(m.State.Settings().WorkLimit("trusted")); v.Int != 1 {
 			t.Errorf("a %s of a user with a higher limit: %s", name, v.Str)
 		}
 	}
@@ -75,7 +77,7 @@ func TestWorkLimitSetting(t *testing.T) {
 	for text, want := range map[string]string{
 		"20m":                          "20000000",
 		" 1G  user:b=20m user:a=b=30m": "1000000000 user:a=b=30000000 user:b=20000000",
-		"user:guest=20000000":          strconv.Itoa(DefaultWorkLimit) + " user:guest=20000000",
+		"user:guest=20000000":          strconv.Itoa(fsm.DefaultWorkLimit) + " user:guest=20000000",
 		"":                             "", "0": "", "19999999": "", "1gb": "", "-1": "", "20m guest=20m": "", "20m user:=20m": "", "user:a=1": "", "20m user:a": "",
 	} {
 		if got, err := settings.ParseSetting("work-limit", text); got != want || (err == nil) != (want != "") {
@@ -88,33 +90,33 @@ func TestWorkLimitSetting(t *testing.T) {
 func TestModestReads(t *testing.T) {
 	t.Parallel()
 	m := backlogMachine(t, "2gb")
-	m.fill("RPUSH", "l", 100_000, jobID)
+	fillBacklog(m, "RPUSH", "l", 100_000, jobID)
 	big := strings.Repeat("x", 1<<20)
-	m.fill("RPUSH", "big", MaxReply>>20+1, func(int) []string { return []string{big} })
+	fillBacklog(m, "RPUSH", "big", fsm.MaxReply>>20+1, func(int) []string { return []string{big} })
 	read := func(modest bool, words ...string) resp.Value {
-		return m.st.Read(Request{Command: Lookup(words[0]), Args: bulks(words...), Modest: modest})
+		return m.State.Read(fsm.Request{Command: fsm.Lookup(words[0]), Args: fsmtest.Bulks(words...), Modest: modest})
 	}
 	for _, words := range [][]string{
 		{"EVAL_RO", "for i = 1, 450 do redis.call('LPOS', 'l', 'none') end", "0"},
 		{"LRANGE", "big", "0", "-1"},
 	} {
-		if v := read(true, words...); v.Str != TooLarge.Str {
+		if v := read(true, words...); v.Str != fsm.TooLarge.Str {
 			t.Errorf("%q, modest: %.100s", words, v.Str)
 		}
 		if v := read(false, words...); v.IsError() {
 			t.Errorf("%q: %s", words, v.Str)
 		}
 	}
-	if v := read(true, "EVAL_RO", "while true do end", "0"); !AtLimit(v) {
+	if v := read(true, "EVAL_RO", "while true do end", "0"); !fsm.AtLimit(v) {
 		t.Errorf("an endless loop: %s", v.Str)
 	}
 }
 
 // TEST|SPEND takes the steps that a request gets without a check of its memory.
 func init() {
-	exec.Table["TEST|SPEND"] = &Command{
+	exec.Table["TEST|SPEND"] = &fsm.Command{
 		Row: &spec.Row{Name: "TEST|SPEND", Arity: 1, Flags: spec.Write},
-		Run: func(tx *Tx, _ [][]byte) resp.Value { tx.Charge(cost.Limit); return resp.OK },
+		Run: func(tx *fsm.Tx, _ [][]byte) resp.Value { tx.Charge(cost.Limit); return resp.OK },
 	}
 }
 
@@ -127,8 +129,8 @@ func TestWorkMemory(t *testing.T) {
 		start = "redis.call('LRANGE', 'backlog', 0, -1) local t, n = {}, 0 " +
 			"local function fresh() n = n + 1 return string.rep('x', 1e6) .. n end "
 	)
-	m := backlogMachine(t, "16gb").set("work-memory", strconv.Itoa(limit))
-	m.fill("RPUSH", "backlog", 25_000, jobID)
+	m := backlogMachine(t, "16gb").Set("work-memory", strconv.Itoa(limit))
+	fillBacklog(m, "RPUSH", "backlog", 25_000, jobID)
 	live := func() int {
 		runtime.GC()
 		var stats runtime.MemStats
@@ -137,12 +139,12 @@ func TestWorkMemory(t *testing.T) {
 	}
 	run := func(script string) (v resp.Value, held int) {
 		before, checks := live(), 0
-		m.st.OnProgress(func(int) {
+		m.State.OnProgress(func(int) {
 			if checks++; checks%random.Size(4, 1) == 0 {
 				held = max(held, live()-before)
 			}
 		})
-		return m.transaction([]string{"TEST|SPEND"}, []string{"EVAL", start + script, "0"})[1], held
+		return m.Transaction([]string{"TEST|SPEND"}, []string{"EVAL", start + script, "0"})[1], held
 	}
 	for name, body := range map[string]string{
 		"strings":                      "t[i] = fresh()",
@@ -174,7 +176,7 @@ func TestWorkMemory(t *testing.T) {
 		"the work of a single command": "local gets = {} for j = 1, 2000, 2 do gets[j], gets[j + 1] = 'GET', '#' end redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k', unpack(gets))",
 	} {
 		v, held := run("for i = 1, 1e9 do " + body + " end")
-		if !strings.Contains(v.Str, strconv.Itoa(limit>>20)+" MB of memory that the setting work-memory") || !AtLimit(v) || held > limit+12<<20 {
+		if !strings.Contains(v.Str, strconv.Itoa(limit>>20)+" MB of memory that the setting work-memory") || !fsm.AtLimit(v) || held > limit+12<<20 {
 			t.Errorf("%s: it held %d MB: %.200s", name, held>>20, v.Str)
 		}
 	}
@@ -203,8 +205,8 @@ func TestMemoryLimit(t *testing.T) {
 		{"0", 100, 256}, {"1gb", 0, 256}, {"1gb", 30, 492}, {"1gb", 300, 312}, {"1gb", 9000, 256}, {"256mb", 0, 128}, {"64gb", 1000, 8256},
 	} {
 		m := backlogMachine(t, c.node)
-		m.st.store.Keys.DBs[0].Bytes = c.data << 20
-		if got := m.st.store.NewTx(false).MemoryLimit() >> 20; got != c.want {
+		fsmtest.StoreOf(m.State).Keys.DBs[0].Bytes = c.data << 20
+		if got := fsmtest.StoreOf(m.State).NewTx(false).MemoryLimit() >> 20; got != c.want {
 			t.Errorf("nodes of %s with %d MiB of data: %d MiB, want %d", c.node, c.data, got, c.want)
 		}
 	}
@@ -212,12 +214,12 @@ func TestMemoryLimit(t *testing.T) {
 
 // An entry that changes very many lists signals all keys instead of each.
 func TestSignalsAreBounded(t *testing.T) {
-	s := NewState()
+	s := fsm.NewState()
 	s.Listen(true)
 	for i := range 2 * exec.MaxSignals {
-		s.store.AddSignal(Signal{Key: strconv.Itoa(i % 2)})
+		fsmtest.StoreOf(s).AddSignal(fsm.Signal{Key: strconv.Itoa(i % 2)})
 	}
-	if got := s.TakeSignals(); len(got) != exec.MaxSignals+Databases || got[len(got)-1] != (Signal{DB: Databases - 1, All: true}) {
+	if got := s.TakeSignals(); len(got) != exec.MaxSignals+fsm.Databases || got[len(got)-1] != (fsm.Signal{DB: fsm.Databases - 1, All: true}) {
 		t.Errorf("%d signals, the last is %+v", len(got), got[len(got)-1])
 	}
 }
@@ -226,10 +228,10 @@ func TestSignalsAreBounded(t *testing.T) {
 func TestLargestWrite(t *testing.T) {
 	for node, most := range map[string]int{"1gb": 256 << 20, "8gb": 512 << 20, "100gb": 1 << 30} {
 		m := backlogMachine(t, node)
-		if v := m.do(1, "LARGE|BEGIN", "1", strconv.Itoa(most+1)); !strings.Contains(v.Str, "more than "+strconv.Itoa(most>>20)+" MB") {
+		if v := m.Do(1, "LARGE|BEGIN", "1", strconv.Itoa(most+1)); !strings.Contains(v.Str, "more than "+strconv.Itoa(most>>20)+" MB") {
 			t.Errorf("nodes of %s, past the limit: %v", node, v)
 		}
-		if v := m.do(1, "LARGE|BEGIN", "2", strconv.Itoa(most)); v.Int != 1 || restored(t, m.st).store.Large[0].Size != most {
+		if v := m.Do(1, "LARGE|BEGIN", "2", strconv.Itoa(most)); v.Int != 1 || fsmtest.StoreOf(fsmtest.Restored(t, m.State)).Large[0].Size != most {
 			t.Errorf("nodes of %s, at the limit: %v", node, v)
 		}
 	}
@@ -237,25 +239,25 @@ func TestLargestWrite(t *testing.T) {
 
 // The parts of a large write outlast another client's long request, but not for ever.
 func TestLargeWriteOutlastsLongEntry(t *testing.T) {
-	m := newMachine(t)
-	m.do(1, "LARGE|BEGIN", "1", "3")
-	m.transaction([]string{"TEST|SPEND"}, []string{"SET", "k", "v"})
-	m.st = restored(t, m.st)
-	if v := m.do(10*maxLargePause, "LARGE|PART", "1", "0", "a"); v.IsError() {
+	m := fsmtest.New(t)
+	m.Do(1, "LARGE|BEGIN", "1", "3")
+	m.Transaction([]string{"TEST|SPEND"}, []string{"SET", "k", "v"})
+	m.State = fsmtest.Restored(t, m.State)
+	if v := m.Do(10*fsm.MaxLargePause, "LARGE|PART", "1", "0", "a"); v.IsError() {
 		t.Errorf("after the long entry: %s", v.Str)
 	}
-	if v := m.do(12*maxLargePause, "LARGE|PART", "1", "1", "b"); v.Str != errLargeGone.Str {
+	if v := m.Do(12*fsm.MaxLargePause, "LARGE|PART", "1", "1", "b"); v.Str != fsm.ErrLargeGone.Str {
 		t.Errorf("after a pause: %v", v)
 	}
 }
 
 // Operators are told the commands of their clients, and not those that wrap them.
 func TestNamesOfWrapped(t *testing.T) {
-	var g Group
-	c, args := As("worker", Lookup("EVAL"), bulks("EVAL", "return 1", "0"))
+	var g fsm.Group
+	c, args := fsm.As("worker", fsm.Lookup("EVAL"), fsmtest.Bulks("EVAL", "return 1", "0"))
 	g.AddPop(1, c, args, nil)
-	g.AddPop(2, Lookup("RPOP"), bulks("RPOP", "l"), nil)
-	if got := Names(g.Append(nil, 0)); !slices.Equal(got, []string{"EVAL", "RPOP"}) {
+	g.AddPop(2, fsm.Lookup("RPOP"), fsmtest.Bulks("RPOP", "l"), nil)
+	if got := fsm.Names(g.Append(nil, 0)); !slices.Equal(got, []string{"EVAL", "RPOP"}) {
 		t.Errorf("got %q", got)
 	}
 }

@@ -1,17 +1,19 @@
-package fsm
+package fsm_test
 
 import (
 	"errors"
 	"slices"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
 // What CheckBody lets pass, no state stops at; what a node can send, it lets pass.
 func TestCheckBody(t *testing.T) {
-	g := newGenerator(t)
+	g := fsmtest.NewGenerator(t)
 	nested := string(resp.List(resp.List(resp.Int(1))).Append(nil, resp.Canonical))
 	for name, body := range map[string]string{
 		"ff":               "\xff",
@@ -28,25 +30,25 @@ func TestCheckBody(t *testing.T) {
 		"two values":       "\x00\x01\x03\x16CLASSIC|SET\x02k" + string([]byte{byte(2*2*len(nested) | 1)}) + nested + nested,
 		"a second of ours": "\x00\x01\x03\x06SET\x02k\x02v\xff",
 	} {
-		if err := CheckBody([]byte(body), NewestLevel); !errors.Is(err, ErrInvalid) {
+		if err := fsm.CheckBody([]byte(body), fsm.NewestLevel); !errors.Is(err, fsm.ErrInvalid) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	atomic := (&Group{Atomic: true}).Append(nil, 3)
-	if err := CheckBody(atomic, 0); !errors.Is(err, ErrInvalid) {
+	atomic := (&fsm.Group{Atomic: true}).Append(nil, 3)
+	if err := fsm.CheckBody(atomic, 0); !errors.Is(err, fsm.ErrInvalid) {
 		t.Errorf("an atomic group at level 0: %v", err)
 	}
-	if err := CheckBody(atomic, LevelBounds); err != nil {
+	if err := fsm.CheckBody(atomic, fsm.LevelBounds); err != nil {
 		t.Errorf("an atomic group at its level: %v", err)
 	}
 	n := 20_000
-	m := newMachine(t)
-	m.check = false
+	m := fsmtest.New(t)
+	m.Checks = false
 	for i := range n {
-		c := g.row(spec.Read | spec.Write | spec.Logged)
-		args, typed := g.args(c)
-		body := groupOf(c, args, typed).Append(nil, g.IntN(Databases))
-		if err := CheckBody(body, NewestLevel); err != nil {
+		c := g.Row(spec.Read | spec.Write | spec.Logged)
+		args, typed := g.Args(c)
+		body := fsmtest.GroupOf(c, args, typed).Append(nil, g.IntN(fsm.Databases))
+		if err := fsm.CheckBody(body, fsm.NewestLevel); err != nil {
 			t.Fatalf("%q: %v", args, err)
 		}
 		// A body with a fault somewhere is refused, or stops no state.
@@ -63,15 +65,15 @@ func TestCheckBody(t *testing.T) {
 				break
 			}
 		}
-		names := Names(body)
-		if CheckBody(body, NewestLevel) != nil || slices.Contains(names, "TX|LEVEL") {
+		names := fsm.Names(body)
+		if fsm.CheckBody(body, fsm.NewestLevel) != nil || slices.Contains(names, "TX|LEVEL") {
 			continue
 		}
-		m.seq++
-		m.index++
-		if _, err := m.st.Apply(m.index, Entry{Time: int64(i), Batches: []Batch{{testOrigin, m.seq, body}}}); err != nil {
+		m.Seq++
+		m.Index++
+		if _, err := m.State.Apply(m.Index, fsm.Entry{Time: int64(i), Batches: []fsm.Batch{{fsmtest.Origin, m.Seq, body}}}); err != nil {
 			t.Fatalf("%q: %v", body, err)
 		}
-		m.st.TakePanics()
+		m.State.TakePanics()
 	}
 }

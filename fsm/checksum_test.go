@@ -1,25 +1,27 @@
-package fsm
+package fsm_test
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 )
 
-func checksumOf(s *State, replies ...resp.Value) uint64 {
-	sum, _ := s.Checksum([]Result{{Replies: replies}})
+func checksumOf(s *fsm.State, replies ...resp.Value) uint64 {
+	sum, _ := s.Checksum([]fsm.Result{{Replies: replies}})
 	return sum
 }
 
 // Different replies have different checksums, and a snapshot changes none of them.
 func TestChecksumOfReplies(t *testing.T) {
-	long := strings.Repeat("x", 2*hashChunk)
+	long := strings.Repeat("x", 2*fsm.HashChunk)
 	a, b := resp.Str("a"), resp.Str("b")
-	s, seen := NewState(), map[uint64]int{}
+	s, seen := fsm.NewState(), map[uint64]int{}
 	for i, v := range []resp.Value{
 		resp.Nil, {Kind: resp.NullArray}, resp.OK, resp.Str("OK"), resp.Err("OK"), resp.Text("OK"), resp.Str(""),
 		resp.Err("ERR two\r\nlines"), resp.Int(0), resp.Int(1), resp.Str("1"), resp.Big("1"), resp.Float(1), resp.Float(1.5),
@@ -41,8 +43,8 @@ func TestChecksumOfReplies(t *testing.T) {
 			t.Errorf("reply %d has another checksum after decoding", i)
 		}
 	}
-	deferred, _ := s.Checksum([]Result{{Outcome: Deferred}})
-	if superseded, _ := s.Checksum([]Result{{Outcome: Superseded}}); deferred == superseded {
+	deferred, _ := s.Checksum([]fsm.Result{{Outcome: fsm.Deferred}})
+	if superseded, _ := s.Checksum([]fsm.Result{{Outcome: fsm.Superseded}}); deferred == superseded {
 		t.Error("the outcome is not part of the checksum")
 	}
 }
@@ -51,29 +53,29 @@ func TestChecksumOfReplies(t *testing.T) {
 // one that has just loaded a snapshot, also when a batch is sent twice.
 func TestChecksumOnEveryNode(t *testing.T) {
 	t.Parallel()
-	g := newGenerator(t)
-	plain, origin, loaded := newMachine(t), newMachine(t), newMachine(t)
-	plain.check, origin.check, loaded.check = false, false, false
-	origin.st.Count(testOrigin)
-	origin.st.Listen(true)
-	origin.st.Track(true)
-	origin.st.Flow(true)
+	g := fsmtest.NewGenerator(t)
+	plain, origin, loaded := fsmtest.New(t), fsmtest.New(t), fsmtest.New(t)
+	plain.Checks, origin.Checks, loaded.Checks = false, false, false
+	origin.State.Count(fsmtest.Origin)
+	origin.State.Listen(true)
+	origin.State.Track(true)
+	origin.State.Flow(true)
 	charged := 0
-	var batch Batch
+	var batch fsm.Batch
 	for i := range random.Size(3000, 50000) {
 		if i == 0 || g.IntN(10) > 0 {
-			c := g.row(spec.Read | spec.Write | spec.Logged)
-			args, typed := g.args(c)
-			batch = Batch{Origin: testOrigin, Seq: batch.Seq + 1, Body: groupOf(c, args, typed).Append(nil, g.IntN(3))}
+			c := g.Row(spec.Read | spec.Write | spec.Logged)
+			args, typed := g.Args(c)
+			batch = fsm.Batch{Origin: fsmtest.Origin, Seq: batch.Seq + 1, Body: fsmtest.GroupOf(c, args, typed).Append(nil, g.IntN(3))}
 		}
 		if g.IntN(30) == 0 {
-			loaded.st = restored(t, loaded.st)
+			loaded.State = fsmtest.Restored(t, loaded.State)
 		}
-		at := plain.st.Now() + int64(g.IntN(10))
-		wantSum, wantSteps := plain.st.Checksum(plain.entry(at, batch))
+		at := plain.State.Now() + int64(g.IntN(10))
+		wantSum, wantSteps := plain.State.Checksum(plain.Entry(at, batch))
 		charged += wantSteps
-		for name, m := range map[string]*machine{"origin": origin, "loaded": loaded} {
-			if sum, steps := m.st.Checksum(m.entry(at, batch)); sum != wantSum || steps != wantSteps {
+		for name, m := range map[string]*fsmtest.Machine{"origin": origin, "loaded": loaded} {
+			if sum, steps := m.State.Checksum(m.Entry(at, batch)); sum != wantSum || steps != wantSteps {
 				t.Fatalf("entry %d, %q: %s has %x and %d steps, want %x and %d", i, batch.Body, name, sum, steps, wantSum, wantSteps)
 			}
 		}
@@ -81,15 +83,15 @@ func TestChecksumOnEveryNode(t *testing.T) {
 	if charged == 0 {
 		t.Error("no steps were reported")
 	}
-	results, err := plain.st.Skip(plain.index+1, Entry{})
-	if _, steps := plain.st.Checksum(results); err != nil || steps != 0 {
+	results, err := plain.State.Skip(plain.Index+1, fsm.Entry{})
+	if _, steps := plain.State.Checksum(results); err != nil || steps != 0 {
 		t.Errorf("a skipped entry has %d steps, error %v", steps, err)
 	}
 }
 
 func TestChecksumDoesNotAllocate(t *testing.T) {
-	s := NewState()
-	results := []Result{{Replies: []resp.Value{resp.OK, limits.ErrWork, resp.Float(0.1), resp.Dict(resp.Str(value64)), resp.Int(3)}}}
+	s := fsm.NewState()
+	results := []fsm.Result{{Replies: []resp.Value{resp.OK, limits.ErrWork, resp.Float(0.1), resp.Dict(resp.Str(fsmtest.Value64)), resp.Int(3)}}}
 	if n := testing.AllocsPerRun(10, func() { s.Checksum(results) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -52,7 +54,7 @@ func (m *memoryStore) Load(s value.Stub, _ bool, decode func([]byte) any) (v any
 }
 
 // used returns the segments that a view refers to, and is never nil.
-func used(f *Frozen) []*value.Segment {
+func used(f *fsm.Frozen) []*value.Segment {
 	seen := map[*value.Segment]bool{}
 	list := []*value.Segment{}
 	f.EachStub(func(s value.Stub) {
@@ -64,7 +66,7 @@ func used(f *Frozen) []*value.Segment {
 }
 
 // keepOnly deletes the segments that a view does not refer to.
-func (m *memoryStore) keepOnly(f *Frozen) {
+func (m *memoryStore) keepOnly(f *fsm.Frozen) {
 	kept := map[*value.Segment][][]byte{}
 	for _, s := range used(f) {
 		kept[s] = m.records[s]
@@ -73,28 +75,28 @@ func (m *memoryStore) keepOnly(f *Frozen) {
 }
 
 // evicting returns an empty state on a node with so much memory.
-func evicting(level uint64, memory int) (*State, *memoryStore) {
-	s, store := NewStateAt(level), newMemoryStore()
-	s.SetEviction(Eviction{Store: store, Memory: memory})
+func evicting(level uint64, memory int) (*fsm.State, *memoryStore) {
+	s, store := fsm.NewStateAt(level), newMemoryStore()
+	s.SetEviction(fsm.Eviction{Store: store, Memory: memory})
 	return s, store
 }
 
-func finish(s *State, p *Pass) {
+func finish(s *fsm.State, p *fsm.Pass) {
 	for !s.Evict(p, math.MaxInt) {
 	}
 }
 
 // throughImage returns what a node that restarts makes of a state. All other segments are deleted.
-func throughImage(t *testing.T, s *State) *State {
+func throughImage(t *testing.T, s *fsm.State) *fsm.State {
 	t.Helper()
 	var image bytes.Buffer
 	view := s.Freeze()
 	segments := used(view)
-	s.store.Keys.Eviction.Store.(*memoryStore).keepOnly(view)
+	fsmtest.StoreOf(s).Keys.Eviction.Store.(*memoryStore).keepOnly(view)
 	if err := view.EncodeImage(&image, segments); err != nil {
 		t.Fatal(err)
 	}
-	next, err := Eviction(s.store.Keys.Eviction).Decode(&image, segments)
+	next, err := fsm.Eviction(fsmtest.StoreOf(s).Keys.Eviction).Decode(&image, segments)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,11 +104,11 @@ func throughImage(t *testing.T, s *State) *State {
 }
 
 // coldMachine returns a machine on a node of so much memory, whose limit the cluster knows.
-func coldMachine(t *testing.T, memory int) (*machine, *memoryStore) {
+func coldMachine(t *testing.T, memory int) (*fsmtest.Machine, *memoryStore) {
 	m := backlogMachine(t, strconv.Itoa(memory))
-	m.check = false
+	m.Checks = false
 	store := newMemoryStore()
-	m.st.SetEviction(Eviction{Store: store, Memory: memory})
+	m.State.SetEviction(fsm.Eviction{Store: store, Memory: memory})
 	return m, store
 }
 
@@ -126,14 +128,14 @@ var shapes = map[string]func(i int, job string) []string{
 }
 
 // fill adds jobs of 1 KiB, and evicts as a node does. It returns the most that was resident.
-func fill(t *testing.T, m *machine, add func(int, string) []string, jobs int) (most int64) {
+func fill(t *testing.T, m *fsmtest.Machine, add func(int, string) []string, jobs int) (most int64) {
 	t.Helper()
 	for i := range jobs {
-		if v := m.do(1, add(i, payloadOf(i, 1024))...); v.IsError() {
+		if v := m.Do(1, add(i, payloadOf(i, 1024))...); v.IsError() {
 			t.Fatalf("job %d: %s", i, v.Str)
 		}
-		if most = max(most, m.st.Footprint().Resident); m.st.Pressure() != Relaxed {
-			finish(m.st, m.st.NewPass(false, nil))
+		if most = max(most, m.State.Footprint().Resident); m.State.Pressure() != fsm.Relaxed {
+			finish(m.State, m.State.NewPass(false, nil))
 		}
 	}
 	return most
@@ -154,22 +156,22 @@ func TestBacklogLargerThanMemory(t *testing.T) {
 			if store.written > jobs*1024*16/10 {
 				t.Errorf("%d bytes were written for %d", store.written, jobs*1024)
 			}
-			want := encoded(t, m.st)
+			want := fsmtest.Encoded(t, m.State)
 			store.reads = 0
-			restarted := throughImage(t, m.st)
+			restarted := throughImage(t, m.State)
 			if store.reads > 0 {
 				t.Errorf("a restart read %d records", store.reads)
 			}
-			copied, err := Eviction{Store: newMemoryStore(), Memory: memory}.Decode(bytes.NewReader(want), nil)
+			copied, err := fsm.Eviction{Store: newMemoryStore(), Memory: memory}.Decode(bytes.NewReader(want), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, s := range []*State{restarted, copied} {
-				if f := s.Footprint(); f.Resident > memory*6/10 || f.Pinned != m.st.Footprint().Pinned || !bytes.Equal(encoded(t, s), want) {
-					t.Errorf("a copy with %+v differs from the original with %+v", f, m.st.Footprint())
+			for _, s := range []*fsm.State{restarted, copied} {
+				if f := s.Footprint(); f.Resident > memory*6/10 || f.Pinned != m.State.Footprint().Pinned || !bytes.Equal(fsmtest.Encoded(t, s), want) {
+					t.Errorf("a copy with %+v differs from the original with %+v", f, m.State.Footprint())
 				}
 			}
-			if err := errors.Join(m.st.Check(), restarted.Check(), copied.Check()); err != nil {
+			if err := errors.Join(m.State.Check(), restarted.Check(), copied.Check()); err != nil {
 				t.Error(err)
 			}
 		})
@@ -181,7 +183,7 @@ func TestDataThatFitStayResident(t *testing.T) {
 	for name, add := range shapes {
 		m, store := coldMachine(t, 16<<20)
 		fill(t, m, add, 1000)
-		if finish(m.st, m.st.NewPass(true, nil)); store.written > 0 {
+		if finish(m.State, m.State.NewPass(true, nil)); store.written > 0 {
 			t.Errorf("%s: %d bytes were evicted", name, store.written)
 		}
 	}
@@ -193,17 +195,17 @@ func TestLargeElementsAreColdAlone(t *testing.T) {
 	for _, name := range []string{"list", "stream"} {
 		m, _ := coldMachine(t, 64<<20)
 		for i := range 200 {
-			m.do(1, shapes[name](i, payloadOf(i, 100_000))...)
+			m.Do(1, shapes[name](i, payloadOf(i, 100_000))...)
 		}
-		want := encoded(t, m.st)
-		finish(m.st, m.st.NewPass(false, nil))
+		want := fsmtest.Encoded(t, m.State)
+		finish(m.State, m.State.NewPass(false, nil))
 		stubs := 0
-		m.st.Freeze().EachStub(func(s value.Stub) {
+		m.State.Freeze().EachStub(func(s value.Stub) {
 			if stubs++; s.Size > 256<<10 {
 				t.Errorf("%s: a record of %d bytes", name, s.Size)
 			}
 		})
-		if err := m.st.Check(); err != nil || stubs == 0 || !bytes.Equal(encoded(t, m.st), want) {
+		if err := m.State.Check(); err != nil || stubs == 0 || !bytes.Equal(fsmtest.Encoded(t, m.State), want) {
 			t.Errorf("%s: it has changed, or has %d stubs: %v", name, stubs, err)
 		}
 	}
@@ -223,13 +225,13 @@ func TestOneRequestStaysWithinMemory(t *testing.T) {
 	} {
 		m, _ := coldMachine(t, 4<<20)
 		fill(t, m, shapes[c.backlog], c.jobs)
-		if v := m.do(1, "EVAL", c.script, "0"); v.IsError() {
+		if v := m.Do(1, "EVAL", c.script, "0"); v.IsError() {
 			t.Fatal(v.Str)
 		}
-		if got := m.st.Footprint().Resident; got > c.most {
+		if got := m.State.Footprint().Resident; got > c.most {
 			t.Errorf("%s: %d bytes are resident", c.backlog, got)
 		}
-		if err := m.st.Check(); err != nil {
+		if err := m.State.Check(); err != nil {
 			t.Error(err)
 		}
 	}
@@ -248,22 +250,22 @@ func TestStorageFaultIsNoReply(t *testing.T) {
 		m, store := coldMachine(t, 1<<20)
 		fill(t, m, shapes["list"], 1000)
 		store.broken = true
-		c := Lookup(words[0])
+		c := fsm.Lookup(words[0])
 		if words[0] == "LINDEX" || words[0] == "EVAL_RO" {
-			finish(m.st, m.st.NewPass(true, nil))
+			finish(m.State, m.State.NewPass(true, nil))
 			var err error
 			var v resp.Value
 			func() {
-				defer catchStorageFault(&err)
-				v = m.st.Read(Request{Command: c, Args: bulks(words...)})
+				defer fsm.CatchStorageFault(&err)
+				v = m.State.Read(fsm.Request{Command: c, Args: fsmtest.Bulks(words...)})
 			}()
 			if !errors.Is(err, errUnreadable) {
 				t.Errorf("%q is answered with %+v", words, v)
 			}
 			continue
 		}
-		batch := Batch{Origin: Origin{ID: 99, Life: 1}, Seq: 1, Body: groupOf(c, bulks(words...), nil).Append(nil, 0)}
-		if results, err := m.st.Apply(m.st.Index()+1, Entry{Time: 1, Batches: []Batch{batch}}); !errors.Is(err, errUnreadable) {
+		batch := fsm.Batch{Origin: fsm.Origin{ID: 99, Life: 1}, Seq: 1, Body: fsmtest.GroupOf(c, fsmtest.Bulks(words...), nil).Append(nil, 0)}
+		if results, err := m.State.Apply(m.State.Index()+1, fsm.Entry{Time: 1, Batches: []fsm.Batch{batch}}); !errors.Is(err, errUnreadable) {
 			t.Errorf("%q is answered with %+v, %v", words, results, err)
 		}
 	}
@@ -275,29 +277,29 @@ func TestPinnedLimit(t *testing.T) {
 	const memory = 1 << 20
 	cold, _ := coldMachine(t, memory)
 	var accepted []int
-	for _, m := range []*machine{cold, backlogMachine(t, strconv.Itoa(memory))} {
-		m.check = false
+	for _, m := range []*fsmtest.Machine{cold, backlogMachine(t, strconv.Itoa(memory))} {
+		m.Checks = false
 		fill(t, m, shapes["list"], 2000)
 		n := 0
-		for ; !m.do(1, shapes["hash"](n, payloadOf(n, 200))...).IsError(); n++ {
-			if m.st.Pressure() != Relaxed {
-				finish(m.st, m.st.NewPass(false, nil))
+		for ; !m.Do(1, shapes["hash"](n, payloadOf(n, 200))...).IsError(); n++ {
+			if m.State.Pressure() != fsm.Relaxed {
+				finish(m.State, m.State.NewPass(false, nil))
 			}
 		}
 		accepted = append(accepted, n)
-		if f := m.st.Footprint(); f.Pinned <= f.PinnedLimit || f.PinnedLimit != memory/2 {
+		if f := m.State.Footprint(); f.Pinned <= f.PinnedLimit || f.PinnedLimit != memory/2 {
 			t.Errorf("writes are refused at %+v", f)
 		}
-		if v := m.do(1, "SET", "k", "v"); !strings.HasPrefix(v.Str, "OOM ") {
+		if v := m.Do(1, "SET", "k", "v"); !strings.HasPrefix(v.Str, "OOM ") {
 			t.Errorf("SET is answered with %q", v.Str)
 		}
-		if v := m.do(1, "RPOP", "q"); v.Str != payloadOf(0, 1024) {
+		if v := m.Do(1, "RPOP", "q"); v.Str != payloadOf(0, 1024) {
 			t.Errorf("RPOP is answered with %.50q", v.Str)
 		}
-		for i := 0; i < n && m.st.Footprint().Pinned > memory/2; i++ {
-			m.do(1, "DEL", "job:"+strconv.Itoa(i))
+		for i := 0; i < n && m.State.Footprint().Pinned > memory/2; i++ {
+			m.Do(1, "DEL", "job:"+strconv.Itoa(i))
 		}
-		if v := m.do(1, "SET", "k", "v"); v.IsError() {
+		if v := m.Do(1, "SET", "k", "v"); v.IsError() {
 			t.Errorf("after a deletion SET is answered with %q", v.Str)
 		}
 	}
@@ -307,8 +309,10 @@ func TestPinnedLimit(t *testing.T) {
 }
 
 // restoreOn sends an encoded state through a machine's log.
-func restoreOn(m *machine, backup []byte) resp.Value {
-	do := func(words ...string) resp.Value { return m.write(1, 0, Lookup(words[0]), bulks(words...), nil) }
+func restoreOn(m *fsmtest.Machine, backup []byte) resp.Value {
+	do := func(words ...string) resp.Value {
+		return m.Write(1, 0, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
+	}
 	do("LOAD|BEGIN", "id", "force")
 	for i, part := range slices.Collect(slices.Chunk(backup, 100_000)) {
 		do("LOAD|PART", "id", strconv.Itoa(i), string(part))
@@ -321,21 +325,21 @@ func TestRestoreLargerThanMemory(t *testing.T) {
 	const memory = 4 << 20
 	m, _ := coldMachine(t, memory)
 	fill(t, m, shapes["list"], 10_000)
-	if v := restoreOn(m, encoded(t, m.st)); v.IsError() {
+	if v := restoreOn(m, fsmtest.Encoded(t, m.State)); v.IsError() {
 		t.Fatal(v.Str)
 	}
-	if f := m.st.Footprint(); f.Resident > memory/2 || m.do(1, "LLEN", "q").Int != 10_000 || m.do(1, "RPOP", "q").Str != payloadOf(0, 1024) {
+	if f := m.State.Footprint(); f.Resident > memory/2 || m.Do(1, "LLEN", "q").Int != 10_000 || m.Do(1, "RPOP", "q").Str != payloadOf(0, 1024) {
 		t.Errorf("the list is wrong, or resident: %+v", f)
 	}
 
 	// The keys fit once, but not beside those that they replace.
 	fill(t, m, shapes["hash"], 8000)
-	backup := encoded(t, m.st)
-	if v := restoreOn(m, backup); !strings.Contains(v.Str, "does not fit") || m.do(1, "DBSIZE").Int != 8001 {
+	backup := fsmtest.Encoded(t, m.State)
+	if v := restoreOn(m, backup); !strings.Contains(v.Str, "does not fit") || m.Do(1, "DBSIZE").Int != 8001 {
 		t.Errorf("the restore is answered with %q", v.Str)
 	}
-	m.do(1, "FLUSHALL")
-	if v := restoreOn(m, backup); v.IsError() || m.do(1, "DBSIZE").Int != 8001 {
+	m.Do(1, "FLUSHALL")
+	if v := restoreOn(m, backup); v.IsError() || m.Do(1, "DBSIZE").Int != 8001 {
 		t.Errorf("the restore into an empty cluster is answered with %q", v.Str)
 	}
 }

@@ -1,12 +1,17 @@
-package fsm
+package fsm_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
@@ -348,7 +353,7 @@ func lineOf(line string, n int) (words []string) {
 }
 
 // elsewhere reports whether a row's costs are tested elsewhere.
-func elsewhere(c *Command) bool {
+func elsewhere(c *fsm.Command) bool {
 	return slices.Contains([]spec.Group{spec.String, spec.Bitmap, spec.HyperLogLog, spec.Scripting, spec.Classic}, c.Group) ||
 		c.Name == "DUMP" || strings.HasPrefix(c.Name, "RESTORE")
 }
@@ -363,8 +368,8 @@ func TestWorkIsCounted(t *testing.T) {
 		if random.Long {
 			return boundedBy(crowded(), cost.New(fewSteps), words...)
 		}
-		p := st.store.Save()
-		defer st.store.Rollback(&p)
+		p := fsmtest.StoreOf(st).Save()
+		defer fsmtest.StoreOf(st).Rollback(&p)
 		return boundedBy(st, cost.New(fewSteps), words...)
 	}
 	listed := map[string]bool{}
@@ -388,9 +393,95 @@ func TestWorkIsCounted(t *testing.T) {
 	for name := range otherwise {
 		listed[name] = true
 	}
-	for _, c := range Commands() {
+	for _, c := range fsm.Commands() {
 		if c.Flags&(spec.Read|spec.Write|spec.Logged) != 0 && !listed[c.Name] && !elsewhere(c) {
 			t.Errorf("%s is in no list: say what it costs", c.Name)
 		}
 	}
+}
+
+// Libraries remove jobs near one end of a long queue, many in one script. From LevelBacklog on,
+// that costs as little as in a short queue. Older levels charge for the whole list.
+func TestLremChargesWhatItScans(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		level          uint64
+		count, element string
+		fits           bool
+	}{
+		{fsm.LevelBacklog, "1", "member:9", true},
+		{fsm.LevelBacklog, "-1", "member:3990", true},
+		{fsm.LevelBacklog, "1", "member:3990", false},
+		{fsm.LevelBacklog, "-1", "member:9", false},
+		{fsm.LevelBacklog, "2", "member:9", false},
+		{fsm.LevelBacklog, "0", "member:9", false},
+		{fsm.LevelAnswers, "1", "member:9", false},
+	} {
+		st := crowded()
+		fsmtest.StoreOf(st).Level = c.level
+		v := boundedBy(st, cost.New(fewSteps), "LREM", "list", c.count, c.element)
+		if removed := !v.IsError() && v.Int == 1; removed != c.fits {
+			t.Errorf("level %d: LREM list %s %s answers %v", c.level, c.count, c.element, v)
+		}
+	}
+}
+
+// What much in the schedule costs is counted, and a READ leaves what is too much for it.
+func TestScheduleIsBounded(t *testing.T) {
+	const when = "2024-01-01 00:00:00"
+	m := fsmtest.New(t)
+	m.Checks = false
+	long := strings.Repeat("x", 40<<20)
+	for i := range 4 {
+		m.Simple(0, "ADD", when, fmt.Sprint(i, long))
+	}
+	for want := range 4 {
+		c := fsm.Lookup(spec.SimpleName("READ"))
+		v := m.Write(0, 0, c, fsmtest.Bulks("", when), nil)
+		if want == 0 && len(v.Elems) != 3 || want == 1 && len(v.Elems) != 1 || want > 1 && len(v.Elems) != 0 {
+			t.Errorf("READ %d: got %d entries, %.80q", want, len(v.Elems), v.Str)
+		}
+	}
+	for i := range 300 {
+		m.Simple(0, "ADD", when, i)
+	}
+	if v := boundedBy(m.State, cost.New(fewSteps), spec.SimpleName("READ"), when); v.Str != limits.ErrWork.Str {
+		t.Errorf("got %.80q", v.Str)
+	}
+}
+
+// crowded is a large state with much else, too.
+func crowded() *fsm.State {
+	const n = 4000
+	st := fsm.NewStateAt(fsm.NewestLevel)
+	tx := fsmtest.TxOn(st, cost.Unlimited())
+	fill := func(words ...string) { fsm.Lookup(words[0]).Run(tx, fsmtest.Bulks(words...)) }
+	fill("XGROUP|CREATE", "CREATE", "stream", "g", "0", "MKSTREAM")
+	fill("XGROUP|CREATE", "CREATE", "stream", "new", "0")
+	var nested []resp.Value
+	for i := range n {
+		s := fmt.Sprintf("member:%d", i)
+		fill("RPUSH", "list", s)
+		fill("SADD", "set", s)
+		fill("HSET", "hash", s, s)
+		fill("ZADD", "zset", num.Format(int64(i)), s)
+		fill("QUEUE|ADD", "ADD", "jobs", s)
+		fill("XADD", "stream", num.Format(int64(i+1)), s, s)
+		fill("XGROUP|CREATE", "CREATE", "groups", s, "0", "MKSTREAM")
+		tx.Put([]byte(s), &keyspace.Object{Str: s})
+		nested = append(nested, resp.Str(s))
+	}
+	fill("XREADGROUP", "GROUP", "g", "c", "STREAMS", "stream", ">")
+	fill("QUEUE|TAKE", "TAKE", "1", "jobs", "LEASE", "9", "COUNT", "4000")
+	tx.Put([]byte("classic"), &keyspace.Object{Kind: keyspace.Classic, Box: keyspace.Boxed(resp.List(nested...))})
+	fill("LOAD|BEGIN", "a", "force")
+	fill("LARGE|BEGIN", "1", "100000")
+	for i := range 100 {
+		users, _ := fsmtest.StoreOf(st).Users.Edit(fmt.Sprint("user", i), []string{"on"}, nil)
+		fsmtest.StoreOf(st).Users = users
+	}
+	users, _ := fsmtest.StoreOf(st).Users.Edit("user", nil, nil)
+	fsmtest.StoreOf(st).Users = users
+	fsmtest.StoreOf(st).Measure()
+	return st
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -10,48 +10,39 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 )
 
 // sampleState encodes a state with something of everything.
 func sampleState(t testing.TB) []byte {
-	m := newMachine(t)
-	m.do(1000, "MSET", "a", "1", "b", "text")
-	m.do(1000, "SET", "c", "v", "PX", "100")
-	m.write(1000, 15, Lookup("CLASSIC|MSET"), bulks("", "n", ":5\r\n", "d", "%1\r\n$1\r\na\r\n_\r\n"),
+	m := fsmtest.New(t)
+	m.Do(1000, "MSET", "a", "1", "b", "text")
+	m.Do(1000, "SET", "c", "v", "PX", "100")
+	m.Write(1000, 15, fsm.Lookup("CLASSIC|MSET"), fsmtest.Bulks("", "n", ":5\r\n", "d", "%1\r\n$1\r\na\r\n_\r\n"),
 		[]bool{false, false, true, false, true})
-	m.do(1000, "XADD", "s", "5-1", "f", "v")
-	m.do(1000, "XADD", "s", "6", "f", "v")
-	m.do(1000, "XGROUP|CREATE", "", "s", "g", "0")
-	m.do(1000, "XGROUP|CREATE", "", "s", "h", "5")
-	m.do(1000, "XREADGROUP", "GROUP", "g", "alice", "COUNT", "1", "STREAMS", "s", ">")
-	m.do(1000, "XREADGROUP", "GROUP", "g", "bob", "STREAMS", "s", ">")
-	m.entry(1000, incrBatch(Origin{ID: 9, Life: 3}, 4))
-	return encoded(t, m.st)
-}
-
-// sealed returns data with the checksum that fits it.
-func sealed(data []byte) []byte {
-	if len(data) < 4 {
-		return data
-	}
-	data = bytes.Clone(data)
-	body := data[:len(data)-4]
-	binary.LittleEndian.PutUint32(data[len(body):], crc32.Checksum(body, castagnoli))
-	return data
+	m.Do(1000, "XADD", "s", "5-1", "f", "v")
+	m.Do(1000, "XADD", "s", "6", "f", "v")
+	m.Do(1000, "XGROUP|CREATE", "", "s", "g", "0")
+	m.Do(1000, "XGROUP|CREATE", "", "s", "h", "5")
+	m.Do(1000, "XREADGROUP", "GROUP", "g", "alice", "COUNT", "1", "STREAMS", "s", ">")
+	m.Do(1000, "XREADGROUP", "GROUP", "g", "bob", "STREAMS", "s", ">")
+	m.Entry(1000, incrBatch(fsm.Origin{ID: 9, Life: 3}, 4))
+	return fsmtest.Encoded(t, m.State)
 }
 
 func TestDecodeSeesDamage(t *testing.T) {
 	data := sampleState(t)
 	for n := range data {
-		if _, err := Decode(bytes.NewReader(data[:n])); !errors.Is(err, ErrDamaged) {
+		if _, err := fsm.Decode(bytes.NewReader(data[:n])); !errors.Is(err, fsm.ErrDamaged) {
 			t.Fatalf("the first %d bytes: got %v", n, err)
 		}
 	}
 	for at := range data {
 		damaged := bytes.Clone(data)
 		damaged[at] ^= 1 << (at % 8)
-		if _, err := Decode(bytes.NewReader(damaged)); err == nil {
+		if _, err := fsm.Decode(bytes.NewReader(damaged)); err == nil {
 			t.Fatalf("byte %d is not noticed", at)
 		}
 	}
@@ -60,23 +51,23 @@ func TestDecodeSeesDamage(t *testing.T) {
 func TestDecodeErrors(t *testing.T) {
 	data := sampleState(t)
 	newer := bytes.Clone(data)
-	newer[len(stateMagic)]++
-	if _, err := Decode(bytes.NewReader(newer)); !errors.Is(err, ErrNewer) {
+	newer[len(fsm.StateMagic)]++
+	if _, err := fsm.Decode(bytes.NewReader(newer)); !errors.Is(err, fsm.ErrNewer) {
 		t.Errorf("a newer format: got %v", err)
 	}
 	broken := errors.New("disk on fire")
 	r := io.MultiReader(bytes.NewReader(data[:40]), iotest.ErrReader(broken))
-	if _, err := Decode(r); !errors.Is(err, broken) {
+	if _, err := fsm.Decode(r); !errors.Is(err, broken) {
 		t.Errorf("got %v, want what the reader said", err)
 	}
-	if _, err := Decode(iotest.OneByteReader(bytes.NewReader(data))); err != nil {
+	if _, err := fsm.Decode(iotest.OneByteReader(bytes.NewReader(data))); err != nil {
 		t.Errorf("byte by byte: %v", err)
 	}
 }
 
 // head starts an encoding by hand: at index 5, time 7.
 func head(rest ...byte) []byte {
-	b := append([]byte(stateMagic), stateFormat)
+	b := append([]byte(fsm.StateMagic), fsm.StateFormat)
 	b = binary.LittleEndian.AppendUint64(b, 5)
 	b = binary.LittleEndian.AppendUint64(b, 7)
 	return append(b, rest...)
@@ -91,7 +82,7 @@ func TestDecodeRefusesWhatWeNeverWrite(t *testing.T) {
 	join := func(parts ...[]byte) []byte { return head(bytes.Join(parts, nil)...) }
 	origin := []byte{1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0}
 	end := []byte{0, 0, 0, 0, 0}
-	if _, err := Decode(bytes.NewReader(sealed(join([]byte{1}, origin, []byte{1, 1}, key('k', 5), end)))); err != nil {
+	if _, err := fsm.Decode(bytes.NewReader(fsmtest.Sealed(join([]byte{1}, origin, []byte{1, 1}, key('k', 5), end)))); err != nil {
 		t.Fatalf("what is right is refused: %v", err)
 	}
 	past := []byte{0, 0, 0, 0, 0, 0, 0, 0x80}
@@ -107,12 +98,12 @@ func TestDecodeRefusesWhatWeNeverWrite(t *testing.T) {
 		"long number":     join([]byte{0x80, 0}, end),
 		"huge number":     join(bytes.Repeat([]byte{0xff}, 10), end),
 	} {
-		if _, err := Decode(bytes.NewReader(sealed(data))); !errors.Is(err, ErrDamaged) {
+		if _, err := fsm.Decode(bytes.NewReader(fsmtest.Sealed(data))); !errors.Is(err, fsm.ErrDamaged) {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
 	kind := join([]byte{0, 1, 1, 1, 'k', 200}, make([]byte, 9), end)
-	if _, err := Decode(bytes.NewReader(sealed(kind))); !errors.Is(err, ErrNewer) {
+	if _, err := fsm.Decode(bytes.NewReader(fsmtest.Sealed(kind))); !errors.Is(err, fsm.ErrNewer) {
 		t.Errorf("an unknown kind: got %v", err)
 	}
 }
@@ -131,7 +122,7 @@ func TestClaimsCostNothing(t *testing.T) {
 	var before, after runtime.MemStats
 	for name, data := range states {
 		runtime.ReadMemStats(&before)
-		if _, err := Decode(bytes.NewReader(data)); !errors.Is(err, ErrDamaged) {
+		if _, err := fsm.Decode(bytes.NewReader(data)); !errors.Is(err, fsm.ErrDamaged) {
 			t.Errorf("%s: got %v", name, err)
 		}
 		runtime.ReadMemStats(&after)
@@ -139,21 +130,21 @@ func TestClaimsCostNothing(t *testing.T) {
 			t.Errorf("%s: took %d bytes", name, used)
 		}
 	}
-	entry := append([]byte{entryFormat, 0, 0, 0, 0}, make([]byte, 16)...)
+	entry := append([]byte{fsm.EntryFormat, 0, 0, 0, 0}, make([]byte, 16)...)
 	entry = append(entry, huge...)
-	binary.LittleEndian.PutUint32(entry[1:], crc32.Checksum(entry[entryHeader:], castagnoli))
-	if _, err := DecodeEntry(entry); !errors.Is(err, ErrDamaged) {
+	binary.LittleEndian.PutUint32(entry[1:], crc32.Checksum(entry[fsm.EntryHeader:], fsm.Castagnoli))
+	if _, err := fsm.DecodeEntry(entry); !errors.Is(err, fsm.ErrDamaged) {
 		t.Errorf("an entry: got %v", err)
 	}
 }
 
 // An encoder whose writer fails says so.
 func TestEncodeErrors(t *testing.T) {
-	m := newMachine(t)
-	m.do(0, "SET", "k", "v")
+	m := fsmtest.New(t)
+	m.Do(0, "SET", "k", "v")
 	r, w := io.Pipe()
 	r.Close()
-	if err := m.st.Freeze().Encode(w); !errors.Is(err, io.ErrClosedPipe) {
+	if err := m.State.Freeze().Encode(w); !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("got %v", err)
 	}
 }

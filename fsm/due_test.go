@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"crypto/sha256"
@@ -6,10 +6,12 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -39,59 +41,42 @@ var (
 )
 
 // commands returns a group of the commands for the numbers from first on.
-func (b backlog) commands(first, n int) *Group {
-	g := &Group{}
+func (b backlog) commands(first, n int) *fsm.Group {
+	g := &fsm.Group{}
 	for i := range n {
 		words := b.add(strconv.Itoa(first + i))
-		g.Add(Lookup(words[0]), bulks(words...), nil)
+		g.Add(fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
 	}
 	return g
 }
 
 // fill builds the backlog at the time 1, through apply. N is a multiple of 1,000.
-func (b backlog) fill(n int, apply func(at int64, db int, g *Group) []resp.Value) {
+func (b backlog) fill(n int, apply func(at int64, db int, g *fsm.Group) []resp.Value) {
 	for first := 0; first < n; first += 1000 {
 		switch b.name {
 		case endingLeases.name:
 			apply(1, b.db, backlog{add: func(i string) []string { return []string{"LPUSH", "leased", i} }}.commands(first, 1000))
 		case expiringFields.name: // or the hash goes as a whole
-			apply(1, b.db, groupOf(Lookup("HSET"), bulks("HSET", "results", "stays", "v"), nil))
+			apply(1, b.db, fsmtest.GroupOf(fsm.Lookup("HSET"), fsmtest.Bulks("HSET", "results", "stays", "v"), nil))
 		}
 		apply(1, b.db, b.commands(first, 1000))
 	}
 }
 
-// pipeline applies a group in one entry. All of its commands must succeed.
-func (m *machine) pipeline(at int64, db int, g *Group) []resp.Value {
-	m.t.Helper()
-	m.seq++
-	body := g.Append(nil, db)
-	replies := m.entry(at, Batch{Origin: testOrigin, Seq: m.seq, Body: body})[0].Replies
-	if want := CountCommands(body); len(replies) != want {
-		m.t.Fatalf("%d of %d commands were applied", len(replies), want)
-	}
-	for i, v := range replies {
-		if v.IsError() {
-			m.t.Fatalf("command %d: %s", i, v.Str)
-		}
-	}
-	return replies
-}
-
-func machineWith(t testing.TB, b backlog, n int) *machine {
-	m := newMachine(t)
-	m.check = false
-	b.fill(n, m.pipeline)
+func machineWith(t testing.TB, b backlog, n int) *fsmtest.Machine {
+	m := fsmtest.New(t)
+	m.Checks = false
+	b.fill(n, m.Pipeline)
 	return m
 }
 
 // drain applies empty entries until nothing is due, and returns how many that took.
-func (m *machine) drain(now int64) (entries int) {
+func drain(m *fsmtest.Machine, now int64) (entries int) {
 	for ; ; entries++ {
-		if at, ok := m.st.NextDue(); !ok || at > now {
+		if at, ok := m.State.NextDue(); !ok || at > now {
 			return entries
 		}
-		m.entry(now)
+		m.Entry(now)
 	}
 }
 
@@ -103,17 +88,17 @@ func TestJobsComeFirst(t *testing.T) {
 	for _, b := range backlogs {
 		t.Run(b.name, func(t *testing.T) {
 			m := machineWith(t, b, n)
-			m.do(1, "LPUSH", "mail", "leased")
-			m.lease(1, "mail", "LEASE", "199")
-			m.do(1, "QUEUE|ADD", "ADD", "mail", "delayed", "AT", "200")
-			m.entry(200)
-			if got := m.do(200, "LLEN", "mail").Int; got != 2 {
+			m.Do(1, "LPUSH", "mail", "leased")
+			m.Lease(1, "mail", "LEASE", "199")
+			m.Do(1, "QUEUE|ADD", "ADD", "mail", "delayed", "AT", "200")
+			m.Entry(200)
+			if got := m.Do(200, "LLEN", "mail").Int; got != 2 {
 				t.Errorf("%d of 2 jobs have returned", got)
 			}
-			if got, want := m.drain(200), n/exec.MaxExpiredPerEntry; got < want-1 || got > want {
+			if got, want := drain(m, 200), n/exec.MaxExpiredPerEntry; got < want-1 || got > want {
 				t.Errorf("the backlog took %d more entries, want %d", got, want)
 			}
-			if err := m.st.Check(); err != nil {
+			if err := m.State.Check(); err != nil {
 				t.Error(err)
 			}
 		})
@@ -123,16 +108,16 @@ func TestJobsComeFirst(t *testing.T) {
 // Queues with a backlog share each entry equally, and each keeps its order.
 func TestQueuesShareEntries(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
+	m := fsmtest.New(t)
 	for i, list := range []string{"a", "b", "c", "d"} {
-		m.pipeline(1, i%2, backlog{add: func(job string) []string {
+		m.Pipeline(1, i%2, backlog{add: func(job string) []string {
 			return []string{"QUEUE|ADD", "ADD", list, job, "AT", strconv.Itoa(100 + i)}
 		}}.commands(0, 600))
 	}
 	for _, want := range []int{250, 500, 600} {
-		m.entry(200)
+		m.Entry(200)
 		for i, list := range []string{"a", "b", "c", "d"} {
-			jobs := m.run(200, i%2, Lookup("LRANGE"), bulks("LRANGE", list, "0", "-1"), nil).Elems
+			jobs := m.Run(200, i%2, fsm.Lookup("LRANGE"), fsmtest.Bulks("LRANGE", list, "0", "-1"), nil).Elems
 			if len(jobs) != want {
 				t.Fatalf("%s has %d jobs, want %d", list, len(jobs), want)
 			}
@@ -151,28 +136,28 @@ func TestExpiryKeepsUp(t *testing.T) {
 	const each = 3 * exec.MaxExpiredPerEntry
 	for _, tt := range []struct {
 		add  func(i, at string) []string
-		left func(m *machine) int
+		left func(m *fsmtest.Machine) int
 	}{
 		{
 			func(i, at string) []string { return []string{"SET", i, "v", "PXAT", at} },
-			func(m *machine) int { return m.st.Expiring(0) },
+			func(m *fsmtest.Machine) int { return m.State.Expiring(0) },
 		},
 		{
 			func(i, at string) []string { return []string{"HSETEX", "h", "PXAT", at, "FIELDS", "1", i, "v"} },
-			func(m *machine) int {
-				return hash.In(new(Tx), m.st.store.Keys.DBs[0].Get([]byte("h"))).Hash.Size() - 1
+			func(m *fsmtest.Machine) int {
+				return hash.In(new(fsm.Tx), fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("h"))).Hash.Size() - 1
 			},
 		},
 		{
 			func(i, at string) []string { return []string{"QUEUE|ADD", "ADD", "q", i, "AT", at} },
-			func(m *machine) int { return int(m.do(0, "TX|JOBS", "q").Elems[1].Int) },
+			func(m *fsmtest.Machine) int { return int(m.Do(0, "TX|JOBS", "q").Elems[1].Int) },
 		},
 	} {
-		m := newMachine(t)
-		m.do(0, "HSET", "h", "stays", "v")
+		m := fsmtest.New(t)
+		m.Do(0, "HSET", "h", "stays", "v")
 		for now := 1; now <= 3; now++ {
 			next := backlog{add: func(i string) []string { return tt.add(i, strconv.Itoa(now+1)) }}
-			m.pipeline(int64(now), 0, next.commands(now*each, each))
+			m.Pipeline(int64(now), 0, next.commands(now*each, each))
 			if got := tt.left(m); got != each {
 				t.Errorf("%s: %d deadlines are left after entry %d, want %d", tt.add("", "")[0], got, now, each)
 			}
@@ -184,15 +169,15 @@ func TestExpiredDataMakesRoom(t *testing.T) {
 	t.Parallel()
 	for _, b := range []backlog{expiringKeys, expiringFields} {
 		m := machineWith(t, b, 6000)
-		limit := m.st.Bytes() / 2
-		m.do(1, "SETTINGS|SET", "maxmemory", fmt.Sprint(limit))
-		if v := m.do(1, "SET", "k", "v"); v.Str != errs.OOM.Str {
+		limit := m.State.Bytes() / 2
+		m.Do(1, "SETTINGS|SET", "maxmemory", fmt.Sprint(limit))
+		if v := m.Do(1, "SET", "k", "v"); v.Str != errs.OOM.Str {
 			t.Fatalf("%s: before the deadline: %+v", b.name, v)
 		}
-		if v := m.do(100, "SET", "k", "v"); v.IsError() {
+		if v := m.Do(100, "SET", "k", "v"); v.IsError() {
 			t.Errorf("%s: %s", b.name, v.Str)
 		}
-		if got := m.st.Bytes(); got < limit*9/10 {
+		if got := m.State.Bytes(); got < limit*9/10 {
 			t.Errorf("%s: the entry has removed more than it had to: %d bytes are left of %d", b.name, got, limit)
 		}
 	}
@@ -200,12 +185,12 @@ func TestExpiredDataMakesRoom(t *testing.T) {
 
 func TestIDWindowEndsInBacklog(t *testing.T) {
 	t.Parallel()
-	for level, want := range map[uint64]int64{LevelAnswers: 0, LevelBacklog: 1} {
-		m := newMachine(t)
-		m.st = NewStateAt(level)
-		expiringIDs.fill(3000, m.pipeline)
+	for level, want := range map[uint64]int64{fsm.LevelAnswers: 0, fsm.LevelBacklog: 1} {
+		m := fsmtest.New(t)
+		m.State = fsm.NewStateAt(level)
+		expiringIDs.fill(3000, m.Pipeline)
 		for _, want := range []int64{want, 0} {
-			if v := m.do(100, "QUEUE|ADD", "ADD", "bulk", "again", "ID", "999"); v.Int != want {
+			if v := m.Do(100, "QUEUE|ADD", "ADD", "bulk", "again", "ID", "999"); v.Int != want {
 				t.Errorf("level %d: got %+v, want %d", level, v, want)
 			}
 		}
@@ -217,9 +202,9 @@ func TestReadsPassOverBacklog(t *testing.T) {
 	t.Parallel()
 	n := random.Size(20_000, 200_000)
 	keys, fields := machineWith(t, expiringKeys, n), machineWith(t, expiringFields, n)
-	keys.do(1, "SET", "stays", "v")
+	keys.Do(1, "SET", "stays", "v")
 	for _, tt := range []struct {
-		m     *machine
+		m     *fsmtest.Machine
 		words []string
 		want  resp.Value
 	}{
@@ -229,7 +214,7 @@ func TestReadsPassOverBacklog(t *testing.T) {
 		{fields, []string{"HGETALL", "results"}, resp.Dict(resp.Str("stays"), resp.Str("v"))},
 		{fields, []string{"HLEN", "results"}, resp.Int(1)},
 	} {
-		v := tt.m.run(100, 0, metered[Lookup(tt.words[0])], bulks(tt.words...), nil)
+		v := tt.m.Run(100, 0, metered[fsm.Lookup(tt.words[0])], fsmtest.Bulks(tt.words...), nil)
 		if v.Kind != resp.Push || !sameValue(v.Elems[0], tt.want) || v.Elems[1].Int >= int64(n*cost.Lookup) {
 			t.Errorf("%q: reply and steps are %s", tt.words, brief([]resp.Value{v}))
 		}
@@ -241,7 +226,7 @@ func TestReadsPassOverBacklog(t *testing.T) {
 func drainWithTrouble(t *testing.T, level uint64) *replicas {
 	r := newReplicas(t, level)
 	for _, b := range backlogs[:len(backlogs)-1] {
-		b.fill(3000, func(at int64, db int, g *Group) []resp.Value { return r.apply(at, db, g, b.name) })
+		b.fill(3000, func(at int64, db int, g *fsm.Group) []resp.Value { return r.apply(at, db, g, b.name) })
 	}
 	later := backlog{add: func(i string) []string { return []string{"SET", "later:" + i, "v", "PX", "1"} }}
 	retries := backlog{add: func(i string) []string { return []string{"QUEUE|ADD", "ADD", "retry", i, "DELAY", "1", "ID", i} }}
@@ -249,13 +234,13 @@ func drainWithTrouble(t *testing.T, level uint64) *replicas {
 		now := int64(100 + round)
 		g := []backlog{later, retries}[round%2].commands(0, 300)
 		for _, words := range [][]string{{"RANDOMKEY"}, {"HRANDFIELD", "results"}, {"HGETALL", "results"}} {
-			g.Add(Lookup(words[0]), bulks(words...), nil)
+			g.Add(fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
 		}
 		if round%3 == 1 {
-			g.Add(endings["TEST|HALF"], bulks("TEST|HALF", "FLUSHDB"), nil)
+			g.Add(fsmtest.Endings["TEST|HALF"], fsmtest.Bulks("TEST|HALF", "FLUSHDB"), nil)
 		}
 		r.apply(now, 0, g, round)
-		r.apply(now, 0, &Group{}, round)
+		r.apply(now, 0, &fsm.Group{}, round)
 		switch round {
 		case 0:
 			r.restart()
@@ -269,15 +254,15 @@ func drainWithTrouble(t *testing.T, level uint64) *replicas {
 
 func TestBacklogIsReplicated(t *testing.T) {
 	t.Parallel()
-	drainWithTrouble(t, NewestLevel)
+	drainWithTrouble(t, fsm.NewestLevel)
 }
 
 // Level 3 is frozen. The digest was recorded with a version that did not know level 4's order.
 func TestBacklogAtLevelAnswers(t *testing.T) {
 	t.Parallel()
 	const want = "383af65ada056c5be6f3e3639e5178759e04f14431ad4aa14d9b7ea95163e49b"
-	r := drainWithTrouble(t, LevelAnswers)
-	if got := fmt.Sprintf("%x", sha256.Sum256(encoded(t, r.steady))); got != want {
+	r := drainWithTrouble(t, fsm.LevelAnswers)
+	if got := fmt.Sprintf("%x", sha256.Sum256(fsmtest.Encoded(t, r.steady))); got != want {
 		t.Errorf("the state has the digest %s", got)
 	}
 }
@@ -294,7 +279,7 @@ func BenchmarkBacklog(b *testing.B) {
 				b.StopTimer()
 				m := machineWith(b, kind, n)
 				b.StartTimer()
-				m.drain(100)
+				drain(m, 100)
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*n), "ns/each")
 		})

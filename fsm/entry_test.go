@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -6,25 +6,27 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
 // sampleEntry has two batches of two origins.
-func sampleEntry() Entry {
-	a, b := &Group{}, &Group{}
-	a.Add(Lookup("SET"), bulks("set", "k", "v"), nil)
-	a.Add(Lookup("DEL"), bulks("del", "k"), nil)
-	b.Add(Lookup("CLASSIC|SET"), bulks("SET", "n", ":5\r\n"), []bool{false, false, true})
-	return Entry{Time: 1234, Seed: 99, Batches: []Batch{
-		{Origin: Origin{ID: 1, Life: 2}, Seq: 3, Body: a.Append(nil, 4)},
-		{Origin: Origin{ID: 1 << 63, Life: 1 << 31}, Seq: 1 << 63, Body: b.Append(a.Append(nil, 0), 15)},
+func sampleEntry() fsm.Entry {
+	a, b := &fsm.Group{}, &fsm.Group{}
+	a.Add(fsm.Lookup("SET"), fsmtest.Bulks("set", "k", "v"), nil)
+	a.Add(fsm.Lookup("DEL"), fsmtest.Bulks("del", "k"), nil)
+	b.Add(fsm.Lookup("CLASSIC|SET"), fsmtest.Bulks("SET", "n", ":5\r\n"), []bool{false, false, true})
+	return fsm.Entry{Time: 1234, Seed: 99, Batches: []fsm.Batch{
+		{Origin: fsm.Origin{ID: 1, Life: 2}, Seq: 3, Body: a.Append(nil, 4)},
+		{Origin: fsm.Origin{ID: 1 << 63, Life: 1 << 31}, Seq: 1 << 63, Body: b.Append(a.Append(nil, 0), 15)},
 	}}
 }
 
 func TestEntryRoundTrip(t *testing.T) {
-	for _, e := range []Entry{{}, {Time: -1}, sampleEntry()} {
+	for _, e := range []fsm.Entry{{}, {Time: -1}, sampleEntry()} {
 		data := e.Append([]byte("before"))
-		got, err := DecodeEntry(data[len("before"):])
+		got, err := fsm.DecodeEntry(data[len("before"):])
 		if err != nil || !reflect.DeepEqual(e, got) {
 			t.Errorf("got %+v, %v; want %+v", got, err, e)
 		}
@@ -34,16 +36,16 @@ func TestEntryRoundTrip(t *testing.T) {
 func TestBatchRoundTrip(t *testing.T) {
 	for _, b := range sampleEntry().Batches {
 		data := b.Append(nil)
-		got, err := DecodeBatch(data)
+		got, err := fsm.DecodeBatch(data)
 		if err != nil || !reflect.DeepEqual(b, got) {
 			t.Errorf("got %+v, %v; want %+v", got, err, b)
 		}
 		for n := range data {
-			if _, err := DecodeBatch(data[:n]); !errors.Is(err, ErrDamaged) {
+			if _, err := fsm.DecodeBatch(data[:n]); !errors.Is(err, fsm.ErrDamaged) {
 				t.Errorf("the first %d bytes: got %v", n, err)
 			}
 		}
-		if _, err := DecodeBatch(append(data, 0)); !errors.Is(err, ErrDamaged) {
+		if _, err := fsm.DecodeBatch(append(data, 0)); !errors.Is(err, fsm.ErrDamaged) {
 			t.Errorf("a byte too many: got %v", err)
 		}
 	}
@@ -56,16 +58,16 @@ func TestEveryFlippedBitIsDetected(t *testing.T) {
 		for bit := range 8 {
 			damaged := bytes.Clone(data)
 			damaged[at] ^= 1 << bit
-			if CheckEntry(damaged) == nil {
+			if fsm.CheckEntry(damaged) == nil {
 				t.Fatalf("byte %d, bit %d", at, bit)
 			}
-			if _, err := DecodeEntry(damaged); err == nil {
+			if _, err := fsm.DecodeEntry(damaged); err == nil {
 				t.Fatalf("byte %d, bit %d was decoded", at, bit)
 			}
 		}
 	}
 	for n := range data {
-		if CheckEntry(data[:n]) == nil {
+		if fsm.CheckEntry(data[:n]) == nil {
 			t.Errorf("the first %d bytes are an entry", n)
 		}
 	}
@@ -75,21 +77,21 @@ func TestEntryOfANewerVersion(t *testing.T) {
 	e := sampleEntry()
 	data := e.Append(nil)
 	data[0]++
-	if err := CheckEntry(data); !errors.Is(err, ErrNewer) {
+	if err := fsm.CheckEntry(data); !errors.Is(err, fsm.ErrNewer) {
 		t.Errorf("got %v", err)
 	}
 	data[0] = 0
-	if err := CheckEntry(data); !errors.Is(err, ErrDamaged) {
+	if err := fsm.CheckEntry(data); !errors.Is(err, fsm.ErrDamaged) {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestGroup(t *testing.T) {
-	g := &Group{}
+	g := &fsm.Group{}
 	if g.Len() != 0 || g.Size() != 0 {
 		t.Error("a new group is not empty")
 	}
-	g.Add(Lookup("DEL"), bulks("dEl", "k"), nil)
+	g.Add(fsm.Lookup("DEL"), fsmtest.Bulks("dEl", "k"), nil)
 	first := g.Append(nil, 1)
 	if g.Len() != 1 || g.Size() == 0 {
 		t.Error("the group does not grow")
@@ -98,7 +100,7 @@ func TestGroup(t *testing.T) {
 	if g.Len() != 0 || g.Size() != 0 {
 		t.Error("a reset group is not empty")
 	}
-	g.Add(Lookup("DEL"), bulks("", "k"), nil)
+	g.Add(fsm.Lookup("DEL"), fsmtest.Bulks("", "k"), nil)
 	if !bytes.Equal(first, g.Append(nil, 1)) {
 		t.Error("the name that the client sent shows")
 	}
@@ -106,22 +108,22 @@ func TestGroup(t *testing.T) {
 
 // What no version of ours wrote stops the node; it must not pass as applied.
 func TestApplyRefusesWhatItDoesNotKnow(t *testing.T) {
-	unknown := &Group{}
-	unknown.Add(&Command{Row: &spec.Row{Name: "NOVEL"}}, bulks("NOVEL"), nil)
+	unknown := &fsm.Group{}
+	unknown.Add(&fsm.Command{Row: &spec.Row{Name: "NOVEL"}}, fsmtest.Bulks("NOVEL"), nil)
 	for name, tt := range map[string]struct {
 		body []byte
 		want error
 	}{
-		"command":   {unknown.Append(nil, 0), ErrNewer},
-		"arity":     {groupOf(Lookup("GET"), bulks("GET"), nil).Append(nil, 0), ErrNewer},
-		"database":  {groupOf(Lookup("DEL"), bulks("DEL", "k"), nil).Append(nil, Databases), ErrDamaged},
-		"end":       {[]byte{0, 1, 2}, ErrDamaged},
-		"no name":   {[]byte{0, 1, 0}, ErrDamaged},
-		"many args": {append([]byte{0, 1}, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f), ErrDamaged},
-		"varint":    {bytes.Repeat([]byte{0xff}, 30), ErrDamaged},
+		"command":   {unknown.Append(nil, 0), fsm.ErrNewer},
+		"arity":     {fsmtest.GroupOf(fsm.Lookup("GET"), fsmtest.Bulks("GET"), nil).Append(nil, 0), fsm.ErrNewer},
+		"database":  {fsmtest.GroupOf(fsm.Lookup("DEL"), fsmtest.Bulks("DEL", "k"), nil).Append(nil, fsm.Databases), fsm.ErrDamaged},
+		"end":       {[]byte{0, 1, 2}, fsm.ErrDamaged},
+		"no name":   {[]byte{0, 1, 0}, fsm.ErrDamaged},
+		"many args": {append([]byte{0, 1}, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f), fsm.ErrDamaged},
+		"varint":    {bytes.Repeat([]byte{0xff}, 30), fsm.ErrDamaged},
 	} {
-		e := Entry{Batches: []Batch{{Origin: testOrigin, Seq: 1, Body: tt.body}}}
-		if _, err := NewState().Apply(1, e); !errors.Is(err, tt.want) {
+		e := fsm.Entry{Batches: []fsm.Batch{{Origin: fsmtest.Origin, Seq: 1, Body: tt.body}}}
+		if _, err := fsm.NewState().Apply(1, e); !errors.Is(err, tt.want) {
 			t.Errorf("%s: got %v, want %v", name, err, tt.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/test/grammar"
@@ -16,25 +18,25 @@ import (
 // A workload draws entries for replicas from two sources: the generator, which knows every
 // row, and the grammar, whose commands mostly succeed.
 type workload struct {
-	*generator
+	*fsmtest.Generator
 	grammar *grammar.Generator
-	skip    func(*Command) bool
+	skip    func(*fsm.Command) bool
 }
 
-func newWorkload(t *testing.T, skip func(*Command) bool) *workload {
-	return &workload{newGenerator(t), grammar.New(*random.Seed, 0, ""), skip}
+func newWorkload(t *testing.T, skip func(*fsm.Command) bool) *workload {
+	return &workload{fsmtest.NewGenerator(t), grammar.New(*random.Seed, 0, ""), skip}
 }
 
-func (w *workload) command() (c *Command, args [][]byte, typed []bool) {
+func (w *workload) command() (c *fsm.Command, args [][]byte, typed []bool) {
 	for {
 		if w.IntN(2) == 0 {
-			c = w.row(spec.Read | spec.Write | spec.Logged)
-			args, typed = w.args(c)
+			c = w.Row(spec.Read | spec.Write | spec.Logged)
+			args, typed = w.Args(c)
 		} else {
 			words := w.grammar.Command()
-			c, args, typed = Lookup(words[0]), bulks(words...), nil
-			if len(words) > 1 && Lookup(words[0]+"|"+words[1]) != nil {
-				c = Lookup(words[0] + "|" + words[1])
+			c, args, typed = fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil
+			if len(words) > 1 && fsm.Lookup(words[0]+"|"+words[1]) != nil {
+				c = fsm.Lookup(words[0] + "|" + words[1])
 			}
 		}
 		if c != nil && c.ArityOK(len(args)) && !w.skip(c) {
@@ -47,22 +49,22 @@ func (w *workload) command() (c *Command, args [][]byte, typed []bool) {
 // replicas roll back and replay undo windows of different lengths.
 func (w *workload) step(r *replicas, db int) {
 	r.t.Helper()
-	guarded := r.steady.Level() >= LevelBounds
-	group := &Group{Atomic: guarded && w.IntN(4) == 0}
+	guarded := r.steady.Level() >= fsm.LevelBounds
+	group := &fsm.Group{Atomic: guarded && w.IntN(4) == 0}
 	var said [][][]byte
 	for range 1 + w.IntN(3) {
 		c, args, typed := w.command()
 		group.Add(metered[c], args, typed)
 		said = append(said, args)
 		if c.Flags&spec.Read != 0 { // a read reaches one node only, whose clock may be ahead
-			q := Request{Command: c, Args: args, DB: db, Now: r.steady.Now() + int64(w.IntN(1000))}
+			q := fsm.Request{Command: c, Args: args, DB: db, Now: r.steady.Now() + int64(w.IntN(1000))}
 			if warm, cold := r.disturbed.Read(q), r.small.Read(q); !sameValue(warm, cold) {
 				r.t.Fatalf("after entry %d, %.200q: a read of cold data differs", r.index, args)
 			}
 		}
 	}
 	if guarded && w.IntN(30) == 0 {
-		group.Add(endings["TEST|HALF"], bulks("", "DEL", w.keyOf("generic")), nil)
+		group.Add(fsmtest.Endings["TEST|HALF"], fsmtest.Bulks("", "DEL", w.KeyOf("generic")), nil)
 	}
 	r.apply(r.steady.Now()+int64(w.IntN(10)), db, group, said)
 }
@@ -70,15 +72,15 @@ func (w *workload) step(r *replicas, db int) {
 // Replicas with different histories agree on random commands, at every level.
 func TestRandomReplicas(t *testing.T) {
 	t.Parallel()
-	for level := range uint64(NewestLevel + 1) {
+	for level := range uint64(fsm.NewestLevel + 1) {
 		t.Run(fmt.Sprint("level", level), func(t *testing.T) {
 			t.Parallel()
 			r := newReplicas(t, level)
-			w := newWorkload(t, func(c *Command) bool {
-				return c.Name == "TX|LEVEL" || level < LevelOf(c.Flags)
+			w := newWorkload(t, func(c *fsm.Command) bool {
+				return c.Name == "TX|LEVEL" || level < fsm.LevelOf(c.Flags)
 			})
 			entries := random.Size(500, 4000)
-			if level == NewestLevel {
+			if level == fsm.NewestLevel {
 				entries *= 4
 			}
 			for i := range entries {
@@ -99,13 +101,13 @@ func TestRandomReplicas(t *testing.T) {
 // The commands work on copies, which have the layout of their originals.
 func TestFragmentedValues(t *testing.T) {
 	t.Parallel()
-	const originalsDB = Databases - 1
-	r := newReplicas(t, NewestLevel)
-	w := newWorkload(t, func(c *Command) bool { // these would drop the originals, or refuse the copies
+	const originalsDB = fsm.Databases - 1
+	r := newReplicas(t, fsm.NewestLevel)
+	w := newWorkload(t, func(c *fsm.Command) bool { // these would drop the originals, or refuse the copies
 		return c.Name == "FLUSHALL" || c.Name == "SWAPDB" || c.Name == "LOAD|END" || c.Name == "SETTINGS|SET" || c.Name == "SIMPLEDB|FLUSHALL"
 	})
-	f := fragmenter{w.generator, r, random.Size(2000, 40_000)}
-	var refill Group
+	f := fragmenter{w.Generator, r, random.Size(2000, 40_000)}
+	var refill fsm.Group
 	for _, v := range []struct {
 		build    func(key string)
 		prefixes []string // of the keys that the generator and the grammar use for the type
@@ -124,7 +126,7 @@ func TestFragmentedValues(t *testing.T) {
 		r.do("MOVE", key, strconv.Itoa(originalsDB))
 		for i, prefix := range v.prefixes {
 			for _, n := range []int{1, 2 + i%2} {
-				refill.Add(metered[Lookup("COPY")], bulks("COPY", key, fmt.Sprintf("%s:%d", prefix, n), "DB", "0", "REPLACE"), nil)
+				refill.Add(metered[fsm.Lookup("COPY")], fsmtest.Bulks("COPY", key, fmt.Sprintf("%s:%d", prefix, n), "DB", "0", "REPLACE"), nil)
 			}
 		}
 	}
@@ -150,7 +152,7 @@ func TestFragmentedValues(t *testing.T) {
 // A fragmenter builds values whose layout is far from that of their decoded copies: it grows
 // them in random order, and then removes most of what it added.
 type fragmenter struct {
-	*generator
+	*fsmtest.Generator
 	r    *replicas
 	size int // about how many elements stay
 }
@@ -257,7 +259,7 @@ func (f fragmenter) places(key string) {
 
 func (f fragmenter) text(key string) {
 	for range 30 {
-		f.r.do("SETRANGE", key, strconv.Itoa(f.IntN(20*f.size)), strings.Repeat(f.bytes(7), f.IntN(900)))
+		f.r.do("SETRANGE", key, strconv.Itoa(f.IntN(20*f.size)), strings.Repeat(random.Bytes(f.Rand, 7), f.IntN(900)))
 	}
 }
 

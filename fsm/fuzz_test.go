@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -9,29 +9,31 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
 	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
 func FuzzDecodeEntry(f *testing.F) {
 	e := sampleEntry()
 	f.Add(e.Append(nil))
-	f.Add((&Entry{}).Append(nil))
+	f.Add((&fsm.Entry{}).Append(nil))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		DecodeEntry(data)
-		if len(data) < entryHeader {
+		fsm.DecodeEntry(data)
+		if len(data) < fsm.EntryHeader {
 			return
 		}
 		// With the right checksum, the rest comes to its turn.
 		data = bytes.Clone(data)
-		data[0] = entryFormat
-		binary.LittleEndian.PutUint32(data[1:], crc32.Checksum(data[entryHeader:], castagnoli))
-		e, err := DecodeEntry(data)
+		data[0] = fsm.EntryFormat
+		binary.LittleEndian.PutUint32(data[1:], crc32.Checksum(data[fsm.EntryHeader:], fsm.Castagnoli))
+		e, err := fsm.DecodeEntry(data)
 		if err != nil {
 			return
 		}
-		again, err := DecodeEntry(e.Append(nil))
+		again, err := fsm.DecodeEntry(e.Append(nil))
 		if err != nil || len(e.Batches) != len(again.Batches) {
 			t.Fatalf("got %+v, %v; want %+v", again, err, e)
 		}
@@ -50,40 +52,40 @@ func FuzzApply(f *testing.F) {
 	for _, b := range sampleEntry().Batches {
 		f.Add(b.Body)
 	}
-	g := newGenerator(f)
+	g := fsmtest.NewGenerator(f)
 	for range 200 {
-		c := g.row(spec.Read | spec.Write)
-		args, typed := g.args(c)
-		f.Add(groupOf(c, args, typed).Append(nil, g.IntN(3)))
+		c := g.Row(spec.Read | spec.Write)
+		args, typed := g.Args(c)
+		f.Add(fsmtest.GroupOf(c, args, typed).Append(nil, g.IntN(3)))
 	}
 	for range 50 { // strings that are long
-		long := &Group{}
+		long := &fsm.Group{}
 		for range 8 {
-			words := g.stringCommand()
-			long.Add(Lookup(words[0]), bulks(words...), nil)
+			words := stringCommand(g)
+			long.Add(fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
 		}
 		f.Add(long.Append(nil, 0))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		a, b := newMachine(t), newMachine(t)
-		var replies []Result
-		for _, m := range []*machine{a, b} {
-			m.do(1000, "MSET", "key:1", "1", "key:2", "text")
-			m.do(1000, "SET", "key:3", "v", "PX", "5")
-			e := Entry{Time: 1004, Seed: 5, Batches: []Batch{{Origin: testOrigin, Seq: 100, Body: body}}}
-			results, err := m.st.Apply(50, e)
+		a, b := fsmtest.New(t), fsmtest.New(t)
+		var replies []fsm.Result
+		for _, m := range []*fsmtest.Machine{a, b} {
+			m.Do(1000, "MSET", "key:1", "1", "key:2", "text")
+			m.Do(1000, "SET", "key:3", "v", "PX", "5")
+			e := fsm.Entry{Time: 1004, Seed: 5, Batches: []fsm.Batch{{Origin: fsmtest.Origin, Seq: 100, Body: body}}}
+			results, err := m.State.Apply(50, e)
 			if err != nil {
 				results = nil
 			}
-			m.verify()
+			m.Verify()
 			if m == a {
 				replies = results
 			} else if !reflect.DeepEqual(replies, results) {
 				t.Fatalf("one state answers %v, the other %v", replies, results)
 			}
 		}
-		restored(t, a.st)
-		if !bytes.Equal(encoded(t, a.st), encoded(t, b.st)) {
+		fsmtest.Restored(t, a.State)
+		if !bytes.Equal(fsmtest.Encoded(t, a.State), fsmtest.Encoded(t, b.State)) {
 			t.Fatal("the states differ")
 		}
 	})
@@ -91,21 +93,21 @@ func FuzzApply(f *testing.F) {
 
 func FuzzDecodeState(f *testing.F) {
 	f.Add(sampleState(f))
-	f.Add(encoded(f, NewState()))
-	g := newGenerator(f)
-	m := newMachine(f)
-	g.fill(m, 300)
-	f.Add(encoded(f, m.st))
+	f.Add(fsmtest.Encoded(f, fsm.NewState()))
+	g := fsmtest.NewGenerator(f)
+	m := fsmtest.New(f)
+	g.Fill(m, 300)
+	f.Add(fsmtest.Encoded(f, m.State))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		Decode(bytes.NewReader(data))
-		s, err := Decode(bytes.NewReader(sealed(data)))
+		fsm.Decode(bytes.NewReader(data))
+		s, err := fsm.Decode(bytes.NewReader(fsmtest.Sealed(data)))
 		if err != nil {
 			return
 		}
 		if err := s.Check(); err != nil {
 			t.Fatal(err)
 		}
-		restored(t, s)
+		fsmtest.Restored(t, s)
 	})
 }
 
@@ -123,23 +125,23 @@ func FuzzRestore(f *testing.F) {
 		}
 		f.Add(data[:len(data)-10])
 	}
-	for _, tail := range sampleDumps() {
+	for _, tail := range fsmtest.SampleDumps() {
 		f.Add([]byte(tail[1][:len(tail[1])-10]))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		m := newMachine(t)
-		if v := m.do(1, "RESTORE", "k", "0", sealedDump(body)); v.IsError() {
-			if m.st.Len(0) != 0 {
+		m := fsmtest.New(t)
+		if v := m.Do(1, "RESTORE", "k", "0", sealedDump(body)); v.IsError() {
+			if m.State.Len(0) != 0 {
 				t.Fatal("an error, and a key")
 			}
 			return
 		}
-		restored(t, m.st)
-		first := m.do(1, "DUMP", "k")
-		if v := m.do(1, "RESTORE", "again", "0", first.Str); v.IsError() || m.do(1, "DUMP", "again").Str != first.Str {
+		fsmtest.Restored(t, m.State)
+		first := m.Do(1, "DUMP", "k")
+		if v := m.Do(1, "RESTORE", "again", "0", first.Str); v.IsError() || m.Do(1, "DUMP", "again").Str != first.Str {
 			t.Fatalf("what DUMP answers is not what it was: %v", v)
 		}
-		if elems, bytes := keys.DumpSize(m.st.store.Keys.DBs[0].Get([]byte("k"))); len(first.Str) > bytes+elems*elements.MaxPacked {
+		if elems, bytes := keys.DumpSize(fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("k"))); len(first.Str) > bytes+elems*elements.MaxPacked {
 			t.Fatalf("a dump of %d bytes where %d were charged for", len(first.Str), bytes)
 		}
 	})

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -22,29 +24,29 @@ const pageLength = 128 * 128
 func TestScriptNearWorkLimit(t *testing.T) {
 	t.Parallel()
 	const script = "redis.call('INCR', 'n') for i = 1, ARGV[1] do redis.call('LINDEX', 'l', 0) end"
-	live := newMachine(t).leastWorkLimit()
-	live.check = false
-	live.do(1, repeated(114_688, "x", "RPUSH", "l")...)
-	live.do(1, "LPUSH", "l", "x")
-	live.do(1, "RPOP", "l")
-	live.do(1, "EVAL", script, "0", "0")
+	live := fsmtest.New(t).LeastWorkLimit()
+	live.Checks = false
+	live.Do(1, repeated(114_688, "x", "RPUSH", "l")...)
+	live.Do(1, "LPUSH", "l", "x")
+	live.Do(1, "RPOP", "l")
+	live.Do(1, "EVAL", script, "0", "0")
 	restarted := *live
-	restarted.st = restored(t, live.st)
+	restarted.State = fsmtest.Restored(t, live.State)
 
 	// The steps grow linearly with the rounds, so two runs tell how many fit.
 	steps := func(rounds int) int {
-		args := bulks("EVAL", script, "0", strconv.Itoa(rounds))
-		live.write(1, 0, Lookup("EVAL"), args, nil)
-		return int(restarted.write(1, 0, metered[Lookup("EVAL")], args, nil).Elems[1].Int)
+		args := fsmtest.Bulks("EVAL", script, "0", strconv.Itoa(rounds))
+		live.Write(1, 0, fsm.Lookup("EVAL"), args, nil)
+		return int(restarted.Write(1, 0, metered[fsm.Lookup("EVAL")], args, nil).Elems[1].Int)
 	}
 	base := steps(0)
 	most := (cost.Limit - base) / ((steps(100) - base) / 100)
 
 	// The counter is at 3. The first script commits, and the second is rolled back.
 	for _, rounds := range []int{most - 1, most + 1} {
-		for name, m := range map[string]*machine{"live": live, "restarted": &restarted} {
-			v := m.do(1, "EVAL", script, "0", strconv.Itoa(rounds))
-			if n := m.do(1, "GET", "n").Str; n != "4" || v.IsError() != (rounds > most) {
+		for name, m := range map[string]*fsmtest.Machine{"live": live, "restarted": &restarted} {
+			v := m.Do(1, "EVAL", script, "0", strconv.Itoa(rounds))
+			if n := m.Do(1, "GET", "n").Str; n != "4" || v.IsError() != (rounds > most) {
 				t.Fatalf("%d rounds on the %s node: the counter is %s, want 4; the reply is %q", rounds, name, n, v.Str)
 			}
 		}
@@ -129,13 +131,13 @@ func TestHistoryIsInvisible(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			r := newReplicas(t, NewestLevel)
+			r := newReplicas(t, fsm.NewestLevel)
 			for _, words := range tt.before {
 				r.do(words...)
 			}
 			r.restart()
 			for _, words := range tt.after {
-				r.write(r.steady.Now(), 0, Lookup(words[0]), bulks(words...), nil)
+				r.write(r.steady.Now(), 0, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
 			}
 			r.verify()
 			r.restart()
@@ -148,10 +150,10 @@ func TestHistoryIsInvisible(t *testing.T) {
 func TestExpiredKeysGoInOrder(t *testing.T) {
 	t.Parallel()
 	for _, words := range [][]string{{"KEYS", "*"}, {"SCAN", "0", "COUNT", "100000"}, {"RANDOMKEY"}, {"SLOT|COUNTS", "0", "16383"}} {
-		r := newReplicas(t, NewestLevel)
+		r := newReplicas(t, fsm.NewestLevel)
 		r.do("EVAL", "for i = 1, ARGV[1] do redis.call('SET', i, '', 'PX', 5) end", "0", strconv.Itoa(6*exec.MaxExpiredPerEntry))
 		r.restart()
-		if v := r.write(10, 0, Lookup(words[0]), bulks(words...), nil); v.Kind == resp.Error {
+		if v := r.write(10, 0, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil); v.Kind == resp.Error {
 			t.Fatalf("%s: %s", words[0], v.Str)
 		}
 		r.verify()

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -70,24 +72,24 @@ var coldShapes = map[string]func(i int, job string) []string{
 }
 
 // coldBacklog returns a function that makes machines with a backlog, all of which is cold or else resident.
-func coldBacklog(t *testing.T, shape string) (fresh func(cold bool) *machine, store *gaugedStore) {
-	m := backlogMachine(t, strconv.Itoa(coldNodeMemory)).set("work-memory", strconv.Itoa(coldWorkMemory))
+func coldBacklog(t *testing.T, shape string) (fresh func(cold bool) *fsmtest.Machine, store *gaugedStore) {
+	m := backlogMachine(t, strconv.Itoa(coldNodeMemory)).Set("work-memory", strconv.Itoa(coldWorkMemory))
 	for i := range coldJobs {
-		if v := m.do(1, coldShapes[shape](i, payloadOf(i, coldJobBytes))...); v.IsError() {
+		if v := m.Do(1, coldShapes[shape](i, payloadOf(i, coldJobBytes))...); v.IsError() {
 			t.Fatal(v.Str)
 		}
 	}
 	if shape == "stream" {
-		m.do(1, "XGROUP|CREATE", "CREATE", "q", "new", "0")
-		m.do(1, "XGROUP|CREATE", "CREATE", "q", "old", "0")
+		m.Do(1, "XGROUP|CREATE", "CREATE", "q", "new", "0")
+		m.Do(1, "XGROUP|CREATE", "CREATE", "q", "old", "0")
 		for range coldJobs / 100 {
-			m.do(1, "XREADGROUP", "GROUP", "old", "c", "COUNT", "100", "STREAMS", "q", ">")
+			m.Do(1, "XREADGROUP", "GROUP", "old", "c", "COUNT", "100", "STREAMS", "q", ">")
 		}
-		m.do(1, "SET", "k", "v") // replaces the kept reply
+		m.Do(1, "SET", "k", "v") // replaces the kept reply
 	}
-	canonical := string(encoded(t, m.st))
+	canonical := string(fsmtest.Encoded(t, m.State))
 	store = &gaugedStore{memoryStore: newMemoryStore()}
-	evicted, err := Eviction{Store: store}.Decode(strings.NewReader(canonical), nil)
+	evicted, err := fsm.Eviction{Store: store}.Decode(strings.NewReader(canonical), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,12 +101,12 @@ func coldBacklog(t *testing.T, shape string) (fresh func(cold bool) *machine, st
 		t.Fatal(err)
 	}
 	next := *m
-	return func(cold bool) *machine {
+	return func(cold bool) *fsmtest.Machine {
 		m := next
 		if cold {
-			m.st, err = Eviction{Store: store, Memory: coldNodeMemory}.Decode(strings.NewReader(image.String()), segments)
+			m.State, err = fsm.Eviction{Store: store, Memory: coldNodeMemory}.Decode(strings.NewReader(image.String()), segments)
 		} else {
-			m.st, err = Decode(strings.NewReader(canonical))
+			m.State, err = fsm.Decode(strings.NewReader(canonical))
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -124,16 +126,16 @@ const (
 
 // request runs a line: a script, a command in which JOBS stands for all jobs' keys, or a transaction with
 // a command for each job, in which # stands for its number.
-func (m *machine) request(line string) resp.Value {
+func request(m *fsmtest.Machine, line string) resp.Value {
 	if script, ok := strings.CutPrefix(line, "EVAL "); ok {
-		return m.do(1, "EVAL", script, "0")
+		return m.Do(1, "EVAL", script, "0")
 	}
 	if command, ok := strings.CutPrefix(line, "MULTI "); ok {
 		var all [][]string
 		for i := range coldJobs {
 			all = append(all, strings.Fields(strings.ReplaceAll(command, "#", strconv.Itoa(i))))
 		}
-		return m.transaction(all...)[0]
+		return m.Transaction(all...)[0]
 	}
 	words := strings.Fields(line)
 	if at := slices.Index(words, "JOBS"); at >= 0 {
@@ -142,7 +144,7 @@ func (m *machine) request(line string) resp.Value {
 			words = append(words, fmt.Sprint("job:", i))
 		}
 	}
-	return m.do(1, words...)
+	return m.Do(1, words...)
 }
 
 // No request holds much more of a cold backlog than work-memory allows, and a node that has it all in memory
@@ -198,24 +200,24 @@ func TestRequestsHoldLittleColdData(t *testing.T) {
 		for _, line := range slices.Sorted(maps.Keys(cases)) {
 			want := cases[line]
 			t.Run(shape+"/"+line, func(t *testing.T) {
-				cold, changes, uses := fresh(true), warm.st.Changes(), warm.st.store.Scripts.Uses
-				warm.st.steps = 0
+				cold, changes, uses := fresh(true), warm.State.Changes(), fsmtest.StoreOf(warm.State).Scripts.Uses
+				warm.State.ResetSteps()
 				defer func() {
 					keepsReplies := strings.HasPrefix(line, "MULTI ") // which lower the next request's limit
-					if warm.st.Changes() != changes || warm.st.store.Scripts.Uses > uses || keepsReplies || t.Failed() {
+					if warm.State.Changes() != changes || fsmtest.StoreOf(warm.State).Scripts.Uses > uses || keepsReplies || t.Failed() {
 						warm = fresh(false)
 					}
 				}()
 				var v resp.Value
-				loaded, held := store.gauge(func() { v = cold.request(line) })
+				loaded, held := store.gauge(func() { v = request(cold, line) })
 				if strings.Contains(v.Str, "work-memory") != (want == refused) || want != refused && v.IsError() && line != "MULTI LLEN job:#" {
 					t.Errorf("the reply is %.100q", v.Str)
 				}
 				if held > 2*coldWorkMemory || want == skips && loaded > 600<<10 {
 					t.Errorf("it loaded %d KiB, and held %d KiB", loaded>>10, held>>10)
 				}
-				if w := warm.request(line); !sameValue(v, w) || cold.st.steps != warm.st.steps || cold.st.Footprint().Pinned != warm.st.Footprint().Pinned {
-					t.Errorf("%.100q after %d steps, but with resident data %.100q after %d", v.Str, cold.st.steps, w.Str, warm.st.steps)
+				if w := request(warm, line); !sameValue(v, w) || cold.State.Steps() != warm.State.Steps() || cold.State.Footprint().Pinned != warm.State.Footprint().Pinned {
+					t.Errorf("%.100q after %d steps, but with resident data %.100q after %d", v.Str, cold.State.Steps(), w.Str, warm.State.Steps())
 				}
 			})
 		}
@@ -227,9 +229,9 @@ func TestDueJobsAreLoadedInParts(t *testing.T) {
 	t.Parallel()
 	fresh, store := coldBacklog(t, "delayed")
 	m := fresh(true)
-	for entries := 0; m.do(1, "LLEN", "q").Int < coldJobs; entries++ {
+	for entries := 0; m.Do(1, "LLEN", "q").Int < coldJobs; entries++ {
 		store.loaded = 0
-		if m.entry(2_000_000); store.loaded > coldNodeMemory/8 || entries > coldJobs {
+		if m.Entry(2_000_000); store.loaded > coldNodeMemory/8 || entries > coldJobs {
 			t.Fatalf("entry %d loaded %d KiB", entries, store.loaded>>10)
 		}
 	}
@@ -237,49 +239,49 @@ func TestDueJobsAreLoadedInParts(t *testing.T) {
 
 func TestLimitOfLoadedStrings(t *testing.T) {
 	t.Parallel()
-	backlog := func(nodeMemory string) *machine {
-		m := backlogMachine(t, nodeMemory).set("work-memory", strconv.Itoa(coldWorkMemory))
-		m.fill("RPUSH", "q", 60, func(i int) []string { return []string{payloadOf(i, 100_000)} })
+	backlog := func(nodeMemory string) *fsmtest.Machine {
+		m := backlogMachine(t, nodeMemory).Set("work-memory", strconv.Itoa(coldWorkMemory))
+		fillBacklog(m, "RPUSH", "q", 60, func(i int) []string { return []string{payloadOf(i, 100_000)} })
 		return m
 	}
 	t.Run("data that fit have none", func(t *testing.T) {
-		if v := backlog("1gb").request("LPOP q 60"); len(v.Elems) != 60 {
+		if v := request(backlog("1gb"), "LPOP q 60"); len(v.Elems) != 60 {
 			t.Error(v.Str)
 		}
 	})
 	t.Run("a job of any size can be taken", func(t *testing.T) {
 		m := backlog("8mb")
 		for _, line := range []string{"RPOP q", "RPOP q 1", "QUEUE|TAKE TAKE 1 q LEASE 9999", "EVAL return redis.call('RPOP', 'q')"} {
-			m.do(1, "RPUSH", "q", strings.Repeat("x", 2*coldWorkMemory))
-			if v := m.request(line); v.IsError() {
+			m.Do(1, "RPUSH", "q", strings.Repeat("x", 2*coldWorkMemory))
+			if v := request(m, line); v.IsError() {
 				t.Errorf("%s: %s", line, v.Str)
 			}
 		}
 	})
 	t.Run("replies that the state keeps count", func(t *testing.T) {
 		m := backlog("8mb")
-		m.request("LPOP q 15")
-		if v := m.request("LRANGE q 0 14"); !AtLimit(v) {
+		request(m, "LPOP q 15")
+		if v := request(m, "LRANGE q 0 14"); !fsm.AtLimit(v) {
 			t.Error("a read has as much memory as without them")
 		}
-		if v := m.request("LPOP q 15"); v.IsError() {
+		if v := request(m, "LPOP q 15"); v.IsError() {
 			t.Errorf("a write that replaces them: %s", v.Str)
 		}
 	})
 	t.Run("concurrent reads share it", func(t *testing.T) {
 		m := backlog("8mb")
-		m.do(1, "HSET", "h", "f", payloadOf(0, 300_000))
-		for _, r := range []Request{
-			{Args: bulks("HGET", "h", "f"), Light: 64 << 10},
-			{Args: bulks("HMGET", "h", "f"), Light: 64 << 10},
-			{Args: bulks("LRANGE", "q", "0", "4"), Peers: 4},
-			{Args: bulks("EVAL_RO", "for i = 0, 4 do redis.call('LINDEX', 'q', i) end", "0"), Peers: 4},
+		m.Do(1, "HSET", "h", "f", payloadOf(0, 300_000))
+		for _, r := range []fsm.Request{
+			{Args: fsmtest.Bulks("HGET", "h", "f"), Light: 64 << 10},
+			{Args: fsmtest.Bulks("HMGET", "h", "f"), Light: 64 << 10},
+			{Args: fsmtest.Bulks("LRANGE", "q", "0", "4"), Peers: 4},
+			{Args: fsmtest.Bulks("EVAL_RO", "for i = 0, 4 do redis.call('LINDEX', 'q', i) end", "0"), Peers: 4},
 		} {
-			r.Command, r.Modest = Lookup(string(r.Args[0])), true
-			if v := m.st.Read(r); v.Str != TooLarge.Str {
+			r.Command, r.Modest = fsm.Lookup(string(r.Args[0])), true
+			if v := m.State.Read(r); v.Str != fsm.TooLarge.Str {
 				t.Errorf("%q does not wait for its turn", r.Args)
 			}
-			if r.Light, r.Peers = 0, 1; m.st.Read(r).IsError() {
+			if r.Light, r.Peers = 0, 1; m.State.Read(r).IsError() {
 				t.Errorf("%q fails alone", r.Args)
 			}
 		}

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/test/random"
 )
 
@@ -145,7 +146,7 @@ func TestHostileChild(t *testing.T) {
 // hostileRound does the steps of a round and returns what is wrong with the last.
 func hostileRound(task hostileTask, round uint64, figures *hostileFigures, watch *hostileWatch, journal *hostileJournal) error {
 	states := newHostileStates(figures, watch)
-	h := &attacker{generator: &generator{rand.New(rand.NewPCG(task.Seed, round))}, states: states}
+	h := &attacker{Generator: &fsmtest.Generator{Rand: rand.New(rand.NewPCG(task.Seed, round))}, states: states}
 	if task.Out != "" {
 		h.out = regexp.MustCompile(task.Out)
 	}

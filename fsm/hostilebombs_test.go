@@ -1,8 +1,10 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
 	"strings"
+
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 )
 
 // bombs are sources whose parsing could be deep or long: a beginning, what is
@@ -30,7 +32,7 @@ func (h *attacker) bomb() string {
 // libraryCode draws the code of a library.
 func (h *attacker) libraryCode() string {
 	if h.IntN(4) == 0 {
-		return string(h.mutated([]byte(pick(h, generatedLibraries)), 0))
+		return string(h.mutated([]byte(pick(h, fsmtest.GeneratedLibraries)), 0))
 	}
 	head := "#!lua name=" + pick(h, []string{"one", "two", "x"}) + "\n"
 	if h.IntN(8) == 0 {

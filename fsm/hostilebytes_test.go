@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"encoding/binary"
@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/rdb"
 )
 
@@ -19,7 +21,7 @@ var sampleFiles = sync.OnceValue(func() (all [][]byte) {
 			all = append(all, data)
 		}
 	}
-	for _, tail := range sampleDumps() {
+	for _, tail := range fsmtest.SampleDumps() {
 		all = append(all, []byte(tail[1]))
 	}
 	return all
@@ -43,7 +45,7 @@ func (h *attacker) dump() []byte {
 	}
 	kinds := []string{"list", "set", "sorted-set", "hash", "stream", "hyperloglog", "bitmap", "geo", "key"}
 	key := pick(h, kinds) + ":" + pick(h, []string{"0", "1", "2", "3"})
-	v := h.states.all[0].Read(Request{Command: Lookup("DUMP"), Args: bulks("DUMP", key)})
+	v := h.states.all[0].Read(fsm.Request{Command: fsm.Lookup("DUMP"), Args: fsmtest.Bulks("DUMP", key)})
 	if len(v.Str) == 0 || v.IsError() || len(v.Str) > 1<<20 {
 		return pick(h, sampleFiles())
 	}
@@ -94,10 +96,10 @@ func (h *attacker) mutated(data []byte, keep int) []byte {
 func (h *attacker) restore() hostileCommand {
 	payload := resealed(h.mutated(h.dump(), 10))
 	kind := pick(h, []string{"list", "set", "sorted-set", "hash", "stream", "key", "hyperloglog", "bitmap"})
-	args := bulks("RESTORE", kind+":"+pick(h, []string{"0", "1", "2"}), pick(h, []string{"0", "0", "0", "7", "9223372036854775807"}), "", "REPLACE")
+	args := fsmtest.Bulks("RESTORE", kind+":"+pick(h, []string{"0", "1", "2"}), pick(h, []string{"0", "0", "0", "7", "9223372036854775807"}), "", "REPLACE")
 	args[3] = payload
 	if h.IntN(4) == 0 {
-		args = append(args, bulks("ABSTTL", "FREQ", pick(h, edges))...)
+		args = append(args, fsmtest.Bulks("ABSTTL", "FREQ", pick(h, edges))...)
 	}
 	return hostileCommand{"RESTORE", args, nil}
 }
@@ -106,14 +108,14 @@ func (h *attacker) restore() hostileCommand {
 func (h *attacker) library() hostileCommand {
 	code := h.libraryCode()
 	if h.IntN(3) > 0 {
-		return hostileCommand{"FUNCTION|LOAD", bulks("FUNCTION|LOAD", "LOAD", "REPLACE", code), nil}
+		return hostileCommand{"FUNCTION|LOAD", fsmtest.Bulks("FUNCTION|LOAD", "LOAD", "REPLACE", code), nil}
 	}
 	codes := []string{code}
 	for n := h.IntN(3); n > 0; n-- {
 		codes = append(codes, h.libraryCode())
 	}
 	dump := resealed(h.mutated(rdb.AppendLibraries(nil, codes), 10))
-	args := bulks("FUNCTION|RESTORE", "RESTORE", "", pick(h, []string{"FLUSH", "APPEND", "REPLACE"}))
+	args := fsmtest.Bulks("FUNCTION|RESTORE", "RESTORE", "", pick(h, []string{"FLUSH", "APPEND", "REPLACE"}))
 	args[2] = dump
 	return hostileCommand{"FUNCTION|RESTORE", args, nil}
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -11,14 +11,16 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
 // An attacker draws what a hostile client could send. It builds on the generator, whose
 // commands make sense, and goes on from there.
 type attacker struct {
-	*generator
+	*fsmtest.Generator
 	states *hostileStates
 	at     int64
 	next   []*hostileStep // that come first
@@ -60,7 +62,7 @@ func (h *attacker) text() string {
 }
 
 // extreme draws a word that a command may not be ready for.
-func (h *attacker) extreme(c *Command) string {
+func (h *attacker) extreme(c *fsm.Command) string {
 	switch h.IntN(8) {
 	case 0, 1, 2, 3:
 		return pick(h, edges)
@@ -69,9 +71,9 @@ func (h *attacker) extreme(c *Command) string {
 	case 5:
 		return pick(h, optionWordsOf(c))
 	case 6:
-		return h.keyOf(string(c.Group))
+		return h.KeyOf(string(c.Group))
 	}
-	return h.word(string(c.Group))
+	return h.Word(string(c.Group))
 }
 
 var upperWord = regexp.MustCompile(`"([A-Z][A-Z0-9]{1,20})"`)
@@ -87,7 +89,7 @@ var optionWords = sync.OnceValue(func() map[string][]string {
 			continue
 		}
 		for _, m := range upperWord.FindAllSubmatch(source, -1) {
-			if w := string(m[1]); Lookup(w) == nil || w == "GET" || w == "SORT" {
+			if w := string(m[1]); fsm.Lookup(w) == nil || w == "GET" || w == "SORT" {
 				words[name] = append(words[name], w)
 				words[""] = append(words[""], w)
 			}
@@ -97,7 +99,7 @@ var optionWords = sync.OnceValue(func() map[string][]string {
 })
 
 // optionWordsOf returns words that could be options of a command.
-func optionWordsOf(c *Command) []string {
+func optionWordsOf(c *fsm.Command) []string {
 	file, _ := runtime.FuncForPC(reflect.ValueOf(c.Run).Pointer()).FileLine(0)
 	if words := optionWords()[filepath.Base(file)]; len(words) > 0 {
 		return words
@@ -143,23 +145,23 @@ func (h *attacker) step() *hostileStep {
 		return s
 	}
 	s.Commands = []hostileCommand{h.command()}
-	s.Read = Lookup(s.Commands[0].Name).Flags&spec.Read != 0 && h.IntN(4) == 0
+	s.Read = fsm.Lookup(s.Commands[0].Name).Flags&spec.Read != 0 && h.IntN(4) == 0
 	return s
 }
 
 // inParts returns the first of the steps that do the same as one, as a large write.
 func (h *attacker) inParts(s *hostileStep) *hostileStep {
-	g := Group{}
+	g := fsm.Group{}
 	for _, c := range s.Commands {
-		g.Add(Lookup(c.Name), c.Args, c.Typed)
+		g.Add(fsm.Lookup(c.Name), c.Args, c.Typed)
 	}
 	step := func(words ...string) *hostileStep {
 		return &hostileStep{At: s.At, Seed: h.Uint64(), DB: s.DB, Restore: h.IntN(10) == 0,
-			Commands: []hostileCommand{{words[0], bulks(words...), nil}}}
+			Commands: []hostileCommand{{words[0], fsmtest.Bulks(words...), nil}}}
 	}
 	how, half := "", h.IntN(g.Size())
 	if s.Atomic {
-		how = LargeAtomic
+		how = fsm.LargeAtomic
 	}
 	h.next = []*hostileStep{
 		step("LARGE|PART", "7", "0", string(g.Bytes()[:half])),
@@ -173,11 +175,11 @@ func (h *attacker) inParts(s *hostileStep) *hostileStep {
 func (h *attacker) command() hostileCommand {
 	for {
 		c := h.anyCommand()
-		if h.out != nil && h.out.MatchString(c.Name) || !Lookup(c.Name).ArityOK(len(c.Args)) {
+		if h.out != nil && h.out.MatchString(c.Name) || !fsm.Lookup(c.Name).ArityOK(len(c.Args)) {
 			continue
 		}
-		if exec.RunsScript(Lookup(c.Name)) && h.IntN(8) == 0 {
-			return hostileCommand{"TX|AS", slices.Concat(bulks("TX|AS", pick(h, []string{"u", "user:1", "default", "nobody"})), c.Args), nil}
+		if exec.RunsScript(fsm.Lookup(c.Name)) && h.IntN(8) == 0 {
+			return hostileCommand{"TX|AS", slices.Concat(fsmtest.Bulks("TX|AS", pick(h, []string{"u", "user:1", "default", "nobody"})), c.Args), nil}
 		}
 		return c
 	}
@@ -195,9 +197,9 @@ func (h *attacker) anyCommand() hostileCommand {
 		return h.library()
 	}
 	c := h.hostileRow()
-	args, typed := h.args(c)
-	if strings.HasPrefix(c.Name, "LOAD|") || strings.HasPrefix(c.Name, "LARGE|") || onlyTails[c.Name] { // only nodes send it
-		args = bulks(append([]string{c.Name}, pick(h, tails[c.Name])...)...)
+	args, typed := h.Args(c)
+	if strings.HasPrefix(c.Name, "LOAD|") || strings.HasPrefix(c.Name, "LARGE|") || fsmtest.OnlyTails[c.Name] { // only nodes send it
+		args = fsmtest.Bulks(append([]string{c.Name}, pick(h, fsmtest.Tails[c.Name])...)...)
 		return hostileCommand{c.Name, args, nil}
 	}
 	if typed != nil {
@@ -220,9 +222,9 @@ func (h *attacker) anyCommand() hostileCommand {
 }
 
 // hostileRow draws a row, seldom one that takes away what others work on.
-func (h *attacker) hostileRow() *Command {
+func (h *attacker) hostileRow() *fsm.Command {
 	for {
-		c := h.row(spec.Read | spec.Write | spec.Logged)
+		c := h.Row(spec.Read | spec.Write | spec.Logged)
 		rare := strings.HasPrefix(c.Name, "FLUSH") || strings.HasPrefix(c.Name, "SETTINGS|") || strings.HasPrefix(c.Name, "LOAD|")
 		if !rare || h.IntN(30) == 0 {
 			return c
@@ -231,7 +233,7 @@ func (h *attacker) hostileRow() *Command {
 }
 
 // repeated writes some of a command's arguments many times.
-func (h *attacker) repeated(c *Command, args [][]byte) [][]byte {
+func (h *attacker) repeated(c *fsm.Command, args [][]byte) [][]byte {
 	if c.Arity > 0 {
 		return args
 	}
@@ -241,13 +243,13 @@ func (h *attacker) repeated(c *Command, args [][]byte) [][]byte {
 			n = min(n, 1+(1<<20)/(1+len(a)))
 		}
 		keys := slices.Repeat(args[at+1:at+2], n)
-		args = slices.Concat(args[:at], bulks(fmt.Sprint(n)), keys, args[min(at+2, len(args)):])
+		args = slices.Concat(args[:at], fsmtest.Bulks(fmt.Sprint(n)), keys, args[min(at+2, len(args)):])
 		return args
 	}
 	from := max(1, len(args)-1-h.IntN(3))
 	part := args[from:]
 	if h.IntN(2) == 0 {
-		part = append(bulks(pick(h, optionWordsOf(c))), part...)
+		part = append(fsmtest.Bulks(pick(h, optionWordsOf(c))), part...)
 	}
 	size := len(part)
 	for _, a := range part {
@@ -286,7 +288,7 @@ func (h *attacker) shaped(shape string) hostileCommand {
 			}
 		}
 	}
-	return hostileCommand{words[0], bulks(words...), nil}
+	return hostileCommand{words[0], fsmtest.Bulks(words...), nil}
 }
 
 // filled puts words for the signs of a shape.

@@ -1,6 +1,6 @@
 //go:build linux && !race
 
-package fsm
+package fsm_test
 
 import (
 	"syscall"

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bufio"
@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
@@ -72,7 +73,7 @@ func (r *hostileRun) run(more func(round uint64) bool) {
 
 // never returns the commands that did not run without an error.
 func (r *hostileRun) never() (names []string) {
-	for _, c := range commands {
+	for _, c := range fsm.Commands() {
 		if c.Flags&spec.Local == 0 && r.total.Ran[c.Name] == 0 {
 			names = append(names, c.Name)
 		}
@@ -221,7 +222,7 @@ func (r *hostileRun) report(round uint64, end childEnd) {
 // hostileSamples returns how many failures of a kind are shown: scripts are never
 // the same.
 func hostileSamples(s *hostileStep) int {
-	if len(s.Commands) > 0 && Lookup(s.Commands[0].Name).Group == "scripting" {
+	if len(s.Commands) > 0 && fsm.Lookup(s.Commands[0].Name).Group == "scripting" {
 		return 6
 	}
 	return 1

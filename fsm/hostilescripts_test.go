@@ -1,10 +1,12 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 )
@@ -16,7 +18,7 @@ func (h *attacker) discover() {
 		if type(v) == 'function' then r[#r + 1] = name end
 		if type(v) == 'table' and name ~= '_G' then for f, w in pairs(v) do if type(w) == 'function' then r[#r + 1] = name .. '.' .. f end end end
 	end return r`
-	v := NewState().Read(Request{Command: Lookup("EVAL_RO"), Args: bulks("EVAL_RO", script, "0")})
+	v := fsm.NewState().Read(fsm.Request{Command: fsm.Lookup("EVAL_RO"), Args: fsmtest.Bulks("EVAL_RO", script, "0")})
 	for _, name := range v.Elems {
 		h.lua = append(h.lua, name.Str)
 	}
@@ -308,7 +310,7 @@ func (h *attacker) smallCommand() [][]byte {
 		if h.IntN(2) == 0 {
 			args = h.shaped(pick(h, hostileShapes)).Args
 		} else {
-			args, _ = h.args(h.row(spec.Read | spec.Write))
+			args, _ = h.Args(h.Row(spec.Read | spec.Write))
 		}
 		size := len(args)
 		for _, a := range args {
@@ -373,15 +375,15 @@ func (h *attacker) scripted() hostileCommand {
 	case 0:
 		words[0], words[1] = "EVAL_RO", h.luaSource()
 	case 1:
-		return hostileCommand{"SCRIPT|LOAD", bulks("SCRIPT|LOAD", "LOAD", h.luaSource()), nil}
+		return hostileCommand{"SCRIPT|LOAD", fsmtest.Bulks("SCRIPT|LOAD", "LOAD", h.luaSource()), nil}
 	case 2:
 		words[0], words[1] = "FCALL", pick(h, []string{"f", "g", "F", "nosuch"})
 	case 3:
-		words[0], words[1] = "EVALSHA", lua.Sum(pick(h, generatedScripts))
+		words[0], words[1] = "EVALSHA", lua.Sum(pick(h, fsmtest.GeneratedScripts))
 	case 4:
-		words[1] = pick(h, generatedScripts)
+		words[1] = pick(h, fsmtest.GeneratedScripts)
 	default:
 		words[1] = h.luaSource()
 	}
-	return hostileCommand{words[0], bulks(words...), nil}
+	return hostileCommand{words[0], fsmtest.Bulks(words...), nil}
 }

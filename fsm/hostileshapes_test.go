@@ -1,8 +1,10 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
 	"strings"
+
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 )
 
 // hostileShapes are commands whose work or reply could be large, see shaped. Keys
@@ -207,7 +209,7 @@ CLASSIC|MGET {key:2}*
 // stage puts some large values into the states. Each round has others.
 func (h *attacker) stage() {
 	add := func(words ...string) {
-		h.next = append(h.next, &hostileStep{Commands: []hostileCommand{{words[0], bulks(words...), nil}}})
+		h.next = append(h.next, &hostileStep{Commands: []hostileCommand{{words[0], fsmtest.Bulks(words...), nil}}})
 	}
 	fill := func(head string, each func(i int) []string) {
 		if h.IntN(3) == 0 {
@@ -247,6 +249,6 @@ func (h *attacker) stage() {
 		add("XGROUP|CREATE", "CREATE", "stream:0", "g", "0")
 		add("XREADGROUP", "GROUP", "g", "c", "COUNT", "5000", "STREAMS", "stream:0", ">")
 	}
-	add("FUNCTION|LOAD", "LOAD", generatedLibraries[0])
+	add("FUNCTION|LOAD", "LOAD", fsmtest.GeneratedLibraries[0])
 	h.discover()
 }

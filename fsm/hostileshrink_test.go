@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/trivetdb/trivet/fsm"
 )
 
 // hostileShrinking bounds how long a failure is made smaller.
@@ -39,7 +41,7 @@ func (r *hostileRun) shrink(steps []hostileStep, kind string) []hostileStep {
 	}
 	for i := range steps[last].Commands {
 		c := steps[last].Commands[i]
-		if source := 1; len(c.Args) > 2 && (Lookup(c.Name).Group == "scripting" || c.Name == "TX|AS") {
+		if source := 1; len(c.Args) > 2 && (fsm.Lookup(c.Name).Group == "scripting" || c.Name == "TX|AS") {
 			switch {
 			case c.Name == "TX|AS":
 				source = 3
@@ -55,7 +57,7 @@ func (r *hostileRun) shrink(steps []hostileStep, kind string) []hostileStep {
 			}), lines[0])
 			continue
 		}
-		row := Lookup(c.Name)
+		row := fsm.Lookup(c.Name)
 		fixed := max(row.Arity, -row.Arity)
 		if row.Arity > 0 || c.Typed != nil || len(c.Args) <= fixed {
 			continue

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -15,8 +15,9 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/script/cache"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -34,7 +35,7 @@ const (
 // hostileStates are three states that must answer the same and be the same: one as
 // it is, one that was frozen before each step, and one that goes through snapshots.
 type hostileStates struct {
-	all     [3]*State
+	all     [3]*fsm.State
 	index   uint64
 	seq     uint64
 	steps   int
@@ -59,7 +60,7 @@ type hostileFigures struct {
 func newHostileStates(f *hostileFigures, w *hostileWatch) *hostileStates {
 	h := &hostileStates{figures: f, watch: w}
 	for i := range h.all {
-		h.all[i] = NewStateAt(NewestLevel)
+		h.all[i] = fsm.NewStateAt(fsm.NewestLevel)
 	}
 	return h
 }
@@ -85,10 +86,10 @@ func endedByBound(v resp.Value) bool {
 
 // do does a step and returns what is wrong with what came of it.
 func (h *hostileStates) do(s *hostileStep) error {
-	if s.Commands == nil && CheckBody(s.Body, NewestLevel) != nil {
+	if s.Commands == nil && fsm.CheckBody(s.Body, fsm.NewestLevel) != nil {
 		// No node proposes it. One that applies it all the same must not die.
 		h.watch.begin()
-		NewStateAt(NewestLevel).Apply(1, Entry{Time: s.At, Batches: []Batch{{Origin: testOrigin, Seq: 1, Body: s.Body}}})
+		fsm.NewStateAt(fsm.NewestLevel).Apply(1, fsm.Entry{Time: s.At, Batches: []fsm.Batch{{Origin: fsmtest.Origin, Seq: 1, Body: s.Body}}})
 		h.watch.end()
 		return nil
 	}
@@ -101,9 +102,9 @@ func (h *hostileStates) do(s *hostileStep) error {
 	}
 	h.index++ // what is due goes first, so that it is no effect of the step
 	for _, st := range h.all {
-		st.Apply(h.index, Entry{Time: s.At})
-		st.window.end(st) // a step may have changed or replaced the settings
-		st.store.Settings = settings.With(st.store.Settings, bulks("work-limit", strconv.Itoa(*hostileWork*cost.Limit), "work-memory", Unset, NodeMemory, "1gb"))
+		st.Apply(h.index, fsm.Entry{Time: s.At})
+		st.EndWindow() // a step may have changed or replaced the settings
+		fsmtest.StoreOf(st).Settings = settings.With(fsmtest.StoreOf(st).Settings, fsmtest.Bulks("work-limit", strconv.Itoa(*hostileWork*cost.Limit), "work-memory", fsm.Unset, fsm.NodeMemory, "1gb"))
 	}
 	before := h.all[1].Freeze()
 	h.index++
@@ -140,10 +141,10 @@ func (h *hostileStates) do(s *hostileStep) error {
 }
 
 // onceMore does a step on another state that is as it was before.
-func (h *hostileStates) onceMore(before *Frozen, s *hostileStep) (hostileAnswer, error) {
+func (h *hostileStates) onceMore(before *fsm.Frozen, s *hostileStep) (hostileAnswer, error) {
 	var b bytes.Buffer
 	before.Encode(&b) // to a buffer, where nothing can fail
-	st, err := Decode(&b)
+	st, err := fsm.Decode(&b)
 	if err != nil {
 		return hostileAnswer{}, err
 	}
@@ -167,16 +168,16 @@ func (h *hostileStates) count(s *hostileStep, a hostileAnswer) {
 }
 
 // one does a step on one state, within the bounds.
-func (h *hostileStates) one(st *State, s *hostileStep) (a hostileAnswer, err error) {
-	c := Lookup(s.name())
-	data := (&Entry{Time: s.At, Seed: s.Seed, Batches: []Batch{{Origin: testOrigin, Seq: h.seq, Body: s.body()}}}).Append(nil)
+func (h *hostileStates) one(st *fsm.State, s *hostileStep) (a hostileAnswer, err error) {
+	c := fsm.Lookup(s.name())
+	data := (&fsm.Entry{Time: s.At, Seed: s.Seed, Batches: []fsm.Batch{{Origin: fsmtest.Origin, Seq: h.seq, Body: s.body()}}}).Append(nil)
 	var replies []resp.Value
 	cpu, taken := cpuTime(), allocated()
 	h.watch.begin()
 	if s.Read && c != nil {
-		faulty := func(p Panic) { a.panic = p.Value + "\n" + p.Stack }
-		replies = []resp.Value{st.Read(Request{Command: c, Args: s.Commands[0].Args, DB: s.DB, Now: s.At, Seed: s.Seed, Faulty: faulty})}
-	} else if e, err := DecodeEntry(data); err != nil {
+		faulty := func(p fsm.Panic) { a.panic = p.Value + "\n" + p.Stack }
+		replies = []resp.Value{st.Read(fsm.Request{Command: c, Args: s.Commands[0].Args, DB: s.DB, Now: s.At, Seed: s.Seed, Faulty: faulty})}
+	} else if e, err := fsm.DecodeEntry(data); err != nil {
 		a.failed = err
 	} else if results, err := st.Apply(h.index, e); err != nil {
 		a.failed = err
@@ -222,7 +223,7 @@ func (h *hostileStates) one(st *State, s *hostileStep) (a hostileAnswer, err err
 }
 
 // after looks at the states once a step is done.
-func (h *hostileStates) after(s *hostileStep, a hostileAnswer, before *Frozen) error {
+func (h *hostileStates) after(s *hostileStep, a hostileAnswer, before *fsm.Frozen) error {
 	if a.ended && (len(s.Commands) == 1 || s.Atomic) {
 		was, is := effects(before), effects(h.all[1].Freeze())
 		if was != is {
@@ -266,18 +267,18 @@ func (h *hostileStates) heap() error {
 }
 
 // throughSnapshot returns a state that was encoded and decoded.
-func (h *hostileStates) throughSnapshot(st *State) (*State, error) {
+func (h *hostileStates) throughSnapshot(st *fsm.State) (*fsm.State, error) {
 	var b bytes.Buffer
 	if err := st.Freeze().Encode(&b); err != nil {
 		return nil, err
 	}
 	sum := xxhash.Sum64(b.Bytes())
-	back, err := Decode(&b)
+	back, err := fsm.Decode(&b)
 	if err != nil {
 		return nil, err
 	}
-	if back.store.Level != st.store.Level {
-		return nil, fmt.Errorf("level %d became %d", st.store.Level, back.store.Level)
+	if fsmtest.StoreOf(back).Level != fsmtest.StoreOf(st).Level {
+		return nil, fmt.Errorf("level %d became %d", fsmtest.StoreOf(st).Level, fsmtest.StoreOf(back).Level)
 	}
 	if sumOf(back.Freeze()) != sum {
 		return nil, errors.New("a restored state encodes to other bytes")
@@ -286,7 +287,7 @@ func (h *hostileStates) throughSnapshot(st *State) (*State, error) {
 }
 
 // sumOf returns a checksum of the encoding of a state.
-func sumOf(f *Frozen) uint64 {
+func sumOf(f *fsm.Frozen) uint64 {
 	d := xxhash.New()
 	f.Encode(d) // to a digest, where nothing can fail
 	return d.Sum64()
@@ -294,16 +295,15 @@ func sumOf(f *Frozen) uint64 {
 
 // effects is sumOf without what every command leaves: that a batch was seen, and its scripts. A long
 // one also gives unfinished large writes more time.
-func effects(f *Frozen) uint64 {
-	g := *f
-	g.keys.Index, g.origins, g.scripts, g.fields.Large = 0, nil, cache.Scripts{}, nil
-	return sumOf(&g)
+func effects(f *fsm.Frozen) uint64 {
+	return sumOf(f.WithoutTraces())
 }
 
 var heapMetrics = []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}}
 
 func allocated() uint64 { metrics.Read(heapMetrics); return heapMetrics[0].Value.Uint64() }
-func held() uint64      { metrics.Read(heapMetrics); return heapMetrics[1].Value.Uint64() }
+
+func held() uint64 { metrics.Read(heapMetrics); return heapMetrics[1].Value.Uint64() }
 
 // A hostileWatch ends the process where a step does not come to its end.
 type hostileWatch struct {

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"encoding/gob"
@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"strings"
+
+	"github.com/trivetdb/trivet/fsm"
 )
 
 // A hostileStep is what is done to all states at once: a batch of commands, or
@@ -32,9 +34,9 @@ func (s *hostileStep) body() []byte {
 	if s.Commands == nil {
 		return s.Body
 	}
-	g := Group{Atomic: s.Atomic}
+	g := fsm.Group{Atomic: s.Atomic}
 	for _, c := range s.Commands {
-		g.Add(Lookup(c.Name), c.Args, c.Typed)
+		g.Add(fsm.Lookup(c.Name), c.Args, c.Typed)
 	}
 	return g.Append(nil, s.DB)
 }

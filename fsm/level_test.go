@@ -1,9 +1,10 @@
-package fsm
+package fsm_test
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
@@ -11,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/transcript"
 )
@@ -19,11 +21,11 @@ import (
 // a transaction. Older versions answer it, and the reply is a part of the state.
 func TestReadingScriptsBelowBounds(t *testing.T) {
 	script := "local " + strings.Repeat("x", 300) + " = 1 return 1"
-	for level, refused := range map[uint64]bool{0: false, LevelBounds: true} {
-		m := newMachine(t)
-		m.st = NewStateAt(level)
-		c := Lookup("EVAL_RO")
-		if v := m.write(0, 0, c, bulks(c.Name, script, "0"), nil); v.IsError() != refused {
+	for level, refused := range map[uint64]bool{0: false, fsm.LevelBounds: true} {
+		m := fsmtest.New(t)
+		m.State = fsm.NewStateAt(level)
+		c := fsm.Lookup("EVAL_RO")
+		if v := m.Write(0, 0, c, fsmtest.Bulks(c.Name, script, "0"), nil); v.IsError() != refused {
 			t.Errorf("level %d: got %v", level, v)
 		}
 	}
@@ -32,9 +34,9 @@ func TestReadingScriptsBelowBounds(t *testing.T) {
 // TestFormatOfLevels writes what versions without levels can read as long as there is
 // none, and then what they say of that it is newer than they are.
 func TestFormatOfLevels(t *testing.T) {
-	for level, format := range map[uint64]byte{0: stateFormat, LevelBounds: levelFormat} {
-		data := encoded(t, NewStateAt(level))
-		if got := data[len(stateMagic)]; got != format {
+	for level, format := range map[uint64]byte{0: fsm.StateFormat, fsm.LevelBounds: fsm.LevelFormat} {
+		data := fsmtest.Encoded(t, fsm.NewStateAt(level))
+		if got := data[len(fsm.StateMagic)]; got != format {
 			t.Errorf("level %d: format %d, want %d", level, got, format)
 		}
 	}
@@ -59,17 +61,17 @@ func TestAnswersBelowTheirLevel(t *testing.T) {
 		{"ZSCAN z 0 COUNT 1", `1) "0"`, `1) "231235753453964"`},
 		{"FUNCTION|RESTORE restore a b c", "'RESTORE'", "'restore'"},
 	} {
-		for level, want := range map[uint64]string{LevelAnswers - 1: tt.old, LevelAnswers: tt.is} {
-			m := newMachine(t)
-			m.st = NewStateAt(level)
-			m.do(0, "SET", "k", "a")
-			m.do(0, "XADD", "s", "1", "f", "v")
-			m.do(0, "XADD", "s", "2", "f", "v")
-			m.do(0, "HSET", "h", long, "v", "a", "v")
-			m.do(0, "SADD", "set", long, "a")
-			m.do(0, "ZADD", "z", "1", long, "2", "a")
+		for level, want := range map[uint64]string{fsm.LevelAnswers - 1: tt.old, fsm.LevelAnswers: tt.is} {
+			m := fsmtest.New(t)
+			m.State = fsm.NewStateAt(level)
+			m.Do(0, "SET", "k", "a")
+			m.Do(0, "XADD", "s", "1", "f", "v")
+			m.Do(0, "XADD", "s", "2", "f", "v")
+			m.Do(0, "HSET", "h", long, "v", "a", "v")
+			m.Do(0, "SADD", "set", long, "a")
+			m.Do(0, "ZADD", "z", "1", long, "2", "a")
 			words := strings.Fields(tt.line)
-			got := transcript.Format(m.write(0, 0, Lookup(words[0]), bulks(words...), nil))
+			got := transcript.Format(m.Write(0, 0, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil))
 			if !strings.Contains(got, want) {
 				t.Errorf("level %d, %s: got %s, want %s", level, tt.line, got, want)
 			}
@@ -105,15 +107,15 @@ func TestAnswersOfRedis88(t *testing.T) {
 		{"ZSCAN z +0", errs.Cursor.Str, `"p"`},
 		{"SORT l", `1) ""`, keys.ErrSortScore.Str},
 	} {
-		for level, want := range map[uint64]string{LevelAnswers: tt.old, LevelBacklog: tt.is} {
-			m := newMachine(t)
-			m.st = NewStateAt(level)
-			m.do(0, "SET", "k", "a")
-			m.do(0, "HSET", "h", "a", "1")
-			m.do(0, "RPUSH", "l", "")
-			m.do(0, "GEOADD", "z", "13.361389", "38.115556", "p")
+		for level, want := range map[uint64]string{fsm.LevelAnswers: tt.old, fsm.LevelBacklog: tt.is} {
+			m := fsmtest.New(t)
+			m.State = fsm.NewStateAt(level)
+			m.Do(0, "SET", "k", "a")
+			m.Do(0, "HSET", "h", "a", "1")
+			m.Do(0, "RPUSH", "l", "")
+			m.Do(0, "GEOADD", "z", "13.361389", "38.115556", "p")
 			words := strings.Fields(tt.line)
-			v, _, _ := resp.ParseValue(m.write(0, 0, Lookup(words[0]), bulks(words...), nil).Append(nil, resp.RESP2), resp.NoLimits)
+			v, _, _ := resp.ParseValue(m.Write(0, 0, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil).Append(nil, resp.RESP2), resp.NoLimits)
 			if got := transcript.Format(v); !strings.Contains(got, want) {
 				t.Errorf("level %d, %s: got %.100s, want %s", level, tt.line, got, want)
 			}
@@ -123,21 +125,21 @@ func TestAnswersOfRedis88(t *testing.T) {
 
 // TestSetInThePast stores a key that has expired only below the level at which it deletes it.
 func TestSetInThePast(t *testing.T) {
-	for level, keys := range map[uint64]int{LevelAnswers: 1, LevelBacklog: 0} {
-		m := newMachine(t)
-		m.st = NewStateAt(level)
-		m.do(5, "SET", "k", "a")
-		if m.do(5, "SET", "k", "b", "PXAT", "5"); m.st.Len(0) != keys {
-			t.Errorf("level %d: %d keys are stored", level, m.st.Len(0))
+	for level, keys := range map[uint64]int{fsm.LevelAnswers: 1, fsm.LevelBacklog: 0} {
+		m := fsmtest.New(t)
+		m.State = fsm.NewStateAt(level)
+		m.Do(5, "SET", "k", "a")
+		if m.Do(5, "SET", "k", "b", "PXAT", "5"); m.State.Len(0) != keys {
+			t.Errorf("level %d: %d keys are stored", level, m.State.Len(0))
 		}
 	}
 }
 
 func TestPeekOffsetInScripts(t *testing.T) {
-	for level, refused := range map[uint64]bool{LevelAnswers: true, LevelBacklog: false} {
-		m := newMachine(t)
-		m.st = NewStateAt(level)
-		if v := m.do(0, "EVAL", "return redis.call('QUEUE', 'PEEK', 'q', 'TAKEN', 'OFFSET', 1)", "0"); v.IsError() != refused {
+	for level, refused := range map[uint64]bool{fsm.LevelAnswers: true, fsm.LevelBacklog: false} {
+		m := fsmtest.New(t)
+		m.State = fsm.NewStateAt(level)
+		if v := m.Do(0, "EVAL", "return redis.call('QUEUE', 'PEEK', 'q', 'TAKEN', 'OFFSET', 1)", "0"); v.IsError() != refused {
 			t.Errorf("level %d: got %v", level, v)
 		}
 	}

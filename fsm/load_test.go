@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -6,20 +6,23 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 )
 
 // A loader applies entries, one command each.
 type loader struct {
 	t     *testing.T
-	s     *State
+	s     *fsm.State
 	index uint64
 	now   int64
 }
 
-func (l *loader) apply(origin Origin, seq uint64, args ...string) (Result, error) {
+func (l *loader) apply(origin fsm.Origin, seq uint64, args ...string) (fsm.Result, error) {
 	l.t.Helper()
 	name := args[0]
-	row := Lookup(name)
+	row := fsm.Lookup(name)
 	if row == nil {
 		l.t.Fatalf("no row %s", name)
 	}
@@ -27,18 +30,18 @@ func (l *loader) apply(origin Origin, seq uint64, args ...string) (Result, error
 	for _, a := range args[1:] {
 		words = append(words, []byte(a))
 	}
-	var g Group
+	var g fsm.Group
 	g.Add(row, words, nil)
 	l.index++
 	l.now++
-	r, err := l.s.Apply(l.index, Entry{Time: l.now, Batches: []Batch{{origin, seq, g.Append(nil, 0)}}})
+	r, err := l.s.Apply(l.index, fsm.Entry{Time: l.now, Batches: []fsm.Batch{{origin, seq, g.Append(nil, 0)}}})
 	if err != nil {
-		return Result{}, err
+		return fsm.Result{}, err
 	}
 	return r[0], nil
 }
 
-var loadOrigin = Origin{ID: 7, Life: 1}
+var loadOrigin = fsm.Origin{ID: 7, Life: 1}
 
 // must applies a command as the next batch of one origin, and returns its reply's text.
 func (l *loader) must(args ...string) string {
@@ -51,7 +54,7 @@ func (l *loader) must(args ...string) string {
 }
 
 func newLoader(t *testing.T, index uint64, now int64) *loader {
-	return &loader{t: t, s: NewState(), index: index, now: now}
+	return &loader{t: t, s: fsm.NewState(), index: index, now: now}
 }
 
 // load sends an encoding in parts of a few bytes.
@@ -70,11 +73,11 @@ func (l *loader) load(id, force string, b []byte) string {
 		}
 		b = b[size:]
 		if n%3 == 0 { // what has come is part of snapshots
-			again, err := Decode(bytes.NewReader(encoded(l.t, l.s)))
+			again, err := fsm.Decode(bytes.NewReader(fsmtest.Encoded(l.t, l.s)))
 			if err != nil {
 				l.t.Fatal(err)
 			}
-			if !bytes.Equal(encoded(l.t, again), encoded(l.t, l.s)) {
+			if !bytes.Equal(fsmtest.Encoded(l.t, again), fsmtest.Encoded(l.t, l.s)) {
 				l.t.Fatal("a state with parts changes in a snapshot")
 			}
 			l.s = again
@@ -99,7 +102,7 @@ func fixture(t *testing.T) *loader {
 
 func TestLoad(t *testing.T) {
 	from := fixture(t)
-	backup := encoded(t, from.s)
+	backup := fsmtest.Encoded(t, from.s)
 	to := newLoader(t, 10, 1000)
 	to.must("ACL|SETUSER", "SETUSER", "ann", "on", "nopass")
 	frozen := to.s.Freeze()
@@ -127,7 +130,7 @@ func TestLoad(t *testing.T) {
 	if err := to.s.Check(); err != nil {
 		t.Error(err)
 	}
-	if _, err := Decode(bytes.NewReader(encoded(t, to.s))); err != nil {
+	if _, err := fsm.Decode(bytes.NewReader(fsmtest.Encoded(t, to.s))); err != nil {
 		t.Errorf("the state cannot be a snapshot: %v", err)
 	}
 }
@@ -136,29 +139,29 @@ func TestLoad(t *testing.T) {
 // number: batches go on as if nothing had happened.
 func TestLoadOrigins(t *testing.T) {
 	for _, at := range []uint64{0, 500_000} {
-		backup := encoded(t, fixture(t).s)
+		backup := fsmtest.Encoded(t, fixture(t).s)
 		to := newLoader(t, at, 1000)
 		if got := to.load("one", "", backup); got != "OK" {
 			t.Fatal(got)
 		}
 		seq := to.index
 		r, err := to.apply(loadOrigin, seq+1, "INCR", "n")
-		if err != nil || r.Outcome != Applied || r.Replies[0].Int != 1 {
+		if err != nil || r.Outcome != fsm.Applied || r.Replies[0].Int != 1 {
 			t.Errorf("next batch: %+v, %v", r, err)
 		}
 		r, err = to.apply(loadOrigin, seq+1, "INCR", "n")
-		if err != nil || r.Outcome != Replayed || r.Replies[0].Int != 1 {
+		if err != nil || r.Outcome != fsm.Replayed || r.Replies[0].Int != 1 {
 			t.Errorf("the same batch: %+v, %v", r, err)
 		}
 		r, err = to.apply(loadOrigin, seq, "INCR", "n")
-		if err != nil || r.Outcome != Superseded {
+		if err != nil || r.Outcome != fsm.Superseded {
 			t.Errorf("an older batch: %+v, %v", r, err)
 		}
 	}
 }
 
 func TestLoadRefused(t *testing.T) {
-	backup := encoded(t, fixture(t).s)
+	backup := fsmtest.Encoded(t, fixture(t).s)
 	to := newLoader(t, 10, 1000)
 	to.must("SET", "mine", "1")
 	if got := to.load("one", "", backup); !strings.Contains(got, "keys already") {
@@ -185,8 +188,8 @@ func TestLoadRefused(t *testing.T) {
 		t.Error("what was dropped is there")
 	}
 	to.must("LOAD|BEGIN", "d", "force")
-	to.now += maxLoadPause + 1
-	if to.must("SET", "a", "b"); to.s.store.Loading != nil {
+	to.now += fsm.MaxLoadPause + 1
+	if to.must("SET", "a", "b"); fsmtest.StoreOf(to.s).Loading != nil {
 		t.Error("parts are kept for ever")
 	}
 }
@@ -196,7 +199,7 @@ func TestLoadDamaged(t *testing.T) {
 	to := newLoader(t, 10, 1000)
 	to.must("LOAD|BEGIN", "a", "")
 	to.must("LOAD|PART", "a", "0", "no state")
-	if _, err := to.apply(loadOrigin, 99, "LOAD|END", "a", ""); !errors.Is(err, ErrDamaged) {
+	if _, err := to.apply(loadOrigin, 99, "LOAD|END", "a", ""); !errors.Is(err, fsm.ErrDamaged) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -208,7 +211,7 @@ func TestLoadWatched(t *testing.T) {
 	from.must("SET", "k", "1") // at 11
 	to := newLoader(t, 10, 1000)
 	to.must("SET", "k", "1")
-	if got := to.load("a", "force", encoded(t, from.s)); got != "OK" {
+	if got := to.load("a", "force", fsmtest.Encoded(t, from.s)); got != "OK" {
 		t.Fatal(got)
 	}
 	r, err := to.apply(loadOrigin, to.index+1, "TX|WATCH", "0", "k", "11")
@@ -220,17 +223,17 @@ func TestLoadWatched(t *testing.T) {
 // Parts that are no state, as no node of trivet sends them, are refused from the
 // level of the bounds on: they must not stop every node.
 func TestLoadGarbage(t *testing.T) {
-	m := newMachine(t)
-	m.do(1, "SET", "k", "v")
-	for _, words := range [][]string{{"LOAD|BEGIN", "a", loadForce}, {"LOAD|PART", "a", "0", "garbage"}} {
-		if v := m.do(2, words...); v.IsError() {
+	m := fsmtest.New(t)
+	m.Do(1, "SET", "k", "v")
+	for _, words := range [][]string{{"LOAD|BEGIN", "a", "force"}, {"LOAD|PART", "a", "0", "garbage"}} {
+		if v := m.Do(2, words...); v.IsError() {
 			t.Fatal(v)
 		}
 	}
-	if v := m.do(3, "LOAD|END", "a", loadForce); v.Str != errLoadParts.Str {
+	if v := m.Do(3, "LOAD|END", "a", "force"); v.Str != fsm.ErrLoadParts.Str {
 		t.Errorf("got %v", v)
 	}
-	if v := m.do(4, "GET", "k"); v.Str != "v" || m.st.store.Loading != nil {
+	if v := m.Do(4, "GET", "k"); v.Str != "v" || fsmtest.StoreOf(m.State).Loading != nil {
 		t.Errorf("k is %v", v)
 	}
 }

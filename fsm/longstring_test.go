@@ -1,36 +1,25 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
 	"fmt"
-	"runtime"
-	"slices"
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/commands/str"
-	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/internal/expiry"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 )
 
-// big runs a command on a machine without walking its invariants, which takes long
-// where values are large.
-func (m *machine) big(words ...string) resp.Value {
-	m.t.Helper()
-	c := Lookup(words[0])
-	return m.write(1, 0, c, bulks(words...), nil)
-}
-
 // stringCommand draws a command on few keys with large strings.
-func (g *generator) stringCommand() []string {
+func stringCommand(g *fsmtest.Generator) []string {
 	key := func() string { return fmt.Sprintf("s%d", g.IntN(4)) }
 	n := func(most int) string { return fmt.Sprint(g.IntN(most) - most/8) }
-	some := func(n int) string { return strings.Repeat(g.bytes(37), n/37+1)[:n] }
+	some := func(n int) string { return strings.Repeat(random.Bytes(g.Rand, 37), n/37+1)[:n] }
 	bit := func() string { return fmt.Sprint(g.IntN(2)) }
 	most := []int{100, value.LongFrom, 4 * value.LongFrom, 3 << 19}[g.IntN(4)]
 	all := [][]string{
@@ -62,82 +51,70 @@ func (g *generator) stringCommand() []string {
 	return all[g.IntN(len(all))]
 }
 
-// plain makes all strings of a state plain ones, as a restore does.
-func plain(s *State) {
-	for db := range s.store.Keys.DBs {
-		for o := range s.store.Keys.DBs[db].All() {
-			if _, long := o.Value().(*value.LongString); long {
-				s.store.Keys.Own(&s.store.Keys.DBs[db], []byte(o.Key), o).SetText(o.Text().String())
-				s.store.Measure()
-			}
-		}
-	}
-}
-
 // Whether strings are in parts is not to be seen: replies, costs, sizes and
 // encodings are those of a state whose strings are all plain.
 func TestLongStringsUnseen(t *testing.T) {
 	t.Parallel()
 	n := random.Size(500, 4000)
-	g := newGenerator(t)
-	parts, flat := newMachine(t), newMachine(t)
+	g := fsmtest.NewGenerator(t)
+	parts, flat := fsmtest.New(t), fsmtest.New(t)
 	seen := 0
-	var views []*Frozen
+	var views []*fsm.Frozen
 	var want [][]byte
-	for _, m := range []*machine{parts, flat} {
-		m.check = false
-		m.do(0, "RPUSH", "l", "0", "1", "2", "3")
+	for _, m := range []*fsmtest.Machine{parts, flat} {
+		m.Checks = false
+		m.Do(0, "RPUSH", "l", "0", "1", "2", "3")
 	}
 	for i := range n {
-		words := g.stringCommand()
-		c, at := Lookup(words[0]), parts.st.Now()+int64(g.IntN(9))
+		words := stringCommand(g)
+		c, at := fsm.Lookup(words[0]), parts.State.Now()+int64(g.IntN(9))
 		if c == nil {
 			t.Fatal(words[0])
 		}
 		replies, left := [2]resp.Value{}, [2]int{}
-		for j, m := range []*machine{parts, flat} {
-			m.index++
-			m.st.store.Keys.Index, m.st.store.Now = m.index, at
-			m.st.sweep.Begin(&m.st.store)
-			tx := txOn(m.st, cost.New(cost.Limit))
+		for j, m := range []*fsmtest.Machine{parts, flat} {
+			m.Index++
+			fsmtest.StoreOf(m.State).Keys.Index, fsmtest.StoreOf(m.State).Now = m.Index, at
+			new(expiry.Sweep).Begin(fsmtest.StoreOf(m.State))
+			tx := fsmtest.TxOn(m.State, cost.New(cost.Limit))
 			tx.Now = at
-			replies[j] = runRead(tx, c, bulks(words...), nil)
-			m.st.store.Measure()
+			replies[j] = fsm.RunRead(tx, c, fsmtest.Bulks(words...), nil)
+			fsmtest.StoreOf(m.State).Measure()
 			left[j] = tx.Meter.Left()
 		}
-		for db := range parts.st.store.Keys.DBs {
-			for o := range parts.st.store.Keys.DBs[db].All() {
+		for db := range fsmtest.StoreOf(parts.State).Keys.DBs {
+			for o := range fsmtest.StoreOf(parts.State).Keys.DBs[db].All() {
 				if _, long := o.Value().(*value.LongString); long {
 					seen++
 				}
 			}
 		}
-		plain(flat.st)
+		fsmtest.FlattenStrings(flat.State)
 		a, b := replies[0].Append(nil, resp.Canonical), replies[1].Append(nil, resp.Canonical)
 		switch {
 		case !bytes.Equal(a, b):
 			t.Fatalf("step %d, %.60q: %.90q and %.90q", i, words, a, b)
 		case left[0] != left[1]:
 			t.Fatalf("step %d, %.60q: %d steps left, and %d", i, words, left[0], left[1])
-		case parts.st.Bytes() != flat.st.Bytes():
-			t.Fatalf("step %d, %.60q: %d bytes, and %d", i, words, parts.st.Bytes(), flat.st.Bytes())
+		case parts.State.Bytes() != flat.State.Bytes():
+			t.Fatalf("step %d, %.60q: %d bytes, and %d", i, words, parts.State.Bytes(), flat.State.Bytes())
 		}
 		if g.IntN(20) == 0 {
-			for _, m := range []*machine{parts, flat} {
-				if err := m.st.Check(); err != nil {
+			for _, m := range []*fsmtest.Machine{parts, flat} {
+				if err := m.State.Check(); err != nil {
 					t.Fatalf("step %d, %.60q: %v", i, words, err)
 				}
 			}
-			now := encoded(t, parts.st)
-			if !bytes.Equal(now, encoded(t, flat.st)) {
+			now := fsmtest.Encoded(t, parts.State)
+			if !bytes.Equal(now, fsmtest.Encoded(t, flat.State)) {
 				t.Fatalf("step %d, %.60q: the encodings differ", i, words)
 			}
 			if g.IntN(4) == 0 {
-				views, want = append(views, parts.st.Freeze()), append(want, now)
+				views, want = append(views, parts.State.Freeze()), append(want, now)
 			}
 			if g.IntN(10) == 0 {
-				parts.st = restored(t, parts.st)
-				parts.st.store.Level = NewestLevel
+				parts.State = fsmtest.Restored(t, parts.State)
+				fsmtest.StoreOf(parts.State).Level = fsm.NewestLevel
 			}
 		}
 	}
@@ -152,98 +129,32 @@ func TestLongStringsUnseen(t *testing.T) {
 	}
 }
 
-// taken returns the bytes of memory that f takes.
-func taken(f func()) uint64 {
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	f()
-	runtime.ReadMemStats(&after)
-	return after.TotalAlloc - before.TotalAlloc
-}
-
-// What changes a part of a large string costs what it changes, also right after a
-// freeze.
-func TestLongStringChangesCostLittle(t *testing.T) {
-	m := newMachine(t)
-	m.check = false
-	m.big("SETRANGE", "k", num.Format(int64(syntax.MaxString-99)), "x")
-	commands := [][]string{
-		{"SETBIT", "k", "77777777", "1"}, {"SETBIT", "k", "77777777", "0"}, {"APPEND", "k", "x"},
-		{"SETRANGE", "k", "33333333", "some text"}, {"BITFIELD", "k", "INCRBY", "u8", "#44444444", "7"},
-	}
-	for _, prepare := range []struct {
-		what string
-		f    func()
-	}{
-		{"as it is", func() {}},
-		{"after a freeze", func() { m.st.Freeze() }},
-		{"plain", func() { plain(m.st) }},
-	} {
-		for _, words := range commands {
-			prepare.f()
-			var v resp.Value
-			if n := taken(func() { v = m.big(words...) }); n > 128<<10 || v.IsError() {
-				t.Errorf("%s, %s: takes %d bytes: %v", words[0], prepare.what, n, v)
-			}
-		}
-	}
-	if n := taken(func() { m.big("SETBIT", "new", "500000000", "1") }); n > 128<<10 {
-		t.Errorf("a new bitmap takes %d bytes", n)
-	}
-}
-
 // What a transaction that is ended did to long strings is taken back.
 func TestLongStringsUndone(t *testing.T) {
-	g := newGenerator(t)
-	m := newMachine(t)
-	m.check = false
+	g := fsmtest.NewGenerator(t)
+	m := fsmtest.New(t)
+	m.Checks = false
 	rounds := random.Size(40, 200)
-	m.big("RPUSH", "l", "0", "1")
+	m.Big("RPUSH", "l", "0", "1")
 	for i := range rounds {
-		m.big(g.stringCommand()...)
+		m.Big(stringCommand(g)...)
 		if i%7 == 0 {
-			m.st.Freeze()
+			m.State.Freeze()
 		}
-		before, size := withoutOrigins(t, m.st), m.st.Bytes()
-		group := &Group{Atomic: true}
+		before, size := fsmtest.WithoutOrigins(t, m.State), m.State.Bytes()
+		group := &fsm.Group{Atomic: true}
 		for range 4 {
-			words := g.stringCommand()
-			group.Add(Lookup(words[0]), bulks(words...), nil)
+			words := stringCommand(g)
+			group.Add(fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
 		}
-		group.Add(endings["TEST|OVERRUN"], bulks("TEST|OVERRUN"), nil)
-		m.seq++
-		m.entry(1, Batch{Origin: testOrigin, Seq: m.seq, Body: group.Append(nil, 0)})
-		if !bytes.Equal(withoutOrigins(t, m.st), before) || m.st.Bytes() != size {
+		group.Add(fsmtest.Endings["TEST|OVERRUN"], fsmtest.Bulks("TEST|OVERRUN"), nil)
+		m.Seq++
+		m.Entry(1, fsm.Batch{Origin: fsmtest.Origin, Seq: m.Seq, Body: group.Append(nil, 0)})
+		if !bytes.Equal(fsmtest.WithoutOrigins(t, m.State), before) || m.State.Bytes() != size {
 			t.Fatalf("round %d: something is left", i)
 		}
-		if err := m.st.Check(); err != nil {
+		if err := m.State.Check(); err != nil {
 			t.Fatalf("round %d: %v", i, err)
-		}
-	}
-}
-
-// withoutOrigins is encoded without the index and what origins were answered.
-func withoutOrigins(t *testing.T, s *State) []byte {
-	origins, index, deliveries := s.store.Origins, s.store.Keys.Index, s.store.Deliveries.List
-	s.store.Origins, s.store.Keys.Index, s.store.Deliveries.List = map[uint64]exec.LastBatch{}, 0, slices.Clone(deliveries)
-	for i := range s.store.Deliveries.List {
-		s.store.Deliveries.List[i].Seq, s.store.Deliveries.List[i].Place = 0, 0 // which follow from the batches
-	}
-	defer func() { s.store.Origins, s.store.Keys.Index, s.store.Deliveries.List = origins, index, deliveries }()
-	b := encoded(t, s)
-	return b[:len(b)-4] // the checksum
-}
-
-// TestDigestInParts has a string in parts give the digest of the same one in one piece.
-func TestDigestInParts(t *testing.T) {
-	l := value.NewLongString("", 1)
-	whole := ""
-	for i := range 40 {
-		piece := strings.Repeat(fmt.Sprint(i), 1000+i*997)
-		l.Patch(len(whole), []byte(piece))
-		whole += piece
-		if got, want := str.DigestOf(l.Text()), str.DigestOf(value.TextOf(whole)); got != want {
-			t.Fatalf("%d bytes: got %s, want %s", len(whole), got, want)
 		}
 	}
 }

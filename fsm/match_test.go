@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"math"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm/glob"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 )
 
 // match is glob.Count without a limit.
@@ -56,7 +57,7 @@ func classReference(p string) (set [256]bool, not bool, rest string) {
 }
 
 func TestMatchAgreesWithTheReference(t *testing.T) {
-	g := newGenerator(t)
+	g := fsmtest.NewGenerator(t)
 	draw := func(alphabet string, most int) string {
 		b := make([]byte, g.IntN(most+1))
 		for i := range b {

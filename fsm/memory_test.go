@@ -1,18 +1,21 @@
-package fsm
+package fsm_test
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 )
 
 const oom = "OOM command not allowed when used memory > 'maxmemory'."
 
 // fullMachine has more data than maxmemory allows.
-func fullMachine(t *testing.T) *machine {
-	m := newMachine(t)
-	m.do(1, "SET", "big", strings.Repeat("x", 2000))
-	m.do(1, "RPUSH", "list", "a", "b", "c")
-	m.do(1, "SETTINGS|SET", "maxmemory", "1000")
+func fullMachine(t *testing.T) *fsmtest.Machine {
+	m := fsmtest.New(t)
+	m.Do(1, "SET", "big", strings.Repeat("x", 2000))
+	m.Do(1, "RPUSH", "list", "a", "b", "c")
+	m.Do(1, "SETTINGS|SET", "maxmemory", "1000")
 	return m
 }
 
@@ -25,23 +28,23 @@ func TestMaxMemory(t *testing.T) {
 		if len(words) == 1 {
 			words = append(words, "big", "") // even what would free memory
 		}
-		if v := m.do(1, words...); v.Str != oom {
+		if v := m.Do(1, words...); v.Str != oom {
 			t.Errorf("%s: %+v", line, v)
 		}
 	}
 	for _, line := range []string{"GET big", "LPOP list", "EXPIRE list 100", "LTRIM list 0 0", "PUBLISH c x"} {
-		if v := m.do(1, strings.Fields(line)...); v.IsError() {
+		if v := m.Do(1, strings.Fields(line)...); v.IsError() {
 			t.Errorf("%s: %+v", line, v)
 		}
 	}
-	if v := m.do(1, "SETTINGS|FULL"); v.Int != 1 {
+	if v := m.Do(1, "SETTINGS|FULL"); v.Int != 1 {
 		t.Errorf("full: %+v", v)
 	}
-	m.do(1, "DEL", "big")
-	if v := m.do(1, "SET", "a", "1"); v.IsError() {
+	m.Do(1, "DEL", "big")
+	if v := m.Do(1, "SET", "a", "1"); v.IsError() {
 		t.Errorf("once there is room: %+v", v)
 	}
-	if v := m.do(1, "SETTINGS|FULL"); v.Int != 0 {
+	if v := m.Do(1, "SETTINGS|FULL"); v.Int != 0 {
 		t.Errorf("full: %+v", v)
 	}
 }
@@ -50,22 +53,22 @@ func TestMaxMemory(t *testing.T) {
 func TestMaxMemoryInTransactions(t *testing.T) {
 	m := fullMachine(t)
 	run := func(lines ...string) []string {
-		g := &Group{}
+		g := &fsm.Group{}
 		for _, line := range lines {
 			words := strings.Fields(line)
-			g.Add(Lookup(words[0]), bulks(words...), nil)
+			g.Add(fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
 		}
-		m.seq++
+		m.Seq++
 		var got []string
-		for _, v := range m.entry(1, Batch{Origin: testOrigin, Seq: m.seq, Body: g.Append(nil, 0)})[0].Replies {
+		for _, v := range m.Entry(1, fsm.Batch{Origin: fsmtest.Origin, Seq: m.Seq, Body: g.Append(nil, 0)})[0].Replies {
 			got = append(got, v.Str)
 		}
 		return got
 	}
-	if got := run("TX|ADMIT", "SET a 1", "LPOP list"); got[0] != oom || m.do(1, "LLEN", "list").Int != 3 {
+	if got := run("TX|ADMIT", "SET a 1", "LPOP list"); got[0] != oom || m.Do(1, "LLEN", "list").Int != 3 {
 		t.Errorf("a transaction past the limit: %q", got)
 	}
-	m.do(1, "SETTINGS|SET", "maxmemory", "3000")
+	m.Do(1, "SETTINGS|SET", "maxmemory", "3000")
 	long := strings.Repeat("y", 2000)
 	got := run("TX|ADMIT", "SET a "+long, "SET b 1")
 	if strings.Join(got, " ") != "OK OK OK" {
@@ -92,7 +95,7 @@ func TestMaxMemoryInScripts(t *testing.T) {
 		{guarded, oom},
 	} {
 		m := fullMachine(t)
-		if v := m.do(1, "EVAL", c.script, "1", "k"); !strings.HasPrefix(v.Str, c.want) || c.want == "" && v.IsError() {
+		if v := m.Do(1, "EVAL", c.script, "1", "k"); !strings.HasPrefix(v.Str, c.want) || c.want == "" && v.IsError() {
 			t.Errorf("%s: %+v", c.script, v)
 		}
 	}
@@ -101,28 +104,28 @@ func TestMaxMemoryInScripts(t *testing.T) {
 // The sum of bytes follows from the data: it is the same whatever way led to it,
 // and nothing is left of what was deleted.
 func TestBytes(t *testing.T) {
-	g := newGenerator(t)
-	m := newMachine(t)
-	m.check = false
-	g.fill(m, 3000)
-	m.verify()
-	if back := restored(t, m.st); back.Bytes() != m.st.Bytes() || back.Bytes() == 0 {
-		t.Errorf("%d bytes, %d after a restore", m.st.Bytes(), back.Bytes())
+	g := fsmtest.NewGenerator(t)
+	m := fsmtest.New(t)
+	m.Checks = false
+	g.Fill(m, 3000)
+	m.Verify()
+	if back := fsmtest.Restored(t, m.State); back.Bytes() != m.State.Bytes() || back.Bytes() == 0 {
+		t.Errorf("%d bytes, %d after a restore", m.State.Bytes(), back.Bytes())
 	}
 	sum := int64(0)
-	for db := range Databases {
-		for _, key := range m.run(m.st.Now(), db, Lookup("KEYS"), bulks("KEYS", "*"), nil).Elems {
-			sum += m.run(m.st.Now(), db, Lookup("MEMORY|USAGE"), bulks("MEMORY|USAGE", "MEMORY", key.Str), nil).Int
+	for db := range fsm.Databases {
+		for _, key := range m.Run(m.State.Now(), db, fsm.Lookup("KEYS"), fsmtest.Bulks("KEYS", "*"), nil).Elems {
+			sum += m.Run(m.State.Now(), db, fsm.Lookup("MEMORY|USAGE"), fsmtest.Bulks("MEMORY|USAGE", "MEMORY", key.Str), nil).Int
 		}
 	}
-	if sum > m.st.Bytes() {
-		t.Errorf("%d bytes, MEMORY USAGE sums up to %d", m.st.Bytes(), sum)
+	if sum > m.State.Bytes() {
+		t.Errorf("%d bytes, MEMORY USAGE sums up to %d", m.State.Bytes(), sum)
 	}
-	m.do(m.st.Now(), "FLUSHALL")
-	m.doSub(m.st.Now(), "SCRIPT|FLUSH")
-	m.doSub(m.st.Now(), "FUNCTION|FLUSH")
-	m.verify()
-	if m.st.Bytes() != 0 {
-		t.Errorf("%d bytes of nothing", m.st.Bytes())
+	m.Do(m.State.Now(), "FLUSHALL")
+	m.DoSub(m.State.Now(), "SCRIPT|FLUSH")
+	m.DoSub(m.State.Now(), "FUNCTION|FLUSH")
+	m.Verify()
+	if m.State.Bytes() != 0 {
+		t.Errorf("%d bytes of nothing", m.State.Bytes())
 	}
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"slices"
@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -77,37 +79,37 @@ func TestWritesNotify(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range files {
-		m := newMachine(t)
-		m.check = false
-		m.do(0, "SETTINGS|SET", "notify-keyspace-events", "KEA")
+		m := fsmtest.New(t)
+		m.Checks = false
+		m.Do(0, "SETTINGS|SET", "notify-keyspace-events", "KEA")
 		play(t, f, func(c transcript.Command) resp.Value {
 			// What expires before the command is not the command's.
-			if at := c.At; at > m.st.Now() {
-				m.entry(at)
-				m.st.TakeMessages()
+			if at := c.At; at > m.State.Now() {
+				m.Entry(at)
+				m.State.TakeMessages()
 			}
-			v := m.step(c)
-			for _, n := range m.st.TakeMessages() {
+			v := m.Step(c)
+			for _, n := range m.State.TakeMessages() {
 				if strings.HasPrefix(n.Channel, "__key") && n.Channel != "__keyevent@0__:expired" {
-					tells[rowOf(c).Name] = true
+					tells[fsmtest.RowOf(c).Name] = true
 				}
 			}
 			return v
 		})
 	}
-	for _, steps := range simpleSteps {
-		m := newMachine(t)
-		m.check = false
-		m.do(0, "SETTINGS|SET", "notify-keyspace-events", "KEA")
+	for _, steps := range fsmtest.SimpleSteps {
+		m := fsmtest.New(t)
+		m.Checks = false
+		m.Do(0, "SETTINGS|SET", "notify-keyspace-events", "KEA")
 		for _, step := range steps {
-			m.simple(1000, step.name, step.args...)
-			if m.st.TakeMessages() != nil {
-				tells[spec.SimpleName(step.name)] = true
+			m.Simple(1000, step.Name, step.Args...)
+			if m.State.TakeMessages() != nil {
+				tells[spec.SimpleName(step.Name)] = true
 			}
 		}
 	}
 	var missing []string
-	for _, c := range commands {
+	for _, c := range fsm.Commands() {
 		_, known := silent[c.Name]
 		switch {
 		case c.Flags&spec.Write != 0 && !known && !tells[c.Name]:
@@ -122,33 +124,25 @@ func TestWritesNotify(t *testing.T) {
 	}
 }
 
-func texts(messages []Message) []string {
-	var all []string
-	for _, m := range messages {
-		all = append(all, m.Channel+" "+m.Text)
-	}
-	return all
-}
-
 func TestNotifications(t *testing.T) {
-	m := newMachine(t)
-	m.do(1, "SET", "quiet", "1")
-	m.do(1, "SETTINGS|SET", "notify-keyspace-events", "A")
-	m.do(1, "SET", "quiet", "1")
-	if got := m.st.TakeMessages(); got != nil {
-		t.Errorf("without a channel: %q", texts(got))
+	m := fsmtest.New(t)
+	m.Do(1, "SET", "quiet", "1")
+	m.Do(1, "SETTINGS|SET", "notify-keyspace-events", "A")
+	m.Do(1, "SET", "quiet", "1")
+	if got := m.State.TakeMessages(); got != nil {
+		t.Errorf("without a channel: %q", fsmtest.Texts(got))
 	}
-	m.do(1, "SETTINGS|SET", "notify-keyspace-events", "KE$xn")
-	m.write(1, 3, Lookup("SET"), bulks("SET", "k", "v", "PX", "5"), nil) // EX is generic, which is off
-	m.do(9, "DEL", "none")
+	m.Do(1, "SETTINGS|SET", "notify-keyspace-events", "KE$xn")
+	m.Write(1, 3, fsm.Lookup("SET"), fsmtest.Bulks("SET", "k", "v", "PX", "5"), nil) // EX is generic, which is off
+	m.Do(9, "DEL", "none")
 	want := []string{
 		"__keyspace@3__:k new", "__keyevent@3__:new k", "__keyspace@3__:k set", "__keyevent@3__:set k",
 		"__keyspace@3__:k expired", "__keyevent@3__:expired k",
 	}
-	if got := texts(m.st.TakeMessages()); !slices.Equal(got, want) {
+	if got := fsmtest.Texts(m.State.TakeMessages()); !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
-	if _, ok := m.st.Settings().Get("notify-keyspace-events"); !ok || m.st.TakeMessages() != nil {
+	if _, ok := m.State.Settings().Get("notify-keyspace-events"); !ok || m.State.TakeMessages() != nil {
 		t.Error("messages come twice")
 	}
 }
@@ -156,16 +150,16 @@ func TestNotifications(t *testing.T) {
 // A read tells of a key that it misses where that is wanted; the state does not
 // change.
 func TestMissedKeys(t *testing.T) {
-	m := newMachine(t)
+	m := fsmtest.New(t)
 	ask := func(words ...string) []string {
-		var told []Message
-		m.st.Read(Request{Command: Lookup(words[0]), Args: bulks(words...), DB: 2, Now: 1, Notices: &told})
-		return texts(told)
+		var told []fsm.Message
+		m.State.Read(fsm.Request{Command: fsm.Lookup(words[0]), Args: fsmtest.Bulks(words...), DB: 2, Now: 1, Notices: &told})
+		return fsmtest.Texts(told)
 	}
 	if got := ask("GET", "k"); got != nil {
 		t.Errorf("while it is off: %q", got)
 	}
-	m.do(1, "SETTINGS|SET", "notify-keyspace-events", "Em")
+	m.Do(1, "SETTINGS|SET", "notify-keyspace-events", "Em")
 	if got := ask("MGET", "k", "j"); !slices.Equal(got, []string{"__keyevent@2__:keymiss k", "__keyevent@2__:keymiss j"}) {
 		t.Errorf("MGET: %q", got)
 	}
@@ -177,7 +171,7 @@ func TestMissedKeys(t *testing.T) {
 			t.Errorf("%q: %q", words, got)
 		}
 	}
-	if got := m.st.Read(Request{Command: Lookup("GET"), Args: bulks("GET", "k")}); got.Kind != resp.Null {
+	if got := m.State.Read(fsm.Request{Command: fsm.Lookup("GET"), Args: fsmtest.Bulks("GET", "k")}); got.Kind != resp.Null {
 		t.Errorf("a read that nobody listens to: %+v", got)
 	}
 }
@@ -201,17 +195,17 @@ func TestOverwriteNotifications(t *testing.T) {
 		"COPY string other REPLACE": "copy_to overwritten",
 		"RESTORE set 0 $ REPLACE":   "restore overwritten type_changed",
 	} {
-		m := newMachine(t)
-		m.do(1, "MSET", "string", "1", "other", "1")
-		m.do(1, "SADD", "set", "1")
+		m := fsmtest.New(t)
+		m.Do(1, "MSET", "string", "1", "other", "1")
+		m.Do(1, "SADD", "set", "1")
 		words := strings.Fields(command)
 		if i := slices.Index(words, "$"); i > 0 {
-			words[i] = m.do(1, "DUMP", "string").Str
+			words[i] = m.Do(1, "DUMP", "string").Str
 		}
-		m.do(1, "SETTINGS|SET", "notify-keyspace-events", "KAoc")
-		m.do(1, words...)
+		m.Do(1, "SETTINGS|SET", "notify-keyspace-events", "KAoc")
+		m.Do(1, words...)
 		var got []string
-		for _, n := range m.st.TakeMessages() {
+		for _, n := range m.State.TakeMessages() {
 			got = append(got, n.Text)
 		}
 		if strings.Join(got, " ") != want {
@@ -221,26 +215,26 @@ func TestOverwriteNotifications(t *testing.T) {
 }
 
 func TestSubkeyChannels(t *testing.T) {
-	m := newMachine(t)
-	m.do(1, "SETTINGS|SET", "notify-keyspace-events", "STIV")
-	m.do(1, "HSET", "h", "a", "1")
-	m.do(1, "SETTINGS|SET", "notify-keyspace-events", "hSTIV")
-	m.do(1, "HSET", "h", "a", "1", "b,c", "2")
-	m.do(1, "HSET", "x\ny", "", "1")
+	m := fsmtest.New(t)
+	m.Do(1, "SETTINGS|SET", "notify-keyspace-events", "STIV")
+	m.Do(1, "HSET", "h", "a", "1")
+	m.Do(1, "SETTINGS|SET", "notify-keyspace-events", "hSTIV")
+	m.Do(1, "HSET", "h", "a", "1", "b,c", "2")
+	m.Do(1, "HSET", "x\ny", "", "1")
 	want := []string{
 		"__subkeyspace@0__:h hset|1:a,3:b,c", "__subkeyevent@0__:hset 1:h|1:a,3:b,c",
 		"__subkeyspaceitem@0__:h\na hset", "__subkeyspaceitem@0__:h\nb,c hset", "__subkeyspaceevent@0__:hset|h 1:a,3:b,c",
 		"__subkeyspace@0__:x\ny hset|0:", "__subkeyevent@0__:hset 3:x\ny|0:", "__subkeyspaceevent@0__:hset|x\ny 0:",
 	}
-	if got := texts(m.st.TakeMessages()); !slices.Equal(got, want) {
+	if got := fsmtest.Texts(m.State.TakeMessages()); !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
 }
 
 // The events are those that Redis 8.8 sends. Each step takes a second.
 func TestSubkeyNotifications(t *testing.T) {
-	m := newMachine(t)
-	m.do(1, "SETTINGS|SET", "notify-keyspace-events", "AS")
+	m := fsmtest.New(t)
+	m.Do(1, "SETTINGS|SET", "notify-keyspace-events", "AS")
 	for i, step := range [][2]string{
 		{"HMSET h a 1 b 2 c 3 d 4 a 1", "hset|1:a,1:b,1:c,1:d,1:a"},
 		{"HSETNX h e 1", "hset|1:e"},
@@ -259,9 +253,9 @@ func TestSubkeyNotifications(t *testing.T) {
 		{"HPEXPIRE h 5 FIELDS 2 a c", "hexpired|1:y,1:z hexpire|1:a,1:c"},
 		{"DEL none", "hexpired|1:a,1:c"},
 	} {
-		m.do(int64(i+1)*1000, strings.Fields(step[0])...)
+		m.Do(int64(i+1)*1000, strings.Fields(step[0])...)
 		var got []string
-		for _, n := range m.st.TakeMessages() {
+		for _, n := range m.State.TakeMessages() {
 			got = append(got, n.Text)
 		}
 		if strings.Join(got, " ") != step[1] {
@@ -272,19 +266,19 @@ func TestSubkeyNotifications(t *testing.T) {
 
 // The item channel repeats the key for each field, so a short command could take any memory.
 func TestSubkeyNotificationsAreBounded(t *testing.T) {
-	m := newMachine(t)
-	m.check = false
+	m := fsmtest.New(t)
+	m.Checks = false
 	words := []string{"HSETEX", strings.Repeat("k", 4<<20), "PX", "5", "FIELDS", "10000"}
 	for i := range 10_000 {
 		words = append(words, strconv.Itoa(i), "")
 	}
-	m.do(1, words...)
-	m.do(1, "SETTINGS|SET", "notify-keyspace-events", "hI")
-	if v := m.do(1, append([]string{"HSET", words[1]}, words[6:]...)...); !AtLimit(v) {
+	m.Do(1, words...)
+	m.Do(1, "SETTINGS|SET", "notify-keyspace-events", "hI")
+	if v := m.Do(1, append([]string{"HSET", words[1]}, words[6:]...)...); !fsm.AtLimit(v) {
 		t.Errorf("HSET: %+v", v)
 	}
-	m.do(10, "DEL", "none")
-	if n := len(m.st.TakeMessages()); n > 0 || m.st.Len(0) > 0 {
-		t.Errorf("%d messages, %d keys", n, m.st.Len(0))
+	m.Do(10, "DEL", "none")
+	if n := len(m.State.TakeMessages()); n > 0 || m.State.Len(0) > 0 {
+		t.Errorf("%d messages, %d keys", n, m.State.Len(0))
 	}
 }

@@ -1,6 +1,6 @@
 //go:build faults
 
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/test/older"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -43,30 +45,30 @@ func compareRelease(t *testing.T, before older.Release) {
 
 func compareVersions(t *testing.T, old, this *replay, level uint64) {
 	if level > 0 {
-		raise := groupOf(Lookup("TX|LEVEL"), bulks("TX|LEVEL", strconv.FormatUint(level, 10)), nil)
+		raise := fsmtest.GroupOf(fsm.Lookup("TX|LEVEL"), fsmtest.Bulks("TX|LEVEL", strconv.FormatUint(level, 10)), nil)
 		old.write(0, 0, raise)
 		this.write(0, 0, raise)
 	}
 	compareScripts(t, old, this)
-	g := newGenerator(t)
+	g := fsmtest.NewGenerator(t)
 	names := old.names()
-	all := tails["LOAD|PART"]
-	defer func() { tails["LOAD|PART"] = all }()
-	tails["LOAD|PART"] = [][]string{{"a", "0", emptyState(level)}}
-	n := 300 * len(commands)
+	all := fsmtest.Tails["LOAD|PART"]
+	defer func() { fsmtest.Tails["LOAD|PART"] = all }()
+	fsmtest.Tails["LOAD|PART"] = [][]string{{"a", "0", fsmtest.EmptyState(level)}}
+	n := 300 * len(fsm.Commands())
 	if testing.Short() {
-		n = 10 * len(commands)
+		n = 10 * len(fsm.Commands())
 	}
 	at := int64(1)
 	for range n {
-		var group Group
+		var group fsm.Group
 		var said []string
 		for range 1 + g.IntN(3) {
-			c := g.row(spec.Read | spec.Write | spec.Logged)
+			c := g.Row(spec.Read | spec.Write | spec.Logged)
 			if !names[c.Name] || c.Name == "TX|LEVEL" {
 				continue // it does not exist below its level
 			}
-			args, typed := g.args(c)
+			args, typed := g.Args(c)
 			group.Add(c, args, typed)
 			said = append(said, string(bytes.Join(args, []byte(" "))))
 		}
@@ -98,7 +100,7 @@ func compareScripts(t *testing.T, old, this *replay) {
 			continue // each takes seconds
 		}
 		script := "local n, t = 0, {} while true do n = n + 1 " + piece + " redis.call('INCR', 'n') end"
-		group := groupOf(Lookup("EVAL"), bulks("EVAL", script, "0"), nil)
+		group := fsmtest.GroupOf(fsm.Lookup("EVAL"), fsmtest.Bulks("EVAL", script, "0"), nil)
 		compareEntry(t, []string{script}, old, this, 1, 0, group)
 	}
 	files, err := transcript.LoadScripts("testdata/scripts")
@@ -108,7 +110,7 @@ func compareScripts(t *testing.T, old, this *replay) {
 	for _, f := range files {
 		for _, s := range f.Scripts {
 			for _, name := range []string{"EVAL", "EVAL_RO"} {
-				group := groupOf(Lookup(name), bulks(name, s.Code, "2", "k", "l", "1", "two", "3.5"), nil)
+				group := fsmtest.GroupOf(fsm.Lookup(name), fsmtest.Bulks(name, s.Code, "2", "k", "l", "1", "two", "3.5"), nil)
 				compareEntry(t, []string{s.Code}, old, this, 1, 0, group)
 			}
 		}
@@ -116,7 +118,7 @@ func compareScripts(t *testing.T, old, this *replay) {
 }
 
 // compareEntry has both versions apply an entry at the same time.
-func compareEntry(t *testing.T, said []string, old, this *replay, at int64, db int, g *Group) {
+func compareEntry(t *testing.T, said []string, old, this *replay, at int64, db int, g *fsm.Group) {
 	t.Helper()
 	old.begin(at, db, g)
 	this.begin(at, db, g)
@@ -143,9 +145,9 @@ func sameEffect(t *testing.T, said []string, old, this outcome) {
 
 // newestKnown returns the highest level that both versions know.
 func newestKnown(t *testing.T, old string) uint64 {
-	for level := uint64(NewestLevel); level > 0; level-- {
-		args := bulks("TX|LEVEL", strconv.FormatUint(level, 10))
-		if startReplay(t, old).write(0, 0, groupOf(Lookup("TX|LEVEL"), args, nil)).fault == "" {
+	for level := uint64(fsm.NewestLevel); level > 0; level-- {
+		args := fsmtest.Bulks("TX|LEVEL", strconv.FormatUint(level, 10))
+		if startReplay(t, old).write(0, 0, fsmtest.GroupOf(fsm.Lookup("TX|LEVEL"), args, nil)).fault == "" {
 			return level
 		}
 	}
@@ -188,16 +190,16 @@ type outcome struct {
 	fault          string
 }
 
-func (r *replay) write(at int64, db int, g *Group) outcome {
+func (r *replay) write(at int64, db int, g *fsm.Group) outcome {
 	r.t.Helper()
 	r.begin(at, db, g)
 	return r.outcome()
 }
 
-func (r *replay) begin(at int64, db int, g *Group) {
+func (r *replay) begin(at int64, db int, g *fsm.Group) {
 	r.t.Helper()
 	r.seq++
-	e := Entry{Time: at, Seed: r.seq, Batches: []Batch{{Origin: testOrigin, Seq: r.seq, Body: g.Append(nil, db)}}}
+	e := fsm.Entry{Time: at, Seed: r.seq, Batches: []fsm.Batch{{Origin: fsmtest.Origin, Seq: r.seq, Body: g.Append(nil, db)}}}
 	r.send(e.Append(nil))
 }
 

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -7,6 +7,9 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 )
 
 // TestRecorded applies entries that an earlier version has written, each file at its
@@ -20,19 +23,19 @@ func TestRecorded(t *testing.T) {
 			t.Fatal(err)
 		}
 		lines := strings.Fields(string(text))
-		st := NewStateAt(level)
+		st := fsm.NewStateAt(level)
 		for i, line := range lines {
 			data, err := base64.StdEncoding.DecodeString(line)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if i == len(lines)-1 {
-				back, err := Decode(bytes.NewReader(data))
+				back, err := fsm.Decode(bytes.NewReader(data))
 				if err != nil {
 					t.Fatalf("level %d: %v", level, err)
 				}
-				now := encoded(t, st)
-				if !bytes.Equal(encoded(t, back), now) {
+				now := fsmtest.Encoded(t, st)
+				if !bytes.Equal(fsmtest.Encoded(t, back), now) {
 					t.Errorf("level %d: the states differ", level)
 				}
 				if level != 1 && !bytes.Equal(data, now) { // level 1's still has the format byte of level 0
@@ -40,7 +43,7 @@ func TestRecorded(t *testing.T) {
 				}
 				break
 			}
-			e, err := DecodeEntry(data)
+			e, err := fsm.DecodeEntry(data)
 			if err != nil {
 				t.Fatal(err)
 			}

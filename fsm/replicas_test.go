@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -6,8 +6,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -22,44 +24,44 @@ type replicas struct {
 	t    *testing.T
 	rand *rand.Rand
 
-	steady    *State // only applies entries, so its undo windows are long
-	decoded   *State // is replaced by its decoded copy at each restart
-	disturbed *State // is frozen at random, serves reads, and has its node-local switches flipped
-	evicted   *State // evicts everything after every command, and restarts from an image
-	small     *State // has little memory, evicts and compacts in slices, and restarts from the canonical encoding
-	pass      *Pass  // of small
+	steady    *fsm.State // only applies entries, so its undo windows are long
+	decoded   *fsm.State // is replaced by its decoded copy at each restart
+	disturbed *fsm.State // is frozen at random, serves reads, and has its node-local switches flipped
+	evicted   *fsm.State // evicts everything after every command, and restarts from an image
+	small     *fsm.State // has little memory, evicts and compacts in slices, and restarts from the canonical encoding
+	pass      *fsm.Pass  // of small
 
-	view      *Frozen // of disturbed, at the last verify
-	smallView *Frozen
+	view      *fsm.Frozen // of disturbed, at the last verify
+	smallView *fsm.Frozen
 	viewBytes []byte
 
 	index uint64
 }
 
 func newReplicas(t *testing.T, level uint64) *replicas {
-	r := &replicas{t: t, rand: random.New(t), steady: NewStateAt(level), decoded: NewStateAt(level), disturbed: NewStateAt(level)}
+	r := &replicas{t: t, rand: random.New(t), steady: fsm.NewStateAt(level), decoded: fsm.NewStateAt(level), disturbed: fsm.NewStateAt(level)}
 	r.evicted, _ = evicting(level, 0)
 	r.small, _ = evicting(level, 16<<10)
 	return r
 }
 
-func (r *replicas) all() []*State {
-	return []*State{r.steady, r.decoded, r.disturbed, r.evicted, r.small}
+func (r *replicas) all() []*fsm.State {
+	return []*fsm.State{r.steady, r.decoded, r.disturbed, r.evicted, r.small}
 }
 
 // metered has a stand-in for each command, which replies with the command's reply and the
 // steps that it charged, and from LevelBacklog on with their trace.
-var metered = map[*Command]*Command{}
+var metered = map[*fsm.Command]*fsm.Command{}
 
 func init() {
-	for _, c := range commands {
-		if c == largeRun {
+	for _, c := range fsm.Commands() {
+		if c == fsm.Lookup("LARGE|RUN") {
 			metered[c] = c // Apply recognizes it by its address
 			continue
 		}
 		row := *c.Row
 		row.Name, row.Propagation = "METERED|"+c.Name, spec.Indirect
-		metered[c] = &Command{Row: &row, Run: func(tx *Tx, args [][]byte) resp.Value {
+		metered[c] = &fsm.Command{Row: &row, Run: func(tx *fsm.Tx, args [][]byte) resp.Value {
 			args[0] = []byte(c.Name)
 			before, trace := tx.Meter.Spent(), &chargeTrace{tx: tx}
 			if tx.Meter.Renews() && before == 0 {
@@ -80,7 +82,7 @@ func init() {
 // A chargeTrace is a checksum of each single charge of a command, and of its memory. Limits are
 // checked between charges, so their order and sizes matter, and not only their sum.
 type chargeTrace struct {
-	tx     *Tx
+	tx     *fsm.Tx
 	grants int
 	sum    int64
 }
@@ -103,19 +105,19 @@ func (c *chargeTrace) Grant(spent, need int) int {
 
 // apply applies a group on all replicas and returns its replies, without the steps. What
 // describes the group in a failure.
-func (r *replicas) apply(at int64, db int, g *Group, what any) []resp.Value {
+func (r *replicas) apply(at int64, db int, g *fsm.Group, what any) []resp.Value {
 	r.t.Helper()
 	r.disturb()
 	r.index++
 	body := g.Append(nil, db)
-	var want Result
-	var wantMessages []Message
+	var want fsm.Result
+	var wantMessages []fsm.Message
 	var wantSum uint64
 	var wantSteps int
 	for i, s := range r.all() {
 		name := [...]string{"steady", "decoded", "disturbed", "evicted", "small"}[i]
-		batch := Batch{Origin: testOrigin, Seq: r.index, Body: slices.Clone(body)}
-		results, err := s.Apply(r.index, Entry{Time: at, Seed: r.index, Batches: []Batch{batch}})
+		batch := fsm.Batch{Origin: fsmtest.Origin, Seq: r.index, Body: slices.Clone(body)}
+		results, err := s.Apply(r.index, fsm.Entry{Time: at, Seed: r.index, Batches: []fsm.Batch{batch}})
 		if err != nil {
 			r.t.Fatalf("entry %d, %.200q: %v", r.index, what, err)
 		}
@@ -137,8 +139,8 @@ func (r *replicas) apply(at int64, db int, g *Group, what any) []resp.Value {
 			r.t.Fatalf("entry %d, %.200q: the %s replica has the effects %.500q, want %.500q", r.index, what, name, s.Effects().Bytes, r.steady.Effects().Bytes)
 		case !slices.Equal(messages, wantMessages):
 			r.t.Fatalf("entry %d, %.200q: the %s replica publishes other messages", r.index, what, name)
-		case s.Bytes() != r.steady.Bytes() || s.store.Keys.Pinned() != r.steady.store.Keys.Pinned():
-			r.t.Fatalf("entry %d, %.200q: the %s replica counts %d bytes, %d pinned, want %d and %d", r.index, what, name, s.Bytes(), s.store.Keys.Pinned(), r.steady.Bytes(), r.steady.store.Keys.Pinned())
+		case s.Bytes() != r.steady.Bytes() || fsmtest.StoreOf(s).Keys.Pinned() != fsmtest.StoreOf(r.steady).Keys.Pinned():
+			r.t.Fatalf("entry %d, %.200q: the %s replica counts %d bytes, %d pinned, want %d and %d", r.index, what, name, s.Bytes(), fsmtest.StoreOf(s).Keys.Pinned(), r.steady.Bytes(), fsmtest.StoreOf(r.steady).Keys.Pinned())
 		}
 	}
 	replies := slices.Clone(want.Replies)
@@ -179,7 +181,7 @@ func (r *replicas) disturb() {
 	s.Listen(heads())
 	s.Track(heads())
 	s.Flow(heads())
-	s.Count([]Origin{{}, testOrigin}[r.rand.IntN(2)])
+	s.Count([]fsm.Origin{{}, fsmtest.Origin}[r.rand.IntN(2)])
 	if heads() {
 		s.TakeSignals()
 		s.TakeTouched()
@@ -191,15 +193,15 @@ func (r *replicas) disturb() {
 }
 
 // write applies one command of any row, reads too.
-func (r *replicas) write(at int64, db int, c *Command, args [][]byte, typed []bool) resp.Value {
+func (r *replicas) write(at int64, db int, c *fsm.Command, args [][]byte, typed []bool) resp.Value {
 	r.t.Helper()
-	return r.apply(at, db, groupOf(metered[c], args, typed), args)[0]
+	return r.apply(at, db, fsmtest.GroupOf(metered[c], args, typed), args)[0]
 }
 
 // do applies a command given in words, in database 0. It must succeed.
 func (r *replicas) do(words ...string) resp.Value {
 	r.t.Helper()
-	v := r.write(r.steady.Now(), 0, Lookup(words[0]), bulks(words...), nil)
+	v := r.write(r.steady.Now(), 0, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
 	if v.IsError() {
 		r.t.Fatalf("%.200q: %s", words, v.Str)
 	}
@@ -209,14 +211,14 @@ func (r *replicas) do(words ...string) resp.Value {
 // restart replaces replicas by their decoded copies.
 func (r *replicas) restart() {
 	r.t.Helper()
-	snapshot := encoded(r.t, r.decoded)
-	s, err := Decode(bytes.NewReader(snapshot))
+	snapshot := fsmtest.Encoded(r.t, r.decoded)
+	s, err := fsm.Decode(bytes.NewReader(snapshot))
 	switch r.decoded = s; r.rand.IntN(6) {
 	case 0:
 		r.evicted = throughImage(r.t, r.evicted)
 	case 1:
 		if err == nil {
-			r.small, err = Eviction(r.small.store.Keys.Eviction).Decode(bytes.NewReader(snapshot), nil)
+			r.small, err = fsm.Eviction(fsmtest.StoreOf(r.small).Keys.Eviction).Decode(bytes.NewReader(snapshot), nil)
 		}
 	}
 	if err != nil {
@@ -227,13 +229,13 @@ func (r *replicas) restart() {
 // verify compares the encodings and checks the invariants. It freezes all replicas.
 func (r *replicas) verify() {
 	r.t.Helper()
-	if r.view != nil && !(bytes.Equal(encodedView(r.t, r.view), r.viewBytes) && bytes.Equal(encodedView(r.t, r.smallView), r.viewBytes)) {
+	if r.view != nil && !(bytes.Equal(fsmtest.EncodedView(r.t, r.view), r.viewBytes) && bytes.Equal(fsmtest.EncodedView(r.t, r.smallView), r.viewBytes)) {
 		r.t.Fatalf("after entry %d: a frozen view has changed", r.index)
 	}
 	r.view, r.smallView = r.disturbed.Freeze(), r.small.Freeze()
-	r.viewBytes = encodedView(r.t, r.view)
+	r.viewBytes = fsmtest.EncodedView(r.t, r.view)
 	for i, s := range r.all() {
-		if !bytes.Equal(encoded(r.t, s), r.viewBytes) {
+		if !bytes.Equal(fsmtest.Encoded(r.t, s), r.viewBytes) {
 			r.t.Fatalf("after entry %d: the encoding of replica %d differs", r.index, i)
 		}
 		if err := s.Check(); err != nil {
@@ -245,6 +247,6 @@ func (r *replicas) verify() {
 // step is the player of transcripts: one replica restarts before each command.
 func (r *replicas) step(c transcript.Command) resp.Value {
 	r.restart()
-	args, typed := argsOf(c)
-	return r.write(c.At, c.DB, rowOf(c), args, typed)
+	args, typed := fsmtest.ArgsOf(c)
+	return r.write(c.At, c.DB, fsmtest.RowOf(c), args, typed)
 }

@@ -1,13 +1,11 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
 	"path/filepath"
-	"strings"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/lua"
-	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/test/transcript"
 )
 
@@ -20,10 +18,10 @@ func TestScripts(t *testing.T) {
 	}
 	for _, f := range files {
 		t.Run(filepath.Base(f.Name), func(t *testing.T) {
-			a, b := newMachine(t), newMachine(t)
+			a, b := fsmtest.New(t), fsmtest.New(t)
 			for _, s := range f.Scripts {
-				got := evalText(a, s.Code)
-				if other := evalText(b, s.Code); got != other {
+				got := fsmtest.EvalText(a, s.Code)
+				if other := fsmtest.EvalText(b, s.Code); got != other {
 					t.Errorf("%s:%d: one state answers\n%s\nthe other\n%s", f.Name, s.Line, got, other)
 				}
 				if *rewriting && s.Differs {
@@ -32,10 +30,10 @@ func TestScripts(t *testing.T) {
 					t.Errorf("%s:%d: %s\ngot\n%s\nwant\n%s", f.Name, s.Line, s.Code, got, s.Want)
 				}
 			}
-			if !bytes.Equal(encoded(t, a.st), encoded(t, b.st)) {
+			if !bytes.Equal(fsmtest.Encoded(t, a.State), fsmtest.Encoded(t, b.State)) {
 				t.Error("the states differ")
 			}
-			restored(t, a.st)
+			fsmtest.Restored(t, a.State)
 			if *rewriting {
 				if err := f.Save(); err != nil {
 					t.Fatal(err)
@@ -43,15 +41,4 @@ func TestScripts(t *testing.T) {
 			}
 		})
 	}
-}
-
-// evalText runs a script of a script file and returns the reply as a RESP2
-// client sees it.
-func evalText(m *machine, code string) string {
-	v := m.do(1000, append([]string{"EVAL", code}, transcript.ScriptArgs...)...)
-	v, _, err := resp.ParseValue(v.Append(nil, resp.RESP2), resp.NoLimits)
-	if err != nil {
-		m.t.Fatalf("%s: %v", code, err)
-	}
-	return strings.ReplaceAll(transcript.Format(v), lua.Sum(code), "SHA")
 }

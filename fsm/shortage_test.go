@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
@@ -26,21 +28,21 @@ type shortCluster struct {
 func eachShortage(t *testing.T, test func(*testing.T, *shortCluster)) {
 	for name, c := range map[string]shortCluster{
 		"disk": {
-			refusal: ErrDiskFull.Str,
-			begin:   func(c *shortCluster) { c.accepts("SETTINGS|SET " + DiskFull + " yes") },
-			end:     func(c *shortCluster) { c.accepts("SETTINGS|SET " + DiskFull + " " + Unset) },
+			refusal: fsm.ErrDiskFull.Str,
+			begin:   func(c *shortCluster) { c.accepts("SETTINGS|SET " + fsm.DiskFull + " yes") },
+			end:     func(c *shortCluster) { c.accepts("SETTINGS|SET " + fsm.DiskFull + " " + fsm.Unset) },
 		},
 		"memory": {
 			refusal: oom,
 			begin: func(c *shortCluster) {
-				c.accepts("SET "+strings.Repeat("k", 40_000)+" v", "SETTINGS|SET "+NodeMemory+" 64000")
+				c.accepts("SET "+strings.Repeat("k", 40_000)+" v", "SETTINGS|SET "+fsm.NodeMemory+" 64000")
 			},
-			end: func(c *shortCluster) { c.accepts("SETTINGS|SET " + NodeMemory + " " + Unset) },
+			end: func(c *shortCluster) { c.accepts("SETTINGS|SET " + fsm.NodeMemory + " " + fsm.Unset) },
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c.replicas, c.now = newReplicas(t, NewestLevel), 1000
+			c.replicas, c.now = newReplicas(t, fsm.NewestLevel), 1000
 			c.accepts("RPUSH q a b c d e f; ZADD later 1 x 2 y; HSET job:a data 1; XADD s 1-1 k v; XADD s 2-1 k v; XGROUP|CREATE CREATE s g 0; SET old v")
 			test(t, &c)
 			c.verify()
@@ -55,21 +57,21 @@ func (c *shortCluster) send(request string) resp.Value {
 	text, worker := strings.CutPrefix(request, "worker ")
 	text, script := strings.CutPrefix(text, "lua ")
 	commands := strings.Split(text, "; ")
-	g := &Group{Worker: worker, Atomic: len(commands) > 1 && !script}
+	g := &fsm.Group{Worker: worker, Atomic: len(commands) > 1 && !script}
 	var body strings.Builder
 	for _, command := range commands {
 		words := strings.Fields(command)
 		if script {
 			fmt.Fprintf(&body, "redis.call('%s') ", strings.Join(words, "','"))
 		} else {
-			g.Add(Lookup(words[0]), bulks(words...), nil)
+			g.Add(fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
 		}
 	}
 	if script {
-		g.AddPop(c.index+1, Lookup("EVAL"), bulks("EVAL", body.String(), "0"), nil)
+		g.AddPop(c.index+1, fsm.Lookup("EVAL"), fsmtest.Bulks("EVAL", body.String(), "0"), nil)
 	}
 	replies := c.apply(c.now, 0, g, request)
-	v, _ := OfScript(replies[len(replies)-1])
+	v, _ := fsm.OfScript(replies[len(replies)-1])
 	return v
 }
 
@@ -88,11 +90,11 @@ func (c *shortCluster) refuses(requests ...string) {
 	c.t.Helper()
 	for _, request := range requests {
 		c.restart()
-		before, changes := c.steady.store.Gauges().Used(limits.DiskSpace), c.steady.Changes()
-		if v := c.send(request); strings.TrimPrefix(v.Str, ExecAbort) != c.refusal {
+		before, changes := fsmtest.StoreOf(c.steady).Gauges().Used(limits.DiskSpace), c.steady.Changes()
+		if v := c.send(request); strings.TrimPrefix(v.Str, fsm.ExecAbort) != c.refusal {
 			c.t.Errorf("%.100s: %+v, want a refusal", request, v)
 		}
-		if after := c.steady.store.Gauges().Used(limits.DiskSpace); after != before || c.steady.Changes() != changes {
+		if after := fsmtest.StoreOf(c.steady).Gauges().Used(limits.DiskSpace); after != before || c.steady.Changes() != changes {
 			c.t.Errorf("%.100s: refused, but the data went from %d to %d bytes", request, before, after)
 		}
 	}
@@ -207,12 +209,12 @@ func TestShortageBoundsGrowth(t *testing.T) {
 		c.accepts("PUBLISH c m") // the next entry begins the shortage
 		var r limits.Resource
 		var base int64
-		for i, n := range c.steady.store.Shortage.Base {
+		for i, n := range fsmtest.StoreOf(c.steady).Shortage.Base {
 			if n != 0 {
 				r, base = limits.Resource(i), n
 			}
 		}
-		headroom, keys := r.Headroom(c.steady.store.Gauges(), base), 0
+		headroom, keys := r.Headroom(fsmtest.StoreOf(c.steady).Gauges(), base), 0
 		step := max(headroom/25, 550)
 		padding, grow := "k", "SETRANGE %[1]s "+strconv.FormatInt(step, 10)+" v"
 		if r == limits.PinnedMemory {
@@ -220,12 +222,12 @@ func TestShortageBoundsGrowth(t *testing.T) {
 		}
 		fill := func(format string, line int64) {
 			t.Helper()
-			for ; c.steady.store.Gauges().Used(r)-base <= headroom; keys++ {
+			for ; fsmtest.StoreOf(c.steady).Gauges().Used(r)-base <= headroom; keys++ {
 				if c.send(fmt.Sprintf(format+grow, strconv.Itoa(keys)+padding)).IsError() {
 					break
 				}
 			}
-			if grown := c.steady.store.Gauges().Used(r) - base; grown < line-2*step || grown > min(line+2*step, headroom) {
+			if grown := fsmtest.StoreOf(c.steady).Gauges().Used(r) - base; grown < line-2*step || grown > min(line+2*step, headroom) {
 				t.Fatalf("%s: the data grew by %d bytes, want about %d", format, grown, line)
 			}
 		}
@@ -264,9 +266,9 @@ func TestRefusalInAPipeline(t *testing.T) {
 		const push = "redis.call('PUBLISH', 'c', 'm') return redis.call('LPUSH', 'q', 'new')"
 		c.begin(c)
 		c.send("LPOP q")
-		g := &Group{}
+		g := &fsm.Group{}
 		for _, words := range [][]string{{"LPOP", "q"}, {"EVAL", push, "0"}, {"LPOP", "q"}, {"EVAL", push, "0"}, {"LPOP", "q"}} {
-			g.Add(Lookup(words[0]), bulks(words...), nil)
+			g.Add(fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
 		}
 		var got []string
 		for _, v := range c.apply(c.now, 0, g, "pipeline") {
@@ -275,8 +277,8 @@ func TestRefusalInAPipeline(t *testing.T) {
 		if want := []string{"b", c.refusal, "c", c.refusal, "d"}; fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if len(c.steady.store.Scripts.BySHA) != 1 || c.steady.Overruns() != 0 || c.steady.store.Shortage.Returns != 4 {
-			t.Errorf("%d scripts, %d overruns, %+v", len(c.steady.store.Scripts.BySHA), c.steady.Overruns(), c.steady.store.Shortage)
+		if len(fsmtest.StoreOf(c.steady).Scripts.BySHA) != 1 || c.steady.Overruns() != 0 || fsmtest.StoreOf(c.steady).Shortage.Returns != 4 {
+			t.Errorf("%d scripts, %d overruns, %+v", len(fsmtest.StoreOf(c.steady).Scripts.BySHA), c.steady.Overruns(), fsmtest.StoreOf(c.steady).Shortage)
 		}
 	})
 }
@@ -291,29 +293,29 @@ func TestMaxMemoryAdmitsNoWorker(t *testing.T) {
 }
 
 func TestNoShortageBelowLevelBacklog(t *testing.T) {
-	c := &shortCluster{replicas: newReplicas(t, LevelAnswers), now: 1000}
-	c.accepts("SETTINGS|SET "+DiskFull+" yes", "LPUSH q a b", "BRPOP q 0")
-	if c.steady.store.Shortage != (limits.Shortage{}) {
-		t.Errorf("%+v", c.steady.store.Shortage)
+	c := &shortCluster{replicas: newReplicas(t, fsm.LevelAnswers), now: 1000}
+	c.accepts("SETTINGS|SET "+fsm.DiskFull+" yes", "LPUSH q a b", "BRPOP q 0")
+	if fsmtest.StoreOf(c.steady).Shortage != (limits.Shortage{}) {
+		t.Errorf("%+v", fsmtest.StoreOf(c.steady).Shortage)
 	}
 }
 
 // Generated commands of all kinds get the same replies on all replicas during a shortage.
 func TestRandomShortage(t *testing.T) {
 	eachShortage(t, func(t *testing.T, c *shortCluster) {
-		g, refused := newGenerator(t), 0
+		g, refused := fsmtest.NewGenerator(t), 0
 		for i := range random.Size(1000, 20_000) {
 			if i%100 == 0 {
 				c.restart()
 				c.end(c)
 			} else if i%100 == 30 {
-				c.accepts("SETTINGS|SET maxmemory " + Unset + " " + MemoryFlag + " " + Unset) // a random command may have set them
+				c.accepts("SETTINGS|SET maxmemory " + fsm.Unset + " " + fsm.MemoryFlag + " " + fsm.Unset) // a random command may have set them
 				c.begin(c)
 			}
-			group := &Group{Worker: g.IntN(4) == 0, Atomic: g.IntN(2) == 0}
+			group := &fsm.Group{Worker: g.IntN(4) == 0, Atomic: g.IntN(2) == 0}
 			for range 1 + g.IntN(3) {
-				row := g.row(spec.Write | spec.Logged)
-				args, typed := g.args(row)
+				row := g.Row(spec.Write | spec.Logged)
+				args, typed := g.Args(row)
 				group.Add(row, args, typed)
 			}
 			c.now += int64(g.IntN(10))

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -9,10 +9,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
@@ -51,11 +53,11 @@ func replying() map[string][]string {
 	}
 }
 
-func fillCostly(m *machine) {
-	m.check = false
-	m.big("SETRANGE", "big", num.Format(int64(syntax.MaxString-1)), "x")
-	m.big("PFADD", "hll", "a")
-	m.big("SET", "odd", oddHLL())
+func fillCostly(m *fsmtest.Machine) {
+	m.Checks = false
+	m.Big("SETRANGE", "big", num.Format(int64(syntax.MaxString-1)), "x")
+	m.Big("PFADD", "hll", "a")
+	m.Big("SET", "odd", oddHLL())
 }
 
 // oddHLL is a HyperLogLog of the sparse encoding that is as long as one can be.
@@ -106,36 +108,36 @@ func intset(n int) []byte {
 // What takes too much work ends without effect at the least work-limit, and is done, or
 // refused as ever, at level 0.
 func TestStringsCost(t *testing.T) {
-	m := newMachine(t).leastWorkLimit()
+	m := fsmtest.New(t).LeastWorkLimit()
 	fillCostly(m)
-	odd := encodedObject(m.st.store.Keys.DBs[0].Get([]byte("odd")))
+	odd := fsmtest.EncodedObject(fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("odd")))
 	for what, words := range costly() {
 		var v resp.Value
-		if n := taken(func() { v = m.big(words...) }); v.Str != limits.ErrWorkLimit(cost.Limit).Str || n > 300<<20 { // what has written is run twice
+		if n := fsmtest.Allocated(func() { v = m.Big(words...) }); v.Str != limits.ErrWorkLimit(cost.Limit).Str || n > 300<<20 { // what has written is run twice
 			t.Errorf("%s: %d MB, %.80v", what, n>>20, v)
 		}
 	}
 	bomb := sealedDump([]byte("\x00" + lzfString(syntax.MaxString+1)))
-	if v := m.big("RESTORE", "to", "0", bomb); v.Str != payload.ErrDumpLarge.Str {
+	if v := m.Big("RESTORE", "to", "0", bomb); v.Str != payload.ErrDumpLarge.Str {
 		t.Errorf("a string that is too long: %.80v", v)
 	}
 	for what, words := range replying() {
-		if v := m.big(words...); v.Str != limits.ErrReplyOfData.Str {
+		if v := m.Big(words...); v.Str != limits.ErrReplyOfData.Str {
 			t.Errorf("%s: %.80v", what, v.Str)
 		}
 	}
-	if m.st.store.Keys.DBs[0].Get([]byte("to")) != nil || encodedObject(m.st.store.Keys.DBs[0].Get([]byte("odd"))) != odd {
+	if fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("to")) != nil || fsmtest.EncodedObject(fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("odd"))) != odd {
 		t.Error("a command that was ended had an effect")
 	}
 	if !random.Long {
 		return
 	}
-	old := newMachine(t)
-	old.st = NewState()
+	old := fsmtest.New(t)
+	old.State = fsm.NewState()
 	fillCostly(old)
 	for what, words := range costly() {
-		old.big("DEL", "to")
-		if v := old.big(words...); v.IsError() {
+		old.Big("DEL", "to")
+		if v := old.Big(words...); v.IsError() {
 			t.Errorf("%s, at level 0: %v", what, v)
 		}
 	}
@@ -144,32 +146,32 @@ func TestStringsCost(t *testing.T) {
 // What a script does again and again is charged for as often.
 func TestStringCommandsAddUp(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t)
+	m := fsmtest.New(t)
 	fillCostly(m)
-	m.big("RPUSH", "l", "g")
+	m.Big("RPUSH", "l", "g")
 	a, b := strings.Repeat("ab", 2048), strings.Repeat("ba", 2048)
-	m.big("MSET", "a", a, "b", b, "f", strings.Repeat("1", 5000))
+	m.Big("MSET", "a", a, "b", b, "f", strings.Repeat("1", 5000))
 	for most, commands := range map[int][][]string{
 		10: {
 			{"BITCOUNT", "big"}, {"BITPOS", "big", "1"}, {"GET", "big"}, {"DUMP", "big"}, {"SORT", "l", "BY", "nosort", "GET", "bi*"},
 			{"GETRANGE", "big", "1", "-2"}, {"BITOP", "NOT", "to", "big"},
-			{"SET", "to", m.big("GET", "big").Str}, {"SETBIT", "new", "500000000", "1"},
+			{"SET", "to", m.Big("GET", "big").Str}, {"SETBIT", "new", "500000000", "1"},
 		},
 		20:     {{"LCS", "a", "b"}, {"LCS", "a", "b", "IDX"}, {"LCS", "b", "a", "LEN"}},
 		5000:   {{"INCRBYFLOAT", "f", "1"}, {"INCREX", "f", "BYFLOAT", "1"}, {"PFCOUNT", "hll", "hll"}, {"PFADD", "odd", "a"}},
 		200000: {{"SETRANGE", "wide", "77777", "x"}, {"APPEND", "wide", "x"}},
 	} {
 		for _, words := range commands {
-			c, args := Lookup(words[0]), bulks(words...)
-			tx := txOn(m.st, cost.New(cost.Limit))
+			c, args := fsm.Lookup(words[0]), fsmtest.Bulks(words...)
+			tx := fsmtest.TxOn(m.State, cost.New(cost.Limit))
 			tx.Now = 1
 			n := 0
-			for runRead(tx, c, args, nil).Str != limits.ErrWork.Str && n <= most {
+			for fsm.RunRead(tx, c, args, nil).Str != limits.ErrWork.Str && n <= most {
 				if n++; words[1] == "new" {
-					m.st.store.Keys.Drop(&m.st.store.Keys.DBs[0], "new", m.st.store.Keys.DBs[0].Get([]byte("new")))
+					fsmtest.StoreOf(m.State).Keys.Drop(&fsmtest.StoreOf(m.State).Keys.DBs[0], "new", fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("new")))
 				}
 			}
-			m.st.store.Measure()
+			fsmtest.StoreOf(m.State).Measure()
 			if n > most {
 				t.Errorf("%.60q may run more than %d times", words, most)
 			}

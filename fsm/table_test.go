@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"go/parser"
@@ -10,39 +10,41 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
 func TestTable(t *testing.T) {
-	for _, c := range Commands() {
-		if Lookup(c.Name) != c {
+	for _, c := range fsm.Commands() {
+		if fsm.Lookup(c.Name) != c {
 			t.Errorf("%s is not found", c.Name)
 		}
 	}
 	for _, row := range spec.All() {
-		if row.Flags&spec.Local == 0 && Lookup(row.Name) == nil {
+		if row.Flags&spec.Local == 0 && fsm.Lookup(row.Name) == nil {
 			t.Errorf("%s has a row and no function: add it to the code of its family", row.Name)
 		}
 	}
-	if Lookup("NOVEL") != nil || Lookup("get") != nil {
+	if fsm.Lookup("NOVEL") != nil || fsm.Lookup("get") != nil {
 		t.Error("what is not in the table is found")
 	}
-	if c := Lookup(spec.ClassicName("GET")); c == nil || c.FullName() != "get" {
+	if c := fsm.Lookup(spec.ClassicName("GET")); c == nil || c.FullName() != "get" {
 		t.Error("the classic GET is not found, or has another name")
 	}
 }
 
 // Every row, with as few arguments as it takes, must not panic.
 func TestFewestArguments(t *testing.T) {
-	for _, c := range Commands() {
+	for _, c := range fsm.Commands() {
 		args := [][]byte{[]byte(c.Name)}
 		for len(args) < max(c.Arity, -c.Arity) {
 			args = append(args, nil)
 		}
-		newMachine(t).write(0, 0, c, args, nil)
+		fsmtest.New(t).Write(0, 0, c, args, nil)
 	}
 }
 
@@ -65,7 +67,7 @@ func TestImports(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range files {
-		if strings.HasSuffix(name, "_test.go") {
+		if strings.HasSuffix(name, "_test.go") || filepath.Base(filepath.Dir(name)) == "fsmtest" {
 			continue
 		}
 		f, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ImportsOnly)

@@ -179,7 +179,7 @@ func matches(patterns []string, name string) bool {
 func allowed(f file, to string) bool {
 	for _, a := range arrows {
 		if matches(a.from, f.dir) {
-			return matches(a.to, to) || f.test && (to == f.dir || matches([]string{"test/...", "node/internal/sim/..."}, to))
+			return matches(a.to, to) && (f.test || to != inner+"fsmtest") || f.test && (to == f.dir || testsMayImport(f.dir, to) || matches([]string{"test/...", "node/internal/sim/..."}, to))
 		}
 	}
 	return false
@@ -204,7 +204,7 @@ func TestArrows(t *testing.T) {
 
 func TestStrangers(t *testing.T) {
 	for _, f := range files(t) {
-		if f.test {
+		if f.test || f.dir == inner+"fsmtest" {
 			continue
 		}
 		for _, i := range f.imports {
@@ -274,6 +274,10 @@ func TestRules(t *testing.T) {
 		{"node/server/netio", "node/server", false, false},
 		{front + "operator", "node/server", true, false},
 		{"fsm", "resp", false, true},
+		{"fsm", inner + "fsmtest", false, false},
+		{inner + "commands/list", "fsm", false, false},
+		{inner + "commands/list", "fsm", true, true},
+		{inner + "keyspace", inner + "exec", true, false},
 		{"fsm", "transport", true, false},
 		{"resp", "fsm", false, false},
 		{"transport", "resp", false, false},

@@ -49,12 +49,21 @@ var machineArrows = []arrow{
 	{in("commands/keys"), slices.Concat(shared, in("commands/hash", "commands/str", "commands/stream"))},
 	{in("commands/simpledb"), slices.Concat(shared, in("commands/hash", "commands/keys", "commands/list", "commands/set", "commands/str"))},
 	{in("script"), slices.Concat(shared, []string{"fsm/acl", "fsm/lua"}, in("script/cache"))},
+	{in("fsmtest"), []string{"fsm", "fsm/...", "resp", "test/random", "test/transcript"}}, // for tests alone
 	{in("link"), slices.Concat(shared, in("commands/keys", "jobs", "script/cache"))},
+}
+
+// testsMayImport reports whether the tests of a part of the state machine may import a package that the part must not.
+// They may use any of it, so that a command's test can run on a whole State. Those of the two parts that all commands
+// rest on must do without.
+func testsMayImport(dir, to string) bool {
+	return matches([]string{"fsm", inner + "..."}, dir) && !slices.Contains(in("keyspace", "limits"), dir) &&
+		matches([]string{"fsm", "fsm/...", "resp"}, to)
 }
 
 // TestStore keeps the commands on data from all that Tx.Store has besides the keys.
 func TestStore(t *testing.T) {
-	mayReach := in("expiry", "link", "script", "commands/admin", "commands/transaction")
+	mayReach := in("expiry", "fsmtest", "link", "script", "commands/admin", "commands/transaction")
 	reaches := map[string]bool{}
 	for _, f := range files(t) {
 		if f.test || !strings.HasPrefix(f.dir, inner) {
