@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -81,11 +82,15 @@ var upperWord = regexp.MustCompile(`"([A-Z][A-Z0-9]{1,20})"`)
 // optionWords are the words in capitals in the sources, by file: each option of
 // each command is among those of the file that the command is in, or of all.
 var optionWords = sync.OnceValue(func() map[string][]string {
-	files, _ := filepath.Glob("*.go")
+	var files []string
+	for _, pattern := range []string{"*.go", "internal/*/*.go", "internal/*/*/*.go"} {
+		found, _ := filepath.Glob(pattern)
+		files = append(files, found...)
+	}
 	words := map[string][]string{}
 	for _, name := range files {
 		source, err := os.ReadFile(name)
-		if err != nil || strings.HasSuffix(name, "_test.go") {
+		if err != nil || strings.HasSuffix(name, "_test.go") || strings.Contains(name, "fsmtest") {
 			continue
 		}
 		for _, m := range upperWord.FindAllSubmatch(source, -1) {
@@ -101,10 +106,16 @@ var optionWords = sync.OnceValue(func() map[string][]string {
 // optionWordsOf returns words that could be options of a command.
 func optionWordsOf(c *fsm.Command) []string {
 	file, _ := runtime.FuncForPC(reflect.ValueOf(c.Run).Pointer()).FileLine(0)
-	if words := optionWords()[filepath.Base(file)]; len(words) > 0 {
+	if words := optionWords()[file[strings.LastIndex(file, "/fsm/")+len("/fsm/"):]]; len(words) > 0 {
 		return words
 	}
 	return optionWords()[""]
+}
+
+func TestOptionWordsAreFound(t *testing.T) {
+	if words := optionWordsOf(fsm.Lookup("LPOS")); !slices.Contains(words, "RANK") || slices.Contains(words, "WITHSCORES") {
+		t.Errorf("LPOS gets %q", words)
+	}
 }
 
 // step draws what is done next.
