@@ -1,0 +1,277 @@
+package keyspace
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/test/random"
+)
+
+const modelDBs, modelKeys = 3, 12
+
+// A stored is what the model knows of a key: a list if it has elements, else a string.
+type stored struct {
+	text     string
+	elements []string
+	deadline int64
+}
+
+// A model is what a keyspace must hold.
+type model struct {
+	keys    map[Key]stored
+	deleted map[Key]uint64 // the index of each key's last deletion
+}
+
+func (m model) clone() model { return model{maps.Clone(m.keys), maps.Clone(m.deleted)} }
+
+// empty removes the keys of a database, and returns them.
+func (m model) empty(db int, index uint64) map[string]stored {
+	gone := map[string]stored{}
+	for k, v := range m.keys {
+		if k.DB == db {
+			gone[k.Name], m.deleted[k] = v, index
+			delete(m.keys, k)
+		}
+	}
+	return gone
+}
+
+// compare checks that databases have the keys of the model, and no others.
+func (m model) compare(t *testing.T, dbs *[AllDBs]DB) {
+	t.Helper()
+	n := 0
+	for db := range modelDBs {
+		n += dbs[db].Len()
+		for o := range dbs[db].All() {
+			got := stored{deadline: o.ExpireAt()}
+			if l, ok := o.Value().(*value.List); ok {
+				for i := range l.Size() {
+					got.elements = append(got.elements, l.At(i))
+				}
+			} else {
+				got.text = o.Text().String()
+			}
+			want, ok := m.keys[Key{db, o.Key}]
+			if !ok || got.text != want.text || got.deadline != want.deadline || !slices.Equal(got.elements, want.elements) {
+				t.Fatalf("key %s of database %d is %.40v, want %.40v (%v)", o.Key, db, got, want, ok)
+			}
+		}
+	}
+	if n != len(m.keys) {
+		t.Fatalf("%d keys, want %d", n, len(m.keys))
+	}
+}
+
+// drawWrite makes a random write to the model at an index, and returns the same write to a keyspace.
+func (m model) drawWrite(g *rand.Rand, index uint64) func(*Keyspace) {
+	db, name := g.IntN(modelDBs), fmt.Sprint("key", g.IntN(modelKeys))
+	k, key := Key{db, name}, []byte(name)
+	old, exists := m.keys[k]
+	text := strings.Repeat(fmt.Sprint(g.IntN(10)), []int{1, 9, value.MinColdString, MaxWhole / 8}[g.IntN(4)])
+	deadline := int64(g.IntN(2) * g.IntN(1000))
+	own := func(s *Keyspace) *Object { return s.Own(&s.DBs[db], key, s.DBs[db].Get(key)) }
+	switch n := g.IntN(100); {
+	case n == 0:
+		m.empty(db, index)
+		return func(s *Keyspace) { s.Clear(db) }
+	case n < 3:
+		other := (db + 1) % modelDBs
+		for to, keys := range map[int]map[string]stored{other: m.empty(db, index), db: m.empty(other, index)} {
+			for name, v := range keys {
+				m.keys[Key{to, name}] = v
+			}
+		}
+		return func(s *Keyspace) { s.Swap(db, other) }
+	case n < 8 || !exists && n < 50:
+		m.keys[k] = stored{text: text, deadline: deadline}
+		return func(s *Keyspace) { s.Put(&s.DBs[db], key, &Object{Str: text, Due: DueAt(deadline, "")}) }
+	case n < 11 || !exists:
+		m.keys[k] = stored{elements: []string{text}}
+		return func(s *Keyspace) {
+			o, _ := s.Put(&s.DBs[db], key, New(List, NewContainer(List, s.Epoch())))
+			o.Value().(*value.List).PushBack(text)
+		}
+	case n < 16:
+		delete(m.keys, k)
+		m.deleted[k] = index
+		return func(s *Keyspace) { s.Delete(db, name, s.DBs[db].Get(key), index) }
+	case n < 30:
+		m.keys[k] = stored{old.text, old.elements, deadline}
+		return func(s *Keyspace) { s.DBs[db].SetDeadline(own(s), deadline) }
+	case old.elements == nil:
+		m.keys[k] = stored{text: text, deadline: old.deadline}
+		return func(s *Keyspace) { own(s).SetText(text) }
+	}
+	m.keys[k] = stored{elements: slices.Concat(old.elements, []string{text, text, text}), deadline: old.deadline}
+	return func(s *Keyspace) {
+		for range 3 {
+			own(s).Value().(*value.List).PushBack(text)
+		}
+	}
+}
+
+// A memoryStore is a cold store without a cache.
+type memoryStore struct{ records [][]byte }
+
+func (m *memoryStore) Put(record []byte) value.Stub {
+	m.records = append(m.records, bytes.Clone(record))
+	return value.Stub{Segment: &value.Segment{Store: m}, Offset: uint32(len(m.records) - 1), Size: uint32(len(record))}
+}
+
+func (m *memoryStore) Read(s value.Stub, use func([]byte)) { use(m.records[s.Offset]) }
+
+func (m *memoryStore) Load(s value.Stub, _ bool, decode func([]byte) any) any {
+	return decode(m.records[s.Offset])
+}
+
+// encode writes the keys of a view, and a 0 after them.
+func encode(t *testing.T, f *View) []byte {
+	t.Helper()
+	var b bytes.Buffer
+	e := value.NewEncoder(&b)
+	f.EncodeKeys(e)
+	e.Byte(0)
+	if err := e.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
+// load reads what encode wrote, with a limit of pinned bytes.
+func load(data []byte, index uint64, eviction Evictor, limit int) (*Keyspace, error) {
+	s := Empty()
+	s.Index, s.Eviction = index, eviction
+	l := s.NewLoader(value.NewDecoder(bytes.NewReader(data), errors.New("damaged")), limit, nil)
+	for db := l.Byte(); db != 0 && l.Err == nil; db = l.Byte() {
+		l.Database(int(db)-1, func(string, *Object) string { return "" })
+	}
+	return &s, l.Err
+}
+
+// TestModel makes random writes to a keyspace that is also rolled back, frozen and evicted. It must hold what a map
+// holds. A steady twin gets only the writes that last, and must count the same sizes and encode to the same bytes.
+func TestModel(t *testing.T) {
+	g := random.New(t)
+	store := &memoryStore{}
+	busy, steady := Empty(), Empty()
+	busy.Eviction.Store = store
+	want := model{map[Key]stored{}, map[Key]uint64{}}
+	view, viewed := busy.Freeze(), want.clone()
+	apply := func(s *Keyspace, write func(*Keyspace)) (allocated int) {
+		before := s.Allocated()
+		write(s)
+		s.Measure(nil)
+		return s.Allocated() - before
+	}
+	for index := uint64(1); index <= 600; index++ {
+		busy.Index, steady.Index = index, index
+		if g.IntN(3) == 0 {
+			p, discarded := busy.Save(), want.clone()
+			for range g.IntN(8) {
+				apply(&busy, discarded.drawWrite(g, index))
+			}
+			discarded.drawWrite(g, index)(&busy) // which leaves an object dirty
+			busy.Rollback(&p)
+		}
+		for range g.IntN(6) {
+			write := want.drawWrite(g, index)
+			if got, twin := apply(&busy, write), apply(&steady, write); got != twin {
+				t.Fatalf("index %d: a write has allocated %d bytes, and %d in the twin", index, got, twin)
+			}
+		}
+		switch g.IntN(12) {
+		case 0:
+			viewed.compare(t, &view.DBs)
+			busy.Undo.Forget()
+			view, viewed = busy.Freeze(), want.clone()
+		case 1:
+			busy.Evict(busy.NewPass(false, nil), g.IntN(1<<20))
+		case 2:
+			busy.Undo.Forget()
+		}
+		if err := busy.Check(); err != nil {
+			t.Fatalf("index %d: %v", index, err)
+		}
+		want.compare(t, &busy.DBs)
+		if busy.Bytes() != steady.Bytes() || busy.Pinned() != steady.Pinned() {
+			t.Fatalf("index %d: sizes %+v, and %+v in the twin", index, busy.sizes(), steady.sizes())
+		}
+		for i := range modelDBs * modelKeys {
+			k := Key{i / modelKeys, fmt.Sprint("key", i%modelKeys)}
+			if at := want.deleted[k]; busy.DeletedSince(k.DB, k.Name, at) || at > 0 && !busy.DeletedSince(k.DB, k.Name, at-1) {
+				t.Fatalf("index %d: %v was last deleted at %d, not %d", index, k, at, busy.Tombstones.Last[k])
+			}
+		}
+	}
+	if len(store.records) == 0 {
+		t.Error("nothing was evicted")
+	}
+
+	busy.Undo.Forget()
+	data := encode(t, new(busy.Freeze()))
+	if !bytes.Equal(data, encode(t, new(steady.Freeze()))) {
+		t.Fatal("the twin encodes to other bytes")
+	}
+	for _, eviction := range []Evictor{{}, {Store: store}} {
+		back, err := load(data, busy.Index, eviction, 0)
+		if err = errors.Join(err, back.Check()); err != nil {
+			t.Fatal(err)
+		}
+		want.compare(t, &back.DBs)
+		if !bytes.Equal(data, encode(t, new(back.Freeze()))) {
+			t.Error("what was loaded encodes to other bytes")
+		}
+	}
+}
+
+// strings1K returns a keyspace at index 1 with n strings of a kilobyte.
+func strings1K(n int) *Keyspace {
+	s := Empty()
+	s.Index = 1
+	for i := range n {
+		s.Put(&s.DBs[0], fmt.Append(nil, i), &Object{Str: strings.Repeat("x", 1<<10)})
+	}
+	return &s
+}
+
+func TestLoaderLimits(t *testing.T) {
+	s := strings1K(100)
+	data := encode(t, new(s.Freeze()))
+	if _, err := load(data, 1, Evictor{}, s.Pinned()/2); !errors.Is(err, ErrTooMuchPinned) {
+		t.Errorf("with half the memory: %v", err)
+	}
+	if _, err := load(data, 0, Evictor{}, 0); err == nil {
+		t.Error("keys of a later index were loaded")
+	}
+	back, err := load(data, 1, Evictor{Store: &memoryStore{}}, s.Pinned())
+	if pinned, resident, _ := back.Footprint(); err != nil || pinned != s.Pinned() || resident != pinned {
+		t.Errorf("%d bytes are resident and %d pinned, want %d of both (%v)", resident, pinned, s.Pinned(), err)
+	}
+}
+
+func TestOnlyExcessIsEvicted(t *testing.T) {
+	for memory, evicts := range map[int]bool{1 << 20: false, 256 << 10: true} {
+		s := strings1K(100)
+		s.Eviction = Evictor{Store: &memoryStore{}, Memory: memory}
+		if due, _ := s.Excess(); due != evicts {
+			t.Errorf("in %d bytes a pass is due: %v", memory, due)
+		}
+		s.Save()
+		for p := s.NewPass(false, nil); !s.Evict(p, 1<<10); {
+		}
+		if s.Undo.Recording() == evicts {
+			t.Errorf("in %d bytes: a savepoint must last if, and only if, nothing is evicted", memory)
+		}
+		_, _, cold := s.Footprint()
+		if due, _ := s.Excess(); due || (cold > 0) != evicts {
+			t.Errorf("in %d bytes, %d are cold after a pass, and another is due: %v", memory, cold, due)
+		}
+	}
+}
