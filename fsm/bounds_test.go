@@ -60,11 +60,11 @@ func large(n int) *fsm.State {
 		zset.Put(s, float64(i*7919%n))
 		entries.Add(value.StreamID{Ms: uint64(i + 1), Seq: 0}, []string{s, s})
 	}
-	tx.Put([]byte("list"), &keyspace.Object{Kind: keyspace.List, Box: keyspace.Boxed(list)})
-	tx.Put([]byte("set"), &keyspace.Object{Kind: keyspace.Set, Box: keyspace.Boxed(set)})
-	tx.Put([]byte("hash"), &keyspace.Object{Kind: keyspace.Hash, Box: keyspace.Boxed(hash)})
-	tx.Put([]byte("zset"), &keyspace.Object{Kind: keyspace.ZSet, Box: keyspace.Boxed(zset)})
-	tx.Put([]byte("stream"), &keyspace.Object{Kind: keyspace.Stream, Box: keyspace.Boxed(entries)})
+	tx.Put([]byte("list"), keyspace.New(keyspace.List, list))
+	tx.Put([]byte("set"), keyspace.New(keyspace.Set, set))
+	tx.Put([]byte("hash"), keyspace.New(keyspace.Hash, hash))
+	tx.Put([]byte("zset"), keyspace.New(keyspace.ZSet, zset))
+	tx.Put([]byte("stream"), keyspace.New(keyspace.Stream, entries))
 	tx.Put([]byte("string"), &keyspace.Object{Str: "text"})
 	fsmtest.StoreOf(st).Measure()
 	return st

@@ -473,7 +473,7 @@ func crowded() *fsm.State {
 	}
 	fill("XREADGROUP", "GROUP", "g", "c", "STREAMS", "stream", ">")
 	fill("QUEUE|TAKE", "TAKE", "1", "jobs", "LEASE", "9", "COUNT", "4000")
-	tx.Put([]byte("classic"), &keyspace.Object{Kind: keyspace.Classic, Box: keyspace.Boxed(resp.List(nested...))})
+	tx.Put([]byte("classic"), keyspace.New(keyspace.Classic, resp.List(nested...)))
 	fill("LOAD|BEGIN", "a", "force")
 	fill("LARGE|BEGIN", "1", "100000")
 	for i := range 100 {

@@ -6,11 +6,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
-	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
-	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
-	"github.com/trivetdb/trivet/fsm/internal/commands/str"
-	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
-	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/resp"
@@ -54,7 +49,7 @@ func TestAnswersBelowTheirLevel(t *testing.T) {
 		{"BITOP ONE to k k", errs.Syntax.Str, "(integer) 1"},
 		{"XTRIM s MAXLEN ~ 0 LIMIT 1", "(integer) 1", "(integer) 0"},
 		{"XTRIM s MAXLEN 0 ACKED", errs.Syntax.Str, "(integer) 2"},
-		{"XADD s ACKED 3 f v", stream.ErrStreamID.Str, "3-0"},
+		{"XADD s ACKED 3 f v", "ERR Invalid stream ID specified as stream command argument", "3-0"},
 		{"HSCAN h 0 COUNT 1", `1) "0"`, `1) "231235753453964"`},
 		{"HSCAN h 0 NOVALUES", errs.Syntax.Str, long},
 		{"SSCAN set 0 COUNT 1", `1) "0"`, `1) "231235753453964"`},
@@ -85,27 +80,27 @@ func TestAnswersOfRedis88(t *testing.T) {
 		line    string
 		old, is string // what the reply has in it
 	}{
-		{"HEXPIRE h 100 FIELDS 1 a NX", hash.ErrFieldsMatch.Str, "1) (integer) 1"},
-		{"HEXPIRE h 100 NX XX FIELDS 1 a", hash.ErrFieldsWord.Str, hash.ErrFieldConditions.Str},
-		{"HGETEX h FIELDS 1 a PERSIST", hash.ErrFieldsMatch.Str, `1) "1"`},
-		{"HGETEX h FIELDS 0 a", hash.ErrFieldsPositive.Str, hash.ErrFieldsNumber.Str},
+		{"HEXPIRE h 100 FIELDS 1 a NX", "ERR The `numfields` parameter must match the number of arguments", "1) (integer) 1"},
+		{"HEXPIRE h 100 NX XX FIELDS 1 a", "ERR Mandatory argument FIELDS is missing or not at the right position", "ERR Multiple condition flags specified"},
+		{"HGETEX h FIELDS 1 a PERSIST", "ERR The `numfields` parameter must match the number of arguments", `1) "1"`},
+		{"HGETEX h FIELDS 0 a", "ERR Number of fields must be a positive integer", "ERR invalid number of fields"},
 		{"HSETEX h FIELDS 1 a 2 EX 100", "for 'hsetex'", "(integer) 1"},
 		{"SET k b IFEQ a XX", errs.Syntax.Str, "OK"},
 		{"ZUNIONSTORE to 1 z AGGREGATE COUNT", errs.Syntax.Str, "(integer) 1"},
-		{"INCREX n BYFLOAT 1 LBOUND inf SATURATE", "118973149535723176", str.ErrIncrexBounds.Str},
-		{"INCREX n BYINT x more", errs.Syntax.Str, str.ErrIncrexInteger.Str},
+		{"INCREX n BYFLOAT 1 LBOUND inf SATURATE", "118973149535723176", "ERR LBOUND can't be greater than UBOUND"},
+		{"INCREX n BYINT x more", errs.Syntax.Str, "ERR Increment is not an integer or out of range"},
 		{"LMPOP 1 l LEFT COUNT 0 more", errs.Syntax.Str, errs.Count.Str},
 		{"BZMPOP 0 1 z MIN COUNT 0 more", errs.Syntax.Str, errs.Count.Str},
 		{"ZINCRBY z NX p", errs.NotFloat.Str, errs.Syntax.Str},
-		{"SORT l BY nosort BY k*", keys.ErrSortScore.Str, `1) ""`},
+		{"SORT l BY nosort BY k*", "ERR One or more scores can't be converted into double", `1) ""`},
 		{"EVAL return(redis.call('SELECT','2147483648')) 0", errs.DBIndex.Str, errs.Int32.Str},
 		{"BITCOUNT none 0", "(integer) 0", errs.Syntax.Str},
 		{"BITPOS none 1 x", "(integer) -1", errs.NotInteger.Str},
 		{"LREM l -9223372036854775808 a", "(integer) 0", errs.Range.Str},
 		{"GEOPOS z p", "13.36138933897018433", `"13.361389338970184"`},
-		{"ZSCAN z 0 NOVALUES", errs.Syntax.Str, syntax.ErrNoValues.Str},
+		{"ZSCAN z 0 NOVALUES", errs.Syntax.Str, "ERR NOVALUES option can only be used in HSCAN"},
 		{"ZSCAN z +0", errs.Cursor.Str, `"p"`},
-		{"SORT l", `1) ""`, keys.ErrSortScore.Str},
+		{"SORT l", `1) ""`, "ERR One or more scores can't be converted into double"},
 	} {
 		for level, want := range map[uint64]string{fsm.LevelAnswers: tt.old, fsm.LevelBacklog: tt.is} {
 			m := fsmtest.New(t)

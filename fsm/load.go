@@ -49,7 +49,7 @@ func againstLink(tx *Tx, how []byte) resp.Value {
 	case link.SyncsStandby(tx.Store(), how) || !tx.Has(level.Replication):
 	case strings.HasPrefix(string(how), link.LoadStandby):
 		return ErrStaleSession
-	case tx.Store().Link.Follows():
+	case tx.Store().Follows():
 		return link.ErrLinkRestore
 	}
 	return resp.Nil
@@ -304,7 +304,7 @@ func decodeLoading(d *value.Decoder, s *State) {
 
 func describeLoad(tx *Tx, args [][]byte, before *exec.Overview) Action {
 	switch {
-	case tx.Store().Loads != before.Loads && before.Link.Follows():
+	case tx.Store().Loads != before.Loads && before.Follows():
 		return Action{Name: exec.FullSync, Keys: before.Keys}
 	case tx.Store().Loads != before.Loads:
 		return Action{Name: "RESTORE", Target: backupTarget(before.Loading), Keys: before.Keys}

@@ -78,8 +78,8 @@ var sections = [...]section{
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v)
 	{markShortage, func(f *Frozen) bool { return f.fields.Shortage != limits.Shortage{} },
 		func(e *value.Encoder, f *Frozen) { f.fields.Shortage.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Shortage.Decode(d, s.store.Level, s.store.Now) }},
-	// id(s) offset(v) previous(s) end(v) KeptAt(v), and from level 5 on cluster(s)
-	{markFeed, func(f *Frozen) bool { return f.fields.Feed.On() },
+	// id(s) offset(v) previous(s) end(v) keptAt(v), and from level 5 on cluster(s)
+	{markFeed, func(f *Frozen) bool { return f.fields.Feeds() },
 		func(e *value.Encoder, f *Frozen) { replication.EncodeFeed(e, &f.fields.Feed, f.fields.Level) },
 		func(d *value.Decoder, s *State) { replication.DecodeFeed(d, &s.store.Feed, s.store.Level, s.store.Now) }},
 	// addr(s) user(s) password(s) state(s) detail(s) id(s) offset(v) session(v) db(v) asOf(v) flags(v) [cluster(s) id(s) offset(v)]

@@ -60,7 +60,7 @@ func (s *State) Changes() uint64 { return s.store.Changes }
 // whether there is one.
 func (s *State) NextDue() (at int64, ok bool) {
 	d, _ := expiry.NextDue(&s.store.Keys, keyspace.AllDBs)
-	if d == nil || s.store.Link.Follows() {
+	if d == nil || s.store.Follows() {
 		return 0, false
 	}
 	return d.At, true

@@ -11,12 +11,11 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
-	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -60,11 +59,11 @@ func fillCostly(m *fsmtest.Machine) {
 	m.Big("SET", "odd", oddHLL())
 }
 
-// oddHLL is a HyperLogLog of the sparse encoding that is as long as one can be.
+// oddHLL is a hyperLogLog of the sparse encoding that is as long as one can be.
 func oddHLL() string {
-	b := append([]byte(str.HllMagic), str.HllSparse, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, str.HllStale)
-	for range str.HllRegisters {
-		b = append(b, str.ValueOp(1, 1))
+	b := []byte("HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80") // sparse, with no cached count
+	for range 1 << 14 {
+		b = append(b, 0x80) // one register of rank 1
 	}
 	return string(b)
 }
@@ -113,16 +112,16 @@ func TestStringsCost(t *testing.T) {
 	odd := fsmtest.EncodedObject(fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("odd")))
 	for what, words := range costly() {
 		var v resp.Value
-		if n := fsmtest.Allocated(func() { v = m.Big(words...) }); v.Str != limits.ErrWorkLimit(cost.Limit).Str || n > 300<<20 { // what has written is run twice
+		if n := fsmtest.Allocated(func() { v = m.Big(words...) }); v.Str != spec.ErrorID("work-limit").Reply(cost.Limit).Str || n > 300<<20 { // what has written is run twice
 			t.Errorf("%s: %d MB, %.80v", what, n>>20, v)
 		}
 	}
 	bomb := sealedDump([]byte("\x00" + lzfString(syntax.MaxString+1)))
-	if v := m.Big("RESTORE", "to", "0", bomb); v.Str != payload.ErrDumpLarge.Str {
+	if v := m.Big("RESTORE", "to", "0", bomb); v.Str != spec.ErrorID("dump-too-large").Reply().Str {
 		t.Errorf("a string that is too long: %.80v", v)
 	}
 	for what, words := range replying() {
-		if v := m.Big(words...); v.Str != limits.ErrReplyOfData.Str {
+		if v := m.Big(words...); v.Str != spec.ErrorID("reply-over-data").Reply().Str {
 			t.Errorf("%s: %.80v", what, v.Str)
 		}
 	}

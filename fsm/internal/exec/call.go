@@ -16,7 +16,7 @@ var ErrReadOnly = resp.Err("READONLY You can't write against a read only replica
 
 // Call runs a command that may write. Every such command passes through here, also one that a script calls.
 func (tx *Tx) Call(c *Command, args [][]byte) resp.Value {
-	if !tx.st.Feed.On() && !tx.st.Link.Follows() || !tx.Write {
+	if !tx.st.Feeds() && !tx.st.Follows() || !tx.Write {
 		return c.Run(tx, args)
 	}
 	return tx.callReplicated(c, args)
@@ -25,9 +25,9 @@ func (tx *Tx) Call(c *Command, args [][]byte) resp.Value {
 func (tx *Tx) callReplicated(c *Command, args [][]byte) resp.Value {
 	s := tx.st
 	switch {
-	case s.Link.Follows() && !tx.FromPrimary && c.Changes():
+	case s.Follows() && !tx.FromPrimary && c.Changes():
 		return ErrReadOnly
-	case !s.Feed.On() || c.Propagation == 0 || c.Propagation == spec.Indirect:
+	case !s.Feeds() || c.Propagation == 0 || c.Propagation == spec.Indirect:
 		return c.Run(tx, args)
 	case c.Propagation == spec.Rewritten && !tx.isPlainSet(c, args):
 		return tx.callRewritten(c, args)
@@ -95,7 +95,7 @@ type Rewriter func(tx *Tx, args [][]byte, reply resp.Value)
 
 // Propagate records an effect in the selected database, if the feed is on.
 func (tx *Tx) Propagate(words ...any) {
-	if tx.st.Feed.On() {
+	if tx.st.Feeds() {
 		tx.st.Recorder.Add(tx.DB, words...)
 	}
 }
@@ -120,7 +120,7 @@ func (tx *Tx) PropagatePush(key []byte, element string, front bool) {
 }
 
 // Propagating reports whether the feed is on.
-func (tx *Tx) Propagating() bool { return tx.st.Feed.On() }
+func (tx *Tx) Propagating() bool { return tx.st.Feeds() }
 
 // Recorder returns what records the effects of the entry.
 func (tx *Tx) Recorder() *replication.Recorder { return &tx.st.Recorder }

@@ -17,7 +17,7 @@ func (s *Store) RemoveExpired(db int, o *keyspace.Object) {
 	// The tombstone gets the index of the key's last change: a WATCH that already saw the key as expired
 	// must not fail because it is removed only now.
 	s.Keys.Delete(db, o.Key, o, o.Rev)
-	if s.Feed.On() {
+	if s.Feeds() {
 		s.Recorder.Add(db, "DEL", o.Key)
 	}
 	if !o.FieldsExpire() || o.ExpireAt() != 0 && o.ExpireAt() <= s.Now {
@@ -67,7 +67,7 @@ func (s *Store) notifyExpiredFields(db int, key string, fields []string) {
 
 // propagateExpiredFields records the removal of the next so many expired fields of a hash.
 func (s *Store) propagateExpiredFields(db int, o *keyspace.Object, most int) {
-	if !s.Feed.On() {
+	if !s.Feeds() {
 		return
 	}
 	var names []string

@@ -14,12 +14,12 @@ func (c *PRNG) Next() uint64 {
 	return z ^ z>>31
 }
 
-func (c *PRNG) Below(n int) int { return int(c.Next() % uint64(n)) }
+func (c *PRNG) below(n int) int { return int(c.Next() % uint64(n)) }
 
 // Random returns a random number below n, the same one on all nodes.
 func (tx *Tx) Random(n int) int {
 	if tx.Rand == nil {
 		tx.Rand = NewPRNG(tx.Seed)
 	}
-	return tx.Rand.Below(n)
+	return tx.Rand.below(n)
 }

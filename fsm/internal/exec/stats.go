@@ -33,8 +33,8 @@ type CallCount struct {
 	Rejected uint64 // not run, for example for lack of permission
 }
 
-// Note counts a call and its reply. Command is nil if there is none of that name.
-func (c *Calls) Note(command *Command, ran bool, v resp.Value) {
+// CountCall counts a call and its reply. Command is nil if there is none of that name.
+func CountCall(c *Calls, command *Command, ran bool, v resp.Value) {
 	if c == nil {
 		return
 	}
@@ -63,9 +63,9 @@ func (c *Calls) Note(command *Command, ran bool, v resp.Value) {
 	}
 }
 
-// PassOn uncounts an error that a script returns to its client, since the node counts that
+// UncountError uncounts an error that a script returns to its client, since the node counts that
 // reply itself.
-func (c *Calls) PassOn(v resp.Value) {
+func UncountError(c *Calls, v resp.Value) {
 	if code := codeOf(v); c != nil && c.Errors[code] > 0 {
 		c.Errors[code]--
 	}

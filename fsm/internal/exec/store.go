@@ -51,6 +51,12 @@ type Replicated struct {
 	Skipped    []uint64 // indexes of the entries that an operator had left out
 }
 
+// Feeds reports whether the feed is on.
+func (r *Replicated) Feeds() bool { return r.Feed.ID != "" }
+
+// Follows reports whether the cluster follows a primary.
+func (r *Replicated) Follows() bool { return r.Link.Addr != "" }
+
 // counters are statistics since the store was made. A rollback restores them.
 type counters struct {
 	Changes       uint64 // keys changed or deleted, once per command

@@ -116,7 +116,7 @@ func (tx *Tx) Peek(key []byte) *keyspace.Object {
 		return o
 	}
 	tx.Lookups.count(false)
-	if tx.Write && (tx.FromPrimary || !tx.st.Link.Follows()) {
+	if tx.Write && (tx.FromPrimary || !tx.st.Follows()) {
 		tx.st.RemoveExpired(tx.DB, o)
 	}
 	return nil

@@ -14,8 +14,11 @@ type Wait struct {
 	Count   int64  // the most entries to read, 0 for all; of WaitGroup
 	Claims  bool   // also entries that have been pending for MinIdle milliseconds; of WaitGroup
 	MinIdle int64
-	After   []value.StreamID
+	after   []value.StreamID
 }
+
+// IDsOf points to the IDs of a WaitStream, one for each key. It is no field, since package fsm would publish that.
+func IDsOf(w *Wait) *[]value.StreamID { return &w.after }
 
 // A WaitKind is a kind of value that can be waited for.
 type WaitKind uint8

@@ -47,7 +47,7 @@ func (w *Sweep) Begin(s *exec.Store) {
 	switch {
 	case !level.PacedExpiry.On(s.Level):
 		w.removeEarliest(keyspace.AllDBs, exec.MaxExpiredPerEntry)
-	case !s.Link.Follows(): // else the primary says what is due
+	case !s.Follows(): // else the primary says what is due
 		w.jobsLeft = w.returnJobs(exec.MaxExpiredPerEntry) >= exec.MaxExpiredPerEntry
 		w.keysLeft = w.removeEarliest(keyspace.JobsDB, exec.MaxExpiredPerEntry) >= exec.MaxExpiredPerEntry
 		w.extra = maxExtraPerEntry
@@ -62,7 +62,7 @@ func (w *Sweep) Begin(s *exec.Store) {
 // that the commands have added. Otherwise pipelines and scripts could add them faster than entries
 // remove them, and the backlog would grow without limit.
 func (w *Sweep) End() {
-	if w.store.Link.Follows() {
+	if w.store.Follows() {
 		return
 	}
 	if w.jobsLeft {
@@ -81,7 +81,7 @@ func (w *Sweep) End() {
 // maxmemory, so that they are no reason to refuse a write.
 func (w *Sweep) Reclaim(b *limits.Budget) {
 	const step = 16 // between two looks at the size
-	for w.keysLeft && w.extra > 0 && !w.store.Link.Follows() && (w.store.Full() || w.store.Crowded()) {
+	for w.keysLeft && w.extra > 0 && !w.store.Follows() && (w.store.Full() || w.store.Crowded()) {
 		before, allocated := w.expiringKeys(), b.Allocated()
 		n := w.removeEarliest(keyspace.JobsDB, step)
 		b.Allocate(allocated - b.Allocated()) // not the request's doing

@@ -22,7 +22,7 @@ const coldForm = 0x80
 // hold has o hold a cold value. O must not be shared.
 func (o *Object) hold(c *coldValue) {
 	c.box = c
-	o.Str, o.Box, o.epoch = "", &c.box, stamp{}
+	o.Str, o.box, o.epoch = "", &c.box, stamp{}
 }
 
 // cold returns the cold value that o holds, or nil.

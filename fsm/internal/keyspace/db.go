@@ -169,7 +169,7 @@ func (s *Keyspace) Own(k *DB, key []byte, o *Object) *Object {
 	was := o
 	switch epoch := stampOf(s.epoch); {
 	case o.epoch == epoch:
-	case o.Box == nil && o.epoch.number() >= s.viewed: // a string that no frozen view shares, as in put
+	case o.box == nil && o.epoch.number() >= s.viewed: // a string that no frozen view shares, as in put
 		s.Undo.contents(k, o)
 		o.epoch = epoch
 	default:
@@ -233,7 +233,7 @@ func (k *DB) retime(o *Object) {
 	if h.Due.Size() == 0 {
 		k.Hashes.Remove(h.Next)
 		plain := h.Hash
-		o.Box = Boxed(&plain)
+		o.box = boxed(&plain)
 		return
 	}
 	if first := h.First(); first != h.Next.At {
@@ -246,7 +246,7 @@ func (k *DB) ExpireFields(o *Object) {
 	h := value.NewExpiringHash(o.Value().(*value.Hash))
 	h.Next = &value.Deadline{At: h.First(), Key: o.Key}
 	k.Hashes.Add(h.Next)
-	o.Box = Boxed(h)
+	o.box = boxed(h)
 }
 
 // SetDeadline sets when o expires, which Own has returned. 0 is never.

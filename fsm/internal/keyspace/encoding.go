@@ -102,10 +102,10 @@ func decodeValue(d *value.Decoder, o *Object, epoch uint64) {
 			d.Fail("bad integer")
 		}
 	case Classic:
-		o.Box = Boxed(d.Value())
+		o.box = boxed(d.Value())
 	default:
 		if k, ok := containerKinds[o.Kind]; ok {
-			o.Kind, o.Box = o.Kind.plain(), Boxed(k.decode(d, epoch))
+			o.Kind, o.box = o.Kind.plain(), boxed(k.decode(d, epoch))
 		} else if d.Err == nil {
 			d.Err = fmt.Errorf("value of kind %d: %w", o.Kind, level.ErrNewer)
 		}

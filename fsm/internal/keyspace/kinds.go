@@ -39,7 +39,7 @@ func TypeName(o *Object) string {
 }
 
 // New returns an object with a container, a long string or a classic value.
-func New(k Kind, v any) *Object { return &Object{Kind: k, Box: Boxed(v)} }
+func New(k Kind, v any) *Object { return &Object{Kind: k, box: boxed(v)} }
 
 // NewContainer returns an empty container of a kind.
 func NewContainer(k Kind, epoch uint64) value.Container { return containerKinds[k].create(epoch) }

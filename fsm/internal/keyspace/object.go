@@ -24,7 +24,7 @@ const (
 type Object struct {
 	Key   string          // its key
 	Str   string          // String, Integer
-	Box   *any            // of other kinds; see val
+	box   *any            // of other kinds; see val
 	Rev   uint64          // the index of the entry that changed it last
 	Due   *value.Deadline // nil for never; among the keyspace's deadlines while the key holds this
 	epoch stamp           // in which it was made or cloned; 0 if it holds a coldValue
@@ -44,14 +44,14 @@ func (o *Object) Value() any {
 
 // Held is val without loading: it may return a *coldValue.
 func (o *Object) Held() any {
-	if o.Box == nil {
+	if o.box == nil {
 		return nil
 	}
-	return *o.Box
+	return *o.box
 }
 
-// Boxed returns the box for a value. Copies of an object share their box, so it is never refilled.
-func Boxed(v any) *any { return &v }
+// boxed returns the box for a value. Copies of an object share their box, so it is never refilled.
+func boxed(v any) *any { return &v }
 
 // ExpireAt returns when the key expires, in milliseconds since 1970; 0 for never.
 func (o *Object) ExpireAt() int64 {
@@ -87,10 +87,10 @@ func (o *Object) Clone(epoch uint64) *Object {
 	clone.epoch, clone.Dirty = stampOf(epoch), false
 	if c := o.cold(); c != nil {
 		loaded := c.load(false)
-		clone.Str, clone.Box = loaded.Str, loaded.Box
+		clone.Str, clone.box = loaded.Str, loaded.box
 	}
 	if c, ok := clone.Held().(value.Container); ok {
-		clone.Box = Boxed(c.Clone(epoch))
+		clone.box = boxed(c.Clone(epoch))
 	}
 	return &clone
 }

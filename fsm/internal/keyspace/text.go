@@ -28,7 +28,7 @@ func (o *Object) TextLen() int {
 }
 
 // SetText stores a string in o, which own or edit has returned.
-func (o *Object) SetText(s string) { o.Str, o.Box, o.Kind = s, nil, String }
+func (o *Object) SetText(s string) { o.Str, o.box, o.Kind = s, nil, String }
 
 // InParts returns the string of o as a LongString for changing. The result must have at
 // least value.LongFrom bytes after the change.
@@ -36,7 +36,7 @@ func (o *Object) InParts(epoch uint64) *value.LongString {
 	l, ok := o.Value().(*value.LongString)
 	if !ok {
 		l = value.NewLongString(o.Str, epoch)
-		o.Str, o.Box = "", Boxed(l)
+		o.Str, o.box = "", boxed(l)
 	}
 	o.Kind = String
 	return l

@@ -112,7 +112,7 @@ func (b *Budget) Grant(spent, need int) int {
 	var why resp.Value
 	switch total := spent + need; {
 	case left < 0:
-		why = ErrWorkLimit(limit)
+		why = errWorkLimit(limit)
 	case total <= cost.Limit:
 		left = cost.Limit - total // so that the checks below begin at that point
 	case b.InScript && !b.credit.cover(b, total):
@@ -137,6 +137,6 @@ func (b *Budget) Grant(spent, need int) int {
 	return left
 }
 
-func ErrWorkLimit(steps int) resp.Value {
+func errWorkLimit(steps int) resp.Value {
 	return spec.ErrorID("work-limit").Reply(steps)
 }

@@ -87,8 +87,8 @@ func TestSteps(t *testing.T) {
 	old, user := write, write
 	old.Level, user.WorkLimit = 3, 2*limit
 	for _, charge := range []func(*Budget, int){(*Budget).Charge, chargeSlowly} {
-		expectLimit(t, write, d, limit, ErrWorkLimit(limit), charge)
-		expectLimit(t, user, d, 2*limit, ErrWorkLimit(2*limit), charge)
+		expectLimit(t, write, d, limit, errWorkLimit(limit), charge)
+		expectLimit(t, user, d, 2*limit, errWorkLimit(2*limit), charge)
 		expectLimit(t, old, d, cost.Limit, ErrWork, charge)
 	}
 	expectLimit(t, write, d, cost.Limit, ErrWork, (*Budget).ChargeAtOnce)
@@ -172,8 +172,8 @@ func TestReplies(t *testing.T) {
 	old.Level, light.MaxReply = 3, 1000
 	expectLimit(t, old, dataOf(1000*mb), MaxReply, ErrReply, text)
 	expectLimit(t, light, dataOf(0), 1000, TooLarge, text)
-	expectLimit(t, read, dataOf(0), MaxReply, ErrReplyOfData, text)
-	expectLimit(t, read, dataOf(1000*mb), 1000*mb, ErrReplyOfData, text)
+	expectLimit(t, read, dataOf(0), MaxReply, errReplyOfData, text)
+	expectLimit(t, read, dataOf(1000*mb), 1000*mb, errReplyOfData, text)
 	expectLimit(t, concurrent, dataOf(1000*mb), MaxReply, TooLarge, text)
 	expectLimit(t, write, dataOf(1000*mb), 256*mb, errWorkMemory(256*mb), text) // the state keeps it
 	expectLimit(t, read, dataOf(0), 256*mb/resp.ElemCost, errWorkMemory(256*mb), func(b *Budget, n int) { b.ChargeReply(n, 0) })

@@ -166,7 +166,7 @@ func (b *Budget) CheckReply(values, bytes int) {
 	text := b.Replied - b.values*resp.ElemCost + bytes
 	switch {
 	case text > max(before, now):
-		panic(Exceeded{ErrReplyOfData})
+		panic(Exceeded{errReplyOfData})
 	case b.Concurrent:
 		panic(Exceeded{TooLarge})
 	case b.mayBeCold(before) && text > max(MaxReply, b.MemoryLimit()): // its strings have to be loaded
@@ -180,7 +180,7 @@ func (b *Budget) CheckReply(values, bytes int) {
 	}
 }
 
-var ErrReplyOfData = spec.ErrorID("reply-over-data").Reply()
+var errReplyOfData = spec.ErrorID("reply-over-data").Reply()
 
 func errWorkMemory(limit int) resp.Value {
 	return spec.ErrorID("work-memory").Reply(limit >> 20)

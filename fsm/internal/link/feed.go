@@ -11,17 +11,12 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-const (
-	// minBeat is the least time between two heartbeats, in milliseconds.
-	minBeat = 500
-)
-
 var errFeedSyncing = resp.Err("NOMASTERLINK Can't SYNC while not connected with my master")
 
 // startFeed turns the feed on. It continues the stream that has ended at previous, if that has an ID.
 func startFeed(tx *exec.Tx, previous replication.Position) {
 	id := fmt.Sprintf("%016x%016x%08x", tx.Rand.Next(), tx.Rand.Next(), uint32(tx.Rand.Next()))
-	tx.Store().Feed = replication.Feed{Position: replication.Position{ID: id, Offset: previous.Offset}, Previous: previous, KeptAt: tx.Now}
+	tx.Store().Feed = replication.NewFeed(id, previous, tx.Now)
 }
 
 // feedKeep is sent each second by nodes that have a replica. It adds a heartbeat with the time.
@@ -33,10 +28,9 @@ func feedKeep(tx *exec.Tx, args [][]byte) resp.Value {
 	case len(args[1]) > 0 && string(args[1]) != s.Feed.ID: // that stream has ended
 	case s.Link.Loading:
 		return errFeedSyncing
-	case !s.Feed.On():
+	case !s.Feeds():
 		startFeed(tx, replication.Position{})
-	case tx.Now-s.Feed.KeptAt >= minBeat:
-		s.Feed.KeptAt = tx.Now
+	case replication.Keep(&s.Feed, tx.Now):
 		tx.Propagate(replication.NoteWords, replication.NoteTime, tx.Now)
 	}
 	return resp.OK
@@ -48,16 +42,17 @@ var errFeedRecovered = spec.ErrorID("sync-recovered").Reply()
 // writes that replicas have. Their offsets then mean nothing, so the feed ends.
 func feedOpen(tx *exec.Tx, args [][]byte) resp.Value {
 	s, cluster := tx.Store(), string(args[1])
+	known := replication.ClusterOf(&s.Feed)
 	switch {
 	case !tx.Has(level.FeedIdentity) || cluster == "" || len(cluster) > maxClusterID:
 		return errs.Syntax
-	case s.Feed.Cluster != "" && s.Feed.Cluster != cluster:
+	case *known != "" && *known != cluster:
 		s.Recorder.CutOff()
 		return errFeedRecovered
 	}
 	v := feedKeep(tx, [][]byte{nil, nil})
 	if !v.IsError() {
-		s.Feed.Cluster = cluster
+		*known = cluster
 	}
 	return v
 }

@@ -89,7 +89,7 @@ func TestFeedEnds(t *testing.T) {
 		"after a recovery": func(m *fsmtest.Machine) {
 			m.Do(1000, "FEED|OPEN", "before")
 			m.Do(1000, "FEED|OPEN", "before")
-			if s, err := fsm.Decode(bytes.NewReader(fsmtest.Encoded(t, m.State))); err != nil || !fsmtest.StoreOf(s).Feed.On() || fsmtest.StoreOf(s).Feed != fsmtest.StoreOf(m.State).Feed {
+			if s, err := fsm.Decode(bytes.NewReader(fsmtest.Encoded(t, m.State))); err != nil || !fsmtest.StoreOf(s).Feeds() || fsmtest.StoreOf(s).Feed != fsmtest.StoreOf(m.State).Feed {
 				t.Errorf("the feed %+v does not survive a snapshot: %v", fsmtest.StoreOf(m.State).Feed, err)
 			}
 			m.Do(1000, "FEED|OPEN", "after")
@@ -119,7 +119,7 @@ type follower struct {
 	session string
 }
 
-var testStream = strings.Repeat("a", replication.ReplicationIDSize)
+var testStream = strings.Repeat("a", 40)
 
 func following(t testing.TB, standby bool) *follower {
 	f := &follower{Machine: fsmtest.New(t)}
@@ -167,7 +167,8 @@ func holdingsOf(t *testing.T, s *fsm.State) []string {
 	for _, name := range fsmtest.StoreOf(s).Users.Names() {
 		lines = append(lines, fmt.Sprint(name, fsmtest.StoreOf(s).Users.Get(name).Rules()))
 	}
-	return append(lines, fsmtest.StoreOf(s).Settings.Values["notify-keyspace-events"])
+	events, _ := s.Settings().Get("notify-keyspace-events")
+	return append(lines, events)
 }
 
 // A standby and the standby of that one stay equal to their primary, whatever their clocks say.

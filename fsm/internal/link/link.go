@@ -60,7 +60,7 @@ func linkFollow(tx *exec.Tx, args [][]byte) resp.Value {
 	if l.State == replication.LinkStopped {
 		l.Position = replication.Position{}
 	}
-	if !l.Follows() {
+	if l.Addr == "" {
 		s.Deliveries = exec.Deliveries{}
 		s.Recorder.HandOver()
 	}
@@ -74,12 +74,12 @@ func linkFollow(tx *exec.Tx, args [][]byte) resp.Value {
 func linkEnd(tx *exec.Tx, args [][]byte) resp.Value {
 	s, was := tx.Store(), tx.Store().Link
 	switch {
-	case !was.Follows():
+	case was.Addr == "":
 		return resp.Nil
 	case was.Loading && string(args[1]) != EndByForce:
 		return errLinkPartial
 	}
-	if s.Link = (replication.Link{Session: was.Session + 1}); was.ID != "" && !s.Feed.On() {
+	if s.Link = (replication.Link{Session: was.Session + 1}); was.ID != "" && !s.Feeds() {
 		startFeed(tx, was.Position)
 	}
 	if tx.Has(level.LinkSource) {
@@ -95,7 +95,7 @@ func linkEnd(tx *exec.Tx, args [][]byte) resp.Value {
 // linkOpen replies with the number of the new session.
 func linkOpen(tx *exec.Tx, _ [][]byte) resp.Value {
 	l := &tx.Store().Link
-	if !l.Follows() || l.State == replication.LinkStopped {
+	if l.Addr == "" || l.State == replication.LinkStopped {
 		return ErrStaleSession
 	}
 	l.Session++
@@ -115,7 +115,7 @@ func inSession(run func(*exec.Tx, [][]byte) resp.Value) func(*exec.Tx, [][]byte)
 
 func isSession(l *replication.Link, session []byte) bool {
 	n, ok := num.Parse(session)
-	return ok && l.Follows() && n == l.Session
+	return ok && l.Addr != "" && n == l.Session
 }
 
 func linkStatus(tx *exec.Tx, args [][]byte) resp.Value {
@@ -161,14 +161,14 @@ const LoadStandby = "standby:"
 
 // SyncsStandby reports whether a state is loaded for the present session.
 func SyncsStandby(s *exec.Store, how []byte) bool {
-	return s.Link.Follows() && string(how) == LoadOfSession(s.Link.Session)
+	return s.Follows() && string(how) == LoadOfSession(s.Link.Session)
 }
 
 func describeLink(tx *exec.Tx, _ [][]byte, before *exec.Overview) exec.Action {
 	switch now := &tx.Store().Link; {
 	case now.Session == before.Link.Session:
 		return exec.Action{}
-	case now.Follows():
+	case now.Addr != "":
 		return exec.Action{Name: "FOLLOW", Target: now.Addr}
 	}
 	return exec.Action{Name: "UNFOLLOW", Target: before.Link.Addr}

@@ -120,7 +120,7 @@ func (p *playback) block(b []byte) (at int, err error) {
 	p.inMulti, p.ran, p.skipped = false, false, 0
 	for at == 0 || p.inMulti {
 		var size int
-		if p.args, size, err = ReadCommand(p.args[:0], b[at:]); size == 0 {
+		if p.args, size, err = readCommand(p.args[:0], b[at:]); size == 0 {
 			return 0, cmp.Or(err, errStreamCut)
 		}
 		at += size

@@ -29,7 +29,7 @@ const maxClusterID = 128
 // data, and so has one whose cluster is empty.
 func rememberSource(l *replication.Link, addr, condition string, empty bool) {
 	switch l.Source.Position = l.Reached(); {
-	case !l.Follows():
+	case l.Addr == "":
 		l.Source = replication.Source{}
 	case addr != l.Addr: // only the stream can tell whether this server has taken over
 		l.Source.Cluster = ""

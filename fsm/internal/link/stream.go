@@ -38,9 +38,9 @@ func readHeader(b []byte, mark byte) (n int64, size int, err error) {
 	return 0, 0, fmt.Errorf("the stream is damaged: expected %q and a length, got %q", mark, head)
 }
 
-// ReadCommand appends the arguments of the command at the start of b, and returns its size. That is 0 if b
+// readCommand appends the arguments of the command at the start of b, and returns its size. That is 0 if b
 // ends before the command does.
-func ReadCommand(args [][]byte, b []byte) (_ [][]byte, size int, err error) {
+func readCommand(args [][]byte, b []byte) (_ [][]byte, size int, err error) {
 	count, at, err := readHeader(b, '*')
 	switch {
 	case at == 0:
@@ -93,7 +93,7 @@ type BlockScanner struct {
 func (s *BlockScanner) Scan(b []byte, enough int) (whole int, err error) {
 	for s.whole < enough {
 		var size int
-		s.args, size, err = ReadCommand(s.args[:0], b[s.scanned:])
+		s.args, size, err = readCommand(s.args[:0], b[s.scanned:])
 		if size == 0 {
 			break
 		}

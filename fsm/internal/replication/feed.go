@@ -5,11 +5,12 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
-// FeedLife is how many milliseconds the feed stays on without a replica.
-const FeedLife = 15 * 60 * 1000
-
-// ReplicationIDSize is the length of an ID, which is hexadecimal.
-const ReplicationIDSize = 40
+const (
+	FeedLife  = 15 * 60 * 1000 // milliseconds that the feed stays on without a replica
+	minBeat   = 500            // milliseconds between two heartbeats, at least
+	idSize    = 40             // hexadecimal digits of a stream's ID
+	MaxOffset = 1 << 62        // leaves room to add to an offset
+)
 
 // A Position is a place in a replication stream: so many bytes after its start.
 type Position struct {
@@ -23,12 +24,26 @@ type Feed struct {
 	// Previous is the end of the stream that this one continues, after a promotion.
 	Previous Position
 
-	Cluster string // the identity under which replicas have got it, from level 5 on; "" if not known
-	KeptAt  int64  // when a replica was last attached, in milliseconds since 1970
+	cluster string // the identity under which replicas have got it, from level 5 on; "" if not known
+	keptAt  int64  // when a replica was last attached, in milliseconds since 1970
 }
 
-// On reports whether the feed is on.
-func (f *Feed) On() bool { return f.ID != "" }
+// NewFeed returns a feed that continues the stream that has ended at previous, if that has an ID. Like the next ones
+// it is a function, since package fsm would publish a method or a field.
+func NewFeed(id string, previous Position, now int64) Feed {
+	return Feed{Position: Position{id, previous.Offset}, Previous: previous, keptAt: now}
+}
+
+// Keep notes that a replica is attached, if a heartbeat is due, and reports whether it is.
+func Keep(f *Feed, now int64) (due bool) {
+	if due = now-f.keptAt >= minBeat; due {
+		f.keptAt = now
+	}
+	return due
+}
+
+// ClusterOf points to the identity of a feed.
+func ClusterOf(f *Feed) *string { return &f.cluster }
 
 // Effects are what an entry has added to the feed.
 type Effects struct {
@@ -50,9 +65,6 @@ func decodePosition(d *value.Decoder) Position {
 	return p
 }
 
-// MaxOffset leaves room to add to an offset.
-const MaxOffset = 1 << 62
-
 // Valid reports whether p has an ID of 40 letters and digits, and an offset that is not negative.
 func (p Position) Valid() bool {
 	for _, c := range []byte(p.ID) {
@@ -60,26 +72,26 @@ func (p Position) Valid() bool {
 			return false
 		}
 	}
-	return len(p.ID) == ReplicationIDSize && p.Offset >= 0
+	return len(p.ID) == idSize && p.Offset >= 0
 }
 
 // EncodeFeed writes a feed that is on, for a state at a level.
 func EncodeFeed(e *value.Encoder, f *Feed, at uint64) {
 	encodePosition(e, f.Position)
 	encodePosition(e, f.Previous)
-	if e.Uvarint(uint64(f.KeptAt)); level.FeedIdentity.On(at) {
-		e.String(f.Cluster)
+	if e.Uvarint(uint64(f.keptAt)); level.FeedIdentity.On(at) {
+		e.String(f.cluster)
 	}
 }
 
 // DecodeFeed reads what EncodeFeed wrote, for a state at a level and a time.
 func DecodeFeed(d *value.Decoder, f *Feed, at uint64, now int64) {
-	again := f.On()
-	*f = Feed{Position: decodePosition(d), Previous: decodePosition(d), KeptAt: int64(d.Uvarint())}
+	again := f.ID != ""
+	*f = Feed{Position: decodePosition(d), Previous: decodePosition(d), keptAt: int64(d.Uvarint())}
 	if level.FeedIdentity.On(at) {
-		f.Cluster = d.String()
+		f.cluster = d.String()
 	}
-	if again || !f.On() || !level.Replication.On(at) || f.KeptAt < 0 || f.KeptAt > now {
+	if again || f.ID == "" || !level.Replication.On(at) || f.keptAt < 0 || f.keptAt > now {
 		d.Fail("invalid record of the replication stream")
 	}
 }

@@ -37,9 +37,6 @@ type Link struct {
 	MayReplace bool   // an operator has agreed that the next full sync replaces the data, whatever it holds
 }
 
-// Follows reports whether the cluster follows a primary.
-func (l *Link) Follows() bool { return l.Addr != "" }
-
 // A Source is the primary whose data a cluster has, from level 5 on. The leader compares it with the server
 // that answers, before a full sync replaces those data.
 type Source struct {

@@ -51,7 +51,7 @@ const (
 
 // Begin is called at the start of an entry. It ends a feed that has had no replica for long.
 func (r *Recorder) Begin(f *Feed, now int64, nodeMemory int) {
-	if f.On() && now-f.KeptAt > FeedLife {
+	if f.ID != "" && now-f.keptAt > FeedLife {
 		*f = Feed{}
 	}
 	if r.buf = r.buf[:0]; cap(r.buf) > keptEffectRoom {
@@ -67,7 +67,7 @@ func (r *Recorder) End(f *Feed, l *Link) {
 	}
 	r.from = *f
 	f.Offset += int64(len(r.buf))
-	if r.ending == handedOver && l.Follows() && l.ID == "" && !l.Loading {
+	if r.ending == handedOver && l.Addr != "" && l.ID == "" && !l.Loading {
 		l.Position = f.Position
 	}
 	if r.ending != goesOn {

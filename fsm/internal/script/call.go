@@ -19,7 +19,7 @@ var (
 	errNoScript     = resp.Err("NOSCRIPT No matching script. Please use EVAL.")
 	errScriptFlush  = resp.Err("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 	errScriptWrites = resp.Err("ERR Can not execute a script with write flag using *_ro command.")
-	ErrInScript     = resp.Err("ERR This Redis command is not allowed from script")
+	errInScript     = resp.Err("ERR This Redis command is not allowed from script")
 	errInReadOnly   = resp.Err("ERR Write commands are not allowed from read-only scripts.")
 	errScriptName   = resp.Err("ERR Unknown Redis command called from script")
 	errScriptArity  = resp.Err("ERR Wrong number of args calling Redis command from script")
@@ -101,13 +101,13 @@ func (h *scriptHost) find(args [][]byte) (*exec.Command, resp.Value) {
 	case found.node && h.tx.Has(c.Feature):
 		return c, h.forbidden(args)
 	case !h.tx.Has(found.needs):
-		return c, ErrInScript
+		return c, errInScript
 	case c == nil || c.Flags&spec.Internal != 0 || !h.tx.Has(c.Feature):
 		return nil, errScriptName
 	case !c.ArityOK(len(args)) || c.Flags&spec.Container != 0:
 		return c, errScriptArity
 	case c.Flags&(spec.NoScript|spec.Local) != 0:
-		return c, ErrInScript
+		return c, errInScript
 	case h.readOnly && c.Flags&spec.Read == 0:
 		return c, errInReadOnly
 	}
@@ -138,7 +138,7 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 		fail = resp.Err("ERR " + string(args[0]) + " command is not allowed with BLOCK option from scripts")
 	}
 	if fail.IsError() {
-		h.tx.Calls.Note(c, false, fail)
+		exec.CountCall(h.tx.Calls, c, false, fail)
 		return fail, true
 	}
 	args[0] = append(args[0][:0], c.Name...)
@@ -151,7 +151,7 @@ func (h *scriptHost) run(c *exec.Command, args [][]byte) resp.Value {
 	tx, allocated := h.tx, h.tx.Allocated()
 	tx.Running(c.Row)
 	v := tx.Call(c, args)
-	tx.Calls.Note(c, true, v)
+	exec.CountCall(tx.Calls, c, true, v)
 	tx.NoteReads(c, args)
 	if tx.Write {
 		if tx.Store().Shortage.Active() {

@@ -252,7 +252,7 @@ var (
 	errDumpBroken    = resp.Err("ERR failed loading functions payload")
 )
 
-var ErrLibrariesFull = spec.ErrorID("libraries-full").Reply()
+var errLibrariesFull = spec.ErrorID("libraries-full").Reply()
 
 // installLibraries adds all of the libraries to those of base, or none, and makes the result the
 // state's. It must not grow beyond MaxBytes.
@@ -271,7 +271,7 @@ func installLibraries(tx *exec.Tx, base *cache.Libraries, replace bool, more ...
 		}
 	}
 	if tx.Bounded() && next.Bytes > max(cache.MaxBytes, tx.Store().Functions.Bytes) {
-		return ErrLibrariesFull
+		return errLibrariesFull
 	}
 	tx.Store().Functions = next
 	return resp.Nil

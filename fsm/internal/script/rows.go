@@ -65,7 +65,7 @@ func checkWaitTimeout(tx *exec.Tx, arg []byte) (fail resp.Value) {
 // subcommand and arity are checked first, as in Redis.
 func (h *scriptHost) forbidden(args [][]byte) resp.Value {
 	if !h.tx.Has(level.Redis8ScriptCalls) || spec.Lookup(strings.ToUpper(string(args[0]))) == nil {
-		return ErrInScript
+		return errInScript
 	}
 	switch row := exec.DeclaredRow(h.tx, args); {
 	case row == nil:
@@ -73,7 +73,7 @@ func (h *scriptHost) forbidden(args [][]byte) resp.Value {
 	case !row.ArityOK(len(args)):
 		return errScriptArity
 	}
-	return ErrInScript
+	return errInScript
 }
 
 // ArityOK reports whether a known command has the right number of arguments.

@@ -69,7 +69,7 @@ func runLua(tx *exec.Tx, keys, argv [][]byte, readOnly, full bool, code func(*lu
 	m.Redis8 = tx.Has(level.Redis8Scripts) // also for reads, which must see the same version
 	defer func() {
 		if m.Relayed {
-			tx.Calls.PassOn(v)
+			exec.UncountError(tx.Calls, v)
 		}
 	}()
 	if !tx.Bounded() {

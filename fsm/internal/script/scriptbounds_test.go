@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/script"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/lua"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/test/transcript"
 )
 
@@ -185,7 +186,7 @@ func TestScriptsAreBounded(t *testing.T) {
 		v := m.DoSub(1, "SCRIPT|LOAD", script(i+100))
 		if !v.IsError() {
 			loaded++
-		} else if v.Str != cache.ErrScriptsFull.Str {
+		} else if v.Str != spec.ErrorID("scripts-full").Reply().Str {
 			t.Fatalf("got %v", v)
 		}
 	}

@@ -23,7 +23,7 @@ func readDropped(text string) (d dropped, err error) {
 	}
 	switch d.all = strings.EqualFold(words[0], "drop"); {
 	case !d.all && !strings.EqualFold(words[0], "return"):
-		return d, ErrDropped
+		return d, errDropped
 	}
 	for _, word := range words[1:] {
 		switch kind, name, _ := strings.Cut(word, ":"); {
@@ -32,18 +32,18 @@ func readDropped(text string) (d dropped, err error) {
 		case kind == "user" && name != "":
 			d.users = append(d.users, name)
 		default:
-			return d, ErrDropped
+			return d, errDropped
 		}
 	}
 	return d, nil
 }
 
-var ErrDropped = errors.New("argument must be 'return' or 'drop', and then key:PATTERN or user:NAME for each exception")
+var errDropped = errors.New("argument must be 'return' or 'drop', and then key:PATTERN or user:NAME for each exception")
 
 func parseDropped(text string) (string, error) {
 	d, err := readDropped(text)
 	if err != nil || strings.TrimSpace(text) == "" {
-		return "", ErrDropped
+		return "", errDropped
 	}
 	words := []string{"return"}
 	if d.all {

@@ -33,7 +33,7 @@ var ErrUnknownSetting = errors.New("unknown setting")
 // Settings are the values of CONFIG SET, the same on all nodes. They are immutable: a
 // change makes new ones.
 type Settings struct {
-	Values map[string]string
+	values map[string]string
 	memory uint64 // maxmemory in bytes, 0 for no limit
 	notify notify.Events
 	drops  dropped
@@ -53,13 +53,13 @@ const (
 
 // Get returns a setting's value in canonical form, and whether it is set.
 func (s *Settings) Get(name string) (value string, ok bool) {
-	value, ok = s.Values[name]
+	value, ok = s.values[name]
 	return value, ok
 }
 
 // Int returns the value of an integer setting, or otherwise if it is not set.
 func (s *Settings) Int(name string, otherwise int64) int64 {
-	if n, ok := num.Parse([]byte(s.Values[name])); ok {
+	if n, ok := num.Parse([]byte(s.values[name])); ok {
 		return n
 	}
 	return otherwise
@@ -73,7 +73,7 @@ func (s *Settings) Misses() bool { return s.notify&notify.Miss != 0 }
 
 // With returns a copy with pairs of names and values added or replaced.
 func With(s *Settings, pairs [][]byte) *Settings {
-	values := maps.Clone(s.Values)
+	values := maps.Clone(s.values)
 	if values == nil {
 		values = map[string]string{}
 	}
@@ -85,16 +85,16 @@ func With(s *Settings, pairs [][]byte) *Settings {
 			values[name] = value
 		}
 	}
-	return NewSettings(values)
+	return newSettings(values)
 }
 
-// NewSettings parses the settings that the state itself uses. It ignores a value that this
+// newSettings parses the settings that the state itself uses. It ignores a value that this
 // version cannot read, but keeps it for newer ones.
-func NewSettings(values map[string]string) *Settings {
+func newSettings(values map[string]string) *Settings {
 	if len(values) == 0 {
 		return None
 	}
-	s := &Settings{Values: values, work: workLimitsOf(values)}
+	s := &Settings{values: values, work: workLimitsOf(values)}
 	limit, ok := values["maxmemory"]
 	if !ok {
 		limit = values[MemoryFlag]
@@ -116,7 +116,7 @@ func BufferLimits(normal, pubsub uint64) string {
 // BufferLimits returns how many bytes may be buffered for a normal client and for a
 // subscriber. The arguments are the defaults.
 func (s *Settings) BufferLimits(normal, pubsub uint64) (uint64, uint64) {
-	words := strings.Fields(s.Values["client-output-buffer-limit"])
+	words := strings.Fields(s.values["client-output-buffer-limit"])
 	limit := func(class string, otherwise uint64) uint64 {
 		if i := slices.Index(words, class); i >= 0 && i+1 < len(words) {
 			if n, ok := ParseBytes(words[i+1]); ok {
@@ -131,11 +131,11 @@ func (s *Settings) BufferLimits(normal, pubsub uint64) (uint64, uint64) {
 func (e settingError) Error() string { return string(e) }
 
 // Empty reports whether nothing is set.
-func Empty(s *Settings) bool { return len(s.Values) == 0 }
+func Empty(s *Settings) bool { return len(s.values) == 0 }
 
 // Encode writes settings that are not empty.
 func Encode(e *value.Encoder, s *Settings) {
-	values := s.Values
+	values := s.values
 	e.Uvarint(uint64(len(values)))
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		e.String(name)
@@ -160,7 +160,7 @@ func Decode(d *value.Decoder, before *Settings) *Settings {
 		}
 		last = name
 	}
-	return NewSettings(values)
+	return newSettings(values)
 }
 
 // DiskFull is the setting that says that the cluster is out of disk space. The leader sets and
@@ -202,17 +202,17 @@ func Shared(pairs [][]byte) (shared [][]byte) {
 
 // ForStandby returns the shared settings of a primary, with the standby's own for the rest.
 func ForStandby(own, primary *Settings) *Settings {
-	values := maps.Clone(own.Values)
+	values := maps.Clone(own.values)
 	if values == nil {
 		values = map[string]string{}
 	}
 	maps.DeleteFunc(values, func(name, _ string) bool { return isShared(name) })
-	for name, text := range primary.Values {
+	for name, text := range primary.values {
 		if isShared(name) {
 			values[name] = text
 		}
 	}
-	return NewSettings(values)
+	return newSettings(values)
 }
 
 // Changes lists the settings that differ, as name=value. It leaves out what the nodes record about their machines.

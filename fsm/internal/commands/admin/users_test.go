@@ -10,7 +10,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
-	"github.com/trivetdb/trivet/fsm/internal/script"
 )
 
 func TestScriptsOfUsers(t *testing.T) {
@@ -35,7 +34,7 @@ func TestScriptsOfUsers(t *testing.T) {
 		{"return redis.pcall('PUBLISH', 'd', 'm')", channel},
 		{"return redis.pcall('PUBLISH', 'c', 'm')", ""},
 		{"return redis.pcall('PING')", "PONG"},
-		{"return redis.pcall('CONFIG', 'GET', 'x')", script.ErrInScript.Str},
+		{"return redis.pcall('CONFIG', 'GET', 'x')", "ERR This Redis command is not allowed from script"},
 		{"return tostring(redis.acl_check_cmd('GET', 'k'))", "true"},
 		{"return tostring(redis.acl_check_cmd('GET', 'x'))", "false"},
 		{"return tostring(redis.acl_check_cmd('KEYS', '*'))", "false"},

@@ -16,9 +16,9 @@ import (
 
 // Errors of these commands.
 var (
-	ErrFieldsWord     = resp.Err("ERR Mandatory argument FIELDS is missing or not at the right position")
-	ErrFieldsPositive = resp.Err("ERR Number of fields must be a positive integer")
-	ErrFieldsMatch    = resp.Err("ERR The `numfields` parameter must match the number of arguments")
+	errFieldsWord     = resp.Err("ERR Mandatory argument FIELDS is missing or not at the right position")
+	errFieldsPositive = resp.Err("ERR Number of fields must be a positive integer")
+	errFieldsMatch    = resp.Err("ERR The `numfields` parameter must match the number of arguments")
 )
 
 // The reply for each field.
@@ -33,13 +33,13 @@ const (
 // parseFields returns the fields after the word FIELDS and their number.
 func parseFields(args [][]byte, wrong resp.Value) ([][]byte, resp.Value) {
 	if len(args) < 2 || !resp.Is(args[0], "FIELDS") {
-		return nil, ErrFieldsWord
+		return nil, errFieldsWord
 	}
 	switch n, ok := num.Parse(args[1]); {
 	case !ok || n < 1:
 		return nil, wrong
 	case n != int64(len(args)-2):
-		return nil, ErrFieldsMatch
+		return nil, errFieldsMatch
 	}
 	return args[2:], resp.Nil
 }
@@ -160,7 +160,7 @@ func hpersist(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	list, fail := parseFields(args[2:], ErrFieldsPositive)
+	list, fail := parseFields(args[2:], errFieldsPositive)
 	if fail.IsError() {
 		return fail
 	}
@@ -176,7 +176,7 @@ func fieldTimes(tx *exec.Tx, args [][]byte, answer func(at int64) int64) resp.Va
 	if fail.IsError() {
 		return fail
 	}
-	list, fail := parseFields(args[2:], ErrFieldsPositive)
+	list, fail := parseFields(args[2:], errFieldsPositive)
 	if fail.IsError() {
 		return fail
 	}

@@ -57,7 +57,7 @@ func hgetDel(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	list, fail := parseFields(args[2:], ErrFieldsPositive)
+	list, fail := parseFields(args[2:], errFieldsPositive)
 	if fail.IsError() {
 		return fail
 	}

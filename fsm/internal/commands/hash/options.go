@@ -17,9 +17,9 @@ var (
 	errFieldsEmpty     = resp.Err("ERR FIELDS requires at least numfields and one field argument")
 	errFieldsFew       = resp.Err("ERR wrong number of arguments")
 	errFieldsGreater   = resp.Err("ERR Parameter `numFields` should be greater than 0")
-	ErrFieldsNumber    = resp.Err("ERR invalid number of fields")
+	errFieldsNumber    = resp.Err("ERR invalid number of fields")
 	errFieldsExclusive = resp.Err("ERR Only one of FXX or FNX arguments can be specified")
-	ErrFieldConditions = resp.Err("ERR Multiple condition flags specified")
+	errFieldConditions = resp.Err("ERR Multiple condition flags specified")
 	errExpireMissing   = resp.Err("ERR missing expire time")
 )
 
@@ -85,7 +85,7 @@ func parseHExpire(tx *exec.Tx, args [][]byte) (opt fieldOptions, fail resp.Value
 	case opt.fields == nil:
 		return opt, errFieldsMissing
 	case several:
-		return opt, ErrFieldConditions
+		return opt, errFieldConditions
 	}
 	return opt, resp.Nil
 }
@@ -119,7 +119,7 @@ func (s *fieldSyntax) parse(tx *exec.Tx, args [][]byte) (opt fieldOptions, fail 
 		case option == "FIELDS" && !tx.Has(level.FieldOptions):
 			return opt, opt.takeLastPairs(args)
 		case option == "FIELDS":
-			args, fail = opt.takeFields(args, s.width, ErrFieldsNumber)
+			args, fail = opt.takeFields(args, s.width, errFieldsNumber)
 		case option == "FNX" || option == "FXX":
 			if opt.fnx || opt.fxx {
 				fail = errFieldsExclusive
@@ -161,7 +161,7 @@ func parseHGetEX(tx *exec.Tx, args [][]byte) (fieldOptions, resp.Value) {
 func parseHExpireInOrder(args [][]byte) (opt fieldOptions, fail resp.Value) {
 	if !resp.Is(args[0], "FIELDS") {
 		if opt.when, fail = syntax.ParseConditions(args[:1]); fail.IsError() {
-			return opt, ErrFieldsWord
+			return opt, errFieldsWord
 		}
 		args = args[1:]
 	}
@@ -179,7 +179,7 @@ func parseHGetEXInOrder(tx *exec.Tx, args [][]byte) (opt fieldOptions, fail resp
 	case option != "":
 		opt.untimed, args = true, args[1:]
 	}
-	opt.fields, fail = parseFields(args, ErrFieldsPositive)
+	opt.fields, fail = parseFields(args, errFieldsPositive)
 	return opt, fail
 }
 
@@ -191,7 +191,7 @@ func (o *fieldOptions) takeLastPairs(args [][]byte) resp.Value {
 	n, ok := num.Parse(args[0])
 	switch {
 	case !ok || n < 1:
-		return ErrFieldsNumber
+		return errFieldsNumber
 	case len(args)%2 == 0 || n != int64(len(args)/2):
 		return errs.Arity("hsetex")
 	}

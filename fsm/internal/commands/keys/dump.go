@@ -23,7 +23,7 @@ var (
 	errRestoreTTL  = resp.Err("ERR Invalid TTL value, must be >= 0")
 	errRestoreIdle = resp.Err("ERR Invalid IDLETIME value, must be >= 0")
 	errRestoreFreq = resp.Err("ERR Invalid FREQ value, must be >= 0 and <= 255")
-	ErrMergeTTL    = spec.ErrorID("merge-ttl").Reply()
+	errMergeTTL    = spec.ErrorID("merge-ttl").Reply()
 )
 
 // dump leaves out fields that have expired and are not removed yet.
@@ -118,7 +118,7 @@ func restore(tx *exec.Tx, args [][]byte) resp.Value {
 	case at < 0:
 		return errRestoreTTL
 	case opt.merge && at != 0:
-		return ErrMergeTTL
+		return errMergeTTL
 	case opt.merge:
 		return stream.Merge(tx, args[1], args[3])
 	}

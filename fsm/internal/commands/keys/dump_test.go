@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/rdb"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -91,7 +92,7 @@ func TestDumpOfClassicValues(t *testing.T) {
 		args := fsmtest.Bulks("", "k", string(v.Append(nil, resp.Canonical)))
 		m.Write(0, 0, fsm.Lookup("CLASSIC|SET"), args, []bool{false, false, true})
 		got := m.Do(0, "DUMP", "k")
-		if o := fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("k")); (o.Kind == keyspace.Classic) != (got.Str == payload.ErrDumpClassic.Str) {
+		if o := fsmtest.StoreOf(m.State).Keys.DBs[0].Get([]byte("k")); (o.Kind == keyspace.Classic) != (got.Str == spec.ErrorID("dump-classic").Reply().Str) {
 			t.Errorf("value %d: %v", i, got)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-var ErrSortScore = resp.Err("ERR One or more scores can't be converted into double")
+var errSortScore = resp.Err("ERR One or more scores can't be converted into double")
 
 // sortOptions are the options of SORT.
 type sortOptions struct {
@@ -200,7 +200,7 @@ func sortElements(tx *exec.Tx, elems []string, opt *sortOptions) ([]string, resp
 		items[i] = it
 	}
 	if !numbers { // after reading all weights, as in Redis, so that each missing key is notified
-		return nil, ErrSortScore
+		return nil, errSortScore
 	}
 	tx.Charge(cost.Times(sortMoves, cost.Sort(len(items), compared)))
 	order := numerically

@@ -9,11 +9,11 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/commands/keys"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
-	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/rdb"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/transcript"
 )
@@ -187,8 +187,8 @@ func TestRestoreMerge(t *testing.T) {
 		{old, []string{"s", "0", state, "MERGE"}, errs.Syntax},
 		{m, []string{"s", "0", state, "MERGE", "REPLACE"}, errs.Syntax},
 		{m, []string{"s", "5", state, "MERGE"}, keys.ErrMergeTTL},
-		{m, []string{"s", "0", m.Do(10, "DUMP", "s").Str, "MERGE"}, stream.ErrMergePayload},
-		{m, []string{"s", "0", m.Do(10, "DUMP", "text").Str, "MERGE"}, stream.ErrMergePayload},
+		{m, []string{"s", "0", m.Do(10, "DUMP", "s").Str, "MERGE"}, spec.ErrorID("merge-payload").Reply()},
+		{m, []string{"s", "0", m.Do(10, "DUMP", "text").Str, "MERGE"}, spec.ErrorID("merge-payload").Reply()},
 		{m, []string{"none", "0", state, "MERGE"}, errs.NoSuchKey},
 		{m, []string{"text", "0", state, "MERGE"}, errs.WrongType},
 		{m, []string{"s", "0", state, "MERGE"}, resp.OK},

@@ -61,7 +61,7 @@ func FindToRemove(tx *exec.Tx, d *value.List, s string, limit int, back bool) va
 	return m
 }
 
-// posOptions are the options of LPOS. A count of 0 asks for all, a MaxLen of 0 for a look
+// posOptions are the options of LPOS. A count of 0 asks for all, a maxLen of 0 for a look
 // at the whole list. Counted means that COUNT was given, and so that the reply is an
 // array.
 type posOptions struct {

@@ -18,10 +18,10 @@ import (
 
 // Errors of payloads.
 var (
-	ErrDumpClassic = spec.ErrorID("dump-classic").Reply()
+	errDumpClassic = spec.ErrorID("dump-classic").Reply()
 	ErrChecksum    = resp.Err("ERR DUMP payload version or checksum are wrong")
 	ErrFormat      = resp.Err("ERR Bad data format")
-	ErrDumpLarge   = spec.ErrorID("dump-too-large").Reply()
+	errDumpLarge   = spec.ErrorID("dump-too-large").Reply()
 	errDumpModule  = spec.ErrorID("dump-module").Reply()
 )
 
@@ -66,7 +66,7 @@ func ToRDB(tx *exec.Tx, o *keyspace.Object) (v rdb.Value, fail resp.Value) {
 	case *value.Stream:
 		v.Kind, v.Stream = rdb.Streams, describeStream(tx, c)
 	default:
-		return v, ErrDumpClassic
+		return v, errDumpClassic
 	}
 	return v, resp.Nil
 }
@@ -150,7 +150,7 @@ func Parse(tx *exec.Tx, payload []byte) (rdb.Value, resp.Value) {
 	}
 	v, err := parse(payload, func(elems, bytes int) {
 		if bytes > syntax.MaxString && tx.Bounded() {
-			panic(limits.Exceeded{Reply: ErrDumpLarge})
+			panic(limits.Exceeded{Reply: errDumpLarge})
 		}
 		tx.Charge(cost.Times(elems, cost.Element) + cost.Made(2*bytes)) // as they are, and as strings
 	})
@@ -158,7 +158,7 @@ func Parse(tx *exec.Tx, payload []byte) (rdb.Value, resp.Value) {
 	case errors.Is(err, rdb.ErrChecksum):
 		return v, ErrChecksum
 	case errors.Is(err, rdb.ErrTooLarge):
-		return v, ErrDumpLarge
+		return v, errDumpLarge
 	case errors.Is(err, rdb.ErrForeign):
 		return v, resp.Err(ErrFormat.Str + ": " + err.Error())
 	case err != nil || v.Empty():

@@ -12,7 +12,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
-	"github.com/trivetdb/trivet/fsm/internal/script"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/test/transcript"
@@ -129,7 +128,7 @@ func TestJobsRollBack(t *testing.T) {
 
 // Scripts of older logs cannot call the commands, and get the error that they got.
 func TestJobsInOldScripts(t *testing.T) {
-	for level, want := range map[uint64]string{fsm.LevelParts: script.ErrInScript.Str, fsm.LevelAnswers: ""} {
+	for level, want := range map[uint64]string{fsm.LevelParts: "ERR This Redis command is not allowed from script", fsm.LevelAnswers: ""} {
 		m := fsmtest.New(t)
 		m.State = fsm.NewStateAt(level)
 		for _, call := range []string{"'QUEUE', 'ADD', 'q', 'a'", "'QUEUE', 'DONE', 'q', 'a'"} {

@@ -25,7 +25,7 @@ func simpleHash(tx *exec.Tx, key []byte) (h hash.View, fail resp.Value) {
 func simpleField(tx *exec.Tx, key, field []byte) (value string, ok bool, fail resp.Value) {
 	h, fail := simpleHash(tx, key)
 	if !fail.IsError() && resp.PlainContainer(field) {
-		fail = ErrUnhandled
+		fail = errUnhandled
 	}
 	if fail.IsError() {
 		return "", false, fail
@@ -70,7 +70,7 @@ func simpleHMSet(tx *exec.Tx, args [][]byte) resp.Value {
 	v := plainArgument(tx, args[2])
 	entries, ok := v.Entries()
 	if !ok {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	n := len(entries) / 2
 	if v.Kind == resp.Array {
@@ -88,7 +88,7 @@ func simpleHMSet(tx *exec.Tx, args [][]byte) resp.Value {
 
 func simpleHIncrBy(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) > 4 {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	by := resp.Int(1)
 	if len(args) == 4 {
@@ -105,7 +105,7 @@ func simpleHIncrBy(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	sum, ok := plus(tx, old, by)
 	if !ok {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	text := asPlain(tx, sum)
 	tx.Charge(cost.Insert + cost.Made(len(args[2])))

@@ -165,7 +165,7 @@ func simpleLIndex(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value 
 	at, ok := elementAt(tx, d, args[2])
 	switch {
 	case !ok:
-		return ErrUnhandled
+		return errUnhandled
 	case at < 0:
 		return resp.Nil
 	}
@@ -176,11 +176,11 @@ func simpleLIndex(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value 
 
 func simpleLRange(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value {
 	if len(args) > 4 {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	from, to, ok := parseSlice(tx, args[2:], d.Size())
 	if !ok {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	room := tx.NewReply(0)
 	return resp.List(showElements(&room, d, from, to)...)
@@ -190,7 +190,7 @@ func simpleLSet(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value {
 	at, ok := elementAt(tx, d, args[2])
 	switch {
 	case !ok:
-		return ErrUnhandled
+		return errUnhandled
 	case at < 0:
 		leaveEmpty(tx, args[1], keyspace.List)
 		return resp.Int(0)
@@ -205,7 +205,7 @@ func simpleLSet(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value {
 func simpleLTrim(tx *exec.Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 	from, to, valid := parseSlice(tx, args[2:], d.Size())
 	if !valid {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	if ok {
 		tx.Charge(d.Reach() + min(to-from, d.Size()-(to-from)))

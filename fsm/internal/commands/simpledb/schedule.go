@@ -171,7 +171,7 @@ func scheduleAdd(tx *exec.Tx, args [][]byte) resp.Value {
 
 func scheduleRead(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) > 2 {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	if len(args) == 1 {
 		return errTimestamp

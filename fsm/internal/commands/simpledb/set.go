@@ -44,7 +44,7 @@ func showMembers(r *exec.Reply, m *value.Set) []resp.Value {
 
 func simpleSAdd(tx *exec.Tx, m *value.Set, args [][]byte) resp.Value {
 	if slices.ContainsFunc(args[2:], resp.PlainContainer) {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	if len(args) > 2 {
 		set.Add(tx, args)
@@ -56,7 +56,7 @@ func simpleSAdd(tx *exec.Tx, m *value.Set, args [][]byte) resp.Value {
 
 func simpleSRem(tx *exec.Tx, m *value.Set, args [][]byte) resp.Value {
 	if slices.ContainsFunc(args[2:], resp.PlainContainer) {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	tx.Charge(m.Comparing(args[2:], 1, tx.ChargeEach(args[2:], cost.Insert)))
 	removed := int64(0)
@@ -80,7 +80,7 @@ func simpleSPop(tx *exec.Tx, m *value.Set, args [][]byte) resp.Value {
 	if len(args) > 2 {
 		n, none, ok := parseIndex(tx, args[2])
 		if len(args) > 3 || none || !ok {
-			return ErrUnhandled
+			return errUnhandled
 		}
 		count = max(n, 0)
 	}
@@ -113,7 +113,7 @@ func simpleSCard(_ *exec.Tx, m *value.Set, _ [][]byte) resp.Value { return resp.
 
 func simpleSIsMember(tx *exec.Tx, m *value.Set, args [][]byte) resp.Value {
 	if resp.PlainContainer(args[2]) {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	tx.Charge(m.Search(len(args[2])))
 	return exec.Bool(m.Has(string(args[2])))
@@ -143,7 +143,7 @@ func simpleStore(op set.Operation, event string) func(*exec.Tx, [][]byte) resp.V
 			return errKeyType
 		}
 		if tx.Get(args[2]) == nil && string(args[1]) != string(args[2]) {
-			return ErrUnhandled // as in simpledb, which creates only the other missing sets
+			return errUnhandled // as in simpledb, which creates only the other missing sets
 		}
 		next := keyspace.New(keyspace.Set, op(tx, tx.Epoch(), sets[1:]))
 		size := next.Value().(*value.Set).Size()

@@ -13,7 +13,7 @@ var (
 	errKeyType      = resp.Err("Operation against wrong key type.")
 	errValueType    = resp.Err("Operation against wrong value type.")
 	errIncompatible = resp.Err("Incompatible data-types")
-	ErrUnhandled    = resp.Err("Unhandled server error")
+	errUnhandled    = resp.Err("Unhandled server error")
 )
 
 func simpleGet(tx *exec.Tx, args [][]byte) resp.Value { return simpleMGet(tx, args).Elems[0] }
@@ -48,7 +48,7 @@ func simpleSet(tx *exec.Tx, args [][]byte) resp.Value {
 	if len(args) == 4 {
 		at, ok := deadlineAfter(tx, args[3])
 		if !ok {
-			return ErrUnhandled
+			return errUnhandled
 		}
 		o.Due = keyspace.DueAt(at, "")
 	}
@@ -90,7 +90,7 @@ func putOver(tx *exec.Tx, key []byte, o, next *keyspace.Object) {
 // setAll sets keys to values, which alternate; at is when they expire, 0 for never.
 func setAll(tx *exec.Tx, pairs [][]byte, at int64) resp.Value {
 	if len(pairs)%2 == 1 {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	tx.Charge(cost.Times(len(pairs)/2, cost.Insert))
 	for i := 0; i < len(pairs); i += 2 {
@@ -107,7 +107,7 @@ func simpleMSet(tx *exec.Tx, args [][]byte) resp.Value { return setAll(tx, args[
 func simpleMSetEx(tx *exec.Tx, args [][]byte) resp.Value {
 	at, ok := deadlineAfter(tx, args[1])
 	if !ok {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	if v := setAll(tx, args[2:], at); v.IsError() {
 		return v
@@ -129,7 +129,7 @@ func deadlineAfter(tx *exec.Tx, seconds []byte) (at int64, ok bool) {
 func simpleExpire(tx *exec.Tx, args [][]byte) resp.Value {
 	at, ok := deadlineAfter(tx, args[2])
 	if !ok {
-		return ErrUnhandled
+		return errUnhandled
 	}
 	if tx.Get(args[1]) != nil {
 		tx.Expire(args[1], at)

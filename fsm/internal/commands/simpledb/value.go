@@ -290,7 +290,7 @@ func simpleDecr(tx *exec.Tx, args [][]byte) resp.Value {
 	by, ok := resp.Int(-1), true
 	if len(args) == 3 {
 		if by, ok = minus(tx, plainArgument(tx, args[2])); !ok {
-			return ErrUnhandled
+			return errUnhandled
 		}
 	}
 	return increase(tx, args[1], by)
@@ -310,7 +310,7 @@ func increase(tx *exec.Tx, key []byte, by resp.Value) resp.Value {
 		}
 		var ok bool
 		if by, ok = plus(tx, old, by); !ok {
-			return ErrUnhandled
+			return errUnhandled
 		}
 	}
 	putOver(tx, key, o, singleArgument(tx, []byte(asPlain(tx, by))))

@@ -23,52 +23,52 @@ var (
 	errFieldRO      = resp.Err("ERR BITFIELD_RO only supports the GET subcommand")
 )
 
-// An OverflowRule is what BITFIELD does if a number does not fit. WRAP keeps the lowest
+// An overflowRule is what BITFIELD does if a number does not fit. WRAP keeps the lowest
 // bits, SAT takes the nearest bound of the type, FAIL leaves the field as it is and
 // replies null.
-type OverflowRule uint8
+type overflowRule uint8
 
 const (
-	overflowWrap OverflowRule = iota
-	OverflowSaturate
+	overflowWrap overflowRule = iota
+	overflowSaturate
 	overflowFail
 )
 
-// A FieldType is the type of an integer in a bitmap. Without a sign it has 63 bits at
+// A fieldType is the type of an integer in a bitmap. Without a sign it has 63 bits at
 // most, as replies are signed: so every value fits into an int64.
-type FieldType struct {
-	Width  uint // in bits, 1 to 64
-	Signed bool
+type fieldType struct {
+	width  uint // in bits, 1 to 64
+	signed bool
 }
 
-func parseFieldType(arg []byte) (t FieldType, ok bool) {
+func parseFieldType(arg []byte) (t fieldType, ok bool) {
 	if len(arg) < 2 || arg[0] != 'i' && arg[0] != 'u' {
 		return t, false
 	}
-	t.Signed = arg[0] == 'i'
+	t.signed = arg[0] == 'i'
 	n, ok := num.Parse(arg[1:])
-	if !ok || n < 1 || n > 64 || n == 64 && !t.Signed {
+	if !ok || n < 1 || n > 64 || n == 64 && !t.signed {
 		return t, false
 	}
-	t.Width = uint(n)
+	t.width = uint(n)
 	return t, true
 }
 
-// A FieldOp is one operation of BITFIELD.
-type FieldOp struct {
-	FieldType
+// A fieldOp is one operation of BITFIELD.
+type fieldOp struct {
+	fieldType
 	verb     byte // first letter of GET, SET or INCRBY
-	Overflow OverflowRule
+	overflow overflowRule
 	at       int64 // offset of the first bit
 	n        int64
 }
 
 // parseFieldOps reads all operations before the first one runs: an error leaves the
 // string as it is. OVERFLOW holds for the operations after it.
-func parseFieldOps(args [][]byte) (ops []FieldOp, fail resp.Value) {
+func parseFieldOps(args [][]byte) (ops []fieldOp, fail resp.Value) {
 	rule := overflowWrap
 	for len(args) > 0 {
-		op := FieldOp{Overflow: rule}
+		op := fieldOp{overflow: rule}
 		used := 4
 		switch word, left := args[0], len(args)-1; {
 		case resp.Is(word, "GET") && left >= 2:
@@ -96,12 +96,12 @@ func parseFieldOps(args [][]byte) (ops []FieldOp, fail resp.Value) {
 	return ops, resp.Nil
 }
 
-func parseOverflow(word []byte) (OverflowRule, bool) {
+func parseOverflow(word []byte) (overflowRule, bool) {
 	switch {
 	case resp.Is(word, "WRAP"):
 		return overflowWrap, true
 	case resp.Is(word, "SAT"):
-		return OverflowSaturate, true
+		return overflowSaturate, true
 	case resp.Is(word, "FAIL"):
 		return overflowFail, true
 	}
@@ -109,18 +109,18 @@ func parseOverflow(word []byte) (OverflowRule, bool) {
 }
 
 // parse reads the type, the offset and, for SET and INCRBY, the number.
-func (op *FieldOp) parse(args [][]byte) resp.Value {
+func (op *fieldOp) parse(args [][]byte) resp.Value {
 	var ok bool
-	if op.FieldType, ok = parseFieldType(args[0]); !ok {
+	if op.fieldType, ok = parseFieldType(args[0]); !ok {
 		return errFieldType
 	}
-	if op.at, ok = parseBitOffset(args[1], int64(op.Width)); !ok {
+	if op.at, ok = parseBitOffset(args[1], int64(op.width)); !ok {
 		return errBitOffset
 	}
 	if op.verb == 'G' {
 		return resp.Nil
 	}
-	if op.at+int64(op.Width) > int64(syntax.MaxString)*8 {
+	if op.at+int64(op.width) > int64(syntax.MaxString)*8 {
 		return errBitOffset
 	}
 	if op.n, ok = num.Parse(args[2]); !ok {
@@ -129,45 +129,45 @@ func (op *FieldOp) parse(args [][]byte) resp.Value {
 	return resp.Nil
 }
 
-// Read returns the field at a bit offset as an integer.
-func (t FieldType) Read(f *FieldBytes, at int64) int64 {
+// read returns the field at a bit offset as an integer.
+func (t fieldType) read(f *fieldBytes, at int64) int64 {
 	var raw [maxField]byte
 	f.load(raw[:], int(at>>3))
 	word := binary.BigEndian.Uint64(raw[:]) << (at & 7)
 	word |= uint64(raw[8]) >> (8 - at&7)
-	unused := 64 - t.Width
-	if t.Signed {
+	unused := 64 - t.width
+	if t.signed {
 		return int64(word) >> unused
 	}
 	return int64(word >> unused)
 }
 
-// Bounds returns the lowest and highest integer of the type.
-func (t FieldType) Bounds() (low, high int64) {
-	if !t.Signed {
-		return 0, int64(1)<<t.Width - 1
+// bounds returns the lowest and highest integer of the type.
+func (t fieldType) bounds() (low, high int64) {
+	if !t.signed {
+		return 0, int64(1)<<t.width - 1
 	}
-	high = int64(uint64(1)<<(t.Width-1) - 1)
+	high = int64(uint64(1)<<(t.width-1) - 1)
 	return -high - 1, high
 }
 
-// Add returns a+b by the overflow rule, and whether the sum fits. SET adds nothing to its
+// add returns a+b by the overflow rule, and whether the sum fits. SET adds nothing to its
 // number, which for an unsigned type is read as an unsigned 64-bit integer.
-func (op *FieldOp) Add(a, b int64) (sum int64, fits bool) {
-	low, high := op.Bounds()
+func (op *fieldOp) add(a, b int64) (sum int64, fits bool) {
+	low, high := op.bounds()
 	sum, exact := num.Add(a, b)
-	over := !exact && b > 0 || exact && sum > high || !op.Signed && b == 0 && a < 0
+	over := !exact && b > 0 || exact && sum > high || !op.signed && b == 0 && a < 0
 	under := !over && (!exact || sum < low)
 	switch {
 	case !over && !under:
 		return sum, true
-	case op.Overflow == OverflowSaturate && over:
+	case op.overflow == overflowSaturate && over:
 		return high, false
-	case op.Overflow == OverflowSaturate:
+	case op.overflow == overflowSaturate:
 		return low, false
 	}
 	sum = int64(uint64(a) + uint64(b))
-	if unused := 64 - op.Width; op.Signed {
+	if unused := 64 - op.width; op.signed {
 		return sum << unused >> unused, false
 	}
 	return sum & high, false
@@ -176,12 +176,12 @@ func (op *FieldOp) Add(a, b int64) (sum int64, fits bool) {
 // maxField is the most bytes that a field can touch. 64 bits may begin within a byte.
 const maxField = 9
 
-// FieldBytes are the string that BITFIELD works on, with copies of the parts that were
+// fieldBytes are the string that BITFIELD works on, with copies of the parts that were
 // written.
-type FieldBytes struct {
-	T     value.Text
-	Size  int         // size of the string afterwards
-	Parts []fieldPart // in the order of the first write
+type fieldBytes struct {
+	t     value.Text
+	size  int         // size of the string afterwards
+	parts []fieldPart // in the order of the first write
 	at    map[int]int // index in parts by number, once there are more than fewParts
 }
 
@@ -191,26 +191,26 @@ const fewParts = 4
 // A fieldPart is a copy of PartSize bytes, or fewer at the end.
 type fieldPart struct {
 	number int
-	B      []byte
+	b      []byte
 }
 
 // part returns the copy of a part by its number, or nil.
-func (f *FieldBytes) part(number int) []byte {
+func (f *fieldBytes) part(number int) []byte {
 	if i, ok := f.at[number]; ok {
-		return f.Parts[i].B
+		return f.parts[i].b
 	}
-	for i := range f.Parts[:min(len(f.Parts), fewParts)] {
-		if f.Parts[i].number == number {
-			return f.Parts[i].B
+	for i := range f.parts[:min(len(f.parts), fewParts)] {
+		if f.parts[i].number == number {
+			return f.parts[i].b
 		}
 	}
 	return nil
 }
 
 // load fills b, at most maxField bytes, from an offset.
-func (f *FieldBytes) load(b []byte, at int) {
-	f.T.Fill(b, at)
-	for i := 0; i < len(b) && len(f.Parts) > 0; {
+func (f *fieldBytes) load(b []byte, at int) {
+	f.t.Fill(b, at)
+	for i := 0; i < len(b) && len(f.parts) > 0; {
 		n := min(len(b)-i, value.PartSize-(at+i)%value.PartSize)
 		if p := f.part((at + i) / value.PartSize); p != nil {
 			copy(b[i:i+n], p[min((at+i)%value.PartSize, len(p)):])
@@ -220,21 +220,21 @@ func (f *FieldBytes) load(b []byte, at int) {
 }
 
 // store writes b at an offset.
-func (f *FieldBytes) store(tx *exec.Tx, b []byte, at int) {
+func (f *fieldBytes) store(tx *exec.Tx, b []byte, at int) {
 	for len(b) > 0 {
 		number := at / value.PartSize
 		p := f.part(number)
 		if p == nil {
-			tx.Charge(cost.Made(min(value.PartSize, f.Size-number*value.PartSize)))
-			p = make([]byte, min(value.PartSize, f.Size-number*value.PartSize))
-			f.T.Fill(p, number*value.PartSize)
-			if len(f.Parts) == fewParts {
+			tx.Charge(cost.Made(min(value.PartSize, f.size-number*value.PartSize)))
+			p = make([]byte, min(value.PartSize, f.size-number*value.PartSize))
+			f.t.Fill(p, number*value.PartSize)
+			if len(f.parts) == fewParts {
 				f.at = map[int]int{}
 			}
 			if f.at != nil {
-				f.at[number] = len(f.Parts)
+				f.at[number] = len(f.parts)
 			}
-			f.Parts = append(f.Parts, fieldPart{number, p})
+			f.parts = append(f.parts, fieldPart{number, p})
 		}
 		n := copy(p[at%value.PartSize:], b)
 		b = b[n:]
@@ -242,16 +242,16 @@ func (f *FieldBytes) store(tx *exec.Tx, b []byte, at int) {
 	}
 }
 
-// Write stores n at a bit offset.
-func (t FieldType) Write(tx *exec.Tx, f *FieldBytes, at, n int64) {
+// write stores n at a bit offset.
+func (t fieldType) write(tx *exec.Tx, f *fieldBytes, at, n int64) {
 	var raw [maxField]byte
-	b := raw[:int(at&7+int64(t.Width)+7)>>3]
+	b := raw[:int(at&7+int64(t.width)+7)>>3]
 	f.load(b, int(at>>3))
-	for i := range int64(t.Width) {
+	for i := range int64(t.width) {
 		place := at&7 + i
 		mask := byte(0x80) >> (place & 7)
 		b[place>>3] &^= mask
-		if n>>(int64(t.Width)-1-i)&1 == 1 {
+		if n>>(int64(t.width)-1-i)&1 == 1 {
 			b[place>>3] |= mask
 		}
 	}
@@ -259,8 +259,8 @@ func (t FieldType) Write(tx *exec.Tx, f *FieldBytes, at, n int64) {
 }
 
 // run performs the operation and returns its reply and whether the field has changed.
-func (op *FieldOp) run(tx *exec.Tx, f *FieldBytes) (reply resp.Value, changed bool) {
-	old := op.Read(f, op.at)
+func (op *fieldOp) run(tx *exec.Tx, f *fieldBytes) (reply resp.Value, changed bool) {
+	old := op.read(f, op.at)
 	if op.verb == 'G' {
 		return resp.Int(old), false
 	}
@@ -268,14 +268,14 @@ func (op *FieldOp) run(tx *exec.Tx, f *FieldBytes) (reply resp.Value, changed bo
 	if op.verb == 'I' {
 		a, b = old, op.n
 	}
-	sum, fits := op.Add(a, b)
-	if !fits && op.Overflow == overflowFail {
+	sum, fits := op.add(a, b)
+	if !fits && op.overflow == overflowFail {
 		return resp.Nil, false
 	}
 	if op.verb == 'I' {
 		shown = sum
 	}
-	op.Write(tx, f, op.at, sum)
+	op.write(tx, f, op.at, sum)
 	return resp.Int(shown), sum != old
 }
 
@@ -295,7 +295,7 @@ func runFields(tx *exec.Tx, args [][]byte, readOnly bool) resp.Value {
 	end := int64(0)
 	for i := range ops {
 		if op := &ops[i]; op.verb != 'G' {
-			end = max(end, op.at+int64(op.Width))
+			end = max(end, op.at+int64(op.width))
 		}
 	}
 	if readOnly && end > 0 {
@@ -310,12 +310,12 @@ func runFields(tx *exec.Tx, args [][]byte, readOnly bool) resp.Value {
 	}
 	tx.ChargeReply(len(ops), 0)
 	var room [1]fieldPart
-	f := FieldBytes{T: t, Size: max(t.Len(), int(end+7)>>3), Parts: room[:0]}
+	f := fieldBytes{t: t, size: max(t.Len(), int(end+7)>>3), parts: room[:0]}
 	replies := make([]resp.Value, 0, len(ops))
 	wrote := false
 	for i := range ops {
 		v, changed := ops[i].run(tx, &f)
-		grew := f.Size > t.Len() && ops[i].verb != 'G' && v.Kind == resp.Integer && tx.Has(level.Redis8Events)
+		grew := f.size > t.Len() && ops[i].verb != 'G' && v.Kind == resp.Integer && tx.Has(level.Redis8Events)
 		wrote = wrote || changed || grew
 		replies = append(replies, v)
 	}
@@ -327,17 +327,17 @@ func runFields(tx *exec.Tx, args [][]byte, readOnly bool) resp.Value {
 }
 
 // keep stores the string if it has changed.
-func (f *FieldBytes) keep(tx *exec.Tx, key []byte) {
-	changed := f.Parts[:0]
-	for _, p := range f.Parts {
-		if !f.T.Holds(p.B, p.number*value.PartSize) {
+func (f *fieldBytes) keep(tx *exec.Tx, key []byte) {
+	changed := f.parts[:0]
+	for _, p := range f.parts {
+		if !f.t.Holds(p.b, p.number*value.PartSize) {
 			changed = append(changed, p)
 		}
 	}
-	if f.Size > f.T.Len() {
-		patchText(tx, key, tx.Get(key), f.Size, nil)
+	if f.size > f.t.Len() {
+		patchText(tx, key, tx.Get(key), f.size, nil)
 	}
 	for _, p := range changed {
-		patchText(tx, key, tx.Get(key), p.number*value.PartSize, p.B)
+		patchText(tx, key, tx.Get(key), p.number*value.PartSize, p.b)
 	}
 }

@@ -43,9 +43,9 @@ func parseBitOffset(arg []byte, width int64) (int64, bool) {
 	return n * unit, true
 }
 
-// SetBit does not count as a change of the key if the bit has the value already, as in
+// setBit does not count as a change of the key if the bit has the value already, as in
 // Redis.
-func SetBit(tx *exec.Tx, args [][]byte) resp.Value {
+func setBit(tx *exec.Tx, args [][]byte) resp.Value {
 	at, ok := parseBitOffset(args[2], 0)
 	if !ok {
 		return errBitOffset
@@ -95,8 +95,8 @@ func getBit(tx *exec.Tx, args [][]byte) resp.Value {
 	return bitReply(t.Bit(at))
 }
 
-// A BitRange is a half-open range of the bits of a string.
-type BitRange struct{ From, To int64 }
+// A bitRange is a half-open range of the bits of a string.
+type bitRange struct{ from, to int64 }
 
 // parseBitUnit reads BIT or BYTE and returns the unit in bits.
 func parseBitUnit(arg []byte) (unit int64, ok bool) {
@@ -111,7 +111,7 @@ func parseBitUnit(arg []byte) (unit int64, ok bool) {
 
 // bitRangeOf returns the bits from start to end, inclusive, of a string of size bytes.
 // Negative ends count from the end of the string and are cut off at its start.
-func bitRangeOf(start, end, unit int64, size int) BitRange {
+func bitRangeOf(start, end, unit int64, size int) bitRange {
 	n := int64(size) * 8 / unit
 	if start < 0 {
 		start = max(start+n, 0)
@@ -120,7 +120,7 @@ func bitRangeOf(start, end, unit int64, size int) BitRange {
 		end = max(end+n, 0)
 	}
 	from, to := span(start, end, int(n))
-	return BitRange{int64(from) * unit, int64(to) * unit}
+	return bitRange{int64(from) * unit, int64(to) * unit}
 }
 
 // checkCountRange checks what follows the key of BITCOUNT.
@@ -150,7 +150,7 @@ func bitCount(tx *exec.Tx, args [][]byte) resp.Value {
 	case !exists:
 		return resp.Int(0)
 	case len(args) == 2:
-		return resp.Int(countBits(tx, t, BitRange{0, int64(t.Len()) * 8}))
+		return resp.Int(countBits(tx, t, bitRange{0, int64(t.Len()) * 8}))
 	case len(args) != 4 && len(args) != 5:
 		return errs.Syntax
 	}
@@ -172,24 +172,24 @@ func bitCount(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.Int(countBits(tx, t, bitRangeOf(start, end, unit, t.Len())))
 }
 
-func countBits(tx *exec.Tx, t value.Text, r BitRange) int64 {
+func countBits(tx *exec.Tx, t value.Text, r bitRange) int64 {
 	tx.Charge(cost.Read(r.bytes()))
-	return r.Count(t)
+	return r.count(t)
 }
 
 // bytes returns the number of bytes that the range touches.
-func (r BitRange) bytes() int {
-	if r.From >= r.To {
+func (r bitRange) bytes() int {
+	if r.from >= r.to {
 		return 0
 	}
-	return int((r.To-1)>>3-r.From>>3) + 1
+	return int((r.to-1)>>3-r.from>>3) + 1
 }
 
 // A bitReader reads the bytes of a range in blocks, each a multiple of eight bytes long.
 // Bits outside the range are set to those of fill.
 type bitReader struct {
 	t     value.Text
-	r     BitRange
+	r     bitRange
 	fill  byte
 	at    int // the first byte of the next block
 	block [1 << 10]byte
@@ -197,20 +197,20 @@ type bitReader struct {
 
 // next returns a block and the offset of its first bit, or an empty block at the end.
 func (b *bitReader) next() (block []byte, place int64) {
-	first, end := int(b.r.From>>3), int((b.r.To+7)>>3)
+	first, end := int(b.r.from>>3), int((b.r.to+7)>>3)
 	at := max(b.at, first)
-	if b.r.From >= b.r.To || at >= end {
+	if b.r.from >= b.r.to || at >= end {
 		return nil, 0
 	}
 	block = b.block[:min(len(b.block), end-at)]
 	b.t.Copy(block, at)
 	b.at = at + len(block)
 	if at == first {
-		mask := byte(0xff) >> (b.r.From & 7)
+		mask := byte(0xff) >> (b.r.from & 7)
 		block[0] = block[0]&mask | b.fill&^mask
 	}
 	if b.at == end {
-		mask := ^(byte(0x7f) >> ((b.r.To - 1) & 7))
+		mask := ^(byte(0x7f) >> ((b.r.to - 1) & 7))
 		last := &block[len(block)-1]
 		*last = *last&mask | b.fill&^mask
 	}
@@ -220,7 +220,7 @@ func (b *bitReader) next() (block []byte, place int64) {
 	return block, int64(at) * 8
 }
 
-func (r BitRange) Count(t value.Text) (n int64) {
+func (r bitRange) count(t value.Text) (n int64) {
 	b := bitReader{t: t, r: r}
 	for block, _ := b.next(); len(block) > 0; block, _ = b.next() {
 		for ; len(block) >= 8; block = block[8:] {
@@ -230,9 +230,9 @@ func (r BitRange) Count(t value.Text) (n int64) {
 	return n
 }
 
-// Find returns the offset of the first such bit in the range, or -1. To find a 0 it
+// find returns the offset of the first such bit in the range, or -1. To find a 0 it
 // inverts the words; fill keeps bits outside the range from matching.
-func (r BitRange) Find(t value.Text, bit bool) int64 {
+func (r bitRange) find(t value.Text, bit bool) int64 {
 	b, flip := bitReader{t: t, r: r}, uint64(0)
 	if !bit {
 		b.fill, flip = 0xff, ^uint64(0)
@@ -274,23 +274,23 @@ func bitPos(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	if r.From >= r.To {
+	if r.from >= r.to {
 		return resp.Int(-1)
 	}
-	at := r.Find(t, bit)
-	seen := BitRange{r.From, r.To}
+	at := r.find(t, bit)
+	seen := bitRange{r.from, r.to}
 	if at >= 0 {
-		seen.To = at + 1
+		seen.to = at + 1
 	}
 	tx.Charge(cost.Read(seen.bytes())) // after the work, but that is limited
 	if at < 0 && !bit && len(args) < 5 {
-		return resp.Int(r.To) // without an end, the string counts as followed by zeros
+		return resp.Int(r.to) // without an end, the string counts as followed by zeros
 	}
 	return resp.Int(at)
 }
 
 // parseBitRange reads the optional start, end and unit of BITPOS.
-func parseBitRange(args [][]byte, size int) (r BitRange, fail resp.Value) {
+func parseBitRange(args [][]byte, size int) (r bitRange, fail resp.Value) {
 	start, end, unit, ok := int64(0), int64(-1), int64(8), true
 	if len(args) > 3 {
 		return r, errs.Syntax

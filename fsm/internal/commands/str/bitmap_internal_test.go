@@ -44,17 +44,17 @@ func TestBitRanges(t *testing.T) {
 		s := strings.Repeat(random.Bytes(g, 1), g.IntN(30)) + random.Bytes(g, g.IntN(30))
 		n := int64(8 * len(s))
 		from := g.Int64N(n + 1)
-		r := BitRange{From: from, To: from + g.Int64N(n-from+1)}
-		part := modelOf(s)[r.From:r.To]
-		if got := r.Count(value.TextOf(s)); got != part.count() {
+		r := bitRange{from: from, to: from + g.Int64N(n-from+1)}
+		part := modelOf(s)[r.from:r.to]
+		if got := r.count(value.TextOf(s)); got != part.count() {
 			t.Fatalf("%+v of %x: %d bits, want %d", r, s, got, part.count())
 		}
 		for _, bit := range []bool{false, true} {
 			want := part.find(bit)
 			if want >= 0 {
-				want += r.From
+				want += r.from
 			}
-			if got := r.Find(value.TextOf(s), bit); got != want {
+			if got := r.find(value.TextOf(s), bit); got != want {
 				t.Fatalf("%+v of %x: %v is at %d, want %d", r, s, bit, got, want)
 			}
 		}
@@ -79,7 +79,7 @@ func TestCombineBits(t *testing.T) {
 			xor = append(xor, at(a, i)^at(b, i))
 		}
 		for word, want := range map[string][]byte{"AND": and, "OR": or, "XOR": xor} {
-			if got := CombineBits([]value.Text{value.TextOf(a), value.TextOf(b)}, size, BitOperationOf([]byte(word))); got != string(want) {
+			if got := combineBits([]value.Text{value.TextOf(a), value.TextOf(b)}, size, bitOperationOf([]byte(word))); got != string(want) {
 				t.Fatalf("%x %s %x: got %x, want %x", a, word, b, got, want)
 			}
 		}
@@ -90,12 +90,12 @@ func TestCombineBits(t *testing.T) {
 func TestFieldSums(t *testing.T) {
 	g := random.New(t)
 	for range 100_000 {
-		op := FieldOp{FieldType: FieldType{Width: uint(1 + g.IntN(63)), Signed: g.IntN(2) == 0}}
+		op := fieldOp{fieldType: fieldType{width: uint(1 + g.IntN(63)), signed: g.IntN(2) == 0}}
 		if g.IntN(10) == 0 {
-			op.FieldType = FieldType{Width: 64, Signed: true}
+			op.fieldType = fieldType{width: 64, signed: true}
 		}
-		op.Overflow = OverflowRule(g.IntN(3))
-		low, high := op.Bounds()
+		op.overflow = overflowRule(g.IntN(3))
+		low, high := op.bounds()
 		span := new(big.Int).Sub(big.NewInt(high), big.NewInt(low))
 		span.Add(span, big.NewInt(1))
 		a := new(big.Int).Add(big.NewInt(low), new(big.Int).Mod(new(big.Int).SetUint64(g.Uint64()), span)).Int64()
@@ -104,16 +104,16 @@ func TestFieldSums(t *testing.T) {
 		want, fits := sum, true
 		switch over := sum.Cmp(big.NewInt(high)) > 0; {
 		case !over && sum.Cmp(big.NewInt(low)) >= 0:
-		case op.Overflow == OverflowSaturate && over:
+		case op.overflow == overflowSaturate && over:
 			want, fits = big.NewInt(high), false
-		case op.Overflow == OverflowSaturate:
+		case op.overflow == overflowSaturate:
 			want, fits = big.NewInt(low), false
 		default:
 			want = new(big.Int).Sub(sum, big.NewInt(low))
 			want.Mod(want, span).Add(want, big.NewInt(low))
 			fits = false
 		}
-		if got, ok := op.Add(a, b); ok != fits || got != want.Int64() {
+		if got, ok := op.add(a, b); ok != fits || got != want.Int64() {
 			t.Fatalf("%+v: %d + %d is %d, %v; want %v, %v", op, a, b, got, ok, want, fits)
 		}
 	}
@@ -125,19 +125,27 @@ func TestFieldBytes(t *testing.T) {
 	tx := store.NewTx(false)
 	for range 20_000 {
 		s := random.Bytes(g, 20)
-		f := &FieldBytes{T: value.TextOf(s), Size: len(s)}
-		typ := FieldType{Width: uint(1 + g.IntN(64)), Signed: true}
-		at := g.Int64N(160 - int64(typ.Width))
-		n := int64(g.Uint64()) >> (64 - typ.Width)
-		typ.Write(tx, f, at, n)
-		if got := typ.Read(f, at); got != n {
+		f := &fieldBytes{t: value.TextOf(s), size: len(s)}
+		typ := fieldType{width: uint(1 + g.IntN(64)), signed: true}
+		at := g.Int64N(160 - int64(typ.width))
+		n := int64(g.Uint64()) >> (64 - typ.width)
+		typ.write(tx, f, at, n)
+		if got := typ.read(f, at); got != n {
 			t.Fatalf("%+v at %d: wrote %d, read %d", typ, at, n, got)
 		}
-		before, after := modelOf(s), modelOf(string(f.Parts[0].B))
+		before, after := modelOf(s), modelOf(string(f.parts[0].b))
 		for i := range before {
-			if in := int64(i) >= at && int64(i) < at+int64(typ.Width); !in && before[i] != after[i] {
+			if in := int64(i) >= at && int64(i) < at+int64(typ.width); !in && before[i] != after[i] {
 				t.Fatalf("%+v at %d changed bit %d", typ, at, i)
 			}
 		}
+	}
+}
+
+func BenchmarkBitCount(b *testing.B) {
+	s := strings.Repeat("\x5a", 1<<20)
+	b.SetBytes(int64(len(s)))
+	for b.Loop() {
+		bitRange{from: 3, to: int64(8*len(s)) - 3}.count(value.TextOf(s))
 	}
 }

@@ -7,11 +7,9 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/commands/str"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
-	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -63,13 +61,5 @@ func BenchmarkSetBit(b *testing.B) {
 				setbit(tx, bits[i%2])
 			}
 		})
-	}
-}
-
-func BenchmarkBitCount(b *testing.B) {
-	s := strings.Repeat("\x5a", 1<<20)
-	b.SetBytes(int64(len(s)))
-	for b.Loop() {
-		str.BitRange{From: 3, To: int64(8*len(s)) - 3}.Count(value.TextOf(s))
 	}
 }

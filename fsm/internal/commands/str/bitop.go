@@ -17,7 +17,7 @@ import (
 var errBitNot = resp.Err("ERR BITOP NOT must be called with a single source key.")
 
 func bitOp(tx *exec.Tx, args [][]byte) resp.Value {
-	do := BitOperationOf(args[1])
+	do := bitOperationOf(args[1])
 	switch {
 	case do == 0, do > bitNot && !tx.Has(level.BitOperators):
 		return errs.Syntax
@@ -46,14 +46,14 @@ func bitOp(tx *exec.Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	tx.Charge(cost.Times(len(sources), cost.Read(size)) + cost.Made(size))
-	tx.Put(args[2], &keyspace.Object{Str: CombineBits(sources, size, do)})
+	tx.Put(args[2], &keyspace.Object{Str: combineBits(sources, size, do)})
 	tx.Notify(notify.String, "set", args[2])
 	return resp.Int(int64(size))
 }
 
-// CombineBits joins the sources. Shorter ones are padded with zeros. It works block by
+// combineBits joins the sources. Shorter ones are padded with zeros. It works block by
 // block, so that the only memory that grows with the sources is that of the result.
-func CombineBits(sources []value.Text, size int, do bitOperation) string {
+func combineBits(sources []value.Text, size int, do bitOperation) string {
 	var all strings.Builder
 	all.Grow(size)
 	block := min(size, value.PartSize)
@@ -116,8 +116,8 @@ const (
 // bitOperations are the names, in the order of the constants.
 var bitOperations = []string{"AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"}
 
-// BitOperationOf returns 0 for an unknown word.
-func BitOperationOf(word []byte) bitOperation {
+// bitOperationOf returns 0 for an unknown word.
+func bitOperationOf(word []byte) bitOperation {
 	for i, name := range bitOperations {
 		if resp.Is(word, name) {
 			return bitAnd + bitOperation(i)

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// A HyperLogLog is a HyperLogLog for changing. Its sparse encoding is a sequence of ops,
+// A hyperLogLog is a hyperLogLog for changing. Its sparse encoding is a sequence of ops,
 // one for each run of equal registers:
 //
 //	00rrrrrr            a run of 1 to 64 zeros
@@ -14,8 +14,8 @@ import (
 //
 // The bytes must be those of Redis after the same commands, so ops are split and joined
 // exactly as there.
-type HyperLogLog struct {
-	B []byte
+type hyperLogLog struct {
+	b []byte
 	// An op and its first register, where find starts. Zero for the first op.
 	at, first int
 }
@@ -66,23 +66,23 @@ func appendRun(b []byte, rank uint8, run int) []byte {
 	case run == 0:
 		return b
 	}
-	return append(b, ValueOp(rank, run))
+	return append(b, valueOp(rank, run))
 }
 
-func ValueOp(rank uint8, run int) byte { return 0x80 | (rank-1)<<2 | byte(run-1) }
+func valueOp(rank uint8, run int) byte { return 0x80 | (rank-1)<<2 | byte(run-1) }
 
-// Raise sets a register to at least rank and reports whether that changed it. Ok is false
+// raise sets a register to at least rank and reports whether that changed it. Ok is false
 // if the encoding is corrupt. Calls with increasing indexes do not search from the start.
 //
 // In the sparse encoding the op with the register becomes up to three: what is before the
-// register, the register, and what is after it. If that would pass MaxSparse bytes, or
+// register, the register, and what is after it. If that would pass maxSparse bytes, or
 // the rank maxSparseValue, the encoding becomes dense, and stays so.
-func (h *HyperLogLog) Raise(index int, rank uint8) (grew, ok bool) {
-	if h.B[4] == HllDense {
-		if denseAt(h.B, index) >= rank {
+func (h *hyperLogLog) raise(index int, rank uint8) (grew, ok bool) {
+	if h.b[4] == hllDense {
+		if denseAt(h.b, index) >= rank {
 			return false, true
 		}
-		setDense(h.B, index, rank)
+		setDense(h.b, index, rank)
 		return true, true
 	}
 	at, prev, first, op, ok := h.find(index)
@@ -96,10 +96,10 @@ func (h *HyperLogLog) Raise(index int, rank uint8) (grew, ok bool) {
 	}
 	var raw [5]byte
 	seq := appendRun(raw[:0], op.rank, index-first)
-	seq = append(seq, ValueOp(rank, 1))
+	seq = append(seq, valueOp(rank, 1))
 	seq = appendRun(seq, op.rank, first+op.run-1-index)
 	longer := len(seq) - op.size
-	if longer > 0 && len(h.B)+longer > MaxSparse {
+	if longer > 0 && len(h.b)+longer > maxSparse {
 		return h.raiseDense(index, rank)
 	}
 	h.replace(at, op.size, seq)
@@ -109,14 +109,14 @@ func (h *HyperLogLog) Raise(index int, rank uint8) (grew, ok bool) {
 
 // find returns the op of a register, the op's first register, and the offset of the op
 // before it.
-func (h *HyperLogLog) find(index int) (at, prev, first int, op sparseOp, ok bool) {
+func (h *hyperLogLog) find(index int) (at, prev, first int, op sparseOp, ok bool) {
 	if h.at == 0 || index < h.first {
 		h.at, h.first = hllHeader, 0
 	}
 	at, first = h.at, h.first
 	prev, prevFirst := at, first
-	for ; at < len(h.B); at += op.size {
-		if op, ok = sparseAt(h.B, at); !ok {
+	for ; at < len(h.b); at += op.size {
+		if op, ok = sparseAt(h.b, at); !ok {
 			return 0, 0, 0, op, false
 		}
 		if index < first+op.run {
@@ -135,28 +135,28 @@ func (h *HyperLogLog) find(index int) (at, prev, first int, op sparseOp, ok bool
 }
 
 // replace replaces size bytes at an offset by seq.
-func (h *HyperLogLog) replace(at, size int, seq []byte) {
+func (h *hyperLogLog) replace(at, size int, seq []byte) {
 	longer := len(seq) - size
-	end := len(h.B)
+	end := len(h.b)
 	for range longer {
-		h.B = append(h.B, 0)
+		h.b = append(h.b, 0)
 	}
-	copy(h.B[at+len(seq):], h.B[at+size:end])
-	h.B = h.B[:end+longer]
-	copy(h.B[at:], seq)
+	copy(h.b[at+len(seq):], h.b[at+size:end])
+	h.b = h.b[:end+longer]
+	copy(h.b[at:], seq)
 }
 
 // join merges adjacent ops of equal rank among the next few ops.
-func (h *HyperLogLog) join(at int) {
-	for n := joinedOps; n > 0 && at < len(h.B); n-- {
-		op, ok := sparseAt(h.B, at)
+func (h *hyperLogLog) join(at int) {
+	for n := joinedOps; n > 0 && at < len(h.b); n-- {
+		op, ok := sparseAt(h.b, at)
 		if !ok {
 			return
 		}
-		if op.rank > 0 && at+1 < len(h.B) {
-			next, ok := sparseAt(h.B, at+1)
+		if op.rank > 0 && at+1 < len(h.b) {
+			next, ok := sparseAt(h.b, at+1)
 			if ok && next.rank == op.rank && op.run+next.run <= maxValueRun {
-				h.replace(at, 2, []byte{ValueOp(op.rank, op.run+next.run)})
+				h.replace(at, 2, []byte{valueOp(op.rank, op.run+next.run)})
 				continue
 			}
 		}
@@ -165,47 +165,47 @@ func (h *HyperLogLog) join(at int) {
 }
 
 // raiseDense is raise for the dense encoding.
-func (h *HyperLogLog) raiseDense(index int, rank uint8) (grew, ok bool) {
+func (h *hyperLogLog) raiseDense(index int, rank uint8) (grew, ok bool) {
 	if !h.makeDense() {
 		return false, false
 	}
-	return h.Raise(index, rank)
+	return h.raise(index, rank)
 }
 
 // makeDense converts to the dense encoding. It returns false if the sparse one is corrupt.
-func (h *HyperLogLog) makeDense() bool {
-	if h.B[4] == HllDense {
+func (h *hyperLogLog) makeDense() bool {
+	if h.b[4] == hllDense {
 		return true
 	}
-	var r Registers
-	if !r.Merge(string(h.B)) {
+	var r registers
+	if !r.merge(string(h.b)) {
 		return false
 	}
 	dense := make([]byte, hllDenseSize)
-	copy(dense, h.B[:hllHeader])
-	dense[4] = HllDense
+	copy(dense, h.b[:hllHeader])
+	dense[4] = hllDense
 	for i, rank := range r {
 		setDense(dense, i, rank)
 	}
-	h.B = dense
+	h.b = dense
 	return true
 }
 
 // hllAlpha is 1/(2 ln 2).
 const hllAlpha = 0.721347520444481703680
 
-// Estimate returns the cardinality by Ertl's improved estimator ("New cardinality
-// estimation algorithms for HyperLogLog sketches", 2017). Each product is converted to
+// estimate returns the cardinality by Ertl's improved estimator ("New cardinality
+// estimation algorithms for hyperLogLog sketches", 2017). Each product is converted to
 // float64, which rounds it: otherwise some processors would fuse it with the sum, and
 // nodes could differ.
-func (r *Registers) Estimate() int64 {
+func (r *registers) estimate() int64 {
 	var ranks [hllHashBits + 2]int
 	for _, rank := range r {
 		if int(rank) < len(ranks) { // higher ranks are corrupt
 			ranks[rank]++
 		}
 	}
-	const m = float64(HllRegisters)
+	const m = float64(hllRegisters)
 	z := float64(m * ertlTau((m-float64(ranks[hllHashBits+1]))/m))
 	for k := hllHashBits; k >= 1; k-- {
 		z = float64(0.5 * (z + float64(ranks[k])))

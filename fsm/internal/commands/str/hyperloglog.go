@@ -17,101 +17,101 @@ var (
 
 const (
 	hllIndexBits = 14
-	HllRegisters = 1 << hllIndexBits
+	hllRegisters = 1 << hllIndexBits
 	hllHashBits  = 64 - hllIndexBits // bits of a hash after the register's index
-	HllMagic     = "HYLL"
+	hllMagic     = "HYLL"
 	hllHeader    = 16
-	HllDense     = 0 // the encodings
-	HllSparse    = 1
-	hllDenseSize = hllHeader + HllRegisters*6/8
-	HllStale     = 0x80 // in the last byte of the header
+	hllDense     = 0 // the encodings
+	hllSparse    = 1
+	hllDenseSize = hllHeader + hllRegisters*6/8
+	hllStale     = 0x80 // in the last byte of the header
 
-	// MaxSparse is hll-sparse-max-bytes, the longest string in the sparse encoding.
-	MaxSparse = 3000
+	// maxSparse is hll-sparse-max-bytes, the longest string in the sparse encoding.
+	maxSparse = 3000
 )
 
-// Registers are the decoded registers of a HyperLogLog. The hash of an element chooses
+// registers are the decoded registers of a hyperLogLog. The hash of an element chooses
 // one, which keeps the highest rank that it has seen. High ranks are rare, so they tell
 // how many different elements there were; see estimate.
-type Registers [HllRegisters]uint8
+type registers [hllRegisters]uint8
 
-// NewHLL returns an empty HyperLogLog.
-func NewHLL() []byte {
-	b := append(make([]byte, 0, 64), HllMagic...)
-	b = append(b, HllSparse, 0, 0, 0)
+// newHLL returns an empty hyperLogLog.
+func newHLL() []byte {
+	b := append(make([]byte, 0, 64), hllMagic...)
+	b = append(b, hllSparse, 0, 0, 0)
 	b = append(b, make([]byte, 8)...)
-	return appendZeros(b, HllRegisters)
+	return appendZeros(b, hllRegisters)
 }
 
-// hllAt returns the HyperLogLog at a key.
+// hllAt returns the hyperLogLog at a key.
 func hllAt(tx *exec.Tx, key []byte) (s string, exists bool, fail resp.Value) {
 	t, exists, fail := textAt(tx, key)
 	if !exists || fail.IsError() {
 		return "", exists, fail
 	}
 	switch head := t.Head(hllHeader); {
-	case len(head) < hllHeader, !strings.HasPrefix(head, HllMagic), head[4] > HllSparse,
-		head[4] == HllDense && t.Len() != hllDenseSize:
+	case len(head) < hllHeader, !strings.HasPrefix(head, hllMagic), head[4] > hllSparse,
+		head[4] == hllDense && t.Len() != hllDenseSize:
 		return "", true, errNotHLL
 	}
 	return FlatText(tx, t, 0, t.Len()), true, resp.Nil
 }
 
-// HllPlace returns an element's register and the rank to raise it to: the position of the
+// hllPlace returns an element's register and the rank to raise it to: the position of the
 // first bit set in the rest of the hash.
-func HllPlace(element []byte) (index int, rank uint8) {
+func hllPlace(element []byte) (index int, rank uint8) {
 	hash := murmur64(element, hllSeed)
 	rest := hash>>hllIndexBits | 1<<hllHashBits
 	for rank = 1; rest&1 == 0; rank++ {
 		rest >>= 1
 	}
-	return int(hash % HllRegisters), rank
+	return int(hash % hllRegisters), rank
 }
 
-// PfAdd creates the key even if no elements are given.
-func PfAdd(tx *exec.Tx, args [][]byte) resp.Value {
+// pfAdd creates the key even if no elements are given.
+func pfAdd(tx *exec.Tx, args [][]byte) resp.Value {
 	s, exists, fail := hllAt(tx, args[1])
 	if fail.IsError() {
 		return fail
 	}
 	tx.Charge(cost.Made(len(s)))
-	h := HyperLogLog{B: []byte(s)}
+	h := hyperLogLog{b: []byte(s)}
 	if !exists {
-		h.B = NewHLL()
+		h.b = newHLL()
 	}
 	changed := !exists
 	for _, element := range args[2:] {
 		tx.Charge(h.steps() + cost.Read(len(element)))
-		grew, ok := h.Raise(HllPlace(element))
+		grew, ok := h.raise(hllPlace(element))
 		if !ok {
 			return errCorruptHLL
 		}
 		changed = changed || grew
 	}
 	if changed {
-		h.B[hllHeader-1] |= HllStale
-		putText(tx, args[1], string(h.B))
+		h.b[hllHeader-1] |= hllStale
+		putText(tx, args[1], string(h.b))
 		tx.Notify(notify.String, "pfadd", args[1])
 	}
 	return bitReply(changed)
 }
 
 // steps returns the steps of raising a register.
-func (h *HyperLogLog) steps() int {
-	if h.B[4] == HllDense {
+func (h *hyperLogLog) steps() int {
+	if h.b[4] == hllDense {
 		return cost.Element
 	}
-	return cost.Insert + cost.Made(min(len(h.B), hllSteps))
+	return cost.Insert + cost.Made(min(len(h.b), hllSteps))
 }
 
 // hllSteps is the most bytes of the sparse encoding that are read: an op has up to two
 // bytes for one or more registers.
-const hllSteps = 2 * HllRegisters
+const hllSteps = 2 * hllRegisters
 
-// PfCount trusts the cached cardinality only for a single key: that of several is not the
+// pfCount trusts the cached cardinality only for a single key: that of several is not the
 // sum of theirs.
-func PfCount(tx *exec.Tx, args [][]byte) resp.Value {
-	var all Registers
+func pfCount(tx *exec.Tx, args [][]byte) resp.Value {
+	var all registers
 	for _, key := range args[1:] {
 		tx.Charge(cost.Lookup)
 		s, exists, fail := hllAt(tx, key)
@@ -120,23 +120,23 @@ func PfCount(tx *exec.Tx, args [][]byte) resp.Value {
 			return fail
 		case !exists:
 			continue
-		case len(args) == 2 && s[hllHeader-1]&HllStale == 0:
+		case len(args) == 2 && s[hllHeader-1]&hllStale == 0:
 			return resp.Int(int64(binary.LittleEndian.Uint64([]byte(s[hllHeader-8 : hllHeader]))))
 		}
 		tx.Charge(mergeSteps)
-		if !all.Merge(s) {
+		if !all.merge(s) {
 			return errCorruptHLL
 		}
 	}
-	return resp.Int(all.Estimate())
+	return resp.Int(all.estimate())
 }
 
-// PfMerge merges into the first key, which is a source, too. The result is dense if one
+// pfMerge merges into the first key, which is a source, too. The result is dense if one
 // of the sources is.
-func PfMerge(tx *exec.Tx, args [][]byte) resp.Value {
+func pfMerge(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Times(len(args), cost.Lookup))
 	tx.Missing(args[1:]...)
-	var all Registers
+	var all registers
 	dense := false
 	for _, key := range args[1:] {
 		s, exists, fail := hllAt(tx, key)
@@ -147,40 +147,40 @@ func PfMerge(tx *exec.Tx, args [][]byte) resp.Value {
 			continue
 		}
 		tx.Charge(mergeSteps)
-		dense = dense || s[4] == HllDense
-		if !all.Merge(s) {
+		dense = dense || s[4] == hllDense
+		if !all.merge(s) {
 			return errCorruptHLL
 		}
 	}
 	s, exists, _ := hllAt(tx, args[1])
 	tx.Charge(cost.Made(len(s)) + mergeSteps)
-	h := HyperLogLog{B: []byte(s)}
+	h := hyperLogLog{b: []byte(s)}
 	if !exists {
-		h.B = NewHLL()
+		h.b = newHLL()
 	}
 	if dense && !h.makeDense() {
 		return errCorruptHLL
 	}
 	for i, rank := range all {
 		if rank > 0 {
-			if h.B[4] == HllSparse {
-				tx.Charge(cost.Insert + cost.Made(max(len(h.B)-MaxSparse, 0)))
+			if h.b[4] == hllSparse {
+				tx.Charge(cost.Insert + cost.Made(max(len(h.b)-maxSparse, 0)))
 			}
-			h.Raise(i, rank) // always ok, since merge has checked the encoding
+			h.raise(i, rank) // always ok, since merge has checked the encoding
 		}
 	}
-	h.B[hllHeader-1] |= HllStale
-	putText(tx, args[1], string(h.B))
+	h.b[hllHeader-1] |= hllStale
+	putText(tx, args[1], string(h.b))
 	tx.Notify(notify.String, "pfadd", args[1])
 	return resp.OK
 }
 
 // mergeSteps is the steps of reading all registers.
-const mergeSteps = HllRegisters / 4
+const mergeSteps = hllRegisters / 4
 
-// Merge raises the registers to those of s. It returns false if s is corrupt.
-func (r *Registers) Merge(s string) bool {
-	if s[4] == HllDense {
+// merge raises the registers to those of s. It returns false if s is corrupt.
+func (r *registers) merge(s string) bool {
+	if s[4] == hllDense {
 		for i := range r {
 			r[i] = max(r[i], denseAt(s, i))
 		}
@@ -189,7 +189,7 @@ func (r *Registers) Merge(s string) bool {
 	first := 0
 	for at := hllHeader; at < len(s); {
 		op, ok := sparseAt(s, at)
-		if !ok || first+op.run > HllRegisters {
+		if !ok || first+op.run > hllRegisters {
 			return false
 		}
 		if op.rank > 0 {
@@ -200,7 +200,7 @@ func (r *Registers) Merge(s string) bool {
 		first += op.run
 		at += op.size
 	}
-	return first == HllRegisters
+	return first == hllRegisters
 }
 
 // denseAt returns register i of the dense encoding, which has six bits for each, the

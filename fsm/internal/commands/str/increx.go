@@ -18,10 +18,10 @@ import (
 
 // Errors of INCREX.
 var (
-	ErrIncrexInteger   = resp.Err("ERR Increment is not an integer or out of range")
+	errIncrexInteger   = resp.Err("ERR Increment is not an integer or out of range")
 	errIncrexFloat     = resp.Err("ERR Increment is not a valid float")
 	errIncrexInfinite  = resp.Err("ERR BYFLOAT increment cannot be Infinity")
-	ErrIncrexBounds    = resp.Err("ERR LBOUND can't be greater than UBOUND")
+	errIncrexBounds    = resp.Err("ERR LBOUND can't be greater than UBOUND")
 	errIncrexENX       = resp.Err("ERR ENX flag requires an expiration")
 	errIncrexValue     = resp.Err("ERR value cannot be Infinity")
 	errIncrexOverflow  = resp.Err("ERR applied increment would overflow")
@@ -115,7 +115,7 @@ func (o *increxOptions) increment(tx *exec.Tx) resp.Value {
 	case !ok && o.float:
 		return errIncrexFloat
 	case !ok:
-		return ErrIncrexInteger
+		return errIncrexInteger
 	case !finite:
 		return errIncrexInfinite
 	}
@@ -140,7 +140,7 @@ func (o *increxOptions) bounds(tx *exec.Tx) resp.Value {
 		}
 	}
 	if o.lower.Cmp(o.upper) > 0 {
-		return ErrIncrexBounds
+		return errIncrexBounds
 	}
 	return resp.Nil
 }

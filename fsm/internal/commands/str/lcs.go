@@ -13,9 +13,9 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// MaxLCS bounds the pairs of prefixes that LCS compares, which take a bit each. That is 8
+// maxLCS bounds the pairs of prefixes that LCS compares, which take a bit each. That is 8
 // MB, and enough for two strings of 8 KB.
-const MaxLCS = 1 << 26
+const maxLCS = 1 << 26
 
 var (
 	errLCSBoth   = resp.Err("ERR If you want both the length and indexes, please just use IDX.")
@@ -68,21 +68,21 @@ func lcs(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	a, b := x.Text(), y.Text()
 	cells := (a.Len() + 1) * (b.Len() + 1)
-	if cells > MaxLCS {
+	if cells > maxLCS {
 		return errLCSMemory
 	}
 	tx.Charge(cost.Read(cells) + cost.Made(a.Len()+b.Len()))
-	t := NewLCSTable(FlatText(tx, a, 0, a.Len()), FlatText(tx, b, 0, b.Len()), !o.length)
-	switch length := resp.Int(int64(t.Length)); {
+	t := newLCSTable(FlatText(tx, a, 0, a.Len()), FlatText(tx, b, 0, b.Len()), !o.length)
+	switch length := resp.Int(int64(t.length)); {
 	case o.length:
 		return length
 	case o.index:
 		return resp.Dict(resp.Str("matches"), resp.List(t.matches(tx, o)...), resp.Str("len"), length)
 	}
-	tx.ChargeReply(1, t.Length)
+	tx.ChargeReply(1, t.length)
 	var common strings.Builder
-	for _, r := range slices.Backward(t.Ranges()) {
-		common.WriteString(t.a[r.A : r.A+r.N])
+	for _, r := range slices.Backward(t.ranges()) {
+		common.WriteString(t.a[r.a : r.a+r.n])
 	}
 	return resp.Str(common.String())
 }
@@ -98,11 +98,11 @@ type lcsTable struct {
 	swapped    bool   // rows is b
 	words      int    // of a row
 	bits       []uint64
-	Length     int // of the whole strings' common subsequence
+	length     int // of the whole strings' common subsequence
 }
 
-// NewLCSTable returns the table of a and b, or only its last row unless all is set.
-func NewLCSTable(a, b string, all bool) *lcsTable {
+// newLCSTable returns the table of a and b, or only its last row unless all is set.
+func newLCSTable(a, b string, all bool) *lcsTable {
 	t := &lcsTable{a: a, b: b, rows: a, cols: b}
 	if len(a) > len(b) {
 		t.rows, t.cols, t.swapped = b, a, true
@@ -124,7 +124,7 @@ func NewLCSTable(a, b string, all bool) *lcsTable {
 		}
 		before, after = after, before
 	}
-	t.Length = zeroBits(before, len(t.cols))
+	t.length = zeroBits(before, len(t.cols))
 	return t
 }
 
@@ -182,15 +182,15 @@ func more(row []uint64, n int) int {
 	return int(^row[n/64] >> (n % 64) & 1)
 }
 
-// An LcsRange is a common run of n bytes, at a in one string and at b in the other.
-type LcsRange struct{ A, B, N int }
+// An lcsRange is a common run of n bytes, at a in one string and at b in the other.
+type lcsRange struct{ a, b, n int }
 
-// Ranges returns the common runs, the last first. If there are several solutions it picks
+// ranges returns the common runs, the last first. If there are several solutions it picks
 // the same as Redis, which searches from the end.
-func (t *lcsTable) Ranges() []LcsRange {
-	var all []LcsRange
+func (t *lcsTable) ranges() []lcsRange {
+	var all []lcsRange
 	i, j, open := len(t.rows), len(t.cols), false // lengths of the prefixes
-	row, length := t.row(i), t.Length             // of both
+	row, length := t.row(i), t.length             // of both
 	lessRow := 0                                  // the length for a prefix of rows that is one byte shorter
 	up := func() {
 		i--
@@ -212,12 +212,12 @@ func (t *lcsTable) Ranges() []LcsRange {
 			left()
 			up()
 			if !open {
-				all = append(all, LcsRange{})
+				all = append(all, lcsRange{})
 			}
 			last := &all[len(all)-1]
-			last.A, last.B, last.N = i, j, last.N+1
+			last.a, last.b, last.n = i, j, last.n+1
 			if t.swapped {
-				last.A, last.B = j, i
+				last.a, last.b = j, i
 			}
 			open = true
 			continue
@@ -238,13 +238,13 @@ func (t *lcsTable) matches(tx *exec.Tx, o lcsOptions) []resp.Value {
 	span := func(from, n int) resp.Value {
 		return resp.List(resp.Int(int64(from)), resp.Int(int64(from+n-1)))
 	}
-	all := slices.DeleteFunc(t.Ranges(), func(r LcsRange) bool { return int64(r.N) < o.shortest })
+	all := slices.DeleteFunc(t.ranges(), func(r lcsRange) bool { return int64(r.n) < o.shortest })
 	tx.ChargeReply(8*len(all), 0)
 	var matches []resp.Value
 	for _, r := range all {
-		m := resp.List(span(r.A, r.N), span(r.B, r.N))
+		m := resp.List(span(r.a, r.n), span(r.b, r.n))
 		if o.lengths {
-			m.Elems = append(m.Elems, resp.Int(int64(r.N)))
+			m.Elems = append(m.Elems, resp.Int(int64(r.n)))
 		}
 		matches = append(matches, m)
 	}

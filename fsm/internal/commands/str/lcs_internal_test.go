@@ -9,7 +9,7 @@ import (
 
 // lcsModel returns what two strings have in common by a whole table of numbers, as
 // Redis does it, the last range first.
-func lcsModel(a, b string) (length int, ranges []LcsRange) {
+func lcsModel(a, b string) (length int, ranges []lcsRange) {
 	table := make([][]int, len(a)+1)
 	table[0] = make([]int, len(b)+1)
 	for i := range len(a) {
@@ -27,10 +27,10 @@ func lcsModel(a, b string) (length int, ranges []LcsRange) {
 		case a[i-1] == b[j-1]:
 			i, j = i-1, j-1
 			if !open {
-				ranges = append(ranges, LcsRange{})
+				ranges = append(ranges, lcsRange{})
 			}
 			last := &ranges[len(ranges)-1]
-			last.A, last.B, last.N, open = i, j, last.N+1, true
+			last.a, last.b, last.n, open = i, j, last.n+1, true
 		case table[i-1][j] > table[i][j-1]:
 			i, open = i-1, false
 		default:
@@ -52,11 +52,11 @@ func TestLCSModel(t *testing.T) {
 	for range 3000 {
 		a, b := some(), some()
 		length, ranges := lcsModel(a, b)
-		table := NewLCSTable(a, b, true)
-		if table.Length != length || !slices.Equal(table.Ranges(), ranges) {
-			t.Fatalf("%s and %s: %d, %v; want %d, %v", a, b, table.Length, table.Ranges(), length, ranges)
+		table := newLCSTable(a, b, true)
+		if table.length != length || !slices.Equal(table.ranges(), ranges) {
+			t.Fatalf("%s and %s: %d, %v; want %d, %v", a, b, table.length, table.ranges(), length, ranges)
 		}
-		if n := NewLCSTable(a, b, false).Length; n != length {
+		if n := newLCSTable(a, b, false).length; n != length {
 			t.Fatalf("%s and %s: %d without the way, want %d", a, b, n, length)
 		}
 	}

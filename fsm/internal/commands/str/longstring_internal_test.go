@@ -16,7 +16,7 @@ func TestDigestInParts(t *testing.T) {
 		piece := strings.Repeat(fmt.Sprint(i), 1000+i*997)
 		l.Patch(len(whole), []byte(piece))
 		whole += piece
-		if got, want := DigestOf(l.Text()), DigestOf(value.TextOf(whole)); got != want {
+		if got, want := digestOf(l.Text()), digestOf(value.TextOf(whole)); got != want {
 			t.Fatalf("%d bytes: got %s, want %s", len(whole), got, want)
 		}
 	}

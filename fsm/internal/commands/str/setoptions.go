@@ -26,13 +26,13 @@ var (
 
 // setOptions are the options of SET and GETEX.
 type setOptions struct {
-	Given []string // each option once
-	Unit  string   // EX, PX, EXAT or PXAT; empty for none
-	When  []byte   // the argument of unit
+	given []string // each option once
+	unit  string   // EX, PX, EXAT or PXAT; empty for none
+	when  []byte   // the argument of unit
 	cond  condition
 }
 
-func (o *setOptions) Has(word string) bool { return slices.Contains(o.Given, word) }
+func (o *setOptions) has(word string) bool { return slices.Contains(o.given, word) }
 
 // exclusive has groups of options of which only one may be given.
 var exclusive = [][]string{
@@ -40,22 +40,22 @@ var exclusive = [][]string{
 	{"EX", "PX", "EXAT", "PXAT", "KEEPTTL", "PERSIST"},
 }
 
-// ParseSetOptions reads EX, PX, EXAT, PXAT and the options in words. Of the latter only
+// parseSetOptions reads EX, PX, EXAT, PXAT and the options in words. Of the latter only
 // conditions take an argument. Ok is false for a syntax error.
-func ParseSetOptions(args [][]byte, words ...string) (opt setOptions, ok bool) {
+func parseSetOptions(args [][]byte, words ...string) (opt setOptions, ok bool) {
 	for i := 0; i < len(args); i++ {
 		word, takesTime := syntax.OptionOf(args[i], words)
 		compares := slices.Contains(conditions, word)
 		if word == "" || (takesTime || compares) && i+1 == len(args) || opt.clashes(word) {
 			return opt, false
 		}
-		if !opt.Has(word) {
-			opt.Given = append(opt.Given, word)
+		if !opt.has(word) {
+			opt.given = append(opt.given, word)
 		}
 		switch {
 		case takesTime:
 			i++
-			opt.Unit, opt.When = word, args[i]
+			opt.unit, opt.when = word, args[i]
 		case compares:
 			i++
 			opt.cond = condition{word, args[i]}
@@ -67,23 +67,23 @@ func ParseSetOptions(args [][]byte, words ...string) (opt setOptions, ok bool) {
 // deadline returns the deadline in milliseconds since 1970, or 0 if no time was given. The
 // error reply contains the command's name.
 func (o *setOptions) deadline(tx *exec.Tx, name string) (int64, resp.Value) {
-	if o.Unit == "" {
+	if o.unit == "" {
 		return 0, resp.Nil
 	}
-	return expiryOf(tx, o.Unit, o.When, name)
+	return expiryOf(tx, o.unit, o.when, name)
 }
 
 // clashes reports whether word excludes an option that was given before. Repeating an
 // option is allowed, and the last time counts. As in Redis, NX or XX may follow a condition.
 func (o *setOptions) clashes(word string) bool {
 	if word == "NX" || word == "XX" {
-		return word == "NX" && o.Has("XX") || word == "XX" && o.Has("NX")
+		return word == "NX" && o.has("XX") || word == "XX" && o.has("NX")
 	}
 	for _, set := range exclusive {
 		if !slices.Contains(set, word) {
 			continue
 		}
-		for _, given := range o.Given {
+		for _, given := range o.given {
 			if given != word && slices.Contains(set, given) {
 				return true
 			}
@@ -139,14 +139,14 @@ func (c *condition) met(tx *exec.Tx, o *keyspace.Object) (ok bool, fail resp.Val
 	if len(c.arg) != digestSize {
 		return false, errDigest
 	}
-	return wantEqual == resp.Is(c.arg, strings.ToUpper(DigestOf(t))), resp.Nil
+	return wantEqual == resp.Is(c.arg, strings.ToUpper(digestOf(t))), resp.Nil
 }
 
 // digestSize is the length of a digest in hexadecimal digits.
 const digestSize = 16
 
-// DigestOf returns the 64-bit XXH3 hash of a text in hexadecimal.
-func DigestOf(t value.Text) string {
+// digestOf returns the 64-bit XXH3 hash of a text in hexadecimal.
+func digestOf(t value.Text) string {
 	if t.Len() < value.LongFrom {
 		return fmt.Sprintf("%0*x", digestSize, xxh3.HashString(t.String()))
 	}
@@ -161,7 +161,7 @@ func digest(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	tx.Charge(cost.Read(t.Len()))
-	return resp.Str(DigestOf(t))
+	return resp.Str(digestOf(t))
 }
 
 func delEX(tx *exec.Tx, args [][]byte) resp.Value {

@@ -12,11 +12,11 @@ func TestRepeatedSetOptions(t *testing.T) {
 	for range 1000 {
 		args = append(args, bytes.Fields([]byte("nx EX 1 GET"))...)
 	}
-	opt, ok := ParseSetOptions(args, "NX", "XX", "GET", "KEEPTTL")
-	if !ok || len(opt.Given) != 3 || !opt.Has("NX") || !opt.Has("GET") || opt.Unit != "EX" || string(opt.When) != "1" {
+	opt, ok := parseSetOptions(args, "NX", "XX", "GET", "KEEPTTL")
+	if !ok || len(opt.given) != 3 || !opt.has("NX") || !opt.has("GET") || opt.unit != "EX" || string(opt.when) != "1" {
 		t.Errorf("got %v, %v", opt, ok)
 	}
-	if _, ok := ParseSetOptions(append(args, []byte("PX"), []byte("1")), "NX", "GET"); ok {
+	if _, ok := parseSetOptions(append(args, []byte("PX"), []byte("1")), "NX", "GET"); ok {
 		t.Error("EX and PX go together")
 	}
 }

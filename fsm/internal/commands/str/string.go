@@ -106,8 +106,8 @@ func set(tx *exec.Tx, args [][]byte) resp.Value {
 	if !tx.Has(level.NewerStrings) {
 		words = words[:len(words)-len(conditions)]
 	}
-	opt, ok := ParseSetOptions(args[3:], words...)
-	if !ok || opt.cond.word != "" && (opt.Has("NX") || opt.Has("XX")) && !tx.Has(level.Redis8Arguments) {
+	opt, ok := parseSetOptions(args[3:], words...)
+	if !ok || opt.cond.word != "" && (opt.has("NX") || opt.has("XX")) && !tx.Has(level.Redis8Arguments) {
 		return errs.Syntax
 	}
 	at, fail := opt.deadline(tx, "set")
@@ -116,20 +116,20 @@ func set(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	old := tx.Get(args[1])
 	reply := resp.OK
-	if opt.Has("GET") {
+	if opt.has("GET") {
 		tx.Missing(args[1])
 		if reply = getReply(tx, old); reply.IsError() {
 			return reply
 		}
 	}
-	met := !(opt.Has("NX") && old != nil || opt.Has("XX") && old == nil)
+	met := !(opt.has("NX") && old != nil || opt.has("XX") && old == nil)
 	if met {
 		if met, fail = opt.cond.met(tx, old); fail.IsError() {
 			return fail
 		}
 	}
 	if !met {
-		if opt.Has("GET") {
+		if opt.has("GET") {
 			return reply
 		}
 		return resp.Nil
@@ -141,7 +141,7 @@ func set(tx *exec.Tx, args [][]byte) resp.Value {
 		}
 		return reply
 	}
-	if opt.Has("KEEPTTL") && old != nil {
+	if opt.has("KEEPTTL") && old != nil {
 		at = old.ExpireAt()
 	}
 	putString(tx, args[1], args[2], at)
@@ -198,7 +198,7 @@ func getDel(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func getEX(tx *exec.Tx, args [][]byte) resp.Value {
-	opt, ok := ParseSetOptions(args[2:], "PERSIST")
+	opt, ok := parseSetOptions(args[2:], "PERSIST")
 	if !ok {
 		return errs.Syntax
 	}
@@ -218,7 +218,7 @@ func getEX(tx *exec.Tx, args [][]byte) resp.Value {
 	case at != 0:
 		tx.Expire(args[1], at)
 		tx.Notify(notify.Generic, "expire", args[1])
-	case opt.Has("PERSIST") && o.ExpireAt() != 0:
+	case opt.has("PERSIST") && o.ExpireAt() != 0:
 		tx.Expire(args[1], 0)
 		tx.Notify(notify.Generic, "persist", args[1])
 	}
@@ -265,7 +265,7 @@ func msetEX(tx *exec.Tx, args [][]byte) resp.Value {
 		return errMsetPairs
 	}
 	pairs, rest := args[2:2+2*n], args[2+2*n:]
-	opt, ok := ParseSetOptions(syntax.WithoutRepeats(tx, rest), "NX", "XX", "KEEPTTL")
+	opt, ok := parseSetOptions(syntax.WithoutRepeats(tx, rest), "NX", "XX", "KEEPTTL")
 	if !ok {
 		return errs.Syntax
 	}
@@ -274,14 +274,14 @@ func msetEX(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	tx.Charge(cost.Times(len(pairs)/2, cost.Lookup))
-	for i := 0; i < len(pairs) && (opt.Has("NX") || opt.Has("XX")); i += 2 {
-		if there := tx.Get(pairs[i]) != nil; there == opt.Has("NX") {
+	for i := 0; i < len(pairs) && (opt.has("NX") || opt.has("XX")); i += 2 {
+		if there := tx.Get(pairs[i]) != nil; there == opt.has("NX") {
 			return resp.Int(0)
 		}
 	}
 	for i := 0; i < len(pairs); i += 2 {
 		until := at
-		if opt.Has("KEEPTTL") {
+		if opt.has("KEEPTTL") {
 			if old := tx.Get(pairs[i]); old != nil {
 				until = old.ExpireAt()
 			}

@@ -14,14 +14,14 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// A Trimming says which of the oldest entries to remove. Approx is the ~ of Redis, see
+// A trimming says which of the oldest entries to remove. Approx is the ~ of Redis, see
 // byNodes.
-type Trimming struct {
-	By      trimBy
+type trimming struct {
+	by      trimBy
 	approx  bool
-	MaxLen  int64
-	MinID   value.StreamID
-	Limit   int64 // the most entries to remove; negative for no limit
+	maxLen  int64
+	minID   value.StreamID
+	limit   int64 // the most entries to remove; negative for no limit
 	limited bool  // LIMIT was given
 	refs    references
 
@@ -32,49 +32,49 @@ type trimBy uint8
 
 const (
 	trimNone trimBy = iota
-	TrimMaxLen
-	TrimMinID
+	trimMaxLen
+	trimMinID
 )
 
 // excess returns how many of the first n entries of s to remove. N is at most the size of
 // the first chunk.
-func (t *Trimming) excess(s *value.Stream) int {
+func (t *trimming) excess(s *value.Stream) int {
 	switch {
-	case t.By == TrimMaxLen && t.MaxLen < int64(s.Size()):
-		return int(min(int64(s.Size())-t.MaxLen, int64(len(s.Front()))))
-	case t.By == TrimMinID:
-		return s.Ahead(t.MinID)
+	case t.by == trimMaxLen && t.maxLen < int64(s.Size()):
+		return int(min(int64(s.Size())-t.maxLen, int64(len(s.Front()))))
+	case t.by == trimMinID:
+		return s.Ahead(t.minID)
 	}
 	return 0
 }
 
 // due reports whether there is an entry of s to remove.
-func (t *Trimming) due(tx *exec.Tx, s *value.Stream) bool {
+func (t *trimming) due(tx *exec.Tx, s *value.Stream) bool {
 	if t.heeds() {
 		return len(t.deletable(tx, s, 1)) > 0
 	}
 	if t.byNodes(tx) {
 		return t.freed(tx, s, false, 0) > 0
 	}
-	return t.Limit != 0 && s.Size() > 0 && t.excess(s) > 0
+	return t.limit != 0 && s.Size() > 0 && t.excess(s) > 0
 }
 
-// Run trims s and returns the number of removed entries, at most the limit.
-func (t *Trimming) Run(tx *exec.Tx, s *value.Stream) int64 {
+// run trims s and returns the number of removed entries, at most the limit.
+func (t *trimming) run(tx *exec.Tx, s *value.Stream) int64 {
 	if t.heeds() {
 		return t.runRefs(tx, s)
 	}
 	if t.byNodes(tx) {
 		return t.runNodes(tx, s)
 	}
-	if t.By != trimNone && tx.Loads() {
+	if t.by != trimNone && tx.Loads() {
 		return t.runUnread(tx, s)
 	}
 	gone := int64(0)
-	for s.Size() > 0 && gone != t.Limit {
+	for s.Size() > 0 && gone != t.limit {
 		n := t.excess(s)
-		if t.Limit > 0 {
-			n = int(min(int64(n), t.Limit-gone))
+		if t.limit > 0 {
+			n = int(min(int64(n), t.limit-gone))
 		}
 		if n == 0 {
 			break
@@ -87,13 +87,13 @@ func (t *Trimming) Run(tx *exec.Tx, s *value.Stream) int64 {
 
 // runUnread is run for a stream that may be cold. It charges by the number of entries alone, so that it
 // need not read them.
-func (t *Trimming) runUnread(tx *exec.Tx, s *value.Stream) int64 {
-	n := max(int64(s.Size())-t.MaxLen, 0)
-	if t.By == TrimMinID {
-		n = int64(s.CountAhead(t.MinID))
+func (t *trimming) runUnread(tx *exec.Tx, s *value.Stream) int64 {
+	n := max(int64(s.Size())-t.maxLen, 0)
+	if t.by == trimMinID {
+		n = int64(s.CountAhead(t.minID))
 	}
-	if t.Limit >= 0 {
-		n = min(n, t.Limit)
+	if t.limit >= 0 {
+		n = min(n, t.limit)
 	}
 	if n > 0 {
 		tx.Charge(cost.Times(int(n), cost.Element))
@@ -104,15 +104,15 @@ func (t *Trimming) runUnread(tx *exec.Tx, s *value.Stream) int64 {
 
 // byNodes reports whether to remove whole nodes only. That is what ~ means in Redis;
 // below level 3 it means the same as =.
-func (t *Trimming) byNodes(tx *exec.Tx) bool { return t.approx && tx.Has(level.ApproximateTrim) }
+func (t *trimming) byNodes(tx *exec.Tx) bool { return t.approx && tx.Has(level.ApproximateTrim) }
 
 // freed returns the size of the first node of s if it may be removed after gone entries,
 // else 0. Own says that s may be changed.
-func (t *Trimming) freed(tx *exec.Tx, s *value.Stream, own bool, gone int64) int {
-	if s.Size() == 0 || t.By == TrimMaxLen && int64(s.Size()) <= t.MaxLen {
+func (t *trimming) freed(tx *exec.Tx, s *value.Stream, own bool, gone int64) int {
+	if s.Size() == 0 || t.by == trimMaxLen && int64(s.Size()) <= t.maxLen {
 		return 0
 	}
-	limit := t.Limit
+	limit := t.limit
 	if !t.limited {
 		limit = value.MaxTrimmed
 	}
@@ -120,14 +120,14 @@ func (t *Trimming) freed(tx *exec.Tx, s *value.Stream, own bool, gone int64) int
 	switch {
 	case limit >= 0 && gone+int64(n) > limit:
 		return 0
-	case t.By == TrimMaxLen && int64(s.Size()-n) < t.MaxLen, t.By != TrimMaxLen && !last.Less(t.MinID):
+	case t.by == trimMaxLen && int64(s.Size()-n) < t.maxLen, t.by != trimMaxLen && !last.Less(t.minID):
 		return 0
 	}
 	return n
 }
 
 // runNodes removes whole nodes and returns the number of entries.
-func (t *Trimming) runNodes(tx *exec.Tx, s *value.Stream) (gone int64) {
+func (t *trimming) runNodes(tx *exec.Tx, s *value.Stream) (gone int64) {
 	for {
 		left := t.freed(tx, s, true, gone)
 		if left == 0 {
@@ -155,7 +155,7 @@ func cutStream(tx *exec.Tx, s *value.Stream, n int) {
 
 // A trimParser reads the trimming options of XADD and XTRIM.
 type trimParser struct {
-	Trimming
+	trimming
 	newer bool // reads KEEPREF, DELREF and ACKED, too
 	obeys bool // the command is a primary's, which has made it exact and left LIMIT in it
 }
@@ -171,9 +171,9 @@ func (p *trimParser) option(tx *exec.Tx, args [][]byte) (n int, fail resp.Value)
 	case resp.Is(args[0], "MAXLEN"), resp.Is(args[0], "MINID"):
 		return p.strategy(tx, args)
 	case resp.Is(args[0], "LIMIT"):
-		if p.Limit, ok = num.Parse(args[1]); !ok {
+		if p.limit, ok = num.Parse(args[1]); !ok {
 			return 0, errs.NotInteger
-		} else if p.Limit < 0 {
+		} else if p.limit < 0 {
 			return 0, errTrimLimit
 		}
 		p.limited = true
@@ -183,7 +183,7 @@ func (p *trimParser) option(tx *exec.Tx, args [][]byte) (n int, fail resp.Value)
 }
 
 func (p *trimParser) strategy(tx *exec.Tx, args [][]byte) (n int, fail resp.Value) {
-	if p.By != trimNone {
+	if p.by != trimNone {
 		return 0, errTrimTwice
 	}
 	at, ok := 1, false
@@ -192,51 +192,51 @@ func (p *trimParser) strategy(tx *exec.Tx, args [][]byte) (n int, fail resp.Valu
 		at = 2
 	}
 	if resp.Is(args[0], "MAXLEN") {
-		p.By = TrimMaxLen
-		if p.MaxLen, ok = num.Parse(args[at]); !ok {
+		p.by = trimMaxLen
+		if p.maxLen, ok = num.Parse(args[at]); !ok {
 			return 0, errs.NotInteger
-		} else if p.MaxLen < 0 {
+		} else if p.maxLen < 0 {
 			return 0, errTrimMaxLen
 		}
 		return at + 1, resp.Nil
 	}
-	p.By = TrimMinID
-	if p.MinID, ok = parseID(tx, args[at], 0); !ok {
-		return 0, ErrStreamID
+	p.by = trimMinID
+	if p.minID, ok = parseID(tx, args[at], 0); !ok {
+		return 0, errStreamID
 	}
 	return at + 1, resp.Nil
 }
 
 // done returns the options. No LIMIT and LIMIT 0 both mean no limit, but XADD with DELREF or ACKED
 // has one, so that no backlog makes it fail.
-func (p *trimParser) done(wanted bool) (Trimming, resp.Value) {
+func (p *trimParser) done(wanted bool) (trimming, resp.Value) {
 	switch {
-	case p.obeys && p.By != trimNone:
-		p.Limit = -1
-	case p.Limit > 0 && p.By == trimNone:
-		return p.Trimming, errTrimLimitAlone
-	case wanted && p.By == trimNone:
-		return p.Trimming, errTrimNone
+	case p.obeys && p.by != trimNone:
+		p.limit = -1
+	case p.limit > 0 && p.by == trimNone:
+		return p.trimming, errTrimLimitAlone
+	case wanted && p.by == trimNone:
+		return p.trimming, errTrimNone
 	case p.limited && !p.approx:
-		return p.Trimming, errTrimLimitExact
+		return p.trimming, errTrimLimitExact
 	case p.heeds() && !p.limited && (p.approx || !wanted):
-		p.Limit = value.MaxTrimmed
-	case p.Limit == 0:
-		p.Limit = -1
+		p.limit = value.MaxTrimmed
+	case p.limit == 0:
+		p.limit = -1
 	}
-	return p.Trimming, resp.Nil
+	return p.trimming, resp.Nil
 }
 
 // parseXTrim parses: XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED].
-func parseXTrim(tx *exec.Tx, args [][]byte) (Trimming, resp.Value) {
+func parseXTrim(tx *exec.Tx, args [][]byte) (trimming, resp.Value) {
 	p := trimParser{newer: tx.Has(level.StreamReferences), obeys: tx.NoExpiry}
 	for rest := args[2:]; len(rest) > 0; {
 		n, fail := p.option(tx, rest)
 		switch {
 		case fail.IsError():
-			return p.Trimming, fail
+			return p.trimming, fail
 		case n == 0:
-			return p.Trimming, errs.Syntax
+			return p.trimming, errs.Syntax
 		}
 		rest = rest[n:]
 	}
@@ -246,7 +246,7 @@ func parseXTrim(tx *exec.Tx, args [][]byte) (Trimming, resp.Value) {
 // xaddOptions are the options of XADD and its ID.
 type xaddOptions struct {
 	existing bool // NOMKSTREAM
-	trim     Trimming
+	trim     trimming
 	auto     bool // the ID is *
 	autoSeq  bool // the ID is ms-*
 	id       value.StreamID
@@ -312,7 +312,7 @@ func (opt *xaddOptions) parseID(tx *exec.Tx, arg []byte) resp.Value {
 		}
 	}
 	if opt.id, ok = parseID(tx, arg, 0); !ok {
-		return ErrStreamID
+		return errStreamID
 	}
 	return resp.Nil
 }
@@ -357,7 +357,7 @@ func parseIDEnd(tx *exec.Tx, arg []byte, last bool) (id value.StreamID, fail res
 		id, ok = parseID(tx, arg, seq)
 	}
 	if !ok {
-		return id, ErrStreamID
+		return id, errStreamID
 	}
 	return id, resp.Nil
 }

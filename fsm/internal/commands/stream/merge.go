@@ -12,7 +12,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-var ErrMergePayload = spec.ErrorID("merge-payload").Reply()
+var errMergePayload = spec.ErrorID("merge-payload").Reply()
 
 // Merge is RESTORE with MERGE, which lets an import complete a stream that is too large for
 // one payload. No Redis command sets a consumer's times or makes a deleted entry pending.
@@ -22,11 +22,11 @@ func Merge(tx *exec.Tx, key, dumped []byte) resp.Value {
 	case fail.IsError():
 		return fail
 	case v.Kind != rdb.Streams || len(v.Stream.Entries) > 0:
-		return ErrMergePayload
+		return errMergePayload
 	case !payload.ValidStream(v.Stream):
 		return payload.ErrFormat
 	}
-	switch _, ok, fail := At(tx, key); {
+	switch _, ok, fail := streamAt(tx, key); {
 	case fail.IsError():
 		return fail
 	case !ok:

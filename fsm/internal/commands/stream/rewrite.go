@@ -31,7 +31,7 @@ func propagateEntry(tx *exec.Tx, key []byte, s *value.Stream, id value.StreamID,
 }
 
 // propagateTrim records a trim that has removed entries. It is exact, since Redis's nodes may differ from trivet's.
-func propagateTrim(tx *exec.Tx, key []byte, s *value.Stream, t *Trimming) {
+func propagateTrim(tx *exec.Tx, key []byte, s *value.Stream, t *trimming) {
 	if !tx.Propagating() {
 		return
 	}

@@ -17,7 +17,7 @@ import (
 
 // Errors of streams.
 var (
-	ErrStreamID       = resp.Err("ERR Invalid stream ID specified as stream command argument")
+	errStreamID       = resp.Err("ERR Invalid stream ID specified as stream command argument")
 	errStreamZero     = resp.Err("ERR The ID specified in XADD must be greater than 0-0")
 	errStreamOrder    = resp.Err("ERR The ID specified in XADD is equal or smaller than the target stream top item")
 	errStreamFull     = resp.Err("ERR The stream has exhausted the last possible ID, unable to add more items")
@@ -36,7 +36,7 @@ var (
 	errSetIDLength    = resp.Err("ERR The entries_added specified in XSETID is smaller than the target stream length")
 )
 
-func At(tx *exec.Tx, key []byte) (s *value.Stream, ok bool, fail resp.Value) {
+func streamAt(tx *exec.Tx, key []byte) (s *value.Stream, ok bool, fail resp.Value) {
 	return exec.View[*value.Stream](tx, key, keyspace.Stream)
 }
 
@@ -101,7 +101,7 @@ func xadd(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	opt.message.identify(tx, opt.fields)
 	last, exists := value.StreamID{}, false
-	switch s, ok, fail := At(tx, args[1]); {
+	switch s, ok, fail := streamAt(tx, args[1]); {
 	case fail.IsError():
 		return fail
 	case ok:
@@ -134,7 +134,7 @@ func xadd(tx *exec.Tx, args [][]byte) resp.Value {
 	opt.message.remember(tx, s, id)
 	propagateEntry(tx, args[1], s, id, &opt)
 	tx.Notify(notify.Stream, "xadd", args[1])
-	if opt.trim.Run(tx, s) > 0 {
+	if opt.trim.run(tx, s) > 0 {
 		propagateTrim(tx, args[1], s, &opt.trim)
 		tx.Notify(notify.Stream, "xtrim", args[1])
 	}
@@ -169,7 +169,7 @@ func xtrim(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	s, ok, fail := At(tx, args[1])
+	s, ok, fail := streamAt(tx, args[1])
 	if !ok {
 		return exec.OrZero(fail)
 	}
@@ -177,14 +177,14 @@ func xtrim(tx *exec.Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	s, _ = exec.Change[*value.Stream](tx, args[1], keyspace.Stream)
-	n := trim.Run(tx, s)
+	n := trim.run(tx, s)
 	propagateTrim(tx, args[1], s, &trim)
 	tx.Notify(notify.Stream, "xtrim", args[1])
 	return resp.Int(n)
 }
 
 func xdel(tx *exec.Tx, args [][]byte) resp.Value {
-	s, ok, fail := At(tx, args[1])
+	s, ok, fail := streamAt(tx, args[1])
 	if !ok {
 		return exec.OrZero(fail)
 	}
@@ -194,7 +194,7 @@ func xdel(tx *exec.Tx, args [][]byte) resp.Value {
 	for _, arg := range args[2:] {
 		id, ok := parseID(tx, arg, 0)
 		if !ok {
-			return ErrStreamID
+			return errStreamID
 		}
 		found = found || s.Has(id)
 		ids = append(ids, id)
@@ -223,7 +223,7 @@ func parseXSetID(tx *exec.Tx, args [][]byte) (opt setIDOptions, fail resp.Value)
 	var ok bool
 	opt.added = -1
 	if opt.id, ok = parseID(tx, args[0], 0); !ok {
-		return opt, ErrStreamID
+		return opt, errStreamID
 	}
 	for rest := args[1:]; len(rest) > 0; rest = rest[2:] {
 		switch {
@@ -235,7 +235,7 @@ func parseXSetID(tx *exec.Tx, args [][]byte) (opt setIDOptions, fail resp.Value)
 			}
 		case len(rest) > 1 && resp.Is(rest[0], "MAXDELETEDID"):
 			if opt.deleted, ok = parseID(tx, rest[1], 0); !ok {
-				return opt, ErrStreamID
+				return opt, errStreamID
 			} else if opt.id.Less(opt.deleted) {
 				return opt, errSetIDGiven
 			}
@@ -251,7 +251,7 @@ func xsetid(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	s, ok, fail := At(tx, args[1])
+	s, ok, fail := streamAt(tx, args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -305,7 +305,7 @@ func xrange(tx *exec.Tx, args [][]byte) resp.Value {
 		}
 		count = max(n, 0)
 	}
-	s, ok, fail := At(tx, args[1])
+	s, ok, fail := streamAt(tx, args[1])
 	switch {
 	case !ok:
 		return exec.OrEmpty(fail)

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 )
@@ -69,7 +71,7 @@ func TestRandomGroups(t *testing.T) {
 			}
 		}
 		for key := range 4 {
-			s, ok, _ := stream.At(fsmtest.StoreOf(a.State).NewTx(false), []byte("stream:"+num.Format(int64(key))))
+			s, ok, _ := exec.View[*value.Stream](fsmtest.StoreOf(a.State).NewTx(false), []byte("stream:"+num.Format(int64(key))), keyspace.Stream)
 			if ok && s.Group([]byte("g")) != nil {
 				most = max(most, s.Group([]byte("g")).Pending.Len())
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
+	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 )
 
@@ -33,7 +34,7 @@ func TestStreamWaits(t *testing.T) {
 			if fail.IsError() {
 				t.Errorf("%s: %s", line, fail.Str)
 			}
-			got = fmt.Sprintf("%d %s %d %s %d %v", w.Kind, w.Keys, w.Timeout, w.Group, w.Count, w.After)
+			got = fmt.Sprintf("%d %s %d %s %d %v", w.Kind, w.Keys, w.Timeout, w.Group, w.Count, *exec.IDsOf(&w))
 		}
 		if got != want {
 			t.Errorf("%s: %s, want %s", line, got, want)

@@ -28,7 +28,7 @@ func waitForEntries(args [][]byte) (w exec.Wait, fail resp.Value) {
 		} else if !ok {
 			id = value.MaxStreamID
 		}
-		w.After = append(w.After, id)
+		*exec.IDsOf(&w) = append(*exec.IDsOf(&w), id)
 	}
 	return w, resp.Nil
 }
@@ -66,7 +66,7 @@ func readBlocks(args [][]byte) bool {
 // Arrived is fsm.State.Arrived for one database.
 func Arrived(db *keyspace.DB, w *exec.Wait, i int, now int64) bool {
 	st, ok := liveStream(db, w.Keys[i], now)
-	return ok && st.Size() > 0 && w.After[i].Less(st.Edge(true).ID)
+	return ok && st.Size() > 0 && (*exec.IDsOf(w))[i].Less(st.Edge(true).ID)
 }
 
 // Unread is fsm.State.Unread for one database.
@@ -122,7 +122,7 @@ func eachClaimable(db *keyspace.DB, key []byte, w *exec.Wait, now int64, f func(
 	g.Pending.Oldest(now, func(id value.StreamID) bool {
 		if st.Last.Less(id) { // it has no entry, and CLAIM cannot skip it
 			beyond++
-			return beyond < MaxSkipped
+			return beyond < maxSkipped
 		}
 		return f(max(0, g.Pending.Get(id).At-(now-w.MinIdle)))
 	})

@@ -137,7 +137,7 @@ func (c *claiming) option(tx *exec.Tx, args [][]byte, last *value.StreamID) (n i
 		}
 	case more && resp.Is(args[0], "LASTID"):
 		if *last, ok = parseID(tx, args[1], 0); !ok {
-			return 0, ErrStreamID
+			return 0, errStreamID
 		}
 	default:
 		return 0, resp.Err("ERR Unrecognized XCLAIM option '" + string(args[0]) + "'")

@@ -95,7 +95,7 @@ func parseIDs(tx *exec.Tx, args [][]byte) (ids []value.StreamID, fail resp.Value
 	for _, arg := range args {
 		id, ok := parseID(tx, arg, 0)
 		if !ok {
-			return nil, ErrStreamID
+			return nil, errStreamID
 		}
 		ids = append(ids, id)
 	}
@@ -113,7 +113,7 @@ func xackdel(tx *exec.Tx, args [][]byte) resp.Value {
 // acknowledges them. For each ID it replies 1 if the entry was deleted, 2 if references keep it, and
 // -1 if there was none.
 func deleteEntries(tx *exec.Tx, key []byte, group, args [][]byte) resp.Value {
-	s, ok, fail := At(tx, key)
+	s, ok, fail := streamAt(tx, key)
 	if fail.IsError() {
 		return fail
 	}
@@ -159,25 +159,25 @@ func deleteEntries(tx *exec.Tx, key []byte, group, args [][]byte) resp.Value {
 }
 
 // heeds reports whether it is a trim that looks at the references of each entry.
-func (t *Trimming) heeds() bool {
-	return t.By != trimNone && (t.refs == refsDropped || t.refs == refsAcked)
+func (t *trimming) heeds() bool {
+	return t.by != trimNone && (t.refs == refsDropped || t.refs == refsAcked)
 }
 
 // deletable returns the entries to remove of a trim that heeds references, up to most. Below
 // level 4 it looks at no more entries than the limit.
-func (t *Trimming) deletable(tx *exec.Tx, s *value.Stream, most int) (ids []value.StreamID) {
+func (t *trimming) deletable(tx *exec.Tx, s *value.Stream, most int) (ids []value.StreamID) {
 	end := value.MaxStreamID
 	if t.refs == refsAcked {
 		end = s.Given()
 	}
 	kept, steps, byNodes := int64(0), t.refs.steps(s), tx.Has(level.ReferenceTrim)
 	s.Each(value.StreamID{}, end, false, func(e *value.StreamEntry) bool {
-		short := t.By == TrimMaxLen && int64(s.Size()-len(ids)) <= t.MaxLen
-		spent := int64(len(ids))+kept == t.Limit
+		short := t.by == trimMaxLen && int64(s.Size()-len(ids)) <= t.maxLen
+		spent := int64(len(ids))+kept == t.limit
 		if byNodes { // Redis looks at any number of entries, which would make a producer wait
-			spent = int64(len(ids)) == t.Limit || t.Limit >= 0 && kept == value.MaxTrimmed
+			spent = int64(len(ids)) == t.limit || t.limit >= 0 && kept == value.MaxTrimmed
 		}
-		if short || t.By == TrimMinID && !e.ID.Less(t.MinID) || spent || len(ids) == most {
+		if short || t.by == trimMinID && !e.ID.Less(t.minID) || spent || len(ids) == most {
 			return false
 		}
 		tx.Charge(steps)
@@ -195,18 +195,18 @@ func (t *Trimming) deletable(tx *exec.Tx, s *value.Stream, most int) (ids []valu
 }
 
 // exceeds reports whether an approximate trim may not remove n entries.
-func (t *Trimming) exceeds(n int) bool { return t.approx && t.Limit >= 0 && int64(n) > t.Limit }
+func (t *trimming) exceeds(n int) bool { return t.approx && t.limit >= 0 && int64(n) > t.limit }
 
 // withinNodes returns the first of ids, as far as Redis gets node by node. It stops before a node
 // whose entries could exceed the limit, and after one that MAXLEN does not cover as a whole.
-func (t *Trimming) withinNodes(tx *exec.Tx, s *value.Stream, ids []value.StreamID) []value.StreamID {
+func (t *trimming) withinNodes(tx *exec.Tx, s *value.Stream, ids []value.StreamID) []value.StreamID {
 	taken := 0
 	for from, covered := (value.StreamID{}), true; covered && taken < len(ids); {
 		n, last := s.NodeFrom(from, tx.Charge)
 		if t.exceeds(taken + n) {
 			break
 		}
-		covered = t.By == TrimMinID || int64(s.Size()-taken-n) >= t.MaxLen
+		covered = t.by == trimMinID || int64(s.Size()-taken-n) >= t.maxLen
 		for taken < len(ids) && !last.Less(ids[taken]) {
 			taken++
 		}
@@ -216,7 +216,7 @@ func (t *Trimming) withinNodes(tx *exec.Tx, s *value.Stream, ids []value.StreamI
 }
 
 // runRefs is run for a trim that heeds references. As with other trims, s.Deleted stays as it is.
-func (t *Trimming) runRefs(tx *exec.Tx, s *value.Stream) int64 {
+func (t *trimming) runRefs(tx *exec.Tx, s *value.Stream) int64 {
 	ids, deleted := t.deletable(tx, s, -1), s.Deleted
 	for _, id := range ids {
 		t.refs.remove(s, id)

@@ -78,7 +78,7 @@ func startOf(tx *exec.Tx, s *value.Stream, arg []byte, parse func(*exec.Tx, []by
 func strictID(tx *exec.Tx, arg []byte) (value.StreamID, resp.Value) {
 	id, ok := parseID(tx, arg, 0)
 	if !ok {
-		return id, ErrStreamID
+		return id, errStreamID
 	}
 	return id, resp.Nil
 }
@@ -100,7 +100,7 @@ func xgroupCreate(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	tx.Charge(value.ConsumerLook + cost.Made(len(args[3])))
-	s, ok, fail := At(tx, args[2])
+	s, ok, fail := streamAt(tx, args[2])
 	switch {
 	case fail.IsError():
 		return fail
@@ -130,7 +130,7 @@ func xgroupCreate(tx *exec.Tx, args [][]byte) resp.Value {
 // groupAt returns a stream and one of its groups, or an error if either is missing.
 func groupAt(tx *exec.Tx, key, group []byte) (s *value.Stream, g *value.Group, fail resp.Value) {
 	tx.Charge(value.ConsumerLook + cost.Read(len(group)))
-	s, ok, fail := At(tx, key)
+	s, ok, fail := streamAt(tx, key)
 	switch {
 	case fail.IsError():
 		return nil, nil, fail
@@ -168,7 +168,7 @@ func xgroupSetID(tx *exec.Tx, args [][]byte) resp.Value {
 
 func xgroupDestroy(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(value.ConsumerLook + cost.Made(len(args[3])))
-	s, ok, fail := At(tx, args[2])
+	s, ok, fail := streamAt(tx, args[2])
 	switch {
 	case fail.IsError():
 		return fail

@@ -134,7 +134,7 @@ func xidmpRecord(tx *exec.Tx, args [][]byte) resp.Value {
 		return errRecordID
 	}
 	m.identify(tx, nil)
-	s, ok, fail := At(tx, args[1])
+	s, ok, fail := streamAt(tx, args[1])
 	switch {
 	case fail.IsError():
 		return fail
@@ -189,7 +189,7 @@ func xcfgset(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() && !tx.Has(level.StreamArguments) {
 		return fail
 	}
-	switch _, ok, wrongType := At(tx, args[1]); {
+	switch _, ok, wrongType := streamAt(tx, args[1]); {
 	case wrongType.IsError():
 		return wrongType
 	case !ok:

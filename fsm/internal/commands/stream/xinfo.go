@@ -18,7 +18,7 @@ const redisNode = 100
 // xinfoStream describes a stream. The radix tree in the reply is an estimate of the one in
 // Redis.
 func xinfoStream(tx *exec.Tx, args [][]byte) resp.Value {
-	s, ok, fail := At(tx, args[2])
+	s, ok, fail := streamAt(tx, args[2])
 	switch {
 	case fail.IsError():
 		return fail
@@ -171,7 +171,7 @@ func fullConsumer(g *value.Group, r *exec.Reply, name value.Name, c *value.Consu
 }
 
 func xinfoGroups(tx *exec.Tx, args [][]byte) resp.Value {
-	s, ok, fail := At(tx, args[2])
+	s, ok, fail := streamAt(tx, args[2])
 	switch {
 	case fail.IsError():
 		return fail
@@ -197,7 +197,7 @@ func xinfoGroups(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func xinfoConsumers(tx *exec.Tx, args [][]byte) resp.Value {
-	s, ok, fail := At(tx, args[2])
+	s, ok, fail := streamAt(tx, args[2])
 	switch {
 	case fail.IsError():
 		return fail

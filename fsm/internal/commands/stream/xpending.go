@@ -15,7 +15,7 @@ func errNoGroup(key, group []byte) resp.Value {
 
 // pendingAt returns a stream and one of its groups.
 func pendingAt(tx *exec.Tx, key, group []byte) (s *value.Stream, g *value.Group, fail resp.Value) {
-	s, ok, fail := At(tx, key)
+	s, ok, fail := streamAt(tx, key)
 	if fail.IsError() {
 		return nil, nil, fail
 	}
@@ -30,7 +30,7 @@ func pendingAt(tx *exec.Tx, key, group []byte) (s *value.Stream, g *value.Group,
 
 func xack(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Missing(args[1])
-	s, ok, fail := At(tx, args[1])
+	s, ok, fail := streamAt(tx, args[1])
 	if !ok {
 		return exec.OrZero(fail)
 	}
@@ -44,7 +44,7 @@ func xack(tx *exec.Tx, args [][]byte) resp.Value {
 	for _, arg := range args[3:] {
 		id, ok := parseID(tx, arg, 0)
 		if !ok {
-			return ErrStreamID
+			return errStreamID
 		}
 		found = found || g.Pending.Get(id) != nil
 		ids = append(ids, id)

@@ -146,7 +146,7 @@ type reading struct {
 func (opt *xreadOptions) readings(tx *exec.Tx) (rs []reading, fail resp.Value) {
 	for i, key := range opt.keys {
 		tx.Missing(key)
-		s, ok, fail := At(tx, key)
+		s, ok, fail := streamAt(tx, key)
 		r := reading{key: key}
 		if ok {
 			r.s = s
@@ -171,7 +171,7 @@ func (opt *xreadOptions) readings(tx *exec.Tx) (rs []reading, fail resp.Value) {
 			r.fresh = true
 		default:
 			if r.after, ok = parseID(tx, opt.ids[i], 0); !ok {
-				return nil, ErrStreamID
+				return nil, errStreamID
 			}
 			r.fresh = opt.ofGroup && r.after == value.MaxStreamID
 		}
@@ -219,7 +219,7 @@ func tableOrNull(found []resp.Value) resp.Value {
 // wait.
 func txLast(tx *exec.Tx, args [][]byte) resp.Value {
 	id := value.StreamID{}
-	if s, ok, _ := At(tx, args[1]); ok {
+	if s, ok, _ := streamAt(tx, args[1]); ok {
 		id = s.Last
 	}
 	return resp.Str(id.String())

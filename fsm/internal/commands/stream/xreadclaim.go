@@ -37,7 +37,7 @@ func (opt *xreadOptions) parseClaim(arg []byte) resp.Value {
 // How many deleted entries an XREADGROUP with CLAIM gets past. The next one goes on from there.
 const (
 	maxVanished = 1000 // below level 4
-	MaxSkipped  = 10_000
+	maxSkipped  = 10_000
 )
 
 // giveIdle delivers entries again that have been pending for long, those first that have
@@ -49,7 +49,7 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 		if opt.minIdle > now { // even released entries are only idle since 1970
 			return nil
 		}
-		most = MaxSkipped
+		most = maxSkipped
 	}
 	var ids, vanished []value.StreamID
 	g.Pending.Oldest(now-opt.minIdle, func(id value.StreamID) bool {

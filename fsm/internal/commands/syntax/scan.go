@@ -22,7 +22,7 @@ type ScanOptions struct {
 	NoValues bool   // of HSCAN
 }
 
-var ErrNoValues = resp.Err("ERR NOVALUES option can only be used in HSCAN")
+var errNoValues = resp.Err("ERR NOVALUES option can only be used in HSCAN")
 
 // Cursor reads a cursor. From level 4 on it may start with blanks and a sign, as in Redis,
 // unless it is a plain negative number.
@@ -54,7 +54,7 @@ func ParseScanOptions(tx *exec.Tx, args [][]byte, own string) (opt ScanOptions, 
 			continue
 		}
 		if resp.Is(args[i], "NOVALUES") && tx.Has(level.Redis8Arguments) {
-			return opt, ErrNoValues
+			return opt, errNoValues
 		}
 		if i+1 == len(args) {
 			return opt, errs.Syntax

@@ -8,11 +8,11 @@ import (
 
 // Commands has the code for these rows of package spec.
 var Commands = exec.Family{
-	"ZADD":             {Run: Zadd},
+	"ZADD":             {Run: zadd},
 	"ZINCRBY":          {Run: zincrby},
 	"ZREM":             {Run: zrem},
 	"ZCARD":            {Run: zcard},
-	"ZSCORE":           {Run: Zscore},
+	"ZSCORE":           {Run: zscore},
 	"ZMSCORE":          {Run: zmscore},
 	"ZRANK":            {Run: zrank},
 	"ZREVRANK":         {Run: zrevrank},
@@ -20,13 +20,13 @@ var Commands = exec.Family{
 	"ZLEXCOUNT":        {Run: zlexcount},
 	"ZSCAN":            {Run: zscan},
 	"ZRANDMEMBER":      {Run: zrandmember},
-	"ZPOPMIN":          {Run: Zpopmin},
+	"ZPOPMIN":          {Run: zpopmin},
 	"ZPOPMAX":          {Run: zpopmax},
 	"ZMPOP":            {Run: zmpop},
 	"ZRANGE":           {Run: zrange},
 	"ZRANGESTORE":      {Run: zrangestore, Rewrite: rewrite.ValuesWith("ZRANGESTORE", "BYLEX")}, // its result is not defined if the scores differ
 	"ZREVRANGE":        {Run: zrevrange},
-	"ZRANGEBYSCORE":    {Run: Zrangebyscore},
+	"ZRANGEBYSCORE":    {Run: zrangebyscore},
 	"ZREVRANGEBYSCORE": {Run: zrevrangebyscore},
 	"ZRANGEBYLEX":      {Run: zrangebylex},
 	"ZREVRANGEBYLEX":   {Run: zrevrangebylex},

@@ -60,7 +60,7 @@ func listOf(items []value.Item) resp.Value {
 	return resp.List(elems...)
 }
 
-func Zpopmin(tx *exec.Tx, args [][]byte) resp.Value { return zpop(tx, args, false) }
+func zpopmin(tx *exec.Tx, args [][]byte) resp.Value { return zpop(tx, args, false) }
 func zpopmax(tx *exec.Tx, args [][]byte) resp.Value { return zpop(tx, args, true) }
 
 func zpop(tx *exec.Tx, args [][]byte, highest bool) resp.Value {

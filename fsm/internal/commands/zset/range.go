@@ -175,7 +175,7 @@ func zrevrange(tx *exec.Tx, args [][]byte) resp.Value {
 	return listRange(tx, args, rangeQuery{back: true}, false)
 }
 
-func Zrangebyscore(tx *exec.Tx, args [][]byte) resp.Value {
+func zrangebyscore(tx *exec.Tx, args [][]byte) resp.Value {
 	return listRange(tx, args, rangeQuery{kind: byScore}, false)
 }
 

@@ -2,12 +2,12 @@ package zset_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strconv"
 	"testing"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -29,7 +29,7 @@ func setOf(n int) *fsm.Tx {
 	for i := range n {
 		z.Put(memberName(i, n), float64(i))
 	}
-	tx.Put([]byte("z"), &keyspace.Object{Kind: keyspace.ZSet, Box: keyspace.Boxed(z)})
+	tx.Put([]byte("z"), keyspace.New(keyspace.ZSet, z))
 	return tx
 }
 
@@ -57,10 +57,10 @@ var (
 // BenchmarkZAddMove gives members other scores, far away.
 func BenchmarkZAddMove(b *testing.B) {
 	eachSize(b, func(b *testing.B, tx *fsm.Tx, n int) {
-		args, chance := fsmtest.Bulks("ZADD", "z", "", ""), exec.NewPRNG(1)
+		args, chance := fsmtest.Bulks("ZADD", "z", "", ""), rand.New(rand.NewPCG(1, 1))
 		for b.Loop() {
-			args[2] = strconv.AppendInt(args[2][:0], int64(chance.Below(n)), 10)
-			args[3] = fmt.Appendf(args[3][:0], "job:%012d", chance.Below(n))
+			args[2] = strconv.AppendInt(args[2][:0], int64(chance.IntN(n)), 10)
+			args[3] = fmt.Appendf(args[3][:0], "job:%012d", chance.IntN(n))
 			zadd(tx, args)
 		}
 	})
@@ -111,11 +111,11 @@ func BenchmarkZScore(b *testing.B) {
 // BenchmarkZAddAfterFreeze is the clone of a large set and the first write to it.
 func BenchmarkZAddAfterFreeze(b *testing.B) {
 	eachSize(b, func(b *testing.B, tx *fsm.Tx, n int) {
-		args, chance := fsmtest.Bulks("ZADD", "z", "", ""), exec.NewPRNG(1)
+		args, chance := fsmtest.Bulks("ZADD", "z", "", ""), rand.New(rand.NewPCG(1, 1))
 		for b.Loop() {
 			tx.Store().Keys.Share()
-			args[2] = strconv.AppendInt(args[2][:0], int64(chance.Below(n)), 10)
-			args[3] = fmt.Appendf(args[3][:0], "job:%012d", chance.Below(n))
+			args[2] = strconv.AppendInt(args[2][:0], int64(chance.IntN(n)), 10)
+			args[3] = fmt.Appendf(args[3][:0], "job:%012d", chance.IntN(n))
 			zadd(tx, args)
 		}
 	})

@@ -86,7 +86,7 @@ func (o *AddOptions) allow(old float64, exists bool, score float64) bool {
 	return !(o.NX || o.gt && score <= old || o.lt && score >= old)
 }
 
-func Zadd(tx *exec.Tx, args [][]byte) resp.Value {
+func zadd(tx *exec.Tx, args [][]byte) resp.Value {
 	opt, pairs, fail := parseZaddOptions(args[2:])
 	if fail.IsError() {
 		return fail
@@ -202,7 +202,7 @@ func scoreAt(z *value.SortedSet, member []byte) resp.Value {
 	return resp.Nil
 }
 
-func Zscore(tx *exec.Tx, args [][]byte) resp.Value {
+func zscore(tx *exec.Tx, args [][]byte) resp.Value {
 	z, fail := MembersAt(tx, args[1])
 	if fail.IsError() {
 		return fail

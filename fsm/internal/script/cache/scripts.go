@@ -28,7 +28,7 @@ const (
 // about two megabytes of source each. It applies from level 1 on.
 const MaxBytes = 64 << 20
 
-var ErrScriptsFull = spec.ErrorID("scripts-full").Reply()
+var errScriptsFull = spec.ErrorID("scripts-full").Reply()
 
 // CodeBytes estimates the size of a script or library.
 func CodeBytes(source string) int { return codeOverhead + CodePerByte*len(source) }
@@ -134,7 +134,7 @@ func (s *Scripts) Remember(u *keyspace.UndoLog, sha, body string, load bool, for
 // Load caches a script for good, unless those of SCRIPT LOAD take too much.
 func (s *Scripts) Load(u *keyspace.UndoLog, sha, body string, form lua.Form) (fail resp.Value) {
 	if form != lua.Plain && !s.BySHA[sha].loaded && s.loaded+CodeBytes(body) > MaxBytes {
-		return ErrScriptsFull
+		return errScriptsFull
 	}
 	if _, err := s.Remember(u, sha, body, true, form); err != nil {
 		return resp.Err(err.Error())

@@ -1,0 +1,3 @@
+package simpledb
+
+var ErrUnhandled = errUnhandled

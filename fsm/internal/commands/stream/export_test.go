@@ -1,0 +1,5 @@
+package stream
+
+var ErrStreamID = errStreamID
+
+const MaxSkipped = maxSkipped

@@ -1,0 +1,3 @@
+package script
+
+var ErrLibrariesFull = errLibrariesFull

@@ -1,0 +1,5 @@
+package settings
+
+var ErrDropped = errDropped
+
+var NewSettings = newSettings
