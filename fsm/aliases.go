@@ -42,13 +42,13 @@ const Unset = settings.Unset
 const DefaultWorkLimit = settings.DefaultWorkLimit
 
 // ErrUnknownSetting says that a setting does not exist or cannot be changed.
-var ErrUnknownSetting = settings.ErrUnknownSetting
+var ErrUnknownSetting = settings.ErrUnknown
 
 // ParseSetting returns the canonical form of a value.
-func ParseSetting(name, text string) (string, error) { return settings.ParseSetting(name, text) }
+func ParseSetting(name, text string) (string, error) { return settings.Parse(name, text) }
 
 // SettingLevel returns the level that the cluster needs for a setting's value.
-func SettingLevel(name, value string) uint64 { return settings.SettingLevel(name, value) }
+func SettingLevel(name, value string) uint64 { return settings.LevelOf(name, value) }
 
 // ParseBytes reads a size as in redis.conf: 100mb is 100*1024*1024, 100m is 100,000,000.
 func ParseBytes(text string) (n uint64, ok bool) { return settings.ParseBytes(text) }
@@ -180,7 +180,7 @@ func Delivers(c *Command) bool { return transaction.Delivers(c) }
 var ErrStaleSession = link.ErrStaleSession
 
 // LinkKeepsData is in the detail of a link that has stopped rather than replace the cluster's data.
-const LinkKeepsData = link.LinkKeepsData
+const LinkKeepsData = link.KeepsDataDetail
 
 // MaxBlock is the size of the largest block, in bytes.
 const MaxBlock = link.MaxBlock

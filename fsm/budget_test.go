@@ -80,7 +80,7 @@ func TestWorkLimitSetting(t *testing.T) {
 		"user:guest=20000000":          strconv.Itoa(fsm.DefaultWorkLimit) + " user:guest=20000000",
 		"":                             "", "0": "", "19999999": "", "1gb": "", "-1": "", "20m guest=20m": "", "20m user:=20m": "", "user:a=1": "", "20m user:a": "",
 	} {
-		if got, err := settings.ParseSetting("work-limit", text); got != want || (err == nil) != (want != "") {
+		if got, err := settings.Parse("work-limit", text); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: got %q, %v; want %q", text, got, err, want)
 		}
 	}

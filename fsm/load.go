@@ -50,7 +50,7 @@ func againstLink(tx *Tx, how []byte) resp.Value {
 	case strings.HasPrefix(string(how), link.LoadStandby):
 		return ErrStaleSession
 	case tx.Store().Follows():
-		return link.ErrLinkRestore
+		return link.ErrRestore
 	}
 	return resp.Nil
 }

@@ -51,7 +51,7 @@ type Scratch struct{ tx Tx }
 // values, it panics with a value.StorageFault if cold data cannot be read.
 func (s *State) Read(r Request) resp.Value {
 	if s.store.Link.Loading && r.Command.Group != spec.Server && r.Command.Flags&spec.Internal == 0 {
-		return link.ErrLinkLoading
+		return link.ErrLoading
 	}
 	var tx *Tx
 	if r.Scratch != nil {

@@ -16,12 +16,12 @@ func (s *Store) Bytes() int64 {
 	return int64(n)
 }
 
-// Full reports whether the data exceeds maxmemory. For the automatic limit see shortage.go.
+// Full reports whether the data exceeds maxmemory. For the automatic limit see limits.Shortage.
 func (s *Store) Full() bool {
 	return s.Settings.MaxMemory() > 0 && uint64(s.Bytes()) > s.Settings.MaxMemory()
 }
 
-// Full is State.full, but false in a transaction that has passed the OOM check as a whole.
+// Full is Store.Full, but false in a transaction that has passed the OOM check as a whole.
 func (tx *Tx) Full() bool { return !tx.Admitted && tx.st.Full() }
 
 // pinnedShare says how much of the smallest member's memory may be pinned: a half.

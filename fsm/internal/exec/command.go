@@ -98,6 +98,9 @@ func NoSubcommand(*Tx, [][]byte) resp.Value { return errs.Syntax }
 // HandlerOf returns the code of a command. It is no method, since package fsm would publish that.
 func HandlerOf(c *Command) *Handler { return &c.handler }
 
+// MaxName bounds the names of commands that are converted to upper case, in bytes.
+const MaxName = 64
+
 // DeclaredRow returns the row of a command, or of its subcommand if args name one, whether or not
 // scripts may call it. It is nil if there is none at the cluster's level.
 func DeclaredRow(tx *Tx, args [][]byte) *spec.Row {
@@ -110,6 +113,3 @@ func DeclaredRow(tx *Tx, args [][]byte) *spec.Row {
 	}
 	return row
 }
-
-// MaxName bounds the names of commands that are converted to upper case, in bytes.
-const MaxName = 64

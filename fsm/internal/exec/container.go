@@ -41,7 +41,7 @@ func (tx *Tx) LengthAt(key []byte, k keyspace.Kind) resp.Value {
 // The caller must leave an element in it or call DropEmpty.
 //
 // The key counts as changed from then on, also for WATCH and client-side caching. So
-// commands look with view first, charge for the work, and call change only when there is
+// commands look with View first, charge for the work, and call Change only when there is
 // something to change.
 func Change[C value.Container](tx *Tx, key []byte, k keyspace.Kind) (c C, fail resp.Value) {
 	o := tx.Get(key)

@@ -10,6 +10,17 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
+const (
+	// MaxExpiredPerEntry is how many keys and fields an entry removes before its commands. From
+	// level 4 on it returns as many jobs besides; below, they share the amount.
+	MaxExpiredPerEntry = 1000
+	// maxExpiredNames is how many fields one hexpired notification names.
+	maxExpiredNames = MaxExpiredPerEntry
+	// maxItemBytes bounds the copies of a key's name in the notifications of its expired fields,
+	// for which no request is charged.
+	maxItemBytes = 64 << 20
+)
+
 // RemoveExpired removes a key that has expired, or a hash all of whose fields have.
 func (s *Store) RemoveExpired(db int, o *keyspace.Object) {
 	s.signalGone(db, o.Key, o)
@@ -77,15 +88,3 @@ func (s *Store) propagateExpiredFields(db int, o *keyspace.Object, most int) {
 	tx.DB = db
 	tx.PropagateEach(names, "HDEL", o.Key)
 }
-
-const (
-	// maxExpiredNames is how many fields one hexpired notification names.
-	maxExpiredNames = MaxExpiredPerEntry
-	// maxItemBytes bounds the copies of a key's name in the notifications of its expired fields,
-	// for which no request is charged.
-	maxItemBytes = 64 << 20
-)
-
-// MaxExpiredPerEntry is how many keys and fields an entry removes before its commands. From
-// level 4 on it returns as many jobs besides; below, they share the amount.
-const MaxExpiredPerEntry = 1000

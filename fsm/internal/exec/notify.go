@@ -17,7 +17,7 @@ func (tx *Tx) Notify(class notify.Events, event string, key []byte) {
 // maxReadNotices bounds the notifications of one read, which are for missing keys.
 const maxReadNotices = 1 << 20
 
-// addNotices is the rare part of notify, apart so that notify can be inlined.
+// addNotices is the rare part of Notify, apart so that Notify can be inlined.
 func (tx *Tx) addNotices(flags notify.Events, event, key string) {
 	if told := tx.noticeList(); told != nil {
 		tx.Charge(cost.Lookup + cost.Made(2*len(key)))
@@ -30,7 +30,7 @@ func (tx *Tx) addNotices(flags notify.Events, event, key string) {
 	}
 }
 
-// noticeList returns where notifications go: to the entry's messages, or to Request.Notices
+// noticeList returns where notifications go: to the entry's messages, or to Tx.Notices
 // for a read.
 func (tx *Tx) noticeList() *[]notify.Message {
 	if tx.Write {
@@ -71,7 +71,7 @@ func (tx *Tx) notifyOverwrite(key []byte, o *keyspace.Object) {
 // Miss sends the notification of a key that a command reads and that is missing.
 func (tx *Tx) Miss(key []byte) { tx.Notify(notify.Miss, "keymiss", key) }
 
-// Missing is miss for keys that a write also reads. For reads, get does it.
+// Missing is Miss for keys that a write also reads. For reads, Get does it.
 func (tx *Tx) Missing(keys ...[]byte) {
 	if tx.Reads || settings.EventsOf(tx.st.Settings)&notify.Miss == 0 {
 		return

@@ -6,14 +6,13 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 )
 
-// Outbox is the output of entries that the node has not taken yet. It is not replicated.
+// An Outbox is the output of entries that the node has not taken yet. It is not replicated.
 type Outbox struct {
-	Messages []notify.Message // published
-	Signals  []Signal
-	Touched  []Signal // keys that changed
-	Calls    Calls    // by scripts of the node's clients
-
+	Messages     []notify.Message // published
+	Signals      []Signal
+	Touched      []Signal             // keys that changed
 	TouchedBytes int                  // of their names
+	Calls        Calls                // by scripts of the node's clients
 	Refused      []Refused            // calls that scripts' users were denied
 	Deleted      []string             // deleted users
 	Actions      []Action             // for the node's log

@@ -1,11 +1,13 @@
 package exec
 
-// PRNG is a deterministic random number generator, splitmix64. Its numbers must stay as
+// A PRNG is a deterministic random number generator, splitmix64. Its numbers must stay as
 // they are, since later versions apply old entries again.
 type PRNG struct{ state uint64 }
 
+// NewPRNG returns a generator with a seed.
 func NewPRNG(seed uint64) *PRNG { return &PRNG{seed} }
 
+// Next returns the next number.
 func (c *PRNG) Next() uint64 {
 	c.state += 0x9e3779b97f4a7c15
 	z := c.state

@@ -16,8 +16,8 @@ type Reply struct {
 	values, Bytes int // counted so far
 }
 
-// roomStep is how many bytes a reply beyond MaxReply may grow between two checks.
-const roomStep = 1 << 20
+// replyStep is how many bytes a reply beyond MaxReply may grow between two checks.
+const replyStep = 1 << 20
 
 // NewReply counts that many values of the reply, before they are allocated, and returns a
 // builder for their strings and for more values.
@@ -34,7 +34,7 @@ func (r *Reply) Take(values, bytes int) {
 	r.values, r.Bytes = r.values+values, r.Bytes+bytes
 	if r.Left -= values*resp.ElemCost + bytes; r.Left < 0 {
 		r.Tx.CheckReply(r.values, r.Bytes)
-		r.Left = roomStep
+		r.Left = replyStep
 	}
 	r.Tx.Hold(bytes)
 	r.Tx.Charge(values * cost.Element)

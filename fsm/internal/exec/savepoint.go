@@ -12,6 +12,7 @@ type Mark struct {
 	Effects                                                     replication.Mark
 }
 
+// Mark returns the present position.
 func (s *Store) Mark() Mark {
 	return Mark{
 		len(s.Messages), len(s.Signals), len(s.Refused), len(s.Deleted), len(s.Actions), len(s.Panics), len(s.Flows), s.Keys.Undo.Mark(),
@@ -30,7 +31,7 @@ func (s *Store) DropOutbox(m Mark) {
 // Wrote reports whether any key was written since m.
 func (s *Store) Wrote(m Mark) bool { return s.Keys.Undo.Wrote(m.undo) }
 
-// A Savepoint is what rollback returns to. It has copies of the small fields; the undo log has the rest.
+// A Savepoint is what Rollback returns to. It has copies of the small fields; the undo log has the rest.
 type Savepoint struct {
 	Mark
 	Replicated

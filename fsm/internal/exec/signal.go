@@ -10,7 +10,7 @@ type Signal struct {
 	Key string
 	All bool // all keys of the database: it was flushed or swapped
 
-	// Reader is only set by TakeTouched. It says that the key has not changed, but was read by
+	// Reader is only set by fsm.State.TakeTouched. It says that the key has not changed, but was read by
 	// the command with this Fingerprint.
 	Reader uint64
 
@@ -32,7 +32,7 @@ func SignalClaimable(tx *Tx, key []byte) {
 	}
 }
 
-// signalGone is State.gone for the transaction's database.
+// signalGone is Store.signalGone for the selected database.
 func (tx *Tx) signalGone(key []byte, o *keyspace.Object) {
 	if tx.st.Listens {
 		tx.st.signalGone(tx.DB, string(key), o)

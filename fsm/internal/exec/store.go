@@ -16,7 +16,7 @@ import (
 // A Store is what commands read and change. Make one with NewStore.
 //
 // A small replicated field goes into Replicated, and needs a section in the encoding. Changes of the
-// large ones are recorded in the undo log of keys.
+// large ones are recorded in the keyspace's undo log.
 type Store struct {
 	Replicated
 	Keys    keyspace.Keyspace
@@ -121,11 +121,11 @@ type Restore struct {
 }
 
 // A LargeWrite is what has arrived of an origin's large write. States, frozen views and
-// savepoints share the bytes of got: it is only ever appended to.
+// savepoints share the bytes of Got: it is only ever appended to.
 type LargeWrite struct {
 	Origin uint64
 	ID     int64
 	Size   int
-	At     int64  // when the origin last sent something, or heldUp
-	Got    []byte // with capacity size
+	At     int64  // when the origin last sent something, or was given more time
+	Got    []byte // with capacity Size
 }

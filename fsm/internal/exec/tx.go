@@ -28,7 +28,7 @@ type Tx struct {
 	Seq    uint64    // of that batch
 	Group  int       // in that batch, from 0
 	Place  int       // of the reply in that batch; -1 for a large write
-	PopID  uint64    // the number under which to keep what is popped, 0 for none; see txPop
+	PopID  uint64    // the number under which to keep what is popped, 0 for none; see TrackPop
 	Mixed  bool      // the script has done other writes than removing elements
 	Large  []byte    // the large write whose commands run; nil for none
 	Args   [][]byte  // of the command in the log
@@ -37,7 +37,7 @@ type Tx struct {
 	NoExpiry    bool // nothing has expired, since the primary has not said so
 
 	Admitted bool            // the OOM check was passed once, for the whole transaction
-	Worker   bool            // see Group.Worker
+	Worker   bool            // see fsm.Group.Worker
 	Activity limits.Activity // of the request, during a shortage
 
 	Fault error // why this node must stop
@@ -47,7 +47,7 @@ type Tx struct {
 	Lookups *Lookups          // of a read; may be nil
 	Calls   *Calls            // counts what scripts call; may be nil
 	Seed    uint64            // of a read
-	Stop    func() bool       // of a read; see Request
+	Stop    func() bool       // of a read; see fsm.Request
 
 	OnRead func(key []byte) // hears the keys that were read, for client-side caching; may be nil
 }
@@ -100,7 +100,7 @@ func (tx *Tx) Get(key []byte) *keyspace.Object {
 	return o
 }
 
-// Peek is get without the notification of a missing key. A write removes an expired key
+// Peek is Get without the notification of a missing key. A write removes an expired key
 // that it comes across. A read only hides it, as reads must not change the state.
 func (tx *Tx) Peek(key []byte) *keyspace.Object {
 	tx.Charge(cost.Lookup + cost.Read(len(key)))
@@ -128,7 +128,7 @@ func (tx *Tx) Put(key []byte, o *keyspace.Object) *keyspace.Object {
 	return tx.Convert(key, o)
 }
 
-// Convert is put for another form of the same value, which clients do not see as an overwrite.
+// Convert is Put for another form of the same value, which clients do not see as an overwrite.
 func (tx *Tx) Convert(key []byte, o *keyspace.Object) *keyspace.Object {
 	if tx.st.Listens {
 		tx.signalGone(key, tx.Keys().Get(key))
@@ -143,7 +143,7 @@ func (tx *Tx) Convert(key []byte, o *keyspace.Object) *keyspace.Object {
 	return kept
 }
 
-// Edit returns the object at key for changing. O is what get returned, and must not be
+// Edit returns the object at key for changing. O is what Get returned, and must not be
 // used any more.
 func (tx *Tx) Edit(key []byte, o *keyspace.Object) *keyspace.Object {
 	tx.Signal(o)
@@ -151,7 +151,7 @@ func (tx *Tx) Edit(key []byte, o *keyspace.Object) *keyspace.Object {
 	return tx.Own(key, o)
 }
 
-// Own is edit without signals. It counts one change per command.
+// Own is Edit without signals. It counts one change per command.
 func (tx *Tx) Own(key []byte, o *keyspace.Object) *keyspace.Object {
 	if !o.Dirty {
 		tx.st.Changes++

@@ -14,7 +14,7 @@ type Wait struct {
 	Count   int64  // the most entries to read, 0 for all; of WaitGroup
 	Claims  bool   // also entries that have been pending for MinIdle milliseconds; of WaitGroup
 	MinIdle int64
-	after   []value.StreamID
+	after   []value.StreamID // see IDsOf
 }
 
 // IDsOf points to the IDs of a WaitStream, one for each key. It is no field, since package fsm would publish that.

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxExtraPerEntry bounds what End and reclaim remove on top of that.
+	// maxExtraPerEntry bounds what End and Reclaim remove on top of exec.MaxExpiredPerEntry.
 	maxExtraPerEntry = 100_000
 	// maxTablesPerRound is how many job tables share an entry's amount at a time.
 	maxTablesPerRound = 250
@@ -28,7 +28,7 @@ type Sweep struct {
 }
 
 // jobUnit returns how many bytes of a job count as one more job, or 0 if no job has to be loaded. An
-// entry's amount then is a generation of the smallest member, see Eviction.
+// entry's amount then is a generation of the smallest member, see keyspace.Evictor.
 func (w *Sweep) jobUnit() int {
 	if !level.PacedExpiry.On(w.store.Level) || !w.store.Settings.MayBeCold(w.store.Bytes()) {
 		return 0

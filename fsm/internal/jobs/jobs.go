@@ -66,6 +66,7 @@ func (j Job) name(unique string) string {
 	return unique + "-" + num.Format(j.Tries) + "-" + num.Format(j.Most)
 }
 
+// Of returns the job that a name describes.
 func Of(name string) (j Job) {
 	parts := strings.Split(name, "-")
 	if n := len(parts); n > 2 {

@@ -4,10 +4,10 @@ import "github.com/trivetdb/trivet/fsm/value"
 
 // The size of the data is an estimate that depends on the data alone, so that all nodes
 // refuse the same commands when it exceeds maxmemory. Containers keep the sum of their
-// elements. An object that a command changes is dirty: its keyspace counts the old size
-// until measure measures it again after the command.
+// elements. An object that a command changes is dirty: its database counts the old size
+// until Measure is called after the command.
 
-// A Change is an object that the running command has changed. Its keyspace still counts
+// A Change is an object that the running command has changed. Its database still counts
 // it with its old size.
 type Change struct {
 	in     *DB
@@ -17,7 +17,7 @@ type Change struct {
 }
 
 // markDirty has o measured after the command; k counts it with the size before. The command
-// may still delete o: drop then subtracts its size at that time, and that does not change
+// may still delete o: Drop then subtracts its size at that time, and that does not change
 // any more.
 func (s *Keyspace) markDirty(k *DB, o *Object, before sizes) {
 	o.Dirty = true
@@ -36,7 +36,7 @@ func (s *Keyspace) Measure(resized func(db int, key string, change, length int))
 		change := u.object.sizes()
 		change.subtract(u.before)
 		u.in.add(change)
-		s.spill.warmed += change.warmOther + change.warmQueues
+		s.entry.warmed += change.warmOther + change.warmQueues
 		if grown := change.Bytes; grown > 0 {
 			s.allocated += grown + structureBytes(u.object, u.object.Length()-u.length, grown)
 		}
@@ -72,7 +72,7 @@ func (u *Change) Lengths() (k Kind, before, now int) {
 
 // These numbers decide which requests end for lack of memory, so others need a new level.
 const (
-	UndoBytes      = 96        // of a change in the undo log, with the spare room of the log
+	UndoBytes      = 96        // of a change in the undo log, with the log's spare capacity
 	CopyBytes      = 256       // of the copy of a value that changes, besides its elements
 	copiedBytes    = 40        // of an element of a small hash or set in that copy
 	clearBytes     = 256 << 10 // of a cleared database's shards, which the undo log keeps

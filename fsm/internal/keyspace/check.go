@@ -71,7 +71,7 @@ func (s *Keyspace) checkDB(k *DB) error {
 	return errors.Join(append(errs, k.Due.Check(), k.Hashes.Check())...)
 }
 
-// checkObject compares an object with the state's index and epoch.
+// checkObject compares an object with the keyspace's index and epoch.
 func (s *Keyspace) checkObject(o *Object) error {
 	switch {
 	case o.Dirty:
@@ -86,7 +86,7 @@ func (s *Keyspace) checkObject(o *Object) error {
 	return nil
 }
 
-// checkDeadlines reports whether the keyspace knows when o and its fields expire.
+// checkDeadlines reports whether the database knows when o and its fields expire.
 func (k *DB) checkDeadlines(o *Object) error {
 	if d := o.Due; d != nil && (d.At == 0 || d.Key != o.Key || !k.Due.Has(d)) {
 		return errors.New("its deadline is not kept, or another's")

@@ -43,7 +43,7 @@ func (c *coldValue) load(keep bool) *Object {
 	}).(*Object)
 }
 
-// CloneUnloaded is clone, but a cold value stays cold. The result may be stored, but not edited.
+// CloneUnloaded is Clone, but a cold value stays cold. The result may be stored, but not edited.
 func (o *Object) CloneUnloaded(epoch uint64) *Object {
 	if o.cold() != nil {
 		same := *o
@@ -89,7 +89,7 @@ func decodeColdValue(d *value.Decoder, form Kind) *coldValue {
 	return &coldValue{Stub: d.Stub(), bytes: uint32(bytes), length: uint32(length), form: form}
 }
 
-// EachStub calls f with all stubs of the view, in no particular order.
+// EachStub calls do with all stubs of the view, in no particular order.
 func (f *View) EachStub(do func(value.Stub)) {
 	for db := range f.DBs {
 		if f.DBs[db].cold == 0 {

@@ -20,7 +20,7 @@ const (
 // shardOf returns the shard of a key by value.HashOf.
 func shardOf(place uint64) int { return int(place >> (value.HashBits - shardBits)) }
 
-// A DB is one database. Frozen views have only its shards, size, sizes and rev.
+// A DB is one database. Frozen views have only its shards, Size, sizes and Rev.
 type DB struct {
 	shards []shard // nil until the first key
 	Size   int
@@ -31,6 +31,7 @@ type DB struct {
 	last   *Object       // what a write has found last, and is likely to ask for again; may be nil
 }
 
+// Len returns the number of keys, including expired ones that are not removed yet.
 func (k *DB) Len() int { return k.Size }
 
 // All yields the objects by shard, and by key within a shard: the same order on all nodes.
@@ -59,7 +60,7 @@ func (k *DB) Get(key []byte) *Object {
 	return k.shards[hash>>(64-shardBits)].get(hash, key)
 }
 
-// Live is get without expired keys. Unlike Tx.get it charges nothing and removes nothing.
+// Live is Get without expired keys. Unlike exec.Tx.Get it charges nothing and removes nothing.
 func (k *DB) Live(key []byte, now int64) *Object {
 	if o := k.Get(key); o != nil && !o.Expired(now) {
 		return o
@@ -79,7 +80,7 @@ func (s *Keyspace) writable(k *DB, hash uint64) *shard {
 }
 
 // Put stores a copy of o at key, adds its deadline, and returns the copy and whether the
-// key is new. The key's previous object must not be used afterwards: put reuses its memory
+// key is new. The key's previous object must not be used afterwards: Put reuses its memory
 // if it can.
 func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) {
 	s.Undo.writes++
@@ -105,7 +106,7 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 		name = kept.Key
 	}
 	// A string overwrites the object that the key held, which saves an allocation, unless
-	// a frozen view shares that object or measure has still to measure it.
+	// a frozen view shares that object or Measure has still to measure it.
 	epoch := stampOf(s.epoch)
 	switch {
 	case added || kept.Dirty || kept.Kind > Classic || o.Kind > Classic || kept.epoch.number() < s.viewed:
@@ -169,7 +170,7 @@ func (s *Keyspace) Own(k *DB, key []byte, o *Object) *Object {
 	was := o
 	switch epoch := stampOf(s.epoch); {
 	case o.epoch == epoch:
-	case o.box == nil && o.epoch.number() >= s.viewed: // a string that no frozen view shares, as in put
+	case o.box == nil && o.epoch.number() >= s.viewed: // a string that no frozen view shares, as in Put
 		s.Undo.contents(k, o)
 		o.epoch = epoch
 	default:

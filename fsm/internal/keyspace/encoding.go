@@ -45,6 +45,7 @@ func (o *Object) Form() Kind {
 	return o.Kind
 }
 
+// EncodeObject writes an object without its key.
 func EncodeObject(e *value.Encoder, o *Object) {
 	form, cold := o.Form(), o.cold()
 	if cold != nil && e.Image() {

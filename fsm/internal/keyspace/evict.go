@@ -131,7 +131,7 @@ func (p *Pass) visitKey(s *Keyspace, k *DB) {
 	}
 }
 
-// evict works on an object that is not shared, and updates the sums of its keyspace.
+// evict works on an object that is not shared, and updates the sums of its database.
 func (p *Pass) evict(k *DB, o *Object, cursor uint64) (next uint64, done bool) {
 	w, before := &p.spiller, o.sizes()
 	done = true
@@ -172,7 +172,7 @@ type entryEviction struct {
 // EvictLoaded is called between commands, when nothing is dirty. It evicts what the entry has written, if
 // that is too much. The undo log has the previous objects, so the present ones may be changed in place.
 func (s *Keyspace) EvictLoaded() {
-	if full := s.spill.warmed > 2*s.Eviction.generation(); (full || s.spill.eager) && s.Eviction.Store != nil {
+	if full := s.entry.warmed > 2*s.Eviction.generation(); (full || s.entry.eager) && s.Eviction.Store != nil {
 		s.evictWritten(full)
 	}
 }
@@ -180,7 +180,7 @@ func (s *Keyspace) EvictLoaded() {
 // evictWritten evicts the objects that were written since the last call. Unless too much is loaded, it
 // leaves large containers for later.
 func (s *Keyspace) evictWritten(full bool) {
-	v, changes := &s.spill, s.Undo.changes
+	v, changes := &s.entry, s.Undo.changes
 	written := changes[min(v.from, len(changes)):]
 	if v.from = len(changes); full {
 		written = append(v.parted, written...)
@@ -213,4 +213,4 @@ func (s *Keyspace) evictWritten(full bool) {
 }
 
 // BeginEntry forgets what the last entry has loaded.
-func (s *Keyspace) BeginEntry() { s.spill = entryEviction{} }
+func (s *Keyspace) BeginEntry() { s.entry = entryEviction{} }

@@ -6,18 +6,18 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 )
 
-// Databases is the number of databases that SELECT reaches.
-const Databases = 16
-
-// ScheduleDB holds simpledb's schedule, out of reach of the commands for keys.
-const ScheduleDB = Databases
-
-// JobsDB is the hidden database with the jobs that are out of the lists of database 0, and AllDBs is the
-// number of databases with all hidden ones.
 const (
-	JobsDB = ScheduleDB + 1
-	AllDBs = JobsDB + Databases
+	Databases  = 16                 // that SELECT reaches
+	ScheduleDB = Databases          // holds simpledb's schedule, out of reach of the commands for keys
+	JobsDB     = ScheduleDB + 1     // holds the jobs that are out of the lists of database 0; the next ones, of the others
+	AllDBs     = JobsDB + Databases // the number of databases with the hidden ones
 )
+
+// A Key names a key of a database.
+type Key struct {
+	DB   int
+	Name string
+}
 
 // A Keyspace is all databases, and the journal of their changes. Make one with Empty.
 type Keyspace struct {
@@ -33,7 +33,7 @@ type Keyspace struct {
 	dirty     []Change // by the running command
 	allocated int      // see Allocated
 	Eviction  Evictor
-	spill     entryEviction
+	entry     entryEviction
 }
 
 // Empty returns an empty keyspace.
@@ -78,7 +78,7 @@ func (s *Keyspace) Clear(db int) {
 const ClearWork = shards*cost.Element + maxClearTombstones*cost.Insert
 
 // Swap swaps the contents of two databases in constant time. Nothing may be dirty. For WATCH all keys of
-// both have changed: rev says so of those that exist, tombstones of those that do not.
+// both have changed: Rev says so of those that exist, tombstones of those that do not.
 func (s *Keyspace) Swap(first, second int) {
 	s.allocated += clearBytes
 	s.addTombstones(first)
@@ -143,7 +143,7 @@ func (f *View) Release() {
 // ScheduleKey is the only key of ScheduleDB.
 var ScheduleKey = []byte("schedule")
 
-// DropSchedule deletes it.
+// DropSchedule deletes the schedule.
 func (s *Keyspace) DropSchedule() {
 	k := &s.DBs[ScheduleDB]
 	if o := k.Get(ScheduleKey); o != nil {

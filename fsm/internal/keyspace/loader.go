@@ -101,7 +101,7 @@ func (d *Loader) Database(db int, fault func(key string, o *Object) string) {
 			d.Fail("key of another time")
 			return
 		}
-		// put takes o for a change at the state's index; the key keeps the index of its
+		// Put takes o for a change at the state's index; the key keeps the index of its
 		// last one.
 		kept, _ := s.Put(k, key, o)
 		s.Measure(nil)

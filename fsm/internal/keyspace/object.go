@@ -20,16 +20,16 @@ const (
 )
 
 // An Object is the value of a key with its metadata. One that is shared with a frozen
-// view must not be changed: see keyspace.own. It takes 64 bytes, a line of the processor's cache.
+// view must not be changed: see Keyspace.Own. It takes 64 bytes, a line of the processor's cache.
 type Object struct {
 	Key   string          // its key
 	Str   string          // String, Integer
-	box   *any            // of other kinds; see val
+	box   *any            // of other kinds; see Value
 	Rev   uint64          // the index of the entry that changed it last
-	Due   *value.Deadline // nil for never; among the keyspace's deadlines while the key holds this
+	Due   *value.Deadline // nil for never; among the database's deadlines while the key holds this
 	epoch stamp           // in which it was made or cloned; 0 if it holds a coldValue
 	Kind  Kind
-	Dirty bool // see memory.go
+	Dirty bool // see Change
 }
 
 // Value returns a resp.Value for Classic, a container for other kinds and long strings, else nil.
@@ -42,7 +42,7 @@ func (o *Object) Value() any {
 	return v
 }
 
-// Held is val without loading: it may return a *coldValue.
+// Held is Value without loading: it may return a *coldValue.
 func (o *Object) Held() any {
 	if o.box == nil {
 		return nil
@@ -62,7 +62,7 @@ func (o *Object) ExpireAt() int64 {
 }
 
 // DueAt returns an object's deadline for such a time. Like a box it is replaced, not changed. An object
-// that no key holds yet needs no key in it: put gives it a deadline of its own.
+// that no key holds yet needs no key in it: Put gives it a deadline of its own.
 func DueAt(at int64, key string) *value.Deadline {
 	if at == 0 {
 		return nil

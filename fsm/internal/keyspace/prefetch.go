@@ -7,6 +7,9 @@ import "github.com/cespare/xxhash/v2"
 // commands are applied their keys are looked up side by side, a step at a time, and the commands find them
 // in the cache. That changes nothing, and its work is bounded by the size of the batch.
 
+// PrefetchWidth is how many keys are looked up side by side.
+const PrefetchWidth = 32
+
 // A Prefetcher has the keys that are to be looked up next.
 type Prefetcher struct {
 	shards [PrefetchWidth]*shard
@@ -60,5 +63,3 @@ func (p *Prefetcher) Flush() {
 	}
 	p.n = 0
 }
-
-const PrefetchWidth = 32 // keys that are looked up side by side

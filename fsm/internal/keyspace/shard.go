@@ -23,7 +23,7 @@ const (
 // A bucket is a hash table with open addressing and linear probing. A Go map would take
 // twice the memory and twice the cache lines. The order of its slots depends on its
 // history, which differs between nodes: use shard.sorted wherever the order can be seen.
-// Epoch is State.freezes at the time when it was made or copied.
+// Epoch is Keyspace.freezes at the time when it was made or copied.
 type bucket struct {
 	slots []slot // at least a fifth of them empty; nil if there are no keys
 	// far has the objects that found no free slot within maxProbe; nil for none. That does not

@@ -5,10 +5,10 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// sizes are the sums that a keyspace keeps of its objects. The first three depend on the data alone.
+// sizes are the sums that a database keeps of its objects. The first three depend on the data alone.
 // The others differ between nodes, and may only decide what is evicted.
 type sizes struct {
-	Bytes  int // what maxmemory limits, see memory.go
+	Bytes  int // what maxmemory limits
 	pinned int // heap that cannot be evicted
 	other  int // heap that can be or is evicted, apart from large lists and streams
 
@@ -46,7 +46,8 @@ func (s *Keyspace) sizes() (z sizes) {
 
 // These numbers decide which writes are refused for lack of memory, so others need a new level.
 const (
-	keyHeap      = 96 // of an object and its slot, without the name
+	KeyOverhead  = 160 // of a key besides its name and value, as maxmemory counts it
+	keyHeap      = 96  // of an object and its slot, without the name
 	deadlineHeap = 48
 	stubHeap     = 48 // of a coldValue
 	ElementHeap  = 56 // of an element of a small container, besides what Bytes counts
@@ -117,10 +118,6 @@ func (s *Keyspace) Pinned() (n int) {
 	}
 	return n
 }
-
-// KeyOverhead is roughly what a key takes besides its name and value, in bytes. Like
-// value.Overhead it decides what maxmemory refuses, so another number needs a new level.
-const KeyOverhead = 160
 
 // Bytes estimates the size of the object without its key.
 func (o *Object) Bytes() int {

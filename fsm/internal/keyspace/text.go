@@ -19,7 +19,7 @@ func (o *Object) Text() value.Text {
 	return value.TextOf(o.Str)
 }
 
-// TextLen returns the length of text without loading it.
+// TextLen returns the length of Text without loading it.
 func (o *Object) TextLen() int {
 	if o == nil || o.Kind >= Classic {
 		return 0
@@ -27,7 +27,7 @@ func (o *Object) TextLen() int {
 	return o.Bytes()
 }
 
-// SetText stores a string in o, which own or edit has returned.
+// SetText stores a string in o, which Keyspace.Own has returned.
 func (o *Object) SetText(s string) { o.Str, o.box, o.Kind = s, nil, String }
 
 // InParts returns the string of o as a LongString for changing. The result must have at

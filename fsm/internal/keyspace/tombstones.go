@@ -22,11 +22,6 @@ type tombstones struct {
 	floor uint64         // tombstones up to this index may have been dropped
 }
 
-type Key struct {
-	DB   int
-	Name string
-}
-
 // A tombstone says that a key was deleted at a log index.
 type tombstone struct {
 	Key

@@ -1,9 +1,9 @@
 package keyspace
 
-// UndoLog is a log of the previous values of what was written since a savepoint. It rolls
+// An UndoLog has the previous values of what was written since a savepoint. It rolls
 // back a command, script or transaction that exceeds a limit or panics. A savepoint starts
 // a new epoch, so older containers and their parts are copied before they change, as after
-// a freeze; the log only has to keep what each key held. It covers a undo window of entries.
+// a freeze; the log only has to keep what each key held. It may cover several entries.
 type UndoLog struct {
 	on      bool
 	writes  uint64 // counts writes, including repeated ones that add no change
@@ -99,7 +99,7 @@ func (u *UndoLog) Forget() {
 	}
 }
 
-// savedSums are those of a keyspace.
+// savedSums are those of a database.
 type savedSums struct {
 	size int
 	sizes

@@ -53,7 +53,7 @@ func (k *DB) Page(m Meter, cursor uint64, count int) (found []string, next uint6
 	return found, 0
 }
 
-// KeyAt returns the key at an index in the order of keyspace.all. Sorting one shard makes it
+// KeyAt returns the key at an index in the order of All. Sorting one shard makes it
 // the same key on all nodes.
 func (k *DB) KeyAt(m Meter, place int) string {
 	m.Charge(shards / 8)

@@ -31,39 +31,39 @@ type Activity struct {
 }
 
 // moves reports whether the request takes, finishes or moves jobs, without multiplying them.
-func (e *Activity) moves() bool { return e.taken > 0 && e.queued <= e.taken }
+func (a *Activity) moves() bool { return a.taken > 0 && a.queued <= a.taken }
 
 // Add records a command that has just run. Changes are what it has changed.
-func (e *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, reply *resp.Value) {
+func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, reply *resp.Value) {
 	if reply.IsError() {
 		return
 	}
 	stores := c.Flags&spec.DenyOOM != 0
-	e.stores = e.stores || stores
-	e.payload = e.payload || stores && !storesNames(c, args)
+	a.stores = a.stores || stores
+	a.payload = a.payload || stores && !storesNames(c, args)
 	if len(changes) == 0 {
 		return
 	}
 	switch c.Role {
 	case spec.AddsJob:
-		e.queued++
+		a.queued++
 		return
 	case spec.AddsEntry: // its trimming takes no job, and may hide that the stream got an entry
 		if HasWord(args[2:min(len(args), 5)], "MAXLEN") {
-			e.noted++
+			a.noted++
 		} else {
-			e.filed++
+			a.filed++
 		}
 		return
 	case spec.Settles:
-		e.taken += int(reply.Int)
+		a.taken += int(reply.Int)
 		return
 	case spec.Claims:
-		e.taken += min(len(reply.Elems), 1)
+		a.taken += min(len(reply.Elems), 1)
 		return
 	}
 	for _, change := range changes {
-		e.addLength(&change, stores)
+		a.addLength(&change, stores)
 	}
 }
 
@@ -74,19 +74,19 @@ func storesNames(c *spec.Row, args [][]byte) bool {
 
 // addLength records how the length of a container has changed. Commands such as RENAME seem to add
 // elements, but do not store any.
-func (e *Activity) addLength(u *keyspace.Change, stores bool) {
+func (a *Activity) addLength(u *keyspace.Change, stores bool) {
 	kind, before, length := u.Lengths()
 	switch added := length - before; {
 	case kind == keyspace.Hash || kind == keyspace.Set:
 	case added < 0 && kind != keyspace.Stream:
-		e.taken -= added
+		a.taken -= added
 	case added <= 0 || !stores:
 	case kind == keyspace.List:
-		e.queued += added
+		a.queued += added
 	case kind == keyspace.ZSet && length <= MaxRegistry:
-		e.noted += added
+		a.noted += added
 	default:
-		e.filed += added
+		a.filed += added
 	}
 }
 

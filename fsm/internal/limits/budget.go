@@ -17,11 +17,10 @@ import (
 //   - for scripts, the steps that they have earned by handling data, see credit.go;
 //   - its memory, see memory.go.
 
-// CheckEvery is how many steps pass between two checks of a request's limits.
-const CheckEvery = 1 << 20
-
-// concurrentSteps is how many steps a concurrent read may take.
-const concurrentSteps = 2 * cost.Limit
+const (
+	CheckEvery      = 1 << 20        // steps between two checks of a request's limits
+	concurrentSteps = 2 * cost.Limit // that a concurrent read may take
+)
 
 // Data is what a Budget has to know of the state. All of it is the same on all nodes.
 type Data interface {
@@ -135,8 +134,4 @@ func (b *Budget) Grant(spent, need int) int {
 		b.Progress(need + left)
 	}
 	return left
-}
-
-func errWorkLimit(steps int) resp.Value {
-	return spec.ErrorID("work-limit").Reply(steps)
 }

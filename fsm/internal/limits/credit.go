@@ -59,24 +59,24 @@ type Credit struct {
 	memory scriptMemory
 }
 
-// openCredit returns that of the request.
+// openCredit returns the request's credit.
 func (b *Budget) openCredit() *Credit {
 	if b.credit == nil {
-		e := b.Spare
-		if e == nil {
-			e = new(Credit)
+		c := b.Spare
+		if c == nil {
+			c = new(Credit)
 		}
-		clear(e.visits)
-		*e = Credit{visits: e.visits[:0], data: b.data.Bytes()}
-		b.credit = e
+		clear(c.visits)
+		*c = Credit{visits: c.visits[:0], data: b.data.Bytes()}
+		b.credit = c
 	}
 	return b.credit
 }
 
 // Visit notes that a script's command has found a key.
 func (b *Budget) Visit(db int, o *keyspace.Object) {
-	e := b.credit
-	if e == nil {
+	c := b.credit
+	if c == nil {
 		return
 	}
 	a := amount{elements: 1}
@@ -88,59 +88,59 @@ func (b *Budget) Visit(db int, o *keyspace.Object) {
 	case o.Kind >= keyspace.List:
 		a = amount{o.Length(), o.Bytes()}
 	}
-	e.visits = append(e.visits, visit{keyspace.Key{DB: db, Name: o.Key}, a})
+	c.visits = append(c.visits, visit{keyspace.Key{DB: db, Name: o.Key}, a})
 }
 
 // VisitAll notes that a command, which a script may have called, goes through all keys of a database.
 func (b *Budget) VisitAll(db, keys int) {
-	if e := b.credit; b.InScript && e != nil {
-		e.visits = append(e.visits, visit{keyspace.Key{DB: -1 - db}, amount{elements: keys}})
+	if c := b.credit; b.InScript && c != nil {
+		c.visits = append(c.visits, visit{keyspace.Key{DB: -1 - db}, amount{elements: keys}})
 	}
 }
 
 // fold adds the keys that were visited for the first time to stored.
-func (e *Credit) fold() {
-	if e.visited == nil {
-		e.visited = map[keyspace.Key]struct{}{}
+func (c *Credit) fold() {
+	if c.visited == nil {
+		c.visited = map[keyspace.Key]struct{}{}
 	}
-	for _, v := range e.visits {
-		if len(e.visited) == maxVisited {
-			e.stored = amount{math.MaxInt32, e.data}
+	for _, v := range c.visits {
+		if len(c.visited) == maxVisited {
+			c.stored = amount{math.MaxInt32, c.data}
 			break
 		}
-		if _, ok := e.visited[v.Key]; !ok {
-			e.visited[v.Key] = struct{}{}
-			e.stored.elements += v.elements
-			e.stored.bytes += v.bytes
+		if _, ok := c.visited[v.Key]; !ok {
+			c.visited[v.Key] = struct{}{}
+			c.stored.elements += v.elements
+			c.stored.bytes += v.bytes
 		}
 	}
-	clear(e.visits)
-	e.visits = e.visits[:0]
+	clear(c.visits)
+	c.visits = c.visits[:0]
 }
 
 // handle notes a command that a script has called, by its steps and its reply.
-func (e *Credit) handle(steps int, reply *resp.Value) {
-	e.handled.elements += steps / stepsPerHandled
-	e.handled.bytes += steps / stepsPerHandled * value.Overhead
+func (c *Credit) handle(steps int, reply *resp.Value) {
+	c.handled.elements += steps / stepsPerHandled
+	c.handled.bytes += steps / stepsPerHandled * value.Overhead
 	if reply.Kind == resp.Bulk || len(reply.Elems) > 0 {
 		values, bytes := SizeOf(reply)
-		e.handled.elements += values
-		e.handled.bytes += bytes
+		c.handled.elements += values
+		c.handled.bytes += bytes
 	}
 }
 
 // cover reports whether the running script may go on until the request has spent total steps. A
 // command that it has called may always finish, since only then is it known what that has earned.
-func (e *Credit) cover(b *Budget, total int) bool {
+func (c *Credit) cover(b *Budget, total int) bool {
 	if b.command != nil {
 		total = b.began
 	}
-	e.fold()
-	elements := min(e.handled.elements, e.stored.elements)
-	bytes := e.request.bytes + min(e.handled.bytes, e.stored.bytes) + max(b.data.Bytes()-e.data, 0)
-	earned := cost.Limit + earnedPerScript*e.scripts + earnedPerArgument*e.request.elements + earnedPerByte*bytes +
-		cost.Times(elements, earnedPerPair*(elements+e.request.elements))
-	return e.spent+total-e.began+b.overhead <= earned
+	c.fold()
+	elements := min(c.handled.elements, c.stored.elements)
+	bytes := c.request.bytes + min(c.handled.bytes, c.stored.bytes) + max(b.data.Bytes()-c.data, 0)
+	earned := cost.Limit + earnedPerScript*c.scripts + earnedPerArgument*c.request.elements + earnedPerByte*bytes +
+		cost.Times(elements, earnedPerPair*(elements+c.request.elements))
+	return c.spent+total-c.began+b.overhead <= earned
 }
 
 // BeginScript lets a script earn steps, from level 4 on. It returns what EndScript needs.
@@ -149,38 +149,30 @@ func (b *Budget) BeginScript(m *lua.Machine, keys, argv [][]byte) (outer *spec.R
 	if !b.Meter.Renews() {
 		return outer
 	}
-	e := b.openCredit()
-	e.scripts++
-	e.request.elements += len(keys) + len(argv)
-	e.request.bytes += ArgBytes(keys) + ArgBytes(argv)
-	e.began = b.Meter.Spent()
-	e.memory = scriptMemory{machine: m, at: e.began}
+	c := b.openCredit()
+	c.scripts++
+	c.request.elements += len(keys) + len(argv)
+	c.request.bytes += ArgBytes(keys) + ArgBytes(argv)
+	c.began = b.Meter.Spent()
+	c.memory = scriptMemory{machine: m, at: c.began}
 	b.Running(nil)
 	return outer
 }
 
 // EndScript continues with the command that has run the script.
 func (b *Budget) EndScript(outer *spec.Row) {
-	if e := b.credit; e != nil {
-		e.spent += b.Meter.Spent() - e.began
-		e.memory = scriptMemory{}
+	if c := b.credit; c != nil {
+		c.spent += b.Meter.Spent() - c.began
+		c.memory = scriptMemory{}
 		b.Running(outer)
 	}
 }
 
-// ArgBytes returns the bytes of all arguments.
-func ArgBytes(args [][]byte) (bytes int) {
-	for _, arg := range args {
-		bytes += len(arg)
-	}
-	return bytes
-}
-
 // EndCall follows each command that a script has called.
 func (b *Budget) EndCall(reply *resp.Value) {
-	if e := b.credit; e != nil {
-		e.handle(b.Meter.Spent()-b.began, reply)
-		if e.memory.machine.Unshared {
+	if c := b.credit; c != nil {
+		c.handle(b.Meter.Spent()-b.began, reply)
+		if c.memory.machine.Unshared {
 			b.passToScript(reply)
 		}
 	}

@@ -43,7 +43,7 @@ func (b *Budget) Loads() bool {
 }
 
 // Hold counts a string or a value of so many bytes that the command keeps until it ends or calls
-// release. If that is too much, it panics with an overrun. Like charges, the calls must not depend on how
+// Release. If that is too much, it panics with Exceeded. Like charges, the calls must not depend on how
 // this node stores the data.
 func (b *Budget) Hold(bytes int) {
 	h := &b.holds
@@ -52,20 +52,20 @@ func (b *Budget) Hold(bytes int) {
 	}
 }
 
-// HoldMany is hold for many strings at once, none of which counts as the longest.
+// HoldMany is Hold for many strings at once, none of which counts as the longest.
 func (b *Budget) HoldMany(bytes int) {
 	b.holds.bytes += bytes
 	b.checkHeld(0)
 }
 
-// HoldContainer is hold for a container that the command keeps, if that is one that is loaded as a whole.
+// HoldContainer is Hold for a container that the command keeps, if that is one that is loaded as a whole.
 func (b *Budget) HoldContainer(c value.Container) {
 	if c.Bytes() <= keyspace.MaxWhole {
 		b.Hold(c.Bytes() + keyspace.ElementHeap*c.Size())
 	}
 }
 
-// HoldBriefly is hold for a string that the command drops before it takes the next one.
+// HoldBriefly is Hold for a string that the command drops before it takes the next one.
 func (b *Budget) HoldBriefly(bytes int) {
 	if bytes > HoldStep {
 		before := b.holds.bytes
@@ -80,7 +80,7 @@ func (b *Budget) Release() { b.releaseTo(0) }
 func (b *Budget) releaseTo(bytes int) { b.holds.bytes, b.holds.checked = bytes, bytes }
 
 // noteReply notes a finished reply of so many values and bytes. Commands that return a single element
-// need not call hold, so it may be the longest string.
+// need not call Hold, so it may be the longest string.
 func (h *holdings) noteReply(values, bytes int) {
 	const ofElement = 4 // values at most, with its key and score
 	if values <= ofElement {
@@ -154,7 +154,7 @@ func (b *Budget) heldStrings() int {
 	return 0
 }
 
-// ChargeDropping is charge for work that keeps no memory in proportion to its steps. That only counts
+// ChargeDropping is Charge for work that keeps no memory in proportion to its steps. That only counts
 // if strings count as loaded, since a backlog must be removable whatever its size.
 func (b *Budget) ChargeDropping(steps int) {
 	if steps > CheckEvery && b.Loads() {

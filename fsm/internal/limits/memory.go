@@ -102,7 +102,7 @@ func (b *Budget) MemoryLimit() int {
 	return min(spare, baseMemory+memoryPerByte*(data+large))
 }
 
-// data returns the size of the data. What the entry has deleted counts, since the undo log has it.
+// dataBytes returns the size of the data. What the entry has deleted counts, since the undo log has it.
 func (b *Budget) dataBytes() int {
 	if !b.Write {
 		return b.data.Bytes()
@@ -178,10 +178,4 @@ func (b *Budget) CheckReply(values, bytes int) {
 	if fail := b.checkMemory(b.Meter.Spent(), values); fail.IsError() {
 		panic(Exceeded{fail})
 	}
-}
-
-var errReplyOfData = spec.ErrorID("reply-over-data").Reply()
-
-func errWorkMemory(limit int) resp.Value {
-	return spec.ErrorID("work-memory").Reply(limit >> 20)
 }

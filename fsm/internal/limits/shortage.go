@@ -32,19 +32,19 @@ const (
 // A Resource is something that the cluster can run out of.
 type Resource int
 
-// Gauges tell how much of the resources is in use.
-type Gauges interface {
-	Short(r Resource) bool
-	Used(r Resource) int64 // bytes
-	PinnedLimit() int      // bytes
-}
-
 // The resources, in the order of the encoding.
 const (
 	DiskSpace Resource = iota
 	PinnedMemory
 	resourceCount
 )
+
+// Gauges tell how much of the resources is in use.
+type Gauges interface {
+	Short(r Resource) bool
+	Used(r Resource) int64 // bytes
+	PinnedLimit() int      // bytes
+}
 
 // refusals are the replies to what a shortage of each resource refuses.
 var refusals = [resourceCount]resp.Value{DiskSpace: ErrDiskFull, PinnedMemory: errs.OOM}
@@ -69,16 +69,17 @@ type Shortage struct {
 	Returns int64 // how many jobs workers may put back
 }
 
-func (h *Shortage) Active() bool { return h.Base != usage{} }
+// Active reports whether any resource is short.
+func (s *Shortage) Active() bool { return s.Base != usage{} }
 
-func (h *Shortage) draining() bool { return h.takenAt != 0 }
+func (s *Shortage) draining() bool { return s.takenAt != 0 }
 
 // A Rejection is why a request was rolled back during a shortage.
 type Rejection struct{ Reply resp.Value }
 
 // Refusal returns the error for the first resource that is short.
-func (h *Shortage) Refusal() resp.Value {
-	for i, base := range h.Base {
+func (s *Shortage) Refusal() resp.Value {
+	for i, base := range s.Base {
 		if base != 0 {
 			return refusals[i]
 		}
@@ -89,18 +90,18 @@ func (h *Shortage) Refusal() resp.Value {
 // share returns how many quarters of the headroom a request may use, 0 for StartupBytes. What
 // would lose a job gets more than what would lose a result, so results cannot crowd it out. It
 // reports false for a producer.
-func (h *Shortage) share(e *Activity, worker bool) (quarters int64, ok bool) {
-	added := int64(e.queued + e.filed)
+func (s *Shortage) share(a *Activity, worker bool) (quarters int64, ok bool) {
+	added := int64(a.queued + a.filed)
 	switch {
-	case e.moves():
+	case a.moves():
 		return 4, true
 	case added > 0:
-		return 3, worker && added <= h.Returns+int64(e.taken)
-	case e.noted > 0 && h.draining():
+		return 3, worker && added <= s.Returns+int64(a.taken)
+	case a.noted > 0 && s.draining():
 		return 3, true
-	case e.noted > 0: // a worker that starts may register its name, but has no job to record
-		return 0, !e.payload
-	case h.draining():
+	case a.noted > 0: // a worker that starts may register its name, but has no job to record
+		return 0, !a.payload
+	case s.draining():
 		return 2, true
 	}
 	return 0, true
@@ -118,102 +119,102 @@ func (r Resource) fits(g Gauges, base, before, quarters int64) bool {
 }
 
 // Encode writes a shortage that is not zero.
-func (h *Shortage) Encode(e *value.Encoder) {
-	for _, base := range h.Base {
+func (s *Shortage) Encode(e *value.Encoder) {
+	for _, base := range s.Base {
 		e.Uvarint(uint64(base))
 	}
-	e.Uvarint(uint64(h.takenAt))
-	e.Uvarint(uint64(h.Returns))
+	e.Uvarint(uint64(s.takenAt))
+	e.Uvarint(uint64(s.Returns))
 }
 
 // Decode reads what Encode wrote, for a state at a level and a time.
-func (h *Shortage) Decode(d *value.Decoder, at uint64, now int64) {
+func (s *Shortage) Decode(d *value.Decoder, at uint64, now int64) {
 	const most = 1 << 60 // so that sums cannot overflow
-	wrong := *h != Shortage{} || !level.Shortages.On(at)
+	wrong := *s != Shortage{} || !level.Shortages.On(at)
 	number := func() int64 {
 		n := d.Uvarint()
 		wrong = wrong || n > most
 		return int64(n)
 	}
-	for i := range h.Base {
-		h.Base[i] = number()
+	for i := range s.Base {
+		s.Base[i] = number()
 	}
-	h.takenAt = int64(d.Uvarint())
-	h.Returns = number()
-	if wrong || *h == (Shortage{}) || h.takenAt < 0 || h.takenAt > now {
+	s.takenAt = int64(d.Uvarint())
+	s.Returns = number()
+	if wrong || *s == (Shortage{}) || s.takenAt < 0 || s.takenAt > now {
 		d.Fail("invalid record of a shortage")
 	}
 }
 
 // Update begins or ends a shortage. It runs once per entry, so that requests pay nothing
 // while there is none.
-func (h *Shortage) Update(g Gauges, now int64) {
-	was := h.Active()
+func (s *Shortage) Update(g Gauges, now int64) {
+	was := s.Active()
 	for i := range resourceCount {
 		if !g.Short(i) {
-			h.Base[i] = 0
-		} else if h.Base[i] == 0 {
-			h.Base[i] = max(g.Used(i), 1)
+			s.Base[i] = 0
+		} else if s.Base[i] == 0 {
+			s.Base[i] = max(g.Used(i), 1)
 		}
 	}
 	switch {
-	case !h.Active():
-		h.Returns = 0
+	case !s.Active():
+		s.Returns = 0
 	case was:
-	case h.draining() && now-h.takenAt <= RecentTake:
-		h.Returns = heldJobs
+	case s.draining() && now-s.takenAt <= RecentTake:
+		s.Returns = heldJobs
 	default:
-		h.takenAt = 0
+		s.takenAt = 0
 	}
 }
 
 // TurnsAway reports whether a command that is not part of a transaction is refused
 // without running it.
-func (h *Shortage) TurnsAway(c *spec.Row, args [][]byte, worker bool) bool {
+func (s *Shortage) TurnsAway(c *spec.Row, args [][]byte, worker bool) bool {
 	switch {
 	case !Produces(c, args):
 		return false
 	case !worker:
 		return true
 	}
-	return Enqueues(c) && h.Returns == 0
+	return Enqueues(c) && s.Returns == 0
 }
 
 // Begin starts to record what a request does. Single says that it is a single command that may
 // store data.
-func (h *Shortage) Begin(g Gauges, single bool) Activity {
-	e := Activity{payload: single}
-	for i, base := range h.Base {
+func (s *Shortage) Begin(g Gauges, single bool) Activity {
+	a := Activity{payload: single}
+	for i, base := range s.Base {
 		if base != 0 {
-			e.before[i] = g.Used(Resource(i))
+			a.before[i] = g.Used(Resource(i))
 		}
 	}
-	return e
+	return a
 }
 
 // Judge returns a rejection if the request that has just run must be rolled back, else nil.
-func (h *Shortage) Judge(g Gauges, e *Activity, worker bool, now int64) (why any) {
-	if e.stores {
-		quarters, ok := h.share(e, worker)
+func (s *Shortage) Judge(g Gauges, a *Activity, worker bool, now int64) (why any) {
+	if a.stores {
+		quarters, ok := s.share(a, worker)
 		if !ok {
-			return Rejection{h.Refusal()}
+			return Rejection{s.Refusal()}
 		}
-		for i, base := range h.Base {
-			if r := Resource(i); base != 0 && !r.fits(g, base, e.before[i], quarters) {
+		for i, base := range s.Base {
+			if r := Resource(i); base != 0 && !r.fits(g, base, a.before[i], quarters) {
 				return Rejection{refusals[r]}
 			}
 		}
 	}
-	if e.taken > 0 {
-		h.Taken(now)
+	if a.taken > 0 {
+		s.Taken(now)
 	}
-	if e.moves() {
-		h.Returns += int64(e.taken - e.queued)
+	if a.moves() {
+		s.Returns += int64(a.taken - a.queued)
 	} else {
-		h.Returns += int64(e.taken - e.queued - e.filed)
+		s.Returns += int64(a.taken - a.queued - a.filed)
 	}
 	return nil
 }
 
 // Taken records that a job was taken.
-func (h *Shortage) Taken(now int64) { h.takenAt = now }
+func (s *Shortage) Taken(now int64) { s.takenAt = now }

@@ -13,11 +13,19 @@ import (
 // CheckReply.
 const MaxReply = 128 << 20
 
+// EntrySteps is how many steps an entry may take before the rest of it is left out. The last
+// request may take its own limit on top.
+const EntrySteps = cost.Limit / 4
+
 // Replies to a command that was ended.
 var (
-	ErrWork  = spec.ErrorID("too-much-work").Reply()
-	ErrReply = spec.ErrorID("reply-size").Reply()
+	ErrWork        = spec.ErrorID("too-much-work").Reply()
+	ErrReply       = spec.ErrorID("reply-size").Reply()
+	errReplyOfData = spec.ErrorID("reply-over-data").Reply()
 )
+
+func errWorkLimit(steps int) resp.Value  { return spec.ErrorID("work-limit").Reply(steps) }
+func errWorkMemory(limit int) resp.Value { return spec.ErrorID("work-memory").Reply(limit >> 20) }
 
 // TooLarge is the result of a read that exceeds Options.MaxReply or what a concurrent one may take. Clients never
 // see it.
@@ -28,7 +36,7 @@ var TooLarge = spec.ErrorID("heavy-read").Reply()
 type Exceeded struct{ Reply resp.Value }
 
 // Charge counts steps of work (see package cost) and must be called before the work is
-// done. If the command exceeds its limit, charge panics with an overrun. The steps must
+// done. If the command exceeds its limit, Charge panics with Exceeded. The steps must
 // follow from the state and the arguments alone: all nodes must end at the same command.
 // Commands charge for everything before they write: one that ends after a write makes the
 // whole entry begin again.
@@ -49,7 +57,7 @@ func (b *Budget) ChargeAtOnce(steps int) {
 
 // ChargeReply counts a reply with that many values and bytes of strings, and the work of
 // building it. Call it before building the reply. If the reply is too large, it panics
-// with an overrun.
+// with Exceeded.
 func (b *Budget) ChargeReply(values, bytes int) {
 	if !b.Bounded() {
 		return
@@ -120,6 +128,10 @@ func (b *Budget) CheckRead(v *resp.Value) {
 	}
 }
 
-// EntrySteps is how many steps an entry may take before the rest of it is left out. The last
-// request may take its own limit on top.
-const EntrySteps = cost.Limit / 4
+// ArgBytes returns the bytes of all arguments.
+func ArgBytes(args [][]byte) (bytes int) {
+	for _, arg := range args {
+		bytes += len(arg)
+	}
+	return bytes
+}

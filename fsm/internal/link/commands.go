@@ -2,7 +2,7 @@ package link
 
 import "github.com/trivetdb/trivet/fsm/internal/exec"
 
-// Commands has the code for these rows of package spec.
+// Commands has the handlers of this family.
 var Commands = exec.Family{
 	"FEED|KEEP":   {Run: feedKeep},
 	"FEED|OPEN":   {Run: feedOpen},

@@ -11,7 +11,10 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-var errFeedSyncing = resp.Err("NOMASTERLINK Can't SYNC while not connected with my master")
+var (
+	errFeedSyncing   = resp.Err("NOMASTERLINK Can't SYNC while not connected with my master")
+	errFeedRecovered = spec.ErrorID("sync-recovered").Reply()
+)
 
 // startFeed turns the feed on. It continues the stream that has ended at previous, if that has an ID.
 func startFeed(tx *exec.Tx, previous replication.Position) {
@@ -35,8 +38,6 @@ func feedKeep(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	return resp.OK
 }
-
-var errFeedRecovered = spec.ErrorID("sync-recovered").Reply()
 
 // feedOpen turns the feed on for a replica, and takes the cluster's identity. A recovery changes that, and may drop
 // writes that replicas have. Their offsets then mean nothing, so the feed ends.

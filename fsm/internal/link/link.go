@@ -34,8 +34,8 @@ var (
 
 	errFollowKeys  = spec.ErrorID("link-has-keys").Reply()
 	errLinkPartial = spec.ErrorID("link-incomplete").Reply()
-	ErrLinkLoading = spec.ErrorID("link-loading").Reply()
-	ErrLinkRestore = spec.ErrorID("restore-following").Reply()
+	ErrLoading     = spec.ErrorID("link-loading").Reply()
+	ErrRestore     = spec.ErrorID("restore-following").Reply()
 )
 
 // linkFollow takes an address, a user, a password, whether to use TLS, and a condition. A link that was
@@ -154,10 +154,11 @@ func linkAt(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.OK
 }
 
+// LoadStandby begins what LoadOfSession returns.
+const LoadStandby = "standby:"
+
 // LoadOfSession returns the last argument of LOAD|BEGIN and LOAD|END for the full sync of a standby.
 func LoadOfSession(session int64) string { return LoadStandby + num.Format(session) }
-
-const LoadStandby = "standby:"
 
 // SyncsStandby reports whether a state is loaded for the present session.
 func SyncsStandby(s *exec.Store, how []byte) bool {

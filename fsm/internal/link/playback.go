@@ -21,6 +21,12 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
+var (
+	errNotFollowed = spec.ErrorID("link-no-write").Reply()
+	errBadNote     = spec.ErrorID("link-bad-note").Reply()
+	errNoSuchJob   = spec.ErrorID("link-no-job").Reply()
+)
+
 // linkApply takes the offset of some blocks, how many milliseconds ago the primary sent nothing newer, and
 // the blocks. It replies with how many bytes it has applied, which may be fewer.
 func linkApply(tx *exec.Tx, args [][]byte) resp.Value {
@@ -138,11 +144,6 @@ func cannotApply(args [][]byte, why resp.Value) error {
 	}
 	return fmt.Errorf("trivet cannot apply the primary's %s: %.300s", nameOfCommand(args), strings.TrimPrefix(why.Str, "ERR "))
 }
-
-var (
-	errNotFollowed = spec.ErrorID("link-no-write").Reply()
-	errBadNote     = spec.ErrorID("link-bad-note").Reply()
-)
 
 func (p *playback) command(args [][]byte) resp.Value {
 	tx := p.tx
@@ -275,8 +276,6 @@ func (p *playback) repeat(args [][]byte) resp.Value {
 	tx.NoExpiry, tx.Rand, tx.Woken = string(args[0]) == "1", exec.NewPRNG(random), true
 	return p.run(c, command)
 }
-
-var errNoSuchJob = spec.ErrorID("link-no-job").Reply()
 
 // returnJob does what was due in a job table of the primary.
 func (p *playback) returnJob(table []byte, name string) resp.Value {

@@ -13,17 +13,16 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// LinkKeepsData is in the detail of a link that has stopped rather than replace the cluster's data.
-const LinkKeepsData = "so the link keeps this cluster's data"
+const (
+	KeepsDataDetail = "so the link keeps this cluster's data" // in the detail of a link that has stopped rather than replace the data
+	maxClusterID    = 128                                     // bytes of the longest identity that a Source holds
+)
 
 // keepsData reports whether the link has stopped so. Then only an operator's consent starts it again, whatever
 // any server has by now.
 func keepsData(l *replication.Link) bool {
-	return l.State == replication.LinkStopped && strings.Contains(l.Detail, LinkKeepsData)
+	return l.State == replication.LinkStopped && strings.Contains(l.Detail, KeepsDataDetail)
 }
-
-// maxClusterID is the length of the longest identity that a Source holds.
-const maxClusterID = 128
 
 // rememberSource is called before the link turns to addr. An operator who sets no condition has agreed to lose the
 // data, and so has one whose cluster is empty.

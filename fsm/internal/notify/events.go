@@ -115,7 +115,7 @@ var errLetter = errors.New("Invalid event class character. Use 'Ag$lshzxeKEtmdno
 // NamesFields reports whether events of hashes name their fields.
 func (e Events) NamesFields() bool { return e&toSubkeys != 0 && e&Hash != 0 }
 
-// Pushed and Popped return the event for one end of a list.
+// Pushed returns the event of a push to one end of a list.
 func Pushed(front bool) string {
 	if front {
 		return "lpush"
@@ -123,6 +123,7 @@ func Pushed(front bool) string {
 	return "rpush"
 }
 
+// Popped returns the event of a pop from one end of a list.
 func Popped(front bool) string {
 	if front {
 		return "lpop"

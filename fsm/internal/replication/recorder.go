@@ -16,7 +16,7 @@ type Recorder struct {
 	from Feed // see Effects
 
 	Lossy    bool           // the running command's effects lose something that a standby has to keep
-	Collects bool           // changed is wanted
+	Collects bool           // Changed is wanted
 	Changed  []keyspace.Key // by the running command
 }
 
@@ -36,7 +36,7 @@ const (
 	cutOff            // the entry's effects are unknown, so replicas need a full sync
 )
 
-// An Mark is a position in a recorder.
+// A Mark is a position in a recorder.
 type Mark struct {
 	size int
 	recorded
@@ -132,8 +132,9 @@ func (r *Recorder) Insert(m Mark, words ...any) {
 }
 
 const (
-	wireMulti = "*1\r\n$5\r\nMULTI\r\n"
-	wireExec  = "*1\r\n$4\r\nEXEC\r\n"
+	wireMulti    = "*1\r\n$5\r\nMULTI\r\n"
+	wireExec     = "*1\r\n$4\r\nEXEC\r\n"
+	wordOverhead = 16 // the most bytes that frame a word
 )
 
 // Seal makes the commands since m a transaction, if they are several.
@@ -142,9 +143,6 @@ func (r *Recorder) Seal(m Mark) {
 		r.buf = append(slices.Insert(r.buf, m.size, []byte(wireMulti)...), wireExec...)
 	}
 }
-
-// wordOverhead is the most bytes that frame a word.
-const wordOverhead = 16
 
 // measureWords returns the number of arguments, and about the size of their encoding.
 func measureWords(words []any) (args, size int) {
@@ -171,6 +169,7 @@ func measureWords(words []any) (args, size int) {
 	return args, size + args*wordOverhead
 }
 
+// AppendCommand appends a command in RESP. See Recorder.Add for the words.
 func AppendCommand(dst []byte, words []any) []byte {
 	args, _ := measureWords(words)
 	dst = appendLength(dst, '*', args)
@@ -223,7 +222,7 @@ var (
 // The notes, with their arguments. A standby skips the next so many commands, which are for Redis.
 const (
 	NoteTime = "TIME" // time
-	NoteRun  = "RUN"  // skipped, time, timeless, random state, typed arguments, command...
+	NoteRun  = "RUN"  // skipped, time, Tx.NoExpiry, random state, typed arguments, command...
 	NoteDue  = "DUE"  // skipped, time, table, job
 )
 

@@ -4,11 +4,9 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/acl"
-	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -32,17 +30,6 @@ type scriptHost struct {
 	full     bool // the data exceeded maxmemory when the script began
 	wrote    bool // the script has called a write
 	ended    any  // the panic of a command, which ends the script, too
-}
-
-// scriptRows are commands that a node answers itself, except in scripts. There the reply
-// must be the same on all nodes.
-var scriptRows = map[string]*exec.Command{
-	"PING":    {Row: &spec.Row{Name: "PING", Arity: -1, Flags: spec.Read}, Run: scriptPing},
-	"ECHO":    {Row: &spec.Row{Name: "ECHO", Arity: 2, Flags: spec.Read}, Run: func(_ *exec.Tx, args [][]byte) resp.Value { return resp.Str(string(args[1])) }},
-	"TIME":    {Row: &spec.Row{Name: "TIME", Arity: 1, Flags: spec.Read}, Run: scriptTime},
-	"SELECT":  {Row: &spec.Row{Name: "SELECT", Arity: 2, Flags: spec.Read}, Run: scriptSelect},
-	"WAIT":    {Row: &spec.Row{Name: "WAIT", Arity: 3, Flags: spec.Read, Feature: level.BlockingInScripts}, Run: scriptWait},
-	"WAITAOF": {Row: &spec.Row{Name: "WAITAOF", Arity: 4, Flags: spec.Read, Feature: level.Redis8ScriptCalls}, Run: scriptWaitAOF},
 }
 
 // A callable is a command as scripts find it by name.
@@ -204,32 +191,3 @@ func (h *scriptHost) Allowed(args [][]byte) bool {
 
 // Seed returns a random number, the same one on all nodes.
 func (h *scriptHost) Seed() uint64 { return uint64(h.tx.Random(1 << 31)) }
-
-func scriptPing(_ *exec.Tx, args [][]byte) resp.Value {
-	switch len(args) {
-	case 1:
-		return resp.Status("PONG")
-	case 2:
-		return resp.Str(string(args[1]))
-	}
-	return errs.Arity("ping")
-}
-
-// scriptTime returns the entry's time, which does not change while a script runs.
-func scriptTime(tx *exec.Tx, _ [][]byte) resp.Value {
-	return resp.Strs(num.Format(tx.Now/1000), num.Format(tx.Now%1000*1000))
-}
-
-// scriptSelect changes the database until the script ends.
-func scriptSelect(tx *exec.Tx, args [][]byte) resp.Value {
-	tooLarge := errs.DBIndex
-	if tx.Has(level.Redis8ScriptCalls) {
-		tooLarge = errs.Int32
-	}
-	db, fail := syntax.DB(args[1], errs.NotInteger, tooLarge)
-	if fail.IsError() {
-		return fail
-	}
-	tx.DB = db
-	return resp.OK
-}

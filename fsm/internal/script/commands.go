@@ -2,7 +2,7 @@ package script
 
 import "github.com/trivetdb/trivet/fsm/internal/exec"
 
-// Commands has the code for these rows of package spec.
+// Commands has the handlers of this family.
 var Commands = exec.Family{
 	"TX|AS":            {Run: txAs},
 	"EVAL":             {Run: eval},

@@ -16,6 +16,22 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
+var (
+	errNoFunction    = resp.Err("ERR Function not found")
+	errNoLibrary     = resp.Err("ERR Library not found")
+	errFunctionKeys  = resp.Err("ERR Bad number of keys provided")
+	errFunctionFlush = resp.Err("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
+	errRestorePolicy = resp.Err("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
+	errDumpKind      = resp.Err("ERR given type is not a function")
+	errDumpBroken    = resp.Err("ERR failed loading functions payload")
+	errLibrariesFull = spec.ErrorID("libraries-full").Reply()
+)
+
+const (
+	libraryValues   = 12       // in the description of a library or a function
+	maxLibraryBytes = 64 << 20 // of the code in one FUNCTION RESTORE
+)
+
 func fcall(tx *exec.Tx, args [][]byte) resp.Value         { return callFunction(tx, args, false) }
 func fcallReadOnly(tx *exec.Tx, args [][]byte) resp.Value { return callFunction(tx, args, true) }
 
@@ -130,9 +146,6 @@ func functionList(tx *exec.Tx, args [][]byte) resp.Value {
 	return found
 }
 
-// libraryValues is the number of values in the description of a library or a function.
-const libraryValues = 12
-
 func describeLibrary(l *lua.Library, withCode bool) resp.Value {
 	list := resp.List()
 	for _, f := range l.Functions {
@@ -164,13 +177,6 @@ func functionCounts(tx *exec.Tx, _ [][]byte) resp.Value {
 	return resp.List(counts...)
 }
 
-var (
-	errNoFunction    = resp.Err("ERR Function not found")
-	errNoLibrary     = resp.Err("ERR Library not found")
-	errFunctionKeys  = resp.Err("ERR Bad number of keys provided")
-	errFunctionFlush = resp.Err("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
-)
-
 // errFunctionSyntax names the subcommand as the client wrote it, or below level 3 by
 // name.
 func errFunctionSyntax(tx *exec.Tx, name string, args [][]byte) resp.Value {
@@ -179,9 +185,6 @@ func errFunctionSyntax(tx *exec.Tx, name string, args [][]byte) resp.Value {
 	}
 	return errs.SubcommandArgs("FUNCTION", args[1])
 }
-
-// maxLibraryBytes bounds the code in one FUNCTION RESTORE.
-const maxLibraryBytes = 64 << 20
 
 func functionDump(tx *exec.Tx, _ [][]byte) resp.Value {
 	var code []string
@@ -245,14 +248,6 @@ func parseFunctionDump(tx *exec.Tx, b []byte) (codes []string, fail resp.Value) 
 	}
 	return codes, resp.Nil
 }
-
-var (
-	errRestorePolicy = resp.Err("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
-	errDumpKind      = resp.Err("ERR given type is not a function")
-	errDumpBroken    = resp.Err("ERR failed loading functions payload")
-)
-
-var errLibrariesFull = spec.ErrorID("libraries-full").Reply()
 
 // installLibraries adds all of the libraries to those of base, or none, and makes the result the
 // state's. It must not grow beyond MaxBytes.

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -17,6 +18,46 @@ var (
 	errWaitLocal    = resp.Err("ERR value is out of range, value must between 0 and 1")
 	errWaitReplicas = resp.Err("ERR value is out of range, must be positive")
 )
+
+// scriptRows are commands that a node answers itself, except in scripts. There the reply
+// must be the same on all nodes.
+var scriptRows = map[string]*exec.Command{
+	"PING":    {Row: &spec.Row{Name: "PING", Arity: -1, Flags: spec.Read}, Run: scriptPing},
+	"ECHO":    {Row: &spec.Row{Name: "ECHO", Arity: 2, Flags: spec.Read}, Run: func(_ *exec.Tx, args [][]byte) resp.Value { return resp.Str(string(args[1])) }},
+	"TIME":    {Row: &spec.Row{Name: "TIME", Arity: 1, Flags: spec.Read}, Run: scriptTime},
+	"SELECT":  {Row: &spec.Row{Name: "SELECT", Arity: 2, Flags: spec.Read}, Run: scriptSelect},
+	"WAIT":    {Row: &spec.Row{Name: "WAIT", Arity: 3, Flags: spec.Read, Feature: level.BlockingInScripts}, Run: scriptWait},
+	"WAITAOF": {Row: &spec.Row{Name: "WAITAOF", Arity: 4, Flags: spec.Read, Feature: level.Redis8ScriptCalls}, Run: scriptWaitAOF},
+}
+
+func scriptPing(_ *exec.Tx, args [][]byte) resp.Value {
+	switch len(args) {
+	case 1:
+		return resp.Status("PONG")
+	case 2:
+		return resp.Str(string(args[1]))
+	}
+	return errs.Arity("ping")
+}
+
+// scriptTime returns the entry's time, which does not change while a script runs.
+func scriptTime(tx *exec.Tx, _ [][]byte) resp.Value {
+	return resp.Strs(num.Format(tx.Now/1000), num.Format(tx.Now%1000*1000))
+}
+
+// scriptSelect changes the database until the script ends.
+func scriptSelect(tx *exec.Tx, args [][]byte) resp.Value {
+	tooLarge := errs.DBIndex
+	if tx.Has(level.Redis8ScriptCalls) {
+		tooLarge = errs.Int32
+	}
+	db, fail := syntax.DB(args[1], errs.NotInteger, tooLarge)
+	if fail.IsError() {
+		return fail
+	}
+	tx.DB = db
+	return resp.OK
+}
 
 // scriptWait counts no followers, because the state does not know the other nodes.
 func scriptWait(tx *exec.Tx, args [][]byte) resp.Value {

@@ -13,6 +13,15 @@ import (
 	"github.com/trivetdb/trivet/fsm/num"
 )
 
+// The settings with the limits of new streams, and their greatest values.
+const (
+	IdmpDuration = "stream-idmp-duration"
+	IdmpSize     = "stream-idmp-maxsize"
+
+	MaxIdmpDuration = 86400 // seconds
+	MaxIdmpSize     = 10000
+)
+
 // A setting has the parser of its values, which returns the canonical form. The error is
 // for the client.
 type setting struct {
@@ -42,12 +51,12 @@ var knownSettings = []setting{
 	{"work-memory", byteNumber},
 }
 
-// ParseSetting returns the canonical form of a value. The error is ErrUnknownSetting or
+// Parse returns the canonical form of a value. The error is ErrUnknown or
 // has Redis's text for an invalid value.
-func ParseSetting(name, text string) (string, error) {
+func Parse(name, text string) (string, error) {
 	i := slices.IndexFunc(knownSettings, func(s setting) bool { return s.name == name })
 	if i < 0 {
-		return "", ErrUnknownSetting
+		return "", ErrUnknown
 	}
 	if text == Unset {
 		return Unset, nil
@@ -55,8 +64,8 @@ func ParseSetting(name, text string) (string, error) {
 	return knownSettings[i].parse(text)
 }
 
-// SettingLevel returns the level that the cluster needs for a setting's value.
-func SettingLevel(name, value string) uint64 {
+// LevelOf returns the level that the cluster needs for a setting's value.
+func LevelOf(name, value string) uint64 {
 	if name == "notify-keyspace-events" && value != Unset {
 		return notify.Needs(value).Level()
 	}
@@ -161,6 +170,8 @@ func parsePolicy(text string) (string, error) {
 // A settingError has Redis's text for an invalid value.
 type settingError string
 
+func (e settingError) Error() string { return string(e) }
+
 // parseBufferLimits reads "class hard soft seconds" for each class. The last limit of a
 // class counts, so a client may append to the present value.
 func parseBufferLimits(text string) (string, error) {
@@ -192,12 +203,3 @@ func parseBufferLimits(text string) (string, error) {
 	}
 	return BufferLimits(limits["normal"], limits["pubsub"]), nil
 }
-
-// The settings with the limits of new streams, and their greatest values.
-const (
-	IdmpDuration = "stream-idmp-duration"
-	IdmpSize     = "stream-idmp-maxsize"
-
-	MaxIdmpDuration = 86400 // seconds
-	MaxIdmpSize     = 10000
-)

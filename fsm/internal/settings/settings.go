@@ -17,6 +17,10 @@ import (
 // limit. A maxmemory of CONFIG SET has precedence.
 const MemoryFlag = "maxmemory-flag"
 
+// DiskFull is the setting that says that the cluster is out of disk space. The leader sets and
+// removes it, from level 4 on.
+const DiskFull = "disk-full"
+
 // Settings of a cluster that takes the place of a Redis under Sentinel, from level 5 on.
 const (
 	SentinelName  = "sentinel-name"  // the group's name, under which Sentinel clients find the cluster
@@ -27,8 +31,8 @@ const (
 // applies again.
 const Unset = "default"
 
-// ErrUnknownSetting says that a setting does not exist or cannot be changed.
-var ErrUnknownSetting = errors.New("unknown setting")
+// ErrUnknown says that a setting does not exist or cannot be changed.
+var ErrUnknown = errors.New("unknown setting")
 
 // Settings are the values of CONFIG SET, the same on all nodes. They are immutable: a
 // change makes new ones.
@@ -42,6 +46,7 @@ type Settings struct {
 	diskFull bool // see DiskFull
 }
 
+// None are the settings with nothing set.
 var None = &Settings{work: workLimitsOf(nil)}
 
 // Limits of the lengths of logs that a node keeps in memory. Older versions accepted larger
@@ -73,10 +78,8 @@ func (s *Settings) Misses() bool { return s.notify&notify.Miss != 0 }
 
 // With returns a copy with pairs of names and values added or replaced.
 func With(s *Settings, pairs [][]byte) *Settings {
-	values := maps.Clone(s.values)
-	if values == nil {
-		values = map[string]string{}
-	}
+	values := map[string]string{}
+	maps.Copy(values, s.values)
 	for i := 0; i+1 < len(pairs); i += 2 {
 		name, value := string(pairs[i]), string(pairs[i+1])
 		if value == Unset {
@@ -128,8 +131,6 @@ func (s *Settings) BufferLimits(normal, pubsub uint64) (uint64, uint64) {
 	return limit("normal", normal), limit("pubsub", pubsub)
 }
 
-func (e settingError) Error() string { return string(e) }
-
 // Empty reports whether nothing is set.
 func Empty(s *Settings) bool { return len(s.values) == 0 }
 
@@ -162,10 +163,6 @@ func Decode(d *value.Decoder, before *Settings) *Settings {
 	}
 	return newSettings(values)
 }
-
-// DiskFull is the setting that says that the cluster is out of disk space. The leader sets and
-// removes it, from level 4 on.
-const DiskFull = "disk-full"
 
 // MayBeCold reports whether so many bytes of data are too many for the smallest member's memory. Strings
 // that are taken from the state may then be copies.
@@ -202,10 +199,8 @@ func Shared(pairs [][]byte) (shared [][]byte) {
 
 // ForStandby returns the shared settings of a primary, with the standby's own for the rest.
 func ForStandby(own, primary *Settings) *Settings {
-	values := maps.Clone(own.values)
-	if values == nil {
-		values = map[string]string{}
-	}
+	values := map[string]string{}
+	maps.Copy(values, own.values)
 	maps.DeleteFunc(values, func(name, _ string) bool { return isShared(name) })
 	for name, text := range primary.values {
 		if isShared(name) {

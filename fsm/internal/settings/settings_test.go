@@ -36,11 +36,11 @@ func TestParseSetting(t *testing.T) {
 		{"undelivered-pops", " Drop  key:Mail:* user:ann ", "drop key:Mail:* user:ann"},
 		{"undelivered-pops", "return", "return"},
 	} {
-		got, err := settings.ParseSetting(c.name, c.text)
+		got, err := settings.Parse(c.name, c.text)
 		if err != nil || got != c.want {
 			t.Errorf("%s %q: %q, %v; want %q", c.name, c.text, got, err, c.want)
 		}
-		if again, err := settings.ParseSetting(c.name, got); err != nil || again != got {
+		if again, err := settings.Parse(c.name, got); err != nil || again != got {
 			t.Errorf("%s %q: the one form %q reads as %q, %v", c.name, c.text, got, again, err)
 		}
 	}
@@ -66,11 +66,11 @@ func TestParseSetting(t *testing.T) {
 		{"protected-mode", "maybe", "argument must be 'yes' or 'no'"},
 		{"client-output-buffer-limit", "foo 0 0 0", "Invalid client class specified in buffer limit configuration."},
 	} {
-		if got, err := settings.ParseSetting(c.name, c.text); err == nil || err.Error() != c.want {
+		if got, err := settings.Parse(c.name, c.text); err == nil || err.Error() != c.want {
 			t.Errorf("%s %q: %q, %v; want %q", c.name, c.text, got, err, c.want)
 		}
 	}
-	if _, err := settings.ParseSetting("port", "1"); !errors.Is(err, fsm.ErrUnknownSetting) {
+	if _, err := settings.Parse("port", "1"); !errors.Is(err, fsm.ErrUnknownSetting) {
 		t.Errorf("port: %v", err)
 	}
 }

@@ -24,8 +24,8 @@ const NodeMemory = "node-memory"
 
 // Work are the settings that limit a request, from level 4 on.
 type Work struct {
-	Steps      int            // steps
-	users      map[string]int // exceptions
+	Steps      int            // of everybody
+	users      map[string]int // steps of those with another limit
 	Memory     int            // bytes; 0 derives them from NodeMemory
 	NodeMemory int            // bytes; 0 if not known
 }

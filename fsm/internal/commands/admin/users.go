@@ -10,6 +10,8 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
+var errDefaultUser = resp.Err("ERR The 'default' user cannot be removed")
+
 // setUser accepts unknown commands and categories: the node that was asked has checked
 // them, and it may be newer.
 func setUser(tx *exec.Tx, args [][]byte) resp.Value {
@@ -52,8 +54,7 @@ func delUser(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.Int(deleted)
 }
 
-var errDefaultUser = resp.Err("ERR The 'default' user cannot be removed")
-
+// SameRules reports whether a user is the same in both.
 func SameRules(a, b *acl.Users, name string) bool {
 	return strings.Join(a.Get(name).Rules(), "\x00") == strings.Join(b.Get(name).Rules(), "\x00")
 }

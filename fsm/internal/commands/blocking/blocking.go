@@ -10,6 +10,9 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
+// A Parser returns what a command waits for, or the error reply to its arguments.
+type Parser = func(args [][]byte) (exec.Wait, resp.Value)
+
 // KeysThenTimeout parses: key [key ...] timeout.
 func KeysThenTimeout(kind exec.WaitKind) func([][]byte) (exec.Wait, resp.Value) {
 	return func(args [][]byte) (exec.Wait, resp.Value) {
@@ -40,9 +43,6 @@ func timeoutThenCount(kind exec.WaitKind, wheres ...string) func([][]byte) (exec
 		return exec.Wait{Keys: args[3 : 3+n], Kind: kind, Timeout: ms}, fail
 	}
 }
-
-// A Parser returns what a command waits for, or the error reply to its arguments.
-type Parser = func(args [][]byte) (exec.Wait, resp.Value)
 
 // A popper serves a command from a key that has elements.
 type popper = func(tx *exec.Tx, args [][]byte, key []byte) resp.Value

@@ -45,17 +45,17 @@ func Scan[V any](tx *exec.Tx, args [][]byte, own string, find func() (value.Cont
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.NewReply(2)
+	reply := tx.NewReply(2)
 	listed := ScansWhole(tx, c, d.InOrder())
 	if listed {
 		opt.Count = d.Size()
 	}
-	found, next := NewScanReply(&room, opt, d.Size(), values), uint64(0)
+	found, next := NewScanReply(&reply, opt, d.Size(), values), uint64(0)
 	look := func(e *value.Entry[V]) bool {
 		tx.Charge(cost.Element)
 		if !opt.Matching || tx.Matches(opt.Match, e.Key) {
 			tx.Charge(cost.Lookup)
-			found = show(found, &room, e, &opt)
+			found = show(found, &reply, e, &opt)
 		}
 		return true
 	}
@@ -79,6 +79,10 @@ func NewScanReply(r *exec.Reply, opt syntax.ScanOptions, n, values int) []resp.V
 	return make([]resp.Value, 0, min(min(n, opt.Count)*values, r.Left/resp.ElemCost))
 }
 
+// maxDraws bounds a negative count of ZRANDMEMBER and similar commands, where members may
+// repeat.
+const maxDraws = 1 << 20
+
 // ChargeDraws returns how many of n elements a count asks for: a positive one asks for different
 // elements, a negative one for exactly that many, which may repeat. It charges for the
 // work and for that many values of the reply per element.
@@ -98,7 +102,7 @@ func ChargeDraws(tx *exec.Tx, n int, count int64, values int) (drawn int, r exec
 	return drawn, tx.NewReply(cost.Times(drawn, values)), resp.Nil
 }
 
-// Draw calls f with random indexes below n. Call draws first, which limits the count.
+// Draw calls f with random indexes below n. Call ChargeDraws first, which limits the count.
 func Draw(tx *exec.Tx, n int, count int64, f func(place int)) {
 	switch {
 	case count < 0:
@@ -133,7 +137,3 @@ func ParseDraws(arg []byte) (int64, resp.Value) {
 		return n, resp.Nil
 	}
 }
-
-// maxDraws bounds a negative count of ZRANDMEMBER and similar commands, where members may
-// repeat.
-const maxDraws = 1 << 20

@@ -15,7 +15,7 @@ const (
 )
 
 // Encoding returns the encoding that Redis would use. HSCAN and its kin depend on
-// it (see listed), also in scripts that write, so it can only change with the level.
+// it (see ScansWhole), also in scripts that write, so it can only change with the level.
 func Encoding(o *keyspace.Object) string {
 	if o.Kind == keyspace.String && o.Bytes() > maxEmbedded {
 		return "raw" // without loading it

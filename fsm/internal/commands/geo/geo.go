@@ -27,6 +27,12 @@ var (
 	errGeoAny         = resp.Err("ERR the ANY argument requires COUNT argument")
 )
 
+const (
+	geoText     = 48  // bytes of a position in a reply
+	geoLook     = 40  // steps of computing the distance of a member
+	searchChunk = 256 // members that are checked between two checks of the limit
+)
+
 // parsePoint reads a longitude and a latitude.
 func parsePoint(lon, lat []byte) (p geo.Point, fail resp.Value) {
 	var ok1, ok2 bool
@@ -126,9 +132,6 @@ func geoDist(tx *exec.Tx, args [][]byte) resp.Value {
 	return distanceReply(a.Distance(b) / unit)
 }
 
-// geoText is the size of a position in a reply, in bytes.
-const geoText = 48
-
 // eachPoint replies with show for each member, or none for a missing one. Values is the
 // number of values that show returns.
 func eachPoint(tx *exec.Tx, args [][]byte, none resp.Value, values int, show func(geo.Point) resp.Value) resp.Value {
@@ -211,9 +214,3 @@ func searchShape(tx *exec.Tx, z *value.SortedSet, s *geo.Shape, limit int64) (hi
 	}
 	return hits
 }
-
-// geoLook is the steps of computing the distance of a member.
-const geoLook = 40
-
-// searchChunk is how many members are checked between two checks of the limit.
-const searchChunk = 256

@@ -221,10 +221,10 @@ func (q *geoQuery) run(tx *exec.Tx, z *value.SortedSet) resp.Value {
 		return q.keep(tx, hits)
 	}
 	tx.Release()
-	room := tx.NewReply(len(hits))
+	reply := tx.NewReply(len(hits))
 	replies := make([]resp.Value, 0, len(hits))
 	for i := range hits {
-		room.Take(q.values(), len(hits[i].Member))
+		reply.Take(q.values(), len(hits[i].Member))
 		replies = append(replies, q.show(tx, &hits[i]))
 	}
 	return resp.List(replies...)

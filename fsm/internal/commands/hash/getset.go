@@ -36,7 +36,7 @@ func hgetEX(tx *exec.Tx, args [][]byte) resp.Value {
 // values returns the values of fields, and calls f for each that exists. F may remove the
 // field.
 func (r *retiming) values(list [][]byte, f func(field string)) resp.Value {
-	room := r.tx.NewReply(len(list))
+	reply := r.tx.NewReply(len(list))
 	r.tx.ChargeEach(list, retimeWork)
 	values := make([]resp.Value, len(list))
 	for i, name := range list {
@@ -45,7 +45,7 @@ func (r *retiming) values(list [][]byte, f func(field string)) resp.Value {
 		}
 		r.tx.Charge(r.hash.Search(len(name)))
 		if value, there := r.hash.Get(string(name)); there {
-			values[i] = room.Str(value)
+			values[i] = reply.Str(value)
 			f(string(name))
 		}
 	}

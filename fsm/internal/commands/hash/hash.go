@@ -112,7 +112,7 @@ func fieldAt(tx *exec.Tx, args [][]byte) (value string, ok bool, fail resp.Value
 	return value, ok, fail
 }
 
-// fieldLength is field for the length of the value, which it does not load.
+// fieldLength is fieldAt for the length of the value, which it does not load.
 func fieldLength(tx *exec.Tx, args [][]byte) (n int, ok bool, fail resp.Value) {
 	h, ok, fail := At(tx, args[1])
 	if ok {
@@ -155,7 +155,7 @@ func hmget(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.NewReply(len(args) - 2)
+	reply := tx.NewReply(len(args) - 2)
 	values := make([]resp.Value, len(args)-2)
 	for i, field := range args[2:] {
 		if !ok {
@@ -163,7 +163,7 @@ func hmget(tx *exec.Tx, args [][]byte) resp.Value {
 		}
 		tx.Charge(h.Search(len(field)))
 		if value, there := h.Get(string(field)); there {
-			values[i] = room.Str(value)
+			values[i] = reply.Str(value)
 		}
 	}
 	return resp.List(values...)
@@ -176,14 +176,14 @@ func hashReply(tx *exec.Tx, h View, keys, values bool) []resp.Value {
 	if keys && values {
 		n *= 2
 	}
-	room := tx.NewReply(n)
+	reply := tx.NewReply(n)
 	all := make([]resp.Value, 0, n)
 	for f := range each {
 		if keys {
-			all = append(all, room.Str(f.Name()))
+			all = append(all, reply.Str(f.Name()))
 		}
 		if values {
-			all = append(all, room.Str(f.Value()))
+			all = append(all, reply.Str(f.Value()))
 		}
 	}
 	return all

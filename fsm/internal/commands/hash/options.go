@@ -21,6 +21,9 @@ var (
 	errFieldsExclusive = resp.Err("ERR Only one of FXX or FNX arguments can be specified")
 	errFieldConditions = resp.Err("ERR Multiple condition flags specified")
 	errExpireMissing   = resp.Err("ERR missing expire time")
+	errFieldsWord      = resp.Err("ERR Mandatory argument FIELDS is missing or not at the right position")
+	errFieldsPositive  = resp.Err("ERR Number of fields must be a positive integer")
+	errFieldsMatch     = resp.Err("ERR The `numfields` parameter must match the number of arguments")
 )
 
 func errUnknownArgument(arg []byte) resp.Value {

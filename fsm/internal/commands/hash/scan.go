@@ -70,16 +70,16 @@ func hrandField(tx *exec.Tx, args [][]byte) resp.Value {
 	if withValues {
 		each = 2
 	}
-	n, room, fail := elements.ChargeDraws(tx, h.Size(), count, each)
+	n, reply, fail := elements.ChargeDraws(tx, h.Size(), count, each)
 	if fail.IsError() {
 		return fail
 	}
 	drawn := make([]resp.Value, 0, n*each)
 	elements.Draw(tx, h.Size(), count, func(place int) {
 		e := h.At(place)
-		drawn = append(drawn, room.Str(e.Key))
+		drawn = append(drawn, reply.Str(e.Key))
 		if withValues {
-			drawn = append(drawn, room.Str(e.Val))
+			drawn = append(drawn, reply.Str(e.Val))
 		}
 	})
 	if withValues {

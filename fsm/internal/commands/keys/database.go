@@ -19,6 +19,7 @@ var (
 	errSecondDB   = resp.Err("ERR invalid second DB index")
 )
 
+// DBSize runs DBSIZE.
 func DBSize(tx *exec.Tx, _ [][]byte) resp.Value { return resp.Int(int64(tx.Keys().Len())) }
 
 // flushMode checks the option of the FLUSH commands. ASYNC and SYNC do the same here: a
@@ -37,6 +38,7 @@ func flushDB(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.OK
 }
 
+// FlushAll runs FLUSHALL.
 func FlushAll(tx *exec.Tx, args [][]byte) resp.Value {
 	if !flushMode(args) {
 		return errs.Syntax
@@ -50,7 +52,7 @@ func FlushAll(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.OK
 }
 
-// moveKey changes tx.db for a while, as reads, writes and notifications go to the
+// moveKey changes tx.DB for a while, as reads, writes and notifications go to the
 // database there.
 func moveKey(tx *exec.Tx, args [][]byte) resp.Value {
 	db, fail := syntax.DB(args[2], errs.NotInteger, errs.Int32)

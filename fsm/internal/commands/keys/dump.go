@@ -17,7 +17,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// About DUMP and RESTORE.
+// Errors of RESTORE.
 var (
 	errRestoreBusy = resp.Err("BUSYKEY Target key name already exists.")
 	errRestoreTTL  = resp.Err("ERR Invalid TTL value, must be >= 0")

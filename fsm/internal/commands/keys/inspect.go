@@ -56,7 +56,7 @@ func objectHelp(*exec.Tx, [][]byte) resp.Value {
 	)
 }
 
-// chargeBytes charges for object.bytes, which encodes a classic value each time.
+// chargeBytes charges for Object.Bytes, which encodes a classic value each time.
 func chargeBytes(tx *exec.Tx, o *keyspace.Object) {
 	if v, ok := o.Held().(resp.Value); ok {
 		chargeNested(tx, &v)

@@ -16,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
+// Del runs DEL and UNLINK.
 func Del(tx *exec.Tx, args [][]byte) resp.Value {
 	n := int64(0)
 	for _, key := range args[1:] {
@@ -28,6 +29,7 @@ func Del(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.Int(n)
 }
 
+// Exists runs EXISTS.
 func Exists(tx *exec.Tx, args [][]byte) resp.Value {
 	n := int64(0)
 	for _, key := range args[1:] {
@@ -159,7 +161,7 @@ func matchKeys(tx *exec.Tx, args [][]byte) resp.Value {
 
 // pickKeys returns up to most keys that have not expired, and for which want is true; see DB.Select.
 func pickKeys(tx *exec.Tx, most int, want func(key string, steps int) (bool, int)) (found []string) {
-	room := tx.NewReply(1)
+	reply := tx.NewReply(1)
 	if tx.Keys().Len() == 0 { // whether it still has shards depends on the node's history
 		return nil
 	}
@@ -169,7 +171,7 @@ func pickKeys(tx *exec.Tx, most int, want func(key string, steps int) (bool, int
 			break
 		}
 		if tx.Peek([]byte(key)) != nil {
-			room.Take(1, len(key))
+			reply.Take(1, len(key))
 			found = append(found, key)
 		}
 	}

@@ -24,7 +24,7 @@ func scan(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	found, next := tx.Keys().Page(tx, cursor, opt.Count)
-	room := tx.NewReply(2)
+	reply := tx.NewReply(2)
 	shownKeys := []resp.Value{}
 	if !opt.Matching && !opt.Typed {
 		shownKeys = make([]resp.Value, 0, len(found))
@@ -35,7 +35,7 @@ func scan(tx *exec.Tx, args [][]byte) resp.Value {
 			opt.Typed && !isTypeName(opt.TypeName, o) {
 			continue
 		}
-		shownKeys = append(shownKeys, room.More(key))
+		shownKeys = append(shownKeys, reply.More(key))
 	}
 	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(shownKeys...))
 }

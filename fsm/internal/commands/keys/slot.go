@@ -71,7 +71,7 @@ func slotCounts(tx *exec.Tx, args [][]byte) resp.Value {
 		if slot < first || slot > last {
 			return false, 0
 		}
-		if !tx.Keys().Get([]byte(key)).Expired(tx.Now) { // peek would remove the key
+		if !tx.Keys().Get([]byte(key)).Expired(tx.Now) { // Peek would remove the key
 			counts[slot-first].Int++
 		}
 		return false, cost.Lookup + cost.Read(len(key))

@@ -102,16 +102,16 @@ func sortKey(tx *exec.Tx, args [][]byte) resp.Value {
 		tx.Release()
 	}
 	values := cost.Times(len(elems), max(1, len(opt.get)))
-	room := tx.NewReply(values)
+	reply := tx.NewReply(values)
 	found := make([]resp.Value, 0, values)
 	for _, elem := range elems {
 		if opt.get == nil {
-			found = append(found, room.Str(elem))
+			found = append(found, reply.Str(elem))
 		}
 		for _, pattern := range opt.get {
 			v := resp.Nil
 			if s, ok := substitute(tx, pattern, elem); ok {
-				v = room.Str(s)
+				v = reply.Str(s)
 			}
 			found = append(found, v)
 		}

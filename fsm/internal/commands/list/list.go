@@ -18,11 +18,12 @@ import (
 
 var errIndex = resp.Err("ERR index out of range")
 
+// At returns the list at a key and whether there is one.
 func At(tx *exec.Tx, key []byte) (d *value.List, ok bool, fail resp.Value) {
 	return exec.View[*value.List](tx, key, keyspace.List)
 }
 
-// atFront reports whether a command such as LPUSH or rpop is for the front.
+// atFront reports whether a command such as LPUSH or RPOP is for the front.
 func atFront(name []byte) bool { return name[0] == 'L' || name[0] == 'l' }
 
 func push(tx *exec.Tx, args [][]byte) resp.Value {
@@ -80,16 +81,16 @@ func popList(tx *exec.Tx, key []byte, count int64, front bool) []resp.Value {
 	}
 	d, _, _ := At(tx, key)
 	n := int(min(count, int64(d.Size())))
-	room := tx.NewReply(n)
+	reply := tx.NewReply(n)
 	tx.Charge(cost.Times(n, cost.Push))
-	if d.Bytes() > room.Left { // only then can the reply be too large; find out before removing anything
-		chargeList(d, room, n, front)
+	if d.Bytes() > reply.Left { // only then can the reply be too large; find out before removing anything
+		chargeList(d, reply, n, front)
 		tx.Release()
 	}
 	d, _ = exec.Change[*value.List](tx, key, keyspace.List)
 	elems := make([]resp.Value, 0, n)
 	for range n {
-		elems = append(elems, room.Str(d.Pop(front)))
+		elems = append(elems, reply.Str(d.Pop(front)))
 	}
 	tx.Notify(notify.List, notify.Popped(front), key)
 	tx.TrackPop(key, front, elems, nil)
@@ -125,12 +126,12 @@ func lrange(tx *exec.Tx, args [][]byte) resp.Value {
 		return exec.OrEmpty(fail)
 	}
 	from, to := syntax.Clamp(start, end, d.Size())
-	room := tx.NewReply(to - from)
+	reply := tx.NewReply(to - from)
 	tx.Charge(d.Reach())
 	found := make([]resp.Value, 0, to-from)
 	if from < to {
 		d.Each(from, func(i int, s string) bool {
-			found = append(found, room.Str(s))
+			found = append(found, reply.Str(s))
 			return i+1 < to
 		})
 	}

@@ -132,7 +132,7 @@ func lpos(tx *exec.Tx, args [][]byte) resp.Value {
 
 // positions returns the indexes of the elements that equal s, as the options say.
 func positions(tx *exec.Tx, d *value.List, s string, opt posOptions) (found []resp.Value) {
-	room := tx.NewReply(0)
+	reply := tx.NewReply(0)
 	walk, from, skip := d.Each, 0, opt.rank-1
 	if opt.rank < 0 {
 		walk, from, skip = d.EachBack, d.Size()-1, -opt.rank-1
@@ -146,7 +146,7 @@ func positions(tx *exec.Tx, d *value.List, s string, opt posOptions) (found []re
 		case skip > 0:
 			skip--
 		default:
-			room.Take(1, 0)
+			reply.Take(1, 0)
 			found = append(found, resp.Int(int64(i)))
 		}
 		return (opt.count == 0 || int64(len(found)) < opt.count) && seen != opt.maxLen

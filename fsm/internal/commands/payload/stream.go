@@ -13,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
+// RDBID converts an ID for package rdb.
 func RDBID(id value.StreamID) rdb.ID { return rdb.ID{Ms: id.Ms, Seq: id.Seq} }
 
 func idOf(id rdb.ID) value.StreamID { return value.StreamID{Ms: id.Ms, Seq: id.Seq} }

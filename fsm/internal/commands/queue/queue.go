@@ -128,12 +128,12 @@ func takeJobs(tx *exec.Tx, args [][]byte, key []byte) resp.Value {
 	t, _ := parseTaking(args)
 	d, _, _ := list.At(tx, key)
 	n := int(min(t.count, int64(d.Size())))
-	room := tx.NewReply(2 + 4*n)
-	room.Take(0, len(key))
+	reply := tx.NewReply(2 + 4*n)
+	reply.Take(0, len(key))
 	tx.Charge(cost.Times(n, cost.Push+2*jobs.Work+cost.Made(len(key))))
 	elements := make([]string, 0, n)
 	d.EachBack(d.Size()-1, func(_ int, s string) bool {
-		room.Take(0, len(s))
+		reply.Take(0, len(s))
 		tx.Charge(cost.Read(len(s)))
 		elements = append(elements, s)
 		return len(elements) < n
@@ -256,12 +256,12 @@ func queuePeek(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	first := int(min(offset, int64(h.Due.Size())))
 	n := int(min(count, int64(h.Due.Size()-first)))
-	room := tx.NewReply(5 * n)
+	reply := tx.NewReply(5 * n)
 	tx.Charge(cost.Times(n, cost.Lookup))
 	found := make([]resp.Value, 0, n)
 	h.Due.Each(first, first+n, false, func(it value.Item) {
 		element, _ := h.Get(it.Member)
-		found = append(found, resp.List(room.Str(it.Member), room.Str(element),
+		found = append(found, resp.List(reply.Str(it.Member), reply.Str(element),
 			resp.Int(jobs.Of(it.Member).Tries), resp.Int(int64(it.Score))))
 	})
 	return resp.List(found...)
@@ -279,11 +279,11 @@ func queueScan(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	found, next := tx.Keyspace().DBs[keyspace.JobsDB+tx.DB].Page(tx, cursor, opt.Count)
-	room := tx.NewReply(2)
+	reply := tx.NewReply(2)
 	lists := []resp.Value{}
 	for _, key := range found {
 		if list := key[1:]; jobs.FirstTable(tx, []byte(list)) == jobs.Table(key[0]) && (!opt.Matching || tx.Matches(opt.Match, list)) {
-			lists = append(lists, room.More(list))
+			lists = append(lists, reply.More(list))
 		}
 	}
 	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(lists...))

@@ -13,8 +13,8 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// SetsAt returns the sets at keys, nil for a missing one.
-func SetsAt(tx *exec.Tx, keys [][]byte) ([]*value.Set, resp.Value) {
+// AllAt returns the sets at keys, nil for a missing one.
+func AllAt(tx *exec.Tx, keys [][]byte) ([]*value.Set, resp.Value) {
 	sets := make([]*value.Set, 0, len(keys))
 	for _, key := range keys {
 		m, ok, fail := setAt(tx, key)
@@ -54,6 +54,7 @@ func intersection(tx *exec.Tx, sets []*value.Set, f func(member string) bool) {
 	})
 }
 
+// Intersect is the Operation of SINTER.
 func Intersect(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
 	intersection(tx, sets, func(member string) bool {
@@ -64,6 +65,7 @@ func Intersect(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	return out
 }
 
+// Union is the Operation of SUNION.
 func Union(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
 	for _, m := range sets {
@@ -78,6 +80,7 @@ func Union(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	return out
 }
 
+// Difference is the Operation of SDIFF.
 func Difference(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
 	if sets[0] == nil {
@@ -103,7 +106,7 @@ func Difference(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 
 // answer runs SINTER, SUNION or SDIFF.
 func answer(tx *exec.Tx, args [][]byte, op Operation) resp.Value {
-	sets, fail := SetsAt(tx, args[1:])
+	sets, fail := AllAt(tx, args[1:])
 	if fail.IsError() {
 		return fail
 	}
@@ -117,7 +120,7 @@ func sdiff(tx *exec.Tx, args [][]byte) resp.Value  { return answer(tx, args, Dif
 // keep runs the STORE form of these commands.
 func keep(tx *exec.Tx, event string, args [][]byte, op Operation) resp.Value {
 	tx.Missing(args[2:]...)
-	sets, fail := SetsAt(tx, args[2:])
+	sets, fail := AllAt(tx, args[2:])
 	if fail.IsError() {
 		return fail
 	}
@@ -158,7 +161,7 @@ func sinterCard(tx *exec.Tx, args [][]byte) resp.Value {
 			return fail
 		}
 	}
-	sets, fail := SetsAt(tx, args[2:2+n])
+	sets, fail := AllAt(tx, args[2:2+n])
 	if fail.IsError() {
 		return fail
 	}

@@ -16,6 +16,7 @@ func setAt(tx *exec.Tx, key []byte) (m *value.Set, ok bool, fail resp.Value) {
 	return exec.View[*value.Set](tx, key, keyspace.Set)
 }
 
+// Add runs SADD.
 func Add(tx *exec.Tx, args [][]byte) resp.Value {
 	m, ok, fail := setAt(tx, args[1])
 	if fail.IsError() {
@@ -148,14 +149,14 @@ func spop(tx *exec.Tx, args [][]byte) resp.Value {
 		tx.NotifyDeleted(args[1])
 		return all
 	}
-	room := tx.NewReply(int(count))
+	reply := tx.NewReply(int(count))
 	tx.Charge(cost.Times(int(count), cost.Lookup+cost.Insert))
 	m, _ = exec.Change[*value.Set](tx, args[1], keyspace.Set)
 	popped := make([]resp.Value, 0, count)
 	for range count {
 		member := m.At(tx.Random(m.Size())).Key
 		m.Remove(member)
-		popped = append(popped, room.Str(member))
+		popped = append(popped, reply.Str(member))
 	}
 	tx.Notify(notify.Set, "spop", args[1])
 	tx.DropEmpty(args[1])
@@ -185,13 +186,13 @@ func srandMember(tx *exec.Tx, args [][]byte) resp.Value {
 	if !ok {
 		return exec.OrEmpty(fail)
 	}
-	n, room, fail := elements.ChargeDraws(tx, m.Size(), count, 1)
+	n, reply, fail := elements.ChargeDraws(tx, m.Size(), count, 1)
 	if fail.IsError() {
 		return fail
 	}
 	drawn := make([]resp.Value, 0, n)
 	elements.Draw(tx, m.Size(), count, func(place int) {
-		drawn = append(drawn, room.Str(m.At(place).Key))
+		drawn = append(drawn, reply.Str(m.At(place).Key))
 	})
 	return resp.List(drawn...)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// Commands has the code for these rows of package spec.
+// Commands has the handlers of this family.
 var Commands = exec.Family{
 	"CLASSIC|GET":              {Run: classicGet},
 	"CLASSIC|SET":              {Run: classicSet, Rewrite: rewrite.Lossy(rewrite.Values)},

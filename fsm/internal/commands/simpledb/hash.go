@@ -100,8 +100,8 @@ func simpleHIncrBy(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	old := resp.Int(0)
 	if there {
-		room := tx.NewReply(1)
-		old = showPlain(&room, value)
+		reply := tx.NewReply(1)
+		old = showPlain(&reply, value)
 	}
 	sum, ok := plus(tx, old, by)
 	if !ok {
@@ -135,15 +135,15 @@ func simpleHGet(tx *exec.Tx, args [][]byte) resp.Value {
 	if !there {
 		return fail
 	}
-	room := tx.NewReply(1)
-	return showPlain(&room, value)
+	reply := tx.NewReply(1)
+	return showPlain(&reply, value)
 }
 
 func simpleHMGet(tx *exec.Tx, args [][]byte) resp.Value {
 	if _, fail := simpleHash(tx, args[1]); fail.IsError() {
 		return fail
 	}
-	room := tx.NewReply(2 * (len(args) - 2))
+	reply := tx.NewReply(2 * (len(args) - 2))
 	found := resp.Dict()
 	for _, field := range args[2:] {
 		value, there, fail := simpleField(tx, args[1], field)
@@ -152,9 +152,9 @@ func simpleHMGet(tx *exec.Tx, args [][]byte) resp.Value {
 		}
 		v := resp.Nil
 		if there {
-			v = showPlain(&room, value)
+			v = showPlain(&reply, value)
 		}
-		found.Elems = append(found.Elems, showPlain(&room, string(field)), v)
+		found.Elems = append(found.Elems, showPlain(&reply, string(field)), v)
 	}
 	return found
 }
@@ -201,8 +201,8 @@ func simpleHGetAll(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.NewReply(0)
-	return resp.Dict(showEntries(&room, h, true, true)...)
+	reply := tx.NewReply(0)
+	return resp.Dict(showEntries(&reply, h, true, true)...)
 }
 
 func simpleHKeys(tx *exec.Tx, args [][]byte) resp.Value {
@@ -210,8 +210,8 @@ func simpleHKeys(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.NewReply(0)
-	return resp.List(showEntries(&room, h, true, false)...)
+	reply := tx.NewReply(0)
+	return resp.List(showEntries(&reply, h, true, false)...)
 }
 
 func simpleHVals(tx *exec.Tx, args [][]byte) resp.Value {
@@ -219,6 +219,6 @@ func simpleHVals(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.NewReply(0)
-	return resp.List(showEntries(&room, h, false, true)...)
+	reply := tx.NewReply(0)
+	return resp.List(showEntries(&reply, h, false, true)...)
 }

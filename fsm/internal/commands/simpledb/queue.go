@@ -69,7 +69,7 @@ func simplePush(front bool) func(*exec.Tx, [][]byte) resp.Value {
 	}
 }
 
-// simpleTake leaves an empty queue where Redis deletes the key, see leave.
+// simpleTake leaves an empty queue where Redis deletes the key, see leaveEmpty.
 func simpleTake(front bool) func(*exec.Tx, [][]byte) resp.Value {
 	return func(tx *exec.Tx, args [][]byte) resp.Value {
 		d, ok, fail := queueAt(tx, args[1])
@@ -83,8 +83,8 @@ func simpleTake(front bool) func(*exec.Tx, [][]byte) resp.Value {
 			if !front {
 				i = d.Size() - 1
 			}
-			room := tx.NewReply(1)
-			elem = showPlain(&room, d.At(i))
+			reply := tx.NewReply(1)
+			elem = showPlain(&reply, d.At(i))
 			d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 			d.Pop(front)
 			tx.Notify(notify.List, notify.Popped(front), args[1])
@@ -170,8 +170,8 @@ func simpleLIndex(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value 
 		return resp.Nil
 	}
 	tx.Charge(d.Reach())
-	room := tx.NewReply(1)
-	return showPlain(&room, d.At(at))
+	reply := tx.NewReply(1)
+	return showPlain(&reply, d.At(at))
 }
 
 func simpleLRange(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value {
@@ -182,8 +182,8 @@ func simpleLRange(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value 
 	if !ok {
 		return errUnhandled
 	}
-	room := tx.NewReply(0)
-	return resp.List(showElements(&room, d, from, to)...)
+	reply := tx.NewReply(0)
+	return resp.List(showElements(&reply, d, from, to)...)
 }
 
 func simpleLSet(tx *exec.Tx, d *value.List, _ bool, args [][]byte) resp.Value {

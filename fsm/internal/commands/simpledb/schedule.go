@@ -16,9 +16,7 @@ import (
 // maxDue bounds what one READ returns. The next one returns more.
 const maxDue = 100_000
 
-var (
-	errTimestamp = resp.Err("Timestamp must be formatted Y-m-d H:M:S")
-)
+var errTimestamp = resp.Err("Timestamp must be formatted Y-m-d H:M:S")
 
 // schedule returns the schedule, or nil if it is empty.
 func schedule(s *keyspace.Keyspace) *value.SortedSet {
@@ -201,7 +199,7 @@ func scheduleRead(tx *exec.Tx, args [][]byte) resp.Value {
 // dueFirst returns the data of the first n members, and the members. It returns fewer if
 // the reply would be too large.
 func dueFirst(tx *exec.Tx, z *value.SortedSet, n int) (list []resp.Value, members []value.Item) {
-	room := tx.NewReply(0)
+	reply := tx.NewReply(0)
 	full := false
 	most := math.MaxInt // bytes; a read that failed for its size would fail again
 	if tx.Loads() {
@@ -212,12 +210,12 @@ func dueFirst(tx *exec.Tx, z *value.SortedSet, n int) (list []resp.Value, member
 		if len(it.Member) > 8 && it.Member[8] == dueOther {
 			tx.Charge(cost.Made(len(it.Member)))
 		}
-		v, ok := dueData(it.Member, room.Left)
+		v, ok := dueData(it.Member, reply.Left)
 		values, bytes := limits.SizeOf(&v)
-		if full = !ok || values*resp.ElemCost+bytes > room.Left || rank > 0 && room.Bytes+bytes > most; full {
+		if full = !ok || values*resp.ElemCost+bytes > reply.Left || rank > 0 && reply.Bytes+bytes > most; full {
 			break
 		}
-		room.Take(values, bytes)
+		reply.Take(values, bytes)
 		list, members = append(list, v), append(members, it)
 	}
 	if full && len(list) == 0 {

@@ -84,9 +84,9 @@ func simpleSPop(tx *exec.Tx, m *value.Set, args [][]byte) resp.Value {
 		}
 		count = max(n, 0)
 	}
-	room := tx.NewReply(0)
+	reply := tx.NewReply(0)
 	if count >= int64(m.Size()) {
-		list := showMembers(&room, m)
+		list := showMembers(&reply, m)
 		if len(list) > 0 {
 			next := none(keyspace.Set)
 			next.Due = tx.Get(args[1]).Due
@@ -96,13 +96,13 @@ func simpleSPop(tx *exec.Tx, m *value.Set, args [][]byte) resp.Value {
 		leaveEmpty(tx, args[1], keyspace.Set)
 		return resp.List(list...)
 	}
-	room.Take(int(count), 0)
+	reply.Take(int(count), 0)
 	tx.Charge(cost.Times(int(count), cost.Insert))
 	list := make([]resp.Value, 0, count)
 	for range count {
 		m, _ = exec.Change[*value.Set](tx, args[1], keyspace.Set)
 		member := m.At(m.Size() - 1).Key
-		list = append(list, showPlain(&room, member))
+		list = append(list, showPlain(&reply, member))
 		m.Remove(member)
 	}
 	tx.Notify(notify.Set, "spop", args[1])
@@ -120,25 +120,25 @@ func simpleSIsMember(tx *exec.Tx, m *value.Set, args [][]byte) resp.Value {
 }
 
 func simpleSMembers(tx *exec.Tx, m *value.Set, _ [][]byte) resp.Value {
-	room := tx.NewReply(0)
-	return resp.Value{Kind: resp.Set, Elems: showMembers(&room, m)}
+	reply := tx.NewReply(0)
+	return resp.Value{Kind: resp.Set, Elems: showMembers(&reply, m)}
 }
 
 func simpleSets(op set.Operation) func(*exec.Tx, [][]byte) resp.Value {
 	return func(tx *exec.Tx, args [][]byte) resp.Value {
-		sets, fail := set.SetsAt(tx, args[1:])
+		sets, fail := set.AllAt(tx, args[1:])
 		if fail.IsError() {
 			return errKeyType
 		}
-		room := tx.NewReply(0)
-		return resp.List(showMembers(&room, op(tx, 0, sets))...)
+		reply := tx.NewReply(0)
+		return resp.List(showMembers(&reply, op(tx, 0, sets))...)
 	}
 }
 
 // simpleStore runs an operation and stores the result. The destination keeps its deadline.
 func simpleStore(op set.Operation, event string) func(*exec.Tx, [][]byte) resp.Value {
 	return func(tx *exec.Tx, args [][]byte) resp.Value {
-		sets, fail := set.SetsAt(tx, args[1:])
+		sets, fail := set.AllAt(tx, args[1:])
 		if fail.IsError() {
 			return errKeyType
 		}

@@ -19,10 +19,10 @@ var (
 func simpleGet(tx *exec.Tx, args [][]byte) resp.Value { return simpleMGet(tx, args).Elems[0] }
 
 func simpleMGet(tx *exec.Tx, args [][]byte) resp.Value {
-	room := tx.NewReply(len(args) - 1)
+	reply := tx.NewReply(len(args) - 1)
 	all := make([]resp.Value, len(args)-1)
 	for i, key := range args[1:] {
-		all[i] = showObject(&room, tx.Get(key))
+		all[i] = showObject(&reply, tx.Get(key))
 	}
 	return resp.List(all...)
 }
@@ -30,11 +30,11 @@ func simpleMGet(tx *exec.Tx, args [][]byte) resp.Value {
 func simplePop(tx *exec.Tx, args [][]byte) resp.Value { return simpleMPop(tx, args).Elems[0] }
 
 func simpleMPop(tx *exec.Tx, args [][]byte) resp.Value {
-	room := tx.NewReply(len(args) - 1)
+	reply := tx.NewReply(len(args) - 1)
 	all := make([]resp.Value, len(args)-1)
 	for i, key := range args[1:] {
 		tx.Charge(cost.Insert)
-		all[i] = showObject(&room, tx.Get(key))
+		all[i] = showObject(&reply, tx.Get(key))
 		if !all[i].IsError() && tx.Remove(key) {
 			tx.NotifyDeleted(key)
 		}
@@ -68,9 +68,9 @@ func simpleSetNX(tx *exec.Tx, args [][]byte) resp.Value {
 
 // simpleGetSet keeps the deadline, as do all that change a number.
 func simpleGetSet(tx *exec.Tx, args [][]byte) resp.Value {
-	room := tx.NewReply(1)
+	reply := tx.NewReply(1)
 	o := tx.Get(args[1])
-	old := showObject(&room, o)
+	old := showObject(&reply, o)
 	if old.IsError() {
 		return old
 	}
@@ -142,17 +142,17 @@ func simpleExpire(tx *exec.Tx, args [][]byte) resp.Value {
 // simpledb, which makes the sum and forgets it.
 func simpleAppend(tx *exec.Tx, args [][]byte) resp.Value {
 	o := tx.Get(args[1])
-	room := tx.NewReply(1)
+	reply := tx.NewReply(1)
 	switch {
 	case o == nil:
 		tx.Put(args[1], wholeArgument(tx, args[2]))
 	case o.Kind == keyspace.List || tx.HoldsNone(o, keyspace.List):
 		extend(tx, args[1], args[2])
-	case !summable(showObject(&room, o), plainArgument(tx, args[2])):
+	case !summable(showObject(&reply, o), plainArgument(tx, args[2])):
 		return errIncompatible
 	}
-	room = tx.NewReply(1)
-	return showObject(&room, tx.Get(args[1]))
+	reply = tx.NewReply(1)
+	return showObject(&reply, tx.Get(args[1]))
 }
 
 func simpleFlushAll(tx *exec.Tx, args [][]byte) resp.Value {

@@ -85,7 +85,7 @@ func simpleMake(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.Int(1)
 }
 
-// simpleView is view with simpledb's error.
+// simpleView is exec.View with simpledb's error.
 func simpleView[C value.Container](tx *exec.Tx, key []byte, k keyspace.Kind) (c C, ok bool, fail resp.Value) {
 	if c, ok, fail = exec.View[C](tx, key, k); fail.IsError() {
 		fail = errKeyType
@@ -104,7 +104,7 @@ func plainArgument(tx *exec.Tx, arg []byte) resp.Value {
 	return v
 }
 
-// asPlain is the inverse of plain.
+// asPlain is the inverse of plainArgument.
 func asPlain(tx *exec.Tx, v resp.Value) string {
 	tx.Charge(cost.Push)
 	b := v.AppendPlain(nil)
@@ -303,8 +303,8 @@ func increase(tx *exec.Tx, key []byte, by resp.Value) resp.Value {
 		if _, _, empty := emptyKind(o); empty || o.Kind > keyspace.Classic {
 			return errKeyType
 		}
-		room := tx.NewReply(1)
-		old := showObject(&room, o)
+		reply := tx.NewReply(1)
+		old := showObject(&reply, o)
 		if !isNumber(old) {
 			return errValueType
 		}

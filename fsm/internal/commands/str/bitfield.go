@@ -14,8 +14,11 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// fieldSteps is the steps for an argument of BITFIELD; each operation has three or four.
-const fieldSteps = 5
+const (
+	fieldSteps = 5 // for an argument of BITFIELD; each operation has three or four
+	maxField   = 9 // the most bytes that a field can touch, since 64 bits may begin within a byte
+	fewParts   = 4 // how many parts are searched without a map
+)
 
 var (
 	errFieldType    = resp.Err("ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.")
@@ -173,9 +176,6 @@ func (op *fieldOp) add(a, b int64) (sum int64, fits bool) {
 	return sum & high, false
 }
 
-// maxField is the most bytes that a field can touch. 64 bits may begin within a byte.
-const maxField = 9
-
 // fieldBytes are the string that BITFIELD works on, with copies of the parts that were
 // written.
 type fieldBytes struct {
@@ -184,9 +184,6 @@ type fieldBytes struct {
 	parts []fieldPart // in the order of the first write
 	at    map[int]int // index in parts by number, once there are more than fewParts
 }
-
-// fewParts is how many parts are searched without a map.
-const fewParts = 4
 
 // A fieldPart is a copy of PartSize bytes, or fewer at the end.
 type fieldPart struct {

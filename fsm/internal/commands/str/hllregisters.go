@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// A hyperLogLog is a hyperLogLog for changing. Its sparse encoding is a sequence of ops,
+// A hyperLogLog is a HyperLogLog for changing. Its sparse encoding is a sequence of ops,
 // one for each run of equal registers:
 //
 //	00rrrrrr            a run of 1 to 64 zeros
@@ -195,7 +195,7 @@ func (h *hyperLogLog) makeDense() bool {
 const hllAlpha = 0.721347520444481703680
 
 // estimate returns the cardinality by Ertl's improved estimator ("New cardinality
-// estimation algorithms for hyperLogLog sketches", 2017). Each product is converted to
+// estimation algorithms for HyperLogLog sketches", 2017). Each product is converted to
 // float64, which rounds it: otherwise some processors would fuse it with the sum, and
 // nodes could differ.
 func (r *registers) estimate() int64 {

@@ -28,14 +28,17 @@ const (
 
 	// maxSparse is hll-sparse-max-bytes, the longest string in the sparse encoding.
 	maxSparse = 3000
+
+	hllSteps   = 2 * hllRegisters // the most bytes of the sparse encoding that are read: two for each register
+	mergeSteps = hllRegisters / 4 // of reading all registers
 )
 
-// registers are the decoded registers of a hyperLogLog. The hash of an element chooses
+// registers are the decoded registers of a HyperLogLog. The hash of an element chooses
 // one, which keeps the highest rank that it has seen. High ranks are rare, so they tell
 // how many different elements there were; see estimate.
 type registers [hllRegisters]uint8
 
-// newHLL returns an empty hyperLogLog.
+// newHLL returns an empty HyperLogLog.
 func newHLL() []byte {
 	b := append(make([]byte, 0, 64), hllMagic...)
 	b = append(b, hllSparse, 0, 0, 0)
@@ -43,7 +46,7 @@ func newHLL() []byte {
 	return appendZeros(b, hllRegisters)
 }
 
-// hllAt returns the hyperLogLog at a key.
+// hllAt returns the HyperLogLog at a key.
 func hllAt(tx *exec.Tx, key []byte) (s string, exists bool, fail resp.Value) {
 	t, exists, fail := textAt(tx, key)
 	if !exists || fail.IsError() {
@@ -103,10 +106,6 @@ func (h *hyperLogLog) steps() int {
 	}
 	return cost.Insert + cost.Made(min(len(h.b), hllSteps))
 }
-
-// hllSteps is the most bytes of the sparse encoding that are read: an op has up to two
-// bytes for one or more registers.
-const hllSteps = 2 * hllRegisters
 
 // pfCount trusts the cached cardinality only for a single key: that of several is not the
 // sum of theirs.
@@ -174,9 +173,6 @@ func pfMerge(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Notify(notify.String, "pfadd", args[1])
 	return resp.OK
 }
-
-// mergeSteps is the steps of reading all registers.
-const mergeSteps = hllRegisters / 4
 
 // merge raises the registers to those of s. It returns false if s is corrupt.
 func (r *registers) merge(s string) bool {

@@ -48,7 +48,7 @@ func getReply(tx *exec.Tx, o *keyspace.Object) resp.Value {
 	return ValueReply(tx, o)
 }
 
-// ValueReply is shown for a reply that the caller has charged for.
+// ValueReply is getReply for a reply that the caller has charged for.
 func ValueReply(tx *exec.Tx, o *keyspace.Object) resp.Value {
 	switch {
 	case o == nil:

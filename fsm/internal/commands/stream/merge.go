@@ -16,8 +16,8 @@ var errMergePayload = spec.ErrorID("merge-payload").Reply()
 
 // Merge is RESTORE with MERGE, which lets an import complete a stream that is too large for
 // one payload. No Redis command sets a consumer's times or makes a deleted entry pending.
-func Merge(tx *exec.Tx, key, dumped []byte) resp.Value {
-	v, fail := payload.Parse(tx, dumped)
+func Merge(tx *exec.Tx, key, dump []byte) resp.Value {
+	v, fail := payload.Parse(tx, dump)
 	switch {
 	case fail.IsError():
 		return fail

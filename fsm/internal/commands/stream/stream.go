@@ -312,6 +312,6 @@ func xrange(tx *exec.Tx, args [][]byte) resp.Value {
 	case count == 0:
 		return resp.Value{Kind: resp.NullArray}
 	}
-	room := tx.NewReply(1)
-	return resp.List(entriesBetween(s, &room, from, to, count, back)...)
+	reply := tx.NewReply(1)
+	return resp.List(entriesBetween(s, &reply, from, to, count, back)...)
 }

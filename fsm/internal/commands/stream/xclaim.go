@@ -13,8 +13,10 @@ import (
 
 var errAutoClaimCount = resp.Err("ERR COUNT must be > 0")
 
-// claimAttempts is how many pending entries XAUTOCLAIM checks per entry of COUNT.
-const claimAttempts = 10
+const (
+	claimAttempts = 10              // pending entries that XAUTOCLAIM checks per entry of COUNT
+	claimWork     = 3 * cost.Insert // steps of checking and claiming an entry
+)
 
 func errClaimNumber(what, name string) resp.Value {
 	return resp.Err("ERR Invalid " + what + " argument for " + name)
@@ -32,7 +34,7 @@ type claiming struct {
 	justID  bool
 	force   bool
 	found   []resp.Value
-	room    exec.Reply
+	reply   exec.Reply
 }
 
 // begin looks up the group and the consumer for changing.
@@ -41,17 +43,14 @@ func (c *claiming) begin(tx *exec.Tx, args [][]byte) {
 	c.s, c.g = editGroup(tx, args[1], args[2])
 	c.to = value.Name(args[3])
 	seeConsumer(tx, c.s, c.g, c.to, args[1])
-	c.found, c.room = []resp.Value{}, tx.NewReply(3)
+	c.found, c.reply = []resp.Value{}, tx.NewReply(3)
 }
-
-// claimWork is the steps of checking and claiming an entry.
-const claimWork = 3 * cost.Insert
 
 // claim gives an entry to the consumer if it has been idle long enough. Gone means that
 // the entry was pending but is deleted from the stream; claim then drops it from the
 // pending entries.
 func (c *claiming) claim(id value.StreamID) (gone bool) {
-	c.room.Tx.Charge(claimWork)
+	c.reply.Tx.Charge(claimWork)
 	e := c.s.Entry(id)
 	if e == nil {
 		return c.g.Forget(c.s, id)
@@ -71,14 +70,14 @@ func (c *claiming) claim(id value.StreamID) (gone bool) {
 	case !c.justID:
 		d.Again()
 	}
-	assignEntry(c.room.Tx, c.s, c.g, id, d)
+	assignEntry(c.reply.Tx, c.s, c.g, id, d)
 	to, _ := c.g.EditConsumer(c.s, c.to, c.now)
 	to.Active = c.now
 	if c.justID {
-		c.room.Take(1, idText)
+		c.reply.Take(1, idText)
 		c.found = append(c.found, resp.Str(id.String()))
 	} else {
-		c.found = append(c.found, entryReply(e, &c.room))
+		c.found = append(c.found, entryReply(e, &c.reply))
 	}
 	return false
 }
@@ -227,7 +226,7 @@ func xautoClaim(tx *exec.Tx, args [][]byte) resp.Value {
 			break
 		}
 		if c.claim(id) {
-			c.room.Take(1, idText)
+			c.reply.Take(1, idText)
 			deleted = append(deleted, resp.Str(id.String()))
 		}
 		if next, left = id.Next(); !left {

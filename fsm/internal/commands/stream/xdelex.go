@@ -19,7 +19,7 @@ var (
 	errIDsCount  = resp.Err("ERR The `numids` parameter must match the number of arguments")
 )
 
-// References says what the deletion of an entry means for the groups that refer to it.
+// references say what the deletion of an entry means for the groups that refer to it.
 type references uint8
 
 const (

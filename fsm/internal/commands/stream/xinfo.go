@@ -29,11 +29,11 @@ func xinfoStream(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.NewReply(20)
+	reply := tx.NewReply(20)
 	var first, last resp.Value
 	var firstID value.StreamID
 	if s.Size() > 0 {
-		firstID, first, last = s.Edge(false).ID, entryReply(s.Edge(false), &room), entryReply(s.Edge(true), &room)
+		firstID, first, last = s.Edge(false).ID, entryReply(s.Edge(false), &reply), entryReply(s.Edge(true), &reply)
 	}
 	nodes := int64((s.Size() + redisNode - 1) / redisNode)
 	info := []resp.Value{
@@ -46,7 +46,7 @@ func xinfoStream(tx *exec.Tx, args [][]byte) resp.Value {
 		resp.Str("recorded-first-entry-id"), resp.Str(firstID.String()),
 	}
 	if p := &s.Producers; p.Has() || tx.Has(level.StreamInfo) {
-		room.Take(12, 0)
+		reply.Take(12, 0)
 		producers, ids := p.Tracked()
 		if tx.Has(level.StreamInfo) {
 			producers, ids = p.Live(tx.Now, func() { tx.Charge(cost.Lookup) })
@@ -61,8 +61,8 @@ func xinfoStream(tx *exec.Tx, args [][]byte) resp.Value {
 		)
 	}
 	if full {
-		entries := resp.List(entriesBetween(s, &room, value.StreamID{}, value.MaxStreamID, count, false)...)
-		info = append(info, resp.Str("entries"), entries, resp.Str("groups"), fullGroups(s, &room, count))
+		entries := resp.List(entriesBetween(s, &reply, value.StreamID{}, value.MaxStreamID, count, false)...)
+		info = append(info, resp.Str("entries"), entries, resp.Str("groups"), fullGroups(s, &reply, count))
 	} else {
 		info = append(info, resp.Str("groups"), resp.Int(int64(s.Groups.Len())), resp.Str("first-entry"), first, resp.Str("last-entry"), last)
 	}
@@ -178,10 +178,10 @@ func xinfoGroups(tx *exec.Tx, args [][]byte) resp.Value {
 	case !ok:
 		return errs.NoSuchKey
 	}
-	room := tx.NewReply(1)
+	out := tx.NewReply(1)
 	reply := resp.List()
 	s.Groups.Each("", func(name value.Name, g *value.Group) bool {
-		room.Take(13, len(name)+idText)
+		out.Take(13, len(name)+idText)
 		read, lag := lagOf(tx, s, g)
 		reply.Elems = append(reply.Elems, resp.Dict(
 			resp.Str("name"), resp.Str(string(name)),
@@ -209,10 +209,10 @@ func xinfoConsumers(tx *exec.Tx, args [][]byte) resp.Value {
 	if g == nil {
 		return errNoGroupOf(args[2], args[3])
 	}
-	room := tx.NewReply(1)
+	out := tx.NewReply(1)
 	reply := resp.List()
 	g.Consumers.Each("", func(name value.Name, c *value.Consumer) bool {
-		room.Take(9, len(name))
+		out.Take(9, len(name))
 		inactive := int64(-1)
 		if c.Active >= 0 {
 			inactive = max(0, tx.Now-c.Active)

@@ -117,7 +117,7 @@ func xpending(tx *exec.Tx, args [][]byte) resp.Value {
 		return pendingSummary(tx, g)
 	}
 	tx.Charge(value.ConsumerLook + cost.Made(len(opt.consumer)))
-	room := tx.NewReply(1)
+	reply := tx.NewReply(1)
 	found := []resp.Value{}
 	look := func(id value.StreamID, d *value.Delivery) bool {
 		if opt.to.Less(id) || int64(len(found)) >= opt.count {
@@ -128,7 +128,7 @@ func xpending(tx *exec.Tx, args [][]byte) resp.Value {
 			if idle = max(0, idle); d.Turn > 0 {
 				idle = -1
 			}
-			room.Take(5, idText+len(d.To))
+			reply.Take(5, idText+len(d.To))
 			found = append(found, resp.List(resp.Str(id.String()), resp.Str(string(d.To)), resp.Int(idle), resp.Int(d.Count)))
 		}
 		return true
@@ -150,12 +150,12 @@ func pendingSummary(tx *exec.Tx, g *value.Group) resp.Value {
 		return resp.List(resp.Int(0), resp.Nil, resp.Nil, resp.Value{Kind: resp.NullArray})
 	}
 	first, _, _ := g.Pending.Seek(value.StreamID{})
-	room := tx.NewReply(5)
+	reply := tx.NewReply(5)
 	var consumers []resp.Value
 	g.Consumers.Each("", func(name value.Name, c *value.Consumer) bool {
 		tx.Charge(cost.Element)
 		if c.Pending.Len() > 0 {
-			room.Take(3, len(name)+idText)
+			reply.Take(3, len(name)+idText)
 			consumers = append(consumers, resp.Strs(string(name), num.Format(int64(c.Pending.Len()))))
 		}
 		return true

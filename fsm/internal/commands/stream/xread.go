@@ -189,7 +189,7 @@ func xread(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.NewReply(1)
+	reply := tx.NewReply(1)
 	var found []resp.Value
 	for _, r := range streams {
 		if r.s == nil && tx.Has(level.Redis8Events) {
@@ -199,8 +199,8 @@ func xread(tx *exec.Tx, args [][]byte) resp.Value {
 		if r.s == nil || !ok {
 			continue
 		}
-		if entries := entriesBetween(r.s, &room, from, value.MaxStreamID, opt.count, false); len(entries) > 0 {
-			room.Take(2, len(r.key))
+		if entries := entriesBetween(r.s, &reply, from, value.MaxStreamID, opt.count, false); len(entries) > 0 {
+			reply.Take(2, len(r.key))
 			found = append(found, resp.Str(string(r.key)), resp.List(entries...))
 		}
 	}
@@ -237,20 +237,20 @@ func xreadGroup(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.NewReply(1)
+	reply := tx.NewReply(1)
 	var found []resp.Value
 	for _, r := range streams {
 		tx.Charge(value.ConsumerLook + cost.Read(len(opt.group)+len(opt.consumer)))
-		room.Take(2, len(r.key))
+		reply.Take(2, len(r.key))
 		s, g := editGroup(tx, r.key, opt.group)
 		seeConsumer(tx, s, g, opt.consumer, r.key)
 		var entries []resp.Value
 		if r.fresh {
-			if entries = giveNew(s, g, &opt, tx.Now, &room); entries == nil {
+			if entries = giveNew(s, g, &opt, tx.Now, &reply); entries == nil {
 				continue
 			}
 		} else {
-			entries = giveHistory(s, g, &opt, r.after, tx.Now, &room)
+			entries = giveHistory(s, g, &opt, r.after, tx.Now, &reply)
 		}
 		found = append(found, resp.Str(string(r.key)), resp.List(entries...))
 	}

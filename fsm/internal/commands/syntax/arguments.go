@@ -39,6 +39,7 @@ func Clamp(start, end int64, n int) (from, to int) {
 	return int(start), int(end) + 1
 }
 
+// Interval reads a start and an end index.
 func Interval(args [][]byte) (start, end int64, fail resp.Value) {
 	start, ok1 := num.Parse(args[0])
 	end, ok2 := num.Parse(args[1])

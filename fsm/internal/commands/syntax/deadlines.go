@@ -46,6 +46,7 @@ func FieldDeadline(tx *exec.Tx, arg []byte, seconds, relative bool, name string)
 // Conditions are the options of the EXPIRE commands.
 type Conditions struct{ nx, xx, gt, lt bool }
 
+// ParseConditions reads NX, XX, GT and LT.
 func ParseConditions(args [][]byte) (c Conditions, fail resp.Value) {
 	for _, arg := range args {
 		switch {

@@ -43,7 +43,7 @@ func txPop(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.List(exec.Bool(kept), v)
 }
 
-// Delivers reports whether AddPop may wrap a command: it pops, or runs a script, which may pop.
+// Delivers reports whether fsm.Group.AddPop may wrap a command: it pops, or runs a script, which may pop.
 func Delivers(c *exec.Command) bool { return c.Pops || exec.RunsScript(c) || c.Name == "TX|AS" }
 
 // replyShows reports whether a reply has all that was popped.
@@ -76,7 +76,7 @@ func collectTexts(tx *exec.Tx, v resp.Value, found map[string]bool) {
 	}
 }
 
-// takePops is forget, and returns the pops.
+// takePops is Tx.ForgetPops, and returns the pops.
 func takePops(tx *exec.Tx, chosen func(*exec.Delivery) bool) (taken []exec.Delivery) {
 	tx.ForgetPops(func(p *exec.Delivery) bool {
 		if !chosen(p) {

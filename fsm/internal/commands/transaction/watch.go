@@ -17,7 +17,7 @@ func revisionOf(tx *exec.Tx, key []byte) int64 {
 	return -int64(tx.Store().Keys.Index)
 }
 
-// unchangedSince reports whether a key is unchanged since revision returned this value.
+// unchangedSince reports whether a key is unchanged since revisionOf returned this value.
 func unchangedSince(tx *exec.Tx, key []byte, revision int64) bool {
 	now := revisionOf(tx, key)
 	if revision > 0 || now > 0 {

@@ -6,7 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 )
 
-// Commands has the code for these rows of package spec.
+// Commands has the handlers of this family.
 var Commands = exec.Family{
 	"ZADD":             {Run: zadd},
 	"ZINCRBY":          {Run: zincrby},

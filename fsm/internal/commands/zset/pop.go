@@ -24,7 +24,7 @@ func takeScored(tx *exec.Tx, key []byte, z *value.SortedSet, count int64, highes
 	if highest {
 		from, to, event = n-to, n, "zpopmax"
 	}
-	items := itemsReply(tx, z, from, to)
+	items := itemsBetween(tx, z, from, to)
 	chargeScored(tx, items, 3) // before they are removed; at most three values for each
 	if highest {
 		slices.Reverse(items)
@@ -36,9 +36,9 @@ func takeScored(tx *exec.Tx, key []byte, z *value.SortedSet, count int64, highes
 // chargeScored charges for a reply with that many values per item.
 func chargeScored(tx *exec.Tx, items []value.Item, values int) {
 	tx.Release()
-	room := tx.NewReply(len(items) * values)
+	reply := tx.NewReply(len(items) * values)
 	for i := range items {
-		room.Take(0, len(items[i].Member))
+		reply.Take(0, len(items[i].Member))
 	}
 }
 
@@ -138,18 +138,18 @@ func zscan(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	room := tx.NewReply(2)
+	reply := tx.NewReply(2)
 	listed := elements.ScansWhole(tx, z, z.Size() <= value.MaxSmall)
 	if listed {
 		opt.Count = z.Size()
 	}
-	elems, next := elements.NewScanReply(&room, opt, z.Size(), 2), uint64(0)
+	elems, next := elements.NewScanReply(&reply, opt, z.Size(), 2), uint64(0)
 	show := func(it value.Item) {
 		tx.Charge(cost.Element)
 		if !opt.Matching || tx.Matches(opt.Match, it.Member) {
 			tx.Charge(cost.Lookup) // for formatting the score
 			score := resp.AppendFloat(nil, it.Score)
-			elems = append(elems, room.More(it.Member), room.More(string(score)))
+			elems = append(elems, reply.More(it.Member), reply.More(string(score)))
 		}
 	}
 	if listed {
@@ -187,14 +187,14 @@ func zrandmember(tx *exec.Tx, args [][]byte) resp.Value {
 	if withScores {
 		each = 2
 	}
-	n, room, fail := elements.ChargeDraws(tx, z.Size(), count, each)
+	n, reply, fail := elements.ChargeDraws(tx, z.Size(), count, each)
 	if fail.IsError() {
 		return fail
 	}
 	items := make([]value.Item, 0, n)
 	elements.Draw(tx, z.Size(), count, func(rank int) {
 		it := z.At(rank)
-		room.Take(0, len(it.Member))
+		reply.Take(0, len(it.Member))
 		items = append(items, it)
 	})
 	if withScores {

@@ -145,15 +145,15 @@ func (q *rangeQuery) cut(from, to int) (int, int) {
 // rangeReply returns the members in a range of ranks.
 func rangeReply(tx *exec.Tx, z *value.SortedSet, from, to int, back, scores bool) resp.Value {
 	if !scores {
-		room := tx.NewReply(to - from)
+		reply := tx.NewReply(to - from)
 		elems := make([]resp.Value, 0, to-from)
-		z.Each(from, to, back, func(it value.Item) { elems = append(elems, room.Str(it.Member)) })
+		z.Each(from, to, back, func(it value.Item) { elems = append(elems, reply.Str(it.Member)) })
 		return resp.List(elems...)
 	}
-	room := tx.NewReply(2 * (to - from))
+	reply := tx.NewReply(2 * (to - from))
 	elems := make([]resp.Value, 0, 2*(to-from))
 	z.Each(from, to, back, func(it value.Item) {
-		elems = append(elems, room.Str(it.Member), resp.Float(it.Score))
+		elems = append(elems, reply.Str(it.Member), resp.Float(it.Score))
 	})
 	return resp.Couples(elems...)
 }
@@ -201,11 +201,11 @@ func zrangestore(tx *exec.Tx, args [][]byte) resp.Value {
 		return fail
 	}
 	tx.Missing(args[2])
-	return StoreScored(tx, "zrangestore", args[1], itemsReply(tx, z, from, to))
+	return StoreScored(tx, "zrangestore", args[1], itemsBetween(tx, z, from, to))
 }
 
-// itemsReply returns the items in a range of ranks.
-func itemsReply(tx *exec.Tx, z *value.SortedSet, from, to int) []value.Item {
+// itemsBetween returns the items in a range of ranks.
+func itemsBetween(tx *exec.Tx, z *value.SortedSet, from, to int) []value.Item {
 	tx.Charge(cost.Times(to-from, cost.Push))
 	items := make([]value.Item, 0, max(0, to-from))
 	z.Each(from, to, false, func(it value.Item) {
@@ -264,7 +264,7 @@ func removeRange(tx *exec.Tx, event string, args [][]byte, kind rangeKind) resp.
 }
 
 // removeRanks removes a range of ranks from the sorted set at a key, and sends the event. Items are
-// the members for deliver, or nil.
+// the members for Tx.TrackPop, or nil.
 func removeRanks(tx *exec.Tx, event string, key []byte, from, to int, items []value.Item) {
 	if from == to {
 		return

@@ -66,7 +66,7 @@ func (s *Scripts) remove(sha string) {
 type script struct {
 	Body    string
 	loaded  bool         // by SCRIPT LOAD
-	used    uint64       // scripts.uses at the last use
+	used    uint64       // Scripts.Uses at the last use
 	program *lua.Program // nil after a restore, until the next use
 }
 
@@ -76,7 +76,7 @@ func (s *Scripts) Body(sha string) (string, bool) {
 	return known.Body, ok
 }
 
-// FormAt returns how scripts are compiled at a level. Bounded is Tx.bounded.
+// FormAt returns how scripts are compiled at a level. Bounded is limits.Budget.Bounded.
 func FormAt(at uint64, bounded bool) lua.Form {
 	switch {
 	case level.Redis8Scripts.On(at):
