@@ -118,7 +118,7 @@ type applying struct {
 type broken struct {
 	at             int // its number by applying.begun
 	command        *Command
-	why            any // an overrun, a rejection or a Panic
+	why            any // a limits.Exceeded, a limits.Rejection or a Panic
 	spent, replied int
 }
 

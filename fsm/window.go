@@ -8,7 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/lua"
 )
 
-// Limits of a undo window. They keep the memory that its undo log retains, and the time to
+// Limits of an undo window. They keep the memory that its undo log retains, and the time to
 // replay it, as small as those of a single entry.
 const (
 	maxWindowEntries = 64
@@ -17,7 +17,7 @@ const (
 	maxWindowChanges = 1 << 9
 )
 
-// A undoWindow is a run of entries that share one savepoint. A savepoint for each would be
+// An undoWindow is a run of entries that share one savepoint. A savepoint for each would be
 // expensive, since the first write to each part of a container copies it. If an entry has
 // to be rolled back, the state returns to the savepoint and replays the entries before it.
 //
