@@ -1,6 +1,6 @@
 //go:build race || !linux
 
-package fsm
+package fsm_test
 
 import "time"
 
