@@ -32,11 +32,7 @@ func (s *Keyspace) checkDB(k *DB) error {
 		bad("swapped in the future")
 	}
 	size, due, hashes, sums, found := 0, 0, 0, sizes{}, k.last == nil
-	for at := range k.shards {
-		sh := &k.shards[at]
-		if sh.size == 0 && sh.slots == nil && sh.parts == nil && sh.far == nil { // as most are
-			continue
-		}
+	for at, sh := range k.shards.used {
 		if err := sh.check(); err != nil {
 			bad("shard %d: %w", at, err)
 		}

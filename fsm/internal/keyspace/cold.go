@@ -95,8 +95,8 @@ func (f *View) EachStub(do func(value.Stub)) {
 		if f.DBs[db].cold == 0 {
 			continue
 		}
-		for at := range f.DBs[db].shards {
-			f.DBs[db].shards[at].all(func(o *Object) {
+		for _, sh := range f.DBs[db].shards.used {
+			sh.all(func(o *Object) {
 				switch v := o.Held().(type) {
 				case *coldValue:
 					do(v.Stub)

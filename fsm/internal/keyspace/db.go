@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -15,14 +16,50 @@ import (
 const (
 	shardBits = 12
 	shards    = 1 << shardBits
+	groupSize = 32
 )
+
+// A shardList has the shards in groups. A group is nil until its first key, so a small
+// database is quick to make and to freeze.
+type shardList []*[groupSize]shard
+
+var emptyShard shard
+
+// at returns a shard for reading.
+func (l shardList) at(i int) *shard {
+	if group := l[uint(i)/groupSize]; group != nil {
+		return &group[uint(i)%groupSize]
+	}
+	return &emptyShard
+}
+
+// used yields the shards of the groups that exist. Which those are differs between nodes.
+func (l shardList) used(yield func(int, *shard) bool) {
+	for g, group := range l {
+		for i := 0; group != nil && i < groupSize; i++ {
+			if !yield(g*groupSize+i, &group[i]) {
+				return
+			}
+		}
+	}
+}
+
+func (l shardList) clone() shardList {
+	l = slices.Clone(l)
+	for g, group := range l {
+		if group != nil {
+			l[g] = new(*group)
+		}
+	}
+	return l
+}
 
 // shardOf returns the shard of a key by value.HashOf.
 func shardOf(place uint64) int { return int(place >> (value.HashBits - shardBits)) }
 
 // A DB is one database. Frozen views have only its shards, Size, sizes and Rev.
 type DB struct {
-	shards []shard // nil until the first key
+	shards shardList // nil until the first key
 	Size   int
 	sizes  // of keys and objects
 	Due    value.Deadlines
@@ -38,8 +75,8 @@ func (k *DB) Len() int { return k.Size }
 // The caller may remove keys meanwhile.
 func (k *DB) All() iter.Seq[*Object] {
 	return func(yield func(*Object) bool) {
-		for at := range k.shards {
-			for _, o := range k.shards[at].sorted() {
+		for _, sh := range k.shards.used {
+			for _, o := range sh.sorted() {
 				if !yield(o) {
 					return
 				}
@@ -57,7 +94,7 @@ func (k *DB) Get(key []byte) *Object {
 		return nil
 	}
 	hash := xxhash.Sum64(key)
-	return k.shards[hash>>(64-shardBits)].get(hash, key)
+	return k.shards.at(int(hash>>(64-shardBits))).get(hash, key)
 }
 
 // Live is Get without expired keys. Unlike exec.Tx.Get it charges nothing and removes nothing.
@@ -71,10 +108,14 @@ func (k *DB) Live(key []byte, now int64) *Object {
 // writable returns the shard of a key's hash, copied if a frozen view shares it.
 func (s *Keyspace) writable(k *DB, hash uint64) *shard {
 	if k.shards == nil {
-		k.shards = make([]shard, shards)
+		k.shards = make(shardList, shards/groupSize)
+	}
+	at := hash >> (64 - shardBits)
+	if k.shards[at/groupSize] == nil {
+		k.shards[at/groupSize] = new([groupSize]shard)
 	}
 	k.last = nil
-	sh := &k.shards[hash>>(64-shardBits)]
+	sh := &k.shards[at/groupSize][at%groupSize]
 	sh.own(hash, s.freezes)
 	return sh
 }

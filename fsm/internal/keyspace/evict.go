@@ -80,8 +80,8 @@ func (s *Keyspace) Evict(p *Pass, work int) (done bool) {
 		switch k := &s.DBs[p.db]; {
 		case len(p.keys) > 0:
 			p.visitKey(s, k)
-		case p.shard < len(k.shards) && p.wants(k.sizes):
-			p.visitShard(&k.shards[p.shard])
+		case p.shard < len(k.shards)*groupSize && p.wants(k.sizes):
+			p.visitShard(k.shards.at(p.shard))
 			p.shard++
 		default:
 			p.db, p.shard = p.db+1, 0

@@ -102,8 +102,8 @@ func (s *Keyspace) Replace(from *Keyspace) {
 	s.DBs, s.Tombstones = from.DBs, tombstones{floor: s.Index}
 	for db := range s.DBs {
 		s.DBs[db].Rev = s.Index
-		for at := range s.DBs[db].shards {
-			s.DBs[db].shards[at].all(func(o *Object) { o.Rev = s.Index })
+		for _, sh := range s.DBs[db].shards.used {
+			sh.all(func(o *Object) { o.Rev = s.Index })
 		}
 	}
 }
@@ -122,7 +122,7 @@ func (s *Keyspace) Freeze() View {
 	f := View{Index: s.Index, tombstones: tombstones{floor: s.Tombstones.floor, All: slices.Clone(s.Tombstones.All)}}
 	for db := range s.DBs {
 		k := &s.DBs[db]
-		f.DBs[db] = DB{shards: slices.Clone(k.shards), Size: k.Size, sizes: k.sizes, Rev: k.Rev}
+		f.DBs[db] = DB{shards: k.shards.clone(), Size: k.Size, sizes: k.sizes, Rev: k.Rev}
 	}
 	s.epoch++
 	s.viewed = s.epoch

@@ -24,7 +24,7 @@ func (p *Prefetcher) Add(k *DB, key []byte) {
 	if p.n > 0 && p.hashes[p.n-1] == hash {
 		return
 	}
-	p.shards[p.n], p.hashes[p.n] = &k.shards[hash>>(64-shardBits)], hash
+	p.shards[p.n], p.hashes[p.n] = k.shards.at(int(hash>>(64-shardBits))), hash
 	if p.n++; p.n == PrefetchWidth {
 		p.Flush()
 	}

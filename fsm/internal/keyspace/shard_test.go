@@ -115,7 +115,7 @@ func TestShardCrowd(t *testing.T) {
 	}
 	hash := xxhash.Sum64String(keys[0])
 	used := 0
-	for _, s := range db.shards[hash>>(64-shardBits)].of(hash).slots {
+	for _, s := range db.shards.at(int(hash >> (64 - shardBits))).of(hash).slots {
 		if s.tag != 0 {
 			used++
 		}

@@ -31,7 +31,7 @@ func (k *DB) Page(m Meter, cursor uint64, count int) (found []string, next uint6
 	last := uint64(0)
 	var part []hashedKey
 	for at := shardOf(cursor); at < shards; at++ {
-		sh := &k.shards[at]
+		sh := k.shards.at(at)
 		m.Charge(1 + cost.Times(sh.size, keyLook))
 		part = slices.Grow(part[:0], sh.size)
 		sh.all(func(o *Object) {
@@ -57,8 +57,7 @@ func (k *DB) Page(m Meter, cursor uint64, count int) (found []string, next uint6
 // the same key on all nodes.
 func (k *DB) KeyAt(m Meter, place int) string {
 	m.Charge(shards / 8)
-	for at := range k.shards {
-		sh := &k.shards[at]
+	for _, sh := range k.shards.used {
 		if place < sh.size {
 			m.Charge(cost.Times(sh.size, keyLook) + cost.Sort(sh.size, 0))
 			return sh.sorted()[place].Key
@@ -73,7 +72,7 @@ func (k *DB) KeyAt(m Meter, place int) string {
 func (k *DB) AnyLive(m Meter, random func(n int) int, now int64) *Object {
 	start := random(shards)
 	for i := 0; i < shards && k.Size > 0; i++ {
-		sh := &k.shards[(start+i)%shards]
+		sh := k.shards.at((start + i) % shards)
 		m.Charge(1 + cost.Times(sh.size, keyLook))
 		var least *Object
 		sh.all(func(o *Object) {
@@ -109,8 +108,8 @@ func sortByHash(keys []hashedKey) {
 // may take, and returns those it took. The database must not be empty: then only some nodes have shards.
 func (k *DB) Select(m Meter, want func(key string, steps int) (bool, int)) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for at := range k.shards {
-			sh := &k.shards[at]
+		for at := range len(k.shards) * groupSize {
+			sh := k.shards.at(at)
 			m.Charge(cost.Element + cost.Times(sh.size, keyLook))
 			var part []string
 			spent, allowed := 0, m.AtOnce()
