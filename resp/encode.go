@@ -46,12 +46,8 @@ func (v Value) Append(dst []byte, d Dialect) []byte {
 		return appendBulk(dst, v.Str)
 	case Array, Set, Push:
 		return v.appendElems(appendHeader(dst, markOf(v.Kind, d), int64(len(v.Elems))), d)
-	case Map:
-		return v.appendMap(dst, d)
-	case Pairs:
+	case Map, Pairs, Keyed:
 		return v.appendPairs(dst, d)
-	case Keyed:
-		return v.appendKeyed(dst, d)
 	case Double:
 		return v.appendDouble(dst, d)
 	case Bool:
@@ -117,50 +113,27 @@ func (v Value) appendElems(dst []byte, d Dialect) []byte {
 	return dst
 }
 
-func (v Value) appendMap(dst []byte, d Dialect) []byte {
-	pairs := (len(v.Elems) + 1) / 2
-	if d == RESP2 {
-		dst = appendHeader(dst, '*', int64(2*pairs))
-	} else {
-		dst = appendHeader(dst, '%', int64(pairs))
+// pairsHeader returns what comes before the elements of a Map, Pairs or Keyed, and whether each
+// pair is an array.
+func (v *Value) pairsHeader(d Dialect) (mark byte, n int64, arrays bool) {
+	pairs := int64(len(v.Elems)+1) / 2
+	switch {
+	case v.Kind == Pairs && d == Canonical:
+		return '&', pairs, false
+	case v.Kind == Keyed && d == Canonical:
+		return '@', pairs, false
+	case v.Kind == Map && d != RESP2, v.Kind == Keyed && d == RESP3:
+		return '%', pairs, false
+	case v.Kind == Pairs && d == RESP3, v.Kind == Keyed:
+		return '*', pairs, true
 	}
-	dst = v.appendElems(dst, d)
-	if len(v.Elems)%2 == 1 {
-		dst = appendNull(dst, Null, d)
-	}
-	return dst
+	return '*', 2 * pairs, false
 }
 
-// appendPairs writes an array of pairs in RESP3, a flat array in other dialects, and a mark of
-// its own with the number of pairs in Canonical.
+// appendPairs writes a Map, Pairs or Keyed.
 func (v Value) appendPairs(dst []byte, d Dialect) []byte {
-	pairs := int64(len(v.Elems)+1) / 2
-	switch d {
-	case RESP3:
-		dst = appendHeader(dst, '*', pairs)
-	case Canonical:
-		dst = appendHeader(dst, '&', pairs)
-	default:
-		dst = appendHeader(dst, '*', 2*pairs)
-	}
-	return v.appendTwos(dst, d, d == RESP3)
-}
-
-// appendKeyed writes a map in RESP3, an array of pairs in other dialects, and a mark of its own
-// with the number of pairs in Canonical.
-func (v Value) appendKeyed(dst []byte, d Dialect) []byte {
-	pairs := int64(len(v.Elems)+1) / 2
-	switch d {
-	case RESP3:
-		return v.appendTwos(appendHeader(dst, '%', pairs), d, false)
-	case Canonical:
-		return v.appendTwos(appendHeader(dst, '@', pairs), d, false)
-	}
-	return v.appendTwos(appendHeader(dst, '*', pairs), d, true)
-}
-
-// appendTwos writes elements that come in pairs, each pair as an array if arrays is set.
-func (v Value) appendTwos(dst []byte, d Dialect, arrays bool) []byte {
+	mark, n, arrays := v.pairsHeader(d)
+	dst = appendHeader(dst, mark, n)
 	for i := range v.Elems {
 		if arrays && i%2 == 0 {
 			dst = appendHeader(dst, '*', 2)

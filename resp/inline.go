@@ -1,5 +1,10 @@
 package resp
 
+import (
+	"encoding/hex"
+	"strings"
+)
+
 // splitWords splits an inline command into words by Redis's rules: "..." may have escapes, '...'
 // only \' for the quote itself, and a closing quote must end the word. It reports whether all
 // quotes are closed.
@@ -72,37 +77,15 @@ func quoted(line []byte, to, i int, quote byte) (int, int, bool) {
 // escape decodes the escape whose backslash precedes line[i], and returns the position after it.
 func escape(line []byte, i int) (byte, int) {
 	if line[i] == 'x' && i+2 < len(line) {
-		hi, ok1 := hexDigit(line[i+1])
-		lo, ok2 := hexDigit(line[i+2])
-		if ok1 && ok2 {
-			return hi<<4 | lo, i + 3
+		var b [1]byte
+		if _, err := hex.Decode(b[:], line[i+1:i+3]); err == nil {
+			return b[0], i + 3
 		}
 	}
-	switch line[i] {
-	case 'n':
-		return '\n', i + 1
-	case 'r':
-		return '\r', i + 1
-	case 't':
-		return '\t', i + 1
-	case 'b':
-		return '\b', i + 1
-	case 'a':
-		return '\a', i + 1
+	if at := strings.IndexByte("nrtba", line[i]); at >= 0 {
+		return "\n\r\t\b\a"[at], i + 1
 	}
 	return line[i], i + 1
-}
-
-func hexDigit(c byte) (byte, bool) {
-	switch {
-	case c >= '0' && c <= '9':
-		return c - '0', true
-	case c >= 'a' && c <= 'f':
-		return c - 'a' + 10, true
-	case c >= 'A' && c <= 'F':
-		return c - 'A' + 10, true
-	}
-	return 0, false
 }
 
 func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"math"
 	"strconv"
 )
@@ -57,12 +58,8 @@ func parseFloat(b []byte) (float64, bool) {
 	case "nan", "-nan":
 		return math.NaN(), true
 	}
-	for _, c := range b {
-		switch {
-		case c >= '0' && c <= '9', c == '+', c == '-', c == '.', c == 'e', c == 'E':
-		default:
-			return 0, false
-		}
+	if len(bytes.TrimLeft(b, "0123456789+-.eE")) > 0 {
+		return 0, false
 	}
 	f, err := strconv.ParseFloat(string(b), 64)
 	return f, err == nil
@@ -73,10 +70,5 @@ func bigNumber(b []byte) bool {
 	if len(b) > 0 && (b[0] == '-' || b[0] == '+') {
 		b = b[1:]
 	}
-	for _, c := range b {
-		if c < '0' || c > '9' {
-			return false
-		}
-	}
-	return len(b) > 0
+	return len(b) > 0 && len(bytes.TrimLeft(b, "0123456789")) == 0
 }

@@ -35,7 +35,7 @@ func (p *pieces) add(v *Value) bool {
 		p.buf = nil
 		return p.yield(full)
 	}
-	p.buf = appendHeader(p.buf, mark, int64(n))
+	p.buf = appendHeader(p.buf, mark, n)
 	for i := range v.Elems {
 		if twos && i%2 == 0 {
 			p.buf = appendHeader(p.buf, '*', 2)
@@ -49,19 +49,14 @@ func (p *pieces) add(v *Value) bool {
 
 // header returns what Append writes before the elements of v, and whether it wraps each two of them
 // in an array. N is 0 for a value that has to be written whole.
-func (v *Value) header(d Dialect) (mark byte, n int, twos bool) {
-	n = len(v.Elems)
+func (v *Value) header(d Dialect) (mark byte, n int64, twos bool) {
+	n = int64(len(v.Elems))
 	switch {
 	case d == SimpleDB || d == Canonical:
 	case v.Kind == Array || v.Kind == Set || v.Kind == Push:
 		return markOf(v.Kind, d), n, false
-	case n%2 == 1:
-	case v.Kind == Map && d == RESP2, v.Kind == Pairs && d != RESP3:
-		return '*', n, false
-	case v.Kind == Map, v.Kind == Keyed && d == RESP3:
-		return '%', n / 2, false
-	case v.Kind == Pairs, v.Kind == Keyed:
-		return '*', n / 2, true
+	case n%2 == 0 && (v.Kind == Map || v.Kind == Pairs || v.Kind == Keyed):
+		return v.pairsHeader(d)
 	}
 	return 0, 0, false
 }

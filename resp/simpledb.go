@@ -32,10 +32,8 @@ func (v Value) appendSimpleDB(dst []byte) []byte {
 	case Verbatim:
 		dst = AppendLong(appendHeader(dst, '^', int64(len(v.Str))), v.Str)
 		return append(dst, '\r', '\n')
-	case Array, Push, Pairs:
-		return v.appendElems(appendHeader(dst, '*', int64(len(v.Elems))), SimpleDB)
-	case Set:
-		return v.appendElems(appendHeader(dst, '&', int64(len(v.Elems))), SimpleDB)
+	case Array, Push, Pairs, Set:
+		return v.appendElems(appendHeader(dst, markOf(v.Kind, SimpleDB), int64(len(v.Elems))), SimpleDB)
 	case Map, Keyed:
 		return v.appendElems(appendHeader(dst, '%', int64(len(v.Elems)/2)), SimpleDB)
 	}
@@ -177,10 +175,7 @@ func fromJSON(token json.Token) (Value, bool) {
 	case json.Number:
 		return simpleNumber([]byte(t))
 	case bool:
-		if t {
-			return Int(1), true
-		}
-		return Int(0), true
+		return Int(Truth(t).Int), true
 	}
 	return Nil, true
 }
