@@ -74,10 +74,7 @@ const (
 )
 
 // flagNames are in the order in which Redis lists them.
-var flagNames = []struct {
-	flag Flag
-	name string
-}{
+var flagNames = []named[Flag]{
 	{Write, "write"}, {Read, "readonly"}, {DenyOOM, "denyoom"}, {Admin, "admin"},
 	{PubSub, "pubsub"}, {NoScript, "noscript"}, {Blocking, "blocking"},
 	{Loading, "loading"}, {Stale, "stale"}, {SkipMonitor, "skip_monitor"},
@@ -88,10 +85,18 @@ var flagNames = []struct {
 }
 
 // Names returns Redis's names of the flags that are set.
-func (f Flag) Names() []string {
-	var names []string
-	for _, n := range flagNames {
-		if f&n.flag != 0 {
+func (f Flag) Names() []string { return namesOf(f, flagNames) }
+
+// A named is a bit of a set, with its name in Redis.
+type named[T Flag | Tip | KeyUse] struct {
+	bit  T
+	name string
+}
+
+// namesOf returns the names of the bits that are set.
+func namesOf[T Flag | Tip | KeyUse](set T, all []named[T]) (names []string) {
+	for _, n := range all {
+		if set&n.bit != 0 {
 			names = append(names, n.name)
 		}
 	}

@@ -97,25 +97,14 @@ const (
 	removes    = KeyRM | KeyDelete
 )
 
-var keyUseNames = []struct {
-	use  KeyUse
-	name string
-}{
+var keyUseNames = []named[KeyUse]{
 	{KeyRO, "RO"}, {KeyRW, "RW"}, {KeyOW, "OW"}, {KeyRM, "RM"},
 	{KeyAccess, "access"}, {KeyUpdate, "update"}, {KeyInsert, "insert"}, {KeyDelete, "delete"},
 	{KeyNotKey, "not_key"}, {KeyVariable, "variable_flags"},
 }
 
 // Names returns Redis's names of the flags that are set.
-func (u KeyUse) Names() []string {
-	var names []string
-	for _, n := range keyUseNames {
-		if u&n.use != 0 {
-			names = append(names, n.name)
-		}
-	}
-	return names
-}
+func (u KeyUse) Names() []string { return namesOf(u, keyUseNames) }
 
 // access returns the permission that the use requires. Asking only for the existence, type
 // or size of a key requires none.

@@ -24,10 +24,7 @@ const (
 	SpecialResponse
 )
 
-var tipNames = []struct {
-	tip  Tip
-	name string
-}{
+var tipNames = []named[Tip]{
 	{Nondeterministic, "nondeterministic_output"}, {AnyOrder, "nondeterministic_output_order"},
 	{AllNodes, "request_policy:all_nodes"}, {AllShards, "request_policy:all_shards"},
 	{MultiShard, "request_policy:multi_shard"}, {SpecialRequest, "request_policy:special"},
@@ -37,12 +34,4 @@ var tipNames = []struct {
 }
 
 // Names returns Redis's names of the tips.
-func (t Tip) Names() []string {
-	var names []string
-	for _, n := range tipNames {
-		if t&n.tip != 0 {
-			names = append(names, n.name)
-		}
-	}
-	return names
-}
+func (t Tip) Names() []string { return namesOf(t, tipNames) }
