@@ -102,8 +102,6 @@ func (d *decoder) newer(v *Value, typ byte) bool {
 		d.flawed(fmt.Errorf("%w: %w", moduleValue(moduleName(id)), ErrForeign))
 	case d.valkey:
 		return d.newerValkey(v, typ)
-	case typ >= typeHashExpiringEarly && typ <= typeListpackExpiring:
-		d.newerHash(v, typ)
 	case typ == typeStreams4 || typ == typeStreams5:
 		v.Kind, v.Stream = Streams, d.stream(typ)
 	case typ == typeArray:
@@ -145,9 +143,7 @@ func (d *decoder) newerValkey(v *Value, typ byte) bool {
 }
 
 // foreign notes a value that trivet has no type for.
-func (d *decoder) foreign(format string, args ...any) {
-	d.flawed(fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), ErrForeign))
-}
+func (d *decoder) foreign(what string) { d.flawed(fmt.Errorf("%s: %w", what, ErrForeign)) }
 
 // addField adds a field of a hash with its deadline, 0 for never.
 func (v *Value) addField(field, value string, at int64) {
@@ -187,7 +183,7 @@ func (d *decoder) newerHash(v *Value, typ byte) {
 
 // newerListpack reads fields, values and deadlines in turn.
 func (d *decoder) newerListpack(v *Value) {
-	elems := d.unpack(&listpack, nil)
+	elems := d.unpack(listpack.unpack, nil)
 	if len(elems)%3 != 0 {
 		d.flawed(bad("hash of %d fields, values and deadlines", len(elems)))
 		return

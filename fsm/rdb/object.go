@@ -46,12 +46,12 @@ func unknownType(typ byte) error {
 }
 
 // unpack reads a string that holds a compact encoding and appends its elements.
-func (d *decoder) unpack(p *packing, elems []string) []string {
+func (d *decoder) unpack(read unpacker, elems []string) []string {
 	b := d.blob()
 	if d.err != nil {
 		return elems
 	}
-	more, err := p.unpack(b, d.take)
+	more, err := read(b, d.take)
 	d.flawed(err)
 	if elems == nil {
 		return more
@@ -70,16 +70,16 @@ func (d *decoder) list(v *Value, typ byte) {
 	case typeList:
 		d.elements(v, func() { v.Elems = append(v.Elems, d.string()) })
 	case typeListZiplist:
-		v.Elems = d.unpack(&ziplist, nil)
+		v.Elems = d.unpack(ziplist.unpack, nil)
 	case typeQuicklist:
-		d.elements(v, func() { v.Elems = d.unpack(&ziplist, v.Elems) })
+		d.elements(v, func() { v.Elems = d.unpack(ziplist.unpack, v.Elems) })
 	case typeQuicklist2:
 		d.elements(v, func() {
 			switch form := d.length(); form {
 			case nodePlain:
 				v.Elems = append(v.Elems, d.string())
 			case nodePacked:
-				v.Elems = d.unpack(&listpack, v.Elems)
+				v.Elems = d.unpack(listpack.unpack, v.Elems)
 			default:
 				d.fail("node of form %d in a list", form)
 			}
@@ -92,13 +92,9 @@ func (d *decoder) set(v *Value, typ byte) {
 	case typeSet:
 		d.elements(v, func() { v.Elems = append(v.Elems, d.string()) })
 	case typeSetListpack:
-		v.Elems = d.unpack(&listpack, nil)
+		v.Elems = d.unpack(listpack.unpack, nil)
 	case typeSetIntset:
-		if b := d.blob(); d.err == nil {
-			elems, err := unpackInts(b, d.take)
-			v.Elems = elems
-			d.flawed(err)
-		}
+		v.Elems = d.unpack(unpackInts, nil)
 	}
 }
 
@@ -107,15 +103,11 @@ func (d *decoder) hash(v *Value, typ byte) {
 	case typeHash:
 		d.elements(v, func() { v.Elems = append(v.Elems, d.string(), d.string()) })
 	case typeHashZiplist:
-		v.Elems = d.unpack(&ziplist, nil)
+		v.Elems = d.unpack(ziplist.unpack, nil)
 	case typeHashListpack:
-		v.Elems = d.unpack(&listpack, nil)
+		v.Elems = d.unpack(listpack.unpack, nil)
 	case typeHashZipmap:
-		if b := d.blob(); d.err == nil {
-			elems, err := unpackZipmap(b, d.take)
-			v.Elems = elems
-			d.flawed(err)
-		}
+		v.Elems = d.unpack(unpackZipmap, nil)
 	}
 	if len(v.Elems)%2 != 0 {
 		d.flawed(bad("hash of %d fields and values", len(v.Elems)))
@@ -135,9 +127,9 @@ func (d *decoder) zset(v *Value, typ byte) {
 			v.Scores = append(v.Scores, math.Float64frombits(d.fixed64()))
 		})
 	case typeZSetZiplist:
-		d.splitScores(v, d.unpack(&ziplist, nil))
+		d.splitScores(v, d.unpack(ziplist.unpack, nil))
 	case typeZSetListpack:
-		d.splitScores(v, d.unpack(&listpack, nil))
+		d.splitScores(v, d.unpack(listpack.unpack, nil))
 	}
 	for _, score := range v.Scores {
 		d.checkScore(score)

@@ -4,6 +4,9 @@ import "fmt"
 
 // The compact encodings hold all elements of a small value in one string.
 
+// An unpacker returns the elements in such a string, after it has reported them to take.
+type unpacker func(b []byte, take func(elems, bytes int)) ([]string, error)
+
 // A packing reads the elements of a compact encoding.
 type packing struct {
 	name string
@@ -26,7 +29,7 @@ func (p *packing) unpack(b []byte, take func(elems, bytes int)) ([]string, error
 	c.take(uint64(max(p.head-6, 0)))
 	count := int(c.uint(2))
 	var elems []string
-	for len(c.b) > 0 && c.b[0] != packedEnd {
+	for !c.bad && len(c.b) > 0 && c.b[0] != packedEnd {
 		take(1, 0)
 		elems = append(elems, p.next(&c))
 	}
@@ -67,9 +70,6 @@ func listpackElement(c *cursor) (e string) {
 	for i := 0; i < len(back) && !c.bad; i++ {
 		c.bad = back[len(back)-1-i]&0x7f != byte(size>>(7*i))&0x7f
 	}
-	if c.bad {
-		c.b = nil
-	}
 	return e
 }
 
@@ -109,9 +109,6 @@ func ziplistElement(c *cursor) (e string) {
 		e = decimal(int64(b) - 0xf1)
 	default:
 		c.bad = true
-	}
-	if c.bad {
-		c.b = nil
 	}
 	return e
 }

@@ -69,7 +69,7 @@ func (d *decoder) streamNode(s *Stream) {
 	if len(key) != 16 {
 		d.flawed(bad("stream node with a key of %d bytes", len(key)))
 	}
-	elems := d.unpack(&listpack, nil)
+	elems := d.unpack(listpack.unpack, nil)
 	if d.err != nil || d.flaw != nil {
 		return
 	}

@@ -25,7 +25,7 @@ func (d *decoder) templateHash(v *Value, typ byte) {
 		names = d.templateNames()
 	}
 	if typ == typeTemplateListpack || typ == typeTemplateListpackRef {
-		values = d.unpack(&listpack, nil)
+		values = d.unpack(listpack.unpack, nil)
 		if len(values) > 0 {
 			if typ == typeTemplateListpackRef {
 				id, _ := strconv.ParseUint(values[0], 10, 64)
@@ -57,7 +57,7 @@ func (d *decoder) templateHash(v *Value, typ byte) {
 func (d *decoder) templateNames() (names []string) {
 	switch form := d.length(); form {
 	case 0:
-		return d.unpack(&listpack, nil)
+		return d.unpack(listpack.unpack, nil)
 	case 1:
 		d.each(func() { names = append(names, d.string()) })
 	default:
