@@ -57,16 +57,8 @@ func (u *uses) node(v reflect.Value) {
 	case *ast.IdentExpr:
 		u.arg = u.arg || node.Value == "arg"
 	case *ast.StringConcatOpExpr: // long ones nest to the right
-		var e ast.Expr = node
-		for {
-			c, ok := e.(*ast.StringConcatOpExpr)
-			if !ok {
-				u.visit(reflect.ValueOf(&e).Elem())
-				return
-			}
-			u.visit(reflect.ValueOf(&c.Lhs).Elem())
-			e = c.Rhs
-		}
+		u.visit(reflect.ValueOf(operandsOf(node)))
+		return
 	}
 	u.visit(v.Elem())
 }

@@ -95,8 +95,7 @@ func baseGetMetatable(c call) int {
 			}
 		}
 	}
-	c.Push(meta)
-	return 1
+	return c.results(meta)
 }
 
 // guardedMeta is what getmetatable(_G) returns.
@@ -117,8 +116,7 @@ func baseSetMetatable(c call) int {
 	if meta, ok := c.Get(2).(*lua.LTable); ok {
 		c.run().noteMeta(meta)
 	}
-	c.Push(t)
-	return 1
+	return c.results(t)
 }
 
 var ipairsStep = wrap("ipairs", func(c call) int {
@@ -127,44 +125,33 @@ var ipairsStep = wrap("ipairs", func(c call) int {
 	if v == lua.LNil {
 		return 0
 	}
-	c.Push(lua.LNumber(i))
-	c.Push(v)
-	return 2
+	return c.results(lua.LNumber(i), v)
 })
 
 func baseIpairs(c call) int {
 	t := c.Table(1)
-	c.Push(ipairsStep)
-	c.Push(t)
-	c.Push(lua.LNumber(0))
-	return 3
+	return c.results(ipairsStep, t, lua.LNumber(0))
 }
 
 var nextStep = wrap("next", baseNext)
 
 func baseNext(c call) int {
 	k, v := c.Next(c.Table(1), c.Get(2))
-	c.Push(k)
 	if k == lua.LNil {
-		return 1
+		return c.results(k)
 	}
-	c.Push(v)
-	return 2
+	return c.results(k, v)
 }
 
 func basePairs(c call) int {
 	t := c.Table(1)
-	c.Push(nextStep)
-	c.Push(t)
-	c.Push(lua.LNil)
-	return 3
+	return c.results(nextStep, t, lua.LNil)
 }
 
 func baseRawEqual(c call) int {
 	a, b := c.Any(1), c.Any(2)
 	c.payCompare(a, b)
-	c.Push(lua.LBool(c.RawEqual(a, b)))
-	return 1
+	return c.results(lua.LBool(c.RawEqual(a, b)))
 }
 
 // baseRawGet looks behind the empty tables that scripts see in the place of _G and of
@@ -181,8 +168,7 @@ func baseRawGet(c call) int {
 			v = c.run().scope.table.RawGet(c.Get(2))
 		}
 	}
-	c.Push(v)
-	return 1
+	return c.results(v)
 }
 
 func baseRawSet(c call) int {
@@ -194,8 +180,7 @@ func baseRawSet(c call) int {
 	c.PayKey(key)
 	c.Grow(t, key)
 	c.Set(t, key, v)
-	c.Push(t)
-	return 1
+	return c.results(t)
 }
 
 func baseSelect(c call) int {
@@ -224,8 +209,7 @@ func baseToNumber(c call) int {
 		if f, ok := c.Number(v); ok {
 			return c.PushNumber(f)
 		}
-		c.Push(lua.LNil)
-		return 1
+		return c.results(lua.LNil)
 	}
 	c.PayMade(len(c.Str(1)))
 	if base < 2 || base > 36 {
@@ -234,19 +218,16 @@ func baseToNumber(c call) int {
 	if f, ok := number.ParseBase(c.Str(1), base); ok {
 		return c.PushNumber(f)
 	}
-	c.Push(lua.LNil)
-	return 1
+	return c.results(lua.LNil)
 }
 
 func baseToString(c call) int {
 	v := c.Any(1)
 	if f := metamethod(v, "__tostring"); f != lua.LNil {
-		c.Push(c.callback(f, v))
-		return 1
+		return c.results(c.callback(f, v))
 	}
 	c.Pay(showCost)
-	c.Push(lua.LString(c.run().show(v)))
-	return 1
+	return c.results(lua.LString(c.run().show(v)))
 }
 
 // showCost is the steps of tostring, which remembers tables and functions.
@@ -295,9 +276,7 @@ func baseLoad(c call) int {
 			break
 		}
 		if !ok {
-			c.Push(lua.LNil)
-			c.Push(lua.LString("reader function must return a string"))
-			return 2
+			return c.results(lua.LNil, lua.LString("reader function must return a string"))
 		}
 		c.Charge(callCost)
 		c.PayMade(len(s))
@@ -323,22 +302,16 @@ func (c call) load(code, name string) int {
 	c.PayRead(len(name))
 	form, err := compile(code, chunkName(name), formOf(c.Strict()))
 	if err != nil {
-		c.Push(lua.LNil)
-		c.Push(lua.LString(err.Error()))
-		return 2
+		return c.results(lua.LNil, lua.LString(err.Error()))
 	}
 	outer := &lua.LFunction{Env: c.run().env, Proto: form.proto}
-	c.Push(c.callback(outer, operators...))
-	return 1
+	return c.results(c.callback(outer, operators...))
 }
 
 // chunkName returns the name of a chunk as Lua's errors show it.
 func chunkName(name string) string {
-	if s, ok := strings.CutPrefix(name, "="); ok {
-		return s
-	}
-	if s, ok := strings.CutPrefix(name, "@"); ok {
-		return s
+	if strings.HasPrefix(name, "=") || strings.HasPrefix(name, "@") {
+		return name[1:]
 	}
 	line, _, cut := strings.Cut(name, "\n")
 	if cut || len(line) > 45 {

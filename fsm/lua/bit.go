@@ -63,6 +63,5 @@ func bitToHex(c call) int {
 		n, s = -n, strings.ToUpper(s)
 	}
 	n = int(min(uint(n), 8))
-	c.Push(lua.LString(s[8-n:]))
-	return 1
+	return c.results(lua.LString(s[8-n:]))
 }

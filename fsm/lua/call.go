@@ -32,6 +32,9 @@ var noEnv = native.NewTable(0, 0)
 
 func (c call) run() *run { return c.Context().(*run) }
 
+// results pushes the results of a function and returns how many there are.
+func (c call) results(values ...lua.LValue) int { return c.PushAll(values) }
+
 // where returns the position of the caller at a level. A protected call runs in a thread
 // of its own: past the end of that, the search goes on in the thread that made the call.
 func (c call) where(level int) string {
@@ -57,9 +60,7 @@ func (c call) where(level int) string {
 func (c call) callback(f lua.LValue, args ...lua.LValue) lua.LValue {
 	c.PayTime(callbackCost)
 	c.Push(f)
-	for _, a := range args {
-		c.Push(a)
-	}
+	c.PushAll(args)
 	r := c.run()
 	r.threads.callbacks++
 	c.LState.Call(len(args), 1)

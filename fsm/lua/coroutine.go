@@ -37,8 +37,7 @@ func coCreate(c call) int {
 	if !ok {
 		c.ArgError(1, "Lua function expected")
 	}
-	c.Push(c.create(f))
-	return 1
+	return c.results(c.create(f))
 }
 
 // thread returns the coroutine that is argument n.
@@ -154,15 +153,12 @@ func coYield(c call) int {
 }
 
 func coStatus(c call) int {
-	c.Push(lua.LString(c.status(c.thread(1))))
-	return 1
+	return c.results(lua.LString(c.status(c.thread(1))))
 }
 
 func coRunning(c call) int {
 	if c.run().threads.started[c.LState] == nil {
-		c.Push(lua.LNil)
-		return 1
+		return c.results(lua.LNil)
 	}
-	c.Push(c.LState)
-	return 1
+	return c.results(c.LState)
 }

@@ -47,23 +47,12 @@ func stringFormat(c call) int {
 
 // verb parses the conversion that starts at i. It also returns the position of its letter.
 func (c call) verb(format string, i int) (verb, int) {
-	v := verb{precision: -1}
-	start := i
-	for ; i < len(format) && strings.IndexByte("-+ #0", format[i]) >= 0; i++ {
-		switch format[i] {
-		case '-':
-			v.minus = true
-		case '+':
-			v.plus = true
-		case ' ':
-			v.space = true
-		case '#':
-			v.hash = true
-		case '0':
-			v.zero = true
-		}
-	}
-	if i-start > 5 {
+	end := len(format) - len(strings.TrimLeft(format[i:], "-+ #0"))
+	flags := format[i:end]
+	i = end
+	has := func(flag string) bool { return strings.Contains(flags, flag) }
+	v := verb{minus: has("-"), plus: has("+"), space: has(" "), hash: has("#"), zero: has("0"), precision: -1}
+	if len(flags) > 5 {
 		c.Raise("invalid format (repeated flags)")
 	}
 	digits := func() (n int) {

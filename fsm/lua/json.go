@@ -43,12 +43,10 @@ func bindJSON(functions jsonFunctions, settings func(*run) *cjson.Settings) map[
 // jsonNew returns a library with its own settings. Without Machine.Redis8 it returns the global one.
 func jsonNew(c call) int {
 	if !c.Redis8 {
-		c.Push(redis7.script.table.RawGetString("cjson"))
-		return 1
+		return c.results(redis7.script.table.RawGetString("cjson"))
 	}
 	c.ChargeTable()
 	c.Charge(2 * native.HashCost * (len(jsonFunctions8) + len(cjson.Constants)))
 	own := jsonDefaults()
-	c.Push(library(bindJSON(jsonFunctions8, func(*run) *cjson.Settings { return own }), cjson.Constants))
-	return 1
+	return c.results(library(bindJSON(jsonFunctions8, func(*run) *cjson.Settings { return own }), cjson.Constants))
 }

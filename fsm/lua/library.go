@@ -3,6 +3,7 @@ package lua
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -61,10 +62,8 @@ func (f Flags) Names() []string {
 
 // flagOf returns the flag with a name.
 func flagOf(name string) (Flags, bool) {
-	for i, known := range flagNames {
-		if name == known {
-			return 1 << i, true
-		}
+	if i := slices.Index(flagNames, name); i >= 0 {
+		return 1 << i, true
 	}
 	return 0, false
 }

@@ -104,15 +104,12 @@ func (c call) find(positions bool) int {
 		}
 	}
 	if start < 0 {
-		c.Push(lua.LNil)
-		return 1
+		return c.results(lua.LNil)
 	}
 	if !positions {
 		return c.PushAll(all)
 	}
-	c.Push(lua.LNumber(start + 1))
-	c.Push(lua.LNumber(end))
-	return 2 + c.PushAll(all)
+	return c.results(lua.LNumber(start+1), lua.LNumber(end)) + c.PushAll(all)
 }
 
 func stringGmatch(c call) int {
@@ -133,8 +130,7 @@ func stringGmatch(c call) int {
 		}
 		return c.PushAll(m.captures(start, end, true))
 	})
-	c.Push(c.keeping(next, s, pat))
-	return 1
+	return c.results(c.keeping(next, s, pat))
 }
 
 // stringGsub steps past an empty match by one byte, which it copies, so that it comes to

@@ -50,8 +50,7 @@ func concat(c call) int {
 		s, _ := native.Text(c.Get(i))
 		b.WriteString(s)
 	}
-	c.Push(lua.LString(b.String()))
-	return 1
+	return c.results(lua.LString(b.String()))
 }
 
 // concatPairs joins the operands two by two from the right, as metamethods expect.
@@ -80,8 +79,7 @@ func (c call) concatPairs(n int) int {
 		}
 		right = c.callback(f, left, right)
 	}
-	c.Push(right)
-	return 1
+	return c.results(right)
 }
 
 // nameOf returns how an error describes an operand.
@@ -173,8 +171,7 @@ func minus(c call) int {
 	if f == lua.LNil {
 		c.Raise("attempt to perform arithmetic on %s", c.nameOf(hintMinus, "", v))
 	}
-	c.Push(c.callback(f, v))
-	return 1
+	return c.results(c.callback(f, v))
 }
 
 // key charges for a new element of a table and returns its key.
@@ -183,8 +180,7 @@ func key(c call) int {
 	k := c.Get(2)
 	c.PayKey(k)
 	c.Grow(t, k)
-	c.Push(k)
-	return 1
+	return c.results(k)
 }
 
 // payCompare pays for the comparison of two values.
@@ -209,6 +205,5 @@ func made(c call) int {
 			c.run().unseen += native.BytesPerStep * int(n)
 		}
 	}
-	c.Push(c.Get(1))
-	return 1
+	return c.results(c.Get(1))
 }

@@ -8,10 +8,7 @@ import (
 
 // These operators are for strict runs only, see rewritestrict.go.
 
-func (c call) truth(b bool) int {
-	c.Push(lua.LBool(b))
-	return 1
-}
+func (c call) truth(b bool) int { return c.results(lua.LBool(b)) }
 
 // same is the operator ==.
 func (c call) same() bool {
@@ -69,8 +66,7 @@ func (c call) most(a, b lua.LValue) bool {
 func keyText(c call) int {
 	k := c.Get(1)
 	c.PayKey(k)
-	c.Push(k)
-	return 1
+	return c.results(k)
 }
 
 // many pays for passing on the ... of a function, and returns it.

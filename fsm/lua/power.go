@@ -15,8 +15,7 @@ import (
 func power(c call) int {
 	c.Charge(mathCost)
 	if f := metamethod(c.Get(1), "__pow"); f != lua.LNil {
-		c.Push(c.callback(f, c.Get(1), c.Get(2)))
-		return 1
+		return c.results(c.callback(f, c.Get(1), c.Get(2)))
 	}
 	return c.arithmetic("__pow", calc.Pow)
 }
@@ -30,8 +29,7 @@ func mod(c call) int {
 		return c.PushNumber(modulo(float64(a), float64(b)))
 	}
 	if f := metamethod(c.Get(1), "__mod"); f != lua.LNil {
-		c.Push(c.callback(f, c.Get(1), c.Get(2)))
-		return 1
+		return c.results(c.callback(f, c.Get(1), c.Get(2)))
 	}
 	return c.arithmetic("__mod", modulo)
 }

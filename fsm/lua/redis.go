@@ -97,8 +97,7 @@ func (c call) invoke(raise bool) int {
 			c.Error(l, 0)
 		}
 	}
-	c.Push(l)
-	return 1
+	return c.results(l)
 }
 
 // carryOut has the host run a command, and returns the steps that a strict run was charged for it.
@@ -170,8 +169,7 @@ func redisSHA1(c call) int {
 	s, _ := native.Text(c.Get(1))
 	c.Charge(len(s) / 8)
 	c.Pay(showCost + sumCost + cost.Made(len(s)))
-	c.Push(lua.LString(Sum(s)))
-	return 1
+	return c.results(lua.LString(Sum(s)))
 }
 
 // redisError raises an error of the redis library, which has no position.
@@ -241,6 +239,5 @@ func redisCheck(c call) int {
 	if host, ok := c.run().host.(arityChecker); ok && c.Redis8 && !host.ArityOK(args) {
 		c.redisError("Wrong number of args for redis.acl_check_cmd()")
 	}
-	c.Push(lua.LBool(c.run().host.Allowed(args)))
-	return 1
+	return c.results(lua.LBool(c.run().host.Allowed(args)))
 }

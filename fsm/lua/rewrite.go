@@ -102,8 +102,7 @@ func rewrite(chunk []ast.Stmt, form Form) ([]ast.Stmt, names, error) {
 		last = max(chunk[len(chunk)-1].LastLine(), chunk[len(chunk)-1].Line())
 	}
 	script := &ast.FunctionExpr{ParList: &ast.ParList{HasVargs: true}, Stmts: append([]ast.Stmt{rest}, chunk...)}
-	script.SetLine(1)
-	script.SetLastLine(last)
+	place(script, 1, last)
 	operators := &ast.LocalAssignStmt{Names: names, Exprs: []ast.Expr{&ast.Comma3Expr{}}}
 	back := &ast.ReturnStmt{Exprs: []ast.Expr{script}}
 	back.SetLine(last)
@@ -135,13 +134,25 @@ func operator(op int, at ast.Expr, args ...ast.Expr) ast.Expr {
 			a.AdjustRet = true
 		}
 	}
-	name := &ast.IdentExpr{Value: operatorNames[op]}
-	call := &ast.FuncCallExpr{Func: name, Args: args, AdjustRet: true}
-	for _, n := range []ast.Expr{name, call} {
-		n.SetLine(at.Line())
-		n.SetLastLine(at.LastLine())
-	}
-	return call
+	return operatorCall(op, at, args, true)
+}
+
+// operatorCall returns a call of one of the operators, with the first of its results or with all.
+func operatorCall(op int, at ast.Expr, args []ast.Expr, firstOnly bool) ast.Expr {
+	name := placeAt(&ast.IdentExpr{Value: operatorNames[op]}, at)
+	return placeAt(&ast.FuncCallExpr{Func: name, Args: args, AdjustRet: firstOnly}, at)
+}
+
+// place sets the first and last line of a new node, and returns it.
+func place[N ast.PositionHolder](node N, line, last int) N {
+	node.SetLine(line)
+	node.SetLastLine(last)
+	return node
+}
+
+// placeAt gives a new node the lines of another.
+func placeAt[N ast.PositionHolder](node N, at ast.PositionHolder) N {
+	return place(node, at.Line(), at.LastLine())
 }
 
 func (r *rewriter) block(stmts []ast.Stmt) (all []ast.Stmt) {
@@ -224,10 +235,7 @@ func (r *rewriter) assign(s *ast.AssignStmt) ast.Stmt {
 			}
 			name = &ast.IdentExpr{Value: "(object" + strconv.Itoa(i) + ")"}
 			name.SetLine(x.Line())
-			object := &ast.LocalAssignStmt{Names: []string{name.Value}, Exprs: []ast.Expr{x.Object}}
-			object.SetLine(s.Line())
-			object.SetLastLine(s.LastLine())
-			objects = append(objects, object)
+			objects = append(objects, placeAt(&ast.LocalAssignStmt{Names: []string{name.Value}, Exprs: []ast.Expr{x.Object}}, s))
 			x.Object = name
 		}
 		again := *name
@@ -237,10 +245,7 @@ func (r *rewriter) assign(s *ast.AssignStmt) ast.Stmt {
 	if len(objects) == 0 {
 		return s
 	}
-	block := &ast.DoBlockStmt{Stmts: append(objects, s)}
-	block.SetLine(s.Line())
-	block.SetLastLine(s.LastLine())
-	return block
+	return placeAt(&ast.DoBlockStmt{Stmts: append(objects, s)}, s)
 }
 
 // mayGrow reports whether t[k] = v may take much memory. t.x, small numbers and t[#t + 1]
@@ -268,16 +273,14 @@ func mayGrow(x *ast.AttrGetExpr) bool {
 // localNames declares local variables: a function before its body, so that it can call
 // itself, and others after their values.
 func (r *rewriter) localNames(s *ast.LocalAssignStmt) {
-	if len(s.Names) == 1 && len(s.Exprs) == 1 {
-		if _, ok := s.Exprs[0].(*ast.FunctionExpr); ok {
-			r.declare(true, s.Names...)
-			x := s.Exprs[0].(*ast.FunctionExpr)
-			if r.enter(x) {
-				r.function(x, false)
-			}
-			r.leave()
-			return
+	if localFunction(s) != "" {
+		r.declare(true, s.Names...)
+		x := s.Exprs[0].(*ast.FunctionExpr)
+		if r.enter(x) {
+			r.function(x, false)
 		}
+		r.leave()
+		return
 	}
 	r.exprs(s.Exprs)
 	r.declare(false, s.Names...)
@@ -436,23 +439,24 @@ func (r *rewriter) constructor(x *ast.TableExpr) {
 	}
 }
 
-// concat makes one call of a chain of concatenations.
-func (r *rewriter) concat(x *ast.StringConcatOpExpr) ast.Expr {
-	var operands []ast.Expr
-	var e ast.Expr = x
+// operandsOf returns the operands of a chain of concatenations, which nests to the right.
+func operandsOf(e ast.Expr) (operands []ast.Expr) {
 	for {
 		c, ok := e.(*ast.StringConcatOpExpr)
 		if !ok {
-			operands = append(operands, e)
-			break
+			return append(operands, e)
 		}
-		operands = append(operands, c.Lhs)
-		e = c.Rhs
+		operands, e = append(operands, c.Lhs), c.Rhs
 	}
+}
+
+// concat makes one call of a chain of concatenations.
+func (r *rewriter) concat(x *ast.StringConcatOpExpr) ast.Expr {
+	operands := operandsOf(x)
 	r.noteConcat(x, operands)
 	r.exprs(operands)
 	first := min(len(operands), maxOperands)
-	e = operator(concatOp, x, operands[:first]...)
+	e := operator(concatOp, x, operands[:first]...)
 	for operands = operands[first:]; len(operands) > 0; operands = operands[first:] {
 		first = min(len(operands), maxOperands)
 		e = operator(concatOp, x, append([]ast.Expr{e}, operands[:first]...)...)

@@ -91,25 +91,14 @@ func (r *rewriter) open(list []ast.Expr) {
 		return
 	}
 	if rest, ok := list[len(list)-1].(*ast.Comma3Expr); ok && !rest.AdjustRet {
-		name := &ast.IdentExpr{Value: operatorNames[manyOp]}
-		call := &ast.FuncCallExpr{Func: name, Args: []ast.Expr{rest}}
-		for _, n := range []ast.Expr{name, call} {
-			n.SetLine(rest.Line())
-			n.SetLastLine(rest.LastLine())
-		}
-		list[len(list)-1] = call
+		list[len(list)-1] = operatorCall(manyOp, rest, []ast.Expr{rest}, false)
 	}
 }
 
 // call returns a statement that calls one of the operators.
 func (r *rewriter) call(op int, at ast.PositionHolder, arg ast.Expr) ast.Stmt {
-	arg.SetLine(at.Line())
-	arg.SetLastLine(at.Line())
-	s := &ast.FuncCallStmt{Expr: operator(op, arg, arg)}
-	s.Expr.(*ast.FuncCallExpr).AdjustRet = false
-	s.SetLine(at.Line())
-	s.SetLastLine(at.Line())
-	return s
+	place(arg, at.Line(), at.Line())
+	return placeAt(&ast.FuncCallStmt{Expr: operatorCall(op, arg, []ast.Expr{arg}, false)}, arg)
 }
 
 // fields returns how many fields t.x a statement sets.
@@ -193,15 +182,10 @@ func definition(s *ast.FuncDefStmt) *ast.AssignStmt {
 	if s.Name.Receiver != nil {
 		key := &ast.StringExpr{Value: s.Name.Method}
 		key.SetLine(s.Line())
-		target = &ast.AttrGetExpr{Object: s.Name.Receiver, Key: key}
-		target.SetLine(s.Line())
-		target.SetLastLine(s.Line())
+		target = place(&ast.AttrGetExpr{Object: s.Name.Receiver, Key: key}, s.Line(), s.Line())
 		s.Func.ParList.Names = append([]string{"self"}, s.Func.ParList.Names...)
 	}
-	a := &ast.AssignStmt{Lhs: []ast.Expr{target}, Rhs: []ast.Expr{s.Func}}
-	a.SetLine(s.Line())
-	a.SetLastLine(s.LastLine())
-	return a
+	return placeAt(&ast.AssignStmt{Lhs: []ast.Expr{target}, Rhs: []ast.Expr{s.Func}}, s)
 }
 
 // rest keeps gopher-lua from making the table arg at each call of a function with ..., or

@@ -96,8 +96,7 @@ func stringRep(c call) int {
 		c.Raise(native.ErrTooLarge)
 	}
 	c.Charge(len(s) * n / native.BytesPerStep)
-	c.Push(lua.LString(strings.Repeat(s, n)))
-	return 1
+	return c.results(lua.LString(strings.Repeat(s, n)))
 }
 
 func stringReverse(c call) int {
@@ -113,11 +112,9 @@ func stringSub(c call) int {
 	first := max(position(c.Int(2), len(s)), 1)
 	last := min(position(c.OptInt(3, -1), len(s)), len(s))
 	if first > last {
-		c.Push(lua.LString(""))
-	} else {
-		c.Push(c.Part(s[first-1:last], len(s)))
+		return c.results(lua.LString(""))
 	}
-	return 1
+	return c.results(c.Part(s[first-1:last], len(s)))
 }
 
 // The metatable of strings does arithmetic on strings that hold numbers.
@@ -143,8 +140,7 @@ func (c call) arithmetic(event string, op func(a, b float64) float64) int {
 		return c.PushNumber(op(a, b))
 	}
 	if f := metamethod(right, event); f != lua.LNil {
-		c.Push(c.callback(f, left, right))
-		return 1
+		return c.results(c.callback(f, left, right))
 	}
 	side := "l"
 	if ok {

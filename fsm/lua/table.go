@@ -62,8 +62,7 @@ func tableConcat(c call) int {
 			c.Raise(native.ErrTooLarge)
 		}
 	}
-	c.Push(lua.LString(b.String()))
-	return 1
+	return c.results(lua.LString(b.String()))
 }
 
 // concatSize returns the size of the result of table.concat, and pays for it.
@@ -84,8 +83,7 @@ func tableForeach(c call) int {
 	t, f := c.Table(1), c.Function(2)
 	for k, v := c.Next(t, lua.LNil); k != lua.LNil; k, v = c.Next(t, k) {
 		if got := c.callback(f, k, v); got != lua.LNil {
-			c.Push(got)
-			return 1
+			return c.results(got)
 		}
 	}
 	return 0
@@ -95,8 +93,7 @@ func tableForeachi(c call) int {
 	t, f := c.Table(1), c.Function(2)
 	for i, n := 1, c.border(t); i <= n; i++ {
 		if got := c.callback(f, lua.LNumber(i), native.At(t, i)); got != lua.LNil {
-			c.Push(got)
-			return 1
+			return c.results(got)
 		}
 	}
 	return 0

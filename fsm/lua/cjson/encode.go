@@ -2,6 +2,7 @@ package cjson
 
 import (
 	"math"
+	"strings"
 
 	lua "github.com/yuin/gopher-lua"
 
@@ -65,13 +66,11 @@ func (w *writer) value(v lua.LValue, depth int) {
 		w.number(float64(v))
 	case lua.LBool:
 		w.b = append(w.b, v.String()...)
-	case *lua.LNilType:
-		w.b = append(w.b, "null"...)
 	case *lua.LTable:
 		w.charge()
 		w.table(v, depth+1)
 	default:
-		if v == null {
+		if v == lua.LNil || v == null {
 			w.b = append(w.b, "null"...)
 			return
 		}
@@ -199,20 +198,9 @@ func (w *writer) text(s string) {
 		}
 		w.b = append(w.b, s[start:i]...)
 		start = i + 1
-		switch c {
-		case '"', '\\', '/':
-			w.b = append(w.b, '\\', c)
-		case '\b':
-			w.b = append(w.b, `\b`...)
-		case '\t':
-			w.b = append(w.b, `\t`...)
-		case '\n':
-			w.b = append(w.b, `\n`...)
-		case '\f':
-			w.b = append(w.b, `\f`...)
-		case '\r':
-			w.b = append(w.b, `\r`...)
-		default:
+		if at := strings.IndexByte("\"\\/\b\t\n\f\r", c); at >= 0 {
+			w.b = append(w.b, '\\', `"\/btnfr`[at])
+		} else {
 			w.b = append(w.b, `\u00`...)
 			w.b = append(w.b, hexDigits[c>>4], hexDigits[c&15])
 		}

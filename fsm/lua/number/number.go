@@ -18,7 +18,7 @@ func Text(f float64) string {
 func FormatG(f float64, digits int) string {
 	switch {
 	case math.IsNaN(f):
-		return nanText(f)
+		return nanText
 	case math.IsInf(f, 1):
 		return "inf"
 	case math.IsInf(f, -1):
@@ -29,7 +29,7 @@ func FormatG(f float64, digits int) string {
 
 // nanText is how every NaN is shown: as x86 shows those that arithmetic gives. The sign of a
 // NaN differs between architectures.
-func nanText(float64) string { return "-nan" }
+const nanText = "-nan"
 
 // ToInt converts to an integer as x86 does: what does not fit becomes the least one.
 func ToInt(f float64) int64 {

@@ -1,5 +1,7 @@
 package pattern
 
+import "strings"
+
 // classEnd returns the position after the class at p. A class is a character, an escape
 // such as %a, or a set in brackets. It fails if the class has no end, so the functions
 // below need not check.
@@ -109,12 +111,4 @@ func letter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 func digit(c byte) bool  { return c >= '0' && c <= '9' }
 
 // Plain reports whether a pattern has no special characters.
-func Plain(pat string) bool {
-	for i := range len(pat) {
-		switch pat[i] {
-		case '^', '$', '*', '+', '?', '.', '(', '[', '%', '-':
-			return false
-		}
-	}
-	return true
-}
+func Plain(pat string) bool { return !strings.ContainsAny(pat, "^$*+?.([%-") }

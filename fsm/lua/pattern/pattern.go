@@ -228,11 +228,9 @@ func (m *Matcher) open(s, p, size int) int {
 
 // close ends the innermost capture that is open, and matches the rest.
 func (m *Matcher) close(s, p int) int {
-	at := -1
-	for i := m.level - 1; i >= 0 && at < 0; i-- {
-		if m.captures[i].size == openCapture {
-			at = i
-		}
+	at := m.level - 1
+	for at >= 0 && m.captures[at].size != openCapture {
+		at--
 	}
 	if at < 0 {
 		fail(ErrPatternCapture)
