@@ -1,7 +1,6 @@
 package script
 
 import (
-	"math"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
@@ -13,11 +12,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-var (
-	errWaitTimeout  = resp.Err("ERR timeout is not an integer or out of range")
-	errWaitLocal    = resp.Err("ERR value is out of range, value must between 0 and 1")
-	errWaitReplicas = resp.Err("ERR value is out of range, must be positive")
-)
+var errWaitLocal = resp.Err("ERR value is out of range, value must between 0 and 1")
 
 // scriptRows are commands that a node answers itself, except in scripts. There the reply
 // must be the same on all nodes.
@@ -67,7 +62,7 @@ func scriptWait(tx *exec.Tx, args [][]byte) resp.Value {
 	if _, ok := num.Parse(args[1]); !ok {
 		return errs.NotInteger
 	}
-	if fail := checkWaitTimeout(tx, args[2]); fail.IsError() {
+	if _, fail := syntax.Milliseconds(args[2], tx.Now); fail.IsError() {
 		return fail
 	}
 	return resp.Int(0)
@@ -75,31 +70,17 @@ func scriptWait(tx *exec.Tx, args [][]byte) resp.Value {
 
 // scriptWaitAOF confirms the local disk if it is asked to, since writes are in the log before they run.
 func scriptWaitAOF(tx *exec.Tx, args [][]byte) resp.Value {
-	local, ok := num.Parse(args[1])
-	switch replicas, isNumber := num.Parse(args[2]); {
-	case !ok:
-		return errs.NotInteger
-	case local < 0 || local > 1:
-		return errWaitLocal
-	case !isNumber || replicas < 0:
-		return errWaitReplicas
+	local, fail := syntax.Between(args[1], 0, 1, errWaitLocal)
+	if fail.IsError() {
+		return fail
 	}
-	if fail := checkWaitTimeout(tx, args[3]); fail.IsError() {
+	if _, fail := syntax.Positive(args[2], errs.Positive); fail.IsError() {
+		return fail
+	}
+	if _, fail := syntax.Milliseconds(args[3], tx.Now); fail.IsError() {
 		return fail
 	}
 	return resp.List(resp.Int(local), resp.Int(0))
-}
-
-func checkWaitTimeout(tx *exec.Tx, arg []byte) (fail resp.Value) {
-	switch ms, ok := num.Parse(arg); {
-	case !ok:
-		return errWaitTimeout
-	case ms < 0:
-		return errs.TimeoutNegative
-	case ms > math.MaxInt64-tx.Now:
-		return errs.TimeoutRange
-	}
-	return resp.Nil
 }
 
 // forbidden returns the error for a command that the node answers itself. From level 4 on its

@@ -182,11 +182,8 @@ func scriptExists(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Times(len(args), cost.Lookup))
 	found := resp.List()
 	for _, sha := range args[2:] {
-		n := int64(0)
-		if _, ok := tx.Store().Scripts.Body(strings.ToLower(string(sha))); ok {
-			n = 1
-		}
-		found.Elems = append(found.Elems, resp.Int(n))
+		_, ok := tx.Store().Scripts.Body(strings.ToLower(string(sha)))
+		found.Elems = append(found.Elems, exec.Bool(ok))
 	}
 	return found
 }

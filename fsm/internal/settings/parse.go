@@ -119,14 +119,10 @@ func byteNumber(text string) (string, error) {
 // parseClientMemory takes a number of bytes. Redis also accepts a percentage of maxmemory,
 // which here limits only the data.
 func parseClientMemory(text string) (string, error) {
-	n, ok := ParseBytes(text)
-	switch {
-	case !ok:
-		return "", errors.New("argument must be a memory value")
-	case n > math.MaxInt64:
+	if n, _ := ParseBytes(text); n > math.MaxInt64 {
 		return "", fmt.Errorf("argument must be between 0 and %d inclusive", int64(math.MaxInt64))
 	}
-	return strconv.FormatUint(n, 10), nil
+	return byteNumber(text)
 }
 
 func yesOrNo(text string) (string, error) {

@@ -25,22 +25,12 @@ func KeysThenTimeout(kind exec.WaitKind) func([][]byte) (exec.Wait, resp.Value) 
 // timeoutThenCount parses: timeout numkeys key [key ...] where [COUNT count].
 func timeoutThenCount(kind exec.WaitKind, wheres ...string) func([][]byte) (exec.Wait, resp.Value) {
 	return func(args [][]byte) (w exec.Wait, fail resp.Value) {
-		n, ok := num.Parse(args[2])
-		if !ok || n <= 0 {
-			return w, errs.NumKeys
-		}
-		if n > int64(len(args)-4) {
-			return w, errs.Syntax
-		}
-		rest := args[3+n:]
-		if !resp.Is(rest[0], wheres[0]) && !resp.Is(rest[0], wheres[1]) {
-			return w, errs.Syntax
-		}
-		if _, fail := syntax.PopCount(rest[1:], true); fail.IsError() {
+		keys, _, _, fail := syntax.MultiPop(args[2:], true, wheres...)
+		if fail.IsError() {
 			return w, fail
 		}
 		ms, fail := syntax.Timeout(args[1])
-		return exec.Wait{Keys: args[3 : 3+n], Kind: kind, Timeout: ms}, fail
+		return exec.Wait{Keys: keys, Kind: kind, Timeout: ms}, fail
 	}
 }
 

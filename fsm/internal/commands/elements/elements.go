@@ -10,7 +10,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -126,14 +125,17 @@ func Draw(tx *exec.Tx, n int, count int64, f func(place int)) {
 	}
 }
 
-// ParseDraws reads the count of SRANDMEMBER and HRANDFIELD.
-func ParseDraws(arg []byte) (int64, resp.Value) {
-	switch n, ok := num.Parse(arg); {
-	case !ok:
-		return 0, errs.NotInteger
-	case n == math.MinInt64:
-		return 0, errs.Range
-	default:
-		return n, resp.Nil
+// ParseDraws reads the count of SRANDMEMBER or a similar command, and the option with, which may follow it.
+// Values is how many the reply has for each element: 2 with the option.
+func ParseDraws(args [][]byte, with string) (count int64, values int, fail resp.Value) {
+	count, fail = syntax.AtLeast(args[0], -math.MaxInt64, errs.Range)
+	switch {
+	case fail.IsError() || len(args) == 1:
+		return count, 1, fail
+	case len(args) > 2 || !resp.Is(args[1], with):
+		return 0, 0, errs.Syntax
+	case count < -math.MaxInt64/2 || count > math.MaxInt64/2:
+		return 0, 0, errs.OutOfRange
 	}
+	return count, 2, resp.Nil
 }

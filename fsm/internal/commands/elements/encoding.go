@@ -22,7 +22,10 @@ func Encoding(o *keyspace.Object) string {
 	}
 	switch v := o.Value().(type) {
 	case *value.List:
-		return listEncoding(v)
+		if v.FitsListpack(maxListPack) {
+			return "listpack"
+		}
+		return "quicklist"
 	case *value.Hash:
 		return packed(v.Size(), v.Size() <= MaxFields, "hashtable", v.Sizes)
 	case *value.ExpiringHash:
@@ -64,11 +67,4 @@ func packed(n int, small bool, large string, sizes func(n int, f func(key, val i
 		}
 	})
 	return name
-}
-
-func listEncoding(d *value.List) string {
-	if d.FitsListpack(maxListPack) {
-		return "listpack"
-	}
-	return "quicklist"
 }

@@ -13,8 +13,8 @@ var Commands = exec.Family{
 	"GEOPOS":               {Run: geoPos},
 	"GEOSEARCH":            {Run: geoSearch},
 	"GEOSEARCHSTORE":       {Run: geoSearchStore, Rewrite: rewrite.Lossy(rewrite.Values)},
-	"GEORADIUS":            {Run: geoRadius, Rewrite: rewrite.Lossy(rewrite.Values)},
-	"GEORADIUS_RO":         {Run: geoRadiusRO},
-	"GEORADIUSBYMEMBER":    {Run: geoRadiusByMember, Rewrite: rewrite.Lossy(rewrite.Values)},
-	"GEORADIUSBYMEMBER_RO": {Run: geoRadiusByMemberRO},
+	"GEORADIUS":            {Run: geoRadius(geoSyntax{store: true}), Rewrite: rewrite.Lossy(rewrite.Values)},
+	"GEORADIUS_RO":         {Run: geoRadius(geoSyntax{})},
+	"GEORADIUSBYMEMBER":    {Run: geoRadius(geoSyntax{member: true, store: true}), Rewrite: rewrite.Lossy(rewrite.Values)},
+	"GEORADIUSBYMEMBER_RO": {Run: geoRadius(geoSyntax{member: true})},
 }

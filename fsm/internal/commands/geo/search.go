@@ -1,16 +1,17 @@
 package geo
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/geo"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/commands/zset"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -38,6 +39,7 @@ type geoSyntax struct {
 	search   bool // those of GEOSEARCH
 	store    bool // STORE and STOREDIST with a key
 	distFlag bool // STOREDIST alone
+	member   bool // a member in place of the position of GEORADIUS
 }
 
 // parse reads the options of a command. Z is the sorted set at the key, nil if there is
@@ -92,13 +94,7 @@ func (q *geoQuery) parseValue(args [][]byte, takes geoSyntax) (used int, fail re
 	}
 	switch word := args[0]; {
 	case resp.Is(word, "COUNT"):
-		var ok bool
-		if q.count, ok = num.Parse(args[1]); !ok {
-			return 2, errs.NotInteger
-		}
-		if q.count <= 0 {
-			return 2, errGeoCount
-		}
+		q.count, fail = syntax.AtLeast(args[1], 1, errGeoCount)
 	case takes.store && resp.Is(word, "STORE"):
 		q.store, q.storeDist = args[1], false
 	case takes.store && resp.Is(word, "STOREDIST"):
@@ -106,7 +102,7 @@ func (q *geoQuery) parseValue(args [][]byte, takes geoSyntax) (used int, fail re
 	default:
 		return 0, resp.Nil
 	}
-	return 2, resp.Nil
+	return 2, fail
 }
 
 func (q *geoQuery) parseShape(args [][]byte, z *value.SortedSet) (used int, fail resp.Value) {
@@ -212,7 +208,7 @@ func (q *geoQuery) run(tx *exec.Tx, z *value.SortedSet) resp.Value {
 	}
 	if order != 0 {
 		tx.Charge(3 * cost.Sort(len(hits), 0)) // hits are large
-		slices.SortStableFunc(hits, func(a, b geoHit) int { return order * a.compare(b) })
+		slices.SortStableFunc(hits, func(a, b geoHit) int { return order * cmp.Compare(a.distance, b.distance) })
 	}
 	if q.count > 0 {
 		hits = hits[:min(q.count, int64(len(hits)))]
@@ -228,16 +224,6 @@ func (q *geoQuery) run(tx *exec.Tx, z *value.SortedSet) resp.Value {
 		replies = append(replies, q.show(tx, &hits[i]))
 	}
 	return resp.List(replies...)
-}
-
-func (h geoHit) compare(other geoHit) int {
-	switch {
-	case h.distance < other.distance:
-		return -1
-	case h.distance > other.distance:
-		return 1
-	}
-	return 0
 }
 
 // keep stores the hits.
@@ -291,10 +277,7 @@ func (q *geoQuery) show(tx *exec.Tx, h *geoHit) resp.Value {
 // positionsAt returns the sorted set at a key, or nil.
 func positionsAt(tx *exec.Tx, key []byte) (*value.SortedSet, resp.Value) {
 	tx.Missing(key)
-	z, ok, fail := exec.View[*value.SortedSet](tx, key, keyspace.ZSet)
-	if !ok {
-		z = nil
-	}
+	z, _, fail := exec.View[*value.SortedSet](tx, key, keyspace.ZSet)
 	return z, fail
 }
 
@@ -313,73 +296,42 @@ func searchGeo(tx *exec.Tx, args [][]byte, store, key []byte, options [][]byte, 
 	}
 	tx.ChargeEach(options, cost.Lookup/2)
 	q := geoQuery{store: store}
+	return q.answer(tx, args[0], options, takes, z)
+}
+
+// answer reads and checks the options of a command, and runs the query.
+func (q *geoQuery) answer(tx *exec.Tx, name []byte, options [][]byte, takes geoSyntax, z *value.SortedSet) resp.Value {
 	if fail := q.parse(options, takes, z); fail.IsError() {
 		return fail
 	}
-	if fail := q.check(args[0], takes); fail.IsError() {
+	if fail := q.check(name, takes); fail.IsError() {
 		return fail
 	}
 	return q.run(tx, z)
 }
 
-func geoRadius(tx *exec.Tx, args [][]byte) resp.Value {
-	return radiusGeo(tx, args, geoSyntax{store: true})
-}
-func geoRadiusRO(tx *exec.Tx, args [][]byte) resp.Value { return radiusGeo(tx, args, geoSyntax{}) }
-
-// radiusGeo runs GEORADIUS and GEORADIUS_RO.
-func radiusGeo(tx *exec.Tx, args [][]byte, takes geoSyntax) resp.Value {
-	z, fail := positionsAt(tx, args[1])
-	if fail.IsError() {
-		return fail
-	}
-	tx.ChargeEach(args[2:], cost.Lookup/2)
-	var q geoQuery
-	if q.shape.Center, fail = parsePoint(args[2], args[3]); fail.IsError() {
-		return fail
-	}
-	if fail := parseRadius(&q.shape, args[4], args[5]); fail.IsError() {
-		return fail
-	}
-	if fail := q.parse(args[6:], takes, z); fail.IsError() {
-		return fail
-	}
-	if fail := q.check(args[0], takes); fail.IsError() {
-		return fail
-	}
-	return q.run(tx, z)
-}
-
-func geoRadiusByMember(tx *exec.Tx, args [][]byte) resp.Value {
-	return memberGeo(tx, args, geoSyntax{store: true})
-}
-
-func geoRadiusByMemberRO(tx *exec.Tx, args [][]byte) resp.Value {
-	return memberGeo(tx, args, geoSyntax{})
-}
-
-// memberGeo runs GEORADIUSBYMEMBER and GEORADIUSBYMEMBER_RO. If the key is missing, the
-// radius is not checked, as in Redis.
-func memberGeo(tx *exec.Tx, args [][]byte, takes geoSyntax) resp.Value {
-	z, fail := positionsAt(tx, args[1])
-	if fail.IsError() {
-		return fail
-	}
-	tx.ChargeEach(args[2:], cost.Lookup/2)
-	var q geoQuery
-	if z != nil {
-		if fail := q.parseMember(args[2], z); fail.IsError() {
+// geoRadius returns the function of GEORADIUS or a variant. If the key of GEORADIUSBYMEMBER is
+// missing, the radius is not checked, as in Redis.
+func geoRadius(takes geoSyntax) exec.Func {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		z, fail := positionsAt(tx, args[1])
+		if fail.IsError() {
 			return fail
 		}
-		if fail := parseRadius(&q.shape, args[3], args[4]); fail.IsError() {
+		tx.ChargeEach(args[2:], cost.Lookup/2)
+		var q geoQuery
+		rest := args[4:] // after the center
+		if takes.member {
+			rest, fail = args[3:], q.parseMember(args[2], z)
+		} else {
+			q.shape.Center, fail = parsePoint(args[2], args[3])
+		}
+		if !fail.IsError() && (z != nil || !takes.member) {
+			fail = parseRadius(&q.shape, rest[0], rest[1])
+		}
+		if fail.IsError() {
 			return fail
 		}
+		return q.answer(tx, args[0], rest[2:], takes, z)
 	}
-	if fail := q.parse(args[5:], takes, z); fail.IsError() {
-		return fail
-	}
-	if fail := q.check(args[0], takes); fail.IsError() {
-		return fail
-	}
-	return q.run(tx, z)
 }

@@ -144,12 +144,16 @@ func hexpire(tx *exec.Tx, args [][]byte) resp.Value {
 	return reply
 }
 
-func hpersist(tx *exec.Tx, args [][]byte) resp.Value {
-	h, _, fail := At(tx, args[1])
-	if fail.IsError() {
-		return fail
+// listedAt returns the hash and the fields of a command with the arguments: key FIELDS count field [field ...].
+func listedAt(tx *exec.Tx, args [][]byte) (h View, fields [][]byte, fail resp.Value) {
+	if h, _, fail = At(tx, args[1]); !fail.IsError() {
+		fields, fail = parseFields(args[2:], errFieldsPositive)
 	}
-	list, fail := parseFields(args[2:], errFieldsPositive)
+	return h, fields, fail
+}
+
+func hpersist(tx *exec.Tx, args [][]byte) resp.Value {
+	h, list, fail := listedAt(tx, args)
 	if fail.IsError() {
 		return fail
 	}
@@ -161,11 +165,7 @@ func hpersist(tx *exec.Tx, args [][]byte) resp.Value {
 
 // fieldTimes runs HTTL and similar commands.
 func fieldTimes(tx *exec.Tx, args [][]byte, answer func(at int64) int64) resp.Value {
-	h, _, fail := At(tx, args[1])
-	if fail.IsError() {
-		return fail
-	}
-	list, fail := parseFields(args[2:], errFieldsPositive)
+	h, list, fail := listedAt(tx, args)
 	if fail.IsError() {
 		return fail
 	}

@@ -53,11 +53,7 @@ func (r *retiming) values(list [][]byte, f func(field string)) resp.Value {
 }
 
 func hgetDel(tx *exec.Tx, args [][]byte) resp.Value {
-	h, _, fail := At(tx, args[1])
-	if fail.IsError() {
-		return fail
-	}
-	list, fail := parseFields(args[2:], errFieldsPositive)
+	h, list, fail := listedAt(tx, args)
 	if fail.IsError() {
 		return fail
 	}

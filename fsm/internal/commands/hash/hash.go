@@ -200,20 +200,15 @@ func hgetAll(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.Dict(hashReply(tx, h, true, true)...)
 }
 
-func hkeys(tx *exec.Tx, args [][]byte) resp.Value {
-	h, ok, fail := At(tx, args[1])
-	if !ok {
-		return exec.OrEmpty(fail)
+// listAll returns the function of HKEYS, or that of HVALS.
+func listAll(keys bool) exec.Func {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		h, ok, fail := At(tx, args[1])
+		if !ok {
+			return exec.OrEmpty(fail)
+		}
+		return resp.List(hashReply(tx, h, keys, !keys)...)
 	}
-	return resp.List(hashReply(tx, h, true, false)...)
-}
-
-func hvals(tx *exec.Tx, args [][]byte) resp.Value {
-	h, ok, fail := At(tx, args[1])
-	if !ok {
-		return exec.OrEmpty(fail)
-	}
-	return resp.List(hashReply(tx, h, false, true)...)
 }
 
 func hdel(tx *exec.Tx, args [][]byte) resp.Value {

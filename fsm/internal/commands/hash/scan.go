@@ -1,12 +1,9 @@
 package hash
 
 import (
-	"math"
-
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
-	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -50,26 +47,15 @@ func hrandField(tx *exec.Tx, args [][]byte) resp.Value {
 		tx.Charge(cost.Lookup)
 		return resp.Str(h.All(tx).At(tx.Random(h.Size())).Key)
 	}
-	count, fail := elements.ParseDraws(args[2])
+	count, each, fail := elements.ParseDraws(args[2:], "WITHVALUES")
 	if fail.IsError() {
 		return fail
-	}
-	withValues := len(args) == 4 && resp.Is(args[3], "WITHVALUES")
-	switch {
-	case len(args) > 3 && !withValues:
-		return errs.Syntax
-	case withValues && (count < -math.MaxInt64/2 || count > math.MaxInt64/2):
-		return errs.OutOfRange
 	}
 	view, ok, fail := At(tx, args[1])
 	if !ok {
 		return exec.OrEmpty(fail)
 	}
-	h := view.All(tx)
-	each := 1
-	if withValues {
-		each = 2
-	}
+	h, withValues := view.All(tx), each == 2
 	n, reply, fail := elements.ChargeDraws(tx, h.Size(), count, each)
 	if fail.IsError() {
 		return fail

@@ -3,6 +3,7 @@ package keys
 import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/rewrite"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // Commands has the handlers of this family.
@@ -30,9 +31,9 @@ var Commands = exec.Family{
 	"RANDOMKEY":       {Run: randomKey},
 	"OBJECT":          {Run: exec.NoSubcommand},
 	"OBJECT|ENCODING": {Run: objectEncoding},
-	"OBJECT|REFCOUNT": {Run: objectRefCount},
-	"OBJECT|IDLETIME": {Run: objectIdleTime},
-	"OBJECT|FREQ":     {Run: objectFreq},
+	"OBJECT|REFCOUNT": {Run: ifExists(resp.Int(1))},
+	"OBJECT|IDLETIME": {Run: ifExists(resp.Int(0))},
+	"OBJECT|FREQ":     {Run: ifExists(errNoFreq)},
 	"OBJECT|HELP":     {Run: objectHelp},
 	"MEMORY":          {Run: exec.NoSubcommand},
 	"MEMORY|USAGE":    {Run: memoryUsage},

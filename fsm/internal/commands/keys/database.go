@@ -111,20 +111,18 @@ type copyOptions struct {
 
 func parseCopyOptions(tx *exec.Tx, args [][]byte) (opt copyOptions, fail resp.Value) {
 	opt.db = tx.DB
-	for i := 0; i < len(args); i++ {
+	for i := 0; i < len(args) && !fail.IsError(); i++ {
 		switch {
 		case resp.Is(args[i], "REPLACE"):
 			opt.replace = true
 		case resp.Is(args[i], "DB") && i+1 < len(args):
 			i++
-			if opt.db, fail = syntax.DB(args[i], errs.NotInteger, errs.Int32); fail.IsError() {
-				return opt, fail
-			}
+			opt.db, fail = syntax.DB(args[i], errs.NotInteger, errs.Int32)
 		default:
 			return opt, errs.Syntax
 		}
 	}
-	return opt, resp.Nil
+	return opt, fail
 }
 
 // copyKey reads in one database and writes in another. A copy of a container costs

@@ -5,6 +5,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/hash"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
 	"github.com/trivetdb/trivet/fsm/internal/commands/stream"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -66,7 +67,7 @@ type restoreOptions struct{ replace, absolute, merge bool }
 
 func parseRestoreOptions(tx *exec.Tx, args [][]byte) (opt restoreOptions, fail resp.Value) {
 	idle, freq := false, false
-	for i := 0; i < len(args); i++ {
+	for i := 0; i < len(args) && !fail.IsError(); i++ {
 		more := i+1 < len(args)
 		switch {
 		case resp.Is(args[i], "REPLACE"):
@@ -77,29 +78,17 @@ func parseRestoreOptions(tx *exec.Tx, args [][]byte) (opt restoreOptions, fail r
 			opt.merge = true
 		case resp.Is(args[i], "IDLETIME") && more && !freq:
 			i++
-			n, ok := num.Parse(args[i])
-			switch {
-			case !ok:
-				return opt, errs.NotInteger
-			case n < 0:
-				return opt, errRestoreIdle
-			}
+			_, fail = syntax.AtLeast(args[i], 0, errRestoreIdle)
 			idle = true
 		case resp.Is(args[i], "FREQ") && more && !idle:
 			i++
-			n, ok := num.Parse(args[i])
-			switch {
-			case !ok:
-				return opt, errs.NotInteger
-			case n < 0 || n > 255:
-				return opt, errRestoreFreq
-			}
+			_, fail = syntax.Between(args[i], 0, 255, errRestoreFreq)
 			freq = true
 		default:
 			return opt, errs.Syntax
 		}
 	}
-	return opt, resp.Nil
+	return opt, fail
 }
 
 // restore stores nothing if the given deadline has passed, and deletes what the key held.
@@ -111,12 +100,10 @@ func restore(tx *exec.Tx, args [][]byte) resp.Value {
 	if !opt.replace && !opt.merge && tx.Get(args[1]) != nil {
 		return errRestoreBusy
 	}
-	at, ok := num.Parse(args[2])
+	at, fail := syntax.AtLeast(args[2], 0, errRestoreTTL)
 	switch {
-	case !ok:
-		return errs.NotInteger
-	case at < 0:
-		return errRestoreTTL
+	case fail.IsError():
+		return fail
 	case opt.merge && at != 0:
 		return errMergeTTL
 	case opt.merge:

@@ -3,10 +3,10 @@ package keys
 import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/elements"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -24,25 +24,14 @@ func objectEncoding(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.Str(elements.Encoding(o))
 }
 
-func objectRefCount(tx *exec.Tx, args [][]byte) resp.Value {
-	if tx.Peek(args[2]) == nil {
-		return resp.Nil
+// ifExists returns the function of a subcommand of OBJECT that has the same reply for all keys.
+func ifExists(reply resp.Value) exec.Func {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		if tx.Peek(args[2]) == nil {
+			return resp.Nil
+		}
+		return reply
 	}
-	return resp.Int(1)
-}
-
-func objectIdleTime(tx *exec.Tx, args [][]byte) resp.Value {
-	if tx.Peek(args[2]) == nil {
-		return resp.Nil
-	}
-	return resp.Int(0)
-}
-
-func objectFreq(tx *exec.Tx, args [][]byte) resp.Value {
-	if tx.Peek(args[2]) == nil {
-		return resp.Nil
-	}
-	return errNoFreq
 }
 
 func objectHelp(*exec.Tx, [][]byte) resp.Value {
@@ -77,12 +66,8 @@ func memoryUsage(tx *exec.Tx, args [][]byte) resp.Value {
 		if len(rest) == 1 || !resp.Is(rest[0], "SAMPLES") {
 			return errs.Syntax
 		}
-		n, ok := num.Parse(rest[1])
-		switch {
-		case !ok:
-			return errs.NotInteger
-		case n < 0:
-			return errs.Syntax
+		if _, fail := syntax.AtLeast(rest[1], 0, errs.Syntax); fail.IsError() {
+			return fail
 		}
 	}
 	o := tx.Peek(args[2])

@@ -31,7 +31,7 @@ type sortOptions struct {
 
 func parseSortOptions(tx *exec.Tx, args [][]byte, readOnly bool) (opt sortOptions, fail resp.Value) {
 	opt.count = -1
-	for i := 0; i < len(args); i++ {
+	for i := 0; i < len(args) && !fail.IsError(); i++ {
 		left := len(args) - i - 1
 		switch word := args[i]; {
 		case resp.Is(word, "ASC"):
@@ -41,9 +41,7 @@ func parseSortOptions(tx *exec.Tx, args [][]byte, readOnly bool) (opt sortOption
 		case resp.Is(word, "ALPHA"):
 			opt.alpha = true
 		case resp.Is(word, "LIMIT") && left >= 2:
-			if opt.start, opt.count, fail = syntax.Interval(args[i+1:]); fail.IsError() {
-				return opt, fail
-			}
+			opt.start, opt.count, fail = syntax.Interval(args[i+1:])
 			i += 2
 		case resp.Is(word, "STORE") && left >= 1 && !readOnly:
 			i++
@@ -60,7 +58,7 @@ func parseSortOptions(tx *exec.Tx, args [][]byte, readOnly bool) (opt sortOption
 			return opt, errs.Syntax
 		}
 	}
-	return opt, resp.Nil
+	return opt, fail
 }
 
 // unsorted reports whether the elements keep their order: BY without a * gives all of them
@@ -238,15 +236,13 @@ func alphabetically(a, b *sortItem) int {
 // sortScore reads a weight. Below level 4 it is as lenient as C's strtod: leading blanks are
 // skipped, an empty string is 0, and a zero byte ends it. So it is for a primary, which may be Redis 7.2.
 func sortScore(tx *exec.Tx, s string) (float64, bool) {
-	if tx.Has(level.Redis8Arguments) && !tx.FromPrimary {
-		score, fits, ok := syntax.Strtod(s)
-		return score, fits && ok
+	if !tx.Has(level.Redis8Arguments) || tx.FromPrimary {
+		if s, _, _ = strings.Cut(s, "\x00"); s == "" {
+			return 0, true
+		}
+		s = strings.TrimLeft(s, " \t\n\v\f\r")
 	}
-	s, _, _ = strings.Cut(s, "\x00")
-	if s == "" {
-		return 0, true
-	}
-	score, fits, ok := syntax.Strtod(strings.TrimLeft(s, " \t\n\v\f\r"))
+	score, fits, ok := syntax.Strtod(s)
 	return score, fits && ok
 }
 

@@ -54,19 +54,7 @@ func moveElement(tx *exec.Tx, from, to []byte, fromFront, toFront bool) resp.Val
 }
 
 func lmpop(tx *exec.Tx, args [][]byte) resp.Value {
-	n, fail := syntax.NumKeys(args[1])
-	if fail.IsError() {
-		return fail
-	}
-	if n >= int64(len(args)-2) {
-		return errs.Syntax
-	}
-	keys, rest := args[2:2+n], args[2+n:]
-	front, ok := parseEnd(rest[0])
-	if !ok {
-		return errs.Syntax
-	}
-	count, fail := syntax.PopCount(rest[1:], tx.Has(level.Redis8Arguments))
+	keys, end, count, fail := syntax.MultiPop(args[1:], tx.Has(level.Redis8Arguments), "LEFT", "RIGHT")
 	if fail.IsError() {
 		return fail
 	}
@@ -76,7 +64,7 @@ func lmpop(tx *exec.Tx, args [][]byte) resp.Value {
 		case fail.IsError():
 			return fail
 		case ok:
-			return resp.List(resp.Str(string(key)), resp.List(popList(tx, key, count, front)...))
+			return resp.List(resp.Str(string(key)), resp.List(popList(tx, key, count, end == 0)...))
 		}
 	}
 	return resp.Value{Kind: resp.NullArray}

@@ -8,7 +8,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -71,7 +70,7 @@ type posOptions struct {
 
 func parsePosOptions(args [][]byte) (opt posOptions, fail resp.Value) {
 	opt.rank, opt.count = 1, 1
-	for i := 0; i < len(args); i += 2 {
+	for i := 0; i < len(args) && !fail.IsError(); i += 2 {
 		if i+1 == len(args) {
 			return opt, errs.Syntax
 		}
@@ -87,24 +86,16 @@ func parsePosOptions(args [][]byte) (opt posOptions, fail resp.Value) {
 		default:
 			fail = errs.Syntax
 		}
-		if fail.IsError() {
-			return opt, fail
-		}
 	}
-	return opt, resp.Nil
+	return opt, fail
 }
 
 func parseRank(arg []byte) (int64, resp.Value) {
-	switch n, ok := num.Parse(arg); {
-	case !ok:
-		return 0, errs.NotInteger
-	case n == math.MinInt64:
-		return 0, errs.Range
-	case n == 0:
+	n, fail := syntax.AtLeast(arg, -math.MaxInt64, errs.Range)
+	if n == 0 && !fail.IsError() {
 		return 0, errRank
-	default:
-		return n, resp.Nil
 	}
+	return n, fail
 }
 
 func lpos(tx *exec.Tx, args [][]byte) resp.Value {

@@ -2,6 +2,7 @@ package payload
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
@@ -37,25 +38,19 @@ func ToRDB(tx *exec.Tx, o *keyspace.Object) (v rdb.Value, fail resp.Value) {
 			return true
 		})
 	case *value.Set:
-		v.Kind, v.Elems = rdb.Set, make([]string, 0, c.Size())
-		c.All(func(member string) bool {
-			v.Elems = append(v.Elems, member)
-			return true
-		})
+		v.Kind, v.Elems = rdb.Set, slices.AppendSeq(make([]string, 0, c.Size()), c.All)
 	case *value.Hash:
 		v.Kind, v.Elems = rdb.Hash, make([]string, 0, 2*c.Size())
-		c.Each(func(e *value.Entry[string]) bool {
+		for e := range c.Each {
 			v.Elems = append(v.Elems, e.Key, e.Val)
-			return true
-		})
+		}
 	case *value.ExpiringHash:
 		v, _ = ToRDB(tx, keyspace.New(keyspace.Hash, &c.Hash))
 		if c.Due.Size() > 0 {
-			c.Each(func(e *value.Entry[string]) bool {
+			for e := range c.Each {
 				at, _ := c.Due.Score(e.Key)
 				v.Deadlines = append(v.Deadlines, int64(at))
-				return true
-			})
+			}
 		}
 	case *value.SortedSet:
 		v.Kind = rdb.ZSet

@@ -71,10 +71,9 @@ func Union(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	for _, m := range sets {
 		if m != nil {
 			tx.Charge(cost.Times(m.Size(), cost.Insert) + cost.Read(m.MemberBytes()))
-			m.All(func(member string) bool {
+			for member := range m.All {
 				out.Add(member)
-				return true
-			})
+			}
 		}
 	}
 	return out
@@ -104,44 +103,36 @@ func Difference(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	return out
 }
 
-// answer runs SINTER, SUNION or SDIFF.
-func answer(tx *exec.Tx, args [][]byte, op Operation) resp.Value {
-	sets, fail := AllAt(tx, args[1:])
-	if fail.IsError() {
-		return fail
-	}
-	return setReply(tx, op(tx, 0, sets))
-}
-
-func sinter(tx *exec.Tx, args [][]byte) resp.Value { return answer(tx, args, Intersect) }
-func sunion(tx *exec.Tx, args [][]byte) resp.Value { return answer(tx, args, Union) }
-func sdiff(tx *exec.Tx, args [][]byte) resp.Value  { return answer(tx, args, Difference) }
-
-// keep runs the STORE form of these commands.
-func keep(tx *exec.Tx, event string, args [][]byte, op Operation) resp.Value {
-	tx.Missing(args[2:]...)
-	sets, fail := AllAt(tx, args[2:])
-	if fail.IsError() {
-		return fail
-	}
-	m := op(tx, tx.Epoch(), sets)
-	if m.Size() == 0 {
-		if tx.Remove(args[1]) {
-			tx.NotifyDeleted(args[1])
+// answer returns the function of SINTER, SUNION or SDIFF.
+func answer(op Operation) exec.Func {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		sets, fail := AllAt(tx, args[1:])
+		if fail.IsError() {
+			return fail
 		}
-		return resp.Int(0)
+		return setReply(tx, op(tx, 0, sets))
 	}
-	tx.Put(args[1], keyspace.New(keyspace.Set, m))
-	tx.Notify(notify.Set, event, args[1])
-	return resp.Int(int64(m.Size()))
 }
 
-func sinterStore(tx *exec.Tx, args [][]byte) resp.Value {
-	return keep(tx, "sinterstore", args, Intersect)
-}
-func sunionStore(tx *exec.Tx, args [][]byte) resp.Value { return keep(tx, "sunionstore", args, Union) }
-func sdiffStore(tx *exec.Tx, args [][]byte) resp.Value {
-	return keep(tx, "sdiffstore", args, Difference)
+// keep is answer for the STORE form of these commands.
+func keep(event string, op Operation) exec.Func {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		tx.Missing(args[2:]...)
+		sets, fail := AllAt(tx, args[2:])
+		if fail.IsError() {
+			return fail
+		}
+		m := op(tx, tx.Epoch(), sets)
+		if m.Size() == 0 {
+			if tx.Remove(args[1]) {
+				tx.NotifyDeleted(args[1])
+			}
+			return resp.Int(0)
+		}
+		tx.Put(args[1], keyspace.New(keyspace.Set, m))
+		tx.Notify(notify.Set, event, args[1])
+		return resp.Int(int64(m.Size()))
+	}
 }
 
 func sinterCard(tx *exec.Tx, args [][]byte) resp.Value {

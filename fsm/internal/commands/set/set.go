@@ -74,10 +74,9 @@ func srem(tx *exec.Tx, args [][]byte) resp.Value {
 func setReply(tx *exec.Tx, m *value.Set) resp.Value {
 	tx.ChargeReply(m.Size(), m.MemberBytes())
 	v := resp.Value{Kind: resp.Set, Elems: make([]resp.Value, 0, m.Size())}
-	m.All(func(member string) bool {
+	for member := range m.All {
 		v.Elems = append(v.Elems, resp.Str(member))
-		return true
-	})
+	}
 	return v
 }
 
@@ -178,7 +177,7 @@ func srandMember(tx *exec.Tx, args [][]byte) resp.Value {
 		tx.Charge(cost.Lookup)
 		return resp.Str(m.At(tx.Random(m.Size())).Key)
 	}
-	count, fail := elements.ParseDraws(args[2])
+	count, _, fail := elements.ParseDraws(args[2:], "")
 	if fail.IsError() {
 		return fail
 	}
@@ -230,15 +229,11 @@ func asRemoval(tx *exec.Tx, args [][]byte, reply resp.Value) {
 	if reply.Kind == resp.Bulk {
 		tx.Propagate("SREM", args[1], reply.Str)
 	}
-	tx.PropagateEach(textsOf(reply.Elems), "SREM", args[1])
-}
-
-func textsOf(values []resp.Value) []string {
-	texts := make([]string, len(values))
-	for i := range values {
-		texts[i] = values[i].Str
+	members := make([]string, len(reply.Elems))
+	for i, member := range reply.Elems {
+		members[i] = member.Str
 	}
-	return texts
+	tx.PropagateEach(members, "SREM", args[1])
 }
 
 func sscan(tx *exec.Tx, args [][]byte) resp.Value {

@@ -67,14 +67,12 @@ func classicMSet(tx *exec.Tx, args [][]byte) resp.Value {
 // looks at each key to count them, which also sends the notifications of expired ones.
 func classicFlush(tx *exec.Tx, _ [][]byte) resp.Value {
 	n := tx.Keys().Len() - tx.Keys().Due.Passed(tx.Now)
-	if tx.Bounded() {
-		tx.Clear(tx.DB)
-		return resp.Int(int64(n))
-	}
-	n = 0
-	for o := range tx.Keys().All() {
-		if tx.Get([]byte(o.Key)) != nil {
-			n++
+	if !tx.Bounded() {
+		n = 0
+		for o := range tx.Keys().All() {
+			if tx.Get([]byte(o.Key)) != nil {
+				n++
+			}
 		}
 	}
 	tx.Clear(tx.DB)

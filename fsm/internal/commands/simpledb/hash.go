@@ -21,6 +21,17 @@ func simpleHash(tx *exec.Tx, key []byte) (h hash.View, fail resp.Value) {
 	return h, fail
 }
 
+// onHash gives a function the hash at argument 1, an empty one if there is none.
+func onHash(f func(tx *exec.Tx, h hash.View, args [][]byte) resp.Value) exec.Func {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		h, fail := simpleHash(tx, args[1])
+		if fail.IsError() {
+			return fail
+		}
+		return f(tx, h, args)
+	}
+}
+
 // simpleField returns the value of a field and whether it exists.
 func simpleField(tx *exec.Tx, key, field []byte) (value string, ok bool, fail resp.Value) {
 	h, fail := simpleHash(tx, key)
@@ -63,10 +74,7 @@ func simpleHSetNX(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.Int(1)
 }
 
-func simpleHMSet(tx *exec.Tx, args [][]byte) resp.Value {
-	if _, fail := simpleHash(tx, args[1]); fail.IsError() {
-		return fail
-	}
+func simpleHMSet(tx *exec.Tx, _ hash.View, args [][]byte) resp.Value {
 	v := plainArgument(tx, args[2])
 	entries, ok := v.Entries()
 	if !ok {
@@ -139,10 +147,7 @@ func simpleHGet(tx *exec.Tx, args [][]byte) resp.Value {
 	return showPlain(&reply, value)
 }
 
-func simpleHMGet(tx *exec.Tx, args [][]byte) resp.Value {
-	if _, fail := simpleHash(tx, args[1]); fail.IsError() {
-		return fail
-	}
+func simpleHMGet(tx *exec.Tx, _ hash.View, args [][]byte) resp.Value {
 	reply := tx.NewReply(2 * (len(args) - 2))
 	found := resp.Dict()
 	for _, field := range args[2:] {
@@ -167,13 +172,7 @@ func simpleHExists(tx *exec.Tx, args [][]byte) resp.Value {
 	return exec.Bool(there)
 }
 
-func simpleHLen(tx *exec.Tx, args [][]byte) resp.Value {
-	h, fail := simpleHash(tx, args[1])
-	if fail.IsError() {
-		return fail
-	}
-	return resp.Int(int64(h.Size()))
-}
+func simpleHLen(_ *exec.Tx, h hash.View, _ [][]byte) resp.Value { return resp.Int(int64(h.Size())) }
 
 // showEntries returns the fields, their values or both, in order.
 func showEntries(r *exec.Reply, view hash.View, keys, values bool) []resp.Value {
@@ -184,41 +183,28 @@ func showEntries(r *exec.Reply, view hash.View, keys, values bool) []resp.Value 
 	}
 	r.Take(n, 0)
 	all := make([]resp.Value, 0, n)
-	h.Each(func(e *value.Entry[string]) bool {
+	for e := range h.Each {
 		if keys {
 			all = append(all, showPlain(r, e.Key))
 		}
 		if values {
 			all = append(all, showPlain(r, e.Val))
 		}
-		return true
-	})
+	}
 	return all
 }
 
-func simpleHGetAll(tx *exec.Tx, args [][]byte) resp.Value {
-	h, fail := simpleHash(tx, args[1])
-	if fail.IsError() {
-		return fail
-	}
+func simpleHGetAll(tx *exec.Tx, h hash.View, _ [][]byte) resp.Value {
 	reply := tx.NewReply(0)
 	return resp.Dict(showEntries(&reply, h, true, true)...)
 }
 
-func simpleHKeys(tx *exec.Tx, args [][]byte) resp.Value {
-	h, fail := simpleHash(tx, args[1])
-	if fail.IsError() {
-		return fail
-	}
+func simpleHKeys(tx *exec.Tx, h hash.View, _ [][]byte) resp.Value {
 	reply := tx.NewReply(0)
 	return resp.List(showEntries(&reply, h, true, false)...)
 }
 
-func simpleHVals(tx *exec.Tx, args [][]byte) resp.Value {
-	h, fail := simpleHash(tx, args[1])
-	if fail.IsError() {
-		return fail
-	}
+func simpleHVals(tx *exec.Tx, h hash.View, _ [][]byte) resp.Value {
 	reply := tx.NewReply(0)
 	return resp.List(showEntries(&reply, h, false, true)...)
 }

@@ -3,6 +3,7 @@ package simpledb
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/list"
@@ -60,22 +61,15 @@ func extend(tx *exec.Tx, key, arg []byte) {
 }
 
 func simplePush(front bool) func(*exec.Tx, [][]byte) resp.Value {
-	return func(tx *exec.Tx, args [][]byte) resp.Value {
-		if _, _, fail := queueAt(tx, args[1]); fail.IsError() {
-			return fail
-		}
+	return onQueue(func(tx *exec.Tx, _ *value.List, _ bool, args [][]byte) resp.Value {
 		pushAll(tx, args[1], args[2:], front)
 		return resp.Int(int64(len(args) - 2))
-	}
+	})
 }
 
 // simpleTake leaves an empty queue where Redis deletes the key, see leaveEmpty.
 func simpleTake(front bool) func(*exec.Tx, [][]byte) resp.Value {
-	return func(tx *exec.Tx, args [][]byte) resp.Value {
-		d, ok, fail := queueAt(tx, args[1])
-		if fail.IsError() {
-			return fail
-		}
+	return onQueue(func(tx *exec.Tx, d *value.List, ok bool, args [][]byte) resp.Value {
 		elem := resp.Nil
 		if ok {
 			tx.Charge(cost.Push)
@@ -91,7 +85,7 @@ func simpleTake(front bool) func(*exec.Tx, [][]byte) resp.Value {
 		}
 		leaveEmpty(tx, args[1], keyspace.List)
 		return elem
-	}
+	})
 }
 
 func simpleLLen(_ *exec.Tx, d *value.List, _ bool, _ [][]byte) resp.Value {
@@ -240,9 +234,8 @@ func simpleRPopLPush(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func simpleLFlush(tx *exec.Tx, d *value.List, ok bool, args [][]byte) resp.Value {
-	n := 0
+	n := d.Size()
 	if ok {
-		n = d.Size()
 		d, _ = exec.Change[*value.List](tx, args[1], keyspace.List)
 		d.Trim(0, 0)
 		tx.Notify(notify.List, "ltrim", args[1])
@@ -308,9 +301,5 @@ func identity(tx *exec.Tx, v resp.Value) string {
 		slices.Sort(parts)
 	}
 	tx.Charge(cost.Made(size))
-	id := []byte{0, byte(v.Kind)}
-	for _, part := range parts {
-		id = append(id, part...)
-	}
-	return string(id)
+	return string([]byte{0, byte(v.Kind)}) + strings.Join(parts, "")
 }

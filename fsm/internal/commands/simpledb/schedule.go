@@ -3,6 +3,7 @@ package simpledb
 import (
 	"encoding/binary"
 	"math"
+	"strconv"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -82,22 +83,12 @@ func parseMoment(tx *exec.Tx, arg []byte) (at uint64, ok bool) {
 
 // microseconds parses nothing, or a point and one to six digits.
 func microseconds(s string) (n uint64, ok bool) {
-	if s == "" {
-		return 0, true
+	digits, point := strings.CutPrefix(s, ".")
+	if !point || digits == "" || len(digits) > 6 {
+		return 0, s == ""
 	}
-	if s[0] != '.' || len(s) < 2 || len(s) > 7 {
-		return 0, false
-	}
-	for i := 1; i < 7; i++ {
-		n *= 10
-		if i < len(s) {
-			if s[i] < '0' || s[i] > '9' {
-				return 0, false
-			}
-			n += uint64(s[i] - '0')
-		}
-	}
-	return n, true
+	n, err := strconv.ParseUint(digits+strings.Repeat("0", 6-len(digits)), 10, 64)
+	return n, err == nil
 }
 
 // The first byte of data in the schedule, which sorts it by type.

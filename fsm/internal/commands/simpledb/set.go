@@ -35,10 +35,9 @@ func onSet(f func(tx *exec.Tx, m *value.Set, args [][]byte) resp.Value) func(*ex
 func showMembers(r *exec.Reply, m *value.Set) []resp.Value {
 	r.Take(m.Size(), 0)
 	list := make([]resp.Value, 0, m.Size())
-	m.All(func(member string) bool {
+	for member := range m.All {
 		list = append(list, showPlain(r, member))
-		return true
-	})
+	}
 	return list
 }
 

@@ -247,11 +247,14 @@ func plus(tx *exec.Tx, a, b resp.Value) (resp.Value, bool) {
 	}
 	tx.Charge(hash.FloatWork)
 	sum := asBig(a)
-	sum.Add(sum, asBig(b))
-	if sum.IsInt64() {
-		return resp.Int(sum.Int64()), true
+	return fromBig(sum.Add(sum, asBig(b))), true
+}
+
+func fromBig(n *big.Int) resp.Value {
+	if n.IsInt64() {
+		return resp.Int(n.Int64())
 	}
-	return resp.Big(sum.String()), true
+	return resp.Big(n.String())
 }
 
 func asBig(v resp.Value) *big.Int {
@@ -270,10 +273,7 @@ func minus(tx *exec.Tx, v resp.Value) (resp.Value, bool) {
 		return resp.Float(-v.Float()), true
 	case isNumber(v):
 		n := asBig(v)
-		if n.Neg(n); n.IsInt64() {
-			return resp.Int(n.Int64()), true
-		}
-		return resp.Big(n.String()), true
+		return fromBig(n.Neg(n)), true
 	}
 	return resp.Value{Kind: v.Kind}, summable(v, v)
 }

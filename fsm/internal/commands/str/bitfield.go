@@ -81,11 +81,11 @@ func parseFieldOps(args [][]byte) (ops []fieldOp, fail resp.Value) {
 		case resp.Is(word, "INCRBY") && left >= 3:
 			op.verb = 'I'
 		case resp.Is(word, "OVERFLOW") && left >= 1:
-			var ok bool
-			if rule, ok = parseOverflow(args[1]); !ok {
+			i := syntax.Index(args[1], "WRAP", "SAT", "FAIL") // in the order of the constants
+			if i < 0 {
 				return nil, errOverflowType
 			}
-			args = args[2:]
+			rule, args = overflowRule(i), args[2:]
 			continue
 		default:
 			return nil, errs.Syntax
@@ -97,18 +97,6 @@ func parseFieldOps(args [][]byte) (ops []fieldOp, fail resp.Value) {
 		args = args[used:]
 	}
 	return ops, resp.Nil
-}
-
-func parseOverflow(word []byte) (overflowRule, bool) {
-	switch {
-	case resp.Is(word, "WRAP"):
-		return overflowWrap, true
-	case resp.Is(word, "SAT"):
-		return overflowSaturate, true
-	case resp.Is(word, "FAIL"):
-		return overflowFail, true
-	}
-	return 0, false
 }
 
 // parse reads the type, the offset and, for SET and INCRBY, the number.

@@ -66,21 +66,14 @@ func setBit(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	old := b&mask != 0
 	if within && old == bit {
-		return bitReply(old)
+		return exec.Bool(old)
 	}
 	if b &^= mask; bit {
 		b |= mask
 	}
 	patchText(tx, args[1], o, i, []byte{b})
 	tx.Notify(notify.String, "setbit", args[1])
-	return bitReply(old)
-}
-
-func bitReply(bit bool) resp.Value {
-	if bit {
-		return resp.Int(1)
-	}
-	return resp.Int(0)
+	return exec.Bool(old)
 }
 
 func getBit(tx *exec.Tx, args [][]byte) resp.Value {
@@ -92,7 +85,7 @@ func getBit(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	return bitReply(t.Bit(at))
+	return exec.Bool(t.Bit(at))
 }
 
 // A bitRange is a half-open range of the bits of a string.
@@ -113,13 +106,7 @@ func parseBitUnit(arg []byte) (unit int64, ok bool) {
 // Negative ends count from the end of the string and are cut off at its start.
 func bitRangeOf(start, end, unit int64, size int) bitRange {
 	n := int64(size) * 8 / unit
-	if start < 0 {
-		start = max(start+n, 0)
-	}
-	if end < 0 {
-		end = max(end+n, 0)
-	}
-	from, to := span(start, end, int(n))
+	from, to := syntax.Clamp(start, max(end, -n), int(n))
 	return bitRange{int64(from) * unit, int64(to) * unit}
 }
 
@@ -154,10 +141,9 @@ func bitCount(tx *exec.Tx, args [][]byte) resp.Value {
 	case len(args) != 4 && len(args) != 5:
 		return errs.Syntax
 	}
-	start, ok1 := num.Parse(args[2])
-	end, ok2 := num.Parse(args[3])
-	if !ok1 || !ok2 {
-		return errs.NotInteger
+	start, end, fail := syntax.Interval(args[2:])
+	if fail.IsError() {
+		return fail
 	}
 	if start < 0 && end < 0 && start > end {
 		return resp.Int(0)
@@ -250,12 +236,9 @@ func (r bitRange) find(t value.Text, bit bool) int64 {
 // bitPos looks for a 0 past the end, too, if no end was given: it replies with the first
 // bit behind the string then.
 func bitPos(tx *exec.Tx, args [][]byte) resp.Value {
-	n, ok := num.Parse(args[2])
-	switch {
-	case !ok:
-		return errs.NotInteger
-	case n != 0 && n != 1:
-		return errBitArgument
+	n, fail := syntax.Between(args[2], 0, 1, errBitArgument)
+	if fail.IsError() {
+		return fail
 	}
 	if _, fail := parseBitRange(args[3:], 0); fail.IsError() && tx.Has(level.Redis8Arguments) {
 		return fail

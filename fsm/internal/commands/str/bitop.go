@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -118,12 +119,7 @@ var bitOperations = []string{"AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR"
 
 // bitOperationOf returns 0 for an unknown word.
 func bitOperationOf(word []byte) bitOperation {
-	for i, name := range bitOperations {
-		if resp.Is(word, name) {
-			return bitAnd + bitOperation(i)
-		}
-	}
-	return 0
+	return bitOperation(1 + syntax.Index(word, bitOperations...))
 }
 
 // firstApart reports whether the other sources are joined first, and the first source then

@@ -28,12 +28,9 @@ func incrBy(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func decrBy(tx *exec.Tx, args [][]byte) resp.Value {
-	n, ok := num.Parse(args[2])
-	switch {
-	case !ok:
-		return errs.NotInteger
-	case n == math.MinInt64:
-		return errDecrement
+	n, fail := syntax.AtLeast(args[2], -math.MaxInt64, errDecrement)
+	if fail.IsError() {
+		return fail
 	}
 	return addTo(tx, args[1], -n)
 }

@@ -3,6 +3,7 @@ package str
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 )
 
 // A hyperLogLog is a HyperLogLog for changing. Its sparse encoding is a sequence of ops,
@@ -102,7 +103,7 @@ func (h *hyperLogLog) raise(index int, rank uint8) (grew, ok bool) {
 	if longer > 0 && len(h.b)+longer > maxSparse {
 		return h.raiseDense(index, rank)
 	}
-	h.replace(at, op.size, seq)
+	h.b = slices.Replace(h.b, at, at+op.size, seq...)
 	h.join(prev)
 	return true, true
 }
@@ -134,18 +135,6 @@ func (h *hyperLogLog) find(index int) (at, prev, first int, op sparseOp, ok bool
 	return 0, 0, 0, op, false
 }
 
-// replace replaces size bytes at an offset by seq.
-func (h *hyperLogLog) replace(at, size int, seq []byte) {
-	longer := len(seq) - size
-	end := len(h.b)
-	for range longer {
-		h.b = append(h.b, 0)
-	}
-	copy(h.b[at+len(seq):], h.b[at+size:end])
-	h.b = h.b[:end+longer]
-	copy(h.b[at:], seq)
-}
-
 // join merges adjacent ops of equal rank among the next few ops.
 func (h *hyperLogLog) join(at int) {
 	for n := joinedOps; n > 0 && at < len(h.b); n-- {
@@ -156,7 +145,7 @@ func (h *hyperLogLog) join(at int) {
 		if op.rank > 0 && at+1 < len(h.b) {
 			next, ok := sparseAt(h.b, at+1)
 			if ok && next.rank == op.rank && op.run+next.run <= maxValueRun {
-				h.replace(at, 2, []byte{valueOp(op.rank, op.run+next.run)})
+				h.b = slices.Replace(h.b, at, at+2, valueOp(op.rank, op.run+next.run))
 				continue
 			}
 		}

@@ -2,6 +2,7 @@ package str
 
 import (
 	"encoding/binary"
+	"math/bits"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -65,10 +66,7 @@ func hllAt(tx *exec.Tx, key []byte) (s string, exists bool, fail resp.Value) {
 func hllPlace(element []byte) (index int, rank uint8) {
 	hash := murmur64(element, hllSeed)
 	rest := hash>>hllIndexBits | 1<<hllHashBits
-	for rank = 1; rest&1 == 0; rank++ {
-		rest >>= 1
-	}
-	return int(hash % hllRegisters), rank
+	return int(hash % hllRegisters), uint8(1 + bits.TrailingZeros64(rest))
 }
 
 // pfAdd creates the key even if no elements are given.
@@ -96,7 +94,7 @@ func pfAdd(tx *exec.Tx, args [][]byte) resp.Value {
 		putText(tx, args[1], string(h.b))
 		tx.Notify(notify.String, "pfadd", args[1])
 	}
-	return bitReply(changed)
+	return exec.Bool(changed)
 }
 
 // steps returns the steps of raising a register.

@@ -55,7 +55,7 @@ func (o *increxOptions) parse(args [][]byte) bool {
 	for len(args) > 0 {
 		word := ""
 		for _, words := range increxWords {
-			if i := slices.IndexFunc(words, func(w string) bool { return resp.Is(args[0], w) }); i >= 0 {
+			if i := syntax.Index(args[0], words...); i >= 0 {
 				if word = words[i]; slices.ContainsFunc(words, o.has) {
 					return false
 				}

@@ -99,11 +99,8 @@ func expiryOf(tx *exec.Tx, option string, arg []byte, name string) (int64, resp.
 	if !ok {
 		return 0, errs.NotInteger
 	}
-	if n <= 0 {
-		return 0, errs.ExpireTime(name)
-	}
 	at, ok := syntax.Deadline(tx, n, option == "EX" || option == "EXAT", option == "EX" || option == "PX")
-	if !ok {
+	if !ok || n <= 0 {
 		return 0, errs.ExpireTime(name)
 	}
 	return at, resp.Nil
@@ -177,7 +174,7 @@ func delEX(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	c := condition{}
 	if len(args) == 4 {
-		at := slices.IndexFunc(conditions, func(word string) bool { return resp.Is(args[2], word) })
+		at := syntax.Index(args[2], conditions...)
 		switch {
 		case !keyspace.IsString(o):
 			return errConditionType

@@ -320,10 +320,9 @@ func strlen(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func getRange(tx *exec.Tx, args [][]byte) resp.Value {
-	start, ok1 := num.Parse(args[2])
-	end, ok2 := num.Parse(args[3])
-	if !ok1 || !ok2 {
-		return errs.NotInteger
+	start, end, fail := syntax.Interval(args[2:])
+	if fail.IsError() {
+		return fail
 	}
 	t, _, fail := textAt(tx, args[1])
 	if fail.IsError() {
@@ -337,30 +336,16 @@ func getRange(tx *exec.Tx, args [][]byte) resp.Value {
 // span converts Redis's inclusive range, where negative ends count from the end, to a
 // half-open one within n.
 func span(start, end int64, n int) (from, to int) {
-	size := int64(n)
 	if start < 0 && end < 0 && start > end {
 		return 0, 0
 	}
-	if start < 0 {
-		start = max(start+size, 0)
-	}
-	if end < 0 {
-		end = max(end+size, 0)
-	}
-	end = min(end, size-1)
-	if start > end || size == 0 {
-		return 0, 0
-	}
-	return int(start), int(end) + 1
+	return syntax.Clamp(start, max(end, -int64(n)), n) // unlike in a list, an end before the start means the first byte
 }
 
 func setRange(tx *exec.Tx, args [][]byte) resp.Value {
-	offset, ok := num.Parse(args[2])
-	if !ok {
-		return errs.NotInteger
-	}
-	if offset < 0 {
-		return errOffset
+	offset, fail := syntax.AtLeast(args[2], 0, errOffset)
+	if fail.IsError() {
+		return fail
 	}
 	o := tx.Get(args[1])
 	if !keyspace.IsString(o) {

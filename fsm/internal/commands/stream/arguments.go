@@ -9,7 +9,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -163,7 +162,6 @@ type trimParser struct {
 // option parses an option at the start of args and returns how many arguments it has, 0 if
 // args starts with something else.
 func (p *trimParser) option(tx *exec.Tx, args [][]byte) (n int, fail resp.Value) {
-	var ok bool
 	switch {
 	case p.newer && p.refs.parse(args[0]):
 		return 1, resp.Nil
@@ -171,13 +169,9 @@ func (p *trimParser) option(tx *exec.Tx, args [][]byte) (n int, fail resp.Value)
 	case resp.Is(args[0], "MAXLEN"), resp.Is(args[0], "MINID"):
 		return p.strategy(tx, args)
 	case resp.Is(args[0], "LIMIT"):
-		if p.limit, ok = num.Parse(args[1]); !ok {
-			return 0, errs.NotInteger
-		} else if p.limit < 0 {
-			return 0, errTrimLimit
-		}
+		p.limit, fail = syntax.AtLeast(args[1], 0, errTrimLimit)
 		p.limited = true
-		return 2, resp.Nil
+		return 2, fail
 	}
 	return 0, resp.Nil
 }
@@ -186,25 +180,19 @@ func (p *trimParser) strategy(tx *exec.Tx, args [][]byte) (n int, fail resp.Valu
 	if p.by != trimNone {
 		return 0, errTrimTwice
 	}
-	at, ok := 1, false
+	at := 1
 	if sign := string(args[1]); len(args) > 2 && (sign == "~" || sign == "=") {
 		p.approx = sign == "~"
 		at = 2
 	}
 	if resp.Is(args[0], "MAXLEN") {
 		p.by = trimMaxLen
-		if p.maxLen, ok = num.Parse(args[at]); !ok {
-			return 0, errs.NotInteger
-		} else if p.maxLen < 0 {
-			return 0, errTrimMaxLen
-		}
-		return at + 1, resp.Nil
+		p.maxLen, fail = syntax.AtLeast(args[at], 0, errTrimMaxLen)
+	} else {
+		p.by = trimMinID
+		p.minID, fail = strictID(tx, args[at])
 	}
-	p.by = trimMinID
-	if p.minID, ok = parseID(tx, args[at], 0); !ok {
-		return 0, errStreamID
-	}
-	return at + 1, resp.Nil
+	return at + 1, fail
 }
 
 // done returns the options. No LIMIT and LIMIT 0 both mean no limit, but XADD with DELREF or ACKED
@@ -298,8 +286,7 @@ func parseXAdd(tx *exec.Tx, args [][]byte) (opt xaddOptions, fail resp.Value) {
 	return opt, resp.Nil
 }
 
-func (opt *xaddOptions) parseID(tx *exec.Tx, arg []byte) resp.Value {
-	var ok bool
+func (opt *xaddOptions) parseID(tx *exec.Tx, arg []byte) (fail resp.Value) {
 	if opt.auto = string(arg) == "*"; opt.auto {
 		return resp.Nil
 	}
@@ -311,10 +298,8 @@ func (opt *xaddOptions) parseID(tx *exec.Tx, arg []byte) resp.Value {
 			return resp.Nil
 		}
 	}
-	if opt.id, ok = parseID(tx, arg, 0); !ok {
-		return errStreamID
-	}
-	return resp.Nil
+	opt.id, fail = strictID(tx, arg)
+	return fail
 }
 
 // maxIDText is how many bytes of an ID Redis reads.
@@ -341,23 +326,18 @@ func parseIDEnd(tx *exec.Tx, arg []byte, last bool) (id value.StreamID, fail res
 	if last {
 		seq, otherwise, step = math.MaxUint64, errStreamEnd, value.StreamID.Before
 	}
-	ok := false
-	switch {
-	case string(arg) == "-":
-		return value.StreamID{}, resp.Nil
-	case string(arg) == "+":
-		return value.MaxStreamID, resp.Nil
-	case len(arg) > 1 && arg[0] == '(':
-		if id, ok = parseID(tx, arg[1:], seq); ok {
-			if id, ok = step(id); !ok {
-				return id, otherwise
-			}
-		}
-	default:
-		id, ok = parseID(tx, arg, seq)
+	if string(arg) == "-" || string(arg) == "+" {
+		return looseID(tx, arg)
 	}
+	arg, open := bytes.CutPrefix(arg, []byte("("))
+	id, ok := parseID(tx, arg, seq)
 	if !ok {
 		return id, errStreamID
+	}
+	if open {
+		if id, ok = step(id); !ok {
+			return id, otherwise
+		}
 	}
 	return id, resp.Nil
 }

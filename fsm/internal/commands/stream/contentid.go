@@ -42,10 +42,7 @@ const oldContentIDSize = sha256.Size
 // oldContentID is contentID below level 4.
 func oldContentID(tx *exec.Tx, fields [][]byte) []byte {
 	const hashed = 20 // steps for a block of SHA-256 and less
-	size := 0
-	for _, f := range fields {
-		size += len(f)
-	}
+	size := limits.ArgBytes(fields)
 	tx.Charge(cost.Times(len(fields), hashed) + cost.Sort(len(fields), len(fields)*sha256.Size) + 2*cost.Made(size))
 	pairs := make([][]byte, 0, len(fields)/2)
 	for i := 0; i < len(fields); i += 2 {

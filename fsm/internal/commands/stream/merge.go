@@ -26,11 +26,8 @@ func Merge(tx *exec.Tx, key, dump []byte) resp.Value {
 	case !payload.ValidStream(v.Stream):
 		return payload.ErrFormat
 	}
-	switch _, ok, fail := streamAt(tx, key); {
-	case fail.IsError():
+	if _, fail := existingStream(tx, key, errs.NoSuchKey); fail.IsError() {
 		return fail
-	case !ok:
-		return errs.NoSuchKey
 	}
 	s, _ := exec.Change[*value.Stream](tx, key, keyspace.Stream)
 	payload.AddStreamState(tx, s, v.Stream)

@@ -2,9 +2,11 @@ package stream
 
 import (
 	"math"
+	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -38,6 +40,15 @@ var (
 
 func streamAt(tx *exec.Tx, key []byte) (s *value.Stream, ok bool, fail resp.Value) {
 	return exec.View[*value.Stream](tx, key, keyspace.Stream)
+}
+
+// existingStream returns the stream at a key, or the error missing if there is none.
+func existingStream(tx *exec.Tx, key []byte, missing resp.Value) (*value.Stream, resp.Value) {
+	s, ok, fail := streamAt(tx, key)
+	if !ok && !fail.IsError() {
+		return nil, missing
+	}
+	return s, fail
 }
 
 // ownStream returns a stream, which must exist, for a change that leaves its entries alone. It
@@ -189,17 +200,11 @@ func xdel(tx *exec.Tx, args [][]byte) resp.Value {
 		return exec.OrZero(fail)
 	}
 	tx.ChargeEach(args[2:], 3*cost.Lookup)
-	found := false
-	ids := make([]value.StreamID, 0, len(args)-2)
-	for _, arg := range args[2:] {
-		id, ok := parseID(tx, arg, 0)
-		if !ok {
-			return errStreamID
-		}
-		found = found || s.Has(id)
-		ids = append(ids, id)
+	ids, fail := parseIDs(tx, args[2:])
+	if fail.IsError() {
+		return fail
 	}
-	if !found {
+	if !slices.ContainsFunc(ids, s.Has) {
 		return resp.Int(0)
 	}
 	s, _ = exec.Change[*value.Stream](tx, args[1], keyspace.Stream)
@@ -220,30 +225,21 @@ type setIDOptions struct {
 }
 
 func parseXSetID(tx *exec.Tx, args [][]byte) (opt setIDOptions, fail resp.Value) {
-	var ok bool
 	opt.added = -1
-	if opt.id, ok = parseID(tx, args[0], 0); !ok {
-		return opt, errStreamID
-	}
-	for rest := args[1:]; len(rest) > 0; rest = rest[2:] {
+	opt.id, fail = strictID(tx, args[0])
+	for rest := args[1:]; len(rest) > 0 && !fail.IsError(); rest = rest[2:] {
 		switch {
 		case len(rest) > 1 && resp.Is(rest[0], "ENTRIESADDED"):
-			if opt.added, ok = num.Parse(rest[1]); !ok {
-				return opt, errs.NotInteger
-			} else if opt.added < 0 {
-				return opt, errSetIDAdded
-			}
+			opt.added, fail = syntax.AtLeast(rest[1], 0, errSetIDAdded)
 		case len(rest) > 1 && resp.Is(rest[0], "MAXDELETEDID"):
-			if opt.deleted, ok = parseID(tx, rest[1], 0); !ok {
-				return opt, errStreamID
-			} else if opt.id.Less(opt.deleted) {
+			if opt.deleted, fail = strictID(tx, rest[1]); !fail.IsError() && opt.id.Less(opt.deleted) {
 				return opt, errSetIDGiven
 			}
 		default:
 			return opt, errs.Syntax
 		}
 	}
-	return opt, resp.Nil
+	return opt, fail
 }
 
 func xsetid(tx *exec.Tx, args [][]byte) resp.Value {
@@ -251,12 +247,10 @@ func xsetid(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	s, ok, fail := streamAt(tx, args[1])
+	s, fail := existingStream(tx, args[1], errs.NoSuchKey)
 	switch {
 	case fail.IsError():
 		return fail
-	case !ok:
-		return errs.NoSuchKey
 	case tx.Has(level.Redis72Errors) && opt.id.Less(s.Deleted):
 		return errSetIDDeleted
 	case s.Size() > 0 && opt.id.Less(s.Edge(true).ID):

@@ -135,13 +135,11 @@ func (c *claiming) option(tx *exec.Tx, args [][]byte, last *value.StreamID) (n i
 			return 0, errClaimNumber("RETRYCOUNT option", "XCLAIM")
 		}
 	case more && resp.Is(args[0], "LASTID"):
-		if *last, ok = parseID(tx, args[1], 0); !ok {
-			return 0, errStreamID
-		}
+		*last, fail = strictID(tx, args[1])
 	default:
 		return 0, resp.Err("ERR Unrecognized XCLAIM option '" + string(args[0]) + "'")
 	}
-	return 2, resp.Nil
+	return 2, fail
 }
 
 // xclaim skips IDs that are not pending, unless FORCE makes them so.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -31,20 +32,11 @@ const (
 
 // parse reads one of KEEPREF, DELREF and ACKED and reports whether it was one. A second one is not.
 func (r *references) parse(arg []byte) bool {
-	if *r == refsDefault {
-		switch {
-		case resp.Is(arg, "KEEPREF"):
-			*r = refsKept
-		case resp.Is(arg, "DELREF"):
-			*r = refsDropped
-		case resp.Is(arg, "ACKED"):
-			*r = refsAcked
-		default:
-			return false
-		}
-		return true
+	if *r != refsDefault {
+		return false
 	}
-	return false
+	*r = references(1 + syntax.Index(arg, "KEEPREF", "DELREF", "ACKED")) // in the order of the constants
+	return *r != refsDefault
 }
 
 // remove deletes an entry unless a reference keeps it, and reports whether there was one. Kept says
@@ -91,7 +83,8 @@ func parseXDelEx(args [][]byte) (refs references, ids [][]byte, fail resp.Value)
 	return refs, ids, resp.Nil
 }
 
-func parseIDs(tx *exec.Tx, args [][]byte) (ids []value.StreamID, fail resp.Value) {
+func parseIDs(tx *exec.Tx, args [][]byte) ([]value.StreamID, resp.Value) {
+	ids := make([]value.StreamID, 0, len(args))
 	for _, arg := range args {
 		id, ok := parseID(tx, arg, 0)
 		if !ok {

@@ -5,12 +5,12 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -34,26 +34,19 @@ type xgroupOptions struct {
 
 func parseXGroup(args [][]byte, create bool) (opt xgroupOptions, fail resp.Value) {
 	opt.read = value.UnknownRead
-	for rest := args[5:]; len(rest) > 0; {
+	for rest := args[5:]; len(rest) > 0 && !fail.IsError(); {
 		switch {
 		case create && resp.Is(rest[0], "MKSTREAM"):
 			opt.mkStream = true
 			rest = rest[1:]
 		case len(rest) > 1 && resp.Is(rest[0], "ENTRIESREAD"):
-			n, ok := num.Parse(rest[1])
-			switch {
-			case !ok:
-				return opt, errs.NotInteger
-			case n < value.UnknownRead:
-				return opt, errGroupRead
-			}
-			opt.read = n
+			opt.read, fail = syntax.AtLeast(rest[1], value.UnknownRead, errGroupRead)
 			rest = rest[2:]
 		default:
 			return opt, errs.SubcommandArgs("XGROUP", args[1])
 		}
 	}
-	return opt, resp.Nil
+	return opt, fail
 }
 
 // entriesRead returns the count that the group starts with. It cannot have read more than was added.
@@ -130,12 +123,8 @@ func xgroupCreate(tx *exec.Tx, args [][]byte) resp.Value {
 // groupAt returns a stream and one of its groups, or an error if either is missing.
 func groupAt(tx *exec.Tx, key, group []byte) (s *value.Stream, g *value.Group, fail resp.Value) {
 	tx.Charge(value.ConsumerLook + cost.Read(len(group)))
-	s, ok, fail := streamAt(tx, key)
-	switch {
-	case fail.IsError():
+	if s, fail = existingStream(tx, key, errGroupNoKey); fail.IsError() {
 		return nil, nil, fail
-	case !ok:
-		return nil, nil, errGroupNoKey
 	}
 	if g = s.Group(group); g == nil {
 		return nil, nil, errNoGroupOf(key, group)
@@ -168,12 +157,10 @@ func xgroupSetID(tx *exec.Tx, args [][]byte) resp.Value {
 
 func xgroupDestroy(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(value.ConsumerLook + cost.Made(len(args[3])))
-	s, ok, fail := streamAt(tx, args[2])
+	s, fail := existingStream(tx, args[2], errGroupNoKey)
 	switch {
 	case fail.IsError():
 		return fail
-	case !ok:
-		return errGroupNoKey
 	case s.Group(args[3]) == nil:
 		return resp.Int(0)
 	}

@@ -6,11 +6,11 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/commands/payload"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
-	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -134,12 +134,10 @@ func xidmpRecord(tx *exec.Tx, args [][]byte) resp.Value {
 		return errRecordID
 	}
 	m.identify(tx, nil)
-	s, ok, fail := streamAt(tx, args[1])
+	s, fail := existingStream(tx, args[1], errs.NoSuchKey)
 	switch {
 	case fail.IsError():
 		return fail
-	case !ok:
-		return errs.NoSuchKey
 	case !s.Has(entry):
 		return errRecordEntry
 	}
@@ -168,16 +166,12 @@ func parseXCfgSet(args [][]byte) (duration, maxSize int64, fail resp.Value) {
 		if len(args) == 1 {
 			return 0, 0, errs.Syntax
 		}
-		n, ok := num.Parse(args[1])
-		switch {
-		case *to != 0:
+		if *to != 0 {
 			return 0, 0, resp.Err("ERR " + strings.ToUpper(string(args[0])) + " specified multiple times")
-		case !ok:
-			return 0, 0, errs.NotInteger
-		case n < 1 || n > most:
-			return 0, 0, out
 		}
-		*to = n
+		if *to, fail = syntax.Between(args[1], 1, most, out); fail.IsError() {
+			return 0, 0, fail
+		}
 	}
 	return duration, maxSize, resp.Nil
 }
@@ -189,11 +183,9 @@ func xcfgset(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() && !tx.Has(level.StreamArguments) {
 		return fail
 	}
-	switch _, ok, wrongType := streamAt(tx, args[1]); {
-	case wrongType.IsError():
-		return wrongType
-	case !ok:
-		return errs.NoSuchKey
+	switch _, noStream := existingStream(tx, args[1], errs.NoSuchKey); {
+	case noStream.IsError():
+		return noStream
 	case fail.IsError():
 		return fail
 	}

@@ -18,12 +18,9 @@ const redisNode = 100
 // xinfoStream describes a stream. The radix tree in the reply is an estimate of the one in
 // Redis.
 func xinfoStream(tx *exec.Tx, args [][]byte) resp.Value {
-	s, ok, fail := streamAt(tx, args[2])
-	switch {
-	case fail.IsError():
+	s, fail := existingStream(tx, args[2], errs.NoSuchKey)
+	if fail.IsError() {
 		return fail
-	case !ok:
-		return errs.NoSuchKey
 	}
 	full, count, fail := parseXInfo(args[1], args[3:])
 	if fail.IsError() {
@@ -171,12 +168,9 @@ func fullConsumer(g *value.Group, r *exec.Reply, name value.Name, c *value.Consu
 }
 
 func xinfoGroups(tx *exec.Tx, args [][]byte) resp.Value {
-	s, ok, fail := streamAt(tx, args[2])
-	switch {
-	case fail.IsError():
+	s, fail := existingStream(tx, args[2], errs.NoSuchKey)
+	if fail.IsError() {
 		return fail
-	case !ok:
-		return errs.NoSuchKey
 	}
 	out := tx.NewReply(1)
 	reply := resp.List()
@@ -197,12 +191,9 @@ func xinfoGroups(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 func xinfoConsumers(tx *exec.Tx, args [][]byte) resp.Value {
-	s, ok, fail := streamAt(tx, args[2])
-	switch {
-	case fail.IsError():
+	s, fail := existingStream(tx, args[2], errs.NoSuchKey)
+	if fail.IsError() {
 		return fail
-	case !ok:
-		return errs.NoSuchKey
 	}
 	tx.Charge(value.ConsumerLook + cost.Read(len(args[3])))
 	g := s.Group(args[3])

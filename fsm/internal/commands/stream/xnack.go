@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
-	"github.com/trivetdb/trivet/fsm/internal/errs"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -32,14 +32,12 @@ type release struct {
 // parseXNack parses: SILENT|FAIL|FATAL IDS count id [id ...] [RETRYCOUNT count] [FORCE]. The options
 // may come first, and of several IDS the last counts.
 func parseXNack(args [][]byte) (r release, fail resp.Value) {
-	for _, mode := range []string{"SILENT", "FAIL", "FATAL"} {
-		if resp.Is(args[0], mode) {
-			r.mode = mode
-		}
-	}
-	if r.retries = -1; r.mode == "" {
+	modes := []string{"SILENT", "FAIL", "FATAL"}
+	i := syntax.Index(args[0], modes...)
+	if i < 0 {
 		return r, errNackMode
 	}
+	r.mode, r.retries = modes[i], -1
 	for args = args[1:]; len(args) > 0; {
 		switch more := len(args) > 1; {
 		case more && resp.Is(args[0], "IDS"):
@@ -52,11 +50,8 @@ func parseXNack(args [][]byte) (r release, fail resp.Value) {
 			}
 			r.ids, args = args[:n], args[n:]
 		case more && resp.Is(args[0], "RETRYCOUNT"):
-			var ok bool
-			if r.retries, ok = num.Parse(args[1]); !ok {
-				return r, errs.NotInteger
-			} else if r.retries < 0 {
-				return r, errNackRetries
+			if r.retries, fail = syntax.AtLeast(args[1], 0, errNackRetries); fail.IsError() {
+				return r, fail
 			}
 			args = args[2:]
 		case resp.Is(args[0], "FORCE"):

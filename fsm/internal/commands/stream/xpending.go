@@ -1,6 +1,8 @@
 package stream
 
 import (
+	"slices"
+
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
@@ -39,17 +41,11 @@ func xack(tx *exec.Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	tx.ChargeEach(args[3:], 2*cost.Lookup+cost.Insert)
-	found := false
-	ids := make([]value.StreamID, 0, len(args)-3)
-	for _, arg := range args[3:] {
-		id, ok := parseID(tx, arg, 0)
-		if !ok {
-			return errStreamID
-		}
-		found = found || g.Pending.Get(id) != nil
-		ids = append(ids, id)
+	ids, fail := parseIDs(tx, args[3:])
+	if fail.IsError() {
+		return fail
 	}
-	if !found {
+	if !slices.ContainsFunc(ids, func(id value.StreamID) bool { return g.Pending.Get(id) != nil }) {
 		return resp.Int(0)
 	}
 	s, g = editGroup(tx, args[1], args[2])

@@ -1,9 +1,8 @@
 package stream
 
 import (
-	"math"
-
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -21,7 +20,6 @@ var (
 	errUnbalanced72    = resp.Err("ERR Unbalanced 'xread' list of streams: for each stream key an ID or '$' must be specified.") // below level 4
 	errGroupUnbalanced = resp.Err("ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.")
 	errUnbalanced70    = resp.Err("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.") // below level 3
-	errReadTimeout     = resp.Err("ERR timeout is not an integer or out of range")
 	errReadGroupless   = resp.Err("ERR Missing GROUP option for XREADGROUP")
 )
 
@@ -59,7 +57,7 @@ func parseXRead(args [][]byte, claim bool, now int64) (opt xreadOptions, fail re
 		n := 2
 		switch more := len(rest) > 1; {
 		case more && resp.Is(rest[0], "BLOCK"):
-			opt.block, fail = parseReadTimeout(rest[1], now)
+			opt.block, fail = syntax.Milliseconds(rest[1], now)
 		case more && claim && resp.Is(rest[0], "CLAIM"):
 			fail = opt.parseClaim(rest[1])
 		case more && resp.Is(rest[0], "COUNT"):
@@ -105,19 +103,6 @@ func parseXRead(args [][]byte, claim bool, now int64) (opt xreadOptions, fail re
 	return opt, errs.Syntax
 }
 
-func parseReadTimeout(arg []byte, now int64) (ms int64, fail resp.Value) {
-	switch ms, ok := num.Parse(arg); {
-	case !ok:
-		return 0, errReadTimeout
-	case ms < 0:
-		return 0, errs.TimeoutNegative
-	case ms > math.MaxInt64-now:
-		return 0, errs.TimeoutRange
-	default:
-		return ms, resp.Nil
-	}
-}
-
 // parseXReadAtLevel parses XREAD or XREADGROUP as the cluster's level has them.
 func parseXReadAtLevel(tx *exec.Tx, args [][]byte) (opt xreadOptions, fail resp.Value) {
 	if tx.Has(level.StreamArguments) {
@@ -142,23 +127,25 @@ type reading struct {
 	fresh bool // XREADGROUP's >
 }
 
-// readings looks up the streams and parses the IDs.
-func (opt *xreadOptions) readings(tx *exec.Tx) (rs []reading, fail resp.Value) {
+// parseReadings parses XREAD or XREADGROUP, looks up the streams and parses the IDs.
+func parseReadings(tx *exec.Tx, args [][]byte) (opt xreadOptions, rs []reading, fail resp.Value) {
+	if opt, fail = parseXReadAtLevel(tx, args); fail.IsError() {
+		return opt, nil, fail
+	}
 	for i, key := range opt.keys {
 		tx.Missing(key)
 		s, ok, fail := streamAt(tx, key)
-		r := reading{key: key}
+		r := reading{key: key, s: s}
 		if ok {
-			r.s = s
 			tx.HoldContainer(s)
 		}
 		switch id := string(opt.ids[i]); {
 		case fail.IsError():
-			return nil, fail
+			return opt, nil, fail
 		case opt.ofGroup && (!ok || s.Group(opt.group) == nil):
-			return nil, errReadNoGroup(key, opt.group)
+			return opt, nil, errReadNoGroup(key, opt.group)
 		case opt.ofGroup && (id == "$" || id == "+" && tx.Has(level.StreamArguments)):
-			return nil, errMeaninglessID(id)
+			return opt, nil, errMeaninglessID(id)
 		case id == "$":
 			r.after = value.MaxStreamID
 		case id == "+" && tx.Has(level.StreamArguments):
@@ -166,26 +153,22 @@ func (opt *xreadOptions) readings(tx *exec.Tx) (rs []reading, fail resp.Value) {
 				r.after, _ = s.Edge(true).ID.Before()
 			}
 		case id == ">" && !opt.ofGroup:
-			return nil, errReadNew
+			return opt, nil, errReadNew
 		case id == ">":
 			r.fresh = true
 		default:
 			if r.after, ok = parseID(tx, opt.ids[i], 0); !ok {
-				return nil, errStreamID
+				return opt, nil, errStreamID
 			}
 			r.fresh = opt.ofGroup && r.after == value.MaxStreamID
 		}
 		rs = append(rs, r)
 	}
-	return rs, resp.Nil
+	return opt, rs, resp.Nil
 }
 
 func xread(tx *exec.Tx, args [][]byte) resp.Value {
-	opt, fail := parseXReadAtLevel(tx, args)
-	if fail.IsError() {
-		return fail
-	}
-	streams, fail := opt.readings(tx)
+	opt, streams, fail := parseReadings(tx, args)
 	if fail.IsError() {
 		return fail
 	}
@@ -229,11 +212,7 @@ func txLast(tx *exec.Tx, args [][]byte) resp.Value {
 // seen.
 func xreadGroup(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Woken = false // a client that was blocked gets errors, too
-	opt, fail := parseXReadAtLevel(tx, args)
-	if fail.IsError() {
-		return fail
-	}
-	streams, fail := opt.readings(tx)
+	opt, streams, fail := parseReadings(tx, args)
 	if fail.IsError() {
 		return fail
 	}

@@ -2,6 +2,7 @@ package syntax
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/internal/errs"
@@ -21,6 +22,28 @@ func Positive(arg []byte, otherwise resp.Value) (int64, resp.Value) {
 		return n, resp.Nil
 	}
 	return 0, otherwise
+}
+
+// Between reads an integer from least to most. Outside is the error for any other integer.
+func Between(arg []byte, least, most int64, outside resp.Value) (int64, resp.Value) {
+	switch n, ok := num.Parse(arg); {
+	case !ok:
+		return 0, errs.NotInteger
+	case n < least || n > most:
+		return 0, outside
+	default:
+		return n, resp.Nil
+	}
+}
+
+// AtLeast is Between without an upper limit.
+func AtLeast(arg []byte, least int64, tooSmall resp.Value) (int64, resp.Value) {
+	return Between(arg, least, math.MaxInt64, tooSmall)
+}
+
+// Index returns which of the words arg is, or -1.
+func Index(arg []byte, words ...string) int {
+	return slices.IndexFunc(words, func(word string) bool { return resp.Is(arg, word) })
 }
 
 // Clamp converts an inclusive range of indexes, where negative ones count from the end,
@@ -55,6 +78,23 @@ func NumKeys(arg []byte) (int64, resp.Value) {
 		return n, resp.Nil
 	}
 	return 0, errs.NumKeys
+}
+
+// MultiPop parses the arguments of LMPOP and its relatives: numkeys key [key ...] end [COUNT count].
+// End is the index of that word in ends. See PopCount for countFirst.
+func MultiPop(args [][]byte, countFirst bool, ends ...string) (keys [][]byte, end int, count int64, fail resp.Value) {
+	n, fail := NumKeys(args[0])
+	if fail.IsError() {
+		return nil, 0, 0, fail
+	}
+	if n > int64(len(args)-2) {
+		return nil, 0, 0, errs.Syntax
+	}
+	if end = Index(args[1+n], ends...); end < 0 {
+		return nil, 0, 0, errs.Syntax
+	}
+	count, fail = PopCount(args[2+n:], countFirst)
+	return args[1 : 1+n], end, count, fail
 }
 
 // PopCount reads the optional COUNT that ends LMPOP and its relatives. If more follows a count
@@ -103,6 +143,22 @@ func Timeout(arg []byte) (ms int64, fail resp.Value) {
 		return 0, errs.TimeoutRange
 	}
 	return int64(f), resp.Nil
+}
+
+var errMilliseconds = resp.Err("ERR timeout is not an integer or out of range")
+
+// Milliseconds reads a timeout in whole milliseconds. Added to now, it must not overflow.
+func Milliseconds(arg []byte, now int64) (ms int64, fail resp.Value) {
+	switch ms, ok := num.Parse(arg); {
+	case !ok:
+		return 0, errMilliseconds
+	case ms < 0:
+		return 0, errs.TimeoutNegative
+	case ms > math.MaxInt64-now:
+		return 0, errs.TimeoutRange
+	default:
+		return ms, resp.Nil
+	}
 }
 
 // SortDenied returns the error of a SORT with patterns for a user who may not read all keys.

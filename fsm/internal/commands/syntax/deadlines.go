@@ -29,12 +29,9 @@ var errExpireNegative = resp.Err("ERR invalid expire time, must be >= 0")
 
 // FieldDeadline reads a deadline of fields and returns it in milliseconds since 1970.
 func FieldDeadline(tx *exec.Tx, arg []byte, seconds, relative bool, name string) (int64, resp.Value) {
-	n, ok := num.Parse(arg)
-	switch {
-	case !ok:
-		return 0, errs.NotInteger
-	case n < 0:
-		return 0, errExpireNegative
+	n, fail := AtLeast(arg, 0, errExpireNegative)
+	if fail.IsError() {
+		return 0, fail
 	}
 	at, ok := Deadline(tx, n, seconds, relative)
 	if !ok || at > value.MaxFieldDeadline {
@@ -86,10 +83,8 @@ func OptionOf(arg []byte, words []string) (word string, takesTime bool) {
 			return w, true
 		}
 	}
-	for _, w := range words {
-		if resp.Is(arg, w) {
-			return w, false
-		}
+	if i := Index(arg, words...); i >= 0 {
+		return words[i], false
 	}
 	return "", false
 }

@@ -62,12 +62,9 @@ func ParseScanOptions(tx *exec.Tx, args [][]byte, own string) (opt ScanOptions, 
 		value := args[i+1]
 		switch {
 		case resp.Is(args[i], "COUNT"):
-			n, ok := num.Parse(value)
-			if !ok {
-				return opt, errs.NotInteger
-			}
-			if n < 1 {
-				return opt, errs.Syntax
+			n, fail := AtLeast(value, 1, errs.Syntax)
+			if fail.IsError() {
+				return opt, fail
 			}
 			opt.Count = int(min(n, 1<<30))
 		case resp.Is(args[i], "MATCH"):

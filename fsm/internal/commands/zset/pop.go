@@ -1,7 +1,6 @@
 package zset
 
 import (
-	"math"
 	"slices"
 	"strconv"
 
@@ -86,19 +85,7 @@ func zpop(tx *exec.Tx, args [][]byte, highest bool) resp.Value {
 }
 
 func zmpop(tx *exec.Tx, args [][]byte) resp.Value {
-	numKeys, ok := num.Parse(args[1])
-	if !ok || numKeys <= 0 {
-		return errs.NumKeys
-	}
-	if numKeys > int64(len(args)-3) {
-		return errs.Syntax
-	}
-	keys, rest := args[2:2+numKeys], args[2+numKeys:]
-	highest := resp.Is(rest[0], "MAX")
-	if !highest && !resp.Is(rest[0], "MIN") {
-		return errs.Syntax
-	}
-	count, fail := syntax.PopCount(rest[1:], tx.Has(level.Redis8Arguments))
+	keys, end, count, fail := syntax.MultiPop(args[1:], tx.Has(level.Redis8Arguments), "MIN", "MAX")
 	if fail.IsError() {
 		return fail
 	}
@@ -110,7 +97,7 @@ func zmpop(tx *exec.Tx, args [][]byte) resp.Value {
 		if z.Size() == 0 {
 			continue
 		}
-		items := takeScored(tx, key, z, count, highest)
+		items := takeScored(tx, key, z, count, end == 1)
 		popped := make([]resp.Value, 0, len(items))
 		for _, it := range items {
 			popped = append(popped, resp.List(resp.Str(it.Member), resp.Float(it.Score)))
@@ -169,23 +156,13 @@ func zrandmember(tx *exec.Tx, args [][]byte) resp.Value {
 		tx.Charge(cost.Lookup)
 		return resp.Str(z.At(tx.Random(z.Size())).Member)
 	}
-	count, fail := elements.ParseDraws(args[2])
-	withScores := len(args) == 4
-	switch {
-	case fail.IsError():
+	count, each, fail := elements.ParseDraws(args[2:], "WITHSCORES")
+	if fail.IsError() {
 		return fail
-	case len(args) > 4 || withScores && !resp.Is(args[3], "WITHSCORES"):
-		return errs.Syntax
-	case withScores && (count > math.MaxInt64/2 || count < -math.MaxInt64/2):
-		return errs.OutOfRange
 	}
 	z, fail := MembersAt(tx, args[1])
 	if fail.IsError() || z.Size() == 0 {
 		return exec.OrEmpty(fail)
-	}
-	each := 1
-	if withScores {
-		each = 2
 	}
 	n, reply, fail := elements.ChargeDraws(tx, z.Size(), count, each)
 	if fail.IsError() {
@@ -197,7 +174,7 @@ func zrandmember(tx *exec.Tx, args [][]byte) resp.Value {
 		reply.Take(0, len(it.Member))
 		items = append(items, it)
 	})
-	if withScores {
+	if each == 2 {
 		return resp.Couples(couples(items)...)
 	}
 	return listOf(items)

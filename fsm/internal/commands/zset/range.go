@@ -40,19 +40,17 @@ type rangeQuery struct {
 
 // parseOptions reads the options. Only plain commands, those without kind and direction in
 // their names, take these as options. WITHSCORES is not allowed with store.
-func (q *rangeQuery) parseOptions(args [][]byte, plain, store bool) (fail resp.Value) {
+func (q *rangeQuery) parseOptions(args [][]byte, store bool) (fail resp.Value) {
 	q.limit = -1
+	plain := q.kind == byRank && !q.back
 	anyKind, anyWay := plain, plain
 	for len(args) > 0 {
 		switch word := args[0]; {
 		case !store && resp.Is(word, "WITHSCORES"):
 			q.scores = true
 		case resp.Is(word, "LIMIT") && len(args) >= 3:
-			var ok1, ok2 bool
-			q.offset, ok1 = num.Parse(args[1])
-			q.limit, ok2 = num.Parse(args[2])
-			if !ok1 || !ok2 {
-				return errs.NotInteger
+			if q.offset, q.limit, fail = syntax.Interval(args[1:]); fail.IsError() {
+				return fail
 			}
 			args = args[2:]
 		case anyWay && resp.Is(word, "REV"):
@@ -84,11 +82,19 @@ type rankRange func(*value.SortedSet) (from, to int)
 func parseRange(kind rangeKind, low, high []byte) (rankRange, resp.Value) {
 	switch kind {
 	case byScore:
-		l, h, fail := parseScoreBounds(low, high)
-		return func(z *value.SortedSet) (int, int) { return z.ScoreRange(l, h) }, fail
+		l, ok1 := parseScoreBound(low)
+		h, ok2 := parseScoreBound(high)
+		if !ok1 || !ok2 {
+			return nil, errScoreRange
+		}
+		return func(z *value.SortedSet) (int, int) { return z.ScoreRange(l, h) }, resp.Nil
 	case byLex:
-		l, h, fail := parseLexBounds(low, high)
-		return func(z *value.SortedSet) (int, int) { return z.LexRange(l, h) }, fail
+		l, ok1 := parseLexBound(low)
+		h, ok2 := parseLexBound(high)
+		if !ok1 || !ok2 {
+			return nil, errLexRange
+		}
+		return func(z *value.SortedSet) (int, int) { return z.LexRange(l, h) }, resp.Nil
 	}
 	l, ok1 := num.Parse(low)
 	h, ok2 := num.Parse(high)
@@ -158,42 +164,24 @@ func rangeReply(tx *exec.Tx, z *value.SortedSet, from, to int, back, scores bool
 	return resp.Couples(elems...)
 }
 
-func listRange(tx *exec.Tx, args [][]byte, q rangeQuery, plain bool) resp.Value {
-	if fail := q.parseOptions(args[4:], plain, false); fail.IsError() {
-		return fail
+// listRange returns the function of ZRANGE, or of a command whose name says the kind or direction.
+func listRange(kind rangeKind, back bool) exec.Func {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		q := rangeQuery{kind: kind, back: back}
+		if fail := q.parseOptions(args[4:], false); fail.IsError() {
+			return fail
+		}
+		z, from, to, fail := q.find(tx, args[1], args[2], args[3])
+		if fail.IsError() {
+			return fail
+		}
+		return rangeReply(tx, z, from, to, q.back, q.scores)
 	}
-	z, from, to, fail := q.find(tx, args[1], args[2], args[3])
-	if fail.IsError() {
-		return fail
-	}
-	return rangeReply(tx, z, from, to, q.back, q.scores)
-}
-
-func zrange(tx *exec.Tx, args [][]byte) resp.Value { return listRange(tx, args, rangeQuery{}, true) }
-
-func zrevrange(tx *exec.Tx, args [][]byte) resp.Value {
-	return listRange(tx, args, rangeQuery{back: true}, false)
-}
-
-func zrangebyscore(tx *exec.Tx, args [][]byte) resp.Value {
-	return listRange(tx, args, rangeQuery{kind: byScore}, false)
-}
-
-func zrevrangebyscore(tx *exec.Tx, args [][]byte) resp.Value {
-	return listRange(tx, args, rangeQuery{kind: byScore, back: true}, false)
-}
-
-func zrangebylex(tx *exec.Tx, args [][]byte) resp.Value {
-	return listRange(tx, args, rangeQuery{kind: byLex}, false)
-}
-
-func zrevrangebylex(tx *exec.Tx, args [][]byte) resp.Value {
-	return listRange(tx, args, rangeQuery{kind: byLex, back: true}, false)
 }
 
 func zrangestore(tx *exec.Tx, args [][]byte) resp.Value {
 	q := rangeQuery{}
-	if fail := q.parseOptions(args[5:], true, true); fail.IsError() {
+	if fail := q.parseOptions(args[5:], true); fail.IsError() {
 		return fail
 	}
 	z, from, to, fail := q.find(tx, args[2], args[3], args[4])
@@ -235,32 +223,44 @@ func StoreScored(tx *exec.Tx, event string, key []byte, items []value.Item) resp
 	return resp.Int(int64(len(items)))
 }
 
-func zremrangebyrank(tx *exec.Tx, args [][]byte) resp.Value {
-	return removeRange(tx, "zremrangebyrank", args, byRank)
-}
-
-func zremrangebyscore(tx *exec.Tx, args [][]byte) resp.Value {
-	return removeRange(tx, "zremrangebyscore", args, byScore)
-}
-
-func zremrangebylex(tx *exec.Tx, args [][]byte) resp.Value {
-	return removeRange(tx, "zremrangebylex", args, byLex)
-}
-
-func removeRange(tx *exec.Tx, event string, args [][]byte, kind rangeKind) resp.Value {
-	q := rangeQuery{kind: kind, limit: -1}
-	z, from, to, fail := q.find(tx, args[1], args[2], args[3])
-	if fail.IsError() {
-		return fail
+// removeRange returns the function of ZREMRANGEBYRANK or a similar command.
+func removeRange(event string, kind rangeKind) exec.Func {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		q := rangeQuery{kind: kind, limit: -1}
+		z, from, to, fail := q.find(tx, args[1], args[2], args[3])
+		if fail.IsError() {
+			return fail
+		}
+		tx.ChargeDropping(cost.Times(to-from, cost.Push))
+		var items []value.Item
+		if tx.TracksPop(args[1], func() int { return z.RangeBytes(from, to) }) {
+			items = make([]value.Item, 0, to-from)
+			z.Each(from, to, false, func(it value.Item) { items = append(items, it) })
+		}
+		removeRanks(tx, event, args[1], from, to, items)
+		return resp.Int(int64(to - from))
 	}
-	tx.ChargeDropping(cost.Times(to-from, cost.Push))
-	var items []value.Item
-	if tx.TracksPop(args[1], func() int { return z.RangeBytes(from, to) }) {
-		items = make([]value.Item, 0, to-from)
-		z.Each(from, to, false, func(it value.Item) { items = append(items, it) })
+}
+
+// countRange returns the function of ZCOUNT or ZLEXCOUNT.
+func countRange(kind rangeKind) exec.Func {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		ranks, fail := parseRange(kind, args[2], args[3])
+		if fail.IsError() {
+			return fail
+		}
+		z, fail := MembersAt(tx, args[1])
+		if fail.IsError() {
+			return fail
+		}
+		if kind == byLex {
+			tx.Charge(z.SearchLex(len(args[2]) + len(args[3])))
+		} else {
+			tx.Charge(2 * cost.Lookup)
+		}
+		from, to := ranks(z)
+		return resp.Int(int64(to - from))
 	}
-	removeRanks(tx, event, args[1], from, to, items)
-	return resp.Int(int64(to - from))
 }
 
 // removeRanks removes a range of ranks from the sorted set at a key, and sends the event. Items are
@@ -300,15 +300,6 @@ func parseScoreBound(arg []byte) (b value.ScoreBound, ok bool) {
 	return b, ok
 }
 
-func parseScoreBounds(low, high []byte) (l, h value.ScoreBound, fail resp.Value) {
-	l, ok1 := parseScoreBound(low)
-	h, ok2 := parseScoreBound(high)
-	if !ok1 || !ok2 {
-		return l, h, errScoreRange
-	}
-	return l, h, resp.Nil
-}
-
 func parseLexBound(arg []byte) (b value.LexBound, ok bool) {
 	s := string(arg)
 	switch {
@@ -320,13 +311,4 @@ func parseLexBound(arg []byte) (b value.LexBound, ok bool) {
 		return b, false
 	}
 	return value.LexBound{Member: s[1:], Open: s[0] == '('}, true
-}
-
-func parseLexBounds(low, high []byte) (l, h value.LexBound, fail resp.Value) {
-	l, ok1 := parseLexBound(low)
-	h, ok2 := parseLexBound(high)
-	if !ok1 || !ok2 {
-		return l, h, errLexRange
-	}
-	return l, h, resp.Nil
 }

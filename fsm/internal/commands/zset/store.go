@@ -217,7 +217,7 @@ func (c *combination) union() []value.Item {
 	for i := range c.sources {
 		s := &c.sources[i]
 		c.tx.Charge(cost.Times(s.size(), cost.Insert) + cost.Read(s.text()))
-		s.each(func(it value.Item) bool {
+		for it := range s.each {
 			score := s.weigh(c.term(it.Score))
 			if j, ok := at[it.Member]; ok {
 				items[j].Score = c.add(items[j].Score, score)
@@ -226,8 +226,7 @@ func (c *combination) union() []value.Item {
 				at[it.Member] = len(items)
 				items = append(items, value.Item{Score: score, Member: it.Member})
 			}
-			return true
-		})
+		}
 	}
 	return items
 }
@@ -305,50 +304,31 @@ func ChargeSort(tx *exec.Tx, items []value.Item) {
 	tx.Charge(cost.Sort(len(items), n))
 }
 
-func listCombined(tx *exec.Tx, name string, args [][]byte, weights bool, do func(*combination) []value.Item) resp.Value {
-	takes := combineOptions{weights: weights, scores: true}
-	items, scores, fail := combineScored(tx, name, args[1:], takes, do)
-	switch {
-	case fail.IsError():
-		return fail
-	case scores:
-		chargeScored(tx, items, 2)
-		return resp.Couples(couples(items)...)
+// listCombined returns the function of ZUNION, ZINTER or ZDIFF.
+func listCombined(name string, weights bool, do func(*combination) []value.Item) exec.Func {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		items, scores, fail := combineScored(tx, name, args[1:], combineOptions{weights: weights, scores: true}, do)
+		switch {
+		case fail.IsError():
+			return fail
+		case scores:
+			chargeScored(tx, items, 2)
+			return resp.Couples(couples(items)...)
+		}
+		chargeScored(tx, items, 1)
+		return listOf(items)
 	}
-	chargeScored(tx, items, 1)
-	return listOf(items)
 }
 
-func storeCombined(tx *exec.Tx, name string, args [][]byte, weights bool, do func(*combination) []value.Item) resp.Value {
-	items, _, fail := combineScored(tx, name, args[2:], combineOptions{weights: weights}, do)
-	if fail.IsError() {
-		return fail
+// storeCombined is listCombined for the STORE form of these commands.
+func storeCombined(name string, weights bool, do func(*combination) []value.Item) exec.Func {
+	return func(tx *exec.Tx, args [][]byte) resp.Value {
+		items, _, fail := combineScored(tx, name, args[2:], combineOptions{weights: weights}, do)
+		if fail.IsError() {
+			return fail
+		}
+		return StoreScored(tx, name, args[1], items)
 	}
-	return StoreScored(tx, name, args[1], items)
-}
-
-func zunion(tx *exec.Tx, args [][]byte) resp.Value {
-	return listCombined(tx, "zunion", args, true, (*combination).union)
-}
-
-func zinter(tx *exec.Tx, args [][]byte) resp.Value {
-	return listCombined(tx, "zinter", args, true, (*combination).inter)
-}
-
-func zdiff(tx *exec.Tx, args [][]byte) resp.Value {
-	return listCombined(tx, "zdiff", args, false, (*combination).diff)
-}
-
-func zunionstore(tx *exec.Tx, args [][]byte) resp.Value {
-	return storeCombined(tx, "zunionstore", args, true, (*combination).union)
-}
-
-func zinterstore(tx *exec.Tx, args [][]byte) resp.Value {
-	return storeCombined(tx, "zinterstore", args, true, (*combination).inter)
-}
-
-func zdiffstore(tx *exec.Tx, args [][]byte) resp.Value {
-	return storeCombined(tx, "zdiffstore", args, false, (*combination).diff)
 }
 
 func zintercard(tx *exec.Tx, args [][]byte) resp.Value {

@@ -258,31 +258,3 @@ func rankOf(tx *exec.Tx, args [][]byte, back bool) resp.Value {
 	}
 	return resp.Int(int64(rank))
 }
-
-func zcount(tx *exec.Tx, args [][]byte) resp.Value {
-	low, high, fail := parseScoreBounds(args[2], args[3])
-	if fail.IsError() {
-		return fail
-	}
-	z, fail := MembersAt(tx, args[1])
-	if fail.IsError() {
-		return fail
-	}
-	tx.Charge(2 * cost.Lookup)
-	from, to := z.ScoreRange(low, high)
-	return resp.Int(int64(to - from))
-}
-
-func zlexcount(tx *exec.Tx, args [][]byte) resp.Value {
-	low, high, fail := parseLexBounds(args[2], args[3])
-	if fail.IsError() {
-		return fail
-	}
-	z, fail := MembersAt(tx, args[1])
-	if fail.IsError() {
-		return fail
-	}
-	tx.Charge(z.SearchLex(len(args[2]) + len(args[3])))
-	from, to := z.LexRange(low, high)
-	return resp.Int(int64(to - from))
-}
