@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"testing"
@@ -14,6 +15,7 @@ import (
 // calls start, then the tests, then ends what was started, and returns the exit
 // status. A test asks for the cluster with With.
 func Main(m *testing.M, start func(testing.TB)) (status int) {
+	debug.SetGCPercent(400) // clients keep little, and would collect all the time
 	t := &packageTB{}
 	defer func() {
 		if p := recover(); p != nil && p != any(t) {

@@ -9,7 +9,9 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -65,12 +67,28 @@ func Listen(t testing.TB, pods ...string) *Server {
 // Setenv sets the variables by which a pod finds the server, until t ends.
 func (s *Server) Setenv(t testing.TB) {
 	t.Helper()
-	host, port, err := net.SplitHostPort(s.http.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
+	for name, value := range s.variables() {
+		t.Setenv(name, value)
 	}
-	t.Setenv("KUBERNETES_SERVICE_HOST", host)
-	t.Setenv("KUBERNETES_SERVICE_PORT", port)
+}
+
+func (s *Server) variables() map[string]string {
+	addr := s.http.Listener.Addr().(*net.TCPAddr)
+	return map[string]string{"KUBERNETES_SERVICE_HOST": addr.IP.String(), "KUBERNETES_SERVICE_PORT": strconv.Itoa(addr.Port)}
+}
+
+// envLock is held during WithEnv.
+var envLock sync.Mutex
+
+// WithEnv is Setenv for parallel tests. The variables are set only while f runs, and unset afterwards.
+func (s *Server) WithEnv(f func()) {
+	envLock.Lock()
+	defer envLock.Unlock()
+	for name, value := range s.variables() {
+		os.Setenv(name, value)
+		defer os.Unsetenv(name)
+	}
+	f()
 }
 
 // Renew changes the token and the server's authority, which pods find in Dir.

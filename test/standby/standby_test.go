@@ -15,6 +15,11 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
+func TestMain(m *testing.M) {
+	cluster.Parallel(6)
+	os.Exit(cluster.Main(m, func(testing.TB) {}))
+}
+
 // do runs a command, and returns its reply or its error as text.
 func do(t *testing.T, n *cluster.Node, command string) string {
 	var args []any
@@ -66,6 +71,7 @@ func await(t *testing.T, c *cluster.Cluster, n *cluster.Node, command, part stri
 }
 
 func TestStandby(t *testing.T) {
+	t.Parallel()
 	first := cluster.Start(t, 1)
 	a := first.Nodes[0]
 	for _, command := range []string{
@@ -118,6 +124,7 @@ func TestStandby(t *testing.T) {
 }
 
 func TestLinkIsRefused(t *testing.T) {
+	t.Parallel()
 	first, second := cluster.Start(t, 1), cluster.Start(t, 1)
 	a, b := first.Nodes[0], second.Nodes[0]
 	do(t, a, "ACL SETUSER reader on >secret +@read")
@@ -136,6 +143,7 @@ func TestLinkIsRefused(t *testing.T) {
 
 // A cutover pauses the writes, has the cluster follow, and then disconnects the clients. An error would end a Celery worker.
 func TestPausedClientsGetNoError(t *testing.T) {
+	t.Parallel()
 	first, second := cluster.Start(t, 1), cluster.Start(t, 1)
 	a, b := first.Nodes[0], second.Nodes[0]
 	replies := make(chan string, 2)

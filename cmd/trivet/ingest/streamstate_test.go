@@ -16,17 +16,24 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
-// nodeAtLevel starts a node, and waits until it has a data level.
-func nodeAtLevel(t *testing.T, level int) *redis.Client {
+// nodesAt starts a cluster of one node for each data level, and waits for them together.
+func nodesAt(t *testing.T, levels ...int) (clients []*redis.Client) {
 	t.Helper()
-	c := to(false).Client(cluster.Start(t, 1, "--max-level", fmt.Sprint(level)).Nodes[0].Redis, 0)
-	t.Cleanup(func() { c.Close() })
-	for end := time.Now().Add(time.Minute); !strings.Contains(c.Info(t.Context(), "raft").Val(), fmt.Sprintf("\nlevel:%d", level)); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("the cluster does not reach level %d", level)
+	for _, level := range levels {
+		n := cluster.New(t).Add("--bootstrap-expect", "1", "--max-level", fmt.Sprint(level))
+		n.Start()
+		c := to(false).Client(n.Redis, 0)
+		t.Cleanup(func() { c.Close() })
+		clients = append(clients, c)
+	}
+	for i, c := range clients {
+		for end := time.Now().Add(time.Minute); !strings.Contains(c.Info(t.Context(), "raft").Val(), fmt.Sprintf("\nlevel:%d", levels[i])); time.Sleep(10 * time.Millisecond) {
+			if time.Now().After(end) {
+				t.Fatalf("the cluster does not reach level %d", levels[i])
+			}
 		}
 	}
-	return c
+	return clients
 }
 
 // busyStream has more state of each kind than one request carries. Most of its pending entries are deleted.
@@ -59,7 +66,8 @@ func storedStream(t *testing.T, c *redis.Client, name string) *rdb.Stream {
 }
 
 func TestStreamState(t *testing.T) {
-	source, target, old := nodeAtLevel(t, 4), nodeAtLevel(t, 4), nodeAtLevel(t, 3)
+	nodes := nodesAt(t, 4, 4, 3)
+	source, target, old := nodes[0], nodes[1], nodes[2]
 	path := save(t, "", rdb.Key{Name: "s", Value: rdb.Value{Kind: rdb.Streams, Stream: busyStream()}})
 	const written = "database 0: 1 key written\n"
 	incomplete := func(loss string) string { return "written incompletely 1: " + loss + "\n  database 0, key \"s\"\n" }
@@ -116,7 +124,7 @@ func TestStreamState(t *testing.T) {
 // TestLossesAreNamed imports a file of Redis 8.8, and then more faulty keys than a report usually names.
 func TestLossesAreNamed(t *testing.T) {
 	t.Parallel()
-	c := nodeAtLevel(t, 4)
+	c := nodesAt(t, 4)[0]
 	target := to(true, c.Options().Addr)
 	got, err := printed(t, openFile(t, "../../../fsm/rdb/testdata/redis-8.8.rdb"), target)
 	if err != nil {

@@ -104,6 +104,7 @@ func TestGuardHolds(t *testing.T) {
 // TestGuardsKeepQuorum deletes pods at about the same time, and plays kubelet and the controller. All of
 // them are replaced, and a majority runs throughout.
 func TestGuardsKeepQuorum(t *testing.T) {
+	t.Parallel()
 	rng := random.New(t)
 	for range random.Size(12, 200) {
 		n := 3 + 2*rng.IntN(2)
@@ -162,6 +163,7 @@ func TestGuardOfDeletedNamespace(t *testing.T) {
 
 // TestGuardWithExpiredToken goes by its real node once the API server no longer takes the pod's token.
 func TestGuardWithExpiredToken(t *testing.T) {
+	t.Parallel()
 	c, nodes := startSet(t, 3)
 	nodes[0].Kill()
 	g, api := newGuard(t, "DRT", nodes[2].Redis)
@@ -273,6 +275,7 @@ func TestMissingMembers(t *testing.T) {
 // TestGuardOfLeader guards a real leader in an upgrade that also scales from four pods to three. It
 // hands over the leadership, and removes the surplus member once that has stopped.
 func TestGuardOfLeader(t *testing.T) {
+	t.Parallel()
 	c, nodes := startSet(t, 4)
 	g, api := newGuard(t, "RRT", nodes[2].Redis)
 	g.Poll = 50 * time.Millisecond

@@ -20,14 +20,19 @@ import (
 	"github.com/trivetdb/trivet/test/kubeapi"
 )
 
-func TestMain(m *testing.M) { os.Exit(cluster.Main(m, func(testing.TB) {})) }
+func TestMain(m *testing.M) {
+	cluster.Parallel(6)
+	os.Exit(cluster.Main(m, func(testing.TB) {}))
+}
 
 // newRelease returns a release called set, and the API server that knows it.
 func newRelease(t *testing.T, addresses ...string) (*Release, *kubeapi.Server, *strings.Builder) {
 	t.Helper()
-	api := kubeapi.Start(t)
+	api := kubeapi.Listen(t)
 	api.Put("", nil)
-	pods, err := kubernetes.InPod(api.Dir)
+	var pods *kubernetes.Pods
+	var err error
+	api.WithEnv(func() { pods, err = kubernetes.InPod(api.Dir) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,6 +97,7 @@ func TestPrepareSecrets(t *testing.T) {
 // TestPreparePassword changes the password of a running node, which accepts both until the new
 // one is in the Secret.
 func TestPreparePassword(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	files := []string{filepath.Join(dir, "password"), filepath.Join(dir, acceptedKey)}
 	if err := os.WriteFile(files[0], []byte("old"), 0o600); err != nil {
@@ -145,6 +151,7 @@ func TestPreparePassword(t *testing.T) {
 
 // TestPreparePasswordRefused leaves the password alone where a node does not take the new one.
 func TestPreparePasswordRefused(t *testing.T) {
+	t.Parallel()
 	c := cluster.New(t)
 	n := c.Add("--bootstrap-expect", "1", "--name", "set-0", "--password", "old")
 	n.Start()
@@ -166,6 +173,7 @@ func TestPreparePasswordRefused(t *testing.T) {
 
 // TestPrepareScale refuses to stop a majority, and asks nobody where none goes.
 func TestPrepareScale(t *testing.T) {
+	t.Parallel()
 	c := cluster.New(t)
 	for _, name := range []string{"set-0", "set-1", "set-2"} {
 		n := c.Add("--bootstrap-expect", "3", "--name", name)
@@ -242,6 +250,7 @@ func TestPrepareVolumes(t *testing.T) {
 
 // TestPrepareRetries has the API server throttle or fail the first attempt at every request.
 func TestPrepareRetries(t *testing.T) {
+	t.Parallel()
 	for _, status := range []int{http.StatusTooManyRequests, http.StatusGatewayTimeout} {
 		r, api, _ := newRelease(t)
 		api.Put("statefulsets/set", setOf(3, "8Gi"))

@@ -11,6 +11,7 @@ import (
 // TestRestoreOnce runs the restore after each change, as Argo CD does. The queues are drained every
 // time, so nothing but the record keeps the backup from being loaded again.
 func TestRestoreOnce(t *testing.T) {
+	t.Parallel()
 	c := cluster.New(t)
 	c.Add("--bootstrap-expect", "1", "--name", "set-0").Start()
 	n := c.Settled()

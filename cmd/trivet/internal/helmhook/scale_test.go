@@ -67,6 +67,7 @@ func TestSurplusMembers(t *testing.T) {
 
 // TestSlowMemberRuns does not take a member for stopped only because the others have missed it.
 func TestSlowMemberRuns(t *testing.T) {
+	t.Parallel()
 	n := cluster.Start(t, 1).Nodes[0]
 	s, err := n.Status(t.Context())
 	if err != nil {
