@@ -16,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 var requests = map[string]queues.Request{
@@ -209,14 +210,21 @@ func TestEveryAction(t *testing.T) {
 	b := startBench(t)
 	for _, name := range slices.Sorted(maps.Keys(layouts)) {
 		for _, command := range slices.Sorted(maps.Keys(requests)) {
-			b.run(name+"/"+command, func(b bench) { b.testAction(layouts[name], command) })
+			large := random.Long || slices.Contains(largeCases[name], command)
+			b.run(name+"/"+command, func(b bench) { b.testAction(layouts[name], command, large) })
 		}
 	}
 }
 
-func (b bench) testAction(l layout, command string) {
+// largeCases has the actions that get enough jobs to be interrupted. With the tag long, all do.
+var largeCases = map[string][]string{
+	"asynq": {"retry"}, "bullmq5": {"run-now"}, "bullmq6": {"delete-failed"}, "rq": {"delete-delayed", "purge"},
+	"sidekiq": {"retry"}, "leases": {"run-now"}, "celery": {"move"}, "huey": {"purge"}, "taskiq stream": {"move"},
+}
+
+func (b bench) testAction(l layout, command string, large bool) {
 	r, supported, n := requests[command], slices.Contains(strings.Fields(l.can), command), 2
-	if supported {
+	if supported && large {
 		n = 530 // a large plan, even after the interruption
 	}
 	// The node remembers which lists were used with leases.
@@ -272,6 +280,12 @@ func (b bench) testAction(l layout, command string) {
 			}
 		}
 		return count
+	}
+	if !large {
+		if out, err := b.call(c); err != nil || done() != n || reported(out) != n {
+			b.Errorf("%d of %d jobs are done, and the command says %q, %v", done(), n, out, err)
+		}
+		return
 	}
 	batches := 0
 	c.afterBatch = func() bool { done(); batches++; return batches == 2 }

@@ -77,7 +77,7 @@ func fill(command, queue, job string) []any {
 	words := strings.Split(command, " ")
 	args := []any{words[0]}
 	for _, word := range words[1:] {
-		args = append(args, strings.NewReplacer("QUEUE", queue, "JOB", job).Replace(word))
+		args = append(args, strings.ReplaceAll(strings.ReplaceAll(word, "QUEUE", queue), "JOB", job))
 	}
 	return args
 }

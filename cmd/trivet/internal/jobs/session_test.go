@@ -10,7 +10,10 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(cluster.Main(m, func(testing.TB) {})) }
+func TestMain(m *testing.M) {
+	cluster.Parallel(5)
+	os.Exit(cluster.Main(m, func(testing.TB) {}))
+}
 
 // TestFollower moves and purges jobs in database 3 through a follower that redirects, and leaves
 // those of database 0 alone.
