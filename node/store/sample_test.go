@@ -11,6 +11,9 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/trivetdb/trivet/node/internal/host"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // A sample is a data directory with something of everything in it, and what
@@ -27,7 +30,11 @@ type sample struct {
 func newSample(t *testing.T) *sample {
 	t.Helper()
 	s := &sample{path: memoryDir(t), files: map[string][]byte{}, sizes: map[string]int64{}}
-	d := mustOpen(t, s.path, "a")
+	d, err := Open(s.options(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = d.Close() })
 	setTerm(t, d, 1)
 	storeEntries(t, d, 1, 40, 1, 2_000)
 	s.snapshot = storeSnapshot(t, d, 45, 1, strings.Repeat("some state ", 50))
@@ -51,6 +58,13 @@ func newSample(t *testing.T) *sample {
 	mustClose(t, d)
 	s.load(t)
 	return s
+}
+
+// options has small segments unless the run is long, since each start reads all of the last one.
+func (s *sample) options(t *testing.T) Options {
+	h := *host.OS
+	h.SegmentSize = random.Size(2<<20, segmentSize)
+	return Options{Path: s.path, Name: "a", LogStore: testStore(t), Host: &h}
 }
 
 // memoryDir is a directory in memory where there is one: these tests open the
@@ -110,7 +124,7 @@ func (s *sample) restore(t *testing.T, name string, content []byte, size int64) 
 // did not, all must be as it was stored.
 func (s *sample) open(t *testing.T) (damaged bool) {
 	t.Helper()
-	d, err := Open(Options{Path: s.path, Name: "a", LogStore: testStore(t)})
+	d, err := Open(s.options(t))
 	if err != nil {
 		if !errors.Is(err, ErrDamaged) {
 			t.Fatalf("not recognised as damage: %v", err)
