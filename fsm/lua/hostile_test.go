@@ -222,7 +222,7 @@ func TestHostile(t *testing.T) {
 // What takes long for other reasons than memory or instructions is paid for: each
 // step is some nanoseconds of it.
 func TestLongWorkIsPaid(t *testing.T) {
-	const n = 100_000
+	n := random.Size(20_000, 100_000)
 	made := fmt.Sprintf("local t = {} for i = 1, %d do t[i] = i end ", n)
 	named := fmt.Sprintf("local t = {} for i = 1, %d do t['k'..i] = i end ", n)
 	long := "local a, b = string.rep('x', 4000000)..'a', string.rep('x', 4000000)..'b' "

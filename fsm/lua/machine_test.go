@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/lua/native"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // A counter is a host that counts and answers integers.
@@ -74,8 +75,9 @@ func TestBudget(t *testing.T) {
 		"while true do math.random() end",
 		"local t = {} for i = 1, 5000 do t[i] = i end while true do unpack(t) end",
 	} {
-		first, a := eval(t, &Machine{Budget: 1_000_000}, script)
-		second, b := eval(t, &Machine{Budget: 1_000_000}, script)
+		budget := random.Size(250_000, 1_000_000)
+		first, a := eval(t, &Machine{Budget: budget}, script)
+		second, b := eval(t, &Machine{Budget: budget}, script)
 		ended := strings.Contains(first.Str, native.ErrBudget.Error()) || strings.Contains(first.Str, "stack overflow")
 		if !first.IsError() || !ended {
 			t.Errorf("%s: got %.200s", script, first.Str)
@@ -154,7 +156,7 @@ func TestPairsInOrder(t *testing.T) {
 
 // Scripts that are nested too deep are refused, not a crash.
 func TestDeepSource(t *testing.T) {
-	n := 100_000
+	n := random.Size(20_000, 100_000)
 	for _, s := range []string{
 		"return " + strings.Repeat("{", n) + strings.Repeat("}", n),
 		"return " + strings.Repeat("not ", n) + "1",
