@@ -321,6 +321,19 @@ func until(t testing.TB, what string, ok func() bool) {
 	}
 }
 
+// untilScraped is until for a condition on metrics. It asks less often, since each scrape takes
+// milliseconds of real time.
+func untilScraped(t testing.TB, what string, ok func() bool) {
+	t.Helper()
+	until(t, what, func() bool {
+		if ok() {
+			return true
+		}
+		time.Sleep(500 * time.Millisecond)
+		return false
+	})
+}
+
 // never fails the test if something happens within a time.
 func never(t testing.TB, what string, within time.Duration, happens func() bool) {
 	t.Helper()

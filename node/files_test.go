@@ -91,7 +91,7 @@ func TestUsersFile(t *testing.T) {
 		// A user of no file is left alone, and faulty files change nothing.
 		c.members[0].acl("SETUSER", "eve", "on")
 		put(joe+"user ann +nosuch\n", "a", "b", "c")
-		until(t, "it is reported", func() bool { return c.members[2].metric(`trivet_file_faulty{file="users"}`) == "1" })
+		untilScraped(t, "it is reported", func() bool { return c.members[2].metric(`trivet_file_faulty{file="users"}`) == "1" })
 		users("[ann default eve joe]")
 
 		// Two nodes hear of the change, one is down and has it when it comes back.
@@ -116,7 +116,7 @@ func TestUsersFile(t *testing.T) {
 		faulty := func(want string) {
 			t.Helper()
 			for _, m := range c.members {
-				until(t, m.host+" has faulty="+want, func() bool { return m.metric(`trivet_file_faulty{file="users"}`) == want })
+				untilScraped(t, m.host+" has faulty="+want, func() bool { return m.metric(`trivet_file_faulty{file="users"}`) == want })
 			}
 		}
 		put("", "a", "b")

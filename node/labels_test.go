@@ -13,16 +13,12 @@ import (
 	"github.com/trivetdb/trivet/test/kubeapi"
 )
 
-// parallelInPods makes the test parallel, and runs three nodes that label their pods. The
-// variables that name the API server are set only before that, while they are read.
+// parallelInPods makes the test parallel, and runs three nodes that label their pods.
 func parallelInPods(t *testing.T) (*cluster, *kubeapi.Server) {
 	api := kubeapi.Listen(t, "a", "b", "c")
 	var pods *kubernetes.Pods
 	var err error
-	t.Run("in a pod", func(t *testing.T) {
-		api.Setenv(t)
-		pods, err = kubernetes.InPod(api.Dir)
-	})
+	api.WithEnv(func() { pods, err = kubernetes.InPod(api.Dir) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +66,7 @@ func TestLabels(t *testing.T) {
 	for _, m := range c.others(third) {
 		if m.Node != nil {
 			c.lead(m)
-			until(t, "failures are counted", func() bool { return !strings.HasPrefix(m.metric("trivet_label_failures_total"), "0") })
+			untilScraped(t, "failures are counted", func() bool { return !strings.HasPrefix(m.metric("trivet_label_failures_total"), "0") })
 			if err := m.client().Set(t.Context(), "k", "v", 0).Err(); err != nil {
 				t.Errorf("meanwhile: %v", err)
 			}

@@ -46,7 +46,7 @@ func TestPasswordFiles(t *testing.T) {
 			t.Errorf("a client that was logged in: %v", err)
 		}
 		write(current, "\n") // must not let everybody in
-		until(t, "it is reported", func() bool { return c.members[0].metric(`trivet_file_faulty{file="password"}`) == "1" })
+		untilScraped(t, "it is reported", func() bool { return c.members[0].metric(`trivet_file_faulty{file="password"}`) == "1" })
 		if good("") || !good("new") {
 			t.Errorf("an empty file: none %v, new %v", good(""), good("new"))
 		}
@@ -171,10 +171,10 @@ func TestPasswordOverridden(t *testing.T) {
 		until(t, "the node is ready", m.Serves)
 		overridden := func(want string) {
 			t.Helper()
-			until(t, "the metric is "+want, func() bool { return m.metric("trivet_password_overridden") == want })
+			untilScraped(t, "the metric is "+want, func() bool { return m.metric("trivet_password_overridden") == want })
 		}
 		certs.Put(t, filepath.Dir(users), "file", []byte("user ops on >pw ~* &* +@all\n"+redisUsers))
-		until(t, "the file is refused", func() bool { return m.metric(`trivet_file_faulty{file="users"}`) == "1" })
+		untilScraped(t, "the file is refused", func() bool { return m.metric(`trivet_file_faulty{file="users"}`) == "1" })
 		if m.client().Ping(t.Context()).Err() == nil || !strings.Contains(log.String(), "would turn off the configured password") {
 			t.Errorf("the file has turned the password off, or the log does not say why not:\n%s", &log)
 		}

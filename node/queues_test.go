@@ -76,7 +76,7 @@ func TestQueuePage(t *testing.T) {
 		if len(all.Queues) == 0 {
 			t.Error("a user with few rights sees nothing")
 		}
-		until(t, "the leader has metrics of the queue", func() bool {
+		untilScraped(t, "the leader has metrics of the queue", func() bool {
 			return leader.metric(`trivet_queue_jobs{db="0",library="sidekiq",queue="mail",state="waiting"}`) == "1" &&
 				leader.metric(`trivet_queue_added_total{db="0",library="sidekiq",queue="mail"}`) == "2" &&
 				leader.metric(`trivet_queue_removed_total{db="0",library="sidekiq",queue="mail"}`) == "1"

@@ -89,14 +89,14 @@ func TestTLSEverywhere(t *testing.T) {
 		if fresh(c.members[0], next, shown) == nil {
 			t.Error("a client of the old authority was let in")
 		}
-		until(t, "the metric shows the new certificate", func() bool { return c.members[0].metric(expires) != before })
+		untilScraped(t, "the metric shows the new certificate", func() bool { return c.members[0].metric(expires) != before })
 
 		// Half a file: what was there before counts.
 		certs.Put(t, served, "tls.key", []byte("half a k"))
-		until(t, "it is reported", func() bool { return c.members[1].metric(`trivet_file_faulty{file="tls"}`) == "1" })
+		untilScraped(t, "it is reported", func() bool { return c.members[1].metric(`trivet_file_faulty{file="tls"}`) == "1" })
 		all("a client is let in for all that", next, newcomer)
 		next.Issue(t, served)
-		until(t, "all is well", func() bool { return c.members[1].metric(`trivet_file_faulty{file="tls"}`) == "0" })
+		untilScraped(t, "all is well", func() bool { return c.members[1].metric(`trivet_file_faulty{file="tls"}`) == "0" })
 		c.rotatePeers(peers, certs.New(t), links)
 	})
 }

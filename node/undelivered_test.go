@@ -81,7 +81,7 @@ func testUndelivered(t *testing.T, change func(*Config), secure *tls.Config) {
 			slices.Sort(got) // others may have popped between a pop and its return
 			return err == nil && slices.Equal(got, want)
 		})
-		until(t, "elements are counted as returned", func() bool { return m.metric("trivet_returned_elements_total") != "0" })
+		untilScraped(t, "elements are counted as returned", func() bool { return m.metric("trivet_returned_elements_total") != "0" })
 		conn.Del(ctx, "jobs")
 	}
 	c.sameState()
