@@ -225,9 +225,12 @@ func TestReadsPassOverBacklog(t *testing.T) {
 // that are rolled back, and writes that add deadlines, need memory or pass over what has expired.
 func drainWithTrouble(t *testing.T, level uint64) *replicas {
 	r := newReplicas(t, level)
-	for _, b := range backlogs[:len(backlogs)-1] {
-		b.fill(3000, func(at int64, db int, g *fsm.Group) []resp.Value { return r.apply(at, db, g, b.name) })
+	fill := func() {
+		for _, b := range backlogs[:len(backlogs)-1] {
+			b.fill(3000, func(at int64, db int, g *fsm.Group) []resp.Value { return r.apply(at, db, g, b.name) })
+		}
 	}
+	r.prepare(fill)
 	later := backlog{add: func(i string) []string { return []string{"SET", "later:" + i, "v", "PX", "1"} }}
 	retries := backlog{add: func(i string) []string { return []string{"QUEUE|ADD", "ADD", "retry", i, "DELAY", "1", "ID", i} }}
 	for round := range 6 {

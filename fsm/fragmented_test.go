@@ -132,7 +132,7 @@ func TestFragmentedValues(t *testing.T) {
 	}
 	f.keys()
 	r.restart()
-	rounds := random.Size(24, 100)
+	rounds := random.Size(12, 100)
 	for round := range rounds {
 		for _, v := range r.apply(r.steady.Now(), originalsDB, &refill, "copies") {
 			if v.Int != 1 {

@@ -49,6 +49,19 @@ func (r *replicas) all() []*fsm.State {
 	return []*fsm.State{r.steady, r.decoded, r.disturbed, r.evicted, r.small}
 }
 
+// prepare runs what only builds a test's data. Unless the run is long, no replica evicts before that is
+// done: to load and evict a value for each of thousands of commands takes far longer than the test itself.
+func (r *replicas) prepare(build func()) {
+	if !random.Long {
+		for _, s := range []*fsm.State{r.evicted, r.small} {
+			e := &fsmtest.StoreOf(s).Keys.Eviction
+			defer s.SetEviction(fsm.Eviction(*e))
+			e.Memory = 1 << 30
+		}
+	}
+	build()
+}
+
 // metered has a stand-in for each command, which replies with the command's reply and the
 // steps that it charged, and from LevelBacklog on with their trace.
 var metered = map[*fsm.Command]*fsm.Command{}
