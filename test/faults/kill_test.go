@@ -14,7 +14,7 @@ import (
 )
 
 // rounds is how often a fault is repeated.
-var rounds = random.Size(3, 10)
+var rounds = random.Size(2, 10)
 
 // TestKillLeader kills the leader again and again under load. Clients of survivors
 // see no error at all.

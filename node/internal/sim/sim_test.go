@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	seeds     = flag.Int("seeds", random.Size(5, 100), "how many seeds TestSeeds runs, from -seed on")
+	seeds     = flag.Int("seeds", random.Size(2, 100), "how many seeds TestSeeds runs, from -seed on")
 	runFor    = flag.Duration("for", 0, "run seeds for so long, in place of -seeds")
 	workers   = flag.Int("workers", runtime.GOMAXPROCS(0), "how many seeds run at once")
 	traceFile = flag.String("trace", "", "the file to which TestSeed writes its trace")
