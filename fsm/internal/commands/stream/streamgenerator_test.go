@@ -56,7 +56,11 @@ func TestRandomGroups(t *testing.T) {
 	for i := 0; i < n || (never() != nil || most < 10) && i < 200_000; i++ { // some seeds need more
 		c, args := groupCommand(g, a.State.Now())
 		at := a.State.Now() + int64(g.IntN(10))
-		a.Checks, b.Checks = i%10 == 0, i%10 == 0
+		every := 10
+		if i >= n && !random.Long { // these steps only wait for what is rare, on a state that has grown
+			every = 200
+		}
+		a.Checks, b.Checks = i%every == 0, i%every == 0
 		v, w := a.Write(at, 0, c, args, nil), b.Write(at, 0, c, args, nil)
 		if !bytes.Equal(v.Append(nil, resp.Canonical), w.Append(nil, resp.Canonical)) {
 			t.Fatalf("step %d, %q: %v and %v", i, args, v, w)
@@ -64,7 +68,7 @@ func TestRandomGroups(t *testing.T) {
 		if !v.IsError() {
 			ran[c.Name]++
 		}
-		if g.IntN(50) == 0 {
+		if g.IntN(50) == 0 && i%every < 10 {
 			b.State = fsmtest.Restored(t, b.State)
 			if !bytes.Equal(fsmtest.Encoded(t, a.State), fsmtest.Encoded(t, b.State)) {
 				t.Fatalf("step %d, %q: the states differ", i, args)
