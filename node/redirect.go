@@ -36,10 +36,7 @@ func (r *redirector) announce(ctx context.Context) {
 			r.front.SwitchMaster(last, leader)
 		}
 		last = leader
-		select {
-		case <-reign.Done():
-		case <-ctx.Done():
-		}
+		task.Wait(ctx, reign.Done())
 	}
 }
 

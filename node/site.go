@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -38,14 +39,11 @@ func openSite(c *Config, l listeners, registry prometheus.Gatherer, life *lifecy
 		Ready: s.conditions, Status: s.status, Look: s.look, Profile: s.mayProfile, Gatherer: registry, Log: c.Log, Hosts: s.hosts(),
 	})
 	serve := func(name string, w *web.Server, l net.Listener, stop func()) {
-		served := make(chan struct{})
-		go func() {
-			defer close(served)
-			life.listenerEnded(name, w.Serve(l))
-		}()
+		var serving sync.WaitGroup
+		serving.Go(func() { life.listenerEnded(name, w.Serve(l)) })
 		life.onClose(func() {
 			stop()
-			<-served
+			serving.Wait()
 		})
 	}
 	serve("http", s.web, l.http, s.close)

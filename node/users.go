@@ -128,9 +128,7 @@ func (u *userSync) run(ctx context.Context) {
 	}
 	for {
 		_ = u.applyPending(ctx) // reload tries again, and reports the error
-		select {
-		case <-u.due:
-		case <-ctx.Done():
+		if task.Wait(ctx, u.due) != nil {
 			return
 		}
 	}

@@ -1,6 +1,8 @@
 package gossip
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -43,9 +45,8 @@ type Gossip struct {
 	keys  *memberlist.Keyring // nil for no encryption
 
 	changed chan struct{} // the metadata is to be sent again
-	stop    chan struct{}
+	tasks   *task.Group   // runs tell; its context also ends the joining
 	joined  chan struct{} // the joining ended
-	told    chan struct{} // the telling ended
 	once    sync.Once
 }
 
@@ -94,9 +95,8 @@ func Start(opts Options) (*Gossip, error) {
 		self:    &self{id: opts.ID},
 		log:     opts.Log,
 		changed: make(chan struct{}, 1),
-		stop:    make(chan struct{}),
+		tasks:   task.NewGroup(),
 		joined:  make(chan struct{}),
-		told:    make(chan struct{}),
 	}
 	if opts.ID == "" {
 		return nil, errors.New("gossip: the node has no ID")
@@ -118,12 +118,12 @@ func Start(opts Options) (*Gossip, error) {
 		return nil, fmt.Errorf("gossip on %s: %w", opts.Bind, err)
 	}
 	g.bound = net.JoinHostPort(conf.BindAddr, strconv.Itoa(conf.BindPort))
-	g.join = &joiner{machine: opts.Host, targets: opts.Join, self: g.advertised(), list: g.list, peers: g.peers, log: g.log, stop: g.stop}
+	g.join = &joiner{machine: opts.Host, targets: opts.Join, self: g.advertised(), list: g.list, peers: g.peers, log: g.log}
 	go func() {
 		defer close(g.joined)
-		g.join.run()
+		g.join.run(g.tasks.Context())
 	}()
-	go g.tell()
+	g.tasks.Go(g.tell)
 	return g, nil
 }
 
@@ -156,10 +156,7 @@ func (g *Gossip) config(opts Options) (*memberlist.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	if host == "" {
-		host = "0.0.0.0"
-	}
-	if c.BindAddr, err = resolve(opts.Host, host, warn); err != nil {
+	if c.BindAddr, err = resolve(opts.Host, cmp.Or(host, "0.0.0.0"), warn); err != nil {
 		return nil, err
 	}
 	c.BindPort, c.AdvertisePort = port, port
@@ -172,21 +169,13 @@ func (g *Gossip) config(opts Options) (*memberlist.Config, error) {
 	if c.AdvertiseAddr, err = resolve(opts.Host, host, warn); err != nil {
 		return nil, err
 	}
-	if port != 0 {
-		c.AdvertisePort = port
-	}
+	c.AdvertisePort = cmp.Or(port, c.BindPort)
 	return c, nil
 }
 
 // tell sends the metadata again whenever it has changed.
-func (g *Gossip) tell() {
-	defer close(g.told)
-	for {
-		select {
-		case <-g.stop:
-			return
-		case <-g.changed:
-		}
+func (g *Gossip) tell(ctx context.Context) {
+	for task.Wait(ctx, g.changed) == nil {
 		// An error only means that it took long. memberlist goes on.
 		if err := g.list.UpdateNode(time.Second); err != nil {
 			g.log.Debug("gossip is slow", "err", err)
@@ -227,8 +216,7 @@ func (g *Gossip) Close() error { return g.end(true) }
 func (g *Gossip) end(leave bool) error {
 	var err error
 	g.once.Do(func() {
-		close(g.stop)
-		<-g.told
+		g.tasks.Stop()
 		if leave {
 			if e := g.list.Leave(leaveFor); e != nil {
 				g.log.Debug("gossip left unheard", "err", e)

@@ -133,7 +133,7 @@ func TestLateTarget(t *testing.T) {
 	again := &lockedBuffer{}
 	j := &joiner{targets: targets, self: a.advertised(), list: a.list, peers: a.peers, log: again.warnings()}
 	for range 3 {
-		if j.round() {
+		if j.round(t.Context()) {
 			t.Error("no target is missing")
 		}
 	}

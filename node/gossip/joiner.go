@@ -32,7 +32,6 @@ type joiner struct {
 	list    *memberlist.Memberlist
 	peers   *peers
 	log     *slog.Logger
-	stop    chan struct{}
 
 	last       string      // what was last logged
 	mismatched atomic.Bool // see Gossip.Mismatched
@@ -59,16 +58,16 @@ func explain(err error) (mismatch bool, _ error) {
 	return false, flat(err)
 }
 
-// run joins until stop is closed. While all is well it looks again now and then, or as soon
+// run joins until ctx ends. While all is well it looks again now and then, or as soon
 // as a node was heard of at a new address.
-func (j *joiner) run() {
+func (j *joiner) run(ctx context.Context) {
 	for {
 		wait, kick := joinLater, j.peers.kick
-		if !j.round() {
+		if !j.round(ctx) {
 			wait, kick = joinSoon, nil // no sooner than that
 		}
 		select {
-		case <-j.stop:
+		case <-ctx.Done():
 			return
 		case <-kick:
 		case <-time.After(wait):
@@ -78,14 +77,14 @@ func (j *joiner) run() {
 
 // round joins all targets that are not known to be alive, and reports whether none is
 // missing then.
-func (j *joiner) round() bool {
+func (j *joiner) round(ctx context.Context) bool {
 	addrs, errs := j.resolve()
 	targets, moved := len(addrs), j.peers.sought()
 	addrs = append(addrs, moved...)
 	alive := j.peers.alive()
 	mismatched := false
 	for i, addr := range addrs {
-		if alive[addr] || j.stopped() {
+		if alive[addr] || ctx.Err() != nil {
 			continue
 		}
 		if _, err := j.list.Join([]string{addr}); err != nil {
@@ -95,20 +94,11 @@ func (j *joiner) round() bool {
 		}
 	}
 	j.mismatched.Store(mismatched)
-	if !j.stopped() {
+	if ctx.Err() == nil {
 		j.report(errs)
 	}
 	n := len(j.peers.alive())
 	return len(moved) == 0 && len(errs) == 0 && (len(j.targets) == 0 || n > 0 && n >= len(addrs))
-}
-
-func (j *joiner) stopped() bool {
-	select {
-	case <-j.stop:
-		return true
-	default:
-		return false
-	}
 }
 
 // resolve returns the addresses of all targets except this node's own, each once. memberlist
@@ -163,8 +153,7 @@ func (j *joiner) report(errs []error) {
 // flat returns the cause in one line, without what differs between attempts, such as the
 // local port.
 func flat(err error) error {
-	var op *net.OpError
-	if errors.As(err, &op) && op.Err != nil {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Err != nil {
 		return op.Err
 	}
 	return errors.New(strings.Join(strings.Fields(err.Error()), " "))

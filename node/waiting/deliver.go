@@ -32,12 +32,7 @@ func (p *peer) next() []wakeup {
 // so a node that does not answer holds up nobody else's waiters.
 func (d *Dispatcher) deliver(ctx context.Context, to *peer) {
 	defer to.gone()
-	for {
-		select {
-		case <-to.pending:
-		case <-ctx.Done():
-			return
-		}
+	for task.Wait(ctx, to.pending) == nil {
 		runtime.Gosched() // the wakeups for other sessions' pushes share the message
 		d.mu.Lock()
 		wakeups := to.next()

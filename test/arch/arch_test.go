@@ -65,6 +65,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "fsm", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{front + "info"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/task", "node/memory", "node/tick",
 		"node/server/netio", "node/server/pubsub", "node/server/stats", "node/server/tracking", "fsm", "fsm/acl", "resp"}},
+	{[]string{"node/server/delivery"}, []string{"node/internal/task", "fsm", "resp"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
 	{[]string{"fsm"}, []string{"fsm/acl", "fsm/calc", "fsm/cost", "fsm/geo", "fsm/glob", "fsm/internal/...", "fsm/lua", "fsm/num", "fsm/rdb", "fsm/spec", "fsm/value", "resp"}},

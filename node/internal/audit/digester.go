@@ -144,15 +144,10 @@ func (d *digester) take() (round, bool) {
 
 // run hashes frozen states until ctx ends.
 func (d *digester) run(ctx context.Context) {
-	for {
-		select {
-		case <-d.frozen:
-			if r, ok := d.take(); ok {
-				d.hash(ctx, r)
-				r.frozen.Release()
-			}
-		case <-ctx.Done():
-			return
+	for task.Wait(ctx, d.frozen) == nil {
+		if r, ok := d.take(); ok {
+			d.hash(ctx, r)
+			r.frozen.Release()
 		}
 	}
 }

@@ -60,12 +60,7 @@ func (a *Auditor) quarantine(v *verdict) {
 // avoidLeading gives up the leadership whenever this node has it while quarantined. It runs
 // beside heal, because writes wait for it and saving the evidence can take minutes.
 func (a *Auditor) avoidLeading(ctx context.Context) {
-	for {
-		select {
-		case <-a.convicted:
-		case <-ctx.Done():
-			return
-		}
+	for task.Wait(ctx, a.convicted) == nil {
 		for last := ""; a.Diverged() && ctx.Err() == nil; task.Sleep(ctx, retryPause) {
 			if !a.leads() {
 				continue

@@ -124,12 +124,7 @@ type spreader struct {
 // spreadCommits sends commit notices when no entry follows. Under load it sends nothing.
 func (g *Group) spreadCommits(ctx context.Context) {
 	s := &g.spreader
-	for {
-		select {
-		case <-s.committed:
-		case <-ctx.Done():
-			return
-		}
+	for task.Wait(ctx, s.committed) == nil {
 		entries, delay := s.proposed.Load(), appends.Period
 		if g.out.pacer.Watched() {
 			delay = noticeDelay

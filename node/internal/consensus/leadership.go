@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // Leaders follows who leads, as far as this node knows.
@@ -73,9 +74,6 @@ func (g *Group) WhileLeading(ctx context.Context, duty func(context.Context)) {
 		if term != nil && term.Err() == nil {
 			duty(term)
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
+		task.Wait(ctx, changed)
 	}
 }

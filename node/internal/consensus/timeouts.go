@@ -161,14 +161,9 @@ func (g *Group) watchPauses(ctx context.Context) {
 	var p pauses
 	t, log := g.timeouts, g.cfg.Log
 	applied := t.now()
-	timer := time.NewTimer(pauseSleep)
-	defer timer.Stop()
 	for began := time.Now(); ; {
 		slept, sleep := time.Now(), tick.Until(pauseSleep)
-		timer.Reset(sleep)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
+		if task.Sleep(ctx, sleep) != nil {
 			return
 		}
 		p.record(time.Since(began), time.Since(slept)-sleep)

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // A Backlog keeps the newest bytes of the feed, from which replicas resume. Its methods may be called
@@ -127,9 +128,7 @@ func (t *tail) read(ctx context.Context, p []byte) (int, error) {
 		if grown == nil {
 			return n, err
 		}
-		select {
-		case <-grown:
-		case <-ctx.Done():
+		if task.Wait(ctx, grown) != nil {
 			return 0, context.Cause(ctx)
 		}
 	}

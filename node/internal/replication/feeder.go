@@ -231,10 +231,7 @@ func (f *Feeder) send(ctx context.Context, r *attached, from *tail, view *fsm.Fr
 	} else if err := f.sendData(r, view, h); err != nil {
 		return err
 	} else if !r.Old {
-		select { // a replica finds the end of the data only if nothing follows it
-		case <-r.acked:
-		case <-ctx.Done():
-		}
+		task.Wait(ctx, r.acked) // a replica finds the end of the data only if nothing follows it
 	}
 	r.online.Store(time.Now().UnixNano())
 	return pump(out, stream)

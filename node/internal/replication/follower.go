@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -99,18 +100,15 @@ func (f *Follower) follow(parent context.Context, tries *attempts) (streamed boo
 	if tries.session++; tries.session != s.number { // an operator has changed the link
 		*tries = attempts{session: s.number}
 	}
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
-		cancel(s.awaitEnd(ctx))
-	}()
+	var watching sync.WaitGroup
+	watching.Go(func() { cancel(s.awaitEnd(ctx)) })
 	if err = s.run(ctx); ctx.Err() == nil && !errors.Is(err, errStale) {
 		pause, err := tries.after(s, err)
 		s.report(ctx, err)
 		_ = task.Sleep(ctx, pause)
 	}
 	cancel(nil)
-	<-watched
+	watching.Wait()
 	return !s.streamed.IsZero()
 }
 

@@ -41,9 +41,7 @@ func (s stop) Unwrap() error { return s.error }
 // awaitEnd returns when the state has another session, or ctx ends.
 func (s *session) awaitEnd(ctx context.Context) error {
 	for s.Replica.Link().Session == s.number {
-		select {
-		case <-s.Changed:
-		case <-ctx.Done():
+		if task.Wait(ctx, s.Changed) != nil {
 			return nil
 		}
 	}

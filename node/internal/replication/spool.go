@@ -60,7 +60,7 @@ func startSpool(ctx context.Context, disk Disk, source func(context.Context, []b
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	go func() {
 		defer close(s.done)
-		err := pump(spoolWriter{s}, readerFunc(func(b []byte) (int, error) { return source(s.ctx, b) }))
+		err := pump(writerFunc(s.write), readerFunc(func(b []byte) (int, error) { return source(s.ctx, b) }))
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.err = err
@@ -96,13 +96,9 @@ func (s *spool) release(f *spoolFile) {
 	}
 }
 
-type spoolWriter struct{ *spool }
-
-func (s spoolWriter) Write(b []byte) (int, error) {
+func (s *spool) write(b []byte) (int, error) {
 	for !s.keep(b) && !s.store(b) {
-		select {
-		case <-s.taken:
-		case <-s.ctx.Done():
+		if task.Wait(s.ctx, s.taken) != nil {
 			return 0, context.Cause(s.ctx)
 		}
 	}
@@ -200,9 +196,7 @@ func (s *spool) next() (p spooled, err error) {
 			task.Signal(s.taken)
 			return p, err
 		}
-		select {
-		case <-s.added:
-		case <-s.ctx.Done():
+		if task.Wait(s.ctx, s.added) != nil {
 			return p, context.Cause(s.ctx)
 		}
 	}

@@ -53,6 +53,16 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
+// Wait waits until a channel is signalled or closed. It returns ctx's error if that ends first.
+func Wait(ctx context.Context, c <-chan struct{}) error {
+	select {
+	case <-c:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // Signal fills a channel of capacity one, unless it is full already.
 func Signal(c chan<- struct{}) {
 	select {

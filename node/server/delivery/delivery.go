@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -54,14 +55,13 @@ type Tracker struct {
 	arrived []uint64            // numbers that the state does not know of yet
 	missing []uint64            // the same
 	wake    chan struct{}
-	// telling lets one group go at a time, so that Settle waits for what Run tells. It is held
-	// across a write, where a sync.Mutex would stop the clock of testing/synctest.
-	telling chan struct{}
+	// telling lets one group go at a time, so that Settle waits for what Run tells.
+	telling task.Mutex
 }
 
 // NewTracker returns a tracker that watches nothing yet.
 func NewTracker(c Config) *Tracker {
-	return &Tracker{Config: c, outputs: map[Output]struct{}{}, wake: make(chan struct{}, 1), telling: make(chan struct{}, 1)}
+	return &Tracker{Config: c, outputs: map[Output]struct{}{}, wake: make(chan struct{}, 1), telling: task.NewMutex()}
 }
 
 // Number returns the number for the next pop.
@@ -80,7 +80,7 @@ func (t *Tracker) Watch(o Output, numbers []uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.outputs[o] = struct{}{}
-	t.signal()
+	task.Signal(t.wake)
 }
 
 // Decide says of pops whose replies were not sent whether they count as delivered.
@@ -95,15 +95,7 @@ func (t *Tracker) Decide(delivered bool, numbers ...uint64) {
 	} else {
 		t.missing = append(t.missing, numbers...)
 	}
-	t.signal()
-}
-
-// signal needs the lock.
-func (t *Tracker) signal() {
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
+	task.Signal(t.wake)
 }
 
 // End is called when a connection has ended, and the output knows for good what has arrived. The
@@ -117,7 +109,7 @@ func (t *Tracker) End(o Output) {
 	t.arrived = append(t.arrived, o.Arrived()...)
 	t.missing = append(t.missing, o.Missing()...)
 	delete(t.outputs, o)
-	t.signal()
+	task.Signal(t.wake)
 }
 
 // look asks the kernel about all replies that are on their way. It reports whether there is
@@ -136,16 +128,9 @@ func (t *Tracker) look() bool {
 
 // Run tells the state of pops until ctx ends.
 func (t *Tracker) Run(ctx context.Context) {
-	for ctx.Err() == nil {
-		select {
-		case <-t.wake:
-		case <-ctx.Done():
-			return
-		}
+	for ctx.Err() == nil && task.Wait(ctx, t.wake) == nil {
 		for t.look() {
-			select {
-			case <-time.After(t.rest(t.tell(ctx))):
-			case <-ctx.Done():
+			if task.Sleep(ctx, t.rest(t.tell(ctx))) != nil {
 				return
 			}
 		}
@@ -172,16 +157,16 @@ func (t *Tracker) Settle(ctx context.Context) {
 
 // unsettled is look, after any write that Run has under way: its numbers are in no list.
 func (t *Tracker) unsettled() bool {
-	t.telling <- struct{}{}
-	defer func() { <-t.telling }()
+	t.telling.Lock()
+	defer t.telling.Unlock()
 	return t.look()
 }
 
 // tell gives the state some of what is known, and reports whether that worked. If not, it is told
 // again: these commands can be repeated.
 func (t *Tracker) tell(ctx context.Context) bool {
-	t.telling <- struct{}{}
-	defer func() { <-t.telling }()
+	t.telling.Lock()
+	defer t.telling.Unlock()
 	t.mu.Lock()
 	arrived, missing := cut(&t.arrived), cut(&t.missing)
 	t.mu.Unlock()

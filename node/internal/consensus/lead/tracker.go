@@ -81,10 +81,8 @@ func (t *Tracker) Wait(ctx context.Context) (Leader, context.Context, error) {
 		if now != (Leader{}) {
 			return now, reign, nil
 		}
-		select {
-		case <-reign.Done():
-		case <-ctx.Done():
-			return Leader{}, nil, ctx.Err()
+		if err := task.Wait(ctx, reign.Done()); err != nil {
+			return Leader{}, nil, err
 		}
 	}
 }
@@ -96,10 +94,7 @@ func (t *Tracker) WaitForNext(ctx context.Context, old Leader) {
 		if now != old && now != (Leader{}) {
 			return
 		}
-		select {
-		case <-reign.Done():
-		case <-ctx.Done():
-		}
+		task.Wait(ctx, reign.Done())
 	}
 }
 
