@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -96,17 +95,12 @@ func (l *labeler) run(ctx context.Context) {
 // labelAll labels this node first. For a moment two nodes may be labelled as leader, which
 // is better than none: the former one forwards its clients.
 func (l *labeler) labelAll(ctx context.Context) error {
-	faults := []error{l.Label(ctx, l.name, true)}
-	var mu sync.Mutex
-	peer.ForOthers(l.group.ID(), l.group.Members(), func(m peer.Member) {
+	own := l.Label(ctx, l.name, true)
+	others := peer.Gather(l.group.ID(), l.group.Members(), func(m peer.Member) (error, bool) {
 		if m.Name == l.name {
-			return
+			return nil, false
 		}
-		if err := l.Label(ctx, m.Name, false); err != nil {
-			mu.Lock()
-			defer mu.Unlock()
-			faults = append(faults, err)
-		}
+		return l.Label(ctx, m.Name, false), true
 	})
-	return errors.Join(faults...)
+	return errors.Join(own, errors.Join(others...))
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 
 	"github.com/trivetdb/trivet/node/internal/consensus"
@@ -84,15 +83,8 @@ func (l *links) admit(_ byte, cluster, node string) error {
 // broadcast sends a question to the servers of the other members, and returns the answers that
 // arrive before ctx ends.
 func (l *links) broadcast(ctx context.Context, members []peer.Member, question []byte) (answers [][]byte) {
-	var mu sync.Mutex
-	peer.ForOthers(l.id, members, func(m peer.Member) {
+	return peer.Gather(l.id, members, func(m peer.Member) ([]byte, bool) {
 		answer, err := l.call(ctx, m.Addr, append([]byte{peer.CallAsk}, question...))
-		if err != nil {
-			return // it is down, or its version does not know the question
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		answers = append(answers, answer)
+		return answer, err == nil // otherwise it is down, or its version does not know the question
 	})
-	return answers
 }

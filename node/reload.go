@@ -153,7 +153,7 @@ func (r *reloader) watchSecrets() {
 		}
 		r.cfg.files.secrets.Set(slices.Concat(secrets, r.cfg.files.derived))
 		if r.cfg.GossipKeyFile == "" {
-			if err := r.gossip.SetKeys(gossipKeys(secrets)); err != nil {
+			if err := r.gossip.SetKeys(peerauth.GossipKeys(secrets)); err != nil {
 				return err
 			}
 		}

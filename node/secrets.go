@@ -61,7 +61,7 @@ func (f *files) openSecrets(c *Config) (err error) {
 			return err
 		}
 		f.secrets = transport.NewSecrets(f.said)
-		f.gossip = gossipKeys(f.said)
+		f.gossip = peerauth.GossipKeys(f.said)
 	}
 	return nil
 }
@@ -130,14 +130,6 @@ func openPeerAuth(c *Config, dir *store.Dir) (*transport.Secrets, *peerauth.Keyr
 // knows before it has joined a cluster.
 func configuredHashes(p passwords, file usersFile) []string {
 	return slices.Concat(p.hashes(), peerauth.HashesOf(file.users))
-}
-
-// gossipKeys derives a key for gossip from each secret.
-func gossipKeys(secrets []transport.Secret) (keys [][]byte) {
-	for _, s := range secrets {
-		keys = append(keys, s.Key("gossip"))
-	}
-	return keys
 }
 
 // loopback reports whether an address can be reached from this machine only.

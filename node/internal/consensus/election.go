@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"syscall"
 	"time"
 
@@ -131,23 +130,17 @@ type rival struct {
 
 // rivals asks the other voters how much of the log they have. It leaves out those whose processes
 // have died as well.
-func (g *Group) rivals(ctx context.Context, leader string) (all []rival) {
+func (g *Group) rivals(ctx context.Context, leader string) []rival {
 	ctx, cancel := context.WithTimeout(ctx, RivalTimeout)
 	defer cancel()
-	var mu sync.Mutex
-	peer.ForOthers(g.id, g.Members(), func(m peer.Member) {
+	return peer.Gather(g.id, g.Members(), func(m peer.Member) (rival, bool) {
 		if !m.Voter || m.ID == leader {
-			return
+			return rival{}, false
 		}
 		s, err := g.cfg.Peers.Status(ctx, m)
-		if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, peer.ErrWrongNode) {
-			return
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		all = append(all, rival{m.ID, err != nil, s.LastTerm, s.LastIndex, s.Watching})
+		died := errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, peer.ErrWrongNode)
+		return rival{m.ID, err != nil, s.LastTerm, s.LastIndex, s.Watching}, !died
 	})
-	return all
 }
 
 // campaignDelay returns how long after the leader's crash a node campaigns. The longest log goes

@@ -115,16 +115,10 @@ func (s segments) offer(ctx context.Context, call peer.Client, addr string, o of
 func (s segments) majorityWithout(ctx context.Context, id string) bool {
 	members := s.g.Members()
 	answers := s.g.cfg.Peers.Survey(ctx, members)
-	voters, alive := 0, 0
-	for _, m := range members {
-		if !m.Voter {
-			continue
-		}
-		voters++
-		if status, ok := answers[m.ID]; m.ID == s.g.id || ok && m.ID != id && !status.Diverged {
-			alive++
-		}
-	}
+	voters, alive := peer.CountVoters(members, func(m peer.Member) bool {
+		status, ok := answers[m.ID]
+		return m.ID == s.g.id || ok && m.ID != id && !status.Diverged
+	})
 	return alive > voters/2
 }
 

@@ -80,15 +80,8 @@ func (a *Attendance) Start(tasks *task.Group, self string, members func() []peer
 func (a *Attendance) update(members []peer.Member, failures map[string]error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	now, voters, present := time.Now(), 0, 0
-	for _, m := range members {
-		if m.Voter {
-			voters++
-			if failures[m.ID] == nil {
-				present++
-			}
-		}
-	}
+	now := time.Now()
+	voters, present := peer.CountVoters(members, func(m peer.Member) bool { return failures[m.ID] == nil })
 	for _, m := range members {
 		err, absent := failures[m.ID], a.absences[m.ID]
 		if err == nil {

@@ -54,15 +54,11 @@ func (m *Membership) Release(ctx context.Context, id string) error {
 func (m *Membership) quorumWithout(ctx context.Context, id string) (voters int, err error) {
 	members := m.cfg.Group.Members()
 	answers := m.cfg.Peers.Survey(ctx, members)
-	alive := 0
-	for _, member := range members {
-		if member.Voter && member.ID != id {
-			voters++
-			if _, ok := answers[member.ID]; ok || member.ID == m.cfg.Self.ID {
-				alive++
-			}
-		}
-	}
+	left := slices.DeleteFunc(slices.Clone(members), func(member peer.Member) bool { return member.ID == id })
+	voters, alive := peer.CountVoters(left, func(member peer.Member) bool {
+		_, ok := answers[member.ID]
+		return ok || member.ID == m.cfg.Self.ID
+	})
 	if alive < voters/2+1 {
 		return 0, peer.UnansweredError(fmt.Sprintf("only %d of the %d voters left would answer, too few for a quorum", alive, voters))
 	}

@@ -102,6 +102,19 @@ func ForOthers(self string, members []Member, f func(Member)) {
 	calls.Wait()
 }
 
+// Gather is ForOthers for calls that may have a result. It returns those, the quickest first.
+func Gather[T any](self string, members []Member, f func(Member) (result T, ok bool)) (results []T) {
+	var mu sync.Mutex
+	ForOthers(self, members, func(m Member) {
+		if result, ok := f(m); ok {
+			mu.Lock()
+			defer mu.Unlock()
+			results = append(results, result)
+		}
+	})
+	return results
+}
+
 // Last returns what a member said last, and when. Both are zero if it has never answered.
 func (d *Directory) Last(id string) (Status, time.Time) {
 	d.mu.Lock()

@@ -15,6 +15,19 @@ type Member struct {
 	Origin uint64 // the rest of ID, which identifies the node's batches
 }
 
+// CountVoters returns how many of the members have a vote, and how many of those pass a test.
+func CountVoters(members []Member, test func(Member) bool) (voters, passed int) {
+	for _, m := range members {
+		if m.Voter {
+			voters++
+			if test(m) {
+				passed++
+			}
+		}
+	}
+	return voters, passed
+}
+
 // A Status is what a node says about itself to another, as JSON.
 type Status struct {
 	backend.Member

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -167,19 +166,14 @@ func (k *Keyring) prune(ctx context.Context, r ring) (_ ring, waiting string) {
 }
 
 // lagging returns the names of the other members that promise none of the secrets.
-func (k *Keyring) lagging(ctx context.Context, members []peer.Member, secrets []transport.Secret) (names []string) {
+func (k *Keyring) lagging(ctx context.Context, members []peer.Member, secrets []transport.Secret) []string {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	ours := fingerprints(secrets)
-	var mu sync.Mutex
-	peer.ForOthers(k.cluster.Self, members, func(m peer.Member) {
+	names := peer.Gather(k.cluster.Self, members, func(m peer.Member) (string, bool) {
 		p, err := peer.CallJSON[promise](ctx, k.cluster.Call, m.Addr, peer.CallSecrets, struct{}{})
-		if err == nil && p.ID == m.ID && slices.ContainsFunc(p.Fingerprints, func(f string) bool { return slices.Contains(ours, f) }) {
-			return
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		names = append(names, m.Name)
+		shares := slices.ContainsFunc(p.Fingerprints, func(f string) bool { return slices.Contains(ours, f) })
+		return m.Name, err != nil || p.ID != m.ID || !shares
 	})
 	slices.Sort(names)
 	return names

@@ -53,8 +53,13 @@ func provable(secrets []transport.Secret) []transport.Secret {
 
 // gossipKeys returns the keys of the ring. The first, which encrypts, comes from a current secret,
 // because a node that joins knows no other.
-func (r ring) gossipKeys() (keys [][]byte) {
-	for _, s := range provable(slices.Concat(r.current, r.previous)) {
+func (r ring) gossipKeys() [][]byte {
+	return GossipKeys(provable(slices.Concat(r.current, r.previous)))
+}
+
+// GossipKeys derives a key for gossip from each secret.
+func GossipKeys(secrets []transport.Secret) (keys [][]byte) {
+	for _, s := range secrets {
 		keys = append(keys, s.Key("gossip"))
 	}
 	return keys
