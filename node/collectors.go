@@ -29,77 +29,89 @@ var (
 	votersDesc          = prometheus.NewDesc("trivet_voters", "Voting members. Leader only.", nil, nil)
 	votersReachableDesc = prometheus.NewDesc("trivet_voters_reachable", "Voting members that answer the leader. Leader only.", nil, nil)
 	skewDesc            = prometheus.NewDesc("trivet_clock_skew_seconds", "How far this machine's clock is ahead of the voters' clocks. Absent until a majority has answered.", nil, nil)
+	keysDesc            = prometheus.NewDesc("trivet_keys", "Keys, by database.", []string{"db"}, nil)
 	diskDesc            = prometheus.NewDesc("trivet_disk_bytes", "Size of the file system that holds the data.", nil, nil)
 	diskFreeDesc        = prometheus.NewDesc("trivet_disk_free_bytes", "Available space on the file system that holds the data.", nil, nil)
 )
 
-// A clusterCollector tells how many members answer the leader. Other nodes do
-// not know, and show nothing. It implements prometheus.Collector.
-type clusterCollector struct {
-	group *consensus.Group
-	peers *peer.Directory
+// A collector is a prometheus.Collector for metrics that may be absent, have labels, or are read
+// together.
+type collector struct {
+	descs []*prometheus.Desc
+	read  func(samples)
+}
+
+func newCollector(read func(samples), descs ...*prometheus.Desc) collector {
+	return collector{descs, read}
 }
 
 // Describe implements prometheus.Collector.
-func (clusterCollector) Describe(ch chan<- *prometheus.Desc) {
-	ch <- reachableDesc
-	ch <- votersDesc
-	ch <- votersReachableDesc
+func (c collector) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range c.descs {
+		ch <- d
+	}
 }
 
 // Collect implements prometheus.Collector.
-func (c clusterCollector) Collect(ch chan<- prometheus.Metric) {
-	if !c.group.Leads() {
-		return
-	}
-	var members, voters, reachable float64
-	for _, s := range c.group.Members() {
-		answers := truth(!c.peers.Unreachable(s.ID, 0))
-		members += answers
-		if s.Voter {
-			voters++
-			reachable += answers
+func (c collector) Collect(ch chan<- prometheus.Metric) { c.read(ch) }
+
+// samples takes what a collector has read.
+type samples chan<- prometheus.Metric
+
+func (s samples) gauge(d *prometheus.Desc, v float64, labels ...string) {
+	s <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+}
+
+// clusterCollector tells how many members answer the leader. Other nodes do not know, and show
+// nothing.
+func clusterCollector(group *consensus.Group, peers *peer.Directory) collector {
+	return newCollector(func(out samples) {
+		if !group.Leads() {
+			return
 		}
-	}
-	ch <- prometheus.MustNewConstMetric(reachableDesc, prometheus.GaugeValue, members)
-	ch <- prometheus.MustNewConstMetric(votersDesc, prometheus.GaugeValue, voters)
-	ch <- prometheus.MustNewConstMetric(votersReachableDesc, prometheus.GaugeValue, reachable)
+		var members, voters, reachable float64
+		for _, s := range group.Members() {
+			answers := truth(!peers.Unreachable(s.ID, 0))
+			members += answers
+			if s.Voter {
+				voters++
+				reachable += answers
+			}
+		}
+		out.gauge(reachableDesc, members)
+		out.gauge(votersDesc, voters)
+		out.gauge(votersReachableDesc, reachable)
+	}, reachableDesc, votersDesc, votersReachableDesc)
 }
 
-// A clockCollector tells how wrong the machine's clock is. It implements
-// prometheus.Collector.
-type clockCollector struct{ c *clock.Clock }
-
-// Describe implements prometheus.Collector.
-func (clockCollector) Describe(ch chan<- *prometheus.Desc) { ch <- skewDesc }
-
-// Collect implements prometheus.Collector.
-func (c clockCollector) Collect(ch chan<- prometheus.Metric) {
-	if ahead, known := c.c.Skew(); known {
-		ch <- prometheus.MustNewConstMetric(skewDesc, prometheus.GaugeValue, ahead.Seconds())
-	}
+// clockCollector tells how wrong the machine's clock is.
+func clockCollector(c *clock.Clock) collector {
+	return newCollector(func(out samples) {
+		if ahead, known := c.Skew(); known {
+			out.gauge(skewDesc, ahead.Seconds())
+		}
+	}, skewDesc)
 }
 
-// A diskCollector measures the file system of the data directory, where the
-// system can tell. It implements prometheus.Collector.
-type diskCollector struct {
-	space func() (size, free uint64, err error)
+// diskCollector measures the file system of the data directory, where the system can tell.
+func diskCollector(space func() (size, free uint64, err error)) collector {
+	return newCollector(func(out samples) {
+		if size, free, err := space(); err == nil {
+			out.gauge(diskDesc, float64(size))
+			out.gauge(diskFreeDesc, float64(free))
+		}
+	}, diskDesc, diskFreeDesc)
 }
 
-// Describe implements prometheus.Collector.
-func (diskCollector) Describe(ch chan<- *prometheus.Desc) {
-	ch <- diskDesc
-	ch <- diskFreeDesc
-}
-
-// Collect implements prometheus.Collector.
-func (c diskCollector) Collect(ch chan<- prometheus.Metric) {
-	size, free, err := c.space()
-	if err != nil {
-		return
-	}
-	ch <- prometheus.MustNewConstMetric(diskDesc, prometheus.GaugeValue, float64(size))
-	ch <- prometheus.MustNewConstMetric(diskFreeDesc, prometheus.GaugeValue, float64(free))
+// keyspaceCollector counts keys.
+func keyspaceCollector(r *replica.Replica) collector {
+	return newCollector(func(out samples) {
+		for db, n := range r.Summary().Keys {
+			if n > 0 || db == 0 {
+				out.gauge(keysDesc, float64(n), strconv.Itoa(db))
+			}
+		}
+	}, keysDesc)
 }
 
 // A cachedCollector wraps a collector that reads the state. During a long entry it repeats the last
@@ -165,28 +177,20 @@ func queueKeys(c *Config) []queueKey {
 	return slices.Collect(maps.Keys(keys))
 }
 
-// A queueCollector tells the lengths of keys. It implements
-// prometheus.Collector. It reads all keys under one lock, so the lengths belong to the same
-// moment.
-type queueCollector struct {
-	replica *replica.Replica
-	keys    []queueKey
-}
-
-// Describe implements prometheus.Collector.
-func (queueCollector) Describe(ch chan<- *prometheus.Desc) { ch <- queueDesc }
-
-// Collect implements prometheus.Collector.
-func (c queueCollector) Collect(ch chan<- prometheus.Metric) {
-	n := make([]int64, len(c.keys))
-	c.replica.View(func(s *fsm.State) {
-		for i, k := range c.keys {
-			n[i] = length(s, k)
+// queueCollector tells the lengths of keys. It reads all keys under one lock, so the lengths belong
+// to the same moment.
+func queueCollector(r *replica.Replica, keys []queueKey) collector {
+	return newCollector(func(out samples) {
+		n := make([]int64, len(keys))
+		r.View(func(s *fsm.State) {
+			for i, k := range keys {
+				n[i] = length(s, k)
+			}
+		})
+		for i, k := range keys {
+			out.gauge(queueDesc, float64(n[i]), strconv.Itoa(k.db), k.key)
 		}
-	})
-	for i, k := range c.keys {
-		ch <- prometheus.MustNewConstMetric(queueDesc, prometheus.GaugeValue, float64(n[i]), strconv.Itoa(k.db), k.key)
-	}
+	}, queueDesc)
 }
 
 // length returns how many elements a list, sorted set, stream or set has; 0 for

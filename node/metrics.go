@@ -3,13 +3,11 @@ package node
 import (
 	"cmp"
 	"math"
-	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
-	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/web"
@@ -162,8 +160,9 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, spa
 	counter("trivet_peer_refused_total", "Rejected connections to the peer port.", n.links.mux.Refused)
 	gauge("trivet_max_memory_bytes", "Data size at which writes that add data fail; 0 for no limit.",
 		func() float64 { return float64(n.replica.Summary().MaxMemory) })
-	m.registry.MustRegister(keyspaceCollector{n.replica}, clusterCollector{n.group, n.links.peers}, clockCollector{c}, diskCollector{space},
-		&cachedCollector{Collector: queueCollector{n.replica, queueKeys(n.cfg)}, replica: n.replica})
+	m.registry.MustRegister(keyspaceCollector(n.replica), clusterCollector(n.group, n.links.peers), clockCollector(c), diskCollector(space),
+		newCollector(n.external.collect, externalDescs...),
+		&cachedCollector{Collector: queueCollector(n.replica, queueKeys(n.cfg)), replica: n.replica})
 	if n.cfg.QueueNames == "yes" {
 		m.registry.MustRegister(&cachedCollector{Collector: &queues.Collector{Do: stateReader{n.replica, front, n.stopping}.connect}, replica: n.replica})
 	}
@@ -174,21 +173,4 @@ func truth(b bool) float64 {
 		return 1
 	}
 	return 0
-}
-
-var keysDesc = prometheus.NewDesc("trivet_keys", "Keys, by database.", []string{"db"}, nil)
-
-// A keyspaceCollector counts keys. It implements prometheus.Collector.
-type keyspaceCollector struct{ replica *replica.Replica }
-
-// Describe implements prometheus.Collector.
-func (keyspaceCollector) Describe(ch chan<- *prometheus.Desc) { ch <- keysDesc }
-
-// Collect implements prometheus.Collector.
-func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
-	for db, n := range c.replica.Summary().Keys {
-		if n > 0 || db == 0 {
-			ch <- prometheus.MustNewConstMetric(keysDesc, prometheus.GaugeValue, float64(n), strconv.Itoa(db))
-		}
-	}
 }

@@ -151,31 +151,25 @@ var (
 	replicasDesc  = prometheus.NewDesc("trivet_external_replicas", "Redis replicas and standbys that follow this node.", nil, nil)
 	feedLagDesc   = prometheus.NewDesc("trivet_external_replica_lag_bytes", "Bytes that the slowest external replica of this node has not acknowledged.", nil, nil)
 	fullSyncsDesc = prometheus.NewDesc("trivet_external_full_syncs_total", "Full syncs that this node has sent to external replicas.", nil, nil)
+
+	externalDescs = []*prometheus.Desc{linkUpDesc, linkStopDesc, linkLagDesc, replicasDesc, feedLagDesc, fullSyncsDesc}
 )
 
-// Describe implements prometheus.Collector.
-func (e *external) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{linkUpDesc, linkStopDesc, linkLagDesc, replicasDesc, feedLagDesc, fullSyncsDesc} {
-		ch <- d
-	}
-}
-
-// Collect implements prometheus.Collector.
-func (e *external) Collect(ch chan<- prometheus.Metric) {
-	gauge := func(d *prometheus.Desc, v float64) { ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v) }
+// collect reads the metrics of externalDescs.
+func (e *external) collect(out samples) {
 	link, feed := e.status()
 	if link != nil {
-		gauge(linkUpDesc, truth(link.State == fsm.LinkUp))
-		gauge(linkStopDesc, truth(link.State == fsm.LinkStopped))
+		out.gauge(linkUpDesc, truth(link.State == fsm.LinkUp))
+		out.gauge(linkStopDesc, truth(link.State == fsm.LinkStopped))
 		if link.LagMillis >= 0 {
-			gauge(linkLagDesc, float64(link.LagMillis)/1000)
+			out.gauge(linkLagDesc, float64(link.LagMillis)/1000)
 		}
 	}
 	var lag int64
 	for _, r := range feed.Replicas {
 		lag = max(lag, r.LagBytes)
 	}
-	gauge(replicasDesc, float64(len(feed.Replicas)))
-	gauge(feedLagDesc, float64(lag))
-	ch <- prometheus.MustNewConstMetric(fullSyncsDesc, prometheus.CounterValue, float64(feed.FullSyncs))
+	out.gauge(replicasDesc, float64(len(feed.Replicas)))
+	out.gauge(feedLagDesc, float64(lag))
+	out <- prometheus.MustNewConstMetric(fullSyncsDesc, prometheus.CounterValue, float64(feed.FullSyncs))
 }
