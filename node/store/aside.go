@@ -31,9 +31,7 @@ func openAnew(opts Options, damage error) (*Dir, error) {
 	if err != nil {
 		return nil, errors.Join(damage, fmt.Errorf("set it aside: %w", err))
 	}
-	if opts.Log != nil {
-		opts.Log.Error("the data is damaged; setting it aside and rejoining the cluster as a new member", "err", damage, "cluster", old.Cluster)
-	}
+	opts.Log.Error("the data is damaged; setting it aside and rejoining the cluster as a new member", "err", damage, "cluster", old.Cluster)
 	return open(opts, &old)
 }
 

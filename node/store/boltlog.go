@@ -72,11 +72,7 @@ func (l *boltLog) has(bytes int64) bool {
 	if l.inPlace.Load() {
 		bytes -= max(l.allocated.Load()-l.size(), 0) + l.unused()
 	}
-	if bytes <= 0 {
-		return true
-	}
-	_, free, err := l.files.Space(filepath.Dir(l.path))
-	return err != nil || free >= uint64(bytes)
+	return bytes <= 0 || hasSpace(l.files, filepath.Dir(l.path), bytes)
 }
 
 // full reports whether the log lacks its headroom, after another try to allocate it.

@@ -3,7 +3,6 @@ package store
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"syscall"
 
 	"github.com/trivetdb/trivet/node/internal/cold"
@@ -18,7 +17,7 @@ const (
 // openCold opens the cold data with the segments of the newest snapshot, which verify has read.
 func (d *Dir) openCold(opts Options, manifest cold.Manifest) (err error) {
 	d.cold, err = cold.Open(cold.Options{
-		FS: d.files, Dir: filepath.Join(string(d.at), coldName), SegmentSize: opts.Host.ColdSegmentSize, CacheBytes: opts.Memory / cacheShare,
+		FS: d.files, Dir: d.at.join(coldName), SegmentSize: opts.Host.ColdSegmentSize, CacheBytes: opts.Memory / cacheShare,
 		Failed: func(err error) {
 			if failed := d.coldFailed.Load(); failed != nil {
 				(*failed)(err)
@@ -45,11 +44,7 @@ func (d *Dir) Reserve(bytes int64) { d.reserve.Store(bytes) }
 // Reserved returns the bytes that were last passed to Reserve.
 func (d *Dir) Reserved() int64 { return d.reserve.Load() }
 
-// free reports whether the disk has so many bytes, or does not say.
-func (d *Dir) free(bytes int64) bool {
-	_, free, err := d.files.Space(string(d.at))
-	return err != nil || free >= uint64(bytes)
-}
+func (d *Dir) free(bytes int64) bool { return hasSpace(d.files, string(d.at), bytes) }
 
 // ExpectSnapshot prepares for a leader's snapshot of so many bytes, and returns those of its segments that
 // are missing. If they do not fit, it deletes what was set aside or kept as evidence: the leader has the data.

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"runtime/debug"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -12,8 +13,13 @@ import (
 // stored in it. The node must not run on it.
 var ErrDamaged = errors.New("data directory is damaged")
 
-// A dirPath is a data directory's path, for messages.
+// A dirPath is a data directory's path.
 type dirPath string
+
+// join returns the path of something in the directory.
+func (p dirPath) join(names ...string) string {
+	return filepath.Join(string(p), filepath.Join(names...))
+}
 
 // damage says that a part of the directory is damaged, and what to do.
 type damage struct {
@@ -33,9 +39,8 @@ func (d *damage) Unwrap() []error { return []error{ErrDamaged, d.err} }
 // damaged returns an error that wraps ErrDamaged and err. Data that only a newer version can
 // read are not damaged, and the message must not have them moved away.
 func (p dirPath) damaged(err error) error {
-	var known *damage
 	switch {
-	case err == nil || errors.As(err, &known):
+	case err == nil || errors.As(err, new(*damage)):
 		return err
 	case errors.Is(err, fsm.ErrNewer):
 		return fmt.Errorf("data directory %s: %w: start that version on it", string(p), err)

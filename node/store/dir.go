@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"runtime/debug"
@@ -89,6 +90,9 @@ type Dir struct {
 // error wraps ErrDamaged.
 func Open(opts Options) (*Dir, error) {
 	opts.Host = host.OrOS(opts.Host)
+	if opts.Log == nil {
+		opts.Log = slog.New(slog.DiscardHandler)
+	}
 	if old := marked(opts, eraseName); old != nil {
 		return openErased(opts, old)
 	}
@@ -112,9 +116,6 @@ func open(opts Options, aside *Identity) (_ *Dir, err error) {
 	files := opts.Host.FS
 	if opts.Files == nil {
 		opts.Files = newSegmentFiles(files)
-	}
-	if opts.Log == nil {
-		opts.Log = slog.New(slog.DiscardHandler)
 	}
 	if err := files.MkdirAll(opts.Path, 0o700); err != nil {
 		return nil, fmt.Errorf("make data directory: %w", err)
@@ -190,9 +191,9 @@ func newIdentity(name string) Identity {
 // way, Close closes what is open.
 func (d *Dir) openStores(opts Options, found bool) (err error) {
 	defer d.at.guard(debug.SetPanicOnFault(true), &err)
-	d.bolt, err = openDatabase(d.files, filepath.Join(string(d.at), boltName))
+	d.bolt, err = openDatabase(d.files, d.at.join(boltName))
 	if err != nil {
-		return fmt.Errorf("open %s: %w", filepath.Join(string(d.at), boltName), err)
+		return fmt.Errorf("open %s: %w", d.at.join(boltName), err)
 	}
 	broken := &brokenDisk{}
 	end, err := openTail(d.files, string(d.at))
@@ -208,7 +209,7 @@ func (d *Dir) openStores(opts Options, found bool) (err error) {
 		return errors.Join(err, end.file.Close())
 	}
 	if d.wal == nil {
-		d.boltLog = &boltLog{database: d.bolt, files: d.files, path: filepath.Join(string(d.at), boltName)}
+		d.boltLog = &boltLog{database: d.bolt, files: d.files, path: d.at.join(boltName)}
 		entries = d.boltLog
 	}
 	d.log = &checkedLog{at: d.at, entries: entries, onSync: opts.OnSync, tail: end, broken: broken, wal: d.wal}
@@ -243,10 +244,25 @@ func (d *Dir) begin(found bool) error {
 	if found {
 		return nil
 	}
-	if err := writeIdentity(d.files, string(d.at), d.Identity()); err != nil {
+	return d.setIdentity(d.Identity())
+}
+
+// setIdentity records the identity durably, and then puts it into effect.
+func (d *Dir) setIdentity(id Identity) error {
+	if err := writeIdentity(d.files, string(d.at), id); err != nil {
 		return fmt.Errorf("write %s: %w", identityName, err)
 	}
+	d.identity.Store(&id)
 	return nil
+}
+
+// readFile returns the contents of a small file in the directory, nil if there is none.
+func (d *Dir) readFile(name string) ([]byte, error) {
+	b, err := vfs.ReadFile(d.files, d.at.join(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return b, err
 }
 
 // Identity returns who the node is.
@@ -280,11 +296,7 @@ func (d *Dir) Adopt(cluster, coordinator string) error {
 				string(d.at), now.Cluster, cluster)
 		}
 	}
-	if err := writeIdentity(d.files, string(d.at), next); err != nil {
-		return fmt.Errorf("write %s: %w", identityName, err)
-	}
-	d.identity.Store(&next)
-	return nil
+	return d.setIdentity(next)
 }
 
 // Log returns raft's log.

@@ -22,7 +22,7 @@ func discardName(id Identity) string { return fmt.Sprintf("discard-%016x", id.ID
 
 // EvidencePath returns the directory, inside this one, that Discard moves the data to. It may
 // not exist. Open never deletes it, unless the disk is full.
-func (d *Dir) EvidencePath() string { return filepath.Join(string(d.at), evidenceName) }
+func (d *Dir) EvidencePath() string { return d.at.join(evidenceName) }
 
 // Discard makes the next Open move all data below EvidencePath, and continue as a new node of
 // the same cluster. The node must not be a member any more, since its votes are forgotten.
@@ -30,7 +30,12 @@ func (d *Dir) Discard() error {
 	if err := d.files.RemoveAll(filepath.Join(d.EvidencePath(), discardedName)); err != nil {
 		return err
 	}
-	if err := vfs.WriteFile(d.files, filepath.Join(string(d.at), discardName(d.Identity())), nil); err != nil {
+	return d.mark(discardName)
+}
+
+// mark durably creates the file of Discard or Erase.
+func (d *Dir) mark(name func(Identity) string) error {
+	if err := vfs.WriteFile(d.files, d.at.join(name(d.Identity())), nil); err != nil {
 		return err
 	}
 	return d.files.SyncDir(string(d.at))
@@ -40,12 +45,7 @@ func (d *Dir) Discard() error {
 func eraseName(id Identity) string { return fmt.Sprintf("erase-%016x", id.ID) }
 
 // Erase is Discard for data that are merely outdated, and whose space is needed. They are deleted.
-func (d *Dir) Erase() error {
-	if err := vfs.WriteFile(d.files, filepath.Join(string(d.at), eraseName(d.Identity())), nil); err != nil {
-		return err
-	}
-	return d.files.SyncDir(string(d.at))
-}
+func (d *Dir) Erase() error { return d.mark(eraseName) }
 
 // openErased carries out Erase.
 func openErased(opts Options, old *Identity) (*Dir, error) {
@@ -54,9 +54,7 @@ func openErased(opts Options, old *Identity) (*Dir, error) {
 		return nil, fmt.Errorf("delete outdated data: %w", err)
 	}
 	_ = opts.Host.FS.RemoveAll(filepath.Join(opts.Path, eraseName(*old))) // it is void anyway
-	if opts.Log != nil {
-		opts.Log.Warn("deleted the outdated data to make room for the leader's, and joining the cluster as a new member")
-	}
+	opts.Log.Warn("deleted the outdated data to make room for the leader's, and joining the cluster as a new member")
 	return d, nil
 }
 
@@ -79,18 +77,14 @@ func openDiscarded(opts Options, old *Identity) (*Dir, error) {
 	files := opts.Host.FS
 	d, err := replaceData(opts, old, true)
 	if noRoom(err) {
-		if opts.Log != nil {
-			opts.Log.Warn("the disk is full; deleting the evidence of a divergence", "err", err)
-		}
+		opts.Log.Warn("the disk is full; deleting the evidence of a divergence", "err", err)
 		d, err = replaceData(opts, old, false)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("discard the data of a replica that has diverged: %w", err)
 	}
 	_ = files.RemoveAll(filepath.Join(opts.Path, discardName(*old))) // it is void anyway
-	if opts.Log != nil {
-		opts.Log.Warn("the diverged data is set aside, and the node joins its cluster as a new member", "evidence", d.EvidencePath())
-	}
+	opts.Log.Warn("the diverged data is set aside, and the node joins its cluster as a new member", "evidence", d.EvidencePath())
 	return d, nil
 }
 

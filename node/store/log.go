@@ -27,7 +27,7 @@ type checkedLog struct {
 	bytes   atomic.Int64 // stored since they were last reset
 	broken  *brokenDisk
 	began   atomic.Int64          // when the current write began, Unix nanoseconds; 0 for none
-	fault   atomic.Pointer[error] // of the last change; nil if it succeeded
+	fault   atomic.Pointer[error] // of the last change; see Dir.Fault
 
 	wal      *walLog                     // nil where the log is in bolt
 	leads    atomic.Pointer[func() bool] // nil for never; see Dir.DeferSyncs
@@ -100,13 +100,7 @@ func (l *checkedLog) GetLog(index uint64, e *raft.Log) (err error) {
 }
 
 // noteFault remembers the error of the last change of the log.
-func (l *checkedLog) noteFault(err error) {
-	if err == nil {
-		l.fault.Store(nil)
-		return
-	}
-	l.fault.Store(&err)
-}
+func (l *checkedLog) noteFault(err error) { l.fault.Store(&err) }
 
 // busy returns for how long the log has waited for the disk.
 func (l *checkedLog) busy() (d time.Duration) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime/debug"
 
 	"github.com/hashicorp/raft"
@@ -100,7 +99,7 @@ func (d *Dir) note(store string) error {
 // keeps them there.
 func (d *Dir) clear(store string) error {
 	if store == WAL {
-		if _, err := d.files.Stat(filepath.Join(string(d.at), walName)); errors.Is(err, os.ErrNotExist) {
+		if _, err := d.files.Stat(d.at.join(walName)); errors.Is(err, os.ErrNotExist) {
 			return nil
 		}
 		return d.removeWAL()

@@ -2,10 +2,7 @@ package store
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
 	"slices"
 
 	"github.com/trivetdb/trivet/node/internal/vfs"
@@ -18,11 +15,8 @@ const (
 
 // UserNames returns what SetUserNames recorded last, nil for nothing.
 func (d *Dir) UserNames() (names []string, err error) {
-	b, err := vfs.ReadFile(d.files, filepath.Join(string(d.at), userNames))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err == nil {
+	b, err := d.readFile(userNames)
+	if err == nil && b != nil {
 		err = json.Unmarshal(b, &names)
 	}
 	if err != nil {
@@ -42,13 +36,13 @@ func (d *Dir) SetUserNames(names []string) error {
 	if err != nil {
 		return err
 	}
-	return vfs.Replace(d.files, filepath.Join(string(d.at), userNames), append(b, '\n'))
+	return vfs.Replace(d.files, d.at.join(userNames), append(b, '\n'))
 }
 
 // UsersOutline returns what SetUsersOutline recorded last, "" for nothing.
 func (d *Dir) UsersOutline() (string, error) {
-	b, err := vfs.ReadFile(d.files, filepath.Join(string(d.at), usersOutline))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	b, err := d.readFile(usersOutline)
+	if err != nil {
 		return "", fmt.Errorf("read %s: %w", usersOutline, err)
 	}
 	return string(b), nil
@@ -60,5 +54,5 @@ func (d *Dir) SetUsersOutline(outline string) error {
 	if old, err := d.UsersOutline(); err == nil && old == outline {
 		return nil
 	}
-	return vfs.Replace(d.files, filepath.Join(string(d.at), usersOutline), []byte(outline))
+	return vfs.Replace(d.files, d.at.join(usersOutline), []byte(outline))
 }

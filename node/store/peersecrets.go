@@ -2,10 +2,7 @@ package store
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
 
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
@@ -15,16 +12,12 @@ const peerSecretsName = "peer-secrets.json"
 
 // PeerSecrets returns what SetPeerSecrets recorded last, or nil.
 func (d *Dir) PeerSecrets() (secrets []string, err error) {
-	path := filepath.Join(string(d.at), peerSecretsName)
-	b, err := vfs.ReadFile(d.files, path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+	b, err := d.readFile(peerSecretsName)
+	if err != nil || b == nil {
 		return nil, err
 	}
 	if json.Unmarshal(b, &secrets) != nil { // its error may quote a part of a secret
-		return nil, fmt.Errorf("%s is damaged", path)
+		return nil, fmt.Errorf("%s is damaged", d.at.join(peerSecretsName))
 	}
 	return secrets, nil
 }
@@ -35,5 +28,5 @@ func (d *Dir) SetPeerSecrets(secrets []string) error {
 	if err != nil {
 		return err
 	}
-	return vfs.Replace(d.files, filepath.Join(string(d.at), peerSecretsName), append(b, '\n'))
+	return vfs.Replace(d.files, d.at.join(peerSecretsName), append(b, '\n'))
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,7 +24,7 @@ func TestPeerSecretsOutliveTheData(t *testing.T) {
 	if err := mustOpen(t, path, "a").Close(); err != nil {
 		t.Fatal(err)
 	}
-	d, err := openAnew(Options{Path: path, Name: "a", Host: host.OrOS(nil)}, ErrDamaged)
+	d, err := openAnew(Options{Path: path, Name: "a", Host: host.OrOS(nil), Log: slog.New(slog.DiscardHandler)}, ErrDamaged)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,28 +1,18 @@
 package store
 
-import (
-	"errors"
-	"fmt"
-	"io/fs"
-	"path/filepath"
-
-	"github.com/trivetdb/trivet/node/internal/vfs"
-)
+import "github.com/trivetdb/trivet/node/internal/vfs"
 
 const recoveredName = "recovered"
 
 // Recovered returns the token of the last recovery, "" where there was none.
 func (d *Dir) Recovered() (token string, err error) {
-	b, err := vfs.ReadFile(d.files, filepath.Join(string(d.at), recoveredName))
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil
-	}
+	b, err := d.readFile(recoveredName)
 	return string(b), err
 }
 
 // SetRecovered records durably that the recovery with this token is done.
 func (d *Dir) SetRecovered(token string) error {
-	return vfs.Replace(d.files, filepath.Join(string(d.at), recoveredName), []byte(token))
+	return vfs.Replace(d.files, d.at.join(recoveredName), []byte(token))
 }
 
 // Recluster durably gives the directory to another cluster, so that nodes of the old one
@@ -32,9 +22,5 @@ func (d *Dir) Recluster(cluster string) error {
 	defer d.changing.Unlock()
 	next := d.Identity()
 	next.Cluster, next.Coordinator = cluster, ""
-	if err := writeIdentity(d.files, string(d.at), next); err != nil {
-		return fmt.Errorf("write %s: %w", identityName, err)
-	}
-	d.identity.Store(&next)
-	return nil
+	return d.setIdentity(next)
 }

@@ -83,11 +83,13 @@ func (l *walLog) unreserved() bool {
 	return ok && files.Unreserved()
 }
 
-// free reports whether the disk has so many bytes, or does not say.
-func (l *walLog) free(bytes int64) bool {
-	_, free, err := l.fs.Space(l.dir)
+// hasSpace reports whether the disk of a directory has so many bytes free, or does not say.
+func hasSpace(files vfs.FS, dir string, bytes int64) bool {
+	_, free, err := files.Space(dir)
 	return err != nil || free >= uint64(bytes)
 }
+
+func (l *walLog) free(bytes int64) bool { return hasSpace(l.fs, l.dir, bytes) }
 
 // full reports whether there is no room for another segment, after another try to allocate
 // one.
@@ -152,11 +154,11 @@ func (d *Dir) Room(bytes int) error {
 // DropSnapshots deletes all snapshots but the newest, to free disk space. Raft keeps an older
 // one that it never reads here; see checkedSnapshots.List.
 func (d *Dir) DropSnapshots() error {
-	newest, err := newestSnapshot(d.files, filepath.Join(string(d.at), snapshotsName))
+	newest, err := newestSnapshot(d.files, d.at.join(snapshotsName))
 	if err != nil || newest.name == "" {
 		return err
 	}
-	paths, err := vfs.Match(d.files, filepath.Join(string(d.at), snapshotsName), "*-*-*")
+	paths, err := vfs.Match(d.files, d.at.join(snapshotsName), "*-*-*")
 	if err != nil {
 		return err
 	}

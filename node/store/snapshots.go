@@ -49,7 +49,7 @@ func (s *checkedSnapshots) Create(version raft.SnapshotVersion, index, term uint
 	_, err = sink.Write(metaSum(index, term, members, membersIndex))
 	var state vfs.File
 	if err == nil {
-		state, err = vfs.Open(s.fs, filepath.Join(string(s.at), snapshotsName, sink.ID()+".tmp", "state.bin"))
+		state, err = vfs.Open(s.fs, s.at.join(snapshotsName, sink.ID()+".tmp", "state.bin"))
 	}
 	if err != nil {
 		_ = sink.Cancel()
@@ -88,7 +88,7 @@ func (s *syncedSink) Write(b []byte) (int, error) {
 func (s *syncedSink) Close() error {
 	defer s.end()
 	_ = s.state.Close()
-	paths, _ := vfs.Match(s.of.fs, filepath.Join(string(s.of.at), snapshotsName), "*")
+	paths, _ := vfs.Match(s.of.fs, s.of.at.join(snapshotsName), "*")
 	var states []vfs.File
 	for _, path := range paths {
 		if f, err := s.of.fs.OpenFile(filepath.Join(path, "state.bin"), os.O_WRONLY, 0); err == nil {

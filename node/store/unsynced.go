@@ -2,7 +2,9 @@ package store
 
 import (
 	"fmt"
+	"math"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -54,12 +56,7 @@ func (l *checkedLog) storeUnsynced(sealed []*raft.Log) error {
 }
 
 // awaitSync waits until everything that was stored is durable.
-func (l *checkedLog) awaitSync() error {
-	if u := l.unsynced.Load(); u != nil {
-		return u.sync()
-	}
-	return nil
-}
+func (l *checkedLog) awaitSync() error { return l.durable(math.MaxUint64) }
 
 // durable waits until the entry at index is durable, if it is stored.
 func (l *checkedLog) durable(index uint64) error {
@@ -69,14 +66,6 @@ func (l *checkedLog) durable(index uint64) error {
 	return nil
 }
 
-// committable returns index, or the last one before the write that is unsynced.
-func (l *checkedLog) committable(index uint64) uint64 {
-	if u := l.unsynced.Load(); u != nil && index >= u.first && !u.synced.Load() {
-		return u.first - 1
-	}
-	return index
-}
-
 // leading reports whether raft leads and the entries are all commands. An entry that changes
 // the members takes effect before it is applied, and so has to be durable at once.
 func (l *checkedLog) leading(entries []*raft.Log) bool {
@@ -84,12 +73,7 @@ func (l *checkedLog) leading(entries []*raft.Log) bool {
 	if leads == nil || l.wal == nil || !(*leads)() {
 		return false
 	}
-	for _, e := range entries {
-		if e.Type != raft.LogCommand {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type != raft.LogCommand })
 }
 
 // A raftLog is the log as raft sees it, behind a cache.
@@ -122,4 +106,9 @@ func (d *Dir) Durable(index uint64) error { return d.log.durable(index) }
 
 // Committable returns how much of the log up to index followers may be told is committed, as
 // far as this node's disk is concerned.
-func (d *Dir) Committable(index uint64) uint64 { return d.log.committable(index) }
+func (d *Dir) Committable(index uint64) uint64 {
+	if u := d.log.unsynced.Load(); u != nil && index >= u.first && !u.synced.Load() {
+		return u.first - 1
+	}
+	return index
+}

@@ -1,11 +1,11 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
-	"path/filepath"
 	"strings"
 
 	"github.com/hashicorp/raft"
@@ -18,7 +18,7 @@ import (
 // to a node before. A missing file counts as damage only where there was a node: its votes
 // are gone.
 func (d *Dir) checkFile(found bool) error {
-	path := filepath.Join(string(d.at), boltName)
+	path := d.at.join(boltName)
 	info, err := d.files.Stat(path)
 	missing := errors.Is(err, fs.ErrNotExist)
 	if err != nil && !missing {
@@ -165,7 +165,7 @@ func (d *Dir) verifyTerm(least uint64) error {
 
 // verifySnapshot reads the newest snapshot. It returns nil where there is none.
 func (d *Dir) verifySnapshot() (*raft.SnapshotMeta, cold.Manifest, error) {
-	newest, err := newestSnapshot(d.files, filepath.Join(string(d.at), snapshotsName))
+	newest, err := newestSnapshot(d.files, d.at.join(snapshotsName))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -186,7 +186,7 @@ func (d *Dir) verifySnapshot() (*raft.SnapshotMeta, cold.Manifest, error) {
 		return nil, nil, err
 	}
 	defer func() { _ = state.Close() }()
-	info, err := d.files.Stat(filepath.Join(string(d.at), snapshotsName, newest.name, "state.bin"))
+	info, err := d.files.Stat(d.at.join(snapshotsName, newest.name, "state.bin"))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -205,13 +205,7 @@ type snapshotName struct {
 
 // newer orders snapshots as raft does: by term, index and time.
 func (s snapshotName) newer(t snapshotName) bool {
-	if s.term != t.term {
-		return s.term > t.term
-	}
-	if s.index != t.index {
-		return s.index > t.index
-	}
-	return s.msec > t.msec
+	return cmp.Or(cmp.Compare(s.term, t.term), cmp.Compare(s.index, t.index), cmp.Compare(s.msec, t.msec)) > 0
 }
 
 // newestSnapshot finds the newest complete snapshot by name alone, since its contents may be

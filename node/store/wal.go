@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"syscall"
 
 	"github.com/hashicorp/raft"
@@ -56,7 +55,7 @@ type walLog struct {
 
 // openWAL opens the segments in the directory. The log is known to reach the noted index.
 func (d *Dir) openWAL(opts Options, noted uint64) (_ *walLog, err error) {
-	dir := filepath.Join(string(d.at), walName)
+	dir := d.at.join(walName)
 	if err := d.files.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -73,8 +72,7 @@ func (d *Dir) openWAL(opts Options, noted uint64) (_ *walLog, err error) {
 	w, err := wal.Open(dir, wal.WithSegmentSize(int(size)), wal.WithMetaStore(segmentList{d.stable, files}),
 		wal.WithSegmentFiler(segment.NewFiler(dir, files)), wal.WithLogger(logging.HCLog(opts.Log)))
 	if err != nil {
-		var errno syscall.Errno
-		if errors.As(err, &errno) && !errors.Is(err, os.ErrNotExist) {
+		if errors.As(err, new(syscall.Errno)) && !errors.Is(err, os.ErrNotExist) {
 			return nil, fmt.Errorf("open %s: %w", dir, err)
 		}
 		return nil, d.at.damagedf("%s: %w", walName, err)
@@ -90,7 +88,7 @@ func (d *Dir) removeWAL() error {
 	if err := (segmentList{d.stable, &segmentFiles{}}).CommitState(types.PersistentState{}); err != nil {
 		return err
 	}
-	return d.files.RemoveAll(filepath.Join(string(d.at), walName))
+	return d.files.RemoveAll(d.at.join(walName))
 }
 
 // FirstIndex implements raft.LogStore.

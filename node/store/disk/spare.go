@@ -60,20 +60,16 @@ func (s *spares) Replenish() {
 		return
 	}
 	s.making = true
-	s.made.Add(1)
-	go s.make(s.dir, s.size)
+	dir, size := s.dir, s.size
+	s.made.Go(func() { s.make(dir, size) })
 }
 
 // make makes the spare. It holds the lock only to say how that ended, since a disk may take
 // seconds.
 func (s *spares) make(dir string, size uint64) {
-	defer s.made.Done()
 	// One of a process that has ended may hold anything.
 	err := os.Remove(filepath.Join(dir, spareName))
-	if errors.Is(err, os.ErrNotExist) {
-		err = nil
-	}
-	if err == nil {
+	if err == nil || errors.Is(err, os.ErrNotExist) {
 		err = create(fs.FS{}, dir, spareName, size)
 	}
 	s.mu.Lock()

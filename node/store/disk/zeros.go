@@ -44,8 +44,7 @@ func (z *zeros) claim(off, size int64) {
 	busy := z.begun > z.zeroed && end > z.zeroed
 	if more && !z.ended && !z.running && z.zeroed < min(z.written+ahead/2, z.size) {
 		z.running = true
-		z.done.Add(1)
-		go z.run()
+		z.done.Go(z.run)
 	}
 	z.mu.Unlock()
 	if busy { // the user has caught up
@@ -75,7 +74,6 @@ func (z *zeros) end() {
 
 // run writes zeros until there are enough.
 func (z *zeros) run() {
-	defer z.done.Done()
 	f, err := openDirect(z.path) // whose sync takes no error from the user's
 	if err != nil {
 		f, err = os.OpenFile(z.path, os.O_WRONLY, 0)
