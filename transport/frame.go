@@ -43,11 +43,7 @@ func (f *frame) head(b []byte) []byte {
 
 // writeFrame copies a frame into w's buffer, mostly without an allocation for the head.
 func writeFrame(w *bufio.Writer, f frame) error {
-	head := w.AvailableBuffer()
-	if cap(head) < headerSize {
-		head = make([]byte, 0, headerSize)
-	}
-	if _, err := w.Write(f.head(head)); err != nil {
+	if _, err := w.Write(f.head(w.AvailableBuffer())); err != nil {
 		return err
 	}
 	_, err := w.Write(f.body)

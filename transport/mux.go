@@ -61,21 +61,12 @@ func (o *Options) setDefaults() error {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	for _, d := range []struct {
-		value *time.Duration
-		def   time.Duration
-	}{
-		{&o.HelloTimeout, 3 * time.Second},
-		{&o.DialTimeout, 2 * time.Second},
-		{&o.PingEvery, time.Second},
-		{&o.DeadAfter, 3 * time.Second},
-	} {
-		if *d.value == 0 {
-			*d.value = d.def
-		}
-		if *d.value < 0 {
-			return errors.New("negative duration")
-		}
+	o.HelloTimeout = cmp.Or(o.HelloTimeout, 3*time.Second)
+	o.DialTimeout = cmp.Or(o.DialTimeout, 2*time.Second)
+	o.PingEvery = cmp.Or(o.PingEvery, time.Second)
+	o.DeadAfter = cmp.Or(o.DeadAfter, 3*time.Second)
+	if min(o.HelloTimeout, o.DialTimeout, o.PingEvery, o.DeadAfter) < 0 {
+		return errors.New("negative duration")
 	}
 	if o.DeadAfter <= o.PingEvery {
 		return fmt.Errorf("DeadAfter %v must exceed PingEvery %v", o.DeadAfter, o.PingEvery)

@@ -54,10 +54,8 @@ func ParseSecrets(text string) (secrets []Secret, err error) {
 	for line := range strings.Lines(text) {
 		number++
 		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' {
-			continue
-		}
 		switch {
+		case line == "" || line[0] == '#':
 		case len(line) < minSecret || len(line) > maxSecret:
 			faults = append(faults, fmt.Errorf("line %d is a secret of %d characters: use %d to %d", number, len(line), minSecret, maxSecret))
 		case !slices.Contains(secrets, Secret(line)):

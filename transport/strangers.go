@@ -2,6 +2,7 @@ package transport
 
 import (
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -56,20 +57,14 @@ func (s *Strangers) Leave(conn net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	host := hostOf(conn)
-	for i, c := range s.hosts[host] {
-		if c == conn {
-			s.drop(host, i)
-			return
-		}
+	if i := slices.Index(s.hosts[host], conn); i >= 0 {
+		s.drop(host, i)
 	}
 }
 
 // drop removes the i-th connection of a host. s.mu is held.
 func (s *Strangers) drop(host string, i int) {
-	conns := s.hosts[host]
-	copy(conns[i:], conns[i+1:])
-	conns[len(conns)-1] = nil
-	s.hosts[host] = conns[:len(conns)-1]
+	s.hosts[host] = slices.Delete(s.hosts[host], i, i+1)
 	if len(s.hosts[host]) == 0 {
 		delete(s.hosts, host)
 	}

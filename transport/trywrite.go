@@ -3,6 +3,7 @@
 package transport
 
 import (
+	"cmp"
 	"net"
 	"syscall"
 
@@ -38,10 +39,7 @@ func (w *rawWriter) send(bufs [][]byte) (int, error) {
 	w.bufs, w.n, w.err = bufs, 0, nil
 	err := w.raw.Write(w.once)
 	w.bufs = nil
-	if err == nil {
-		err = w.err
-	}
-	return w.n, err
+	return w.n, cmp.Or(err, w.err)
 }
 
 // write sends once, as the kernel has no room for what is left then. It returns true so that

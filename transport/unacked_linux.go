@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net"
 	"syscall"
@@ -31,8 +32,5 @@ func Unacked(conn net.Conn) (n int, err error) {
 	}
 	var failed error
 	err = raw.Control(func(fd uintptr) { n, failed = unix.IoctlGetInt(int(fd), syscall.TIOCOUTQ) }) // tcp(7) calls it SIOCOUTQ
-	if err == nil {
-		err = failed
-	}
-	return n, err
+	return n, cmp.Or(err, failed)
 }

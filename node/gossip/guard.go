@@ -56,7 +56,7 @@ func (g *guard) passStreams() {
 		select {
 		case conn := <-g.NodeAwareTransport.StreamCh():
 			g.conns.Enter(conn)
-			held := &stream{Conn: conn, guard: g, counted: true}
+			held := &stream{Conn: conn, guard: g}
 			select {
 			case g.streams <- held:
 			case <-g.stop:
@@ -137,9 +137,7 @@ func (g *guard) Shutdown() error {
 // from one goroutine.
 type stream struct {
 	net.Conn
-	guard   *guard
-	counted bool // it was accepted, and counts for maxConns
-	closed  sync.Once
+	guard *guard
 
 	looked bool
 	r      io.Reader // what memberlist reads
@@ -164,11 +162,7 @@ func (s *stream) Read(b []byte) (int, error) {
 
 // Close implements net.Conn.
 func (s *stream) Close() error {
-	s.closed.Do(func() {
-		if s.counted {
-			s.guard.conns.Leave(s.Conn)
-		}
-	})
+	s.guard.conns.Leave(s.Conn) // does nothing for one that was dialed, or has left
 	return s.Conn.Close()
 }
 

@@ -114,7 +114,8 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 	g.out.serve()
 	cfg.Router.HandleInline(peer.CallTerm, peer.Always, g.serveTerm)
 	cfg.Router.Handle(peer.CallWatch, serveWatch)
-	segments{g}.register()
+	cfg.Router.Handle(peer.CallOffer, peer.JSON(segments{g}.serveOffer))
+	cfg.Router.Handle(peer.CallSegment, segments{g}.servePiece)
 	return g, nil
 }
 

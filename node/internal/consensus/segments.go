@@ -43,11 +43,6 @@ var ErrOutgrown = errors.New("the leader's data do not fit on the disk beside th
 // transfer is all or nothing, and has one deadline.
 type segments struct{ g *Group }
 
-func (s segments) register() {
-	s.g.cfg.Router.Handle(peer.CallOffer, peer.JSON(s.serveOffer))
-	s.g.cfg.Router.Handle(peer.CallSegment, s.servePiece)
-}
-
 // sendAhead sends the segments that a member lacks, and returns a reader of the whole snapshot.
 func (s segments) sendAhead(id raft.ServerID, addr raft.ServerAddress, q *raft.InstallSnapshotRequest, snapshot io.Reader) (io.Reader, error) {
 	manifest, snapshot, err := cold.PeekManifest(snapshot)

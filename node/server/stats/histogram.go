@@ -1,9 +1,8 @@
 package stats
 
 import (
+	"fmt"
 	"math/bits"
-	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -94,15 +93,8 @@ func (c *Counts) Percentile(percent float64) time.Duration {
 func (h *Histogram) Percentiles() string {
 	counts := new(Counts)
 	counts.Add(h)
-	var parts []string
-	for _, p := range []struct {
-		name    string
-		percent float64
-	}{{"p50", 50}, {"p99", 99}, {"p99.9", 99.9}} {
-		usec := float64(counts.Percentile(p.percent).Nanoseconds()) / 1000
-		parts = append(parts, p.name+"="+strconv.FormatFloat(usec, 'f', 3, 64))
-	}
-	return strings.Join(parts, ",")
+	usec := func(percent float64) float64 { return float64(counts.Percentile(percent).Nanoseconds()) / 1000 }
+	return fmt.Sprintf("p50=%.3f,p99=%.3f,p99.9=%.3f", usec(50), usec(99), usec(99.9))
 }
 
 // An Octave says how many durations were shorter than a number of microseconds.

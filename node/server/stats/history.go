@@ -59,8 +59,7 @@ func (r *Recorder) Add(now time.Time, commands uint64, times *Counts, clients in
 // push adds a sample, and drops the oldest one when there are enough.
 func push[T any](list []T, sample T) []T {
 	if len(list) == historySamples {
-		copy(list, list[1:])
-		list = list[:historySamples-1]
+		list = slices.Delete(list, 0, 1)
 	}
 	return append(list, sample)
 }

@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
@@ -27,8 +28,7 @@ func (r *Rates) Add(s Sample) {
 		r.samples = nil
 	}
 	if len(r.samples) > rateSamples {
-		copy(r.samples, r.samples[1:])
-		r.samples = r.samples[:rateSamples]
+		r.samples = slices.Delete(r.samples, 0, 1)
 	}
 	r.samples = append(r.samples, s)
 }

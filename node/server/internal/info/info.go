@@ -161,13 +161,10 @@ func truth(b bool) int {
 }
 
 func writeCPU(r *report) {
-	for _, who := range []struct {
-		suffix   string
-		children bool
-	}{{"", false}, {"_children", true}} {
-		system, user := stats.CPUTime(who.children)
-		r.line("used_cpu_sys"+who.suffix, fmt.Sprintf("%.6f", system.Seconds()))
-		r.line("used_cpu_user"+who.suffix, fmt.Sprintf("%.6f", user.Seconds()))
+	for _, suffix := range []string{"", "_children"} {
+		system, user := stats.CPUTime(suffix != "")
+		r.line("used_cpu_sys"+suffix, fmt.Sprintf("%.6f", system.Seconds()))
+		r.line("used_cpu_user"+suffix, fmt.Sprintf("%.6f", user.Seconds()))
 	}
 }
 

@@ -31,9 +31,7 @@ func (s *Reporter) MemoryStats() resp.Value {
 	held := m.HeapSys - m.HeapReleased
 	d := resp.Dict()
 	number := func(name string, n uint64) { d.Elems = append(d.Elems, resp.Str(name), resp.Int(int64(n))) }
-	ratio := func(name string, a, b uint64) {
-		d.Elems = append(d.Elems, resp.Str(name), resp.Float(float64(a)/float64(max(b, 1))))
-	}
+	fraction := func(name string, a, b uint64) { d.Elems = append(d.Elems, resp.Str(name), resp.Float(ratio(a, b))) }
 	number("peak.allocated", s.notePeak(m.HeapAlloc))
 	number("total.allocated", m.HeapAlloc)
 	number("clients.normal", uint64(max(0, s.Usage.Bytes())))
@@ -42,10 +40,10 @@ func (s *Reporter) MemoryStats() resp.Value {
 	number("allocator.allocated", m.HeapAlloc)
 	number("allocator.active", m.HeapInuse)
 	number("allocator.resident", held)
-	ratio("allocator-fragmentation.ratio", m.HeapInuse, m.HeapAlloc)
+	fraction("allocator-fragmentation.ratio", m.HeapInuse, m.HeapAlloc)
 	number("allocator-fragmentation.bytes", m.HeapInuse-min(m.HeapInuse, m.HeapAlloc))
-	ratio("allocator-rss.ratio", held, m.HeapInuse)
-	ratio("fragmentation", memory.Resident(), m.HeapAlloc)
+	fraction("allocator-rss.ratio", held, m.HeapInuse)
+	fraction("fragmentation", memory.Resident(), m.HeapAlloc)
 	return d
 }
 

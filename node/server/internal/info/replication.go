@@ -51,14 +51,11 @@ func lastIO(milliseconds int64) int64 {
 // writeFollowers lists the members that answer the leader, as Redis lists connected
 // replicas. Offsets may be half a second old.
 func writeFollowers(r *report) {
-	var lines []string
-	for _, m := range r.Backend.Replicas() {
+	followers := r.Backend.Replicas()
+	r.line("connected_slaves", len(followers))
+	for i, m := range followers {
 		host, port := backend.SplitAddr(m.Redis)
-		lines = append(lines, fmt.Sprintf("ip=%s,port=%d,state=online,offset=%d,lag=0", host, port, m.Applied))
-	}
-	r.line("connected_slaves", len(lines))
-	for i, line := range lines {
-		r.line(fmt.Sprintf("slave%d", i), line)
+		r.line(fmt.Sprintf("slave%d", i), fmt.Sprintf("ip=%s,port=%d,state=online,offset=%d,lag=0", host, port, m.Applied))
 	}
 	r.line("master_failover_state", "no-failover")
 }

@@ -24,10 +24,7 @@ func writeServer(r *report) {
 	}
 	release, _ := os.ReadFile("/proc/sys/kernel/osrelease")
 	system := strings.ToUpper(runtime.GOOS[:1]) + runtime.GOOS[1:]
-	polls := map[string]string{"linux": "epoll", "windows": "iocp"}[runtime.GOOS]
-	if polls == "" {
-		polls = "kqueue"
-	}
+	polls := cmp.Or(map[string]string{"linux": "epoll", "windows": "iocp"}[runtime.GOOS], "kqueue")
 	commit := readBuild()
 	program, _ := os.Executable()
 	r.line("redis_version", r.RedisVersion())

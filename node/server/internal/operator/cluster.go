@@ -2,7 +2,6 @@ package operator
 
 import (
 	"cmp"
-	"context"
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
@@ -27,12 +26,12 @@ var clusterCode = code{
 	"CLUSTER|LINKS":           clusterLinks,
 	"CLUSTER|MYID":            clusterMyID,
 	"CLUSTER|MYSHARDID":       clusterMyShardID,
-	"CLUSTER|NODES":           clusterNodes,
-	"CLUSTER|REPLICAS":        clusterReplicas,
-	"CLUSTER|SHARDS":          clusterShards,
-	"CLUSTER|SLAVES":          clusterReplicas,
+	"CLUSTER|NODES":           withShard(clusterNodes),
+	"CLUSTER|REPLICAS":        withShard(clusterReplicas),
+	"CLUSTER|SHARDS":          withShard(clusterShards),
+	"CLUSTER|SLAVES":          withShard(clusterReplicas),
 	"CLUSTER|SLOT-STATS":      clusterSlotStats,
-	"CLUSTER|SLOTS":           clusterSlots,
+	"CLUSTER|SLOTS":           withShard(clusterSlots),
 }
 
 var errClusterDown = resp.Err("CLUSTERDOWN The cluster is down")
@@ -63,27 +62,25 @@ func clusterRead(row string) func(*Session, [][]byte) resp.Value {
 	}
 }
 
-// shard returns the nodes that clients can reach, the leader first. Ok is false without a
-// leader.
-func (s *Service) shard(ctx context.Context) (nodes []backend.Member, ok bool) {
-	leader, ok := s.leading(ctx)
-	if !ok {
-		return nil, false
-	}
-	nodes = []backend.Member{leader}
-	for _, m := range s.members(ctx) {
-		if m.ID != leader.ID && m.Redis != "" && m.Alive {
-			nodes = append(nodes, m)
+// withShard gives a command the nodes that clients can reach, the leader first. Without a leader
+// the cluster is down.
+func withShard(command func(s *Session, nodes []backend.Member, args [][]byte) resp.Value) func(*Session, [][]byte) resp.Value {
+	return func(s *Session, args [][]byte) resp.Value {
+		leader, ok := s.leading(s.ctx)
+		if !ok {
+			return errClusterDown
 		}
+		nodes := []backend.Member{leader}
+		for _, m := range s.members(s.ctx) {
+			if m.ID != leader.ID && m.Redis != "" && m.Alive {
+				nodes = append(nodes, m)
+			}
+		}
+		return command(s, nodes, args)
 	}
-	return nodes, true
 }
 
-func clusterSlots(s *Session, _ [][]byte) resp.Value {
-	nodes, ok := s.shard(s.ctx)
-	if !ok {
-		return errClusterDown
-	}
+func clusterSlots(s *Session, nodes []backend.Member, _ [][]byte) resp.Value {
 	slots := resp.List(resp.Int(0), resp.Int(fsm.Slots-1))
 	for _, m := range nodes {
 		host, port := backend.SplitAddr(m.Redis)
@@ -92,11 +89,7 @@ func clusterSlots(s *Session, _ [][]byte) resp.Value {
 	return resp.List(slots)
 }
 
-func clusterShards(s *Session, _ [][]byte) resp.Value {
-	nodes, ok := s.shard(s.ctx)
-	if !ok {
-		return errClusterDown
-	}
+func clusterShards(s *Session, nodes []backend.Member, _ [][]byte) resp.Value {
 	list, kind := resp.List(), "port"
 	if s.TLS {
 		kind = "tls-port"
@@ -138,11 +131,7 @@ func clusterMyShardID(s *Session, _ [][]byte) resp.Value {
 	return resp.Str(NodeID(s.Backend.Status().Cluster))
 }
 
-func clusterReplicas(s *Session, args [][]byte) resp.Value {
-	nodes, ok := s.shard(s.ctx)
-	if !ok {
-		return errClusterDown
-	}
+func clusterReplicas(s *Session, nodes []backend.Member, args [][]byte) resp.Value {
 	at := slices.IndexFunc(nodes, func(m backend.Member) bool { return NodeID(m.ID) == string(args[2]) })
 	switch {
 	case at < 0:
@@ -157,11 +146,7 @@ func clusterReplicas(s *Session, args [][]byte) resp.Value {
 	return lines
 }
 
-func clusterNodes(s *Session, _ [][]byte) resp.Value {
-	nodes, ok := s.shard(s.ctx)
-	if !ok {
-		return errClusterDown
-	}
+func clusterNodes(s *Session, nodes []backend.Member, _ [][]byte) resp.Value {
 	return resp.Text(strings.Join(s.nodeLines(nodes), "\n") + "\n")
 }
 
