@@ -170,10 +170,7 @@ func (c *client) integer(args ...any) (int64, error) {
 
 func (c *client) text(args ...any) (string, error) {
 	v, err := c.call(args...)
-	if v == nil {
-		return "", err
-	}
-	return fmt.Sprint(v), err
+	return text(v), err
 }
 
 func (c *client) texts(args ...any) ([]string, error) {
@@ -233,12 +230,12 @@ func (c *client) hash(key string) (map[string]string, error) {
 	return all, err
 }
 
-// page returns the elements of a reply to HSCAN or SSCAN.
-func page(v any) []string {
+// page returns the cursor and the elements of a reply to a command such as HSCAN, and "" for any other reply.
+func page(v any) (cursor string, elements []string) {
 	if parts, ok := v.([]any); ok && len(parts) == 2 {
-		return texts(parts[1])
+		return text(parts[0]), texts(parts[1])
 	}
-	return nil
+	return "", nil
 }
 
 func decimal(v any) (float64, bool) {

@@ -249,21 +249,19 @@ func (c *client) scan(kind string, f func(key string) bool) error {
 
 // pages calls f with each element of the pages that a command returns, until f returns false.
 func (c *client) pages(command func(cursor string) []any, f func(element string) bool) error {
-	cursor := "0"
-	for {
+	for cursor := "0"; ; {
 		v, err := c.call(command(cursor)...)
 		if err != nil {
 			return err
 		}
-		for _, key := range page(v) {
+		next, elements := page(v)
+		for _, key := range elements {
 			if !f(key) {
 				return nil
 			}
 		}
-		parts, _ := v.([]any)
-		if len(parts) != 2 || text(parts[0]) == "0" {
+		if cursor = next; cursor == "0" || cursor == "" {
 			return nil
 		}
-		cursor = text(parts[0])
 	}
 }

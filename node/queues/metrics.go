@@ -83,7 +83,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		}
 		shown++
 		names := []string{strconv.Itoa(q.DB), q.Library, labelValue(q.Name)}
-		for _, s := range []State{Waiting, Running, Delayed, Failed} {
+		for _, s := range states {
 			if n := *q.number(s); n != nil {
 				ch <- prometheus.MustNewConstMetric(jobsDesc, prometheus.GaugeValue, float64(*n), append([]string{string(s)}, names...)...)
 			}

@@ -119,10 +119,7 @@ func (x *execution) takeNamed(c *client, take func([]element) (int, error)) (mis
 var verbs = map[Action]string{Retry: "Retry", Delete: "Delete", RunNow: "Run", Move: "Move", Pause: "Pause", Resume: "Resume"}
 
 func (q *Queue) question(r Request, count int64) string {
-	jobs, of, rest := "jobs", printable(q.Name), ""
-	if count == 1 {
-		jobs = "job"
-	}
+	of, rest := printable(q.Name), ""
 	if q.Key == "" {
 		of = "all " + q.Library + " queues"
 	}
@@ -134,7 +131,7 @@ func (q *Queue) question(r Request, count int64) string {
 	case Move:
 		rest = " to " + printable(r.To.Name)
 	}
-	return fmt.Sprintf("%s %d %s %s of %s%s?", verbs[r.Action], count, r.State, jobs, of, rest)
+	return fmt.Sprintf("%s %s of %s%s?", verbs[r.Action], plural(count, string(r.State)+" job"), of, rest)
 }
 
 // someOf lists the first few names.

@@ -3,6 +3,7 @@ package queues
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 )
 
 // A Queue is where a library keeps jobs. A number that the library does not have, or that the
@@ -69,8 +70,7 @@ var states = []State{Waiting, Running, Delayed, Failed}
 
 // ParseState returns the state with a name.
 func ParseState(name string) (State, error) {
-	switch s := State(name); s {
-	case Waiting, Running, Delayed, Failed:
+	if s := State(name); slices.Contains(states, s) {
 		return s, nil
 	}
 	return "", fmt.Errorf("state %q: use waiting, running, delayed or failed", name)

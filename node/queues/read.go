@@ -158,18 +158,17 @@ func (c *client) readScanned(command, key string, width int, from position, n in
 	cursor, skip := cmp.Or(from.anchor, "0"), from.index
 	for {
 		v, err := c.call(command, key, cursor, "COUNT", scanCount)
-		parts, _ := v.([]any)
-		if err != nil || len(parts) != 2 {
+		next, found := page(v)
+		if err != nil || next == "" {
 			return nil, err
 		}
-		found := page(v)
 		for i := range len(found) / width {
 			if skip--; skip < 0 {
 				after := position{index: int64(i) + 1, anchor: cursor, anchored: true}
 				all = append(all, element{text: found[(i+1)*width-1], after: after})
 			}
 		}
-		if cursor = text(parts[0]); cursor == "0" || len(all) >= n {
+		if cursor = next; cursor == "0" || len(all) >= n {
 			return all, nil
 		}
 	}

@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"math"
@@ -27,11 +28,7 @@ func refOf(e element) ref {
 	var h xxhash.Digest
 	h.Reset()
 	_, _ = h.Write(r.bytes()) // a Digest never fails
-	if e.id != "" {
-		_, _ = h.WriteString(e.id)
-	} else {
-		_, _ = h.WriteString(e.text)
-	}
+	_, _ = h.WriteString(cmp.Or(e.id, e.text))
 	r.hash = h.Sum64()
 	return r
 }
@@ -94,9 +91,7 @@ func (p place) find(c *client, id string) ([]element, error) {
 // selectAll passes the jobs that match a filter to take, in the order of Page, until take has
 // accepted as many as a limit that is not 0. It leaves out stream entries that a group is working on.
 func (q *Queue) selectAll(c *client, s State, p place, f Filter, limit int64, take func([]element) (int, error)) error {
-	if limit == 0 {
-		limit = math.MaxInt64
-	}
+	limit = cmp.Or(limit, math.MaxInt64)
 	for i, src := range p {
 		// The length at the start ends the walk even if producers are faster than it.
 		left, err := src.count(c)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -33,7 +34,7 @@ func (q *Queue) ListWorkers(ctx context.Context, conn Conn) ([]Worker, error) {
 
 // A census remembers what many queues have to know about workers, so that it is read once.
 type census struct {
-	processes map[censusKey]censusEntry
+	processes map[censusKey]func() ([]process, error)
 	clients   *clientList // nil until it is needed
 }
 
@@ -49,11 +50,6 @@ type censusKey struct {
 	db      int
 }
 
-type censusEntry struct {
-	all []process
-	err error
-}
-
 // A process is a worker that serves several queues.
 type process struct {
 	Worker
@@ -63,20 +59,19 @@ type process struct {
 // serving returns those of a library's processes that serve a queue.
 func (k *census) serving(q *Queue, read func() ([]process, error)) (all []Worker, _ error) {
 	key := censusKey{q.Library, q.DB}
-	entry, ok := k.processes[key]
-	if !ok {
-		entry.all, entry.err = read()
-		if k.processes == nil {
-			k.processes = map[censusKey]censusEntry{}
-		}
-		k.processes[key] = entry
+	if k.processes == nil {
+		k.processes = map[censusKey]func() ([]process, error){}
 	}
-	for _, p := range entry.all {
+	if k.processes[key] == nil {
+		k.processes[key] = sync.OnceValues(read)
+	}
+	processes, err := k.processes[key]()
+	for _, p := range processes {
 		if q.Key == "" || slices.Contains(p.queues, q.Name) {
 			all = append(all, p.Worker)
 		}
 	}
-	return all, entry.err
+	return all, err
 }
 
 // A connection is a line of CLIENT LIST.
