@@ -92,7 +92,7 @@ func (c *Console) handle(h func(w http.ResponseWriter, r *http.Request, cl *clie
 		case user != "":
 		case given && !cl.authenticate(w, r, name, password):
 			return
-		case !given && !cl.enter(w, r):
+		case !given && !cl.admitted(w, r, "PING"): // which tells whether a password is needed
 			return
 		}
 		h(w, r, cl)
@@ -122,11 +122,6 @@ func (c *Console) connect(w http.ResponseWriter, r *http.Request, user string) *
 func (cl *client) authenticate(w http.ResponseWriter, r *http.Request, user, password string) bool {
 	cl.user = cmp.Or(user, acl.Default)
 	return cl.admitted(w, r, "AUTH", cl.user, password)
-}
-
-// enter is authenticate for somebody who gives no password.
-func (cl *client) enter(w http.ResponseWriter, r *http.Request) bool {
-	return cl.admitted(w, r, "PING")
 }
 
 func (cl *client) admitted(w http.ResponseWriter, r *http.Request, args ...string) bool {

@@ -47,21 +47,16 @@ type Pods struct {
 // in dir. The error says what is missing.
 func InPod(dir string) (*Pods, error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
-	var faults []error
+	var errHost error
 	if host == "" || port == "" {
-		faults = append(faults, errors.New("KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set: not running in a pod"))
+		errHost = errors.New("KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set: not running in a pod")
 	}
 	p := &Pods{server: "https://" + net.JoinHostPort(host, port), dir: dir}
-	for _, name := range []string{"token", "namespace"} {
-		if _, err := p.read(name); err != nil {
-			faults = append(faults, err)
-		}
-	}
-	if _, err := p.connect(); err != nil {
-		faults = append(faults, err)
-	}
-	if faults != nil {
-		return nil, fmt.Errorf("labels of pods: %w", errors.Join(faults...))
+	_, errToken := p.read("token")
+	_, errNamespace := p.read("namespace")
+	_, errCA := p.connect()
+	if err := errors.Join(errHost, errToken, errNamespace, errCA); err != nil {
+		return nil, fmt.Errorf("labels of pods: %w", err)
 	}
 	return p, nil
 }
@@ -111,26 +106,19 @@ func (p *Pods) Label(ctx context.Context, pod string, leads bool) error {
 	if leads {
 		role = "leader"
 	}
-	if err := p.patch(ctx, pod, role); err != nil {
-		return fmt.Errorf("label pod %s: %w", pod, err)
-	}
-	return nil
-}
-
-// patch changes the label alone, by a merge patch, so it needs no right but to patch pods.
-func (p *Pods) patch(ctx context.Context, pod, role string) error {
 	ctx, cancel := context.WithTimeout(ctx, labelTime)
 	defer cancel()
+	// A merge patch changes the label alone, so it needs no right but to patch pods.
 	change := map[string]any{"metadata": map[string]any{"labels": map[string]string{Label: role}}}
 	err := p.Call(ctx, http.MethodPatch, "/api/v1", "pods", pod, change, nil)
 	var fault *StatusError
 	switch {
-	case errors.As(err, &fault) && fault.Code == http.StatusNotFound:
+	case err == nil, errors.As(err, &fault) && fault.Code == http.StatusNotFound:
 		return nil
 	case errors.As(err, &fault) && fault.Code == http.StatusForbidden:
-		return fmt.Errorf("%w; a Role must allow patch on pods", err)
+		err = fmt.Errorf("%w; a Role must allow patch on pods", err)
 	}
-	return err
+	return fmt.Errorf("label pod %s: %w", pod, err)
 }
 
 // A StatusError is what the API server answers to a request that it refuses.

@@ -31,8 +31,8 @@ type adapter struct {
 
 // Log implements hclog.Logger, as do all methods below.
 func (a *adapter) Log(level hclog.Level, msg string, args ...any) {
-	to := slogLevel(level)
-	if !a.log.Enabled(context.Background(), to) {
+	to := slogLevels[level]
+	if !a.enabled(to) {
 		return
 	}
 	attrs := pairs(a.implied)
@@ -83,7 +83,7 @@ func (a *adapter) SetLevel(hclog.Level) {}
 
 func (a *adapter) GetLevel() hclog.Level {
 	for level := hclog.Trace; level < hclog.Error; level++ {
-		if a.enabled(slogLevel(level)) {
+		if a.enabled(slogLevels[level]) {
 			return level
 		}
 	}
@@ -98,17 +98,7 @@ func (a *adapter) StandardWriter(*hclog.StandardLoggerOptions) io.Writer {
 	return lines{log: a.log}
 }
 
-func slogLevel(l hclog.Level) slog.Level {
-	switch l {
-	case hclog.Trace:
-		return levelTrace
-	case hclog.Debug:
-		return slog.LevelDebug
-	case hclog.Warn:
-		return slog.LevelWarn
-	case hclog.Error:
-		return slog.LevelError
-	default:
-		return slog.LevelInfo
-	}
+// slogLevels has no entry for what counts as info, which is slog's zero level.
+var slogLevels = map[hclog.Level]slog.Level{
+	hclog.Trace: levelTrace, hclog.Debug: slog.LevelDebug, hclog.Warn: slog.LevelWarn, hclog.Error: slog.LevelError,
 }

@@ -15,10 +15,7 @@ func pairs(args []any) []slog.Attr {
 		if i+1 == len(args) {
 			return append(attrs, slog.Any("extra", value(args[i])))
 		}
-		key, ok := args[i].(string)
-		if !ok {
-			key = fmt.Sprint(args[i])
-		}
+		key := fmt.Sprint(args[i])
 		if key == "error" {
 			key = "err" // as in the rest of the program
 		}

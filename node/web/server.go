@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -161,17 +162,11 @@ func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
 			continue
 		}
 		code, verdict = http.StatusServiceUnavailable, "failed"
-		fmt.Fprintf(&b, "[-]%s %s\n", c.Name, why(c))
+		why := strings.Fields(cmp.Or(c.Detail, "failed")) // one line a condition
+		fmt.Fprintf(&b, "[-]%s %s\n", c.Name, strings.Join(why, " "))
 	}
 	fmt.Fprintf(&b, "readyz check %s\n", verdict)
 	text(w, code, b.String())
-}
-
-func why(c Condition) string {
-	if c.Detail == "" {
-		return "failed"
-	}
-	return strings.Join(strings.Fields(c.Detail), " ") // one line a condition
 }
 
 func (s *Server) status(w http.ResponseWriter, r *http.Request) {

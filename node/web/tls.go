@@ -1,7 +1,9 @@
 package web
 
 import (
+	"bytes"
 	"crypto/tls"
+	"io"
 	"net"
 	"sync"
 	"time"
@@ -64,16 +66,16 @@ const (
 
 // sort waits for the first byte of a connection, and hands the connection over.
 func (e *either) sort(conn net.Conn) {
-	seen := &begun{Conn: conn, first: make([]byte, 1)}
+	first := make([]byte, 1)
 	_ = conn.SetReadDeadline(time.Now().Add(firstByteTime))
-	if _, err := conn.Read(seen.first); err != nil {
+	if _, err := conn.Read(first); err != nil {
 		conn.Close()
 		return
 	}
 	_ = conn.SetReadDeadline(time.Time{})
-	conn = seen
-	if seen.first[0] == tlsHandshake {
-		conn = tls.Server(seen, e.config)
+	conn = &begun{conn, io.MultiReader(bytes.NewReader(first), conn)}
+	if first[0] == tlsHandshake {
+		conn = tls.Server(conn, e.config)
 	}
 	select {
 	case e.conns <- conn:
@@ -85,15 +87,8 @@ func (e *either) sort(conn net.Conn) {
 // A begun connection returns again what was read of it.
 type begun struct {
 	net.Conn
-	first []byte
+	all io.Reader
 }
 
 // Read implements net.Conn.
-func (b *begun) Read(p []byte) (int, error) {
-	if len(b.first) == 0 || len(p) == 0 {
-		return b.Conn.Read(p)
-	}
-	n := copy(p, b.first)
-	b.first = b.first[n:]
-	return n, nil
-}
+func (b *begun) Read(p []byte) (int, error) { return b.all.Read(p) }
