@@ -34,6 +34,28 @@ func (r *Release) call(ctx context.Context, method, api, resource, name string, 
 	}
 }
 
+// get returns an object, or nil if it does not exist.
+func get[T any](ctx context.Context, r *Release, api, resource, name string) (*T, error) {
+	object := new(T)
+	err := r.call(ctx, http.MethodGet, api, resource, name, nil, object)
+	if isStatus(err, http.StatusNotFound) {
+		return nil, nil
+	}
+	return object, err
+}
+
+// metadata has the fields that the hooks use of what all objects have in common.
+type metadata struct {
+	UID             string            `json:"uid"`
+	ResourceVersion string            `json:"resourceVersion"`
+	Generation      int64             `json:"generation"`
+	Labels          map[string]string `json:"labels"`
+	Annotations     map[string]string `json:"annotations"`
+
+	DeletionTimestamp          string `json:"deletionTimestamp"`
+	DeletionGracePeriodSeconds int64  `json:"deletionGracePeriodSeconds"`
+}
+
 // annotate sets annotations of an object.
 func (r *Release) annotate(ctx context.Context, api, resource, name string, annotations map[string]string) error {
 	return r.call(ctx, http.MethodPatch, api, resource, name, map[string]any{"metadata": map[string]any{"annotations": annotations}}, nil)

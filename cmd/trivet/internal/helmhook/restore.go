@@ -58,9 +58,7 @@ func (r *Release) wasRestored(ctx context.Context, set *statefulSet, source stri
 	}
 	for _, name := range r.claimNames(set) {
 		var c struct {
-			Metadata struct {
-				Annotations map[string]string `json:"annotations"`
-			} `json:"metadata"`
+			Metadata metadata `json:"metadata"`
 		}
 		err := r.call(ctx, http.MethodGet, coreAPI, "persistentvolumeclaims", name, nil, &c)
 		if err != nil && !isStatus(err, http.StatusNotFound) {

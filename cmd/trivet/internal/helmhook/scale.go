@@ -70,25 +70,21 @@ func (loss *quorumLoss) Error() string {
 // returns nil if no voter stops, whatever state the cluster is in.
 func quorumLossOf(members []server.Member, name string, replicas int) *quorumLoss {
 	loss := &quorumLoss{}
-	surplus := surplusMembers(members, name, replicas)
-	stay := 0
 	for _, m := range members {
 		if !m.Voter {
 			continue
 		}
 		loss.voters++
 		switch {
-		case slices.Contains(surplus, m):
+		case isSurplus(m.Name, name, replicas):
 			loss.stopping = append(loss.stopping, m.Name)
 		case m.Alive:
-			stay++
 			loss.remaining++
 		default:
-			stay++
 			loss.unreachable = append(loss.unreachable, m.Name)
 		}
 	}
-	quorum := loss.voters/2 + 1
+	quorum, stay := loss.voters/2+1, loss.voters-len(loss.stopping)
 	if len(loss.stopping) == 0 || loss.remaining >= quorum {
 		return nil
 	}

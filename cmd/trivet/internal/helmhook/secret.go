@@ -1,6 +1,7 @@
 package helmhook
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -32,20 +33,13 @@ type SecretSpec struct {
 
 // A secret is a Kubernetes Secret. Its values are in base64, which is how json encodes []byte.
 type secret struct {
-	Metadata struct {
-		ResourceVersion string `json:"resourceVersion"`
-	} `json:"metadata"`
-	Data map[string][]byte `json:"data"`
+	Metadata metadata          `json:"metadata"`
+	Data     map[string][]byte `json:"data"`
 }
 
 // readSecret returns the release's Secret, or nil if it does not exist.
 func (r *Release) readSecret(ctx context.Context) (*secret, error) {
-	s := &secret{}
-	err := r.call(ctx, http.MethodGet, coreAPI, "secrets", r.Secret.Name, nil, s)
-	if isStatus(err, http.StatusNotFound) {
-		return nil, nil
-	}
-	return s, err
+	return get[secret](ctx, r, coreAPI, "secrets", r.Secret.Name)
 }
 
 // fillSecret adds what the Secret lacks, and then changes the password. If two Jobs run at once,
@@ -96,10 +90,7 @@ func (r *Release) missingValues(have map[string][]byte) map[string][]byte {
 		added[usernameKey] = []byte("default")
 	}
 	if key := r.Secret.PasswordKey; key != "" && len(have[key]) == 0 {
-		added[key] = []byte(r.Secret.NewPassword)
-		if r.Secret.NewPassword == "" {
-			added[key] = []byte(rand.Text())
-		}
+		added[key] = []byte(cmp.Or(r.Secret.NewPassword, rand.Text()))
 	}
 	return added
 }

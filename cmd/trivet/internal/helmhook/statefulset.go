@@ -10,11 +10,8 @@ import (
 
 // A statefulSet has the fields of a StatefulSet that the hooks use.
 type statefulSet struct {
-	Metadata struct {
-		Annotations map[string]string `json:"annotations"`
-		Generation  int64             `json:"generation"`
-	} `json:"metadata"`
-	Spec struct {
+	Metadata metadata `json:"metadata"`
+	Spec     struct {
 		Replicas       int `json:"replicas"`
 		UpdateStrategy struct {
 			Type string `json:"type"`
@@ -39,12 +36,7 @@ func (s *statefulSet) replaces(p pod) bool {
 
 // statefulSet returns the release's StatefulSet, or nil if it does not exist yet.
 func (r *Release) statefulSet(ctx context.Context) (*statefulSet, error) {
-	set := &statefulSet{}
-	err := r.call(ctx, http.MethodGet, appsAPI, "statefulsets", r.Name, nil, set)
-	if isStatus(err, http.StatusNotFound) {
-		return nil, nil
-	}
-	return set, err
+	return get[statefulSet](ctx, r, appsAPI, "statefulsets", r.Name)
 }
 
 // statefulSetWithRetry is for the first call of a new pod, whose permissions the API server may not
@@ -60,15 +52,8 @@ func (r *Release) statefulSetWithRetry(ctx context.Context) (*statefulSet, error
 
 // A pod has the fields of a Pod that the hooks use. The zero value is one that does not exist.
 type pod struct {
-	Metadata struct {
-		Labels            map[string]string `json:"labels"`
-		Annotations       map[string]string `json:"annotations"`
-		DeletionTimestamp string            `json:"deletionTimestamp"`
-		UID               string            `json:"uid"`
-
-		DeletionGracePeriodSeconds int64 `json:"deletionGracePeriodSeconds"`
-	} `json:"metadata"`
-	Status struct {
+	Metadata metadata `json:"metadata"`
+	Status   struct {
 		Conditions []podCondition `json:"conditions"`
 	} `json:"status"`
 }

@@ -106,12 +106,8 @@ func (r *Release) orphanPods(ctx context.Context) error {
 
 // expandClaim requests r.Storage for a claim that exists and is smaller.
 func (r *Release) expandClaim(ctx context.Context, name string, wanted float64) error {
-	var c claim
-	err := r.call(ctx, http.MethodGet, coreAPI, "persistentvolumeclaims", name, nil, &c)
-	if isStatus(err, http.StatusNotFound) {
-		return nil
-	}
-	if err != nil {
+	c, err := get[claim](ctx, r, coreAPI, "persistentvolumeclaims", name)
+	if err != nil || c == nil {
 		return err
 	}
 	if now, err := c.size(); err != nil || now >= wanted {
