@@ -51,7 +51,7 @@ func misplaced(flags *pflag.FlagSet, arg string) string {
 	return ""
 }
 
-// withUsage adds the command's usage line to the errors of check.
+// withUsage makes usage errors of those of check, and adds the command's usage line.
 func withUsage(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := check(cmd, args); err != nil {
@@ -59,11 +59,6 @@ func withUsage(check cobra.PositionalArgs) cobra.PositionalArgs {
 		}
 		return nil
 	}
-}
-
-// exactArgs is cobra.ExactArgs with a usage error.
-func exactArgs(n int) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error { return usage.Wrap(cobra.ExactArgs(n)(cmd, args)) }
 }
 
 // flagError turns an error of pflag into a usage error that suggests similar flags.
@@ -117,15 +112,9 @@ func suggestFlag(among *pflag.FlagSet, name, prefix string) string {
 // suggest returns "; did you mean ...?" with the subcommands that resemble name, or "".
 func suggest(among *cobra.Command, name, prefix string) string {
 	among.SuggestionsMinimumDistance = 2
-	question := ""
-	for i, s := range among.SuggestionsFor(name) {
-		if i > 0 {
-			question += " or"
-		}
-		question += " " + prefix + s
-	}
-	if question == "" {
+	similar := among.SuggestionsFor(name)
+	if len(similar) == 0 {
 		return ""
 	}
-	return "; did you mean" + question + "?"
+	return "; did you mean " + prefix + strings.Join(similar, " or "+prefix) + "?"
 }

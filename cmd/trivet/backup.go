@@ -33,16 +33,16 @@ that cannot hold. "trivet import" reads such a file, "trivet restore" does not.`
 			if err != nil {
 				return err
 			}
-			start := c.Backup
+			var request []string
 			switch {
 			case strings.EqualFold(format, "rdb") && strings.HasSuffix(to.Name(), ".backup"):
 				return usage.Errorf("an RDB file needs a name that is not a backup's, such as --output dump.rdb")
 			case strings.EqualFold(format, "rdb"):
-				start = func(ctx context.Context) (*admin.Download, error) { return c.BackupRDB(ctx, reader) }
+				request = []string{"RDB", reader}
 			case format != "trivet" && cmd.Flags().Changed("format"): // TRIVET_FORMAT is for the commands that list something
 				return usage.Errorf("format %q: use trivet or rdb", format)
 			}
-			info, err := saveBackup(cmd.Context(), c, start, to)
+			info, err := saveBackup(cmd.Context(), c, request, to)
 			if err != nil {
 				return err
 			}
@@ -67,8 +67,8 @@ that cannot hold. "trivet import" reads such a file, "trivet restore" does not.`
 }
 
 // saveBackup connects before it creates anything at the destination.
-func saveBackup(ctx context.Context, c *admin.Client, start func(context.Context) (*admin.Download, error), to backupstore.Destination) (info admin.BackupInfo, err error) {
-	download, err := start(ctx)
+func saveBackup(ctx context.Context, c *admin.Client, format []string, to backupstore.Destination) (info admin.BackupInfo, err error) {
+	download, err := c.Backup(ctx, format...)
 	if err != nil {
 		return info, err
 	}
@@ -93,7 +93,7 @@ func restoreCommand() *cobra.Command {
 running cluster. If the cluster already has keys, the restore is refused unless
 you pass --force, which replaces all of them. Nothing changes until the whole
 backup has been received and verified.`,
-		Args: exactArgs(1),
+		Args: cobra.ExactArgs(1),
 	}
 	options := addDryRunFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

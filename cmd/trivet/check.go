@@ -20,15 +20,15 @@ each address with linearizable reads. Writes follow redirects to the leader. The
 keys start with trivet:check: and expire after a minute.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			report, err := c.Check(cmd.Context())
-			if err != nil {
+			results, err := c.Check(cmd.Context())
+			if results == nil {
 				return err
 			}
 			shown := display.Table{Header: []string{"ADDRESS", "WRITE", "READS", "WRITTEN BY"}}
-			for _, r := range report.Results {
+			for _, r := range results {
 				shown.Add(r.Address, r.Write, r.Reads, cmp.Or(r.WrittenBy, "-"))
 			}
-			return errors.Join(report.Err, f.Print(cmd.OutOrStdout(), report.Results, shown))
+			return errors.Join(err, f.Print(cmd.OutOrStdout(), results, shown))
 		},
 	}
 	addConnectionFlags(cmd, c)

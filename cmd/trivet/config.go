@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -40,16 +41,9 @@ func writeConfig(out io.Writer) error {
 		fmt.Fprintf(&b, "\n### %s\n", g.heading)
 		g.flags.SortFlags = false
 		g.flags.VisitAll(func(f *pflag.Flag) {
-			fmt.Fprintf(&b, "\n# %s\n#%s: %s\n", strings.ReplaceAll(display.Wrap(f.Usage, 78), "\n", "\n# "), f.Name, yamlDefault(f))
+			fmt.Fprintf(&b, "\n# %s\n#%s: %s\n", strings.ReplaceAll(display.Wrap(f.Usage, 78), "\n", "\n# "), f.Name, cmp.Or(f.DefValue, "''"))
 		})
 	}
 	_, err := io.WriteString(out, b.String())
 	return err
-}
-
-func yamlDefault(f *pflag.Flag) string {
-	if f.DefValue == "" {
-		return "''"
-	}
-	return f.DefValue
 }

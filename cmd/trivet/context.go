@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"path/filepath"
@@ -40,7 +41,7 @@ Commands use the current context unless you set --context, TRIVET_CONTEXT or
 
 func addContext() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "add NAME", Short: "Add or replace a context; the first one becomes current", Args: exactArgs(1),
+		Use: "add NAME", Short: "Add or replace a context; the first one becomes current", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !cmd.Flags().Changed("addr") {
 				return usage.Errorf("give the addresses of the cluster's nodes with --addr")
@@ -55,9 +56,7 @@ func addContext() *cobra.Command {
 			if c.Contexts[args[0]], err = valuesOf(cmd.Flags()); err != nil {
 				return err
 			}
-			if c.Current == "" {
-				c.Current = args[0]
-			}
+			c.Current = cmp.Or(c.Current, args[0])
 			return c.write()
 		},
 	}
@@ -169,7 +168,7 @@ func removeContext() *cobra.Command {
 // changeContext returns a command that changes the file of contexts, and takes the name of one.
 func changeContext(use, short string, change func(c *contexts, name string)) *cobra.Command {
 	return &cobra.Command{
-		Use: use, Short: short, Args: exactArgs(1), ValidArgsFunction: completeContext,
+		Use: use, Short: short, Args: cobra.ExactArgs(1), ValidArgsFunction: completeContext,
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, err := readContexts()
 			if err != nil {

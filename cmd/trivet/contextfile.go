@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -99,9 +100,7 @@ func contextOf(flags *pflag.FlagSet) (settings, error) {
 	if err != nil {
 		return settings{}, err
 	}
-	if name == "" {
-		name = c.Current
-	}
+	name = cmp.Or(name, c.Current)
 	if name == "" {
 		return settings{}, nil
 	}

@@ -23,7 +23,7 @@ func docsCommand() *cobra.Command {
 			RunE: func(cmd *cobra.Command, _ []string) error { return writeReference(cmd.OutOrStdout()) },
 		},
 		&cobra.Command{
-			Use: "man DIRECTORY", Short: "Write a man page for each command", Args: exactArgs(1),
+			Use: "man DIRECTORY", Short: "Write a man page for each command", Args: cobra.ExactArgs(1),
 			RunE: func(_ *cobra.Command, args []string) error { return writeManual(args[0]) },
 		},
 	)

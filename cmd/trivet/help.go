@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,10 +28,7 @@ func showHelp(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 
 // printHelp prints all that --help says of a command.
 func printHelp(cmd *cobra.Command, _ []string) {
-	about := cmd.Long
-	if about == "" {
-		about = cmd.Short
-	}
+	about := cmp.Or(cmd.Long, cmd.Short)
 	fmt.Fprintf(cmd.OutOrStdout(), "%s\n\n%s", display.WrapParagraphs(about, display.Width()), cmd.UsageString())
 }
 
@@ -77,21 +76,12 @@ type flagGroup struct {
 
 // flagGroups returns the flags of a command by their headings, its own first.
 func flagGroups(cmd *cobra.Command) []flagGroup {
-	groups := []flagGroup{{heading: "Flags"}}
+	groups := []flagGroup{{"Flags", &pflag.FlagSet{}}}
 	add := func(f *pflag.Flag) {
-		heading := strings.Join(f.Annotations[headingKey], "")
-		if heading == "" {
-			heading = groups[0].heading
-		}
-		i := 0
-		for i < len(groups) && groups[i].heading != heading {
-			i++
-		}
-		if i == len(groups) {
-			groups = append(groups, flagGroup{heading: heading})
-		}
-		if groups[i].flags == nil {
-			groups[i].flags = &pflag.FlagSet{}
+		heading := cmp.Or(strings.Join(f.Annotations[headingKey], ""), groups[0].heading)
+		i := slices.IndexFunc(groups, func(g flagGroup) bool { return g.heading == heading })
+		if i < 0 {
+			i, groups = len(groups), append(groups, flagGroup{heading, &pflag.FlagSet{}})
 		}
 		groups[i].flags.AddFlag(plainFlag(f))
 	}

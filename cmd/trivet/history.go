@@ -22,19 +22,17 @@ func historyCommand() *cobra.Command {
 is the highest value of two minutes, and a dot means that there is no sample.
 -o json prints all samples.`,
 		Example: "  trivet history bull:mail",
-		Args:    exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error {
-				h, err := q.History(cmd.Context(), s.Conn().Do)
-				if err != nil {
-					return err
-				}
-				if len(h.Times) == 0 {
-					return fmt.Errorf("this node has no history of %s that you may read; a new queue's history starts within a few minutes", q.Name)
-				}
-				return format.Print(cmd.OutOrStdout(), h, historyTable(h))
-			})
-		},
+		Args:    cobra.ExactArgs(1),
+		RunE: f.onQueue(func(cmd *cobra.Command, _ []string, s *jobs.Session, q *queues.Queue) error {
+			h, err := q.History(cmd.Context(), s.Conn().Do)
+			if err != nil {
+				return err
+			}
+			if len(h.Times) == 0 {
+				return fmt.Errorf("this node has no history of %s that you may read; a new queue's history starts within a few minutes", q.Name)
+			}
+			return format.Print(cmd.OutOrStdout(), h, historyTable(h))
+		}),
 	}
 	addQueueFlags(cmd, f)
 	addFormatFlag(cmd, format)

@@ -40,7 +40,7 @@ status is 1.
 With --follow, the cluster becomes a read-only replica of the server, which may
 be another trivet cluster, and keeps applying its writes. The command returns
 once the cluster has caught up. Finish with "trivet cutover".`,
-		Args: exactArgs(1),
+		Args: cobra.ExactArgs(1),
 	}
 	options := addDryRunFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

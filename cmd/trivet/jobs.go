@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -57,27 +58,27 @@ func (f *queueFlags) open(ctx context.Context, name string) (*jobs.Session, *que
 	q, err := s.LookupState(ctx, f.target, queues.State(f.state))
 	if err != nil {
 		s.Close()
-		return nil, nil, errors.New(display.Escape(lookupHints.Replace(err.Error())))
+		return nil, nil, explain(lookupHints, err)
 	}
 	return s, &q, nil
 }
 
-// withQueue opens a queue and calls do, whose errors may quote users' text.
-func (f *queueFlags) withQueue(cmd *cobra.Command, name string, do func(*jobs.Session, *queues.Queue) error) error {
-	s, q, err := f.open(cmd.Context(), name)
-	if err != nil {
-		return err
+// onQueue returns a RunE that opens the queue of its first argument. The errors of do may quote
+// users' text.
+func (f *queueFlags) onQueue(do func(cmd *cobra.Command, args []string, s *jobs.Session, q *queues.Queue) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		s, q, err := f.open(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		defer s.Close()
+		return display.EscapeError(do(cmd, args, s, q))
 	}
-	defer s.Close()
-	return escapeError(do(s, q))
 }
 
-// escapeError makes an error that may quote users' text safe for a terminal.
-func escapeError(err error) error {
-	if err == nil || usage.Is(err) {
-		return err
-	}
-	return errors.New(display.Escape(err.Error()))
+// explain applies hints to an error, and makes it safe for a terminal.
+func explain(hints *strings.Replacer, err error) error {
+	return errors.New(display.Escape(hints.Replace(err.Error())))
 }
 
 // lookupHints name the flags that the messages of package queues cannot know.
@@ -93,30 +94,31 @@ the newest failure. QUEUE is a name or key from "trivet queues", or the key of
 any list or stream. A job without an ID can be named by its REF, which --wide
 shows.`,
 		Example: "  trivet peek bull:mail --state failed --search timeout",
-		Args:    exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		Args:    cobra.ExactArgs(1),
+		PreRunE: func(*cobra.Command, []string) error {
 			switch {
 			case n < 1:
 				return usage.Errorf("count %d: use 1 or more", n)
 			case skip < 0:
 				return usage.Errorf("skip %d: use 0 or more", skip)
 			}
-			return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error {
-				query, more := queues.Query{State: queues.State(f.state), Filter: f.filter, Offset: skip}, 0
-				if f.filter != (queues.Filter{}) { // --skip counts matching jobs
-					query.Offset, more = 0, int(skip)
-				}
-				found, err := s.Jobs(cmd.Context(), q, query, n+more)
-				if err != nil {
-					return err
-				}
-				if len(found) == 0 && query.Group != "" {
-					return jobs.NoSuchGroup(q, query.State, query.Group)
-				}
-				found = found[min(more, len(found)):]
-				return format.Print(cmd.OutOrStdout(), found, jobsTable(found, format.Wide))
-			})
+			return nil
 		},
+		RunE: f.onQueue(func(cmd *cobra.Command, _ []string, s *jobs.Session, q *queues.Queue) error {
+			query, more := queues.Query{State: queues.State(f.state), Filter: f.filter, Offset: skip}, 0
+			if f.filter != (queues.Filter{}) { // --skip counts matching jobs
+				query.Offset, more = 0, int(skip)
+			}
+			found, err := s.Jobs(cmd.Context(), q, query, n+more)
+			if err != nil {
+				return err
+			}
+			if len(found) == 0 && query.Group != "" {
+				return jobs.NoSuchGroup(q, query.State, query.Group)
+			}
+			found = found[min(more, len(found)):]
+			return format.Print(cmd.OutOrStdout(), found, jobsTable(found, format.Wide))
+		}),
 	}
 	addQueueFlags(cmd, f)
 	addFormatFlag(cmd, format)
@@ -133,10 +135,7 @@ const errorWidth = 80
 
 // jobsTable has columns for attempts and errors only if some job has failed.
 func jobsTable(all []queues.Job, wide bool) display.Table {
-	failures := false
-	for _, j := range all {
-		failures = failures || j.Error != ""
-	}
+	failures := slices.ContainsFunc(all, func(j queues.Job) bool { return j.Error != "" })
 	rows := display.Table{Header: []string{"ID", "NAME", "TIME", "DATA", "REF"}, WideColumns: 1}
 	if failures {
 		rows.Header = []string{"ID", "NAME", "TIME", "ATTEMPTS", "ERROR", "DATA", "REF"}
@@ -180,28 +179,26 @@ func jobCommand() *cobra.Command {
 		Use: "job QUEUE ID", Short: "Show one job with its error, stack trace and log",
 		Long:    `Show all that is stored about a job. ID is an ID or a REF from "trivet peek".`,
 		Example: "  trivet job bull:mail 42",
-		Args:    exactArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error {
-				states := []queues.State{queues.State(f.state)}
-				if f.state == "" {
-					states = q.States
+		Args:    cobra.ExactArgs(2),
+		RunE: f.onQueue(func(cmd *cobra.Command, args []string, s *jobs.Session, q *queues.Queue) error {
+			states := []queues.State{queues.State(f.state)}
+			if f.state == "" {
+				states = q.States
+			}
+			for _, state := range slices.Backward(states) { // failed jobs first
+				j, err := q.Job(cmd.Context(), s.Conn(), state, args[1])
+				switch {
+				case errors.Is(err, queues.ErrNotFound) && f.state == "":
+					continue
+				case err != nil:
+					return err
+				case format.Encoding == display.AsTable:
+					return printJob(cmd.OutOrStdout(), j)
 				}
-				for i := range states {
-					j, err := q.Job(cmd.Context(), s.Conn(), states[len(states)-1-i], args[1]) // failed jobs first
-					switch {
-					case errors.Is(err, queues.ErrNotFound) && f.state == "":
-						continue
-					case err != nil:
-						return err
-					case format.Encoding == display.AsTable:
-						return printJob(cmd.OutOrStdout(), j)
-					}
-					return format.Print(cmd.OutOrStdout(), j, display.Table{})
-				}
-				return fmt.Errorf("%s has no job %s", q.Name, args[1])
-			})
-		},
+				return format.Print(cmd.OutOrStdout(), j, display.Table{})
+			}
+			return fmt.Errorf("%s has no job %s", q.Name, args[1])
+		}),
 	}
 	addQueueFlags(cmd, f)
 	addFormatFlag(cmd, format)
@@ -240,20 +237,18 @@ func failuresCommand() *cobra.Command {
 		Long: `Group failed jobs by the first line of their error, with # in place of numbers
 and IDs. Pass a GROUP to --group of "trivet peek", "trivet retry" or "trivet
 delete" to work on its jobs.`,
-		Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error {
-				groups, err := s.Errors(cmd.Context(), q, queues.State(f.state))
-				if err != nil {
-					return err
-				}
-				rows := display.Table{Header: []string{"JOBS", "GROUP", "LAST", "EXAMPLE", "ERROR"}}
-				for _, g := range groups {
-					rows.Add(g.Count, g.ID, clockTime(g.Example.FailedAt), orUnknown(g.Example.ID), orUnknown(g.Error))
-				}
-				return format.Print(cmd.OutOrStdout(), groups, rows)
-			})
-		},
+		Args: cobra.ExactArgs(1),
+		RunE: f.onQueue(func(cmd *cobra.Command, _ []string, s *jobs.Session, q *queues.Queue) error {
+			groups, err := s.Errors(cmd.Context(), q, queues.State(f.state))
+			if err != nil {
+				return err
+			}
+			rows := display.Table{Header: []string{"JOBS", "GROUP", "LAST", "EXAMPLE", "ERROR"}}
+			for _, g := range groups {
+				rows.Add(g.Count, g.ID, clockTime(g.Example.FailedAt), orUnknown(g.Example.ID), orUnknown(g.Error))
+			}
+			return format.Print(cmd.OutOrStdout(), groups, rows)
+		}),
 	}
 	addQueueFlags(cmd, f)
 	addFormatFlag(cmd, format)
@@ -267,20 +262,18 @@ func workersCommand() *cobra.Command {
 		Use: "workers QUEUE", Short: "List the workers of a queue",
 		Long: `List the workers of a queue of BullMQ, RQ, Sidekiq or asynq. BUSY counts the
 jobs that a worker is running, from any queue.`,
-		Args: exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.withQueue(cmd, args[0], func(s *jobs.Session, q *queues.Queue) error {
-				workers, err := q.ListWorkers(cmd.Context(), s.Conn())
-				if err != nil {
-					return err
-				}
-				rows := display.Table{Header: []string{"NAME", "HOST", "BUSY", "HEARTBEAT"}}
-				for _, w := range workers {
-					rows.Add(w.Name, orUnknown(w.Host), count(w.Busy), clockTime(w.Seen))
-				}
-				return format.Print(cmd.OutOrStdout(), workers, rows)
-			})
-		},
+		Args: cobra.ExactArgs(1),
+		RunE: f.onQueue(func(cmd *cobra.Command, _ []string, s *jobs.Session, q *queues.Queue) error {
+			workers, err := q.ListWorkers(cmd.Context(), s.Conn())
+			if err != nil {
+				return err
+			}
+			rows := display.Table{Header: []string{"NAME", "HOST", "BUSY", "HEARTBEAT"}}
+			for _, w := range workers {
+				rows.Add(w.Name, orUnknown(w.Host), count(w.Busy), clockTime(w.Seen))
+			}
+			return format.Print(cmd.OutOrStdout(), workers, rows)
+		}),
 	}
 	addQueueFlags(cmd, f)
 	addFormatFlag(cmd, format)

@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -78,7 +77,7 @@ func deleteCommand() *cobra.Command {
 
 // selectionCommand completes a command that acts on named or selected jobs.
 func selectionCommand(f *actionFlags, action queues.Action, cmd *cobra.Command) *cobra.Command {
-	cmd.Args = func(cmd *cobra.Command, args []string) error { return exactArgs(max(len(args), 1))(cmd, args) }
+	cmd.Args = func(cmd *cobra.Command, args []string) error { return cobra.ExactArgs(max(len(args), 1))(cmd, args) }
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r := queues.Request{
 			Action: action, State: queues.State(f.state), IDs: args[1:],
@@ -118,7 +117,7 @@ another queue. Each job moves atomically, so it is always in exactly one of the
 two, and is retried in its new queue. Jobs cannot move to another library. If TO
 is not a known queue, the command asks before it creates one like FROM.`,
 		Example: "  trivet move mail:dead mail --count 10",
-		Args:    exactArgs(2),
+		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.limit < 0 {
 				return usage.Errorf("count %d: use 0 for all, or more", f.limit)
@@ -134,7 +133,7 @@ is not a known queue, the command asks before it creates one like FROM.`,
 // wholeQueueCommand completes a command whose request is always the same.
 func wholeQueueCommand(r queues.Request, cmd *cobra.Command) *cobra.Command {
 	f := &actionFlags{}
-	cmd.Args = exactArgs(1)
+	cmd.Args = cobra.ExactArgs(1)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error { return f.act(cmd, args, r) }
 	addActionFlags(cmd, f, r.Action)
 	return cmd
@@ -183,13 +182,13 @@ func (f *actionFlags) act(cmd *cobra.Command, args []string, r queues.Request) e
 		if r.Action == queues.Move {
 			to, err := s.Destination(ctx, q, args[1])
 			if err != nil {
-				return nil, explainAction(err)
+				return nil, explain(actionHints, err)
 			}
 			action.Request.To = &to
 		}
 		plan, err := s.Look(ctx, action)
 		if err != nil {
-			return nil, explainAction(err)
+			return nil, explain(actionHints, err)
 		}
 		return plan, nil
 	})
@@ -198,10 +197,6 @@ func (f *actionFlags) act(cmd *cobra.Command, args []string, r queues.Request) e
 // actionHints name the flags that the messages of package queues cannot know.
 var actionHints = strings.NewReplacer(spec.ErrorID("name-library").Text(), "use its key",
 	spec.ErrorID("delete-parents").Text(), "add --parents delete", spec.ErrorID("run-parents").Text(), "add --parents run")
-
-func explainAction(err error) error {
-	return errors.New(display.Escape(actionHints.Replace(err.Error())))
-}
 
 // confirmed asks a question on the terminal. Without a terminal, the answer is no.
 func confirmed(cmd *cobra.Command, question string) bool {

@@ -28,7 +28,7 @@ func prepareCommand(c *admin.Client) *cobra.Command {
 a scale-down or rollout that would lose the quorum, create missing secrets,
 change the password and expand the volumes. The command is safe to run
 repeatedly; it skips steps that are already done.`,
-		Args: exactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if r.API, err = kubernetes.InPod(kubernetes.Directory); err != nil {
 				return err
@@ -60,7 +60,7 @@ func restoreOnceCommand(c *admin.Client) *cobra.Command {
 		Long: `Restore a backup into a StatefulSet's cluster, like "trivet restore", and record
 it in an annotation. If the annotation already names this backup, nothing
 happens, so GitOps tools can run the command on every sync.`,
-		Args: exactArgs(2),
+		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := kubernetes.InPod(kubernetes.Directory)
 			if err != nil {
@@ -79,7 +79,7 @@ func preStopCommand(c *admin.Client) *cobra.Command {
 		Short: "Wait until this pod's node may stop",
 		Long: `Wait until the quorum can spare this pod's node. If a rolling update has deleted
 the pod, wait until all other members are up.`,
-		Args: exactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if g.API, err = kubernetes.InPod(kubernetes.Directory); err != nil {
 				return err

@@ -23,27 +23,23 @@ const killTime = 5 * time.Second
 // serve runs a node until ctx ends or the node fails. Opening can take a long time, so if ctx ends
 // first, the process exits as if it had crashed. If the error wraps node.ErrRenew, main re-execs.
 func serve(ctx context.Context, cfg node.Config) error {
-	type opened struct {
-		n   *node.Node
-		err error
-	}
 	startGC := memory.TuneGC(cfg.Log)
 	cfg.Log.Info("trivet "+readBuild().String(), "name", cfg.Name, "data", cfg.DataDir)
-	opening := make(chan opened, 1)
-	go func() {
-		n, err := node.Open(cfg)
-		opening <- opened{n, err}
-	}()
 	var n *node.Node
+	opened := make(chan error, 1)
+	go func() {
+		var err error
+		n, err = node.Open(cfg)
+		opened <- err
+	}()
 	select {
 	case <-ctx.Done():
 		cfg.Log.Info("stopping before the node was open")
 		return nil
-	case o := <-opening:
-		if o.err != nil {
-			return o.err
+	case err := <-opened:
+		if err != nil {
+			return err
 		}
-		n = o.n
 	}
 	process.NotifySystemd(daemon.SdNotifyReady, cfg.Log)
 	startGC(ctx)

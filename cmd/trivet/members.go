@@ -26,7 +26,7 @@ func membersCommand() *cobra.Command {
 		keepCommand(c),
 		&cobra.Command{
 			Use: "promote NAME", Short: "Promote a non-voting member to a voter",
-			Args: exactArgs(1), ValidArgsFunction: completeMember(c),
+			Args: cobra.ExactArgs(1), ValidArgsFunction: completeMember(c),
 			RunE: func(cmd *cobra.Command, args []string) error { return printReply(cmd, c, "RAFT", "PROMOTE", args[0]) },
 		},
 	)
@@ -60,7 +60,7 @@ voters would remain, the command explains the consequences and requires --yes.
 
 If the member is running, it disconnects its clients and stops serving. It does
 not rejoin until it is restarted.`,
-		Args: exactArgs(1), ValidArgsFunction: completeMember(c),
+		Args: cobra.ExactArgs(1), ValidArgsFunction: completeMember(c),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			reply, err := c.RemoveMember(cmd.Context(), args[0], sure)
 			if err != nil {
@@ -83,7 +83,7 @@ serving, sets its data aside as evidence and gets a copy from NAME, one member
 at a time. Members with the same data are left alone.
 
 The command returns once NAME leads. Follow the rest with "trivet status".`,
-		Args: exactArgs(1), ValidArgsFunction: completeMember(c),
+		Args: cobra.ExactArgs(1), ValidArgsFunction: completeMember(c),
 		RunE: func(cmd *cobra.Command, args []string) error { return printReply(cmd, c, "RAFT", "KEEP", args[0]) },
 	}
 }
@@ -99,7 +99,7 @@ unless a majority of the voters would still be running and reachable.
 
 If no node answers, or members that would remain are unreachable, the command
 retries until --timeout.`,
-		Args: exactArgs(2),
+		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			replicas, err := parseReplicas(args[1])
 			if err != nil {
@@ -121,7 +121,7 @@ func trimCommand(c *admin.Client) *cobra.Command {
 StatefulSet NAME is scaled down. The command waits for each member to stop, and
 never removes one that is running. A removal is refused if too few members would
 remain for a quorum.`,
-		Args: exactArgs(2),
+		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			replicas, err := parseReplicas(args[1])
 			if err != nil {
@@ -150,7 +150,7 @@ func transferCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "transfer-leader [NAME]", Short: "Transfer leadership to another member",
 		Long:              "Transfer leadership to the member NAME or, if no name is given, to the most up-to-date follower.",
-		Args:              func(cmd *cobra.Command, args []string) error { return usage.Wrap(cobra.MaximumNArgs(1)(cmd, args)) },
+		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeMember(c),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			words := []any{"RAFT", "TRANSFER"}

@@ -55,7 +55,7 @@ func changeCluster(cmd *cobra.Command, c *admin.Client, o change.Options, look f
 // betweenSides defines a command that works on the cluster and on the server that its argument names.
 func betweenSides(cmd *cobra.Command, o *admin.Client, run func(cluster, other *move.Side) error) *cobra.Command {
 	c := &admin.Client{}
-	cmd.Args = exactArgs(1)
+	cmd.Args = cobra.ExactArgs(1)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := parseOther(o, args[0]); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"runtime/debug"
+	"strconv"
 	"strings"
 	"time"
 
@@ -100,7 +101,7 @@ func readConfigFile(flag string) (settings, error) {
 // nodeFlags adds the flags that node.Config.Flags declares. Once they are parsed, errs returns
 // the errors of the integer flags.
 func nodeFlags(cmd *cobra.Command, cfg *node.Config) (errs func() error) {
-	var ints []*intFlag
+	intErrors := map[string]error{}
 	for _, f := range cfg.Flags() {
 		to := &pflag.FlagSet{}
 		switch field := f.Field.(type) {
@@ -113,10 +114,8 @@ func nodeFlags(cmd *cobra.Command, cfg *node.Config) (errs func() error) {
 		case *time.Duration:
 			to.DurationVar(field, f.Name, f.Default.(time.Duration), f.Help)
 		case *int:
-			*field = f.Default.(int)
-			n := &intFlag{value: field, name: f.Name}
-			ints = append(ints, n)
-			to.Var(n, f.Name, f.Help)
+			to.IntVar(field, f.Name, f.Default.(int), f.Help)
+			keepError(to.Lookup(f.Name), intErrors)
 		default:
 			panic(fmt.Sprintf("--%s: no flag can be a %T", f.Name, f.Default))
 		}
@@ -127,11 +126,25 @@ func nodeFlags(cmd *cobra.Command, cfg *node.Config) (errs func() error) {
 	}
 	return func() error {
 		var all []error
-		for _, n := range ints {
-			all = append(all, n.err)
+		for _, f := range cfg.Flags() {
+			all = append(all, intErrors[f.Name])
 		}
 		return errors.Join(all...)
 	}
+}
+
+// keepError makes an integer flag keep its value after a mistake, and put the error into errs, so
+// that serve can report all configuration errors at once.
+func keepError(f *pflag.Flag, errs map[string]error) {
+	f.Value = spelledValue{f.Value, func(text string) (string, error) {
+		n, err := strconv.Atoi(strings.TrimSpace(text))
+		if err != nil {
+			errs[f.Name] = fmt.Errorf("%s %q: use a whole number", f.Name, text)
+			return f.Value.String(), nil
+		}
+		delete(errs, f.Name)
+		return strconv.Itoa(n), nil
+	}}
 }
 
 func newLogger(level, format string) (*slog.Logger, error) {

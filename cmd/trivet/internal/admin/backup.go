@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -32,15 +31,9 @@ type BackupInfo struct {
 	Lost   string // what an RDB file cannot hold; "" for nothing
 }
 
-// Backup asks a node for a backup. The caller closes the Download.
-func (c *Client) Backup(ctx context.Context) (*Download, error) { return c.download(ctx) }
-
-// BackupRDB is Backup for an RDB file that a server such as redis-7.2 can open.
-func (c *Client) BackupRDB(ctx context.Context, server string) (*Download, error) {
-	return c.download(ctx, "RDB", server)
-}
-
-func (c *Client) download(ctx context.Context, format ...string) (*Download, error) {
+// Backup asks a node for a backup. With a format such as "RDB", "redis-7.2", it asks for an RDB
+// file that this server can open. The caller closes the Download.
+func (c *Client) Backup(ctx context.Context, format ...string) (*Download, error) {
 	s, err := c.openStream(ctx)
 	if err != nil {
 		return nil, err
@@ -106,11 +99,7 @@ func restoreTimeout(size int64) time.Duration {
 // Restore sends a backup to a node, which loads it into the whole cluster. A cluster that has keys
 // refuses unless force is set. Restore returns the backup's log index and its number of keys.
 func (c *Client) Restore(ctx context.Context, in io.Reader, force bool) (index, keys string, err error) {
-	file := bufio.NewReader(in)
-	head, err := file.Peek(input.HeadSize)
-	if err == nil || errors.Is(err, io.EOF) {
-		err = input.CheckBackup(head)
-	}
+	file, err := input.CheckBackup(in)
 	if err != nil {
 		return "", "", err
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -18,12 +17,6 @@ const (
 	ProbeTTL = 3 * checkTimeout
 )
 
-// A CheckReport is the outcome of [Client.Check].
-type CheckReport struct {
-	Results []CheckResult // one for each address
-	Err     error         // all failed writes and reads
-}
-
 // A CheckResult says whether writes and reads through one address worked.
 type CheckResult struct {
 	Address   string `json:"address"`
@@ -33,11 +26,11 @@ type CheckResult struct {
 }
 
 // Check writes a key through each address, then reads all keys linearizably through each address.
-// It returns an error only if it cannot start; failed writes and reads are in the report.
-func (c *Client) Check(ctx context.Context) (CheckReport, error) {
+// It returns a result for each address, and all that has failed. If it cannot start, there are no results.
+func (c *Client) Check(ctx context.Context) ([]CheckResult, error) {
 	d, err := c.Dialer()
 	if err != nil {
-		return CheckReport{}, err
+		return nil, err
 	}
 	prefix := "trivet:check:" + rand.Text()
 	results := make([]CheckResult, len(c.Addresses))
@@ -60,7 +53,7 @@ func (c *Client) Check(ctx context.Context) (CheckReport, error) {
 		}
 		results[i].Reads = verdict(err)
 	}
-	return CheckReport{results, errors.Join(errs...)}, nil
+	return results, errors.Join(errs...)
 }
 
 func verdict(err error) string {
@@ -79,25 +72,16 @@ func (d Dialer) ProbeWrite(ctx context.Context, addr, key string) (string, error
 		c := d.Open(addr)
 		err := c.Set(ctx, key, key, ProbeTTL).Err()
 		c.Close()
-		to, moved := movedTo(err)
+		if err == nil {
+			return addr, nil
+		}
+		to, moved := redis.IsMovedError(err)
 		if !moved {
-			if err != nil {
-				addr = ""
-			}
-			return addr, err
+			return "", err
 		}
 		addr = to
 	}
 	return "", errors.New("too many redirects; is there a leader?")
-}
-
-// movedTo returns the address in a MOVED reply.
-func movedTo(err error) (string, bool) {
-	if err == nil || !redis.HasErrorPrefix(err, "MOVED") {
-		return "", false
-	}
-	f := strings.Fields(err.Error())
-	return f[len(f)-1], len(f) == 3
 }
 
 // probeReads reads keys that ProbeWrite has set.

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -30,10 +29,7 @@ type Member struct {
 // c used for it, and the others at their advertised addresses.
 func EachMember[T any](ctx context.Context, c *Client, f func(context.Context, Member) T) (s server.ClusterStatus, results []T, err error) {
 	raw, answered, err := c.do(ctx, "RAFT", "STATUS")
-	if err != nil {
-		return s, nil, err
-	}
-	if err := json.Unmarshal([]byte(raw), &s); err != nil {
+	if s, err = ParseStatus(raw, err); err != nil {
 		return s, nil, err
 	}
 	d, err := c.Dialer()
@@ -58,14 +54,10 @@ func EachMember[T any](ctx context.Context, c *Client, f func(context.Context, M
 }
 
 // Status returns the member's own view of the cluster.
-func (m Member) Status(ctx context.Context) (s server.ClusterStatus, err error) {
+func (m Member) Status(ctx context.Context) (server.ClusterStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, MemberTimeout)
 	defer cancel()
-	raw, err := m.Client.Do(ctx, "RAFT", "STATUS").Text()
-	if err == nil {
-		err = json.Unmarshal([]byte(raw), &s)
-	}
-	return s, err
+	return ParseStatus(m.Client.Do(ctx, "RAFT", "STATUS").Text())
 }
 
 // Info returns the fields of the member's INFO.

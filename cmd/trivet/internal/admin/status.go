@@ -13,11 +13,17 @@ import (
 // Status returns one node's view of the cluster. raw is its reply as received, which may have
 // fields that this version does not know.
 func (c *Client) Status(ctx context.Context) (s server.ClusterStatus, raw string, err error) {
-	if raw, err = c.Do(ctx, "RAFT", "STATUS"); err != nil {
-		return s, "", err
-	}
-	err = json.Unmarshal([]byte(raw), &s)
+	raw, err = c.Do(ctx, "RAFT", "STATUS")
+	s, err = ParseStatus(raw, err)
 	return s, raw, err
+}
+
+// ParseStatus decodes the reply to RAFT STATUS, or passes on the command's error.
+func ParseStatus(reply string, err error) (s server.ClusterStatus, _ error) {
+	if err == nil {
+		err = json.Unmarshal([]byte(reply), &s)
+	}
+	return s, err
 }
 
 // Problems returns an error that lists what is wrong in s and how to fix it, or nil.

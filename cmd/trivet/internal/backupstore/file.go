@@ -25,12 +25,8 @@ func checkReplaceable(path string, info fs.FileInfo) error {
 	if info.Size() == 0 {
 		return nil
 	}
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	switch _, err = backup.Read(file); {
+	_, err := headerOf(path)
+	switch {
 	case errors.Is(err, backup.ErrFormat):
 		return fmt.Errorf("%s exists and is not a backup; remove it, or choose another name", path)
 	case errors.Is(err, backup.ErrNewer):

@@ -65,14 +65,6 @@ func newS3Store(role *credentials.IAM, transport http.RoundTripper) (*s3Store, e
 	return &s3Store{minio.Core{Client: client}, sources}, nil
 }
 
-func openObject(ctx context.Context, bucket, key string) (io.ReadCloser, error) {
-	store, err := newS3Client()
-	if err != nil {
-		return nil, err
-	}
-	return store.open(ctx, bucket, key)
-}
-
 func (s *s3Store) open(ctx context.Context, bucket, key string) (io.ReadCloser, error) {
 	d := &download{store: s, ctx: ctx, bucket: bucket, key: key}
 	if err := d.request(); err != nil {

@@ -22,7 +22,11 @@ func Open(ctx context.Context, name string, stdin io.Reader) (io.ReadCloser, err
 	case err != nil:
 		return nil, usage.Wrap(err)
 	case ok:
-		return openObject(ctx, bucket, key)
+		store, err := newS3Client()
+		if err != nil {
+			return nil, err
+		}
+		return store.open(ctx, bucket, key)
 	case input.IsURL(name):
 		return nil, usage.Wrap(unsupportedURL(name))
 	case name == "-":

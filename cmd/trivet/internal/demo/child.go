@@ -71,13 +71,6 @@ func lastLine(path string) string {
 	if err != nil {
 		return err.Error()
 	}
-	end := len(b)
-	for end > 0 && b[end-1] == '\n' {
-		end--
-	}
-	start := end
-	for start > 0 && b[start-1] != '\n' {
-		start--
-	}
-	return string(b[start:end])
+	text := strings.TrimRight(string(b), "\n")
+	return text[strings.LastIndexByte(text, '\n')+1:]
 }

@@ -72,7 +72,6 @@ func Run(ctx context.Context, cfg Config) error {
 // start picks free ports and starts the nodes.
 func (d *demo) start() error {
 	ports := portPicker{}
-	join := ""
 	for i := range 3 {
 		n := &child{name: fmt.Sprintf("node-%d", i+1)}
 		for _, p := range []struct {
@@ -84,9 +83,6 @@ func (d *demo) start() error {
 				return err
 			}
 		}
-		if join == "" {
-			join = n.gossip
-		}
 		d.nodes = append(d.nodes, n)
 	}
 	d.secret = node.NewSecret()
@@ -96,7 +92,7 @@ func (d *demo) start() error {
 		return err
 	}
 	for _, n := range d.nodes {
-		if err := n.start(binary, d, join); err != nil {
+		if err := n.start(binary, d, d.nodes[0].gossip); err != nil {
 			return err
 		}
 	}
@@ -234,18 +230,13 @@ func port(addr string) string {
 
 // stop signals the leader last, so that it does not hand over to a node that is about to stop.
 func (d *demo) stop() {
+	running := 0
 	for _, leads := range []bool{false, true} {
 		for _, n := range d.nodes {
-			if n.cmd == nil || n.cmd.Process == nil || n.exit != "" || (n.role == "leader") != leads {
-				continue
+			if n.cmd != nil && n.cmd.Process != nil && n.exit == "" && (n.role == "leader") == leads {
+				n.cmd.Process.Signal(syscall.SIGTERM)
+				running++
 			}
-			n.cmd.Process.Signal(syscall.SIGTERM)
-		}
-	}
-	running := 0
-	for _, n := range d.nodes {
-		if n.cmd != nil && n.cmd.Process != nil && n.exit == "" {
-			running++
 		}
 	}
 	timeout := time.After(d.StopTimeout)

@@ -1,6 +1,7 @@
 package display
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -23,6 +24,14 @@ func Escape(text string) string {
 		text = text[size:]
 	}
 	return b.String()
+}
+
+// EscapeError is Escape for an error, which may be nil.
+func EscapeError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return errors.New(Escape(err.Error()))
 }
 
 // EscapeLines is Escape for text that keeps its lines and tabs.

@@ -1,19 +1,27 @@
 package input
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
+	"io"
 )
 
-// HeadSize is how much of a file's start CheckBackup and CheckRDB need.
+// HeadSize is how much of a file's start tells what it is.
 const HeadSize = 16
 
-// CheckBackup returns an error if head is the start of a file that is easily mistaken for a backup.
-func CheckBackup(head []byte) error {
-	if bytes.HasPrefix(head, []byte("REDIS")) || bytes.HasPrefix(head, []byte("VALKEY")) {
-		return errors.New(`this is an RDB file from Redis, not a trivet backup: load it with "trivet import"`)
+// CheckBackup returns a reader of all of in, or an error if that starts like a file that is easily
+// mistaken for a backup.
+func CheckBackup(in io.Reader) (io.Reader, error) {
+	file := bufio.NewReader(in)
+	head, err := file.Peek(HeadSize)
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, err
+	case bytes.HasPrefix(head, []byte("REDIS")) || bytes.HasPrefix(head, []byte("VALKEY")):
+		return nil, errors.New(`this is an RDB file from Redis, not a trivet backup: load it with "trivet import"`)
 	}
-	return checkCompression(head)
+	return file, checkCompression(head)
 }
 
 // CheckRDB returns an error if head is the start of a file that is easily mistaken for an RDB file.

@@ -3,7 +3,6 @@ package jobs
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -52,7 +51,7 @@ func (s *Session) Look(ctx context.Context, a Action) (*change.Plan, error) {
 		expected, objection = plan.Rehearse(ctx, s.Conn())
 	}
 	p := a.describe(server, plan, expected)
-	p.Objections = []error{escaped(objection), a.refusals("would not be", expected)}
+	p.Objections = []error{display.EscapeError(objection), a.refusals("would not be", expected)}
 	// A move between known queues loses nothing, and scripts rely on it not asking.
 	if a.Ask != nil && (plan.Count > 0 || !r.All) && (r.Action != queues.Move || plan.Creates || plan.Unrecognized > 0) {
 		question := display.Escape(strings.TrimSpace(plan.Warning + " " + plan.Question))
@@ -70,7 +69,7 @@ func (s *Session) Look(ctx context.Context, a Action) (*change.Plan, error) {
 		if totals, err = s.Execute(ctx, plan, a.reporter(plan.Count)); err != nil && totals.Done > 0 {
 			fmt.Fprintln(a.Out, display.Escape(a.summary(totals)))
 		}
-		return escaped(err)
+		return display.EscapeError(err)
 	}
 	p.Checks = []change.Check{
 		func(context.Context) (string, error) { return a.summary(totals), nil },
@@ -82,13 +81,6 @@ func (s *Session) Look(ctx context.Context, a Action) (*change.Plan, error) {
 // NoSuchGroup is the error for a --group that selects nothing.
 func NoSuchGroup(q *queues.Queue, state queues.State, group string) error {
 	return fmt.Errorf(`no %s job of %s matches the group %s; "trivet failures" lists the groups`, state, q.Name, group)
-}
-
-func escaped(err error) error {
-	if err == nil {
-		return nil
-	}
-	return errors.New(display.Escape(err.Error()))
 }
 
 // describe returns what a dry run prints.
@@ -180,5 +172,5 @@ func (a Action) refusals(verb string, p queues.Progress) error {
 	for _, reason := range slices.Sorted(maps.Keys(p.Refused)) {
 		reasons = append(reasons, fmt.Sprintf("%d because %s", p.Refused[reason], reason))
 	}
-	return escaped(fmt.Errorf("some jobs %s %s: %s", verb, pastTense[a.Request.Action], strings.Join(reasons, "; ")))
+	return display.EscapeError(fmt.Errorf("some jobs %s %s: %s", verb, pastTense[a.Request.Action], strings.Join(reasons, "; ")))
 }

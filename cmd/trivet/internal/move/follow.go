@@ -2,7 +2,6 @@ package move
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -128,7 +127,7 @@ func (s *Side) awaitLevel(ctx context.Context) error {
 func (f *Follow) reach(ctx context.Context, addr string, login credentials) (err error) {
 	f.source, err = f.cluster.probe(ctx, addr, login)
 	if err != nil && !errors.Is(err, errCannotProbe) {
-		return fmt.Errorf("the cluster cannot follow %s: %w", addr, explainOther(addr, errors.New(display.Escape(err.Error()))))
+		return fmt.Errorf("the cluster cannot follow %s: %w", addr, explainOther(addr, display.EscapeError(err)))
 	}
 	direct, errDirect := OpenOther(ctx, f.Primary)
 	if errDirect == nil {
@@ -266,11 +265,7 @@ func (f *Follow) adoptName(ctx context.Context, all *steps) {
 func (f *Follow) awaitLink(ctx context.Context) error {
 	said, worked := "", time.Now()
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-		var s server.ClusterStatus
-		text, err := f.cluster.report(ctx, "RAFT", "STATUS")
-		if err == nil {
-			err = json.Unmarshal([]byte(text), &s)
-		}
+		s, err := admin.ParseStatus(f.cluster.report(ctx, "RAFT", "STATUS"))
 		l := s.Node.Link
 		switch {
 		case ctx.Err() != nil:

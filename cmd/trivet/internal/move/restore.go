@@ -1,7 +1,6 @@
 package move
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -32,13 +31,8 @@ var errRestoreKeys = errors.New("there are keys already: restore into an empty c
 
 // Read takes the backup, and reads its header.
 func (r *Restore) Read(in io.Reader) (err error) {
-	file := bufio.NewReader(in)
-	start, err := file.Peek(input.HeadSize)
-	if err == nil || errors.Is(err, io.EOF) {
-		err = input.CheckBackup(start)
-	}
-	if r.state = file; err == nil {
-		r.header, err = backup.Read(io.TeeReader(file, &r.head))
+	if r.state, err = input.CheckBackup(in); err == nil {
+		r.header, err = backup.Read(io.TeeReader(r.state, &r.head))
 	}
 	return err
 }
