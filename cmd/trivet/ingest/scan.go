@@ -96,7 +96,7 @@ func (s *scan) open(db int) *redis.Client {
 
 // libraries reads the functions.
 func (s *scan) libraries(ctx context.Context) error {
-	c := s.open(max(slices.Min(append(s.dbs, 0)), 0))
+	c := s.open(0)
 	defer c.Close()
 	dump, err := c.FunctionDump(ctx).Result()
 	if err == nil {

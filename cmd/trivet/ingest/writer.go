@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -378,17 +379,9 @@ func holds(reply any, s string) bool {
 	case string:
 		return v == s
 	case []any:
-		for _, e := range v {
-			if holds(e, s) {
-				return true
-			}
-		}
+		return slices.ContainsFunc(v, func(e any) bool { return holds(e, s) })
 	case map[any]any:
-		for _, e := range v {
-			if holds(e, s) {
-				return true
-			}
-		}
+		return holds(slices.Collect(maps.Values(v)), s)
 	}
 	return false
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 )
 
 // forever is the length of the pause that fences a Redis.
@@ -20,7 +22,7 @@ type handover struct {
 	persist  steps // after the pause
 	tidy     steps // once all has gone well
 
-	results []result // besides who is writable
+	results []change.Check // besides who is writable
 
 	grouped bool          // the Redis belongs to a Sentinel group
 	paused  time.Duration // for so long
@@ -29,14 +31,15 @@ type handover struct {
 	notes   []string      // for the last line
 }
 
-// A result is a line that is printed if it can be observed.
-type result struct {
-	line    string
-	observe func(context.Context) error
-}
-
+// expect adds a line that is printed if it can be observed. It leaves a failure to conclude.
 func (h *handover) expect(line string, observe func(context.Context) error) {
-	h.results = append(h.results, result{line, observe})
+	h.results = append(h.results, func(ctx context.Context) (string, error) {
+		if err := observe(ctx); err != nil {
+			h.failure = errors.Join(h.failure, err)
+			return "", nil
+		}
+		return line, nil
+	})
 }
 
 func (c *Cutover) planHandover() {
@@ -74,15 +77,7 @@ func (c *Cutover) planHandover() {
 		c.seen = err == nil
 		return err
 	})
-	for _, r := range c.results {
-		p.Checks = append(p.Checks, func(ctx context.Context) (string, error) {
-			if err := r.observe(ctx); err != nil {
-				c.failure = errors.Join(c.failure, err)
-				return "", nil
-			}
-			return r.line, nil
-		})
-	}
+	p.Checks = append(p.Checks, c.results...)
 	p.Checks = append(p.Checks, c.conclude)
 }
 

@@ -1,7 +1,6 @@
 package move
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -135,7 +134,10 @@ func (m *Import) copy(ctx context.Context, source ingest.Source) error {
 	report.Print(m.Out)
 	switch {
 	case err != nil && len(report.Keys)+report.Libraries+report.Failures() == 0 && !errors.Is(err, ingest.ErrFile):
-		return cmp.Or(interrupted(ctx, "stopped; nothing was written yet"), err)
+		if ctx.Err() != nil {
+			return errors.New("stopped; nothing was written yet")
+		}
+		return err
 	case err != nil && ctx.Err() != nil:
 		return errors.New("stopped after writing the keys listed above; to continue, import again with --replace")
 	case errors.Is(err, ingest.ErrFile):
@@ -146,13 +148,6 @@ func (m *Import) copy(ctx context.Context, source ingest.Source) error {
 		return fmt.Errorf("%d failed; see above", report.Failures())
 	}
 	return nil
-}
-
-func interrupted(ctx context.Context, text string) error {
-	if ctx.Err() == nil {
-		return nil
-	}
-	return errors.New(text)
 }
 
 func (m *Import) preview(ctx context.Context, source ingest.Source) error {
