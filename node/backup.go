@@ -16,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/health"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server"
@@ -31,6 +32,7 @@ type backups struct {
 	dir     *store.Dir
 	disk    *health.Disk
 	peers   *peer.Directory
+	views   *pressure.Views
 
 	last   atomic.Int64 // when a client last got a backup from this node, in Unix seconds; 0 for never
 	saving task.Mutex   // held while a named backup is written
@@ -39,8 +41,8 @@ type backups struct {
 // lastBackupName is the file in the data directory that has the time of the last backup.
 const lastBackupName = "last-backup"
 
-func openBackups(c *Config, r *replica.Replica, dir *store.Dir, disk *health.Disk, peers *peer.Directory) *backups {
-	b := &backups{path: c.DataDir, version: c.Version, log: c.Log, replica: r, dir: dir, disk: disk, peers: peers, saving: task.NewMutex()}
+func openBackups(c *Config, r *replica.Replica, dir *store.Dir, disk *health.Disk, peers *peer.Directory, views *pressure.Views) *backups {
+	b := &backups{path: c.DataDir, version: c.Version, log: c.Log, replica: r, dir: dir, disk: disk, peers: peers, views: views, saving: task.NewMutex()}
 	text, _ := os.ReadFile(filepath.Join(b.path, lastBackupName))
 	at, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64) // 0 for none
 	b.last.Store(at)

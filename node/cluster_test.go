@@ -168,6 +168,7 @@ func (m *member) open(conf Config) (*Node, error) {
 		m.process = m.machine.Start(nil)
 		if h := m.process.Host; conf.Host != nil { // only its sizes count
 			h.SegmentSize, h.ColdSegmentSize, h.DataMemory = cmp.Or(conf.Host.SegmentSize, h.SegmentSize), conf.Host.ColdSegmentSize, conf.Host.DataMemory
+			h.Gauge = conf.Host.Gauge
 		}
 		conf.Host = m.process.Host
 		return Open(conf)

@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/health"
 	"github.com/trivetdb/trivet/node/internal/membership"
 	"github.com/trivetdb/trivet/node/internal/peerauth"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/queues"
@@ -30,6 +31,7 @@ type Node struct {
 
 	dir   *store.Dir
 	disk  *health.Disk
+	views *pressure.Views // has the gauge of the heap, too
 	links *links
 	front *server.Server // serves clients
 
@@ -64,7 +66,7 @@ func Open(cfg Config) (_ *Node, err error) {
 			return nil, err
 		}
 	}
-	n := &Node{lifecycle: newLifecycle(cfg.Log), cfg: cfg}
+	n := &Node{lifecycle: newLifecycle(cfg.Log), cfg: cfg, views: &pressure.Views{Gauge: cfg.gauge(), Log: cfg.Log}}
 	if n.metrics, err = newMetrics(); err != nil {
 		return nil, err
 	}

@@ -76,7 +76,7 @@ func (n *Node) openFront(l listeners) {
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,
 		RedisAddr: l.redis.Addr().String(), ClassicAddr: l.classic.Addr().String(), TLS: c.files.clients != nil,
-		RedisVersion: c.RedisVersion, LikelyLevel: likelyLevel, Queues: &n.queueHistory, Feeder: n.external, Probe: n.external.probe,
+		RedisVersion: c.RedisVersion, LikelyLevel: likelyLevel, Queues: &n.queueHistory, Feeder: n.external, Probe: n.external.probe, Views: n.views,
 		OnSlow: func(c stats.SlowCommand) { n.telemetry.Slow(c) }, // it is opened after the front
 	})
 	n.users = newUserSync(c, n.front, n.dir)
@@ -88,7 +88,7 @@ func (n *Node) openFront(l listeners) {
 func (n *Node) openAudit() (err error) {
 	n.audited = &audited{id: n.links.id, call: n.links.call, front: n.front, restart: func(why error) { n.restart(why, nil) }}
 	n.auditor, err = audit.New(audit.Config{
-		Self: n.links.id, Cluster: n.audited, Replica: n.audited, Log: n.cfg.Log,
+		Self: n.links.id, Cluster: n.audited, Replica: n.audited, Views: n.views, Log: n.cfg.Log,
 		Store: audit.Files{
 			DataDir: n.dir, FS: n.cfg.Host.FS, Path: n.cfg.DataDir, Full: n.disk.Full,
 			Header: func(state *fsm.Frozen) backup.Header { return n.backups.header(state) },
@@ -112,7 +112,7 @@ func (n *Node) openReplica() (err error) {
 			HasClients: n.front.HasClients, Quarantined: n.auditor.Diverged, Restart: n.restart,
 		},
 		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, external: n.external, users: n.users, actions: n.actions, metrics: n.metrics, log: c.Log, fail: n.fail},
-		Observer: n.auditor, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
+		Observer: n.auditor, Views: n.views, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
 		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, Memory: c.dataMemory(), DiskFull: n.disk.Full, FreeSpace: n.disk.Free,
 	}
 	if err := membership.Recover(n.dir, c.Recover, func() error { return replica.Recover(cfg) }, c.Log); err != nil {
@@ -155,7 +155,7 @@ func (n *Node) openServices() {
 		Group: n.group, Replica: n.replica, Store: n.dir, Peers: n.links.peers, Disk: n.disk, Log: n.cfg.Log, SharedProcess: n.cfg.Host.Shared,
 		Restart: func(why error) { n.restart(why, nil) }, RefuseGrowth: n.front.SetShort,
 	})
-	n.backups = openBackups(&n.cfg, n.replica, n.dir, n.disk, n.links.peers)
+	n.backups = openBackups(&n.cfg, n.replica, n.dir, n.disk, n.links.peers, n.views)
 	n.external.open(&n.cfg, n.backups)
 	n.users.replica = n.replica
 	n.passwords = newPasswordMonitor(n.cfg.files.passwords, n.cfg.Log)

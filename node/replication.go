@@ -99,7 +99,7 @@ func (e *external) open(c *Config, b *backups) {
 		}},
 	}
 	e.replica = b.replica
-	e.feeder = replication.NewFeeder(replication.FeederConfig{Node: node, Backlog: e.backlog, Freeze: b.freeze})
+	e.feeder = replication.NewFeeder(replication.FeederConfig{Node: node, Backlog: e.backlog, Freeze: b.freeze, Views: b.views})
 	e.follower = replication.NewFollower(replication.FollowerConfig{
 		Node: node, Changed: e.changed, Credentials: c.Primary.credentials, StandbyOf: c.StandbyOf,
 		Keys: func() (n int) {

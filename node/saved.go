@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/store/disk"
 )
 
@@ -57,7 +58,7 @@ func (b *backups) saveAs(ctx context.Context, name string) error {
 	}
 	fresh := filepath.Join(dir, savedNew)
 	defer os.Remove(fresh)
-	if err := writeSave(fresh, head, view); err != nil {
+	if err := b.writeSave(fresh, head, view); err != nil {
 		return err
 	}
 	if err := os.Rename(fresh, path); err != nil {
@@ -91,14 +92,14 @@ func (b *backups) checkSave(dir, name string) error {
 
 // writeSave writes a file that is durable when it returns. saveAs gives it its name only
 // then, so a crash never leaves half a file under a client's name.
-func writeSave(path string, head []byte, view *fsm.Frozen) error {
+func (b *backups) writeSave(path string, head []byte, view *fsm.Frozen) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	w := bufio.NewWriterSize(f, 256<<10)
 	w.Write(head) // bufio keeps the error for Flush
-	err = view.Encode(w)
+	err = b.views.Stream(pressure.Backup, w, view.Encode, view.Release)
 	return errors.Join(err, w.Flush(), f.Sync(), f.Close())
 }
 

@@ -23,7 +23,7 @@ func NodeID(raftID string) string { return operator.NodeID(raftID) }
 
 func (s *Server) newOperatorService() *operator.Service {
 	return &operator.Service{
-		Backend: s.opts.Backend, Feeder: s.opts.Feeder, Probe: s.opts.Probe, TLS: s.opts.TLS,
+		Backend: s.opts.Backend, Feeder: s.opts.Feeder, Probe: s.opts.Probe, TLS: s.opts.TLS, Views: s.opts.Views,
 		Log: s.log, Counts: &s.counts, Removed: &s.removed, ReadOnly: &s.readOnly,
 		SentinelName: func() string { return s.parameter(fsm.SentinelName) },
 		Go:           func(f func(context.Context)) { s.conns.running.Go(func() { f(s.ctx) }) },

@@ -13,6 +13,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server/delivery"
@@ -54,6 +55,8 @@ type Options struct {
 	Registerer   prometheus.Registerer // where metrics go; default: nowhere
 	Queues       *queues.Recorder      // answers QUEUE HISTORY; default: one without samples
 	Feeder       Feeder                // serves PSYNC; default: replication is refused
+	// Views has the gauge of the heap, and may cancel backups. Default: nothing is measured.
+	Views *pressure.Views
 	// Probe answers RAFT FOLLOW with DRYRUN. Default: that is refused.
 	Probe func(context.Context, fsm.Link) (string, error)
 	// OnSlow gets what SLOWLOG gets. It must not block.
@@ -122,6 +125,9 @@ func New(opts Options) *Server {
 	}
 	if opts.Queues == nil {
 		opts.Queues = new(queues.Recorder)
+	}
+	if opts.Views == nil {
+		opts.Views = new(pressure.Views)
 	}
 	if opts.LikelyLevel == nil {
 		opts.LikelyLevel = func() uint64 { return opts.Backend.Level() }

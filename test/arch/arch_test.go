@@ -23,7 +23,7 @@ const (
 )
 
 // basics are what the parts of a node share. No part imports another, save for these.
-var basics = []string{"node/internal/codec", "node/internal/cold", "node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/task", "node/internal/backend", "node/store", "node/tick"}
+var basics = []string{"node/internal/codec", "node/internal/cold", "node/internal/consensus", "node/internal/consensus/...", "node/internal/peer", "node/internal/pressure", "node/internal/task", "node/internal/backend", "node/store", "node/tick"}
 
 // arrows say what the packages may import of this module. A pattern that ends
 // with /... means what lies below.
@@ -41,7 +41,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{cli + "helmhook"}, []string{cli + "admin", cli + "backupstore", "node", "node/kubernetes", "node/server"}},
 	{[]string{"cmd/trivet/ingest"}, []string{cli + "input", "fsm/rdb", "node/backup", "resp"}},
 	{[]string{"node/internal/psync"}, []string{"resp"}},
-	{[]string{"node/internal/codec", "node/textfile", "node/tick"}, nil},
+	{[]string{"node/internal/codec", "node/internal/pressure", "node/textfile", "node/tick"}, nil},
 	{[]string{"node/internal/consensus/lead"}, []string{"node/internal/task"}},
 	{[]string{"node/internal/consensus/appends"}, []string{"node/internal/codec", "transport"}},
 	{[]string{"node/lead", "node/appends"}, []string{"node/internal/consensus/..."}}, // deprecated aliases
@@ -51,19 +51,19 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/internal/peer"}, []string{"node/internal/backend", "transport"}},
 	{[]string{"node/internal/clock"}, []string{"node/internal/codec", "node/internal/peer", "node/internal/task", "transport"}},
 	{[]string{"node/internal/consensus"}, slices.Concat(basics, []string{"node/logging", "fsm", "transport"})},
-	{[]string{"node/internal/audit"}, []string{"node/internal/peer", "node/internal/task", "node/internal/vfs", "node/backup", "node/tick", "fsm"}},
+	{[]string{"node/internal/audit"}, []string{"node/internal/peer", "node/internal/pressure", "node/internal/task", "node/internal/vfs", "node/backup", "node/tick", "fsm"}},
 	{[]string{"node/internal/health"}, slices.Concat(basics, []string{"node/memory"})},
 	{[]string{"node/internal/membership"}, slices.Concat(basics, []string{"node/gossip", "fsm", "fsm/spec", "resp"})},
 	{[]string{"node/internal/peerauth"}, []string{"node/internal/peer", "node/internal/task", "node/gossip", "fsm", "fsm/acl", "transport"}},
 	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/spec", "fsm/value", "resp", "transport"})},
-	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/psync", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
+	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/pressure", "node/internal/psync", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"fsm/spec", "resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
 	{[]string{front + "counters"}, []string{"node/server/stats", "resp"}},
 	{[]string{front + "reply"}, []string{"node/internal/backend", "fsm", "resp"}},
-	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "fsm", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
-	{[]string{front + "info"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/task", "node/memory", "node/tick",
+	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
+	{[]string{front + "info"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/tick",
 		"node/server/netio", "node/server/pubsub", "node/server/stats", "node/server/tracking", "fsm", "fsm/acl", "resp"}},
 	{[]string{"node/server/delivery"}, []string{"node/internal/task", "fsm", "resp"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session

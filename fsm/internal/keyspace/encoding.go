@@ -12,6 +12,7 @@ import (
 
 // EncodeKeys writes each database that has keys, after its number plus one.
 func (f *View) EncodeKeys(e *value.Encoder) {
+	n := 0
 	for db := range f.DBs {
 		if f.DBs[db].Size == 0 {
 			continue
@@ -19,6 +20,9 @@ func (f *View) EncodeKeys(e *value.Encoder) {
 		e.Byte(byte(db + 1))
 		e.Uvarint(uint64(f.DBs[db].Size))
 		for o := range f.DBs[db].All() {
+			if n++; n%1024 == 0 && e.Failed() { // a cancelled view must be released soon
+				return
+			}
 			e.String(o.Key)
 			EncodeObject(e, o)
 		}

@@ -133,8 +133,11 @@ func (s *Keyspace) Freeze() View {
 	return f
 }
 
-// Release lets go of the cold data that the view refers to.
+// Release lets go of the keys and of their cold data, even if the view itself stays reachable.
 func (f *View) Release() {
+	for db := range f.DBs {
+		f.DBs[db].shards = nil
+	}
 	if f.release != nil {
 		f.release()
 	}

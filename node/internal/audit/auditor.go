@@ -50,7 +50,7 @@ type Auditor struct {
 func New(cfg Config) (*Auditor, error) {
 	cfg.Period, cfg.Interval = cmp.Or(cfg.Period, time.Second), cmp.Or(cfg.Interval, time.Minute)
 	a := &Auditor{cfg: cfg, ledger: &ledger{}, turn: task.NewMutex(), convicted: make(chan struct{}, 1), lastDone: map[string]time.Time{}}
-	a.digester = newDigester(a.ledger)
+	a.digester = newDigester(a.ledger, cfg.Views)
 	a.noteEvidence()
 	stored, err := cfg.Store.Verdict()
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 )
 
 // A Config is everything that an Auditor needs.
@@ -15,10 +16,11 @@ type Config struct {
 	Cluster Cluster
 	Replica Replica
 	Store   Store
+	Views   *pressure.Views // may be nil
 	Log     *slog.Logger
 
 	Period   time.Duration // between comparisons of checksums; default 1 s
-	Interval time.Duration // the least time between routine digests; default 1 min
+	Interval time.Duration // the least time between routine digests, and after a cancelled one; default 1 min
 }
 
 // Cluster is the Auditor's view of the other nodes. Its methods may be called concurrently.

@@ -11,6 +11,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/task"
 )
 
@@ -57,16 +58,18 @@ const keptDigests = 4
 // on one round at a time; a new plan cancels the previous one.
 type digester struct {
 	ledger *ledger
+	views  *pressure.Views
 	frozen chan struct{} // tells run that there is a state to hash
 	done   chan struct{} // tells the Auditor that there is a new digest
 
 	mu      sync.Mutex
 	round   *round
-	digests []digest // the newest last
+	digests []digest  // the newest last
+	failed  time.Time // when the node last gave up a round
 }
 
-func newDigester(l *ledger) *digester {
-	return &digester{ledger: l, frozen: make(chan struct{}, 1), done: make(chan struct{}, 1)}
+func newDigester(l *ledger, views *pressure.Views) *digester {
+	return &digester{ledger: l, views: views, frozen: make(chan struct{}, 1), done: make(chan struct{}, 1)}
 }
 
 // accept begins a round, unless the state is past its index. The caller has locked the state.
@@ -111,6 +114,13 @@ func (d *digester) current() (round, bool) {
 	return *d.round, true
 }
 
+// failedWithin reports whether this node has given up a round within so much time.
+func (d *digester) failedWithin(span time.Duration) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return !d.failed.IsZero() && time.Since(d.failed) < span
+}
+
 // newest returns the last digest that was finished, if there is one.
 func (d *digester) newest() (digest, bool) {
 	d.mu.Lock()
@@ -147,23 +157,26 @@ func (d *digester) run(ctx context.Context) {
 	for task.Wait(ctx, d.frozen) == nil {
 		if r, ok := d.take(); ok {
 			d.hash(ctx, r)
-			r.frozen.Release()
 		}
 	}
 }
 
+// hash releases the view.
 func (d *digester) hash(ctx context.Context, r round) {
 	w := &throttledHash{hash: xxh3.New(), began: time.Now(), pause: func(pause time.Duration) bool {
 		_, pending := d.find(r.plan.Round)
 		return pending && task.Sleep(ctx, pause) == nil
 	}}
-	err := r.frozen.Encode(w)
+	err := d.views.Stream(pressure.Digest, w, r.frozen.Encode, r.frozen.Release)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err != nil || d.round == nil || d.round.plan != r.plan {
-		return // cancelled
+	if d.round == nil || d.round.plan != r.plan {
+		return // replaced
 	}
-	d.round = nil
+	if d.round = nil; err != nil {
+		d.failed = time.Now() // to the others this node has missed the round, which is no evidence
+		return
+	}
 	d.digests = append(d.digests[max(0, len(d.digests)+1-keptDigests):], digest{
 		plan: r.plan, index: r.frozen.Index(), value: w.hash.Sum64(), mark: r.mark, work: w.work + w.slice(),
 	})

@@ -80,7 +80,7 @@ func (a *Auditor) arrangeRound(ctx context.Context) {
 	if d, ok := a.digester.newest(); ok && d.plan.Round != a.judged {
 		running = true // it has finished during this step
 	}
-	free := (!running || stuck) && a.onDigest == nil
+	free := (!running || stuck) && a.onDigest == nil && !a.digester.failedWithin(a.cfg.Interval)
 	needs := a.doubt != 0 || a.unverified()
 	if leader != a.cfg.Self {
 		p.keep, p.misses = false, 0

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
 
@@ -22,6 +23,8 @@ type Host struct {
 	// DataMemory is the memory by which the node decides what to evict, in bytes. 0 means all that it has.
 	// Unlike a real limit, it restricts neither requests nor what is pinned.
 	DataMemory int64
+	// Gauge takes the place of the one that measures the process. It may be nil.
+	Gauge *pressure.Gauge
 	// Listen opens a port for clients or HTTP, like net.Listen.
 	Listen func(network, addr string) (net.Listener, error)
 	// Lookup resolves a host name.

@@ -11,6 +11,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/store"
 	"github.com/trivetdb/trivet/resp"
@@ -24,6 +25,7 @@ type Config struct {
 	Clock     *clock.Clock
 	Events    Events
 	Observer  Observer
+	Views     *pressure.Views
 	Compute   func(input []byte, progress func(steps int)) // see host.Host
 
 	Timing        Timing

@@ -6,6 +6,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/cold"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -84,9 +85,8 @@ func (r *Replica) Digest() (index uint64, digest string, err error) {
 	if err != nil {
 		return 0, "", err
 	}
-	defer frozen.Release()
 	sum := sha256.New()
-	if err := frozen.Encode(sum); err != nil {
+	if err := r.cfg.Views.Stream(pressure.Digest, sum, frozen.Encode, frozen.Release); err != nil {
 		return 0, "", err
 	}
 	return frozen.Index(), hex.EncodeToString(sum.Sum(nil)), nil

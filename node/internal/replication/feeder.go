@@ -19,6 +19,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/psync"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/resp"
@@ -28,6 +29,7 @@ import (
 type FeederConfig struct {
 	Node
 	Backlog *Backlog
+	Views   *pressure.Views // may be nil
 	// Freeze returns a view with all that was acknowledged, and the header of its backup.
 	Freeze func(context.Context) (*fsm.Frozen, backup.Header, error)
 }
@@ -251,7 +253,8 @@ func (f *Feeder) sendData(r *attached, view *fsm.Frozen, h backup.Header) error 
 		fmt.Fprintf(w, "+FULLRESYNC %s %d\r\n", cmp.Or(at.ID, fmt.Sprintf("%040d", 0)), at.Offset)
 	}
 	fmt.Fprintf(w, "$EOF:%s\r\n", mark)
-	if err := cmp.Or(w.Flush(), f.encode(w, r, view, h)); err != nil {
+	encode := func(w io.Writer) error { return f.encode(w, r, view, h) }
+	if err := cmp.Or(w.Flush(), f.cfg.Views.Stream(pressure.FullSync, w, encode, view.Release)); err != nil {
 		return err
 	}
 	w.WriteString(mark)

@@ -13,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -21,8 +22,8 @@ import (
 const backupChunk = 256 << 10
 
 // raftBackup replies with the backup in bulk strings, and then an array of its length and
-// SHA-256. The backup is of one log index; writes go on meanwhile. Once the first part is
-// sent, an error can only be told by closing the connection. For an RDB file the array also has
+// SHA-256. The backup is of one log index; writes go on meanwhile. If it is cancelled, an
+// error takes the place of the array. For an RDB file the array also has
 // the index, the number of keys, and what the file lacks.
 func raftBackup(s *Session, args [][]byte) resp.Value {
 	asRDB := len(args) == 4 && resp.Is(args[2], "RDB")
@@ -52,10 +53,16 @@ func raftBackup(s *Session, args [][]byte) resp.Value {
 	w := bufio.NewWriterSize(io.MultiWriter(c, sum), backupChunk)
 	var lost fsm.Losses
 	if asRDB {
-		lost, err = view.WriteRDB(w, format)
+		err = s.Views.Stream(pressure.Backup, w, func(w io.Writer) (err error) {
+			lost, err = view.WriteRDB(w, format)
+			return err
+		}, view.Release)
 	} else {
 		w.Write(head) // an error comes back from Flush
-		err = view.Encode(w)
+		err = s.Views.Stream(pressure.Backup, w, view.Encode, view.Release)
+	}
+	if errors.As(err, new(pressure.Cancelled)) {
+		return reply.Done(err)
 	}
 	if err == nil {
 		err = w.Flush()

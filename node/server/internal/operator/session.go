@@ -9,6 +9,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
@@ -20,6 +21,7 @@ type Service struct {
 	Feeder       backend.Feeder                                  // may be nil
 	Probe        func(context.Context, fsm.Link) (string, error) // may be nil
 	TLS          bool                                            // the listeners speak TLS
+	Views        *pressure.Views
 	Log          *slog.Logger
 	Counts       *counters.Totals
 	Removed      *atomic.Bool                // the node was removed from the cluster

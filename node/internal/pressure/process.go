@@ -1,0 +1,42 @@
+package pressure
+
+import (
+	"os"
+	"runtime/debug"
+	"runtime/metrics"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// Process returns the heap of this process.
+func Process() Heap {
+	return &process{live: [...]metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/cycles/total:gc-cycles"}}}
+}
+
+type process struct {
+	mu   sync.Mutex
+	live [2]metrics.Sample // kept, so that Live allocates nothing
+}
+
+func (p *process) Live() (int64, uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	metrics.Read(p.live[:])
+	return int64(p.live[0].Value.Uint64()), p.live[1].Value.Uint64()
+}
+
+// Used asks the kernel if it can, because the runtime also counts pages that were never touched.
+func (*process) Used() int64 {
+	text, _ := os.ReadFile("/proc/self/statm")
+	if fields := strings.Fields(string(text)); len(fields) > 2 {
+		resident, _ := strconv.ParseInt(fields[1], 10, 64)
+		files, _ := strconv.ParseInt(fields[2], 10, 64)
+		return (resident - files) * int64(os.Getpagesize())
+	}
+	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(s)
+	return int64(s[0].Value.Uint64() - s[1].Value.Uint64())
+}
+
+func (*process) Collect() { debug.FreeOSMemory() }
