@@ -12,9 +12,33 @@ import (
 	"time"
 )
 
-// heapLimitPercent is the runtime's soft memory limit, as a percentage of the cgroup's limit. The
-// rest is for stacks, uncollected garbage, and the page cache of the log.
-const heapLimitPercent = 80
+// The runtime's soft memory limit, as a percentage of the cgroup's limit. The rest is for garbage that a
+// collection has not caught up with, and for the page cache of the log.
+const (
+	heapLimitPercent    = 80
+	maxHeapLimitPercent = 94
+)
+
+// softLimit returns the runtime's limit for a process that needs so many of the allowed bytes. The shares of
+// package cost allow more than the usual limit, where the runtime would collect all the time, and then give up.
+func softLimit(allowed, needed int64) int64 {
+	return min(max(allowed/100*heapLimitPercent, needed+allowed/16), allowed/100*maxHeapLimitPercent)
+}
+
+// followHeap sets the runtime's limit now, and again after each collection.
+func followHeap(allowed int64) {
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	for _, class := range []string{"total", "heap/released", "heap/free", "heap/unused", "heap/objects"} {
+		samples = append(samples, metrics.Sample{Name: "/memory/classes/" + class + ":bytes"})
+	}
+	metrics.Read(samples)
+	needed := samples[0].Value.Uint64() + samples[1].Value.Uint64() // the live heap, and all that is no heap
+	for _, heap := range samples[2:] {
+		needed -= heap.Value.Uint64()
+	}
+	debug.SetMemoryLimit(softLimit(allowed, int64(needed)))
+	runtime.AddCleanup(new(*byte), followHeap, allowed)
+}
 
 // tuned is set once the process has called TuneGC.
 var tuned atomic.Bool
@@ -72,7 +96,6 @@ func limitHeap(log *slog.Logger) {
 	if allowed == math.MaxInt64 {
 		return
 	}
-	limit := allowed / 100 * heapLimitPercent
-	debug.SetMemoryLimit(limit)
-	log.Info("the cgroup limits memory", "bytes", allowed, "heap", limit)
+	followHeap(allowed)
+	log.Info("the cgroup limits memory", "bytes", allowed, "heap", softLimit(allowed, 0))
 }

@@ -14,6 +14,23 @@ import (
 // 2; math.MaxInt64 for no limit. That includes memory.high, above which the kernel throttles the
 // process until it hardly runs. Root is the root of the file system.
 func Allowed(root string) int64 {
+	return leastLimit(root, "memory.limit_in_bytes", "memory.max", "memory.high")
+}
+
+// Ceiling returns the bytes of memory and swap at which the kernel kills this process; 0 if that is not
+// known. Root is the root of the file system.
+func Ceiling(root string) int64 {
+	ram := min(leastLimit(root, "memory.limit_in_bytes", "memory.max"), Machine(root))
+	if ram == math.MaxInt64 {
+		return 0
+	}
+	swap := min(leastLimit(root, "", "memory.swap.max"), meminfo(root, "SwapTotal:"))
+	return min(ram+min(swap, math.MaxInt64-ram), leastLimit(root, "memory.memsw.limit_in_bytes"))
+}
+
+// leastLimit returns the smallest number in the files of this process's control groups and their parents, which
+// have one name in version 1 and others in version 2. An empty name finds nothing.
+func leastLimit(root, v1 string, v2 ...string) int64 {
 	mounts, err := os.ReadFile(filepath.Join(root, "proc/self/mountinfo"))
 	groups, err2 := os.ReadFile(filepath.Join(root, "proc/self/cgroup"))
 	if cmp.Or(err, err2) != nil {
@@ -31,9 +48,9 @@ func Allowed(root string) int64 {
 		var path string
 		switch {
 		case right[0] == "cgroup2":
-			files, path = []string{"memory.max", "memory.high"}, groupPath(groups, "")
+			files, path = v2, groupPath(groups, "")
 		case right[0] == "cgroup" && has(right[2], "memory"):
-			files, path = []string{"memory.limit_in_bytes"}, groupPath(groups, "memory")
+			files, path = []string{v1}, groupPath(groups, "memory")
 		default:
 			continue
 		}
@@ -76,7 +93,7 @@ func readLimit(file string) int64 {
 		return math.MaxInt64
 	}
 	n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
-	if err != nil || n <= 0 || n > 1<<50 {
+	if err != nil || n < 0 || n == 0 && !strings.Contains(filepath.Base(file), "swap") || n > 1<<50 {
 		return math.MaxInt64
 	}
 	return n
@@ -84,16 +101,19 @@ func readLimit(file string) int64 {
 
 // Machine returns the memory of the machine in bytes; math.MaxInt64 if it is not known.
 // Root is the root of the file system.
-func Machine(root string) int64 {
+func Machine(root string) int64 { return cmp.Or(meminfo(root, "MemTotal:"), math.MaxInt64) }
+
+// meminfo returns a size from /proc/meminfo in bytes; 0 if it is not known.
+func meminfo(root, name string) int64 {
 	text, _ := os.ReadFile(filepath.Join(root, "proc/meminfo"))
 	for line := range strings.Lines(string(text)) {
 		words := strings.Fields(line)
-		if len(words) != 3 || words[0] != "MemTotal:" {
+		if len(words) != 3 || words[0] != name {
 			continue
 		}
 		if n, err := strconv.ParseInt(words[1], 10, 64); err == nil && 0 < n && n < math.MaxInt64>>10 {
 			return n << 10
 		}
 	}
-	return math.MaxInt64
+	return 0
 }

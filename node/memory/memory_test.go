@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/fstest"
 )
 
 // TestAllowed reads the limits of control groups as machines and containers
@@ -72,6 +73,42 @@ func TestMachine(t *testing.T) {
 		}
 		if got := Machine(root); got != want {
 			t.Errorf("%q: %d bytes, want %d", text, got, want)
+		}
+	}
+}
+
+func TestCeiling(t *testing.T) {
+	const (
+		v1      = "35 31 0:32 / /cgroup rw - cgroup cgroup rw,memory\n"
+		v2      = "35 31 0:32 / /cgroup rw - cgroup2 cgroup2 rw\n"
+		machine = "MemTotal: 8 kB\nSwapTotal: 2 kB\n"
+	)
+	for name, c := range map[string]struct {
+		mounts, meminfo string
+		files           map[string]string
+		want            int64
+	}{
+		"unknown":           {},
+		"a machine":         {"", machine, nil, 10240},
+		"v1 without swap":   {v1, "MemTotal: 8 kB\nSwapTotal: 0 kB\n", map[string]string{"memory.limit_in_bytes": "4096"}, 4096},
+		"v1 may swap":       {v1, machine, map[string]string{"memory.limit_in_bytes": "4096"}, 6144},
+		"v1 limits swap":    {v1, machine, map[string]string{"memory.limit_in_bytes": "4096", "memory.memsw.limit_in_bytes": "5000"}, 5000},
+		"v2 may swap":       {v2, machine, map[string]string{"memory.max": "4096", "memory.swap.max": "max"}, 6144},
+		"v2 may not swap":   {v2, machine, map[string]string{"memory.max": "4096", "memory.swap.max": "0"}, 4096},
+		"v2 only throttles": {v2, machine, map[string]string{"memory.high": "4096"}, 10240},
+	} {
+		files := fstest.MapFS{
+			"proc/self/mountinfo": {Data: []byte(c.mounts)}, "proc/self/cgroup": {Data: []byte("4:memory:/\n0::/\n")}, "proc/meminfo": {Data: []byte(c.meminfo)},
+		}
+		for file, text := range c.files {
+			files["cgroup/"+file] = &fstest.MapFile{Data: []byte(text)}
+		}
+		root := t.TempDir()
+		if err := os.CopyFS(root, files); err != nil {
+			t.Fatal(err)
+		}
+		if got := Ceiling(root); got != c.want {
+			t.Errorf("%s: %d bytes, want %d", name, got, c.want)
 		}
 	}
 }
