@@ -13,7 +13,7 @@ import (
 func TestLongEntryIsTriedAgain(t *testing.T) {
 	dir := t.TempDir()
 	for deaths, suspect := range []bool{false, false, true, true, false} {
-		a, err := openApplying(vfs.OS, dir)
+		a, err := openApplying(vfs.OS, dir, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -31,7 +31,7 @@ func TestLongEntryIsTriedAgain(t *testing.T) {
 // second time the entry is not tried again, however often it is started.
 func TestApplying(t *testing.T) {
 	if dir := os.Getenv("TRIVET_TEST_APPLYING"); dir != "" {
-		a, err := openApplying(vfs.OS, dir)
+		a, err := openApplying(vfs.OS, dir, 1)
 		if err != nil || !a.Begin(6) {
 			os.Exit(3)
 		}
@@ -52,7 +52,7 @@ func TestApplying(t *testing.T) {
 	}
 	open := func() *Applying {
 		t.Helper()
-		a, err := openApplying(vfs.OS, dir)
+		a, err := openApplying(vfs.OS, dir, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -86,5 +86,24 @@ func TestApplying(t *testing.T) {
 	dies()
 	if !open().Begin(7) {
 		t.Error("a death counts that was made good")
+	}
+}
+
+// A newer version, or more memory, may get through the entry at which earlier processes have died.
+func TestAnotherSetupTriesAgain(t *testing.T) {
+	dir := t.TempDir()
+	old, upgraded, enlarged := setupOf("1", 512<<20), setupOf("2", 512<<20), setupOf("2", 1<<30)
+	for i, run := range []struct {
+		setup uint64
+		tries bool
+	}{{old, true}, {old, true}, {old, false}, {upgraded, true}, {upgraded, false}, {enlarged, true}} {
+		a, err := openApplying(vfs.OS, dir, run.setup)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if died, tries := a.Died(7), a.Begin(7); died != (i > 0) || tries != run.tries {
+			t.Errorf("run %d knows of a death: %t; tries: %t", i, died, tries)
+		}
+		a.close()
 	}
 }

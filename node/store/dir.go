@@ -218,7 +218,7 @@ func (d *Dir) openStores(opts Options, found bool) (err error) {
 		return fmt.Errorf("open snapshots: %w", err)
 	}
 	d.snapshots = &checkedSnapshots{at: d.at, fs: d.files, files: files, list: task.NewMutex()}
-	if d.applying, err = openApplying(d.files, string(d.at)); err != nil {
+	if d.applying, err = openApplying(d.files, string(d.at), setupOf(opts.Version, opts.Memory)); err != nil {
 		return fmt.Errorf("open %s: %w", applyingName, err)
 	}
 	return nil
