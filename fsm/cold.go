@@ -13,6 +13,9 @@ type Eviction struct {
 	// Pin is called for each frozen view, and keeps the segments that exist until the function that it
 	// returns is called. It may be nil.
 	Pin func() (release func())
+	// Tight reports whether the real heap asks for everything to be evicted, whatever the estimates say. It must
+	// be cheap, and may be nil.
+	Tight func() bool
 }
 
 // Pressure says how much a state needs a pass of eviction.

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/memory"
 )
@@ -17,5 +19,30 @@ func (c *Config) gauge() pressure.Gauge {
 	case c.Host.Shared:
 		return pressure.Gauge{}
 	}
-	return pressure.Gauge{Heap: pressure.Process(), Memory: min(max(c.memory/4*5, leastMemory), memory.Allowed("/"), memory.Machine("/"))}
+	limit := min(max(c.memory/4*5, leastMemory), memory.Allowed("/"), memory.Machine("/"))
+	return pressure.Gauge{Heap: pressure.Process(), Memory: limit, Ceiling: memory.Ceiling("/")}
+}
+
+var (
+	heapLiveDesc     = prometheus.NewDesc("trivet_heap_live_bytes", "Heap that survived the last garbage collection.", nil, nil)
+	heapLimitDesc    = prometheus.NewDesc("trivet_heap_limit_bytes", "Memory that the live heap is compared with.", nil, nil)
+	heapPressureDesc = prometheus.NewDesc("trivet_heap_pressure", "0 normally, 1 if the heap's size forces eviction, 2 if it may cancel digests, and 3 if it may cancel backups.", nil, nil)
+	cancelledDesc    = prometheus.NewDesc("trivet_cancelled_views_total", "Digests, backups and full syncs cancelled for lack of memory or disk space.", []string{"kind", "short_of"}, nil)
+)
+
+// A pressureCollector describes the heap, and what was cancelled. It implements prometheus.Collector.
+type pressureCollector struct{ views *pressure.Views }
+
+// Describe implements prometheus.Collector.
+func (c pressureCollector) Describe(ch chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, ch) }
+
+// Collect implements prometheus.Collector.
+func (c pressureCollector) Collect(ch chan<- prometheus.Metric) {
+	now := c.views.Gauge.Read()
+	ch <- prometheus.MustNewConstMetric(heapLiveDesc, prometheus.GaugeValue, float64(now.Live))
+	ch <- prometheus.MustNewConstMetric(heapLimitDesc, prometheus.GaugeValue, float64(c.views.Gauge.Memory))
+	ch <- prometheus.MustNewConstMetric(heapPressureDesc, prometheus.GaugeValue, float64(now.Level))
+	for why, n := range c.views.Cancellations() {
+		ch <- prometheus.MustNewConstMetric(cancelledDesc, prometheus.CounterValue, float64(n), why.Kind.String(), string(why.Short))
+	}
 }

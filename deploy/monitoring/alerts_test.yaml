@@ -205,6 +205,7 @@ tests:
       - {series: 'trivet_disk_time_to_full_seconds{job="t",instance="a"}', values: 'Inf Inf 600 Inf Inf Inf Inf Inf Inf Inf Inf'}
       - {series: 'trivet_disk_time_to_full_seconds{job="t",instance="b"}', values: '90000x90'}
       - {series: 'trivet_disk_time_to_full_seconds{job="t",instance="c"}', values: '3600x90'}
+      - {series: 'trivet_heap_pressure{job="t",instance="a"}', values: '2x30 3x60'}
       - {series: 'trivet_data_pinned_bytes{job="t",instance="a"}', values: '50x30 85x60'}
       - {series: 'trivet_data_pinned_limit_bytes{job="t",instance="a"}', values: '100x90'}
       - {series: 'trivet_data_pinned_bytes{job="free",instance="a"}', values: '85x90'}
@@ -232,6 +233,15 @@ tests:
               summary: "The disk of c will be full in 1h 0m 0s"
               description: A backlog is probably growing. "trivet queues" shows which. Add workers or enlarge the volume.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetdiskfullsoon
+      - {eval_time: 35m, alertname: TrivetHeapHigh, exp_alerts: []}
+      - eval_time: 70m
+        alertname: TrivetHeapHigh
+        exp_alerts:
+          - exp_labels: {severity: warning, job: t, instance: a}
+            exp_annotations:
+              summary: "a is nearly out of memory"
+              description: Eviction has not freed enough, and backups may be cancelled. Drain queues, delete keys, or give every node more memory.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetheaphigh
       - {eval_time: 30m, alertname: TrivetPinnedMemoryHigh, exp_alerts: []}
       - eval_time: 70m
         alertname: TrivetPinnedMemoryHigh

@@ -5,19 +5,16 @@ import (
 	"fmt"
 	"syscall"
 
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/node/internal/cold"
 )
 
-const (
-	coldName = "cold"
-	// cacheShare says how much of a node's memory caches cold data: a 32nd.
-	cacheShare = 32
-)
+const coldName = "cold"
 
 // openCold opens the cold data with the segments of the newest snapshot, which verify has read.
 func (d *Dir) openCold(opts Options, manifest cold.Manifest) (err error) {
 	d.cold, err = cold.Open(cold.Options{
-		FS: d.files, Dir: d.at.join(coldName), SegmentSize: opts.Host.ColdSegmentSize, CacheBytes: opts.Memory / cacheShare,
+		FS: d.files, Dir: d.at.join(coldName), SegmentSize: opts.Host.ColdSegmentSize, CacheBytes: int64(cost.CacheShare.Of(int(opts.Memory))),
 		Failed: func(err error) {
 			if failed := d.coldFailed.Load(); failed != nil {
 				(*failed)(err)

@@ -14,6 +14,7 @@ type Evictor struct {
 	Store  value.ColdStore // nil keeps everything in memory
 	Memory int             // bytes; with 0 everything is evicted at once
 	Pin    func() (release func())
+	Tight  func() bool // whether the real heap leaves no budget; may be nil
 }
 
 const (
@@ -28,8 +29,13 @@ const (
 
 func (e *Evictor) generation() int { return min(e.Memory/GenerationShare, maxWarmQueues) }
 
+func (e *Evictor) tight() bool { return e.Tight != nil && e.Tight() }
+
 // excess returns by how many bytes each class of resident data exceeds its budget.
 func (e *Evictor) excess(z sizes) (queues, others int) {
+	if e.tight() {
+		return z.warmQueues, z.warmOther
+	}
 	room := e.Memory/ResidentShare - z.pinned - z.other
 	queues = z.warmQueues - min(max(room, e.generation()), maxWarmQueues)
 	if room < 0 {
@@ -64,7 +70,7 @@ type Pass struct {
 func (s *Keyspace) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
 	z := s.sizes()
 	queues, others := s.Eviction.excess(z)
-	tight := s.Eviction.Memory/ResidentShare < z.pinned+z.other
+	tight := s.Eviction.Memory/ResidentShare < z.pinned+z.other || others > 0
 	return &Pass{
 		queues: queues > 0 || others > 0 || snapshot && z.cold > 0, others: tight && (others > 0 || snapshot),
 		spiller: value.Spiller{Store: s.Eviction.Store, Sparse: sparse},

@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"errors"
+	"math"
 
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -9,10 +10,11 @@ import (
 // A Loader decodes keys into an empty keyspace in bounded memory. Make one with NewLoader.
 type Loader struct {
 	*value.Decoder
-	into  *Keyspace
-	limit int   // of pinned bytes; 0 for none
-	sums  sizes // of what is decoded, and of any keyspace that stays in memory meanwhile
-	pass  *Pass // once memory is short
+	into     *Keyspace
+	limit    int   // of pinned bytes; 0 for none
+	sums     sizes // of what is decoded, and of any keyspace that stays in memory meanwhile
+	pass     *Pass // once memory is short
+	squeezed bool  // the real heap was tight, and the earlier keys were evicted too
 }
 
 // NewLoader returns a loader that fails if more bytes than limit would be pinned, unless that is 0. Beside
@@ -37,6 +39,10 @@ func (d *Loader) weigh(z sizes) {
 	}
 	if d.into.Eviction.Store == nil {
 		return
+	}
+	if e := &d.into.Eviction; !d.squeezed && e.tight() {
+		d.squeezed, d.pass = true, e.evictAll(true, true)
+		d.into.Evict(e.evictAll(true, true), math.MaxInt)
 	}
 	if queues, others := d.into.Eviction.excess(z); queues > 0 || others > 0 {
 		if d.pass == nil {

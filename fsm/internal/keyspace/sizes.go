@@ -80,6 +80,12 @@ func (o *Object) sizes() (z sizes) {
 	return z
 }
 
+// Heap estimates the memory of a resident value, for the cache of cold data.
+func (o *Object) Heap() int {
+	z := o.sizes()
+	return keyHeap + z.pinned + z.warmOther + z.warmQueues
+}
+
 func stringSizes(n int) sizes {
 	if n < value.MinColdString {
 		return sizes{Bytes: n, pinned: n}

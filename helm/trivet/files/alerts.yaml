@@ -173,6 +173,14 @@ groups:
           summary: "trivet's keys and other pinned data use {{ $value | humanizePercentage }} of their memory limit"
           description: Keys cannot move to disk. At the limit, commands that add data fail with OOM. Drain queues, delete finished jobs, or give every node more memory.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetpinnedmemoryhigh
+      - alert: TrivetHeapHigh
+        expr: trivet_heap_pressure == 3
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is nearly out of memory"
+          description: Eviction has not freed enough, and backups may be cancelled. Drain queues, delete keys, or give every node more memory.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetheaphigh
       - alert: TrivetCertificateExpiring
         expr: min by (namespace, job, certificate) (trivet_tls_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
         labels: {severity: critical}

@@ -10,23 +10,53 @@ import (
 // A cache has the decoded records that were used last. It always keeps the newest, however large, because a
 // command may look at one value many times.
 type cache struct {
-	mu      sync.Mutex
-	room    int64     // bytes; negative if the only record is too large
-	order   list.List // of *cached, the newest first
-	entries map[value.Stub]*list.Element
+	mu          sync.Mutex
+	limit, used int64     // bytes
+	order       list.List // of *cached, the newest first
+	entries     map[value.Stub]*list.Element
 }
 
 type cached struct {
-	stub  value.Stub
-	value any
+	stub   value.Stub
+	value  any
+	weight int64
 }
 
 func newCache(bytes int64) *cache {
-	return &cache{room: bytes, entries: map[value.Stub]*list.Element{}}
+	return &cache{limit: bytes, entries: map[value.Stub]*list.Element{}}
 }
 
-// weight estimates the memory of a decoded record. A small one may consist of many tiny elements.
-func weight(s value.Stub) int64 { return 256 + int64(s.Size) + min(8*int64(s.Size), 16<<10) }
+// weight estimates the memory of a decoded record, which is many times its size if the elements are tiny.
+func weight(s value.Stub, decoded any) int64 {
+	const (
+		cachedHeap = 256
+		stringHeap = 24 // the header, and what the allocator adds to a short string
+		entryHeap  = 48
+	)
+	n := int(s.Size + s.Size/8) // the allocator adds up to an eighth to a long string
+	switch v := decoded.(type) {
+	case []string:
+		n += stringHeap * len(v)
+	case []value.StreamEntry:
+		for i := range v {
+			n += entryHeap + stringHeap*len(v[i].Fields)
+		}
+	case interface{ Heap() int }:
+		n = max(n, v.Heap())
+	}
+	return int64(cachedHeap + n)
+}
+
+// ShrinkCache limits the cache to a quarter of its size, or ends that.
+func (s *Store) ShrinkCache(shrunk bool) {
+	c := s.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.limit = s.opts.CacheBytes; shrunk {
+		c.limit /= 4
+	}
+	c.trim()
+}
 
 // get returns a record or nil. Unless keep is set, it removes the record.
 func (c *cache) get(s value.Stub, keep bool) any {
@@ -45,19 +75,24 @@ func (c *cache) get(s value.Stub, keep bool) any {
 }
 
 func (c *cache) add(s value.Stub, v any) {
+	added := &cached{s, v, weight(s, v)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.entries[s] != nil { // another reader was faster
 		return
 	}
-	for c.room -= weight(s); c.room < 0 && c.order.Len() > 0; {
+	c.entries[s], c.used = c.order.PushFront(added), c.used+added.weight
+	c.trim()
+}
+
+func (c *cache) trim() {
+	for c.used > c.limit && c.order.Len() > 1 {
 		c.remove(c.order.Back())
 	}
-	c.entries[s] = c.order.PushFront(&cached{s, v})
 }
 
 func (c *cache) remove(e *list.Element) {
-	s := c.order.Remove(e).(*cached).stub
-	delete(c.entries, s)
-	c.room += weight(s)
+	gone := c.order.Remove(e).(*cached)
+	delete(c.entries, gone.stub)
+	c.used -= gone.weight
 }

@@ -34,6 +34,7 @@ func (s *Store) read(file *segmentFile, stub value.Stub, use func(record []byte)
 	b := (*buffer)[:size]
 	if !s.readPending(stub, b) {
 		s.reads.Add(1)
+		s.observer.Waiting(size)
 		if err := s.readFile(file, stub, b); err != nil {
 			return err
 		}
@@ -108,6 +109,7 @@ func (s *Store) Load(stub value.Stub, keep bool, decode func(record []byte) any)
 		s.hits.Add(1)
 		return v
 	}
+	s.observer.Loading(int(stub.Size))
 	if s.Read(stub, func(record []byte) { v = decode(record) }); keep {
 		s.cache.add(stub, v)
 	}

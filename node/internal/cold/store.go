@@ -38,14 +38,31 @@ type Options struct {
 	Failed func(error)
 }
 
+// An Observer hears of a store's work, on the goroutine that does it.
+type Observer interface {
+	// Waiting comes before the disk reads, writes or syncs so many bytes.
+	Waiting(bytes int)
+	// Loading comes before a record is decoded for a caller. It may block, or panic with a value.StorageFault.
+	Loading(bytes int)
+}
+
+type noObserver struct{}
+
+func (noObserver) Waiting(int) {}
+func (noObserver) Loading(int) {}
+
+// Observe replaces the observer. Nothing else may use the store meanwhile.
+func (s *Store) Observe(o Observer) { s.observer = o }
+
 // A Store implements value.ColdStore. Its methods may be called concurrently.
 type Store struct {
-	opts   Options
-	cache  *cache
-	ahead  *readAhead
-	hints  chan hint
-	hinted atomic.Pointer[value.Segment] // by the last hint, for keepOpen
-	fault  atomic.Pointer[error]
+	opts     Options
+	observer Observer
+	cache    *cache
+	ahead    *readAhead
+	hints    chan hint
+	hinted   atomic.Pointer[value.Segment] // by the last hint, for keepOpen
+	fault    atomic.Pointer[error]
 
 	writing, syncing, receiving task.Mutex
 	syncDue                     chan struct{}
@@ -81,7 +98,7 @@ var ErrDamaged = errors.New("cold data are damaged")
 func Open(opts Options, snapshot Manifest) (*Store, error) {
 	opts.SegmentSize = cmp.Or(opts.SegmentSize, 16<<20)
 	s := &Store{
-		opts: opts, cache: newCache(opts.CacheBytes), ahead: newReadAhead(), hints: make(chan hint, maxHints),
+		opts: opts, observer: noObserver{}, cache: newCache(opts.CacheBytes), ahead: newReadAhead(), hints: make(chan hint, maxHints),
 		writing: task.NewMutex(), syncing: task.NewMutex(), receiving: task.NewMutex(), syncDue: make(chan struct{}, 1),
 		segments: map[uint64]*segment{}, pins: map[*pin]bool{}, clock: 1,
 	}

@@ -123,6 +123,7 @@ func (s *Store) writeSegment(g *growing) (err error) {
 	if len(records) == 0 {
 		return nil
 	}
+	s.observer.Waiting(len(records))
 	if file == nil {
 		if err := s.makeDir(); err != nil {
 			return err
@@ -178,6 +179,7 @@ func (s *Store) SyncWritten() error {
 		file, written, synced := g.file, g.written, g.synced
 		s.mu.Unlock()
 		if written > synced {
+			s.observer.Waiting(int(written - synced))
 			if err := file.Sync(); err != nil {
 				return s.fail(err)
 			}

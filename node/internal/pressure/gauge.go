@@ -65,12 +65,13 @@ type low struct {
 	since uint64 // collections
 }
 
-// newLow starts with an upper bound, since the last collection may be long ago.
+// newLow starts with an upper bound if the heap is tight, since it may have grown since the last collection.
 func (g Gauge) newLow() low {
-	if g.Heap == nil {
-		return low{}
+	now := g.Read()
+	if now.Level >= Tight {
+		now.Live = g.Heap.Used()
 	}
-	return low{g.Heap.Used(), g.Read().Collections}
+	return low{now.Live, now.Collections}
 }
 
 // rise takes in a reading, and returns how far it is above the low.

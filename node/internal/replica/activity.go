@@ -13,10 +13,13 @@ const (
 	slowStep = 200 * time.Nanosecond
 	// reportSlack is added to the time in which the next report of progress is due.
 	reportSlack = time.Second
+	// A slow disk may take slowAccess for a read, write or sync, and slowByte for each byte.
+	slowAccess = 4 * time.Second
+	slowByte   = 200 * time.Nanosecond
 )
 
-// An activity tells a long entry from a hang. Commands report their progress, and so do the reads
-// that an entry has to wait for. Its methods may be called concurrently.
+// An activity tells a long entry from a hang. Commands report their progress, and so do the reads,
+// cold I/O and snapshots that an entry may have to wait for. Its methods may be called concurrently.
 type activity struct {
 	base  time.Time    // the times below are nanoseconds since then
 	began atomic.Int64 // of the entry that is being applied; 0 for none
@@ -36,9 +39,16 @@ func (a *activity) begin() {
 func (a *activity) end() time.Duration { return time.Duration(a.now() - a.began.Swap(0)) }
 
 // report records progress, and how many steps may pass until the next report.
-func (a *activity) report(steps int) {
-	a.postpone(a.now() + int64(reportSlack+time.Duration(steps)*slowStep))
-}
+func (a *activity) report(steps int) { a.expect(time.Duration(steps) * slowStep) }
+
+// reportIO records progress before the disk is accessed for so many bytes.
+func (a *activity) reportIO(bytes int) { a.expect(slowAccess + time.Duration(bytes)*slowByte) }
+
+// expect records progress, and how much time may pass until the next report.
+func (a *activity) expect(d time.Duration) { a.postpone(a.now() + int64(reportSlack+d)) }
+
+// busy reports whether the machine has been given an entry.
+func (a *activity) busy() bool { return a.began.Load() != 0 }
 
 func (a *activity) postpone(to int64) {
 	for due := a.due.Load(); to > due && !a.due.CompareAndSwap(due, to); {

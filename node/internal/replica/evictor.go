@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -19,23 +20,44 @@ const (
 	pacedFor = 2 * time.Second
 )
 
+// leastSqueezeShare is the part of the memory that must be evictable, by the estimate, for a tight heap to be
+// worth a pass over all keys.
+const leastSqueezeShare = 512
+
 // An evictor moves data from memory to the disk, in slices between entries.
 type evictor struct {
 	m   *machine
 	due chan struct{}
+	// tight has passes take everything, whatever the estimates say. It is set until one has done so.
+	tight atomic.Bool
 
 	// The machine's lock guards these.
 	pressure fsm.Pressure
 	relief   *fsm.Pass // the pass that relieves the pressure; nil for none
+	squeezes bool      // it began while tight was set
+	left     int64     // the least evictable bytes since the last such pass, which may be unable to take them
 }
 
 // observe is called after the state has changed, with the machine's lock.
-func (e *evictor) observe() {
+func (e *evictor) observe(f fsm.Footprint) {
+	e.left = min(e.left, f.Resident-f.Pinned)
 	e.pressure = e.m.state.Pressure()
 	e.m.urgent.Store(e.pressure == fsm.Urgent)
 	if e.pressure != fsm.Relaxed {
 		task.Signal(e.due)
 	}
+}
+
+// squeeze says whether the real heap asks for a pass that takes everything. It needs no lock.
+func (e *evictor) squeeze(tight bool) {
+	if e.tight.Store(tight); tight {
+		task.Signal(e.due)
+	}
+}
+
+// behind reports whether entries have to wait for eviction.
+func (e *evictor) behind() bool {
+	return e.m.urgent.Load() || e.tight.Load() && e.m.governor.short.Load()
 }
 
 // run evicts in the background.
@@ -55,21 +77,34 @@ func (e *evictor) run(ctx context.Context) {
 // catchUp is called before an entry. It evicts while the background is too far behind, so that entries
 // come no faster than the disk takes their data.
 func (e *evictor) catchUp() {
-	for e.m.urgent.Load() && !e.m.stopping() && e.slice(e.relieve) {
+	for e.behind() && !e.m.stopping() && e.slice(e.relieve) {
 		e.m.activity.report(0)
 	}
 }
 
 func (e *evictor) relieve(s *fsm.State) (more bool) {
+	if e.tight.Load() && !e.squeezes {
+		if f := s.Footprint(); f.Resident-f.Pinned > e.left+e.m.memory/leastSqueezeShare {
+			e.relief, e.squeezes = s.NewPass(false, nil), true
+		} else {
+			e.tight.Store(false)
+			e.observe(f)
+		}
+	}
 	if e.relief == nil && e.pressure == fsm.Relaxed {
 		return false
 	}
 	if e.relief == nil {
 		e.relief = s.NewPass(false, nil)
 	}
-	if s.Evict(e.relief, evictionSlice) {
-		e.relief = nil
+	if !s.Evict(e.relief, evictionSlice) {
+		return true
 	}
+	if f := s.Footprint(); e.squeezes {
+		e.left = f.Resident - f.Pinned
+		e.tight.Store(false)
+	}
+	e.relief, e.squeezes = nil, false
 	return true
 }
 
@@ -100,7 +135,7 @@ func (e *evictor) pass(snapshot bool, sparse func(*value.Segment) bool, paced ti
 // pace syncs a portion of records and then leaves the disk to the log, whose syncs would otherwise queue
 // behind a whole generation. It reports whether it did.
 func (e *evictor) pace() bool {
-	if e.m.urgent.Load() || e.m.cold.Unsynced() < portion {
+	if e.behind() || e.m.cold.Unsynced() < portion {
 		return false
 	}
 	began := time.Now()

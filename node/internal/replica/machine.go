@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,9 +16,11 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/store"
 	"github.com/trivetdb/trivet/node/waiting"
 	"github.com/trivetdb/trivet/resp"
@@ -35,14 +38,13 @@ type machine struct {
 	reported   func(steps int)        // activity.report, likewise
 	actors     actors                 // of this node's writes
 
-	mu        stateLock // guards what follows
-	state     *fsm.State
-	broken    bool          // nothing more may be applied or read
-	settings  *fsm.Settings // as last published
-	users     *acl.Users    // as last published
-	loads     uint64        // as last published; see fsm.State.Loads
-	session   int64         // of the link, as last published
-	abandoned bool          // the entry at hand, because the node stops
+	mu       stateLock // guards what follows
+	state    *fsm.State
+	broken   bool          // nothing more may be applied or read
+	settings *fsm.Settings // as last published
+	users    *acl.Users    // as last published
+	loads    uint64        // as last published; see fsm.State.Loads
+	session  int64         // of the link, as last published
 
 	// These can be read while an entry is applied, which may take long.
 	applied   watermark
@@ -53,12 +55,15 @@ type machine struct {
 	entries   atomic.Uint64
 	saved     atomic.Uint64 // how many of the state's changes the newest snapshot holds
 	activity  activity
+	running   atomic.Bool           // the state is applying an entry
+	abandoned atomic.Pointer[error] // why no entry may go on: the node stops, or is out of memory
 	restoring atomic.Bool
 	summaryMu sync.Mutex
 	summary   Summary
 
 	longTime atomic.Int64 // nanoseconds of long entries since the last snapshot
 
+	governor  governor
 	evictor   evictor
 	urgent    atomic.Bool                // entries have to wait for the evictor
 	coldTwice atomic.Bool                // the newest snapshot is canonical, and has the cold data a second time
@@ -92,6 +97,7 @@ type machineConfig struct {
 	compute   func(input []byte, progress func(steps int)) // see Config.Compute
 	cold      *cold.Store                                  // nil keeps everything in memory
 	memory    int64                                        // see Config.Memory
+	views     *pressure.Views                              // may be nil
 }
 
 func newMachine(cfg machineConfig) *machine {
@@ -100,6 +106,11 @@ func newMachine(cfg machineConfig) *machine {
 	m.state.OnProgress(m.progress)
 	m.state.SetEviction(m.eviction())
 	m.evictor = evictor{m: m, due: make(chan struct{}, 1)}
+	m.views = cmp.Or(m.views, new(pressure.Views))
+	m.governor = governor{m: m, relief: pressure.Relief{Views: m.views, Stop: cfg.stop, Busy: m.activity.expect}}
+	if m.cold != nil {
+		m.cold.Observe(&m.governor)
+	}
 	m.applied.stop = cfg.stop
 	if m.log == nil {
 		m.log = slog.New(slog.DiscardHandler)
@@ -140,7 +151,7 @@ func (m *machine) fail(err error) {
 // cannot go on.
 func (m *machine) Apply(index uint64, data []byte) any {
 	m.activity.begin()
-	m.evictor.catchUp()
+	m.governor.beforeEntry(index)
 	e, err := fsm.DecodeEntry(data)
 	if err == nil && m.committed != nil {
 		m.committed(e.Seed)
@@ -184,12 +195,14 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	m.state.Flow(true)
 	m.state.Count(m.self)
 	var results []fsm.Result
-	if err == nil {
+	if err == nil && m.abandoned.Load() == nil {
 		results, err = m.execute(index, data, e)
 	}
-	if m.abandoned {
-		m.broken = true
-		return errStopping, nil
+	if why := m.abandoned.Load(); why != nil {
+		if err = *why; err == errStopping {
+			m.broken = true
+			return err, nil
+		}
 	}
 	if err == nil && m.cold != nil { // a script of an old level may have caught the fault
 		err = m.cold.Err()
@@ -229,14 +242,19 @@ func (m *machine) execute(index uint64, data []byte, e fsm.Entry) ([]fsm.Result,
 			"they skip it, its clients get an error, and nothing else is lost", errCrashLoop, m.names(e), index)
 	}
 	results, err := m.run(index, data, e)
-	m.inProgress.End(index)
+	if why := m.abandoned.Load(); why != nil && *why != errStopping {
+		m.inProgress.Long() // to the next process this is a death, after which it may try again
+	} else {
+		m.inProgress.End(index)
+	}
 	return results, err
 }
 
 // run has the state apply an entry. The results mean nothing if the entry was abandoned.
 func (m *machine) run(index uint64, data []byte, e fsm.Entry) ([]fsm.Result, error) {
+	m.running.Store(true)
 	defer func() {
-		if m.abandoned {
+		if m.running.Store(false); m.abandoned.Load() != nil {
 			_ = recover() // progress's panic, unless the state has caught it
 		}
 	}()
@@ -246,16 +264,25 @@ func (m *machine) run(index uint64, data []byte, e fsm.Entry) ([]fsm.Result, err
 	return m.state.Apply(index, e)
 }
 
-// progress is called by long commands, under mu. A node that stops does not wait for them: the
-// panic ends the command, the state is never used again, and the next process replays the entry.
+// progress is called by long commands, under mu.
 func (m *machine) progress(steps int) {
-	if m.stopping() {
-		m.abandoned = true
-		panic(errStopping)
-	}
-	m.activity.report(steps)
 	if m.inProgress != nil {
 		m.inProgress.Long()
+	}
+	m.governor.inEntry()
+	m.activity.report(steps)
+}
+
+// abandon has the running entry end. The state is never used again, and the next process replays the entry.
+func (m *machine) abandon(why error) { m.abandoned.CompareAndSwap(nil, &why) }
+
+// endIfAbandoned panics if the entry has to end. A node that stops does not wait for it.
+func (m *machine) endIfAbandoned() {
+	if m.stopping() {
+		m.abandon(errStopping)
+	}
+	if why := m.abandoned.Load(); why != nil {
+		panic(value.StorageFault{Err: *why})
 	}
 }
 
@@ -306,7 +333,7 @@ func (m *machine) copyFacts() {
 	m.summaryMu.Lock()
 	m.summary = summary
 	m.summaryMu.Unlock()
-	m.evictor.observe()
+	m.evictor.observe(summary.Footprint)
 	if skipped := m.state.Skipped(); skipped != nil {
 		m.skipped.Store(&skipped)
 	}

@@ -86,10 +86,13 @@ func Open(cfg Config) (*Replica, error) {
 		self: r.origin, clock: cfg.Clock, events: cfg.Events, observer: cfg.Observer, stop: cfg.Tasks.Context().Done(),
 		replayed: replayed, skip: cfg.SkipEntries, inProgress: c.Dir.Applying(),
 		saveLevel: c.Dir.SetLevel, wake: r.blocking.sendWakeups, log: c.Log, compute: cfg.Compute,
-		committed: r.inFlight.committed, cold: c.Dir.Cold(), memory: cfg.Memory,
+		committed: r.inFlight.committed, cold: c.Dir.Cold(), memory: cfg.Memory, views: cfg.Views,
 	})
 	c.Dir.OnColdFailure(func(err error) { c.Restart(err, nil) })
 	if r.group, err = consensus.Open(c, r.machine); err != nil {
+		if why := r.machine.abandoned.Load(); why != nil { // Raft's error does not say why a snapshot was not loaded
+			err = *why
+		}
 		return nil, err
 	}
 	r.leaders = r.group.Leaders()
@@ -116,7 +119,7 @@ func Recover(cfg Config) error {
 	var broken error
 	scratch := newMachine(machineConfig{
 		events: noEvents{func(err error) { broken = err }}, inProgress: cfg.Consensus.Dir.Applying(), skip: cfg.SkipEntries,
-		cold: cfg.Consensus.Dir.Cold(), memory: cfg.Memory,
+		cold: cfg.Consensus.Dir.Cold(), memory: cfg.Memory, views: cfg.Views,
 	})
 	err := consensus.Recover(cfg.Consensus, scratch)
 	if broken != nil {
@@ -136,6 +139,7 @@ func (r *Replica) Start() {
 	tasks.Go(func(ctx context.Context) { r.group.WhileLeading(ctx, r.lead) })
 	r.dir.Cold().Start(tasks)
 	tasks.Go(r.machine.evictor.run)
+	tasks.Every(time.Second, r.machine.governor.tend)
 	tasks.Every(200*time.Millisecond, r.snapshots.takeIfDue)
 	tasks.Every(time.Second, r.snapshots.tend)
 	tasks.Every(delayPeriod, (&delayWatcher{Replica: r}).check)

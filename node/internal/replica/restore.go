@@ -43,6 +43,9 @@ func (m *machine) restore(r io.Reader) error {
 		m.mu.Lock()
 	}
 	if err != nil {
+		if why := m.abandoned.Load(); why != nil && *why != errStopping {
+			m.fail(*why)
+		}
 		m.broken = m.broken || drop // the process ends with this error
 		return err
 	}
@@ -71,7 +74,11 @@ func (m *machine) decode(r io.Reader) (state *fsm.State, segments []*value.Segme
 		segments, err = m.cold.Claim(manifest)
 	}
 	if err == nil {
-		state, err = m.eviction().Decode(r, segments)
+		governed := &governedReader{g: &m.governor, from: r}
+		if m.applied.load() > 0 { // otherwise nobody else has memory to free
+			governed.patience = patience
+		}
+		state, err = m.eviction().Decode(governed, segments)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("restore snapshot: %w", err)
@@ -83,7 +90,7 @@ func (m *machine) eviction() fsm.Eviction {
 	if m.cold == nil {
 		return fsm.Eviction{}
 	}
-	return fsm.Eviction{Store: m.cold, Memory: int(m.memory), Pin: m.cold.Pin}
+	return fsm.Eviction{Store: m.cold, Memory: int(m.memory), Pin: m.cold.Pin, Tight: m.evictor.tight.Load}
 }
 
 // Inspect checks an encoded state before it is restored through the log, and returns its level. From

@@ -20,6 +20,7 @@ func (m *machine) Snapshot() (consensus.Snapshot, error) {
 	}
 	s := &snapshot{of: m, frozen: m.state.Freeze(), changes: m.state.Changes(), image: fsm.FeatureColdSnapshots.On(m.state.Level()), usage: cold.Usage{}}
 	if m.cold != nil {
+		s.unpin = m.cold.Pin()
 		s.mark, s.balance = m.cold.Seal(), m.coldBalance(m.state.Footprint())
 	}
 	return s, nil
@@ -31,7 +32,8 @@ type snapshot struct {
 	frozen  *fsm.Frozen
 	changes uint64
 
-	image   bool // it may refer to segments, which older versions do not know
+	image   bool   // it may refer to segments, which older versions do not know
+	unpin   func() // its segments, which it needs for longer than the view; may be nil
 	mark    cold.Mark
 	usage   cold.Usage
 	balance int64 // see machine.coldBalance
@@ -39,7 +41,10 @@ type snapshot struct {
 
 // Write may take minutes.
 func (s *snapshot) Write(to io.Writer) error {
-	w := &throttledWriter{to: to, stop: s.of.stop, began: time.Now()}
+	// Entries may wait for the view from here on, when Raft's main loop is not needed any more.
+	defer s.of.views.Snapshot()()
+	defer s.frozen.Release()
+	w := &throttledWriter{to: to, of: s.of, began: time.Now()}
 	if s.frozen.EachStub(s.usage.Add); len(s.usage) == 0 || !s.image {
 		return s.frozen.Encode(w)
 	}
@@ -67,7 +72,9 @@ func (s *snapshot) Saved() {
 // Release frees the garbage that the frozen view has kept alive, which an idle node would not.
 func (s *snapshot) Release() {
 	s.frozen.Release()
-	s.frozen = nil
+	if s.frozen = nil; s.unpin != nil {
+		s.unpin()
+	}
 	memory.CollectAfterSnapshot()
 }
 
@@ -86,26 +93,31 @@ const (
 
 var errStopping = errors.New("the node stops")
 
-// A throttledWriter leaves CPU and disk to clients while a snapshot is written. It gives up when
+// A throttledWriter leaves CPU and disk to clients while a snapshot is written, unless memory is short. It gives up when
 // the node stops.
 type throttledWriter struct {
 	to    io.Writer
-	stop  <-chan struct{}
+	of    *machine
 	bytes int // since the last pause
 	began time.Time
 }
 
 // Write implements io.Writer.
 func (w *throttledWriter) Write(b []byte) (int, error) {
+	w.of.activity.reportIO(len(b))
 	n, err := w.to.Write(b)
 	if w.bytes += n; w.bytes < throttleBytes || err != nil {
 		return n, err
 	}
-	pause := time.NewTimer(min(throttleFactor*time.Since(w.began), maxThrottle))
+	rest := min(throttleFactor*time.Since(w.began), maxThrottle)
+	if w.of.governor.short.Load() {
+		rest = 0
+	}
+	pause := time.NewTimer(rest)
 	defer pause.Stop()
 	select {
 	case <-pause.C:
-	case <-w.stop:
+	case <-w.of.stop:
 		return n, errStopping
 	}
 	w.bytes, w.began = 0, time.Now()

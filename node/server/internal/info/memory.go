@@ -111,6 +111,14 @@ func writeMemory(r *report) {
 	size("data_cold", uint64(r.status.Cold))
 	size("data_pinned", uint64(r.status.Pinned))
 	size("data_pinned_limit", uint64(r.status.PinnedLimit))
+	now, cancelled := r.Views.Gauge.Read(), uint64(0)
+	for _, n := range r.Views.Cancellations() {
+		cancelled += n
+	}
+	size("heap_live", uint64(now.Live))
+	size("heap_limit", uint64(r.Views.Gauge.Memory))
+	r.line("heap_pressure", now.Level.String())
+	r.line("cancelled_views", cancelled)
 	r.line("allocator_allocated", h.Used)
 	r.line("allocator_active", h.Active)
 	r.line("allocator_resident", h.Resident)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
@@ -18,6 +19,7 @@ import (
 // Sources are what a Reporter reads.
 type Sources struct {
 	Backend  backend.Backend
+	Views    *pressure.Views
 	Counts   *counters.Totals
 	Settings *atomic.Pointer[fsm.Settings]
 	Hub      *pubsub.Hub

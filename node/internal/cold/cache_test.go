@@ -1,0 +1,43 @@
+package cold
+
+import (
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm/value"
+)
+
+func liveHeap() int64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+// TestCacheKeepsToItsSize compares the real heap with the cache's size, for chunks of streams.
+func TestCacheKeepsToItsSize(t *testing.T) {
+	const size, entries = 4 << 20, 128
+	for _, shape := range []struct{ fields, length int }{{2, 2}, {2, 1000}, {40, 4}, {100, 17}} {
+		s := &Store{opts: Options{CacheBytes: size}, cache: newCache(size)}
+		record := entries * (16 + shape.fields*(1+shape.length))
+		for i := range min(size/record+2, 300) {
+			chunk := make([]value.StreamEntry, entries)
+			for e := range chunk {
+				chunk[e].Fields = make([]string, shape.fields)
+				for f := range shape.fields {
+					chunk[e].Fields[f] = strings.Repeat("x", shape.length)
+				}
+			}
+			s.cache.add(value.Stub{Offset: uint32(i), Size: uint32(record)}, chunk)
+		}
+		full := liveHeap()
+		s.ShrinkCache(true)
+		shrunk := liveHeap()
+		s.cache = nil
+		empty := liveHeap()
+		if full-empty > size*5/4 || full-empty < size/2 || shrunk-empty > size/3 {
+			t.Errorf("%+v: a cache of %d bytes takes %d, and %d once it has shrunk", shape, size, full-empty, shrunk-empty)
+		}
+	}
+}
