@@ -1,7 +1,7 @@
 package resp
 
 // AppendParts is Append without a copy of long strings. It passes each bulk string of least bytes
-// or more, also in arrays, to part, with dst as it is before the string. Part returns the
+// or more, also in aggregates, to part, with dst as it is before the string. Part returns the
 // slice to go on with.
 func (v Value) AppendParts(dst []byte, d Dialect, least int, part func(dst []byte, s string) []byte) []byte {
 	switch v.Kind {
@@ -12,13 +12,23 @@ func (v Value) AppendParts(dst []byte, d Dialect, least int, part func(dst []byt
 		dst = part(appendHeader(dst, '$', int64(len(v.Str))), v.Str)
 		return append(dst, '\r', '\n')
 	case Array, Set, Push:
-		dst = appendHeader(dst, markOf(v.Kind, d), int64(len(v.Elems)))
-		for i := range v.Elems {
-			dst = v.Elems[i].AppendParts(dst, d, least, part)
+		return v.appendElemParts(appendHeader(dst, markOf(v.Kind, d), int64(len(v.Elems))), d, false, least, part)
+	case Map, Pairs, Keyed:
+		if mark, n, twos := v.header(d); n > 0 {
+			return v.appendElemParts(appendHeader(dst, mark, int64(n)), d, twos, least, part)
 		}
-		return dst
 	}
 	return v.Append(dst, d)
+}
+
+func (v *Value) appendElemParts(dst []byte, d Dialect, twos bool, least int, part func([]byte, string) []byte) []byte {
+	for i := range v.Elems {
+		if twos && i%2 == 0 {
+			dst = appendHeader(dst, '*', 2)
+		}
+		dst = v.Elems[i].AppendParts(dst, d, least, part)
+	}
+	return dst
 }
 
 // Weight returns roughly how many bytes Append adds, and how many of them AppendParts would pass to
@@ -30,10 +40,7 @@ func (v Value) Weight(least int) (size, parts int) {
 	}
 	for i := range v.Elems {
 		s, p := v.Elems[i].Weight(least)
-		size += s
-		if v.Kind == Array || v.Kind == Set || v.Kind == Push {
-			parts += p
-		}
+		size, parts = size+s, parts+p
 	}
 	return size, parts
 }

@@ -4,7 +4,7 @@ import "iter"
 
 // Pieces yields the bytes of Append in pieces of about size bytes, so that a very large reply need
 // not be in memory twice. Each piece is new memory. A string is never split, and neither is a value
-// in SimpleDB or Canonical.
+// in SimpleDB.
 func (v Value) Pieces(d Dialect, size int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		p := pieces{dialect: d, size: size, yield: yield}
@@ -52,7 +52,7 @@ func (p *pieces) add(v *Value) bool {
 func (v *Value) header(d Dialect) (mark byte, n int64, twos bool) {
 	n = int64(len(v.Elems))
 	switch {
-	case d == SimpleDB || d == Canonical:
+	case d == SimpleDB:
 	case v.Kind == Array || v.Kind == Set || v.Kind == Push:
 		return markOf(v.Kind, d), n, false
 	case n%2 == 0 && (v.Kind == Map || v.Kind == Pairs || v.Kind == Keyed):

@@ -18,6 +18,9 @@ func TestPieces(t *testing.T) {
 	for _, d := range []Dialect{RESP2, RESP3, Classic, Canonical, SimpleDB} {
 		for _, v := range append(values, leaves...) {
 			want := v.Append(nil, d)
+			if got := v.AppendParts(nil, d, 0, AppendLong[string]); !bytes.Equal(got, want) {
+				t.Fatalf("dialect %d, in parts: %q, want %q", d, got, want)
+			}
 			for _, size := range []int{1, 20, 1000} {
 				if got := bytes.Join(slices.Collect(v.Pieces(d, size)), nil); !bytes.Equal(got, want) {
 					t.Fatalf("dialect %d, pieces of %d: %q, want %q", d, size, got, want)

@@ -2,7 +2,6 @@ package value
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -158,19 +157,26 @@ func (d *Decoder) Uvarint() uint64 {
 	return 0
 }
 
-// Bytes reads n bytes, and takes no more memory than really came.
+// trusted is the length up to which memory is allocated before the bytes have come.
+const trusted = 1 << 20
+
+// Bytes reads n bytes. It takes at most eight times the memory of what really came, and leaves a
+// seventh of n as garbage.
 func (d *Decoder) Bytes(n uint64) []byte {
-	const step = 1 << 20
-	if n <= step {
+	if n <= trusted {
 		return d.full(make([]byte, n))
 	}
-	var b bytes.Buffer
-	for n > 0 && d.Err == nil {
-		part := min(n, step)
-		b.Write(d.full(make([]byte, part)))
-		n -= part
+	b := d.Bytes(n/8 + 1)
+	if d.Err != nil {
+		return b
 	}
-	return b.Bytes()
+	b = resp.AppendLong(make([]byte, 0, n), b)
+	for len(b) < cap(b) && d.Err == nil {
+		end := min(len(b)+trusted, cap(b))
+		d.full(b[len(b):end])
+		b = b[:end]
+	}
+	return b
 }
 
 // String reads a string behind its length.
@@ -178,14 +184,42 @@ func (d *Decoder) String() string {
 	if d.record != nil {
 		return string(d.next(d.Uvarint()))
 	}
-	return string(d.Bytes(d.Uvarint()))
+	return resp.Shared(d.Bytes(d.Uvarint()))
 }
 
 // Value reads a value that Encoder.Value wrote.
 func (d *Decoder) Value() resp.Value {
-	v, rest, err := resp.ParseValue(d.Bytes(d.Uvarint()), resp.NoLimits)
-	if d.Err == nil && (err != nil || len(rest) > 0) {
+	n := d.Uvarint()
+	if n <= trusted {
+		v, rest, err := resp.ParseValue(d.Bytes(n), resp.NoLimits)
+		if err != nil || len(rest) > 0 {
+			d.Fail("bad value")
+		}
+		return v
+	}
+	field := &fieldReader{d, n}
+	r := resp.NewReader(field, resp.NoLimits)
+	v, err := r.ReadValue()
+	if err != nil || field.left > 0 || r.Buffered() > 0 {
 		d.Fail("bad value")
 	}
 	return v
+}
+
+// A fieldReader reads the next bytes of a Decoder.
+type fieldReader struct {
+	d    *Decoder
+	left uint64
+}
+
+func (f *fieldReader) Read(p []byte) (int, error) {
+	if f.left == 0 {
+		return 0, io.EOF
+	}
+	p = f.d.full(p[:min(uint64(len(p)), f.left, trusted)])
+	if f.d.Err != nil {
+		return 0, f.d.Err
+	}
+	f.left -= uint64(len(p))
+	return len(p), nil
 }

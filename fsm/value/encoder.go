@@ -60,9 +60,20 @@ func (e *Encoder) String(s string) {
 	e.w.WriteString(s)
 }
 
-// Value writes a value as a string, in the canonical form of package resp.
+// Value writes a value as a string, in the canonical form of package resp. A reply may be as large as
+// the data, so it is encoded twice, for its length and for its bytes, and never as a whole.
 func (e *Encoder) Value(v resp.Value) {
-	e.String(resp.StringOf(v.Append(nil, resp.Canonical)))
+	size := 0
+	end := v.AppendParts(nil, resp.Canonical, 0, func(before []byte, s string) []byte {
+		size += len(before) + len(s)
+		return before[:0]
+	})
+	e.Uvarint(uint64(size + len(end)))
+	e.Raw(v.AppendParts(end[:0], resp.Canonical, 0, func(before []byte, s string) []byte {
+		e.Raw(before)
+		e.w.WriteString(s)
+		return before[:0]
+	}))
 }
 
 // Failed reports whether a write has failed, so that the rest is pointless.
