@@ -195,6 +195,9 @@ func (s *State) applyBatch(a *applying, b *Batch) (Result, error) {
 			}
 		})
 	}
+	if o.Large(maxWindowBytes) {
+		s.store.Entry.EndsWindow = true // free them: the undo log still has them
+	}
 	s.store.Origins[b.Origin.ID] = exec.LastBatch{Life: b.Origin.Life, Seq: b.Seq, Replies: replies}
 	return Result{Applied, replies}, nil
 }

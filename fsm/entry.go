@@ -147,8 +147,8 @@ type Group struct {
 	// Rides says that the group is in no hurry, and may wait a moment for a batch that others
 	// begin. It is not encoded.
 	Rides bool
-	// Yields says that if a command in its batch ends at a limit, the commands that the entry had no
-	// room for go back to the sender instead of into the next batch. It is not encoded.
+	// Yields says that if a command in its batch ends at a limit, or the batch has large replies, the commands
+	// that the entry had no room for go back to the sender instead of into the next batch. It is not encoded.
 	Yields bool
 
 	buf []byte // the commands
@@ -173,6 +173,13 @@ func (g *Group) Bytes() []byte { return g.buf }
 
 // Reset empties the group and keeps its memory.
 func (g *Group) Reset() { *g = Group{buf: g.buf[:0]} }
+
+// Grow reserves memory for so many more bytes, so that a large group is not copied as it grows.
+func (g *Group) Grow(bytes int) {
+	if bytes > cap(g.buf)-len(g.buf) {
+		g.buf = resp.AppendLong(make([]byte, 0, len(g.buf)+bytes), g.buf)
+	}
+}
 
 // Add appends a command under its row's name and ignores args[0]. Typed marks the
 // arguments that are values in canonical encoding; nil means none.

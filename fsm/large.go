@@ -20,7 +20,8 @@ const (
 	maxLarge   = 256 << 20
 	maxLargest = 1 << 30
 	largeShare = 16
-	// largeRoom bounds the sum of large writes in progress, in bytes. A single one may exceed it.
+	// largeRoom bounds the sum of large writes in progress, in bytes. A single one may exceed it. From
+	// level 5 on it is cost.RequestShare, and cost.LargestWrite bounds each.
 	largeRoom = 128 << 20
 	// maxLargePause is how long parts are kept without a new one, in milliseconds.
 	maxLargePause = 15 * 1000
@@ -98,7 +99,18 @@ func takesParts(s *exec.Store, at int) bool {
 	for i := range s.Large[:at+1] {
 		sum += s.Large[i].Size
 	}
+	if memory := sharedMemory(s); memory > 0 {
+		return at == 0 || sum <= cost.RequestShare.Of(memory)
+	}
 	return at == 0 || sum <= largeRoom
+}
+
+// sharedMemory returns the memory whose shares large writes keep to, or 0 if they do not.
+func sharedMemory(s *exec.Store) int {
+	if !level.ClientShares.On(s.Level) {
+		return 0
+	}
+	return settings.NodeMemoryOf(s.Settings)
 }
 
 // largest returns how many bytes a large write may have.
@@ -125,6 +137,11 @@ func largeBegin(tx *Tx, args [][]byte) resp.Value {
 		return errLargeSize(most)
 	}
 	s := tx.Store()
+	if memory := sharedMemory(s); memory > 0 {
+		if most := cost.LargestWrite(memory, s.Keys.Pinned()); size > int64(most) {
+			return spec.ErrorID("large-memory").Reply(most >> 20)
+		}
+	}
 	at := largeOf(s, tx.Origin.ID)
 	if at >= 0 && s.Large[at].ID == id && s.Large[at].Size == int(size) {
 		w := s.Large[at]

@@ -135,6 +135,7 @@ var likely = map[*level.Feature]string{
 	level.Redis8Permissions:  "permissions",
 	level.KeptScripts:        "scripts-and-max",
 	level.CheapCode:          "transcript-function",
+	level.ClientShares:       "size-of-large-writes",
 	level.LinkSource:         "link",
 	level.FeedIdentity:       "feed",
 	level.KeptLibraries:      "load",

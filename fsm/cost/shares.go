@@ -17,3 +17,10 @@ const (
 
 // Of returns the share of so many bytes.
 func (s Share) Of(memory int) int { return memory / 32 * int(s) }
+
+// LargestWrite returns the bytes of the largest command or transaction that fits beside the pinned data.
+// The node that it is sent to holds it three times while it runs: as it came, in the state, and as new data.
+func LargestWrite(memory, pinned int) int {
+	const copies, least = 3, 16 << 20
+	return max(((PinnedShare+HeadroomShare+RequestShare+ClientShare).Of(memory)-pinned)/copies, least)
+}

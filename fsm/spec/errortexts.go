@@ -22,6 +22,7 @@ var errorTexts = map[ErrorID]string{
 	"large-garbled":   "ERR command not carried out: what has come of it through the cluster are no commands",
 	"large-nested":    "ERR a large write cannot be a part of another",
 	"large-size":      "ERR command or transaction refused: it has more than … MB",
+	"large-memory":    "OOM command or transaction refused: the nodes' memory has space for one of … MB at most",
 	"disk-full":       "MISCONF Errors writing to the log: No space left on device. Free some space on the nodes' volumes, and writes resume automatically.",
 	"scripts-full":    "OOM scripts take too much memory: SCRIPT FLUSH forgets them",
 	"libraries-full":  "OOM libraries of functions take too much memory: FUNCTION DELETE and FUNCTION FLUSH delete them",

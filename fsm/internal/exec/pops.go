@@ -4,14 +4,19 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Limits of what is kept. What is popped past them is not kept, and does not return.
+// Limits of what is kept. What is popped past them is not kept, and does not return. From level 5 on, the
+// bytes may be the clients' share of the smallest node if that is more.
 const (
 	maxDeliveries    = 100_000
 	maxDeliveryBytes = 64 << 20 // of elements and keys, with value.Overhead for each element
+
+	// muchDelivered is how many bytes of forgotten pops are worth ending the undo window, which has them.
+	muchDelivered = 1 << 20
 )
 
 // A Delivery is what a command has popped, on its way to the client.
@@ -63,24 +68,28 @@ func (tx *Tx) TrackPop(key []byte, front bool, elems []resp.Value, items []value
 	} else {
 		p.Key = string(key)
 	}
-	if bytes := p.bytes(); all.fits(bytes) {
+	if bytes := p.bytes(); tx.deliveryFits(bytes) {
 		all.List, all.Bytes = append(all.List, p), all.Bytes+bytes
 	}
 }
 
 // TracksPop reports whether TrackPop would keep a pop from a key. Bytes is called for the size of its elements.
 func (tx *Tx) TracksPop(key []byte, bytes func() int) bool {
-	return tx.PopID != 0 && tx.st.Deliveries.fits(len(key)+value.Overhead+bytes())
+	return tx.PopID != 0 && tx.deliveryFits(len(key)+value.Overhead+bytes())
 }
 
-// fits reports whether one more delivery of so many bytes can be kept.
-func (all *Deliveries) fits(bytes int) bool {
-	return len(all.List) < maxDeliveries && all.Bytes+bytes <= maxDeliveryBytes
+// deliveryFits reports whether one more delivery of so many bytes can be kept.
+func (tx *Tx) deliveryFits(bytes int) bool {
+	all, most := &tx.st.Deliveries, maxDeliveryBytes
+	if all.Bytes+bytes > most && tx.Has(level.ClientShares) {
+		most = max(most, cost.ClientShare.Of(settings.NodeMemoryOf(tx.st.Settings)))
+	}
+	return len(all.List) < maxDeliveries && all.Bytes+bytes <= most
 }
 
 // ForgetPops removes the pops for which chosen returns true, and returns how many they were.
 func (tx *Tx) ForgetPops(chosen func(*Delivery) bool) int {
-	all := &tx.st.Deliveries
+	all, before := &tx.st.Deliveries, tx.st.Deliveries.Bytes
 	tx.Charge(cost.Times(len(all.List), cost.Element))
 	left := make([]Delivery, 0, len(all.List)*5/4) // as many are likely to follow
 	for i := range all.List {
@@ -89,6 +98,9 @@ func (tx *Tx) ForgetPops(chosen func(*Delivery) bool) int {
 		} else {
 			left = append(left, *p)
 		}
+	}
+	if before-all.Bytes >= muchDelivered {
+		tx.st.Entry.EndsWindow = true
 	}
 	n := len(all.List) - len(left)
 	all.List = left

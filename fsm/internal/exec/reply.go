@@ -26,13 +26,20 @@ func (tx *Tx) NewReply(values int) Reply {
 	if !tx.Bounded() {
 		return Reply{Tx: tx, Left: math.MaxInt}
 	}
-	return Reply{Tx: tx, Left: limits.MaxReply - tx.Replied - values*resp.ElemCost, values: values}
+	left := limits.MaxReply - tx.Replied
+	if tx.MaxReply > 0 {
+		left = min(left, tx.MaxReply)
+	}
+	return Reply{Tx: tx, Left: left - values*resp.ElemCost, values: values}
 }
 
 // Take counts more values and bytes of strings.
 func (r *Reply) Take(values, bytes int) {
 	r.values, r.Bytes = r.values+values, r.Bytes+bytes
 	if r.Left -= values*resp.ElemCost + bytes; r.Left < 0 {
+		if r.Tx.MaxReply > 0 {
+			panic(limits.Exceeded{Reply: limits.TooLarge})
+		}
 		r.Tx.CheckReply(r.values, r.Bytes)
 		r.Left = replyStep
 	}

@@ -111,6 +111,19 @@ type LastBatch struct {
 	Replies []resp.Value
 }
 
+// Large reports whether the replies take at least so many bytes.
+func (b *LastBatch) Large(bytes int) bool { return heldBy(b.Replies) >= bytes }
+
+func heldBy(values []resp.Value) int {
+	n := len(values) * resp.ElemCost
+	for i := range values {
+		if n += len(values[i].Str); len(values[i].Elems) > 0 {
+			n += heldBy(values[i].Elems)
+		}
+	}
+	return n
+}
+
 // A Restore is a state that arrives in parts.
 type Restore struct {
 	ID    string

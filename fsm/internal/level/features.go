@@ -70,6 +70,7 @@ var (
 
 	NewCommands    = since(5, nodes, "Commands that are new since level 4 exist.")
 	LinkSource     = since(5, writes, "A link remembers its primary, and stops instead of replacing the data with another's.")
+	ClientShares   = since(5, writes, "Large writes and undelivered pops are limited by the nodes' memory.")
 	FeedIdentity   = since(5, writes, "A recovered cluster begins a new replication stream.")
 	KeptLibraries  = since(5, writes, "A restore without FORCE does not drop function libraries.")
 	SentinelGroups = since(5, nodes, "The settings `sentinel-name` and `sentinel-saved` exist.")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/node/internal/codec"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
@@ -29,6 +30,14 @@ const (
 // withheldTimeout is how long a node waits for its own state to have large replies before it asks
 // the leader for them. It may be far behind, or have no disk space.
 const withheldTimeout = time.Second
+
+const (
+	// nearlyApplied is how many entries a busy node may lack, and still wait for its own state. The
+	// leader's copy of the replies would take memory on both nodes, and this one is about to make its own.
+	nearlyApplied = 64
+	// resultOverhead is about how many bytes the reply to a batch has besides the replies to its commands.
+	resultOverhead = 48
+)
 
 // A forwarder carries batches to the leader's sequencer, and their results back.
 type forwarder struct {
@@ -64,7 +73,7 @@ func (f *forwarder) submit(ctx context.Context, b *fsm.Batch) (uint64, fsm.Resul
 }
 
 // serve answers another node's batch. Large replies would hold up other messages on the connection,
-// so they are sent only if full is set, and they fit into a frame.
+// so they are sent only if full is set, and they are not too large.
 func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 	b, err := fsm.DecodeBatch(body)
 	if err == nil {
@@ -85,17 +94,29 @@ func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 	}
 	most := MaxWhole
 	if full {
-		most = transport.MaxFrame - MaxWhole // the caller waits for its own state once more
+		most = f.mostCopied() // beyond it the caller waits for its own state once more
 	}
-	if fsm.FeatureLargeWrites.On(f.machine.Level()) && weight(result.Replies) > most {
+	size := weight(result.Replies)
+	if fsm.FeatureLargeWrites.On(f.machine.Level()) && size > most {
 		return f.group.AppendCommit(binary.AppendUvarint([]byte{replyWithheld, byte(result.Outcome)}, index), index)
 	}
-	out := binary.AppendUvarint([]byte{replyDone, byte(result.Outcome)}, index)
+	out := binary.AppendUvarint(append(make([]byte, 0, size+resultOverhead), replyDone, byte(result.Outcome)), index)
 	out = binary.AppendUvarint(out, uint64(len(result.Replies)))
 	for _, v := range result.Replies {
 		out = v.Append(out, resp.Canonical)
 	}
 	return f.group.AppendCommit(out, index)
+}
+
+// mostCopied returns how many bytes of replies fit into a frame, and into the memory a second time.
+func (f *forwarder) mostCopied() int {
+	m, most := f.machine, transport.MaxFrame-MaxWhole
+	if m.memory == 0 {
+		return most
+	}
+	m.summaryMu.Lock()
+	defer m.summaryMu.Unlock()
+	return min(most, cost.LargestWrite(int(m.memory), int(m.summary.Footprint.Pinned)))
 }
 
 // weight returns roughly the bytes of encoded replies.
@@ -137,9 +158,7 @@ func (f *forwarder) callLeader(ctx context.Context, addr string, b *fsm.Batch, k
 // entry. If that takes too long it sends the batch again under the same number, so that the leader
 // answers it without applying it.
 func (f *forwarder) withheldResult(ctx context.Context, addr string, b *fsm.Batch, o fsm.Outcome, index uint64) (uint64, fsm.Result, error) {
-	soon, cancel := context.WithTimeout(ctx, withheldTimeout)
-	defer cancel()
-	if f.await(soon, index) != nil {
+	if !f.awaitOwn(ctx, index) {
 		index, result, err := f.callLeader(ctx, addr, b, peer.CallBatchFull)
 		if err != nil {
 			err = consensus.ErrUnknown // whatever became of this call, the batch was applied
@@ -152,6 +171,19 @@ func (f *forwarder) withheldResult(ctx context.Context, addr string, b *fsm.Batc
 		return 0, fsm.Result{}, consensus.ErrUnknown
 	}
 	return index, result, nil
+}
+
+// awaitOwn reports whether this node has applied an entry in good time.
+func (f *forwarder) awaitOwn(ctx context.Context, index uint64) bool {
+	for {
+		soon, cancel := context.WithTimeout(ctx, withheldTimeout)
+		err := f.await(soon, index)
+		late := soon.Err() != nil && ctx.Err() == nil
+		cancel()
+		if _, busy := f.machine.activity.advancing(); err == nil || !late || !busy || f.machine.applied.load()+nearlyApplied < index {
+			return err == nil
+		}
+	}
 }
 
 var errTruncated = errors.New("truncated reply")

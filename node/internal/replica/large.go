@@ -22,6 +22,8 @@ const (
 	reservePause = 20 * time.Millisecond
 )
 
+var largePart = fsm.Lookup("LARGE|PART")
+
 // writeLarge applies a group that is too large for a log entry. Its bytes go first, in parts that
 // have no effect, and one more write applies them; see fsm/large.go. A node sends one at a time,
 // since the parts take memory on every node until they are run.
@@ -67,11 +69,14 @@ func (p *proposer) sendParts(ctx context.Context, id string, b []byte) (refused 
 			return v, backend.ErrNoLeader
 		}
 	}
+	var part fsm.Group
 	for at := 0; at < len(b); at += partBytes {
 		if ctx.Err() != nil {
 			return resp.Nil, backend.ErrNoLeader
 		}
-		v, _, err := p.step(0, "LARGE|PART", id, strconv.Itoa(at), string(b[at:min(at+partBytes, len(b))]))
+		part.Reset()
+		part.Add(largePart, [][]byte{nil, []byte(id), []byte(strconv.Itoa(at)), b[at:min(at+partBytes, len(b))]}, nil)
+		v, _, err := p.submitOne(backend.Actor{}, 0, &part)
 		if err != nil || v.IsError() {
 			return v, err
 		}
@@ -101,7 +106,7 @@ func (p *proposer) runLarge(actor backend.Actor, db int, g *fsm.Group, id string
 			replies = append(replies, v.Elems...)
 		}
 		index = at
-		if g.Yields && len(replies) < g.Len() && slices.ContainsFunc(v.Elems, fsm.AtLimit) {
+		if g.Yields && len(replies) < g.Len() && (weight(v.Elems) > largeReplies || slices.ContainsFunc(v.Elems, fsm.AtLimit)) {
 			p.step(0, "LARGE|BEGIN", id, "0") // frees the space at once
 			break
 		}

@@ -22,6 +22,9 @@ import (
 // wait for one another.
 const maxQueued = 256 << 20
 
+// largeReplies is the size of a batch's replies, in bytes, above which their memory matters.
+const largeReplies = 1 << 20
+
 // A proposer makes this node's batches, one at a time, and sends each until its outcome is known.
 // So a batch is applied exactly once, whatever happens to leaders and connections.
 //
@@ -196,10 +199,13 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 		case err == nil:
 			p.queue.expect(writes)
 			left := answer(writes, result.Replies, index)
-			if len(left) > 0 && slices.ContainsFunc(result.Replies, fsm.AtLimit) {
+			large := weight(result.Replies) > largeReplies
+			if len(left) > 0 && (large || slices.ContainsFunc(result.Replies, fsm.AtLimit)) {
 				left = yield(left, index)
 			}
-			p.queue.requeue(left)
+			if p.queue.requeue(left); large {
+				p.releaseReplies()
+			}
 			return
 		// A full disk does not pass soon, so the client is told at once, unless an earlier try may
 		// have got the batch into the log.
@@ -219,6 +225,13 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 			return
 		}
 	}
+}
+
+// releaseReplies sees to another batch soon, since every node keeps the replies to the last one until then.
+func (p *proposer) releaseReplies() {
+	g := internalCommand("TX|ADMIT", nil) // alone in its group, it has no effect
+	g.Rides = true
+	p.queue.add(&write{group: g, size: g.Size(), done: make(chan written, 1), queued: time.Now()})
 }
 
 // leaderWorks reports whether there is a leader that applies entries, so that a reply will come.
@@ -269,8 +282,8 @@ func answer(writes []*write, replies []resp.Value, index uint64) (left []*write)
 }
 
 // yield hands the writes that allow it back to their sessions, with the replies that they have, and
-// returns the others. More overruns are likely among them, and the sessions' throttle keeps those
-// from filling one entry after the other.
+// returns the others. More overruns or large replies are likely among them. The sessions keep those
+// from filling one entry after the other, or the memory.
 func yield(writes []*write, index uint64) []*write {
 	return slices.DeleteFunc(writes, func(w *write) bool {
 		yields := w.group.Yields // the session owns the group again once it is answered

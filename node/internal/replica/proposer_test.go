@@ -388,3 +388,22 @@ func TestProposerFullAfterLostReply(t *testing.T) {
 		}
 	})
 }
+
+// After large replies the node sends another batch, so that no state keeps them. What the entry had no
+// room for goes back to the session, which may have to wait for memory.
+func TestLargeRepliesAreReleased(t *testing.T) {
+	scripted(t, func(t *testing.T, s *script) {
+		g := internalCommand("EVAL", []string{"local s, all = ('x'):rep(1e6), {} for i = 1, 40 do all[i] = s end return all", "0"})
+		g.Add(fsm.Lookup("INCR"), [][]byte{nil, []byte("n")}, nil)
+		g.Yields = true
+		if replies, _, err := s.write(t.Context(), 0, g); err != nil || len(replies) != 1 || len(replies[0].Elems) != 40 {
+			t.Fatalf("%d replies: %v", len(replies), err)
+		}
+		time.Sleep(time.Second)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if len(s.sent) != 2 || s.state.Replies(&fsm.Batch{Origin: s.origin, Seq: 1}) != nil {
+			t.Errorf("the replies are kept, or there are too many batches: %v", s.sent)
+		}
+	})
+}
