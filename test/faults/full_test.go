@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/internal/confine"
 	"github.com/trivetdb/trivet/test/random"
 )
 
@@ -39,18 +39,7 @@ func newVolume(t *testing.T, megabytes int) *volume {
 		}
 		t.Skip("only root can mount a file system: run this as root")
 	}
-	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
-	size := fmt.Sprint(megabytes, "M")
-	out, err := exec.Command("sh", "-ec", `truncate -s "$1" "$2"; mkfs.ext4 -q -F -m 0 "$2"; mount -o loop "$2" "$3"`, "sh", size, image, dir).CombinedOutput()
-	if err != nil {
-		t.Fatalf("ext4 on a loop device: %v\n%s", err, out)
-	}
-	t.Cleanup(func() {
-		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {
-			t.Errorf("umount: %v\n%s", err, out)
-		}
-	})
-	return &volume{t, dir}
+	return &volume{t, confine.NewVolume(t, megabytes).Dir}
 }
 
 // data is where a node is to store what it has.

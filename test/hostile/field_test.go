@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/internal/confine"
 )
 
 // memory is what each node may have.
@@ -23,7 +24,7 @@ const memory = 1 << 30
 // other, and a node that dies is followed by three fresh ones.
 type field struct {
 	*cluster.Cluster
-	boxes    []*box
+	boxes    []*confine.Cgroup
 	pids     []int
 	password string
 	capped   bool // see group
@@ -31,12 +32,12 @@ type field struct {
 
 func newField(t *testing.T, g *group) *field {
 	f := &field{password: g.password, capped: g.capped}
-	for i := range 3 {
-		f.boxes = append(f.boxes, newBox(t, fmt.Sprintf("trivet-hostile-%d-%d", os.Getpid(), i+1), memory))
+	for range 3 {
+		f.boxes = append(f.boxes, confine.NewCgroup(t, memory))
 	}
 	f.Cluster = cluster.New(t, append([]string{"--on-follower", "forward"}, g.flags...)...)
 	for _, b := range f.boxes {
-		f.Add("--bootstrap-expect", "3").Through = b.through()
+		f.Add("--bootstrap-expect", "3").Through = b.Through()
 	}
 	f.start(t)
 	return f
@@ -130,7 +131,7 @@ var lastWords = regexp.MustCompile(`(?m)^(panic: .*|fatal error: .*|runtime: gor
 func (f *field) cause(i int) string {
 	how := f.Nodes[i].Ended()
 	log, _ := os.ReadFile(f.Nodes[i].Log)
-	if f.boxes[i].killed() > 0 && strings.Contains(how, "killed") {
+	if f.boxes[i].OOMKills() > 0 && strings.Contains(how, "killed") {
 		return "out of memory"
 	}
 	if words := lastWords.Find(log); words != nil {

@@ -221,7 +221,7 @@ func (s *scene) strike(r *row, others []*cluster.Node) {
 		b.forget()
 	}
 	for _, b := range s.boxes {
-		b.peak.Store(0)
+		b.ResetPeak()
 	}
 	began := time.Now()
 	v, err := s.input.send(s)
@@ -254,7 +254,7 @@ func (s *scene) strike(r *row, others []*cluster.Node) {
 		r.fault(s.t, "another client waited %v", r.wait)
 	}
 	for _, b := range s.boxes {
-		r.peaks = append(r.peaks, b.peak.Load())
+		r.peaks = append(r.peaks, b.Peak())
 	}
 	if s.input.also != nil && !s.t.Failed() {
 		if err := s.input.also(s); err != nil {

@@ -5,7 +5,6 @@ package libraries
 import (
 	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/internal/confine"
 )
 
 // A shortage is a way for a cluster to be full.
@@ -117,13 +117,7 @@ func (s *scenario) complaint(short shortage) string {
 // current log segment, and a little for other files.
 func clusterOnVolume(t *testing.T) (*cluster.Cluster, func()) {
 	t.Helper()
-	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
-	command(t, "", "sh", "-ec", `truncate -s 2G "$1"; mkfs.ext4 -q -F -m 0 "$1"; mount -o loop "$1" "$2"`, "sh", image, dir)
-	t.Cleanup(func() {
-		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {
-			t.Errorf("umount: %v\n%s", err, out)
-		}
-	})
+	dir := confine.NewVolume(t, 2048).Dir
 	c := cluster.New(t, "--on-follower", "forward")
 	for _, name := range []string{"a", "b", "c"} {
 		c.Add("--bootstrap-expect", "3", "--data", filepath.Join(dir, name)).Start()
