@@ -1,0 +1,346 @@
+//go:build pressure && linux
+
+package pressure
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// cases are loads that have harmed a cluster. Their numbers suit nodes of 512 MiB, and are scaled.
+var cases = []struct {
+	name string
+	trial
+}{
+	{"stream-short-fields", trial{load: streamShortFields}},
+	{"update-then-remove-multi", trial{load: updateThenDelete}},
+	{"update-then-remove-script", trial{load: updateThenRename}},
+	{"cold-strings-uncounted-move", trial{load: onColdStrings(`redis.call('MOVE', 'r:' .. i, 1)`)}},
+	{"cold-strings-uncounted-getrange", trial{load: onColdStrings(`kept[i + 1] = redis.call('GETRANGE', 'r:' .. i, 0, 15)`)}},
+	{"unacked-stream", trial{load: unackedStream}},
+	{"hexpire-past-limit", trial{load: hexpirePastLimit}},
+	{"copy-past-limit", trial{load: copyPastLimit}},
+	{"backup-doubles-keys", trial{load: backupDoublesKeys}},
+	{"restore-full-backup", trial{load: fillWithSmallJobs, restore: true}},
+	{"full-disk-expire", trial{load: fullDiskExpire, machine: machine{volume: 2048}}},
+	{"full-disk-delayed", trial{load: fullDiskDelayed, machine: machine{volume: 2048}}},
+	{"script-outgrows-disk", trial{load: scriptOutgrowsDisk, machine: machine{volume: 2048}}},
+	{"bitmap-rewritten", trial{load: bitmapRewritten, machine: machine{volume: 2048}}},
+	{"lrem-pipeline-stall", trial{load: lremPipeline, machine: machine{readRate: 125e6}}},
+	{"scheduler-large-reply", trial{load: schedulerLargeReply}},
+	{"large-jobs-many-producers", trial{load: manyProducers}},
+	{"large-jobs-many-workers", trial{load: manyWorkers}},
+	{"keys-on-many-results", trial{load: keysOnManyResults}},
+	{"due-backlog-on-disk", trial{load: dueBacklog}},
+	{"bullmq-drain-on-disk", trial{load: drainBullMQ}},
+	{"drop-leaky-consumer", trial{load: dropLeakyConsumer}},
+	{"busy-subscriber", trial{load: busySubscriber}},
+}
+
+func TestCases(t *testing.T) {
+	for _, c := range cases {
+		c.volume = scaled(c.volume)
+		t.Run(c.name, c.run)
+	}
+}
+
+func text(size int) string { return strings.Repeat("x", size) }
+
+// loop returns a script that runs Lua code for each i in [from, to). The code can use the table kept, and
+// pad, which is a string of so many bytes.
+func loop(from, to, pad int, code string) []string {
+	script := "local kept, pad = {}, string.rep('x', ARGV[3]) for i = tonumber(ARGV[1]), ARGV[2] - 1 do " + code + " end return #kept"
+	return words("EVAL", script, 0, from, to, pad)
+}
+
+// fillUpTo runs a loop in small scripts until the cluster refuses one, and returns how many rounds were done.
+func (c *client) fillUpTo(rounds, pad int, code string) (done int) {
+	for done < rounds {
+		next := min(rounds, done+max(1, min(2000, 2*mib/(pad+1))))
+		if !c.accepted(loop(done, next, pad, code)) {
+			break
+		}
+		done = next
+	}
+	return done
+}
+
+// fill is fillUpTo for data that must fit.
+func (c *client) fill(rounds, pad int, code string) {
+	if done := c.fillUpTo(rounds, pad, code); done < rounds {
+		c.lab.fatal("refused", "only %d of %d rounds of the fill were accepted", done, rounds)
+	}
+}
+
+// fillUp is fillUpTo for data that must reach a limit.
+func (c *client) fillUp(pad int, code string) int {
+	return c.fillUpTo(1<<30, pad, code) // the volume ends it
+}
+
+// each returns a command for each i in [from, to).
+func each(from, to int, command func(i int) []string) (commands [][]string) {
+	for i := from; i < to; i++ {
+		commands = append(commands, command(i))
+	}
+	return commands
+}
+
+func job(i int) string { return "job:" + strconv.Itoa(i) }
+
+const addJob = `redis.call('HSET', 'job:' .. i, 'state', 'failed', 'data', i .. pad)`
+
+func streamShortFields(_ *lab, c *client) {
+	add, entries := words("XADD", "readings", "*"), scaled(800)*1000
+	for i := range 20 {
+		add = append(add, fmt.Sprintf("t%02d", i), "21.5")
+	}
+	for range entries / 500 {
+		c.mustAll(each(0, 500, func(int) []string { return add })...)
+	}
+	c.expect(entries, "XLEN", "readings")
+}
+
+func updateThenDelete(_ *lab, c *client) {
+	jobs := scaled(30_000)
+	c.fill(jobs, 20_000, addJob)
+	var commands [][]string
+	for i := range jobs {
+		commands = append(commands, words("HSET", job(i), "state", "canceled"), words("DEL", job(i)))
+	}
+	if c.accepted(multi(commands...)...) {
+		jobs = 0
+	}
+	c.expect(jobs, "DBSIZE")
+}
+
+func updateThenRename(_ *lab, c *client) {
+	jobs := scaled(30_000)
+	c.fill(jobs, 20_000, addJob)
+	c.accepted(loop(0, jobs, 0, `redis.call('HSET', 'job:' .. i, 'state', 'archived') redis.call('RENAME', 'job:' .. i, 'archive:' .. i)`))
+	c.expect(jobs, "DBSIZE")
+}
+
+// onColdStrings runs code for each of many long strings, in one script that writes.
+func onColdStrings(code string) func(*lab, *client) {
+	return func(_ *lab, c *client) {
+		c.fill(scaled(3000), 200_000, `redis.call('SET', 'r:' .. i, i .. pad)`)
+		c.accepted(loop(0, scaled(3000), 0, code+` redis.call('SET', 'last', i)`))
+	}
+}
+
+func unackedStream(_ *lab, c *client) {
+	entries, delivered := scaled(3_000_000), 0
+	c.fill(entries, 20, `redis.call('XADD', 'jobs', '*', 'job', pad)`)
+	c.must("XGROUP", "CREATE", "jobs", "workers", 0)
+	for {
+		v := c.do("XREADGROUP", "GROUP", "workers", "w", "COUNT", 1000, "STREAMS", "jobs", ">")
+		if len(v.Elems) == 0 { // the end, or a limit
+			break
+		}
+		delivered += len(v.Elems[0].Elems[1].Elems)
+	}
+	if pending := c.must("XPENDING", "jobs", "workers").Elems[0].Int; delivered == 0 || pending != int64(delivered) {
+		c.lab.find("wrong count", "%d entries were delivered, and %d are pending", delivered, pending)
+	}
+	c.expect(entries, "XLEN", "jobs")
+}
+
+func hexpirePastLimit(_ *lab, c *client) {
+	jobs, fields := scaled(300_000), ""
+	for i := range 12 {
+		fields += fmt.Sprintf(", 'field%d', pad", i)
+	}
+	c.fill(jobs, 80, `redis.call('HSET', 'job:' .. i`+fields+`)`)
+	expire := func(i int) []string { return words("HEXPIRE", job(i), 86400, "FIELDS", 1, "field0") }
+	for i := 0; i < jobs && c.accepted(each(i, i+200, expire)...); {
+		i += 200
+	}
+	c.expect(jobs, "DBSIZE")
+}
+
+func copyPastLimit(l *lab, c *client) {
+	for i := 0; c.status().Pinned < int64(scaled(150*mib)); i += 5000 {
+		c.mustAll(loop(i, i+5000, 30, `redis.call('ZADD', 'delayed', i, i .. pad)`))
+	}
+	c.accepted(each(0, 3, func(i int) []string { return words("COPY", "delayed", job(i)) })...)
+	l.snapshot() // in which the copies share nothing
+}
+
+func backupDoublesKeys(l *lab, c *client) {
+	const set = `redis.call('SET', 'result:' .. i, i .. pad, 'EX', 86400)`
+	keys := 0
+	for s := c.status(); s.Pinned <= s.PinnedLimit/100*98 && c.accepted(loop(keys, keys+2000, 94, set)); s = c.status() {
+		keys += 2000
+	}
+	defer l.background(l.slowBackup)()
+	l.sleep(time.Second)
+	c.fill(keys, 94, set)
+	c.expect(keys, "DBSIZE")
+}
+
+func fillWithSmallJobs(_ *lab, c *client) {
+	jobs := c.fillUp(114, `redis.call('SET', 'job:' .. i, i .. pad) redis.call('LPUSH', 'wait', i)`)
+	c.expect(jobs, "LLEN", "wait")
+}
+
+func fullDiskExpire(_ *lab, c *client) {
+	jobs := c.fillUp(10_000, addJob+` redis.call('LPUSH', 'wait', i)`)
+	for cursor := "0"; ; {
+		page := c.must("SCAN", cursor, "MATCH", "job:*", "COUNT", 500).Elems
+		keys := page[1].Elems
+		c.mustAll(each(0, len(keys), func(i int) []string { return words("EXPIRE", keys[i].Str, 3600) })...)
+		if cursor = page[0].Str; cursor == "0" {
+			break
+		}
+	}
+	c.expect(jobs+1, "DBSIZE")
+}
+
+func fullDiskDelayed(_ *lab, c *client) {
+	const poll = `for _, job in ipairs(redis.call('ZRANGE', 'schedule', 0, 99)) do
+		redis.call('ZREM', 'schedule', job) redis.call('LPUSH', 'queue', job) end`
+	jobs, moved := c.fillUp(10_000, `redis.call('ZADD', 'schedule', i * 7919 % 100003, i .. pad)`), 0
+	for moved < jobs && c.accepted(words("EVAL", poll, 0)) {
+		moved = min(jobs, moved+100)
+	}
+	c.expect(moved, "LLEN", "queue")
+	c.expect(jobs-moved, "ZCARD", "schedule")
+}
+
+func scriptOutgrowsDisk(_ *lab, c *client) {
+	jobs := c.fillUpTo(scaled(110_000), 10_000, addJob)
+	c.accepted(loop(0, jobs, 0, `redis.call('HSET', 'job:' .. i, 'state', 'waiting')`))
+	c.expect(jobs, "DBSIZE")
+}
+
+func bitmapRewritten(_ *lab, c *client) {
+	c.must("SETBIT", "seen", scaled(320_000_000), 1)
+	c.fill(scaled(15_000), 10_000, addJob)
+	c.mustAll(each(0, 100, func(i int) []string { return words("SETBIT", "seen", i*1000, 1) })...)
+	c.expect(101, "BITCOUNT", "seen")
+}
+
+func lremPipeline(_ *lab, c *client) {
+	jobs := scaled(7000)
+	c.fill(jobs, 100_000, `redis.call('LPUSH', 'queue', i .. pad)`)
+	c.mustAll(each(0, 30, func(i int) []string { return words("LPUSH", "queue", job(i)) })...)
+	c.mustAll(each(0, 30, func(i int) []string { return words("LREM", "queue", 0, job(i)) })...)
+	c.expect(jobs, "LLEN", "queue")
+}
+
+// schedulerLargeReply takes all due tasks with one script, as huey does.
+func schedulerLargeReply(l *lab, c *client) {
+	const take = `local due = redis.call('ZRANGEBYSCORE', KEYS[1], '-inf', ARGV[1])
+		redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', ARGV[1]) return due`
+	tasks, pad := scaled(3000), text(50_000)
+	for from := 0; from < tasks; from += 8 {
+		c.mustAll(each(from, min(from+8, tasks), func(i int) []string { return words("ZADD", "schedule", i, job(i)+pad) })...)
+	}
+	if got := len(c.must("EVAL", take, 1, "schedule", tasks).Elems); got != tasks {
+		l.find("lost jobs", "the scheduler got %d of %d tasks", got, tasks)
+	}
+	l.snapshot() // the nodes still keep the reply
+	c.expect(0, "ZCARD", "schedule")
+}
+
+func manyProducers(l *lab, c *client) {
+	producers, upload := scaled(40), text(4e6)
+	l.together(l.entry, producers, func(i int, c *client) {
+		for _, id := range []int{2 * i, 2*i + 1} {
+			c.mustAll(multi(words("HSET", job(id), "data", upload, "state", "queued"), words("RPUSH", "uploads", id))...)
+		}
+	})
+	c.expect(2*producers, "LLEN", "uploads")
+}
+
+// manyWorkers keep each job in a hash while they work on it, as Celery's do.
+func manyWorkers(l *lab, c *client) {
+	jobs := scaled(50)
+	c.fill(jobs, 8e6, `redis.call('LPUSH', 'documents', string.format('%06d', i) .. pad)`)
+	var done sync.Map
+	l.together(l.entry, scaled(40), func(_ int, c *client) {
+		for {
+			popped := c.must("BRPOP", "documents", 2).Elems
+			if len(popped) == 0 {
+				return
+			}
+			tag := strings.Clone(popped[1].Str[:6])
+			c.mustAll(multi(words("ZADD", "unacked_index", 1, tag), words("HSET", "unacked", tag, popped[1].Str))...)
+			done.Store(tag, true)
+			c.mustAll(multi(words("ZREM", "unacked_index", tag), words("HDEL", "unacked", tag))...)
+		}
+	})
+	for i := range jobs {
+		if _, ok := done.Load(fmt.Sprintf("%06d", i)); !ok {
+			l.find("lost jobs", "no worker got job %d", i)
+		}
+	}
+	c.expect(0, "DBSIZE")
+}
+
+func keysOnManyResults(_ *lab, c *client) {
+	results := c.fillUpTo(scaled(1_200_000), 170, `redis.call('SETEX', string.format('celery-task-meta-%036d', i), 86400, pad .. i)`)
+	for _, pattern := range []string{"*pidbox*", "celery-task-meta-*", "*"} {
+		c.accepted(words("KEYS", pattern))
+	}
+	c.expect(results, "DBSIZE")
+}
+
+// dueBacklog moves all due jobs to their list with one script, as Laravel does before each pop.
+func dueBacklog(_ *lab, c *client) {
+	const promote = `local due = redis.call('ZRANGEBYSCORE', KEYS[1], '-inf', ARGV[1])
+		redis.call('ZREMRANGEBYRANK', KEYS[1], 0, #due - 1)
+		for i = 1, #due, 100 do redis.call('RPUSH', KEYS[2], unpack(due, i, math.min(#due, i + 99))) end`
+	jobs := scaled(8000)
+	c.fill(jobs, 20_000, `redis.call('ZADD', 'delayed', i % 60, i .. pad)`)
+	c.must("EVAL", promote, 2, "delayed", "mail", 60)
+	c.expect(jobs, "LLEN", "mail")
+}
+
+// drainBullMQ reads and deletes what BullMQ's drain() does.
+func drainBullMQ(_ *lab, c *client) {
+	const drain = `local ids = redis.call('LRANGE', KEYS[1], 0, -1)
+		local wanted = {}
+		for i, id in ipairs(ids) do wanted[i] = id end
+		for _, id in ipairs(wanted) do
+			local key = 'bull:thumbs:' .. id
+			redis.call('HMGET', key, 'parentKey', 'parent')
+			redis.call('HGET', key, 'deid')
+			redis.call('DEL', key, key .. ':logs', key .. ':dependencies', key .. ':processed', key .. ':failed', key .. ':unsuccessful')
+		end
+		redis.call('LTRIM', KEYS[1], #wanted, -1)`
+	c.fill(scaled(1_000_000), 211, `redis.call('LPUSH', 'bull:thumbs:wait', i)
+		redis.call('HSET', 'bull:thumbs:' .. i, 'name', 'resize', 'data', pad, 'opts', '{}', 'timestamp', 1700000000000, 'delay', 0, 'priority', 0)`)
+	c.must("EVAL", drain, 1, "bull:thumbs:wait")
+	c.expect(0, "DBSIZE")
+}
+
+func dropLeakyConsumer(_ *lab, c *client) {
+	rounds := scaled(160)
+	c.must("XGROUP", "CREATE", "events", "mailer", 0, "MKSTREAM")
+	for range rounds {
+		c.mustAll(loop(0, 5000, 0, `redis.call('XADD', 'events', 'MAXLEN', '~', 10000, '*', 'n', i)`),
+			loop(0, 1, 0, `redis.call('XREADGROUP', 'GROUP', 'mailer', 'leaky', 'COUNT', 5000, 'STREAMS', 'events', '>')`))
+	}
+	c.expect(rounds*5000, "XGROUP", "DELCONSUMER", "events", "mailer", "leaky")
+}
+
+// busySubscriber reads nothing for over a minute, which the operator has allowed.
+func busySubscriber(l *lab, c *client) {
+	results, result, parent := scaled(70), text(100_000), l.connect()
+	c.must("CONFIG", "SET", "client-output-buffer-limit", "pubsub 0 0 0")
+	parent.must("SUBSCRIBE", "results")
+	for range results {
+		c.must("PUBLISH", "results", result)
+	}
+	l.sleep(65 * time.Second)
+	for i := range results {
+		if message := parent.receive().Elems; len(message) != 3 || message[2].Str != result {
+			l.find("lost jobs", "result %d is damaged", i)
+		}
+	}
+}

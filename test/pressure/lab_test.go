@@ -1,0 +1,207 @@
+//go:build pressure && linux
+
+package pressure
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/internal/confine"
+)
+
+// A machine describes each node's disk and flags.
+type machine struct {
+	volume   int // MiB, for a load that may fill it; 0 for eight times the memory
+	readRate int // bytes per second; 0 for no limit
+	flags    []string
+}
+
+// A lab is a cluster whose nodes each have a cgroup and a volume. A test on it is a series of phases.
+type lab struct {
+	*cluster.Cluster
+	machine
+	t       *testing.T
+	binary  string
+	cgroups []*confine.Cgroup
+	entry   *cluster.Node // which clients use: a follower, if there is one
+
+	ctx   context.Context // of the phase; its end closes all connections
+	abort context.CancelFunc
+
+	mu       sync.Mutex
+	activity string          // what is going on, for findings
+	found    map[string]bool // the kinds of findings in this phase
+}
+
+func newLab(t *testing.T, m machine) *lab {
+	l := &lab{machine: m, t: t, binary: *binary}
+	if l.binary == "" {
+		l.binary = cluster.Binary(t)
+	}
+	var volumes []*confine.Volume
+	for range *nodes {
+		v, c := confine.NewVolume(t, cmp.Or(m.volume, 8**memoryMiB)), confine.NewCgroup(t, int64(memory()))
+		if m.readRate > 0 {
+			c.LimitReads(v, m.readRate)
+		}
+		volumes, l.cgroups = append(volumes, v), append(l.cgroups, c)
+	}
+	l.Cluster = cluster.Of(t, l.binary, append([]string{"--on-follower", "forward"}, m.flags...)...)
+	for i, v := range volumes {
+		n := l.Add("--bootstrap-expect", strconv.Itoa(*nodes), "--data", filepath.Join(v.Dir, "data"))
+		if n.Through = l.cgroups[i].Through(); *chart {
+			n.Through = append(n.Through, "env", fmt.Sprint("GOMEMLIMIT=", memory()/10*8))
+		}
+		n.Start()
+	}
+	l.Leveled()
+	l.entry = append(l.Others(l.Leader()), l.Nodes[0])[0]
+	return l
+}
+
+// phase runs f while it watches the nodes, and reports whether there was no finding. If a node dies, it
+// closes all connections, which ends f.
+func (l *lab) phase(name string, f func()) bool {
+	l.ctx, l.abort = context.WithCancel(context.Background())
+	l.found = map[string]bool{}
+	l.doing(name)
+	began := time.Now()
+	var logged, kills []int64
+	for i, n := range l.Nodes {
+		logged, kills = append(logged, int64(len(readLog(n)))), append(kills, l.cgroups[i].OOMKills())
+		l.cgroups[i].ResetPeak()
+	}
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer l.abort()
+		f()
+	})
+	for ended := false; !ended; {
+		ended = !l.sleep(200 * time.Millisecond)
+		for i, n := range l.Nodes {
+			if how := death(n, readLog(n)[logged[i]:], l.cgroups[i].OOMKills() > kills[i]); how != "" {
+				l.find(n.Name+" died", "%s", how)
+				l.abort()
+			}
+		}
+	}
+	running.Wait()
+	var peaks []int64
+	for _, c := range l.cgroups {
+		peaks = append(peaks, c.Peak()/mib)
+	}
+	l.t.Logf("%s: %.1f s, peak memory %v MiB", name, time.Since(began).Seconds(), peaks)
+	return len(l.found) == 0
+}
+
+func readLog(n *cluster.Node) []byte {
+	log, _ := os.ReadFile(n.Log) // a node that has not started has none
+	return log
+}
+
+var (
+	reexec    = regexp.MustCompile(`restarting the node in a new process.*`)
+	lastWords = regexp.MustCompile(`(?m)^(panic|fatal error|trivet): .*`)
+)
+
+// death says how a node has died or restarted itself, or returns "".
+func death(n *cluster.Node, log []byte, outOfMemory bool) string {
+	switch {
+	case outOfMemory:
+		return "the kernel killed it for lack of memory"
+	case !n.Running():
+		return fmt.Sprintf("%s %s", n.Ended(), lastWords.Find(log))
+	}
+	return string(reexec.Find(log))
+}
+
+// doing names what goes on from here.
+func (l *lab) doing(activity string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.activity = activity
+}
+
+// find fails the test. It prints one finding of each kind in a phase.
+func (l *lab) find(kind, format string, args ...any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.found[kind] {
+		l.found[kind] = true
+		l.t.Errorf("FINDING in %s: %s: %.400s", l.activity, kind, fmt.Sprintf(format, args...))
+	}
+}
+
+// fatal ends the phase and the calling goroutine with a finding. It first waits a moment, so that it does not
+// report what merely follows from a node's death.
+func (l *lab) fatal(kind, format string, args ...any) {
+	if l.sleep(2 * time.Second) {
+		l.find(kind, format, args...)
+		l.abort()
+	}
+	runtime.Goexit()
+}
+
+// sleep reports whether the phase still runs afterwards.
+func (l *lab) sleep(d time.Duration) bool { return sleep(l.ctx, d) }
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
+
+// until waits for f to return nil.
+func (l *lab) until(kind string, f func() error) {
+	for began := time.Now(); ; {
+		err := f()
+		if err == nil {
+			return
+		}
+		if !l.sleep(200*time.Millisecond) || time.Since(began) > patience {
+			l.fatal(kind, "%v", err)
+		}
+	}
+}
+
+// together runs f for each of n clients of a node, once all are connected.
+func (l *lab) together(at *cluster.Node, n int, f func(i int, c *client)) {
+	var clients []*client
+	for range n {
+		clients = append(clients, l.connectTo(at))
+	}
+	var running sync.WaitGroup
+	for i, c := range clients {
+		running.Go(func() {
+			defer c.Close()
+			f(i, c)
+		})
+	}
+	running.Wait()
+	if l.ctx.Err() != nil {
+		runtime.Goexit()
+	}
+}
+
+// background runs f until stop cancels its context. Stop waits for f to return.
+func (l *lab) background(f func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(l.ctx)
+	var running sync.WaitGroup
+	running.Go(func() { f(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
