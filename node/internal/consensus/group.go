@@ -87,7 +87,11 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 	}
 	// Raft's goroutines run before NewRaft returns. Those that need g.raft wait for started.
 	started := make(chan struct{})
-	g.shutdown = sync.OnceValue(func() raft.Future { return g.raft.Shutdown() })
+	replay := newReplayQueue()
+	g.shutdown = sync.OnceValue(func() raft.Future {
+		defer replay.close()
+		return g.raft.Shutdown()
+	})
 	abort := func(err error) {
 		cfg.Restart(err, nil)
 		<-started
@@ -103,8 +107,14 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 	g.in.abort, g.in.admit = abort, segments{g}.admit
 	g.out = newOutbound(g, m, started)
 	g.failpoint()
-	log := &truncationGuard{LogStore: cfg.Dir.Log(), abort: abort}
-	g.raft, err = raft.NewRaft(raftConfig(cfg), &adapter{m, cfg.Dir, &g.in.backlog}, log, g.terms, cfg.Dir.Snapshots(), g.out)
+	log := replayedLog{&truncationGuard{LogStore: cfg.Dir.Log(), abort: abort}, func(e *raft.Log) {
+		select {
+		case <-started:
+			replay.read(e, g.raft.AppliedIndex(), g.raft.CommitIndex())
+		default:
+		}
+	}}
+	g.raft, err = raft.NewRaft(raftConfig(cfg), &adapter{m, cfg.Dir, &g.in.backlog, replay}, log, g.terms, cfg.Dir.Snapshots(), g.out)
 	if err != nil {
 		return nil, fmt.Errorf("start raft: %w", errors.Join(err, g.out.Close()))
 	}

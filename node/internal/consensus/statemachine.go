@@ -41,11 +41,13 @@ type adapter struct {
 	machine StateMachine
 	dir     *store.Dir
 	backlog *backlog
+	replay  *replayQueue
 }
 
 // Apply implements raft.FSM. A leader's log may still be syncing the entry; see
 // store.Dir.DeferSyncs.
 func (a *adapter) Apply(l *raft.Log) any {
+	defer a.replay.applied(l.Index)
 	if err := a.dir.Durable(l.Index); err != nil {
 		err = fmt.Errorf("log entry %d: %w", l.Index, err)
 		a.machine.Fail(err)
@@ -113,6 +115,6 @@ func (g *Group) Snapshot(trailing uint64) error {
 func Recover(cfg Config, m StateMachine) error {
 	self := raft.Server{ID: cfg.Dir.RaftID(), Address: raft.ServerAddress(cfg.Addr)}
 	_, encoder := raft.NewInmemTransport(self.Address) // it only encodes addresses
-	return raft.RecoverCluster(raftConfig(cfg), &adapter{m, cfg.Dir, &backlog{}}, cfg.Dir.Log(), cfg.Dir.Stable(), cfg.Dir.Snapshots(),
+	return raft.RecoverCluster(raftConfig(cfg), &adapter{m, cfg.Dir, &backlog{}, newReplayQueue()}, cfg.Dir.Log(), cfg.Dir.Stable(), cfg.Dir.Snapshots(),
 		encoder, raft.Configuration{Servers: []raft.Server{self}})
 }
