@@ -80,6 +80,8 @@ func (c *client) receive() resp.Value {
 		c.lab.fatal("disconnected", "after waiting %.1f s for a reply: %v", time.Since(began).Seconds(), err)
 	case unclean(v):
 		c.lab.fatal("unclean error", "%s", v.Str)
+	case hasAny(v, "MISCONF "):
+		c.lab.wasFull.Store(true)
 	}
 	return v
 }

@@ -3,6 +3,7 @@
 package pressure
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -11,7 +12,9 @@ import (
 	"regexp"
 	"runtime"
 	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,6 +37,7 @@ type lab struct {
 	binary  string
 	cgroups []*confine.Cgroup
 	entry   *cluster.Node // which clients use: a follower, if there is one
+	wasFull atomic.Bool   // a disk has been full
 
 	ctx   context.Context // of the phase; its end closes all connections
 	abort context.CancelFunc
@@ -123,6 +127,18 @@ func death(n *cluster.Node, log []byte, outOfMemory bool) string {
 		return fmt.Sprintf("%s %s", n.Ended(), lastWords.Find(log))
 	}
 	return string(reexec.Find(log))
+}
+
+// cpuTime returns the CPU time that the clients' node has used, or 0 if it has died.
+func (l *lab) cpuTime() (used time.Duration) {
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", l.entry.PID()))
+	if fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])); len(fields) > 12 {
+		for _, field := range fields[11:13] { // utime and stime
+			ticks, _ := strconv.Atoi(field)
+			used += time.Duration(ticks) * 10 * time.Millisecond
+		}
+	}
+	return used
 }
 
 // doing names what goes on from here.

@@ -32,9 +32,13 @@ func (tr trial) run(t *testing.T) {
 		defer stop()
 		tr.load(l, l.connect())
 		stop()
-		// A leader whose disk is full hands over.
-		if now := l.connect().status().Term; now != term && tr.volume == 0 {
-			l.find("election", "the term went from %d to %d", term, now)
+		s := l.connect().status()
+		if s.Term != term && tr.volume == 0 && !l.wasFull.Load() { // a leader whose disk is full hands over
+			l.find("election", "the term went from %d to %d", term, s.Term)
+		}
+		if data := uint64(s.Resident + s.Cold); tr.restore && data > s.Disk/5 {
+			t.Logf("no restore: the volume is too small for %d MiB", data/mib)
+			tr.restore = false
 		}
 		finished = true
 	})
@@ -52,7 +56,7 @@ func (tr trial) run(t *testing.T) {
 	if !l.phase("restart", verify) {
 		return
 	}
-	if tr.restore && !l.phase("restore", func() { l.backUpAndRestore(); verify() }) {
+	if tr.restore && finished && !l.phase("restore", func() { l.backUpAndRestore(); verify() }) {
 		return
 	}
 	l.phase("reuse", l.reuse)
@@ -121,7 +125,7 @@ func (l *lab) cli(args ...string) {
 // the space back.
 func (l *lab) reuse() {
 	c, job, jobs := l.connect(), strings.Repeat("j", 256<<10), 4
-	if l.volume > 0 {
+	if l.wasFull.Load() {
 		jobs = 600
 	}
 	c.must("FLUSHALL")

@@ -14,10 +14,11 @@ type Volume struct {
 	t   testing.TB
 }
 
-// NewVolume creates and mounts a volume. Its image takes only the space that is written.
+// NewVolume creates and mounts a volume. Its image takes only the space that is written. A sync goes no further
+// than the image's page cache, which is quicker, and enough for tests that kill processes.
 func NewVolume(t testing.TB, mebibytes int) *Volume {
 	t.Helper()
-	const script = `truncate -s "$1" "$2"; mkfs.ext4 -q -F -m 0 "$2"; mount -o loop,noinit_itable "$2" "$3"`
+	const script = `truncate -s "$1" "$2"; mkfs.ext4 -q -F -m 0 "$2"; mount -o loop,noinit_itable,nobarrier "$2" "$3"`
 	image, v := filepath.Join(t.TempDir(), "image"), &Volume{t.TempDir(), t}
 	v.run("sh", "-ec", script, "sh", fmt.Sprint(mebibytes, "M"), image, v.Dir)
 	t.Cleanup(func() { v.run("umount", v.Dir) })
