@@ -242,3 +242,20 @@ func TestDigestsAreCancelled(t *testing.T) {
 		}
 	})
 }
+
+func TestTrackingTableShrinks(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		h := new(testHeap)
+		k := newCacher(t, startCluster(t, 1, h.measure).members[0])
+		k.do("CLIENT TRACKING ON")
+		for i := range 90 {
+			k.do(fmt.Sprint("GET ", strings.Repeat("k", 50_000), i))
+		}
+		k.hears("")
+		h.set(criticalHeap)
+		k.do("GET a")
+		k.do("GET b")
+		k.hears("*")
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/server/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -31,7 +32,17 @@ func (s *Server) TrackedReads() func(fingerprint uint64) bool { return s.tracked
 
 // Changed tells clients of keys that were changed or deleted. The node calls it before
 // anybody can read the new values.
-func (s *Server) Changed(touched []fsm.Signal) { s.tracked.Changed(touched) }
+func (s *Server) Changed(touched []fsm.Signal) {
+	s.shrinkTracked()
+	s.tracked.Changed(touched)
+}
+
+// shrinkTracked treats the tracking table as the cache that it is. Call it before the table may grow.
+func (s *Server) shrinkTracked() {
+	if s.opts.Views.Gauge.Level() >= pressure.Short {
+		s.tracked.Shrink()
+	}
+}
 
 // invalidate tells the client, or the one it redirects to, of changed keys; resp.Nil means
 // all. The table of tracked keys calls it under its lock.
@@ -66,6 +77,7 @@ func (s *session) trackRead(req *fsm.Request) {
 	if s.feeds.tracking.Wants() {
 		req.OnRead = func(key []byte) {
 			s.holdPushes() // a full table invalidates at once
+			s.srv.shrinkTracked()
 			s.srv.tracked.Read(&s.feeds.tracking, []string{string(key)})
 		}
 	}

@@ -34,9 +34,9 @@ func TestCacheKeepsToItsSize(t *testing.T) {
 		full := liveHeap()
 		s.ShrinkCache(true)
 		shrunk := liveHeap()
-		s.cache = nil
+		runtime.KeepAlive(s)
 		empty := liveHeap()
-		if full-empty > size*5/4 || full-empty < size/2 || shrunk-empty > size/3 {
+		if full-empty > size*5/4 || full-empty < size/2 || shrunk-empty > size/3 || shrunk-empty < size/16 {
 			t.Errorf("%+v: a cache of %d bytes takes %d, and %d once it has shrunk", shape, size, full-empty, shrunk-empty)
 		}
 	}

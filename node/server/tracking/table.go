@@ -196,6 +196,15 @@ func (t *Table) InvalidateAll() {
 	t.invalidateAll()
 }
 
+// Shrink is InvalidateAll if the table has more than a 16th of its limit.
+func (t *Table) Shrink() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.bytes > maxBytes/16 {
+		t.invalidateAll()
+	}
+}
+
 // invalidateAll needs the lock.
 func (t *Table) invalidateAll() {
 	for c := range t.clients {
