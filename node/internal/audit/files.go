@@ -13,6 +13,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
 
@@ -38,6 +39,8 @@ type Files struct {
 	Header func(*fsm.Frozen) backup.Header
 	// Full reports whether the disk has no room for the log.
 	Full func() bool
+	// Views may cancel the saving of evidence, as it would a backup. It may be nil.
+	Views *pressure.Views
 }
 
 // Verdict implements Store.
@@ -91,7 +94,7 @@ func (f Files) writeState(ctx context.Context, path string, state *fsm.Frozen) e
 		return err
 	}
 	if _, err = file.Write(header); err == nil {
-		err = state.Encode(&syncingWriter{ctx: ctx, file: file})
+		err = f.Views.Stream(pressure.Backup, &syncingWriter{ctx: ctx, file: file}, state.Encode, state.Release)
 	}
 	return errors.Join(err, file.Sync(), file.Close())
 }

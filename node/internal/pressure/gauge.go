@@ -43,7 +43,7 @@ type Reading struct {
 	Collections uint64
 }
 
-// Read takes about 100 ns.
+// Read is cheap enough for each log entry.
 func (g Gauge) Read() (r Reading) {
 	if g.Heap == nil {
 		return r
