@@ -79,10 +79,13 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	s.store.Keys.Index = index
 	s.store.Now = max(s.store.Now, e.Time)
 	s.store.Recorder.Begin(&s.store.Feed, s.store.Now, settings.NodeMemoryOf(s.store.Settings))
+	s.store.Keys.BeginEntry(settings.NodeMemoryOf(s.store.Settings))
 	s.sweep.Begin(&s.store)
+	s.store.Keys.EvictLoaded()
 	s.store.BeginEntry()
 	s.forgetLoading()
 	forgetLarge(&s.store)
+	a.waits = level.DiskWaits.On(s.store.Level)
 	a.rand = exec.NewPRNG(e.Seed)
 	results, err := s.applyBatches(a, e.Batches)
 	s.steps = a.spent
@@ -108,23 +111,36 @@ type applying struct {
 	guarded bool    // limits apply, and panics end commands only
 	begun   int     // commands and transactions so far
 	broken  *broken // set if the entry is applied again: then each command has a savepoint
-	spent   int     // steps
-	replied int     // bytes of replies to the current batch
-	calls   *Calls  // counts calls by the batch's scripts; nil if another node sent it
+	waits   bool    // traffic ends the entry
+	usage
+	calls *Calls // counts calls by the batch's scripts; nil if another node sent it
+}
+
+// usage is what requests have used of an entry.
+type usage struct {
+	spent   int // steps
+	replied int // bytes of replies to the current batch
+	traffic int // see limits.Budget.Traffic
+}
+
+func usageOf(tx *Tx) usage { return usage{tx.Meter.Spent(), tx.Replied, tx.Traffic()} }
+
+func (u *usage) add(more usage) {
+	u.spent, u.replied, u.traffic = u.spent+more.spent, u.replied+more.replied, u.traffic+more.traffic
 }
 
 // broken is the command or transaction that made the entry start again. It is not run
 // again, since it would end the same way.
 type broken struct {
-	at             int // its number by applying.begun
-	command        *Command
-	why            any // a limits.Exceeded, a limits.Rejection or a Panic
-	spent, replied int
+	at      int // its number by applying.begun
+	command *Command
+	why     any // a limits.Exceeded, a limits.Rejection or a Panic
+	usage
 }
 
 // breaks records the broken command and returns errAgain.
 func (a *applying) breaks(c *Command, why any, tx *Tx) error {
-	a.broken = &broken{a.begun, c, why, tx.Meter.Spent(), tx.Replied}
+	a.broken = &broken{a.begun, c, why, usageOf(tx)}
 	return errAgain
 }
 
@@ -134,14 +150,13 @@ func (a *applying) begin() *broken {
 	if a.broken == nil || a.broken.at != a.begun {
 		return nil
 	}
-	a.spent += a.broken.spent
-	a.replied += a.broken.replied
+	a.add(a.broken.usage)
 	return a.broken
 }
 
 // full reports whether the rest of the entry is left out.
 func (a *applying) full() bool {
-	return a.guarded && (a.spent >= limits.EntrySteps || a.replied >= enoughReplies)
+	return a.guarded && (a.spent >= limits.EntrySteps || a.replied >= enoughReplies || a.waits && a.traffic >= limits.EntryTraffic)
 }
 
 func (s *State) applyBatches(a *applying, batches []Batch) ([]Result, error) {
@@ -289,8 +304,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		*reply = s.endedAlone(a, c, b.why)
 		return nil
 	}
-	short := s.store.Shortage.Active()
-	if short {
+	if tx.Short() {
 		if !tx.Skip && s.store.Shortage.TurnsAway(c.Row, s.argv, tx.Worker) {
 			*reply = s.store.Shortage.Refusal()
 			return nil
@@ -302,15 +316,13 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 	tx.BeginRequest()
 	var start *exec.Savepoint
 	if a.broken != nil {
-		p := s.store.Save()
-		start = &p
+		start = new(s.saveAnew())
 	}
 	why, err := s.guard(tx, c, reply)
-	if short && why == nil {
-		why = tx.Judge()
+	if why == nil {
+		why = tx.Judge(c.Flags&spec.Internal != 0 && !exec.Wraps(s.argv[0]))
 	}
-	a.spent += tx.Meter.Spent()
-	a.replied += tx.Replied
+	a.add(usageOf(tx))
 	if why == nil || err != nil {
 		s.store.Recorder.Seal(before.Effects)
 		return err
@@ -325,6 +337,13 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 	tx.DB, tx.Skip, tx.Woken, tx.Admitted = db, skip, woken, admitted
 	*reply = s.endedAlone(a, c, why)
 	return nil
+}
+
+// saveAnew makes a savepoint in an entry that is applied again. Nothing returns to an earlier one, so what the
+// undo log keeps for those can go.
+func (s *State) saveAnew() exec.Savepoint {
+	s.store.Keys.Undo.Forget()
+	return s.store.Save()
 }
 
 // endedAlone returns the reply to the command in argv, which was ended and rolled back.
@@ -343,17 +362,14 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		return s.aborted(a, d, n, b.command, b.why)
 	}
 	tx.BeginRequest()
-	defer func() {
-		a.spent += tx.Meter.Spent()
-		a.replied += tx.Replied
-	}()
-	first, short, effects := tx.Place, s.store.Shortage.Active(), s.store.Recorder.Mark()
-	if short {
+	defer func() { a.add(usageOf(tx)) }()
+	first, effects := tx.Place, s.store.Recorder.Mark()
+	if tx.Short() {
 		tx.BeginActivity(false)
 	}
 	var start exec.Savepoint
 	if a.broken != nil {
-		start = s.store.Save()
+		start = s.saveAnew()
 	}
 	for left := n; left > 0; left-- {
 		c, err := s.command(d)
@@ -368,8 +384,8 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		if err != nil {
 			return nil, err
 		}
-		if short && why == nil && left == 1 {
-			why = tx.Judge()
+		if why == nil && left == 1 {
+			why = tx.Judge(false)
 		}
 		switch {
 		case why == nil:
@@ -456,8 +472,7 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 	if s.store.Shortage.Active() {
 		tx.Activity.Add(s.store.Keys.Changes(), c.Row, s.argv, reply)
 	}
-	s.store.Measure()
-	s.store.Keys.EvictLoaded()
+	tx.Settle(c, s.argv)
 	return tx.Fault
 }
 

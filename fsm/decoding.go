@@ -101,6 +101,7 @@ func decodeState(d *value.Decoder, e Eviction, limit int, beside *keyspace.Keysp
 			continue
 		}
 		db := int(mark) - 1
+		s.store.Keys.Level = s.store.Level
 		loader.Database(db, func(key string, o *keyspace.Object) string { return s.misplaced(db, key, o) })
 	}
 	d.Finish()

@@ -234,6 +234,9 @@ func TestShortageBoundsGrowth(t *testing.T) {
 		c.send("RPOP q")
 		fill("INCR results; ", headroom/2)
 		fill("ZADD running 1 %.9[1]s; ", headroom/4*3)
+		if r == limits.PinnedMemory { // it began above the limit
+			headroom -= int64(fsmtest.StoreOf(c.steady).PinnedLimit()) / 32
+		}
 		fill("RPOP q; LPUSH q again; ", headroom)
 		if v := c.send("HSET job:a data 2"); v.IsError() {
 			t.Errorf("a write that adds nothing: %s", v.Str)

@@ -100,6 +100,7 @@ type Memory struct {
 	Pinned  int // cannot be spilled; depends on the contents alone
 	Movable int // can be spilled, or is; depends on the contents alone
 	Cold    int // the part of Movable that is spilled
+	Extra   int // what the resident part of Movable takes beyond that; differs between nodes
 }
 
 // What elements take besides the bytes that Container.Bytes counts, with the spare room of their
@@ -112,14 +113,17 @@ const (
 	groupHeap = 5   // for each byte of consumer groups and producers
 )
 
+// fieldHeap is what a name or value in a stream takes besides its bytes: its header, and the allocator's rounding.
+const fieldHeap = 20
+
 // MemoryOf estimates the memory of a container. It costs little, whatever the size.
 func MemoryOf(c Container) Memory {
 	switch c := c.(type) {
 	case *List:
-		return Memory{stubsHeap(c.n, c.taken), c.taken, c.cold}
+		return Memory{stubsHeap(c.n, c.taken), c.taken, c.cold, 0}
 	case *Stream:
 		pinned := stubsHeap(c.n, c.taken) + (1+groupHeap)*(c.inGroups+c.Producers.bytes)
-		return Memory{pinned, c.taken + entryHeap*c.n, c.cold}
+		return Memory{pinned, c.taken + entryHeap*c.n, c.cold, c.extra}
 	case *Hash:
 		return c.memory()
 	case *ExpiringHash:
@@ -129,7 +133,9 @@ func MemoryOf(c Container) Memory {
 	case *Set:
 		return c.memory()
 	case *SortedSet:
-		return Memory{c.taken + rankHeap*c.Size() - c.movable, c.movable, c.cold}
+		return Memory{c.taken + rankHeap*c.Size() - c.movable, c.movable, c.cold, 0}
+	case *LongString:
+		return Memory{Movable: c.n, Cold: c.cold}
 	}
 	return Memory{Pinned: c.Bytes()}
 }

@@ -1,6 +1,9 @@
 package value
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // A Container is a value made of parts: a list, a hash, a set and so on. Its
 // parts are shared with frozen views and copied when they are first changed
@@ -66,4 +69,13 @@ func checkBytes(counted, n int, sizes func(n int, f func(key, val int))) error {
 		return fmt.Errorf("%d elements of %d bytes count for %d", n, sum, counted)
 	}
 	return nil
+}
+
+// without removes an element of a slice. Once most of the slice's memory is unused it gives that back, since
+// the estimates count elements.
+func without[E any](all []E, i int) []E {
+	if all = slices.Delete(all, i, i+1); 3*len(all) < cap(all) && cap(all) > 4 {
+		return slices.Clone(all)
+	}
+	return all
 }

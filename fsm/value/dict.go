@@ -183,7 +183,7 @@ func (d *Dict[V]) Remove(key string) bool {
 		i := d.index(key)
 		if i >= 0 {
 			d.count(&d.small[i], -1)
-			d.small = slices.Delete(d.small, i, i+1)
+			d.small = without(d.small, i)
 		}
 		return i >= 0
 	}

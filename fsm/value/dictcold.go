@@ -50,7 +50,7 @@ func (d *Dict[V]) count(e *Entry[V], sign int) {
 }
 
 func (d *Dict[V]) memory() Memory {
-	return Memory{d.taken + dictHeap*d.Size() - d.movable, d.movable, d.cold}
+	return Memory{d.taken + dictHeap*d.Size() - d.movable, d.movable, d.cold, 0}
 }
 
 // spill implements spillable. The cursor is a hash; a small dict needs none.

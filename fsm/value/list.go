@@ -21,6 +21,7 @@ type (
 type listLayout struct{}
 
 func (listLayout) heap(r *coldRun) int      { return r.bytes }
+func (listLayout) extra([]string) int       { return 0 }
 func (listLayout) hasIDs() bool             { return false }
 func (listLayout) lastID([]string) StreamID { return StreamID{} }
 
@@ -172,6 +173,7 @@ func (l *List) popFront() string {
 	if l.grew(0, -1, -Overhead-len(s)); ch.len() == 0 {
 		l.dropChunk(0, 0)
 	}
+	l.shrink(len(ch.buf))
 	return s
 }
 
@@ -185,7 +187,24 @@ func (l *List) PopBack() string {
 	if l.grew(p, -1, -Overhead-len(s)); ch.len() == 0 {
 		l.dropChunk(p, c)
 	}
+	l.shrink(len(ch.buf))
 	return s
+}
+
+// shrink follows a removal from a chunk with so many places. It gives their memory back if the whole list needs few.
+func (l *List) shrink(places int) {
+	if l.n <= places/4 && places > maxChunk/8 && l.n > 0 && l.cold == 0 {
+		l.repack()
+	}
+}
+
+// repack puts all elements into one chunk.
+func (l *List) repack() {
+	elems := make([]string, 0, l.n)
+	for run := range l.runs(false) {
+		elems = append(elems, run...)
+	}
+	l.pages = []*listPage{{chunks: []*listChunk{l.newChunk(elems...)}, n: l.n, epoch: l.epoch}}
 }
 
 // IndexOf turns an index that may count from the back into one from the front,
@@ -305,6 +324,7 @@ func (l *List) RemoveEqualFrom(s string, from, limit int, back bool) int {
 		}
 	}
 	l.joinPages()
+	l.shrink(l.frontPlaces())
 	return n
 }
 
@@ -411,6 +431,15 @@ func (l *List) Trim(from, to int) {
 	if few {
 		l.taken = left
 	}
+	l.shrink(l.frontPlaces())
+}
+
+// frontPlaces returns the size of the first chunk's buffer, or 0.
+func (l *List) frontPlaces() int {
+	if l.n == 0 || l.cold > 0 {
+		return 0
+	}
+	return len(l.pages[0].chunks[0].buf)
 }
 
 // Each calls f with the elements from index i on, with their indexes, until it

@@ -14,10 +14,12 @@ import (
 // encoding: a node that has restored a snapshot has the string in one piece.
 //
 // Bytes that were not changed still lie in the string that was there before, which is
-// kept for them as a whole.
+// kept for them as a whole. A string of several pages is evicted by page, so that a change loads
+// and rewrites only one.
 type LongString struct {
 	pages []*stringPage // all full, save for the last
 	n     int           // bytes
+	cold  int           // bytes of the cold pages
 	epoch uint64
 }
 
@@ -26,11 +28,13 @@ const (
 	LongFrom = 16 << 10
 	// PartSize is the size of a part that is full, in bytes.
 	PartSize = 4 << 10
-	pageSize = 128 * PartSize
+	// PageSize is the size of a page that is full, in bytes.
+	PageSize = 128 * PartSize
 )
 
-// A stringPage is up to pageSize bytes, in one piece or in parts.
+// A stringPage is up to PageSize bytes: in one piece, in parts, or cold.
 type stringPage struct {
+	cold  *coldString
 	whole string        // never changed; empty where there are parts
 	parts []*stringPart // all full, save for the last
 	epoch uint64
@@ -46,7 +50,7 @@ type stringPart struct {
 // Bytes that fill gaps.
 var (
 	zeroPart [PartSize]byte
-	zeroPage = strings.Repeat("\x00", pageSize)
+	zeroPage = strings.Repeat("\x00", PageSize)
 )
 
 // NewLongString returns a long string of the bytes of s. One that is shorter than
@@ -54,7 +58,7 @@ var (
 func NewLongString(s string, epoch uint64) *LongString {
 	l := &LongString{n: len(s), epoch: epoch}
 	for len(s) > 0 {
-		n := min(len(s), pageSize)
+		n := min(len(s), PageSize)
 		l.pages = append(l.pages, &stringPage{whole: s[:n], epoch: epoch})
 		s = s[n:]
 	}
@@ -62,7 +66,7 @@ func NewLongString(s string, epoch uint64) *LongString {
 }
 
 func (l *LongString) Clone(epoch uint64) Container {
-	return &LongString{pages: slices.Clone(l.pages), n: l.n, epoch: epoch}
+	return &LongString{pages: slices.Clone(l.pages), n: l.n, cold: l.cold, epoch: epoch}
 }
 
 func (l *LongString) Size() int  { return l.n }
@@ -71,7 +75,11 @@ func (l *LongString) Bytes() int { return l.n }
 // page returns page i, no longer shared and in parts.
 func (l *LongString) page(i int) *stringPage {
 	pg := l.pages[i]
-	if pg.epoch != l.epoch {
+	if pg.cold != nil {
+		l.cold -= int(pg.cold.Size)
+		pg = &stringPage{whole: pg.cold.Load(false, decodeString).(string), epoch: l.epoch}
+		l.pages[i] = pg
+	} else if pg.epoch != l.epoch {
 		pg = &stringPage{whole: pg.whole, parts: slices.Clone(pg.parts), epoch: l.epoch}
 		l.pages[i] = pg
 	}
@@ -96,8 +104,8 @@ func (pg *stringPage) split() {
 // part returns the part in which the byte at a place is, or is to be appended. It
 // is no longer shared, and has bytes of its own.
 func (l *LongString) part(at int) *stringPart {
-	pg := l.page(at / pageSize)
-	i := at % pageSize / PartSize
+	pg := l.page(at / PageSize)
+	i := at % PageSize / PartSize
 	p := pg.parts[i]
 	if p.own == nil || p.epoch != l.epoch {
 		own := append(make([]byte, 0, PartSize), p.old...)
@@ -120,11 +128,11 @@ func (l *LongString) put(at int, b []byte) {
 // copied as a whole.
 func (l *LongString) Append(b []byte) {
 	for len(b) > 0 {
-		if l.n%pageSize == 0 {
+		if l.n%PageSize == 0 {
 			l.pages = append(l.pages, &stringPage{epoch: l.epoch})
 		}
 		if l.n%PartSize == 0 {
-			pg := l.page(l.n / pageSize)
+			pg := l.page(l.n / PageSize)
 			pg.parts = append(pg.parts, &stringPart{own: make([]byte, 0, PartSize), epoch: l.epoch})
 		}
 		p := l.part(l.n)
@@ -141,8 +149,8 @@ func (l *LongString) Append(b []byte) {
 func (l *LongString) extend(n int) {
 	for l.n < n {
 		gap := n - l.n
-		if l.n%pageSize == 0 {
-			gap = min(gap, pageSize)
+		if l.n%PageSize == 0 {
+			gap = min(gap, PageSize)
 			l.pages = append(l.pages, &stringPage{whole: zeroPage[:gap], epoch: l.epoch})
 			l.n += gap
 		} else {
@@ -162,8 +170,11 @@ func (l *LongString) Patch(at int, b []byte) {
 // run returns the bytes from a place on as far as they are in one piece, of one
 // type or the other. The place must be within the string.
 func (l *LongString) run(at int) (s string, b []byte) {
-	pg := l.pages[at/pageSize]
-	if at %= pageSize; pg.whole != "" {
+	pg := l.pages[at/PageSize]
+	switch at %= PageSize; {
+	case pg.cold != nil:
+		return pg.cold.load()[at:], nil
+	case pg.whole != "":
 		return pg.whole[at:], nil
 	}
 	p := pg.parts[at/PartSize]
@@ -187,13 +198,24 @@ func (l *LongString) writeTo(w textWriter, from, to int) {
 // Encode writes what Encoder.String writes of the same bytes.
 func (l *LongString) Encode(e *Encoder) {
 	e.Uvarint(uint64(l.n))
-	l.writeTo(e.w, 0, l.n)
+	for i, pg := range l.pages {
+		if pg.cold != nil {
+			pg.cold.CopyTo(e)
+		} else {
+			l.writePage(e.w, i)
+		}
+	}
+}
+
+func (l *LongString) writePage(w textWriter, i int) {
+	l.writeTo(w, i*PageSize, min((i+1)*PageSize, l.n))
 }
 
 func (l *LongString) Check() error {
-	n := 0
+	n, cold := 0, 0
 	for i, pg := range l.pages {
-		inPage := len(pg.whole)
+		inPage := lengthOf(pg.whole, pg.cold)
+		cold += lengthOf("", pg.cold)
 		for j, p := range pg.parts {
 			size := len(p.old) + len(p.own)
 			inPage += size
@@ -207,7 +229,7 @@ func (l *LongString) Check() error {
 			}
 		}
 		switch {
-		case inPage == 0 || inPage > pageSize || inPage < pageSize && i < len(l.pages)-1:
+		case inPage == 0 || inPage > PageSize || inPage < PageSize && i < len(l.pages)-1:
 			return fmt.Errorf("page %d has %d bytes", i, inPage)
 		case pg.epoch > l.epoch:
 			return fmt.Errorf("page %d is newer than its string", i)
@@ -217,5 +239,5 @@ func (l *LongString) Check() error {
 	if n != l.n || n < LongFrom {
 		return fmt.Errorf("a long string counts %d bytes, and has %d", l.n, n)
 	}
-	return nil
+	return checkCold(MemoryOf(l), n, cold)
 }

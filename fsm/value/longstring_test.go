@@ -43,7 +43,7 @@ func TestLongStringModel(t *testing.T) {
 			case 2:
 				gap := g.IntN(3 * PartSize)
 				if g.IntN(9) == 0 {
-					gap = g.IntN(3 * pageSize)
+					gap = g.IntN(3 * PageSize)
 				}
 				l.extend(len(model) + gap)
 				model = append(model, make([]byte, gap)...)

@@ -16,6 +16,8 @@ type layout[E any] interface {
 	bytes(elems []E) int
 	// heap returns what a cold chunk counts for in Memory.Cold.
 	heap(r *coldRun) int
+	// extra returns what resident elements count for in Memory.Extra.
+	extra(elems []E) int
 	encode(e *Encoder, elems []E)
 	// decode fills elems with what encode wrote.
 	decode(d *Decoder, elems []E)
@@ -148,4 +150,10 @@ func (pg *page[E, L]) copyChunks() []*chunk[E, L] {
 		chunks[c] = pg.at(c)
 	}
 	return chunks
+}
+
+// ChunkBytes estimates the size of a cold chunk of a list or stream with so many bytes and elements.
+func ChunkBytes(bytes, n int) int {
+	each := bytes / max(n, 1)
+	return max(min(each*maxChunk, maxRun/2, bytes), min(each, maxRun))
 }

@@ -18,11 +18,12 @@ type pager[E any, L layout[E]] struct {
 	epoch  uint64
 	taken  int // bytes of the elements, as Container.Bytes has them
 	cold   int // see Memory.Cold
+	extra  int // see Memory.Extra
 	thawed int // see maxThawed
 }
 
 func (s *pager[E, L]) clone(epoch uint64) pager[E, L] {
-	return pager[E, L]{pages: slices.Clone(s.pages), n: s.n, epoch: epoch, taken: s.taken, cold: s.cold}
+	return pager[E, L]{pages: slices.Clone(s.pages), n: s.n, epoch: epoch, taken: s.taken, cold: s.cold, extra: s.extra}
 }
 
 // end returns the page and the chunk at the back, or at the front; there must be one.
@@ -94,6 +95,8 @@ func (s *pager[E, L]) lose(ch *chunk[E, L]) {
 	s.taken -= ch.bytes()
 	if ch.cold != nil {
 		s.cold -= s.layout.heap(ch.cold)
+	} else {
+		s.extra -= s.layout.extra(ch.elems())
 	}
 }
 
@@ -137,6 +140,7 @@ func (s *pager[E, L]) cut(n int, back, weigh bool, edit func(p, c int) *chunk[E,
 				gone, ch.lo = gone[:n], ch.lo+n
 			}
 			s.grew(p, -n, -s.layout.bytes(gone))
+			s.extra -= s.layout.extra(gone)
 			clear(gone)
 			return
 		}
@@ -191,7 +195,7 @@ func (s *pager[E, L]) encode(e *Encoder) {
 // check reports an invariant of the pages that does not hold. It calls each with every chunk, and
 // returns what the cold ones count for.
 func (s *pager[E, L]) check(each func(ch *chunk[E, L], elems []E) error) (cold int, err error) {
-	n := 0
+	n, extra := 0, 0
 	for p, pg := range s.pages {
 		inPage := 0
 		for c, ch := range pg.copyChunks() {
@@ -199,6 +203,8 @@ func (s *pager[E, L]) check(each func(ch *chunk[E, L], elems []E) error) (cold i
 			inPage += len(elems)
 			if ch.cold != nil {
 				cold += s.layout.heap(ch.cold)
+			} else {
+				extra += s.layout.extra(elems)
 			}
 			if ch.len() <= 0 || ch.len() > maxChunk || len(ch.buf) > maxChunk || ch.epoch > pg.epoch {
 				return 0, fmt.Errorf("chunk %d of page %d has %d elements, and the epoch %d of %d", c, p, ch.len(), ch.epoch, pg.epoch)
@@ -215,8 +221,8 @@ func (s *pager[E, L]) check(each func(ch *chunk[E, L], elems []E) error) (cold i
 		}
 		n += inPage
 	}
-	if n != s.n {
-		return 0, fmt.Errorf("the pages count %d elements, and have %d", s.n, n)
+	if n != s.n || extra != s.extra {
+		return 0, fmt.Errorf("the pages count %d elements and %d extra bytes, and have %d and %d", s.n, s.extra, n, extra)
 	}
 	return cold, nil
 }

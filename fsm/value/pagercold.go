@@ -13,7 +13,9 @@ func (s *pager[E, L]) thaw(ch *chunk[E, L]) *chunk[E, L] {
 	}
 	s.thawed += ch.cold.bytes
 	s.cold -= s.layout.heap(ch.cold)
-	return s.newChunk(slices.Clone(load[E, L](ch.cold, false))...)
+	elems := slices.Clone(load[E, L](ch.cold, false))
+	s.extra += s.layout.extra(elems)
+	return s.newChunk(elems...)
 }
 
 // chunksAhead is how far ahead of a consumer chunks are prefetched.
@@ -52,6 +54,7 @@ func (s *pager[E, L]) spillChunk(w *Spiller, p, c int) {
 	cold := coldChunk[E, L](coldRun{Stub: w.Put(ch.encode), n: ch.len(), bytes: ch.bytes(), last: s.layout.lastID(ch.elems())})
 	s.page(p).chunks[c] = cold
 	s.cold += s.layout.heap(cold.cold)
+	s.extra -= s.layout.extra(ch.elems())
 }
 
 // spill implements spillable. The cursor is a page.

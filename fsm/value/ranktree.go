@@ -244,7 +244,7 @@ func (n *rankNode) remove(it *ranked, rank int, epoch uint64) *rankNode {
 			rank = n.place(*it)
 		}
 		*it = n.items[rank]
-		n.items = slices.Delete(n.items, rank, rank+1)
+		n.items = without(n.items, rank)
 		return n
 	}
 	i := 0

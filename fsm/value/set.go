@@ -102,7 +102,7 @@ func (s *Set) Remove(member string) bool {
 	i, ok := s.findInt(n)
 	if ok {
 		s.taken -= s.small[i].weight()
-		s.small = slices.Delete(s.small, i, i+1)
+		s.small = without(s.small, i)
 	}
 	return ok
 }

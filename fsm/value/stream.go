@@ -3,7 +3,6 @@ package value
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"sort"
 )
 
@@ -39,6 +38,13 @@ func (streamLayout) lastID(entries []StreamEntry) StreamID { return entries[len(
 func (streamLayout) bytes(entries []StreamEntry) (n int) {
 	for i := range entries {
 		n += entries[i].weight()
+	}
+	return n
+}
+
+func (streamLayout) extra(entries []StreamEntry) (n int) {
+	for i := range entries {
+		n += entries[i].extra()
 	}
 	return n
 }
@@ -80,6 +86,9 @@ func (e *StreamEntry) weight() int {
 	}
 	return n
 }
+
+// extra is what its fields take beyond the first, which entryHeap covers.
+func (e *StreamEntry) extra() int { return fieldHeap * (len(e.Fields) - 2) }
 
 func (s *Stream) Clone(epoch uint64) Container {
 	clone := *s
@@ -155,6 +164,7 @@ func (s *Stream) Add(id StreamID, fields []string) {
 
 // Put appends an entry as it is restored: Last and Added are for the caller to set.
 func (s *Stream) Put(e StreamEntry) {
+	s.extra += e.extra()
 	if len(s.pages) > 0 {
 		p, c := s.end(true)
 		if pg := s.pages[p]; pg.lenOf(c) < maxChunk && !(pg.isCold(c) && pg.closed(c)) {
@@ -206,10 +216,8 @@ func (s *Stream) Remove(id StreamID) bool {
 	}
 	ch := s.chunk(p, c)
 	s.grew(p, -1, -ch.elems()[at].weight())
-	kept := slices.Delete(ch.elems(), at, at+1)
-	if len(kept) < cap(kept)/4 { // give back what removed entries took
-		kept = slices.Clone(kept)
-	}
+	s.extra -= ch.elems()[at].extra()
+	kept := without(ch.elems(), at)
 	ch.buf, ch.lo, ch.hi = kept, 0, len(kept)
 	return true
 }

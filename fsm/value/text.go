@@ -81,10 +81,14 @@ func (t Text) Holds(b []byte, at int) bool {
 	return true
 }
 
-// Cut returns the bytes from one place to another. It takes memory for them where
-// they are in parts.
+// Cut returns the bytes from one place to another. It copies them if they are in parts, or if they
+// would keep a longer string in memory.
 func (t Text) Cut(from, to int) string {
-	if t.long == nil {
+	switch {
+	case t.long != nil:
+	case to-from < len(t.short)-len(t.short)/8 && len(t.short) >= MinColdString:
+		return strings.Clone(t.short[from:to])
+	default:
 		return t.short[from:to]
 	}
 	var b strings.Builder

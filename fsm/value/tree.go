@@ -184,7 +184,7 @@ func (n *treeNode[K, V]) remove(k K, epoch uint64) *treeNode[K, V] {
 	n = n.own(epoch)
 	if n.kids == nil {
 		i := n.place(k)
-		n.keys, n.vals = slices.Delete(n.keys, i, i+1), slices.Delete(n.vals, i, i+1)
+		n.keys, n.vals = without(n.keys, i), without(n.vals, i)
 		return n
 	}
 	i := n.branch(k)

@@ -200,7 +200,7 @@ func (t *trie[V]) remove(epoch uint64, shift int, hash uint64, key ranked) *trie
 	}
 	if t.kids == nil {
 		i := t.placeOf(hash, key)
-		t.entries = slices.Delete(t.entries, i, i+1)
+		t.entries = without(t.entries, i)
 		return t
 	}
 	child := &t.kids[kid(hash, shift)]

@@ -36,7 +36,7 @@ func (s *Store) PinnedLimit() int {
 }
 
 // Crowded reports whether too much is pinned. An entry that begins below the limit counts as below
-// it to its end, which saves each write a sum over all databases.
+// it to its end, which saves each write a sum over all databases; see pinnedLine.
 func (s *Store) Crowded() bool {
 	limit := s.PinnedLimit()
 	return limit > 0 && s.Entry.pinnedBefore > limit && s.Keys.Pinned() > limit
@@ -65,11 +65,42 @@ func (g *gauges) Used(r limits.Resource) int64 {
 func (tx *Tx) Short() bool { return tx.st.Shortage.Active() }
 
 // BeginActivity starts to record what a request does during a shortage; see limits.Shortage.Begin.
-func (tx *Tx) BeginActivity(single bool) { tx.Activity = tx.st.Shortage.Begin(tx.st.Gauges(), single) }
+func (tx *Tx) BeginActivity(single bool) {
+	tx.Activity = tx.st.Shortage.Begin(tx.st.Gauges(), single)
+	tx.Activity.Strict = tx.Has(level.PinnedGrowth)
+}
 
-// Judge returns a limits.Rejection if the shortage refuses the request that has just run, else nil.
-func (tx *Tx) Judge() (why any) {
+// Judge returns a limits.Rejection if the request that has just run is refused for lack of memory or disk space,
+// else nil. What nodes do for themselves, such as returning pops, may begin a shortage of any size.
+func (tx *Tx) Judge(byNode bool) (why any) {
+	switch s := tx.st; {
+	case byNode && s.Entry.pinned.bytes > 0:
+		s.Entry.pinned.draw(s, s.Keys.Pinned())
+	case s.Entry.pinned.crossed(s):
+		return limits.PinnedMemory.Rejection()
+	}
+	if !tx.Short() {
+		return nil
+	}
 	return tx.st.Shortage.Judge(tx.st.Gauges(), &tx.Activity, tx.Worker, tx.st.Now)
+}
+
+// A pinnedLine keeps the requests of an entry that begins below the pinned limit from ending far above it.
+type pinnedLine struct {
+	bytes    int // that may be pinned; 0 for any number
+	retained int // the keyspace's count up to which that cannot be exceeded
+}
+
+func (l *pinnedLine) draw(s *Store, pinned int) {
+	*l = pinnedLine{}
+	if limit := s.PinnedLimit(); limit > 0 && level.PinnedGrowth.On(s.Level) && s.Shortage.Base[limits.PinnedMemory] == 0 {
+		l.bytes = max(int(limits.Overshoot(int64(limit))), pinned)
+		l.retained = s.Keys.Retained() + l.bytes - pinned
+	}
+}
+
+func (l *pinnedLine) crossed(s *Store) bool {
+	return l.bytes > 0 && s.Keys.Retained() > l.retained && s.Keys.Pinned() > l.bytes
 }
 
 // Gauges returns how much of the disk and the memory is in use.

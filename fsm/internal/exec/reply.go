@@ -43,6 +43,7 @@ func (r *Reply) Take(values, bytes int) {
 		r.Tx.CheckReply(r.values, r.Bytes)
 		r.Left = replyStep
 	}
+	r.Tx.Building(r.values)
 	r.Tx.Hold(bytes)
 	r.Tx.Charge(values * cost.Element)
 }

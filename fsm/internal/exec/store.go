@@ -68,8 +68,10 @@ type counters struct {
 
 // entryNotes are what is known about the running entry.
 type entryNotes struct {
-	bytesBefore  int // Bytes when it began
-	pinnedBefore int // pinned when it began; between entries, now
+	bytesBefore  int  // Bytes when it began
+	pinnedBefore int  // pinned when it began; between entries, now
+	cold         bool // see limits.Options.Cold
+	pinned       pinnedLine
 	Deadlines    NewDeadlines
 	EndsWindow   bool // it must be the last one that shares a savepoint with earlier ones
 }
@@ -88,14 +90,15 @@ func NewStore(at uint64) Store {
 // BeginEntry notes the sizes from which the limits of an entry's requests follow.
 func (s *Store) BeginEntry() {
 	s.Entry.bytesBefore, s.Entry.pinnedBefore = int(s.Bytes()), s.Keys.Pinned()
-	s.Keys.BeginEntry()
+	s.Entry.cold = level.MemoryShares.On(s.Level) && s.Settings.MayBeCold(int64(s.Entry.bytesBefore))
 	if level.Shortages.On(s.Level) {
 		s.Shortage.Update(s.Gauges(), s.Now)
 	}
+	s.Entry.pinned.draw(s, s.Entry.pinnedBefore)
 }
 
 // EndEntry notes the size from which the limits of reads follow.
-func (s *Store) EndEntry() { s.Entry.pinnedBefore = s.Keys.Pinned() }
+func (s *Store) EndEntry() { s.Entry.pinnedBefore, s.Keys.Level = s.Keys.Pinned(), s.Level }
 
 // An Origin is one run of a node: a process on a data directory.
 type Origin struct {

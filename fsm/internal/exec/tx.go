@@ -59,7 +59,7 @@ func (s *Store) NewTx(write bool) *Tx { return s.ReuseTx(new(Tx), write) }
 func (s *Store) ReuseTx(tx *Tx, write bool) *Tx {
 	tx.st, tx.Now, tx.Level, tx.Write = s, s.Now, s.Level, write
 	if write {
-		tx.Spare = &s.credit
+		tx.Spare, tx.Cold = &s.credit, s.Entry.cold
 	}
 	tx.Init((*txData)(tx))
 	return tx
@@ -112,6 +112,9 @@ func (tx *Tx) Peek(key []byte) *keyspace.Object {
 		if tx.InScript && o != nil {
 			tx.Visit(tx.DB, o)
 		}
+		if tx.Cold && o != nil {
+			tx.Find(o, o.Rev == tx.st.Keys.Index)
+		}
 		tx.Lookups.count(o != nil)
 		return o
 	}
@@ -141,6 +144,16 @@ func (tx *Tx) Convert(key []byte, o *keyspace.Object) *keyspace.Object {
 	tx.touch(key)
 	tx.st.Changes++
 	return kept
+}
+
+// Settle follows each command of a write, also one that a script or a primary has called. It measures what
+// the command has changed, and evicts that if the entry has loaded too much.
+func (tx *Tx) Settle(c *Command, args [][]byte) {
+	tx.st.Measure()
+	tx.st.Keys.EvictLoaded()
+	if tx.Cold {
+		tx.EndReads(c.Row, args)
+	}
 }
 
 // Edit returns the object at key for changing. O is what Get returned, and must not be
@@ -176,7 +189,11 @@ func (tx *Tx) Remove(key []byte) bool {
 func (tx *Tx) Expire(key []byte, at int64) {
 	tx.touch(key)
 	k := tx.Keys()
-	k.SetDeadline(tx.Own(key, k.Get(key)), at)
+	o := k.Get(key)
+	if !o.Dirty {
+		tx.st.Changes++
+	}
+	tx.st.Keys.SetDeadline(k, key, o, at)
 }
 
 // Clear deletes all keys of a database, and the jobs that are out of its lists.

@@ -12,7 +12,13 @@ func (d *txData) Settings() *settings.Settings { return d.st.Settings }
 func (d *txData) Bytes() int                   { return int(d.st.Bytes()) }
 func (d *txData) EntryBytes() int              { return d.st.Entry.bytesBefore }
 func (d *txData) EntryPinned() int             { return d.st.Entry.pinnedBefore }
-func (d *txData) Allocated() int               { return d.st.Keys.Allocated() }
+
+func (d *txData) Allocated() int {
+	if d.Cold {
+		return d.st.Keys.Retained()
+	}
+	return d.st.Keys.Allocated()
+}
 
 func (d *txData) LargeBytes() (n int) {
 	for i := range d.st.Large {

@@ -77,8 +77,8 @@ func (s *Keyspace) checkObject(o *Object) error {
 		return errors.New("not accounted for")
 	case o.Rev > s.Index || o.epoch.number() > s.epoch:
 		return errors.New("of the future")
-	case (o.cold() != nil) != (o.epoch == stamp{}):
-		return errors.New("cold with an epoch, or resident without one")
+	case (o.cold() != nil) != o.epoch.isCold():
+		return errors.New("its stamp is wrong about whether it is cold")
 	case o.cold() != nil && (o.Bytes() != o.cold().load(true).Bytes() || o.Length() != o.cold().load(true).Length()):
 		return errors.New("not of the size that its stub says")
 	}

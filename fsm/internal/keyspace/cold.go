@@ -7,8 +7,7 @@ import (
 )
 
 // A coldValue stands in for a string or a small container that was evicted as a whole. Its record is
-// the value's canonical encoding. An object that holds one has epoch 0, so that the first write clones
-// it, which loads the value.
+// the value's canonical encoding.
 type coldValue struct {
 	box any // itself, which saves each cold key an allocation
 	value.Stub
@@ -22,7 +21,8 @@ const coldForm = 0x80
 // hold has o hold a cold value. O must not be shared.
 func (o *Object) hold(c *coldValue) {
 	c.box = c
-	o.Str, o.box, o.epoch = "", &c.box, stamp{}
+	o.Str, o.box = "", &c.box
+	o.epoch[2] |= coldBit
 }
 
 // cold returns the cold value that o holds, or nil.
@@ -47,7 +47,8 @@ func (c *coldValue) load(keep bool) *Object {
 func (o *Object) CloneUnloaded(epoch uint64) *Object {
 	if o.cold() != nil {
 		same := *o
-		same.Dirty = false
+		same.epoch, same.Dirty = stampOf(epoch), false
+		same.epoch[2] |= coldBit
 		return &same
 	}
 	return o.Clone(epoch)
@@ -65,8 +66,8 @@ func (o *Object) evictsWhole() bool {
 	switch {
 	case o.cold() != nil || o.Kind == Classic || o.FieldsExpire():
 		return false
-	case o.Kind < Classic:
-		return o.Bytes() >= value.MinColdString
+	case o.Kind < Classic: // a string in parts is evicted by page
+		return o.Bytes() >= value.MinColdString && (o.box == nil || o.Bytes() <= value.PageSize)
 	}
 	return o.Bytes() <= MaxWhole
 }

@@ -133,9 +133,10 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 		k.Size++
 		k.add(keySizes(len(key)))
 		s.allocated += UndoBytes + KeyOverhead + len(key)
+		s.retained += UndoBytes + keyHeap + len(key)
 	} else {
 		if kept.Rev != s.Index || kept.Kind > Classic || o.Kind > Classic {
-			s.allocated += UndoBytes + KeyOverhead
+			s.retain(UndoBytes + KeyOverhead)
 		}
 		k.subtract(kept.sizes())
 		k.leave(kept)
@@ -161,28 +162,19 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 	kept.Key = name
 	kept.epoch, kept.Rev, kept.Due, kept.Dirty = epoch, s.Index, DueAt(o.ExpireAt(), name), false
 	if kept.cold() != nil {
-		kept.epoch = stamp{}
+		kept.epoch[2] |= coldBit
 	}
 	if kept.Kind <= Classic {
 		size := kept.sizes()
 		k.add(size)
-		s.allocated += size.Bytes
+		s.allocated, s.retained, s.written = s.allocated+size.Bytes, s.retained+size.pinned, s.written+size.other
+		s.warmed(k, name, size.warm())
 	} else {
 		s.allocated += containerBytes
-		s.markDirty(k, kept, sizes{}) // the caller may fill it now
+		s.markDirty(k, kept, sizes{}, true) // the caller may fill it now
 	}
 	k.enter(kept)
 	return kept, added
-}
-
-// refill gives an object, which a key still holds, its previous contents.
-func (k *DB) refill(o *Object, was Object) {
-	if o.Due != nil {
-		k.Due.Remove(o.Due)
-	}
-	if *o = was; o.Due != nil {
-		k.Due.Add(o.Due)
-	}
 }
 
 // restore makes key hold its previous object, or nothing. Rollback restores the sums
@@ -207,33 +199,53 @@ func (s *Keyspace) restore(k *DB, key string, old *Object) {
 // Own returns o, which key holds, or a copy of it that may be changed in place. An object
 // of the present epoch is not shared, and neither is its shard.
 func (s *Keyspace) Own(k *DB, key []byte, o *Object) *Object {
-	s.Undo.writes++
-	was := o
+	was, first := o, s.revise(o)
 	switch epoch := stampOf(s.epoch); {
 	case o.epoch == epoch:
 	case o.box == nil && o.epoch.number() >= s.viewed: // a string that no frozen view shares, as in Put
 		s.Undo.contents(k, o)
 		o.epoch = epoch
 	default:
-		s.Undo.object(k, o.Key, o)
-		o = o.Clone(s.epoch)
-		hash := xxhash.Sum64(key)
-		s.writable(k, hash).set(hash, key, o)
+		o = s.replace(k, key, o, o.Clone(s.epoch))
 	}
-	if o.Rev != s.Index { // whether o was copied just now differs between nodes, and this does not
-		s.allocated += copySize(o)
-	}
-	o.Rev = s.Index
-	if !o.Dirty {
-		s.markDirty(k, o, was.sizes()) // which may be cold
+	if o.Rev = s.Index; !o.Dirty {
+		s.markDirty(k, o, was.sizes(), first) // which may be cold
 	}
 	return o
+}
+
+// revise counts a change of o, and reports whether it is the entry's first. Whether that copies o differs
+// between nodes, and this does not.
+func (s *Keyspace) revise(o *Object) (first bool) {
+	s.Undo.writes++
+	if first = o.Rev != s.Index; first {
+		s.allocated += copySize(o)
+		s.retained += 2 * UndoBytes // and the old object. Eviction sees to the copy of its value.
+	}
+	return first
+}
+
+// unshare is Own for a change that leaves the contents of the value alone. It loads nothing.
+func (s *Keyspace) unshare(k *DB, key []byte, o *Object) *Object {
+	if o.epoch.number() == s.epoch {
+		return o
+	}
+	return s.replace(k, key, o, o.CloneUnloaded(s.epoch))
+}
+
+// replace puts a clone in the place of o, and returns it.
+func (s *Keyspace) replace(k *DB, key []byte, o, clone *Object) *Object {
+	s.Undo.object(k, o.Key, o)
+	hash := xxhash.Sum64(key)
+	s.writable(k, hash).set(hash, key, clone)
+	return clone
 }
 
 // Drop takes key out of its shard, the deadlines and the sums.
 func (s *Keyspace) Drop(k *DB, key string, o *Object) {
 	k.leave(o)
-	s.allocated += UndoBytes
+	s.retain(UndoBytes)
+	s.Undo.writes++
 	s.Undo.object(k, o.Key, o)
 	name := []byte(key)
 	hash := xxhash.Sum64(name)
@@ -291,13 +303,22 @@ func (k *DB) ExpireFields(o *Object) {
 	o.box = boxed(h)
 }
 
-// SetDeadline sets when o expires, which Own has returned. 0 is never.
-func (k *DB) SetDeadline(o *Object, at int64) {
-	if o.Due != nil {
+// SetDeadline sets when o expires, which key holds. 0 is never. A cold value stays as it is.
+func (s *Keyspace) SetDeadline(k *DB, key []byte, o *Object, at int64) {
+	s.revise(o)
+	o = s.unshare(k, key, o)
+	grown := 0
+	if o.Rev = s.Index; o.Due != nil {
 		k.Due.Remove(o.Due)
+		grown -= deadlineHeap
 	}
 	if o.Due = DueAt(at, o.Key); o.Due != nil {
 		k.Due.Add(o.Due)
+		grown += deadlineHeap
+	}
+	if !o.Dirty { // or Measure finds it
+		k.pinned += grown
+		s.retained += max(grown, 0)
 	}
 }
 

@@ -24,7 +24,12 @@ func (f *View) EncodeKeys(e *value.Encoder) {
 				return
 			}
 			e.String(o.Key)
-			EncodeObject(e, o)
+			if l, ok := o.Held().(*value.LongString); ok && e.Image() && level.PagedStrings.On(f.level) {
+				encodeHead(e, o, kindPagedString)
+				l.EncodePages(e)
+			} else {
+				EncodeObject(e, o)
+			}
 		}
 	}
 }
@@ -53,17 +58,19 @@ func (o *Object) Form() Kind {
 func EncodeObject(e *value.Encoder, o *Object) {
 	form, cold := o.Form(), o.cold()
 	if cold != nil && e.Image() {
-		e.Byte(byte(form) | coldForm)
-	} else {
-		e.Byte(byte(form))
+		form |= coldForm
 	}
-	e.Fixed64(uint64(o.ExpireAt()))
-	e.Uvarint(o.Rev)
-	if cold != nil {
+	if encodeHead(e, o, form); cold != nil {
 		cold.encode(e)
 	} else {
 		EncodeValue(e, o, form)
 	}
+}
+
+func encodeHead(e *value.Encoder, o *Object, form Kind) {
+	e.Byte(byte(form))
+	e.Fixed64(uint64(o.ExpireAt()))
+	e.Uvarint(o.Rev)
 }
 
 // EncodeValue writes the value of an object that is not cold as a whole.
@@ -92,7 +99,12 @@ func decodeObject(d *value.Decoder) *Object {
 		o.hold(decodeColdValue(d, form))
 		return o
 	}
-	decodeValue(d, o, 1) // 1 is the epoch in which a state begins, see Empty
+	const epoch = 1 // in which a state begins, see Empty
+	if o.Kind == kindPagedString && d.Image() {
+		o.Kind, o.box = String, boxed(value.DecodePages(d, epoch))
+	} else {
+		decodeValue(d, o, epoch)
+	}
 	return o
 }
 

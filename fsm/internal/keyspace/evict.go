@@ -3,8 +3,7 @@ package keyspace
 import (
 	"math"
 
-	"github.com/cespare/xxhash/v2"
-
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -105,7 +104,7 @@ func (p *Pass) visitShard(sh *shard) {
 	compacts := p.spiller.Sparse != nil
 	sh.all(func(o *Object) {
 		switch {
-		case !compacts && (o.epoch == stamp{} || !p.others && o.Kind != List && o.Kind != Stream):
+		case !compacts && (o.epoch.isCold() || !p.others && o.Kind != List && o.Kind != Stream):
 			// This is told without a second cache miss.
 		case o.cold() != nil && !p.spiller.Moves(o.cold().Stub):
 		case p.wants(o.sizes()):
@@ -123,13 +122,8 @@ func (p *Pass) visitKey(s *Keyspace, k *DB) {
 			p.stay = 2*(z.warmQueues+z.warmOther+z.cold) + value.VisitWork*o.Length()
 		}
 		s.Undo.Forget() // a rollback would restore the old object, and sums that no longer fit
-		if o.epoch != stampOf(s.epoch) {
-			o = o.CloneUnloaded(s.epoch)
-			hash := xxhash.Sum64(key)
-			s.writable(k, hash).set(hash, key, o)
-		}
 		left := p.spiller.Left
-		p.cursor, done = p.evict(k, o, p.cursor)
+		p.cursor, done = p.evict(s, k, s.unshare(k, key, o), p.cursor)
 		p.stay -= left - p.spiller.Left
 	}
 	if done || p.stay <= 0 {
@@ -138,8 +132,11 @@ func (p *Pass) visitKey(s *Keyspace, k *DB) {
 }
 
 // evict works on an object that is not shared, and updates the sums of its database.
-func (p *Pass) evict(k *DB, o *Object, cursor uint64) (next uint64, done bool) {
+func (p *Pass) evict(s *Keyspace, k *DB, o *Object, cursor uint64) (next uint64, done bool) {
 	w, before := &p.spiller, o.sizes()
+	if p.others && len(o.Str) > value.PageSize && level.PagedStrings.On(s.Level) {
+		o.InParts(s.epoch)
+	}
 	done = true
 	switch c, isContainer := o.Held().(value.Container); {
 	case o.cold() != nil:
@@ -162,61 +159,3 @@ func (p *Pass) evict(k *DB, o *Object, cursor uint64) (next uint64, done bool) {
 func (e *Evictor) evictAll(queues, others bool) *Pass {
 	return &Pass{queues: queues, others: others, spiller: value.Spiller{Store: e.Store, Left: math.MaxInt}}
 }
-
-// An entryEviction keeps one entry from loading more cold values than the memory can take, as a script that
-// changes each of a million jobs would. No pass runs during an entry.
-type entryEviction struct {
-	warmed int // bytes by which the resident data have grown
-	from   int // place in the undo log up to which objects have been looked at
-	// parted are the large containers before that place. More writes to them add nothing to the log.
-	parted []undone
-	// eager has each command's small values evicted at once. It is set if the entry begins new epochs, by
-	// COPY or by a savepoint for each command, since objects of earlier ones cannot be changed.
-	eager bool
-}
-
-// EvictLoaded is called between commands, when nothing is dirty. It evicts what the entry has written, if
-// that is too much. The undo log has the previous objects, so the present ones may be changed in place.
-func (s *Keyspace) EvictLoaded() {
-	if full := s.entry.warmed > 2*s.Eviction.generation(); (full || s.entry.eager) && s.Eviction.Store != nil {
-		s.evictWritten(full)
-	}
-}
-
-// evictWritten evicts the objects that were written since the last call. Unless too much is loaded, it
-// leaves large containers for later.
-func (s *Keyspace) evictWritten(full bool) {
-	v, changes := &s.entry, s.Undo.changes
-	written := changes[min(v.from, len(changes)):]
-	if v.from = len(changes); full {
-		written = append(v.parted, written...)
-		v.warmed, v.parted = 0, nil
-	}
-	p := s.NewPass(false, nil)
-	tight, _ := s.Excess()
-	p.spiller.Left = math.MaxInt
-	seen := map[*Object]bool{}
-	for _, c := range written {
-		if c.what != undoneHeld {
-			continue
-		}
-		o := c.k.Get([]byte(c.key))
-		if o == nil || o.cold() != nil || seen[o] {
-			continue
-		}
-		if o.epoch != stampOf(s.epoch) {
-			v.eager = true
-			continue
-		}
-		large := o.Kind >= List && !o.evictsWhole()
-		if large {
-			v.parted, seen[o] = append(v.parted, c), true
-		}
-		if tight && (full || !large) && p.wants(o.sizes()) {
-			p.evict(c.k, o, 0)
-		}
-	}
-}
-
-// BeginEntry forgets what the last entry has loaded.
-func (s *Keyspace) BeginEntry() { s.entry = entryEviction{} }

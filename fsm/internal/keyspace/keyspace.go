@@ -22,6 +22,7 @@ type Key struct {
 // A Keyspace is all databases, and the journal of their changes. Make one with Empty.
 type Keyspace struct {
 	Index      uint64 // of the log entry applied last
+	Level      uint64 // of the cluster; it only decides how values are evicted
 	DBs        [AllDBs]DB
 	Tombstones tombstones // recently deleted keys
 
@@ -29,11 +30,11 @@ type Keyspace struct {
 	viewed  uint64 // the epoch that the last freeze began
 	freezes uint32 // counts freezes: an older shard is shared with a frozen view
 
-	Undo      UndoLog
-	dirty     []Change // by the running command
-	allocated int      // see Allocated
-	Eviction  Evictor
-	entry     entryEviction
+	Undo  UndoLog
+	dirty []Change // by the running command
+	counts
+	Eviction Evictor
+	entry    entryEviction
 }
 
 // Empty returns an empty keyspace.
@@ -68,7 +69,7 @@ func (s *Keyspace) Delete(db int, key string, o *Object, index uint64) {
 // Clear deletes all keys of a database, and the jobs that are out of its lists. Nothing may be dirty.
 func (s *Keyspace) Clear(db int) {
 	s.addTombstones(db)
-	s.allocated += clearBytes
+	s.retain(clearBytes)
 	old, jobs := s.DBs[db], s.DBs[JobsDB+db]
 	s.Undo.OnUndo(func() { s.DBs[db], s.DBs[JobsDB+db] = old, jobs })
 	s.DBs[db], s.DBs[JobsDB+db] = DB{Rev: old.Rev}, newJobDB()
@@ -80,7 +81,7 @@ const ClearWork = shards*cost.Element + maxClearTombstones*cost.Insert
 // Swap swaps the contents of two databases in constant time. Nothing may be dirty. For WATCH all keys of
 // both have changed: Rev says so of those that exist, tombstones of those that do not.
 func (s *Keyspace) Swap(first, second int) {
-	s.allocated += clearBytes
+	s.retain(clearBytes)
 	s.addTombstones(first)
 	s.addTombstones(second)
 	a, b := &s.DBs[first], &s.DBs[second]
@@ -112,6 +113,7 @@ func (s *Keyspace) Replace(from *Keyspace) {
 type View struct {
 	Index      uint64
 	DBs        [AllDBs]DB
+	level      uint64
 	tombstones tombstones
 	release    func() // may be nil
 }
@@ -119,7 +121,7 @@ type View struct {
 // Freeze returns a view. It copies only the lists of shards: the first write to a shard copies that.
 // The undo log must be empty.
 func (s *Keyspace) Freeze() View {
-	f := View{Index: s.Index, tombstones: tombstones{floor: s.Tombstones.floor, All: slices.Clone(s.Tombstones.All)}}
+	f := View{Index: s.Index, level: s.Level, tombstones: tombstones{floor: s.Tombstones.floor, All: slices.Clone(s.Tombstones.All)}}
 	for db := range s.DBs {
 		k := &s.DBs[db]
 		f.DBs[db] = DB{shards: k.shards.clone(), Size: k.Size, sizes: k.sizes, Rev: k.Rev}

@@ -104,7 +104,7 @@ func (m model) drawWrite(g *rand.Rand, index uint64) func(*Keyspace) {
 		return func(s *Keyspace) { s.Delete(db, name, s.DBs[db].Get(key), index) }
 	case n < 30:
 		m.keys[k] = stored{old.text, old.elements, deadline}
-		return func(s *Keyspace) { s.DBs[db].SetDeadline(own(s), deadline) }
+		return func(s *Keyspace) { s.SetDeadline(&s.DBs[db], key, s.DBs[db].Get(key), deadline) }
 	case old.elements == nil:
 		m.keys[k] = stored{text: text, deadline: old.deadline}
 		return func(s *Keyspace) { own(s).SetText(text) }
@@ -164,11 +164,11 @@ func TestModel(t *testing.T) {
 	busy.Eviction.Store = store
 	want := model{map[Key]stored{}, map[Key]uint64{}}
 	view, viewed := busy.Freeze(), want.clone()
-	apply := func(s *Keyspace, write func(*Keyspace)) (allocated int) {
-		before := s.Allocated()
+	apply := func(s *Keyspace, write func(*Keyspace)) (counted [3]int) {
+		before := s.counts
 		write(s)
 		s.Measure(nil)
-		return s.Allocated() - before
+		return [3]int{s.allocated - before.allocated, s.retained - before.retained, s.written - before.written}
 	}
 	for index := uint64(1); index <= 600; index++ {
 		busy.Index, steady.Index = index, index
@@ -183,7 +183,7 @@ func TestModel(t *testing.T) {
 		for range g.IntN(6) {
 			write := want.drawWrite(g, index)
 			if got, twin := apply(&busy, write), apply(&steady, write); got != twin {
-				t.Fatalf("index %d: a write has allocated %d bytes, and %d in the twin", index, got, twin)
+				t.Fatalf("index %d: a write has counted %d bytes, and %d in the twin", index, got, twin)
 			}
 		}
 		switch g.IntN(12) {

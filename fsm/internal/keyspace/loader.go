@@ -72,7 +72,7 @@ func (d *Loader) Grown(c value.Container) *value.Spiller {
 // added counts a key that is decoded, and evicts its value if memory is short.
 func (d *Loader) added(k *DB, o *Object) {
 	if d.weigh(o.sizes()); d.pass != nil && d.pass.wants(o.sizes()) {
-		d.pass.evict(k, o, 0)
+		d.pass.evict(d.into, k, o, 0)
 	}
 	d.sums.add(keySizes(len(o.Key)))
 	d.sums.add(o.sizes())

@@ -17,6 +17,7 @@ const (
 	kindGroupedStream  // a stream with consumer groups; only in the encoding
 	kindExpiringHash   // a hash with fields that expire; only in the encoding
 	kindProducedStream // a stream with producers, and maybe groups; only in the encoding
+	kindPagedString    // a long string with cold pages; only in images
 )
 
 // An Object is the value of a key with its metadata. One that is shared with a frozen
@@ -27,7 +28,7 @@ type Object struct {
 	box   *any            // of other kinds; see Value
 	Rev   uint64          // the index of the entry that changed it last
 	Due   *value.Deadline // nil for never; among the database's deadlines while the key holds this
-	epoch stamp           // in which it was made or cloned; 0 if it holds a coldValue
+	epoch stamp           // in which it was made or cloned
 	Kind  Kind
 	Dirty bool // see Change
 }
@@ -70,16 +71,21 @@ func DueAt(at int64, key string) *value.Deadline {
 	return &value.Deadline{At: at, Key: key}
 }
 
-// A stamp is an epoch in 48 bits, which fit into the padding of an object. At 100,000
-// epochs a second they last for 90 years.
+// A stamp is an epoch in 47 bits, and a bit for whether the object holds a coldValue. They fit into the
+// padding of an object. At 100,000 epochs a second they last for 44 years of one process.
 type stamp [3]uint16
 
+const coldBit = 1 << 15 // in the last part of a stamp
+
+// stampOf returns the stamp of a resident object. A cold one never equals it, so the first write loads the value.
 func stampOf(epoch uint64) stamp {
 	return stamp{uint16(epoch), uint16(epoch >> 16), uint16(epoch >> 32)}
 }
 
 // number returns the epoch of a stamp.
-func (s stamp) number() uint64 { return uint64(s[0]) | uint64(s[1])<<16 | uint64(s[2])<<32 }
+func (s stamp) number() uint64 { return uint64(s[0]) | uint64(s[1])<<16 | uint64(s[2]&^coldBit)<<32 }
+
+func (s stamp) isCold() bool { return s[2]&coldBit != 0 }
 
 // Clone returns a copy that may be changed while o stays as it is. It loads a cold value.
 func (o *Object) Clone(epoch uint64) *Object {

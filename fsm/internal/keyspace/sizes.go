@@ -5,7 +5,7 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// sizes are the sums that a database keeps of its objects. The first three depend on the data alone.
+// sizes are the sums that a database keeps of its objects. The first two depend on the data alone.
 // The others differ between nodes, and may only decide what is evicted.
 type sizes struct {
 	Bytes  int // what maxmemory limits
@@ -34,6 +34,9 @@ func (z *sizes) subtract(y sizes) {
 	z.warmQueues -= y.warmQueues
 	z.cold -= y.cold
 }
+
+// warm returns the resident heap that can be evicted.
+func (z *sizes) warm() int { return z.warmOther + z.warmQueues }
 
 func (s *Keyspace) sizes() (z sizes) {
 	for db := range s.DBs {
@@ -68,6 +71,8 @@ func (o *Object) sizes() (z sizes) {
 		z.warmOther, z.cold = 0, z.other
 	case *value.LongString:
 		z = stringSizes(v.Size())
+		z.cold = value.MemoryOf(v).Cold
+		z.warmOther -= z.cold
 	case value.Container:
 		z = o.containerSizes(v)
 	default:
@@ -108,9 +113,10 @@ func (o *Object) containerSizes(c value.Container) sizes {
 	switch {
 	case z.Bytes <= MaxWhole && !o.FieldsExpire():
 		z = wholeSizes(o.Kind, z.Bytes, c.Size())
-		z.warmOther, z.cold = z.warmOther-m.Cold, m.Cold // it may have been larger
+		z.other += m.Extra
+		z.warmOther, z.cold = max(z.other-m.Cold, 0), m.Cold // it may have been larger
 	case o.Kind == List || o.Kind == Stream:
-		z.warmQueues = m.Movable - m.Cold
+		z.warmQueues = m.Movable - m.Cold + m.Extra
 	default:
 		z.other, z.warmOther = m.Movable, m.Movable-m.Cold
 	}
@@ -166,5 +172,5 @@ func bytesOf(dbs *[AllDBs]DB) (n int) {
 // Footprint returns how much heap cannot be evicted, how much is in use in all, and how much eviction has saved.
 func (s *Keyspace) Footprint() (pinned, resident, cold int) {
 	z := s.sizes()
-	return z.pinned, z.pinned + z.warmOther + z.warmQueues, z.cold
+	return z.pinned, z.pinned + z.warm(), z.cold
 }

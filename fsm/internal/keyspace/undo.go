@@ -3,9 +3,11 @@ package keyspace
 // An UndoLog has the previous values of what was written since a savepoint. It rolls
 // back a command, script or transaction that exceeds a limit or panics. A savepoint starts
 // a new epoch, so older containers and their parts are copied before they change, as after
-// a freeze; the log only has to keep what each key held. It may cover several entries.
+// a freeze; the log only has to keep what each key held then, and never keeps an object that was made
+// since. It may cover several entries.
 type UndoLog struct {
 	on      bool
+	since   uint64 // the epoch that the last savepoint began
 	writes  uint64 // counts writes, including repeated ones that add no change
 	changes []undone
 	filled  []Object // previous contents, for undoneContents
@@ -29,7 +31,7 @@ type undoneKind uint8
 
 const (
 	undoneHeld      undoneKind = iota // the key held old
-	undoneContents                    // old was overwritten in place; its contents are the last of filled
+	undoneContents                    // the key's object was overwritten in place; its contents are the last of filled
 	undoneTombstone                   // a tombstone was added
 	undoneOther
 )
@@ -57,15 +59,15 @@ func (u *UndoLog) Len() int { return len(u.changes) }
 
 // object records what a key held, nil for nothing.
 func (u *UndoLog) object(k *DB, key string, old *Object) {
-	if u.on {
+	if u.on && (old == nil || old.epoch.number() < u.since) {
 		u.changes = append(u.changes, undone{what: undoneHeld, k: k, key: key, old: old})
 	}
 }
 
 // contents records an object that is about to be overwritten in place.
 func (u *UndoLog) contents(k *DB, o *Object) {
-	if u.on {
-		u.changes = append(u.changes, undone{what: undoneContents, k: k, old: o})
+	if u.on && o.epoch.number() < u.since {
+		u.changes = append(u.changes, undone{what: undoneContents, k: k})
 		u.filled = append(u.filled, *o)
 	}
 }
@@ -113,8 +115,8 @@ type Savepoint struct {
 
 // Save makes a savepoint. No object may be dirty.
 func (s *Keyspace) Save() Savepoint {
-	s.Undo.on, s.Undo.replaced = true, false
 	s.epoch++
+	s.Undo.on, s.Undo.replaced, s.Undo.since = true, false, s.epoch
 	p := Savepoint{changes: len(s.Undo.changes)}
 	for db := range s.DBs {
 		p.dbs[db] = savedSums{s.DBs[db].Size, s.DBs[db].sizes}
@@ -139,6 +141,7 @@ func (s *Keyspace) Rollback(p *Savepoint) {
 		s.DBs[db].Size, s.DBs[db].sizes = p.dbs[db].size, p.dbs[db].sizes
 	}
 	s.epoch++ // objects made since p may share parts with those that remain
+	s.Undo.since = s.epoch
 }
 
 // revert reverts one change. The later ones are reverted already.
@@ -148,7 +151,7 @@ func (s *Keyspace) revert(c *undone) {
 		s.restore(c.k, c.key, c.old)
 	case undoneContents:
 		last := len(s.Undo.filled) - 1
-		c.k.refill(c.old, s.Undo.filled[last])
+		s.restore(c.k, s.Undo.filled[last].Key, new(s.Undo.filled[last]))
 		s.Undo.filled[last] = Object{}
 		s.Undo.filled = s.Undo.filled[:last]
 	case undoneTombstone:

@@ -18,7 +18,10 @@ const MaxName = 100
 
 // An Activity is what a request has done to queues. It is only recorded during a shortage.
 type Activity struct {
+	Strict bool // the level judges all that pins memory
 	before usage
+	// pins says how many eighths of the headroom it may use if it stores nothing, and yet pins more memory; 0 for any.
+	pins   int64
 	stores bool // it has run a command that may grow the data
 	// payload says that it may have stored a job: anything but members of sets, and names in sorted sets.
 	// A ZADD outside a transaction or script counts, since its job may have been stored beforehand.
@@ -41,6 +44,9 @@ func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, re
 	stores := c.Flags&spec.DenyOOM != 0
 	a.stores = a.stores || stores
 	a.payload = a.payload || stores && !storesNames(c, args)
+	if a.Strict && c.Flags&(spec.Write|spec.Internal) == spec.Write && a.pins != pinsUnacknowledged {
+		a.pins = pinShare(c)
+	}
 	if len(changes) == 0 {
 		return
 	}
@@ -65,6 +71,18 @@ func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, re
 	for _, change := range changes {
 		a.addLength(&change, stores)
 	}
+}
+
+// pinsUnacknowledged is the share of leases, pending entries and deadlines. Refusing one loses nothing, so it is less
+// than that of a worker's record. It is more than that of results, which must not keep workers from taking jobs.
+const pinsUnacknowledged = 5
+
+// pinShare returns Activity.pins for a write. Whatever settles or claims a job that is pending already gets all.
+func pinShare(c *spec.Row) int64 {
+	if (c.Group == spec.Stream || c.Group == spec.Queue) && c.Flags&spec.Blocking == 0 {
+		return 8
+	}
+	return pinsUnacknowledged
 }
 
 func storesNames(c *spec.Row, args [][]byte) bool {

@@ -15,7 +15,7 @@ import (
 //
 //   - the setting work-limit, see package settings;
 //   - for scripts, the steps that they have earned by handling data, see credit.go;
-//   - its memory, see memory.go.
+//   - its memory, see memory.go. From level 5 on that is checked from the start, see share.go.
 
 const (
 	CheckEvery      = 1 << 20        // steps between two checks of a request's limits
@@ -30,7 +30,7 @@ type Data interface {
 	EntryBytes() int
 	// EntryPinned is how much heap could not be evicted when the entry began.
 	EntryPinned() int
-	// Allocated is keyspace.Keyspace.Allocated.
+	// Allocated is that of the keyspace, or its Retained if Options.Cold is set.
 	Allocated() int
 	// LargeBytes is the size of the large writes in progress.
 	LargeBytes() int
@@ -43,6 +43,7 @@ type Data interface {
 type Options struct {
 	Level      uint64    // of the cluster
 	Write      bool      // they come from the log
+	Cold       bool      // data may be cold, and the level counts only what they cannot evict; not for reads
 	WorkLimit  int       // of the client's user, in steps; 0 for that of everybody
 	Progress   func(int) // is told how many steps may pass until its next call; may be nil
 	Spare      *Credit   // memory to reuse; nil for reads, which run side by side
@@ -70,6 +71,8 @@ type request struct {
 	credit   *Credit     // nil until a script runs
 	refusal  *resp.Value // why the meter is exhausted; nil if the request has not earned more
 	memory
+	share share
+	reads diskReads
 }
 
 // Init prepares a budget. It has no limit of work until the first BeginRequest.
@@ -80,7 +83,7 @@ func (b *Budget) BeginRequest() {
 	b.request = request{}
 	b.base = b.data.Allocated()
 	if b.Has(level.WorkLimits) {
-		b.Meter = cost.Renewing(CheckEvery, b)
+		b.Meter, b.share.on = cost.Renewing(CheckEvery, b), b.Has(level.MemoryShares)
 	} else {
 		b.Meter = cost.New(cost.Limit)
 	}
@@ -89,9 +92,16 @@ func (b *Budget) BeginRequest() {
 // Has reports whether the request may use a feature.
 func (b *Budget) Has(f *level.Feature) bool { return f.On(b.Level) || !b.Write && level.ReadsIgnore(f) }
 
-// Running notes which command the steps from now on are for; nil for a script's own code.
+// Running notes which command the steps from now on are for. It may end a request that holds too much already.
 func (b *Budget) Running(c *spec.Row) {
-	b.command, b.began, b.dropping = c, b.Meter.Spent(), 0
+	if b.resume(c); b.share.on && b.began > 0 {
+		b.checkGrowth()
+	}
+}
+
+// resume is Running without a check. C is nil for a script's own code.
+func (b *Budget) resume(c *spec.Row) {
+	b.command, b.began, b.dropping, b.share.building = c, b.Meter.Spent(), 0, 0
 	b.Release()
 }
 
@@ -114,6 +124,9 @@ func (b *Budget) Grant(spent, need int) int {
 		why = errWorkLimit(limit)
 	case total <= cost.Limit:
 		left = cost.Limit - total // so that the checks below begin at that point
+		if b.share.on {
+			why = b.checkMemory(total, 0)
+		}
 	case b.InScript && !b.credit.cover(b, total):
 		return -1
 	case b.Concurrent && total > concurrentSteps:

@@ -122,7 +122,45 @@ func TestProgress(t *testing.T) {
 	}
 }
 
-func TestMemory(t *testing.T) {
+func TestShare(t *testing.T) {
+	const limit = 40 * mb
+	d, refused := dataOf(0, "work-memory", "40mb"), errWorkMemory(limit)
+	storing, freeing := &spec.Row{Flags: spec.Write | spec.DenyOOM, Memory: spec.Builds}, &spec.Row{Flags: spec.Write, Memory: spec.Builds}
+	expectLimit(t, write, d, limit, refused, func(b *Budget, n int) { // after few steps
+		b.Charge(1)
+		b.Allocate(n)
+		b.Running(freeing)
+	})
+	expectLimit(t, write, d, limit/8, refused, func(b *Budget, n int) {
+		b.Running(storing)
+		b.Charge(n)
+	})
+	expectLimit(t, write, d, limit/resp.ElemCost, refused, func(b *Budget, n int) { b.Building(n) })
+	expectLimit(t, concurrent, d, limit/8/resp.ElemCost, TooLarge, func(b *Budget, n int) { b.Building(n) })
+	if got := ending(func() {
+		b := begin(write, d)
+		b.Running(freeing)
+		b.Allocate(2 * limit)
+		b.Charge(2 * cost.Limit)
+	}); got != "" {
+		t.Errorf("a command that only frees memory: %s", got)
+	}
+}
+
+// Whatever is pinned, the data, the request and the other shares leave an eighth of the memory.
+func TestSharesAddUp(t *testing.T) {
+	for memory := 128 * mb; memory <= 64<<30; memory *= 2 {
+		others := (cost.EvictableShare + cost.CacheShare + cost.ClientShare).Of(memory)
+		for pinned := 0; pinned <= (cost.PinnedShare + cost.HeadroomShare).Of(memory); pinned += memory / 64 {
+			if sum := max(pinned, memory/keyspace.ResidentShare) + requestShare(memory, pinned, memory, 0) + others; sum > memory/8*7 {
+				t.Errorf("%d of %d MiB, with %d pinned", sum/mb, memory/mb, pinned/mb)
+			}
+		}
+	}
+}
+
+func TestMemoryAtLevel4(t *testing.T) {
+	write := Options{Level: 4, Write: true}
 	const limit = 400 * mb
 	d := dataOf(0, "work-memory", "400mb")
 	refused := errWorkMemory(limit)
@@ -142,10 +180,6 @@ func TestMemory(t *testing.T) {
 			b.Charge(n)
 		})
 	}
-	expectLimit(t, concurrent, d, 256*mb, TooLarge, func(b *Budget, n int) {
-		b.Allocate(n)
-		b.Charge(cost.Limit + 1)
-	})
 }
 
 func TestMemoryLimit(t *testing.T) {
@@ -157,8 +191,8 @@ func TestMemoryLimit(t *testing.T) {
 		{100 * mb, "0", 256 * mb},
 		{0, "16gb", 256 * mb},
 		{100 * mb, "16gb", 1056 * mb},
-		{2000 * mb, "1gb", 256 * mb}, // two thirds of what 384 MB of resident data leave of 768
-		{2000 * mb, "128mb", 64 * mb},
+		{2000 * mb, "1gb", 448 * mb},
+		{2000 * mb, "512mb", 224 * mb},
 	} {
 		if got := begin(write, dataOf(c.data, settings.NodeMemory, c.node)).MemoryLimit(); got != c.want {
 			t.Errorf("%d MB of data on a node of %s: %d MB, want %d", c.data/mb, c.node, got/mb, c.want/mb)

@@ -155,7 +155,7 @@ func (b *Budget) BeginScript(m *lua.Machine, keys, argv [][]byte) (outer *spec.R
 	c.request.bytes += ArgBytes(keys) + ArgBytes(argv)
 	c.began = b.Meter.Spent()
 	c.memory = scriptMemory{machine: m, at: c.began}
-	b.Running(nil)
+	b.resume(nil)
 	return outer
 }
 
@@ -164,7 +164,7 @@ func (b *Budget) EndScript(outer *spec.Row) {
 	if c := b.credit; c != nil {
 		c.spent += b.Meter.Spent() - c.began
 		c.memory = scriptMemory{}
-		b.Running(outer)
+		b.resume(outer)
 	}
 }
 
@@ -176,7 +176,7 @@ func (b *Budget) EndCall(reply *resp.Value) {
 			b.passToScript(reply)
 		}
 	}
-	b.Running(nil)
+	b.resume(nil)
 }
 
 // CheckScript ends the request if its script has run out of steps. Reply is the script's error.

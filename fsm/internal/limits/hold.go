@@ -101,7 +101,7 @@ func (b *Budget) passToScript(v *resp.Value) {
 	values, bytes := SizeOf(v)
 	h.noteReply(values, bytes)
 	h.passed += bytes
-	b.checkShare(h.passed)
+	b.checkConcurrent(h.passed)
 	if h.passed > h.longest+holdSlack && bytes > 0 {
 		b.fit(b.Replied - b.values*resp.ElemCost + bytes)
 	}
@@ -118,7 +118,7 @@ func (b *Budget) checkHeld(last int) {
 	if b.MaxReply > 0 && h.bytes > b.MaxReply {
 		panic(Exceeded{TooLarge})
 	}
-	b.checkShare(h.bytes)
+	b.checkConcurrent(h.bytes)
 	if held := b.heldStrings(); held > 0 {
 		b.fit(held)
 	}
@@ -126,6 +126,10 @@ func (b *Budget) checkHeld(last int) {
 
 // fit ends a request unless so many bytes of strings and its script fit into its memory.
 func (b *Budget) fit(held int) {
+	if b.share.on {
+		b.enforceShare(held)
+		return
+	}
 	if b.InScript {
 		b.credit.fold()
 	}
@@ -138,8 +142,8 @@ func (b *Budget) fit(held int) {
 	}
 }
 
-// checkShare ends a concurrent read that has taken more than its share of what such reads may hold together.
-func (b *Budget) checkShare(bytes int) {
+// checkConcurrent ends a concurrent read that has taken more than its share of what such reads may hold together.
+func (b *Budget) checkConcurrent(bytes int) {
 	if b.Concurrent && bytes > HoldStep && b.Loads() && bytes > b.MemoryLimit()/2/max(b.Peers, 1) {
 		panic(Exceeded{TooLarge})
 	}

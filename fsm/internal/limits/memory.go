@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -68,9 +69,15 @@ func (b *Budget) CountCopyOnce(k keyspace.Key, before int) {
 // counted more than that since before. A value that replaces another does not make the data grow,
 // but the undo log keeps the old one.
 func (b *Budget) CountStored(c *spec.Row, args [][]byte, before int) {
-	if c.Flags&spec.DenyOOM != 0 && len(args) > 2 {
-		b.Allocate(max(before+ArgBytes(args[2:])-b.Allocated(), 0))
+	if c.Flags&spec.DenyOOM == 0 || len(args) <= 2 {
+		return
 	}
+	for _, arg := range args[2:] {
+		if !b.Cold || len(arg) < value.MinColdString {
+			before += len(arg)
+		}
+	}
+	b.Allocate(max(before-b.Allocated(), 0))
 }
 
 // scriptMemory is what is known about the memory of the running script.
@@ -96,6 +103,9 @@ func (b *Budget) MemoryLimit() int {
 	// A quarter of a node is for clients, the log and the runtime, and a third of what the resident
 	// data leave of the rest is for garbage and for errors of the estimates.
 	spare := max((work.NodeMemory/4*3-resident-large)/3*2, leastMemory)
+	if b.share.on {
+		spare = requestShare(work.NodeMemory, b.data.EntryPinned(), data, large)
+	}
 	if e := b.credit; e != nil {
 		data = min(data, e.stored.bytes)
 	}
@@ -113,6 +123,10 @@ func (b *Budget) dataBytes() int {
 // checkMemory returns an error if the request holds too much once it has spent total steps and
 // built a reply of so many values.
 func (b *Budget) checkMemory(total, values int) (fail resp.Value) {
+	if b.share.on {
+		b.share.building = max(b.share.building, values)
+		return b.checkShare(total, b.loadedStrings())
+	}
 	if b.InScript {
 		b.credit.fold()
 	}

@@ -109,14 +109,23 @@ func (s *Shortage) share(a *Activity, worker bool) (quarters int64, ok bool) {
 
 // fits reports whether a request has stayed within its share. One request may cross the line, so
 // that small and large ones are refused alike after it.
-func (r Resource) fits(g Gauges, base, before, quarters int64) bool {
-	headroom, after := r.Headroom(g, base), g.Used(r)
-	line := headroom / 4 * quarters
-	if quarters == 0 {
+func (r Resource) fits(g Gauges, a *Activity, base, eighths int64) bool {
+	headroom, before, after := r.Headroom(g, base), a.before[r], g.Used(r)
+	if limit := int64(g.PinnedLimit()); a.Strict && r == PinnedMemory {
+		headroom -= min(base, Overshoot(limit)) - limit
+	}
+	line := headroom / 4 * eighths / 2
+	if eighths == 0 {
 		line = min(StartupBytes, headroom/4)
 	}
 	return after <= before || before-base <= line && after-base <= min(2*line, headroom)
 }
+
+// Overshoot returns how far the request that reaches the pinned limit may go. What it takes beyond the limit comes out of the headroom.
+func Overshoot(limit int64) int64 { return limit + limit/32 }
+
+// Rejection returns why a request is rolled back for lack of the resource.
+func (r Resource) Rejection() Rejection { return Rejection{refusals[r]} }
 
 // Encode writes a shortage that is not zero.
 func (s *Shortage) Encode(e *value.Encoder) {
@@ -200,10 +209,12 @@ func (s *Shortage) Judge(g Gauges, a *Activity, worker bool, now int64) (why any
 			return Rejection{s.Refusal()}
 		}
 		for i, base := range s.Base {
-			if r := Resource(i); base != 0 && !r.fits(g, base, a.before[i], quarters) {
-				return Rejection{refusals[r]}
+			if r := Resource(i); base != 0 && !r.fits(g, a, base, 2*quarters) {
+				return r.Rejection()
 			}
 		}
+	} else if base := s.Base[PinnedMemory]; base != 0 && a.pins > 0 && !PinnedMemory.fits(g, a, base, a.pins) {
+		return PinnedMemory.Rejection()
 	}
 	if a.taken > 0 {
 		s.Taken(now)

@@ -69,6 +69,7 @@ func (b *Budget) ChargeReply(values, bytes int) {
 	if b.MaxReply > 0 && size > b.MaxReply {
 		panic(Exceeded{TooLarge})
 	}
+	b.Building(values)
 	b.Charge(values * cost.Element)
 }
 
@@ -82,7 +83,7 @@ func (b *Budget) AddReply(v *resp.Value) {
 		values, bytes = SizeOf(v)
 	}
 	b.Replied += values*resp.ElemCost + bytes
-	b.values += values
+	b.values, b.share.building = b.values+values, 0
 	if b.Replied > holdSlack {
 		b.holdReply(values, bytes)
 	}

@@ -210,9 +210,8 @@ func (p *playback) run(c *exec.Command, args [][]byte) resp.Value {
 	}
 	tx.Running(c.Row)
 	v := tx.Call(c, args)
-	tx.Store().Measure()
+	tx.Settle(c, args)
 	tx.CountStored(c.Row, args, allocated)
-	tx.Store().Keys.EvictLoaded()
 	args[0], p.ran = sent, p.ran || !v.IsError() || exec.RunsScript(c)
 	return v
 }

@@ -144,9 +144,8 @@ func (h *scriptHost) run(c *exec.Command, args [][]byte) resp.Value {
 		if tx.Store().Shortage.Active() {
 			tx.Activity.Add(tx.Store().Keys.Changes(), c.Row, args, &v)
 		}
-		tx.Store().Measure()
+		tx.Settle(c, args)
 		tx.CountStored(c.Row, args, allocated)
-		tx.Store().Keys.EvictLoaded()
 	}
 	tx.EndCall(&v)
 	return v

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -72,9 +73,8 @@ func moveKey(tx *exec.Tx, args [][]byte) resp.Value {
 	if tx.Get(args[1]) != nil {
 		return resp.Int(0)
 	}
-	tx.Charge(copyWork(o))
-	moved := o.Clone(tx.Epoch())
-	tx.Allocate(-tx.Put(args[1], moved).Allocation()) // the value has only changed its key
+	tx.Charge(copyWork(tx, o))
+	tx.Keyspace().Moved(tx.Put(args[1], o.CloneUnloaded(tx.Epoch())))
 	tx.DB = from
 	tx.Remove(args[1])
 	tx.Notify(notify.Generic, "move_from", args[1])
@@ -147,7 +147,7 @@ func copyKey(tx *exec.Tx, args [][]byte) resp.Value {
 	if old != nil && !opt.replace {
 		return resp.Int(0)
 	}
-	tx.Charge(copyWork(o))
+	tx.Charge(copyWork(tx, o))
 	if _, ok := o.Held().(value.Container); ok {
 		tx.Keyspace().Share() // both share the parts now, as after a freeze
 	}
@@ -160,11 +160,14 @@ func copyKey(tx *exec.Tx, args [][]byte) resp.Value {
 
 // copyWork returns the steps of cloning an object and storing the clone. A container's
 // parts are shared, but their list is copied.
-func copyWork(o *keyspace.Object) int {
-	if o.Kind >= keyspace.List {
-		return cost.Insert + value.CloneWork(o.Value().(value.Container))
+func copyWork(tx *exec.Tx, o *keyspace.Object) int {
+	switch {
+	case o.Kind < keyspace.List:
+		return cost.Insert
+	case tx.Has(level.UnloadedMoves) && o.Bytes() <= keyspace.MaxWhole:
+		return cost.Insert + min(o.Length(), value.MaxInts)
 	}
-	return cost.Insert
+	return cost.Insert + value.CloneWork(o.Value().(value.Container))
 }
 
 func describeSwap(_ *exec.Tx, args [][]byte, _ *exec.Overview) exec.Action {

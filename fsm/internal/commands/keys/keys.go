@@ -141,12 +141,12 @@ func move(tx *exec.Tx, from, to []byte) bool {
 		return false
 	}
 	if string(from) != string(to) {
-		tx.Charge(copyWork(o))
+		tx.Charge(copyWork(tx, o))
 		moved := o.CloneUnloaded(tx.Epoch())
 		tx.Remove(from)
 		was := tx.Keys().Live(to, tx.ExpiredBy())
-		tx.Remove(to)                                // as in Redis, the destination counts as a new key
-		tx.Allocate(-tx.Put(to, moved).Allocation()) // the value has only changed its key
+		tx.Remove(to) // as in Redis, the destination counts as a new key
+		tx.Keyspace().Moved(tx.Put(to, moved))
 		tx.Notify(notify.Generic, "rename_from", from)
 		tx.Notify(notify.Generic, "rename_to", to)
 		tx.NotifyReplaced(to, was, moved)

@@ -1,0 +1,98 @@
+package limits
+
+import (
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// From level 5 on, all that a request holds is one sum, which must fit into what the data leave of their
+// shares of memory. It is checked whenever a part of it has grown by holdSlack, and with each grant of steps.
+
+// share is what that check knows of the running request.
+type share struct {
+	on       bool
+	settled  int // Allocated when the running command began. It is too late to refuse what that has done since.
+	building int // values of its reply, roughly
+	checked  int // settled and the replies at the last check between commands
+}
+
+// requestShare returns what a request may hold on a node with so much memory, pinned and other data, and large writes.
+func requestShare(memory, pinned, data, large int) int {
+	resident := max(pinned, min(pinned+data, memory/keyspace.ResidentShare))
+	all := (cost.PinnedShare + cost.HeadroomShare + cost.RequestShare).Of(memory)
+	return max(all-resident-large, cost.RequestShare.Of(memory), holdSlack)
+}
+
+// checkGrowth runs between the commands of a request.
+func (b *Budget) checkGrowth() {
+	s := &b.share
+	if s.settled = b.Allocated(); s.settled+b.Replied > s.checked+holdSlack {
+		s.checked = s.settled + b.Replied
+		b.enforceShare(b.loadedStrings())
+	}
+}
+
+// Building says that the reply of the running command is about to have so many values.
+func (b *Budget) Building(values int) {
+	if values > b.share.building+holdSlack/resp.ElemCost && b.share.on {
+		b.share.building = values
+		b.enforceShare(b.loadedStrings())
+	}
+}
+
+func (b *Budget) loadedStrings() int {
+	if !b.Loads() {
+		return 0
+	}
+	return b.heldStrings()
+}
+
+// held returns what the request holds besides its script and its strings, once it has spent total steps.
+func (b *Budget) held(total int) int {
+	n := b.share.settled + (b.values+b.share.building)*resp.ElemCost
+	// A write that stores nothing needs no memory but its reply, so one that only frees memory is never refused.
+	if c := b.command; c != nil && c.Flags&(spec.Write|spec.DenyOOM) != spec.Write {
+		n += cost.Times(total-b.began-b.dropping, bytesPerStep[c.Memory])
+	}
+	return n
+}
+
+// checkShare returns an error unless the request fits, with so many bytes of strings, once it has spent total steps.
+func (b *Budget) checkShare(total, strings int) (fail resp.Value) {
+	if b.InScript {
+		b.credit.fold()
+	}
+	held, limit := b.held(total)+strings, b.MemoryLimit()
+	if held+b.holds.passed > limit/KeptShare {
+		limit = max(limit-b.keptReplies(), limit/KeptShare)
+	}
+	allowed := limit
+	if b.Concurrent {
+		allowed /= 2 * max(b.Peers, 1)
+	}
+	switch {
+	case held <= allowed && (!b.InScript || b.scriptFits(allowed-held, allowed/16)):
+		return resp.Nil
+	case b.Concurrent:
+		return TooLarge
+	}
+	return errWorkMemory(limit)
+}
+
+func (b *Budget) enforceShare(strings int) {
+	if fail := b.checkShare(b.Meter.Spent(), strings); fail.IsError() {
+		panic(Exceeded{fail})
+	}
+}
+
+// Held returns all that the running request is counted to hold. It is for tests.
+func (b *Budget) Held() int {
+	n := b.held(b.Meter.Spent()) + b.loadedStrings() + b.holds.longest + max(b.Allocated()-b.share.settled, 0)
+	if b.InScript {
+		script, _ := b.credit.memory.machine.Held()
+		n += script + b.credit.memory.machine.Building()
+	}
+	return n
+}
