@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/node/internal/host"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/memory"
@@ -223,17 +224,13 @@ func (c *Config) snapshotBytes() int64 {
 	return int64(max(1, min(n, math.MaxInt64)))
 }
 
-// leastClientMemory is what clients may make a node hold on the smallest machine:
-// room for the largest reply and the largest request.
-const leastClientMemory = 192 << 20
-
 // clientMemory returns how many bytes clients may make this node hold together: what
-// the configuration says, or an eighth of the memory that there is.
+// the configuration says, or their share of the memory that there is.
 func (c *Config) clientMemory() int64 {
 	if n, ok := fsm.ParseBytes(c.MaxClientMemory); ok {
 		return int64(min(n, math.MaxInt64))
 	}
-	return max(leastClientMemory, availableMemory()/8)
+	return int64(cost.ClientShare.Of(int(min(availableMemory(), math.MaxInt))))
 }
 
 // dataMemory returns the memory by which the node decides what to evict.

@@ -11,11 +11,8 @@ func TestClientMemory(t *testing.T) {
 			t.Errorf("max-client-memory %q: %d", text, got)
 		}
 	}
-	if got := (&Config{}).clientMemory(); got < leastClientMemory {
-		t.Errorf("by default clients may hold %d bytes", got)
-	}
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(2 << 30))
-	if got := (&Config{}).clientMemory(); got > 256<<20 {
+	if got := (&Config{}).clientMemory(); got <= 0 || got > 192<<20 {
 		t.Errorf("of 2 GB clients may hold %d bytes", got)
 	}
 }

@@ -131,7 +131,7 @@ func (c *Config) nodeFlags() []Flag {
 			newFlag(&c.MaxClients, "max-clients", 10000, "maximum number of client connections; further connections get an error; CONFIG SET maxclients overrides it", between(1, math.MaxInt, "use 1 or more")),
 			newFlag(&c.MaxMemory, "max-memory", "0", "size limit for keys and values, in memory or on disk, such as 512mb, above which commands that add data are refused; 0 means no limit; the leader's value applies, so use the same on all nodes; CONFIG SET maxmemory overrides it", checkBytes).of("size"),
 			newFlag(&c.SnapshotBytes, "snapshot-bytes", "64mb", "take a snapshot when the log has grown by this much, or by the size of the data if that is larger; lower values mean faster restarts and more frequent snapshots", checkBytes).of("size"),
-			newFlag(&c.MaxClientMemory, "max-client-memory", "", "memory limit for all clients of this node together, such as for unread replies, above which the clients that use the most are disconnected; 0 means no limit; CONFIG SET maxmemory-clients overrides it (default: one eighth of the available memory, at least 192mb)", optional(checkBytes)).of("size"),
+			newFlag(&c.MaxClientMemory, "max-client-memory", "", "memory for the requests and replies of all clients of this node together, above which large ones wait their turn; 0 means no limit; CONFIG SET maxmemory-clients overrides it (default: 3/32 of the available memory)", optional(checkBytes)).of("size"),
 		),
 		group("Following a primary",
 			newFlag(&c.StandbyOf, "standby-of", "", "host:port of a cluster or a Redis that a new, empty cluster follows; ignored once the cluster has followed any, so a promoted one stays writable (default: none)", optional(checkPrimary)),

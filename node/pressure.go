@@ -1,8 +1,11 @@
 package node
 
 import (
+	"math"
+
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/memory"
 )
@@ -45,4 +48,9 @@ func (c pressureCollector) Collect(ch chan<- prometheus.Metric) {
 	for why, n := range c.views.Cancellations() {
 		ch <- prometheus.MustNewConstMetric(cancelledDesc, prometheus.CounterValue, float64(n), why.Kind.String(), string(why.Short))
 	}
+}
+
+// largestWrite returns the bytes of the largest request that this node has memory for.
+func (n *Node) largestWrite() int {
+	return cost.LargestWrite(int(min(n.cfg.memory, math.MaxInt)), int(n.replica.Summary().Footprint.Pinned))
 }

@@ -32,6 +32,21 @@ func (c *command) want() int {
 	return c.pos + c.bulk + 2
 }
 
+// drop forgets what has arrived of an incomplete request, of which there are so many bytes, and returns how
+// many of them are no longer needed. One byte stays, so that the request has still begun.
+func (c *command) drop(have int) int {
+	if c.pos == 0 {
+		return 0
+	}
+	n := c.pos - 1
+	if c.bulk > 0 {
+		part := min(have-c.pos, c.bulk)
+		n, c.bulk = n+part, c.bulk-part
+	}
+	c.pos, c.scan, c.args = 1, 1, nil
+	return n
+}
+
 // parse continues with the request that starts at b[0], and reports whether it is complete. b
 // has at least the bytes of the last call.
 func (c *command) parse(b []byte, lim *Limits) (bool, error) {

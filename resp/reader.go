@@ -10,6 +10,16 @@ const (
 	maxAhead  = 64 << 10 // the largest buffer for reading ahead
 )
 
+const (
+	// argCost is the memory of an argument besides its bytes: a span and a slice.
+	argCost = 40
+	// tailRoom is for the short arguments that often follow a long one.
+	tailRoom = 4 << 10
+)
+
+// ErrSkip is returned by the function of [Reader.Admit] to refuse a request.
+var ErrSkip = errors.New("resp: the request was skipped")
+
 var errMixed = errors.New("resp: a request that one method began was left to the other")
 
 // A Reader reads requests from a stream.
@@ -36,6 +46,10 @@ type Reader struct {
 	cmd  command
 	args [][]byte // what ReadCommand returned last
 	val  parser
+
+	admit    func(length, memory int) error // may be nil
+	admitted int                            // bytes of memory for the request at hand
+	skipping bool                           // the command at hand is refused
 }
 
 // NewReader returns a Reader of requests from src.
@@ -49,6 +63,14 @@ func (r *Reader) SetLimits(lim Limits) {
 	r.lim = lim.orDefault()
 	r.val.lim = r.lim
 }
+
+// Admit has the reader call f before it takes more than 64 KiB of memory for a request, and whenever it needs
+// more. Length is how long the request is at least, and memory what it will take from then on. The
+// reader keeps none of that memory once it has returned the request.
+//
+// F may wait. Its error is returned like one of the source. After ErrSkip, ReadCommand first discards the
+// request as it arrives, and ReadValue fails for good.
+func (r *Reader) Admit(f func(length, memory int) error) { r.admit = f }
 
 // Speak sets the dialect of ReadValue. Only SimpleDB differs from the others.
 func (r *Reader) Speak(d Dialect) { r.val.in = d }
@@ -71,6 +93,12 @@ func (r *Reader) ReadCommand() ([][]byte, error) {
 		case err != nil:
 			r.broken = err
 			return nil, err
+		case whole && r.skipping:
+			r.start += r.cmd.pos
+			r.cmd.reset()
+			r.skipping = false
+			r.letGo()
+			return nil, ErrSkip
 		case whole:
 			r.start += r.cmd.pos
 			args := r.args[:0]
@@ -79,11 +107,20 @@ func (r *Reader) ReadCommand() ([][]byte, error) {
 			}
 			r.args = args
 			r.cmd.reset()
+			if r.admitted > 0 {
+				r.letGo()
+			}
 			if len(args) > 0 {
 				return args, nil
 			}
 		default:
-			if err := r.fill(r.cmd.want(), r.start == r.end); err != nil {
+			if r.skipping {
+				r.start += r.cmd.drop(len(b))
+				r.letGo()
+			}
+			if err := r.fill(r.cmd.want(), r.start == r.end); err == ErrSkip {
+				r.skipping = true
+			} else if err != nil {
 				return nil, err
 			}
 		}
@@ -107,9 +144,15 @@ func (r *Reader) ReadValue() (Value, error) {
 			r.broken = err
 			return Value{}, err
 		case whole:
+			if r.admitted > 0 {
+				r.letGo()
+			}
 			return v, nil
 		}
-		if err := r.fill(r.val.want(), r.start == r.end && !r.val.begun()); err != nil {
+		if err := r.fill(r.val.want(), r.start == r.end && !r.val.begun()); err == ErrSkip {
+			r.broken = errTooLarge
+			return Value{}, r.broken
+		} else if err != nil {
 			return Value{}, err
 		}
 	}
@@ -126,7 +169,17 @@ func (r *Reader) Buffered() int { return r.end - r.start }
 // that is unknown. idle says that no request has begun. A source may return nothing without
 // an error, as io.Reader allows, but not for ever.
 func (r *Reader) fill(want int, idle bool) error {
-	r.makeRoom(want, idle)
+	size := r.nextSize(want, idle)
+	if err := r.ask(want, size); err != nil {
+		return err
+	}
+	if size != len(r.buf) {
+		r.replace(copyLong(make([]byte, 0, size), r.buf[:r.end])[:size])
+	}
+	end := size
+	if r.admitted > 0 { // so that little of the next request is in this one's memory
+		end = min(end, max(want, r.end)+maxAhead/2)
+	}
 	for range 100 {
 		if err := r.late; err != nil {
 			r.late = nil
@@ -135,7 +188,7 @@ func (r *Reader) fill(want int, idle bool) error {
 			}
 			return err
 		}
-		n, err := r.src.Read(r.buf[r.end:])
+		n, err := r.src.Read(r.buf[r.end:end])
 		r.end += n
 		r.burst += n
 		r.ahead = r.end == len(r.buf)
@@ -147,8 +200,33 @@ func (r *Reader) fill(want int, idle bool) error {
 	return io.ErrNoProgress
 }
 
-// makeRoom makes sure that the buffer has room for more.
-func (r *Reader) makeRoom(want int, idle bool) {
+// ask has the request at hand admitted with a buffer of that size, unless it is small.
+func (r *Reader) ask(want, size int) error {
+	memory := r.val.used + argCost*len(r.cmd.args)
+	if size > maxAhead {
+		memory += size
+	}
+	if r.admit == nil || r.skipping || memory <= max(r.admitted, maxAhead) {
+		return nil
+	}
+	err := r.admit(r.val.used+max(want, r.end), memory)
+	if err == nil {
+		r.admitted = memory
+	}
+	return err
+}
+
+// letGo leaves the memory of an admitted request to whoever still uses its arguments.
+func (r *Reader) letGo() {
+	if rest := r.buf[r.start:r.end]; len(r.buf) > maxAhead {
+		r.buf = make([]byte, max(len(rest), maxAhead))
+		r.start, r.end = 0, copy(r.buf, rest)
+	}
+	r.args, r.cmd.args, r.admitted = nil, nil, 0
+}
+
+// nextSize moves what is buffered to the front, and returns the size of a buffer with room for more.
+func (r *Reader) nextSize(want int, idle bool) int {
 	have := r.end - r.start
 	if r.start > 0 { // at most once per request, which starts at 0 then
 		copy(r.buf, r.buf[r.start:r.end])
@@ -170,6 +248,10 @@ func (r *Reader) makeRoom(want int, idle bool) {
 	switch {
 	case size == 0:
 		size = minBuffer
+	case have == size && r.admit != nil && size < maxAhead:
+		size = min(2*size, maxAhead) // a header alone gets nobody a turn
+	case have == size && r.admit != nil:
+		size = max(want, size, min(size+size/2, r.lim.Total)) + tailRoom
 	case have == size:
 		// Twice what has arrived, whatever a header claims, or less if the request
 		// needs less. It must grow by a quarter at least, or a request of many
@@ -179,11 +261,9 @@ func (r *Reader) makeRoom(want int, idle bool) {
 			size = want
 		}
 	case r.ahead && size < maxAhead:
-		size *= 2
-	default:
-		return
+		size = min(2*size, maxAhead)
 	}
-	r.replace(copyLong(make([]byte, 0, size), r.buf[:have])[:size])
+	return size
 }
 
 // replace replaces the buffer and frees the old one.

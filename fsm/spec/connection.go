@@ -50,7 +50,7 @@ var connectionRows = []Row{
 		Summary: "Describe the connections to all nodes."},
 	{Name: "CLIENT|NO-EVICT", Arity: 3, Flags: forOperators, Group: Connection, Since: "7.0.0",
 		Usage:   "ON|OFF",
-		Summary: "Exempt the connection from eviction under maxmemory-clients."},
+		Summary: "Exempt the connection from waiting and eviction under maxmemory-clients."},
 	{Name: "CLIENT|NO-TOUCH", Arity: 3, Flags: ofClient, Group: Connection, Since: "7.2.0",
 		Usage:   "ON|OFF",
 		Summary: "Has no effect, because key access is not tracked."},

@@ -57,15 +57,20 @@ func TestOversizedReply(t *testing.T) {
 
 	second := dial(t, f.redis) // while that one holds more than all may
 	second.send("LRANGE l 0 -1\r\n")
-	second.closed()
+	eventually(t, "the second to wait", func() bool { return f.usage.Blocked() > 0 })
 
-	for range count {
-		w.expect("$" + strconv.Itoa(size) + "\r\n")
-		if _, err := io.CopyN(io.Discard, w.In, size); err != nil {
-			t.Fatal(err)
+	readAll := func(w *wire) {
+		for range count {
+			w.expect("$" + strconv.Itoa(size) + "\r\n")
+			if _, err := io.CopyN(io.Discard, w.In, size); err != nil {
+				t.Fatal(err)
+			}
+			w.expect("\r\n")
 		}
-		w.expect("\r\n")
 	}
+	readAll(w)
+	second.expect("*" + strconv.Itoa(count) + "\r\n")
+	readAll(second)
 	if v := w.next(); v.Kind != resp.Push || v.Elems[2].Str != "later" {
 		t.Errorf("after the reply: %.100v", v)
 	}
@@ -81,27 +86,12 @@ func TestRequestLimitsGrow(t *testing.T) {
 	for memory, want := range map[int64]resp.Limits{
 		0:         {Args: 1 << 20, Total: 128 << 20},
 		192 << 20: {Args: 1 << 20, Total: 128 << 20},
-		512 << 20: {Args: 2 << 20, Total: 256 << 20},
+		384 << 20: {Args: 2 << 20, Total: 256 << 20},
 		64 << 30:  {Args: 8 << 20, Total: 1 << 30},
 	} {
 		s := &session{srv: &Server{opts: Options{ClientMemory: memory}}}
 		if got := s.requestLimits(); got.Args != want.Args || got.Total != want.Total || got.Bulk != resp.DefaultLimits.Bulk {
 			t.Errorf("with %d bytes for clients: %+v", memory, got)
-		}
-	}
-}
-
-// Replies that are loaded from disk share nothing with the state, so fewer may be sent at a time.
-func TestLoadedRepliesGetLessRoom(t *testing.T) {
-	const clients = 192 << 20
-	for loaded, want := range map[bool]int{false: 12, true: 1} {
-		var o oversized
-		n := 0
-		for o.admit(oversizedFrom, clients, loaded) {
-			n++
-		}
-		if n != want {
-			t.Errorf("loaded: %t: %d replies are admitted, want %d", loaded, n, want)
 		}
 	}
 }

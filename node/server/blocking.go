@@ -13,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -180,8 +181,7 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 	}
 	number := s.popNumber(b.row, b.args)
 	group.AddPop(number, b.row.command, b.args, b.typed)
-	group.WorkLimit = s.workLimit()
-	replies, index, err := s.srv.opts.Backend.Write(s.ctx, s.who.db, group)
+	replies, index, err := b.propose(group)
 	switch {
 	case errors.Is(err, ErrNoLeader):
 		return resp.Nil, nil
@@ -209,9 +209,27 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 	return s.brings(numbered{row: b.row, number: number}, v), nil
 }
 
+// propose is Backend.Write, once there is memory for what the client is likely to get.
+func (b *blocked) propose(group *fsm.Group) (replies []resp.Value, index uint64, err error) {
+	s := b.s
+	group.WorkLimit, group.Yields = s.workLimit(), true
+	for deferred := false; len(replies) == 0 && err == nil; deferred = true {
+		if err = s.expect(b.question, deferred); err == nil {
+			replies, index, err = s.srv.opts.Backend.Write(s.ctx, s.who.db, group)
+		}
+	}
+	if err != nil || nullOf(replies[len(replies)-1]) { // an empty queue says nothing about its jobs
+		s.usage.Set(budget.Expected, 0)
+	} else {
+		s.hold(b.question, replies)
+	}
+	return replies, index, err
+}
+
 // await returns the next event. Meanwhile it reads from the connection, to notice when the
 // client goes; what the client sends stays for later. The error ends the session.
 func (b *blocked) await() (event, error) {
+	b.s.usage.Set(budget.Expected, 0)
 	for {
 		next, read, err := b.look()
 		if err != nil || next != nothing {

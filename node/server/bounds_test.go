@@ -1,16 +1,13 @@
 package server
 
 import (
-	"fmt"
 	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/netio"
-	"github.com/trivetdb/trivet/test/raw"
 )
 
 // A client that writes a whole pipeline before it reads the first reply gets all
@@ -51,69 +48,6 @@ func TestPipelineWithoutEnd(t *testing.T) {
 			t.Errorf("%d clients took nothing", got)
 		}
 	})
-}
-
-// What a client has the node hold counts, whatever it is; the largest client is
-// ended when there is too much, and others go on.
-func TestClientsMemory(t *testing.T) {
-	mb := strings.Repeat("x", 1<<20)
-	bulk := func(words ...string) string { return string(raw.Encode(words...)) }
-	for _, c := range []struct{ name, first, again string }{
-		{"replies", "", strings.Repeat("GET big\r\n", 8)},
-		{"a request", "*2\r\n$4\r\nECHO\r\n$60000000\r\n", mb},
-		{"a transaction", "MULTI\r\n", bulk("SET", "k", mb)},
-		{"watched keys", "", bulk("WATCH", "k%d", mb)},
-		{"channels", "", bulk("SUBSCRIBE", "c%d", mb)},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			f := start(t, Options{})
-			me := dial(t, f.redis)
-			me.send(bulk("SET", "big", mb))
-			me.expect("+OK\r\n")
-			me.ask("CONFIG SET maxmemory-clients 10mb", "+OK\r\n")
-			for i := range 6 {
-				w := dial(t, f.redis)
-				w.send(c.first)
-				for j := range 4 {
-					if _, err := io.WriteString(w, distinct(c.again, i*10+j)); err != nil {
-						break // it is one of those that were ended
-					}
-				}
-			}
-			eventually(t, "the end of a client", func() bool { return f.counts.Ended[counters.EndedByMemory].Load() > 0 })
-			eventually(t, "less memory", func() bool { return f.usage.Bytes() <= 10<<20 })
-			me.ask("PING", "+PONG\r\n")
-			if got := infoFields(t, me, "INFO stats")["evicted_clients"]; got == "0" {
-				t.Errorf("evicted_clients:%s", got)
-			}
-		})
-	}
-}
-
-// distinct makes names of one form differ, and keeps their length.
-func distinct(text string, i int) string {
-	if at := strings.LastIndex(text, "xxxx\r\n"); at > 0 {
-		return text[:at] + fmt.Sprintf("%04d", i) + text[at+4:]
-	}
-	return text
-}
-
-// Sixty clients that ask for 8 MB each and read nothing hold no more than clients
-// may hold together.
-func TestSilentReaders(t *testing.T) {
-	f := start(t, Options{ClientMemory: 64 << 20})
-	me := dial(t, f.redis)
-	me.send("*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$8388608\r\n" + strings.Repeat("x", 8<<20) + "\r\n")
-	me.expect("+OK\r\n")
-	me.ask("PING", "+PONG\r\n") // then it holds the request no more
-	for range 60 {
-		dial(t, f.redis).send("GET big\r\n")
-		if got := f.usage.Bytes(); got > 64<<20+8<<20 {
-			t.Fatalf("%d bytes are held", got)
-		}
-	}
-	eventually(t, "the end of most", func() bool { return f.counts.Ended[counters.EndedByMemory].Load() >= 60-64/8 })
-	me.ask("PING", "+PONG\r\n")
 }
 
 func TestOutputLimit(t *testing.T) {

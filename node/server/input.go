@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/netio"
 )
 
@@ -19,6 +20,7 @@ func (src source) Read(p []byte) (int, error) {
 	s := src.s
 	s.endPipeline()
 	if s.ahead.Any() {
+		defer func() { s.usage.Set(budget.Requests, s.inputBytes()) }()
 		return s.ahead.Read(p)
 	}
 	if err := s.submit(); err != nil {
@@ -35,6 +37,9 @@ func (src source) Read(p []byte) (int, error) {
 		s.end.linger = true
 		return 0, io.EOF
 	}
+	if err := s.admitKept(); err != nil {
+		return 0, err
+	}
 	if s.ahead.Any() { // came while the replies were sent
 		return s.ahead.Read(p)
 	}
@@ -42,7 +47,10 @@ func (src source) Read(p []byte) (int, error) {
 	s.writes.shrink()
 	begun := s.reader.Buffered()
 	s.gauges.setBuffer(begun, begun+len(p))
-	s.usage.Set(netio.UsedByRequests, begun)
+	holding := s.usage.Total() > 0
+	if holding {
+		s.holds.silent.Store(time.Now().UnixNano())
+	}
 	ending, waits := s.ending(), s.blocked.Load() != nil
 	if !waits {
 		s.gauges.args.Store(0)
@@ -64,7 +72,9 @@ func (src source) Read(p []byte) (int, error) {
 		s.end.linger = true // the client may have sent what is never read
 	}
 	s.received(n)
-	s.usage.Set(netio.UsedByRequests, begun+n)
+	if holding {
+		s.holds.silent.Store(0)
+	}
 	s.gauges.unread.Store(int64(begun + n))
 	return n, err
 }
@@ -93,24 +103,63 @@ func (s *session) received(n int) {
 // client that writes a long pipeline before it reads would wait for ever, and the session
 // with it.
 func (s *session) awaitRoom() error {
-	if wake, err := s.out.Room(netio.MaxUnread, false); wake == nil {
+	if wake, err := s.out.Room(budget.Small, false); wake == nil {
 		return err
 	}
-	for {
-		listen := !s.ahead.Full() && !s.ending()
-		wake, err := s.out.Room(netio.MaxUnread/2, listen)
+	if wake, err := s.out.Room(s.mostUnread(), false); wake == nil {
+		return err
+	}
+	defer s.holds.urgent.Store(s.holds.urgent.Load())
+	for deafAt := int64(-1); ; {
+		// Behind these replies are jobs that others could do, or a client that can neither send nor read.
+		if len(s.popped)+len(s.writes.pops) > 0 || s.ahead.Full() {
+			s.holds.urgent.Store(true)
+		}
+		most := s.mostUnread() / 2
+		wake, err := s.out.Room(most, false)
 		switch {
 		case err != nil:
 			return err
 		case wake == nil:
 			s.resetDeadline()
 			return nil
-		case listen:
-			s.readAhead()
-		default:
+		case s.ahead.Full() || s.ending():
 			<-wake // within the write timeout, the output is sent or fails
+		case s.mayReadAhead(wake, &deafAt):
+			if wake, _ := s.out.Room(most, true); wake != nil {
+				s.readAhead()
+			}
 		}
 	}
+}
+
+// mostUnread returns how many bytes of replies may wait while the session goes on.
+func (s *session) mostUnread() int {
+	if s.usage.Short() {
+		return budget.Small
+	}
+	return netio.MaxUnread
+}
+
+// deafTime is how long a client must have read nothing to count as one that first sends everything.
+const deafTime = 100 * time.Millisecond
+
+// mayReadAhead waits for memory to read ahead, and reports false if it is time to look at the output again.
+// If memory is short, only a client that does not read gets any: one that goes on reading and sending would
+// never give it back. DeafAt is what had been sent when that was last found out.
+func (s *session) mayReadAhead(wake <-chan struct{}, deafAt *int64) bool {
+	if s.ahead.Len() < budget.Small {
+		return true
+	}
+	if sent := s.out.Sent(); sent != *deafAt && s.usage.Short() {
+		select {
+		case <-wake:
+		case <-time.After(deafTime):
+			*deafAt = sent
+		}
+		return false
+	}
+	return s.tryTake(budget.Requests, s.inputBytes()) || s.takeUnless(budget.Requests, s.inputBytes(), wake)
 }
 
 // readAhead reads once from the connection, for later.
@@ -129,7 +178,7 @@ func (s *session) readAhead() {
 		return
 	}
 	s.received(n)
-	s.usage.Set(netio.UsedByRequests, s.ahead.Len()+s.reader.Buffered())
+	s.usage.Set(budget.Requests, s.inputBytes())
 }
 
 // resetDeadline removes the deadline that ended a read, but not that of a session that is

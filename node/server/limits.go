@@ -85,36 +85,6 @@ func (s *session) endFor(why counters.EndReason) {
 // EndForPatterns implements pubsub.Subscriber.
 func (s *session) EndForPatterns() { s.endFor(counters.EndedByPatterns) }
 
-// evictClients ends clients, the largest first, until all together hold no more than they
-// may.
-func (s *Server) evictClients() {
-	for s.usage.Exceeded() {
-		var most *session
-		for _, se := range s.conns.list() {
-			if !se.gauges.noEvict.Load() && !se.operator && (most == nil || se.usage.Total() > most.usage.Total()) {
-				most = se
-			}
-		}
-		if most == nil || most.usage.Total() == 0 {
-			return
-		}
-		most.endFor(counters.EndedByMemory)
-	}
-}
-
-// keepEvicting calls evictClients whenever the limit is passed, also by goroutines that
-// hold locks and so cannot call it.
-func (s *Server) keepEvicting() {
-	for {
-		select {
-		case <-s.usage.Over():
-			s.evictClients()
-		case <-s.ctx.Done():
-			return
-		}
-	}
-}
-
 // workLimit returns the fsm.Group.WorkLimit for the session's writes.
 func (s *session) workLimit() int {
 	if n := s.srv.settings.Load().WorkLimit(s.who.user); n > 0 && fsm.FeatureWorkLimits.On(s.srv.opts.Backend.Level()) {
@@ -130,7 +100,7 @@ const maxRequest = 1 << 30
 // memory for clients, since libraries add a whole backlog with one command.
 func (s *session) requestLimits() resp.Limits {
 	limits := resp.DefaultLimits
-	if total := int(min(s.srv.opts.ClientMemory/2, maxRequest)); total > limits.Total && !s.classic {
+	if total := int(min(s.srv.opts.ClientMemory/3*2, maxRequest)); total > limits.Total && !s.classic {
 		limits.Args, limits.Total = total/(limits.Total/limits.Args), total
 	}
 	return limits

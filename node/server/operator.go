@@ -67,12 +67,14 @@ func (c operatorConn) Permit(name string) resp.Value {
 }
 
 func (c operatorConn) Send(v resp.Value) error {
+	c.s.holds.urgent.Store(true) // it may hold a frozen view
 	c.s.out.Push(v, c.s.who.dialect)
 	return c.s.flush()
 }
 
 func (c operatorConn) Detach(args [][]byte) (net.Conn, error) {
 	c.s.call.keep(args)
+	c.s.holds.urgent.Store(true)
 	return c.s.conn, errors.Join(c.s.flush(), c.s.out.Drain())
 }
 

@@ -98,6 +98,9 @@ func subscribe(k pubsub.Kind, kind string) func(*session, [][]byte) resp.Value {
 		if s.srv.limited() && s.srv.full(s.ctx) {
 			return errOOM
 		}
+		if fail := s.cannotKeep(args); fail.IsError() {
+			return fail
+		}
 		s.startPushes()
 		s.holdPushes() // messages come after the confirmations
 		subs := &s.feeds.subs

@@ -3,10 +3,12 @@ package server
 import (
 	"context"
 	"errors"
+	"math"
 	"runtime"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -47,6 +49,8 @@ type reads struct {
 	now     int64       // the time that linearizable reads see then
 	lookups fsm.Lookups // of the last read
 	scratch fsm.Scratch
+	room    int // bytes that the reply to a modest read may have; 0 for any number
+	dropped int // bytes of the last reply, if there was no memory to keep it
 }
 
 // A readSize says how much a read may take. One that needs more is repeated with the next size.
@@ -58,7 +62,8 @@ const (
 	longRead                   // as much as any request; a node has memory for one at a time
 )
 
-// read answers a command from the node's state.
+// read answers a command from the node's state. If the reply needs more memory than the client has, it is
+// dropped, and the read is repeated once it is the client's turn.
 func (s *session) read(r *row, args [][]byte) (resp.Value, error) {
 	s.showMonitors(r, args)
 	if !r.heavy() {
@@ -66,13 +71,38 @@ func (s *session) read(r *row, args [][]byte) (resp.Value, error) {
 			return v, err
 		}
 	}
-	if err := s.enterReads(); err != nil {
+	limit := int(min(s.srv.usage.Limit(), math.MaxInt/2))
+	s.reads.room = 0
+	if limit > 0 {
+		s.reads.room = max(limit/2/cap(s.srv.reads), budget.Small)
+	}
+	for {
+		if err := s.enterReads(); err != nil {
+			return resp.Nil, err
+		}
+		if v, err := s.readThrottled(modestRead, r, args); err != nil || !tooLarge(v) {
+			return v, err
+		}
+		s.leaveReads()
+		need := s.reads.dropped
+		if need == 0 && s.reads.room >= limit/2 {
+			return s.readLong(r, args, limit)
+		} else if need == 0 {
+			need = limit / 2
+		}
+		if err := s.take(budget.Expected, need+s.out.Len()); err != nil {
+			return resp.Nil, err
+		}
+		s.reads.room = max(s.reads.room, need)
+	}
+}
+
+// readLong answers a read that may need as much as any request. So it first waits for more than the limit on
+// all clients' memory, which one at a time can have.
+func (s *session) readLong(r *row, args [][]byte, limit int) (resp.Value, error) {
+	if err := s.take(budget.Expected, 2*limit); err != nil {
 		return resp.Nil, err
 	}
-	if v, err := s.readThrottled(modestRead, r, args); err != nil || !tooLarge(v) {
-		return v, err
-	}
-	s.leaveReads()
 	if !s.srv.longReads.enter(s.ctx) {
 		return resp.Nil, ErrNoLeader
 	}
@@ -81,13 +111,33 @@ func (s *session) read(r *row, args [][]byte) (resp.Value, error) {
 	return s.readThrottled(longRead, r, args)
 }
 
+// keepRead counts the reply to a read, and reports false if the client has to wait for that much memory.
+func (s *session) keepRead(v *resp.Value, size readSize) bool {
+	n := budget.Size(v)
+	if n >= budget.Small {
+		n += s.out.Len()
+	}
+	if size == longRead || n < budget.Small || int64(n) <= s.usage.Get(budget.Expected) {
+		s.usage.Set(budget.Expected, n)
+		return true
+	}
+	if s.tryTake(budget.Expected, n) {
+		return true
+	}
+	s.reads.dropped = n
+	return false
+}
+
 // readUpTo answers a read of at most that size.
 func (s *session) readUpTo(size readSize, r *row, args [][]byte) (resp.Value, error) {
-	s.reads.lookups = fsm.Lookups{}
+	s.reads.lookups, s.reads.dropped = fsm.Lookups{}, 0
 	req := fsm.Request{Command: r.command, Args: args, DB: s.who.db, Lookups: &s.reads.lookups, Scratch: &s.reads.scratch, Modest: size < longRead}
 	req.WorkLimit, req.Peers = s.srv.settings.Load().WorkLimit(s.who.user), cap(s.srv.reads)
-	if size == lightRead {
+	switch size {
+	case lightRead:
 		req.Light = netio.FlushAt
+	case modestRead:
+		req.Light = s.reads.room
 	}
 	if s.grants.user != nil {
 		req.User = s.who.user
@@ -102,8 +152,8 @@ func (s *session) readUpTo(size readSize, r *row, args [][]byte) (resp.Value, er
 	} else {
 		v, err = s.ask(req)
 	}
-	if err == nil && tooLarge(v) {
-		return v, nil
+	if err == nil && (tooLarge(v) || !s.keepRead(&v, size)) {
+		return fsm.TooLarge, nil
 	}
 	if n := s.reads.lookups.Hits; n > 0 {
 		s.srv.counts.Hits.Add(n)

@@ -60,13 +60,13 @@ func (s *session) reply(v resp.Value) error {
 // reply brings is watched.
 func (s *session) queueReply(v resp.Value) (int, error) {
 	popped := s.popped
-	s.popped = popped[:0]
 	if s.replies.omits(v) {
+		s.popped = popped[:0]
 		s.srv.pops.Decide(true, popped...) // the client wants no reply
 		return 0, nil
 	}
 	n, err := s.output(v)
-	if err != nil {
+	if s.popped = popped[:0]; err != nil {
 		s.srv.pops.Decide(false, popped...)
 		return 0, err
 	}
@@ -76,15 +76,21 @@ func (s *session) queueReply(v resp.Value) (int, error) {
 
 // output hands a reply to the connection, and returns how many bytes wait to be sent.
 func (s *session) output(v resp.Value) (int, error) {
-	switch size, _ := v.Weight(netio.LendAt); {
-	case size < netio.FlushAt:
-	case s.inPieces(v, size):
-		err := s.sendPieces(v, size)
-		return s.out.Len(), err
-	case !s.reserve(size):
+	size, _ := v.Weight(netio.LendAt)
+	if size < netio.FlushAt {
+		return s.out.Reply(v, s.who.dialect), nil
+	}
+	streamed := size > netio.MaxUnread
+	if s.exceedsOutputLimit(size, streamed) {
+		s.endFor(counters.EndedByReplies)
 		return 0, io.ErrClosedPipe
 	}
-	return s.out.Reply(v, s.who.dialect), nil
+	s.srv.garbage.Made(size)
+	if !streamed {
+		return s.out.Reply(v, s.who.dialect), nil
+	}
+	err := s.stream(v)
+	return s.out.Len(), err
 }
 
 // omits reports whether a reply is left out. Messages never are.
@@ -92,22 +98,14 @@ func (m replyMode) omits(v resp.Value) bool {
 	return (m == repliesOff || m == skipThis) && v.Kind != resp.Push
 }
 
-// reserve counts a large reply before it is made, and reports whether the client may have
-// it.
-func (s *session) reserve(size int) bool {
-	n := s.out.Len() + size
+// exceedsOutputLimit reports whether a large reply is too much for client-output-buffer-limit. One that is
+// streamed is never in the buffer, but an operator's own limit applies to all of it, as in Redis.
+func (s *session) exceedsOutputLimit(size int, streamed bool) bool {
 	most := s.srv.limits.replies.Load()
-	if s.feeds.any() || s.feeds.monitor {
+	if !streamed && (s.feeds.any() || s.feeds.monitor) {
 		most = s.srv.limits.messages.Load()
 	}
-	if most > 0 && int64(n) > most {
-		s.endFor(counters.EndedByReplies)
-		return false
-	}
-	s.srv.garbage.Made(size)
-	s.usage.Set(netio.UsedByReplies, n)
-	s.srv.evictClients()
-	return !s.usage.Ended()
+	return most > 0 && !(streamed && most == maxReplies) && int64(s.out.Len()+size) > most
 }
 
 // say is reply for commands with several replies.

@@ -22,7 +22,10 @@ var (
 // nextCommand reads and handles one command of a Redis client.
 func (s *session) nextCommand() error {
 	args, err := s.reader.ReadCommand()
-	if err != nil {
+	switch {
+	case err == resp.ErrSkip:
+		return s.refuse(s.srv.table.unknown, s.holds.refusal)
+	case err != nil:
 		return err
 	}
 	r, fail := s.resolve(args)
@@ -264,6 +267,7 @@ func (s *session) finish(r *row, args [][]byte, start time.Time, v resp.Value, e
 // passed is called after each command, for what lasts until the next one.
 func (s *session) passed() error {
 	s.comeIn()
+	s.releaseRequest()
 	s.endCaching(s.gauges.last.Load())
 	switch s.replies {
 	case skipNext:

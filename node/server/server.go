@@ -17,6 +17,7 @@ import (
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server/delivery"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/info"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
@@ -39,9 +40,9 @@ type Options struct {
 	Redirect     bool                  // a follower answers MOVED to what it cannot serve, instead of forwarding it
 	Linearizable bool                  // new connections read linearizably, instead of locally
 	SimpleDB     bool                  // the classic listeners speak simpledb's dialect, instead of classic
-	WriteTimeout time.Duration         // how long a client may leave its replies unread; default 30 s
+	WriteTimeout time.Duration         // how long a client may stall while others wait for it; default 30 s
 	GuestTime    time.Duration         // how long a client may take to authenticate and to send its first command; default 60 s
-	ClientMemory int64                 // bytes that the node may hold for all clients together; default: no limit; CONFIG SET maxmemory-clients
+	ClientMemory int64                 // bytes for all clients together, beyond which they wait in turn; default: no limit; CONFIG SET maxmemory-clients
 	Unprotected  bool                  // serve clients from other machines without a password; CONFIG SET protected-mode
 	Name         string                // of the node, for CLIENT LIST
 	FirstID      int64                 // client IDs begin after it: they must be unique in the cluster
@@ -59,6 +60,9 @@ type Options struct {
 	Views *pressure.Views
 	// Probe answers RAFT FOLLOW with DRYRUN. Default: that is refused.
 	Probe func(context.Context, fsm.Link) (string, error)
+	// LargestWrite returns the bytes of the largest request or transaction that the node has memory for.
+	// Default: no limit.
+	LargestWrite func() int
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients
@@ -101,8 +105,9 @@ type Server struct {
 	removed     atomic.Bool // see Dismiss
 	quarantined atomic.Bool // see Quarantine
 
-	usage    *netio.TotalUsage // of all clients
-	garbage  memory.Collector  // of large replies
+	usage    *budget.Budget // of all clients
+	forecast budget.Forecast
+	garbage  memory.Collector // of large replies
 	counts   counters.Totals
 	info     *info.Reporter
 	history  stats.Recorder
@@ -111,8 +116,6 @@ type Server struct {
 	slowLog  stats.SlowLog
 	aclLog   stats.ACLLog
 	monitors monitors
-
-	oversized oversized
 }
 
 // New returns a server. It serves nothing before Serve is called.
@@ -139,7 +142,7 @@ func New(opts Options) *Server {
 		opts:      opts,
 		table:     newTable(),
 		log:       opts.Log,
-		usage:     netio.NewTotalUsage(),
+		usage:     budget.New(func() int { return int(opts.Views.Gauge.Level()) }),
 		reads:     newSlots(),
 		longReads: make(slots, 1),
 		conns:     conns{listeners: map[net.Listener]bool{}, sessions: map[int64]*session{}},
@@ -178,7 +181,9 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go s.keepHistory()
 		go tick.Every(s.ctx.Done(), idleCheck, s.endIdleClients)
 		go tick.Every(s.ctx.Done(), throttleSweep, s.throttle.Expire)
-		go s.keepEvicting()
+		go tick.Every(s.ctx.Done(), idleCheck, s.endStalledClient)
+		go tick.Every(s.ctx.Done(), forecastAge, s.forecast.Age)
+		go s.endFloodedClients()
 		go s.pops.Run(s.ctx)
 	})
 	delay := time.Duration(0)

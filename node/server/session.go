@@ -32,6 +32,7 @@ type session struct {
 	gauges gauges   // what CLIENT LIST shows besides
 
 	call      currentCall // the command at hand
+	holds     holdings
 	reads     reads
 	writes    writes
 	tx        transaction
@@ -124,9 +125,10 @@ func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	s.conn, s.usage = conn, srv.usage.NewUsage()
 	s.ctx, s.cancel = context.WithCancel(backend.WithActor(srv.ctx, s.actor))
 	s.reader = resp.NewReader(source{s}, resp.DefaultLimits)
+	s.reader.Admit(s.admitRequest)
 	s.out = netio.NewOutput(netio.Config{
 		Conn: conn, Try: transport.TryWriter(conn), Unacked: func() (int, error) { return transport.Unacked(conn) },
-		Timeout: srv.opts.WriteTimeout, Abort: s.kill, Usage: s.usage, Untracked: srv.warnUntracked,
+		Timeout: srv.opts.WriteTimeout, Abort: s.kill, Usage: s.usage, Untracked: srv.warnUntracked, Patient: s.patient,
 		Bytes: &srv.counts.Out, Writes: &srv.counts.Writes, TimedOut: &srv.counts.Silent,
 	})
 	_, local := conn.RemoteAddr().(*net.UnixAddr)

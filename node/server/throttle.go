@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/throttle"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -102,7 +103,10 @@ func (tx *transaction) propose(s *session, db int, group *fsm.Group) (replies []
 	}
 	lua := slices.ContainsFunc(tx.queue, func(q queued) bool { return runsLua(q.row) })
 	group.Yields = group.Atomic
-	for len(replies) == 0 && err == nil {
+	for deferred := false; len(replies) == 0 && err == nil; deferred = true {
+		if err := s.expect(tx.question, deferred); err != nil {
+			return nil, 0, err
+		}
 		ran := s.srv.throttled("EXEC", identify, func() (overran, known bool) {
 			replies, index, err = s.propose(db, group, lua)
 			return slices.ContainsFunc(replies, fsm.AtLimit), len(replies) > 0
@@ -111,6 +115,9 @@ func (tx *transaction) propose(s *session, db int, group *fsm.Group) (replies []
 			s.call.waited += s.delayRefusal()
 			return []resp.Value{resp.Err(fsm.ExecAbort + errThrottled.Str)}, 0, nil
 		}
+	}
+	if err == nil {
+		s.hold(tx.question, replies)
 	}
 	return replies, index, err
 }
@@ -121,36 +128,45 @@ type pipeline struct {
 	s           *session
 	whole, rest *fsm.Group
 	requests    []throttle.Request // one for each command; nil until they are needed
-	replies     []resp.Value       // to the commands before rest
+	answered    int                // commands whose replies are queued
+	replies     []resp.Value       // to the commands between those and rest
+	bytes       int                // of replies
 	index       uint64
 	refused     int
+	deferred    bool // the log has handed rest back
 }
 
-// proposeWrites is Backend.Write for the group of s.writes.
-func (s *session) proposeWrites(group *fsm.Group) ([]resp.Value, uint64, error) {
-	group.Yields = true
-	p := pipeline{s: s, whole: group, rest: group}
-	for len(p.replies) < group.Len() {
+// done returns the number of commands before rest.
+func (p *pipeline) done() int { return p.answered + len(p.replies) }
+
+// propose is Backend.Write for the rest. It stops early if the replies are large, so that they do not pile
+// up. It does not for a tracking client, whose reads are announced for the whole group.
+func (p *pipeline) propose() error {
+	s := p.s
+	for p.done() < p.whole.Len() && (p.bytes < budget.Small || s.feeds.tracking.On) {
+		if err := s.expect(func() budget.Question { return p.question(p.rest.Len()) }, p.deferred); err != nil {
+			return err
+		}
 		switch err := p.advance(); {
 		case errors.Is(err, ErrNoLeader) && len(p.replies) > 0:
 			p.add(slices.Repeat([]resp.Value{s.srv.notDone(err)}, p.rest.Len()), 0)
 		case err != nil:
-			return nil, 0, err
+			return err
 		}
 	}
-	if p.refused == group.Len() { // otherwise good commands would wait, too
+	if p.refused == p.whole.Len() { // otherwise good commands would wait, too
 		s.writes.began = s.writes.began.Add(s.delayRefusal())
 	}
-	return p.replies, p.index, nil
+	return nil
 }
 
 // advance deals with the next suspect, or with the commands before it.
 func (p *pipeline) advance() error {
 	t := &p.s.srv.throttle
-	if t.Idle() || !slices.ContainsFunc(p.s.writes.rows[len(p.replies):], func(r *row) bool { return t.Watches(r.Name) }) {
+	if t.Idle() || !slices.ContainsFunc(p.s.writes.rows[p.done():], func(r *row) bool { return t.Watches(r.Name) }) {
 		return p.proposeAll(p.rest)
 	}
-	switch n := slices.IndexFunc(p.identify()[len(p.replies):], t.Suspects); {
+	switch n := slices.IndexFunc(p.identify()[p.done():], t.Suspects); {
 	case n < 0:
 		return p.proposeAll(p.rest)
 	case n > 0:
@@ -167,20 +183,21 @@ func (p *pipeline) proposeAll(g *fsm.Group) error {
 		return err
 	}
 	for i := range min(len(replies), g.Len()) {
-		if at := len(p.replies) + i; replies[i].Kind == resp.Error && fsm.AtLimit(replies[i]) {
+		if at := p.done() + i; replies[i].Kind == resp.Error && fsm.AtLimit(replies[i]) {
 			t.Overran(p.identify()[at], time.Since(began))
 		} else if !t.Idle() && t.Watches(s.writes.rows[at].Name) {
 			t.Succeeded(p.identify()[at])
 		}
 	}
+	p.deferred = len(replies) < g.Len()
 	p.add(replies, index)
 	return nil
 }
 
 func (p *pipeline) proposeSuspect() (err error) {
-	s, request := p.s, p.identify()[len(p.replies)]
+	s, request := p.s, p.identify()[p.done()]
 	replies, index := []resp.Value{errThrottled}, uint64(0)
-	ran := s.srv.throttled(s.writes.rows[len(p.replies)].Name, func() throttle.Request { return request }, func() (overran, known bool) {
+	ran := s.srv.throttled(s.writes.rows[p.done()].Name, func() throttle.Request { return request }, func() (overran, known bool) {
 		replies, index, err = s.propose(s.who.db, p.rest.Until(1), s.writes.lua)
 		return slices.ContainsFunc(replies, fsm.AtLimit), len(replies) > 0
 	})
@@ -195,12 +212,16 @@ func (p *pipeline) proposeSuspect() (err error) {
 
 // add takes the replies to the next commands. The state keeps them too, so they are not appended to.
 func (p *pipeline) add(replies []resp.Value, index uint64) {
+	if len(replies) == 0 {
+		return
+	}
+	p.bytes += p.s.hold(func() budget.Question { return p.question(len(replies)) }, replies)
 	if p.replies == nil {
 		p.replies = slices.Clip(replies)
 	} else {
 		p.replies = append(p.replies, replies...)
 	}
-	if p.index = max(p.index, index); len(p.replies) < p.whole.Len() {
+	if p.index = max(p.index, index); p.done() < p.whole.Len() {
 		p.rest = p.rest.From(len(replies))
 	}
 }

@@ -40,8 +40,13 @@ type transaction struct {
 	watched []watched
 	known   map[watchedKey]bool // those in watched
 	bytes   int                 // about what queue and watched take
+	words   int                 // arguments in queue
 	pops    []numbered          // those of EXEC whose delivery is watched
 }
+
+// weight returns the size of a write that needs as much memory. Unlike the bytes of arguments, the queue's
+// overhead is not copied twice more.
+func (tx *transaction) weight() int { return tx.bytes - tx.words*wordBytes/3*2 }
 
 type queued struct {
 	row   *row
@@ -95,6 +100,9 @@ func watch(s *session, args [][]byte) resp.Value {
 	if s.tx.open {
 		return errWatchInMulti
 	}
+	if fail := s.cannotKeep(args); fail.IsError() {
+		return fail
+	}
 	for _, key := range args[1:] {
 		w := watched{watchedKey: watchedKey{s.who.db, string(key)}}
 		if s.tx.known[w.watchedKey] {
@@ -133,10 +141,13 @@ func (s *session) enqueue(r *row, args [][]byte, typed []bool) error {
 			v = errMoved(addr)
 		}
 	}
-	if v.IsError() {
-		s.tx.failed = true
+	if fail := s.cannotKeep(args); fail.IsError() {
+		s.tx, v = transaction{open: true}, fail
+	}
+	if s.tx.failed = s.tx.failed || v.IsError(); s.tx.failed {
 		return s.reply(v)
 	}
+	s.tx.words += len(args)
 	kept := make([][]byte, len(args))
 	for i, arg := range args {
 		kept[i] = resp.AppendLong(nil, arg)
@@ -175,7 +186,14 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 		group.Add(txWatch, tx.watchArgs(), nil)
 	}
 	replies := make([]resp.Value, len(tx.queue))
+	large := tx.bytes >= maxGroupBytes
+	if large {
+		group.Grow(tx.encodedBytes())
+	}
 	at, fail := tx.build(s, &group, db, replies)
+	if large && !fail.IsError() {
+		tx.shareArgs(&group, at)
+	}
 	defer func() { s.lose(tx.pops) }()
 	defer s.srv.tracked.EndExpecting(&s.feeds.tracking) // if the group is not proposed
 	switch {
@@ -252,6 +270,25 @@ func (tx *transaction) answer(s *session, got []resp.Value, at []int, replies []
 		s.observe(q.row, took, v)
 	}
 	tx.logSlow(s, took)
+}
+
+func (tx *transaction) encodedBytes() (n int) {
+	for _, q := range tx.queue {
+		n += encodedBytes(q.args)
+	}
+	return n
+}
+
+// shareArgs frees the queue's copies of the arguments that are in the group, which may have to wait long.
+func (tx *transaction) shareArgs(group *fsm.Group, at []int) {
+	place := 0
+	for i, q := range tx.queue {
+		if at[i] >= 0 && !changesUsers(q.row.command) {
+			group, place = group.From(at[i]-place), at[i]
+			sent := group.First()
+			copy(q.args[1:], sent[len(sent)-len(q.args)+1:])
+		}
+	}
 }
 
 // grows reports whether some queued command may make the data grow.

@@ -362,14 +362,6 @@ func TestReadsPipelined(t *testing.T) {
 	}
 }
 
-func TestSlowReaderIsClosed(t *testing.T) {
-	f := start(t, Options{WriteTimeout: 50 * time.Millisecond})
-	w := dial(t, f.redis)
-	f.write("SET", "a", strings.Repeat("x", 1<<20)) // even a short reply could time out
-	w.send(strings.Repeat("GET a\r\n", 100))
-	eventually(t, "the end of a client that does not read", func() bool { return f.counts.Accepted.Load() == 1 && f.conns.total() == 0 })
-}
-
 func TestPanicEndsOneConnection(t *testing.T) {
 	f := start(t, Options{})
 	other := dial(t, f.redis)

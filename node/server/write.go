@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -32,13 +33,14 @@ func recycleGroup(g *fsm.Group) {
 // writes are the commands that were read and not submitted yet. They go into the log as one
 // group, with nothing in between. Only the session's goroutine uses them.
 type writes struct {
-	group   *fsm.Group // nil for none
-	rows    []*row     // of the commands in group
-	name    []byte     // of the first command, as the client sent it
-	wrapped []uint8    // for each row, the arguments that precede its own; see outgoing and fsm.PopArgs
-	began   time.Time
-	lua     bool // there is a script among them
-	users   bool // there is a change of users among them
+	group    *fsm.Group // nil for none
+	rows     []*row     // of the commands in group
+	name     []byte     // of the first command, as the client sent it
+	wrapped  []uint8    // for each row, the arguments that precede its own; see outgoing and fsm.PopArgs
+	fetching []int      // the places in rows of the commands whose replies may be large
+	began    time.Time
+	lua      bool // there is a script among them
+	users    bool // there is a change of users among them
 	// receivers are the replies to PUBLISH by place in rows: the subscribers on this node
 	// when the command was read. Nil for none.
 	receivers map[int]int64
@@ -52,7 +54,7 @@ type writes struct {
 // shrink frees what an idle connection has no use for.
 func (w *writes) shrink() {
 	if cap(w.rows) > keepRows {
-		w.rows, w.wrapped, w.pops = nil, nil, nil
+		w.rows, w.wrapped, w.fetching, w.pops = nil, nil, nil, nil
 	}
 }
 
@@ -61,6 +63,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 	s.showMonitors(r, args)
 	s.trackLogged(r, args)
 	c, name, sent, number := r.command, args[0], len(args), s.popNumber(r, args)
+	fetches := r.fetches(args)
 	if r.special {
 		var fail resp.Value
 		var err error
@@ -82,7 +85,13 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 	if w.group == nil {
 		w.group = groups.Get().(*fsm.Group)
 		w.began = time.Now()
-		w.name, w.wrapped = append(w.name[:0], name...), w.wrapped[:0]
+		w.name, w.wrapped, w.fetching = append(w.name[:0], name...), w.wrapped[:0], w.fetching[:0]
+	}
+	if fetches {
+		w.fetching = append(w.fetching, len(w.rows))
+	}
+	if s.holds.request > 0 {
+		w.group.Grow(encodedBytes(args))
 	}
 	w.group.AddPop(number, c, args, typed)
 	if r.brings && len(args[r.Keys.First]) <= maxPushed {
@@ -104,9 +113,14 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 	return nil
 }
 
+// encodedBytes returns at least how many bytes a command adds to a group.
+func encodedBytes(args [][]byte) int {
+	const wrappers, head = 128, 4
+	return wrappers + head*len(args) + argBytes(args)
+}
+
 // submit has the group at hand applied, and queues the replies. The error ends the session.
-// No reply to them was queued before. If the outcome is unknown, none is: the connection
-// closes.
+// A command whose outcome is unknown gets no reply: the connection closes.
 func (s *session) submit() error {
 	w := &s.writes
 	group := w.group
@@ -123,57 +137,72 @@ func (s *session) submit() error {
 		w.pops = room
 		s.end.changing.Store(false)
 	}()
-	s.usage.Set(netio.UsedByWrites, group.Size())
+	s.usage.Set(budget.Writes, group.Size()-s.holds.request)
 	s.gauges.args.Store(int64(group.Size()))
 	s.holdPushes()
 	defer s.releasePushes()
-	replies, index, err := s.proposeWrites(group)
-	s.awaitInvalidations(err)
-	s.usage.Set(netio.UsedByWrites, 0)
-	switch {
-	case errors.Is(err, ErrNoLeader):
-		replies, w.pops = nil, nil
-	case err != nil:
-		return errors.Join(ErrUnknown, err)
-	case len(replies) != len(w.rows):
-		s.srv.log.Error("a group's replies do not fit", "commands", len(w.rows), "replies", len(replies))
-		return ErrUnknown
+	group.Yields = true
+	for p := (pipeline{s: s, whole: group, rest: group}); p.answered < len(w.rows); {
+		if err := s.submitSome(&p); err != nil {
+			return err
+		}
 	}
-	w.acked = max(w.acked, index)
-	took := time.Since(w.began)
-	s.paceRefusals(replies)
-	s.logSlowGroup(took, group)
-	recycleGroup(group)
-	if w.users {
-		s.awaitUsers()
-	}
-	if err := s.replyToWrites(replies, err, took); err != nil {
-		return err
-	}
-	if s.end.retired.Load() {
+	if s.usage.Set(budget.Expected, 0); s.end.retired.Load() {
 		return errQuit
 	}
 	return nil
 }
 
-// replyToWrites answers the commands of a group. Replies are nil if it was not applied,
-// which err tells.
-func (s *session) replyToWrites(replies []resp.Value, err error, took time.Duration) error {
+// submitSome has the rest of a pipeline applied and answers it, or a part if that has large replies.
+func (s *session) submitSome(p *pipeline) error {
 	w := &s.writes
-	for from, to := 0, 0; from < len(w.rows); from = to {
-		for to < len(w.rows) && w.rows[to] == w.rows[from] {
+	err := p.propose()
+	s.awaitInvalidations(err)
+	from, to, replies := p.answered, p.done(), p.replies
+	switch {
+	case errors.Is(err, ErrNoLeader):
+		to, w.pops = len(w.rows), nil
+	case err != nil:
+		return errors.Join(ErrUnknown, err)
+	case to > len(w.rows):
+		s.srv.log.Error("a group's replies do not fit", "commands", len(w.rows), "replies", to)
+		return ErrUnknown
+	}
+	p.answered, p.replies, p.bytes = to, nil, 0
+	w.acked = max(w.acked, p.index)
+	took := time.Since(w.began)
+	s.paceRefusals(replies)
+	if to == len(w.rows) {
+		s.usage.Set(budget.Writes, 0)
+		s.logSlowGroup(took, p.whole)
+		recycleGroup(p.whole)
+		p.whole, p.rest = nil, nil
+	}
+	if w.users {
+		s.awaitUsers()
+	}
+	return s.replyToWrites(from, to, replies, err, took)
+}
+
+// replyToWrites answers a range of a group's commands. Replies are nil if they were not applied,
+// which err tells.
+func (s *session) replyToWrites(first, end int, replies []resp.Value, err error, took time.Duration) error {
+	w := &s.writes
+	for from, to := first, first; from < end; from = to {
+		for to < end && w.rows[to] == w.rows[from] {
 			to++
 		}
 		s.countCalls(w.rows[from], took, uint64(to-from))
 	}
-	for i, r := range w.rows {
+	for i := first; i < end; i++ {
+		r := w.rows[i]
 		var v resp.Value
 		if replies == nil {
 			v = s.srv.notDone(err)
 		} else if n, ok := w.receivers[i]; ok {
 			v = resp.Int(n)
 		} else {
-			v = replies[i]
+			v = replies[i-first]
 		}
 		if len(w.pops) > 0 && w.pops[0].place == i {
 			v = s.brings(w.pops[0], v)

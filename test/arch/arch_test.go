@@ -60,6 +60,8 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"fsm/spec", "resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
+	{[]string{front + "budget"}, []string{"resp"}},
+	{[]string{"node/server/netio"}, []string{front + "budget", "resp"}},
 	{[]string{front + "counters"}, []string{"node/server/stats", "resp"}},
 	{[]string{front + "reply"}, []string{"node/internal/backend", "fsm", "resp"}},
 	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},

@@ -1,16 +1,15 @@
 package netio
 
 import (
-	"errors"
 	"io"
 	"net"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 	"unsafe"
 
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -23,7 +22,7 @@ const (
 	// being copied for each client that gets it.
 	LendAt = 16 << 10
 
-	maxWrite  = 64 << 10 // bytes; a client must take that many within the write timeout
+	maxWrite  = 64 << 10 // bytes
 	maxVector = 16       // buffers in one system call
 )
 
@@ -41,6 +40,9 @@ type Config struct {
 	// Untracked is called whenever the kernel cannot say what the client has acknowledged. Replies
 	// then count as delivered once they are written. It must not block, and may be nil.
 	Untracked func(error)
+	// Patient reports whether the client may exceed Timeout for now. It must not use the Output's lock,
+	// and may be nil.
+	Patient func() bool
 
 	Bytes, Writes *atomic.Uint64 // count what is sent
 	TimedOut      *atomic.Uint64 // counts clients that took nothing for Timeout
@@ -51,7 +53,7 @@ type Config struct {
 // is sent by a goroutine, which lasts as long as there is something to send. Three bounds
 // keep a slow client from filling memory: past MaxUnread its session stops working, past
 // client-output-buffer-limit it is disconnected, and so is one that takes nothing for
-// Timeout.
+// Timeout, unless Patient.
 type Output struct {
 	Config
 
@@ -68,7 +70,10 @@ type Output struct {
 	held      bool       // messages wait for the next replies; see Hold
 	messages  []resp.Value
 	weight    int // estimated bytes of messages
+	pushing   int // bytes in queue and buf that may be those of messages, without shared
+	shared    int // bytes of long strings of messages, which other clients may have too
 	arrival
+	stall stall
 
 	moved  chan struct{}                 // something was sent: there may be room, or nothing left
 	pushed atomic.Pointer[chan struct{}] // a message waits for the relay; nil before StartRelay
@@ -85,25 +90,46 @@ func NewOutput(c Config) *Output {
 func (o *Output) Push(v resp.Value, d resp.Dialect) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.held && !o.failed {
+	if o.failed {
+		return 0
+	}
+	before := o.unsent() - o.shared
+	if o.held {
 		size, _ := v.Weight(LendAt)
 		o.messages = append(o.messages, v)
 		o.weight += size
-		return o.queued + len(o.buf) + o.weight
+	} else {
+		defer o.Notify()
+		o.add(v, d)
 	}
-	defer o.Notify()
-	return o.add(v, d)
+	if v.Kind == resp.Push {
+		o.share(v.Elems)
+		o.pushing += o.unsent() - o.shared - before
+	}
+	return o.weighIfMuch()
 }
+
+// share counts the long strings of a message. It needs the lock.
+func (o *Output) share(elems []resp.Value) {
+	for i := range elems {
+		if e := &elems[i]; e.Kind == resp.Bulk && len(e.Str) >= LendAt {
+			o.Usage.Share(e.Str)
+			o.shared += len(e.Str)
+		}
+	}
+}
+
+// unsent needs the lock.
+func (o *Output) unsent() int { return o.queued + len(o.buf) + o.weight }
 
 // Reply adds a reply, and returns how many bytes wait. The session cannot see whether
 // the client sends while it works, so the write timeout begins anew.
 func (o *Output) Reply(v resp.Value, d resp.Dialect) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.writing {
-		o.Conn.SetWriteDeadline(time.Now().Add(o.Timeout))
-	}
-	return o.add(v, d)
+	o.stall.reset()
+	o.add(v, d)
+	return o.weighIfMuch()
 }
 
 // Encoded adds a part of a reply, and keeps its memory. What was added before must have been flushed.
@@ -117,9 +143,9 @@ func (o *Output) Encoded(part []byte) {
 }
 
 // add needs the lock.
-func (o *Output) add(v resp.Value, d resp.Dialect) int {
+func (o *Output) add(v resp.Value, d resp.Dialect) {
 	if o.failed {
-		return 0
+		return
 	}
 	if o.buf == nil {
 		o.buf = o.newBuffer()
@@ -133,7 +159,11 @@ func (o *Output) add(v resp.Value, d resp.Dialect) int {
 	} else {
 		o.buf = v.AppendParts(o.buf, d, LendAt, o.lend)
 	}
-	n := o.queued + len(o.buf)
+}
+
+// weighIfMuch returns how many bytes wait. It needs the lock.
+func (o *Output) weighIfMuch() int {
+	n := o.unsent()
 	if n >= FlushAt {
 		o.weigh()
 	}
@@ -192,7 +222,7 @@ func (o *Output) Unflushed() bool {
 func (o *Output) Len() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.queued + len(o.buf)
+	return o.unsent()
 }
 
 // Sent returns how many bytes the connection has taken.
@@ -223,6 +253,7 @@ func (o *Output) Flush() error {
 		return io.ErrClosedPipe
 	}
 	if o.writing = len(o.queue) > 0; o.writing {
+		o.watchStall()
 		go o.sendRest()
 	} else {
 		o.wake() // the relay may have sent this while the session waits in Drain
@@ -261,14 +292,11 @@ func (o *Output) sendRest() {
 		b := o.queue[0][o.at:]
 		b = b[:min(len(b), o.writeSize())]
 		o.mu.Unlock()
-		o.Conn.SetWriteDeadline(time.Now().Add(o.Timeout))
 		n, err := o.Conn.Write(b)
 		o.mu.Lock()
 		o.took(n)
-		if err != nil && !o.failed {
-			if errors.Is(err, os.ErrDeadlineExceeded) {
-				o.TimedOut.Add(1)
-			}
+		o.stall.reset()
+		if err != nil {
 			o.fail()
 		}
 		o.weigh()
@@ -277,7 +305,7 @@ func (o *Output) sendRest() {
 		}
 	}
 	o.writing = false
-	o.Conn.SetWriteDeadline(time.Time{})
+	o.stall.stop()
 	o.wake()
 }
 
@@ -299,6 +327,9 @@ func (o *Output) took(n int) {
 		o.queued -= len(b)
 		o.queue[0] = nil
 		o.queue = o.queue[1:]
+		if o.shared > 0 && len(b) >= LendAt && o.Usage.Unshare(b) {
+			o.shared -= len(b)
+		}
 		o.recycle(b)
 	}
 	o.queue, o.first[0] = nil, nil
@@ -326,7 +357,12 @@ func (o *Output) recycle(b []byte) {
 }
 
 // weigh needs the lock.
-func (o *Output) weigh() { o.Usage.Set(UsedByReplies, o.queued+len(o.buf)) }
+func (o *Output) weigh() {
+	own := max(o.unsent()-o.shared, 0)
+	o.pushing = min(o.pushing, own)
+	o.Usage.Set(budget.Replies, own-o.pushing)
+	o.Usage.Set(budget.Messages, o.pushing)
+}
 
 // wake wakes the session if it waits for room or in Drain. It needs the lock.
 func (o *Output) wake() {
@@ -355,7 +391,7 @@ func (o *Output) fail() {
 	o.failed = true
 	o.buf, o.queue, o.queued, o.at = nil, nil, 0, 0
 	o.messages, o.weight = nil, 0
-	o.Usage.Set(UsedByReplies, 0)
+	o.weigh()
 	o.Abort()
 	o.wake()
 }
@@ -400,7 +436,7 @@ func (o *Output) Heard(something bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.listening = false
-	if something && o.writing {
-		o.Conn.SetWriteDeadline(time.Now().Add(o.Timeout))
+	if something {
+		o.stall.reset()
 	}
 }

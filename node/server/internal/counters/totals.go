@@ -87,7 +87,7 @@ type EndReason uint8
 // The reasons.
 const (
 	EndedByReplies  EndReason = iota // over client-output-buffer-limit
-	EndedByMemory                    // all clients are over maxmemory-clients, and this one holds the most
+	EndedByMemory                    // it has stalled while others wait for maxmemory-clients, or has the most unread messages
 	EndedAsNewcomer                  // too late, or its place was needed
 	EndedByPatterns                  // its patterns make every published message costly
 	endReasons

@@ -1,0 +1,209 @@
+package budget
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+	"unsafe"
+)
+
+// A Use is one of the things that a client makes its node hold.
+type Use uint8
+
+// What takes memory for a client.
+const (
+	Replies  Use = iota // replies that were not sent yet
+	Requests            // requests that were not carried out yet
+	Writes              // writes on their way through the log
+	Queue               // what MULTI queued and WATCH watches
+	Channels            // names of channels
+	Expected            // what Replies may become; only the larger of the two counts
+	Messages            // messages that were not sent yet; they cannot wait, and so are not in the Total
+	uses
+)
+
+// Small is the least that is counted for one use. Any client may take less at any time.
+const Small = 64 << 10
+
+// An Account counts the memory that a node holds for one client. All methods may be called
+// concurrently, but only one goroutine may be in Take.
+type Account struct {
+	budget *Budget
+	parts  [uses]atomic.Int64 // these three change under the budget's lock
+	total  atomic.Int64
+	ended  atomic.Bool
+
+	waiter *waiter  // nil unless it is in line
+	shared []string // see Share; the oldest first
+}
+
+func counted(n int) int64 {
+	if n < Small {
+		return 0
+	}
+	return int64(n)
+}
+
+// Set says how many bytes a use takes now, whether they fit or not. It is cheap if nothing changes, so
+// it may be called for each request.
+func (a *Account) Set(use Use, n int) {
+	if a.Get(use) == counted(n) {
+		return
+	}
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	a.set(use, counted(n))
+	a.budget.serve()
+}
+
+// TryTake is Set if the account need not wait for that, and reports whether it was. It may have
+// to wait even for what it has been Set to already.
+func (a *Account) TryTake(use Use, n int) bool {
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	return a.tryTake(use, n)
+}
+
+func (a *Account) tryTake(use Use, n int) bool {
+	b := a.budget
+	defer b.serve()
+	return a.Ended() || b.grant(a, use, counted(n), b.available())
+}
+
+// Take is Set once it is the account's turn. It reports false if cancel has fired first.
+func (a *Account) Take(use Use, n int, cancel <-chan struct{}) bool {
+	b := a.budget
+	b.mu.Lock()
+	if a.tryTake(use, n) {
+		b.mu.Unlock()
+		return true
+	}
+	w := &waiter{a, use, counted(n), time.Now(), make(chan struct{})}
+	a.waiter, b.queue = w, append(b.queue, w)
+	b.mu.Unlock()
+	select {
+	case <-w.granted:
+		return true
+	case <-cancel:
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return !a.leaveQueue()
+}
+
+// Waits reports whether the account is in line.
+func (a *Account) Waits() bool {
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	return a.waiter != nil
+}
+
+// Short reports whether the client should hold no more than it must.
+func (a *Account) Short() bool {
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return a == b.overdraft || len(b.queue) > 0 || b.Limit() > 0 && b.within() > b.Limit()
+}
+
+// Get returns the bytes of one use.
+func (a *Account) Get(use Use) int64 { return a.parts[use].Load() }
+
+// Total returns the bytes of all uses but Messages.
+func (a *Account) Total() int64 { return a.total.Load() }
+
+// Share counts a string of a message until Unshare. It counts once, however many accounts have it.
+func (a *Account) Share(s string) {
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if a.Ended() {
+		return
+	}
+	a.shared = append(a.shared, s)
+	if b.shared[unsafe.StringData(s)]++; b.shared[unsafe.StringData(s)] == 1 {
+		b.addMessages(int64(len(s)))
+	}
+}
+
+// Unshare ends the oldest Share if sent is the memory of its string, and reports whether it is.
+func (a *Account) Unshare(sent []byte) bool {
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	if len(a.shared) == 0 || unsafe.StringData(a.shared[0]) != unsafe.SliceData(sent) || len(a.shared[0]) != len(sent) {
+		return false
+	}
+	a.unshare()
+	a.budget.serve()
+	return true
+}
+
+// End stops counting: the client is gone. It reports whether it was counted before.
+func (a *Account) End() bool {
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	if a.Ended() {
+		return false
+	}
+	if w := a.waiter; a.leaveQueue() {
+		close(w.granted)
+	}
+	for use := range uses {
+		a.set(use, 0)
+	}
+	for len(a.shared) > 0 {
+		a.unshare()
+	}
+	a.ended.Store(true)
+	a.budget.serve()
+	return true
+}
+
+// Ended reports whether End was called.
+func (a *Account) Ended() bool { return a.ended.Load() }
+
+// The methods below need the budget's lock.
+
+// growth returns by how much the Total grows if a use takes so many bytes.
+func (a *Account) growth(use Use, bytes int64) int64 {
+	var other int64
+	switch use {
+	case Replies:
+		other = a.Get(Expected)
+	case Expected:
+		other = a.Get(Replies)
+	}
+	return max(bytes, other) - max(a.Get(use), other)
+}
+
+func (a *Account) set(use Use, bytes int64) {
+	if a.Ended() {
+		return
+	}
+	grown := a.growth(use, bytes)
+	if a.parts[use].Store(bytes); use == Messages {
+		a.budget.addMessages(grown)
+		return
+	}
+	a.total.Add(grown)
+	a.budget.add(grown)
+}
+
+func (a *Account) unshare() {
+	b, s := a.budget, a.shared[0]
+	a.shared[0], a.shared = "", a.shared[1:]
+	if b.shared[unsafe.StringData(s)]--; b.shared[unsafe.StringData(s)] == 0 {
+		delete(b.shared, unsafe.StringData(s))
+		b.addMessages(-int64(len(s)))
+	}
+}
+
+// leaveQueue reports whether the account was in line.
+func (a *Account) leaveQueue() bool {
+	w := a.waiter
+	if w == nil {
+		return false
+	}
+	a.waiter, a.budget.queue = nil, slices.DeleteFunc(a.budget.queue, func(x *waiter) bool { return x == w })
+	return true
+}

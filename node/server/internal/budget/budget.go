@@ -1,0 +1,185 @@
+package budget
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// unforeseen is how many times the limit may be taken by what cannot wait: by messages, and by replies
+// that were not expected.
+const unforeseen = 2
+
+// A Budget is the memory for all clients. All methods may be called concurrently.
+type Budget struct {
+	pressure func() int
+	limit    atomic.Int64  // 0 for none
+	bytes    atomic.Int64  // of all accounts, and messages; changed under the lock
+	over     chan struct{} // the limit was passed
+
+	mu        sync.Mutex // guards what follows, and the accounts
+	messages  int64      // bytes
+	shared    map[*byte]int
+	overdraft *Account  // nil if nobody has it; then nobody waits
+	queue     []*waiter // the oldest first
+}
+
+// A waiter wants so many bytes for a use.
+type waiter struct {
+	account *Account
+	use     Use
+	bytes   int64
+	since   time.Time
+	granted chan struct{}
+}
+
+// New returns a budget without a limit. Pressure says how many times to halve the limit for those who
+// ask now, and may be nil.
+func New(pressure func() int) *Budget {
+	return &Budget{pressure: pressure, over: make(chan struct{}, 1), shared: map[*byte]int{}}
+}
+
+// NewUsage returns the account of a new client.
+func (b *Budget) NewUsage() *Account { return &Account{budget: b} }
+
+// Bytes returns how much is held or reserved for all clients.
+func (b *Budget) Bytes() int64 { return b.bytes.Load() }
+
+// Limit returns the limit; 0 is none.
+func (b *Budget) Limit() int64 { return b.limit.Load() }
+
+// SetLimit changes the limit.
+func (b *Budget) SetLimit(bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.limit.Store(bytes)
+	b.serve()
+}
+
+// Exceeded reports whether more is held than the limit.
+func (b *Budget) Exceeded() bool { return b.Limit() > 0 && b.Bytes() > b.Limit() }
+
+// Over tells whenever more is taken and the limit is exceeded.
+func (b *Budget) Over() <-chan struct{} { return b.over }
+
+// Flooded reports whether unread messages take so much that a subscriber has to go.
+func (b *Budget) Flooded() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.Limit() > 0 && b.messages/unforeseen > b.Limit()
+}
+
+// Surprised reports whether replies that were not expected take so much that others should wait, too.
+func (b *Budget) Surprised() bool {
+	if !b.Exceeded() {
+		return false
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return (b.within()-b.messages)/unforeseen > b.Limit()
+}
+
+// Blocked returns for how long the first in line has waited, or 0 if nobody waits.
+func (b *Budget) Blocked() time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.queue) == 0 {
+		return 0
+	}
+	return time.Since(b.queue[0].since)
+}
+
+// Obstacle returns the index of the stalled account that is most in the way of the first in line. It
+// returns -1 if that would have to wait even without them all.
+func (b *Budget) Obstacle(stalled []*Account) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.queue) == 0 {
+		return -1
+	}
+	largest, sum := -1, int64(0)
+	for i, a := range stalled {
+		if a == b.overdraft {
+			return i
+		}
+		if sum += a.Total(); a.Total() > 0 && (largest < 0 || a.Total() > stalled[largest].Total()) {
+			largest = i
+		}
+	}
+	if w := b.queue[0]; b.within()-sum+w.account.growth(w.use, w.bytes) > b.available() {
+		return -1
+	}
+	return largest
+}
+
+// The methods below need the lock.
+
+// within returns the bytes that count against the limit.
+func (b *Budget) within() int64 {
+	if b.overdraft == nil {
+		return b.Bytes()
+	}
+	return b.Bytes() - b.overdraft.Total()
+}
+
+// available returns the limit for those who ask now.
+func (b *Budget) available() int64 {
+	switch limit := b.Limit(); {
+	case limit == 0:
+		return 1 << 62
+	case b.pressure != nil:
+		return limit >> b.pressure()
+	default:
+		return limit
+	}
+}
+
+// grant gives an account so many bytes for a use if they fit, or if it has or can get the overdraft.
+func (b *Budget) grant(a *Account, use Use, bytes, available int64) bool {
+	if a != b.overdraft && b.within()+a.growth(use, bytes) > available {
+		if b.overdraft != nil {
+			return false
+		}
+		b.overdraft = a
+	}
+	a.set(use, bytes)
+	return true
+}
+
+// serve takes the overdraft back if it is not needed, and grants what it can. A waiter that fits may
+// pass those that do not, since these get the overdraft in their turn.
+func (b *Budget) serve() {
+	if b.overdraft == nil {
+		return
+	}
+	available := b.available()
+	for again := true; again; {
+		if a := b.overdraft; a != nil && (a.Total() == 0 || b.Bytes() <= available) {
+			b.overdraft = nil
+		}
+		b.queue = slices.DeleteFunc(b.queue, func(w *waiter) bool {
+			if !b.grant(w.account, w.use, w.bytes, available) {
+				return false
+			}
+			w.account.waiter = nil
+			close(w.granted)
+			return true
+		})
+		again = b.overdraft != nil && b.overdraft.Total() == 0 // it has asked for nothing
+	}
+}
+
+func (b *Budget) add(bytes int64) {
+	if b.bytes.Add(bytes); bytes > 0 && b.Exceeded() {
+		select {
+		case b.over <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (b *Budget) addMessages(bytes int64) {
+	b.messages += bytes
+	b.add(bytes)
+}

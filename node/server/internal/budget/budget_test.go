@@ -1,0 +1,164 @@
+package budget
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+	"unsafe"
+
+	"github.com/trivetdb/trivet/test/random"
+)
+
+const mb = 1 << 20
+
+func limited(bytes int64) *Budget {
+	b := New(nil)
+	b.SetLimit(bytes)
+	return b
+}
+
+// Clients grow step by step to any size, and hold what they have while they wait. Others never stop
+// asking for a little. Synctest finds a deadlock, and nobody may wait longer than it takes to serve
+// everybody once.
+func TestNobodyWaitsForEver(t *testing.T) {
+	rng := random.New(t)
+	for range random.Size(60, 5000) {
+		const steps, pause = 5, time.Millisecond
+		limit, clients := (1+rng.IntN(32))*mb, 2+rng.IntN(20)
+		plans := make([][]int, clients)
+		for i := range plans {
+			for range 4 * steps {
+				plans[i] = append(plans[i], Small+rng.IntN(Small<<rng.IntN(10)))
+			}
+		}
+		synctest.Test(t, func(t *testing.T) {
+			b := limited(int64(limit))
+			var finite, endless sync.WaitGroup
+			var over atomic.Bool
+			take := func(a *Account, use Use, n int) {
+				began := time.Now()
+				a.Take(use, n, nil)
+				if waited := time.Since(began); waited > time.Duration(clients+4)*steps*pause {
+					t.Errorf("waited %v among %d clients", waited, clients)
+					over.Store(true)
+				}
+				b.mu.Lock()
+				if b.within() > int64(limit) {
+					t.Errorf("all but one hold %d of %d bytes", b.within(), limit)
+				}
+				b.mu.Unlock()
+				time.Sleep(pause)
+			}
+			for _, plan := range plans {
+				finite.Go(func() {
+					a := b.NewUsage()
+					defer a.End()
+					for i, n := range plan {
+						use := []Use{Requests, Queue, Expected, Replies}[n%4]
+						take(a, use, int(a.Get(use))+n)
+						if (i+1)%steps == 0 {
+							for use := range uses {
+								a.Set(use, 0)
+							}
+						}
+					}
+				})
+			}
+			for range 4 {
+				endless.Go(func() {
+					for a, began := b.NewUsage(), time.Now(); !over.Load() && time.Since(began) < time.Minute; a.Set(Requests, 0) {
+						take(a, Requests, limit/3)
+					}
+				})
+			}
+			finite.Wait()
+			over.Store(true)
+			if endless.Wait(); b.Bytes() != 0 || b.overdraft != nil || len(b.queue) > 0 {
+				t.Errorf("%d bytes and %d waiters are left", b.Bytes(), len(b.queue))
+			}
+		})
+	}
+}
+
+func TestWaiting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := limited(10 * mb)
+		idle, slow, next, other := b.NewUsage(), b.NewUsage(), b.NewUsage(), b.NewUsage()
+		idle.Set(Queue, 6*mb)
+		if !slow.TryTake(Requests, 100*mb) || !other.TryTake(Requests, 2*mb) || next.TryTake(Requests, 5*mb) {
+			t.Fatal("one may exceed the limit, and the others share it")
+		}
+		cancel, got := make(chan struct{}), make(chan bool)
+		wait := func(n int) {
+			go func() { got <- next.Take(Requests, n, cancel) }()
+			time.Sleep(time.Second)
+		}
+		wait(20 * mb)
+		if i, j := b.Obstacle([]*Account{idle}), b.Obstacle([]*Account{idle, slow}); i != -1 || j != 1 || b.Blocked() != time.Second {
+			t.Errorf("in the way of one that needs the overdraft: %d and %d, for %v", i, j, b.Blocked())
+		}
+		if cancel <- struct{}{}; <-got || next.Waits() || b.Obstacle([]*Account{slow}) != -1 {
+			t.Error("a wait that was cancelled goes on")
+		}
+		wait(5 * mb)
+		if i, j := b.Obstacle([]*Account{other}), b.Obstacle([]*Account{other, idle}); i != -1 || j != 1 {
+			t.Errorf("in the way of one that needs a part: %d and %d", i, j)
+		}
+		if idle.End(); !<-got || b.Bytes() != 107*mb {
+			t.Errorf("%d bytes are held", b.Bytes())
+		}
+	})
+}
+
+func TestPressureLowersTheLimit(t *testing.T) {
+	level := 2
+	b := New(func() int { return level })
+	b.SetLimit(16 * mb)
+	if !b.NewUsage().TryTake(Requests, 5*mb) || b.NewUsage().TryTake(Requests, 5*mb) {
+		t.Error("under pressure they go one at a time")
+	}
+	if level = 0; !b.NewUsage().TryTake(Requests, 5*mb) {
+		t.Error("the limit stays low")
+	}
+}
+
+func TestMessageCountsOnce(t *testing.T) {
+	b, text := limited(mb), strings.Repeat("x", 2*mb)
+	first, second := b.NewUsage(), b.NewUsage()
+	first.Share(text)
+	second.Share(text)
+	if b.Bytes() != 2*mb || b.Flooded() || b.Surprised() {
+		t.Errorf("%d bytes are held", b.Bytes())
+	}
+	if second.Set(Messages, mb); !b.Flooded() {
+		t.Error("messages may take any memory")
+	}
+	if second.End(); first.Unshare(make([]byte, len(text))) || !first.Unshare(unsafe.Slice(unsafe.StringData(text), len(text))) || b.Bytes() != 0 {
+		t.Errorf("%d bytes are left", b.Bytes())
+	}
+}
+
+func TestForecast(t *testing.T) {
+	pops := func(key string, n int) (q Question) {
+		for range n {
+			q.Add("LPOP", func() (_, _ []byte) { return nil, []byte(key) })
+		}
+		return q
+	}
+	var f Forecast
+	f.Record(pops("large", 2), 16*mb)
+	f.Record(pops("large", 1), 10)
+	if size, _ := f.Expect(pops("large", 10)); size != 40*mb || f.Idle() {
+		t.Errorf("%d bytes are expected", size)
+	}
+	if _, known := f.Expect(pops("other", 1)); known {
+		t.Error("another queue is known")
+	}
+	f.Age()
+	if f.Age(); !f.Idle() {
+		t.Error("it never rests")
+	}
+}

@@ -1,0 +1,189 @@
+package server
+
+import (
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/internal/counters"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// This file has sessions wait for the memory of their requests, and ends clients that keep others
+// waiting. For replies see read.go and forecast.go. DESIGN.md has the reasons.
+
+// holdings are what a session knows of its client's memory, besides its account.
+type holdings struct {
+	request int          // bytes that were admitted for the request at hand
+	refusal resp.Value   // of the request that is being skipped
+	kept    int          // bytes of its transaction and channels when they were last admitted
+	silent  atomic.Int64 // since when it waits for a client that holds memory, in Unix nanoseconds; else 0
+	urgent  atomic.Bool  // its client must read in time, even if nobody waits for memory
+}
+
+// exempt reports whether the client neither waits for memory nor is ended for it.
+func (s *session) exempt() bool { return s.operator || s.gauges.noEvict.Load() }
+
+// tryTake counts so many bytes for a use unless the client has to wait for them.
+func (s *session) tryTake(use budget.Use, n int) bool {
+	if s.exempt() {
+		s.usage.Set(use, n)
+		return true
+	}
+	return s.usage.TryTake(use, n)
+}
+
+// take is tryTake that waits. The session must have no slot for reads. The error ends it.
+func (s *session) take(use budget.Use, n int) error {
+	if s.tryTake(use, n) {
+		return nil
+	}
+	if err := s.out.Flush(); err != nil {
+		return err
+	}
+	began := time.Now()
+	if !s.takeUnless(use, n, s.ctx.Done()) {
+		return net.ErrClosed
+	}
+	s.call.waited += time.Since(began)
+	return nil
+}
+
+// takeUnless waits for memory until cancel fires, and reports whether it got it. That time is not held
+// against the client, which may be unable to read before it has sent everything.
+func (s *session) takeUnless(use budget.Use, n int, cancel <-chan struct{}) bool {
+	defer s.out.Heard(true)
+	return s.usage.Take(use, n, cancel)
+}
+
+// admitRequest is the reader's resp.Reader.Admit.
+func (s *session) admitRequest(length, memory int) error {
+	if s.holds.refusal = s.srv.beyondMemory(length); s.holds.refusal.IsError() {
+		s.releaseRequest()
+		return resp.ErrSkip
+	}
+	if err := s.submit(); err != nil {
+		return err
+	}
+	s.holds.request = memory
+	if s.who.authed {
+		s.comeIn() // the wait is not the client's fault
+		return s.take(budget.Requests, s.inputBytes())
+	}
+	if s.usage.Set(budget.Requests, s.inputBytes()); s.usage.Short() { // a stranger gets no turn
+		s.endFor(counters.EndedByMemory)
+		return net.ErrClosed
+	}
+	return nil
+}
+
+// inputBytes returns the memory of the requests that were read and not carried out.
+func (s *session) inputBytes() int { return s.holds.request + s.ahead.Len() }
+
+// releaseRequest gives back the memory of the request at hand, and of its reply.
+func (s *session) releaseRequest() {
+	s.holds.request = 0
+	s.usage.Set(budget.Requests, s.inputBytes())
+	s.usage.Set(budget.Expected, 0)
+}
+
+// admitKept waits for the memory of a transaction or of channels, which grow command by command.
+func (s *session) admitKept() error {
+	before := s.holds.kept
+	if s.holds.kept = s.tx.bytes + s.feeds.subs.bytes; s.holds.kept <= max(before, budget.Small) {
+		return nil
+	}
+	return s.take(budget.Queue, s.tx.bytes)
+}
+
+// surelyFits is a number of bytes that any node has for one client.
+const surelyFits = 1 << 20
+
+// beyondMemory returns an error if a request or a transaction of so many bytes could kill the node.
+func (s *Server) beyondMemory(bytes int) resp.Value {
+	if bytes > surelyFits && s.opts.LargestWrite != nil {
+		if most := s.opts.LargestWrite(); bytes > most {
+			return spec.ErrorID("large-memory").Reply(most >> 20)
+		}
+	}
+	return resp.Nil
+}
+
+// cannotKeep is beyondMemory for what the session keeps already, and these arguments.
+func (s *session) cannotKeep(args [][]byte) resp.Value {
+	return s.srv.beyondMemory(s.tx.weight() + s.feeds.subs.bytes + argBytes(args))
+}
+
+func argBytes(args [][]byte) (n int) {
+	for _, arg := range args {
+		n += len(arg)
+	}
+	return n
+}
+
+// patient implements netio.Config.Patient. A client may be busy for any time, unless it keeps a job from
+// other workers or its session from ending.
+func (s *session) patient() bool {
+	return s.usage.Waits() || !(s.holds.urgent.Load() || s.out.Marked() || s.end.over.Load() || s.ending())
+}
+
+// stalled returns for how long the session has waited for its client in vain. Any goroutine may call it.
+func (s *session) stalled() time.Duration {
+	if s.usage.Waits() {
+		return 0
+	}
+	if d, waiting := s.out.Stalled(); waiting {
+		return d
+	}
+	if since := s.holds.silent.Load(); since != 0 {
+		return time.Since(time.Unix(0, since))
+	}
+	return 0
+}
+
+// briefWait is the part of the write timeout for which clients wait before anybody is ended for them.
+const briefWait = 10
+
+// endStalledClient ends a client that has stalled for the write timeout, if others wait for its memory.
+func (s *Server) endStalledClient() {
+	if s.usage.Blocked() <= s.opts.WriteTimeout/briefWait {
+		return
+	}
+	var sessions []*session
+	var accounts []*budget.Account
+	for _, se := range s.conns.list() {
+		if se.usage.Total() > 0 && se.stalled() >= s.opts.WriteTimeout && !se.exempt() {
+			sessions, accounts = append(sessions, se), append(accounts, se.usage)
+		}
+	}
+	if i := s.usage.Obstacle(accounts); i >= 0 {
+		sessions[i].endFor(counters.EndedByMemory)
+	}
+}
+
+// endFloodedClients ends the subscribers that are furthest behind whenever unread messages take too much.
+// Those come from the log, which waits for no client.
+func (s *Server) endFloodedClients() {
+	for {
+		select {
+		case <-s.usage.Over():
+		case <-s.ctx.Done():
+			return
+		}
+		for s.usage.Flooded() {
+			var last *session
+			most := 0
+			for _, se := range s.conns.list() {
+				if n := se.out.Len() - int(se.usage.Get(budget.Replies)); n > most && se.out.Relays() && !se.exempt() && !se.usage.Ended() {
+					last, most = se, n
+				}
+			}
+			if last == nil {
+				break
+			}
+			last.endFor(counters.EndedByMemory)
+		}
+	}
+}

@@ -1,0 +1,264 @@
+package server
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/trivetdb/trivet/node/server/internal/counters"
+	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
+	"github.com/trivetdb/trivet/test/raw"
+)
+
+// These tests run on virtual time, with a limit of four jobs.
+const (
+	jobBytes    = 512 << 10
+	tightMemory = 4 * jobBytes
+)
+
+var job = strings.Repeat("x", jobBytes)
+
+func encoded(words ...string) string { return string(raw.Encode(words...)) }
+
+func withTightMemory(t *testing.T, test func(t *testing.T, f *fixture)) {
+	synctest.Test(t, func(t *testing.T) {
+		test(t, startInMemory(t, Options{ClientMemory: tightMemory, LargestWrite: func() int { return 16 * jobBytes }}))
+	})
+}
+
+// patientClient returns a client whose reads and writes never time out.
+func (f *fixture) patientClient() *wire {
+	w := f.dial(f.redis)
+	w.SetDeadline(time.Time{})
+	return w
+}
+
+func (f *fixture) ended() uint64 {
+	return f.counts.Ended[counters.EndedByMemory].Load() + f.counts.Silent.Load()
+}
+
+// exchange sends everything before it reads so many replies, and returns the last.
+func (w *wire) exchange(text string, replies int) (v resp.Value) {
+	w.SetDeadline(time.Time{})
+	_, err := io.WriteString(w, text)
+	for ; replies > 0 && err == nil; replies-- {
+		if v, err = w.Conn.Receive(); v.IsError() {
+			w.t.Errorf("%.40q: %s", text, v.Str)
+		}
+	}
+	if err != nil {
+		w.t.Errorf("%.40q: %v", text, err)
+	}
+	return v
+}
+
+// Many clients do all that takes memory at once. All are served, and nobody is disconnected.
+func TestLargeClientsTakeTurns(t *testing.T) {
+	rng := random.New(t)
+	kinds := []func(w *wire, me string){
+		func(w *wire, me string) { // a producer, whose transaction exceeds the limit
+			w.exchange("MULTI\r\n"+strings.Repeat(encoded("HSET", me, "data", job), 6)+"EXEC\r\n", 8)
+		},
+		func(w *wire, me string) { // a worker that has to store its job
+			v := w.exchange(encoded("RPUSH", "q", job)+"BLPOP q 0\r\n", 2)
+			if len(v.Elems) != 2 || v.Elems[1].Str != job {
+				t.Errorf("the job is %.40v", v)
+			}
+			w.exchange("MULTI\r\n"+encoded("HSET", "unacked", me, job)+"EXEC\r\n", 3)
+		},
+		func(w *wire, me string) { w.exchange(strings.Repeat(encoded("ECHO", job), 8), 8) },
+		func(w *wire, me string) {
+			w.exchange(strings.Repeat(encoded("GETSET", "big", job)+"GET big\r\n", 4), 8)
+		},
+		func(w *wire, me string) { w.exchange("MGET big big big big big big big big big\r\n", 1) },
+		func(w *wire, me string) { w.exchange(strings.Repeat(encoded("ECHO", job[:8<<10]), 400), 400) },
+	}
+	withTightMemory(t, func(t *testing.T, f *fixture) {
+		f.write("SET", "big", job)
+		var clients sync.WaitGroup
+		for i := range random.Size(18, 200) {
+			w, first, second := f.patientClient(), kinds[i%len(kinds)], kinds[rng.IntN(len(kinds))]
+			clients.Go(func() {
+				first(w, fmt.Sprint(i))
+				second(w, fmt.Sprint(i))
+			})
+		}
+		clients.Wait()
+		if synctest.Wait(); f.ended() > 0 || f.usage.Bytes() > 0 {
+			t.Errorf("%d clients were ended, and %d bytes are held", f.ended(), f.usage.Bytes())
+		}
+	})
+}
+
+// Clients that stall hold the limit and one request at most, whatever they do. Small requests go on. A
+// client is ended only after the timeout, and only for others that wait.
+func TestStalledClients(t *testing.T) {
+	for name, text := range map[string]string{
+		"reads":         "MGET big big\r\n",
+		"pops":          "RPOPLPUSH q q\r\n",
+		"blocking pops": "BRPOPLPUSH q q 0\r\n",
+		"scripts":       encoded("EVAL", "return redis.call('GET', 'big')", "0"),
+		"transactions":  "MULTI\r\nGET big\r\nEXEC\r\n",
+		"half requests": encoded("ECHO", job+job)[:jobBytes],
+		"queues":        "MULTI\r\n" + encoded("SET", "k", job+job),
+		"watched keys":  encoded("WATCH", job+job),
+		"channels":      encoded("SUBSCRIBE", job+job),
+	} {
+		t.Run(name, func(t *testing.T) {
+			withTightMemory(t, func(t *testing.T, f *fixture) {
+				f.write("SET", "big", job+job)
+				f.write("RPUSH", "q", job+job)
+				stall := func(clients int) {
+					for range clients {
+						go io.WriteString(f.patientClient(), text)
+						synctest.Wait()
+					}
+				}
+				stall(1)
+				time.Sleep(3 * defaultWriteTimeout)
+				if f.ended() > 0 {
+					t.Fatal("a client was ended for nobody")
+				}
+				stall(7)
+				if held := f.usage.Bytes(); held > tightMemory+8*jobBytes || !f.waits() {
+					t.Fatalf("%d bytes are held, and nobody may be waiting", held)
+				}
+				began, me := time.Now(), f.patientClient()
+				me.exchange("RPUSH small a\r\nLPOP small\r\nGET none\r\nLRANGE small 0 -1\r\nEVAL 'return 1' 0\r\n", 5)
+				if time.Since(began) > 0 {
+					t.Errorf("small requests took %v", time.Since(began))
+				}
+				if time.Sleep(defaultWriteTimeout - time.Second); f.ended() > 1 {
+					t.Errorf("%d clients were ended early", f.ended())
+				}
+				me.exchange(encoded("ECHO", strings.Repeat(job, 5)), 1)
+				if got := infoFields(t, f.dial(f.redis), "INFO stats")["evicted_clients"]; got == "0" {
+					t.Errorf("evicted_clients:%s", got)
+				}
+				for _, se := range f.conns.list() {
+					se.kill()
+				}
+			})
+		})
+	}
+}
+
+// Pops from many queues cannot be foreseen one by one. They wait once a few have turned out large.
+func TestUnforeseenReplies(t *testing.T) {
+	withTightMemory(t, func(t *testing.T, f *fixture) {
+		var workers []*wire
+		for i := range 20 {
+			f.write("RPUSH", fmt.Sprint(i), job)
+			workers = append(workers, f.patientClient())
+			fmt.Fprintf(workers[i], "LPOP %d\r\n", i)
+			synctest.Wait()
+		}
+		if held := f.usage.Bytes(); held > 4*tightMemory || !f.waits() {
+			t.Errorf("%d bytes are held, and nobody may be waiting", held)
+		}
+		for _, w := range workers {
+			w.exchange("", 1)
+		}
+		if f.ended() > 0 {
+			t.Error("a client was ended")
+		}
+	})
+}
+
+// waits reports whether a client waits for memory.
+func (f *fixture) waits() bool {
+	for _, se := range f.conns.list() {
+		if se.usage.Waits() {
+			return true
+		}
+	}
+	return false
+}
+
+// A client that sends or reads keeps its memory for any time, though others wait for it.
+func TestSlowClientsStay(t *testing.T) {
+	withTightMemory(t, func(t *testing.T, f *fixture) {
+		const piece = 256 << 10
+		text, slow, other := encoded("ECHO", strings.Repeat(job, 10)), f.patientClient(), f.patientClient()
+		var waiting sync.WaitGroup
+		for at := 0; at < len(text); at += piece {
+			io.WriteString(slow, text[at:min(at+piece, len(text))])
+			if time.Sleep(defaultWriteTimeout / 2); at == 0 {
+				waiting.Go(func() { other.exchange(text, 1) })
+			}
+		}
+		for range 10 * jobBytes / piece {
+			if _, err := io.CopyN(io.Discard, slow, piece); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(defaultWriteTimeout / 2)
+		}
+		if waiting.Wait(); f.ended() > 0 {
+			t.Error("a client was ended")
+		}
+	})
+}
+
+// Subscribers may be busy for any time, and share a message. Only more than the node can hold ends them.
+func TestBusySubscribers(t *testing.T) {
+	withTightMemory(t, func(t *testing.T, f *fixture) {
+		publisher := f.patientClient()
+		publisher.exchange("CONFIG SET client-output-buffer-limit 'pubsub 0 0 0'\r\n", 1)
+		var subscribers []*wire
+		for range 5 {
+			subscribers = append(subscribers, f.patientClient())
+			subscribers[len(subscribers)-1].exchange("SUBSCRIBE c\r\n", 1)
+		}
+		publisher.exchange(strings.Repeat(encoded("PUBLISH", "c", job), 6), 6)
+		time.Sleep(3 * defaultWriteTimeout)
+		for _, w := range subscribers {
+			w.exchange("", 6)
+		}
+		if synctest.Wait(); f.ended() > 0 || f.usage.Bytes() > 0 {
+			t.Fatalf("%d clients were ended, and %d bytes are held", f.ended(), f.usage.Bytes())
+		}
+		publisher.exchange(strings.Repeat(encoded("PUBLISH", "c", job[:8<<10]), 200), 200)
+		if synctest.Wait(); f.ended() == 0 || f.ended() == 5 || f.usage.Bytes() > 2*tightMemory+tightMemory/8 {
+			t.Errorf("after a flood, %d clients were ended, and %d bytes are held", f.ended(), f.usage.Bytes())
+		}
+		for _, w := range subscribers {
+			w.Close()
+		}
+	})
+}
+
+// What can never fit gets an error, and the connection goes on.
+func TestBeyondMemory(t *testing.T) {
+	withTightMemory(t, func(t *testing.T, f *fixture) {
+		const refusal = "-OOM command or transaction refused: the nodes' memory has space for one of 8 MB at most\r\n"
+		w := f.dial(f.redis)
+		w.send("SET a 1\r\n" + encoded("SET", "k", strings.Repeat(job, 17), "NX") + "EXISTS k\r\n")
+		w.expect("+OK\r\n" + refusal + ":0\r\n")
+		w.send("MULTI\r\n" + strings.Repeat(encoded("SET", "k", job), 17) + "EXEC\r\nEXISTS k\r\n")
+		w.expect("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 15) + refusal + "+QUEUED\r\n-" + errExecAbort.Str + "\r\n:0\r\n")
+		if synctest.Wait(); f.usage.Bytes() > 0 {
+			t.Errorf("%d bytes are held", f.usage.Bytes())
+		}
+	})
+}
+
+// A pipeline whose replies are large is answered part by part, as its client reads them.
+func TestPipelineOfLargePops(t *testing.T) {
+	withTightMemory(t, func(t *testing.T, f *fixture) {
+		const jobs = 150 // more than two entries have room for
+		w, other := f.patientClient(), f.patientClient()
+		w.exchange(encoded("EVAL", "local s = ('x'):rep(ARGV[1]) for i = 1, ARGV[2] do redis.call('RPUSH', 'q', s) end", "0", fmt.Sprint(jobBytes), fmt.Sprint(jobs)), 1)
+		io.WriteString(w, strings.Repeat("LPOP q\r\n", jobs))
+		if synctest.Wait(); other.exchange("LLEN q\r\n", 1).Int < jobs/2 {
+			t.Error("jobs are popped long before they can be sent")
+		}
+		if v := w.exchange("", jobs); v.Str != job {
+			t.Errorf("the last job is %.40q", v.Str)
+		}
+	})
+}

@@ -1,0 +1,50 @@
+package server
+
+import (
+	"unsafe"
+
+	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// A reply may be as large as the data: a scheduler gets all jobs that are due. Its strings are in
+// memory already, so a large one is encoded piece by piece, as fast as the client reads it.
+
+const pieceBytes = 256 << 10
+
+// stream sends a reply, all but its end, which is still queued when it returns.
+func (s *session) stream(v resp.Value) (err error) {
+	s.usage.Set(budget.Expected, max(int(s.usage.Get(budget.Expected)), budget.Size(&v)))
+	s.leaveReads()
+	if !s.feeds.held {
+		s.feeds.held = true // even without a relay: another client may redirect to this one meanwhile
+		s.out.Hold()
+		defer s.releasePushes()
+	}
+	send := func(piece []byte) {
+		if err == nil {
+			err = s.flush()
+			s.out.Encoded(piece)
+		}
+	}
+	send(v.AppendParts(nil, s.who.dialect, 0, func(piece []byte, text string) []byte {
+		switch {
+		case err != nil:
+			return piece[:0]
+		case len(text) >= pieceBytes:
+			send(piece)
+			for ; len(text) >= pieceBytes; text = text[pieceBytes:] {
+				send(unsafe.Slice(unsafe.StringData(text), pieceBytes))
+			}
+			piece = make([]byte, 0, len(text)+headerBytes)
+		case len(piece)+len(text) > pieceBytes:
+			send(piece)
+			piece = make([]byte, 0, pieceBytes+headerBytes)
+		}
+		return append(piece, text...)
+	}))
+	return err
+}
+
+// headerBytes is enough for what usually stands between two strings.
+const headerBytes = 64
