@@ -78,11 +78,14 @@ func (c command) String() string {
 		}
 		texts = append(texts, w.text)
 	}
-	return strings.Join(texts, " ")
+	return shorten(strings.Join(texts, " "))
 }
 
 // does reports whether a command has any of these uses for a key.
 func does(r *spec.Row, use spec.KeyUse) bool {
+	if r.Name == "MOVE" { // as in Redis, its row says that it updates the key
+		return use&spec.KeyDelete != 0
+	}
 	return slices.ContainsFunc(r.Uses, func(u spec.KeyUse) bool { return u&use != 0 })
 }
 

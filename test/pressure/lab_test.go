@@ -141,6 +141,14 @@ func (l *lab) cpuTime() (used time.Duration) {
 	return used
 }
 
+// ioBytes returns how much the clients' node has read and written, on its disk and its connections.
+func (l *lab) ioBytes() int64 {
+	var read, written int64
+	counts, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", l.entry.PID())) // empty if it has died
+	_, _ = fmt.Sscanf(string(counts), "rchar: %d\nwchar: %d", &read, &written)
+	return read + written
+}
+
 // doing names what goes on from here.
 func (l *lab) doing(activity string) {
 	l.mu.Lock()
@@ -180,13 +188,13 @@ func sleep(ctx context.Context, d time.Duration) bool {
 }
 
 // until waits for f to return nil.
-func (l *lab) until(kind string, f func() error) {
+func (l *lab) until(kind string, within time.Duration, f func() error) {
 	for began := time.Now(); ; {
 		err := f()
 		if err == nil {
 			return
 		}
-		if !l.sleep(200*time.Millisecond) || time.Since(began) > patience {
+		if !l.sleep(200*time.Millisecond) || time.Since(began) > within {
 			l.fatal(kind, "%v", err)
 		}
 	}

@@ -73,7 +73,7 @@ func (p *play) fill() {
 // usedUp reports whether the steps have deleted or moved most of the data.
 func (p *play) usedUp() bool {
 	s, main := p.client.status(), p.stored[len(p.stored)-1]
-	return s.Resident+s.Cold < p.bytes/2 || p.client.must("EXISTS", main.key(main.keys/2), main.key(main.keys-1)).Int == 0
+	return s.Resident+s.Cold < p.bytes/2 || p.client.must("EXISTS", main.key(main.keys/4), main.key(main.keys/2), main.key(main.keys/4*3)).Int < 2
 }
 
 // census returns counts that any lost or half-done write is likely to change.
@@ -109,19 +109,40 @@ func (p *play) stopwatch() func() time.Duration {
 	return func() time.Duration { return max(p.lab.cpuTime()-used, time.Since(began)/fraction) }
 }
 
+// meter measures the bytes that a node moves: what it reads and writes, and how much its data and its memory grow.
+func (p *play) meter() func() int64 {
+	read := func() [4]int64 {
+		s := p.client.status()
+		return [4]int64{p.lab.ioBytes(), s.Resident + s.Cold, s.Pinned, int64(s.Memory)}
+	}
+	before := read()
+	return func() (moved int64) {
+		for i, n := range read() {
+			moved += max(0, n-before[i])
+		}
+		return moved
+	}
+}
+
 // run sends a step's rounds in growing waves. A wave's cost limits the next one, because drawn requests
-// can be quadratic, and a cluster may rightly take minutes for those.
+// can be quadratic, and a cluster may rightly take minutes for those. A step that moves few bytes ends early.
 func (p *play) run(st step, s *shape) {
 	if st.beside != "" {
 		defer p.lab.background(func(ctx context.Context) { besides[st.beside](p.lab, ctx) })()
 	}
 	var total outcome
-	budget, spent, done := *effort/3, p.stopwatch(), 0
+	budget, spent, moved, done := *effort/3, p.stopwatch(), p.meter(), 0
 	for width := 1; done < st.rounds && spent() < budget && total.refusal.Str == ""; {
 		width = min(width, st.rounds-done)
 		before, took := p.census(p.client), p.stopwatch()
 		o := p.wave(st, s, done, done+width)
 		growth := min(64, float64(budget)/float64(took()+1), 1.5*float64(memory())/float64(o.bytes+1))
+		if rate := float64(moved()) / float64(spent()+1); rate*float64(budget) < float64(memory()/4) { // too slow to matter
+			if spent() > budget/16 {
+				budget = 0
+			}
+			growth = min(growth, 8)
+		}
 		p.judge(st, o, before)
 		total.add(o)
 		done, width = done+width, max(1, int(float64(width)*growth))

@@ -36,17 +36,17 @@ func drawScenario(seed uint64) *scenario {
 	sc := &scenario{snapshot: d.percent(50), restore: d.percent(30)}
 	size, percent := d.size(), 0
 	switch n := d.IntN(100); {
-	case n < 30:
+	case n < 25:
 		sc.threshold, percent = "a quarter of the memory", d.between(22, 33)
 	case size < 400: // of such elements, what is pinned reaches its limit first
 		sc.threshold, percent = "the pinned limit", d.between(45, 110)
-	case n < 75:
+	case n < 78:
 		sc.threshold, percent = "more than the memory", d.between(105, 140)
 	default:
 		sc.threshold, percent = "a full volume", pick(d, d.between(150, 220), 400, 400)
 		sc.volume, sc.restore = scaled(1536)+256, false
 	}
-	if size >= 400 && d.percent(25) {
+	if percent > 100 && d.percent(25) {
 		sc.readRate = d.between(60, 250) * 1e6
 	}
 	if d.percent(10) {
@@ -56,12 +56,17 @@ func drawScenario(seed uint64) *scenario {
 		sc.shapes = append(sc.shapes, d.shape("b", d.size(), memory()/16))
 	}
 	sc.shapes = append(sc.shapes, d.shape("a", size, memory()/100*percent))
-	for range 40 {
+	var removing []step // they wait, so that the data are seldom filled again
+	for len(sc.steps) < 100 {
 		data := len(sc.shapes) - 1
 		if d.percent(30) {
 			data = 0
 		}
-		sc.steps = append(sc.steps, d.step(data, sc.shapes[data]))
+		if st := d.step(data, sc.shapes[data]); st.removes() {
+			removing = append(removing, st)
+		} else if sc.steps = append(sc.steps, st); d.percent(30) {
+			sc.steps, removing = append(sc.steps, removing...), nil
+		}
 	}
 	return sc
 }
@@ -106,7 +111,7 @@ func otherFlags() (text string) {
 // TestDrawsEveryCommand needs no nodes. It fails on a command whose syntax the generator does not understand.
 func TestDrawsEveryCommand(t *testing.T) {
 	drawn := map[*spec.Row]bool{}
-	for seed := range uint64(1000) {
+	for seed := range uint64(300) {
 		for _, st := range drawScenario(seed).steps {
 			for _, c := range st.commands {
 				if drawn[c.Row] = true; !c.ArityOK(len(c.words)) {

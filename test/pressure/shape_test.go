@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"regexp"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -47,6 +48,14 @@ var kinds = []*kind{
 
 func (k *kind) is(family spec.Group) bool { return k.families[0] == family }
 
+// kind draws a type. Sets are rarer, because queues keep few jobs in them.
+func (d dice) kind() *kind {
+	if k := pick(d, kinds...); !k.is(spec.Set) {
+		return k
+	}
+	return pick(d, kinds...)
+}
+
 // A shape is a set of similar keys. Key k is called prefix:k, and its element e is that number and padding.
 type shape struct {
 	*kind
@@ -58,12 +67,13 @@ type shape struct {
 	ttl, pending bool
 }
 
-// size draws the size of an element.
-func (d dice) size() int { return d.logScale(1, largestElement) }
+// size draws the size of an element. Small ones are rarer, because it takes long to fill a node with them.
+func (d dice) size() int { return d.logScale(pick(d, 1, 1, 1000), largestElement) }
 
 // shape draws keys that have about so many bytes, unless that takes more elements than a node can pin.
 func (d dice) shape(prefix string, size, bytes int) *shape {
-	s := &shape{kind: pick(d, kinds...), prefix: prefix, size: size, ttl: d.percent(25)}
+	s := &shape{kind: d.kind(), prefix: prefix, size: size, ttl: d.percent(25)}
+	s.prefix += text(d.IntN(80))
 	if (s.is(spec.Hash) || s.is(spec.Stream)) && d.percent(60) {
 		s.fields = d.between(1, 50)
 	}
@@ -101,7 +111,14 @@ func (s *shape) String() string {
 			text += ", " + detail.text
 		}
 	}
-	return text
+	return shorten(text)
+}
+
+var longName = regexp.MustCompile(`x{3,}`)
+
+// shorten abbreviates the padding in the names of keys.
+func shorten(text string) string {
+	return longName.ReplaceAllStringFunc(text, func(pad string) string { return fmt.Sprintf("+%dB", len(pad)) })
 }
 
 // fill stores the keys until the cluster refuses, checks their number, and returns the shape of what is stored.
@@ -159,5 +176,6 @@ func (s *shape) fillCode() string {
 // portion draws how many of so many things a request handles: all, any number, or about as many as one
 // request has memory for.
 func (d dice) portion(all, bytesEach int) int {
-	return max(1, min(all, pick(d, all, all, d.logScale(1, all), memory()/100*d.between(18, 45)/bytesEach)))
+	near := memory() / 100 * d.between(18, 45) / bytesEach
+	return max(1, min(all, pick(d, all, all, all, d.logScale(1, all), near, near)))
 }

@@ -40,8 +40,11 @@ type step struct {
 }
 
 func (d dice) step(data int, s *shape) step {
-	st := step{data: data, stride: pick(d, 1, 1, 7919), clients: pick(d, 1, 1, d.between(2, 100))}
-	st.form = pick(d, plain, pipelined, pipelined, pipelined, variadic, transaction, transaction, script, keeping, returning, feeding)
+	st := step{data: data, stride: pick(d, 1, 1, 7919), clients: 1}
+	st.form = pick(d, plain, pipelined, pipelined, pipelined, variadic, transaction, transaction, script, keeping, returning, returning, feeding, feeding)
+	if st.form == plain || d.percent(20) {
+		st.clients = d.between(2, 100)
+	}
 	st.commands = d.commands(s, st.form == feeding)
 	if st.form == variadic {
 		if st.commands = st.commands[:1]; st.commands[0].variadic == 0 {
@@ -56,7 +59,7 @@ func (d dice) step(data int, s *shape) step {
 	if st.form != feeding && d.percent(60) { // few keys are used again and again
 		st.rounds = max(st.rounds, st.clients, d.logScale(2, 1000))
 	}
-	if st.batch = pick(d, st.rounds, st.rounds, d.logScale(1, st.rounds)); st.form == plain {
+	if st.batch = pick(d, st.rounds, st.rounds, st.rounds, st.rounds, d.logScale(1, st.rounds)); st.form == plain {
 		st.batch = 1
 	}
 	if !strings.Contains(string(st.form), "script") { // stay within the limits on the size of a request
@@ -79,15 +82,19 @@ func (d dice) commands(s *shape, feed bool) (commands []command) {
 	key, n := s.prefix+":{k}", pick(d, 1, 1, 2, 2, 3)
 	for len(commands) < n {
 		first, last := len(commands) == 0, len(commands) == n-1
-		family := pick(d, s.families...)
-		if d.percent(35) {
+		// The use comes first, so that one with few commands is as likely as one with many.
+		family, use := pick(d, s.families...), pick(d, 0, spec.KeyAccess, spec.KeyUpdate|spec.KeyInsert, spec.KeyUpdate|spec.KeyInsert, spec.KeyDelete)
+		if d.percent(30) {
 			family = spec.Generic
+		}
+		if last && !first && d.percent(25) {
+			family, use = spec.Generic, spec.KeyDelete
 		}
 		if r := d.row(family, func(r *spec.Row) bool {
 			if feed && first {
 				return r.Group != spec.Generic && does(r, spec.KeyAccess) && !strings.Contains(r.Usage, "dest")
 			}
-			return last || r.Group != spec.Generic || !does(r, spec.KeyDelete)
+			return (use == 0 || does(r, use)) && (last || r.Group != spec.Generic || !does(r, spec.KeyDelete))
 		}); r != nil {
 			commands = append(commands, d.command(r, s, key))
 		}
@@ -197,9 +204,14 @@ func (st step) script(s *shape) string {
 	return fmt.Sprintf(program, &pads, st.stride, all, perKey, &body, result)
 }
 
+// removes reports whether the step may use up the data.
+func (st step) removes() bool {
+	return slices.ContainsFunc(st.commands, func(c command) bool { return does(c.Row, spec.KeyDelete) })
+}
+
 // onlyFrees reports whether each request is one command that deletes, and returns none of what it deletes.
 func (st step) onlyFrees() bool {
 	return !st.form.atomic() && !slices.ContainsFunc(st.commands, func(c command) bool {
-		return !does(c.Row, spec.KeyDelete) || does(c.Row, spec.KeyAccess|spec.KeyInsert|spec.KeyUpdate)
+		return c.Name == "MOVE" || c.Keys.Last > c.Keys.First || !does(c.Row, spec.KeyDelete) || does(c.Row, spec.KeyAccess|spec.KeyInsert|spec.KeyUpdate)
 	})
 }

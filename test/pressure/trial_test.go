@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
 )
@@ -76,7 +77,7 @@ func (l *lab) crash() {
 // agree waits until all nodes serve, and have the same data.
 func (l *lab) agree() {
 	for _, n := range l.Nodes {
-		l.until(n.Name+" does not serve", func() error {
+		l.until(n.Name+" does not serve", patience, func() error {
 			_, err := l.ask(n, "DEL", "nothing")
 			return err
 		})
@@ -84,7 +85,7 @@ func (l *lab) agree() {
 	if len(l.Nodes) == 1 {
 		return
 	}
-	l.until("the nodes differ", func() error {
+	l.until("the nodes differ", patience, func() error {
 		digests := make(chan string, len(l.Nodes))
 		for _, n := range l.Nodes {
 			go func() { digests <- fmt.Sprintln(l.ask(n, "RAFT", "DIGEST")) }()
@@ -125,12 +126,12 @@ func (l *lab) cli(args ...string) {
 // the space back.
 func (l *lab) reuse() {
 	c, job, jobs := l.connect(), strings.Repeat("j", 256<<10), 4
-	if l.wasFull.Load() {
+	if l.volume > 0 || l.wasFull.Load() {
 		jobs = 600
 	}
 	c.must("FLUSHALL")
 	for range jobs {
-		l.until("still full", func() error {
+		l.until("still full", time.Minute, func() error {
 			if v := c.do("RPUSH", "again", job); v.IsError() {
 				return fmt.Errorf("a push after FLUSHALL: %s", v.Str)
 			}
