@@ -13,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/backup"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/server"
@@ -71,7 +72,7 @@ func (b *backups) install(ctx context.Context, f io.ReadSeeker, how string) (bac
 	if err != nil {
 		return h, err
 	}
-	if err := b.checkRoom(ctx, size); err != nil {
+	if err := b.checkRoom(ctx, f, size); err != nil {
 		return h, err
 	}
 	if err := b.awaitLevel(ctx, level); err != nil {
@@ -89,8 +90,9 @@ func (b *backups) install(ctx context.Context, f io.ReadSeeker, how string) (bac
 }
 
 // checkRoom refuses a backup of so many bytes unless each member that answers has the disk space for its parts
-// and for the data that they become.
-func (b *backups) checkRoom(ctx context.Context, size int64) error {
+// and for the data that they become, and an eighth of its size for the log and the reserve.
+func (b *backups) checkRoom(ctx context.Context, f io.Reader, size int64) error {
+	need := 2*size + size/8
 	group := b.replica.Group()
 	answers := b.peers.Survey(ctx, group.Members())
 	for _, m := range group.Members() {
@@ -98,11 +100,14 @@ func (b *backups) checkRoom(ctx context.Context, size int64) error {
 		free := int64(usage.DiskFree)
 		if m.ID == group.ID() {
 			free = b.disk.Free()
+			if _, spooled := f.(backend.Spooled); spooled && free < need {
+				free += size
+			}
 		} else if usage.Disk == 0 {
 			continue
 		}
-		if free < 2*size {
-			return errors.New(spec.ErrorID("restore-disk").Text(2*size>>20, m.Name, free>>20))
+		if free < need {
+			return errors.New(spec.ErrorID("restore-disk").Text(need>>20, m.Name, free>>20))
 		}
 	}
 	return nil
@@ -141,6 +146,11 @@ func (b *backups) load(ctx context.Context, r io.Reader, id, how string) error {
 			break
 		}
 		if err != nil {
+			return err
+		}
+	}
+	if spooled, ok := r.(backend.Spooled); ok {
+		if err := spooled.Truncate(0); err != nil {
 			return err
 		}
 	}

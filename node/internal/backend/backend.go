@@ -171,3 +171,7 @@ func Reached(ctx context.Context, node Data, level uint64) bool {
 	}
 	return node.Level() >= level
 }
+
+// A Spooled is a backup in a file from Scratch. A restore empties it once all of it is in the log, so that the new
+// data can have its disk space.
+type Spooled struct{ *os.File }

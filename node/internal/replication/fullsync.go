@@ -25,7 +25,7 @@ func (s *session) download(ctx context.Context) (_ io.ReadSeekCloser, err error)
 	var size, synced int64
 	store := func(b []byte) (int, error) {
 		if size += int64(len(b)); size-synced >= syncStep { // many dirty pages would delay the log
-			if free := s.Disk.Free(); free < 2*size {
+			if free := s.Disk.Free(); free < size {
 				return 0, stop{fmt.Errorf("the primary's data do not fit on the leader's disk, which has %d MB free after receiving %d MB", free>>20, size>>20)}
 			}
 			if synced = size; f.Sync() != nil {
@@ -43,7 +43,7 @@ func (s *session) download(ctx context.Context) (_ io.ReadSeekCloser, err error)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("receive the full sync: %w", err), f.Close())
 	}
-	return f, nil
+	return backend.Spooled{File: f}, nil
 }
 
 // load replaces the cluster's data, and returns the database that the stream has selected.

@@ -119,9 +119,9 @@ func (in *incoming) add(part []byte, node backend.Cluster) error {
 	if in.size += uint64(len(part)); in.size-in.synced < restoreStep {
 		return nil
 	}
-	if u := node.Status().Usage; u.Disk > 0 && u.DiskFree < 2*in.size {
+	if u := node.Status().Usage; u.Disk > 0 && u.DiskFree < in.size {
 		return fmt.Errorf("the backup does not fit on this node's disk, which has %s free after receiving %s: "+
-			"a restore needs twice the backup's size on each node, and here also space for the file; enlarge the disks and try again", reply.Human(u.DiskFree), reply.Human(in.size))
+			"a restore needs a little more than twice the backup's size on each node; enlarge the disks and try again", reply.Human(u.DiskFree), reply.Human(in.size))
 	}
 	in.synced = in.size
 	return in.file.Sync()
@@ -170,7 +170,7 @@ func (s *Session) restore() resp.Value {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return reply.Done(err)
 	}
-	h, err := s.Backend.Restore(s.ctx, file, s.incoming.force)
+	h, err := s.Backend.Restore(s.ctx, backend.Spooled{File: file}, s.incoming.force)
 	if errors.Is(err, backend.ErrNoLeader) {
 		return reply.Loading(s.Backend)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/backend"
 )
 
-// A smallDisk is a node with 48 MB of free disk space.
+// A smallDisk is a node with 24 MB of free disk space.
 type smallDisk struct {
 	backend.Backend
 	dir string
@@ -18,7 +18,7 @@ type smallDisk struct {
 func (n smallDisk) Scratch() (*os.File, error) { return os.CreateTemp(n.dir, "") }
 
 func (smallDisk) Status() backend.Status {
-	return backend.Status{Member: backend.Member{Usage: backend.Usage{Disk: 1 << 30, DiskFree: 3 * restoreStep}}}
+	return backend.Status{Member: backend.Member{Usage: backend.Usage{Disk: 1 << 30, DiskFree: 3 * restoreStep / 2}}}
 }
 
 // TestRestoreThatDoesNotFit ends a restore before its file fills the node's disk.
@@ -29,7 +29,7 @@ func TestRestoreThatDoesNotFit(t *testing.T) {
 	for i, step := range []struct{ words, want string }{
 		{"BEGIN", "OK"},
 		{part, "OK"},
-		{part, "does not fit on this node's disk, which has 48.00M free after receiving 32.00M"},
+		{part, "does not fit on this node's disk, which has 24.00M free after receiving 32.00M"},
 		{"END", errRestoreNone.Str},
 	} {
 		if v := raftRestore(s, bytes.Fields([]byte("RAFT RESTORE "+step.words))); !strings.Contains(v.Str, step.want) {
