@@ -90,6 +90,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	results, err := s.applyBatches(a, e.Batches)
 	s.steps = a.spent
 	if err == nil {
+		s.store.Allowance.Spend(a.written)
 		s.sweep.End()
 		excuseLarge(&s.store, a.spent)
 		s.store.Recorder.End(&s.store.Feed, &s.store.Link)
@@ -121,12 +122,14 @@ type usage struct {
 	spent   int // steps
 	replied int // bytes of replies to the current batch
 	traffic int // see limits.Budget.Traffic
+	written int // see limits.Allowance
 }
 
-func usageOf(tx *Tx) usage { return usage{tx.Meter.Spent(), tx.Replied, tx.Traffic()} }
+func usageOf(tx *Tx) usage { return usage{tx.Meter.Spent(), tx.Replied, tx.Traffic(), tx.Written()} }
 
 func (u *usage) add(more usage) {
 	u.spent, u.replied, u.traffic = u.spent+more.spent, u.replied+more.replied, u.traffic+more.traffic
+	u.written += more.written
 }
 
 // broken is the command or transaction that made the entry start again. It is not run
@@ -313,7 +316,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 	}
 	db, skip, woken, admitted := tx.DB, tx.Skip, tx.Woken, tx.Admitted // what outlasts a command
 	before := s.store.Mark()
-	tx.BeginRequest()
+	tx.BeginWrite(a.written)
 	var start *exec.Savepoint
 	if a.broken != nil {
 		start = new(s.saveAnew())
@@ -361,7 +364,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 	if b := a.begin(); b != nil {
 		return s.aborted(a, d, n, b.command, b.why)
 	}
-	tx.BeginRequest()
+	tx.BeginWrite(a.written)
 	defer func() { a.add(usageOf(tx)) }()
 	first, effects := tx.Place, s.store.Recorder.Mark()
 	if tx.Short() {

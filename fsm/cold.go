@@ -89,3 +89,10 @@ func (s *State) Footprint() Footprint {
 	pinned, resident, cold := s.store.Keys.Footprint()
 	return Footprint{Pinned: int64(pinned), PinnedLimit: int64(s.store.PinnedLimit()), Resident: int64(resident), Cold: int64(cold + coldPartBytes(s.store.Loading))}
 }
+
+// Allowance returns how many bytes requests have been charged for writing to the nodes' disks, and how many more they
+// may write. Until the leader has granted any, there is no limit and nothing is counted.
+func (s *State) Allowance() (spent, left int64, granted bool) {
+	a := &s.store.Allowance
+	return a.Spent, a.Left(), a.Granted()
+}

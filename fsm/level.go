@@ -26,6 +26,7 @@ var (
 	FeatureKeptScripts    = level.KeptScripts
 	FeatureLinkSource     = level.LinkSource
 	FeatureFeedIdentity   = level.FeedIdentity
+	FeatureDiskAllowance  = level.DiskAllowance
 	FeatureSentinelGroups = level.SentinelGroups
 )
 

@@ -29,6 +29,7 @@ const (
 	markFeed       = 201
 	markLink       = 204
 	markShortage   = 207
+	markAllowance  = 208
 	markDeliveries = 210
 	markLarge      = 215
 	markSkipped    = 220
@@ -78,6 +79,9 @@ var sections = [...]section{
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v)
 	{markShortage, func(f *Frozen) bool { return f.fields.Shortage != limits.Shortage{} },
 		func(e *value.Encoder, f *Frozen) { f.fields.Shortage.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Shortage.Decode(d, s.store.Level, s.store.Now) }},
+	// spent(8) limit(8) kept(8)
+	{markAllowance, func(f *Frozen) bool { return f.fields.Allowance.Granted() },
+		func(e *value.Encoder, f *Frozen) { f.fields.Allowance.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Allowance.Decode(d) }},
 	// id(s) offset(v) previous(s) end(v) keptAt(v), and from level 5 on cluster(s)
 	{markFeed, func(f *Frozen) bool { return f.fields.Feeds() },
 		func(e *value.Encoder, f *Frozen) { replication.EncodeFeed(e, &f.fields.Feed, f.fields.Level) },

@@ -1,5 +1,7 @@
 package spec
 
+import "github.com/trivetdb/trivet/fsm/internal/level"
+
 var serverRows = []Row{
 	{Name: "MEMORY", Arity: -2, Flags: Local | Container, Group: Server, Since: "4.0.0",
 		Summary: "Inspect memory usage."},
@@ -37,6 +39,8 @@ var serverRows = []Row{
 		Summary: "Create or change a user, on all nodes."},
 	{Name: "SETTINGS|SET", Arity: -3, Flags: Logged | Internal | Alias, Memory: Builds, Propagation: Rewritten, Group: Server, Since: "2.0.0",
 		Summary: "Change cluster settings."},
+	{Name: "SETTINGS|DISK", Arity: 3, Flags: Logged | Internal | Alias, Feature: level.DiskAllowance, Memory: Builds, Propagation: Indirect, Group: Server, Since: "8.8.0",
+		Summary: "Set how much requests may write to the nodes' disks."},
 	{Name: "SETTINGS|FULL", Arity: 1, Flags: Read | Internal | Alias, Memory: Builds, Group: Server, Since: "2.0.0",
 		Summary: "Check whether the data exceeds maxmemory."},
 	{Name: "LOAD|BEGIN", Arity: 3, Flags: Write | Internal | Alias, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Server, Since: "7.2.0",

@@ -46,6 +46,7 @@ type Replicated struct {
 	Large      []LargeWrite // in the order in which they began
 	Deliveries Deliveries   // pops that may not have been delivered
 	Shortage   limits.Shortage
+	Allowance  limits.Allowance
 	Feed       replication.Feed
 	Link       replication.Link
 	Skipped    []uint64 // indexes of the entries that an operator had left out

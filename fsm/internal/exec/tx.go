@@ -40,6 +40,8 @@ type Tx struct {
 	Worker   bool            // see fsm.Group.Worker
 	Activity limits.Activity // of the request, during a shortage
 
+	writes diskWrites
+
 	Fault error // why this node must stop
 
 	Reads   bool              // a Read row: missing keys are notified
@@ -153,6 +155,9 @@ func (tx *Tx) Settle(c *Command, args [][]byte) {
 	tx.st.Keys.EvictLoaded()
 	if tx.Cold {
 		tx.EndReads(c.Row, args)
+	}
+	if tx.st.Allowance.Granted() {
+		tx.checkAllowance(c, args)
 	}
 }
 

@@ -176,6 +176,7 @@ var Tails = map[string][][]string{
 	"QUEUE|PEEK":           {{"TAKEN"}, {"DELAYED", "COUNT", "3"}, {"TAKEN", "OFFSET", "1"}},
 	"GEORADIUS_RO":         {{"15", "37", "500", "km"}, {"15", "37", "5000", "km", "WITHDIST"}},
 	"GEORADIUSBYMEMBER_RO": {{"a", "500", "km"}, {"b", "5000", "km", "WITHCOORD", "DESC"}},
+	"SETTINGS|DISK":        {{"1000000000000", "1"}},
 	"SETTINGS|SET":         {{"maxmemory", "30000"}, {"maxmemory", fsm.Unset}, {"maxmemory", fsm.Unset}, {"maxmemory", fsm.Unset}, {fsm.MemoryFlag, "90000"}, {fsm.MemoryFlag, "0"}, {fsm.MemoryFlag, "0"}, {"notify-keyspace-events", "AKEmn"}, {"notify-keyspace-events", "AocKSTIV"}, {"notify-keyspace-events", ""}},
 }
 

@@ -78,5 +78,6 @@ var (
 	DiskWaits      = since(5, writes, "An entry ends between commands once it may have read or written much cold data.")
 	UnloadedMoves  = since(5, writes, "RENAME, MOVE and COPY are charged without loading the value.")
 	PagedStrings   = since(5, nodes, "Snapshots refer to the cold pages of long strings.")
+	DiskAllowance  = since(5, nodes, "The leader limits what requests write to cold data by the members' free disk space.")
 	SentinelGroups = since(5, nodes, "The settings `sentinel-name` and `sentinel-saved` exist.")
 )

@@ -65,7 +65,7 @@ func linkLoad(tx *exec.Tx, args [][]byte) resp.Value {
 
 // LacksRoom reports whether a reply to LINK|APPLY or LINK|LOAD asks to send the same again later.
 func LacksRoom(v resp.Value) bool {
-	return v.IsError() && (v.Str == errs.OOM.Str || v.Str == limits.ErrDiskFull.Str)
+	return v.IsError() && (v.Str == errs.OOM.Str || v.Str == limits.ErrDiskFull.Str || limits.LacksDisk(v))
 }
 
 // A playback runs the commands of a primary. They are charged like a client's, since a hostile primary must
@@ -94,7 +94,7 @@ func (p *playback) play(b []byte) resp.Value {
 	defer func() {
 		tx.FromPrimary, tx.NoExpiry, tx.DB, tx.Typed, tx.Admitted = false, false, db, typed, admitted
 		why := recover()
-		if o, ok := why.(limits.Exceeded); ok && p.args != nil {
+		if o, ok := why.(limits.Exceeded); ok && p.args != nil && !LacksRoom(o.Reply) {
 			why = limits.Exceeded{Reply: resp.Err("ERR " + cannotApply(p.args, o.Reply).Error())}
 		}
 		if why != nil {

@@ -8,6 +8,7 @@ import (
 // Commands has the handlers of this family.
 var Commands = exec.Family{
 	"SETTINGS|SET":  {Run: settingsSet, Describe: describeSettings, Rewrite: asSettings},
+	"SETTINGS|DISK": {Run: settingsDisk},
 	"SETTINGS|FULL": {Run: settingsFull},
 	"ACL|DELUSER":   {Run: delUser, Describe: describeDelUser, Rewrite: rewrite.Lossy(rewrite.Nothing)},
 	"ACL|SETUSER":   {Run: setUser, Describe: describeSetUser, Rewrite: rewrite.Lossy(rewrite.Nothing)},

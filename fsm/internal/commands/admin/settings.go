@@ -4,8 +4,11 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
+	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -13,6 +16,19 @@ func settingsSet(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.ChargeEach(args[1:], cost.Insert)
 	if tx.Write {
 		tx.Store().Settings = settings.With(tx.Store().Settings, args[1:])
+	}
+	return resp.OK
+}
+
+// settingsDisk takes the Limit and the Kept of a limits.Allowance.
+func settingsDisk(tx *exec.Tx, args [][]byte) resp.Value {
+	limit, ok := num.Parse(args[1])
+	kept, ok2 := num.Parse(args[2])
+	if !ok || !ok2 || kept <= 0 || kept > limits.MaxAllowance {
+		return errs.Syntax
+	}
+	if a := &tx.Store().Allowance; tx.Write {
+		a.Limit, a.Kept = limit, kept
 	}
 	return resp.OK
 }

@@ -1,0 +1,55 @@
+package fsm_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/spec"
+)
+
+// allowed returns replicas with some jobs of 1,000 bytes, whose requests may write so many more bytes.
+func allowed(t *testing.T, left, kept int) *shortCluster {
+	c := &shortCluster{replicas: newReplicas(t, fsm.NewestLevel), now: 1000, refusal: limits.ErrDiskBehind.Str}
+	job := strings.Repeat("j", 1000)
+	for _, key := range []string{"a", "b", "c", "d"} {
+		c.accepts("HSET " + key + " data " + job + "; RPUSH q " + job + "; SET s" + key + " " + job)
+	}
+	c.accepts(fmt.Sprint("SETTINGS|DISK ", left, " ", kept))
+	return c
+}
+
+func TestAllowanceUsedUp(t *testing.T) {
+	t.Parallel()
+	c := allowed(t, 0, 100)
+	c.refuses("HSET a state done", "APPEND sa !", "LMOVE q active LEFT LEFT", "worker RPUSH q job", "LPOP q; HSET a state active", "lua DEL sa; HSET a state done")
+	c.accepts("EXPIRE a 100", "RENAME b renamed", "MOVE sb 1", "BLPOP q 0", "DEL c", "lua LPOP q; UNLINK sc", "SET lock 1", "FLUSHALL")
+	c.verify()
+}
+
+func TestAllowanceKeepsPartForWorkers(t *testing.T) {
+	t.Parallel()
+	c := allowed(t, 20_000, 20_000)
+	c.refuses("HSET a state done")
+	c.accepts("worker HSET a state done")
+	c.verify()
+}
+
+// TestAllowanceEndsScript ends one that writes too much. What it has written until then is on the disks all the same.
+func TestAllowanceEndsScript(t *testing.T) {
+	t.Parallel()
+	c := allowed(t, 3<<20, 10)
+	v := c.send("lua HSET a n 1; SETRANGE x 900000 x; SETRANGE y 900000 y; SETRANGE z 900000 z")
+	if !spec.ErrorID("disk-limit").Matches(v) || !fsm.AtLimit(v) || !fsm.LacksRoom(v) {
+		t.Errorf("the script gets %+v", v)
+	}
+	if spent, left, _ := c.steady.Allowance(); spent < 1_800_000 || spent >= 2_700_000 || left != 3<<20-spent {
+		t.Errorf("%d bytes are spent, and %d left", spent, left)
+	}
+	if v := c.send("HDEL a n"); v.Int != 0 {
+		t.Error("the script was not rolled back")
+	}
+	c.verify()
+}

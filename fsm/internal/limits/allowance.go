@@ -1,0 +1,81 @@
+package limits
+
+import (
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// ErrDiskBehind is the reply to a write that may succeed once the nodes have reclaimed disk space.
+var ErrDiskBehind = spec.ErrorID("disk-behind").Reply()
+
+// An Allowance limits what requests make the nodes write to their disks, as keyspace.Keyspace.Written counts it.
+// The size of the data cannot, because changing cold data writes them anew. The leader grants it from the members'
+// free space. The zero value limits and counts nothing.
+//
+// Spent and Limit are running totals, so a grant stays right however many entries come before it. Only their
+// difference means anything, and they may wrap around.
+type Allowance struct {
+	Spent int64 // by all entries since the first grant, including requests that were rolled back
+	Limit int64
+	Kept  int64 // of what is left, for workers' connections; more than 0
+}
+
+// MaxAllowance bounds what is left or kept, so that sums cannot overflow.
+const MaxAllowance = 1 << 60
+
+// A request is too large, rather than early, if it could have had more than largeWrite and than largeShare times Kept.
+const (
+	largeWrite = 1 << 20
+	largeShare = 8
+)
+
+// Granted reports whether the leader has made a grant.
+func (a *Allowance) Granted() bool { return a.Kept > 0 }
+
+// Left returns how many bytes may still be written. It may be negative.
+func (a *Allowance) Left() int64 { return a.Limit - a.Spent }
+
+// Spend deducts what an entry has written.
+func (a *Allowance) Spend(bytes int) {
+	if a.Granted() {
+		a.Spent += int64(bytes)
+	}
+}
+
+// Check ends a request that has written too much, after the entry's earlier requests have written so many bytes.
+// It gets half of what is left: a rollback frees no disk space, and the others have to go on.
+func (a *Allowance) Check(written, earlier int, worker bool) {
+	left := a.Left() - int64(earlier)
+	if !worker {
+		left -= a.Kept
+	}
+	switch {
+	case written <= 0 || int64(written) <= left/2:
+	case worker || left/2 <= largeWrite || left/2/largeShare <= a.Kept:
+		panic(Exceeded{ErrDiskBehind})
+	default:
+		panic(Exceeded{spec.ErrorID("disk-limit").Reply(left / 2 >> 20)})
+	}
+}
+
+// LacksDisk reports whether v is the reply to a request that an allowance has ended.
+func LacksDisk(v resp.Value) bool {
+	return v.IsError() && (v.Str == ErrDiskBehind.Str || spec.ErrorID("disk-limit").Matches(v))
+}
+
+// Encode writes an allowance that was granted.
+func (a *Allowance) Encode(e *value.Encoder) {
+	e.Fixed64(uint64(a.Spent))
+	e.Fixed64(uint64(a.Limit))
+	e.Fixed64(uint64(a.Kept))
+}
+
+// Decode reads what Encode wrote.
+func (a *Allowance) Decode(d *value.Decoder) {
+	again := a.Granted()
+	*a = Allowance{int64(d.Fixed64()), int64(d.Fixed64()), int64(d.Fixed64())}
+	if again || !a.Granted() || a.Kept > MaxAllowance {
+		d.Fail("invalid allowance of disk space")
+	}
+}
