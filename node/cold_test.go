@@ -421,7 +421,7 @@ func TestColdAtOldLevel(t *testing.T) {
 func TestColdFullDisk(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		const space = 2 << 20
+		const space = 3 << 20
 		c, q := startCluster(t, 3, smallNode), &coldQueue{t: t}
 		for _, m := range c.members {
 			m.machine.FillDisk(space)

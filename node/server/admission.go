@@ -72,7 +72,7 @@ func (s *session) paceRefusals(replies []resp.Value) time.Duration {
 	}
 	var delay time.Duration
 	for i := range replies {
-		if v := &replies[i]; v.IsError() && strings.HasSuffix(v.Str, errFull.Str) {
+		if v := &replies[i]; v.IsError() && strings.HasPrefix(strings.TrimPrefix(v.Str, fsm.ExecAbort), "MISCONF ") {
 			delay = min(delay+fullDelay, maxFullDelay)
 		}
 	}

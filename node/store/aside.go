@@ -39,6 +39,9 @@ func openAnew(opts Options, damage error) (*Dir, error) {
 // identity. That stays in place until a new one replaces it. Without it the directory would look
 // like a new one, which may found another cluster.
 func setAside(files vfs.FS, path, to string) error {
+	if err := files.RemoveAll(filepath.Join(path, ballastName)); err != nil {
+		return err
+	}
 	entries, err := files.ReadDir(path)
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/node/internal/cold"
+	"github.com/trivetdb/trivet/node/internal/vfs"
 )
 
 const coldName = "cold"
@@ -34,12 +35,17 @@ func (d *Dir) Cold() *cold.Store { return d.cold }
 // checks the segment. F must not block.
 func (d *Dir) OnColdFailure(f func(error)) { d.coldFailed.Store(&f) }
 
-// Reserve has the disk count as full while fewer bytes are free. Cold data give space back only after a
-// snapshot, so there has to be room for one.
+// Ballast returns the file that keeps space for snapshots, compaction and the log.
+func (d *Dir) Ballast() *vfs.Ballast { return d.ballast }
+
+// Reserve has the disk count as full while fewer bytes are free or in the ballast.
 func (d *Dir) Reserve(bytes int64) { d.reserve.Store(bytes) }
 
-// Reserved returns the bytes that were last passed to Reserve.
-func (d *Dir) Reserved() int64 { return d.reserve.Load() }
+// Reserved returns how many bytes have to be free, or the disk counts as full.
+func (d *Dir) Reserved() int64 {
+	held, _ := d.ballast.Space()
+	return max(d.reserve.Load()-held, 0)
+}
 
 func (d *Dir) free(bytes int64) bool { return hasSpace(d.files, string(d.at), bytes) }
 
@@ -48,7 +54,7 @@ func (d *Dir) free(bytes int64) bool { return hasSpace(d.files, string(d.at), by
 // If that is not enough it fails, and outgrown says whether they would fit after Erase.
 func (d *Dir) ExpectSnapshot(index uint64, segments cold.Manifest, size int64) (missing cold.Manifest, outgrown bool, err error) {
 	missing, err = d.cold.Expect(index, segments)
-	if err == nil && d.free(missing.Bytes()+size+d.reserve.Load()) || err != nil && !noRoom(err) {
+	if err == nil && d.free(missing.Bytes()+size+d.Reserved()) || err != nil && !noRoom(err) {
 		return missing, false, err
 	}
 	if err := errors.Join(d.DropAside(), d.files.RemoveAll(d.EvidencePath())); err != nil {

@@ -26,6 +26,7 @@ import (
 const (
 	lockName      = "LOCK"
 	boltName      = "raft.db"
+	ballastName   = "ballast"
 	snapshotsName = "snapshots" // raft's file store chose it
 	retain        = 2           // snapshots kept; raft is shown the newest
 
@@ -79,6 +80,8 @@ type Dir struct {
 
 	cold       *cold.Store
 	coldFailed atomic.Pointer[func(error)]
+	ballast    *vfs.Ballast
+	logRoom    int64
 	reserve    atomic.Int64 // see Reserve
 
 	changing task.Mutex // held while the identity changes
@@ -125,6 +128,7 @@ func open(opts Options, aside *Identity) (_ *Dir, err error) {
 		return nil, err
 	}
 	d := &Dir{at: dirPath(opts.Path), files: files, lock: held, changing: task.NewMutex(), version: opts.Version}
+	d.ballast = vfs.NewBallast(files, filepath.Join(opts.Path, ballastName))
 	defer func() {
 		if err != nil {
 			_ = d.Close()
@@ -208,11 +212,14 @@ func (d *Dir) openStores(opts Options, found bool) (err error) {
 	if err != nil {
 		return errors.Join(err, end.file.Close())
 	}
-	if d.wal == nil {
+	if d.logRoom = boltHeadroom; d.wal != nil {
+		d.logRoom = d.wal.segmentSize + d.wal.overhang()
+	} else {
 		d.boltLog = &boltLog{database: d.bolt, files: d.files, path: d.at.join(boltName)}
 		entries = d.boltLog
 	}
 	d.log = &checkedLog{at: d.at, entries: entries, onSync: opts.OnSync, tail: end, broken: broken, wal: d.wal}
+	d.dropUnfinishedSnapshots()
 	files, err := openSnapshotFiles(d.files, string(d.at), opts.Log)
 	if err != nil {
 		return fmt.Errorf("open snapshots: %w", err)

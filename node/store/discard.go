@@ -101,6 +101,9 @@ func replaceData(opts Options, old *Identity, keep bool) (*Dir, error) {
 }
 
 func clearData(files vfs.FS, path string, old Identity, keep bool) error {
+	if err := files.RemoveAll(filepath.Join(path, ballastName)); err != nil {
+		return err
+	}
 	entries, err := files.ReadDir(path)
 	if err != nil {
 		return err

@@ -127,14 +127,30 @@ func sizeOf(entries []*raft.Log) (bytes int) {
 // is left is then for commands that free memory. The node calls it regularly: that is
 // also what finds room again.
 func (d *Dir) Full() bool {
-	reserve := d.reserve.Load()
-	return d.wal != nil && d.wal.full() || d.boltLog != nil && d.boltLog.full() || reserve > 0 && !d.free(reserve)
+	logFull := d.logFull()
+	if logFull && !d.Cuttable() { // the log has nothing to give back
+		d.ballast.LendExtra(d.LogRoom(), func() {
+			if d.logFull(); d.wal != nil && d.wal.spare != nil {
+				d.wal.spare.Wait()
+			}
+		})
+	}
+	held, free := d.ballast.Space()
+	return logFull || held+free < d.reserve.Load() || d.cold.Stalled()
 }
+
+// logFull reports whether the log lacks its LogRoom, after another try to allocate that.
+func (d *Dir) logFull() bool {
+	return d.wal != nil && d.wal.full() || d.boltLog != nil && d.boltLog.full()
+}
+
+// LogRoom returns how many bytes the log allocates ahead.
+func (d *Dir) LogRoom() int64 { return d.logRoom }
 
 // Cuttable reports whether cutting the log would free disk space.
 func (d *Dir) Cuttable() bool {
 	if d.boltLog != nil {
-		return d.LogBytes() >= boltGrowth
+		return d.log.sizes.after(0) >= boltGrowth
 	}
 	return d.wal != nil && d.wal.complete()
 }
@@ -154,12 +170,13 @@ func (d *Dir) Room(bytes int) error {
 // DropSnapshots deletes all snapshots but the newest, to free disk space. Raft keeps an older
 // one that it never reads here; see checkedSnapshots.List.
 func (d *Dir) DropSnapshots() error {
-	newest, err := newestSnapshot(d.files, d.at.join(snapshotsName))
-	if err != nil || newest.name == "" {
-		return err
-	}
+	// In this order, one that is completed meanwhile is not taken for an old one.
 	paths, err := vfs.Match(d.files, d.at.join(snapshotsName), "*-*-*")
 	if err != nil {
+		return err
+	}
+	newest, err := newestSnapshot(d.files, d.at.join(snapshotsName))
+	if err != nil || newest.name == "" {
 		return err
 	}
 	for _, path := range paths {
@@ -170,4 +187,12 @@ func (d *Dir) DropSnapshots() error {
 		}
 	}
 	return nil
+}
+
+// dropUnfinishedSnapshots deletes those that an earlier process was writing when it ended. Raft leaves them.
+func (d *Dir) dropUnfinishedSnapshots() {
+	paths, _ := vfs.Match(d.files, d.at.join(snapshotsName), "*.tmp")
+	for _, path := range paths {
+		_ = d.files.RemoveAll(path) // it only takes space
+	}
 }

@@ -171,26 +171,48 @@ func (s *Store) takeUnused() (ids []uint64) {
 		if seg.retired != 0 && !s.needed(seg) {
 			ids = append(ids, id)
 			delete(s.segments, id)
+			s.diskBytes.Add(-seg.size)
 		}
 	}
 	slices.Sort(ids)
 	return ids
 }
 
+// Retained returns the bytes of the segments that only a frozen view or a transfer from this node still needs.
+func (s *Store) Retained() (bytes int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, seg := range s.segments {
+		if seg.retired != 0 && s.lent(seg) {
+			bytes += seg.size
+		}
+	}
+	return bytes
+}
+
 // needed reports whether a retired segment has to stay. The caller holds mu.
 func (s *Store) needed(seg *segment) bool {
+	return s.lent(seg) || s.transfer.wants(seg.ID) || slices.ContainsFunc(s.growing, func(g *growing) bool { return g.segment == seg })
+}
+
+// lent reports whether a retired segment is pinned or held. The caller holds mu.
+func (s *Store) lent(seg *segment) bool {
 	for p := range s.pins {
 		if seg.born < p.bornBefore && p.liveAt < seg.retired {
 			return true
 		}
 	}
-	return seg.holds > 0 || s.transfer.wants(seg.ID) || slices.ContainsFunc(s.growing, func(g *growing) bool { return g.segment == seg })
+	return seg.holds > 0
 }
 
-// Sparse chooses segments whose records are to be copied so that they can be deleted, the emptiest first, up
-// to so many bytes of records. Queues free whole segments by themselves, so it chooses none until a quarter as
-// much is wasted as is used, or many segments are tiny.
-func (s *Store) Sparse(u Usage, most int64) map[*value.Segment]bool {
+// Ample is the room of a disk that is not short of space.
+const Ample int64 = math.MaxInt64
+
+// Sparse chooses segments whose records are to be copied so that they can be deleted, the emptiest first, up to
+// most bytes of records, and returns those bytes too. Queues free whole segments by themselves, so it chooses none
+// until a quarter as much is wasted as is used, or many segments are tiny. If the data have only so much room left
+// to grow in, a sixteenth is enough, or half of that room.
+func (s *Store) Sparse(u Usage, most, room int64) (chosen map[*value.Segment]bool, bytes int64) {
 	const (
 		leastWaste = 8  // segments' worth
 		manyTiny   = 64 // segments below a 16th of the size
@@ -198,30 +220,39 @@ func (s *Store) Sparse(u Usage, most int64) map[*value.Segment]bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var used, wasted, tiny int64
-	var sparse []*value.Segment
-	for _, seg := range u.Segments() {
+	for seg, inUse := range u {
+		if known := s.segments[seg.ID]; known != nil {
+			used, wasted = used+min(inUse, known.size), wasted+max(known.size-inUse, 0)
+			if s.tiny(known) {
+				tiny++
+			}
+		}
+	}
+	tolerated, fullest := max(used/4, leastWaste*s.opts.SegmentSize), 2.0/3
+	if room != Ample {
+		// Even if the waste is spread evenly, some segments have half of their share.
+		tolerated, fullest = max(min(used/16, room/2), s.opts.SegmentSize/4), max(fullest, 1-float64(wasted)/float64(2*(used+wasted)+1))
+	}
+	if wasted < tolerated && tiny < manyTiny {
+		return nil, 0
+	}
+	share := func(seg *value.Segment) float64 { return float64(u[seg]) / float64(s.segments[seg.ID].size) }
+	sparse := slices.DeleteFunc(u.Segments(), func(seg *value.Segment) bool {
 		known := s.segments[seg.ID]
-		if known == nil {
-			continue
-		}
-		used, wasted = used+min(u[seg], known.size), wasted+max(known.size-u[seg], 0)
-		small := known.size < s.opts.SegmentSize/16
-		if small {
-			tiny++
-		}
-		if small || 3*u[seg] < 2*known.size {
-			sparse = append(sparse, seg)
-		}
-	}
-	if wasted < max(used/4, leastWaste*s.opts.SegmentSize) && tiny < manyTiny {
-		return nil
-	}
-	slices.SortStableFunc(sparse, func(a, b *value.Segment) int { return cmp.Compare(u[a], u[b]) })
-	chosen := map[*value.Segment]bool{}
+		return known == nil || !s.tiny(known) && share(seg) >= fullest
+	})
+	slices.SortStableFunc(sparse, func(a, b *value.Segment) int { return cmp.Compare(share(a), share(b)) })
+	chosen = map[*value.Segment]bool{}
+	gains := tiny >= manyTiny
 	for _, seg := range sparse {
-		if most -= u[seg]; most >= 0 {
-			chosen[seg] = true
+		if bytes+u[seg] <= most {
+			chosen[seg], bytes, gains = true, bytes+u[seg], gains || share(seg) < fullest
 		}
 	}
-	return chosen
+	if !gains { // the same round would follow for ever
+		return nil, 0
+	}
+	return chosen, bytes
 }
+
+func (s *Store) tiny(seg *segment) bool { return seg.size < s.opts.SegmentSize/16 }

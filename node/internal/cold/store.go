@@ -68,6 +68,8 @@ type Store struct {
 	syncDue                     chan struct{}
 	stalled                     atomic.Bool // the last write found no space
 	madeDir                     atomic.Bool
+	onFull                      atomic.Pointer[func(pending int64) error]
+	diskBytes                   atomic.Int64 // of all segments
 	reads, hits, written        atomic.Uint64
 
 	mu       sync.Mutex // guards what follows, and is never held during I/O
@@ -155,6 +157,7 @@ func (s *Store) register(e Entry) *segment {
 	now := s.tick()
 	seg := &segment{Segment: value.Segment{ID: e.ID, Store: s}, size: e.Size, born: now, claimed: now}
 	s.segments[e.ID] = seg
+	s.diskBytes.Add(e.Size)
 	return seg
 }
 
@@ -219,12 +222,14 @@ type Stats struct {
 func (s *Store) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stats := Stats{Segments: len(s.segments), Reads: s.reads.Load(), CacheHits: s.hits.Load(), WrittenBytes: s.written.Load()}
-	for _, seg := range s.segments {
-		stats.DiskBytes += seg.size
-	}
-	return stats
+	return Stats{Segments: len(s.segments), DiskBytes: s.DiskBytes(), Reads: s.reads.Load(), CacheHits: s.hits.Load(), WrittenBytes: s.written.Load()}
 }
+
+// DiskBytes returns Stats.DiskBytes, at less cost.
+func (s *Store) DiskBytes() int64 { return s.diskBytes.Load() }
+
+// SegmentSize returns Options.SegmentSize, or its default.
+func (s *Store) SegmentSize() int64 { return s.opts.SegmentSize }
 
 // Written returns Stats.WrittenBytes, at less cost.
 func (s *Store) Written() int64 { return int64(s.written.Load()) }

@@ -271,18 +271,14 @@ func TestSparse(t *testing.T) {
 		}
 		return u
 	}
-	if chosen := f.Sparse(every(1), m.Bytes()); len(chosen) > 0 {
+	if chosen, _ := f.Sparse(every(1), m.Bytes(), 0); len(chosen) > 0 {
 		t.Errorf("%d segments without waste are chosen", len(chosen))
 	}
 	u := every(7)
-	if chosen := f.Sparse(u, m.Bytes()); len(chosen) < len(u)-1 {
+	if chosen, _ := f.Sparse(u, m.Bytes(), Ample); len(chosen) < len(u)-1 {
 		t.Errorf("%d of %d sparse segments are chosen", len(chosen), len(u))
 	}
-	var bytes int64
-	for segment := range f.Sparse(u, testSegment) {
-		bytes += u[segment]
-	}
-	if bytes == 0 || bytes > testSegment {
+	if _, bytes := f.Sparse(u, testSegment, Ample); bytes == 0 || bytes > testSegment {
 		t.Errorf("%d bytes are to be copied, with room for %d", bytes, testSegment)
 	}
 }

@@ -17,9 +17,10 @@ import (
 
 const (
 	// Put collects records in memory, so that its caller can write them once it has released the state's
-	// lock. From writeFrom bytes on it writes them itself, and on a full disk it gives up at maxPending.
+	// lock. From writeFrom bytes on it writes them itself, and on a full disk it waits once maxPending
+	// segments' worth have gathered.
 	writeFrom  = 2 << 20
-	maxPending = 64 << 20
+	maxPending = 4
 	// Records need to be durable only for a snapshot. But one large sync would hold up those of the log,
 	// and dirty pages count against the memory limit. So a sync is due after syncEvery bytes, and writers
 	// wait for it at maxUnsynced.
@@ -47,15 +48,44 @@ func (s *Store) Put(record []byte) value.Stub {
 	waiting := s.pending
 	s.pending += headerSize + len(record)
 	s.mu.Unlock()
+	s.diskBytes.Add(headerSize + int64(len(record)))
 	s.written.Add(headerSize + uint64(len(record)))
 	if waiting+len(record) >= writeFrom {
-		if err := s.Write(); noSpace(err) && waiting > maxPending {
-			panic(value.StorageFault{Err: s.fail(fmt.Errorf("the data fit neither into memory nor on the disk: %w", err))})
-		} else if err != nil && !noSpace(err) {
+		if err := s.writeOrWait(int64(waiting)); err != nil {
 			panic(value.StorageFault{Err: err})
 		}
 	}
 	return stub
+}
+
+// writeOrWait is Write for a caller that would go on to put records, after so many bytes that were pending.
+func (s *Store) writeOrWait(pending int64) error {
+	for {
+		err, wait := s.Write(), s.onFull.Load()
+		switch {
+		case !noSpace(err):
+			return err
+		case pending <= maxPending*s.opts.SegmentSize:
+			return nil
+		case wait == nil:
+			return s.fail(fmt.Errorf("the data fit neither into memory nor on the disk; enlarge the volume: %w", err))
+		}
+		if err := (*wait)(s.Pending()); err != nil {
+			s.fault.CompareAndSwap(nil, &err)
+			return err
+		}
+	}
+}
+
+// OnFull has Put call wait, and try again, while too many records find no space on the disk. If wait fails, the
+// store ends without a call of Options.Failed. Without it, the store fails at once.
+func (s *Store) OnFull(wait func(pending int64) error) { s.onFull.Store(&wait) }
+
+// Pending returns the bytes of the records that are not written yet.
+func (s *Store) Pending() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return int64(s.pending)
 }
 
 // tail returns the segment for the next record. The caller holds mu.

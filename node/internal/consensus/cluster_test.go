@@ -55,6 +55,7 @@ func (j *journal) Apply(_ uint64, data []byte) any {
 }
 
 func (j *journal) SetMembers(uint64, []peer.Member) {}
+func (j *journal) MakeRoom(uint64, func() error)    {}
 func (j *journal) Fail(error)                       {}
 func (j *journal) Level() uint64                    { return j.level }
 func (j *journal) Snapshot() (Snapshot, error)      { return frozenJournal(j.all()), nil }

@@ -114,7 +114,7 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 		default:
 		}
 	}}
-	g.raft, err = raft.NewRaft(raftConfig(cfg), &adapter{m, cfg.Dir, &g.in.backlog, replay}, log, g.terms, cfg.Dir.Snapshots(), g.out)
+	g.raft, err = raft.NewRaft(raftConfig(cfg), newAdapter(m, cfg.Dir, &g.in.backlog, replay), log, g.terms, cfg.Dir.Snapshots(), g.out)
 	if err != nil {
 		return nil, fmt.Errorf("start raft: %w", errors.Join(err, g.out.Close()))
 	}

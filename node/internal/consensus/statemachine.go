@@ -14,6 +14,9 @@ import (
 // A StateMachine is what the log is applied to. Level may be called at any time. The other
 // methods are called by one goroutine at a time, in the order of the log.
 type StateMachine interface {
+	// MakeRoom comes before Apply, and may wait until the disk has space for what the entry writes. Only during
+	// the call can checkpoint be used, which takes a snapshot at once.
+	MakeRoom(index uint64, checkpoint func() error)
 	// Apply applies a committed entry that is durable on this node. On the node that proposed
 	// the entry, Propose returns the result.
 	Apply(index uint64, data []byte) any
@@ -42,6 +45,15 @@ type adapter struct {
 	dir     *store.Dir
 	backlog *backlog
 	replay  *replayQueue
+
+	checkpoints checkpointer
+	checkpoint  func() error // checkpoints.save, kept so that no entry allocates it
+}
+
+func newAdapter(m StateMachine, dir *store.Dir, b *backlog, replay *replayQueue) *adapter {
+	a := &adapter{machine: m, dir: dir, backlog: b, replay: replay, checkpoints: checkpointer{machine: m, dir: dir}}
+	a.checkpoint = a.checkpoints.save
+	return a
 }
 
 // Apply implements raft.FSM. A leader's log may still be syncing the entry; see
@@ -55,17 +67,21 @@ func (a *adapter) Apply(l *raft.Log) any {
 	}
 	a.backlog.begin(l.Index)
 	defer a.backlog.end(l.Index)
+	a.machine.MakeRoom(l.Index, a.checkpoint)
+	a.checkpoints.applied(l)
 	return a.machine.Apply(l.Index, l.Data)
 }
 
 // StoreConfiguration implements raft.ConfigurationStore.
 func (a *adapter) StoreConfiguration(index uint64, c raft.Configuration) {
+	a.checkpoints.configured(index, c)
 	a.machine.SetMembers(index, membersOf(c.Servers))
 }
 
 // Restore implements raft.FSM.
 func (a *adapter) Restore(r io.ReadCloser) error {
 	defer r.Close()
+	a.checkpoints.restored()
 	return a.machine.Restore(r)
 }
 
@@ -115,6 +131,6 @@ func (g *Group) Snapshot(trailing uint64) error {
 func Recover(cfg Config, m StateMachine) error {
 	self := raft.Server{ID: cfg.Dir.RaftID(), Address: raft.ServerAddress(cfg.Addr)}
 	_, encoder := raft.NewInmemTransport(self.Address) // it only encodes addresses
-	return raft.RecoverCluster(raftConfig(cfg), &adapter{m, cfg.Dir, &backlog{}, newReplayQueue()}, cfg.Dir.Log(), cfg.Dir.Stable(), cfg.Dir.Snapshots(),
+	return raft.RecoverCluster(raftConfig(cfg), newAdapter(m, cfg.Dir, &backlog{}, newReplayQueue()), cfg.Dir.Log(), cfg.Dir.Stable(), cfg.Dir.Snapshots(),
 		encoder, raft.Configuration{Servers: []raft.Server{self}})
 }

@@ -66,13 +66,13 @@ func (d *Disk) SyncTime() time.Duration {
 	return time.Duration(d.syncMean)
 }
 
-// Full reports whether the disk had no space for the log's next segment at the last check.
+// Full reports whether the disk counted as full at the last check.
 func (d *Disk) Full() bool { return d.full.Load() }
 
 func (d *Disk) setFull(full bool) {
 	switch was := d.full.Swap(full); {
 	case full && !was:
-		d.log.Error("the disk has no space for the next log segment")
+		d.log.Error("the disk is full: only the space for workers, snapshots and the log is left, or less")
 	case was && !full:
 		d.log.Info("the disk has free space again")
 	}

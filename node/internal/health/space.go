@@ -10,12 +10,13 @@ func (m *Monitor) ShortOfSpace() bool { return m.short.Load() }
 // checkSpace looks at this node's disk, and learns from the leader how the cluster stands.
 func (m *Monitor) checkSpace(ctx context.Context) {
 	full := m.cfg.Store.Full()
-	m.cfg.Disk.setFull(full)
 	if full {
 		if err := m.cfg.Store.DropSnapshots(); err != nil {
 			m.cfg.Log.Error("cannot delete old snapshots to free space", "err", err)
 		}
+		full = m.cfg.Store.Full()
 	}
+	m.cfg.Disk.setFull(full)
 	short, leads := false, m.cfg.Group.Leads()
 	if leads {
 		short = m.surveySpace(ctx, full)

@@ -56,7 +56,7 @@ func (w *watchdog) observe(s sample) {
 	count(&w.lasted.refused, s.refused)
 	count(&w.lasted.failing, s.failing && !s.diskFull)
 	if s.diskFull {
-		w.lasted.stalled = min(w.lasted.stalled, stallTimeout)
+		w.lasted.stalled, w.lasted.refused = min(w.lasted.stalled, stallTimeout), min(w.lasted.refused, hangTimeout)
 	}
 	w.last, w.applied = now, s.applied
 }

@@ -42,5 +42,6 @@ type Status struct {
 	Short     bool          // from the leader: too few voters have disk space
 	Waits     time.Duration // its current heartbeat timeout
 	Memory    int64         // bytes that its process may use; 0 if it does not say
+	DiskLimit int64         // see replica.Replica.DiskLimit
 	Watching  string        // ID of the leader that it has an open connection to, if any
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/store"
 	"github.com/trivetdb/trivet/node/waiting"
 	"github.com/trivetdb/trivet/resp"
@@ -65,13 +66,15 @@ type machine struct {
 
 	governor  governor
 	evictor   evictor
-	urgent    atomic.Bool                // entries have to wait for the evictor
-	coldTwice atomic.Bool                // the newest snapshot is canonical, and has the cold data a second time
-	coldBase  atomic.Int64               // coldBalance at the last snapshot
-	coldUsage atomic.Pointer[cold.Usage] // at the last snapshot, until it has been used for compaction
+	urgent    atomic.Bool // entries have to wait for the evictor
+	reclaimer *reclaimer  // nil leaves the disk without a budget
 
-	// Only Apply and Restore use these, see persistLevel.
-	levelSaved uint64
+	lowAllowance atomic.Int64  // what is left of it when the grantor wants to be told; 0 for never
+	allowanceLow chan struct{} // tells it
+
+	// Only the goroutine that applies entries uses these.
+	newest     *snapshot // see abandonSnapshot
+	levelSaved uint64    // see persistLevel
 	levelRetry time.Time
 }
 
@@ -111,7 +114,7 @@ func newMachine(cfg machineConfig) *machine {
 	if m.cold != nil {
 		m.cold.Observe(&m.governor)
 	}
-	m.applied.stop = cfg.stop
+	m.applied.stop, m.allowanceLow = cfg.stop, make(chan struct{}, 1)
 	if m.log == nil {
 		m.log = slog.New(slog.DiscardHandler)
 	}
@@ -144,6 +147,13 @@ func (m *machine) fail(err error) {
 	if !m.broken {
 		m.broken = true
 		m.events.Fail(err)
+	}
+}
+
+// MakeRoom implements consensus.StateMachine.
+func (m *machine) MakeRoom(index uint64, checkpoint func() error) {
+	if m.reclaimer != nil {
+		m.reclaimer.makeRoom(index, checkpoint)
 	}
 }
 
@@ -199,13 +209,14 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 		results, err = m.execute(index, data, e)
 	}
 	if why := m.abandoned.Load(); why != nil {
-		if err = *why; err == errStopping {
-			m.broken = true
-			return err, nil
-		}
+		err = *why
 	}
 	if err == nil && m.cold != nil { // a script of an old level may have caught the fault
 		err = m.cold.Err()
+	}
+	if errors.Is(err, errStopping) {
+		m.broken = true
+		return errStopping, nil
 	}
 	if err == nil {
 		err = m.persistLevel(m.state)
@@ -333,6 +344,9 @@ func (m *machine) copyFacts() {
 	m.summaryMu.Lock()
 	m.summary = summary
 	m.summaryMu.Unlock()
+	if low := m.lowAllowance.Load(); low > 0 && summary.allowance.left < low && m.lowAllowance.CompareAndSwap(low, 0) {
+		task.Signal(m.allowanceLow)
+	}
 	m.evictor.observe(summary.Footprint)
 	if skipped := m.state.Skipped(); skipped != nil {
 		m.skipped.Store(&skipped)

@@ -34,8 +34,7 @@ type Config struct {
 	MaxMemory     uint64 // the limit that this node proposes as leader; 0 for none
 	Memory        int64  // of this node, in bytes; what does not fit into a share of it is evicted
 
-	DiskFull  func() bool  // whether the disk has no space for more log
-	FreeSpace func() int64 // bytes that are free on it; math.MaxInt64 if that is not known
+	DiskFull func() bool // whether the disk counts as full; see store.Dir.Full
 }
 
 // Timing says how long clients are held while the cluster cannot answer them; see node.Timing.
@@ -88,6 +87,9 @@ func Open(cfg Config) (*Replica, error) {
 		saveLevel: c.Dir.SetLevel, wake: r.blocking.sendWakeups, log: c.Log, compute: cfg.Compute,
 		committed: r.inFlight.committed, cold: c.Dir.Cold(), memory: cfg.Memory, views: cfg.Views,
 	})
+	budget := newDiskBudget(r.machine, c.Dir, cfg.SnapshotBytes)
+	r.machine.reclaimer = newReclaimer(r.machine, budget, cfg.Views, cfg.DiskFull)
+	c.Dir.Cold().OnFull(r.machine.reclaimer.awaitWrite)
 	c.Dir.OnColdFailure(func(err error) { c.Restart(err, nil) })
 	if r.group, err = consensus.Open(c, r.machine); err != nil {
 		if why := r.machine.abandoned.Load(); why != nil { // Raft's error does not say why a snapshot was not loaded
@@ -108,7 +110,7 @@ func Open(cfg Config) (*Replica, error) {
 	r.blocking.open(r.origin, r.group, r.machine, c.Router)
 	r.snapshots = &snapshotter{
 		take: r.group.Snapshot, needed: r.group.OldestNeeded, machine: r.machine, dir: c.Dir, log: c.Log, events: cfg.Events,
-		least: cfg.SnapshotBytes, diskFull: cfg.DiskFull, freeSpace: cfg.FreeSpace, turn: task.NewMutex(),
+		budget: budget, reclaimer: r.machine.reclaimer, diskFull: cfg.DiskFull, turn: task.NewMutex(),
 	}
 	r.failpoint()
 	return r, nil
@@ -137,11 +139,12 @@ func (r *Replica) Start() {
 	tasks.Go(r.sequencer.run)
 	tasks.Go(r.proposer.run)
 	tasks.Go(func(ctx context.Context) { r.group.WhileLeading(ctx, r.lead) })
+	tasks.Go(func(ctx context.Context) { r.group.WhileLeading(ctx, (&grantor{Replica: r}).run) })
 	r.dir.Cold().Start(tasks)
 	tasks.Go(r.machine.evictor.run)
 	tasks.Every(time.Second, r.machine.governor.tend)
 	tasks.Every(200*time.Millisecond, r.snapshots.takeIfDue)
-	tasks.Every(time.Second, r.snapshots.tend)
+	tasks.Every(time.Second, r.machine.reclaimer.tend)
 	tasks.Every(delayPeriod, (&delayWatcher{Replica: r}).check)
 	tasks.Every(500*time.Millisecond, newLostPops(r).giveBack)
 	tasks.Every(time.Second, r.proposeMaxMemory)

@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"math"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -51,7 +50,7 @@ func startSolo(t *testing.T, m *virtual.Machine, snapshotBytes int64) *solo {
 			HasClients: func() bool { return true }, Quarantined: s.quarantined.Load, Restart: func(why error, _ func() error) { t.Error(why) },
 		},
 		Tasks: bed.Tasks, Clock: clock.New(time.Now, bed.Log), Events: soloEvents{noEvents{func(err error) { t.Error(err) }}, s},
-		Timing: timing, SnapshotBytes: snapshotBytes, DiskFull: func() bool { return false }, FreeSpace: func() int64 { return math.MaxInt64 },
+		Timing: timing, SnapshotBytes: snapshotBytes, DiskFull: func() bool { return false },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -118,9 +117,11 @@ func TestReadPointCoversItsTime(t *testing.T) {
 // for it, before clients have filled the disk with log, and after a long one otherwise.
 func TestSnapshotRetry(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *virtual.World) {
-		s := startSolo(t, w.Machine("a"), 1<<20)
-		snapshots, free := *s.snapshots, int64(1<<30) // for the replica's own none is due
-		snapshots.least, snapshots.freeSpace = 10_000, func() int64 { return free }
+		m := w.Machine("a")
+		s := startSolo(t, m, 1<<20)
+		const free = 1 << 30
+		snapshots := *s.snapshots // for the replica's own none is due
+		snapshots.budget = newDiskBudget(s.machine, s.dir, 10_000)
 		snapshots.take = func(uint64) error { return errors.New("I/O error") }
 		s.must("SET", "k", strings.Repeat("x", 20_000))
 		for _, step := range []struct {
@@ -128,13 +129,15 @@ func TestSnapshotRetry(t *testing.T) {
 			wait   time.Duration
 			failed int32
 		}{{free, 0, 1}, {free, failedPause / 2, 1}, {free, failedPause / 2, 2}, {100, failedPause, 2}, {100, noSpacePause, 3}} {
-			free = step.free
+			s.dir.Ballast().Drop()
+			m.FillDisk(step.free)
 			time.Sleep(step.wait)
 			if snapshots.takeIfDue(t.Context()); s.failed.Load() != step.failed {
 				t.Fatalf("%+v: %d have failed", step, s.failed.Load())
 			}
 		}
 		snapshots.take = s.snapshots.take
+		m.UnfillDisk()
 		time.Sleep(noSpacePause)
 		if snapshots.takeIfDue(t.Context()); s.dir.NewestSnapshot().Index == 0 {
 			t.Error("no snapshot was taken")
@@ -175,7 +178,7 @@ func TestNoSnapshotQueuesBehindSave(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *virtual.World) {
 		s := startSolo(t, w.Machine("a"), 1<<20)
 		snapshots := *s.snapshots // for the replica's own none is due
-		snapshots.least = 10_000
+		snapshots.budget = newDiskBudget(s.machine, s.dir, 10_000)
 		var taken atomic.Int32
 		snapshots.take = func(uint64) error {
 			taken.Add(1)

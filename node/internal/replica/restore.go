@@ -61,8 +61,9 @@ func (m *machine) restore(r io.Reader) error {
 	m.applied.advance(state.Index())
 	if m.cold != nil {
 		m.cold.Retain(mark, segments)
-		m.coldTwice.Store(segments == nil && state.Footprint().Cold > 0)
-		m.coldBase.Store(m.coldBalance(state.Footprint()))
+		loaded := m.survey()
+		loaded.twice = segments == nil && state.Footprint().Cold > 0
+		m.surveyed(loaded)
 	}
 	return nil
 }

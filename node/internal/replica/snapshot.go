@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -21,9 +22,34 @@ func (m *machine) Snapshot() (consensus.Snapshot, error) {
 	s := &snapshot{of: m, frozen: m.state.Freeze(), changes: m.state.Changes(), image: fsm.FeatureColdSnapshots.On(m.state.Level()), usage: cold.Usage{}}
 	if m.cold != nil {
 		s.unpin = m.cold.Pin()
-		s.mark, s.balance = m.cold.Seal(), m.coldBalance(m.state.Footprint())
+		s.mark, s.survey = m.cold.Seal(), m.survey()
 	}
+	m.newest = s
 	return s, nil
+}
+
+// survey begins the survey of a snapshot of the present state. The caller holds mu.
+func (m *machine) survey() *survey {
+	s := &survey{balance: m.coldBalance(m.state.Footprint())}
+	if m.reclaimer != nil {
+		s.size = m.reclaimer.budget.snapshotSize()
+	}
+	return s
+}
+
+// surveyed passes on the survey of a snapshot that is durable.
+func (m *machine) surveyed(s *survey) {
+	if m.reclaimer != nil {
+		m.reclaimer.last.Store(s)
+	}
+}
+
+// abandonSnapshot releases a snapshot that Raft has not begun to write. Raft may not get to that before the next
+// entry is applied, and the view would keep the segments whose space that entry waits for.
+func (m *machine) abandonSnapshot() {
+	if s := m.newest; s != nil && !s.taken.Swap(true) {
+		s.release()
+	}
 }
 
 // A snapshot implements consensus.Snapshot.
@@ -31,16 +57,21 @@ type snapshot struct {
 	of      *machine
 	frozen  *fsm.Frozen
 	changes uint64
+	taken   atomic.Bool // by Raft, or by abandonSnapshot
+	written bool        // Raft has taken it
 
-	image   bool   // it may refer to segments, which older versions do not know
-	unpin   func() // its segments, which it needs for longer than the view; may be nil
-	mark    cold.Mark
-	usage   cold.Usage
-	balance int64 // see machine.coldBalance
+	image  bool   // it may refer to segments, which older versions do not know
+	unpin  func() // its segments, which it needs for longer than the view; may be nil
+	mark   cold.Mark
+	usage  cold.Usage
+	survey *survey
 }
 
 // Write may take minutes.
 func (s *snapshot) Write(to io.Writer) error {
+	if s.written = !s.taken.Swap(true); !s.written {
+		return errAbandoned
+	}
 	// Entries may wait for the view from here on, when Raft's main loop is not needed any more.
 	defer s.of.views.Snapshot()()
 	defer s.frozen.Release()
@@ -63,14 +94,19 @@ func (s *snapshot) Saved() {
 	m := s.of
 	if m.saved.Store(s.changes); m.cold != nil {
 		m.cold.Retain(s.mark, s.usage.Segments())
-		m.coldBase.Store(s.balance)
-		m.coldTwice.Store(!s.image && len(s.usage) > 0)
-		m.coldUsage.Store(&s.usage)
+		s.survey.usage, s.survey.twice = s.usage, !s.image && len(s.usage) > 0
+		m.surveyed(s.survey)
 	}
 }
 
 // Release frees the garbage that the frozen view has kept alive, which an idle node would not.
 func (s *snapshot) Release() {
+	if s.written || !s.taken.Swap(true) {
+		s.release()
+	}
+}
+
+func (s *snapshot) release() {
 	s.frozen.Release()
 	if s.frozen = nil; s.unpin != nil {
 		s.unpin()
@@ -91,7 +127,10 @@ const (
 	maxThrottle    = 100 * time.Millisecond // for a pause
 )
 
-var errStopping = errors.New("the node stops")
+var (
+	errStopping  = errors.New("the node stops")
+	errAbandoned = errors.New("it has made way for a newer one")
+)
 
 // A throttledWriter leaves CPU and disk to clients while a snapshot is written, unless memory is short. It gives up when
 // the node stops.

@@ -6,8 +6,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/trivetdb/trivet/fsm"
-	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/store"
@@ -42,17 +40,15 @@ type snapshotter struct {
 	dir       *store.Dir
 	log       *slog.Logger
 	events    Events
-	least     int64 // Config.SnapshotBytes
+	budget    *diskBudget
+	reclaimer *reclaimer
 	diskFull  func() bool
-	freeSpace func() int64
 
 	// turn is held from the decision to take a snapshot until its end. Raft would queue a second one,
 	// although the first cuts the log that made it due.
 	turn task.Mutex
 
-	// Only takeIfDue uses these.
-	failed    time.Time // when one last failed
-	compacted bool      // since the last one
+	failed time.Time // when one last failed; only takeIfDue uses it
 }
 
 // takeIfDue takes a snapshot once the log is longer than is worth replaying. If the disk has no
@@ -63,12 +59,12 @@ func (s *snapshotter) takeIfDue(ctx context.Context) {
 	}
 	defer s.turn.Unlock()
 	full := s.diskFull() && s.dir.Cuttable()
-	s.compact()
-	due := s.slowToReplay() || s.freesSpace(s.diskFull())
-	if s.dir.LogBytes() < s.least && !full && !due {
+	s.reclaimer.compact(s.diskFull())
+	due := s.slowToReplay() || s.reclaimer.due()
+	if s.dir.LogBytes() < s.budget.least && !full && !due {
 		return
 	}
-	if since := time.Since(s.failed); since < failedPause || since < noSpacePause && s.spaceAfter() < 0 {
+	if since := time.Since(s.failed); since < failedPause || since < noSpacePause && s.budget.afterSnapshot() < 0 {
 		return
 	}
 	threshold := s.threshold()
@@ -81,32 +77,28 @@ func (s *snapshotter) takeIfDue(ctx context.Context) {
 	if s.run(threshold) != nil {
 		s.failed = time.Now()
 	}
-	s.compacted = false
 }
 
 // slowToReplay reports whether the long entries since the last snapshot have taken more time than
 // another snapshot would. Each start would apply them again, however short the log is.
 func (s *snapshotter) slowToReplay() bool {
-	worth := leastReplay + time.Duration(s.size()/replayPerSecond)*time.Second
-	return time.Duration(s.machine.longTime.Load()) >= worth && s.spaceAfter() >= 0
+	worth := leastReplay + time.Duration(s.budget.snapshotSize()/replayPerSecond)*time.Second
+	return time.Duration(s.machine.longTime.Load()) >= worth && s.budget.afterSnapshot() >= 0
 }
 
 // threshold returns how many bytes of log make a snapshot due: SnapshotBytes, or the size of a
 // snapshot if that is more, so that a large state is not rewritten for a short log. The log must
 // leave space for the next snapshot.
 func (s *snapshotter) threshold() int64 {
-	size := min(s.dir.NewestSnapshot().Size, s.size())
-	if s.machine.footprint().Cold > 0 && s.images() {
+	size := min(s.dir.NewestSnapshot().Size, s.budget.snapshotSize())
+	if s.machine.footprint().Cold > 0 && s.budget.images() {
 		size *= 2 // cold data are written twice already, to the log and to a segment
 	}
-	if left := s.spaceAfter(); left > 0 {
+	if left := s.budget.afterSnapshot(); left > 0 {
 		size = min(size, left/2)
 	}
-	return max(s.least, size)
+	return max(s.budget.least, size)
 }
-
-// spaceAfter returns how many bytes would be free after a snapshot. It may be negative.
-func (s *snapshotter) spaceAfter() int64 { return s.freeSpace() - s.size() }
 
 func (s *snapshotter) save(threshold int64) error {
 	s.turn.Lock()
@@ -121,11 +113,10 @@ func (s *snapshotter) save(threshold int64) error {
 // are a little behind need no snapshot.
 func (s *snapshotter) run(threshold int64) error {
 	began, bytes := time.Now(), s.dir.LogBytes()
-	if s.images() {
-		s.machine.evictor.beforeSnapshot()
-	}
-	s.keepLog(threshold)
-	err := s.take(s.dir.TrailingLogs(s.machine.applied.load(), threshold/4))
+	err := s.reclaimer.snapshot(func() error {
+		s.keepLog(threshold)
+		return s.take(s.dir.TrailingLogs(s.machine.applied.load(), threshold/4))
+	})
 	switch {
 	case err == nil:
 		s.dir.ResetLogBytes()
@@ -141,50 +132,6 @@ func (s *snapshotter) run(threshold int64) error {
 	return err
 }
 
-// compact copies the records of sparse segments, as the last snapshot has found them. The next one frees these.
-func (s *snapshotter) compact() {
-	// A round takes a pass over all keys, and holds up snapshots.
-	const leastRound = 256 << 20
-	usage := s.machine.coldUsage.Swap(nil)
-	if usage == nil {
-		return
-	}
-	sparse := s.dir.Cold().Sparse(*usage, min(max(leastRound, 4*s.size()), s.spaceAfter()/2))
-	if len(sparse) > 0 {
-		s.machine.evictor.pass(false, func(segment *value.Segment) bool { return sparse[segment] }, pacedFor)
-		s.compacted = true
-	}
-}
-
-// freesSpace reports whether a snapshot is due because it lets go of enough cold data. Taking jobs adds
-// little to the log, so its length does not tell.
-func (s *snapshotter) freesSpace(full bool) bool {
-	f := s.machine.footprint()
-	garbage := s.machine.coldBalance(f) - s.machine.coldBase.Load()
-	if !s.images() { // this snapshot would write all data
-		return garbage >= max(s.least, s.size())
-	}
-	if s.machine.coldTwice.Load() { // each start would evict it all again
-		return true
-	}
-	if full || f.Cold == 0 {
-		return s.compacted || garbage >= max(s.least/8, s.size()/2)
-	}
-	return s.compacted || garbage >= max(s.least, 2*s.dir.NewestSnapshot().Size)
-}
-
-// images reports whether snapshots leave cold data where they are.
-func (s *snapshotter) images() bool { return fsm.FeatureColdSnapshots.On(s.machine.Level()) }
-
-// size estimates the bytes of the next snapshot.
-func (s *snapshotter) size() int64 {
-	bytes := s.machine.bytes.Load()
-	if f := s.machine.footprint(); f.Cold > 0 && s.images() {
-		return min(bytes, f.Resident)
-	}
-	return bytes
-}
-
 // keepLog has the leader's next snapshot leave the entries that a member needs, up to a quarter of the data
 // and of the free space. With cold data snapshots are frequent, and each would otherwise send a member that
 // is absent, or is receiving one, back to the start.
@@ -192,21 +139,7 @@ func (s *snapshotter) keepLog(threshold int64) {
 	from, leads := s.needed()
 	var bytes int64
 	if leads && threshold > 0 && s.machine.footprint().Cold > 0 {
-		bytes = min(s.machine.bytes.Load(), s.spaceAfter()) / 4
+		bytes = min(s.machine.bytes.Load(), s.budget.afterSnapshot()) / 4
 	}
 	s.dir.KeepLog(from, s.machine.applied.load(), bytes)
-}
-
-// tend deletes unused segments, and keeps enough of the disk free to go on doing so: for a snapshot, for the
-// log, and for the eighth that workers may add to the data during a shortage.
-func (s *snapshotter) tend(context.Context) {
-	var reserve int64
-	if s.machine.footprint().Cold > 0 && s.images() {
-		reserve = s.size() + 3*s.least + s.machine.bytes.Load()/8
-	}
-	s.dir.Reserve(reserve)
-	s.dir.Cold().EndTransfer(s.machine.applied.load())
-	if err := s.dir.Cold().Collect(); err != nil {
-		s.log.Error("cannot delete unused cold data", "err", err)
-	}
 }

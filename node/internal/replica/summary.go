@@ -15,11 +15,19 @@ type Summary struct {
 	Link           fsm.Link
 	Feed           fsm.Feed
 	changes        uint64
+	allowance      allowance
+}
+
+// An allowance is what fsm.State.Allowance returns.
+type allowance struct {
+	spent, left int64
+	granted     bool
 }
 
 func summarize(s *fsm.State) Summary {
 	sum := Summary{Bytes: s.Bytes(), MaxMemory: s.Settings().MaxMemory(), Expired: s.Expired(), Overruns: s.Overruns(), changes: s.Changes()}
 	sum.Footprint, sum.ExpiredFields = s.Footprint(), s.ExpiredFields()
+	sum.allowance.spent, sum.allowance.left, sum.allowance.granted = s.Allowance()
 	sum.Link, sum.Feed = s.Link(), s.Feed()
 	for db := range fsm.Databases {
 		sum.Keys[db], sum.Expiring[db], sum.ExpiringHashes[db] = s.Len(db), s.Expiring(db), s.ExpiringHashes(db)

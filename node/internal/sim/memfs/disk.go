@@ -241,7 +241,7 @@ func (d *Disk) ReadDir(dir string) (entries []fs.DirEntry, err error) {
 	}
 	for name, n := range d.names() {
 		if name != dir && path.Dir(name) == dir {
-			entries = append(entries, fs.FileInfoToDirEntry(info{path.Base(name), n.size, n.dir}))
+			entries = append(entries, fs.FileInfoToDirEntry(info{path.Base(name), n.size, n.allocated(), n.dir}))
 		}
 	}
 	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
@@ -256,7 +256,7 @@ func (d *Disk) Stat(name string) (fs.FileInfo, error) {
 	if n == nil {
 		return nil, fail("stat", name, syscall.ENOENT)
 	}
-	return info{path.Base(name), n.size, n.dir}, nil
+	return info{path.Base(name), n.size, n.allocated(), n.dir}, nil
 }
 
 // SyncDir implements vfs.FS.

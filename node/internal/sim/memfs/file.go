@@ -108,10 +108,13 @@ func (f *file) Close() error {
 
 // info implements fs.FileInfo.
 type info struct {
-	name string
-	size int64
-	dir  bool
+	name            string
+	size, allocated int64
+	dir             bool
 }
+
+// Allocated returns the bytes that the file takes of the disk.
+func (i info) Allocated() int64 { return i.allocated }
 
 func (i info) Name() string     { return i.name }
 func (i info) Size() int64      { return i.size }

@@ -73,7 +73,7 @@ func (n *inode) truncate(size int64) {
 			clear(n.edit(i)[max(keep, 0):])
 		}
 	}
-	if size < n.size {
+	if size < n.size || size == 0 {
 		n.reserved = 0
 	}
 	n.size = size

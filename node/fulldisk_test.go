@@ -1,0 +1,339 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/internal/vfs"
+)
+
+const (
+	smallVolume = 3 << 20
+	largeJob    = 4000
+)
+
+func largeJobOf(n int) string { return strings.Repeat(fmt.Sprintf("job %05d;", n), largeJob/10) }
+
+// A fullDisk is a small node whose disk is full of jobs.
+type fullDisk struct {
+	*member
+	t    *testing.T
+	jobs int
+	logs *notes
+}
+
+// onSmallVolume starts a single small node at a level, with so many free bytes.
+func onSmallVolume(t *testing.T, level uint64, free int64) *fullDisk {
+	t.Helper()
+	d := &fullDisk{t: t, logs: &notes{}}
+	c := newCluster(t, 1, func(conf *Config) { smallNode(conf); conf.MaxLevel = fmt.Sprint(level) })
+	c.members[0].conf.Log = slog.New(slog.NewTextHandler(d.logs, nil))
+	c.start()
+	d.member = c.settled()
+	until(t, "the level is raised", func() bool { return d.Level() == level })
+	d.machine.FillDisk(free)
+	return d
+}
+
+// fill adds jobs until the disk stays full.
+func (d *fullDisk) fill(add func(job int) []any) *fullDisk {
+	d.t.Helper()
+	conn := d.client()
+	defer conn.Close()
+	for ; !d.staysFull(); d.jobs++ {
+		if err := conn.Do(d.t.Context(), add(d.jobs)...).Err(); err != nil {
+			if d.jobs--; !strings.HasPrefix(err.Error(), "MISCONF") {
+				d.t.Fatalf("after %d jobs: %v", d.jobs, err)
+			}
+		}
+		time.Sleep(20 * time.Millisecond) // the disk is checked once a second
+	}
+	if d.jobs < smallVolume/largeJob/3 {
+		d.t.Fatalf("the disk is full after %d jobs", d.jobs)
+	}
+	return d
+}
+
+func (d *fullDisk) staysFull() bool {
+	for range 3 {
+		if !d.health.ShortOfSpace() {
+			return false
+		}
+		time.Sleep(time.Second)
+	}
+	return true
+}
+
+func asKey(job int) []any       { return []any{"SET", job, largeJobOf(job)} }
+func asScheduled(job int) []any { return []any{"ZADD", "schedule", job * 7919 % 1009, largeJobOf(job)} }
+
+// deleteEach returns the command that deletes each nth of the keys.
+func (d *fullDisk) deleteEach(n int) []any {
+	command := []any{"DEL"}
+	for job := 0; job < d.jobs; job += n {
+		command = append(command, job)
+	}
+	return command
+}
+
+// recovers waits until the node accepts producers again.
+func (d *fullDisk) recovers() {
+	d.t.Helper()
+	conn := d.client()
+	defer conn.Close()
+	until(d.t, "the disk has space again", func() bool { return conn.LPush(d.t.Context(), "next", "job").Err() == nil })
+	if len(d.Fatal()) > 0 {
+		d.t.Fatalf("the node ends: %v", <-d.Fatal())
+	}
+}
+
+func (d *fullDisk) restart() {
+	d.kill()
+	d.start()
+	d.c.settled()
+}
+
+// TestFullDiskRewritten moves jobs from all segments to another key, which writes each of them again.
+func TestFullDiskRewritten(t *testing.T) {
+	t.Parallel()
+	const move = `for _, job in ipairs(redis.call('ZRANGE', 'schedule', 0, 1)) do
+		redis.call('ZREM', 'schedule', job) redis.call('ZADD', 'queue', 0, job) end return redis.call('ZCARD', 'schedule')`
+	for _, level := range []uint64{fsm.LevelBacklog, fsm.NewestLevel} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				d := onSmallVolume(t, level, smallVolume).fill(asScheduled)
+				conn := d.client()
+				for left := d.jobs; left > 0; {
+					until(t, "jobs are moved", func() bool {
+						n, err := conn.Eval(t.Context(), move, nil).Int()
+						if err == nil {
+							left = n
+						} else if time.Sleep(time.Second); level == fsm.LevelBacklog || !spec.ErrorID("disk-behind").Matches(err) {
+							t.Fatal(err)
+						}
+						return err == nil
+					})
+					if f := d.replica.Summary().Footprint; f.Resident-f.Pinned+d.dir.Cold().Pending() > 2*d.conf.Host.DataMemory {
+						t.Fatalf("with %d of %d jobs left, the memory is full: %+v", left, d.jobs, f)
+					}
+				}
+				d.restart()
+				seen := map[string]bool{}
+				for _, job := range d.client().ZRange(t.Context(), "queue", 0, -1).Val() {
+					seen[job] = true
+				}
+				for job := range d.jobs {
+					if !seen[largeJobOf(job)] {
+						t.Fatalf("job %d is lost", job)
+					}
+				}
+				d.must("FLUSHALL")
+				d.c.shrinksTo(0)
+				d.recovers()
+			})
+		})
+	}
+}
+
+// TestFullDiskScatteredGarbage deletes too few jobs to make any segment sparse, and restarts without a free byte.
+func TestFullDiskScatteredGarbage(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		d := onSmallVolume(t, fsm.NewestLevel, smallVolume).fill(asKey)
+		d.c.save()
+		d.machine.FillDisk(0)
+		d.restart()
+		d.machine.FillDisk(0)
+		before := d.coldBytes()
+		d.must(d.deleteEach(4)...)
+		d.c.shrinksTo(before * 15 / 16)
+		d.recovers()
+		if got, err := d.client().Get(t.Context(), "1").Result(); got != largeJobOf(1) {
+			t.Errorf("job 1 is %.20q: %v", got, err)
+		}
+		d.machine.FillDisk(0)
+		d.must("FLUSHALL")
+		d.c.shrinksTo(0)
+		d.recovers()
+	})
+}
+
+// TestFullDiskCancelsBackup has a backup, which nobody reads, keep the segments of deleted jobs.
+func TestFullDiskCancelsBackup(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		d := onSmallVolume(t, fsm.NewestLevel, smallVolume).fill(asKey)
+		view, _, err := d.Backup(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		unread, client := io.Pipe()
+		defer unread.Close()
+		go d.views.Stream(pressure.Backup, client, view.Encode, view.Release)
+		never(t, "a backup that costs no space is cancelled", 3*time.Second, func() bool { return d.logs.has("cancelled a backup") })
+		d.must(d.deleteEach(2)...)
+		if d.recovers(); !d.logs.has("cancelled a backup, because this node is short of disk space") {
+			t.Error("the backup was not cancelled")
+		}
+	})
+}
+
+const rewriteAll = `for job = 0, ARGV[1] - 1 do redis.call('APPEND', job, '!') end return 1`
+
+// outgrown returns a node whose disk has no space for a second copy of its jobs.
+func outgrown(t *testing.T, level uint64) *fullDisk {
+	d := onSmallVolume(t, level, 1<<30)
+	conn := d.client()
+	for d.jobs < 1500 {
+		_, err := conn.Pipelined(t.Context(), func(p redis.Pipeliner) error {
+			for range 50 {
+				p.Do(t.Context(), asKey(d.jobs)...)
+				d.jobs++
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	d.c.save()
+	d.machine.FillDisk(int64(d.jobs) * largeJob * 2 / 5)
+	time.Sleep(2 * time.Second)
+	return d
+}
+
+// TestEntryOutgrowsDisk has a node wait in an entry of level 4 that needs more space than there is.
+func TestEntryOutgrowsDisk(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		d := outgrown(t, fsm.LevelBacklog)
+		d.dial(fmt.Sprintf("EVAL %q 0 %d", rewriteAll, d.jobs))
+		until(t, "the node says what it needs", func() bool { return d.logs.has("enlarge the volume") && d.logs.has("more_mb=") })
+		never(t, "the node ends", 40*time.Second, func() bool { time.Sleep(time.Second); return len(d.Fatal()) > 0 })
+		d.Kill() // which has to end the wait
+		d.kill()
+		d.start()
+		time.Sleep(5 * time.Second)
+		d.machine.UnfillDisk()
+		d.c.settled()
+		if d.recovers(); d.must("STRLEN", d.jobs-1) != int64(largeJob+1) {
+			t.Error("the script has not run to its end")
+		}
+	})
+}
+
+// TestRequestOutgrowsDisk has the state refuse the same script.
+func TestRequestOutgrowsDisk(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		d := outgrown(t, fsm.NewestLevel)
+		before := d.coldBytes()
+		if err := d.client().Eval(t.Context(), rewriteAll, nil, d.jobs).Err(); !spec.ErrorID("disk-limit").Matches(err) {
+			t.Fatalf("the script gets %v", err)
+		}
+		if n := d.must("APPEND", 0, "?"); n != int64(largeJob+1) {
+			t.Errorf("the script has left job 0 with %v bytes", n)
+		}
+		d.c.shrinksTo(before + before/16)
+		d.recovers()
+	})
+}
+
+// TestAllowanceFollowsMajority lets one small disk fall behind, and refuses what two cannot take.
+func TestAllowanceFollowsMajority(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c, _ := startBacklog(t, 3)
+		leader := c.settled()
+		index := leader.replica.Applied()
+		if time.Sleep(5 * time.Second); leader.replica.Applied() > index+1 {
+			t.Errorf("an idle cluster has gone from entry %d to %d", index, leader.replica.Applied())
+		}
+		for i, m := range c.others(leader) {
+			m.machine.FillDisk(1 << 20)
+			time.Sleep(3 * time.Second)
+			var left int64
+			leader.replica.View(func(s *fsm.State) { _, left, _ = s.Allowance() })
+			if small := left <= 2<<20; small != (i == 1) || left <= 0 {
+				t.Errorf("with %d small disks, %d bytes may be written", i+1, left)
+			}
+		}
+	})
+}
+
+func TestUnfinishedSnapshotIsDeleted(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		d := onSmallVolume(t, fsm.NewestLevel, smallVolume)
+		dir := filepath.Join(d.conf.DataDir, "snapshots", "2-9-1.tmp")
+		if err := d.machine.Files().MkdirAll(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := vfs.WriteFile(d.machine.Files(), filepath.Join(dir, "state.bin"), []byte("half")); err != nil {
+			t.Fatal(err)
+		}
+		d.restart()
+		if _, err := d.machine.Files().Stat(dir); !os.IsNotExist(err) {
+			t.Errorf("it is still there: %v", err)
+		}
+	})
+}
+
+// TestRestoreGivesUpItsFile counts the space of the received file as free, and empties it before the data are loaded.
+func TestRestoreGivesUpItsFile(t *testing.T) {
+	t.Parallel()
+	file, err := os.Create(filepath.Join(t.TempDir(), "backup"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	simulate(t, func(t *testing.T) {
+		c, q := startBacklog(t, 1)
+		m := c.members[0]
+		view, header, err := m.Backup(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		head, _ := header.Append(nil)
+		_, err = file.Write(head)
+		if err := errors.Join(err, view.Encode(file)); err != nil {
+			t.Fatal(err)
+		}
+		view.Release()
+		m.must("FLUSHALL")
+		c.shrinksTo(0)
+		restore := func(free int64) error {
+			m.machine.FillDisk(free)
+			file.Seek(0, io.SeekStart)
+			_, err := m.Restore(t.Context(), backend.Spooled{File: file}, false)
+			return err
+		}
+		const size = coldDepth * coldJobSize
+		if err := restore(size); !spec.ErrorID("restore-disk").Matches(err) {
+			t.Errorf("with space for the parts alone: %v", err)
+		}
+		// The file is not on the simulated disk, so the end of the restore needs its space back.
+		done := make(chan error)
+		go func() { done <- restore(size * 3 / 2) }()
+		until(t, "the file is emptied", func() bool { info, _ := file.Stat(); return info.Size() == 0 })
+		m.machine.UnfillDisk()
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		q.check(m)
+	})
+}

@@ -1,0 +1,127 @@
+package replica
+
+import (
+	"math"
+	"sync/atomic"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/store"
+)
+
+// A diskBudget divides a node's free disk space; see node/internal/cold/DESIGN.md.
+//
+// The load is what the data take of the disk, or will: the segments, and the resident data, which go into a
+// segment or into the next snapshot. Eviction leaves it as it is, entries raise it, and compaction lowers it.
+type diskBudget struct {
+	machine *machine
+	dir     *store.Dir
+	least   int64 // Config.SnapshotBytes
+
+	mu      task.Mutex // guards what follows
+	ceiling int64      // of the load; MaxInt64 while there are no segments
+	copying copying
+
+	safeLoad atomic.Int64 // up to which entries need not measure
+	room     atomic.Int64 // as last measured
+}
+
+// A copying is a round of compaction whose old segments still exist. Its copies come out of the reserve, and
+// are no load.
+type copying struct{ from, bytes int64 } // from is cold.Store.Written at its start
+
+func newDiskBudget(m *machine, dir *store.Dir, least int64) *diskBudget {
+	return &diskBudget{machine: m, dir: dir, least: least, mu: task.NewMutex(), ceiling: math.MaxInt64}
+}
+
+// slack is how far the load may rise beyond the free space. So much stays in memory.
+func (b *diskBudget) slack() int64 { return min(b.machine.memory/8, b.dir.LogRoom()) }
+
+func (b *diskBudget) load() int64 { return b.machine.footprint().Resident + b.dir.Cold().DiskBytes() }
+
+// fits reports cheaply whether the load is below the ceiling for sure.
+func (b *diskBudget) fits() bool {
+	return b.dir.Cold().DiskBytes() == 0 || b.load() <= b.safeLoad.Load()
+}
+
+// measure adjusts the reserve, and returns how far the load may still rise. That may be negative.
+func (b *diskBudget) measure() (room int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	segments, reserve := b.dir.Cold(), b.reserve()
+	copied := min(segments.Written()-b.copying.from, b.copying.bytes)
+	load, surplus := b.load()-copied, b.available()+copied-reserve-segments.Pending()
+	if segments.DiskBytes() == 0 {
+		b.ceiling, room = math.MaxInt64, max(surplus, 0)+b.slack()
+		b.safeLoad.Store(0)
+	} else {
+		// If something else has taken the space, the data still get their slack, but only once.
+		b.ceiling = min(b.ceiling, load+b.slack())
+		if !segments.Stalled() { // a quota does not show in the free space
+			b.ceiling = max(b.ceiling, load+surplus+b.slack())
+		}
+		room = b.ceiling - load
+		b.safeLoad.Store(b.ceiling + copied)
+	}
+	b.room.Store(room)
+	return room
+}
+
+// estimate returns what measure would, without a look at the disk. Known is false before the first measure.
+func (b *diskBudget) estimate() (room int64, known bool) {
+	if safe := b.safeLoad.Load(); safe > 0 {
+		return safe - b.load(), true
+	}
+	return b.room.Load(), b.room.Load() > 0
+}
+
+// reserve has the ballast keep the space that it takes to free more, and returns its size. The disk counts as
+// full while it also has headroom for the log and for the eighth that workers may add to the data.
+func (b *diskBudget) reserve() int64 {
+	log, size := b.dir.LogRoom(), b.snapshotSize()
+	snapshot := size + size/8 + log/64
+	cold := b.machine.footprint().Cold
+	if cold == 0 || !b.images() { // large snapshots have to find their own space, since they free only the log
+		snapshot = min(snapshot, log)
+		b.dir.Ballast().Keep(snapshot, snapshot)
+		b.dir.Reserve(snapshot + log/16)
+		return snapshot
+	}
+	snapshot += 2 * evictionSlice // for the records that have found no space, and that it has to write first
+	reserve := snapshot + log + min(max(4*b.dir.Cold().SegmentSize(), cold/16), b.round())
+	b.dir.Ballast().Keep(reserve, snapshot)
+	b.dir.Reserve(reserve + b.least + max(b.machine.bytes.Load()/8, log))
+	return reserve
+}
+
+// round returns the most bytes that compaction copies at once. A round takes a pass over all keys, and holds
+// up snapshots.
+func (b *diskBudget) round() int64 { return max(256<<20, 4*b.snapshotSize()) }
+
+// copies says that compaction begins to copy so many bytes, or with 0 that its old segments are gone.
+func (b *diskBudget) copies(bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.copying = copying{b.dir.Cold().Written(), bytes}
+}
+
+// available returns the free bytes, including the ballast.
+func (b *diskBudget) available() int64 {
+	held, free := b.dir.Ballast().Space()
+	return held + free
+}
+
+// afterSnapshot returns how many bytes would be available after a snapshot. It may be negative.
+func (b *diskBudget) afterSnapshot() int64 { return b.available() - b.snapshotSize() }
+
+// images reports whether snapshots leave cold data where they are.
+func (b *diskBudget) images() bool { return fsm.FeatureColdSnapshots.On(b.machine.Level()) }
+
+// snapshotSize estimates the bytes of the next snapshot.
+func (b *diskBudget) snapshotSize() int64 {
+	bytes := b.machine.bytes.Load()
+	if f := b.machine.footprint(); f.Cold > 0 && b.images() {
+		return min(bytes, f.Resident)
+	}
+	return bytes
+}
