@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/node/server/pubsub"
@@ -88,8 +89,8 @@ func (s *session) updateGauges() {
 	}
 	g.redirect.Store(redirect)
 	g.queue.Store(int64(s.tx.bytes))
-	s.usage.Set(netio.UsedByQueue, s.tx.bytes)
-	s.usage.Set(netio.UsedByChannels, s.feeds.subs.bytes)
+	s.usage.Set(budget.Queue, s.tx.bytes)
+	s.usage.Set(budget.Channels, s.feeds.subs.bytes)
 }
 
 // flags returns the letters of CLIENT LIST, in Redis's order. Any goroutine may call it.
@@ -138,7 +139,7 @@ func (g *gauges) queued() int64 {
 }
 
 // sessionBytes is what a session takes at least.
-const sessionBytes = int64(unsafe.Sizeof(session{}) + unsafe.Sizeof(netio.Output{}) + unsafe.Sizeof(netio.Usage{}))
+const sessionBytes = int64(unsafe.Sizeof(session{}) + unsafe.Sizeof(netio.Output{}) + unsafe.Sizeof(budget.Account{}))
 
 // describe returns the line of CLIENT LIST. Any goroutine may call it.
 func (s *session) describe() string {
@@ -152,7 +153,7 @@ func (s *session) describe() string {
 	if s.who.dialect == resp.RESP3 {
 		proto = 3
 	}
-	unread, args, unsent := max(g.unread.Load(), s.usage.Get(netio.UsedByRequests)), g.args.Load(), int64(s.out.Len())
+	unread, args, unsent := max(g.unread.Load(), s.usage.Get(budget.Requests)), g.args.Load(), int64(s.out.Len())
 	buffer, overflow := max(g.buffer.Load(), unread), max(unsent-netio.FlushAt, 0)
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d "+
 		"qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=0 rbp=0 obl=%d oll=0 omem=%d omem-shared=0 omem-unshared=%d tot-mem=%d "+
@@ -162,7 +163,7 @@ func (s *session) describe() string {
 		int64(now.Sub(s.who.born).Seconds()), g.idleSeconds(now), s.flags(),
 		s.who.db, g.sub.Load(), g.psub.Load(), g.ssub.Load(), g.queued(), len(g.watchedKeys()),
 		unread, buffer-unread, args, g.queue.Load(), min(unsent, netio.FlushAt), overflow, overflow,
-		sessionBytes+buffer+args+g.queue.Load()+unsent+s.usage.Get(netio.UsedByChannels),
+		sessionBytes+buffer+args+g.queue.Load()+unsent+s.usage.Get(budget.Channels),
 		last, s.who.user, g.redirect.Load(), proto, s.who.libName, s.who.libVer, g.in.Load(), s.out.Sent(), g.ran.Load(),
 		g.reads.Load(), g.pipelines.Commands.Load(), g.pipelines.Count.Load(), s.srv.opts.Name, s.waitsFor())
 }

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/info"
-	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -50,7 +50,7 @@ func (s *Server) census() info.Clients {
 	c.Paused, c.PausedFor = s.pause.left()
 	keys, since := map[watchedKey]bool{}, time.Now().Add(-activeTime).UnixMilli()
 	for _, se := range s.conns.list() {
-		c.MaxInput = max(c.MaxInput, se.gauges.buffer.Load(), se.usage.Get(netio.UsedByRequests))
+		c.MaxInput = max(c.MaxInput, se.gauges.buffer.Load(), se.usage.Get(budget.Requests))
 		c.MaxOutput = max(c.MaxOutput, int64(se.out.Len()))
 		if b := se.blocked.Load(); b != nil && !b.until.IsZero() {
 			c.Timed++

@@ -13,6 +13,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/operator"
 	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/resp"
@@ -54,7 +55,7 @@ type link struct {
 	reader *resp.Reader
 	ahead  netio.ReadAhead // what reader reads before it reads from conn
 	out    *netio.Output
-	usage  *netio.Usage
+	usage  *budget.Account
 }
 
 // An origin says who the client is to the server.
@@ -122,13 +123,13 @@ func (who *identity) userAndDialect() (user string, d resp.Dialect) {
 // only send small requests.
 func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	s := &session{srv: srv, id: srv.conns.lastID.Add(1)}
-	s.conn, s.usage = conn, srv.usage.NewUsage()
+	s.conn, s.usage = conn, srv.usage.NewAccount()
 	s.ctx, s.cancel = context.WithCancel(backend.WithActor(srv.ctx, s.actor))
 	s.reader = resp.NewReader(source{s}, resp.DefaultLimits)
 	s.reader.Admit(s.admitRequest)
 	s.out = netio.NewOutput(netio.Config{
 		Conn: conn, Try: transport.TryWriter(conn), Unacked: func() (int, error) { return transport.Unacked(conn) },
-		Timeout: srv.opts.WriteTimeout, Abort: s.kill, Usage: s.usage, Untracked: srv.warnUntracked, Patient: s.patient,
+		Timeout: srv.opts.WriteTimeout, Abort: s.kill, Account: s.usage, Untracked: srv.warnUntracked, Patient: s.patient,
 		Bytes: &srv.counts.Out, Writes: &srv.counts.Writes, TimedOut: &srv.counts.Silent,
 	})
 	_, local := conn.RemoteAddr().(*net.UnixAddr)

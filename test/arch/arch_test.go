@@ -65,8 +65,8 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{front + "counters"}, []string{"node/server/stats", "resp"}},
 	{[]string{front + "reply"}, []string{"node/internal/backend", "fsm", "resp"}},
 	{[]string{front + "operator"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "fsm", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},
-	{[]string{front + "info"}, []string{front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/tick",
-		"node/server/netio", "node/server/pubsub", "node/server/stats", "node/server/tracking", "fsm", "fsm/acl", "resp"}},
+	{[]string{front + "info"}, []string{front + "budget", front + "counters", front + "reply", "node/internal/backend", "node/internal/pressure", "node/internal/task", "node/memory", "node/tick",
+		"node/server/pubsub", "node/server/stats", "node/server/tracking", "fsm", "fsm/acl", "resp"}},
 	{[]string{"node/server/delivery"}, []string{"node/internal/task", "fsm", "resp"}},
 	{[]string{"node/server/..."}, []string{"fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}}, // what needs no session
 	{[]string{"node", "node/..."}, []string{"node/...", "transport", "fsm", "fsm/acl", "fsm/cost", "fsm/num", "fsm/spec", "resp"}},

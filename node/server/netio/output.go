@@ -35,6 +35,7 @@ type Config struct {
 	Try     func([][]byte) (int, error) // writes what the kernel takes at once; nil where that is not possible
 	Timeout time.Duration               // for a client that neither reads nor sends
 	Abort   func()                      // ends the connection
+	Account *budget.Account             // counts what waits; default: that of Usage
 	Usage   *Usage
 	Unacked func() (int, error) // bytes that have not reached the client, if Conn is not a TCP socket
 	// Untracked is called whenever the kernel cannot say what the client has acknowledged. Replies
@@ -81,6 +82,12 @@ type Output struct {
 
 // NewOutput returns an empty Output.
 func NewOutput(c Config) *Output {
+	if c.Account == nil {
+		c.Account = budget.New(nil).NewAccount()
+		if c.Usage != nil && c.Usage.account != nil {
+			c.Account = c.Usage.account
+		}
+	}
 	o := &Output{Config: c, moved: make(chan struct{}, 1)}
 	o.kernel.init(o)
 	return o
@@ -113,7 +120,7 @@ func (o *Output) Push(v resp.Value, d resp.Dialect) int {
 func (o *Output) share(elems []resp.Value) {
 	for i := range elems {
 		if e := &elems[i]; e.Kind == resp.Bulk && len(e.Str) >= LendAt {
-			o.Usage.Share(e.Str)
+			o.Account.Share(e.Str)
 			o.shared += len(e.Str)
 		}
 	}
@@ -327,7 +334,7 @@ func (o *Output) took(n int) {
 		o.queued -= len(b)
 		o.queue[0] = nil
 		o.queue = o.queue[1:]
-		if o.shared > 0 && len(b) >= LendAt && o.Usage.Unshare(b) {
+		if o.shared > 0 && len(b) >= LendAt && o.Account.Unshare(b) {
 			o.shared -= len(b)
 		}
 		o.recycle(b)
@@ -360,8 +367,8 @@ func (o *Output) recycle(b []byte) {
 func (o *Output) weigh() {
 	own := max(o.unsent()-o.shared, 0)
 	o.pushing = min(o.pushing, own)
-	o.Usage.Set(budget.Replies, own-o.pushing)
-	o.Usage.Set(budget.Messages, o.pushing)
+	o.Account.Set(budget.Replies, own-o.pushing)
+	o.Account.Set(budget.Messages, o.pushing)
 }
 
 // wake wakes the session if it waits for room or in Drain. It needs the lock.

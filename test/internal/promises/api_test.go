@@ -98,8 +98,6 @@ var moved = map[string][]string{
 	"node/appends": {"node/internal/consensus/appends"},
 	"node/lead":    {"node/internal/consensus/lead"},
 	"node/server":  {"node/internal/backend"},
-
-	"node/server/netio": {"node/server/internal/budget"},
 }
 
 // onlyMoved reports whether a change is from a type to the same one in its new place.

@@ -40,8 +40,8 @@ func New(pressure func() int) *Budget {
 	return &Budget{pressure: pressure, over: make(chan struct{}, 1), shared: map[*byte]int{}}
 }
 
-// NewUsage returns the account of a new client.
-func (b *Budget) NewUsage() *Account { return &Account{budget: b} }
+// NewAccount returns the account of a new client.
+func (b *Budget) NewAccount() *Account { return &Account{budget: b} }
 
 // Bytes returns how much is held or reserved for all clients.
 func (b *Budget) Bytes() int64 { return b.bytes.Load() }

@@ -54,7 +54,7 @@ func TestNobodyWaitsForEver(t *testing.T) {
 			}
 			for _, plan := range plans {
 				finite.Go(func() {
-					a := b.NewUsage()
+					a := b.NewAccount()
 					defer a.End()
 					for i, n := range plan {
 						use := []Use{Requests, Queue, Expected, Replies}[n%4]
@@ -69,7 +69,7 @@ func TestNobodyWaitsForEver(t *testing.T) {
 			}
 			for range 4 {
 				endless.Go(func() {
-					for a, began := b.NewUsage(), time.Now(); !over.Load() && time.Since(began) < time.Minute; a.Set(Requests, 0) {
+					for a, began := b.NewAccount(), time.Now(); !over.Load() && time.Since(began) < time.Minute; a.Set(Requests, 0) {
 						take(a, Requests, limit/3)
 					}
 				})
@@ -86,7 +86,7 @@ func TestNobodyWaitsForEver(t *testing.T) {
 func TestWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := limited(10 * mb)
-		idle, slow, next, other := b.NewUsage(), b.NewUsage(), b.NewUsage(), b.NewUsage()
+		idle, slow, next, other := b.NewAccount(), b.NewAccount(), b.NewAccount(), b.NewAccount()
 		idle.Set(Queue, 6*mb)
 		if !slow.TryTake(Requests, 100*mb) || !other.TryTake(Requests, 2*mb) || next.TryTake(Requests, 5*mb) {
 			t.Fatal("one may exceed the limit, and the others share it")
@@ -117,17 +117,17 @@ func TestPressureLowersTheLimit(t *testing.T) {
 	level := 2
 	b := New(func() int { return level })
 	b.SetLimit(16 * mb)
-	if !b.NewUsage().TryTake(Requests, 5*mb) || b.NewUsage().TryTake(Requests, 5*mb) {
+	if !b.NewAccount().TryTake(Requests, 5*mb) || b.NewAccount().TryTake(Requests, 5*mb) {
 		t.Error("under pressure they go one at a time")
 	}
-	if level = 0; !b.NewUsage().TryTake(Requests, 5*mb) {
+	if level = 0; !b.NewAccount().TryTake(Requests, 5*mb) {
 		t.Error("the limit stays low")
 	}
 }
 
 func TestMessageCountsOnce(t *testing.T) {
 	b, text := limited(mb), strings.Repeat("x", 2*mb)
-	first, second := b.NewUsage(), b.NewUsage()
+	first, second := b.NewAccount(), b.NewAccount()
 	first.Share(text)
 	second.Share(text)
 	if b.Bytes() != 2*mb || b.Flooded() || b.Surprised() {

@@ -8,8 +8,8 @@ import (
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/memory"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
-	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/node/server/pubsub"
 	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/node/server/tracking"
@@ -25,7 +25,7 @@ type Sources struct {
 	Hub      *pubsub.Hub
 	Tracked  *tracking.Table
 	ACLLog   *stats.ACLLog
-	Usage    *netio.TotalUsage
+	Usage    *budget.Budget
 
 	Version, RunID, RedisAddr, ClassicAddr string
 	Redirect                               bool // followers answer MOVED
