@@ -23,7 +23,7 @@ const (
 
 // thresholds are the 32nds of the memory above which a level begins. Data at the pinned limit stay below the
 // first. The last leaves room for fragmentation, and for what is allocated until the next collection.
-var thresholds = [...]int64{Tight: 20, Short: 22, Critical: 25}
+var thresholds = [...]int64{Tight: 20, Short: 22, Critical: 24}
 
 func (l Level) String() string { return [...]string{"normal", "tight", "short", "critical"}[l] }
 

@@ -88,7 +88,7 @@ func TestShedWaitsForSnapshot(t *testing.T) {
 		for _, c := range []struct {
 			held  int64
 			waits time.Duration
-		}{{390, 0}, {410, time.Minute}} {
+		}{{380, 0}, {390, time.Minute}} {
 			h.held.Store(c.held)
 			h.mark()
 			if r.Shed(); time.Since(began) != c.waits {
