@@ -79,7 +79,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	s.store.Keys.Index = index
 	s.store.Now = max(s.store.Now, e.Time)
 	s.store.Recorder.Begin(&s.store.Feed, s.store.Now, settings.NodeMemoryOf(s.store.Settings))
-	s.store.Keys.BeginEntry(settings.NodeMemoryOf(s.store.Settings))
+	s.store.BeginEviction()
 	s.sweep.Begin(&s.store)
 	s.store.Keys.EvictLoaded()
 	s.store.BeginEntry()

@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/metrics"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -156,11 +157,15 @@ func (n *node) sweep(s shape, w sweep) {
 		}
 	}
 	g.Add(sample, fsmtest.Bulks(""), nil)
-	n.apply(g, true)
+	// Removals may rewrite what they leave, and are not counted so that they are never refused.
+	n.apply(g, !slices.ContainsFunc(w.commands, func(c command) bool {
+		row := fsm.Lookup(c[0].text)
+		return row.Flags&(spec.Write|spec.DenyOOM) == spec.Write && row.Group != spec.Generic
+	}))
 }
 
 // apply applies a group, and evicts as a node does between entries.
-func (n *node) apply(g *fsm.Group, measured bool) []resp.Value {
+func (n *node) apply(g *fsm.Group, countsWrites bool) []resp.Value {
 	body := g.Append(nil, 0)
 	before, written := n.State.Footprint(), fsmtest.StoreOf(n.State).Keys.Written()
 	n.allowed = max(int(before.Resident), n.memory/4) + cost.EvictableShare.Of(n.memory)/2 + cap(g.Bytes()) + cap(body)
@@ -170,7 +175,7 @@ func (n *node) apply(g *fsm.Group, measured bool) []resp.Value {
 	if n.tx = nil; err != nil {
 		n.T.Fatal(err)
 	}
-	if written = fsmtest.StoreOf(n.State).Keys.Written() - written; measured && int(n.size-size) > (written+int(before.Resident))*5/4+slack && n.State.Bytes() >= before.Cold {
+	if written = fsmtest.StoreOf(n.State).Keys.Written() - written; countsWrites && int(n.size-size) > (written+int(before.Resident))*5/4+slack {
 		n.T.Errorf("%s: it wrote %d KiB, and counted %d", n.doing, (n.size-size)>>10, written>>10)
 	}
 	if pinned := int(n.State.Footprint().Pinned); pinned > (cost.PinnedShare + cost.HeadroomShare).Of(n.memory) {

@@ -88,6 +88,15 @@ func NewStore(at uint64) Store {
 	}
 }
 
+// BeginEviction comes before all writes of an entry, those of expiry too.
+func (s *Store) BeginEviction() {
+	smallest := 0
+	if s.Settings.MayBeCold(s.Bytes()) {
+		smallest = settings.NodeMemoryOf(s.Settings)
+	}
+	s.Keys.BeginEntry(smallest)
+}
+
 // BeginEntry notes the sizes from which the limits of an entry's requests follow.
 func (s *Store) BeginEntry() {
 	s.Entry.bytesBefore, s.Entry.pinnedBefore = int(s.Bytes()), s.Keys.Pinned()

@@ -35,7 +35,9 @@ func (s *Keyspace) count(u *Change, now, change *sizes) {
 	}
 	if length >= u.length && (change.Bytes >= 0 || o.Kind != Stream) {
 		s.written += max(change.Bytes, 0)
-		if s.evictions.loads(u, s.written) {
+		if o.Kind == Hash && length == u.length && u.before.Bytes > MaxWhole { // a value was replaced
+			s.written += u.before.Bytes / length
+		} else if s.evictions.loads(u, s.written) {
 			s.written += u.rewritten(length)
 		}
 	}
@@ -55,8 +57,6 @@ func (u *Change) rewritten(length int) int {
 		return min(bytes, value.PageSize)
 	case kind == List || kind == Stream && length > u.length:
 		return value.ChunkBytes(bytes, u.length)
-	case kind == Hash && length == u.length: // a value was replaced
-		return bytes / length
 	}
 	return 0
 }
@@ -65,7 +65,14 @@ func (u *Change) rewritten(length int) int {
 // everything is cold when an entry begins, and again after each generation that the entry writes.
 type evictionModel struct {
 	generation, next int
-	changed          map[warmKey]struct{} // since then; nil in the first generation, where revisions tell
+	changed          map[warmKey]struct{} // since then; nil as long as revisions tell
+}
+
+// retimed notes that a key has got the entry's revision without being loaded.
+func (m *evictionModel) retimed() {
+	if m.changed == nil && m.generation > 0 {
+		m.changed = map[warmKey]struct{}{}
+	}
 }
 
 func (m *evictionModel) loads(u *Change, written int) bool {
@@ -88,6 +95,7 @@ func (s *Keyspace) Moved(o *Object) {
 	z := o.sizes()
 	s.retained -= z.pinned
 	s.entry.room += z.warm()
+	s.evictions.retimed()
 	if o.Kind <= Classic {
 		s.written -= z.other
 	} else {

@@ -305,7 +305,9 @@ func (k *DB) ExpireFields(o *Object) {
 
 // SetDeadline sets when o expires, which key holds. 0 is never. A cold value stays as it is.
 func (s *Keyspace) SetDeadline(k *DB, key []byte, o *Object, at int64) {
-	s.revise(o)
+	if s.revise(o) && o.Kind != Classic && o.Bytes() >= value.MinColdString {
+		s.evictions.retimed()
+	}
 	o = s.unshare(k, key, o)
 	grown := 0
 	if o.Rev = s.Index; o.Due != nil {

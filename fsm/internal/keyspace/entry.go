@@ -16,7 +16,7 @@ type warmKey struct {
 const warmKeyBytes = 32
 
 // BeginEntry gives an entry what the resident data leave of their share, and a generation at least. Smallest is
-// the memory of the cluster's smallest member, or 0.
+// the memory of the cluster's smallest member if data may be cold there, and else 0.
 func (s *Keyspace) BeginEntry(smallest int) {
 	generation := (&Evictor{Memory: smallest}).generation()
 	s.evictions = evictionModel{generation: generation, next: s.written + generation}
@@ -54,12 +54,24 @@ func (s *Keyspace) EvictLoaded() {
 }
 
 func (s *Keyspace) evictWritten() {
-	p := s.Eviction.evictAll(true, true)
+	var keys []warmKey
+	seen, warm := map[warmKey]bool{}, 0
 	for _, w := range s.entry.keys {
-		key := []byte(w.name)
-		if o := w.in.Get(key); o != nil && p.wants(o.sizes()) {
-			p.evict(s, w.in, s.unshare(w.in, key, o), 0)
+		if o := w.in.Get([]byte(w.name)); o != nil && !seen[w] {
+			z := o.sizes()
+			keys, seen[w], warm = append(keys, w), true, warm+z.warm()+warmKeyBytes
 		}
 	}
 	s.entry.reset(s.Eviction.generation())
+	if warm < s.entry.room/2 { // what was loaded has gone since, as when jobs are popped
+		s.entry.room, s.entry.keys = s.entry.room-warm, keys
+		return
+	}
+	p := s.Eviction.evictAll(true, true)
+	for _, w := range keys {
+		key := []byte(w.name)
+		if o := w.in.Get(key); p.wants(o.sizes()) {
+			p.evict(s, w.in, s.unshare(w.in, key, o), 0)
+		}
+	}
 }
