@@ -1,6 +1,7 @@
 package exec_test
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
 	"math"
@@ -23,7 +24,7 @@ import (
 )
 
 var (
-	scenarios  = flag.Int("scenarios", random.Size(8, 300), "how many scenarios TestHeap draws")
+	scenarios  = flag.Int("scenarios", random.Size(6, 300), "how many scenarios TestHeap draws")
 	nodeMemory = flag.Int("memory", 16, "the node's memory in TestHeap, in MiB; elements have up to an eighth of it")
 )
 
@@ -74,23 +75,36 @@ func runScenario(t *testing.T, seed uint64, evicts bool) (checksum uint64) {
 		n.measure()
 		return resp.OK
 	}
+	var eviction fsm.Eviction
 	if evicts {
 		var err error
 		if n.file, err = os.CreateTemp(t.TempDir(), ""); err != nil {
 			t.Fatal(err)
 		}
 		defer n.file.Close()
-		n.State.SetEviction(fsm.Eviction{Store: n, Memory: memory})
-		n.State.OnProgress(func(steps int) { n.moved(steps / 2) })
+		eviction = fsm.Eviction{Store: n, Memory: memory}
 	}
+	n.State.SetEviction(eviction)
 	n.Set(fsm.NodeMemory, strconv.Itoa(memory)).LeastWorkLimit()
 	n.fill(s)
-	for range 3 {
+	var image bytes.Buffer
+	segments := []*value.Segment{&n.Segment}
+	err := n.State.Freeze().EncodeImage(&image, segments)
+	n.empty += image.Cap()
+	for range 5 { // each begins with the same data
+		if err == nil {
+			n.State, err = eviction.Decode(bytes.NewReader(image.Bytes()), segments)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.State.OnProgress(func(steps int) { n.moved(steps / 2) })
 		w := s.drawSweep(r, memory/4000)
 		n.doing = fmt.Sprintf("%+v: %d times %s %v", s, w.steps, w.how, w.commands)
 		n.sweep(s, w)
 		n.rest()
 	}
+	runtime.KeepAlive(&image)
 	return n.sum
 }
 
@@ -175,7 +189,7 @@ func (n *node) apply(g *fsm.Group, countsWrites bool) []resp.Value {
 	if n.tx = nil; err != nil {
 		n.T.Fatal(err)
 	}
-	if written = fsmtest.StoreOf(n.State).Keys.Written() - written; countsWrites && int(n.size-size) > (written+int(before.Resident))*5/4+slack {
+	if written = fsmtest.StoreOf(n.State).Keys.Written() - written; countsWrites && int(n.size-size) > (written+int(before.Resident))*5/4+n.slack() {
 		n.T.Errorf("%s: it wrote %d KiB, and counted %d", n.doing, (n.size-size)>>10, written>>10)
 	}
 	if pinned := int(n.State.Footprint().Pinned); pinned > (cost.PinnedShare + cost.HeadroomShare).Of(n.memory) {
@@ -189,17 +203,17 @@ func (n *node) apply(g *fsm.Group, countsWrites bool) []resp.Value {
 	return results[0].Replies
 }
 
-// slack is what the state needs whatever its data: shards, tombstones, buffers and the script engine.
-const slack = 3 << 20
+// slack is what the state needs whatever its data: shards, buffers and the script engine, and some tombstones.
+func (n *node) slack() int { return 3<<19 + 200*len(fsmtest.StoreOf(n.State).Keys.Tombstones.All) }
 
 // rest compares the heap with the size of the resident data.
 func (n *node) rest() {
-	n.Do(1, "DEL", "none") // replaces the replies that the state keeps
+	n.Do(1, append([]string{"DEL"}, fsmtest.Numbered(128)...)...) // replaces the arguments and replies that the state keeps
 	if n.State.Freeze(); n.file == nil {
 		return
 	}
 	n.cached = nil
-	if heap, counted := liveHeap()-n.empty, int(n.State.Footprint().Resident); heap > counted*5/4+slack {
+	if heap, counted := liveHeap()-n.empty, int(n.State.Footprint().Resident); heap > counted*5/4+n.slack() {
 		n.T.Errorf("%s: at rest the heap has %d KiB, and %d are counted", n.doing, heap>>10, counted>>10)
 	}
 }
@@ -214,7 +228,7 @@ func (n *node) measure() {
 	for stub := range cached {
 		heap -= 2 * int(stub.Size) // it, and the record that is being read or written
 	}
-	if heap > (n.allowed+min(held, limit))*5/4+slack {
+	if heap > (n.allowed+min(held, limit))*5/4+n.slack() {
 		n.tx = nil
 		n.T.Errorf("%s: the heap has %d KiB, for %d of data and a request of %d, whose limit is %d", n.doing, heap>>10, n.allowed>>10, held>>10, limit>>10)
 	}

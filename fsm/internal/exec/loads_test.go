@@ -36,13 +36,13 @@ func oneOf[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 func drawShape(r *rand.Rand, memory, most int) shape {
 	s := shape{
 		group: oneOf(r, spec.String, spec.List, spec.Hash, spec.Set, spec.SortedSet, spec.Stream, spec.Queue),
-		size:  between(r, 1, min(memory/8, 20<<20)), fields: 1, keep: 1, expire: r.IntN(3) == 0, pending: r.IntN(2) == 0,
+		size:  between(r, 1, oneOf(r, 64<<10, min(memory/8, 20<<20))), fields: 1, keep: 1, expire: r.IntN(3) == 0, pending: r.IntN(2) == 0,
 	}
 	if s.group == spec.Stream && s.size < 1000 {
 		s.fields = between(r, 1, 50)
 	}
-	total := max(min(between(r, memory/4, 2*memory)/(s.size*s.fields), 4*most/(3+s.fields)), 1)
-	if s.elements = oneOf(r, total, between(r, 1, total), between(r, 1, min(total, 200))); s.group == spec.String {
+	total := max(min(between(r, memory*3/4, 2*memory)/(s.size*s.fields), 4*most/(3+s.fields)), 1)
+	if s.elements = oneOf(r, total, between(r, 1, total), between(r, 1, min(total, 200)), min(total, 3)); s.group == spec.String {
 		s.elements = 1
 	}
 	if s.keys = total / s.elements; s.elements > 1 && s.group != spec.Queue && r.IntN(3) == 0 {
@@ -150,12 +150,11 @@ func (s shape) remove() command {
 	}[s.group]
 }
 
-// drawCommand returns a command for the shape's keys, from the syntax in its row. A wide one names many keys.
-func (s shape) drawCommand(r *rand.Rand, wide bool) command {
+// drawCommand returns a command of a group with one of the flags, from the syntax in its row. A wide one names many keys.
+func (s shape) drawCommand(r *rand.Rand, group spec.Group, flags spec.Flag, wide bool) command {
 	for {
 		row := oneOf(r, fsm.Commands()...)
-		fits := row.Group == s.group || row.Group == spec.Generic || row.Group == spec.Bitmap && s.group == spec.String
-		if !fits || row.Flags&spec.Write == 0 && (row.Flags&spec.Read == 0 || r.IntN(2) == 0) || row.Flags&(spec.Internal|spec.ClassicOnly) != 0 {
+		if row.Group != group && (row.Group != spec.Bitmap || group != spec.String) || row.Flags&flags == 0 || row.Flags&(spec.Internal|spec.ClassicOnly) != 0 {
 			continue
 		}
 		c := words(row.Name)
@@ -266,8 +265,12 @@ type sweep struct {
 
 func (s shape) drawSweep(r *rand.Rand, most int) sweep {
 	w := sweep{how: oneOf(r, once, pipeline, transaction, script, script, collecting), steps: oneOf(r, s.keys, s.keys*s.elements)}
-	for range 1 + r.IntN(2) {
-		w.commands = append(w.commands, s.drawCommand(r, w.how == once))
+	flags := oneOf(r, spec.Write, spec.Write, spec.Read)
+	if w.how == collecting {
+		flags = oneOf(r, spec.Write, spec.Read, spec.Read)
+	}
+	for _, group := range oneOf(r, []spec.Group{s.group}, []spec.Group{spec.Generic}, []spec.Group{s.group, s.group}, []spec.Group{s.group, spec.Generic}, []spec.Group{s.group, spec.Generic}) {
+		w.commands, flags = append(w.commands, s.drawCommand(r, group, flags, w.how == once)), spec.Write
 	}
 	if w.steps = min(w.steps, most); w.how == once {
 		w.steps = 1

@@ -82,10 +82,12 @@ type NewDeadlines struct{ Fields, Jobs int }
 
 // NewStore returns an empty store at a level.
 func NewStore(at uint64) Store {
-	return Store{
+	s := Store{
 		Replicated: Replicated{Level: at, Settings: settings.None, Users: acl.NewUsers()},
 		Keys:       keyspace.Empty(), Origins: map[uint64]LastBatch{},
 	}
+	s.Keys.Level = at
+	return s
 }
 
 // BeginEviction comes before all writes of an entry, those of expiry too.
@@ -108,7 +110,10 @@ func (s *Store) BeginEntry() {
 }
 
 // EndEntry notes the size from which the limits of reads follow.
-func (s *Store) EndEntry() { s.Entry.pinnedBefore, s.Keys.Level = s.Keys.Pinned(), s.Level }
+func (s *Store) EndEntry() {
+	s.Keys.Level = s.Level
+	s.Entry.pinnedBefore = s.Keys.Pinned()
+}
 
 // An Origin is one run of a node: a process on a data directory.
 type Origin struct {

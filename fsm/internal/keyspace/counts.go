@@ -33,6 +33,9 @@ func (s *Keyspace) count(u *Change, now, change *sizes) {
 	if change.pinned > 0 || now.Bytes <= MaxWhole && u.before.Bytes > MaxWhole && !u.first {
 		s.retained += change.pinned
 	}
+	if u.first && o.FieldsExpire() && u.before.pinned <= stubHeap+deadlineHeap {
+		s.retained += expiringHeap
+	}
 	if length >= u.length && (change.Bytes >= 0 || o.Kind != Stream) {
 		s.written += max(change.Bytes, 0)
 		if o.Kind == Hash && length == u.length && u.before.Bytes > MaxWhole { // a value was replaced

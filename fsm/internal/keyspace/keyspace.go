@@ -22,7 +22,7 @@ type Key struct {
 // A Keyspace is all databases, and the journal of their changes. Make one with Empty.
 type Keyspace struct {
 	Index      uint64 // of the log entry applied last
-	Level      uint64 // of the cluster; it only decides how values are evicted
+	Level      uint64 // of the cluster
 	DBs        [AllDBs]DB
 	Tombstones tombstones // recently deleted keys
 

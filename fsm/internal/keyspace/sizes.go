@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -52,8 +53,9 @@ const (
 	KeyOverhead  = 160 // of a key besides its name and value, as maxmemory counts it
 	keyHeap      = 96  // of an object and its slot, without the name
 	deadlineHeap = 48
-	stubHeap     = 48 // of a coldValue
-	ElementHeap  = 56 // of an element of a small container, besides what Bytes counts
+	expiringHeap = 320 // of the indexes of a hash whose fields expire, from level 5 on
+	stubHeap     = 48  // of a coldValue
+	ElementHeap  = 56  // of an element of a small container, besides what Bytes counts
 	// MaxWhole is the size up to which a container is evicted as a whole.
 	MaxWhole = 64 << 10
 )
@@ -125,8 +127,12 @@ func (o *Object) containerSizes(c value.Container) sizes {
 
 // Pinned returns the heap that cannot be evicted.
 func (s *Keyspace) Pinned() (n int) {
+	hashes := 0
 	for db := range s.DBs {
-		n += s.DBs[db].pinned
+		n, hashes = n+s.DBs[db].pinned, hashes+s.DBs[db].Hashes.Len()
+	}
+	if level.PinnedGrowth.On(s.Level) {
+		n += expiringHeap * hashes
 	}
 	return n
 }
@@ -171,6 +177,6 @@ func bytesOf(dbs *[AllDBs]DB) (n int) {
 
 // Footprint returns how much heap cannot be evicted, how much is in use in all, and how much eviction has saved.
 func (s *Keyspace) Footprint() (pinned, resident, cold int) {
-	z := s.sizes()
-	return z.pinned, z.pinned + z.warm(), z.cold
+	z, pinned := s.sizes(), s.Pinned()
+	return pinned, pinned + z.warm(), z.cold
 }
