@@ -45,6 +45,26 @@ func TestHeap(t *testing.T) {
 	}
 }
 
+// The estimates hold for shapes that TestHeap draws too seldom, or too small to tell.
+func TestHeapOfSparseValues(t *testing.T) {
+	for _, s := range []shape{
+		{group: spec.Stream, keys: 1, elements: 2000, size: 2, fields: 20},
+		{group: spec.List, keys: 400, elements: 100, size: 2, keep: 100},
+		{group: spec.Set, keys: 200, elements: 100, size: 2, keep: 100},
+		{group: spec.Hash, keys: 200, elements: 100, size: 2, keep: 100},
+		{group: spec.SortedSet, keys: 400, elements: 48, size: 2, keep: 48},
+	} {
+		n := &node{memory: 1 << 30, Machine: fsmtest.New(t)}
+		n.Checks = false
+		n.pipeline(s, []command{append(words("SET"), key, number), append(words("DEL"), key)}, s.keys, func(int) bool { return true })
+		empty := liveHeap() // with the shards for these keys
+		n.fill(s)
+		if heap, counted := liveHeap()-empty, int(n.State.Footprint().Resident); heap > counted*5/4+200<<10 {
+			t.Errorf("%+v: the heap has %d KiB, and %d are counted", s, heap>>10, counted>>10)
+		}
+	}
+}
+
 // sample is a command that measures the heap, and tells the node of the context of its batch.
 var sample = &fsm.Command{Row: &spec.Row{Name: "TEST|SAMPLE", Arity: -1, Flags: spec.Write, Memory: spec.Scans}}
 
