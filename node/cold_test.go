@@ -437,6 +437,8 @@ func TestColdFullDisk(t *testing.T) {
 				t.Fatalf("after %d jobs: %v", q.tail-q.head, err)
 			}
 			q.drain(m)
+			c.shrinksTo(0)
+			time.Sleep(time.Second)
 			until(t, "pushes are accepted again", func() bool { return q.tryPush(conn, 1) == nil })
 		}
 		c.sameState()

@@ -253,6 +253,31 @@ func TestRequestOutgrowsDisk(t *testing.T) {
 	})
 }
 
+// TestFastProducerLeavesHeadroom fills the disk faster than the node checks it. Workers can move jobs all the same.
+func TestFastProducerLeavesHeadroom(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		d := onSmallVolume(t, fsm.NewestLevel, smallVolume)
+		conn := d.client()
+		for ; d.jobs < 100; d.jobs++ {
+			d.must(asKey(d.jobs)...)
+		}
+		time.Sleep(1100 * time.Millisecond)
+		for !d.health.ShortOfSpace() {
+			if conn.Do(t.Context(), asKey(d.jobs)...).Err() == nil {
+				d.jobs++
+			} else {
+				time.Sleep(20 * time.Millisecond)
+			}
+		}
+		time.Sleep(2 * time.Second)
+		var left int64
+		if d.replica.View(func(s *fsm.State) { _, left, _ = s.Allowance() }); left < int64(d.jobs)*largeJob/8 {
+			t.Errorf("after %d jobs, workers may write %d bytes", d.jobs, left)
+		}
+	})
+}
+
 // TestAllowanceFollowsMajority lets one small disk fall behind, and refuses what two cannot take.
 func TestAllowanceFollowsMajority(t *testing.T) {
 	t.Parallel()

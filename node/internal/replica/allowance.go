@@ -35,6 +35,7 @@ func (r *Replica) DiskLimit() int64 {
 type grantor struct {
 	*Replica
 	granted int64 // what was left after the members were last asked
+	room    int64 // the least that this node could take since then
 }
 
 // run works for one term of the leader.
@@ -59,10 +60,18 @@ func (g *grantor) run(ctx context.Context) {
 // renew makes a grant if what is left is off by more than an eighth, which is rare while there is much space.
 func (g *grantor) renew(ctx context.Context) {
 	now, kept := g.Summary().allowance, max(g.snapshots.budget.slack()/8, 1)
-	ask := now.granted && (now.left <= g.granted/2 || now.left < 8*kept)
+	room := g.snapshots.budget.room.Load()
+	ask := now.granted && (now.left <= g.granted/2 || now.left < 8*kept || room > 2*max(g.room, kept))
+	if ask || room < g.room {
+		g.room = room
+	}
 	left, cold, known := g.survey(ctx, now.spent, ask)
 	if !known || !now.granted && !cold {
 		return
+	}
+	// It takes a second or two to refuse producers, and they must not use up the headroom meanwhile.
+	if _, full := g.Settings().Get(fsm.DiskFull); cold && !full {
+		left = max(left-g.snapshots.budget.headroom(), min(left, kept))
 	}
 	if off := max(left-now.left, now.left-left); !now.granted || off > max(left, kept)/8 {
 		ctx, cancel := context.WithTimeout(ctx, g.cfg.Timing.Hold)

@@ -90,9 +90,12 @@ func (b *diskBudget) reserve() int64 {
 	snapshot += 2 * evictionSlice // for the records that have found no space, and that it has to write first
 	reserve := snapshot + log + min(max(4*b.dir.Cold().SegmentSize(), cold/16), b.round())
 	b.dir.Ballast().Keep(reserve, snapshot)
-	b.dir.Reserve(reserve + b.least + max(b.machine.bytes.Load()/8, log))
+	b.dir.Reserve(reserve + b.least + b.headroom())
 	return reserve
 }
+
+// headroom returns the space that workers get once the disk is full, if data are cold.
+func (b *diskBudget) headroom() int64 { return max(b.machine.bytes.Load()/8, b.dir.LogRoom()) }
 
 // round returns the most bytes that compaction copies at once. A round takes a pass over all keys, and holds
 // up snapshots.

@@ -116,7 +116,7 @@ func (r *reclaimer) snapshot(take func() error) error {
 		r.machine.evictor.beforeSnapshot()
 	}
 	err := take()
-	if err == nil && r.full() {
+	if err == nil && (r.full() || r.budget.room.Load() < 0) {
 		_ = r.dir.DropSnapshots() // package health tries again, and logs a failure
 	}
 	r.collect()
