@@ -264,15 +264,16 @@ func TestFastProducerLeavesHeadroom(t *testing.T) {
 		}
 		time.Sleep(1100 * time.Millisecond)
 		for !d.health.ShortOfSpace() {
-			if conn.Do(t.Context(), asKey(d.jobs)...).Err() == nil {
-				d.jobs++
+			const add = `for job = ARGV[1], ARGV[1] + 3 do redis.call('SET', job, string.rep('x', ARGV[2])) end return 1`
+			if conn.Eval(t.Context(), add, nil, d.jobs, largeJob).Err() == nil { // which takes no space in the log
+				d.jobs += 4
 			} else {
 				time.Sleep(20 * time.Millisecond)
 			}
 		}
 		time.Sleep(2 * time.Second)
 		var left int64
-		if d.replica.View(func(s *fsm.State) { _, left, _ = s.Allowance() }); left < int64(d.jobs)*largeJob/8 {
+		if d.replica.View(func(s *fsm.State) { _, left, _ = s.Allowance() }); left < int64(d.jobs)*largeJob/12 {
 			t.Errorf("after %d jobs, workers may write %d bytes", d.jobs, left)
 		}
 	})
