@@ -43,13 +43,14 @@ func (k *canary) run(ctx context.Context, l *lab) {
 }
 
 // check requires that the jobs taken and those stored are exactly the acknowledged ones, in order.
+// The last job that was taken may be stored again, if its node died before it had reported the delivery.
 func (k *canary) check(l *lab) {
 	c, got := l.connect(), slices.Clone(k.taken)
 	c.must("SELECT", canaryDB)
 	for _, job := range c.must("LRANGE", "canary", 0, -1).Elems {
 		got = append(got, job.Str)
 	}
-	if !slices.Equal(got, k.pushed) {
-		l.find("lost jobs", "the canary pushed %d jobs and took %d, and %d are stored", len(k.pushed), len(k.taken), len(got)-len(k.taken))
+	if stored := len(got) - len(k.taken); !slices.Equal(slices.Compact(got), k.pushed) {
+		l.find("lost jobs", "the canary pushed %d jobs and took %d, and %d are stored", len(k.pushed), len(k.taken), stored)
 	}
 }

@@ -89,29 +89,30 @@ func does(r *spec.Row, use spec.KeyUse) bool {
 	return slices.ContainsFunc(r.Uses, func(u spec.KeyUse) bool { return u&use != 0 })
 }
 
-// rowsOf returns a family's commands on data. Writes, and reads whose cost grows with the data, are
+// rowsOf returns each family's commands on data. Writes, and reads whose cost grows with the data, are
 // there several times.
-func rowsOf(family spec.Group) (rows []*spec.Row) {
+var rowsOf = sync.OnceValue(func() map[spec.Group][]*spec.Row {
+	all := map[spec.Group][]*spec.Row{}
 	for _, r := range spec.All() {
 		// RESTORE needs a payload, which only DUMP can make.
-		if r.Group != family || r.Usage == "" || r.Name == "RESTORE" || r.Flags&(spec.Internal|spec.ClassicOnly) != 0 {
+		if r.Usage == "" || r.Name == "RESTORE" || r.Flags&(spec.Internal|spec.ClassicOnly) != 0 {
 			continue
 		}
 		switch {
 		case r.Flags&spec.Write != 0:
-			rows = append(rows, r, r, r, r)
+			all[r.Group] = append(all[r.Group], r, r, r, r)
 		case r.Flags&spec.Read != 0 && r.Flags&spec.Fast == 0 && !strings.Contains(r.Name, "|") && r.Name != "LCS":
-			rows = append(rows, r, r, r)
+			all[r.Group] = append(all[r.Group], r, r, r)
 		case r.Flags&spec.Read != 0:
-			rows = append(rows, r)
+			all[r.Group] = append(all[r.Group], r)
 		}
 	}
-	return rows
-}
+	return all
+})
 
 // row draws one of a family's commands that is wanted, or returns nil.
 func (d dice) row(family spec.Group, wanted func(*spec.Row) bool) *spec.Row {
-	rows := slices.DeleteFunc(rowsOf(family), func(r *spec.Row) bool { return !wanted(r) })
+	rows := slices.DeleteFunc(slices.Clone(rowsOf()[family]), func(r *spec.Row) bool { return !wanted(r) })
 	if len(rows) == 0 {
 		return nil
 	}

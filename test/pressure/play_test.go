@@ -27,13 +27,15 @@ type play struct {
 
 func (p *play) load(l *lab, c *client) {
 	p.lab, p.client = l, c
-	p.fill()
 	spent := p.stopwatch()
+	p.fill()
+	filling := spent()
 	for _, st := range p.scenario.steps {
-		if *steps > 0 && p.steps == *steps || *steps == 0 && spent() > *effort {
+		refill, left := p.usedUp(), *effort+filling-spent()
+		if *steps > 0 && p.steps == *steps || *steps == 0 && (left < 0 || refill && left < 2*filling) {
 			break
 		}
-		if p.usedUp() {
+		if refill {
 			c.must("FLUSHDB")
 			c.mustAll(words("SELECT", 1), words("FLUSHDB"), words("SELECT", 0))
 			p.fill()

@@ -33,13 +33,14 @@ type scenario struct {
 
 func drawScenario(seed uint64) *scenario {
 	d := dice{rand.New(rand.NewPCG(seed, 0))}
-	sc := &scenario{snapshot: d.percent(50), restore: d.percent(30)}
+	sc := &scenario{snapshot: d.percent(50), restore: d.percent(15)}
 	size, percent := d.size(), 0
 	switch n := d.IntN(100); {
 	case n < 25:
 		sc.threshold, percent = "a quarter of the memory", d.between(22, 33)
 	case size < 400: // of such elements, what is pinned reaches its limit first
 		sc.threshold, percent = "the pinned limit", d.between(45, 110)
+		sc.restore = d.percent(50)
 	case n < 78:
 		sc.threshold, percent = "more than the memory", d.between(105, 140)
 	default:
@@ -59,12 +60,12 @@ func drawScenario(seed uint64) *scenario {
 	var removing []step // they wait, so that the data are seldom filled again
 	for len(sc.steps) < 100 {
 		data := len(sc.shapes) - 1
-		if d.percent(30) {
+		if d.percent(15) {
 			data = 0
 		}
 		if st := d.step(data, sc.shapes[data]); st.removes() {
 			removing = append(removing, st)
-		} else if sc.steps = append(sc.steps, st); d.percent(30) {
+		} else if sc.steps = append(sc.steps, st); d.percent(20) {
 			sc.steps, removing = append(sc.steps, removing...), nil
 		}
 	}
@@ -111,7 +112,7 @@ func otherFlags() (text string) {
 // TestDrawsEveryCommand needs no nodes. It fails on a command whose syntax the generator does not understand.
 func TestDrawsEveryCommand(t *testing.T) {
 	drawn := map[*spec.Row]bool{}
-	for seed := range uint64(300) {
+	for seed := range uint64(2000) {
 		for _, st := range drawScenario(seed).steps {
 			for _, c := range st.commands {
 				if drawn[c.Row] = true; !c.ArityOK(len(c.words)) {
@@ -125,7 +126,7 @@ func TestDrawsEveryCommand(t *testing.T) {
 		families = append(families, k.families...)
 	}
 	for _, family := range families {
-		for _, r := range rowsOf(family) {
+		for _, r := range rowsOf()[family] {
 			if !drawn[r] {
 				t.Errorf("%s is never drawn", r.Name)
 			}

@@ -87,7 +87,7 @@ func (d dice) shape(prefix string, size, bytes int) *shape {
 		s.keys = elements
 	}
 	s.length = elements / s.keys
-	if s.grownTo = s.length; s.length > 1 && s.length <= 1000 && d.percent(40) {
+	if s.grownTo = s.length; s.length > 1 && s.length <= 1000 && s.keys >= 1000 && d.percent(50) {
 		s.length = d.logScale(1, s.length/2)
 	}
 	return s

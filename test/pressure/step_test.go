@@ -77,7 +77,8 @@ func (d dice) step(data int, s *shape) step {
 	return st
 }
 
-// commands draws the commands of a round. Only the last may delete the key, since others would find nothing.
+// commands draws the commands of a round. Only the last may delete the key, since others would find nothing,
+// and only if there are many keys.
 func (d dice) commands(s *shape, feed bool) (commands []command) {
 	key, n := s.prefix+":{k}", pick(d, 1, 1, 2, 2, 3)
 	for len(commands) < n {
@@ -87,14 +88,14 @@ func (d dice) commands(s *shape, feed bool) (commands []command) {
 		if d.percent(30) {
 			family = spec.Generic
 		}
-		if last && !first && d.percent(25) {
+		if last && !first && s.keys > 10 && d.percent(35) {
 			family, use = spec.Generic, spec.KeyDelete
 		}
 		if r := d.row(family, func(r *spec.Row) bool {
 			if feed && first {
 				return r.Group != spec.Generic && does(r, spec.KeyAccess) && !strings.Contains(r.Usage, "dest")
 			}
-			return (use == 0 || does(r, use)) && (last || r.Group != spec.Generic || !does(r, spec.KeyDelete))
+			return (use == 0 || does(r, use)) && (last && s.keys > 10 || r.Group != spec.Generic || !does(r, spec.KeyDelete))
 		}); r != nil {
 			commands = append(commands, d.command(r, s, key))
 		}
@@ -212,6 +213,6 @@ func (st step) removes() bool {
 // onlyFrees reports whether each request is one command that deletes, and returns none of what it deletes.
 func (st step) onlyFrees() bool {
 	return !st.form.atomic() && !slices.ContainsFunc(st.commands, func(c command) bool {
-		return c.Name == "MOVE" || c.Keys.Last > c.Keys.First || !does(c.Row, spec.KeyDelete) || does(c.Row, spec.KeyAccess|spec.KeyInsert|spec.KeyUpdate)
+		return c.Name == "MOVE" || !does(c.Row, spec.KeyDelete) || does(c.Row, spec.KeyAccess|spec.KeyInsert|spec.KeyUpdate)
 	})
 }

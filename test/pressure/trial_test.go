@@ -33,6 +33,7 @@ func (tr trial) run(t *testing.T) {
 		defer stop()
 		tr.load(l, l.connect())
 		stop()
+		l.settle()
 		s := l.connect().status()
 		if s.Term != term && tr.volume == 0 && !l.wasFull.Load() { // a leader whose disk is full hands over
 			l.find("election", "the term went from %d to %d", term, s.Term)
@@ -61,6 +62,14 @@ func (tr trial) run(t *testing.T) {
 		return
 	}
 	l.phase("reuse", l.reuse)
+}
+
+// settle lets the nodes report their last deliveries, so that a crash returns no job that a client has taken.
+func (l *lab) settle() {
+	l.sleep(500 * time.Millisecond)
+	for _, n := range l.Nodes {
+		l.connectTo(n).must("DEL", "nothing")
+	}
 }
 
 // crash kills all nodes at once, and starts them again.
