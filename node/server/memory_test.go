@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/server/internal/counters"
+	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/test/raw"
@@ -260,5 +261,21 @@ func TestPipelineOfLargePops(t *testing.T) {
 		if v := w.exchange("", jobs); v.Str != job {
 			t.Errorf("the last job is %.40q", v.Str)
 		}
+	})
+}
+
+// A streamed reply has the bytes of one that is encoded at once, whatever the lengths of its strings.
+func TestStreamedReply(t *testing.T) {
+	rng := random.New(t)
+	withTightMemory(t, func(t *testing.T, f *fixture) {
+		args, size := []string{"l"}, 0
+		for size < 2*netio.MaxUnread {
+			args = append(args, strings.Repeat(string(rune('a'+len(args)%26)), rng.IntN(2<<rng.IntN(20))))
+			size += len(args[len(args)-1])
+		}
+		f.write("RPUSH", args...)
+		w := f.dial(f.redis)
+		w.send("PING\r\nLRANGE l 0 -1\r\nPING\r\n")
+		w.expect("+PONG\r\n" + encoded(args[1:]...) + "+PONG\r\n")
 	})
 }

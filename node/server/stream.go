@@ -1,16 +1,22 @@
 package server
 
 import (
+	"slices"
 	"unsafe"
 
 	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/node/server/netio"
 	"github.com/trivetdb/trivet/resp"
 )
 
 // A reply may be as large as the data: a scheduler gets all jobs that are due. Its strings are in
 // memory already, so a large one is encoded piece by piece, as fast as the client reads it.
 
-const pieceBytes = 256 << 10
+const (
+	pieceBytes = 256 << 10
+	// headerBytes is enough for what usually stands between two strings.
+	headerBytes = 64
+)
 
 // stream sends a reply, all but its end, which is still queued when it returns.
 func (s *session) stream(v resp.Value) (err error) {
@@ -24,19 +30,19 @@ func (s *session) stream(v resp.Value) (err error) {
 	send := func(piece []byte) {
 		if err == nil {
 			err = s.flush()
-			s.out.Encoded(piece)
+			s.out.Encoded(slices.Clip(piece)) // without spare capacity, it is never written to or reused
 		}
 	}
 	send(v.AppendParts(nil, s.who.dialect, 0, func(piece []byte, text string) []byte {
 		switch {
 		case err != nil:
 			return piece[:0]
-		case len(text) >= pieceBytes:
+		case len(text) >= netio.LendAt:
 			send(piece)
-			for ; len(text) >= pieceBytes; text = text[pieceBytes:] {
-				send(unsafe.Slice(unsafe.StringData(text), pieceBytes))
+			for part := range slices.Chunk(unsafe.Slice(unsafe.StringData(text), len(text)), pieceBytes) {
+				send(part)
 			}
-			piece = make([]byte, 0, len(text)+headerBytes)
+			return make([]byte, 0, headerBytes)
 		case len(piece)+len(text) > pieceBytes:
 			send(piece)
 			piece = make([]byte, 0, pieceBytes+headerBytes)
@@ -45,6 +51,3 @@ func (s *session) stream(v resp.Value) (err error) {
 	}))
 	return err
 }
-
-// headerBytes is enough for what usually stands between two strings.
-const headerBytes = 64
