@@ -353,7 +353,7 @@ func TestRestoreGivesUpItsFile(t *testing.T) {
 			t.Errorf("with space for the parts alone: %v", err)
 		}
 		// The file is not on the simulated disk, so the end of the restore needs its space back.
-		done := make(chan error)
+		done := make(chan error, 1)
 		go func() { done <- restore(size * 3 / 2) }()
 		until(t, "the file is emptied", func() bool { info, _ := file.Stat(); return info.Size() == 0 })
 		m.machine.UnfillDisk()
