@@ -47,7 +47,7 @@ func drawScenario(seed uint64) *scenario {
 		sc.threshold, percent = "a full volume", pick(d, d.between(150, 220), 400, 400)
 		sc.volume, sc.restore = scaled(1536)+256, false
 	}
-	if percent > 100 && d.percent(25) {
+	if percent > 100 && d.percent(35) {
 		sc.readRate = d.between(60, 250) * 1e6
 	}
 	if d.percent(10) {

@@ -77,8 +77,8 @@ func (d dice) shape(prefix string, size, bytes int) *shape {
 	if (s.is(spec.Hash) || s.is(spec.Stream)) && d.percent(60) {
 		s.fields = d.between(1, 50)
 	}
-	if s.is(spec.String) && size > mib { // a string is a whole value, such as a bitmap
-		s.size *= 3
+	if s.is(spec.String) && size > 64<<10 && d.percent(40) { // a string can be a whole structure, such as a bitmap
+		s.size = d.between(mib, 3*largestElement)
 	}
 	s.pending = s.is(spec.Stream) && d.percent(30)
 	elements := max(1, min(scaled(1_500_000), bytes/s.elementBytes()))

@@ -57,7 +57,7 @@ func (d dice) step(data int, s *shape) step {
 		st.rounds = d.portion(s.keys, s.length*s.elementBytes())
 	}
 	if st.form != feeding && d.percent(60) { // few keys are used again and again
-		st.rounds = max(st.rounds, st.clients, d.logScale(2, 1000))
+		st.rounds = max(st.rounds, st.clients, d.logScale(10, 1000))
 	}
 	if st.batch = pick(d, st.rounds, st.rounds, st.rounds, st.rounds, d.logScale(1, st.rounds)); st.form == plain {
 		st.batch = 1
@@ -91,7 +91,11 @@ func (d dice) commands(s *shape, feed bool) (commands []command) {
 		if last && !first && s.keys > 10 && d.percent(35) {
 			family, use = spec.Generic, spec.KeyDelete
 		}
+		scan := s.length > 100 && family != spec.Generic && d.percent(25)
 		if r := d.row(family, func(r *spec.Row) bool {
+			if scan && !feed {
+				return r.Memory == spec.Scans
+			}
 			if feed && first {
 				return r.Group != spec.Generic && does(r, spec.KeyAccess) && !strings.Contains(r.Usage, "dest")
 			}
