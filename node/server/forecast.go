@@ -54,7 +54,7 @@ func (r *row) about(args [][]byte) (script, key []byte) {
 // expect waits for the memory that the replies to some writes are likely to need. Deferred says that they
 // were handed back because others in their batch had large replies. The error ends the session.
 func (s *session) expect(question func() budget.Question, deferred bool) error {
-	if s.srv.forecast.Idle() && !deferred {
+	if s.srv.forecast.Idle() && !deferred && !s.srv.usage.Exceeded() {
 		return nil
 	}
 	q, limit := question(), s.srv.usage.Limit()
