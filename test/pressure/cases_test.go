@@ -323,8 +323,8 @@ func dropLeakyConsumer(_ *lab, c *client) {
 	rounds := scaled(160)
 	c.must("XGROUP", "CREATE", "events", "mailer", 0, "MKSTREAM")
 	for range rounds {
-		c.mustAll(loop(0, 5000, 0, `redis.call('XADD', 'events', 'MAXLEN', '~', 10000, '*', 'n', i)`),
-			loop(0, 1, 0, `redis.call('XREADGROUP', 'GROUP', 'mailer', 'leaky', 'COUNT', 5000, 'STREAMS', 'events', '>')`))
+		c.must("EVAL", `for i = 1, 5000 do redis.call('XADD', 'events', 'MAXLEN', '~', 10000, '*', 'n', i) end
+			redis.call('XREADGROUP', 'GROUP', 'mailer', 'leaky', 'COUNT', 5000, 'STREAMS', 'events', '>')`, 0)
 	}
 	c.expect(rounds*5000, "XGROUP", "DELCONSUMER", "events", "mailer", "leaky")
 }
