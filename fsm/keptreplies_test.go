@@ -114,3 +114,15 @@ func TestPopsWithinShares(t *testing.T) {
 		t.Errorf("%d pops of 8 MB are kept", n)
 	}
 }
+
+// A read whose reply grows name by name stops at Request.Light, too.
+func TestLightKeys(t *testing.T) {
+	m := fsmtest.New(t)
+	writerTo(m)("EVAL", "for i = 1, 2000 do redis.call('SET', i, '') end", "0")
+	for light, want := range map[int]int{64 << 10: 0, 1 << 20: 2000} {
+		v := m.State.Read(fsm.Request{Command: fsm.Lookup("KEYS"), Args: fsmtest.Bulks("KEYS", "*"), Light: light})
+		if len(v.Elems) != want || want == 0 && v.Str != fsm.TooLarge.Str {
+			t.Errorf("within %d bytes: %d names, %q", light, len(v.Elems), v.Str)
+		}
+	}
+}
