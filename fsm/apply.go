@@ -318,6 +318,9 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 	before := s.store.Mark()
 	tx.BeginWrite(a.written)
 	var start *exec.Savepoint
+	if c == restoreEnd && tx.Large == nil && !tx.Skip && tx.Has(level.FullRestores) {
+		s.isolateRestore(a)
+	}
 	if a.broken != nil {
 		start = new(s.saveAnew())
 	}

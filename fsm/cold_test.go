@@ -23,6 +23,7 @@ type memoryStore struct {
 	reads    int
 	written  int
 	broken   bool
+	onRead   func() // may be nil
 }
 
 func newMemoryStore() *memoryStore { return &memoryStore{records: map[*value.Segment][][]byte{}} }
@@ -42,6 +43,9 @@ var errUnreadable = errors.New("the record cannot be read")
 func (m *memoryStore) Read(s value.Stub, use func([]byte)) {
 	if m.reads++; m.broken || m.records[s.Segment] == nil {
 		panic(value.StorageFault{Err: errUnreadable})
+	}
+	if m.onRead != nil {
+		m.onRead()
 	}
 	record := bytes.Clone(m.records[s.Segment][s.Offset])
 	use(record)
@@ -310,14 +314,15 @@ func TestPinnedLimit(t *testing.T) {
 
 // restoreOn sends an encoded state through a machine's log.
 func restoreOn(m *fsmtest.Machine, backup []byte) resp.Value {
-	do := func(words ...string) resp.Value {
-		return m.Write(1, 0, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
-	}
-	do("LOAD|BEGIN", "id", "force")
+	sendParts(m, backup)
+	return m.Do(1, "LOAD|END", "id", "force")
+}
+
+func sendParts(m *fsmtest.Machine, backup []byte) {
+	m.Do(1, "LOAD|BEGIN", "id", "force")
 	for i, part := range slices.Collect(slices.Chunk(backup, 100_000)) {
-		do("LOAD|PART", "id", strconv.Itoa(i), string(part))
+		m.Do(1, "LOAD|PART", "id", strconv.Itoa(i), string(part))
 	}
-	return do("LOAD|END", "id", "force")
 }
 
 func TestRestoreLargerThanMemory(t *testing.T) {
@@ -330,16 +335,5 @@ func TestRestoreLargerThanMemory(t *testing.T) {
 	}
 	if f := m.State.Footprint(); f.Resident > memory/2 || m.Do(1, "LLEN", "q").Int != 10_000 || m.Do(1, "RPOP", "q").Str != payloadOf(0, 1024) {
 		t.Errorf("the list is wrong, or resident: %+v", f)
-	}
-
-	// The keys fit once, but not beside those that they replace.
-	fill(t, m, shapes["hash"], 8000)
-	backup := fsmtest.Encoded(t, m.State)
-	if v := restoreOn(m, backup); !strings.Contains(v.Str, "does not fit") || m.Do(1, "DBSIZE").Int != 8001 {
-		t.Errorf("the restore is answered with %q", v.Str)
-	}
-	m.Do(1, "FLUSHALL")
-	if v := restoreOn(m, backup); v.IsError() || m.Do(1, "DBSIZE").Int != 8001 {
-		t.Errorf("the restore into an empty cluster is answered with %q", v.Str)
 	}
 }

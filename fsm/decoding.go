@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -25,7 +26,7 @@ func (e Eviction) Decode(r io.Reader, segments []*value.Segment) (_ *State, err 
 	if segments != nil {
 		d.ReadImage(segments)
 	}
-	return decodeState(d, e, 0, nil)
+	return decodeState(d, e, keyspace.Space{})
 }
 
 // catchStorageFault is deferred, and turns a value.StorageFault into an error.
@@ -55,7 +56,10 @@ func (e Eviction) Inspect(r io.ReadSeeker, thorough bool, limit int) (level uint
 			return 0, err
 		}
 	}
-	s, err := decodeState(value.NewDecoder(r, ErrDamaged), e, limit, nil)
+	s, err := decodeState(value.NewDecoder(r, ErrDamaged), e, keyspace.Space{Limit: limit})
+	if !thorough && errors.Is(err, keyspace.ErrTooMuchPinned) {
+		err = fmt.Errorf("state with a wrong checksum: %w", ErrDamaged)
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -82,11 +86,11 @@ func Skim(r io.Reader) (level uint64, ok bool) {
 	return s.store.Level, d.Err == nil && err == nil && sum.Sum32() == residue
 }
 
-// decodeState reads a state. See Keyspace.NewLoader for limit and beside.
-func decodeState(d *value.Decoder, e Eviction, limit int, beside *keyspace.Keyspace) (*State, error) {
+// decodeState reads a state.
+func decodeState(d *value.Decoder, e Eviction, space keyspace.Space) (*State, error) {
 	s := NewState()
 	s.SetEviction(e)
-	loader := s.store.Keys.NewLoader(d, limit, beside)
+	loader := s.store.Keys.NewLoader(d, space)
 	if err := decodeHeader(d); err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/link"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -89,6 +90,7 @@ func loadPart(tx *Tx, args [][]byte) resp.Value {
 // loadEnd may be sent again if the reply was lost.
 func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	l := tx.Store().Loading
+	defer func() { tx.Store().Entry.Isolated = false }()
 	switch {
 	case l == nil || l.ID != string(args[1]):
 		return errLoadNone
@@ -103,47 +105,57 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		tx.Store().Loading = nil
 		return errLoadKeys
 	}
-	// This work is not charged: a backup must be restorable whatever its size.
-	// The old data stay in memory until the new are complete, so both count.
-	d, limit := value.NewDecoder(&partReader{parts: l.Parts, progress: tx.Progress}, ErrDamaged), tx.Store().PinnedLimit()
-	from, err := decodeState(d, Eviction(tx.Store().Keys.Eviction), limit, &tx.Store().Keys)
-	if errors.Is(err, keyspace.ErrTooMuchPinned) {
-		tx.Store().Loading = nil
-		return errLoadMemory(limit, tx.Store().Keys.Pinned())
+	merges, previous := string(args[2]) == loadMerge && tx.Has(level.Simpledb), &aside{tx: tx}
+	space := keyspace.Space{Limit: tx.Store().PinnedLimit(), Beside: &tx.Store().Keys}
+	if tx.Has(level.FullRestores) && space.Limit > 0 && !merges {
+		space.Limit, space.Displace = limits.PinnedCeiling(space.Limit), previous.put
 	}
-	if err != nil {
-		// The node that received the parts has not decoded them, or not in this version.
-		if tx.Has(level.CheckedRestore) || tx.Bounded() && !errors.Is(err, ErrNewer) {
-			tx.Store().Loading = nil
-			return errLoadParts
-		}
-		// The node that received the parts could decode them, so it is a newer version.
-		tx.Fault = fmt.Errorf("a state that was restored: %w", err)
-		return resp.Nil
-	}
-	if !tx.Has(level.NewerValues) && from.hasNewerValue() || !tx.Has(level.NewestValues) && from.store.Functions.Len(true) > 0 {
+	from, fail := decodeParts(tx, space, args[2])
+	if from == nil {
+		previous.bringBack()
 		tx.Store().Loading = nil
-		return errLoadLevel
-	}
-	if !tx.Has(level.NewestValues) && from.hasExtendedStreams() {
-		tx.Store().Loading = nil
-		return errLoadLevel
-	}
-	if tx.Has(level.KeptLibraries) && !overKeys(tx, args[2]) && !from.store.Functions.Covers(&tx.Store().Functions) {
-		tx.Store().Loading = nil
-		return errLoadLibraries
+		return fail
 	}
 	tx.Store().Recorder.CutOff()
 	switch {
-	case string(args[2]) == loadMerge && tx.Has(level.Simpledb):
+	case merges:
 		mergeData(tx, from)
 	case link.SyncsStandby(tx.Store(), args[2]):
 		takeFromPrimary(tx.Store(), from)
 	default:
 		replaceData(tx.Store(), from)
 	}
+	if space.Displace != nil { // a shortage of the new data has a headroom of its own
+		tx.Store().Shortage.Base[limits.PinnedMemory] = 0
+		tx.Store().BeginEntry()
+	}
 	tx.Store().Loading = &exec.Restore{ID: l.ID, At: tx.Store().Now, Done: true}
 	return resp.OK
+}
+
+// decodeParts returns the state that has arrived, or else nil and why it is refused. This work is not charged:
+// a backup must be restorable whatever its size.
+func decodeParts(tx *Tx, space keyspace.Space, how []byte) (_ *State, fail resp.Value) {
+	s := tx.Store()
+	d := value.NewDecoder(&partReader{parts: s.Loading.Parts, progress: tx.Progress}, ErrDamaged)
+	from, err := decodeState(d, Eviction(s.Keys.Eviction), space)
+	switch {
+	case errors.Is(err, keyspace.ErrTooMuchPinned) && space.Displace != nil:
+		return nil, spec.ErrorID("restore-memory+").Reply(space.Limit >> 20)
+	case errors.Is(err, keyspace.ErrTooMuchPinned):
+		return nil, spec.ErrorID("restore-memory").Reply(s.Keys.Pinned()>>20, space.Limit>>20)
+	case err != nil && (tx.Has(level.CheckedRestore) || tx.Bounded() && !errors.Is(err, ErrNewer)):
+		return nil, errLoadParts // the node that received the parts has not decoded them, or not in this version
+	case err != nil: // the node that received the parts could decode them, so it is a newer version
+		tx.Fault = fmt.Errorf("a state that was restored: %w", err)
+		return nil, resp.Nil
+	case !tx.Has(level.NewerValues) && from.hasNewerValue(),
+		!tx.Has(level.NewestValues) && (from.store.Functions.Len(true) > 0 || from.hasExtendedStreams()):
+		return nil, errLoadLevel
+	case tx.Has(level.KeptLibraries) && !overKeys(tx, how) && !from.store.Functions.Covers(&s.Functions):
+		return nil, errLoadLibraries
+	}
+	return from, resp.Nil
 }
 
 // hasNewerValue reports whether there are values that are only known from level 3 on.
@@ -214,10 +226,6 @@ func mergeData(tx *Tx, from *State) {
 	if o := from.store.Keys.DBs[keyspace.ScheduleDB].Get(keyspace.ScheduleKey); o != nil {
 		tx.Store().Keys.Put(&tx.Store().Keys.DBs[keyspace.ScheduleDB], keyspace.ScheduleKey, o.Clone(tx.Store().Keys.Epoch()))
 	}
-}
-
-func errLoadMemory(limit, present int) resp.Value {
-	return spec.ErrorID("restore-memory").Reply(present>>20, limit>>20)
 }
 
 // partSpiller returns what makes the parts of a restore cold, or nil.

@@ -138,6 +138,7 @@ var likely = map[*level.Feature]string{
 	level.ClientShares:       "size-of-large-writes",
 	level.LinkSource:         "link",
 	level.FeedIdentity:       "feed",
+	level.FullRestores:       "backup-that-does-not-fit",
 	level.KeptLibraries:      "load",
 }
 

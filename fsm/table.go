@@ -25,11 +25,11 @@ var commands = exec.Register(
 	queue.Commands, simpledb.Commands, transaction.Commands, admin.Commands, script.Commands, link.Commands, entryCommands,
 )
 
-// largeRun is carried out by Apply itself.
-var largeRun *Command
+// largeRun is carried out by Apply itself, and restoreEnd is prepared by it.
+var largeRun, restoreEnd *Command
 
 func init() {
-	largeRun = exec.Lookup("LARGE|RUN")
+	largeRun, restoreEnd = exec.Lookup("LARGE|RUN"), exec.Lookup("LOAD|END")
 	script.IndexCallables()
 }
 

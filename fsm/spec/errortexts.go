@@ -61,6 +61,7 @@ var errorTexts = map[ErrorID]string{
 	"restore-libraries":    "ERR there are function libraries that the backup lacks: delete them, or restore with FORCE",
 	"restore-following":    "ERR the cluster follows a primary: promote it before you restore a backup",
 	"restore-memory":       "ERR the backup does not fit, and nothing was changed: its keys and the … MB of those that are here need more than … MB, half of the smallest node's memory: give the nodes more, or empty the cluster first",
+	"restore-memory+":      "ERR the backup does not fit, and nothing was changed: its keys need more than the … MB that the smallest node's memory has for them: give the nodes more",
 	"restore-disk":         "ERR the backup does not fit, and nothing was changed: a restore needs … MB of free disk space on each node, and … has … MB",
 
 	// Following a primary, and serving replicas.

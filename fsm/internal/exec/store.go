@@ -74,6 +74,7 @@ type entryNotes struct {
 	cold         bool // see limits.Options.Cold
 	pinned       pinnedLine
 	Deadlines    NewDeadlines
+	Isolated     bool // the running command is a restore that no other's rollback reverts
 	EndsWindow   bool // it must be the last one that shares a savepoint with earlier ones
 }
 

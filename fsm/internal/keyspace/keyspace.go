@@ -109,6 +109,16 @@ func (s *Keyspace) Replace(from *Keyspace) {
 	}
 }
 
+// Exchange takes the keys of another keyspace in place of its own. Unlike Replace it is no write: it leaves the
+// revisions alone, and cannot be undone.
+func (s *Keyspace) Exchange(from *Keyspace) {
+	for db := range s.DBs {
+		rev := s.DBs[db].Rev
+		s.DBs[db] = from.DBs[db]
+		s.DBs[db].Rev = rev
+	}
+}
+
 // A View is the keyspace at one index. It does not change while the keyspace does.
 type View struct {
 	Index      uint64

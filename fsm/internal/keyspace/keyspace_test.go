@@ -148,7 +148,7 @@ func encode(t *testing.T, f *View) []byte {
 func load(data []byte, index uint64, eviction Evictor, limit int) (*Keyspace, error) {
 	s := Empty()
 	s.Index, s.Eviction = index, eviction
-	l := s.NewLoader(value.NewDecoder(bytes.NewReader(data), errors.New("damaged")), limit, nil)
+	l := s.NewLoader(value.NewDecoder(bytes.NewReader(data), errors.New("damaged")), Space{Limit: limit})
 	for db := l.Byte(); db != 0 && l.Err == nil; db = l.Byte() {
 		l.Database(int(db)-1, func(string, *Object) string { return "" })
 	}

@@ -11,18 +11,26 @@ import (
 type Loader struct {
 	*value.Decoder
 	into     *Keyspace
-	limit    int   // of pinned bytes; 0 for none
-	sums     sizes // of what is decoded, and of any keyspace that stays in memory meanwhile
+	space    Space
+	beside   sizes // of space.Beside, until that is displaced
+	sums     sizes // of what is decoded
 	pass     *Pass // once memory is short
 	squeezed bool  // the real heap was tight, and the earlier keys were evicted too
 }
 
-// NewLoader returns a loader that fails if more bytes than limit would be pinned, unless that is 0. Beside
-// is a keyspace that stays in memory meanwhile, or nil.
-func (s *Keyspace) NewLoader(d *value.Decoder, limit int, beside *Keyspace) *Loader {
-	l := &Loader{Decoder: d, into: s, limit: limit}
-	if beside != nil {
-		l.sums = beside.sizes()
+// A Space is the memory that a Loader may fill. The zero value is all of it.
+type Space struct {
+	Limit  int       // of pinned bytes; 0 for none
+	Beside *Keyspace // is in memory meanwhile; may be nil
+	// Displace is called at most once, to get Beside out of memory. If it is nil, Beside counts toward the limit.
+	Displace func()
+}
+
+// NewLoader returns a loader that fails if the keys do not fit into a space.
+func (s *Keyspace) NewLoader(d *value.Decoder, space Space) *Loader {
+	l := &Loader{Decoder: d, into: s, space: space}
+	if space.Beside != nil {
+		l.beside = space.Beside.sizes()
 	}
 	d.Watch(l)
 	return l
@@ -34,7 +42,12 @@ var ErrTooMuchPinned = errors.New("its keys need more memory than this node has 
 // weigh checks the sums with those of a value that is not yet counted, and decides which classes of
 // data are evicted from here on.
 func (d *Loader) weigh(z sizes) {
-	if z.add(d.sums); d.limit > 0 && z.pinned > d.limit && d.Err == nil {
+	z.add(d.sums)
+	if d.space.Displace != nil && z.pinned+d.beside.pinned+d.beside.warm() > d.space.Limit/2 {
+		d.space.Displace()
+		d.space.Displace, d.beside = nil, sizes{}
+	}
+	if z.add(d.beside); d.space.Limit > 0 && z.pinned > d.space.Limit && d.Err == nil {
 		d.Err = ErrTooMuchPinned
 	}
 	if d.into.Eviction.Store == nil {

@@ -79,5 +79,6 @@ var (
 	UnloadedMoves  = since(5, writes, "RENAME, MOVE and COPY are charged without loading the value.")
 	PagedStrings   = since(5, nodes, "Snapshots refer to the cold pages of long strings.")
 	DiskAllowance  = since(5, nodes, "The leader limits what requests write to cold data by the members' free disk space.")
+	FullRestores   = since(5, writes, "A restore or a standby may use the headroom, and the data that a restore replaces do not count.")
 	SentinelGroups = since(5, nodes, "The settings `sentinel-name` and `sentinel-saved` exist.")
 )

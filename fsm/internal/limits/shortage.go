@@ -1,6 +1,7 @@
 package limits
 
 import (
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -113,6 +114,7 @@ func (r Resource) fits(g Gauges, a *Activity, base, eighths int64) bool {
 	headroom, before, after := r.Headroom(g, base), a.before[r], g.Used(r)
 	if limit := int64(g.PinnedLimit()); a.Strict && r == PinnedMemory {
 		headroom -= min(base, Overshoot(limit)) - limit
+		headroom = min(headroom, max(int64(PinnedCeiling(int(limit)))-base, headroom/4)) // after the restore of a full backup
 	}
 	line := headroom / 4 * eighths / 2
 	if eighths == 0 {
@@ -123,6 +125,24 @@ func (r Resource) fits(g Gauges, a *Activity, base, eighths int64) bool {
 
 // Overshoot returns how far the request that reaches the pinned limit may go. What it takes beyond the limit comes out of the headroom.
 func Overshoot(limit int64) int64 { return limit + limit/32 }
+
+// PinnedCeiling returns how much a restore or a primary may pin, given the limit for producers. It is more than
+// the headroom allows, since a cluster also takes back the pops that it could not deliver.
+func PinnedCeiling(limit int) int {
+	return limit / int(cost.PinnedShare) * int(cost.PinnedShare+cost.HeadroomShare+cost.RequestShare)
+}
+
+// StopsStandby returns the error for the first resource of which a standby has used more than a primary of its
+// size can. Until then it has to follow, since only the primary's workers can free anything.
+func (s *Shortage) StopsStandby(g Gauges) resp.Value {
+	switch disk := s.Base[DiskSpace]; {
+	case disk != 0 && g.Used(DiskSpace)-disk > DiskSpace.Headroom(g, disk):
+		return refusals[DiskSpace]
+	case s.Base[PinnedMemory] != 0 && g.Used(PinnedMemory) > int64(PinnedCeiling(g.PinnedLimit())):
+		return refusals[PinnedMemory]
+	}
+	return resp.Nil
+}
 
 // Rejection returns why a request is rolled back for lack of the resource.
 func (r Resource) Rejection() Rejection { return Rejection{refusals[r]} }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/link"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -324,4 +326,26 @@ func FuzzPrimaryStream(f *testing.F) {
 		}
 		fsmtest.Restored(t, standby.State)
 	})
+}
+
+// Only its primary's workers can free a standby's memory, so it follows them into the headroom.
+func TestStandbyFollowsIntoHeadroom(t *testing.T) {
+	const memory = 1 << 20
+	for standby, want := range map[bool]int{false: memory / 2, true: limits.PinnedCeiling(memory / 2)} {
+		f := following(t, standby)
+		f.Checks = false
+		f.Set(fsm.NodeMemory, strconv.Itoa(memory))
+		var v resp.Value
+		for i := 0; !v.IsError() && i < 100; i++ {
+			v = f.send(1000, wire(fmt.Sprintf("SET %010000d v", i)))
+		}
+		if over := int(f.State.Footprint().Pinned) - want; !link.LacksRoom(v) || over < 0 || over > 11_000 {
+			t.Errorf("standby %t: %v at %d bytes over %d", standby, v, over, want)
+		}
+	}
+	f := following(t, true)
+	f.Set(fsm.DiskFull, "yes")
+	if v := f.send(1000, wire("SET result 1")); v.IsError() {
+		t.Errorf("on a full disk: %v", v)
+	}
 }

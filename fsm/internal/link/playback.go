@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/jobs"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
@@ -83,9 +84,13 @@ type playback struct {
 // reported when it is in the first block, or cannot be undone alone.
 func (p *playback) play(b []byte) resp.Value {
 	tx, s := p.tx, p.tx.Store()
+	short := s.Shortage.Refusal()
+	if p.link.Standby && tx.Has(level.FullRestores) {
+		short = s.Shortage.StopsStandby(s.Gauges())
+	}
 	switch {
-	case s.Shortage.Active():
-		return s.Shortage.Refusal()
+	case short.IsError():
+		return short
 	case s.Full():
 		return errs.OOM
 	}
