@@ -244,7 +244,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 			return replies, nil
 		}
 		tx.DB, tx.WorkLimit, tx.Skip, tx.Woken, tx.Admitted = head.db, head.workLimit, false, false, false
-		tx.Worker = head.worker
+		tx.Worker, tx.Borrows = head.worker, head.borrows
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
 		}
@@ -308,8 +308,8 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		return nil
 	}
 	if tx.Short() {
-		if !tx.Skip && s.store.Shortage.TurnsAway(c.Row, s.argv, tx.Worker) {
-			*reply = s.store.Shortage.Refusal()
+		if !tx.Skip && !(tx.Borrows && limits.Enqueues(c.Row)) && s.store.Shortage.TurnsAway(c.Row, s.argv, tx.Worker) {
+			*reply = s.store.Shortage.Refusal(s.store.Gauges())
 			return nil
 		}
 		tx.BeginActivity(c.Flags&spec.DenyOOM != 0)

@@ -141,6 +141,9 @@ type Group struct {
 	// Worker says that the client pops jobs, and so holds their only copy. It may put them back even
 	// if the disk or the memory is full. It needs level 4.
 	Worker bool
+	// Borrows says that the group comes from a worker's machine, and has waited as TX|DELAY asks. It may add jobs
+	// although the disk or the memory is full. It needs level 5.
+	Borrows bool
 	// Turn is the client's place in the queue if it was blocked: the groups of a batch that
 	// have one are sorted by it. 0 means none. It is not encoded.
 	Turn uint64
@@ -160,6 +163,7 @@ const (
 	atomicGroup  = 0x80
 	limitedGroup = 0x40 // a work limit follows
 	workerGroup  = 0x20
+	borrowGroup  = 0x10
 )
 
 // Len returns the number of commands.
@@ -212,13 +216,13 @@ func (g *Group) From(n int) *Group {
 	for range n {
 		d.skip()
 	}
-	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, buf: d.b, n: g.n - n}
+	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, Borrows: g.Borrows, buf: d.b, n: g.n - n}
 }
 
 // Until returns a group with the first n commands. It shares g's memory.
 func (g *Group) Until(n int) *Group {
 	end := len(g.buf) - g.From(n).Size()
-	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, buf: g.buf[:end:end], n: n}
+	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, Borrows: g.Borrows, buf: g.buf[:end:end], n: n}
 }
 
 // MaxGroupHeader is the most bytes that Append adds to the Size of a group without a WorkLimit.
@@ -232,6 +236,9 @@ func (g *Group) Append(dst []byte, db int) []byte {
 	}
 	if g.Worker {
 		head |= workerGroup
+	}
+	if g.Borrows {
+		head |= borrowGroup
 	}
 	if g.WorkLimit > 0 {
 		dst = binary.AppendUvarint(append(dst, head|limitedGroup), uint64(g.WorkLimit))
@@ -247,6 +254,7 @@ type groupHeader struct {
 	db        int
 	atomic    bool
 	worker    bool
+	borrows   bool
 	workLimit int
 }
 
@@ -258,6 +266,9 @@ func (d *decoder) group(at uint64) (h groupHeader, commands uint64) {
 	}
 	if level.Shortages.On(at) {
 		h.worker, head = head&workerGroup != 0, head&^workerGroup
+	}
+	if level.WaitingPushes.On(at) {
+		h.borrows, head = head&borrowGroup != 0, head&^borrowGroup
 	}
 	if level.WorkLimits.On(at) && head&limitedGroup != 0 {
 		h.workLimit, head = int(min(max(d.uvarint(), cost.Limit), settings.MaxWorkLimit)), head&^limitedGroup

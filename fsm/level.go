@@ -27,6 +27,7 @@ var (
 	FeatureLinkSource     = level.LinkSource
 	FeatureFeedIdentity   = level.FeedIdentity
 	FeatureDiskAllowance  = level.DiskAllowance
+	FeatureWaitingPushes  = level.WaitingPushes
 	FeatureSentinelGroups = level.SentinelGroups
 )
 

@@ -139,6 +139,8 @@ var likely = map[*level.Feature]string{
 	level.LinkSource:         "link",
 	level.FeedIdentity:       "feed",
 	level.FullRestores:       "backup-that-does-not-fit",
+	level.NamedLimits:        "headroom-of-memory",
+	level.WaitingPushes:      "headroom-of-memory",
 	level.KeptLibraries:      "load",
 }
 

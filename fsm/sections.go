@@ -76,9 +76,9 @@ var sections = [...]section{
 	// n(v) { origin(8) life(4) id(v) seq(v) place+1(v) db(1) key(s) end(1) [ExpireAt(8)] elements }: see endBack
 	{markDeliveries, func(f *Frozen) bool { return len(f.fields.Deliveries.List) > 0 },
 		func(e *value.Encoder, f *Frozen) { f.fields.Deliveries.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Deliveries.Decode(d, s.store.Level) }},
-	// diskBase(v) memoryBase(v) takenAt(v) returns(v)
+	// diskBase(v) memoryBase(v) takenAt(v) returns(v), and from level 5 on debt(8)
 	{markShortage, func(f *Frozen) bool { return f.fields.Shortage != limits.Shortage{} },
-		func(e *value.Encoder, f *Frozen) { f.fields.Shortage.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Shortage.Decode(d, s.store.Level, s.store.Now) }},
+		func(e *value.Encoder, f *Frozen) { f.fields.Shortage.Encode(e, f.fields.Level) }, func(d *value.Decoder, s *State) { s.store.Shortage.Decode(d, s.store.Level, s.store.Now) }},
 	// spent(8) limit(8) kept(8)
 	{markAllowance, func(f *Frozen) bool { return f.fields.Allowance.Granted() },
 		func(e *value.Encoder, f *Frozen) { f.fields.Allowance.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Allowance.Decode(d) }},

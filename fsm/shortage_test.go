@@ -33,9 +33,9 @@ func eachShortage(t *testing.T, test func(*testing.T, *shortCluster)) {
 			end:     func(c *shortCluster) { c.accepts("SETTINGS|SET " + fsm.DiskFull + " " + fsm.Unset) },
 		},
 		"memory": {
-			refusal: oom,
+			refusal: limits.ErrPinned.Str,
 			begin: func(c *shortCluster) {
-				c.accepts("SET "+strings.Repeat("k", 40_000)+" v", "SETTINGS|SET "+fsm.NodeMemory+" 64000")
+				c.accepts("SET "+strings.Repeat("k", 34_000)+" v", "SETTINGS|SET "+fsm.NodeMemory+" 64000")
 			},
 			end: func(c *shortCluster) { c.accepts("SETTINGS|SET " + fsm.NodeMemory + " " + fsm.Unset) },
 		},
@@ -51,13 +51,15 @@ func eachShortage(t *testing.T, test func(*testing.T, *shortCluster)) {
 }
 
 // send applies a request and returns its last reply. Commands that are separated by semicolons form a
-// transaction, or a script if the text starts with "lua". Before either, "worker" sets Group.Worker.
+// transaction, or a script if the text starts with "lua". Before either, "worker" sets Group.Worker,
+// and "borrow" sets Group.Borrows.
 func (c *shortCluster) send(request string) resp.Value {
 	c.t.Helper()
 	text, worker := strings.CutPrefix(request, "worker ")
+	text, borrows := strings.CutPrefix(text, "borrow ")
 	text, script := strings.CutPrefix(text, "lua ")
 	commands := strings.Split(text, "; ")
-	g := &fsm.Group{Worker: worker, Atomic: len(commands) > 1 && !script}
+	g := &fsm.Group{Worker: worker, Borrows: borrows, Atomic: len(commands) > 1 && !script}
 	var body strings.Builder
 	for _, command := range commands {
 		words := strings.Fields(command)
@@ -169,6 +171,29 @@ func TestWorkersReturnNoMoreThanWasTaken(t *testing.T) {
 		c.refuses("worker LPUSH q 1 2 3")
 		c.accepts("worker LPUSH q 1", "worker XADD s * k v")
 		c.refuses("worker LPUSH q 1", "worker SADD queues q; LPUSH q 1")
+	})
+}
+
+func TestPushesBorrow(t *testing.T) {
+	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		c.accepts("RPUSH large " + strings.Repeat("j", 1000))
+		c.begin(c)
+		delay := func() int64 { return c.send("TX|DELAY").Int }
+		if c.refuses("borrow LPUSH q new"); delay() != -1 {
+			t.Errorf("without workers, a push waits for %d ms", delay())
+		}
+		if c.accepts("BRPOP q 0"); delay() != 0 {
+			t.Errorf("with space that a worker has freed, a push waits for %d ms", delay())
+		}
+		c.accepts("borrow LPUSH q 1", "borrow SADD queues q; LPUSH q 2", "borrow lua LPUSH q 3")
+		c.refuses("LPUSH q new", "borrow SET plain v")
+		if d := delay(); d < 1000 || d > 5000 {
+			t.Errorf("a little in debt, a push waits for %d ms", d)
+		}
+		c.accepts("worker LPUSH q f") // the others have not used up what the worker may put back
+		if c.accepts("RPOP large"); delay() != 0 {
+			t.Errorf("with the debt repaid, a push waits for %d ms", delay())
+		}
 	})
 }
 
@@ -315,7 +340,7 @@ func TestRandomShortage(t *testing.T) {
 				c.accepts("SETTINGS|SET maxmemory " + fsm.Unset + " " + fsm.MemoryFlag + " " + fsm.Unset) // a random command may have set them
 				c.begin(c)
 			}
-			group := &fsm.Group{Worker: g.IntN(4) == 0, Atomic: g.IntN(2) == 0}
+			group := &fsm.Group{Worker: g.IntN(4) == 0, Borrows: g.IntN(4) == 0, Atomic: g.IntN(2) == 0}
 			for range 1 + g.IntN(3) {
 				row := g.Row(spec.Write | spec.Logged)
 				args, typed := g.Args(row)

@@ -14,7 +14,7 @@ import (
 func TestErrorsMatch(t *testing.T) {
 	covers := func(general, id ErrorID) bool {
 		fixed, _, _ := strings.Cut(errorTexts[id], variable)
-		return general == id || general == "reply-size" && id == "reply-over-data" ||
+		return general == id || general+"+" == id || general == "reply-size" && id == "reply-over-data" ||
 			(general == "at-limit" || general == "large-dropped") && strings.HasPrefix(fixed, general.Reply("").Str)
 	}
 	for id, text := range errorTexts {

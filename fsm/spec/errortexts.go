@@ -11,6 +11,7 @@ var errorTexts = map[ErrorID]string{
 	"too-much-work":   "ERR command ended without effect: it would take more work than one command may, see docs/commands.md",
 	"work-limit":      "ERR command ended without effect: it would take more than the … steps that the setting work-limit allows",
 	"work-memory":     "ERR command ended without effect: it would need more than the … MB of memory that the setting work-memory allows",
+	"work-memory+":    `ERR command ended without effect: it would need more than the … MB of memory that the setting work-memory allows. To move a queue's due jobs in batches, use "trivet run-now QUEUE --due"; to delete jobs, "trivet delete"`,
 	"reply-size":      "ERR command ended without effect: its reply would be larger than 128 MB",
 	"reply-over-data": "ERR command ended without effect: its reply would be larger than 128 MB, and than all stored data",
 	"throttled":       "ERR command ended without effect: it was not run, because requests like it keep ending at a limit; try again later",
@@ -26,6 +27,7 @@ var errorTexts = map[ErrorID]string{
 	"disk-full":       "MISCONF Errors writing to the log: No space left on device. Free some space on the nodes' volumes, and writes resume automatically.",
 	"disk-behind":     "MISCONF The disks have no space for this write until the nodes have reclaimed some. Try again, and if it keeps failing, delete data or enlarge the volumes.",
 	"disk-limit":      "ERR command ended without effect: it would write more than … MB, half of the disk space that the nodes can spare; change less data at a time, or enlarge the volumes",
+	"pinned-memory":   "OOM command not allowed when used memory > the pinned limit: keys and other data that cannot move to disk fill half of the smallest node's memory. Drain queues, delete finished jobs, or give the nodes more memory.",
 	"scripts-full":    "OOM scripts take too much memory: SCRIPT FLUSH forgets them",
 	"libraries-full":  "OOM libraries of functions take too much memory: FUNCTION DELETE and FUNCTION FLUSH delete them",
 

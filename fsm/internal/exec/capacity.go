@@ -47,6 +47,8 @@ type gauges Store
 
 func (g *gauges) PinnedLimit() int { return (*Store)(g).PinnedLimit() }
 
+func (g *gauges) Has(f *level.Feature) bool { return f.On(g.Level) }
+
 func (g *gauges) Short(r limits.Resource) bool {
 	if r == limits.DiskSpace {
 		return settings.IsDiskFull(g.Settings)
@@ -67,7 +69,7 @@ func (tx *Tx) Short() bool { return tx.st.Shortage.Active() }
 // BeginActivity starts to record what a request does during a shortage; see limits.Shortage.Begin.
 func (tx *Tx) BeginActivity(single bool) {
 	tx.Activity = tx.st.Shortage.Begin(tx.st.Gauges(), single)
-	tx.Activity.Strict = tx.Has(level.PinnedGrowth)
+	tx.Activity.Strict, tx.Activity.Borrows = tx.Has(level.PinnedGrowth), tx.Borrows
 }
 
 // Judge returns a limits.Rejection if the request that has just run is refused for lack of memory or disk space,
@@ -77,7 +79,7 @@ func (tx *Tx) Judge(byNode bool) (why any) {
 	case byNode && s.Entry.pinned.bytes > 0:
 		s.Entry.pinned.draw(s, s.Keys.Pinned())
 	case s.Entry.pinned.crossed(s):
-		return limits.PinnedMemory.Rejection()
+		return limits.PinnedMemory.Rejection(s.Gauges())
 	}
 	if !tx.Short() {
 		return nil

@@ -80,5 +80,7 @@ var (
 	PagedStrings   = since(5, nodes, "Snapshots refer to the cold pages of long strings.")
 	DiskAllowance  = since(5, nodes, "The leader limits what requests write to cold data by the members' free disk space.")
 	FullRestores   = since(5, writes, "A restore or a standby may use the headroom, and the data that a restore replaces do not count.")
+	NamedLimits    = since(5, writes, "The errors for lack of memory name the limit that was reached, and what to do.")
+	WaitingPushes  = since(5, writes, "In a full cluster, a push from a worker's machine waits for space instead of being refused.")
 	SentinelGroups = since(5, nodes, "The settings `sentinel-name` and `sentinel-saved` exist.")
 )

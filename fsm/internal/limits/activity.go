@@ -18,8 +18,9 @@ const MaxName = 100
 
 // An Activity is what a request has done to queues. It is only recorded during a shortage.
 type Activity struct {
-	Strict bool // the level judges all that pins memory
-	before usage
+	Strict  bool // the level judges all that pins memory
+	Borrows bool // see fsm.Group.Borrows
+	before  usage
 	// pins says how many eighths of the headroom it may use if it stores nothing, and yet pins more memory; 0 for any.
 	pins   int64
 	stores bool // it has run a command that may grow the data
@@ -27,10 +28,11 @@ type Activity struct {
 	// A ZADD outside a transaction or script counts, since its job may have been stored beforehand.
 	payload bool
 
-	taken  int // elements that left lists and sorted sets; stream entries and leases that were read or settled
-	queued int // elements added to lists, and delayed jobs
-	filed  int // members added to large sorted sets, and entries to streams without MAXLEN
-	noted  int // members added to small sorted sets, and entries to streams with MAXLEN
+	taken  int  // elements that left lists and sorted sets; stream entries and leases that were read or settled
+	popped bool // some of those have left a list
+	queued int  // elements added to lists, and delayed jobs
+	filed  int  // members added to large sorted sets, and entries to streams without MAXLEN
+	noted  int  // members added to small sorted sets, and entries to streams with MAXLEN
 }
 
 // moves reports whether the request takes, finishes or moves jobs, without multiplying them.
@@ -97,7 +99,7 @@ func (a *Activity) addLength(u *keyspace.Change, stores bool) {
 	switch added := length - before; {
 	case kind == keyspace.Hash || kind == keyspace.Set:
 	case added < 0 && kind != keyspace.Stream:
-		a.taken -= added
+		a.taken, a.popped = a.taken-added, a.popped || kind == keyspace.List
 	case added <= 0 || !stores:
 	case kind == keyspace.List:
 		a.queued += added

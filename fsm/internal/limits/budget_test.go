@@ -163,7 +163,7 @@ func TestMemoryAtLevel4(t *testing.T) {
 	write := Options{Level: 4, Write: true}
 	const limit = 400 * mb
 	d := dataOf(0, "work-memory", "400mb")
-	refused := errWorkMemory(limit)
+	refused := spec.ErrorID("work-memory").Reply(limit >> 20)
 	expectLimit(t, write, d, limit, refused, func(b *Budget, n int) {
 		d.allocated += n - mb
 		b.Allocate(mb)
@@ -278,3 +278,5 @@ func TestScriptCredit(t *testing.T) {
 		})
 	}
 }
+
+func errWorkMemory(limit int) resp.Value { return spec.ErrorID("work-memory+").Reply(limit >> 20) }

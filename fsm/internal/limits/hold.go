@@ -138,7 +138,7 @@ func (b *Budget) fit(held int) {
 		limit = max(limit-b.keptReplies(), limit/KeptShare)
 	}
 	if held > limit || b.InScript && !b.scriptFits(limit-held, limit/16) {
-		panic(Exceeded{errWorkMemory(limit)})
+		panic(Exceeded{b.errWorkMemory(limit)})
 	}
 }
 

@@ -148,7 +148,7 @@ func (b *Budget) checkMemory(total, values int) (fail resp.Value) {
 	case allowed < limit:
 		return TooLarge
 	}
-	return errWorkMemory(limit)
+	return b.errWorkMemory(limit)
 }
 
 // scriptFits reports whether the running script holds no more than so many bytes. It measures the
@@ -184,10 +184,10 @@ func (b *Budget) CheckReply(values, bytes int) {
 	case b.Concurrent:
 		panic(Exceeded{TooLarge})
 	case b.mayBeCold(before) && text > max(MaxReply, b.MemoryLimit()): // its strings have to be loaded
-		panic(Exceeded{errWorkMemory(b.MemoryLimit())})
+		panic(Exceeded{b.errWorkMemory(b.MemoryLimit())})
 	case b.Write && !b.InScript && text > max(MaxReply, b.MemoryLimit()+max(before-now, 0)):
 		// The state keeps the replies to writes. Once it is decoded, they share no strings with it.
-		panic(Exceeded{errWorkMemory(b.MemoryLimit())})
+		panic(Exceeded{b.errWorkMemory(b.MemoryLimit())})
 	}
 	if fail := b.checkMemory(b.Meter.Spent(), values); fail.IsError() {
 		panic(Exceeded{fail})

@@ -78,7 +78,7 @@ func (b *Budget) checkShare(total, strings int) (fail resp.Value) {
 	case b.Concurrent:
 		return TooLarge
 	}
-	return errWorkMemory(limit)
+	return b.errWorkMemory(limit)
 }
 
 func (b *Budget) enforceShare(strings int) {

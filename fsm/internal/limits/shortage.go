@@ -14,8 +14,11 @@ import (
 // judged by its effect instead of by its commands, and rolled back if it is refused. Producers get
 // nothing. The others share a fixed headroom above the size at which the shortage began.
 
-// ErrDiskFull is the reply to a write for which there is no disk space.
-var ErrDiskFull = spec.ErrorID("disk-full").Reply()
+// The replies to a write for which there is no disk space, and no memory.
+var (
+	ErrDiskFull = spec.ErrorID("disk-full").Reply()
+	ErrPinned   = spec.ErrorID("pinned-memory").Reply()
+)
 
 // These numbers decide what is refused, so changing one needs a new level.
 const (
@@ -45,10 +48,19 @@ type Gauges interface {
 	Short(r Resource) bool
 	Used(r Resource) int64 // bytes
 	PinnedLimit() int      // bytes
+	Has(f *level.Feature) bool
 }
 
-// refusals are the replies to what a shortage of each resource refuses.
-var refusals = [resourceCount]resp.Value{DiskSpace: ErrDiskFull, PinnedMemory: errs.OOM}
+// refusal returns the reply to what a shortage of the resource refuses.
+func (r Resource) refusal(g Gauges) resp.Value {
+	switch {
+	case r == DiskSpace:
+		return ErrDiskFull
+	case g.Has(level.NamedLimits):
+		return ErrPinned
+	}
+	return errs.OOM
+}
 
 // Headroom returns how far the use of a resource may rise above base.
 func (r Resource) Headroom(g Gauges, base int64) int64 {
@@ -68,6 +80,7 @@ type Shortage struct {
 	// blocking pops set it. During one it is 0 until workers have shown up.
 	takenAt int64
 	Returns int64 // how many jobs workers may put back
+	debt    int64 // see loan.go
 }
 
 // Active reports whether any resource is short.
@@ -79,10 +92,10 @@ func (s *Shortage) draining() bool { return s.takenAt != 0 }
 type Rejection struct{ Reply resp.Value }
 
 // Refusal returns the error for the first resource that is short.
-func (s *Shortage) Refusal() resp.Value {
+func (s *Shortage) Refusal(g Gauges) resp.Value {
 	for i, base := range s.Base {
 		if base != 0 {
-			return refusals[i]
+			return Resource(i).refusal(g)
 		}
 	}
 	return resp.Nil
@@ -137,23 +150,26 @@ func PinnedCeiling(limit int) int {
 func (s *Shortage) StopsStandby(g Gauges) resp.Value {
 	switch disk := s.Base[DiskSpace]; {
 	case disk != 0 && g.Used(DiskSpace)-disk > DiskSpace.Headroom(g, disk):
-		return refusals[DiskSpace]
+		return DiskSpace.refusal(g)
 	case s.Base[PinnedMemory] != 0 && g.Used(PinnedMemory) > int64(PinnedCeiling(g.PinnedLimit())):
-		return refusals[PinnedMemory]
+		return PinnedMemory.refusal(g)
 	}
 	return resp.Nil
 }
 
 // Rejection returns why a request is rolled back for lack of the resource.
-func (r Resource) Rejection() Rejection { return Rejection{refusals[r]} }
+func (r Resource) Rejection(g Gauges) Rejection { return Rejection{r.refusal(g)} }
 
-// Encode writes a shortage that is not zero.
-func (s *Shortage) Encode(e *value.Encoder) {
+// Encode writes a shortage that is not zero, for a state at a level.
+func (s *Shortage) Encode(e *value.Encoder, at uint64) {
 	for _, base := range s.Base {
 		e.Uvarint(uint64(base))
 	}
 	e.Uvarint(uint64(s.takenAt))
 	e.Uvarint(uint64(s.Returns))
+	if level.WaitingPushes.On(at) {
+		e.Fixed64(uint64(s.debt))
+	}
 }
 
 // Decode reads what Encode wrote, for a state at a level and a time.
@@ -170,7 +186,10 @@ func (s *Shortage) Decode(d *value.Decoder, at uint64, now int64) {
 	}
 	s.takenAt = int64(d.Uvarint())
 	s.Returns = number()
-	if wrong || *s == (Shortage{}) || s.takenAt < 0 || s.takenAt > now {
+	if level.WaitingPushes.On(at) {
+		s.debt = int64(d.Fixed64())
+	}
+	if wrong || s.debt > most || s.debt < -most || *s == (Shortage{}) || s.takenAt < 0 || s.takenAt > now {
 		d.Fail("invalid record of a shortage")
 	}
 }
@@ -188,7 +207,7 @@ func (s *Shortage) Update(g Gauges, now int64) {
 	}
 	switch {
 	case !s.Active():
-		s.Returns = 0
+		s.Returns, s.debt = 0, 0
 	case was:
 	case s.draining() && now-s.takenAt <= RecentTake:
 		s.Returns = heldJobs
@@ -213,36 +232,39 @@ func (s *Shortage) TurnsAway(c *spec.Row, args [][]byte, worker bool) bool {
 // store data.
 func (s *Shortage) Begin(g Gauges, single bool) Activity {
 	a := Activity{payload: single}
-	for i, base := range s.Base {
-		if base != 0 {
-			a.before[i] = g.Used(Resource(i))
-		}
+	for r := range resourceCount {
+		a.before[r] = g.Used(r)
 	}
 	return a
 }
 
 // Judge returns a rejection if the request that has just run must be rolled back, else nil.
 func (s *Shortage) Judge(g Gauges, a *Activity, worker bool, now int64) (why any) {
+	borrowed := false
 	if a.stores {
 		quarters, ok := s.share(a, worker)
-		if !ok {
-			return Rejection{s.Refusal()}
+		if borrowed = !ok && s.lends(g, a); !ok && !borrowed {
+			return Rejection{s.Refusal(g)}
 		}
 		for i, base := range s.Base {
 			if r := Resource(i); base != 0 && !r.fits(g, a, base, 2*quarters) {
-				return r.Rejection()
+				return r.Rejection(g)
 			}
 		}
 	} else if base := s.Base[PinnedMemory]; base != 0 && a.pins > 0 && !PinnedMemory.fits(g, a, base, a.pins) {
-		return PinnedMemory.Rejection()
+		return PinnedMemory.Rejection(g)
 	}
 	if a.taken > 0 {
 		s.Taken(now)
 	}
-	if a.moves() {
+	switch {
+	case a.moves():
 		s.Returns += int64(a.taken - a.queued)
-	} else {
+	case !borrowed:
 		s.Returns += int64(a.taken - a.queued - a.filed)
+	}
+	if g.Has(level.WaitingPushes) {
+		s.debt += a.owes(g)
 	}
 	return nil
 }

@@ -20,9 +20,10 @@ type fakeGauges struct {
 	used     int64
 }
 
-func (g *fakeGauges) Short(r Resource) bool { return g.short && r == g.resource }
-func (g *fakeGauges) Used(Resource) int64   { return g.used }
-func (g *fakeGauges) PinnedLimit() int      { return 256 * mb }
+func (g *fakeGauges) Short(r Resource) bool   { return g.short && r == g.resource }
+func (g *fakeGauges) Used(Resource) int64     { return g.used }
+func (g *fakeGauges) Has(*level.Feature) bool { return true }
+func (g *fakeGauges) PinnedLimit() int        { return 256 * mb }
 
 const (
 	shortAt = 100 * mb // what is in use when a shortage begins
@@ -72,7 +73,7 @@ func TestShortageBeginsAndEnds(t *testing.T) {
 
 // Requests of a megabyte fill their share of the headroom, and one more may cross the line.
 func TestShares(t *testing.T) {
-	for r, refusal := range map[Resource]resp.Value{DiskSpace: ErrDiskFull, PinnedMemory: errs.OOM} {
+	for r, refusal := range map[Resource]resp.Value{DiskSpace: ErrDiskFull, PinnedMemory: ErrPinned} {
 		for name, c := range map[string]struct {
 			Activity
 			draining, worker bool
@@ -113,6 +114,27 @@ func TestWorkersReturnWhatWasTaken(t *testing.T) {
 		if why := judge(s, g, Activity{stores: true, queued: 1}, true, 1); (why == "") != (i < 3) {
 			t.Errorf("job %d: %q", i+1, why)
 		}
+	}
+}
+
+// Clients that borrow faster than workers take wait ever longer, and stop at a quarter of the headroom.
+func TestLoansAreBounded(t *testing.T) {
+	s, g := shortage(DiskSpace, true)
+	push, n := Activity{stores: true, queued: 1, Borrows: true}, 0
+	for last := int64(0); judge(s, g, push, false, mb) == "" && n < 100; n++ {
+		if s.Delay(g) <= last {
+			t.Fatalf("the delay stays at %d ms", last)
+		}
+		last = s.Delay(g)
+	}
+	if n != 16 || s.Delay(g) != longestDelay {
+		t.Errorf("%d MB were lent, and the delay is %d ms", n, s.Delay(g))
+	}
+	if judge(s, g, Activity{taken: 1}, false, -mb); judge(s, g, push, false, mb) == "" {
+		t.Error("a job that left a registry has repaid a loan")
+	}
+	if judge(s, g, Activity{taken: 1, popped: true}, false, -mb); judge(s, g, push, false, mb) != "" {
+		t.Error("a pop has not repaid a loan")
 	}
 }
 
@@ -157,7 +179,7 @@ func TestActivityOfLists(t *testing.T) {
 	run("RPUSH q a b c", resp.OK, func(l *value.List) { l.PushBack("a"); l.PushBack("b"); l.PushBack("c") })
 	run("RPOP q", resp.OK, func(l *value.List) { l.PopBack() })
 	run("RPOP q", errs.Syntax, func(l *value.List) { l.PopBack() })
-	if want := (Activity{stores: true, payload: true, queued: 3, taken: 1}); a != want {
+	if want := (Activity{stores: true, payload: true, queued: 3, taken: 1, popped: true}); a != want {
 		t.Errorf("got %+v, want %+v", a, want)
 	}
 }
@@ -166,7 +188,7 @@ func TestShortageEncoding(t *testing.T) {
 	s, _ := shortage(PinnedMemory, true)
 	var b bytes.Buffer
 	e := value.NewEncoder(&b)
-	s.Encode(e)
+	s.Encode(e, level.Newest)
 	if err := e.Flush(); err != nil {
 		t.Fatal(err)
 	}

@@ -24,8 +24,14 @@ var (
 	errReplyOfData = spec.ErrorID("reply-over-data").Reply()
 )
 
-func errWorkLimit(steps int) resp.Value  { return spec.ErrorID("work-limit").Reply(steps) }
-func errWorkMemory(limit int) resp.Value { return spec.ErrorID("work-memory").Reply(limit >> 20) }
+func errWorkLimit(steps int) resp.Value { return spec.ErrorID("work-limit").Reply(steps) }
+
+func (b *Budget) errWorkMemory(limit int) resp.Value {
+	if b.Has(level.NamedLimits) {
+		return spec.ErrorID("work-memory+").Reply(limit >> 20)
+	}
+	return spec.ErrorID("work-memory").Reply(limit >> 20)
+}
 
 // TooLarge is the result of a read that exceeds Options.MaxReply or what a concurrent one may take. Clients never
 // see it.

@@ -93,7 +93,7 @@ func (p *proposer) runLarge(actor backend.Actor, db int, g *fsm.Group, id string
 	}
 	for len(replies) < g.Len() {
 		run := internalCommand("LARGE|RUN", []string{id, strconv.Itoa(len(replies)), how})
-		run.WorkLimit, run.Worker = g.WorkLimit, g.Worker
+		run.WorkLimit, run.Worker, run.Borrows = g.WorkLimit, g.Worker, g.Borrows
 		v, at, err := p.submitOne(actor, db, run)
 		switch {
 		case err != nil && len(replies) == 0:
