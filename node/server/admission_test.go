@@ -52,7 +52,7 @@ func TestFullDisk(t *testing.T) {
 		{"MULTI; ZREM later x; LPUSH q x; EXEC", accepted},
 		{"BRPOP q 1; LPUSH q again", accepted},
 		{popDue + "; MULTI; SADD queues q; LPUSH q x; EXEC", accepted},
-		{popDue + "; LPUSH q x; LPUSH q more", refusedByState},
+		{popDue + "; LPUSH q x; LPUSH q more", accepted}, // as a loan
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := startInMemory(t, Options{})

@@ -34,6 +34,7 @@ type alone struct {
 	hold      chan struct{} // writes wait until it is closed
 	behind    chan struct{} // until it is closed, this node does not know what others do
 	replaying bool          // until the next CatchUp, the level is not known
+	peer      *Server       // answers questions; may be nil
 	panics    bool          // reads do
 	deliver   func([]fsm.Message)
 	called    func(fsm.Calls)
@@ -298,7 +299,14 @@ func eventually(t testing.TB, what string, ok func() bool) {
 
 func (a *alone) Trouble() string { return "this test has no leader" }
 
-func (a *alone) Ask(context.Context, []byte) [][]byte { return nil }
+func (a *alone) Ask(_ context.Context, question []byte) [][]byte {
+	var peer *Server
+	if a.set(func() { peer = a.peer }); peer == nil {
+		return nil
+	}
+	answer, _ := peer.Answer(question)
+	return [][]byte{answer}
+}
 
 func (a *alone) Digest() (uint64, string, error) { return 0, "none", nil }
 

@@ -63,8 +63,9 @@ func (s *session) tracksPops(r *row, args [][]byte) bool {
 func (s *session) brings(p numbered, v resp.Value) resp.Value {
 	popped := !nullOf(v) && !v.IsError()
 	if popped && !p.row.Pops {
-		v, popped = fsm.OfScript(v)
-		s.worker = s.worker || popped
+		if v, popped = fsm.OfScript(v); popped {
+			s.becomeWorker()
+		}
 	}
 	if popped {
 		s.popped = append(s.popped, p.number)

@@ -204,7 +204,9 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 	case to == toNode:
 		v, err = s.runLocal(r, args)
 	case to == toQueue:
-		s.worker = s.worker || r.Pops
+		if r.Pops {
+			s.becomeWorker()
+		}
 		v, start, err = s.block(r, args, typed)
 	case s.simple:
 		v, err = s.readSimple(r, args)

@@ -97,6 +97,7 @@ type Server struct {
 	pause       pause
 	throttle    throttle.Throttle
 	turns       atomic.Uint64 // numbers the turns of blocked clients
+	workers     *workerHosts
 	admin       *operator.Service
 	pops        *delivery.Tracker
 	untracked   sync.Once   // see warnUntracked
@@ -144,6 +145,7 @@ func New(opts Options) *Server {
 		log:       opts.Log,
 		usage:     budget.New(func() int { return int(opts.Views.Gauge.Level()) }),
 		reads:     newSlots(),
+		workers:   newWorkerHosts(),
 		longReads: make(slots, 1),
 		conns:     conns{listeners: map[net.Listener]bool{}, sessions: map[int64]*session{}},
 	}

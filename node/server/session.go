@@ -228,6 +228,9 @@ func (s *session) release() {
 	if s.admin != nil {
 		s.admin.Close()
 	}
+	if s.worker {
+		s.srv.workers.leave(hostOfConn(s.conn))
+	}
 	s.leaveMonitors()
 	s.srv.tracked.Stop(&s.feeds.tracking)
 	s.leaveChannels()

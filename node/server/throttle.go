@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -92,8 +93,19 @@ func (s *session) readThrottled(size readSize, r *row, args [][]byte) (v resp.Va
 	return errThrottled, nil
 }
 
-// propose has the group of a transaction applied.
-func (tx *transaction) propose(s *session, db int, group *fsm.Group) (replies []resp.Value, index uint64, err error) {
+// propose has the group of a transaction applied. It may wait for space.
+func (tx *transaction) propose(s *session, db int, group *fsm.Group) ([]resp.Value, uint64, error) {
+	for wait := (spaceWait{}); ; group.Borrows = true {
+		replies, index, err := tx.proposeOnce(s, db, group)
+		if err != nil || !lacksRoom(replies[0]) || !strings.HasPrefix(replies[0].Str, fsm.ExecAbort) ||
+			!wait.await(s, replies[0], slices.ContainsFunc(tx.queue, func(q queued) bool { return mayPush(q.row) })) {
+			s.call.waited += wait.waited
+			return replies, index, err
+		}
+	}
+}
+
+func (tx *transaction) proposeOnce(s *session, db int, group *fsm.Group) (replies []resp.Value, index uint64, err error) {
 	identify := func() throttle.Request {
 		commands := make([]throttle.Command, len(tx.queue))
 		for i, q := range tx.queue {
@@ -133,7 +145,8 @@ type pipeline struct {
 	bytes       int                // of replies
 	index       uint64
 	refused     int
-	deferred    bool // the log has handed rest back
+	deferred    bool      // the log has handed rest back
+	wait        spaceWait // of the last command
 }
 
 // done returns the number of commands before rest.
@@ -153,11 +166,26 @@ func (p *pipeline) propose() error {
 		case err != nil:
 			return err
 		}
+		if n := len(p.replies); p.done() == p.whole.Len() && p.replies[n-1].Kind == resp.Error {
+			p.awaitSpace()
+		}
 	}
 	if p.refused == p.whole.Len() { // otherwise good commands would wait, too
 		s.writes.began = s.writes.began.Add(s.delayRefusal())
 	}
 	return nil
+}
+
+// awaitSpace takes back the reply to the last command, if that is to be sent again. Any other would overtake those
+// that follow it. A pipeline with several refusals is a producer's, who gets them at once.
+func (p *pipeline) awaitSpace() {
+	w, last, waited := &p.s.writes, len(p.replies)-1, p.wait.waited
+	if slices.IndexFunc(p.replies, lacksRoom) == last && p.wait.await(p.s, p.replies[last], mayPush(w.rows[len(w.rows)-1])) {
+		p.replies = append([]resp.Value(nil), p.replies[:last]...) // nil if there are none
+		p.rest = p.whole.From(p.done())
+		p.rest.Borrows = true
+	}
+	w.began = w.began.Add(p.wait.waited - waited)
 }
 
 // advance deals with the next suspect, or with the commands before it.

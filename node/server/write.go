@@ -47,8 +47,9 @@ type writes struct {
 	pops      []numbered  // those whose delivery is watched, in order
 	actions   []jobAction // to be logged
 
-	acked  uint64 // log index of the last write that the client was told of
-	pushed []byte // the key that the last write added elements to; empty for none
+	acked    uint64    // log index of the last write that the client was told of
+	stranger time.Time // when the client's host was last found to have no worker
+	pushed   []byte    // the key that the last write added elements to; empty for none
 }
 
 // shrink frees what an idle connection has no use for.

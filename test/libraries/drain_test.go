@@ -4,6 +4,8 @@ package libraries
 
 import (
 	"context"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -34,7 +36,7 @@ var shortages = []shortage{
 }
 
 // TestDrain builds a backlog without workers, and makes the cluster full. Workers that start then
-// must run all of it, while a producer keeps being refused.
+// must run all of it, with its retries and chains, while a producer on another host keeps being refused.
 func TestDrain(t *testing.T) {
 	for _, short := range shortages {
 		for _, l := range []library{huey, rq, celery, sidekiq, bullmq, asynq} {
@@ -48,39 +50,45 @@ func drainFull(t *testing.T, short shortage, l library) {
 	c, fill := short.start(t)
 	s := newScenario(t, c, l, url, tools)
 	backlog := []string{"JOBS=200", "PAUSE=0", "NO_RESULTS=yes", "STOP=" + s.dir}
-	// Celery's retries and chains, and asynq's groups, are enqueued as by any producer. So are huey's
-	// and Sidekiq's follow-up jobs, whenever their pool hands out a connection that has never popped.
-	if l.name != rq.name && l.name != bullmq.name {
+	if l.name == sidekiq.name || l.name == asynq.name {
 		backlog = append(backlog, "STEADY=yes")
 	}
 	s.produce(backlog...)
 	if status := s.producers[0].ends(patience); status != 0 {
 		t.Fatalf("the first producer ended with status %d", status)
 	}
-	made := len(read(t, s.dir).made)
+	accepted := func(l *ledger) bool {
+		return slices.ContainsFunc(l.made, func(job string) bool { return strings.HasPrefix(job, "producer2-") })
+	}
 
 	fill()
-	s.produce("JOBS=1", "STEADY=yes")
-	s.until("a producer is refused", func(l *ledger) bool { return len(l.unsure) > 0 || len(l.made) > made })
+	s.produce("JOBS=1", "STEADY=yes", "NODES="+fromOtherHost(t, s.home.Redis))
+	s.until("a producer is refused", func(l *ledger) bool { return len(l.unsure) > 0 || accepted(l) })
 	client := s.home.Client()
 	defer client.Close()
 	keys, refused := client.DBSize(t.Context()).Val(), len(s.ledger.unsure)
-	s.until("it is refused again", func(l *ledger) bool { return len(l.unsure) > refused+3 || len(l.made) > made })
+	s.until("it is refused again", func(l *ledger) bool { return len(l.unsure) > refused+3 || accepted(l) })
 	if now := client.DBSize(t.Context()).Val(); now > keys {
 		t.Errorf("refused jobs have left %d keys", now-keys)
 	}
 
+	if l.name == celery.name || l.name == huey.name { // their retries and chains look like this producer's jobs
+		s.produce("JOBS=1", "STEADY=yes")
+	}
 	s.work()
 	s.until("the backlog has run", func(l *ledger) bool { return len(l.missing()) == 0 || s.complaint(short) != "" })
 	refused = len(s.ledger.unsure)
-	s.until("the cluster is still full", func(l *ledger) bool { return len(l.unsure) > refused || len(l.made) > made })
-	s.producers[1].cmd.Process.Signal(syscall.SIGKILL)
+	s.until("the cluster is still full", func(l *ledger) bool { return len(l.unsure) > refused || accepted(l) })
+	for _, p := range s.producers[1:] {
+		p.cmd.Process.Signal(syscall.SIGKILL)
+	}
+	s.until("all that was accepted has run", func(l *ledger) bool { return len(l.missing()) == 0 || s.complaint(short) != "" })
 	s.stopWorkers()
 
 	end := read(t, s.dir)
 	t.Logf("%d jobs ran, %d failed once as told, %d were refused", len(end.runs), len(end.fails), len(end.unsure))
-	if len(end.made) > made || len(end.repeated()) > 0 || len(end.wrong) > 0 {
-		t.Errorf("accepted while full: %.300q; ran twice: %.300q; wrong: %.300q", end.made[made:], end.repeated(), end.wrong)
+	if accepted(end) || len(end.repeated()) > 0 || len(end.wrong) > 0 {
+		t.Errorf("accepted from another host: %t; ran twice: %.300q; wrong: %.300q", accepted(end), end.repeated(), end.wrong)
 	}
 	for job, why := range end.unsure {
 		if end.runs[job] > 0 || !strings.Contains(why, short.refusal) {
@@ -91,6 +99,31 @@ func drainFull(t *testing.T, short shortage, l library) {
 		t.Errorf("a worker was refused: %s", line)
 	}
 	c.SameState()
+}
+
+// fromOtherHost returns the address of a relay to a node, whose connections come from another loopback address.
+func fromOtherHost(t *testing.T, node string) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+	relay := func(to, from net.Conn) {
+		io.Copy(to, from)
+		to.Close()
+	}
+	go func() {
+		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
+			if server, err := dialer.Dial("tcp", node); err == nil {
+				go relay(server, client)
+				go relay(client, server)
+			} else {
+				client.Close()
+			}
+		}
+	}()
+	return l.Addr().String()
 }
 
 // harmless matches the refusals that workers get over. Celery's workers greet each other through
@@ -174,9 +207,9 @@ func clusterInLittleMemory(t *testing.T) (*cluster.Cluster, func()) {
 			if err == nil || !strings.HasPrefix(err.Error(), "OOM") {
 				t.Fatalf("after %d keys: %v", first, err)
 			}
-			// One write may cross the limit by any amount.
+			// One write may cross the limit by a 32nd, which is two batches.
 			client.Del(t.Context(), last...)
-			if _, err := batch(first, 4*size); err != nil {
+			if _, err := batch(first, size*7/4); err != nil {
 				t.Fatal(err)
 			}
 			return

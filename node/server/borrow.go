@@ -1,0 +1,117 @@
+package server
+
+import (
+	"strings"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// A write from a worker's host that is refused for lack of space may be a job's only copy. It has had no effect,
+// so the session holds it, and sends it again with fsm.Group.Borrows; see fsm/internal/limits/loan.go.
+
+const (
+	// maxSpaceWait is how long a write is held at most. The state asks for no more.
+	maxSpaceWait = 20 * time.Second
+	// spacePoll is how often a held push looks at this node's state. That costs no log entry.
+	spacePoll = 50 * time.Millisecond
+	// reclaimPause is the first pause after the disks were behind. It doubles, since each refusal costs a rollback.
+	reclaimPause = 250 * time.Millisecond
+	// strangerTime is how long a session remembers that its host has no worker.
+	strangerTime = time.Second
+)
+
+var txDelay = fsm.Lookup("TX|DELAY")
+
+// becomeWorker notes that the client pops jobs.
+func (s *session) becomeWorker() {
+	if !s.worker {
+		s.worker = true
+		s.srv.workers.enter(hostOfConn(s.conn))
+	}
+}
+
+// besideWorker reports whether the client is a worker, or on the same host as one.
+func (s *session) besideWorker() bool {
+	switch {
+	case s.visitor || s.simple || !fsm.FeatureWaitingPushes.On(s.srv.opts.Backend.Level()):
+		return false
+	case s.worker:
+		return true
+	case time.Since(s.writes.stranger) < strangerTime:
+		return false
+	case s.srv.workers.has(s.srv.ctx, hostOfConn(s.conn), s.srv.elsewhere):
+		return true
+	}
+	s.writes.stranger = time.Now()
+	return false
+}
+
+// mayPush reports whether a command could add a job.
+func mayPush(r *row) bool {
+	return r.command != nil && (fsm.Enqueues(r.command) || r.Role == spec.AddsScored || runsLua(r))
+}
+
+// mayBorrow reports whether a push that is refused would be held.
+func (s *session) mayBorrow() bool { return s.besideWorker() && s.pushDelay() >= 0 }
+
+// pushDelay returns how long a push must have waited before it borrows. It is negative if it cannot.
+func (s *session) pushDelay() time.Duration {
+	v, err := s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: txDelay, Args: [][]byte{nil}}, false)
+	if err != nil || v.IsError() {
+		return -1
+	}
+	return time.Duration(v.Int) * time.Millisecond
+}
+
+// lackOf reports whether a reply is the refusal of a full cluster, or of disks that are behind.
+func lackOf(v resp.Value) (full, behind bool) {
+	if !v.IsError() {
+		return false, false
+	}
+	v.Str = strings.TrimPrefix(v.Str, fsm.ExecAbort)
+	return v.Str == errFull.Str || spec.ErrorID("pinned-memory").Matches(v), spec.ErrorID("disk-behind").Matches(v)
+}
+
+func lacksRoom(v resp.Value) bool {
+	full, behind := lackOf(v)
+	return full || behind
+}
+
+// A spaceWait is that of one command or transaction. The zero value has not begun.
+type spaceWait struct {
+	waited time.Duration
+	resent bool
+}
+
+// await holds a request that got a reply which lacksRoom, and reports whether to send it again. A full cluster
+// is asked only once more, since it has then refused the request for something else than its sender.
+func (w *spaceWait) await(s *session, refusal resp.Value, pushes bool) bool {
+	full, _ := lackOf(refusal)
+	if full && (w.resent || !pushes) || w.waited >= maxSpaceWait || !s.besideWorker() {
+		return false
+	}
+	began, least := time.Now().Add(-w.waited), time.Duration(0)
+	if !full {
+		least = min(2*w.waited+reclaimPause, maxSpaceWait)
+	}
+	for {
+		var delay time.Duration
+		if pushes {
+			delay = s.pushDelay()
+		}
+		paused, _ := s.srv.pause.left() // a cutover must find no write behind its pause
+		switch w.waited = time.Since(began); {
+		case full && delay < 0:
+			return false
+		case paused == "none" && (w.waited >= max(delay, least) || s.end.leaving.Load()):
+			w.resent = true
+			return true
+		case w.waited >= maxSpaceWait, task.Sleep(s.ctx, spacePoll) != nil:
+			return false
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package server
+
+import (
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/transport"
+)
+
+// A fullNode has a backlog on a full disk, and clients on several hosts.
+type fullNode struct {
+	*fixture
+	network *transport.Memory
+}
+
+func onFullNode(t *testing.T, test func(t *testing.T, n fullNode)) {
+	synctest.Test(t, func(t *testing.T) {
+		network := transport.NewMemory()
+		n := fullNode{startOn(t, network.Host("node"), Options{Unprotected: true}), network}
+		for range 20 {
+			n.write("RPUSH", "q", "job")
+		}
+		n.fillDisk()
+		test(t, n)
+	})
+}
+
+func (n fullNode) from(host string) *wire {
+	conn, err := n.network.Host(host).Dial(n.t.Context(), n.redis)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return wireOf(n.t, conn)
+}
+
+// timed sends lines, and returns the last of so many replies.
+func timed(w *wire, lines string, replies int) (v resp.Value, took time.Duration) {
+	began := time.Now()
+	v = w.value(lines)
+	for range replies - 1 {
+		v = w.next()
+	}
+	return v, time.Since(began)
+}
+
+func refusedAtOnce(t *testing.T, who string, w *wire) {
+	t.Helper()
+	if v, took := timed(w, "LPUSH q new", 1); v.Str != errFull.Str || took > 0 {
+		t.Errorf("%s: %v after %v", who, v, took)
+	}
+}
+
+// The only worker cannot pop while its retry waits, and producers on its host take all the space that it has freed.
+func TestRetryCompetesWithProducers(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		worker, retries := n.from("a"), n.from("a")
+		refusedAtOnce(t, "without a worker", n.from("a"))
+		worker.value("BRPOP q 1")
+		refusedAtOnce(t, "on another host", n.from("b"))
+
+		var producers sync.WaitGroup
+		end := time.Now().Add(time.Minute)
+		for range 5 {
+			w := n.from("a")
+			producers.Go(func() {
+				for time.Now().Before(end) {
+					w.value("LPUSH other new")
+				}
+			})
+		}
+		for range 5 {
+			for lines, replies := range map[string]int{
+				"LPUSH q job": 1, "SADD queues q\r\nLPUSH q job": 2, "MULTI\r\nLPUSH q job\r\nEXEC": 3, `EVAL "return redis.call('LPUSH', 'q', 'job')" 0`: 1,
+			} {
+				time.Sleep(100 * time.Millisecond)
+				if v, took := timed(retries, lines, replies); v.IsError() || took > 2*time.Second {
+					t.Errorf("%q: %v after %v", lines, v, took)
+				}
+				worker.value("BRPOP q 1")
+			}
+		}
+		producers.Wait()
+		worker.ask("LLEN q", ":19\r\n")
+		if jobs, entries := int(worker.value("LLEN other").Int), n.logged(); jobs > 5*61+20 || entries > 2*jobs+200 {
+			t.Errorf("the producers have added %d jobs in a minute, and the log has %d entries", jobs, entries)
+		}
+
+		worker.Close()
+		time.Sleep(2 * workerMemory)
+		refusedAtOnce(t, "after the worker has left", retries)
+	})
+}
+
+func TestPushDoesNotOvertake(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		n.from("a").value("BRPOP q 1")
+		w := n.from("a")
+		if v := w.value("LPUSH q first\r\nDEL q"); v.Str != errFull.Str || w.next().Int != 1 {
+			t.Errorf("a push before a deletion: %v", v)
+		}
+		if v, took := timed(w, "LPUSH q 1\r\nLPUSH q 2", 2); v.Str != errFull.Str || took > maxFullDelay {
+			t.Errorf("a pipeline of pushes: %v after %v", v, took)
+		}
+		w.ask("EXISTS q", ":0\r\n")
+	})
+}
+
+func TestWorkerOnAnotherNode(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		other := fullNode{startOn(t, n.network.Host("other"), Options{Unprotected: true}), n.network}
+		n.node.set(func() { n.node.peer = other.Server })
+		n.write("RPOP", "q")
+		refusedAtOnce(t, "before the worker starts", n.from("a"))
+		other.from("a").value("BRPOP q 0.1")
+		if v, took := timed(n.from("a"), "LPUSH q job", 1); v.IsError() || took > fullDelay {
+			t.Errorf("with space that was freed: %v after %v", v, took)
+		}
+	})
+}
+
+func TestWorkerWaitsForDisks(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		n.from("a").value("BRPOP q 1")
+		n.write("SETTINGS|DISK", "0", "1")
+		w, before := n.from("a"), n.logged()
+		const record = "MULTI\r\nHSET unacked 1 job\r\nEXEC"
+		if v, took := timed(w, record, 3); !lacksRoom(v) || took != maxSpaceWait+fullDelay || n.logged() > before+10 {
+			t.Errorf("without space: %v after %v and %d entries", v, took, n.logged()-before)
+		}
+		time.AfterFunc(3*time.Second, func() { n.write("SETTINGS|DISK", "1000000", "1") })
+		if v, took := timed(w, record, 3); v.IsError() || took > 7*time.Second {
+			t.Errorf("with space after 3 s: %v after %v", v, took)
+		}
+	})
+}
