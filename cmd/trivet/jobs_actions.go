@@ -57,11 +57,16 @@ func retryCommand() *cobra.Command {
 
 func runNowCommand() *cobra.Command {
 	f := &actionFlags{queueFlags: queueFlags{state: string(queues.Delayed)}}
-	return selectionCommand(f, queues.RunNow, &cobra.Command{
+	cmd := selectionCommand(f, queues.RunNow, &cobra.Command{
 		Use: "run-now QUEUE [ID...]", Short: "Run delayed jobs without waiting for their time",
-		Long:    "Put scheduled jobs, or jobs that wait for a retry, into their queue." + selectionHelp,
-		Example: "  trivet run-now bull:mail --all",
+		Long: "Put scheduled jobs, or jobs that wait for a retry, into their queue." + selectionHelp + `
+
+With --due it does the work of a library's scheduler in batches, for a scheduler
+that cannot move all due jobs at once. That also works for huey.`,
+		Example: "  trivet run-now bull:mail --all\n  trivet run-now huey.redis.app --due",
 	})
+	cmd.Flags().BoolVar(&f.filter.Due, "due", false, "only jobs whose time has come (default false)")
+	return cmd
 }
 
 func deleteCommand() *cobra.Command {

@@ -487,3 +487,18 @@ tests:
               summary: The last successful trivet backup is older than 48 hours
               description: "Check whether the CronJob is running: kubectl -n NAMESPACE get cronjob,jobs."
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetbackupold
+  - name: a scheduler that keeps failing, and one request that has failed once
+    interval: 1m
+    input_series:
+      - {series: 'trivet_commands_ended_total{job="stuck", instance="a"}', values: 0x4 1x4 2x4 3x4 4x4 5x4}
+      - {series: 'trivet_commands_ended_total{job="once", instance="a"}', values: 0x4 1x24}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: TrivetRequestsAtLimit, exp_alerts: []}
+      - eval_time: 21m
+        alertname: TrivetRequestsAtLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, job: stuck}
+            exp_annotations:
+              summary: Requests keep ending at a limit
+              description: A library's scheduler or cleanup may be stuck. "trivet run-now QUEUE --due" and "trivet delete" do that work in batches.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetrequestsatlimit

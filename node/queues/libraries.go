@@ -38,6 +38,7 @@ type library struct {
 	// pauses says that the script can pause and resume a queue, and pauseWarning what else that does.
 	pauses       bool
 	pauseWarning string
+	runWarning   string // of RunNow
 	// requeue says how lua/plain.lua retries or runs a job. It may refuse with a reason.
 	requeue func(q *Queue, e element) (to push, refusal string)
 	// queueOf returns the queue of a job in a shared place. A library needs it to have actions there.
@@ -62,6 +63,10 @@ var libraries = []*library{
 		decode: decodeHuey,
 		format: hueyFormat,
 		owns:   hasPrefix("huey."),
+
+		actions:    map[State][]Action{Delayed: {RunNow, Delete}},
+		requeue:    func(q *Queue, _ element) (push, string) { return push{key: q.Key, command: "LPUSH"}, "" },
+		runWarning: "huey schedules a task again if it is not due. Do not go on if you use PriorityRedisHuey, which cannot read the list that this creates.",
 	},
 	rq, celery, sidekiq, bullMQ,
 	{

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A Filter selects jobs. The zero value selects all.
@@ -14,9 +15,13 @@ type Filter struct {
 	// by its stored text.
 	Search string `json:"search,omitempty"`
 	Group  string `json:"group,omitempty"` // an [ErrorGroup]'s ID
+	Due    bool   `json:"due,omitempty"`   // only jobs whose time has come, by this machine's clock
 }
 
 func (f Filter) matches(e element, j *Job) bool {
+	if f.Due && (j.At == 0 || j.At > float64(time.Now().UnixMilli())/1000) {
+		return false
+	}
 	if f.Group != "" && f.Group != groupID(errorPattern(j.Error)) {
 		return false
 	}

@@ -89,6 +89,9 @@ func (q *Queue) Plan(ctx context.Context, conn Conn, r Request) (*Plan, error) {
 			return nil, err
 		}
 	}
+	if r.Action == RunNow && p.Count > 0 {
+		p.warn("%s", q.library.runWarning)
+	}
 	p.Question = q.question(r, p.Count)
 	return p, nil
 }

@@ -181,6 +181,14 @@ groups:
           summary: "{{ $labels.instance }} is nearly out of memory"
           description: Eviction has not freed enough, and backups may be cancelled. Drain queues, delete keys, or give every node more memory.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetheaphigh
+      - alert: TrivetRequestsAtLimit
+        expr: max by (namespace, job) (increase(trivet_commands_ended_total[10m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Requests keep ending at a limit
+          description: A library's scheduler or cleanup may be stuck. "trivet run-now QUEUE --due" and "trivet delete" do that work in batches.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetrequestsatlimit
       - alert: TrivetCertificateExpiring
         expr: min by (namespace, job, certificate) (trivet_tls_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
         labels: {severity: critical}
