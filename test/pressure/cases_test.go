@@ -26,6 +26,7 @@ var cases = []struct {
 	{"copy-past-limit", trial{load: copyPastLimit}},
 	{"backup-doubles-keys", trial{load: backupDoublesKeys}},
 	{"restore-full-backup", trial{load: fillWithSmallJobs, restore: true}},
+	{"restore-over-headroom", trial{load: fillHeadroom, restore: true, force: true}},
 	{"full-disk-expire", trial{load: fullDiskExpire, machine: machine{volume: 2048}}},
 	{"full-disk-delayed", trial{load: fullDiskDelayed, machine: machine{volume: 2048}}},
 	{"script-outgrows-disk", trial{load: scriptOutgrowsDisk, machine: machine{volume: 2048}}},
@@ -185,6 +186,12 @@ func backupDoublesKeys(l *lab, c *client) {
 func fillWithSmallJobs(_ *lab, c *client) {
 	jobs := c.fillUp(114, `redis.call('SET', 'job:' .. i, i .. pad) redis.call('LPUSH', 'wait', i)`)
 	c.expect(jobs, "LLEN", "wait")
+}
+
+// fillHeadroom goes on as a worker that keeps its results, until that is refused too.
+func fillHeadroom(l *lab, c *client) {
+	fillWithSmallJobs(l, c)
+	c.fillUp(114, `redis.call('RPOP', 'wait') redis.call('SET', 'result:' .. i, i .. pad)`)
 }
 
 func fullDiskExpire(_ *lab, c *client) {

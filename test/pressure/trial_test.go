@@ -21,6 +21,7 @@ type trial struct {
 	load    func(*lab, *client)
 	verify  func(*client) // checks the data again after the restart and the restore; may be nil
 	restore bool          // also restore a backup into the emptied cluster
+	force   bool          // and do not empty it first
 }
 
 func (tr trial) run(t *testing.T) {
@@ -58,7 +59,7 @@ func (tr trial) run(t *testing.T) {
 	if !l.phase("restart", verify) {
 		return
 	}
-	if tr.restore && finished && !l.phase("restore", func() { l.backUpAndRestore(); verify() }) {
+	if tr.restore && finished && !l.phase("restore", func() { l.backUpAndRestore(tr.force); verify() }) {
 		return
 	}
 	l.phase("reuse", l.reuse)
@@ -118,11 +119,13 @@ func (l *lab) ask(n *cluster.Node, args ...any) (any, error) {
 	return c.Do(l.ctx, args...).Result()
 }
 
-func (l *lab) backUpAndRestore() {
+func (l *lab) backUpAndRestore(force bool) {
 	file := filepath.Join(l.t.TempDir(), "backup")
 	l.cli("backup", "--output", file)
-	l.connect().must("FLUSHALL")
-	l.cli("restore", file)
+	if !force {
+		l.connect().must("FLUSHALL")
+	}
+	l.cli("restore", file, fmt.Sprint("--force=", force))
 }
 
 func (l *lab) cli(args ...string) {
