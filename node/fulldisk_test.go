@@ -194,8 +194,8 @@ func TestFullDiskCancelsBackup(t *testing.T) {
 
 const rewriteAll = `for job = 0, ARGV[1] - 1 do redis.call('APPEND', job, '!') end return 1`
 
-// outgrown returns a node whose disk has no space for a second copy of its jobs.
-func outgrown(t *testing.T, level uint64) *fullDisk {
+// outgrown returns a node with 6 MB of jobs, and so many free bytes.
+func outgrown(t *testing.T, level uint64, free int64) *fullDisk {
 	d := onSmallVolume(t, level, 1<<30)
 	conn := d.client()
 	for d.jobs < 1500 {
@@ -211,7 +211,7 @@ func outgrown(t *testing.T, level uint64) *fullDisk {
 		}
 	}
 	d.c.save()
-	d.machine.FillDisk(int64(d.jobs) * largeJob * 2 / 5)
+	d.machine.FillDisk(free)
 	time.Sleep(2 * time.Second)
 	return d
 }
@@ -220,7 +220,7 @@ func outgrown(t *testing.T, level uint64) *fullDisk {
 func TestEntryOutgrowsDisk(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		d := outgrown(t, fsm.LevelBacklog)
+		d := outgrown(t, fsm.LevelBacklog, 1<<20)
 		d.dial(fmt.Sprintf("EVAL %q 0 %d", rewriteAll, d.jobs))
 		until(t, "the node says what it needs", func() bool { return d.logs.has("enlarge the volume") && d.logs.has("more_mb=") })
 		never(t, "the node ends", 40*time.Second, func() bool { time.Sleep(time.Second); return len(d.Fatal()) > 0 })
@@ -240,7 +240,7 @@ func TestEntryOutgrowsDisk(t *testing.T) {
 func TestRequestOutgrowsDisk(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {
-		d := outgrown(t, fsm.NewestLevel)
+		d := outgrown(t, fsm.NewestLevel, 4<<20)
 		before := d.coldBytes()
 		if err := d.client().Eval(t.Context(), rewriteAll, nil, d.jobs).Err(); !spec.ErrorID("disk-limit").Matches(err) {
 			t.Fatalf("the script gets %v", err)

@@ -50,7 +50,8 @@ func (s *Store) Put(record []byte) value.Stub {
 	s.mu.Unlock()
 	s.diskBytes.Add(headerSize + int64(len(record)))
 	s.written.Add(headerSize + uint64(len(record)))
-	if waiting+len(record) >= writeFrom {
+	// A write that finds no space is slow, so it is not tried again for each record.
+	if after := waiting + headerSize + len(record); after >= writeFrom && (!s.Stalled() || after/writeFrom > waiting/writeFrom) {
 		if err := s.writeOrWait(int64(waiting)); err != nil {
 			panic(value.StorageFault{Err: err})
 		}
