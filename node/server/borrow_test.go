@@ -68,6 +68,7 @@ func TestRetryCompetesWithProducers(t *testing.T) {
 			producers.Go(func() {
 				for time.Now().Before(end) {
 					w.value("LPUSH other new")
+					time.Sleep(time.Millisecond)
 				}
 			})
 		}
