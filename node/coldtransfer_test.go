@@ -111,7 +111,9 @@ func TestColdTransferResumes(t *testing.T) {
 	for name, interrupt := range map[string]func(*testing.T, *absence){
 		"link cut": func(t *testing.T, a *absence) {
 			a.isolate(a.absent)
-			until(t, "the transfer fails", func() bool { return a.logs[a.leader].has("send cold data") })
+			attempts := func() int { return strings.Count(a.log(a.leader), "installing snapshot on") }
+			before := attempts()
+			until(t, "the transfer fails, and the leader tries again", func() bool { return attempts() > before })
 			a.net.HealAll()
 		},
 		"power loss": func(_ *testing.T, a *absence) {
