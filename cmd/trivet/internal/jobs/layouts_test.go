@@ -59,7 +59,7 @@ var layouts = map[string]layout{
 		states("LPUSH QUEUE JOB", "QUEUE ADD QUEUE JOB DELAY 9000000", "LPUSH QUEUE:dead JOB"), "", "retry run-now delete-failed delete-delayed " + onWhole,
 	},
 	"celery":        {"celery", "QUEUE", "SADD _kombu.binding.QUEUE QUEUE\x06\x16\x06\x16QUEUE", states("LPUSH QUEUE "+celeryJob, "", ""), "", onWhole},
-	"huey":          {"huey", "QUEUE", "", states("LPUSH huey.redis.QUEUE "+hueyJob, "ZADD huey.schedule.QUEUE 9e9 "+hueyJob, ""), "", onWhole},
+	"huey":          {"huey", "QUEUE", "", states("LPUSH huey.redis.QUEUE "+hueyJob, "ZADD huey.schedule.QUEUE 9e9 "+hueyJob, ""), "", "run-now delete-delayed " + onWhole},
 	"taskiq":        {"taskiq", "taskiq:QUEUE", "", states("LPUSH taskiq:QUEUE "+taskiqJob, "", ""), "", onWhole},
 	"taskiq stream": {"taskiq", "taskiq:QUEUE", "", states("XADD taskiq:QUEUE * data "+taskiqJob, "", ""), "", onWhole},
 	"list":          {"list", "QUEUE", "", states("RPUSH QUEUE JOB", "", ""), "", onWhole},
