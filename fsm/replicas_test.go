@@ -81,10 +81,16 @@ func init() {
 				tx.Meter = cost.Renewing(0, trace)
 				tx.Running(c.Row)
 			}
+			keys := &tx.Store().Keys
+			retained, written := keys.Retained(), keys.Written()
 			v := tx.Call(c, args)
 			tx.Store().Measure()
 			if tx.Meter.Renews() {
 				trace.add(tx.Allocated())
+			}
+			if fsm.FeatureDiskAllowance.On(tx.Store().Level) {
+				trace.add(keys.Retained() - retained)
+				trace.add(keys.Written() - written)
 			}
 			return resp.Value{Kind: resp.Push, Elems: []resp.Value{v, resp.Int(int64(tx.Meter.Spent() - before)), resp.Int(trace.sum)}}
 		}}

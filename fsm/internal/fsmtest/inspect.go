@@ -38,7 +38,8 @@ func Allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// WithoutOrigins is Encoded without the index and what origins were answered.
+// WithoutOrigins is Encoded without what even an ended request changes: the index, what origins were answered, and
+// the disk space that was spent.
 func WithoutOrigins(t *testing.T, s *fsm.State) []byte {
 	store := StoreOf(s)
 	origins, index, deliveries := store.Origins, store.Keys.Index, store.Deliveries.List
@@ -46,7 +47,10 @@ func WithoutOrigins(t *testing.T, s *fsm.State) []byte {
 	for i := range store.Deliveries.List {
 		store.Deliveries.List[i].Seq, store.Deliveries.List[i].Place = 0, 0 // which follow from the batches
 	}
+	spent := store.Allowance.Spent
+	store.Allowance.Spent = 0
 	defer func() {
+		store.Allowance.Spent = spent
 		store.Origins, store.Keys.Index, store.Deliveries.List = origins, index, deliveries
 	}()
 	b := Encoded(t, s)
