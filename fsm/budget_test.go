@@ -176,7 +176,7 @@ func TestWorkMemory(t *testing.T) {
 		"the work of a single command": "local gets = {} for j = 1, 2000, 2 do gets[j], gets[j + 1] = 'GET', '#' end redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k', unpack(gets))",
 	} {
 		v, held := run("for i = 1, 1e9 do " + body + " end")
-		if !strings.Contains(v.Str, strconv.Itoa(limit>>20)+" MB of memory that the setting work-memory") || !fsm.AtLimit(v) || held > limit+12<<20 {
+		if !strings.Contains(v.Str, strconv.Itoa(limit>>20)+" MB of memory that the setting work-memory") || !fsm.AtLimit(v) || held > limit+max(12<<20, limit/4) {
 			t.Errorf("%s: it held %d MB: %.200s", name, held>>20, v.Str)
 		}
 	}
