@@ -38,7 +38,7 @@ func TestDueWhenFull(t *testing.T) {
 	}
 	var err error
 	for i := 0; err == nil; i++ {
-		_, err = s.conn.Do(t.Context(), "EVAL", `for i = 1, 250 do redis.call('SET', ARGV[1] .. string.rep('k', 2000) .. i, 1) end redis.call('LPUSH', 'filler', 1)`, 0, i)
+		_, err = s.conn.Do(t.Context(), "EVAL", `for i = 1, 250 do redis.call('SADD', 'pinned', ARGV[1] .. string.rep('k', 2000) .. i) end redis.call('LPUSH', 'filler', 1)`, 0, i)
 	}
 	s.fails(err, nil, "the pinned limit")
 	s.run("CONFIG SET work-memory 4mb")
