@@ -49,7 +49,8 @@ func TestRestoreOverFullCluster(t *testing.T) {
 		backup, keys := fsmtest.Encoded(t, m.State), m.State.Keys()
 		damaged := slices.Clone(backup)
 		damaged[len(damaged)-1]++
-		for why, refused := range map[spec.ErrorID][]byte{"restore-memory": fsmtest.Encoded(t, larger.State), "restore-unreadable": damaged} {
+		for i, refused := range [][]byte{fsmtest.Encoded(t, larger.State), damaged} {
+			why := []spec.ErrorID{"restore-memory", "restore-unreadable"}[i]
 			if v := restoreOn(m, refused); !why.Matches(v) || m.State.Keys() != keys || m.State.Check() != nil {
 				t.Fatalf("want %s and %d keys, got %v and %d: %v", why, keys, v, m.State.Keys(), m.State.Check())
 			}
