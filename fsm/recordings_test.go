@@ -142,6 +142,10 @@ var likely = map[*level.Feature]string{
 	level.NamedLimits:        "headroom-of-memory",
 	level.WaitingPushes:      "headroom-of-memory",
 	level.KeptLibraries:      "load",
+	level.MemoryShares:       "memory-of-changes",
+	level.PinnedGrowth:       "full-memory",
+	level.DiskWaits:          "headroom-on-full-disk",
+	level.UnloadedMoves:      "transcript-copy",
 }
 
 // firstToNotice returns a run that fails if a feature comes one level too early.
