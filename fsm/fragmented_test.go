@@ -202,9 +202,11 @@ func (f fragmenter) list(key string) {
 func (f fragmenter) stream(key string) {
 	n := max(3*f.size, pageLength+f.size)
 	const add = "for i = ARGV[1], ARGV[2] do redis.call('XADD', KEYS[1], i, 'f', ('v'):rep(i % 70)) end"
-	for from := 1; from <= n; from += 5000 {
-		f.r.do("EVAL", add, "1", key, strconv.Itoa(from), strconv.Itoa(min(from+4999, n)))
-	}
+	f.r.prepare(func() {
+		for from := 1; from <= n; from += 5000 {
+			f.r.do("EVAL", add, "1", key, strconv.Itoa(from), strconv.Itoa(min(from+4999, n)))
+		}
+	})
 	for _, group := range []string{"g", "g1"} {
 		f.r.do("XGROUP|CREATE", "CREATE", key, group, "0")
 		for _, consumer := range []string{"c", "d", "c1"} {

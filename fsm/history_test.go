@@ -132,9 +132,11 @@ func TestHistoryIsInvisible(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			r := newReplicas(t, fsm.NewestLevel)
-			for _, words := range tt.before {
-				r.do(words...)
-			}
+			r.prepare(func() {
+				for _, words := range tt.before {
+					r.do(words...)
+				}
+			})
 			r.restart()
 			for _, words := range tt.after {
 				r.write(r.steady.Now(), 0, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
