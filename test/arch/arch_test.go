@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -123,9 +124,17 @@ type file struct {
 	imports []string
 }
 
-func files(t *testing.T) (found []file) {
+func files(t *testing.T) []file {
 	t.Helper()
-	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
+	found, err := findFiles()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.Clone(found)
+}
+
+var findFiles = sync.OnceValues(func() (found []file, err error) {
+	err = filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -156,11 +165,8 @@ func files(t *testing.T) (found []file) {
 		found = append(found, f)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return found
-}
+	return found, err
+})
 
 // ownModule reports whether a directory is a module of its own, such as deploy:
 // what it imports is its own business, and nothing here can import it.

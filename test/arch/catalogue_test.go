@@ -77,12 +77,14 @@ func catalogue(t *testing.T, all []source) map[string]string {
 func TestErrorIDs(t *testing.T) {
 	all := sources(t)
 	texts, used := catalogue(t, all), map[string]bool{}
+	ids := map[string]string{} // by text
+	for id, text := range texts {
+		ids[text] = id
+	}
 	for _, s := range all {
 		for n := range ast.Preorder(s.tree) {
-			for id, text := range texts {
-				if s.path != catalogueFile && literal(n) == text {
-					t.Errorf("%s: use ErrorID(%q) for %q", s.path, id, text)
-				}
+			if text := literal(n); s.path != catalogueFile && ids[text] != "" {
+				t.Errorf("%s: use ErrorID(%q) for %q", s.path, ids[text], text)
 			}
 			switch name, call := callee(n); name {
 			case "ErrorID":
