@@ -36,6 +36,8 @@ func followHeap(allowed int64) {
 	for _, heap := range samples[2:] {
 		needed -= heap.Value.Uint64()
 	}
+	// The runtime counts the gaps between objects against its limit. Large gaps are left by garbage, and fill again.
+	needed += min(samples[4].Value.Uint64(), uint64(allowed/8))
 	debug.SetMemoryLimit(softLimit(allowed, int64(needed)))
 	runtime.AddCleanup(new(*byte), followHeap, allowed)
 }

@@ -76,6 +76,7 @@ func (src source) Read(p []byte) (int, error) {
 		s.holds.silent.Store(0)
 	}
 	s.gauges.unread.Store(int64(begun + n))
+	s.srv.opts.Views.Pace(n)
 	return n, err
 }
 

@@ -41,6 +41,8 @@ type Config struct {
 
 	// HasClients reports whether anybody would notice that this node is a little behind.
 	HasClients func() bool
+	// Pace is told the bytes of entries as they arrive, and may hold them up. It may be nil.
+	Pace func(bytes int)
 	// Quarantined reports whether this node's state is known to be wrong. It may be nil.
 	Quarantined func() bool
 	// Restart asks for a new process, and must not block. If repair is not nil it has to be

@@ -62,7 +62,7 @@ func newOutbound(g *Group, m StateMachine, started <-chan struct{}) *outbound {
 // serve begins to pass other members' messages to Raft.
 func (t *outbound) serve() {
 	go t.g.in.run(t.NetworkTransport.Consumer())
-	go appends.Receiver{Handle: t.g.in.receive, Clients: t.g.cfg.HasClients}.Serve(t.listener)
+	go appends.Receiver{Handle: t.g.in.receive, Clients: t.g.cfg.HasClients, Pace: t.g.cfg.Pace}.Serve(t.listener)
 }
 
 // Consumer implements raft.Transport.

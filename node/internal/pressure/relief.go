@@ -69,9 +69,16 @@ func (r Relief) end(views []*view) {
 	}
 }
 
+// Brake is Views.Pace for a long entry or read, whose garbage is not in proportion to any bytes.
+func (r Relief) Brake() { r.brake.pass(r.Gauge, brakeBytes, r.expectCollection) }
+
 func (r Relief) collect() {
-	r.Busy(time.Duration(1+r.Gauge.Read().Live/collectPerSecond) * time.Second)
+	r.expectCollection()
 	r.Gauge.Heap.Collect()
+}
+
+func (r Relief) expectCollection() {
+	r.Busy(time.Duration(1+r.Gauge.Read().Live/collectPerSecond) * time.Second)
 }
 
 // Exhausted is the error of a node that the kernel is about to kill.

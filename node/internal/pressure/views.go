@@ -46,6 +46,7 @@ func (c Cancelled) Error() string {
 type Views struct {
 	Gauge Gauge
 	Log   *slog.Logger // may be nil
+	brake brake
 
 	mu        sync.Mutex
 	open      []*view
@@ -73,7 +74,7 @@ func (v *Views) Stream(kind Kind, w io.Writer, encode func(io.Writer) error, rel
 	go func() {
 		defer v.remove(held)
 		defer release()
-		to.CloseWithError(encode(to))
+		to.CloseWithError(encode(pacedWriter{to, v}))
 	}()
 	_, err := io.CopyBuffer(w, from, make([]byte, 64<<10))
 	from.Close()

@@ -151,6 +151,7 @@ func (e *evictor) slice(work func(*fsm.State) (more bool)) bool {
 	if store.Stalled() && store.Write() != nil {
 		return false
 	}
+	e.m.views.Pace(evictionSlice)
 	more := e.locked(work)
 	return store.Write() == nil && more
 }

@@ -65,6 +65,7 @@ func (g *governor) beforeEntry(index uint64) {
 	}
 	m.evictor.catchUp()
 	if level >= pressure.Tight && m.abandoned.Load() == nil {
+		g.relief.Brake()
 		if err := g.free(patience); err != nil {
 			m.abandon(advise(err, m.footprint().Pinned, 0))
 		}
@@ -74,6 +75,7 @@ func (g *governor) beforeEntry(index uint64) {
 // inEntry is called while an entry runs, and panics if that has to end.
 func (g *governor) inEntry() {
 	m := g.m
+	g.relief.Brake()
 	if g.measure() >= pressure.Tight && m.abandoned.Load() == nil {
 		if err := g.free(patience); err != nil {
 			m.abandon(advise(err, 0, m.footprint().Cold))
@@ -89,6 +91,7 @@ func (g *governor) Waiting(bytes int) { g.m.activity.reportIO(bytes) }
 func (g *governor) Loading(bytes int) {
 	m := g.m
 	if !m.running.Load() {
+		m.views.Pace(bytes)
 		return
 	}
 	m.endIfAbandoned()

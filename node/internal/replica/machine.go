@@ -36,7 +36,7 @@ type machine struct {
 	streams    *waiting.StreamWaiters // this node's clients in XREAD
 	claimers   *waiting.Claimers      // and those in XREADGROUP with CLAIM
 	panicked   func(fsm.Panic)        // events.Panicked, kept so that no read allocates it
-	reported   func(steps int)        // activity.report, likewise
+	reported   func(steps int)        // readProgress, likewise
 	actors     actors                 // of this node's writes
 
 	mu       stateLock // guards what follows
@@ -105,7 +105,7 @@ type machineConfig struct {
 
 func newMachine(cfg machineConfig) *machine {
 	m := &machine{machineConfig: cfg, mu: newStateLock(), state: fsm.NewState(), panicked: cfg.events.Panicked}
-	m.activity.base, m.reported = time.Now(), m.activity.report
+	m.activity.base, m.reported = time.Now(), m.readProgress
 	m.state.OnProgress(m.progress)
 	m.state.SetEviction(m.eviction())
 	m.evictor = evictor{m: m, due: make(chan struct{}, 1)}
@@ -281,6 +281,12 @@ func (m *machine) progress(steps int) {
 		m.inProgress.Long()
 	}
 	m.governor.inEntry()
+	m.activity.report(steps)
+}
+
+// readProgress is called by long reads.
+func (m *machine) readProgress(steps int) {
+	m.governor.relief.Brake()
 	m.activity.report(steps)
 }
 

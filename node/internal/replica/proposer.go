@@ -14,6 +14,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/waiting"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -54,6 +55,7 @@ type proposerConfig struct {
 	send       sendFunc
 	level      func() uint64                     // the cluster's
 	sending    func(seq uint64, writes []*write) // hears of each batch; may be nil
+	views      *pressure.Views                   // may be nil
 	// works reports whether a leader answers, and is applying entries or has applied some since
 	// it was last asked.
 	works func(ctx context.Context, to lead.Leader) bool
@@ -152,6 +154,7 @@ func (p *proposer) run(ctx context.Context) {
 			if len(writes) == 0 {
 				break
 			}
+			p.views.Pace(len(body))
 			p.deliver(ctx, writes, body)
 		}
 	}

@@ -105,7 +105,7 @@ func Open(cfg Config) (*Replica, error) {
 	r.forwarder.register(c.Router)
 	r.proposer = newProposer(proposerConfig{
 		origin: r.origin, leaders: r.leaders, dispatcher: r.machine.dispatcher, timing: cfg.Timing, delay: &r.delay,
-		send: r.forwarder.send, works: r.leaderWorks, level: r.machine.Level, sending: r.machine.actors.remember,
+		send: r.forwarder.send, works: r.leaderWorks, level: r.machine.Level, sending: r.machine.actors.remember, views: cfg.Views,
 	})
 	r.blocking.open(r.origin, r.group, r.machine, c.Router)
 	r.snapshots = &snapshotter{

@@ -143,6 +143,7 @@ type throttledWriter struct {
 
 // Write implements io.Writer.
 func (w *throttledWriter) Write(b []byte) (int, error) {
+	w.of.views.Pace(len(b))
 	w.of.activity.reportIO(len(b))
 	n, err := w.to.Write(b)
 	if w.bytes += n; w.bytes < throttleBytes || err != nil {

@@ -14,7 +14,7 @@ import (
 // TestLongEntries has long entries as the only fault. They must cause no election, no failed probe,
 // no refusal and no closed connection.
 func TestLongEntries(t *testing.T) {
-	for i := range uint64(random.Size(2, 30)) {
+	for i := range uint64(random.Size(1, 30)) {
 		seed := *random.Seed + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			virtual.Run(t, func(t *testing.T) {

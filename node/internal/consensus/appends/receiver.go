@@ -15,6 +15,7 @@ const readBuffer = 32 << 10
 type Receiver struct {
 	Handle  func(raft.RPC) // gives raft a request; called concurrently
 	Clients func() bool    // whether clients are connected to this node
+	Pace    func(int)      // is told the bytes of a request's entries, and may wait; nil for none
 }
 
 // Serve serves the connections of a listener until that is closed, and then closes them.
@@ -40,6 +41,11 @@ func (r Receiver) serve(ctx context.Context, conn net.Conn) {
 		q, err := readRequest(in)
 		if err != nil {
 			return
+		}
+		if r.Pace != nil {
+			for _, e := range q.Entries {
+				r.Pace(len(e.Data))
+			}
 		}
 		r.Handle(raft.RPC{Command: q, RespChan: responses})
 		a := Answer{Clients: r.Clients()}
