@@ -21,6 +21,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/consensus"
+	"github.com/trivetdb/trivet/node/internal/host"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/sim/virtual"
 	processes "github.com/trivetdb/trivet/test/cluster"
@@ -108,21 +109,23 @@ var patientTiming = Timing{Hold: patience / 2, HoldBehind: patience / 2, HoldSen
 
 // add makes room for one more node. It joins the first.
 func (c *cluster) add(change func(*Config)) *member {
-	host := string(rune('a' + len(c.members)))
-	m := &member{c: c, host: host, conf: Config{
-		Name: host, DataDir: c.t.TempDir(), Network: c.net.Host(host), OnFollower: Forward, Log: testLog(host),
-		Peer: host + ":1", PeerSecret: testSecret,
+	name := string(rune('a' + len(c.members)))
+	m := &member{c: c, host: name, conf: Config{
+		Name: name, DataDir: c.t.TempDir(), Network: c.net.Host(name), OnFollower: Forward, Log: testLog(name),
+		Peer: name + ":1", PeerSecret: testSecret,
 	}}
 	conf := &m.conf
 	if c.world != nil {
-		m.machine = c.world.Machine(host)
-		conf.Redis, conf.Classic, conf.HTTP, conf.Gossip = host+":6379", host+":6380", host+":8080", host+":7946"
+		m.machine = c.world.Machine(name)
+		conf.Redis, conf.Classic, conf.HTTP, conf.Gossip = name+":6379", name+":6380", name+":8080", name+":7946"
 		conf.ProtectedMode = "no" // clients come from another host
 	} else {
 		conf.Redis, conf.Classic, conf.HTTP, conf.Gossip = freeAddr(c.t), freeAddr(c.t), freeAddr(c.t), freeAddr(c.t)
 		conf.HeartbeatTimeout, conf.Timing = patientHeartbeat, patientTiming
 		if !random.Long {
-			conf.Files = &cachedFiles{}
+			small := *host.OS
+			small.SegmentSize = 2 << 20 // each start reads all of the last segment
+			conf.Files, conf.Host = &cachedFiles{}, &small
 		}
 	}
 	if len(c.members) > 0 {
