@@ -14,8 +14,8 @@ import (
 	"github.com/trivetdb/trivet/node/internal/sim/virtual"
 )
 
-// popScript never ends if its queue is wedged.
-const popScript = `while KEYS[1] == 'wedged' do string.rep('x', 1e6):upper() end return 1`
+// popScript never ends if its queue is wedged. Its loop takes many steps in little time.
+const popScript = `local s = KEYS[1] == 'wedged' and string.rep('x', 1e6) while s do s:find('y', 1, true) end return 1`
 
 // TestWedgedQueue has eight workers poll a queue whose script always ends at the limit. The clients of
 // another queue, with the same script, user and address, must hardly notice.
