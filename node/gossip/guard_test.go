@@ -92,6 +92,7 @@ func bombs(t testing.TB) map[string][]byte {
 		"encrypted, compressed": packed(t, append([]byte{kindEncrypt, 1, 0x3f, 0xff, 0xff}, make([]byte, 1<<20)...)),
 		"length":                huge,
 		"endless":               append(huge, make([]byte, 8<<20)...),
+		"ack":                   append([]byte{kindAck, 0x81, 0xa7}, "Payload\xc6\xff\xff\xff\xf0"...),
 		"label":                 {244, 255, 1},
 		"nothing":               {},
 		"unknown":               {99},
@@ -301,7 +302,7 @@ func TestPlain(t *testing.T) {
 // TestSift: what is let through reads as it was sent, decompressed.
 func TestSift(t *testing.T) {
 	whole := state(t, 3)
-	for _, in := range [][]byte{whole, packed(t, whole), message(t, kindPing, header{}), {kindEncrypt, 1, 2, 3}} {
+	for _, in := range [][]byte{whole, packed(t, whole), message(t, kindPing, header{}), message(t, kindAck, header{}), {kindEncrypt, 1, 2, 3}} {
 		r, err := sift(bytes.NewReader(in))
 		if err != nil {
 			t.Fatal(err)

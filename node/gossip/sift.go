@@ -16,6 +16,7 @@ import (
 // The kinds of memberlist's messages that matter here: the first byte of each.
 const (
 	kindPing     = 0
+	kindAck      = 2
 	kindPushPull = 6
 	kindCompound = 7
 	kindCompress = 9
@@ -69,7 +70,7 @@ func sift(r io.Reader) (io.Reader, error) {
 		kind[0], r = out[0], bytes.NewReader(out[1:])
 	}
 	switch kind[0] {
-	case kindPing, kindError, kindEncrypt: // encrypted, it is of somebody who has a key
+	case kindPing, kindAck, kindError, kindEncrypt: // encrypted, it is of somebody who has a key
 		return io.MultiReader(bytes.NewReader(kind[:]), r), nil
 	case kindPushPull:
 	default:
