@@ -143,6 +143,7 @@ func (s *Store) Collect() (err error) {
 	s.expireTransfer()
 	s.finishRetired()
 	for _, id := range s.takeUnused() {
+		s.files.close(false)
 		// The file's space is freed little by little, so that the log's syncs do not wait for it.
 		f, failed := s.opts.FS.OpenFile(s.path(id, whole), os.O_WRONLY, 0)
 		if err = errors.Join(err, s.opts.FS.RemoveAll(s.path(id, whole))); failed == nil {

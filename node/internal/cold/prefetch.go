@@ -10,8 +10,8 @@ import (
 const (
 	// maxHints is small, because a hint that waits for long is overtaken by the consumer.
 	maxHints = 8
-	// keepOpen is how long a segment stays open after a hint. Until then, deleting it frees no space.
-	keepOpen = time.Second
+	// hintLasts is how long a hint keeps its segment from being read ahead.
+	hintLasts = time.Second
 )
 
 // A hint names a chunk of a list or stream that a consumer is about to reach.
@@ -40,21 +40,18 @@ func (s *Store) prefetching(stub value.Stub) bool {
 // followHints ignores errors. The segment may have been deleted since the hint, and otherwise the
 // consumer meets them again.
 func (s *Store) followHints(ctx context.Context) {
-	var file segmentFile
-	defer file.close()
-	idle := time.NewTimer(keepOpen)
+	idle := time.NewTimer(hintLasts)
 	defer idle.Stop()
 	for {
 		select {
 		case h := <-s.hints:
 			s.hinted.Store(h.stub.Segment)
 			if s.cache.get(h.stub, true) == nil {
-				_ = s.read(&file, h.stub, func(record []byte) { s.cache.add(h.stub, h.decode(record)) })
+				_ = s.read(h.stub, func(record []byte) { s.cache.add(h.stub, h.decode(record)) })
 			}
-			idle.Reset(keepOpen)
+			idle.Reset(hintLasts)
 		case <-idle.C:
 			s.hinted.Store(nil)
-			file.close()
 		case <-ctx.Done():
 			return
 		}

@@ -58,8 +58,8 @@ func (f countedFile) Close() error {
 	return f.File.Close()
 }
 
-// Hints open a segment once, and close it when they stop. Meanwhile it is not read ahead as well.
-func TestPrefetchKeepsSegmentOpen(t *testing.T) {
+// Hints open a segment once. Until they stop, it is not read ahead as well.
+func TestPrefetchReplacesReadAhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 0)
 		f.opts.SegmentSize = 16 << 20
@@ -86,12 +86,28 @@ func TestPrefetchKeepsSegmentOpen(t *testing.T) {
 		if readAll(f.stubs) != 0 {
 			t.Error("a segment is both prefetched and read ahead")
 		}
-		time.Sleep(2 * keepOpen)
-		if open := files.opened.Load() - files.closed.Load(); open != 0 {
-			t.Errorf("%d files are still open", open)
-		}
+		time.Sleep(2 * hintLasts)
 		if readAll(f.stubs) != 1 {
 			t.Error("the segment is not read ahead after the hints have stopped")
 		}
 	})
+}
+
+// Reads in order open each segment once. Few files stay open, and none of a deleted segment.
+func TestOpenFiles(t *testing.T) {
+	f := newFixture(t, 2000)
+	segments := int64(len(f.snapshot()))
+	files := &countingFS{FS: f.disk}
+	f.opts.FS = files
+	for _, stub := range f.stubs {
+		f.Read(stub, func([]byte) {})
+	}
+	if opened, closed := files.opened.Load(), files.closed.Load(); opened != segments || opened-closed != maxOpenFiles {
+		t.Errorf("%d files were opened for %d segments, and %d closed", opened, segments, closed)
+	}
+	f.Retain(f.Seal(), nil)
+	f.must(f.Collect())
+	if open := files.opened.Load() - files.closed.Load(); open != 0 {
+		t.Errorf("%d deleted files are still open", open)
+	}
 }

@@ -18,14 +18,12 @@ func (s *Store) Read(stub value.Stub, use func(record []byte)) {
 	if !s.prefetching(stub) {
 		s.ahead.note(stub)
 	}
-	var file segmentFile
-	defer file.close()
-	if err := s.read(&file, stub, use); err != nil {
+	if err := s.read(stub, use); err != nil {
 		panic(value.StorageFault{Err: s.distrust(stub.Segment.ID, err)})
 	}
 }
 
-func (s *Store) read(file *segmentFile, stub value.Stub, use func(record []byte)) error {
+func (s *Store) read(stub value.Stub, use func(record []byte)) error {
 	buffer := buffers.Get().(*[]byte)
 	size := headerSize + int(stub.Size)
 	if cap(*buffer) < size {
@@ -35,7 +33,7 @@ func (s *Store) read(file *segmentFile, stub value.Stub, use func(record []byte)
 	if !s.readPending(stub, b) {
 		s.reads.Add(1)
 		s.observer.Waiting(size)
-		if err := s.readFile(file, stub, b); err != nil {
+		if err := s.readFile(stub, b); err != nil {
 			return err
 		}
 	}
@@ -58,31 +56,15 @@ func (s *Store) readPending(stub value.Stub, b []byte) bool {
 	return false
 }
 
-// A segmentFile keeps the segment that was read last open. Most readers use one for a single read,
-// so that a terabyte of segments needs no table of open files.
-type segmentFile struct {
-	id   uint64
-	file vfs.File // nil for none
-}
-
-func (f *segmentFile) close() {
-	if f.file != nil {
-		_ = f.file.Close() // nothing was written
-	}
-	*f = segmentFile{}
-}
-
-func (s *Store) readFile(f *segmentFile, stub value.Stub, b []byte) (err error) {
-	id := stub.Segment.ID
-	if f.file == nil || f.id != id {
-		f.close()
-		file, err := vfs.Open(s.opts.FS, s.path(id, whole))
-		if err != nil {
+func (s *Store) readFile(stub value.Stub, b []byte) (err error) {
+	id, file := stub.Segment.ID, s.files.take(stub.Segment)
+	if file == nil {
+		if file, err = vfs.Open(s.opts.FS, s.path(id, whole)); err != nil {
 			return err
 		}
-		*f = segmentFile{id, file}
 	}
-	if n, failed := f.file.ReadAt(b, int64(stub.Offset)); n < len(b) {
+	defer s.files.put(stub.Segment, file)
+	if n, failed := file.ReadAt(b, int64(stub.Offset)); n < len(b) {
 		err = failed
 	} else {
 		err = checkRecord(b, id, stub.Offset)
@@ -97,6 +79,7 @@ func (s *Store) readFile(f *segmentFile, stub value.Stub, b []byte) (err error) 
 // file for that, which works on a full disk, too.
 func (s *Store) distrust(id uint64, err error) error {
 	if s.Err() == nil {
+		s.files.close(true)
 		_ = s.opts.FS.Rename(s.path(id, whole), s.path(id, suspect)) // if not, the next failure tries again
 	}
 	return s.fail(err)

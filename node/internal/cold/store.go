@@ -60,8 +60,9 @@ type Store struct {
 	observer Observer
 	cache    *cache
 	ahead    *readAhead
+	files    openFiles
 	hints    chan hint
-	hinted   atomic.Pointer[value.Segment] // by the last hint, for keepOpen
+	hinted   atomic.Pointer[value.Segment] // by the last hint, for hintLasts
 	fault    atomic.Pointer[error]
 
 	writing, syncing, receiving task.Mutex
@@ -241,6 +242,7 @@ func (s *Store) Close() (err error) {
 	s.syncing.Lock()
 	defer s.syncing.Unlock()
 	s.fault.CompareAndSwap(nil, new(errors.New("cold data: the store is closed")))
+	s.files.close(true)
 	for _, g := range s.unfinished() {
 		if g.file != nil {
 			err = errors.Join(err, g.file.Close())
