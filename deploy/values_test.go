@@ -109,25 +109,11 @@ func TestMemoryRequest(t *testing.T) {
 	}
 }
 
-// TestMemory follows the memory limit: 80 % for the garbage collector. It does not limit the data.
+// TestMemory leaves the memory limit to the node, which reads it from its cgroup. It does not limit the data.
 func TestMemory(t *testing.T) {
-	for _, c := range []struct{ limit, heap string }{
-		{"1Gi", "858993459"},
-		{"1.5Gi", "1288490188"},
-		{"512Mi", "429496729"},
-		{"2G", "1600000000"},
-		{"300000000", "240000000"},
-		{"64Gi", "54975581388"},
-	} {
-		o := objects(t, mustRender(t, fmt.Sprintf("resources: {limits: {memory: %s}}", c.limit)))
-		got := env(t, o["StatefulSet/trivet"])
-		if got["GOMEMLIMIT"] != c.heap || got["TRIVET_MAX_MEMORY"] != "" {
-			t.Errorf("%s: %s and %q, want %s and no limit on the data", c.limit, got["GOMEMLIMIT"], got["TRIVET_MAX_MEMORY"], c.heap)
-		}
-	}
-	got := env(t, objects(t, mustRender(t, "resources: null"))["StatefulSet/trivet"])
+	got := env(t, objects(t, mustRender(t, ""))["StatefulSet/trivet"])
 	if got["GOMEMLIMIT"]+got["TRIVET_MAX_MEMORY"] != "" {
-		t.Errorf("without a limit: %v", got)
+		t.Errorf("by default: %v", got)
 	}
 	got = env(t, objects(t, mustRender(t, "server: {maxMemory: 100mb}"))["StatefulSet/trivet"])
 	if got["TRIVET_MAX_MEMORY"] != "100mb" {

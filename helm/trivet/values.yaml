@@ -224,7 +224,7 @@ serviceAccount:
   # -- ServiceAccount annotations
   annotations: {}
 
-# -- Container resources. The Go heap is kept within 80 % of the memory limit, and data that does not fit moves to the volume. The memory request defaults to the limit
+# -- Container resources. A node sizes itself by the memory limit, and data that does not fit moves to the volume. The memory request defaults to the limit
 resources:
   requests:
     cpu: 100m

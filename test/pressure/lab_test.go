@@ -63,9 +63,7 @@ func newLab(t *testing.T, m machine) *lab {
 	l.Cluster = cluster.Of(t, l.binary, append([]string{"--on-follower", "forward"}, m.flags...)...)
 	for i, v := range volumes {
 		n := l.Add("--bootstrap-expect", strconv.Itoa(*nodes), "--data", filepath.Join(v.Dir, "data"))
-		if n.Through = l.cgroups[i].Through(); *chart {
-			n.Through = append(n.Through, "env", fmt.Sprint("GOMEMLIMIT=", memory()/10*8))
-		}
+		n.Through = l.cgroups[i].Through()
 		n.Start()
 	}
 	l.Leveled()

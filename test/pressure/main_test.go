@@ -19,7 +19,6 @@ import (
 var (
 	nodes     = flag.Int("nodes", 3, "number of nodes")
 	memoryMiB = flag.Int("memory", 512, "memory of each node in MiB; the data and the volumes grow with it")
-	chart     = flag.Bool("chart", false, "set GOMEMLIMIT to 80 % of the memory, as the Helm chart does")
 	binary    = flag.String("binary", "", "`path` of the trivet to test (default: built from this tree)")
 	stall     = flag.Duration("stall", 90*time.Second, "how long a small write may wait")
 )

@@ -102,9 +102,6 @@
 - {name: TRIVET_RECOVER, value: {{ printf "%s:%s" .pod .token | quote }}}
 {{- end }}
 {{- end }}
-{{- with include "trivet.memoryLimit" . }}
-- {name: GOMEMLIMIT, value: {{ div (mul (int64 .) 8) 10 | quote }}}
-{{- end }}
 {{- end }}
 
 {{/* Which machines a node's pod prefers. */}}
