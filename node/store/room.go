@@ -129,14 +129,17 @@ func sizeOf(entries []*raft.Log) (bytes int) {
 func (d *Dir) Full() bool {
 	logFull := d.logFull()
 	if logFull && !d.Cuttable() { // the log has nothing to give back
-		d.ballast.LendExtra(d.LogRoom(), func() {
-			if d.logFull(); d.wal != nil && d.wal.spare != nil {
-				d.wal.spare.Wait()
-			}
-		})
+		d.ballast.LendExtra(d.LogRoom(), d.extendLog)
 	}
 	held, free := d.ballast.Space()
 	return logFull || held+free < d.reserve.Load() || d.cold.Stalled()
+}
+
+// extendLog tries to allocate the LogRoom, and waits for that.
+func (d *Dir) extendLog() {
+	if d.logFull(); d.wal != nil && d.wal.spare != nil {
+		d.wal.spare.Wait()
+	}
 }
 
 // logFull reports whether the log lacks its LogRoom, after another try to allocate that.
@@ -158,6 +161,19 @@ func (d *Dir) Cuttable() bool {
 // Room returns an error that wraps syscall.ENOSPC if a client's log entry of so many bytes
 // would take the last room that raft itself needs.
 func (d *Dir) Room(bytes int) error {
+	if d.room(bytes) == nil {
+		return nil
+	}
+	// The log's last try for space may be a second old.
+	if _, free := d.ballast.Space(); free >= d.LogRoom() {
+		d.extendLog()
+	} else {
+		d.ballast.LendExtra(d.LogRoom(), d.extendLog)
+	}
+	return d.room(bytes)
+}
+
+func (d *Dir) room(bytes int) error {
 	if d.boltLog != nil {
 		return d.boltLog.room(bytes, boltClientFloor)
 	}

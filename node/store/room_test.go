@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/trivetdb/trivet/node/internal/host"
+	"github.com/trivetdb/trivet/node/internal/sim/memfs"
+	"github.com/trivetdb/trivet/node/internal/sim/portable"
 	"github.com/trivetdb/trivet/node/internal/vfs"
 	"github.com/trivetdb/trivet/node/store/disk"
 )
@@ -113,6 +115,32 @@ func TestCopyOnWriteLeader(t *testing.T) {
 		}
 	}
 	reopenWith(t, d, opts, last)
+}
+
+// An entry is not refused for space that has come back since the last check, or that the ballast can spare.
+func TestRoomLooksAgain(t *testing.T) {
+	const segment = 1 << 20
+	for _, ballast := range []bool{false, true} {
+		disk := memfs.New()
+		files := portable.FS{FS: disk}
+		d, err := Open(Options{Path: "/data", Name: "a", Files: files.Segments(), Host: &host.Host{FS: files, SegmentSize: segment}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		setTerm(t, d, 1)
+		disk.Fill(0)
+		for index := uint64(1); d.Room(segment/16) == nil; index++ {
+			storeEntries(t, d, index, index, 1, segment/16)
+		}
+		if disk.Unfill(); ballast {
+			d.Ballast().Keep(4*segment, segment)
+			disk.Fill(0)
+		}
+		if err := d.Room(segment / 16); err != nil {
+			t.Errorf("ballast %t: %v", ballast, err)
+		}
+		mustClose(t, d)
+	}
 }
 
 // TestBoltWithoutSpace refuses producers first, then all clients, and then Raft's own entries.
