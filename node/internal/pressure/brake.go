@@ -38,6 +38,15 @@ func (b *brake) pass(g Gauge, bytes int, before func()) {
 	b.floor = g.Heap.Used()
 }
 
+// collect holds all callers up for a collection, which would otherwise take their new garbage for live.
+func (b *brake) collect(heap Heap) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.passed.Store(brakeBytes)
+	heap.Collect()
+	b.floor = heap.Used()
+}
+
 // Pace is called by whatever moves data in bulk, with the bytes that it is about to handle. It waits while garbage
 // has to be collected. V may be nil.
 func (v *Views) Pace(bytes int) {

@@ -74,7 +74,7 @@ func (r Relief) Brake() { r.brake.pass(r.Gauge, brakeBytes, r.expectCollection) 
 
 func (r Relief) collect() {
 	r.expectCollection()
-	r.Gauge.Heap.Collect()
+	r.brake.collect(r.Gauge.Heap)
 }
 
 func (r Relief) expectCollection() {
