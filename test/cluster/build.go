@@ -72,12 +72,17 @@ func build(tempDir func() string, flags []string) (string, error) {
 		return "", fmt.Errorf("build trivet: %w", err)
 	}
 	defer unlock()
+	run := slices.Concat([]string{"run", "-exec", "echo"}, flags, []string{program})
+	if bin, ok := recall(run); ok {
+		return bin, nil
+	}
 	for range 2 { // the run that links names a temporary copy, which is gone with it
-		bin, err := goCommand(slices.Concat([]string{"run", "-exec", "echo"}, flags, []string{program})...)
+		bin, err := goCommand(run...)
 		if err != nil {
 			return "", err
 		}
 		if _, err := os.Stat(bin); err == nil {
+			remember(run, bin)
 			return bin, nil
 		}
 	}
@@ -108,9 +113,13 @@ type tree struct {
 
 var sources = sync.OnceValues(func() (s tree, err error) {
 	const format = `{{if and .Module .Module.Main}}{{.Module.Dir}}	{{.Dir}}{{range .EmbedFiles}}	{{.}}{{end}}{{end}}`
-	out, err := goCommand("list", "-buildvcs=false", "-deps", "-f", format, program)
-	if err != nil {
-		return s, err
+	list := []string{"list", "-buildvcs=false", "-deps", "-f", format, program}
+	out, ok := recall(list)
+	if !ok {
+		if out, err = goCommand(list...); err != nil {
+			return s, err
+		}
+		remember(list, out)
 	}
 	for line := range strings.SplitSeq(out, "\n") {
 		fields := strings.Split(line, "\t")
