@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -23,7 +24,9 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/trivetdb/trivet/node/server"
+	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/test/internal/orphan"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // The client reports each refused connection, and these tests kill nodes.
@@ -239,12 +242,17 @@ func (n *Node) Stop() int {
 	return n.cmd.ProcessState.ExitCode()
 }
 
+// timeouts returns how long a client waits for a connection, and for a reply.
+func (c *Cluster) timeouts() (dial, read time.Duration) {
+	if c.Dial != nil {
+		return time.Second, 15 * time.Second // this network may lose all packets
+	}
+	return time.Minute, time.Minute // only a slow machine takes long on loopback
+}
+
 // Client returns a client of this node alone, which retries nothing.
 func (n *Node) Client() *redis.Client {
-	dial, read := time.Minute, time.Minute // only a slow machine takes long on loopback
-	if n.cluster.Dial != nil {
-		dial, read = time.Second, 15*time.Second // this network may lose all packets
-	}
+	dial, read := n.cluster.timeouts()
 	return redis.NewClient(&redis.Options{
 		Addr: n.Redis, Dialer: n.cluster.Dial, MaxRetries: -1, DialerRetries: 1, DialTimeout: dial, ReadTimeout: read, PoolSize: 64,
 	})
@@ -252,13 +260,33 @@ func (n *Node) Client() *redis.Client {
 
 // Status asks the node for its view of the cluster.
 func (n *Node) Status(ctx context.Context) (s server.ClusterStatus, err error) {
-	c := n.Client()
-	defer c.Close()
-	text, err := c.Do(ctx, "RAFT", "STATUS").Text()
+	v, err := n.ask(ctx, "RAFT", "STATUS")
 	if err != nil {
 		return s, err
 	}
-	return s, json.Unmarshal([]byte(text), &s)
+	if v.IsError() {
+		return s, errors.New(v.Str)
+	}
+	return s, json.Unmarshal([]byte(v.Str), &s)
+}
+
+// ask sends one command on a connection of its own. Tests poll with it, and the handshake
+// of a Client would take more time than the command.
+func (n *Node) ask(ctx context.Context, words ...string) (resp.Value, error) {
+	connect := n.cluster.Dial
+	if connect == nil {
+		connect = new(net.Dialer).DialContext
+	}
+	dial, read := n.cluster.timeouts()
+	ctx, cancel := context.WithTimeout(ctx, dial)
+	defer cancel()
+	conn, err := connect(ctx, "tcp", n.Redis)
+	if err != nil {
+		return resp.Nil, err
+	}
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(read))
+	return raw.New(conn).Do(words...)
 }
 
 // Until waits until f answers true, or fails the test.
@@ -266,11 +294,12 @@ func (c *Cluster) Until(what string, within time.Duration, f func(ctx context.Co
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
-	for !f(ctx) {
+	// Most waits are short. In a long one, frequent questions would be most of the nodes' work.
+	for pause := 10 * time.Millisecond; !f(ctx); pause = min(pause+5*time.Millisecond, 50*time.Millisecond) {
 		if ctx.Err() != nil {
 			c.t.Fatalf("after %v still not: %s", within, what)
 		}
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(pause)
 	}
 }
 
