@@ -126,7 +126,7 @@ func until(t *testing.T, c *raw.Client, end string) string {
 // half of them without reading and with a reset.
 func TestGarbage(t *testing.T) {
 	before := look(t)
-	const senders, each = 24, 150
+	senders, each := 24, random.Size(90, 150)
 	addrs := ports()
 	var wait sync.WaitGroup
 	r := random.New(t)

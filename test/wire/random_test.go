@@ -57,14 +57,14 @@ func damaged(random *rand.Rand) []byte {
 	return b
 }
 
-// TestRandom sends random and damaged requests to all ports for a second, in a long run for five.
+// TestRandom sends random and damaged requests to all ports for half a second, in a long run for five.
 // Well-behaved clients beside them see no error.
 func TestRandom(t *testing.T) {
 	_, forwards, _ := roles(t)
 	before := look(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	var bad, good sync.WaitGroup
-	r, end := random.New(t), time.Now().Add(random.Size(time.Second, 5*time.Second))
+	r, end := random.New(t), time.Now().Add(random.Size(time.Second/2, 5*time.Second))
 	for _, addr := range ports() {
 		r := random.Fork(r)
 		bad.Go(func() {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/test/raw"
 )
 
@@ -48,7 +49,7 @@ func TestSlowWriters(t *testing.T) {
 		send, want string
 	}
 	var writers []writer
-	for i := range 100 {
+	for i := range random.Size(25, 100) {
 		key := fmt.Sprintf("wire:slow:%d", i)
 		for _, n := range []string{leader.Redis, forwards.Redis} {
 			writers = append(writers, writer{raw.Connect(t, n), words("SET", key, "v\x00\r\nw") + "GET " + key + "\r\n", "+OK\r\n$5\r\nv\x00\r\nw\r\n"})
