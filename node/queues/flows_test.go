@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/trivetdb/trivet/node/queues"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // child stores a BullMQ job in a state. Both jobs are given as QUEUE:ID, and the parent may be "".
@@ -172,7 +173,11 @@ func testRetryParent(s server) {
 // Parents wait for the children of the same retry, in whatever order they are named or have failed.
 func testRetryOrder(s server) {
 	for _, order := range []string{"cpg", "cgp", "pcg", "pgc", "gcp", "gpc"} {
-		for _, others := range []int{0, 510} { // a small plan, and a large one
+		plans := []int{0, 510} // a small one, and a large one
+		if !random.Long && order != "cpg" && order != "gpc" {
+			plans = plans[:1]
+		}
+		for _, others := range plans {
 			for _, named := range []bool{false, true} {
 				s.run("FLUSHALL")
 				s.child("q:g", "failed", "")

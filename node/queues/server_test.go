@@ -33,6 +33,7 @@ func startNode(t *testing.T) *cluster.Cluster {
 
 // TestOnNode runs the cases one after the other on one node, each with an empty database.
 func TestOnNode(t *testing.T) {
+	t.Parallel()
 	nodes := startNode(t)
 	for _, c := range []struct {
 		name string
