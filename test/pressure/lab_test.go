@@ -38,6 +38,7 @@ type lab struct {
 	cgroups []*confine.Cgroup
 	entry   *cluster.Node // which clients use: a follower, if there is one
 	wasFull atomic.Bool   // a disk has been full
+	excused func() bool   // findings are only logged; may be nil
 
 	ctx   context.Context // of the phase; its end closes all connections
 	abort context.CancelFunc
@@ -60,7 +61,7 @@ func newLab(t *testing.T, m machine) *lab {
 		}
 		volumes, l.cgroups = append(volumes, v), append(l.cgroups, c)
 	}
-	l.Cluster = cluster.Of(t, l.binary, append([]string{"--on-follower", "forward"}, m.flags...)...)
+	l.Cluster = cluster.Of(t, cmp.Or(*before, l.binary), append([]string{"--on-follower", "forward"}, m.flags...)...)
 	for i, v := range volumes {
 		n := l.Add("--bootstrap-expect", strconv.Itoa(*nodes), "--data", filepath.Join(v.Dir, "data"))
 		n.Through = l.cgroups[i].Through()
@@ -160,7 +161,11 @@ func (l *lab) find(kind, format string, args ...any) {
 	defer l.mu.Unlock()
 	if !l.found[kind] {
 		l.found[kind] = true
-		l.t.Errorf("FINDING in %s: %s: %.400s", l.activity, kind, fmt.Sprintf(format, args...))
+		report := l.t.Errorf
+		if l.excused != nil && l.excused() {
+			report = l.t.Logf
+		}
+		report("FINDING in %s: %s: %.400s", l.activity, kind, fmt.Sprintf(format, args...))
 	}
 }
 

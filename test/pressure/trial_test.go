@@ -26,6 +26,10 @@ type trial struct {
 
 func (tr trial) run(t *testing.T) {
 	l := newLab(t, tr.machine)
+	if *before != "" {
+		tr.inherit(l)
+		return
+	}
 	var k canary
 	finished := false
 	l.phase("load", func() {
