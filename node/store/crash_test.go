@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/trivetdb/trivet/test/random"
 )
 
 const (
@@ -57,7 +59,7 @@ func TestCrashChild(t *testing.T) {
 // A process that is killed leaves no damage, and loses nothing that it stored.
 func TestCrash(t *testing.T) {
 	path := t.TempDir()
-	for round := range 8 {
+	for round := range random.Size(4, 8) {
 		cmd := exec.Command(os.Args[0], "-test.run=^TestCrashChild$")
 		cmd.Env = append(os.Environ(), crashEnv+"="+path, storeEnv+"="+testStore(t))
 		out, err := cmd.StdoutPipe()

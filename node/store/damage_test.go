@@ -146,7 +146,7 @@ func TestFlippedSnapshot(t *testing.T) {
 	s := newSample(t)
 	for _, file := range []string{"state.bin", "meta.json"} {
 		name := filepath.Join(snapshotsName, s.snapshot, file)
-		step := 1 + len(s.files[name])/80
+		step := 1 + len(s.files[name])/random.Size(30, 80)
 		found := 0
 		for at := 0; at < len(s.files[name]); at += step {
 			if s.flip(t, name, at, 1<<(at%7)) {

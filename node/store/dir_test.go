@@ -15,6 +15,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/internal/host"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // Tests that start a process are not parallel: until it has begun, the child holds the locks of
@@ -32,9 +34,19 @@ func testStore(t *testing.T) string {
 	return Bolt
 }
 
+// testSegment is small unless the run is long, since each start reads all of the last segment,
+// and some tests fill several.
+var testSegment = random.Size(4<<20, segmentSize)
+
+func testHost() *host.Host {
+	h := *host.OS
+	h.SegmentSize = testSegment
+	return &h
+}
+
 func mustOpen(t *testing.T, path, name string) *Dir {
 	t.Helper()
-	d, err := Open(Options{Path: path, Name: name, LogStore: testStore(t)})
+	d, err := Open(Options{Path: path, Name: name, LogStore: testStore(t), Host: testHost()})
 	if err != nil {
 		t.Fatal(err)
 	}

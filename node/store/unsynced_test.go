@@ -16,7 +16,7 @@ import (
 // openDisk opens a directory on a disk, where leads says whether raft leads.
 func openDisk(t *testing.T, path string, disk *faulty.Disk, leads *atomic.Bool) *Dir {
 	t.Helper()
-	d, err := Open(Options{Path: path, Name: "a", Files: disk})
+	d, err := Open(Options{Path: path, Name: "a", Files: disk, Host: testHost()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,7 +196,7 @@ func TestPowerLoss(t *testing.T) {
 			t.Fatalf("round %d: the log reaches %d, and %d was durable", round, last, durable)
 		}
 		for range chance.IntN(6) {
-			storeEntries(t, d, last+1, last+2, 1, chance.IntN(4<<20))
+			storeEntries(t, d, last+1, last+2, 1, chance.IntN(int(testSegment)/16))
 			last += 2
 		}
 		if err := d.Durable(last); err != nil {
@@ -204,9 +204,9 @@ func TestPowerLoss(t *testing.T) {
 		}
 		durable = last
 		disk.Hold()
-		size := chance.IntN(largeEntry / 2) // some complete a segment
+		size := chance.IntN(int(testSegment) / 4) // some complete a segment
 		if round == 1 {
-			size = int(segmentSize) / 3 // whatever the seed
+			size = int(testSegment) / 3 // whatever the seed
 		}
 		storeEntries(t, d, last+1, last+3, 1, size)
 		disk.Waiting(1)
@@ -227,7 +227,7 @@ func TestCompletedSegment(t *testing.T) {
 	d := openDisk(t, path, disk, leads)
 	setTerm(t, d, 1)
 	disk.Hold()
-	storeEntries(t, d, 1, 3, 1, 25<<20)
+	storeEntries(t, d, 1, 3, 1, int(testSegment)*2/5)
 	disk.Waiting(1)
 	if err := disk.LosePower(nil); err != nil {
 		t.Fatal(err)
