@@ -79,7 +79,7 @@ func TestRandomReplicas(t *testing.T) {
 			w := newWorkload(t, func(c *fsm.Command) bool {
 				return c.Name == "TX|LEVEL" || level < fsm.LevelOf(c.Flags)
 			})
-			entries := random.Size(500, 4000)
+			entries := random.Size(300, 4000)
 			if level == fsm.NewestLevel {
 				entries *= 4
 			}

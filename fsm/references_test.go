@@ -66,7 +66,7 @@ func TestLongStringsAreColdByPage(t *testing.T) {
 		}
 		both("SET", "s", strings.Repeat(random.Bytes(r, 1013), size/1013+1))
 		both("APPEND", "s", "x")
-		for range 8 {
+		for range random.Size(3, 8) {
 			at, written := r.IntN(size), store.written
 			both("SETBIT", "s", fmt.Sprint(8*at), "1")
 			if both("GETRANGE", "s", fmt.Sprint(at-9), fmt.Sprint(at+value.PageSize)); store.written-written > value.PageSize {

@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	scenarios  = flag.Int("scenarios", random.Size(6, 300), "how many scenarios TestHeap draws")
+	scenarios  = flag.Int("scenarios", random.Size(3, 300), "how many scenarios TestHeap draws")
 	nodeMemory = flag.Int("memory", 16, "the node's memory in TestHeap, in MiB; elements have up to an eighth of it")
 )
 

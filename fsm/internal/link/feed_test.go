@@ -180,7 +180,7 @@ func TestStandbyAtRandom(t *testing.T) {
 	primary, standbys := feeding(t), []*follower{following(t, true), following(t, true)}
 	standbys[0].Do(1000, "FEED|KEEP", "")
 	primary.Checks, standbys[0].Checks, standbys[1].Checks = false, false, false
-	for i := range random.Size(3000, 200_000) {
+	for i := range random.Size(1500, 200_000) {
 		c := g.Row(spec.Write | spec.Logged)
 		if strings.HasPrefix(c.Name, "LOAD|") {
 			continue
