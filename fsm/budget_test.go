@@ -91,8 +91,11 @@ func TestModestReads(t *testing.T) {
 	t.Parallel()
 	m := backlogMachine(t, "2gb")
 	fillBacklog(m, "RPUSH", "l", 100_000, jobID)
-	big := strings.Repeat("x", 1<<20)
-	fillBacklog(m, "RPUSH", "big", fsm.MaxReply>>20+1, func(int) []string { return []string{big} })
+	m.Do(1, "RPUSH", "big", strings.Repeat("x", 1<<20))
+	for range fsm.MaxReply >> 20 { // the copies share their bytes
+		m.Do(1, "COPY", "big", "one", "REPLACE")
+		m.Do(1, "LMOVE", "one", "big", "LEFT", "LEFT")
+	}
 	read := func(modest bool, words ...string) resp.Value {
 		return m.State.Read(fsm.Request{Command: fsm.Lookup(words[0]), Args: fsmtest.Bulks(words...), Modest: modest})
 	}
@@ -123,7 +126,7 @@ func init() {
 // A request that has earned all steps still cannot hold more than work-memory, wherever it puts it.
 // The test is not parallel, since it looks at the heap.
 func TestWorkMemory(t *testing.T) {
-	limit := random.Size(24, 64) << 20
+	limit := random.Size(12, 64) << 20
 	const (
 		// A script begins by earning its steps.
 		start = "redis.call('LRANGE', 'backlog', 0, -1) local t, n = {}, 0 " +
@@ -176,7 +179,7 @@ func TestWorkMemory(t *testing.T) {
 		"the work of a single command": "local gets = {} for j = 1, 2000, 2 do gets[j], gets[j + 1] = 'GET', '#' end redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k', unpack(gets))",
 	} {
 		v, held := run("for i = 1, 1e9 do " + body + " end")
-		if !strings.Contains(v.Str, strconv.Itoa(limit>>20)+" MB of memory that the setting work-memory") || !fsm.AtLimit(v) || held > limit+max(12<<20, limit/4) {
+		if !strings.Contains(v.Str, strconv.Itoa(limit>>20)+" MB of memory that the setting work-memory") || !fsm.AtLimit(v) || held > limit+max(6<<20, limit/4) {
 			t.Errorf("%s: it held %d MB: %.200s", name, held>>20, v.Str)
 		}
 	}
