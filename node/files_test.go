@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/trivetdb/trivet/test/certs"
 )
@@ -28,7 +29,10 @@ func TestGossipKeys(t *testing.T) {
 		file := filepath.Join(dir, "keys")
 		log := newRecord()
 		c := startCluster(t, 2, func(conf *Config) { conf.GossipKeyFile, conf.Log = file, slog.New(log) })
-		faulty := func() string { return c.members[0].metric(`trivet_file_faulty{file="gossip-key"}`) }
+		faulty := func() string {
+			time.Sleep(reloadPeriod / 4) // a scrape is expensive, and only a reload changes the answer
+			return c.members[0].metric(`trivet_file_faulty{file="gossip-key"}`)
+		}
 		for _, text := range []string{line("o") + line("y"), line("y") + line("o"), "nonsense", line("y")} {
 			before := log.count("gossip has new keys")
 			put(text)

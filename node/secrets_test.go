@@ -141,7 +141,10 @@ func TestSecretChanged(t *testing.T) {
 			return func(conf *Config) { conf.PeerSecret, conf.PeerSecretFile, conf.Log = "", file, slog.New(log) }
 		}
 		c := startCluster(t, 3, from(file))
-		faulty := func() string { return c.members[0].metric(`trivet_file_faulty{file="peer-secret"}`) }
+		faulty := func() string {
+			time.Sleep(reloadPeriod / 4) // a scrape is expensive, and only a reload changes the answer
+			return c.members[0].metric(`trivet_file_faulty{file="peer-secret"}`)
+		}
 		for _, lines := range [][]string{{testSecret, young}, {young, testSecret}, {"short"}, {young}} {
 			before := log.count("peers have new secrets")
 			put("secrets", lines...)
