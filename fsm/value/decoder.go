@@ -87,7 +87,7 @@ var ErrMissingEnd = errors.New("missing end")
 // NewDecoder returns a decoder whose errors wrap damaged where an Encoder cannot have
 // written the bytes.
 func NewDecoder(r io.Reader, damaged error) *Decoder {
-	return &Decoder{r: bufio.NewReaderSize(r, 256<<10), sum: crc32.New(checksum), damaged: damaged}
+	return &Decoder{r: bufio.NewReaderSize(r, bufferSize), sum: crc32.New(checksum), damaged: damaged}
 }
 
 // Finish reads the checksum, and fails where it is not that of all before.

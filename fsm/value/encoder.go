@@ -29,10 +29,13 @@ func newRecordEncoder(w io.Writer) *Encoder {
 	return &Encoder{w: bufio.NewWriter(w), buf: make([]byte, 0, 16)}
 }
 
+// bufferSize is how much an Encoder writes at once, and a Decoder reads.
+const bufferSize = 64 << 10
+
 // NewEncoder returns an encoder that writes to w, and sums up what it writes.
 func NewEncoder(w io.Writer) *Encoder {
 	sum := crc32.New(checksum)
-	return &Encoder{w: bufio.NewWriterSize(plainWriter{io.MultiWriter(w, sum)}, 256<<10), sum: sum, buf: make([]byte, 0, 16)}
+	return &Encoder{w: bufio.NewWriterSize(plainWriter{io.MultiWriter(w, sum)}, bufferSize), sum: sum, buf: make([]byte, 0, 16)}
 }
 
 // A plainWriter hides the method WriteString of a writer. Bufio would call it with the whole
