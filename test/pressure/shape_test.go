@@ -96,6 +96,15 @@ func (d dice) shape(prefix string, size, bytes int) *shape {
 // elementBytes is a rough size of an element in memory.
 func (s *shape) elementBytes() int { return s.size + 8*s.fields + 100 }
 
+// luaBytes is what Redis needs beyond the strings to give a script all elements of a key.
+func (s *shape) luaBytes() int {
+	const perValue = 12 // a third of the reply and the table's slot, since the caller allows for three copies
+	if s.is(spec.Stream) {
+		return s.length * (8 + 2*s.fields) * perValue
+	}
+	return s.length * perValue
+}
+
 func (s *shape) String() string {
 	text := fmt.Sprintf("%d %s keys %s:{k} of %d x %d bytes", s.keys, s.families[0], s.prefix, s.length, s.size)
 	for _, detail := range []struct {
