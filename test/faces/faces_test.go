@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package faces drives a cluster in redirect mode with the clients that find
 // the leader by themselves, through Sentinel's commands and through Cluster's.
 package faces

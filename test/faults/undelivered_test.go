@@ -1,3 +1,5 @@
+//go:build servers || faults
+
 package faults
 
 import (

@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package standby tests a standby and its primary, as two clusters of real processes.
 package standby
 

@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package wire speaks to the ports of three real nodes as clients do that mean
 // well, that are slow, and that mean harm. The last must not stop a node, nor
 // make it hold memory for what they only claimed.

@@ -1,3 +1,5 @@
+//go:build servers || faults
+
 package load
 
 import (
