@@ -93,6 +93,10 @@ func (s *State) TakeCalls() Calls {
 // Effects returns those of the last entry.
 func (s *State) Effects() Effects { return s.store.Recorder.Effects() }
 
+// LimitEffects has Apply ask whether there is memory for so many more bytes of large effects. If not, the
+// entry's Effects are empty and Last. The state is the same either way. A decoded state has no limit.
+func (s *State) LimitEffects(hasRoom func(bytes int) bool) { s.store.Recorder.HasRoom = hasRoom }
+
 // Undelivered returns the origins that have popped elements which may not have been delivered.
 func (s *State) Undelivered() (found []Origin) {
 	for i := range s.store.Deliveries.List {

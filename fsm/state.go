@@ -131,4 +131,11 @@ func (s *State) Overruns() uint64 { return s.store.Overruns }
 // argument is how many steps may pass until the next call: a command that is charged in advance,
 // such as the removal of a million members, announces all of them at once. Below level 4 no
 // command is long, and f is not called. A decoded state has no f.
-func (s *State) OnProgress(f func(steps int)) { s.progress = f }
+func (s *State) OnProgress(f func(steps int)) {
+	if s.progress = nil; f != nil {
+		s.progress = func(steps int) {
+			s.store.Recorder.Review()
+			f(steps)
+		}
+	}
+}

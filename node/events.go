@@ -29,6 +29,8 @@ func (e *events) Fail(err error) { e.fail(err) }
 
 func (e *events) Fed(effects fsm.Effects) { e.external.backlog.Add(effects) }
 
+func (e *events) ShortOfMemory() { e.external.backlog.Shrink() }
+
 func (e *events) Acted(a replica.Action) { e.actions.add(a) }
 
 func (e *events) ReplacingUsers() { e.users.invalidate() }

@@ -85,6 +85,28 @@ func TestRolledBackRequestsHaveNoEffects(t *testing.T) {
 	}
 }
 
+func TestEffectsWithoutMemory(t *testing.T) {
+	const large = "for i = 1, 100 do redis.call('set', i, string.rep('x', 1e5)) end"
+	for name, hasRoom := range map[string]func(int) bool{
+		"never":        func(int) bool { return false },
+		"for a part":   func(bytes int) bool { return bytes < 3<<20 },
+		"only at once": func(bytes int) bool { return bytes > 0 },
+	} {
+		ample, short := feeding(t), feeding(t)
+		short.State.LimitEffects(hasRoom)
+		short.State.OnProgress(func(int) {})
+		for _, m := range []*fsmtest.Machine{ample, short} {
+			m.Do(1000, "EVAL", large, "0")
+		}
+		if e := short.State.Effects(); len(e.Bytes) > 0 || !e.Last || short.State.Feed().Offset != ample.State.Feed().Offset {
+			t.Errorf("%s: %d bytes were kept, and the feed is %+v instead of %+v", name, len(e.Bytes), short.State.Feed(), ample.State.Feed())
+		}
+		if short.Do(1000, "SET", "a", "1"); effectsOf(short) != "SELECT 0; SET a 1" {
+			t.Errorf("%s: the next entry has %.100s", name, effectsOf(short))
+		}
+	}
+}
+
 func TestFeedEnds(t *testing.T) {
 	for name, end := range map[string]func(*fsmtest.Machine){
 		"without replicas": func(m *fsmtest.Machine) { m.Do(1001+replication.FeedLife, "SET", "k", "v") },

@@ -48,8 +48,8 @@ func ClusterOf(f *Feed) *string { return &f.cluster }
 // Effects are what an entry has added to the feed.
 type Effects struct {
 	Feed         // before the bytes; its ID is "" if the feed is off
-	Bytes []byte // valid until the next entry
-	Last  bool   // the feed ends with them
+	Bytes []byte // valid until the next entry, or for good if they are over 1 MiB
+	Last  bool   // the feed ends with them, or this node had no memory for them
 }
 
 func encodePosition(e *value.Encoder, p Position) {

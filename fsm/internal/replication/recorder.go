@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"slices"
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -10,8 +9,8 @@ import (
 
 // A Recorder encodes the effects of one entry for the feed.
 type Recorder struct {
-	buf  []byte
-	room int // the most that buf may hold
+	tape
+	room int // the most that the tape may hold
 	recorded
 	from Feed // see Effects
 
@@ -22,8 +21,8 @@ type Recorder struct {
 
 // recorded is the part of a recorder that a rollback restores.
 type recorded struct {
-	commands int32 // in buf, without SELECT
-	db       uint8 // selected in buf, plus one; 0 for none
+	commands int32 // without SELECT
+	db       uint8 // selected, plus one; 0 for none
 	ending   ending
 }
 
@@ -44,9 +43,8 @@ type Mark struct {
 
 // Limits of an entry's effects, which get an eighth of the smallest member's memory.
 const (
-	MinEffectRoom  = 80 << 20
-	maxEffectRoom  = 160 << 20
-	keptEffectRoom = 1 << 20
+	MinEffectRoom = 80 << 20
+	maxEffectRoom = 160 << 20
 )
 
 // Begin is called at the start of an entry. It ends a feed that has had no replica for long.
@@ -54,19 +52,17 @@ func (r *Recorder) Begin(f *Feed, now int64, nodeMemory int) {
 	if f.ID != "" && now-f.keptAt > FeedLife {
 		*f = Feed{}
 	}
-	if r.buf = r.buf[:0]; cap(r.buf) > keptEffectRoom {
-		r.buf = nil
-	}
+	r.reset()
 	r.recorded, r.room = recorded{}, min(max(nodeMemory/8, MinEffectRoom), maxEffectRoom)
 }
 
 // End advances the feed at the end of an entry.
 func (r *Recorder) End(f *Feed, l *Link) {
 	if r.ending == cutOff {
-		r.buf = nil
+		r.buf, r.lost = nil, 0
 	}
 	r.from = *f
-	f.Offset += int64(len(r.buf))
+	f.Offset += int64(r.size())
 	if r.ending == handedOver && l.Addr != "" && l.ID == "" && !l.Loading {
 		l.Position = f.Position
 	}
@@ -76,7 +72,12 @@ func (r *Recorder) End(f *Feed, l *Link) {
 }
 
 // Effects returns those of the last entry.
-func (r *Recorder) Effects() Effects { return Effects{r.from, r.buf, r.ending != goesOn} }
+func (r *Recorder) Effects() Effects {
+	if r.lost > 0 {
+		return Effects{r.from, nil, true}
+	}
+	return Effects{r.from, r.buf, r.ending != goesOn}
+}
 
 // CutOff ends the feed with this entry, whose effects are unknown.
 func (r *Recorder) CutOff() { r.ending = cutOff }
@@ -91,16 +92,17 @@ func (r *Recorder) Since(m Mark) int64 { return int64(r.commands - m.commands) }
 func (r *Recorder) Unchanged(m Mark) bool { return r.recorded == m.recorded }
 
 // Mark returns the present position.
-func (r *Recorder) Mark() Mark { return Mark{len(r.buf), r.recorded} }
+func (r *Recorder) Mark() Mark { return Mark{r.size(), r.recorded} }
 
 // Drop forgets what was recorded since m.
 func (r *Recorder) Drop(m Mark) {
-	r.buf, r.recorded, r.Collects = r.buf[:m.size], m.recorded, false
+	r.truncate(m.size)
+	r.recorded, r.Collects = m.recorded, false
 }
 
 // Fits reports whether so many more bytes can be recorded. If not, the feed ends.
 func (r *Recorder) Fits(bytes int) bool {
-	if len(r.buf)+bytes > r.room {
+	if r.size()+bytes > r.room {
 		r.ending = cutOff
 	}
 	return r.ending != cutOff
@@ -110,7 +112,7 @@ func (r *Recorder) Fits(bytes int) bool {
 func (r *Recorder) Use(db int) {
 	if r.db != uint8(db+1) {
 		r.db = uint8(db + 1)
-		r.buf = AppendCommand(r.buf, []any{"SELECT", int64(db)})
+		r.add([]any{"SELECT", int64(db)})
 	}
 }
 
@@ -118,7 +120,7 @@ func (r *Recorder) Use(db int) {
 func (r *Recorder) Add(db int, words ...any) {
 	if _, size := measureWords(words); r.Fits(size) {
 		r.Use(db)
-		r.buf = AppendCommand(r.buf, words)
+		r.add(words)
 		r.commands++
 	}
 }
@@ -126,21 +128,18 @@ func (r *Recorder) Add(db int, words ...any) {
 // Insert records a command ahead of those since m.
 func (r *Recorder) Insert(m Mark, words ...any) {
 	if _, size := measureWords(words); r.Fits(size) {
-		r.buf = slices.Insert(r.buf, m.size, AppendCommand(nil, words)...)
+		r.insert(m.size, words)
 		r.commands++
 	}
 }
 
-const (
-	wireMulti    = "*1\r\n$5\r\nMULTI\r\n"
-	wireExec     = "*1\r\n$4\r\nEXEC\r\n"
-	wordOverhead = 16 // the most bytes that frame a word
-)
+const wordOverhead = 16 // the most bytes that frame a word
 
 // Seal makes the commands since m a transaction, if they are several.
 func (r *Recorder) Seal(m Mark) {
 	if r.commands > m.commands+1 {
-		r.buf = append(slices.Insert(r.buf, m.size, []byte(wireMulti)...), wireExec...)
+		r.insert(m.size, []any{"MULTI"})
+		r.add([]any{"EXEC"})
 	}
 }
 

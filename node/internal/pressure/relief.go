@@ -69,6 +69,17 @@ func (r Relief) end(views []*view) {
 	}
 }
 
+// Fits reports whether the process can take so many more bytes and leave an eighth of its memory. It collects
+// garbage before it says no.
+func (r Relief) Fits(bytes int64) bool {
+	g := r.Gauge
+	fits := func() bool { return g.Heap == nil || g.Heap.Used()+bytes <= g.Memory/8*7 }
+	if !fits() {
+		r.collect()
+	}
+	return fits()
+}
+
 // Brake is Views.Pace for a long entry or read, whose garbage is not in proportion to any bytes.
 func (r Relief) Brake() { r.brake.pass(r.Gauge, brakeBytes, r.expectCollection) }
 

@@ -31,6 +31,7 @@ type StateEvents interface {
 	Flowed(int64, []fsm.Flow)        // how queues grew and shrank, and at what time
 	Called(fsm.Calls)                // what scripts of this node's clients have called
 	Fed(fsm.Effects)                 // what an entry has added to the feed, also during a replay
+	ShortOfMemory()                  // after each collection that leaves the heap large; on any goroutine
 	Linked(fsm.Link)                 // the link has another session
 	Acted(Action)                    // not during a replay
 	Configure(*fsm.Settings)
@@ -66,6 +67,7 @@ func (noEvents) Changed([]fsm.Signal)            {}
 func (noEvents) Flowed(int64, []fsm.Flow)        {}
 func (noEvents) Called(fsm.Calls)                {}
 func (noEvents) Fed(fsm.Effects)                 {}
+func (noEvents) ShortOfMemory()                  {}
 func (noEvents) Linked(fsm.Link)                 {}
 func (noEvents) Acted(Action)                    {}
 func (noEvents) Configure(*fsm.Settings)         {}

@@ -34,7 +34,13 @@ type governor struct {
 // measure acts once on each collection, so that a heap that stays full causes no more passes than collections.
 func (g *governor) measure() pressure.Level {
 	now := g.relief.Gauge.Read()
-	if g.seen.Swap(now.Collections) != now.Collections && g.m.cold != nil {
+	if g.seen.Swap(now.Collections) == now.Collections {
+		return now.Level
+	}
+	if now.Level >= pressure.Short {
+		g.m.events.ShortOfMemory()
+	}
+	if g.m.cold != nil {
 		g.short.Store(now.Level >= pressure.Short)
 		g.m.cold.ShrinkCache(now.Level >= pressure.Short)
 		g.m.evictor.squeeze(now.Level >= pressure.Tight)
@@ -46,6 +52,15 @@ func (g *governor) measure() pressure.Level {
 func (g *governor) free(patience time.Duration) error {
 	g.relief.Shed()
 	return g.relief.MakeRoom(patience)
+}
+
+// hasRoom reports whether an entry may keep so many more bytes for external replicas.
+func (g *governor) hasRoom(bytes int) bool {
+	fits := g.relief.Fits(int64(bytes))
+	if !fits {
+		g.m.log.Warn("this node has no memory to pass a large request on to external replicas; those that follow it may need a full sync")
+	}
+	return fits
 }
 
 // tend covers a node that applies nothing.

@@ -107,6 +107,7 @@ func newMachine(cfg machineConfig) *machine {
 	m := &machine{machineConfig: cfg, mu: newStateLock(), state: fsm.NewState(), panicked: cfg.events.Panicked}
 	m.activity.base, m.reported = time.Now(), m.readProgress
 	m.state.OnProgress(m.progress)
+	m.state.LimitEffects(m.governor.hasRoom)
 	m.state.SetEviction(m.eviction())
 	m.evictor = evictor{m: m, due: make(chan struct{}, 1)}
 	m.views = cmp.Or(m.views, new(pressure.Views))

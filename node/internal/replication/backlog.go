@@ -3,11 +3,15 @@ package replication
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/task"
 )
+
+// ownEffects is the size beyond which fsm.Effects leaves its bytes to the caller.
+const ownEffects = 1 << 20
 
 // A Backlog keeps the newest bytes of the feed, from which replicas resume. Its methods may be called
 // concurrently.
@@ -60,6 +64,15 @@ func (b *Backlog) Missed() {
 	b.end()
 }
 
+// Shrink lets go of a very large entry, which would otherwise stay until the backlog has been filled again.
+func (b *Backlog) Shrink() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for h := b.current; h != nil && h.end-h.start > b.size+ownEffects; {
+		h.dropOldest()
+	}
+}
+
 func (b *Backlog) end() {
 	if h := b.current; h != nil {
 		h.ended, b.current = true, nil
@@ -69,23 +82,30 @@ func (b *Backlog) end() {
 
 // add drops a chunk only once size bytes follow it, so that readers get a very large entry, too.
 func (h *history) add(p []byte, size int64) {
-	last := len(h.chunks) - 1
-	if last < 0 || len(p) > cap(h.chunks[last])-len(h.chunks[last]) {
+	switch last := len(h.chunks) - 1; {
+	case len(p) > ownEffects:
+		h.chunks = append(h.chunks, slices.Clip(p))
+	case last >= 0 && len(p) <= cap(h.chunks[last])-len(h.chunks[last]):
+		h.chunks[last] = append(h.chunks[last], p...)
+	default:
 		if len(p) > cap(h.spare) {
 			h.spare = make([]byte, 0, max(len(p), copySize))
 		}
-		h.chunks, h.spare, last = append(h.chunks, h.spare), nil, last+1
+		h.chunks, h.spare = append(h.chunks, append(h.spare, p...)), nil
 	}
-	h.chunks[last] = append(h.chunks[last], p...)
-	h.end += int64(len(p))
-	for first := int64(len(h.chunks[0])); h.end-h.start-first >= size; first = int64(len(h.chunks[0])) {
-		if cap(h.chunks[0]) == copySize {
-			h.spare = h.chunks[0][:0]
-		}
-		h.chunks[0] = nil
-		h.chunks, h.start = h.chunks[1:], h.start+first
+	for h.end += int64(len(p)); h.end-h.start-int64(len(h.chunks[0])) >= size; {
+		h.dropOldest()
 	}
 	h.wake()
+}
+
+func (h *history) dropOldest() {
+	oldest := h.chunks[0]
+	if cap(oldest) == copySize {
+		h.spare = oldest[:0]
+	}
+	h.chunks[0] = nil
+	h.chunks, h.start = h.chunks[1:], h.start+int64(len(oldest))
 }
 
 func (h *history) wake() {

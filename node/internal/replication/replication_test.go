@@ -58,6 +58,19 @@ func TestBacklogIsBounded(t *testing.T) {
 	}
 }
 
+func TestBacklogShrinks(t *testing.T) {
+	b, large := NewBacklog(0), make([]byte, 40<<20)
+	b.Add(effects("id", 0, large))
+	b.Add(effects("id", int64(len(large)), []byte("abc")))
+	if &b.current.chunks[0][0] != &large[0] {
+		t.Error("a large entry was copied")
+	}
+	b.Shrink()
+	if b.tail(fsm.Position{ID: "id"}) != nil || b.tail(fsm.Position{ID: "id", Offset: int64(len(large))}) == nil {
+		t.Errorf("it has the bytes from %d on", b.current.start)
+	}
+}
+
 // A spool takes a whole stream before anybody reads, if the disk has room. If not, it takes only a little.
 func TestSpool(t *testing.T) {
 	data := make([]byte, 40<<20)
