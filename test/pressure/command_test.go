@@ -175,6 +175,8 @@ var fixedArguments = map[string]string{
 	"milliseconds":                        "86400000",
 	"unix-time-seconds":                   "9999999999",
 	"unix-time-milliseconds":              "9999999999999",
+	"longitude latitude":                  "0",
+	"radius width height":                 "1 40000000",
 	"timeout":                             "0.001",
 	"digest":                              "0123456789abcdef",
 	"encoding":                            "u8",
@@ -212,11 +214,11 @@ func (d dice) argument(name string, r *spec.Row, s *shape, key string) word {
 		return text(map[string]string{"min": "-", "max": "+"}[name])
 	}
 	switch name {
-	case "key", "key1", "key2", "source", "src":
+	case "key", "key1", "key2", "source", "sourcekey", "src":
 		return text(key)
 	case "destination", "destkey", "dst", "newkey":
 		return text("copy:{k}", "copy:{i}", "copy")
-	case "element", "member", "value", "pivot": // one that is stored, a short one, or a new one
+	case "element", "member", "member1", "member2", "value", "pivot": // one that is stored, a short one, or a new one
 		return pick(d, word{"{e}", s.size - 1, true}, word{"new{i}", 0, true}, word{"new{i}", pick(d, s.size, d.size()), true})
 	case "id":
 		return text("{e}-1", "{e}-1", "0-0")

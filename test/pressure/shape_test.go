@@ -42,7 +42,7 @@ var kinds = []*kind{
 	{[]spec.Group{spec.List, spec.List, spec.List, spec.Queue}, "LLEN", `'RPUSH', key, x`, `'RPOP', key`},
 	{[]spec.Group{spec.Hash}, "HLEN", `'HSET', key, e, x`, `'HDEL', key, e`},
 	{[]spec.Group{spec.Set}, "SCARD", `'SADD', key, x`, `'SREM', key, x`},
-	{[]spec.Group{spec.SortedSet}, "ZCARD", `'ZADD', key, e, x`, `'ZREM', key, x`},
+	{[]spec.Group{spec.SortedSet, spec.SortedSet, spec.SortedSet, spec.SortedSet, spec.Geo}, "ZCARD", `'ZADD', key, e, x`, `'ZREM', key, x`},
 	{[]spec.Group{spec.Stream}, "XLEN", `'XADD', key, e .. '-1', 'data', x`, `'XDEL', key, e .. '-1'`},
 }
 

@@ -72,7 +72,7 @@ func (d dice) step(data int, s *shape) step {
 		st.batch = max(1, min(st.batch, 100*mib/bytes))
 	}
 	if d.percent(40) {
-		st.beside = pick(d, "a slow backup", "a slow backup", "a digest", "a snapshot", "a replica")
+		st.beside = pick(d, "a slow backup", "a slow backup", "a digest", "a snapshot", "a replica", "a replica", "listeners", "expiring keys")
 	}
 	return st
 }
@@ -106,7 +106,8 @@ func (d dice) commands(s *shape, feed bool) (commands []command) {
 	}
 	// Workers and schedulers put jobs into keys of another type, and producers add new ones.
 	if feed || d.percent(20) {
-		r := d.row(pick(d, kinds...).families[0], func(r *spec.Row) bool {
+		family := pick(d, kinds...).families[0]
+		r := d.row(pick(d, family, family, family, family, family, family, spec.HyperLogLog), func(r *spec.Row) bool {
 			return r.Flags&spec.DenyOOM != 0 && r.Flags&spec.Fast != 0 && strings.HasSuffix(r.Usage, "...]") && !strings.HasSuffix(r.Name, "X") || r.Name == "SET"
 		})
 		add := d.command(r, s, string(r.Group)+pick(d, "", ":{i}"))
