@@ -179,9 +179,6 @@ func TestPushesBorrow(t *testing.T) {
 		c.accepts("RPUSH large " + strings.Repeat("j", 1000))
 		c.begin(c)
 		delay := func() int64 { return c.send("TX|DELAY").Int }
-		if c.refuses("borrow LPUSH q new"); delay() != -1 {
-			t.Errorf("without workers, a push waits for %d ms", delay())
-		}
 		if c.accepts("BRPOP q 0"); delay() != 0 {
 			t.Errorf("with space that a worker has freed, a push waits for %d ms", delay())
 		}
@@ -194,6 +191,17 @@ func TestPushesBorrow(t *testing.T) {
 		if c.accepts("RPOP large"); delay() != 0 {
 			t.Errorf("with the debt repaid, a push waits for %d ms", delay())
 		}
+	})
+}
+
+// A job may run for hours before it is retried, and no other need be taken meanwhile.
+func TestLongJobsAreRetried(t *testing.T) {
+	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		c.accepts("BRPOP q 0")
+		c.now += 100 * limits.RecentTake
+		c.begin(c)
+		c.refuses("LPUSH q retry", "ZADD retries 1 job")
+		c.accepts("borrow LPUSH q retry", "borrow ZADD retries 1 job")
 	})
 }
 

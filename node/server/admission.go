@@ -39,7 +39,7 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 	for _, arg := range args {
 		size += len(arg)
 	}
-	return (size > maxSmallWrite || fsm.Produces(r.command, args)) && !(mayPush(r) && s.mayBorrow())
+	return (size > maxSmallWrite || fsm.Produces(r.command, args)) && !(mayPush(r) && s.besideWorker())
 }
 
 // lacksSpace reports whether a transaction is refused before it gets into the log: it pushes to a
@@ -47,7 +47,7 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 func (tx *transaction) lacksSpace(s *session) bool {
 	return s.srv.short.Load() && !s.worker &&
 		slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Pushes }) &&
-		!slices.ContainsFunc(tx.queue, func(q queued) bool { return mayTake(q.row) }) && !s.mayBorrow()
+		!slices.ContainsFunc(tx.queue, func(q queued) bool { return mayTake(q.row) }) && !s.besideWorker()
 }
 
 // mayTake reports whether a command could take or finish a job.

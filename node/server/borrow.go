@@ -55,10 +55,7 @@ func mayPush(r *row) bool {
 	return r.command != nil && (fsm.Enqueues(r.command) || r.Role == spec.AddsScored || runsLua(r))
 }
 
-// mayBorrow reports whether a push that is refused would be held.
-func (s *session) mayBorrow() bool { return s.besideWorker() && s.pushDelay() >= 0 }
-
-// pushDelay returns how long a push must have waited before it borrows. It is negative if it cannot.
+// pushDelay returns how long a push must have waited before it borrows. It is negative if the state cannot be read.
 func (s *session) pushDelay() time.Duration {
 	v, err := s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: txDelay, Args: [][]byte{nil}}, false)
 	if err != nil || v.IsError() {

@@ -22,10 +22,12 @@ func (s *Shortage) maxDebt(g Gauges) int64 {
 
 // lends reports whether a request that has added jobs may stay, as a loan.
 func (s *Shortage) lends(g Gauges, a *Activity) bool {
-	return a.Borrows && a.adds() && s.draining() && s.debt+a.owes(g) <= s.maxDebt(g)
+	return a.Borrows && a.adds() && s.debt+a.owes(g) <= s.maxDebt(g)
 }
 
-func (a *Activity) adds() bool { return !a.moves() && a.queued+a.filed > 0 }
+func (a *Activity) adds() bool {
+	return !a.moves() && (a.queued+a.filed > 0 || a.Borrows && a.noted > 0)
+}
 
 // owes returns what the request that has just run adds to the debt. Only jobs that leave a list repay it: Celery
 // also takes each job out of a sorted set, which would count it twice.
@@ -39,13 +41,10 @@ func (a *Activity) owes(g Gauges) int64 {
 	return 0
 }
 
-// Delay returns for how many milliseconds a push must have waited before it borrows, or -1 if no worker takes jobs.
+// Delay returns for how many milliseconds a push must have waited before it borrows.
 func (s *Shortage) Delay(g Gauges) int64 {
-	switch {
-	case !s.Active() || s.debt < 0:
+	if !s.Active() || s.debt < 0 {
 		return 0
-	case !s.draining():
-		return -1
 	}
 	most := s.maxDebt(g)
 	return shortestDelay + (longestDelay-shortestDelay)*min(s.debt, most)/most

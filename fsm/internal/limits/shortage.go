@@ -245,6 +245,8 @@ func (s *Shortage) Judge(g Gauges, a *Activity, worker bool, now int64) (why any
 		quarters, ok := s.share(a, worker)
 		if borrowed = !ok && s.lends(g, a); !ok && !borrowed {
 			return Rejection{s.Refusal(g)}
+		} else if borrowed {
+			quarters = 3
 		}
 		for i, base := range s.Base {
 			if r := Resource(i); base != 0 && !r.fits(g, a, base, 2*quarters) {
