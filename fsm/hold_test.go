@@ -258,6 +258,15 @@ func TestLimitOfLoadedStrings(t *testing.T) {
 			}
 		}
 	})
+	t.Run("sorting takes none", func(t *testing.T) {
+		m := backlog("8mb").Set("work-memory", "12mb")
+		fillBacklog(m, "ZADD", "z", 60, func(i int) []string { return []string{"0", payloadOf(i, 100_000)} })
+		for _, line := range []string{"ZUNIONSTORE to 1 z", "ZINTERSTORE to 1 z", "ZDIFFSTORE to 1 z", "SORT q ALPHA STORE to"} {
+			if v := request(m.Set(fsm.NodeMemory, "32mb"), line); v.Int != 60 {
+				t.Errorf("%s: %s", line, v.Str)
+			}
+		}
+	})
 	t.Run("replies that the state keeps count", func(t *testing.T) {
 		m := backlog("8mb")
 		request(m, "LPOP q 15")

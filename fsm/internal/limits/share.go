@@ -42,6 +42,13 @@ func (b *Budget) Building(values int) {
 	}
 }
 
+// Comparing says that so many of the steps that are charged next compare or hash strings, which takes no memory.
+func (b *Budget) Comparing(steps int) {
+	if b.share.on {
+		b.dropping += steps
+	}
+}
+
 func (b *Budget) loadedStrings() int {
 	if !b.Loads() {
 		return 0

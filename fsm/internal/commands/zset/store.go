@@ -216,6 +216,7 @@ func (c *combination) union() []value.Item {
 	at := map[string]int{}
 	for i := range c.sources {
 		s := &c.sources[i]
+		c.tx.Comparing(cost.Read(s.text()))
 		c.tx.Charge(cost.Times(s.size(), cost.Insert) + cost.Read(s.text()))
 		for it := range s.each {
 			score := s.weigh(c.term(it.Score))
@@ -301,6 +302,7 @@ func ChargeSort(tx *exec.Tx, items []value.Item) {
 	for i := range items {
 		n += len(items[i].Member)
 	}
+	tx.Comparing(cost.Sort(len(items), n) - cost.Sort(len(items), 0))
 	tx.Charge(cost.Sort(len(items), n))
 }
 
