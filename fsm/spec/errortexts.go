@@ -11,7 +11,7 @@ var errorTexts = map[ErrorID]string{
 	"too-much-work":   "ERR command ended without effect: it would take more work than one command may, see docs/commands.md",
 	"work-limit":      "ERR command ended without effect: it would take more than the … steps that the setting work-limit allows",
 	"work-memory":     "ERR command ended without effect: it would need more than the … MB of memory that the setting work-memory allows",
-	"work-memory+":    `ERR command ended without effect: it would need more than the … MB of memory that the setting work-memory allows. To move a queue's due jobs in batches, use "trivet run-now QUEUE --due"; to delete jobs, "trivet delete"`,
+	"work-memory+":    `ERR command ended without effect: it would need more than the … MB of memory that the setting work-memory allows. Ask for less at a time, or give the nodes more memory. To move a queue's due jobs in batches, use "trivet run-now QUEUE --due"; to delete jobs, "trivet delete"`,
 	"reply-size":      "ERR command ended without effect: its reply would be larger than 128 MB",
 	"reply-over-data": "ERR command ended without effect: its reply would be larger than 128 MB, and than all stored data",
 	"throttled":       "ERR command ended without effect: it was not run, because requests like it keep ending at a limit; try again later",
