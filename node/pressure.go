@@ -23,7 +23,12 @@ func (c *Config) gauge() pressure.Gauge {
 		return pressure.Gauge{}
 	}
 	limit := min(max(c.memory/4*5, leastMemory), memory.Allowed("/"), memory.Machine("/"))
-	return pressure.Gauge{Heap: pressure.Process(), Memory: limit, Ceiling: memory.Ceiling("/")}
+	return pressure.Gauge{Heap: pressure.Process(), Memory: limit, Ceiling: memory.Ceiling("/"), Gaps: heapGaps}
+}
+
+func heapGaps() int64 {
+	h := memory.ReadHeap()
+	return int64(h.Active - h.Used)
 }
 
 var (
@@ -53,4 +58,10 @@ func (c pressureCollector) Collect(ch chan<- prometheus.Metric) {
 // largestWrite returns the bytes of the largest request that this node has memory for.
 func (n *Node) largestWrite() int {
 	return cost.LargestWrite(int(min(n.cfg.memory, math.MaxInt)), int(n.replica.Summary().Footprint.Pinned))
+}
+
+// nearlyFull reports whether the next writes may meet the pinned limit.
+func (n *Node) nearlyFull() bool {
+	f := n.replica.Summary().Footprint
+	return f.PinnedLimit > 0 && f.Pinned >= f.PinnedLimit-f.PinnedLimit/64
 }

@@ -38,6 +38,7 @@ type Reader struct {
 
 	buf        []byte // buf[start:end] is read and not consumed
 	start, end int
+	most       int   // bytes of the largest buffer that needs no admission
 	burst      int   // bytes that arrived since the buffer was last empty
 	ahead      bool  // the last read filled the buffer, so there is probably more
 	late       error // came from src with the last bytes, to be returned after them
@@ -55,7 +56,7 @@ type Reader struct {
 // NewReader returns a Reader of requests from src.
 func NewReader(src io.Reader, lim Limits) *Reader {
 	lim = lim.orDefault()
-	return &Reader{src: src, lim: lim, cmd: newCommand(), val: newParser(lim)}
+	return &Reader{src: src, lim: lim, most: maxAhead, cmd: newCommand(), val: newParser(lim)}
 }
 
 // SetLimits changes the limits from the next request on.
@@ -158,6 +159,10 @@ func (r *Reader) ReadValue() (Value, error) {
 	}
 }
 
+// LimitAhead lowers the size up to which the reader buffers requests without asking the function of [Reader.Admit].
+// It keeps that between 4 and 64 KiB.
+func (r *Reader) LimitAhead(bytes int) { r.most = min(max(bytes, minBuffer), maxAhead) }
+
 // Await reads more from the source and keeps it for the next request. It is for a caller that does
 // not want that request yet, and must know when the stream ends.
 func (r *Reader) Await() error { return r.fill(0, r.start == r.end) }
@@ -178,7 +183,7 @@ func (r *Reader) fill(want int, idle bool) error {
 	}
 	end := size
 	if r.admitted > 0 { // so that little of the next request is in this one's memory
-		end = min(end, max(want, r.end)+maxAhead/2)
+		end = min(end, max(want, r.end)+r.most/2)
 	}
 	for range 100 {
 		if err := r.late; err != nil {
@@ -203,10 +208,10 @@ func (r *Reader) fill(want int, idle bool) error {
 // ask has the request at hand admitted with a buffer of that size, unless it is small.
 func (r *Reader) ask(want, size int) error {
 	memory := r.val.used + argCost*len(r.cmd.args)
-	if size > maxAhead {
+	if size > r.most {
 		memory += size
 	}
-	if r.admit == nil || r.skipping || memory <= max(r.admitted, maxAhead) {
+	if r.admit == nil || r.skipping || memory <= max(r.admitted, r.most) {
 		return nil
 	}
 	err := r.admit(r.val.used+max(want, r.end), memory)
@@ -218,8 +223,8 @@ func (r *Reader) ask(want, size int) error {
 
 // letGo leaves the memory of an admitted request to whoever still uses its arguments.
 func (r *Reader) letGo() {
-	if rest := r.buf[r.start:r.end]; len(r.buf) > maxAhead {
-		r.buf = make([]byte, max(len(rest), maxAhead))
+	if rest := r.buf[r.start:r.end]; len(r.buf) > r.most {
+		r.buf = make([]byte, max(len(rest), r.most))
 		r.start, r.end = 0, copy(r.buf, rest)
 	}
 	r.args, r.cmd.args, r.admitted = nil, nil, 0
@@ -235,7 +240,7 @@ func (r *Reader) nextSize(want int, idle bool) int {
 	if idle {
 		// The next read may last for hours. It gives back a buffer that is larger
 		// than the last requests needed, and keeps one in steady use.
-		if len(r.buf) > maxAhead || len(r.buf) > minBuffer && r.burst <= minBuffer {
+		if len(r.buf) > r.most || len(r.buf) > minBuffer && r.burst <= minBuffer {
 			r.replace(nil)
 			r.ahead = false
 		}
@@ -248,8 +253,8 @@ func (r *Reader) nextSize(want int, idle bool) int {
 	switch {
 	case size == 0:
 		size = minBuffer
-	case have == size && r.admit != nil && size < maxAhead:
-		size = min(2*size, maxAhead) // a header alone gets nobody a turn
+	case have == size && r.admit != nil && size < r.most:
+		size = min(2*size, r.most) // a header alone gets nobody a turn
 	case have == size && r.admit != nil:
 		size = max(want, size, min(size+size/2, r.lim.Total)) + tailRoom
 	case have == size:
@@ -260,8 +265,8 @@ func (r *Reader) nextSize(want int, idle bool) int {
 		if want < size && want > have+have/4 {
 			size = want
 		}
-	case r.ahead && size < maxAhead:
-		size = min(2*size, maxAhead)
+	case r.ahead && size < r.most:
+		size = min(2*size, r.most)
 	}
 	return size
 }

@@ -55,6 +55,38 @@ func mayPush(r *row) bool {
 	return r.command != nil && (fsm.Enqueues(r.command) || r.Role == spec.AddsScored || runsLua(r))
 }
 
+// A burst is what a client has sent without a pause.
+type burst struct {
+	scarce bool          // the cluster is full, or nearly
+	alone  int           // bytes of the groups that have ended with a push, so that it could wait
+	waited time.Duration // for space, by the pushes of the last read
+}
+
+// read notes a read from the client, which may have left more to read.
+func (b *burst) read(more bool) {
+	if b.waited = 0; !more {
+		b.alone = 0
+	}
+}
+
+// endsWithHeldPush reports whether the last write that was read may have to wait for space. Nothing may follow it in its
+// group then, or it could not be sent again in its place. BullMQ's jobs share one connection, so their pushes form short
+// pipelines. A long one is a producer's.
+func (s *session) endsWithHeldPush() bool {
+	w, b, full := &s.writes, &s.writes.burst, s.srv.opts.NearlyFull
+	if w.group == nil {
+		return false
+	}
+	if len(w.rows) == 1 { // the answer holds for the rest of the group
+		b.scarce = s.srv.short.Load() || full != nil && full()
+	}
+	if !b.scarce || b.alone >= maxGroupBytes || !mayPush(w.rows[len(w.rows)-1]) || !s.besideWorker() {
+		return false
+	}
+	b.alone += w.group.Size()
+	return true
+}
+
 // pushDelay returns how long a push must have waited before it borrows. It is negative if the state cannot be read.
 func (s *session) pushDelay() time.Duration {
 	v, err := s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: txDelay, Args: [][]byte{nil}}, false)

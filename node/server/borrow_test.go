@@ -1,6 +1,8 @@
 package server
 
 import (
+	"io"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -99,13 +101,33 @@ func TestPushDoesNotOvertake(t *testing.T) {
 	onFullNode(t, func(t *testing.T, n fullNode) {
 		n.from("a").value("BRPOP q 1")
 		w := n.from("a")
-		if v := w.value("LPUSH q first\r\nDEL q"); v.Str != errFull.Str || w.next().Int != 1 {
+		if v := w.value("LPUSH q first\r\nDEL q"); v.Int != 20 || w.next().Int != 1 {
 			t.Errorf("a push before a deletion: %v", v)
 		}
-		if v, took := timed(w, "LPUSH q 1\r\nLPUSH q 2", 2); v.Str != errFull.Str || took > maxFullDelay {
-			t.Errorf("a pipeline of pushes: %v after %v", v, took)
-		}
 		w.ask("EXISTS q", ":0\r\n")
+	})
+}
+
+// Jobs that share a connection push at once, and wait together. A producer's long pipeline is refused.
+func TestPipelinedPushesWait(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		n.from("a").value("BRPOP q 1")
+		const push = `EVAL "return redis.call('LPUSH', 'next', 'job')" 0` + "\r\n"
+		if v, took := timed(n.from("a"), strings.Repeat(push, 19)+"LPUSH next last", 20); v.Int != 20 || took > 2*time.Second {
+			t.Errorf("a short pipeline: %v after %v", v, took)
+		}
+		w, pushes := n.from("a"), 2000
+		w.SetDeadline(time.Time{})
+		go io.WriteString(w, strings.Repeat("LPUSH bulk "+strings.Repeat("j", 1000)+"\r\n", pushes))
+		accepted := 0
+		for range pushes {
+			if v, _ := w.Conn.Receive(); v.Int > 0 {
+				accepted++
+			}
+		}
+		if accepted > pushes/4 {
+			t.Errorf("%d of a producer's %d pushes were accepted", accepted, pushes)
+		}
 	})
 }
 

@@ -68,7 +68,7 @@ func (s *session) expect(question func() budget.Question, deferred bool) error {
 	case deferred || s.srv.usage.Surprised():
 		size = max(limit/2, budget.Small)
 	}
-	if size < budget.Small {
+	if size < int64(s.srv.usage.Small()) {
 		return nil
 	}
 	return s.take(budget.Expected, int(min(size+int64(s.out.Len()), max(limit, limit+1), math.MaxInt)))
@@ -79,10 +79,14 @@ func (s *session) hold(question func() budget.Question, replies []resp.Value) (s
 	for i := range replies {
 		size += budget.Size(&replies[i])
 	}
-	if size >= budget.Small || !s.srv.forecast.Idle() {
+	small := size < s.srv.usage.Small()
+	if !small {
+		s.srv.forecast.Alert()
+	}
+	if !s.srv.forecast.Idle() {
 		s.srv.forecast.Record(question(), size)
 	}
-	if size < budget.Small {
+	if small {
 		s.usage.Set(budget.Expected, 0)
 	} else if n := replyCopies*size + s.out.Len(); !s.tryTake(budget.Expected, n) {
 		s.usage.Set(budget.Expected, n) // they exist already

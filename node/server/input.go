@@ -67,6 +67,7 @@ func (src source) Read(p []byte) (int, error) {
 	}
 	// What comes now was sent later, and must see what was acknowledged until then.
 	s.reads.fresh = false
+	s.writes.burst.read(n == len(p))
 	s.gauges.idle.Store(0)
 	if err != nil && ending {
 		s.end.linger = true // the client may have sent what is never read
@@ -76,6 +77,7 @@ func (src source) Read(p []byte) (int, error) {
 		s.holds.silent.Store(0)
 	}
 	s.gauges.unread.Store(int64(begun + n))
+	s.reader.LimitAhead(s.srv.usage.Small())
 	s.srv.opts.Views.Pace(n)
 	return n, err
 }
@@ -104,7 +106,7 @@ func (s *session) received(n int) {
 // client that writes a long pipeline before it reads would wait for ever, and the session
 // with it.
 func (s *session) awaitRoom() error {
-	if wake, err := s.out.Room(budget.Small, false); wake == nil {
+	if wake, err := s.out.Room(s.srv.usage.Small(), false); wake == nil {
 		return err
 	}
 	if wake, err := s.out.Room(s.mostUnread(), false); wake == nil {
@@ -137,7 +139,7 @@ func (s *session) awaitRoom() error {
 // mostUnread returns how many bytes of replies may wait while the session goes on.
 func (s *session) mostUnread() int {
 	if s.usage.Short() {
-		return budget.Small
+		return s.srv.usage.Small()
 	}
 	return netio.MaxUnread
 }
@@ -149,7 +151,7 @@ const deafTime = 100 * time.Millisecond
 // If memory is short, only a client that does not read gets any: one that goes on reading and sending would
 // never give it back. DeafAt is what had been sent when that was last found out.
 func (s *session) mayReadAhead(wake <-chan struct{}, deafAt *int64) bool {
-	if s.ahead.Len() < budget.Small {
+	if s.ahead.Len() < s.srv.usage.Small() {
 		return true
 	}
 	if sent := s.out.Sent(); sent != *deafAt && s.usage.Short() {

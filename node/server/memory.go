@@ -84,6 +84,9 @@ func (s *session) inputBytes() int { return s.holds.request + s.ahead.Len() }
 
 // releaseRequest gives back the memory of the request at hand, and of its reply.
 func (s *session) releaseRequest() {
+	if g := s.writes.group; g != nil && s.holds.request > 0 { // or the next in line gets the memory of this copy
+		s.usage.Set(budget.Writes, g.Size())
+	}
 	s.holds.request = 0
 	s.usage.Set(budget.Requests, s.inputBytes())
 	s.usage.Set(budget.Expected, 0)
@@ -92,7 +95,7 @@ func (s *session) releaseRequest() {
 // admitKept waits for the memory of a transaction or of channels, which grow command by command.
 func (s *session) admitKept() error {
 	before := s.holds.kept
-	if s.holds.kept = s.tx.bytes + s.feeds.subs.bytes; s.holds.kept <= max(before, budget.Small) {
+	if s.holds.kept = s.tx.bytes + s.feeds.subs.bytes; s.holds.kept <= max(before, s.srv.usage.Small()) {
 		return nil
 	}
 	return s.take(budget.Queue, s.tx.bytes)

@@ -113,11 +113,11 @@ func (s *session) readLong(r *row, args [][]byte, limit int) (resp.Value, error)
 
 // keepRead counts the reply to a read, and reports false if the client has to wait for that much memory.
 func (s *session) keepRead(v *resp.Value, size readSize) bool {
-	n := budget.Size(v)
-	if n >= budget.Small {
+	n, small := budget.Size(v), s.srv.usage.Small()
+	if n >= small {
 		n += s.out.Len()
 	}
-	if size == longRead || n < budget.Small || int64(n) <= s.usage.Get(budget.Expected) {
+	if size == longRead || n < small || int64(n) <= s.usage.Get(budget.Expected) {
 		s.usage.Set(budget.Expected, n)
 		return true
 	}

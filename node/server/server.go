@@ -63,6 +63,8 @@ type Options struct {
 	// LargestWrite returns the bytes of the largest request or transaction that the node has memory for.
 	// Default: no limit.
 	LargestWrite func() int
+	// NearlyFull reports whether the data are at or just below the pinned limit. Default: never.
+	NearlyFull func() bool
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients
@@ -108,6 +110,7 @@ type Server struct {
 
 	usage    *budget.Budget // of all clients
 	forecast budget.Forecast
+	crowd    *crowd
 	garbage  memory.Collector // of large replies
 	counts   counters.Totals
 	info     *info.Reporter
@@ -133,6 +136,7 @@ func New(opts Options) *Server {
 	if opts.Views == nil {
 		opts.Views = new(pressure.Views)
 	}
+	crowd := &crowd{gauge: opts.Views.Gauge}
 	if opts.LikelyLevel == nil {
 		opts.LikelyLevel = func() uint64 { return opts.Backend.Level() }
 	}
@@ -143,7 +147,8 @@ func New(opts Options) *Server {
 		opts:      opts,
 		table:     newTable(),
 		log:       opts.Log,
-		usage:     budget.New(func() int { return int(opts.Views.Gauge.Level()) }),
+		usage:     budget.New(crowd.pressure),
+		crowd:     crowd,
 		reads:     newSlots(),
 		workers:   newWorkerHosts(),
 		longReads: make(slots, 1),
@@ -184,6 +189,7 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go tick.Every(s.ctx.Done(), idleCheck, s.endIdleClients)
 		go tick.Every(s.ctx.Done(), throttleSweep, s.throttle.Expire)
 		go tick.Every(s.ctx.Done(), idleCheck, s.endStalledClient)
+		go tick.Every(s.ctx.Done(), idleCheck, s.endSurplusClients)
 		go tick.Every(s.ctx.Done(), forecastAge, s.forecast.Age)
 		go s.endFloodedClients()
 		go s.pops.Run(s.ctx)
@@ -214,7 +220,7 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 // accept starts a session, or refuses the connection if there are too many.
 func (s *Server) accept(conn net.Conn, classic bool) {
 	se := newSession(s, conn, classic)
-	full, stopping, oldest := s.conns.add(se, s.maxClients())
+	full, stopping, oldest := s.conns.add(se, min(s.maxClients(), s.crowd.fit()))
 	if oldest != nil {
 		oldest.endFor(counters.EndedAsNewcomer)
 	}
@@ -236,6 +242,8 @@ func (s *Server) accept(conn net.Conn, classic bool) {
 		go func() {
 			defer s.conns.running.Done()
 			defer s.conns.remove(se)
+			s.usage.Connected(1)
+			defer s.usage.Connected(-1)
 			se.run()
 		}()
 	}

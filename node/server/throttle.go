@@ -156,7 +156,7 @@ func (p *pipeline) done() int { return p.answered + len(p.replies) }
 // up. It does not for a tracking client, whose reads are announced for the whole group.
 func (p *pipeline) propose() error {
 	s := p.s
-	for p.done() < p.whole.Len() && (p.bytes < budget.Small || s.feeds.tracking.On) {
+	for p.done() < p.whole.Len() && (p.bytes < s.srv.usage.Small() || s.feeds.tracking.On) {
 		if err := s.expect(func() budget.Question { return p.question(p.rest.Len()) }, p.deferred); err != nil {
 			return err
 		}
@@ -177,7 +177,7 @@ func (p *pipeline) propose() error {
 }
 
 // awaitSpace takes back the reply to the last command, if that is to be sent again. Any other would overtake those
-// that follow it. A pipeline with several refusals is a producer's, who gets them at once.
+// that follow it; see endsWithHeldPush. A group with several refusals is a producer's, who gets them at once.
 func (p *pipeline) awaitSpace() {
 	w, last, waited := &p.s.writes, len(p.replies)-1, p.wait.waited
 	if slices.IndexFunc(p.replies, lacksRoom) == last && p.wait.await(p.s, p.replies[last], mayPush(w.rows[len(w.rows)-1])) {
@@ -185,7 +185,7 @@ func (p *pipeline) awaitSpace() {
 		p.rest = p.whole.From(p.done())
 		p.rest.Borrows = true
 	}
-	w.began = w.began.Add(p.wait.waited - waited)
+	w.began, w.burst.waited = w.began.Add(p.wait.waited-waited), p.wait.waited
 }
 
 // advance deals with the next suspect, or with the commands before it.

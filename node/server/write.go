@@ -47,7 +47,8 @@ type writes struct {
 	pops      []numbered  // those whose delivery is watched, in order
 	actions   []jobAction // to be logged
 
-	acked    uint64    // log index of the last write that the client was told of
+	acked    uint64 // log index of the last write that the client was told of
+	burst    burst
 	stranger time.Time // when the client's host was last found to have no worker
 	pushed   []byte    // the key that the last write added elements to; empty for none
 }
@@ -61,6 +62,11 @@ func (w *writes) shrink() {
 
 // write adds a command to the group at hand. Its reply comes with submit.
 func (s *session) write(r *row, args [][]byte, typed []bool) error {
+	if s.endsWithHeldPush() {
+		if err := s.submit(); err != nil {
+			return err
+		}
+	}
 	s.showMonitors(r, args)
 	s.trackLogged(r, args)
 	c, name, sent, number := r.command, args[0], len(args), s.popNumber(r, args)
@@ -143,7 +149,7 @@ func (s *session) submit() error {
 	s.holdPushes()
 	defer s.releasePushes()
 	group.Yields = true
-	for p := (pipeline{s: s, whole: group, rest: group}); p.answered < len(w.rows); {
+	for p := (pipeline{s: s, whole: group, rest: group, wait: spaceWait{waited: min(w.burst.waited, maxSpaceWait-spacePoll)}}); p.answered < len(w.rows); {
 		if err := s.submitSome(&p); err != nil {
 			return err
 		}

@@ -7,8 +7,11 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 // cases are loads that have harmed a cluster. Their numbers suit nodes of 512 MiB, and are scaled.
@@ -39,6 +42,8 @@ var cases = []struct {
 	{"due-backlog-on-disk", trial{load: dueBacklog}},
 	{"bullmq-drain-on-disk", trial{load: drainBullMQ}},
 	{"drop-leaky-consumer", trial{load: dropLeakyConsumer}},
+	{"crowd-of-producers", trial{load: crowd(true)}},
+	{"crowd-of-idle-workers", trial{load: crowd(false)}},
 	{"busy-subscriber", trial{load: busySubscriber}},
 }
 
@@ -334,6 +339,42 @@ func dropLeakyConsumer(_ *lab, c *client) {
 			redis.call('XREADGROUP', 'GROUP', 'mailer', 'leaky', 'COUNT', 5000, 'STREAMS', 'events', '>')`, 0)
 	}
 	c.expect(rounds*5000, "XGROUP", "DELCONSUMER", "events", "mailer", "leaky")
+}
+
+// crowd connects thousands of clients to a full node. Those that it has no memory for may be refused, or closed while idle.
+func crowd(push bool) func(*lab, *client) {
+	return func(l *lab, c *client) {
+		c.must("CLIENT", "NO-EVICT", "ON")
+		keys := c.fillUp(1000, `redis.call('SET', pad .. i, 1)`)
+		var conns []*raw.Conn
+		for range 9000 {
+			conn, err := raw.Dial("tcp", l.entry.Redis, patience)
+			if err != nil {
+				l.fatal("no connection", "%v", err)
+			}
+			defer conn.Close()
+			_ = conn.Send(words("PING")) // if it fails, so does Receive
+			if v, _ := conn.Receive(); v.Str == "PONG" && (push || conn.Send(words("BRPOP", "idle", 0)) == nil) {
+				conns = append(conns, conn)
+			}
+		}
+		var producers sync.WaitGroup
+		var answered atomic.Int64
+		for _, conn := range conns {
+			producers.Go(func() {
+				if push && conn.Send(words("LPUSH", "uploads", padding()[:60_000])) == nil {
+					if _, err := conn.Receive(); err == nil {
+						answered.Add(1)
+					}
+				}
+			})
+		}
+		producers.Wait()
+		if l.sleep(2 * time.Second); len(conns) < 1000 || push && answered.Load() < 1000 {
+			l.find("refused", "%d clients got in, and %d pushes were answered", len(conns), answered.Load())
+		}
+		c.expect(keys, "DBSIZE")
+	}
 }
 
 // busySubscriber reads nothing for over a minute, which the operator has allowed.

@@ -34,6 +34,8 @@ type Gauge struct {
 	Memory int64 // bytes
 	// Ceiling is the Heap.Used at which the kernel kills the process; 0 if that is not known.
 	Ceiling int64
+	// Gaps returns the bytes between objects that the heap cannot give back. It may be nil.
+	Gaps func() int64
 }
 
 // A Reading is what the last collection has found.
@@ -49,10 +51,16 @@ func (g Gauge) Read() (r Reading) {
 		return r
 	}
 	r.Live, r.Collections = g.Heap.Live()
-	for r.Level < Critical && r.Live > g.Memory/32*thresholds[r.Level+1] {
-		r.Level++
-	}
+	r.Level = g.LevelOf(r.Live)
 	return r
+}
+
+// LevelOf returns the level of a live heap of so many bytes.
+func (g Gauge) LevelOf(live int64) (l Level) {
+	for g.Heap != nil && l < Critical && live > g.Memory/32*thresholds[l+1] {
+		l++
+	}
+	return l
 }
 
 // Level returns that of the last collection. Data near their limits can keep it high for good, so never wait

@@ -34,7 +34,7 @@ func newRelief(held int64) (Relief, *testHeap) {
 	h := new(testHeap)
 	h.held.Store(held)
 	h.mark()
-	return Relief{Views: &Views{Gauge: Gauge{h, 512 * mib, 512 * mib}}, Busy: func(time.Duration) {}}, h
+	return Relief{Views: &Views{Gauge: Gauge{Heap: h, Memory: 512 * mib, Ceiling: 512 * mib}}, Busy: func(time.Duration) {}}, h
 }
 
 func TestShed(t *testing.T) {

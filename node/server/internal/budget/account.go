@@ -22,9 +22,6 @@ const (
 	uses
 )
 
-// Small is the least that is counted for one use. Any client may take less at any time.
-const Small = 64 << 10
-
 // An Account counts the memory that a node holds for one client. All methods may be called
 // concurrently, but only one goroutine may be in Take.
 type Account struct {
@@ -37,8 +34,8 @@ type Account struct {
 	shared []string // see Share; the oldest first
 }
 
-func counted(n int) int64 {
-	if n < Small {
+func (a *Account) counted(n int) int64 {
+	if n < a.budget.Small() {
 		return 0
 	}
 	return int64(n)
@@ -47,12 +44,12 @@ func counted(n int) int64 {
 // Set says how many bytes a use takes now, whether they fit or not. It is cheap if nothing changes, so
 // it may be called for each request.
 func (a *Account) Set(use Use, n int) {
-	if a.Get(use) == counted(n) {
+	if a.Get(use) == a.counted(n) {
 		return
 	}
 	a.budget.mu.Lock()
 	defer a.budget.mu.Unlock()
-	a.set(use, counted(n))
+	a.set(use, a.counted(n))
 	a.budget.serve()
 }
 
@@ -67,7 +64,7 @@ func (a *Account) TryTake(use Use, n int) bool {
 func (a *Account) tryTake(use Use, n int) bool {
 	b := a.budget
 	defer b.serve()
-	return a.Ended() || b.grant(a, use, counted(n), b.available())
+	return a.Ended() || b.grant(a, use, a.counted(n), b.available())
 }
 
 // Take is Set once it is the account's turn. It reports false if cancel has fired first.
@@ -78,7 +75,7 @@ func (a *Account) Take(use Use, n int, cancel <-chan struct{}) bool {
 		b.mu.Unlock()
 		return true
 	}
-	w := &waiter{a, use, counted(n), time.Now(), make(chan struct{})}
+	w := &waiter{a, use, a.counted(n), time.Now(), make(chan struct{})}
 	a.waiter, b.queue = w, append(b.queue, w)
 	b.mu.Unlock()
 	select {

@@ -11,10 +11,17 @@ import (
 // that were not expected.
 const unforeseen = 2
 
+// The bounds of Budget.Small.
+const (
+	Small      = 64 << 10
+	leastSmall = 4 << 10
+)
+
 // A Budget is the memory for all clients. All methods may be called concurrently.
 type Budget struct {
 	pressure func() int
 	limit    atomic.Int64  // 0 for none
+	clients  atomic.Int64  // that are connected
 	bytes    atomic.Int64  // of all accounts, and messages; changed under the lock
 	over     chan struct{} // the limit was passed
 
@@ -42,6 +49,22 @@ func New(pressure func() int) *Budget {
 
 // NewAccount returns the account of a new client.
 func (b *Budget) NewAccount() *Account { return &Account{budget: b} }
+
+// Connected adds to the number of clients.
+func (b *Budget) Connected(n int64) { b.clients.Add(n) }
+
+// Small returns the least that is counted for one use. Any client may take less at any time, so it falls as clients
+// connect: all of them together then take no more than a quarter of the limit.
+func (b *Budget) Small() int {
+	limit, clients := b.Limit()/4, b.clients.Load()
+	if limit == 0 || clients*Small <= max(limit, fewClients*Small) {
+		return Small
+	}
+	return int(max(max(limit, fewClients*Small)/clients, leastSmall))
+}
+
+// fewClients always get the largest Small, however low the limit is set.
+const fewClients = 128
 
 // Bytes returns how much is held or reserved for all clients.
 func (b *Budget) Bytes() int64 { return b.bytes.Load() }

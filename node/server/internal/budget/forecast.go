@@ -63,6 +63,9 @@ func (f *Forecast) Age() {
 	}
 }
 
+// Alert says that a reply was large enough to be counted.
+func (f *Forecast) Alert() { f.alert.Store(2) }
+
 // Expect returns the likely size of the replies, if there were any to such a question.
 func (f *Forecast) Expect(q Question) (bytes int64, known bool) {
 	each, known := f.each(q)
@@ -82,7 +85,7 @@ func (f *Forecast) slot(q Question) *atomic.Uint64 { return &f.sizes[q.hash%uint
 // small jobs share queues.
 func (f *Forecast) Record(q Question, bytes int) {
 	if bytes >= Small {
-		f.alert.Store(2)
+		f.Alert()
 	}
 	if q.Commands > 0 {
 		before, _ := f.each(q)

@@ -1,0 +1,76 @@
+package server
+
+import (
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/server/internal/counters"
+)
+
+// Connections get the memory that the heap leaves, since ten thousand of them take a third of a small node.
+
+const (
+	// clientStack is what a connection takes outside the heap: its goroutine, and the kernel's socket.
+	clientStack = 12 << 10
+	// crowdShare is the 32nds of the memory that the heap and the connections may take together.
+	crowdShare = 26
+	// assuredShare is the 32nds that connections get in any case.
+	assuredShare = 1
+	// usualGaps is the 32nds that the levels of the heap leave for its gaps.
+	usualGaps = 2
+)
+
+// A crowd knows how much memory is left for clients. Its methods may be called concurrently.
+type crowd struct {
+	gauge         pressure.Gauge
+	gaps, clients atomic.Int64 // when they were last measured
+}
+
+func (c *crowd) measure(clients int) {
+	if c.clients.Store(int64(clients)); c.gauge.Gaps != nil {
+		c.gaps.Store(c.gauge.Gaps())
+	}
+}
+
+// fit returns how many connections the node has memory for.
+func (c *crowd) fit() int {
+	if c.gauge.Heap == nil {
+		return math.MaxInt32
+	}
+	part := c.gauge.Memory / 32
+	return int(min(max(part*crowdShare-c.gauge.Read().Live-c.gaps.Load(), part*assuredShare)/clientStack, math.MaxInt32))
+}
+
+// pressure is the level of the heap, or a higher one if gaps and connections take more than usual.
+func (c *crowd) pressure() int {
+	beside := c.gaps.Load() + c.clients.Load()*clientStack - c.gauge.Memory/32*usualGaps
+	return int(c.gauge.LevelOf(c.gauge.Read().Live + max(beside, 0)))
+}
+
+// endSurplusClients closes idle connections once the heap has grown into their memory. Blocked clients go first,
+// since they hold no job, and the newest of each kind.
+func (s *Server) endSurplusClients() {
+	clients := s.conns.total()
+	s.crowd.measure(clients)
+	fit := s.crowd.fit()
+	if varies := s.crowd.gauge.Memory/32 + 2*s.usage.Bytes(); int64(clients-fit)*clientStack <= varies {
+		return
+	}
+	sessions := slices.DeleteFunc(s.conns.list(), func(se *session) bool { return se.usage.Ended() })
+	surplus, ended := len(sessions)-fit, 0
+	for _, blocked := range []bool{true, false} {
+		for _, se := range slices.Backward(sessions) {
+			waits := se.blocked.Load() != nil
+			if ended < surplus && waits == blocked && (waits || se.gauges.idle.Load() != 0) && se.usage.Total() == 0 && !se.exempt() && se.usage.End() {
+				ended++
+				se.out.GiveUp()
+			}
+		}
+	}
+	if ended > 0 {
+		s.counts.Ended[counters.EndedByMemory].Add(uint64(ended))
+		s.log.Warn("closed idle connections, because this node has no memory for so many; give it more, or connect fewer clients", "closed", ended, "fit", fit)
+	}
+}
