@@ -220,7 +220,7 @@ func (p *play) judge(st step, o outcome, before string) {
 	}
 	// Redis would hold such data three times: in the source, in the script and in the destination.
 	s, moved := p.client.status(), p.stored[st.data]
-	if data := int(s.Resident + s.Cold); st.form == feeding && data+moved.luaBytes() < memory()/16*5 && spec.ErrorID("work-memory").Matches(o.refusal) {
+	if data := int(s.Resident + s.Cold); st.form == feeding && data+moved.luaBytes()+st.brings() < memory()/16*5 && spec.ErrorID("work-memory").Matches(o.refusal) {
 		p.lab.find("a move that Redis has memory for was refused", "with %d MiB of data: %s", data/mib, o.refusal.Str)
 	}
 }

@@ -210,6 +210,16 @@ func (st step) script(s *shape) string {
 	return fmt.Sprintf(program, &pads, st.stride, all, perKey, &body, result)
 }
 
+// brings returns the bytes of new data in one request. They are kept until it ends, even if it deletes them again.
+func (st step) brings() (bytes int) {
+	for _, c := range st.commands[:len(st.commands)-1] { // the last is fed
+		for _, w := range c.words {
+			bytes += st.batch * w.pad
+		}
+	}
+	return bytes
+}
+
 // removes reports whether the step may use up the data.
 func (st step) removes() bool {
 	return slices.ContainsFunc(st.commands, func(c command) bool { return does(c.Row, spec.KeyDelete) })
