@@ -54,13 +54,13 @@ func (b *Budget) NewAccount() *Account { return &Account{budget: b} }
 func (b *Budget) Connected(n int64) { b.clients.Add(n) }
 
 // Small returns the least that is counted for one use. Any client may take less at any time, so it falls as clients
-// connect: all of them together then take no more than a quarter of the limit.
+// connect: they share a quarter of the limit, down to leastSmall each.
 func (b *Budget) Small() int {
-	limit, clients := b.Limit()/4, b.clients.Load()
-	if limit == 0 || clients*Small <= max(limit, fewClients*Small) {
+	shared, clients := max(b.Limit()/4, fewClients*Small), b.clients.Load()
+	if b.Limit() == 0 || clients*Small <= shared {
 		return Small
 	}
-	return int(max(max(limit, fewClients*Small)/clients, leastSmall))
+	return int(max(shared/clients, leastSmall))
 }
 
 // fewClients always get the largest Small, however low the limit is set.
