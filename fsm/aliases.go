@@ -82,6 +82,9 @@ type Feed = replication.Feed
 // Effects are what an entry has added to the feed.
 type Effects = replication.Effects
 
+// KeptEffects is the size beyond which the bytes of Effects belong to the caller.
+const KeptEffects = replication.KeptEffects
+
 // A Link is what the state knows of its primary.
 type Link = replication.Link
 

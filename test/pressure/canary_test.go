@@ -23,7 +23,7 @@ type canary struct {
 func (k *canary) run(ctx context.Context, l *lab) {
 	var longest [2]time.Duration
 	l.together(append(l.Others(l.entry), l.entry)[0], 2, func(worker int, c *client) {
-		c.patience = *stall
+		c.patience = time.Duration(scaled(int(*stall)))
 		c.must("SELECT", canaryDB)
 		for n := 0; n == 0 || sleep(ctx, time.Duration(1+worker)*50*time.Millisecond); n++ {
 			began := time.Now()

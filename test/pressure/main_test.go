@@ -21,7 +21,7 @@ var (
 	memoryMiB = flag.Int("memory", 512, "memory of each node in MiB; the data and the volumes grow with it")
 	binary    = flag.String("binary", "", "`path` of the trivet to test (default: built from this tree)")
 	before    = flag.String("before", "", "`path` of an older trivet, which takes the load and leaves its data to the one under test")
-	stall     = flag.Duration("stall", 90*time.Second, "how long a small write may wait")
+	stall     = flag.Duration("stall", 90*time.Second, "how long a small write may wait, for each 512 MiB of -memory")
 )
 
 const mib = 1 << 20

@@ -10,9 +10,6 @@ import (
 	"github.com/trivetdb/trivet/node/internal/task"
 )
 
-// ownEffects is the size beyond which fsm.Effects leaves its bytes to the caller.
-const ownEffects = 1 << 20
-
 // A Backlog keeps the newest bytes of the feed, from which replicas resume. Its methods may be called
 // concurrently.
 type Backlog struct {
@@ -68,7 +65,7 @@ func (b *Backlog) Missed() {
 func (b *Backlog) Shrink() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for h := b.current; h != nil && h.end-h.start > b.size+ownEffects; {
+	for h := b.current; h != nil && h.end-h.start > b.size+fsm.KeptEffects; {
 		h.dropOldest()
 	}
 }
@@ -83,7 +80,7 @@ func (b *Backlog) end() {
 // add drops a chunk only once size bytes follow it, so that readers get a very large entry, too.
 func (h *history) add(p []byte, size int64) {
 	switch last := len(h.chunks) - 1; {
-	case len(p) > ownEffects:
+	case len(p) > fsm.KeptEffects:
 		h.chunks = append(h.chunks, slices.Clip(p))
 	case last >= 0 && len(p) <= cap(h.chunks[last])-len(h.chunks[last]):
 		h.chunks[last] = append(h.chunks[last], p...)

@@ -149,6 +149,7 @@ func TestForecast(t *testing.T) {
 		return q
 	}
 	var f Forecast
+	f.Alert()
 	f.Record(pops("large", 2), 16*mb)
 	f.Record(pops("large", 1), 10)
 	if size, _ := f.Expect(pops("large", 10)); size != 40*mb || f.Idle() {

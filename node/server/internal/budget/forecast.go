@@ -84,9 +84,6 @@ func (f *Forecast) slot(q Question) *atomic.Uint64 { return &f.sizes[q.hash%uint
 // Record notes the size of the replies. A forecast rises at once and falls by halves, since large and
 // small jobs share queues.
 func (f *Forecast) Record(q Question, bytes int) {
-	if bytes >= Small {
-		f.Alert()
-	}
 	if q.Commands > 0 {
 		before, _ := f.each(q)
 		f.slot(q).Store(q.hash&^sizeBits | uint64(min(max(int64(bytes/q.Commands), before/2), sizeBits)))
