@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
@@ -26,6 +27,13 @@ const (
 type crowd struct {
 	gauge         pressure.Gauge
 	gaps, clients atomic.Int64 // when they were last measured
+	reminded      atomic.Int64 // the minute of the last reminder
+}
+
+// remind reports true once a minute.
+func (c *crowd) remind() bool {
+	minute := time.Now().Unix() / 60
+	return c.reminded.Swap(minute) != minute
 }
 
 func (c *crowd) measure(clients int) {

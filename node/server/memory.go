@@ -175,18 +175,23 @@ func (s *Server) endFloodedClients() {
 		case <-s.ctx.Done():
 			return
 		}
-		for s.usage.Flooded() {
-			var last *session
-			most := 0
-			for _, se := range s.conns.list() {
-				if n := se.out.Len() - int(se.usage.Get(budget.Replies)); n > most && se.out.Relays() && !se.exempt() && !se.usage.Ended() {
-					last, most = se, n
-				}
+		s.endFlood()
+	}
+}
+
+// endFlood is also called by those who send messages, so that they cannot outrun it.
+func (s *Server) endFlood() {
+	for s.usage.Flooded() {
+		var last *session
+		most := 0
+		for _, se := range s.conns.list() {
+			if n := se.out.Len() - int(se.usage.Get(budget.Replies)); n > most && se.out.Relays() && !se.exempt() && !se.usage.Ended() {
+				last, most = se, n
 			}
-			if last == nil {
-				break
-			}
-			last.endFor(counters.EndedByMemory)
 		}
+		if last == nil {
+			return
+		}
+		last.endFor(counters.EndedByMemory)
 	}
 }

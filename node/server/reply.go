@@ -3,6 +3,7 @@ package server
 import (
 	"io"
 
+	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/counters"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/node/server/netio"
@@ -135,6 +136,9 @@ func (s *session) Push(v resp.Value) {
 	n := s.out.Push(v, dialect)
 	if most := s.srv.limits.messages.Load(); most > 0 && int64(n) > most {
 		s.endFor(counters.EndedByReplies)
+	}
+	if s.usage.Get(budget.Messages) > 0 && !s.exempt() {
+		s.srv.endFlood()
 	}
 }
 

@@ -230,6 +230,9 @@ func (s *Server) accept(conn net.Conn, classic bool) {
 	case full:
 		se.cancel()
 		s.counts.Rejected.Add(1)
+		if fit := s.crowd.fit(); fit < s.maxClients() && s.crowd.remind() {
+			s.log.Warn("rejecting connections, because this node has no memory for more; give it more, or connect fewer clients", "fit", fit)
+		}
 		go func() {
 			defer s.conns.running.Done()
 			conn.SetDeadline(time.Now().Add(time.Second)) // TLS reads before it writes

@@ -29,8 +29,8 @@ func (l *lab) listeners(ctx context.Context) {
 	defer c.Close()
 	c.must("CONFIG", "SET", "notify-keyspace-events", "KEA")
 	var all sync.WaitGroup
-	for range 10 {
-		all.Go(func() { l.readSlowly(ctx, 1e6, words("PSUBSCRIBE", "*")) })
+	for i := range 200 {
+		all.Go(func() { l.readSlowly(ctx, 1e6/int64(i+1), words("PSUBSCRIBE", "*")) })
 	}
 	all.Go(func() { l.readSlowly(ctx, 1e6, words("MONITOR")) })
 	all.Go(func() { l.readSlowly(ctx, 1e6, words("HELLO", 3), words("CLIENT", "TRACKING", "ON", "BCAST")) })

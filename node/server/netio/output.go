@@ -24,6 +24,11 @@ const (
 
 	maxWrite  = 64 << 10 // bytes
 	maxVector = 16       // buffers in one system call
+	// slotBytes is what a buffer takes in the queue besides its bytes.
+	slotBytes = 48
+	// maxUnsent is how much the kernel takes of a subscriber's messages before it has sent them. By default that
+	// is megabytes, which count against the cgroup and are in no budget.
+	maxUnsent = 128 << 10
 )
 
 // Buffers are pooled, since thousands of idle connections must be cheap.
@@ -104,16 +109,17 @@ func (o *Output) Push(v resp.Value, d resp.Dialect) int {
 	if o.held {
 		size, _ := v.Weight(LendAt)
 		o.messages = append(o.messages, v)
-		o.weight += size
+		o.weight += size + resp.ElemCost
 	} else {
 		defer o.Notify()
 		o.add(v, d)
 	}
-	if v.Kind == resp.Push {
+	if v.Kind == resp.Push || o.Relays() {
 		o.share(v.Elems)
 		o.pushing += o.unsent() - o.shared - before
 	}
-	return o.weighIfMuch()
+	o.weigh()
+	return o.unsent()
 }
 
 // share counts the long strings of a message. It needs the lock.
@@ -180,9 +186,18 @@ func (o *Output) weighIfMuch() int {
 // lend queues the bytes before a long string, then the string itself, uncopied. It needs
 // the lock.
 func (o *Output) lend(before []byte, s string) []byte {
-	o.enqueue(before)
+	o.enqueue(o.trim(before))
 	o.enqueue(unsafe.Slice(unsafe.StringData(s), len(s)))
 	return o.newBuffer()
+}
+
+// trim returns a copy of a buffer that may wait for long, if it has much unused memory. It needs the lock.
+func (o *Output) trim(b []byte) []byte {
+	if len(b) >= cap(b)/8*7 || len(b) > KeepBuffer {
+		return b
+	}
+	defer o.recycle(b)
+	return slices.Clip(slices.Clone(b))
 }
 
 // enqueue needs the lock.
@@ -244,7 +259,9 @@ func (o *Output) Flush() error {
 		return io.ErrClosedPipe
 	}
 	if b := o.buf; b != nil {
-		o.buf = nil
+		if o.buf = nil; o.writing || len(o.queue) > 0 {
+			b = o.trim(b)
+		}
 		o.enqueue(b)
 	}
 	if len(o.queue) == 0 || o.writing {
@@ -367,8 +384,12 @@ func (o *Output) recycle(b []byte) {
 func (o *Output) weigh() {
 	own := max(o.unsent()-o.shared, 0)
 	o.pushing = min(o.pushing, own)
-	o.Account.Set(budget.Replies, own-o.pushing)
-	o.Account.Set(budget.Messages, o.pushing)
+	replies, messages := own-o.pushing, o.pushing
+	if messages > 0 {
+		messages += len(o.queue) * slotBytes
+	}
+	o.Account.Set(budget.Replies, replies)
+	o.Account.Set(budget.Messages, messages)
 }
 
 // wake wakes the session if it waits for room or in Drain. It needs the lock.

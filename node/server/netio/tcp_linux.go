@@ -90,6 +90,11 @@ func (s *tcpSocket) closeWrite() {
 	}
 }
 
+// limitUnsent has writes wait while so many bytes are not transmitted yet. It may be called at any time.
+func (s *tcpSocket) limitUnsent(bytes int) {
+	s.control(func(fd int) error { return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, bytes) })
+}
+
 // discardOnClose makes the last close reset the connection and drop what is queued.
 func (s *tcpSocket) discardOnClose() {
 	s.control(func(fd int) error {

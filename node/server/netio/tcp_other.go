@@ -14,5 +14,6 @@ func (*tcpSocket) unacked() (int, error) { return 0, errors.ErrUnsupported }
 func (*tcpSocket) unsent() int           { return 0 }
 func (*tcpSocket) state() tcpState       { return tcpState{established: true} }
 func (*tcpSocket) gotFIN() bool          { return false }
+func (*tcpSocket) limitUnsent(int)       {}
 func (*tcpSocket) closeWrite()           {}
 func (*tcpSocket) discardOnClose()       {}

@@ -88,9 +88,12 @@ func (b *Budget) Over() <-chan struct{} { return b.over }
 
 // Flooded reports whether unread messages take so much that a subscriber has to go.
 func (b *Budget) Flooded() bool {
+	if b.Limit() == 0 || b.Bytes() < b.Limit()/8 { // it is asked for each message
+		return false
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.Limit() > 0 && b.messages/unforeseen > b.Limit()
+	return b.messages/unforeseen > b.available()
 }
 
 // Surprised reports whether replies that were not expected take so much that others should wait, too.
