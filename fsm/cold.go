@@ -82,12 +82,21 @@ type Footprint struct {
 	Pinned, PinnedLimit int64
 	// Resident is in this node's memory, and includes Pinned. Cold is on its disk only.
 	Resident, Cold int64
+	// Passing is what a snapshot has besides the data: large writes that are arriving, and pops that are not delivered yet.
+	Passing int64
 }
 
 // Footprint returns the present estimates.
 func (s *State) Footprint() Footprint {
 	pinned, resident, cold := s.store.Keys.Footprint()
-	return Footprint{Pinned: int64(pinned), PinnedLimit: int64(s.store.PinnedLimit()), Resident: int64(resident), Cold: int64(cold + coldPartBytes(s.store.Loading))}
+	passing := s.store.Deliveries.Bytes
+	for i := range s.store.Large {
+		passing += cap(s.store.Large[i].Got)
+	}
+	return Footprint{
+		Pinned: int64(pinned), PinnedLimit: int64(s.store.PinnedLimit()),
+		Resident: int64(resident), Cold: int64(cold + coldPartBytes(s.store.Loading)), Passing: int64(passing),
+	}
 }
 
 // Allowance returns how many bytes requests have been charged for writing to the nodes' disks, and how many more they

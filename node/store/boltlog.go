@@ -32,8 +32,9 @@ var errBoltRoom = fmt.Errorf("no space for the log in %s: %w", boltName, syscall
 // that workers can drain their queues once the disk is full.
 type boltLog struct {
 	database
-	files vfs.FS
-	path  string
+	files   vfs.FS
+	path    string
+	ballast *vfs.Ballast
 
 	allocated atomic.Int64 // the offset up to which the file has blocks
 	inPlace   atomic.Bool  // blocks can be written without more disk space
@@ -44,7 +45,7 @@ type boltLog struct {
 func (l *boltLog) allocate() {
 	size := l.size()
 	at := max(l.allocated.Load(), size-boltGrowth)
-	for at < size+boltHeadroom && l.files.Reserve(l.path, at, disk.Overhang) == nil {
+	for at < size+boltHeadroom && l.ballast.Leaves(disk.Overhang) && l.files.Reserve(l.path, at, disk.Overhang) == nil {
 		at += disk.Overhang
 	}
 	l.allocated.Store(at)
@@ -72,7 +73,7 @@ func (l *boltLog) has(bytes int64) bool {
 	if l.inPlace.Load() {
 		bytes -= max(l.allocated.Load()-l.size(), 0) + l.unused()
 	}
-	return bytes <= 0 || hasSpace(l.files, filepath.Dir(l.path), bytes)
+	return bytes <= 0 || hasSpace(l.files, filepath.Dir(l.path), bytes) && l.ballast.Leaves(bytes)
 }
 
 // full reports whether the log lacks its headroom, after another try to allocate it.

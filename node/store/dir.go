@@ -215,7 +215,7 @@ func (d *Dir) openStores(opts Options, found bool) (err error) {
 	if d.logRoom = boltHeadroom; d.wal != nil {
 		d.logRoom = d.wal.segmentSize + d.wal.overhang()
 	} else {
-		d.boltLog = &boltLog{database: d.bolt, files: d.files, path: d.at.join(boltName)}
+		d.boltLog = &boltLog{database: d.bolt, files: d.files, path: d.at.join(boltName), ballast: d.ballast}
 		entries = d.boltLog
 	}
 	d.log = &checkedLog{at: d.at, entries: entries, onSync: opts.OnSync, tail: end, broken: broken, wal: d.wal}

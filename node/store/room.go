@@ -38,9 +38,12 @@ const (
 // errRoom means that the segment is full and that the disk has no room for another.
 var errRoom = fmt.Errorf("no space for the next log segment: %w", syscall.ENOSPC)
 
-// keepSpare begins to keep a spare segment.
-func (l *walLog) keepSpare(dir string) {
+// keepSpare begins to keep a spare segment. That never takes the space of a snapshot, without which the log cannot be cut.
+func (l *walLog) keepSpare(dir string, ballast *vfs.Ballast) {
 	l.dir = dir
+	if files, ok := l.files.VFS.(interface{ Ask(func(int64) bool) }); ok {
+		files.Ask(ballast.Leaves)
+	}
 	l.spare, _ = l.files.VFS.(spareKeeper)
 	if l.spare != nil {
 		l.spare.Expect(dir, uint64(l.segmentSize))

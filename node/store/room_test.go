@@ -143,6 +143,27 @@ func TestRoomLooksAgain(t *testing.T) {
 	}
 }
 
+// While the ballast is lent to a snapshot, the log does not take its space.
+func TestLogLeavesTheSnapshotsSpace(t *testing.T) {
+	d, files, _ := openCopyOnWrite(t)
+	defer mustClose(t, d)
+	d.wal.spare.Wait()
+	d.Ballast().Keep(0, 4*cowSegment)
+	files.free.Store(5 * cowSegment)
+	repay := d.Ballast().Lend()
+	index := uint64(4)
+	for ; d.Room(cowSegment/16) == nil; index++ {
+		if index > 4*16 {
+			t.Fatal("the log keeps growing")
+		}
+		storeEntries(t, d, index, index, 1, cowSegment/16)
+		d.wal.spare.Wait()
+	}
+	if repay(); d.Room(cowSegment/16) != nil {
+		t.Error("no room after the loan")
+	}
+}
+
 // TestBoltWithoutSpace refuses producers first, then all clients, and then Raft's own entries.
 func TestBoltWithoutSpace(t *testing.T) {
 	t.Parallel()

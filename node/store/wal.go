@@ -78,7 +78,7 @@ func (d *Dir) openWAL(opts Options, noted uint64) (_ *walLog, err error) {
 		return nil, d.at.damagedf("%s: %w", walName, err)
 	}
 	l := &walLog{wal: w, files: files, bolt: d.bolt, fs: d.files, segmentSize: size, writing: task.NewMutex()}
-	l.keepSpare(dir)
+	l.keepSpare(dir, d.ballast)
 	return l, nil
 }
 

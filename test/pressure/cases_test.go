@@ -3,6 +3,7 @@
 package pressure
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -32,6 +33,7 @@ var cases = []struct {
 	{"restore-over-headroom", trial{load: fillHeadroom, restore: true, force: true}},
 	{"full-disk-expire", trial{load: fullDiskExpire, machine: machine{volume: 2048}}},
 	{"full-disk-delayed", trial{load: fullDiskDelayed, machine: machine{volume: 2048}}},
+	{"full-disk-transactions", trial{load: fullDiskTransactions, machine: machine{volume: 2048}}},
 	{"script-outgrows-disk", trial{load: scriptOutgrowsDisk, machine: machine{volume: 2048}}},
 	{"bitmap-rewritten", trial{load: bitmapRewritten, machine: machine{volume: 2048}}},
 	{"lrem-pipeline-stall", trial{load: lremPipeline, machine: machine{readRate: 125e6}}},
@@ -44,6 +46,7 @@ var cases = []struct {
 	{"drop-leaky-consumer", trial{load: dropLeakyConsumer}},
 	{"crowd-of-producers", trial{load: crowd(true)}},
 	{"crowd-of-idle-workers", trial{load: crowd(false)}},
+	{"slow-subscribers", trial{load: slowSubscribers}},
 	{"busy-subscriber", trial{load: busySubscriber}},
 }
 
@@ -223,6 +226,19 @@ func fullDiskDelayed(_ *lab, c *client) {
 	c.expect(jobs-moved, "ZCARD", "schedule")
 }
 
+// fullDiskTransactions overwrites jobs in transactions so large that they fill the log, and get into snapshots.
+func fullDiskTransactions(l *lab, c *client) {
+	jobs, data := c.fillUp(1e6, addJob), text(1e6)
+	for _, n := range []int{scaled(100), scaled(40), 15} {
+		for from := 0; from < scaled(400); from += n {
+			c.accepted(multi(each(from, from+n, func(i int) []string { return words("HSET", job(i), "data", data) })...)...)
+			c.accepted(multi(each(0, n, func(i int) []string { return words("HSETNX", job(i), "data", data) })...)...)
+		}
+	}
+	l.until("no snapshot", time.Minute, func() error { _, err := l.ask(l.Leader(), "SAVE"); return err })
+	c.expect(jobs, "DBSIZE")
+}
+
 func scriptOutgrowsDisk(_ *lab, c *client) {
 	jobs := c.fillUpTo(scaled(110_000), 10_000, addJob)
 	c.accepted(loop(0, jobs, 0, `redis.call('HSET', 'job:' .. i, 'state', 'waiting')`))
@@ -375,6 +391,26 @@ func crowd(push bool) func(*lab, *client) {
 		}
 		c.expect(keys, "DBSIZE")
 	}
+}
+
+// slowSubscribers fall behind on a full node, which may disconnect them.
+func slowSubscribers(l *lab, c *client) {
+	keys := c.fillUp(1000, `redis.call('SET', pad .. i, 1)`)
+	for _, size := range []int{20_000, 2100, 50} {
+		stop := l.background(func(ctx context.Context) {
+			var all sync.WaitGroup
+			for i := range scaled(330) {
+				all.Go(func() { l.readSlowly(ctx, 30_000, [][]string{{"SUBSCRIBE", "events"}, {"MONITOR"}}[i%11/10]) })
+			}
+			all.Wait()
+		})
+		l.sleep(time.Second)
+		for range 100 {
+			c.mustAll(each(0, max(10, 5000/size), func(int) []string { return words("PUBLISH", "events", text(size)) })...)
+		}
+		stop()
+	}
+	c.expect(keys, "DBSIZE")
 }
 
 // busySubscriber reads nothing for over a minute, which the operator has allowed.

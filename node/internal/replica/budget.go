@@ -89,7 +89,7 @@ func (b *diskBudget) reserve() int64 {
 	}
 	snapshot += 2 * evictionSlice // for the records that have found no space, and that it has to write first
 	reserve := snapshot + log + min(max(4*b.dir.Cold().SegmentSize(), cold/16), b.round())
-	b.dir.Ballast().Keep(reserve, snapshot)
+	b.dir.Ballast().Keep(reserve, snapshot+b.dir.Cold().Pending())
 	b.dir.Reserve(reserve + b.least + b.headroom())
 	return reserve
 }
@@ -117,14 +117,21 @@ func (b *diskBudget) available() int64 {
 // afterSnapshot returns how many bytes would be available after a snapshot. It may be negative.
 func (b *diskBudget) afterSnapshot() int64 { return b.available() - b.snapshotSize() }
 
+// takes reports whether there is space for the parts of a large write. They may get into two snapshots, and the
+// first is deleted only after the second is written. The reserve covers that for a job of a usual size.
+func (b *diskBudget) takes(bytes int) bool {
+	const usual = 16 << 20
+	return bytes <= usual || 2*int64(bytes) <= b.afterSnapshot()-b.dir.Cold().Pending()
+}
+
 // images reports whether snapshots leave cold data where they are.
 func (b *diskBudget) images() bool { return fsm.FeatureColdSnapshots.On(b.machine.Level()) }
 
 // snapshotSize estimates the bytes of the next snapshot.
 func (b *diskBudget) snapshotSize() int64 {
-	bytes := b.machine.bytes.Load()
-	if f := b.machine.footprint(); f.Cold > 0 && b.images() {
-		return min(bytes, f.Resident)
+	bytes, f := b.machine.bytes.Load(), b.machine.footprint()
+	if f.Cold > 0 && b.images() {
+		bytes = min(bytes, f.Resident)
 	}
-	return bytes
+	return bytes + f.Passing
 }

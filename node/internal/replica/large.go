@@ -36,6 +36,9 @@ func (p *proposer) writeLarge(ctx context.Context, db int, g *fsm.Group) ([]resp
 	if p.hopeless(began) {
 		return nil, 0, backend.ErrNoLeader
 	}
+	if p.takes != nil && !p.takes(g.Size()) {
+		return nil, 0, backend.ErrFull
+	}
 	p.largeID++
 	id := strconv.FormatUint(p.largeID, 10)
 	refused, err := p.sendParts(ctx, id, g.Bytes())

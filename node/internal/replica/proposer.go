@@ -56,6 +56,7 @@ type proposerConfig struct {
 	level      func() uint64                     // the cluster's
 	sending    func(seq uint64, writes []*write) // hears of each batch; may be nil
 	views      *pressure.Views                   // may be nil
+	takes      func(bytes int) bool              // whether the disk has space for a large write; may be nil
 	// works reports whether a leader answers, and is applying entries or has applied some since
 	// it was last asked.
 	works func(ctx context.Context, to lead.Leader) bool

@@ -32,8 +32,9 @@ type reclaimer struct {
 	views   *pressure.Views // may be nil
 	full    func() bool     // Config.DiskFull
 
-	last       atomic.Pointer[survey] // of the newest snapshot
-	compacting task.Mutex             // is never held while waiting for Raft
+	last       atomic.Pointer[survey]     // of the newest snapshot
+	stragglers atomic.Pointer[stragglers] // nil until Raft runs
+	compacting task.Mutex                 // is never held while waiting for Raft
 
 	// After a round that has freed nothing, the next waits for this time or this load. Only makeRoom uses them.
 	retryAt   time.Time
@@ -41,6 +42,7 @@ type reclaimer struct {
 
 	entry    atomic.Uint64 // index of the last entry that has passed makeRoom
 	rewrites atomic.Int64  // what cold.Store.Written comes to if that entry rewrites all cold data once
+	urgent   atomic.Bool   // an entry waits for a round
 	reminded atomic.Int64  // Unix nanoseconds
 }
 
@@ -182,6 +184,8 @@ func (r *reclaimer) reclaim(checkpoint func() error) bool {
 	m, before := r.machine, r.budget.load()
 	m.activity.begin()
 	defer m.activity.end()
+	r.urgent.Store(true)
+	defer r.urgent.Store(false)
 	m.abandonSnapshot()
 	for r.dir.Snapshotting() && r.sleep() {
 	}

@@ -97,15 +97,20 @@ func Open(cfg Config) (*Replica, error) {
 		}
 		return nil, err
 	}
+	r.machine.reclaimer.stragglers.Store(&stragglers{needed: r.group.OldestNeeded, stop: r.machine.stop})
 	r.leaders = r.group.Leaders()
 	r.sync = clock.NewSync(clock.SyncConfig{Clock: cfg.Clock, Group: r.group, Call: c.Call, Router: c.Router, State: r.machine.time.Load})
-	r.sequencer = newSequencer(sequencerConfig{log: r.group, clock: r.sync, room: c.Dir.Room, proposed: cfg.Events.Proposed, inFlight: &r.inFlight})
+	r.sequencer = newSequencer(sequencerConfig{
+		log: r.group, clock: r.sync, room: c.Dir.Room, cutting: c.Dir.Ballast().Lent,
+		proposed: cfg.Events.Proposed, inFlight: &r.inFlight,
+	})
 	r.reader = newReader(r.group, r.machine, r.sync, c.Call, c.Router, cfg.Timing, &r.delay)
 	r.forwarder = &forwarder{group: r.group, machine: r.machine, sequencer: r.sequencer, await: r.reader.awaitApplied, call: c.Call, log: c.Log}
 	r.forwarder.register(c.Router)
 	r.proposer = newProposer(proposerConfig{
 		origin: r.origin, leaders: r.leaders, dispatcher: r.machine.dispatcher, timing: cfg.Timing, delay: &r.delay,
 		send: r.forwarder.send, works: r.leaderWorks, level: r.machine.Level, sending: r.machine.actors.remember, views: cfg.Views,
+		takes: budget.takes,
 	})
 	r.blocking.open(r.origin, r.group, r.machine, c.Router)
 	r.snapshots = &snapshotter{

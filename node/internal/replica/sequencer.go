@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/consensus"
@@ -20,6 +21,9 @@ var errFull = fmt.Errorf("no room in the log: %w", consensus.ErrNotProposed)
 // maxEntry is how many bytes of batches share a log entry. Smaller entries cost throughput, and
 // larger ones gain nothing.
 const maxEntry = 256 << 10
+
+// An entry that finds no room in the log waits for a running snapshot up to roomPatience.
+const roomPatience, roomPoll = 5 * time.Second, 50 * time.Millisecond
 
 // A sequencer puts the batches of all nodes into the log, on the leader. One entry is in flight at
 // a time, and batches that arrive meanwhile share the next. On real disks that is faster than
@@ -40,6 +44,7 @@ type sequencerConfig struct {
 	clock    stamper
 	inFlight *inFlight
 	room     func(bytes int) error    // whether the disk has space for an entry
+	cutting  func() bool              // whether space is being reclaimed, which may make room; may be nil
 	proposed func(batches, bytes int) // called for each entry that was applied
 }
 
@@ -115,7 +120,7 @@ func (s *sequencer) run(ctx context.Context) {
 			return
 		}
 		for entry := s.nextEntry(); len(entry) > 0; entry = s.nextEntry() {
-			s.propose(entry)
+			s.propose(ctx, entry)
 		}
 	}
 }
@@ -161,7 +166,7 @@ func (s *sequencer) record(b *fsm.Batch, r fsm.Result) {
 }
 
 // propose puts proposals into one entry, and answers them once it is applied here.
-func (s *sequencer) propose(ps []*proposal) {
+func (s *sequencer) propose(ctx context.Context, ps []*proposal) {
 	var e fsm.Entry
 	for _, p := range ps {
 		if p.batch != nil {
@@ -169,7 +174,7 @@ func (s *sequencer) propose(ps []*proposal) {
 		}
 	}
 	var data []byte
-	index, response, err := s.log.Propose(func() ([]byte, error) {
+	build := func() ([]byte, error) {
 		now, ok := s.clock.Stamp()
 		if !ok {
 			return nil, consensus.ErrNotProposed
@@ -182,7 +187,11 @@ func (s *sequencer) propose(ps []*proposal) {
 			return nil, errFull
 		}
 		return data, nil
-	})
+	}
+	index, response, err := s.log.Propose(build)
+	for left := roomPatience; err == errFull && left > 0 && s.cutting != nil && s.cutting() && task.Sleep(ctx, roomPoll) == nil; left -= roomPoll {
+		index, response, err = s.log.Propose(build)
+	}
 	s.inFlight.entry.Store(nil)
 	if err != errFull {
 		s.refused.Store(errors.Is(err, consensus.ErrNotProposed) && s.log.Leads())

@@ -24,7 +24,7 @@ func (m *machine) Snapshot() (consensus.Snapshot, error) {
 		s.unpin = m.cold.Pin()
 		s.mark, s.survey = m.cold.Seal(), m.survey()
 	}
-	m.newest = s
+	m.newest, s.index = s, s.frozen.Index()
 	return s, nil
 }
 
@@ -56,6 +56,7 @@ func (m *machine) abandonSnapshot() {
 type snapshot struct {
 	of      *machine
 	frozen  *fsm.Frozen
+	index   uint64
 	changes uint64
 	taken   atomic.Bool // by Raft, or by abandonSnapshot
 	written bool        // Raft has taken it
@@ -97,6 +98,9 @@ func (s *snapshot) Saved() {
 		s.survey.usage, s.survey.twice = s.usage, !s.image && len(s.usage) > 0
 		m.surveyed(s.survey)
 	}
+	if r := m.reclaimer; r != nil && r.full() && len(s.usage) > 0 && r.stragglers.Load() != nil {
+		r.stragglers.Load().await(s.index, r.urgent.Load)
+	}
 }
 
 // Release frees the garbage that the frozen view has kept alive, which an idle node would not.
@@ -132,8 +136,8 @@ var (
 	errAbandoned = errors.New("it has made way for a newer one")
 )
 
-// A throttledWriter leaves CPU and disk to clients while a snapshot is written, unless memory is short. It gives up when
-// the node stops.
+// A throttledWriter leaves CPU and disk to clients while a snapshot is written, unless memory or disk space is short.
+// It gives up when the node stops.
 type throttledWriter struct {
 	to    io.Writer
 	of    *machine
@@ -150,7 +154,7 @@ func (w *throttledWriter) Write(b []byte) (int, error) {
 		return n, err
 	}
 	rest := min(throttleFactor*time.Since(w.began), maxThrottle)
-	if w.of.governor.short.Load() {
+	if w.of.governor.short.Load() || w.of.reclaimer != nil && w.of.reclaimer.full() {
 		rest = 0
 	}
 	pause := time.NewTimer(rest)

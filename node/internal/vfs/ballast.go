@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/trivetdb/trivet/node/internal/task"
 )
@@ -18,6 +19,8 @@ type Ballast struct {
 	mu          task.Mutex // guards what follows, and changes of the file
 	want, least int64
 	loans       int
+
+	claimed atomic.Int64 // least, while there are loans
 }
 
 // NewBallast returns the ballast at a path. It holds what an earlier process has left there until Keep is called.
@@ -35,7 +38,7 @@ func (b *Ballast) Keep(want, least int64) {
 
 // adjust ignores small differences, since each change is a write to the file system's journal.
 func (b *Ballast) adjust() {
-	if b.loans > 0 {
+	if b.claimed.Store(b.least * int64(min(b.loans, 1))); b.loans > 0 {
 		return
 	}
 	held, free := b.measure()
@@ -69,12 +72,27 @@ func (b *Ballast) Lend() (repay func()) {
 		b.drop()
 	}
 	b.loans++
+	b.adjust()
 	return func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.loans--
 		b.adjust()
 	}
+}
+
+// Lent reports whether there is a loan.
+func (b *Ballast) Lent() bool { return b.claimed.Load() > 0 }
+
+// Leaves reports whether another writer may take so many bytes. During a loan it has to leave the least.
+// It takes no lock, so it may be called from LendExtra.
+func (b *Ballast) Leaves(bytes int64) bool {
+	claimed := b.claimed.Load()
+	if claimed == 0 {
+		return true
+	}
+	_, free := b.measure()
+	return free >= claimed+bytes
 }
 
 // LendExtra lends the space while take runs, if that can have so many bytes and leave the least.

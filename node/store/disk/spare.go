@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 
 	"github.com/hashicorp/raft-wal/fs"
 )
@@ -22,7 +23,8 @@ type spares struct {
 	making bool
 	made   sync.WaitGroup
 	ready  bool
-	err    error // of the last try
+	err    error                  // of the last try
+	may    func(bytes int64) bool // may be nil
 }
 
 // take gives the spare the name of a new file, if it is there and of that size, and
@@ -52,6 +54,13 @@ func (s *spares) Expect(dir string, size uint64) {
 	s.dir, s.size = dir, size
 }
 
+// Ask has may decide whether the space for a spare can be taken.
+func (s *spares) Ask(may func(bytes int64) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.may = may
+}
+
 // Replenish makes a spare, in the background, where there is none.
 func (s *spares) Replenish() {
 	s.mu.Lock()
@@ -60,16 +69,18 @@ func (s *spares) Replenish() {
 		return
 	}
 	s.making = true
-	dir, size := s.dir, s.size
-	s.made.Go(func() { s.make(dir, size) })
+	dir, size, may := s.dir, s.size, s.may
+	s.made.Go(func() { s.make(dir, size, may) })
 }
 
 // make makes the spare. It holds the lock only to say how that ended, since a disk may take
 // seconds.
-func (s *spares) make(dir string, size uint64) {
+func (s *spares) make(dir string, size uint64, may func(int64) bool) {
 	// One of a process that has ended may hold anything.
 	err := os.Remove(filepath.Join(dir, spareName))
-	if err == nil || errors.Is(err, os.ErrNotExist) {
+	if may != nil && !may(int64(size)+Overhang) {
+		err = syscall.ENOSPC
+	} else if err == nil || errors.Is(err, os.ErrNotExist) {
 		err = create(fs.FS{}, dir, spareName, size)
 	}
 	s.mu.Lock()
