@@ -230,7 +230,7 @@ func (c *Config) clientMemory() int64 {
 	if n, ok := fsm.ParseBytes(c.MaxClientMemory); ok {
 		return int64(min(n, math.MaxInt64))
 	}
-	return int64(cost.ClientShare.Of(int(min(availableMemory(), math.MaxInt))))
+	return int64(cost.ClientShare.Of(int(min(cmp.Or(c.memory, availableMemory()), math.MaxInt))))
 }
 
 // dataMemory returns the memory by which the node decides what to evict.

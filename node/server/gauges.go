@@ -89,7 +89,10 @@ func (s *session) updateGauges() {
 	}
 	g.redirect.Store(redirect)
 	g.queue.Store(int64(s.tx.bytes))
-	s.usage.Set(budget.Queue, s.tx.bytes)
+	if !s.tx.open {
+		s.holds.queue = 0
+	}
+	s.usage.Set(budget.Queue, max(s.tx.bytes, s.holds.queue))
 	s.usage.Set(budget.Channels, s.feeds.subs.bytes)
 }
 

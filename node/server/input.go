@@ -171,6 +171,7 @@ func (s *session) readAhead() {
 		s.out.Heard(false)
 		return
 	}
+	s.ahead.LimitChunks(s.srv.usage.Small())
 	n, err := s.conn.Read(s.ahead.Room())
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = nil // there is room for replies

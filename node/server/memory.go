@@ -19,6 +19,7 @@ type holdings struct {
 	request int          // bytes that were admitted for the request at hand
 	refusal resp.Value   // of the request that is being skipped
 	kept    int          // bytes of its transaction and channels when they were last admitted
+	queue   int          // bytes that are reserved for its transaction
 	silent  atomic.Int64 // since when it waits for a client that holds memory, in Unix nanoseconds; else 0
 	urgent  atomic.Bool  // its client must read in time, even if nobody waits for memory
 }
@@ -98,7 +99,16 @@ func (s *session) admitKept() error {
 	if s.holds.kept = s.tx.bytes + s.feeds.subs.bytes; s.holds.kept <= max(before, s.srv.usage.Small()) {
 		return nil
 	}
-	return s.take(budget.Queue, s.tx.bytes)
+	limit := s.srv.usage.Limit()
+	if s.tx.bytes > 0 && s.tx.bytes <= s.holds.queue {
+		return nil
+	}
+	if s.tx.bytes == 0 || s.srv.usage.Bytes() <= limit/2 {
+		return s.take(budget.Queue, s.tx.bytes)
+	}
+	// If each got just enough for one more command, many would grow side by side, and only one could finish.
+	s.holds.queue = s.tx.bytes + int(limit/32)
+	return s.take(budget.Queue, s.holds.queue)
 }
 
 // surelyFits is a number of bytes that any node has for one client.

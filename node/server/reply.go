@@ -51,7 +51,7 @@ func (s *session) reply(v resp.Value) error {
 	switch {
 	case err != nil:
 		return err
-	case n >= netio.FlushAt:
+	case n >= netio.FlushAt, n >= s.srv.usage.Small() && s.usage.Short():
 		return s.flush()
 	}
 	return nil

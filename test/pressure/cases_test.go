@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/test/raw"
 )
 
@@ -46,6 +47,7 @@ var cases = []struct {
 	{"drop-leaky-consumer", trial{load: dropLeakyConsumer}},
 	{"crowd-of-producers", trial{load: crowd(true)}},
 	{"crowd-of-idle-workers", trial{load: crowd(false)}},
+	{"crowd-of-slow-readers", trial{load: slowReaders}},
 	{"slow-subscribers", trial{load: slowSubscribers}},
 	{"busy-subscriber", trial{load: busySubscriber}},
 }
@@ -391,6 +393,36 @@ func crowd(push bool) func(*lab, *client) {
 		}
 		c.expect(keys, "DBSIZE")
 	}
+}
+
+// slowReaders pipeline small reads on a full node, and are slow to take the replies.
+func slowReaders(l *lab, c *client) {
+	c.must("CLIENT", "NO-EVICT", "ON")
+	if limit := c.must("CONFIG", "GET", "maxmemory-clients").Elems[1].Str; limit != strconv.Itoa(cost.ClientShare.Of(memory())) {
+		l.find("wrong share", "clients get %s bytes", limit)
+	}
+	c.must("SET", "setting", text(3000))
+	keys := c.fillUp(1000, `redis.call('SET', pad .. i, 1)`)
+	reads := each(0, 3000, func(int) []string { return words("GET", "setting") })
+	stop := l.background(func(ctx context.Context) {
+		var all sync.WaitGroup
+		for range scaled(1200) {
+			all.Go(func() { l.readSlowly(ctx, 64_000, reads...) })
+		}
+		all.Wait()
+	})
+	l.sleep(25 * time.Second)
+	if held := c.must("INFO", "memory").Str; infoNumber(held, "mem_clients_normal") > 3*cost.ClientShare.Of(memory())/2 {
+		l.find("too much held", "%d MiB for clients", infoNumber(held, "mem_clients_normal")/mib)
+	}
+	stop()
+	c.expect(keys+1, "DBSIZE")
+}
+
+func infoNumber(info, name string) int {
+	_, rest, _ := strings.Cut(info, name+":")
+	n, _ := strconv.Atoi(strings.Fields(rest + " 0")[0])
+	return n
 }
 
 // slowSubscribers fall behind on a full node, which may disconnect them.

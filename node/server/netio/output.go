@@ -95,6 +95,9 @@ func NewOutput(c Config) *Output {
 	}
 	o := &Output{Config: c, moved: make(chan struct{}, 1)}
 	o.kernel.init(o)
+	if small := c.Account.Small(); small < budget.Small && o.kernel.tcp != nil { // there are many clients
+		o.kernel.tcp.limitUnsent(max(2*small, maxUnsent/4))
+	}
 	return o
 }
 
@@ -277,6 +280,7 @@ func (o *Output) Flush() error {
 		return io.ErrClosedPipe
 	}
 	if o.writing = len(o.queue) > 0; o.writing {
+		o.queue[0] = o.trim(o.queue[0])
 		o.watchStall()
 		go o.sendRest()
 	} else {

@@ -1,5 +1,7 @@
 package netio
 
+import "cmp"
+
 const (
 	// MaxUnread is how many bytes of replies may wait for a client that does not read,
 	// before its session carries out no more commands and reads ahead instead.
@@ -18,6 +20,7 @@ const (
 type ReadAhead struct {
 	chunks [][]byte
 	size   int
+	chunk  int   // bytes of the next one; 0 for aheadChunk
 	err    error // of the connection, due after the bytes
 }
 
@@ -29,9 +32,13 @@ func (a *ReadAhead) Room() []byte {
 			return last[len(last):cap(last)]
 		}
 	}
-	a.chunks = append(a.chunks, make([]byte, 0, aheadChunk))
-	return a.chunks[len(a.chunks)-1][:aheadChunk]
+	chunk := make([]byte, cmp.Or(a.chunk, aheadChunk))
+	a.chunks = append(a.chunks, chunk[:0])
+	return chunk
 }
+
+// LimitChunks lowers how much memory Room takes at a time.
+func (a *ReadAhead) LimitChunks(bytes int) { a.chunk = min(bytes, aheadChunk) }
 
 // Filled says that n bytes were read into Room, and then err; nil for none.
 func (a *ReadAhead) Filled(n int, err error) {

@@ -34,6 +34,9 @@ type Account struct {
 	shared []string // see Share; the oldest first
 }
 
+// Small is Budget.Small.
+func (a *Account) Small() int { return a.budget.Small() }
+
 func (a *Account) counted(n int) int64 {
 	if n < a.budget.Small() {
 		return 0
@@ -76,7 +79,7 @@ func (a *Account) Take(use Use, n int, cancel <-chan struct{}) bool {
 		return true
 	}
 	w := &waiter{a, use, a.counted(n), time.Now(), make(chan struct{})}
-	a.waiter, b.queue = w, append(b.queue, w)
+	a.waiter, b.queue = w, slices.Insert(b.queue, b.placeFor(use), w)
 	b.mu.Unlock()
 	select {
 	case <-w.granted:
@@ -100,7 +103,7 @@ func (a *Account) Short() bool {
 	b := a.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return a == b.overdraft || len(b.queue) > 0 || b.Limit() > 0 && b.within() > b.Limit()
+	return a == b.overdraft || len(b.queue) > 0 || b.within() > b.available()
 }
 
 // Get returns the bytes of one use.

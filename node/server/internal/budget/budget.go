@@ -141,6 +141,16 @@ func (b *Budget) Obstacle(stalled []*Account) int {
 
 // The methods below need the lock.
 
+// placeFor returns the place of a new waiter. A transaction that grows keeps its memory for as long as its client
+// takes, so others pass all but the first of those at the end of the line.
+func (b *Budget) placeFor(use Use) int {
+	at := len(b.queue)
+	for use != Queue && at > 1 && b.queue[at-1].use == Queue && b.queue[at-2].use == Queue {
+		at--
+	}
+	return at
+}
+
 // within returns the bytes that count against the limit.
 func (b *Budget) within() int64 {
 	if b.overdraft == nil {

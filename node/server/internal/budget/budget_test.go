@@ -1,6 +1,7 @@
 package budget
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -161,5 +162,18 @@ func TestForecast(t *testing.T) {
 	f.Age()
 	if f.Age(); !f.Idle() {
 		t.Error("it never rests")
+	}
+}
+
+// A request does not wait behind all the transactions that grow, and does not starve them either.
+func TestRequestsPassTransactions(t *testing.T) {
+	b := New(nil)
+	for _, use := range []Use{Queue, Queue, Queue, Requests, Requests, Queue, Queue} {
+		b.queue = slices.Insert(b.queue, b.placeFor(use), &waiter{use: use})
+	}
+	for i, want := range []Use{Queue, Requests, Queue, Requests, Queue, Queue, Queue} {
+		if got := b.queue[i].use; got != want {
+			t.Errorf("place %d has use %d, not %d", i, got, want)
+		}
 	}
 }
