@@ -248,7 +248,7 @@ func scriptOutgrowsDisk(_ *lab, c *client) {
 }
 
 func bitmapRewritten(_ *lab, c *client) {
-	c.must("SETBIT", "seen", scaled(320_000_000), 1)
+	c.must("SETBIT", "seen", min(scaled(320_000_000), 64*mib*8-1), 1) // no string is longer
 	c.fill(scaled(15_000), 10_000, addJob)
 	c.mustAll(each(0, 100, func(i int) []string { return words("SETBIT", "seen", i*1000, 1) })...)
 	c.expect(101, "BITCOUNT", "seen")
