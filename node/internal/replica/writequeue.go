@@ -120,8 +120,8 @@ func sortByTurn(writes []*write) {
 	}
 }
 
-// requeue puts writes that an entry had no room for at the head of the queue. Their pushes are not
-// announced to the dispatcher a second time.
+// requeue puts writes that an entry had no room for at the head of the queue, except that a pipeline which
+// has had its turn goes to the end. Their pushes are not announced to the dispatcher a second time.
 func (q *writeQueue) requeue(writes []*write) {
 	if len(writes) == 0 {
 		return
@@ -132,7 +132,11 @@ func (q *writeQueue) requeue(writes []*write) {
 		q.bytes += w.size
 	}
 	q.startTimeout()
-	q.writes = append(writes, q.writes...)
+	if len(writes[0].got) > 0 {
+		q.writes = slices.Concat(writes[1:], q.writes, writes[:1])
+	} else {
+		q.writes = append(writes, q.writes...)
+	}
 	q.mu.Unlock()
 	task.Signal(q.nonEmpty)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -200,4 +201,16 @@ func TestProposerTurns(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A pipeline of commands that each end their entry does not keep the node's other clients waiting until it is done.
+func TestCutPipelineTakesItsTurn(t *testing.T) {
+	q := newWriteQueue(time.Hour, nil, nil)
+	cut, left, queued := &write{group: &fsm.Group{}, got: make([]resp.Value, 1)}, &write{group: &fsm.Group{}}, &write{}
+	q.writes = []*write{queued}
+	q.requeue([]*write{cut, left})
+	defer q.timeout.Stop()
+	if !slices.Equal(q.writes, []*write{left, queued, cut}) {
+		t.Errorf("the pipeline is at place %d", slices.Index(q.writes, cut))
+	}
 }
