@@ -2,6 +2,8 @@ package store
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -207,4 +209,28 @@ func TestCopyOnWriteFollower(t *testing.T) {
 		t.Error(err)
 	}
 	reopenWith(t, d, opts, 4)
+}
+
+// A failingSink is Raft's on a full disk: it leaves its files behind.
+type failingSink struct{ raft.SnapshotSink }
+
+func (failingSink) Cancel() error { return syscall.ENOSPC }
+func (failingSink) Close() error  { return syscall.ENOSPC }
+
+func TestFailedSnapshotLeavesNothing(t *testing.T) {
+	d, _, opts := openCopyOnWrite(t)
+	defer mustClose(t, d)
+	_, encoder := raft.NewInmemTransport("")
+	for _, end := range []func(raft.SnapshotSink) error{raft.SnapshotSink.Cancel, raft.SnapshotSink.Close} {
+		sink, err := d.Snapshots().Create(raft.SnapshotVersionMax, 3, 1, raft.Configuration{}, 1, encoder)
+		if err != nil {
+			t.Fatal(err)
+		}
+		synced := sink.(*syncedSink)
+		synced.SnapshotSink = failingSink{synced.SnapshotSink}
+		err = end(sink)
+		if left, _ := os.ReadDir(filepath.Join(opts.Path, snapshotsName)); err == nil || len(left) > 0 {
+			t.Errorf("%v are left after %v", left, err)
+		}
+	}
 }

@@ -53,6 +53,7 @@ func (s *checkedSnapshots) Create(version raft.SnapshotVersion, index, term uint
 	}
 	if err != nil {
 		_ = sink.Cancel()
+		s.discard(sink.ID())
 		return nil, err
 	}
 	s.open.Add(1)
@@ -101,6 +102,8 @@ func (s *syncedSink) Close() error {
 	}
 	if err == nil {
 		_, err = s.of.List()
+	} else {
+		s.of.discard(s.ID())
 	}
 	return err
 }
@@ -109,7 +112,18 @@ func (s *syncedSink) Close() error {
 func (s *syncedSink) Cancel() error {
 	defer s.end()
 	_ = s.state.Close()
+	defer s.of.discard(s.ID())
 	return s.SnapshotSink.Cancel()
+}
+
+// discard deletes what is left of a snapshot that was not completed. On a full disk Raft's Cancel fails before it
+// has closed or removed the file.
+func (s *checkedSnapshots) discard(id string) {
+	dir := s.at.join(snapshotsName, id+".tmp")
+	if f, err := s.fs.OpenFile(filepath.Join(dir, "state.bin"), os.O_WRONLY|os.O_TRUNC, 0); err == nil {
+		_ = f.Close() // nothing was written
+	}
+	_ = s.fs.RemoveAll(dir) // the next start tries again
 }
 
 // List implements raft.SnapshotStore. It returns the newest snapshot only. Raft would

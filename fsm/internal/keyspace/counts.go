@@ -112,7 +112,6 @@ func (s *Keyspace) Moved(o *Object) {
 // These numbers decide which requests end for lack of memory, so others need a new level.
 const (
 	UndoBytes      = 96        // of a change in the undo log, with the log's spare capacity
-	droppedBytes   = 72        // of a removal, which is only that change, from level 5 on
 	CopyBytes      = 256       // of the copy of a value that changes, besides its elements
 	copiedBytes    = 40        // of an element of a small hash or set in that copy
 	clearBytes     = 256 << 10 // of a cleared database's shards, which the undo log keeps

@@ -6,7 +6,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -245,9 +244,7 @@ func (s *Keyspace) replace(k *DB, key []byte, o, clone *Object) *Object {
 // Drop takes key out of its shard, the deadlines and the sums.
 func (s *Keyspace) Drop(k *DB, key string, o *Object) {
 	k.leave(o)
-	if s.retain(UndoBytes); level.MemoryShares.On(s.Level) {
-		s.retained -= UndoBytes - droppedBytes
-	}
+	s.retain(UndoBytes)
 	s.Undo.writes++
 	s.Undo.object(k, o.Key, o)
 	name := []byte(key)

@@ -89,6 +89,7 @@ func (b *diskBudget) reserve() int64 {
 	}
 	snapshot += 2 * evictionSlice // for the records that have found no space, and that it has to write first
 	reserve := snapshot + log + min(max(4*b.dir.Cold().SegmentSize(), cold/16), b.round())
+	reserve += max(min(size, b.machine.footprint().Pinned)-b.dir.NewestSnapshot().Size, 0) // which the next snapshot does not give back
 	b.dir.Ballast().Keep(reserve, snapshot+b.dir.Cold().Pending())
 	b.dir.Reserve(reserve + b.least + b.headroom())
 	return reserve
