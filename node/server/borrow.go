@@ -116,6 +116,21 @@ type spaceWait struct {
 	resent bool
 }
 
+// awaitResult holds a worker's write that is no push, and reports whether to send it again. It waits for as long as
+// the client does, since the job is lost otherwise: huey records an error before it retries, and gives up if it cannot.
+func (w *spaceWait) awaitResult(s *session) bool {
+	began := time.Now().Add(-w.waited)
+	for next := w.waited + min(w.waited+reclaimPause, maxSpaceWait); ; {
+		if task.Sleep(s.ctx, reclaimPause) != nil || s.ending() || s.out.ClientLeft() {
+			return false
+		}
+		w.waited = time.Since(began)
+		if paused, _ := s.srv.pause.left(); paused == "none" && w.waited >= next {
+			return true
+		}
+	}
+}
+
 // await holds a request that got a reply which lacksRoom, and reports whether to send it again. A full cluster
 // is asked only once more, since it has then refused the request for something else than its sender.
 func (w *spaceWait) await(s *session, refusal resp.Value, pushes bool) bool {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"io"
 	"strings"
 	"sync"
@@ -156,6 +157,24 @@ func TestWorkerWaitsForDisks(t *testing.T) {
 		time.AfterFunc(3*time.Second, func() { n.write("SETTINGS|DISK", "1000000", "1") })
 		if v, took := timed(w, record, 3); v.IsError() || took > 7*time.Second {
 			t.Errorf("with space after 3 s: %v after %v", v, took)
+		}
+	})
+}
+
+// A worker whose results have used up their share waits until an operator makes room. It takes no job meanwhile.
+func TestResultWaits(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		worker, other := n.from("a"), n.from("a")
+		worker.value("BRPOP q 1")
+		result := strings.Repeat("x", 60_000)
+		for i := 0; !other.value(fmt.Sprint("HSET results ", i, " ", result)).IsError(); i++ {
+		}
+		worker.send("HSET results last failed\r\n")
+		time.Sleep(time.Hour)
+		n.write("DEL", "results")
+		worker.SetDeadline(time.Now().Add(2 * maxSpaceWait))
+		if v := worker.next(); v.IsError() || v.Int != 1 {
+			t.Error(v)
 		}
 	})
 }

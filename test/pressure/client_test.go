@@ -32,7 +32,9 @@ func (l *lab) connectTo(n *cluster.Node) *client {
 		l.fatal("no connection", "%v", err)
 	}
 	context.AfterFunc(l.ctx, func() { conn.Close() })
-	return &client{conn, l, patience}
+	c := &client{conn, l, patience}
+	c.do("PING") // a connection that stays silent from the start is closed after a minute
+	return c
 }
 
 // words builds a command.

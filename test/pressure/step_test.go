@@ -71,6 +71,10 @@ func (d dice) step(data int, s *shape) step {
 		}
 		st.batch = max(1, min(st.batch, 100*mib/bytes))
 	}
+	if !st.form.atomic() && slices.ContainsFunc(st.commands, func(c command) bool { return c.Flags&spec.Blocking != 0 }) &&
+		slices.ContainsFunc(st.commands, func(c command) bool { return c.Flags&spec.DenyOOM != 0 && c.Group != spec.List }) {
+		st.form = transaction // a worker's single write may wait for an operator
+	}
 	if d.percent(40) {
 		st.beside = pick(d, "a slow backup", "a slow backup", "a digest", "a snapshot", "a replica", "a replica", "listeners", "expiring keys")
 	}

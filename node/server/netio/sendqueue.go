@@ -131,6 +131,14 @@ func (q *sendQueue) corkIfClosing() {
 	}
 }
 
+// ClientLeft reports whether the client has closed its side, if the kernel says so.
+func (o *Output) ClientLeft() bool {
+	q := &o.kernel
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.tcp != nil && !q.tcp.state().established
+}
+
 // closeWrite sends a FIN after what is queued.
 func (q *sendQueue) closeWrite() {
 	q.mu.Lock()
