@@ -117,7 +117,7 @@ type spaceWait struct {
 }
 
 // awaitResult holds a worker's write that is no push, and reports whether to send it again. It waits for as long as
-// the client does, since the job is lost otherwise: huey records an error before it retries, and gives up if it cannot.
+// the client does, and so takes no further job: huey records an error before it retries, and gives up if it cannot.
 func (w *spaceWait) awaitResult(s *session) bool {
 	began := time.Now().Add(-w.waited)
 	for next := w.waited + min(w.waited+reclaimPause, maxSpaceWait); ; {
