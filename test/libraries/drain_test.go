@@ -81,7 +81,9 @@ func drainFull(t *testing.T, short shortage, l library) {
 	s.until("the cluster is still full", func(l *ledger) bool { return len(l.unsure) > refused || accepted(l) })
 	for _, p := range s.producers[1:] {
 		p.cmd.Process.Signal(syscall.SIGKILL)
+		p.ends(patience)
 	}
+	s.producers = s.producers[:1] // or their end would count as a crash
 	s.until("all that was accepted has run", func(l *ledger) bool { return len(l.missing()) == 0 || s.complaint(short) != "" })
 	s.stopWorkers()
 
