@@ -23,8 +23,8 @@ type spares struct {
 	making bool
 	made   sync.WaitGroup
 	ready  bool
-	err    error                  // of the last try
-	may    func(bytes int64) bool // may be nil
+	err    error                   // of the last try
+	may    *func(bytes int64) bool // may be nil; a pointer keeps Files comparable
 }
 
 // take gives the spare the name of a new file, if it is there and of that size, and
@@ -58,7 +58,7 @@ func (s *spares) Expect(dir string, size uint64) {
 func (s *spares) Ask(may func(bytes int64) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.may = may
+	s.may = &may
 }
 
 // Replenish makes a spare, in the background, where there is none.
@@ -75,10 +75,10 @@ func (s *spares) Replenish() {
 
 // make makes the spare. It holds the lock only to say how that ended, since a disk may take
 // seconds.
-func (s *spares) make(dir string, size uint64, may func(int64) bool) {
+func (s *spares) make(dir string, size uint64, may *func(int64) bool) {
 	// One of a process that has ended may hold anything.
 	err := os.Remove(filepath.Join(dir, spareName))
-	if may != nil && !may(int64(size)+Overhang) {
+	if may != nil && !(*may)(int64(size)+Overhang) {
 		err = syscall.ENOSPC
 	} else if err == nil || errors.Is(err, os.ErrNotExist) {
 		err = create(fs.FS{}, dir, spareName, size)
