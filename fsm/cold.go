@@ -99,6 +99,9 @@ func (s *State) Footprint() Footprint {
 	}
 }
 
+// HoldsJobs reports whether the cluster is full, and what workers keep has used so much of the headroom that they should get no more jobs.
+func (s *State) HoldsJobs() bool { return s.store.Shortage.HoldsJobs(s.store.Gauges()) }
+
 // Allowance returns how many bytes requests have been charged for writing to the nodes' disks, and how many more they
 // may write. Until the leader has granted any, there is no limit and nothing is counted.
 func (s *State) Allowance() (spent, left int64, granted bool) {

@@ -141,8 +141,8 @@ type Group struct {
 	// Worker says that the client pops jobs, and so holds their only copy. It may put them back even
 	// if the disk or the memory is full. It needs level 4.
 	Worker bool
-	// Borrows says that the group comes from a worker's machine, and has waited as TX|DELAY asks. It may add jobs
-	// although the disk or the memory is full. It needs level 5.
+	// Borrows says that the group comes from a worker's machine and, if it may add jobs, has waited as TX|DELAY asks. It may
+	// add jobs and results although the disk or the memory is full. It needs level 5.
 	Borrows bool
 	// Turn is the client's place in the queue if it was blocked: the groups of a batch that
 	// have one are sorted by it. 0 means none. It is not encoded.

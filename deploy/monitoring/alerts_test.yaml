@@ -487,6 +487,21 @@ tests:
               summary: The last successful trivet backup is older than 48 hours
               description: "Check whether the CronJob is running: kubectl -n NAMESPACE get cronjob,jobs."
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetbackupold
+  - name: workers that wait for space, and workers that have waited for a moment
+    interval: 1m
+    input_series:
+      - {series: 'trivet_jobs_held{job="stuck", instance="a"}', values: 0x9 1x9}
+      - {series: 'trivet_jobs_held{job="once", instance="a"}', values: 0x12 1 0x5}
+    alert_rule_test:
+      - {eval_time: 11m, alertname: TrivetJobsHeld, exp_alerts: []}
+      - eval_time: 14m
+        alertname: TrivetJobsHeld
+        exp_alerts:
+          - exp_labels: {severity: critical, job: stuck}
+            exp_annotations:
+              summary: Workers get no more jobs, because there is no space for their results
+              description: The cluster is full, and what workers keep has used up their headroom. Delete results or finished jobs, or add memory or disk space.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobsheld
   - name: a scheduler that keeps failing, and one request that has failed once
     interval: 1m
     input_series:

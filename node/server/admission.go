@@ -39,7 +39,7 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 	for _, arg := range args {
 		size += len(arg)
 	}
-	return (size > maxSmallWrite || fsm.Produces(r.command, args)) && !(mayPush(r) && s.besideWorker())
+	return (size > maxSmallWrite || fsm.Produces(r.command, args)) && (caches(r, args) || !s.besideWorker())
 }
 
 // lacksSpace reports whether a transaction is refused before it gets into the log: it pushes to a

@@ -42,7 +42,7 @@ func TestFullDisk(t *testing.T) {
 		{"QUEUE ADD q new", refusedBeforeLog},
 		{"SET k v", refusedBeforeLog},
 		{"RPOP q; LPUSH q new", refusedBeforeLog},
-		{"BLMOVE q active LEFT RIGHT 1; LPUSH q new", refusedBeforeLog},
+		{"BLMOVE q active LEFT RIGHT 1; LPUSH q new", accepted},
 		{"MULTI; SADD queues q; LPUSH q new; EXEC", refusedBeforeLog},
 		{"MULTI; RPOP nothing; LPUSH q new; EXEC", refusedByState},
 		{"ZADD later 2 new", refusedByState},

@@ -87,6 +87,15 @@ func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, bega
 	if w.Timeout > 0 && w.Timeout < forever.Milliseconds() {
 		b.until = began.Add(time.Duration(w.Timeout) * time.Millisecond)
 	}
+	if takesJob(r) && s.srv.popGate.closed() {
+		switch next, err := s.waitWhile(s.srv.popGate.await, b.until); {
+		case err != nil, next == timedOut:
+			return resp.Value{Kind: resp.NullArray}, time.Now(), err
+		case next == interrupted:
+			return errUnblocked, time.Now(), nil
+		}
+		began = time.Now()
+	}
 	if s.srv.opts.Backend.Ready(s.who.db, w) {
 		if v, err := b.try(false); err != nil || !nullOf(v) {
 			return v, began, err

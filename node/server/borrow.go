@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -53,6 +54,12 @@ func (s *session) besideWorker() bool {
 // mayPush reports whether a command could add a job.
 func mayPush(r *row) bool {
 	return r.command != nil && (fsm.Enqueues(r.command) || r.Role == spec.AddsScored || runsLua(r))
+}
+
+// caches reports whether a command, sent alone, looks like an entry of a cache and not like a result or a lock.
+// It must not borrow, or an application on a worker's host would take the space and stop the worker.
+func caches(r *row, args [][]byte) bool {
+	return r.Group == spec.String && (r.Role != spec.SetsString || !slices.ContainsFunc(args[3:], func(arg []byte) bool { return resp.Is(arg, "NX") }))
 }
 
 // A burst is what a client has sent without a pause.
@@ -132,10 +139,10 @@ func (w *spaceWait) awaitResult(s *session) bool {
 }
 
 // await holds a request that got a reply which lacksRoom, and reports whether to send it again. A full cluster
-// is asked only once more, since it has then refused the request for something else than its sender.
+// is asked only once more, since it has then refused the request for something else than its sender. Only pushes wait for that.
 func (w *spaceWait) await(s *session, refusal resp.Value, pushes bool) bool {
 	full, _ := lackOf(refusal)
-	if full && (w.resent || !pushes) || w.waited >= maxSpaceWait || !s.besideWorker() {
+	if full && w.resent || w.waited >= maxSpaceWait || !s.besideWorker() {
 		return false
 	}
 	began, least := time.Now().Add(-w.waited), time.Duration(0)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/resp"
 	"github.com/trivetdb/trivet/transport"
 )
@@ -175,6 +176,77 @@ func TestResultWaits(t *testing.T) {
 		worker.SetDeadline(time.Now().Add(2 * maxSpaceWait))
 		if v := worker.next(); v.IsError() || v.Int != 1 {
 			t.Error(v)
+		}
+	})
+}
+
+// Results that nobody deletes stop the workers before one is refused, whichever connection stores them.
+func TestWorkersStopBeforeResultsAreRefused(t *testing.T) {
+	result := strings.Repeat("x", 200_000)
+	for name, lines := range map[string]string{
+		"transaction": "MULTI\r\nSETEX result:%d 86400 %s\r\nEXEC",
+		"command":     "HSET results %d %s",
+		"lock":        "SET lock:%d %s NX EX 86400",
+	} {
+		t.Run(name, func(t *testing.T) {
+			onFullNode(t, func(t *testing.T, n fullNode) {
+				worker, child := n.from("a"), n.from("a")
+				worker.SetDeadline(time.Time{})
+				child.SetDeadline(time.Time{})
+				store := func(i int) resp.Value {
+					commands := strings.Split(fmt.Sprintf(lines, i, result), "\r\n")
+					for _, c := range commands {
+						child.Conn.Send(strings.Fields(c))
+					}
+					var v resp.Value
+					for range commands {
+						v, _ = child.Conn.Receive()
+					}
+					return v
+				}
+				done := 0
+				for ; !nullOf(worker.value("BRPOPLPUSH q q 1")); done++ {
+					if v := store(done); v.IsError() {
+						t.Fatalf("result %d: %v", done, v)
+					}
+				}
+				for i := range 20 { // of jobs that other workers had taken
+					if v := store(done + i); v.IsError() {
+						t.Fatalf("result %d after the last pop: %v", i, v)
+					}
+				}
+				if info := worker.value("INFO clients").Str; done < 150 || !strings.Contains(info, "jobs_held:1") {
+					t.Errorf("the worker has stopped after %d jobs, with %s", done, info)
+				}
+				worker.ask("RPOP q", "$3\r\njob\r\n")
+				time.AfterFunc(time.Minute, func() {
+					n.write("FLUSHALL")
+					n.write("SETTINGS|SET", fsm.DiskFull, fsm.Unset)
+					n.write("RPUSH", "q", "next")
+				})
+				if v, took := timed(worker, "BRPOP q 0", 1); len(v.Elems) != 2 || took < time.Minute || took > time.Minute+time.Second {
+					t.Errorf("with space after a minute: %v after %v", v, took)
+				}
+			})
+		})
+	}
+}
+
+// Neither a cache on the workers' host nor anything on another host can stop them.
+func TestOthersDoNotStopWorkers(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		worker, entry := n.from("a"), strings.Repeat("x", 60_000)
+		worker.SetDeadline(time.Time{})
+		worker.value("BRPOP q 1")
+		for _, c := range []struct{ host, format string }{
+			{"a", "SET cache:%d %s EX 86400"}, {"a", "SETEX more:%d 86400 %s"}, {"b", "HSET sessions %d %s"}, {"b", "ZADD later 1 %d%s"},
+		} {
+			w := n.from(c.host)
+			for i := 0; !w.value(fmt.Sprintf(c.format, i, entry)).IsError(); i++ {
+			}
+			if v := worker.value("BRPOP q 1"); nullOf(v) {
+				t.Errorf("no job after %q from %s", c.format, c.host)
+			}
 		}
 	})
 }

@@ -25,6 +25,7 @@ func (s *Server) newReporter() *info.Reporter {
 		Backend: o.Backend, Counts: &s.counts, Settings: &s.settings, Hub: &s.hub, Tracked: &s.tracked, ACLLog: &s.aclLog, Usage: s.usage,
 		Version: o.Version, RunID: o.RunID, RedisAddr: o.RedisAddr, ClassicAddr: o.ClassicAddr, Redirect: o.Redirect, Views: o.Views,
 		RedisVersion: s.redisVersion, Listeners: s.conns.addresses, Connections: s.conns.count, Clients: s.census, Returned: s.pops.Returned,
+		HoldsJobs: s.popGate.closed,
 	})
 }
 

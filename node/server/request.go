@@ -204,7 +204,7 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 	case to == toNode:
 		v, err = s.runLocal(r, args)
 	case to == toQueue:
-		if r.Pops {
+		if takesJob(r) {
 			s.becomeWorker()
 		}
 		v, start, err = s.block(r, args, typed)

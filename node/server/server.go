@@ -65,6 +65,8 @@ type Options struct {
 	LargestWrite func() int
 	// NearlyFull reports whether the data are at or just below the pinned limit. Default: never.
 	NearlyFull func() bool
+	// HoldsJobs is fsm.State.HoldsJobs. Default: never.
+	HoldsJobs func() bool
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients
@@ -100,6 +102,7 @@ type Server struct {
 	throttle    throttle.Throttle
 	turns       atomic.Uint64 // numbers the turns of blocked clients
 	workers     *workerHosts
+	popGate     popGate
 	admin       *operator.Service
 	pops        *delivery.Tracker
 	untracked   sync.Once   // see warnUntracked
@@ -151,6 +154,7 @@ func New(opts Options) *Server {
 		crowd:     crowd,
 		reads:     newSlots(),
 		workers:   newWorkerHosts(),
+		popGate:   popGate{holdsJobs: opts.HoldsJobs, log: opts.Log},
 		longReads: make(slots, 1),
 		conns:     conns{listeners: map[net.Listener]bool{}, sessions: map[int64]*session{}},
 	}

@@ -180,12 +180,13 @@ func (p *pipeline) propose() error {
 // that follow it; see endsWithHeldPush. A group with several refusals is a producer's, who gets them at once.
 func (p *pipeline) awaitSpace() {
 	w, last, waited := &p.s.writes, len(p.replies)-1, p.wait.waited
+	full, _ := lackOf(p.replies[last])
 	again := false
 	switch pushes := mayPush(w.rows[len(w.rows)-1]); {
 	case slices.IndexFunc(p.replies, lacksRoom) != last:
 	case !pushes && p.s.worker && p.s.besideWorker() && w.rows[len(w.rows)-1].Flags&spec.DenyOOM != 0:
 		again = p.wait.awaitResult(p.s)
-	default:
+	case !full || !w.caches:
 		again = p.wait.await(p.s, p.replies[last], pushes)
 	}
 	if again {

@@ -44,6 +44,10 @@ func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {
 	t.Helper()
 	f := &fixture{t: t, node: newAlone(), memory: memory}
 	opts.Backend = f.node
+	opts.HoldsJobs = func() (holds bool) {
+		f.node.set(func() { holds = f.node.state.HoldsJobs() })
+		return holds
+	}
 	opts.RunID = strings.Repeat("ab", 20)
 	opts.Version = "0.0.0"
 	opts.MaxClients = cmp.Or(opts.MaxClients, 10_000)

@@ -41,6 +41,7 @@ type writes struct {
 	began    time.Time
 	lua      bool // there is a script among them
 	users    bool // there is a change of users among them
+	caches   bool // the last one looks like an entry of a cache
 	// receivers are the replies to PUBLISH by place in rows: the subscribers on this node
 	// when the command was read. Nil for none.
 	receivers map[int]int64
@@ -70,7 +71,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 	s.showMonitors(r, args)
 	s.trackLogged(r, args)
 	c, name, sent, number := r.command, args[0], len(args), s.popNumber(r, args)
-	fetches := r.fetches(args)
+	fetches, cached := r.fetches(args), caches(r, args)
 	if r.special {
 		var fail resp.Value
 		var err error
@@ -88,7 +89,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 		wrapped += fsm.PopArgs
 		w.pops = append(w.pops, numbered{r, len(w.rows), number})
 	}
-	w.users = w.users || changesUsers(c)
+	w.users, w.caches = w.users || changesUsers(c), cached
 	if w.group == nil {
 		w.group = groups.Get().(*fsm.Group)
 		w.began = time.Now()

@@ -190,7 +190,7 @@ func TestStandbyOutlivesItsPrimarysDisks(t *testing.T) {
 	want(t, metrics(t, b), "\ntrivet_link_stopped 1\n")
 	for command, text := range map[string]string{"status": "another cluster answers", "doctor": "link", "import --follow redis://" + a.Redis: "--replace"} {
 		out, errs, status := cluster.Run(t, append(strings.Fields(command), "--addr", b.Redis)...)
-		if want(t, out+errs, text); status != 1 || strings.Contains(out, "some do not work") {
+		if want(t, out+errs, text); status != 1 || strings.Contains(out, "need attention") {
 			t.Errorf("trivet %s: status %d\n%s", command, status, out)
 		}
 	}

@@ -46,7 +46,7 @@ func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, re
 	stores := c.Flags&spec.DenyOOM != 0
 	a.stores = a.stores || stores
 	a.payload = a.payload || stores && !storesNames(c, args)
-	if a.Strict && c.Flags&(spec.Write|spec.Internal) == spec.Write && a.pins != pinsUnacknowledged {
+	if a.Strict && c.Flags&(spec.Write|spec.Internal) == spec.Write && a.pins != takeShare {
 		a.pins = pinShare(c)
 	}
 	if len(changes) == 0 {
@@ -75,16 +75,13 @@ func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, re
 	}
 }
 
-// pinsUnacknowledged is the share of leases, pending entries and deadlines. Refusing one loses nothing, so it is less
-// than that of a worker's record. It is more than that of results, which must not keep workers from taking jobs.
-const pinsUnacknowledged = 5
-
-// pinShare returns Activity.pins for a write. Whatever settles or claims a job that is pending already gets all.
+// pinShare returns Activity.pins for a write. Refusing a lease, a pending entry or a deadline loses nothing.
+// Whatever settles or claims a job that is pending already gets all.
 func pinShare(c *spec.Row) int64 {
 	if (c.Group == spec.Stream || c.Group == spec.Queue) && c.Flags&spec.Blocking == 0 {
-		return 8
+		return wholeShare
 	}
-	return pinsUnacknowledged
+	return takeShare
 }
 
 func storesNames(c *spec.Row, args [][]byte) bool {

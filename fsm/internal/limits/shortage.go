@@ -101,41 +101,6 @@ func (s *Shortage) Refusal(g Gauges) resp.Value {
 	return resp.Nil
 }
 
-// share returns how many quarters of the headroom a request may use, 0 for StartupBytes. What
-// would lose a job gets more than what would lose a result, so results cannot crowd it out. It
-// reports false for a producer.
-func (s *Shortage) share(a *Activity, worker bool) (quarters int64, ok bool) {
-	added := int64(a.queued + a.filed)
-	switch {
-	case a.moves():
-		return 4, true
-	case added > 0:
-		return 3, worker && added <= s.Returns+int64(a.taken)
-	case a.noted > 0 && s.draining():
-		return 3, true
-	case a.noted > 0: // a worker that starts may register its name, but has no job to record
-		return 0, !a.payload
-	case s.draining():
-		return 2, true
-	}
-	return 0, true
-}
-
-// fits reports whether a request has stayed within its share. One request may cross the line, so
-// that small and large ones are refused alike after it.
-func (r Resource) fits(g Gauges, a *Activity, base, eighths int64) bool {
-	headroom, before, after := r.Headroom(g, base), a.before[r], g.Used(r)
-	if limit := int64(g.PinnedLimit()); a.Strict && r == PinnedMemory {
-		headroom -= min(base, Overshoot(limit)) - limit
-		headroom = min(headroom, max(int64(PinnedCeiling(int(limit)))-base, headroom/4)) // after the restore of a full backup
-	}
-	line := headroom / 4 * eighths / 2
-	if eighths == 0 {
-		line = min(StartupBytes, headroom/4)
-	}
-	return after <= before || before-base <= line && after-base <= min(2*line, headroom)
-}
-
 // Overshoot returns how far the request that reaches the pinned limit may go. What it takes beyond the limit comes out of the headroom.
 func Overshoot(limit int64) int64 { return limit + limit/32 }
 
@@ -242,14 +207,12 @@ func (s *Shortage) Begin(g Gauges, single bool) Activity {
 func (s *Shortage) Judge(g Gauges, a *Activity, worker bool, now int64) (why any) {
 	borrowed := false
 	if a.stores {
-		quarters, ok := s.share(a, worker)
+		eighths, ok := s.share(a, worker)
 		if borrowed = !ok && s.lends(g, a); !ok && !borrowed {
 			return Rejection{s.Refusal(g)}
-		} else if borrowed {
-			quarters = 3
 		}
 		for i, base := range s.Base {
-			if r := Resource(i); base != 0 && !r.fits(g, a, base, 2*quarters) {
+			if r := Resource(i); base != 0 && !r.fits(g, a, base, eighths) {
 				return r.Rejection(g)
 			}
 		}

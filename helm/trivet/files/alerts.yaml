@@ -173,6 +173,13 @@ groups:
           summary: "trivet's keys and other pinned data use {{ $value | humanizePercentage }} of their memory limit"
           description: Keys cannot move to disk. At the limit, commands that add data fail with OOM. Drain queues, delete finished jobs, or give every node more memory.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetpinnedmemoryhigh
+      - alert: TrivetJobsHeld
+        expr: max by (namespace, job) (avg_over_time(trivet_jobs_held[5m])) > 0.5
+        labels: {severity: critical}
+        annotations:
+          summary: Workers get no more jobs, because there is no space for their results
+          description: The cluster is full, and what workers keep has used up their headroom. Delete results or finished jobs, or add memory or disk space.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobsheld
       - alert: TrivetHeapHigh
         expr: trivet_heap_pressure == 3
         for: 10m

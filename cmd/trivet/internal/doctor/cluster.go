@@ -32,7 +32,7 @@ func checkCluster(s server.ClusterStatus) []Finding {
 	}
 	members := Finding{"cluster", "members", OK, fmt.Sprintf("%d, all answer", len(s.Members)), ""}
 	if err := admin.Problems(s); err != nil {
-		members.State, members.Detail, members.Advice = Wrong, "some do not work", strings.ReplaceAll(err.Error(), "\n", "; ")
+		members.State, members.Detail, members.Advice = Wrong, "need attention", strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
 	versions := map[string]bool{}
 	level, newest := s.Node.Level, s.Node.NewestLevel

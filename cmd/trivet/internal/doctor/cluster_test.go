@@ -24,7 +24,7 @@ func TestCheckCluster(t *testing.T) {
 		got = append(got, f.Check+": "+f.State+": "+f.Detail)
 	}
 	want := []string{
-		"members: wrong: some do not work", "voters: warning: 2, 0 may fail",
+		"members: wrong: need attention", "voters: warning: 2, 0 may fail",
 		"versions: warning: 2 different ones", "level: warning: 1, all know 2", "replicas: ok: not compared yet",
 	}
 	if !slices.Equal(got, want) {

@@ -26,6 +26,7 @@ func writeClients(r *report) {
 	r.line("blocked_clients", c.Blocked)
 	r.line("node_connected_clients", c.NodeConnected)
 	r.line("node_blocked_clients", c.NodeBlocked)
+	r.line("jobs_held", truth(r.HoldsJobs()))
 	r.line("paused_actions", c.Paused) // as in Valkey
 	r.line("paused_timeout_milliseconds", c.PausedFor.Milliseconds())
 	r.line("tracking_clients", r.Tracked.Active())

@@ -35,6 +35,7 @@ type Sources struct {
 	Connections  func(classic bool) int
 	Clients      func() Clients
 	Returned     func() uint64 // popped elements that were not delivered
+	HoldsJobs    func() bool   // blocking pops wait for space
 }
 
 // A Reporter may be used by many goroutines.
