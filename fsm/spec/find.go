@@ -117,7 +117,7 @@ var Conditions = []string{"IFEQ", "IFNE", "IFDEQ", "IFDNE"}
 // Functions for Row.UseOf. They return 0 if the row's Uses apply.
 
 func useOfSet(args [][]byte) KeyUse {
-	if Said(args, 3, "GET") || slices.ContainsFunc(Conditions, func(word string) bool { return Said(args, 3, word) }) {
+	if len(args) > 3 && (Said(args, 3, "GET") || slices.ContainsFunc(Conditions, func(word string) bool { return Said(args, 3, word) })) {
 		return 0
 	}
 	return overwrites

@@ -111,11 +111,13 @@ func (s *Keyspace) writable(k *DB, hash uint64) *shard {
 		k.shards = make(shardList, shards/groupSize)
 	}
 	at := hash >> (64 - shardBits)
-	if k.shards[at/groupSize] == nil {
-		k.shards[at/groupSize] = new([groupSize]shard)
+	group := k.shards[at/groupSize]
+	if group == nil {
+		group = new([groupSize]shard)
+		k.shards[at/groupSize] = group
 	}
 	k.last = nil
-	sh := &k.shards[at/groupSize][at%groupSize]
+	sh := &group[at%groupSize]
 	sh.own(hash, s.freezes)
 	return sh
 }
@@ -125,9 +127,11 @@ func (s *Keyspace) writable(k *DB, hash uint64) *shard {
 // if it can.
 func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) {
 	s.Undo.writes++
-	hash := xxhash.Sum64(key)
-	sh := s.writable(k, hash)
-	kept = sh.get(hash, key)
+	var hash uint64 // 0 until it is needed
+	if kept = k.last; kept == nil || kept.Key != string(key) {
+		hash = xxhash.Sum64(key)
+		kept = s.writable(k, hash).get(hash, key)
+	}
 	added = kept == nil
 	if added {
 		k.Size++
@@ -154,7 +158,10 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 	case added || kept.Dirty || kept.Kind > Classic || o.Kind > Classic || kept.epoch.number() < s.viewed:
 		s.Undo.object(k, name, kept)
 		kept = &Object{Key: name}
-		sh.set(hash, key, kept)
+		if hash == 0 {
+			hash = xxhash.Sum64(key)
+		}
+		s.writable(k, hash).set(hash, key, kept)
 	case kept.epoch != epoch:
 		s.Undo.contents(k, kept)
 	}

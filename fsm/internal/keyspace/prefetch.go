@@ -1,6 +1,10 @@
 package keyspace
 
-import "github.com/cespare/xxhash/v2"
+import (
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/trivetdb/trivet/fsm/value"
+)
 
 // To find a key among many, the processor waits for memory four times, each time to learn the next
 // address. It can wait for many addresses at once if they do not depend on one another. So before some
@@ -30,7 +34,7 @@ func (p *Prefetcher) Add(k *DB, key []byte) {
 	}
 }
 
-// Flush reads the keys' buckets, then their slots, their objects and their names.
+// Flush reads the keys' buckets, then their slots, their objects, their names, and the heads of lists.
 func (p *Prefetcher) Flush() {
 	const probes = 8
 	var tables [PrefetchWidth]*bucket
@@ -61,5 +65,12 @@ func (p *Prefetcher) Flush() {
 			p.sum += uint64(o.Key[0]) + uint64(o.Key[len(o.Key)-1])
 		}
 	}
+	lists := make([]*value.List, 0, PrefetchWidth)
+	for _, o := range found {
+		if l, ok := o.Held().(*value.List); ok {
+			lists = append(lists, l)
+		}
+	}
+	p.sum += uint64(value.PrefetchLists(lists))
 	p.n = 0
 }

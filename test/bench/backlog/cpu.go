@@ -40,7 +40,7 @@ func measureCPU(ctx context.Context, e *Env) (err error) {
 }
 
 // compareCPU loads both clusters at the same time. From one turn to the next, a shared
-// machine's speed changes by more than the 5 % that the goal allows.
+// machine's speed changes by more than the 3 % that the goal allows.
 func compareCPU(ctx context.Context, e *Env, w load.Work, clusters [2]*cluster) error {
 	var micros comparison
 	var seconds, ops [2]float64
@@ -74,7 +74,7 @@ func compareCPU(ctx context.Context, e *Env, w load.Work, clusters [2]*cluster) 
 	}
 	// The goal compares totals. A median would leave out work that one build does in a single
 	// round, and count it where the other build spreads it over all.
-	g := micros.goal(report.Goal{Name: fmt.Sprintf("CPU per operation, %v", w), Against: e.Before, Bound: 1.05}, "%.2f µs")
+	g := micros.goal(report.Goal{Name: fmt.Sprintf("CPU per operation, %v", w), Against: e.Before, Bound: 1.03}, "%.2f µs")
 	g.Note += fmt.Sprintf(", median %.2f", g.Measured)
 	g.Measured = seconds[0] / ops[0] / (seconds[1] / ops[1])
 	e.Goal(g)

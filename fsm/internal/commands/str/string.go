@@ -102,6 +102,12 @@ func putString(tx *exec.Tx, key, value []byte, expireAt int64) {
 var setWords = append([]string{"NX", "XX", "GET", "KEEPTTL"}, conditions...)
 
 func set(tx *exec.Tx, args [][]byte) resp.Value {
+	if len(args) == 3 {
+		tx.Get(args[1]) // removes the key if it has expired
+		putString(tx, args[1], args[2], 0)
+		tx.Notify(notify.String, "set", args[1])
+		return resp.OK
+	}
 	words := setWords
 	if !tx.Has(level.NewerStrings) {
 		words = words[:len(words)-len(conditions)]
