@@ -267,6 +267,15 @@ func TestLimitOfLoadedStrings(t *testing.T) {
 			}
 		}
 	})
+	t.Run("nor does hashing", func(t *testing.T) {
+		m := backlog("64mb").Set("work-memory", "12mb")
+		fillBacklog(m, "SADD", "s", 60, func(i int) []string { return []string{payloadOf(i, 100_000)} })
+		for _, line := range []string{"SUNIONSTORE to s", "SINTERSTORE to s s", "SDIFFSTORE to s"} {
+			if v := request(m, line); v.Int != 60 {
+				t.Errorf("%s: %s", line, v.Str)
+			}
+		}
+	})
 	t.Run("replies that the state keeps count", func(t *testing.T) {
 		m := backlog("8mb")
 		request(m, "LPOP q 15")

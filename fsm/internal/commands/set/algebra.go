@@ -33,6 +33,12 @@ func AllAt(tx *exec.Tx, keys [][]byte) ([]*value.Set, resp.Value) {
 // state, or 0 if the result is only shown.
 type Operation func(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set
 
+// compare charges for a search, which takes no memory.
+func compare(tx *exec.Tx, steps int) {
+	tx.Comparing(steps)
+	tx.Charge(steps)
+}
+
 // intersection calls f with the common members of all sets until it returns false. They
 // are in the order of the smallest set.
 func intersection(tx *exec.Tx, sets []*value.Set, f func(member string) bool) {
@@ -45,7 +51,7 @@ func intersection(tx *exec.Tx, sets []*value.Set, f func(member string) bool) {
 	sets[0].All(func(member string) bool {
 		tx.Charge(cost.Element)
 		for _, other := range sets[1:] {
-			tx.Charge(other.Search(len(member)))
+			compare(tx, other.Search(len(member)))
 			if !other.Has(member) {
 				return true
 			}
@@ -70,6 +76,7 @@ func Union(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 	out := value.NewSet(epoch)
 	for _, m := range sets {
 		if m != nil {
+			tx.Comparing(cost.Read(m.MemberBytes()))
 			tx.Charge(cost.Times(m.Size(), cost.Insert) + cost.Read(m.MemberBytes()))
 			for member := range m.All {
 				out.Add(member)
@@ -91,11 +98,12 @@ func Difference(tx *exec.Tx, epoch uint64, sets []*value.Set) *value.Set {
 			if other == nil {
 				continue
 			}
-			tx.Charge(other.Search(len(member)))
+			compare(tx, other.Search(len(member)))
 			if other.Has(member) {
 				return true
 			}
 		}
+		tx.Comparing(cost.Read(len(member)))
 		tx.Charge(cost.Insert + cost.Read(len(member)))
 		out.Add(member)
 		return true
