@@ -30,16 +30,17 @@ func (s *Keyspace) markDirty(k *DB, o *Object, before sizes, first bool) {
 // Measure updates the sums with the changed objects, and the deadlines of their fields. Resized, if not nil,
 // is told of each list, sorted set and stream whose length has changed.
 func (s *Keyspace) Measure(resized func(db int, key string, change, length int)) {
-	for _, u := range s.dirty {
+	for i := range s.dirty {
+		u := &s.dirty[i]
 		u.in.retime(u.object)
 		now := u.object.sizes()
 		change := now
 		change.subtract(u.before)
 		u.in.add(change)
-		s.count(&u, &now, &change)
+		s.count(u, &now, &change)
 		u.object.Dirty = false
 		if resized != nil {
-			s.report(&u, resized)
+			s.report(u, resized)
 		}
 	}
 	clear(s.dirty)

@@ -35,8 +35,7 @@ func (s *Keyspace) addTombstone(db int, key string, index uint64) {
 		s.replaceTombstones(s.Tombstones.newerHalf())
 	}
 	k := Key{db, key}
-	s.Undo.tombstone(k, s.Tombstones.Last[k])
-	s.Tombstones.add(k, index)
+	s.Undo.tombstone(k, s.Tombstones.add(k, index))
 }
 
 // replaceTombstones puts others in the place of all tombstones. The old ones stay
@@ -50,13 +49,16 @@ func (s *Keyspace) replaceTombstones(next tombstones) {
 }
 
 // add keeps the greatest index of a key: that of an expired one may be older than the
-// last, see Keyspace.Delete.
-func (t *tombstones) add(k Key, index uint64) {
+// last, see Keyspace.Delete. It returns the key's previous index, 0 for none.
+func (t *tombstones) add(k Key, index uint64) (previous uint64) {
 	if t.Last == nil {
 		t.Last = map[Key]uint64{}
 	}
 	t.All = append(t.All, tombstone{k, index})
-	t.Last[k] = max(t.Last[k], index)
+	if previous = t.Last[k]; index > previous {
+		t.Last[k] = index
+	}
+	return previous
 }
 
 // undoAdd reverts the last add. Index is that of the key's previous tombstone, 0 for none.

@@ -1,6 +1,8 @@
 package script
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/acl"
@@ -42,6 +44,32 @@ type callable struct {
 // callables has each name in upper and lower case, which saves most calls a conversion.
 var callables = map[string]callable{}
 
+// shortcuts has the first name of callables for each shortcutOf. Hashing whole names took 3 % of a typical script's time.
+var shortcuts [1 << 12]*namedCallable
+
+type namedCallable struct {
+	name string
+	callable
+}
+
+func shortcutOf(name []byte) int {
+	n := len(name)
+	return (((int(name[0])*31+int(name[n/4]))*31+int(name[n/2]))*31 + int(name[n-1]) + n<<7) % len(shortcuts)
+}
+
+func callableOf(name []byte) callable {
+	if len(name) > 0 {
+		if c := shortcuts[shortcutOf(name)]; c != nil && c.name == string(name) {
+			return c.callable
+		}
+	}
+	found, ok := callables[string(name)]
+	if !ok {
+		found = callables[strings.ToUpper(string(name))]
+	}
+	return found
+}
+
 // IndexCallables must be called once, when all commands are registered.
 func IndexCallables() {
 	add := func(name string, c callable) { callables[name], callables[strings.ToLower(name)] = c, c }
@@ -63,6 +91,9 @@ func IndexCallables() {
 		add(name, callable{Command: c, needs: c.Feature})
 	}
 	add("MIGRATE", callable{Command: &exec.Command{Row: &spec.Row{Name: "MIGRATE"}}, node: true}) // of Redis, not of trivet
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(callables))) {
+		shortcuts[shortcutOf([]byte(name))] = &namedCallable{name, callables[name]}
+	}
 }
 
 // find returns the command that a script calls, or nil, and the error if the script must
@@ -71,10 +102,7 @@ func (h *scriptHost) find(args [][]byte) (*exec.Command, resp.Value) {
 	if len(args[0]) > exec.MaxName {
 		return nil, errScriptName
 	}
-	found, ok := callables[string(args[0])]
-	if !ok {
-		found = callables[strings.ToUpper(string(args[0]))]
-	}
+	found := callableOf(args[0])
 	c := found.Command
 	if c != nil && c.Flags&spec.Container != 0 && len(args) > 1 {
 		if len(args[1]) > exec.MaxName {
