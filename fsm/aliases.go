@@ -32,6 +32,12 @@ const MemoryFlag = settings.MemoryFlag
 // NodeMemory is the setting with the memory of the cluster's smallest member, in bytes.
 const NodeMemory = settings.NodeMemory
 
+// WorkerMemory is how long a host counts as a worker's after it was last seen as one, in milliseconds.
+const WorkerMemory = settings.WorkerMemory
+
+// WorkerSeen returns when SETTINGS|WORKERS last named a host, in milliseconds since 1970, or 0.
+func WorkerSeen(s *Settings, host string) int64 { return settings.WorkerSeen(s, host) }
+
 // DiskFull is the setting that says that the cluster is out of disk space.
 const DiskFull = settings.DiskFull
 

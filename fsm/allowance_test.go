@@ -25,6 +25,7 @@ func TestAllowanceUsedUp(t *testing.T) {
 	t.Parallel()
 	c := allowed(t, 0, 100)
 	c.refuses("HSET a state done", "APPEND sa !", "LMOVE q active LEFT LEFT", "worker RPUSH q job", "LPOP q; HSET a state active", "lua DEL sa; HSET a state done")
+	c.accepts("SETTINGS|DISK 1000000 100", "HSET done data "+strings.Repeat("j", 10_000), "SETTINGS|DISK 0 100", "lua DEL done; XADD events * cleaned 1")
 	c.accepts("EXPIRE a 100", "RENAME b renamed", "MOVE sb 1", "BLPOP q 0", "DEL c", "lua LPOP q; UNLINK sc", "SET lock 1", "FLUSHALL")
 	c.verify()
 }

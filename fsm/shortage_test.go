@@ -270,15 +270,15 @@ func TestShortageBoundsGrowth(t *testing.T) {
 			headroom -= int64(fsmtest.StoreOf(c.steady).PinnedLimit()) / 32
 		}
 		fill("ZADD running 1 %.9[1]s; ", headroom/8*5)
-		if c.steady.HoldsJobs() {
+		if c.steady.RoomForResults() < 0 {
 			t.Error("clients that may be no workers have stopped the workers")
 		}
 		fill("borrow INCR results; ", headroom/8*6)
-		if !c.steady.HoldsJobs() {
+		if c.steady.RoomForResults() >= 0 {
 			t.Error("workers get jobs, but cannot store results")
 		}
-		fill("worker ZADD running 1 %.9[1]s; ", headroom/8*7)
-		fill("RPOP q; LPUSH q again; ", headroom)
+		fill("RPOP q; LPUSH q again; ", headroom/8*7)
+		fill("worker ZADD running 1 %.9[1]s; ", headroom)
 		if v := c.send("HSET job:a data 2"); v.IsError() {
 			t.Errorf("a write that adds nothing: %s", v.Str)
 		}

@@ -41,6 +41,8 @@ var serverRows = []Row{
 		Summary: "Change cluster settings."},
 	{Name: "SETTINGS|DISK", Arity: 3, Flags: Logged | Internal | Alias, Feature: level.DiskAllowance, Memory: Builds, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Set how much requests may write to the nodes' disks."},
+	{Name: "SETTINGS|WORKERS", Arity: -2, Flags: Logged | Internal | Alias, Feature: level.WaitingPushes, Memory: Builds, Propagation: Indirect, Group: Server, Since: "8.8.0",
+		Summary: "Record the hosts that workers connect from."},
 	{Name: "SETTINGS|FULL", Arity: 1, Flags: Read | Internal | Alias, Memory: Builds, Group: Server, Since: "2.0.0",
 		Summary: "Check whether the data exceeds maxmemory."},
 	{Name: "LOAD|BEGIN", Arity: 3, Flags: Write | Internal | Alias, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Server, Since: "7.2.0",

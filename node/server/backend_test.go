@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 
+	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -96,7 +97,10 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 	a.state.Count(fsm.Origin{ID: 1, Life: 1})
 	a.state.Track(a.tracked.Active() > 0)
 	a.state.TrackReads(a.tracked.Expected())
-	a.groups = append(a.groups, g.Len())
+	ofClient := !bytes.Contains(g.Append(nil, db), []byte(noteWorkers.Name))
+	if ofClient {
+		a.groups = append(a.groups, g.Len())
+	}
 	results, err := a.state.Apply(a.seq, fsm.Entry{
 		Time: time.Now().UnixMilli(), Seed: a.seq,
 		Batches: []fsm.Batch{{Origin: fsm.Origin{ID: 1, Life: 1}, Seq: a.seq, Body: g.Append(nil, db)}},
@@ -114,7 +118,7 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 	for _, r := range a.state.TakeRefusals() {
 		a.refused([]acl.Refusal{r.Refusal})
 	}
-	if replies := results[0].Replies; !nullOf(replies[len(replies)-1]) {
+	if replies := results[0].Replies; ofClient && !nullOf(replies[len(replies)-1]) {
 		for _, p := range a.queue {
 			p.turn(false)
 		}

@@ -21,8 +21,10 @@ const (
 	spacePoll = 50 * time.Millisecond
 	// reclaimPause is the first pause after the disks were behind. It doubles, since each refusal costs a rollback.
 	reclaimPause = 250 * time.Millisecond
-	// strangerTime is how long a session remembers that its host has no worker.
-	strangerTime = time.Second
+	// maxAdvance is how many bytes any connection may borrow, since a worker writes before it first pops. That ends
+	// advanceMargin before it would stop the workers.
+	maxAdvance    = 16 << 10
+	advanceMargin = 256 << 10
 )
 
 var txDelay = fsm.Lookup("TX|DELAY")
@@ -37,18 +39,20 @@ func (s *session) becomeWorker() {
 
 // besideWorker reports whether the client is a worker, or on the same host as one.
 func (s *session) besideWorker() bool {
-	switch {
-	case s.visitor || s.simple || !fsm.FeatureWaitingPushes.On(s.srv.opts.Backend.Level()):
+	return s.canBorrow() && (s.worker || s.srv.workers.has(hostOfConn(s.conn)))
+}
+
+func (s *session) canBorrow() bool {
+	return !s.visitor && !s.simple && fsm.FeatureWaitingPushes.On(s.srv.opts.Backend.Level())
+}
+
+// advance reports whether a request of so many bytes may borrow as that of a worker which is starting.
+func (s *session) advance(bytes int) bool {
+	if !s.canBorrow() || s.writes.advanced+bytes > maxAdvance || !s.srv.popGate.openAfter(advanceMargin) {
 		return false
-	case s.worker:
-		return true
-	case time.Since(s.writes.stranger) < strangerTime:
-		return false
-	case s.srv.workers.has(s.srv.ctx, hostOfConn(s.conn), s.srv.elsewhere):
-		return true
 	}
-	s.writes.stranger = time.Now()
-	return false
+	s.writes.advanced += bytes
+	return true
 }
 
 // mayPush reports whether a command could add a job.
@@ -123,8 +127,8 @@ type spaceWait struct {
 	resent bool
 }
 
-// awaitResult holds a worker's write that is no push, and reports whether to send it again. It waits for as long as
-// the client does, and so takes no further job: huey records an error before it retries, and gives up if it cannot.
+// awaitResult holds a result that even a worker has no space for, and reports whether to send it again. It waits for as
+// long as the client does, which then runs no further job. Celery's workers may hold any number that are not due yet.
 func (w *spaceWait) awaitResult(s *session) bool {
 	began := time.Now().Add(-w.waited)
 	for next := w.waited + min(w.waited+reclaimPause, maxSpaceWait); ; {
@@ -140,9 +144,9 @@ func (w *spaceWait) awaitResult(s *session) bool {
 
 // await holds a request that got a reply which lacksRoom, and reports whether to send it again. A full cluster
 // is asked only once more, since it has then refused the request for something else than its sender. Only pushes wait for that.
-func (w *spaceWait) await(s *session, refusal resp.Value, pushes bool) bool {
+func (w *spaceWait) await(s *session, refusal resp.Value, pushes bool, bytes int) bool {
 	full, _ := lackOf(refusal)
-	if full && w.resent || w.waited >= maxSpaceWait || !s.besideWorker() {
+	if full && w.resent || w.waited >= maxSpaceWait || !s.besideWorker() && (pushes || !s.advance(bytes)) {
 		return false
 	}
 	began, least := time.Now().Add(-w.waited), time.Duration(0)

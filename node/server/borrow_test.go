@@ -94,7 +94,8 @@ func TestRetryCompetesWithProducers(t *testing.T) {
 		}
 
 		worker.Close()
-		time.Sleep(2 * workerMemory)
+		time.Sleep(fsm.WorkerMemory*time.Millisecond + time.Minute)
+		retries.SetDeadline(time.Time{})
 		refusedAtOnce(t, "after the worker has left", retries)
 	})
 }
@@ -133,17 +134,52 @@ func TestPipelinedPushesWait(t *testing.T) {
 	})
 }
 
+// A job's retry may reach a node that has never seen its worker: another member, or one that has restarted.
 func TestWorkerOnAnotherNode(t *testing.T) {
 	onFullNode(t, func(t *testing.T, n fullNode) {
-		other := fullNode{startOn(t, n.network.Host("other"), Options{Unprotected: true}), n.network}
-		n.node.set(func() { n.node.peer = other.Server })
-		n.write("RPOP", "q")
 		refusedAtOnce(t, "before the worker starts", n.from("a"))
-		other.from("a").value("BRPOP q 0.1")
-		if v, took := timed(n.from("a"), "LPUSH q job", 1); v.IsError() || took > fullDelay {
+		worker := n.from("a")
+		worker.value("BRPOP q 1")
+		time.Sleep(70 * time.Minute) // a long job
+		other := fullNode{startOn(t, n.network.Host("other"), Options{Unprotected: true}), n.network}
+		other.write("RPUSH", "q", "job", "job")
+		other.fillDisk()
+		other.write("RPOP", "q")
+		var hosts string
+		n.node.set(func() { hosts, _ = n.node.state.Settings().Get("worker-hosts") })
+		other.write("SETTINGS|SET", "worker-hosts", hosts)
+		if v, took := timed(other.from("a"), "LPUSH q job", 1); v.IsError() || took > fullDelay {
 			t.Errorf("with space that was freed: %v after %v", v, took)
 		}
+		refusedAtOnce(t, "on another host", other.from("b"))
 	})
+}
+
+// Celery and RQ write before they first pop, and exit if that fails. Others may have used up what unknown clients get.
+func TestWorkersStartBesideOtherClients(t *testing.T) {
+	for _, draining := range []bool{false, true} {
+		onFullNode(t, func(t *testing.T, n fullNode) {
+			if draining {
+				n.write("RPOP", "q")
+			}
+			app := n.from("b")
+			app.SetDeadline(time.Time{})
+			for _, size := range []int{60_000, 100} {
+				for i := 0; !app.value(fmt.Sprint("HSET sessions ", size, ":", i, " ", strings.Repeat("x", size))).IsError(); i++ {
+				}
+			}
+			worker := n.from("a")
+			for lines, replies := range map[string]int{"SET mutex token NX PX 1000": 1, "MULTI\r\nHSET worker:1 birth now\r\nSADD workers 1\r\nEXEC": 4} {
+				if v, _ := timed(worker, lines, replies); v.IsError() {
+					t.Errorf("%q: %v", lines, v)
+				}
+			}
+			refusedAtOnce(t, "a producer", n.from("c"))
+			if nullOf(worker.value("BRPOP q 1")) {
+				t.Error("the worker gets no job")
+			}
+		})
+	}
 }
 
 func TestWorkerWaitsForDisks(t *testing.T) {
@@ -162,20 +198,24 @@ func TestWorkerWaitsForDisks(t *testing.T) {
 	})
 }
 
-// A worker whose results have used up their share waits until an operator makes room. It takes no job meanwhile.
+// A worker that holds more jobs than there is space for results waits until an operator makes room.
 func TestResultWaits(t *testing.T) {
 	onFullNode(t, func(t *testing.T, n fullNode) {
-		worker, other := n.from("a"), n.from("a")
+		worker, child, other := n.from("a"), n.from("a"), n.from("a")
 		worker.value("BRPOP q 1")
 		result := strings.Repeat("x", 60_000)
 		for i := 0; !other.value(fmt.Sprint("HSET results ", i, " ", result)).IsError(); i++ {
 		}
 		worker.send("HSET results last failed\r\n")
-		time.Sleep(time.Hour)
+		timed(child, "MULTI\r\nSETEX result 60 done\r\nPUBLISH result done", 3)
+		child.send("EXEC\r\n")
+		time.Sleep(5 * time.Minute)
 		n.write("DEL", "results")
-		worker.SetDeadline(time.Now().Add(2 * maxSpaceWait))
-		if v := worker.next(); v.IsError() || v.Int != 1 {
-			t.Error(v)
+		for _, w := range []*wire{worker, child} {
+			w.SetDeadline(time.Now().Add(2 * maxSpaceWait))
+			if v := w.next(); v.IsError() {
+				t.Error(v)
+			}
 		}
 	})
 }

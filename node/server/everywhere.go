@@ -79,10 +79,6 @@ func (s *Server) Answer(question []byte) ([]byte, error) {
 		v := s.clientCounts()
 		return v.Append(nil, resp.Canonical), nil
 	}
-	if string(args[0]) == askWorkers {
-		v := s.workers.list()
-		return v.Append(nil, resp.Canonical), nil
-	}
 	r := s.table.find(args[0], false)
 	if r != nil && r.subs != nil && len(args) > 1 {
 		r = r.sub(args[1])

@@ -65,8 +65,8 @@ type Options struct {
 	LargestWrite func() int
 	// NearlyFull reports whether the data are at or just below the pinned limit. Default: never.
 	NearlyFull func() bool
-	// HoldsJobs is fsm.State.HoldsJobs. Default: never.
-	HoldsJobs func() bool
+	// RoomForResults is fsm.State.RoomForResults. Default: no limit.
+	RoomForResults func() int64
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients
@@ -153,8 +153,7 @@ func New(opts Options) *Server {
 		usage:     budget.New(crowd.pressure),
 		crowd:     crowd,
 		reads:     newSlots(),
-		workers:   newWorkerHosts(),
-		popGate:   popGate{holdsJobs: opts.HoldsJobs, log: opts.Log},
+		popGate:   popGate{room: opts.RoomForResults, log: opts.Log},
 		longReads: make(slots, 1),
 		conns:     conns{listeners: map[net.Listener]bool{}, sessions: map[int64]*session{}},
 	}
@@ -162,6 +161,7 @@ func New(opts Options) *Server {
 		replies, _, err := opts.Backend.Write(ctx, 0, g)
 		return replies, err
 	}})
+	s.workers = newWorkerHosts(opts.Backend, s.settings.Load)
 	s.admin = s.newOperatorService()
 	s.users.configured = hashes(opts.passwords())
 	s.SetUsers(acl.NewUsers(), nil)
@@ -197,6 +197,7 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go tick.Every(s.ctx.Done(), forecastAge, s.forecast.Age)
 		go s.endFloodedClients()
 		go s.pops.Run(s.ctx)
+		go s.workers.run(s.ctx)
 	})
 	delay := time.Duration(0)
 	for {

@@ -97,12 +97,18 @@ func (s *session) readThrottled(size readSize, r *row, args [][]byte) (v resp.Va
 func (tx *transaction) propose(s *session, db int, group *fsm.Group) ([]resp.Value, uint64, error) {
 	for wait := (spaceWait{}); ; group.Borrows = true {
 		replies, index, err := tx.proposeOnce(s, db, group)
-		if err != nil || !lacksRoom(replies[0]) || !strings.HasPrefix(replies[0].Str, fsm.ExecAbort) ||
-			!wait.await(s, replies[0], slices.ContainsFunc(tx.queue, func(q queued) bool { return mayPush(q.row) })) {
+		if err != nil || !lacksRoom(replies[0]) || !strings.HasPrefix(replies[0].Str, fsm.ExecAbort) || !tx.awaitSpace(s, &wait, replies[0], group.Size()) {
 			s.call.waited += wait.waited
 			return replies, index, err
 		}
 	}
+}
+
+// awaitSpace reports whether to send a refused transaction again. One that publishes what it stores is a result, as Celery's are.
+func (tx *transaction) awaitSpace(s *session, wait *spaceWait, refusal resp.Value, bytes int) bool {
+	pushes := slices.ContainsFunc(tx.queue, func(q queued) bool { return mayPush(q.row) })
+	return wait.await(s, refusal, pushes, bytes) ||
+		!pushes && slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Flags&spec.PubSub != 0 }) && s.besideWorker() && wait.awaitResult(s)
 }
 
 func (tx *transaction) proposeOnce(s *session, db int, group *fsm.Group) (replies []resp.Value, index uint64, err error) {
@@ -187,7 +193,7 @@ func (p *pipeline) awaitSpace() {
 	case !pushes && p.s.worker && p.s.besideWorker() && w.rows[len(w.rows)-1].Flags&spec.DenyOOM != 0:
 		again = p.wait.awaitResult(p.s)
 	case !full || !w.caches:
-		again = p.wait.await(p.s, p.replies[last], pushes)
+		again = p.wait.await(p.s, p.replies[last], pushes, p.whole.From(p.done()-1).Size())
 	}
 	if again {
 		p.replies = append([]resp.Value(nil), p.replies[:last]...) // nil if there are none

@@ -1,36 +1,39 @@
 package server
 
 import (
+	"bytes"
 	"context"
-	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/task"
-	"github.com/trivetdb/trivet/resp"
 )
 
-// workerMemory is how long a host counts as a worker's after it was last seen as one. It covers a reconnect.
-const workerMemory = 10 * time.Second
+const (
+	// workerRefresh is how old the cluster's record of a connected worker's host may get.
+	workerRefresh = 10 * time.Minute
+	// workerCheck is how often that is looked at.
+	workerCheck = 10 * time.Second
+)
 
-// askWorkers asks another member for workerHosts.list. It is not a command.
-const askWorkers = "WORKERS"
+var noteWorkers = fsm.Lookup("SETTINGS|WORKERS")
 
-// workerHosts knows the IP addresses that workers connect from. A worker's other connections may reach any
-// member, so it asks the others when it needs to. Its methods may be called concurrently.
+// workerHosts knows the IP addresses that workers connect from. A worker's other connections may reach any member,
+// and so may its retry after a failover, so it records them in the settings. Its methods may be called concurrently.
 type workerHosts struct {
-	mu     sync.Mutex
-	open   map[string]int       // workers' connections to this node
-	closed map[string]time.Time // when one of them last ended
-	others map[string]time.Time // when another member last named the host
+	settings func() *fsm.Settings
+	backend  Backend
+	entered  chan struct{}
 
-	asking task.Mutex
-	asked  time.Time // when the last question began; guarded by asking
+	mu   sync.Mutex
+	open map[string]int // workers' connections to this node; 0 from their end until the next check
 }
 
-func newWorkerHosts() *workerHosts {
-	return &workerHosts{open: map[string]int{}, closed: map[string]time.Time{}, others: map[string]time.Time{}, asking: task.NewMutex()}
+func newWorkerHosts(backend Backend, settings func() *fsm.Settings) *workerHosts {
+	return &workerHosts{backend: backend, settings: settings, entered: make(chan struct{}, 1), open: map[string]int{}}
 }
 
 func hostOfConn(conn net.Conn) string {
@@ -41,68 +44,62 @@ func hostOfConn(conn net.Conn) string {
 func (w *workerHosts) enter(host string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.open[host]++; w.open[host] == 1 {
-		forgetHosts(w.closed)
+	if w.open[host]++; w.age(host) >= workerRefresh {
+		task.Signal(w.entered)
 	}
 }
 
 func (w *workerHosts) leave(host string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.open[host]--; w.open[host] == 0 {
-		delete(w.open, host)
-		w.closed[host] = time.Now()
-	}
+	w.open[host]--
 }
 
-func forgetHosts(seen map[string]time.Time) {
-	maps.DeleteFunc(seen, func(_ string, at time.Time) bool { return time.Since(at) >= workerMemory })
+func (w *workerHosts) age(host string) time.Duration {
+	return time.Since(time.UnixMilli(fsm.WorkerSeen(w.settings(), host)))
 }
 
-// list returns the hosts of this node's workers.
-func (w *workerHosts) list() resp.Value {
+// has reports whether any member has a worker from a host, or had one lately.
+func (w *workerHosts) has(host string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	forgetHosts(w.closed)
-	hosts := resp.List()
-	for host := range w.open {
-		hosts.Elems = append(hosts.Elems, resp.Str(host))
-	}
-	for host := range w.closed {
-		hosts.Elems = append(hosts.Elems, resp.Str(host))
-	}
-	return hosts
+	_, here := w.open[host]
+	return here || w.age(host) < fsm.WorkerMemory*time.Millisecond
 }
 
-func (w *workerHosts) knows(host string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.open[host] > 0 || time.Since(w.closed[host]) < workerMemory || time.Since(w.others[host]) < workerMemory
-}
-
-// has reports whether any member has a worker from a host. It denies that only after a question that began
-// during the call, since the worker may have just started. Concurrent calls share one.
-func (w *workerHosts) has(ctx context.Context, host string, ask func(context.Context, [][]byte) []resp.Value) bool {
-	if w.knows(host) {
-		return true
-	}
-	called := time.Now()
-	w.asking.Lock()
-	defer w.asking.Unlock()
-	if !w.asked.After(called) {
-		w.asked = time.Now()
-		w.learn(ask(ctx, [][]byte{[]byte(askWorkers)}))
-	}
-	return w.knows(host)
-}
-
-func (w *workerHosts) learn(lists []resp.Value) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	forgetHosts(w.others)
-	for _, list := range lists {
-		for _, host := range list.Elems {
-			w.others[host.Str] = time.Now()
+// run keeps the record up to date until ctx ends.
+func (w *workerHosts) run(ctx context.Context) {
+	ticker := time.NewTicker(workerCheck)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-w.entered:
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+		if hosts := w.due(); hosts != nil && fsm.FeatureWaitingPushes.On(w.backend.Level()) {
+			var g fsm.Group
+			g.Add(noteWorkers, append([][]byte{nil}, hosts...), nil)
+			_, _, _ = w.backend.Write(ctx, 0, &g) // the next check repeats it
 		}
 	}
+}
+
+// due returns all hosts of this node's workers if the record of any is old, and else nil.
+func (w *workerHosts) due() (hosts [][]byte) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	old := false
+	for host, n := range w.open {
+		if n == 0 {
+			delete(w.open, host)
+		}
+		hosts, old = append(hosts, []byte(host)), old || w.age(host) >= workerRefresh
+	}
+	if !old {
+		return nil
+	}
+	slices.SortFunc(hosts, bytes.Compare)
+	return hosts
 }

@@ -50,8 +50,8 @@ type writes struct {
 
 	acked    uint64 // log index of the last write that the client was told of
 	burst    burst
-	stranger time.Time // when the client's host was last found to have no worker
-	pushed   []byte    // the key that the last write added elements to; empty for none
+	advanced int    // bytes of requests that have borrowed space before the client was known as a worker
+	pushed   []byte // the key that the last write added elements to; empty for none
 }
 
 // shrink frees what an idle connection has no use for.

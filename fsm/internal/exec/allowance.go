@@ -20,7 +20,14 @@ func (tx *Tx) Written() int { return max(tx.st.Keys.Written()-tx.writes.from, 0)
 // checkAllowance ends a request that writes too much. The nodes' own commands are exempt: they return undelivered
 // jobs, and a restore checks the disks beforehand.
 func (tx *Tx) checkAllowance(c *Command, args [][]byte) {
-	if written := tx.Written(); written > 0 && (c.Flags&spec.Internal == 0 || Wraps(args[0])) {
+	if written := tx.Written(); written > 0 && (c.Flags&spec.Internal == 0 || Wraps(args[0])) && !tx.cleansUp(written) {
 		tx.st.Allowance.Check(written, tx.writes.earlier, tx.Worker || tx.Borrows)
 	}
+}
+
+// cleansUp reports whether the entry has deleted far more than it writes, as a library's cleanup does that logs an event.
+func (tx *Tx) cleansUp(written int) bool {
+	const most, factor = 1 << 20, 4
+	written += tx.writes.earlier
+	return written <= most && factor*written <= tx.st.Entry.bytesBefore-int(tx.st.Bytes())
 }

@@ -1,6 +1,10 @@
 package limits
 
-import "github.com/trivetdb/trivet/fsm/internal/level"
+import (
+	"math"
+
+	"github.com/trivetdb/trivet/fsm/internal/level"
+)
 
 // The shares of the headroom, in eighths. A request is accepted until the data have grown by its share. What would lose a
 // job gets more than what would lose a result, so results cannot crowd it out. Other numbers need a new level.
@@ -10,25 +14,26 @@ const (
 	// takeShare is where blocking pops begin to wait. Only workers get beyond it, to finish the jobs that they hold.
 	takeShare       = 5
 	heldResultShare = 6
-	heldJobShare    = 7
-	wholeShare      = 8
-	// level4JobShare is for all jobs and registry entries at level 4.
+	// moveShare is for requests that take or finish jobs. Their jobs stay where they are if they are refused.
+	moveShare  = 7
+	wholeShare = 8
+	// level4JobShare is for all jobs and registry entries at level 4, where moves get all.
 	level4JobShare = 6
 )
 
 // share returns how much of the headroom a request may use. It reports false for a producer, who gets that only as a loan.
 func (s *Shortage) share(a *Activity, worker bool) (eighths int64, ok bool) {
-	jobs, notes := int64(heldJobShare), int64(takeShare)
+	moves, jobs, notes := int64(moveShare), int64(wholeShare), int64(takeShare)
 	switch {
 	case !a.Strict:
-		jobs, notes = level4JobShare, level4JobShare
+		moves, jobs, notes = wholeShare, level4JobShare, level4JobShare
 	case worker || a.Borrows:
 		notes = jobs
 	}
 	added := int64(a.queued + a.filed)
 	switch {
 	case a.moves():
-		return wholeShare, true
+		return moves, true
 	case added > 0:
 		return jobs, worker && added <= s.Returns+int64(a.taken)
 	case a.noted > 0 && s.draining():
@@ -64,19 +69,23 @@ func (r Resource) fits(g Gauges, a *Activity, base, eighths int64) bool {
 		line = min(StartupBytes, room/4)
 	}
 	most := min(2*line, room)
-	if a.Strict && eighths <= takeShare {
+	switch {
+	case a.Strict && eighths <= takeShare:
 		most = min(most, part(room, takeShare))
+	case a.Strict && eighths < wholeShare:
+		most = room - room/16
 	}
 	return after <= before || before-base <= line && after-base <= most
 }
 
-// HoldsJobs reports whether so much of the headroom is used that workers should get no more jobs, since there might be no
-// space for their results. Sessions act on that, and the state does not.
-func (s *Shortage) HoldsJobs(g Gauges) bool {
+// RoomForResults returns the bytes that are left below takeShare. Beyond it workers should get no more jobs, since there
+// might be no space for their results. Sessions act on that, and the state does not.
+func (s *Shortage) RoomForResults(g Gauges) int64 {
+	left := int64(math.MaxInt64)
 	for i, base := range s.Base {
-		if r := Resource(i); base != 0 && g.Has(level.PinnedGrowth) && g.Used(r)-base > part(r.room(g, base, true), takeShare) {
-			return true
+		if r := Resource(i); base != 0 && g.Has(level.PinnedGrowth) {
+			left = min(left, base+part(r.room(g, base, true), takeShare)-g.Used(r))
 		}
 	}
-	return false
+	return left
 }

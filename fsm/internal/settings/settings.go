@@ -43,7 +43,8 @@ type Settings struct {
 	drops  dropped
 	work   Work
 
-	diskFull bool // see DiskFull
+	diskFull bool             // see DiskFull
+	workers  map[string]int64 // see WorkerHosts
 }
 
 // None are the settings with nothing set.
@@ -104,6 +105,7 @@ func newSettings(values map[string]string) *Settings {
 	}
 	s.memory, _ = ParseBytes(limit)
 	_, s.diskFull = values[DiskFull]
+	s.workers = readWorkers(values[WorkerHosts])
 	s.notify, _ = notify.Parse(values["notify-keyspace-events"])
 	s.drops, _ = readDropped(values["undelivered-pops"])
 	return s

@@ -27,6 +27,8 @@ type Member struct {
 	Level       uint64 `json:"level"`
 	NewestLevel uint64 `json:"newest_level"`
 	DiskFull    bool   `json:"disk_full"` // no room for the next segment of its log
+	// JobsHeld means that blocking pops wait, because the cluster is full and has no space for more results.
+	JobsHeld bool `json:"jobs_held,omitempty"`
 	// Displaced means that another node answers at its address, as after a start with an empty data directory.
 	Displaced bool `json:"displaced,omitempty"`
 	// BusyMillis is how long it has been applying its current log entry; 0 for less than a second.

@@ -85,13 +85,6 @@ var metricChecks = []struct {
 	}},
 	{"memory", checkMemory},
 	{"pinned memory", checkPinned},
-	{"workers", func(m metrics) Finding {
-		if m.value("trivet_jobs_held") == 0 {
-			return Finding{}
-		}
-		return Finding{State: Wrong, Detail: "get no more jobs",
-			Advice: "the cluster is full and has no space for their results: delete results or finished jobs, or add memory or disk space"}
-	}},
 	{"open files", func(m metrics) Finding {
 		open, limit := m.value("process_open_fds"), m.value("process_max_fds")
 		return verdict(open > 0.8*limit, Warning, fmt.Sprintf("%.0f of %.0f", open, limit),

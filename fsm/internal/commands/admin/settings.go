@@ -33,6 +33,16 @@ func settingsDisk(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.OK
 }
 
+func settingsWorkers(tx *exec.Tx, args [][]byte) resp.Value {
+	s := tx.Store()
+	known, _ := s.Settings.Get(settings.WorkerHosts)
+	tx.ChargeEach(args[1:], cost.Insert)
+	if tx.Charge(cost.Times(len(known), cost.Element)); tx.Write {
+		s.Settings = settings.WithWorkers(s.Settings, args[1:], s.Now)
+	}
+	return resp.OK
+}
+
 func settingsFull(tx *exec.Tx, _ [][]byte) resp.Value { return exec.Bool(tx.Store().Full()) }
 
 func asSettings(tx *exec.Tx, args [][]byte, _ resp.Value) {
