@@ -232,6 +232,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 	d := decoder{b: b.Body}
 	tx := s.store.NewTx(true)
 	tx.Rand, tx.Origin, tx.Seq, tx.Calls, tx.Progress = a.rand, b.Origin, b.Seq, a.calls, s.progress
+	tx.Allocating = s.allocating
 	for cold := len(d.b); len(d.b) > 0 && d.err == nil; tx.Group++ {
 		if len(d.b) <= cold {
 			cold = len(d.b) - s.prefetch(d.b)

@@ -20,6 +20,8 @@ type Request struct {
 	Stop func() bool
 	// Progress is to a read what State.OnProgress is to Apply; may be nil.
 	Progress func(steps int)
+	// Allocating is likewise for State.OnAllocation.
+	Allocating func(bytes int)
 	// Faulty is called if the read panics, which is a bug of trivet; may be nil.
 	Faulty func(Panic)
 	// Notices receives the read's keyspace notifications; may be nil.
@@ -64,6 +66,7 @@ func (s *State) Read(r Request) resp.Value {
 	tx.DB, tx.Now, tx.Seed, tx.Reads = r.DB, max(s.store.Now, r.Now), r.Seed, true
 	tx.Stop, tx.Lookups, tx.Notices, tx.Calls = r.Stop, r.Lookups, r.Notices, r.Calls
 	tx.MaxReply, tx.Concurrent, tx.Peers, tx.WorkLimit, tx.Progress = r.Light, r.Modest, r.Peers, r.WorkLimit, r.Progress
+	tx.Allocating = r.Allocating
 	tx.BeginRequest()
 	tx.Running(r.Command.Row)
 	if r.User != "" {

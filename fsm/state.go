@@ -10,15 +10,16 @@ import (
 
 // State is everything that is replicated. Make one with NewState.
 type State struct {
-	store    exec.Store
-	window   undoWindow
-	sweep    expiry.Sweep
-	argv     [][]byte  // of the command that is being applied
-	typed    []bool    // which of them are encoded values
-	previous *Command  // the command applied last, which is likely to come again
-	steps    int       // charged by the entry applied last, see Checksum
-	scratch  []byte    // reused by Checksum
-	progress func(int) // see OnProgress
+	store      exec.Store
+	window     undoWindow
+	sweep      expiry.Sweep
+	argv       [][]byte        // of the command that is being applied
+	typed      []bool          // which of them are encoded values
+	previous   *Command        // the command applied last, which is likely to come again
+	steps      int             // charged by the entry applied last, see Checksum
+	scratch    []byte          // reused by Checksum
+	progress   func(int)       // see OnProgress
+	allocating func(bytes int) // see OnAllocation
 }
 
 // NewState returns an empty state at level 0, where every log begins.
@@ -139,3 +140,7 @@ func (s *State) OnProgress(f func(steps int)) {
 		}
 	}
 }
+
+// OnAllocation has f called before a request allocates more than a megabyte at once, so that garbage can be collected
+// first. A decoded state has no f.
+func (s *State) OnAllocation(f func(bytes int)) { s.allocating = f }

@@ -57,7 +57,7 @@ func TuneGC(log *slog.Logger) (start func(context.Context)) {
 	tuned.Store(true)
 	limitHeap(log)
 	return func(ctx context.Context) {
-		startPacer(ctx)
+		startPacer(ctx, Allowed("/"))
 		go newScavenger().run(ctx)
 	}
 }

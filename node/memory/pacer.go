@@ -21,6 +21,9 @@ const (
 	// keepPeak is how long the heap may keep a size that it needed. It outlasts the time between two
 	// evictions of a busy queue.
 	keepPeak = 10 * time.Second
+	// gapShare is the part of a limited memory that may be allocated between two collections. Data that arrive meanwhile
+	// lie among that garbage, which leaves gaps that no large request can use, since objects never move.
+	gapShare = 12
 )
 
 // nextGOGC returns GOGC for a heap with live bytes in use, given that collections used the
@@ -47,10 +50,10 @@ func (p *peak) raise(now time.Time, live uint64, gogc int) int {
 }
 
 // startPacer sets GOGC now, and again after each collection until ctx ends. It does nothing if
-// the environment sets GOGC.
-func startPacer(ctx context.Context) {
+// the environment sets GOGC. Allowed is the memory of the process.
+func startPacer(ctx context.Context, allowed int64) {
 	if os.Getenv("GOGC") == "" {
-		new(pacer).pace(ctx)
+		(&pacer{garbage: max(uint64(allowed)/gapShare, minGarbage)}).pace(ctx)
 	}
 }
 
@@ -60,6 +63,7 @@ type pacer struct {
 	cpuSeconds float64 // used by all collections so far
 	gogc       int
 	peak       peak
+	garbage    uint64 // the most bytes between two collections; 0 for any number
 }
 
 func (p *pacer) pace(ctx context.Context) {
@@ -77,7 +81,10 @@ func (p *pacer) pace(ctx context.Context) {
 // next returns the pacer for the collection that has just ended.
 func (p *pacer) next(now time.Time, live uint64, cpuSeconds float64) *pacer {
 	cpu := (cpuSeconds - p.cpuSeconds) / max(now.Sub(p.at), time.Millisecond).Seconds()
-	next := &pacer{at: now, cpuSeconds: cpuSeconds, peak: p.peak}
+	next := &pacer{at: now, cpuSeconds: cpuSeconds, peak: p.peak, garbage: p.garbage}
 	next.gogc = next.peak.raise(now, live, nextGOGC(live, p.gogc, cpu))
+	if p.garbage > 0 && p.garbage < live*maxGOGC/100 {
+		next.gogc = min(next.gogc, max(int(100*p.garbage/live), 1))
+	}
 	return next
 }

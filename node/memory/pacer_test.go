@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"math"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
@@ -32,7 +33,7 @@ func TestPacer(t *testing.T) {
 	t.Setenv("GOGC", "")
 	before := debug.SetGCPercent(maxGOGC)
 	t.Cleanup(func() { debug.SetGCPercent(before) })
-	startPacer(t.Context())
+	startPacer(t.Context(), math.MaxInt64)
 	debug.SetGCPercent(maxGOGC)
 	data := make([]byte, 100/minGOGC*targetGarbage)
 	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
@@ -65,6 +66,17 @@ func TestHeapKeepsItsPeak(t *testing.T) {
 	} {
 		if p = p.next(began.Add(c.after), c.live, 0); p.gogc != c.want {
 			t.Errorf("%s: GOGC is %d, want %d", c.name, p.gogc, c.want)
+		}
+	}
+}
+
+func TestGarbageLeavesRoomForRequests(t *testing.T) {
+	const garbage = 40 << 20
+	p, now := &pacer{garbage: garbage}, time.Now()
+	for live := uint64(8 << 20); live < 400<<20; live += live / 4 {
+		now = now.Add(time.Second)
+		if p = p.next(now, live, p.cpuSeconds+1); live*uint64(p.gogc)/100 > garbage || p.gogc < 10 {
+			t.Errorf("GOGC is %d for a busy heap of %d MiB", p.gogc, live>>20)
 		}
 	}
 }

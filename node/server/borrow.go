@@ -131,12 +131,13 @@ type spaceWait struct {
 // long as the client does, which then runs no further job. Celery's workers may hold any number that are not due yet.
 func (w *spaceWait) awaitResult(s *session) bool {
 	began := time.Now().Add(-w.waited)
+	closed := s.srv.popGate.closed()
 	for next := w.waited + min(w.waited+reclaimPause, maxSpaceWait); ; {
 		if task.Sleep(s.ctx, reclaimPause) != nil || s.ending() || s.out.ClientLeft() {
 			return false
 		}
 		w.waited = time.Since(began)
-		if paused, _ := s.srv.pause.left(); paused == "none" && w.waited >= next {
+		if paused, _ := s.srv.pause.left(); paused == "none" && (w.waited >= next || closed && !s.srv.popGate.closed()) {
 			return true
 		}
 	}

@@ -46,6 +46,7 @@ type Options struct {
 	Cold       bool      // data may be cold, and the level counts only what they cannot evict; not for reads
 	WorkLimit  int       // of the client's user, in steps; 0 for that of everybody
 	Progress   func(int) // is told how many steps may pass until its next call; may be nil
+	Allocating func(int) // is told of many bytes that a request is about to allocate; may be nil
 	Spare      *Credit   // memory to reuse; nil for reads, which run side by side
 	MaxReply   int       // bytes beyond which a read ends with TooLarge; 0 for none
 	Concurrent bool      // a read ends with TooLarge if it needs much more than any request may have

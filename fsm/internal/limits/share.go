@@ -15,6 +15,7 @@ type share struct {
 	on       bool
 	settled  int // Allocated when the running command began. It is too late to refuse what that has done since.
 	building int // values of its reply, roughly
+	noted    int // what the request held at the last check
 	checked  int // settled and the replies at the last check between commands
 }
 
@@ -49,6 +50,13 @@ func (b *Budget) Comparing(steps int) {
 	}
 }
 
+// ChargeSort charges the steps of sorting n elements. Only a few for each take memory, however many rounds there are.
+func (b *Budget) ChargeSort(n, steps int) {
+	const moving = 8
+	b.Comparing(max(steps-cost.Times(n, moving), 0))
+	b.Charge(steps)
+}
+
 func (b *Budget) loadedStrings() int {
 	if !b.Loads() {
 		return 0
@@ -81,11 +89,23 @@ func (b *Budget) checkShare(total, strings int) (fail resp.Value) {
 	}
 	switch {
 	case held <= allowed && (!b.InScript || b.scriptFits(allowed-held, allowed/16)):
+		b.announce(held)
 		return resp.Nil
 	case b.Concurrent:
 		return TooLarge
 	}
 	return b.errWorkMemory(limit)
+}
+
+// announce tells the node what the request is about to allocate.
+func (b *Budget) announce(held int) {
+	if b.InScript {
+		held += b.credit.memory.machine.Building()
+	}
+	if grown := held - b.share.noted; grown > holdSlack && b.Allocating != nil {
+		b.Allocating(grown)
+	}
+	b.share.noted = held
 }
 
 func (b *Budget) enforceShare(strings int) {

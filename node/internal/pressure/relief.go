@@ -80,6 +80,14 @@ func (r Relief) Fits(bytes int64) bool {
 	return fits()
 }
 
+// Prepare collects garbage if one large allocation would bring the process close to being killed. The brake would be
+// too late for that, and the garbage may have been live at its last look.
+func (r Relief) Prepare(bytes int64) {
+	if g := r.Gauge; g.Ceiling > 0 && bytes >= g.Ceiling/32 && g.Heap.Used()+bytes > g.Ceiling/16*15 {
+		r.collect()
+	}
+}
+
 // Brake is Views.Pace for a long entry or read, whose garbage is not in proportion to any bytes.
 func (r Relief) Brake() { r.brake.pass(r.Gauge, brakeBytes, r.expectCollection) }
 

@@ -143,3 +143,13 @@ func TestProcess(t *testing.T) {
 		t.Errorf("%d bytes are still live", live)
 	}
 }
+
+func TestPrepare(t *testing.T) {
+	for _, c := range []struct{ held, garbage, bytes, want int64 }{{340, 85, 85, 0}, {200, 85, 85, 85}, {420, 55, 8, 55}} {
+		r, h := newRelief(c.held)
+		h.garbage.Store(c.garbage)
+		if r.Prepare(c.bytes * mib); h.garbage.Load() != c.want {
+			t.Errorf("%+v: %d MiB of garbage are left", c, h.garbage.Load())
+		}
+	}
+}

@@ -37,6 +37,7 @@ type machine struct {
 	claimers   *waiting.Claimers      // and those in XREADGROUP with CLAIM
 	panicked   func(fsm.Panic)        // events.Panicked, kept so that no read allocates it
 	reported   func(steps int)        // readProgress, likewise
+	allocating func(bytes int)        // see fsm.State.OnAllocation
 	actors     actors                 // of this node's writes
 
 	mu       stateLock // guards what follows
@@ -106,7 +107,9 @@ type machineConfig struct {
 func newMachine(cfg machineConfig) *machine {
 	m := &machine{machineConfig: cfg, mu: newStateLock(), state: fsm.NewState(), panicked: cfg.events.Panicked}
 	m.activity.base, m.reported = time.Now(), m.readProgress
+	m.allocating = func(bytes int) { m.governor.relief.Prepare(int64(bytes)) }
 	m.state.OnProgress(m.progress)
+	m.state.OnAllocation(m.allocating)
 	m.state.LimitEffects(m.governor.hasRoom)
 	m.state.SetEviction(m.eviction())
 	m.evictor = evictor{m: m, due: make(chan struct{}, 1)}
@@ -405,7 +408,7 @@ func (m *machine) read(r fsm.Request) (_ resp.Value, err error) {
 	if m.broken {
 		return resp.Nil, errBroken
 	}
-	r.Faulty, r.Progress = m.panicked, m.reported
+	r.Faulty, r.Progress, r.Allocating = m.panicked, m.reported, m.allocating
 	if r.Seen != nil {
 		defer r.Seen()
 	}

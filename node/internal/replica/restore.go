@@ -50,6 +50,7 @@ func (m *machine) restore(r io.Reader) error {
 		return err
 	}
 	state.OnProgress(m.progress)
+	state.OnAllocation(m.allocating)
 	state.LimitEffects(m.governor.hasRoom)
 	m.state = state
 	m.observer.Restored(state)

@@ -207,7 +207,7 @@ func (q *geoQuery) run(tx *exec.Tx, z *value.SortedSet) resp.Value {
 		order = 1
 	}
 	if order != 0 {
-		tx.Charge(3 * cost.Sort(len(hits), 0)) // hits are large
+		tx.ChargeSort(len(hits), 3*cost.Sort(len(hits), 0)) // hits are large
 		slices.SortStableFunc(hits, func(a, b geoHit) int { return order * cmp.Compare(a.distance, b.distance) })
 	}
 	if q.count > 0 {

@@ -200,8 +200,7 @@ func sortElements(tx *exec.Tx, elems []string, opt *sortOptions) ([]string, resp
 	if !numbers { // after reading all weights, as in Redis, so that each missing key is notified
 		return nil, errSortScore
 	}
-	tx.Comparing(cost.Times(sortMoves, cost.Sort(len(items), compared)-cost.Sort(len(items), 0)))
-	tx.Charge(cost.Times(sortMoves, cost.Sort(len(items), compared)))
+	tx.ChargeSort(len(items), cost.Times(sortMoves, cost.Sort(len(items), compared)))
 	order := numerically
 	if opt.alpha {
 		order = alphabetically

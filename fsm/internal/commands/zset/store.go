@@ -302,8 +302,7 @@ func ChargeSort(tx *exec.Tx, items []value.Item) {
 	for i := range items {
 		n += len(items[i].Member)
 	}
-	tx.Comparing(cost.Sort(len(items), n) - cost.Sort(len(items), 0))
-	tx.Charge(cost.Sort(len(items), n))
+	tx.ChargeSort(len(items), cost.Sort(len(items), n))
 }
 
 // listCombined returns the function of ZUNION, ZINTER or ZDIFF.
@@ -341,7 +340,7 @@ func zintercard(tx *exec.Tx, args [][]byte) resp.Value {
 	n, bytes := 0, 0
 	c.eachCommon(func(it value.Item) { n, bytes = n+1, bytes+len(it.Member) })
 	tx.Charge(n) // the charges of ChargeSort, which earlier levels have fixed
-	tx.Charge(cost.Sort(n, bytes))
+	tx.ChargeSort(n, cost.Sort(n, bytes))
 	return resp.Int(int64(n))
 }
 
