@@ -245,7 +245,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 			return replies, nil
 		}
 		tx.DB, tx.WorkLimit, tx.Skip, tx.Woken, tx.Admitted = head.db, head.workLimit, false, false, false
-		tx.Worker, tx.Borrows = head.worker, head.borrows
+		tx.Worker, tx.Borrows, tx.Starts = head.worker, head.borrows, head.starts
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
 		}

@@ -99,9 +99,8 @@ func (s *State) Footprint() Footprint {
 	}
 }
 
-// RoomForResults returns by how many bytes the data of a full cluster may still grow before workers should get no more jobs.
-// It is negative beyond that, and math.MaxInt64 if the cluster is not full.
-func (s *State) RoomForResults() int64 { return s.store.Shortage.RoomForResults(s.store.Gauges()) }
+// HoldsJobs reports whether the cluster is full, and what workers keep has used so much of the headroom that they should get no more jobs.
+func (s *State) HoldsJobs() bool { return s.store.Shortage.HoldsJobs(s.store.Gauges()) }
 
 // Allowance returns how many bytes requests have been charged for writing to the nodes' disks, and how many more they
 // may write. Until the leader has granted any, there is no limit and nothing is counted.

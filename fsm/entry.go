@@ -144,6 +144,9 @@ type Group struct {
 	// Borrows says that the group comes from a worker's machine and, if it may add jobs, has waited as TX|DELAY asks. It may
 	// add jobs and results although the disk or the memory is full. It needs level 5.
 	Borrows bool
+	// Starts says that the group is among the first of its connection, which may be that of a worker that has not popped yet.
+	// It may store more than others in a full cluster, but no job. It needs level 5.
+	Starts bool
 	// Turn is the client's place in the queue if it was blocked: the groups of a batch that
 	// have one are sorted by it. 0 means none. It is not encoded.
 	Turn uint64
@@ -163,7 +166,9 @@ const (
 	atomicGroup  = 0x80
 	limitedGroup = 0x40 // a work limit follows
 	workerGroup  = 0x20
-	borrowGroup  = 0x10
+	moreFlags    = 0x10 // a byte with these follows:
+	borrowGroup  = 0x01
+	startGroup   = 0x02
 )
 
 // Len returns the number of commands.
@@ -216,13 +221,13 @@ func (g *Group) From(n int) *Group {
 	for range n {
 		d.skip()
 	}
-	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, Borrows: g.Borrows, buf: d.b, n: g.n - n}
+	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, Borrows: g.Borrows, Starts: g.Starts, buf: d.b, n: g.n - n}
 }
 
 // Until returns a group with the first n commands. It shares g's memory.
 func (g *Group) Until(n int) *Group {
 	end := len(g.buf) - g.From(n).Size()
-	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, Borrows: g.Borrows, buf: g.buf[:end:end], n: n}
+	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, Borrows: g.Borrows, Starts: g.Starts, buf: g.buf[:end:end], n: n}
 }
 
 // MaxGroupHeader is the most bytes that Append adds to the Size of a group without a WorkLimit.
@@ -237,13 +242,20 @@ func (g *Group) Append(dst []byte, db int) []byte {
 	if g.Worker {
 		head |= workerGroup
 	}
+	var more byte
 	if g.Borrows {
-		head |= borrowGroup
+		head, more = head|moreFlags, borrowGroup
+	}
+	if g.Starts {
+		head, more = head|moreFlags, more|startGroup
 	}
 	if g.WorkLimit > 0 {
 		dst = binary.AppendUvarint(append(dst, head|limitedGroup), uint64(g.WorkLimit))
 	} else {
 		dst = append(dst, head)
+	}
+	if more != 0 {
+		dst = append(dst, more)
 	}
 	dst = binary.AppendUvarint(dst, uint64(g.n))
 	return append(dst, g.buf...)
@@ -255,6 +267,7 @@ type groupHeader struct {
 	atomic    bool
 	worker    bool
 	borrows   bool
+	starts    bool
 	workLimit int
 }
 
@@ -267,11 +280,12 @@ func (d *decoder) group(at uint64) (h groupHeader, commands uint64) {
 	if level.Shortages.On(at) {
 		h.worker, head = head&workerGroup != 0, head&^workerGroup
 	}
-	if level.WaitingPushes.On(at) {
-		h.borrows, head = head&borrowGroup != 0, head&^borrowGroup
-	}
 	if level.WorkLimits.On(at) && head&limitedGroup != 0 {
 		h.workLimit, head = int(min(max(d.uvarint(), cost.Limit), settings.MaxWorkLimit)), head&^limitedGroup
+	}
+	if head&moreFlags != 0 && level.WaitingPushes.On(at) {
+		more := d.byte()
+		h.borrows, h.starts, head = more&borrowGroup != 0, more&startGroup != 0, head&^moreFlags
 	}
 	if commands = d.uvarint(); head >= Databases {
 		d.fail()

@@ -270,11 +270,11 @@ func TestShortageBoundsGrowth(t *testing.T) {
 			headroom -= int64(fsmtest.StoreOf(c.steady).PinnedLimit()) / 32
 		}
 		fill("ZADD running 1 %.9[1]s; ", headroom/8*5)
-		if c.steady.RoomForResults() < 0 {
+		if c.steady.HoldsJobs() {
 			t.Error("clients that may be no workers have stopped the workers")
 		}
 		fill("borrow INCR results; ", headroom/8*6)
-		if c.steady.RoomForResults() >= 0 {
+		if !c.steady.HoldsJobs() {
 			t.Error("workers get jobs, but cannot store results")
 		}
 		fill("RPOP q; LPUSH q again; ", headroom/8*7)

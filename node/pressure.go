@@ -60,7 +60,7 @@ func (n *Node) largestWrite() int {
 	return cost.LargestWrite(int(min(n.cfg.memory, math.MaxInt)), int(n.replica.Summary().Footprint.Pinned))
 }
 
-func (n *Node) roomForResults() int64 { return n.replica.Summary().RoomForResults }
+func (n *Node) holdsJobs() bool { return n.replica.Summary().HoldsJobs }
 
 // nearlyFull reports whether the next writes may meet the pinned limit.
 func (n *Node) nearlyFull() bool {

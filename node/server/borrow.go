@@ -21,10 +21,8 @@ const (
 	spacePoll = 50 * time.Millisecond
 	// reclaimPause is the first pause after the disks were behind. It doubles, since each refusal costs a rollback.
 	reclaimPause = 250 * time.Millisecond
-	// maxAdvance is how many bytes any connection may borrow, since a worker writes before it first pops. That ends
-	// advanceMargin before it would stop the workers.
-	maxAdvance    = 16 << 10
-	advanceMargin = 256 << 10
+	// maxAdvance is how many bytes of requests a connection may send again with fsm.Group.Starts.
+	maxAdvance = 16 << 10
 )
 
 var txDelay = fsm.Lookup("TX|DELAY")
@@ -46,9 +44,9 @@ func (s *session) canBorrow() bool {
 	return !s.visitor && !s.simple && fsm.FeatureWaitingPushes.On(s.srv.opts.Backend.Level())
 }
 
-// advance reports whether a request of so many bytes may borrow as that of a worker which is starting.
+// advance reports whether a request of so many bytes is sent again as that of a worker which is starting.
 func (s *session) advance(bytes int) bool {
-	if !s.canBorrow() || s.writes.advanced+bytes > maxAdvance || !s.srv.popGate.openAfter(advanceMargin) {
+	if !s.canBorrow() || s.writes.advanced+bytes > maxAdvance {
 		return false
 	}
 	s.writes.advanced += bytes
@@ -125,7 +123,11 @@ func lacksRoom(v resp.Value) bool {
 type spaceWait struct {
 	waited time.Duration
 	resent bool
+	starts bool // the client is not known as a worker
 }
+
+// mark sets the flag of a group that is sent again.
+func (w *spaceWait) mark(g *fsm.Group) { g.Borrows, g.Starts = !w.starts, w.starts }
 
 // awaitResult holds a result that even a worker has no space for, and reports whether to send it again. It waits for as
 // long as the client does, which then runs no further job. Celery's workers may hold any number that are not due yet.
@@ -147,9 +149,10 @@ func (w *spaceWait) awaitResult(s *session) bool {
 // is asked only once more, since it has then refused the request for something else than its sender. Only pushes wait for that.
 func (w *spaceWait) await(s *session, refusal resp.Value, pushes bool, bytes int) bool {
 	full, _ := lackOf(refusal)
-	if full && w.resent || w.waited >= maxSpaceWait || !s.besideWorker() && (pushes || !s.advance(bytes)) {
+	if w.starts = !s.besideWorker(); full && w.resent || w.waited >= maxSpaceWait || w.starts && !s.advance(bytes) {
 		return false
 	}
+	pushes = pushes && !w.starts
 	began, least := time.Now().Add(-w.waited), time.Duration(0)
 	if !full {
 		least = min(2*w.waited+reclaimPause, maxSpaceWait)

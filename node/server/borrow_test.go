@@ -169,12 +169,14 @@ func TestWorkersStartBesideOtherClients(t *testing.T) {
 				}
 			}
 			worker := n.from("a")
-			for lines, replies := range map[string]int{"SET mutex token NX PX 1000": 1, "MULTI\r\nHSET worker:1 birth now\r\nSADD workers 1\r\nEXEC": 4} {
+			for lines, replies := range map[string]int{"SET mutex token NX PX 1000": 1, `EVAL "redis.call('SADD', 'bindings', 'q')" 0`: 1, "MULTI\r\nHSET worker:1 birth now\r\nSADD workers 1\r\nEXEC": 4} {
 				if v, _ := timed(worker, lines, replies); v.IsError() {
 					t.Errorf("%q: %v", lines, v)
 				}
 			}
-			refusedAtOnce(t, "a producer", n.from("c"))
+			if v := n.from("c").value(`EVAL "redis.call('LPUSH', 'q', 'new')" 0`); !lacksRoom(v) {
+				t.Errorf("a producer: %v", v)
+			}
 			if nullOf(worker.value("BRPOP q 1")) {
 				t.Error("the worker gets no job")
 			}

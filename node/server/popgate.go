@@ -16,19 +16,16 @@ const popGatePoll = 250 * time.Millisecond
 // A popGate keeps blocking pops waiting, as on an empty queue, while a full cluster has no space for more results.
 // A library that cannot store a result drops it, and with it the job's retry or successor.
 type popGate struct {
-	room   func() int64 // Options.RoomForResults
-	log    *slog.Logger
-	logged atomic.Int64 // when, in seconds since 1970
+	holdsJobs func() bool // Options.HoldsJobs
+	log       *slog.Logger
+	logged    atomic.Int64 // when, in seconds since 1970
 }
 
 // takesJob reports whether a blocking command takes a job from a list or a sorted set. The state itself limits those that
 // read a stream or take a lease.
 func takesJob(r *row) bool { return r.Group == spec.List || r.Group == spec.SortedSet }
 
-func (g *popGate) closed() bool { return !g.openAfter(0) }
-
-// openAfter reports whether the data may grow by so many bytes without closing the gate.
-func (g *popGate) openAfter(bytes int64) bool { return g.room == nil || g.room() >= bytes }
+func (g *popGate) closed() bool { return g.holdsJobs != nil && g.holdsJobs() }
 
 // await returns when the gate opens or the context ends.
 func (g *popGate) await(ctx context.Context) {

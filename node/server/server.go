@@ -65,8 +65,8 @@ type Options struct {
 	LargestWrite func() int
 	// NearlyFull reports whether the data are at or just below the pinned limit. Default: never.
 	NearlyFull func() bool
-	// RoomForResults is fsm.State.RoomForResults. Default: no limit.
-	RoomForResults func() int64
+	// HoldsJobs is fsm.State.HoldsJobs. Default: never.
+	HoldsJobs func() bool
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients
@@ -153,7 +153,7 @@ func New(opts Options) *Server {
 		usage:     budget.New(crowd.pressure),
 		crowd:     crowd,
 		reads:     newSlots(),
-		popGate:   popGate{room: opts.RoomForResults, log: opts.Log},
+		popGate:   popGate{holdsJobs: opts.HoldsJobs, log: opts.Log},
 		longReads: make(slots, 1),
 		conns:     conns{listeners: map[net.Listener]bool{}, sessions: map[int64]*session{}},
 	}

@@ -95,7 +95,7 @@ func (s *session) readThrottled(size readSize, r *row, args [][]byte) (v resp.Va
 
 // propose has the group of a transaction applied. It may wait for space.
 func (tx *transaction) propose(s *session, db int, group *fsm.Group) ([]resp.Value, uint64, error) {
-	for wait := (spaceWait{}); ; group.Borrows = true {
+	for wait := (spaceWait{}); ; wait.mark(group) {
 		replies, index, err := tx.proposeOnce(s, db, group)
 		if err != nil || !lacksRoom(replies[0]) || !strings.HasPrefix(replies[0].Str, fsm.ExecAbort) || !tx.awaitSpace(s, &wait, replies[0], group.Size()) {
 			s.call.waited += wait.waited
@@ -198,7 +198,7 @@ func (p *pipeline) awaitSpace() {
 	if again {
 		p.replies = append([]resp.Value(nil), p.replies[:last]...) // nil if there are none
 		p.rest = p.whole.From(p.done())
-		p.rest.Borrows = true
+		p.wait.mark(p.rest)
 	}
 	w.began, w.burst.waited = w.began.Add(p.wait.waited-waited), p.wait.waited
 }

@@ -44,9 +44,9 @@ func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {
 	t.Helper()
 	f := &fixture{t: t, node: newAlone(), memory: memory}
 	opts.Backend = f.node
-	opts.RoomForResults = func() (room int64) {
-		f.node.set(func() { room = f.node.state.RoomForResults() })
-		return room
+	opts.HoldsJobs = func() (holds bool) {
+		f.node.set(func() { holds = f.node.state.HoldsJobs() })
+		return holds
 	}
 	opts.RunID = strings.Repeat("ab", 20)
 	opts.Version = "0.0.0"

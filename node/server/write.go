@@ -50,7 +50,7 @@ type writes struct {
 
 	acked    uint64 // log index of the last write that the client was told of
 	burst    burst
-	advanced int    // bytes of requests that have borrowed space before the client was known as a worker
+	advanced int    // bytes of requests that were sent with fsm.Group.Starts
 	pushed   []byte // the key that the last write added elements to; empty for none
 }
 

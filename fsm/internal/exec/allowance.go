@@ -21,7 +21,7 @@ func (tx *Tx) Written() int { return max(tx.st.Keys.Written()-tx.writes.from, 0)
 // jobs, and a restore checks the disks beforehand.
 func (tx *Tx) checkAllowance(c *Command, args [][]byte) {
 	if written := tx.Written(); written > 0 && (c.Flags&spec.Internal == 0 || Wraps(args[0])) && !tx.cleansUp(written) {
-		tx.st.Allowance.Check(written, tx.writes.earlier, tx.Worker || tx.Borrows)
+		tx.st.Allowance.Check(written, tx.writes.earlier, tx.Worker || tx.Borrows || tx.Starts)
 	}
 }
 

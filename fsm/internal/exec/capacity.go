@@ -69,7 +69,7 @@ func (tx *Tx) Short() bool { return tx.st.Shortage.Active() }
 // BeginActivity starts to record what a request does during a shortage; see limits.Shortage.Begin.
 func (tx *Tx) BeginActivity(single bool) {
 	tx.Activity = tx.st.Shortage.Begin(tx.st.Gauges(), single)
-	tx.Activity.Strict, tx.Activity.Borrows = tx.Has(level.PinnedGrowth), tx.Borrows
+	tx.Activity.Strict, tx.Activity.Borrows, tx.Activity.Starts = tx.Has(level.PinnedGrowth), tx.Borrows, tx.Starts
 }
 
 // Judge returns a limits.Rejection if the request that has just run is refused for lack of memory or disk space,

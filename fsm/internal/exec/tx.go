@@ -39,6 +39,7 @@ type Tx struct {
 	Admitted bool            // the OOM check was passed once, for the whole transaction
 	Worker   bool            // see fsm.Group.Worker
 	Borrows  bool            // see fsm.Group.Borrows
+	Starts   bool            // see fsm.Group.Starts
 	Activity limits.Activity // of the request, during a shortage
 
 	writes diskWrites

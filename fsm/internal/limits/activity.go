@@ -20,6 +20,7 @@ const MaxName = 100
 type Activity struct {
 	Strict  bool // the level judges all that pins memory
 	Borrows bool // see fsm.Group.Borrows
+	Starts  bool // see fsm.Group.Starts
 	before  usage
 	// pins says how many eighths of the headroom it may use if it stores nothing, and yet pins more memory; 0 for any.
 	pins   int64

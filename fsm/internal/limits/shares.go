@@ -1,10 +1,6 @@
 package limits
 
-import (
-	"math"
-
-	"github.com/trivetdb/trivet/fsm/internal/level"
-)
+import "github.com/trivetdb/trivet/fsm/internal/level"
 
 // The shares of the headroom, in eighths. A request is accepted until the data have grown by its share. What would lose a
 // job gets more than what would lose a result, so results cannot crowd it out. Other numbers need a new level.
@@ -42,6 +38,8 @@ func (s *Shortage) share(a *Activity, worker bool) (eighths int64, ok bool) {
 		return jobs, false
 	case a.Strict && (worker || a.Borrows):
 		return heldResultShare, true
+	case a.Starts:
+		return takeShare, true
 	case s.draining():
 		return resultShare, true
 	}
@@ -78,14 +76,13 @@ func (r Resource) fits(g Gauges, a *Activity, base, eighths int64) bool {
 	return after <= before || before-base <= line && after-base <= most
 }
 
-// RoomForResults returns the bytes that are left below takeShare. Beyond it workers should get no more jobs, since there
-// might be no space for their results. Sessions act on that, and the state does not.
-func (s *Shortage) RoomForResults(g Gauges) int64 {
-	left := int64(math.MaxInt64)
+// HoldsJobs reports whether so much of the headroom is used that workers should get no more jobs, since there might be no
+// space for their results. Sessions act on that, and the state does not.
+func (s *Shortage) HoldsJobs(g Gauges) bool {
 	for i, base := range s.Base {
-		if r := Resource(i); base != 0 && g.Has(level.PinnedGrowth) {
-			left = min(left, base+part(r.room(g, base, true), takeShare)-g.Used(r))
+		if r := Resource(i); base != 0 && g.Has(level.PinnedGrowth) && g.Used(r)-base > part(r.room(g, base, true), takeShare) {
+			return true
 		}
 	}
-	return left
+	return false
 }
