@@ -267,6 +267,13 @@ func TestLimitOfLoadedStrings(t *testing.T) {
 			}
 		}
 	})
+	t.Run("nor do the rounds of a sort", func(t *testing.T) {
+		m := backlogMachine(t, "64mb").Set("work-memory", "20mb")
+		fillBacklog(m, "RPUSH", "ids", 100_000, func(i int) []string { return []string{strconv.Itoa(i % 10)} })
+		if v := request(m, "SORT ids LIMIT 0 1"); v.IsError() {
+			t.Error(v.Str)
+		}
+	})
 	t.Run("nor does hashing", func(t *testing.T) {
 		m := backlog("64mb").Set("work-memory", "12mb")
 		fillBacklog(m, "SADD", "s", 60, func(i int) []string { return []string{payloadOf(i, 100_000)} })
