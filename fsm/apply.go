@@ -309,7 +309,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		return nil
 	}
 	if tx.Short() {
-		if !tx.Skip && !(tx.Borrows && limits.Enqueues(c.Row)) && s.store.Shortage.TurnsAway(c.Row, s.argv, tx.Worker) {
+		if !tx.Skip && !((tx.Borrows || tx.Worker && tx.Has(level.PinnedGrowth)) && limits.Enqueues(c.Row)) && s.store.Shortage.TurnsAway(c.Row, s.argv, tx.Worker) {
 			*reply = s.store.Shortage.Refusal(s.store.Gauges())
 			return nil
 		}

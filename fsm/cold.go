@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -99,8 +100,11 @@ func (s *State) Footprint() Footprint {
 	}
 }
 
-// HoldsJobs reports whether the cluster is full, and what workers keep has used so much of the headroom that they should get no more jobs.
-func (s *State) HoldsJobs() bool { return s.store.Shortage.HoldsJobs(s.store.Gauges()) }
+// A Hold says how far a full cluster is beyond the line at which workers should get fewer jobs.
+type Hold = limits.Hold
+
+// Hold returns the present Hold.
+func (s *State) Hold() Hold { return s.store.Shortage.Hold(s.store.Gauges()) }
 
 // Allowance returns how many bytes requests have been charged for writing to the nodes' disks, and how many more they
 // may write. Until the leader has granted any, there is no limit and nothing is counted.

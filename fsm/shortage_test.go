@@ -26,6 +26,10 @@ type shortCluster struct {
 
 // eachShortage runs a test for each resource.
 func eachShortage(t *testing.T, test func(*testing.T, *shortCluster)) {
+	eachShortageAt(t, fsm.NewestLevel, test)
+}
+
+func eachShortageAt(t *testing.T, level uint64, test func(*testing.T, *shortCluster)) {
 	for name, c := range map[string]shortCluster{
 		"disk": {
 			refusal: fsm.ErrDiskFull.Str,
@@ -42,7 +46,7 @@ func eachShortage(t *testing.T, test func(*testing.T, *shortCluster)) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c.replicas, c.now = newReplicas(t, fsm.NewestLevel), 1000
+			c.replicas, c.now = newReplicas(t, level), 1000
 			c.accepts("RPUSH q a b c d e f; ZADD later 1 x 2 y; HSET job:a data 1; XADD s 1-1 k v; XADD s 2-1 k v; XGROUP|CREATE CREATE s g 0; SET old v")
 			test(t, &c)
 			c.verify()
@@ -104,6 +108,7 @@ func (c *shortCluster) refuses(requests ...string) {
 
 var producerRequests = []string{
 	"LPUSH q new",
+	"ZADD later 3 " + strings.Repeat("j", limits.MaxName+1),
 	"RPUSH other new",
 	"LINSERT q BEFORE f new",
 	"COPY q copy",
@@ -164,8 +169,18 @@ func TestShortageAdmitsWorkers(t *testing.T) {
 	}
 }
 
-func TestWorkersReturnNoMoreThanWasTaken(t *testing.T) {
+// Jobs that a worker enqueues leave no debt, so they do not make the next retry wait.
+func TestWorkersFanOut(t *testing.T) {
 	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		c.begin(c)
+		if c.accepts("BRPOP q 0", "worker LPUSH q 1 2 3", "worker SADD queues q; LPUSH q 4 5"); c.send("TX|DELAY").Int != 0 {
+			t.Error("a push has to wait")
+		}
+	})
+}
+
+func TestWorkersReturnNoMoreThanWasTaken(t *testing.T) {
+	eachShortageAt(t, 4, func(t *testing.T, c *shortCluster) {
 		c.begin(c)
 		c.accepts("RPOP q 2")
 		c.refuses("worker LPUSH q 1 2 3")
@@ -208,7 +223,7 @@ func TestLongJobsAreRetried(t *testing.T) {
 // Jobs that were popped just before a shortage exist only in their workers.
 func TestShortageBeginsUnderWorkers(t *testing.T) {
 	for pause, admitted := range map[int64]bool{limits.RecentTake: true, limits.RecentTake + 1: false} {
-		eachShortage(t, func(t *testing.T, c *shortCluster) {
+		eachShortageAt(t, 4, func(t *testing.T, c *shortCluster) {
 			c.accepts("BRPOP q 0")
 			c.now += pause
 			c.begin(c)
@@ -270,11 +285,12 @@ func TestShortageBoundsGrowth(t *testing.T) {
 			headroom -= int64(fsmtest.StoreOf(c.steady).PinnedLimit()) / 32
 		}
 		fill("ZADD running 1 %.9[1]s; ", headroom/8*5)
-		if c.steady.HoldsJobs() {
+		fill("worker LPUSH q 1 2 3; ", headroom/8*5)
+		if c.steady.Hold().Excess > 0 {
 			t.Error("clients that may be no workers have stopped the workers")
 		}
-		fill("borrow INCR results; ", headroom/8*6)
-		if !c.steady.HoldsJobs() {
+		fill("borrow INCR results; ", headroom/8*7)
+		if !c.steady.Hold().Stops {
 			t.Error("workers get jobs, but cannot store results")
 		}
 		fill("RPOP q; LPUSH q again; ", headroom/8*7)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/memory"
@@ -60,7 +61,7 @@ func (n *Node) largestWrite() int {
 	return cost.LargestWrite(int(min(n.cfg.memory, math.MaxInt)), int(n.replica.Summary().Footprint.Pinned))
 }
 
-func (n *Node) holdsJobs() bool { return n.replica.Summary().HoldsJobs }
+func (n *Node) hold() fsm.Hold { return n.replica.Summary().Hold }
 
 // nearlyFull reports whether the next writes may meet the pinned limit.
 func (n *Node) nearlyFull() bool {

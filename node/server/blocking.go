@@ -33,6 +33,7 @@ const (
 var (
 	txWoken = fsm.Lookup("TX|WOKEN")
 	txLast  = fsm.Lookup("TX|LAST")
+	exists  = fsm.Lookup("EXISTS")
 )
 
 // A blocked is what a session waits with: for data, or for anything else that ends by
@@ -88,7 +89,11 @@ func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, bega
 		b.until = began.Add(time.Duration(w.Timeout) * time.Millisecond)
 	}
 	if takesJob(r) && s.srv.popGate.closed() {
-		switch next, err := s.waitWhile(s.srv.popGate.await, b.until); {
+		ready := func() bool {
+			v, _ := s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: exists, Args: append([][]byte{nil}, w.Keys...), DB: b.db}, false)
+			return v.Int > 0
+		}
+		switch next, err := s.waitWhile(func(ctx context.Context) { s.srv.popGate.await(ctx, ready) }, b.until); {
 		case err != nil, next == timedOut:
 			return resp.Value{Kind: resp.NullArray}, time.Now(), err
 		case next == interrupted:

@@ -252,7 +252,7 @@ func TestWorkersStopBeforeResultsAreRefused(t *testing.T) {
 						t.Fatalf("result %d: %v", done, v)
 					}
 				}
-				for i := range 20 { // of jobs that other workers had taken
+				for i := range 50 { // of jobs that other workers had taken
 					if v := store(done + i); v.IsError() {
 						t.Fatalf("result %d after the last pop: %v", i, v)
 					}
@@ -281,13 +281,40 @@ func TestOthersDoNotStopWorkers(t *testing.T) {
 		worker.SetDeadline(time.Time{})
 		worker.value("BRPOP q 1")
 		for _, c := range []struct{ host, format string }{
-			{"a", "SET cache:%d %s EX 86400"}, {"a", "SETEX more:%d 86400 %s"}, {"b", "HSET sessions %d %s"}, {"b", "ZADD later 1 %d%s"},
+			{"a", "SET cache:%d %s EX 86400"}, {"a", "SETEX more:%d 86400 %s"}, {"b", "HSET sessions %d %s"}, {"b", "MULTI\r\nZADD later 1 %[1]d\r\nHSET jobs %[1]d %s\r\nEXEC"},
 		} {
 			w := n.from(c.host)
-			for i := 0; !w.value(fmt.Sprintf(c.format, i, entry)).IsError(); i++ {
+			for i, v := 0, resp.OK; !v.IsError(); i++ {
+				v, _ = timed(w, fmt.Sprintf(c.format, i, entry), 1+strings.Count(c.format, "\n"))
 			}
 			if v := worker.value("BRPOP q 1"); nullOf(v) {
 				t.Errorf("no job after %q from %s", c.format, c.host)
+			}
+		}
+	})
+}
+
+// Jobs grow while they fail, since each keeps its error. Once they succeed again, running them frees space.
+func TestHeldJobsAreTried(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		worker, failed := n.from("a"), 0
+		worker.SetDeadline(time.Time{})
+		take := func() bool { return !nullOf(worker.value("BRPOP q 2")) }
+		for outage := time.Now().Add(20 * time.Minute); time.Now().Before(outage); {
+			if take() {
+				failed++
+				worker.Conn.Send([]string{"LPUSH", "q", strings.Repeat("e", 1_900_000+min(failed, 20)*10_000+failed*3000)})
+				if v, _ := worker.Conn.Receive(); v.IsError() {
+					t.Fatalf("retry %d: %v", failed, v)
+				}
+			}
+		}
+		if !n.popGate.closed() || failed > 60 {
+			t.Fatalf("%d jobs have failed; closed: %v", failed, n.popGate.closed())
+		}
+		for end := time.Now().Add(15 * time.Minute); worker.value("LLEN q").Int > 0; take() {
+			if time.Now().After(end) {
+				t.Fatalf("the queue is not drained: %+v", n.popGate.hold())
 			}
 		}
 	})

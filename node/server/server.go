@@ -65,8 +65,8 @@ type Options struct {
 	LargestWrite func() int
 	// NearlyFull reports whether the data are at or just below the pinned limit. Default: never.
 	NearlyFull func() bool
-	// HoldsJobs is fsm.State.HoldsJobs. Default: never.
-	HoldsJobs func() bool
+	// Hold is fsm.State.Hold. Default: none.
+	Hold func() fsm.Hold
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients
@@ -139,6 +139,9 @@ func New(opts Options) *Server {
 	if opts.Views == nil {
 		opts.Views = new(pressure.Views)
 	}
+	if opts.Hold == nil {
+		opts.Hold = func() fsm.Hold { return fsm.Hold{} }
+	}
 	crowd := &crowd{gauge: opts.Views.Gauge}
 	if opts.LikelyLevel == nil {
 		opts.LikelyLevel = func() uint64 { return opts.Backend.Level() }
@@ -153,7 +156,7 @@ func New(opts Options) *Server {
 		usage:     budget.New(crowd.pressure),
 		crowd:     crowd,
 		reads:     newSlots(),
-		popGate:   popGate{holdsJobs: opts.HoldsJobs, log: opts.Log},
+		popGate:   popGate{hold: opts.Hold, log: opts.Log},
 		longReads: make(slots, 1),
 		conns:     conns{listeners: map[net.Listener]bool{}, sessions: map[int64]*session{}},
 	}

@@ -44,8 +44,8 @@ func startOn(t testing.TB, memory transport.Network, opts Options) *fixture {
 	t.Helper()
 	f := &fixture{t: t, node: newAlone(), memory: memory}
 	opts.Backend = f.node
-	opts.HoldsJobs = func() (holds bool) {
-		f.node.set(func() { holds = f.node.state.HoldsJobs() })
+	opts.Hold = func() (holds fsm.Hold) {
+		f.node.set(func() { holds = f.node.state.Hold() })
 		return holds
 	}
 	opts.RunID = strings.Repeat("ab", 20)

@@ -32,7 +32,7 @@ type Activity struct {
 	taken  int  // elements that left lists and sorted sets; stream entries and leases that were read or settled
 	popped bool // some of those have left a list
 	queued int  // elements added to lists, and delayed jobs
-	filed  int  // members added to large sorted sets, and entries to streams without MAXLEN
+	filed  int  // members added to large sorted sets, long ones from level 5 on, and entries to streams without MAXLEN
 	noted  int  // members added to small sorted sets, and entries to streams with MAXLEN
 }
 
@@ -71,8 +71,9 @@ func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, re
 		a.taken += min(len(reply.Elems), 1)
 		return
 	}
+	jobs := a.Strict && c.Role == spec.AddsScored && !storesNames(c, args)
 	for _, change := range changes {
-		a.addLength(&change, stores)
+		a.addLength(&change, stores, jobs)
 	}
 }
 
@@ -91,8 +92,8 @@ func storesNames(c *spec.Row, args [][]byte) bool {
 }
 
 // addLength records how the length of a container has changed. Commands such as RENAME seem to add
-// elements, but do not store any.
-func (a *Activity) addLength(u *keyspace.Change, stores bool) {
+// elements, but do not store any. Jobs says that new members are too long for names.
+func (a *Activity) addLength(u *keyspace.Change, stores, jobs bool) {
 	kind, before, length := u.Lengths()
 	switch added := length - before; {
 	case kind == keyspace.Hash || kind == keyspace.Set:
@@ -101,7 +102,7 @@ func (a *Activity) addLength(u *keyspace.Change, stores bool) {
 	case added <= 0 || !stores:
 	case kind == keyspace.List:
 		a.queued += added
-	case kind == keyspace.ZSet && length <= MaxRegistry:
+	case kind == keyspace.ZSet && length <= MaxRegistry && !jobs:
 		a.noted += added
 	default:
 		a.filed += added

@@ -20,9 +20,9 @@ func (s *Shortage) maxDebt(g Gauges) int64 {
 	return max(PinnedMemory.Headroom(g, 0)/4, 1)
 }
 
-// lends reports whether a request that has added jobs may stay, as a loan.
-func (s *Shortage) lends(g Gauges, a *Activity) bool {
-	return a.Borrows && a.adds() && s.debt+a.owes(g) <= s.maxDebt(g)
+// lends reports whether a request that has added jobs may stay, as a loan. Others cannot use up those of a worker's connection.
+func (s *Shortage) lends(g Gauges, a *Activity, worker bool) bool {
+	return a.Borrows && a.adds() && (worker || s.debt+a.owes(g) <= s.maxDebt(g))
 }
 
 func (a *Activity) adds() bool {

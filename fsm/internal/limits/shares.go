@@ -7,19 +7,19 @@ import "github.com/trivetdb/trivet/fsm/internal/level"
 const (
 	startupShare = 0 // stands for StartupBytes
 	resultShare  = 4
-	// takeShare is where blocking pops begin to wait. Only workers get beyond it, to finish the jobs that they hold.
-	takeShare       = 5
-	heldResultShare = 6
-	// moveShare is for requests that take or finish jobs. Their jobs stay where they are if they are refused.
-	moveShare  = 7
-	wholeShare = 8
+	// Beyond takeShare blocking pops take turns, and beyond stopShare they stop. Only workers get beyond the first.
+	takeShare = 5
+	stopShare = 6
+	// finishShare is for workers' results, and for requests that take or finish jobs, which lose nothing if they are refused.
+	finishShare = 7
+	wholeShare  = 8
 	// level4JobShare is for all jobs and registry entries at level 4, where moves get all.
 	level4JobShare = 6
 )
 
 // share returns how much of the headroom a request may use. It reports false for a producer, who gets that only as a loan.
 func (s *Shortage) share(a *Activity, worker bool) (eighths int64, ok bool) {
-	moves, jobs, notes := int64(moveShare), int64(wholeShare), int64(takeShare)
+	moves, jobs, notes := int64(finishShare), int64(wholeShare), int64(takeShare)
 	switch {
 	case !a.Strict:
 		moves, jobs, notes = wholeShare, level4JobShare, level4JobShare
@@ -30,6 +30,8 @@ func (s *Shortage) share(a *Activity, worker bool) (eighths int64, ok bool) {
 	switch {
 	case a.moves():
 		return moves, true
+	case s.fansOut(a, worker):
+		return takeShare, true
 	case added > 0:
 		return jobs, worker && added <= s.Returns+int64(a.taken)
 	case a.noted > 0 && s.draining():
@@ -37,13 +39,19 @@ func (s *Shortage) share(a *Activity, worker bool) (eighths int64, ok bool) {
 	case a.noted > 0 && a.payload: // a worker that starts may register its name, but has no job to record
 		return jobs, false
 	case a.Strict && (worker || a.Borrows):
-		return heldResultShare, true
+		return finishShare, true
 	case a.Starts:
 		return takeShare, true
 	case s.draining():
 		return resultShare, true
 	}
 	return startupShare, true
+}
+
+// fansOut reports whether a worker adds more jobs than were taken. Up to takeShare that is no loan, so a job that
+// enqueues several neither waits nor leaves a debt for the next retry.
+func (s *Shortage) fansOut(a *Activity, worker bool) bool {
+	return a.Strict && worker && !a.Borrows && !a.moves() && int64(a.queued+a.filed) > s.Returns+int64(a.taken)
 }
 
 // room returns the headroom that the shares divide. Strict is Activity.Strict.
@@ -76,13 +84,20 @@ func (r Resource) fits(g Gauges, a *Activity, base, eighths int64) bool {
 	return after <= before || before-base <= line && after-base <= most
 }
 
-// HoldsJobs reports whether so much of the headroom is used that workers should get no more jobs, since there might be no
-// space for their results. Sessions act on that, and the state does not.
-func (s *Shortage) HoldsJobs(g Gauges) bool {
+// A Hold says how far a full cluster is beyond the line at which workers should get fewer jobs, since there might be no
+// space for their results. Sessions act on that, and the state does not. The zero value holds nothing back.
+type Hold struct {
+	Excess int64 // bytes
+	Stops  bool  // workers should get no job at all
+}
+
+// Hold returns the present Hold.
+func (s *Shortage) Hold(g Gauges) (h Hold) {
 	for i, base := range s.Base {
-		if r := Resource(i); base != 0 && g.Has(level.PinnedGrowth) && g.Used(r)-base > part(r.room(g, base, true), takeShare) {
-			return true
+		if r := Resource(i); base != 0 && g.Has(level.PinnedGrowth) {
+			room, grown := r.room(g, base, true), g.Used(r)-base
+			h = Hold{h.Excess + max(grown-part(room, takeShare), 0), h.Stops || grown > part(room, stopShare)}
 		}
 	}
-	return false
+	return h
 }

@@ -205,10 +205,10 @@ func (s *Shortage) Begin(g Gauges, single bool) Activity {
 
 // Judge returns a rejection if the request that has just run must be rolled back, else nil.
 func (s *Shortage) Judge(g Gauges, a *Activity, worker bool, now int64) (why any) {
-	borrowed := false
+	borrowed, fansOut := false, s.fansOut(a, worker)
 	if a.stores {
 		eighths, ok := s.share(a, worker)
-		if borrowed = !ok && s.lends(g, a); !ok && !borrowed {
+		if borrowed = !ok && s.lends(g, a, worker); !ok && !borrowed {
 			return Rejection{s.Refusal(g)}
 		}
 		for i, base := range s.Base {
@@ -223,6 +223,8 @@ func (s *Shortage) Judge(g Gauges, a *Activity, worker bool, now int64) (why any
 		s.Taken(now)
 	}
 	switch {
+	case fansOut:
+		return nil
 	case a.moves():
 		s.Returns += int64(a.taken - a.queued)
 	case !borrowed:

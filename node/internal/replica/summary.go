@@ -11,7 +11,7 @@ type Summary struct {
 	Expired        uint64 // see fsm.State.Expired
 	ExpiredFields  uint64 // see fsm.State.ExpiredFields
 	Overruns       uint64 // see fsm.State.Overruns
-	HoldsJobs      bool   // see fsm.State.HoldsJobs
+	Hold           fsm.Hold
 	Footprint      fsm.Footprint
 	Link           fsm.Link
 	Feed           fsm.Feed
@@ -27,7 +27,7 @@ type allowance struct {
 
 func summarize(s *fsm.State) Summary {
 	sum := Summary{Bytes: s.Bytes(), MaxMemory: s.Settings().MaxMemory(), Expired: s.Expired(), Overruns: s.Overruns(), changes: s.Changes()}
-	sum.Footprint, sum.ExpiredFields, sum.HoldsJobs = s.Footprint(), s.ExpiredFields(), s.HoldsJobs()
+	sum.Footprint, sum.ExpiredFields, sum.Hold = s.Footprint(), s.ExpiredFields(), s.Hold()
 	sum.allowance.spent, sum.allowance.left, sum.allowance.granted = s.Allowance()
 	sum.Link, sum.Feed = s.Link(), s.Feed()
 	for db := range fsm.Databases {
