@@ -315,7 +315,7 @@ func TestBlockingMany(t *testing.T) {
 		}
 		c.queued(n)
 		wait.Wait()
-		if got := leader.replica.Counters().Entries - entries; got > 3 {
+		if got := leader.replica.Counters().Entries - entries; got > 3+2*3 { // each node records the workers' host
 			t.Errorf("%d log entries for clients that do nothing", got)
 		}
 		c.queued(0)
