@@ -141,11 +141,11 @@ type Group struct {
 	// Worker says that the client pops jobs, and so holds their only copy. It may put them back even
 	// if the disk or the memory is full. It needs level 4.
 	Worker bool
-	// Borrows says that the group comes from a worker's machine and, if it may add jobs, has waited as TX|DELAY asks. It may
+	// Borrows says that the group comes from a worker's machine and, if it may add jobs, has waited as Hold.Indebted asks. It may
 	// add jobs and results although the disk or the memory is full. It needs level 5.
 	Borrows bool
 	// Starts says that the group is among the first of its connection, which may be that of a worker that has not popped yet.
-	// It may store more than others in a full cluster, but no job. It needs level 5.
+	// It may store or borrow more than others in a full cluster. It needs level 5.
 	Starts bool
 	// Turn is the client's place in the queue if it was blocked: the groups of a batch that
 	// have one are sorted by it. 0 means none. It is not encoded.

@@ -176,7 +176,7 @@ func TestShortageAdmitsWorkers(t *testing.T) {
 func TestWorkersFanOut(t *testing.T) {
 	eachShortage(t, func(t *testing.T, c *shortCluster) {
 		c.begin(c)
-		if c.accepts("BRPOP q 0", "worker LPUSH q 1 2 3", "worker SADD queues q; LPUSH q 4 5"); c.send("TX|DELAY").Int != 0 {
+		if c.accepts("BRPOP q 0", "worker LPUSH q 1 2 3", "worker SADD queues q; LPUSH q 4 5"); c.steady.Hold().Indebted {
 			t.Error("a push has to wait")
 		}
 	})
@@ -196,18 +196,17 @@ func TestPushesBorrow(t *testing.T) {
 	eachShortage(t, func(t *testing.T, c *shortCluster) {
 		c.accepts("RPUSH large " + strings.Repeat("j", 1000))
 		c.begin(c)
-		delay := func() int64 { return c.send("TX|DELAY").Int }
-		if c.accepts("BRPOP q 0"); delay() != 0 {
-			t.Errorf("with space that a worker has freed, a push waits for %d ms", delay())
+		if c.accepts("BRPOP q 0"); c.steady.Hold().Indebted {
+			t.Error("a push waits although a worker has freed space")
 		}
 		c.accepts("borrow LPUSH q 1", "borrow SADD queues q; LPUSH q 2", "borrow lua LPUSH q 3")
 		c.refuses("LPUSH q new", "borrow SET plain v")
-		if d := delay(); d < 1000 || d > 5000 {
-			t.Errorf("a little in debt, a push waits for %d ms", d)
+		if !c.steady.Hold().Indebted {
+			t.Error("a push does not wait although that space is used up")
 		}
 		c.accepts("worker LPUSH q f") // the others have not used up what the worker may put back
-		if c.accepts("RPOP large"); delay() != 0 {
-			t.Errorf("with the debt repaid, a push waits for %d ms", delay())
+		if c.accepts("RPOP large"); c.steady.Hold().Indebted {
+			t.Error("a push waits although the debt is repaid")
 		}
 	})
 }

@@ -63,8 +63,4 @@ func (n *Node) largestWrite() int {
 
 func (n *Node) hold() fsm.Hold { return n.replica.Summary().Hold }
 
-// nearlyFull reports whether the next writes may meet the pinned limit.
-func (n *Node) nearlyFull() bool {
-	f := n.replica.Summary().Footprint
-	return f.PinnedLimit > 0 && f.Pinned >= f.PinnedLimit-f.PinnedLimit/64
-}
+func (n *Node) nearlyFull() bool { return n.replica.NearlyFull() }

@@ -12,8 +12,6 @@ var transactionsRows = []Row{
 		Summary: "Skip the rest of the group if the data exceeds maxmemory."},
 	{Name: "TX|REVISION", Arity: 2, Flags: Read | Internal | Alias, Memory: Builds, Keys: Keys{1, 1, 1}, Group: Transactions, Since: "1.0.0",
 		Summary: "Get the revision of a key."},
-	{Name: "TX|DELAY", Arity: 1, Flags: Read | Internal | Alias, Feature: level.WaitingPushes, Memory: Builds, Group: Transactions, Since: "8.8.0",
-		Summary: "Get the milliseconds for which a refused push has to wait."},
 	{Name: "TX|WOKEN", Arity: 1, Flags: Write | Internal | Alias, Memory: Builds, Role: Measured, Propagation: Indirect, Group: Transactions, Since: "2.0.0",
 		Summary: "Make the next blocking command ignore keys of the wrong type, because it has already waited."},
 	{Name: "TX|POP", Arity: -4, Flags: Write | Internal | Alias, Feature: level.TrackedPops, Memory: Seeks, Role: Measured, Propagation: Indirect, Group: Transactions, Since: "7.2.0",

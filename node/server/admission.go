@@ -32,7 +32,7 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 		return false
 	case !fsm.FeatureShortages.On(s.srv.opts.Backend.Level()): // the state would accept anything
 		return true
-	case s.tx.open || s.worker:
+	case s.tx.open || s.sender.pops || s.signs(r, args):
 		return false
 	}
 	size := 0
@@ -45,7 +45,7 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 // lacksSpace reports whether a transaction is refused before it gets into the log: it pushes to a
 // list, and has no command that could take a job.
 func (tx *transaction) lacksSpace(s *session) bool {
-	return s.srv.short.Load() && !s.worker &&
+	return s.srv.short.Load() && !s.sender.works() &&
 		slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Pushes }) &&
 		!slices.ContainsFunc(tx.queue, func(q queued) bool { return mayTake(q.row) }) && !s.besideWorker()
 }
@@ -61,7 +61,7 @@ func mayTake(r *row) bool {
 
 // isWorker returns the fsm.Group.Worker for the session's writes.
 func (s *session) isWorker() bool {
-	return s.worker && fsm.FeatureShortages.On(s.srv.opts.Backend.Level())
+	return s.sender.works() && fsm.FeatureShortages.On(s.srv.opts.Backend.Level())
 }
 
 // paceRefusals waits for fullDelay for each reply that reports a full disk.

@@ -63,7 +63,7 @@ type Options struct {
 	// LargestWrite returns the bytes of the largest request or transaction that the node has memory for.
 	// Default: no limit.
 	LargestWrite func() int
-	// NearlyFull reports whether the data are at or just below the pinned limit. Default: never.
+	// NearlyFull reports whether the next writes may be refused for lack of memory or disk space. Default: never.
 	NearlyFull func() bool
 	// Hold is fsm.State.Hold. Default: none.
 	Hold func() fsm.Hold

@@ -38,9 +38,9 @@ type session struct {
 	writes    writes
 	tx        transaction
 	replies   replyMode
-	pipelined int64                   // commands since the last read of the connection
-	popped    []uint64                // numbers of pops that the next reply answers
-	worker    bool                    // has sent a blocking pop, or a script that only pops; see fsm.Group.Worker
+	pipelined int64    // commands since the last read of the connection
+	popped    []uint64 // numbers of pops that the next reply answers
+	sender    sender
 	feeds     feeds                   // what is pushed to the client
 	blocked   atomic.Pointer[blocked] // nil while the client does not wait
 	admin     *operator.Session       // nil before its first command of that package
@@ -228,7 +228,7 @@ func (s *session) release() {
 	if s.admin != nil {
 		s.admin.Close()
 	}
-	if s.worker {
+	if s.sender.entered {
 		s.srv.workers.leave(hostOfConn(s.conn))
 	}
 	s.leaveMonitors()

@@ -3,7 +3,6 @@ package server
 import (
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -93,24 +92,6 @@ func (s *session) readThrottled(size readSize, r *row, args [][]byte) (v resp.Va
 	return errThrottled, nil
 }
 
-// propose has the group of a transaction applied. It may wait for space.
-func (tx *transaction) propose(s *session, db int, group *fsm.Group) ([]resp.Value, uint64, error) {
-	for wait := (spaceWait{}); ; wait.mark(group) {
-		replies, index, err := tx.proposeOnce(s, db, group)
-		if err != nil || !lacksRoom(replies[0]) || !strings.HasPrefix(replies[0].Str, fsm.ExecAbort) || !tx.awaitSpace(s, &wait, replies[0], group.Size()) {
-			s.call.waited += wait.waited
-			return replies, index, err
-		}
-	}
-}
-
-// awaitSpace reports whether to send a refused transaction again. One that publishes what it stores is a result, as Celery's are.
-func (tx *transaction) awaitSpace(s *session, wait *spaceWait, refusal resp.Value, bytes int) bool {
-	pushes := slices.ContainsFunc(tx.queue, func(q queued) bool { return mayPush(q.row) })
-	return wait.await(s, refusal, pushes, bytes) ||
-		!pushes && slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Flags&spec.PubSub != 0 }) && s.besideWorker() && wait.awaitResult(s)
-}
-
 func (tx *transaction) proposeOnce(s *session, db int, group *fsm.Group) (replies []resp.Value, index uint64, err error) {
 	identify := func() throttle.Request {
 		commands := make([]throttle.Command, len(tx.queue))
@@ -173,34 +154,15 @@ func (p *pipeline) propose() error {
 			return err
 		}
 		if n := len(p.replies); p.done() == p.whole.Len() && p.replies[n-1].Kind == resp.Error {
-			p.awaitSpace()
+			if err := p.awaitSpace(); err != nil {
+				return err
+			}
 		}
 	}
 	if p.refused == p.whole.Len() { // otherwise good commands would wait, too
 		s.writes.began = s.writes.began.Add(s.delayRefusal())
 	}
 	return nil
-}
-
-// awaitSpace takes back the reply to the last command, if that is to be sent again. Any other would overtake those
-// that follow it; see endsWithHeldPush. A group with several refusals is a producer's, who gets them at once.
-func (p *pipeline) awaitSpace() {
-	w, last, waited := &p.s.writes, len(p.replies)-1, p.wait.waited
-	full, _ := lackOf(p.replies[last])
-	again := false
-	switch pushes := mayPush(w.rows[len(w.rows)-1]); {
-	case slices.IndexFunc(p.replies, lacksRoom) != last:
-	case !pushes && p.s.worker && p.s.besideWorker() && w.rows[len(w.rows)-1].Flags&spec.DenyOOM != 0:
-		again = p.wait.awaitResult(p.s)
-	case !full || !w.caches:
-		again = p.wait.await(p.s, p.replies[last], pushes, p.whole.From(p.done()-1).Size())
-	}
-	if again {
-		p.replies = append([]resp.Value(nil), p.replies[:last]...) // nil if there are none
-		p.rest = p.whole.From(p.done())
-		p.wait.mark(p.rest)
-	}
-	w.began, w.burst.waited = w.began.Add(p.wait.waited-waited), p.wait.waited
 }
 
 // advance deals with the next suspect, or with the commands before it.

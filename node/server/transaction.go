@@ -165,7 +165,8 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	tx := s.tx
 	s.tx = transaction{}
 	s.call.inExec = true
-	defer func() { s.call.inExec = false }()
+	s.sender.signed = slices.ContainsFunc(tx.queue, func(q queued) bool { return s.signs(q.row, q.args) })
+	defer func() { s.call.inExec, s.sender.signed = false, false }()
 	switch {
 	case !tx.open:
 		return errNoExec

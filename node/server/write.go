@@ -48,10 +48,9 @@ type writes struct {
 	pops      []numbered  // those whose delivery is watched, in order
 	actions   []jobAction // to be logged
 
-	acked    uint64 // log index of the last write that the client was told of
-	burst    burst
-	advanced int    // bytes of requests that were sent with fsm.Group.Starts
-	pushed   []byte // the key that the last write added elements to; empty for none
+	acked  uint64 // log index of the last write that the client was told of
+	burst  burst
+	pushed []byte // the key that the last write added elements to; empty for none
 }
 
 // shrink frees what an idle connection has no use for.
@@ -68,6 +67,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 			return err
 		}
 	}
+	s.sender.signed = s.sender.signed || s.signs(r, args)
 	s.showMonitors(r, args)
 	s.trackLogged(r, args)
 	c, name, sent, number := r.command, args[0], len(args), s.popNumber(r, args)
@@ -139,7 +139,7 @@ func (s *session) submit() error {
 	room := w.pops[:0]
 	s.end.changing.Store(w.users)
 	defer func() {
-		w.rows, w.receivers, w.lua, w.users = w.rows[:0], nil, false, false
+		w.rows, w.receivers, w.lua, w.users, s.sender.signed = w.rows[:0], nil, false, false, false
 		s.logUnansweredJobActions()
 		s.lose(w.pops)
 		w.pops = room

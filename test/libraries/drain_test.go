@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -103,20 +104,50 @@ func drainFull(t *testing.T, short shortage, l library) {
 	c.SameState()
 }
 
-// fromOtherHost returns the address of a relay to a node, whose connections come from another loopback address.
+// TestDrainWithoutHosts gives each of the workers' connections an address of its own, so a node has only the
+// requests to go by. That is also all it has if producers on the workers' host have borrowed what they can.
+func TestDrainWithoutHosts(t *testing.T) {
+	short := shortages[1]
+	for _, l := range []library{celery, sidekiq} {
+		t.Run(l.name, func(t *testing.T) {
+			tools := l.install(t, url)
+			c, fill := short.start(t)
+			s := newScenario(t, c, l, url, tools)
+			s.produce("JOBS=200", "PAUSE=0", "NO_RESULTS=yes", "STOP="+s.dir)
+			if status := s.producers[0].ends(patience); status != 0 {
+				t.Fatalf("the producer ended with status %d", status)
+			}
+			fill()
+			var hosts atomic.Int32
+			s.env = append(s.env, "NODES="+relayFrom(t, s.home.Redis, func() net.IP { return net.IPv4(127, 0, 1, byte(hosts.Add(1))) }))
+			s.work()
+			s.until("the backlog has run", func(l *ledger) bool { return len(l.missing()) == 0 || s.complaint(short) != "" })
+			s.stopWorkers()
+			if line := s.complaint(short); line != "" || len(s.ledger.fails) == 0 || hosts.Load() < 2 {
+				t.Errorf("%d jobs were retried, on %d connections; refused: %s", len(s.ledger.fails), hosts.Load(), line)
+			}
+		})
+	}
+}
+
 func fromOtherHost(t *testing.T, node string) string {
+	return relayFrom(t, node, func() net.IP { return net.IPv4(127, 0, 0, 2) })
+}
+
+// relayFrom returns the address of a relay to a node, whose connections come from other loopback addresses.
+func relayFrom(t *testing.T, node string, source func() net.IP) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
 	relay := func(to, from net.Conn) {
 		io.Copy(to, from)
 		to.Close()
 	}
 	go func() {
 		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
+			dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: source()}}
 			if server, err := dialer.Dial("tcp", node); err == nil {
 				go relay(server, client)
 				go relay(client, server)

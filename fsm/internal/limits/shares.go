@@ -6,7 +6,10 @@ import "github.com/trivetdb/trivet/fsm/internal/level"
 // job gets more than what would lose a result, so results cannot crowd it out. Other numbers need a new level.
 const (
 	startupShare = 0 // stands for StartupBytes
-	resultShare  = 4
+	// loanShare is the most that the debt may be, and firstLoanShare the same for a connection's first requests; see loan.go.
+	loanShare      = 2
+	firstLoanShare = 3
+	resultShare    = 4
 	// Beyond takeShare blocking pops take turns, and beyond stopShare they stop. Only workers get beyond the first.
 	takeShare = 5
 	stopShare = 6
@@ -87,8 +90,9 @@ func (r Resource) fits(g Gauges, a *Activity, base, eighths int64) bool {
 // A Hold says how far a full cluster is beyond the line at which workers should get fewer jobs, since there might be no
 // space for their results. Sessions act on that, and the state does not. The zero value holds nothing back.
 type Hold struct {
-	Excess int64 // bytes
-	Stops  bool  // workers should get no job at all
+	Excess   int64 // bytes
+	Stops    bool  // workers should get no job at all
+	Indebted bool  // pushes have taken all the space that workers have freed, and should wait before they borrow
 }
 
 // Hold returns the present Hold.
@@ -96,7 +100,7 @@ func (s *Shortage) Hold(g Gauges) (h Hold) {
 	for i, base := range s.Base {
 		if r := Resource(i); base != 0 && g.Has(level.PinnedGrowth) {
 			room, grown := r.room(g, base, true), g.Used(r)-base
-			h = Hold{h.Excess + max(grown-part(room, takeShare), 0), h.Stops || grown > part(room, stopShare)}
+			h = Hold{h.Excess + max(grown-part(room, takeShare), 0), h.Stops || grown > part(room, stopShare), s.debt >= 0}
 		}
 	}
 	return h

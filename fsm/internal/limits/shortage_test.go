@@ -117,18 +117,16 @@ func TestWorkersReturnWhatWasTaken(t *testing.T) {
 	}
 }
 
-// Clients that borrow faster than workers take wait ever longer, and stop at a quarter of the headroom.
+// Clients that borrow faster than workers take stop at a quarter of the headroom. Their first requests get another eighth.
 func TestLoansAreBounded(t *testing.T) {
 	s, g := shortage(DiskSpace, true)
 	push, n := Activity{stores: true, queued: 1, Borrows: true}, 0
-	for last := int64(0); judge(s, g, push, false, mb) == "" && n < 100; n++ {
-		if s.Delay(g) <= last {
-			t.Fatalf("the delay stays at %d ms", last)
+	for _, want := range []int{16, 24} {
+		for push.Starts = n > 0; judge(s, g, push, false, mb) == "" && n < 100; n++ {
 		}
-		last = s.Delay(g)
-	}
-	if n != 16 || s.Delay(g) != longestDelay {
-		t.Errorf("%d MB were lent, and the delay is %d ms", n, s.Delay(g))
+		if n != want {
+			t.Errorf("%d MB were lent, want %d", n, want)
+		}
 	}
 	if judge(s, g, Activity{taken: 1}, false, -mb); judge(s, g, push, false, mb) == "" {
 		t.Error("a job that left a registry has repaid a loan")

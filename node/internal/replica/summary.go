@@ -44,6 +44,16 @@ func (r *Replica) Summary() Summary {
 	return m.summary
 }
 
+// NearlyFull reports whether the next writes may meet the pinned limit, or the end of the disks' allowance.
+func (r *Replica) NearlyFull() bool {
+	const lowAllowance = 16 << 20
+	m := r.machine
+	m.summaryMu.Lock()
+	defer m.summaryMu.Unlock()
+	f, a := &m.summary.Footprint, m.summary.allowance
+	return f.PinnedLimit > 0 && f.Pinned >= f.PinnedLimit-f.PinnedLimit/64 || a.granted && a.left < lowAllowance
+}
+
 // Link returns the link to the cluster's primary.
 func (r *Replica) Link() fsm.Link { return r.Summary().Link }
 

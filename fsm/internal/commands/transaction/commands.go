@@ -8,7 +8,6 @@ var Commands = exec.Family{
 	"TX|SELECT":      {Run: txSelect},
 	"TX|ADMIT":       {Run: txAdmit},
 	"TX|REVISION":    {Run: txRevision},
-	"TX|DELAY":       {Run: txDelay},
 	"TX|POP":         {Run: txPop},
 	"TX|DELIVERED":   {Run: txDelivered},
 	"TX|UNDELIVERED": {Run: txUndelivered},

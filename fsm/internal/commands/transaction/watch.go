@@ -72,7 +72,3 @@ func txAdmit(tx *exec.Tx, _ [][]byte) resp.Value {
 	tx.Admitted = true
 	return resp.OK
 }
-
-func txDelay(tx *exec.Tx, _ [][]byte) resp.Value {
-	return resp.Int(tx.Store().Shortage.Delay(tx.Store().Gauges()))
-}

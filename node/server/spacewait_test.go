@@ -100,6 +100,107 @@ func TestRetryCompetesWithProducers(t *testing.T) {
 	})
 }
 
+// floodFrom has producers on a host push until all are refused, large jobs first.
+func (n fullNode) floodFrom(host string) {
+	var producers sync.WaitGroup
+	for _, size := range []int{1_000_000, 50_000, 2000, 100} {
+		for range 10 {
+			w, job := n.from(host), strings.Repeat("j", size)
+			w.SetDeadline(time.Time{})
+			producers.Go(func() {
+				for v := resp.OK; !v.IsError(); v, _ = w.Conn.Receive() {
+					w.Conn.Send([]string{"LPUSH", "other", job})
+				}
+			})
+		}
+	}
+	producers.Wait()
+}
+
+// Producers on the workers' host have borrowed all they can. Each library still puts its jobs back.
+func TestRetriesOutlastProducers(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		worker := n.from("a")
+		for range 10 {
+			worker.value("BRPOP q 1")
+		}
+		n.floodFrom("a")
+		large := strings.Repeat("x", 100_000)
+		celery := `{"body": "` + large + `", "headers": {"parent_id": %s}, "properties": {"delivery_tag": "1"}}`
+		sidekiq := `{"args":["` + large + `"],"jid":"1"}`
+		for _, c := range []struct {
+			name     string
+			accepted bool
+			commands [][]string
+		}{
+			{"Sidekiq's retry", true, [][]string{{"ZADD", "retry", "1", sidekiq}}},
+			{"Sidekiq's dead job", true, [][]string{{"MULTI"}, {"ZADD", "app:dead", "1", sidekiq}, {"ZREMRANGEBYRANK", "app:dead", "0", "-10000"}, {"EXEC"}}},
+			{"Sidekiq's stop", true, [][]string{{"RPUSH", "queue:a", sidekiq, sidekiq}}},
+			{"Sidekiq's producer", false, [][]string{{"LPUSH", "queue:a", sidekiq}}},
+			{"Sidekiq's delayed job", false, [][]string{{"ZADD", "schedule", "1", sidekiq}}},
+			{"Celery's retry", true, [][]string{{"LPUSH", "celery", fmt.Sprintf(celery, `"7"`)}}},
+			{"Celery's producer", false, [][]string{{"LPUSH", "celery", fmt.Sprintf(celery, "null")}}},
+			{"huey's delayed retry", true, [][]string{{"ZADD", "huey.schedule.app", "1", large}}},
+			{"huey's retry on a new connection", true, [][]string{{"LPUSH", "huey.redis.app", large[:10_000]}}},
+			{"a script without keys", false, [][]string{{"EVAL", "redis.call('LPUSH', 'q', ARGV[2])", "0", "bull:q:stalled", large}}},
+		} {
+			w, v, began := n.from("a"), resp.Nil, time.Now()
+			for _, command := range c.commands {
+				w.Conn.Send(command)
+				v, _ = w.Conn.Receive()
+			}
+			if took := time.Since(began); lacksRoom(v) == c.accepted || took > 2*time.Second {
+				t.Errorf("%s: %v after %v", c.name, v, took)
+			}
+		}
+	})
+}
+
+// BullMQ's workers never block while there is a backlog, and take the next job with the script that stores a result.
+func TestPollingWorkersWait(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		const jobs, concurrency = 400, 10
+		w := n.from("a")
+		w.SetDeadline(time.Time{})
+		time.AfterFunc(5*time.Minute, func() { n.write("DEL", "results") })
+		began, finish := time.Now(), "redis.call('RPOPLPUSH', 'q', 'q') return redis.call('HSET', 'results', ARGV[1], ARGV[2])"
+		for i := 0; i < jobs; i += concurrency {
+			var pipeline []byte
+			for k := range concurrency {
+				pipeline = append(pipeline, "*6\r\n"...)
+				for _, word := range []string{"EVAL", finish, "1", "bull:q:stalled", fmt.Sprint(i + k), strings.Repeat("r", 200_000)} {
+					pipeline = fmt.Appendf(pipeline, "$%d\r\n%s\r\n", len(word), word)
+				}
+			}
+			go w.Write(pipeline)
+			for k := range concurrency {
+				if v, err := w.Conn.Receive(); v.Int != 1 {
+					t.Fatalf("job %d: %v %v", i+k, v, err)
+				}
+			}
+		}
+		if took := time.Since(began); took < 5*time.Minute || took > 5*time.Minute+2*time.Second {
+			t.Errorf("with space after 5 minutes, the jobs took %v", took)
+		}
+	})
+}
+
+// An error would make the library drop the job. It repeats a write that got no reply, on another node.
+func TestHeldWriteGetsNoErrorAtShutdown(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		w := n.from("a")
+		w.value("BRPOP q 1")
+		n.write("SETTINGS|DISK", "0", "1")
+		w.SetDeadline(time.Time{})
+		w.send("LPUSH q retry\r\n")
+		time.Sleep(time.Minute)
+		go n.Shutdown(t.Context())
+		if v, err := w.Conn.Receive(); err == nil {
+			t.Errorf("the reply is %v", v)
+		}
+	})
+}
+
 func TestPushDoesNotOvertake(t *testing.T) {
 	onFullNode(t, func(t *testing.T, n fullNode) {
 		n.from("a").value("BRPOP q 1")
