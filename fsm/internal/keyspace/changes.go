@@ -15,16 +15,19 @@ type Change struct {
 	first  bool // the entry had not changed the key yet
 }
 
-// markDirty has o measured after the command; k counts it with the size before. The command
+// markDirty has o measured after the command; k counts it with the size of was, which is nil for none. The command
 // may still delete o: Drop then subtracts its size at that time, and that does not change
 // any more.
-func (s *Keyspace) markDirty(k *DB, o *Object, before sizes, first bool) {
+func (s *Keyspace) markDirty(k *DB, o, was *Object, first bool) {
 	o.Dirty = true
-	length := 0
-	if before.Bytes > 0 {
-		length = o.Length()
+	s.dirty = append(s.dirty, Change{})
+	u := &s.dirty[len(s.dirty)-1]
+	if u.in, u.object, u.first = k, o, first; was != nil {
+		u.before.weigh(was)
 	}
-	s.dirty = append(s.dirty, Change{k, o, before, length, first})
+	if u.before.Bytes > 0 {
+		u.length = o.Length()
+	}
 }
 
 // Measure updates the sums with the changed objects, and the deadlines of their fields. Resized, if not nil,
@@ -33,22 +36,23 @@ func (s *Keyspace) Measure(resized func(db int, key string, change, length int))
 	for i := range s.dirty {
 		u := &s.dirty[i]
 		u.in.retime(u.object)
-		now := u.object.sizes()
-		change := now
-		change.subtract(u.before)
-		u.in.add(change)
-		s.count(u, &now, &change)
+		var now, change sizes
+		now.weigh(u.object)
+		change.add(&now)
+		change.subtract(&u.before)
+		u.in.add(&change)
+		length := u.object.Length()
+		s.count(u, &now, &change, length)
 		u.object.Dirty = false
 		if resized != nil {
-			s.report(u, resized)
+			s.report(u, length, resized)
 		}
 	}
 	clear(s.dirty)
 	s.dirty = s.dirty[:0]
 }
 
-func (s *Keyspace) report(u *Change, resized func(db int, key string, change, length int)) {
-	length := u.object.Length()
+func (s *Keyspace) report(u *Change, length int, resized func(db int, key string, change, length int)) {
 	if kind := u.object.Kind; kind == Hash || kind == Set || length == u.length {
 		return
 	}

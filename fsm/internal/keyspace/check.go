@@ -42,8 +42,8 @@ func (s *Keyspace) checkDB(k *DB) error {
 		for _, o := range sh.sorted() {
 			size++
 			found = found || o == k.last
-			sums.add(keySizes(len(o.Key)))
-			sums.add(o.sizes())
+			sums.add(new(keySizes(len(o.Key))))
+			sums.add(new(o.sizes()))
 			if o.Due != nil {
 				due++
 			}

@@ -22,10 +22,9 @@ func (c *counts) Written() int { return c.written }
 // retain counts memory that cannot be evicted.
 func (c *counts) retain(bytes int) { c.allocated, c.retained = c.allocated+bytes, c.retained+bytes }
 
-// count counts a changed object, which has the sizes now after such a change.
-func (s *Keyspace) count(u *Change, now, change *sizes) {
+// count counts a changed object, which has the sizes now and that length after such a change.
+func (s *Keyspace) count(u *Change, now, change *sizes, length int) {
 	o := u.object
-	length := o.Length()
 	if change.Bytes > 0 {
 		s.allocated += change.Bytes + structureBytes(o, length-u.length, change.Bytes)
 	}

@@ -135,14 +135,16 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 	added = kept == nil
 	if added {
 		k.Size++
-		k.add(keySizes(len(key)))
+		k.add(new(keySizes(len(key))))
 		s.allocated += UndoBytes + KeyOverhead + len(key)
 		s.retained += UndoBytes + keyHeap + len(key)
 	} else {
 		if kept.Rev != s.Index || kept.Kind > Classic || o.Kind > Classic {
 			s.retain(UndoBytes + KeyOverhead)
 		}
-		k.subtract(kept.sizes())
+		var size sizes
+		size.weigh(kept)
+		k.subtract(&size)
 		k.leave(kept)
 	}
 	var name string
@@ -172,13 +174,14 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 		kept.epoch[2] |= coldBit
 	}
 	if kept.Kind <= Classic {
-		size := kept.sizes()
-		k.add(size)
+		var size sizes
+		size.weigh(kept)
+		k.add(&size)
 		s.allocated, s.retained, s.written = s.allocated+size.Bytes, s.retained+size.pinned, s.written+size.other
 		s.warmed(k, name, size.warm())
 	} else {
 		s.allocated += containerBytes
-		s.markDirty(k, kept, sizes{}, true) // the caller may fill it now
+		s.markDirty(k, kept, nil, true) // the caller may fill it now
 	}
 	k.enter(kept)
 	return kept, added
@@ -216,7 +219,7 @@ func (s *Keyspace) Own(k *DB, key []byte, o *Object) *Object {
 		o = s.replace(k, key, o, o.Clone(s.epoch))
 	}
 	if o.Rev = s.Index; !o.Dirty {
-		s.markDirty(k, o, was.sizes(), first) // which may be cold
+		s.markDirty(k, o, was, first) // which may be cold
 	}
 	return o
 }
@@ -257,8 +260,8 @@ func (s *Keyspace) Drop(k *DB, key string, o *Object) {
 	name := []byte(key)
 	hash := xxhash.Sum64(name)
 	s.writable(k, hash).remove(hash, name)
-	k.subtract(keySizes(len(key)))
-	k.subtract(o.sizes())
+	k.subtract(new(keySizes(len(key))))
+	k.subtract(new(o.sizes()))
 	k.Size--
 }
 

@@ -150,8 +150,8 @@ func (p *Pass) evict(s *Keyspace, k *DB, o *Object, cursor uint64) (next uint64,
 		w.Resident = p.queues && before.warmQueues > 0 || p.others && before.warmOther > 0
 		next, done = w.Spill(c, cursor)
 	}
-	k.subtract(before)
-	k.add(o.sizes())
+	k.subtract(&before)
+	k.add(new(o.sizes()))
 	return next, done
 }
 

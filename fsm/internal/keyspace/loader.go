@@ -42,12 +42,12 @@ var ErrTooMuchPinned = errors.New("its keys need more memory than this node has 
 // weigh checks the sums with those of a value that is not yet counted, and decides which classes of
 // data are evicted from here on.
 func (d *Loader) weigh(z sizes) {
-	z.add(d.sums)
+	z.add(&d.sums)
 	if d.space.Displace != nil && z.pinned+d.beside.pinned+d.beside.warm() > d.space.Limit/2 {
 		d.space.Displace()
 		d.space.Displace, d.beside = nil, sizes{}
 	}
-	if z.add(d.beside); d.space.Limit > 0 && z.pinned > d.space.Limit && d.Err == nil {
+	if z.add(&d.beside); d.space.Limit > 0 && z.pinned > d.space.Limit && d.Err == nil {
 		d.Err = ErrTooMuchPinned
 	}
 	if d.into.Eviction.Store == nil {
@@ -75,7 +75,9 @@ func (d *Loader) Grown(c value.Container) *value.Spiller {
 	case *value.List, *value.Stream:
 		o.Kind = List
 	}
-	if d.weigh(o.containerSizes(c)); d.pass == nil || o.Kind == Hash && !d.pass.others {
+	var z sizes
+	z.weighContainer(&o, c)
+	if d.weigh(z); d.pass == nil || o.Kind == Hash && !d.pass.others {
 		return nil
 	}
 	d.pass.spiller.Resident = true
@@ -87,8 +89,8 @@ func (d *Loader) added(k *DB, o *Object) {
 	if d.weigh(o.sizes()); d.pass != nil && d.pass.wants(o.sizes()) {
 		d.pass.evict(d.into, k, o, 0)
 	}
-	d.sums.add(keySizes(len(o.Key)))
-	d.sums.add(o.sizes())
+	d.sums.add(new(keySizes(len(o.Key))))
+	d.sums.add(new(o.sizes()))
 }
 
 // Database reads the keys of one database. Fault says what is wrong with an object, or returns "".

@@ -18,7 +18,7 @@ type sizes struct {
 	cold       int // heap that eviction has saved
 }
 
-func (z *sizes) add(y sizes) {
+func (z *sizes) add(y *sizes) {
 	z.Bytes += y.Bytes
 	z.pinned += y.pinned
 	z.other += y.other
@@ -27,7 +27,7 @@ func (z *sizes) add(y sizes) {
 	z.cold += y.cold
 }
 
-func (z *sizes) subtract(y sizes) {
+func (z *sizes) subtract(y *sizes) {
 	z.Bytes -= y.Bytes
 	z.pinned -= y.pinned
 	z.other -= y.other
@@ -42,7 +42,7 @@ func (z *sizes) warm() int { return z.warmOther + z.warmQueues }
 func (s *Keyspace) sizes() (z sizes) {
 	for db := range s.DBs {
 		if s.DBs[db].Size > 0 {
-			z.add(s.DBs[db].sizes)
+			z.add(&s.DBs[db].sizes)
 		}
 	}
 	return z
@@ -65,18 +65,24 @@ func keySizes(length int) sizes { return sizes{Bytes: KeyOverhead + length, pinn
 
 // sizes estimates the object without its key.
 func (o *Object) sizes() (z sizes) {
+	z.weigh(o)
+	return z
+}
+
+// weigh sets z, which must be zero, to the sizes of o. Every write needs them twice, and copying them takes as long as finding them.
+func (z *sizes) weigh(o *Object) {
 	switch v := o.Held().(type) {
 	case nil:
-		z = stringSizes(len(o.Str))
+		z.weighString(len(o.Str))
 	case *coldValue:
-		z = wholeSizes(o.Kind, int(v.bytes), int(v.length))
+		z.weighWhole(o.Kind, int(v.bytes), int(v.length))
 		z.warmOther, z.cold = 0, z.other
 	case *value.LongString:
-		z = stringSizes(v.Size())
+		z.weighString(v.Size())
 		z.cold = value.MemoryOf(v).Cold
 		z.warmOther -= z.cold
 	case value.Container:
-		z = o.containerSizes(v)
+		z.weighContainer(o, v)
 	default:
 		z.Bytes = o.Bytes()
 		z.pinned = z.Bytes
@@ -84,7 +90,6 @@ func (o *Object) sizes() (z sizes) {
 	if o.Due != nil {
 		z.pinned += deadlineHeap
 	}
-	return z
 }
 
 // Heap estimates the memory of a resident value, for the cache of cold data.
@@ -93,36 +98,36 @@ func (o *Object) Heap() int {
 	return keyHeap + z.pinned + z.warmOther + z.warmQueues
 }
 
-func stringSizes(n int) sizes {
+func (z *sizes) weighString(n int) {
 	if n < value.MinColdString {
-		return sizes{Bytes: n, pinned: n}
+		z.Bytes, z.pinned = n, n
+	} else {
+		z.weighWhole(String, n, 0)
 	}
-	return wholeSizes(String, n, 0)
 }
 
-// wholeSizes estimates a resident value that is evicted as a whole.
-func wholeSizes(k Kind, bytes, length int) sizes {
+// weighWhole estimates a resident value that is evicted as a whole.
+func (z *sizes) weighWhole(k Kind, bytes, length int) {
 	heap := bytes
 	if k >= List {
 		heap += containerBytes + ElementHeap*length
 	}
-	return sizes{Bytes: bytes, pinned: stubHeap, other: heap, warmOther: heap}
+	z.Bytes, z.pinned, z.other, z.warmOther = bytes, stubHeap, heap, heap
 }
 
-func (o *Object) containerSizes(c value.Container) sizes {
+func (z *sizes) weighContainer(o *Object, c value.Container) {
 	m := value.MemoryOf(c)
-	z := sizes{Bytes: c.Bytes(), pinned: containerBytes + m.Pinned, cold: m.Cold}
+	z.Bytes, z.pinned, z.cold = c.Bytes(), containerBytes+m.Pinned, m.Cold
 	switch {
 	case z.Bytes <= MaxWhole && !o.FieldsExpire():
-		z = wholeSizes(o.Kind, z.Bytes, c.Size())
+		z.weighWhole(o.Kind, z.Bytes, c.Size())
 		z.other += m.Extra
-		z.warmOther, z.cold = max(z.other-m.Cold, 0), m.Cold // it may have been larger
+		z.warmOther = max(z.other-m.Cold, 0) // it may have been larger
 	case o.Kind == List || o.Kind == Stream:
 		z.warmQueues = m.Movable - m.Cold + m.Extra
 	default:
 		z.other, z.warmOther = m.Movable, m.Movable-m.Cold
 	}
-	return z
 }
 
 // Pinned returns the heap that cannot be evicted.
