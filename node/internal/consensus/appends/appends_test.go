@@ -66,7 +66,10 @@ func TestSend(t *testing.T) {
 		got <- rpc.Command
 		rpc.Respond(want, nil)
 	})
-	large := &raft.AppendEntriesRequest{Entries: []*raft.Log{{Data: bytes.Repeat([]byte("abc"), keepBuffer)}}}
+	large := &raft.AppendEntriesRequest{}
+	for i, size := range []int{3 * keepBuffer, minShared, 1, minShared - 1, minShared + 1, 5} {
+		large.Entries = append(large.Entries, &raft.Log{Data: bytes.Repeat([]byte{byte(i)}, size)})
+	}
 	for i, q := range []*raft.AppendEntriesRequest{filled[raft.AppendEntriesRequest](), large, {}} {
 		a, err := s.Send(Member{}, q)
 		if err != nil || !a.Clients || !reflect.DeepEqual(&a.AppendEntriesResponse, want) {
@@ -113,8 +116,14 @@ func TestSendFails(t *testing.T) {
 	t.Error("a receiver answers after its listener was closed")
 }
 
+func encodeRequest(q *raft.AppendEntriesRequest) []byte {
+	var out bytes.Buffer
+	writeRequest(&out, nil, q)
+	return out.Bytes()
+}
+
 func FuzzReadRequest(f *testing.F) {
-	whole := encodeRequest(nil, filled[raft.AppendEntriesRequest]())
+	whole := encodeRequest(filled[raft.AppendEntriesRequest]())
 	for n := lengthSize; n <= len(whole); n++ {
 		short := end(bytes.Clone(whole[:n]))
 		if _, err := readRequest(bufio.NewReader(bytes.NewReader(short))); (err == nil) != (n == len(whole)) {
@@ -127,7 +136,7 @@ func FuzzReadRequest(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := readRequest(bufio.NewReader(bytes.NewReader(encodeRequest(nil, q)))); err != nil || !reflect.DeepEqual(again, q) {
+		if again, err := readRequest(bufio.NewReader(bytes.NewReader(encodeRequest(q)))); err != nil || !reflect.DeepEqual(again, q) {
 			t.Errorf("%+v became %+v, %v", q, again, err)
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/binary"
 	"errors"
+	"io"
 	"math"
 	"time"
 
@@ -35,16 +36,43 @@ const (
 	bitClients
 )
 
-// encodeRequest returns the message for a request, in the memory of b.
-func encodeRequest(b []byte, q *raft.AppendEntriesRequest) []byte {
+// minShared is the size from which another write costs less than a copy of an entry.
+const minShared = 64 << 10
+
+// writeRequest writes the message for a request, and returns the buffer b for the next.
+func writeRequest(w io.Writer, b []byte, q *raft.AppendEntriesRequest) ([]byte, error) {
+	type place struct {
+		at   int // in b
+		data []byte
+	}
+	var shared []place
+	size := 0
 	//lint:ignore SA1019 raft 1.8.0 still fills it in
 	b = codec.AppendBytes(begin(b, &q.RPCHeader), q.Leader)
 	b = codec.AppendUvarints(b, q.Term, q.PrevLogEntry, q.PrevLogTerm, q.LeaderCommitIndex, uint64(len(q.Entries)))
 	for _, e := range q.Entries {
 		b = codec.AppendUvarints(b, e.Index, e.Term, uint64(e.Type), uint64(e.AppendedAt.UnixMicro()))
-		b = codec.AppendBytes(codec.AppendBytes(b, e.Extensions), e.Data)
+		b = codec.AppendUvarints(codec.AppendBytes(b, e.Extensions), uint64(len(e.Data)))
+		if len(e.Data) < minShared {
+			b = append(b, e.Data...)
+		} else {
+			shared, size = append(shared, place{len(b), e.Data}), size+len(e.Data)
+		}
 	}
-	return end(b)
+	binary.BigEndian.PutUint32(b, uint32(len(b)+size-lengthSize))
+	from := 0
+	for _, p := range append(shared, place{at: len(b)}) {
+		for _, part := range [][]byte{b[from:p.at], p.data} {
+			if len(part) == 0 {
+				continue
+			}
+			if _, err := w.Write(part); err != nil {
+				return b, err
+			}
+		}
+		from = p.at
+	}
+	return b, nil
 }
 
 // readRequest reads a request. Its entries share one piece of memory.

@@ -52,8 +52,7 @@ func (s *Sender) Send(to Member, q *raft.AppendEntriesRequest) (a Answer, err er
 		c = &stream{Conn: conn, in: bufio.NewReader(conn)}
 	}
 	c.SetDeadline(time.Now().Add(s.Timeout))
-	c.out = encodeRequest(c.out, q)
-	if _, err = c.Write(c.out); err == nil {
+	if c.out, err = writeRequest(c, c.out, q); err == nil {
 		a, err = readAnswer(c.in)
 	}
 	if err != nil {
