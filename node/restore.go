@@ -89,12 +89,11 @@ func (b *backups) install(ctx context.Context, f io.ReadSeeker, how string) (bac
 	return h, nil
 }
 
-// checkRoom refuses a backup of so many bytes unless each member that answers has the disk space for its parts
-// and for the data that they become, and an eighth of its size for the log and the reserve. The resident data
-// may have to go to disk meanwhile.
+// checkRoom refuses a backup of so many bytes unless each member that answers has the disk space for it. The
+// resident data may have to go to disk meanwhile.
 func (b *backups) checkRoom(ctx context.Context, f io.Reader, size int64) error {
 	present := b.replica.Summary()
-	need := 2*size + size/8 + min(present.Footprint.Resident, present.Bytes)
+	need := backup.RestoreSpace(size) + min(present.Footprint.Resident, present.Bytes)
 	group := b.replica.Group()
 	answers := b.peers.Survey(ctx, group.Members())
 	for _, m := range group.Members() {

@@ -13,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/node/backup"
 )
 
 func backupCommand() *cobra.Command {
@@ -55,6 +56,9 @@ that cannot hold. "trivet import" reads such a file, "trivet restore" does not.`
 			if info.Lost != "" {
 				fmt.Fprintln(cmd.ErrOrStderr(), "The file lacks", display.Escape(info.Lost))
 			}
+			if request == nil {
+				warnOfSmallDisk(cmd.Context(), c, info.Bytes, cmd.ErrOrStderr())
+			}
 			return to.Prune(cmd.Context())
 		},
 	}
@@ -64,6 +68,17 @@ that cannot hold. "trivet import" reads such a file, "trivet restore" does not.`
 	cmd.Flags().StringVar(&reader, "for", "redis-7.2", "oldest server that must open an RDB file: redis-7.2, redis-7.4, redis-8.8 or valkey-9")
 	cmd.Flags().IntVar(&keep, "keep", 0, "number of backups to keep; older ones are deleted after a successful backup; requires an --output that is a directory or ends with /; 0 keeps all (default 0)")
 	return cmd
+}
+
+// warnOfSmallDisk says if the cluster's own volumes could not restore a backup of so many bytes.
+func warnOfSmallDisk(ctx context.Context, c *admin.Client, bytes int64, to io.Writer) {
+	s, _, _ := c.Status(ctx) // the user may only be allowed to take backups
+	for _, m := range s.Members {
+		if need := backup.RestoreSpace(bytes); m.Disk > 0 && int64(m.Disk) < need {
+			fmt.Fprintf(to, "Restoring this backup takes %d MB of free disk space on each node. The volume of %s has only %d MB in all.\n", need>>20, display.Escape(m.Name), m.Disk>>20)
+			return
+		}
+	}
 }
 
 // saveBackup connects before it creates anything at the destination.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
@@ -89,11 +90,15 @@ func (r *Restore) weighData(ctx context.Context, cluster *Side, p *plan) error {
 
 // checkState reads what follows a backup's header.
 func checkState(state io.Reader, cluster facts) error {
-	switch level, whole := fsm.Skim(state); {
+	counted := &io.LimitedReader{R: state, N: math.MaxInt64}
+	level, whole := fsm.Skim(counted)
+	switch need, free := backup.RestoreSpace(math.MaxInt64-counted.N), cluster.fields.number("disk_free"); {
 	case !whole:
 		return errors.New("the backup is incomplete or damaged, or of a newer version: copy it again, or use another")
 	case cluster.fields["newest_level"] != "" && level > uint64(cluster.fields.number("newest_level")):
 		return fmt.Errorf("the backup is of level %d, which %v cannot reach: upgrade it", level, cluster)
+	case cluster.fields.number("disk_size") > 0 && free < need:
+		return fmt.Errorf("the backup does not fit: a restore needs %d MB of free disk space on each node, and %v has %d MB", need>>20, cluster, free>>20)
 	}
 	return nil
 }
