@@ -162,7 +162,7 @@ func (n *Node) openServices() {
 	n.status = &reporter{
 		cfg: &n.cfg, addresses: n.addresses, stopping: &n.stopping, dir: n.dir, disk: n.disk, links: n.links,
 		replica: n.replica, group: n.group, membership: n.membership, health: n.health, backups: n.backups, users: n.users,
-		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring, external: n.external,
+		auditor: n.auditor, passwords: n.passwords, keyring: n.keyring, external: n.external, holdsJobs: n.front.HoldsJobs,
 	}
 	n.audited.Replica, n.audited.membership = n.replica, n.membership
 	n.links.router.Handle(peer.CallAudit, n.auditor.Serve)

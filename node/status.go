@@ -42,6 +42,7 @@ type reporter struct {
 	passwords  *passwordMonitor
 	keyring    *peerauth.Keyring // may be nil
 	auditor    *audit.Auditor
+	holdsJobs  func() bool
 
 	lastLeader atomic.Pointer[knownLeader]
 }
@@ -62,7 +63,7 @@ func (r *reporter) self() peer.Status {
 			Name: r.cfg.Name, ID: r.group.ID(), Role: p.Role, Voter: listed.Voter, Alive: true, Term: p.Term, Applied: r.replica.Applied(),
 			Peer: r.addresses.peer, Redis: r.addresses.redis, Classic: r.addresses.classic, HTTP: r.addresses.http,
 			Version: r.cfg.Version, Level: r.replica.Level(), NewestLevel: r.membership.ClaimedLevel(),
-			DiskFull: r.disk.Full(), JobsHeld: r.replica.Summary().Hold.Excess > 0, BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.usage(),
+			DiskFull: r.disk.Full(), JobsHeld: r.holdsJobs(), BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.usage(),
 			SnapshotTime: snapshotTime(r.dir.NewestSnapshot().ID), BackupTime: r.backups.last.Load(),
 			Diverged: found.Diverged, Disputed: found.Disputed, AuditTime: found.Agreed, EvidenceTime: found.Evidence,
 		},

@@ -13,6 +13,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
@@ -88,19 +89,25 @@ func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, bega
 	if w.Timeout > 0 && w.Timeout < forever.Milliseconds() {
 		b.until = began.Add(time.Duration(w.Timeout) * time.Millisecond)
 	}
-	if takesJob(r) && s.srv.popGate.closed() {
+	if takesJob(r) && !s.srv.popGate.enter() {
 		ready := func() bool {
 			v, _ := s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: exists, Args: append([][]byte{nil}, w.Keys...), DB: b.db}, false)
 			return v.Int > 0
 		}
-		switch next, err := s.waitWhile(func(ctx context.Context) { s.srv.popGate.await(ctx, ready) }, b.until); {
-		case err != nil, next == timedOut:
+		admitted := false
+		switch next, err := s.waitWhile(func(ctx context.Context) { admitted = s.srv.popGate.await(ctx, ready) }, b.until); {
+		case err != nil, next == timedOut && !admitted: // the gate's next turn may be minutes away
 			return resp.Value{Kind: resp.NullArray}, time.Now(), err
 		case next == interrupted:
 			return errUnblocked, time.Now(), nil
 		}
 		began = time.Now()
 	}
+	defer func() {
+		if takesJob(r) && nullOf(v) {
+			s.srv.popGate.results.noteJobs(-1)
+		}
+	}()
 	if s.srv.opts.Backend.Ready(s.who.db, w) {
 		if v, err := b.try(false); err != nil || !nullOf(v) {
 			return v, began, err
@@ -211,6 +218,10 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 	if v.IsError() && v.Str == fsm.ErrReadOnly.Str && s.srv.pause.on.Load() { // a cutover is about to disconnect the client
 		v = resp.Nil
 	}
+	if takesJob(b.row) && lacksRoom(v) && s.canBorrow() { // BLMOVE writes. RQ's workers exit at an error.
+		v = resp.Nil
+		_ = task.Sleep(s.ctx, reclaimPause) // a closed connection shows when the client waits on
+	}
 	if !nullOf(v) {
 		s.awaitInvalidations(nil)
 	}
@@ -226,7 +237,7 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 // propose is Backend.Write, once there is memory for what the client is likely to get.
 func (b *blocked) propose(group *fsm.Group) (replies []resp.Value, index uint64, err error) {
 	s := b.s
-	group.WorkLimit, group.Yields = s.workLimit(), true
+	group.WorkLimit, group.Worker, group.Yields = s.workLimit(), s.isWorker(), true
 	for deferred := false; len(replies) == 0 && err == nil; deferred = true {
 		if err = s.expect(b.question, deferred); err == nil {
 			replies, index, err = s.srv.opts.Backend.Write(s.ctx, s.who.db, group)

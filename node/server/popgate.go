@@ -22,12 +22,13 @@ const (
 // A library that cannot store a result drops it, and with it the job's retry or successor. But only running a job shows
 // whether that takes space or frees some. So the gate lets single jobs through, ever more seldom while the data grow.
 type popGate struct {
-	hold func() fsm.Hold // Options.Hold
-	log  *slog.Logger
+	hold    func() fsm.Hold // Options.Hold
+	log     *slog.Logger
+	results resultSize
 
 	mu     sync.Mutex
 	tried  time.Time     // when the last job was let through
-	excess int64         // then
+	size   int64         // of the data then, from any base
 	pause  time.Duration // until the next
 	logged time.Time
 }
@@ -36,19 +37,41 @@ type popGate struct {
 // read a stream or take a lease.
 func takesJob(r *row) bool { return r.Group == spec.List || r.Group == spec.SortedSet }
 
-func (g *popGate) closed() bool { return g.hold().Excess > 0 }
+// closed reports whether the data are beyond the state's line, or the results of all running jobs would not fit.
+func (g *popGate) closed() bool {
+	hold := g.hold()
+	_, needed := g.results.estimate(hold)
+	return hold.Excess > 0 || needed > hold.DiskLeft
+}
 
-// await returns when a pop may go on, or the context ends. Ready reports whether it would find a job.
-func (g *popGate) await(ctx context.Context, ready func() bool) {
-	for !g.admits(ready) && task.Sleep(ctx, popGatePoll) == nil {
+// enter reports whether the gate is open, and if so counts the job at once: a worker's threads often pop together.
+func (g *popGate) enter() bool {
+	g.results.noteJobs(1)
+	closed := g.closed()
+	if closed {
+		g.results.noteJobs(-1)
 	}
+	return !closed
+}
+
+// HoldsJobs reports whether blocking pops wait, because a full cluster has little space for more results.
+func (s *Server) HoldsJobs() bool { return s.popGate.closed() }
+
+// await reports whether a pop may go on before the context ends. Ready reports whether it would find a job.
+func (g *popGate) await(ctx context.Context, ready func() bool) bool {
+	for !g.admits(ready) {
+		if task.Sleep(ctx, popGatePoll) != nil {
+			return false
+		}
+	}
+	return true
 }
 
 func (g *popGate) admits(ready func() bool) bool {
-	hold := g.hold()
-	if hold.Excess == 0 {
+	if g.enter() {
 		return true
 	}
+	hold := g.hold()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if time.Since(g.logged) >= time.Minute {
@@ -58,11 +81,13 @@ func (g *popGate) admits(ready func() bool) bool {
 	if hold.Stops || time.Since(g.tried) < g.pause || !ready() { // which only reads this node's state
 		return false
 	}
-	if hold.Excess < g.excess || time.Since(g.tried) > 2*longestTrialPause {
+	size := hold.Excess + hold.DiskGrown
+	if result, _ := g.results.estimate(hold); size+result < g.size || time.Since(g.tried) > 2*longestTrialPause { // the last job may not have stored its result yet
 		g.pause /= 16
 	} else {
 		g.pause = min(2*g.pause+popGatePoll, longestTrialPause)
 	}
-	g.tried, g.excess = time.Now(), hold.Excess
+	g.tried, g.size = time.Now(), size
+	g.results.noteJobs(1)
 	return true
 }

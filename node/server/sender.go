@@ -16,8 +16,9 @@ const maxAdvance = 16 << 10
 
 // A sender is what a session has learnt about its client. Only the session's goroutine uses it.
 type sender struct {
-	pops     bool // has sent a blocking pop, or a script that only pops
+	pops     bool // has sent a blocking pop or a script that only pops, or is in a pool that does
 	signed   bool // the group or transaction at hand has a sign
+	enqueued bool // has added a job of huey's
 	entered  bool // is counted in workerHosts
 	advanced int  // bytes of requests that were sent with fsm.Group.Starts
 }

@@ -16,22 +16,57 @@ const signBytes = 16 << 10
 // hasSign reports whether a command is one that only workers send. Scarce reports whether it is worth reading a job.
 func hasSign(r *row, args [][]byte, scarce func() bool) bool {
 	switch {
+	case len(args) < 3:
+	case isWorkersKey(storedKey(r, args)):
+		return true
 	case r.Pushes:
 		job := args[len(args)-1]
 		return len(job) > 0 && job[0] == '{' && scarce() && isReturned(r, job[max(len(job)-signBytes, 0):])
-	case r.Role == spec.AddsScored: // Sidekiq's failed jobs, the jobs that Celery holds, and huey's delayed ones
+	case r.Role == spec.AddsScored: // Sidekiq's failed jobs
 		name := args[1][bytes.LastIndexByte(args[1], ':')+1:]
-		return string(name) == "retry" || string(name) == "dead" || bytes.HasSuffix(name, []byte("unacked_index")) ||
-			bytes.HasPrefix(name, []byte("huey.schedule."))
+		return string(name) == "retry" || string(name) == "dead"
 	case runsLua(r): // BullMQ's scripts that take, renew or finish a job
 		keys, _ := strconv.Atoi(string(args[2]))
 		for _, key := range args[3:][:min(max(keys, 0), len(args)-3)] {
-			if bytes.HasSuffix(key, []byte(":stalled")) {
+			if ends(key, ":stalled") {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+func starts(key []byte, text string) bool {
+	return len(key) >= len(text) && string(key[:len(text)]) == text
+}
+
+func ends(key []byte, text string) bool {
+	return len(key) >= len(text) && string(key[len(key)-len(text):]) == text
+}
+
+// storedKey returns the key that a command may add data to, or nil.
+func storedKey(r *row, args [][]byte) []byte {
+	if r.Flags&spec.DenyOOM == 0 || r.Keys.First != 1 || len(args) < 3 {
+		return nil
+	}
+	return args[1]
+}
+
+// isWorkersKey recognises RQ's record of a worker, and Celery's held jobs, their lock and its control queues.
+func isWorkersKey(key []byte) bool {
+	return starts(key, "rq:worker:") || ends(key, "unacked_index") || ends(key, "unacked_mutex") || ends(key, ".pidbox")
+}
+
+// noteHuey learns what it can from a write of huey's, whose retry is the same as a new job. But its consumer has one pool
+// for everything. A connection of that pool has popped, or stored a result or a delayed job, or was opened for this push.
+func (s *session) noteHuey(key []byte) {
+	switch {
+	case !starts(key, "huey.") || s.sender.pops || !s.canBorrow():
+	case starts(key, "huey.results.") || starts(key, "huey.schedule."):
+		s.becomeWorker()
+	case starts(key, "huey.redis.") && !s.sender.enqueued:
+		s.sender.enqueued, s.sender.signed = true, s.sender.signed || s.besideWorker()
+	}
 }
 
 // isReturned recognises a job that Sidekiq puts back when it stops, and one that a Celery task sends.

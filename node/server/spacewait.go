@@ -157,14 +157,17 @@ func (p *pipeline) awaitSpace() error {
 // Celery's are.
 func (tx *transaction) propose(s *session, db int, group *fsm.Group) (replies []resp.Value, index uint64, err error) {
 	var wait spaceWait
+	pushes := slices.ContainsFunc(tx.queue, func(q queued) bool { return mayPush(q.row) })
+	result := !pushes && slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Flags&spec.PubSub != 0 })
+	if result && group.Size() >= minResult && s.besideWorker() {
+		s.srv.popGate.results.noteResult(group.Size())
+	}
 	for again := true; again; wait.mark(group) {
 		replies, index, err = tx.proposeOnce(s, db, group)
 		if err != nil || !lacksRoom(replies[0]) || !strings.HasPrefix(replies[0].Str, fsm.ExecAbort) {
 			break
 		}
-		h := heldWrite{reply: replies[0], bytes: group.Size(), pushes: slices.ContainsFunc(tx.queue, func(q queued) bool { return mayPush(q.row) })}
-		h.patient = s.sender.works() || !h.pushes && slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Flags&spec.PubSub != 0 })
-		again, err = wait.await(s, h)
+		again, err = wait.await(s, heldWrite{replies[0], group.Size(), pushes, result || s.sender.works()})
 	}
 	s.call.waited += wait.waited
 	return replies, index, err

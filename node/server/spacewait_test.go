@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,11 +21,13 @@ type fullNode struct {
 	network *transport.Memory
 }
 
-func onFullNode(t *testing.T, test func(t *testing.T, n fullNode)) {
+func onFullNode(t *testing.T, test func(t *testing.T, n fullNode)) { onNode(t, 20, test) }
+
+func onNode(t *testing.T, jobs int, test func(t *testing.T, n fullNode)) {
 	synctest.Test(t, func(t *testing.T) {
 		network := transport.NewMemory()
 		n := fullNode{startOn(t, network.Host("node"), Options{Unprotected: true}), network}
-		for range 20 {
+		for range jobs {
 			n.write("RPUSH", "q", "job")
 		}
 		n.fillDisk()
@@ -141,7 +144,10 @@ func TestRetriesOutlastProducers(t *testing.T) {
 			{"Celery's retry", true, [][]string{{"LPUSH", "celery", fmt.Sprintf(celery, `"7"`)}}},
 			{"Celery's producer", false, [][]string{{"LPUSH", "celery", fmt.Sprintf(celery, "null")}}},
 			{"huey's delayed retry", true, [][]string{{"ZADD", "huey.schedule.app", "1", large}}},
-			{"huey's retry on a new connection", true, [][]string{{"LPUSH", "huey.redis.app", large[:10_000]}}},
+			{"huey's retry on a new connection", true, [][]string{{"LPUSH", "huey.redis.app", large}}},
+			{"huey's retries after a result", true, [][]string{{"HSET", "huey.results.app", "1", "error"}, {"LPUSH", "huey.redis.app", large}, {"LPUSH", "huey.redis.app", large}}},
+			{"huey's producer", false, [][]string{{"LPUSH", "huey.redis.app", "job"}, {"LPUSH", "huey.redis.app", large}}},
+			{"another library's retry on a new connection", true, [][]string{{"LPUSH", "q", large[:10_000]}}},
 			{"a script without keys", false, [][]string{{"EVAL", "redis.call('LPUSH', 'q', ARGV[2])", "0", "bull:q:stalled", large}}},
 		} {
 			w, v, began := n.from("a"), resp.Nil, time.Now()
@@ -371,6 +377,71 @@ func TestWorkersStopBeforeResultsAreRefused(t *testing.T) {
 					t.Errorf("with space after a minute: %v after %v", v, took)
 				}
 			})
+		})
+	}
+}
+
+// huey gives up on a result that waits, and drops the task's successor. So the gate leaves space for all running jobs,
+// and yet must not slow down jobs whose results are fetched and deleted.
+func TestLargeResultsOfRunningJobsFit(t *testing.T) {
+	for _, c := range []struct{ threads, size int }{{4, 4_000_000}, {8, 2_500_000}, {20, 1_000_000}, {100, 200_000}, {48, 600_000}} {
+		for _, kept := range []bool{true, false} {
+			t.Run(fmt.Sprint(c, kept), func(t *testing.T) {
+				onNode(t, 3000, func(t *testing.T, n fullNode) {
+					var threads sync.WaitGroup
+					var done atomic.Int64
+					result, end := strings.Repeat("r", c.size), time.Now().Add(4*time.Minute)
+					for _, after := range []time.Duration{62 * time.Second, 122 * time.Second} {
+						time.AfterFunc(after, func() { n.write("DEL", "results") })
+					}
+					for i := range c.threads {
+						w := n.from("a")
+						w.SetDeadline(end.Add(time.Minute))
+						threads.Go(func() {
+							for time.Sleep(time.Duration(i) * time.Millisecond); time.Now().Before(end); {
+								if nullOf(w.value("BRPOP q 1")) {
+									continue
+								}
+								time.Sleep(10 * time.Second)
+								id, began := fmt.Sprint(done.Add(1)), time.Now()
+								w.Conn.Send([]string{"HSET", "results", id, result})
+								if v, err := w.Conn.Receive(); v.Int != 1 || time.Since(began) > time.Second {
+									t.Errorf("result %s: %v %v after %v", id, v, err, time.Since(began))
+									return
+								}
+								if !kept {
+									w.value("HDEL results " + id)
+								}
+							}
+						})
+					}
+					threads.Wait()
+					if jobs := int(done.Load()); jobs < c.threads || !kept && jobs < 22*c.threads {
+						t.Errorf("only %d jobs have run", jobs)
+					}
+				})
+			})
+		}
+	}
+}
+
+// Celery and RQ exit if one of these fails.
+func TestWorkersOwnWritesWait(t *testing.T) {
+	for lines, replies := range map[string]int{
+		"SET unacked_mutex token NX PX 300000": 1, "SADD _kombu.binding.celery.pidbox me": 1,
+		"MULTI\r\nHSET rq:worker:1 birth now\r\nEXEC": 3, "BLMOVE q running LEFT RIGHT 0": 1,
+	} {
+		onFullNode(t, func(t *testing.T, n fullNode) {
+			n.write("SETTINGS|DISK", "0", "1")
+			w := n.from("new")
+			w.SetDeadline(time.Time{})
+			time.AfterFunc(time.Minute, func() { n.write("SETTINGS|DISK", "1000000", "1") })
+			w.send(lines + "\r\n")
+			for range replies {
+				if v, err := w.Conn.Receive(); err != nil || v.IsError() || nullOf(v) {
+					t.Errorf("%q: %v %v", lines, v, err)
+				}
+			}
 		})
 	}
 }

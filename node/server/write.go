@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -67,6 +68,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 			return err
 		}
 	}
+	s.noteHuey(storedKey(r, args))
 	s.sender.signed = s.sender.signed || s.signs(r, args)
 	s.showMonitors(r, args)
 	s.trackLogged(r, args)
@@ -147,6 +149,9 @@ func (s *session) submit() error {
 	}()
 	s.usage.Set(budget.Writes, group.Size()-s.holds.request)
 	s.gauges.args.Store(int64(group.Size()))
+	if size := group.Size() / group.Len(); size >= minResult && (!w.caches || s.sender.works()) && !slices.ContainsFunc(w.rows, mayPush) && s.besideWorker() {
+		s.srv.popGate.results.noteResult(size)
+	}
 	s.holdPushes()
 	defer s.releasePushes()
 	group.Yields = true

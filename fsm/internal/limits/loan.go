@@ -3,7 +3,7 @@ package limits
 // A job that enqueues another, as a retry or a chain does, may be lost if that is refused. Some libraries send such a push on
 // a connection that looks like a producer's, and only its address suggests a worker. So it may borrow space, after a wait.
 // The debt is how many more bytes have been pushed during the shortage than workers have freed by emptying lists. Producers
-// on a worker's host raise it, but cannot take the part that is kept for a connection's first requests: huey's pool
+// on a worker's host raise it, but cannot take the part that is kept for a connection's first requests: a pool
 // may open a connection for a retry, and pops on it afterwards.
 
 // lends reports whether a request that has added jobs may stay, as a loan.

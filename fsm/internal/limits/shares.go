@@ -87,12 +87,14 @@ func (r Resource) fits(g Gauges, a *Activity, base, eighths int64) bool {
 	return after <= before || before-base <= line && after-base <= most
 }
 
-// A Hold says how far a full cluster is beyond the line at which workers should get fewer jobs, since there might be no
-// space for their results. Sessions act on that, and the state does not. The zero value holds nothing back.
+// A Hold says how close a full cluster is to refusing workers. Sessions act on that, and the state does not. The zero value holds nothing back.
 type Hold struct {
-	Excess   int64 // bytes
+	Excess   int64 // bytes beyond the line at which workers should get fewer jobs
 	Stops    bool  // workers should get no job at all
 	Indebted bool  // pushes have taken all the space that workers have freed, and should wait before they borrow
+	DiskFull bool
+	// DiskGrown is by how many bytes the data have grown since then, and DiskLeft how many more workers' results may take.
+	DiskGrown, DiskLeft int64
 }
 
 // Hold returns the present Hold.
@@ -100,7 +102,11 @@ func (s *Shortage) Hold(g Gauges) (h Hold) {
 	for i, base := range s.Base {
 		if r := Resource(i); base != 0 && g.Has(level.PinnedGrowth) {
 			room, grown := r.room(g, base, true), g.Used(r)-base
-			h = Hold{h.Excess + max(grown-part(room, takeShare), 0), h.Stops || grown > part(room, stopShare), s.debt >= 0}
+			h.Excess += max(grown-part(room, takeShare), 0)
+			h.Stops, h.Indebted = h.Stops || grown > part(room, stopShare), s.debt >= 0
+			if r == DiskSpace {
+				h.DiskFull, h.DiskGrown, h.DiskLeft = true, grown, part(room, finishShare)-grown
+			}
 		}
 	}
 	return h
