@@ -39,6 +39,7 @@ var largeMark = []byte("in raft.db")
 type walLog struct {
 	wal   *wal.WAL
 	files *segmentFiles
+	filer *encodingFiler
 	bolt  database    // has the large entries
 	spare spareKeeper // nil where nobody keeps one
 	dir   string
@@ -69,15 +70,16 @@ func (d *Dir) openWAL(opts Options, noted uint64) (_ *walLog, err error) {
 	files.opening.Store(true)
 	defer files.opening.Store(false)
 	size := cmp.Or(host.OrOS(opts.Host).SegmentSize, segmentSize)
+	filer := &encodingFiler{SegmentFiler: segment.NewFiler(dir, files)}
 	w, err := wal.Open(dir, wal.WithSegmentSize(int(size)), wal.WithMetaStore(segmentList{d.stable, files}),
-		wal.WithSegmentFiler(segment.NewFiler(dir, files)), wal.WithLogger(logging.HCLog(opts.Log)))
+		wal.WithSegmentFiler(filer), wal.WithLogger(logging.HCLog(opts.Log)))
 	if err != nil {
 		if errors.As(err, new(syscall.Errno)) && !errors.Is(err, os.ErrNotExist) {
 			return nil, fmt.Errorf("open %s: %w", dir, err)
 		}
 		return nil, d.at.damagedf("%s: %w", walName, err)
 	}
-	l := &walLog{wal: w, files: files, bolt: d.bolt, fs: d.files, segmentSize: size, writing: task.NewMutex()}
+	l := &walLog{wal: w, files: files, filer: filer, bolt: d.bolt, fs: d.files, segmentSize: size, writing: task.NewMutex()}
 	l.keepSpare(dir, d.ballast)
 	return l, nil
 }
@@ -141,7 +143,7 @@ func (l *walLog) StoreLogs(entries []*raft.Log) error {
 	if l.unsealed != nil {
 		return l.unsealed
 	}
-	if err := l.wal.StoreLogs(small); err != nil {
+	if err := l.filer.store(l.wal, small); err != nil {
 		return err
 	}
 	l.files.entries.Add(int64(len(small)))
