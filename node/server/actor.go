@@ -15,11 +15,13 @@ func WithActor(ctx context.Context, a Actor) context.Context {
 func ActorOf(ctx context.Context) Actor { return backend.ActorOf(ctx) }
 
 // actor returns the session's client. Any goroutine may call it.
-func (s *session) actor() Actor {
-	user, _ := s.who.userAndDialect()
-	a := Actor{Source: "client", User: user, Addr: s.conn.RemoteAddr()}
+func (s *session) actor() Actor { return *s.who.actor.Load() }
+
+// actAs records the actor for a user, which every write needs.
+func (s *session) actAs(user string) {
+	a := &Actor{Source: "client", User: user, Addr: s.conn.RemoteAddr()}
 	if s.visitor {
 		a.Source = visitorName
 	}
-	return a
+	s.who.actor.Store(a)
 }

@@ -45,6 +45,7 @@ func (s *session) welcome(v Visitor) {
 		s.who.user = v.User
 		s.trust(true)
 	}
+	s.actAs(s.who.user)
 }
 
 // Refusals returns for each command why ACL rules keep a user from it, "" for not at all.

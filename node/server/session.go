@@ -103,6 +103,7 @@ type identity struct {
 	libVer       string
 	capa         string // letters, by CLIENT CAPA
 	born         time.Time
+	actor        atomic.Pointer[Actor] // needs no lock
 }
 
 // set changes the identity. It is for the session alone.
@@ -136,6 +137,7 @@ func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	s.origin = origin{classic: classic, simple: classic && srv.opts.SimpleDB, operator: local, isNew: true}
 	s.who.born = time.Now()
 	s.who.user = acl.Default
+	s.actAs(acl.Default)
 	s.who.linearizable = srv.opts.Linearizable
 	switch {
 	case s.simple:

@@ -230,6 +230,7 @@ func (s *session) authenticate(how, name, password []byte) resp.Value {
 // become changes the user. The grants are looked up again at the next command.
 func (s *session) become(user string) {
 	s.who.set(func(who *identity) { who.user = user })
+	s.actAs(user)
 	s.grants = grants{}
 }
 

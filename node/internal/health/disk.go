@@ -22,7 +22,10 @@ type Disk struct {
 	full  atomic.Bool
 	usage atomic.Pointer[backend.Usage]
 
-	forecast forecast // only measureUsage uses it
+	// Only measureUsage uses these.
+	forecast    forecast
+	memoryLimit int64
+	limitRead   time.Time
 
 	mu        sync.Mutex // guards what follows
 	syncMean  float64    // in nanoseconds
@@ -95,6 +98,9 @@ func (d *Disk) Usage() backend.Usage {
 	return backend.Usage{}
 }
 
+// limitPeriod is how often the memory limit is read, which takes a dozen files.
+const limitPeriod = 30 * time.Second
+
 // measureUsage is called from one goroutine only.
 func (d *Disk) measureUsage(store Store, withMemory bool) {
 	var u backend.Usage
@@ -106,8 +112,11 @@ func (d *Disk) measureUsage(store Store, withMemory bool) {
 	}
 	if withMemory {
 		u.Memory = memory.Resident()
-		if limit := min(memory.Allowed("/"), memory.Machine("/")); limit < math.MaxInt64 {
-			u.MemoryLimit = uint64(limit)
+		if time.Since(d.limitRead) >= limitPeriod {
+			d.memoryLimit, d.limitRead = min(memory.Allowed("/"), memory.Machine("/")), time.Now()
+		}
+		if d.memoryLimit < math.MaxInt64 {
+			u.MemoryLimit = uint64(d.memoryLimit)
 		}
 	}
 	d.usage.Store(&u)

@@ -26,10 +26,17 @@ func (p *process) Live() (int64, uint64) {
 	return int64(p.live[0].Value.Uint64()), p.live[1].Value.Uint64()
 }
 
+// statm stays open, since a busy node reads it many times a second. It is nil where there is none, and then reads nothing.
+var statm = sync.OnceValue(func() *os.File {
+	f, _ := os.Open("/proc/self/statm")
+	return f
+})
+
 // Used asks the kernel if it can, because the runtime also counts pages that were never touched.
 func (*process) Used() int64 {
-	text, _ := os.ReadFile("/proc/self/statm")
-	if fields := strings.Fields(string(text)); len(fields) > 2 {
+	var text [128]byte
+	n, _ := statm().ReadAt(text[:], 0)
+	if fields := strings.Fields(string(text[:n])); len(fields) > 2 {
 		resident, _ := strconv.ParseInt(fields[1], 10, 64)
 		files, _ := strconv.ParseInt(fields[2], 10, 64)
 		return (resident - files) * int64(os.Getpagesize())

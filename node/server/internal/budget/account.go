@@ -38,7 +38,7 @@ type Account struct {
 func (a *Account) Small() int { return a.budget.Small() }
 
 func (a *Account) counted(n int) int64 {
-	if n < a.budget.Small() {
+	if n < leastSmall || n < a.budget.Small() { // the first spares most requests a look at the budget
 		return 0
 	}
 	return int64(n)
