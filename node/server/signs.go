@@ -25,10 +25,10 @@ func hasSign(r *row, args [][]byte, scarce func() bool) bool {
 	case r.Role == spec.AddsScored: // Sidekiq's failed jobs
 		name := args[1][bytes.LastIndexByte(args[1], ':')+1:]
 		return string(name) == "retry" || string(name) == "dead"
-	case runsLua(r): // BullMQ's scripts that take, renew or finish a job
+	case runsLua(r): // BullMQ's scripts that take, renew or finish a job have that key
 		keys, _ := strconv.Atoi(string(args[2]))
 		for _, key := range args[3:][:min(max(keys, 0), len(args)-3)] {
-			if ends(key, ":stalled") {
+			if ends(key, ":stalled") || isWorkersKey(key) {
 				return true
 			}
 		}
@@ -52,18 +52,22 @@ func storedKey(r *row, args [][]byte) []byte {
 	return args[1]
 }
 
-// isWorkersKey recognises RQ's record of a worker, and Celery's held jobs, their lock and its control queues.
+// isWorkersKey recognises RQ's record of a worker, and Celery's held jobs, their lock, its control queues and the finished parts of a chord.
 func isWorkersKey(key []byte) bool {
-	return starts(key, "rq:worker:") || ends(key, "unacked_index") || ends(key, "unacked_mutex") || ends(key, ".pidbox")
+	return starts(key, "rq:worker:") || ends(key, "unacked_index") || ends(key, "unacked_mutex") || ends(key, ".pidbox") ||
+		ends(key, ".j") && bytes.Contains(key, []byte("celery-taskset-meta-"))
 }
 
-// noteHuey learns what it can from a write of huey's, whose retry is the same as a new job. But its consumer has one pool
-// for everything. A connection of that pool has popped, or stored a result or a delayed job, or was opened for this push.
-func (s *session) noteHuey(key []byte) {
+// notePool learns from a key that is written to whether the connection is in a worker's pool. Only such a one stores results.
+// huey's retry is the same as a new job, but its consumer has one pool for everything. So the connection has popped, or
+// stored a result or a delayed job, or was opened for this push.
+func (s *session) notePool(key []byte) {
 	switch {
-	case !starts(key, "huey.") || s.sender.pops || !s.canBorrow():
-	case starts(key, "huey.results.") || starts(key, "huey.schedule."):
-		s.becomeWorker()
+	case s.sender.pops:
+	case starts(key, "huey.results.") || starts(key, "huey.schedule.") || bytes.Contains(key, []byte("celery-task-meta-")):
+		if s.canBorrow() {
+			s.becomeWorker()
+		}
 	case starts(key, "huey.redis.") && !s.sender.enqueued:
 		s.sender.enqueued, s.sender.signed = true, s.sender.signed || s.besideWorker()
 	}

@@ -153,13 +153,11 @@ func (p *pipeline) awaitSpace() error {
 	return err
 }
 
-// propose has the group of a transaction applied. It may wait for space. One that publishes what it stores is a result, as
-// Celery's are.
+// propose has the group of a transaction applied. It may wait for space.
 func (tx *transaction) propose(s *session, db int, group *fsm.Group) (replies []resp.Value, index uint64, err error) {
 	var wait spaceWait
 	pushes := slices.ContainsFunc(tx.queue, func(q queued) bool { return mayPush(q.row) })
-	result := !pushes && slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Flags&spec.PubSub != 0 })
-	if result && group.Size() >= minResult && s.besideWorker() {
+	if !pushes && group.Size() >= minResult && s.sender.works() {
 		s.srv.popGate.results.noteResult(group.Size())
 	}
 	for again := true; again; wait.mark(group) {
@@ -167,7 +165,7 @@ func (tx *transaction) propose(s *session, db int, group *fsm.Group) (replies []
 		if err != nil || !lacksRoom(replies[0]) || !strings.HasPrefix(replies[0].Str, fsm.ExecAbort) {
 			break
 		}
-		again, err = wait.await(s, heldWrite{replies[0], group.Size(), pushes, result || s.sender.works()})
+		again, err = wait.await(s, heldWrite{replies[0], group.Size(), pushes, s.sender.works()})
 	}
 	s.call.waited += wait.waited
 	return replies, index, err

@@ -142,6 +142,8 @@ func TestRetriesOutlastProducers(t *testing.T) {
 			{"Sidekiq's producer", false, [][]string{{"LPUSH", "queue:a", sidekiq}}},
 			{"Sidekiq's delayed job", false, [][]string{{"ZADD", "schedule", "1", sidekiq}}},
 			{"Celery's retry", true, [][]string{{"LPUSH", "celery", fmt.Sprintf(celery, `"7"`)}}},
+			{"Celery's chord", true, [][]string{{"EVAL", "redis.call('ZADD', KEYS[1], 1, ARGV[1])", "1", "celery-taskset-meta-1.j", large}}},
+			{"Celery's write after a result", true, [][]string{{"MULTI"}, {"SETEX", "app:celery-task-meta-1", "60", "done"}, {"EXEC"}, {"RPUSH", "parts", large}}},
 			{"Celery's producer", false, [][]string{{"LPUSH", "celery", fmt.Sprintf(celery, "null")}}},
 			{"huey's delayed retry", true, [][]string{{"ZADD", "huey.schedule.app", "1", large}}},
 			{"huey's retry on a new connection", true, [][]string{{"LPUSH", "huey.redis.app", large}}},
@@ -316,7 +318,7 @@ func TestResultWaits(t *testing.T) {
 		for i := 0; !other.value(fmt.Sprint("HSET results ", i, " ", result)).IsError(); i++ {
 		}
 		worker.send("HSET results last failed\r\n")
-		timed(child, "MULTI\r\nSETEX result 60 done\r\nPUBLISH result done", 3)
+		timed(child, "MULTI\r\nSETEX celery-task-meta-1 60 done\r\nPUBLISH result done", 3)
 		child.send("EXEC\r\n")
 		time.Sleep(5 * time.Minute)
 		n.write("DEL", "results")

@@ -165,7 +165,10 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	tx := s.tx
 	s.tx = transaction{}
 	s.call.inExec = true
-	s.sender.signed = slices.ContainsFunc(tx.queue, func(q queued) bool { return s.signs(q.row, q.args) })
+	for _, q := range tx.queue {
+		s.notePool(storedKey(q.row, q.args))
+		s.sender.signed = s.sender.signed || s.signs(q.row, q.args)
+	}
 	defer func() { s.call.inExec, s.sender.signed = false, false }()
 	switch {
 	case !tx.open:

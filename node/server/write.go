@@ -68,7 +68,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 			return err
 		}
 	}
-	s.noteHuey(storedKey(r, args))
+	s.notePool(storedKey(r, args))
 	s.sender.signed = s.sender.signed || s.signs(r, args)
 	s.showMonitors(r, args)
 	s.trackLogged(r, args)
