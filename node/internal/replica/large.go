@@ -18,6 +18,9 @@ const (
 	MaxWhole = 512 << 10
 	// partBytes is how many bytes of a large group go into one batch, beside other writes.
 	partBytes = 128 << 10
+	// hurriedPart takes its place while other large groups wait. Each part costs a round trip and a sync, and
+	// a client that times out in that line may drop its job.
+	hurriedPart = MaxWhole - 1<<10
 	// reservePause is how often the state is asked whether it has space for a large group.
 	reservePause = 20 * time.Millisecond
 )
@@ -29,6 +32,8 @@ var largePart = fsm.Lookup("LARGE|PART")
 // since the parts take memory on every node until they are run.
 func (p *proposer) writeLarge(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
 	began := time.Now()
+	p.largeWrites.Add(1)
+	defer p.largeWrites.Add(-1)
 	if p.large.Acquire(ctx, 1) != nil {
 		return nil, 0, backend.ErrNoLeader
 	}
@@ -73,12 +78,15 @@ func (p *proposer) sendParts(ctx context.Context, id string, b []byte) (refused 
 		}
 	}
 	var part fsm.Group
-	for at := 0; at < len(b); at += partBytes {
+	for at, size := 0, 0; at < len(b); at += size {
 		if ctx.Err() != nil {
 			return resp.Nil, backend.ErrNoLeader
 		}
+		if size = partBytes; p.largeWrites.Load() > 1 {
+			size = hurriedPart
+		}
 		part.Reset()
-		part.Add(largePart, [][]byte{nil, []byte(id), []byte(strconv.Itoa(at)), b[at:min(at+partBytes, len(b))]}, nil)
+		part.Add(largePart, [][]byte{nil, []byte(id), []byte(strconv.Itoa(at)), b[at:min(at+size, len(b))]}, nil)
 		v, _, err := p.submitOne(backend.Actor{}, 0, &part)
 		if err != nil || v.IsError() {
 			return v, err

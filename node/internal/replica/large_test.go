@@ -118,6 +118,26 @@ func TestLargeBesideSmall(t *testing.T) {
 	})
 }
 
+// Ten threads put back a job of 12 MB each. Sidekiq gives them 5 s, and a round trip with its sync takes 10 ms.
+func TestLargeWritesHurry(t *testing.T) {
+	scripted(t, func(t *testing.T, s *script) {
+		s.answers = append(s.answers, func(ctx context.Context, b *fsm.Batch) (uint64, fsm.Result, error) {
+			time.Sleep(10 * time.Millisecond)
+			return s.apply(ctx, b)
+		})
+		var wait sync.WaitGroup
+		began, job := time.Now(), strings.Repeat("j", 12_000_000)
+		for range 10 {
+			wait.Go(func() {
+				if _, _, err := s.write(t.Context(), 0, command("SET", "job", job)); err != nil || time.Since(began) > 5*time.Second {
+					t.Errorf("%v after %v", err, time.Since(began))
+				}
+			})
+		}
+		wait.Wait()
+	})
+}
+
 // TestLargeGone drops the parts of a client that has gone.
 func TestLargeGone(t *testing.T) {
 	scripted(t, func(t *testing.T, s *script) {

@@ -37,8 +37,9 @@ type proposer struct {
 	space *semaphore.Weighted // in bytes, for writes that wait
 	queue *writeQueue
 
-	large   *semaphore.Weighted // one large write at a time
-	largeID uint64              // of the last one; guarded by large
+	large       *semaphore.Weighted // one large write at a time
+	largeID     uint64              // of the last one; guarded by large
+	largeWrites atomic.Int64        // that run or wait
 
 	dones   sync.Pool   // of empty channels for writes
 	stalled atomic.Bool // the batch in flight has no leader to go to
