@@ -78,7 +78,7 @@ func TestLargeWithoutLeader(t *testing.T) {
 		var wait sync.WaitGroup
 		for range 3 {
 			wait.Go(func() {
-				_, _, err := s.write(t.Context(), 0, command("SET", "n", manyParts))
+				_, _, err := s.write(t.Context(), 0, command("SET", "n", strings.Repeat(manyParts, 4)))
 				if took := time.Since(began); !errors.Is(err, backend.ErrNoLeader) || took > 2*timing.Hold {
 					t.Errorf("%v after %v", err, took)
 				}
