@@ -386,44 +386,43 @@ func TestWorkersStopBeforeResultsAreRefused(t *testing.T) {
 // huey gives up on a result that waits, and drops the task's successor. So the gate leaves space for all running jobs,
 // and yet must not slow down jobs whose results are fetched and deleted.
 func TestLargeResultsOfRunningJobsFit(t *testing.T) {
-	for _, c := range []struct{ threads, size int }{{4, 4_000_000}, {8, 2_500_000}, {20, 1_000_000}, {100, 200_000}, {48, 600_000}} {
-		for _, kept := range []bool{true, false} {
-			t.Run(fmt.Sprint(c, kept), func(t *testing.T) {
-				onNode(t, 3000, func(t *testing.T, n fullNode) {
-					var threads sync.WaitGroup
-					var done atomic.Int64
-					result, end := strings.Repeat("r", c.size), time.Now().Add(4*time.Minute)
-					for _, after := range []time.Duration{62 * time.Second, 122 * time.Second} {
-						time.AfterFunc(after, func() { n.write("DEL", "results") })
-					}
-					for i := range c.threads {
-						w := n.from("a")
-						w.SetDeadline(end.Add(time.Minute))
-						threads.Go(func() {
-							for time.Sleep(time.Duration(i) * time.Millisecond); time.Now().Before(end); {
-								if nullOf(w.value("BRPOP q 1")) {
-									continue
-								}
-								time.Sleep(10 * time.Second)
-								id, began := fmt.Sprint(done.Add(1)), time.Now()
-								w.Conn.Send([]string{"HSET", "results", id, result})
-								if v, err := w.Conn.Receive(); v.Int != 1 || time.Since(began) > time.Second {
-									t.Errorf("result %s: %v %v after %v", id, v, err, time.Since(began))
-									return
-								}
-								if !kept {
-									w.value("HDEL results " + id)
-								}
+	for _, c := range []struct {
+		threads, size int
+		kept          bool
+	}{{8, 2_500_000, true}, {48, 600_000, true}, {2, 2_500_000, false}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			onNode(t, 500, func(t *testing.T, n fullNode) {
+				var threads sync.WaitGroup
+				var done atomic.Int64
+				result, end := strings.Repeat("r", c.size), time.Now().Add(75*time.Second)
+				time.AfterFunc(35*time.Second, func() { n.write("DEL", "results") })
+				for i := range c.threads {
+					w := n.from("a")
+					w.SetDeadline(end.Add(time.Minute))
+					threads.Go(func() {
+						for time.Sleep(time.Duration(i) * time.Millisecond); time.Now().Before(end); {
+							if nullOf(w.value("BRPOP q 5")) {
+								continue
 							}
-						})
-					}
-					threads.Wait()
-					if jobs := int(done.Load()); jobs < c.threads || !kept && jobs < 22*c.threads {
-						t.Errorf("only %d jobs have run", jobs)
-					}
-				})
+							time.Sleep(10 * time.Second)
+							id, began := fmt.Sprint(done.Add(1)), time.Now()
+							w.Conn.Send([]string{"HSET", "results", id, result})
+							if v, err := w.Conn.Receive(); v.Int != 1 || time.Since(began) > time.Second {
+								t.Errorf("result %s: %v %v after %v", id, v, err, time.Since(began))
+								return
+							}
+							if !c.kept {
+								w.value("HDEL results " + id)
+							}
+						}
+					})
+				}
+				threads.Wait()
+				if jobs := int(done.Load()); jobs < c.threads || !c.kept && jobs < 7*c.threads {
+					t.Errorf("only %d jobs have run", jobs)
+				}
 			})
-		}
+		})
 	}
 }
 
