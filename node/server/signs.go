@@ -8,7 +8,7 @@ import (
 )
 
 // Libraries put a job back on a connection that never pops, and producers may share its host. But what they send gives
-// them away. A request with such a sign counts as a worker's, which only gets it more space in a full cluster.
+// them away. A request with such a sign counts as a worker's: in a full cluster it gets more space, and then waits.
 
 // signBytes is how much of a job's end is searched. Sidekiq and Celery put their own fields after the arguments.
 const signBytes = 16 << 10
