@@ -49,7 +49,8 @@ type writes struct {
 	pops      []numbered  // those whose delivery is watched, in order
 	actions   []jobAction // to be logged
 
-	acked  uint64 // log index of the last write that the client was told of
+	sent   pipeline // the group that is being submitted; kept here to save an allocation
+	acked  uint64   // log index of the last write that the client was told of
 	burst  burst
 	pushed []byte // the key that the last write added elements to; empty for none
 }
@@ -144,7 +145,7 @@ func (s *session) submit() error {
 		w.rows, w.receivers, w.lua, w.users, s.sender.signed = w.rows[:0], nil, false, false, false
 		s.logUnansweredJobActions()
 		s.lose(w.pops)
-		w.pops = room
+		w.pops, w.sent = room, pipeline{}
 		s.end.changing.Store(false)
 	}()
 	s.usage.Set(budget.Writes, group.Size()-s.holds.request)
@@ -155,8 +156,9 @@ func (s *session) submit() error {
 	s.holdPushes()
 	defer s.releasePushes()
 	group.Yields = true
-	for p := (pipeline{s: s, whole: group, rest: group, wait: spaceWait{waited: min(w.burst.waited, maxSpaceWait-spacePoll)}}); p.answered < len(w.rows); {
-		if err := s.submitSome(&p); err != nil {
+	w.sent = pipeline{s: s, whole: group, rest: group, wait: spaceWait{waited: min(w.burst.waited, maxSpaceWait-spacePoll)}}
+	for w.sent.answered < len(w.rows) {
+		if err := s.submitSome(&w.sent); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 )
 
 // Process returns the heap of this process.
@@ -17,12 +18,19 @@ func Process() Heap {
 type process struct {
 	mu   sync.Mutex
 	live [2]metrics.Sample // kept, so that Live allocates nothing
+	read time.Time
 }
+
+// liveFor is how long a reading is used. Collections of a heap that matters take longer.
+const liveFor = 5 * time.Millisecond
 
 func (p *process) Live() (int64, uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	metrics.Read(p.live[:])
+	if time.Since(p.read) >= liveFor {
+		metrics.Read(p.live[:])
+		p.read = time.Now()
+	}
 	return int64(p.live[0].Value.Uint64()), p.live[1].Value.Uint64()
 }
 
@@ -46,4 +54,9 @@ func (*process) Used() int64 {
 	return int64(s[0].Value.Uint64() - s[1].Value.Uint64())
 }
 
-func (*process) Collect() { debug.FreeOSMemory() }
+func (p *process) Collect() {
+	debug.FreeOSMemory()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.read = time.Time{}
+}

@@ -41,7 +41,7 @@ type proposer struct {
 	largeID     uint64              // of the last one; guarded by large
 	largeWrites atomic.Int64        // that run or wait
 
-	dones   sync.Pool   // of empty channels for writes
+	writes  sync.Pool   // of writes that have only an empty channel
 	stalled atomic.Bool // the batch in flight has no leader to go to
 	batches atomic.Uint64
 	resent  atomic.Uint64
@@ -68,7 +68,7 @@ type proposerConfig struct {
 type sendFunc func(ctx context.Context, to lead.Leader, b *fsm.Batch) (uint64, fsm.Result, error)
 
 // A write is a group of commands on its way into a batch. It gets exactly one answer at done, from
-// whoever takes it out of the queue.
+// whoever takes it out of the queue, and who must not use it after that.
 type write struct {
 	db     int
 	group  *fsm.Group
@@ -89,7 +89,7 @@ type written struct {
 func newProposer(cfg proposerConfig) *proposer {
 	p := &proposer{
 		proposerConfig: cfg, space: semaphore.NewWeighted(maxQueued), large: semaphore.NewWeighted(1),
-		dones: sync.Pool{New: func() any { return make(chan written, 1) }},
+		writes: sync.Pool{New: func() any { return &write{done: make(chan written, 1)} }},
 	}
 	p.queue = newWriteQueue(cfg.timing.Hold, p.hopeless, cfg.dispatcher)
 	return p
@@ -133,10 +133,12 @@ func (p *proposer) reserve(ctx context.Context, size int64) error {
 
 // submit queues a group that fits into a batch, and waits for its replies.
 func (p *proposer) submit(actor backend.Actor, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
-	w := &write{db: db, group: g, actor: actor, size: g.Size(), done: p.dones.Get().(chan written), queued: time.Now()}
+	w := p.writes.Get().(*write)
+	w.db, w.group, w.actor, w.size, w.queued = db, g, actor, g.Size(), time.Now()
 	p.queue.add(w)
 	r := <-w.done
-	p.dones.Put(w.done)
+	*w = write{done: w.done}
+	p.writes.Put(w)
 	return r.replies, r.index, r.err
 }
 

@@ -40,7 +40,8 @@ func (l *SlowLog) Add(c SlowCommand, most int64) {
 	l.nextID++
 	l.entries = append(l.entries, c)
 	if over := int64(len(l.entries)) - max(most, 0); over > 0 {
-		l.entries = slices.Delete(l.entries, 0, int(over))
+		clear(l.entries[:over])
+		l.entries = l.entries[over:]
 	}
 }
 
