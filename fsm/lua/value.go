@@ -130,6 +130,9 @@ func (r *run) value(v resp.Value) lua.LValue {
 	case resp.Error:
 		return field("err", lua.LString(v.Str))
 	case resp.Integer, resp.Bool:
+		if uint64(v.Int) < uint64(len(smallNumbers)) {
+			return smallNumbers[v.Int]
+		}
 		return lua.LNumber(v.Int)
 	case resp.Bulk, resp.Verbatim, resp.BigNumber:
 		return lua.LString(v.Str)
@@ -143,6 +146,14 @@ func (r *run) value(v resp.Value) lua.LValue {
 	}
 	return r.array(v.Elems)
 }
+
+// smallNumbers save most integer replies an allocation.
+var smallNumbers = func() (numbers [256]lua.LValue) {
+	for i := range numbers {
+		numbers[i] = lua.LNumber(i)
+	}
+	return numbers
+}()
 
 // twos returns a table with one table for each pair of elements.
 func (r *run) twos(elems []resp.Value) *lua.LTable {

@@ -178,6 +178,7 @@ func TestModel(t *testing.T) {
 				apply(&busy, discarded.drawWrite(g, index))
 			}
 			discarded.drawWrite(g, index)(&busy) // which leaves an object dirty
+			busy.DeletedSince(0, "", index)      // which indexes the tombstones that are about to go
 			busy.Rollback(&p)
 		}
 		for range g.IntN(6) {
@@ -206,7 +207,7 @@ func TestModel(t *testing.T) {
 		for i := range modelDBs * modelKeys {
 			k := Key{i / modelKeys, fmt.Sprint("key", i%modelKeys)}
 			if at := want.deleted[k]; busy.DeletedSince(k.DB, k.Name, at) || at > 0 && !busy.DeletedSince(k.DB, k.Name, at-1) {
-				t.Fatalf("index %d: %v was last deleted at %d, not %d", index, k, at, busy.Tombstones.Last[k])
+				t.Fatalf("index %d: %v was last deleted at %d, not %d", index, k, at, busy.Tombstones.lastOf(k))
 			}
 		}
 	}

@@ -17,9 +17,12 @@ const maxClearTombstones = 1000
 // tombstones record recently deleted keys, so that a WATCH on a missing key notices if the
 // key was created and deleted again before EXEC. They are the same on all nodes.
 type tombstones struct {
-	All   []tombstone    // oldest first
-	Last  map[Key]uint64 // each key's newest index
-	floor uint64         // tombstones up to this index may have been dropped
+	All   []tombstone // oldest first
+	floor uint64      // tombstones up to this index may have been dropped
+
+	// last has each key's greatest index in All[:indexed]. It catches up when it is asked, since few clients watch missing keys.
+	last    map[Key]uint64
+	indexed int
 }
 
 // A tombstone says that a key was deleted at a log index.
@@ -34,8 +37,8 @@ func (s *Keyspace) addTombstone(db int, key string, index uint64) {
 	if len(s.Tombstones.All) == MaxTombstones {
 		s.replaceTombstones(s.Tombstones.newerHalf())
 	}
-	k := Key{db, key}
-	s.Undo.tombstone(k, s.Tombstones.add(k, index))
+	s.Tombstones.All = append(s.Tombstones.All, tombstone{Key{db, key}, index})
+	s.Undo.tombstone()
 }
 
 // replaceTombstones puts others in the place of all tombstones. The old ones stay
@@ -48,44 +51,40 @@ func (s *Keyspace) replaceTombstones(next tombstones) {
 	s.Tombstones, s.Undo.replaced = next, true
 }
 
-// add keeps the greatest index of a key: that of an expired one may be older than the
-// last, see Keyspace.Delete. It returns the key's previous index, 0 for none.
-func (t *tombstones) add(k Key, index uint64) (previous uint64) {
-	if t.Last == nil {
-		t.Last = map[Key]uint64{}
+// lastOf returns the greatest index of a key, 0 for none. That of an expired key may be older than the
+// one before it; see Keyspace.Delete.
+func (t *tombstones) lastOf(k Key) uint64 {
+	if t.last == nil {
+		t.last = make(map[Key]uint64, len(t.All))
 	}
-	t.All = append(t.All, tombstone{k, index})
-	if previous = t.Last[k]; index > previous {
-		t.Last[k] = index
+	for _, one := range t.All[t.indexed:] {
+		t.last[one.Key] = max(t.last[one.Key], one.index)
 	}
-	return previous
+	t.indexed = len(t.All)
+	return t.last[k]
 }
 
-// undoAdd reverts the last add. Index is that of the key's previous tombstone, 0 for none.
-func (t *tombstones) undoAdd(k Key, index uint64) {
-	t.All = t.All[:len(t.All)-1]
-	if t.Last[k] = index; index == 0 {
-		delete(t.Last, k)
+// removeNewest reverts addTombstone.
+func (t *tombstones) removeNewest() {
+	if t.All = t.All[:len(t.All)-1]; t.indexed > len(t.All) {
+		t.last, t.indexed = nil, 0
 	}
 }
 
 // newerHalf returns a copy without the older half, which raises the floor.
 func (t *tombstones) newerHalf() tombstones {
 	half := len(t.All) / 2
-	left := tombstones{floor: t.floor, All: make([]tombstone, 0, MaxTombstones), Last: make(map[Key]uint64, MaxTombstones)}
+	left := tombstones{floor: t.floor, All: append(make([]tombstone, 0, MaxTombstones), t.All[half:]...)}
 	for _, old := range t.All[:half] {
 		left.floor = max(left.floor, old.index)
-	}
-	for _, one := range t.All[half:] {
-		left.add(one.Key, one.index)
 	}
 	return left
 }
 
 // DeletedSince reports whether the key was deleted after index. Below the floor nobody knows, and
-// the answer is yes: EXEC then fails and the client tries again.
+// the answer is yes: EXEC then fails and the client tries again. Only a write may ask.
 func (s *Keyspace) DeletedSince(db int, key string, index uint64) bool {
-	return s.Tombstones.floor > index || s.Tombstones.Last[Key{db, key}] > index
+	return s.Tombstones.floor > index || s.Tombstones.lastOf(Key{db, key}) > index
 }
 
 // addTombstones records that all keys of a database are deleted.
@@ -129,6 +128,6 @@ func (s *Keyspace) DecodeTombstones(d *value.Decoder) {
 			d.Fail("key that went at another time")
 			return
 		}
-		s.Tombstones.add(Key{db, key}, index)
+		s.Tombstones.All = append(s.Tombstones.All, tombstone{Key{db, key}, index})
 	}
 }

@@ -18,13 +18,11 @@ type UndoLog struct {
 
 // An undone is one change to revert.
 type undone struct {
-	what  undoneKind
-	db    uint8 // of a tombstone
-	k     *DB   // of old
-	key   string
-	old   *Object // nil if the key is new
-	index uint64  // of the key's previous tombstone, 0 for none
-	back  func()  // reverts a rarer change
+	what undoneKind
+	k    *DB // of old
+	key  string
+	old  *Object // nil if the key is new
+	back func()  // reverts a rarer change
 }
 
 type undoneKind uint8
@@ -72,11 +70,11 @@ func (u *UndoLog) contents(k *DB, o *Object) {
 	}
 }
 
-// tombstone records that one is added; index is that of the key's previous one.
-func (u *UndoLog) tombstone(p Key, index uint64) {
+// tombstone records that one is added.
+func (u *UndoLog) tombstone() {
 	u.writes++
 	if u.on && !u.replaced {
-		u.changes = append(u.changes, undone{what: undoneTombstone, db: uint8(p.DB), key: p.Name, index: index})
+		u.changes = append(u.changes, undone{what: undoneTombstone})
 	}
 }
 
@@ -155,7 +153,7 @@ func (s *Keyspace) revert(c *undone) {
 		s.Undo.filled[last] = Object{}
 		s.Undo.filled = s.Undo.filled[:last]
 	case undoneTombstone:
-		s.Tombstones.undoAdd(Key{int(c.db), c.key}, c.index)
+		s.Tombstones.removeNewest()
 	default:
 		c.back()
 	}

@@ -95,8 +95,8 @@ func TestTombstonesForget(t *testing.T) {
 			t.Error("a key came and went unnoticed")
 		}
 		m.State = fsmtest.Restored(t, m.State)
-		if len(fsmtest.StoreOf(m.State).Keys.Tombstones.All) > keyspace.MaxTombstones || len(fsmtest.StoreOf(m.State).Keys.Tombstones.Last) > keyspace.MaxTombstones {
-			t.Errorf("%d are remembered, %d keys", len(fsmtest.StoreOf(m.State).Keys.Tombstones.All), len(fsmtest.StoreOf(m.State).Keys.Tombstones.Last))
+		if len(fsmtest.StoreOf(m.State).Keys.Tombstones.All) > keyspace.MaxTombstones {
+			t.Errorf("%d are remembered", len(fsmtest.StoreOf(m.State).Keys.Tombstones.All))
 		}
 	}
 }
