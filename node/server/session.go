@@ -125,7 +125,8 @@ func (who *identity) userAndDialect() (user string, d resp.Dialect) {
 func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	s := &session{srv: srv, id: srv.conns.lastID.Add(1)}
 	s.conn, s.usage = conn, srv.usage.NewAccount()
-	s.ctx, s.cancel = context.WithCancel(backend.WithActor(srv.ctx, s.actor))
+	s.ctx, s.cancel = context.WithCancel(srv.ctx)
+	s.ctx = backend.WithActor(s.ctx, s.actor) // outermost, since every write looks for it
 	s.reader = resp.NewReader(source{s}, resp.DefaultLimits)
 	s.reader.Admit(s.admitRequest)
 	s.out = netio.NewOutput(netio.Config{

@@ -22,7 +22,7 @@ type process struct {
 }
 
 // liveFor is how long a reading is used. Collections of a heap that matters take longer.
-const liveFor = 5 * time.Millisecond
+const liveFor = 25 * time.Millisecond
 
 func (p *process) Live() (int64, uint64) {
 	p.mu.Lock()

@@ -1,8 +1,8 @@
 package stats
 
 import (
-	"fmt"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 )
@@ -75,17 +75,17 @@ func SlowArgs(args [][]byte, more int) []string {
 	kept := make([]string, 0, min(len(args), maxSlowArgs)+1)
 	for i, arg := range args {
 		if i == maxSlowArgs-1 && len(args) > maxSlowArgs {
-			kept = append(kept, fmt.Sprintf("... (%d more arguments)", len(args)-i))
+			kept = append(kept, "... ("+strconv.Itoa(len(args)-i)+" more arguments)")
 			break
 		}
 		text := string(arg[:min(len(arg), maxSlowBytes)])
 		if over := len(arg) - len(text); over > 0 {
-			text += fmt.Sprintf("... (%d more bytes)", over)
+			text += "... (" + strconv.Itoa(over) + " more bytes)"
 		}
 		kept = append(kept, text)
 	}
 	if more > 0 {
-		kept = append(kept, fmt.Sprintf("... (%d more commands)", more))
+		kept = append(kept, "... ("+strconv.Itoa(more)+" more commands)")
 	}
 	return kept
 }
