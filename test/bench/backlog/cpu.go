@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/trivetdb/trivet/test/bench/load"
 	"github.com/trivetdb/trivet/test/bench/peer"
@@ -63,12 +64,21 @@ func (c *cpuComparison) addRound(ctx context.Context, e *Env, w load.Work, machi
 	})
 }
 
-// load loads both clusters at the same time. From one turn to the next, a shared
-// machine's speed changes by more than the 3 % that the goal allows.
+// cpuWarmUp is how long both clusters work before they are measured. Until then their heaps grow into new pages.
+const cpuWarmUp = 2 * time.Second
+
+// load loads both clusters for the same span of time. From one turn to the next, a shared machine's speed changes
+// by more than the 3 % that the goal allows, and a cluster that has the processor's caches to itself is cheaper.
 func (c *cpuComparison) load(ctx context.Context, e *Env, w load.Work, clusters [2]*cluster) error {
-	var runs [2]func(context.Context) (load.Result, error)
+	var runs [2]load.Run
 	if err := both(func(side int) (err error) {
-		runs[side], err = clusters[side].Target.Prepare(ctx, w, e.Time)
+		runs[side], err = load.Redis{Addr: clusters[side].Addrs[clusters[side].Lead]}.Timed(ctx, w)
+		return err
+	}); err != nil {
+		return err
+	}
+	if err := both(func(side int) error {
+		_, err := runs[side](ctx, cpuWarmUp)
 		return err
 	}); err != nil {
 		return err
@@ -78,7 +88,7 @@ func (c *cpuComparison) load(ctx context.Context, e *Env, w load.Work, clusters 
 		if err != nil {
 			return err
 		}
-		result, err := runs[side](ctx)
+		result, err := runs[side](ctx, e.Time)
 		if err != nil {
 			return err
 		}
