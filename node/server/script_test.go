@@ -38,9 +38,14 @@ func TestKillReader(t *testing.T) {
 			[]string{"FCALL_RO", "loop", "0"}},
 	} {
 		killed := false
-		for range 20 { // one that has its budget used up, on a slow machine, is no proof
+		for range 500 { // on one core, most have used up their budget before the kill gets a turn
+			replies := f.counts.Writes.Load()
 			other.sendWords(c.words...)
-			eventually(t, "it runs", func() bool { f.lua.mu.Lock(); defer f.lua.mu.Unlock(); return len(f.lua.reading) > 0 })
+			eventually(t, "it runs, or has run", func() bool {
+				f.lua.mu.Lock()
+				defer f.lua.mu.Unlock()
+				return len(f.lua.reading) > 0 || f.counts.Writes.Load() > replies
+			})
 			wrong, right := me.value(c.wrong).Str, me.value(c.kill).Str
 			got := other.next().Str
 			if killed = strings.HasPrefix(got, "ERR Script killed by user with SCRIPT KILL... script: "); !killed {
