@@ -138,8 +138,8 @@ type Group struct {
 	// WorkLimit is that of the client's user, see Settings.WorkLimit. Unless it is 0 it needs
 	// level 4.
 	WorkLimit int
-	// Worker says that the client pops jobs, and so holds their only copy. It may put them back even
-	// if the disk or the memory is full. It needs level 4.
+	// Worker says that the client pops jobs or sends what only workers send, and so may hold a job's only copy.
+	// It may put jobs back even if the disk or the memory is full. It needs level 4.
 	Worker bool
 	// Borrows says that the group comes from a worker's machine and, if it may add jobs, has waited as Hold.Indebted asks. It may
 	// add jobs and results although the disk or the memory is full. It needs level 5.

@@ -32,14 +32,14 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 		return false
 	case !fsm.FeatureShortages.On(s.srv.opts.Backend.Level()): // the state would accept anything
 		return true
-	case s.tx.open || s.sender.pops || s.signs(r, args):
+	case s.tx.open || s.sender.pops || s.sender.signs(r, args):
 		return false
 	}
 	size := 0
 	for _, arg := range args {
 		size += len(arg)
 	}
-	return (size > maxSmallWrite || fsm.Produces(r.command, args)) && (caches(r, args) || !s.besideWorker())
+	return (size > maxSmallWrite || fsm.Produces(r.command, args)) && (caches(r, args) || !s.sender.besideWorker())
 }
 
 // lacksSpace reports whether a transaction is refused before it gets into the log: it pushes to a
@@ -47,7 +47,7 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 func (tx *transaction) lacksSpace(s *session) bool {
 	return s.srv.short.Load() && !s.sender.works() &&
 		slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.Pushes }) &&
-		!slices.ContainsFunc(tx.queue, func(q queued) bool { return mayTake(q.row) }) && !s.besideWorker()
+		!slices.ContainsFunc(tx.queue, func(q queued) bool { return mayTake(q.row) }) && !s.sender.besideWorker()
 }
 
 // mayTake reports whether a command could take or finish a job.

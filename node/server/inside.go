@@ -40,7 +40,7 @@ const visitorName = "console"
 // welcome sets up the session of a visitor.
 func (s *session) welcome(v Visitor) {
 	s.who.dialect, s.who.name = resp.RESP3, visitorName
-	s.visitor = true
+	s.visitor, s.sender.barred = true, true
 	if v.User != "" {
 		s.who.user = v.User
 		s.trust(true)

@@ -64,7 +64,7 @@ func (s *session) brings(p numbered, v resp.Value) resp.Value {
 	popped := !nullOf(v) && !v.IsError()
 	if popped && !p.row.Pops {
 		if v, popped = fsm.OfScript(v); popped {
-			s.becomeWorker()
+			s.sender.becomeWorker()
 		}
 	}
 	if popped {

@@ -205,7 +205,7 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 		v, err = s.runLocal(r, args)
 	case to == toQueue:
 		if takesJob(r) {
-			s.becomeWorker()
+			s.sender.becomeWorker()
 		}
 		v, start, err = s.block(r, args, typed)
 	case s.simple:

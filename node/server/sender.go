@@ -16,6 +16,10 @@ const maxAdvance = 16 << 10
 
 // A sender is what a session has learnt about its client. Only the session's goroutine uses it.
 type sender struct {
+	srv    *Server
+	host   string // the client's IP address
+	barred bool   // from borrowing: the client has come by HTTP, or speaks simpledb's dialect
+
 	pops     bool // has sent a blocking pop or a script that only pops, or is in a pool that does
 	signed   bool // the group or transaction at hand has a sign
 	enqueued bool // has added a job of huey's
@@ -36,34 +40,47 @@ func (c *sender) advance(bytes int) bool {
 }
 
 // becomeWorker notes that the client pops jobs.
-func (s *session) becomeWorker() {
-	s.sender.pops = true
-	s.enterHost()
+func (c *sender) becomeWorker() {
+	c.pops = true
+	c.enterHost()
 }
 
-func (s *session) enterHost() {
-	if !s.sender.entered {
-		s.sender.entered = true
-		s.srv.workers.enter(hostOfConn(s.conn))
+func (c *sender) enterHost() {
+	if !c.entered {
+		c.entered = true
+		c.srv.workers.enter(c.host)
 	}
+}
+
+// leave is called when the connection ends.
+func (c *sender) leave() {
+	if c.entered {
+		c.srv.workers.leave(c.host)
+	}
+}
+
+// note learns from a command of the group or transaction at hand.
+func (c *sender) note(r *row, args [][]byte) {
+	c.notePool(storedKey(r, args))
+	c.signed = c.signed || c.signs(r, args)
 }
 
 // signs reports whether a command has a worker's sign, and if so notes the client's host.
-func (s *session) signs(r *row, args [][]byte) bool {
-	if s.sender.pops || !hasSign(r, args, s.srv.scarce) || !s.canBorrow() {
+func (c *sender) signs(r *row, args [][]byte) bool {
+	if c.pops || !hasSign(r, args, c.srv.scarce) || !c.canBorrow() {
 		return false
 	}
-	s.enterHost()
+	c.enterHost()
 	return true
 }
 
 // besideWorker reports whether the client is a worker or a neighbour.
-func (s *session) besideWorker() bool {
-	return s.canBorrow() && (s.sender.entered || s.srv.workers.has(hostOfConn(s.conn)))
+func (c *sender) besideWorker() bool {
+	return c.canBorrow() && (c.entered || c.srv.workers.has(c.host))
 }
 
-func (s *session) canBorrow() bool {
-	return !s.visitor && !s.simple && fsm.FeatureWaitingPushes.On(s.srv.opts.Backend.Level())
+func (c *sender) canBorrow() bool {
+	return !c.barred && fsm.FeatureWaitingPushes.On(c.srv.opts.Backend.Level())
 }
 
 // scarce reports whether the cluster is full, or nearly.

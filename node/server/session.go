@@ -136,6 +136,7 @@ func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	})
 	_, local := conn.RemoteAddr().(*net.UnixAddr)
 	s.origin = origin{classic: classic, simple: classic && srv.opts.SimpleDB, operator: local, isNew: true}
+	s.sender = sender{srv: srv, host: hostOfConn(conn), barred: s.simple}
 	s.who.born = time.Now()
 	s.who.user = acl.Default
 	s.actAs(acl.Default)
@@ -231,9 +232,7 @@ func (s *session) release() {
 	if s.admin != nil {
 		s.admin.Close()
 	}
-	if s.sender.entered {
-		s.srv.workers.leave(hostOfConn(s.conn))
-	}
+	s.sender.leave()
 	s.leaveMonitors()
 	s.srv.tracked.Stop(&s.feeds.tracking)
 	s.leaveChannels()

@@ -61,15 +61,15 @@ func isWorkersKey(key []byte) bool {
 // notePool learns from a key that is written to whether the connection is in a worker's pool. Only such a one stores results.
 // huey's retry is the same as a new job, but its consumer has one pool for everything. So the connection has popped, or
 // stored a result or a delayed job, or was opened for this push.
-func (s *session) notePool(key []byte) {
+func (c *sender) notePool(key []byte) {
 	switch {
-	case s.sender.pops:
+	case c.pops:
 	case starts(key, "huey.results.") || starts(key, "huey.schedule.") || bytes.Contains(key, []byte("celery-task-meta-")):
-		if s.canBorrow() {
-			s.becomeWorker()
+		if c.canBorrow() {
+			c.becomeWorker()
 		}
-	case starts(key, "huey.redis.") && !s.sender.enqueued:
-		s.sender.enqueued, s.sender.signed = true, s.sender.signed || s.besideWorker()
+	case starts(key, "huey.redis.") && !c.enqueued:
+		c.enqueued, c.signed = true, c.signed || c.besideWorker()
 	}
 }
 

@@ -50,7 +50,7 @@ func (s *session) endsWithHeldPush() bool {
 	if len(w.rows) == 1 { // the answer holds for the rest of the group
 		b.scarce = s.srv.scarce()
 	}
-	if !b.scarce || b.alone >= maxGroupBytes && !s.sender.signed || !mayPush(w.rows[len(w.rows)-1]) || !s.besideWorker() {
+	if !b.scarce || b.alone >= maxGroupBytes && !s.sender.signed || !mayPush(w.rows[len(w.rows)-1]) || !s.sender.besideWorker() {
 		return false
 	}
 	b.alone += w.group.Size()
@@ -93,8 +93,8 @@ func (w *spaceWait) mark(g *fsm.Group) { g.Borrows, g.Starts = w.borrows, w.star
 func (w *spaceWait) await(s *session, h heldWrite) (again bool, err error) {
 	full, _ := lackOf(h.reply)
 	first := !w.borrows && !w.starts
-	if first && s.canBorrow() {
-		w.borrows = s.besideWorker()
+	if first && s.sender.canBorrow() {
+		w.borrows = s.sender.besideWorker()
 		w.starts = (h.pushes || !w.borrows) && s.sender.advance(h.bytes)
 	}
 	h.patient = h.patient && w.borrows

@@ -166,8 +166,7 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	s.tx = transaction{}
 	s.call.inExec = true
 	for _, q := range tx.queue {
-		s.notePool(storedKey(q.row, q.args))
-		s.sender.signed = s.sender.signed || s.signs(q.row, q.args)
+		s.sender.note(q.row, q.args)
 	}
 	defer func() { s.call.inExec, s.sender.signed = false, false }()
 	switch {

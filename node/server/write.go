@@ -69,8 +69,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 			return err
 		}
 	}
-	s.notePool(storedKey(r, args))
-	s.sender.signed = s.sender.signed || s.signs(r, args)
+	s.sender.note(r, args)
 	s.showMonitors(r, args)
 	s.trackLogged(r, args)
 	c, name, sent, number := r.command, args[0], len(args), s.popNumber(r, args)
@@ -150,7 +149,7 @@ func (s *session) submit() error {
 	}()
 	s.usage.Set(budget.Writes, group.Size()-s.holds.request)
 	s.gauges.args.Store(int64(group.Size()))
-	if size := group.Size() / group.Len(); size >= minResult && (!w.caches || s.sender.works()) && !slices.ContainsFunc(w.rows, mayPush) && s.besideWorker() {
+	if size := group.Size() / group.Len(); size >= minResult && (!w.caches || s.sender.works()) && !slices.ContainsFunc(w.rows, mayPush) && s.sender.besideWorker() {
 		s.srv.popGate.results.noteResult(size)
 	}
 	s.holdPushes()
