@@ -309,7 +309,8 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		return nil
 	}
 	if tx.Short() {
-		if !tx.Skip && !((tx.Borrows || tx.Worker && tx.Has(level.PinnedGrowth)) && limits.Enqueues(c.Row)) && s.store.Shortage.TurnsAway(c.Row, s.argv, tx.Worker) {
+		judged := tx.Borrows || tx.Worker && tx.Has(level.PinnedGrowth) && limits.Enqueues(c.Row) // by its effect
+		if !tx.Skip && !judged && s.store.Shortage.TurnsAway(c.Row, s.argv, tx.Worker) {
 			*reply = s.store.Shortage.Refusal(s.store.Gauges())
 			return nil
 		}

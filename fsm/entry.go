@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/commands/transaction"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
@@ -402,4 +403,9 @@ func OfScript(v resp.Value) (reply resp.Value, kept bool) {
 		return v, false
 	}
 	return v.Elems[1], v.Elems[0].Int == 1
+}
+
+// ScriptTakes reports whether a script that AddPop wrapped has tried to take jobs, although nothing of that is kept.
+func ScriptTakes(v resp.Value) bool {
+	return len(v.Elems) == 2 && v.Elems[0].Int == transaction.ScriptTakes
 }

@@ -200,7 +200,7 @@ func TestPushesBorrow(t *testing.T) {
 			t.Error("a push waits although a worker has freed space")
 		}
 		c.accepts("borrow LPUSH q 1", "borrow SADD queues q; LPUSH q 2", "borrow lua LPUSH q 3")
-		c.refuses("LPUSH q new", "borrow SET plain v")
+		c.refuses("LPUSH q new", "SET plain v")
 		if !c.steady.Hold().Indebted {
 			t.Error("a push does not wait although that space is used up")
 		}

@@ -41,3 +41,9 @@ const (
 	// Claims takes or finishes a job unless its reply is an empty list.
 	Claims
 )
+
+// Takes reports whether the command is one with which workers take jobs from a list, a sorted set or a stream.
+func (r *Row) Takes() bool {
+	queue := r.Group == List || r.Group == SortedSet || r.Group == Queue
+	return r.Role == Claims || r.Pops || queue && len(r.Uses) > 0 && r.Uses[0] == takes
+}

@@ -63,7 +63,8 @@ func (s *session) tracksPops(r *row, args [][]byte) bool {
 func (s *session) brings(p numbered, v resp.Value) resp.Value {
 	popped := !nullOf(v) && !v.IsError()
 	if popped && !p.row.Pops {
-		if v, popped = fsm.OfScript(v); popped {
+		takes := fsm.ScriptTakes(v)
+		if v, popped = fsm.OfScript(v); popped || takes {
 			s.sender.becomeWorker()
 		}
 	}

@@ -206,6 +206,8 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 	case to == toQueue:
 		if takesJob(r) {
 			s.sender.becomeWorker()
+		} else if r.takes {
+			s.sender.takes()
 		}
 		v, start, err = s.block(r, args, typed)
 	case s.simple:

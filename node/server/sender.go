@@ -20,7 +20,7 @@ type sender struct {
 	host   string // the client's IP address
 	barred bool   // from borrowing: the client has come by HTTP, or speaks simpledb's dialect
 
-	pops     bool // has sent a blocking pop or a script that only pops, or is in a pool that does
+	pops     bool // has sent a blocking pop or a script that takes jobs, or is in a pool that does
 	signed   bool // the group or transaction at hand has a sign
 	enqueued bool // has added a job of huey's
 	entered  bool // is counted in workerHosts
@@ -45,6 +45,13 @@ func (c *sender) becomeWorker() {
 	c.enterHost()
 }
 
+// takes notes that the client takes jobs in some other way. That says less: its connection may be in an application's pool.
+func (c *sender) takes() {
+	if !c.entered && c.canBorrow() {
+		c.enterHost()
+	}
+}
+
 func (c *sender) enterHost() {
 	if !c.entered {
 		c.entered = true
@@ -61,6 +68,9 @@ func (c *sender) leave() {
 
 // note learns from a command of the group or transaction at hand.
 func (c *sender) note(r *row, args [][]byte) {
+	if r.takes {
+		c.takes()
+	}
 	c.notePool(storedKey(r, args))
 	c.signed = c.signed || c.signs(r, args)
 }
@@ -91,6 +101,15 @@ func (s *Server) scarce() bool {
 // mayPush reports whether a command could add a job.
 func mayPush(r *row) bool {
 	return r.command != nil && (fsm.Enqueues(r.command) || r.Role == spec.AddsScored || runsLua(r))
+}
+
+// replaces reports whether a command is a SET of a key that exists. That may be a worker's record of its job, and adds little.
+func (s *session) replaces(r *row, args [][]byte) bool {
+	if r.Role != spec.SetsString {
+		return false
+	}
+	v, _ := s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: exists, Args: [][]byte{nil, args[1]}, DB: s.who.db}, false)
+	return v.Int > 0
 }
 
 // caches reports whether a command, sent alone, looks like an entry of a cache and not like a result or a lock.

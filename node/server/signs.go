@@ -10,7 +10,7 @@ import (
 // Libraries put a job back on a connection that never pops, and producers may share its host. But what they send gives
 // them away. A request with such a sign counts as a worker's: in a full cluster it gets more space, and then waits.
 
-// signBytes is how much of a job's end is searched. Sidekiq and Celery put their own fields after the arguments.
+// signBytes is how much of a job is searched. Libraries put their own fields before or after the arguments.
 const signBytes = 16 << 10
 
 // hasSign reports whether a command is one that only workers send. Scarce reports whether it is worth reading a job.
@@ -19,9 +19,9 @@ func hasSign(r *row, args [][]byte, scarce func() bool) bool {
 	case len(args) < 3:
 	case isWorkersKey(storedKey(r, args)):
 		return true
-	case r.Pushes:
+	case r.Pushes || r.Role == spec.AddsEntry:
 		job := args[len(args)-1]
-		return len(job) > 0 && job[0] == '{' && scarce() && isReturned(r, job[max(len(job)-signBytes, 0):])
+		return len(job) > 0 && job[0] == '{' && scarce() && isReturned(r, job)
 	case r.Role == spec.AddsScored: // Sidekiq's failed jobs
 		name := args[1][bytes.LastIndexByte(args[1], ':')+1:]
 		return string(name) == "retry" || string(name) == "dead"
@@ -32,9 +32,13 @@ func hasSign(r *row, args [][]byte, scarce func() bool) bool {
 				return true
 			}
 		}
+		job := args[len(args)-1]
+		return keys == 1 && starts(job, `{"queue_name":`) && scarce() && bytes.Contains(endOf(job), []byte(`"traceback":"`)) // dramatiq's retry
 	}
 	return false
 }
+
+func endOf(job []byte) []byte { return job[max(len(job)-signBytes, 0):] }
 
 func starts(key []byte, text string) bool {
 	return len(key) >= len(text) && string(key[:len(text)]) == text
@@ -73,8 +77,11 @@ func (c *sender) notePool(key []byte) {
 	}
 }
 
-// isReturned recognises a job that Sidekiq puts back when it stops, and one that a Celery task sends.
+// isReturned recognises a job that Sidekiq puts back when it stops, one that a Celery task sends, and taskiq's retry.
 func isReturned(r *row, job []byte) bool {
-	has := func(text string) bool { return bytes.Contains(job, []byte(text)) }
+	if starts(job, `{"task_id":`) { // its labels come before the arguments
+		return bytes.Contains(job[:min(len(job), signBytes)], []byte(`"_retries":`))
+	}
+	has := func(text string) bool { return bytes.Contains(endOf(job), []byte(text)) }
 	return r.Name == "RPUSH" && has(`"jid":"`) || has(`"parent_id": "`) && has(`"delivery_tag": "`)
 }

@@ -103,6 +103,43 @@ func TestRetryCompetesWithProducers(t *testing.T) {
 	})
 }
 
+// However a library takes its jobs, its other connections can put one back.
+func TestEveryTakeMakesAWorkersHost(t *testing.T) {
+	for _, take := range []string{
+		"RPOP q", "LMPOP 1 q LEFT", "RPOPLPUSH q active", "LMOVE q active LEFT LEFT", "ZPOPMIN z", "QUEUE TAKE 1 q LEASE 30000",
+		"XREADGROUP GROUP g c STREAMS s >", "XREADGROUP GROUP g c BLOCK 1 STREAMS s >", "MULTI\r\nLPOP q\r\nEXEC",
+		`EVAL "redis.call('SADD', 'held', redis.call('LPOP', 'q'))" 0`,
+	} {
+		onFullNode(t, func(t *testing.T, n fullNode) {
+			worker, retries := n.from("a"), n.from("a")
+			worker.value(`EVAL "return redis.call('ZREMRANGEBYSCORE', 'requests', 0, 1)" 0`)
+			refusedAtOnce(t, "beside a rate limiter", retries)
+			timed(worker, take, strings.Count(take, "\n")+1)
+			if v := retries.value("LPUSH q job"); v.IsError() {
+				t.Errorf("after %q: %v", take, v)
+			}
+		})
+	}
+}
+
+// Many libraries keep a job's data apart from the queue, and delete them when the job is done.
+func TestFinishedJobsRepayLoans(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		worker, jobs, data := n.from("a"), n.from("a"), strings.Repeat("x", 1<<20)
+		jobs.SetDeadline(time.Time{})
+		worker.SetDeadline(time.Time{})
+		worker.value("BRPOP q 1")
+		for i := range 40 {
+			jobs.Conn.Send([]string{"EVAL", "redis.call('HSET', 'data', 'id', ARGV[1]) return redis.call('LPUSH', 'q', 'id')", "0", data})
+			if v, _ := jobs.Conn.Receive(); v.IsError() {
+				t.Fatalf("the successor of job %d: %v", i, v)
+			}
+			worker.value("BRPOP q 1")
+			worker.ask("HDEL data id", ":1\r\n")
+		}
+	})
+}
+
 // floodFrom has producers on a host push until all are refused, large jobs first.
 func (n fullNode) floodFrom(host string) {
 	var producers sync.WaitGroup
@@ -127,9 +164,11 @@ func TestRetriesOutlastProducers(t *testing.T) {
 		for range 10 {
 			worker.value("BRPOP q 1")
 		}
+		worker.ask("SET saq:job:1 queued", "+OK\r\n")
 		n.floodFrom("a")
 		large := strings.Repeat("x", 100_000)
 		celery := `{"body": "` + large + `", "headers": {"parent_id": %s}, "properties": {"delivery_tag": "1"}}`
+		const dramatiq = "redis.call('LPUSH', 'q', ARGV[1])"
 		sidekiq := `{"args":["` + large + `"],"jid":"1"}`
 		for _, c := range []struct {
 			name     string
@@ -149,6 +188,10 @@ func TestRetriesOutlastProducers(t *testing.T) {
 			{"huey's retry on a new connection", true, [][]string{{"LPUSH", "huey.redis.app", large}}},
 			{"huey's retries after a result", true, [][]string{{"HSET", "huey.results.app", "1", "error"}, {"LPUSH", "huey.redis.app", large}, {"LPUSH", "huey.redis.app", large}}},
 			{"huey's producer", false, [][]string{{"LPUSH", "huey.redis.app", "job"}, {"LPUSH", "huey.redis.app", large}}},
+			{"dramatiq's retry", true, [][]string{{"EVAL", dramatiq, "1", "dramatiq", `{"queue_name":"q","args":["` + large + `"],"options":{"retries":1,"traceback":"Traceback"}}`}}},
+			{"dramatiq's producer", false, [][]string{{"EVAL", dramatiq, "1", "dramatiq", `{"queue_name":"q","args":["` + large + `"],"options":{}}`}}},
+			{"SAQ's update of a job", true, [][]string{{"SET", "saq:job:1", "active"}}},
+			{"a new entry of a cache", false, [][]string{{"SET", "page:1", "text"}}},
 			{"another library's retry on a new connection", true, [][]string{{"LPUSH", "q", large[:10_000]}}},
 			{"a script without keys", false, [][]string{{"EVAL", "redis.call('LPUSH', 'q', ARGV[2])", "0", "bull:q:stalled", large}}},
 		} {

@@ -26,6 +26,7 @@ type row struct {
 	cats    []string                                   // the categories that permissions go by
 	special bool                                       // a write that does not go into the log as it came; see outgoing
 	brings  bool                                       // a write that adds elements to its key, where others may wait
+	takes   bool                                       // see spec.Row.Takes
 	returns bool                                       // see returnsData
 	members bool                                       // only a member of the cluster answers it; see ofMembers
 	command *fsm.Command                               // of Read and Write rows
@@ -103,6 +104,7 @@ func (t *table) setPermissions() {
 		if p := byRow[r.Permission()]; p != nil {
 			r.cats = p.categories()
 		}
+		r.takes = r.Takes()
 		r.brings = r.Flags&spec.DenyOOM != 0 && r.Keys.First > 0 && r.Keys.Last == r.Keys.First && slices.Contains([]spec.Group{spec.List, spec.SortedSet, spec.Queue}, r.Group)
 		r.special = fsm.RunsScript(r.command) || changesUsers(r.command)
 		r.members, r.returns = r.ofMembers(), r.returnsData()

@@ -40,7 +40,10 @@ var shortages = []shortage{
 // must run all of it, with its retries and chains, while a producer on another host keeps being refused.
 func TestDrain(t *testing.T) {
 	for _, short := range shortages {
-		for _, l := range []library{huey, rq, celery, sidekiq, bullmq, asynq} {
+		for _, l := range libraries {
+			if l.name == taskiqPubSub.name { // it keeps no backlog
+				continue
+			}
 			t.Run(short.name+"/"+l.name, func(t *testing.T) { drainFull(t, short, l) })
 		}
 	}
@@ -63,7 +66,7 @@ func drainFull(t *testing.T, short shortage, l library) {
 	}
 
 	fill()
-	s.produce("JOBS=1", "STEADY=yes", "NODES="+fromOtherHost(t, s.home.Redis))
+	s.produce("JOBS=1", "STEADY=yes", "NO_RESULTS=yes", "NODES="+fromOtherHost(t, s.home.Redis))
 	s.until("a producer is refused", func(l *ledger) bool { return len(l.unsure) > 0 || accepted(l) })
 	client := s.home.Client()
 	defer client.Close()
@@ -90,11 +93,13 @@ func drainFull(t *testing.T, short shortage, l library) {
 
 	end := read(t, s.dir)
 	t.Logf("%d jobs ran, %d failed once as told, %d were refused", len(end.runs), len(end.fails), len(end.unsure))
-	if accepted(end) || len(end.repeated()) > 0 || len(end.wrong) > 0 {
+	registry := l.name == arq.name // a short sorted set of IDs counts as one, and takes them until its share is used
+	swept := l.name == saq.name    // a worker that starts may sweep the job that another has just taken
+	if accepted(end) && !registry || len(end.repeated()) > 0 && !swept || len(end.wrong) > 0 {
 		t.Errorf("accepted from another host: %t; ran twice: %.300q; wrong: %.300q", accepted(end), end.repeated(), end.wrong)
 	}
 	for job, why := range end.unsure {
-		if end.runs[job] > 0 || !strings.Contains(why, short.refusal) {
+		if end.runs[job] > 0 || !strings.Contains(why, short.refusal) && !strings.HasPrefix(why, "SendTaskError") { // taskiq hides the cause
 			t.Fatalf("%s ran %d times after the error %q", job, end.runs[job], why)
 		}
 	}
@@ -108,7 +113,7 @@ func drainFull(t *testing.T, short shortage, l library) {
 // requests to go by. That is also all it has if producers on the workers' host have borrowed what they can.
 func TestDrainWithoutHosts(t *testing.T) {
 	short := shortages[1]
-	for _, l := range []library{celery, sidekiq} {
+	for _, l := range []library{celery, sidekiq, taskiqList, taskiqStream} {
 		t.Run(l.name, func(t *testing.T) {
 			tools := l.install(t, url)
 			c, fill := short.start(t)

@@ -8,14 +8,15 @@ package limits
 
 // lends reports whether a request that has added jobs may stay, as a loan.
 func (s *Shortage) lends(g Gauges, a *Activity, worker bool) bool {
-	headroom, eighths := PinnedMemory.Headroom(g, 0), int64(loanShare)
-	if base := s.Base[DiskSpace]; base != 0 {
-		headroom = DiskSpace.Headroom(g, base)
+	r, eighths := PinnedMemory, int64(loanShare)
+	if s.Base[DiskSpace] != 0 {
+		r = DiskSpace
 	}
 	if a.Starts {
 		eighths = firstLoanShare
 	}
-	return a.Borrows && a.adds() && (worker || s.debt+a.owes(g) <= part(headroom, eighths))
+	owed := min(s.debt+a.owes(g), g.Used(r)-s.Base[r]) // some jobs free their space when they finish, and not when they are taken
+	return a.Borrows && a.adds() && (worker || owed <= part(r.Headroom(g, s.Base[r]), eighths))
 }
 
 func (a *Activity) adds() bool {

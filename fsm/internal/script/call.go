@@ -187,6 +187,7 @@ func (h *scriptHost) refuse(c *exec.Command) resp.Value {
 	}
 	if c.Flags&spec.Write != 0 {
 		h.wrote = true
+		h.tx.Took = h.tx.Took || c.Takes()
 		h.tx.Mixed = h.tx.Mixed || !c.Pops && c.Role != spec.RemovesMembers
 	}
 	return resp.Nil

@@ -10,7 +10,7 @@ from redis.exceptions import RedisError
 
 loop = asyncio.new_event_loop()
 loop.run_until_complete(queue.connect())
-while ledger.MODE == 'url' and not loop.run_until_complete(queue.redis.exists(queue.namespace('sweep'))):
+while ledger.MODE == 'url' and 'NO_RESULTS' not in os.environ and not loop.run_until_complete(queue.redis.exists(queue.namespace('sweep'))):
     time.sleep(0.1)
 
 

@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -29,7 +30,7 @@ func txPop(tx *exec.Tx, args [][]byte) resp.Value {
 	if !ok || id <= 0 || c == nil || !Delivers(c) || !c.ArityOK(len(args)-2) {
 		return errs.Syntax
 	}
-	tx.PopID, tx.Mixed = uint64(id), false
+	tx.PopID, tx.Mixed, tx.Took = uint64(id), false, false
 	defer func() { tx.PopID = 0 }()
 	if c.Pops {
 		return tx.Call(c, args[2:])
@@ -40,8 +41,14 @@ func txPop(tx *exec.Tx, args [][]byte) resp.Value {
 	if !kept {
 		tx.Store().Deliveries = before
 	}
+	if !kept && tx.Took && tx.Has(level.WaitingPushes) {
+		return resp.List(resp.Int(ScriptTakes), v)
+	}
 	return resp.List(exec.Bool(kept), v)
 }
+
+// ScriptTakes precedes the reply of a script that takes jobs, but keeps books of its own.
+const ScriptTakes = 2
 
 // Delivers reports whether fsm.Group.AddPop may wrap a command: it pops, or runs a script, which may pop.
 func Delivers(c *exec.Command) bool { return c.Pops || exec.RunsScript(c) || c.Name == "TX|AS" }
