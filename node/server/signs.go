@@ -62,13 +62,15 @@ func isWorkersKey(key []byte) bool {
 		ends(key, ".j") && bytes.Contains(key, []byte("celery-taskset-meta-"))
 }
 
-// notePool learns from a key that is written to whether the connection is in a worker's pool. Only such a one stores results.
+// notePool learns from a key that is written to whether the connection is in a worker's pool. Only such a one stores results,
+// or arq's mark of a running job.
 // huey's retry is the same as a new job, but its consumer has one pool for everything. So the connection has popped, or
 // stored a result or a delayed job, or was opened for this push.
 func (c *sender) notePool(key []byte) {
 	switch {
 	case c.pops:
-	case starts(key, "huey.results.") || starts(key, "huey.schedule.") || bytes.Contains(key, []byte("celery-task-meta-")):
+	case starts(key, "huey.results.") || starts(key, "huey.schedule.") || bytes.Contains(key, []byte("celery-task-meta-")),
+		starts(key, "arq:in-progress:") || starts(key, "arq:result:"):
 		if c.canBorrow() {
 			c.becomeWorker()
 		}

@@ -122,6 +122,25 @@ func TestEveryTakeMakesAWorkersHost(t *testing.T) {
 	}
 }
 
+// huey's scheduler removes all due tasks at once, and then holds their only copies, however large they are.
+func TestSchedulerIsAWorker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := transport.NewMemory()
+		n := fullNode{startOn(t, network.Host("node"), Options{Unprotected: true}), network}
+		task := strings.Repeat("x", 1<<20)
+		for i := range 70 {
+			n.write("ZADD", "due", "1", fmt.Sprint(i, task))
+		}
+		n.fillDisk()
+		scheduler := n.from("a")
+		scheduler.SetDeadline(time.Time{})
+		due := scheduler.value(`EVAL "local due = redis.call('ZRANGEBYSCORE', 'due', 0, 1) redis.call('ZREMRANGEBYSCORE', 'due', 0, 1) return due" 0`)
+		if v, took := timed(scheduler, "LPUSH q task", 1); len(due.Elems) != 70 || v.IsError() || took > 0 {
+			t.Errorf("with %d tasks: %v after %v", len(due.Elems), v, took)
+		}
+	})
+}
+
 // Many libraries keep a job's data apart from the queue, and delete them when the job is done.
 func TestFinishedJobsRepayLoans(t *testing.T) {
 	onFullNode(t, func(t *testing.T, n fullNode) {
@@ -190,6 +209,7 @@ func TestRetriesOutlastProducers(t *testing.T) {
 			{"huey's producer", false, [][]string{{"LPUSH", "huey.redis.app", "job"}, {"LPUSH", "huey.redis.app", large}}},
 			{"dramatiq's retry", true, [][]string{{"EVAL", dramatiq, "1", "dramatiq", `{"queue_name":"q","args":["` + large + `"],"options":{"retries":1,"traceback":"Traceback"}}`}}},
 			{"dramatiq's producer", false, [][]string{{"EVAL", dramatiq, "1", "dramatiq", `{"queue_name":"q","args":["` + large + `"],"options":{}}`}}},
+			{"arq's result", true, [][]string{{"PSETEX", "arq:in-progress:1", "1000", "1"}, {"LPUSH", "parts", large}}},
 			{"SAQ's update of a job", true, [][]string{{"SET", "saq:job:1", "active"}}},
 			{"a new entry of a cache", false, [][]string{{"SET", "page:1", "text"}}},
 			{"another library's retry on a new connection", true, [][]string{{"LPUSH", "q", large[:10_000]}}},

@@ -75,7 +75,13 @@ func (tx *Tx) TrackPop(key []byte, front bool, elems []resp.Value, items []value
 
 // TracksPop reports whether TrackPop would keep a pop from a key. Bytes is called for the size of its elements.
 func (tx *Tx) TracksPop(key []byte, bytes func() int) bool {
-	return tx.PopID != 0 && tx.deliveryFits(len(key)+value.Overhead+bytes())
+	if tx.PopID == 0 {
+		return false
+	}
+	size := bytes()
+	fits := tx.deliveryFits(len(key) + value.Overhead + size)
+	tx.Took = tx.Took || !fits && size > 0 && !tx.Mixed
+	return fits
 }
 
 // deliveryFits reports whether one more delivery of so many bytes can be kept.

@@ -30,7 +30,7 @@ type Tx struct {
 	Place  int       // of the reply in that batch; -1 for a large write
 	PopID  uint64    // the number under which to keep what is popped, 0 for none; see TrackPop
 	Mixed  bool      // the script has done other writes than removing elements
-	Took   bool      // the script has called a command that takes jobs
+	Took   bool      // the script has called a command that takes jobs, or has removed more than can be kept
 	Large  []byte    // the large write whose commands run; nil for none
 	Args   [][]byte  // of the command in the log
 

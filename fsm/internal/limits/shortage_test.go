@@ -128,11 +128,15 @@ func TestLoansAreBounded(t *testing.T) {
 			t.Errorf("%d MB were lent, want %d", n, want)
 		}
 	}
+	judge(s, g, Activity{stores: true}, true, 4*mb) // results
 	if judge(s, g, Activity{taken: 1}, false, -mb); judge(s, g, push, false, mb) == "" {
 		t.Error("a job that left a registry has repaid a loan")
 	}
 	if judge(s, g, Activity{taken: 1, popped: true}, false, -mb); judge(s, g, push, false, mb) != "" {
 		t.Error("a pop has not repaid a loan")
+	}
+	if judge(s, g, Activity{}, false, -4*mb); judge(s, g, push, false, mb) != "" {
+		t.Error("nothing is lent although the data have shrunk")
 	}
 }
 
