@@ -69,6 +69,9 @@ func compareVersions(t *testing.T, old, this *replay, level uint64) {
 				continue // it does not exist below its level
 			}
 			args, typed := g.Args(c)
+			if c.Name == "SIMPLEDB|LRANGE" && len(args) > 4 {
+				continue // the releases panic at this read
+			}
 			group.Add(c, args, typed)
 			said = append(said, string(bytes.Join(args, []byte(" "))))
 		}
