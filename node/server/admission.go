@@ -39,7 +39,7 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 	for _, arg := range args {
 		size += len(arg)
 	}
-	return (size > maxSmallWrite || fsm.Produces(r.command, args)) && (!s.sender.besideWorker() || caches(r, args) && !s.replaces(r, args))
+	return (size > maxSmallWrite || fsm.Produces(r.command, args)) && (!s.sender.besideWorker() || caches(r, args) && !s.sender.replaces(s.ctx, s.who.db, r, args))
 }
 
 // lacksSpace reports whether a transaction is refused before it gets into the log: it pushes to a

@@ -90,10 +90,7 @@ func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, bega
 		b.until = began.Add(time.Duration(w.Timeout) * time.Millisecond)
 	}
 	if takesJob(r) && !s.srv.popGate.enter() {
-		ready := func() bool {
-			v, _ := s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: exists, Args: append([][]byte{nil}, w.Keys...), DB: b.db}, false)
-			return v.Int > 0
-		}
+		ready := func() bool { return anyExists(s.ctx, s.srv.opts.Backend, b.db, w.Keys...) }
 		admitted := false
 		switch next, err := s.waitWhile(func(ctx context.Context) { admitted = s.srv.popGate.await(ctx, ready) }, b.until); {
 		case err != nil, next == timedOut && !admitted: // the gate's next turn may be minutes away

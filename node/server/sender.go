@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -103,12 +104,14 @@ func mayPush(r *row) bool {
 	return r.command != nil && (fsm.Enqueues(r.command) || r.Role == spec.AddsScored || runsLua(r))
 }
 
-// replaces reports whether a command is a SET of a key that exists. That may be a worker's record of its job, and adds little.
-func (s *session) replaces(r *row, args [][]byte) bool {
-	if r.Role != spec.SetsString {
-		return false
-	}
-	v, _ := s.srv.opts.Backend.Read(s.ctx, fsm.Request{Command: exists, Args: [][]byte{nil, args[1]}, DB: s.who.db}, false)
+// replaces reports whether a command is a SET of a key that exists. That may be a worker's record of its job.
+func (c *sender) replaces(ctx context.Context, db int, r *row, args [][]byte) bool {
+	return r.Role == spec.SetsString && anyExists(ctx, c.srv.opts.Backend, db, args[1])
+}
+
+// anyExists asks this node's state, and reports false if that fails.
+func anyExists(ctx context.Context, b Backend, db int, keys ...[]byte) bool {
+	v, _ := b.Read(ctx, fsm.Request{Command: exists, Args: append([][]byte{nil}, keys...), DB: db}, false)
 	return v.Int > 0
 }
 

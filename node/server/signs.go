@@ -63,9 +63,8 @@ func isWorkersKey(key []byte) bool {
 }
 
 // notePool learns from a key that is written to whether the connection is in a worker's pool. Only such a one stores results,
-// or arq's mark of a running job.
-// huey's retry is the same as a new job, but its consumer has one pool for everything. So the connection has popped, or
-// stored a result or a delayed job, or was opened for this push.
+// or marks a job of arq's as running. huey's retry is the same as a new job, but its consumer has one pool for everything.
+// So the connection has popped, or stored a result or a delayed job, or was opened for this push.
 func (c *sender) notePool(key []byte) {
 	switch {
 	case c.pops:

@@ -140,7 +140,8 @@ func (p *pipeline) awaitSpace() error {
 	r, rest := w.rows[len(w.rows)-1], p.whole.From(p.done()-1)
 	h := heldWrite{reply: p.replies[last], bytes: rest.Size(), pushes: mayPush(r)}
 	h.patient = p.s.sender.works() && (h.pushes || r.Flags&spec.DenyOOM != 0)
-	if full, _ := lackOf(h.reply); full && w.caches && !h.patient && !p.s.replaces(r, rest.First()[w.wrapped[len(w.rows)-1]:]) {
+	if full, _ := lackOf(h.reply); full && w.caches && !h.patient &&
+		!p.s.sender.replaces(p.s.ctx, p.s.who.db, r, rest.First()[w.wrapped[len(w.rows)-1]:]) {
 		return nil
 	}
 	again, err := p.wait.await(p.s, h)
