@@ -27,6 +27,21 @@ func (s *State) prefetch(body []byte) int {
 	return len(body) - len(d.b)
 }
 
+// PrefetchWidth is how many keys of Request.Upcoming are looked up side by side.
+const PrefetchWidth = keyspace.PrefetchWidth
+
+// prefetchReads is prefetch for a client's next reads.
+func prefetchReads(db *keyspace.DB, keys [][]byte) {
+	if db.Len() < prefetchFrom {
+		return
+	}
+	p := keyspace.Prefetcher{Strings: true}
+	for _, key := range keys {
+		p.Add(db, key)
+	}
+	p.Flush()
+}
+
 // firstArgument reads a command and returns its first argument, or that of the pop which it wraps.
 func (d *decoder) firstArgument() (first []byte) {
 	for i, at, argc := uint64(0), uint64(1), d.uvarint(); i < argc && d.err == nil; i++ {

@@ -36,6 +36,8 @@ type Request struct {
 	Peers int
 	// WorkLimit is that of the client's user, see Settings.WorkLimit.
 	WorkLimit int
+	// Upcoming are keys that the client is likely to read next. They only make those reads quicker.
+	Upcoming [][]byte
 	// Scratch saves allocations; may be nil.
 	Scratch *Scratch
 	// Calls counts what a script calls; may be nil.
@@ -54,6 +56,9 @@ type Scratch struct{ tx Tx }
 func (s *State) Read(r Request) resp.Value {
 	if s.store.Link.Loading && r.Command.Group != spec.Server && r.Command.Flags&spec.Internal == 0 {
 		return link.ErrLoading
+	}
+	if len(r.Upcoming) > 0 {
+		prefetchReads(&s.store.Keys.DBs[r.DB], r.Upcoming)
 	}
 	var tx *Tx
 	if r.Scratch != nil {

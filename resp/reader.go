@@ -78,8 +78,7 @@ func (r *Reader) Speak(d Dialect) { r.val.in = d }
 
 // ReadCommand reads one request, which is an array of bulk strings or an inline command, and
 // returns its arguments. Like Redis it skips empty requests. The arguments are slices of the
-// reader's buffer, valid until the next call of a method of r. The caller may change their bytes,
-// and append to them.
+// reader's buffer, valid until r reads again. The caller may change their bytes, and append to them.
 func (r *Reader) ReadCommand() ([][]byte, error) {
 	if r.broken != nil {
 		return nil, r.broken
@@ -166,6 +165,26 @@ func (r *Reader) LimitAhead(bytes int) { r.most = min(max(bytes, minBuffer), max
 // Await reads more from the source and keeps it for the next request. It is for a caller that does
 // not want that request yet, and must know when the stream ends.
 func (r *Reader) Await() error { return r.fill(0, r.start == r.end) }
+
+// Upcoming fills the capacity of keys with the first argument of each command that is buffered whole, or nil for one
+// that has none. It consumes nothing, leaves the arguments of the last command valid, and stops at an inline command.
+func (r *Reader) Upcoming(keys [][]byte) [][]byte {
+	if r.cmd.begun() {
+		return keys
+	}
+	for b := r.buf[r.start:r.end]; len(keys) < cap(keys) && len(b) > 0 && b[0] == '*'; r.cmd.reset() {
+		if whole, err := r.cmd.parse(b, &r.lim); !whole || err != nil {
+			r.cmd.reset()
+			break
+		}
+		var key []byte
+		if args := r.cmd.args; len(args) > 1 {
+			key = b[args[1].from:args[1].to]
+		}
+		keys, b = append(keys, key), b[r.cmd.pos:]
+	}
+	return keys
+}
 
 // Buffered returns how many bytes are read and not consumed.
 func (r *Reader) Buffered() int { return r.end - r.start }

@@ -87,7 +87,7 @@ func (s *session) endPipeline() {
 	if s.pipelined > 0 {
 		s.gauges.pipelines.Add(s.pipelined)
 		s.srv.counts.Pipelines.Add(s.pipelined)
-		s.pipelined = 0
+		s.pipelined, s.reads.ahead = 0, lookahead{}
 	}
 }
 

@@ -49,6 +49,7 @@ type reads struct {
 	now     int64       // the time that linearizable reads see then
 	lookups fsm.Lookups // of the last read
 	scratch fsm.Scratch
+	ahead   lookahead
 	room    int // bytes that the reply to a modest read may have; 0 for any number
 	dropped int // bytes of the last reply, if there was no memory to keep it
 }
@@ -150,7 +151,12 @@ func (s *session) readUpTo(size readSize, r *row, args [][]byte) (resp.Value, er
 	if runsLua(r) {
 		v, err = s.readLua(r, req)
 	} else {
+		keys := s.reads.ahead.keys(s.reader, s.pipelined)
+		if keys != nil {
+			req.Upcoming = *keys
+		}
 		v, err = s.ask(req)
+		recycleKeys(keys)
 	}
 	if err == nil && (tooLarge(v) || !s.keepRead(&v, size)) {
 		return fsm.TooLarge, nil

@@ -16,6 +16,8 @@ const PrefetchWidth = 32
 
 // A Prefetcher has the keys that are to be looked up next.
 type Prefetcher struct {
+	Strings bool // also read the values of strings
+
 	shards [PrefetchWidth]*shard
 	hashes [PrefetchWidth]uint64
 	n      int
@@ -63,6 +65,9 @@ func (p *Prefetcher) Flush() {
 	for _, o := range found {
 		if o.Key != "" {
 			p.sum += uint64(o.Key[0]) + uint64(o.Key[len(o.Key)-1])
+		}
+		if p.Strings && o.Str != "" {
+			p.sum += uint64(o.Str[0]) + uint64(o.Str[len(o.Str)-1])
 		}
 	}
 	lists := make([]*value.List, 0, PrefetchWidth)

@@ -393,7 +393,7 @@ func (m *machine) freeze() (*fsm.Frozen, error) {
 
 // read answers a request from the state as it is. Seen runs before the lock is released, so CLIENT
 // TRACKING knows of the read before an entry can change the keys.
-func (m *machine) read(r fsm.Request) (_ resp.Value, err error) {
+func (m *machine) read(r *fsm.Request) (_ resp.Value, err error) {
 	defer onStorageFault(func(error) { err = errBroken }) // the store has asked for a restart
 	if r.Command.Flags&spec.Fast != 0 {
 		m.mu.RLock()
@@ -413,11 +413,11 @@ func (m *machine) read(r fsm.Request) (_ resp.Value, err error) {
 		defer r.Seen()
 	}
 	if r.Notices != nil || !m.state.Settings().Misses() {
-		return m.state.Read(r), nil
+		return m.state.Read(*r), nil
 	}
 	var missed []fsm.Message
 	r.Notices = &missed
-	v := m.state.Read(r)
+	v := m.state.Read(*r)
 	m.events.Deliver(missed)
 	return v, nil
 }

@@ -68,7 +68,7 @@ func TestMachineStops(t *testing.T) {
 				t.Errorf("fatal: %v", fatal)
 			}
 			m.SetMembers(8, nil)
-			_, readErr := m.read(fsm.Request{Command: fsm.Lookup("DBSIZE"), Args: [][]byte{[]byte("DBSIZE")}})
+			_, readErr := m.read(&fsm.Request{Command: fsm.Lookup("DBSIZE"), Args: [][]byte{[]byte("DBSIZE")}})
 			_, snapErr := m.Snapshot()
 			_, freezeErr := m.freeze()
 			if m.applied.load() != 5 || readErr == nil || snapErr == nil || freezeErr == nil {

@@ -25,7 +25,7 @@ func (r *Replica) Read(ctx context.Context, q fsm.Request, linearizable bool) (r
 		q.Now = now
 	}
 	q.Seed = rand.Uint64()
-	v, err := r.machine.read(q)
+	v, err := r.machine.read(&q)
 	if err != nil {
 		return resp.Nil, backend.ErrNoLeader
 	}

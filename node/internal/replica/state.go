@@ -69,7 +69,7 @@ func (r *Replica) Locked(f func(*fsm.State)) {
 // reads, so subscribers are not told of its key misses.
 func (r *Replica) Peek(q fsm.Request) (resp.Value, error) {
 	q.Notices = new([]fsm.Message)
-	return r.machine.read(q)
+	return r.machine.read(&q)
 }
 
 // Freeze returns a view of the state that later entries do not change. The caller must release it.
