@@ -188,7 +188,7 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 		return err
 	}
 	s.gauges.setArgs(args)
-	start := s.who.born.Add(time.Since(s.who.born)) // time.Now would read two clocks
+	start := s.who.now()
 	if to == toOther {
 		addr, err := s.leader()
 		switch {

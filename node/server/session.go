@@ -56,6 +56,15 @@ type link struct {
 	ahead  netio.ReadAhead // what reader reads before it reads from conn
 	out    *netio.Output
 	usage  *budget.Account
+	addr   string // see address
+}
+
+// address returns the client's address. It is for the session alone.
+func (l *link) address() string {
+	if l.addr == "" {
+		l.addr = l.conn.RemoteAddr().String()
+	}
+	return l.addr
 }
 
 // An origin says who the client is to the server.
@@ -105,6 +114,9 @@ type identity struct {
 	born         time.Time
 	actor        atomic.Pointer[Actor] // needs no lock
 }
+
+// now is time.Now for measuring durations, at half the cost: it reads the monotonic clock alone.
+func (who *identity) now() time.Time { return who.born.Add(time.Since(who.born)) }
 
 // set changes the identity. It is for the session alone.
 func (who *identity) set(change func(*identity)) {

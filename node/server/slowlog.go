@@ -78,7 +78,7 @@ func (s *Server) isSlow(r *row, took time.Duration) bool {
 func (s *session) addSlow(r *row, took time.Duration, args [][]byte, more int) {
 	c := stats.SlowCommand{
 		At: time.Now(), Took: took, Command: r.FullName(), Keys: len(r.KeysOf(args)), More: more, Args: stats.SlowArgs(r.Redacted(args), more),
-		Addr: s.conn.RemoteAddr().String(), Name: s.who.name, User: s.who.user,
+		Addr: s.address(), Name: s.who.name, User: s.who.user,
 	}
 	r.stats.AddSlow(took)
 	s.srv.slowLog.Add(c, s.srv.limits.slowMaxLen.Load())

@@ -182,7 +182,7 @@ func (p *pipeline) advance() error {
 
 // proposeAll proposes the next commands, none of which is suspect.
 func (p *pipeline) proposeAll(g *fsm.Group) error {
-	s, t, began := p.s, &p.s.srv.throttle, time.Now()
+	s, t, began := p.s, &p.s.srv.throttle, p.s.who.now()
 	replies, index, err := s.propose(s.who.db, g, s.writes.lua)
 	if err != nil {
 		return err

@@ -94,7 +94,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 	w.users, w.caches = w.users || changesUsers(c), cached
 	if w.group == nil {
 		w.group = groups.Get().(*fsm.Group)
-		w.began = time.Now()
+		w.began = s.who.now()
 		w.name, w.wrapped, w.fetching = append(w.name[:0], name...), w.wrapped[:0], w.fetching[:0]
 	}
 	if fetches {

@@ -3,8 +3,10 @@ package web
 import (
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -12,12 +14,20 @@ import (
 // A sink makes metrics of what raft, memberlist and the log stores report. Their names and
 // units become what Prometheus asks for: raft.commitTime, a time, is
 // trivet_raft_commit_time_seconds. L is the type of labels of the package they report to.
-type sink[L ~struct{ Name, Value string }] struct {
+type sink[L labelType] struct {
+	recent [256]atomic.Pointer[series[L]] // by slotOf; spares nearly all reports the lock and the map
+
 	mu  sync.Mutex
-	all map[string]series // by key and labels
+	all map[string]*series[L] // by key and labels
 }
 
-type series struct {
+type labelType interface{ ~struct{ Name, Value string } }
+
+type label = struct{ Name, Value string }
+
+type series[L labelType] struct {
+	key    []string
+	labels []L
 	metric prometheus.Collector
 	scale  float64 // what reported values are multiplied by
 	alias  *alias  // nil if the name has not changed
@@ -39,10 +49,32 @@ func (s *sink[L]) Collect(c chan<- prometheus.Metric) {
 	}
 }
 
-// find returns the metric for a key and its scale, and makes it when the key is first reported.
-// Raft reports some twenty values for each log entry, so it allocates nothing after that.
-func find[L ~struct{ Name, Value string }](s *sink[L], key []string, labels []L, create func(prometheus.Opts) prometheus.Collector) (prometheus.Collector, float64) {
-	type label = struct{ Name, Value string }
+// find returns the metric for a key and its scale. Raft reports some twenty values for each log entry.
+func find[L labelType](s *sink[L], key []string, labels []L, create func(prometheus.Opts) prometheus.Collector) (prometheus.Collector, float64) {
+	slot := &s.recent[slotOf(key, labels)]
+	one := slot.Load()
+	if one == nil || !slices.Equal(one.key, key) || !slices.Equal(one.labels, labels) {
+		one = s.series(key, labels, create)
+		slot.Store(one)
+	}
+	return one.metric, one.scale
+}
+
+// slotOf is a hash that reads next to no text. The IDs of members have the same length.
+func slotOf[L labelType](key []string, labels []L) (h uint8) {
+	for _, word := range key {
+		h = h*31 + uint8(len(word))
+	}
+	for _, l := range labels {
+		if v := label(l).Value; v != "" {
+			h = h*31 + v[0] + 7*v[len(v)-1]
+		}
+	}
+	return h
+}
+
+// series returns that of a key, and makes it when the key is first reported.
+func (s *sink[L]) series(key []string, labels []L, create func(prometheus.Opts) prometheus.Collector) *series[L] {
 	id := make([]byte, 0, 192)
 	for _, word := range key {
 		id = append(append(id, word...), '.')
@@ -54,7 +86,7 @@ func find[L ~struct{ Name, Value string }](s *sink[L], key []string, labels []L,
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if known, ok := s.all[string(id)]; ok {
-		return known.metric, known.scale
+		return known
 	}
 	opts := describe(key)
 	opts.ConstLabels = prometheus.Labels{}
@@ -62,11 +94,11 @@ func find[L ~struct{ Name, Value string }](s *sink[L], key []string, labels []L,
 		opts.ConstLabels[label(l).Name] = label(l).Value
 	}
 	if s.all == nil {
-		s.all = map[string]series{}
+		s.all = map[string]*series[L]{}
 	}
-	made := series{create(opts), scale(key), newAlias(key, opts)}
+	made := &series[L]{slices.Clone(key), slices.Clone(labels), create(opts), scale(key), newAlias(key, opts)}
 	s.all[string(id)] = made
-	return made.metric, made.scale
+	return made
 }
 
 // SetGauge implements metrics.MetricSink, as do those below.
