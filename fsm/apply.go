@@ -92,6 +92,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	if err == nil {
 		s.store.Allowance.Spend(a.written)
 		s.sweep.End()
+		s.store.Policy().Evict()
 		excuseLarge(&s.store, a.spent)
 		s.store.Recorder.End(&s.store.Feed, &s.store.Link)
 	}

@@ -53,13 +53,19 @@ func (s *State) ExpiredFields() uint64 { return s.store.ExpiredFields }
 // started or restored a snapshot. It is not replicated.
 func (s *State) Expired() uint64 { return s.store.ExpiredKeys }
 
+// Evicted is like Expired, for the keys that maxmemory-policy has deleted.
+func (s *State) Evicted() uint64 { return s.store.EvictedKeys }
+
 // Changes returns how many keys were changed or deleted, counted once per command, since
 // the state was created or decoded. It is not replicated.
 func (s *State) Changes() uint64 { return s.store.Changes }
 
 // NextDue returns the earliest deadline in milliseconds since 1970, and
-// whether there is one.
+// whether there is one. Keys that maxmemory-policy has yet to delete are due at the state's time.
 func (s *State) NextDue() (at int64, ok bool) {
+	if s.store.Policy().Due() {
+		return s.store.Now, true
+	}
 	d, _ := expiry.NextDue(&s.store.Keys, keyspace.AllDBs)
 	if d == nil || s.store.Follows() {
 		return 0, false

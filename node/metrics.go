@@ -147,6 +147,8 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, spa
 	counter("trivet_entries_applied_total", "Log entries applied.", func() uint64 { return n.replica.Counters().Entries })
 	counter("trivet_commands_ended_total", "Commands and transactions, from any node, aborted at the work, memory or reply limit.",
 		func() uint64 { return n.replica.Summary().Overruns })
+	counter("trivet_evicted_keys_total", "Keys that maxmemory-policy has deleted before they expired.",
+		func() uint64 { return n.replica.Summary().Evicted })
 	gauge("trivet_level", "Cluster level, which gates new replicated behavior.", func() float64 { return float64(n.replica.Level()) })
 	gauge("trivet_newest_level", "Highest level that this node advertises.", func() float64 { return float64(n.membership.ClaimedLevel()) })
 	counter("trivet_batches_total", "Batches that this node proposed.", func() uint64 { return n.replica.Counters().Batches })

@@ -114,7 +114,7 @@ func (r *reporter) local() server.Status {
 		}
 	}
 	s.Link, s.Feed = r.external.status()
-	s.ExpiredKeys, s.DataBytes = sum.Expired, sum.Bytes
+	s.ExpiredKeys, s.EvictedKeys, s.DataBytes = sum.Expired, sum.Evicted, sum.Bytes
 	s.ExpiringHashes, s.ExpiredFields = sum.ExpiringHashes, sum.ExpiredFields
 	return s
 }

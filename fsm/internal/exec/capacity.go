@@ -16,9 +16,10 @@ func (s *Store) Bytes() int64 {
 	return int64(n)
 }
 
-// Full reports whether the data exceeds maxmemory. For the automatic limit see limits.Shortage.
+// Full reports whether the data exceeds maxmemory, without what the Policy can delete. For the automatic limit
+// see limits.Shortage.
 func (s *Store) Full() bool {
-	return s.Settings.MaxMemory() > 0 && uint64(s.Bytes()) > s.Settings.MaxMemory()
+	return s.Settings.MaxMemory() > 0 && uint64(s.Bytes()-int64(s.Policy().evictable())) > s.Settings.MaxMemory()
 }
 
 // Full is Store.Full, but false in a transaction that has passed the OOM check as a whole.

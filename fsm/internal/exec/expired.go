@@ -21,16 +21,21 @@ const (
 	maxItemBytes = 64 << 20
 )
 
-// RemoveExpired removes a key that has expired, or a hash all of whose fields have.
-func (s *Store) RemoveExpired(db int, o *keyspace.Object) {
+// remove deletes a key that no command has asked to. For WATCH it counts as deleted at an index.
+func (s *Store) remove(db int, o *keyspace.Object, index uint64) {
 	s.signalGone(db, o.Key, o)
 	s.touch(db, o.Key)
-	// The tombstone gets the index of the key's last change: a WATCH that already saw the key as expired
-	// must not fail because it is removed only now.
-	s.Keys.Delete(db, o.Key, o, o.Rev)
+	s.Keys.Delete(db, o.Key, o, index)
 	if s.Feeds() {
 		s.Recorder.Add(db, "DEL", o.Key)
 	}
+}
+
+// RemoveExpired removes a key that has expired, or a hash all of whose fields have.
+func (s *Store) RemoveExpired(db int, o *keyspace.Object) {
+	// The tombstone gets the index of the key's last change: a WATCH that already saw the key as expired
+	// must not fail because it is removed only now.
+	s.remove(db, o, o.Rev)
 	if !o.FieldsExpire() || o.ExpireAt() != 0 && o.ExpireAt() <= s.Now {
 		s.ExpiredKeys++
 		s.notify(db, notify.Expired, "expired", o.Key)

@@ -65,6 +65,7 @@ type counters struct {
 	Overruns      uint64 // requests ended at a limit
 	ExpiredKeys   uint64
 	ExpiredFields uint64
+	EvictedKeys   uint64 // by the Policy
 }
 
 // entryNotes are what is known about the running entry.

@@ -319,18 +319,19 @@ func (s *Keyspace) SetDeadline(k *DB, key []byte, o *Object, at int64) {
 		s.evictions.retimed()
 	}
 	o = s.unshare(k, key, o)
-	grown := 0
+	added := 0 // deadlines
 	if o.Rev = s.Index; o.Due != nil {
 		k.Due.Remove(o.Due)
-		grown -= deadlineHeap
+		added--
 	}
 	if o.Due = DueAt(at, o.Key); o.Due != nil {
 		k.Due.Add(o.Due)
-		grown += deadlineHeap
+		added++
 	}
-	if !o.Dirty { // or Measure finds it
-		k.pinned += grown
-		s.retained += max(grown, 0)
+	if added != 0 && !o.Dirty { // or Measure finds it
+		k.pinned += added * deadlineHeap
+		k.volatile += added * (KeyOverhead + len(o.Key) + o.Bytes())
+		s.retained += max(added, 0) * deadlineHeap
 	}
 }
 

@@ -6,13 +6,14 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// sizes are the sums that a database keeps of its objects. The first two depend on the data alone.
+// sizes are the sums that a database keeps of its objects. The first three depend on the data alone.
 // The others differ between nodes, and may only decide what is evicted.
 type sizes struct {
-	Bytes  int // what maxmemory limits
-	pinned int // heap that cannot be evicted
-	other  int // heap that can be or is evicted, apart from large lists and streams
+	Bytes    int // what maxmemory limits
+	pinned   int // heap that cannot be evicted
+	volatile int // the part of Bytes that is in keys with a deadline
 
+	other      int // heap that can be or is evicted, apart from large lists and streams
 	warmOther  int // the resident part of other
 	warmQueues int // the resident chunks of large lists and streams
 	cold       int // heap that eviction has saved
@@ -21,6 +22,7 @@ type sizes struct {
 func (z *sizes) add(y *sizes) {
 	z.Bytes += y.Bytes
 	z.pinned += y.pinned
+	z.volatile += y.volatile
 	z.other += y.other
 	z.warmOther += y.warmOther
 	z.warmQueues += y.warmQueues
@@ -30,6 +32,7 @@ func (z *sizes) add(y *sizes) {
 func (z *sizes) subtract(y *sizes) {
 	z.Bytes -= y.Bytes
 	z.pinned -= y.pinned
+	z.volatile -= y.volatile
 	z.other -= y.other
 	z.warmOther -= y.warmOther
 	z.warmQueues -= y.warmQueues
@@ -88,7 +91,7 @@ func (z *sizes) weigh(o *Object) {
 		z.pinned = z.Bytes
 	}
 	if o.Due != nil {
-		z.pinned += deadlineHeap
+		z.pinned, z.volatile = z.pinned+deadlineHeap, KeyOverhead+len(o.Key)+z.Bytes
 	}
 }
 
@@ -140,6 +143,21 @@ func (s *Keyspace) Pinned() (n int) {
 		n += expiringHeap * hashes
 	}
 	return n
+}
+
+// Volatile returns the part of Bytes that is in keys with a deadline.
+func (s *Keyspace) Volatile() (n int) {
+	for db := range s.DBs[:Databases] {
+		n += s.DBs[db].volatile
+	}
+	return n
+}
+
+// Frees returns by how much the keyspace's Bytes and Pinned fall at least if the key of o is deleted.
+func (o *Object) Frees() (bytes, pinned int) {
+	z := o.sizes()
+	z.add(new(keySizes(len(o.Key))))
+	return z.Bytes, z.pinned
 }
 
 // Bytes estimates the size of the object without its key.

@@ -18,7 +18,7 @@ const (
 	Hash
 	ZSet
 	Expired
-	evicted // never sent: trivet evicts no keys
+	Evicted
 	Stream
 	module // never sent: there are no modules
 	array  // never sent: there are no arrays
@@ -47,7 +47,7 @@ var eventFlags = []struct {
 	letter byte
 }{
 	{Generic, 'g'}, {String, '$'}, {List, 'l'}, {Set, 's'},
-	{Hash, 'h'}, {ZSet, 'z'}, {Expired, 'x'}, {evicted, 'e'},
+	{Hash, 'h'}, {ZSet, 'z'}, {Expired, 'x'}, {Evicted, 'e'},
 	{Stream, 't'}, {module, 'd'}, {array, 'a'},
 	{New, 'n'}, {Overwritten, 'o'}, {TypeChanged, 'c'},
 	{toKeyspace, 'K'}, {toKeyevent, 'E'}, {Miss, 'm'},

@@ -36,7 +36,7 @@ var knownSettings = []setting{
 	{"maxclients", wholeNumber(1, math.MaxUint32)},
 	{"maxmemory", byteNumber},
 	{"maxmemory-clients", parseClientMemory},
-	{"maxmemory-policy", parsePolicy},
+	{Policy, parsePolicy},
 	{"notify-keyspace-events", notify.Canonical},
 	{"protected-mode", yesOrNo},
 	{SentinelName, parseSentinelName},
@@ -74,6 +74,9 @@ func LevelOf(name, value string) uint64 {
 	}
 	if (name == SentinelName || name == SentinelSaved) && value != Unset {
 		return level.SentinelGroups.Level()
+	}
+	if name == Policy && value == VolatileTTL {
+		return level.VolatileTTL.Level()
 	}
 	return 0
 }
@@ -155,10 +158,10 @@ var policies = []string{
 
 func parsePolicy(text string) (string, error) {
 	switch policy := strings.ToLower(text); {
-	case policy == "noeviction":
+	case policy == "noeviction", policy == VolatileTTL:
 		return policy, nil
 	case slices.Contains(policies, policy):
-		return "", errors.New("trivet evicts no keys: only noeviction is possible")
+		return "", errors.New("trivet supports only noeviction and volatile-ttl")
 	}
 	return "", errors.New("argument(s) must be one of the following: " + strings.Join(policies, ", "))
 }

@@ -27,6 +27,9 @@ const (
 	SentinelSaved = "sentinel-saved" // what trivet cutover needs to give the group back to its Sentinels
 )
 
+// Policy is the setting that says what happens at a limit on memory. From level 5 on it may be VolatileTTL.
+const Policy, VolatileTTL = "maxmemory-policy", "volatile-ttl"
+
 // Unset is the value that removes a setting, so that the node's flag or the default
 // applies again.
 const Unset = "default"
@@ -44,6 +47,7 @@ type Settings struct {
 	work   Work
 
 	diskFull bool             // see DiskFull
+	evicts   bool             // Policy is VolatileTTL
 	workers  map[string]int64 // see WorkerHosts
 }
 
@@ -105,6 +109,7 @@ func newSettings(values map[string]string) *Settings {
 	}
 	s.memory, _ = ParseBytes(limit)
 	_, s.diskFull = values[DiskFull]
+	s.evicts = values[Policy] == VolatileTTL
 	s.workers = readWorkers(values[WorkerHosts])
 	s.notify, _ = notify.Parse(values["notify-keyspace-events"])
 	s.drops, _ = readDropped(values["undelivered-pops"])
@@ -243,3 +248,6 @@ func NodeMemoryOf(s *Settings) int { return s.work.NodeMemory }
 
 // IsDiskFull reports whether DiskFull is set.
 func IsDiskFull(s *Settings) bool { return s.diskFull }
+
+// Evicts reports whether Policy is VolatileTTL.
+func Evicts(s *Settings) bool { return s.evicts }

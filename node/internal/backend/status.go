@@ -79,6 +79,7 @@ type Status struct {
 	Peers        int            `json:"peers"`           // members besides this one
 	Keys         map[int][2]int `json:"keys"`            // database -> keys, keys that expire; only databases with keys
 	ExpiredKeys  uint64         `json:"expired_keys"`
+	EvictedKeys  uint64         `json:"evicted_keys"`
 	DataBytes    int64          `json:"data_bytes"`     // of keys and values, the estimate that maxmemory limits
 	Batches      uint64         `json:"batches"`        // batches proposed by this node
 	Entries      uint64         `json:"entries"`        // entries applied by this node

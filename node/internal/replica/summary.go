@@ -10,6 +10,7 @@ type Summary struct {
 	MaxMemory      uint64 // the limit on Bytes; 0 for none
 	Expired        uint64 // see fsm.State.Expired
 	ExpiredFields  uint64 // see fsm.State.ExpiredFields
+	Evicted        uint64 // see fsm.State.Evicted
 	Overruns       uint64 // see fsm.State.Overruns
 	Hold           fsm.Hold
 	Footprint      fsm.Footprint
@@ -29,7 +30,7 @@ func summarize(s *fsm.State) Summary {
 	sum := Summary{Bytes: s.Bytes(), MaxMemory: s.Settings().MaxMemory(), Expired: s.Expired(), Overruns: s.Overruns(), changes: s.Changes()}
 	sum.Footprint, sum.ExpiredFields, sum.Hold = s.Footprint(), s.ExpiredFields(), s.Hold()
 	sum.allowance.spent, sum.allowance.left, sum.allowance.granted = s.Allowance()
-	sum.Link, sum.Feed = s.Link(), s.Feed()
+	sum.Link, sum.Feed, sum.Evicted = s.Link(), s.Feed(), s.Evicted()
 	for db := range fsm.Databases {
 		sum.Keys[db], sum.Expiring[db], sum.ExpiringHashes[db] = s.Len(db), s.Expiring(db), s.ExpiringHashes(db)
 	}

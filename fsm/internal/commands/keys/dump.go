@@ -62,7 +62,7 @@ func DumpSize(o *keyspace.Object) (elems, bytes int) {
 }
 
 // restoreOptions are the options of RESTORE. IDLETIME and FREQ are checked but not stored,
-// since trivet never evicts keys.
+// since no eviction policy of trivet uses them.
 type restoreOptions struct{ replace, absolute, merge bool }
 
 func parseRestoreOptions(tx *exec.Tx, args [][]byte) (opt restoreOptions, fail resp.Value) {

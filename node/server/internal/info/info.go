@@ -98,7 +98,7 @@ func writeStats(r *report) {
 	r.line("expired_subkeys", r.status.ExpiredFields)
 	r.line("expired_keys", r.status.ExpiredKeys)
 	r.line("returned_elements", r.Returned())
-	r.line("evicted_keys", 0)
+	r.line("evicted_keys", r.status.EvictedKeys)
 	r.line("evicted_clients", r.Counts.Ended[counters.EndedByMemory].Load())
 	r.line("client_output_buffer_limit_disconnections", r.Counts.Ended[counters.EndedByReplies].Load()+r.Counts.Silent.Load())
 	r.line("keyspace_hits", r.Counts.Hits.Load())

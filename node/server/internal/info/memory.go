@@ -1,6 +1,7 @@
 package info
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"runtime"
@@ -127,7 +128,8 @@ func writeMemory(r *report) {
 	}
 	writeScripts(r, size)
 	size("maxmemory", r.Settings.Load().MaxMemory())
-	r.line("maxmemory_policy", "noeviction")
+	policy, _ := r.Settings.Load().Get("maxmemory-policy")
+	r.line("maxmemory_policy", cmp.Or(policy, "noeviction"))
 	compare := func(name, bytes string, a, b uint64) {
 		r.line(name, fmt.Sprintf("%.2f", ratio(a, b)))
 		r.line(bytes, int64(a)-int64(b))

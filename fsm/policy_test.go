@@ -1,0 +1,144 @@
+package fsm_test
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/test/random"
+)
+
+// policyLimits make a machine whose data reach a limit of 1 MiB, and tell what that limit counts.
+var policyLimits = map[string]struct {
+	setting, value string
+	used           func(*fsm.State) int64
+}{
+	"maxmemory": {"maxmemory", "1048576", (*fsm.State).Bytes},
+	"pinned":    {fsm.NodeMemory, "2097152", func(s *fsm.State) int64 { return s.Footprint().Pinned }},
+}
+
+// Results of a day fill the cluster, beside locks that expire long before them. The oldest results make room for
+// jobs until none is left, and only then are producers refused.
+func TestResultsGiveWay(t *testing.T) {
+	t.Parallel()
+	const limit, results, locks = 1 << 20, 8000, 40
+	for name, c := range policyLimits {
+		m := fsmtest.New(t).Set(c.setting, c.value).Set("maxmemory-policy", "volatile-ttl")
+		m.Checks = false
+		exists := func(format string, i int) bool { return m.Do(1, "EXISTS", fmt.Sprintf(format, i)).Int == 1 }
+		for i := range locks {
+			m.Do(1, "SET", fmt.Sprint("lock:", i), "token", "EX", "30")
+		}
+		for i := range results {
+			if v := m.Do(1, "SET", fmt.Sprint("result:", i), fsmtest.Value64, "EX", strconv.Itoa(86400+i)); v.IsError() || c.used(m.State) > limit {
+				t.Fatalf("%s: result %d: %q, with %d bytes in use", name, i, v.Str, c.used(m.State))
+			}
+		}
+		gone := int(m.State.Evicted())
+		if used := c.used(m.State); gone == 0 || used < limit*31/32 || m.State.Len(0) != locks+results-gone {
+			t.Fatalf("%s: %d keys were evicted, %d are left, and %d bytes are in use", name, gone, m.State.Len(0), used)
+		}
+		if exists("result:%d", gone-1) || !exists("result:%d", gone+100) {
+			t.Errorf("%s: the %d that were evicted are not the oldest", name, gone)
+		}
+
+		jobs, refusal := 0, ""
+		for ; refusal == ""; jobs++ {
+			if v := m.Do(1, "SET", fmt.Sprint("job:", jobs), fsmtest.Value64); v.IsError() {
+				refusal = v.Str
+			}
+		}
+		if left := m.State.Expiring(0); !strings.HasPrefix(refusal, "OOM") || left > 200 || m.State.Len(0)-left != jobs-1 {
+			t.Errorf("%s: %q after %d jobs, with %d keys, of which %d expire", name, refusal, jobs-1, m.State.Len(0), left)
+		}
+		for i := range locks {
+			if !exists("lock:%d", i) {
+				t.Fatalf("%s: lock %d was evicted", name, i)
+			}
+		}
+		m.Checks = true
+		m.Verify()
+	}
+}
+
+func TestNothingIsEvictedByDefault(t *testing.T) {
+	t.Parallel()
+	for name, c := range policyLimits {
+		m := fsmtest.New(t).Set(c.setting, c.value)
+		m.Checks = false
+		stored := 0
+		for !m.Do(1, "SET", fmt.Sprint("result:", stored), fsmtest.Value64, "EX", "86400").IsError() {
+			stored++
+		}
+		if at, _ := m.State.NextDue(); m.State.Len(0) != stored || at <= m.State.Now() {
+			t.Errorf("%s: %d of %d keys are left, and something is due at %d", name, m.State.Len(0), stored, at)
+		}
+	}
+}
+
+// A lower limit takes several entries, for which the state asks. Writes are accepted meanwhile.
+func TestEvictionCatchesUp(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t).Set("maxmemory-policy", "volatile-ttl")
+	m.Checks = false
+	m.Do(1, "EVAL", "for i = 1, 120000 do redis.call('SET', i, 'v', 'EX', 86400) end", "0")
+	m.Set("maxmemory", "1000000")
+	if v := m.Do(1, "RPUSH", "q", "job"); v.Int != 1 {
+		t.Errorf("a push got %+v", v)
+	}
+	entries := 0
+	for at, _ := m.State.NextDue(); at <= m.State.Now() && entries < 10; at, _ = m.State.NextDue() {
+		m.Entry(1)
+		entries++
+	}
+	if entries != 1 || m.State.Bytes() > 1e6 {
+		t.Errorf("%d bytes after %d empty entries", m.State.Bytes(), entries)
+	}
+}
+
+// Subscribers, WATCH and replicas learn of an eviction.
+func TestEvictionIsSeen(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t).Set("maxmemory-policy", "volatile-ttl").Set("notify-keyspace-events", "Ee")
+	m.Write(1, 0, fsm.Lookup("FEED|OPEN"), fsmtest.Bulks("", strings.Repeat("a", 40)), nil)
+	m.Write(1, 3, fsm.Lookup("SET"), fsmtest.Bulks("SET", "old", payloadOf(0, 1000), "EX", "100"), nil)
+	before := m.State.Index()
+	m.State.TakeMessages()
+	m.Set("maxmemory", "500")
+	if got := fsmtest.Texts(m.State.TakeMessages()); !slices.Equal(got, []string{"__keyevent@3__:evicted old"}) {
+		t.Errorf("messages: %q", got)
+	}
+	if effects := string(m.State.Effects().Bytes); !strings.Contains(effects, "DEL\r\n$3\r\nold\r\n") {
+		t.Errorf("replicas get %q", effects)
+	}
+	if !fsmtest.StoreOf(m.State).Keys.DeletedSince(3, "old", before) {
+		t.Error("WATCH does not see the deletion")
+	}
+}
+
+// Replicas with other histories and other memory evict the same keys, in all databases and with equal deadlines.
+func TestReplicasEvictAlike(t *testing.T) {
+	t.Parallel()
+	r, g := newReplicas(t, fsm.NewestLevel), fsmtest.NewGenerator(t)
+	r.do("SETTINGS|SET", "maxmemory-policy", "volatile-ttl", "maxmemory", "12000")
+	for i := range random.Size(300, 5000) {
+		c := g.Row(spec.Write)
+		args, typed := g.Args(c)
+		if c.Flags&spec.Internal == 0 {
+			r.write(int64(i), g.IntN(3), c, args, typed)
+		}
+		set := fsmtest.Bulks("SET", g.Key(), payloadOf(i, 1+g.IntN(600)), "EXAT", strconv.Itoa(1000+g.IntN(3)))
+		if r.write(int64(i), g.IntN(3), fsm.Lookup("SET"), set, nil); i%10 == 0 {
+			r.restart()
+			r.verify()
+		}
+	}
+	if r.steady.Evicted() == 0 {
+		t.Error("nothing was evicted")
+	}
+}
