@@ -76,6 +76,12 @@ const MaxReply = limits.MaxReply
 // TooLarge is Read's result if the read exceeds Request.Light or Request.Modest. Clients never see it.
 var TooLarge = limits.TooLarge
 
+// An Interrupter can end a read; see Request.Interrupter.
+type Interrupter = limits.Interrupter
+
+// Interrupted is Read's result if Request.Interrupter has ended the read. Clients never see it.
+var Interrupted = limits.Interrupted
+
 // ErrDiskFull is the reply to a write for which there is no disk space.
 var ErrDiskFull = limits.ErrDiskFull
 

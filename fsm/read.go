@@ -18,6 +18,9 @@ type Request struct {
 	Lookups *Lookups // counts the keys that were looked for; may be nil
 	// Stop is polled by scripts, which end when it returns true; may be nil.
 	Stop func() bool
+	// Interrupter can end the read with Interrupted, from level 4 on; may be nil. Lookups, Calls and Notices are
+	// then empty, so that the request can be repeated.
+	Interrupter Interrupter
 	// Progress is to a read what State.OnProgress is to Apply; may be nil.
 	Progress func(steps int)
 	// Allocating is likewise for State.OnAllocation.
@@ -71,7 +74,7 @@ func (s *State) Read(r Request) resp.Value {
 	tx.DB, tx.Now, tx.Seed, tx.Reads = r.DB, max(s.store.Now, r.Now), r.Seed, true
 	tx.Stop, tx.Lookups, tx.Notices, tx.Calls = r.Stop, r.Lookups, r.Notices, r.Calls
 	tx.MaxReply, tx.Concurrent, tx.Peers, tx.WorkLimit, tx.Progress = r.Light, r.Modest, r.Peers, r.WorkLimit, r.Progress
-	tx.Allocating = r.Allocating
+	tx.Allocating, tx.Interrupter = r.Allocating, r.Interrupter
 	tx.BeginRequest()
 	tx.Running(r.Command.Row)
 	if r.User != "" {
@@ -79,8 +82,20 @@ func (s *State) Read(r Request) resp.Value {
 	}
 	tx.OnRead = r.OnRead
 	v := runRead(tx, r.Command, r.Args, r.Faulty)
+	if tx.WasInterrupted() {
+		reset(r.Lookups)
+		reset(r.Calls)
+		reset(r.Notices)
+		return Interrupted
+	}
 	tx.NoteReads(r.Command, r.Args)
 	return v
+}
+
+func reset[T any](p *T) {
+	if p != nil {
+		*p = *new(T)
+	}
 }
 
 // runRead runs a read and recovers its panics.

@@ -36,7 +36,7 @@ var (
 	heapLiveDesc     = prometheus.NewDesc("trivet_heap_live_bytes", "Heap that survived the last garbage collection.", nil, nil)
 	heapLimitDesc    = prometheus.NewDesc("trivet_heap_limit_bytes", "Memory that the live heap is compared with.", nil, nil)
 	heapPressureDesc = prometheus.NewDesc("trivet_heap_pressure", "0 normally, 1 if the heap's size forces eviction, 2 if it may cancel digests, and 3 if it may cancel backups.", nil, nil)
-	cancelledDesc    = prometheus.NewDesc("trivet_cancelled_views_total", "Digests, backups and full syncs cancelled for lack of memory or disk space.", []string{"kind", "short_of"}, nil)
+	cancelledDesc    = prometheus.NewDesc("trivet_cancelled_views_total", "Digests, backups, full syncs and views of long reads that were cancelled for lack of memory or disk space.", []string{"kind", "short_of"}, nil)
 )
 
 // A pressureCollector describes the heap, and what was cancelled. It implements prometheus.Collector.

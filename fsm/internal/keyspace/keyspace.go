@@ -145,6 +145,11 @@ func (s *Keyspace) Freeze() View {
 	return f
 }
 
+// Keyspace returns the keys of the view, only for reading. They have no index of deadlines, which no read needs.
+func (f *View) Keyspace() Keyspace {
+	return Keyspace{Index: f.Index, Level: f.level, DBs: f.DBs, Tombstones: f.tombstones}
+}
+
 // Release lets go of the keys and of their cold data, even if the view itself stays reachable.
 func (f *View) Release() {
 	for db := range f.DBs {

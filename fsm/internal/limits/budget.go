@@ -51,6 +51,8 @@ type Options struct {
 	MaxReply   int       // bytes beyond which a read ends with TooLarge; 0 for none
 	Concurrent bool      // a read ends with TooLarge if it needs much more than any request may have
 	Peers      int       // how many such reads may run at once
+
+	Interrupter Interrupter // of a read; may be nil
 }
 
 // A Budget counts the work, the memory and the replies of one request after another, and ends a request
@@ -74,6 +76,7 @@ type request struct {
 	memory
 	share share
 	reads diskReads
+	poll  poll
 }
 
 // Init prepares a budget. It has no limit of work until the first BeginRequest.
@@ -83,11 +86,15 @@ func (b *Budget) Init(data Data) { b.data, b.Meter = data, cost.Unlimited() }
 func (b *Budget) BeginRequest() {
 	b.request = request{}
 	b.base = b.data.Allocated()
-	if b.Has(level.WorkLimits) {
-		b.Meter, b.share.on = cost.Renewing(CheckEvery, b), b.Has(level.MemoryShares)
-	} else {
+	if !b.Has(level.WorkLimits) {
 		b.Meter = cost.New(cost.Limit)
+		return
 	}
+	first := CheckEvery
+	if b.Interrupter != nil {
+		first = b.beginPolls()
+	}
+	b.Meter, b.share.on = cost.Renewing(first, b), b.Has(level.MemoryShares)
 }
 
 // Has reports whether the request may use a feature.
@@ -115,8 +122,16 @@ func (b *Budget) exhausted(unearned resp.Value) resp.Value {
 	return unearned
 }
 
-// Grant implements cost.Source. It checks the limits of a request that is about to spend need more steps.
+// Grant implements cost.Source.
 func (b *Budget) Grant(spent, need int) int {
+	if b.Interrupter != nil {
+		return b.grantSlice(spent, need)
+	}
+	return b.grant(spent, need)
+}
+
+// grant checks the limits of a request that is about to spend need more steps.
+func (b *Budget) grant(spent, need int) int {
 	limit := cmp.Or(b.WorkLimit, settings.WorkOf(b.data.Settings()).Steps)
 	left := limit - spent - b.overhead - need
 	var why resp.Value

@@ -115,6 +115,9 @@ func (b *Budget) checkHeld(last int) {
 	if !b.Loads() {
 		return
 	}
+	if b.interrupts(b.Meter.Spent()) { // a range is charged before it is loaded
+		panic(Exceeded{Interrupted})
+	}
 	if b.MaxReply > 0 && h.bytes > b.MaxReply {
 		panic(Exceeded{TooLarge})
 	}

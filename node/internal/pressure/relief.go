@@ -44,7 +44,7 @@ func (r Relief) Shed() {
 // burdens returns the views of a kind that have to end.
 func (r Relief) burdens(kind Kind) []*view {
 	now, from := r.Gauge.Read(), Critical
-	if kind == Digest {
+	if kind <= Digest {
 		from = Short
 	}
 	return r.find(func(held *view) bool {

@@ -69,7 +69,7 @@ func TestShed(t *testing.T) {
 			}
 			for kind, reader := range readers {
 				if reader.released != (kind < c.cancelled) {
-					t.Errorf("%s: the %v is released: %t", c.name, Kind(kind), reader.released)
+					t.Errorf("%s: the %v is released: %t", c.name, Digest+Kind(kind), reader.released)
 				}
 			}
 			for _, reader := range readers {

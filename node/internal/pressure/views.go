@@ -13,13 +13,16 @@ type Kind int
 
 // The kinds.
 const (
-	Digest Kind = iota
+	Read Kind = iota // is repeated without a view
+	Digest
 	Backup
 	FullSync
 	snapshot // is waited for, and never cancelled
 )
 
-func (k Kind) String() string { return [...]string{"digest", "backup", "full sync", "snapshot"}[k] }
+func (k Kind) String() string {
+	return [...]string{"read view", "digest", "backup", "full sync", "snapshot"}[k]
+}
 
 // A Resource is what a view keeps from being freed.
 type Resource string
@@ -80,6 +83,12 @@ func (v *Views) Stream(kind Kind, w io.Writer, encode func(io.Writer) error, rel
 	from.Close()
 	<-held.released
 	return err
+}
+
+// Read records the view of a long read until released is called. Cancel must not block.
+func (v *Views) Read(cancel func()) (released func()) {
+	held := v.add(Read, func(error) { cancel() })
+	return func() { v.remove(held) }
 }
 
 // Snapshot records the view of a snapshot until released is called.

@@ -44,7 +44,7 @@ func TestCancelNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var v Views
 		defer v.Snapshot()()
-		readers := []*reader{FullSync: stall(&v, FullSync, nil), Digest: stall(&v, Digest, nil), Backup: stall(&v, Backup, nil)}
+		readers := []*reader{Read: stall(&v, Read, nil), FullSync: stall(&v, FullSync, nil), Digest: stall(&v, Digest, nil), Backup: stall(&v, Backup, nil)}
 		for next := range snapshot {
 			if !v.CancelNext(Disk) {
 				t.Fatalf("the %v was not found", next)

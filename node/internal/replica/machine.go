@@ -15,7 +15,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
-	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/cold"
@@ -24,7 +23,6 @@ import (
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/store"
 	"github.com/trivetdb/trivet/node/waiting"
-	"github.com/trivetdb/trivet/resp"
 )
 
 // A machine guards the state, and implements consensus.StateMachine. The dispatcher and the stream
@@ -389,37 +387,6 @@ func (m *machine) freeze() (*fsm.Frozen, error) {
 		return nil, errBroken
 	}
 	return m.state.Freeze(), nil
-}
-
-// read answers a request from the state as it is. Seen runs before the lock is released, so CLIENT
-// TRACKING knows of the read before an entry can change the keys.
-func (m *machine) read(r *fsm.Request) (_ resp.Value, err error) {
-	defer onStorageFault(func(error) { err = errBroken }) // the store has asked for a restart
-	if r.Command.Flags&spec.Fast != 0 {
-		m.mu.RLock()
-		defer m.mu.RUnlock()
-	} else {
-		m.mu.RLockLong()
-		defer m.mu.RUnlockLong()
-		if m.compute != nil && len(r.Args) > 1 {
-			m.compute(r.Args[1], m.reported)
-		}
-	}
-	if m.broken {
-		return resp.Nil, errBroken
-	}
-	r.Faulty, r.Progress, r.Allocating = m.panicked, m.reported, m.allocating
-	if r.Seen != nil {
-		defer r.Seen()
-	}
-	if r.Notices != nil || !m.state.Settings().Misses() {
-		return m.state.Read(*r), nil
-	}
-	var missed []fsm.Message
-	r.Notices = &missed
-	v := m.state.Read(*r)
-	m.events.Deliver(missed)
-	return v, nil
 }
 
 // view calls f with the state, which f must neither change nor keep. If cold data cannot be read, f ends
