@@ -5,6 +5,7 @@ package pressure
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -198,10 +199,23 @@ func fillWithSmallJobs(_ *lab, c *client) {
 	c.expect(jobs, "LLEN", "wait")
 }
 
-// fillHeadroom goes on as a worker that keeps its results, until that is refused too.
+// fillHeadroom goes on to take jobs and keep their results, until that is refused too. It pops outside the script,
+// or it would count as a worker, whose writes wait.
 func fillHeadroom(l *lab, c *client) {
 	fillWithSmallJobs(l, c)
-	c.fillUp(114, `redis.call('RPOP', 'wait') redis.call('SET', 'result:' .. i, i .. pad)`)
+	const step = 2000
+	for done := 0; ; done += step {
+		store := loop(done, done+step, 114, `redis.call('SET', 'result:' .. i, i .. pad)`)
+		if !c.accepted(multi(words("RPOP", "wait", step), store)...) {
+			break
+		}
+	}
+	const fields = `data_pinned:(\d+)\s[^$]*data_pinned_limit:(\d+)`
+	sizes := regexp.MustCompile(fields).FindStringSubmatch(c.must("INFO", "memory").Str)
+	pinned, _ := strconv.Atoi(sizes[1])
+	if limit, _ := strconv.Atoi(sizes[2]); pinned < limit+limit/5 {
+		l.find("refused", "results were refused at %d pinned bytes, with a limit of %d", pinned, limit)
+	}
 }
 
 func fullDiskExpire(_ *lab, c *client) {
@@ -380,12 +394,15 @@ func crowd(push bool) func(*lab, *client) {
 			}
 		}
 		var producers sync.WaitGroup
-		var answered atomic.Int64
+		var answered, stored atomic.Int64
 		for _, conn := range conns {
 			producers.Go(func() {
 				if push && conn.Send(words("LPUSH", "uploads", padding()[:60_000])) == nil {
-					if _, err := conn.Receive(); err == nil {
+					if v, err := conn.Receive(); err == nil {
 						answered.Add(1)
+						if !v.IsError() { // the canary's worker is on the same host, so a push may borrow space
+							stored.Add(1)
+						}
 					}
 				}
 			})
@@ -394,7 +411,8 @@ func crowd(push bool) func(*lab, *client) {
 		if l.sleep(2 * time.Second); len(conns) < 1000 || push && answered.Load() < 1000 {
 			l.find("refused", "%d clients got in, and %d pushes were answered", len(conns), answered.Load())
 		}
-		c.expect(keys, "DBSIZE")
+		c.expect(int(stored.Load()), "LLEN", "uploads")
+		c.expect(keys+int(min(stored.Load(), 1)), "DBSIZE")
 	}
 }
 
