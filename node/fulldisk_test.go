@@ -2,9 +2,11 @@ package node
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,9 +18,12 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/internal/host"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
+
+var diskSeeds = flag.Int("disk-seeds", 8, "how many seeds TestFullDiskLargeTransactions tries")
 
 const (
 	smallVolume = 3 << 20
@@ -362,4 +367,56 @@ func TestRestoreGivesUpItsFile(t *testing.T) {
 		}
 		q.check(m)
 	})
+}
+
+// TestFullDiskLargeTransactions rewrites jobs in transactions of up to three log segments, which the log, the
+// snapshots and the cold segments all need space for. Whichever are refused, a snapshot must remain possible.
+func TestFullDiskLargeTransactions(t *testing.T) {
+	t.Parallel()
+	const segment, job = 1 << 20, 32 << 10
+	for seed := range uint64(*diskSeeds) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				random := rand.New(rand.NewPCG(seed, 0))
+				c := startCluster(t, []int{1, 1, 1, 3}[seed%4], func(conf *Config) {
+					conf.Host = &host.Host{DataMemory: 8 * segment, ColdSegmentSize: segment / 4, SegmentSize: segment}
+					conf.SnapshotBytes = fmt.Sprint(segment)
+				})
+				m, free := c.settled(), 14*segment+random.Int64N(4*segment)
+				for _, m := range c.members {
+					m.machine.FillDisk(free)
+					m.machine.SlowDisk(time.Duration(random.IntN(3)) * time.Millisecond)
+				}
+				conn, data, jobs := m.client(), strings.Repeat("x", job), 0
+				for refused := 0; refused < 20; time.Sleep(50 * time.Millisecond) {
+					if refused++; conn.HSet(t.Context(), fmt.Sprint(jobs), "data", data).Err() == nil {
+						jobs, refused = jobs+1, 0
+					}
+				}
+				for round := range 30 {
+					if !m.health.ShortOfSpace() || random.IntN(3) > 0 {
+						from, n := random.IntN(jobs), 1+random.IntN(3*segment/job)
+						_, err := conn.TxPipelined(t.Context(), func(p redis.Pipeliner) error {
+							for i := range n {
+								p.HSet(t.Context(), fmt.Sprint((from+i)%jobs), "data", data)
+							}
+							return nil
+						})
+						t.Logf("%d jobs: %v", n, err)
+					} else { // which lets producers in again, with little to spare
+						for range 8 {
+							conn.Del(t.Context(), fmt.Sprint(random.IntN(jobs)))
+						}
+					}
+					if time.Sleep(time.Duration(random.IntN(2)) * time.Second); round%10 == 9 {
+						for _, m := range c.members {
+							conn := m.client()
+							until(t, m.host+" takes a snapshot", func() bool { time.Sleep(time.Second); return conn.Save(t.Context()).Err() == nil })
+						}
+					}
+				}
+			})
+		})
+	}
 }

@@ -22,8 +22,9 @@ type diskBudget struct {
 	ceiling int64      // of the load; MaxInt64 while there are no segments
 	copying copying
 
-	safeLoad atomic.Int64 // up to which entries need not measure
-	room     atomic.Int64 // as last measured
+	safeLoad atomic.Int64 // up to which there is room, as last measured
+	room     atomic.Int64 // likewise
+	next     atomic.Int64 // the demand beyond which entries have to measure again
 }
 
 // A copying is a round of compaction whose old segments still exist. Its copies come out of the reserve, and
@@ -39,15 +40,23 @@ func (b *diskBudget) slack() int64 { return min(b.machine.memory/8, b.dir.LogRoo
 
 func (b *diskBudget) load() int64 { return b.machine.footprint().Resident + b.dir.Cold().DiskBytes() }
 
-// fits reports cheaply whether the load is below the ceiling for sure.
+// demand is the load, and what is passing through the state.
+func (b *diskBudget) demand() int64 { return b.load() + b.machine.footprint().Passing }
+
+// step is how far the demand may rise between two measures. The log takes from the same free space, and the
+// ballast has to keep up with both.
+func (b *diskBudget) step() int64 { return b.slack() / 8 }
+
+// fits reports cheaply whether the last measure still holds, and the load is below the ceiling.
 func (b *diskBudget) fits() bool {
-	return b.dir.Cold().DiskBytes() == 0 || b.load() <= b.safeLoad.Load()
+	return b.dir.Cold().DiskBytes() == 0 || b.load() <= b.safeLoad.Load() && b.demand() <= b.next.Load()
 }
 
 // measure adjusts the reserve, and returns how far the load may still rise. That may be negative.
 func (b *diskBudget) measure() (room int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.next.Store(b.demand() + b.step())
 	segments, reserve := b.dir.Cold(), b.reserve()
 	copied := min(segments.Written()-b.copying.from, b.copying.bytes)
 	load, surplus := b.load()-copied, b.available()+copied-reserve-segments.Pending()
@@ -79,21 +88,44 @@ func (b *diskBudget) estimate() (room int64, known bool) {
 // full while it also has headroom for the log and for the eighth that workers may add to the data.
 func (b *diskBudget) reserve() int64 {
 	log, size := b.dir.LogRoom(), b.snapshotSize()
-	snapshot := size + size/8 + log/64
 	cold := b.machine.footprint().Cold
 	if cold == 0 || !b.images() { // large snapshots have to find their own space, since they free only the log
-		snapshot = min(snapshot, log)
+		snapshot := min(size+size/8+log/64, log)
 		b.dir.Ballast().Keep(snapshot, snapshot)
 		b.dir.Reserve(snapshot + log/16)
 		return snapshot
 	}
-	snapshot += 2 * evictionSlice // for the records that have found no space, and that it has to write first
-	reserve := snapshot + log + min(max(4*b.dir.Cold().SegmentSize(), cold/16), b.round())
+	compaction := min(max(4*b.dir.Cold().SegmentSize(), cold/16), b.round())
+	reserve := b.snapshotSpace() + log + max(compaction, b.slack()+2*b.step()+b.usual()*17/8)
 	reserve += max(min(size, b.machine.footprint().Pinned)-b.dir.NewestSnapshot().Size, 0) // which the next snapshot does not give back
-	b.dir.Ballast().Keep(reserve, snapshot+b.dir.Cold().Pending())
+	b.dir.Ballast().Keep(reserve, b.keptFromLog())
 	b.dir.Reserve(reserve + b.least + b.headroom())
 	return reserve
 }
+
+// snapshotSpace is snapshotSize with a margin, also for the records that eviction makes until it finds no space.
+func (b *diskBudget) snapshotSpace() int64 {
+	size := b.snapshotSize()
+	return size + size/8 + b.dir.LogRoom()/64 + 2*evictionSlice
+}
+
+// owed returns what a snapshot would have to write now. The log and compaction must leave so much, since only a
+// snapshot gives their space back.
+func (b *diskBudget) owed() int64 { return b.snapshotSpace() + b.dir.Cold().Pending() }
+
+// keptFromLog returns what is owed once the data have used up their slack, and compaction has made its copies.
+// The caller holds mu.
+func (b *diskBudget) keptFromLog() int64 {
+	slack := min(max(b.ceiling-b.load(), 0), b.slack())
+	more := slack + b.step() + max(b.copying.from+b.copying.bytes-b.dir.Cold().Written(), 0)
+	if !b.dir.Cuttable() { // without another segment, no entry could free anything
+		more = min(more, max(b.available()-b.owed()-b.dir.LogRoom()-b.step(), 0))
+	}
+	return b.owed() + more
+}
+
+// mayCopy reports whether compaction may go on.
+func (b *diskBudget) mayCopy() bool { return b.available() >= b.owed()+b.step() }
 
 // headroom returns the space that workers get once the disk is full, if data are cold.
 func (b *diskBudget) headroom() int64 { return max(b.machine.bytes.Load()/8, b.dir.LogRoom()) }
@@ -118,11 +150,24 @@ func (b *diskBudget) available() int64 {
 // afterSnapshot returns how many bytes would be available after a snapshot. It may be negative.
 func (b *diskBudget) afterSnapshot() int64 { return b.available() - b.snapshotSize() }
 
+// usual is the size up to which the reserve covers the parts of a large write.
+func (b *diskBudget) usual() int64 { return b.dir.LogRoom() / 3 }
+
 // takes reports whether there is space for the parts of a large write. They may get into two snapshots, and the
-// first is deleted only after the second is written. The reserve covers that for a job of a usual size.
-func (b *diskBudget) takes(bytes int) bool {
-	const usual = 16 << 20
-	return bytes <= usual || 2*int64(bytes) <= b.afterSnapshot()-b.dir.Cold().Pending()
+// first is deleted only after the second is written. Only an entry can free them, so they must leave the reserve
+// to the log, on this node and on a majority.
+func (b *diskBudget) takes(bytes int, majority allowance) bool {
+	if int64(bytes) <= b.usual() {
+		return true
+	}
+	space := b.afterSnapshot() - b.dir.Cold().Pending()
+	if b.dir.Cold().DiskBytes() > 0 {
+		space = min(space, b.measure()-b.slack()/2)
+	}
+	if majority.granted {
+		space = min(space, majority.left)
+	}
+	return 2*int64(bytes) <= space
 }
 
 // images reports whether snapshots leave cold data where they are.

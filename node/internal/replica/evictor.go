@@ -111,17 +111,17 @@ func (e *evictor) relieve(s *fsm.State) (more bool) {
 // beforeSnapshot evicts what is due later, so that the snapshot need not write it. A paced pass takes most
 // of it, and a quick one what has arrived meanwhile.
 func (e *evictor) beforeSnapshot() {
-	if e.pass(true, nil, pacedFor) {
-		e.pass(true, nil, 0)
+	if e.pass(true, nil, pacedFor, nil) {
+		e.pass(true, nil, 0, nil)
 	}
 }
 
 // pass makes a pass of its own; see fsm.State.NewPass. It is paced for so long, and reports whether that
-// has delayed it.
-func (e *evictor) pass(snapshot bool, sparse func(*value.Segment) bool, paced time.Duration) (delayed bool) {
+// has delayed it. It ends early once goOn, which may be nil, reports false.
+func (e *evictor) pass(snapshot bool, sparse func(*value.Segment) bool, paced time.Duration, goOn func() bool) (delayed bool) {
 	var p *fsm.Pass
 	hurry := time.Now().Add(paced)
-	for !e.m.stopping() && e.slice(func(s *fsm.State) bool {
+	for !e.m.stopping() && (goOn == nil || goOn()) && e.slice(func(s *fsm.State) bool {
 		if p == nil {
 			p = s.NewPass(snapshot, sparse)
 		}

@@ -47,7 +47,7 @@ func (p *proposer) writeLarge(ctx context.Context, db int, g *fsm.Group) ([]resp
 	p.largeID++
 	id := strconv.FormatUint(p.largeID, 10)
 	refused, err := p.sendParts(ctx, id, g.Bytes())
-	if ctx.Err() != nil || refused.IsError() {
+	if ctx.Err() != nil || refused.IsError() || err == backend.ErrFull {
 		p.step(0, "LARGE|BEGIN", id, "0") // frees the space at once
 	}
 	switch {

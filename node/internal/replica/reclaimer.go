@@ -104,9 +104,10 @@ func (r *reclaimer) compact(short bool) bool {
 	if len(sparse) == 0 {
 		return false
 	}
-	defer r.dir.Ballast().Lend()()
 	r.budget.copies(bytes)
-	r.machine.evictor.pass(false, func(segment *value.Segment) bool { return sparse[segment] }, paced)
+	r.budget.measure() // so that the log leaves space for the copies
+	defer r.dir.Ballast().Lend()()
+	r.machine.evictor.pass(false, func(segment *value.Segment) bool { return sparse[segment] }, paced, r.budget.mayCopy)
 	r.last.Load().compacted.Store(true)
 	return true
 }

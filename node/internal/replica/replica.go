@@ -110,7 +110,7 @@ func Open(cfg Config) (*Replica, error) {
 	r.proposer = newProposer(proposerConfig{
 		origin: r.origin, leaders: r.leaders, dispatcher: r.machine.dispatcher, timing: cfg.Timing, delay: &r.delay,
 		send: r.forwarder.send, works: r.leaderWorks, level: r.machine.Level, sending: r.machine.actors.remember, views: cfg.Views,
-		takes: budget.takes,
+		takes: func(bytes int) bool { return budget.takes(bytes, r.Summary().allowance) },
 	})
 	r.blocking.open(r.origin, r.group, r.machine, c.Router)
 	r.snapshots = &snapshotter{

@@ -16,11 +16,11 @@ type Ballast struct {
 	files FS
 	path  string
 
-	mu          task.Mutex // guards what follows, and changes of the file
-	want, least int64
-	loans       int
+	mu   task.Mutex // guards want, and changes of what follows and of the file
+	want int64
 
-	claimed atomic.Int64 // least, while there are loans
+	least, loans atomic.Int64
+	works        atomic.Bool // the file has had blocks
 }
 
 // NewBallast returns the ballast at a path. It holds what an earlier process has left there until Keep is called.
@@ -28,17 +28,18 @@ func NewBallast(files FS, path string) *Ballast {
 	return &Ballast{files: files, path: path, mu: task.NewMutex()}
 }
 
-// Keep has the file hold so many bytes, as far as there is space. Least of them are not for LendExtra.
+// Keep has the file hold so many bytes, as far as there is space. Least of them are for Lend alone.
 func (b *Ballast) Keep(want, least int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.want, b.least = want, least
+	b.want = want
+	b.least.Store(least)
 	b.adjust()
 }
 
 // adjust ignores small differences, since each change is a write to the file system's journal.
 func (b *Ballast) adjust() {
-	if b.claimed.Store(b.least * int64(min(b.loans, 1))); b.loans > 0 {
+	if b.Lent() {
 		return
 	}
 	held, free := b.measure()
@@ -71,35 +72,35 @@ func (b *Ballast) Lend() (repay func()) {
 	if held, free := b.measure(); held > 0 && free < max(held, b.want) {
 		b.drop()
 	}
-	b.loans++
-	b.adjust()
+	b.loans.Add(1)
 	return func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.loans--
+		b.loans.Add(-1)
 		b.adjust()
 	}
 }
 
 // Lent reports whether there is a loan.
-func (b *Ballast) Lent() bool { return b.claimed.Load() > 0 }
+func (b *Ballast) Lent() bool { return b.loans.Load() > 0 }
 
-// Leaves reports whether another writer may take so many bytes. During a loan it has to leave the least.
-// It takes no lock, so it may be called from LendExtra.
+// Leaves reports whether another writer may take so many bytes. It has to leave as much of the least as the file
+// does not hold, or only during a loan if the file has never held any. Leaves takes no lock, so it may be called from LendExtra.
 func (b *Ballast) Leaves(bytes int64) bool {
-	claimed := b.claimed.Load()
-	if claimed == 0 {
+	before, free := b.measure()
+	if !b.works.Load() && !b.Lent() {
 		return true
 	}
-	_, free := b.measure()
-	return free >= claimed+bytes
+	after, _ := b.measure() // the file may have been emptied meanwhile
+	missing := b.least.Load() - min(before, after)
+	return missing <= 0 || free >= missing+bytes
 }
 
 // LendExtra lends the space while take runs, if that can have so many bytes and leave the least.
 func (b *Ballast) LendExtra(bytes int64, take func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if held, free := b.measure(); held > 0 && held+free >= b.least+bytes {
+	if held, free := b.measure(); held > 0 && held+free >= b.least.Load()+bytes {
 		b.drop()
 		take()
 		b.adjust()
@@ -126,6 +127,9 @@ const unknownSpace = math.MaxInt64 / 8
 func (b *Ballast) measure() (held, free int64) {
 	if info, err := b.files.Stat(b.path); err == nil {
 		held = allocated(info)
+	}
+	if held > blockSize {
+		b.works.Store(true)
 	}
 	_, bytes, err := b.files.Space(filepath.Dir(b.path))
 	if err != nil {

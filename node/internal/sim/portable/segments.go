@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/hashicorp/raft-wal/types"
 
@@ -22,6 +23,7 @@ type Segments struct {
 	size  uint64
 	ready bool  // the spare exists
 	err   error // of the last attempt to make it
+	may   func(bytes int64) bool
 }
 
 const spareName = "spare"
@@ -113,11 +115,22 @@ func (s *Segments) Expect(dir string, size uint64) {
 	s.dir, s.size = dir, size
 }
 
+// Ask has may decide whether the space for a spare can be taken.
+func (s *Segments) Ask(may func(bytes int64) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.may = may
+}
+
 // Replenish makes a spare if there is none.
 func (s *Segments) Replenish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.ready && s.size > 0 {
+	switch {
+	case s.ready || s.size == 0:
+	case s.may != nil && !s.may(2*int64(s.size)): // with its overhang
+		s.err = syscall.ENOSPC
+	default:
 		s.err = s.allocate(filepath.Join(s.dir, spareName), int64(s.size))
 		s.ready = s.err == nil
 	}
