@@ -57,6 +57,9 @@ func (c *crowd) pressure() int {
 	return int(c.gauge.LevelOf(c.gauge.Read().Live + max(beside, 0)))
 }
 
+// fewIdle connections free next to nothing. Beside a crowd that is sending, they are those of workers between two requests.
+const fewIdle = 50
+
 // endSurplusClients closes idle connections once the heap has grown into their memory. Blocked clients go first,
 // since they hold no job, and the newest of each kind.
 func (s *Server) endSurplusClients() {
@@ -68,10 +71,16 @@ func (s *Server) endSurplusClients() {
 	}
 	sessions := slices.DeleteFunc(s.conns.list(), func(se *session) bool { return se.usage.Ended() })
 	surplus, ended := len(sessions)-fit, 0
+	sessions = slices.DeleteFunc(sessions, func(se *session) bool {
+		return se.blocked.Load() == nil && se.gauges.idle.Load() == 0 || se.usage.Total() > 0 || se.exempt()
+	})
+	if len(sessions) < min(surplus, fewIdle) {
+		return
+	}
 	for _, blocked := range []bool{true, false} {
 		for _, se := range slices.Backward(sessions) {
 			waits := se.blocked.Load() != nil
-			if ended < surplus && waits == blocked && (waits || se.gauges.idle.Load() != 0) && se.usage.Total() == 0 && !se.exempt() && se.usage.End() {
+			if ended < surplus && waits == blocked && (waits || se.gauges.idle.Load() != 0) && se.usage.Total() == 0 && se.usage.End() {
 				ended++
 				se.out.GiveUp()
 			}
