@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -20,13 +19,11 @@ func Decode(r io.Reader) (*State, error) { return Eviction{}.Decode(r, nil) }
 
 // Decode returns a state with this Eviction, and evicts while it reads, so the data may be larger than
 // the memory. With segments it reads what Frozen.EncodeImage wrote, and otherwise what Frozen.Encode
-// did, or an image that needs none. An error may also be a value.StorageFault.
+// did. An error may also be a value.StorageFault.
 func (e Eviction) Decode(r io.Reader, segments []*value.Segment) (_ *State, err error) {
 	defer catchStorageFault(&err)
-	buffered := bufio.NewReader(r)
-	magic, _ := buffered.Peek(len(imageMagic)) // the decoder meets the same error
-	d := value.NewDecoder(buffered, ErrDamaged)
-	if segments != nil || e.Store != nil && string(magic) == imageMagic {
+	d := value.NewDecoder(r, ErrDamaged)
+	if segments != nil {
 		d.ReadImage(segments)
 	}
 	return decodeState(d, e, keyspace.Space{})
@@ -107,8 +104,9 @@ func decodeState(d *value.Decoder, e Eviction, space keyspace.Space) (*State, er
 			sec.decode(d, s)
 			continue
 		}
+		db := int(mark) - 1
 		s.store.Keys.Level = s.store.Level
-		loader.Database(mark, s.misplaced)
+		loader.Database(db, func(key string, o *keyspace.Object) string { return s.misplaced(db, key, o) })
 	}
 	d.Finish()
 	if d.Err != nil {
