@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -128,6 +129,12 @@ func refused(t *testing.T, r *rand.Rand, conn *redis.Client, most int) {
 	t.Fatalf("%d writes of 512 KB were let in", most)
 }
 
+// elsewhere returns a client of the same node from another address. A push from a worker's own counts as a retry.
+func elsewhere(conn *redis.Client) *redis.Client {
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+	return redis.NewClient(&redis.Options{Addr: conn.Options().Addr, Dialer: dialer.DialContext, MaxRetries: -1})
+}
+
 // TestDiskFull fills the disks of all nodes: writes get an error, reads and
 // what takes jobs out go on, and no node dies or has to be started again. Nor does it
 // when all are killed. When there is room again, writes go on.
@@ -184,7 +191,9 @@ func fillAll(t *testing.T, store string) {
 				}
 				next++
 			}
-			if err := conn.RPush(ctx, "jobs", "x").Err(); err == nil || !strings.HasPrefix(err.Error(), "MISCONF") {
+			producer := elsewhere(conn)
+			defer producer.Close()
+			if err := producer.RPush(ctx, "jobs", "x").Err(); err == nil || !strings.HasPrefix(err.Error(), "MISCONF") {
 				t.Errorf("%s: %s lets a job in: %v", when, n.Name, err)
 			}
 			c.Until(when+": "+n.Name+" is ready", cluster.Patience, func(context.Context) bool {
