@@ -24,7 +24,9 @@ import (
 	"github.com/trivetdb/trivet/node"
 )
 
-//go:generate sh -c "go run . docs > ../../docs/commands.md && go run . docs cli > ../../docs/cli-reference.md"
+// The pages are replaced in one step, since tests read them while the linter generates them.
+//go:generate sh -c "go run . docs > page.tmp && mv page.tmp ../../docs/commands.md"
+//go:generate sh -c "go run . docs cli > page.tmp && mv page.tmp ../../docs/cli-reference.md"
 
 // main exits with 2 if trivet was called wrongly, and with 1 after any other error.
 func main() {
