@@ -68,7 +68,7 @@ func (a *aside) bringBack() {
 	d.ReadImage(a.segments)
 	loader := back.NewLoader(d, keyspace.Space{})
 	for mark := d.Byte(); mark != 0 && d.Err == nil; mark = d.Byte() {
-		loader.Database(int(mark)-1, func(string, *keyspace.Object) string { return "" })
+		loader.Database(mark, func(int, string, *keyspace.Object) string { return "" })
 	}
 	if d.Finish(); d.Err != nil {
 		panic(value.StorageFault{Err: fmt.Errorf("%w: %w", errAsideUndone, d.Err)})

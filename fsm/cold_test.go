@@ -38,6 +38,11 @@ func (m *memoryStore) Put(record []byte) value.Stub {
 	return value.Stub{Segment: last, Offset: uint32(len(m.records[last]) - 1), Size: uint32(len(record))}
 }
 
+func (m *memoryStore) Segment(id uint64) *value.Segment { return m.segments[id] }
+
+// Pinned is true now and then, whether or not there is a view.
+func (m *memoryStore) Pinned() bool { return m.written%5 == 1 }
+
 var errUnreadable = errors.New("the record cannot be read")
 
 func (m *memoryStore) Read(s value.Stub, use func([]byte)) {

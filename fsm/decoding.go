@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -19,11 +20,13 @@ func Decode(r io.Reader) (*State, error) { return Eviction{}.Decode(r, nil) }
 
 // Decode returns a state with this Eviction, and evicts while it reads, so the data may be larger than
 // the memory. With segments it reads what Frozen.EncodeImage wrote, and otherwise what Frozen.Encode
-// did. An error may also be a value.StorageFault.
+// did, or an image that needs none. An error may also be a value.StorageFault.
 func (e Eviction) Decode(r io.Reader, segments []*value.Segment) (_ *State, err error) {
 	defer catchStorageFault(&err)
-	d := value.NewDecoder(r, ErrDamaged)
-	if segments != nil {
+	buffered := bufio.NewReader(r)
+	magic, _ := buffered.Peek(len(imageMagic)) // the decoder meets the same error
+	d := value.NewDecoder(buffered, ErrDamaged)
+	if segments != nil || e.Store != nil && string(magic) == imageMagic {
 		d.ReadImage(segments)
 	}
 	return decodeState(d, e, keyspace.Space{})
@@ -104,9 +107,8 @@ func decodeState(d *value.Decoder, e Eviction, space keyspace.Space) (*State, er
 			sec.decode(d, s)
 			continue
 		}
-		db := int(mark) - 1
 		s.store.Keys.Level = s.store.Level
-		loader.Database(db, func(key string, o *keyspace.Object) string { return s.misplaced(db, key, o) })
+		loader.Database(mark, s.misplaced)
 	}
 	d.Finish()
 	if d.Err != nil {

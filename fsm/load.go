@@ -106,7 +106,7 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 		return errLoadKeys
 	}
 	merges, previous := string(args[2]) == loadMerge && tx.Has(level.Simpledb), &aside{tx: tx}
-	space := keyspace.Space{Limit: tx.Store().PinnedLimit(), Beside: &tx.Store().Keys}
+	space := keyspace.Space{Limit: tx.Store().PinnedLimit(), Beside: &tx.Store().Keys, Rev: tx.Store().Keys.Index}
 	if tx.Has(level.FullRestores) && space.Limit > 0 && !merges {
 		space.Limit, space.Displace = limits.PinnedCeiling(space.Limit), previous.put
 	}

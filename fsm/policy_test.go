@@ -26,7 +26,7 @@ var policyLimits = map[string]struct {
 // jobs until none is left, and only then are producers refused.
 func TestResultsGiveWay(t *testing.T) {
 	t.Parallel()
-	const limit, results, locks = 1 << 20, 8000, 40
+	const limit, results, locks = 1 << 20, 24000, 40
 	for name, c := range policyLimits {
 		m := fsmtest.New(t).Set(c.setting, c.value).Set("maxmemory-policy", "volatile-ttl")
 		m.Checks = false

@@ -41,7 +41,7 @@ func (s *State) Now() int64 { return s.store.Now }
 func (s *State) Len(db int) int { return s.store.Keys.DBs[db].Len() }
 
 // Expiring returns the number of keys of a database that have a deadline.
-func (s *State) Expiring(db int) int { return s.store.Keys.DBs[db].Due.Len() }
+func (s *State) Expiring(db int) int { return s.store.Keys.DBs[db].Expiring() }
 
 // ExpiringHashes returns the number of hashes of a database that have fields with a deadline.
 func (s *State) ExpiringHashes(db int) int { return s.store.Keys.DBs[db].Hashes.Len() }

@@ -23,6 +23,14 @@ type prefetcher interface {
 	Prefetch(s Stub, decode func(record []byte) any)
 }
 
+// A Directory is a ColdStore that finds its segments by ID, so that a stub can be kept without a pointer.
+type Directory interface {
+	// Segment returns nil if there is no such segment.
+	Segment(id uint64) *Segment
+	// Pinned reports whether a frozen view may exist.
+	Pinned() bool
+}
+
 // A Segment is a run of records that are deleted together. A store has one Segment for each ID.
 type Segment struct {
 	ID    uint64

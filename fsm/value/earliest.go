@@ -6,8 +6,9 @@ import (
 )
 
 // Earliest yields the deadlines of several sets in the order of time, key and set, each with the index of its set.
-// The work grows with how many are taken. The sets must not change meanwhile.
-func Earliest(sets []*Deadlines) iter.Seq2[int, *Deadline] {
+// A deadline may stand for a list of later ones, so behind returns the next of that list, or nil. The work grows
+// with how many are taken. The sets must not change meanwhile.
+func Earliest(sets []*Deadlines, behind func(set int, d *Deadline) *Deadline) iter.Seq2[int, *Deadline] {
 	return func(yield func(int, *Deadline) bool) {
 		var next frontier
 		visit := func(set, at int) {
@@ -23,8 +24,13 @@ func Earliest(sets []*Deadlines) iter.Seq2[int, *Deadline] {
 			if !yield(first.set, first.Deadline) {
 				return
 			}
-			visit(first.set, 2*first.index+1)
-			visit(first.set, 2*first.index+2)
+			if d := behind(first.set, first.Deadline); d != nil {
+				heap.Push(&next, placed{first.set, d})
+			}
+			if sets[first.set].Has(first.Deadline) {
+				visit(first.set, 2*first.index+1)
+				visit(first.set, 2*first.index+2)
+			}
 		}
 	}
 }

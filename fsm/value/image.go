@@ -89,6 +89,17 @@ func (d *Decoder) Stub() Stub {
 	return Stub{(*d.segments)[place], uint32(offset), uint32(size)}
 }
 
+// Lists reports whether the image refers to a segment.
+func (d *Decoder) Lists(id uint64) bool {
+	if d.listed == nil {
+		d.listed = map[uint64]bool{}
+		for _, s := range *d.segments {
+			d.listed[s.ID] = true
+		}
+	}
+	return d.listed[id]
+}
+
 func (d *Decoder) marked() bool { return d.Image() && d.Byte() != 0 }
 
 // run reads the head of the next chunk, of a value that has so many elements left. The canonical

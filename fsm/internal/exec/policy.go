@@ -6,7 +6,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
-	"github.com/trivetdb/trivet/fsm/value"
 )
 
 // Other numbers need a new level.
@@ -90,11 +89,8 @@ func (p Policy) victims() (keys []keyspace.Key) {
 	s := p.store
 	maxBytes, maxPinned := s.limits()
 	extraBytes, extraPinned := int(s.Bytes())-(maxBytes-p.margin), s.Keys.Pinned()-(maxPinned-p.margin)
-	sets, spare := make([]*value.Deadlines, keyspace.Databases), p.margin
-	for db := range sets {
-		sets[db] = &s.Keys.DBs[db].Due
-	}
-	for db, d := range value.Earliest(sets) {
+	spare := p.margin
+	for db, d := range s.Keys.Earliest() {
 		bytes, pinned := s.Keys.DBs[db].Get([]byte(d.Key)).Frees()
 		if bytes <= spare && d.At > s.Now {
 			spare -= bytes

@@ -93,7 +93,7 @@ func (w *Sweep) Reclaim(b *limits.Budget) {
 // expiringKeys returns how many keys of all databases have a deadline.
 func (w *Sweep) expiringKeys() (n int) {
 	for db := range w.store.Keys.DBs[:keyspace.JobsDB] {
-		n += w.store.Keys.DBs[db].Due.Len()
+		n += w.store.Keys.DBs[db].Expiring()
 	}
 	return n
 }

@@ -31,7 +31,7 @@ func (s *Keyspace) checkDB(k *DB) error {
 	if k.Rev > s.Index {
 		bad("swapped in the future")
 	}
-	size, due, hashes, sums, found := 0, 0, 0, sizes{}, k.last == nil
+	size, due, listed, hashes, sums, found := 0, 0, 0, 0, sizes{}, k.last == nil
 	for at, sh := range k.shards.used {
 		if err := sh.check(); err != nil {
 			bad("shard %d: %w", at, err)
@@ -39,9 +39,26 @@ func (s *Keyspace) checkDB(k *DB) error {
 		if sh.epoch > s.freezes {
 			bad("shard %d is of the future", at)
 		}
-		for _, o := range sh.sorted() {
+		for p := range sh.packs.all {
+			garbage, err := k.checkPack(p)
+			if sums.garbage += garbage; err != nil {
+				bad("shard %d: %w", at, err)
+			}
+			if p.head != nil {
+				listed++
+			}
+		}
+		before := ""
+		for i, o := range sh.sorted() {
 			size++
-			found = found || o == k.last
+			if i > 0 && o.Key == before {
+				bad("key %q exists twice", o.Key)
+			}
+			before = o.Key
+			found = found || o == k.last || o.packed() && k.last.packed() && o.Key == k.last.Key
+			if o.Due != nil && !o.packed() {
+				listed++
+			}
 			sums.add(new(keySizes(len(o.Key))))
 			sums.add(new(o.sizes()))
 			if o.Due != nil {
@@ -64,10 +81,41 @@ func (s *Keyspace) checkDB(k *DB) error {
 	if size != k.Size || sums != k.sizes {
 		bad("%d keys of %+v, counted as %d of %+v", size, sums, k.Size, k.sizes)
 	}
-	if due != k.Due.Len() || hashes != k.Hashes.Len() {
-		bad("%d keys and the fields of %d expire, %d and %d deadlines", due, hashes, k.Due.Len(), k.Hashes.Len())
+	if due != k.Expiring() || listed != k.Due.Len() || hashes != k.Hashes.Len() {
+		bad("%d keys and the fields of %d expire, %d and %d deadlines", due, hashes, k.Expiring(), k.Hashes.Len())
 	}
 	return errors.Join(append(errs, k.Due.Check(), k.Hashes.Check())...)
+}
+
+// checkPack checks that a pack's keys are found, and the order of their deadlines. It returns the heap of its dead records.
+func (k *DB) checkPack(p *pack) (garbage int, err error) {
+	live, due := 0, 0
+	var r record
+	for i := range p.index {
+		if r.parse(p.raw(i)) != len(p.raw(i)) || p.find(tagOf(xxhash.Sum64(r.name)), r.name) != i || r.evictable() && !p.inline {
+			return 0, fmt.Errorf("record %d is not found", i)
+		}
+		if r.at != 0 {
+			if due++; p.due[p.searchDue(p.due, r.at, r.name)] != uint32(i) {
+				return 0, fmt.Errorf("the deadline of record %d is not found", i)
+			}
+		}
+		if p.isDead(i) {
+			garbage += p.heap(i)
+		} else {
+			live++
+		}
+	}
+	first := p.dueAt(p.liveDue(0))
+	switch {
+	case live != p.live || due != len(p.due):
+		return 0, fmt.Errorf("%d records live and %d expire, counted as %d and %d", live, due, p.live, len(p.due))
+	case p.next != p.liveDue(0) || (first == nil) != (p.head == nil):
+		return 0, errors.New("a pack does not know its first deadline")
+	case first != nil && (first.At != p.head.At || first.Key != p.head.Key || !k.Due.Has(p.head)):
+		return 0, errors.New("a pack's first deadline is not kept")
+	}
+	return garbage, nil
 }
 
 // checkObject compares an object with the keyspace's index and epoch.
@@ -87,7 +135,7 @@ func (s *Keyspace) checkObject(o *Object) error {
 
 // checkDeadlines reports whether the database knows when o and its fields expire.
 func (k *DB) checkDeadlines(o *Object) error {
-	if d := o.Due; d != nil && (d.At == 0 || d.Key != o.Key || !k.Due.Has(d)) {
+	if d := o.Due; d != nil && (d.At == 0 || d.Key != o.Key || !o.packed() && !k.Due.Has(d)) {
 		return errors.New("its deadline is not kept, or another's")
 	}
 	if h, ok := o.Value().(*value.ExpiringHash); ok {

@@ -82,9 +82,14 @@ func (c *coldValue) encode(e *value.Encoder) {
 	e.Stub(c.Stub)
 }
 
+// mayBeCold reports whether a value of this kind in the encoding can be cold as a whole.
+func (k Kind) mayBeCold() bool {
+	return k == String || k >= List && k <= kindProducedStream && k != kindExpiringHash
+}
+
 func decodeColdValue(d *value.Decoder, form Kind) *coldValue {
 	bytes, length := d.Uvarint(), d.Uvarint()
-	if _, ok := containerKinds[form]; !ok && form != String || form == kindExpiringHash || max(bytes, length) > math.MaxUint32 {
+	if !form.mayBeCold() || max(bytes, length) > math.MaxUint32 {
 		d.Fail("cold value of kind %d", form)
 	}
 	return &coldValue{Stub: d.Stub(), bytes: uint32(bytes), length: uint32(length), form: form}
@@ -97,6 +102,9 @@ func (f *View) EachStub(do func(value.Stub)) {
 			continue
 		}
 		for _, sh := range f.DBs[db].shards.used {
+			for p := range sh.packs.all {
+				p.eachStub(do)
+			}
 			sh.all(func(o *Object) {
 				switch v := o.Held().(type) {
 				case *coldValue:

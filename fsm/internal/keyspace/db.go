@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -59,13 +60,14 @@ func shardOf(place uint64) int { return int(place >> (value.HashBits - shardBits
 
 // A DB is one database. Frozen views have only its shards, Size, sizes and Rev.
 type DB struct {
-	shards shardList // nil until the first key
-	Size   int
-	sizes  // of keys and objects
-	Due    value.Deadlines
-	Hashes hashDeadlines // of each hash's first field to expire
-	Rev    uint64        // the index of the last SWAPDB
-	last   *Object       // what a write has found last, and is likely to ask for again; may be nil
+	shards   shardList // nil until the first key
+	Size     int
+	sizes                    // of keys and objects
+	Due      value.Deadlines // of the loose keys, and the first of each pack
+	unlisted int             // the number of other deadlines
+	Hashes   hashDeadlines   // of each hash's first field to expire
+	Rev      uint64          // the index of the last SWAPDB
+	last     *Object         // what a write has found last, and is likely to ask for again; may be nil
 }
 
 // Len returns the number of keys, including expired ones that are not removed yet.
@@ -73,10 +75,12 @@ func (k *DB) Len() int { return k.Size }
 
 // All yields the objects by shard, and by key within a shard: the same order on all nodes.
 // The caller may remove keys meanwhile.
-func (k *DB) All() iter.Seq[*Object] {
+func (k *DB) All() iter.Seq[*Object] { return k.walk((*shard).sorted) }
+
+func (k *DB) walk(objects func(*shard) []*Object) iter.Seq[*Object] {
 	return func(yield func(*Object) bool) {
 		for _, sh := range k.shards.used {
-			for _, o := range sh.sorted() {
+			for _, o := range objects(sh) {
 				if !yield(o) {
 					return
 				}
@@ -132,7 +136,9 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 		hash = xxhash.Sum64(key)
 		kept = s.writable(k, hash).get(hash, key)
 	}
-	added = kept == nil
+	if added = kept == nil; !added && kept.packed() {
+		kept = s.loosen(k, kept)
+	}
 	if added {
 		k.Size++
 		k.add(new(keySizes(len(key))))
@@ -141,6 +147,7 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 	} else {
 		if kept.Rev != s.Index || kept.Kind > Classic || o.Kind > Classic {
 			s.retain(UndoBytes + KeyOverhead)
+			s.retainKey(kept)
 		}
 		var size sizes
 		size.weigh(kept)
@@ -193,7 +200,7 @@ func (s *Keyspace) restore(k *DB, key string, old *Object) {
 	name := []byte(key)
 	hash := xxhash.Sum64(name)
 	sh := s.writable(k, hash)
-	now := sh.get(hash, name)
+	now := sh.of(hash).get(hash, name)
 	if now != nil {
 		k.leave(now)
 	}
@@ -209,6 +216,9 @@ func (s *Keyspace) restore(k *DB, key string, old *Object) {
 // Own returns o, which key holds, or a copy of it that may be changed in place. An object
 // of the present epoch is not shared, and neither is its shard.
 func (s *Keyspace) Own(k *DB, key []byte, o *Object) *Object {
+	if o.packed() {
+		o = s.loosen(k, o)
+	}
 	was, first := o, s.revise(o)
 	switch epoch := stampOf(s.epoch); {
 	case o.epoch == epoch:
@@ -231,8 +241,19 @@ func (s *Keyspace) revise(o *Object) (first bool) {
 	if first = o.Rev != s.Index; first {
 		s.allocated += copySize(o)
 		s.retained += 2 * UndoBytes // and the old object. Eviction sees to the copy of its value.
+		s.retainKey(o)
 	}
 	return first
+}
+
+// retainKey counts what else it takes to loosen a key, whether or not this node has packed it.
+func (s *Keyspace) retainKey(o *Object) {
+	if !level.PackedKeys.On(s.Level) {
+		return
+	}
+	if s.retained += len(o.Key); o.Due != nil {
+		s.retained += deadlineHeap
+	}
 }
 
 // unshare is Own for a change that leaves the contents of the value alone. It loads nothing.
@@ -253,6 +274,9 @@ func (s *Keyspace) replace(k *DB, key []byte, o, clone *Object) *Object {
 
 // Drop takes key out of its shard, the deadlines and the sums.
 func (s *Keyspace) Drop(k *DB, key string, o *Object) {
+	if o.packed() {
+		o = s.loosen(k, o)
+	}
 	k.leave(o)
 	s.retain(UndoBytes)
 	s.Undo.writes++
@@ -315,23 +339,29 @@ func (k *DB) ExpireFields(o *Object) {
 
 // SetDeadline sets when o expires, which key holds. 0 is never. A cold value stays as it is.
 func (s *Keyspace) SetDeadline(k *DB, key []byte, o *Object, at int64) {
+	if o.packed() {
+		o = s.loosen(k, o)
+	}
 	if s.revise(o) && o.Kind != Classic && o.Bytes() >= value.MinColdString {
 		s.evictions.retimed()
 	}
 	o = s.unshare(k, key, o)
-	added := 0 // deadlines
+	var before, change sizes
+	resized := (o.Due == nil) != (at == 0) && !o.Dirty // or Measure finds it
+	if resized {
+		before.weigh(o)
+	}
 	if o.Rev = s.Index; o.Due != nil {
 		k.Due.Remove(o.Due)
-		added--
 	}
 	if o.Due = DueAt(at, o.Key); o.Due != nil {
 		k.Due.Add(o.Due)
-		added++
 	}
-	if added != 0 && !o.Dirty { // or Measure finds it
-		k.pinned += added * deadlineHeap
-		k.volatile += added * (KeyOverhead + len(o.Key) + o.Bytes())
-		s.retained += max(added, 0) * deadlineHeap
+	if resized {
+		change.weigh(o)
+		change.subtract(&before)
+		k.add(&change)
+		s.retained += max(change.pinned, 0)
 	}
 }
 

@@ -14,12 +14,18 @@ import (
 func (f *View) EncodeKeys(e *value.Encoder) {
 	n := 0
 	for db := range f.DBs {
-		if f.DBs[db].Size == 0 {
+		k := &f.DBs[db]
+		size, objects := k.Size, k.All()
+		if e.Image() && k.packedKeys() > 0 {
+			k.encodeBlocks(e, db)
+			size, objects = size-k.packedKeys(), k.walk(func(sh *shard) []*Object { return sortedObjects(sh.size, sh.all) })
+		}
+		if size == 0 {
 			continue
 		}
 		e.Byte(byte(db + 1))
-		e.Uvarint(uint64(f.DBs[db].Size))
-		for o := range f.DBs[db].All() {
+		e.Uvarint(uint64(size))
+		for o := range objects {
 			if n++; n%1024 == 0 && e.Failed() { // a cancelled view must be released soon
 				return
 			}

@@ -57,7 +57,7 @@ func (s *Keyspace) evictWritten() {
 	var keys []warmKey
 	seen, warm := map[warmKey]bool{}, 0
 	for _, w := range s.entry.keys {
-		if o := w.in.Get([]byte(w.name)); o != nil && !seen[w] {
+		if o := w.in.Get([]byte(w.name)); o != nil && !o.packed() && !seen[w] {
 			z := o.sizes()
 			keys, seen[w], warm = append(keys, w), true, warm+z.warm()+warmKeyBytes
 		}

@@ -24,23 +24,60 @@ const (
 	// maxWarmQueues limits the resident chunks of lists and streams however much memory there is. They
 	// are read in order, so the disk serves them well, and snapshots need not write them again.
 	maxWarmQueues = 256 << 20
+	// maxLoose limits what loose keys waste, however much memory there is. It is that of about half a million.
+	maxLoose = 64 << 20
+	// garbageShare is the part of the blocks that may be dead. Getting rid of it copies them all.
+	garbageShare = 32
 )
 
 func (e *Evictor) generation() int { return min(e.Memory/GenerationShare, maxWarmQueues) }
 
 func (e *Evictor) tight() bool { return e.Tight != nil && e.Tight() }
 
-// excess returns by how many bytes each class of resident data exceeds its budget.
-func (e *Evictor) excess(z sizes) (queues, others int) {
+// directory returns the store as one, or nil.
+func (e *Evictor) directory() value.Directory {
+	d, _ := e.Store.(value.Directory)
+	return d
+}
+
+// packs reports whether keys can be packed at a level.
+func (e *Evictor) packs(l uint64) bool { return level.PackedKeys.On(l) && e.directory() != nil }
+
+// looseBudget returns how much memory keys may waste before they are packed. Loose ones are quicker, so small data stay so.
+func (e *Evictor) looseBudget(z sizes, short bool) int {
+	if short {
+		return e.generation() / 2
+	}
+	return min(max(e.Memory/ResidentShare-z.resident()+z.loose, e.generation()/2), maxLoose)
+}
+
+// An excess says by how many bytes each class of resident data exceeds its budget.
+type excess struct {
+	queues, others, loose, garbage int
+	short                          bool // not all that could be resident fits
+}
+
+func (x excess) most() int { return max(x.queues, x.others, x.loose, x.garbage) }
+
+func (e *Evictor) excess(z sizes, l uint64) (x excess) {
+	packs := e.packs(l)
+	room := e.Memory/ResidentShare - (z.pinned - z.spare + z.inline + z.other)
+	if !packs {
+		room -= z.loose
+		z.loose = 0
+	} else if z.inline+z.garbage > 0 && e.directory().Pinned() { // they cannot be freed now
+		z.inline, z.garbage = 0, 0
+	}
 	if e.tight() {
-		return z.warmQueues, z.warmOther
+		return excess{z.warmQueues, z.warmOther + z.inline, z.loose, z.garbage, true}
 	}
-	room := e.Memory/ResidentShare - z.pinned - z.other
-	queues = z.warmQueues - min(max(room, e.generation()), maxWarmQueues)
-	if room < 0 {
-		others = z.warmOther - e.generation()
+	x.queues = z.warmQueues - min(max(room, e.generation()), maxWarmQueues)
+	if x.short = room < 0; x.short {
+		x.others = z.warmOther + z.inline - e.generation()
 	}
-	return queues, others
+	x.loose = z.loose - e.looseBudget(z, x.short)
+	x.garbage = z.garbage - max(min(e.generation()/2, maxLoose), (z.pinned-z.spare+z.inline)/garbageShare)
+	return x
 }
 
 // Excess reports whether a pass should begin, and whether entries should wait for it.
@@ -48,8 +85,8 @@ func (s *Keyspace) Excess() (due, urgent bool) {
 	if s.Eviction.Store == nil {
 		return false, false
 	}
-	queues, others := s.Eviction.excess(s.sizes())
-	return max(queues, others) > 0, max(queues, others) > s.Eviction.generation()
+	x := s.Eviction.excess(s.sizes(), s.Level)
+	return x.most() > 0, max(x.queues, x.others, 2*x.loose, 2*x.garbage) > s.Eviction.generation()
 }
 
 // A Pass visits all keys once, in slices between entries, and evicts all that it finds of a class. What
@@ -57,8 +94,10 @@ func (s *Keyspace) Excess() (due, urgent bool) {
 type Pass struct {
 	queues, others bool
 	spiller        value.Spiller
+	packer         packer
 
 	db, shard int      // to visit next
+	unpacked  bool     // the previous shard is still to be packed
 	keys      []string // left to do of the previous shard, last first
 	cursor    uint64   // within the last of them
 	stay      int      // work left for that key, so that one that keeps growing is not chased forever
@@ -68,12 +107,15 @@ type Pass struct {
 // due to be evicted later, so that this is written only once. Sparse may be nil; see value.Spiller.
 func (s *Keyspace) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
 	z := s.sizes()
-	queues, others := s.Eviction.excess(z)
-	tight := s.Eviction.Memory/ResidentShare < z.pinned+z.other || others > 0
-	return &Pass{
-		queues: queues > 0 || others > 0 || snapshot && z.cold > 0, others: tight && (others > 0 || snapshot),
+	x := s.Eviction.excess(z, s.Level)
+	p := &Pass{
+		queues: x.queues > 0 || x.others > 0 || snapshot && z.cold > 0, others: x.others > 0 || x.short && snapshot,
 		spiller: value.Spiller{Store: s.Eviction.Store, Sparse: sparse},
 	}
+	if s.Eviction.packs(s.Level) {
+		p.packer = packer{segments: s.Eviction.directory(), spiller: &p.spiller, loose: x.loose > 0, garbage: x.garbage > 0, shorts: x.short}
+	}
+	return p
 }
 
 // Evict goes on with a pass for about so many bytes of work, and reports whether it is done. It may drop the undo log.
@@ -85,9 +127,15 @@ func (s *Keyspace) Evict(p *Pass, work int) (done bool) {
 		switch k := &s.DBs[p.db]; {
 		case len(p.keys) > 0:
 			p.visitKey(s, k)
-		case p.shard < len(k.shards)*groupSize && p.wants(k.sizes):
-			p.visitShard(k.shards.at(p.shard))
-			p.shard++
+		case p.unpacked:
+			if p.unpacked = false; k.shards != nil { // or it was cleared meanwhile
+				p.packer.repack(s, k, p.shard-1)
+			}
+		case p.shard < len(k.shards)*groupSize && (p.wants(k.sizes) || p.packer.wants(k.sizes)):
+			if p.wants(k.sizes) {
+				p.visitShard(k.shards.at(p.shard))
+			}
+			p.shard, p.unpacked = p.shard+1, p.packer.wants(k.sizes) || p.spiller.Sparse != nil
 		default:
 			p.db, p.shard = p.db+1, 0
 		}
@@ -117,7 +165,7 @@ func (p *Pass) visitShard(sh *shard) {
 func (p *Pass) visitKey(s *Keyspace, k *DB) {
 	key := []byte(p.keys[len(p.keys)-1])
 	done := true
-	if o := k.Get(key); o != nil && p.wants(o.sizes()) {
+	if o := k.Get(key); o != nil && !o.packed() && p.wants(o.sizes()) {
 		if z := o.sizes(); p.stay <= 0 {
 			p.stay = 2*(z.warmQueues+z.warmOther+z.cold) + value.VisitWork*o.Length()
 		}

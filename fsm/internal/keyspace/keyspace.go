@@ -96,16 +96,13 @@ func (s *Keyspace) Swap(first, second int) {
 }
 
 // Replace takes all keys of another keyspace in place of its own. Nothing may be dirty. For WATCH every
-// key has changed.
+// key has changed: they must have been loaded with the present index as Space.Rev.
 func (s *Keyspace) Replace(from *Keyspace) {
 	dbs, deleted := s.DBs, s.Tombstones
 	s.Undo.OnUndo(func() { s.DBs, s.Tombstones = dbs, deleted })
 	s.DBs, s.Tombstones = from.DBs, tombstones{floor: s.Index}
 	for db := range s.DBs {
 		s.DBs[db].Rev = s.Index
-		for _, sh := range s.DBs[db].shards.used {
-			sh.all(func(o *Object) { o.Rev = s.Index })
-		}
 	}
 }
 

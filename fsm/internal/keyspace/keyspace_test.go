@@ -14,7 +14,17 @@ import (
 	"github.com/trivetdb/trivet/test/random"
 )
 
-const modelDBs, modelKeys = 3, 12
+const modelDBs, modelKeys = 3, 24
+
+// modelNames are in two shards, so that they share blocks.
+var modelNames = func() (names []string) {
+	for i := 0; len(names) < modelKeys; i++ {
+		if name := fmt.Sprint("key", i); shardOf(value.HashOf(name)) < 2 {
+			names = append(names, name)
+		}
+	}
+	return names
+}()
 
 // A stored is what the model knows of a key: a list if it has elements, else a string.
 type stored struct {
@@ -71,10 +81,10 @@ func (m model) compare(t *testing.T, dbs *[AllDBs]DB) {
 
 // drawWrite makes a random write to the model at an index, and returns the same write to a keyspace.
 func (m model) drawWrite(g *rand.Rand, index uint64) func(*Keyspace) {
-	db, name := g.IntN(modelDBs), fmt.Sprint("key", g.IntN(modelKeys))
+	db, name := g.IntN(modelDBs), modelNames[g.IntN(modelKeys)]
 	k, key := Key{db, name}, []byte(name)
 	old, exists := m.keys[k]
-	text := strings.Repeat(fmt.Sprint(g.IntN(10)), []int{1, 9, value.MinColdString, MaxWhole / 8}[g.IntN(4)])
+	text := strings.Repeat(fmt.Sprint(g.IntN(10)), []int{1, 9, MinColdShort, value.MinColdString, MaxWhole / 8}[g.IntN(5)])
 	deadline := int64(g.IntN(2) * g.IntN(1000))
 	own := func(s *Keyspace) *Object { return s.Own(&s.DBs[db], key, s.DBs[db].Get(key)) }
 	switch n := g.IntN(100); {
@@ -118,11 +128,18 @@ func (m model) drawWrite(g *rand.Rand, index uint64) func(*Keyspace) {
 }
 
 // A memoryStore is a cold store without a cache.
-type memoryStore struct{ records [][]byte }
+type memoryStore struct {
+	records [][]byte
+	segment value.Segment
+	pinned  bool
+}
+
+func (m *memoryStore) Segment(uint64) *value.Segment { return &m.segment }
+func (m *memoryStore) Pinned() bool                  { return m.pinned }
 
 func (m *memoryStore) Put(record []byte) value.Stub {
-	m.records = append(m.records, bytes.Clone(record))
-	return value.Stub{Segment: &value.Segment{Store: m}, Offset: uint32(len(m.records) - 1), Size: uint32(len(record))}
+	m.records, m.segment.Store = append(m.records, bytes.Clone(record)), m
+	return value.Stub{Segment: &m.segment, Offset: uint32(len(m.records) - 1), Size: uint32(len(record))}
 }
 
 func (m *memoryStore) Read(s value.Stub, use func([]byte)) { use(m.records[s.Offset]) }
@@ -150,7 +167,7 @@ func load(data []byte, index uint64, eviction Evictor, limit int) (*Keyspace, er
 	s.Index, s.Eviction = index, eviction
 	l := s.NewLoader(value.NewDecoder(bytes.NewReader(data), errors.New("damaged")), Space{Limit: limit})
 	for db := l.Byte(); db != 0 && l.Err == nil; db = l.Byte() {
-		l.Database(int(db)-1, func(string, *Object) string { return "" })
+		l.Database(db, func(int, string, *Object) string { return "" })
 	}
 	return &s, l.Err
 }
@@ -158,10 +175,55 @@ func load(data []byte, index uint64, eviction Evictor, limit int) (*Keyspace, er
 // TestModel makes random writes to a keyspace that is also rolled back, frozen and evicted. It must hold what a map
 // holds. A steady twin gets only the writes that last, and must count the same sizes and encode to the same bytes.
 func TestModel(t *testing.T) {
+	for _, at := range []uint64{4, 5} {
+		for _, memory := range []int{0, 16 << 10} {
+			t.Run(fmt.Sprintf("level %d in %d bytes", at, memory), func(t *testing.T) { testModel(t, at, memory) })
+		}
+	}
+}
+
+// deadlines returns what a keyspace says of its deadlines.
+func deadlines(s *Keyspace, now int64) (list []string) {
+	for db, d := range s.Earliest() {
+		list = append(list, fmt.Sprint(db, d.At, d.Key))
+	}
+	for db := range modelDBs {
+		k := &s.DBs[db]
+		if list = append(list, fmt.Sprint(k.Expiring(), k.Passed(now))); k.Expiring() > 0 {
+			list = append(list, k.Due.First().Key)
+		}
+	}
+	return list
+}
+
+// throughImage returns the keys that an image of a keyspace loads as.
+func throughImage(t *testing.T, s *Keyspace, store *memoryStore) *Keyspace {
+	var image bytes.Buffer
+	e, segments := value.NewEncoder(&image), []*value.Segment{&store.segment}
+	e.WriteImage(segments)
+	new(s.Freeze()).EncodeKeys(e)
+	e.Byte(0)
+	if err := e.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	back := Empty()
+	back.Index, back.Level, back.Eviction = s.Index, s.Level, s.Eviction
+	l := back.NewLoader(value.NewDecoder(&image, errors.New("damaged")), Space{})
+	l.ReadImage(segments)
+	for mark := l.Byte(); mark != 0 && l.Err == nil; mark = l.Byte() {
+		l.Database(mark, func(int, string, *Object) string { return "" })
+	}
+	if err := errors.Join(l.Err, back.Check()); err != nil {
+		t.Fatal(err)
+	}
+	return &back
+}
+
+func testModel(t *testing.T, at uint64, memory int) {
 	g := random.New(t)
-	store := &memoryStore{}
+	store, packed := &memoryStore{}, false
 	busy, steady := Empty(), Empty()
-	busy.Eviction.Store = store
+	busy.Eviction, busy.Level, steady.Level = Evictor{Store: store, Memory: memory}, at, at
 	want := model{map[Key]stored{}, map[Key]uint64{}}
 	view, viewed := busy.Freeze(), want.clone()
 	apply := func(s *Keyspace, write func(*Keyspace)) (counted [3]int) {
@@ -192,10 +254,18 @@ func TestModel(t *testing.T) {
 			viewed.compare(t, &view.DBs)
 			busy.Undo.Forget()
 			view, viewed = busy.Freeze(), want.clone()
-		case 1:
+			packed = packed || view.Packed()
+		case 1, 2:
+			store.pinned = g.IntN(3) == 0
 			busy.Evict(busy.NewPass(false, nil), g.IntN(1<<20))
-		case 2:
+		case 3:
+			busy.Evict(busy.NewPass(false, func(*value.Segment) bool { return true }), g.IntN(1<<20))
+		case 4:
 			busy.Undo.Forget()
+			want.compare(t, &throughImage(t, &busy, store).DBs)
+		}
+		if now := g.Int64N(1000); !slices.Equal(deadlines(&busy, now), deadlines(&steady, now)) {
+			t.Fatalf("index %d: deadlines %q, and %q in the twin", index, deadlines(&busy, now), deadlines(&steady, now))
 		}
 		if err := busy.Check(); err != nil {
 			t.Fatalf("index %d: %v", index, err)
@@ -205,14 +275,14 @@ func TestModel(t *testing.T) {
 			t.Fatalf("index %d: sizes %+v, and %+v in the twin", index, busy.sizes(), steady.sizes())
 		}
 		for i := range modelDBs * modelKeys {
-			k := Key{i / modelKeys, fmt.Sprint("key", i%modelKeys)}
+			k := Key{i / modelKeys, modelNames[i%modelKeys]}
 			if at := want.deleted[k]; busy.DeletedSince(k.DB, k.Name, at) || at > 0 && !busy.DeletedSince(k.DB, k.Name, at-1) {
 				t.Fatalf("index %d: %v was last deleted at %d, not %d", index, k, at, busy.Tombstones.lastOf(k))
 			}
 		}
 	}
-	if len(store.records) == 0 {
-		t.Error("nothing was evicted")
+	if len(store.records) == 0 || packed != (at == 5) {
+		t.Errorf("%d records were evicted, and keys were packed: %v", len(store.records), packed)
 	}
 
 	busy.Undo.Forget()

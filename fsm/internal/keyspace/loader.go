@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"errors"
 	"math"
 
@@ -16,6 +17,8 @@ type Loader struct {
 	sums     sizes // of what is decoded
 	pass     *Pass // once memory is short
 	squeezed bool  // the real heap was tight, and the earlier keys were evicted too
+	read     [AllDBs]bool
+	due      []uint32 // memory for indexBlock
 }
 
 // A Space is the memory that a Loader may fill. The zero value is all of it.
@@ -24,6 +27,9 @@ type Space struct {
 	Beside *Keyspace // is in memory meanwhile; may be nil
 	// Displace is called at most once, to get Beside out of memory. If it is nil, Beside counts toward the limit.
 	Displace func()
+	// Rev, unless it is 0, says that the keys are to replace those of Beside. They get it as their revision, and
+	// may be packed if Beside's level allows that.
+	Rev uint64
 }
 
 // NewLoader returns a loader that fails if the keys do not fit into a space.
@@ -39,15 +45,23 @@ func (s *Keyspace) NewLoader(d *value.Decoder, space Space) *Loader {
 // ErrTooMuchPinned is a Loader's error at its limit.
 var ErrTooMuchPinned = errors.New("its keys need more memory than this node has left")
 
+// level returns the one that the keys will be used at.
+func (d *Loader) level() uint64 {
+	if d.space.Rev != 0 {
+		return d.space.Beside.Level
+	}
+	return d.into.Level
+}
+
 // weigh checks the sums with those of a value that is not yet counted, and decides which classes of
 // data are evicted from here on.
 func (d *Loader) weigh(z sizes) {
 	z.add(&d.sums)
-	if d.space.Displace != nil && z.pinned+d.beside.pinned+d.beside.warm() > d.space.Limit/2 {
+	if d.space.Displace != nil && z.pinnedAt(d.level())+d.beside.resident() > d.space.Limit/2 {
 		d.space.Displace()
 		d.space.Displace, d.beside = nil, sizes{}
 	}
-	if z.add(&d.beside); d.space.Limit > 0 && z.pinned > d.space.Limit && d.Err == nil {
+	if z.add(&d.beside); d.space.Limit > 0 && z.pinnedAt(d.level()) > d.space.Limit && d.Err == nil {
 		d.Err = ErrTooMuchPinned
 	}
 	if d.into.Eviction.Store == nil {
@@ -56,13 +70,32 @@ func (d *Loader) weigh(z sizes) {
 	if e := &d.into.Eviction; !d.squeezed && e.tight() {
 		d.squeezed, d.pass = true, e.evictAll(true, true)
 		d.into.Evict(e.evictAll(true, true), math.MaxInt)
+		d.sums = d.into.sizes()
 	}
-	if queues, others := d.into.Eviction.excess(z); queues > 0 || others > 0 {
+	if over := d.into.Eviction.excess(z, d.level()); over.queues > 0 || over.others > 0 {
 		if d.pass == nil {
 			d.pass = d.into.Eviction.evictAll(true, false)
 		}
-		d.pass.others = d.pass.others || others > 0
+		d.pass.others = d.pass.others || over.others > 0
 	}
+}
+
+// relieve packs the keys so far, if they take too much memory. A Loader fills one shard after the other, so few blocks are built twice.
+func (d *Loader) relieve() {
+	const least = 1 << 20
+	e := &d.into.Eviction
+	all, shorts := d.sums, d.pass != nil && d.pass.others
+	all.pinned += d.beside.resident()
+	if !e.packs(d.level()) || d.sums.loose <= e.looseBudget(all, shorts) && (!shorts || d.sums.inline <= max(e.generation(), least)) {
+		return
+	}
+	if d.sums.loose+d.sums.inline < least && d.into.Count() > shards { // a pass visits all shards
+		return
+	}
+	p := e.evictAll(false, false)
+	p.packer = packer{segments: e.directory(), spiller: &p.spiller, loose: true, shorts: shorts}
+	d.into.Evict(p, math.MaxInt)
+	d.sums = d.into.sizes()
 }
 
 // Grown implements value.Watcher.
@@ -91,16 +124,22 @@ func (d *Loader) added(k *DB, o *Object) {
 	}
 	d.sums.add(new(keySizes(len(o.Key))))
 	d.sums.add(new(o.sizes()))
+	d.relieve()
 }
 
-// Database reads the keys of one database. Fault says what is wrong with an object, or returns "".
-func (d *Loader) Database(db int, fault func(key string, o *Object) string) {
-	s := d.into
-	if db >= len(s.DBs) || s.DBs[db].Size > 0 {
+// Database reads keys of one database, behind a mark that EncodeKeys wrote. Fault says what is wrong with an object, or returns "".
+func (d *Loader) Database(mark byte, fault func(db int, key string, o *Object) string) {
+	s, db := d.into, int(mark)-1
+	if mark >= blocksMark && d.Image() {
+		d.blocks(int(mark) - blocksMark)
+		return
+	}
+	if db >= len(s.DBs) || d.read[db] {
 		d.Fail("database %d", db)
 		return
 	}
 	k := &s.DBs[db]
+	d.read[db] = true
 	n := d.Uvarint()
 	if n == 0 {
 		d.Fail("empty database")
@@ -111,7 +150,7 @@ func (d *Loader) Database(db int, fault func(key string, o *Object) string) {
 		if d.Err != nil {
 			return
 		}
-		switch why := fault(string(key), o); {
+		switch why := fault(db, string(key), o); {
 		case why != "":
 			d.Fail("%s", why)
 			return
@@ -126,7 +165,7 @@ func (d *Loader) Database(db int, fault func(key string, o *Object) string) {
 		// last one.
 		kept, _ := s.Put(k, key, o)
 		s.Measure(nil)
-		kept.Rev = o.Rev
+		kept.Rev = cmp.Or(d.space.Rev, o.Rev)
 		d.added(k, kept)
 	}
 }

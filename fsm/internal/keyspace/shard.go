@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/trivetdb/trivet/resp"
 )
 
 // A shard is a hash table of objects. A large one is split into parts, by the next bits of
@@ -11,6 +13,7 @@ import (
 type shard struct {
 	bucket
 	parts *[parts]bucket // nil unless the shard is split; then its own bucket has no slots
+	packs *packs         // the keys that are not in the table; may be nil
 }
 
 const (
@@ -68,7 +71,20 @@ func (sh *shard) own(hash uint64, epoch uint32) {
 }
 
 // get returns the object of a key, or nil.
-func (sh *shard) get(hash uint64, key []byte) *Object { return sh.of(hash).get(hash, key) }
+func (sh *shard) get(hash uint64, key []byte) *Object {
+	if o := sh.of(hash).get(hash, key); o != nil || sh.packs == nil {
+		return o
+	}
+	return sh.packs.get(hash, key)
+}
+
+// len returns the number of keys. Size is that of the loose ones.
+func (sh *shard) len() int {
+	if sh.packs == nil {
+		return sh.size
+	}
+	return sh.size + sh.packs.ages[old].live + sh.packs.ages[young].live
+}
 
 // set stores an object under its key.
 func (sh *shard) set(hash uint64, key []byte, o *Object) {
@@ -110,23 +126,48 @@ func (sh *shard) join() {
 	sh.bucket, sh.parts = whole, nil
 }
 
-// all calls f with each object. The order differs between nodes and must not show.
-func (sh *shard) all(f func(*Object)) {
-	sh.bucket.all(f)
+// each calls f with the slot of each loose key. The order differs between nodes and must not show.
+func (sh *shard) each(f func(slot)) {
+	sh.bucket.each(f)
 	if sh.parts != nil {
 		for i := range sh.parts {
-			sh.parts[i].all(f)
+			sh.parts[i].each(f)
+		}
+	}
+}
+
+// all is each with the objects.
+func (sh *shard) all(f func(*Object)) { sh.each(func(s slot) { f(s.o) }) }
+
+// objects is all with the packed keys too.
+func (sh *shard) objects(f func(*Object)) {
+	sh.all(f)
+	for p := range sh.packs.all {
+		for i := range p.records {
+			f(p.object(i))
+		}
+	}
+}
+
+// names is objects with only the keys. Shared says that one is a part of a block, and must be cloned to be kept.
+func (sh *shard) names(f func(key string, shared bool)) {
+	sh.all(func(o *Object) { f(o.Key, false) })
+	for p := range sh.packs.all {
+		for i := range p.records {
+			f(resp.Shared(p.name(i)), true)
 		}
 	}
 }
 
 // sorted returns the objects in the byte order of their keys.
-func (sh *shard) sorted() []*Object {
-	if sh.size == 0 { // as most are in a small database
+func (sh *shard) sorted() []*Object { return sortedObjects(sh.len(), sh.objects) }
+
+func sortedObjects(n int, each func(func(*Object))) []*Object {
+	if n == 0 { // as in most shards of a small database
 		return nil
 	}
-	list := make([]*Object, 0, sh.size)
-	sh.all(func(o *Object) { list = append(list, o) })
+	list := make([]*Object, 0, n)
+	each(func(o *Object) { list = append(list, o) })
 	slices.SortFunc(list, func(a, b *Object) int { return strings.Compare(a.Key, b.Key) })
 	return list
 }
@@ -256,10 +297,7 @@ func (t *bucket) resize(n int) {
 	}
 }
 
-// all calls f with each object, in an order that must not show.
-func (t *bucket) all(f func(*Object)) { t.each(func(s slot) { f(s.o) }) }
-
-// each is all with the slots, which have the hashes.
+// each calls f with each slot that is in use, in an order that must not show.
 func (t *bucket) each(f func(slot)) {
 	for _, s := range t.slots {
 		if s.o != nil {

@@ -6,17 +6,21 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// sizes are the sums that a database keeps of its objects. The first three depend on the data alone.
+// sizes are the sums that a database keeps of its objects. The first four depend on the data alone.
 // The others differ between nodes, and may only decide what is evicted.
 type sizes struct {
 	Bytes    int // what maxmemory limits
 	pinned   int // heap that cannot be evicted
 	volatile int // the part of Bytes that is in keys with a deadline
+	spare    int // the part of pinned that packing saves, or has saved
 
 	other      int // heap that can be or is evicted, apart from large lists and streams
 	warmOther  int // the resident part of other
 	warmQueues int // the resident chunks of large lists and streams
 	cold       int // heap that eviction has saved
+	loose      int // the part of spare in keys that could be packed as they are. That of other loose keys is in warmOther.
+	inline     int // what it would save to evict the short strings in blocks
+	garbage    int // of dead records
 }
 
 func (z *sizes) add(y *sizes) {
@@ -27,6 +31,10 @@ func (z *sizes) add(y *sizes) {
 	z.warmOther += y.warmOther
 	z.warmQueues += y.warmQueues
 	z.cold += y.cold
+	z.spare += y.spare
+	z.loose += y.loose
+	z.inline += y.inline
+	z.garbage += y.garbage
 }
 
 func (z *sizes) subtract(y *sizes) {
@@ -37,10 +45,25 @@ func (z *sizes) subtract(y *sizes) {
 	z.warmOther -= y.warmOther
 	z.warmQueues -= y.warmQueues
 	z.cold -= y.cold
+	z.spare -= y.spare
+	z.loose -= y.loose
+	z.inline -= y.inline
+	z.garbage -= y.garbage
 }
 
 // warm returns the resident heap that can be evicted.
 func (z *sizes) warm() int { return z.warmOther + z.warmQueues }
+
+// resident returns the heap that is in use.
+func (z *sizes) resident() int { return z.pinned - z.spare + z.loose + z.inline + z.garbage + z.warm() }
+
+// pinnedAt returns the heap that cannot be evicted at a level.
+func (z *sizes) pinnedAt(l uint64) int {
+	if level.PackedKeys.On(l) {
+		return z.pinned - z.spare
+	}
+	return z.pinned
+}
 
 func (s *Keyspace) sizes() (z sizes) {
 	for db := range s.DBs {
@@ -61,6 +84,13 @@ const (
 	ElementHeap  = 56  // of an element of a small container, besides what Bytes counts
 	// MaxWhole is the size up to which a container is evicted as a whole.
 	MaxWhole = 64 << 10
+
+	// The same for a record in a block.
+	packedKeyHeap      = 18
+	packedDeadlineHeap = 12
+	packedStubHeap     = 18
+	// MinColdShort is the length from which a string in a block is worth a stub. No integer is so long.
+	MinColdShort = 24
 )
 
 // keySizes returns what a key takes without its value.
@@ -78,8 +108,7 @@ func (z *sizes) weigh(o *Object) {
 	case nil:
 		z.weighString(len(o.Str))
 	case *coldValue:
-		z.weighWhole(o.Kind, int(v.bytes), int(v.length))
-		z.warmOther, z.cold = 0, z.other
+		z.weighCold(o.Kind, int(v.bytes), int(v.length))
 	case *value.LongString:
 		z.weighString(v.Size())
 		z.cold = value.MemoryOf(v).Cold
@@ -90,9 +119,37 @@ func (z *sizes) weigh(o *Object) {
 		z.Bytes = o.Bytes()
 		z.pinned = z.Bytes
 	}
-	if o.Due != nil {
-		z.pinned, z.volatile = z.pinned+deadlineHeap, KeyOverhead+len(o.Key)+z.Bytes
+	z.weighKey(len(o.Key), o.Due != nil, o.packed())
+}
+
+// weighKey completes the sizes of a value with what depends on its key. A value that could be in a record has
+// noted what that saves, and counts as loose if it is short or cold.
+func (z *sizes) weighKey(name int, expires, packed bool) {
+	if expires {
+		z.pinned, z.volatile = z.pinned+deadlineHeap, KeyOverhead+name+z.Bytes
 	}
+	if z.spare > 0 && expires {
+		z.spare += deadlineHeap - packedDeadlineHeap
+	}
+	switch {
+	case packed:
+		z.loose = 0
+	case z.loose > 0:
+		z.loose, z.inline = z.spare, 0
+	default:
+		z.warmOther += z.spare
+	}
+}
+
+// weighCold estimates a value that is cold as a whole.
+func (z *sizes) weighCold(k Kind, bytes, length int) {
+	if k < Classic && bytes < value.MinColdString {
+		z.weighString(bytes)
+		z.inline, z.cold = 0, z.inline
+		return
+	}
+	z.weighWhole(k, bytes, length)
+	z.warmOther, z.cold, z.loose = 0, z.other, z.spare
 }
 
 // Heap estimates the memory of a resident value, for the cache of cold data.
@@ -102,11 +159,15 @@ func (o *Object) Heap() int {
 }
 
 func (z *sizes) weighString(n int) {
-	if n < value.MinColdString {
-		z.Bytes, z.pinned = n, n
-	} else {
+	if n >= value.MinColdString {
 		z.weighWhole(String, n, 0)
+		return
 	}
+	if n >= MinColdShort {
+		z.inline = n - packedStubHeap
+	}
+	z.Bytes, z.pinned, z.spare = n, n, keyHeap-packedKeyHeap+z.inline
+	z.loose = z.spare
 }
 
 // weighWhole estimates a resident value that is evicted as a whole.
@@ -116,6 +177,9 @@ func (z *sizes) weighWhole(k Kind, bytes, length int) {
 		heap += containerBytes + ElementHeap*length
 	}
 	z.Bytes, z.pinned, z.other, z.warmOther = bytes, stubHeap, heap, heap
+	if bytes <= value.PageSize {
+		z.spare = keyHeap - packedKeyHeap + stubHeap - packedStubHeap
+	}
 }
 
 func (z *sizes) weighContainer(o *Object, c value.Container) {
@@ -137,7 +201,7 @@ func (z *sizes) weighContainer(o *Object, c value.Container) {
 func (s *Keyspace) Pinned() (n int) {
 	hashes := 0
 	for db := range s.DBs {
-		n, hashes = n+s.DBs[db].pinned, hashes+s.DBs[db].Hashes.Len()
+		n, hashes = n+s.DBs[db].pinnedAt(s.Level), hashes+s.DBs[db].Hashes.Len()
 	}
 	if level.PinnedGrowth.On(s.Level) {
 		n += expiringHeap * hashes
@@ -153,11 +217,11 @@ func (s *Keyspace) Volatile() (n int) {
 	return n
 }
 
-// Frees returns by how much the keyspace's Bytes and Pinned fall at least if the key of o is deleted.
+// Frees returns by how much the keyspace's Bytes and Pinned fall at least if the key of o is deleted, from level 5 on.
 func (o *Object) Frees() (bytes, pinned int) {
 	z := o.sizes()
 	z.add(new(keySizes(len(o.Key))))
-	return z.Bytes, z.pinned
+	return z.Bytes, z.pinned - z.spare
 }
 
 // Bytes estimates the size of the object without its key.
@@ -201,5 +265,5 @@ func bytesOf(dbs *[AllDBs]DB) (n int) {
 // Footprint returns how much heap cannot be evicted, how much is in use in all, and how much eviction has saved.
 func (s *Keyspace) Footprint() (pinned, resident, cold int) {
 	z, pinned := s.sizes(), s.Pinned()
-	return pinned, pinned + z.warm(), z.cold
+	return pinned, pinned - z.pinnedAt(s.Level) + z.resident(), z.cold
 }

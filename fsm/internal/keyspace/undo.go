@@ -18,11 +18,14 @@ type UndoLog struct {
 
 // An undone is one change to revert.
 type undone struct {
-	what undoneKind
-	k    *DB // of old
-	key  string
-	old  *Object // nil if the key is new
-	back func()  // reverts a rarer change
+	what   undoneKind
+	age    uint8 // with the next two the place for undonePacked, which would not fit into the padding as a struct
+	shard  uint16
+	record uint32
+	k      *DB // of old
+	key    string
+	old    *Object // nil if the key is new
+	back   func()  // reverts a rarer change
 }
 
 type undoneKind uint8
@@ -30,6 +33,7 @@ type undoneKind uint8
 const (
 	undoneHeld      undoneKind = iota // the key held old
 	undoneContents                    // the key's object was overwritten in place; its contents are the last of filled
+	undonePacked                      // the key was moved out of a block
 	undoneTombstone                   // a tombstone was added
 	undoneOther
 )
@@ -67,6 +71,13 @@ func (u *UndoLog) contents(k *DB, o *Object) {
 	if u.on && o.epoch.number() < u.since {
 		u.changes = append(u.changes, undone{what: undoneContents, k: k})
 		u.filled = append(u.filled, *o)
+	}
+}
+
+// loosened records that a key was packed.
+func (u *UndoLog) loosened(k *DB, at place) {
+	if u.on {
+		u.changes = append(u.changes, undone{what: undonePacked, age: at.age, shard: at.shard, record: at.record, k: k})
 	}
 }
 
@@ -152,6 +163,8 @@ func (s *Keyspace) revert(c *undone) {
 		s.restore(c.k, s.Undo.filled[last].Key, new(s.Undo.filled[last]))
 		s.Undo.filled[last] = Object{}
 		s.Undo.filled = s.Undo.filled[:last]
+	case undonePacked:
+		s.revive(c.k, place{c.shard, c.age, c.record})
 	case undoneTombstone:
 		s.Tombstones.removeNewest()
 	default:

@@ -32,11 +32,11 @@ func (k *DB) Page(m Meter, cursor uint64, count int) (found []string, next uint6
 	var part []hashedKey
 	for at := shardOf(cursor); at < shards; at++ {
 		sh := k.shards.at(at)
-		m.Charge(1 + cost.Times(sh.size, keyLook))
-		part = slices.Grow(part[:0], sh.size)
-		sh.all(func(o *Object) {
-			if h := value.HashOf(o.Key); h >= cursor {
-				part = append(part, hashedKey{h, o.Key})
+		m.Charge(1 + cost.Times(sh.len(), keyLook))
+		part = slices.Grow(part[:0], sh.len())
+		sh.names(func(key string, shared bool) {
+			if h := value.HashOf(key); h >= cursor {
+				part = append(part, hashedKey{h, key, shared})
 			}
 		})
 		m.Charge(cost.Sort(len(part), 0))
@@ -46,7 +46,7 @@ func (k *DB) Page(m Meter, cursor uint64, count int) (found []string, next uint6
 			if len(found) >= count && one.hash != last {
 				return found, one.hash
 			}
-			found = append(found, one.key)
+			found = append(found, kept(one.key, one.shared))
 			last = one.hash
 		}
 	}
@@ -58,11 +58,11 @@ func (k *DB) Page(m Meter, cursor uint64, count int) (found []string, next uint6
 func (k *DB) KeyAt(m Meter, place int) string {
 	m.Charge(shards / 8)
 	for _, sh := range k.shards.used {
-		if place < sh.size {
-			m.Charge(cost.Times(sh.size, keyLook) + cost.Sort(sh.size, 0))
+		if place < sh.len() {
+			m.Charge(cost.Times(sh.len(), keyLook) + cost.Sort(sh.len(), 0))
 			return sh.sorted()[place].Key
 		}
-		place -= sh.size
+		place -= sh.len()
 	}
 	return ""
 }
@@ -73,9 +73,9 @@ func (k *DB) AnyLive(m Meter, random func(n int) int, now int64) *Object {
 	start := random(shards)
 	for i := 0; i < shards && k.Size > 0; i++ {
 		sh := k.shards.at((start + i) % shards)
-		m.Charge(1 + cost.Times(sh.size, keyLook))
+		m.Charge(1 + cost.Times(sh.len(), keyLook))
 		var least *Object
-		sh.all(func(o *Object) {
+		sh.objects(func(o *Object) {
 			if !o.Expired(now) && (least == nil || o.Key < least.Key) {
 				least = o
 			}
@@ -89,8 +89,17 @@ func (k *DB) AnyLive(m Meter, random func(n int) int, now int64) *Object {
 
 // A hashedKey is a key with its hash, which is its position for SCAN.
 type hashedKey struct {
-	hash uint64
-	key  string
+	hash   uint64
+	key    string
+	shared bool
+}
+
+// kept returns a key of shard.names that may be kept.
+func kept(key string, shared bool) string {
+	if shared {
+		return strings.Clone(key)
+	}
+	return key
 }
 
 // sortByHash sorts keys as SCAN returns them.
@@ -110,16 +119,16 @@ func (k *DB) Select(m Meter, want func(key string, steps int) (bool, int)) iter.
 	return func(yield func(string) bool) {
 		for at := range len(k.shards) * groupSize {
 			sh := k.shards.at(at)
-			m.Charge(cost.Element + cost.Times(sh.size, keyLook))
+			m.Charge(cost.Element + cost.Times(sh.len(), keyLook))
 			var part []string
 			spent, allowed := 0, m.AtOnce()
-			sh.all(func(o *Object) {
+			sh.names(func(key string, shared bool) {
 				if spent > allowed {
 					return
 				}
-				ok, steps := want(o.Key, allowed-spent)
+				ok, steps := want(key, allowed-spent)
 				if spent += steps; ok {
-					part = append(part, o.Key)
+					part = append(part, kept(key, shared))
 				}
 			})
 			m.ChargeAtOnce(spent)

@@ -83,5 +83,6 @@ var (
 	NamedLimits    = since(5, writes, "The errors for lack of memory name the limit that was reached, and what to do.")
 	WaitingPushes  = since(5, writes, "In a full cluster, a push from a worker's machine waits for space instead of being refused.")
 	SentinelGroups = since(5, nodes, "The settings `sentinel-name` and `sentinel-saved` exist.")
+	PackedKeys     = since(5, writes, "A key whose value is short or may be on disk counts for less toward the pinned limit, and snapshots have such keys in blocks.")
 	VolatileTTL    = since(5, nodes, "`maxmemory-policy` may be `volatile-ttl`.")
 )

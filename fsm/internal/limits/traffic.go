@@ -41,7 +41,7 @@ func (b *Budget) Find(o *keyspace.Object, changed bool) {
 	switch bytes := o.Bytes(); {
 	case o.Kind > keyspace.Classic && bytes > keyspace.MaxWhole:
 		r.size, r.element, r.list = r.size+bytes, max(r.element, bytes/max(o.Length(), 1)), o.Kind == keyspace.List
-	case bytes >= value.MinColdString && !changed:
+	case bytes >= keyspace.MinColdShort && !changed:
 		r.bytes += min(max(bytes, seekBytes), value.PageSize)
 	}
 }

@@ -42,6 +42,23 @@ func (s *Store) pin(future bool) (release func()) {
 	}
 }
 
+// Pinned implements value.Directory.
+func (s *Store) Pinned() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.pins) > 0
+}
+
+// Segment implements value.Directory.
+func (s *Store) Segment(id uint64) *value.Segment {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if seg := s.segments[id]; seg != nil {
+		return &seg.Segment
+	}
+	return nil
+}
+
 // A Mark is a moment in the life of a store.
 type Mark uint64
 

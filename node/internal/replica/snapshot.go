@@ -77,12 +77,14 @@ func (s *snapshot) Write(to io.Writer) error {
 	defer s.of.views.Snapshot()()
 	defer s.frozen.Release()
 	w := &throttledWriter{to: to, of: s.of, began: time.Now()}
-	if s.frozen.EachStub(s.usage.Add); len(s.usage) == 0 || !s.image {
+	if s.frozen.EachStub(s.usage.Add); len(s.usage) == 0 && !s.frozen.Packed() || !s.image {
 		return s.frozen.Encode(w)
 	}
 	segments := s.usage.Segments()
-	if err := s.of.cold.Sync(); err != nil {
-		return err
+	if len(segments) > 0 { // otherwise their directory may not exist
+		if err := s.of.cold.Sync(); err != nil {
+			return err
+		}
 	}
 	if _, err := to.Write(s.of.cold.Manifest(segments).Append(nil)); err != nil {
 		return err

@@ -66,7 +66,7 @@ func classicMSet(tx *exec.Tx, args [][]byte) resp.Value {
 // classicFlush deletes all keys and returns how many there were. Below level 1 it
 // looks at each key to count them, which also sends the notifications of expired ones.
 func classicFlush(tx *exec.Tx, _ [][]byte) resp.Value {
-	n := tx.Keys().Len() - tx.Keys().Due.Passed(tx.Now)
+	n := tx.Keys().Len() - tx.Keys().Passed(tx.Now)
 	if !tx.Bounded() {
 		n = 0
 		for o := range tx.Keys().All() {
