@@ -109,6 +109,7 @@ type Memory struct {
 	Movable int // can be spilled, or is; depends on the contents alone
 	Cold    int // the part of Movable that is spilled
 	Extra   int // what the resident part of Movable takes beyond that; differs between nodes
+	Flat    int // what all elements really take if they are flat, else 0; differs between nodes
 }
 
 // What elements take besides the bytes that Container.Bytes counts, with the spare room of their
@@ -128,10 +129,10 @@ const fieldHeap = 20
 func MemoryOf(c Container) Memory {
 	switch c := c.(type) {
 	case *List:
-		return Memory{stubsHeap(c.n, c.taken), c.taken, c.cold, 0}
+		return Memory{Pinned: stubsHeap(c.n, c.taken), Movable: c.taken, Cold: c.cold}
 	case *Stream:
 		pinned := stubsHeap(c.n, c.taken) + (1+groupHeap)*(c.inGroups+c.Producers.bytes)
-		return Memory{pinned, c.taken + entryHeap*c.n, c.cold, c.extra}
+		return Memory{Pinned: pinned, Movable: c.taken + entryHeap*c.n, Cold: c.cold, Extra: c.extra}
 	case *Hash:
 		return c.memory()
 	case *ExpiringHash:
@@ -141,7 +142,7 @@ func MemoryOf(c Container) Memory {
 	case *Set:
 		return c.memory()
 	case *SortedSet:
-		return Memory{c.taken + rankHeap*c.Size() - c.movable, c.movable, c.cold, 0}
+		return Memory{Pinned: c.taken + rankHeap*c.Size() - c.movable, Movable: c.movable, Cold: c.cold, Flat: c.flat.heap(c.taken, 8)}
 	case *LongString:
 		return Memory{Movable: c.n, Cold: c.cold}
 	}

@@ -44,11 +44,11 @@ func CloneWork(c Container) int {
 	case *Stream:
 		return packedPages(c.n)
 	case *Hash:
-		return len(c.small)
+		return c.smallSize()
 	case *ExpiringHash:
-		return len(c.small)
+		return c.smallSize()
 	case *Set:
-		return len(c.small)
+		return c.smallSize()
 	}
 	return 0
 }

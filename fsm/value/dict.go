@@ -10,7 +10,7 @@ import (
 )
 
 // A Dict maps strings to values; hashes and sets are made of it. A small one is
-// a slice in the order in which keys came. One that outgrows MaxSmall becomes a trie
+// flat or a slice, in the order in which keys came. One that outgrows MaxSmall becomes a trie
 // in the order of the keys' hashes, and stays one. The form is a part of the value and
 // of its encoding, as it shows in the order of replies; all else depends on the
 // entries only.
@@ -18,6 +18,7 @@ import (
 // Redis does the same: a small hash or set is a listpack, which HGETALL and SMEMBERS show
 // in order of insertion. The order of a trie is that of SCAN.
 type Dict[V any] struct {
+	flat  flat
 	small []Entry[V]
 	root  *trie[V] // of a large dict, else nil
 	epoch uint64
@@ -55,8 +56,11 @@ func (d *Dict[V]) Size() int {
 	if d.root != nil {
 		return d.root.n
 	}
-	return len(d.small)
+	return d.smallSize()
 }
+
+// smallSize is Size for a small dict, and 0 for a large one.
+func (d *Dict[V]) smallSize() int { return len(d.small) + d.flat.n }
 
 // Bytes is that of Container.
 func (d *Dict[V]) Bytes() int { return d.taken }
@@ -65,7 +69,7 @@ func (d *Dict[V]) Bytes() int { return d.taken }
 // one are copied, a trie is shared: its nodes carry their epoch.
 func (d *Dict[V]) copy(epoch uint64) Dict[V] {
 	c := *d
-	c.small, c.epoch = slices.Clone(d.small), epoch
+	c.flat, c.small, c.epoch = d.flat.clone(), slices.Clone(d.small), epoch
 	return c
 }
 
@@ -76,7 +80,7 @@ func (d *Dict[V]) InOrder() bool { return d.root == nil }
 // Search returns the steps of looking for a key of n bytes. A small dict compares it
 // with all keys of that length.
 func (d *Dict[V]) Search(n int) int {
-	return cost.Lookup + cost.Read(n) + cost.Read(min(cost.Times(len(d.small), n), d.taken)/8)
+	return cost.Lookup + cost.Read(n) + cost.Read(min(cost.Times(d.smallSize(), n), d.taken)/8)
 }
 
 // LongKeys is the number of bytes of arguments up to which it is free of charge to compare
@@ -109,9 +113,14 @@ func (d *Dict[V]) index(key string) int {
 }
 
 // Find returns the entry of key, or nil.
-func (d *Dict[V]) Find(key string) *Entry[V] { return d.find(key).loaded() }
+func (d *Dict[V]) Find(key string) *Entry[V] {
+	if _, val, ok := d.flat.find(key); ok {
+		return flatEntry[V](key, val)
+	}
+	return d.find(key).loaded()
+}
 
-// find is Find without loading a cold entry.
+// find is Find without loading a cold entry, for a dict that is not flat.
 func (d *Dict[V]) find(key string) *Entry[V] {
 	if d.root != nil {
 		return d.root.get(HashOf(key), key)
@@ -124,7 +133,12 @@ func (d *Dict[V]) find(key string) *Entry[V] {
 
 // Get returns the value of key, and whether there is one.
 func (d *Dict[V]) Get(key string) (v V, ok bool) {
-	e := d.Find(key)
+	if _, val, ok := d.flat.find(key); ok {
+		var e Entry[V]
+		e.borrow("", val)
+		return e.copied().Val, true
+	}
+	e := d.find(key).loaded()
 	if e == nil {
 		return v, false
 	}
@@ -136,6 +150,12 @@ func (d *Dict[V]) Get(key string) (v V, ok bool) {
 func (d *Dict[V]) Put(key string, v V) bool { return d.put(Entry[V]{Val: v, Key: key}) }
 
 func (d *Dict[V]) put(e Entry[V]) bool {
+	if d.isFlat() {
+		if added, ok := d.putFlat(&e); ok {
+			return added
+		}
+		d.unflatten(1)
+	}
 	key := e.Key
 	d.count(&e, 1)
 	if d.root == nil {
@@ -159,16 +179,17 @@ func (d *Dict[V]) put(e Entry[V]) bool {
 	return d.root.n > n
 }
 
-// Reserve makes room for the first n entries of a dict.
+// Reserve makes room for the first n entries of a dict. It is for those that cannot be flat.
 func (d *Dict[V]) Reserve(n int) {
-	if d.root == nil && len(d.small) == 0 {
-		d.small = slices.Grow(d.small, min(n, MaxSmall))
+	if d.Size() == 0 {
+		d.unflatten(min(n, MaxSmall))
 	}
 }
 
 // spread makes d a large dict. There is no way back: a dict that shrinks keeps the order
 // that clients have seen.
 func (d *Dict[V]) spread() {
+	d.unflatten(0)
 	small := d.small
 	d.small, d.root = nil, &trie[V]{epoch: d.epoch}
 	for _, e := range small {
@@ -179,6 +200,11 @@ func (d *Dict[V]) spread() {
 
 // Remove deletes key and reports whether it was there.
 func (d *Dict[V]) Remove(key string) bool {
+	if p, val, ok := d.flat.find(key); ok {
+		d.taken -= Overhead + len(key) + len(val)
+		d.flat.remove(p, 1)
+		return true
+	}
 	if d.root == nil {
 		i := d.index(key)
 		if i >= 0 {
@@ -202,23 +228,36 @@ func (d *Dict[V]) At(place int) *Entry[V] {
 	if d.root != nil {
 		return d.root.at(place).loaded()
 	}
+	if d.isFlat() {
+		return flatEntry[V](d.flat.at(place))
+	}
 	return d.small[place].loaded()
 }
 
 // Each calls f with all entries in the defined order, until it returns false.
 func (d *Dict[V]) Each(f func(e *Entry[V]) bool) {
-	if d.cold == 0 {
+	switch {
+	case d.isFlat():
+		d.flat.each(0, d.flat.n, false, func(key, val string) bool { return f(flatEntry[V](key, val)) })
+	case d.cold == 0:
 		d.each(f)
-		return
+	default:
+		d.each(func(e *Entry[V]) bool { return f(e.loaded()) })
 	}
-	d.each(func(e *Entry[V]) bool { return f(e.loaded()) })
 }
 
-// each is Each without loading cold entries.
+// each is Each without loading cold entries, and without copying flat ones. F must not keep those.
 func (d *Dict[V]) each(f func(e *Entry[V]) bool) {
 	if d.root != nil {
 		d.root.each(0, HashBits, f)
 		return
+	}
+	if d.flat.n > 0 {
+		var e Entry[V]
+		d.flat.each(0, d.flat.n, false, func(key, val string) bool {
+			e.borrow(key, val)
+			return f(&e)
+		})
 	}
 	for i := range d.small {
 		if !f(&d.small[i]) {
@@ -256,6 +295,14 @@ func (d *Dict[V]) Page(cursor uint64, count int, f func(e *Entry[V]) bool) (next
 func (d *Dict[V]) byHash(from uint64, f func(e *Entry[V]) bool) {
 	if d.root != nil {
 		d.root.each(from, HashBits, f)
+		return
+	}
+	if d.isFlat() {
+		d.flat.byHash(from, func(hash uint64, key, val string) bool {
+			e := flatEntry[V](key, val)
+			e.hash = hash
+			return f(e)
+		})
 		return
 	}
 	rest := make([]Entry[V], 0, len(d.small))
@@ -337,6 +384,9 @@ func (d *Dict[V]) decode(r *Decoder, of Container, form byte, limit int) {
 		w = cmp.Or(r.grown(of, en.weight()), w)
 		last = en
 	}
+	if d.root == nil {
+		d.flatten()
+	}
 }
 
 // check reports an invariant that does not hold; a small dict may have limit
@@ -351,8 +401,8 @@ func (d *Dict[V]) check(limit int) error {
 		return err
 	}
 	if d.root == nil {
-		if len(d.small) > limit {
-			return fmt.Errorf("a small dictionary has %d entries", len(d.small))
+		if d.Size() > limit || d.flat.n > 0 && !d.isFlat() {
+			return fmt.Errorf("a small dictionary has %d entries, and %d flat ones", len(d.small), d.flat.n)
 		}
 		keys := make([]string, 0, len(d.small))
 		for _, e := range d.small {
@@ -362,9 +412,9 @@ func (d *Dict[V]) check(limit int) error {
 		if len(slices.Compact(keys)) < len(d.small) {
 			return fmt.Errorf("a dictionary has a key twice")
 		}
-		return nil
+		return d.flat.check()
 	}
-	if len(d.small) > 0 {
+	if d.smallSize() > 0 {
 		return fmt.Errorf("a large dictionary has small entries")
 	}
 	if d.root.epoch > d.epoch {

@@ -50,7 +50,7 @@ func (d *Dict[V]) count(e *Entry[V], sign int) {
 }
 
 func (d *Dict[V]) memory() Memory {
-	return Memory{d.taken + dictHeap*d.Size() - d.movable, d.movable, d.cold, 0}
+	return Memory{Pinned: d.taken + dictHeap*d.Size() - d.movable, Movable: d.movable, Cold: d.cold, Flat: d.flat.heap(d.taken, 0)}
 }
 
 // spill implements spillable. The cursor is a hash; a small dict needs none.
@@ -107,7 +107,7 @@ func (h *Hash) eachStub(f func(Stub)) {
 
 // spill implements spillable. The cursor is a rank.
 func (z *SortedSet) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
-	for rank := int(cursor); rank < z.Size(); {
+	for rank := int(cursor); rank < z.Size() && !z.isFlat(); {
 		items, at := z.order.leaf(rank)
 		w.Left -= VisitWork / 4 * len(items)
 		for _, it := range items[at:] {

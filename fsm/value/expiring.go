@@ -123,7 +123,7 @@ func NewExpiringHash(h *Hash) *ExpiringHash {
 
 func (h *ExpiringHash) Clone(epoch uint64) Container {
 	c := *h
-	c.Dict, c.Due.epoch = h.copy(epoch), epoch
+	c.Dict, c.Due = h.copy(epoch), h.Due.copy(epoch)
 	return &c
 }
 
@@ -135,7 +135,7 @@ func (h *ExpiringHash) First() int64 {
 	if h.Due.Size() == 0 {
 		return math.MaxInt64
 	}
-	return int64(h.Due.At(0).Score)
+	return int64(h.Due.at(0).score)
 }
 
 // Persist takes the deadline of a field away.
@@ -160,7 +160,7 @@ func (h *ExpiringHash) Passed(now int64) int {
 // its key is still there.
 func (h *ExpiringHash) Gone(now int64) bool {
 	n := h.Due.Size()
-	return n > 0 && n == h.Size() && h.Due.At(n-1).Score <= float64(now)
+	return n > 0 && n == h.Size() && h.Due.at(n-1).score <= float64(now)
 }
 
 // Expire removes the fields that have expired, those with the earliest deadlines

@@ -1,5 +1,7 @@
 package value
 
+import "strings"
+
 // A Hash maps fields to values. A small one is in the order in which its fields came.
 type Hash struct{ Dict[string] }
 
@@ -9,10 +11,20 @@ func NewHash(epoch uint64) *Hash { return &Hash{Dict[string]{epoch: epoch}} }
 func (h *Hash) Clone(epoch uint64) Container { return &Hash{h.copy(epoch)} }
 
 // A Field is a field of a hash whose value is not loaded yet. It must not be kept when the hash changes.
-type Field struct{ e *Entry[string] }
+type Field struct {
+	e    Entry[string]
+	flat bool // its strings are parts of a leaf
+}
+
+func (f Field) kept(s string) string {
+	if f.flat {
+		return strings.Clone(s)
+	}
+	return s
+}
 
 // Name returns the name of the field.
-func (f Field) Name() string { return f.e.Key }
+func (f Field) Name() string { return f.kept(f.e.Key) }
 
 // Len returns the length of the value.
 func (f Field) Len() int { return lengthOf(f.e.Val, f.e.cold) }
@@ -22,22 +34,32 @@ func (f Field) Value() string {
 	if f.e.cold != nil {
 		return f.e.cold.load()
 	}
-	return f.e.Val
+	return f.kept(f.e.Val)
 }
 
 // Field returns the field of that name, if there is one.
 func (h *Hash) Field(name string) (Field, bool) {
-	e := h.find(name)
-	return Field{e}, e != nil
+	if _, val, ok := h.flat.find(name); ok {
+		return Field{Entry[string]{Key: name, Val: val}, true}, true
+	}
+	if e := h.find(name); e != nil {
+		return Field{e: *e}, true
+	}
+	return Field{}, false
 }
 
 // Fields calls yield with all fields in the order of Each, until it returns false.
 func (h *Hash) Fields(yield func(Field) bool) {
-	h.each(func(e *Entry[string]) bool { return yield(Field{e}) })
+	h.each(func(e *Entry[string]) bool { return yield(Field{*e, h.isFlat()}) })
 }
 
 // PutField is Put for a field of another hash. A cold value stays cold.
-func (h *Hash) PutField(f Field) bool { return h.put(*f.e) }
+func (h *Hash) PutField(f Field) bool {
+	if f.flat {
+		return h.put(f.e.copied())
+	}
+	return h.put(f.e)
+}
 
 // Sizes calls f with the sizes of the first n fields and of their values.
 func (h *Hash) Sizes(n int, f func(key, val int)) {

@@ -2,7 +2,7 @@ package value
 
 import (
 	"fmt"
-	"slices"
+	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/num"
@@ -13,7 +13,7 @@ import (
 // which its members came; a large one in that of their hashes.
 type Set struct {
 	Dict[struct{}]
-	ints bool // only integers so far, in small by value
+	ints bool // only integers so far, which are flat and in the order of their values
 }
 
 // MaxInts is how many members a set of integers has at most before it becomes a large
@@ -37,28 +37,8 @@ func (s *Set) Clone(epoch uint64) Container {
 // Integers reports whether the set has only ever held integers.
 func (s *Set) Integers() bool { return s.ints }
 
-// findInt returns the place of n among the integers, and whether it is there.
-func (s *Set) findInt(n int64) (int, bool) {
-	return slices.BinarySearchFunc(s.small, n, func(e Entry[struct{}], n int64) int {
-		switch v, _ := num.Parse([]byte(e.Key)); {
-		case v < n:
-			return -1
-		case v > n:
-			return 1
-		}
-		return 0
-	})
-}
-
 // Has reports whether member is there.
 func (s *Set) Has(member string) bool {
-	if s.ints {
-		n, ok := num.Parse([]byte(member))
-		if ok {
-			_, ok = s.findInt(n)
-		}
-		return ok
-	}
 	_, ok := s.Get(member)
 	return ok
 }
@@ -72,40 +52,34 @@ func (s *Set) Add(member string) bool {
 	n, ok := num.Parse([]byte(member))
 	if !ok {
 		s.ints = false
-		if len(s.small) >= MaxSmall {
+		if s.Size() >= MaxSmall {
 			s.spread()
 		}
 		return s.Put(member, struct{}{})
 	}
-	i, found := s.findInt(n)
-	if found {
+	if s.Has(member) {
 		return false
 	}
-	s.small = slices.Insert(s.small, i, Entry[struct{}]{Key: member})
-	s.taken += s.small[i].weight()
-	if len(s.small) > MaxInts {
+	s.flat.insert(s.flat.count(func(key, _ string) bool {
+		other, _ := num.Parse([]byte(key))
+		return other < n
+	}), member, "")
+	if s.taken += Overhead + len(member); s.Size() > MaxInts {
 		s.ints = false
 		s.spread()
 	}
 	return true
 }
 
-// Remove deletes member and reports whether it was there.
-func (s *Set) Remove(member string) bool {
+// Reserve does nothing for a set of integers.
+func (s *Set) Reserve(n int) {
 	if !s.ints {
-		return s.Dict.Remove(member)
+		s.Dict.Reserve(n)
 	}
-	n, ok := num.Parse([]byte(member))
-	if !ok {
-		return false
-	}
-	i, ok := s.findInt(n)
-	if ok {
-		s.taken -= s.small[i].weight()
-		s.small = without(s.small, i)
-	}
-	return ok
 }
+
+// Remove deletes member and reports whether it was there.
+func (s *Set) Remove(member string) bool { return s.Dict.Remove(member) }
 
 // Search returns the steps of looking for a member of n bytes.
 func (s *Set) Search(n int) int {
@@ -120,13 +94,18 @@ func (s *Set) MemberBytes() int { return s.taken - s.Size()*Overhead }
 
 // All calls f with the members in order, until it returns false.
 func (s *Set) All(f func(member string) bool) {
-	s.Each(func(e *Entry[struct{}]) bool { return f(e.Key) })
+	s.each(func(e *Entry[struct{}]) bool {
+		if s.isFlat() {
+			return f(strings.Clone(e.Key))
+		}
+		return f(e.Key)
+	})
 }
 
 // Sizes calls f with the sizes of the first n members; val is 0.
 func (s *Set) Sizes(n int, f func(key, val int)) {
-	s.All(func(member string) bool {
-		f(len(member), 0)
+	s.each(func(e *Entry[struct{}]) bool {
+		f(len(e.Key), 0)
 		n--
 		return n > 0
 	})
@@ -176,7 +155,8 @@ func (s *Set) Check() error {
 // checkInts reports a member of a set of integers that is none, or in a wrong place.
 func (s *Set) checkInts() error {
 	var last int64
-	for i, e := range s.small {
+	for i := range s.Size() {
+		e := s.At(i)
 		n, ok := num.Parse([]byte(e.Key))
 		switch {
 		case !ok:

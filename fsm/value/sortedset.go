@@ -6,16 +6,18 @@ import (
 	"fmt"
 	"math"
 	"math/bits"
+	"slices"
 	"sort"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 )
 
-// A SortedSet has members in the order of their scores, and the score of each. Each
-// member is in two trees: order finds it by score and rank, scores by its name. Only
-// insert, Put and Remove change them, always both.
+// A SortedSet has members in the order of their scores, and the score of each. A small one is
+// flat. In a larger one each member is in two trees: order finds it by score and rank, scores
+// by its name. Only insert, Put and Remove change them, always both.
 type SortedSet struct {
 	epoch  uint64
+	flat   flat
 	order  rankTree
 	scores *trie[float64]
 	taken  int // bytes, as Container.Bytes has them
@@ -24,23 +26,33 @@ type SortedSet struct {
 }
 
 // NewSortedSet returns an empty sorted set.
-func NewSortedSet(epoch uint64) *SortedSet {
-	return &SortedSet{epoch: epoch, scores: &trie[float64]{epoch: epoch}}
-}
+func NewSortedSet(epoch uint64) *SortedSet { return &SortedSet{epoch: epoch} }
 
 // Clone shares both trees. Their nodes carry the epoch in which they were made.
-func (z *SortedSet) Clone(epoch uint64) Container {
+func (z *SortedSet) Clone(epoch uint64) Container { return new(z.copy(epoch)) }
+
+func (z *SortedSet) copy(epoch uint64) SortedSet {
 	clone := *z
-	clone.epoch = epoch
-	return &clone
+	clone.epoch, clone.flat = epoch, z.flat.clone()
+	return clone
 }
 
-func (z *SortedSet) Size() int  { return z.scores.n }
+func (z *SortedSet) Size() int {
+	if z.isFlat() {
+		return z.flat.n
+	}
+	return z.scores.n
+}
+
 func (z *SortedSet) Bytes() int { return z.taken }
 
 // Score returns the score of a member.
 func (z *SortedSet) Score(member string) (score float64, ok bool) {
-	if e := z.scores.get(HashOf(member), member); e != nil {
+	if z.isFlat() {
+		if _, val, ok := z.flat.find(member); ok {
+			return flatScore(val), true
+		}
+	} else if e := z.scores.get(HashOf(member), member); e != nil {
 		return e.Val, true
 	}
 	return 0, false
@@ -50,7 +62,9 @@ func (z *SortedSet) Score(member string) (score float64, ok bool) {
 func (z *SortedSet) Put(member string, score float64) {
 	hash := HashOf(member)
 	it := ranked{member: member}
-	if e := z.scores.get(hash, member); e != nil {
+	if z.isFlat() {
+		z.Remove(Item{Member: member})
+	} else if e := z.scores.get(hash, member); e != nil {
 		it = z.order.remove(ranked{score: e.Val, member: member}, z.epoch) // so that the member is kept once
 		z.count(it, -1)
 	}
@@ -67,7 +81,13 @@ func (z *SortedSet) Insert(it Item) {
 // their sign, as in Redis's small sorted sets: no order tells them apart.
 func (z *SortedSet) insert(it ranked, hash uint64, last bool) {
 	it.score += 0 // makes 0 of -0
-	z.count(it, 1)
+	if z.isFlat() && !z.staysFlat(it) {
+		z.spread()
+	}
+	if z.count(it, 1); z.isFlat() {
+		z.insertFlat(it)
+		return
+	}
 	z.order.insert(it, last, z.epoch)
 	z.scores = z.scores.put(z.epoch, HashBits, Entry[float64]{it.score, it.member, hash, it.cold}, nil)
 }
@@ -86,6 +106,13 @@ func (z *SortedSet) count(it ranked, sign int) {
 
 // Remove takes away an item, which must be there.
 func (z *SortedSet) Remove(it Item) {
+	if z.isFlat() {
+		if p, _, ok := z.flat.find(it.Member); ok {
+			z.taken -= Overhead + len(it.Member)
+			z.flat.remove(p, 1)
+		}
+		return
+	}
 	z.count(z.order.remove(ranked{score: it.Score, member: it.Member}, z.epoch), -1)
 	z.scores = z.scores.remove(z.epoch, HashBits, HashOf(it.Member), ranked{member: it.Member})
 }
@@ -101,6 +128,11 @@ func (z *SortedSet) RemoveRange(items []Item) {
 // RemoveRanks takes away the items of the ranks from up to, not including, to, without loading them. If
 // most of the set goes, as when a scheduler takes all that is due, it is faster to build a set of the rest.
 func (z *SortedSet) RemoveRanks(from, to int) {
+	if z.isFlat() {
+		z.taken -= z.RangeBytes(from, to)
+		z.flat.remove(z.flat.locate(from), max(to-from, 0))
+		return
+	}
 	if to-from <= max(z.Size()/2, maxItems) {
 		for rank := to - 1; rank >= from; rank-- {
 			it := z.order.removeAt(rank, z.epoch)
@@ -110,55 +142,57 @@ func (z *SortedSet) RemoveRanks(from, to int) {
 		return
 	}
 	rest := NewSortedSet(z.epoch)
-	z.order.each(0, from, false, rest.append)
-	z.order.each(to, z.Size(), false, rest.append)
+	z.each(0, from, false, rest.append)
+	z.each(to, z.Size(), false, rest.append)
 	*z = *rest
 }
 
 // RangeBytes returns what the items of a range of ranks count for in Bytes, without loading them.
 func (z *SortedSet) RangeBytes(from, to int) (n int) {
-	z.order.each(from, to, false, func(it ranked) { n += Overhead + lengthOf(it.member, it.cold) })
+	z.each(from, to, false, func(it ranked) { n += Overhead + lengthOf(it.member, it.cold) })
 	return n
 }
 
 // Rank returns the rank of an item, which must be there.
 func (z *SortedSet) Rank(it Item) int {
-	return z.order.count(func(other ranked) bool { return other.before(ranked{score: it.Score, member: it.Member}) })
+	return z.countBefore(func(other ranked) bool { return other.before(ranked{score: it.Score, member: it.Member}) })
 }
 
 // At returns the item at a rank, which must be there.
-func (z *SortedSet) At(rank int) Item { return z.order.at(rank).item() }
+func (z *SortedSet) At(rank int) Item { return z.kept(z.at(rank)) }
 
 // Count returns for how many items before is true. It must be true for those at the
-// start of the order only.
+// start of the order only, and must not keep them.
 func (z *SortedSet) Count(before func(Item) bool) int {
-	return z.order.count(func(it ranked) bool { return before(it.item()) })
+	return z.countBefore(func(it ranked) bool { return before(it.item()) })
 }
 
 // Each calls do with the items of the ranks from up to, not including, to; the last one
 // first where back is set.
 func (z *SortedSet) Each(from, to int, back bool, do func(Item)) {
-	z.order.each(from, to, back, func(it ranked) { do(it.item()) })
+	z.each(from, to, back, func(it ranked) { do(z.kept(it)) })
 }
 
 // ByHash calls do with the items in the order of their members' hashes, until it returns
 // false.
 func (z *SortedSet) ByHash(do func(Item) bool) {
-	z.scores.each(0, HashBits, func(e *Entry[float64]) bool { return do(Item{e.Val, e.key()}) })
+	z.dict().byHash(0, func(e *Entry[float64]) bool { return do(Item{e.Val, e.key()}) })
 }
+
+// dict returns the scores by member, only for reading.
+func (z *SortedSet) dict() *Dict[float64] { return &Dict[float64]{root: z.scores, flat: z.flat} }
 
 // MemberBytes returns the number of bytes of all members.
 func (z *SortedSet) MemberBytes() int { return z.taken - z.Size()*Overhead }
 
 // Sizes calls f with the sizes of the first n members; val is 0.
 func (z *SortedSet) Sizes(n int, f func(key, val int)) {
-	z.order.each(0, min(n, z.Size()), false, func(it ranked) { f(lengthOf(it.member, it.cold), 0) })
+	z.each(0, min(n, z.Size()), false, func(it ranked) { f(lengthOf(it.member, it.cold), 0) })
 }
 
 // Page calls show with a page of members, as Dict.Page does.
 func (z *SortedSet) Page(cursor uint64, count int, show func(Item)) (next uint64) {
-	byHash := Dict[float64]{root: z.scores}
-	return byHash.Page(cursor, count, func(e *Entry[float64]) bool {
+	return z.dict().Page(cursor, count, func(e *Entry[float64]) bool {
 		show(Item{e.Val, e.Key})
 		return true
 	})
@@ -188,10 +222,10 @@ func (b LexBound) above(member string, equal bool) bool {
 
 // ScoreRange returns the ranks of the scores from low to high.
 func (z *SortedSet) ScoreRange(low, high ScoreBound) (from, to int) {
-	from = z.order.count(func(it ranked) bool {
+	from = z.countBefore(func(it ranked) bool {
 		return it.score < low.Score || low.Open && it.score == low.Score
 	})
-	to = z.order.count(func(it ranked) bool {
+	to = z.countBefore(func(it ranked) bool {
 		return it.score < high.Score || !high.Open && it.score == high.Score
 	})
 	return from, max(from, to)
@@ -202,8 +236,8 @@ func (z *SortedSet) ScoreRange(low, high ScoreBound) (from, to int) {
 // all nodes: it depends on what is at a rank, never on the shape of the tree.
 func (z *SortedSet) LexRange(low, high LexBound) (from, to int) {
 	n := z.Size()
-	from = sort.Search(n, func(i int) bool { return !low.above(z.At(i).Member, low.Open) })
-	to = sort.Search(n, func(i int) bool { return !high.above(z.At(i).Member, !high.Open) })
+	from = sort.Search(n, func(i int) bool { return !low.above(z.at(i).text(), low.Open) })
+	to = sort.Search(n, func(i int) bool { return !high.above(z.at(i).text(), !high.Open) })
 	return from, max(from, to)
 }
 
@@ -215,7 +249,7 @@ func (z *SortedSet) SearchLex(n int) int {
 // Encode writes n(v) { score(8) member(s) } in order.
 func (z *SortedSet) Encode(e *Encoder) {
 	e.Uvarint(uint64(z.Size()))
-	z.order.each(0, z.Size(), false, func(it ranked) {
+	z.each(0, z.Size(), false, func(it ranked) {
 		e.Fixed64(math.Float64bits(it.score))
 		if e.maybeCold(it.member, it.cold); it.cold != nil && e.Image() {
 			e.Fixed64(it.cold.hash)
@@ -232,13 +266,15 @@ func DecodeSortedSet(d *Decoder, epoch uint64) Container {
 	}
 	var last ranked
 	var w *Spiller
+	var first []ranked // are counted, and not yet in the set
 	for i := uint64(0); i < n && d.Err == nil; i++ {
 		it := ranked{score: math.Float64frombits(d.Fixed64())}
 		if it.member, it.cold = d.maybeCold(); it.cold != nil {
 			it.cold.hash = d.Fixed64()
 		}
-		// An image is a node's own and has a checksum. To compare its members would load them.
-		if !d.Image() {
+		// Images and records are a node's own and have checksums. To compare an image's members would load them.
+		own := d.Image() || d.record != nil
+		if !own {
 			if _, twice := z.Score(it.member); twice || wrongScore(it.score) || i > 0 && !last.before(it) {
 				d.Fail("sorted set out of order")
 			}
@@ -249,8 +285,20 @@ func DecodeSortedSet(d *Decoder, epoch uint64) Container {
 		if last = it; w != nil && len(it.member) >= MinColdString {
 			it.member, it.cold = "", w.putString(it.member, HashOf(it.member))
 		}
+		if own && z.isFlat() && z.staysFlat(it) {
+			first = append(slices.Grow(first, int(min(n-i, maxFlatBytes/Overhead-i))), it)
+			z.count(it, 1)
+			continue
+		}
+		if first != nil {
+			z.setFlat(first)
+			first = nil
+		}
 		z.append(it)
 		w = cmp.Or(d.grown(z, Overhead+lengthOf(it.member, it.cold)), w)
+	}
+	if first != nil {
+		z.setFlat(first)
 	}
 	return z
 }
@@ -261,6 +309,9 @@ func wrongScore(score float64) bool {
 }
 
 func (z *SortedSet) Check() error {
+	if z.isFlat() {
+		return errors.Join(z.checkFlat(), checkBytes(z.taken, z.Size(), z.Sizes))
+	}
 	if err := z.order.check(z.epoch); err != nil {
 		return err
 	}
@@ -275,7 +326,7 @@ func (z *SortedSet) Check() error {
 	}
 	var err error
 	var sums SortedSet
-	z.order.each(0, z.Size(), false, func(r ranked) {
+	z.each(0, z.Size(), false, func(r ranked) {
 		sums.count(r, 1)
 		it := r.item()
 		if e := z.scores.get(HashOf(it.Member), it.Member); e != nil && e.cold != nil && e.cold != r.cold {

@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"cmp"
+
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -85,6 +87,8 @@ const (
 	// MaxWhole is the size up to which a container is evicted as a whole.
 	MaxWhole = 64 << 10
 
+	listElementHeap = 24 // is ElementHeap for a list; it only decides what is evicted
+
 	// The same for a record in a block.
 	packedKeyHeap      = 18
 	packedDeadlineHeap = 12
@@ -148,7 +152,14 @@ func (z *sizes) weighCold(k Kind, bytes, length int) {
 		z.inline, z.cold = 0, z.inline
 		return
 	}
-	z.weighWhole(k, bytes, length)
+	heap := bytes
+	if k >= List {
+		heap += containerBytes
+	}
+	if k == List || k == Stream || bytes > (value.Overhead+value.MaxFlatString)*length { // the others are likely to be flat
+		heap += elementsHeap(k, length)
+	}
+	z.weighWhole(bytes, heap)
 	z.warmOther, z.cold, z.loose = 0, z.other, z.spare
 }
 
@@ -160,7 +171,7 @@ func (o *Object) Heap() int {
 
 func (z *sizes) weighString(n int) {
 	if n >= value.MinColdString {
-		z.weighWhole(String, n, 0)
+		z.weighWhole(n, n)
 		return
 	}
 	if n >= MinColdShort {
@@ -170,12 +181,16 @@ func (z *sizes) weighString(n int) {
 	z.loose = z.spare
 }
 
-// weighWhole estimates a resident value that is evicted as a whole.
-func (z *sizes) weighWhole(k Kind, bytes, length int) {
-	heap := bytes
-	if k >= List {
-		heap += containerBytes + ElementHeap*length
+// elementsHeap returns what the elements of a small container take besides what Bytes counts, unless they are flat.
+func elementsHeap(k Kind, length int) int {
+	if k == List {
+		return listElementHeap * length
 	}
+	return ElementHeap * length
+}
+
+// weighWhole estimates a resident value that is evicted as a whole.
+func (z *sizes) weighWhole(bytes, heap int) {
 	z.Bytes, z.pinned, z.other, z.warmOther = bytes, stubHeap, heap, heap
 	if bytes <= value.PageSize {
 		z.spare = keyHeap - packedKeyHeap + stubHeap - packedStubHeap
@@ -187,8 +202,7 @@ func (z *sizes) weighContainer(o *Object, c value.Container) {
 	z.Bytes, z.pinned, z.cold = c.Bytes(), containerBytes+m.Pinned, m.Cold
 	switch {
 	case z.Bytes <= MaxWhole && !o.FieldsExpire():
-		z.weighWhole(o.Kind, z.Bytes, c.Size())
-		z.other += m.Extra
+		z.weighWhole(z.Bytes, containerBytes+cmp.Or(m.Flat, z.Bytes+elementsHeap(o.Kind, c.Size())+m.Extra))
 		z.warmOther = max(z.other-m.Cold, 0) // it may have been larger
 	case o.Kind == List || o.Kind == Stream:
 		z.warmQueues = m.Movable - m.Cold + m.Extra
