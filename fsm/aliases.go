@@ -76,6 +76,9 @@ const MaxReply = limits.MaxReply
 // TooLarge is Read's result if the read exceeds Request.Light or Request.Modest. Clients never see it.
 var TooLarge = limits.TooLarge
 
+// Crowded is Read's result if the read has to follow a pass from NewYieldingPass. Clients never see it.
+var Crowded = limits.Crowded
+
 // An Interrupter can end a read; see Request.Interrupter.
 type Interrupter = limits.Interrupter
 

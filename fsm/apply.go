@@ -48,7 +48,7 @@ const enoughReplies = MaxReply / 4
 // If a command panics, only that command fails, or its transaction, and it has no effect.
 // All nodes do the same. Usually it had not written anything yet. If it had, the entry is
 // rolled back and applied again without that command, and with a savepoint before each of
-// the others.
+// the others. It is also applied again if a request needs memory that resident data have borrowed.
 func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 	defer catchStorageFault(&err)
 	if !level.Bounds.On(s.store.Level) {
@@ -57,7 +57,7 @@ func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 	s.window.begin(s)
 	before := s.store.Mark()
 	before.Effects = replication.Mark{} // each entry begins them anew
-	first := &applying{guarded: true}
+	first := &applying{guarded: true, yields: true}
 	results, err := s.applyEntry(first, index, e)
 	if err != errAgain {
 		s.window.add(s, index, e, first.spent)
@@ -68,6 +68,7 @@ func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 	if err := s.window.replay(s); err != nil {
 		return nil, err
 	}
+	s.yield()
 	defer s.window.end(s)
 	return s.applyEntry(&applying{guarded: true, broken: first.broken}, index, e)
 }
@@ -113,6 +114,7 @@ type applying struct {
 	guarded bool    // limits apply, and panics end commands only
 	begun   int     // commands and transactions so far
 	broken  *broken // set if the entry is applied again: then each command has a savepoint
+	yields  bool    // a request that is crowded has the entry applied again
 	waits   bool    // traffic ends the entry
 	usage
 	calls *Calls // counts calls by the batch's scripts; nil if another node sent it
@@ -145,6 +147,12 @@ type broken struct {
 // breaks records the broken command and returns errAgain.
 func (a *applying) breaks(c *Command, why any, tx *Tx) error {
 	a.broken = &broken{a.begun, c, why, usageOf(tx)}
+	return errAgain
+}
+
+// crowded has the entry applied again with all of its commands, and returns errAgain.
+func (a *applying) crowded() error {
+	a.broken = &broken{}
 	return errAgain
 }
 
@@ -233,7 +241,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 	d := decoder{b: b.Body}
 	tx := s.store.NewTx(true)
 	tx.Rand, tx.Origin, tx.Seq, tx.Calls, tx.Progress = a.rand, b.Origin, b.Seq, a.calls, s.progress
-	tx.Allocating = s.allocating
+	tx.Allocating, tx.Yields = s.allocating, a.yields && a.broken == nil
 	for cold := len(d.b); len(d.b) > 0 && d.err == nil; tx.Group++ {
 		if len(d.b) <= cold {
 			cold = len(d.b) - s.prefetch(d.b)
@@ -323,11 +331,15 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 	var start *exec.Savepoint
 	if c == restoreEnd && tx.Large == nil && !tx.Skip && tx.Has(level.FullRestores) {
 		s.isolateRestore(a)
+		tx.Yields = false
 	}
 	if a.broken != nil {
 		start = new(s.saveAnew())
 	}
 	why, err := s.guard(tx, c, reply)
+	if tx.WasCrowded() {
+		return a.crowded()
+	}
 	if why == nil {
 		why = tx.Judge(c.Flags&spec.Internal != 0 && !exec.Wraps(s.argv[0]))
 	}
@@ -390,6 +402,9 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		}
 		var v resp.Value
 		why, err := s.guard(tx, c, &v)
+		if tx.WasCrowded() {
+			return nil, a.crowded()
+		}
 		if err != nil {
 			return nil, err
 		}

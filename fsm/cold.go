@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"math"
+
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -17,7 +19,13 @@ type Eviction struct {
 	// Tight reports whether the real heap asks for everything to be evicted, whatever the estimates say. It must
 	// be cheap, and may be nil.
 	Tight func() bool
+	// DiskRoom returns how many more bytes the disk can take. Each snapshot has the resident data, so less stays
+	// resident if that is little. It must be cheap, and may be nil.
+	DiskRoom func() int
 }
+
+// ResidentShare is the part of a node's memory that resident data always get.
+const ResidentShare = keyspace.ResidentShare
 
 // Pressure says how much a state needs a pass of eviction.
 type Pressure int
@@ -43,13 +51,24 @@ func (s *State) Pressure() Pressure {
 	return Relaxed
 }
 
-// A Pass visits all keys once, in slices between entries, and evicts what is over budget.
+// A Pass visits the keys once, in slices between entries, and evicts what is over budget.
 type Pass keyspace.Pass
 
 // NewPass returns a pass that relieves the present pressure. Ahead of a snapshot it also takes what is
 // due to be evicted later, so that this is written only once. Sparse may be nil; see value.Spiller.
 func (s *State) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
 	return (*Pass)(s.store.Keys.NewPass(snapshot, sparse))
+}
+
+// NewYieldingPass returns a pass that makes room for a read that has ended with Crowded.
+func (s *State) NewYieldingPass() *Pass { return (*Pass)(s.store.Keys.NewYieldingPass()) }
+
+// yield makes room for the largest request that an entry may have.
+func (s *State) yield() {
+	if s.store.Keys.Eviction.Store != nil && s.store.Keys.RequestRoom() < math.MaxInt {
+		s.Evict(s.NewYieldingPass(), math.MaxInt)
+		s.window.begin(s)
+	}
 }
 
 // Evict goes on with a pass for about so many bytes of work, and reports whether it is done. Like Apply it

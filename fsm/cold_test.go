@@ -202,7 +202,7 @@ func TestDataThatFitStayResident(t *testing.T) {
 func TestLargeElementsAreColdAlone(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"list", "stream"} {
-		m, _ := coldMachine(t, 64<<20)
+		m, _ := coldMachine(t, 32<<20)
 		for i := range 200 {
 			m.Do(1, shapes[name](i, payloadOf(i, 100_000))...)
 		}
@@ -257,7 +257,7 @@ func TestStorageFaultIsNoReply(t *testing.T) {
 		{"EVAL_RO", "return pcall(function() return redis.call('LINDEX', 'q', 5) end)", "0"},
 	} {
 		m, store := coldMachine(t, 1<<20)
-		fill(t, m, shapes["list"], 1000)
+		fill(t, m, shapes["list"], 3000)
 		store.broken = true
 		c := fsm.Lookup(words[0])
 		if words[0] == "LINDEX" || words[0] == "EVAL_RO" {

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -50,6 +52,30 @@ func magicOf(image bool) string {
 
 func (f *Frozen) encode(e *value.Encoder) (err error) {
 	defer catchStorageFault(&err)
+	f.encodeHead(e)
+	f.keys.EncodeKeys(e)
+	e.Byte(0)
+	return e.Finish()
+}
+
+// Fingerprint returns a hash of all that Encode writes, in a fraction of the time if there are many keys. It copies
+// bytes to w in proportion to its work, so that w can slow it down or end it.
+func (f *Frozen) Fingerprint(w io.Writer) (_ uint64, err error) {
+	defer catchStorageFault(&err)
+	keys, err := f.keys.Fingerprint(w)
+	if err != nil {
+		return 0, err
+	}
+	hash := xxhash.New()
+	e := value.NewEncoder(io.MultiWriter(hash, w))
+	f.encodeHead(e)
+	e.Fixed64(keys)
+	err = e.Flush()
+	return hash.Sum64(), err
+}
+
+// encodeHead writes all but the keys.
+func (f *Frozen) encodeHead(e *value.Encoder) {
 	e.Raw([]byte(magicOf(e.Image())))
 	if f.fields.Level == 0 {
 		e.Byte(stateFormat)
@@ -65,9 +91,6 @@ func (f *Frozen) encode(e *value.Encoder) (err error) {
 			sec.encode(e, f)
 		}
 	}
-	f.keys.EncodeKeys(e)
-	e.Byte(0)
-	return e.Finish()
 }
 
 func encodeOrigins(e *value.Encoder, origins map[uint64]exec.LastBatch) {

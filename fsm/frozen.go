@@ -39,6 +39,9 @@ func (f *Frozen) Keys() (n int) {
 // Index returns the index of the log entry applied last.
 func (f *Frozen) Index() uint64 { return f.keys.Index }
 
+// Level returns the cluster's level when the view was taken.
+func (f *Frozen) Level() uint64 { return f.fields.Level }
+
 // Bytes returns the size of the keys and values, as State.Bytes counts it.
 func (f *Frozen) Bytes() int64 { return int64(f.keys.Bytes()) }
 

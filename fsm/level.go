@@ -10,6 +10,7 @@ type Feature = level.Feature
 
 // The features that code outside the state machine asks for.
 var (
+	FeatureFingerprints   = level.Fingerprints
 	FeatureBounds         = level.Bounds
 	FeatureLargeWrites    = level.LargeWrites
 	FeatureCompactAppends = level.CompactAppends

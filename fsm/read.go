@@ -21,6 +21,8 @@ type Request struct {
 	// Interrupter can end the read with Interrupted, from level 4 on; may be nil. Lookups, Calls and Notices are
 	// then empty, so that the request can be repeated.
 	Interrupter Interrupter
+	// Yields has Read return Crowded, in the same way, if the read needs memory that resident data have borrowed.
+	Yields bool
 	// Progress is to a read what State.OnProgress is to Apply; may be nil.
 	Progress func(steps int)
 	// Allocating is likewise for State.OnAllocation.
@@ -74,7 +76,7 @@ func (s *State) Read(r Request) resp.Value {
 	tx.DB, tx.Now, tx.Seed, tx.Reads = r.DB, max(s.store.Now, r.Now), r.Seed, true
 	tx.Stop, tx.Lookups, tx.Notices, tx.Calls = r.Stop, r.Lookups, r.Notices, r.Calls
 	tx.MaxReply, tx.Concurrent, tx.Peers, tx.WorkLimit, tx.Progress = r.Light, r.Modest, r.Peers, r.WorkLimit, r.Progress
-	tx.Allocating, tx.Interrupter = r.Allocating, r.Interrupter
+	tx.Allocating, tx.Interrupter, tx.Yields = r.Allocating, r.Interrupter, r.Yields
 	tx.BeginRequest()
 	tx.Running(r.Command.Row)
 	if r.User != "" {
@@ -82,10 +84,13 @@ func (s *State) Read(r Request) resp.Value {
 	}
 	tx.OnRead = r.OnRead
 	v := runRead(tx, r.Command, r.Args, r.Faulty)
-	if tx.WasInterrupted() {
+	if tx.WasInterrupted() || tx.WasCrowded() {
 		reset(r.Lookups)
 		reset(r.Calls)
 		reset(r.Notices)
+		if tx.WasCrowded() {
+			return Crowded
+		}
 		return Interrupted
 	}
 	tx.NoteReads(r.Command, r.Args)

@@ -253,7 +253,11 @@ func (r *replicas) verify() {
 	}
 	r.view, r.smallView = r.disturbed.Freeze(), r.small.Freeze()
 	r.viewBytes = fsmtest.EncodedView(r.t, r.view)
+	want := fingerprint(r.t, r.view)
 	for i, s := range r.all() {
+		if fingerprint(r.t, s.Freeze()) != want {
+			r.t.Fatalf("after entry %d: the fingerprint of replica %d differs", r.index, i)
+		}
 		if !bytes.Equal(fsmtest.Encoded(r.t, s), r.viewBytes) {
 			r.t.Fatalf("after entry %d: the encoding of replica %d differs", r.index, i)
 		}

@@ -17,6 +17,7 @@ var errorTexts = map[ErrorID]string{
 	"throttled":        "ERR command ended without effect: it was not run, because requests like it keep ending at a limit; try again later",
 	"command-fault":    "ERR command ended without effect by a fault of trivet, which the node has logged: please report it",
 	"entry-skipped":    "ERR this request was left out by an operator, since it ended the nodes that applied it",
+	"crowded-read":     "ERR the read needs memory that data take",
 	"heavy-read":       "ERR the reply is not a light one",
 	"interrupted-read": "ERR the read was interrupted",
 	"large-dropped":    "ERR command not carried out: …",

@@ -16,6 +16,9 @@ const (
 	minGOGC       = 25
 	busyGOGC      = 100 // the most that load alone asks for
 	maxGOGC       = 400
+	// garbagePerScanned limits what load asks for by the part of the heap that has pointers. The rest costs a
+	// collection next to nothing.
+	garbagePerScanned = 2
 	// targetCPU is the fraction of a core that collections may use before GOGC is raised.
 	targetCPU = 0.05
 	// keepPeak is how long the heap may keep a size that it needed. It outlasts the time between two
@@ -26,10 +29,10 @@ const (
 	gapShare = 12
 )
 
-// nextGOGC returns GOGC for a heap with live bytes in use, given that collections used the
-// fraction cpu of a core under the previous value.
-func nextGOGC(live uint64, previous int, cpu float64) int {
-	forLoad := int(min(float64(previous)*cpu/targetCPU, busyGOGC))
+// nextGOGC returns GOGC for a heap with live bytes in use, of which so many have to be scanned, given that
+// collections used the fraction cpu of a core under the previous value.
+func nextGOGC(live, scanned uint64, previous int, cpu float64) int {
+	forLoad := int(min(float64(previous)*cpu/targetCPU, busyGOGC, 100*garbagePerScanned*float64(scanned)/float64(max(live, 1))))
 	return max(int(min(100*targetGarbage/max(live, 1), maxGOGC)), minGOGC, forLoad)
 }
 
@@ -70,19 +73,19 @@ func (p *pacer) pace(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/cpu/classes/gc/total:cpu-seconds"}}
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/cpu/classes/gc/total:cpu-seconds"}, {Name: "/gc/scan/heap:bytes"}}
 	metrics.Read(samples)
-	next := p.next(time.Now(), samples[0].Value.Uint64(), samples[1].Value.Float64())
+	next := p.next(time.Now(), samples[0].Value.Uint64(), samples[2].Value.Uint64(), samples[1].Value.Float64())
 	debug.SetGCPercent(next.gogc)
 	// The object is unreachable from the start, so its cleanup runs after the next collection.
 	runtime.AddCleanup(new(*byte), next.pace, ctx)
 }
 
 // next returns the pacer for the collection that has just ended.
-func (p *pacer) next(now time.Time, live uint64, cpuSeconds float64) *pacer {
+func (p *pacer) next(now time.Time, live, scanned uint64, cpuSeconds float64) *pacer {
 	cpu := (cpuSeconds - p.cpuSeconds) / max(now.Sub(p.at), time.Millisecond).Seconds()
 	next := &pacer{at: now, cpuSeconds: cpuSeconds, peak: p.peak, garbage: p.garbage}
-	next.gogc = next.peak.raise(now, live, nextGOGC(live, p.gogc, cpu))
+	next.gogc = next.peak.raise(now, live, nextGOGC(live, scanned, p.gogc, cpu))
 	if p.garbage > 0 && p.garbage < live*maxGOGC/100 {
 		next.gogc = min(next.gogc, max(int(100*p.garbage/live), 1))
 	}

@@ -22,7 +22,7 @@ func TestNextGOGC(t *testing.T) {
 		{"large, with some work", 1 << 30, 0.1, 25, 50},
 		{"large and busy", 1 << 30, 1, 25, 100},
 	} {
-		if got := nextGOGC(c.live, c.before, c.share); got != c.want {
+		if got := nextGOGC(c.live, c.live, c.before, c.share); got != c.want {
 			t.Errorf("%s: GOGC is %d, want %d", c.name, got, c.want)
 		}
 	}
@@ -64,7 +64,7 @@ func TestHeapKeepsItsPeak(t *testing.T) {
 		{"a new peak", keepPeak + 2*time.Second, 400 << 20, 25},
 		{"below that", 2 * keepPeak, 250 << 20, 100},
 	} {
-		if p = p.next(began.Add(c.after), c.live, 0); p.gogc != c.want {
+		if p = p.next(began.Add(c.after), c.live, c.live, 0); p.gogc != c.want {
 			t.Errorf("%s: GOGC is %d, want %d", c.name, p.gogc, c.want)
 		}
 	}
@@ -75,8 +75,15 @@ func TestGarbageLeavesRoomForRequests(t *testing.T) {
 	p, now := &pacer{garbage: garbage}, time.Now()
 	for live := uint64(8 << 20); live < 400<<20; live += live / 4 {
 		now = now.Add(time.Second)
-		if p = p.next(now, live, p.cpuSeconds+1); live*uint64(p.gogc)/100 > garbage || p.gogc < 10 {
+		if p = p.next(now, live, live, p.cpuSeconds+1); live*uint64(p.gogc)/100 > garbage || p.gogc < 10 {
 			t.Errorf("GOGC is %d for a busy heap of %d MiB", p.gogc, live>>20)
 		}
+	}
+}
+
+func TestLoadGetsNoGarbageForBytesWithoutPointers(t *testing.T) {
+	const live = 1 << 30
+	if got := nextGOGC(live, live/20, busyGOGC, 1); got != minGOGC {
+		t.Errorf("GOGC is %d", got)
 	}
 }

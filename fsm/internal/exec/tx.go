@@ -174,7 +174,7 @@ func (tx *Tx) Edit(key []byte, o *keyspace.Object) *keyspace.Object {
 
 // Own is Edit without signals. It counts one change per command.
 func (tx *Tx) Own(key []byte, o *keyspace.Object) *keyspace.Object {
-	if !o.Dirty {
+	if !o.Dirty() {
 		tx.st.Changes++
 	}
 	return tx.st.Keys.Own(tx.Keys(), key, o)
@@ -198,7 +198,7 @@ func (tx *Tx) Expire(key []byte, at int64) {
 	tx.touch(key)
 	k := tx.Keys()
 	o := k.Get(key)
-	if !o.Dirty {
+	if !o.Dirty() {
 		tx.st.Changes++
 	}
 	tx.st.Keys.SetDeadline(k, key, o, at)

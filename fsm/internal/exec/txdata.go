@@ -12,6 +12,7 @@ func (d *txData) Settings() *settings.Settings { return d.st.Settings }
 func (d *txData) Bytes() int                   { return int(d.st.Bytes()) }
 func (d *txData) EntryBytes() int              { return d.st.Entry.bytesBefore }
 func (d *txData) EntryPinned() int             { return d.st.Entry.pinnedBefore }
+func (d *txData) RequestRoom() int             { return d.st.Keys.RequestRoom() }
 
 func (d *txData) Allocated() int {
 	if d.Cold {

@@ -19,7 +19,7 @@ type Change struct {
 // may still delete o: Drop then subtracts its size at that time, and that does not change
 // any more.
 func (s *Keyspace) markDirty(k *DB, o, was *Object, first bool) {
-	o.Dirty = true
+	o.flags |= dirty
 	s.dirty = append(s.dirty, Change{})
 	u := &s.dirty[len(s.dirty)-1]
 	if u.in, u.object, u.first = k, o, first; was != nil {
@@ -43,7 +43,7 @@ func (s *Keyspace) Measure(resized func(db int, key string, change, length int))
 		u.in.add(&change)
 		length := u.object.Length()
 		s.count(u, &now, &change, length)
-		u.object.Dirty = false
+		u.object.flags &^= dirty
 		if resized != nil {
 			s.report(u, length, resized)
 		}

@@ -121,7 +121,7 @@ func (k *DB) checkPack(p *pack) (garbage int, err error) {
 // checkObject compares an object with the keyspace's index and epoch.
 func (s *Keyspace) checkObject(o *Object) error {
 	switch {
-	case o.Dirty:
+	case o.Dirty():
 		return errors.New("not accounted for")
 	case o.Rev > s.Index || o.epoch.number() > s.epoch:
 		return errors.New("of the future")

@@ -47,7 +47,7 @@ func (c *coldValue) load(keep bool) *Object {
 func (o *Object) CloneUnloaded(epoch uint64) *Object {
 	if o.cold() != nil {
 		same := *o
-		same.epoch, same.Dirty = stampOf(epoch), false
+		same.epoch, same.flags = stampOf(epoch), o.flags&^dirty
 		same.epoch[2] |= coldBit
 		return &same
 	}

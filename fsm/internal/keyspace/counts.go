@@ -99,7 +99,7 @@ func (s *Keyspace) Moved(o *Object) {
 	s.entry.room += z.warm()
 	s.evictions.retimed()
 	if o.Kind <= Classic {
-		s.written -= z.other
+		s.written -= z.storedString()
 	} else {
 		s.written -= z.Bytes
 	}

@@ -139,6 +139,7 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 	if added = kept == nil; !added && kept.packed() {
 		kept = s.loosen(k, kept)
 	}
+	var use flags
 	if added {
 		k.Size++
 		k.add(new(keySizes(len(key))))
@@ -148,6 +149,9 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 		if kept.Rev != s.Index || kept.Kind > Classic || o.Kind > Classic {
 			s.retain(UndoBytes + KeyOverhead)
 			s.retainKey(kept)
+		}
+		if use = kept.flags & used; kept.Rev != s.Index {
+			use = used
 		}
 		var size sizes
 		size.weigh(kept)
@@ -164,7 +168,7 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 	// a frozen view shares that object or Measure has still to measure it.
 	epoch := stampOf(s.epoch)
 	switch {
-	case added || kept.Dirty || kept.Kind > Classic || o.Kind > Classic || kept.epoch.number() < s.viewed:
+	case added || kept.Dirty() || kept.Kind > Classic || o.Kind > Classic || kept.epoch.number() < s.viewed:
 		s.Undo.object(k, name, kept)
 		kept = &Object{Key: name}
 		if hash == 0 {
@@ -176,7 +180,7 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 	}
 	*kept = *o
 	kept.Key = name
-	kept.epoch, kept.Rev, kept.Due, kept.Dirty = epoch, s.Index, DueAt(o.ExpireAt(), name), false
+	kept.epoch, kept.Rev, kept.Due, kept.flags = epoch, s.Index, DueAt(o.ExpireAt(), name), use
 	if kept.cold() != nil {
 		kept.epoch[2] |= coldBit
 	}
@@ -184,7 +188,7 @@ func (s *Keyspace) Put(k *DB, key []byte, o *Object) (kept *Object, added bool) 
 		var size sizes
 		size.weigh(kept)
 		k.add(&size)
-		s.allocated, s.retained, s.written = s.allocated+size.Bytes, s.retained+size.pinned, s.written+size.other
+		s.allocated, s.retained, s.written = s.allocated+size.Bytes, s.retained+size.pinned, s.written+size.storedString()
 		s.warmed(k, name, size.warm())
 	} else {
 		s.allocated += containerBytes
@@ -228,8 +232,11 @@ func (s *Keyspace) Own(k *DB, key []byte, o *Object) *Object {
 	default:
 		o = s.replace(k, key, o, o.Clone(s.epoch))
 	}
-	if o.Rev = s.Index; !o.Dirty {
+	if o.Rev = s.Index; !o.Dirty() {
 		s.markDirty(k, o, was, first) // which may be cold
+	}
+	if first {
+		o.flags |= used
 	}
 	return o
 }
@@ -347,7 +354,7 @@ func (s *Keyspace) SetDeadline(k *DB, key []byte, o *Object, at int64) {
 	}
 	o = s.unshare(k, key, o)
 	var before, change sizes
-	resized := (o.Due == nil) != (at == 0) && !o.Dirty // or Measure finds it
+	resized := (o.Due == nil) != (at == 0) && !o.Dirty() // or Measure finds it
 	if resized {
 		before.weigh(o)
 	}

@@ -7,92 +7,11 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
-// An Evictor says where cold data go, and how much memory there is. Each node decides for itself what is
-// cold, so nothing here may touch a revision or anything else that is replicated.
-type Evictor struct {
-	Store  value.ColdStore // nil keeps everything in memory
-	Memory int             // bytes; with 0 everything is evicted at once
-	Pin    func() (release func())
-	Tight  func() bool // whether the real heap leaves no budget; may be nil
-}
-
-const (
-	// Data that fit into a quarter of the memory stay there.
-	ResidentShare = 4
-	// Of data that do not fit, a generation gathers between two passes: a 32nd of the memory.
-	GenerationShare = 32
-	// maxWarmQueues limits the resident chunks of lists and streams however much memory there is. They
-	// are read in order, so the disk serves them well, and snapshots need not write them again.
-	maxWarmQueues = 256 << 20
-	// maxLoose limits what loose keys waste, however much memory there is. It is that of about half a million.
-	maxLoose = 64 << 20
-	// garbageShare is the part of the blocks that may be dead. Getting rid of it copies them all.
-	garbageShare = 32
-)
-
-func (e *Evictor) generation() int { return min(e.Memory/GenerationShare, maxWarmQueues) }
-
-func (e *Evictor) tight() bool { return e.Tight != nil && e.Tight() }
-
-// directory returns the store as one, or nil.
-func (e *Evictor) directory() value.Directory {
-	d, _ := e.Store.(value.Directory)
-	return d
-}
-
-// packs reports whether keys can be packed at a level.
-func (e *Evictor) packs(l uint64) bool { return level.PackedKeys.On(l) && e.directory() != nil }
-
-// looseBudget returns how much memory keys may waste before they are packed. Loose ones are quicker, so small data stay so.
-func (e *Evictor) looseBudget(z sizes, short bool) int {
-	if short {
-		return e.generation() / 2
-	}
-	return min(max(e.Memory/ResidentShare-z.resident()+z.loose, e.generation()/2), maxLoose)
-}
-
-// An excess says by how many bytes each class of resident data exceeds its budget.
-type excess struct {
-	queues, others, loose, garbage int
-	short                          bool // not all that could be resident fits
-}
-
-func (x excess) most() int { return max(x.queues, x.others, x.loose, x.garbage) }
-
-func (e *Evictor) excess(z sizes, l uint64) (x excess) {
-	packs := e.packs(l)
-	room := e.Memory/ResidentShare - (z.pinned - z.spare + z.inline + z.other)
-	if !packs {
-		room -= z.loose
-		z.loose = 0
-	} else if z.inline+z.garbage > 0 && e.directory().Pinned() { // they cannot be freed now
-		z.inline, z.garbage = 0, 0
-	}
-	if e.tight() {
-		return excess{z.warmQueues, z.warmOther + z.inline, z.loose, z.garbage, true}
-	}
-	x.queues = z.warmQueues - min(max(room, e.generation()), maxWarmQueues)
-	if x.short = room < 0; x.short {
-		x.others = z.warmOther + z.inline - e.generation()
-	}
-	x.loose = z.loose - e.looseBudget(z, x.short)
-	x.garbage = z.garbage - max(min(e.generation()/2, maxLoose), (z.pinned-z.spare+z.inline)/garbageShare)
-	return x
-}
-
-// Excess reports whether a pass should begin, and whether entries should wait for it.
-func (s *Keyspace) Excess() (due, urgent bool) {
-	if s.Eviction.Store == nil {
-		return false, false
-	}
-	x := s.Eviction.excess(s.sizes(), s.Level)
-	return x.most() > 0, max(x.queues, x.others, 2*x.loose, 2*x.garbage) > s.Eviction.generation()
-}
-
-// A Pass visits all keys once, in slices between entries, and evicts all that it finds of a class. What
-// is in use comes back with the next write, and reads are cached. That costs less than to track use.
+// A Pass visits the loose keys once, in slices between entries, and evicts what it finds of a class. It spares
+// values in use, as far as they fit.
 type Pass struct {
 	queues, others bool
+	usedSince      uint64 // the first revision that is spared
 	spiller        value.Spiller
 	packer         packer
 
@@ -106,11 +25,23 @@ type Pass struct {
 // NewPass returns a pass that relieves the present pressure. Ahead of a snapshot it also takes what is
 // due to be evicted later, so that this is written only once. Sparse may be nil; see value.Spiller.
 func (s *Keyspace) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
+	return s.newPass(snapshot, sparse, s.Eviction.forUse(s.Level))
+}
+
+// NewYieldingPass returns a pass after which the resident data keep to ResidentShare; see RequestRoom.
+func (s *Keyspace) NewYieldingPass() *Pass {
+	return s.newPass(false, nil, min(s.Eviction.forUse(s.Level), s.Eviction.Memory/ResidentShare))
+}
+
+func (s *Keyspace) newPass(snapshot bool, sparse func(*value.Segment) bool, forUse int) *Pass {
 	z := s.sizes()
-	x := s.Eviction.excess(z, s.Level)
+	x := s.Eviction.excess(z, s.Level, forUse)
 	p := &Pass{
 		queues: x.queues > 0 || x.others > 0 || snapshot && z.cold > 0, others: x.others > 0 || x.short && snapshot,
 		spiller: value.Spiller{Store: s.Eviction.Store, Sparse: sparse},
+	}
+	if p.others {
+		p.usedSince = s.usedSince(x.used)
 	}
 	if s.Eviction.packs(s.Level) {
 		p.packer = packer{segments: s.Eviction.directory(), spiller: &p.spiller, loose: x.loose > 0, garbage: x.garbage > 0, shorts: x.short}
@@ -147,13 +78,17 @@ func (p *Pass) wants(z sizes) bool {
 	return p.queues && z.warmQueues > 0 || p.others && z.warmOther > 0 || p.spiller.Sparse != nil && z.cold > 0
 }
 
+// takes reports whether the value of o is to go, unless it is a long list or stream.
+func (p *Pass) takes(o *Object) bool {
+	return p.others && (o.flags&used == 0 || o.Rev < p.usedSince || o.Bytes() > maxUsed)
+}
+
 func (p *Pass) visitShard(sh *shard) {
 	p.spiller.Left -= value.VisitWork * sh.size
 	compacts := p.spiller.Sparse != nil
 	sh.all(func(o *Object) {
 		switch {
-		case !compacts && (o.epoch.isCold() || !p.others && o.Kind != List && o.Kind != Stream):
-			// This is told without a second cache miss.
+		case !compacts && (o.epoch.isCold() || !p.takes(o) && (o.Kind != List && o.Kind != Stream || o.Bytes() <= maxUsed)):
 		case o.cold() != nil && !p.spiller.Moves(o.cold().Stub):
 		case p.wants(o.sizes()):
 			p.keys = append(p.keys, o.Key)
@@ -181,8 +116,8 @@ func (p *Pass) visitKey(s *Keyspace, k *DB) {
 
 // evict works on an object that is not shared, and updates the sums of its database.
 func (p *Pass) evict(s *Keyspace, k *DB, o *Object, cursor uint64) (next uint64, done bool) {
-	w, before := &p.spiller, o.sizes()
-	if p.others && len(o.Str) > value.PageSize && level.PagedStrings.On(s.Level) {
+	w, before, takes := &p.spiller, o.sizes(), p.takes(o)
+	if takes && len(o.Str) > value.PageSize && level.PagedStrings.On(s.Level) {
 		o.InParts(s.epoch)
 	}
 	done = true
@@ -192,10 +127,10 @@ func (p *Pass) evict(s *Keyspace, k *DB, o *Object, cursor uint64) (next uint64,
 			moved.Stub = w.Move(moved.Stub)
 			o.hold(&moved)
 		}
-	case p.others && o.evictsWhole():
+	case takes && o.evictsWhole():
 		o.hold(newColdValue(w, o))
 	case isContainer:
-		w.Resident = p.queues && before.warmQueues > 0 || p.others && before.warmOther > 0
+		w.Resident = p.queues && before.warmQueues > 0 || takes && before.warmOther > 0
 		next, done = w.Spill(c, cursor)
 	}
 	k.subtract(&before)
@@ -205,5 +140,5 @@ func (p *Pass) evict(s *Keyspace, k *DB, o *Object, cursor uint64) (next uint64,
 
 // evictAll returns a pass that takes all of an object in one go.
 func (e *Evictor) evictAll(queues, others bool) *Pass {
-	return &Pass{queues: queues, others: others, spiller: value.Spiller{Store: e.Store, Left: math.MaxInt}}
+	return &Pass{queues: queues, others: others, usedSince: math.MaxUint64, spiller: value.Spiller{Store: e.Store, Left: math.MaxInt}}
 }

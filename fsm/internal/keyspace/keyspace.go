@@ -121,6 +121,7 @@ type View struct {
 	Index      uint64
 	DBs        [AllDBs]DB
 	level      uint64
+	memory     int // Evictor.Memory
 	tombstones tombstones
 	release    func() // may be nil
 }
@@ -128,7 +129,7 @@ type View struct {
 // Freeze returns a view. It copies only the lists of shards: the first write to a shard copies that.
 // The undo log must be empty.
 func (s *Keyspace) Freeze() View {
-	f := View{Index: s.Index, level: s.Level, tombstones: tombstones{floor: s.Tombstones.floor, All: slices.Clone(s.Tombstones.All)}}
+	f := View{Index: s.Index, level: s.Level, memory: s.Eviction.Memory, tombstones: tombstones{floor: s.Tombstones.floor, All: slices.Clone(s.Tombstones.All)}}
 	for db := range s.DBs {
 		k := &s.DBs[db]
 		f.DBs[db] = DB{shards: k.shards.clone(), Size: k.Size, sizes: k.sizes, Rev: k.Rev}
@@ -144,7 +145,7 @@ func (s *Keyspace) Freeze() View {
 
 // Keyspace returns the keys of the view, only for reading. They have no index of deadlines, which no read needs.
 func (f *View) Keyspace() Keyspace {
-	return Keyspace{Index: f.Index, Level: f.level, DBs: f.DBs, Tombstones: f.tombstones}
+	return Keyspace{Index: f.Index, Level: f.level, DBs: f.DBs, Tombstones: f.tombstones, Eviction: Evictor{Memory: f.memory}}
 }
 
 // Release lets go of the keys and of their cold data, even if the view itself stays reachable.

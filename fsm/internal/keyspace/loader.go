@@ -16,7 +16,7 @@ type Loader struct {
 	beside   sizes // of space.Beside, until that is displaced
 	sums     sizes // of what is decoded
 	pass     *Pass // once memory is short
-	squeezed bool  // the real heap was tight, and the earlier keys were evicted too
+	squeezed bool  // not all fits, and the earlier keys were evicted too
 	read     [AllDBs]bool
 	due      []uint32 // memory for indexBlock
 }
@@ -67,16 +67,14 @@ func (d *Loader) weigh(z sizes) {
 	if d.into.Eviction.Store == nil {
 		return
 	}
-	if e := &d.into.Eviction; !d.squeezed && e.tight() {
+	e := &d.into.Eviction
+	switch over := e.excess(z, d.level(), e.forUse(d.level())); {
+	case !d.squeezed && (over.others > 0 || e.tight()):
 		d.squeezed, d.pass = true, e.evictAll(true, true)
 		d.into.Evict(e.evictAll(true, true), math.MaxInt)
 		d.sums = d.into.sizes()
-	}
-	if over := d.into.Eviction.excess(z, d.level()); over.queues > 0 || over.others > 0 {
-		if d.pass == nil {
-			d.pass = d.into.Eviction.evictAll(true, false)
-		}
-		d.pass.others = d.pass.others || over.others > 0
+	case over.queues > 0 && d.pass == nil:
+		d.pass = e.evictAll(true, false)
 	}
 }
 

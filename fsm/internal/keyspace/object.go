@@ -30,8 +30,18 @@ type Object struct {
 	Due   *value.Deadline // nil for never; among the database's deadlines while the key holds this
 	epoch stamp           // in which it was made or cloned
 	Kind  Kind
-	Dirty bool // see Change
+	flags flags
 }
+
+type flags uint8
+
+const (
+	dirty flags = 1 << iota // see Change
+	used                    // see use.go; differs between nodes
+)
+
+// Dirty reports whether the running command has changed o; see Change.
+func (o *Object) Dirty() bool { return o.flags&dirty != 0 }
 
 // Value returns a resp.Value for Classic, a container for other kinds and long strings, else nil.
 // It loads a cold value.
@@ -90,7 +100,7 @@ func (s stamp) isCold() bool { return s[2]&coldBit != 0 }
 // Clone returns a copy that may be changed while o stays as it is. It loads a cold value.
 func (o *Object) Clone(epoch uint64) *Object {
 	clone := *o
-	clone.epoch, clone.Dirty = stampOf(epoch), false
+	clone.epoch, clone.flags = stampOf(epoch), o.flags&^dirty
 	if c := o.cold(); c != nil {
 		loaded := c.load(false)
 		clone.Str, clone.box = loaded.Str, loaded.box

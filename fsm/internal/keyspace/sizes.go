@@ -16,9 +16,10 @@ type sizes struct {
 	volatile int // the part of Bytes that is in keys with a deadline
 	spare    int // the part of pinned that packing saves, or has saved
 
-	other      int // heap that can be or is evicted, apart from large lists and streams
+	other      int // heap that can be or is evicted, apart from long lists and streams
 	warmOther  int // the resident part of other
-	warmQueues int // the resident chunks of large lists and streams
+	used       int // the part of warmOther that is in use
+	warmQueues int // the resident chunks of long lists and streams
 	cold       int // heap that eviction has saved
 	loose      int // the part of spare in keys that could be packed as they are. That of other loose keys is in warmOther.
 	inline     int // what it would save to evict the short strings in blocks
@@ -31,6 +32,7 @@ func (z *sizes) add(y *sizes) {
 	z.volatile += y.volatile
 	z.other += y.other
 	z.warmOther += y.warmOther
+	z.used += y.used
 	z.warmQueues += y.warmQueues
 	z.cold += y.cold
 	z.spare += y.spare
@@ -45,6 +47,7 @@ func (z *sizes) subtract(y *sizes) {
 	z.volatile -= y.volatile
 	z.other -= y.other
 	z.warmOther -= y.warmOther
+	z.used -= y.used
 	z.warmQueues -= y.warmQueues
 	z.cold -= y.cold
 	z.spare -= y.spare
@@ -124,6 +127,17 @@ func (z *sizes) weigh(o *Object) {
 		z.pinned = z.Bytes
 	}
 	z.weighKey(len(o.Key), o.Due != nil, o.packed())
+	if o.flags&used != 0 && z.Bytes <= maxUsed {
+		z.used = z.warmOther
+	}
+}
+
+// storedString returns how many bytes of a string every node may write to its cold store.
+func (z *sizes) storedString() int {
+	if z.other == 0 || z.Bytes < value.MinColdString {
+		return 0
+	}
+	return z.Bytes
 }
 
 // weighKey completes the sizes of a value with what depends on its key. A value that could be in a record has
@@ -141,7 +155,7 @@ func (z *sizes) weighKey(name int, expires, packed bool) {
 	case z.loose > 0:
 		z.loose, z.inline = z.spare, 0
 	default:
-		z.warmOther += z.spare
+		z.other, z.warmOther = z.other+z.spare, z.warmOther+z.spare
 	}
 }
 
@@ -149,7 +163,7 @@ func (z *sizes) weighKey(name int, expires, packed bool) {
 func (z *sizes) weighCold(k Kind, bytes, length int) {
 	if k < Classic && bytes < value.MinColdString {
 		z.weighString(bytes)
-		z.inline, z.cold = 0, z.inline
+		z.inline, z.cold, z.other = 0, z.inline, z.inline
 		return
 	}
 	heap := bytes
@@ -204,10 +218,10 @@ func (z *sizes) weighContainer(o *Object, c value.Container) {
 	case z.Bytes <= MaxWhole && !o.FieldsExpire():
 		z.weighWhole(z.Bytes, containerBytes+cmp.Or(m.Flat, z.Bytes+elementsHeap(o.Kind, c.Size())+m.Extra))
 		z.warmOther = max(z.other-m.Cold, 0) // it may have been larger
-	case o.Kind == List || o.Kind == Stream:
+	case z.Bytes > maxUsed && (o.Kind == List || o.Kind == Stream):
 		z.warmQueues = m.Movable - m.Cold + m.Extra
 	default:
-		z.other, z.warmOther = m.Movable, m.Movable-m.Cold
+		z.other, z.warmOther = m.Movable+m.Extra, m.Movable+m.Extra-m.Cold
 	}
 }
 

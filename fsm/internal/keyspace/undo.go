@@ -136,7 +136,7 @@ func (s *Keyspace) Save() Savepoint {
 // Rollback reverts all that the undo log has recorded since p.
 func (s *Keyspace) Rollback(p *Savepoint) {
 	for _, u := range s.dirty {
-		u.object.Dirty = false
+		u.object.flags &^= dirty
 	}
 	clear(s.dirty)
 	s.dirty = s.dirty[:0]

@@ -84,5 +84,6 @@ var (
 	WaitingPushes  = since(5, writes, "In a full cluster, a push from a worker's machine waits for space instead of being refused.")
 	SentinelGroups = since(5, nodes, "The settings `sentinel-name` and `sentinel-saved` exist.")
 	PackedKeys     = since(5, writes, "A key whose value is short or may be on disk counts for less toward the pinned limit, and snapshots have such keys in blocks.")
+	Fingerprints   = since(5, nodes, "The audit compares sums of the keys' hashes, and reads cold data in the order of the disk.")
 	VolatileTTL    = since(5, nodes, "`maxmemory-policy` may be `volatile-ttl`.")
 )

@@ -22,7 +22,7 @@ const (
 	concurrentSteps = 2 * cost.Limit // that a concurrent read may take
 )
 
-// Data is what a Budget has to know of the state. All of it is the same on all nodes.
+// Data is what a Budget has to know of the state. All of it but RequestRoom is the same on all nodes.
 type Data interface {
 	Settings() *settings.Settings
 	// Bytes is the size of the data, and EntryBytes was that when the entry began.
@@ -37,6 +37,8 @@ type Data interface {
 	// KeptReplies is the bytes of strings in the replies that the state keeps for each node's last batch. A
 	// write leaves out its own node's, which it replaces.
 	KeptReplies() int
+	// RequestRoom is that of the keyspace.
+	RequestRoom() int
 }
 
 // Options say what kind of requests a Budget is for.
@@ -50,6 +52,7 @@ type Options struct {
 	Spare      *Credit   // memory to reuse; nil for reads, which run side by side
 	MaxReply   int       // bytes beyond which a read ends with TooLarge; 0 for none
 	Concurrent bool      // a read ends with TooLarge if it needs much more than any request may have
+	Yields     bool      // a request ends with Crowded if it exceeds Data.RequestRoom
 	Peers      int       // how many such reads may run at once
 
 	Interrupter Interrupter // of a read; may be nil

@@ -28,6 +28,7 @@ func (d *fakeData) EntryBytes() int              { return d.bytes }
 func (d *fakeData) EntryPinned() int             { return 0 }
 func (d *fakeData) Allocated() int               { return d.allocated }
 func (d *fakeData) LargeBytes() int              { return 0 }
+func (d *fakeData) RequestRoom() int             { return 0 }
 func (d *fakeData) KeptReplies() int             { return d.kept }
 
 // dataOf returns so many bytes of data, with settings given as names and values.

@@ -155,15 +155,21 @@ func (b *Budget) checkMemory(total, values int) (fail resp.Value) {
 // script only if that could have allocated as much since the last time. The script then has to
 // leave a margin, or it would be measured again at each check.
 func (b *Budget) scriptFits(bytes, margin int) bool {
-	m, spent := &b.credit.memory, b.Meter.Spent()
-	bytes -= m.machine.Building()
-	if m.held+m.loaded+scriptBytesPerStep*(spent-m.at) <= bytes {
+	if b.scriptBound() <= bytes {
 		return true
 	}
+	m, spent := &b.credit.memory, b.Meter.Spent()
+	bytes -= m.machine.Building()
 	held, values := m.machine.Held()
 	m.held, m.loaded, m.at = held, 0, spent
 	b.overhead += measureSteps * values
 	return held+min(margin, held) <= bytes
+}
+
+// scriptBound returns the most that the running script can hold.
+func (b *Budget) scriptBound() int {
+	m := &b.credit.memory
+	return m.held + m.loaded + m.machine.Building() + scriptBytesPerStep*(b.Meter.Spent()-m.at)
 }
 
 // CheckReply ends a request if its next reply is too large. It is for replies that take the request

@@ -13,6 +13,7 @@ import (
 // share is what that check knows of the running request.
 type share struct {
 	on       bool
+	crowded  bool
 	settled  int // Allocated when the running command began. It is too late to refuse what that has done since.
 	building int // values of its reply, roughly
 	noted    int // what the request held at the last check
@@ -89,12 +90,36 @@ func (b *Budget) checkShare(total, strings int) (fail resp.Value) {
 	}
 	switch {
 	case held <= allowed && (!b.InScript || b.scriptFits(allowed-held, allowed/16)):
+		if b.crowds(held) {
+			return Crowded
+		}
 		b.announce(held)
 		return resp.Nil
 	case b.Concurrent:
 		return TooLarge
 	}
 	return b.errWorkMemory(limit)
+}
+
+// Crowded ends a request that has to be repeated once the resident data have made room for it.
+var Crowded = spec.ErrorID("crowded-read").Reply()
+
+// WasCrowded reports whether the request's result means nothing. A script may have caught the error.
+func (b *Budget) WasCrowded() bool { return b.share.crowded }
+
+// crowds reports whether the request ends with Crowded. That differs between nodes, so it must not measure the script.
+func (b *Budget) crowds(held int) bool {
+	if !b.Yields {
+		return false
+	}
+	if b.InScript {
+		held += b.scriptBound()
+	}
+	if b.Concurrent {
+		held *= max(b.Peers, 1)
+	}
+	b.share.crowded = b.share.crowded || held > max(b.data.RequestRoom(), holdSlack)
+	return b.share.crowded
 }
 
 // announce tells the node what the request is about to allocate.

@@ -99,9 +99,13 @@ func TestExpensiveDigestsAreRare(t *testing.T) {
 	}{{490 * time.Second, false, false}, {510 * time.Second, false, true}, {40 * time.Second, true, false}, {60 * time.Second, true, true}} {
 		p.finished = time.Now().Add(-c.ago)
 		p.wanted.Store(c.wanted)
-		if p.due(time.Minute) != c.due {
+		if p.due(time.Minute, false) != c.due || p.due(time.Minute, true) != (c.due && c.wanted) {
 			t.Errorf("%+v", c)
 		}
+	}
+	p.wanted.Store(false)
+	if p.finished = time.Now().Add(-5100 * time.Second); !p.due(time.Minute, true) {
+		t.Error("data that do not change are never compared again")
 	}
 }
 

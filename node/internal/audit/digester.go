@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"hash"
+	"io"
 	"slices"
 	"sync"
 	"time"
@@ -33,7 +34,11 @@ type digest struct {
 	value uint64
 	mark  mark
 	work  time.Duration // spent on it, without the pauses
+	stale uint64        // fsm.State.Changes from which on much has changed since
 }
+
+// staleShare is the part of the keys that counts as much.
+const staleShare = 8
 
 // A round is a plan that this node has accepted and not yet carried out.
 type round struct {
@@ -41,6 +46,7 @@ type round struct {
 	accepted time.Time
 	frozen   *fsm.Frozen // nil until the state reaches the index
 	mark     mark        // of frozen
+	changes  uint64      // likewise; see fsm.State.Changes
 	hashing  bool        // run has taken frozen, and releases it
 }
 
@@ -65,6 +71,7 @@ type digester struct {
 	mu      sync.Mutex
 	round   *round
 	digests []digest  // the newest last
+	changes uint64    // the latest fsm.State.Changes
 	failed  time.Time // when the node last gave up a round
 }
 
@@ -89,8 +96,9 @@ func (d *digester) accept(p plan, s *fsm.State) bool {
 func (d *digester) reached(s *fsm.State) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.changes = s.Changes()
 	if r := d.round; r != nil && r.frozen == nil && s.Index() >= r.plan.Index {
-		r.frozen = s.Freeze()
+		r.frozen, r.changes = s.Freeze(), d.changes
 		r.mark, _ = d.ledger.now()
 		task.Signal(d.frozen)
 	}
@@ -131,6 +139,13 @@ func (d *digester) newest() (digest, bool) {
 	return d.digests[len(d.digests)-1], true
 }
 
+// quiet reports whether little has changed since the last digest.
+func (d *digester) quiet() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.digests) > 0 && d.changes < d.digests[len(d.digests)-1].stale
+}
+
 // find returns the digest of a round, or else whether it is still to come.
 func (d *digester) find(id uint64) (found *digest, pending bool) {
 	d.mu.Lock()
@@ -167,7 +182,17 @@ func (d *digester) hash(ctx context.Context, r round) {
 		_, pending := d.find(r.plan.Round)
 		return pending && task.Sleep(ctx, pause) == nil
 	}}
-	err := d.views.Stream(pressure.Digest, w, r.frozen.Encode, r.frozen.Release)
+	sum, encode := w.hash.Sum64, r.frozen.Encode
+	if fsm.FeatureFingerprints.On(r.frozen.Level()) {
+		var fingerprint uint64
+		sum = func() uint64 { return fingerprint }
+		encode = func(w io.Writer) (err error) {
+			fingerprint, err = r.frozen.Fingerprint(w)
+			return err
+		}
+	}
+	keys := r.frozen.Keys()
+	err := d.views.Stream(pressure.Digest, w, encode, r.frozen.Release)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.round == nil || d.round.plan != r.plan {
@@ -178,7 +203,8 @@ func (d *digester) hash(ctx context.Context, r round) {
 		return
 	}
 	d.digests = append(d.digests[max(0, len(d.digests)+1-keptDigests):], digest{
-		plan: r.plan, index: r.frozen.Index(), value: w.hash.Sum64(), mark: r.mark, work: w.work + w.slice(),
+		plan: r.plan, index: r.frozen.Index(), value: sum(), mark: r.mark, work: w.work + w.slice(),
+		stale: r.changes + uint64(keys/staleShare),
 	})
 	task.Signal(d.done)
 }

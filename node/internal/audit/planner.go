@@ -12,7 +12,8 @@ import (
 
 const (
 	// The time from one digest to the next is at least so many times the work of the first:
-	// 1 % of a core for routine rounds, and 10 % while members keep asking for one.
+	// 1 % of a core for routine rounds, a tenth of that while little changes, and 10 % while members keep asking for one.
+	quietFactor   = 1000
 	routineFactor = 100
 	urgentFactor  = 10
 	// lead is how far ahead of a busy leader a round is planned, so that the plan reaches the
@@ -48,9 +49,12 @@ func (p *planner) sample(applied uint64) {
 }
 
 // due reports whether the next round should start.
-func (p *planner) due(interval time.Duration) bool {
-	since := time.Since(p.finished)
-	return p.wanted.Load() && since >= urgentFactor*p.work || since >= max(interval, routineFactor*p.work)
+func (p *planner) due(interval time.Duration, quiet bool) bool {
+	since, factor := time.Since(p.finished), time.Duration(routineFactor)
+	if quiet {
+		factor = quietFactor
+	}
+	return p.wanted.Load() && since >= urgentFactor*p.work || since >= max(interval, factor*p.work)
 }
 
 // next returns the plan of a new round. An idle cluster uses the index that it is at.
@@ -95,7 +99,7 @@ func (a *Auditor) arrangeRound(ctx context.Context) {
 	switch {
 	case p.misses > 0, stuck, waits && p.rate == 0: // the last plan has failed
 		a.startRound(ctx, peers)
-	case free && p.due(a.cfg.Interval):
+	case free && p.due(a.cfg.Interval, a.digester.quiet()):
 		p.keep = false
 		a.startRound(ctx, peers)
 	}

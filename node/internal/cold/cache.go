@@ -47,14 +47,12 @@ func weight(s value.Stub, decoded any) int64 {
 	return int64(cachedHeap + n)
 }
 
-// ShrinkCache limits the cache to a quarter of its size, or ends that.
-func (s *Store) ShrinkCache(shrunk bool) {
+// SizeCache gives the cache another limit.
+func (s *Store) SizeCache(bytes int64) {
 	c := s.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.limit = s.opts.CacheBytes; shrunk {
-		c.limit /= 4
-	}
+	c.limit = bytes
 	c.trim()
 }
 

@@ -32,7 +32,7 @@ func TestCacheKeepsToItsSize(t *testing.T) {
 			s.cache.add(value.Stub{Offset: uint32(i), Size: uint32(record)}, chunk)
 		}
 		full := liveHeap()
-		s.ShrinkCache(true)
+		s.SizeCache(size / 4)
 		shrunk := liveHeap()
 		runtime.KeepAlive(s)
 		empty := liveHeap()

@@ -22,6 +22,7 @@ type diskBudget struct {
 	ceiling int64      // of the load; MaxInt64 while there are no segments
 	copying copying
 
+	measured atomic.Bool
 	safeLoad atomic.Int64 // up to which there is room, as last measured
 	room     atomic.Int64 // likewise
 	next     atomic.Int64 // the demand beyond which entries have to measure again
@@ -73,6 +74,7 @@ func (b *diskBudget) measure() (room int64) {
 		b.safeLoad.Store(b.ceiling + copied)
 	}
 	b.room.Store(room)
+	b.measured.Store(true)
 	return room
 }
 

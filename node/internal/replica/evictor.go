@@ -116,14 +116,21 @@ func (e *evictor) beforeSnapshot() {
 	}
 }
 
+// yield makes room for a read that has ended with fsm.Crowded.
+func (e *evictor) yield() { e.finish((*fsm.State).NewYieldingPass, 0, nil) }
+
 // pass makes a pass of its own; see fsm.State.NewPass. It is paced for so long, and reports whether that
 // has delayed it. It ends early once goOn, which may be nil, reports false.
 func (e *evictor) pass(snapshot bool, sparse func(*value.Segment) bool, paced time.Duration, goOn func() bool) (delayed bool) {
+	return e.finish(func(s *fsm.State) *fsm.Pass { return s.NewPass(snapshot, sparse) }, paced, goOn)
+}
+
+func (e *evictor) finish(begin func(*fsm.State) *fsm.Pass, paced time.Duration, goOn func() bool) (delayed bool) {
 	var p *fsm.Pass
 	hurry := time.Now().Add(paced)
 	for !e.m.stopping() && (goOn == nil || goOn()) && e.slice(func(s *fsm.State) bool {
 		if p == nil {
-			p = s.NewPass(snapshot, sparse)
+			p = begin(s)
 		}
 		return !s.Evict(p, evictionSlice)
 	}) {

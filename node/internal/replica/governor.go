@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 )
@@ -42,10 +44,22 @@ func (g *governor) measure() pressure.Level {
 	}
 	if g.m.cold != nil {
 		g.short.Store(now.Level >= pressure.Short)
-		g.m.cold.ShrinkCache(now.Level >= pressure.Short)
+		g.m.cold.SizeCache(g.cacheBytes(now.Level))
 		g.m.evictor.squeeze(now.Level >= pressure.Tight)
 	}
 	return now.Level
+}
+
+// cacheBytes returns the size of the cache of cold data: its own share, or what the resident data leave of theirs.
+func (g *governor) cacheBytes(level pressure.Level) int64 {
+	own := int64(cost.CacheShare.Of(int(g.m.memory)))
+	switch {
+	case level >= pressure.Short:
+		return own / 4
+	case level >= pressure.Tight:
+		return own
+	}
+	return max(own, g.m.memory/fsm.ResidentShare-g.m.footprint().Resident)
 }
 
 // free does all that eviction cannot.

@@ -20,7 +20,16 @@ const (
 // TRACKING knows of the read before an entry can change the keys. That is why such a read never forks.
 func (m *machine) read(r *fsm.Request) (v resp.Value, err error) {
 	defer onStorageFault(func(error) { err = errBroken }) // the store has asked for a restart
-	r.Faulty, r.Allocating = m.panicked, m.allocating
+	r.Faulty, r.Allocating, r.Yields = m.panicked, m.allocating, true
+	if v, err = m.readLong(r); !same(v, fsm.Crowded) {
+		return v, err
+	}
+	m.evictor.yield()
+	r.Yields = false
+	return m.readLong(r)
+}
+
+func (m *machine) readLong(r *fsm.Request) (v resp.Value, err error) {
 	if r.Command.Flags&spec.Fast != 0 || r.Seen != nil {
 		return m.readLocked(r)
 	}
@@ -38,7 +47,9 @@ func (m *machine) read(r *fsm.Request) (v resp.Value, err error) {
 	return m.readLocked(r)
 }
 
-func interrupted(v resp.Value) bool { return v.Kind == resp.Error && v.Str == fsm.Interrupted.Str }
+func same(v, failure resp.Value) bool { return v.Kind == resp.Error && v.Str == failure.Str }
+
+func interrupted(v resp.Value) bool { return same(v, fsm.Interrupted) }
 
 // readLocked holds entries back while it reads.
 func (m *machine) readLocked(r *fsm.Request) (resp.Value, error) {

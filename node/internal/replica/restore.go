@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"io"
+	"math"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -93,7 +94,15 @@ func (m *machine) eviction() fsm.Eviction {
 	if m.cold == nil {
 		return fsm.Eviction{}
 	}
-	return fsm.Eviction{Store: m.cold, Memory: int(m.memory), Pin: m.cold.Pin, Tight: m.evictor.tight.Load}
+	return fsm.Eviction{Store: m.cold, Memory: int(m.memory), Pin: m.cold.Pin, Tight: m.evictor.tight.Load, DiskRoom: m.diskRoom}
+}
+
+// diskRoom is that of the disk's budget, as last measured.
+func (m *machine) diskRoom() int {
+	if m.reclaimer == nil || !m.reclaimer.budget.measured.Load() {
+		return math.MaxInt
+	}
+	return int(m.reclaimer.budget.room.Load())
 }
 
 // Inspect checks an encoded state before it is restored through the log, and returns its level. From

@@ -1,0 +1,105 @@
+package fsm_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/test/random"
+)
+
+func fingerprint(t *testing.T, f *fsm.Frozen) uint64 {
+	t.Helper()
+	sum, err := f.Fingerprint(io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sum
+}
+
+// An orderedStore counts the reads that go back on the disk.
+type orderedStore struct {
+	*memoryStore
+	last value.Stub
+	back int
+}
+
+func (o *orderedStore) Read(s value.Stub, use func([]byte)) {
+	if o.last.Segment != nil && (s.Segment.ID < o.last.Segment.ID || s.Segment == o.last.Segment && s.Offset < o.last.Offset) {
+		o.back++
+	}
+	o.last = s
+	o.memoryStore.Read(s, use)
+}
+
+func TestFingerprintFindsAnyChangedByte(t *testing.T) {
+	t.Parallel()
+	r := random.New(t)
+	for name, add := range shapes {
+		m, store := coldMachine(t, 2<<20)
+		fill(t, m, add, 2500)
+		view := m.State.Freeze()
+		want := fingerprint(t, view)
+		var stubs []value.Stub
+		view.EachStub(func(s value.Stub) { stubs = append(stubs, s) })
+		for range 20 {
+			s := stubs[r.IntN(len(stubs))]
+			b := &store.records[s.Segment][s.Offset][r.IntN(int(s.Size))]
+			if *b ^= 1; fingerprint(t, view) == want {
+				t.Errorf("%s: a changed byte is not noticed", name)
+			}
+			*b ^= 1
+		}
+	}
+}
+
+// Sums would hide values that have changed places, if they were not tied to their keys.
+func TestFingerprintTellsStatesApart(t *testing.T) {
+	t.Parallel()
+	seen := map[uint64][]string{}
+	for _, words := range [][]string{
+		{"MSET", "a", "1", "b", "2"}, {"MSET", "a", "2", "b", "1"}, {"MSET", "a", "1", "c", "2"}, {"MSET", "a", "1", "b", "3"},
+		{"SET", "a", "1"}, {"SET", "a", "1", "PX", "50"}, {"SET", "a", "1", "PX", "51"},
+	} {
+		m, _ := coldMachine(t, 1<<20)
+		m.Do(1, words...)
+		sum := fingerprint(t, m.State.Freeze())
+		if other := seen[sum]; other != nil {
+			t.Errorf("%q and %q give the same", words, other)
+		}
+		seen[sum] = words
+	}
+}
+
+type failingWriter struct{}
+
+func (failingWriter) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+
+func TestFingerprintReadsInTheOrderOfTheDisk(t *testing.T) {
+	t.Parallel()
+	const keys = 150_000 // three batches
+	m, store := coldMachine(t, 32<<20)
+	for i := 0; i < keys; i += 1000 {
+		words := []string{"MSET"}
+		for n := range 1000 {
+			words = append(words, fmt.Sprint(i+n), payloadOf(i+n, 60+n%2*140))
+		}
+		m.Do(1, words...)
+	}
+	want := fingerprint(t, m.State.Freeze())
+	m.State.SetEviction(fsm.Eviction{Store: store})
+	finish(m.State, m.State.NewPass(true, nil))
+	ordered := &orderedStore{memoryStore: store}
+	for _, s := range store.segments {
+		s.Store = ordered
+	}
+	if got := fingerprint(t, m.State.Freeze()); got != want || store.reads != keys || ordered.back > 0 {
+		t.Errorf("%d reads, of which %d go back; %x for %x", store.reads, ordered.back, got, want)
+	}
+	if _, err := m.State.Freeze().Fingerprint(failingWriter{}); !errors.Is(err, io.ErrClosedPipe) || store.reads != keys {
+		t.Errorf("a cancelled fingerprint reads %d records: %v", store.reads-keys, err)
+	}
+}

@@ -1,0 +1,124 @@
+package keyspace
+
+import (
+	"math"
+
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/value"
+)
+
+// An Evictor says where cold data go, and how much memory there is. Each node decides for itself what is
+// cold, so nothing here may touch a revision or anything else that is replicated.
+type Evictor struct {
+	Store    value.ColdStore // nil keeps everything in memory
+	Memory   int             // bytes; with 0 everything is evicted at once
+	Pin      func() (release func())
+	Tight    func() bool // whether the real heap leaves no budget; may be nil
+	DiskRoom func() int  // may be nil
+}
+
+const (
+	// ResidentShare is the part of the memory that resident data always get. The limits of requests rely on it.
+	ResidentShare = 4
+	// Of data that do not fit, a generation gathers between two passes: a 32nd of the memory.
+	GenerationShare = 32
+	// maxWarmQueues limits the resident chunks of long lists and streams however much memory there is. They
+	// are read in order, so the disk serves them well, and snapshots need not write them again.
+	maxWarmQueues = 256 << 20
+	// maxLoose limits what loose keys waste, however much memory there is. It is that of about half a million.
+	maxLoose = 64 << 20
+	// garbageShare is the part of the blocks that may be dead. Getting rid of it copies them all.
+	garbageShare = 32
+	// snapshotCopies is how many times resident data may be on the disk.
+	snapshotCopies = 3
+)
+
+func (e *Evictor) generation() int { return min(e.Memory/GenerationShare, maxWarmQueues) }
+
+func (e *Evictor) tight() bool { return e.Tight != nil && e.Tight() }
+
+// directory returns the store as one, or nil.
+func (e *Evictor) directory() value.Directory {
+	d, _ := e.Store.(value.Directory)
+	return d
+}
+
+// packs reports whether keys can be packed at a level.
+func (e *Evictor) packs(l uint64) bool { return level.PackedKeys.On(l) && e.directory() != nil }
+
+// forUse returns how much may be resident for the sake of data in use. Beyond ResidentShare that memory is
+// borrowed from requests; see Keyspace.RequestRoom.
+func (e *Evictor) forUse(l uint64) int {
+	if !level.MemoryShares.On(l) {
+		return 0
+	}
+	most := (cost.PinnedShare + cost.EvictableShare).Of(e.Memory)
+	if e.DiskRoom != nil {
+		most = min(most, e.DiskRoom()/snapshotCopies)
+	}
+	return most
+}
+
+// looseBudget returns how much memory keys may waste before they are packed. Loose ones are quicker, so small data stay so.
+func (e *Evictor) looseBudget(z sizes, short bool) int {
+	if short {
+		return e.generation() / 2
+	}
+	return min(max(e.Memory/ResidentShare-z.resident()+z.loose, e.generation()/2), maxLoose)
+}
+
+// An excess says by how many bytes each class of resident data exceeds its budget.
+type excess struct {
+	queues, others, loose, garbage int
+	short                          bool // not all that could be resident fits
+	used                           int  // how much of the data in use can stay then
+}
+
+func (x excess) most() int { return max(x.queues, x.others, x.loose, x.garbage) }
+
+// excess applies the budgets to data of such sizes. ForUse is at most what that method returns.
+func (e *Evictor) excess(z sizes, l uint64, forUse int) (x excess) {
+	packs, pinned := e.packs(l), z.pinned-z.spare
+	if !packs {
+		pinned, z.loose = pinned+z.loose, 0
+	}
+	all := pinned + z.inline + z.other
+	if packs && z.inline+z.garbage > 0 && e.directory().Pinned() { // they cannot be freed now
+		z.inline, z.garbage = 0, 0
+	}
+	if e.tight() {
+		return excess{queues: z.warmQueues, others: z.warmOther + z.inline, loose: z.loose, garbage: z.garbage, short: true}
+	}
+	least := e.Memory/ResidentShare - all
+	room := max(forUse-all, least)
+	x.queues = z.warmQueues - min(max(room-z.cold, least, e.generation()), maxWarmQueues)
+	if x.short = room < 0; x.short {
+		x.used = min(max(forUse-pinned-e.generation(), 0), z.used)
+		x.others = min(-room, z.warmOther+z.inline-x.used-e.generation())
+	}
+	x.loose = z.loose - e.looseBudget(z, x.short)
+	x.garbage = z.garbage - max(min(e.generation()/2, maxLoose), (pinned+z.inline)/garbageShare)
+	return x
+}
+
+// Excess reports whether a pass should begin, and whether entries should wait for it.
+func (s *Keyspace) Excess() (due, urgent bool) {
+	e := &s.Eviction
+	if e.Store == nil {
+		return false, false
+	}
+	x := e.excess(s.sizes(), s.Level, e.forUse(s.Level))
+	return x.most() > 0, max(x.queues, x.others, 2*x.loose, 2*x.garbage) > e.generation()
+}
+
+// RequestRoom returns how much a request may hold before the resident data have to give back what they have
+// borrowed, by a pass from NewYieldingPass. It differs between nodes.
+func (s *Keyspace) RequestRoom() int {
+	z, memory := s.sizes(), s.Eviction.Memory
+	resident := z.resident() - cost.EvictableShare.Of(memory)
+	if memory == 0 || resident <= max(z.pinnedAt(s.Level), memory/ResidentShare) {
+		return math.MaxInt
+	}
+	return (cost.PinnedShare + cost.HeadroomShare + cost.RequestShare).Of(memory) - resident
+}
