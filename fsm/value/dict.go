@@ -60,7 +60,7 @@ func (d *Dict[V]) Size() int {
 }
 
 // smallSize is Size for a small dict, and 0 for a large one.
-func (d *Dict[V]) smallSize() int { return len(d.small) + d.flat.n }
+func (d *Dict[V]) smallSize() int { return len(d.small) + d.flat.len() }
 
 // Bytes is that of Container.
 func (d *Dict[V]) Bytes() int { return d.taken }
@@ -200,9 +200,9 @@ func (d *Dict[V]) spread() {
 
 // Remove deletes key and reports whether it was there.
 func (d *Dict[V]) Remove(key string) bool {
-	if p, val, ok := d.flat.find(key); ok {
+	if rank, val, ok := d.flat.find(key); ok {
 		d.taken -= Overhead + len(key) + len(val)
-		d.flat.remove(p, 1)
+		d.flat.remove(rank, 1)
 		return true
 	}
 	if d.root == nil {
@@ -238,7 +238,7 @@ func (d *Dict[V]) At(place int) *Entry[V] {
 func (d *Dict[V]) Each(f func(e *Entry[V]) bool) {
 	switch {
 	case d.isFlat():
-		d.flat.each(0, d.flat.n, false, func(key, val string) bool { return f(flatEntry[V](key, val)) })
+		d.flat.each(0, d.flat.len(), false, func(key, val string) bool { return f(flatEntry[V](key, val)) })
 	case d.cold == 0:
 		d.each(f)
 	default:
@@ -252,9 +252,9 @@ func (d *Dict[V]) each(f func(e *Entry[V]) bool) {
 		d.root.each(0, HashBits, f)
 		return
 	}
-	if d.flat.n > 0 {
+	if d.flat.len() > 0 {
 		var e Entry[V]
-		d.flat.each(0, d.flat.n, false, func(key, val string) bool {
+		d.flat.each(0, d.flat.len(), false, func(key, val string) bool {
 			e.borrow(key, val)
 			return f(&e)
 		})
@@ -401,8 +401,8 @@ func (d *Dict[V]) check(limit int) error {
 		return err
 	}
 	if d.root == nil {
-		if d.Size() > limit || d.flat.n > 0 && !d.isFlat() {
-			return fmt.Errorf("a small dictionary has %d entries, and %d flat ones", len(d.small), d.flat.n)
+		if d.Size() > limit || d.flat.len() > 0 && !d.isFlat() {
+			return fmt.Errorf("a small dictionary has %d entries, and %d flat ones", len(d.small), d.flat.len())
 		}
 		keys := make([]string, 0, len(d.small))
 		for _, e := range d.small {

@@ -52,17 +52,17 @@ func (d *Dict[V]) putFlat(e *Entry[V]) (added, ok bool) {
 	if !ok {
 		return false, false
 	}
-	p, old, found := d.flat.find(e.Key)
+	rank, old, found := d.flat.find(e.Key)
 	switch {
 	case found && old != val:
 		d.taken += len(val) - len(old)
-		d.flat.replace(p, e.Key, val)
+		d.flat.replace(rank, e.Key, val)
 	case found:
-	case d.flat.n >= MaxSmall:
+	case d.flat.len() >= MaxSmall:
 		return false, false
 	default:
 		d.taken += e.weight()
-		d.flat.insert(d.flat.n, e.Key, val)
+		d.flat.insert(d.flat.len(), e.Key, val)
 	}
 	return !found, true
 }
@@ -72,8 +72,8 @@ func (d *Dict[V]) unflatten(more int) {
 	if !d.isFlat() {
 		return
 	}
-	small := make([]Entry[V], 0, d.flat.n+more)
-	d.flat.each(0, d.flat.n, false, func(key, val string) bool {
+	small := make([]Entry[V], 0, d.flat.len()+more)
+	d.flat.each(0, d.flat.len(), false, func(key, val string) bool {
 		var e Entry[V]
 		e.borrow(key, val)
 		small = append(small, e.copied())

@@ -1,6 +1,7 @@
 package value
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"slices"
@@ -17,12 +18,12 @@ import (
 // The strings that it returns are parts of a leaf. Whoever keeps one must clone it.
 type flat struct {
 	leaves []leaf // none is empty
-	n      int
+	tags   []byte // of each key; see tagOf
 }
 
 // A leaf never changes, so views share it, and a write builds a new one:
 //
-//	n tags, n sizes, n entries    with a byte for each tag and size
+//	n sizes, n entries    with a byte for each size
 //	entry: length(1) key value
 type leaf struct {
 	data string
@@ -35,6 +36,7 @@ const (
 	// A leaf that exceeds one of these is split.
 	maxLeafEntries = 32
 	maxLeafBytes   = 1024
+	maxEntryBytes  = 2 + 2*MaxFlatString // with its size
 )
 
 // A position is that of an entry in a flat.
@@ -45,7 +47,7 @@ func tagOf(key string) byte { return byte(HashOf(key) >> (HashBits - 8)) }
 
 // offset returns where an entry begins. The one behind the last begins at the end.
 func (l leaf) offset(at int) int {
-	offset, sizes := 2*l.n, l.data[l.n:l.n+at]
+	offset, sizes := l.n, l.data[:at]
 	for i := range len(sizes) {
 		offset += int(sizes[i])
 	}
@@ -54,80 +56,78 @@ func (l leaf) offset(at int) int {
 
 // parse returns an entry, given where it begins.
 func (l leaf) parse(at, offset int) (key, val string) {
-	entry := l.data[offset : offset+int(l.data[l.n+at])]
+	entry := l.data[offset : offset+int(l.data[at])]
 	return entry[1 : 1+entry[0]], entry[1+entry[0]:]
 }
 
 func (l leaf) entry(at int) (key, val string) { return l.parse(at, l.offset(at)) }
 
 // spliced returns the leaf with other entries in the place of those from up to, not including, to.
-func (l leaf) spliced(from, to int, tags, sizes, entries string) leaf {
-	d, n := l.data, l.n
-	return leaf{d[:from] + tags + d[to:n+from] + sizes + d[n+to:l.offset(from)] + entries + d[l.offset(to):], n - (to - from) + len(tags)}
+func (l leaf) spliced(from, to int, sizes, entries string) leaf {
+	d := l.data
+	return leaf{d[:from] + sizes + d[to:l.offset(from)] + entries + d[l.offset(to):], l.n - (to - from) + len(sizes)}
 }
 
-func (l leaf) without(from, to int) leaf { return l.spliced(from, to, "", "", "") }
+func (l leaf) without(from, to int) leaf { return l.spliced(from, to, "", "") }
 
 // with is spliced for one new entry.
 func (l leaf) with(from, to int, key, val string) leaf {
-	var buf [3 + 2*MaxFlatString]byte
-	b := append(append(append(buf[:0], tagOf(key), byte(1+len(key)+len(val)), byte(len(key))), key...), val...)
-	return l.spliced(from, to, string(b[:1]), string(b[1:2]), resp.Shared(b[2:]))
+	var buf [maxEntryBytes]byte
+	b := append(append(append(buf[:0], byte(1+len(key)+len(val)), byte(len(key))), key...), val...)
+	return l.spliced(from, to, string(b[:1]), resp.Shared(b[1:]))
 }
 
 func (l leaf) full() bool { return l.n >= maxLeafEntries || len(l.data) >= maxLeafBytes }
 
 // flatOf returns a flat with n entries.
 func flatOf(n int, entry func(i int) (key, val string)) flat {
-	f := flat{make([]leaf, 0, (n+maxLeafEntries-1)/maxLeafEntries), n}
-	var tags, sizes [maxLeafEntries]byte
-	var buf [maxLeafBytes + 1 + 2*MaxFlatString]byte
+	f := flat{make([]leaf, 0, (n+maxLeafEntries-1)/maxLeafEntries), make([]byte, n)}
+	var sizes [maxLeafEntries]byte
+	var buf [maxLeafBytes + maxEntryBytes]byte
 	for i := 0; i < n; {
 		count, entries := 0, buf[:0]
-		for ; i < n && count < maxLeafEntries && 2*count+len(entries) < maxLeafBytes; i, count = i+1, count+1 {
+		for ; i < n && count < maxLeafEntries && count+len(entries) < maxLeafBytes; i, count = i+1, count+1 {
 			key, val := entry(i)
-			tags[count], sizes[count] = tagOf(key), byte(1+len(key)+len(val))
+			f.tags[i], sizes[count] = tagOf(key), byte(1+len(key)+len(val))
 			entries = append(append(append(entries, byte(len(key))), key...), val...)
 		}
-		f.leaves = append(f.leaves, leaf{string(tags[:count]) + string(sizes[:count]) + string(entries), count})
+		f.leaves = append(f.leaves, leaf{string(sizes[:count]) + string(entries), count})
 	}
 	return f
 }
 
 // clone returns a flat that may be changed while f stays as it is.
-func (f flat) clone() flat { return flat{slices.Clone(f.leaves), f.n} }
+func (f flat) clone() flat { return flat{slices.Clone(f.leaves), slices.Clone(f.tags)} }
 
-// heap returns the memory that f takes, with what the allocator adds. Bytes is its container's, and each entry has
+func (f *flat) len() int { return len(f.tags) }
+
+// heap returns the memory that f takes, with what the allocator adds. Taken is the Bytes of its container, and each entry has
 // so many more that do not count there.
-func (f *flat) heap(bytes, more int) int {
-	if f.n == 0 {
+func (f *flat) heap(taken, more int) int {
+	if f.len() == 0 {
 		return 0
 	}
-	return (bytes+(3+more-Overhead)*f.n)*9/8 + 32*len(f.leaves)
+	return (taken+(2+more-Overhead)*f.len())*9/8 + 2*f.len() + 40*len(f.leaves)
 }
 
-// find returns the place and the value of a key.
-func (f *flat) find(key string) (p position, val string, ok bool) {
-	if f.n == 0 || len(key) > MaxFlatString {
-		return p, "", false
+// find returns the rank and the value of a key.
+func (f *flat) find(key string) (rank int, val string, ok bool) {
+	if f.len() == 0 || len(key) > MaxFlatString {
+		return 0, "", false
 	}
-	tag := tagOf(key)
-	for i, l := range f.leaves {
-		for at := 0; ; at++ {
-			skip := strings.IndexByte(l.data[at:l.n], tag)
-			if skip < 0 {
-				break
-			}
-			at += skip
-			if k, val := l.entry(at); k == key {
-				return position{i, at}, val, true
-			}
+	for tag := tagOf(key); ; rank++ {
+		skip := bytes.IndexByte(f.tags[rank:], tag)
+		if skip < 0 {
+			return 0, "", false
+		}
+		rank += skip
+		if k, val := f.at(rank); k == key {
+			return rank, val, true
 		}
 	}
-	return p, "", false
 }
 
-// locate returns the place of the entry at a rank, or for f.n that behind the last.
+// locate returns the place of the entry at a rank, or for f.len() that behind the last.
 func (f *flat) locate(rank int) (p position) {
 	for p.at = rank; p.leaf < len(f.leaves)-1 && p.at >= f.leaves[p.leaf].n; p.leaf++ {
 		p.at -= f.leaves[p.leaf].n
@@ -142,7 +142,7 @@ func (f *flat) at(rank int) (key, val string) {
 
 // count returns for how many entries before is true. It must be true for those at the start only.
 func (f *flat) count(before func(key, val string) bool) (rank int) {
-	if f.n == 0 {
+	if f.len() == 0 {
 		return 0
 	}
 	i := sort.Search(len(f.leaves)-1, func(i int) bool { return !before(f.leaves[i+1].entry(0)) })
@@ -156,7 +156,7 @@ func (f *flat) count(before func(key, val string) bool) (rank int) {
 // insert adds an entry at a rank.
 func (f *flat) insert(rank int, key, val string) {
 	p := f.locate(rank)
-	if f.n++; len(f.leaves) == 0 || p.at == f.leaves[p.leaf].n && f.leaves[p.leaf].full() { // so appending leaves them full
+	if f.tags = slices.Insert(f.tags, rank, tagOf(key)); len(f.leaves) == 0 || p.at == f.leaves[p.leaf].n && f.leaves[p.leaf].full() { // so appending leaves them full
 		f.leaves = append(f.leaves, leaf{}.with(0, 0, key, val))
 		return
 	}
@@ -164,21 +164,25 @@ func (f *flat) insert(rank int, key, val string) {
 }
 
 // replace gives an entry another value.
-func (f *flat) replace(p position, key, val string) {
+func (f *flat) replace(rank int, key, val string) {
+	p := f.locate(rank)
 	f.store(p.leaf, f.leaves[p.leaf].with(p.at, p.at+1, key, val))
 }
 
 // store replaces a leaf by one that may have grown too large.
 func (f *flat) store(i int, l leaf) {
-	if f.leaves[i] = l; l.n > maxLeafEntries || len(l.data) > maxLeafBytes+3+2*MaxFlatString {
+	if f.leaves[i] = l; l.n > maxLeafEntries || len(l.data) > maxLeafBytes+maxEntryBytes {
 		f.leaves[i] = l.without(l.n/2, l.n)
 		f.leaves = slices.Insert(f.leaves, i+1, l.without(0, l.n/2))
 	}
 }
 
-// remove takes away n entries from a place on.
-func (f *flat) remove(p position, n int) {
-	f.n -= n
+// remove takes away n entries from a rank on.
+func (f *flat) remove(rank, n int) {
+	p := f.locate(rank)
+	if f.tags = slices.Delete(f.tags, rank, rank+n); cap(f.tags) > 2*len(f.tags)+16 {
+		f.tags = slices.Clone(f.tags)
+	}
 	for i, at := p.leaf, p.at; n > 0; at = 0 {
 		l := f.leaves[i]
 		gone := min(n, l.n-at)
@@ -199,7 +203,7 @@ func (f *flat) merge(i int) {
 		return
 	}
 	if a, b := f.leaves[i], f.leaves[i+1]; a.n+b.n <= maxLeafEntries/2 && len(a.data)+len(b.data) <= maxLeafBytes/2 {
-		f.leaves[i] = a.spliced(a.n, a.n, b.data[:b.n], b.data[b.n:2*b.n], b.data[2*b.n:])
+		f.leaves[i] = a.spliced(a.n, a.n, b.data[:b.n], b.data[b.n:])
 		f.leaves = without(f.leaves, i+1)
 	}
 }
@@ -207,9 +211,9 @@ func (f *flat) merge(i int) {
 // each calls do with the entries of the ranks from up to, not including, to, until it returns false. The last
 // comes first if back is set.
 func (f *flat) each(from, to int, back bool, do func(key, val string) bool) {
-	left, rank, step := min(to, f.n)-max(from, 0), max(from, 0), 1
+	left, rank, step := min(to, f.len())-max(from, 0), max(from, 0), 1
 	if back {
-		rank, step = min(to, f.n)-1, -1
+		rank, step = min(to, f.len())-1, -1
 	}
 	if left <= 0 {
 		return
@@ -225,9 +229,9 @@ func (f *flat) each(from, to int, back bool, do func(key, val string) bool) {
 			p.leaf, l = p.leaf-1, f.leaves[p.leaf-1]
 			p.at, offset = l.n-1, l.offset(l.n-1)
 		case back:
-			offset -= int(l.data[l.n+p.at])
+			offset -= int(l.data[p.at])
 		default:
-			offset += int(l.data[l.n+p.at-1])
+			offset += int(l.data[p.at-1])
 		}
 	}
 }
@@ -240,15 +244,13 @@ func (f *flat) byHash(from uint64, do func(hash uint64, key, val string) bool) {
 		key, val string
 	}
 	var part []hashed
-	width := max(256*maxLeafEntries/max(f.n, 1), 1)
+	width := max(256*maxLeafEntries/max(f.len(), 1), 1)
 	for low := int(from >> (HashBits - 8)); low < 256; low, width = low+width, 2*width {
 		part = part[:0]
-		for _, l := range f.leaves {
-			for at := range l.n {
-				if tag := int(l.data[at]); tag >= low && tag < low+width {
-					key, val := l.entry(at)
-					part = append(part, hashed{HashOf(key), key, val})
-				}
+		for rank, tag := range f.tags {
+			if int(tag) >= low && int(tag) < low+width {
+				key, val := f.at(rank)
+				part = append(part, hashed{HashOf(key), key, val})
 			}
 		}
 		slices.SortFunc(part, func(a, b hashed) int { return cmp.Or(cmp.Compare(a.hash, b.hash), strings.Compare(a.key, b.key)) })
@@ -263,18 +265,18 @@ func (f *flat) byHash(from uint64, do func(hash uint64, key, val string) bool) {
 // check reports an invariant that does not hold.
 func (f *flat) check() error {
 	n := 0
-	for i, l := range f.leaves {
+	for _, l := range f.leaves {
 		if n += l.n; l.n == 0 || l.n > maxLeafEntries || l.offset(l.n) != len(l.data) {
 			return errors.New("a leaf of a wrong size")
 		}
 		for at := range l.n {
 			key, _ := l.entry(at)
-			if p, _, ok := f.find(key); !ok || p != (position{i, at}) {
+			if rank, _, ok := f.find(key); !ok || rank != n-l.n+at {
 				return errors.New("a key of a leaf is not found, or comes twice")
 			}
 		}
 	}
-	if n != f.n {
+	if n != f.len() {
 		return errors.New("the leaves have another number of entries than is counted")
 	}
 	return nil

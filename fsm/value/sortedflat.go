@@ -33,7 +33,10 @@ func scoreBytes(score float64) (b [8]byte) {
 
 // insertFlat adds an item whose member is new.
 func (z *SortedSet) insertFlat(it ranked) {
-	rank, score := z.countBefore(func(other ranked) bool { return other.before(it) }), scoreBytes(it.score)
+	rank, score := z.flat.len(), scoreBytes(it.score)
+	if rank > 0 && it.before(z.at(rank-1)) { // scores that only grow, as times do, need no search
+		rank = z.countBefore(func(other ranked) bool { return other.before(it) })
+	}
 	z.flat.insert(rank, it.member, string(score[:]))
 }
 
@@ -50,7 +53,7 @@ func (z *SortedSet) setFlat(items []ranked) {
 func (z *SortedSet) spread() {
 	items := z.flat
 	*z = SortedSet{epoch: z.epoch, scores: &trie[float64]{epoch: z.epoch}}
-	items.each(0, items.n, false, func(key, val string) bool {
+	items.each(0, items.len(), false, func(key, val string) bool {
 		z.append(flatItem(strings.Clone(key), val))
 		return true
 	})
@@ -90,7 +93,7 @@ func (z *SortedSet) each(from, to int, back bool, do func(ranked)) {
 
 func (z *SortedSet) checkFlat() error {
 	err := z.flat.check()
-	for rank := range z.flat.n {
+	for rank := range z.flat.len() {
 		if it := z.at(rank); wrongScore(it.score) || rank > 0 && !z.at(rank-1).before(it) {
 			return fmt.Errorf("member %q is out of order", it.member)
 		}

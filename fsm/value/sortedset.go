@@ -39,7 +39,7 @@ func (z *SortedSet) copy(epoch uint64) SortedSet {
 
 func (z *SortedSet) Size() int {
 	if z.isFlat() {
-		return z.flat.n
+		return z.flat.len()
 	}
 	return z.scores.n
 }
@@ -107,9 +107,9 @@ func (z *SortedSet) count(it ranked, sign int) {
 // Remove takes away an item, which must be there.
 func (z *SortedSet) Remove(it Item) {
 	if z.isFlat() {
-		if p, _, ok := z.flat.find(it.Member); ok {
+		if rank, _, ok := z.flat.find(it.Member); ok {
 			z.taken -= Overhead + len(it.Member)
-			z.flat.remove(p, 1)
+			z.flat.remove(rank, 1)
 		}
 		return
 	}
@@ -130,7 +130,7 @@ func (z *SortedSet) RemoveRange(items []Item) {
 func (z *SortedSet) RemoveRanks(from, to int) {
 	if z.isFlat() {
 		z.taken -= z.RangeBytes(from, to)
-		z.flat.remove(z.flat.locate(from), max(to-from, 0))
+		z.flat.remove(from, max(to-from, 0))
 		return
 	}
 	if to-from <= max(z.Size()/2, maxItems) {

@@ -97,7 +97,7 @@ func (l library) measure(ctx context.Context, e *Env) (err error) {
 		note := fmt.Sprintf("of %d; %s", e.Jobs, t.summary())
 		if l.sweep != "" && e.RunJobs < e.Jobs {
 			e.Say("%s: workers ran %d jobs %s", l.name, e.RunJobs, note)
-			if err := l.consume(ctx, c.addr(), e.RunJobs, e.Jobs, "exec "+l.sweep); err != nil {
+			if err := l.consume(ctx, c.addr(), e.RunJobs, e.Jobs, true, "exec "+l.sweep); err != nil {
 				return err
 			}
 			note += "; the other jobs were loaded and called in batches, without a worker"
@@ -138,11 +138,11 @@ func (l library) pop(ctx context.Context, addr string, from, to int64) error {
 			commands = append(commands, fmt.Sprintf("SHARE=%d; exec %s", share, l.work))
 		}
 	}
-	return l.consume(ctx, addr, from, to, commands...)
+	return l.consume(ctx, addr, from, to, to == l.env.Jobs, commands...)
 }
 
-// consume runs the commands concurrently, and checks that they run the jobs from..to.
-func (l library) consume(ctx context.Context, addr string, from, to int64, commands ...string) error {
+// consume runs the commands concurrently, and checks that they run the jobs from..to. Last says that there are no others.
+func (l library) consume(ctx context.Context, addr string, from, to int64, last bool, commands ...string) error {
 	// With one pipe for all workers, the lines arrive in the order in which the jobs ran.
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -179,7 +179,7 @@ func (l library) consume(ctx context.Context, addr string, from, to int64, comma
 	if l.sweep != "" {
 		workers.Wait()
 	}
-	if to < l.env.Jobs {
+	if !last {
 		return nil
 	}
 	return l.awaitCleanup(ctx, addr)
