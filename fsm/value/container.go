@@ -53,6 +53,22 @@ func CloneWork(c Container) int {
 	return 0
 }
 
+// Compact makes a small hash, set or sorted set flat, unless it has a long string. It stays so until it gets one, or
+// grows large. That saves most of its memory, and costs a copy at each access. The caller must be free to change c.
+func Compact(c Container) {
+	switch c := c.(type) {
+	case *Hash:
+		c.flatten()
+	case *ExpiringHash:
+		c.flatten()
+		c.Due.flatten()
+	case *Set:
+		c.flatten()
+	case *SortedSet:
+		c.flatten()
+	}
+}
+
 // packedPages returns how many pages a list or stream of n elements has right after it is
 // decoded. Charges use this number, because the real one depends on the node's history.
 func packedPages(n int) int {

@@ -20,6 +20,8 @@ import (
 // Bytes.
 type Decoder struct {
 	Err error // the first one
+	// Compacts has containers decoded as if Compact were called for each.
+	Compacts bool
 
 	r       *bufio.Reader
 	sum     hash.Hash32
@@ -59,7 +61,9 @@ var errRecord = errors.New("a cold record is not what its stub says")
 
 // NewRecordDecoder returns a decoder for a record of a ColdStore. What it returns shares no memory with
 // the record, so that one element cannot keep a whole chunk alive.
-func NewRecordDecoder(record []byte) *Decoder { return &Decoder{record: &record, damaged: errRecord} }
+func NewRecordDecoder(record []byte) *Decoder {
+	return &Decoder{Compacts: true, record: &record, damaged: errRecord}
+}
 
 // EndRecord panics with a StorageFault unless exactly the whole record was read.
 func (d *Decoder) EndRecord() {

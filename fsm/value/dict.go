@@ -10,7 +10,7 @@ import (
 )
 
 // A Dict maps strings to values; hashes and sets are made of it. A small one is
-// flat or a slice, in the order in which keys came. One that outgrows MaxSmall becomes a trie
+// a slice or flat, in the order in which keys came. One that outgrows MaxSmall becomes a trie
 // in the order of the keys' hashes, and stays one. The form is a part of the value and
 // of its encoding, as it shows in the order of replies; all else depends on the
 // entries only.
@@ -154,7 +154,7 @@ func (d *Dict[V]) put(e Entry[V]) bool {
 		if added, ok := d.putFlat(&e); ok {
 			return added
 		}
-		d.unflatten(1)
+		d.unflatten()
 	}
 	key := e.Key
 	d.count(&e, 1)
@@ -179,17 +179,17 @@ func (d *Dict[V]) put(e Entry[V]) bool {
 	return d.root.n > n
 }
 
-// Reserve makes room for the first n entries of a dict. It is for those that cannot be flat.
+// Reserve makes room for the first n entries of a dict.
 func (d *Dict[V]) Reserve(n int) {
-	if d.Size() == 0 {
-		d.unflatten(min(n, MaxSmall))
+	if d.root == nil && len(d.small) == 0 && !d.isFlat() {
+		d.small = slices.Grow(d.small, min(n, MaxSmall))
 	}
 }
 
 // spread makes d a large dict. There is no way back: a dict that shrinks keeps the order
 // that clients have seen.
 func (d *Dict[V]) spread() {
-	d.unflatten(0)
+	d.unflatten()
 	small := d.small
 	d.small, d.root = nil, &trie[V]{epoch: d.epoch}
 	for _, e := range small {
@@ -384,7 +384,7 @@ func (d *Dict[V]) decode(r *Decoder, of Container, form byte, limit int) {
 		w = cmp.Or(r.grown(of, en.weight()), w)
 		last = en
 	}
-	if d.root == nil {
+	if r.Compacts || form == formInts {
 		d.flatten()
 	}
 }
@@ -401,7 +401,7 @@ func (d *Dict[V]) check(limit int) error {
 		return err
 	}
 	if d.root == nil {
-		if d.Size() > limit || d.flat.len() > 0 && !d.isFlat() {
+		if d.Size() > limit || d.isFlat() && d.small != nil {
 			return fmt.Errorf("a small dictionary has %d entries, and %d flat ones", len(d.small), d.flat.len())
 		}
 		keys := make([]string, 0, len(d.small))

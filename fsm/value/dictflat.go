@@ -4,8 +4,8 @@ import (
 	"strings"
 )
 
-// isFlat reports whether the entries are in d.flat, as they are in a new dict.
-func (d *Dict[V]) isFlat() bool { return d.root == nil && d.small == nil }
+// isFlat reports whether the entries are in d.flat.
+func (d *Dict[V]) isFlat() bool { return d.flat.leaves != nil }
 
 // flatValue returns an entry's value in a flat, and whether it can be in one.
 func (e *Entry[V]) flatValue() (val string, ok bool) {
@@ -67,12 +67,12 @@ func (d *Dict[V]) putFlat(e *Entry[V]) (added, ok bool) {
 	return !found, true
 }
 
-// unflatten gives each entry of a flat dict strings of its own, and makes room for more entries.
-func (d *Dict[V]) unflatten(more int) {
+// unflatten gives each entry of a flat dict strings of its own.
+func (d *Dict[V]) unflatten() {
 	if !d.isFlat() {
 		return
 	}
-	small := make([]Entry[V], 0, d.flat.len()+more)
+	small := make([]Entry[V], 0, d.flat.len()+1)
 	d.flat.each(0, d.flat.len(), false, func(key, val string) bool {
 		var e Entry[V]
 		e.borrow(key, val)
@@ -84,6 +84,9 @@ func (d *Dict[V]) unflatten(more int) {
 
 // flatten makes a small dict flat, if its entries allow that.
 func (d *Dict[V]) flatten() {
+	if len(d.small) == 0 || d.movable > 0 {
+		return
+	}
 	for i := range d.small {
 		if _, ok := d.small[i].flatValue(); !ok {
 			return

@@ -12,8 +12,8 @@ import (
 )
 
 // A flat is a sequence of short entries with distinct keys, packed into a few strings. It takes three bytes for
-// each besides its key and value, and the collector sees no pointer to it. Small hashes, sets and sorted sets
-// are flat until they get a long string. Whether one is flat differs between nodes, and never shows.
+// each besides its key and value, and the collector sees no pointer to it. Whether a container is flat
+// differs between nodes, and never shows; see Compact.
 //
 // The strings that it returns are parts of a leaf. Whoever keeps one must clone it.
 type flat struct {

@@ -16,8 +16,8 @@ func BenchmarkFlat(b *testing.B) {
 		for _, flat := range []bool{true, false} {
 			b.Run(fmt.Sprintf("sorted/%d/flat=%v", size, flat), func(b *testing.B) {
 				z := NewSortedSet(1)
-				if !flat {
-					z.spread()
+				if flat {
+					Compact(z)
 				}
 				for i := 0; b.Loop(); i++ {
 					if i%16 == 0 {
@@ -35,8 +35,8 @@ func BenchmarkFlat(b *testing.B) {
 			}
 			b.Run(fmt.Sprintf("hash/%d/flat=%v", size, flat), func(b *testing.B) {
 				h := NewHash(1)
-				if !flat {
-					h.unflatten(0)
+				if h.Put(names[0], ""); flat {
+					Compact(h)
 				}
 				for i := 0; b.Loop(); i++ {
 					if i%16 == 0 {

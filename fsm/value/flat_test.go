@@ -88,19 +88,16 @@ func TestFlatFormIsInvisible(t *testing.T) {
 	flats := 0
 	for seed := range uint64(90) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		z, h, s := NewSortedSet(1), NewHash(1), NewMixedSet(1)
-		z.spread()
-		h.unflatten(0)
-		s.unflatten(0)
-		compact, plain := []Container{NewSortedSet(1), NewHash(1), NewMixedSet(1)}[seed%3], []Container{z, h, s}[seed%3]
+		plain := []Container{NewSortedSet(1), NewHash(1), NewMixedSet(1)}[seed%3]
+		compact := []Container{NewSortedSet(1), NewHash(1), NewMixedSet(1)}[seed%3]
 		keys, longest := 1+r.IntN([]int{3000, 220, 220}[seed%3]), []int{8, MaxFlatString, MaxFlatString + 1}[r.IntN(3)]
-		frozen, was := compact.Clone(1), encodingOf(compact)
+		frozen, was := NewHash(1).Clone(1), encodingOf(NewHash(1))
 		for step := range uint64(2000) {
 			n := r.IntN(keys)
 			key, val := fmt.Sprintf("%0*d", n*7919%(longest+1), n), strings.Repeat("v", r.IntN(longest+1))
 			change(compact, rand.New(rand.NewPCG(seed, step)), key, val)
 			change(plain, rand.New(rand.NewPCG(seed, step)), key, val)
-			if step%40 != 0 || compact.Size() == 0 {
+			if Compact(compact); step%40 != 0 || compact.Size() == 0 {
 				continue
 			}
 			if err := compact.Check(); err != nil {
@@ -140,7 +137,8 @@ func TestFlatMemory(t *testing.T) {
 	for range sets {
 		z := NewSortedSet(1)
 		for i := range members {
-			if z.Put(fmt.Sprintf("%018d", i), float64(i*7919%members)); i%16 == 0 {
+			z.Put(fmt.Sprintf("%018d", i), float64(i*7919%members))
+			if Compact(z); i%16 == 0 {
 				kept = append(kept, z.At(z.Size()/2).Member)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 // maxFlatBytes is the size up to which a sorted set of short members is flat. Finding a member reads a byte for each.
 const maxFlatBytes = 64 << 10
 
-// isFlat reports whether the items are in z.flat, as they are in a new set. Their scores are the values there.
+// isFlat reports whether the items are in z.flat. Their scores are the values there.
 func (z *SortedSet) isFlat() bool { return z.scores == nil }
 
 // staysFlat reports whether a flat set can take one more item.
@@ -40,7 +40,7 @@ func (z *SortedSet) insertFlat(it ranked) {
 	z.flat.insert(rank, it.member, string(score[:]))
 }
 
-// setFlat gives an empty set its items, which are in order and counted.
+// setFlat stores the items of a set, which are in order and counted.
 func (z *SortedSet) setFlat(items []ranked) {
 	var score [8]byte
 	z.flat = flatOf(len(items), func(i int) (key, val string) {
@@ -49,10 +49,25 @@ func (z *SortedSet) setFlat(items []ranked) {
 	})
 }
 
+// flatten makes a small set flat, if its members allow that.
+func (z *SortedSet) flatten() {
+	if z.isFlat() || z.unfit || z.taken > maxFlatBytes || z.movable > 0 {
+		return
+	}
+	items := make([]ranked, 0, z.Size())
+	z.each(0, z.Size(), false, func(it ranked) {
+		items, z.unfit = append(items, it), z.unfit || len(it.member) > MaxFlatString
+	})
+	if !z.unfit {
+		z.order, z.scores = rankTree{}, nil
+		z.setFlat(items)
+	}
+}
+
 // spread moves the items of a flat set to the trees.
 func (z *SortedSet) spread() {
 	items := z.flat
-	*z = SortedSet{epoch: z.epoch, scores: &trie[float64]{epoch: z.epoch}}
+	*z = SortedSet{epoch: z.epoch, unfit: true, scores: &trie[float64]{epoch: z.epoch}}
 	items.each(0, items.len(), false, func(key, val string) bool {
 		z.append(flatItem(strings.Clone(key), val))
 		return true

@@ -12,8 +12,8 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 )
 
-// A SortedSet has members in the order of their scores, and the score of each. A small one is
-// flat. In a larger one each member is in two trees: order finds it by score and rank, scores
+// A SortedSet has members in the order of their scores, and the score of each. Unless it is
+// flat, each member is in two trees: order finds it by score and rank, scores
 // by its name. Only insert, Put and Remove change them, always both.
 type SortedSet struct {
 	epoch  uint64
@@ -22,11 +22,14 @@ type SortedSet struct {
 	scores *trie[float64]
 	taken  int // bytes, as Container.Bytes has them
 
-	movable, cold int // see Memory
+	movable, cold int  // see Memory
+	unfit         bool // it is not to be flat again, since changing its form takes long
 }
 
 // NewSortedSet returns an empty sorted set.
-func NewSortedSet(epoch uint64) *SortedSet { return &SortedSet{epoch: epoch} }
+func NewSortedSet(epoch uint64) *SortedSet {
+	return &SortedSet{epoch: epoch, scores: &trie[float64]{epoch: epoch}}
+}
 
 // Clone shares both trees. Their nodes carry the epoch in which they were made.
 func (z *SortedSet) Clone(epoch uint64) Container { return new(z.copy(epoch)) }
@@ -260,6 +263,9 @@ func (z *SortedSet) Encode(e *Encoder) {
 // DecodeSortedSet reads what Encode wrote.
 func DecodeSortedSet(d *Decoder, epoch uint64) Container {
 	z := NewSortedSet(epoch)
+	if d.Compacts {
+		z.scores = nil
+	}
 	n := d.Uvarint()
 	if n == 0 {
 		d.Fail("empty sorted set")

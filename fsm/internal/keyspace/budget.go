@@ -47,6 +47,11 @@ func (e *Evictor) directory() value.Directory {
 // packs reports whether keys can be packed at a level.
 func (e *Evictor) packs(l uint64) bool { return level.PackedKeys.On(l) && e.directory() != nil }
 
+// compacts reports whether data of such sizes are large enough for small containers to be flat.
+func (e *Evictor) compacts(z *sizes) bool {
+	return e.Store != nil && z.Bytes >= e.Memory/GenerationShare
+}
+
 // forUse returns how much may be resident for the sake of data in use. Beyond ResidentShare that memory is
 // borrowed from requests; see Keyspace.RequestRoom.
 func (e *Evictor) forUse(l uint64) int {

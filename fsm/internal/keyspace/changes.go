@@ -1,5 +1,7 @@
 package keyspace
 
+import "github.com/trivetdb/trivet/fsm/value"
+
 // The size of the data is an estimate that depends on the data alone, so that all nodes
 // refuse the same commands when it exceeds maxmemory. Containers keep the sum of their
 // elements. An object that a command changes is dirty: its database counts the old size
@@ -36,6 +38,11 @@ func (s *Keyspace) Measure(resized func(db int, key string, change, length int))
 	for i := range s.dirty {
 		u := &s.dirty[i]
 		u.in.retime(u.object)
+		if s.entry.compacts && u.first {
+			if c, ok := u.object.Held().(value.Container); ok {
+				value.Compact(c)
+			}
+		}
 		var now, change sizes
 		now.weigh(u.object)
 		change.add(&now)

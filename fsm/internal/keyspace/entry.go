@@ -6,6 +6,8 @@ type entryEviction struct {
 	// room is how many more bytes may become resident. What the entry deletes makes none, since the undo log keeps it.
 	room int
 	keys []warmKey // that have taken room
+
+	compacts bool // what it changes; see value.Compact
 }
 
 type warmKey struct {
@@ -21,6 +23,7 @@ func (s *Keyspace) BeginEntry(smallest int) {
 	generation := (&Evictor{Memory: smallest}).generation()
 	s.evictions = evictionModel{generation: generation, next: s.written + generation}
 	z := s.sizes()
+	s.entry.compacts = s.Eviction.compacts(&z)
 	s.entry.reset(max(s.Eviction.Memory/ResidentShare-z.pinned-z.warm(), s.Eviction.generation()))
 }
 

@@ -68,6 +68,7 @@ func (d *Loader) weigh(z sizes) {
 		return
 	}
 	e := &d.into.Eviction
+	d.Compacts = e.compacts(&z)
 	switch over := e.excess(z, d.level(), e.forUse(d.level())); {
 	case !d.squeezed && (over.others > 0 || e.tight()):
 		d.squeezed, d.pass = true, e.evictAll(true, true)

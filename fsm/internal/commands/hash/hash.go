@@ -2,7 +2,6 @@ package hash
 
 import (
 	"math/big"
-	"slices"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -67,9 +66,7 @@ func hset(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	if slices.ContainsFunc(args[2:], func(arg []byte) bool { return len(arg) > value.MaxFlatString }) {
-		h.Reserve(len(args)/2 - 1)
-	}
+	h.Reserve(len(args)/2 - 1)
 	created := int64(0)
 	for i := 2; i < len(args); i += 2 {
 		if h.Put(string(args[i]), tx.Keep(args[i+1])) {
