@@ -95,6 +95,9 @@ func (f *Frozen) EachStub(do func(value.Stub)) {
 // Packed reports whether an image would be quicker to write and to read, even if it has no stubs.
 func (f *Frozen) Packed() bool { return f.keys.Packed() }
 
+// Packed is Frozen.Packed.
+func (s *State) Packed() bool { return s.store.Keys.Packed() }
+
 // Check walks the whole state and reports every invariant that does not hold. It is for tests.
 func (s *State) Check() error { return s.store.Keys.Check() }
 

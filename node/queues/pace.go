@@ -9,7 +9,7 @@ import (
 const (
 	unpaced    = 200 * time.Millisecond // of a scan, which is all of it in most clusters
 	burst      = 5 * time.Millisecond   // of work between two rests after that
-	restFactor = 59                     // so it takes a sixtieth of a core
+	restFactor = 99                     // so it takes a hundredth of a core
 )
 
 // A pacer makes a long scan rest between its commands.

@@ -20,12 +20,13 @@ import (
 // checkedSnapshots are raft's snapshot files. Raft writes the index, the term and the
 // members beside the state, without a checksum. So the state begins with one of those.
 type checkedSnapshots struct {
-	at     dirPath
-	fs     vfs.FS
-	files  raft.SnapshotStore
-	open   atomic.Int32                      // snapshots that are being written
-	list   task.Mutex                        // held by List
-	newest atomic.Pointer[raft.SnapshotMeta] // as of the last List
+	at       dirPath
+	fs       vfs.FS
+	files    raft.SnapshotStore
+	open     atomic.Int32                      // snapshots that are being written
+	list     task.Mutex                        // held by List
+	newest   atomic.Pointer[raft.SnapshotMeta] // as of the last List
+	verified atomic.Pointer[raft.SnapshotMeta] // by Dir.verifySnapshot, until it is read
 
 	observer host.Observer // may be nil
 }
@@ -145,7 +146,7 @@ func (s *checkedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 // Open implements raft.SnapshotStore. Raft's file store reads the whole state here to check
 // its checksum.
 func (s *checkedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	meta, state, err := s.files.Open(id)
+	meta, state, err := s.read(id)
 	if err != nil {
 		return nil, nil, s.at.damagedf("snapshot %s: %w", id, err)
 	}
@@ -159,6 +160,18 @@ func (s *checkedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, e
 		return nil, nil, s.at.damagedf("snapshot %s: %w", id, err)
 	}
 	return withoutSum(meta), state, nil
+}
+
+// read opens a snapshot. The first to be read after the directory was verified need not be checked again.
+func (s *checkedSnapshots) read(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	verified := s.verified.Swap(nil)
+	if verified == nil || verified.ID != id {
+		return s.files.Open(id)
+	}
+	state, err := vfs.Open(s.fs, s.at.join(snapshotsName, id, "state.bin"))
+	meta := *verified
+	meta.Size += sumSize
+	return &meta, state, err
 }
 
 // withoutSum hides the checksum from raft, which sends Size bytes to others.

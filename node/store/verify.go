@@ -194,6 +194,7 @@ func (d *Dir) verifySnapshot() (*raft.SnapshotMeta, cold.Manifest, error) {
 		return nil, nil, d.at.damagedf("snapshot %s has %d bytes, not %d", newest.name, info.Size(), meta.Size+sumSize)
 	}
 	manifest, _, err := cold.ReadManifest(state)
+	d.snapshots.verified.Store(meta)
 	return meta, manifest, d.at.damaged(err)
 }
 

@@ -14,9 +14,14 @@ import (
 const blocksMark = 100
 
 // Packed reports whether the view has packed keys, which an image takes as they are.
-func (f *View) Packed() bool {
-	for db := range f.DBs {
-		if f.DBs[db].packedKeys() > 0 {
+func (f *View) Packed() bool { return anyPacked(&f.DBs) }
+
+// Packed reports whether any key is packed.
+func (s *Keyspace) Packed() bool { return anyPacked(&s.DBs) }
+
+func anyPacked(dbs *[AllDBs]DB) bool {
+	for db := range dbs {
+		if dbs[db].packedKeys() > 0 {
 			return true
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/store"
@@ -24,6 +25,10 @@ const (
 	leastReplay     = 10 * time.Second
 	replayPerSecond = 50 << 20
 )
+
+// Packed keys load far quicker than their log replays. So a node that has rested for restFactor times as long as
+// its last snapshot took takes the next after a shortShare of the usual log.
+const restFactor, shortShare = 5, 8
 
 // Snapshot takes a snapshot now, unless nothing has been applied.
 func (r *Replica) Snapshot() error { return r.snapshots.save(r.snapshots.threshold()) }
@@ -49,6 +54,7 @@ type snapshotter struct {
 	turn task.Mutex
 
 	failed time.Time // when one last failed; only takeIfDue uses it
+	rested time.Time // see restFactor; guarded by turn
 }
 
 // takeIfDue takes a snapshot once the log is longer than is worth replaying. If the disk has no
@@ -60,7 +66,7 @@ func (s *snapshotter) takeIfDue(ctx context.Context) {
 	defer s.turn.Unlock()
 	full := s.diskFull() && s.dir.Cuttable()
 	s.reclaimer.compact(s.diskFull())
-	due := s.slowToReplay() || s.reclaimer.due()
+	due := s.slowToReplay() || s.reclaimer.due() || s.affordable()
 	if s.dir.LogBytes() < s.budget.least && !full && !due {
 		return
 	}
@@ -84,6 +90,15 @@ func (s *snapshotter) takeIfDue(ctx context.Context) {
 func (s *snapshotter) slowToReplay() bool {
 	worth := leastReplay + time.Duration(s.budget.snapshotSize()/replayPerSecond)*time.Second
 	return time.Duration(s.machine.longTime.Load()) >= worth && s.budget.afterSnapshot() >= 0
+}
+
+// affordable reports whether a snapshot would shorten a restart at little cost; see restFactor.
+func (s *snapshotter) affordable() (packed bool) {
+	if s.dir.LogBytes() < max(s.budget.least, s.threshold()/shortShare) || time.Now().Before(s.rested) || s.budget.afterSnapshot() < 0 {
+		return false
+	}
+	s.machine.view(func(state *fsm.State) { packed = state.Packed() })
+	return packed
 }
 
 // threshold returns how many bytes of log make a snapshot due: SnapshotBytes, or the size of a
@@ -120,6 +135,7 @@ func (s *snapshotter) run(threshold int64) error {
 	switch {
 	case err == nil:
 		s.dir.ResetLogBytes()
+		s.rested = time.Now().Add(restFactor * time.Since(began))
 		s.machine.longTime.Store(0)
 		s.events.Snapshotted(true)
 		s.log.Info("took a snapshot", "log_bytes", bytes, "took", time.Since(began))
