@@ -9,7 +9,7 @@ import (
 )
 
 func TestLongDiscoveryRests(t *testing.T) {
-	for pages, share := range map[int]float64{10: 1, 5000: 0.05} {
+	for pages, share := range map[int]float64{10: 1, 5000: 0.01} {
 		synctest.Test(t, func(t *testing.T) {
 			var r Recorder
 			began, scans := time.Now(), 0

@@ -118,11 +118,15 @@ func (d *Loader) Grown(c value.Container) *value.Spiller {
 
 // added counts a key that is decoded, and evicts its value if memory is short.
 func (d *Loader) added(k *DB, o *Object) {
-	if d.weigh(o.sizes()); d.pass != nil && d.pass.wants(o.sizes()) {
-		d.pass.evict(d.into, k, o, 0)
-	}
-	d.sums.add(new(keySizes(len(o.Key))))
+	key, uncounted := keySizes(len(o.Key)), sizes{}
+	d.sums.add(&key)
 	d.sums.add(new(o.sizes()))
+	uncounted.subtract(&key) // toward the limit, until the next key
+	if d.weigh(uncounted); d.pass != nil && d.pass.wants(o.sizes()) {
+		d.sums.subtract(new(o.sizes()))
+		d.pass.evict(d.into, k, o, 0)
+		d.sums.add(new(o.sizes()))
+	}
 	d.relieve()
 }
 

@@ -28,7 +28,7 @@ func TestDocumentedShares(t *testing.T) {
 		"on an empty cluster":              func(m int) int { return min(cost.LargestWrite(m, 0), largest) },
 		"transaction, at the pinned limit": func(m int) int { return min(cost.LargestWrite(m, cost.PinnedShare.Of(m)), largest) },
 		"clients](#memory)":                cost.ClientShare.Of,
-		"Cache of cold data":               cost.CacheShare.Of,
+		"Least cache of cold data":         cost.CacheShare.Of,
 	} {
 		want := fmt.Sprintf("%s | %d | %d | %d |", row, bytes(512<<20)>>20, bytes(1<<30)>>20, bytes(4<<30)>>20)
 		if !strings.Contains(string(manual), want) {

@@ -189,8 +189,9 @@ func (b *backlog) fill(c *client) {
 			b.finish(c)
 		}
 	}
-	least := int64(len(b.queues) * depth * jobSize * 2 / 3)
+	all := int64(len(b.queues) * depth * jobSize)
 	for _, m := range c.members() {
+		least := min(all*2/3, all-m.size.DataMemory*2/3) // data in use may take over half of the memory
 		for end := time.Now().Add(recoverWithin); m.size.DataMemory > 0 && totalSize(m.segments()) < least && sleep(c.ctx, statusEvery); {
 			if time.Now().After(end) {
 				c.trace.violate("the backlog is not cold: %s has %d bytes in segments", m.Name, totalSize(m.segments()))

@@ -25,23 +25,22 @@ func resultKey(j *job, n int64) string {
 	return fmt.Sprintf("celery-task-meta-%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:16])
 }
 
-// storeResults stores the results from..to as Celery does, and returns how far it has got.
-func storeResults(ctx context.Context, addr string, from, to int64) (stored int64, err error) {
+// storeResults stores the results from..to as Celery does.
+func storeResults(ctx context.Context, addr string, from, to int64) error {
 	var j job
-	err = pipeline(ctx, addr, from, to, func(c *load.Conn, from, to int64) {
+	return pipeline(ctx, addr, from, to, func(c *load.Conn, from, to int64) {
 		for n := from; n < to; n++ {
 			c.Begin(1, "SETEX", resultKey(&j, n), "86400")
 			c.Arg(j[jobSize-resultSize:])
 		}
 	}, func(c *load.Conn, from, to int64) error {
-		for stored = from; stored < to; stored++ {
+		for range to - from {
 			if _, err := c.Receive(); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	return stored, err
 }
 
 // checkResults reads every step-th of the first results.
@@ -113,7 +112,7 @@ func (f *keyFigures) measure(ctx context.Context, e *Env, m peer.Machine, kind p
 					return err
 				}
 			}
-			if _, err := storeResults(ctx, c.addr(), 0, e.Keys); err != nil {
+			if err := storeResults(ctx, c.addr(), 0, e.Keys); err != nil {
 				return err
 			}
 			resident, err := c.resident()
@@ -179,11 +178,28 @@ func (f *keyFigures) search(ctx context.Context, addr string) error {
 	return <-done
 }
 
-// measureResults stores results until the cluster refuses them, and reads a sample after a restart.
+// fillWithResults stores results until a producer is refused, and returns how many it has accepted a job beside.
+// Results themselves would be taken for longer, since they come from workers.
+func fillWithResults(ctx context.Context, addr string, most int64) (stored int64, err error) {
+	const step = 10_000
+	producer, err := load.Dial(ctx, addr)
+	for ; err == nil && stored < most; stored = min(stored+step, most) {
+		if err := storeResults(ctx, addr, stored, min(stored+step, most)); err != nil {
+			return 0, err
+		}
+		_, err = producer.Do("LPUSH", "celery", string(new(job).make(stored)))
+		if refusal, _ := errors.AsType[load.Error](err); strings.HasPrefix(string(refusal), "OOM") {
+			return stored, nil
+		}
+	}
+	return stored, err
+}
+
+// measureResults fills a cluster with results, and reads a sample after a restart.
 func measureResults(ctx context.Context, e *Env) error {
 	return withCluster(ctx, e.Machine, peer.Trivet, e.Memory, func(ctx context.Context, c *cluster) error {
-		stored, err := storeResults(ctx, c.addr(), 0, e.Keys)
-		if refusal, _ := errors.AsType[load.Error](err); err != nil && !strings.HasPrefix(string(refusal), "OOM") {
+		stored, err := fillWithResults(ctx, c.addr(), e.Keys)
+		if err != nil {
 			return err
 		}
 		if err := c.settle(ctx); err != nil {
@@ -196,7 +212,7 @@ func measureResults(ctx context.Context, e *Env) error {
 		err = checkResults(ctx, c.addr(), stored, 97)
 		e.Goal(report.Goal{
 			Name: fmt.Sprintf("Celery results on nodes of %v", c.limit), Bound: goalResults, AtLeast: true, Unit: "keys", Measured: float64(stored),
-			Note: fmt.Sprintf("of %d sent; peak anonymous memory %v; restart after a crash %.1f s", e.Keys, Size(c.peakMemory.Load()), took.Seconds()),
+			Note: fmt.Sprintf("of at most %d; peak anonymous memory %v; restart after a crash %.1f s", e.Keys, Size(c.peakMemory.Load()), took.Seconds()),
 		})
 		return err
 	})
