@@ -142,3 +142,38 @@ func TestReplicasEvictAlike(t *testing.T) {
 		t.Error("nothing was evicted")
 	}
 }
+
+// Once a cluster is older than the time to live of its results, these expire before and after any lock.
+func TestLocksAmongOldResultsAreSpared(t *testing.T) {
+	t.Parallel()
+	const results, locks = 3000, 40
+	m := fsmtest.New(t).Set("maxmemory", "1048576").Set("maxmemory-policy", "volatile-ttl")
+	m.Checks = false
+	for i := range results {
+		m.Do(1, "SET", fmt.Sprint("result:", i), fsmtest.Value64, "EX", strconv.Itoa(1+i/6))
+	}
+	held := []string{"EXISTS"}
+	for i := range locks {
+		held = append(held, fmt.Sprint("lock:", i))
+		m.Do(1, "SET", held[i+1], "token", "EX", strconv.Itoa(30+i))
+	}
+	for m.State.Evicted() < results/2 {
+		if v := m.Do(1, "RPUSH", "q", payloadOf(0, 1000)); v.IsError() {
+			t.Fatal(v.Str)
+		}
+	}
+	if left := m.Do(1, held...).Int; left != locks {
+		t.Errorf("%d locks are left", left)
+	}
+}
+
+func TestUnreachableLimitEvictsNothing(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t).Set("maxmemory-policy", "volatile-ttl")
+	m.Do(1, "RPUSH", "q", payloadOf(0, 1000))
+	m.Do(1, "SET", "result", fsmtest.Value64, "EX", "100")
+	m.Set("maxmemory", "512")
+	if at, _ := m.State.NextDue(); m.State.Len(0) != 2 || at <= m.State.Now() || !m.Do(1, "RPUSH", "q", "job").IsError() {
+		t.Errorf("%d keys are left, and something is due at %d", m.State.Len(0), at)
+	}
+}

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"container/heap"
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
@@ -12,6 +13,7 @@ import (
 const (
 	marginShare = 64      // of the lowest limit
 	maxMargin   = 1 << 20 // bytes
+	lockShare   = 16      // of the margin; a larger key is no lock
 	// maxEvictedPerEntry bounds the time and the undo log of an entry. The leader proposes more entries if need be.
 	maxEvictedPerEntry = 50_000
 )
@@ -19,8 +21,9 @@ const (
 // A Policy deletes keys with a deadline when the data exceed maxmemory or the pinned limit, if the setting
 // maxmemory-policy allows that. It runs between requests, so none sees a key go. Get one from Store.Policy.
 //
-// The keys that expire first go first, except for a margin's worth of them. Those are the locks and heartbeats
-// of workers, which free next to nothing. It goes on until the data are a margin below the limits, so that
+// The keys that expire first go first, except for the locks and heartbeats of workers, which free next to nothing.
+// Those expire before all results, or else were written after the results that expire with them. So it spares a
+// margin's worth of the first keys, and another of those written last. It goes on until the data are a margin below the limits, so that
 // most entries need not look at the keys that it spares.
 type Policy struct {
 	store  *Store
@@ -47,6 +50,15 @@ func (s *Store) limits() (bytes, pinned int) {
 	return bytes, pinned
 }
 
+// goals is limits without a maxmemory that the other keys alone exceed. Deleting would not help, and it may be a typo.
+func (p Policy) goals() (bytes, pinned int) {
+	s := p.store
+	if bytes, pinned = s.limits(); int(s.Bytes())-s.Keys.Volatile() > bytes {
+		bytes = math.MaxInt
+	}
+	return bytes, pinned
+}
+
 // evictable returns how many bytes the policy can free at least.
 func (p Policy) evictable() int {
 	if p.margin < 0 {
@@ -60,7 +72,7 @@ func (p Policy) Due() bool {
 	if p.evictable() == 0 {
 		return false
 	}
-	bytes, pinned := p.store.limits()
+	bytes, pinned := p.goals()
 	return int(p.store.Bytes()) > bytes || p.store.Keys.Pinned() > pinned
 }
 
@@ -84,23 +96,67 @@ func (p Policy) Evict() {
 	s.Entry.EndsWindow = true // the undo log holds what was freed
 }
 
-// victims returns the keys that have to go, the earliest first.
+// victims returns the keys that have to go.
 func (p Policy) victims() (keys []keyspace.Key) {
 	s := p.store
-	maxBytes, maxPinned := s.limits()
+	maxBytes, maxPinned := p.goals()
 	extraBytes, extraPinned := int(s.Bytes())-(maxBytes-p.margin), s.Keys.Pinned()-(maxPinned-p.margin)
-	spare := p.margin
+	take := func(c candidate) {
+		keys = append(keys, c.Key)
+		extraBytes, extraPinned = max(extraBytes, 0)-c.bytes, max(extraPinned, 0)-c.pinned
+	}
+	first, recent, seen := p.margin, recentKeys{}, 0
 	for db, d := range s.Keys.Earliest() {
-		bytes, pinned := s.Keys.DBs[db].Get([]byte(d.Key)).Frees()
-		if bytes <= spare && d.At > s.Now {
-			spare -= bytes
+		o := s.Keys.DBs[db].Get([]byte(d.Key))
+		c := candidate{Key: keyspace.Key{DB: db, Name: d.Key}, rev: o.Rev, place: seen}
+		c.bytes, c.pinned = o.Frees()
+		switch seen++; {
+		case d.At > s.Now && c.bytes <= first:
+			first -= c.bytes
 			continue
+		case d.At > s.Now && c.bytes <= p.margin/lockShare:
+			for heap.Push(&recent, c); recent.bytes > p.margin; {
+				take(heap.Pop(&recent).(candidate))
+			}
+		default:
+			take(c)
 		}
-		keys = append(keys, keyspace.Key{DB: db, Name: d.Key})
-		extraBytes, extraPinned = max(extraBytes, 0)-bytes, max(extraPinned, 0)-pinned
-		if extraBytes <= 0 && extraPinned <= 0 || len(keys) == maxEvictedPerEntry {
+		if len(keys) > 0 && extraBytes <= 0 && extraPinned <= 0 || len(keys) >= maxEvictedPerEntry {
 			break
 		}
 	}
 	return keys
+}
+
+// A candidate is a key with a deadline, and what it would free.
+type candidate struct {
+	keyspace.Key
+	bytes, pinned int
+	rev           uint64
+	place         int // in the order of deadlines
+}
+
+// recentKeys implements heap.Interface. The key that was written first is on top.
+type recentKeys struct {
+	all   []candidate
+	bytes int
+}
+
+func (r *recentKeys) Len() int      { return len(r.all) }
+func (r *recentKeys) Swap(i, j int) { r.all[i], r.all[j] = r.all[j], r.all[i] }
+
+func (r *recentKeys) Less(i, j int) bool {
+	a, b := &r.all[i], &r.all[j]
+	return a.rev < b.rev || a.rev == b.rev && a.place < b.place
+}
+
+func (r *recentKeys) Push(c any) {
+	r.all = append(r.all, c.(candidate))
+	r.bytes += c.(candidate).bytes
+}
+
+func (r *recentKeys) Pop() any {
+	c := r.all[len(r.all)-1]
+	r.all, r.bytes = r.all[:len(r.all)-1], r.bytes-c.bytes
+	return c
 }
