@@ -24,8 +24,9 @@ import (
 
 // A machine describes each node's disk and flags.
 type machine struct {
-	volume   int // MiB, for a load that may fill it; 0 for eight times the memory
-	readRate int // bytes per second; 0 for no limit
+	volume   int  // MiB, for a load that may fill it; 0 for eight times the memory
+	roomy    bool // makes that twenty times, which a restore of the most keys needs
+	readRate int  // bytes per second; 0 for no limit
 	flags    []string
 }
 
@@ -54,8 +55,12 @@ func newLab(t *testing.T, m machine) *lab {
 		l.binary = cluster.Binary(t)
 	}
 	var volumes []*confine.Volume
+	usual := 8 * *memoryMiB
+	if m.roomy {
+		usual = 20 * *memoryMiB
+	}
 	for range *nodes {
-		v, c := confine.NewVolume(t, cmp.Or(m.volume, 8**memoryMiB)), confine.NewCgroup(t, int64(memory()))
+		v, c := confine.NewVolume(t, cmp.Or(m.volume, usual)), confine.NewCgroup(t, int64(memory()))
 		if m.readRate > 0 {
 			c.LimitReads(v, m.readRate)
 		}

@@ -25,6 +25,7 @@ type trial struct {
 }
 
 func (tr trial) run(t *testing.T) {
+	tr.roomy = tr.restore
 	l := newLab(t, tr.machine)
 	if *before != "" {
 		tr.inherit(l)

@@ -56,6 +56,10 @@ func (w *packer) repack(s *Keyspace, k *DB, at int) {
 		due[age] = p.live == 0 || w.garbage && p.dead != nil && frees(p)
 	}
 	o, y := &ps.ages[old], &ps.ages[young]
+	if o.live == 0 { // the young one takes its place, without a copy
+		k.discard(o)
+		*o, *y, due = *y, pack{}, [2]bool{due[young], false}
+	}
 	if fresh := w.takeLoose(s, k, sh); fresh.live > 0 || due[young] {
 		w.merge(s, k, y, &fresh)
 	}

@@ -158,7 +158,7 @@ func (e *evictor) slice(work func(*fsm.State) (more bool)) bool {
 	if store.Stalled() && store.Write() != nil {
 		return false
 	}
-	e.m.views.Pace(evictionSlice)
+	e.m.governor.beforeSlice()
 	more := e.locked(work)
 	return store.Write() == nil && more
 }

@@ -101,6 +101,14 @@ func (g *governor) beforeEntry(index uint64) {
 	}
 }
 
+// beforeSlice holds a pass back likewise. It copies blocks of keys, and a view may keep the old ones.
+func (g *governor) beforeSlice() {
+	g.m.views.Pace(evictionSlice)
+	if g.relief.Gauge.Level() >= pressure.Short {
+		g.relief.Shed()
+	}
+}
+
 // inEntry is called while an entry runs, and panics if that has to end.
 func (g *governor) inEntry() {
 	m := g.m

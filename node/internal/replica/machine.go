@@ -61,7 +61,7 @@ type machine struct {
 	summaryMu sync.Mutex
 	summary   Summary
 
-	longTime atomic.Int64 // nanoseconds of long entries since the last snapshot
+	applyTime atomic.Int64 // nanoseconds of the entries since the last snapshot
 
 	governor  governor
 	evictor   evictor
@@ -174,8 +174,7 @@ func (m *machine) Apply(index uint64, data []byte) any {
 		return result
 	}
 	m.events.Applied(took)
-	if took >= LongEntry {
-		m.longTime.Add(int64(took))
+	if m.applyTime.Add(int64(took)); took >= LongEntry {
 		m.view(func(*fsm.State) {
 			m.log.Warn("applied a long log entry", "index", index, "took", took, "commands", m.names(e))
 		})

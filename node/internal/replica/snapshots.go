@@ -19,7 +19,7 @@ const (
 	noSpacePause = 10 * time.Second
 )
 
-// Long entries make a snapshot due once they have taken leastReplay, and a second more for each
+// Entries make a snapshot due once they have taken leastReplay, and a second more for each
 // replayPerSecond bytes of data.
 const (
 	leastReplay     = 10 * time.Second
@@ -85,11 +85,11 @@ func (s *snapshotter) takeIfDue(ctx context.Context) {
 	}
 }
 
-// slowToReplay reports whether the long entries since the last snapshot have taken more time than
+// slowToReplay reports whether the entries since the last snapshot have taken more time than
 // another snapshot would. Each start would apply them again, however short the log is.
 func (s *snapshotter) slowToReplay() bool {
 	worth := leastReplay + time.Duration(s.budget.snapshotSize()/replayPerSecond)*time.Second
-	return time.Duration(s.machine.longTime.Load()) >= worth && s.budget.afterSnapshot() >= 0
+	return time.Duration(s.machine.applyTime.Load()) >= worth && s.budget.afterSnapshot() >= 0
 }
 
 // affordable reports whether a snapshot would shorten a restart at little cost; see restFactor.
@@ -136,11 +136,11 @@ func (s *snapshotter) run(threshold int64) error {
 	case err == nil:
 		s.dir.ResetLogBytes()
 		s.rested = time.Now().Add(restFactor * time.Since(began))
-		s.machine.longTime.Store(0)
+		s.machine.applyTime.Store(0)
 		s.events.Snapshotted(true)
 		s.log.Info("took a snapshot", "log_bytes", bytes, "took", time.Since(began))
 	case errors.Is(err, consensus.ErrNothingNew), s.machine.stopping():
-		s.machine.longTime.Store(0)
+		s.machine.applyTime.Store(0)
 	default:
 		s.events.Snapshotted(false)
 		s.log.Error("cannot take a snapshot", "err", err)
