@@ -177,3 +177,19 @@ func TestUnreachableLimitEvictsNothing(t *testing.T) {
 		t.Errorf("%d keys are left, and something is due at %d", m.State.Len(0), at)
 	}
 }
+
+func TestNamedLocksAreSparedAmongShortResults(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t).Set("maxmemory", "1048576").Set("maxmemory-policy", "volatile-ttl")
+	m.Checks = false
+	held := []string{"EXISTS"}
+	for i := range 12000 {
+		if m.Do(1, "SET", fmt.Sprint("result:", i), fsmtest.Value64, "PX", strconv.Itoa(30_000+i)); i%300 == 0 {
+			held = append(held, fmt.Sprintf("bull:q:%d:lock", i))
+			m.Do(1, "SET", held[len(held)-1], "token", "PX", strconv.Itoa(30_000+i))
+		}
+	}
+	if left := m.Do(1, held...).Int; int(left) != len(held)-1 || m.State.Evicted() < 6000 {
+		t.Errorf("%d locks are left after %d evictions", left, m.State.Evicted())
+	}
+}

@@ -3,6 +3,7 @@ package exec
 import (
 	"container/heap"
 	"math"
+	"strings"
 
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
@@ -17,6 +18,9 @@ const (
 	// maxEvictedPerEntry bounds the time and the undo log of an entry. The leader proposes more entries if need be.
 	maxEvictedPerEntry = 50_000
 )
+
+// lockSuffix ends the names of BullMQ's locks. They count as written last, since results may live no longer.
+const lockSuffix = ":lock"
 
 // A Policy deletes keys with a deadline when the data exceed maxmemory or the pinned limit, if the setting
 // maxmemory-policy allows that. It runs between requests, so none sees a key go. Get one from Store.Policy.
@@ -109,7 +113,9 @@ func (p Policy) victims() (keys []keyspace.Key) {
 	for db, d := range s.Keys.Earliest() {
 		o := s.Keys.DBs[db].Get([]byte(d.Key))
 		c := candidate{Key: keyspace.Key{DB: db, Name: d.Key}, rev: o.Rev, place: seen}
-		c.bytes, c.pinned = o.Frees()
+		if c.bytes, c.pinned = o.Frees(); strings.HasSuffix(d.Key, lockSuffix) {
+			c.rev = math.MaxUint64
+		}
 		switch seen++; {
 		case d.At > s.Now && c.bytes <= first:
 			first -= c.bytes
