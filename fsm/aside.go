@@ -38,7 +38,7 @@ func (a *aside) put() {
 	}
 	view, used := s.Keys.Freeze(), map[*value.Segment]bool{}
 	defer view.Release()
-	view.EachStub(func(stub value.Stub) { used[stub.Segment] = true })
+	view.SumStubs(func(segment *value.Segment, _, _ int) { used[segment] = true })
 	a.segments = slices.Collect(maps.Keys(used))
 	e := value.NewEncoder(a)
 	e.WriteImage(a.segments)

@@ -63,6 +63,9 @@ func (s *State) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
 // NewYieldingPass returns a pass that makes room for a read that has ended with Crowded.
 func (s *State) NewYieldingPass() *Pass { return (*Pass)(s.store.Keys.NewYieldingPass()) }
 
+// NewStoringPass returns a pass to make once before each image. It lets that refer to blocks of keys that have not changed.
+func (s *State) NewStoringPass() *Pass { return (*Pass)(s.store.Keys.NewStoringPass()) }
+
 // yield makes room for the largest request that an entry may have.
 func (s *State) yield() {
 	if s.store.Keys.Eviction.Store != nil && s.store.Keys.RequestRoom() < math.MaxInt {
@@ -83,6 +86,16 @@ func (s *State) Evict(p *Pass, work int) (done bool) {
 // EachStub calls f with all stubs of the view, in no particular order.
 func (f *Frozen) EachStub(do func(value.Stub)) {
 	f.keys.EachStub(do)
+	f.eachPartStub(do)
+}
+
+// SumStubs reports what EachStub does, partly as sums, without a visit to each key. A segment may come more than once.
+func (f *Frozen) SumStubs(add func(segment *value.Segment, records, bytes int)) {
+	f.keys.SumStubs(add)
+	f.eachPartStub(func(s value.Stub) { add(s.Segment, 1, int(s.Size)) })
+}
+
+func (f *Frozen) eachPartStub(do func(value.Stub)) {
 	if f.fields.Loading != nil {
 		for _, part := range f.fields.Loading.Parts {
 			if stub, cold := part.Stub(); cold {

@@ -66,9 +66,9 @@ func (m *memoryStore) Load(s value.Stub, _ bool, decode func([]byte) any) (v any
 func used(f *fsm.Frozen) []*value.Segment {
 	seen := map[*value.Segment]bool{}
 	list := []*value.Segment{}
-	f.EachStub(func(s value.Stub) {
-		if !seen[s.Segment] {
-			seen[s.Segment], list = true, append(list, s.Segment)
+	f.SumStubs(func(s *value.Segment, _, _ int) {
+		if !seen[s] {
+			seen[s], list = true, append(list, s)
 		}
 	})
 	return list

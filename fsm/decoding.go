@@ -21,6 +21,8 @@ func Decode(r io.Reader) (*State, error) { return Eviction{}.Decode(r, nil) }
 // Decode returns a state with this Eviction, and evicts while it reads, so the data may be larger than
 // the memory. With segments it reads what Frozen.EncodeImage wrote, and otherwise what Frozen.Encode
 // did, or an image that needs none. An error may also be a value.StorageFault.
+//
+// If r has a method Loaded(bytes int), that is told of the blocks of keys which come from the segments instead.
 func (e Eviction) Decode(r io.Reader, segments []*value.Segment) (_ *State, err error) {
 	defer catchStorageFault(&err)
 	buffered := bufio.NewReader(r)
@@ -29,7 +31,11 @@ func (e Eviction) Decode(r io.Reader, segments []*value.Segment) (_ *State, err 
 	if segments != nil || e.Store != nil && string(magic) == imageMagic {
 		d.ReadImage(segments)
 	}
-	return decodeState(d, e, keyspace.Space{})
+	var space keyspace.Space
+	if meter, ok := r.(interface{ Loaded(bytes int) }); ok {
+		space.Loaded = meter.Loaded
+	}
+	return decodeState(d, e, space)
 }
 
 // catchStorageFault is deferred, and turns a value.StorageFault into an error.

@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -101,5 +102,49 @@ func TestFingerprintReadsInTheOrderOfTheDisk(t *testing.T) {
 	}
 	if _, err := m.State.Freeze().Fingerprint(failingWriter{}); !errors.Is(err, io.ErrClosedPipe) || store.reads != keys {
 		t.Errorf("a cancelled fingerprint reads %d records: %v", store.reads-keys, err)
+	}
+}
+
+// A meteredImage counts what Decode loads from segments.
+type meteredImage struct {
+	bytes.Buffer
+	loaded int
+}
+
+func (m *meteredImage) Loaded(bytes int) { m.loaded += bytes }
+
+func TestStoredBlocks(t *testing.T) {
+	t.Parallel()
+	m, store := coldMachine(t, 32<<20)
+	for i := range 100 {
+		m.Do(1, "SET", fmt.Sprint("key", i), "short")
+	}
+	room, want := 0, fingerprint(t, m.State.Freeze())
+	m.State.SetEviction(fsm.Eviction{Store: store, DiskRoom: func() int { return room }})
+	finish(m.State, m.State.NewPass(true, nil))
+	for _, room = range []int{0, 0, 1 << 20, 1 << 20} {
+		if store.written > 0 {
+			t.Fatal("new blocks were stored, or the disk was full")
+		}
+		finish(m.State, m.State.NewStoringPass())
+	}
+	size, sparse := store.written, uint64(len(store.segments)/2)
+	finish(m.State, m.State.NewPass(false, func(s *value.Segment) bool { return s.ID < sparse }))
+	view := m.State.Freeze()
+	view.EachStub(func(s value.Stub) {
+		b := &store.records[s.Segment][s.Offset][s.Size/2]
+		if *b ^= 1; fingerprint(t, view) == want || s.Segment.ID < sparse {
+			t.Errorf("a block in segment %d is not audited, or not moved", s.Segment.ID)
+		}
+		*b ^= 1
+	})
+	var image meteredImage
+	segments := used(view)
+	if err := view.EncodeImage(&image, segments); err != nil {
+		t.Fatal(err)
+	}
+	back, err := fsm.Eviction{Store: store}.Decode(&image, segments)
+	if err != nil || size == 0 || image.loaded != size || fingerprint(t, back.Freeze()) != want {
+		t.Errorf("%d of %d bytes were loaded: %v", image.loaded, size, err)
 	}
 }

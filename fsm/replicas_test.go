@@ -187,6 +187,9 @@ func brief(replies []resp.Value) string {
 // disturb does to one replica what a node may do between any two entries.
 func (r *replicas) disturb() {
 	finish(r.evicted, r.evicted.NewPass(true, nil))
+	if r.rand.IntN(8) == 0 {
+		finish(r.evicted, r.evicted.NewStoringPass())
+	}
 	if r.pass == nil || r.small.Evict(r.pass, 1<<r.rand.IntN(14)) {
 		third := r.rand.Uint64N(3)
 		r.pass = r.small.NewPass(false, func(s *value.Segment) bool { return s.ID%3 == third })

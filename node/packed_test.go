@@ -32,9 +32,10 @@ func TestPackedKeysSurvive(t *testing.T) {
 					}
 				}
 				store(0, keys)
+				leader.must("EVAL", "for i = 1, 600 do redis.call('SADD', 'in each snapshot', i .. string.rep('x', 1000)) end", 0)
 				c.save()
-				if cold := len(leader.coldFiles()) > 0; cold != (name == "cold") {
-					t.Fatalf("%d files of cold data", len(leader.coldFiles()))
+				if cold := leader.replica.Summary().Footprint.Cold; (cold > 0) != (name == "cold") {
+					t.Fatalf("%d bytes are cold", cold)
 				}
 
 				last := leader.dir.NewestSnapshot()
@@ -61,4 +62,84 @@ func TestPackedKeysSurvive(t *testing.T) {
 			})
 		})
 	}
+}
+
+// startStored returns a cluster that has stored its blocks, and a stopped node that has none.
+func startStored(t *testing.T, valueSize int) (c *cluster, absent *member) {
+	c = startCluster(t, 3, func(conf *Config) {
+		smallNode(conf)
+		conf.Host.DataMemory = 8 << 20
+	})
+	leader := c.settled()
+	absent = c.others(leader)[0]
+	absent.stop()
+	for from := 0; from < storedKeys; from += 500 {
+		command := []any{"MSET"}
+		for n := from; n < from+500; n++ {
+			command = append(command, storedKey(n), fmt.Sprintf("%0*d", valueSize, n))
+		}
+		leader.must(command...)
+	}
+	for n := range 3 {
+		c.save()
+		leader.must("DEL", storedKey(n))
+	}
+	c.save()
+	return c, absent
+}
+
+const storedKeys, storedName = 30_000, 60
+
+func storedKey(n int) string { return fmt.Sprintf("%0*d", storedName, n) }
+
+func TestSnapshotsReferToUnchangedKeys(t *testing.T) {
+	t.Parallel()
+	for name, size := range map[string]int{"resident": 5, "cold": 200} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			simulate(t, func(t *testing.T) {
+				c, absent := startStored(t, size)
+				absent.start()
+				c.sameState()
+				for _, m := range c.members {
+					m.kill()
+					m.start()
+				}
+				leader := c.settled()
+				leader.must("DEL", storedKey(3))
+				c.sameState()
+				c.save()
+				for _, m := range c.members {
+					if wrote := m.dir.NewestSnapshot().Size + m.dir.Cold().Written(); wrote > storedKeys*storedName/4 {
+						t.Errorf("%s has written %d bytes for one deletion", m.id(), wrote)
+					}
+				}
+				if n, got := absent.must("DBSIZE"), absent.must("GET", storedKey(4)); n != int64(storedKeys-4) || got != fmt.Sprintf("%0*d", size, 4) {
+					t.Errorf("%v keys, of which one has %v", n, got)
+				}
+				leader.must("FLUSHALL")
+				until(t, "the space is free", func() bool { return len(leader.coldFiles()) == 0 })
+			})
+		})
+	}
+}
+
+func TestDamagedBlockAtStart(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c, m := startStored(t, 5)
+		m.start()
+		c.sameState()
+		id := m.id()
+		m.kill()
+		m.damageCold(4)
+		if _, err := m.open(m.conf); err == nil || !strings.Contains(err.Error(), ".seg") {
+			t.Fatalf("the start ends with %v", err)
+		}
+		m.start()
+		c.settled()
+		if c.sameState(); m.id() == id {
+			t.Error("the node has kept its data")
+		}
+	})
 }

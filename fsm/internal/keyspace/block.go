@@ -118,5 +118,8 @@ func (b *block) add(tag uint64, r *record) {
 	b.data, b.inline = r.append(b.data), b.inline || r.evictable()
 }
 
+// indexHeap is the memory of a record in index and due.
+const indexHeap = 12
+
 // heap returns the memory of a record.
-func (b *block) heap(i int) int { return len(b.raw(i)) + 12 }
+func (b *block) heap(i int) int { return len(b.raw(i)) + indexHeap }

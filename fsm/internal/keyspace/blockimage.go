@@ -1,6 +1,8 @@
 package keyspace
 
 import (
+	"bytes"
+
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/trivetdb/trivet/fsm/value"
@@ -8,9 +10,9 @@ import (
 
 // In an image the packed keys of a database come before its other keys, as their records:
 //
-//	blocks   mark { count(v) records(s) } 0
+//	blocks   mark { count(v) ( records(s) | 0 stub n(v) { dead(v) } ) } 0
 //
-// The mark is the database's number plus blocksMark.
+// The mark is the database's number plus blocksMark. A stored block still has its dead records, so a bitmap of n words follows.
 const blocksMark = 100
 
 // Packed reports whether the view has packed keys, which an image takes as they are.
@@ -39,34 +41,69 @@ func (k *DB) encodeBlocks(e *value.Encoder, db int) {
 	e.Byte(byte(blocksMark + db))
 	for _, sh := range k.shards.used {
 		for p := range sh.packs.all {
-			if p.live == 0 || e.Failed() {
-				continue
-			}
-			e.Uvarint(uint64(p.live))
-			if e.Uvarint(uint64(p.liveBytes())); p.dead == nil {
-				e.Raw(p.data)
-				continue
-			}
-			for i := range p.records {
-				e.Raw(p.raw(i))
+			if p.live > 0 && !e.Failed() {
+				p.encode(e)
 			}
 		}
 	}
 	e.Byte(0)
 }
 
+func (p *pack) encode(e *value.Encoder) {
+	if p.isStored() {
+		e.Uvarint(uint64(len(p.index)))
+		e.Byte(0)
+		e.Stub(p.stored)
+		e.Uvarint(uint64(len(p.dead)))
+		for _, word := range p.dead {
+			e.Uvarint(word)
+		}
+		return
+	}
+	e.Uvarint(uint64(p.live))
+	if e.Uvarint(uint64(p.liveBytes())); p.dead == nil {
+		e.Raw(p.data)
+		return
+	}
+	for i := range p.records {
+		e.Raw(p.raw(i))
+	}
+}
+
+// pack reads what encode wrote behind a count of n. The block has no index yet.
+func (d *Loader) pack(n uint64) pack {
+	p := pack{block: &block{data: d.Bytes(d.Uvarint()), segments: d.into.Eviction.directory(), born: d.into.freezes}, seen: true}
+	if len(p.data) > 0 {
+		return p
+	}
+	p.stored = d.Stub()
+	words := d.Uvarint()
+	if p.stored.Size > maxStoredBlock || words != 0 && words != (n+63)/64 {
+		d.Fail("stored block of %d keys", n)
+	}
+	for ; words > 0 && d.Err == nil; words-- {
+		p.dead = append(p.dead, d.Uvarint())
+	}
+	if d.Err == nil {
+		p.stored.Segment.Store.Read(p.stored, func(data []byte) { p.data = bytes.Clone(data) })
+	}
+	if d.space.Loaded != nil {
+		d.space.Loaded(len(p.data))
+	}
+	return p
+}
+
 // blocks reads what encodeBlocks wrote behind the mark.
 func (d *Loader) blocks(db int) {
 	s := d.into
-	segments := s.Eviction.directory()
 	if !s.Eviction.packs(d.level()) || db >= len(s.DBs) || s.DBs[db].Size > 0 {
 		d.Fail("database %d in blocks", db)
 		return
 	}
 	k := &s.DBs[db]
 	for n := d.Uvarint(); n > 0 && d.Err == nil; n = d.Uvarint() {
-		b := &block{data: d.Bytes(d.Uvarint()), segments: segments, born: s.freezes}
-		hash, z := d.indexBlock(b, n)
+		next := d.pack(n)
+		hash, z := d.indexBlock(k, &next, n)
 		if d.Err != nil {
 			return
 		}
@@ -79,8 +116,8 @@ func (d *Loader) blocks(db int) {
 			d.Fail("third block of a shard")
 			return
 		}
-		*p = pack{block: b, live: len(b.index)}
-		k.Size, k.unlisted = k.Size+p.live, k.unlisted+len(b.due)
+		*p = next
+		k.Size += p.live
 		k.add(&z)
 		k.setHead(p, 0)
 		d.sums.add(&z)
@@ -89,8 +126,10 @@ func (d *Loader) blocks(db int) {
 	}
 }
 
-// indexBlock checks and indexes the n records of a block. It returns the hash of one, and the sizes of all.
-func (d *Loader) indexBlock(b *block, n uint64) (hash uint64, z sizes) {
+// indexBlock checks and indexes the n records of a pack, and counts their deadlines and stubs in k. It returns
+// the hash of one, and the sizes of all.
+func (d *Loader) indexBlock(k *DB, p *pack, n uint64) (hash uint64, z sizes) {
+	b := p.block
 	if d.Err != nil || n > uint64(len(b.data)) {
 		d.Fail("block of %d keys", n)
 		return 0, z
@@ -101,14 +140,22 @@ func (d *Loader) indexBlock(b *block, n uint64) (hash uint64, z sizes) {
 		i, before := len(b.index), hash
 		length = r.parse(b.data[at:])
 		hash = xxhash.Sum64(r.name)
-		if length == 0 || !d.valid(&r) || i > 0 && ((hash^before)>>(64-shardBits) != 0 || b.compare(i-1, tagOf(hash), r.name) >= 0) {
+		if length == 0 || uint64(i) == n || !p.isDead(i) && !d.valid(&r) ||
+			i > 0 && ((hash^before)>>(64-shardBits) != 0 || b.compare(i-1, tagOf(hash), r.name) >= 0) {
 			d.Fail("bad record in a block")
 			return 0, z
 		}
 		if b.index = append(b.index, tagOf(hash)<<offsetBits|uint64(at)); r.at != 0 {
 			d.due = append(d.due, uint32(i))
 		}
-		b.inline = b.inline || r.evictable()
+		if b.inline = b.inline || r.evictable(); p.isDead(i) {
+			z.garbage += length + indexHeap
+			continue
+		}
+		if p.live++; r.at != 0 {
+			k.unlisted++
+		}
+		k.usage.count(&r, 1)
 		z.add(new(r.sizes()))
 	}
 	if uint64(len(b.index)) != n {

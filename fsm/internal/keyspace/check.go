@@ -3,6 +3,7 @@ package keyspace
 import (
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -74,6 +75,13 @@ func (s *Keyspace) checkDB(k *DB) error {
 				bad("key %q: %w", o.Key, err)
 			}
 		}
+	}
+	var stubs usage
+	for r := range k.records {
+		stubs.count(r, 1)
+	}
+	if !maps.Equal(stubs, k.usage) {
+		bad("stubs %v, counted as %v", stubs, k.usage)
 	}
 	if !found {
 		bad("key %q no longer holds the object that was found last", k.last.Key)

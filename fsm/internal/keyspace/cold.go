@@ -95,28 +95,6 @@ func decodeColdValue(d *value.Decoder, form Kind) *coldValue {
 	return &coldValue{Stub: d.Stub(), bytes: uint32(bytes), length: uint32(length), form: form}
 }
 
-// EachStub calls do with all stubs of the view, in no particular order.
-func (f *View) EachStub(do func(value.Stub)) {
-	for db := range f.DBs {
-		if f.DBs[db].cold == 0 {
-			continue
-		}
-		for _, sh := range f.DBs[db].shards.used {
-			for p := range sh.packs.all {
-				p.eachStub(do)
-			}
-			sh.all(func(o *Object) {
-				switch v := o.Held().(type) {
-				case *coldValue:
-					do(v.Stub)
-				case value.Container:
-					value.EachStub(v, do)
-				}
-			})
-		}
-	}
-}
-
 // Uncached returns an object with the value of o, and keeps a cold one out of the cache.
 func (o *Object) Uncached() *Object {
 	if c := o.cold(); c != nil {

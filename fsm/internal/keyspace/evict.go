@@ -66,7 +66,7 @@ func (s *Keyspace) Evict(p *Pass, work int) (done bool) {
 			if p.wants(k.sizes) {
 				p.visitShard(k.shards.at(p.shard))
 			}
-			p.shard, p.unpacked = p.shard+1, p.packer.wants(k.sizes) || p.spiller.Sparse != nil
+			p.shard, p.unpacked = p.shard+1, p.packer.wants(k.sizes)
 		default:
 			p.db, p.shard = p.db+1, 0
 		}

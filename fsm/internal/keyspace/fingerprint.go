@@ -47,7 +47,24 @@ func (f *View) Fingerprint(w io.Writer) (uint64, error) {
 		p.addCold(batch)
 		segments = segments[n:]
 	}
+	p.checkStored()
 	return p.sum, p.read.Flush()
+}
+
+// checkStored spoils the sum if a stored block has changed. Nothing else reads those before the next start.
+func (p *fingerprinter) checkStored() {
+	for db := range p.view.DBs {
+		for _, sh := range p.view.DBs[db].shards.used {
+			for pack := range sh.packs.all {
+				if !pack.isStored() || p.failed() {
+					continue
+				}
+				if p.read.Write(pack.data); !pack.matchesStored() {
+					p.sum++
+				}
+			}
+		}
+	}
 }
 
 func (p *fingerprinter) failed() bool {

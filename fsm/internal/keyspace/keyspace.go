@@ -1,9 +1,11 @@
 package keyspace
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/value"
 )
 
 const (
@@ -122,6 +124,7 @@ type View struct {
 	DBs        [AllDBs]DB
 	level      uint64
 	memory     int // Evictor.Memory
+	segments   value.Directory
 	tombstones tombstones
 	release    func() // may be nil
 }
@@ -129,10 +132,11 @@ type View struct {
 // Freeze returns a view. It copies only the lists of shards: the first write to a shard copies that.
 // The undo log must be empty.
 func (s *Keyspace) Freeze() View {
-	f := View{Index: s.Index, level: s.Level, memory: s.Eviction.Memory, tombstones: tombstones{floor: s.Tombstones.floor, All: slices.Clone(s.Tombstones.All)}}
+	f := View{Index: s.Index, level: s.Level, memory: s.Eviction.Memory, segments: s.Eviction.directory()}
+	f.tombstones = tombstones{floor: s.Tombstones.floor, All: slices.Clone(s.Tombstones.All)}
 	for db := range s.DBs {
 		k := &s.DBs[db]
-		f.DBs[db] = DB{shards: k.shards.clone(), Size: k.Size, sizes: k.sizes, Rev: k.Rev}
+		f.DBs[db] = DB{shards: k.shards.clone(), Size: k.Size, sizes: k.sizes, usage: maps.Clone(k.usage), Rev: k.Rev}
 	}
 	s.epoch++
 	s.viewed = s.epoch

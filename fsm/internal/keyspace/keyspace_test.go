@@ -260,6 +260,8 @@ func testModel(t *testing.T, at uint64, memory int) {
 			busy.Evict(busy.NewPass(false, nil), g.IntN(1<<20))
 		case 3:
 			busy.Evict(busy.NewPass(false, func(*value.Segment) bool { return true }), g.IntN(1<<20))
+		case 5, 6, 7:
+			busy.Evict(busy.NewStoringPass(), g.IntN(1<<20))
 		case 4:
 			busy.Undo.Forget()
 			want.compare(t, &throughImage(t, &busy, store).DBs)

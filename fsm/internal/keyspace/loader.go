@@ -30,6 +30,8 @@ type Space struct {
 	// Rev, unless it is 0, says that the keys are to replace those of Beside. They get it as their revision, and
 	// may be packed if Beside's level allows that.
 	Rev uint64
+	// Loaded is told of bytes that come from the cold store instead of the decoder. It may be nil.
+	Loaded func(bytes int)
 }
 
 // NewLoader returns a loader that fails if the keys do not fit into a space.

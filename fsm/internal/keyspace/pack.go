@@ -28,6 +28,9 @@ type pack struct {
 	dead []uint64 // a bit for each record; nil if all live
 	live int
 
+	stored value.Stub // of the block, or zero; see blockstore.go
+	seen   bool       // by a storing pass
+
 	// Of all its deadlines only the first is among those of the database. Frozen views ignore these two.
 	next int             // its place in due
 	head *value.Deadline // nil for none
@@ -152,6 +155,9 @@ func (s *Keyspace) loosen(k *DB, o *Object) *Object {
 	}
 	p.dead[i/64] |= 1 << (i % 64)
 	p.live--
+	var r record
+	r.parse(p.raw(i))
+	k.usage.count(&r, -1)
 	if o.Due != nil {
 		if k.unlisted--; p.due[p.next] == at.record {
 			k.setHead(p, p.next)
@@ -177,6 +183,7 @@ func (s *Keyspace) revive(k *DB, at place) {
 	s.restore(k, string(r.name), nil)
 	p.dead[i/64] &^= 1 << (i % 64)
 	p.live++
+	k.usage.count(&r, 1)
 	if r.at != 0 {
 		k.unlisted++
 		if due := p.searchDue(p.due, r.at, r.name); due < p.next {
@@ -225,13 +232,4 @@ func (s *Keyspace) Earliest() iter.Seq2[int, *value.Deadline] {
 		}
 		return nil
 	})
-}
-
-func (p *pack) eachStub(do func(value.Stub)) {
-	var r record
-	for i := range p.records {
-		if r.parse(p.raw(i)); r.cold {
-			do(r.stub(p.segments))
-		}
-	}
 }

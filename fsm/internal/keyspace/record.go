@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"encoding/binary"
-	"fmt"
 
 	"github.com/trivetdb/trivet/fsm/value"
 )
@@ -43,11 +42,7 @@ func (r *record) point(s value.Stub) {
 }
 
 func (r *record) stub(segments value.Directory) value.Stub {
-	segment := segments.Segment(r.segment)
-	if segment == nil {
-		panic(value.StorageFault{Err: fmt.Errorf("a key refers to segment %016x, which is gone", r.segment)})
-	}
-	return value.Stub{Segment: segment, Offset: r.offset, Size: r.size}
+	return value.Stub{Segment: segmentOf(segments, r.segment), Offset: r.offset, Size: r.size}
 }
 
 func (r *record) append(b []byte) []byte {

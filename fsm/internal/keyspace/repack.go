@@ -15,6 +15,7 @@ type packer struct {
 	loose    bool // take the keys out of the tables
 	garbage  bool // get rid of dead records
 	shorts   bool // evict short strings
+	stores   bool // see NewStoringPass
 
 	fresh   block // its memory is reused
 	slots   []slot
@@ -30,7 +31,7 @@ const (
 
 // wants reports whether a database of such sizes has work for the packer.
 func (w *packer) wants(z sizes) bool {
-	return w.loose && z.loose > 0 || w.garbage && z.garbage > 0 || w.shorts && z.inline > 0
+	return w.stores || w.segments != nil && w.spiller.Sparse != nil || w.loose && z.loose > 0 || w.garbage && z.garbage > 0 || w.shorts && z.inline > 0
 }
 
 // repack rebuilds the blocks of a shard. It drops the undo log, which refers to records by their places.
@@ -66,6 +67,9 @@ func (w *packer) repack(s *Keyspace, k *DB, at int) {
 	if due[old] || y.live > 0 && (o.block == nil || len(y.data) > len(o.data)/youngShare && frees(o)) {
 		w.merge(s, k, o, y)
 	}
+	for p := range ps.all {
+		w.store(p)
+	}
 	if o.block == nil && y.block == nil {
 		sh.packs = nil
 	}
@@ -98,6 +102,7 @@ func (w *packer) takeLoose(s *Keyspace, k *DB, sh *shard) pack {
 		k.subtract(new(keySizes(len(r.name))))
 		k.subtract(new(one.o.sizes()))
 		k.add(new(r.sizes()))
+		k.usage.count(&r, 1)
 		k.leave(one.o)
 		sh.own(one.tag, s.freezes)
 		sh.remove(one.tag, r.name)
@@ -147,7 +152,9 @@ func (w *packer) rewrite(s *Keyspace, k *DB, p *pack, shorts bool) {
 	for i := range p.records {
 		r.parse(p.raw(i))
 		k.subtract(new(r.sizes()))
+		k.usage.count(&r, -1)
 		w.evict(&r, shorts)
+		k.usage.count(&r, 1)
 		k.add(new(r.sizes()))
 		b.add(p.tag(i), &r)
 	}

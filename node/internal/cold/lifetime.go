@@ -75,8 +75,10 @@ func (s *Store) Seal() Mark {
 // Usage says how many bytes of each segment a state uses.
 type Usage map[*value.Segment]int64
 
-// Add counts a stub.
-func (u Usage) Add(stub value.Stub) { u[stub.Segment] += headerSize + int64(stub.Size) }
+// Add counts records of so many bytes in all.
+func (u Usage) Add(segment *value.Segment, records, bytes int) {
+	u[segment] += int64(headerSize*records + bytes)
+}
 
 // Segments returns the segments, by ID.
 func (u Usage) Segments() []*value.Segment {

@@ -84,7 +84,7 @@ func (f *fixture) snapshot() Manifest {
 	f.t.Helper()
 	mark, usage := f.Seal(), Usage{}
 	for _, stub := range f.stubs {
-		usage.Add(stub)
+		usage.Add(stub.Segment, 1, int(stub.Size))
 	}
 	f.must(f.Sync())
 	m := f.Manifest(usage.Segments())
@@ -267,7 +267,7 @@ func TestSparse(t *testing.T) {
 	every := func(n int) Usage {
 		u := Usage{}
 		for i := 0; i < len(f.stubs); i += n {
-			u.Add(f.stubs[i])
+			u.Add(f.stubs[i].Segment, 1, int(f.stubs[i].Size))
 		}
 		return u
 	}

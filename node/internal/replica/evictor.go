@@ -18,6 +18,8 @@ const (
 	maxRest = 20 * time.Millisecond
 	// pacedFor limits the pacing of a pass that holds up a snapshot, since producers may be faster.
 	pacedFor = 2 * time.Second
+	// storingPacedFor is longer, since producers add nothing to that pass.
+	storingPacedFor = time.Minute
 )
 
 // leastSqueezeShare is the part of the memory that must be evictable, by the estimate, for a tight heap to be
@@ -108,9 +110,10 @@ func (e *evictor) relieve(s *fsm.State) (more bool) {
 	return true
 }
 
-// beforeSnapshot evicts what is due later, so that the snapshot need not write it. A paced pass takes most
-// of it, and a quick one what has arrived meanwhile.
+// beforeSnapshot stores unchanged keys and evicts what is due later, so that the snapshot need not write them. A paced
+// pass evicts most, and a quick one what has arrived meanwhile.
 func (e *evictor) beforeSnapshot() {
+	e.finish((*fsm.State).NewStoringPass, storingPacedFor, nil)
 	if e.pass(true, nil, pacedFor, nil) {
 		e.pass(true, nil, 0, nil)
 	}

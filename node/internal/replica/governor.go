@@ -169,8 +169,14 @@ type governedReader struct {
 // Read implements io.Reader.
 func (r *governedReader) Read(b []byte) (int, error) {
 	n, err := r.from.Read(b[:min(len(b), checkBytes)])
-	if r.read += int64(n); !r.g.due(n) || r.g.measure() < pressure.Tight {
-		return n, err
+	r.Loaded(n)
+	return n, err
+}
+
+// Loaded counts bytes of the snapshot. fsm.Eviction.Decode calls it for those that are in segments.
+func (r *governedReader) Loaded(bytes int) {
+	if r.read += int64(bytes); !r.g.due(bytes) || r.g.measure() < pressure.Tight {
+		return
 	}
 	if short := r.g.free(r.patience); short != nil {
 		rest, _ := io.Copy(io.Discard, r.from) // it only serves the estimate
@@ -178,5 +184,4 @@ func (r *governedReader) Read(b []byte) (int, error) {
 		r.g.m.abandon(fmt.Errorf("load the snapshot: %w", advise(short, int64(needs), 0)))
 		panic(value.StorageFault{Err: *r.g.m.abandoned.Load()})
 	}
-	return n, err
 }

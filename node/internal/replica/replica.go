@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -94,6 +95,8 @@ func Open(cfg Config) (*Replica, error) {
 	if r.group, err = consensus.Open(c, r.machine); err != nil {
 		if why := r.machine.abandoned.Load(); why != nil { // Raft's error does not say why a snapshot was not loaded
 			err = *why
+		} else if why := c.Dir.Cold().Err(); why != nil {
+			err = fmt.Errorf("load the snapshot: %w; start the node again, and it checks that file", why)
 		}
 		return nil, err
 	}

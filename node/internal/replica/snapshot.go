@@ -77,7 +77,7 @@ func (s *snapshot) Write(to io.Writer) error {
 	defer s.of.views.Snapshot()()
 	defer s.frozen.Release()
 	w := &throttledWriter{to: to, of: s.of, began: time.Now()}
-	if s.frozen.EachStub(s.usage.Add); len(s.usage) == 0 && !s.frozen.Packed() || !s.image {
+	if s.frozen.SumStubs(s.usage.Add); len(s.usage) == 0 && !s.frozen.Packed() || !s.image {
 		return s.frozen.Encode(w)
 	}
 	segments := s.usage.Segments()

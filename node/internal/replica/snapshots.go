@@ -149,12 +149,12 @@ func (s *snapshotter) run(threshold int64) error {
 }
 
 // keepLog has the leader's next snapshot leave the entries that a member needs, up to a quarter of the data
-// and of the free space. With cold data snapshots are frequent, and each would otherwise send a member that
+// and of the free space. With segments snapshots are frequent, and each would otherwise send a member that
 // is absent, or is receiving one, back to the start.
 func (s *snapshotter) keepLog(threshold int64) {
 	from, leads := s.needed()
 	var bytes int64
-	if leads && threshold > 0 && s.machine.footprint().Cold > 0 {
+	if leads && threshold > 0 && s.dir.Cold().DiskBytes() > 0 {
 		bytes = min(s.machine.bytes.Load(), s.budget.afterSnapshot()) / 4
 	}
 	s.dir.KeepLog(from, s.machine.applied.load(), bytes)
