@@ -63,7 +63,7 @@ func (s *State) NewPass(snapshot bool, sparse func(*value.Segment) bool) *Pass {
 // NewYieldingPass returns a pass that makes room for a read that has ended with Crowded.
 func (s *State) NewYieldingPass() *Pass { return (*Pass)(s.store.Keys.NewYieldingPass()) }
 
-// NewStoringPass returns a pass to make once before each image. It lets that refer to blocks of keys that have not changed.
+// NewStoringPass returns a pass that stores new blocks of keys, so that an image can refer to them.
 func (s *State) NewStoringPass() *Pass { return (*Pass)(s.store.Keys.NewStoringPass()) }
 
 // yield makes room for the largest request that an entry may have.
@@ -107,9 +107,6 @@ func (f *Frozen) eachPartStub(do func(value.Stub)) {
 
 // Packed reports whether an image would be quicker to write and to read, even if it has no stubs.
 func (f *Frozen) Packed() bool { return f.keys.Packed() }
-
-// Packed is Frozen.Packed.
-func (s *State) Packed() bool { return s.store.Keys.Packed() }
 
 // Check walks the whole state and reports every invariant that does not hold. It is for tests.
 func (s *State) Check() error { return s.store.Keys.Check() }

@@ -28,6 +28,8 @@ type memoryStore struct {
 
 func newMemoryStore() *memoryStore { return &memoryStore{records: map[*value.Segment][][]byte{}} }
 
+func (m *memoryStore) PutApart(record []byte) value.Stub { return m.Put(record) }
+
 func (m *memoryStore) Put(record []byte) value.Stub {
 	if n := len(m.segments); n == 0 || len(m.records[m.segments[n-1]])%8 == 0 {
 		m.segments = append(m.segments, &value.Segment{ID: uint64(n), Store: m})

@@ -122,9 +122,9 @@ func TestStoredBlocks(t *testing.T) {
 	room, want := 0, fingerprint(t, m.State.Freeze())
 	m.State.SetEviction(fsm.Eviction{Store: store, DiskRoom: func() int { return room }})
 	finish(m.State, m.State.NewPass(true, nil))
-	for _, room = range []int{0, 0, 1 << 20, 1 << 20} {
+	for _, room = range []int{0, 1 << 20} {
 		if store.written > 0 {
-			t.Fatal("new blocks were stored, or the disk was full")
+			t.Fatal("blocks were stored on a full disk")
 		}
 		finish(m.State, m.State.NewStoringPass())
 	}

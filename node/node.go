@@ -60,12 +60,22 @@ type Node struct {
 // Open starts a node. It accepts clients at once, but they wait until the node is in a cluster with
 // a leader. Errors say what to fix. They wrap store.ErrDamaged if the data directory cannot be
 // trusted.
-func Open(cfg Config) (_ *Node, err error) {
+func Open(cfg Config) (*Node, error) {
 	if cfg.files == nil { // the caller has not validated it
 		if err := cfg.Validate(); err != nil {
 			return nil, err
 		}
 	}
+	const attempts = 3
+	n, err := openNode(cfg)
+	for i := 1; i < attempts && errors.Is(err, replica.ErrColdLoad); i++ {
+		cfg.Log.Error("opening the data directory again, to check a file", "err", err)
+		n, err = openNode(cfg)
+	}
+	return n, err
+}
+
+func openNode(cfg Config) (_ *Node, err error) {
 	n := &Node{lifecycle: newLifecycle(cfg.Log), cfg: cfg, views: &pressure.Views{Gauge: cfg.gauge(), Log: cfg.Log}}
 	if n.metrics, err = newMetrics(); err != nil {
 		return nil, err

@@ -133,9 +133,6 @@ func TestDamagedBlockAtStart(t *testing.T) {
 		id := m.id()
 		m.kill()
 		m.damageCold(4)
-		if _, err := m.open(m.conf); err == nil || !strings.Contains(err.Error(), ".seg") {
-			t.Fatalf("the start ends with %v", err)
-		}
 		m.start()
 		c.settled()
 		if c.sameState(); m.id() == id {

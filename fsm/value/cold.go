@@ -29,6 +29,8 @@ type Directory interface {
 	Segment(id uint64) *Segment
 	// Pinned reports whether a frozen view may exist.
 	Pinned() bool
+	// PutApart is Put into segments of their own, for records that become garbage at other times than values.
+	PutApart(record []byte) Stub
 }
 
 // A Segment is a run of records that are deleted together. A store has one Segment for each ID.

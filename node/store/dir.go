@@ -329,6 +329,10 @@ func (d *Dir) Fresh() (bool, error) {
 // called, since the newest snapshot.
 func (d *Dir) LogBytes() int64 { return d.log.bytes.Load() }
 
+// ReplayBytes returns the bytes of the entries behind the newest snapshot. Unlike LogBytes, that includes those
+// which arrived while it was written.
+func (d *Dir) ReplayBytes() int64 { return d.log.sizes.after(d.NewestSnapshot().Index) }
+
 // ResetLogBytes sets LogBytes to zero, after a snapshot.
 func (d *Dir) ResetLogBytes() { d.log.bytes.Store(0) }
 

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"bytes"
 	"cmp"
+	"math/bits"
 	"slices"
 	"sort"
 
@@ -87,26 +88,36 @@ func (b *block) searchDue(list []uint32, at int64, name []byte) int {
 	})
 }
 
-// sortDue sorts a list of records that expire.
+// sortDue sorts a list of records that expire. Plain numbers sort far quicker, so it goes by the leading bits of the
+// deadlines first.
 func (b *block) sortDue(list []uint32) {
-	type due struct {
-		at     int64
-		record uint32
+	if len(list) < 2 {
+		return
 	}
-	all := make([]due, len(list))
+	keys := make([]uint64, len(list))
 	for i, record := range list {
 		at, _ := b.deadline(record)
-		all[i] = due{at, record}
+		keys[i] = uint64(at)
 	}
-	slices.SortFunc(all, func(x, y due) int {
-		if x.at != y.at {
-			return cmp.Compare(x.at, y.at)
+	low := bits.Len(uint(len(b.index)))
+	dropped := max(bits.Len64(slices.Max(keys))+low-64, 0)
+	for i, record := range list {
+		keys[i] = keys[i]>>dropped<<low | uint64(record)
+	}
+	slices.Sort(keys)
+	first := 0 // with the same leading bits
+	for i, key := range keys {
+		if list[i] = uint32(key & (1<<low - 1)); i+1 == len(keys) || keys[i+1]>>low != key>>low {
+			slices.SortFunc(list[first:i+1], b.compareDue)
+			first = i + 1
 		}
-		return bytes.Compare(b.name(int(x.record)), b.name(int(y.record)))
-	})
-	for i := range all {
-		list[i] = all[i].record
 	}
+}
+
+func (b *block) compareDue(i, j uint32) int {
+	at, name := b.deadline(i)
+	other, otherName := b.deadline(j)
+	return cmp.Or(cmp.Compare(at, other), bytes.Compare(name, otherName))
 }
 
 // add appends a record while the block is built. It must come behind the others.

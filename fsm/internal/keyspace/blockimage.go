@@ -72,7 +72,7 @@ func (p *pack) encode(e *value.Encoder) {
 
 // pack reads what encode wrote behind a count of n. The block has no index yet.
 func (d *Loader) pack(n uint64) pack {
-	p := pack{block: &block{data: d.Bytes(d.Uvarint()), segments: d.into.Eviction.directory(), born: d.into.freezes}, seen: true}
+	p := pack{block: &block{data: d.Bytes(d.Uvarint()), segments: d.into.Eviction.directory(), born: d.into.freezes}}
 	if len(p.data) > 0 {
 		return p
 	}

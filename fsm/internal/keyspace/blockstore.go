@@ -6,18 +6,20 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
-// A block that outlives a snapshot is stored as a cold record, so that later images need only its stub. It stays in
-// memory. Most blocks of a growing keyspace are rebuilt sooner, and would only leave garbage in the segments.
+// Ahead of a snapshot, a block is stored as a cold record, so that images need only its stub. It stays in memory.
 
 // maxStoredBlock is the size of the largest block that is stored. That takes a copy, with the state locked.
 const maxStoredBlock = 4 << 20
 
-// NewStoringPass returns a pass that stores the blocks which the last such pass has seen, if the disk has ample space.
+// NewStoringPass returns a pass that stores the new blocks, if the disk has ample space.
 func (s *Keyspace) NewStoringPass() *Pass {
 	e, z := &s.Eviction, s.sizes()
 	p := &Pass{spiller: value.Spiller{Store: e.Store}}
 	if e.packs(s.Level) && (e.DiskRoom == nil || e.DiskRoom()/snapshotCopies >= z.resident()) {
 		p.packer = packer{segments: e.directory(), spiller: &p.spiller, stores: true}
+		if z.loose > maxLoose/16 && s.Packed() { // loose keys take ten times as long to load
+			p.packer.loose, p.packer.shorts = true, e.excess(z, s.Level, e.forUse(s.Level)).short
+		}
 	}
 	return p
 }
@@ -26,12 +28,12 @@ func (p *pack) isStored() bool { return p.stored.Segment != nil }
 
 // store gives a pack's block a stub if that is due, or a new one if its segment is sparse.
 func (w *packer) store(p *pack) {
-	due := w.stores && p.seen && len(p.data) <= maxStoredBlock
-	if p.seen = p.seen || w.stores; p.isStored() {
+	due := w.stores && len(p.data) <= maxStoredBlock
+	if p.isStored() {
 		due = w.spiller.Moves(p.stored)
 	}
 	if due {
-		p.stored = w.spiller.Store.Put(p.data)
+		p.stored = w.segments.PutApart(p.data)
 		w.spiller.Left -= len(p.data)
 	}
 }

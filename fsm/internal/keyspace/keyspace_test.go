@@ -137,6 +137,8 @@ type memoryStore struct {
 func (m *memoryStore) Segment(uint64) *value.Segment { return &m.segment }
 func (m *memoryStore) Pinned() bool                  { return m.pinned }
 
+func (m *memoryStore) PutApart(record []byte) value.Stub { return m.Put(record) }
+
 func (m *memoryStore) Put(record []byte) value.Stub {
 	m.records, m.segment.Store = append(m.records, bytes.Clone(record)), m
 	return value.Stub{Segment: &m.segment, Offset: uint32(len(m.records) - 1), Size: uint32(len(record))}

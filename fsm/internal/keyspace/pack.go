@@ -29,7 +29,6 @@ type pack struct {
 	live int
 
 	stored value.Stub // of the block, or zero; see blockstore.go
-	seen   bool       // by a storing pass
 
 	// Of all its deadlines only the first is among those of the database. Frozen views ignore these two.
 	next int             // its place in due

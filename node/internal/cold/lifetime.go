@@ -42,6 +42,8 @@ func (s *Store) pin(future bool) (release func()) {
 	}
 }
 
+var _ value.Directory = (*Store)(nil)
+
 // Pinned implements value.Directory.
 func (s *Store) Pinned() bool {
 	s.mu.Lock()

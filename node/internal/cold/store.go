@@ -71,6 +71,7 @@ type Store struct {
 	madeDir                     atomic.Bool
 	onFull                      atomic.Pointer[func(pending int64) error]
 	diskBytes                   atomic.Int64 // of all segments
+	apart                       atomic.Int64 // see WrittenApart
 	reads, hits, written        atomic.Uint64
 
 	mu       sync.Mutex // guards what follows, and is never held during I/O

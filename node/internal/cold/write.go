@@ -32,15 +32,27 @@ const (
 type growing struct {
 	*segment
 	sealed          bool   // it gets no more records
+	apart           bool   // its records are from PutApart
 	pending         []byte // the records behind written
 	written, synced int64
 	file            vfs.File // nil until the first write
 }
 
 // Put implements value.ColdStore.
-func (s *Store) Put(record []byte) value.Stub {
+func (s *Store) Put(record []byte) value.Stub { return s.put(record, false) }
+
+// PutApart implements value.Directory.
+func (s *Store) PutApart(record []byte) value.Stub {
+	s.apart.Add(headerSize + int64(len(record)))
+	return s.put(record, true)
+}
+
+// WrittenApart returns the part of Written that has come from PutApart.
+func (s *Store) WrittenApart() int64 { return s.apart.Load() }
+
+func (s *Store) put(record []byte, apart bool) value.Stub {
 	s.mu.Lock()
-	g := s.tail()
+	g := s.tail(apart)
 	stub := value.Stub{Segment: &g.Segment, Offset: uint32(g.size), Size: uint32(len(record))}
 	g.pending = appendRecord(g.pending, g.ID, stub.Offset, record)
 	g.size += headerSize + int64(len(record))
@@ -90,14 +102,16 @@ func (s *Store) Pending() int64 {
 }
 
 // tail returns the segment for the next record. The caller holds mu.
-func (s *Store) tail() *growing {
-	if n := len(s.growing); n > 0 && !s.growing[n-1].sealed {
-		return s.growing[n-1]
+func (s *Store) tail(apart bool) *growing {
+	for _, g := range s.growing {
+		if !g.sealed && g.apart == apart {
+			return g
+		}
 	}
 	// IDs are random, because a segment keeps its ID when it is copied to another node.
 	var id [8]byte
 	_, _ = rand.Read(id[:]) // never fails
-	g := &growing{segment: s.register(Entry{ID: binary.LittleEndian.Uint64(id[:])})}
+	g := &growing{segment: s.register(Entry{ID: binary.LittleEndian.Uint64(id[:])}), apart: apart}
 	s.growing = append(s.growing, g)
 	return g
 }

@@ -183,3 +183,8 @@ func (b *diskBudget) snapshotSize() int64 {
 	}
 	return bytes + f.Passing
 }
+
+// lastSnapshotCost returns the bytes that were written for the last snapshot.
+func (b *diskBudget) lastSnapshotCost() int64 {
+	return b.dir.NewestSnapshot().Size + b.machine.evictor.stored.Load()
+}

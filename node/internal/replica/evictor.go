@@ -32,6 +32,8 @@ type evictor struct {
 	due chan struct{}
 	// tight has passes take everything, whatever the estimates say. It is set until one has done so.
 	tight atomic.Bool
+	// stored is the bytes of the blocks of keys that were stored for the last snapshot.
+	stored atomic.Int64
 
 	// The machine's lock guards these.
 	pressure fsm.Pressure
@@ -110,11 +112,12 @@ func (e *evictor) relieve(s *fsm.State) (more bool) {
 	return true
 }
 
-// beforeSnapshot stores unchanged keys and evicts what is due later, so that the snapshot need not write them. A paced
+// beforeSnapshot evicts what is due later and stores new blocks of keys, so that the snapshot need not write them. A paced
 // pass evicts most, and a quick one what has arrived meanwhile.
 func (e *evictor) beforeSnapshot() {
-	e.finish((*fsm.State).NewStoringPass, storingPacedFor, nil)
-	if e.pass(true, nil, pacedFor, nil) {
+	delayed, before := e.pass(true, nil, pacedFor, nil), e.m.cold.WrittenApart()
+	delayed = e.finish((*fsm.State).NewStoringPass, storingPacedFor, nil) || delayed
+	if e.stored.Store(e.m.cold.WrittenApart() - before); delayed {
 		e.pass(true, nil, 0, nil)
 	}
 }

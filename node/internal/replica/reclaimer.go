@@ -82,7 +82,7 @@ func (r *reclaimer) due() bool {
 		}
 		return garbage >= max(least/8, size/2)
 	}
-	return garbage >= max(least, 2*r.dir.NewestSnapshot().Size)
+	return garbage >= max(least, 2*r.budget.lastSnapshotCost())
 }
 
 // compact copies the records of sparse segments, as the last snapshot has found them, and reports whether there

@@ -96,7 +96,7 @@ func Open(cfg Config) (*Replica, error) {
 		if why := r.machine.abandoned.Load(); why != nil { // Raft's error does not say why a snapshot was not loaded
 			err = *why
 		} else if why := c.Dir.Cold().Err(); why != nil {
-			err = fmt.Errorf("load the snapshot: %w; start the node again, and it checks that file", why)
+			err = fmt.Errorf("%w: %w", ErrColdLoad, why)
 		}
 		return nil, err
 	}

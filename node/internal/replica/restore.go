@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -9,6 +10,9 @@ import (
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/node/internal/cold"
 )
+
+// ErrColdLoad is in the error of Open if a segment has failed. Opening the data directory again checks that segment.
+var ErrColdLoad = errors.New("load the snapshot")
 
 // Restore implements consensus.StateMachine. It is called at the start, and when the leader no
 // longer has the entries that this node lacks.

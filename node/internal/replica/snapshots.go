@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/store"
@@ -28,7 +27,7 @@ const (
 
 // Packed keys load far quicker than their log replays. So a node that has rested for restFactor times as long as
 // its last snapshot took takes the next after a shortShare of the usual log.
-const restFactor, shortShare = 5, 8
+const restFactor, shortShare = 3, 8
 
 // Snapshot takes a snapshot now, unless nothing has been applied.
 func (r *Replica) Snapshot() error { return r.snapshots.save(r.snapshots.threshold()) }
@@ -93,19 +92,16 @@ func (s *snapshotter) slowToReplay() bool {
 }
 
 // affordable reports whether a snapshot would shorten a restart at little cost; see restFactor.
-func (s *snapshotter) affordable() (packed bool) {
-	if s.dir.LogBytes() < max(s.budget.least, s.threshold()/shortShare) || time.Now().Before(s.rested) || s.budget.afterSnapshot() < 0 {
-		return false
-	}
-	s.machine.view(func(state *fsm.State) { packed = state.Packed() })
-	return packed
+func (s *snapshotter) affordable() bool {
+	return s.machine.evictor.stored.Load() > 0 && time.Now().After(s.rested) &&
+		s.dir.ReplayBytes() >= max(s.budget.least, s.threshold()/shortShare) && s.budget.afterSnapshot() >= 0
 }
 
 // threshold returns how many bytes of log make a snapshot due: SnapshotBytes, or the size of a
 // snapshot if that is more, so that a large state is not rewritten for a short log. The log must
 // leave space for the next snapshot.
 func (s *snapshotter) threshold() int64 {
-	size := min(s.dir.NewestSnapshot().Size, s.budget.snapshotSize())
+	size := min(s.budget.lastSnapshotCost(), s.budget.snapshotSize())
 	if s.machine.footprint().Cold > 0 && s.budget.images() {
 		size *= 2 // cold data are written twice already, to the log and to a segment
 	}
