@@ -38,6 +38,9 @@ func TestPackedKeysSurvive(t *testing.T) {
 					t.Fatalf("%d bytes are cold", cold)
 				}
 
+				leader.must("EVAL", "for i = 1, 2000 do redis.call('SET', 'in a new block ' .. i, i) end", 0)
+				time.Sleep(time.Second)
+				c.save()
 				last := leader.dir.NewestSnapshot()
 				leader.must("SET", "log", strings.Repeat("x", int(last.Size/2)))
 				if time.Sleep(time.Minute); leader.dir.NewestSnapshot().Index == last.Index {
