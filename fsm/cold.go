@@ -118,14 +118,15 @@ type Footprint struct {
 	Pinned, PinnedLimit int64
 	// Resident is in this node's memory, and includes Pinned. Cold is on its disk only.
 	Resident, Cold int64
-	// Passing is what a snapshot has besides the data: large writes that are arriving, and pops that are not delivered yet.
+	// Passing is what a snapshot has besides the data: large writes that are arriving, pops that are not delivered yet,
+	// and the names of keys that were just deleted.
 	Passing int64
 }
 
 // Footprint returns the present estimates.
 func (s *State) Footprint() Footprint {
 	pinned, resident, cold := s.store.Keys.Footprint()
-	passing := s.store.Deliveries.Bytes
+	passing := s.store.Deliveries.Bytes + s.store.Keys.Tombstones.Bytes
 	for i := range s.store.Large {
 		passing += cap(s.store.Large[i].Got)
 	}

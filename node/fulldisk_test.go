@@ -420,3 +420,22 @@ func TestFullDiskLargeTransactions(t *testing.T) {
 		})
 	}
 }
+
+// Another process fills the disk while nothing is cold. Deleting takes more log than is left, and so a snapshot.
+func TestFullDiskResidentKeys(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		const keys = 1000
+		m := startCluster(t, 1, func(conf *Config) { smallNode(conf); conf.Host.DataMemory = 16 << 20 }).settled()
+		until(t, "the level is raised", func() bool { return fsm.FeatureDiskAllowance.On(m.Level()) })
+		m.machine.FillDisk(16 << 20)
+		m.must("EVAL", "for i = 1, ARGV[1] do redis.call('SET', i .. string.rep('x', 1000), 1) end", 0, keys)
+		m.c.save()
+		time.Sleep(2 * time.Second)
+		m.machine.FillDisk(0)
+		for i := range keys {
+			m.must("DEL", fmt.Sprint(i+1, strings.Repeat("x", 1000)))
+			time.Sleep(100 * time.Millisecond)
+		}
+	})
+}

@@ -18,6 +18,7 @@ const maxClearTombstones = 1000
 // key was created and deleted again before EXEC. They are the same on all nodes.
 type tombstones struct {
 	All   []tombstone // oldest first
+	Bytes int         // of their names
 	floor uint64      // tombstones up to this index may have been dropped
 
 	// last has each key's greatest index in All[:indexed]. It catches up when it is asked, since few clients watch missing keys.
@@ -38,6 +39,7 @@ func (s *Keyspace) addTombstone(db int, key string, index uint64) {
 		s.replaceTombstones(s.Tombstones.newerHalf())
 	}
 	s.Tombstones.All = append(s.Tombstones.All, tombstone{Key{db, key}, index})
+	s.Tombstones.Bytes += len(key)
 	s.Undo.tombstone()
 }
 
@@ -66,6 +68,7 @@ func (t *tombstones) lastOf(k Key) uint64 {
 
 // removeNewest reverts addTombstone.
 func (t *tombstones) removeNewest() {
+	t.Bytes -= len(t.All[len(t.All)-1].Name)
 	if t.All = t.All[:len(t.All)-1]; t.indexed > len(t.All) {
 		t.last, t.indexed = nil, 0
 	}
@@ -74,9 +77,9 @@ func (t *tombstones) removeNewest() {
 // newerHalf returns a copy without the older half, which raises the floor.
 func (t *tombstones) newerHalf() tombstones {
 	half := len(t.All) / 2
-	left := tombstones{floor: t.floor, All: append(make([]tombstone, 0, MaxTombstones), t.All[half:]...)}
+	left := tombstones{floor: t.floor, Bytes: t.Bytes, All: append(make([]tombstone, 0, MaxTombstones), t.All[half:]...)}
 	for _, old := range t.All[:half] {
-		left.floor = max(left.floor, old.index)
+		left.floor, left.Bytes = max(left.floor, old.index), left.Bytes-len(old.Name)
 	}
 	return left
 }
@@ -129,5 +132,6 @@ func (s *Keyspace) DecodeTombstones(d *value.Decoder) {
 			return
 		}
 		s.Tombstones.All = append(s.Tombstones.All, tombstone{Key{db, key}, index})
+		s.Tombstones.Bytes += len(key)
 	}
 }

@@ -91,9 +91,15 @@ func (b *diskBudget) estimate() (room int64, known bool) {
 func (b *diskBudget) reserve() int64 {
 	log, size := b.dir.LogRoom(), b.snapshotSize()
 	cold := b.machine.footprint().Cold
-	if cold == 0 || !b.images() { // large snapshots have to find their own space, since they free only the log
-		snapshot := min(size+size/8+log/64, log)
-		b.dir.Ballast().Keep(snapshot, snapshot)
+	if cold == 0 || !b.images() {
+		snapshot := size + size/8 + log/64
+		least := min(snapshot, log)
+		if !fsm.FeatureDiskAllowance.On(b.machine.Level()) { // a large snapshot has to find its own space
+			snapshot = least
+		} else if b.available() >= snapshot { // otherwise deletions have to shrink it first, and they need the log
+			least = snapshot
+		}
+		b.dir.Ballast().Keep(snapshot, least)
 		b.dir.Reserve(snapshot + log/16)
 		return snapshot
 	}
@@ -178,7 +184,7 @@ func (b *diskBudget) images() bool { return fsm.FeatureColdSnapshots.On(b.machin
 // snapshotSize estimates the bytes of the next snapshot.
 func (b *diskBudget) snapshotSize() int64 {
 	bytes, f := b.machine.bytes.Load(), b.machine.footprint()
-	if f.Cold > 0 && b.images() {
+	if f.Cold > 0 && b.images() || fsm.FeatureDiskAllowance.On(b.machine.Level()) {
 		bytes = min(bytes, f.Resident)
 	}
 	return bytes + f.Passing
