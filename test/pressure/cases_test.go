@@ -327,9 +327,10 @@ func manyWorkers(l *lab, c *client) {
 }
 
 func keysOnManyResults(_ *lab, c *client) {
-	results := c.fillUpTo(scaled(1_200_000), 170, `redis.call('SETEX', string.format('celery-task-meta-%036d', i), 86400, pad .. i)`)
+	results := c.fillUpTo(scaled(2_600_000), 170, `redis.call('SETEX', string.format('celery-task-meta-%036d', i), 86400, pad .. i)`)
 	for _, pattern := range []string{"*pidbox*", "celery-task-meta-*", "*"} {
 		c.accepted(words("KEYS", pattern))
+		c.accepted(multi(words("SCAN", 0, "MATCH", pattern, "COUNT", results), words("DEL", "nothing"))...)
 	}
 	c.expect(results, "DBSIZE")
 }

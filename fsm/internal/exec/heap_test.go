@@ -71,25 +71,58 @@ var sample = &fsm.Command{Row: &spec.Row{Name: "TEST|SAMPLE", Arity: -1, Flags: 
 // A node is a state with a disk, which measures the heap now and then.
 type node struct {
 	*fsmtest.Machine
-	value.Segment
-	file   *os.File // nil if nothing is evicted or measured
-	size   uint32
-	cached map[value.Stub]any // the last record
-	sum    uint64             // of the entries' checksums
-	steps  int                // of the last entry
+	segment value.Segment
+	file    *os.File // nil if nothing is evicted or measured
+	size    uint32
+	cached  map[value.Stub]any // the last record
+	sum     uint64             // of the entries' checksums
+	steps   int                // of the last entry
 
 	memory, empty int     // bytes; empty is the heap without the state
 	tx            *fsm.Tx // of the batch that is measured
 	allowed       int     // bytes of resident data and requests in the log during that batch
 	unseen        int     // bytes read or written since the last sample
+	every         int     // the most of them
 	doing         string
 }
 
 func runScenario(t *testing.T, seed uint64, evicts bool) (checksum uint64) {
 	r, memory := rand.New(rand.NewPCG(seed, 0)), *nodeMemory<<20
 	s := drawShape(r, memory, memory/600)
-	n := &node{memory: memory, empty: liveHeap(), Machine: fsmtest.New(t)}
-	n.Checks, n.Store = false, n
+	sweeps := make([]sweep, 5)
+	for i := range sweeps {
+		sweeps[i] = s.drawSweep(r, memory/4000)
+	}
+	return (&node{memory: memory, every: memory / 2}).run(t, s, sweeps, evicts)
+}
+
+// A packed key becomes an object whenever a request looks at it. So each kind of request goes through as many as a node can pin.
+func TestHeapOfManyKeys(t *testing.T) {
+	const memory = 32 << 20
+	r := random.New(t)
+	exec.Table[sample.Name] = sample
+	defer delete(exec.Table, sample.Name)
+	for _, name := range []int{110, 1000} {
+		s := shape{group: spec.String, keys: memory * 45 / 100 / (name + 60), elements: 1, size: 100, name: name, expire: true}
+		sweeps := []sweep{
+			{[]command{words("SCAN 0 MATCH nothing* COUNT 99999999")}, once, 1},
+			{[]command{append(words("EXISTS"), key)}, script, s.keys},
+			{[]command{append(words("PERSIST"), key)}, script, s.keys},
+		}
+		for range random.Size(2, 100) {
+			c := s.drawCommand(r, oneOf(r, spec.Generic, spec.Generic, spec.String), spec.Read|spec.Write, false)
+			sweeps = append(sweeps, sweep{[]command{c}, oneOf(r, script, collecting), s.keys})
+		}
+		(&node{memory: memory, every: 1 << 19}).run(t, s, sweeps, true)
+	}
+}
+
+// run fills the node, and returns the checksum of that and the sweeps.
+func (n *node) run(t *testing.T, s shape, sweeps []sweep, evicts bool) (checksum uint64) {
+	memory := n.memory
+	n.empty = liveHeap()
+	n.Machine = fsmtest.New(t)
+	n.Checks, n.segment.Store = false, n
 	sample.Run = func(tx *fsm.Tx, _ [][]byte) resp.Value {
 		n.tx = tx
 		n.measure()
@@ -108,10 +141,10 @@ func runScenario(t *testing.T, seed uint64, evicts bool) (checksum uint64) {
 	n.Set(fsm.NodeMemory, strconv.Itoa(memory)).LeastWorkLimit()
 	n.fill(s)
 	var image bytes.Buffer
-	segments := []*value.Segment{&n.Segment}
+	segments := []*value.Segment{&n.segment}
 	err := n.State.Freeze().EncodeImage(&image, segments)
 	n.empty += image.Cap()
-	for range 5 { // each begins with the same data
+	for _, w := range sweeps { // each begins with the same data
 		if err == nil {
 			n.State, err = eviction.Decode(bytes.NewReader(image.Bytes()), segments)
 		}
@@ -119,7 +152,6 @@ func runScenario(t *testing.T, seed uint64, evicts bool) (checksum uint64) {
 			t.Fatal(err)
 		}
 		n.State.OnProgress(func(steps int) { n.moved(steps / 2) })
-		w := s.drawSweep(r, memory/4000)
 		n.doing = fmt.Sprintf("%+v: %d times %s %v", s, w.steps, w.how, w.commands)
 		n.sweep(s, w)
 		n.rest()
@@ -224,7 +256,16 @@ func (n *node) apply(g *fsm.Group, countsWrites bool) []resp.Value {
 }
 
 // slack is what the state needs whatever its data: shards, buffers and the script engine, and some tombstones.
-func (n *node) slack() int { return 3<<19 + 200*len(fsmtest.StoreOf(n.State).Keys.Tombstones.All) }
+func (n *node) slack() int {
+	keys, bytes := &fsmtest.StoreOf(n.State).Keys, 3<<19
+	if keys.Packed() {
+		bytes += 2 << 20 // the headers of two blocks for each shard
+	}
+	for _, gone := range keys.Tombstones.All {
+		bytes += 200 + len(gone.Name)
+	}
+	return bytes
+}
 
 // rest compares the heap with the size of the resident data.
 func (n *node) rest() {
@@ -255,7 +296,7 @@ func (n *node) measure() {
 }
 
 func (n *node) moved(bytes int) {
-	if n.unseen += bytes; n.unseen > n.memory/2 {
+	if n.unseen += bytes; n.unseen > n.every {
 		n.measure()
 	}
 }
@@ -267,13 +308,17 @@ func liveHeap() int {
 	return int(live[0].Value.Uint64())
 }
 
+func (n *node) Segment(uint64) *value.Segment     { return &n.segment }
+func (n *node) Pinned() bool                      { return false }
+func (n *node) PutApart(record []byte) value.Stub { return n.Put(record) }
+
 func (n *node) Put(record []byte) value.Stub {
 	if _, err := n.file.WriteAt(record, int64(n.size)); err != nil {
 		panic(value.StorageFault{Err: err})
 	}
 	n.size += uint32(len(record))
 	n.moved(len(record))
-	return value.Stub{Segment: &n.Segment, Offset: n.size - uint32(len(record)), Size: uint32(len(record))}
+	return value.Stub{Segment: &n.segment, Offset: n.size - uint32(len(record)), Size: uint32(len(record))}
 }
 
 func (n *node) Read(s value.Stub, use func([]byte)) {

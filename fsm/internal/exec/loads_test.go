@@ -20,6 +20,7 @@ type shape struct {
 	keys, elements int // in all, and of each key
 	size           int // of an element, in bytes
 	fields         int // of a stream's entry
+	name           int // bytes that pad the names of keys
 	expire         bool
 	pending        bool // a stream's entries were delivered
 	keep           int  // after the filling, all but each keep-th element are removed
@@ -38,7 +39,7 @@ func drawShape(r *rand.Rand, memory, most int) shape {
 		group: oneOf(r, spec.String, spec.List, spec.Hash, spec.Set, spec.SortedSet, spec.Stream, spec.Queue),
 		size:  between(r, 1, oneOf(r, 64<<10, min(memory/8, 20<<20))), fields: 1, keep: 1, expire: r.IntN(3) == 0, pending: r.IntN(2) == 0,
 	}
-	if s.group == spec.Stream && s.size < 1000 {
+	if s.name = oneOf(r, 0, 40, 110); s.group == spec.Stream && s.size < 1000 {
 		s.fields = between(r, 1, 50)
 	}
 	total := max(min(between(r, memory*3/4, 2*memory)/(s.size*s.fields), 4*most/(3+s.fields)), 1)
@@ -86,11 +87,18 @@ func (c command) String() string {
 	return strings.Join(all, " ")
 }
 
+func (s shape) pad(w word) int {
+	if w.varies == byKey {
+		return s.name
+	}
+	return w.pad
+}
+
 // at returns the arguments of a step, which goes through the keys first.
 func (s shape) at(c command, step int) (args [][]byte) {
 	for _, w := range c {
 		number := []string{"", strconv.Itoa(step % s.keys), strconv.Itoa(step/s.keys + 1)}[w.varies]
-		args = append(args, []byte(w.text+number+w.suffix+strings.Repeat("x", w.pad)))
+		args = append(args, []byte(w.text+number+w.suffix+strings.Repeat("x", s.pad(w))))
 	}
 	return args
 }
@@ -104,7 +112,7 @@ func (s shape) call(c command) string {
 		if w.varies == 0 {
 			args = append(args, strconv.Quote(w.text))
 		} else {
-			args = append(args, fmt.Sprintf("%q .. %s .. %q .. string.rep('x', %d)", w.text, number, w.suffix, w.pad))
+			args = append(args, fmt.Sprintf("%q .. %s .. %q .. string.rep('x', %d)", w.text, number, w.suffix, s.pad(w)))
 		}
 	}
 	return "redis.pcall(" + strings.Join(args, ", ") + ")"
@@ -206,7 +214,7 @@ func (s shape) argument(r *rand.Rand, row *fsm.Command, name string, keys int) c
 	case name == "key" && keys > 1:
 		var c command
 		for i := range keys {
-			c = append(c, word{text: fmt.Sprint(key.text, i)})
+			c = append(c, word{text: fmt.Sprint(key.text, i), pad: s.name})
 		}
 		return c
 	case ends[name] != [2]string{} && (row.Group == spec.Stream || strings.Contains(row.Name, "LEX")):
@@ -234,13 +242,16 @@ func (s shape) argument(r *rand.Rand, row *fsm.Command, name string, keys int) c
 	case "numkeys":
 		return words(strconv.Itoa(keys))
 	case "count", "limit", "threshold":
+		if row.Keys.First == 0 && row.Group == spec.Generic {
+			return words(strconv.Itoa(s.keys))
+		}
 		return words(strconv.Itoa(oneOf(r, 1, s.elements/2+1, s.elements)))
 	case "offset":
 		return words(strconv.Itoa(r.IntN(s.size)))
 	case "cursor", "timeout", "min-idle-time":
 		return words("0")
 	case "pattern":
-		return words("*")
+		return words(oneOf(r, "*", "nothing*"))
 	case "seconds", "milliseconds", "unix-time-seconds", "unix-time-milliseconds":
 		return words("99999999")
 	}

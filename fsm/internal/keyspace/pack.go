@@ -7,6 +7,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // A key is either loose, which is an object in its shard's table, or packed, which is a live record in one of the
@@ -61,13 +62,13 @@ func (p *pack) liveDue(from int) int {
 	return from
 }
 
-// dueAt returns a new deadline for a place in due, or nil for the end.
+// dueAt returns a new deadline for a place in due, or nil for the end. Its key is a part of the block.
 func (p *pack) dueAt(i int) *value.Deadline {
 	if i == len(p.due) {
 		return nil
 	}
 	at, name := p.deadline(p.due[i])
-	return &value.Deadline{At: at, Key: string(name)}
+	return &value.Deadline{At: at, Key: resp.Shared(name)}
 }
 
 // setHead enters a pack's first deadline from a place in due on, instead of its present one.

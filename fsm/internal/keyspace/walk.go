@@ -21,12 +21,18 @@ type Meter interface {
 // keyLook is the steps of visiting one of all keys, which is a cache miss.
 const keyLook = cost.Push
 
-// Page returns at least count keys from cursor on, or all that are left, and the next
-// cursor, 0 at the end. It never splits keys with equal hashes.
+// Page returns the keys that VisitPage visits.
 func (k *DB) Page(m Meter, cursor uint64, count int) (found []string, next uint64) {
+	next = k.VisitPage(m, cursor, count, func(key string) { found = append(found, key) })
+	return found, next
+}
+
+// VisitPage visits at least count keys from cursor on, or all that are left, and returns the next
+// cursor, 0 at the end. It never splits keys with equal hashes. Visit may delete its key.
+func (k *DB) VisitPage(m Meter, cursor uint64, count int, visit func(key string)) (next uint64) {
 	// An empty keyspace has shards on some nodes only, so they must not be charged for.
 	if k.Size == 0 || cursor >= 1<<value.HashBits {
-		return nil, 0
+		return 0
 	}
 	last := uint64(0)
 	var part []hashedKey
@@ -41,16 +47,15 @@ func (k *DB) Page(m Meter, cursor uint64, count int) (found []string, next uint6
 		})
 		m.Charge(cost.Sort(len(part), 0))
 		sortByHash(part)
-		found = slices.Grow(found, min(len(part), count))
 		for _, one := range part {
-			if len(found) >= count && one.hash != last {
-				return found, one.hash
+			if count <= 0 && one.hash != last {
+				return one.hash
 			}
-			found = append(found, kept(one.key, one.shared))
-			last = one.hash
+			visit(kept(one.key, one.shared))
+			last, count = one.hash, count-1
 		}
 	}
-	return found, 0
+	return 0
 }
 
 // KeyAt returns the key at an index in the order of All. Sorting one shard makes it

@@ -1,10 +1,12 @@
 package limits
 
 import (
+	"encoding/binary"
 	"math"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/lua"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -30,6 +32,8 @@ const (
 	// maxVisited is how many keys are remembered. A script that visits more has earned all that any
 	// limit allows.
 	maxVisited = 1 << 16
+	// A longer name is remembered by its hash, since that of a packed key is a copy.
+	maxVisitedName = 64
 )
 
 // An amount is how much data something has.
@@ -88,7 +92,11 @@ func (b *Budget) Visit(db int, o *keyspace.Object) {
 	case o.Kind >= keyspace.List:
 		a = amount{o.Length(), o.Bytes()}
 	}
-	c.visits = append(c.visits, visit{keyspace.Key{DB: db, Name: o.Key}, a})
+	key := keyspace.Key{DB: db, Name: o.Key}
+	if len(o.Key) > maxVisitedName && b.Has(level.PackedKeys) {
+		key.Name = string(binary.LittleEndian.AppendUint64(nil, value.HashOf(o.Key)))
+	}
+	c.visits = append(c.visits, visit{key, a})
 }
 
 // VisitAll notes that a command, which a script may have called, goes through all keys of a database.

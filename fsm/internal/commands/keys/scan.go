@@ -8,6 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -23,21 +24,27 @@ func scan(tx *exec.Tx, args [][]byte) resp.Value {
 	if fail.IsError() {
 		return fail
 	}
-	found, next := tx.Keys().Page(tx, cursor, opt.Count)
-	reply := tx.NewReply(2)
-	shownKeys := []resp.Value{}
-	if !opt.Matching && !opt.Typed {
-		shownKeys = make([]resp.Value, 0, len(found))
-	}
-	for _, key := range found {
-		o := tx.Peek([]byte(key))
-		if o == nil || opt.Matching && !tx.Matches(opt.Match, key) ||
-			opt.Typed && !isTypeName(opt.TypeName, o) {
-			continue
+	var reply exec.Reply
+	var next uint64
+	var shown []string // which grows at a quarter of the cost of values
+	show := func(key string) {
+		if o := tx.Peek([]byte(key)); o != nil && (!opt.Matching || tx.Matches(opt.Match, key)) && (!opt.Typed || isTypeName(opt.TypeName, o)) {
+			reply.Take(1, len(key))
+			shown = append(shown, key)
 		}
-		shownKeys = append(shownKeys, reply.More(key))
 	}
-	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(shownKeys...))
+	if tx.Has(level.PackedKeys) { // a whole page would hold a copy of each name
+		reply = tx.NewReply(2)
+		next = tx.Keys().VisitPage(tx, cursor, opt.Count, show)
+	} else {
+		var found []string
+		found, next = tx.Keys().Page(tx, cursor, opt.Count)
+		reply = tx.NewReply(2)
+		for _, key := range found {
+			show(key)
+		}
+	}
+	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.Strs(shown...))
 }
 
 // isTypeName reports whether name is the object's type, with ASCII letters in either case.
