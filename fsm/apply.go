@@ -100,6 +100,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	if err != errAgain {
 		s.raise()
 	}
+	s.store.Keys.Arriving = nextLargeSize(&s.store)
 	s.store.EndEntry()
 	return results, err
 }

@@ -41,6 +41,14 @@ func largeOf(s *exec.Store, origin uint64) int {
 	return slices.IndexFunc(s.Large, func(w exec.LargeWrite) bool { return w.Origin == origin })
 }
 
+// nextLargeSize returns the size of the oldest large write, or 0. Those that arrive beside it are small.
+func nextLargeSize(s *exec.Store) int {
+	if len(s.Large) == 0 {
+		return 0
+	}
+	return s.Large[0].Size
+}
+
 // setLarge replaces a large write. It copies the list, which frozen views share.
 func setLarge(s *exec.Store, at int, w exec.LargeWrite) {
 	s.Large = slices.Clone(s.Large)
@@ -173,6 +181,9 @@ func largePart(tx *Tx, args [][]byte) resp.Value {
 	}
 	tx.Charge(cost.Made(len(args[3])))
 	if cap(w.Got) < w.Size {
+		if tx.Allocating != nil {
+			tx.Allocating(w.Size)
+		}
 		w.Got = resp.AppendLong(make([]byte, 0, w.Size), w.Got)
 	}
 	w.Got, w.At = append(w.Got, args[3]...), tx.Now

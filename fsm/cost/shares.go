@@ -19,8 +19,15 @@ const (
 func (s Share) Of(memory int) int { return memory / 32 * int(s) }
 
 // LargestWrite returns the bytes of the largest command or transaction that fits beside the pinned data.
-// The node that it is sent to holds it three times while it runs: as it came, in the state, and as new data.
 func LargestWrite(memory, pinned int) int {
-	const copies, least = 3, 16 << 20
-	return max(((PinnedShare+HeadroomShare+RequestShare+ClientShare).Of(memory)-pinned)/copies, least)
+	const least = 16 << 20
+	return max((BesideWrite(memory, 0)-pinned)/writeCopies, least)
+}
+
+// The node that a large write is sent to holds it three times while it runs: as it came, in the state, and as new data.
+const writeCopies = 3
+
+// BesideWrite returns how much may be resident during a large write of so many bytes.
+func BesideWrite(memory, bytes int) int {
+	return (PinnedShare + HeadroomShare + RequestShare + ClientShare).Of(memory) - writeCopies*bytes
 }

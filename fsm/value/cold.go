@@ -23,6 +23,14 @@ type prefetcher interface {
 	Prefetch(s Stub, decode func(record []byte) any)
 }
 
+// A builder is a ColdStore that takes a long record without a copy.
+type builder interface {
+	// NewRecord returns a buffer to append a record of about so many bytes to.
+	NewRecord(bytes int) []byte
+	// Adopt stores that record, and keeps the buffer.
+	Adopt(buffer []byte) Stub
+}
+
 // A Directory is a ColdStore that finds its segments by ID, so that a stub can be kept without a pointer.
 type Directory interface {
 	// Segment returns nil if there is no such segment.

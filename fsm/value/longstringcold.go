@@ -8,9 +8,9 @@ func (l *LongString) spill(w *Spiller, cursor uint64) (next uint64, done bool) {
 		}
 		switch pg := l.pages[i]; {
 		case pg.cold == nil && w.Resident:
-			l.writePage(&w.record, i)
-			l.cold += w.record.Len()
-			l.pages[i] = &stringPage{cold: &coldString{Stub: w.store()}}
+			stub := w.store(PageSize, func() { l.writePage(&w.record, i) })
+			l.cold += int(stub.Size)
+			l.pages[i] = &stringPage{cold: &coldString{Stub: stub}}
 		case pg.cold != nil && w.Moves(pg.cold.Stub):
 			l.pages[i] = &stringPage{cold: &coldString{Stub: w.Move(pg.cold.Stub)}}
 		}

@@ -51,7 +51,7 @@ func (s *pager[E, L]) respill(w *Spiller) {
 
 func (s *pager[E, L]) spillChunk(w *Spiller, p, c int) {
 	ch := s.pages[p].chunks[c]
-	cold := coldChunk[E, L](coldRun{Stub: w.Put(ch.encode), n: ch.len(), bytes: ch.bytes(), last: s.layout.lastID(ch.elems())})
+	cold := coldChunk[E, L](coldRun{Stub: w.putEncoded(ch.bytes()+s.layout.extra(ch.elems()), ch.encode), n: ch.len(), bytes: ch.bytes(), last: s.layout.lastID(ch.elems())})
 	s.page(p).chunks[c] = cold
 	s.cold += s.layout.heap(cold.cold)
 	s.extra -= s.layout.extra(ch.elems())

@@ -41,27 +41,41 @@ func (w *Spiller) Spill(c Container, cursor uint64) (next uint64, done bool) {
 }
 
 // Put stores what encode writes.
-func (w *Spiller) Put(encode func(*Encoder)) Stub {
+func (w *Spiller) Put(encode func(*Encoder)) Stub { return w.putEncoded(0, encode) }
+
+// putEncoded is Put for a record of at most about so many bytes.
+func (w *Spiller) putEncoded(size int, encode func(*Encoder)) Stub {
 	if w.encoder == nil {
 		w.encoder = newRecordEncoder(&w.record)
 	}
-	encode(w.encoder)
-	_ = w.encoder.Flush() // a bytes.Buffer does not fail
-	return w.store()
+	return w.store(size, func() {
+		encode(w.encoder)
+		_ = w.encoder.Flush() // a bytes.Buffer does not fail
+	})
 }
 
 // putString stores the bytes of a string.
 func (w *Spiller) putString(s string, hash uint64) *coldString {
-	w.record.WriteString(s)
-	return &coldString{w.store(), hash}
+	return &coldString{w.store(len(s), func() { w.record.WriteString(s) }), hash}
 }
 
-func (w *Spiller) store() Stub {
-	w.Left -= w.record.Len() + VisitWork
-	s := w.Store.Put(w.record.Bytes())
+// longRecord is the size from which a record is written straight into the store's memory.
+const longRecord = 4 << 20
+
+// store stores what fill writes to w.record.
+func (w *Spiller) store(size int, fill func()) (s Stub) {
+	if b, ok := w.Store.(builder); ok && size >= longRecord {
+		w.record = *bytes.NewBuffer(b.NewRecord(size))
+		fill()
+		s, w.record = b.Adopt(w.record.Bytes()), bytes.Buffer{}
+	} else {
+		fill()
+		s = w.Store.Put(w.record.Bytes())
+	}
 	if w.record.Reset(); w.record.Cap() > 4*maxRun {
 		w.record = bytes.Buffer{}
 	}
+	w.Left -= int(s.Size) + VisitWork
 	return s
 }
 
@@ -70,8 +84,7 @@ func (w *Spiller) Moves(s Stub) bool { return w.Sparse != nil && w.Sparse(s.Segm
 
 // Move returns the address of a new copy of a record.
 func (w *Spiller) Move(s Stub) Stub {
-	s.Segment.Store.Read(s, func(record []byte) { w.record.Write(record) })
-	return w.store()
+	return w.store(int(s.Size), func() { s.Segment.Store.Read(s, func(record []byte) { w.record.Write(record) }) })
 }
 
 // wantsString reports whether a string, which is cold unless c is nil, is to get a new stub.

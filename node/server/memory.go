@@ -115,10 +115,14 @@ func (s *session) admitKept() error {
 const surelyFits = 1 << 20
 
 // beyondMemory returns an error if a request or a transaction of so many bytes could kill the node.
+// Otherwise it has the node make room.
 func (s *Server) beyondMemory(bytes int) resp.Value {
 	if bytes > surelyFits && s.opts.LargestWrite != nil {
 		if most := s.opts.LargestWrite(); bytes > most {
 			return spec.ErrorID("large-memory").Reply(most >> 20)
+		}
+		if s.opts.Expect != nil {
+			s.opts.Expect(bytes)
 		}
 	}
 	return resp.Nil

@@ -63,6 +63,8 @@ type Options struct {
 	// LargestWrite returns the bytes of the largest request or transaction that the node has memory for.
 	// Default: no limit.
 	LargestWrite func() int
+	// Expect is called before a large one is read, and may block while it frees memory. Default: nothing.
+	Expect func(bytes int)
 	// NearlyFull reports whether the next writes may be refused for lack of memory or disk space. Default: never.
 	NearlyFull func() bool
 	// Hold is fsm.State.Hold. Default: none.

@@ -42,6 +42,7 @@ var cases = []struct {
 	{"scheduler-large-reply", trial{load: schedulerLargeReply}},
 	{"large-jobs-many-producers", trial{load: manyProducers}},
 	{"large-jobs-many-workers", trial{load: manyWorkers}},
+	{"largest-writes", trial{load: largestWrites}},
 	{"keys-on-many-results", trial{load: keysOnManyResults}},
 	{"due-backlog-on-disk", trial{load: dueBacklog}},
 	{"bullmq-drain-on-disk", trial{load: drainBullMQ}},
@@ -324,6 +325,29 @@ func manyWorkers(l *lab, c *client) {
 		}
 	}
 	c.expect(0, "DBSIZE")
+}
+
+// largestWrites sends requests of nearly the greatest size, each while data in use have borrowed all the memory that they may.
+func largestWrites(_ *lab, c *client) {
+	megabytes := min(scaled(104), 124)
+	part, half := text(1e6), text(megabytes*1e6/2)
+	entry := words("XADD", "upload", "*")
+	for i := range megabytes {
+		entry = append(entry, job(i), part)
+	}
+	for _, request := range [][][]string{
+		{entry},
+		{words("RPUSH", "upload", half, half)},
+		{words("HSET", "upload", "a", half, "b", half)},
+		multi(each(0, megabytes, func(int) []string { return words("RPUSH", "upload", part) })...),
+	} {
+		for range 2 {
+			c.fill(scaled(8500), 32_000, `redis.call('SET', 'in use:' .. i, i .. pad)`)
+		}
+		c.mustAll(request...)
+		c.mustAll(request...)
+		c.expect(1, "DEL", "upload")
+	}
 }
 
 func keysOnManyResults(_ *lab, c *client) {

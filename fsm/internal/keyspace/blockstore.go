@@ -18,7 +18,7 @@ func (s *Keyspace) NewStoringPass() *Pass {
 	if e.packs(s.Level) && (e.DiskRoom == nil || e.DiskRoom()/snapshotCopies >= z.resident()) {
 		p.packer = packer{segments: e.directory(), spiller: &p.spiller, stores: true}
 		if z.loose > maxLoose/16 && s.Packed() { // loose keys take ten times as long to load
-			p.packer.loose, p.packer.shorts = true, e.excess(z, s.Level, e.forUse(s.Level)).short
+			p.packer.loose, p.packer.shorts = true, e.excess(z, s.Level, e.forUse(s.Level), s.Arriving).short
 		}
 	}
 	return p

@@ -83,7 +83,8 @@ type excess struct {
 func (x excess) most() int { return max(x.queues, x.others, x.loose, x.garbage) }
 
 // excess applies the budgets to data of such sizes. ForUse is at most what that method returns.
-func (e *Evictor) excess(z sizes, l uint64, forUse int) (x excess) {
+// Arriving is that of Keyspace.
+func (e *Evictor) excess(z sizes, l uint64, forUse, arriving int) (x excess) {
 	packs, pinned := e.packs(l), z.pinned-z.spare
 	if !packs {
 		pinned, z.loose = pinned+z.loose, 0
@@ -95,7 +96,8 @@ func (e *Evictor) excess(z sizes, l uint64, forUse int) (x excess) {
 	if e.tight() {
 		return excess{queues: z.warmQueues, others: z.warmOther + z.inline, loose: z.loose, garbage: z.garbage, short: true}
 	}
-	least := e.Memory/ResidentShare - all
+	most := max(cost.BesideWrite(e.Memory, arriving)-e.generation(), 0)
+	least, forUse := min(e.Memory/ResidentShare, most)-all, min(forUse, most)
 	room := max(forUse-all, least)
 	x.queues = z.warmQueues - min(max(room-z.cold, least, e.generation()), maxWarmQueues)
 	if x.short = room < 0; x.short {
@@ -113,7 +115,7 @@ func (s *Keyspace) Excess() (due, urgent bool) {
 	if e.Store == nil {
 		return false, false
 	}
-	x := e.excess(s.sizes(), s.Level, e.forUse(s.Level))
+	x := e.excess(s.sizes(), s.Level, e.forUse(s.Level), s.Arriving)
 	return x.most() > 0, max(x.queues, x.others, 2*x.loose, 2*x.garbage) > e.generation()
 }
 
@@ -125,5 +127,5 @@ func (s *Keyspace) RequestRoom() int {
 	if memory == 0 || resident <= max(z.pinnedAt(s.Level), memory/ResidentShare) {
 		return math.MaxInt
 	}
-	return (cost.PinnedShare + cost.HeadroomShare + cost.RequestShare).Of(memory) - resident
+	return (cost.PinnedShare + cost.HeadroomShare + cost.RequestShare).Of(memory) - resident - s.Arriving
 }

@@ -17,14 +17,15 @@ type warmKey struct {
 
 const warmKeyBytes = 32
 
-// BeginEntry gives an entry what the resident data leave of their share, and a generation at least. Smallest is
-// the memory of the cluster's smallest member if data may be cold there, and else 0.
+// BeginEntry gives an entry what the resident data leave of their share, and a generation at least. What a large
+// write brings stays, since evicting it would take one more copy.
+// Smallest is the memory of the cluster's smallest member if data may be cold there, and else 0.
 func (s *Keyspace) BeginEntry(smallest int) {
 	generation := (&Evictor{Memory: smallest}).generation()
 	s.evictions = evictionModel{generation: generation, next: s.written + generation}
 	z := s.sizes()
 	s.entry.compacts = s.Eviction.compacts(&z)
-	s.entry.reset(max(s.Eviction.Memory/ResidentShare-z.pinned-z.warm(), s.Eviction.generation()))
+	s.entry.reset(max(s.Eviction.Memory/ResidentShare-z.pinned-z.warm(), s.Eviction.generation()+s.Arriving))
 }
 
 func (e *entryEviction) reset(room int) {

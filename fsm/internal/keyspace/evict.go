@@ -35,7 +35,7 @@ func (s *Keyspace) NewYieldingPass() *Pass {
 
 func (s *Keyspace) newPass(snapshot bool, sparse func(*value.Segment) bool, forUse int) *Pass {
 	z := s.sizes()
-	x := s.Eviction.excess(z, s.Level, forUse)
+	x := s.Eviction.excess(z, s.Level, forUse, s.Arriving)
 	p := &Pass{
 		queues: x.queues > 0 || x.others > 0 || snapshot && z.cold > 0, others: x.others > 0 || x.short && snapshot,
 		spiller: value.Spiller{Store: s.Eviction.Store, Sparse: sparse},

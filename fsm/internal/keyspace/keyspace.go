@@ -36,6 +36,7 @@ type Keyspace struct {
 	dirty []Change // by the running command
 	counts
 	Eviction Evictor
+	Arriving int // bytes of the large write that is next; resident data make way for it
 	entry    entryEviction
 }
 

@@ -71,7 +71,7 @@ func (d *Loader) weigh(z sizes) {
 	}
 	e := &d.into.Eviction
 	d.Compacts = e.compacts(&z)
-	switch over := e.excess(z, d.level(), e.forUse(d.level())); {
+	switch over := e.excess(z, d.level(), e.forUse(d.level()), 0); {
 	case !d.squeezed && (over.others > 0 || e.tight()):
 		d.squeezed, d.pass = true, e.evictAll(true, true)
 		d.into.Evict(e.evictAll(true, true), math.MaxInt)

@@ -27,6 +27,7 @@ func (s *Store) read(stub value.Stub, use func(record []byte)) error {
 	buffer := buffers.Get().(*[]byte)
 	size := headerSize + int(stub.Size)
 	if cap(*buffer) < size {
+		s.observer.Allocating(2 * size) // with what the caller makes of it
 		*buffer = make([]byte, size+min(size, maxPooled)/8)
 	}
 	b := (*buffer)[:size]

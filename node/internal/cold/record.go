@@ -31,10 +31,13 @@ func seed(id uint64, offset, size uint32) uint32 {
 }
 
 func appendRecord(dst []byte, id uint64, offset uint32, record []byte) []byte {
+	return append(appendHeader(dst, id, offset, record), record...)
+}
+
+func appendHeader(dst []byte, id uint64, offset uint32, record []byte) []byte {
 	size := uint32(len(record))
 	dst = binary.LittleEndian.AppendUint32(dst, size)
-	dst = binary.LittleEndian.AppendUint32(dst, crc32.Update(seed(id, offset, size), castagnoli, record))
-	return append(dst, record...)
+	return binary.LittleEndian.AppendUint32(dst, crc32.Update(seed(id, offset, size), castagnoli, record))
 }
 
 // checkRecord checks a record with its header.

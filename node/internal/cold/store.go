@@ -44,12 +44,15 @@ type Observer interface {
 	Waiting(bytes int)
 	// Loading comes before a record is decoded for a caller. It may block, or panic with a value.StorageFault.
 	Loading(bytes int)
+	// Allocating comes before so many bytes are allocated at once. It may block.
+	Allocating(bytes int)
 }
 
 type noObserver struct{}
 
-func (noObserver) Waiting(int) {}
-func (noObserver) Loading(int) {}
+func (noObserver) Waiting(int)    {}
+func (noObserver) Loading(int)    {}
+func (noObserver) Allocating(int) {}
 
 // Observe replaces the observer. Nothing else may use the store meanwhile.
 func (s *Store) Observe(o Observer) { s.observer = o }

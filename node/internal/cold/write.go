@@ -53,10 +53,31 @@ func (s *Store) WrittenApart() int64 { return s.apart.Load() }
 func (s *Store) put(record []byte, apart bool) value.Stub {
 	s.mu.Lock()
 	g := s.tail(apart)
+	g.pending = appendRecord(g.pending, g.ID, uint32(g.size), record)
+	return s.added(g, record)
+}
+
+// NewRecord returns a buffer for Adopt.
+func (s *Store) NewRecord(bytes int) []byte {
+	const margin = 1 << 10
+	s.observer.Allocating(bytes)
+	return make([]byte, headerSize, bytes+margin)
+}
+
+// Adopt is Put for a record that was appended to a buffer from NewRecord. It gets a segment of its own.
+func (s *Store) Adopt(buffer []byte) value.Stub {
+	s.mu.Lock()
+	g := s.newSegment(false)
+	appendHeader(buffer[:0], g.ID, 0, buffer[headerSize:])
+	g.pending, g.sealed = buffer, true
+	return s.added(g, buffer[headerSize:])
+}
+
+// added counts a record that has become pending, and unlocks mu.
+func (s *Store) added(g *growing, record []byte) value.Stub {
 	stub := value.Stub{Segment: &g.Segment, Offset: uint32(g.size), Size: uint32(len(record))}
-	g.pending = appendRecord(g.pending, g.ID, stub.Offset, record)
 	g.size += headerSize + int64(len(record))
-	g.sealed = g.size >= s.opts.SegmentSize
+	g.sealed = g.sealed || g.size >= s.opts.SegmentSize
 	waiting := s.pending
 	s.pending += headerSize + len(record)
 	s.mu.Unlock()
@@ -108,6 +129,10 @@ func (s *Store) tail(apart bool) *growing {
 			return g
 		}
 	}
+	return s.newSegment(apart)
+}
+
+func (s *Store) newSegment(apart bool) *growing {
 	// IDs are random, because a segment keeps its ID when it is copied to another node.
 	var id [8]byte
 	_, _ = rand.Read(id[:]) // never fails

@@ -122,7 +122,7 @@ func (e *evictor) beforeSnapshot() {
 	}
 }
 
-// yield makes room for a read that has ended with fsm.Crowded.
+// yield makes room for a large request, or for a read that has ended with fsm.Crowded.
 func (e *evictor) yield() { e.finish((*fsm.State).NewYieldingPass, 0, nil) }
 
 // pass makes a pass of its own; see fsm.State.NewPass. It is paced for so long, and reports whether that

@@ -124,6 +124,9 @@ func (g *governor) inEntry() {
 // Waiting implements cold.Observer.
 func (g *governor) Waiting(bytes int) { g.m.activity.reportIO(bytes) }
 
+// Allocating implements cold.Observer.
+func (g *governor) Allocating(bytes int) { g.relief.Prepare(int64(bytes)) }
+
 // Loading implements cold.Observer. The goroutine is usually that of the entry, but may write an RDB file.
 func (g *governor) Loading(bytes int) {
 	m := g.m

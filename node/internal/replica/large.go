@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/resp"
@@ -26,6 +27,13 @@ const (
 )
 
 var largePart = fsm.Lookup("LARGE|PART")
+
+// Expect has resident data give back the memory that they have borrowed, if a request of so many bytes needs it.
+func (r *Replica) Expect(bytes int) {
+	if m := r.machine; m.cold != nil && bytes > cost.LargestWrite(int(m.memory), int(m.footprint().Resident)) {
+		m.evictor.yield()
+	}
+}
 
 // writeLarge applies a group that is too large for a log entry. Its bytes go first, in parts that
 // have no effect, and one more write applies them; see fsm/large.go. A node sends one at a time,
