@@ -102,7 +102,7 @@ func TestHeapOfManyKeys(t *testing.T) {
 	r := random.New(t)
 	exec.Table[sample.Name] = sample
 	defer delete(exec.Table, sample.Name)
-	for _, name := range []int{110, 1000} {
+	for _, name := range []int{110, 240} {
 		s := shape{group: spec.String, keys: memory * 45 / 100 / (name + 60), elements: 1, size: 100, name: name, expire: true}
 		sweeps := []sweep{
 			{[]command{words("SCAN 0 MATCH nothing* COUNT 99999999")}, once, 1},

@@ -96,6 +96,8 @@ const (
 	packedKeyHeap      = 18
 	packedDeadlineHeap = 12
 	packedStubHeap     = 18
+	// maxPackedName is the length of the longest name in a block. Packing a longer one copies much and saves little.
+	maxPackedName = 256
 	// MinColdShort is the length from which a string in a block is worth a stub. No integer is so long.
 	MinColdShort = 24
 )
@@ -143,6 +145,9 @@ func (z *sizes) storedString() int {
 // weighKey completes the sizes of a value with what depends on its key. A value that could be in a record has
 // noted what that saves, and counts as loose if it is short or cold.
 func (z *sizes) weighKey(name int, expires, packed bool) {
+	if name > maxPackedName {
+		z.spare, z.loose, z.inline = 0, 0, 0
+	}
 	if expires {
 		z.pinned, z.volatile = z.pinned+deadlineHeap, KeyOverhead+name+z.Bytes
 	}

@@ -48,8 +48,15 @@ func (r Relief) burdens(kind Kind) []*view {
 		from = Short
 	}
 	return r.find(func(held *view) bool {
-		return held.kind == kind && held.low.rise(now) >= r.Gauge.Memory/burdenShare && now.Level >= from && (held.cancel != nil || kind == snapshot)
+		return held.kind == kind && held.low.rise(now) >= r.Gauge.Memory/burdenShare && (held.cancel != nil || kind == snapshot) &&
+			(now.Level >= from || r.Cramped())
 	})
+}
+
+// Cramped reports whether the process is within an eighth of its ceiling. The live heap may be far smaller: objects
+// never move, so a few of them can keep many pages.
+func (r Relief) Cramped() bool {
+	return r.Gauge.Ceiling > 0 && r.Gauge.Heap.Used() > r.Gauge.Ceiling/8*7
 }
 
 // end cancels views, and waits until they are released.
@@ -57,7 +64,9 @@ func (r Relief) end(views []*view) {
 	r.cancel(views, Memory)
 	for _, held := range views {
 		var timeout <-chan time.Time // a snapshot reports its own progress
-		if held.kind != snapshot {
+		if held.kind == snapshot {
+			held.abandon()
+		} else {
 			r.Busy(releaseTime)
 			timeout = time.After(releaseTime)
 		}

@@ -83,7 +83,7 @@ func TestShed(t *testing.T) {
 func TestShedWaitsForSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, h := newRelief(300)
-		time.AfterFunc(time.Minute, r.Snapshot())
+		time.AfterFunc(time.Minute, r.Snapshot(func() {}))
 		began := time.Now()
 		for _, c := range []struct {
 			held  int64

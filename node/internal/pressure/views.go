@@ -61,6 +61,7 @@ type view struct {
 	kind     Kind
 	low      low
 	cancel   func(error) // nil for a snapshot, and once it was called
+	abandon  func()      // only of a snapshot
 	released chan struct{}
 }
 
@@ -91,14 +92,19 @@ func (v *Views) Read(cancel func()) (released func()) {
 	return func() { v.remove(held) }
 }
 
-// Snapshot records the view of a snapshot until released is called.
-func (v *Views) Snapshot() (released func()) {
-	held := v.add(snapshot, nil)
-	return func() { v.remove(held) }
+// Snapshot records the view of a snapshot until released is called. Abandon releases it unless it is being
+// written. Until then it may be waiting for entries, so they must not wait for it.
+func (v *Views) Snapshot(abandon func()) (released func()) {
+	held := v.enter(&view{kind: snapshot, abandon: abandon})
+	return sync.OnceFunc(func() { v.remove(held) })
 }
 
 func (v *Views) add(kind Kind, cancel func(error)) *view {
-	held := &view{kind: kind, low: v.Gauge.newLow(), cancel: cancel, released: make(chan struct{})}
+	return v.enter(&view{kind: kind, cancel: cancel})
+}
+
+func (v *Views) enter(held *view) *view {
+	held.low, held.released = v.Gauge.newLow(), make(chan struct{})
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.open = append(v.open, held)

@@ -43,7 +43,7 @@ func stall(v *Views, kind Kind, released func()) *reader {
 func TestCancelNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var v Views
-		defer v.Snapshot()()
+		defer v.Snapshot(func() {})()
 		readers := []*reader{Read: stall(&v, Read, nil), FullSync: stall(&v, FullSync, nil), Digest: stall(&v, Digest, nil), Backup: stall(&v, Backup, nil)}
 		for next := range snapshot {
 			if !v.CancelNext(Disk) {

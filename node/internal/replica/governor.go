@@ -30,6 +30,7 @@ type governor struct {
 
 	seen    atomic.Uint64 // the last collection that was acted on
 	short   atomic.Bool   // it found the heap at pressure.Short or above
+	least   atomic.Int64  // the pressure.Level that the size of the process asked for then
 	decoded atomic.Int64  // bytes since the last look
 }
 
@@ -37,8 +38,14 @@ type governor struct {
 func (g *governor) measure() pressure.Level {
 	now := g.relief.Gauge.Read()
 	if g.seen.Swap(now.Collections) == now.Collections {
-		return now.Level
+		return max(now.Level, pressure.Level(g.least.Load()))
 	}
+	var least pressure.Level
+	if g.relief.Cramped() { // evicting everything frees whole pages
+		least = pressure.Tight
+	}
+	g.least.Store(int64(least))
+	now.Level = max(now.Level, least)
 	if now.Level >= pressure.Short {
 		g.m.events.ShortOfMemory()
 	}
@@ -104,7 +111,7 @@ func (g *governor) beforeEntry(index uint64) {
 // beforeSlice holds a pass back likewise. It copies blocks of keys, and a view may keep the old ones.
 func (g *governor) beforeSlice() {
 	g.m.views.Pace(evictionSlice)
-	if g.relief.Gauge.Level() >= pressure.Short {
+	if g.measure() >= pressure.Tight {
 		g.relief.Shed()
 	}
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +26,10 @@ func (m *machine) Snapshot() (consensus.Snapshot, error) {
 		s.mark, s.survey = m.cold.Seal(), m.survey()
 	}
 	m.newest, s.index = s, s.frozen.Index()
+	// During a replay, Raft writes it only after the last entry. So its memory counts from now on.
+	s.watched.Add(1)
+	defer s.watched.Done()
+	s.unwatch = m.views.Snapshot(s.abandon)
 	return s, nil
 }
 
@@ -47,7 +52,13 @@ func (m *machine) surveyed(s *survey) {
 // abandonSnapshot releases a snapshot that Raft has not begun to write. Raft may not get to that before the next
 // entry is applied, and the view would keep the segments whose space that entry waits for.
 func (m *machine) abandonSnapshot() {
-	if s := m.newest; s != nil && !s.taken.Swap(true) {
+	if m.newest != nil {
+		m.newest.abandon()
+	}
+}
+
+func (s *snapshot) abandon() {
+	if s.watched.Wait(); !s.taken.Swap(true) {
 		s.release()
 	}
 }
@@ -58,8 +69,10 @@ type snapshot struct {
 	frozen  *fsm.Frozen
 	index   uint64
 	changes uint64
-	taken   atomic.Bool // by Raft, or by abandonSnapshot
-	written bool        // Raft has taken it
+	taken   atomic.Bool    // by Raft, or by abandon
+	unwatch func()         // tells pressure.Views that the view is gone
+	watched sync.WaitGroup // until that is set
+	written bool           // Raft has taken it
 
 	image  bool   // it may refer to segments, which older versions do not know
 	unpin  func() // its segments, which it needs for longer than the view; may be nil
@@ -74,7 +87,7 @@ func (s *snapshot) Write(to io.Writer) error {
 		return errAbandoned
 	}
 	// Entries may wait for the view from here on, when Raft's main loop is not needed any more.
-	defer s.of.views.Snapshot()()
+	defer s.unwatch()
 	defer s.frozen.Release()
 	w := &throttledWriter{to: to, of: s.of, began: time.Now()}
 	if s.frozen.SumStubs(s.usage.Add); len(s.usage) == 0 && !s.frozen.Packed() || !s.image {
@@ -114,6 +127,7 @@ func (s *snapshot) Release() {
 
 func (s *snapshot) release() {
 	s.frozen.Release()
+	s.unwatch()
 	if s.frozen = nil; s.unpin != nil {
 		s.unpin()
 	}
@@ -135,7 +149,7 @@ const (
 
 var (
 	errStopping  = errors.New("the node stops")
-	errAbandoned = errors.New("it has made way for a newer one")
+	errAbandoned = errors.New("it was given up to free memory or disk space, and another follows")
 )
 
 // A throttledWriter leaves CPU and disk to clients while a snapshot is written, unless memory or disk space is short.
