@@ -19,7 +19,7 @@ func TestStandbyResyncs(t *testing.T) {
 	}) {
 		return
 	}
-	standby := newLab(t, machine{flags: []string{"--standby-of", primary.entry.Redis}})
+	standby := newLab(t, machine{roomy: true, flags: []string{"--standby-of", primary.entry.Redis}})
 	follows := func(job string) func() {
 		return func() {
 			standby.until("the standby lacks data", 2*patience, func() error {
