@@ -259,3 +259,25 @@ func TestTrackingTableShrinks(t *testing.T) {
 		k.hears("*")
 	})
 }
+
+// The old copies that a snapshot keeps go by themselves, so they must not displace the data in use.
+func TestSnapshotEvictsNothing(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		h, q := new(testHeap), &coldQueue{t: t}
+		m := startCluster(t, 1, h.measure).members[0]
+		q.push(m, coldDepth)
+		released := m.views.Snapshot(func() {})
+		for range 2 { // the second collection has begun before the release
+			h.set(tightHeap)
+			m.must("INCR", "n")
+			time.Sleep(2 * time.Second)
+			released()
+		}
+		if f := m.replica.Summary().Footprint; f.Cold > 0 {
+			t.Fatalf("beside a snapshot: %+v", f)
+		}
+		h.set(tightHeap)
+		until(t, "a heap that stays tight evicts", func() bool { return m.replica.Summary().Footprint.Cold > 0 })
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // A Kind says what a frozen view is for. The kinds that are cheaper to lose come first.
@@ -50,6 +51,8 @@ type Views struct {
 	Gauge Gauge
 	Log   *slog.Logger // may be nil
 	brake brake
+
+	snapshotGone atomic.Uint64 // the first collection that cannot have seen the last snapshot's view
 
 	mu        sync.Mutex
 	open      []*view
@@ -96,7 +99,16 @@ func (v *Views) Read(cancel func()) (released func()) {
 // written. Until then it may be waiting for entries, so they must not wait for it.
 func (v *Views) Snapshot(abandon func()) (released func()) {
 	held := v.enter(&view{kind: snapshot, abandon: abandon})
-	return sync.OnceFunc(func() { v.remove(held) })
+	return sync.OnceFunc(func() {
+		v.snapshotGone.Store(v.Gauge.Read().Collections + 2) // the next may have begun already
+		v.remove(held)
+	})
+}
+
+// Inflated reports whether a reading may be high only because of a snapshot's view. Waiting for that frees more than
+// eviction would.
+func (v *Views) Inflated(now Reading) bool {
+	return now.Collections < v.snapshotGone.Load() && now.Level < Critical || v.find(func(held *view) bool { return held.kind == snapshot }) != nil
 }
 
 func (v *Views) add(kind Kind, cancel func(error)) *view {

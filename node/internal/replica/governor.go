@@ -52,7 +52,7 @@ func (g *governor) measure() pressure.Level {
 	if g.m.cold != nil {
 		g.short.Store(now.Level >= pressure.Short)
 		g.m.cold.SizeCache(g.cacheBytes(now.Level))
-		g.m.evictor.squeeze(now.Level >= pressure.Tight)
+		g.m.evictor.squeeze(least == pressure.Tight || now.Level >= pressure.Tight && !g.relief.Inflated(now))
 	}
 	return now.Level
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/consensus"
+	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/memory"
 )
 
@@ -170,7 +171,7 @@ func (w *throttledWriter) Write(b []byte) (int, error) {
 		return n, err
 	}
 	rest := min(throttleFactor*time.Since(w.began), maxThrottle)
-	if w.of.governor.short.Load() || w.of.reclaimer != nil && w.of.reclaimer.full() {
+	if w.of.views.Gauge.Level() >= pressure.Tight || w.of.reclaimer != nil && w.of.reclaimer.full() {
 		rest = 0
 	}
 	pause := time.NewTimer(rest)
