@@ -1,9 +1,11 @@
 package backlog
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"syscall"
 	"time"
@@ -182,17 +184,26 @@ func (f *keyFigures) search(ctx context.Context, addr string) error {
 // Results themselves would be taken for longer, since they come from workers.
 func fillWithResults(ctx context.Context, addr string, most int64) (stored int64, err error) {
 	const step = 10_000
-	producer, err := load.Dial(ctx, addr)
-	for ; err == nil && stored < most; stored = min(stored+step, most) {
+	// A producer on the workers' host could borrow from their headroom.
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+	producer, err := dialer.DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return 0, err
+	}
+	defer producer.Close()
+	for replies := bufio.NewReader(producer); stored < most; stored = min(stored+step, most) {
 		if err := storeResults(ctx, addr, stored, min(stored+step, most)); err != nil {
 			return 0, err
 		}
-		_, err = producer.Do("LPUSH", "celery", string(new(job).make(stored)))
-		if refusal, _ := errors.AsType[load.Error](err); strings.HasPrefix(string(refusal), "OOM") {
+		fmt.Fprintf(producer, "LPUSH celery %01000d\r\n", stored) // if it fails, so does the read
+		switch reply, err := replies.ReadString('\n'); {
+		case strings.HasPrefix(reply, "-OOM"):
 			return stored, nil
+		case !strings.HasPrefix(reply, ":"):
+			return 0, errors.Join(fmt.Errorf("the reply to a push is %q", reply), err)
 		}
 	}
-	return stored, err
+	return stored, nil
 }
 
 // measureResults fills a cluster with results, and reads a sample after a restart.
