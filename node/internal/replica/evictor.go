@@ -18,8 +18,6 @@ const (
 	maxRest = 20 * time.Millisecond
 	// pacedFor limits the pacing of a pass that holds up a snapshot, since producers may be faster.
 	pacedFor = 2 * time.Second
-	// storingPacedFor is longer, since producers add nothing to that pass.
-	storingPacedFor = time.Minute
 )
 
 // leastSqueezeShare is the part of the memory that must be evictable, by the estimate, for a tight heap to be
@@ -116,7 +114,7 @@ func (e *evictor) relieve(s *fsm.State) (more bool) {
 // pass evicts most, and a quick one what has arrived meanwhile.
 func (e *evictor) beforeSnapshot() {
 	delayed, before := e.pass(true, nil, pacedFor, nil), e.m.cold.WrittenApart()
-	delayed = e.finish((*fsm.State).NewStoringPass, storingPacedFor, nil) || delayed
+	delayed = e.finish((*fsm.State).NewStoringPass, pacedFor, nil) || delayed
 	if e.stored.Store(e.m.cold.WrittenApart() - before); delayed {
 		e.pass(true, nil, 0, nil)
 	}

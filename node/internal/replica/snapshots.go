@@ -27,7 +27,7 @@ const (
 
 // Packed keys load far quicker than their log replays. So a node that has rested for restFactor times as long as
 // its last snapshot took takes the next after a shortShare of the usual log.
-const restFactor, shortShare = 3, 8
+const restFactor, shortShare = 2, 8
 
 // Snapshot takes a snapshot now, unless nothing has been applied.
 func (r *Replica) Snapshot() error { return r.snapshots.save(r.snapshots.threshold()) }
