@@ -28,11 +28,10 @@ type Decoder struct {
 	buf     [8]byte
 	damaged error
 
-	record   *[]byte         // what is left of a record, instead of r
-	segments *[]*Segment     // of an image, else nil
-	listed   map[uint64]bool // their IDs, once they are needed
-	watcher  Watcher         // may be nil
-	unseen   int             // bytes of elements since the watcher was last called
+	record   *[]byte  // what is left of a record, instead of r
+	segments *listing // of an image, else nil
+	watcher  Watcher  // may be nil
+	unseen   int      // bytes of elements since the watcher was last called
 }
 
 // A Watcher follows the decoding of large containers.

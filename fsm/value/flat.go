@@ -15,7 +15,7 @@ import (
 // each besides its key and value, and the collector sees no pointer to it. Whether a container is flat
 // differs between nodes, and never shows; see Compact.
 //
-// The strings that it returns are parts of a leaf. Whoever keeps one must clone it.
+// The strings that it returns are parts of a leaf. Whoever keeps one must clone it. A nil *flat is empty.
 type flat struct {
 	leaves []leaf // none is empty
 	tags   []byte // of each key; see tagOf
@@ -99,7 +99,12 @@ func flatOf(n int, entry func(i int) (key, val string)) flat {
 // clone returns a flat that may be changed while f stays as it is.
 func (f flat) clone() flat { return flat{slices.Clone(f.leaves), slices.Clone(f.tags)} }
 
-func (f *flat) len() int { return len(f.tags) }
+func (f *flat) len() int {
+	if f == nil {
+		return 0
+	}
+	return len(f.tags)
+}
 
 // heap returns the memory that f takes, with what the allocator adds. Taken is the Bytes of its container, and each entry has
 // so many more that do not count there.
@@ -179,6 +184,9 @@ func (f *flat) store(i int, l leaf) {
 
 // remove takes away n entries from a rank on.
 func (f *flat) remove(rank, n int) {
+	if n == 0 {
+		return
+	}
 	p := f.locate(rank)
 	if f.tags = slices.Delete(f.tags, rank, rank+n); cap(f.tags) > 2*len(f.tags)+16 {
 		f.tags = slices.Clone(f.tags)
@@ -264,6 +272,9 @@ func (f *flat) byHash(from uint64, do func(hash uint64, key, val string) bool) {
 
 // check reports an invariant that does not hold.
 func (f *flat) check() error {
+	if f == nil {
+		return nil
+	}
 	n := 0
 	for _, l := range f.leaves {
 		if n += l.n; l.n == 0 || l.n > maxLeafEntries || l.offset(l.n) != len(l.data) {

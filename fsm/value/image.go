@@ -73,8 +73,19 @@ func (e *Encoder) maybeCold(s string, c *coldString) {
 	}
 }
 
+// A listing has the segments that an image refers to.
+type listing struct {
+	inOrder []*Segment
+	ids     map[uint64]bool
+}
+
 // ReadImage has d read an image that refers to these segments.
-func (d *Decoder) ReadImage(segments []*Segment) { d.segments = &segments }
+func (d *Decoder) ReadImage(segments []*Segment) {
+	d.segments = &listing{segments, make(map[uint64]bool, len(segments))}
+	for _, s := range segments {
+		d.segments.ids[s.ID] = true
+	}
+}
 
 // Image reports whether d reads an image.
 func (d *Decoder) Image() bool { return d.segments != nil }
@@ -82,23 +93,15 @@ func (d *Decoder) Image() bool { return d.segments != nil }
 // Stub reads a stub from an image.
 func (d *Decoder) Stub() Stub {
 	place, offset, size := d.Uvarint(), d.Uvarint(), d.Uvarint()
-	if place >= uint64(len(*d.segments)) || offset > math.MaxUint32 || size > math.MaxUint32 {
+	if place >= uint64(len(d.segments.inOrder)) || offset > math.MaxUint32 || size > math.MaxUint32 {
 		d.Fail("stub that points nowhere")
 		return Stub{}
 	}
-	return Stub{(*d.segments)[place], uint32(offset), uint32(size)}
+	return Stub{d.segments.inOrder[place], uint32(offset), uint32(size)}
 }
 
 // Lists reports whether the image refers to a segment.
-func (d *Decoder) Lists(id uint64) bool {
-	if d.listed == nil {
-		d.listed = map[uint64]bool{}
-		for _, s := range *d.segments {
-			d.listed[s.ID] = true
-		}
-	}
-	return d.listed[id]
-}
+func (d *Decoder) Lists(id uint64) bool { return d.segments.ids[id] }
 
 func (d *Decoder) marked() bool { return d.Image() && d.Byte() != 0 }
 

@@ -37,16 +37,19 @@ func (z *SortedSet) insertFlat(it ranked) {
 	if rank > 0 && it.before(z.at(rank-1)) { // scores that only grow, as times do, need no search
 		rank = z.countBefore(func(other ranked) bool { return other.before(it) })
 	}
+	if z.flat == nil {
+		z.flat = &flat{}
+	}
 	z.flat.insert(rank, it.member, string(score[:]))
 }
 
 // setFlat stores the items of a set, which are in order and counted.
 func (z *SortedSet) setFlat(items []ranked) {
 	var score [8]byte
-	z.flat = flatOf(len(items), func(i int) (key, val string) {
+	z.flat = new(flatOf(len(items), func(i int) (key, val string) {
 		score = scoreBytes(items[i].score)
 		return items[i].member, resp.Shared(score[:]) // it is copied before the next call
-	})
+	}))
 }
 
 // flatten makes a small set flat, if its members allow that.

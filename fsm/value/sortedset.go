@@ -17,7 +17,7 @@ import (
 // by its name. Only insert, Put and Remove change them, always both.
 type SortedSet struct {
 	epoch  uint64
-	flat   flat
+	flat   *flat // nil until it has entries; a pointer, so that the type stays comparable
 	order  rankTree
 	scores *trie[float64]
 	taken  int // bytes, as Container.Bytes has them
@@ -36,7 +36,9 @@ func (z *SortedSet) Clone(epoch uint64) Container { return new(z.copy(epoch)) }
 
 func (z *SortedSet) copy(epoch uint64) SortedSet {
 	clone := *z
-	clone.epoch, clone.flat = epoch, z.flat.clone()
+	if clone.epoch = epoch; z.flat != nil {
+		clone.flat = new(z.flat.clone())
+	}
 	return clone
 }
 
@@ -183,7 +185,12 @@ func (z *SortedSet) ByHash(do func(Item) bool) {
 }
 
 // dict returns the scores by member, only for reading.
-func (z *SortedSet) dict() *Dict[float64] { return &Dict[float64]{root: z.scores, flat: z.flat} }
+func (z *SortedSet) dict() *Dict[float64] {
+	if z.flat != nil {
+		return &Dict[float64]{flat: *z.flat}
+	}
+	return &Dict[float64]{root: z.scores}
+}
 
 // MemberBytes returns the number of bytes of all members.
 func (z *SortedSet) MemberBytes() int { return z.taken - z.Size()*Overhead }
