@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -105,6 +106,13 @@ func (d *fullDisk) recovers() {
 	}
 }
 
+// takeFreeSpace has another process fill the disk. It waits for the end of a snapshot, or it would get the ballast too.
+func (m *member) takeFreeSpace() {
+	m.c.t.Helper()
+	until(m.c.t, "the ballast is back", func() bool { synctest.Wait(); return !m.dir.Ballast().Lent() })
+	m.machine.FillDisk(0)
+}
+
 func (d *fullDisk) restart() {
 	d.kill()
 	d.start()
@@ -160,9 +168,9 @@ func TestFullDiskScatteredGarbage(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		d := onSmallVolume(t, fsm.NewestLevel, smallVolume).fill(asKey)
 		d.c.save()
-		d.machine.FillDisk(0)
+		d.takeFreeSpace()
 		d.restart()
-		d.machine.FillDisk(0)
+		d.takeFreeSpace()
 		before := d.coldBytes()
 		d.must(d.deleteEach(4)...)
 		d.c.shrinksTo(before * 15 / 16)
@@ -170,7 +178,7 @@ func TestFullDiskScatteredGarbage(t *testing.T) {
 		if got, err := d.client().Get(t.Context(), "1").Result(); got != largeJobOf(1) {
 			t.Errorf("job 1 is %.20q: %v", got, err)
 		}
-		d.machine.FillDisk(0)
+		d.takeFreeSpace()
 		d.must("FLUSHALL")
 		d.c.shrinksTo(0)
 		d.recovers()
@@ -190,6 +198,7 @@ func TestFullDiskCancelsBackup(t *testing.T) {
 		defer unread.Close()
 		go d.views.Stream(pressure.Backup, client, view.Encode, view.Release)
 		never(t, "a backup that costs no space is cancelled", 3*time.Second, func() bool { return d.logs.has("cancelled a backup") })
+		d.takeFreeSpace() // or the smaller headroom of half the jobs may be enough to let producers in
 		d.must(d.deleteEach(2)...)
 		if d.recovers(); !d.logs.has("cancelled a backup, because this node is short of disk space") {
 			t.Error("the backup was not cancelled")
@@ -432,7 +441,7 @@ func TestFullDiskResidentKeys(t *testing.T) {
 		m.must("EVAL", "for i = 1, ARGV[1] do redis.call('SET', i .. string.rep('x', 1000), 1) end", 0, keys)
 		m.c.save()
 		time.Sleep(2 * time.Second)
-		m.machine.FillDisk(0)
+		m.takeFreeSpace()
 		for i := range keys {
 			m.must("DEL", fmt.Sprint(i+1, strings.Repeat("x", 1000)))
 			time.Sleep(100 * time.Millisecond)
