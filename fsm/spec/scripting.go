@@ -72,7 +72,7 @@ var scriptingRows = []Row{
 		Summary: "Count the libraries and their functions."},
 	{Name: "SCRIPT|DEBUG", Arity: 3, Flags: Local | NoScript, Group: Scripting, Since: "3.2.0",
 		Usage:   "YES|SYNC|NO",
-		Summary: "Has no effect, because there is no debugger."},
+		Summary: "Accepts only NO, because there is no debugger."},
 	{Name: "SCRIPT|HELP", Arity: 2, Flags: forHelp, Group: Scripting, Since: "5.0.0",
 		Summary: "Show the subcommands."},
 	{Name: "SCRIPT|KILL", Arity: 2, Flags: Local | NoScript | AllowBusy, Group: Scripting, Since: "2.6.0",
