@@ -53,7 +53,7 @@ func TestResultsGiveWay(t *testing.T) {
 				refusal = v.Str
 			}
 		}
-		if left := m.State.Expiring(0); !strings.HasPrefix(refusal, "OOM") || left > 200 || m.State.Len(0)-left != jobs-1 {
+		if left := m.State.Expiring(0); !strings.HasPrefix(refusal, "OOM") || left > 300 || m.State.Len(0)-left != jobs-1 {
 			t.Errorf("%s: %q after %d jobs, with %d keys, of which %d expire", name, refusal, jobs-1, m.State.Len(0), left)
 		}
 		for i := range locks {
@@ -63,6 +63,33 @@ func TestResultsGiveWay(t *testing.T) {
 		}
 		m.Checks = true
 		m.Verify()
+	}
+}
+
+// Some libraries give waiting jobs a deadline. Later results give way to those, and then producers are refused.
+func TestJobsWithDeadlinesStay(t *testing.T) {
+	t.Parallel()
+	for name, c := range policyLimits {
+		for _, format := range []string{"arq:job:%d", "celery-taskset-meta-%d.j", "app:celery-taskset-meta-%d.s"} {
+			m := fsmtest.New(t).Set(c.setting, c.value).Set("maxmemory-policy", "volatile-ttl")
+			m.Checks = false
+			for i := range 3000 {
+				m.Do(1, "SET", fmt.Sprint("result:", i), fsmtest.Value64, "EX", "90000")
+			}
+			jobs := []string{"EXISTS"}
+			for len(jobs) < 30_000 {
+				key := fmt.Sprintf(format, len(jobs))
+				if m.Do(1, "SET", key, fsmtest.Value64, "EX", "86400").IsError() {
+					break
+				}
+				jobs = append(jobs, key)
+			}
+			if left := int(m.Do(1, jobs...).Int); left != len(jobs)-1 || m.State.Evicted() < 2500 || m.State.Evicted() > 3000 {
+				t.Errorf("%s, %s: %d of %d jobs are left after %d evictions", name, format, left, len(jobs)-1, m.State.Evicted())
+			}
+			m.Checks = true
+			m.Verify()
+		}
 	}
 }
 

@@ -63,12 +63,15 @@ func (p Policy) goals() (bytes, pinned int) {
 	return bytes, pinned
 }
 
-// evictable returns how many bytes the policy can free at least.
+// evictable returns how many bytes the policy can free at least. Less than a margin is not worth passing the keys that stay.
 func (p Policy) evictable() int {
 	if p.margin < 0 {
 		return 0
 	}
-	return max(p.store.Keys.Volatile()-2*p.margin, 0)
+	if bytes := p.store.Keys.Volatile() - 2*p.margin; bytes >= p.margin {
+		return bytes
+	}
+	return 0
 }
 
 // Due reports whether Evict would delete anything.
@@ -109,13 +112,19 @@ func (p Policy) victims() (keys []keyspace.Key) {
 		keys = append(keys, c.Key)
 		extraBytes, extraPinned = max(extraBytes, 0)-c.bytes, max(extraPinned, 0)-c.pinned
 	}
-	first, recent, seen := p.margin, recentKeys{}, 0
+	first, unseen, recent, seen := p.margin, s.Keys.Volatile(), recentKeys{}, 0
 	for db, d := range s.Keys.Earliest() {
+		if unseen <= 0 {
+			break
+		} else if keyspace.HoldsJob(d.Key) {
+			continue
+		}
 		o := s.Keys.DBs[db].Get([]byte(d.Key))
 		c := candidate{Key: keyspace.Key{DB: db, Name: d.Key}, rev: o.Rev, place: seen}
 		if c.bytes, c.pinned = o.Frees(); strings.HasSuffix(d.Key, lockSuffix) {
 			c.rev = math.MaxUint64
 		}
+		unseen -= c.bytes
 		switch seen++; {
 		case d.At > s.Now && c.bytes <= first:
 			first -= c.bytes

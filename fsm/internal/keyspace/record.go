@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // A record is a key with its metadata, and with a short string or a stub. It names its segment by ID, so it means
@@ -135,7 +136,7 @@ func (r *record) sizes() (z sizes) {
 	} else {
 		z.weighString(len(r.text))
 	}
-	z.weighKey(len(r.name), r.at != 0, true)
+	z.weighKey(resp.Shared(r.name), r.at != 0, true)
 	z.add(new(keySizes(len(r.name))))
 	return z
 }

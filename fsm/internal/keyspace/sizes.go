@@ -13,7 +13,7 @@ import (
 type sizes struct {
 	Bytes    int // what maxmemory limits
 	pinned   int // heap that cannot be evicted
-	volatile int // the part of Bytes that is in keys with a deadline
+	volatile int // the part of Bytes that is in keys with a deadline; see HoldsJob
 	spare    int // the part of pinned that packing saves, or has saved
 
 	other      int // heap that can be or is evicted, apart from long lists and streams
@@ -128,7 +128,7 @@ func (z *sizes) weigh(o *Object) {
 		z.Bytes = o.Bytes()
 		z.pinned = z.Bytes
 	}
-	z.weighKey(len(o.Key), o.Due != nil, o.packed())
+	z.weighKey(o.Key, o.Due != nil, o.packed())
 	if o.flags&used != 0 && z.Bytes <= maxUsed {
 		z.used = z.warmOther
 	}
@@ -144,12 +144,14 @@ func (z *sizes) storedString() int {
 
 // weighKey completes the sizes of a value with what depends on its key. A value that could be in a record has
 // noted what that saves, and counts as loose if it is short or cold.
-func (z *sizes) weighKey(name int, expires, packed bool) {
-	if name > maxPackedName {
+func (z *sizes) weighKey(name string, expires, packed bool) {
+	if len(name) > maxPackedName {
 		z.spare, z.loose, z.inline = 0, 0, 0
 	}
 	if expires {
-		z.pinned, z.volatile = z.pinned+deadlineHeap, KeyOverhead+name+z.Bytes
+		if z.pinned += deadlineHeap; !HoldsJob(name) {
+			z.volatile = KeyOverhead + len(name) + z.Bytes
+		}
 	}
 	if z.spare > 0 && expires {
 		z.spare += deadlineHeap - packedDeadlineHeap
@@ -242,7 +244,7 @@ func (s *Keyspace) Pinned() (n int) {
 	return n
 }
 
-// Volatile returns the part of Bytes that is in keys with a deadline.
+// Volatile returns the part of Bytes that is in keys with a deadline, except for those that hold a job.
 func (s *Keyspace) Volatile() (n int) {
 	for db := range s.DBs[:Databases] {
 		n += s.DBs[db].volatile

@@ -1,0 +1,11 @@
+package keyspace
+
+import "strings"
+
+// HoldsJob reports whether a name is that of a key which a library gives a deadline unasked, although a job
+// depends on it: the payload of a job of arq's, or the state of a Celery chord. Such a key is not volatile, so
+// no policy deletes it. Other names need a new level.
+func HoldsJob(name string) bool {
+	return strings.HasPrefix(name, "arq:job:") ||
+		len(name) > 2 && name[len(name)-2] == '.' && strings.Contains(name, "celery-taskset-meta-")
+}
