@@ -24,6 +24,8 @@ var (
 const (
 	// StartupBytes is how much the data may grow before a job is taken, so that workers can register.
 	StartupBytes = 1 << 20
+	// maxStart is how much one of a connection's first requests may store. A short script can store any amount.
+	maxStart = 32 << 10
 	// minDiskHeadroom is the headroom on a full disk, unless an eighth of the data is more.
 	minDiskHeadroom = 64 << 20
 	// RecentTake is how many milliseconds before a shortage a blocking pop still shows that workers are
@@ -206,6 +208,9 @@ func (s *Shortage) Begin(g Gauges, single bool) Activity {
 // Judge returns a rejection if the request that has just run must be rolled back, else nil.
 func (s *Shortage) Judge(g Gauges, a *Activity, worker bool, now int64) (why any) {
 	borrowed, fansOut := false, s.fansOut(a, worker)
+	if a.Starts && !a.Borrows && g.Used(DiskSpace)-a.before[DiskSpace] > maxStart {
+		a.Starts = false
+	}
 	if a.stores {
 		eighths, ok := s.share(a, worker)
 		if borrowed = !ok && s.lends(g, a, worker); !ok && !borrowed {

@@ -86,6 +86,7 @@ func TestShares(t *testing.T) {
 			"a job in a registry":        {Activity{noted: 1, payload: true}, false, false, 0},
 			"a worker that starts":       {Activity{noted: 1}, false, false, 2},
 			"other data, with no worker": {Activity{}, false, false, 2},
+			"a script that stores much":  {Activity{Starts: true}, false, false, 2},
 			"a result":                   {Activity{}, true, false, 33},
 			"a running job":              {Activity{noted: 1, payload: true}, true, false, 49},
 			"a job that is put back":     {Activity{queued: 1}, true, true, 49},
