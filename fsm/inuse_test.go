@@ -122,3 +122,20 @@ func TestResidentDataYieldToLargeRequests(t *testing.T) {
 		t.Errorf("after a pass it gets %+v", w.State.Read(read))
 	}
 }
+
+// The level that packs keys finds all of them loose. Writes do not wait for that, but for new ones as usual.
+func TestUpgradeDoesNotWaitForPacking(t *testing.T) {
+	t.Parallel()
+	m := &fsmtest.Machine{T: t, State: fsm.NewStateAt(fsm.LevelBacklog)}
+	m.State.SetEviction(fsm.Eviction{Store: newMemoryStore(), Memory: inUseMemory})
+	const fill = "for i = 1, ARGV[1] do redis.call('SET', ARGV[2] .. i, 1) end"
+	m.Do(1, "EVAL", fill, "0", "80000", "old")
+	m.Write(1, 0, fsm.Lookup("TX|LEVEL"), fsmtest.Bulks("", fmt.Sprint(fsm.NewestLevel)), nil)
+	if p := m.State.Pressure(); m.State.Level() != fsm.NewestLevel || p != fsm.Due {
+		t.Errorf("at level %d the pressure is %v", m.State.Level(), p)
+	}
+	finish(m.State, m.State.NewPass(false, nil))
+	if m.Do(1, "EVAL", fill, "0", "100000", "new"); m.State.Pressure() != fsm.Urgent {
+		t.Errorf("after new keys the pressure is %v", m.State.Pressure())
+	}
+}

@@ -113,7 +113,7 @@ func (s *Store) BeginEntry() {
 
 // EndEntry notes the size from which the limits of reads follow.
 func (s *Store) EndEntry() {
-	s.Keys.Level = s.Level
+	s.Keys.RaiseTo(s.Level)
 	s.Entry.pinnedBefore = s.Keys.Pinned()
 }
 

@@ -116,7 +116,16 @@ func (s *Keyspace) Excess() (due, urgent bool) {
 		return false, false
 	}
 	x := e.excess(s.sizes(), s.Level, e.forUse(s.Level), s.Arriving)
-	return x.most() > 0, max(x.queues, x.others, 2*x.loose, 2*x.garbage) > e.generation()
+	return x.most() > 0, max(x.queues, x.others, 2*(x.loose-s.inherited), 2*x.garbage) > e.generation()
+}
+
+// RaiseTo sets the level between entries. If that allows packing, all keys are over their budget at once. They take no
+// more memory than before, so entries do not wait for them.
+func (s *Keyspace) RaiseTo(l uint64) {
+	if s.Level != l && !s.Eviction.packs(s.Level) {
+		s.inherited = s.sizes().loose
+	}
+	s.Level = l
 }
 
 // RequestRoom returns how much a request may hold before the resident data have to give back what they have

@@ -53,6 +53,9 @@ func (s *Keyspace) newPass(snapshot bool, sparse func(*value.Segment) bool, forU
 func (s *Keyspace) Evict(p *Pass, work int) (done bool) {
 	for p.spiller.Left = work; p.spiller.Left > 0; {
 		if p.db == len(s.DBs) {
+			if p.packer.loose {
+				s.inherited = 0
+			}
 			return true
 		}
 		switch k := &s.DBs[p.db]; {

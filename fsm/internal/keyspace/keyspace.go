@@ -38,6 +38,8 @@ type Keyspace struct {
 	Eviction Evictor
 	Arriving int // bytes of the large write that is next; resident data make way for it
 	entry    entryEviction
+
+	inherited int // of sizes.loose, what stems from a level without packing; see RaiseTo
 }
 
 // Empty returns an empty keyspace.
