@@ -30,6 +30,15 @@ func TestAllowanceUsedUp(t *testing.T) {
 	c.verify()
 }
 
+func TestEarlyAllowanceHoldsOnceDataMayBeCold(t *testing.T) {
+	t.Parallel()
+	c := allowed(t, 0, 100)
+	c.accepts("SETTINGS|DISK 0 100 EARLY", "SETTINGS|SET "+fsm.NodeMemory+" 4194304", "HSET a state done", "SETRANGE long 1100000 x")
+	c.refuses("HSET a state failed", "COPY long copy")
+	c.accepts("DEL long", "HSET a state failed")
+	c.verify()
+}
+
 func TestAllowanceKeepsPartForWorkers(t *testing.T) {
 	t.Parallel()
 	c := allowed(t, 20_000, 20_000)

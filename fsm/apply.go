@@ -91,7 +91,7 @@ func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error)
 	results, err := s.applyBatches(a, e.Batches)
 	s.steps = a.spent
 	if err == nil {
-		s.store.Allowance.Spend(a.written)
+		s.store.SpendAllowance(a.written)
 		s.sweep.End()
 		s.store.Policy().Evict()
 		excuseLarge(&s.store, a.spent)
@@ -129,7 +129,13 @@ type usage struct {
 	written int // see limits.Allowance
 }
 
-func usageOf(tx *Tx) usage { return usage{tx.Meter.Spent(), tx.Replied, tx.Traffic(), tx.Written()} }
+func usageOf(tx *Tx) usage {
+	u := usage{tx.Meter.Spent(), tx.Replied, tx.Traffic(), tx.Written()}
+	if tx.Cold {
+		u.traffic += u.written
+	}
+	return u
+}
 
 func (u *usage) add(more usage) {
 	u.spent, u.replied, u.traffic = u.spent+more.spent, u.replied+more.replied, u.traffic+more.traffic

@@ -143,8 +143,13 @@ type Hold = limits.Hold
 func (s *State) Hold() Hold { return s.store.Shortage.Hold(s.store.Gauges()) }
 
 // Allowance returns how many bytes requests have been charged for writing to the nodes' disks, and how many more they
-// may write. Until the leader has granted any, there is no limit and nothing is counted.
-func (s *State) Allowance() (spent, left int64, granted bool) {
+// may write. Unless it holds, there is no limit and nothing is counted.
+func (s *State) Allowance() (spent, left int64, holds bool) {
 	a := &s.store.Allowance
-	return a.Spent, a.Left(), a.Granted()
+	return a.Spent, a.Left(), a.Holds(a.Early && s.store.Settings.MayBeCold(s.Bytes()))
+}
+
+// Grant reports whether the leader has granted an allowance, and whether no member had cold data until then.
+func (s *State) Grant() (made, early bool) {
+	return s.store.Allowance.Granted(), s.store.Allowance.Early
 }

@@ -94,7 +94,7 @@ func TestEntryEndsBetweenColdReads(t *testing.T) {
 	for range 100 {
 		m.Do(1, "RPUSH", "q", job)
 	}
-	for line, cut := range map[string]bool{"LREM q 0 none": true, "LINSERT q BEFORE none x": true, "LLEN q": false, "RPUSH q x": false} {
+	for line, cut := range map[string]bool{"LREM q 0 none": true, "LINSERT q BEFORE none x": true, "COPY q copy REPLACE": true, "LLEN q": false, "RPUSH q x": false} {
 		g, words := &fsm.Group{}, strings.Fields(line)
 		for range 200 {
 			g.Add(fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)

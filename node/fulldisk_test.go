@@ -267,6 +267,29 @@ func TestRequestOutgrowsDisk(t *testing.T) {
 	})
 }
 
+// One request can make data cold and fill the disk, so the allowance has to be there first.
+func TestAllowanceComesBeforeColdData(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		d := onSmallVolume(t, fsm.NewestLevel, smallVolume)
+		granted := func(wantEarly bool) func() bool {
+			return func() (ok bool) {
+				d.replica.View(func(s *fsm.State) {
+					made, early := s.Grant()
+					_, left, holds := s.Allowance()
+					ok = made && early == wantEarly && holds != early && left > 0 && left < 2*smallVolume
+				})
+				return ok
+			}
+		}
+		until(t, "there is an early grant", granted(true))
+		for job := range 100 {
+			d.must(asKey(job)...)
+		}
+		until(t, "the grant holds", granted(false))
+	})
+}
+
 // TestFastProducerLeavesHeadroom fills the disk faster than the node checks it. Workers can move jobs all the same.
 func TestFastProducerLeavesHeadroom(t *testing.T) {
 	t.Parallel()

@@ -39,7 +39,7 @@ var serverRows = []Row{
 		Summary: "Create or change a user, on all nodes."},
 	{Name: "SETTINGS|SET", Arity: -3, Flags: Logged | Internal | Alias, Memory: Builds, Propagation: Rewritten, Group: Server, Since: "2.0.0",
 		Summary: "Change cluster settings."},
-	{Name: "SETTINGS|DISK", Arity: 3, Flags: Logged | Internal | Alias, Feature: level.DiskAllowance, Memory: Builds, Propagation: Indirect, Group: Server, Since: "8.8.0",
+	{Name: "SETTINGS|DISK", Arity: -3, Flags: Logged | Internal | Alias, Feature: level.DiskAllowance, Memory: Builds, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Set how much requests may write to the nodes' disks."},
 	{Name: "SETTINGS|WORKERS", Arity: -2, Flags: Logged | Internal | Alias, Feature: level.WaitingPushes, Memory: Builds, Propagation: Indirect, Group: Server, Since: "8.8.0",
 		Summary: "Record the hosts that workers connect from."},

@@ -37,6 +37,7 @@ var cases = []struct {
 	{"full-disk-delayed", trial{load: fullDiskDelayed, machine: machine{volume: 2048}}},
 	{"full-disk-transactions", trial{load: fullDiskTransactions, machine: machine{volume: 2048}}},
 	{"script-outgrows-disk", trial{load: scriptOutgrowsDisk, machine: machine{volume: 2048}}},
+	{"copies-outgrow-disk", trial{load: copiesOutgrowDisk, machine: machine{volume: 2048}}},
 	{"bitmap-rewritten", trial{load: bitmapRewritten, machine: machine{volume: 2048}}},
 	{"lrem-pipeline-stall", trial{load: lremPipeline, machine: machine{readRate: 125e6}}},
 	{"scheduler-large-reply", trial{load: schedulerLargeReply}},
@@ -260,6 +261,16 @@ func scriptOutgrowsDisk(_ *lab, c *client) {
 	jobs := c.fillUpTo(scaled(110_000), 10_000, addJob)
 	c.accepted(loop(0, jobs, 0, `redis.call('HSET', 'job:' .. i, 'state', 'waiting')`))
 	c.expect(jobs, "DBSIZE")
+}
+
+// copiesOutgrowDisk begins while all data are resident.
+func copiesOutgrowDisk(_ *lab, c *client) {
+	jobs := scaled(90_000)
+	c.fill(jobs, 1600, `redis.call('RPUSH', 'queue', i .. pad)`)
+	copies := each(0, 60, func(i int) []string { return words("COPY", "queue", job(i)) })
+	c.accepted(multi(copies...)...)
+	c.accepted(copies...)
+	c.expect(jobs, "LLEN", "queue")
 }
 
 func bitmapRewritten(_ *lab, c *client) {

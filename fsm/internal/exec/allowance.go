@@ -17,6 +17,9 @@ func (tx *Tx) BeginWrite(earlier int) {
 // Written returns how many bytes the request may make a node write to its disk.
 func (tx *Tx) Written() int { return max(tx.st.Keys.Written()-tx.writes.from, 0) }
 
+// SpendAllowance deducts what the running entry has written.
+func (s *Store) SpendAllowance(bytes int) { s.Allowance.Spend(bytes, s.Entry.cold) }
+
 // checkAllowance ends a request that writes too much. The nodes' own commands are exempt: they return undelivered
 // jobs, and a restore checks the disks beforehand.
 func (tx *Tx) checkAllowance(c *Command, args [][]byte) {

@@ -159,7 +159,7 @@ func (tx *Tx) Settle(c *Command, args [][]byte) {
 	if tx.Cold {
 		tx.EndReads(c.Row, args)
 	}
-	if tx.st.Allowance.Granted() {
+	if tx.st.Allowance.Holds(tx.Cold) {
 		tx.checkAllowance(c, args)
 	}
 }

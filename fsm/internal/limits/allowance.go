@@ -19,6 +19,9 @@ type Allowance struct {
 	Spent int64 // by all entries since the first grant, including requests that were rolled back
 	Limit int64
 	Kept  int64 // of what is left, for workers' connections; more than 0
+	// Early says that no member has had cold data yet. One request can change that and fill a disk, so the grant
+	// cannot wait for it. It holds only in entries whose data may be cold, since memory limits the others.
+	Early bool
 }
 
 // MaxAllowance bounds what is left or kept, so that sums cannot overflow.
@@ -33,12 +36,15 @@ const (
 // Granted reports whether the leader has made a grant.
 func (a *Allowance) Granted() bool { return a.Kept > 0 }
 
+// Holds reports whether an entry is limited. Cold is Options.Cold.
+func (a *Allowance) Holds(cold bool) bool { return a.Granted() && (cold || !a.Early) }
+
 // Left returns how many bytes may still be written. It may be negative.
 func (a *Allowance) Left() int64 { return a.Limit - a.Spent }
 
 // Spend deducts what an entry has written.
-func (a *Allowance) Spend(bytes int) {
-	if a.Granted() {
+func (a *Allowance) Spend(bytes int, cold bool) {
+	if a.Holds(cold) {
 		a.Spent += int64(bytes)
 	}
 }
@@ -69,13 +75,19 @@ func (a *Allowance) Encode(e *value.Encoder) {
 	e.Fixed64(uint64(a.Spent))
 	e.Fixed64(uint64(a.Limit))
 	e.Fixed64(uint64(a.Kept))
+	if a.Early {
+		e.Byte(1)
+	} else {
+		e.Byte(0)
+	}
 }
 
 // Decode reads what Encode wrote.
 func (a *Allowance) Decode(d *value.Decoder) {
 	again := a.Granted()
-	*a = Allowance{int64(d.Fixed64()), int64(d.Fixed64()), int64(d.Fixed64())}
-	if again || !a.Granted() || a.Kept > MaxAllowance {
+	*a = Allowance{Spent: int64(d.Fixed64()), Limit: int64(d.Fixed64()), Kept: int64(d.Fixed64())}
+	early := d.Byte()
+	if a.Early = early == 1; again || early > 1 || !a.Granted() || a.Kept > MaxAllowance {
 		d.Fail("invalid allowance of disk space")
 	}
 }

@@ -30,8 +30,7 @@ func (r *Replica) DiskLimit() int64 {
 	return cmp.Or(r.Summary().allowance.spent+max(room-b.slack()/2, 0), 1)
 }
 
-// A grantor keeps the state's allowance for writes to the disk at what the leader and a majority can take. It
-// begins once a member has cold data.
+// A grantor keeps the state's allowance for writes to the disk at what the leader and a majority can take.
 type grantor struct {
 	*Replica
 	granted int64 // what was left after the members were last asked
@@ -61,22 +60,27 @@ func (g *grantor) run(ctx context.Context) {
 func (g *grantor) renew(ctx context.Context) {
 	now, kept := g.Summary().allowance, max(g.snapshots.budget.slack()/8, 1)
 	room := g.snapshots.budget.room.Load()
-	ask := now.granted && (now.left <= g.granted/2 || now.left < 8*kept || room > 2*max(g.room, kept))
+	ask := now.holds && (now.left <= g.granted/2 || now.left < 8*kept || room > 2*max(g.room, kept))
 	if ask || room < g.room {
 		g.room = room
 	}
 	left, cold, known := g.survey(ctx, now.spent, ask)
-	if !known || !now.granted && !cold {
+	if !known {
 		return
 	}
+	early := !cold && (now.early || !now.made)
 	// It takes a second or two to refuse producers, and they must not use up the headroom meanwhile.
 	if _, full := g.Settings().Get(fsm.DiskFull); cold && !full {
 		left = max(left-g.snapshots.budget.headroom(), min(left, kept))
 	}
-	if off := max(left-now.left, now.left-left); !now.granted || off > max(left, kept)/8 {
+	if off := max(left-now.left, now.left-left); !now.made || early != now.early || off > max(left, kept)/8 {
 		ctx, cancel := context.WithTimeout(ctx, g.cfg.Timing.Hold)
 		defer cancel()
-		_, err := g.Do(ctx, "SETTINGS|DISK", strconv.FormatInt(now.spent+left, 10), strconv.FormatInt(kept, 10))
+		words := []string{strconv.FormatInt(now.spent+left, 10), strconv.FormatInt(kept, 10)}
+		if early {
+			words = append(words, "EARLY")
+		}
+		_, err := g.Do(ctx, "SETTINGS|DISK", words...)
 		if err != nil && !errors.Is(err, backend.ErrFull) && g.group.Leads() {
 			g.log.Warn("cannot record the free disk space yet", "err", err)
 		}

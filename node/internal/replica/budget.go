@@ -172,7 +172,7 @@ func (b *diskBudget) takes(bytes int, majority allowance) bool {
 	if b.dir.Cold().DiskBytes() > 0 {
 		space = min(space, b.measure()-b.slack()/2)
 	}
-	if majority.granted {
+	if majority.holds {
 		space = min(space, majority.left)
 	}
 	return 2*int64(bytes) <= space

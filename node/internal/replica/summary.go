@@ -20,16 +20,18 @@ type Summary struct {
 	allowance      allowance
 }
 
-// An allowance is what fsm.State.Allowance returns.
+// An allowance is what fsm.State.Allowance and Grant return.
 type allowance struct {
 	spent, left int64
-	granted     bool
+	holds       bool
+	made, early bool
 }
 
 func summarize(s *fsm.State) Summary {
 	sum := Summary{Bytes: s.Bytes(), MaxMemory: s.Settings().MaxMemory(), Expired: s.Expired(), Overruns: s.Overruns(), changes: s.Changes()}
 	sum.Footprint, sum.ExpiredFields, sum.Hold = s.Footprint(), s.ExpiredFields(), s.Hold()
-	sum.allowance.spent, sum.allowance.left, sum.allowance.granted = s.Allowance()
+	sum.allowance.spent, sum.allowance.left, sum.allowance.holds = s.Allowance()
+	sum.allowance.made, sum.allowance.early = s.Grant()
 	sum.Link, sum.Feed, sum.Evicted = s.Link(), s.Feed(), s.Evicted()
 	for db := range fsm.Databases {
 		sum.Keys[db], sum.Expiring[db], sum.ExpiringHashes[db] = s.Len(db), s.Expiring(db), s.ExpiringHashes(db)
@@ -52,7 +54,7 @@ func (r *Replica) NearlyFull() bool {
 	m.summaryMu.Lock()
 	defer m.summaryMu.Unlock()
 	f, a := &m.summary.Footprint, m.summary.allowance
-	return f.PinnedLimit > 0 && f.Pinned >= f.PinnedLimit-f.PinnedLimit/64 || a.granted && a.left < lowAllowance
+	return f.PinnedLimit > 0 && f.Pinned >= f.PinnedLimit-f.PinnedLimit/64 || a.holds && a.left < lowAllowance
 }
 
 // Link returns the link to the cluster's primary.

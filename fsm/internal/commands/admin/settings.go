@@ -20,15 +20,16 @@ func settingsSet(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.OK
 }
 
-// settingsDisk takes the Limit and the Kept of a limits.Allowance.
+// settingsDisk takes the Limit and the Kept of a limits.Allowance, and may take EARLY.
 func settingsDisk(tx *exec.Tx, args [][]byte) resp.Value {
 	limit, ok := num.Parse(args[1])
 	kept, ok2 := num.Parse(args[2])
-	if !ok || !ok2 || kept <= 0 || kept > limits.MaxAllowance {
+	early := len(args) == 4 && resp.Is(args[3], "EARLY")
+	if !ok || !ok2 || len(args) > 3 && !early || kept <= 0 || kept > limits.MaxAllowance {
 		return errs.Syntax
 	}
 	if a := &tx.Store().Allowance; tx.Write {
-		a.Limit, a.Kept = limit, kept
+		a.Limit, a.Kept, a.Early = limit, kept, early
 	}
 	return resp.OK
 }
