@@ -70,7 +70,7 @@ func TestResultsGiveWay(t *testing.T) {
 func TestJobsWithDeadlinesStay(t *testing.T) {
 	t.Parallel()
 	for name, c := range policyLimits {
-		for _, format := range []string{"arq:job:%d", "celery-taskset-meta-%d.j", "app:celery-taskset-meta-%d.s", "huey.c.app.chord:%d", "huey.r.app.chord:%d:0"} {
+		for _, format := range []string{"arq:job:%d", "celery-taskset-meta-%d.j", "app:celery-taskset-meta-%d.s", "huey.c.app.chord:%d", "huey.r.app.chord:%d:0", "streaq:q:task:previous:%d"} {
 			m := fsmtest.New(t).Set(c.setting, c.value).Set("maxmemory-policy", "volatile-ttl")
 			m.Checks = false
 			for i := range 3000 {
