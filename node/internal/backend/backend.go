@@ -169,6 +169,9 @@ func Reached(ctx context.Context, node Data, level uint64) bool {
 	if node.Level() < level {
 		_, _ = node.CatchUp(ctx, true) // without a leader, the level that is known has to do
 	}
+	for polls := 0; node.Level() == 0 && level > 0 && polls < 40 && ctx.Err() == nil; polls++ { // a new cluster is about to raise it
+		time.Sleep(50 * time.Millisecond)
+	}
 	return node.Level() >= level
 }
 
