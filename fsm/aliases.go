@@ -85,7 +85,7 @@ type Interrupter = limits.Interrupter
 // Interrupted is Read's result if Request.Interrupter has ended the read. Clients never see it.
 var Interrupted = limits.Interrupted
 
-// ErrDiskFull is the reply to a write for which there is no disk space.
+// ErrDiskFull is the reply to a write for which there is no disk space. From level 5 on, another sentence may follow.
 var ErrDiskFull = limits.ErrDiskFull
 
 // A Position is a place in a replication stream: so many bytes after its start.

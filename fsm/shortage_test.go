@@ -32,7 +32,7 @@ func eachShortage(t *testing.T, test func(*testing.T, *shortCluster)) {
 func eachShortageAt(t *testing.T, level uint64, test func(*testing.T, *shortCluster)) {
 	for name, c := range map[string]shortCluster{
 		"disk": {
-			refusal: fsm.ErrDiskFull.Str,
+			refusal: limits.ErrReserved.Str,
 			begin:   func(c *shortCluster) { c.accepts("SETTINGS|SET " + fsm.DiskFull + " yes") },
 			end:     func(c *shortCluster) { c.accepts("SETTINGS|SET " + fsm.DiskFull + " " + fsm.Unset) },
 		},
@@ -49,6 +49,8 @@ func eachShortageAt(t *testing.T, level uint64, test func(*testing.T, *shortClus
 			c.replicas, c.now = newReplicas(t, level), 1000
 			if name == "memory" && level == 4 {
 				c.refusal = "OOM command not allowed when used memory > 'maxmemory'."
+			} else if level == 4 {
+				c.refusal = fsm.ErrDiskFull.Str
 			}
 			c.accepts("RPUSH q a b c d e f; ZADD later 1 x 2 y; HSET job:a data 1; XADD s 1-1 k v; XADD s 2-1 k v; XGROUP|CREATE CREATE s g 0; SET old v")
 			test(t, &c)

@@ -27,6 +27,7 @@ var errorTexts = map[ErrorID]string{
 	"large-size":       "ERR command or transaction refused: it has more than … MB",
 	"large-memory":     "OOM command or transaction refused: the nodes' memory has space for one of … MB at most",
 	"disk-full":        "MISCONF Errors writing to the log: No space left on device. Free some space on the nodes' volumes, and writes resume automatically.",
+	"disk-full+":       "MISCONF Errors writing to the log: No space left on device. Free some space on the nodes' volumes, and writes resume automatically. What df still shows as free is reserved for workers and snapshots.",
 	"disk-behind":      "MISCONF The disks have no space for this write until the nodes have reclaimed some. Try again, and if it keeps failing, delete data or enlarge the volumes.",
 	"disk-limit":       "ERR command ended without effect: it would write more than … MB, half of the disk space that the nodes can spare; change less data at a time, or enlarge the volumes",
 	"pinned-memory":    "OOM command not allowed when used memory > the pinned limit: keys and other data that cannot move to disk fill half of the smallest node's memory. Drain queues, delete finished jobs, or give the nodes more memory.",

@@ -42,6 +42,9 @@ const (
 	Claims
 )
 
+// Expires reports whether the command only gives a key a time to live.
+func (r *Row) Expires() bool { return r.Name == "EXPIRE" || r.Name == "PEXPIRE" }
+
 // Takes reports whether the command is one with which workers take jobs from a list, a sorted set or a stream.
 func (r *Row) Takes() bool {
 	queue := r.Group == List || r.Group == SortedSet || r.Group == Queue

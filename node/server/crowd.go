@@ -27,13 +27,16 @@ const (
 type crowd struct {
 	gauge         pressure.Gauge
 	gaps, clients atomic.Int64 // when they were last measured
-	reminded      atomic.Int64 // the minute of the last reminder
+	reminder
 }
 
+// A reminder paces a line in the log. It may be used concurrently.
+type reminder struct{ minute atomic.Int64 }
+
 // remind reports true once a minute.
-func (c *crowd) remind() bool {
+func (r *reminder) remind() bool {
 	minute := time.Now().Unix() / 60
-	return c.reminded.Swap(minute) != minute
+	return r.minute.Swap(minute) != minute
 }
 
 func (c *crowd) measure(clients int) {

@@ -23,7 +23,7 @@ var (
 	errNotInteger    = reply.NotInteger
 	errDBIndex       = resp.Err("ERR DB index is out of range")
 	errMaxClients    = resp.Err("ERR max number of clients reached")
-	errFull          = fsm.ErrDiskFull
+	errFull          = spec.ErrorID("disk-full+").Reply()
 	errRemoved       = spec.ErrorID("node-removed").Reply()
 	errDiverged      = spec.ErrorID("node-diverged").Reply()
 	errClientName    = resp.Err("ERR Client names cannot contain spaces, newlines or special characters.")

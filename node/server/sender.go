@@ -76,6 +76,14 @@ func (c *sender) note(r *row, args [][]byte) {
 	c.signed = c.signed || c.signs(r, args)
 }
 
+// noteTransaction is note for all commands of one.
+func (c *sender) noteTransaction(queue []queued) {
+	for _, q := range queue {
+		c.note(q.row, q.args)
+	}
+	c.signed = c.signed || isListResult(queue) && c.besideWorker()
+}
+
 // signs reports whether a command has a worker's sign, and if so notes the client's host.
 func (c *sender) signs(r *row, args [][]byte) bool {
 	if c.pops || !hasSign(r, args, c.srv.scarce) || !c.canBorrow() {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"github.com/trivetdb/trivet/fsm/spec"
@@ -36,6 +37,13 @@ func hasSign(r *row, args [][]byte, scarce func() bool) bool {
 		return keys == 1 && starts(job, `{"queue_name":`) && scarce() && bytes.Contains(endOf(job), []byte(`"traceback":"`)) // dramatiq's retry
 	}
 	return false
+}
+
+// isListResult recognises the transaction in which dramatiq stores a result. Its key is only a hash.
+func isListResult(queue []queued) bool {
+	return slices.EqualFunc(queue, []string{"DEL", "LPUSH", "PEXPIRE"}, func(q queued, name string) bool {
+		return q.row.Name == name && bytes.Equal(q.args[1], queue[0].args[1])
+	})
 }
 
 func endOf(job []byte) []byte { return job[max(len(job)-signBytes, 0):] }

@@ -63,7 +63,7 @@ func lackOf(v resp.Value) (full, behind bool) {
 		return false, false
 	}
 	v.Str = strings.TrimPrefix(v.Str, fsm.ExecAbort)
-	return v.Str == errFull.Str || spec.ErrorID("pinned-memory").Matches(v), spec.ErrorID("disk-behind").Matches(v)
+	return spec.ErrorID("disk-full").Matches(v) || spec.ErrorID("pinned-memory").Matches(v), spec.ErrorID("disk-behind").Matches(v)
 }
 
 func lacksRoom(v resp.Value) bool {
@@ -104,7 +104,11 @@ func (w *spaceWait) await(s *session, h heldWrite) (again bool, err error) {
 	due := w.nextAttempt(s, h, full && first)
 	for began := time.Now().Add(-w.waited); ; w.waited = time.Since(began) {
 		paused, _ := s.srv.pause.left() // a cutover must find no write behind its pause
-		switch late := w.waited >= maxSpaceWait; {
+		late := w.waited >= maxSpaceWait
+		if late && h.patient && s.srv.heldWrites.remind() {
+			s.srv.log.Warn("a worker's write waits for space; delete data, or add memory or disk space", "client", s.address(), "bytes", h.bytes, "waited", w.waited)
+		}
+		switch {
 		case paused == "none" && due():
 			return true, nil
 		case !h.patient && late:

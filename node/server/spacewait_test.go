@@ -208,6 +208,8 @@ func TestRetriesOutlastProducers(t *testing.T) {
 			{"huey's retries after a result", true, [][]string{{"HSET", "huey.results.app", "1", "error"}, {"LPUSH", "huey.redis.app", large}, {"LPUSH", "huey.redis.app", large}}},
 			{"huey's producer", false, [][]string{{"LPUSH", "huey.redis.app", "job"}, {"LPUSH", "huey.redis.app", large}}},
 			{"dramatiq's retry", true, [][]string{{"EVAL", dramatiq, "1", "dramatiq", `{"queue_name":"q","args":["` + large + `"],"options":{"retries":1,"traceback":"Traceback"}}`}}},
+			{"dramatiq's result", true, [][]string{{"MULTI"}, {"DEL", "9f"}, {"LPUSH", "9f", large}, {"PEXPIRE", "9f", "600000"}, {"EXEC"}}},
+			{"a push to a queue that expires", false, [][]string{{"MULTI"}, {"LPUSH", "q", large}, {"PEXPIRE", "q", "600000"}, {"EXEC"}}},
 			{"dramatiq's producer", false, [][]string{{"EVAL", dramatiq, "1", "dramatiq", `{"queue_name":"q","args":["` + large + `"],"options":{}}`}}},
 			{"arq's result", true, [][]string{{"PSETEX", "arq:in-progress:1", "1000", "1"}, {"LPUSH", "parts", large}}},
 			{"SAQ's update of a job", true, [][]string{{"SET", "saq:job:1", "active"}}},
@@ -223,6 +225,32 @@ func TestRetriesOutlastProducers(t *testing.T) {
 			if took := time.Since(began); lacksRoom(v) == c.accepted || took > 2*time.Second {
 				t.Errorf("%s: %v after %v", c.name, v, took)
 			}
+		}
+	})
+}
+
+// dramatiq stores a result in a list, on a connection of its own, and drops it if that fails.
+func TestResultsInListsWait(t *testing.T) {
+	onFullNode(t, func(t *testing.T, n fullNode) {
+		n.from("a").value("BRPOP q 1")
+		w, result, waits := n.from("a"), strings.Repeat("r", 1<<20), 0
+		w.SetDeadline(time.Time{})
+		time.AfterFunc(5*time.Minute, func() { n.write("DEL", "0", "1", "2", "3", "4", "5", "6", "7", "8", "9") })
+		for i := range 60 {
+			key, began, v := fmt.Sprint(i), time.Now(), resp.Nil
+			for _, command := range [][]string{{"MULTI"}, {"DEL", key}, {"LPUSH", key, result}, {"PEXPIRE", key, "3600000"}, {"EXEC"}} {
+				w.Conn.Send(command)
+				v, _ = w.Conn.Receive()
+			}
+			if len(v.Elems) != 3 {
+				t.Fatalf("result %d: %v", i, v)
+			}
+			if time.Since(began) >= loanWait {
+				waits++
+			}
+		}
+		if waits != 1 {
+			t.Errorf("%d results have waited, and only the one beyond the headroom should", waits)
 		}
 	})
 }

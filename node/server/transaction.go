@@ -165,9 +165,7 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	tx := s.tx
 	s.tx = transaction{}
 	s.call.inExec = true
-	for _, q := range tx.queue {
-		s.sender.note(q.row, q.args)
-	}
+	s.sender.noteTransaction(tx.queue)
 	defer func() { s.call.inExec, s.sender.signed = false, false }()
 	switch {
 	case !tx.open:

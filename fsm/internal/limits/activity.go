@@ -34,6 +34,8 @@ type Activity struct {
 	queued int  // elements added to lists, and delayed jobs
 	filed  int  // members added to large sorted sets, long ones from level 5 on, and entries to streams without MAXLEN
 	noted  int  // members added to small sorted sets, and entries to streams with MAXLEN
+
+	newList string // the last that a push of one element has created; if it gets a time to live, it holds a result
 }
 
 // moves reports whether the request takes, finishes or moves jobs, without multiplying them.
@@ -49,6 +51,13 @@ func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, re
 	a.payload = a.payload || stores && !storesNames(c, args)
 	if a.Strict && c.Flags&(spec.Write|spec.Internal) == spec.Write && a.pins != takeShare {
 		a.pins = pinShare(c)
+	}
+	switch {
+	case !a.Strict || reply.Int != 1:
+	case c.Pushes:
+		a.newList = string(args[1])
+	case a.newList != "" && c.Expires() && a.newList == string(args[1]):
+		a.queued, a.newList = a.queued-1, ""
 	}
 	if len(changes) == 0 {
 		return

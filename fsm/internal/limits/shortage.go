@@ -16,7 +16,8 @@ import (
 
 // The replies to a write for which there is no disk space, and no memory.
 var (
-	ErrDiskFull = spec.ErrorID("disk-full").Reply()
+	ErrDiskFull = spec.ErrorID("disk-full").Reply() // before level 5
+	ErrReserved = spec.ErrorID("disk-full+").Reply()
 	ErrPinned   = spec.ErrorID("pinned-memory").Reply()
 )
 
@@ -56,6 +57,8 @@ type Gauges interface {
 // refusal returns the reply to what a shortage of the resource refuses.
 func (r Resource) refusal(g Gauges) resp.Value {
 	switch {
+	case r == DiskSpace && g.Has(level.NamedLimits):
+		return ErrReserved
 	case r == DiskSpace:
 		return ErrDiskFull
 	case g.Has(level.NamedLimits):

@@ -73,7 +73,7 @@ func TestShortageBeginsAndEnds(t *testing.T) {
 
 // Requests of a megabyte fill their share of the headroom, and one more may cross the line.
 func TestShares(t *testing.T) {
-	for r, refusal := range map[Resource]resp.Value{DiskSpace: ErrDiskFull, PinnedMemory: ErrPinned} {
+	for r, refusal := range map[Resource]resp.Value{DiskSpace: ErrReserved, PinnedMemory: ErrPinned} {
 		for name, c := range map[string]struct {
 			Activity
 			draining, worker bool

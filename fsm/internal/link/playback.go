@@ -66,7 +66,7 @@ func linkLoad(tx *exec.Tx, args [][]byte) resp.Value {
 
 // LacksRoom reports whether a reply to LINK|APPLY or LINK|LOAD asks to send the same again later.
 func LacksRoom(v resp.Value) bool {
-	return v.IsError() && (v.Str == errs.OOM.Str || v.Str == limits.ErrPinned.Str || v.Str == limits.ErrDiskFull.Str || limits.LacksDisk(v))
+	return v.IsError() && (v.Str == errs.OOM.Str || v.Str == limits.ErrPinned.Str || spec.ErrorID("disk-full").Matches(v) || limits.LacksDisk(v))
 }
 
 // A playback runs the commands of a primary. They are charged like a client's, since a hostile primary must
