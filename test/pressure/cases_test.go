@@ -75,7 +75,15 @@ func loop(from, to, pad int, code string) []string {
 func (c *client) fillUpTo(rounds, pad int, code string) (done int) {
 	for done < rounds {
 		next := min(rounds, done+max(1, min(2000, 2*mib/(pad+1))))
-		if !c.accepted(loop(done, next, pad, code)) {
+		from := c
+		if strings.Contains(code, "XREADGROUP") { // its next write would be a worker's, which waits at a limit
+			from = c.lab.connect()
+		}
+		ok := from.accepted(loop(done, next, pad, code))
+		if from != c {
+			from.Close()
+		}
+		if !ok {
 			break
 		}
 		done = next
