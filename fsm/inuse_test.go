@@ -129,7 +129,7 @@ func TestUpgradeDoesNotWaitForPacking(t *testing.T) {
 	m := &fsmtest.Machine{T: t, State: fsm.NewStateAt(fsm.LevelBacklog)}
 	m.State.SetEviction(fsm.Eviction{Store: newMemoryStore(), Memory: inUseMemory})
 	const fill = "for i = 1, ARGV[1] do redis.call('SET', ARGV[2] .. i, 1) end"
-	m.Do(1, "EVAL", fill, "0", "80000", "old")
+	m.Do(1, "EVAL", fill, "0", "120000", "old")
 	m.Write(1, 0, fsm.Lookup("TX|LEVEL"), fsmtest.Bulks("", fmt.Sprint(fsm.NewestLevel)), nil)
 	if p := m.State.Pressure(); m.State.Level() != fsm.NewestLevel || p != fsm.Due {
 		t.Errorf("at level %d the pressure is %v", m.State.Level(), p)
