@@ -161,7 +161,7 @@ func (p *pipeline) awaitSpace() error {
 // propose has the group of a transaction applied. It may wait for space.
 func (tx *transaction) propose(s *session, db int, group *fsm.Group) (replies []resp.Value, index uint64, err error) {
 	var wait spaceWait
-	pushes := slices.ContainsFunc(tx.queue, func(q queued) bool { return mayPush(q.row) })
+	pushes := !isListResult(tx.queue) && slices.ContainsFunc(tx.queue, func(q queued) bool { return mayPush(q.row) })
 	if !pushes && group.Size() >= minResult && s.sender.works() {
 		s.srv.popGate.results.noteResult(group.Size())
 	}

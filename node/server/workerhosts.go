@@ -55,6 +55,16 @@ func (w *workerHosts) leave(host string) {
 	w.open[host]--
 }
 
+// touch records the name of a worker's process as if it were a host, for a library whose requests carry one.
+func (w *workerHosts) touch(process string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if _, here := w.open[process]; !here && w.age(process) >= workerRefresh {
+		w.open[process] = 0
+		task.Signal(w.entered)
+	}
+}
+
 func (w *workerHosts) age(host string) time.Duration {
 	return time.Since(time.UnixMilli(fsm.WorkerSeen(w.settings(), host)))
 }
