@@ -185,6 +185,21 @@ func TestFullDiskScatteredGarbage(t *testing.T) {
 	})
 }
 
+// TestFullDiskCompactsInLittleSpace has another process take most of the reserve. Small rounds must win it back.
+func TestFullDiskCompactsInLittleSpace(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		d := onSmallVolume(t, fsm.NewestLevel, smallVolume).fill(asKey)
+		d.c.save()
+		d.takeFreeSpace()
+		d.dir.Ballast().Drop()
+		d.machine.FillDisk(smallVolume / 8)
+		before := d.coldBytes()
+		d.must(d.deleteEach(3)...)
+		d.c.shrinksTo(before * 3 / 4)
+	})
+}
+
 // TestFullDiskCancelsBackup has a backup, which nobody reads, keep the segments of deleted jobs.
 func TestFullDiskCancelsBackup(t *testing.T) {
 	t.Parallel()

@@ -111,10 +111,13 @@ func (b *diskBudget) reserve() int64 {
 	return reserve
 }
 
-// snapshotSpace is snapshotSize with a margin, also for the records that eviction makes until it finds no space.
+// evictionMargin is for the records that eviction makes until it finds no space.
+const evictionMargin = 2 * evictionSlice
+
+// snapshotSpace is snapshotSize with margins.
 func (b *diskBudget) snapshotSpace() int64 {
 	size := b.snapshotSize()
-	return size + size/8 + b.dir.LogRoom()/64 + 2*evictionSlice
+	return size + size/8 + b.dir.LogRoom()/64 + evictionMargin
 }
 
 // owed returns what a snapshot would have to write now. The log and compaction must leave so much, since only a
@@ -125,15 +128,27 @@ func (b *diskBudget) owed() int64 { return b.snapshotSpace() + b.dir.Cold().Pend
 // The caller holds mu.
 func (b *diskBudget) keptFromLog() int64 {
 	slack := min(max(b.ceiling-b.load(), 0), b.slack())
-	more := slack + b.step() + max(b.copying.from+b.copying.bytes-b.dir.Cold().Written(), 0)
+	more := slack + b.step() + b.uncopied()
 	if !b.dir.Cuttable() { // without another segment, no entry could free anything
 		more = min(more, max(b.available()-b.owed()-b.dir.LogRoom()-b.step(), 0))
 	}
 	return b.owed() + more
 }
 
-// mayCopy reports whether compaction may go on.
-func (b *diskBudget) mayCopy() bool { return b.available() >= b.owed()+b.step() }
+// forCopies returns how many bytes compaction may take. It may use the evictionMargin, since it knows how much it copies.
+func (b *diskBudget) forCopies() int64 { return b.available() - b.owed() + evictionMargin - b.step() }
+
+// mayCopy reports whether compaction may go on for another slice.
+func (b *diskBudget) mayCopy() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.forCopies() >= min(b.uncopied(), evictionMargin)
+}
+
+// uncopied returns the bytes that compaction has still to copy. The caller holds mu.
+func (b *diskBudget) uncopied() int64 {
+	return max(b.copying.from+b.copying.bytes-b.dir.Cold().Written(), 0)
+}
 
 // headroom returns the space that workers get once the disk is full, if data are cold.
 func (b *diskBudget) headroom() int64 { return max(b.machine.bytes.Load()/8, b.dir.LogRoom()) }

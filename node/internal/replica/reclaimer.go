@@ -102,8 +102,8 @@ func (r *reclaimer) compact(short bool) bool {
 	} else if last.judged.Swap(true) {
 		return false
 	}
-	// Half of the space is left to the log and to entries.
-	sparse, bytes := r.dir.Cold().Sparse(last.usage, min(r.budget.round(), r.budget.afterSnapshot()/2), room)
+	// Half of the space is left to the log and to entries. A round that ends early takes space and frees none.
+	sparse, bytes := r.dir.Cold().Sparse(last.usage, min(r.budget.round(), r.budget.afterSnapshot()/2, r.budget.forCopies()), room)
 	if len(sparse) == 0 {
 		return false
 	}
