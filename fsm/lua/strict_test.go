@@ -2,6 +2,8 @@ package lua
 
 import (
 	"fmt"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -96,5 +98,33 @@ func TestStrictSource(t *testing.T) {
 	}
 	if v, _ := strictEval(t, cost.Limit, "local t = {"+strings.Join(numbers[:2000], ",")+"} return t[2000]"); v.Int != 1999 {
 		t.Errorf("got %v", v)
+	}
+}
+
+// A replier answers each command alike.
+type replier struct {
+	counter
+	reply resp.Value
+}
+
+func (h *replier) Call([][]byte) (resp.Value, bool) { return h.reply, true }
+
+// A run that ends at a limit within a large reply allocates nothing for the rest of it.
+func TestEndWithinReply(t *testing.T) {
+	const elements = 400_000
+	p, err := Compile("redis.setresp(3) redis.call('GET', 'k')", true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, kind := range []resp.Kind{resp.Array, resp.Set, resp.Map, resp.Pairs} {
+		h := &replier{reply: resp.Value{Kind: kind, Elems: slices.Repeat([]resp.Value{resp.Str("job")}, elements)}}
+		meter := cost.New(elements / 4)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		v := (&Machine{Meter: &meter, Deep: true}).Run(p, h, nil, nil)
+		runtime.ReadMemStats(&after)
+		if each := (after.TotalAlloc - before.TotalAlloc) / elements; !v.IsError() || meter.Left() >= 0 || each > 32 {
+			t.Errorf("kind %v: %d bytes for each element, and the reply %.100v", kind, each, v)
+		}
 	}
 }

@@ -117,7 +117,7 @@ func (r *run) value(v resp.Value) lua.LValue {
 	r.replied += len(v.Str)
 	r.Use(1 + len(v.Str)/native.BytesPerStep)
 	if r.Strict() && !r.Use(native.ElementCost) {
-		return errorReply("") // the caller sees that the run has ended
+		return lua.LFalse // the caller sees that the run has ended; the rest of a large reply must take no memory
 	}
 	if r.resp3 {
 		if l, ok := r.value3(v); ok {
@@ -155,10 +155,13 @@ var smallNumbers = func() (numbers [256]lua.LValue) {
 	return numbers
 }()
 
+// abandoned reports whether the run has ended at a limit, so that nothing will look at the values that are being made.
+func (r *run) abandoned() bool { return r.Strict() && r.Left < 0 }
+
 // twos returns a table with one table for each pair of elements.
 func (r *run) twos(elems []resp.Value) *lua.LTable {
 	t := native.NewTable(0, 0)
-	for i := 0; i+1 < len(elems); i += 2 {
+	for i := 0; i+1 < len(elems) && !r.abandoned(); i += 2 {
 		t.Append(r.array(elems[i : i+2]))
 	}
 	return t
