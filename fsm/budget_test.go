@@ -173,7 +173,8 @@ func TestWorkMemory(t *testing.T) {
 		"consumer groups":              "redis.call('XGROUP', 'CREATE', 'k', i, 0, 'MKSTREAM')",
 		"replaced values":              "redis.call('LSET', 'backlog', i, fresh())",
 		"values that it has deleted":   "redis.call('SET', 'k', fresh()) redis.call('DEL', 'k')",
-		"results that it has stored":   "redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k')",
+		"results that it has stored":   "redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k' .. i)",
+		"results that it has renamed":  "redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k') redis.call('RENAME', 'k', i)",
 		"databases that it flushed":    "redis.call('SELECT', 1) redis.call('SET', 'k', 1) redis.call('FLUSHDB')",
 		"messages":                     "redis.call('PUBLISH', 'c', fresh())",
 		"the work of a single command": "local gets = {} for j = 1, 2000, 2 do gets[j], gets[j + 1] = 'GET', '#' end redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k', unpack(gets))",
@@ -191,11 +192,30 @@ func TestWorkMemory(t *testing.T) {
 		"decoded JSON":      "t[i] = cjson.decode('[\"a\",\"' .. fresh() .. '\"]')[1]",
 		"unpacked msgpack":  "t[i] = cmsgpack.unpack(cmsgpack.pack('a', fresh()))",
 		"unpacked structs":  "t[i] = struct.unpack('c2', fresh())",
+		"replaced results":  "if i == 1 then for j = 1, 5000 do redis.call('SADD', 's', 'm' .. j) end end for j = 1, 4 do redis.call('ZUNIONSTORE', 'z', 1, 's') end",
+		"deleted results":   "redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k') redis.call('DEL', 'k')",
 		"parts of an error": "t[i] = redis.error_reply('a b\\0' .. fresh())",
 	} {
 		if v, held := run("for i = 1, 40 do " + body + " end"); v.IsError() || held > limit/2 {
 			t.Errorf("%s: it held %d MB: %.200s", name, held>>20, v.Str)
 		}
+	}
+}
+
+// Pending entries and leases count while the reply that gives them out is built. Here the reply alone would fit.
+func TestTakesCountWhatTheyPin(t *testing.T) {
+	const limit, jobs = 16 << 20, "50000"
+	m := backlogMachine(t, "16gb")
+	m.Do(1, "XGROUP|CREATE", "CREATE", "s", "g", "0", "MKSTREAM")
+	m.Do(1, "EVAL", "for i = 1, ARGV[1] do redis.call('XADD', 's', '*', 'f', 1) redis.call('LPUSH', 'q', 1) end", "0", jobs)
+	m.Set("work-memory", strconv.Itoa(limit))
+	for _, take := range []string{"XREADGROUP GROUP g w STREAMS s >", "QUEUE|TAKE TAKE 1 q LEASE 9999 COUNT " + jobs} {
+		if v := m.Do(1, strings.Fields(take)...); !fsm.AtLimit(v) {
+			t.Errorf("%s: %.200s", take, v.Str)
+		}
+	}
+	if v := m.Do(1, strings.Fields("XREADGROUP GROUP g w NOACK STREAMS s >")...); len(v.Elems) != 2 {
+		t.Errorf("with NOACK: %.200s", v.Str)
 	}
 }
 

@@ -16,8 +16,10 @@ type share struct {
 	crowded  bool
 	settled  int // Allocated when the running command began. It is too late to refuse what that has done since.
 	building int // values of its reply, roughly
+	pinning  int // bytes that it has added to the data so far, if it says so
 	noted    int // what the request held at the last check
 	checked  int // settled and the replies at the last check between commands
+	derived  derived
 }
 
 // requestShare returns what a request may hold on a node with so much memory, pinned and other data, and large writes.
@@ -30,7 +32,8 @@ func requestShare(memory, pinned, data, large int) int {
 // checkGrowth runs between the commands of a request.
 func (b *Budget) checkGrowth() {
 	s := &b.share
-	if s.settled = b.Allocated(); s.settled+b.Replied > s.checked+holdSlack {
+	s.settled, s.pinning = b.Allocated(), 0
+	if s.derived.close(s.settled); s.settled+b.Replied > s.checked+holdSlack {
 		s.checked = s.settled + b.Replied
 		b.enforceShare(b.loadedStrings())
 	}
@@ -43,6 +46,10 @@ func (b *Budget) Building(values int) {
 		b.enforceShare(b.loadedStrings())
 	}
 }
+
+// Pinning says that the running command adds so many bytes to the data. Only writes that store nothing of their own have
+// to, since their steps count no memory. The next check includes it.
+func (b *Budget) Pinning(bytes int) { b.share.pinning += bytes }
 
 // Comparing says that so many of the steps that are charged next compare or hash strings, which takes no memory.
 func (b *Budget) Comparing(steps int) {
@@ -67,7 +74,7 @@ func (b *Budget) loadedStrings() int {
 
 // held returns what the request holds besides its script and its strings, once it has spent total steps.
 func (b *Budget) held(total int) int {
-	n := b.share.settled + (b.values+b.share.building)*resp.ElemCost
+	n := b.share.settled + b.share.pinning + (b.values+b.share.building)*resp.ElemCost
 	// A write that stores nothing needs no memory but its reply, so one that only frees memory is never refused.
 	if c := b.command; c != nil && c.Flags&(spec.Write|spec.DenyOOM) != spec.Write {
 		n += cost.Times(total-b.began-b.dropping, bytesPerStep[c.Memory])
@@ -141,7 +148,7 @@ func (b *Budget) enforceShare(strings int) {
 
 // Held returns all that the running request is counted to hold. It is for tests.
 func (b *Budget) Held() int {
-	n := b.held(b.Meter.Spent()) + b.loadedStrings() + b.holds.longest + max(b.Allocated()-b.share.settled, 0)
+	n := b.held(b.Meter.Spent()) + b.loadedStrings() + b.holds.longest + max(b.Allocated()-b.share.settled-b.share.pinning, 0)
 	if b.InScript {
 		script, _ := b.credit.memory.machine.Held()
 		n += script + b.credit.memory.machine.Building()

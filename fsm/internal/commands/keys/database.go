@@ -74,6 +74,7 @@ func moveKey(tx *exec.Tx, args [][]byte) resp.Value {
 		return resp.Int(0)
 	}
 	tx.Charge(copyWork(tx, o))
+	tx.MovesKeys()
 	tx.Keyspace().Moved(tx.Put(args[1], o.CloneUnloaded(tx.Epoch())))
 	tx.DB = from
 	tx.Remove(args[1])
@@ -99,6 +100,7 @@ func swapDB(tx *exec.Tx, args [][]byte) resp.Value {
 		return resp.OK
 	}
 	tx.Charge(2 * keyspace.ClearWork)
+	tx.MovesKeys()
 	exec.SwapDatabases(tx, first, second)
 	return resp.OK
 }

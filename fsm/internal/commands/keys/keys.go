@@ -146,6 +146,7 @@ func move(tx *exec.Tx, from, to []byte) bool {
 		tx.Remove(from)
 		was := tx.Keys().Live(to, tx.ExpiredBy())
 		tx.Remove(to) // as in Redis, the destination counts as a new key
+		tx.MovesKeys()
 		tx.Keyspace().Moved(tx.Put(to, moved))
 		tx.Notify(notify.Generic, "rename_from", from)
 		tx.Notify(notify.Generic, "rename_to", to)

@@ -303,6 +303,7 @@ func storeSorted(tx *exec.Tx, elems []string, opt *sortOptions) resp.Value {
 		}
 		return resp.Int(0)
 	}
+	tx.Derives(keyspace.Key{DB: tx.DB, Name: string(opt.store)})
 	tx.Put(opt.store, keyspace.New(keyspace.List, d))
 	tx.Notify(notify.List, "sortstore", opt.store)
 	return resp.Int(int64(d.Size()))

@@ -122,12 +122,16 @@ func waitForJobs(args [][]byte) (exec.Wait, resp.Value) {
 	return exec.Wait{Keys: t.keys, Kind: exec.WaitList, Timeout: max(0, t.block)}, fail
 }
 
+// leaseBytes is the memory of a lease besides its job. Another number needs a new level.
+const leaseBytes = 400
+
 // takeJobs takes jobs of a list that has some. It does not use popList, whose elements return
 // if the reply is not delivered: these return when their leases end.
 func takeJobs(tx *exec.Tx, args [][]byte, key []byte) resp.Value {
 	t, _ := parseTaking(args)
 	d, _, _ := list.At(tx, key)
 	n := int(min(t.count, int64(d.Size())))
+	tx.Pinning(n * leaseBytes)
 	reply := tx.NewReply(2 + 4*n)
 	reply.Take(0, len(key))
 	tx.Charge(cost.Times(n, cost.Push+2*jobs.Work+cost.Made(len(key))))

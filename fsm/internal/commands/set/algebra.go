@@ -137,6 +137,7 @@ func keep(event string, op Operation) exec.Func {
 			}
 			return resp.Int(0)
 		}
+		tx.Derives(keyspace.Key{DB: tx.DB, Name: string(args[1])})
 		tx.Put(args[1], keyspace.New(keyspace.Set, m))
 		tx.Notify(notify.Set, event, args[1])
 		return resp.Int(int64(m.Size()))

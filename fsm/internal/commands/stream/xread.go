@@ -243,12 +243,16 @@ func editGroup(tx *exec.Tx, key, group []byte) (*value.Stream, *value.Group) {
 	return s, s.EditGroup(value.Name(group))
 }
 
+// pendingBytes is the memory of a pending entry, or of the copy that a change makes. Another number needs a new level.
+const pendingBytes = 224
+
 // assignEntry makes an entry pending with a consumer. From level 4 on CLAIM takes the deliveries of
 // one millisecond in the order in which they were made, and below that by ID.
 func assignEntry(tx *exec.Tx, s *value.Stream, g *value.Group, id value.StreamID, d value.Delivery) {
 	if tx.Has(level.ClaimOrder) {
 		d.Order = g.Pending.NextOrder(id, d.At)
 	}
+	tx.Pinning(pendingBytes)
 	g.Assign(s, id, d)
 }
 

@@ -218,6 +218,7 @@ func StoreScored(tx *exec.Tx, event string, key []byte, items []value.Item) resp
 		tx.Charge(cost.Read(len(it.Member)))
 		z.Insert(it)
 	}
+	tx.Derives(keyspace.Key{DB: tx.DB, Name: string(key)})
 	tx.Put(key, keyspace.New(keyspace.ZSet, z))
 	tx.Notify(notify.ZSet, event, key)
 	return resp.Int(int64(len(items)))
