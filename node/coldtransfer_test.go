@@ -217,8 +217,14 @@ func TestColdFollowerTooSmall(t *testing.T) {
 		a.absent.start()
 		a.absent.machine.FillDisk(coldDepth * coldJobSize / 4)
 		until(t, "the leader says what to do", func() bool { return a.logs[a.leader].has("enlarge this node's volume") })
+		if !a.absent.Status().Stranded {
+			t.Error("the follower's status does not say why it is behind")
+		}
 		a.absent.machine.UnfillDisk()
 		a.sameState()
+		if a.absent.Status().Stranded {
+			t.Error("the follower has caught up, and says that it cannot")
+		}
 		if len(a.absent.Fatal()) > 0 {
 			t.Errorf("the follower restarts: %v", <-a.absent.Fatal())
 		}

@@ -64,6 +64,7 @@ func (r *reporter) self() peer.Status {
 			Peer: r.addresses.peer, Redis: r.addresses.redis, Classic: r.addresses.classic, HTTP: r.addresses.http,
 			Version: r.cfg.Version, Level: r.replica.Level(), NewestLevel: r.membership.ClaimedLevel(),
 			DiskFull: r.disk.Full(), JobsHeld: r.holdsJobs(), BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.usage(),
+			Stranded:     r.group.Stranded(r.replica.Applied()),
 			SnapshotTime: snapshotTime(r.dir.NewestSnapshot().ID), BackupTime: r.backups.last.Load(),
 			Diverged: found.Diverged, Disputed: found.Disputed, AuditTime: found.Agreed, EvidenceTime: found.Evidence,
 		},

@@ -35,6 +35,7 @@ func TestStorageStatus(t *testing.T) {
 
 func TestProblemsWithoutQuorum(t *testing.T) {
 	alive, down, displaced := server.Member{Alive: true}, server.Member{}, server.Member{Displaced: true}
+	stranded := server.Member{Alive: true, Stranded: true, DiskFull: true}
 	for _, c := range []struct {
 		leader    string
 		n2, n3    server.Member
@@ -43,6 +44,8 @@ func TestProblemsWithoutQuorum(t *testing.T) {
 		{"", displaced, displaced, `too few voters have their data to elect one: start them with their old data directories, or restart n1 with --recover n1:TOKEN; first read "Recover from a lost quorum" in docs/backup.md`, "members remove"},
 		{"", down, down, "If a majority is lost for good, restart n1 with --recover n1:TOKEN", "members remove"},
 		{"", displaced, down, "start the voters that do not answer", "too few"},
+		{"n1", stranded, down, "no reads or writes are answered", "drain queues"},
+		{"n1", stranded, alive, "n2 has fallen behind, and has no disk space", "no reads or writes"},
 		{"n1", alive, down, "trivet members remove n3", "--recover"},
 	} {
 		s := server.ClusterStatus{Node: server.Status{LeaderID: c.leader}, Members: []server.Member{alive, c.n2, c.n3}}

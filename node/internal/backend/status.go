@@ -29,6 +29,8 @@ type Member struct {
 	DiskFull    bool   `json:"disk_full"` // no room for the next segment of its log
 	// JobsHeld means that blocking pops wait, because the cluster is full and has no space for more results.
 	JobsHeld bool `json:"jobs_held,omitempty"`
+	// Stranded means that it has fallen behind, and has no disk space for the leader's snapshot. It does not help to commit.
+	Stranded bool `json:"stranded,omitempty"`
 	// Displaced means that another node answers at its address, as after a start with an empty data directory.
 	Displaced bool `json:"displaced,omitempty"`
 	// BusyMillis is how long it has been applying its current log entry; 0 for less than a second.

@@ -65,6 +65,7 @@ type Group struct {
 	reads    readIndex
 	members  atomic.Pointer[memberCache]
 	watching atomic.Pointer[string] // see Progress.Watching
+	refused  atomic.Uint64          // index of the last snapshot that was offered, if the disk has no room for it
 
 	proposing    task.Mutex    // held while an entry is in flight, and during a transfer
 	established  atomic.Uint64 // the last term in which an entry of this node was applied here

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -128,6 +129,9 @@ func (s segments) context(term uint64) (context.Context, context.CancelFunc) {
 	return ctx, cancel
 }
 
+// Stranded reports whether this node, which has applied the log up to an index, needs a snapshot that its disk has no room for.
+func (g *Group) Stranded(applied uint64) bool { return g.refused.Load() > applied }
+
 func (s segments) serveOffer(o offer) (answer, error) {
 	switch {
 	case o.To != s.g.id:
@@ -142,6 +146,9 @@ func (s segments) serveOffer(o offer) (answer, error) {
 		return answer{}, nil // see inbound.checkSnapshot
 	}
 	missing, outgrown, err := dir.ExpectSnapshot(o.LastIndex, o.Segments, o.Size)
+	if s.g.refused.Store(0); errors.Is(err, syscall.ENOSPC) {
+		s.g.refused.Store(o.LastIndex)
+	}
 	switch {
 	case !outgrown:
 		return answer{Missing: missing}, err

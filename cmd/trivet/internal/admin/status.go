@@ -37,6 +37,8 @@ func Problems(s server.ClusterStatus) error {
 	errs := []error{LinkProblem(s.Node.Link)}
 	if s.Node.LeaderID == "" {
 		errs = append(errs, noLeader(s))
+	} else if stalled(s.Members) {
+		errs = append(errs, errors.New("no reads or writes are answered, because too few voters can take the leader's log"))
 	}
 	if s.Node.PinnedLimit > 0 && s.Node.Pinned > s.Node.PinnedLimit {
 		errs = append(errs, errors.New("keys and other pinned data have reached their memory limit, so commands that add data fail: drain queues, delete keys, or give every node more memory"))
@@ -55,7 +57,9 @@ func Problems(s server.ClusterStatus) error {
 		if !m.Alive {
 			errs = append(errs, noAnswer(m, s.Node.LeaderID != ""))
 		}
-		if m.DiskFull {
+		if m.Stranded {
+			errs = append(errs, fmt.Errorf("%s has fallen behind, and has no disk space for the leader's data: enlarge its volume, and start any voter that is down", m.Name))
+		} else if m.DiskFull {
 			errs = append(errs, fmt.Errorf("%s has a full disk: drain queues, free some space, or enlarge it", m.Name))
 		}
 	}
@@ -63,6 +67,20 @@ func Problems(s server.ClusterStatus) error {
 		errs = append(errs, fmt.Errorf("the data on %s differs, and no copy has a majority: start any voter that is down, or choose a copy: trivet members keep NAME", strings.Join(disputed, ", ")))
 	}
 	return errors.Join(errs...)
+}
+
+// stalled reports whether a majority that answers needs a member that is stranded.
+func stalled(members []server.Member) bool {
+	voters, working, stranded := 0, 0, false
+	for _, m := range members {
+		if m.Voter {
+			if voters++; m.Alive && !m.Stranded {
+				working++
+			}
+			stranded = stranded || m.Stranded
+		}
+	}
+	return stranded && working <= voters/2
 }
 
 // noLeader says how a cluster gets a leader again.

@@ -61,7 +61,7 @@ func checkVoters(members []server.Member) Finding {
 	for _, m := range members {
 		if m.Voter {
 			voters++
-			if !m.Alive {
+			if !m.Alive || m.Stranded {
 				down = append(down, m.Name)
 			}
 		}
