@@ -22,7 +22,7 @@ func TestEveryRequestIsJudgedByWhatItPins(t *testing.T) {
 		"fields":         {"HSET job:# a 1 b " + fsmtest.Value64, "HEXPIRE job:# 99 FIELDS 1 a", "HPERSIST job:1 FIELDS 1 a"},
 		"copies":         {"ZADD s # member:#", "COPY s copy:#", "DEL s"},
 	} {
-		m := backlogMachine(t, strconv.Itoa(memory))
+		m := backlogMachine(t, strconv.Itoa(memory)).Set("work-memory", strconv.Itoa(8*memory)) // or that would end the largest
 		run := func(line string, i int) string {
 			if v := m.Do(1, strings.Fields(strings.ReplaceAll(line, "#", fmt.Sprint(i)))...); v.IsError() {
 				return v.Str

@@ -219,8 +219,11 @@ func (p *play) judge(st step, o outcome, before string) {
 		p.lab.find("a deletion was refused", "%s", o.refusal.Str)
 	}
 	// Redis would hold such data three times: in the source, in the script and in the destination.
-	s, moved := p.client.status(), p.stored[st.data]
-	if data := int(s.Resident + s.Cold); st.form == feeding && data+moved.luaBytes()+st.brings() < memory()/16*5 && spec.ErrorID("work-memory").Matches(o.refusal) {
+	s, moved, most := p.client.status(), p.stored[st.data], memory()/16*5
+	if st.commands[len(st.commands)-1].Group == spec.Set { // members are pinned, so a request holds them twice; see docs/limits.md
+		most = memory() / 32 * 7
+	}
+	if data := int(s.Resident + s.Cold); st.form == feeding && data+moved.luaBytes()+st.brings() < most && spec.ErrorID("work-memory").Matches(o.refusal) {
 		p.lab.find("a move that Redis has memory for was refused", "with %d MiB of data: %s", data/mib, o.refusal.Str)
 	}
 }
