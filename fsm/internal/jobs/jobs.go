@@ -88,6 +88,14 @@ func TableOf(tx *exec.Tx, t Table, list []byte) *value.ExpiringHash {
 	return nil
 }
 
+// Count returns how many jobs a table of a list has. It charges no steps.
+func Count(tx *exec.Tx, t Table, list []byte) int {
+	if o := tx.Keyspace().DBs[keyspace.JobsDB+tx.DB].Get(t.key(list)); o != nil {
+		return o.Length()
+	}
+	return 0
+}
+
 // FirstTable returns the first table that a list has of those that say that it is used with
 // leases, or 0.
 func FirstTable(tx *exec.Tx, list []byte) Table {
