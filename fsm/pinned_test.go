@@ -47,6 +47,30 @@ func TestEveryRequestIsJudgedByWhatItPins(t *testing.T) {
 	}
 }
 
+// Jobs whose leases have run out leave their tries behind when they are deleted. Those must not pile up.
+func TestTriesOfDeletedJobs(t *testing.T) {
+	t.Parallel()
+	const rounds, each = 3, 60_000
+	m := backlogMachine(t, "16gb")
+	m.Checks = false
+	var pinned [rounds]int64
+	for round := range rounds {
+		now := int64(1000 * (round + 1))
+		m.Do(now, "EVAL", "for i = 1, ARGV[1] do redis.call('LPUSH', 'q', ARGV[2] .. ':' .. i) end", "0", strconv.Itoa(each), strconv.Itoa(round))
+		m.Do(now, "QUEUE|TAKE", "TAKE", "1", "q", "LEASE", "1", "COUNT", strconv.Itoa(each))
+		for m.Do(now+2, "EVAL", "return redis.call('LLEN', 'q')", "0").Int < each {
+		}
+		if v := m.Do(now+2, "QUEUE|TAKE", "TAKE", "1", "q", "LEASE", "9999999"); v.Elems[1].Elems[0].Elems[2].Int != 2 {
+			t.Errorf("round %d: the job is not taken for the second time: %v", round, v)
+		}
+		m.Do(now+2, "DEL", "q")
+		pinned[round] = m.State.Footprint().Pinned
+	}
+	if pinned[2] > pinned[1]+pinned[1]/100 {
+		t.Errorf("the pinned bytes keep growing: %d", pinned)
+	}
+}
+
 // A scheduler moves more than a third of the memory from one cold container to another.
 func TestDueBacklogMoves(t *testing.T) {
 	t.Parallel()

@@ -31,6 +31,8 @@ const (
 	// TriedTime is how long an element's tries are remembered while it is in the list, in
 	// milliseconds. Plain pops leave them behind.
 	TriedTime = 24 * 60 * 60 * 1000
+	// MaxTried is how many elements of a list have their tries remembered, from level 5 on. Each pins memory, also once it is gone.
+	MaxTried = 100_000
 	// UsedTime is how long it is remembered that a list was used with leases, in milliseconds.
 	// While the list has jobs that is not forgotten.
 	UsedTime = 10 * 60 * 1000
@@ -238,6 +240,19 @@ func rememberTries(tx *exec.Tx, list []byte, element string, tries int64) {
 		tries = max(tries, n)
 	}
 	Put(tx, tried, list, name, num.Format(tries), tx.Now+TriedTime)
+	if tx.Has(level.PinnedGrowth) && Count(tx, tried, list) > MaxTried {
+		forgetOldest(tx, list)
+	}
+}
+
+func forgetOldest(tx *exec.Tx, list []byte) {
+	tx.Charge(Work)
+	due := &TableOf(tx, tried, list).Due
+	name := due.At(0).Member
+	if name == usedName {
+		name = due.At(1).Member
+	}
+	Drop(tx, tried, list, name)
 }
 
 // RecallTries returns how often an element was taken before, and forgets it.
