@@ -41,8 +41,8 @@ func newWriteQueue(hold time.Duration, hopeless func(time.Time) bool, d *waiting
 // add queues a write. Its batch will wait for the pops of the clients that its pushes wake.
 func (q *writeQueue) add(w *write) {
 	var woken int
+	q.mu.Lock() // first, or a pop could overtake the push that has woken it
 	w.pushes, woken = q.dispatcher.Queued(w.db, w.group)
-	q.mu.Lock()
 	if q.closed {
 		q.mu.Unlock()
 		q.refuse(w)
