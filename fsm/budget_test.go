@@ -214,14 +214,6 @@ func TestTakesCountWhatTheyPin(t *testing.T) {
 			t.Errorf("%s: %.200s", take, v.Str)
 		}
 	}
-	for range 40 {
-		m.Do(1, strings.Fields("QUEUE|TAKE TAKE 1 q LEASE 9999 COUNT 1000")...)
-	}
-	m.Set("work-memory", strconv.Itoa(limit/2)) // which 10,000 leases would fit in, but not the copy of the others' index
-	if v := m.Do(1, strings.Fields("QUEUE|TAKE TAKE 1 q LEASE 9999 COUNT 10000")...); !fsm.AtLimit(v) {
-		t.Errorf("beside many leases: %.200s", v.Str)
-	}
-	m.Set("work-memory", strconv.Itoa(limit))
 	if v := m.Do(1, strings.Fields("XREADGROUP GROUP g w NOACK STREAMS s >")...); len(v.Elems) != 2 {
 		t.Errorf("with NOACK: %.200s", v.Str)
 	}

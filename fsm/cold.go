@@ -22,6 +22,9 @@ type Eviction struct {
 	// DiskRoom returns how many more bytes the disk can take. Each snapshot has the resident data, so less stays
 	// resident if that is little. It must be cheap, and may be nil.
 	DiskRoom func() int
+	// Copied is called within a command each time that changes may have copied a 64th of the memory. Frozen views
+	// keep the originals. It may block, and may be nil.
+	Copied func()
 }
 
 // ResidentShare is the part of a node's memory that resident data always get.

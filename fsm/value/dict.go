@@ -25,6 +25,7 @@ type Dict[V any] struct {
 	taken int // bytes, as Container.Bytes has them
 
 	movable, cold int // see Memory
+	tracked
 }
 
 // An Entry of a Dict must not be changed from outside, nor kept when the Dict changes.
@@ -69,7 +70,7 @@ func (d *Dict[V]) Bytes() int { return d.taken }
 // one are copied, a trie is shared: its nodes carry their epoch.
 func (d *Dict[V]) copy(epoch uint64) Dict[V] {
 	c := *d
-	c.flat, c.small, c.epoch = d.flat.clone(), slices.Clone(d.small), epoch
+	c.flat, c.small, c.epoch, c.trail = d.flat.clone(), slices.Clone(d.small), epoch, nil
 	return c
 }
 
@@ -176,6 +177,8 @@ func (d *Dict[V]) put(e Entry[V]) bool {
 	if d.root = d.root.put(d.epoch, HashBits, e, &old); d.root.n == n {
 		d.count(&old, -1)
 	}
+	d.puts++
+	d.note(d)
 	return d.root.n > n
 }
 
@@ -220,6 +223,7 @@ func (d *Dict[V]) Remove(key string) bool {
 	}
 	d.count(e, -1)
 	d.root = d.root.remove(d.epoch, HashBits, hash, ranked{member: key})
+	d.note(d)
 	return true
 }
 

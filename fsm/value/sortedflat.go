@@ -70,7 +70,7 @@ func (z *SortedSet) flatten() {
 // spread moves the items of a flat set to the trees.
 func (z *SortedSet) spread() {
 	items := z.flat
-	*z = SortedSet{epoch: z.epoch, unfit: true, scores: &trie[float64]{epoch: z.epoch}}
+	*z = SortedSet{epoch: z.epoch, unfit: true, scores: &trie[float64]{epoch: z.epoch}, tracked: tracked{puts: z.puts}}
 	items.each(0, items.len(), false, func(key, val string) bool {
 		z.append(flatItem(strings.Clone(key), val))
 		return true

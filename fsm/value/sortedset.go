@@ -24,6 +24,7 @@ type SortedSet struct {
 
 	movable, cold int  // see Memory
 	unfit         bool // it is not to be flat again, since changing its form takes long
+	tracked
 }
 
 // NewSortedSet returns an empty sorted set.
@@ -36,7 +37,7 @@ func (z *SortedSet) Clone(epoch uint64) Container { return new(z.copy(epoch)) }
 
 func (z *SortedSet) copy(epoch uint64) SortedSet {
 	clone := *z
-	if clone.epoch = epoch; z.flat != nil {
+	if clone.epoch, clone.trail = epoch, nil; z.flat != nil {
 		clone.flat = new(z.flat.clone())
 	}
 	return clone
@@ -75,11 +76,15 @@ func (z *SortedSet) Put(member string, score float64) {
 	}
 	it.score = score
 	z.insert(it, hash, false)
+	z.puts++
+	z.note(z)
 }
 
 // Insert adds an item whose member is new.
 func (z *SortedSet) Insert(it Item) {
 	z.insert(ranked{score: it.Score, member: it.Member}, HashOf(it.Member), false)
+	z.puts++
+	z.note(z)
 }
 
 // insert adds an item that is not in the order; last says that it is known to come last. Zeros lose
@@ -120,6 +125,7 @@ func (z *SortedSet) Remove(it Item) {
 	}
 	z.count(z.order.remove(ranked{score: it.Score, member: it.Member}, z.epoch), -1)
 	z.scores = z.scores.remove(z.epoch, HashBits, HashOf(it.Member), ranked{member: it.Member})
+	z.note(z)
 }
 
 // RemoveRange takes away items of successive ranks, given in either direction.
@@ -131,18 +137,19 @@ func (z *SortedSet) RemoveRange(items []Item) {
 }
 
 // RemoveRanks takes away the items of the ranks from up to, not including, to, without loading them. If
-// most of the set goes, as when a scheduler takes all that is due, it is faster to build a set of the rest.
+// nearly all of the set goes, as when a scheduler takes all that is due, it is faster to build a set of the rest.
 func (z *SortedSet) RemoveRanks(from, to int) {
 	if z.isFlat() {
 		z.taken -= z.RangeBytes(from, to)
 		z.flat.remove(from, max(to-from, 0))
 		return
 	}
-	if to-from <= max(z.Size()/2, maxItems) {
+	if to-from <= max(z.Size()/8*7, maxItems) {
 		for rank := to - 1; rank >= from; rank-- {
 			it := z.order.removeAt(rank, z.epoch)
 			z.count(it, -1)
 			z.scores = z.scores.remove(z.epoch, HashBits, it.hash(), it)
+			z.note(z)
 		}
 		return
 	}

@@ -52,7 +52,7 @@ func (t *trie[V]) own(epoch uint64) *trie[V] {
 		crowd := *t.crowd
 		c.crowd = &crowd
 	} else {
-		c.entries = slices.Clone(t.entries)
+		c.entries = append(slices.Grow(c.entries, len(t.entries)+1), t.entries...) // or the next insertion would double it
 	}
 	return c
 }

@@ -16,6 +16,7 @@ type Evictor struct {
 	Pin      func() (release func())
 	Tight    func() bool // whether the real heap leaves no budget; may be nil
 	DiskRoom func() int  // may be nil
+	Copied   func()      // may be nil
 }
 
 const (

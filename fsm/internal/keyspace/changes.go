@@ -30,7 +30,12 @@ func (s *Keyspace) markDirty(k *DB, o, was *Object, first bool) {
 	if u.before.Bytes > 0 {
 		u.length = o.Length()
 	}
+	if u.indexed() {
+		value.TakePuts(o.Held())
+	}
 }
+
+func (u *Change) indexed() bool { return indexed(u.object.Kind, u.before.Bytes, u.length) }
 
 // Measure updates the sums with the changed objects, and the deadlines of their fields. Resized, if not nil,
 // is told of each list, sorted set and stream whose length has changed.

@@ -1,6 +1,9 @@
 package keyspace
 
-import "github.com/trivetdb/trivet/fsm/value"
+import (
+	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/value"
+)
 
 // counts say what writes cost. All writes pass through Put, Own, Drop or SetDeadline, so no command has to
 // report them. Only the difference between two values in one entry means anything, and that is the same on all nodes.
@@ -31,6 +34,9 @@ func (s *Keyspace) count(u *Change, now, change *sizes, length int) {
 	// The undo log keeps what was removed. But a value that shrinks until it is evicted as a whole may cross that line often.
 	if change.pinned > 0 || now.Bytes <= MaxWhole && u.before.Bytes > MaxWhole && !u.first {
 		s.retained += change.pinned
+	}
+	if u.indexed() && level.MemoryShares.On(s.Level) { // a removal frees more than its record takes
+		s.retain(PutBytes * value.TakePuts(o.Held()))
 	}
 	if u.first && o.FieldsExpire() && u.before.pinned <= stubHeap+deadlineHeap {
 		s.retained += expiringHeap
@@ -112,6 +118,7 @@ func (s *Keyspace) Moved(o *Object) {
 const (
 	UndoBytes      = 96        // of a change in the undo log, with the log's spare capacity
 	CopyBytes      = 256       // of the copy of a value that changes, besides its elements
+	PutBytes       = 48        // of the undo log's record for an element of a large hash, set or sorted set
 	copiedBytes    = 40        // of an element of a small hash or set in that copy
 	clearBytes     = 256 << 10 // of a cleared database's shards, which the undo log keeps
 	containerBytes = 192       // of an empty container

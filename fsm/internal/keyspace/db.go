@@ -274,7 +274,14 @@ func (s *Keyspace) unshare(k *DB, key []byte, o *Object) *Object {
 
 // replace puts a clone in the place of o, and returns it.
 func (s *Keyspace) replace(k *DB, key []byte, o, clone *Object) *Object {
-	s.Undo.object(k, o.Key, o)
+	switch {
+	case !s.Undo.needs(o):
+		value.Follow(o.Held(), clone.Held())
+	case o.indexed():
+		s.keepPast(k, o, clone)
+	default:
+		s.Undo.object(k, o.Key, o)
+	}
 	hash := xxhash.Sum64(key)
 	s.writable(k, hash).set(hash, key, clone)
 	return clone

@@ -4,13 +4,14 @@ package keyspace
 // back a command, script or transaction that exceeds a limit or panics. A savepoint starts
 // a new epoch, so older containers and their parts are copied before they change, as after
 // a freeze; the log only has to keep what each key held then, and never keeps an object that was made
-// since. It may cover several entries.
+// since. Of a large container it keeps less; see pasts. It may cover several entries.
 type UndoLog struct {
 	on      bool
 	since   uint64 // the epoch that the last savepoint began
 	writes  uint64 // counts writes, including repeated ones that add no change
 	changes []undone
 	filled  []Object // previous contents, for undoneContents
+	pasts   pasts
 	// replaced says that the log has all tombstones as they were at some point since the last
 	// savepoint. Later changes of them need no record, which saves a purge most of its memory.
 	replaced bool
@@ -61,9 +62,14 @@ func (u *UndoLog) Len() int { return len(u.changes) }
 
 // object records what a key held, nil for nothing.
 func (u *UndoLog) object(k *DB, key string, old *Object) {
-	if u.on && (old == nil || old.epoch.number() < u.since) {
+	if u.needs(old) {
 		u.changes = append(u.changes, undone{what: undoneHeld, k: k, key: key, old: old})
 	}
+}
+
+// needs reports whether a key held old at the savepoint, or may have held nothing.
+func (u *UndoLog) needs(old *Object) bool {
+	return u.on && (old == nil || old.epoch.number() < u.since)
 }
 
 // contents records an object that is about to be overwritten in place.
@@ -100,6 +106,7 @@ func (u *UndoLog) OnUndo(back func()) {
 func (u *UndoLog) Forget() {
 	const keep = 1 << 13
 	u.on = false
+	u.pasts.release()
 	clear(u.changes)
 	if u.changes = u.changes[:0]; cap(u.changes) > keep {
 		u.changes = nil

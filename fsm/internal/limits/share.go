@@ -51,14 +51,6 @@ func (b *Budget) Building(values int) {
 // to, since their steps count no memory. The next check includes it.
 func (b *Budget) Pinning(bytes int) { b.share.pinning += bytes }
 
-// Copying is Pinning for copies of shared data, whose originals the undo log keeps until the request ends.
-func (b *Budget) Copying(bytes int) {
-	if b.share.on {
-		b.Allocate(bytes)
-		b.Pinning(bytes)
-	}
-}
-
 // Comparing says that so many of the steps that are charged next compare or hash strings, which takes no memory.
 func (b *Budget) Comparing(steps int) {
 	if b.share.on {

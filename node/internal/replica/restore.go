@@ -98,7 +98,7 @@ func (m *machine) eviction() fsm.Eviction {
 	if m.cold == nil {
 		return fsm.Eviction{}
 	}
-	return fsm.Eviction{Store: m.cold, Memory: int(m.memory), Pin: m.cold.Pin, Tight: m.evictor.tight.Load, DiskRoom: m.diskRoom}
+	return fsm.Eviction{Store: m.cold, Memory: int(m.memory), Pin: m.cold.Pin, Tight: m.evictor.tight.Load, DiskRoom: m.diskRoom, Copied: m.governor.inEntry}
 }
 
 // diskRoom is that of the disk's budget, as last measured.

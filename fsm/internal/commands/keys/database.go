@@ -75,7 +75,7 @@ func moveKey(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	tx.Charge(copyWork(tx, o))
 	tx.MovesKeys()
-	tx.Keyspace().Moved(tx.Put(args[1], o.CloneUnloaded(tx.Epoch())))
+	tx.Keyspace().Moved(tx.Put(args[1], tx.Keyspace().Leaving(&tx.Keyspace().DBs[from], args[1], o)))
 	tx.DB = from
 	tx.Remove(args[1])
 	tx.Notify(notify.Generic, "move_from", args[1])

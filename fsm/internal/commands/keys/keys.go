@@ -142,7 +142,7 @@ func move(tx *exec.Tx, from, to []byte) bool {
 	}
 	if string(from) != string(to) {
 		tx.Charge(copyWork(tx, o))
-		moved := o.CloneUnloaded(tx.Epoch())
+		moved := tx.Keyspace().Leaving(tx.Keys(), from, o)
 		tx.Remove(from)
 		was := tx.Keys().Live(to, tx.ExpiredBy())
 		tx.Remove(to) // as in Redis, the destination counts as a new key

@@ -122,12 +122,8 @@ func waitForJobs(args [][]byte) (exec.Wait, resp.Value) {
 	return exec.Wait{Keys: t.keys, Kind: exec.WaitList, Timeout: max(0, t.block)}, fail
 }
 
-// These numbers decide which takes end for lack of memory, so others need a new level.
-const (
-	leaseBytes = 400 // of a lease, besides its job
-	// Leases have random names, so each new one may copy the index entries of so many others, with so many bytes each.
-	leaseNeighbours, neighbourBytes = 24, 190
-)
+// leaseBytes is the memory of a new lease, besides its job. It decides which takes fail, so another number needs a new level.
+const leaseBytes = 400 + 2*keyspace.PutBytes
 
 // takeJobs takes jobs of a list that has some. It does not use popList, whose elements return
 // if the reply is not delivered: these return when their leases end.
@@ -136,7 +132,6 @@ func takeJobs(tx *exec.Tx, args [][]byte, key []byte) resp.Value {
 	d, _, _ := list.At(tx, key)
 	n := int(min(t.count, int64(d.Size())))
 	tx.Pinning(n * leaseBytes)
-	tx.Copying(min(n*leaseNeighbours, jobs.Count(tx, jobs.Taken, key)) * neighbourBytes)
 	reply := tx.NewReply(2 + 4*n)
 	reply.Take(0, len(key))
 	tx.Charge(cost.Times(n, cost.Push+2*jobs.Work+cost.Made(len(key))))
