@@ -254,6 +254,18 @@ func TestNewCommandsAfterStart(t *testing.T) {
 	})
 }
 
+// TestNewCommandsInNewCluster sends such a command before the cluster has raised its level for the first time.
+func TestNewCommandsInNewCluster(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		c.start()
+		if err := c.members[0].client().Do(t.Context(), "QUEUE", "ADD", "q", "job").Err(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // TestRedisVersionWithoutLeader asks nodes that have no state yet: clients remember the version that
 // they hear first.
 func TestRedisVersionWithoutLeader(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/server/classic"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -121,8 +122,7 @@ func (s *session) resolve(args [][]byte) (r *row, fail resp.Value) {
 // early refuses a command that not all nodes know yet. A node that has just started does not know
 // the cluster's level, and first waits for its state.
 func (s *session) early(r *row, args [][]byte) resp.Value {
-	level := s.srv.opts.Backend.Level
-	if r.Feature == nil || r.Feature.On(level()) {
+	if r.Feature == nil || r.Feature.On(s.srv.opts.Backend.Level()) {
 		return resp.Nil
 	}
 	if _, err := s.srv.opts.Backend.CatchUp(s.ctx, false); err != nil {
@@ -130,7 +130,7 @@ func (s *session) early(r *row, args [][]byte) resp.Value {
 	}
 	container, _, sub := strings.Cut(r.Name, "|")
 	switch {
-	case r.Feature.On(level()):
+	case backend.Reached(s.ctx, s.srv.opts.Backend, r.Feature.Level()):
 		return resp.Nil
 	case sub:
 		return errUnknownSubcommand(container, args[1])

@@ -7,6 +7,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/server/classic"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/resp"
@@ -35,7 +36,7 @@ func (s *session) nextSimple() error {
 	switch {
 	case fail.IsError():
 		return s.refuse(unknown, fail)
-	case !fsm.FeatureSimpledb.On(s.srv.opts.Backend.Level()):
+	case !backend.Reached(s.ctx, s.srv.opts.Backend, fsm.FeatureSimpledb.Level()):
 		return s.refuse(unknown, errSimpleLevel)
 	}
 	r := s.srv.table.findSimple([]byte(request[0].Str))
