@@ -1,17 +1,16 @@
 package keyspace
 
 import (
-	"cmp"
-
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
-// pasts are what the undo log keeps of large hashes, sets and sorted sets. They catch up whenever the nodes that
-// only they still hold may have reached half a generation. That differs between nodes, and shows in no result.
+// pasts are what the undo log keeps of large hashes, sets and sorted sets. If a copy of those would not fit, they
+// catch up whenever half a generation may have been copied. That differs between nodes, and shows in no result.
 type pasts struct {
 	all      []*value.Past
 	elements int // of their containers
-	changes  int // since they caught up
+	changes  int // since the last look
 }
 
 // What a container takes for an element without its strings, and what one change may copy of that.
@@ -46,13 +45,21 @@ func (s *Keyspace) keepPast(k *DB, o, clone *Object) {
 
 // changed counts a change of an element, in the middle of a command.
 func (s *Keyspace) changed() {
-	const unknownMemory = 16 << 20
-	p, room := &s.Undo.pasts, cmp.Or(s.Eviction.generation(), unknownMemory)/2
-	if p.changes++; p.changes*pathBytes < room || p.elements*indexBytes < room {
+	p, e := &s.Undo.pasts, &s.Eviction
+	if p.changes++; e.Memory == 0 || min(p.changes*pathBytes, p.elements*indexBytes) < e.generation()/2 {
 		return
 	}
 	p.changes = 0
-	for _, past := range p.all {
+	if z := s.sizes(); z.resident()+p.elements*indexBytes > cost.PinnedShare.Of(e.Memory) || e.tight() {
+		s.catchUp()
+	}
+	if e.Copied != nil {
+		e.Copied()
+	}
+}
+
+func (s *Keyspace) catchUp() {
+	for _, past := range s.Undo.pasts.all {
 		past.CatchUp()
 	}
 	// The command goes on changing the objects that it has, so they are not cloned for the new epoch.
@@ -63,9 +70,6 @@ func (s *Keyspace) changed() {
 			o.epoch = stampOf(s.epoch)
 			value.Renew(o.Held(), s.epoch)
 		}
-	}
-	if s.Eviction.Copied != nil {
-		s.Eviction.Copied()
 	}
 }
 
