@@ -16,6 +16,8 @@ const (
 	popGatePoll = 100 * time.Millisecond
 	// longestTrialPause is the longest time between two jobs that are let through.
 	longestTrialPause = 5 * time.Minute
+	// evenSlack is how much more than it took a job may store, and still count as adding nothing. A retry adds its error.
+	evenSlack = 2 << 10
 )
 
 // A popGate keeps blocking pops waiting, as on an empty queue, while a full cluster has little space for more results.
@@ -29,6 +31,7 @@ type popGate struct {
 	mu     sync.Mutex
 	tried  time.Time     // when the last job was let through
 	size   int64         // of the data then, from any base
+	stores int64         // resultSize.stores then
 	pause  time.Duration // until the next
 	logged time.Time
 }
@@ -81,13 +84,16 @@ func (g *popGate) admits(ready func() bool) bool {
 	if hold.Stops || time.Since(g.tried) < g.pause || !ready() { // which only reads this node's state
 		return false
 	}
-	size := hold.Excess + hold.DiskGrown
-	if result, _ := g.results.estimate(hold); size+result < g.size || time.Since(g.tried) > 2*longestTrialPause { // the last job may not have stored its result yet
+	size, stores := hold.Excess+hold.DiskGrown, g.results.stores.Load()
+	result, _ := g.results.estimate(hold)
+	frees := size+result < g.size // the last job may not have stored its result yet
+	even := stores > g.stores && size <= g.size+evenSlack && hold.Excess == 0
+	if frees || even || time.Since(g.tried) > 2*longestTrialPause {
 		g.pause /= 16
 	} else {
 		g.pause = min(2*g.pause+popGatePoll, longestTrialPause)
 	}
-	g.tried, g.size = time.Now(), size
+	g.tried, g.size, g.stores = time.Now(), size, stores
 	g.results.noteJobs(1)
 	return true
 }

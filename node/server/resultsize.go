@@ -2,6 +2,7 @@ package server
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -18,6 +19,8 @@ const (
 
 // A resultSize estimates how much of a full disk the running jobs will take. Its methods may be called concurrently.
 type resultSize struct {
+	stores atomic.Int64
+
 	mu      sync.Mutex
 	largest int64     // result of late
 	stored  time.Time // when
@@ -25,10 +28,14 @@ type resultSize struct {
 
 	// These begin anew when the disk becomes full, and when space is made.
 	base, peak int64 // of fsm.Hold.DiskGrown
-	jobs       int64
+	jobs       int64 // including those that were running then
 }
 
-func (r *resultSize) noteResult(bytes int) {
+// noteStore hears of a large write by a job: its result, or else a push.
+func (r *resultSize) noteStore(bytes int, result bool) {
+	if r.stores.Add(1); !result {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.running = max(r.running-1, 0); int64(bytes) >= r.largest/2 || time.Since(r.stored) > resultMemory {
@@ -50,10 +57,10 @@ func (r *resultSize) estimate(hold fsm.Hold) (one, all int64) {
 	defer r.mu.Unlock()
 	grown := hold.DiskGrown - r.base
 	if r.peak = max(r.peak, hold.DiskGrown); !hold.DiskFull || 2*grown < r.peak-r.base {
-		r.base, r.peak, r.jobs, grown = hold.DiskGrown, hold.DiskGrown, 0, 0
+		r.base, r.peak, r.jobs, grown = hold.DiskGrown, hold.DiskGrown, r.running, 0
 	}
 	if !hold.DiskFull {
-		r.running = 0
+		r.running, r.jobs = 0, 0
 	}
 	if grown == 0 || time.Since(r.stored) > resultMemory {
 		return 0, 0

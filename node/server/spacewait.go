@@ -162,8 +162,8 @@ func (p *pipeline) awaitSpace() error {
 func (tx *transaction) propose(s *session, db int, group *fsm.Group) (replies []resp.Value, index uint64, err error) {
 	var wait spaceWait
 	pushes := !isListResult(tx.queue) && slices.ContainsFunc(tx.queue, func(q queued) bool { return mayPush(q.row) })
-	if !pushes && group.Size() >= minResult && s.sender.works() {
-		s.srv.popGate.results.noteResult(group.Size())
+	if group.Size() >= minResult && s.sender.works() {
+		s.srv.popGate.results.noteStore(group.Size(), !pushes)
 	}
 	for again := true; again; wait.mark(group) {
 		replies, index, err = tx.proposeOnce(s, db, group)

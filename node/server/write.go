@@ -152,8 +152,10 @@ func (s *session) submit() error {
 	}()
 	s.usage.Set(budget.Writes, group.Size()-s.holds.request)
 	s.gauges.args.Store(int64(group.Size()))
-	if size := group.Size() / group.Len(); size >= minResult && (!w.caches || s.sender.works()) && !slices.ContainsFunc(w.rows, mayPush) && s.sender.besideWorker() {
-		s.srv.popGate.results.noteResult(size)
+	if size := group.Size() / group.Len(); size >= minResult && s.sender.besideWorker() {
+		if pushes := slices.ContainsFunc(w.rows, mayPush); s.sender.works() || !w.caches && !pushes {
+			s.srv.popGate.results.noteStore(size, !pushes)
+		}
 	}
 	s.holdPushes()
 	defer s.releasePushes()
