@@ -116,8 +116,6 @@ func (p Policy) victims() (keys []keyspace.Key) {
 	for db, d := range s.Keys.Earliest() {
 		if unseen <= 0 {
 			break
-		} else if keyspace.HoldsJob(d.Key) {
-			continue
 		}
 		o := s.Keys.DBs[db].Get([]byte(d.Key))
 		c := candidate{Key: keyspace.Key{DB: db, Name: d.Key}, rev: o.Rev, place: seen}

@@ -331,6 +331,29 @@ func TestLoaderLimits(t *testing.T) {
 	}
 }
 
+// The policy passes over all jobs with a deadline if few results are left, so packed ones must cost next to nothing.
+func TestEarliestSkipsJobs(t *testing.T) {
+	const jobs = 100_000
+	s := Empty()
+	s.Index, s.Level, s.Eviction = 1, 5, Evictor{Store: &memoryStore{}}
+	for i := range jobs {
+		s.Put(&s.DBs[0], fmt.Append(nil, "arq:job:", i), &Object{Str: "x", Due: DueAt(int64(1+i), "")})
+	}
+	s.Put(&s.DBs[0], []byte("last"), &Object{Str: "x", Due: DueAt(2*jobs, "")})
+	for p := s.NewPass(false, nil); !s.Evict(p, 1<<20); {
+	}
+	var found []string
+	allocs := testing.AllocsPerRun(1, func() {
+		found = nil
+		for _, d := range s.Earliest() {
+			found = append(found, d.Key)
+		}
+	})
+	if !slices.Equal(found, []string{"last"}) || allocs > jobs/2 {
+		t.Errorf("%d keys after %v allocations", len(found), allocs)
+	}
+}
+
 func TestOnlyExcessIsEvicted(t *testing.T) {
 	for memory, evicts := range map[int]bool{1 << 20: false, 256 << 10: true} {
 		s := strings1K(100)

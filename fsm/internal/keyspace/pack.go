@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"iter"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -215,21 +214,4 @@ func (k *DB) Passed(now int64) int {
 		}
 	}
 	return n
-}
-
-// Earliest yields the deadlines of the databases that SELECT reaches, in the order of time, key and database.
-// The keyspace must not change meanwhile.
-func (s *Keyspace) Earliest() iter.Seq2[int, *value.Deadline] {
-	sets := make([]*value.Deadlines, Databases)
-	for db := range sets {
-		sets[db] = &s.DBs[db].Due
-	}
-	return value.Earliest(sets, func(db int, d *value.Deadline) *value.Deadline {
-		key := []byte(d.Key)
-		hash := xxhash.Sum64(key)
-		if p, _ := s.DBs[db].shards.at(int(hash>>(64-shardBits))).packs.find(hash, key); p != nil {
-			return p.dueAt(p.liveDue(p.searchDue(p.due, d.At, key) + 1))
-		}
-		return nil
-	})
 }
