@@ -28,6 +28,7 @@ type gaugedStore struct {
 	*memoryStore
 	on           bool
 	loaded, peak int // bytes
+	largest      int // record that was loaded
 }
 
 func (g *gaugedStore) Put(record []byte) value.Stub {
@@ -38,6 +39,7 @@ func (g *gaugedStore) Put(record []byte) value.Stub {
 
 func (g *gaugedStore) Load(s value.Stub, keep bool, decode func([]byte) any) any {
 	before := g.loaded
+	g.largest = max(g.largest, int(s.Size))
 	if g.loaded += int(s.Size); g.on && before>>20 != g.loaded>>20 {
 		g.peak = max(g.peak, g.live())
 	}
@@ -220,6 +222,39 @@ func TestRequestsHoldLittleColdData(t *testing.T) {
 					t.Errorf("%.100q after %d steps, but with resident data %.100q after %d", v.Str, cold.State.Steps(), w.Str, warm.State.Steps())
 				}
 			})
+		}
+	}
+}
+
+// A request that is about to be refused does not first load a huge element, which would take twice its size.
+func TestHugeElementIsCountedBeforeItIsLoaded(t *testing.T) {
+	t.Parallel()
+	for add, lines := range map[string][]string{
+		"RPUSH q":    {"LRANGE q 0 -1", "LPOP q 99", "RPOP q 99", "QUEUE|TAKE TAKE 1 q LEASE 9 COUNT 99"},
+		"ZADD q #":   {"ZRANGE q 0 -1", "ZREVRANGE q 0 -1 WITHSCORES", "ZPOPMIN q 99", "ZRANGESTORE to q 0 -1"},
+		"HSET q #":   {"HVALS q", "HGETALL q"},
+		"XADD q * f": {"XRANGE q - +", "XREVRANGE q + -", "XREADGROUP GROUP new c STREAMS q >", "XREADGROUP GROUP old c STREAMS q 0", "XAUTOCLAIM q old d 0 0"},
+	} {
+		m := backlogMachine(t, strconv.Itoa(coldNodeMemory)).Set("work-memory", strconv.Itoa(coldWorkMemory))
+		for i := range 31 {
+			m.Do(1, append(strings.Fields(strings.ReplaceAll(add, "#", strconv.Itoa(i))), payloadOf(i, map[bool]int{false: 100_000, true: 2 * coldWorkMemory}[i == 15]))...)
+		}
+		m.Do(1, "XGROUP|CREATE", "CREATE", "q", "new", "0")
+		m.Do(1, "XGROUP|CREATE", "CREATE", "q", "old", "0")
+		for range 31 {
+			request(m, "XREADGROUP GROUP old c COUNT 1 STREAMS q >")
+		}
+		canonical := string(fsmtest.Encoded(t, m.State))
+		for _, line := range lines {
+			store, cold, warm := &gaugedStore{memoryStore: newMemoryStore()}, *m, *m
+			warm.State, _ = fsm.Decode(strings.NewReader(canonical))
+			cold.State, _ = fsm.Eviction{Store: store}.Decode(strings.NewReader(canonical), nil)
+			finish(cold.State, cold.State.NewPass(true, nil))
+			cold.Checks, store.largest = false, 0
+			v, w := request(&cold, line), request(&warm, line)
+			if !fsm.AtLimit(v) || store.largest > coldWorkMemory || !sameValue(v, w) || cold.State.Steps() != warm.State.Steps() {
+				t.Errorf("%s: %.60q after a load of %d KiB and %d steps, but with resident data %.60q after %d", line, v.Str, store.largest>>10, cold.State.Steps(), w.Str, warm.State.Steps())
+			}
 		}
 	}
 }

@@ -444,44 +444,36 @@ func (l *List) frontPlaces() int {
 
 // Each calls f with the elements from index i on, with their indexes, until it
 // returns false.
-func (l *List) Each(i int, f func(i int, s string) bool) {
-	if i >= l.n {
-		return
-	}
-	p, c, at := l.locate(i)
-	for ; p < len(l.pages); p, c = p+1, 0 {
-		for pg := l.pages[p]; c < pg.size(); c, at = c+1, 0 {
-			for _, s := range pg.elems(c)[at:] {
-				if !f(i, s) {
-					return
-				}
-				i++
-			}
-		}
-	}
-}
+func (l *List) Each(i int, f func(i int, s string) bool) { l.Walk(i, false, nil, f) }
 
 // EachBack is Each towards the front.
-func (l *List) EachBack(i int, f func(i int, s string) bool) {
-	if i < 0 {
-		return
+func (l *List) EachBack(i int, f func(i int, s string) bool) { l.Walk(i, true, nil, f) }
+
+// Walk is Each or EachBack. Before, unless it is nil, is told the size of each large element before that is loaded,
+// whether or not it is cold.
+func (l *List) Walk(i int, back bool, before func(bytes int), f func(i int, s string) bool) {
+	step := 1
+	if back {
+		step = -1
 	}
-	p, c, at := l.locate(i)
-	for {
-		elems := l.pages[p].elems(c)
-		for ; at >= 0; at-- {
-			if !f(i, elems[at]) {
-				return
+	for i >= 0 && i < l.n {
+		p, c, at := l.locate(i)
+		pg := l.pages[p]
+		for ; c >= 0 && c < pg.size(); c += step {
+			var elems []string
+			if at < 0 {
+				at = pg.lenOf(c) - 1
 			}
-			i--
-		}
-		if c--; c < 0 {
-			if p--; p < 0 {
-				return
+			for n := pg.lenOf(c); at >= 0 && at < n; at, i = at+step, i+step {
+				if pg.announce(c, at, before); elems == nil {
+					elems = pg.elems(c)
+				}
+				if !f(i, elems[at]) {
+					return
+				}
 			}
-			c = l.pages[p].size() - 1
+			at = min(step, 0)
 		}
-		at = l.pages[p].lenOf(c) - 1
 	}
 }
 

@@ -114,6 +114,23 @@ func (pg *page[E, L]) elems(c int) []E {
 	return load[E, L](&r, true)
 }
 
+// announce calls before with the bytes of an element of chunk c, if it is so large that it would be cold on its own.
+// It loads nothing, and ignores a nil func.
+func (pg *page[E, L]) announce(c, at int, before func(bytes int)) {
+	var layout L
+	var bytes int
+	switch {
+	case before == nil:
+	case !pg.isCold(c):
+		bytes = layout.bytes(pg.chunks[c].elems()[at : at+1])
+	case pg.lenOf(c) == 1:
+		bytes = pg.run(c).bytes
+	}
+	if bytes > maxRun {
+		before(bytes)
+	}
+}
+
 // isCold reports whether chunk c is cold.
 func (pg *page[E, L]) isCold(c int) bool { return pg.cold != nil || pg.chunks[c].cold != nil }
 

@@ -181,8 +181,16 @@ func (z *SortedSet) Count(before func(Item) bool) int {
 
 // Each calls do with the items of the ranks from up to, not including, to; the last one
 // first where back is set.
-func (z *SortedSet) Each(from, to int, back bool, do func(Item)) {
-	z.each(from, to, back, func(it ranked) { do(z.kept(it)) })
+func (z *SortedSet) Each(from, to int, back bool, do func(Item)) { z.Walk(from, to, back, nil, do) }
+
+// Walk is Each with the before of List.Walk.
+func (z *SortedSet) Walk(from, to int, back bool, before func(bytes int), do func(Item)) {
+	z.each(from, to, back, func(it ranked) {
+		if n := lengthOf(it.member, it.cold); n > maxRun && before != nil {
+			before(n)
+		}
+		do(z.kept(it))
+	})
 }
 
 // ByHash calls do with the items in the order of their members' hashes, until it returns

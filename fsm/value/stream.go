@@ -122,7 +122,23 @@ func (s *Stream) seek(id StreamID) (p, c, at int) {
 	}
 	pg := s.pages[p]
 	c = sort.Search(pg.size(), func(i int) bool { return !lastID(pg, i).Less(id) })
-	return p, c, entriesAhead(pg.elems(c), id)
+	return p, c, entriesAhead(idsOf(pg, c), id)
+}
+
+// idsOf returns the entries of chunk c. A single cold one may be huge, so it is not loaded, and has only its ID.
+func idsOf(pg *page[StreamEntry, streamLayout], c int) []StreamEntry {
+	if pg.isCold(c) && pg.lenOf(c) == 1 {
+		return []StreamEntry{{ID: lastID(pg, c)}}
+	}
+	return pg.elems(c)
+}
+
+// entryOf completes one of the entries that idsOf has returned.
+func entryOf(pg *page[StreamEntry, streamLayout], c, at int, entries []StreamEntry, before func(int)) *StreamEntry {
+	if pg.announce(c, at, before); entries[at].Fields == nil {
+		entries = pg.elems(c)
+	}
+	return &entries[at]
 }
 
 // Front returns the entries of the first chunk; there must be one. With Ahead and
@@ -189,21 +205,30 @@ func (s *Stream) DropFront(n int) {
 }
 
 // Entry returns the entry of this ID, or nil.
-func (s *Stream) Entry(id StreamID) *StreamEntry {
+func (s *Stream) Entry(id StreamID) *StreamEntry { return s.Load(id, nil) }
+
+// Load is Entry with the before of List.Walk.
+func (s *Stream) Load(id StreamID, before func(bytes int)) *StreamEntry {
 	p, c, at := s.seek(id)
-	if p == len(s.pages) || s.pages[p].elems(c)[at].ID != id {
+	if p == len(s.pages) {
 		return nil
 	}
-	return &s.pages[p].elems(c)[at]
+	if entries := idsOf(s.pages[p], c); entries[at].ID == id {
+		return entryOf(s.pages[p], c, at, entries, before)
+	}
+	return nil
 }
 
 // Has reports whether there is an entry of this ID.
-func (s *Stream) Has(id StreamID) bool { return s.Entry(id) != nil }
+func (s *Stream) Has(id StreamID) bool {
+	p, c, at := s.seek(id)
+	return p < len(s.pages) && idsOf(s.pages[p], c)[at].ID == id
+}
 
 // Remove takes the entry of this ID away and reports whether there was one.
 func (s *Stream) Remove(id StreamID) bool {
 	p, c, at := s.seek(id)
-	if p == len(s.pages) || s.pages[p].elems(c)[at].ID != id {
+	if p == len(s.pages) || idsOf(s.pages[p], c)[at].ID != id {
 		return false
 	}
 	s.node = streamNode{}
@@ -225,8 +250,13 @@ func (s *Stream) Remove(id StreamID) bool {
 // Each calls f with the entries from one ID to another, both included, until it
 // returns false. Back begins with the last of them.
 func (s *Stream) Each(from, to StreamID, back bool, f func(e *StreamEntry) bool) {
+	s.Walk(from, to, back, nil, f)
+}
+
+// Walk is Each with the before of List.Walk.
+func (s *Stream) Walk(from, to StreamID, back bool, before func(bytes int), f func(e *StreamEntry) bool) {
 	if back {
-		s.eachBack(from, to, f)
+		s.eachBack(from, to, before, f)
 		return
 	}
 	p, c, at := s.seek(from)
@@ -235,9 +265,9 @@ func (s *Stream) Each(from, to StreamID, back bool, f func(e *StreamEntry) bool)
 			if pg.isCold(c) {
 				s.readAhead(p, c, false) // consumers read a stream forwards
 			}
-			entries := pg.elems(c)
+			entries := idsOf(pg, c)
 			for ; at < len(entries); at++ {
-				if to.Less(entries[at].ID) || !f(&entries[at]) {
+				if to.Less(entries[at].ID) || !f(entryOf(pg, c, at, entries, before)) {
 					return
 				}
 			}
@@ -247,7 +277,7 @@ func (s *Stream) Each(from, to StreamID, back bool, f func(e *StreamEntry) bool)
 
 // eachBack starts behind the last entry that is wanted, and steps back over the ends of
 // chunks and pages.
-func (s *Stream) eachBack(from, to StreamID, f func(e *StreamEntry) bool) {
+func (s *Stream) eachBack(from, to StreamID, before func(int), f func(e *StreamEntry) bool) {
 	p, c, at := len(s.pages), 0, 0
 	if past, ok := to.Next(); ok {
 		p, c, at = s.seek(past)
@@ -262,8 +292,8 @@ func (s *Stream) eachBack(from, to StreamID, f func(e *StreamEntry) bool) {
 			}
 			at = s.pages[p].lenOf(c) - 1
 		}
-		e := &s.pages[p].elems(c)[at]
-		if e.ID.Less(from) || !f(e) {
+		entries := idsOf(s.pages[p], c)
+		if entries[at].ID.Less(from) || !f(entryOf(s.pages[p], c, at, entries, before)) {
 			return
 		}
 	}

@@ -52,6 +52,18 @@ func (b *Budget) Hold(bytes int) {
 	}
 }
 
+// Loading comes before a large element is taken. To load it takes twice its size for a moment, so the Hold that
+// follows would be too late. A request's first is always allowed.
+func (b *Budget) Loading(bytes int) {
+	h := &b.holds
+	if bytes <= HoldStep || !b.share.on || !b.Loads() || b.Replied+h.bytes+h.passed <= holdSlack {
+		return
+	}
+	if limit := b.MemoryLimit(); bytes > limit/16 {
+		b.enforceShare(b.Replied - b.values*resp.ElemCost + h.bytes + min(2*bytes, limit/4*3))
+	}
+}
+
 // HoldMany is Hold for many strings at once, none of which counts as the longest.
 func (b *Budget) HoldMany(bytes int) {
 	b.holds.bytes += bytes

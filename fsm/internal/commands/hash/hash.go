@@ -183,6 +183,7 @@ func hashReply(tx *exec.Tx, h View, keys, values bool) []resp.Value {
 			all = append(all, reply.Str(f.Name()))
 		}
 		if values {
+			tx.Loading(f.Len())
 			all = append(all, reply.Str(f.Value()))
 		}
 	}

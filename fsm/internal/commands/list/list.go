@@ -106,9 +106,9 @@ func chargeList(d *value.List, r exec.Reply, n int, front bool) {
 		return n > 0
 	}
 	if front { // called directly, or each pop would allocate r
-		d.Each(0, take)
+		d.Walk(0, false, r.Tx.Loading, take)
 	} else {
-		d.EachBack(d.Size()-1, take)
+		d.Walk(d.Size()-1, true, r.Tx.Loading, take)
 	}
 }
 
@@ -130,7 +130,7 @@ func lrange(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(d.Reach())
 	found := make([]resp.Value, 0, to-from)
 	if from < to {
-		d.Each(from, func(i int, s string) bool {
+		d.Walk(from, false, tx.Loading, func(i int, s string) bool {
 			found = append(found, reply.Str(s))
 			return i+1 < to
 		})

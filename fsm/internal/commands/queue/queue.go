@@ -136,7 +136,7 @@ func takeJobs(tx *exec.Tx, args [][]byte, key []byte) resp.Value {
 	reply.Take(0, len(key))
 	tx.Charge(cost.Times(n, cost.Push+2*jobs.Work+cost.Made(len(key))))
 	elements := make([]string, 0, n)
-	d.EachBack(d.Size()-1, func(_ int, s string) bool {
+	d.Walk(d.Size()-1, true, tx.Loading, func(_ int, s string) bool {
 		reply.Take(0, len(s))
 		tx.Charge(cost.Read(len(s)))
 		elements = append(elements, s)

@@ -96,7 +96,7 @@ func entriesBetween(s *value.Stream, r *exec.Reply, from, to value.StreamID, cou
 	if count == 0 {
 		return found
 	}
-	s.Each(from, to, back, func(e *value.StreamEntry) bool {
+	s.Walk(from, to, back, r.Tx.Loading, func(e *value.StreamEntry) bool {
 		found = append(found, entryReply(e, r))
 		return int64(len(found)) != count
 	})

@@ -51,7 +51,7 @@ func (c *claiming) begin(tx *exec.Tx, args [][]byte) {
 // pending entries.
 func (c *claiming) claim(id value.StreamID) (gone bool) {
 	c.reply.Tx.Charge(claimWork)
-	e := c.s.Entry(id)
+	e := c.s.Load(id, c.reply.Tx.Loading)
 	if e == nil {
 		return c.g.Forget(c.s, id)
 	}

@@ -266,7 +266,7 @@ func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *e
 	if !ok || found != nil && int64(len(found)) == opt.count {
 		return found
 	}
-	s.Each(from, value.MaxStreamID, false, func(e *value.StreamEntry) bool {
+	s.Walk(from, value.MaxStreamID, false, r.Tx.Loading, func(e *value.StreamEntry) bool {
 		if r.Tx.Has(level.StreamLag) {
 			g.Advance(s, e.ID)
 		} else {
@@ -300,7 +300,7 @@ func giveHistory(s *value.Stream, g *value.Group, opt *xreadOptions, after value
 	}
 	g.Consumers.Get(opt.consumer).Pending.Each(from, func(id value.StreamID, _ *struct{}) bool {
 		r.Tx.Charge(3 * cost.Lookup)
-		if e := s.Entry(id); e != nil {
+		if e := s.Load(id, r.Tx.Loading); e != nil {
 			d := *g.Pending.Get(id)
 			d.At = now
 			d.Again()

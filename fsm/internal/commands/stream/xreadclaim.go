@@ -71,7 +71,7 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 	for _, id := range ids {
 		r.Tx.Charge(claimWork)
 		d := *g.Pending.Get(id)
-		found = append(found, claimedReply(s.Entry(id), r, now-d.At, d.Count))
+		found = append(found, claimedReply(s.Load(id, r.Tx.Loading), r, now-d.At, d.Count))
 		d.To, d.At = opt.consumer, now
 		d.Again()
 		assignEntry(r.Tx, s, g, id, d)

@@ -153,12 +153,12 @@ func rangeReply(tx *exec.Tx, z *value.SortedSet, from, to int, back, scores bool
 	if !scores {
 		reply := tx.NewReply(to - from)
 		elems := make([]resp.Value, 0, to-from)
-		z.Each(from, to, back, func(it value.Item) { elems = append(elems, reply.Str(it.Member)) })
+		z.Walk(from, to, back, tx.Loading, func(it value.Item) { elems = append(elems, reply.Str(it.Member)) })
 		return resp.List(elems...)
 	}
 	reply := tx.NewReply(2 * (to - from))
 	elems := make([]resp.Value, 0, 2*(to-from))
-	z.Each(from, to, back, func(it value.Item) {
+	z.Walk(from, to, back, tx.Loading, func(it value.Item) {
 		elems = append(elems, reply.Str(it.Member), resp.Float(it.Score))
 	})
 	return resp.Couples(elems...)
@@ -196,7 +196,7 @@ func zrangestore(tx *exec.Tx, args [][]byte) resp.Value {
 func itemsBetween(tx *exec.Tx, z *value.SortedSet, from, to int) []value.Item {
 	tx.Charge(cost.Times(to-from, cost.Push))
 	items := make([]value.Item, 0, max(0, to-from))
-	z.Each(from, to, false, func(it value.Item) {
+	z.Walk(from, to, false, tx.Loading, func(it value.Item) {
 		tx.Hold(len(it.Member))
 		items = append(items, it)
 	})
