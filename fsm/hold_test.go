@@ -237,7 +237,11 @@ func TestHugeElementIsCountedBeforeItIsLoaded(t *testing.T) {
 	} {
 		m := backlogMachine(t, strconv.Itoa(coldNodeMemory)).Set("work-memory", strconv.Itoa(coldWorkMemory))
 		for i := range 31 {
-			m.Do(1, append(strings.Fields(strings.ReplaceAll(add, "#", strconv.Itoa(i))), payloadOf(i, map[bool]int{false: 100_000, true: 2 * coldWorkMemory}[i == 15]))...)
+			job := payloadOf(i, 100_000)
+			if i == 15 {
+				job = strings.Repeat("x", 2*coldWorkMemory)
+			}
+			m.Do(1, append(strings.Fields(strings.ReplaceAll(add, "#", strconv.Itoa(i))), job)...)
 		}
 		m.Do(1, "XGROUP|CREATE", "CREATE", "q", "new", "0")
 		m.Do(1, "XGROUP|CREATE", "CREATE", "q", "old", "0")
@@ -255,6 +259,19 @@ func TestHugeElementIsCountedBeforeItIsLoaded(t *testing.T) {
 			if !fsm.AtLimit(v) || store.largest > coldWorkMemory || !sameValue(v, w) || cold.State.Steps() != warm.State.Steps() {
 				t.Errorf("%s: %.60q after a load of %d KiB and %d steps, but with resident data %.60q after %d", line, v.Str, store.largest>>10, cold.State.Steps(), w.Str, warm.State.Steps())
 			}
+		}
+	}
+}
+
+// Comparing a long job takes a step, but reading it takes far longer. A transaction of such searches must end.
+func TestSearchesOfColdListsEnd(t *testing.T) {
+	t.Parallel()
+	fresh, store := coldBacklog(t, "list")
+	for _, line := range []string{"MULTI LINSERT q AFTER none #", "MULTI LREM q 0 #", "MULTI LPOS q #"} {
+		m := fresh(true).LeastWorkLimit()
+		store.loaded = 0
+		if v := request(m, line); !strings.Contains(v.Str, "work-limit") || store.loaded > 128<<20 {
+			t.Fatalf("%s: %.100q after %d MiB", line, v.Str, store.loaded>>20)
 		}
 	}
 }

@@ -129,6 +129,12 @@ func (l *List) Pop(front bool) string {
 	return l.PopBack()
 }
 
+// Announce calls the before of Walk for the element that Pop would return.
+func (l *List) Announce(front bool, before func(bytes int)) {
+	p, c := l.end(!front)
+	l.pages[p].announce(c, firstIndex(l.pages[p].lenOf(c), !front), before)
+}
+
 // PushFront adds an element ahead of all.
 func (l *List) PushFront(s string) {
 	if len(l.pages) == 0 {

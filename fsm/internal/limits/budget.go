@@ -73,6 +73,7 @@ type request struct {
 	command  *spec.Row   // that is running; nil while a script runs its own code
 	began    int         // steps spent when that command began, or the last one of the script ended
 	overhead int         // steps of measuring scripts' memory
+	searched int         // bytes, see Searched
 	Replied  int         // bytes of the replies so far
 	credit   *Credit     // nil until a script runs
 	refusal  *resp.Value // why the meter is exhausted; nil if the request has not earned more
@@ -133,9 +134,13 @@ func (b *Budget) Grant(spent, need int) int {
 	return b.grant(spent, need)
 }
 
+func (b *Budget) workLimit() int {
+	return cmp.Or(b.WorkLimit, settings.WorkOf(b.data.Settings()).Steps)
+}
+
 // grant checks the limits of a request that is about to spend need more steps.
 func (b *Budget) grant(spent, need int) int {
-	limit := cmp.Or(b.WorkLimit, settings.WorkOf(b.data.Settings()).Steps)
+	limit := b.workLimit()
 	left := limit - spent - b.overhead - need
 	var why resp.Value
 	switch total := spent + need; {

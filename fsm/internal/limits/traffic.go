@@ -59,5 +59,19 @@ func (b *Budget) EndReads(c *spec.Row, args [][]byte) {
 	*r = diskReads{bytes: r.bytes + min(r.size, cost.Times(max(elements, 1), r.element))}
 }
 
+// Searched counts so many elements of a list that a command has compared. A long one of another length takes one step,
+// but may have to be read, so the work limit also bounds their bytes. A request's first search is always allowed.
+func (b *Budget) Searched(l *value.List, elements int) {
+	const long, bytesPerStep = 256, 4
+	each := l.Bytes() / max(l.Size(), 1)
+	if each < long || !b.share.on || !b.Loads() {
+		return
+	}
+	if limit := b.workLimit(); b.searched/bytesPerStep > limit {
+		panic(Exceeded{errWorkLimit(limit)})
+	}
+	b.searched += elements * each
+}
+
 // Traffic returns how many bytes the request may have moved between memory and the disk.
 func (b *Budget) Traffic() int { return b.reads.bytes + allocatedWeight*max(b.Allocated(), 0) }

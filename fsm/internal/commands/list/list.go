@@ -90,6 +90,7 @@ func popList(tx *exec.Tx, key []byte, count int64, front bool) []resp.Value {
 	d, _ = exec.Change[*value.List](tx, key, keyspace.List)
 	elems := make([]resp.Value, 0, n)
 	for range n {
+		d.Announce(front, tx.Loading)
 		elems = append(elems, reply.Str(d.Pop(front)))
 	}
 	tx.Notify(notify.List, notify.Popped(front), key)

@@ -32,9 +32,21 @@ func compareOne(v, s string) int {
 	return 1 + cost.Read(len(s))
 }
 
+// search is List.Search, which it charges for.
+func search(tx *exec.Tx, d *value.List, s string, limit int, back bool) value.Matches {
+	m, seen := d.Search(s, limit, back, tx.Charge), d.Size()
+	if m.Count == limit && back {
+		seen -= m.Last
+	} else if m.Count == limit {
+		seen = m.Last + 1
+	}
+	tx.Searched(d, seen)
+	return m
+}
+
 // findElem returns the index of the first element that equals s, or -1.
 func findElem(tx *exec.Tx, d *value.List, s string) int {
-	if m := d.Search(s, 1, false, tx.Charge); m.Count > 0 {
+	if m := search(tx, d, s, 1, false); m.Count > 0 {
 		return m.First
 	}
 	return -1
@@ -52,7 +64,7 @@ func FindToRemove(tx *exec.Tx, d *value.List, s string, limit int, back bool) va
 		}
 		return d.Search(s, limit, back, func(int) {})
 	}
-	m := d.Search(s, limit, back, tx.Charge)
+	m := search(tx, d, s, limit, back)
 	if m.Count > 0 {
 		between := max(m.Last-m.First, m.First-m.Last) + 1
 		tx.Charge(d.RemovalWork() + compareElems(d, between, s))
@@ -142,5 +154,6 @@ func positions(tx *exec.Tx, d *value.List, s string, opt posOptions) (found []re
 		}
 		return (opt.count == 0 || int64(len(found)) < opt.count) && seen != opt.maxLen
 	})
+	tx.Searched(d, int(seen))
 	return found
 }
