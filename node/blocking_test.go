@@ -1,12 +1,14 @@
 package node
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -111,6 +113,12 @@ func TestBlockingOneEntry(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		c := startCluster(t, 3, nil)
 		leader := c.settled()
+		var entries atomic.Int64 // but not those that the node makes by itself, at times of its own
+		leader.machine.OnCompute(func(entry []byte, _ func(int)) {
+			if bytes.Contains(entry, []byte("LPUSH")) || bytes.Contains(entry, []byte("RPOP")) {
+				entries.Add(1)
+			}
+		})
 		for i := range 50 {
 			p := leader.pop("BRPOP q 0")
 			c.queued(1)
@@ -118,14 +126,14 @@ func TestBlockingOneEntry(t *testing.T) {
 				leader.replica.View(func(s *fsm.State) { confirmed = len(s.Undelivered()) == 0 })
 				return confirmed
 			})
-			before := leader.replica.Counters().Entries
+			entries.Store(0)
 			if n := leader.must("LPUSH", "q", i); n != int64(1) {
 				t.Errorf("the list had %v elements, not 1", n)
 			}
 			if got := p.answer(); got != fmt.Sprint("*2 q ", i) {
 				t.Errorf("the client got %q", got)
 			}
-			if n := leader.replica.Counters().Entries - before; n != 1 {
+			if n := entries.Load(); n != 1 {
 				t.Errorf("push %d and its pop took %d log entries", i, n)
 			}
 			c.queued(0)

@@ -169,7 +169,8 @@ func checkAudit(t *testing.T, lines []string) {
 		}
 	}
 	for _, line := range lines {
-		_, line, _ = strings.Cut(line, " msg=") // the time may have any digits
+		_, line, _ = strings.Cut(line, " msg=") // the times may have any digits
+		line, _, _ = strings.Cut(line, " at=")
 		if strings.Contains(line, "secret") || strings.Contains(line, "command=GET ") || strings.Contains(line, "0.5") {
 			t.Errorf("the log has %s", line)
 		}
