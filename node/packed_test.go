@@ -40,7 +40,10 @@ func TestPackedKeysSurvive(t *testing.T) {
 
 				leader.must("EVAL", "for i = 1, 2000 do redis.call('SET', 'in a new block ' .. i, i) end", 0)
 				time.Sleep(time.Second)
-				c.save()
+				c.others(leader)[1].must("SAVE")
+				leader.must("SAVE")
+				leader.must("SAVE") // finds nothing new, which must not count as a snapshot without blocks
+				time.Sleep(2 * time.Second)
 				last := leader.dir.NewestSnapshot()
 				leader.must("SET", "log", strings.Repeat("x", int(last.Size/2)))
 				if time.Sleep(time.Minute); leader.dir.NewestSnapshot().Index == last.Index {

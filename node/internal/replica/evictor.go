@@ -31,7 +31,8 @@ type evictor struct {
 	// tight has passes take everything, whatever the estimates say. It is set until one has done so.
 	tight atomic.Bool
 	// stored is the bytes of the blocks of keys that were stored for the last snapshot.
-	stored atomic.Int64
+	stored   atomic.Int64
+	storedAt atomic.Uint64 // the index then
 
 	// The machine's lock guards these.
 	pressure fsm.Pressure
@@ -115,7 +116,10 @@ func (e *evictor) relieve(s *fsm.State) (more bool) {
 func (e *evictor) beforeSnapshot() {
 	delayed, before := e.pass(true, nil, pacedFor, nil), e.m.cold.WrittenApart()
 	delayed = e.finish((*fsm.State).NewStoringPass, pacedFor, nil) || delayed
-	if e.stored.Store(e.m.cold.WrittenApart() - before); delayed {
+	if index := e.m.applied.load(); e.storedAt.Swap(index) != index { // or there will be no new snapshot
+		e.stored.Store(0)
+	}
+	if e.stored.Add(e.m.cold.WrittenApart() - before); delayed {
 		e.pass(true, nil, 0, nil)
 	}
 }
