@@ -28,7 +28,7 @@ type gaugedStore struct {
 	*memoryStore
 	on           bool
 	loaded, peak int // bytes
-	largest      int // record that was loaded
+	beforeHuge   int // loaded before the last record that exceeds coldWorkMemory
 }
 
 func (g *gaugedStore) Put(record []byte) value.Stub {
@@ -39,7 +39,9 @@ func (g *gaugedStore) Put(record []byte) value.Stub {
 
 func (g *gaugedStore) Load(s value.Stub, keep bool, decode func([]byte) any) any {
 	before := g.loaded
-	g.largest = max(g.largest, int(s.Size))
+	if s.Size > coldWorkMemory {
+		g.beforeHuge = before
+	}
 	if g.loaded += int(s.Size); g.on && before>>20 != g.loaded>>20 {
 		g.peak = max(g.peak, g.live())
 	}
@@ -229,35 +231,41 @@ func TestRequestsHoldLittleColdData(t *testing.T) {
 // A request that is about to be refused does not first load a huge element, which would take twice its size.
 func TestHugeElementIsCountedBeforeItIsLoaded(t *testing.T) {
 	t.Parallel()
+	fields := ""
+	for i := range 31 {
+		fields += " " + strconv.Itoa(i)
+	}
 	for add, lines := range map[string][]string{
-		"RPUSH q":    {"LRANGE q 0 -1", "LPOP q 99", "RPOP q 99", "QUEUE|TAKE TAKE 1 q LEASE 9 COUNT 99"},
-		"ZADD q #":   {"ZRANGE q 0 -1", "ZREVRANGE q 0 -1 WITHSCORES", "ZPOPMIN q 99", "ZRANGESTORE to q 0 -1"},
-		"HSET q #":   {"HVALS q", "HGETALL q"},
+		"RPUSH q":    {"LRANGE q 0 -1", "LPOP q 99", "RPOP q 99", "QUEUE|TAKE TAKE 1 q LEASE 9 COUNT 99", "SORT q ALPHA", "SORT q BY nosort"},
+		"ZADD q #":   {"ZRANGE q 0 -1", "ZREVRANGE q 0 -1 WITHSCORES", "ZPOPMIN q 99", "ZRANGESTORE to q 0 -1", "ZSCAN q 0 COUNT 99", "ZRANDMEMBER q 99", "ZUNION 1 q", "ZINTERSTORE to 1 q", "ZDIFF 1 q", "SORT q ALPHA"},
+		"HSET q #":   {"HVALS q", "HGETALL q", "HSCAN q 0 COUNT 99", "HRANDFIELD q 99 WITHVALUES", "HMGET q" + fields, "HGETDEL q FIELDS 31" + fields},
 		"XADD q * f": {"XRANGE q - +", "XREVRANGE q + -", "XREADGROUP GROUP new c STREAMS q >", "XREADGROUP GROUP old c STREAMS q 0", "XAUTOCLAIM q old d 0 0"},
 	} {
-		m := backlogMachine(t, strconv.Itoa(coldNodeMemory)).Set("work-memory", strconv.Itoa(coldWorkMemory))
-		for i := range 31 {
-			job := payloadOf(i, 100_000)
-			if i == 15 {
-				job = strings.Repeat("x", 2*coldWorkMemory)
+		for _, huge := range []int{15, 19} { // in the middle by rank, and by hash
+			m := backlogMachine(t, strconv.Itoa(coldNodeMemory)).Set("work-memory", strconv.Itoa(coldWorkMemory))
+			for i := range 31 {
+				job := payloadOf(i, 100_000)
+				if i == huge {
+					job = strings.Repeat("x", 2*coldWorkMemory+i)
+				}
+				m.Do(1, append(strings.Fields(strings.ReplaceAll(add, "#", strconv.Itoa(i))), job)...)
 			}
-			m.Do(1, append(strings.Fields(strings.ReplaceAll(add, "#", strconv.Itoa(i))), job)...)
-		}
-		m.Do(1, "XGROUP|CREATE", "CREATE", "q", "new", "0")
-		m.Do(1, "XGROUP|CREATE", "CREATE", "q", "old", "0")
-		for range 31 {
-			request(m, "XREADGROUP GROUP old c COUNT 1 STREAMS q >")
-		}
-		canonical := string(fsmtest.Encoded(t, m.State))
-		for _, line := range lines {
-			store, cold, warm := &gaugedStore{memoryStore: newMemoryStore()}, *m, *m
-			warm.State, _ = fsm.Decode(strings.NewReader(canonical))
-			cold.State, _ = fsm.Eviction{Store: store}.Decode(strings.NewReader(canonical), nil)
-			finish(cold.State, cold.State.NewPass(true, nil))
-			cold.Checks, store.largest = false, 0
-			v, w := request(&cold, line), request(&warm, line)
-			if !fsm.AtLimit(v) || store.largest > coldWorkMemory || !sameValue(v, w) || cold.State.Steps() != warm.State.Steps() {
-				t.Errorf("%s: %.60q after a load of %d KiB and %d steps, but with resident data %.60q after %d", line, v.Str, store.largest>>10, cold.State.Steps(), w.Str, warm.State.Steps())
+			m.Do(1, "XGROUP|CREATE", "CREATE", "q", "new", "0")
+			m.Do(1, "XGROUP|CREATE", "CREATE", "q", "old", "0")
+			for range 31 {
+				request(m, "XREADGROUP GROUP old c COUNT 1 STREAMS q >")
+			}
+			canonical := string(fsmtest.Encoded(t, m.State))
+			for _, line := range lines {
+				store, cold, warm := &gaugedStore{memoryStore: newMemoryStore()}, *m, *m
+				warm.State, _ = fsm.Decode(strings.NewReader(canonical))
+				cold.State, _ = fsm.Eviction{Store: store}.Decode(strings.NewReader(canonical), nil)
+				finish(cold.State, cold.State.NewPass(true, nil))
+				cold.Checks, store.loaded, store.beforeHuge = false, 0, 0
+				v, w := request(&cold, line), request(&warm, line)
+				if !fsm.AtLimit(v) || store.beforeHuge > 1200<<10 || !sameValue(v, w) || cold.State.Steps() != warm.State.Steps() {
+					t.Errorf("%s, element %d: %.60q with %d KiB loaded before it, after %d steps, but with resident data %.60q after %d", line, huge, v.Str, store.beforeHuge>>10, cold.State.Steps(), w.Str, warm.State.Steps())
+				}
 			}
 		}
 	}

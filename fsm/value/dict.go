@@ -228,14 +228,21 @@ func (d *Dict[V]) Remove(key string) bool {
 }
 
 // At returns the entry at a place in the order of Each; there must be one.
-func (d *Dict[V]) At(place int) *Entry[V] {
-	if d.root != nil {
-		return d.root.at(place).loaded()
-	}
-	if d.isFlat() {
+func (d *Dict[V]) At(place int) *Entry[V] { return d.Load(place, nil) }
+
+// Load is At with the before of List.Walk.
+func (d *Dict[V]) Load(place int, before func(bytes int)) *Entry[V] {
+	var e *Entry[V]
+	switch {
+	case d.root != nil:
+		e = d.root.at(place)
+	case d.isFlat():
 		return flatEntry[V](d.flat.at(place))
+	default:
+		e = &d.small[place]
 	}
-	return d.small[place].loaded()
+	e.announce(before)
+	return e.loaded()
 }
 
 // Each calls f with all entries in the defined order, until it returns false.
@@ -278,6 +285,11 @@ func (d *Dict[V]) each(f func(e *Entry[V]) bool) {
 // Redis's cursor is a place in its hash table, and differs between replicas. This one is
 // a hash, so it is good on every node and after a failover.
 func (d *Dict[V]) Page(cursor uint64, count int, f func(e *Entry[V]) bool) (next uint64) {
+	return d.Scan(cursor, count, nil, f)
+}
+
+// Scan is Page with the before of List.Walk.
+func (d *Dict[V]) Scan(cursor uint64, count int, before func(bytes int), f func(e *Entry[V]) bool) (next uint64) {
 	if cursor >= 1<<HashBits {
 		return 0
 	}
@@ -289,6 +301,7 @@ func (d *Dict[V]) Page(cursor uint64, count int, f func(e *Entry[V]) bool) (next
 		}
 		count--
 		last = e.hash
+		e.announce(before)
 		return f(e.loaded())
 	})
 	return next

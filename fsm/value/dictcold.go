@@ -22,6 +22,13 @@ func (e *Entry[V]) key() string {
 	return e.Key
 }
 
+// announce calls the before of List.Walk if the entry is large.
+func (e *Entry[V]) announce(before func(bytes int)) {
+	if n := e.weight(); n > maxRun && before != nil {
+		before(n)
+	}
+}
+
 // loaded returns e, or a resident copy of it. It accepts nil.
 func (e *Entry[V]) loaded() *Entry[V] {
 	if e == nil || e.cold == nil {

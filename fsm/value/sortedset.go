@@ -195,8 +195,14 @@ func (z *SortedSet) Walk(from, to int, back bool, before func(bytes int), do fun
 
 // ByHash calls do with the items in the order of their members' hashes, until it returns
 // false.
-func (z *SortedSet) ByHash(do func(Item) bool) {
-	z.dict().byHash(0, func(e *Entry[float64]) bool { return do(Item{e.Val, e.key()}) })
+func (z *SortedSet) ByHash(do func(Item) bool) { z.WalkByHash(nil, do) }
+
+// WalkByHash is ByHash with the before of List.Walk.
+func (z *SortedSet) WalkByHash(before func(bytes int), do func(Item) bool) {
+	z.dict().byHash(0, func(e *Entry[float64]) bool {
+		e.announce(before)
+		return do(Item{e.Val, e.key()})
+	})
 }
 
 // dict returns the scores by member, only for reading.
@@ -217,7 +223,12 @@ func (z *SortedSet) Sizes(n int, f func(key, val int)) {
 
 // Page calls show with a page of members, as Dict.Page does.
 func (z *SortedSet) Page(cursor uint64, count int, show func(Item)) (next uint64) {
-	return z.dict().Page(cursor, count, func(e *Entry[float64]) bool {
+	return z.Scan(cursor, count, nil, show)
+}
+
+// Scan is Page with the before of List.Walk.
+func (z *SortedSet) Scan(cursor uint64, count int, before func(bytes int), show func(Item)) (next uint64) {
+	return z.dict().Scan(cursor, count, before, func(e *Entry[float64]) bool {
 		show(Item{e.Val, e.Key})
 		return true
 	})

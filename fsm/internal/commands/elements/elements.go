@@ -64,7 +64,7 @@ func Scan[V any](tx *exec.Tx, args [][]byte, own string, find func() (value.Cont
 		if d.InOrder() { // Page has to sort it
 			tx.Charge(cost.Sort(d.Size(), 0) + cost.Read(d.Bytes()))
 		}
-		next = d.Page(cursor, opt.Count, look)
+		next = d.Scan(cursor, opt.Count, tx.Loading, look)
 	}
 	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(found...))
 }

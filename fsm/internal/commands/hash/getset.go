@@ -44,7 +44,7 @@ func (r *retiming) values(list [][]byte, f func(field string)) resp.Value {
 			break
 		}
 		r.tx.Charge(r.hash.Search(len(name)))
-		if value, there := r.hash.Get(string(name)); there {
+		if value, there := r.hash.Value(r.tx, string(name)); there {
 			values[i] = reply.Str(value)
 			f(string(name))
 		}

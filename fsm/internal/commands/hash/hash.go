@@ -107,7 +107,7 @@ func fieldAt(tx *exec.Tx, args [][]byte) (value string, ok bool, fail resp.Value
 			n, _ := h.length(string(args[2]))
 			tx.HoldBriefly(n)
 		}
-		value, ok = h.Get(string(args[2]))
+		value, ok = h.Value(tx, string(args[2]))
 	}
 	return value, ok, fail
 }
@@ -162,7 +162,7 @@ func hmget(tx *exec.Tx, args [][]byte) resp.Value {
 			break
 		}
 		tx.Charge(h.Search(len(field)))
-		if value, there := h.Get(string(field)); there {
+		if value, there := h.Value(tx, string(field)); there {
 			values[i] = reply.Str(value)
 		}
 	}

@@ -62,7 +62,7 @@ func hrandField(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	drawn := make([]resp.Value, 0, n*each)
 	elements.Draw(tx, h.Size(), count, func(place int) {
-		e := h.At(place)
+		e := h.Load(place, tx.Loading)
 		drawn = append(drawn, reply.Str(e.Key))
 		if withValues {
 			drawn = append(drawn, reply.Str(e.Val))

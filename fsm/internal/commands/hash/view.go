@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
@@ -47,6 +48,15 @@ func (h View) Get(field string) (string, bool) {
 		return "", false
 	}
 	return h.Hash.Get(field)
+}
+
+// Value is Get for a value that goes into a reply. A large one is counted before it is loaded.
+func (h View) Value(tx *exec.Tx, field string) (string, bool) {
+	if h.Bytes() > limits.HoldStep {
+		n, _ := h.length(field)
+		tx.Loading(n)
+	}
+	return h.Get(field)
 }
 
 // length returns the length of a field's value without loading that.

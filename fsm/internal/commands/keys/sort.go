@@ -144,15 +144,15 @@ func inOrder(tx *exec.Tx, o *keyspace.Object, back bool, from, to int) []string 
 	switch c := o.Value().(type) {
 	case *value.List:
 		if back {
-			c.EachBack(c.Size()-1-from, add)
+			c.Walk(c.Size()-1-from, true, tx.Loading, add)
 		} else {
-			c.Each(from, add)
+			c.Walk(from, false, tx.Loading, add)
 		}
 	case *value.SortedSet:
 		if back {
 			from, to = c.Size()-to, c.Size()-from
 		}
-		c.Each(from, to, back, func(it value.Item) { add(0, it.Member) })
+		c.Walk(from, to, back, tx.Loading, func(it value.Item) { add(0, it.Member) })
 	case *value.Set:
 		tx.Charge(cost.Times(from, cost.Element))
 		at := 0
@@ -272,6 +272,7 @@ func substitute(tx *exec.Tx, pattern []byte, elem string) (string, bool) {
 		if !keyspace.IsString(o) {
 			return "", false
 		}
+		tx.Loading(o.TextLen())
 		t := o.Text()
 		return str.FlatText(tx, t, 0, t.Len()), true
 	}
@@ -280,7 +281,7 @@ func substitute(tx *exec.Tx, pattern []byte, elem string) (string, bool) {
 	}
 	h := hash.In(tx, o)
 	tx.Charge(h.Search(len(field)))
-	return h.Get(field)
+	return h.Value(tx, field)
 }
 
 // storeSorted runs STORE. Missing values of GET become empty strings.

@@ -264,7 +264,9 @@ func queuePeek(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.Charge(cost.Times(n, cost.Lookup))
 	found := make([]resp.Value, 0, n)
 	h.Due.Each(first, first+n, false, func(it value.Item) {
-		element, _ := h.Get(it.Member)
+		job, _ := h.Field(it.Member)
+		tx.Loading(job.Len())
+		element := job.Value()
 		found = append(found, resp.List(reply.Str(it.Member), reply.Str(element),
 			resp.Int(jobs.Of(it.Member).Tries), resp.Int(int64(it.Score))))
 	})

@@ -142,7 +142,7 @@ func zscan(tx *exec.Tx, args [][]byte) resp.Value {
 	if listed {
 		z.Each(0, z.Size(), false, show)
 	} else {
-		next = z.Page(cursor, opt.Count, show)
+		next = z.Scan(cursor, opt.Count, tx.Loading, show)
 	}
 	return resp.List(resp.Str(strconv.FormatUint(next, 10)), resp.List(elems...))
 }
@@ -170,9 +170,10 @@ func zrandmember(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	items := make([]value.Item, 0, n)
 	elements.Draw(tx, z.Size(), count, func(rank int) {
-		it := z.At(rank)
-		reply.Take(0, len(it.Member))
-		items = append(items, it)
+		z.Walk(rank, rank+1, false, tx.Loading, func(it value.Item) {
+			reply.Take(0, len(it.Member))
+			items = append(items, it)
+		})
 	})
 	if each == 2 {
 		return resp.Couples(couples(items)...)

@@ -23,6 +23,7 @@ type scoreSource struct {
 	zset   *value.SortedSet
 	set    *value.Set // used instead of zset unless nil
 	weight float64
+	tx     *exec.Tx
 }
 
 func (s *scoreSource) size() int {
@@ -61,7 +62,7 @@ func (s *scoreSource) each(do func(value.Item) bool) {
 		s.set.All(func(member string) bool { return do(value.Item{Score: 1, Member: member}) })
 		return
 	}
-	s.zset.ByHash(do)
+	s.zset.WalkByHash(s.tx.Loading, do)
 }
 
 // A combination has the arguments of ZUNION or a similar command.
@@ -154,7 +155,7 @@ func sourceAt(tx *exec.Tx, key []byte) (scoreSource, resp.Value) {
 		return scoreSource{set: o.Value().(*value.Set), weight: 1}, resp.Nil
 	}
 	z, fail := MembersAt(tx, key)
-	return scoreSource{zset: z, weight: 1}, fail
+	return scoreSource{zset: z, weight: 1, tx: tx}, fail
 }
 
 func (c *combination) parseOptions(args [][]byte, takes combineOptions) (fail resp.Value) {
