@@ -207,8 +207,8 @@ func (l *List) shrink(places int) {
 // repack puts all elements into one chunk.
 func (l *List) repack() {
 	elems := make([]string, 0, l.n)
-	for run := range l.runs(false) {
-		elems = append(elems, run...)
+	for pg, c := range l.runs(false) {
+		elems = append(elems, pg.elems(c)...)
 	}
 	l.pages = []*listPage{{chunks: []*listChunk{l.newChunk(elems...)}, n: l.n, epoch: l.epoch}}
 }

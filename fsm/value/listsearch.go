@@ -18,8 +18,24 @@ const searchBlock = 256
 // It charges one step for each element, and the steps of reading those that are as long as s. It
 // does so in blocks that ignore the chunks, so that all nodes make the same calls of charge.
 func (l *List) Search(s string, limit int, back bool, charge func(steps int)) (m Matches) {
+	return l.Sift(new(Sieve), s, limit, back, charge)
+}
+
+// Sift is Search with the sieve of earlier searches.
+func (l *List) Sift(sieve *Sieve, s string, limit int, back bool, charge func(steps int)) (m Matches) {
 	read, seen, steps := cost.Read(len(s)), 0, 0
-	for elems := range l.runs(back) {
+	sieve.wanted = mark{}
+	for pg, c := range l.runs(back) {
+		elems, unequal := sieve.sift(pg, c, s)
+		for i := firstIndex(len(unequal), back); uint(i) < uint(len(unequal)) && m.Count < limit; i += direction(back) {
+			if steps++; int(unequal[i].length) == len(s) {
+				steps += read
+			}
+			if seen++; seen%searchBlock == 0 {
+				charge(steps)
+				steps = 0
+			}
+		}
 		for len(elems) > 0 && m.Count < limit {
 			compared, sameLength, found := searchChunk(elems, s, searchBlock-seen%searchBlock, back)
 			if back {
@@ -51,13 +67,13 @@ func (m *Matches) add(index int) {
 	m.Count, m.Last = m.Count+1, index
 }
 
-// runs yields the elements of each chunk, from the first chunk or from the last.
-func (l *List) runs(back bool) iter.Seq[[]string] {
-	return func(yield func([]string) bool) {
+// runs yields the page and the index of each chunk, from the first chunk or from the last.
+func (l *List) runs(back bool) iter.Seq2[*listPage, int] {
+	return func(yield func(*listPage, int) bool) {
 		for p := firstIndex(len(l.pages), back); p >= 0 && p < len(l.pages); p += direction(back) {
 			pg := l.pages[p]
 			for c := firstIndex(pg.size(), back); c >= 0 && c < pg.size(); c += direction(back) {
-				if !yield(pg.elems(c)) {
+				if !yield(pg, c) {
 					return
 				}
 			}

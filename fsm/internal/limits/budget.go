@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -74,6 +75,7 @@ type request struct {
 	began    int         // steps spent when that command began, or the last one of the script ended
 	overhead int         // steps of measuring scripts' memory
 	searched int         // bytes, see Searched
+	Sieve    value.Sieve // of its searches
 	Replied  int         // bytes of the replies so far
 	credit   *Credit     // nil until a script runs
 	refusal  *resp.Value // why the meter is exhausted; nil if the request has not earned more

@@ -34,7 +34,7 @@ func compareOne(v, s string) int {
 
 // search is List.Search, which it charges for.
 func search(tx *exec.Tx, d *value.List, s string, limit int, back bool) value.Matches {
-	m, seen := d.Search(s, limit, back, tx.Charge), d.Size()
+	m, seen := d.Sift(&tx.Sieve, s, limit, back, tx.Charge), d.Size()
 	if m.Count == limit && back {
 		seen -= m.Last
 	} else if m.Count == limit {
