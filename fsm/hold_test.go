@@ -284,6 +284,39 @@ func TestSearchesOfColdListsEnd(t *testing.T) {
 	}
 }
 
+// The searches of one request read a cold list once, and then only the chunks that match.
+func TestSearchesOfOneRequestShareTheirReads(t *testing.T) {
+	t.Parallel()
+	fresh, store := coldBacklog(t, "list")
+	var searches [][]string
+	for i := range 60 {
+		job := payloadOf(i*i*7919%(2*coldJobs), coldJobBytes-i%5/4) // half are absent, and some are shorter
+		searches = append(searches, []string{"LREM", "q", strconv.Itoa(i%3 - 1), job}, []string{"LINSERT", "q", "AFTER", job[:i], "x"})
+	}
+	cold, warm := fresh(true).Set("work-memory", "0"), fresh(false).Set("work-memory", "0")
+	cold.Checks, store.loaded = false, 0
+	v, w := cold.Transaction(searches...), warm.Transaction(searches...)
+	if !sameValue(resp.List(v...), resp.List(w...)) || cold.State.Steps() != warm.State.Steps() {
+		t.Errorf("%v after %d steps, but with resident data %v after %d", v, cold.State.Steps(), w, warm.State.Steps())
+	}
+	if left := warm.Do(1, "LLEN", "q").Int; left > coldJobs-10 || store.loaded > 3*coldJobs*coldJobBytes {
+		t.Errorf("%d jobs are left after loads of %d MiB", left, store.loaded>>20)
+	}
+}
+
+// A scheduler that cannot move its first job moves none. So its script is charged only for the copies that it makes.
+func TestScriptMovesLargeJob(t *testing.T) {
+	t.Parallel()
+	const take = "local job = redis.call('ZRANGEBYSCORE', 'retry', '-inf', 9, 'LIMIT', 0, 1)[1] redis.call('ZREM', 'retry', job) "
+	for script, copies := range map[string]int{take + "return job": 2, take + "redis.call('LPUSH', 'q', job)": 3} {
+		m := backlogMachine(t, strconv.Itoa(coldNodeMemory))
+		m.Do(1, "ZADD", "retry", "1", strings.Repeat("x", 4<<20))
+		if v := m.Set("work-memory", strconv.Itoa((4*copies+1)<<20)).Do(1, "EVAL", script, "0"); v.IsError() {
+			t.Errorf("%s: %s", script, v.Str)
+		}
+	}
+}
+
 // Jobs that become due together are loaded a few at a time.
 func TestDueJobsAreLoadedInParts(t *testing.T) {
 	t.Parallel()

@@ -41,6 +41,9 @@ type Machine struct {
 	// Unshared says that the strings of the host's replies may be copies of its data, so Held counts them.
 	Unshared bool
 
+	// Exact counts the copy of a command's arguments once toward a run's memory, and not three times.
+	Exact bool
+
 	// Redis8 gives runs the globals and error texts of Redis 8.8, and Valkey's table server.
 	// Without it they have those of Redis 7.2.
 	Redis8 bool
@@ -112,7 +115,7 @@ func (m *Machine) newRun(n names, source string, host Host) *run {
 	if r.Meter = m.Meter; r.Strict() {
 		r.Take()
 		r.budget, r.began = r.Left, r.Meter.Spent()
-		r.deep, r.copies = m.Deep, m.Unshared
+		r.deep, r.copies, r.exact = m.Deep, m.Unshared, m.Exact
 	}
 	return r
 }

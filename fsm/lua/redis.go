@@ -45,7 +45,9 @@ func (c call) arguments() (args [][]byte, fault string) {
 	// All arguments share one buffer. They are sliced once it has stopped growing.
 	m := &r.command
 	m.buf, m.args, m.ends = m.buf[:0], m.args[:0], m.ends[:0]
-	c.payArguments()
+	if size := c.payArguments(); size > keepBuffer { // growing step by step would copy a large job again
+		m.buf = make([]byte, 0, size+keepBuffer)
+	}
 	for i := 1; i <= n; i++ {
 		var ok bool
 		if m.buf, ok = argument(m.buf, c.Get(i)); !ok {
@@ -58,7 +60,11 @@ func (c call) arguments() (args [][]byte, fault string) {
 		m.args = append(m.args, m.buf[start:end:end])
 		start = end
 	}
-	c.Charge(callCost + n + len(m.buf)/native.BytesPerStep)
+	if steps := callCost + n + len(m.buf)/native.BytesPerStep; r.exact {
+		c.ChargeTime(steps)
+	} else {
+		c.Charge(steps)
+	}
 	return m.args, ""
 }
 
@@ -119,18 +125,23 @@ func (c call) carryOut(args [][]byte) (v resp.Value, steps int, fault string) {
 	return v, r.Meter.Spent() - before, ""
 }
 
-// payArguments pays for the copy of a command's arguments.
-func (c call) payArguments() {
+// payArguments pays for the copy of a command's strings, and returns their bytes.
+func (c call) payArguments() (size int) {
 	if !c.Strict() {
-		return
+		return 0
 	}
-	size := 0
 	for i := 1; i <= c.GetTop(); i++ {
 		if s, ok := c.Get(i).(lua.LString); ok {
 			size += len(s) // cannot overflow: there are at most native.MaxStack
 		}
 	}
-	c.PayMade(size)
+	if !c.run().exact {
+		c.PayMade(size)
+	} else if size >= 1<<6 { // the same steps, but the copy is not among the script's strings
+		c.Pending += cost.Made(size)
+		c.ChargeTime(cost.Made(size))
+	}
+	return size
 }
 
 // oneString returns the only argument of a function that makes a reply. If that is wrong, it

@@ -61,6 +61,7 @@ type run struct {
 	unseen  int         // bytes that Machine.Held cannot find, whether they are still in use or not
 	replied int         // bytes of the strings of the last command's reply
 	copies  bool        // see Machine.Unshared
+	exact   bool        // see Machine.Exact
 	weight  int         // steps of an instruction
 	scope   *scope
 	resp3   bool            // the script called redis.setresp(3)

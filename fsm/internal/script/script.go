@@ -76,7 +76,8 @@ func runLua(tx *exec.Tx, keys, argv [][]byte, readOnly, full bool, code func(*lu
 		return code(m, &scriptHost{tx: tx, readOnly: readOnly, full: full})
 	}
 	m.Meter, m.Deep, m.Unshared = &tx.Meter, tx.Has(level.DeepScripts), tx.Loads()
-	defer func() { m.Meter, m.Deep, m.Unshared = nil, false, false }()
+	m.Exact = tx.Has(level.MemoryShares)
+	defer func() { m.Meter, m.Deep, m.Unshared, m.Exact = nil, false, false, false }()
 	host := &scriptHost{tx: tx, readOnly: readOnly, full: full}
 	outer := tx.BeginScript(m, keys, argv)
 	v = code(m, host)

@@ -197,7 +197,7 @@ func lrem(tx *exec.Tx, args [][]byte) resp.Value {
 	if n != 0 && n != math.MinInt64 {
 		limit = int(min(max(n, -n), int64(limit)))
 	}
-	s := string(args[3])
+	s := resp.Shared(args[3]) // not kept, and may be a large job
 	found := FindToRemove(tx, d, s, limit, n < 0)
 	if found.Count == 0 {
 		return resp.Int(0)

@@ -168,7 +168,7 @@ func zrem(tx *exec.Tx, args [][]byte) resp.Value {
 	var items []value.Item // if somebody asks for them
 	removed := int64(0)
 	for _, arg := range args[2:] {
-		member := string(arg)
+		member := resp.Shared(arg) // not kept, and may be a large job
 		score, ok := z.Score(member)
 		if !ok {
 			continue
@@ -176,10 +176,9 @@ func zrem(tx *exec.Tx, args [][]byte) resp.Value {
 		if removed == 0 {
 			z, _ = exec.Change[*value.SortedSet](tx, args[1], keyspace.ZSet)
 		}
-		it := value.Item{Score: score, Member: member}
-		z.Remove(it)
+		z.Remove(value.Item{Score: score, Member: member})
 		if removed++; tx.PopID != 0 {
-			items = append(items, it)
+			items = append(items, value.Item{Score: score, Member: string(arg)})
 		}
 	}
 	if removed > 0 {
