@@ -57,8 +57,9 @@ func (c pressureCollector) Collect(ch chan<- prometheus.Metric) {
 }
 
 // largestWrite returns the bytes of the largest request that this node has memory for.
-func (n *Node) largestWrite() int {
-	return cost.LargestWrite(int(min(n.cfg.memory, math.MaxInt)), int(n.replica.Summary().Footprint.Pinned))
+func (n *Node) largestWrite() (now, empty int) {
+	memory := int(min(n.cfg.memory, math.MaxInt))
+	return cost.LargestWrite(memory, int(n.replica.Summary().Footprint.Pinned)), cost.LargestWrite(memory, 0)
 }
 
 func (n *Node) hold() fsm.Hold { return n.replica.Summary().Hold }

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/tracking"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -31,6 +33,7 @@ type alone struct {
 	// set by tests
 	follows   bool          // another node leads
 	noLeader  bool          // nobody does
+	tooLarge  atomic.Bool   // the state refuses large writes
 	unknown   bool          // writes are proposed, and never heard of again
 	hold      chan struct{} // writes wait until it is closed
 	behind    chan struct{} // until it is closed, this node does not know what others do
@@ -92,6 +95,12 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 		return nil, 0, ErrNoLeader
 	case a.unknown:
 		return nil, 0, ErrUnknown
+	case a.tooLarge.Load() && g.Size() > surelyFits:
+		v := spec.ErrorID("large-memory").Reply(1)
+		if g.Atomic {
+			v.Str = fsm.ExecAbort + v.Str
+		}
+		return slices.Repeat([]resp.Value{v}, g.Len()), 0, nil
 	}
 	a.seq++
 	a.state.Count(fsm.Origin{ID: 1, Life: 1})

@@ -17,6 +17,7 @@ import (
 // holdings are what a session knows of its client's memory, besides its account.
 type holdings struct {
 	request int          // bytes that were admitted for the request at hand
+	job     int          // bytes that the request or transaction at hand may have, since they fitted once; see awaitLargeJob
 	refusal resp.Value   // of the request that is being skipped
 	kept    int          // bytes of its transaction and channels when they were last admitted
 	queue   int          // bytes that are reserved for its transaction
@@ -61,7 +62,10 @@ func (s *session) takeUnless(use budget.Use, n int, cancel <-chan struct{}) bool
 
 // admitRequest is the reader's resp.Reader.Admit.
 func (s *session) admitRequest(length, memory int) error {
-	if s.holds.refusal = s.srv.beyondMemory(length); s.holds.refusal.IsError() {
+	if err := s.awaitLargeJob(length); err != nil {
+		return err
+	}
+	if s.holds.refusal = s.beyondMemory(length); s.holds.refusal.IsError() {
 		s.releaseRequest()
 		return resp.ErrSkip
 	}
@@ -88,7 +92,9 @@ func (s *session) releaseRequest() {
 	if g := s.writes.group; g != nil && s.holds.request > 0 { // or the next in line gets the memory of this copy
 		s.usage.Set(budget.Writes, g.Size())
 	}
-	s.holds.request = 0
+	if s.holds.request = 0; !s.tx.open {
+		s.holds.job = 0
+	}
 	s.usage.Set(budget.Requests, s.inputBytes())
 	s.usage.Set(budget.Expected, 0)
 }
@@ -116,13 +122,13 @@ const surelyFits = 1 << 20
 
 // beyondMemory returns an error if a request or a transaction of so many bytes could kill the node.
 // Otherwise it has the node make room.
-func (s *Server) beyondMemory(bytes int) resp.Value {
-	if bytes > surelyFits && s.opts.LargestWrite != nil {
-		if most := s.opts.LargestWrite(); bytes > most {
+func (s *session) beyondMemory(bytes int) resp.Value {
+	if opts := &s.srv.opts; bytes > surelyFits && opts.LargestWrite != nil {
+		if most, _ := opts.LargestWrite(); bytes > max(most, s.holds.job) {
 			return spec.ErrorID("large-memory").Reply(most >> 20)
 		}
-		if s.opts.Expect != nil {
-			s.opts.Expect(bytes)
+		if opts.Expect != nil {
+			opts.Expect(bytes)
 		}
 	}
 	return resp.Nil
@@ -130,7 +136,7 @@ func (s *Server) beyondMemory(bytes int) resp.Value {
 
 // cannotKeep is beyondMemory for what the session keeps already, and these arguments.
 func (s *session) cannotKeep(args [][]byte) resp.Value {
-	return s.srv.beyondMemory(s.tx.weight() + s.feeds.subs.bytes + argBytes(args))
+	return s.beyondMemory(s.tx.weight() + s.feeds.subs.bytes + argBytes(args))
 }
 
 func argBytes(args [][]byte) (n int) {

@@ -28,7 +28,7 @@ func encoded(words ...string) string { return string(raw.Encode(words...)) }
 
 func withTightMemory(t *testing.T, test func(t *testing.T, f *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		test(t, startInMemory(t, Options{ClientMemory: tightMemory, LargestWrite: func() int { return 16 * jobBytes }}))
+		test(t, startInMemory(t, Options{ClientMemory: tightMemory, LargestWrite: func() (int, int) { return 16 * jobBytes, 16 * jobBytes }}))
 	})
 }
 

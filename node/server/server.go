@@ -60,9 +60,9 @@ type Options struct {
 	Views *pressure.Views
 	// Probe answers RAFT FOLLOW with DRYRUN. Default: that is refused.
 	Probe func(context.Context, fsm.Link) (string, error)
-	// LargestWrite returns the bytes of the largest request or transaction that the node has memory for.
-	// Default: no limit.
-	LargestWrite func() int
+	// LargestWrite returns the bytes of the largest request or transaction that the node has memory for, now and
+	// if it were empty. Default: no limit.
+	LargestWrite func() (now, empty int)
 	// Expect is called before a large one is read, and may block while it frees memory. Default: nothing.
 	Expect func(bytes int)
 	// NearlyFull reports whether the next writes may be refused for lack of memory or disk space. Default: never.

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"cmp"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +23,8 @@ const (
 	maxSpaceWait = 20 * time.Second
 	// spacePoll is how often a held write looks at this node's state. That costs no log entry.
 	spacePoll = 50 * time.Millisecond
+	// maxJobWrite is the bytes of a write with one job of the largest size.
+	maxJobWrite = 65 << 20
 	// reclaimPause is the first pause between attempts. It doubles, since each refusal costs a rollback.
 	reclaimPause = 250 * time.Millisecond
 )
@@ -57,13 +61,53 @@ func (s *session) endsWithHeldPush() bool {
 	return true
 }
 
-// lackOf reports whether a reply is the refusal of a full cluster, or of disks that are behind.
+// lackOf reports whether a reply is the refusal of a full cluster, or one that may pass by itself.
 func lackOf(v resp.Value) (full, behind bool) {
 	if !v.IsError() {
 		return false, false
 	}
 	v.Str = strings.TrimPrefix(v.Str, fsm.ExecAbort)
-	return spec.ErrorID("disk-full").Matches(v) || spec.ErrorID("pinned-memory").Matches(v), spec.ErrorID("disk-behind").Matches(v)
+	return spec.ErrorID("disk-full").Matches(v) || spec.ErrorID("pinned-memory").Matches(v), spec.ErrorID("disk-behind").Matches(v) || tooLargeNow(v)
+}
+
+// tooLargeNow reports whether a reply refuses a large write for the memory that the data take.
+func tooLargeNow(v resp.Value) bool {
+	v.Str = strings.TrimPrefix(v.Str, fsm.ExecAbort)
+	return spec.ErrorID("large-memory").Matches(v)
+}
+
+// awaitLargeJob leaves a long argument unread while the data leave no memory for it, if it may be a worker's only copy
+// of a job that was accepted when they did. Celery stores each job again as soon as it has taken it.
+func (s *session) awaitLargeJob(length int) error {
+	bytes := s.tx.weight() + length
+	if bytes <= surelyFits || bytes > maxJobWrite || s.tx.weight()+s.holds.request > surelyFits || // a batch must not hold its memory
+		s.srv.opts.LargestWrite == nil || !s.who.authed || !s.sender.besideWorker() {
+		return nil
+	}
+	s.comeIn()
+	for began := time.Now(); ; s.out.Heard(true) {
+		switch now, empty := s.srv.opts.LargestWrite(); {
+		case bytes > empty:
+			return nil
+		case bytes <= now:
+			s.holds.job = bytes + surelyFits
+			return nil
+		}
+		if err := cmp.Or(s.submit(), s.out.Flush()); err != nil {
+			return err
+		}
+		s.remindOfWait(bytes, time.Since(began))
+		if s.ending() || s.out.ClientLeft() || task.Sleep(s.ctx, spacePoll) != nil {
+			return net.ErrClosed
+		}
+	}
+}
+
+// remindOfWait logs now and then that a worker has waited long.
+func (s *session) remindOfWait(bytes int, waited time.Duration) {
+	if waited >= maxSpaceWait && s.srv.heldWrites.remind() {
+		s.srv.log.Warn("a worker's write waits for space; delete data, or add memory or disk space", "client", s.address(), "bytes", bytes, "waited", waited)
+	}
 }
 
 func lacksRoom(v resp.Value) bool {
@@ -97,6 +141,12 @@ func (w *spaceWait) await(s *session, h heldWrite) (again bool, err error) {
 		w.borrows = s.sender.besideWorker()
 		w.starts = (h.pushes || !w.borrows) && s.sender.advance(h.bytes)
 	}
+	if tooLargeNow(h.reply) { // the data have grown since awaitLargeJob
+		if h.bytes > maxJobWrite {
+			return false, nil
+		}
+		h.patient = true
+	}
 	h.patient = h.patient && w.borrows
 	if !w.borrows && !w.starts || !h.patient && (full && !first || w.waited >= maxSpaceWait) {
 		return false, nil
@@ -105,8 +155,8 @@ func (w *spaceWait) await(s *session, h heldWrite) (again bool, err error) {
 	for began := time.Now().Add(-w.waited); ; w.waited = time.Since(began) {
 		paused, _ := s.srv.pause.left() // a cutover must find no write behind its pause
 		late := w.waited >= maxSpaceWait
-		if late && h.patient && s.srv.heldWrites.remind() {
-			s.srv.log.Warn("a worker's write waits for space; delete data, or add memory or disk space", "client", s.address(), "bytes", h.bytes, "waited", w.waited)
+		if h.patient {
+			s.remindOfWait(h.bytes, w.waited)
 		}
 		switch {
 		case paused == "none" && due():

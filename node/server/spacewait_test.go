@@ -583,3 +583,37 @@ func TestHeldJobsAreTried(t *testing.T) {
 		}
 	})
 }
+
+// A job that was accepted when the node was empty may be too large for it later. Its worker must not be refused then.
+func TestWorkerWaitsToStoreLargeJob(t *testing.T) {
+	job := strings.Repeat("x", 4<<20)
+	for request, replies := range map[string]int{
+		encoded("LPUSH", "q", job): 1,
+		"MULTI\r\nZADD index 1 id\r\n" + encoded("HSET", "unacked", "id", job) + "PING\r\nEXEC\r\n": 5,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var most atomic.Int64
+			most.Store(2 << 20)
+			network := transport.NewMemory()
+			n := fullNode{startOn(t, network.Host("node"), Options{Unprotected: true, LargestWrite: func() (int, int) {
+				now := most.Load()
+				most.Store(2 << 20) // producers take the space again at once
+				return int(now), 8 << 20
+			}}), network}
+			n.from("a").value("BRPOP none 1")
+			for host, size := range map[string]int{"b": 4 << 20, "a": 9 << 20} {
+				if v := n.from(host).value(strings.TrimSuffix(encoded("LPUSH", "q", strings.Repeat("x", size)), "\r\n")); !tooLargeNow(v) {
+					t.Errorf("%d bytes from %s: %v", size, host, v)
+				}
+			}
+
+			n.node.tooLarge.Store(true)
+			began := time.Now()
+			time.AfterFunc(time.Hour, func() { most.Store(8 << 20) })
+			time.AfterFunc(2*time.Hour, func() { n.node.tooLarge.Store(false) })
+			if n.from("a").exchange(request, replies); time.Since(began) < 2*time.Hour {
+				t.Errorf("%.20q ended after %v", request, time.Since(began))
+			}
+		})
+	}
+}
