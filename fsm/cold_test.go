@@ -60,7 +60,12 @@ func (m *memoryStore) Read(s value.Stub, use func([]byte)) {
 }
 
 func (m *memoryStore) Load(s value.Stub, _ bool, decode func([]byte) any) (v any) {
-	m.Read(s, func(record []byte) { v = decode(record) })
+	m.Read(s, func(record []byte) {
+		if len(record) > value.MaxLent {
+			record = bytes.Clone(record)
+		}
+		v = decode(record)
+	})
 	return v
 }
 

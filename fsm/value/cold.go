@@ -1,5 +1,7 @@
 package value
 
+import "github.com/trivetdb/trivet/resp"
+
 // A cold part of a value is on disk, and the value holds a stub in its place. Whether a part is cold
 // never shows in a result, in the canonical encoding or in a charge. A read decodes the part and
 // leaves the stub, so reads still change nothing. A write installs the part where it would copy a
@@ -13,9 +15,12 @@ type ColdStore interface {
 	// Read calls use with a record, which use must not keep. It bypasses the cache.
 	Read(s Stub, use func(record []byte))
 	// Load returns a decoded record, which others may share. With keep it is cached afterwards,
-	// and otherwise not.
+	// and otherwise not. Decode may keep a record of more than MaxLent bytes.
 	Load(s Stub, keep bool, decode func(record []byte) any) any
 }
+
+// MaxLent is the length of the longest record whose memory ColdStore.Load may use again. So a large job is not copied.
+const MaxLent = 1 << 20
 
 // A prefetcher is a ColdStore that takes hints.
 type prefetcher interface {
@@ -95,7 +100,15 @@ const coldStringBytes = 24
 
 func (c *coldString) load() string { return c.Load(true, decodeString).(string) }
 
-func decodeString(record []byte) any { return string(record) }
+func decodeString(record []byte) any { return stringOf(record, len(record)) }
+
+// stringOf returns a part of a loaded record of so many bytes. It shares the record if it is nearly all of a long one.
+func stringOf(part []byte, record int) string {
+	if record > MaxLent && len(part) >= record-record/8 {
+		return resp.Shared(part)
+	}
+	return string(part)
+}
 
 // movable returns how much memory it saves to spill a string of n bytes.
 func movable(n int) int {

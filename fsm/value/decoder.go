@@ -29,6 +29,7 @@ type Decoder struct {
 	damaged error
 
 	record   *[]byte  // what is left of a record, instead of r
+	loaded   int      // bytes of that record, if it may be shared
 	segments *listing // of an image, else nil
 	watcher  Watcher  // may be nil
 	unseen   int      // bytes of elements since the watcher was last called
@@ -62,6 +63,13 @@ var errRecord = errors.New("a cold record is not what its stub says")
 // the record, so that one element cannot keep a whole chunk alive.
 func NewRecordDecoder(record []byte) *Decoder {
 	return &Decoder{Compacts: true, record: &record, damaged: errRecord}
+}
+
+// NewLoadDecoder is NewRecordDecoder for the function of ColdStore.Load. A string that is nearly all of a long record shares it.
+func NewLoadDecoder(record []byte) *Decoder {
+	d := NewRecordDecoder(record)
+	d.loaded = len(record)
+	return d
 }
 
 // EndRecord panics with a StorageFault unless exactly the whole record was read.
@@ -186,7 +194,7 @@ func (d *Decoder) Bytes(n uint64) []byte {
 // String reads a string behind its length.
 func (d *Decoder) String() string {
 	if d.record != nil {
-		return string(d.next(d.Uvarint()))
+		return stringOf(d.next(d.Uvarint()), d.loaded)
 	}
 	return resp.Shared(d.Bytes(d.Uvarint()))
 }

@@ -59,7 +59,7 @@ func load[E any, L layout[E]](r *coldRun, keep bool) []E {
 func decodeRun[E any, L layout[E]](n int) func(record []byte) any {
 	return func(record []byte) any {
 		var layout L
-		d, elems := NewRecordDecoder(record), make([]E, n)
+		d, elems := NewLoadDecoder(record), make([]E, n)
 		layout.decode(d, elems)
 		d.EndRecord()
 		return elems

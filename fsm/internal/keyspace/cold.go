@@ -35,7 +35,7 @@ func (o *Object) cold() *coldValue {
 // stays cached.
 func (c *coldValue) load(keep bool) *Object {
 	return c.Load(keep, func(record []byte) any {
-		d := value.NewRecordDecoder(record)
+		d := value.NewLoadDecoder(record)
 		o := &Object{Kind: c.form}
 		decodeValue(d, o, 0) // no epoch is older, so a clone copies what it changes
 		d.EndRecord()

@@ -3,17 +3,19 @@ package cold
 import (
 	"container/list"
 	"sync"
+	"sync/atomic"
 
 	"github.com/trivetdb/trivet/fsm/value"
 )
 
-// A cache has the decoded records that were used last. It always keeps the newest, however large, because a
-// command may look at one value many times.
+// A cache has the decoded records that were used last. It keeps the newest, however large, because a
+// command may look at one value many times; see DropOversized.
 type cache struct {
 	mu          sync.Mutex
 	limit, used int64     // bytes
 	order       list.List // of *cached, the newest first
 	entries     map[value.Stub]*list.Element
+	oversized   atomic.Bool // used exceeds limit
 }
 
 type cached struct {
@@ -56,6 +58,16 @@ func (s *Store) SizeCache(bytes int64) {
 	c.trim()
 }
 
+// DropOversized drops a record that is larger than the cache, which no share of memory has room for. Call it when the
+// command that has loaded it is over.
+func (s *Store) DropOversized() {
+	if c := s.cache; c.oversized.Load() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.trimTo(0)
+	}
+}
+
 // get returns a record or nil. Unless keep is set, it removes the record.
 func (c *cache) get(s value.Stub, keep bool) any {
 	c.mu.Lock()
@@ -83,10 +95,14 @@ func (c *cache) add(s value.Stub, v any) {
 	c.trim()
 }
 
-func (c *cache) trim() {
-	for c.used > c.limit && c.order.Len() > 1 {
+func (c *cache) trim() { c.trimTo(1) }
+
+// trimTo drops the oldest records until the rest fits, or only so many are left.
+func (c *cache) trimTo(least int) {
+	for c.used > c.limit && c.order.Len() > least {
 		c.remove(c.order.Back())
 	}
+	c.oversized.Store(c.used > c.limit)
 }
 
 func (c *cache) remove(e *list.Element) {

@@ -41,3 +41,29 @@ func TestCacheKeepsToItsSize(t *testing.T) {
 		}
 	}
 }
+
+// A large job is in memory once while it is loaded, and not at all afterwards.
+func TestLargeRecordIsNeitherCopiedNorKept(t *testing.T) {
+	const size = 8 << 20
+	f, list := newFixture(t, 0), value.NewList(0)
+	list.PushBack(strings.Repeat("a", size))
+	list.PushBack(strings.Repeat("b", size))
+	(&value.Spiller{Store: f.Store, Resident: true, Left: 4 * size}).Spill(list, 0)
+	f.stubs = nil
+	if value.MemoryOf(list).Cold < 2*size {
+		t.Fatal("the list is not cold")
+	}
+	f.snapshot()
+	var before, after runtime.MemStats
+	live := liveHeap()
+	runtime.ReadMemStats(&before)
+	if job := list.At(0); job != list.At(0) || strings.Count(job, "a") != size {
+		t.Fatal("wrong job")
+	}
+	runtime.ReadMemStats(&after)
+	f.DropOversized()
+	if loaded, kept := after.TotalAlloc-before.TotalAlloc, liveHeap()-live; loaded > size*5/4 || kept > size/4 {
+		t.Errorf("a job of %d bytes took %d to load, and %d are kept", size, loaded, kept)
+	}
+	runtime.KeepAlive(list)
+}

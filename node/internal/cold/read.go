@@ -9,7 +9,7 @@ import (
 )
 
 // maxPooled is the size of the largest buffer that is used again.
-const maxPooled = 1 << 20
+const maxPooled = value.MaxLent
 
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
@@ -92,6 +92,9 @@ func (s *Store) Load(stub value.Stub, keep bool, decode func(record []byte) any)
 	if v != nil {
 		s.hits.Add(1)
 		return v
+	}
+	if stub.Size > maxPooled {
+		s.DropOversized()
 	}
 	s.observer.Loading(int(stub.Size))
 	if s.Read(stub, func(record []byte) { v = decode(record) }); keep {

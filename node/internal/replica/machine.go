@@ -214,6 +214,7 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	}
 	if err == nil && m.cold != nil { // a script of an old level may have caught the fault
 		err = m.cold.Err()
+		m.cold.DropOversized()
 	}
 	if errors.Is(err, errStopping) {
 		m.broken = true
