@@ -20,7 +20,8 @@ type Progress struct {
 // The most that one script is given, so that it does not hold up other clients.
 const (
 	stepJobs  = 500
-	stepDepth = 2_000_000 // list elements that LREM may have to pass
+	stepBytes = 4 * batchBytes // unless it is one job
+	stepDepth = 2_000_000      // list elements that LREM may have to pass
 )
 
 // An execution carries out a plan. A small plan keeps its elements. A large one keeps only their
@@ -209,9 +210,13 @@ func (x *execution) apply(c *client, batch []element) (handled int, removed []bo
 	var chosen []element
 	var indexes []int
 	var depth int64
-	for children := 0; handled < len(batch) && depth < stepDepth && children < maxChildren; {
-		if e := batch[handled]; !x.postponed[e.text] && x.tally.claim(e) {
-			chosen, indexes = append(chosen, e), append(indexes, handled)
+	for children, size := 0, 0; handled < len(batch) && depth < stepDepth && children < maxChildren; {
+		e := batch[handled]
+		if size > 0 && size+len(e.text) > stepBytes {
+			break
+		}
+		if !x.postponed[e.text] && x.tally.claim(e) {
+			chosen, indexes, size = append(chosen, e), append(indexes, handled), size+len(e.text)
 			children += len(x.children[e.text])
 			if (e.holder == fromFront || e.holder == fromBack) && !x.rehearsal {
 				depth += e.after.index

@@ -2,6 +2,7 @@ package queues_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -311,4 +312,23 @@ func testLargeJobs(s server) {
 	}
 	s.mustMove("large", "other", 0, 40)
 	s.equal(len(s.waiting("other")), 40)
+
+	// Batches have grown by the time that they reach these.
+	s.do("EVAL", `for i = 1, 200 do redis.call('RPUSH', 'late', i .. string.rep('x', i > 100 and i <= 110 and 3e6 or 1)) end`, 0)
+	s.conn.Do = func(ctx context.Context, args ...any) (any, error) {
+		if size := len(fmt.Sprint(args...)); size > 5<<20 {
+			s.Errorf("%v has %d bytes", args[0], size)
+		}
+		return do(ctx, args...)
+	}
+	s.mustMove("late", "later", 0, 200)
+
+	s.conn.Do = func(ctx context.Context, args ...any) (any, error) { // as beside a backlog
+		v, err := do(ctx, args...)
+		if len(fmt.Sprint(v)) > 10<<20 {
+			return nil, errors.New("ERR command ended without effect: it would need more than the 10 MB that the setting work-memory allows")
+		}
+		return v, err
+	}
+	s.mustMove("later", "latest", 0, 200)
 }

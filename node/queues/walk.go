@@ -74,6 +74,11 @@ const (
 	batchBytes = 1 << 20
 )
 
+// atLimit reports whether a read was refused for its size.
+func atLimit(err error) bool {
+	return err != nil && replied(err) && strings.Contains(err.Error(), "command ended without effect")
+}
+
 // next returns up to limit elements of one source, and none only at the end.
 func (w *walker) next(limit int) ([]element, error) {
 	n := firstBatch
@@ -85,7 +90,10 @@ func (w *walker) next(limit int) ([]element, error) {
 	for len(w.buffered) == 0 && w.at.source < len(w.place) {
 		if s := w.place[w.at.source]; s.read != nil {
 			var err error
-			if w.buffered, err = s.read(w.c, w.at, n, w.oldest && s.newest); err != nil {
+			if w.buffered, err = s.read(w.c, w.at, n, w.oldest && s.newest); n > 1 && atLimit(err) { // large jobs follow small ones
+				n = max(n/32, 1)
+				continue
+			} else if err != nil {
 				return nil, err
 			}
 		}
