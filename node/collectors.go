@@ -205,6 +205,10 @@ func length(s *fsm.State, k queueKey) int64 {
 	return 0
 }
 
+// maxStateReply bounds a stateReader's replies, in bytes. They are outside the memory for clients, and decoding a job
+// takes several times its size.
+const maxStateReply = 4 << 20
+
 // A stateReader answers the reads of package queues from this node's state.
 type stateReader struct {
 	replica  *replica.Replica
@@ -248,6 +252,6 @@ func (r stateReader) open() queues.Do {
 		if c == nil || c.Flags&spec.Read == 0 {
 			return resp.Err("ERR " + words[0] + " is no read"), nil
 		}
-		return r.replica.Peek(fsm.Request{Command: c, Args: args, DB: db, Now: now})
+		return r.replica.Peek(fsm.Request{Command: c, Args: args, DB: db, Now: now, Light: maxStateReply})
 	}).Do
 }

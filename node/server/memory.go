@@ -72,10 +72,13 @@ func (s *session) admitRequest(length, memory int) error {
 	if err := s.submit(); err != nil {
 		return err
 	}
+	grown := memory - s.holds.request
 	s.holds.request = memory
 	if s.who.authed {
 		s.comeIn() // the wait is not the client's fault
-		return s.take(budget.Requests, s.inputBytes())
+		err := s.take(budget.Requests, s.inputBytes())
+		s.srv.opts.Views.Await(s.ctx, 2*int64(grown)) // with its copy in the log
+		return err
 	}
 	if s.usage.Set(budget.Requests, s.inputBytes()); s.usage.Short() { // a stranger gets no turn
 		s.endFor(counters.EndedByMemory)

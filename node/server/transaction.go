@@ -150,7 +150,9 @@ func (s *session) enqueue(r *row, args [][]byte, typed []bool) error {
 	s.tx.words += len(args)
 	kept := make([][]byte, len(args))
 	for i, arg := range args {
-		kept[i] = resp.AppendLong(nil, arg)
+		if kept[i] = arg; len(arg) < max(surelyFits, s.holds.request/8*7) || s.holds.request == 0 { // or the reader has let go of it
+			kept[i] = resp.AppendLong(nil, arg)
+		}
 		s.tx.bytes += len(arg) + wordBytes
 	}
 	s.tx.queue = append(s.tx.queue, queued{r, kept, slices.Clone(typed)})

@@ -5,6 +5,7 @@ package pressure
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
@@ -43,6 +44,7 @@ var cases = []struct {
 	{"scheduler-large-reply", trial{load: schedulerLargeReply}},
 	{"large-jobs-many-producers", trial{load: manyProducers}},
 	{"large-jobs-many-workers", trial{load: manyWorkers}},
+	{"largest-jobs-at-the-limit", trial{load: largestJobsAtTheLimit}},
 	{"largest-writes", trial{load: largestWrites}},
 	{"keys-on-many-results", trial{load: keysOnManyResults}},
 	{"due-backlog-on-disk", trial{load: dueBacklog}},
@@ -344,6 +346,47 @@ func manyWorkers(l *lab, c *client) {
 		}
 	}
 	c.expect(0, "DBSIZE")
+}
+
+// largestJobsAtTheLimit has Celery's workers take jobs that were accepted before keys filled the memory, while Prometheus
+// scrapes and an operator deletes those keys.
+func largestJobsAtTheLimit(l *lab, c *client) {
+	const jobs = 5
+	c.must("SADD", "_kombu.binding.celery", "celery\x06\x16\x06\x16celery")
+	for i := range jobs {
+		c.must("LPUSH", "celery", fmt.Sprintf(`{"id": "%d", "headers": {"task": "t"}, "properties": {}, "body": "%s"}`, i, strings.Repeat("cXFx", 15e6)))
+	}
+	const key = `string.rep('k', 200) .. i`
+	keys := c.fillUp(1, `redis.call('SET', `+key+`, i, 'EX', 86400)`)
+	defer l.background(func(ctx context.Context) {
+		for sleep(ctx, time.Second) {
+			for _, n := range l.Nodes {
+				if r, err := http.Get("http://" + n.HTTP + "/metrics"); err == nil { // the lab notices a node that is down
+					r.Body.Close()
+				}
+			}
+		}
+	})()
+	var done atomic.Int64
+	l.together(l.entry, 4, func(i int, c *client) {
+		if i == 0 {
+			l.sleep(15 * time.Second)
+			c.fill(keys/2, 1, `redis.call('DEL', `+key+`)`)
+			return
+		}
+		for end := time.Now().Add(3 * time.Minute); done.Load() < jobs && time.Now().Before(end); {
+			popped := c.must("BRPOP", "celery", 1).Elems
+			if len(popped) == 0 {
+				continue
+			}
+			c.mustAll(multi(words("ZADD", "unacked_index", 1, i), words("HSET", "unacked", i, popped[1].Str))...)
+			c.mustAll(multi(words("ZREM", "unacked_index", i), words("HDEL", "unacked", i))...)
+			done.Add(1)
+		}
+	})
+	if done.Load() != jobs {
+		l.find("lost jobs", "the workers got %d of %d", done.Load(), jobs)
+	}
 }
 
 // largestWrites sends requests of nearly the greatest size, each while data in use have borrowed all the memory that they may.

@@ -55,6 +55,9 @@ func (b *Budget) Hold(bytes int) {
 // Loading comes before a large element is taken. To load it takes twice its size for a moment, so the Hold that
 // follows would be too late. A request's first is always allowed.
 func (b *Budget) Loading(bytes int) {
+	if b.MaxReply > 0 && bytes > max(b.MaxReply, holdSlack) {
+		panic(Exceeded{TooLarge})
+	}
 	h := &b.holds
 	if bytes <= HoldStep || !b.share.on || !b.Loads() || b.Replied+h.bytes+h.passed <= holdSlack {
 		return

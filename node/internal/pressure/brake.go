@@ -1,9 +1,13 @@
 package pressure
 
 import (
+	"context"
 	"io"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // brakeBytes is how much passes between two looks at the process. It may leave ten times as much garbage.
@@ -52,6 +56,24 @@ func (b *brake) collect(heap Heap) {
 func (v *Views) Pace(bytes int) {
 	if v != nil && bytes > 0 {
 		v.brake.pass(v.Gauge, bytes, nil)
+	}
+}
+
+// Await waits a while for the process to have room for an allocation of a 16th of its memory or more. The last large
+// write may be on its way to the disk. V may be nil.
+func (v *Views) Await(ctx context.Context, bytes int64) {
+	const patience, pause = 2 * time.Second, 200 * time.Millisecond
+	if v == nil || v.Gauge.Ceiling == 0 || bytes < v.Gauge.Ceiling/16 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	g := v.Gauge
+	fits := func() bool { return g.Heap.Used()+bytes <= g.Ceiling/8*7 }
+	for !fits() {
+		if v.brake.collect(g.Heap); fits() || task.Sleep(ctx, pause) != nil {
+			return
+		}
 	}
 }
 

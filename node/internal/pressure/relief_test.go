@@ -153,3 +153,18 @@ func TestPrepare(t *testing.T) {
 		}
 	}
 }
+
+// A large request waits until the last one's copies are gone, but not for memory that stays in use.
+func TestAwait(t *testing.T) {
+	for held, want := range map[int64]time.Duration{200: 0, 400: time.Second, 460: 2 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			r, h := newRelief(held)
+			h.garbage.Store(200)
+			defer time.AfterFunc(900*time.Millisecond, func() { h.held.Add(-100) }).Stop()
+			began := time.Now()
+			if r.Await(t.Context(), 120*mib); time.Since(began) != want {
+				t.Errorf("with %d MiB it waited for %v, want %v", held, time.Since(began), want)
+			}
+		})
+	}
+}
