@@ -405,3 +405,23 @@ func TestLimitOfLoadedStrings(t *testing.T) {
 		}
 	})
 }
+
+// A script's large arguments, and the member that ZREM keeps for an undelivered pop, are no further copies.
+func TestScriptSharesLargeJob(t *testing.T) {
+	const size = 8 << 20
+	job := strings.Repeat("x", size)
+	m := fsmtest.New(t)
+	m.Checks = false
+	m.Do(1, "ZADD", "retry", "1", job, "2", "other")
+	var g fsm.Group
+	g.AddPop(1, fsm.Lookup("EVAL"), fsmtest.Bulks("EVAL", "redis.call('ZSCORE', 'retry', ARGV[1]) return redis.call('ZREM', 'retry', ARGV[1])", "0", job), nil)
+	m.Do(1, "LARGE|BEGIN", "1", strconv.Itoa(g.Size()))
+	m.Do(1, "LARGE|PART", "1", "0", string(g.Bytes()))
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	v := m.Do(1, "LARGE|RUN", "1", "0", "")
+	runtime.ReadMemStats(&after)
+	if copies := (after.TotalAlloc - before.TotalAlloc) / size; m.Do(1, "ZCARD", "retry").Int != 1 || copies > 1 {
+		t.Errorf("%v after %d copies", v, copies)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/trivetdb/trivet/fsm/lua/native"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // All runs share the libraries, which are built once and never change. A script sees an
@@ -87,8 +88,8 @@ func (r *run) open(L *lua.LState, keys, argv [][]byte) {
 		r.surroundings = newSurroundings()
 	}
 	if r.loading == nil {
-		r.globals.RawSetString("KEYS", list(keys))
-		r.globals.RawSetString("ARGV", list(argv))
+		r.globals.RawSetString("KEYS", list(keys, 0))
+		r.globals.RawSetString("ARGV", list(argv, r.borrows))
 		r.enter(environmentOf(r.Redis8).script)
 	} else {
 		r.enter(r.loading.scope)
@@ -139,7 +140,7 @@ func (r *run) enter(s *scope) {
 // sharedText is up to how many bytes the strings of a list share one allocation, which each of them keeps alive.
 const sharedText = 1 << 10
 
-func list(items [][]byte) *lua.LTable {
+func list(items [][]byte, borrows int) *lua.LTable {
 	var shared strings.Builder
 	size := 0
 	for _, item := range items {
@@ -151,6 +152,8 @@ func list(items [][]byte) *lua.LTable {
 		if start := shared.Len(); start+len(item) <= sharedText {
 			shared.Write(item)
 			t.RawSetInt(i+1, lua.LString(shared.String()[start:]))
+		} else if borrows > 0 && len(item) >= borrows {
+			t.RawSetInt(i+1, lua.LString(resp.Shared(item)))
 		} else {
 			t.RawSetInt(i+1, lua.LString(item))
 		}

@@ -44,6 +44,9 @@ type Machine struct {
 	// Exact counts the copy of a command's arguments once toward a run's memory, and not three times.
 	Exact bool
 
+	// Borrows is the length from which a run uses its arguments without a copy. They must never change. 0 for none.
+	Borrows int
+
 	// Redis8 gives runs the globals and error texts of Redis 8.8, and Valkey's table server.
 	// Without it they have those of Redis 7.2.
 	Redis8 bool
@@ -98,8 +101,8 @@ func (m *Machine) Call(l *Library, f *Function, host Host, keys, argv [][]byte) 
 		r.loading.closed = true
 		r.enter(environmentOf(r.Redis8).function)
 		L.Push(r.loading.callback(f.Name))
-		L.Push(list(keys))
-		L.Push(list(argv))
+		L.Push(list(keys, 0))
+		L.Push(list(argv, r.borrows))
 		return r.try(L, 2, 1)
 	})
 }
@@ -111,7 +114,7 @@ func (m *Machine) newRun(n names, source string, host Host) *run {
 	if r.budget == 0 {
 		r.budget = Budget
 	}
-	r.Left, r.Work.Next, r.Redis8 = r.budget, walk, m.Redis8
+	r.Left, r.Work.Next, r.Redis8, r.borrows = r.budget, walk, m.Redis8, m.Borrows
 	if r.Meter = m.Meter; r.Strict() {
 		r.Take()
 		r.budget, r.began = r.Left, r.Meter.Spent()

@@ -45,7 +45,7 @@ func (c call) arguments() (args [][]byte, fault string) {
 	// All arguments share one buffer. They are sliced once it has stopped growing.
 	m := &r.command
 	m.buf, m.args, m.ends = m.buf[:0], m.args[:0], m.ends[:0]
-	if size := c.payArguments(); size > keepBuffer { // growing step by step would copy a large job again
+	if size := c.payArguments(); size > max(keepBuffer, cap(m.buf)) { // growing step by step would copy a large job again
 		m.buf = make([]byte, 0, size+keepBuffer)
 	}
 	for i := 1; i <= n; i++ {

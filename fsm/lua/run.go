@@ -62,6 +62,7 @@ type run struct {
 	replied int         // bytes of the strings of the last command's reply
 	copies  bool        // see Machine.Unshared
 	exact   bool        // see Machine.Exact
+	borrows int         // see Machine.Borrows
 	weight  int         // steps of an instruction
 	scope   *scope
 	resp3   bool            // the script called redis.setresp(3)

@@ -8,6 +8,7 @@ import (
 	"math/bits"
 	"slices"
 	"sort"
+	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
 )
@@ -62,6 +63,18 @@ func (z *SortedSet) Score(member string) (score float64, ok bool) {
 		return e.Val, true
 	}
 	return 0, false
+}
+
+// Find returns the item of a member. A long member is the set's own string, or the one that was loaded to compare it.
+func (z *SortedSet) Find(member string) (it Item, ok bool) {
+	if z.isFlat() {
+		it.Score, ok = z.Score(member)
+		return Item{it.Score, strings.Clone(member)}, ok
+	}
+	if e := z.scores.get(HashOf(member), member); e != nil {
+		return Item{e.Val, e.key()}, true
+	}
+	return it, false
 }
 
 // Put gives a member a score.

@@ -20,9 +20,15 @@ func (tx *Tx) Keep(value []byte) string {
 	if len(value) < MinShared {
 		return string(value)
 	}
-	came := func(arg []byte) bool { return len(arg) > 0 && &arg[0] == &value[0] } // not made by a script
-	if tx.Large != nil && cap(tx.Large)-len(value) <= len(value)/maxWaste && slices.ContainsFunc(tx.Args, came) {
-		return resp.Shared(value) // a large write that runs is never written to again
+	if cap(tx.Large)-len(value) <= len(value)/maxWaste && tx.InLarge(value) {
+		return resp.Shared(value)
 	}
 	return resp.StringOf(value)
+}
+
+// InLarge reports whether an argument is a part of the large write that runs, which is never written to again.
+// Those that a script has made are not.
+func (tx *Tx) InLarge(value []byte) bool {
+	came := func(arg []byte) bool { return len(arg) > 0 && &arg[0] == &value[0] }
+	return tx.Large != nil && len(value) > 0 && slices.ContainsFunc(tx.Args, came)
 }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm/cost"
@@ -64,7 +65,10 @@ func runLua(tx *exec.Tx, keys, argv [][]byte, readOnly, full bool, code func(*lu
 	m := &lua.Machine{Stop: tx.Stop} // reads run concurrently
 	if tx.Write {
 		m = &tx.Store().Machine
-		m.Exclusive = true
+		m.Exclusive, m.Borrows = true, 0
+		if least := len(tx.Large) / 8; least > 0 && slices.ContainsFunc(argv, func(arg []byte) bool { return len(arg) >= least && tx.InLarge(arg) }) {
+			m.Borrows = least // a shorter one could keep much more than itself alive
+		}
 	}
 	m.Redis8 = tx.Has(level.Redis8Scripts) // also for reads, which must see the same version
 	defer func() {

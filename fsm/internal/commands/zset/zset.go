@@ -176,10 +176,11 @@ func zrem(tx *exec.Tx, args [][]byte) resp.Value {
 		if removed == 0 {
 			z, _ = exec.Change[*value.SortedSet](tx, args[1], keyspace.ZSet)
 		}
-		z.Remove(value.Item{Score: score, Member: member})
 		if removed++; tx.PopID != 0 {
-			items = append(items, value.Item{Score: score, Member: string(arg)})
+			it, _ := z.Find(member)
+			items = append(items, it)
 		}
+		z.Remove(value.Item{Score: score, Member: member})
 	}
 	if removed > 0 {
 		tx.Notify(notify.ZSet, "zrem", args[1])
@@ -195,7 +196,7 @@ func zcard(tx *exec.Tx, args [][]byte) resp.Value {
 
 // scoreAt returns the score of a member as a reply.
 func scoreAt(z *value.SortedSet, member []byte) resp.Value {
-	if score, ok := z.Score(string(member)); ok {
+	if score, ok := z.Score(resp.Shared(member)); ok {
 		return resp.Float(score)
 	}
 	return resp.Nil
