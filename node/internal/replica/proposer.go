@@ -26,6 +26,9 @@ const maxQueued = 256 << 20
 // largeReplies is the size of a batch's replies, in bytes, above which their memory matters.
 const largeReplies = 1 << 20
 
+// hugeReplies is the size above which a full node has no memory for two such batches.
+const hugeReplies = 16 << 20
+
 // A proposer makes this node's batches, one at a time, and sends each until its outcome is known.
 // So a batch is applied exactly once, whatever happens to leaders and connections.
 //
@@ -206,12 +209,13 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 		case err == nil:
 			p.queue.expect(writes)
 			left := answer(writes, result.Replies, index)
-			large := weight(result.Replies) > largeReplies
+			bytes := weight(result.Replies)
+			large := bytes > largeReplies
 			if len(left) > 0 && (large || slices.ContainsFunc(result.Replies, fsm.AtLimit)) {
 				left = yield(left, index)
 			}
 			if p.queue.requeue(left); large {
-				p.releaseReplies()
+				p.releaseReplies(ctx, bytes)
 			}
 			return
 		// A full disk does not pass soon, so the client is told at once, unless an earlier try may
@@ -235,10 +239,16 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 }
 
 // releaseReplies sees to another batch soon, since every node keeps the replies to the last one until then.
-func (p *proposer) releaseReplies() {
+// After huge ones that batch has nothing else, or the next pop would load its job beside them.
+func (p *proposer) releaseReplies(ctx context.Context, bytes int) {
 	g := internalCommand("TX|ADMIT", nil) // alone in its group, it has no effect
 	g.Rides = true
-	p.queue.add(&write{group: g, size: g.Size(), done: make(chan written, 1), queued: time.Now()})
+	w := &write{group: g, size: g.Size(), done: make(chan written, 1), queued: time.Now()}
+	if bytes > hugeReplies {
+		p.deliver(ctx, []*write{w}, g.Append(nil, 0))
+	} else {
+		p.queue.add(w)
+	}
 }
 
 // leaderWorks reports whether there is a leader that applies entries, so that a reply will come.

@@ -407,3 +407,19 @@ func TestLargeRepliesAreReleased(t *testing.T) {
 		}
 	})
 }
+
+// The next command could load as much again, so it does not share the batch that releases huge replies.
+func TestHugeRepliesAreReleasedFirst(t *testing.T) {
+	scripted(t, func(t *testing.T, s *script) {
+		g := internalCommand("EVAL", []string{"local s, all = ('x'):rep(1e6), {} for i = 1, 40 do all[i] = s end return all", "0"})
+		g.Add(fsm.Lookup("INCR"), [][]byte{nil, []byte("n")}, nil)
+		if replies, _, err := s.write(t.Context(), 0, g); err != nil || len(replies) != 2 || replies[1].Int != 1 {
+			t.Fatalf("%d replies: %v", len(replies), err)
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if len(s.sent) != 3 {
+			t.Errorf("the batches are %v", s.sent)
+		}
+	})
+}
