@@ -314,7 +314,7 @@ func testLargeJobs(s server) {
 	s.equal(len(s.waiting("other")), 40)
 
 	// Batches have grown by the time that they reach these.
-	s.do("EVAL", `for i = 1, 200 do redis.call('RPUSH', 'late', i .. string.rep('x', i > 100 and i <= 110 and 3e6 or 1)) end`, 0)
+	s.do("EVAL", `for i = 1, 200 do redis.call('RPUSH', 'late', i .. string.rep('x', i > 100 and i <= 104 and 15e5 or 1)) end`, 0)
 	s.conn.Do = func(ctx context.Context, args ...any) (any, error) {
 		if size := len(fmt.Sprint(args...)); size > 5<<20 {
 			s.Errorf("%v has %d bytes", args[0], size)
@@ -325,8 +325,8 @@ func testLargeJobs(s server) {
 
 	s.conn.Do = func(ctx context.Context, args ...any) (any, error) { // as beside a backlog
 		v, err := do(ctx, args...)
-		if len(fmt.Sprint(v)) > 10<<20 {
-			return nil, errors.New("ERR command ended without effect: it would need more than the 10 MB that the setting work-memory allows")
+		if len(fmt.Sprint(v)) > 5<<20 {
+			return nil, errors.New("ERR command ended without effect: it would need more than the 5 MB that the setting work-memory allows")
 		}
 		return v, err
 	}

@@ -6,6 +6,9 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // A position is where a walk over a place goes on. The zero value is the start.
@@ -76,7 +79,7 @@ const (
 
 // atLimit reports whether a read was refused for its size.
 func atLimit(err error) bool {
-	return err != nil && replied(err) && strings.Contains(err.Error(), "command ended without effect")
+	return err != nil && spec.ErrorID("at-limit").Matches(resp.Err(err.Error()))
 }
 
 // next returns up to limit elements of one source, and none only at the end.

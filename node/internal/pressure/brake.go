@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // brakeBytes is how much passes between two looks at the process. It may leave ten times as much garbage.
@@ -71,7 +69,12 @@ func (v *Views) Await(ctx context.Context, bytes int64) {
 	g := v.Gauge
 	fits := func() bool { return g.Heap.Used()+bytes <= g.Ceiling/8*7 }
 	for !fits() {
-		if v.brake.collect(g.Heap); fits() || task.Sleep(ctx, pause) != nil {
+		if v.brake.collect(g.Heap); fits() {
+			return
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
 			return
 		}
 	}
