@@ -16,6 +16,9 @@ const (
 	// idleBytes is the most that an idle process allocates between two checks. The messages of an
 	// idle leader take a third of it.
 	idleBytes = 4 << 20
+	// idleObjects is the same in objects, of which an idle leader makes a tenth. Thousands of small writes a second
+	// stay below idleBytes, and would fault the released pages in again.
+	idleObjects = 20_000
 	// minRelease is the least memory worth releasing, unless a sixteenth of the live heap is more.
 	minRelease = 8 << 20
 )
@@ -26,13 +29,15 @@ const (
 	sampleObjects          // live objects and uncollected garbage
 	sampleLive             // live at the last collection
 	sampleFree             // collected but not released
+	sampleMade             // objects since the process started
 )
 
 // A scavenger releases memory to the operating system when the process is idle. The runtime keeps
 // free memory in proportion to the heap, which is fast under load and wasteful without.
 type scavenger struct {
 	samples       []metrics.Sample
-	allocated     uint64 // at the last check
+	allocated     uint64 // bytes at the last check
+	made          uint64 // objects then
 	checks        int    // since the process was last busy
 	idleAllocated uint64 // during those checks, since memory was last released
 }
@@ -41,6 +46,7 @@ func newScavenger() *scavenger {
 	s := &scavenger{}
 	for _, name := range []string{
 		"/gc/heap/allocs:bytes", "/memory/classes/heap/objects:bytes", "/gc/heap/live:bytes", "/memory/classes/heap/free:bytes",
+		"/gc/heap/allocs:objects",
 	} {
 		s.samples = append(s.samples, metrics.Sample{Name: name})
 	}
@@ -57,10 +63,10 @@ func (s *scavenger) check() bool {
 	metrics.Read(s.samples)
 	sample := func(i int) uint64 { return s.samples[i].Value.Uint64() }
 	recent := sample(sampleAllocated) - s.allocated
-	if s.idleAllocated += recent; recent > idleBytes {
+	if s.idleAllocated += recent; recent > idleBytes || sample(sampleMade)-s.made > idleObjects {
 		s.checks, s.idleAllocated = 0, 0
 	}
-	s.allocated = sample(sampleAllocated)
+	s.allocated, s.made = sample(sampleAllocated), sample(sampleMade)
 	s.checks++
 	live := sample(sampleLive)
 	garbage := max(sample(sampleObjects), live) - live

@@ -60,3 +60,20 @@ func waste() {
 	}
 	runtime.KeepAlive(garbage)
 }
+
+// TestScavengerUnderLightLoad allocates as a follower does for some thousand small writes a second.
+func TestScavengerUnderLightLoad(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	q := newScavenger()
+	waste()
+	q.check()
+	objects := make([]*[64]byte, 2*idleObjects)
+	for i := range 4 * idleChecks {
+		for j := range objects {
+			objects[j] = new([64]byte)
+		}
+		if q.check() {
+			t.Fatalf("memory was released at check %d", i+1)
+		}
+	}
+}
