@@ -17,7 +17,7 @@ import (
 // holdings are what a session knows of its client's memory, besides its account.
 type holdings struct {
 	request int          // bytes that were admitted for the request at hand
-	job     int          // bytes that the request or transaction at hand may have, since they fitted once; see awaitLargeJob
+	job     largeJob     // of the request or transaction at hand
 	refusal resp.Value   // of the request that is being skipped
 	kept    int          // bytes of its transaction and channels when they were last admitted
 	queue   int          // bytes that are reserved for its transaction
@@ -62,7 +62,7 @@ func (s *session) takeUnless(use budget.Use, n int, cancel <-chan struct{}) bool
 
 // admitRequest is the reader's resp.Reader.Admit.
 func (s *session) admitRequest(length, memory int) error {
-	if err := s.awaitLargeJob(length); err != nil {
+	if err := s.holds.job.await(s, length); err != nil {
 		return err
 	}
 	if s.holds.refusal = s.beyondMemory(length); s.holds.refusal.IsError() {
@@ -96,7 +96,7 @@ func (s *session) releaseRequest() {
 		s.usage.Set(budget.Writes, g.Size())
 	}
 	if s.holds.request = 0; !s.tx.open {
-		s.holds.job = 0
+		s.holds.job = largeJob{}
 	}
 	s.usage.Set(budget.Requests, s.inputBytes())
 	s.usage.Set(budget.Expected, 0)
@@ -127,7 +127,7 @@ const surelyFits = 1 << 20
 // Otherwise it has the node make room.
 func (s *session) beyondMemory(bytes int) resp.Value {
 	if opts := &s.srv.opts; bytes > surelyFits && opts.LargestWrite != nil {
-		if most, _ := opts.LargestWrite(); bytes > max(most, s.holds.job) {
+		if most, _ := opts.LargestWrite(); bytes > max(most, s.holds.job.granted) {
 			return spec.ErrorID("large-memory").Reply(most >> 20)
 		}
 		if opts.Expect != nil {

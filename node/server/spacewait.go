@@ -1,8 +1,6 @@
 package server
 
 import (
-	"cmp"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -76,33 +74,6 @@ func tooLargeNow(v resp.Value) bool {
 	return spec.ErrorID("large-memory").Matches(v)
 }
 
-// awaitLargeJob leaves a long argument unread while the data leave no memory for it, if it may be a worker's only copy
-// of a job that was accepted when they did. Celery stores each job again as soon as it has taken it.
-func (s *session) awaitLargeJob(length int) error {
-	bytes := s.tx.weight() + length
-	if bytes <= surelyFits || bytes > maxJobWrite || s.tx.weight()+s.holds.request > surelyFits || // a batch must not hold its memory
-		s.srv.opts.LargestWrite == nil || !s.who.authed || !s.sender.besideWorker() {
-		return nil
-	}
-	s.comeIn()
-	for began := time.Now(); ; s.out.Heard(true) {
-		switch now, empty := s.srv.opts.LargestWrite(); {
-		case bytes > empty:
-			return nil
-		case bytes <= now:
-			s.holds.job = bytes + surelyFits
-			return nil
-		}
-		if err := cmp.Or(s.submit(), s.out.Flush()); err != nil {
-			return err
-		}
-		s.remindOfWait(bytes, time.Since(began))
-		if s.ending() || s.out.ClientLeft() || task.Sleep(s.ctx, spacePoll) != nil {
-			return net.ErrClosed
-		}
-	}
-}
-
 // remindOfWait logs now and then that a worker has waited long.
 func (s *session) remindOfWait(bytes int, waited time.Duration) {
 	if waited >= maxSpaceWait && s.srv.heldWrites.remind() {
@@ -141,7 +112,7 @@ func (w *spaceWait) await(s *session, h heldWrite) (again bool, err error) {
 		w.borrows = s.sender.besideWorker()
 		w.starts = (h.pushes || !w.borrows) && s.sender.advance(h.bytes)
 	}
-	if tooLargeNow(h.reply) { // the data have grown since awaitLargeJob
+	if tooLargeNow(h.reply) { // the data have grown since largeJob.await
 		if h.bytes > maxJobWrite {
 			return false, nil
 		}

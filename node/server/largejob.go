@@ -1,0 +1,41 @@
+package server
+
+import (
+	"cmp"
+	"net"
+	"time"
+
+	"github.com/trivetdb/trivet/node/internal/task"
+)
+
+// A largeJob is the wait of a worker's request or transaction for the node's memory. The zero value has not waited.
+type largeJob struct {
+	granted int // bytes that it may have, since they fitted once
+}
+
+// await leaves a long argument unread while the data leave no memory for it, if it may be a worker's only copy
+// of a job that was accepted when they did. Celery stores each job again as soon as it has taken it.
+func (j *largeJob) await(s *session, length int) error {
+	bytes := s.tx.weight() + length
+	if bytes <= surelyFits || bytes > maxJobWrite || s.tx.weight()+s.holds.request > surelyFits || // a batch must not hold its memory
+		s.srv.opts.LargestWrite == nil || !s.who.authed || !s.sender.besideWorker() {
+		return nil
+	}
+	s.comeIn()
+	for began := time.Now(); ; s.out.Heard(true) {
+		switch now, empty := s.srv.opts.LargestWrite(); {
+		case bytes > empty:
+			return nil
+		case bytes <= now:
+			j.granted = bytes + surelyFits
+			return nil
+		}
+		if err := cmp.Or(s.submit(), s.out.Flush()); err != nil {
+			return err
+		}
+		s.remindOfWait(bytes, time.Since(began))
+		if s.ending() || s.out.ClientLeft() || task.Sleep(s.ctx, spacePoll) != nil {
+			return net.ErrClosed
+		}
+	}
+}
