@@ -453,12 +453,12 @@ const ExecAbort = "EXECABORT Transaction discarded because of: "
 
 // arguments reads the next command into argv.
 func (s *State) arguments(d *decoder) {
-	s.argv, s.typed = s.argv[:0], s.typed[:0]
+	argv, types := s.argv[:0], s.typed[:0]
 	for argc := d.uvarint(); argc > 0 && d.err == nil; argc-- {
 		arg, typed := d.argument()
-		s.argv = append(s.argv, arg)
-		s.typed = append(s.typed, typed)
+		argv, types = append(argv, arg), append(types, typed)
 	}
+	s.argv, s.typed = argv, types
 }
 
 // command reads the next command into argv and returns its row.
@@ -470,10 +470,11 @@ func (s *State) command(d *decoder) (*Command, error) {
 	if d.err != nil {
 		return nil, d.err
 	}
-	if s.previous == nil || s.previous.Name != string(s.argv[0]) {
-		s.previous = exec.Lookup(string(s.argv[0]))
+	previous := &s.previous[len(s.argv[0])%len(s.previous)]
+	if *previous == nil || (*previous).Name != string(s.argv[0]) {
+		*previous = exec.Lookup(string(s.argv[0]))
 	}
-	c := s.previous
+	c := *previous
 	if c == nil {
 		return nil, fmt.Errorf("command %q: %w", s.argv[0], ErrNewer)
 	}

@@ -154,8 +154,9 @@ func (d *decoder) pushes(found []Push, db int, commands uint64) []Push {
 // Argument 0, the name, is nil, since Add ignores it.
 func (g *Group) First() [][]byte {
 	d := decoder{b: g.buf}
-	args := make([][]byte, 0, 4)
-	for n := d.uvarint(); n > 0 && d.err == nil; n-- {
+	n := d.uvarint()
+	args := make([][]byte, 0, min(n, uint64(len(d.b))))
+	for ; n > 0 && d.err == nil; n-- {
 		args = append(args, d.bytes(d.uvarint()>>1))
 	}
 	if len(args) == 0 {

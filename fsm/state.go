@@ -15,7 +15,7 @@ type State struct {
 	sweep      expiry.Sweep
 	argv       [][]byte        // of the command that is being applied
 	typed      []bool          // which of them are encoded values
-	previous   *Command        // the command applied last, which is likely to come again
+	previous   [8]*Command     // those applied last, which are likely to come again; by the length of their names
 	steps      int             // charged by the entry applied last, see Checksum
 	scratch    []byte          // reused by Checksum
 	progress   func(int)       // see OnProgress

@@ -8,14 +8,13 @@ import (
 
 // WithActor returns a context whose writes are a's.
 func WithActor(ctx context.Context, a Actor) context.Context {
-	return backend.WithActor(ctx, func() Actor { return a })
+	c := &backend.ActorContext{Context: ctx}
+	c.Actor.Store(&a)
+	return c
 }
 
 // ActorOf returns whose writes those of a context are.
-func ActorOf(ctx context.Context) Actor { return backend.ActorOf(ctx) }
-
-// actor returns the session's client. Any goroutine may call it.
-func (s *session) actor() Actor { return *s.who.actor.Load() }
+func ActorOf(ctx context.Context) Actor { return *backend.ActorOf(ctx) }
 
 // actAs records the actor for a user, which every write needs.
 func (s *session) actAs(user string) {
@@ -23,5 +22,5 @@ func (s *session) actAs(user string) {
 	if s.visitor {
 		a.Source = visitorName
 	}
-	s.who.actor.Store(a)
+	s.acting.Actor.Store(a)
 }

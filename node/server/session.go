@@ -50,7 +50,8 @@ type session struct {
 // A link is the connection to the client.
 type link struct {
 	conn   net.Conn
-	ctx    context.Context // ends with the connection
+	ctx    context.Context      // ends with the connection
+	acting backend.ActorContext // what ctx points to
 	cancel context.CancelFunc
 	reader *resp.Reader
 	ahead  netio.ReadAhead // what reader reads before it reads from conn
@@ -112,7 +113,6 @@ type identity struct {
 	libVer       string
 	capa         string // letters, by CLIENT CAPA
 	born         time.Time
-	actor        atomic.Pointer[Actor] // needs no lock
 }
 
 // now is time.Now for measuring durations, at half the cost: it reads the monotonic clock alone.
@@ -137,8 +137,8 @@ func (who *identity) userAndDialect() (user string, d resp.Dialect) {
 func newSession(srv *Server, conn net.Conn, classic bool) *session {
 	s := &session{srv: srv, id: srv.conns.lastID.Add(1)}
 	s.conn, s.usage = conn, srv.usage.NewAccount()
-	s.ctx, s.cancel = context.WithCancel(srv.ctx)
-	s.ctx = backend.WithActor(s.ctx, s.actor) // outermost, since every write looks for it
+	s.acting.Context, s.cancel = context.WithCancel(srv.ctx)
+	s.ctx = &s.acting // outermost, since every write looks for it
 	s.reader = resp.NewReader(source{s}, resp.DefaultLimits)
 	s.reader.Admit(s.admitRequest)
 	s.out = netio.NewOutput(netio.Config{

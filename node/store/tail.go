@@ -24,6 +24,7 @@ type tail struct {
 	mu    task.Mutex
 	file  vfs.File
 	index uint64
+	buf   [8 + sumSize]byte
 }
 
 // openTail reads the file. If it cannot be read, nothing is known.
@@ -68,7 +69,7 @@ func (t *tail) lower(index uint64) error {
 
 func (t *tail) write(index uint64) error {
 	t.index = index
-	b := binary.LittleEndian.AppendUint64(nil, index)
+	b := binary.LittleEndian.AppendUint64(t.buf[:0], index)
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 	_, err := t.file.WriteAt(b, 0)
 	return err

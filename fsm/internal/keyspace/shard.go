@@ -11,9 +11,10 @@ import (
 // A shard is a hash table of objects. A large one is split into parts, by the next bits of
 // the hash, so that a write after a freeze copies little.
 type shard struct {
-	bucket
 	parts *[parts]bucket // nil unless the shard is split; then its own bucket has no slots
 	packs *packs         // the keys that are not in the table; may be nil
+	// The allocator's header pushes the last word into another cache line, so that is one which lookups do not read.
+	bucket
 }
 
 const (
@@ -32,8 +33,8 @@ type bucket struct {
 	// far has the objects that found no free slot within maxProbe; nil for none. That does not
 	// happen by chance, but an attacker can compute keys with equal hashes.
 	far   map[string]slot
-	size  int
 	epoch uint32
+	size  int
 }
 
 // A slot is empty if tag is 0. Tag is the key's hash with the highest bit set, which the

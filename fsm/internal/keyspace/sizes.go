@@ -122,6 +122,8 @@ func (z *sizes) weigh(o *Object) {
 		z.weighString(v.Size())
 		z.cold = value.MemoryOf(v).Cold
 		z.warmOther -= z.cold
+	case *value.List: // the usual container, and cheaper to find than an interface
+		z.weighContainer(o, v)
 	case value.Container:
 		z.weighContainer(o, v)
 	default:
@@ -278,8 +280,11 @@ func (o *Object) Length() int {
 	if o.Kind < List {
 		return 0
 	}
-	if c := o.cold(); c != nil {
-		return int(c.length)
+	switch v := o.Held().(type) {
+	case *value.List:
+		return v.Size()
+	case *coldValue:
+		return int(v.length)
 	}
 	return o.Value().(value.Container).Size()
 }

@@ -3,6 +3,7 @@ package backend
 import (
 	"context"
 	"net"
+	"sync/atomic"
 )
 
 // An Actor is on whose behalf a write is made. It travels in the write's context, and never leaves
@@ -15,16 +16,26 @@ type Actor struct {
 
 type actorKey struct{}
 
-// WithActor returns a context whose writes are those of the actor that f returns. It is a function because a client's
-// user may change.
-func WithActor(ctx context.Context, f func() Actor) context.Context {
-	return context.WithValue(ctx, actorKey{}, f)
+// An ActorContext is a context whose writes are an actor's. That may change, as a client's user does.
+type ActorContext struct {
+	context.Context
+	Actor atomic.Pointer[Actor]
 }
 
-// ActorOf returns whose writes those of a context are.
-func ActorOf(ctx context.Context) Actor {
-	if f, ok := ctx.Value(actorKey{}).(func() Actor); ok {
-		return f()
+// Value implements context.Context.
+func (c *ActorContext) Value(key any) any {
+	if key == (actorKey{}) {
+		return c.Actor.Load()
 	}
-	return Actor{}
+	return c.Context.Value(key)
 }
+
+// ActorOf returns whose writes those of a context are. The result must not be changed.
+func ActorOf(ctx context.Context) *Actor {
+	if a, _ := ctx.Value(actorKey{}).(*Actor); a != nil {
+		return a
+	}
+	return &self
+}
+
+var self Actor

@@ -31,12 +31,12 @@ type actors struct {
 
 type batchActors struct {
 	seq    uint64
-	actors []backend.Actor // one for each group
+	actors []*backend.Actor // one for each group
 }
 
 // remember is called before a batch is sent.
 func (a *actors) remember(seq uint64, writes []*write) {
-	b := batchActors{seq, make([]backend.Actor, len(writes))}
+	b := batchActors{seq, make([]*backend.Actor, len(writes))}
 	for i, w := range writes {
 		b.actors[i] = w.actor
 	}
@@ -54,7 +54,7 @@ func (a *actors) find(seq uint64, group int) backend.Actor {
 	defer a.mu.Unlock()
 	for _, b := range a.batches {
 		if b.seq == seq && group < len(b.actors) {
-			return b.actors[group]
+			return *b.actors[group]
 		}
 	}
 	return backend.Actor{Source: "unknown"}

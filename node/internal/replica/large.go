@@ -95,7 +95,7 @@ func (p *proposer) sendParts(ctx context.Context, id string, b []byte) (refused 
 		}
 		part.Reset()
 		part.Add(largePart, [][]byte{nil, []byte(id), []byte(strconv.Itoa(at)), b[at:min(at+size, len(b))]}, nil)
-		v, _, err := p.submitOne(backend.Actor{}, 0, &part)
+		v, _, err := p.submitOne(new(backend.Actor), 0, &part)
 		if err != nil || v.IsError() {
 			return v, err
 		}
@@ -105,7 +105,7 @@ func (p *proposer) sendParts(ctx context.Context, id string, b []byte) (refused 
 
 // runLarge applies the commands whose bytes the state has, in several entries if one has no room
 // for all. Each step says how many commands have replies, and the state goes on from there.
-func (p *proposer) runLarge(actor backend.Actor, db int, g *fsm.Group, id string) (replies []resp.Value, index uint64, err error) {
+func (p *proposer) runLarge(actor *backend.Actor, db int, g *fsm.Group, id string) (replies []resp.Value, index uint64, err error) {
 	how := ""
 	if g.Atomic {
 		how = fsm.LargeAtomic
@@ -143,11 +143,11 @@ func refuseAll(replies []resp.Value, g *fsm.Group, why resp.Value) []resp.Value 
 
 // step applies one of the nodes' internal commands.
 func (p *proposer) step(db int, name string, words ...string) (resp.Value, uint64, error) {
-	return p.submitOne(backend.Actor{}, db, internalCommand(name, words))
+	return p.submitOne(new(backend.Actor), db, internalCommand(name, words))
 }
 
 // submitOne applies a group of one command.
-func (p *proposer) submitOne(actor backend.Actor, db int, g *fsm.Group) (resp.Value, uint64, error) {
+func (p *proposer) submitOne(actor *backend.Actor, db int, g *fsm.Group) (resp.Value, uint64, error) {
 	replies, index, err := p.submit(actor, db, g)
 	if err != nil {
 		return resp.Nil, 0, err

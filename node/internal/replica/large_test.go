@@ -110,7 +110,7 @@ func TestLargeBesideSmall(t *testing.T) {
 		}
 		for range 50 {
 			began := time.Now()
-			if _, err := s.incr(); err != nil || time.Since(began) > 30*time.Millisecond {
+			if _, _, err := s.write(t.Context(), 0, command("SET", "small", manyParts[:2*smallWrite])); err != nil || time.Since(began) > 30*time.Millisecond {
 				t.Errorf("a small write: %v after %v", err, time.Since(began))
 			}
 		}

@@ -20,8 +20,11 @@ import (
 )
 
 // maxQueued limits the bytes of writes that wait for their batch. Large writes do not count: they
-// wait for one another.
-const maxQueued = 256 << 20
+// wait for one another. Nor do those up to smallWrite, since a client has one at a time.
+const (
+	maxQueued  = 256 << 20
+	smallWrite = 1 << 10
+)
 
 // largeReplies is the size of a batch's replies, in bytes, above which their memory matters.
 const largeReplies = 1 << 20
@@ -75,7 +78,7 @@ type sendFunc func(ctx context.Context, to lead.Leader, b *fsm.Batch) (uint64, f
 type write struct {
 	db     int
 	group  *fsm.Group
-	actor  backend.Actor
+	actor  *backend.Actor
 	size   int
 	pushes []fsm.Push // for blocked clients
 	queued time.Time
@@ -108,11 +111,12 @@ func (p *proposer) write(ctx context.Context, db int, g *fsm.Group) ([]resp.Valu
 	if g.Size() > MaxWhole && fsm.FeatureLargeWrites.On(p.level()) {
 		return p.writeLarge(ctx, db, g)
 	}
-	size := min(int64(g.Size()), maxQueued)
-	if err := p.reserve(ctx, size); err != nil {
-		return nil, 0, err
+	if size := min(int64(g.Size()), maxQueued); size > smallWrite {
+		if err := p.reserve(ctx, size); err != nil {
+			return nil, 0, err
+		}
+		defer p.space.Release(size)
 	}
-	defer p.space.Release(size)
 	return p.submit(backend.ActorOf(ctx), db, g)
 }
 
@@ -135,7 +139,7 @@ func (p *proposer) reserve(ctx context.Context, size int64) error {
 }
 
 // submit queues a group that fits into a batch, and waits for its replies.
-func (p *proposer) submit(actor backend.Actor, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
+func (p *proposer) submit(actor *backend.Actor, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
 	w := p.writes.Get().(*write)
 	w.db, w.group, w.actor, w.size, w.queued = db, g, actor, g.Size(), time.Now()
 	p.queue.add(w)

@@ -81,7 +81,7 @@ type Output struct {
 	arrival
 	stall stall
 
-	moved  chan struct{}                 // something was sent: there may be room, or nothing left
+	moved  chan struct{}                 // something was sent: there may be room, or nothing left; see movement
 	pushed atomic.Pointer[chan struct{}] // a message waits for the relay; nil before StartRelay
 }
 
@@ -93,7 +93,7 @@ func NewOutput(c Config) *Output {
 			c.Account = c.Usage.account
 		}
 	}
-	o := &Output{Config: c, moved: make(chan struct{}, 1)}
+	o := &Output{Config: c}
 	o.kernel.init(o)
 	if small := c.Account.Small(); small < budget.Small && o.kernel.tcp != nil { // there are many clients
 		o.kernel.tcp.limitUnsent(max(2*small, maxUnsent/4))
@@ -408,6 +408,14 @@ func (o *Output) wake() {
 	}
 }
 
+// movement returns the channel that wake sends to. Most sessions never wait, and so have none. It needs the lock.
+func (o *Output) movement() <-chan struct{} {
+	if o.moved == nil {
+		o.moved = make(chan struct{}, 1)
+	}
+	return o.moved
+}
+
 // GiveUp drops everything unsent and ends the connection.
 func (o *Output) GiveUp() {
 	o.mu.Lock()
@@ -432,7 +440,7 @@ func (o *Output) fail() {
 func (o *Output) Drain() error {
 	for {
 		o.mu.Lock()
-		writing, failed := o.writing, o.failed
+		writing, failed, moved := o.writing, o.failed, o.movement()
 		o.mu.Unlock()
 		switch {
 		case failed:
@@ -440,7 +448,7 @@ func (o *Output) Drain() error {
 		case !writing:
 			return nil
 		}
-		<-o.moved
+		<-moved
 	}
 }
 
@@ -459,7 +467,7 @@ func (o *Output) Room(most int, listen bool) (<-chan struct{}, error) {
 	if o.listening = listen; listen {
 		o.Conn.SetReadDeadline(time.Time{})
 	}
-	return o.moved, nil
+	return o.movement(), nil
 }
 
 // Heard ends the listening of Room. A client that has sent something is alive, even if

@@ -78,11 +78,11 @@ func SlowArgs(args [][]byte, more int) []string {
 			kept = append(kept, "... ("+strconv.Itoa(len(args)-i)+" more arguments)")
 			break
 		}
-		text := string(arg[:min(len(arg), maxSlowBytes)])
-		if over := len(arg) - len(text); over > 0 {
-			text += "... (" + strconv.Itoa(over) + " more bytes)"
+		if over := len(arg) - maxSlowBytes; over > 0 {
+			kept = append(kept, string(arg[:maxSlowBytes])+"... ("+strconv.Itoa(over)+" more bytes)")
+		} else {
+			kept = append(kept, string(arg))
 		}
-		kept = append(kept, text)
 	}
 	if more > 0 {
 		kept = append(kept, "... ("+strconv.Itoa(more)+" more commands)")
