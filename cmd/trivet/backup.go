@@ -14,6 +14,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 	"github.com/trivetdb/trivet/node/backup"
+	"github.com/trivetdb/trivet/node/server"
 )
 
 func backupCommand() *cobra.Command {
@@ -57,7 +58,8 @@ that cannot hold. "trivet import" reads such a file, "trivet restore" does not.`
 				fmt.Fprintln(cmd.ErrOrStderr(), "The file lacks", display.Escape(info.Lost))
 			}
 			if request == nil {
-				warnOfSmallDisk(cmd.Context(), c, info.Bytes, cmd.ErrOrStderr())
+				s, _, _ := c.Status(cmd.Context()) // the user may only be allowed to take backups
+				warnOfSmallDisk(s, info.Bytes, cmd.ErrOrStderr())
 			}
 			return to.Prune(cmd.Context())
 		},
@@ -70,12 +72,15 @@ that cannot hold. "trivet import" reads such a file, "trivet restore" does not.`
 	return cmd
 }
 
+// emptyNode is the most disk space that a node without data takes, for its log and its reserve.
+const emptyNode = 300 << 20
+
 // warnOfSmallDisk says if the cluster's own volumes could not restore a backup of so many bytes.
-func warnOfSmallDisk(ctx context.Context, c *admin.Client, bytes int64, to io.Writer) {
-	s, _, _ := c.Status(ctx) // the user may only be allowed to take backups
+func warnOfSmallDisk(s server.ClusterStatus, bytes int64, to io.Writer) {
 	for _, m := range s.Members {
-		if need := backup.RestoreSpace(bytes); m.Disk > 0 && int64(m.Disk) < need {
-			fmt.Fprintf(to, "Restoring this backup takes %d MB of free disk space on each node. The volume of %s has only %d MB in all.\n", need>>20, display.Escape(m.Name), m.Disk>>20)
+		if need := backup.RestoreSpace(bytes); m.Disk > 0 && int64(m.Disk) < need+emptyNode {
+			fmt.Fprintf(to, "Restoring this backup takes %d MB of free disk space on each node. The volume of %s has only %d MB in all, "+
+				"and an empty node takes up to %d MB of that.\n", need>>20, display.Escape(m.Name), m.Disk>>20, emptyNode>>20)
 			return
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
@@ -208,5 +209,17 @@ func TestBackupKeep(t *testing.T) {
 	}
 	if entries, _ := os.ReadDir(dir); len(entries) != 3 {
 		t.Error("a backup that failed removed older ones")
+	}
+}
+
+// On volumes of 900 MiB, a new node has 710 of 852 MiB free. That is too little for a backup of 348.
+func TestBackupWarnsOfSmallDisk(t *testing.T) {
+	s := server.ClusterStatus{Members: make([]server.Member, 1)}
+	for disk, warns := range map[uint64]bool{0: false, 852 << 20: true, 2 << 30: false} {
+		var said strings.Builder
+		s.Members[0].Disk = disk
+		if warnOfSmallDisk(s, 348<<20, &said); said.Len() > 0 != warns {
+			t.Errorf("for a volume of %d MiB it says %q", disk>>20, said.String())
+		}
 	}
 }
