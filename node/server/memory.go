@@ -169,26 +169,6 @@ func (s *session) stalled() time.Duration {
 	return 0
 }
 
-// briefWait is the part of the write timeout for which clients wait before anybody is ended for them.
-const briefWait = 10
-
-// endStalledClient ends a client that has stalled for the write timeout, if others wait for its memory.
-func (s *Server) endStalledClient() {
-	if s.usage.Blocked() <= s.opts.WriteTimeout/briefWait {
-		return
-	}
-	var sessions []*session
-	var accounts []*budget.Account
-	for _, se := range s.conns.list() {
-		if se.usage.Total() > 0 && se.stalled() >= s.opts.WriteTimeout && !se.exempt() {
-			sessions, accounts = append(sessions, se), append(accounts, se.usage)
-		}
-	}
-	if i := s.usage.Obstacle(accounts); i >= 0 {
-		sessions[i].endFor(counters.EndedByMemory)
-	}
-}
-
 // endFloodedClients ends the subscribers that are furthest behind whenever unread messages take too much.
 // Those come from the log, which waits for no client.
 func (s *Server) endFloodedClients() {

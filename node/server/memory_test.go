@@ -134,7 +134,11 @@ func TestStalledClients(t *testing.T) {
 				if time.Since(began) > 0 {
 					t.Errorf("small requests took %v", time.Since(began))
 				}
-				if time.Sleep(defaultWriteTimeout - time.Second); f.ended() > 1 {
+				patience := defaultWriteTimeout
+				if name == "reads" { // the first has used up the timeout
+					patience /= briefStall
+				}
+				if time.Sleep(patience - time.Second); f.ended() > 1 {
 					t.Errorf("%d clients were ended early", f.ended())
 				}
 				me.exchange(encoded("ECHO", strings.Repeat(job, 5)), 1)
@@ -145,6 +149,33 @@ func TestStalledClients(t *testing.T) {
 					se.kill()
 				}
 			})
+		})
+	}
+}
+
+// A process that freezes has many connections. Those that get memory later must not each stall for the whole
+// timeout, unless ending them could lose a job.
+func TestStallsDoNotAddUp(t *testing.T) {
+	const stalled = 20
+	for text, quick := range map[string]bool{
+		"MGET big big big\r\n": true, "LPOP q\r\n": true, "BRPOP q 0\r\n": true,
+		"EVAL \"return redis.call('MGET', 'big', 'big', 'big')\" 0\r\n": false,
+	} {
+		withTightMemory(t, func(t *testing.T, f *fixture) {
+			f.write("SET", "big", job+job)
+			for range stalled {
+				f.write("RPUSH", "q", job+job+job)
+				go io.WriteString(f.patientClient(), text)
+				synctest.Wait()
+			}
+			began := time.Now()
+			f.patientClient().exchange(encoded("ECHO", strings.Repeat(job, 5)), 1)
+			if took := time.Since(began); took < defaultWriteTimeout || (took < stalled*defaultWriteTimeout/3) != quick {
+				t.Errorf("behind %d of %q, a large request took %v", stalled, text, took)
+			}
+			for _, se := range f.conns.list() {
+				se.kill()
+			}
 		})
 	}
 }

@@ -198,7 +198,7 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		go s.keepHistory()
 		go tick.Every(s.ctx.Done(), idleCheck, s.endIdleClients)
 		go tick.Every(s.ctx.Done(), throttleSweep, s.throttle.Expire)
-		go tick.Every(s.ctx.Done(), idleCheck, s.endStalledClient)
+		go tick.Every(s.ctx.Done(), idleCheck, (&stallWatch{srv: s}).check)
 		go tick.Every(s.ctx.Done(), idleCheck, s.endSurplusClients)
 		go tick.Every(s.ctx.Done(), forecastAge, s.forecast.Age)
 		go s.endFloodedClients()

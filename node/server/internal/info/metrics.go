@@ -41,6 +41,8 @@ func (s *Reporter) Register(reg prometheus.Registerer) {
 	gauge("trivet_blocked_clients", "Clients waiting in a blocking command.", nil, func() float64 { return float64(s.Counts.Blocked.Load()) })
 	gauge("trivet_client_held_bytes", "Memory held for clients: unread replies, requests, transactions and channel names.", nil,
 		func() float64 { return float64(s.Usage.Bytes()) })
+	gauge("trivet_client_memory_wait_seconds", "How long the first client in line has waited for memory.", nil,
+		func() float64 { return s.Usage.Blocked().Seconds() })
 	ended := func(reason string, n *atomic.Uint64) {
 		counter("trivet_ended_clients_total", "Clients disconnected for exceeding a limit, by reason.", prometheus.Labels{"reason": reason}, n)
 	}
