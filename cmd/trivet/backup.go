@@ -79,8 +79,8 @@ const emptyNode = 300 << 20
 func warnOfSmallDisk(s server.ClusterStatus, bytes int64, to io.Writer) {
 	for _, m := range s.Members {
 		if need := backup.RestoreSpace(bytes); m.Disk > 0 && int64(m.Disk) < need+emptyNode {
-			fmt.Fprintf(to, "Restoring this backup takes %d MB of free disk space on each node. The volume of %s has only %d MB in all, "+
-				"and an empty node takes up to %d MB of that.\n", need>>20, display.Escape(m.Name), m.Disk>>20, emptyNode>>20)
+			fmt.Fprintf(to, "Warning: this backup may not fit into this cluster's volumes again. A restore needs volumes of %d MB, "+
+				"and that of %s has %d MB.\n", (need+emptyNode)>>20, display.Escape(m.Name), m.Disk>>20)
 			return
 		}
 	}
