@@ -334,6 +334,33 @@ func stallPipeline(t *testing.T, w *workplace, end func(*workplace, *worker)) {
 	}
 }
 
+// The state protects only so many bytes of pops. Workers that are frozen must not take more jobs than the memory
+// for clients allows, even if the kernel accepts their replies, and must give way to one that reads.
+func TestFrozenWorkersGiveWay(t *testing.T) {
+	t.Parallel()
+	const jobs, size = 8, 300 << 10
+	onPaths(t, directPaths, Options{ClientMemory: 2 * replyCopies * size, WriteTimeout: 2 * time.Second}, func(t *testing.T, w *workplace) {
+		for range jobs {
+			w.admin.sendWords("RPUSH", "jobs", strings.Repeat("x", size))
+			w.admin.next()
+		}
+		for range jobs {
+			k := w.connect()
+			control(t, k.socket, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, 16<<10) })
+			control(t, k.session.conn, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, size) })
+			k.send("LPOP jobs\r\n")
+			eventually(t, "a pop or a wait", func() bool { return k.session.out.Marked() || k.session.usage.Waits() || k.session.usage.Ended() })
+		}
+		live := w.connect()
+		live.SetDeadline(time.Now().Add(time.Minute))
+		live.send("LPOP jobs\r\n")
+		if v := live.next(); len(v.Str) != size {
+			t.Errorf("a worker that reads got %.20v", v)
+		}
+		eventually(t, "a job that returns", func() bool { return w.pops.Returned() > 0 })
+	})
+}
+
 // Replies that the network drops return, whichever side ends the connection.
 func TestDroppedRepliesReturn(t *testing.T) {
 	t.Parallel()

@@ -87,6 +87,9 @@ func (s *session) output(v resp.Value) (int, error) {
 		return 0, io.ErrClosedPipe
 	}
 	s.srv.garbage.Made(size)
+	if len(s.popped) > 0 {
+		s.out.Keep(replyCopies * size)
+	}
 	if !streamed {
 		return s.out.Reply(v, s.who.dialect), nil
 	}

@@ -14,6 +14,10 @@ type arrival struct {
 	written int          // how many marks, from the first, belong to replies that it has taken in full
 	some    atomic.Bool  // there are marks
 	kernel  sendQueue
+
+	kept     int      // bytes that count until their replies have arrived; see Keep
+	unmarked int      // those among them that belong to the next mark
+	taken    progress // of the kernel's offset, while a written reply keeps any
 }
 
 // A mark is the end of a reply in the stream to the client. It is an offset in the plain stream
@@ -21,6 +25,7 @@ type arrival struct {
 type mark struct {
 	number uint64
 	end    int64
+	kept   int // bytes
 }
 
 const (
@@ -29,6 +34,15 @@ const (
 	// maxRecord is the most that one TLS record holds.
 	maxRecord = 16 << 10
 )
+
+// Keep counts so many bytes for the client until the reply that is marked next has arrived. The kernel may
+// accept megabytes that a client never reads, and the state keeps what was popped for as long.
+func (o *Output) Keep(bytes int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.kept, o.unmarked = o.kept+bytes, o.unmarked+bytes
+	o.weigh()
+}
 
 // Mark watches the reply that was added last, under some numbers.
 func (o *Output) Mark(numbers []uint64) {
@@ -39,7 +53,8 @@ func (o *Output) Mark(numbers []uint64) {
 		end = math.MaxInt64 // it was dropped
 	}
 	for _, n := range numbers {
-		o.marks = append(o.marks, mark{n, end})
+		o.marks = append(o.marks, mark{n, end, o.unmarked})
+		o.unmarked = 0
 	}
 	o.some.Store(true)
 	o.noteWritten() // the relay may have sent the reply already
@@ -80,9 +95,15 @@ func (o *Output) Arrived() (numbers []uint64) {
 	if o.written == 0 {
 		return nil
 	}
-	n := 0
-	for got := o.kernel.update(); n < o.written && o.marks[n].end <= got; n++ {
-		numbers = append(numbers, o.marks[n].number)
+	n, got, kept := 0, o.kernel.update(), o.kept
+	for ; n < o.written && o.marks[n].end <= got; n++ {
+		numbers, o.kept = append(numbers, o.marks[n].number), o.kept-o.marks[n].kept
+	}
+	if o.kept < kept {
+		o.taken = progress{}
+		o.weigh()
+	} else if kept > 0 {
+		o.taken.stalled(got)
 	}
 	o.marks, o.written = slices.Delete(o.marks, 0, n), o.written-n
 	if len(o.marks) == 0 {

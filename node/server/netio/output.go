@@ -392,7 +392,7 @@ func (o *Output) weigh() {
 	if messages > 0 {
 		messages += len(o.queue) * slotBytes
 	}
-	o.Account.Set(budget.Replies, replies)
+	o.Account.Set(budget.Replies, max(replies, o.kept))
 	o.Account.Set(budget.Messages, messages)
 }
 
@@ -478,5 +478,6 @@ func (o *Output) Heard(something bool) {
 	o.listening = false
 	if something {
 		o.stall.reset()
+		o.taken = progress{}
 	}
 }

@@ -53,8 +53,13 @@ func (o *Output) checkStall() {
 func (o *Output) Stalled() (d time.Duration, waiting bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.stall.timer == nil {
+	switch {
+	case o.stall.timer != nil:
+		return time.Since(o.stall.since), true
+	case o.kept == 0 || o.written == 0:
 		return 0, false
+	case o.taken.since.IsZero():
+		return 0, true
 	}
-	return time.Since(o.stall.since), true
+	return time.Since(o.taken.since), true
 }
