@@ -180,6 +180,30 @@ func TestStallsDoNotAddUp(t *testing.T) {
 	}
 }
 
+// A worker that puts a job back gives up after some seconds, and the job is lost. So it must not wait for others to read.
+func TestRequestsPassUnreadReplies(t *testing.T) {
+	for _, text := range []string{encoded("ZADD", "retry", "1", job), "MULTI\r\n" + encoded("HSET", "unacked", "1", job) + "EXEC\r\n"} {
+		withTightMemory(t, func(t *testing.T, f *fixture) {
+			for range 8 {
+				f.write("RPUSH", "q", job+job[:jobBytes/4])
+				go io.WriteString(f.patientClient(), "LPOP q\r\n")
+				synctest.Wait()
+			}
+			if !f.waits() {
+				t.Fatal("no worker waits")
+			}
+			began := time.Now()
+			f.patientClient().exchange(text, 1+2*strings.Count(text, "MULTI"))
+			if took := time.Since(began); took > 0 {
+				t.Errorf("%.20q took %v", text, took)
+			}
+			for _, se := range f.conns.list() {
+				se.kill()
+			}
+		})
+	}
+}
+
 // Pops from many queues cannot be foreseen one by one. They wait once a few have turned out large.
 func TestUnforeseenReplies(t *testing.T) {
 	withTightMemory(t, func(t *testing.T, f *fixture) {

@@ -185,6 +185,9 @@ func (a *Account) set(use Use, bytes int64) {
 		a.budget.addMessages(grown)
 		return
 	}
+	if use != Replies && use != Expected {
+		a.budget.requests += grown
+	}
 	a.total.Add(grown)
 	a.budget.add(grown)
 }

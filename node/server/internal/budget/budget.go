@@ -27,6 +27,7 @@ type Budget struct {
 
 	mu        sync.Mutex // guards what follows, and the accounts
 	messages  int64      // bytes
+	requests  int64      // bytes of all uses but replies and messages
 	shared    map[*byte]int
 	overdraft *Account  // nil if nobody has it; then nobody waits
 	queue     []*waiter // the oldest first
@@ -171,9 +172,15 @@ func (b *Budget) available() int64 {
 	}
 }
 
+// fits reports whether a use may grow. Requests have half of the memory whatever replies hold: those stay for as long
+// as their clients take to read, and a worker that cannot put its job back in time drops it.
+func (b *Budget) fits(use Use, growth, available int64) bool {
+	return b.within()+growth <= available || (use == Requests || use == Queue) && b.requests+growth <= available/2
+}
+
 // grant gives an account so many bytes for a use if they fit, or if it has or can get the overdraft.
 func (b *Budget) grant(a *Account, use Use, bytes, available int64) bool {
-	if a != b.overdraft && b.within()+a.growth(use, bytes) > available {
+	if a != b.overdraft && !b.fits(use, a.growth(use, bytes), available) {
 		if b.overdraft != nil {
 			return false
 		}
