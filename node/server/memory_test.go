@@ -182,7 +182,9 @@ func TestStallsDoNotAddUp(t *testing.T) {
 
 // A worker that puts a job back gives up after some seconds, and the job is lost. So it must not wait for others to read.
 func TestRequestsPassUnreadReplies(t *testing.T) {
-	for _, text := range []string{encoded("ZADD", "retry", "1", job), "MULTI\r\n" + encoded("HSET", "unacked", "1", job) + "EXEC\r\n"} {
+	const threads = 6 // Sidekiq's heartbeat has the job of each
+	heartbeat := "MULTI\r\n" + strings.Repeat(encoded("HSET", "work", "1", job), threads) + "EXEC\r\n"
+	for _, text := range []string{encoded("ZADD", "retry", "1", job), heartbeat} {
 		withTightMemory(t, func(t *testing.T, f *fixture) {
 			for range 8 {
 				f.write("RPUSH", "q", job+job[:jobBytes/4])
@@ -193,7 +195,7 @@ func TestRequestsPassUnreadReplies(t *testing.T) {
 				t.Fatal("no worker waits")
 			}
 			began := time.Now()
-			f.patientClient().exchange(text, 1+2*strings.Count(text, "MULTI"))
+			f.patientClient().exchange(text, 1+(threads+1)*strings.Count(text, "MULTI"))
 			if took := time.Since(began); took > 0 {
 				t.Errorf("%.20q took %v", text, took)
 			}

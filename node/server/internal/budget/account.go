@@ -103,7 +103,7 @@ func (a *Account) Short() bool {
 	b := a.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return a == b.overdraft || len(b.queue) > 0 || b.within() > b.available()
+	return b.overdraws(a) || len(b.queue) > 0 || b.within() > b.available()
 }
 
 // Get returns the bytes of one use.
@@ -184,9 +184,6 @@ func (a *Account) set(use Use, bytes int64) {
 	if a.parts[use].Store(bytes); use == Messages {
 		a.budget.addMessages(grown)
 		return
-	}
-	if use != Replies && use != Expected {
-		a.budget.requests += grown
 	}
 	a.total.Add(grown)
 	a.budget.add(grown)

@@ -27,9 +27,9 @@ type Budget struct {
 
 	mu        sync.Mutex // guards what follows, and the accounts
 	messages  int64      // bytes
-	requests  int64      // bytes of all uses but replies and messages
 	shared    map[*byte]int
 	overdraft *Account  // nil if nobody has it; then nobody waits
+	second    *Account  // has an overdraft beside a reader's; see mayPass
 	queue     []*waiter // the oldest first
 }
 
@@ -127,7 +127,7 @@ func (b *Budget) Obstacle(stalled []*Account) int {
 	}
 	largest, sum := -1, int64(0)
 	for i, a := range stalled {
-		if a == b.overdraft {
+		if b.overdraws(a) {
 			return i
 		}
 		if sum += a.Total(); a.Total() > 0 && (largest < 0 || a.Total() > stalled[largest].Total()) {
@@ -154,10 +154,23 @@ func (b *Budget) placeFor(use Use) int {
 
 // within returns the bytes that count against the limit.
 func (b *Budget) within() int64 {
-	if b.overdraft == nil {
-		return b.Bytes()
+	bytes := b.Bytes()
+	for _, a := range [...]*Account{b.overdraft, b.second} {
+		if a != nil {
+			bytes -= a.Total()
+		}
 	}
-	return b.Bytes() - b.overdraft.Total()
+	return bytes
+}
+
+func (b *Budget) overdraws(a *Account) bool { return a == b.overdraft || a == b.second }
+
+// mayPass reports whether a use gets a second overdraft. A request does if the first only has replies of a usual size.
+// Those stay for as long as their client takes to read, and a worker that cannot put its job back in time drops it.
+func (b *Budget) mayPass(use Use) bool {
+	first := b.overdraft
+	return b.second == nil && (use == Requests || use == Queue) &&
+		first.Total() <= min(max(first.Get(Replies), first.Get(Expected)), b.Limit())
 }
 
 // available returns the limit for those who ask now.
@@ -172,19 +185,16 @@ func (b *Budget) available() int64 {
 	}
 }
 
-// fits reports whether a use may grow. Requests have half of the memory whatever replies hold: those stay for as long
-// as their clients take to read, and a worker that cannot put its job back in time drops it.
-func (b *Budget) fits(use Use, growth, available int64) bool {
-	return b.within()+growth <= available || (use == Requests || use == Queue) && b.requests+growth <= available/2
-}
-
 // grant gives an account so many bytes for a use if they fit, or if it has or can get the overdraft.
 func (b *Budget) grant(a *Account, use Use, bytes, available int64) bool {
-	if a != b.overdraft && !b.fits(use, a.growth(use, bytes), available) {
-		if b.overdraft != nil {
-			return false
-		}
+	switch {
+	case b.overdraws(a) || b.within()+a.growth(use, bytes) <= available:
+	case b.overdraft == nil:
 		b.overdraft = a
+	case b.mayPass(use):
+		b.second = a
+	default:
+		return false
 	}
 	a.set(use, bytes)
 	return true
@@ -197,9 +207,13 @@ func (b *Budget) serve() {
 		return
 	}
 	available := b.available()
+	spare := func(a *Account) bool { return a != nil && (a.Total() == 0 || b.Bytes() <= available) }
 	for again := true; again; {
-		if a := b.overdraft; a != nil && (a.Total() == 0 || b.Bytes() <= available) {
-			b.overdraft = nil
+		if spare(b.second) {
+			b.second = nil
+		}
+		if spare(b.overdraft) {
+			b.overdraft, b.second = b.second, nil
 		}
 		b.queue = slices.DeleteFunc(b.queue, func(w *waiter) bool {
 			if !b.grant(w.account, w.use, w.bytes, available) {
@@ -209,7 +223,7 @@ func (b *Budget) serve() {
 			close(w.granted)
 			return true
 		})
-		again = b.overdraft != nil && b.overdraft.Total() == 0 // it has asked for nothing
+		again = spare(b.overdraft) || spare(b.second) // it has asked for nothing
 	}
 }
 

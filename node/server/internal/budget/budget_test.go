@@ -47,7 +47,7 @@ func TestNobodyWaitsForEver(t *testing.T) {
 					over.Store(true)
 				}
 				b.mu.Lock()
-				if b.within() > int64(limit+limit/2) { // requests have half besides replies
+				if b.within() > int64(limit) {
 					t.Errorf("all but one hold %d of %d bytes", b.within(), limit)
 				}
 				b.mu.Unlock()
