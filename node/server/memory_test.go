@@ -90,6 +90,7 @@ func TestLargeClientsTakeTurns(t *testing.T) {
 			})
 		}
 		clients.Wait()
+		time.Sleep(time.Second) // a pop counts until the tracker has seen its reply arrive
 		if synctest.Wait(); f.ended() > 0 || f.usage.Bytes() > 0 {
 			t.Errorf("%d clients were ended, and %d bytes are held", f.ended(), f.usage.Bytes())
 		}
