@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"math/rand/v2"
+	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -23,8 +24,47 @@ func (c choppy) Read(p []byte) (int, error) {
 
 // Requests of any shape arrive whole or are skipped whole, and the reader takes no more than it was given.
 func TestAdmit(t *testing.T) {
+	for seed := range uint64(6) {
+		testAdmit(t, rand.New(rand.NewPCG(1, 2+seed)), seed > 0)
+	}
+}
+
+// A smallSpool has room for so many bytes.
+type smallSpool struct {
+	kept  []byte
+	room  int
+	admit func(length, memory int) error
+}
+
+func (s *smallSpool) Append(p []byte) bool {
+	if s.room -= len(p); s.room >= 0 {
+		s.kept = append(s.kept, p...)
+	}
+	return s.room >= 0
+}
+
+func (s *smallSpool) Admit(length, memory int) error { return s.admit(length, memory) }
+
+func (s *smallSpool) Load(p []byte) error {
+	if copy(p, s.kept); len(p) != len(s.kept) {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
+}
+
+// A request of many arguments declares no length, and must not fill the spool.
+func TestDivertedIsBounded(t *testing.T) {
+	const total = 1 << 20
+	r := NewReader(strings.NewReader("*900000\r\n"+strings.Repeat("$1\r\nx\r\n", 900_000)), Limits{Total: total})
+	spool := &smallSpool{room: 1 << 30}
+	r.Admit(func(int, int) error { r.Divert(spool); return nil })
+	if _, err := r.ReadCommand(); err != errTooBig || len(spool.kept) == 0 || len(spool.kept) > total {
+		t.Errorf("%v after %d bytes", err, len(spool.kept))
+	}
+}
+
+func testAdmit(t *testing.T, rng *rand.Rand, divert bool) {
 	const longest = 300_000
-	rng := rand.New(rand.NewPCG(1, 2))
 	var stream []byte
 	var sent [][]string
 	for range 150 {
@@ -42,20 +82,33 @@ func TestAdmit(t *testing.T) {
 		if len(r.buf) > max(given, maxAhead) {
 			t.Fatalf("a buffer of %d bytes with %d admitted", len(r.buf), given)
 		}
+		if divert && rng.IntN(20) == 0 {
+			return 0, os.ErrDeadlineExceeded
+		}
 		n, _ := choppy{bytes.NewReader(stream), rng}.Read(p)
 		stream = stream[n:]
 		return n, nil
 	}), Limits{})
-	r.Admit(func(length, memory int) error {
+	admit := func(length, memory int) error {
 		if length > longest {
 			given = 0
 			return ErrSkip
 		}
 		given = memory
 		return nil
+	}
+	r.Admit(func(length, memory int) error {
+		if divert && rng.IntN(2) == 0 && r.Divert(&smallSpool{room: rng.IntN(2 * longest), admit: admit}) {
+			given = 0
+			return nil
+		}
+		return admit(length, memory)
 	})
 	for i, words := range sent {
 		args, err := r.ReadCommand()
+		for err == os.ErrDeadlineExceeded {
+			args, err = r.ReadCommand()
+		}
 		given = 0
 		switch size := len(strings.Join(words, "")); {
 		case err == ErrSkip && size+10*len(words) > longest:

@@ -42,7 +42,7 @@ type Reader struct {
 	burst      int   // bytes that arrived since the buffer was last empty
 	ahead      bool  // the last read filled the buffer, so there is probably more
 	late       error // came from src with the last bytes, to be returned after them
-	broken     error // a ProtocolError
+	broken     error // a ProtocolError, or that of Spool.Load
 
 	cmd  command
 	args [][]byte // what ReadCommand returned last
@@ -51,6 +51,7 @@ type Reader struct {
 	admit    func(length, memory int) error // may be nil
 	admitted int                            // bytes of memory for the request at hand
 	skipping bool                           // the command at hand is refused
+	diverted diversion
 }
 
 // NewReader returns a Reader of requests from src.
@@ -93,6 +94,8 @@ func (r *Reader) ReadCommand() ([][]byte, error) {
 		case err != nil:
 			r.broken = err
 			return nil, err
+		case r.diverted.spool != nil:
+			err = r.spoolMore(whole)
 		case whole && r.skipping:
 			r.start += r.cmd.pos
 			r.cmd.reset()
@@ -118,11 +121,12 @@ func (r *Reader) ReadCommand() ([][]byte, error) {
 				r.start += r.cmd.drop(len(b))
 				r.letGo()
 			}
-			if err := r.fill(r.cmd.want(), r.start == r.end); err == ErrSkip {
-				r.skipping = true
-			} else if err != nil {
-				return nil, err
-			}
+			err = r.fill(r.cmd.want(), r.start == r.end)
+		}
+		if err == ErrSkip {
+			r.skipping = true
+		} else if err != nil {
+			return nil, err
 		}
 	}
 }
@@ -189,13 +193,15 @@ func (r *Reader) Upcoming(keys [][]byte) [][]byte {
 // Buffered returns how many bytes are read and not consumed.
 func (r *Reader) Buffered() int { return r.end - r.start }
 
-// fill reads at least a byte from the source. want is how many bytes the request needs, or 0 if
+// fill reads at least a byte from the source, unless the request gets diverted. want is how many bytes the request needs, or 0 if
 // that is unknown. idle says that no request has begun. A source may return nothing without
 // an error, as io.Reader allows, but not for ever.
 func (r *Reader) fill(want int, idle bool) error {
 	size := r.nextSize(want, idle)
-	if err := r.ask(want, size); err != nil {
-		return err
+	if r.diverted.spool == nil {
+		if err := r.ask(want, size); err != nil || r.diverted.spool != nil {
+			return err
+		}
 	}
 	if size != len(r.buf) {
 		r.replace(copyLong(make([]byte, 0, size), r.buf[:r.end])[:size])

@@ -77,7 +77,7 @@ func reset(s *session, _ [][]byte) resp.Value {
 			who.dialect = resp.RESP2
 		}
 	})
-	s.tx = transaction{}
+	s.tx.end()
 	s.leaveChannels()
 	s.srv.tracked.Stop(&s.feeds.tracking)
 	s.leaveMonitors()

@@ -75,7 +75,7 @@ func (s *session) updateGauges() {
 	g.psub.Store(int64(len(names[pubsub.Pattern])))
 	g.ssub.Store(int64(len(names[pubsub.ShardChannel])))
 	g.inTx.Store(s.tx.open)
-	g.commands.Store(int64(len(s.tx.queue)))
+	g.commands.Store(int64(s.tx.spooled.commands + len(s.tx.queue)))
 	if len(s.tx.watched) != len(g.watchedKeys()) { // a command adds keys or drops all
 		keys := s.tx.watched
 		g.watched.Store(&keys)
@@ -88,11 +88,11 @@ func (s *session) updateGauges() {
 		redirect = t.Redirect
 	}
 	g.redirect.Store(redirect)
-	g.queue.Store(int64(s.tx.bytes))
+	g.queue.Store(int64(s.tx.resident()))
 	if !s.tx.open {
-		s.holds.queue = 0
+		s.holds.queue, s.holds.kept = 0, min(s.holds.kept, s.tx.bytes+s.feeds.subs.bytes)
 	}
-	s.usage.Set(budget.Queue, max(s.tx.bytes, s.holds.queue))
+	s.usage.Set(budget.Queue, max(s.tx.resident(), s.holds.queue))
 	s.usage.Set(budget.Channels, s.feeds.subs.bytes)
 }
 

@@ -22,6 +22,7 @@ var infoCode = code{
 func (s *Server) newReporter() *info.Reporter {
 	o := &s.opts
 	return info.New(info.Sources{
+		Spooled: s.opts.Spool.Bytes,
 		Backend: o.Backend, Counts: &s.counts, Settings: &s.settings, Hub: &s.hub, Tracked: &s.tracked, ACLLog: &s.aclLog, Usage: s.usage,
 		Version: o.Version, RunID: o.RunID, RedisAddr: o.RedisAddr, ClassicAddr: o.ClassicAddr, Redirect: o.Redirect, Views: o.Views,
 		RedisVersion: s.redisVersion, Listeners: s.conns.addresses, Connections: s.conns.count, Clients: s.census, Returned: s.pops.Returned,

@@ -16,7 +16,8 @@ import (
 
 // holdings are what a session knows of its client's memory, besides its account.
 type holdings struct {
-	request int          // bytes that were admitted for the request at hand
+	request int // bytes that were admitted for the request at hand
+	upload  upload
 	job     largeJob     // of the request or transaction at hand
 	refusal resp.Value   // of the request that is being skipped
 	kept    int          // bytes of its transaction and channels when they were last admitted
@@ -60,8 +61,52 @@ func (s *session) takeUnless(use budget.Use, n int, cancel <-chan struct{}) bool
 	return s.usage.Take(use, n, cancel)
 }
 
+// advance is tryTake for what is still arriving.
+func (s *session) advance(use budget.Use, n int) bool {
+	return s.exempt() && s.tryTake(use, n) || s.usage.TryAdvance(use, n)
+}
+
+// takeArriving is take for what is still arriving, and cannot go to the spool. It leaves memory for workers' retries.
+func (s *session) takeArriving(use budget.Use, n int) error {
+	if s.exempt() || s.sender.besideWorker() {
+		return s.take(use, n)
+	}
+	if err := s.out.Flush(); err != nil {
+		return err
+	}
+	defer s.out.Heard(true)
+	if !s.usage.TakeYielding(use, n, s.ctx.Done()) {
+		return net.ErrClosed
+	}
+	return nil
+}
+
 // admitRequest is the reader's resp.Reader.Admit.
 func (s *session) admitRequest(length, memory int) error {
+	if err := s.checkRequest(length); err != nil {
+		return err
+	}
+	if !s.who.authed { // a stranger gets no turn
+		s.holds.request = memory
+		if s.usage.Set(budget.Requests, s.inputBytes()); s.usage.Short() {
+			s.endFor(counters.EndedByMemory)
+			return net.ErrClosed
+		}
+		return nil
+	}
+	s.comeIn() // a wait is not the client's fault
+	switch {
+	case s.advance(budget.Requests, memory+s.ahead.Len()):
+		s.growRequest(memory)
+		return nil
+	case s.holds.upload.divert(s):
+		return nil
+	}
+	return s.takeRequest(memory, true)
+}
+
+// checkRequest returns resp.ErrSkip if the node cannot have a request of that length. Otherwise it submits those before it.
+func (s *session) checkRequest(length int) error {
 	if err := s.holds.job.await(s, length); err != nil {
 		return err
 	}
@@ -69,22 +114,26 @@ func (s *session) admitRequest(length, memory int) error {
 		s.releaseRequest()
 		return resp.ErrSkip
 	}
-	if err := s.submit(); err != nil {
+	return s.submit()
+}
+
+// takeRequest waits for the memory of the request at hand.
+func (s *session) takeRequest(memory int, arriving bool) error {
+	take := s.take
+	if arriving {
+		take = s.takeArriving
+	}
+	if err := take(budget.Requests, memory+s.ahead.Len()); err != nil {
 		return err
 	}
-	grown := memory - s.holds.request
-	s.holds.request = memory
-	if s.who.authed {
-		s.comeIn() // the wait is not the client's fault
-		err := s.take(budget.Requests, s.inputBytes())
-		s.srv.opts.Views.Await(s.ctx, 2*int64(grown)) // with its copy in the log
-		return err
-	}
-	if s.usage.Set(budget.Requests, s.inputBytes()); s.usage.Short() { // a stranger gets no turn
-		s.endFor(counters.EndedByMemory)
-		return net.ErrClosed
-	}
+	s.growRequest(memory)
 	return nil
+}
+
+// growRequest notes what the account has got for the request at hand, and waits for the heap to have that.
+func (s *session) growRequest(memory int) {
+	s.srv.opts.Views.Await(s.ctx, 2*int64(memory-s.holds.request)) // with its copy in the log
+	s.holds.request = memory
 }
 
 // inputBytes returns the memory of the requests that were read and not carried out.
@@ -95,6 +144,7 @@ func (s *session) releaseRequest() {
 	if g := s.writes.group; g != nil && s.holds.request > 0 { // or the next in line gets the memory of this copy
 		s.usage.Set(budget.Writes, g.Size())
 	}
+	s.holds.upload.end()
 	if s.holds.request = 0; !s.tx.open {
 		s.holds.job = largeJob{}
 	}
@@ -102,22 +152,24 @@ func (s *session) releaseRequest() {
 	s.usage.Set(budget.Expected, 0)
 }
 
-// admitKept waits for the memory of a transaction or of channels, which grow command by command.
+// admitKept finds memory for a transaction or for channels, which grow command by command.
 func (s *session) admitKept() error {
-	before := s.holds.kept
-	if s.holds.kept = s.tx.bytes + s.feeds.subs.bytes; s.holds.kept <= max(before, s.srv.usage.Small()) {
+	before, bytes := s.holds.kept, s.tx.resident()
+	if s.holds.kept = bytes + s.feeds.subs.bytes; s.holds.kept <= max(before, s.srv.usage.Small()) {
 		return nil
 	}
-	limit := s.srv.usage.Limit()
-	if s.tx.bytes > 0 && s.tx.bytes <= s.holds.queue {
+	switch {
+	case bytes == 0:
+		return s.take(budget.Queue, 0)
+	case bytes <= s.holds.queue || s.advance(budget.Queue, bytes):
 		return nil
-	}
-	if s.tx.bytes == 0 || s.srv.usage.Bytes() <= limit/2 {
-		return s.take(budget.Queue, s.tx.bytes)
+	case s.tx.spooled.store(s):
+		s.holds.kept = s.tx.resident() + s.feeds.subs.bytes
+		return nil
 	}
 	// If each got just enough for one more command, many would grow side by side, and only one could finish.
-	s.holds.queue = s.tx.bytes + int(limit/32)
-	return s.take(budget.Queue, s.holds.queue)
+	s.holds.queue = bytes + int(s.srv.usage.Limit()/32)
+	return s.takeArriving(budget.Queue, s.holds.queue)
 }
 
 // surelyFits is a number of bytes that any node has for one client.

@@ -60,6 +60,12 @@ func (w *wire) exchange(text string, replies int) (v resp.Value) {
 
 // Many clients do all that takes memory at once. All are served, and nobody is disconnected.
 func TestLargeClientsTakeTurns(t *testing.T) {
+	for _, spare := range []int64{0, 5 * jobBytes, ampleDisk} {
+		testLargeClients(t, spare)
+	}
+}
+
+func testLargeClients(t *testing.T, spare int64) {
 	rng := random.New(t)
 	kinds := []func(w *wire, me string){
 		func(w *wire, me string) { // a producer, whose transaction exceeds the limit
@@ -79,7 +85,7 @@ func TestLargeClientsTakeTurns(t *testing.T) {
 		func(w *wire, me string) { w.exchange("MGET big big big big big big big big big\r\n", 1) },
 		func(w *wire, me string) { w.exchange(strings.Repeat(encoded("ECHO", job[:8<<10]), 400), 400) },
 	}
-	withTightMemory(t, func(t *testing.T, f *fixture) {
+	withSpool(t, spare, func(t *testing.T, f *spoolFixture) {
 		f.write("SET", "big", job)
 		var clients sync.WaitGroup
 		for i := range random.Size(18, 200) {

@@ -100,7 +100,7 @@ func (s *session) holdBack(r *row, args [][]byte) ([][]byte, error) {
 	if !p.on.Load() || r.Name == "CLIENT|UNPAUSE" {
 		return args, nil
 	}
-	writes := s.mayReplicate(r, args)
+	writes := s.mayReplicate(r, args) || r.Name == "EXEC" && s.tx.spooled.commands > 0
 	for _, q := range s.tx.queue {
 		writes = writes || r.Name == "EXEC" && s.mayReplicate(q.row, q.args)
 	}

@@ -142,7 +142,7 @@ func (s *session) early(r *row, args [][]byte) resp.Value {
 // transaction it makes EXEC fail, as in Redis.
 func (s *session) refuse(r *row, fail resp.Value) error {
 	if s.tx.failed = s.tx.open; r == s.srv.table.exec {
-		s.tx = transaction{}
+		s.tx.end()
 		s.updateGauges()
 		fail = errExecBecause(fail)
 	}

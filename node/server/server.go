@@ -14,6 +14,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/acl"
 	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/internal/spool"
 	"github.com/trivetdb/trivet/node/memory"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server/delivery"
@@ -58,6 +59,8 @@ type Options struct {
 	Feeder       Feeder                // serves PSYNC; default: replication is refused
 	// Views has the gauge of the heap, and may cancel backups. Default: nothing is measured.
 	Views *pressure.Views
+	// Spool keeps large requests while they arrive, if memory is short. Default: they wait unread.
+	Spool *spool.Spool
 	// Probe answers RAFT FOLLOW with DRYRUN. Default: that is refused.
 	Probe func(context.Context, fsm.Link) (string, error)
 	// LargestWrite returns the bytes of the largest request or transaction that the node has memory for, now and

@@ -250,6 +250,8 @@ func (s *session) release() {
 	s.leaveChannels()
 	s.leaveReads()
 	s.usage.End()
+	s.holds.upload.end()
+	s.tx.end()
 	s.out.Settle(func() bool { return s.ctx.Err() != nil || s.ending() })
 	s.srv.pops.End(s.out)
 	s.cancel()

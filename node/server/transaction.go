@@ -35,18 +35,28 @@ var (
 // EXEC. EXEC and DISCARD replace it by an empty one.
 type transaction struct {
 	open    bool
-	failed  bool // a command was refused, so EXEC refuses all
+	failed  bool         // a command was refused, so EXEC refuses all
+	spooled spooledQueue // comes before queue, until EXEC
 	queue   []queued
 	watched []watched
 	known   map[watchedKey]bool // those in watched
-	bytes   int                 // about what queue and watched take
-	words   int                 // arguments in queue
+	bytes   int                 // about what all commands and watched take
+	words   int                 // arguments of all commands
 	pops    []numbered          // those of EXEC whose delivery is watched
 }
 
 // weight returns the size of a write that needs as much memory. Unlike the bytes of arguments, the queue's
 // overhead is not copied twice more.
 func (tx *transaction) weight() int { return tx.bytes - tx.words*wordBytes/3*2 }
+
+// resident returns the part of bytes that is in memory.
+func (tx *transaction) resident() int { return tx.bytes - tx.spooled.bytes }
+
+// end replaces the transaction by an empty one.
+func (tx *transaction) end() {
+	tx.spooled.end()
+	*tx = transaction{}
+}
 
 type queued struct {
 	row   *row
@@ -80,7 +90,7 @@ func discard(s *session, _ [][]byte) resp.Value {
 	if !s.tx.open {
 		return errNoDiscard
 	}
-	s.tx = transaction{}
+	s.tx.end()
 	return resp.OK
 }
 
@@ -142,7 +152,8 @@ func (s *session) enqueue(r *row, args [][]byte, typed []bool) error {
 		}
 	}
 	if fail := s.cannotKeep(args); fail.IsError() {
-		s.tx, v = transaction{open: true}, fail
+		s.tx.end()
+		s.tx.open, v = true, fail
 	}
 	if s.tx.failed = s.tx.failed || v.IsError(); s.tx.failed {
 		return s.reply(v)
@@ -164,8 +175,13 @@ func (s *session) enqueue(r *row, args [][]byte, typed []bool) error {
 // maxmemory may refuse it, and txWatch if keys are watched. Either has the state skip all
 // that follows.
 func execTransaction(s *session, _ [][]byte) resp.Value {
+	if fail, err := s.tx.spooled.restore(s); err != nil || fail.IsError() {
+		s.tx.end()
+		s.call.fault = err
+		return fail
+	}
 	tx := s.tx
-	s.tx = transaction{}
+	s.tx.end()
 	s.call.inExec = true
 	s.sender.noteTransaction(tx.queue)
 	defer func() { s.call.inExec, s.sender.signed = false, false }()

@@ -19,6 +19,7 @@ import (
 
 	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/host"
+	"github.com/trivetdb/trivet/node/internal/spool"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
@@ -27,6 +28,7 @@ const (
 	lockName      = "LOCK"
 	boltName      = "raft.db"
 	ballastName   = "ballast"
+	spoolName     = "spool"
 	snapshotsName = "snapshots" // raft's file store chose it
 	retain        = 2           // snapshots kept; raft is shown the newest
 
@@ -81,6 +83,7 @@ type Dir struct {
 	cold       *cold.Store
 	coldFailed atomic.Pointer[func(error)]
 	ballast    *vfs.Ballast
+	spool      *spool.Spool
 	logRoom    int64
 	reserve    atomic.Int64 // see Reserve
 
@@ -220,6 +223,7 @@ func (d *Dir) openStores(opts Options, found bool) (err error) {
 	}
 	d.log = &checkedLog{at: d.at, entries: entries, onSync: opts.OnSync, tail: end, broken: broken, wal: d.wal}
 	d.dropUnfinishedSnapshots()
+	d.spool = spool.New(d.files, d.at.join(spoolName), d.spare)
 	files, err := openSnapshotFiles(d.files, string(d.at), opts.Log)
 	if err != nil {
 		return fmt.Errorf("open snapshots: %w", err)

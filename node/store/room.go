@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 
+	"github.com/trivetdb/trivet/node/internal/spool"
 	"github.com/trivetdb/trivet/node/internal/vfs"
 	"github.com/trivetdb/trivet/node/store/disk"
 )
@@ -136,6 +137,15 @@ func (d *Dir) Full() bool {
 	}
 	held, free := d.ballast.Space()
 	return logFull || held+free < d.reserve.Load() || d.cold.Stalled()
+}
+
+// Spool returns the place for requests that are still arriving.
+func (d *Dir) Spool() *spool.Spool { return d.spool }
+
+// spare returns how many bytes can be written without making the disk Full, even once the log has grown.
+func (d *Dir) spare() int64 {
+	held, free := d.ballast.Space()
+	return min(free, held+free-d.reserve.Load()) - d.LogRoom()
 }
 
 // extendLog tries to allocate the LogRoom, and waits for that.

@@ -48,6 +48,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/lead", "node/appends"}, []string{"node/internal/consensus/..."}}, // deprecated aliases
 	{[]string{"node/internal/backend"}, []string{"node/backup", "fsm", "resp"}},
 	{[]string{"node/internal/task"}, []string{"node/tick"}},
+	{[]string{"node/internal/spool"}, []string{"node/internal/vfs"}},
 	{[]string{"node/internal/cold"}, []string{"node/internal/task", "node/internal/vfs", "fsm/value"}},
 	{[]string{"node/internal/peer"}, []string{"node/internal/backend", "transport"}},
 	{[]string{"node/internal/clock"}, []string{"node/internal/codec", "node/internal/peer", "node/internal/task", "transport"}},

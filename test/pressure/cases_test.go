@@ -45,6 +45,8 @@ var cases = []struct {
 	{"large-jobs-many-producers", trial{load: manyProducers}},
 	{"large-jobs-many-workers", trial{load: manyWorkers}},
 	{"largest-jobs-at-the-limit", trial{load: largestJobsAtTheLimit}},
+	{"slow-uploads", trial{load: slowUploads}},
+	{"large-transactions-at-the-limit", trial{load: transactionsBesideReaders}},
 	{"largest-writes", trial{load: largestWrites}},
 	{"keys-on-many-results", trial{load: keysOnManyResults}},
 	{"due-backlog-on-disk", trial{load: dueBacklog}},

@@ -43,6 +43,8 @@ func (s *Reporter) Register(reg prometheus.Registerer) {
 		func() float64 { return float64(s.Usage.Bytes()) })
 	gauge("trivet_client_memory_wait_seconds", "How long the first client in line has waited for memory.", nil,
 		func() float64 { return s.Usage.Blocked().Seconds() })
+	gauge("trivet_client_spooled_bytes", "Requests and transactions that are on disk until they have arrived and get memory.", nil,
+		func() float64 { return float64(s.Spooled()) })
 	ended := func(reason string, n *atomic.Uint64) {
 		counter("trivet_ended_clients_total", "Clients disconnected for exceeding a limit, by reason.", prometheus.Labels{"reason": reason}, n)
 	}

@@ -20,6 +20,7 @@ import (
 type Sources struct {
 	Backend  backend.Backend
 	Views    *pressure.Views
+	Spooled  func() int64 // bytes
 	Counts   *counters.Totals
 	Settings *atomic.Pointer[fsm.Settings]
 	Hub      *pubsub.Hub
