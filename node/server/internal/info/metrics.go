@@ -46,7 +46,7 @@ func (s *Reporter) Register(reg prometheus.Registerer) {
 	gauge("trivet_client_spooled_bytes", "Requests and transactions that are on disk until they have arrived and get memory.", nil,
 		func() float64 { return float64(s.Spooled()) })
 	ended := func(reason string, n *atomic.Uint64) {
-		counter("trivet_ended_clients_total", "Clients disconnected for exceeding a limit, by reason.", prometheus.Labels{"reason": reason}, n)
+		counter("trivet_ended_clients_total", "Clients disconnected for exceeding a limit, by reason: clients-memory, output-limit, unread, newcomer (unauthenticated) or patterns.", prometheus.Labels{"reason": reason}, n)
 	}
 	for why, name := range counters.EndReasonNames {
 		ended(name, &s.Counts.Ended[why])
