@@ -26,10 +26,10 @@ var (
 	Castagnoli        = castagnoli
 	CatchStorageFault = catchStorageFault
 	ErrFault          = errFault
-	ErrLargeBytes     = errLargeBytes
+	ErrLargeBytes     = errLargeBytes.at(NewestLevel)
 	ErrLargeGone      = errLargeGone
 	ErrLargeNested    = errLargeNested
-	ErrLoadParts      = errLoadParts
+	ErrLoadParts      = errLoadParts.at(NewestLevel)
 	RunRead           = runRead
 )
 

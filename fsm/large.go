@@ -32,7 +32,7 @@ const (
 
 var (
 	errLargeGone   = spec.ErrorID("large-gone").Reply()
-	errLargeBytes  = spec.ErrorID("large-garbled").Reply()
+	errLargeBytes  = reworded{spec.ErrorID("large-garbled"), spec.ErrorID("large-garbled+")}
 	errLargeNested = spec.ErrorID("large-nested").Reply()
 )
 
@@ -214,7 +214,7 @@ func (s *State) runLarge(a *applying, tx *Tx) (resp.Value, error) {
 	n, err := countSound(d)
 	if err != nil || from < 0 || from >= int64(n) || atomic && from > 0 {
 		dropLarge(&s.store, tx.Origin.ID)
-		return errLargeBytes, nil
+		return errLargeBytes.at(s.store.Level), nil
 	}
 	for range from {
 		d.skip()

@@ -24,7 +24,7 @@ const maxLoadPause = 10 * 60 * 1000
 
 var (
 	errLoadNone  = spec.ErrorID("restore-ended").Reply()
-	errLoadParts = spec.ErrorID("restore-unreadable").Reply()
+	errLoadParts = reworded{spec.ErrorID("restore-unreadable"), spec.ErrorID("restore-unreadable+")}
 	errLoadOrder = spec.ErrorID("restore-part-missing").Reply()
 	errLoadLevel = spec.ErrorID("restore-level").Reply()
 	errLoadKeys  = spec.ErrorID("restore-has-keys").Reply()
@@ -145,7 +145,7 @@ func decodeParts(tx *Tx, space keyspace.Space, how []byte) (_ *State, fail resp.
 	case errors.Is(err, keyspace.ErrTooMuchPinned):
 		return nil, spec.ErrorID("restore-memory").Reply(s.Keys.Pinned()>>20, space.Limit>>20)
 	case err != nil && (tx.Has(level.CheckedRestore) || tx.Bounded() && !errors.Is(err, ErrNewer)):
-		return nil, errLoadParts // the node that received the parts has not decoded them, or not in this version
+		return nil, errLoadParts.at(s.Level) // the node that received the parts has not decoded them, or not in this version
 	case err != nil: // the node that received the parts could decode them, so it is a newer version
 		tx.Fault = fmt.Errorf("a state that was restored: %w", err)
 		return nil, resp.Nil

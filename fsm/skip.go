@@ -14,7 +14,7 @@ import (
 // again. An operator can make all nodes skip it: its commands reply with an error. The
 // state remembers the index, so that a node that did apply the entry is found out.
 
-var errSkipped = spec.ErrorID("entry-skipped").Reply()
+var errSkipped = reworded{spec.ErrorID("entry-skipped"), spec.ErrorID("entry-skipped+")}
 
 // Skip takes the place of Apply for an entry that must have no effect.
 func (s *State) Skip(index uint64, e Entry) ([]Result, error) {
@@ -34,7 +34,7 @@ func (s *State) Skip(index uint64, e Entry) ([]Result, error) {
 		case b.Origin.Life < o.Life, b.Origin.Life == o.Life && b.Seq < o.Seq:
 			results[i] = Result{Outcome: Superseded}
 		default:
-			replies := slices.Repeat([]resp.Value{errSkipped}, CountCommands(b.Body))
+			replies := slices.Repeat([]resp.Value{errSkipped.at(s.store.Level)}, CountCommands(b.Body))
 			s.store.Origins[b.Origin.ID] = exec.LastBatch{Life: b.Origin.Life, Seq: b.Seq, Replies: replies}
 			results[i] = Result{Outcome: Applied, Replies: replies}
 		}

@@ -264,7 +264,7 @@ func checkPrimary(s string) error {
 
 func checkRecover(s string) error {
 	if _, ok := membership.RecoverName(s); !ok {
-		return errors.New("use NAME:TOKEN, the name of the one node that is to go on, and a word that was not used before")
+		return errors.New("use NAME:TOKEN, with the name of the node whose data to keep, and a word that no earlier recovery has used")
 	}
 	return nil
 }

@@ -89,7 +89,7 @@ func listenOnSocket(c *Config) net.Listener {
 		}
 	}
 	if err != nil {
-		c.Log.Info("no socket for operators", "err", err)
+		c.Log.Info("cannot create trivet.sock in the data directory; use the Redis port instead", "err", err)
 		return nil
 	}
 	return l

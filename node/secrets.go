@@ -39,7 +39,7 @@ func (f *files) openSecrets(c *Config) (err error) {
 	given := c.PeerSecret != "" || c.PeerSecretFile != ""
 	switch {
 	case c.PeerAuth == AuthOff && given:
-		return errors.New("off, and a secret is given: leave one of them out")
+		return errors.New("off conflicts with the peer secret: remove one of them")
 	case c.PeerAuth == AuthMixed && !given:
 		return errors.New("mixed needs peer-secret-file or peer-secret")
 	case c.PeerSecret != "" && c.PeerSecretFile != "":

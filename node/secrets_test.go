@@ -320,7 +320,7 @@ func TestPeerAuth(t *testing.T) {
 		{Config{PeerSecretFile: file("short")}, "line 1 is a secret of 7 characters"},
 		{Config{PeerSecretFile: file("none")}, "none: no such file"},
 		{Config{PeerSecret: testSecret, PeerSecretFile: file("good")}, "not both"},
-		{Config{PeerSecret: testSecret, PeerAuth: AuthOff}, "off, and a secret is given"},
+		{Config{PeerSecret: testSecret, PeerAuth: AuthOff}, "off conflicts with the peer secret"},
 		{Config{PeerAuth: AuthMixed}, "mixed needs peer-secret-file"},
 		{Config{PeerAuth: "maybe"}, "use required, mixed or off"},
 	} {

@@ -227,7 +227,7 @@ func (m *Mux) accept() {
 			return
 		}
 		// Usually too many open files, which passes.
-		m.opts.Logger.Warn("accept peer connection", "err", err)
+		m.opts.Logger.Warn("cannot accept a connection from a peer; trying again", "err", err)
 		select {
 		case <-m.ctx.Done():
 			return

@@ -168,7 +168,7 @@ func (s *session) readUpTo(size readSize, r *row, args [][]byte) (resp.Value, er
 		s.srv.counts.Misses.Add(n)
 	}
 	if err != nil && !errors.Is(err, ErrNoLeader) && s.ctx.Err() == nil {
-		s.srv.log.Warn("read for a client", "err", err)
+		s.srv.log.Warn("a read failed, so its client is disconnected", "err", err)
 	}
 	return v, err
 }

@@ -222,7 +222,7 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 		default:
 			// Most likely the process has no file descriptors left: wait for some.
 			delay = min(max(2*delay, 5*time.Millisecond), time.Second)
-			s.log.Warn("accept a client", "err", err, "again", delay)
+			s.log.Warn("cannot accept a connection from a client; trying again", "err", err, "again", delay)
 			select {
 			case <-time.After(delay):
 			case <-s.ctx.Done():

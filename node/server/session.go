@@ -194,7 +194,7 @@ func (s *session) run() {
 	s.admit() // not earlier: from now on changes of users reach the session
 	defer func() {
 		if p := recover(); p != nil {
-			s.srv.log.Error("a command panicked", "panic", p, "stack", string(debug.Stack()))
+			s.srv.log.Error("a command panicked, so its client is disconnected: please report this bug", "panic", p, "stack", string(debug.Stack()))
 		}
 	}()
 	err := s.serve()

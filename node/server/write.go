@@ -184,7 +184,7 @@ func (s *session) submitSome(p *pipeline) error {
 	case err != nil:
 		return errors.Join(ErrUnknown, err)
 	case to > len(w.rows):
-		s.srv.log.Error("a group's replies do not fit", "commands", len(w.rows), "replies", to)
+		s.srv.log.Error("a pipeline got more replies than it has commands, so its client is disconnected: please report this bug", "commands", len(w.rows), "replies", to)
 		return ErrUnknown
 	}
 	p.answered, p.replies, p.bytes = to, nil, 0

@@ -53,7 +53,7 @@ func Open(opts Options) (*Exporter, error) {
 		return nil, nil
 	}
 	// The library has one handler in a process.
-	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { opts.Log.Warn("telemetry", "err", err) }))
+	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { opts.Log.Warn("cannot export telemetry; check the collector", "err", err) }))
 	ctx := context.Background()
 	// The variables OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES take precedence.
 	of, err := resource.New(ctx, resource.WithTelemetrySDK(), resource.WithAttributes(

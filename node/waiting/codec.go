@@ -9,7 +9,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/codec"
 )
 
-var errMessage = errors.New("a note on waiting clients makes no sense")
+var errMessage = errors.New("malformed message about blocked clients")
 
 func appendOrigin(b []byte, o fsm.Origin) []byte {
 	return codec.AppendUvarints(b, o.ID, uint64(o.Life))

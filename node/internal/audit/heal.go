@@ -109,7 +109,7 @@ func (a *Auditor) record() {
 		err = a.cfg.Store.SetVerdict(text)
 	}
 	if v.recorded = err == nil; err != nil && a.due("record") {
-		a.cfg.Log.Error("cannot store the verdict", "err", err)
+		a.cfg.Log.Error("cannot record that this node has diverged; check its disk", "err", err)
 	}
 }
 

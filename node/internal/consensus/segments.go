@@ -161,7 +161,7 @@ func (s segments) serveOffer(o offer) (answer, error) {
 
 func (s segments) servePiece(_ context.Context, body []byte) ([]byte, error) {
 	if len(body) < 16 {
-		return nil, errors.New("a piece of a segment without its place")
+		return nil, errors.New("malformed part of a cold data segment")
 	}
 	return nil, s.g.cfg.Dir.Cold().Receive(binary.LittleEndian.Uint64(body), int64(binary.LittleEndian.Uint64(body[8:])), body[16:])
 }

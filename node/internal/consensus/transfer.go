@@ -54,7 +54,7 @@ func (g *Group) Transfer(ctx context.Context, to string) error {
 	inFlight, cancel := context.WithTimeout(ctx, max(DiskTimeout, g.timeouts.now()))
 	defer cancel()
 	if g.proposing.LockContext(inFlight) != nil {
-		return errors.New("an entry that is on its way into the log takes too long; try again")
+		return errors.New("a pending write is taking too long; try again")
 	}
 	defer g.proposing.Unlock()
 	held, cancel := context.WithTimeout(ctx, g.timeouts.now())
@@ -176,7 +176,7 @@ func (g *Group) StepDown(ctx context.Context) bool {
 
 // ErrSuperseded means that another member knows a later term, and Raft has not noticed. Its main
 // loop is stuck, most likely on the disk.
-var ErrSuperseded = errors.New("another node leads, and raft has not taken note of it")
+var ErrSuperseded = errors.New("another node has become the leader")
 
 // Resign has another voter campaign, for a leader that cannot do its work. Unlike Transfer it does
 // not wait for the entry in flight, which may never finish. It does nothing if no majority answers.
