@@ -61,26 +61,6 @@ func (s *session) takeUnless(use budget.Use, n int, cancel <-chan struct{}) bool
 	return s.usage.Take(use, n, cancel)
 }
 
-// advance is tryTake for what is still arriving.
-func (s *session) advance(use budget.Use, n int) bool {
-	return s.exempt() && s.tryTake(use, n) || s.usage.TryAdvance(use, n)
-}
-
-// takeArriving is take for what is still arriving, and cannot go to the spool. It leaves memory for workers' retries.
-func (s *session) takeArriving(use budget.Use, n int) error {
-	if s.exempt() || s.sender.besideWorker() {
-		return s.take(use, n)
-	}
-	if err := s.out.Flush(); err != nil {
-		return err
-	}
-	defer s.out.Heard(true)
-	if !s.usage.TakeYielding(use, n, s.ctx.Done()) {
-		return net.ErrClosed
-	}
-	return nil
-}
-
 // admitRequest is the reader's resp.Reader.Admit.
 func (s *session) admitRequest(length, memory int) error {
 	if err := s.checkRequest(length); err != nil {
@@ -95,11 +75,12 @@ func (s *session) admitRequest(length, memory int) error {
 		return nil
 	}
 	s.comeIn() // a wait is not the client's fault
+	s.holds.upload.rank(s, s.reader.Begun(signArgs))
 	switch {
-	case s.advance(budget.Requests, memory+s.ahead.Len()):
+	case s.holds.upload.advance(budget.Requests, memory+s.ahead.Len()):
 		s.growRequest(memory)
 		return nil
-	case s.holds.upload.divert(s):
+	case s.holds.upload.divert():
 		return nil
 	}
 	return s.takeRequest(memory, true)
@@ -121,7 +102,7 @@ func (s *session) checkRequest(length int) error {
 func (s *session) takeRequest(memory int, arriving bool) error {
 	take := s.take
 	if arriving {
-		take = s.takeArriving
+		take = s.holds.upload.take
 	}
 	if err := take(budget.Requests, memory+s.ahead.Len()); err != nil {
 		return err
@@ -158,10 +139,12 @@ func (s *session) admitKept() error {
 	if s.holds.kept = bytes + s.feeds.subs.bytes; s.holds.kept <= max(before, s.srv.usage.Small()) {
 		return nil
 	}
+	var queue upload
+	queue.rank(s, nil)
 	switch {
 	case bytes == 0:
 		return s.take(budget.Queue, 0)
-	case bytes <= s.holds.queue || s.advance(budget.Queue, bytes):
+	case bytes <= s.holds.queue || queue.advance(budget.Queue, bytes):
 		return nil
 	case s.tx.spooled.store(s):
 		s.holds.kept = s.tx.resident() + s.feeds.subs.bytes
@@ -169,7 +152,7 @@ func (s *session) admitKept() error {
 	}
 	// If each got just enough for one more command, many would grow side by side, and only one could finish.
 	s.holds.queue = bytes + int(s.srv.usage.Limit()/32)
-	return s.takeArriving(budget.Queue, s.holds.queue)
+	return queue.take(budget.Queue, s.holds.queue)
 }
 
 // surelyFits is a number of bytes that any node has for one client.

@@ -116,19 +116,20 @@ type Server struct {
 	removed     atomic.Bool // see Dismiss
 	quarantined atomic.Bool // see Quarantine
 
-	usage      *budget.Budget // of all clients
-	forecast   budget.Forecast
-	crowd      *crowd
-	heldWrites reminder
-	garbage    memory.Collector // of large replies
-	counts     counters.Totals
-	info       *info.Reporter
-	history    stats.Recorder
-	flows      stats.Flows
-	latency    stats.Latency
-	slowLog    stats.SlowLog
-	aclLog     stats.ACLLog
-	monitors   monitors
+	usage       *budget.Budget // of all clients
+	forecast    budget.Forecast
+	crowd       *crowd
+	heldWrites  reminder
+	heldUploads reminder
+	garbage     memory.Collector // of large replies
+	counts      counters.Totals
+	info        *info.Reporter
+	history     stats.Recorder
+	flows       stats.Flows
+	latency     stats.Latency
+	slowLog     stats.SlowLog
+	aclLog      stats.ACLLog
+	monitors    monitors
 }
 
 // New returns a server. It serves nothing before Serve is called.

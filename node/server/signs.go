@@ -76,14 +76,28 @@ func isWorkersKey(key []byte) bool {
 func (c *sender) notePool(key []byte) {
 	switch {
 	case c.pops:
-	case starts(key, "huey.results.") || starts(key, "huey.schedule.") || bytes.Contains(key, []byte("celery-task-meta-")),
-		starts(key, "arq:in-progress:") || starts(key, "arq:result:"):
+	case isPoolsKey(key):
 		if c.canBorrow() {
 			c.becomeWorker()
 		}
 	case starts(key, "huey.redis.") && !c.enqueued:
 		c.enqueued, c.signed = true, c.signed || c.besideWorker()
 	}
+}
+
+// showsSign reports whether note would take a command for a worker's, and learns nothing. The row may be nil, and the
+// arguments incomplete.
+func (c *sender) showsSign(r *row, args [][]byte) bool {
+	if r == nil {
+		return false
+	}
+	key := storedKey(r, args)
+	return hasSign(r, args, c.srv.scarce) || isPoolsKey(key) || starts(key, "huey.redis.") && !c.enqueued && c.besideWorker()
+}
+
+func isPoolsKey(key []byte) bool {
+	return starts(key, "huey.results.") || starts(key, "huey.schedule.") || bytes.Contains(key, []byte("celery-task-meta-")) ||
+		starts(key, "arq:in-progress:") || starts(key, "arq:result:")
 }
 
 // isReturned recognises a job that Sidekiq puts back when it stops, one that a Celery task sends, and taskiq's retry.

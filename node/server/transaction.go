@@ -36,6 +36,7 @@ var (
 type transaction struct {
 	open    bool
 	failed  bool         // a command was refused, so EXEC refuses all
+	signed  bool         // its first command has a worker's sign
 	spooled spooledQueue // comes before queue, until EXEC
 	queue   []queued
 	watched []watched
@@ -157,6 +158,9 @@ func (s *session) enqueue(r *row, args [][]byte, typed []bool) error {
 	}
 	if s.tx.failed = s.tx.failed || v.IsError(); s.tx.failed {
 		return s.reply(v)
+	}
+	if s.tx.words == 0 {
+		s.tx.signed = s.sender.showsSign(r, args)
 	}
 	s.tx.words += len(args)
 	kept := make([][]byte, len(args))

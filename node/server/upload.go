@@ -2,23 +2,62 @@ package server
 
 import (
 	"io"
+	"net"
+	"time"
 
 	"github.com/trivetdb/trivet/node/internal/spool"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
 )
 
-// An upload is a request that goes to the spool while it arrives. It implements resp.Spool.
+// An upload is a request or a transaction that is still arriving. Its client decides how long that takes, so it gets
+// only a part of the memory for clients. For a request that does not fit, it is the resp.Spool.
 type upload struct {
 	s    *session
+	part budget.Part
 	file *spool.File // nil unless the request at hand was diverted
 }
 
+// signArgs is how many arguments of a request are enough to show a worker's sign.
+const signArgs = 32
+
+// rank chooses the part by the kind of sender, and by the arguments that have arrived.
+func (u *upload) rank(s *session, args [][]byte) {
+	u.s, u.part = s, budget.Quarter
+	switch {
+	case s.sender.pops || s.tx.signed || len(args) > 0 && s.sender.showsSign(s.srv.table.find(args[0], false), args):
+		u.part = budget.Whole
+	case s.sender.besideWorker():
+		u.part = budget.Half
+	}
+}
+
+// advance takes memory if there is some to spare.
+func (u *upload) advance(use budget.Use, n int) bool {
+	return u.s.exempt() && u.s.tryTake(use, n) || u.s.usage.TryAdvance(max(u.part, budget.Half), use, n)
+}
+
+// take waits for memory, if the spool is no option. The error ends the session.
+func (u *upload) take(use budget.Use, n int) error {
+	s := u.s
+	if err := s.out.Flush(); err != nil {
+		return err
+	}
+	if s.srv.usage.Blocked() >= time.Second && s.srv.heldUploads.remind() {
+		s.srv.log.Warn("large requests wait for memory, and cannot be received on disk meanwhile; look for slow producers in CLIENT LIST, or add disk space")
+	}
+	defer s.out.Heard(true)
+	if !s.usage.TakeWithin(u.part, use, n, s.ctx.Done()) {
+		return net.ErrClosed
+	}
+	return nil
+}
+
 // divert reports whether the request at hand goes to the spool. It gets one try.
-func (u *upload) divert(s *session) bool {
-	if u.file != nil || s.srv.opts.Spool == nil || !s.reader.Divert(u) {
+func (u *upload) divert() bool {
+	if u.file != nil || u.s.srv.opts.Spool == nil || !u.s.reader.Divert(u) {
 		return false
 	}
-	u.s, u.file = s, s.srv.opts.Spool.NewFile()
+	u.file = u.s.srv.opts.Spool.NewFile()
 	return true
 }
 
@@ -32,7 +71,7 @@ func (u *upload) Append(p []byte) bool {
 }
 
 func (u *upload) Admit(length, memory int) error {
-	arriving := u.file.Err() != nil
+	arriving := u.file.Err() != nil || u.s.tx.spooled.file.Err() != nil // then its transaction keeps it in memory
 	if err := u.s.checkRequest(length); err != nil {
 		return err
 	}

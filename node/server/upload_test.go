@@ -89,7 +89,7 @@ func TestRetriesPassSlowUploads(t *testing.T) {
 				sent[key] = elements
 				text, replies := pushes(key, elements, rng.IntN(2) == 0)
 				w := f.producer()
-				if spare == ampleDisk { // then they may share the worker's host
+				if i%3 > 0 { // on the worker's host
 					w = f.patientClient()
 				}
 				producers.Go(func() {
@@ -107,7 +107,17 @@ func TestRetriesPassSlowUploads(t *testing.T) {
 					retry = strings.Repeat(job, 1+i%5)
 				}
 				began := time.Now()
-				if worker.exchange(pushes("retry", []string{retry}, i%2 == 0)); time.Since(began) > 0 {
+				switch pooled := f.patientClient(); i % 4 {
+				case 0:
+					worker.exchange(pushes("jobs", []string{retry}, true))
+				case 1:
+					pooled.exchange(encoded("ZADD", "retry", "1", retry), 1)
+				case 2:
+					pooled.exchange(encoded("LPUSH", "huey.redis.tasks", retry), 1)
+				case 3:
+					pooled.exchange("MULTI\r\nZADD unacked_index 1 tag\r\n"+encoded("HSET", "unacked", "tag", retry)+"EXEC\r\n", 4)
+				}
+				if time.Since(began) > 0 {
 					t.Errorf("with %d bytes of disk space, a retry of %d took %v", spare, len(retry), time.Since(began))
 				}
 				if held := f.usage.Bytes(); held > 2*tightMemory+jobBytes || f.opts.Spool.Bytes() > spare {

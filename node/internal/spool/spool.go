@@ -21,6 +21,8 @@ const (
 	maxFiles = 1024    // each takes a descriptor
 	maxCalls = 4       // to the file system at one time, since each takes a thread
 	maxRead  = 1 << 20 // bytes in one call
+	// ownWeight is how many more times a file counts its own size. So large ones stop first, and leave space for small ones.
+	ownWeight = 3
 	// maxDirty is how many bytes all files may leave unsynced. Those count against the cgroup's memory.
 	maxDirty = 32 << 20
 )
@@ -80,7 +82,7 @@ func (f *File) Write(p []byte) (int, error) {
 	}
 	defer f.spool.enter()()
 	n := int64(len(p))
-	if f.spool.bytes.Add(n) > f.spool.spare()-n {
+	if f.spool.bytes.Add(n)+ownWeight*(f.size+n) > f.spool.spare()-n {
 		f.err = ErrFull
 	} else {
 		f.err = f.write(p)
@@ -93,8 +95,13 @@ func (f *File) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Err returns the error of Write, if it has had one.
-func (f *File) Err() error { return f.err }
+// Err returns the error of Write, if it has had one. The file may be nil.
+func (f *File) Err() error {
+	if f == nil {
+		return nil
+	}
+	return f.err
+}
 
 func (f *File) write(p []byte) error {
 	if f.file == nil {

@@ -9,16 +9,28 @@ import (
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
 
-func TestTakesHalfTheSpace(t *testing.T) {
+// Large files take at most half of the space, keep what they have when they stop, and leave some for a small one.
+func TestSharesTheSpace(t *testing.T) {
+	const space, step = 10_000, 10
 	var written int64
-	f := New(vfs.OS, t.TempDir(), func() int64 { return 1000 - written }).NewFile()
-	defer f.Remove()
-	for f.Err() == nil {
-		n, _ := f.Write(make([]byte, 100))
+	s := New(vfs.OS, t.TempDir(), func() int64 { return space - written })
+	var large [10]*File
+	for i := range large {
+		large[i] = s.NewFile()
+		defer large[i].Remove()
+	}
+	for i := range space / step {
+		n, _ := large[i%len(large)].Write(make([]byte, step))
 		written += int64(n)
 	}
-	if b, err := io.ReadAll(f); len(b) != 500 || err != nil || !errors.Is(f.Err(), ErrFull) {
-		t.Errorf("%d bytes were kept: %v, %v", len(b), err, f.Err())
+	b, err := io.ReadAll(large[0])
+	if len(b) < space/3/len(large) || written > space/2 || err != nil || !errors.Is(large[0].Err(), ErrFull) {
+		t.Errorf("one file has %d of %d bytes: %v, %v", len(b), written, err, large[0].Err())
+	}
+	small := s.NewFile()
+	defer small.Remove()
+	if _, err := small.Write(b[:len(b)/2]); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -22,6 +22,18 @@ const (
 	uses
 )
 
+// A Part says how much of the limit may be in use, by anybody, for a client to fit.
+type Part uint8
+
+// Each is half of the one before.
+const (
+	Whole Part = iota
+	Half
+	Quarter
+)
+
+func (p Part) of(bytes int64) int64 { return bytes >> p }
+
 // An Account counts the memory that a node holds for one client. All methods may be called
 // concurrently, but only one goroutine may be in Take.
 type Account struct {
@@ -31,7 +43,7 @@ type Account struct {
 	ended  atomic.Bool
 
 	waiter *waiter  // nil unless it is in line
-	yields bool     // it has last asked by TakeYielding
+	part   Part     // with which it has last asked
 	shared []string // see Share; the oldest first
 }
 
@@ -62,43 +74,39 @@ func (a *Account) Set(use Use, n int) {
 func (a *Account) TryTake(use Use, n int) bool {
 	a.budget.mu.Lock()
 	defer a.budget.mu.Unlock()
-	return a.tryTake(use, n, false)
+	return a.tryTake(Whole, use, n)
 }
 
 // TryAdvance is TryTake for what is still arriving, and so is held for as long as the client likes. That gets
-// no overdraft, and has to leave half of the limit.
-func (a *Account) TryAdvance(use Use, n int) bool {
+// no overdraft, and has to fit in a part of the limit.
+func (a *Account) TryAdvance(part Part, use Use, n int) bool {
 	b := a.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.overdraws(a) || b.within()+a.growth(use, a.counted(n)) > b.available()/2 {
+	if b.overdraws(a) || b.within()+a.growth(use, a.counted(n)) > part.of(b.available()) {
 		return false
 	}
 	a.set(use, a.counted(n))
 	return true
 }
 
-func (a *Account) tryTake(use Use, n int, yields bool) bool {
+func (a *Account) tryTake(part Part, use Use, n int) bool {
 	b := a.budget
-	a.yields = yields
+	a.part = part
 	defer b.serve()
 	return a.Ended() || b.grant(a, use, a.counted(n), b.available())
 }
 
 // Take is Set once it is the account's turn. It reports false if cancel has fired first.
 func (a *Account) Take(use Use, n int, cancel <-chan struct{}) bool {
-	return a.take(use, n, false, cancel)
+	return a.TakeWithin(Whole, use, n, cancel)
 }
 
-// TakeYielding is Take, but waits for the overdraft unless half of the limit is left to others.
-func (a *Account) TakeYielding(use Use, n int, cancel <-chan struct{}) bool {
-	return a.take(use, n, true, cancel)
-}
-
-func (a *Account) take(use Use, n int, yields bool, cancel <-chan struct{}) bool {
+// TakeWithin is Take, but waits for the overdraft unless it fits in a part of the limit.
+func (a *Account) TakeWithin(part Part, use Use, n int, cancel <-chan struct{}) bool {
 	b := a.budget
 	b.mu.Lock()
-	if a.tryTake(use, n, yields) {
+	if a.tryTake(part, use, n) {
 		b.mu.Unlock()
 		return true
 	}
@@ -187,14 +195,6 @@ func (a *Account) End() bool {
 func (a *Account) Ended() bool { return a.ended.Load() }
 
 // The methods below need the budget's lock.
-
-// part returns how much of the available memory may be in use for the account to fit.
-func (a *Account) part(available int64) int64 {
-	if a.yields {
-		return available / 2
-	}
-	return available
-}
 
 // growth returns by how much the Total grows if a use takes so many bytes.
 func (a *Account) growth(use Use, bytes int64) int64 {

@@ -134,7 +134,7 @@ func (b *Budget) Obstacle(stalled []*Account) int {
 			largest = i
 		}
 	}
-	if w := b.queue[0]; b.within()-sum+w.account.growth(w.use, w.bytes) > w.account.part(b.available()) {
+	if w := b.queue[0]; b.within()-sum+w.account.growth(w.use, w.bytes) > w.account.part.of(b.available()) {
 		return -1
 	}
 	return largest
@@ -188,10 +188,12 @@ func (b *Budget) available() int64 {
 // grant gives an account so many bytes for a use if they fit, or if it has or can get the overdraft.
 func (b *Budget) grant(a *Account, use Use, bytes, available int64) bool {
 	switch {
-	case b.overdraws(a) || b.within()+a.growth(use, bytes) <= a.part(available):
+	case b.overdraws(a) || b.within()+a.growth(use, bytes) <= a.part.of(available):
 	case b.overdraft == nil:
 		b.overdraft = a
-	case !a.yields && b.mayPass(use):
+	case a.part == Whole && b.overdraft.part != Whole && (use == Requests || use == Queue) && b.within()+a.growth(use, bytes) <= b.Limit():
+		// Under pressure it would wait for the overdraft, but an upload can keep that for any time.
+	case a.part != Quarter && b.mayPass(use):
 		b.second = a
 	default:
 		return false
@@ -207,7 +209,7 @@ func (b *Budget) serve() {
 		return
 	}
 	available := b.available()
-	spare := func(a *Account) bool { return a != nil && (a.Total() == 0 || b.Bytes() <= a.part(available)) }
+	spare := func(a *Account) bool { return a != nil && (a.Total() == 0 || b.Bytes() <= a.part.of(available)) }
 	for again := true; again; {
 		if spare(b.second) {
 			b.second = nil

@@ -177,3 +177,15 @@ func TestRequestsPassTransactions(t *testing.T) {
 		}
 	}
 }
+
+// Uploads that began before the heap grew tight do not keep a request from the rest of the limit.
+func TestRequestsPassUploadsUnderPressure(t *testing.T) {
+	level := 0
+	b := New(func() int { return level })
+	b.SetLimit(16 * mb)
+	b.NewAccount().TakeWithin(Half, Requests, 8*mb, nil)
+	b.NewAccount().TakeWithin(Half, Requests, 2*mb, nil)
+	if level = 3; !b.NewAccount().TryTake(Requests, 8*mb) || b.NewAccount().TryTake(Requests, mb) {
+		t.Errorf("%d bytes are held", b.Bytes())
+	}
+}
