@@ -58,6 +58,7 @@ func (s *session) take(use budget.Use, n int) error {
 // against the client, which may be unable to read before it has sent everything.
 func (s *session) takeUnless(use budget.Use, n int, cancel <-chan struct{}) bool {
 	defer s.out.Heard(true)
+	s.usage.Urge(s.sender.works() || s.tx.signed || s.holds.upload.urgent())
 	return s.usage.Take(use, n, cancel)
 }
 

@@ -26,7 +26,7 @@ func (q *spooledQueue) store(s *session) bool {
 		return false
 	}
 	if q.file == nil {
-		q.file = s.srv.opts.Spool.NewFile()
+		q.file = s.srv.opts.Spool.NewFile(s.sender.pops || s.tx.signed)
 	}
 	if q.file.Err() != nil {
 		return false

@@ -31,6 +31,9 @@ func (u *upload) rank(s *session, args [][]byte) {
 	}
 }
 
+// urgent reports whether the request at hand is a worker's, and was diverted.
+func (u *upload) urgent() bool { return u.file != nil && u.part == budget.Whole }
+
 // advance takes memory if there is some to spare.
 func (u *upload) advance(use budget.Use, n int) bool {
 	return u.s.exempt() && u.s.tryTake(use, n) || u.s.usage.TryAdvance(max(u.part, budget.Half), use, n)
@@ -46,7 +49,7 @@ func (u *upload) take(use budget.Use, n int) error {
 		s.srv.log.Warn("large requests wait for memory, and cannot be received on disk meanwhile; look for slow producers in CLIENT LIST, or add disk space")
 	}
 	defer s.out.Heard(true)
-	if !s.usage.TakeWithin(u.part, use, n, s.ctx.Done()) {
+	if s.usage.Urge(u.part == budget.Whole); !s.usage.TakeWithin(u.part, use, n, s.ctx.Done()) {
 		return net.ErrClosed
 	}
 	return nil
@@ -57,7 +60,7 @@ func (u *upload) divert() bool {
 	if u.file != nil || u.s.srv.opts.Spool == nil || !u.s.reader.Divert(u) {
 		return false
 	}
-	u.file = u.s.srv.opts.Spool.NewFile()
+	u.file = u.s.srv.opts.Spool.NewFile(u.part == budget.Whole)
 	return true
 }
 

@@ -23,7 +23,7 @@ const (
 	maxRead  = 1 << 20 // bytes in one call
 	// ownWeight is how many more times a file counts its own size. So large ones stop first, and leave space for small ones.
 	ownWeight = 3
-	// maxDirty is how many bytes all files may leave unsynced. Those count against the cgroup's memory.
+	// maxDirty is how many bytes files may leave unsynced. Those count against the cgroup's memory.
 	maxDirty = 32 << 20
 )
 
@@ -35,16 +35,24 @@ type Spool struct {
 	files vfs.FS
 	dir   string
 	spare func() int64
-	calls chan struct{}
 
-	bytes, open, lastName atomic.Int64
+	usual, urgent   lane
+	bytes, lastName atomic.Int64
+}
+
+// A lane is a group of files that share maxFiles, maxCalls and maxDirty.
+type lane struct {
+	calls chan struct{}
+	open  atomic.Int64
 }
 
 // New returns the spool in a directory, and deletes what an earlier process has left there. Spare returns
 // the free bytes that the node does not need.
 func New(files vfs.FS, dir string, spare func() int64) *Spool {
 	_ = files.RemoveAll(dir) // what stays only takes space
-	return &Spool{files: files, dir: dir, spare: spare, calls: make(chan struct{}, maxCalls)}
+	s := &Spool{files: files, dir: dir, spare: spare}
+	s.usual.calls, s.urgent.calls = make(chan struct{}, maxCalls), make(chan struct{}, maxCalls)
+	return s
 }
 
 // Bytes returns the size of all files. The spool may be nil.
@@ -55,18 +63,24 @@ func (s *Spool) Bytes() int64 {
 	return s.bytes.Load()
 }
 
-// NewFile returns an empty file, which takes nothing before it is written to.
-func (s *Spool) NewFile() *File { return &File{spool: s} }
+// NewFile returns an empty file, which takes nothing before it is written to. Urgent ones do not wait for the others.
+func (s *Spool) NewFile(urgent bool) *File {
+	if urgent {
+		return &File{spool: s, lane: &s.urgent}
+	}
+	return &File{spool: s, lane: &s.usual}
+}
 
 // enter waits for a turn at the file system.
-func (s *Spool) enter() (leave func()) {
-	s.calls <- struct{}{}
-	return func() { <-s.calls }
+func (l *lane) enter() (leave func()) {
+	l.calls <- struct{}{}
+	return func() { <-l.calls }
 }
 
 // A File is read in the order in which it was written. It is for one goroutine.
 type File struct {
 	spool *Spool
+	lane  *lane
 	file  vfs.File // nil before the first write
 	path  string
 	err   error
@@ -80,7 +94,7 @@ func (f *File) Write(p []byte) (int, error) {
 	if f.err != nil {
 		return 0, f.err
 	}
-	defer f.spool.enter()()
+	defer f.lane.enter()()
 	n := int64(len(p))
 	if f.spool.bytes.Add(n)+ownWeight*(f.size+n) > f.spool.spare()-n {
 		f.err = ErrFull
@@ -113,7 +127,7 @@ func (f *File) write(p []byte) error {
 		return err
 	}
 	end := f.size + int64(len(p))
-	if end-f.synced < maxDirty/f.spool.open.Load() {
+	if end-f.synced < maxDirty/f.lane.open.Load() {
 		return nil
 	}
 	f.synced = end
@@ -125,10 +139,10 @@ func (f *File) create() (err error) {
 	defer func() {
 		if err != nil {
 			f.file = nil
-			s.open.Add(-1)
+			f.lane.open.Add(-1)
 		}
 	}()
-	if s.open.Add(1) > maxFiles {
+	if f.lane.open.Add(1) > maxFiles {
 		return ErrFull
 	}
 	if err := s.files.MkdirAll(s.dir, 0o700); err != nil {
@@ -145,7 +159,7 @@ func (f *File) Read(p []byte) (int, error) {
 	if f.read == f.size {
 		return 0, io.EOF
 	}
-	defer f.spool.enter()()
+	defer f.lane.enter()()
 	p = p[:min(int64(len(p)), f.size-f.read, maxRead)]
 	if n, err := f.file.ReadAt(p, f.read); n < len(p) {
 		return 0, fmt.Errorf("read %s: %w", f.path, err)
@@ -164,10 +178,10 @@ func (f *File) Remove() {
 		return
 	}
 	s := f.spool
-	defer s.enter()()
+	defer f.lane.enter()()
 	_ = f.file.Close()            // its contents are not needed
 	_ = s.files.RemoveAll(f.path) // the next process tries again
 	s.bytes.Add(-f.size)
-	s.open.Add(-1)
-	*f = File{spool: s}
+	f.lane.open.Add(-1)
+	*f = File{spool: s, lane: f.lane}
 }

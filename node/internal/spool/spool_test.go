@@ -16,7 +16,7 @@ func TestSharesTheSpace(t *testing.T) {
 	s := New(vfs.OS, t.TempDir(), func() int64 { return space - written })
 	var large [10]*File
 	for i := range large {
-		large[i] = s.NewFile()
+		large[i] = s.NewFile(false)
 		defer large[i].Remove()
 	}
 	for i := range space / step {
@@ -27,7 +27,7 @@ func TestSharesTheSpace(t *testing.T) {
 	if len(b) < space/3/len(large) || written > space/2 || err != nil || !errors.Is(large[0].Err(), ErrFull) {
 		t.Errorf("one file has %d of %d bytes: %v, %v", len(b), written, err, large[0].Err())
 	}
-	small := s.NewFile()
+	small := s.NewFile(false)
 	defer small.Remove()
 	if _, err := small.Write(b[:len(b)/2]); err != nil {
 		t.Error(err)
@@ -38,7 +38,7 @@ func TestLimitsAndDeletesFiles(t *testing.T) {
 	dir, ample := t.TempDir(), func() int64 { return 1 << 40 }
 	s := New(vfs.OS, dir, ample)
 	add := func() *File {
-		f := s.NewFile()
+		f := s.NewFile(false)
 		t.Cleanup(f.Remove)
 		f.Write([]byte("x"))
 		return f
@@ -47,6 +47,11 @@ func TestLimitsAndDeletesFiles(t *testing.T) {
 	for range maxFiles {
 		add()
 	}
+	urgent := s.NewFile(true)
+	if _, err := urgent.Write([]byte("x")); err != nil {
+		t.Error(err)
+	}
+	urgent.Remove()
 	if first.Remove(); add().Err() != nil || s.Bytes() != maxFiles {
 		t.Errorf("%d files are open", s.Bytes())
 	}

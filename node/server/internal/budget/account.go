@@ -41,11 +41,15 @@ type Account struct {
 	parts  [uses]atomic.Int64 // these three change under the budget's lock
 	total  atomic.Int64
 	ended  atomic.Bool
+	urgent atomic.Bool // see Urge
 
 	waiter *waiter  // nil unless it is in line
 	part   Part     // with which it has last asked
 	shared []string // see Share; the oldest first
 }
+
+// Urge says whether the account gets every second turn, together with those like it, however many others wait.
+func (a *Account) Urge(on bool) { a.urgent.Store(on) }
 
 // Small is Budget.Small.
 func (a *Account) Small() int { return a.budget.Small() }
@@ -111,7 +115,11 @@ func (a *Account) TakeWithin(part Part, use Use, n int, cancel <-chan struct{}) 
 		return true
 	}
 	w := &waiter{a, use, a.counted(n), time.Now(), make(chan struct{})}
-	a.waiter, b.queue = w, slices.Insert(b.queue, b.placeFor(use), w)
+	at := b.placeFor(use)
+	if a.urgent.Load() {
+		at = b.urgentPlace()
+	}
+	a.waiter, b.queue = w, slices.Insert(b.queue, at, w)
 	b.mu.Unlock()
 	select {
 	case <-w.granted:

@@ -30,7 +30,7 @@ type Budget struct {
 	shared    map[*byte]int
 	overdraft *Account  // nil if nobody has it; then nobody waits
 	second    *Account  // has an overdraft beside a reader's; see mayPass
-	queue     []*waiter // the oldest first
+	queue     []*waiter // in the order of their turns
 }
 
 // A waiter wants so many bytes for a use.
@@ -150,6 +150,15 @@ func (b *Budget) placeFor(use Use) int {
 		at--
 	}
 	return at
+}
+
+// urgentPlace returns the place that leaves one other waiter behind the last urgent one.
+func (b *Budget) urgentPlace() int {
+	at := len(b.queue)
+	for at > 0 && !b.queue[at-1].account.urgent.Load() {
+		at--
+	}
+	return min(at+1, len(b.queue))
 }
 
 // within returns the bytes that count against the limit.

@@ -189,3 +189,26 @@ func TestRequestsPassUploadsUnderPressure(t *testing.T) {
 		t.Errorf("%d bytes are held", b.Bytes())
 	}
 }
+
+// Workers do not wait for a whole burst of producers, and do not starve them either.
+func TestUrgentAccountsAlternate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, order := limited(mb), ""
+		first := b.NewAccount()
+		first.Take(Requests, 2*mb, nil)
+		for _, name := range "abcdeXYZ" {
+			go func() {
+				a := b.NewAccount()
+				defer a.End()
+				a.Urge(name < 'a')
+				a.Take(Requests, 2*mb, nil)
+				order += string(name)
+			}()
+			synctest.Wait()
+		}
+		first.End()
+		if synctest.Wait(); order != "aXbYcZde" {
+			t.Error(order)
+		}
+	})
+}
