@@ -501,6 +501,9 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 	}
 	*reply = tx.Call(c, s.argv)
 	tx.NoteReads(c, s.argv)
+	if tx.Worker && s.store.Transit.Bytes > 0 && reply.Int > 0 {
+		s.store.Transit.Push(c.Row, s.argv, tx.DB)
+	}
 	if s.store.Shortage.Active() {
 		tx.Activity.Add(s.store.Keys.Changes(), c.Row, s.argv, reply)
 	}

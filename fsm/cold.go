@@ -143,7 +143,11 @@ func (s *State) Footprint() Footprint {
 type Hold = limits.Hold
 
 // Hold returns the present Hold.
-func (s *State) Hold() Hold { return s.store.Shortage.Hold(s.store.Gauges()) }
+func (s *State) Hold() Hold {
+	h := s.store.Shortage.Hold(s.store.Gauges())
+	h.InTransit = s.store.Transit.Bytes
+	return h
+}
 
 // Allowance returns how many bytes requests have been charged for writing to the nodes' disks, and how many more they
 // may write. Unless it holds, there is no limit and nothing is counted.

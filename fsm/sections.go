@@ -30,6 +30,7 @@ const (
 	markLink       = 204
 	markShortage   = 207
 	markAllowance  = 208
+	markTransit    = 209
 	markDeliveries = 210
 	markLarge      = 215
 	markSkipped    = 220
@@ -79,6 +80,9 @@ var sections = [...]section{
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v), and from level 5 on debt(8)
 	{markShortage, func(f *Frozen) bool { return f.fields.Shortage != limits.Shortage{} },
 		func(e *value.Encoder, f *Frozen) { f.fields.Shortage.Encode(e, f.fields.Level) }, func(d *value.Decoder, s *State) { s.store.Shortage.Decode(d, s.store.Level, s.store.Now) }},
+	// bytes(8) until(8) db(1)
+	{markTransit, func(f *Frozen) bool { return f.fields.Transit.Bytes > 0 },
+		func(e *value.Encoder, f *Frozen) { f.fields.Transit.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Transit.Decode(d, s.store.Level) }},
 	// spent(8) limit(8) kept(8)
 	{markAllowance, func(f *Frozen) bool { return f.fields.Allowance.Granted() },
 		func(e *value.Encoder, f *Frozen) { f.fields.Allowance.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Allowance.Decode(d) }},

@@ -67,6 +67,9 @@ func (s *State) NextDue() (at int64, ok bool) {
 		return s.store.Now, true
 	}
 	d, _ := expiry.NextDue(&s.store.Keys, keyspace.AllDBs)
+	if t := &s.store.Transit; t.Bytes > 0 && (d == nil || s.store.Follows() || t.Until < d.At) {
+		return t.Until, true
+	}
 	if d == nil || s.store.Follows() {
 		return 0, false
 	}

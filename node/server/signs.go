@@ -72,7 +72,7 @@ func isWorkersKey(key []byte) bool {
 
 // notePool learns from a key that is written to whether the connection is in a worker's pool. Only such a one stores results,
 // or marks a job of arq's as running. huey's retry is the same as a new job, but its consumer has one pool for everything.
-// So the connection has popped, or stored a result or a delayed job, or was opened for this push.
+// So the connection has popped, or stored a result or a delayed job, or was opened for this push or for the due jobs that its scheduler holds.
 func (c *sender) notePool(key []byte) {
 	switch {
 	case c.pops:
@@ -80,7 +80,7 @@ func (c *sender) notePool(key []byte) {
 		if c.canBorrow() {
 			c.becomeWorker()
 		}
-	case starts(key, "huey.redis.") && !c.enqueued:
+	case starts(key, "huey.redis.") && (!c.enqueued || c.srv.opts.Hold().InTransit > 0):
 		c.enqueued, c.signed = true, c.signed || c.besideWorker()
 	}
 }

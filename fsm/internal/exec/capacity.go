@@ -59,7 +59,7 @@ func (g *gauges) Short(r limits.Resource) bool {
 
 func (g *gauges) Used(r limits.Resource) int64 {
 	if r == limits.DiskSpace { // scripts have their own limit, and are cached even if their request is refused
-		return (*Store)(g).Bytes() - int64(g.Scripts.Bytes)
+		return (*Store)(g).Bytes() - int64(g.Scripts.Bytes) + g.Transit.Bytes
 	}
 	return int64(g.Keys.Pinned())
 }

@@ -114,7 +114,13 @@ func (tx *Tx) ForgetPops(chosen func(*Delivery) bool) int {
 }
 
 // ForgetPopsOf forgets what was popped from a database that is flushed.
-func (tx *Tx) ForgetPopsOf(db int) { tx.ForgetPops(func(p *Delivery) bool { return p.DB == db }) }
+func (tx *Tx) ForgetPopsOf(db int) {
+	tx.ForgetPops(func(p *Delivery) bool { return p.DB == db })
+	if t := &tx.st.Transit; t.Bytes > 0 {
+		tx.st.Keys.Undo.NoteWrite() // the database may be empty
+		t.Return(t.Bytes, db)
+	}
+}
 
 // The ends of keys in the encoding.
 const (

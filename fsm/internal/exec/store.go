@@ -46,6 +46,7 @@ type Replicated struct {
 	Large      []LargeWrite // in the order in which they began
 	Deliveries Deliveries   // pops that may not have been delivered
 	Shortage   limits.Shortage
+	Transit    limits.Transit
 	Allowance  limits.Allowance
 	Feed       replication.Feed
 	Link       replication.Link
@@ -106,6 +107,7 @@ func (s *Store) BeginEntry() {
 	s.Entry.bytesBefore, s.Entry.pinnedBefore = int(s.Bytes()), s.Keys.Pinned()
 	s.Entry.cold = level.MemoryShares.On(s.Level) && s.Settings.MayBeCold(int64(s.Entry.bytesBefore))
 	if level.Shortages.On(s.Level) {
+		s.Transit.Expire(s.Now)
 		s.Shortage.Update(s.Gauges(), s.Now)
 	}
 	s.Entry.pinned.draw(s, s.Entry.pinnedBefore)

@@ -95,6 +95,7 @@ type Hold struct {
 	DiskFull bool
 	// DiskGrown is by how many bytes the data have grown since then, and DiskLeft how many more workers' results may take.
 	DiskGrown, DiskLeft int64
+	InTransit           int64 // Transit.Bytes
 }
 
 // Hold returns the present Hold.

@@ -87,7 +87,7 @@ func (b *diskBudget) estimate() (room int64, known bool) {
 }
 
 // reserve has the ballast keep the space that it takes to free more, and returns its size. The disk counts as
-// full while it also has headroom for the log and for the eighth that workers may add to the data.
+// full while it also has headroom for the log and for the eighth that workers may add to the data, and space for jobs in transit.
 func (b *diskBudget) reserve() int64 {
 	log, size := b.dir.LogRoom(), b.snapshotSize()
 	cold := b.machine.footprint().Cold
@@ -100,14 +100,14 @@ func (b *diskBudget) reserve() int64 {
 			least = snapshot
 		}
 		b.dir.Ballast().Keep(snapshot, least)
-		b.dir.Reserve(snapshot + log/16)
+		b.dir.Reserve(snapshot + log/16 + b.machine.inTransit())
 		return snapshot
 	}
 	compaction := min(max(4*b.dir.Cold().SegmentSize(), cold/16), b.round())
 	reserve := b.snapshotSpace() + log + max(compaction, b.slack()+2*b.step()+b.usual()*17/8)
 	reserve += max(min(size, b.machine.footprint().Pinned)-b.dir.NewestSnapshot().Size, 0) // which the next snapshot does not give back
 	b.dir.Ballast().Keep(reserve, b.keptFromLog())
-	b.dir.Reserve(reserve + b.least + b.headroom())
+	b.dir.Reserve(reserve + b.least + b.headroom() + b.machine.inTransit())
 	return reserve
 }
 

@@ -66,6 +66,12 @@ func (m *machine) footprint() fsm.Footprint {
 	return m.summary.Footprint
 }
 
+func (m *machine) inTransit() int64 {
+	m.summaryMu.Lock()
+	defer m.summaryMu.Unlock()
+	return m.summary.Hold.InTransit
+}
+
 // Unsaved returns how many changes the newest snapshot lacks.
 func (r *Replica) Unsaved() uint64 {
 	changes := r.Summary().changes

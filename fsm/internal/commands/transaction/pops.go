@@ -35,11 +35,14 @@ func txPop(tx *exec.Tx, args [][]byte) resp.Value {
 	if c.Pops {
 		return tx.Call(c, args[2:])
 	}
-	before := tx.Store().Deliveries
+	before, mark := tx.Store().Deliveries, tx.Store().Mark()
 	v := c.Run(tx, args[2:])
 	kept := len(tx.Store().Deliveries.List) > len(before.List) && !tx.Mixed && replyShows(tx, v, tx.Store().Deliveries.List[len(before.List):])
 	if !kept {
 		tx.Store().Deliveries = before
+	}
+	if (kept || tx.Took && !tx.Mixed) && tx.Has(level.WaitingPushes) && tx.Store().Wrote(mark) {
+		tx.Store().Transit.Take(&v, tx.DB, tx.Now)
 	}
 	if !kept && tx.Took && tx.Has(level.WaitingPushes) {
 		return resp.List(resp.Int(ScriptTakes), v)
@@ -198,6 +201,7 @@ func putBack(tx *exec.Tx, p *exec.Delivery) resp.Value {
 		}
 		for _, e := range slices.Backward(p.Elems) {
 			l.Push(e.Str, p.Front)
+			tx.Store().Transit.Return(int64(len(e.Str)), p.DB)
 			tx.PropagatePush(key, e.Str, p.Front)
 		}
 		tx.Notify(notify.List, notify.Pushed(p.Front), key)
@@ -210,6 +214,7 @@ func putBack(tx *exec.Tx, p *exec.Delivery) resp.Value {
 	for _, it := range p.Items {
 		if _, exists := z.Score(it.Member); !exists {
 			z.Insert(it)
+			tx.Store().Transit.Return(int64(len(it.Member)), p.DB)
 			tx.Propagate("ZADD", key, resp.AppendFloat(nil, it.Score), it.Member)
 		}
 	}
