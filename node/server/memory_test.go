@@ -343,3 +343,23 @@ func TestStreamedReply(t *testing.T) {
 		w.expect("+PONG\r\n" + encoded(args[1:]...) + "+PONG\r\n")
 	})
 }
+
+// The state protects only so many bytes of pops. So one whose client has left keeps its memory until the job is back.
+func TestAbandonedPopCountsUntilItReturns(t *testing.T) {
+	withTightMemory(t, func(t *testing.T, f *fixture) {
+		f.write("RPUSH", "q", job+job+job)
+		w, slowLog := f.patientClient(), make(chan struct{})
+		io.WriteString(w, "RPOP q\r\n")
+		synctest.Wait()
+		f.node.set(func() { f.node.hold = slowLog })
+		w.Close()
+		if time.Sleep(5 * time.Second); f.usage.Bytes() < 3*jobBytes {
+			t.Errorf("%d bytes are counted while the state keeps the job", f.usage.Bytes())
+		}
+		close(slowLog)
+		time.Sleep(time.Second)
+		if n := f.patientClient().exchange("LLEN q\r\n", 1).Int; n != 1 || f.usage.Bytes() > 0 {
+			t.Errorf("%d jobs are back, and %d bytes are counted", n, f.usage.Bytes())
+		}
+	})
+}

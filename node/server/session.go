@@ -249,7 +249,11 @@ func (s *session) release() {
 	s.srv.tracked.Stop(&s.feeds.tracking)
 	s.leaveChannels()
 	s.leaveReads()
-	s.usage.End()
+	if s.out.Keeps() { // a large pop, which takes from what the state protects until it is back
+		defer s.srv.pops.AfterReturns(func() { s.usage.End() })
+	} else {
+		s.usage.End()
+	}
 	s.holds.upload.end()
 	s.tx.end()
 	s.out.Settle(func() bool { return s.ctx.Err() != nil || s.ending() })

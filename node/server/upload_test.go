@@ -183,3 +183,23 @@ func TestDamagedSpool(t *testing.T) {
 		})
 	}
 }
+
+// Workers empty a full disk, so their pops pass uploads that cannot go there.
+func TestPopsPassSlowUploads(t *testing.T) {
+	withSpool(t, 0, func(t *testing.T, f *spoolFixture) {
+		worker := f.patientClient()
+		f.write("RPUSH", "q", job+job, job+job)
+		worker.exchange("BRPOP q 0\r\n", 1)
+		time.Sleep(time.Second)
+		for range 4 {
+			w := f.patientClient()
+			defer w.Close()
+			go io.WriteString(w, encoded("RPUSH", "other", job)[:jobBytes/2])
+		}
+		synctest.Wait()
+		began := time.Now()
+		if worker.exchange("BRPOP q 0\r\n", 1); time.Since(began) > 0 {
+			t.Errorf("the pop took %v", time.Since(began))
+		}
+	})
+}

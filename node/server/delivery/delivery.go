@@ -54,6 +54,7 @@ type Tracker struct {
 	outputs map[Output]struct{} // with marked replies
 	arrived []uint64            // numbers that the state does not know of yet
 	missing []uint64            // the same
+	after   []func()            // see AfterReturns
 	wake    chan struct{}
 	// telling lets one group go at a time, so that Settle waits for what Run tells.
 	telling task.Mutex
@@ -112,6 +113,27 @@ func (t *Tracker) End(o Output) {
 	task.Signal(t.wake)
 }
 
+// AfterReturns calls f once the state has taken back all pops that are known to be undelivered. F must not block.
+func (t *Tracker) AfterReturns(f func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.after = append(t.after, f)
+	task.Signal(t.wake)
+}
+
+// callAfter needs the lock telling, so that no report is under way.
+func (t *Tracker) callAfter() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.missing) > 0 {
+		return
+	}
+	for _, f := range t.after {
+		f()
+	}
+	t.after = nil
+}
+
 // look asks the kernel about all replies that are on their way. It reports whether there is
 // more to do.
 func (t *Tracker) look() bool {
@@ -123,7 +145,7 @@ func (t *Tracker) look() bool {
 			delete(t.outputs, o)
 		}
 	}
-	return len(t.outputs)+len(t.arrived)+len(t.missing) > 0
+	return len(t.outputs)+len(t.arrived)+len(t.missing)+len(t.after) > 0
 }
 
 // Run tells the state of pops until ctx ends.
@@ -167,6 +189,7 @@ func (t *Tracker) unsettled() bool {
 func (t *Tracker) tell(ctx context.Context) bool {
 	t.telling.Lock()
 	defer t.telling.Unlock()
+	defer t.callAfter()
 	t.mu.Lock()
 	arrived, missing := cut(&t.arrived), cut(&t.missing)
 	t.mu.Unlock()

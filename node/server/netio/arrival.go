@@ -44,6 +44,13 @@ func (o *Output) Keep(bytes int) {
 	o.weigh()
 }
 
+// Keeps reports whether any bytes of Keep still count.
+func (o *Output) Keeps() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.kept > 0
+}
+
 // Mark watches the reply that was added last, under some numbers.
 func (o *Output) Mark(numbers []uint64) {
 	o.mu.Lock()

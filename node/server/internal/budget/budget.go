@@ -182,6 +182,11 @@ func (b *Budget) mayPass(use Use) bool {
 		first.Total() <= min(max(first.Get(Replies), first.Get(Expected)), b.Limit())
 }
 
+// passesUpload reports whether a worker gets the second overdraft for a pop, because the first is with what is still arriving.
+func (b *Budget) passesUpload(a *Account, use Use, bytes int64) bool {
+	return b.second == nil && b.overdraft.part != Whole && a.urgent.Load() && use == Expected && bytes < 2*b.Limit()
+}
+
 // available returns the limit for those who ask now.
 func (b *Budget) available() int64 {
 	switch limit := b.Limit(); {
@@ -202,7 +207,7 @@ func (b *Budget) grant(a *Account, use Use, bytes, available int64) bool {
 		b.overdraft = a
 	case a.part == Whole && b.overdraft.part != Whole && (use == Requests || use == Queue) && b.within()+a.growth(use, bytes) <= b.Limit():
 		// Under pressure it would wait for the overdraft, but an upload can keep that for any time.
-	case a.part != Quarter && b.mayPass(use):
+	case a.part != Quarter && b.mayPass(use), b.passesUpload(a, use, bytes):
 		b.second = a
 	default:
 		return false
