@@ -147,7 +147,7 @@ func (s *session) admitKept() error {
 		return s.take(budget.Queue, 0)
 	case bytes <= s.holds.queue || queue.advance(budget.Queue, bytes):
 		return nil
-	case s.tx.spooled.store(s):
+	case queue.maySpool() && s.tx.spooled.store(s):
 		s.holds.kept = s.tx.resident() + s.feeds.subs.bytes
 		return nil
 	}

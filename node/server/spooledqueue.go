@@ -22,7 +22,7 @@ type spooledQueue struct {
 
 // store moves the commands that a session has queued to the spool, and reports whether it could.
 func (q *spooledQueue) store(s *session) bool {
-	if s.srv.opts.Spool == nil || s.classic || len(s.tx.queue) == 0 {
+	if s.classic || len(s.tx.queue) == 0 {
 		return false
 	}
 	if q.file == nil {

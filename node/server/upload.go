@@ -55,9 +55,16 @@ func (u *upload) take(use budget.Use, n int) error {
 	return nil
 }
 
+// maySpool reports whether the upload may go to disk. In a crowd only a worker's may: each file takes memory in the
+// kernel, and the connections may have all that is left.
+func (u *upload) maySpool() bool {
+	srv := u.s.srv
+	return srv.opts.Spool != nil && (u.part == budget.Whole || srv.usage.Small() >= budget.Small/4)
+}
+
 // divert reports whether the request at hand goes to the spool. It gets one try.
 func (u *upload) divert() bool {
-	if u.file != nil || u.s.srv.opts.Spool == nil || !u.s.reader.Divert(u) {
+	if u.file != nil || !u.maySpool() || !u.s.reader.Divert(u) {
 		return false
 	}
 	u.file = u.s.srv.opts.Spool.NewFile(u.part == budget.Whole)

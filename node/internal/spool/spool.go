@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	maxFiles = 1024    // each takes a descriptor
+	maxFiles = 256     // each takes a descriptor, and memory in the kernel
 	maxCalls = 4       // to the file system at one time, since each takes a thread
 	maxRead  = 1 << 20 // bytes in one call
 	// ownWeight is how many more times a file counts its own size. So large ones stop first, and leave space for small ones.
 	ownWeight = 3
 	// maxDirty is how many bytes files may leave unsynced. Those count against the cgroup's memory.
-	maxDirty = 32 << 20
+	maxDirty = 16 << 20
 )
 
 // ErrFull means that the spool has no disk space or no file left.
