@@ -54,7 +54,7 @@ func (g *Group) Transfer(ctx context.Context, to string) error {
 	inFlight, cancel := context.WithTimeout(ctx, max(DiskTimeout, g.timeouts.now()))
 	defer cancel()
 	if g.proposing.LockContext(inFlight) != nil {
-		return errors.New("a pending write is taking too long; try again")
+		return errors.New("a pending write takes too long; try again")
 	}
 	defer g.proposing.Unlock()
 	held, cancel := context.WithTimeout(ctx, g.timeouts.now())
