@@ -262,6 +262,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 		}
 		tx.DB, tx.WorkLimit, tx.Skip, tx.Woken, tx.Admitted = head.db, head.workLimit, false, false, false
 		tx.Worker, tx.Borrows, tx.Starts = head.worker, head.borrows, head.starts
+		tx.Terms = exec.Terms{Waits: head.waits, Brief: head.brief}
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
 		}
@@ -296,6 +297,11 @@ func (s *State) applyEach(a *applying, tx *Tx, d *decoder, n uint64, replies []r
 		replies = append(replies, resp.Value{})
 		if err := s.applyAlone(a, tx, d, &replies[len(replies)-1]); err != nil {
 			return nil, false, err
+		}
+		if last := &replies[len(replies)-1]; last.Kind == resp.Error && (tx.Terms.Waits || tx.Terms.Brief) {
+			if _, ok := Postponed(*last); ok {
+				return postponeRest(d, n-1, replies), true, d.err
+			}
 		}
 	}
 	return replies, true, d.err

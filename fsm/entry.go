@@ -148,6 +148,9 @@ type Group struct {
 	// Starts says that the group is among the first of its connection, which may be that of a worker that has not popped yet.
 	// It may store or borrow more than others in a full cluster. It needs level 5.
 	Starts bool
+	// Waits has a request postponed while too many pops are unconfirmed for its own to be kept. Brief has one
+	// postponed if the group's replies would exceed 64 KiB. See Postponed. They need level 5.
+	Waits, Brief bool
 	// Turn is the client's place in the queue if it was blocked: the groups of a batch that
 	// have one are sorted by it. 0 means none. It is not encoded.
 	Turn uint64
@@ -170,6 +173,8 @@ const (
 	moreFlags    = 0x10 // a byte with these follows:
 	borrowGroup  = 0x01
 	startGroup   = 0x02
+	waitGroup    = 0x04
+	briefGroup   = 0x08
 )
 
 // Len returns the number of commands.
@@ -222,13 +227,19 @@ func (g *Group) From(n int) *Group {
 	for range n {
 		d.skip()
 	}
-	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, Borrows: g.Borrows, Starts: g.Starts, buf: d.b, n: g.n - n}
+	return g.part(d.b, g.n-n)
 }
 
 // Until returns a group with the first n commands. It shares g's memory.
 func (g *Group) Until(n int) *Group {
 	end := len(g.buf) - g.From(n).Size()
-	return &Group{Atomic: g.Atomic, Yields: g.Yields, WorkLimit: g.WorkLimit, Worker: g.Worker, Borrows: g.Borrows, Starts: g.Starts, buf: g.buf[:end:end], n: n}
+	return g.part(g.buf[:end:end], n)
+}
+
+func (g *Group) part(buf []byte, n int) *Group {
+	part := *g
+	part.Turn, part.Rides, part.buf, part.n = 0, false, buf, n
+	return &part
 }
 
 // MaxGroupHeader is the most bytes that Append adds to the Size of a group without a WorkLimit.
@@ -250,6 +261,12 @@ func (g *Group) Append(dst []byte, db int) []byte {
 	if g.Starts {
 		head, more = head|moreFlags, more|startGroup
 	}
+	if g.Waits {
+		head, more = head|moreFlags, more|waitGroup
+	}
+	if g.Brief {
+		head, more = head|moreFlags, more|briefGroup
+	}
 	if g.WorkLimit > 0 {
 		dst = binary.AppendUvarint(append(dst, head|limitedGroup), uint64(g.WorkLimit))
 	} else {
@@ -269,6 +286,8 @@ type groupHeader struct {
 	worker    bool
 	borrows   bool
 	starts    bool
+	waits     bool
+	brief     bool
 	workLimit int
 }
 
@@ -287,6 +306,7 @@ func (d *decoder) group(at uint64) (h groupHeader, commands uint64) {
 	if head&moreFlags != 0 && level.WaitingPushes.On(at) {
 		more := d.byte()
 		h.borrows, h.starts, head = more&borrowGroup != 0, more&startGroup != 0, head&^moreFlags
+		h.waits, h.brief = more&waitGroup != 0, more&briefGroup != 0
 	}
 	if commands = d.uvarint(); head >= Databases {
 		d.fail()

@@ -28,6 +28,7 @@ var (
 	FeatureLinkSource     = level.LinkSource
 	FeatureFeedIdentity   = level.FeedIdentity
 	FeatureDiskAllowance  = level.DiskAllowance
+	FeatureClientShares   = level.ClientShares
 	FeatureWaitingPushes  = level.WaitingPushes
 	FeatureSentinelGroups = level.SentinelGroups
 )

@@ -19,6 +19,7 @@ var errorTexts = map[ErrorID]string{
 	"entry-skipped":    "ERR this request was left out by an operator, since it ended the nodes that applied it",
 	"entry-skipped+":   "ERR this request had no effect: an operator skipped its log entry with --skip-entry",
 	"crowded-read":     "ERR the read needs memory that data take",
+	"postponed":        "ERR the request has to wait for … bytes in size classes …",
 	"heavy-read":       "ERR the reply is not a light one",
 	"interrupted-read": "ERR the read was interrupted",
 	"large-dropped":    "ERR command not carried out: …",

@@ -199,7 +199,7 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 	}
 	number := s.popNumber(b.row, b.args)
 	group.AddPop(number, b.row.command, b.args, b.typed)
-	replies, index, err := b.propose(group)
+	replies, index, err := b.propose(group, number != 0)
 	switch {
 	case errors.Is(err, ErrNoLeader):
 		return resp.Nil, nil
@@ -232,12 +232,14 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 }
 
 // propose is Backend.Write, once there is memory for what the client is likely to get.
-func (b *blocked) propose(group *fsm.Group) (replies []resp.Value, index uint64, err error) {
+func (b *blocked) propose(group *fsm.Group, numbered bool) (replies []resp.Value, index uint64, err error) {
 	s := b.s
 	group.WorkLimit, group.Worker, group.Yields = s.workLimit(), s.isWorker(), true
-	for deferred := false; len(replies) == 0 && err == nil; deferred = true {
-		if err = s.expect(b.question, deferred); err == nil {
+	turn := replyTurn{pops: numbered, onlyPops: true}
+	for len(replies) < group.Len() && err == nil {
+		if err = turn.await(s, group, b.question); err == nil {
 			replies, index, err = s.srv.opts.Backend.Write(s.ctx, s.who.db, group)
+			replies = turn.accept(group, replies)
 		}
 	}
 	if err != nil || nullOf(replies[len(replies)-1]) { // an empty queue says nothing about its jobs

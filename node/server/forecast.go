@@ -1,7 +1,6 @@
 package server
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -49,29 +48,6 @@ func (r *row) about(args [][]byte) (script, key []byte) {
 		return nil, nil
 	}
 	return c.Script, c.Key
-}
-
-// expect waits for the memory that the replies to some writes are likely to need. Deferred says that they
-// were handed back because others in their batch had large replies. The error ends the session.
-func (s *session) expect(question func() budget.Question, deferred bool) error {
-	if s.srv.forecast.Idle() && !deferred && !s.srv.usage.Exceeded() {
-		return nil
-	}
-	q, limit := question(), s.srv.usage.Limit()
-	if q.Commands == 0 || limit == 0 {
-		return nil
-	}
-	size, known := s.srv.forecast.Expect(q)
-	switch {
-	case known:
-		size *= replyCopies
-	case deferred || s.srv.usage.Surprised():
-		size = max(limit/2, budget.Small)
-	}
-	if size < int64(s.srv.usage.Small()) {
-		return nil
-	}
-	return s.take(budget.Expected, int(min(size+int64(s.out.Len()), max(limit, limit+1), math.MaxInt)))
 }
 
 // hold counts the replies to some writes instead of what was expected, and returns their size.

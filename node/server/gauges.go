@@ -166,7 +166,7 @@ func (s *session) describe() string {
 		int64(now.Sub(s.who.born).Seconds()), g.idleSeconds(now), s.flags(),
 		s.who.db, g.sub.Load(), g.psub.Load(), g.ssub.Load(), g.queued(), len(g.watchedKeys()),
 		unread, buffer-unread, args, g.queue.Load(), min(unsent, netio.FlushAt), overflow, overflow,
-		sessionBytes+buffer+args+g.queue.Load()+unsent+s.usage.Get(budget.Channels),
+		sessionBytes+buffer+args+g.queue.Load()+max(unsent, s.usage.Get(budget.Replies))+s.usage.Get(budget.Channels),
 		last, s.who.user, g.redirect.Load(), proto, s.who.libName, s.who.libVer, g.in.Load(), s.out.Sent(), g.ran.Load(),
 		g.reads.Load(), g.pipelines.Commands.Load(), g.pipelines.Count.Load(), s.srv.opts.Name, s.waitsFor())
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // This file has sessions wait for the memory of their requests, and ends clients that keep others
-// waiting. For replies see read.go and forecast.go. DESIGN.md has the reasons.
+// waiting. For replies see read.go and replyturn.go. DESIGN.md has the reasons.
 
 // holdings are what a session knows of its client's memory, besides its account.
 type holdings struct {
@@ -43,11 +43,16 @@ func (s *session) take(use budget.Use, n int) error {
 	if s.tryTake(use, n) {
 		return nil
 	}
+	return s.takeUntil(use, n, s.ctx.Done())
+}
+
+// takeUntil is the wait of take. It fails if cancel fires.
+func (s *session) takeUntil(use budget.Use, n int, cancel <-chan struct{}) error {
 	if err := s.out.Flush(); err != nil {
 		return err
 	}
 	began := time.Now()
-	if !s.takeUnless(use, n, s.ctx.Done()) {
+	if !s.takeUnless(use, n, cancel) {
 		return net.ErrClosed
 	}
 	s.call.waited += time.Since(began)

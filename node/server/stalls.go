@@ -19,13 +19,43 @@ type stallWatch struct {
 	srv    *Server
 	ended  time.Time // when a client was last ended that had stalled for the whole timeout
 	unread uint64    // clients that their outputs had ended by then
+	full   time.Time // since when pops have had to wait for others
+	slow   reminder
 }
 
-// check ends at most one client.
 func (w *stallWatch) check() {
 	if n := w.srv.counts.Silent.Load(); n != w.unread {
 		w.unread, w.ended = n, time.Now()
 	}
+	w.checkPops()
+	w.checkMemory()
+}
+
+// checkPops ends stalled clients with unconfirmed pops, if clients of any node may be waiting for those.
+func (w *stallWatch) checkPops() {
+	if w.srv.opts.Hold().FullPops == 0 {
+		w.full = time.Time{}
+		return
+	}
+	if w.full.IsZero() {
+		w.full = time.Now()
+	}
+	timeout := w.srv.opts.WriteTimeout
+	if time.Since(w.full) > timeout/briefWait && w.slow.remind() {
+		w.srv.log.Warn("pops wait until slow workers have received their jobs; CLIENT LIST shows those by tot-mem")
+	}
+	for _, se := range w.srv.conns.list() {
+		stalled, _ := se.out.Stalled()
+		again := time.Since(w.ended) < timeout && stalled >= timeout/briefStall && losesNothing(se)
+		if se.out.Marked() && (stalled >= timeout || again) {
+			w.ended = time.Now()
+			se.endFor(counters.EndedByMemory)
+		}
+	}
+}
+
+// checkMemory ends at most one client.
+func (w *stallWatch) checkMemory() {
 	timeout, blocked := w.srv.opts.WriteTimeout, w.srv.usage.Blocked()
 	if blocked <= timeout/briefWait {
 		return

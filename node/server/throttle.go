@@ -102,12 +102,15 @@ func (tx *transaction) proposeOnce(s *session, db int, group *fsm.Group) (replie
 	}
 	lua := slices.ContainsFunc(tx.queue, func(q queued) bool { return runsLua(q.row) })
 	group.Yields = group.Atomic
-	for deferred := false; len(replies) == 0 && err == nil; deferred = true {
-		if err := s.expect(tx.question, deferred); err != nil {
+	turn := replyTurn{pops: len(tx.pops) > 0, firm: !group.Atomic}
+	turn.onlyPops = turn.pops && !slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.outlastsClient() })
+	for len(replies) == 0 && err == nil {
+		if err := turn.await(s, group, tx.question); err != nil {
 			return nil, 0, err
 		}
 		ran := s.srv.throttled("EXEC", identify, func() (overran, known bool) {
 			replies, index, err = s.propose(db, group, lua)
+			replies = turn.accept(group, replies)
 			return slices.ContainsFunc(replies, fsm.AtLimit), len(replies) > 0
 		})
 		if !ran {
@@ -132,7 +135,7 @@ type pipeline struct {
 	bytes       int                // of replies
 	index       uint64
 	refused     int
-	deferred    bool      // the log has handed rest back
+	turn        replyTurn // of rest
 	wait        spaceWait // of the last command
 }
 
@@ -144,7 +147,10 @@ func (p *pipeline) done() int { return p.answered + len(p.replies) }
 func (p *pipeline) propose() error {
 	s := p.s
 	for p.done() < p.whole.Len() && (p.bytes < s.srv.usage.Small() || s.feeds.tracking.On) {
-		if err := s.expect(func() budget.Question { return p.question(p.rest.Len()) }, p.deferred); err != nil {
+		if p.turn.postponed && len(p.replies) > 0 { // it may wait for these to be confirmed
+			break
+		}
+		if err := p.turn.await(s, p.rest, func() budget.Question { return p.question(p.rest.Len()) }); err != nil {
 			return err
 		}
 		switch err := p.advance(); {
@@ -187,6 +193,7 @@ func (p *pipeline) proposeAll(g *fsm.Group) error {
 	if err != nil {
 		return err
 	}
+	replies = p.turn.accept(g, replies)
 	for i := range min(len(replies), g.Len()) {
 		if at := p.done() + i; replies[i].Kind == resp.Error && fsm.AtLimit(replies[i]) {
 			t.Overran(p.identify()[at], time.Since(began))
@@ -194,7 +201,6 @@ func (p *pipeline) proposeAll(g *fsm.Group) error {
 			t.Succeeded(p.identify()[at])
 		}
 	}
-	p.deferred = len(replies) < g.Len()
 	p.add(replies, index)
 	return nil
 }
@@ -203,7 +209,9 @@ func (p *pipeline) proposeSuspect() (err error) {
 	s, request := p.s, p.identify()[p.done()]
 	replies, index := []resp.Value{errThrottled}, uint64(0)
 	ran := s.srv.throttled(s.writes.rows[p.done()].Name, func() throttle.Request { return request }, func() (overran, known bool) {
-		replies, index, err = s.propose(s.who.db, p.rest.Until(1), s.writes.lua)
+		one := p.rest.Until(1)
+		replies, index, err = s.propose(s.who.db, one, s.writes.lua)
+		replies = p.turn.accept(one, replies)
 		return slices.ContainsFunc(replies, fsm.AtLimit), len(replies) > 0
 	})
 	if !ran {

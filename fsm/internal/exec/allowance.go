@@ -11,6 +11,7 @@ type diskWrites struct {
 // BeginWrite is BeginRequest for a request of an entry, whose earlier ones have written so many bytes.
 func (tx *Tx) BeginWrite(earlier int) {
 	tx.BeginRequest()
+	tx.Terms.begin(&tx.st.Deliveries)
 	tx.writes = diskWrites{tx.st.Keys.Written(), earlier}
 }
 

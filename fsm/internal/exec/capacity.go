@@ -76,6 +76,11 @@ func (tx *Tx) BeginActivity(single bool) {
 // Judge returns a limits.Rejection if the request that has just run is refused for lack of memory or disk space,
 // else nil. What nodes do for themselves, such as returning pops, may begin a shortage of any size.
 func (tx *Tx) Judge(byNode bool) (why any) {
+	if (tx.Terms.Waits || tx.Terms.Brief) && !byNode {
+		if why = tx.Terms.judge(tx.st, tx.Replied); why != nil {
+			return why
+		}
+	}
 	switch s := tx.st; {
 	case byNode && s.Entry.pinned.bytes > 0:
 		s.Entry.pinned.draw(s, s.Keys.Pinned())

@@ -10,7 +10,7 @@ import (
 )
 
 // Limits of what is kept. What is popped past them is not kept, and does not return. From level 5 on, the
-// bytes may be the clients' share of the smallest node if that is more.
+// bytes may be the clients' share of the smallest node if that is more, and a request that can wait has them to itself.
 const (
 	maxDeliveries    = 100_000
 	maxDeliveryBytes = 64 << 20 // of elements and keys, with value.Overhead for each element
@@ -37,8 +37,13 @@ type Delivery struct {
 // Deliveries are in the order in which they were applied. Frozen views and savepoints share the
 // list: it is appended to, or replaced by another.
 type Deliveries struct {
-	List  []Delivery
-	Bytes int
+	List []Delivery
+	Unconfirmed
+}
+
+func (all *Deliveries) keep(p *Delivery, bytes int) {
+	all.List = append(all.List, *p)
+	all.add(bytes, 1)
 }
 
 func (p *Delivery) bytes() int {
@@ -69,7 +74,7 @@ func (tx *Tx) TrackPop(key []byte, front bool, elems []resp.Value, items []value
 		p.Key = string(key)
 	}
 	if bytes := p.bytes(); tx.deliveryFits(bytes) {
-		all.List, all.Bytes = append(all.List, p), all.Bytes+bytes
+		all.keep(&p, bytes)
 	}
 }
 
@@ -87,10 +92,10 @@ func (tx *Tx) TracksPop(key []byte, bytes func() int) bool {
 // deliveryFits reports whether one more delivery of so many bytes can be kept.
 func (tx *Tx) deliveryFits(bytes int) bool {
 	all, most := &tx.st.Deliveries, maxDeliveryBytes
-	if all.Bytes+bytes > most && tx.Has(level.ClientShares) {
+	if bytes += all.Bytes - tx.Terms.before.Bytes; bytes > most && tx.Has(level.ClientShares) {
 		most = max(most, cost.ClientShare.Of(settings.NodeMemoryOf(tx.st.Settings)))
 	}
-	return len(all.List) < maxDeliveries && all.Bytes+bytes <= most
+	return len(all.List) < tx.Terms.pops+maxDeliveries && bytes <= most
 }
 
 // ForgetPops removes the pops for which chosen returns true, and returns how many they were.
@@ -100,7 +105,7 @@ func (tx *Tx) ForgetPops(chosen func(*Delivery) bool) int {
 	left := make([]Delivery, 0, len(all.List)*5/4) // as many are likely to follow
 	for i := range all.List {
 		if p := &all.List[i]; chosen(p) {
-			all.Bytes -= p.bytes()
+			all.add(p.bytes(), -1)
 		} else {
 			left = append(left, *p)
 		}
@@ -181,7 +186,7 @@ func (all *Deliveries) Decode(d *value.Decoder, at uint64) {
 		d.Fail("second list of pops")
 	}
 	n := d.Uvarint()
-	if n == 0 || n > maxDeliveries {
+	if n == 0 || n > maxDeliveries && !level.ClientShares.On(at) {
 		d.Fail("list of pops that is empty or too long")
 	}
 	for ; n > 0 && d.Err == nil; n-- {
@@ -204,6 +209,6 @@ func (all *Deliveries) Decode(d *value.Decoder, at uint64) {
 		if end > endNone || p.DB >= keyspace.Databases || p.ID == 0 || len(p.Elems)+len(p.Items) == 0 {
 			d.Fail("pop that is wrong")
 		}
-		all.List, all.Bytes = append(all.List, p), all.Bytes+p.bytes()
+		all.keep(&p, p.bytes())
 	}
 }

@@ -43,6 +43,7 @@ type Tx struct {
 	Starts   bool            // see fsm.Group.Starts
 	Activity limits.Activity // of the request, during a shortage
 
+	Terms  Terms
 	writes diskWrites
 
 	Fault error // why this node must stop

@@ -70,7 +70,7 @@ var (
 
 	NewCommands    = since(5, nodes, "Commands that are new since level 4 exist.")
 	LinkSource     = since(5, writes, "A link remembers its primary, and stops instead of replacing the data with another's.")
-	ClientShares   = since(5, writes, "Large writes and undelivered pops are limited by the nodes' memory.")
+	ClientShares   = since(5, writes, "Large writes and undelivered pops are limited by the nodes' memory, and pops beyond that wait.")
 	FeedIdentity   = since(5, writes, "A recovered cluster begins a new replication stream.")
 	KeptLibraries  = since(5, writes, "A restore without FORCE does not drop function libraries.")
 	MemoryShares   = since(5, writes, "A request may hold what the data leave of their shares of memory, and is checked from its start.")

@@ -1,6 +1,9 @@
 package limits
 
-import "github.com/trivetdb/trivet/fsm/internal/level"
+import (
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/level"
+)
 
 // The shares of the headroom, in eighths. A request is accepted until the data have grown by its share. What would lose a
 // job gets more than what would lose a result, so results cannot crowd it out. Other numbers need a new level.
@@ -96,6 +99,8 @@ type Hold struct {
 	// DiskGrown is by how many bytes the data have grown since then, and DiskLeft how many more workers' results may take.
 	DiskGrown, DiskLeft int64
 	InTransit           int64 // Transit.Bytes
+	// FullPops are the sizes of pops that have to wait for others to be confirmed, in any cluster.
+	FullPops cost.ClassSet
 }
 
 // Hold returns the present Hold.

@@ -17,7 +17,7 @@ type arrival struct {
 
 	kept     int      // bytes that count until their replies have arrived; see Keep
 	unmarked int      // those among them that belong to the next mark
-	taken    progress // of the kernel's offset, while a written reply keeps any
+	taken    progress // of the kernel's offset, while a written reply has not arrived
 }
 
 // A mark is the end of a reply in the stream to the client. It is an offset in the plain stream
@@ -107,9 +107,11 @@ func (o *Output) Arrived() (numbers []uint64) {
 		numbers, o.kept = append(numbers, o.marks[n].number), o.kept-o.marks[n].kept
 	}
 	if o.kept < kept {
-		o.taken = progress{}
 		o.weigh()
-	} else if kept > 0 {
+	}
+	if n > 0 {
+		o.taken = progress{}
+	} else {
 		o.taken.stalled(got)
 	}
 	o.marks, o.written = slices.Delete(o.marks, 0, n), o.written-n

@@ -56,7 +56,7 @@ func (o *Output) Stalled() (d time.Duration, waiting bool) {
 	switch {
 	case o.stall.timer != nil:
 		return time.Since(o.stall.since), true
-	case o.kept == 0 || o.written == 0:
+	case o.written == 0:
 		return 0, false
 	case o.taken.since.IsZero():
 		return 0, true

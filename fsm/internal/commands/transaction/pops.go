@@ -35,13 +35,13 @@ func txPop(tx *exec.Tx, args [][]byte) resp.Value {
 	if c.Pops {
 		return tx.Call(c, args[2:])
 	}
-	before, mark := tx.Store().Deliveries, tx.Store().Mark()
+	before, changes := tx.Store().Deliveries, tx.Store().Changes
 	v := c.Run(tx, args[2:])
 	kept := len(tx.Store().Deliveries.List) > len(before.List) && !tx.Mixed && replyShows(tx, v, tx.Store().Deliveries.List[len(before.List):])
 	if !kept {
 		tx.Store().Deliveries = before
 	}
-	if (kept || tx.Took && !tx.Mixed) && tx.Has(level.WaitingPushes) && tx.Store().Wrote(mark) {
+	if (kept || tx.Took && !tx.Mixed) && tx.Has(level.WaitingPushes) && tx.Store().Changes != changes {
 		tx.Store().Transit.Take(&v, tx.DB, tx.Now)
 	}
 	if !kept && tx.Took && tx.Has(level.WaitingPushes) {

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 	"unsafe"
+
+	"github.com/trivetdb/trivet/fsm/cost"
 )
 
 // A Use is one of the things that a client makes its node hold.
@@ -225,7 +227,9 @@ func (a *Account) set(use Use, bytes int64) {
 		a.budget.addMessages(grown)
 		return
 	}
-	a.total.Add(grown)
+	total := a.total.Add(grown)
+	a.budget.classes[cost.SizeClass(int(total-grown))] -= total - grown
+	a.budget.classes[cost.SizeClass(int(total))] += total
 	a.budget.add(grown)
 }
 

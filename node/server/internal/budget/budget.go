@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/trivetdb/trivet/fsm/cost"
 )
 
 // unforeseen is how many times the limit may be taken by what cannot wait: by messages, and by replies
@@ -28,9 +30,10 @@ type Budget struct {
 	mu        sync.Mutex // guards what follows, and the accounts
 	messages  int64      // bytes
 	shared    map[*byte]int
-	overdraft *Account  // nil if nobody has it; then nobody waits
-	second    *Account  // has an overdraft beside a reader's; see mayPass
-	queue     []*waiter // in the order of their turns
+	overdraft *Account                // nil if nobody has it; then nobody waits
+	second    *Account                // has an overdraft beside a slow client's; see mayPass and passesUpload
+	classes   [cost.SizeClasses]int64 // the accounts' totals, by their size
+	queue     []*waiter               // in the order of their turns
 }
 
 // A waiter wants so many bytes for a use.
@@ -179,12 +182,22 @@ func (b *Budget) overdraws(a *Account) bool { return a == b.overdraft || a == b.
 func (b *Budget) mayPass(use Use) bool {
 	first := b.overdraft
 	return b.second == nil && (use == Requests || use == Queue) &&
-		first.Total() <= min(max(first.Get(Replies), first.Get(Expected)), b.Limit())
+		first.Total() <= min(max(first.Get(Replies), first.Get(Expected)), 2*b.Limit()-1)
 }
 
 // passesUpload reports whether a worker gets the second overdraft for a pop, because the first is with what is still arriving.
 func (b *Budget) passesUpload(a *Account, use Use, bytes int64) bool {
 	return b.second == nil && b.overdraft.part != Whole && a.urgent.Load() && use == Expected && bytes < 2*b.Limit()
+}
+
+// inReserve reports whether an account may have so many bytes because few others of that size have any.
+func (b *Budget) inReserve(a *Account, total, available int64) bool {
+	class := cost.SizeClass(int(total))
+	others := b.classes[class]
+	if class == cost.SizeClass(int(a.Total())) {
+		others -= a.Total()
+	}
+	return total <= available/4 && others < available/16
 }
 
 // available returns the limit for those who ask now.
@@ -205,6 +218,7 @@ func (b *Budget) grant(a *Account, use Use, bytes, available int64) bool {
 	case b.overdraws(a) || b.within()+a.growth(use, bytes) <= a.part.of(available):
 	case b.overdraft == nil:
 		b.overdraft = a
+	case a.part == Whole && b.inReserve(a, a.Total()+a.growth(use, bytes), available):
 	case a.part == Whole && b.overdraft.part != Whole && (use == Requests || use == Queue) && b.within()+a.growth(use, bytes) <= b.Limit():
 		// Under pressure it would wait for the overdraft, but an upload can keep that for any time.
 	case a.part != Quarter && b.mayPass(use), b.passesUpload(a, use, bytes):

@@ -47,7 +47,7 @@ func TestNobodyWaitsForEver(t *testing.T) {
 					over.Store(true)
 				}
 				b.mu.Lock()
-				if b.within() > int64(limit) {
+				if b.within() > int64(limit)*7/4 { // with the reserves of the size classes
 					t.Errorf("all but one hold %d of %d bytes", b.within(), limit)
 				}
 				b.mu.Unlock()

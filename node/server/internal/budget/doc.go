@@ -4,5 +4,8 @@
 // That one has the overdraft: it may grow by any amount and never waits, so it can always finish, whatever
 // the others hold while they wait. When it fits again, the overdraft goes to whoever has waited longest.
 //
+// Slow clients keep their memory for any time, so two things go beyond the limit: a small reserve for each size
+// class, and a second overdraft, by which requests pass slow readers and pops pass slow uploads.
+//
 // A [Forecast] guesses the size of replies that must have their memory before they exist.
 package budget

@@ -1,0 +1,99 @@
+package exec
+
+import (
+	"strconv"
+
+	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// Only the state knows how much a request returns, and how much the clients of all nodes have yet to receive. So a
+// node can set terms, and a request that exceeds them is undone. The node sends it again when there is room.
+
+const (
+	// leastPopRoom is the least bytes of unconfirmed pops at which others wait.
+	leastPopRoom = 48 << 20
+	// classReserve is the part of that room which a size class may always use.
+	classReserve = 8
+	// crowdedPops is the number of unconfirmed pops at which all others wait. One request cannot reach it.
+	crowdedPops = maxDeliveries * 5 / 4
+	// briefReplies is the bytes that a Brief group may return.
+	briefReplies = 64 << 10
+)
+
+// Terms are those of the running group.
+type Terms struct {
+	Waits, Brief bool // see fsm.Group
+
+	replied int         // by its requests so far
+	before  Unconfirmed // when the running request began
+	pops    int         // how many they were
+}
+
+// Unconfirmed counts the bytes of Deliveries.
+type Unconfirmed struct {
+	Bytes   int
+	classes [cost.SizeClasses]int
+}
+
+// add counts a delivery, or with a sign of -1 ends that.
+func (u *Unconfirmed) add(bytes, sign int) {
+	u.Bytes += sign * bytes
+	u.classes[cost.SizeClass(bytes)] += sign * bytes
+}
+
+// Full returns the size classes whose pops have to wait. That does not depend on the next pop, so none starves.
+func (u *Unconfirmed) Full(pops int, s *settings.Settings) (full cost.ClassSet) {
+	if pops < crowdedPops && u.Bytes < leastPopRoom {
+		return 0
+	}
+	room := max(leastPopRoom, cost.ClientShare.Of(settings.NodeMemoryOf(s)))
+	for class, bytes := range u.classes {
+		if pops >= crowdedPops || u.Bytes >= room && bytes >= room/classReserve {
+			full |= 1 << class
+		}
+	}
+	return full
+}
+
+func (t *Terms) begin(all *Deliveries) {
+	if t.Waits {
+		t.before, t.pops = all.Unconfirmed, len(all.List)
+	}
+}
+
+// judge returns a limits.Rejection if the request, whose replies have so many bytes, has to wait.
+func (t *Terms) judge(s *Store, replied int) (why any) {
+	p := Postponement{Bytes: replied}
+	if full := t.before.Full(t.pops, s.Settings); full != 0 {
+		for class, bytes := range s.Deliveries.classes {
+			if bytes > t.before.classes[class] {
+				p.Classes |= full & (1 << class)
+			}
+		}
+	}
+	if t.replied += replied; p.Classes == 0 && (!t.Brief || t.replied <= briefReplies) {
+		return nil
+	}
+	return limits.Rejection{Reply: spec.ErrorID("postponed").Reply(p.Bytes, int(p.Classes))}
+}
+
+// A Postponement says what a request needs that has exceeded its Terms.
+type Postponement struct {
+	Bytes   int           // of its replies
+	Classes cost.ClassSet // that were full
+}
+
+// Postponed reports whether a reply is a Postponement, and returns it.
+func Postponed(v resp.Value) (p Postponement, ok bool) {
+	parts := spec.ErrorID("postponed").Parts(v)
+	if parts == nil {
+		return p, false
+	}
+	bytes, err := strconv.ParseUint(parts[0], 10, 40)
+	classes, err2 := strconv.ParseUint(parts[1], 10, 8)
+	return Postponement{int(bytes), cost.ClassSet(classes)}, err == nil && err2 == nil
+}

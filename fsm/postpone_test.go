@@ -1,0 +1,74 @@
+package fsm_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// popAndCount has a numbered pop followed by a write that shows whether the rest of the group has run.
+func popAndCount(g *fsm.Group, number int, key string, script bool) *fsm.Group {
+	words := []string{"LPOP", key}
+	if script {
+		words = []string{"EVAL", "return redis.call('LPOP', KEYS[1])", "1", key}
+	}
+	g.AddPop(uint64(number), fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
+	g.Add(fsm.Lookup("INCR"), fsmtest.Bulks("INCR", "taken"), nil)
+	return g
+}
+
+func postponed(t *testing.T, replies []resp.Value) bool {
+	_, first := fsm.Postponed(replies[0])
+	if _, last := fsm.Postponed(replies[1]); first != last {
+		t.Fatalf("postponed in part: %.200v", replies)
+	}
+	return first
+}
+
+// However much is unconfirmed, a pop is either kept or postponed without effect. Jobs of another size pass.
+func TestPopsWaitForProtection(t *testing.T) {
+	const jobs = 8
+	c := &shortCluster{replicas: newReplicas(t, fsm.NewestLevel), now: 1000}
+	c.accepts("RPUSH q"+strings.Repeat(" "+strings.Repeat("j", 13<<20), 5), "RPUSH small a")
+	taken, numbers := 0, ""
+	for i := 1; i <= jobs; i++ {
+		g := popAndCount(&fsm.Group{Waits: true, Atomic: i%2 == 0}, i, "q", i%4 < 2)
+		if !postponed(t, c.apply(c.now, 0, g, "pop")) {
+			taken++
+		}
+		numbers += fmt.Sprint(" ", i)
+	}
+	if count := c.send("INCRBY taken 0").Int; taken != 4 || count != 4 || c.steady.Hold().FullPops == 0 {
+		t.Errorf("%d taken, %d counted, %+v", taken, count, c.steady.Hold())
+	}
+	if postponed(t, c.apply(c.now, 0, popAndCount(&fsm.Group{Waits: true}, jobs+1, "small", false), "small pop")) {
+		t.Error("a small job waits for large ones")
+	}
+	c.accepts("TX|UNDELIVERED" + numbers)
+	if left := c.send("LLEN q").Int; left != 5 || c.steady.Hold().FullPops != 0 {
+		t.Errorf("%d jobs are left, %+v", left, c.steady.Hold())
+	}
+	c.verify()
+}
+
+func TestBriefGroups(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	c := &shortCluster{replicas: newReplicas(t, fsm.NewestLevel), now: 1000}
+	for i := 1; i <= 40; i++ {
+		size := 3 << (10 + random.IntN(8))
+		c.accepts("DEL q", "RPUSH q "+strings.Repeat("j", size))
+		replies := c.apply(c.now, 0, popAndCount(&fsm.Group{Brief: true, Atomic: i%2 == 0}, i, "q", i%4 < 2), "pop")
+		needs, _ := fsm.Postponed(replies[0])
+		waits, left := postponed(t, replies), c.send("LLEN q").Int == 1
+		if waits != (size > 64<<10) || left != waits || waits && needs.Bytes < size {
+			t.Errorf("%d bytes: postponed %v for %+v, left %v", size, waits, needs, left)
+		}
+	}
+	c.verify()
+}

@@ -1,0 +1,141 @@
+package server
+
+import (
+	"context"
+	"math"
+	"net"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/server/internal/budget"
+	"github.com/trivetdb/trivet/resp"
+)
+
+const (
+	// popPoll is how often a postponed pop looks at this node's state.
+	popPoll = 10 * time.Millisecond
+	// leftPoll is how often a pop that waits looks whether its client is still there.
+	leftPoll = time.Second
+	// endlessPipeline is the bytes of further requests from which on a client's pops do not wait for protection.
+	// It may read nothing until it has sent everything, and so would wait for itself.
+	endlessPipeline = 1 << 20
+)
+
+// A replyTurn has some writes wait until there is room for what they return: in this node's memory for clients,
+// and among the cluster's unconfirmed pops. The zero value is for the first attempt.
+type replyTurn struct {
+	pops     bool // they have numbered pops
+	onlyPops bool // they are of no use once their client has left
+	firm     bool // they cannot be postponed
+
+	deferred  bool // the log has handed them back, because others in their batch had large replies
+	postponed bool // the state has undone the first of them
+	needs     fsm.Postponement
+}
+
+// outlastsClient reports whether a command is worth running for a client that has left.
+func (r *row) outlastsClient() bool { return r.command != nil && !r.Pops && r.Flags&spec.Read == 0 }
+
+// await waits for the turn, and sets the terms on which the group is sent. The error ends the session.
+func (t *replyTurn) await(s *session, g *fsm.Group, question func() budget.Question) error {
+	g.Waits, g.Brief = false, false
+	if t.deferred || !s.srv.forecast.Idle() || s.srv.usage.Exceeded() {
+		if err := t.reserve(s, g, question()); err != nil {
+			return err
+		}
+	}
+	if t.postponed {
+		if err := t.awaitPops(s); err != nil {
+			return err
+		}
+	}
+	g.Waits = t.pops && t.negotiable(s) && s.ahead.Len() < endlessPipeline
+	return nil
+}
+
+func (t *replyTurn) negotiable(s *session) bool {
+	return !t.firm && fsm.FeatureClientShares.On(s.srv.opts.Backend.Level())
+}
+
+// reserve waits for the memory that the replies are likely to need. If a wrong guess would be one too many, the
+// group goes ahead on the condition that they are small.
+func (t *replyTurn) reserve(s *session, g *fsm.Group, q budget.Question) error {
+	usage := s.srv.usage
+	limit := usage.Limit()
+	if q.Commands == 0 || limit == 0 {
+		return nil
+	}
+	size, known := s.srv.forecast.Expect(q)
+	if size = replyCopies * max(size, int64(t.needs.Bytes)); size < int64(usage.Small()) {
+		risky := t.deferred && !known || usage.Surprised()
+		if g.Brief = risky && t.negotiable(s); g.Brief || known || !risky {
+			return nil
+		}
+		size = max(limit/2, budget.Small)
+	}
+	n := int(min(size+int64(s.out.Len()), max(limit, limit+1), math.MaxInt))
+	if s.tryTake(budget.Expected, n) {
+		return nil
+	}
+	ctx, cancel := t.whileWanted(s)
+	defer cancel()
+	return s.takeUntil(budget.Expected, n, ctx.Done())
+}
+
+// awaitPops waits until the state is likely to accept the postponed pops.
+func (t *replyTurn) awaitPops(s *session) error {
+	if err := s.out.Flush(); err != nil {
+		return err
+	}
+	ctx, cancel := t.whileWanted(s)
+	defer cancel()
+	defer func(began time.Time) { s.call.waited += time.Since(began) }(time.Now())
+	for {
+		if s.out.Marked() && s.ahead.Len() < endlessPipeline && !s.ahead.Full() {
+			s.conn.SetReadDeadline(time.Now().Add(popPoll))
+			s.readAhead()
+			s.resetDeadline()
+		}
+		if task.Sleep(ctx, popPoll) != nil {
+			return net.ErrClosed
+		}
+		paused, _ := s.srv.pause.left() // a cutover must find no write behind its pause
+		if paused == "none" && (s.srv.opts.Hold().FullPops&t.needs.Classes == 0 || s.ahead.Len() >= endlessPipeline) {
+			return nil
+		}
+	}
+}
+
+// whileWanted returns a context that also ends once nobody would receive the pops. Clients that time out and come
+// back would otherwise fill the line.
+func (t *replyTurn) whileWanted(s *session) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(s.ctx)
+	if t.onlyPops {
+		go func() {
+			for task.Sleep(ctx, leftPoll) == nil {
+				if s.out.ClientLeft() || s.ending() {
+					cancel()
+				}
+			}
+		}()
+	}
+	return ctx, cancel
+}
+
+// accept returns the replies to those commands of a group that need not be sent again.
+func (t *replyTurn) accept(g *fsm.Group, replies []resp.Value) []resp.Value {
+	if len(replies) > 0 {
+		t.postponed, t.needs = false, fsm.Postponement{}
+	}
+	for n := len(replies); (g.Waits || g.Brief) && n > 0 && replies[n-1].Kind == resp.Error; n-- {
+		needs, ok := fsm.Postponed(replies[n-1])
+		if !ok {
+			break
+		}
+		t.postponed, t.needs, replies = true, needs, replies[:n-1]
+	}
+	t.deferred = len(replies) < g.Len()
+	return replies
+}

@@ -1,0 +1,82 @@
+package server
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+var popForms = []struct {
+	text    string
+	replies int
+}{
+	{"LPOP q\r\n", 1},
+	{"BLPOP q 0\r\n", 1},
+	{"LPOP q\r\nINCR n\r\n", 2},
+	{"MULTI\r\nLPOP q\r\nEXEC\r\n", 3},
+	{encoded("EVAL", "return redis.call('LPOP', 'q')", "0"), 1},
+}
+
+// Workers take more than the cluster can protect at once, and leave before they have read it.
+func TestSlowWorkersLoseNothing(t *testing.T) {
+	const jobs = 8
+	large := strings.Repeat(job, 24)
+	for _, form := range popForms {
+		synctest.Test(t, func(t *testing.T) {
+			f := startInMemory(t, Options{ClientMemory: 1 << 30}) // as if each were at a node of its own
+			var slow []*wire
+			for i := range jobs {
+				f.write("RPUSH", "q", large)
+				slow = append(slow, f.patientClient())
+				go io.WriteString(slow[i], form.text)
+				synctest.Wait()
+			}
+			for _, w := range slow {
+				w.Close()
+			}
+			time.Sleep(10 * time.Second)
+			if left := f.patientClient().exchange("LLEN q\r\n", 1).Int; left != jobs {
+				t.Errorf("%q: %d of %d jobs are left", form.text, left, jobs)
+			}
+		})
+	}
+}
+
+func TestSmallerJobsPassSlowWorkers(t *testing.T) {
+	for _, form := range popForms {
+		withTightMemory(t, func(t *testing.T, f *fixture) {
+			for i := range 8 {
+				f.write("RPUSH", fmt.Sprint(i), job+job)
+				fmt.Fprintf(f.patientClient(), "LPOP %d\r\n", i)
+				synctest.Wait()
+			}
+			for _, size := range []int{1, 30_000, 100_000} {
+				f.write("RPUSH", "q", job[:size])
+				began := time.Now()
+				f.patientClient().exchange(form.text, form.replies)
+				if took := time.Since(began); took > time.Second || !f.waits() {
+					t.Errorf("%q of %d bytes took %v, and others wait: %v", form.text, size, took, f.waits())
+				}
+			}
+			for _, se := range f.conns.list() {
+				se.kill()
+			}
+		})
+	}
+}
+
+// A client that reads nothing until it has sent everything must not wait for its own pops to be confirmed.
+func TestPipelineOfMorePopsThanAreKept(t *testing.T) {
+	for _, pops := range []int{150_000, 400_000} {
+		synctest.Test(t, func(t *testing.T) {
+			f := startInMemory(t, Options{})
+			f.write("RPUSH", strings.Fields("q"+strings.Repeat(" j", pops-1)+" last")...)
+			if v := f.patientClient().exchange(strings.Repeat("LPOP q\r\n", pops), pops); v.Str != "last" || f.ended() > 0 {
+				t.Errorf("the last of %d pops got %q", pops, v.Str)
+			}
+		})
+	}
+}

@@ -1,0 +1,46 @@
+//go:build pressure && linux
+
+package pressure
+
+import (
+	"fmt"
+	"io"
+	"time"
+)
+
+// slowWorkers has workers at all nodes leave in the middle of large jobs, at the pinned limit. Small jobs flow meanwhile.
+func slowWorkers(l *lab, c *client) {
+	const small = 100
+	jobs, sizes := scaled(9), []int{20e6, 12e6, 1e6}
+	for _, size := range sizes {
+		for range jobs {
+			c.must("RPUSH", size, text(size))
+		}
+	}
+	c.fill(small, 100, `redis.call('RPUSH', 'small', pad)`)
+	c.fillUp(1000, `redis.call('SET', pad .. i, 1)`)
+	var workers []*client
+	for i := range jobs * len(sizes) {
+		w := l.connectTo(l.Nodes[i%len(l.Nodes)])
+		workers = append(workers, w)
+		if err := w.Send(words("BLPOP", sizes[i/jobs], 0)); err != nil {
+			l.fatal("closed", "%v", err)
+		}
+		go func() { _, _ = io.CopyN(io.Discard, w, 1000) }() // some never get their turn
+	}
+	l.sleep(5 * time.Second)
+	for range small {
+		c.must("LPOP", "small")
+	}
+	for _, w := range workers {
+		w.Close()
+	}
+	for _, size := range sizes {
+		l.until("lost", *stall, func() error {
+			if left := c.must("LLEN", size).Int; left != int64(jobs) {
+				return fmt.Errorf("%d of %d jobs of %d bytes are left", left, jobs, size)
+			}
+			return nil
+		})
+	}
+}
