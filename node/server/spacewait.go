@@ -146,7 +146,9 @@ func (w *spaceWait) await(s *session, h heldWrite) (again bool, err error) {
 func (w *spaceWait) nextAttempt(s *session, h heldWrite, loan bool) func() bool {
 	hold := s.srv.opts.Hold
 	if loan {
-		return func() bool { return !h.pushes || !w.borrows || w.waited >= loanWait || !hold().Indebted }
+		return func() bool { // it keeps its memory meanwhile, so the waits of those in line would add up
+			return !h.pushes || !w.borrows || max(w.waited, s.srv.usage.Blocked()) >= loanWait || !hold().Indebted
+		}
 	}
 	soonest, latest, excess := w.waited+reclaimPause, w.waited+min(w.waited+reclaimPause, maxSpaceWait), hold().Excess
 	if !h.patient {

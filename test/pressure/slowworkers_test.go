@@ -11,7 +11,7 @@ import (
 // slowWorkers has workers at all nodes leave in the middle of large jobs, at the pinned limit. Small jobs flow meanwhile.
 func slowWorkers(l *lab, c *client) {
 	const small = 100
-	jobs, sizes := scaled(9), []int{20e6, 12e6, 1e6}
+	jobs, sizes := scaled(9), []int{24e6, 12e6, 1e6}
 	for _, size := range sizes {
 		for range jobs {
 			c.must("RPUSH", size, text(size))
