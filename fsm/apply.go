@@ -262,7 +262,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 		}
 		tx.DB, tx.WorkLimit, tx.Skip, tx.Woken, tx.Admitted = head.db, head.workLimit, false, false, false
 		tx.Worker, tx.Borrows, tx.Starts = head.worker, head.borrows, head.starts
-		tx.Terms = exec.Terms{Waits: head.waits, Brief: head.brief}
+		tx.Terms = exec.Terms{Waits: head.waits, Brief: head.brief, Single: head.atomic || n <= 2} // with TX|WOKEN
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
 		}

@@ -72,3 +72,23 @@ func TestBriefGroups(t *testing.T) {
 	}
 	c.verify()
 }
+
+// A pipeline is admitted or postponed as a whole, and a worker that takes one small job passes.
+func TestSmallPopsPassPipelines(t *testing.T) {
+	const each, rounds = 700, 4
+	c := &shortCluster{replicas: newReplicas(t, fsm.NewestLevel), now: 1000}
+	for round := range rounds {
+		c.accepts("RPUSH q" + strings.Repeat(" "+strings.Repeat("j", 30_000), each))
+		g := &fsm.Group{Waits: true}
+		for i := range each {
+			popAndCount(g, 2+round*each+i, "q", false)
+		}
+		replies := c.apply(c.now, 0, g, "pipeline")
+		if waits := postponed(t, []resp.Value{replies[0], replies[len(replies)-1]}); waits != (round == rounds-1) {
+			t.Errorf("pipeline %d waits: %v", round, waits)
+		}
+	}
+	if postponed(t, c.apply(c.now, 0, popAndCount(&fsm.Group{Waits: true}, 1, "q", false), "single pop")) {
+		t.Error("a single pop waits")
+	}
+}

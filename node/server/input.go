@@ -18,6 +18,7 @@ type source struct{ s *session }
 // the log together, and its replies leave in one system call.
 func (src source) Read(p []byte) (int, error) {
 	s := src.s
+	commands := int(s.pipelined)
 	s.endPipeline()
 	if s.ahead.Any() {
 		defer func() { s.usage.Set(budget.Requests, s.inputBytes()) }()
@@ -26,6 +27,7 @@ func (src source) Read(p []byte) (int, error) {
 	if err := s.submit(); err != nil {
 		return 0, err
 	}
+	s.writes.batch.answered(s, commands)
 	last := s.endsNow()
 	if last {
 		netio.Cork(s.conn)

@@ -102,3 +102,23 @@ func (s *Server) settleKilled() {
 	}()
 	<-ctx.Done()
 }
+
+// A popBatch tells the output which pops the client has sent in one pipeline.
+type popBatch struct{ open bool }
+
+// add is called before a reply with pops is marked.
+func (b *popBatch) add(s *session) {
+	if !b.open && (len(s.writes.pops) > 0 || s.reader.Buffered() > 0) {
+		b.open = true
+		s.out.BeginPipeline()
+	}
+}
+
+// answered is called when all commands of a read have their replies. A read of a few has not cut a pipeline.
+func (b *popBatch) answered(s *session, commands int) {
+	const few = 32
+	if b.open && (commands <= few || s.reader.Buffered() == 0 && !s.ahead.Any() && !s.out.HasInput()) {
+		b.open = false
+		s.out.EndPipeline()
+	}
+}

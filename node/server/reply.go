@@ -71,7 +71,10 @@ func (s *session) queueReply(v resp.Value) (int, error) {
 		s.srv.pops.Decide(false, popped...)
 		return 0, err
 	}
-	s.srv.pops.Watch(s.out, popped)
+	if len(popped) > 0 {
+		s.writes.batch.add(s)
+		s.srv.pops.Watch(s.out, popped)
+	}
 	return n, nil
 }
 

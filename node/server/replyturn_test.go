@@ -80,3 +80,23 @@ func TestPipelineOfMorePopsThanAreKept(t *testing.T) {
 		})
 	}
 }
+
+// A library discards half a pipeline, so all of it returns if the node ends a client that has stopped reading.
+func TestAbortedPipelineReturnsWhole(t *testing.T) {
+	const jobs = 40
+	for _, form := range popForms {
+		for _, between := range []string{"", "LLEN q\r\n"} {
+			synctest.Test(t, func(t *testing.T) {
+				f := startInMemory(t, Options{})
+				for range jobs {
+					f.write("RPUSH", "q", job)
+				}
+				f.patientClient().exchange(strings.Repeat(form.text+between, jobs), 10)
+				time.Sleep(time.Minute)
+				if left := f.patientClient().exchange("LLEN q\r\n", 1).Int; left != jobs {
+					t.Errorf("%q: %d of %d jobs are left", form.text+between, left, jobs)
+				}
+			})
+		}
+	}
+}

@@ -52,6 +52,7 @@ type writes struct {
 	sent   pipeline // the group that is being submitted; kept here to save an allocation
 	acked  uint64   // log index of the last write that the client was told of
 	burst  burst
+	batch  popBatch
 	pushed []byte // the key that the last write added elements to; empty for none
 }
 

@@ -27,10 +27,12 @@ const (
 // Terms are those of the running group.
 type Terms struct {
 	Waits, Brief bool // see fsm.Group
+	Single       bool // it is no pipeline
 
-	replied int         // by its requests so far
-	before  Unconfirmed // when the running request began
-	pops    int         // how many they were
+	admitted cost.ClassSet // a pipeline that has begun goes on, to the end of the entry
+	replied  int           // by its requests so far
+	before   Unconfirmed   // when the running request began
+	pops     int           // how many they were
 }
 
 // Unconfirmed counts the bytes of Deliveries.
@@ -50,7 +52,7 @@ func (u *Unconfirmed) Full(pops int, s *settings.Settings) (full cost.ClassSet) 
 	if pops < crowdedPops && u.Bytes < leastPopRoom {
 		return 0
 	}
-	room := max(leastPopRoom, cost.ClientShare.Of(settings.NodeMemoryOf(s)))
+	room := popRoom(s)
 	for class, bytes := range u.classes {
 		if pops >= crowdedPops || u.Bytes >= room && bytes >= room/classReserve {
 			full |= 1 << class
@@ -68,17 +70,33 @@ func (t *Terms) begin(all *Deliveries) {
 // judge returns a limits.Rejection if the request, whose replies have so many bytes, has to wait.
 func (t *Terms) judge(s *Store, replied int) (why any) {
 	p := Postponement{Bytes: replied}
-	if full := t.before.Full(t.pops, s.Settings); full != 0 {
+	if t.Waits && s.Deliveries.Bytes != t.before.Bytes {
+		var popped cost.ClassSet
 		for class, bytes := range s.Deliveries.classes {
 			if bytes > t.before.classes[class] {
-				p.Classes |= full & (1 << class)
+				popped |= 1 << class
 			}
 		}
+		if p.Classes = popped &^ t.admitted & t.before.Full(t.pops, s.Settings); p.Classes != 0 && t.slipsThrough(s) {
+			p.Classes = 0
+		}
+		t.admitted |= popped
 	}
 	if t.replied += replied; p.Classes == 0 && (!t.Brief || t.replied <= briefReplies) {
 		return nil
 	}
 	return limits.Rejection{Reply: spec.ErrorID("postponed").Reply(p.Bytes, int(p.Classes))}
+}
+
+// slipsThrough reports whether the request takes one small job or a few. Those may fill twice the room, so that
+// workers do not wait for pipelines.
+func (t *Terms) slipsThrough(s *Store) bool {
+	return t.Single && cost.SizeClass(max(s.Deliveries.Bytes-t.before.Bytes, 0)) == 0 &&
+		t.before.classes[0] < 2*popRoom(s.Settings) && t.pops < 2*crowdedPops
+}
+
+func popRoom(s *settings.Settings) int {
+	return max(leastPopRoom, cost.ClientShare.Of(settings.NodeMemoryOf(s)))
 }
 
 // A Postponement says what a request needs that has exceeded its Terms.

@@ -9,11 +9,12 @@ import (
 
 // An arrival watches which replies reach the client's kernel. Mark names those that matter.
 type arrival struct {
-	sent    atomic.Int64 // bytes that the connection has taken; changed under the lock
-	marks   []mark       // in order; not arrived yet
-	written int          // how many marks, from the first, belong to replies that it has taken in full
-	some    atomic.Bool  // there are marks
-	kernel  sendQueue
+	sent     atomic.Int64 // bytes that the connection has taken; changed under the lock
+	marks    []mark       // in order; not arrived yet
+	written  int          // how many marks, from the first, belong to replies that it has taken in full
+	some     atomic.Bool  // there are marks
+	kernel   sendQueue
+	pipeline pipeline
 
 	kept     int      // bytes that count until their replies have arrived; see Keep
 	unmarked int      // those among them that belong to the next mark
@@ -25,7 +26,8 @@ type arrival struct {
 type mark struct {
 	number uint64
 	end    int64
-	kept   int // bytes
+	kept   int  // bytes
+	more   bool // of its pipeline follow
 }
 
 const (
@@ -60,7 +62,7 @@ func (o *Output) Mark(numbers []uint64) {
 		end = math.MaxInt64 // it was dropped
 	}
 	for _, n := range numbers {
-		o.marks = append(o.marks, mark{n, end, o.unmarked})
+		o.marks = append(o.marks, mark{n, end, o.unmarked, o.pipeline.open})
 		o.unmarked = 0
 	}
 	o.some.Store(true)
@@ -103,8 +105,12 @@ func (o *Output) Arrived() (numbers []uint64) {
 		return nil
 	}
 	n, got, kept := 0, o.kernel.update(), o.kept
-	for ; n < o.written && o.marks[n].end <= got; n++ {
-		numbers, o.kept = append(numbers, o.marks[n].number), o.kept-o.marks[n].kept
+	for n < o.written && o.marks[n].end <= got {
+		n++
+	}
+	n = o.pipeline.count(o.marks, n)
+	for _, m := range o.marks[:n] {
+		numbers, o.kept = append(numbers, m.number), o.kept-m.kept
 	}
 	if o.kept < kept {
 		o.weigh()
@@ -122,7 +128,7 @@ func (o *Output) Arrived() (numbers []uint64) {
 	}
 	if o.written > 0 && !o.failed && o.kernel.silent(o.Timeout) {
 		o.TimedOut.Add(1)
-		o.fail()
+		o.giveUp()
 	}
 	return numbers
 }
@@ -150,6 +156,7 @@ func (o *Output) Settle(hurry func() bool) {
 func (o *Output) stopWriting() int64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.pipeline.ended = true
 	if len(o.marks) > 0 && o.writing {
 		o.fail()
 		for o.writing { // the write that is under way fails, and still has to be counted

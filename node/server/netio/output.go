@@ -420,10 +420,16 @@ func (o *Output) movement() <-chan struct{} {
 func (o *Output) GiveUp() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.giveUp()
+}
+
+// giveUp needs the lock.
+func (o *Output) giveUp() {
+	o.pipeline.givenUp = true
 	o.fail()
 }
 
-// fail is GiveUp for callers that hold the lock.
+// fail ends the connection, whoever is at fault. It needs the lock.
 func (o *Output) fail() {
 	if o.failed {
 		return

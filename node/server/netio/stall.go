@@ -41,9 +41,9 @@ func (o *Output) checkStall() {
 	if arrived := o.kernel.update(); arrived != s.arrived {
 		s.arrived, s.since = arrived, time.Now()
 	}
-	if time.Since(s.since) >= o.Timeout && (o.Patient == nil || !o.Patient()) {
+	if o.pipeline.stall(s.since) >= o.Timeout && (o.Patient == nil || !o.Patient()) {
 		o.TimedOut.Add(1)
-		o.fail()
+		o.giveUp()
 		return
 	}
 	s.timer.Reset(o.Timeout / stallChecks)
@@ -55,11 +55,11 @@ func (o *Output) Stalled() (d time.Duration, waiting bool) {
 	defer o.mu.Unlock()
 	switch {
 	case o.stall.timer != nil:
-		return time.Since(o.stall.since), true
+		return o.pipeline.stall(o.stall.since), true
 	case o.written == 0:
 		return 0, false
 	case o.taken.since.IsZero():
 		return 0, true
 	}
-	return time.Since(o.taken.since), true
+	return o.pipeline.stall(o.taken.since), true
 }

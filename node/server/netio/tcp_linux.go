@@ -29,6 +29,12 @@ func (s *tcpSocket) unsent() int {
 	return n
 }
 
+// unread returns how many bytes can be read, or 0 if the kernel does not say.
+func (s *tcpSocket) unread() int {
+	n, _ := s.queued(unix.SIOCINQ)
+	return n
+}
+
 func (s *tcpSocket) queued(request uint) (int, error) {
 	var n uint32
 	err := s.control(func(fd int) (err error) {

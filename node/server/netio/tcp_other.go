@@ -17,3 +17,4 @@ func (*tcpSocket) gotFIN() bool          { return false }
 func (*tcpSocket) limitUnsent(int)       {}
 func (*tcpSocket) closeWrite()           {}
 func (*tcpSocket) discardOnClose()       {}
+func (*tcpSocket) unread() int           { return 0 }
