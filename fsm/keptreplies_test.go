@@ -106,11 +106,13 @@ func TestPopsWithinShares(t *testing.T) {
 	m := fsmtest.New(t)
 	do := writerTo(m)
 	do("SETTINGS|SET", "node-memory", fmt.Sprint(1<<30))
-	do("EVAL", "local s = ('x'):rep(8e6) for i = 1, 14 do redis.call('RPUSH', 'l', s) end", "0")
-	for i := range 14 {
+	for range 2 {
+		do("EVAL", "local s = ('x'):rep(8e6) for i = 1, 13 do redis.call('RPUSH', 'l', s) end", "0")
+	}
+	for i := range 26 {
 		do("TX|POP", fmt.Sprint(i+1), "LPOP", "l")
 	}
-	if n := len(fsmtest.StoreOf(m.State).Deliveries.List); n != 12 {
+	if n := len(fsmtest.StoreOf(m.State).Deliveries.List); n != 25 {
 		t.Errorf("%d pops of 8 MB are kept", n)
 	}
 }

@@ -269,9 +269,8 @@ func TestIdleTimeoutKeepsRepliesDelivered(t *testing.T) {
 }
 
 // The server ends a connection in the middle of a long pipeline, which its client does not read
-// until later. Each job is then either with the client or in the list. At a limit they all return, because
-// a library would discard those that it has.
-func TestStalledPipelineIsSplitExactly(t *testing.T) {
+// until later. All jobs return, because a library would discard those that it has.
+func TestStalledPipelineReturns(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*workplace, *worker){
 		"CLIENT KILL":   (*workplace).clientKill,
@@ -330,10 +329,7 @@ func stallPipeline(t *testing.T, w *workplace, end func(*workplace, *worker)) {
 		}
 		got++
 	}
-	if w.counts.Silent.Load() > 0 {
-		got = 0
-	}
-	if left := length(); got+left != jobs || left == 0 && !w.path.proxy {
+	if left := length(); left != jobs && (!w.path.proxy || got != jobs || left != 0) {
 		t.Errorf("of %d jobs the client has %d, and the list %d", jobs, got, left)
 	}
 }

@@ -18,9 +18,8 @@ const (
 	popPoll = 10 * time.Millisecond
 	// leftPoll is how often a pop that waits looks whether its client is still there.
 	leftPoll = time.Second
-	// endlessPipeline is the bytes of further requests from which on a client's pops do not wait for protection.
-	// It may read nothing until it has sent everything, and so would wait for itself.
-	endlessPipeline = 1 << 20
+	// deafPops is how many replies to pops a client must have left unread to count as one that first sends everything.
+	deafPops = 1000
 )
 
 // A replyTurn has some writes wait until there is room for what they return: in this node's memory for clients,
@@ -51,7 +50,8 @@ func (t *replyTurn) await(s *session, g *fsm.Group, question func() budget.Quest
 			return err
 		}
 	}
-	g.Waits = t.pops && t.negotiable(s) && s.ahead.Len() < endlessPipeline
+	// A pipeline that has begun goes on: its pops are confirmed together, so it could wait for itself.
+	g.Waits = t.pops && t.negotiable(s) && (!s.writes.batch.open || t.needs.Classes != 0)
 	return nil
 }
 
@@ -93,16 +93,12 @@ func (t *replyTurn) awaitPops(s *session) error {
 	defer cancel()
 	defer func(began time.Time) { s.call.waited += time.Since(began) }(time.Now())
 	for {
-		if s.out.Marked() && s.ahead.Len() < endlessPipeline && !s.ahead.Full() {
-			s.conn.SetReadDeadline(time.Now().Add(popPoll))
-			s.readAhead()
-			s.resetDeadline()
-		}
 		if task.Sleep(ctx, popPoll) != nil {
 			return net.ErrClosed
 		}
+		t.firm = s.out.Unreceived() > deafPops // it would wait for itself
 		paused, _ := s.srv.pause.left() // a cutover must find no write behind its pause
-		if paused == "none" && (s.srv.opts.Hold().FullPops&t.needs.Classes == 0 || s.ahead.Len() >= endlessPipeline) {
+		if paused == "none" && (t.firm || s.srv.opts.Hold().FullPops&t.needs.Classes == 0) {
 			return nil
 		}
 	}
@@ -113,9 +109,13 @@ func (t *replyTurn) awaitPops(s *session) error {
 func (t *replyTurn) whileWanted(s *session) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	if t.onlyPops {
+		begun := s.writes.batch.open
 		go func() {
 			for task.Sleep(ctx, leftPoll) == nil {
 				if s.out.ClientLeft() || s.ending() {
+					if begun {
+						s.out.GiveUp() // so that its first jobs return
+					}
 					cancel()
 				}
 			}

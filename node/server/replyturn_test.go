@@ -100,3 +100,29 @@ func TestAbortedPipelineReturnsWhole(t *testing.T) {
 		}
 	}
 }
+
+// A worker times out while the rest of its pipeline waits behind slow workers. That rest may find jobs or none.
+func TestAbandonedPipelineReturnsWhole(t *testing.T) {
+	const small = 9
+	for _, last := range []string{"LPOP q", "LPOP other", "GET result"} {
+		withTightMemory(t, func(t *testing.T, f *fixture) {
+			f.write("RPUSH", append(strings.Fields("q "+strings.Repeat("j ", small)), job+job)...)
+			f.write("SET", "result", job+job)
+			f.write("RPUSH", "other", job+job)
+			for i := range 8 {
+				f.write("RPUSH", fmt.Sprint(i), job+job)
+				fmt.Fprintf(f.patientClient(), "LPOP %d\r\n", i)
+				synctest.Wait()
+			}
+			w := f.patientClient()
+			w.exchange(strings.Repeat("LPOP q\r\n", small)+last+"\r\n", small)
+			time.Sleep(5 * time.Second)
+			w.Close()
+			f.write("DEL", "other")
+			time.Sleep(5 * time.Minute)
+			if left := f.patientClient().exchange("LLEN q\r\n", 1).Int; left != small+1 {
+				t.Errorf("%s: %d of %d jobs are left", last, left, small+1)
+			}
+		})
+	}
+}

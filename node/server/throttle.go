@@ -147,7 +147,7 @@ func (p *pipeline) done() int { return p.answered + len(p.replies) }
 func (p *pipeline) propose() error {
 	s := p.s
 	for p.done() < p.whole.Len() && (p.bytes < s.srv.usage.Small() || s.feeds.tracking.On) {
-		if p.turn.postponed && len(p.replies) > 0 { // it may wait for these to be confirmed
+		if p.turn.postponed && len(p.replies) > 0 { // they do not wait with the rest
 			break
 		}
 		if err := p.turn.await(s, p.rest, func() budget.Question { return p.question(p.rest.Len()) }); err != nil {

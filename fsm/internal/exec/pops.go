@@ -4,13 +4,12 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
-	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
-// Limits of what is kept. What is popped past them is not kept, and does not return. From level 5 on, the
-// bytes may be the clients' share of the smallest node if that is more, and a request that can wait has them to itself.
+// Limits of what is kept. What is popped past them is not kept, and does not return. From level 5 on, a request
+// that can wait has them to itself, or popRoom if that is more. Others may fill twice that room.
 const (
 	maxDeliveries    = 100_000
 	maxDeliveryBytes = 64 << 20 // of elements and keys, with value.Overhead for each element
@@ -91,11 +90,15 @@ func (tx *Tx) TracksPop(key []byte, bytes func() int) bool {
 
 // deliveryFits reports whether one more delivery of so many bytes can be kept.
 func (tx *Tx) deliveryFits(bytes int) bool {
-	all, most := &tx.st.Deliveries, maxDeliveryBytes
-	if bytes += all.Bytes - tx.Terms.before.Bytes; bytes > most && tx.Has(level.ClientShares) {
-		most = max(most, cost.ClientShare.Of(settings.NodeMemoryOf(tx.st.Settings)))
+	all, t := &tx.st.Deliveries, &tx.Terms
+	pops, bytes := len(all.List)-t.pops, bytes+all.Bytes-t.before.Bytes
+	if fits := pops < maxDeliveries && bytes <= maxDeliveryBytes; fits || !tx.Has(level.ClientShares) {
+		return fits
 	}
-	return len(all.List) < tx.Terms.pops+maxDeliveries && bytes <= most
+	if t.Waits {
+		return pops < maxDeliveries && bytes <= popRoom(tx.st.Settings)
+	}
+	return pops < 2*maxDeliveries && bytes <= 2*popRoom(tx.st.Settings)
 }
 
 // ForgetPops removes the pops for which chosen returns true, and returns how many they were.

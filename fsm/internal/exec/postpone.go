@@ -20,6 +20,8 @@ const (
 	classReserve = 8
 	// crowdedPops is the number of unconfirmed pops at which all others wait. One request cannot reach it.
 	crowdedPops = maxDeliveries * 5 / 4
+	// smallPop is the bytes below which a pop may pass pipelines.
+	smallPop = 2 << 20
 	// briefReplies is the bytes that a Brief group may return.
 	briefReplies = 64 << 10
 )
@@ -29,10 +31,9 @@ type Terms struct {
 	Waits, Brief bool // see fsm.Group
 	Single       bool // it is no pipeline
 
-	admitted cost.ClassSet // a pipeline that has begun goes on, to the end of the entry
-	replied  int           // by its requests so far
-	before   Unconfirmed   // when the running request began
-	pops     int           // how many they were
+	replied int         // by its requests so far
+	before  Unconfirmed // when the running request began
+	pops    int         // how many they were
 }
 
 // Unconfirmed counts the bytes of Deliveries.
@@ -77,10 +78,13 @@ func (t *Terms) judge(s *Store, replied int) (why any) {
 				popped |= 1 << class
 			}
 		}
-		if p.Classes = popped &^ t.admitted & t.before.Full(t.pops, s.Settings); p.Classes != 0 && t.slipsThrough(s) {
-			p.Classes = 0
+		if full := popped & t.before.Full(t.pops, s.Settings); full != 0 && !t.slipsThrough(s) {
+			p.Classes = full
 		}
-		t.admitted |= popped
+		// A pipeline that has begun goes on if an entry's worth of replies fits.
+		if p.Classes == 0 && !t.Single && t.before.Bytes < popRoom(s.Settings)*4/3 {
+			t.Waits, t.before, t.pops = false, Unconfirmed{}, 0
+		}
 	}
 	if t.replied += replied; p.Classes == 0 && (!t.Brief || t.replied <= briefReplies) {
 		return nil
@@ -88,11 +92,11 @@ func (t *Terms) judge(s *Store, replied int) (why any) {
 	return limits.Rejection{Reply: spec.ErrorID("postponed").Reply(p.Bytes, int(p.Classes))}
 }
 
-// slipsThrough reports whether the request takes one small job or a few. Those may fill twice the room, so that
-// workers do not wait for pipelines.
+// slipsThrough reports whether the request takes little, and by itself. There is some room for those beyond all that
+// pipelines can fill.
 func (t *Terms) slipsThrough(s *Store) bool {
-	return t.Single && cost.SizeClass(max(s.Deliveries.Bytes-t.before.Bytes, 0)) == 0 &&
-		t.before.classes[0] < 2*popRoom(s.Settings) && t.pops < 2*crowdedPops
+	return t.Single && s.Deliveries.Bytes-t.before.Bytes < smallPop && t.pops < 2*crowdedPops &&
+		t.before.Bytes < popRoom(s.Settings)*9/4
 }
 
 func popRoom(s *settings.Settings) int {

@@ -57,16 +57,21 @@ func (o *Output) Keeps() bool {
 func (o *Output) Mark(numbers []uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	end := o.sent.Load() + int64(o.queued-o.at+len(o.buf))
-	if o.failed {
-		end = math.MaxInt64 // it was dropped
-	}
+	end := o.end()
 	for _, n := range numbers {
 		o.marks = append(o.marks, mark{n, end, o.unmarked, o.pipeline.open})
 		o.unmarked = 0
 	}
 	o.some.Store(true)
 	o.noteWritten() // the relay may have sent the reply already
+}
+
+// end returns the offset after the last reply. It needs the lock.
+func (o *Output) end() int64 {
+	if o.failed {
+		return math.MaxInt64 // it was dropped
+	}
+	return o.sent.Load() + int64(o.queued-o.at+len(o.buf))
 }
 
 // noteWritten finds the marked replies that the connection has taken. It needs the lock.
@@ -104,11 +109,8 @@ func (o *Output) Arrived() (numbers []uint64) {
 	if o.written == 0 {
 		return nil
 	}
-	n, got, kept := 0, o.kernel.update(), o.kept
-	for n < o.written && o.marks[n].end <= got {
-		n++
-	}
-	n = o.pipeline.count(o.marks, n)
+	got, kept := o.kernel.update(), o.kept
+	n := o.pipeline.count(o.marks, o.received(got), o.failed)
 	for _, m := range o.marks[:n] {
 		numbers, o.kept = append(numbers, m.number), o.kept-m.kept
 	}
@@ -128,7 +130,7 @@ func (o *Output) Arrived() (numbers []uint64) {
 	}
 	if o.written > 0 && !o.failed && o.kernel.silent(o.Timeout) {
 		o.TimedOut.Add(1)
-		o.giveUp()
+		o.fail()
 	}
 	return numbers
 }

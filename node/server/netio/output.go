@@ -420,16 +420,10 @@ func (o *Output) movement() <-chan struct{} {
 func (o *Output) GiveUp() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.giveUp()
-}
-
-// giveUp needs the lock.
-func (o *Output) giveUp() {
-	o.pipeline.givenUp = true
 	o.fail()
 }
 
-// fail ends the connection, whoever is at fault. It needs the lock.
+// fail is GiveUp for callers that hold the lock.
 func (o *Output) fail() {
 	if o.failed {
 		return

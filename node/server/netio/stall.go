@@ -43,7 +43,7 @@ func (o *Output) checkStall() {
 	}
 	if o.pipeline.stall(s.since) >= o.Timeout && (o.Patient == nil || !o.Patient()) {
 		o.TimedOut.Add(1)
-		o.giveUp()
+		o.fail()
 		return
 	}
 	s.timer.Reset(o.Timeout / stallChecks)
