@@ -421,7 +421,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 		if err != nil {
 			return nil, err
 		}
-		if why == nil && left == 1 {
+		if why == nil && (left == 1 || tx.Terms.Doomed(&s.store)) {
 			why = tx.Judge(false)
 		}
 		switch {

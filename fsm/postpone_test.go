@@ -91,4 +91,11 @@ func TestSmallPopsPassPipelines(t *testing.T) {
 	if postponed(t, c.apply(c.now, 0, popAndCount(&fsm.Group{Waits: true}, 1, "q", false), "single pop")) {
 		t.Error("a single pop waits")
 	}
+	g := &fsm.Group{Waits: true, Atomic: true}
+	for i := range each {
+		popAndCount(g, 2+rounds*each+i, "q", false)
+	}
+	if needs, waits := fsm.Postponed(c.apply(c.now, 0, g, "transaction")[0]); !waits || needs.Bytes > 3<<20 {
+		t.Errorf("a transaction waits: %v, after it has loaded %d bytes", waits, needs.Bytes)
+	}
 }

@@ -72,15 +72,7 @@ func (t *Terms) begin(all *Deliveries) {
 func (t *Terms) judge(s *Store, replied int) (why any) {
 	p := Postponement{Bytes: replied}
 	if t.Waits && s.Deliveries.Bytes != t.before.Bytes {
-		var popped cost.ClassSet
-		for class, bytes := range s.Deliveries.classes {
-			if bytes > t.before.classes[class] {
-				popped |= 1 << class
-			}
-		}
-		if full := popped & t.before.Full(t.pops, s.Settings); full != 0 && !t.slipsThrough(s) {
-			p.Classes = full
-		}
+		p.Classes = t.obstacles(s)
 		// A pipeline that has begun goes on if an entry's worth of replies fits.
 		if p.Classes == 0 && !t.Single && t.before.Bytes < popRoom(s.Settings)*4/3 {
 			t.Waits, t.before, t.pops = false, Unconfirmed{}, 0
@@ -91,6 +83,23 @@ func (t *Terms) judge(s *Store, replied int) (why any) {
 	}
 	return limits.Rejection{Reply: spec.ErrorID("postponed").Reply(p.Bytes, int(p.Classes))}
 }
+
+// obstacles returns the size classes for which the request's pops so far have to wait.
+func (t *Terms) obstacles(s *Store) (popped cost.ClassSet) {
+	full := t.before.Full(t.pops, s.Settings)
+	if full == 0 || t.slipsThrough(s) {
+		return 0
+	}
+	for class, bytes := range s.Deliveries.classes {
+		if bytes > t.before.classes[class] {
+			popped |= 1 << class
+		}
+	}
+	return popped & full
+}
+
+// Doomed reports whether the request will be postponed, so that the rest of a transaction need not load its jobs.
+func (t *Terms) Doomed(s *Store) bool { return t.Waits && t.obstacles(s) != 0 }
 
 // slipsThrough reports whether the request takes little, and by itself. There is some room for those beyond all that
 // pipelines can fill.
