@@ -99,3 +99,20 @@ func TestSmallPopsPassPipelines(t *testing.T) {
 		t.Errorf("a transaction waits: %v, after it has loaded %d bytes", waits, needs.Bytes)
 	}
 }
+
+// Pops that have begun may exceed their room, so it shrinks as the pinned data grow.
+func TestRoomForPopsFollowsPinnedData(t *testing.T) {
+	m := fsmtest.New(t)
+	do := writerTo(m)
+	do("EVAL", "local s = ('x'):rep(8e6) for i = 1, 5 do redis.call('RPUSH', 'l', s) end", "0")
+	do("TX|POP", "1", "LPOP", "l", "5")
+	for i := 0; m.State.Footprint().Pinned <= 128<<20; i++ {
+		if m.State.Hold().FullPops != 0 {
+			t.Fatalf("pops wait with %+v", m.State.Footprint())
+		}
+		do("SET", fmt.Sprint(i, strings.Repeat("k", 1<<20)), "v")
+	}
+	if m.State.Hold().FullPops == 0 {
+		t.Error("no pops wait")
+	}
+}

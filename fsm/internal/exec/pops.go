@@ -96,9 +96,9 @@ func (tx *Tx) deliveryFits(bytes int) bool {
 		return fits
 	}
 	if t.Waits {
-		return pops < maxDeliveries && bytes <= popRoom(tx.st.Settings)
+		return pops < maxDeliveries && bytes <= popRoom(tx.st)
 	}
-	return pops < 2*maxDeliveries && bytes <= 2*popRoom(tx.st.Settings)
+	return pops < 2*maxDeliveries && bytes <= 2*popRoom(tx.st)
 }
 
 // ForgetPops removes the pops for which chosen returns true, and returns how many they were.

@@ -14,9 +14,9 @@ import (
 // node can set terms, and a request that exceeds them is undone. The node sends it again when there is room.
 
 const (
-	// leastPopRoom is the least bytes of unconfirmed pops at which others wait.
-	leastPopRoom = 48 << 20
-	// classReserve is the part of that room which a size class may always use.
+	// leastMemory is what popRoom assumes of smaller nodes.
+	leastMemory = 512 << 20
+	// classReserve is the part of popRoom that a size class may always use.
 	classReserve = 8
 	// crowdedPops is the number of unconfirmed pops at which all others wait. One request cannot reach it.
 	crowdedPops = maxDeliveries * 5 / 4
@@ -49,8 +49,8 @@ func (u *Unconfirmed) add(bytes, sign int) {
 }
 
 // Full returns the size classes whose pops have to wait. That does not depend on the next pop, so none starves.
-func (u *Unconfirmed) Full(pops int, s *settings.Settings) (full cost.ClassSet) {
-	if pops < crowdedPops && u.Bytes < leastPopRoom {
+func (u *Unconfirmed) Full(pops int, s *Store) (full cost.ClassSet) {
+	if pops < crowdedPops && u.Bytes < cost.RequestShare.Of(leastMemory) {
 		return 0
 	}
 	room := popRoom(s)
@@ -74,7 +74,7 @@ func (t *Terms) judge(s *Store, replied int) (why any) {
 	if t.Waits && s.Deliveries.Bytes != t.before.Bytes {
 		p.Classes = t.obstacles(s)
 		// A pipeline that has begun goes on if an entry's worth of replies fits.
-		if p.Classes == 0 && !t.Single && t.before.Bytes < popRoom(s.Settings)*4/3 {
+		if p.Classes == 0 && !t.Single && t.before.Bytes < 2*popRoom(s)-limits.MaxReply/4 {
 			t.Waits, t.before, t.pops = false, Unconfirmed{}, 0
 		}
 	}
@@ -86,7 +86,7 @@ func (t *Terms) judge(s *Store, replied int) (why any) {
 
 // obstacles returns the size classes for which the request's pops so far have to wait.
 func (t *Terms) obstacles(s *Store) (popped cost.ClassSet) {
-	full := t.before.Full(t.pops, s.Settings)
+	full := t.before.Full(t.pops, s)
 	if full == 0 || t.slipsThrough(s) {
 		return 0
 	}
@@ -105,11 +105,17 @@ func (t *Terms) Doomed(s *Store) bool { return t.Waits && t.obstacles(s) != 0 }
 // pipelines can fill.
 func (t *Terms) slipsThrough(s *Store) bool {
 	return t.Single && s.Deliveries.Bytes-t.before.Bytes < smallPop && t.pops < 2*crowdedPops &&
-		t.before.Bytes < popRoom(s.Settings)*9/4
+		t.before.Bytes < popRoom(s)*9/4
 }
 
-func popRoom(s *settings.Settings) int {
-	return max(leastPopRoom, cost.ClientShare.Of(settings.NodeMemoryOf(s)))
+// popRoom returns the bytes of unconfirmed pops at which others wait. Requests that have begun take as much again from
+// what the pinned data leave, so there is less once those are past half their limit.
+func popRoom(s *Store) int {
+	memory := max(settings.NodeMemoryOf(s.Settings), leastMemory)
+	if s.Entry.pinnedBefore > cost.PinnedShare.Of(memory)/2 {
+		return cost.RequestShare.Of(memory)
+	}
+	return cost.ClientShare.Of(memory)
 }
 
 // A Postponement says what a request needs that has exceeded its Terms.

@@ -10,7 +10,7 @@ import (
 
 const (
 	// The cluster keeps what was popped meanwhile, so a pipeline is split if it is longer than this, or pauses.
-	pipelineBytes = 32 << 20
+	pipelineBytes = 64 << 20
 	pipelineMarks = 20_000
 	pipelinePause = 2 * time.Minute
 	// splitPatience is how many times as long a client may stall in a pipeline that was split.
