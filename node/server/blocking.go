@@ -81,6 +81,11 @@ func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, bega
 	if fail.IsError() {
 		return fail, began, nil
 	}
+	defer func() {
+		if err != nil {
+			s.writes.batch.abort(s)
+		}
+	}()
 	b := newBlocked(s)
 	b.row, b.db, b.typed, b.since = r, s.who.db, slices.Clone(typed), began
 	b.args = s.call.keep(args)
@@ -235,7 +240,7 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 func (b *blocked) propose(group *fsm.Group, numbered bool) (replies []resp.Value, index uint64, err error) {
 	s := b.s
 	group.WorkLimit, group.Worker, group.Yields = s.workLimit(), s.isWorker(), true
-	turn := replyTurn{pops: numbered, onlyPops: true}
+	turn := replyTurn{pops: numbered, onlyTakes: true}
 	for len(replies) < group.Len() && err == nil {
 		if err = turn.await(s, group, b.question); err == nil {
 			replies, index, err = s.srv.opts.Backend.Write(s.ctx, s.who.db, group)

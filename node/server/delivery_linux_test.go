@@ -443,3 +443,29 @@ func TestKernelThatCannotTell(t *testing.T) {
 		t.Errorf("%d warnings in %q", n, log.String())
 	}
 }
+
+// Nothing returns what these remove, so they must not run for a client that has timed out in line.
+func TestAbandonedTakesDoNotRun(t *testing.T) {
+	t.Parallel()
+	const size = 2 << 20
+	onPaths(t, directPaths, Options{ClientMemory: size}, func(t *testing.T, w *workplace) {
+		for _, key := range []string{"slow", "slow", "jobs", "jobs"} {
+			w.admin.sendWords("RPUSH", key, strings.Repeat("x", size))
+			w.admin.next()
+		}
+		const take = "MULTI\r\nLRANGE jobs 0 0\r\nLTRIM jobs 1 -1\r\nEXEC\r\n"
+		w.admin.exchange(take, 4)
+		eventually(t, "free memory", func() bool { return w.usage.Bytes() == 0 })
+		slow, k := w.connect(), w.connect()
+		control(t, slow.socket, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, 16<<10) })
+		slow.send("LPOP slow 2\r\n")
+		eventually(t, "a pop", slow.session.out.Keeps)
+		k.send(take)
+		eventually(t, "a wait", k.session.usage.Waits)
+		k.socket.Close()
+		time.Sleep(leftPoll)
+		slow.socket.Close()
+		eventually(t, "the session's end", func() bool { return w.conns.find(k.session.id) == nil })
+		w.admin.ask("LLEN jobs", ":1\r\n")
+	})
+}

@@ -114,11 +114,18 @@ func (b *popBatch) add(s *session) {
 	}
 }
 
-// answered is called when all commands of a read have their replies. A read of a few has not cut a pipeline.
+// answered is called before the next read, also by a client that is blocked. A read of a few has not cut a pipeline.
 func (b *popBatch) answered(s *session, commands int) {
 	const few = 32
-	if b.open && (commands <= few || s.reader.Buffered() == 0 && !s.ahead.Any() && !s.out.HasInput()) {
+	if b.open && s.blocked.Load() == nil && (commands <= few || s.reader.Buffered() == 0 && !s.ahead.Any() && !s.out.HasInput()) {
 		b.open = false
 		s.out.EndPipeline()
+	}
+}
+
+// abort has the pipeline's jobs return, because the session ends without answering the rest.
+func (b *popBatch) abort(s *session) {
+	if b.open {
+		s.out.GiveUp()
 	}
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"net"
@@ -25,30 +26,34 @@ const (
 // A replyTurn has some writes wait until there is room for what they return: in this node's memory for clients,
 // and among the cluster's unconfirmed pops. The zero value is for the first attempt.
 type replyTurn struct {
-	pops     bool // they have numbered pops
-	onlyPops bool // they are of no use once their client has left
-	firm     bool // they cannot be postponed
+	pops      bool // they have numbered pops
+	onlyTakes bool // they would remove data that nobody receives, if their client has left
+	firm      bool // they cannot be postponed
 
-	deferred  bool // the log has handed them back, because others in their batch had large replies
-	postponed bool // the state has undone the first of them
+	deferred  bool      // the log has handed them back, because others in their batch had large replies
+	postponed bool      // the state has undone the first of them
+	since     time.Time // they have waited; zero if they have not
 	needs     fsm.Postponement
 }
 
-// outlastsClient reports whether a command is worth running for a client that has left.
-func (r *row) outlastsClient() bool { return r.command != nil && !r.Pops && r.Flags&spec.Read == 0 }
+// outlastsClient reports whether a command is worth running for a client that has left: it may store a job.
+func (r *row) outlastsClient() bool {
+	return r.Flags&(spec.DenyOOM|spec.PubSub) != 0 || r.command != nil && runsLua(r)
+}
 
 // await waits for the turn, and sets the terms on which the group is sent. The error ends the session.
 func (t *replyTurn) await(s *session, g *fsm.Group, question func() budget.Question) error {
 	g.Waits, g.Brief = false, false
+	var err error
 	if t.deferred || !s.srv.forecast.Idle() || s.srv.usage.Exceeded() {
-		if err := t.reserve(s, g, question()); err != nil {
-			return err
-		}
+		err = t.reserve(s, g, question())
 	}
-	if t.postponed {
-		if err := t.awaitPops(s); err != nil {
-			return err
-		}
+	if err == nil && t.postponed {
+		err = t.awaitPops(s)
+	}
+	if err != nil || t.onlyTakes && !t.since.IsZero() && time.Since(t.since) >= leftPoll && s.out.ClientLeft() {
+		s.writes.batch.abort(s)
+		return cmp.Or(err, net.ErrClosed)
 	}
 	// A pipeline that has begun goes on: its pops are confirmed together, so it could wait for itself.
 	g.Waits = t.pops && t.negotiable(s) && (!s.writes.batch.open || t.needs.Classes != 0)
@@ -97,25 +102,24 @@ func (t *replyTurn) awaitPops(s *session) error {
 			return net.ErrClosed
 		}
 		t.firm = s.out.Unreceived() > deafPops // it would wait for itself
-		paused, _ := s.srv.pause.left() // a cutover must find no write behind its pause
+		paused, _ := s.srv.pause.left()        // a cutover must find no write behind its pause
 		if paused == "none" && (t.firm || s.srv.opts.Hold().FullPops&t.needs.Classes == 0) {
 			return nil
 		}
 	}
 }
 
-// whileWanted returns a context that also ends once nobody would receive the pops. Clients that time out and come
+// whileWanted returns a context that also ends once nobody would receive the replies. Clients that time out and come
 // back would otherwise fill the line.
 func (t *replyTurn) whileWanted(s *session) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(s.ctx)
-	if t.onlyPops {
-		begun := s.writes.batch.open
+	if t.since.IsZero() {
+		t.since = time.Now()
+	}
+	if t.onlyTakes {
 		go func() {
 			for task.Sleep(ctx, leftPoll) == nil {
 				if s.out.ClientLeft() || s.ending() {
-					if begun {
-						s.out.GiveUp() // so that its first jobs return
-					}
 					cancel()
 				}
 			}

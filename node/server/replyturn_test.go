@@ -104,7 +104,7 @@ func TestAbortedPipelineReturnsWhole(t *testing.T) {
 // A worker times out while the rest of its pipeline waits behind slow workers. That rest may find jobs or none.
 func TestAbandonedPipelineReturnsWhole(t *testing.T) {
 	const small = 9
-	for _, last := range []string{"LPOP q", "LPOP other", "GET result"} {
+	for _, last := range []string{"LPOP q", "LPOP other", "GET result", "BLPOP none 0"} {
 		withTightMemory(t, func(t *testing.T, f *fixture) {
 			f.write("RPUSH", append(strings.Fields("q "+strings.Repeat("j ", small)), job+job)...)
 			f.write("SET", "result", job+job)

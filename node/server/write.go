@@ -163,7 +163,7 @@ func (s *session) submit() error {
 	group.Yields = true
 	w.sent = pipeline{s: s, whole: group, rest: group, wait: spaceWait{waited: min(w.burst.waited, maxSpaceWait-spacePoll)}}
 	w.sent.turn = replyTurn{
-		pops: len(w.pops) > 0, onlyPops: len(w.pops) > 0 && !slices.ContainsFunc(w.rows, (*row).outlastsClient),
+		pops: len(w.pops) > 0, onlyTakes: len(w.fetching) > 0 && !slices.ContainsFunc(w.rows, (*row).outlastsClient),
 		firm: s.feeds.tracking.On && len(w.rows) > 1, // see pipeline.propose
 	}
 	for w.sent.answered < len(w.rows) {

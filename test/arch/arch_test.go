@@ -62,7 +62,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
 	{[]string{"node/queues"}, []string{"fsm/spec", "resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
-	{[]string{front + "budget"}, []string{"resp"}},
+	{[]string{front + "budget"}, []string{"fsm/cost", "resp"}},
 	{[]string{"node/server/netio"}, []string{front + "budget", "resp"}},
 	{[]string{front + "counters"}, []string{"node/server/stats", "resp"}},
 	{[]string{front + "reply"}, []string{"node/internal/backend", "fsm", "resp"}},
