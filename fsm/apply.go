@@ -338,7 +338,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		}
 		tx.BeginActivity(c.Flags&spec.DenyOOM != 0)
 	}
-	db, skip, woken, admitted := tx.DB, tx.Skip, tx.Woken, tx.Admitted // what outlasts a command
+	db, skip, woken, admitted, terms := tx.DB, tx.Skip, tx.Woken, tx.Admitted, tx.Terms // what outlasts a command
 	before := s.store.Mark()
 	tx.BeginWrite(a.written)
 	var start *exec.Savepoint
@@ -368,7 +368,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		return a.breaks(c, why, tx)
 	}
 	s.store.DropOutbox(before)
-	tx.DB, tx.Skip, tx.Woken, tx.Admitted = db, skip, woken, admitted
+	tx.DB, tx.Skip, tx.Woken, tx.Admitted, tx.Terms = db, skip, woken, admitted, terms
 	*reply = s.endedAlone(a, c, why)
 	return nil
 }

@@ -116,3 +116,19 @@ func TestRoomForPopsFollowsPinnedData(t *testing.T) {
 		t.Error("no pops wait")
 	}
 }
+
+// Whether a refused command runs once more differs between nodes, so it must not count toward the terms.
+func TestRefusedCommandsLeaveTheTerms(t *testing.T) {
+	eachShortage(t, func(t *testing.T, c *shortCluster) {
+		c.begin(c)
+		const reply = "return ('x'):rep(40000)"
+		const push = "redis.call('RPUSH', 'q', ('j'):rep(1000)) " + reply
+		g := &fsm.Group{Brief: true}
+		for _, script := range []string{push, push, reply} {
+			g.Add(fsm.Lookup("EVAL"), fsmtest.Bulks("EVAL", script, "0"), nil)
+		}
+		if got := c.apply(c.now, 0, g, "pushes"); !got[1].IsError() || got[2].IsError() {
+			t.Errorf("got %.60q and %.60q", got[1].Str, got[2].Str)
+		}
+	})
+}
