@@ -12,8 +12,8 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// guard runs the command in argv and recovers its panics. After one, why is a
-// limits.Exceeded or a Panic, and the reply means nothing.
+// guard runs the command in argv and recovers its panics. After one, why is what
+// reasonOf returns, and the reply means nothing.
 func (s *State) guard(tx *Tx, c *Command, reply *resp.Value) (why any, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -41,11 +41,11 @@ func (s *State) ended(c *Command, why any) resp.Value {
 	return errFault
 }
 
-// reasonOf returns why a command panicked: a limits.Exceeded, or a Panic for anything else. A StorageFault
+// reasonOf returns why a command panicked: a limits.Exceeded or Rejection, or a Panic for anything else. A StorageFault
 // goes on, since other nodes do not end the command.
 func reasonOf(c *Command, p any) any {
 	switch p.(type) {
-	case limits.Exceeded:
+	case limits.Exceeded, limits.Rejection:
 		return p
 	case value.StorageFault:
 		panic(p)

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"unsafe"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
@@ -131,4 +132,50 @@ func TestRefusedCommandsLeaveTheTerms(t *testing.T) {
 			t.Errorf("got %.60q and %.60q", got[1].Str, got[2].Str)
 		}
 	})
+}
+
+// coldQueue returns a node of 512 MiB whose list "q" has so many cold jobs of 1 MB.
+func coldQueue(t *testing.T, jobs int) (s *fsm.State, store *memoryStore, pop func(count int) resp.Value) {
+	s, store = evicting(fsm.NewestLevel, 16<<20)
+	var seq uint64
+	do := func(number uint64, words ...string) resp.Value {
+		g := fsm.Group{Waits: number > 0}
+		g.AddPop(number, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
+		seq++
+		results, err := s.Apply(seq, fsm.Entry{Batches: []fsm.Batch{{Origin: fsm.Origin{ID: 1, Life: 1}, Seq: seq, Body: g.Append(nil, 0)}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return results[0].Replies[0]
+	}
+	do(0, "SETTINGS|SET", "node-memory", fmt.Sprint(512<<20))
+	for i := range jobs {
+		do(0, "LPUSH", "q", fmt.Sprint(i, strings.Repeat("j", 1e6)))
+	}
+	finish(s, s.NewPass(true, nil))
+	store.reads = 0
+	return s, store, func(count int) resp.Value { return do(seq, "RPOP", "q", fmt.Sprint(count)) }
+}
+
+// The largest batch that a full node allows is loaded once, protected, and in memory once after a restart.
+// The next one waits without loading anything.
+func TestLargeBatches(t *testing.T) {
+	const batch = 95
+	s, store, pop := coldQueue(t, batch+210)
+	if got := len(pop(batch).Elems); got != batch || store.reads > batch || store.reads < batch/2 {
+		t.Errorf("%d jobs took %d reads", got, store.reads)
+	}
+	restarted := fsmtest.StoreOf(throughImage(t, s))
+	if kept := restarted.Deliveries.List; len(kept) != 1 {
+		t.Error("the batch is not protected")
+	} else if unsafe.StringData(kept[0].Elems[7].Str) != unsafe.StringData(restarted.Origins[1].Replies[0].Elems[7].Str) {
+		t.Error("a restarted node has the batch twice")
+	}
+	store.reads = 0
+	if needs, waits := fsm.Postponed(pop(batch)); !waits || needs.Bytes < batch*1e6 || store.reads > 0 {
+		t.Errorf("the next batch waits: %v, for %+v, after %d reads", waits, needs, store.reads)
+	}
+	if v := s.Read(fsm.Request{Command: fsm.Lookup("LRANGE"), Args: fsmtest.Bulks("LRANGE", "q", "0", "-1")}); !strings.Contains(v.Str, "work-memory") {
+		t.Errorf("a read that does not fit beside the batch: %d jobs, %q", len(v.Elems), v.Str)
+	}
 }

@@ -76,7 +76,7 @@ var sections = [...]section{
 	{markLarge, func(f *Frozen) bool { return len(f.fields.Large) > 0 }, encodeLarge, decodeLarge},
 	// n(v) { origin(8) life(4) id(v) seq(v) place+1(v) db(1) key(s) end(1) [ExpireAt(8)] elements }: see endBack
 	{markDeliveries, func(f *Frozen) bool { return len(f.fields.Deliveries.List) > 0 },
-		func(e *value.Encoder, f *Frozen) { f.fields.Deliveries.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Deliveries.Decode(d, s.store.Level) }},
+		func(e *value.Encoder, f *Frozen) { f.fields.Deliveries.Encode(e) }, func(d *value.Decoder, s *State) { s.store.Deliveries.Decode(d, s.store.Level, s.store.Origins) }},
 	// diskBase(v) memoryBase(v) takenAt(v) returns(v), and from level 5 on debt(8)
 	{markShortage, func(f *Frozen) bool { return f.fields.Shortage != limits.Shortage{} },
 		func(e *value.Encoder, f *Frozen) { f.fields.Shortage.Encode(e, f.fields.Level) }, func(d *value.Decoder, s *State) { s.store.Shortage.Decode(d, s.store.Level, s.store.Now) }},

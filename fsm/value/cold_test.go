@@ -149,8 +149,13 @@ func editList(g *rand.Rand, l *List, grow bool) (read []string) {
 			l.Push(element(g), front)
 		}
 	case choice == 1:
-		for range min(g.IntN(200), n) {
+		count, split := min(g.IntN(200), n), g.IntN(n+1)
+		left := l.EndBytes(split, true) + l.EndBytes(n-split, false) - l.EndBytes(count, front)
+		for range count {
 			read = append(read, l.Pop(front))
+		}
+		if l.Bytes() != left {
+			panic("EndBytes is wrong")
 		}
 	case choice == 2:
 		l.Set(g.IntN(n), filler[:g.IntN(maxRun)])

@@ -483,6 +483,28 @@ func (l *List) Walk(i int, back bool, before func(bytes int), f func(i int, s st
 	}
 }
 
+// EndBytes returns what n elements at one end count for in Bytes. It loads at most one chunk.
+func (l *List) EndBytes(n int, front bool) (bytes int) {
+	for p, c := l.end(!front); n > 0; c += direction(!front) {
+		if c < 0 {
+			p, c = p-1, l.pages[p-1].size()-1
+		} else if c == l.pages[p].size() {
+			p, c = p+1, 0
+		}
+		pg := l.pages[p]
+		switch length := pg.lenOf(c); {
+		case length <= n && pg.isCold(c):
+			bytes += pg.run(c).bytes
+		case front:
+			bytes += l.layout.bytes(pg.elems(c)[:min(n, length)])
+		default:
+			bytes += l.layout.bytes(pg.elems(c)[max(length-n, 0):])
+		}
+		n -= pg.lenOf(c)
+	}
+	return bytes
+}
+
 // Sizes calls f with the sizes of the first n elements; val is 0.
 func (l *List) Sizes(n int, f func(key, val int)) {
 	l.Each(0, func(i int, s string) bool {

@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"cmp"
+
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
@@ -9,7 +11,7 @@ import (
 )
 
 // Limits of what is kept. What is popped past them is not kept, and does not return. From level 5 on, a request
-// that can wait has them to itself, or popRoom if that is more. Others may fill twice that room.
+// that can wait has them to itself, and they grow with the nodes' memory; see deliveryFits.
 const (
 	maxDeliveries    = 100_000
 	maxDeliveryBytes = 64 << 20 // of elements and keys, with value.Overhead for each element
@@ -95,8 +97,11 @@ func (tx *Tx) deliveryFits(bytes int) bool {
 	if fits := pops < maxDeliveries && bytes <= maxDeliveryBytes; fits || !tx.Has(level.ClientShares) {
 		return fits
 	}
-	if t.Waits {
+	switch {
+	case t.Waits && tx.InScript: // it may have loaded its reply and the pop separately
 		return pops < maxDeliveries && bytes <= popRoom(tx.st)
+	case t.Waits: // all that a request may hold at the pinned limit
+		return pops < maxDeliveries && bytes <= 2*clientShare(tx.st)
 	}
 	return pops < 2*maxDeliveries && bytes <= 2*popRoom(tx.st)
 }
@@ -183,8 +188,12 @@ func (p *Delivery) encodeEnd(e *value.Encoder) {
 	e.Fixed64(uint64(p.ExpireAt))
 }
 
-// Decode reads what Encode wrote, for a state at a level.
-func (all *Deliveries) Decode(d *value.Decoder, at uint64) {
+// Decode reads what Encode wrote, for a state at a level. Elements share the strings of the origins' replies again.
+func (all *Deliveries) Decode(d *value.Decoder, at uint64, origins map[uint64]LastBatch) {
+	known := interner{}
+	for _, o := range origins {
+		known.add(o.Replies)
+	}
 	if all.List != nil {
 		d.Fail("second list of pops")
 	}
@@ -203,10 +212,13 @@ func (all *Deliveries) Decode(d *value.Decoder, at uint64) {
 		}
 		if p.Front = end == endFront; end == endNone {
 			members := value.DecodeSortedSet(d, 1).(*value.SortedSet)
-			members.Each(0, members.Size(), false, func(it value.Item) { p.Items = append(p.Items, it) })
+			members.Each(0, members.Size(), false, func(it value.Item) {
+				it.Member = known.intern(it.Member)
+				p.Items = append(p.Items, it)
+			})
 		} else {
 			for n := d.Uvarint(); n > 0 && d.Err == nil; n-- {
-				p.Elems = append(p.Elems, resp.Str(d.String()))
+				p.Elems = append(p.Elems, resp.Str(known.intern(d.String())))
 			}
 		}
 		if end > endNone || p.DB >= keyspace.Databases || p.ID == 0 || len(p.Elems)+len(p.Items) == 0 {
@@ -215,3 +227,18 @@ func (all *Deliveries) Decode(d *value.Decoder, at uint64) {
 		all.keep(&p, p.bytes())
 	}
 }
+
+// An interner has long strings that are in memory already.
+type interner map[string]string
+
+func (known interner) add(values []resp.Value) {
+	const long = 512
+	for i := range values {
+		if s := values[i].Str; len(s) >= long {
+			known[s] = s
+		}
+		known.add(values[i].Elems)
+	}
+}
+
+func (known interner) intern(s string) string { return cmp.Or(known[s], s) }

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -81,7 +82,16 @@ func (t *Terms) judge(s *Store, replied int) (why any) {
 	if t.replied += replied; p.Classes == 0 && (!t.Brief || t.replied <= briefReplies) {
 		return nil
 	}
-	return limits.Rejection{Reply: spec.ErrorID("postponed").Reply(p.Bytes, int(p.Classes))}
+	return p.rejection()
+}
+
+// ExpectPop comes before a command pops elements of so many bytes. If that has to wait, it ends the request before they are loaded.
+func (tx *Tx) ExpectPop(key []byte, bytes int) {
+	if t := &tx.Terms; t.Waits && bytes >= smallPop && tx.PopID != 0 && !tx.InScript {
+		if full := t.before.Full(t.pops, tx.st) & (1 << cost.SizeClass(len(key)+value.Overhead+bytes)); full != 0 {
+			panic(Postponement{tx.Replied + bytes, full}.rejection())
+		}
+	}
 }
 
 // obstacles returns the size classes for which the request's pops so far have to wait.
@@ -115,13 +125,21 @@ func popRoom(s *Store) int {
 	if s.Entry.pinnedBefore > cost.PinnedShare.Of(memory)/2 {
 		return cost.RequestShare.Of(memory)
 	}
-	return cost.ClientShare.Of(memory)
+	return clientShare(s)
+}
+
+func clientShare(s *Store) int {
+	return cost.ClientShare.Of(max(settings.NodeMemoryOf(s.Settings), leastMemory))
 }
 
 // A Postponement says what a request needs that has exceeded its Terms.
 type Postponement struct {
 	Bytes   int           // of its replies
 	Classes cost.ClassSet // that were full
+}
+
+func (p Postponement) rejection() limits.Rejection {
+	return limits.Rejection{Reply: spec.ErrorID("postponed").Reply(p.Bytes, int(p.Classes))}
 }
 
 // Postponed reports whether a reply is a Postponement, and returns it.

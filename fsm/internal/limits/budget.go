@@ -36,7 +36,7 @@ type Data interface {
 	// LargeBytes is the size of the large writes in progress.
 	LargeBytes() int
 	// KeptReplies is the bytes of strings in the replies that the state keeps for each node's last batch. A
-	// write leaves out its own node's, which it replaces.
+	// write leaves out its own node's, which it replaces. From level 5 on it is at least what unconfirmed pops exceed their share by.
 	KeptReplies() int
 	// RequestRoom is that of the keyspace.
 	RequestRoom() int

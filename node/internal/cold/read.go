@@ -28,7 +28,7 @@ func (s *Store) read(stub value.Stub, use func(record []byte)) error {
 	size := headerSize + int(stub.Size)
 	if cap(*buffer) < size {
 		s.observer.Allocating(2 * size) // with what the caller makes of it
-		*buffer = make([]byte, size+min(size, maxPooled)/8)
+		*buffer = make([]byte, max(size, min(size+size/8, maxPooled)))
 	}
 	b := (*buffer)[:size]
 	if !s.readPending(stub, b) {

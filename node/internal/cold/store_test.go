@@ -365,3 +365,18 @@ func TestSoundSegmentIsNotDamaged(t *testing.T) {
 		t.Errorf("a start on a read-only disk: %v", err)
 	}
 }
+
+// A record that is copied out of its buffer leaves the buffer for the next.
+func TestBuffersAreUsedAgain(t *testing.T) {
+	f := newFixture(t, 0)
+	for size := maxPooled / 2; size < maxPooled; size += maxPooled / 32 {
+		stub, seen := f.Put(make([]byte, size)), map[*byte]bool{}
+		const reads = 32
+		for range reads {
+			f.Read(stub, func(record []byte) { seen[&record[0]] = true })
+		}
+		if len(seen) == reads {
+			t.Errorf("each read of %d bytes has a new buffer", size)
+		}
+	}
+}

@@ -83,7 +83,12 @@ func popList(tx *exec.Tx, key []byte, count int64, front bool) []resp.Value {
 	n := int(min(count, int64(d.Size())))
 	reply := tx.NewReply(n)
 	tx.Charge(cost.Times(n, cost.Push))
-	if d.Bytes() > reply.Left { // only then can the reply be too large; find out before removing anything
+	most := d.Bytes()
+	if n > 1 && tx.Has(level.ClientShares) {
+		most = d.EndBytes(n, front)
+		tx.ExpectPop(key, most)
+	}
+	if most > reply.Left { // only then can the reply be too large; find out before removing anything
 		chargeList(d, reply, n, front)
 		tx.Release()
 	}

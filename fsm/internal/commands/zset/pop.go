@@ -23,6 +23,9 @@ func takeScored(tx *exec.Tx, key []byte, z *value.SortedSet, count int64, highes
 	if highest {
 		from, to, event = n-to, n, "zpopmax"
 	}
+	if count > 1 && tx.Terms.Waits {
+		tx.ExpectPop(key, z.RangeBytes(from, to))
+	}
 	items := itemsBetween(tx, z, from, to)
 	chargeScored(tx, items, 3) // before they are removed; at most three values for each
 	if highest {
