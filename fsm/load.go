@@ -207,7 +207,7 @@ func replaceData(s *exec.Store, from *State) {
 	for db := range s.Keys.DBs {
 		s.AddSignal(Signal{DB: db, All: true})
 	}
-	s.TouchAll()
+	s.ReplaceAll()
 	s.Changes++
 	s.Loads++
 }

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/trivetdb/trivet/fsm/internal/exec"
+)
 
 // TakeActions returns the actions that have taken effect since the last call.
 func (s *State) TakeActions() []Action {
@@ -44,6 +48,12 @@ func (s *State) TakeTouched() []Signal {
 	s.store.Touched, s.store.TouchedBytes = nil, 0
 	return touched
 }
+
+// A Watcher is told of writes that may make a queue appear.
+type Watcher = exec.Watcher
+
+// Watch sets the Watcher, which may be nil.
+func (s *State) Watch(w Watcher) { s.store.Watcher = w }
 
 // Flow says whether to collect flows.
 func (s *State) Flow(on bool) { s.store.Flowing = on }

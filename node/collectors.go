@@ -213,6 +213,7 @@ const maxStateReply = 4 << 20
 type stateReader struct {
 	replica  *replica.Replica
 	front    *server.Server
+	catalog  *queues.Catalog
 	stopping *atomic.Bool
 }
 
@@ -227,7 +228,7 @@ func (r stateReader) connect() queues.Do {
 // open returns a connection to this node's state.
 func (r stateReader) open() queues.Do {
 	db := 0
-	return queues.Run(func(_ context.Context, words ...string) (resp.Value, error) {
+	return queues.Run(func(ctx context.Context, words ...string) (resp.Value, error) {
 		var args [][]byte
 		for _, w := range words {
 			args = append(args, []byte(w))
@@ -241,6 +242,8 @@ func (r stateReader) open() queues.Do {
 			var err error
 			db, err = strconv.Atoi(words[1])
 			return resp.OK, err
+		case words[0] == "QUEUE" && words[1] == "LIST":
+			return r.catalog.Answer(ctx, words[2:], nil)
 		case words[0] == "QUEUE" && words[1] == "INFO":
 			jobs, err := r.replica.Peek(server.JobsOf(db, args[2]))
 			return r.front.QueueInfo(now, db, words[2], jobs), err

@@ -10,6 +10,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server"
 )
 
@@ -17,6 +18,7 @@ import (
 type events struct {
 	*server.Server
 	external *external
+	catalog  *queues.Catalog
 	actions  *actionLog
 	users    *userSync
 	metrics  *metrics
@@ -40,7 +42,10 @@ func (e *events) Linked(l fsm.Link) {
 	task.Signal(e.external.changed)
 }
 
+func (e *events) Watcher() fsm.Watcher { return e.catalog }
+
 func (e *events) Missed() {
+	e.catalog.Replaced()
 	e.external.backlog.Missed()
 	e.Server.Missed()
 }

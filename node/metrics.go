@@ -77,7 +77,7 @@ func newMetrics() (*metrics, error) {
 }
 
 // observe registers the metrics that are read from the node when somebody asks.
-func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, space func() (size, free uint64, err error)) {
+func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, catalog *queues.Catalog, space func() (size, free uint64, err error)) {
 	gauge := func(name, help string, f func() float64) {
 		m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, f))
 	}
@@ -167,7 +167,7 @@ func (m *metrics) observe(n *reporter, c *clock.Clock, front *server.Server, spa
 		newCollector(n.external.collect, externalDescs...),
 		&cachedCollector{Collector: queueCollector(n.replica, queueKeys(n.cfg)), replica: n.replica})
 	if n.cfg.QueueNames == "yes" {
-		m.registry.MustRegister(&cachedCollector{Collector: &queues.Collector{Do: stateReader{n.replica, front, n.stopping}.connect}, replica: n.replica})
+		m.registry.MustRegister(&cachedCollector{Collector: &queues.Collector{Do: stateReader{n.replica, front, catalog, n.stopping}.connect}, replica: n.replica})
 	}
 }
 

@@ -36,6 +36,7 @@ type Node struct {
 	front *server.Server // serves clients
 
 	queueHistory queues.Recorder
+	catalog      *queues.Catalog
 
 	clock      *clock.Clock
 	replica    *replica.Replica

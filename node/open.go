@@ -17,6 +17,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/peerauth"
 	"github.com/trivetdb/trivet/node/internal/replica"
+	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server"
 	"github.com/trivetdb/trivet/node/server/stats"
 	"github.com/trivetdb/trivet/node/store"
@@ -69,6 +70,7 @@ func (n *Node) openFront(l listeners) {
 	c := &n.cfg
 	saved, _, _ := n.dir.Level() // opening the directory has checked it
 	likelyLevel := func() uint64 { return cmp.Or(max(saved, n.Level()), min(c.maxLevel(), c.newestLevel())) }
+	n.catalog = queues.NewCatalog(func() queues.Do { return stateReader{n.replica, n.front, n.catalog, &n.stopping}.open() })
 	n.front = server.New(server.Options{
 		Backend: n, Passwords: c.files.passwords.accepted(), MaxClients: c.MaxClients,
 		ClientMemory: c.clientMemory(), LargestWrite: n.largestWrite, NearlyFull: n.nearlyFull, Hold: n.hold, Unprotected: c.ProtectedMode == "no",
@@ -77,7 +79,7 @@ func (n *Node) openFront(l listeners) {
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,
 		RedisAddr: l.redis.Addr().String(), ClassicAddr: l.classic.Addr().String(), TLS: c.files.clients != nil,
-		RedisVersion: c.RedisVersion, LikelyLevel: likelyLevel, Queues: &n.queueHistory, Feeder: n.external, Probe: n.external.probe, Views: n.views,
+		RedisVersion: c.RedisVersion, LikelyLevel: likelyLevel, Queues: &n.queueHistory, Catalog: n.catalog, Feeder: n.external, Probe: n.external.probe, Views: n.views,
 		OnSlow: func(c stats.SlowCommand) { n.telemetry.Slow(c) }, // it is opened after the front
 	})
 	n.users = newUserSync(c, n.front, n.dir)
@@ -112,7 +114,7 @@ func (n *Node) openReplica() (err error) {
 			DeadAfter: c.DeadAfter, MinVoters: max(c.BootstrapExpect, 3),
 			HasClients: n.front.HasClients, Pace: n.views.Pace, Quarantined: n.auditor.Diverged, Restart: n.restart,
 		},
-		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, external: n.external, users: n.users, actions: n.actions, metrics: n.metrics, log: c.Log, fail: n.fail},
+		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, catalog: n.catalog, external: n.external, users: n.users, actions: n.actions, metrics: n.metrics, log: c.Log, fail: n.fail},
 		Observer: n.auditor, Views: n.views, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
 		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, Memory: c.dataMemory(), DiskFull: n.disk.Full,
 	}
@@ -173,7 +175,7 @@ func (n *Node) openServices() {
 // start begins the background work, and answers other nodes and clients.
 func (n *Node) start(l listeners) (err error) {
 	n.onClose(n.tasks.Stop)
-	n.metrics.observe(n.status, n.clock, n.front, n.diskSpace)
+	n.metrics.observe(n.status, n.clock, n.front, n.catalog, n.diskSpace)
 	n.metrics.registry.MustRegister(pressureCollector{n.views})
 	n.onClose(n.site.close) // before what it reads is taken apart
 	n.telemetry, err = telemetry.Open(telemetry.Options{
@@ -208,7 +210,7 @@ func (n *Node) start(l listeners) (err error) {
 	})
 	(&reloader{cfg: &n.cfg, tasks: n.tasks, metrics: n.metrics, front: n.front, gossip: n.gossip, users: n.users, monitor: n.passwords}).start()
 	(&redirector{status: n.status, group: n.group, front: n.front, redirects: n.cfg.OnFollower == Redirect}).start(n.tasks)
-	recordQueues(n.tasks, &n.queueHistory, stateReader{n.replica, n.front, &n.stopping}, n.site.ready)
+	recordQueues(n.tasks, &n.queueHistory, stateReader{n.replica, n.front, n.catalog, &n.stopping}, n.site.ready)
 	if n.cfg.Labels != nil {
 		(&labeler{Labeler: n.cfg.Labels, group: n.group, removed: n.membership.Removed, name: n.cfg.Name, log: n.cfg.Log, failures: n.metrics.labels}).start(n.tasks)
 	}

@@ -52,6 +52,17 @@ func TestQueuePage(t *testing.T) {
 				t.Errorf("%+v", list.Jobs)
 			}
 		}
+		// The first job may be too long for the console to read.
+		client.Eval(ctx, "redis.call('SELECT', 2) return redis.call('RPUSH', 'large', ('j'):rep(9e6))", nil)
+		var large queues.Queue
+		if get(leader, "/queues?key=large&db=2", &large); *large.Waiting != 1 || large.Oldest == nil {
+			t.Errorf("a queue with a large job: %+v", large)
+		}
+		client.Eval(ctx, "redis.call('SELECT', 2) return redis.call('RPUSH', 'later', 'a', 'b')", nil)
+		var page queues.Listing
+		if get(leader, "/queues?count=2", &page); len(page.Queues) != 2 || *page.Queues[1].Waiting != 2 || page.Next == "" {
+			t.Errorf("the page with that queue: %+v", page)
+		}
 		// Who may only read one queue sees that one.
 		if err := client.Do(ctx, "ACL", "SETUSER", "watcher", "on", ">secret", "+@read", "%R~queue:mail", "%R~queues").Err(); err != nil {
 			t.Fatal(err)

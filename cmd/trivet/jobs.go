@@ -42,6 +42,7 @@ func addStateFlag(cmd *cobra.Command, f *queueFlags, usual queues.State, help st
 
 func addFilterFlags(cmd *cobra.Command, f *queueFlags) {
 	cmd.Flags().StringVar(&f.filter.Search, "search", "", "only jobs whose ID, name or error contains this text (default: all)")
+	cmd.Flags().BoolVar(&f.filter.Data, "in-data", false, "let --search also look in the data and the result")
 	cmd.Flags().StringVar(&f.filter.Group, "group", "", `only jobs in this group of "trivet failures" (default: all)`)
 }
 
@@ -116,6 +117,9 @@ shows.`,
 			if len(found) == 0 && query.Group != "" {
 				return jobs.NoSuchGroup(q, query.State, query.Group)
 			}
+			if len(found) == 0 && query.Search != "" && !query.Data && format.Encoding == display.AsTable {
+				defer fmt.Fprintln(cmd.ErrOrStderr(), "To search the jobs' data too, add --in-data.")
+			}
 			found = found[min(more, len(found)):]
 			return format.Print(cmd.OutOrStdout(), found, jobsTable(found, format.Wide))
 		}),
@@ -123,7 +127,7 @@ shows.`,
 	addQueueFlags(cmd, f)
 	addFormatFlag(cmd, format)
 	addWideFlag(cmd, format)
-	addStateFlag(cmd, f, queues.Waiting, "which jobs to show: waiting, running, delayed or failed")
+	addStateFlag(cmd, f, queues.Waiting, "which jobs to show: waiting, running, delayed, failed or completed")
 	addFilterFlags(cmd, f)
 	cmd.Flags().IntVar(&n, "count", 10, "number of jobs to show")
 	cmd.Flags().Int64Var(&skip, "skip", 0, "number of jobs to leave out at the start (default 0)")
@@ -176,33 +180,24 @@ func orUnknown(s string) string { return cmp.Or(s, unknown) }
 func jobCommand() *cobra.Command {
 	f, format := &queueFlags{}, &display.Format{}
 	cmd := &cobra.Command{
-		Use: "job QUEUE ID", Short: "Show one job with its error, stack trace and log",
+		Use: "job QUEUE ID", Short: "Show one job with its result or error, stack trace and log",
 		Long:    `Show all that is stored about a job. ID is an ID or a REF from "trivet peek".`,
 		Example: "  trivet job bull:mail 42",
 		Args:    cobra.ExactArgs(2),
 		RunE: f.onQueue(func(cmd *cobra.Command, args []string, s *jobs.Session, q *queues.Queue) error {
-			states := []queues.State{queues.State(f.state)}
-			if f.state == "" {
-				states = q.States
+			j, err := q.Job(cmd.Context(), s.Conn(), queues.State(f.state), args[1])
+			switch {
+			case err != nil:
+				return err
+			case format.Encoding == display.AsTable:
+				return printJob(cmd.OutOrStdout(), j)
 			}
-			for _, state := range slices.Backward(states) { // failed jobs first
-				j, err := q.Job(cmd.Context(), s.Conn(), state, args[1])
-				switch {
-				case errors.Is(err, queues.ErrNotFound) && f.state == "":
-					continue
-				case err != nil:
-					return err
-				case format.Encoding == display.AsTable:
-					return printJob(cmd.OutOrStdout(), j)
-				}
-				return format.Print(cmd.OutOrStdout(), j, display.Table{})
-			}
-			return fmt.Errorf("%s has no job %s", q.Name, args[1])
+			return format.Print(cmd.OutOrStdout(), j, display.Table{})
 		}),
 	}
 	addQueueFlags(cmd, f)
 	addFormatFlag(cmd, format)
-	addStateFlag(cmd, f, "", "where to look: waiting, running, delayed or failed (default: everywhere)")
+	addStateFlag(cmd, f, "", "where to look: waiting, running, delayed, failed or completed (default: everywhere)")
 	return cmd
 }
 
@@ -219,10 +214,14 @@ func printJob(out io.Writer, j queues.Job) error {
 	field("State", string(j.State))
 	field("Time", clockTime(j.At))
 	field("Failed", clockTime(j.FailedAt))
+	field("Finished", clockTime(j.FinishedAt))
 	if j.Attempts > 0 {
 		field("Attempts", strconv.FormatInt(j.Attempts, 10))
 	}
 	field("Data", jobData(j))
+	field("Options", string(j.Options))
+	field("Progress", string(j.Progress))
+	field("Result", string(j.Result))
 	field("Error", j.Error)
 	field("Stack", j.Stack)
 	field("Log", strings.Join(j.Log, "\n"))

@@ -93,6 +93,8 @@ func selectionCommand(f *actionFlags, action queues.Action, cmd *cobra.Command) 
 		switch {
 		case r.Limit < 0 || r.All && r.Limit == 0 && given(flags, "count"):
 			return usage.Errorf("count %d: use 1 or more, or leave out --count to act on all selected jobs", r.Limit)
+		case r.Data && !given(flags, "search"):
+			return usage.Errorf("in-data says where to search, so it needs --search")
 		case r.All && r.Search == "" && given(flags, "search"):
 			return usage.Errorf("search is empty, which would match every job; give a text, or leave out --search")
 		case r.All && r.Group == "" && given(flags, "group"):

@@ -16,17 +16,17 @@ import (
 )
 
 func queuesCommand() *cobra.Command {
-	c, f, search := &admin.Client{}, &display.Format{}, ""
+	c, f, query := &admin.Client{}, &display.Format{}, queues.ListQuery{}
 	cmd := &cobra.Command{
 		Use: "queues", Short: "List job queues, and other lists and streams",
 		Long: `List the queues of huey, RQ, Celery, Sidekiq, BullMQ, Bull, bee-queue, asynq,
-dramatiq, arq, SAQ, streaQ and taskiq, which are recognized by their keys, along
-with other lists and streams.
+dramatiq, arq, SAQ, streaQ, taskiq and Laravel, which are recognized by their
+keys, along with other lists and streams.
 
 IN/S and OUT/S are the jobs added and taken per second, averaged over the last
-minute. OLDEST is how long the first waiting job has been in the queue. DRAIN
-estimates when it will be empty, if it is shrinking. STATUS says whether a queue
-is paused or read-only.`,
+minute. OLDEST is how long the first waiting job has been in the queue, or a
+delayed one is overdue. DRAIN estimates when the queue will be empty, if it is
+shrinking. STATUS says whether it is paused or read-only.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, err := jobs.Connect(cmd.Context(), c)
@@ -34,23 +34,25 @@ is paused or read-only.`,
 				return err
 			}
 			defer s.Close()
-			all, err := s.List(cmd.Context())
+			all, err := s.List(cmd.Context(), query)
 			if err != nil {
 				return err
+			}
+			if all.Next != "" {
+				defer fmt.Fprintln(cmd.ErrOrStderr(), "For the next page, add --cursor", all.Next)
 			}
 			if all.Cut != "" {
 				defer fmt.Fprintln(cmd.ErrOrStderr(), all.Cut)
 			}
-			shown := slices.DeleteFunc(all.Queues, func(q queues.Queue) bool {
-				return !strings.Contains(strings.ToLower(q.Library+" "+q.Name), strings.ToLower(search))
-			})
-			return f.Print(cmd.OutOrStdout(), shown, queuesTable(shown))
+			return f.Print(cmd.OutOrStdout(), all.Queues, queuesTable(all.Queues))
 		},
 	}
 	addConnectionFlags(cmd, c)
 	addFormatFlag(cmd, f)
 	addWideFlag(cmd, f)
-	cmd.Flags().StringVar(&search, "search", "", "list only queues whose library or name contains this text (default: all)")
+	cmd.Flags().IntVar(&query.Count, "count", 0, "list at most this many queues (default: 2500, the most)")
+	cmd.Flags().StringVar(&query.Cursor, "cursor", "", "go on where the previous page has ended (default: the first page)")
+	cmd.Flags().StringVar(&query.Search, "search", "", "list only queues whose library or name contains this text (default: all)")
 	return cmd
 }
 

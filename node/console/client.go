@@ -60,6 +60,7 @@ func (s *source) release() {
 // requests neither wait for one another nor share a database or a transaction.
 type client struct {
 	conn *source
+	dial func(user string) net.Conn
 	in   *resp.Reader
 	user string
 	from string
@@ -84,8 +85,7 @@ func (c *Console) handle(h func(w http.ResponseWriter, r *http.Request, cl *clie
 		if cl == nil {
 			return
 		}
-		defer cl.conn.release()
-		defer cl.conn.Close()
+		defer cl.close()
 		defer cl.endAudit()
 		name, password, given := web.BasicAuth(r)
 		switch {
@@ -106,14 +106,15 @@ func (c *Console) connect(w http.ResponseWriter, r *http.Request, user string) *
 		fail(w, http.StatusForbidden, "this node requires TLS, so use https")
 		return nil
 	}
-	conn := c.opts.Connect(visitor(r, user))
+	dial := func(user string) net.Conn { return c.opts.Connect(visitor(r, user)) }
+	conn := dial(user)
 	if conn == nil {
 		fail(w, http.StatusServiceUnavailable, "the node is starting: checking its log and loading its data")
 		return nil
 	}
 	from := &source{Conn: conn, all: &c.held}
 	return &client{
-		conn: from, in: resp.NewReader(from, replyLimits), user: cmp.Or(user, acl.Default), from: r.RemoteAddr, log: c.opts.Log,
+		conn: from, dial: dial, in: resp.NewReader(from, replyLimits), user: cmp.Or(user, acl.Default), from: r.RemoteAddr, log: c.opts.Log,
 	}
 }
 
@@ -136,9 +137,13 @@ func (cl *client) admitted(w http.ResponseWriter, r *http.Request, args ...strin
 	default:
 		return true
 	}
-	cl.conn.release()
-	cl.conn.Close()
+	cl.close()
 	return false
+}
+
+func (cl *client) close() {
+	cl.conn.Close()
+	cl.conn.release()
 }
 
 // run runs a command and returns its reply, which may be an error of the server. What SELECT
@@ -158,7 +163,8 @@ func (cl *client) runAll(ctx context.Context, commands [][]string) ([]resp.Value
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { cl.conn.Close() })()
+	conn := cl.conn
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
 
 	replies, words := make([]resp.Value, len(commands)), make([][][]byte, len(commands))
 	var request []byte
@@ -172,7 +178,7 @@ func (cl *client) runAll(ctx context.Context, commands [][]string) ([]resp.Value
 	}
 	if len(request) > 0 {
 		// The connection has no buffer, and the server may reply before it has read everything.
-		go func() { _, _ = cl.conn.Write(request) }()
+		go func() { _, _ = conn.Write(request) }()
 	}
 	for i, args := range commands {
 		if replies[i].IsError() {

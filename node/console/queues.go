@@ -40,7 +40,14 @@ func (c *Console) queues(w http.ResponseWriter, r *http.Request, cl *client) {
 		c.serveQueue(w, r, cl, c.showQueue)
 		return
 	}
-	listing, err := c.finders.of(cl.user).List(finderContext(r), cl.queueConn().Do)
+	params := r.URL.Query()
+	count, err := strconv.Atoi(params.Get("count"))
+	if params.Has("count") && (err != nil || count < 1) {
+		answerResult(w, nil, badRequest("count is a number of queues, 1 or more"))
+		return
+	}
+	query := queues.ListQuery{Search: params.Get("search"), Cursor: params.Get("cursor"), Count: count}
+	listing, err := c.finders.of(cl.user).Page(finderContext(r), cl.finderConn(), query)
 	answerResult(w, listing, err)
 }
 
@@ -96,7 +103,7 @@ func (c *Console) findQueue(r *http.Request, cl *client) (queues.Queue, error) {
 	if params.Has("db") && (err != nil || db < 0) {
 		return queues.Queue{}, badRequest("db is the number of a database")
 	}
-	finder, ctx, do := c.finders.of(cl.user), finderContext(r), cl.queueConn().Do
+	finder, ctx, do := c.finders.of(cl.user), finderContext(r), cl.finderConn().Do
 	switch {
 	case params.Get("id") != "":
 		return finder.ByID(ctx, do, params.Get("id"))
@@ -115,6 +122,13 @@ func finderContext(r *http.Request) context.Context { return context.WithoutCanc
 // queueConn returns the client's connection for package queues.
 func (cl *client) queueConn() queues.Conn {
 	return queues.Conn{Do: queues.Run(cl.run).Do, Pipeline: queues.RunAll(cl.runAll).Pipeline}
+}
+
+// finderConn is queueConn for finding queues and their numbers.
+func (cl *client) finderConn() queues.Conn {
+	conn := cl.queueConn()
+	conn.Do = queues.Run((&rereader{cl: cl}).run).Do
+	return conn
 }
 
 // A statusError is an error with its HTTP status.

@@ -3,23 +3,23 @@ package queues
 import (
 	"fmt"
 	"iter"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
 var asynq = &library{
-	name:  "asynq",
-	names: members("asynq:queues", ""),
-	queue: func(name string) Queue {
-		prefix := asynqPrefix(name)
+	name:       "asynq",
+	recognizer: byRegistry{set: "asynq:queues", key: glob("list", "asynq:{*}:pending")},
+	queue: func(e entry) Queue {
+		prefix := asynqPrefix(e.name)
 		sorted := func(part string) place { return inSorted(prefix + part).named(part) }
 		return Queue{Key: prefix + "pending", places: map[State]place{
-			Waiting: inList(prefix+"pending", back).named("pending"),
-			Running: inList(prefix+"active", back),
-			Delayed: several(sorted("scheduled"), sorted("retry")),
-			Failed:  newestFirst(prefix + "archived").named("archived"),
+			Waiting:   inList(prefix+"pending", back).named("pending"),
+			Running:   inList(prefix+"active", back),
+			Delayed:   several(sorted("scheduled").timed(byScore), sorted("retry").timed(byScore)),
+			Failed:    newestFirst(prefix + "archived").named("archived"),
+			Completed: newestFirst(prefix + "completed"),
 		}}
 	},
 	ids: true, owns: hasPrefix("asynq:"), decode: decodeAsynq, workers: asynqWorkers,
@@ -32,11 +32,12 @@ func asynqPrefix(queue string) string { return "asynq:{" + queue + "}:" }
 
 // The fields of asynq's protocol buffers TaskMessage and ServerInfo.
 const (
-	taskType     = 1
-	taskPayload  = 2
-	taskRetried  = 6
-	taskError    = 7
-	taskFailedAt = 11
+	taskType       = 1
+	taskPayload    = 2
+	taskRetried    = 6
+	taskError      = 7
+	taskFailedAt   = 11
+	taskFinishedAt = 13
 
 	serverHost   = 1
 	serverPID    = 2
@@ -80,7 +81,7 @@ func protoFields(message string) iter.Seq2[protowire.Number, protoValue] {
 
 func decodeAsynq(c *client, e element, j *Job) {
 	f, _ := c.hash(asynqPrefix(c.queue.Name) + "t:" + e.text)
-	j.ID, j.Raw, j.At = e.text, f["msg"], e.at
+	j.ID, j.Raw, j.At, j.Result = e.text, f["msg"], e.at, jsonOrText(f["result"])
 	if since, ok := decimal(f["pending_since"]); ok {
 		j.At = seconds(since)
 	}
@@ -89,9 +90,9 @@ func decodeAsynq(c *client, e element, j *Job) {
 		case taskType:
 			j.Name = v.text
 		case taskPayload:
-			if j.Data = rawJSON(v.text); j.Data == nil {
-				j.Data = asJSON(strings.ToValidUTF8(v.text, "\ufffd"))
-			}
+			j.Data = jsonOrText(v.text)
+		case taskFinishedAt:
+			j.At, j.FinishedAt = 0, float64(v.number) // the score says when it expires
 		case taskRetried:
 			j.Attempts = v.number
 		case taskError:

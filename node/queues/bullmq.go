@@ -5,28 +5,32 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 )
 
 var bullMQ = &library{
-	name: "bullmq",
-	names: before(":meta", func(c *client, key string) bool {
-		return c.hasField(key, "opts.maxLenEvents") || c.hasField(key, "version")
-	}),
-	queue: func(name string) Queue {
+	name:       "bullmq",
+	recognizer: byKeys{keys: []pattern{glob("hash", "*:meta")}, confirm: isBullMQ, nests: true},
+	queue: func(e entry) Queue {
+		name := e.name
 		list := func(part string) place { return inList(name+":"+part, back).named(part) }
 		sorted := func(part string) place { return inSorted(name + ":" + part).named(part) }
 		return Queue{Key: name + ":wait", prefix: name + ":", places: map[State]place{
-			Waiting: several(list("wait"), sorted("prioritized"), list("paused")),
-			Running: list("active"),
-			Delayed: several(sorted("delayed"), sorted("waiting-children").held()),
-			Failed:  newestFirst(name + ":failed").named("failed"),
+			Waiting:   several(list("wait"), sorted("prioritized"), list("paused")),
+			Running:   list("active"),
+			Delayed:   several(sorted("delayed").timed(bullDue), sorted("waiting-children").held()),
+			Failed:    newestFirst(name + ":failed").named("failed"),
+			Completed: newestFirst(name + ":completed"),
 		}}
 	},
-	ids: true, decode: decodeBull, reads: bullReads, log: bullLog, inspect: inspectBullMQ, workers: bullMQWorkers,
+	ids: true, stampsOnce: true, decode: decodeBull, reads: bullReads, log: bullLog, inspect: inspectBullMQ, workers: bullMQWorkers,
 	actions: usualActions, script: bullMQLua, pauses: true, deleting: reviewFlows, retrying: reviewRetriedParents,
+}
+
+func isBullMQ(c *client, name string) (bool, error) {
+	meta, err := c.texts("HMGET", name+":meta", "opts.maxLenEvents", "version")
+	return len(meta) == 2 && (meta[0] != "" || strings.HasPrefix(meta[1], "bullmq")), err
 }
 
 func bullReads(q *Queue, e element) [][]any { return [][]any{{"HGETALL", q.Name + ":" + e.text}} }
@@ -39,11 +43,14 @@ func decodeBull(c *client, e element, j *Job) {
 	delay, _ := decimal(f["delay"])
 	j.At = (made + delay) / 1000
 	if j.State == Delayed && c.queue.places[Delayed][e.after.source].part == "delayed" {
-		j.At = math.Floor(e.at/4096) / 1000 // the score also knows about a backoff
+		j.At = bullDue(e) // the score also knows about a backoff
 	}
 	if finished, ok := decimal(f["finishedOn"]); ok && j.State == Failed {
 		j.FailedAt = finished / 1000
+	} else if j.State == Completed {
+		j.FinishedAt = finished / 1000
 	}
+	j.Result, j.Options, j.Progress = rawJSON(f["returnvalue"]), rawJSON(f["opts"]), rawJSON(f["progress"])
 	j.Attempts, _ = strconv.ParseInt(cmp.Or(f["atm"], f["attemptsMade"]), 10, 64)
 	var stacks []string
 	if json.Unmarshal([]byte(f["stacktrace"]), &stacks) == nil && len(stacks) > 0 {
@@ -108,4 +115,9 @@ func bullMQWorkers(c *client, q *Queue, known *census) (all []Worker, _ error) {
 		}
 	}
 	return all, err
+}
+
+func (c *client) hasField(key, field string) bool {
+	n, err := c.integer("HEXISTS", key, field)
+	return err == nil && n == 1
 }

@@ -1,6 +1,9 @@
 package queues
 
 import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
 	"strconv"
 	"strings"
 )
@@ -10,12 +13,15 @@ import (
 const kombuSeparator = "\x06\x16"
 
 var celery = &library{
-	name:   "celery",
-	names:  bindings,
-	queue:  celeryQueue,
-	shared: map[State]place{Running: at("unacked", front)},
-	decode: decodeCelery,
-	owns:   func(key string) bool { return strings.Contains(key, kombuSeparator) },
+	name:       "celery",
+	recognizer: kombuBindings{},
+	queue:      celeryQueue,
+	shared: func(namespace string) map[State]place {
+		return map[State]place{Running: at(namespace+"unacked", front)}
+	},
+	decode:  decodeCelery,
+	outcome: celeryOutcome, noOutcome: "; a task that has ended is found only if result_backend is the same database as the broker",
+	owns: func(key string) bool { return strings.Contains(key, kombuSeparator) },
 	format: &format{
 		matches: func(job string) bool {
 			return strings.Contains(job, `"delivery_info"`) && strings.HasPrefix(jsonAt(job, "properties", "delivery_info"), "{")
@@ -25,67 +31,154 @@ var celery = &library{
 			job = replaceJSON(job, "", "properties", "delivery_info", "exchange")
 			return replaceJSON(job, queue, "properties", "delivery_info", "routing_key")
 		},
-		sibling: func(from *Queue, name string) (string, bool) {
-			separator := celerySeparator(from)
-			return name + kombuSeparator + separator, !strings.Contains(name, separator) && !strings.Contains(name, kombuSeparator)
+		sibling: func(from *Queue, e entry) (entry, bool) {
+			e.layout = &layout{namespace: e.namespace, separator: from.separator}
+			return e, !strings.Contains(e.local(), cmp.Or(e.separator, kombuSeparator)) && !strings.Contains(e.name, kombuSeparator)
 		},
-		registration: func(q *Queue) (set, member string) {
-			return bindingPrefix + q.Name, strings.Join([]string{q.Name, "", q.Name}, celerySeparator(q))
-		},
+		registration: func(q *Queue) (set, member string) { return usualBinding(q.entry) },
 	},
 }
 
 // bindingPrefix and the name of an exchange make the key of its bindings.
 const bindingPrefix = "_kombu.binding."
 
-func celerySeparator(q *Queue) string {
-	s := q.places[Waiting][1]
-	return s.key[len(q.Name) : len(s.key)-len(s.part)]
+// kombuSeparators are those that are recognized. Celery's documentation suggests the colon.
+var kombuSeparators = []string{kombuSeparator, ":", "::", "|", "/", "#", ";", ","}
+
+// usualBinding is that of a queue with an exchange of its own.
+func usualBinding(e entry) (set, member string) {
+	return e.namespace + bindingPrefix + e.local(), e.local() + strings.Repeat(cmp.Or(e.separator, kombuSeparator), 2) + e.local()
 }
 
 // celeryQueue has a list for each priority, because the option priority_steps is not stored.
-// Workers take priority 0 first. Binding is a name, or what bindings returns.
-func celeryQueue(binding string) Queue {
-	name, separator, custom := strings.Cut(binding, kombuSeparator)
-	if !custom {
-		separator = kombuSeparator
-	}
-	waiting := inList(name, back)
+// Workers take priority 0 first.
+func celeryQueue(e entry) Queue {
+	waiting := inList(e.name, back)
 	for priority := 1; priority <= 9; priority++ {
 		part := strconv.Itoa(priority)
-		waiting = several(waiting, inList(name+separator+part, back).named(part))
+		waiting = append(waiting, inList(e.name+cmp.Or(e.separator, kombuSeparator)+part, back).named(part)...)
 	}
-	return Queue{Name: name, Key: name, places: map[State]place{Waiting: waiting}}
+	return Queue{Key: e.name, places: map[State]place{Waiting: waiting}}
 }
 
-// bindings finds the queues of kombu's exchanges, other than those by which Celery's workers
-// talk to one another. If a queue has its own separator, that follows the name after the default one.
-func bindings(c *client, key string) (names []string) {
-	if !strings.HasPrefix(key, bindingPrefix) {
-		return nil
-	}
-	all, _ := c.texts("SMEMBERS", key)
-	for _, binding := range all {
-		name, separator, ok := parseBinding(binding)
-		switch {
-		case !ok || strings.HasSuffix(name, ".pidbox") || strings.HasPrefix(name, "celeryev."):
-		case separator == kombuSeparator:
+// kombuBindings finds the queues of kombu's exchanges, other than those by which Celery's workers talk to one
+// another. The namespace is the transport option global_keyprefix.
+type kombuBindings struct{}
+
+var kombuSigns = []pattern{glob("set", "*"+bindingPrefix+"*")}
+
+func (kombuBindings) signs() []pattern { return kombuSigns }
+
+func (kombuBindings) shownBy(c *client, key string) (all []entry, _ error) {
+	namespace, _, _ := strings.Cut(key, bindingPrefix)
+	err := c.members(key, func(binding string) {
+		if name, separator, ok := parseBinding(binding); ok && !strings.HasSuffix(name, ".pidbox") && !strings.HasPrefix(name, "celeryev.") {
+			all = append(all, entry{name: namespace + name, layout: &layout{namespace, separator, key, binding}})
+		}
+	})
+	return all, err
+}
+
+func (kombuBindings) guess(text string) []entry {
+	names := []string{text}
+	for _, separator := range kombuSeparators {
+		if name, ok := strings.CutSuffix(text[:max(len(text)-1, 0)], separator); ok { // before a priority
 			names = append(names, name)
-		default:
-			names = append(names, name+kombuSeparator+separator)
 		}
 	}
-	return names
+	return named(names...)
+}
+
+func (kombuBindings) exists(c *client, e entry) (bool, error) {
+	if e.exchange == "" {
+		return c.isMember(usualBinding(e))
+	}
+	return c.isMember(e.exchange, e.binding)
 }
 
 // parseBinding splits a routing key, a pattern and a queue's name. Kombu cannot read a binding
 // with more than two separators, so the separator is what occurs twice.
 func parseBinding(binding string) (name, separator string, ok bool) {
-	// Celery's documentation suggests the colon.
-	for _, separator := range []string{kombuSeparator, ":", "::", "|", "/", "#", ";", ","} {
+	for _, separator := range kombuSeparators {
 		if parts := strings.Split(binding, separator); len(parts) == 3 {
 			return parts[2], separator, parts[2] != ""
 		}
 	}
 	return "", "", false
+}
+
+// decodeCelery reads a message, or one that was fetched: it is in a list with its exchange and
+// routing key then.
+func decodeCelery(_ *client, e element, j *Job) {
+	var m struct {
+		Body    string `json:"body"`
+		Headers struct {
+			ID   string `json:"id"`
+			Task string `json:"task"`
+			ETA  string `json:"eta"`
+		} `json:"headers"`
+	}
+	var fetched []json.RawMessage
+	if json.Unmarshal([]byte(e.text), &fetched) == nil && len(fetched) > 0 {
+		e.text = string(fetched[0])
+	}
+	if json.Unmarshal([]byte(e.text), &m) != nil {
+		return
+	}
+	j.ID, j.Name = m.Headers.ID, m.Headers.Task
+	body, err := base64.StdEncoding.DecodeString(m.Body)
+	var call []json.RawMessage // arguments, keyword arguments, callbacks
+	if err == nil && json.Unmarshal(body, &call) == nil && len(call) >= 2 {
+		j.Data = asJSON(map[string]any{"args": call[0], "kwargs": call[1]})
+	}
+}
+
+var celeryStates = map[string]State{"SUCCESS": Completed, "FAILURE": Failed, "REVOKED": Failed, "RETRY": Delayed, "PENDING": Waiting}
+
+// celeryOutcome reads the result backend. The task's name and arguments are there only with result_extended.
+func celeryOutcome(c *client, id string) (*Job, error) {
+	var stored string
+	var err error
+	for _, prefix := range []string{c.queue.namespace, c.queue.namespace + "_", ""} { // the backend has its own global_keyprefix
+		if stored == "" && err == nil {
+			stored, err = c.text("GET", prefix+"celery-task-meta-"+id)
+		}
+	}
+	if stored == "" {
+		return nil, err
+	}
+	var m struct {
+		Status, Traceback, Name, Queue string
+		Done                           string `json:"date_done"`
+		Result, Args, Kwargs           json.RawMessage
+	}
+	if _ = json.Unmarshal(serialized(stored), &m); m.Status == "" {
+		return nil, errorf(ErrUnsupported, "job %s has a result in a format that trivet cannot read; see Celery's result_serializer", printable(id))
+	}
+	j := &Job{State: cmp.Or(celeryStates[m.Status], Running), Name: m.Name, Queue: m.Queue, Stack: m.Traceback}
+	if m.Args != nil {
+		j.Data = asJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})
+	}
+	switch j.State {
+	case Completed:
+		j.Result, j.FinishedAt = m.Result, isoTime(m.Done)
+	case Running, Waiting: // a task may set a state of its own
+		j.Progress = m.Result
+	default:
+		j.Error, j.FailedAt = cmp.Or(pythonError(m.Traceback), string(m.Result)), isoTime(m.Done)
+	}
+	return j, nil
+}
+
+// checkUnbound refuses to take a plain list for all of a Celery queue that has lost its binding.
+func checkUnbound(c *client, q *Queue) error {
+	missed, err := celeryQueue(q.entry).places[Waiting][1:].count(c)
+	if missed > 0 {
+		return errorf(ErrUnsupported, "%s is only a part of a Celery queue, and this would miss %s in lists of other priorities. "+
+			"trivet does not recognize a queue that has no binding: use Celery's own tools", printable(q.Name), plural(missed, "job"))
+	}
+	if err != nil && !replied(err) {
+		return err
+	}
+	return nil
 }

@@ -32,7 +32,12 @@ type client struct {
 
 	received int            // bytes of all replies
 	fetched  map[string]any // replies that prefetch has read, by commandKey
+	types    map[string]any // the same for TYPE, during measureAll
 	failure  error          // the last error; decoders do not return theirs
+
+	restricted bool            // a command was denied
+	leased     map[string]bool // the lists with leases in leasedDB; nil until they are needed
+	leasedDB   int
 }
 
 // open returns a client for the queue's database. The caller must call leave.
@@ -59,7 +64,9 @@ func (c *client) selectDB() error {
 
 func (c *client) call(args ...any) (v any, err error) {
 	found := false
-	if len(c.fetched) > 0 {
+	if len(c.types) > 0 && args[0] == "TYPE" {
+		v, found = c.types[commandKey(args)]
+	} else if len(c.fetched) > 0 {
 		v, found = c.fetched[commandKey(args)]
 	}
 	if failure, failed := v.(error); failed {
@@ -75,7 +82,7 @@ func (c *client) call(args ...any) (v any, err error) {
 		err = fmt.Errorf("%w: %s", err, printable(keyOf(args)))
 	}
 	if err != nil {
-		c.failure = err
+		c.failure, c.restricted = err, c.restricted || denied(err)
 	}
 	return v, err
 }
@@ -127,7 +134,7 @@ func (c *client) callEach(keys []string, commandsFor func(key string) [][]any) (
 	for i := range keys {
 		for _, args := range commands[i] {
 			v, err := c.call(args...)
-			if err != nil && !strings.HasPrefix(err.Error(), "WRONGTYPE") {
+			if err != nil && !wrongType(err) {
 				return nil, err
 			}
 			replies[i] = append(replies[i], v)

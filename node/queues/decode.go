@@ -2,12 +2,12 @@ package queues
 
 import (
 	"compress/zlib"
-	"encoding/base64"
 	"encoding/json"
 	"io"
 	"math"
 	"math/big"
 	"strings"
+	"time"
 
 	pickle "github.com/kisielk/og-rek"
 )
@@ -78,6 +78,7 @@ const (
 
 // decodePickle returns a Python value in terms of JSON, or nil.
 func decodePickle(data string) any {
+	defer func() { _ = recover() }() // the decoder panics at some nonsense
 	if len(data) > maxPickle {
 		return nil
 	}
@@ -130,159 +131,59 @@ func (p *python) json(v any) any {
 	return v
 }
 
-// decodeHuey reads a pickled huey.registry.Message: id, name, eta, retries, retry_delay,
-// priority, args, kwargs and more.
-func decodeHuey(_ *client, e element, j *Job) {
-	data := e.text
-	// The last operation makes the message by __new__, with the opcode NEWOBJ, which the
-	// decoder does not know. REDUCE is the same for it: a class and its arguments.
-	if made, ok := strings.CutSuffix(data, "\x81\x94."); ok {
-		data = made + "R."
-	}
-	call, _ := decodePickle(data).(map[string]any)
-	for _, message := range call {
-		if f, _ := message.([]any); len(f) >= 8 {
-			j.ID, j.Name = text(f[0]), text(f[1])
-			j.Data = asJSON(map[string]any{"args": f[6], "kwargs": f[7]})
-		}
-	}
-	j.At = e.at
-}
-
 func lastLine(s string) string {
 	s = strings.TrimSpace(s)
 	return s[strings.LastIndexByte(s, '\n')+1:]
 }
 
-// decodeCelery reads a message, or one that was fetched: it is in a list with its exchange and
-// routing key then.
-func decodeCelery(_ *client, e element, j *Job) {
-	var m struct {
-		Body    string `json:"body"`
-		Headers struct {
-			ID   string `json:"id"`
-			Task string `json:"task"`
-			ETA  string `json:"eta"`
-		} `json:"headers"`
-	}
-	var fetched []json.RawMessage
-	if json.Unmarshal([]byte(e.text), &fetched) == nil && len(fetched) > 0 {
-		e.text = string(fetched[0])
-	}
-	if json.Unmarshal([]byte(e.text), &m) != nil {
-		return
-	}
-	j.ID, j.Name = m.Headers.ID, m.Headers.Task
-	body, err := base64.StdEncoding.DecodeString(m.Body)
-	var call []json.RawMessage // arguments, keyword arguments, callbacks
-	if err == nil && json.Unmarshal(body, &call) == nil && len(call) >= 2 {
-		j.Data = asJSON(map[string]any{"args": call[0], "kwargs": call[1]})
-	}
-}
-
-func decodeBee(c *client, e element, j *Job) {
-	data, _ := c.text("HGET", "bq:"+c.queue.Name+":jobs", e.text)
-	var m struct {
-		Data    json.RawMessage `json:"data"`
-		Options struct {
-			Timestamp   float64  `json:"timestamp"`
-			Delay       float64  `json:"delay"`
-			Stacktraces []string `json:"stacktraces"`
-		} `json:"options"`
-	}
-	j.ID, j.Raw = e.text, data
-	if json.Unmarshal([]byte(data), &m) == nil {
-		j.Data, j.At = m.Data, max(m.Options.Timestamp, m.Options.Delay)/1000
-		if n := len(m.Options.Stacktraces); n > 0 {
-			j.Stack, j.Attempts = m.Options.Stacktraces[0], int64(n) // the newest comes first
-			j.Error, _, _ = strings.Cut(j.Stack, "\n")
-		}
-	}
-}
-
-func decodeDramatiq(c *client, e element, j *Job) {
-	if !strings.HasPrefix(e.text, "{") {
-		for _, suffix := range []string{".msgs", ".XQ.msgs"} {
-			if data, _ := c.text("HGET", c.queue.Key+suffix, e.text); data != "" {
-				e.text = data
-			}
-		}
-	}
-	var m struct {
-		ID      string          `json:"message_id"`
-		Actor   string          `json:"actor_name"`
-		Args    json.RawMessage `json:"args"`
-		Kwargs  json.RawMessage `json:"kwargs"`
-		At      float64         `json:"message_timestamp"`
-		Options struct {
-			ETA       float64 `json:"eta"`
-			Traceback string  `json:"traceback"`
-		} `json:"options"`
-	}
-	if j.Raw = e.text; json.Unmarshal([]byte(e.text), &m) == nil {
-		j.ID, j.Name, j.At, j.Error = m.ID, m.Actor, max(m.At, m.Options.ETA)/1000, lastLine(m.Options.Traceback)
-		j.Stack = m.Options.Traceback
-		j.Data = asJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})
-	}
-}
-
 // decodePythonJob reads the pickled dictionary of arq and streaQ: f is the function, a and k
 // are its arguments, and the time is in milliseconds.
-func decodePythonJob(c *client, key, time string, j *Job) {
+func decodePythonJob(c *client, key, made string, j *Job) {
 	data, _ := c.text("GET", key)
 	f, _ := decodePickle(data).(map[string]any)
 	if f != nil {
 		j.Name, j.Data = text(f["f"]), asJSON(map[string]any{"args": f["a"], "kwargs": f["k"]})
 	}
-	if at, ok := decimal(f[time]); ok && j.At == 0 {
+	if at, ok := decimal(f[made]); ok && j.At == 0 {
 		j.At = seconds(at)
 	}
 	j.Raw = data
 }
 
-func decodeArq(c *client, e element, j *Job) {
-	j.ID, j.At = e.text, seconds(e.at)
-	decodePythonJob(c, "arq:job:"+e.text, "et", j)
+// pythonTime reads an unpickled datetime as UTC, to the second.
+func pythonTime(v any) (time.Time, bool) {
+	call, _ := v.(map[string]any)
+	args := texts(call["datetime.datetime"])
+	if len(args) == 0 || len(args[0]) != 10 {
+		return time.Time{}, false
+	}
+	b := args[0]
+	return time.Date(int(b[0])<<8|int(b[1]), time.Month(b[2]&0x7f), int(b[3]), int(b[4]), int(b[5]), int(b[6]), 0, time.UTC), true
 }
 
-func decodeStreaq(c *client, e element, j *Job) {
-	var entry struct {
-		ID string `json:"task_id"`
+// serialized returns JSON as it is, a pickle as JSON, and otherwise nil.
+func serialized(data string) json.RawMessage {
+	if !strings.HasPrefix(data, "\x80") {
+		return rawJSON(data)
 	}
-	if j.ID = e.text; json.Unmarshal([]byte(e.text), &entry) == nil && entry.ID != "" {
-		j.ID = entry.ID
+	if v := decodePickle(data); v != nil {
+		return asJSON(v)
 	}
-	j.At = seconds(e.at)
-	name := c.queue.Name[:strings.LastIndexByte(c.queue.Name, ':')]
-	decodePythonJob(c, "streaq:"+name+":task:data:"+j.ID, "t", j)
+	return nil
 }
 
-func decodeSAQ(c *client, e element, j *Job) {
-	data, _ := c.text("GET", e.text)
-	var m struct {
-		Key       string          `json:"key"`
-		Function  string          `json:"function"`
-		Kwargs    json.RawMessage `json:"kwargs"`
-		Queued    float64         `json:"queued"`
-		Scheduled float64         `json:"scheduled"`
-		Error     string          `json:"error"`
+// jsonOrText returns JSON as it is, and other data as a string.
+func jsonOrText(data string) json.RawMessage {
+	if v := rawJSON(data); v != nil || data == "" {
+		return v
 	}
-	if j.Raw = data; json.Unmarshal([]byte(data), &m) == nil {
-		j.ID, j.Name, j.Data, j.Error = m.Key, m.Function, m.Kwargs, lastLine(m.Error)
-		j.Stack = m.Error
-		j.At = max(seconds(m.Queued), seconds(m.Scheduled))
-	}
+	return asJSON(strings.ToValidUTF8(data, "\ufffd"))
 }
 
-func decodeTaskiq(_ *client, e element, j *Job) {
-	var m struct {
-		ID     string          `json:"task_id"`
-		Name   string          `json:"task_name"`
-		Args   json.RawMessage `json:"args"`
-		Kwargs json.RawMessage `json:"kwargs"`
+func isoTime(s string) float64 {
+	at, err := time.Parse(time.RFC3339Nano, s)
+	if err != nil {
+		return 0
 	}
-	if json.Unmarshal([]byte(e.text), &m) == nil {
-		j.ID, j.Name, j.Data = m.ID, m.Name, asJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})
-	}
-	j.At = e.at
+	return float64(at.UnixMilli()) / 1000
 }

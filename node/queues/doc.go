@@ -7,6 +7,8 @@
 // A plan counts its jobs first and never touches others. Each job changes atomically. While it
 // counts, its reviews find what else would happen, such as to the parents of flows, and warn or refuse.
 //
-// A library is one entry of the table in libraries.go. test/libraries checks each entry, and each
+// A node keeps the names of its queues in a [Catalog], so that a Finder need not scan its keys.
+//
+// Each library has an adapter in a file of its own; see libraries.go. test/libraries checks each adapter, and each
 // script in the lua directory, against the library itself.
 package queues

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // The kinds of errors, for errors.Is. The errors themselves are sentences for the user.
@@ -43,4 +46,14 @@ func denied(err error) bool { return err != nil && strings.HasPrefix(err.Error()
 func replied(err error) bool {
 	code, _, found := strings.Cut(err.Error(), " ")
 	return found && code != "" && strings.Trim(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") == ""
+}
+
+func wrongType(err error) bool { return strings.HasPrefix(err.Error(), "WRONGTYPE") }
+
+// tooLarge reports whether a read of the node's own was refused for its size.
+func tooLarge(err error) bool { return spec.ErrorID("heavy-read").Matches(resp.Err(err.Error())) }
+
+// failed reports whether an error is about the connection or the server, and not about one command.
+func failed(err error) bool {
+	return err != nil && (!replied(err) || strings.HasPrefix(err.Error(), "LOADING"))
 }

@@ -56,7 +56,7 @@ type execution struct {
 func newExecution(q Queue, r Request) *execution {
 	x := &execution{queue: q, request: r, place: slices.Clone(q.places[r.State]), turn: make(chan struct{}, 1)}
 	if q.shares(r.State) {
-		x.place = slices.Clone(q.library.shared[r.State])
+		x.place = slices.Clone(q.shared[r.State])
 	}
 	for i, s := range x.place {
 		if s.held && r.Action == RunNow {

@@ -2,21 +2,21 @@ package queues
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// A Finder finds the queues of a server. It remembers their names for a while, since to find
-// them it goes over all keys. It may be used by many goroutines. Its memory is that of one
-// user: what it remembers was found with that user's permissions.
+// A Finder finds the queues of a server. It asks the server's Catalog. If there is none, as in Redis, it scans all
+// keys and remembers the names for a while. It may be used by many goroutines, but only for one user.
 type Finder struct {
-	looking sync.Mutex // held while the names are looked for
-	next    time.Time  // when to look again
-	failed  error      // of the last look
-	stale   atomic.Bool
+	looking sync.Mutex // guards the next three
+	index   *index
+	next    time.Time // when to scan again
+	failed  error     // of the last scan
 
-	known   atomic.Pointer[Listing] // without numbers
+	stale   atomic.Bool
 	clients atomic.Pointer[clientList]
 }
 
@@ -26,19 +26,55 @@ const (
 	patience      = 50
 )
 
-// A Listing has the queues of all databases.
-type Listing struct {
-	Queues []Queue `json:"queues"`        // by library, database and name
-	Cut    string  `json:"cut,omitempty"` // says which queues are left out, if there are too many
+// maxListed is the most queues in one Listing.
+const maxListed = 2500
+
+// A ListQuery asks for a page of queues.
+type ListQuery struct {
+	Search string // part of the library and the name, in any case
+	Cursor string // the previous page's Next, or "" for the first page
+	Count  int    // 2500 by default, and at most
 }
 
-// List returns all queues, with their numbers.
-func (f *Finder) List(ctx context.Context, do Do) (Listing, error) {
-	if err := f.look(ctx, do); err != nil {
+func (q ListQuery) check() error {
+	if _, ok := parseID(q.Cursor); !ok && q.Cursor != "" {
+		return errorf(ErrInvalid, "the cursor is not one that a page has returned")
+	}
+	if q.Count < 0 {
+		return errorf(ErrInvalid, "the count cannot be negative")
+	}
+	return nil
+}
+
+// A Listing has queues of all databases.
+type Listing struct {
+	Queues []Queue `json:"queues"`         // by library, database and name
+	Next   string  `json:"next,omitempty"` // "" after the last page
+	Cut    string  `json:"cut,omitempty"`  // says which queues are left out, if there are too many
+}
+
+// Page returns some queues, with their numbers.
+func (f *Finder) Page(ctx context.Context, conn Conn, query ListQuery) (Listing, error) {
+	if err := query.check(); err != nil {
 		return Listing{}, err
 	}
-	all, err := f.measure(ctx, do, true)
-	return Listing{Queues: all, Cut: f.known.Load().Cut}, err
+	c := &client{ctx: ctx, Conn: conn}
+	defer c.leave()
+	found, err := f.ask(c, question{ListQuery: query})
+	if err != nil {
+		return Listing{}, err
+	}
+	if found.next != "" && query.Count == 0 { // the caller may know nothing of pages
+		found.cut = fmt.Sprintf("The list is cut: it has only %d queues.", maxListed)
+	}
+	all, known := found.queues(), f.census()
+	defer f.remember(known)
+	return Listing{Queues: all, Next: found.next, Cut: found.cut}, measureAll(c, all, known)
+}
+
+// List returns the first Page.
+func (f *Finder) List(ctx context.Context, do Do) (Listing, error) {
+	return f.Page(ctx, Conn{Do: do}, ListQuery{})
 }
 
 // Find returns the queues of List.
@@ -50,45 +86,40 @@ func (f *Finder) Find(ctx context.Context, do Do) ([]Queue, error) {
 // Forget makes the next call look for queues again.
 func (f *Finder) Forget() { f.stale.Store(true) }
 
-// look finds the names of all queues, unless that was done lately.
-func (f *Finder) look(ctx context.Context, do Do) error {
-	f.looking.Lock()
-	defer f.looking.Unlock()
-	began := time.Now()
-	if !f.stale.Swap(false) && began.Before(f.next) {
-		return f.failed
-	}
-	c := &client{ctx: ctx, Conn: Conn{Do: do}}
-	defer c.leave()
-	known, err := discover(c)
-	took := time.Since(began)
-	f.failed, f.next = err, time.Now().Add(patience*took)
-	if err == nil {
-		f.known.Store(known)
-		f.next = time.Now().Add(max(minRemembered, patience*took))
-	}
-	return err
-}
-
-// measure returns the queues that are known, with their numbers.
-func (f *Finder) measure(ctx context.Context, do Do, workers bool) ([]Queue, error) {
-	known := f.known.Load()
-	if known == nil {
-		return nil, nil
-	}
-	c, all := &client{ctx: ctx, Conn: Conn{Do: do}}, append([]Queue{}, known.Queues...)
-	defer c.leave()
-	var counted *census
-	if workers {
-		counted = f.census()
-		defer f.remember(counted)
-	}
-	for i := range all {
-		if err := all[i].measure(c, counted); err != nil {
-			return nil, err
+func (f *Finder) ask(c *client, q question) (answer, error) {
+	for {
+		v, err := c.call(append([]any{"QUEUE", "LIST"}, q.options()...)...)
+		reply, isList := v.([]any)
+		if found, ok := decodeAnswer(reply); ok || failed(err) {
+			return found, err
+		}
+		if !isList || len(reply) > 0 { // otherwise the node is still scanning
+			return f.askOwn(c, q)
 		}
 	}
-	return all, nil
+}
+
+// askOwn scans all keys, unless that was done lately.
+func (f *Finder) askOwn(c *client, q question) (answer, error) {
+	f.looking.Lock()
+	defer f.looking.Unlock()
+	if began := time.Now(); f.stale.Swap(false) || !began.Before(f.next) {
+		f.index, f.failed = newIndex(), nil
+		for s, v := new(scan), f.index.visit(c); !s.done() && f.failed == nil; {
+			f.failed = s.step(v)
+		}
+		pause := patience * time.Since(began)
+		if f.failed == nil {
+			pause = max(pause, minRemembered)
+		}
+		f.next = time.Now().Add(pause)
+	}
+	if f.failed != nil {
+		return answer{}, f.failed
+	}
+	v := f.index.visit(c)
+	found := v.answer(q)
+	return found, v.err
 }
 
 // census returns a census that knows the last CLIENT LIST, if that is recent. The command asks

@@ -107,7 +107,7 @@ func testCelery(s server) {
 
 func testReadOnly(s server) {
 	s.failBull(1, 1)
-	s.run("RPUSH dramatiq:jobs id", "SADD rq:queues rq:queue:odd", "RPUSH rq:failed:odd id", "RPUSH bull:mail:active 7",
+	s.run("RPUSH saq:jobs:queued id", "SADD rq:queues rq:queue:odd", "RPUSH rq:failed:odd id", "RPUSH bull:mail:active 7",
 		"HSET bull:old:meta opts.maxLenEvents 1", "HSET bull:pro:meta version bullmq-pro:7.1.0", "HSET bull:new:meta version bullmq:60.0.0")
 	for name, why := range map[string]string{
 		"jobs": "use its own tools", "odd": "rq:failed:odd is a list", "bull:mail:active": "part of a queue of bullmq",

@@ -1,11 +1,6 @@
 package queues
 
-import (
-	"compress/gzip"
-	"io"
-	"regexp"
-	"strings"
-)
+import "strings"
 
 // A format describes the jobs of a library that keeps them whole in its queues, so that they can
 // be moved.
@@ -19,9 +14,9 @@ type format struct {
 	reroute func(job, queue string) string
 	// nameOf returns the name of the queue that has a key, if the key alone tells that.
 	nameOf func(key string) (string, bool)
-	// sibling returns the argument of library.queue for a new queue next to another one, and
-	// false if the library cannot have a queue of that name. Nil stands for the name itself.
-	sibling func(from *Queue, name string) (string, bool)
+	// sibling completes the entry of a new queue next to another one, and reports whether the library can have a
+	// queue of that name. It may be nil.
+	sibling func(from *Queue, e entry) (entry, bool)
 	// registration returns the set and the member that make a new queue known. It may be nil.
 	registration func(q *Queue) (set, member string)
 }
@@ -41,44 +36,4 @@ func afterPrefix(prefix string) func(string) (string, bool) {
 		name, ok := strings.CutPrefix(key, prefix)
 		return name, ok && name != ""
 	}
-}
-
-// hueyDrops matches the characters that huey removes from its name to make its keys.
-var hueyDrops = regexp.MustCompile(`\W`)
-
-var hueyFormat = &format{
-	matches: isHueyMessage, pluggable: true, nameOf: afterPrefix("huey.redis."),
-	sibling: func(_ *Queue, name string) (string, bool) {
-		name = hueyDrops.ReplaceAllString(name, "")
-		return name, name != ""
-	},
-}
-
-// isHueyMessage looks for the class that starts the pickle, which may be compressed or signed.
-func isHueyMessage(job string) bool {
-	const head = 64
-	switch {
-	case strings.HasPrefix(job, "\x1f\x8b"):
-		if z, err := gzip.NewReader(strings.NewReader(job)); err == nil {
-			plain, _ := io.ReadAll(io.LimitReader(z, head)) // damaged data does not match
-			job = string(plain)
-		}
-	case strings.HasPrefix(job, "x"):
-		job, _ = inflate(job, head)
-	}
-	return strings.HasPrefix(job, "\x80") && strings.Contains(job[:min(len(job), head)], "huey.registry")
-}
-
-// A message of taskiq names its queue only if it was not sent to the broker's own.
-var taskiqFormat = &format{
-	matches: func(job string) bool {
-		return strings.Contains(job, `"task_name"`) && jsonString(job, "task_name") != "" && strings.HasPrefix(jsonAt(job, "labels"), "{")
-	},
-	pluggable: true,
-	reroute:   func(job, queue string) string { return replaceJSON(job, queue, "labels", "queue_name") },
-	nameOf:    taskiqName,
-}
-
-func taskiqName(key string) (string, bool) {
-	return key, key == "taskiq" || strings.HasPrefix(key, "taskiq:")
 }

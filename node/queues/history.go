@@ -18,11 +18,7 @@ const (
 	// These limit a Recorder to about 8 MB.
 	maxRecorded     = 500
 	maxRecordedName = 1024 // bytes
-
-	// Discovery scans all keys, on every node, even if nobody ever looks at a chart. So the pause
-	// after a scan is this many times as long as the scan. It is shorter, patience, once somebody
-	// has asked for a queue that is not recorded.
-	idlePatience = 1000
+	maxWanted       = 50   // queues that go before others, because somebody has asked for their history
 )
 
 // countedStates are the states that a Recorder counts, in the order of sample.counts.
@@ -38,11 +34,10 @@ var countedStates = [...]State{Waiting, Running, Delayed, Failed}
 // The zero value is ready. Discover, Sample and History may overlap with each other, but
 // only History may overlap with itself.
 type Recorder struct {
-	mu       sync.Mutex
-	queues   map[queueID]*recording
-	scanned  time.Time     // when the last discovery ended
-	scanTook time.Duration // and how long it took, without its rests
-	missed   bool          // somebody has asked for an unknown queue since then
+	mu     sync.Mutex
+	queues map[queueID]*recording
+	wanted []queueID // the latest last
+	finder Finder
 }
 
 type queueID struct {
@@ -67,43 +62,44 @@ type sample struct {
 	in, out float64
 }
 
-// Discover looks for new queues, unless it is too soon after the last time.
+// Discover looks for new queues.
 func (r *Recorder) Discover(ctx context.Context, do Do) {
-	if !r.discoveryDue(time.Now()) {
-		return
-	}
-	pace := newPacer(do)
-	c := &client{ctx: ctx, Conn: Conn{Do: pace.call}}
+	c := &client{ctx: ctx, Conn: Conn{Do: do}}
 	defer c.leave()
+	r.mu.Lock()
+	wanted := slices.Clone(r.wanted)
+	r.mu.Unlock()
+
+	// After an error the known queues stay, and the next call tries again.
+	all, _ := r.finder.ask(c, question{ListQuery: ListQuery{Count: 2 * maxRecorded}})
 	var found []Queue
-	if all, err := discover(c); err == nil { // after an error the known queues stay, and the next call tries again
-		found = all.Queues
+	for _, id := range wanted {
+		one, _ := r.finder.ask(c, about(id.db, id.name))
+		found = append(found, matching(one.queues(), id.db, id.library, id.name)...)
 	}
+	first := len(found)
+	found = append(found, all.queues()...)
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.scanned, r.scanTook, r.missed = time.Now(), pace.worked(), false
-	r.track(found, r.scanned)
+	r.track(found, first, time.Now())
 }
 
-func (r *Recorder) discoveryDue(now time.Time) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	pause := idlePatience * r.scanTook
-	if r.missed {
-		pause = patience * r.scanTook
+// want has a queue recorded even if there are too many. The caller holds mu.
+func (r *Recorder) want(id queueID) {
+	if len(id.library)+len(id.name) <= maxRecordedName && !slices.Contains(r.wanted, id) {
+		r.wanted = append(r.wanted[max(len(r.wanted)+1-maxWanted, 0):], id)
 	}
-	return !now.Before(r.scanned.Add(pause))
 }
 
 // track records the queues that were found, and forgets those that have been gone for an hour.
-// If there are too many, queues of libraries go before plain lists and streams, and those before
+// If there are too many, the first so many and queues of libraries go before plain lists and streams, and those before
 // queues that are gone. The caller holds mu.
-func (r *Recorder) track(found []Queue, now time.Time) {
+func (r *Recorder) track(found []Queue, first int, now time.Time) {
 	old, kept := r.queues, make(map[queueID]*recording, len(r.queues))
 	for _, plain := range []bool{false, true} {
-		for _, q := range found {
-			if q.unknown() != plain || len(kept) == maxRecorded || len(q.Name) > maxRecordedName {
+		for i, q := range found {
+			if (q.unknown() && i >= first) != plain || len(kept) == maxRecorded || len(q.Name) > maxRecordedName {
 				continue
 			}
 			id := queueID{q.DB, q.Library, q.Name}
@@ -202,7 +198,9 @@ func (r *Recorder) History(db int, library, name string, span time.Duration, all
 	r.mu.Lock()
 	rec := r.queues[queueID{db, library, name}]
 	if rec == nil {
-		r.missed = true
+		if span > drainWindow { // a list of queues asks for that much of each
+			r.want(queueID{db, library, name})
+		}
 		r.mu.Unlock()
 		return nil
 	}

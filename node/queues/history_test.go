@@ -80,26 +80,6 @@ func TestRecorderLimits(t *testing.T) {
 	})
 }
 
-// TestRecorderCost has a database that takes a second to scan.
-func TestRecorderCost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var r Recorder
-		names, scans := []any{"a"}, 0
-		do := listServer(&names, &scans, time.Second)
-		for range 10 * time.Minute / SampleInterval {
-			r.Discover(t.Context(), do)
-			time.Sleep(SampleInterval)
-		}
-		if scans != 1 {
-			t.Errorf("%d scans in ten minutes", scans)
-		}
-		r.History(0, "list", "new", time.Hour, anything)
-		if r.Discover(t.Context(), do); scans != 2 {
-			t.Error("no scan after somebody asked for an unknown queue")
-		}
-	})
-}
-
 func TestPausedQueueDoesNotDrain(t *testing.T) {
 	names, scans := []any{}, 0
 	c := &client{ctx: t.Context(), Conn: Conn{Do: listServer(&names, &scans, 0)}}

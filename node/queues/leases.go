@@ -9,8 +9,9 @@ const Leases = "leases"
 const deadSuffix = ":dead"
 
 var leases = &library{
-	name: Leases,
-	queue: func(key string) Queue {
+	name: Leases, recognizer: leasedLists{},
+	queue: func(e entry) Queue {
+		key := e.name
 		failed := deadLetters(key + deadSuffix)
 		failed[0].count = leased(key, "dead")[0].count // the number needs no right to that key
 		return Queue{Key: key, places: map[State]place{
@@ -20,6 +21,28 @@ var leases = &library{
 	decode:  decodeAny,
 	actions: usualActions,
 	requeue: func(q *Queue, e element) (push, string) { return push{key: q.Key, command: "LPUSH", body: e.text}, "" },
+}
+
+// leasedLists have no signs: the server knows them.
+type leasedLists struct{ byKeys }
+
+func (leasedLists) guess(text string) []entry {
+	return named(text, strings.TrimSuffix(text, deadSuffix))
+}
+
+func (leasedLists) exists(c *client, e entry) (bool, error) {
+	if c.leased == nil || c.leasedDB != e.db {
+		found := map[string]bool{}
+		err := c.pages(func(cursor string) []any { return []any{"QUEUE", "SCAN", cursor, "COUNT", 1000} }, func(key string) bool {
+			found[key] = true
+			return true
+		})
+		if err != nil {
+			return false, err
+		}
+		c.leased, c.leasedDB = found, e.db
+	}
+	return c.leased[e.name], nil
 }
 
 // deadLetters is the place of dead jobs, which are pushed to the front of their list.

@@ -15,14 +15,35 @@ func encodeID(db int, library, name string) string {
 	return base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, "%d,%s,%s", db, library, name))
 }
 
-// one runs find on the known queues, and measures the queue that it returns.
-func (f *Finder) one(ctx context.Context, do Do, find func(c *client, known []Queue) (Queue, error)) (Queue, error) {
-	if err := f.look(ctx, do); err != nil {
+// parseID returns the entry with an ID, in the usual layout.
+func parseID(id string) (entry, bool) {
+	raw, err := base64.RawURLEncoding.DecodeString(id)
+	fields := strings.SplitN(string(raw), ",", 3)
+	db, dbErr := strconv.ParseUint(fields[0], 10, 16)
+	if err != nil || dbErr != nil || len(fields) != 3 || libraryCalled(fields[1]) == nil {
+		return entry{}, false
+	}
+	return entry{libraryCalled(fields[1]), int(db), fields[2], usualLayout}, true
+}
+
+func about(db int, name string) question { return question{about: true, db: db, name: name} }
+
+func like(db int, name string) question {
+	return question{about: true, db: db, name: name, similar: true}
+}
+
+// one runs find on the queues that a question finds, and measures the queue that it returns.
+func (f *Finder) one(ctx context.Context, do Do, ask question, find func(c *client, known []Queue) (Queue, error)) (Queue, error) {
+	c := &client{ctx: ctx, Conn: Conn{Do: do}, db: ask.db}
+	defer c.leave()
+	if err := c.selectDB(); err != nil {
 		return Queue{}, err
 	}
-	c := &client{ctx: ctx, Conn: Conn{Do: do}}
-	defer c.leave()
-	q, err := find(c, f.known.Load().Queues)
+	found, err := f.ask(c, ask)
+	if err != nil {
+		return Queue{}, err
+	}
+	q, err := find(c, found.queues())
 	if err != nil {
 		return Queue{}, err
 	}
@@ -35,7 +56,7 @@ func (f *Finder) one(ctx context.Context, do Do, find func(c *client, known []Qu
 // Of returns the queue whose jobs wait at a key, with its numbers. A key that is no known
 // queue's is a plain list or stream, which may be empty. The key may also be a queue's name.
 func (f *Finder) Of(ctx context.Context, do Do, db int, key string) (Queue, error) {
-	return f.one(ctx, do, func(c *client, known []Queue) (Queue, error) {
+	return f.one(ctx, do, about(db, key), func(c *client, known []Queue) (Queue, error) {
 		for _, same := range []func(q Queue) bool{
 			func(q Queue) bool { return q.DB == db && q.Key == key },
 			func(q Queue) bool { return q.DB == db && q.Name == key },
@@ -51,26 +72,24 @@ func (f *Finder) Of(ctx context.Context, do Do, db int, key string) (Queue, erro
 
 // ByID returns the queue with an ID. A list or stream that has been emptied is still found.
 func (f *Finder) ByID(ctx context.Context, do Do, id string) (Queue, error) {
-	return f.one(ctx, do, func(c *client, known []Queue) (Queue, error) {
+	e, ok := parseID(id)
+	if !ok {
+		return Queue{}, errorf(ErrNotFound, "there is no such queue")
+	}
+	db, library, name := e.db, e.library.name, e.name
+	return f.one(ctx, do, about(db, name), func(c *client, known []Queue) (Queue, error) {
 		if i := slices.IndexFunc(known, func(q Queue) bool { return q.ID == id }); i >= 0 {
 			return known[i], nil
 		}
-		raw, err := base64.RawURLEncoding.DecodeString(id)
-		fields := strings.SplitN(string(raw), ",", 3)
-		db, dbErr := strconv.ParseUint(fields[0], 10, 16)
-		if err != nil || dbErr != nil || len(fields) != 3 {
-			return Queue{}, errorf(ErrNotFound, "there is no such queue")
-		}
-		library, name := fields[1], fields[2]
 		if library != plainList.name && library != plainStream.name && library != Leases {
 			return Queue{}, errorf(ErrNotFound, "%s has no queue called %s", printable(library), printable(name))
 		}
-		if i := slices.IndexFunc(known, func(q Queue) bool { return q.DB == int(db) && q.Key == name && !q.unknown() }); i >= 0 {
+		if i := slices.IndexFunc(known, func(q Queue) bool { return q.DB == db && q.Key == name && !q.unknown() }); i >= 0 {
 			return known[i], nil
 		}
-		q, _, err := c.unlisted(known, int(db), name)
+		q, _, err := c.unlisted(known, db, name)
 		if library == Leases && q.ReadOnly == "" {
-			q = leases.make(int(db), name)
+			q = leases.make(db, name)
 		}
 		return q, err
 	})
@@ -82,14 +101,9 @@ func (f *Finder) Lookup(ctx context.Context, do Do, db int, library, name string
 	if library != "" && !slices.Contains(libraryNames(), library) {
 		return Queue{}, errorf(ErrInvalid, "no library is called %s; use one of %s", printable(library), strings.Join(libraryNames(), ", "))
 	}
-	return f.one(ctx, do, func(c *client, known []Queue) (Queue, error) {
+	return f.one(ctx, do, like(db, name), func(c *client, known []Queue) (Queue, error) {
 		if found := matching(known, db, library, name); len(found) > 0 {
 			return only(found, name)
-		}
-		// Sidekiq can schedule jobs for queues that it has not listed yet, so even one queue needs All.
-		listed := slices.ContainsFunc(known, func(q Queue) bool { return q.DB == db && q.library == sidekiq })
-		if name == All && listed && (library == "" || library == sidekiq.name) {
-			return sidekiq.all(db), nil
 		}
 		q, kind, err := c.unlisted(known, db, name)
 		if err != nil {
@@ -111,8 +125,8 @@ func (f *Finder) Lookup(ctx context.Context, do Do, db int, library, name string
 }
 
 func libraryNames() []string {
-	names := []string{Leases, plainList.name, plainStream.name}
-	for _, l := range libraries {
+	var names []string
+	for _, l := range allLibraries {
 		names = append(names, l.name)
 	}
 	slices.Sort(names)

@@ -3,16 +3,45 @@ package queues
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
+
+// measureAll reads the types of many keys in one round trip. Most keys of most queues are missing.
+func measureAll(c *client, all []Queue, known *census) error {
+	const together = 100
+	defer func() { c.types = nil }()
+	for len(all) > 0 {
+		var commands [][]any
+		n := 0
+		for c.db = all[0].DB; n < min(len(all), together) && all[n].DB == c.db; n++ {
+			for _, p := range all[n].places {
+				for _, s := range p {
+					commands = append(commands, []any{"TYPE", s.key})
+				}
+			}
+		}
+		if err := c.prefetch(slices.DeleteFunc(commands, func(args []any) bool { return args[1] == "" })); err != nil {
+			return err
+		}
+		c.types, c.fetched = c.fetched, nil
+		for i := range n {
+			if err := all[i].measure(c, known); err != nil {
+				return err
+			}
+		}
+		all = all[n:]
+	}
+	return nil
+}
 
 // measure fills in the numbers, and what can be done. What the user may not read stays nil.
 // Workers and Drain need a census; metrics have no use for them.
 func (q *Queue) measure(c *client, known *census) error {
 	c.db, c.queue = q.DB, q
 	q.States, q.Actions = []State{}, map[State][]Action{}
-	var busy []string // keys with waiting jobs
+	busy := map[string]int64{} // waiting jobs by key
 	for _, state := range states {
 		p, total := q.places[state], int64(0)
 		var err error
@@ -20,7 +49,7 @@ func (q *Queue) measure(c *client, known *census) error {
 			var n int64
 			n, err = q.countChecked(c, &p[i])
 			if total += n; state == Waiting && n > 0 && p[i].key != "" {
-				busy = append(busy, p[i].key)
+				busy[p[i].key] = n
 			}
 		}
 		switch {
@@ -52,6 +81,7 @@ func (q *Queue) measure(c *client, known *census) error {
 	if q.Key != "" {
 		q.measureFlow(c, busy)
 	}
+	q.measureOverdue(c)
 	if known != nil {
 		q.estimateDrain(c)
 	}
@@ -154,16 +184,17 @@ func (q *Queue) removesTaken(c *client) bool {
 }
 
 // measureFlow fills in the rates and the age of the oldest job. Busy are the keys at which jobs wait.
-func (q *Queue) measureFlow(c *client, busy []string) {
+func (q *Queue) measureFlow(c *client, busy map[string]int64) {
 	var total flow
 	var observed *float64 // the age that the node has seen
+	sawAll := true        // it has seen each waiting job arrive
 	summed := q.flowKeys()
-	for _, key := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(summed, busy)))) {
+	for _, key := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(summed, slices.Collect(maps.Keys(busy)))))) {
 		f, _ := c.flow(key) // other servers than trivet do not know
 		if slices.Contains(summed, key) {
 			total.add(f)
 		}
-		if slices.Contains(busy, key) && (f.added > 0 || f.oldest > 0) && (observed == nil || f.oldest > *observed) {
+		if sawAll = sawAll && f.added >= float64(busy[key]); busy[key] > 0 && (f.added > 0 || f.oldest > 0) && (observed == nil || f.oldest > *observed) {
 			observed = &f.oldest
 		}
 	}
@@ -176,6 +207,8 @@ func (q *Queue) measureFlow(c *client, busy []string) {
 	case q.Waiting == nil:
 	case *q.Waiting == 0:
 		q.Oldest = new(float64)
+	case q.library.stampsOnce && sawAll && observed != nil:
+		q.Oldest = new(min(q.oldest(c, observed), *observed))
 	default:
 		q.Oldest = new(q.oldest(c, observed))
 	}
@@ -191,4 +224,22 @@ func (q *Queue) oldest(c *client, observed *float64) float64 {
 		return *observed
 	}
 	return max(time.Since(processStart).Seconds(), 0)
+}
+
+// measureOverdue counts a delayed job as waiting from its time on. Only workers move it, and they may all be gone.
+func (q *Queue) measureOverdue(c *client) {
+	if q.Delayed != nil && q.isAll() {
+		q.Oldest = new(float64)
+	}
+	for _, s := range q.places[Delayed] {
+		if s.due == nil || q.Oldest == nil || q.Delayed == nil || *q.Delayed == 0 {
+			continue
+		}
+		first, _ := s.read(c, position{}, 1, false) // it may be too large, like the first waiting job
+		for _, e := range first {
+			if due := s.due(e); due > 1e9 { // a lower score is no date
+				*q.Oldest = max(*q.Oldest, float64(time.Now().UnixMilli())/1000-due)
+			}
+		}
+	}
 }

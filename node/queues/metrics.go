@@ -1,10 +1,12 @@
 package queues
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -15,7 +17,7 @@ import (
 var (
 	labels      = []string{"db", "library", "queue"}
 	jobsDesc    = prometheus.NewDesc("trivet_queue_jobs", "Jobs in recognized queues, by state. Leader only.", append([]string{"state"}, labels...), nil)
-	oldestDesc  = prometheus.NewDesc("trivet_queue_oldest_seconds", "Age of the first waiting job; 0 if there is none. Leader only.", labels, nil)
+	oldestDesc  = prometheus.NewDesc("trivet_queue_oldest_seconds", "Age of the first waiting or overdue job; 0 if there is none. Leader only.", labels, nil)
 	addedDesc   = prometheus.NewDesc("trivet_queue_added_total", "Jobs that entered the waiting state. Leader only.", labels, nil)
 	removedDesc = prometheus.NewDesc("trivet_queue_removed_total", "Jobs that left the waiting state. Leader only.", labels, nil)
 )
@@ -26,16 +28,18 @@ const maxShown = 500
 // scrapeTime is how long a scrape may take.
 const scrapeTime = 5 * time.Second
 
-// firstLookTime is how long the first scrape waits for the queues to be found.
-const firstLookTime = time.Second
-
 // A Collector tells Prometheus of the queues of known libraries. It implements
 // prometheus.Collector. Do returns a new connection, or nil where there is nothing to show.
+//
+// If there are too many queues, each scrape looks at those that the last one has shown and at the next page of all.
+// It shows those with the longest wait.
 type Collector struct {
-	Do      func() Do
-	finder  Finder
-	looking atomic.Bool
-	scraped atomic.Bool
+	Do     func() Do
+	finder Finder
+
+	mu     sync.Mutex
+	cursor string
+	shown  []finding
 }
 
 // Describe implements prometheus.Collector.
@@ -53,37 +57,9 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTime)
 	defer cancel()
-	// To go over millions of keys takes longer than a scrape may, so the next one has what this
-	// one finds.
-	if c.looking.CompareAndSwap(false, true) {
-		found := make(chan struct{})
-		go func() {
-			defer close(found)
-			defer c.looking.Store(false)
-			if do := c.Do(); do != nil {
-				_ = c.finder.look(context.Background(), do) // after an error it looks again later
-			}
-		}()
-		if !c.scraped.Swap(true) {
-			select {
-			case <-found:
-			case <-time.After(firstLookTime):
-			}
-		}
-	}
-	all, err := c.finder.measure(ctx, do, false)
-	if err != nil {
-		return // the next scrape may tell
-	}
-	shown := 0
-	for i := range all {
-		q := &all[i]
-		if q.unknown() || shown == maxShown {
-			continue
-		}
-		shown++
+	for _, q := range c.choose(&client{ctx: ctx, Conn: Conn{Do: do}}) {
 		names := []string{strconv.Itoa(q.DB), q.Library, labelValue(q.Name)}
-		for _, s := range states {
+		for _, s := range countedStates {
 			if n := *q.number(s); n != nil {
 				ch <- prometheus.MustNewConstMetric(jobsDesc, prometheus.GaugeValue, float64(*n), append([]string{string(s)}, names...)...)
 			}
@@ -96,6 +72,41 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(removedDesc, prometheus.CounterValue, q.removed, names...)
 		}
 	}
+}
+
+// choose returns the queues to show, with their numbers. One that cannot be read is left out.
+func (c *Collector) choose(conn *client) (all []Queue) {
+	defer conn.leave()
+	c.mu.Lock()
+	cursor, shown := c.cursor, c.shown
+	c.mu.Unlock()
+	page, err := c.finder.ask(conn, question{ListQuery: ListQuery{Cursor: cursor, Count: 2 * maxShown}})
+	if err != nil {
+		return nil // the next scrape may tell
+	}
+	first, afterStart := parseID(cursor)
+	end, beforeEnd := parseID(page.next)
+	for _, f := range shown {
+		if afterStart && f.less(first) || beforeEnd && !f.less(end) {
+			page.found = append(page.found, f)
+		}
+	}
+	findings := map[string]finding{}
+	for i, q := range page.queues() {
+		if !q.unknown() && q.measure(conn, nil) == nil {
+			all, findings[q.ID] = append(all, q), page.found[i]
+		}
+	}
+	wait := func(q Queue) float64 { return *cmp.Or(q.Oldest, new(float64)) }
+	slices.SortFunc(all, func(a, b Queue) int { return cmp.Or(cmp.Compare(wait(b), wait(a)), cmp.Compare(a.ID, b.ID)) })
+	all, shown = all[:min(len(all), maxShown)], nil
+	for _, q := range all {
+		shown = append(shown, findings[q.ID])
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cursor, c.shown = page.next, shown
+	return all
 }
 
 // labelValue returns a queue's name, quoted if it is not valid UTF-8, which Prometheus requires, or

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -13,7 +14,7 @@ func (f *Finder) Destination(ctx context.Context, do Do, from *Queue, library, n
 	if name == "" || name == All {
 		return Queue{}, errorf(ErrInvalid, "jobs cannot be moved to %s, which does not stand for one queue; name one of them", printable(name))
 	}
-	return f.one(ctx, do, func(c *client, known []Queue) (Queue, error) {
+	return f.one(ctx, do, like(from.DB, name), func(c *client, known []Queue) (Queue, error) {
 		found := matching(known, from.DB, library, name)
 		if own := matching(found, from.DB, from.Library, name); len(own) > 0 {
 			found = own
@@ -43,17 +44,17 @@ func (c *client) newDestination(known []Queue, from *Queue, name string) (Queue,
 	case plain.ReadOnly != "":
 		return plain, nil
 	}
-	l, argument := c.layoutFor(from, &plain)
-	if l == nil {
+	e := c.layoutFor(from, &plain)
+	if e.library == nil {
 		return plain, nil
 	}
-	if sibling := l.format.sibling; sibling != nil && kind == "none" {
+	if sibling := e.library.format.sibling; sibling != nil && kind == "none" {
 		var ok bool
-		if argument, ok = sibling(from, argument); !ok {
-			return plain, errorf(ErrInvalid, "%s cannot have a queue called %s; choose another name", l.name, printable(name))
+		if e, ok = sibling(from, e); !ok {
+			return plain, errorf(ErrInvalid, "%s cannot have a queue called %s; choose another name", e.library.name, printable(name))
 		}
 	}
-	q := l.make(from.DB, argument)
+	q := e.queue()
 	if i := slices.IndexFunc(known, func(k Queue) bool { return k.ID == q.ID }); i >= 0 {
 		return known[i], nil
 	}
@@ -62,9 +63,8 @@ func (c *client) newDestination(known []Queue, from *Queue, name string) (Queue,
 	return q, err
 }
 
-// layoutFor returns the library that an unlisted key belongs to, with the name of its queue,
-// or nil if the key is a plain list or stream.
-func (c *client) layoutFor(from, plain *Queue) (*library, string) {
+// layoutFor returns the queue that an unlisted key belongs to, or the zero value for a plain list or stream.
+func (c *client) layoutFor(from, plain *Queue) entry {
 	source := from.library
 	for _, l := range libraries {
 		if l.format == nil || l.format.nameOf == nil {
@@ -72,13 +72,13 @@ func (c *client) layoutFor(from, plain *Queue) (*library, string) {
 		}
 		// Many plain lists are called queue:NAME, like those of Sidekiq.
 		if name, ok := l.format.nameOf(plain.Key); ok && (l != sidekiq || source.format != nil || c.libraryOfFirst(from) == l) {
-			return l, name
+			return entry{l, from.DB, name, usualLayout}
 		}
 	}
-	if !plain.absent || source.format == nil {
-		return nil, ""
+	if !plain.absent || source.format == nil || !strings.HasPrefix(plain.Key, from.namespace) || plain.Key == from.namespace {
+		return entry{}
 	}
-	return source, plain.Key
+	return entry{source, from.DB, plain.Key, inNamespace(from.namespace)}
 }
 
 // libraryOfFirst returns the library whose format a queue's first job has. It is nil if there is
@@ -114,8 +114,8 @@ func newMove(c *client, from, to *Queue) (*move, error) {
 		m.reader = c.libraryOfFirst(to)
 	}
 	switch {
-	case from.library.format != nil && to.library == leases:
-		return nil, m.mismatch(from.library, leases)
+	case from.library.format != nil && (to.library == leases || to.library == laravel):
+		return nil, m.mismatch(from.library, to.library)
 	case from.library.format != nil && m.reader != nil && m.reader != from.library:
 		return nil, m.mismatch(from.library, m.reader)
 	case f != nil && f.reroute != nil && !utf8.ValidString(to.Name):
@@ -218,7 +218,7 @@ func (m *move) push(e element, part string) push {
 		p.command = "LPUSH"
 	}
 	if f := m.to.library.format; f != nil && f.reroute != nil {
-		if body := f.reroute(e.text, m.to.Name); body != e.text {
+		if body := f.reroute(e.text, m.to.local()); body != e.text {
 			p.body = body
 		}
 	}

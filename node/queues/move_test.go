@@ -100,26 +100,20 @@ func testPrefixedCelery(s server) {
 	for _, sep := range []string{"\x06\x16", ":"} {
 		s.run("FLUSHALL", "SADD app:_kombu.binding.slow slow"+sep+sep+"slow", "SADD app:_kombu.binding.celery fast"+sep+sep+"fast",
 			"LPUSH app:slow "+task, "LPUSH app:slow"+sep+"3 "+task+" "+task)
-		_, err := s.move("app:slow", "parked", 0)
-		s.fails(err, queues.ErrUnsupported, "2 jobs in lists of other priorities")
-		s.run("LPOP app:slow")
-		_, err = s.queue("app:slow").Plan(s.Context(), s.conn, all(queues.Delete, queues.Waiting))
-		s.fails(err, queues.ErrUnsupported, "2 jobs in lists of other priorities")
+		names, _ := s.list()
+		s.same(names, []string{"celery app:*", "celery app:fast", "celery app:slow"})
+		s.mustMove("app:slow", "app:fast", 2, 2)
+		s.equal(s.do("LINDEX", "app:fast"+sep+"3", 0), strings.Replace(task, "slow", "fast", 1))
+		created := fmt.Sprint("new", len(sep)) // the node remembers a list that was emptied
+		s.mustMove("app:slow", "app:"+created, 0, 1)
+		s.equal(s.do("SMEMBERS", "app:_kombu.binding."+created), []string{created + sep + sep + created})
+		// Jobs can be parked, and go on to any queue.
+		s.mustMove("app:fast", "parked", 1, 1)
+		s.mustMove("parked", "app:slow", 0, 1)
+		s.equal(s.run("LINDEX app:slow 0"), task)
 
-		s.run("DEL app:slow"+sep+"3", "LPUSH app:slow "+task)
-		for _, to := range []string{"app:fast", "app:new"} {
-			_, err = s.move("app:slow", to, 0)
-			s.fails(err, queues.ErrUnsupported, "global_keyprefix")
-		}
-		// Jobs can be parked, and return to their own queue.
-		s.mustMove("app:slow", "parked", 0, 1)
-		_, err = s.move("parked", "app:fast", 0)
-		s.fails(err, queues.ErrUnsupported, "global_keyprefix")
-		plan, err := s.move("parked", "app:slow", 0)
-		s.check(err)
-		s.equal(strings.Contains(plan.Warning, "ahead of"), true)
-		s.equal(strings.Contains(plan.Warning, "old queue"), false)
-		s.equal(s.execute(plan).Done, 1)
-		s.act("app:slow", all(queues.Delete, queues.Waiting), 1)
+		s.run("LPUSH unbound "+task, "LPUSH unbound\x06\x163 "+task)
+		_, err := s.move("unbound", "parked", 0)
+		s.fails(err, queues.ErrUnsupported, "1 job in lists of other priorities")
 	}
 }

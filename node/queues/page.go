@@ -3,6 +3,7 @@ package queues
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"math"
 	"slices"
 	"strings"
@@ -14,8 +15,9 @@ type Filter struct {
 	// Search is part of the ID, name or error, in any case. A job that has no name is also found
 	// by its stored text.
 	Search string `json:"search,omitempty"`
-	Group  string `json:"group,omitempty"` // an [ErrorGroup]'s ID
-	Due    bool   `json:"due,omitempty"`   // only jobs whose time has come, by this machine's clock
+	Data   bool   `json:"in_data,omitempty"` // Search may also be part of the data or the result
+	Group  string `json:"group,omitempty"`   // an [ErrorGroup]'s ID
+	Due    bool   `json:"due,omitempty"`     // only jobs whose time has come, by this machine's clock
 }
 
 func (f Filter) matches(e element, j *Job) bool {
@@ -27,7 +29,22 @@ func (f Filter) matches(e element, j *Job) bool {
 	}
 	search := strings.ToLower(f.Search)
 	has := func(s string) bool { return strings.Contains(strings.ToLower(s), search) }
-	return has(j.ID) || has(j.Name) || has(j.Error) || j.Name == "" && has(e.text)
+	return has(j.ID) || has(j.Name) || has(j.Error) || j.Name == "" && has(e.text) ||
+		f.Data && (inJSON(j.Data, has) || inJSON(j.Result, has) || j.Data == nil && (has(j.Raw) || has(e.text)))
+}
+
+// inJSON reports whether a JSON text has something, as it is written or in one of its strings.
+func inJSON(text json.RawMessage, has func(string) bool) bool {
+	if found := has(string(text)); found || !slices.Contains(text, '\\') {
+		return found
+	}
+	d := json.NewDecoder(strings.NewReader(string(text)))
+	for d.UseNumber(); ; {
+		token, err := d.Token()
+		if s, _ := token.(string); err != nil || has(s) {
+			return err == nil
+		}
+	}
 }
 
 // A Query asks for a page of jobs.
@@ -119,10 +136,10 @@ func (q *Queue) lists(s State) error {
 		return errorf(ErrInvalid, "the queue is not one that a Finder has returned")
 	case slices.Contains(q.States, s):
 		return nil
-	case q.library.shared[s] != nil:
-		return errorf(ErrUnsupported, "%s keeps the %s jobs of all its queues together; they are in the queue called %s", q.Library, s, All)
-	case q.Name == All && q.Key == "" && s == Waiting:
-		return errorf(ErrUnsupported, "%s has no waiting jobs; they are in the other queues of %s", All, q.Library)
+	case q.shared[s] != nil:
+		return errorf(ErrUnsupported, "%s keeps the %s jobs of all its queues together; they are in the queue called %s", q.Library, s, printable(q.namespace+All))
+	case q.isAll() && s == Waiting:
+		return errorf(ErrUnsupported, "%s has no waiting jobs; they are in the other queues of %s", printable(q.Name), q.Library)
 	}
 	return errorf(ErrUnsupported, "the %s jobs of %s cannot be listed: %s", s, printable(q.Name), q.whyNotListed())
 }
@@ -186,7 +203,7 @@ func (q *Queue) decodeAll(c *client, s State, found []element, strict bool) ([]J
 		// The clones let go of a large job's text.
 		j.Raw, j.Error = strings.Clone(j.Raw[:min(len(j.Raw), MaxRaw)]), j.Error[:min(len(j.Error), maxStack)]
 		j.Stack = strings.Clone(j.Stack[:min(len(j.Stack), maxStack)])
-		for _, t := range []*float64{&j.At, &j.FailedAt} {
+		for _, t := range []*float64{&j.At, &j.FailedAt, &j.FinishedAt} {
 			if math.IsInf(*t, 0) || math.IsNaN(*t) { // JSON has neither
 				*t = 0
 			}
@@ -218,8 +235,11 @@ func (q *Queue) jobs(c *client, s State, n int) ([]Job, error) {
 	return all, nil
 }
 
-// Job returns one job with its log. The name is the job's Ref or ID.
+// Job returns one job with its log. The name is the job's Ref or ID. The state is "" for any.
 func (q *Queue) Job(ctx context.Context, conn Conn, s State, name string) (Job, error) {
+	if s == "" && q.library != nil {
+		return q.follow(ctx, conn, name)
+	}
 	if err := q.lists(s); err != nil {
 		return Job{}, err
 	}

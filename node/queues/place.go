@@ -17,6 +17,9 @@ type source struct {
 	newest bool   // jobs are listed newest first, and are acted on oldest first
 	held   bool   // its jobs wait for other jobs, so they cannot run now
 
+	// due returns when the library should move an element on, in Unix seconds. It is nil unless jobs wait for a time.
+	due func(e element) float64
+
 	count func(c *client) (int64, error)
 	// read returns up to n elements that follow a position, and none only at the end. Reversed
 	// is for a source that lists the newest first. Read is nil if the jobs cannot be told apart.
@@ -66,6 +69,14 @@ func (p place) held() place {
 	p[0].held = true
 	return p
 }
+
+// timed sets the due function of a place that has one source.
+func (p place) timed(due func(element) float64) place {
+	p[0].due = due
+	return p
+}
+
+func byScore(e element) float64 { return seconds(e.at) }
 
 func (p place) count(c *client) (sum int64, _ error) {
 	for _, s := range p {

@@ -208,7 +208,7 @@ func (q *Queue) allows(r Request) error {
 
 // shares reports whether a queue's jobs of a state are among those of other queues, and can be told from them.
 func (q *Queue) shares(s State) bool {
-	return q.library != nil && q.Key != "" && q.library.shared[s] != nil && q.library.queueOf != nil
+	return q.library != nil && q.Key != "" && q.shared[s] != nil && q.library.queueOf != nil
 }
 
 func (q *Queue) keptApart() error {

@@ -13,16 +13,20 @@ type Queue struct {
 	Library string `json:"library"` // such as celery; list or stream for one that no library is known of
 	Name    string `json:"name"`    // as the library calls it; All for what its queues share
 	DB      int    `json:"db"`
-	Key     string `json:"key"` // where jobs wait; "" for none
+	// Namespace starts Name and all keys, if the library is set up with one.
+	Namespace string `json:"namespace,omitempty"`
+	Key       string `json:"key"` // where jobs wait; "" for none
 
 	Waiting *int64 `json:"waiting"`
 	Running *int64 `json:"running"`
 	Delayed *int64 `json:"delayed"` // scheduled, or to be tried again
 	Failed  *int64 `json:"failed"`  // for good
+	// Completed counts the finished jobs that the library still keeps with the queue.
+	Completed *int64 `json:"completed"`
 
 	In     *float64 `json:"in"`     // jobs a second that came to wait, over the last minute
 	Out    *float64 `json:"out"`    // and that were taken
-	Oldest *float64 `json:"oldest"` // seconds that the first of the waiting jobs has waited; 0 if none waits
+	Oldest *float64 `json:"oldest"` // seconds that the first waiting job has waited, or a delayed one is overdue; 0 for none
 	// Drain is the estimated time until no job waits, in seconds; nil if the backlog is not shrinking.
 	Drain *float64 `json:"drain"`
 
@@ -36,7 +40,9 @@ type Queue struct {
 
 	added, removed float64 // jobs, since the node knows the queue
 
-	library *library
+	entry
+	shared  map[State]place // see library.shared
+	helpers []string        // lists of the queue that hold no waiting jobs
 	places  map[State]place
 	deletes bool   // jobs that are done are deleted from the stream at Key
 	absent  bool   // no key has its name, and the node remembers none
@@ -64,16 +70,18 @@ const (
 	Running State = "running"
 	Delayed State = "delayed"
 	Failed  State = "failed"
+
+	Completed State = "completed"
 )
 
-var states = []State{Waiting, Running, Delayed, Failed}
+var states = []State{Waiting, Running, Delayed, Failed, Completed}
 
 // ParseState returns the state with a name.
 func ParseState(name string) (State, error) {
 	if s := State(name); slices.Contains(states, s) {
 		return s, nil
 	}
-	return "", fmt.Errorf("state %q: use waiting, running, delayed or failed", name)
+	return "", fmt.Errorf("state %q: use waiting, running, delayed, failed or completed", name)
 }
 
 // number returns where the number of a state is kept.
@@ -85,6 +93,8 @@ func (q *Queue) number(s State) **int64 {
 		return &q.Running
 	case Delayed:
 		return &q.Delayed
+	case Completed:
+		return &q.Completed
 	}
 	return &q.Failed
 }
@@ -105,6 +115,11 @@ type Job struct {
 	Attempts int64    `json:"attempts,omitempty"`
 	Stack    string   `json:"stack,omitempty"`
 	Log      []string `json:"log,omitempty"` // its last lines; only [Queue.Job] reads them
+
+	FinishedAt float64         `json:"finished_at,omitempty"` // of a completed job; Unix seconds
+	Result     json.RawMessage `json:"result,omitempty"`
+	Options    json.RawMessage `json:"options,omitempty"`
+	Progress   json.RawMessage `json:"progress,omitempty"`
 }
 
 // MaxRaw bounds Job.Raw, in bytes.

@@ -29,10 +29,8 @@ func (x *execution) reviews(c *client) (all []review, err error) {
 	case r.Action == Retry && q.library.retrying != nil:
 		all = append(all, q.library.retrying(x))
 	}
-	if err == nil && (q.library == &plainList || x.move != nil && r.To.library == &plainList) {
-		var prefixed review
-		prefixed, err = reviewPrefixedCelery(c, q, r, x.move)
-		all = append(all, prefixed)
+	if err == nil && q.library == &plainList && r.All {
+		err = checkUnbound(c, q)
 	}
 	return all, err
 }
@@ -60,17 +58,17 @@ type ownJobs struct {
 
 func (o *ownJobs) admit(_ *client, batch []element) ([]element, error) {
 	size := len(batch)
-	batch = slices.DeleteFunc(batch, func(e element) bool { return o.queue.library.queueOf(e.text) != o.queue.Name })
+	batch = slices.DeleteFunc(batch, func(e element) bool { return o.queue.library.queueOf(e.text) != o.queue.local() })
 	if o.others += int64(size - len(batch)); o.others > 0 && !o.request.All {
 		return nil, errorf(ErrNotFound, "a job that you named does not belong to %s; the queue called %s has the %s jobs of all %s queues",
-			printable(o.queue.Name), All, o.request.State, o.queue.Library)
+			printable(o.queue.Name), printable(o.queue.namespace+All), o.request.State, o.queue.Library)
 	}
 	return batch, nil
 }
 
 func (o *ownJobs) conclude(_ *client, p *Plan) error {
 	if o.others > 0 {
-		p.warn("This leaves alone %s of other queues. The queue called %s has them all.", plural(o.others, string(o.request.State)+" job"), All)
+		p.warn("This leaves alone %s of other queues. The queue called %s has them all.", plural(o.others, string(o.request.State)+" job"), printable(o.queue.namespace+All))
 	}
 	return nil
 }

@@ -2,21 +2,23 @@ package queues
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"strconv"
 	"strings"
-	"time"
 )
 
 var rq = &library{
-	name:  "rq",
-	names: members("rq:queues", "rq:queue:"),
-	queue: func(name string) Queue {
+	name:       "rq",
+	recognizer: byRegistry{set: "rq:queues", member: "rq:queue:", key: glob("list", "rq:queue:*")},
+	queue: func(e entry) Queue {
+		name := e.name
 		key := "rq:queue:" + name
 		return Queue{Key: key, places: map[State]place{
-			Waiting: inList(key, front),
-			Running: several(at("rq:wip:"+name, front), at(key+":intermediate", front)),
-			Delayed: several(inSorted("rq:scheduled:"+name), inSorted("rq:deferred:"+name).held()),
-			Failed:  newestFirst("rq:failed:" + name),
+			Waiting:   inList(key, front),
+			Running:   several(at("rq:wip:"+name, front), at(key+":intermediate", front)),
+			Delayed:   several(inSorted("rq:scheduled:"+name).timed(byScore), inSorted("rq:deferred:"+name).held()),
+			Failed:    newestFirst("rq:failed:" + name),
+			Completed: newestFirst("rq:finished:" + name),
 		}}
 	},
 	ids: true, owns: hasPrefix("rq:"), decode: decodeRQ, reads: rqReads, workers: rqWorkers,
@@ -39,13 +41,16 @@ func decodeRQ(c *client, e element, j *Job) {
 		j.ID = id
 		f, _ = c.hash("rq:job:" + id)
 	}
-	j.Raw, j.At = f["description"], rqTime(f["enqueued_at"])
+	j.Raw, j.At = f["description"], isoTime(f["enqueued_at"])
 	if j.State == Delayed && e.after.source == 0 {
 		j.At = e.at
 	}
 	if j.State == Failed {
-		j.FailedAt = rqTime(f["ended_at"])
+		j.FailedAt = isoTime(f["ended_at"])
+	} else if j.State == Completed {
+		j.FinishedAt = isoTime(f["ended_at"])
 	}
+	j.Progress, j.Options = serialized(f["meta"]), rqOptions(f)
 
 	// RQ keeps the last ten results in a stream. Before version 1.12, the error was in the job.
 	j.Stack, _ = inflate(f["exc_info"], maxInflated)
@@ -59,6 +64,8 @@ func decodeRQ(c *client, e element, j *Job) {
 			if stack, _ := inflate(string(packed), maxInflated); stack != "" {
 				j.Stack = stack
 			}
+			result, _ := base64.StdEncoding.DecodeString(text(pairs(entry[1])["return_value"]))
+			j.Result = serialized(string(result))
 		}
 		j.Attempts, _ = c.integer("XLEN", "rq:results:"+j.ID)
 	}
@@ -71,19 +78,25 @@ func decodeRQ(c *client, e element, j *Job) {
 	j.Attempts = max(j.Attempts, retries)
 
 	data, _ := inflate(f["data"], maxPickle+1)
-	if call, _ := decodePickle(data).([]any); len(call) == 4 {
-		j.Name, j.Data = text(call[0]), asJSON(map[string]any{"args": call[2], "kwargs": call[3]})
+	var call []json.RawMessage
+	if json.Unmarshal(serialized(data), &call) == nil && len(call) == 4 {
+		j.Name, j.Data = jsonString(string(call[0])), asJSON(map[string]any{"args": call[2], "kwargs": call[3]})
 	} else { // another serializer
 		j.Name, _, _ = strings.Cut(f["description"], "(")
 	}
 }
 
-func rqTime(s string) float64 {
-	at, err := time.Parse(time.RFC3339Nano, s)
-	if err != nil {
-		return 0
+func rqOptions(job map[string]string) json.RawMessage {
+	options := map[string]json.RawMessage{}
+	for _, name := range []string{"timeout", "ttl", "result_ttl", "failure_ttl", "retries_left", "retry_intervals", "dependency_ids"} {
+		if value := rawJSON(job[name]); value != nil {
+			options[name] = value
+		}
 	}
-	return float64(at.UnixMilli()) / 1000
+	if len(options) == 0 {
+		return nil
+	}
+	return asJSON(options)
 }
 
 // pythonError returns the exception of a traceback: all that follows the last frame.
@@ -121,7 +134,7 @@ func rqWorkers(c *client, q *Queue, _ *census) (all []Worker, _ error) {
 		if len(f) != 4 || f[2] == "" || f[3] != "" { // the key of a dead worker expires before it leaves the set
 			continue
 		}
-		w := Worker{Name: strings.TrimPrefix(key, "rq:worker:"), Host: f[0], Busy: new(int64), Seen: rqTime(f[2])}
+		w := Worker{Name: strings.TrimPrefix(key, "rq:worker:"), Host: f[0], Busy: new(int64), Seen: isoTime(f[2])}
 		if f[1] == "busy" {
 			*w.Busy = 1
 		}

@@ -24,6 +24,10 @@ var (
 	rqLua string
 	//go:embed lua/asynq.lua
 	asynqLua string
+	//go:embed lua/dramatiq.lua
+	dramatiqLua string
+	//go:embed lua/laravel.lua
+	laravelLua string
 )
 
 // A push says where lua/plain.lua puts a job that it has removed.
@@ -130,8 +134,9 @@ func (x *execution) details(e element, to push) []string {
 	case x.request.Action != Delete:
 		return to.register
 	case x.queue.library == sidekiq:
-		lock, _ := uniqueLock(e.text)
-		return lock
+		if lock, _ := uniqueLock(e.text); lock != nil {
+			return append(lock, x.queue.namespace)
+		}
 	}
 	return x.children[e.text]
 }
@@ -141,7 +146,7 @@ func (x *execution) describe(c *client, jobs []element) string {
 	var ids []string
 	for _, e := range jobs[:min(len(jobs), auditedIDs)] {
 		j := Job{ID: e.id}
-		if x.queue.library.ids {
+		if l := x.queue.library; l.ids && !l.hidesIDs {
 			j.ID = e.text
 		} else {
 			decodeSafely(x.queue.library.decode, c, e, &j)

@@ -57,7 +57,10 @@ func parseRef(s string) (ref, bool) {
 
 // findsByID reports whether the elements of a state are the IDs of its jobs, so that the server
 // can look one up.
-func (q *Queue) findsByID(s State) bool { return q.library.script != "" && s != Running }
+func (q *Queue) findsByID(s State) bool {
+	l := q.library
+	return l.ids && !l.hidesIDs && l.script != "" && s != Running
+}
 
 // find returns the element that equals an ID, if a list or sorted set of the place has it.
 func (p place) find(c *client, id string) ([]element, error) {
@@ -196,7 +199,7 @@ func (q *Queue) selectIDs(c *client, s State, p place, order []string, ids map[s
 		if err != nil || len(found) == 0 {
 			return err
 		}
-		if len(ids) <= fewIDs { // looking at the text is much cheaper than decoding it
+		if len(ids) <= fewIDs && !q.library.hidesIDs { // looking at the text is much cheaper than decoding it
 			found = slices.DeleteFunc(found, func(e element) bool { return !mentions(e, ids) })
 		}
 		jobs, err := q.decodeAll(c, s, found, true)

@@ -10,13 +10,19 @@ import (
 )
 
 var sidekiq = &library{
-	name:  "sidekiq",
-	names: members("queues", ""),
-	queue: func(name string) Queue {
-		return Queue{Key: "queue:" + name, places: map[State]place{Waiting: inList("queue:"+name, back)}}
+	name:       "sidekiq",
+	recognizer: sidekiqKeys{},
+	queue: func(e entry) Queue {
+		key := e.namespace + "queue:" + e.local()
+		return Queue{Key: key, places: map[State]place{Waiting: inList(key, back)}}
 	},
-	shared: map[State]place{Running: sidekiqWork, Delayed: several(inSorted("schedule"), inSorted("retry")), Failed: newestFirst("dead")},
-	owns:   hasPrefix("queue:"), decode: decodeSidekiq, workers: sidekiqWorkers,
+	shared: func(namespace string) map[State]place {
+		return map[State]place{
+			Running: sidekiqWork(namespace), Failed: newestFirst(namespace + "dead"),
+			Delayed: several(inSorted(namespace+"schedule").timed(byScore), inSorted(namespace+"retry").timed(byScore)),
+		}
+	},
+	owns: hasPrefix("queue:"), decode: decodeSidekiq, workers: sidekiqWorkers,
 	actions: usualActions, requeue: requeueSidekiq,
 	queueOf:  func(job string) string { return jsonString(job, "queue") },
 	deleting: func(*execution) review { return &uniqueLocks{} },
@@ -25,8 +31,52 @@ var sidekiq = &library{
 			return strings.Contains(job, `"class"`) && jsonString(job, "class") != "" && strings.HasPrefix(jsonAt(job, "args"), "[")
 		},
 		reroute: rerouteSidekiq, nameOf: afterPrefix("queue:"),
-		registration: func(q *Queue) (set, member string) { return "queues", q.Name },
+		registration: func(q *Queue) (set, member string) { return q.namespace + "queues", q.local() },
+		sibling: func(_ *Queue, e entry) (entry, bool) {
+			e.name = e.namespace + strings.TrimPrefix(e.local(), "queue:")
+			return e, e.local() != ""
+		},
 	},
+}
+
+// sidekiqKeys finds queues in the set "queues". A namespace of redis-namespace ends with a colon.
+type sidekiqKeys struct{}
+
+var sidekiqSigns = []pattern{glob("set", "*queues"), glob("set", "*:processes"), glob("list", "*:queue:*")}
+
+func (sidekiqKeys) signs() []pattern { return sidekiqSigns }
+
+func (r sidekiqKeys) shownBy(c *client, key string) (all []entry, _ error) {
+	in := inNamespace(key[:strings.LastIndexByte(key, ':')+1])
+	if last := key[len(in.namespace):]; last != "queues" && last != "processes" || in.namespace == "rq:" || in.namespace == "asynq:" {
+		return r.guess(key), nil
+	}
+	err := c.members(in.namespace+"queues", func(name string) { all = append(all, entry{name: in.namespace + name, layout: in}) })
+	return all, err
+}
+
+func (sidekiqKeys) guess(text string) []entry {
+	all := named(text, strings.TrimPrefix(text, "queue:"))
+	namespace, name, found := strings.Cut(text, ":queue:")
+	if !found {
+		namespace, name, found = strings.Cut(text, ":")
+	}
+	if found {
+		all = append(all, entry{name: namespace + ":" + name, layout: inNamespace(namespace + ":")})
+	}
+	return all
+}
+
+func (sidekiqKeys) exists(c *client, e entry) (bool, error) {
+	if found, err := c.isMember(e.namespace+"queues", e.local()); !found || e.namespace == "" {
+		return found, err
+	}
+	// Resque has the same set and lists, but takes jobs from the other end.
+	if found, _ := c.hasAny(e.namespace, glob("set", "*processes"), glob("zset", "*retry"), glob("zset", "*dead"), glob("zset", "*schedule")); found {
+		return true, nil
+	}
+	job, err := c.text("LINDEX", e.namespace+"queue:"+e.local(), 0)
+	return jsonString(job, "jid") != "", err
 }
 
 // rerouteSidekiq also changes the copy of the name by which Active Job's retry_on enqueues.
@@ -79,29 +129,34 @@ func (u *uniqueLocks) conclude(_ *client, p *Plan) error {
 }
 
 // sidekiqWork has the jobs that processes say they run.
-var sidekiqWork = computed(
-	func(c *client) (sum int64, _ error) {
-		processes, err := c.texts("SMEMBERS", "processes")
-		for _, p := range processes {
-			busy, _ := c.text("HGET", p, "busy")
-			n, _ := decimal(busy)
-			sum += int64(n)
-		}
-		return sum, err
-	},
-	func(c *client, n int) (all []element, _ error) {
-		processes, err := c.texts("SMEMBERS", "processes")
-		for _, p := range processes {
-			for _, suffix := range []string{":work", ":workers"} { // the key of newer versions, and of older ones
-				jobs, _ := c.texts("HVALS", p+suffix)
-				for _, j := range jobs {
-					all = append(all, element{text: j})
+func sidekiqWork(namespace string) place {
+	return computed(
+		func(c *client) (sum int64, _ error) {
+			processes, err := c.texts("SMEMBERS", namespace+"processes")
+			for _, p := range processes {
+				busy, err := c.text("HGET", namespace+p, "busy")
+				if err != nil && !wrongType(err) {
+					return 0, err
+				}
+				n, _ := decimal(busy)
+				sum += int64(n)
+			}
+			return sum, err
+		},
+		func(c *client, n int) (all []element, _ error) {
+			processes, err := c.texts("SMEMBERS", namespace+"processes")
+			for _, p := range processes {
+				for _, suffix := range []string{":work", ":workers"} { // the key of newer versions, and of older ones
+					jobs, _ := c.texts("HVALS", namespace+p+suffix)
+					for _, j := range jobs {
+						all = append(all, element{text: j})
+					}
 				}
 			}
-		}
-		return all[:min(len(all), n)], err
-	},
-)
+			return all[:min(len(all), n)], err
+		},
+	)
+}
 
 type sidekiqJob struct {
 	Class     string          `json:"class"`
@@ -141,7 +196,7 @@ func decodeSidekiq(c *client, e element, j *Job) {
 	if w.Retries != nil {
 		j.Attempts = *w.Retries + 1
 	}
-	if w.Queue != c.queue.Name {
+	if w.Queue != c.queue.local() {
 		j.Queue = w.Queue
 	}
 }
@@ -161,7 +216,7 @@ func sidekiqBacktrace(stored json.RawMessage) string {
 
 // requeueSidekiq makes the job that the buttons "Retry Now" and "Add to queue" of Sidekiq push.
 // Other fields keep their text, so that large numbers in the arguments are not rounded.
-func requeueSidekiq(_ *Queue, e element) (push, string) {
+func requeueSidekiq(q *Queue, e element) (push, string) {
 	var job sidekiqJob
 	var fields map[string]json.RawMessage
 	if json.Unmarshal([]byte(e.text), &job) != nil || json.Unmarshal([]byte(e.text), &fields) != nil || job.Class == "" || job.Queue == "" {
@@ -182,14 +237,14 @@ func requeueSidekiq(_ *Queue, e element) (push, string) {
 	if err := encoder.Encode(fields); err != nil {
 		return push{}, err.Error()
 	}
-	return push{key: "queue:" + job.Queue, command: "LPUSH", body: strings.TrimSpace(body.String()), register: []string{"queues", job.Queue}}, ""
+	return push{key: q.namespace + "queue:" + job.Queue, command: "LPUSH", body: strings.TrimSpace(body.String()), register: []string{q.namespace + "queues", job.Queue}}, ""
 }
 
 func sidekiqWorkers(c *client, q *Queue, known *census) ([]Worker, error) {
 	return known.serving(q, func() (all []process, _ error) {
-		names, err := c.texts("SMEMBERS", "processes")
+		names, err := c.texts("SMEMBERS", q.namespace+"processes")
 		for _, name := range names {
-			f, err := c.texts("HMGET", name, "info", "busy", "beat")
+			f, err := c.texts("HMGET", q.namespace+name, "info", "busy", "beat")
 			if err != nil {
 				return nil, err
 			}

@@ -34,7 +34,7 @@ func (q *Queue) ListWorkers(ctx context.Context, conn Conn) ([]Worker, error) {
 
 // A census remembers what many queues have to know about workers, so that it is read once.
 type census struct {
-	processes map[censusKey]func() ([]process, error)
+	processes map[queueID]func() ([]process, error)
 	clients   *clientList // nil until it is needed
 }
 
@@ -45,11 +45,6 @@ type clientList struct {
 	read  time.Time
 }
 
-type censusKey struct {
-	library string
-	db      int
-}
-
 // A process is a worker that serves several queues.
 type process struct {
 	Worker
@@ -58,16 +53,16 @@ type process struct {
 
 // serving returns those of a library's processes that serve a queue.
 func (k *census) serving(q *Queue, read func() ([]process, error)) (all []Worker, _ error) {
-	key := censusKey{q.Library, q.DB}
+	key := queueID{q.DB, q.Library, q.namespace}
 	if k.processes == nil {
-		k.processes = map[censusKey]func() ([]process, error){}
+		k.processes = map[queueID]func() ([]process, error){}
 	}
 	if k.processes[key] == nil {
 		k.processes[key] = sync.OnceValues(read)
 	}
 	processes, err := k.processes[key]()
 	for _, p := range processes {
-		if q.Key == "" || slices.Contains(p.queues, q.Name) {
+		if q.Key == "" || slices.Contains(p.queues, q.local()) {
 			all = append(all, p.Worker)
 		}
 	}

@@ -16,6 +16,7 @@ var queueCode = code{
 	"QUEUE|HELP":    helpOf("QUEUE"),
 	"QUEUE|HISTORY": queueHistory,
 	"QUEUE|INFO":    queueInfo,
+	"QUEUE|LIST":    queueList,
 }
 
 // Flowed takes note of how queues grew and shrank. The node calls it with the time of the log
@@ -74,6 +75,32 @@ func queueHistory(s *session, args [][]byte) resp.Value {
 		return resp.Err("ERR " + err.Error())
 	}
 	return resp.Str(string(text))
+}
+
+// queueList shows what the user could find with SCAN and further reads.
+func queueList(s *session, args [][]byte) resp.Value {
+	if s.srv.opts.Catalog == nil {
+		return resp.Nil
+	}
+	if s.srv.Settle(s.ctx) != nil {
+		return s.srv.loading()
+	}
+	if _, err := s.ask(JobsOf(0, nil)); err != nil { // the state is then as fresh as for the client's other reads
+		return s.srv.loading()
+	}
+	refusal := func(command []string) string { return s.srv.Refusals(s.who.user, [][]string{command})[0] }
+	if why := refusal([]string{"SCAN", "0"}); why != "" {
+		return resp.Err("NOPERM " + why)
+	}
+	options := make([]string, len(args)-2)
+	for i := range options {
+		options[i] = string(args[2+i])
+	}
+	v, err := s.srv.opts.Catalog.Answer(s.ctx, options, func(command []string) bool { return refusal(command) == "" })
+	if err != nil {
+		return resp.Err("ERR " + err.Error())
+	}
+	return v
 }
 
 // txJobs counts the jobs of a list that are out of it.

@@ -55,6 +55,7 @@ type Options struct {
 	TLS          bool                  // the listeners speak TLS, for CLUSTER SHARDS
 	Log          *slog.Logger          // default: none
 	Registerer   prometheus.Registerer // where metrics go; default: nowhere
+	Catalog      *queues.Catalog       // answers QUEUE LIST; default: that replies null
 	Queues       *queues.Recorder      // answers QUEUE HISTORY; default: one without samples
 	Feeder       Feeder                // serves PSYNC; default: replication is refused
 	// Views has the gauge of the heap, and may cancel backups. Default: nothing is measured.

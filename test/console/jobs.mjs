@@ -62,7 +62,7 @@ test('the list has a filter, and no rows for job logs', async () => {
 })
 
 test('the list says when it is cut', async () => {
-  await page.route('/queues', route => route.fulfill({ json: { queues: [], cut: 'only the first 200 lists are shown' } }))
+  await page.route(/\/queues\?count=/, route => route.fulfill({ json: { queues: [], cut: 'only the first 200 lists are shown' } }))
   await page.reload()
   await see('Only the first 200 lists are shown.')
   await page.unrouteAll({ behavior: 'wait' })
@@ -249,6 +249,60 @@ test('a long action shows its progress, and can be stopped', async () => {
   await button('Stop').click()
   await said(page, 'Stopped. Deleted 500 jobs.')
   await page.unrouteAll({ behavior: 'wait' })
+})
+
+test('a job is found by its data, and its link follows it until it is completed', async () => {
+  await run(['HSET', 'bull:orders:meta', 'version', 'bullmq:6.7.0'], ['LPUSH', 'bull:orders:wait', 'a/1', 'other'],
+    ['HSET', 'bull:orders:a/1', 'name', 'ship', 'data', '{"order":12345678901234567891,"city":"Z\\u00fcrich"}', 'opts', '{"attempts":3}'])
+  await openQueue('bull:orders', 'bull:orders')
+  await search('zürich')
+  await see('1 match in 2 jobs')
+  await rows().first().locator('summary').click()
+  await atBothWidths('search-data')
+  await page.getByRole('link', { name: 'Link to this job' }).click()
+  await see('Waiting job of')
+  await see('"order": 12345678901234567891')
+  await run(['RPOP', 'bull:orders:wait'], ['ZADD', 'bull:orders:completed', '1', 'a/1'],
+    ['HSET', 'bull:orders:a/1', 'returnvalue', '{"parcel":"P7"}', 'progress', '100', 'finishedOn', `${Date.now()}`])
+  await see('Completed job of')
+  await see('"parcel": "P7"')
+  await atBothWidths('job')
+  await page.getByLabel('Job ID').fill('other')
+  await button('Find').click()
+  await see('Waiting job of')
+  await page.getByRole('link', { name: 'bull:orders' }).click()
+  await tab('Completed')
+  await startsWith('a/1')
+})
+
+test('a dead letter of dramatiq is retried, and a delayed job of Laravel runs', async () => {
+  await run(['ZADD', 'dramatiq:sms.XQ', '1', 'r1'], ['HSET', 'dramatiq:sms.XQ.msgs', 'r1', '{"message_id":"m1","actor_name":"text"}'],
+    ['ZADD', 'queues:pdf:delayed', '9999999999', '{"uuid":"u1","displayName":"Render"}'])
+  await openQueue('dramatiq sms', 'sms')
+  await button('Retry: text m1').click()
+  await confirm('Retry 1 failed job of sms?', 'Retry', /1 job/)
+  await tab('Waiting')
+  await startsWith('m1')
+  await openQueue('laravel', 'queues:pdf')
+  await button('Run now: Render u1').click()
+  await confirm('Run 1 delayed job of queues:pdf now?', 'Run now', /1 job/)
+  await tab('Waiting')
+  await startsWith('u1')
+})
+
+test('a long list of queues has pages, and the filter searches them all', async () => {
+  const names = Array.from({ length: 450 }, (_, i) => `rq:queue:tenant${100 + i}`)
+  await run(['SADD', 'rq:queues', ...names])
+  await show(page, 'Queues')
+  await page.getByLabel('Filter').fill('')
+  await button('Next').click()
+  await see('tenant400')
+  await button('Previous').click()
+  await see('tenant100')
+  await page.getByLabel('Filter').fill('tenant549')
+  await page.getByRole('link', { name: 'tenant549' }).waitFor()
+  await run(['SREM', 'rq:queues', ...names])
+  await page.reload()
 })
 
 test('an unknown layout is read-only', async () => {

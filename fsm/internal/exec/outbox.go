@@ -27,6 +27,7 @@ type observers struct {
 	Listens     bool                          // collect signals
 	Tracks      bool                          // collect changed keys
 	Flowing     bool                          // collect flows
+	Watcher     Watcher                       // may be nil
 	ReadsWanted func(fingerprint uint64) bool // which reads to list among the changed keys; may be nil
 }
 

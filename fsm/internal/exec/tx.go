@@ -147,6 +147,7 @@ func (tx *Tx) Convert(key []byte, o *keyspace.Object) *keyspace.Object {
 		tx.Notify(notify.New, "new", key)
 	}
 	tx.Signal(kept)
+	tx.tellWatcher(key, kept.Kind)
 	tx.touch(key)
 	tx.st.Changes++
 	return kept
@@ -170,6 +171,9 @@ func (tx *Tx) Settle(c *Command, args [][]byte) {
 func (tx *Tx) Edit(key []byte, o *keyspace.Object) *keyspace.Object {
 	tx.Signal(o)
 	tx.touch(key)
+	if o.Kind == keyspace.Set || o.Kind == keyspace.Hash {
+		tx.tellWatcher(key, o.Kind)
+	}
 	return tx.Own(key, o)
 }
 
@@ -227,7 +231,7 @@ func SwapDatabases(tx *Tx, first, second int) {
 	s := tx.st
 	s.Measure()
 	s.Keys.Swap(first, second)
-	s.TouchAll()
+	s.ReplaceAll()
 	s.Changes++
 	s.AddSignal(Signal{DB: first, All: true})
 	s.AddSignal(Signal{DB: second, All: true})

@@ -2,6 +2,15 @@
 
 export class LoginNeeded extends Error {}
 
+/**
+ * Keeps a number of a job as it is written, if JavaScript would round it or write it otherwise.
+ * @param {string} _key
+ * @param {unknown} value
+ * @param {{source?: string}} [context] Older browsers have none.
+ */
+const keepDigits = (_key, value, context) =>
+  typeof value === 'number' && context?.source && context.source !== `${value}` ? JSON.rawJSON(context.source) : value
+
 export async function request(method, path, body, signal) {
   let reply
   try {
@@ -10,7 +19,7 @@ export async function request(method, path, body, signal) {
     signal?.throwIfAborted()
     throw new Error('This node is not responding. Wait for it to return, or open another node’s console.')
   }
-  const answer = await reply.json().catch(() => null)
+  const answer = await reply.text().then(text => JSON.parse(text, path.startsWith('/queues/job') ? keepDigits : undefined)).catch(() => null)
   if (reply.status === 401) throw new LoginNeeded(answer?.error ?? '')
   if (!reply.ok) throw new Error(sentence(answer?.error ?? `The request for ${path} failed with status ${reply.status}`))
   return answer

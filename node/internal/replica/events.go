@@ -28,6 +28,7 @@ type StateEvents interface {
 	Tracks() bool                    // whether Changed is wanted
 	TrackedReads() func(uint64) bool // see fsm.State.TrackReads
 	Changed([]fsm.Signal)            // keys, before anybody can read their new values
+	Watcher() fsm.Watcher            // may be nil
 	Flowed(int64, []fsm.Flow)        // how queues grew and shrank, and at what time
 	Called(fsm.Calls)                // what scripts of this node's clients have called
 	Fed(fsm.Effects)                 // what an entry has added to the feed, also during a replay
@@ -64,6 +65,7 @@ func (noEvents) Missed()                         {}
 func (noEvents) Tracks() bool                    { return false }
 func (noEvents) TrackedReads() func(uint64) bool { return nil }
 func (noEvents) Changed([]fsm.Signal)            {}
+func (noEvents) Watcher() fsm.Watcher            { return nil }
 func (noEvents) Flowed(int64, []fsm.Flow)        {}
 func (noEvents) Called(fsm.Calls)                {}
 func (noEvents) Fed(fsm.Effects)                 {}

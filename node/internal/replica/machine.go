@@ -204,6 +204,7 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	m.state.Track(m.events.Tracks())
 	m.state.TrackReads(m.events.TrackedReads())
 	m.state.Flow(true)
+	m.state.Watch(m.events.Watcher())
 	m.state.Count(m.self)
 	var results []fsm.Result
 	if err == nil && m.abandoned.Load() == nil {

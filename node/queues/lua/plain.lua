@@ -30,15 +30,16 @@ local function stillWaits(job)
 end
 
 -- unlock releases a lock of sidekiq-unique-jobs, if this job holds it. Several jobs may share one.
-local function unlock(digest, jid)
-  local holders = digest .. ':LOCKED'
+local function unlock(digest, jid, namespace)
+  local lock = namespace .. digest
+  local holders = lock .. ':LOCKED'
   if call('HEXISTS', holders, jid) == 0 then
     return
   end
   write('HDEL', holders, jid)
   if call('HLEN', holders) == 1 then
-    write('DEL', digest, digest .. ':INFO', digest .. ':PRIMED')
-    write('ZREM', 'uniquejobs:digests', digest)
+    write('DEL', lock, lock .. ':INFO', lock .. ':PRIMED')
+    write('ZREM', namespace .. 'uniquejobs:digests', digest, lock)
   end
 end
 

@@ -102,7 +102,9 @@ func (s *Session) pipeline(ctx context.Context, commands [][]any) ([]any, error)
 }
 
 // List returns the queues of all databases.
-func (s *Session) List(ctx context.Context) (queues.Listing, error) { return s.finder.List(ctx, s.do) }
+func (s *Session) List(ctx context.Context, query queues.ListQuery) (queues.Listing, error) {
+	return s.finder.Page(ctx, s.Conn(), query)
+}
 
 // A Target names a queue as the user does.
 type Target struct {

@@ -1,18 +1,19 @@
-import { listQueues } from './queue/api.js'
-import { renderList } from './queue/list.js'
+import { loadJob, renderJob } from './queue/jobpage.js'
+import { loadList, renderList } from './queue/list.js'
 import { loadQueue, renderQueue } from './queue/page.js'
 
 /**
- * The address is #/queues, #/queues/ID/STATE, or #/queues/LIBRARY/DB/NAME/STATE.
+ * The address is #/queues, #/queues/ID/STATE, #/queues/job/ID/JOB, or #/queues/LIBRARY/DB/NAME/STATE.
  * @param {string[]} args
  */
 async function load(args) {
   const [library, db, name, state] = args
+  if (library === 'job') return loadJob(args[1], args[2])
   if (args.length > 2) return loadQueue({ library, db, name }, state)
-  return args[0] ? loadQueue({ id: args[0] }, args[1]) : listQueues()
+  return args[0] ? loadQueue({ id: args[0] }, args[1]) : loadList()
 }
 
 /** @param {Awaited<ReturnType<typeof load>>} data */
-const render = data => 'queue' in data ? renderQueue(data) : renderList(data)
+const render = data => 'queue' in data ? renderQueue(data) : 'of' in data ? renderJob(data) : renderList(data)
 
 export default { title: 'Queues', every: 3000, load, render }

@@ -43,7 +43,7 @@ const targetField = { label: 'Destination queue', name: 'to', spellcheck: 'false
  */
 export function jobAction(queue, request, changed, { limited = false, shared = false } = {}) {
   /** @type {Record<string, string>} */
-  const where = shared ? { name: '*', library: queue.library, db: `${queue.db}` } : { id: queue.id }
+  const where = shared ? { name: `${queue.namespace ?? ''}*`, library: queue.library, db: `${queue.db}` } : { id: queue.id }
   const title = `${label(request.action, 'jobs')} in ${queue.name}`
   const fields = []
   if (request.action === 'move') fields.push(targetField)
@@ -67,7 +67,7 @@ export function jobAction(queue, request, changed, { limited = false, shared = f
  */
 function defaults(request) {
   const bulk = 'all' in request || request.refs.length > 1
-  const filter = 'all' in request && { search: request.search || undefined, group: request.group || undefined }
+  const filter = 'all' in request && { search: request.search || undefined, in_data: Boolean(request.search), group: request.group || undefined }
   return { ...filter, parents: bulk && request.action === 'delete' ? 'delete' : undefined }
 }
 

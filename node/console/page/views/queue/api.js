@@ -2,14 +2,16 @@
 
 import { request } from '../../api.js'
 
-/** @typedef {'waiting' | 'running' | 'delayed' | 'failed'} State */
+/** @typedef {'waiting' | 'running' | 'delayed' | 'failed' | 'completed'} State */
 
 /**
  * @typedef {object} Queue A null number is not tracked by the library, or hidden from the user.
  * @property {string} id
  * @property {string} library
  * @property {string} name
+ * @property {string} [namespace]
  * @property {number} db
+ * @property {string} key Empty in the row for all queues of a library.
  * @property {State[]} states
  * @property {Partial<Record<State, string[]>>} actions
  * @property {string} [read_only] Why the queue has no actions.
@@ -21,6 +23,7 @@ import { request } from '../../api.js'
  * @property {number | null} running
  * @property {number | null} delayed
  * @property {number | null} failed
+ * @property {number | null} completed
  * @property {number | null} in
  * @property {number | null} out
  * @property {number | null} oldest
@@ -41,6 +44,11 @@ import { request } from '../../api.js'
  * @property {number} [failed_at]
  * @property {number} [attempts]
  * @property {string[]} [log]
+ * @property {State} state
+ * @property {number} [finished_at]
+ * @property {unknown} [result]
+ * @property {unknown} [progress]
+ * @property {unknown} [options]
  */
 
 /** @typedef {{search: string, group: string}} Filter */
@@ -63,8 +71,8 @@ function get(path, params, signal) {
   return request('GET', `${path}?${new URLSearchParams(given)}`, undefined, signal)
 }
 
-/** @type {() => Promise<{queues: Queue[], cut?: string}>} */
-export const listQueues = () => request('GET', '/queues')
+/** @type {(query: {count: number, cursor?: string, search: string}) => Promise<{queues: Queue[], next?: string, cut?: string}>} */
+export const listQueues = query => get('/queues', query)
 
 /** @type {(which: Record<string, string>) => Promise<Queue>} */
 export const getQueue = which => get('/queues', which)
@@ -76,9 +84,9 @@ export const getHistory = id => get('/queues/history', { id })
 export const getWorkers = id => get('/queues/workers', { id })
 
 /** @type {(id: string, state: State, query: Filter & Position & {count: number}, signal: AbortSignal) => Promise<Scan & {jobs: Job[]}>} */
-export const getJobs = (id, state, query, signal) => get('/queues/jobs', { id, state, ...query }, signal)
+export const getJobs = (id, state, query, signal) => get('/queues/jobs', { id, state, ...query, in_data: query.search && 'true' }, signal)
 
-/** @type {(id: string, state: State, job: string) => Promise<Job>} */
+/** @type {(id: string, state: State | '', job: string) => Promise<Job>} */
 export const getJob = (id, state, job) => get('/queues/job', { id, state, job })
 
 /** @type {(id: string, cursor: string, signal: AbortSignal) => Promise<Scan & {groups: ErrorGroup[]}>} */

@@ -5,6 +5,9 @@ import { ago, plural, span } from '../../format.js'
 
 /** @import { Job, State } from './api.js' */
 
+/** @param {unknown} value */
+const json = value => JSON.stringify(value, null, 2)
+
 /** @param {Job} job */
 export const jobTitle = job => [job.name, job.id].filter(Boolean).join(' ') || job.raw.slice(0, 60) || 'empty job'
 
@@ -15,6 +18,7 @@ export const jobTitle = job => [job.name, job.id].filter(Boolean).join(' ') || j
 function when(job, state) {
   const left = job.at - Date.now() / 1000
   if (state === 'failed' && job.failed_at) return `failed ${ago(job.failed_at)}`
+  if (job.finished_at) return `finished ${ago(job.finished_at)}`
   if (!job.at) return ''
   if (state === 'delayed') return left > 0 ? `due in ${span(left)}` : `due ${ago(job.at)}`
   return left > 1 ? `in ${span(left)}` : ago(job.at)
@@ -43,7 +47,10 @@ export function jobDetails(job, problem) {
     ['Error', job.error],
     ['Stack trace', job.stack],
     ['Log', job.log?.join('\n')],
-    job.data != null ? ['Data', JSON.stringify(job.data, null, 2)] : ['Stored value', job.raw],
+    job.data != null ? ['Data', json(job.data)] : ['Stored value', job.raw],
+    ['Result', json(job.result)],
+    ['Progress', json(job.progress)],
+    ['Options', json(job.options)],
   ]
   return [
     problem && h('p', { class: 'wrong' }, problem),

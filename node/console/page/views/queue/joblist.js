@@ -7,6 +7,7 @@ import { getJob } from './api.js'
 import { ErrorGroups } from './errors.js'
 import { jobDetails, jobSummary, jobTitle } from './job.js'
 import { Pager } from './pager.js'
+import { jobLink } from './status.js'
 
 /** @import { Filter, Job, Queue, State } from './api.js' */
 /** @import { Row } from './pager.js' */
@@ -98,7 +99,7 @@ export class JobList {
         search()
       },
     }, h('input', {
-      type: 'search', 'aria-label': 'Search jobs', placeholder: 'Search by ID, name or error', value: this.#typed, spellcheck: 'false', autocapitalize: 'none',
+      type: 'search', 'aria-label': 'Search jobs', placeholder: 'Search by ID, name, error or data', value: this.#typed, spellcheck: 'false', autocapitalize: 'none',
       oninput: (/** @type {InputChange} */ event) => {
         this.#typed = event.target.value
         clearTimeout(this.#typing)
@@ -150,7 +151,7 @@ export class JobList {
         redraw()
       },
     }, text)
-    let text = total ? `${plural(total, `${state} job`)}, ${state === 'failed' ? 'newest' : 'next'} first` : `No ${state} jobs.`
+    let text = total ? `${plural(total, `${state} job`)}, ${state === 'failed' || state === 'completed' ? 'newest' : 'next'} first` : `No ${state} jobs.`
     if (filtered && loading) text = `Searching… ${count(scanned)} of ${plural(total, 'job')}`
     else if (filtered && (next || number > 1)) text = `${plural(jobs.length, 'match', 'matches')} on this page`
     else if (filtered) text = `${plural(jobs.length, 'match', 'matches')} in ${plural(total, 'job')}`
@@ -171,7 +172,7 @@ export class JobList {
     return [
       actions.length > 0 && this.#checkbox([job], `Select ${title}`),
       h('details', { 'data-key': `${this.#generation}`, ontoggle: (/** @type {Event & {target: HTMLDetailsElement}} */ event) => this.#toggle(job, event.target.open) },
-        jobSummary(job, state), open && jobDetails(open.job ?? job, open.problem)),
+        jobSummary(job, state), open && [jobDetails(open.job ?? job, open.problem), h('p', {}, h('a', { href: jobLink(queue, job.id || job.ref) }, 'Link to this job'))]),
       h('div', { class: 'buttons' }, actions.map(action => button(label(action), queue.denied,
         jobAction(queue, { action, state, refs: [job.ref] }, this.#changed, { shared: Boolean(job.queue) && state !== 'waiting' }),
         { class: 'small', 'aria-label': `${label(action)}: ${title}` }))),

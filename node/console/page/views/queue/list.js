@@ -1,16 +1,33 @@
 // The list of all queues.
 
 import { h } from '../../dom.js'
-import { redraw } from '../../update.js'
+import { redraw, refresh } from '../../update.js'
 import { sentence } from '../../api.js'
 import { count, plural } from '../../format.js'
 import { table } from '../../table.js'
+import { listQueues } from './api.js'
 import { badges, drain, firstState, flags, link, oldest, rate } from './status.js'
 
 /** @import { Queue } from './api.js' */
 
-const maxRows = 200
+const pageSize = 200
 let filter = ''
+let paged = false // the queues fill several pages, so the node has to search them
+/** @type {string[]} The cursors of the pages that led here. */
+let trail = []
+
+export async function loadList() {
+  const search = paged && !/paused|no workers/i.test(filter) ? filter.trim() : '', cursor = trail.at(-1)
+  const listing = await listQueues({ count: pageSize, cursor, search })
+  if (!search && !cursor) paged = Boolean(listing.next)
+  return listing
+}
+
+/** @param {string[]} cursors */
+function turnTo(cursors) {
+  trail = cursors
+  refresh()
+}
 
 /**
  * Ranks a queue: failed jobs first, then queues that are stuck or falling behind, then by age.
@@ -31,7 +48,7 @@ function matches(q) {
 const columns = [
   {
     head: 'Queue',
-    cell: q => [h('a', { class: 'wrap', href: link(q, firstState(q)) }, q.name), q.name === '*' && h('span', { class: 'dim' }, ' all queues'),
+    cell: q => [h('a', { class: 'wrap', href: link(q, firstState(q)) }, q.name), !q.key && h('span', { class: 'dim' }, ' all queues'),
       q.db ? h('span', { class: 'dim' }, ` db ${q.db}`) : '', badges(q)],
   },
   { head: 'Library', cell: q => q.library },
@@ -46,13 +63,13 @@ const columns = [
   { head: 'Drains in', number: true, cell: drain },
 ]
 
-/** @param {{queues: Queue[], cut?: string}} listing */
-export function renderList({ queues, cut }) {
+/** @param {{queues: Queue[], next?: string, cut?: string}} listing */
+export function renderList({ queues, next, cut }) {
   const shown = queues.filter(matches).sort((a, b) => urgency(b) - urgency(a))
   const failed = shown.filter(q => q.failed).length
   const options = {
     key: (/** @type {Queue} */ q) => q.id,
-    empty: queues.length ? 'No queues match.' : 'No queues yet. A queue appears here once a library adds a job to it.',
+    empty: queues.length || paged ? 'No queues match.' : 'No queues yet. A queue appears here once a library adds a job to it.',
   }
   return [
     h('form', { class: 'filter', role: 'search', onsubmit: (/** @type {Event} */ event) => event.preventDefault() },
@@ -61,12 +78,16 @@ export function renderList({ queues, cut }) {
         oninput: (/** @type {Event & {target: HTMLInputElement}} */ event) => {
           filter = event.target.value
           redraw()
+          if (paged) turnTo([])
         },
       })),
       h('p', { class: 'dim' }, shown.length < queues.length && `${count(shown.length)} of `, plural(queues.length, 'queue'),
         failed > 0 && `, ${count(failed)} with failed jobs`)),
     cut && h('p', { class: 'notice', 'data-key': 'cut' }, sentence(cut)),
-    h('div', { class: 'queues', 'data-key': 'queues' }, table('Queues, problems first', columns, shown.slice(0, maxRows), options)),
-    shown.length > maxRows && h('p', { class: 'dim' }, `${count(shown.length - maxRows)} more. Use the filter to find them.`),
+    h('div', { class: 'queues', 'data-key': 'queues' }, table('Queues, problems first', columns, shown, options)),
+    (next || trail.length > 0) && h('nav', { class: 'pages', 'aria-label': 'Pages', 'data-key': 'pages' },
+      h('button', { disabled: !trail.length, onclick: () => turnTo(trail.slice(0, -1)) }, 'Previous'),
+      h('span', { class: 'dim' }, `Page ${trail.length + 1}, by library and name`),
+      h('button', { disabled: !next, onclick: () => next && next !== trail.at(-1) && turnTo([...trail, next]) }, 'Next')),
   ]
 }

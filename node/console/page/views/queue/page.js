@@ -9,6 +9,7 @@ import { label, queueAction } from './actions.js'
 import { getHistory, getQueue, getWorkers } from './api.js'
 import { charts } from './charts.js'
 import { JobList } from './joblist.js'
+import { jobFinder } from './jobpage.js'
 import { badges, drain, firstState, link, oldest, rate, stateNames } from './status.js'
 
 /** @import { History, Queue, Worker } from './api.js' */
@@ -57,6 +58,7 @@ export function renderQueue({ queue, history, workers, jobs }) {
     h('dl', { class: 'facts', 'data-key': 'facts' }, facts.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value)))),
     charts(queue, history),
     Boolean(queue.workers) && workerList(workers),
+    jobFinder(queue),
     h('nav', { class: 'tabs', 'data-key': 'tabs', 'aria-label': 'States' }, queue.states.map(s =>
       h('a', { href: link(queue, s), 'aria-current': s === state && 'true' }, `${stateNames[s]} `, h('span', { class: 'dim' }, count(queue[s]))))),
     h('div', { 'data-key': 'state' }, jobs ? jobs.render(queue) : h('p', { class: 'dim empty' }, 'The jobs of this queue cannot be listed.')))

@@ -6,7 +6,7 @@ import { count, span } from '../../format.js'
 /** @import { Queue, State } from './api.js' */
 
 /** @type {Record<State, string>} */
-export const stateNames = { waiting: 'Waiting', running: 'Running', delayed: 'Delayed', failed: 'Failed' }
+export const stateNames = { waiting: 'Waiting', running: 'Running', delayed: 'Delayed', failed: 'Failed', completed: 'Completed' }
 
 /**
  * @param {Queue} queue
@@ -15,12 +15,18 @@ export const stateNames = { waiting: 'Waiting', running: 'Running', delayed: 'De
 export const link = (queue, state) => `#/queues/${encodeURIComponent(queue.id)}${state ? `/${state}` : ''}`
 
 /**
+ * @param {Queue} queue
+ * @param {string} job Its ID or ref.
+ */
+export const jobLink = (queue, job) => `#/queues/job/${encodeURIComponent(queue.id)}/${encodeURIComponent(job)}`
+
+/**
  * Returns the state to open: failed jobs if there are any, or else the first state that has jobs.
  * @param {Queue} queue
  * @returns {State | undefined}
  */
 export function firstState(queue) {
-  const used = queue.states.filter(state => queue[state])
+  const used = queue.states.filter(state => queue[state] && state !== 'completed')
   return used.includes('failed') ? 'failed' : used[0] ?? queue.states[0]
 }
 
@@ -37,7 +43,7 @@ export const badges = queue => flags(queue).map(flag => [' ', h('span', { class:
 export const rate = n => n == null ? '–' : `${count(n)}/s`
 
 /** @param {Queue} queue */
-export const oldest = queue => queue.waiting ? span(queue.oldest) : '–'
+export const oldest = queue => queue.waiting || queue.oldest ? span(queue.oldest) : '–'
 
 /** @param {Queue} queue */
 export const drain = queue => !queue.waiting ? '–' : queue.drain == null ? 'not draining' : span(Math.max(1, queue.drain))

@@ -1,0 +1,128 @@
+package queues
+
+import (
+	"compress/gzip"
+	"encoding/binary"
+	"io"
+	"regexp"
+	"strings"
+)
+
+var huey = &library{
+	name: "huey",
+	recognizer: byKeys{keys: []pattern{
+		glob("list", "huey.redis.*"), glob("zset", "huey.redis.*"), glob("zset", "huey.schedule.*"), glob("hash", "huey.results.*"),
+	}},
+	queue: func(e entry) Queue {
+		key := "huey.redis." + e.name
+		return Queue{Key: key, places: map[State]place{Waiting: inList(key, back), Delayed: at("huey.schedule."+e.name, front).timed(hueyDue)}}
+	},
+	decode: decodeHuey, format: hueyFormat, owns: hasPrefix("huey."), hidesIDs: true,
+	outcome: hueyOutcome, noOutcome: "; huey does not record running tasks, drops a result once it is read, and stores None only with store_none",
+
+	actions:    map[State][]Action{Delayed: {RunNow, Delete}},
+	requeue:    func(q *Queue, _ element) (push, string) { return push{key: q.Key, command: "LPUSH"}, "" },
+	runWarning: "huey schedules a task again if it is not due. Do not go on if you use PriorityRedisHuey, which cannot read the list that this creates.",
+}
+
+// hueyDrops matches the characters that huey removes from its name to make its keys.
+var hueyDrops = regexp.MustCompile(`\W`)
+
+var hueyFormat = &format{
+	matches: isHueyMessage, pluggable: true, nameOf: afterPrefix("huey.redis."),
+	sibling: func(_ *Queue, e entry) (entry, bool) {
+		e.name = hueyDrops.ReplaceAllString(e.name, "")
+		return e, e.name != ""
+	},
+}
+
+// unpackHuey returns a task's pickle, or at least its first bytes.
+func unpackHuey(job string, limit int64) string {
+	switch {
+	case strings.HasPrefix(job, "\x1f\x8b"):
+		if z, err := gzip.NewReader(strings.NewReader(job)); err == nil {
+			plain, _ := io.ReadAll(io.LimitReader(z, limit)) // damaged data is no pickle
+			job = string(plain)
+		}
+	case strings.HasPrefix(job, "x"):
+		job, _ = inflate(job, limit)
+	}
+	return job
+}
+
+// isHueyMessage looks for the class that starts the pickle, which may be compressed or signed.
+func isHueyMessage(job string) bool {
+	const head = 64
+	job = unpackHuey(job, head)
+	return strings.HasPrefix(job, "\x80") && strings.Contains(job[:min(len(job), head)], "huey.registry")
+}
+
+// hueyMessage returns the fields of a pickled huey.registry.Message, or nil: id, name, eta, retries, retry_delay,
+// priority, args, kwargs and more.
+func hueyMessage(job string) []any {
+	if f := hueyTuple(unpackHuey(job, maxPickle+1)); len(f) >= 8 {
+		return f
+	}
+	return nil
+}
+
+// hueyTuple returns the fields of a pickled named tuple.
+func hueyTuple(data string) (fields []any) {
+	// The last operation makes it by __new__, with the opcode NEWOBJ, which the
+	// decoder does not know. REDUCE is the same for it: a class and its arguments.
+	if end := strings.LastIndex(data, "\x81\x94."); end >= 0 { // a signature may follow
+		data = data[:end] + "R."
+	}
+	call, _ := decodePickle(data).(map[string]any)
+	for _, tuple := range call {
+		fields, _ = tuple.([]any)
+	}
+	return fields
+}
+
+// hueyOutcome reads a result, which is a huey.utils.Error if the task has failed.
+func hueyOutcome(c *client, id string) (*Job, error) {
+	stored, err := c.text("HGET", "huey.results."+c.queue.Name, id)
+	if stored == "" && err == nil {
+		stored, err = c.text("GET", "huey.r."+c.queue.Name+"."+id)
+	}
+	if stored == "" {
+		return nil, err
+	}
+	data := unpackHuey(stored, maxPickle+1)
+	if !strings.HasPrefix(data, "\x80") {
+		return nil, errorf(ErrUnsupported, "job %s has ended, but its result is in a format that trivet cannot read", printable(id))
+	}
+	if head := data[:min(len(data), 64)]; !strings.Contains(head, "huey.utils") || !strings.Contains(head, "\x05Error") {
+		return &Job{State: Completed, Result: serialized(data)}, nil
+	}
+	j := &Job{State: Failed}
+	for _, field := range hueyTuple(data) {
+		details, _ := field.(map[string]any)
+		j.Error, j.Stack = text(details["error"]), text(details["traceback"])
+	}
+	return j, nil
+}
+
+func decodeHuey(_ *client, e element, j *Job) {
+	const stamp = 8 // a queue with priorities has the time before each task, in microseconds
+	if j.At = e.at; j.State == Waiting && e.holder == fromSorted && len(e.text) > stamp {
+		j.At, e.text = float64(binary.BigEndian.Uint64([]byte(e.text[:stamp])))/1e6, e.text[stamp:]
+	}
+	if f := hueyMessage(e.text); f != nil {
+		j.ID, j.Name = text(f[0]), text(f[1])
+		j.Data = asJSON(map[string]any{"args": f[6], "kwargs": f[7]})
+	}
+}
+
+// hueyDue is never too early. huey makes the score from the task's eta as if that were local time, although it is UTC
+// by default. So either the score or the eta is right.
+func hueyDue(e element) float64 {
+	const widestZone = 14 * 3600
+	if f := hueyMessage(e.text); f != nil {
+		if eta, ok := pythonTime(f[2]); ok {
+			return max(e.at, float64(eta.Unix()))
+		}
+	}
+	return e.at + widestZone
+}

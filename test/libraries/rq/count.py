@@ -1,0 +1,22 @@
+"""The census program of RQ. The setup is its serializer."""
+
+from datetime import timedelta
+
+from census import SETUP, URL, report
+from redis import Redis
+from rq import Queue, SimpleWorker
+
+options = {'connection': Redis.from_url(URL), 'serializer': 'rq.serializers.' + SETUP}
+for name in 'mail', 'eu:mail':
+    queue = Queue(name, **options)
+    done = queue.enqueue('math.factorial', 25)
+    failing = queue.enqueue('math.sqrt', -1)
+    SimpleWorker([queue], **options).work(burst=True, logging_level='CRITICAL')
+    queue.enqueue('os.getpid', depends_on=failing)
+    queue.enqueue_in(timedelta(hours=1), 'os.getpid')
+    for _ in range(3):
+        queue.enqueue('os.getenv', 'needle')
+    report(name, waiting=queue.count, running=queue.started_job_registry.count, failed=queue.failed_job_registry.count,
+           delayed=queue.scheduled_job_registry.count + queue.deferred_job_registry.count, completed=queue.finished_job_registry.count)
+    report(name, job=done.id, state='completed', text=str(done.return_value()))
+    report(name, job=failing.id, state='failed', text='ValueError')
