@@ -111,12 +111,13 @@ var errAgain = errors.New("the entry is to be applied with savepoints")
 
 // applying is the progress of one entry.
 type applying struct {
-	rand    *exec.PRNG
-	guarded bool    // limits apply, and panics end commands only
-	begun   int     // commands and transactions so far
-	broken  *broken // set if the entry is applied again: then each command has a savepoint
-	yields  bool    // a request that is crowded has the entry applied again
-	waits   bool    // traffic ends the entry
+	rand       *exec.PRNG
+	guarded    bool    // limits apply, and panics end commands only
+	begun      int     // commands and transactions so far
+	broken     *broken // set if the entry is applied again: then each command has a savepoint
+	yields     bool    // a request that is crowded has the entry applied again
+	waits      bool    // traffic ends the entry
+	congestion exec.Congestion
 	usage
 	calls *Calls // counts calls by the batch's scripts; nil if another node sent it
 }
@@ -175,7 +176,13 @@ func (a *applying) begin() *broken {
 
 // full reports whether the rest of the entry is left out.
 func (a *applying) full() bool {
-	return a.guarded && (a.spent >= limits.EntrySteps || a.replied >= enoughReplies || a.waits && a.traffic >= limits.EntryTraffic)
+	return a.guarded && (a.spent >= limits.EntrySteps || a.replied >= enoughReplies || a.congestion.Ends || a.waits && a.traffic >= limits.EntryTraffic)
+}
+
+// ends is full within a batch.
+func (a *applying) ends(tx *Tx) bool {
+	a.congestion.Check(tx, a.replied)
+	return a.full()
 }
 
 func (s *State) applyBatches(a *applying, batches []Batch) ([]Result, error) {
@@ -231,6 +238,7 @@ func (s *State) applyBatch(a *applying, b *Batch) (Result, error) {
 	}
 	if o.Large(maxWindowBytes) {
 		s.store.Entry.EndsWindow = true // free them: the undo log still has them
+		a.congestion.Replaced(&s.store, o)
 	}
 	s.store.Origins[b.Origin.ID] = exec.LastBatch{Life: b.Origin.Life, Seq: b.Seq, Replies: replies}
 	return Result{Applied, replies}, nil
@@ -257,7 +265,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 		if d.err != nil {
 			break
 		}
-		if a.full() {
+		if a.ends(tx) {
 			return replies, nil
 		}
 		tx.DB, tx.WorkLimit, tx.Skip, tx.Woken, tx.Admitted = head.db, head.workLimit, false, false, false
@@ -280,6 +288,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 			return replies, err
 		}
 	}
+	a.congestion.Check(tx, a.replied) // the next batch must not end before its first command
 	return replies, d.err
 }
 
@@ -288,7 +297,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 // TX|WOKEN concern the rest of their group, so it is not cut behind them.
 func (s *State) applyEach(a *applying, tx *Tx, d *decoder, n uint64, replies []resp.Value) (_ []resp.Value, whole bool, err error) {
 	for ; n > 0 && d.err == nil; n-- {
-		if a.full() && !tx.Skip && !tx.Woken && !tx.Admitted {
+		if a.ends(tx) && !tx.Skip && !tx.Woken && !tx.Admitted {
 			return replies, false, nil
 		}
 		if tx.Place = len(replies); tx.Large != nil {
@@ -340,7 +349,7 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 	}
 	db, skip, woken, admitted, terms := tx.DB, tx.Skip, tx.Woken, tx.Admitted, tx.Terms // what outlasts a command
 	before := s.store.Mark()
-	tx.BeginWrite(a.written)
+	tx.BeginWrite(a.written, a.replied)
 	var start *exec.Savepoint
 	if c == restoreEnd && tx.Large == nil && !tx.Skip && tx.Has(level.FullRestores) {
 		s.isolateRestore(a)
@@ -395,7 +404,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 	if b := a.begin(); b != nil {
 		return s.aborted(a, d, n, b.command, b.why)
 	}
-	tx.BeginWrite(a.written)
+	tx.BeginWrite(a.written, a.replied)
 	defer func() { a.add(usageOf(tx)) }()
 	first, effects := tx.Place, s.store.Recorder.Mark()
 	if tx.Short() {

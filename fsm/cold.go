@@ -147,7 +147,7 @@ func (s *State) Hold() Hold {
 	h := s.store.Shortage.Hold(s.store.Gauges())
 	h.InTransit = s.store.Transit.Bytes
 	if pops := &s.store.Deliveries; FeatureClientShares.On(s.store.Level) {
-		h.FullPops = pops.Full(len(pops.List), &s.store)
+		h.FullPops, h.PendingPops = pops.Full(len(pops.List), &s.store), pops.Pending(&s.store)
 	}
 	return h
 }

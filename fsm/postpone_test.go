@@ -179,3 +179,93 @@ func TestLargeBatches(t *testing.T) {
 		t.Errorf("a read that does not fit beside the batch: %d jobs, %q", len(v.Elems), v.Str)
 	}
 }
+
+// keptBytes adds up the different strings in the state's replies and unconfirmed pops.
+func keptBytes(s *fsm.State) (sum int) {
+	seen := map[*byte]bool{}
+	var add func([]resp.Value)
+	add = func(values []resp.Value) {
+		for _, v := range values {
+			if add(v.Elems); !seen[unsafe.StringData(v.Str)] {
+				seen[unsafe.StringData(v.Str)], sum = true, sum+len(v.Str)
+			}
+		}
+	}
+	for _, o := range fsmtest.StoreOf(s).Origins {
+		add(o.Replies)
+	}
+	for _, p := range fsmtest.StoreOf(s).Deliveries.List {
+		add(p.Elems)
+	}
+	return sum
+}
+
+// Workers of three nodes take batches in all styles. What the state keeps for them stays near one request's memory.
+func TestBatchesAddUp(t *testing.T) {
+	s, random := fsm.NewStateAt(fsm.NewestLevel), rand.New(rand.NewPCG(3, 4))
+	var seq uint64
+	apply := func(origin uint64, body []byte) []resp.Value {
+		seq++
+		results, err := s.Apply(seq, fsm.Entry{Batches: []fsm.Batch{{Origin: fsm.Origin{ID: origin, Life: 1}, Seq: seq, Body: body}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return results[0].Replies
+	}
+	repeat := func(g fsm.Group, times int, number uint64, words ...string) []byte {
+		for range times {
+			g.AddPop(number, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
+		}
+		return g.Append(nil, 0)
+	}
+	do := func(origin uint64, words ...string) resp.Value {
+		return apply(origin, repeat(fsm.Group{}, 1, 0, words...))[0]
+	}
+	do(4, "SETTINGS|SET", "node-memory", fmt.Sprint(512<<20))
+	job := strings.Repeat("j", 1<<20-100)
+	for i := 0; s.Footprint().Pinned < 250<<20; i++ {
+		do(4, "SET", fmt.Sprint(i, job), "v")
+	}
+	most := 0
+	for range 60 {
+		for do(4, "LLEN", "q").Int < 130 {
+			do(4, "LPUSH", "q", job)
+		}
+		origin := 1 + random.Uint64N(3)
+		if random.IntN(2) == 0 {
+			do(origin, "TX|UNDELIVERED", "1")
+		}
+		var body []byte
+		for range 2 {
+			switch jobs, style := 1+random.IntN(95), random.IntN(4); style {
+			case 0:
+				body = append(body, repeat(fsm.Group{Waits: true}, 1, 1, "RPOP", "q", fmt.Sprint(jobs))...)
+			default: // MULTI, a pipeline, or the rest of one
+				body = append(body, repeat(fsm.Group{Atomic: style == 1, Waits: style < 3}, jobs, 1, "RPOP", "q")...)
+			}
+		}
+		apply(origin, body)
+		most = max(most, keptBytes(s)>>20)
+	}
+	if most < 64 || most > 110 {
+		t.Errorf("the state has kept up to %d MiB", most)
+	}
+}
+
+// The undo log keeps what an entry lets go of, so another large pop has to wait for the next entry.
+func TestEntryEndsAfterLettingGo(t *testing.T) {
+	batch := func(origin, seq uint64, words ...string) fsm.Batch {
+		var g fsm.Group
+		g.Add(fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
+		return fsm.Batch{Origin: fsm.Origin{ID: origin, Life: 1}, Seq: seq, Body: g.Append(nil, 0)}
+	}
+	s := fsm.NewStateAt(fsm.NewestLevel)
+	steps := [][]string{{"RPUSH", "q", strings.Repeat("j", 5<<20)}, {"TX|POP", "1", "LPOP", "q"}, {"TX|ADMIT"}, {"TX|DELIVERED", "1"}, {"TX|ADMIT"}}
+	for i, words := range steps {
+		n := uint64(i + 1)
+		results, err := s.Apply(n, fsm.Entry{Batches: []fsm.Batch{batch(1, n, words...), batch(2, n, "LPOP", "other")}})
+		if err != nil || (results[1].Outcome == fsm.Deferred) != (i == 2 || i == 3) {
+			t.Errorf("after step %d: %+v, %v", i, results[1], err)
+		}
+	}
+}

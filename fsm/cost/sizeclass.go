@@ -11,3 +11,6 @@ func SizeClass(bytes int) int { return min((bits.Len(uint(bytes>>15))+2)/3, Size
 
 // A ClassSet has a bit for each size class.
 type ClassSet uint8
+
+// AnySize stands for all classes together, in a bit of its own.
+const AnySize ClassSet = 1 << SizeClasses

@@ -265,7 +265,9 @@ func (b *blocked) await() (event, error) {
 			return next, err
 		}
 		if !read {
-			b.rest()
+			if b.rest(); b.s.out.ClientLeft() {
+				return nothing, net.ErrClosed
+			}
 			continue
 		}
 		err = b.s.reader.Await()
@@ -327,17 +329,15 @@ func (b *blocked) look() (next event, read bool, err error) {
 	return next, read, nil
 }
 
-// rest waits without reading.
+// rest waits a while without reading.
 func (b *blocked) rest() {
-	var timeout <-chan time.Time
+	pause := leftPoll
 	if !b.until.IsZero() {
-		timer := time.NewTimer(time.Until(b.until))
-		defer timer.Stop()
-		timeout = timer.C
+		pause = min(pause, time.Until(b.until))
 	}
 	select {
 	case <-b.wake:
-	case <-timeout:
+	case <-time.After(pause):
 	case <-b.s.ctx.Done():
 		b.notify(timedOut)
 	}

@@ -469,3 +469,20 @@ func TestAbandonedTakesDoNotRun(t *testing.T) {
 		w.admin.ask("LLEN jobs", ":1\r\n")
 	})
 }
+
+// The client discards what it has popped when it gives up on a later command that blocks.
+func TestPopBeforeBlockingReturns(t *testing.T) {
+	t.Parallel()
+	onPaths(t, directPaths, Options{}, func(t *testing.T, w *workplace) {
+		for _, r := range popRequests {
+			for _, rest := range []string{"BLPOP none 0", "INCR n\r\nXREAD BLOCK 0 STREAMS none $", strings.Repeat("BLPOP none 0\r\n", 5000)} {
+				k := w.prepare(r)
+				k.send(strings.ReplaceAll(strings.Join(k.lines, "\r\n"), "$key", k.key) + "\r\n" + rest + "\r\n")
+				k.readReplies()
+				eventually(t, "a wait", func() bool { return k.session.blocked.Load() != nil })
+				k.socket.Close()
+				w.expectLeft(k, rest[:12], "a b c")
+			}
+		}
+	})
+}

@@ -108,7 +108,7 @@ type popBatch struct{ open bool }
 
 // add is called before a reply with pops is marked.
 func (b *popBatch) add(s *session) {
-	if !b.open && (len(s.writes.pops) > 0 || s.reader.Buffered() > 0) {
+	if !b.open && (s.pipelined > 0 || len(s.writes.rows) > 1 || s.reader.Buffered() > 0) {
 		b.open = true
 		s.out.BeginPipeline()
 	}

@@ -26,7 +26,7 @@ const (
 // A replyTurn has some writes wait until there is room for what they return: in this node's memory for clients,
 // and among the cluster's unconfirmed pops. The zero value is for the first attempt.
 type replyTurn struct {
-	pops      bool // they have numbered pops
+	pops      bool // they have numbered pops, or are a transaction that returns data
 	onlyTakes bool // they would remove data that nobody receives, if their client has left
 	firm      bool // they cannot be postponed
 
@@ -45,11 +45,11 @@ func (r *row) outlastsClient() bool {
 func (t *replyTurn) await(s *session, g *fsm.Group, question func() budget.Question) error {
 	g.Waits, g.Brief = false, false
 	var err error
-	if t.deferred || !s.srv.forecast.Idle() || s.srv.usage.Exceeded() {
-		err = t.reserve(s, g, question())
-	}
-	if err == nil && t.postponed {
+	if t.postponed {
 		err = t.awaitPops(s)
+	}
+	if err == nil && (t.deferred || !s.srv.forecast.Idle() || s.srv.usage.Exceeded()) {
+		err = t.reserve(s, g, question())
 	}
 	if err != nil || t.onlyTakes && !t.since.IsZero() && time.Since(t.since) >= leftPoll && s.out.ClientLeft() {
 		s.writes.batch.abort(s)
@@ -91,6 +91,7 @@ func (t *replyTurn) reserve(s *session, g *fsm.Group, q budget.Question) error {
 
 // awaitPops waits until the state is likely to accept the postponed pops.
 func (t *replyTurn) awaitPops(s *session) error {
+	s.usage.Set(budget.Expected, 0) // the pops that it waits for may be those of a pipeline that needs the memory to finish
 	if err := s.out.Flush(); err != nil {
 		return err
 	}
@@ -103,7 +104,7 @@ func (t *replyTurn) awaitPops(s *session) error {
 		}
 		t.firm = s.out.Unreceived() > deafPops // it would wait for itself
 		paused, _ := s.srv.pause.left()        // a cutover must find no write behind its pause
-		if paused == "none" && (t.firm || s.srv.opts.Hold().FullPops&t.needs.Classes == 0) {
+		if hold := s.srv.opts.Hold(); paused == "none" && (t.firm || (hold.FullPops|hold.PendingPops)&t.needs.Classes == 0) {
 			return nil
 		}
 	}

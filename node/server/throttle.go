@@ -102,7 +102,7 @@ func (tx *transaction) proposeOnce(s *session, db int, group *fsm.Group) (replie
 	}
 	lua := slices.ContainsFunc(tx.queue, func(q queued) bool { return runsLua(q.row) })
 	group.Yields = group.Atomic
-	turn := replyTurn{pops: len(tx.pops) > 0, firm: !group.Atomic}
+	turn := replyTurn{pops: len(tx.pops) > 0 || slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.fetches(q.args) }), firm: !group.Atomic}
 	turn.onlyTakes = !slices.ContainsFunc(tx.queue, func(q queued) bool { return q.row.outlastsClient() })
 	for len(replies) == 0 && err == nil {
 		if err := turn.await(s, group, tx.question); err != nil {

@@ -46,6 +46,7 @@ var cases = []struct {
 	{"large-jobs-many-workers", trial{load: manyWorkers}},
 	{"largest-jobs-at-the-limit", trial{load: largestJobsAtTheLimit}},
 	{"slow-uploads", trial{load: slowUploads}},
+	{"batch-workers", trial{load: batchWorkers}},
 	{"slow-workers", trial{load: slowWorkers}},
 	{"large-transactions-at-the-limit", trial{load: transactionsBesideReaders}},
 	{"largest-writes", trial{load: largestWrites}},

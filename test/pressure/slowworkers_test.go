@@ -44,3 +44,18 @@ func slowWorkers(l *lab, c *client) {
 		})
 	}
 }
+
+// batchWorkers take nearly as much as a request may, in all styles at once: with the headroom used up, and at the pinned limit.
+func batchWorkers(l *lab, c *client) {
+	const workers = 8
+	batches := []int{scaled(450), scaled(1000)}
+	c.fill(workers*(batches[0]+batches[1]), 70_000, `redis.call('LPUSH', 'q', i .. pad)`)
+	keys := c.fillUp(1000, `redis.call('SET', pad .. i, 1)`)
+	for _, batch := range batches {
+		pops := each(0, batch, func(int) []string { return words("RPOP", "q") })
+		styles := [][][]string{{words("RPOP", "q", batch)}, multi(pops...), pops, {words("LMPOP", 1, "q", "RIGHT", "COUNT", batch)}}
+		l.together(l.entry, workers, func(i int, _ *client) { l.connectTo(l.Nodes[i%len(l.Nodes)]).mustAll(styles[i%len(styles)]...) })
+		c.fill(keys/6, 1000, `redis.call('DEL', pad .. i)`)
+	}
+	c.expect(0, "LLEN", "q")
+}

@@ -8,10 +8,11 @@ type diskWrites struct {
 	earlier int // bytes of the entry's earlier requests
 }
 
-// BeginWrite is BeginRequest for a request of an entry, whose earlier ones have written so many bytes.
-func (tx *Tx) BeginWrite(earlier int) {
+// BeginWrite is BeginRequest for a request of an entry, whose earlier ones have written so many bytes. Replied is
+// the bytes of replies to its batch.
+func (tx *Tx) BeginWrite(earlier, replied int) {
 	tx.BeginRequest()
-	tx.Terms.begin(&tx.st.Deliveries)
+	tx.Terms.begin(&tx.st.Deliveries, replied)
 	tx.writes = diskWrites{tx.st.Keys.Written(), earlier}
 }
 

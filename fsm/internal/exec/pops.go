@@ -94,12 +94,13 @@ func (tx *Tx) TracksPop(key []byte, bytes func() int) bool {
 func (tx *Tx) deliveryFits(bytes int) bool {
 	all, t := &tx.st.Deliveries, &tx.Terms
 	pops, bytes := len(all.List)-t.pops, bytes+all.Bytes-t.before.Bytes
-	if fits := pops < maxDeliveries && bytes <= maxDeliveryBytes; fits || !tx.Has(level.ClientShares) {
-		return fits
-	}
 	switch {
+	case !tx.Has(level.ClientShares):
+		return pops < maxDeliveries && bytes <= maxDeliveryBytes
+	case pops < maxDeliveries && bytes <= cost.RequestShare.Of(leastMemory): // the usual case, within all that follow
+		return true
 	case t.Waits && tx.InScript: // it may have loaded its reply and the pop separately
-		return pops < maxDeliveries && bytes <= popRoom(tx.st)
+		return pops < maxDeliveries && bytes <= max(popRoom(tx.st), maxDeliveryBytes)
 	case t.Waits: // all that a request may hold at the pinned limit
 		return pops < maxDeliveries && bytes <= 2*clientShare(tx.st)
 	}

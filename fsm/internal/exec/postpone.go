@@ -33,6 +33,7 @@ type Terms struct {
 	Single       bool // it is no pipeline
 
 	replied int         // by its requests so far
+	earlier int         // bytes of replies to the batch, when the running request began
 	before  Unconfirmed // when the running request began
 	pops    int         // how many they were
 }
@@ -51,7 +52,7 @@ func (u *Unconfirmed) add(bytes, sign int) {
 
 // Full returns the size classes whose pops have to wait. That does not depend on the next pop, so none starves.
 func (u *Unconfirmed) Full(pops int, s *Store) (full cost.ClassSet) {
-	if pops < crowdedPops && u.Bytes < cost.RequestShare.Of(leastMemory) {
+	if pops < crowdedPops && u.Bytes < cost.RequestShare.Of(leastMemory)/2 {
 		return 0
 	}
 	room := popRoom(s)
@@ -63,8 +64,8 @@ func (u *Unconfirmed) Full(pops int, s *Store) (full cost.ClassSet) {
 	return full
 }
 
-func (t *Terms) begin(all *Deliveries) {
-	if t.Waits {
+func (t *Terms) begin(all *Deliveries, earlier int) {
+	if t.earlier = earlier; t.Waits {
 		t.before, t.pops = all.Unconfirmed, len(all.List)
 	}
 }
@@ -74,8 +75,8 @@ func (t *Terms) judge(s *Store, replied int) (why any) {
 	p := Postponement{Bytes: replied}
 	if t.Waits && s.Deliveries.Bytes != t.before.Bytes {
 		p.Classes = t.obstacles(s)
-		// A pipeline that has begun goes on if an entry's worth of replies fits.
-		if p.Classes == 0 && !t.Single && t.before.Bytes < 2*popRoom(s)-limits.MaxReply/4 {
+		// A pipeline that has begun goes on, unless it is in its class's reserve.
+		if p.Classes == 0 && !t.Single && t.before.Bytes < popRoom(s) {
 			t.Waits, t.before, t.pops = false, Unconfirmed{}, 0
 		}
 	}
@@ -90,6 +91,9 @@ func (tx *Tx) ExpectPop(key []byte, bytes int) {
 	if t := &tx.Terms; t.Waits && bytes >= smallPop && tx.PopID != 0 && !tx.InScript {
 		if full := t.before.Full(t.pops, tx.st) & (1 << cost.SizeClass(len(key)+value.Overhead+bytes)); full != 0 {
 			panic(Postponement{tx.Replied + bytes, full}.rejection())
+		}
+		if tx.Loads() {
+			tx.RoomFor(tx.Replied + bytes)
 		}
 	}
 }
@@ -119,10 +123,13 @@ func (t *Terms) slipsThrough(s *Store) bool {
 }
 
 // popRoom returns the bytes of unconfirmed pops at which others wait. Requests that have begun take as much again from
-// what the pinned data leave, so there is less once those are past half their limit.
+// what the pinned data leave, so there is less once those are past half their limit, and again in the headroom.
 func popRoom(s *Store) int {
 	memory := max(settings.NodeMemoryOf(s.Settings), leastMemory)
-	if s.Entry.pinnedBefore > cost.PinnedShare.Of(memory)/2 {
+	switch limit := cost.PinnedShare.Of(memory); {
+	case s.Entry.pinnedBefore > limit+cost.HeadroomShare.Of(memory)/2:
+		return cost.RequestShare.Of(memory) / 2
+	case s.Entry.pinnedBefore > limit/2:
 		return cost.RequestShare.Of(memory)
 	}
 	return clientShare(s)

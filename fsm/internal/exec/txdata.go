@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -34,9 +33,6 @@ func (d *txData) KeptReplies() (n int) {
 		if !d.Write || id != d.Origin.ID {
 			n += bulkBytes(o.Replies)
 		}
-	}
-	if d.Has(level.ClientShares) { // often the same strings
-		n = max(n, d.st.Deliveries.Bytes-clientShare(d.st))
 	}
 	return n
 }

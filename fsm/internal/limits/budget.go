@@ -36,8 +36,12 @@ type Data interface {
 	// LargeBytes is the size of the large writes in progress.
 	LargeBytes() int
 	// KeptReplies is the bytes of strings in the replies that the state keeps for each node's last batch. A
-	// write leaves out its own node's, which it replaces. From level 5 on it is at least what unconfirmed pops exceed their share by.
+	// write leaves out its own node's, which it replaces.
 	KeptReplies() int
+	// Outstanding is the bytes of those, of unconfirmed pops and of the running batch's replies, each counted once.
+	Outstanding() int
+	// Postpone ends a request that has so many bytes to return, if it can wait for those replies to go.
+	Postpone(bytes int)
 	// RequestRoom is that of the keyspace.
 	RequestRoom() int
 }

@@ -20,6 +20,9 @@ type share struct {
 	noted    int // what the request held at the last check
 	checked  int // settled and the replies at the last check between commands
 	derived  derived
+
+	outstanding      int // Data.Outstanding
+	outstandingKnown bool
 }
 
 // requestShare returns what a request may hold on a node with so much memory, pinned and other data, and large writes.
@@ -88,6 +91,11 @@ func (b *Budget) checkShare(total, strings int) (fail resp.Value) {
 		b.credit.fold()
 	}
 	held, limit := b.held(total)+strings, b.MemoryLimit()
+	if strings > b.holds.longest+holdSlack {
+		if room := b.RoomFor(held); strings > room {
+			return b.errWorkMemory(room)
+		}
+	}
 	if held+b.holds.passed > limit/KeptShare {
 		limit = max(limit-b.keptReplies(), limit/KeptShare)
 	}
@@ -106,6 +114,20 @@ func (b *Budget) checkShare(total, strings int) (fail resp.Value) {
 		return TooLarge
 	}
 	return b.errWorkMemory(limit)
+}
+
+// RoomFor returns how many bytes of strings a request may load beside the replies to earlier ones. If it would
+// have room for what it holds once those are gone, and can wait, it does not return.
+func (b *Budget) RoomFor(held int) int {
+	s, limit := &b.share, b.MemoryLimit()
+	if !s.outstandingKnown {
+		s.outstanding, s.outstandingKnown = b.data.Outstanding(), true
+	}
+	// Twice, because the pipelines among them go on.
+	if held > limit-2*s.outstanding && held <= limit && !b.InScript {
+		b.data.Postpone(held)
+	}
+	return max(limit-s.outstanding, limit/KeptShare)
 }
 
 // Crowded ends a request that has to be repeated once the resident data have made room for it.

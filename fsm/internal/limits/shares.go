@@ -101,6 +101,8 @@ type Hold struct {
 	InTransit           int64 // Transit.Bytes
 	// FullPops are the sizes of pops that have to wait for others to be confirmed, in any cluster.
 	FullPops cost.ClassSet
+	// PendingPops is cost.AnySize while unconfirmed pops take some of the memory for a request.
+	PendingPops cost.ClassSet
 }
 
 // Hold returns the present Hold.

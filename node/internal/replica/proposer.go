@@ -29,8 +29,8 @@ const (
 // largeReplies is the size of a batch's replies, in bytes, above which their memory matters.
 const largeReplies = 1 << 20
 
-// hugeReplies is the size above which a full node has no memory for two such batches.
-const hugeReplies = 16 << 20
+// hugeReplies is the size above which a full node has no memory for them beside a large request.
+const hugeReplies = 4 << 20
 
 // A proposer makes this node's batches, one at a time, and sends each until its outcome is known.
 // So a batch is applied exactly once, whatever happens to leaders and connections.
