@@ -91,7 +91,6 @@ func (t *replyTurn) reserve(s *session, g *fsm.Group, q budget.Question) error {
 
 // awaitPops waits until the state is likely to accept the postponed pops.
 func (t *replyTurn) awaitPops(s *session) error {
-	s.usage.Set(budget.Expected, 0) // the pops that it waits for may be those of a pipeline that needs the memory to finish
 	if err := s.out.Flush(); err != nil {
 		return err
 	}
@@ -99,6 +98,7 @@ func (t *replyTurn) awaitPops(s *session) error {
 	defer cancel()
 	defer func(began time.Time) { s.call.waited += time.Since(began) }(time.Now())
 	for {
+		s.usage.StepBack() // the pops that it waits for may be those of a pipeline that needs memory to finish
 		if task.Sleep(ctx, popPoll) != nil {
 			return net.ErrClosed
 		}

@@ -133,6 +133,21 @@ func (a *Account) TakeWithin(part Part, use Use, n int, cancel <-chan struct{}) 
 	return !a.leaveQueue()
 }
 
+// StepBack is called before a client waits for other clients, who may be in line. It gives up what is Expected, and the
+// overdraft too unless it holds much.
+func (a *Account) StepBack() {
+	if a.Total() == 0 {
+		return
+	}
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if a.set(Expected, 0); b.overdraft == a && a.Total() <= b.Limit()/16 {
+		b.overdraft = b.NewAccount() // which has no need of it
+	}
+	b.serve()
+}
+
 // Waits reports whether the account is in line.
 func (a *Account) Waits() bool {
 	a.budget.mu.Lock()

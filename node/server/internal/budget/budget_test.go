@@ -212,3 +212,18 @@ func TestUrgentAccountsAlternate(t *testing.T) {
 		}
 	})
 }
+
+// A postponed transaction waits for a pipeline's pops, so the pipeline must not wait for it.
+func TestStepBack(t *testing.T) {
+	b := limited(16 * mb)
+	transaction, pipeline := b.NewAccount(), b.NewAccount()
+	transaction.Set(Queue, Small)
+	transaction.Take(Expected, 17*mb, nil)
+	pipeline.Set(Expected, 20*mb)
+	if transaction.Set(Expected, 0); pipeline.TryTake(Expected, 17*mb) {
+		t.Error("the transaction has lost its overdraft")
+	}
+	if transaction.StepBack(); !pipeline.TryTake(Expected, 17*mb) {
+		t.Error("the pipeline still waits")
+	}
+}
