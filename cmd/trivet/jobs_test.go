@@ -52,7 +52,7 @@ func TestJobCommands(t *testing.T) {
 		{"peek reports", failed, "choose one with --library"},
 		{"peek reports --library list --skip 1", ok, `DATA - - - "b"`},
 		{"peek reports --library list --state failed", failed, "does not record them"},
-		{"peek bull:mail --state dead", misused, "use waiting, running, delayed or failed"},
+		{"peek bull:mail --state dead", misused, "use waiting, running, delayed, failed or completed"},
 		{"peek bull:mail --state failed --count 1", ok, "3 send - 0 timeout after 7 ms"},
 		{"peek bull:mail --state failed --search red", ok, `3 \x1b[31mRED\x1b]0;TITLE\a\nnext`},
 		{"peek bull:mail --state failed -o json", ok, `"attempts": 3`},

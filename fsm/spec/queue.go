@@ -15,7 +15,7 @@ var queueRows = []Row{
 		Categories: []string{"@read"},
 		Usage:      "library name [seconds]",
 		Summary:    "Show a recognized queue's counts and rates over the last hour, as sampled by this node, in JSON."},
-	{Name: "QUEUE|LIST", Arity: -2, Flags: Local | NoScript | Alias, Group: Queue, Since: "8.8.0",
+	{Name: "QUEUE|LIST", Arity: -2, Flags: Local | NoScript | Alias, Feature: level.NewCommands, Group: Queue, Since: "8.8.0",
 		Categories: []string{"@read"},
 		Usage:      "[CURSOR cursor] [COUNT count] [SEARCH text] [DB db] [NAME name] [LIKE name]",
 		Summary:    "List the recognized queues for trivet's own tools. The reply is empty while the node is still finding them."},
