@@ -42,7 +42,7 @@ func addStateFlag(cmd *cobra.Command, f *queueFlags, usual queues.State, help st
 
 func addFilterFlags(cmd *cobra.Command, f *queueFlags) {
 	cmd.Flags().StringVar(&f.filter.Search, "search", "", "only jobs whose ID, name or error contains this text (default: all)")
-	cmd.Flags().BoolVar(&f.filter.Data, "in-data", false, "let --search also look in the data and the result (default: no)")
+	cmd.Flags().BoolVar(&f.filter.Data, "in-data", false, "let --search also look in the data and the result (default false)")
 	cmd.Flags().StringVar(&f.filter.Group, "group", "", `only jobs in this group of "trivet failures" (default: all)`)
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/server/internal/budget"
@@ -45,11 +46,14 @@ func (r *row) outlastsClient() bool {
 func (t *replyTurn) await(s *session, g *fsm.Group, question func() budget.Question) error {
 	g.Waits, g.Brief = false, false
 	var err error
-	if t.postponed {
-		err = t.awaitPops(s)
+	if t.needs.Classes != 0 {
+		err = t.awaitPops(s, t.needs.Classes)
 	}
 	if err == nil && (t.deferred || !s.srv.forecast.Idle() || s.srv.usage.Exceeded()) {
 		err = t.reserve(s, g, question())
+	}
+	if err == nil && t.postponed { // a pause may have begun meanwhile
+		err = t.awaitPops(s, 0)
 	}
 	if err != nil || t.onlyTakes && !t.since.IsZero() && time.Since(t.since) >= leftPoll && s.out.ClientLeft() {
 		s.writes.batch.abort(s)
@@ -89,8 +93,8 @@ func (t *replyTurn) reserve(s *session, g *fsm.Group, q budget.Question) error {
 	return s.takeUntil(budget.Expected, n, ctx.Done())
 }
 
-// awaitPops waits until the state is likely to accept the postponed pops.
-func (t *replyTurn) awaitPops(s *session) error {
+// awaitPops waits until the state is likely to accept pops of some classes.
+func (t *replyTurn) awaitPops(s *session, classes cost.ClassSet) error {
 	if err := s.out.Flush(); err != nil {
 		return err
 	}
@@ -98,13 +102,15 @@ func (t *replyTurn) awaitPops(s *session) error {
 	defer cancel()
 	defer func(began time.Time) { s.call.waited += time.Since(began) }(time.Now())
 	for {
-		s.usage.StepBack() // the pops that it waits for may be those of a pipeline that needs memory to finish
+		if classes != 0 { // the pops that it waits for may be those of a pipeline that needs memory to finish
+			s.usage.StepBack()
+		}
 		if task.Sleep(ctx, popPoll) != nil {
 			return net.ErrClosed
 		}
 		t.firm = s.out.Unreceived() > deafPops // it would wait for itself
 		paused, _ := s.srv.pause.left()        // a cutover must find no write behind its pause
-		if hold := s.srv.opts.Hold(); paused == "none" && (t.firm || (hold.FullPops|hold.PendingPops)&t.needs.Classes == 0) {
+		if hold := s.srv.opts.Hold(); paused == "none" && (t.firm || (hold.FullPops|hold.PendingPops)&classes == 0) {
 			return nil
 		}
 	}

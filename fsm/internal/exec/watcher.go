@@ -24,6 +24,13 @@ func (tx *Tx) tellWatcher(key []byte, kind keyspace.Kind) {
 	}
 }
 
+// NoteLeased is Watcher.Leased.
+func (tx *Tx) NoteLeased(list []byte) {
+	if w := tx.st.Watcher; w != nil {
+		w.Leased(tx.DB, list)
+	}
+}
+
 // ReplaceAll is TouchAll for databases whose keys are others now.
 func (s *Store) ReplaceAll() {
 	if s.TouchAll(); s.Watcher != nil {

@@ -143,8 +143,8 @@ func Put(tx *exec.Tx, t Table, list []byte, name, element string, at int64) {
 	timeJob(tx, h, name, at)
 	if o == nil {
 		tx.Keyspace().Put(k, key, keyspace.New(keyspace.Hash, h))
-		if w := tx.Store().Watcher; w != nil && t != Seen {
-			w.Leased(tx.DB, list)
+		if t != Seen {
+			tx.NoteLeased(list)
 		}
 	}
 }
