@@ -151,3 +151,12 @@ func testOldest(s server) {
 		}
 	}
 }
+
+func testMoveToNamespace(s server) {
+	s.run("SADD queues low", "SADD shop:queues a", "SADD shop:processes p", "SADD shop:eu:queues a", "SADD shop:eu:processes p",
+		`LPUSH queue:low {"class":"A","args":[],"queue":"low"}`)
+	s.mustMove("low", "shop:fresh", 0, 1)
+	s.equal(s.run("LLEN shop:queue:fresh"), 1)
+	s.mustMove("shop:fresh", "shop:eu:fresher", 0, 1)
+	s.equal(s.run("LPOP shop:eu:queue:fresher"), `{"class":"A","args":[],"queue":"fresher"}`)
+}

@@ -128,7 +128,7 @@ func decodeCelery(_ *client, e element, j *Job) {
 	j.ID, j.Name = m.Headers.ID, m.Headers.Task
 	body, err := base64.StdEncoding.DecodeString(m.Body)
 	var call []json.RawMessage // arguments, keyword arguments, callbacks
-	if err == nil && json.Unmarshal(body, &call) == nil && len(call) >= 2 {
+	if j.stored = string(body); err == nil && json.Unmarshal(serialized(unpack(j.stored, maxPickle+1)), &call) == nil && len(call) >= 2 {
 		j.Data = asJSON(map[string]any{"args": call[0], "kwargs": call[1]})
 	}
 }

@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"compress/gzip"
 	"compress/zlib"
 	"encoding/json"
 	"io"
@@ -147,7 +148,7 @@ func decodePythonJob(c *client, key, made string, j *Job) {
 	if at, ok := decimal(f[made]); ok && j.At == 0 {
 		j.At = seconds(at)
 	}
-	j.Raw = data
+	j.Raw, j.stored = data, data
 }
 
 // pythonTime reads an unpickled datetime as UTC, to the second.
@@ -186,4 +187,18 @@ func isoTime(s string) float64 {
 		return 0
 	}
 	return float64(at.UnixMilli()) / 1000
+}
+
+// unpack returns data as it is, or its first bytes if gzip or zlib has compressed it.
+func unpack(data string, limit int64) string {
+	switch {
+	case strings.HasPrefix(data, "\x1f\x8b"):
+		if z, err := gzip.NewReader(strings.NewReader(data)); err == nil {
+			plain, _ := io.ReadAll(io.LimitReader(z, limit)) // what precedes the damage is of use
+			data = string(plain)
+		}
+	case strings.HasPrefix(data, "x"):
+		data, _ = inflate(data, limit)
+	}
+	return data
 }

@@ -1,9 +1,7 @@
 package queues
 
 import (
-	"compress/gzip"
 	"encoding/binary"
-	"io"
 	"regexp"
 	"strings"
 )
@@ -36,31 +34,17 @@ var hueyFormat = &format{
 	},
 }
 
-// unpackHuey returns a task's pickle, or at least its first bytes.
-func unpackHuey(job string, limit int64) string {
-	switch {
-	case strings.HasPrefix(job, "\x1f\x8b"):
-		if z, err := gzip.NewReader(strings.NewReader(job)); err == nil {
-			plain, _ := io.ReadAll(io.LimitReader(z, limit)) // damaged data is no pickle
-			job = string(plain)
-		}
-	case strings.HasPrefix(job, "x"):
-		job, _ = inflate(job, limit)
-	}
-	return job
-}
-
 // isHueyMessage looks for the class that starts the pickle, which may be compressed or signed.
 func isHueyMessage(job string) bool {
 	const head = 64
-	job = unpackHuey(job, head)
+	job = unpack(job, head)
 	return strings.HasPrefix(job, "\x80") && strings.Contains(job[:min(len(job), head)], "huey.registry")
 }
 
 // hueyMessage returns the fields of a pickled huey.registry.Message, or nil: id, name, eta, retries, retry_delay,
 // priority, args, kwargs and more.
 func hueyMessage(job string) []any {
-	if f := hueyTuple(unpackHuey(job, maxPickle+1)); len(f) >= 8 {
+	if f := hueyTuple(unpack(job, maxPickle+1)); len(f) >= 8 {
 		return f
 	}
 	return nil
@@ -89,7 +73,7 @@ func hueyOutcome(c *client, id string) (*Job, error) {
 	if stored == "" {
 		return nil, err
 	}
-	data := unpackHuey(stored, maxPickle+1)
+	data := unpack(stored, maxPickle+1)
 	if !strings.HasPrefix(data, "\x80") {
 		return nil, errorf(ErrUnsupported, "job %s has ended, but its result is in a format that trivet cannot read", printable(id))
 	}
@@ -109,6 +93,7 @@ func decodeHuey(_ *client, e element, j *Job) {
 	if j.At = e.at; j.State == Waiting && e.holder == fromSorted && len(e.text) > stamp {
 		j.At, e.text = float64(binary.BigEndian.Uint64([]byte(e.text[:stamp])))/1e6, e.text[stamp:]
 	}
+	j.stored = e.text
 	if f := hueyMessage(e.text); f != nil {
 		j.ID, j.Name = text(f[0]), text(f[1])
 		j.Data = asJSON(map[string]any{"args": f[6], "kwargs": f[7]})

@@ -44,6 +44,12 @@ func (c *client) newDestination(known []Queue, from *Queue, name string) (Queue,
 	case plain.ReadOnly != "":
 		return plain, nil
 	}
+	for i, q := range known { // a new queue goes into the longest namespace that its name begins with
+		if q.library == from.library && q.DB == from.DB && q.Key != "" && q.namespace != "" && strings.HasPrefix(name, q.namespace) &&
+			(len(q.namespace) > len(from.namespace) || !strings.HasPrefix(name, from.namespace)) {
+			from = &known[i]
+		}
+	}
 	e := c.layoutFor(from, &plain)
 	if e.library == nil {
 		return plain, nil

@@ -30,8 +30,11 @@ func (f Filter) matches(e element, j *Job) bool {
 	search := strings.ToLower(f.Search)
 	has := func(s string) bool { return strings.Contains(strings.ToLower(s), search) }
 	return has(j.ID) || has(j.Name) || has(j.Error) || j.Name == "" && has(e.text) ||
-		f.Data && (inJSON(j.Data, has) || inJSON(j.Result, has) || j.Data == nil && (has(j.Raw) || has(e.text)))
+		f.Data && (inJSON(j.Data, has) || inJSON(j.Result, has) || j.Data == nil && (has(j.Raw) || has(unpack(cmp.Or(j.stored, e.text), maxSearched))))
 }
+
+// maxSearched is how many bytes of a job are decompressed for a search.
+const maxSearched = 4 << 20
 
 // inJSON reports whether a JSON text has something, as it is written or in one of its strings.
 func inJSON(text json.RawMessage, has func(string) bool) bool {
@@ -106,6 +109,7 @@ func (q *Queue) Page(ctx context.Context, conn Conn, query Query) (Page, error) 
 			return false
 		}
 		if query.matches(e, j) && !(direct && e.text == query.Search) {
+			j.stored = ""
 			page.Jobs = append(page.Jobs, *j)
 		}
 		return true

@@ -121,16 +121,21 @@ func (v *visit) about(q question) (found []entry) {
 	return found
 }
 
-// similar returns some entries whose names resemble one.
+// similar returns some entries whose names resemble one, or whose namespaces it is in.
 func (x *index) similar(name string) []entry {
 	const mostSimilar = 10
 	var byTypos [maxTypos + 2][]entry
+	var neighbors []entry
+	counts := map[queueID]int{}
 	for e := range x.from(start) {
+		if id := (queueID{e.db, e.library.name, e.namespace}); e.namespace != "" && strings.HasPrefix(name, e.namespace) && counts[id] < mostSimilar {
+			neighbors, counts[id] = append(neighbors, e), counts[id]+1
+		}
 		if typos := min(nameDistance(name, e.name), maxTypos+1); len(byTypos[typos]) < mostSimilar {
 			byTypos[typos] = append(byTypos[typos], e)
 		}
 	}
-	return slices.Concat(byTypos[:maxTypos+1]...)
+	return append(slices.Concat(byTypos[:maxTypos+1]...), neighbors...)
 }
 
 // queues returns what was found, without numbers.

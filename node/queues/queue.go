@@ -120,6 +120,8 @@ type Job struct {
 	Result     json.RawMessage `json:"result,omitempty"`
 	Options    json.RawMessage `json:"options,omitempty"`
 	Progress   json.RawMessage `json:"progress,omitempty"`
+
+	stored string // the data before it is decoded, for a search in case that fails
 }
 
 // MaxRaw bounds Job.Raw, in bytes.

@@ -77,7 +77,8 @@ func decodeRQ(c *client, e element, j *Job) {
 	}
 	j.Attempts = max(j.Attempts, retries)
 
-	data, _ := inflate(f["data"], maxPickle+1)
+	j.stored = f["data"]
+	data, _ := inflate(j.stored, maxPickle+1)
 	var call []json.RawMessage
 	if json.Unmarshal(serialized(data), &call) == nil && len(call) == 4 {
 		j.Name, j.Data = jsonString(string(call[0])), asJSON(map[string]any{"args": call[2], "kwargs": call[3]})

@@ -49,7 +49,8 @@ func TestOnNode(t *testing.T) {
 		{"SharedSets", testSharedSets}, {"UniqueLocks", testUniqueLocks}, {"RetryParent", testRetryParent}, {"NewNames", testNewNames},
 		{"RetryOrder", testRetryOrder}, {"DeletedChild", testDeletedChild}, {"OtherDependencies", testOtherDependencies},
 		{"PrefixedCelery", testPrefixedCelery}, {"Dependents", testDependents}, {"DeniedParent", testDeniedParent},
-		{"Catalog", testCatalog}, {"ManyQueues", testManyQueues}, {"HiddenQueues", testHiddenQueues}, {"Oldest", testOldest}, {"Restart", testRestart},
+		{"Catalog", testCatalog}, {"ManyQueues", testManyQueues}, {"HiddenQueues", testHiddenQueues}, {"Oldest", testOldest},
+		{"MoveToNamespace", testMoveToNamespace}, {"Restart", testRestart},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := connect(t, nodes, "")

@@ -12,7 +12,8 @@ app = Celery(broker=URL, backend='rpc://' if 'rpc' in SETUP else URL, broker_tra
              result_backend_transport_options={'global_keyprefix': prefix})
 app.conf.task_queues = [Queue('celery'), Queue('video', Exchange('media', 'topic'), 'video')]
 for name in 'celery', 'video':
-    sent = [app.send_task('greet', ['needle'], queue=name, priority=priority) for priority in (0, 4, 9)]
+    sent = [app.send_task('greet', ['needle'], queue=name, **options)
+            for options in ({}, {'priority': 4, 'compression': 'gzip'}, {'priority': 9, 'serializer': 'pickle'})]
     request = type('Request', (), {'reply_to': app.thread_oid, 'correlation_id': sent[0].id, 'children': []})
     app.backend.store_result(sent[0].id, 'done', 'SUCCESS', request=request)
     with app.connection() as connection:

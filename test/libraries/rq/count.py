@@ -14,8 +14,8 @@ for name in 'mail', 'eu:mail':
     SimpleWorker([queue], **options).work(burst=True, logging_level='CRITICAL')
     queue.enqueue('os.getpid', depends_on=failing)
     queue.enqueue_in(timedelta(hours=1), 'os.getpid')
-    for _ in range(3):
-        queue.enqueue('os.getenv', 'needle')
+    for size in 0, 1000, 100_000:
+        queue.enqueue('os.getenv', '.' * size + 'needle')
     report(name, waiting=queue.count, running=queue.started_job_registry.count, failed=queue.failed_job_registry.count,
            delayed=queue.scheduled_job_registry.count + queue.deferred_job_registry.count, completed=queue.finished_job_registry.count)
     report(name, job=done.id, state='completed', text=str(done.return_value()))
