@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -482,6 +483,32 @@ func TestPopBeforeBlockingReturns(t *testing.T) {
 				eventually(t, "a wait", func() bool { return k.session.blocked.Load() != nil })
 				k.socket.Close()
 				w.expectLeft(k, rest[:12], "a b c")
+			}
+		}
+	})
+}
+
+// An error makes libraries discard the other replies, too.
+func TestRefusedPopReturnsPipeline(t *testing.T) {
+	t.Parallel()
+	onPaths(t, directPaths[:1], Options{}, func(t *testing.T, w *workplace) {
+		w.admin.ask(`EVAL "for i = 1, 3000 do redis.call('RPUSH', 'long', unpack({('x'):rep(100):byte(1, -1)})) end return 1" 0`, ":1\r\n")
+		w.admin.ask("CONFIG SET work-memory 16mb", "+OK\r\n")
+		for _, r := range popRequests {
+			for _, at := range []int{0, len(r.lines)} {
+				k := w.prepare(r)
+				k.lines = slices.Insert(slices.Clone(r.lines), at, "LPOP long 300000")
+				k.request()
+				for i := range k.lines {
+					if v := k.next(); v.IsError() != (i == at) {
+						t.Fatalf("%q: %.80v", k.lines, v.Str)
+					}
+				}
+				k.socket.Close()
+				w.awaitOutcome(k.worker)
+				if left := w.elements(k.key); len(left) != len("a b c") {
+					t.Errorf("%q: the key holds %q", k.lines, left)
+				}
 			}
 		}
 	})

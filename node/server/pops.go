@@ -62,6 +62,9 @@ func (s *session) tracksPops(r *row, args [][]byte) bool {
 // reply has what was popped, if anything was.
 func (s *session) brings(p numbered, v resp.Value) resp.Value {
 	popped := !nullOf(v) && !v.IsError()
+	if v.IsError() && p.row.Pops && fsm.AtLimit(v) {
+		s.writes.batch.spoil(s)
+	}
 	if popped && !p.row.Pops {
 		takes := fsm.ScriptTakes(v)
 		if v, popped = fsm.OfScript(v); popped || takes {
@@ -104,10 +107,34 @@ func (s *Server) settleKilled() {
 }
 
 // A popBatch tells the output which pops the client has sent in one pipeline.
-type popBatch struct{ open bool }
+type popBatch struct {
+	open    bool
+	spoiled bool     // one of them has ended at a limit
+	numbers []uint64 // of the first maxSpoiled
+}
 
-// add is called before a reply with pops is marked.
-func (b *popBatch) add(s *session) {
+const maxSpoiled = 20_000
+
+// add has the delivery of the last reply's pops watched.
+func (b *popBatch) add(s *session, popped []uint64) {
+	if b.begin(s); b.spoiled {
+		s.srv.pops.Decide(false, popped...)
+		return
+	}
+	if b.open && len(b.numbers) < maxSpoiled {
+		b.numbers = append(b.numbers, popped...)
+	}
+	s.srv.pops.Watch(s.out, popped)
+}
+
+// spoil has the pipeline's jobs return, because libraries discard all replies if one is an error.
+func (b *popBatch) spoil(s *session) {
+	b.begin(s)
+	s.srv.pops.Decide(false, b.numbers...)
+	b.spoiled, b.numbers = b.open, nil
+}
+
+func (b *popBatch) begin(s *session) {
 	if !b.open && (s.pipelined > 0 || len(s.writes.rows) > 1 || s.reader.Buffered() > 0) {
 		b.open = true
 		s.out.BeginPipeline()
@@ -118,7 +145,7 @@ func (b *popBatch) add(s *session) {
 func (b *popBatch) answered(s *session, commands int) {
 	const few = 32
 	if b.open && s.blocked.Load() == nil && (commands <= few || s.reader.Buffered() == 0 && !s.ahead.Any() && !s.out.HasInput()) {
-		b.open = false
+		*b = popBatch{}
 		s.out.EndPipeline()
 	}
 }

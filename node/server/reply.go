@@ -72,8 +72,7 @@ func (s *session) queueReply(v resp.Value) (int, error) {
 		return 0, err
 	}
 	if len(popped) > 0 {
-		s.writes.batch.add(s)
-		s.srv.pops.Watch(s.out, popped)
+		s.writes.batch.add(s, popped)
 	}
 	return n, nil
 }

@@ -195,8 +195,8 @@ func (t *Tracker) tell(ctx context.Context) bool {
 	t.mu.Unlock()
 	// Delivered pops are in no hurry, and go with a batch that others begin.
 	g := fsm.Group{Rides: len(missing) == 0}
+	add(&g, "TX|UNDELIVERED", missing) // first, since it also has replies that arrive, but are likely to be discarded
 	add(&g, "TX|DELIVERED", arrived)
-	add(&g, "TX|UNDELIVERED", missing)
 	if g.Len() == 0 {
 		return true
 	}
@@ -207,7 +207,7 @@ func (t *Tracker) tell(ctx context.Context) bool {
 		return false
 	}
 	if len(missing) > 0 {
-		t.Report(replies[len(replies)-1])
+		t.Report(replies[0])
 	}
 	return true
 }
