@@ -68,8 +68,8 @@ var layouts = map[string]layout{
 	"stream":        {"stream", "QUEUE", "", states("XADD QUEUE * id JOB n 1", "", ""), "", onWhole},
 	"bull":          {"bull", "bull:QUEUE", "SET bull:QUEUE:id 1", states("LPUSH bull:QUEUE:wait JOB", "", "ZADD bull:QUEUE:failed 1 JOB"), "", ""},
 	"bee-queue":     {"bee-queue", "QUEUE", "", states("LPUSH bq:QUEUE:waiting JOB", "ZADD bq:QUEUE:delayed 9e12 JOB", ""), "", ""},
-	"dramatiq":      {"dramatiq", "QUEUE", "", states("RPUSH dramatiq:QUEUE JOB", "", "ZADD dramatiq:QUEUE.XQ 1 JOB"), "", ""},
-	"arq":           {"arq", "QUEUE", "SET QUEUE:health-check 1", states("ZADD QUEUE 1 JOB", "", ""), "", ""},
+	"dramatiq":      {"dramatiq", "QUEUE", "", states("RPUSH dramatiq:QUEUE JOB", "", "ZADD dramatiq:QUEUE.XQ 1 JOB"), "HSET dramatiq:QUEUE.XQ.msgs JOB {}", "retry delete-failed"},
+	"arq":           {"arq", "QUEUE", "SET QUEUE:health-check j_complete=0", states("ZADD QUEUE 1 JOB", "", ""), "", ""},
 	"saq":           {"saq", "QUEUE", "", states("RPUSH saq:QUEUE:queued JOB", "", ""), "", ""},
 	"streaq":        {"streaq", "QUEUE:normal", "", states("XADD streaq:QUEUE:queues:normal * task_id JOB", "", ""), "", ""},
 }
