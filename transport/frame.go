@@ -78,7 +78,11 @@ func readFrame(r *bufio.Reader) (frame, error) {
 // ReadBody reads n bytes, where a peer has claimed n. It allocates at most twice what has
 // arrived, or 512 KiB.
 func ReadBody(r io.Reader, n int) ([]byte, error) {
-	body := make([]byte, 0, min(n, firstChunk))
+	first := n
+	for first > firstChunk { // so that the smaller buffers together take no more than the last
+		first -= first / 2
+	}
+	body := make([]byte, 0, first)
 	for {
 		had := len(body)
 		body = body[:cap(body)]

@@ -90,12 +90,13 @@ func (g *Group) AppendCommit(reply []byte, index uint64) []byte {
 	return codec.AppendUvarints(reply, g.Term(), index)
 }
 
-// LearnCommit reads what AppendCommit has added to a reply, if anything.
-func (g *Group) LearnCommit(rest []byte) {
+// LearnCommit reads what AppendCommit has added to a reply, if anything, and returns what follows.
+func (g *Group) LearnCommit(rest []byte) []byte {
 	d := codec.Decoder{Rest: rest}
 	if term, index := d.Uvarint(), d.Uvarint(); !d.Bad {
 		g.in.commits.learn(term, index)
 	}
+	return d.Rest
 }
 
 // HurryApply has this node apply what LearnCommit knows to be committed, without waiting for the

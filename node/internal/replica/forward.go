@@ -35,6 +35,9 @@ const (
 	// nearlyApplied is how many entries a busy node may lack, and still wait for its own state. The
 	// leader's copy of the replies would take memory on both nodes, and this one is about to make its own.
 	nearlyApplied = 64
+	// replyCopies is how often a node holds the replies that it asks for: twice in the growing frame, once decoded, and
+	// once in its own state.
+	replyCopies = 4
 	// resultOverhead is about how many bytes the reply to a batch has besides the replies to its commands.
 	resultOverhead = 48
 )
@@ -97,8 +100,9 @@ func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 		most = f.mostCopied() // beyond it the caller waits for its own state once more
 	}
 	size := weight(result.Replies)
-	if fsm.FeatureLargeWrites.On(f.machine.Level()) && size > most {
-		return f.group.AppendCommit(binary.AppendUvarint([]byte{replyWithheld, byte(result.Outcome)}, index), index)
+	if fsm.FeatureLargeWrites.On(f.machine.Level()) && (size > most || size > MaxWhole && !f.machine.governor.relief.Fits(int64(size))) {
+		out := f.group.AppendCommit(binary.AppendUvarint([]byte{replyWithheld, byte(result.Outcome)}, index), index)
+		return binary.AppendUvarint(out, uint64(size))
 	}
 	out := binary.AppendUvarint(append(make([]byte, 0, size+resultOverhead), replyDone, byte(result.Outcome)), index)
 	out = binary.AppendUvarint(out, uint64(len(result.Replies)))
@@ -142,9 +146,10 @@ func (f *forwarder) callLeader(ctx context.Context, addr string, b *fsm.Batch, k
 		return 0, fsm.Result{}, consensus.ErrNotProposed
 	case len(reply) > 2 && reply[0] == replyWithheld:
 		index, size := binary.Uvarint(reply[2:])
-		f.group.LearnCommit(reply[2+max(size, 0):])
-		return f.withheldResult(ctx, addr, b, fsm.Outcome(reply[1]), index)
+		bytes, _ := binary.Uvarint(f.group.LearnCommit(reply[2+max(size, 0):]))
+		return f.withheldResult(ctx, addr, b, withheld{fsm.Outcome(reply[1]), index, int64(bytes)})
 	}
+	f.machine.views.Pace(len(reply))
 	index, result, rest, err := decodeResult(reply[1:])
 	if err != nil {
 		f.log.Error("cannot decode the reply to a batch", "peer", addr, "err", err)
@@ -154,23 +159,36 @@ func (f *forwarder) callLeader(ctx context.Context, addr string, b *fsm.Batch, k
 	return index, result, nil
 }
 
+// withheld is the leader's answer to a batch with large replies.
+type withheld struct {
+	outcome fsm.Outcome
+	index   uint64
+	bytes   int64 // of the replies; 0 from an older leader
+}
+
 // withheldResult finds a batch's replies in this node's own state, once that has applied the
-// entry. If that takes too long it sends the batch again under the same number, so that the leader
-// answers it without applying it.
-func (f *forwarder) withheldResult(ctx context.Context, addr string, b *fsm.Batch, o fsm.Outcome, index uint64) (uint64, fsm.Result, error) {
-	if !f.awaitOwn(ctx, index) {
+// entry. If that takes too long, and there is memory for a copy, it sends the batch again under the
+// same number, so that the leader answers it without applying it.
+func (f *forwarder) withheldResult(ctx context.Context, addr string, b *fsm.Batch, w withheld) (uint64, fsm.Result, error) {
+	for !f.awaitOwn(ctx, w.index) {
+		if !f.machine.governor.relief.Fits(replyCopies * w.bytes) {
+			if lead.Retry(ctx); ctx.Err() != nil {
+				return 0, fsm.Result{}, consensus.ErrUnknown
+			}
+			continue
+		}
 		index, result, err := f.callLeader(ctx, addr, b, peer.CallBatchFull)
 		if err != nil {
 			err = consensus.ErrUnknown // whatever became of this call, the batch was applied
 		}
 		return index, result, err
 	}
-	result := fsm.Result{Outcome: o}
+	result := fsm.Result{Outcome: w.outcome}
 	f.machine.view(func(s *fsm.State) { result.Replies = s.Replies(b) })
 	if result.Replies == nil { // this node was removed
 		return 0, fsm.Result{}, consensus.ErrUnknown
 	}
-	return index, result, nil
+	return w.index, result, nil
 }
 
 // awaitOwn reports whether this node has applied an entry in good time.
