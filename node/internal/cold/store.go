@@ -81,6 +81,7 @@ type Store struct {
 	segments map[uint64]*segment
 	growing  []*growing // not yet durable, oldest first
 	pending  int        // bytes that are not written yet
+	spare    []byte     // the last segment's buffer, for the next
 	unsynced int64      // bytes that are written and not synced
 	clock    uint64     // orders births, pins and retirements
 	pins     map[*pin]bool

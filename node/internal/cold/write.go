@@ -53,6 +53,9 @@ func (s *Store) WrittenApart() int64 { return s.apart.Load() }
 func (s *Store) put(record []byte, apart bool) value.Stub {
 	s.mu.Lock()
 	g := s.tail(apart)
+	if g.pending == nil {
+		g.pending, s.spare = s.spare, nil
+	}
 	g.pending = appendRecord(g.pending, g.ID, uint32(g.size), record)
 	return s.added(g, record)
 }
@@ -210,6 +213,9 @@ func (s *Store) writeSegment(g *growing) (err error) {
 	}
 	g.pending = g.pending[:copy(g.pending, g.pending[len(records):])]
 	if len(g.pending) == 0 && (g.sealed || cap(g.pending) > 2*writeFrom) {
+		if cap(g.pending) <= 2*writeFrom {
+			s.spare = g.pending
+		}
 		g.pending = nil
 	}
 	g.written += int64(len(records))

@@ -212,6 +212,7 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
 			return
 		case err == nil:
 			p.queue.expect(writes)
+			p.queue.applied(writes, len(result.Replies))
 			left := answer(writes, result.Replies, index)
 			bytes := weight(result.Replies)
 			large := bytes > largeReplies

@@ -24,6 +24,8 @@ type writeQueue struct {
 	nonEmpty chan struct{} // there is a write
 	complete chan struct{} // linger need not wait any more
 
+	shortFirst bool // in the next batch; only the proposer's goroutine uses it
+
 	mu         task.HotMutex // guards what follows; held while waiting for the dispatcher, which waits for a long entry
 	writes     []*write
 	piggybacks []*write // these do not begin a batch until they are due
@@ -91,6 +93,10 @@ func (q *writeQueue) nextBatch() ([]*write, []byte) {
 		size += q.writes[n].size
 	}
 	batch := q.writes[:n:n]
+	if q.shortFirst {
+		slices.SortStableFunc(batch, func(a, b *write) int { return a.rank() - b.rank() })
+		q.shortFirst = false
+	}
 	sortByTurn(batch)
 	body := make([]byte, 0, size+len(batch)*fsm.MaxGroupHeader)
 	for _, w := range batch {
@@ -102,6 +108,23 @@ func (q *writeQueue) nextBatch() ([]*write, []byte) {
 		task.Signal(q.nonEmpty)
 	}
 	return batch, body
+}
+
+// rank is 0 for a write of a few commands, and 1 for a long pipeline or transaction.
+func (w *write) rank() int {
+	const long = 32
+	return min(w.group.Len()/long, 1)
+}
+
+// applied is told how many commands of a batch its entry had room for. If a long write has filled the entry, others
+// like it may wait, and the short ones pass them. If a short one has, they do not, so long ones cannot starve.
+func (q *writeQueue) applied(batch []*write, commands int) {
+	for _, w := range batch[:len(batch)-1] {
+		if commands -= w.group.Len(); commands <= 0 {
+			q.shortFirst = w.rank() > 0
+			return
+		}
+	}
 }
 
 // sortByTurn puts the writes of woken clients in the order of their turns. Other writes keep their

@@ -214,3 +214,20 @@ func TestCutPipelineTakesItsTurn(t *testing.T) {
 		t.Errorf("the pipeline is at place %d", slices.Index(q.writes, cut))
 	}
 }
+
+func TestShortWritesPassLongOnes(t *testing.T) {
+	scripted(t, func(t *testing.T, s *script) {
+		long, short := &write{group: &fsm.Group{}}, &write{group: command("INCR", "n")}
+		for range 100 {
+			long.group.Add(fsm.Lookup("INCR"), bytesOf([]string{"INCR", "n"}), nil)
+		}
+		for filler, want := range map[*write]*write{long: short, short: long} {
+			q := newWriteQueue(time.Hour, nil, s.dispatcher)
+			q.applied([]*write{filler, long, short}, filler.group.Len())
+			q.writes = []*write{long, short}
+			if batch, _ := q.nextBatch(); batch[0] != want {
+				t.Errorf("after %d commands have filled an entry, the next begins with %d", filler.group.Len(), batch[0].group.Len())
+			}
+		}
+	})
+}
