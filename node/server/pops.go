@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -73,6 +74,8 @@ func (s *session) brings(p numbered, v resp.Value) resp.Value {
 	}
 	if popped {
 		s.popped = append(s.popped, p.number)
+		size, _ := v.Weight(0)
+		s.writes.batch.last += size
 	}
 	return v
 }
@@ -109,19 +112,43 @@ func (s *Server) settleKilled() {
 // A popBatch tells the output which pops the client has sent in one pipeline.
 type popBatch struct {
 	open    bool
-	spoiled bool     // one of them has ended at a limit
+	spoiled int      // how many more return, because one has ended at a limit
 	numbers []uint64 // of the first maxSpoiled
+	bytes   int64    // of all
+	last    int      // bytes of the reply that is being made
 }
 
-const maxSpoiled = 20_000
+const (
+	maxSpoiled = 20_000
+	popBytes   = 128 // about what the state counts for a pop, besides its elements
+)
+
+// parkedPops counts the bytes of the pops of those pipelines that may wait halfway, such as BRPOP followed by RPOP with a
+// count. They are too few to be what anybody waits for.
+type parkedPops struct{ bytes atomic.Int64 }
+
+func (p *parkedPops) take(bytes int64) bool {
+	const most = 2 << 20
+	fits := p.bytes.Add(bytes) <= most
+	if !fits {
+		p.release(bytes)
+	}
+	return fits
+}
+
+func (p *parkedPops) release(bytes int64) { p.bytes.Add(-bytes) }
 
 // add has the delivery of the last reply's pops watched.
 func (b *popBatch) add(s *session, popped []uint64) {
-	if b.begin(s); b.spoiled {
+	if b.begin(s); b.spoiled > 0 {
+		b.spoiled -= len(popped)
 		s.srv.pops.Decide(false, popped...)
 		return
 	}
-	if b.open && len(b.numbers) < maxSpoiled {
+	if b.open {
+		b.bytes += int64(b.last + popBytes*len(popped))
+	}
+	if b.last = 0; b.open && len(b.numbers) < maxSpoiled {
 		b.numbers = append(b.numbers, popped...)
 	}
 	s.srv.pops.Watch(s.out, popped)
@@ -131,7 +158,9 @@ func (b *popBatch) add(s *session, popped []uint64) {
 func (b *popBatch) spoil(s *session) {
 	b.begin(s)
 	s.srv.pops.Decide(false, b.numbers...)
-	b.spoiled, b.numbers = b.open, nil
+	if b.numbers = nil; b.open {
+		b.spoiled = maxSpoiled
+	}
 }
 
 func (b *popBatch) begin(s *session) {

@@ -22,6 +22,8 @@ const (
 	leftPoll = time.Second
 	// deafPops is how many replies to pops a client must have left unread to count as one that first sends everything.
 	deafPops = 1000
+	// A request that does not fit beside the replies to others is repeated so often, after pauses that grow by crowdedPause.
+	maxCrowded, crowdedPause = 10, 100 * time.Millisecond
 )
 
 // A replyTurn has some writes wait until there is room for what they return: in this node's memory for clients,
@@ -30,11 +32,13 @@ type replyTurn struct {
 	pops      bool // they have numbered pops, or are a transaction that returns data
 	onlyTakes bool // they would remove data that nobody receives, if their client has left
 	firm      bool // they cannot be postponed
+	parked    bool // their pipeline counts among the parkedPops
 
 	deferred  bool      // the log has handed them back, because others in their batch had large replies
 	postponed bool      // the state has undone the first of them
 	since     time.Time // they have waited; zero if they have not
 	needs     fsm.Postponement
+	crowded   int // how often the replies to others were in its way
 }
 
 // outlastsClient reports whether a command is worth running for a client that has left: it may store a job.
@@ -48,6 +52,8 @@ func (t *replyTurn) await(s *session, g *fsm.Group, question func() budget.Quest
 	var err error
 	if t.needs.Classes != 0 {
 		err = t.awaitPops(s, t.needs.Classes)
+	} else if t.crowded > 0 && task.Sleep(s.ctx, time.Duration(t.crowded)*crowdedPause) != nil {
+		err = net.ErrClosed
 	}
 	if err == nil && (t.deferred || !s.srv.forecast.Idle() || s.srv.usage.Exceeded()) {
 		err = t.reserve(s, g, question())
@@ -60,7 +66,7 @@ func (t *replyTurn) await(s *session, g *fsm.Group, question func() budget.Quest
 		return cmp.Or(err, net.ErrClosed)
 	}
 	// A pipeline that has begun goes on: its pops are confirmed together, so it could wait for itself.
-	g.Waits = t.pops && t.negotiable(s) && (!s.writes.batch.open || t.needs.Classes != 0)
+	g.Waits = t.pops && t.negotiable(s) && t.crowded < maxCrowded && (!s.writes.batch.open || t.parked || t.needs.Classes != 0)
 	return nil
 }
 
@@ -137,7 +143,8 @@ func (t *replyTurn) whileWanted(s *session) (context.Context, context.CancelFunc
 
 // accept returns the replies to those commands of a group that need not be sent again.
 func (t *replyTurn) accept(g *fsm.Group, replies []resp.Value) []resp.Value {
-	if len(replies) > 0 {
+	ran := len(replies) > 0
+	if ran {
 		t.postponed, t.needs = false, fsm.Postponement{}
 	}
 	for n := len(replies); (g.Waits || g.Brief) && n > 0 && replies[n-1].Kind == resp.Error; n-- {
@@ -146,6 +153,11 @@ func (t *replyTurn) accept(g *fsm.Group, replies []resp.Value) []resp.Value {
 			break
 		}
 		t.postponed, t.needs, replies = true, needs, replies[:n-1]
+	}
+	if len(replies) > 0 {
+		t.crowded = 0
+	} else if ran && !g.Brief && t.needs.Classes == 0 {
+		t.crowded++
 	}
 	t.deferred = len(replies) < g.Len()
 	return replies

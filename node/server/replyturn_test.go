@@ -126,3 +126,23 @@ func TestAbandonedPipelineReturnsWhole(t *testing.T) {
 		})
 	}
 }
+
+// Workers block for one job and take a batch behind it, but never read that.
+func TestBatchBehindBlockingPopReturns(t *testing.T) {
+	const workers, batch = 8, 500
+	synctest.Test(t, func(t *testing.T) {
+		f := startInMemory(t, Options{})
+		job := strings.Repeat("j", 50_000)
+		for range workers * (batch + 1) {
+			f.write("RPUSH", "q", job)
+		}
+		for range workers {
+			fmt.Fprintf(f.patientClient(), "BRPOP q 1\r\nRPOP q %d\r\n", batch)
+			synctest.Wait()
+		}
+		time.Sleep(30 * time.Minute)
+		if left := f.patientClient().exchange("LLEN q\r\n", 1).Int; left != workers*(batch+1) {
+			t.Errorf("%d jobs are left", left)
+		}
+	})
+}

@@ -119,6 +119,7 @@ type Server struct {
 
 	usage       *budget.Budget // of all clients
 	forecast    budget.Forecast
+	parked      parkedPops
 	crowd       *crowd
 	heldWrites  reminder
 	heldUploads reminder

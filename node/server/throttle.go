@@ -146,6 +146,10 @@ func (p *pipeline) done() int { return p.answered + len(p.replies) }
 // up. It does not for a tracking client, whose reads are announced for the whole group.
 func (p *pipeline) propose() error {
 	s := p.s
+	held := s.writes.batch.bytes
+	if p.turn.parked = p.turn.pops && s.writes.batch.open && s.srv.parked.take(held); p.turn.parked {
+		defer s.srv.parked.release(held)
+	}
 	for p.done() < p.whole.Len() && (p.bytes < s.srv.usage.Small() || s.feeds.tracking.On) {
 		if p.turn.postponed && len(p.replies) > 0 { // they do not wait with the rest
 			break

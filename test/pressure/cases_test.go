@@ -47,6 +47,7 @@ var cases = []struct {
 	{"largest-jobs-at-the-limit", trial{load: largestJobsAtTheLimit}},
 	{"slow-uploads", trial{load: slowUploads}},
 	{"batch-workers", trial{load: batchWorkers}},
+	{"batch-movers", trial{load: batchMovers}},
 	{"slow-workers", trial{load: slowWorkers}},
 	{"large-transactions-at-the-limit", trial{load: transactionsBesideReaders}},
 	{"largest-writes", trial{load: largestWrites}},

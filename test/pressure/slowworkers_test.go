@@ -59,3 +59,21 @@ func batchWorkers(l *lab, c *client) {
 	}
 	c.expect(0, "LLEN", "q")
 }
+
+// batchMovers move jobs to lists of their own in a full cluster.
+func batchMovers(l *lab, c *client) {
+	const workers = 9
+	batch := scaled(500)
+	c.fill(workers*batch, 70_000, `redis.call('LPUSH', 'q', i .. pad)`)
+	c.fillUp(1000, `redis.call('SET', pad .. i, 1)`)
+	l.together(l.entry, workers, func(i int, _ *client) {
+		moves := each(0, batch, func(int) []string { return words("LMOVE", "q", i, "RIGHT", "LEFT") })
+		if i%2 == 0 {
+			moves = multi(moves...)
+		}
+		l.connectTo(l.Nodes[i%len(l.Nodes)]).mustAll(moves...)
+	})
+	for i := range workers {
+		c.expect(batch, "LLEN", i)
+	}
+}

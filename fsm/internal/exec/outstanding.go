@@ -56,10 +56,15 @@ func (d *txData) Outstanding() int { return (*Tx)(d).outstanding(d.Terms.earlier
 // fewPops returns the bytes of unconfirmed pops that nobody waits for. A busy cluster always has some.
 func fewPops(s *Store) int { return clientShare(s) / 6 }
 
-// Postpone does so only for pops, which are sure to go. A dead node's replies stay.
-func (d *txData) Postpone(bytes int) {
-	if d.Terms.Waits && d.Terms.before.Bytes > fewPops(d.st) {
+// Postpone has the request wait for pops, which are sure to go. A dead node's replies stay, so only a request that does
+// not fit beside replies waits for those, and its node decides for how long.
+func (d *txData) Postpone(bytes int, fits bool) {
+	switch {
+	case !d.Terms.Waits:
+	case d.Terms.before.Bytes > fewPops(d.st):
 		panic(Postponement{bytes, cost.AnySize}.rejection())
+	case !fits && d.Terms.earlier+d.KeptReplies() > fewPops(d.st):
+		panic(Postponement{Bytes: bytes}.rejection())
 	}
 }
 

@@ -41,7 +41,7 @@ type Data interface {
 	// Outstanding is the bytes of those, of unconfirmed pops and of the running batch's replies, each counted once.
 	Outstanding() int
 	// Postpone ends a request that has so many bytes to return, if it can wait for those replies to go.
-	Postpone(bytes int)
+	Postpone(bytes int, fits bool)
 	// RequestRoom is that of the keyspace.
 	RequestRoom() int
 }

@@ -30,7 +30,7 @@ func (d *fakeData) Allocated() int               { return d.allocated }
 func (d *fakeData) LargeBytes() int              { return 0 }
 func (d *fakeData) RequestRoom() int             { return 0 }
 func (d *fakeData) Outstanding() int             { return 0 }
-func (d *fakeData) Postpone(int)                 {}
+func (d *fakeData) Postpone(int, bool)           {}
 func (d *fakeData) KeptReplies() int             { return d.kept }
 
 // dataOf returns so many bytes of data, with settings given as names and values.

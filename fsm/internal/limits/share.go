@@ -123,11 +123,12 @@ func (b *Budget) RoomFor(held int) int {
 	if !s.outstandingKnown {
 		s.outstanding, s.outstandingKnown = b.data.Outstanding(), true
 	}
+	room := max(limit-s.outstanding, limit/KeptShare)
 	// Twice, because the pipelines among them go on.
 	if held > limit-2*s.outstanding && held <= limit && !b.InScript {
-		b.data.Postpone(held)
+		b.data.Postpone(held, held <= room)
 	}
-	return max(limit-s.outstanding, limit/KeptShare)
+	return room
 }
 
 // Crowded ends a request that has to be repeated once the resident data have made room for it.
