@@ -269,7 +269,7 @@ func (s *State) applyGroups(a *applying, b *Batch) (replies []resp.Value, err er
 			return replies, nil
 		}
 		tx.DB, tx.WorkLimit, tx.Skip, tx.Woken, tx.Admitted = head.db, head.workLimit, false, false, false
-		tx.Worker, tx.Borrows, tx.Starts = head.worker, head.borrows, head.starts
+		tx.Worker, tx.Borrows, tx.Starts, tx.Neighbour = head.worker, head.borrows, head.starts, head.neighbour
 		tx.Terms = exec.Terms{Waits: head.waits, Brief: head.brief, Single: head.atomic || n <= 2} // with TX|WOKEN
 		if more := int(min(n, uint64(len(d.b)))); more > cap(replies)-len(replies) {
 			replies = slices.Grow(replies, max(more, likelyCommands(len(replies), len(b.Body)-len(d.b), len(d.b))))
@@ -339,9 +339,9 @@ func (s *State) applyAlone(a *applying, tx *Tx, d *decoder, reply *resp.Value) e
 		*reply = s.endedAlone(a, c, b.why)
 		return nil
 	}
-	if tx.Short() {
+	if tx.Judged() {
 		judged := tx.Borrows || tx.Worker && tx.Has(level.PinnedGrowth) && limits.Enqueues(c.Row) // by its effect
-		if !tx.Skip && !judged && s.store.Shortage.TurnsAway(c.Row, s.argv, tx.Worker) {
+		if tx.Short() && !tx.Skip && !judged && s.store.Shortage.TurnsAway(c.Row, s.argv, tx.Worker) {
 			*reply = s.store.Shortage.Refusal(s.store.Gauges())
 			return nil
 		}
@@ -407,7 +407,7 @@ func (s *State) applyAtomic(a *applying, tx *Tx, d *decoder, n uint64) (replies 
 	tx.BeginWrite(a.written, a.replied)
 	defer func() { a.add(usageOf(tx)) }()
 	first, effects := tx.Place, s.store.Recorder.Mark()
-	if tx.Short() {
+	if tx.Judged() {
 		tx.BeginActivity(false)
 	}
 	var start exec.Savepoint
@@ -519,8 +519,8 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 	if tx.Worker && s.store.Transit.Bytes > 0 && reply.Int > 0 {
 		s.store.Transit.Push(c.Row, s.argv, tx.DB)
 	}
-	if s.store.Shortage.Active() {
-		tx.Activity.Add(s.store.Keys.Changes(), c.Row, s.argv, reply)
+	if tx.Judged() {
+		tx.NoteActivity(c, s.argv, reply)
 	}
 	tx.Settle(c, s.argv)
 	return tx.Fault

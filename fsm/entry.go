@@ -148,6 +148,8 @@ type Group struct {
 	// Starts says that the group is among the first of its connection, which may be that of a worker that has not popped yet.
 	// It may store or borrow more than others in a full cluster. It needs level 5.
 	Starts bool
+	// Neighbour says that the group comes from a worker's machine, and may exceed the limit of a queue a little. It needs level 5.
+	Neighbour bool
 	// Waits has a request postponed while too many pops are unconfirmed for its own to be kept. Brief has one
 	// postponed if the group's replies would exceed 64 KiB. See Postponed. They need level 5.
 	Waits, Brief bool
@@ -167,14 +169,15 @@ type Group struct {
 
 // Flags in the first byte of a group, whose other bits are the database.
 const (
-	atomicGroup  = 0x80
-	limitedGroup = 0x40 // a work limit follows
-	workerGroup  = 0x20
-	moreFlags    = 0x10 // a byte with these follows:
-	borrowGroup  = 0x01
-	startGroup   = 0x02
-	waitGroup    = 0x04
-	briefGroup   = 0x08
+	atomicGroup    = 0x80
+	limitedGroup   = 0x40 // a work limit follows
+	workerGroup    = 0x20
+	moreFlags      = 0x10 // a byte with these follows:
+	borrowGroup    = 0x01
+	startGroup     = 0x02
+	waitGroup      = 0x04
+	briefGroup     = 0x08
+	neighbourGroup = 0x10
 )
 
 // Len returns the number of commands.
@@ -264,6 +267,9 @@ func (g *Group) Append(dst []byte, db int) []byte {
 	if g.Waits {
 		head, more = head|moreFlags, more|waitGroup
 	}
+	if g.Neighbour {
+		head, more = head|moreFlags, more|neighbourGroup
+	}
 	if g.Brief {
 		head, more = head|moreFlags, more|briefGroup
 	}
@@ -288,6 +294,7 @@ type groupHeader struct {
 	starts    bool
 	waits     bool
 	brief     bool
+	neighbour bool
 	workLimit int
 }
 
@@ -306,7 +313,7 @@ func (d *decoder) group(at uint64) (h groupHeader, commands uint64) {
 	if head&moreFlags != 0 && level.WaitingPushes.On(at) {
 		more := d.byte()
 		h.borrows, h.starts, head = more&borrowGroup != 0, more&startGroup != 0, head&^moreFlags
-		h.waits, h.brief = more&waitGroup != 0, more&briefGroup != 0
+		h.waits, h.brief, h.neighbour = more&waitGroup != 0, more&briefGroup != 0, more&neighbourGroup != 0
 	}
 	if commands = d.uvarint(); head >= Databases {
 		d.fail()

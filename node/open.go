@@ -116,7 +116,8 @@ func (n *Node) openReplica() (err error) {
 		},
 		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, catalog: n.catalog, external: n.external, users: n.users, actions: n.actions, metrics: n.metrics, log: c.Log, fail: n.fail},
 		Observer: n.auditor, Views: n.views, Compute: c.Host.Compute, Timing: replica.Timing(c.Timing), SkipEntries: c.SkipEntries,
-		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, Memory: c.dataMemory(), DiskFull: n.disk.Full,
+		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, QueueLimits: fsm.FormatQueueLimits(fsm.ReadQueueLimits(c.QueueLimits)),
+		Memory: c.dataMemory(), DiskFull: n.disk.Full,
 	}
 	if err := membership.Recover(n.dir, c.Recover, func() error { return replica.Recover(cfg) }, c.Log); err != nil {
 		return err

@@ -295,6 +295,21 @@ tests:
               description: Workers are missing or too slow. This alert covers the keys listed in --queue-metrics.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetqueuenotdraining
 
+  - name: a queue nears its limit
+    interval: 1m
+    input_series:
+      - {series: 'trivet_queue_limit_ratio{job="t",instance="a",db="0",library="rq",queue="mail"}', values: '0.5 0.8 0.9x5'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: TrivetQueueNearLimit, exp_alerts: []}
+      - eval_time: 4m
+        alertname: TrivetQueueNearLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, job: t, db: "0", library: rq, queue: mail}
+            exp_annotations:
+              summary: "rq's queue mail is at 90% of its limit"
+              description: At the limit, its producers get the error QUEUEFULL. Stop a runaway producer, add workers, or raise the limit.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetqueuenearlimit
+
   - name: jobs that wait for long, also while the leader changes; some that are worked off
     interval: 1m
     input_series:

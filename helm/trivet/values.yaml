@@ -51,6 +51,8 @@ server:
   maxClients: 10000
   # -- Data size, in memory and on disk together, at which writes that add data fail, such as 4gb. If empty or 0, the volume is the limit
   maxMemory: ""
+  # -- Limits on waiting jobs, by queue or pattern: `{mail: {jobs: 1000}, "bull:*": {jobs: 5000, bytes: 64mb}}`. See docs/queues.md
+  queueLimits: {}
   # -- How long a follower waits for a silent leader before starting an election; defaults to 300ms. See docs/operating.md, Slow machines
   heartbeatTimeout: ""
   # -- How long a candidate waits for votes; defaults to heartbeatTimeout

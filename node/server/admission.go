@@ -32,7 +32,7 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 		return false
 	case !fsm.FeatureShortages.On(s.srv.opts.Backend.Level()): // the state would accept anything
 		return true
-	case s.tx.open || s.sender.pops || s.sender.signs(r, args):
+	case s.tx.open || s.sender.pops || s.sender.requeues > 0 || s.sender.signs(r, args):
 		return false
 	}
 	size := 0
@@ -64,15 +64,17 @@ func (s *session) isWorker() bool {
 	return s.sender.works() && fsm.FeatureShortages.On(s.srv.opts.Backend.Level())
 }
 
-// paceRefusals waits for fullDelay for each reply that reports a full disk.
+// paceRefusals waits for fullDelay for each reply that reports a full disk or queue.
 // It returns how long that took.
 func (s *session) paceRefusals(replies []resp.Value) time.Duration {
-	if !s.srv.short.Load() {
+	short := s.srv.short.Load()
+	if !short && !s.srv.limitsQueues() {
 		return 0
 	}
 	var delay time.Duration
 	for i := range replies {
-		if v := &replies[i]; v.IsError() && strings.HasPrefix(strings.TrimPrefix(v.Str, fsm.ExecAbort), "MISCONF ") {
+		text := strings.TrimPrefix(replies[i].Str, fsm.ExecAbort)
+		if replies[i].IsError() && (short && strings.HasPrefix(text, "MISCONF ") || strings.HasPrefix(text, "QUEUEFULL ")) {
 			delay = min(delay+fullDelay, maxFullDelay)
 		}
 	}

@@ -54,6 +54,7 @@ var parameters = map[string]parameter{
 	"port":                       {func(s *Server) string { return backend.PortOf(s.opts.RedisAddr) }, false},
 	"proto-max-bulk-len":         {constant(strconv.Itoa(resp.DefaultLimits.Bulk)), false},
 	"protected-mode":             {func(s *Server) string { return yesOrNo(s.protectedMode()) }, false},
+	fsm.QueueLimits:              {func(s *Server) string { return fsm.FormatQueueLimits(fsm.QueueLimitsOf(s.settings.Load())) }, false},
 	"requirepass":                {hiddenPassword, false},
 	"save":                       {constant(""), false},
 	fsm.SentinelName:             {constant(""), false},
@@ -96,7 +97,7 @@ func constant(value string) func(*Server) string { return func(*Server) string {
 
 // parameter returns the value that applies now.
 func (s *Server) parameter(name string) string {
-	if value, ok := s.settings.Load().Get(name); ok {
+	if value, ok := s.settings.Load().Get(name); ok && name != fsm.QueueLimits { // which adds to its flag
 		return value
 	}
 	return parameters[name].value(s)
@@ -164,10 +165,11 @@ func configSet(s *session, args [][]byte) resp.Value {
 			return errConfigSet(pairs[i], "trivet does not let it be changed")
 		}
 	}
+	v := resp.OK
 	if len(changes) > 1 {
-		s.call.fault = s.applySettings(changes)
+		v, s.call.fault = s.applySettings(changes)
 	}
-	return resp.OK
+	return v
 }
 
 // settable returns the error for a name that cannot be set.
@@ -199,19 +201,19 @@ var (
 
 // applySettings sends settings through the log, and waits until this node has applied them.
 // So a CONFIG GET that follows on this node shows them.
-func (s *session) applySettings(args [][]byte) error {
+func (s *session) applySettings(args [][]byte) (resp.Value, error) {
 	var group fsm.Group
 	group.Add(setSettings, args, nil)
-	_, index, err := s.srv.opts.Backend.Write(s.ctx, s.who.db, &group)
+	replies, index, err := s.srv.opts.Backend.Write(s.ctx, s.who.db, &group)
 	switch {
 	case errors.Is(err, ErrNoLeader):
-		return err
+		return resp.OK, err
 	case err != nil:
-		return errors.Join(ErrUnknown, err)
+		return resp.OK, errors.Join(ErrUnknown, err)
 	}
 	s.writes.acked = max(s.writes.acked, index)
 	s.srv.full(s.ctx) // returns once this node has applied the entry
-	return nil
+	return replies[0], nil
 }
 
 // full reports whether the data has outgrown maxmemory, as far as this node knows. Whether

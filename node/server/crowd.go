@@ -27,6 +27,7 @@ const (
 type crowd struct {
 	gauge         pressure.Gauge
 	gaps, clients atomic.Int64 // when they were last measured
+	admitted      atomic.Int64 // the most clients that have fitted, since some were last closed
 	reminder
 }
 
@@ -52,6 +53,19 @@ func (c *crowd) fit() int {
 	}
 	part := c.gauge.Memory / 32
 	return int(min(max(part*crowdShare-c.gauge.Read().Live-c.gaps.Load(), part*assuredShare)/clientStack, math.MaxInt32))
+}
+
+// room returns how many connections there may be, given so many now. A worker may need a new one to put its job back, also
+// while the heap is large for a moment. So its host may keep what has fitted before, as far as endSurplusClients does, and a few more.
+func (c *crowd) room(clients int, ofWorker func() bool) int {
+	const few = 128
+	fit := c.fit()
+	if clients < fit {
+		c.admitted.Store(max(c.admitted.Load(), int64(clients)))
+	} else if ofWorker() {
+		return min(max(fit, int(c.admitted.Load()))+few, fit+int(c.gauge.Memory/32/clientStack))
+	}
+	return fit
 }
 
 // pressure is the level of the heap, or a higher one if gaps and connections take more than usual.
@@ -90,6 +104,7 @@ func (s *Server) endSurplusClients() {
 		}
 	}
 	if ended > 0 {
+		s.crowd.admitted.Store(0)
 		s.counts.Ended[counters.EndedByMemory].Add(uint64(ended))
 		s.log.Warn("closed idle connections, because this node has no memory for so many; give it more, or connect fewer clients", "closed", ended, "fit", fit)
 	}

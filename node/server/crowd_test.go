@@ -42,6 +42,9 @@ func TestConnectionsGetWhatTheHeapLeaves(t *testing.T) {
 		for _, w := range idle {
 			w.ask("PING", "+PONG\r\n")
 		}
+		for range assured { // their host has workers
+			f.patientClient().ask("PING", "+PONG\r\n")
+		}
 		if v := f.patientClient().next(); v.Str != errMaxClients.Str {
 			t.Errorf("a new client got %v", v)
 		}

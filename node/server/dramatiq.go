@@ -35,7 +35,7 @@ func (c *sender) noteDispatch(args [][]byte, exists func(key []byte) bool) [][]b
 	}
 	c.srv.workers.touch(process) // the next step of a pipeline looks like a new job, and may come on a new connection
 	wanted, _ := strconv.Atoi(string(args[dispatchArgs]))
-	if wanted < 1 || ends(args[dispatchQueue], ".DQ") { // delayed jobs are only moved
+	if wanted < 1 || !c.srv.scarce() || ends(args[dispatchQueue], ".DQ") { // delayed jobs are only moved
 		return args
 	}
 	jobs := "0" // a poll cannot wait for its turn, since it is also the heartbeat

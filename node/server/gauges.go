@@ -21,6 +21,8 @@ import (
 // gauges are what CLIENT LIST shows of a session besides its identity. The session sets
 // them, any goroutine may read them.
 type gauges struct {
+	sources sources
+
 	last   atomic.Pointer[row] // the last command; nil for none
 	active atomic.Int64        // when the client last sent something, Unix milliseconds
 	idle   atomic.Int64        // since when the session waits for a command, the same; 0 if it does not, or is a subscriber
@@ -161,14 +163,14 @@ func (s *session) describe() string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d "+
 		"qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=0 rbp=0 obl=%d oll=0 omem=%d omem-shared=0 omem-unshared=%d tot-mem=%d "+
 		"events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s io-thread=0 tot-net-in=%d tot-net-out=%d tot-cmds=%d "+
-		"read-events=%d avg-pipeline-len-sum=%d avg-pipeline-len-cnt=%d node=%s waits-for=%s\n",
+		"read-events=%d avg-pipeline-len-sum=%d avg-pipeline-len-cnt=%d takes-from=%s node=%s waits-for=%s\n",
 		s.id, s.conn.RemoteAddr(), s.conn.LocalAddr(), descriptor(s.conn), s.who.name,
 		int64(now.Sub(s.who.born).Seconds()), g.idleSeconds(now), s.flags(),
 		s.who.db, g.sub.Load(), g.psub.Load(), g.ssub.Load(), g.queued(), len(g.watchedKeys()),
 		unread, buffer-unread, args, g.queue.Load(), min(unsent, netio.FlushAt), overflow, overflow,
 		sessionBytes+buffer+args+g.queue.Load()+max(unsent, s.usage.Get(budget.Replies))+s.usage.Get(budget.Channels),
 		last, s.who.user, g.redirect.Load(), proto, s.who.libName, s.who.libVer, g.in.Load(), s.out.Sent(), g.ran.Load(),
-		g.reads.Load(), g.pipelines.Commands.Load(), g.pipelines.Count.Load(), s.srv.opts.Name, s.waitsFor())
+		g.reads.Load(), g.pipelines.Commands.Load(), g.pipelines.Count.Load(), &g.sources, s.srv.opts.Name, s.waitsFor())
 }
 
 const (

@@ -204,6 +204,7 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 	case to == toNode:
 		v, err = s.runLocal(r, args)
 	case to == toQueue:
+		s.gauges.sources.note(r, args)
 		if takesJob(r) {
 			s.sender.becomeWorker()
 		} else if r.takes {

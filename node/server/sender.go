@@ -25,6 +25,7 @@ type sender struct {
 	signed   bool // the group or transaction at hand has a sign
 	enqueued bool // has added a job of huey's
 	entered  bool // is counted in workerHosts
+	requeues int  // how many more commands may put back a job that it has removed
 	advanced int  // bytes of requests that were sent with fsm.Group.Starts
 }
 
@@ -73,6 +74,9 @@ func (c *sender) note(r *row, args [][]byte) {
 		c.takes()
 	}
 	c.notePool(storedKey(r, args))
+	if c.requeues > 0 || r.Group == spec.SortedSet {
+		c.noteRequeue(r, args)
+	}
 	c.signed = c.signed || c.signs(r, args)
 }
 
@@ -86,7 +90,7 @@ func (c *sender) noteTransaction(queue []queued) {
 
 // signs reports whether a command has a worker's sign, and if so notes the client's host.
 func (c *sender) signs(r *row, args [][]byte) bool {
-	if c.pops || !hasSign(r, args, c.srv.scarce) || !c.canBorrow() {
+	if c.pops || !hasSign(r, args, c.srv.judgesSenders) || !c.canBorrow() {
 		return false
 	}
 	c.enterHost()
@@ -106,6 +110,11 @@ func (c *sender) canBorrow() bool {
 func (s *Server) scarce() bool {
 	return s.short.Load() || s.opts.NearlyFull != nil && s.opts.NearlyFull()
 }
+
+func (s *Server) limitsQueues() bool { return fsm.QueueLimitsOf(s.settings.Load()) != nil }
+
+// judgesSenders reports whether a write may be refused unless it is a worker's.
+func (s *Server) judgesSenders() bool { return s.limitsQueues() || s.scarce() }
 
 // mayPush reports whether a command could add a job.
 func mayPush(r *row) bool {

@@ -237,7 +237,8 @@ func (s *Server) Serve(l net.Listener, classic bool) error {
 // accept starts a session, or refuses the connection if there are too many.
 func (s *Server) accept(conn net.Conn, classic bool) {
 	se := newSession(s, conn, classic)
-	full, stopping, oldest := s.conns.add(se, min(s.maxClients(), s.crowd.fit()))
+	room := s.crowd.room(s.conns.total(), func() bool { return s.workers.has(hostOfConn(conn)) })
+	full, stopping, oldest := s.conns.add(se, min(s.maxClients(), room))
 	if oldest != nil {
 		oldest.endFor(counters.EndedAsNewcomer)
 	}

@@ -58,7 +58,7 @@ func ends(key []byte, text string) bool {
 
 // storedKey returns the key that a command may add data to, or nil.
 func storedKey(r *row, args [][]byte) []byte {
-	if r.Flags&spec.DenyOOM == 0 || r.Keys.First != 1 || len(args) < 3 {
+	if r.Flags&spec.DenyOOM == 0 || r.Group == spec.Generic || r.Keys.First != 1 || len(args) < 3 {
 		return nil
 	}
 	return args[1]
@@ -85,6 +85,27 @@ func (c *sender) notePool(key []byte) {
 	}
 }
 
+// noteRequeue recognises the dashboards of Sidekiq and RQ. To retry a job they remove it, and add it in a later request.
+func (c *sender) noteRequeue(r *row, args [][]byte) {
+	const steps = 16
+	if c.requeues > 0 {
+		c.requeues, c.signed = c.requeues-1, true
+		c.enterHost()
+	}
+	if r.Group != spec.SortedSet || r.Flags&(spec.Write|spec.DenyOOM) != spec.Write || !c.canBorrow() {
+		return
+	}
+	key := args[1]
+	switch name := key[bytes.LastIndexByte(key, ':')+1:]; {
+	case starts(key, "rq:"):
+		if r.Name == "ZREM" {
+			c.requeues = steps
+		}
+	case string(name) == "retry", string(name) == "dead", string(name) == "schedule":
+		c.requeues = steps
+	}
+}
+
 // showsSign reports whether note would take a command for a worker's, and learns nothing. The row may be nil, and the
 // arguments incomplete.
 func (c *sender) showsSign(r *row, args [][]byte) bool {
@@ -92,7 +113,7 @@ func (c *sender) showsSign(r *row, args [][]byte) bool {
 		return false
 	}
 	key := storedKey(r, args)
-	return hasSign(r, args, c.srv.scarce) || isPoolsKey(key) || starts(key, "huey.redis.") && !c.enqueued && c.besideWorker()
+	return c.requeues > 0 || hasSign(r, args, c.srv.judgesSenders) || isPoolsKey(key) || starts(key, "huey.redis.") && !c.enqueued && c.besideWorker()
 }
 
 func isPoolsKey(key []byte) bool {

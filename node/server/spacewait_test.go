@@ -617,3 +617,21 @@ func TestWorkerWaitsToStoreLargeJob(t *testing.T) {
 		})
 	}
 }
+
+// A dashboard holds the only copy of a job that it retries, on a host without workers.
+func TestDashboardsRequeue(t *testing.T) {
+	for _, key := range []string{"retry", "shop:dead", "schedule", "rq:failed:mail"} {
+		for _, push := range []string{"LPUSH q job", "SADD queues q\r\nLPUSH q job", "MULTI\r\nSADD queues q\r\nLPUSH q job\r\nEXEC"} {
+			onFullNode(t, func(t *testing.T, n fullNode) {
+				n.write("SETTINGS|SET", fsm.QueueLimits, "q=1")
+				w := n.from("a")
+				w.value("ZREM ranking job")
+				refusedAtOnce(t, "after another removal", w)
+				w.value("ZREM " + key + " job")
+				if v, _ := timed(w, push, strings.Count(push, "\n")+1); v.IsError() {
+					t.Errorf("%q after a removal from %s: %v", push, key, v)
+				}
+			})
+		}
+	}
+}

@@ -70,10 +70,12 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 			return err
 		}
 	}
-	s.sender.note(r, args)
+	if s.sender.note(r, args); r.takes {
+		s.gauges.sources.note(r, args)
+	}
 	s.showMonitors(r, args)
 	s.trackLogged(r, args)
-	if isDispatch(r, args) && s.srv.scarce() && s.sender.canBorrow() {
+	if isDispatch(r, args) && s.srv.judgesSenders() && s.sender.canBorrow() {
 		args = s.sender.noteDispatch(args, func(key []byte) bool { return anyExists(s.ctx, s.srv.opts.Backend, s.who.db, key) })
 	}
 	c, name, sent, number := r.command, args[0], len(args), s.popNumber(r, args)
@@ -251,6 +253,7 @@ func (s *session) propose(db int, group *fsm.Group, lua bool) ([]resp.Value, uin
 		defer s.srv.lua.logged.Add(-1)
 	}
 	group.WorkLimit, group.Worker = s.workLimit(), s.isWorker()
+	group.Neighbour = !group.Worker && s.srv.limitsQueues() && s.sender.besideWorker()
 	if s.simple {
 		return s.writeSimple(db, group)
 	}

@@ -3,6 +3,7 @@ package exec
 import (
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/internal/quota"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
 
@@ -67,8 +68,9 @@ func (g *gauges) Used(r limits.Resource) int64 {
 // Short reports whether the disk or the memory is full.
 func (tx *Tx) Short() bool { return tx.st.Shortage.Active() }
 
-// BeginActivity starts to record what a request does during a shortage; see limits.Shortage.Begin.
+// BeginActivity starts to record what a request does, if it is Judged; see limits.Shortage.Begin.
 func (tx *Tx) BeginActivity(single bool) {
+	tx.growth = quota.Growth{}
 	tx.Activity = tx.st.Shortage.Begin(tx.st.Gauges(), single)
 	tx.Activity.Strict, tx.Activity.Borrows, tx.Activity.Starts = tx.Has(level.PinnedGrowth), tx.Borrows, tx.Starts
 }
@@ -87,8 +89,11 @@ func (tx *Tx) Judge(byNode bool) (why any) {
 	case s.Entry.pinned.crossed(s):
 		return limits.PinnedMemory.Rejection(s.Gauges())
 	}
-	if !tx.Short() {
+	if !tx.Judged() {
 		return nil
+	}
+	if why = tx.growth.Judge(&tx.Activity); why != nil || !tx.Short() {
+		return why
 	}
 	return tx.st.Shortage.Judge(tx.st.Gauges(), &tx.Activity, tx.Worker, tx.st.Now)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
+	"github.com/trivetdb/trivet/fsm/internal/quota"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
 
@@ -37,11 +38,13 @@ type Tx struct {
 	FromPrimary bool // the command comes from the cluster's primary
 	NoExpiry    bool // nothing has expired, since the primary has not said so
 
-	Admitted bool            // the OOM check was passed once, for the whole transaction
-	Worker   bool            // see fsm.Group.Worker
-	Borrows  bool            // see fsm.Group.Borrows
-	Starts   bool            // see fsm.Group.Starts
-	Activity limits.Activity // of the request, during a shortage
+	Admitted  bool            // the OOM check was passed once, for the whole transaction
+	Worker    bool            // see fsm.Group.Worker
+	Borrows   bool            // see fsm.Group.Borrows
+	Starts    bool            // see fsm.Group.Starts
+	Activity  limits.Activity // of the request, if it is Judged
+	growth    quota.Growth
+	Neighbour bool // see fsm.Group
 
 	Terms  Terms
 	writes diskWrites

@@ -83,3 +83,9 @@ func (s *Keyspace) Changes() []Change { return s.dirty }
 func (u *Change) Lengths() (k Kind, before, now int) {
 	return u.object.Kind, u.length, u.object.Length()
 }
+
+// Key returns that of the object.
+func (u *Change) Key() string { return u.object.Key }
+
+// In reports whether the object is in a database.
+func (u *Change) In(db *DB) bool { return u.in == db }

@@ -87,4 +87,5 @@ var (
 	PackedKeys     = since(5, writes, "A key whose value is short or may be on disk counts for less toward the pinned limit, and snapshots have such keys in blocks.")
 	Fingerprints   = since(5, nodes, "The audit compares sums of the keys' hashes, and reads cold data in the order of the disk.")
 	VolatileTTL    = since(5, nodes, "`maxmemory-policy` may be `volatile-ttl`.")
+	QueueLimits    = since(5, nodes, "Queues can have limits.")
 )

@@ -16,7 +16,7 @@ const MaxRegistry = 10_000
 // MaxName is the length up to which a member of a sorted set may be a name instead of a job.
 const MaxName = 100
 
-// An Activity is what a request has done to queues. It is only recorded during a shortage.
+// An Activity is what a request has done to queues. It is only recorded during a shortage, and while queues have limits.
 type Activity struct {
 	Strict  bool // the level judges all that pins memory
 	Borrows bool // see fsm.Group.Borrows
@@ -40,6 +40,9 @@ type Activity struct {
 
 // moves reports whether the request takes, finishes or moves jobs, without multiplying them.
 func (a *Activity) moves() bool { return a.taken > 0 && a.queued <= a.taken }
+
+// Taken returns how many jobs the request has taken or settled.
+func (a *Activity) Taken() int { return a.taken }
 
 // Add records a command that has just run. Changes are what it has changed.
 func (a *Activity) Add(changes []keyspace.Change, c *spec.Row, args [][]byte, reply *resp.Value) {

@@ -23,6 +23,9 @@ const (
 	level4JobShare = 6
 )
 
+// Loan returns by how much the clients on a worker's host may exceed the limit of a queue.
+func Loan(limit int) int { return limit * loanShare / wholeShare }
+
 // share returns how much of the headroom a request may use. It reports false for a producer, who gets that only as a loan.
 func (s *Shortage) share(a *Activity, worker bool) (eighths int64, ok bool) {
 	moves, jobs, notes := int64(finishShare), int64(wholeShare), int64(takeShare)

@@ -169,8 +169,8 @@ func (h *scriptHost) run(c *exec.Command, args [][]byte) resp.Value {
 	exec.CountCall(tx.Calls, c, true, v)
 	tx.NoteReads(c, args)
 	if tx.Write {
-		if tx.Store().Shortage.Active() {
-			tx.Activity.Add(tx.Store().Keys.Changes(), c.Row, args, &v)
+		if tx.Judged() {
+			tx.NoteActivity(c, args, &v)
 		}
 		tx.Settle(c, args)
 		tx.CountStored(c.Row, args, allocated)

@@ -39,6 +39,7 @@ var knownSettings = []setting{
 	{Policy, parsePolicy},
 	{"notify-keyspace-events", notify.Canonical},
 	{"protected-mode", yesOrNo},
+	{QueueLimits, parseQueueLimits},
 	{SentinelName, parseSentinelName},
 	{SentinelSaved, textUpTo(16 << 10)},
 	{"slowlog-log-slower-than", wholeNumber(-1, math.MaxInt64)},
@@ -74,6 +75,9 @@ func LevelOf(name, value string) uint64 {
 	}
 	if (name == SentinelName || name == SentinelSaved) && value != Unset {
 		return level.SentinelGroups.Level()
+	}
+	if name == QueueLimits && value != Unset {
+		return level.QueueLimits.Level()
 	}
 	if name == Policy && value == VolatileTTL {
 		return level.VolatileTTL.Level()

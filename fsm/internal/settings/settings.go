@@ -49,6 +49,7 @@ type Settings struct {
 	diskFull bool             // see DiskFull
 	evicts   bool             // Policy is VolatileTTL
 	workers  map[string]int64 // see WorkerHosts
+	queues   []QueueLimit
 }
 
 // None are the settings with nothing set.
@@ -87,6 +88,9 @@ func With(s *Settings, pairs [][]byte) *Settings {
 	maps.Copy(values, s.values)
 	for i := 0; i+1 < len(pairs); i += 2 {
 		name, value := string(pairs[i]), string(pairs[i+1])
+		if name == QueueLimits {
+			value = amendQueueLimits(values[name], value)
+		}
 		if value == Unset {
 			delete(values, name)
 		} else {
@@ -111,6 +115,7 @@ func newSettings(values map[string]string) *Settings {
 	_, s.diskFull = values[DiskFull]
 	s.evicts = values[Policy] == VolatileTTL
 	s.workers = readWorkers(values[WorkerHosts])
+	s.queues = ReadQueueLimits(values[QueueLimitsFlag] + " " + values[QueueLimits])
 	s.notify, _ = notify.Parse(values["notify-keyspace-events"])
 	s.drops, _ = readDropped(values["undelivered-pops"])
 	return s
@@ -233,6 +238,7 @@ func Changes(before, after *Settings) (changes []string) {
 		compare(s.name)
 	}
 	compare(MemoryFlag)
+	compare(QueueLimitsFlag)
 	return changes
 }
 

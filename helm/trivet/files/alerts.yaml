@@ -157,6 +157,14 @@ groups:
           summary: "Jobs of {{ $labels.library }}'s queue {{ $labels.queue }} have waited for {{ $value | humanizeDuration }}"
           description: Workers are missing, too slow, or stuck. "trivet queues" shows how many jobs are waiting and running.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetjobswaiting
+      - alert: TrivetQueueNearLimit
+        expr: max by (namespace, job, db, library, queue) (last_over_time(trivet_queue_limit_ratio[2m])) > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.library }}'s queue {{ $labels.queue }} is at {{ $value | humanizePercentage }} of its limit"
+          description: At the limit, its producers get the error QUEUEFULL. Stop a runaway producer, add workers, or raise the limit.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetqueuenearlimit
       - alert: TrivetMemoryFull
         expr: max by (namespace, job) (trivet_data_bytes) / max by (namespace, job) (trivet_max_memory_bytes > 0) > 0.9
         for: 5m

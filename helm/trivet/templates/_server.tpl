@@ -17,6 +17,13 @@
 - {name: TRIVET_READS, value: {{ . }}}
 {{- end }}
 - {name: TRIVET_MAX_CLIENTS, value: {{ .Values.server.maxClients | quote }}}
+{{- with .Values.server.queueLimits }}
+{{- $rules := list }}
+{{- range $queue, $limit := . }}
+{{- $rules = append $rules (printf "%s=%d/%s" $queue (int64 $limit.jobs) ($limit.bytes | default "0")) }}
+{{- end }}
+- {name: TRIVET_QUEUE_LIMITS, value: {{ join " " $rules | quote }}}
+{{- end }}
 {{- with .Values.server.maxMemory }}
 - {name: TRIVET_MAX_MEMORY, value: {{ . | quote }}}
 {{- end }}

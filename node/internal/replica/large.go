@@ -113,6 +113,7 @@ func (p *proposer) runLarge(actor *backend.Actor, db int, g *fsm.Group, id strin
 	for len(replies) < g.Len() {
 		run := internalCommand("LARGE|RUN", []string{id, strconv.Itoa(len(replies)), how})
 		run.WorkLimit, run.Worker, run.Borrows, run.Waits, run.Brief = g.WorkLimit, g.Worker, g.Borrows, g.Waits, g.Brief
+		run.Neighbour = g.Neighbour
 		v, at, err := p.submitOne(actor, db, run)
 		switch {
 		case err != nil && len(replies) == 0:

@@ -61,27 +61,33 @@ func (r *Replica) dueBy(t int64) (due bool) {
 	return due
 }
 
-// proposeMaxMemory has the leader put its memory limit into the log if the state has another, so
+// proposeFlags has the leader put its limits into the log if the state has others, so
 // that all nodes refuse the same commands. A limit from CONFIG SET takes precedence.
-func (r *Replica) proposeMaxMemory(ctx context.Context) {
-	if !r.group.Leads() {
-		return
+func (r *Replica) proposeFlags(ctx context.Context) {
+	if r.group.Leads() {
+		r.proposeFlag(ctx, fsm.MemoryFlag, strconv.FormatUint(r.cfg.MaxMemory, 10), "0")
+		if r.machine.Level() >= fsm.SettingLevel(fsm.QueueLimits, "") {
+			r.proposeFlag(ctx, fsm.QueueLimitsFlag, r.cfg.QueueLimits, "")
+		}
 	}
-	own, replicated := strconv.FormatUint(r.cfg.MaxMemory, 10), "0"
+}
+
+func (r *Replica) proposeFlag(ctx context.Context, setting, own, none string) {
+	replicated := none
 	r.View(func(s *fsm.State) {
-		if v, ok := s.Settings().Get(fsm.MemoryFlag); ok {
+		if v, ok := s.Settings().Get(setting); ok {
 			replicated = v
 		}
 	})
 	if own == replicated {
 		return
 	}
-	if own == "0" {
+	if own == none {
 		own = fsm.Unset
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.Timing.Hold)
 	defer cancel()
-	if _, err := r.Do(ctx, "SETTINGS|SET", fsm.MemoryFlag, own); err != nil {
-		r.log.Warn("cannot set max-memory yet", "err", err)
+	if _, err := r.Do(ctx, "SETTINGS|SET", setting, own); err != nil {
+		r.log.Warn("cannot replicate a limit yet", "setting", setting, "err", err)
 	}
 }

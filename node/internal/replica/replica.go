@@ -33,6 +33,7 @@ type Config struct {
 	SkipEntries   []uint // indexes of log entries that an operator has all nodes leave out
 	SnapshotBytes int64  // of log, after which a snapshot is due at the earliest
 	MaxMemory     uint64 // the limit that this node proposes as leader; 0 for none
+	QueueLimits   string // likewise
 	Memory        int64  // of this node, in bytes; what does not fit into a share of it is evicted
 
 	DiskFull func() bool // whether the disk counts as full; see store.Dir.Full
@@ -155,7 +156,7 @@ func (r *Replica) Start() {
 	tasks.Every(time.Second, r.machine.reclaimer.tend)
 	tasks.Every(delayPeriod, (&delayWatcher{Replica: r}).check)
 	tasks.Every(500*time.Millisecond, newLostPops(r).giveBack)
-	tasks.Every(time.Second, r.proposeMaxMemory)
+	tasks.Every(time.Second, r.proposeFlags)
 	tasks.Every(time.Second, r.compareSkipped)
 }
 

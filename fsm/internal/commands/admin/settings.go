@@ -9,13 +9,18 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/num"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
 
 func settingsSet(tx *exec.Tx, args [][]byte) resp.Value {
 	tx.ChargeEach(args[1:], cost.Insert)
 	if tx.Write {
-		tx.Store().Settings = settings.With(tx.Store().Settings, args[1:])
+		changed := settings.With(tx.Store().Settings, args[1:])
+		if settings.HasTooManyQueueLimits(changed) {
+			return spec.ErrorID("queue-limits").Reply(settings.MaxQueueLimits)
+		}
+		tx.Store().Settings = changed
 	}
 	return resp.OK
 }

@@ -15,6 +15,7 @@ var Commands = exec.Family{
 	"QUEUE|BACK":   {Run: queueBack, Rewrite: rewrite.Lossy(rewrite.Nothing)},
 	"QUEUE|EXTEND": {Run: queueExtend, Rewrite: rewrite.Lossy(rewrite.Nothing)},
 	"QUEUE|PEEK":   {Run: queuePeek},
+	"QUEUE|LIMIT":  {Run: queueLimit},
 	"QUEUE|SCAN":   {Run: queueScan},
 	"TX|JOBS":      {Run: txJobs},
 }

@@ -1,0 +1,64 @@
+package quota
+
+import (
+	"strconv"
+
+	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/resp"
+)
+
+// A Growth is what a request has added to queues beyond their limits.
+type Growth struct {
+	added   int
+	refusal resp.Value
+}
+
+// Adds reports whether a command may add a new job. Others move jobs, or bring back whole keys.
+func Adds(c *spec.Row, args [][]byte) bool {
+	if c.Role == spec.AddsEntry {
+		return !limits.HasWord(args[2:min(len(args), 5)], "MAXLEN")
+	}
+	return limits.Enqueues(c) || c.Role == spec.AddsScored || c.Name == "LINSERT"
+}
+
+// Note records the changes of a command that Adds. Neighbour says that it comes from a worker's host.
+func (r *Growth) Note(g *Gauge, changes []keyspace.Change, neighbour bool) {
+	for i := range changes {
+		_, before, now := changes[i].Lengths()
+		if now <= before || !changes[i].In(g.Keys) {
+			continue
+		}
+		u, _ := g.Measure(changes[i].Key())
+		if refusal := u.Refusal(neighbour); refusal.IsError() {
+			r.added, r.refusal = r.added+now-before, refusal
+		}
+	}
+}
+
+// Judge returns a limits.Rejection, unless the request has only put back what it took.
+func (r *Growth) Judge(a *limits.Activity) (why any) {
+	if r.added > a.Taken() {
+		why = limits.Rejection{Reply: r.refusal}
+	}
+	*r = Growth{}
+	return why
+}
+
+// Refusal returns an error if the usage exceeds the limit.
+func (u Usage) Refusal(neighbour bool) resp.Value {
+	exceeds := func(used, limit int) bool {
+		return limit > 0 && used > limit && (!neighbour || used > limit+limits.Loan(limit))
+	}
+	var limit string
+	switch {
+	case exceeds(u.Jobs, u.Limit.Jobs):
+		limit = strconv.Itoa(u.Limit.Jobs) + " waiting jobs"
+	case exceeds(u.Bytes, u.Limit.Bytes):
+		limit = strconv.Itoa(u.Limit.Bytes) + " bytes of waiting jobs"
+	default:
+		return resp.Nil
+	}
+	return spec.ErrorID("queue-full").Reply(strconv.QuoteToASCII(u.Name), limit)
+}

@@ -1,0 +1,18 @@
+package fsm
+
+import "github.com/trivetdb/trivet/fsm/internal/settings"
+
+// The settings with the limits of queues: that of CONFIG SET, and the leader's --queue-limits.
+const QueueLimits, QueueLimitsFlag = settings.QueueLimits, settings.QueueLimitsFlag
+
+// A QueueLimit bounds each of the queues that match a pattern.
+type QueueLimit = settings.QueueLimit
+
+// QueueLimitsOf returns the rules of both settings, in the order of their precedence. They must not be changed.
+func QueueLimitsOf(s *Settings) []QueueLimit { return settings.QueueLimitsOf(s) }
+
+// ReadQueueLimits returns the valid rules in a value of those settings.
+func ReadQueueLimits(text string) []QueueLimit { return settings.ReadQueueLimits(text) }
+
+// FormatQueueLimits is the inverse of ReadQueueLimits.
+func FormatQueueLimits(rules []QueueLimit) string { return settings.FormatQueueLimits(rules) }

@@ -1,0 +1,36 @@
+package server
+
+import (
+	"net/url"
+	"strings"
+	"sync/atomic"
+)
+
+// sources are the keys that a client has lately taken jobs from. CLIENT LIST shows them, which is the only trace of the
+// workers of some libraries.
+type sources struct {
+	pops uint8 // a worker's keys seldom change, so they are only read when this wraps
+	keys atomic.Pointer[string]
+}
+
+func (s *sources) note(r *row, args [][]byte) {
+	const most = 1 << 10 // bytes
+	if s.pops++; s.pops != 1 {
+		return
+	}
+	var names []string
+	bytes := 0
+	for _, at := range r.KeysOf(args) {
+		if bytes += len(args[at]) + 1; bytes <= most {
+			names = append(names, url.QueryEscape(string(args[at])))
+		}
+	}
+	s.keys.Store(new(strings.Join(names, ",")))
+}
+
+func (s *sources) String() string {
+	if keys := s.keys.Load(); keys != nil {
+		return *keys
+	}
+	return ""
+}
