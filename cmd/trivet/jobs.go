@@ -23,10 +23,11 @@ import (
 
 // queueFlags are the flags of the commands that work on one queue.
 type queueFlags struct {
-	client admin.Client
-	target jobs.Target
-	state  string // "" if the command has no such flag
-	filter queues.Filter
+	client  admin.Client
+	target  jobs.Target
+	state   string // "" if the command has no such flag
+	filter  queues.Filter
+	results string // the database of Celery's results
 }
 
 func addQueueFlags(cmd *cobra.Command, f *queueFlags) {
@@ -35,9 +36,13 @@ func addQueueFlags(cmd *cobra.Command, f *queueFlags) {
 	cmd.Flags().StringVar(&f.target.Library, "library", "", "the queue's library, if several have a queue of that name (default: any)")
 }
 
+func addResultsFlag(cmd *cobra.Command, f *queueFlags) {
+	cmd.Flags().StringVar(&f.results, "results-db", "", "`number` of the database in Celery's result_backend (default: that of the queue)")
+}
+
 func addStateFlag(cmd *cobra.Command, f *queueFlags, usual queues.State, help string) {
 	cmd.Flags().StringVar(&f.state, "state", string(usual), help)
-	completeChoices(cmd, "state", "waiting", "running", "delayed", "failed")
+	completeChoices(cmd, "state", "waiting", "running", "delayed", "deferred", "failed", "completed")
 }
 
 func addFilterFlags(cmd *cobra.Command, f *queueFlags) {
@@ -57,6 +62,12 @@ func (f *queueFlags) open(ctx context.Context, name string) (*jobs.Session, *que
 	}
 	f.target.Name = name
 	q, err := s.LookupState(ctx, f.target, queues.State(f.state))
+	if err == nil && f.results != "" {
+		db, wrong := strconv.Atoi(f.results)
+		if err = q.UseResultsIn(db); wrong != nil {
+			err = fmt.Errorf("results-db %q: use a number", f.results)
+		}
+	}
 	if err != nil {
 		s.Close()
 		return nil, nil, explain(lookupHints, err)
@@ -74,6 +85,12 @@ func (f *queueFlags) onQueue(do func(cmd *cobra.Command, args []string, s *jobs.
 		}
 		defer s.Close()
 		return display.EscapeError(do(cmd, args, s, q))
+	}
+}
+
+func (f *queueFlags) hintAtResults(cmd *cobra.Command, q *queues.Queue) {
+	if q.Library == "celery" && q.Uncounted(queues.State(f.state)) && f.results == "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Celery records such jobs only in its result_backend. If that is another database, add --results-db.")
 	}
 }
 
@@ -107,7 +124,7 @@ shows.`,
 		},
 		RunE: f.onQueue(func(cmd *cobra.Command, _ []string, s *jobs.Session, q *queues.Queue) error {
 			query, more := queues.Query{State: queues.State(f.state), Filter: f.filter, Offset: skip}, 0
-			if f.filter != (queues.Filter{}) { // --skip counts matching jobs
+			if f.filter != (queues.Filter{}) || q.Uncounted(query.State) { // --skip counts matching jobs
 				query.Offset, more = 0, int(skip)
 			}
 			found, err := s.Jobs(cmd.Context(), q, query, n+more)
@@ -120,6 +137,9 @@ shows.`,
 			if len(found) == 0 && query.Search != "" && !query.Data && format.Encoding == display.AsTable {
 				defer fmt.Fprintln(cmd.ErrOrStderr(), "To search the jobs' data too, add --in-data.")
 			}
+			if len(found) == 0 {
+				defer f.hintAtResults(cmd, q)
+			}
 			found = found[min(more, len(found)):]
 			return format.Print(cmd.OutOrStdout(), found, jobsTable(found, format.Wide))
 		}),
@@ -127,7 +147,8 @@ shows.`,
 	addQueueFlags(cmd, f)
 	addFormatFlag(cmd, format)
 	addWideFlag(cmd, format)
-	addStateFlag(cmd, f, queues.Waiting, "which jobs to show: waiting, running, delayed, failed or completed")
+	addResultsFlag(cmd, f)
+	addStateFlag(cmd, f, queues.Waiting, "which jobs to show: waiting, running, delayed, deferred, failed or completed")
 	addFilterFlags(cmd, f)
 	cmd.Flags().IntVar(&n, "count", 10, "number of jobs to show")
 	cmd.Flags().Int64Var(&skip, "skip", 0, "number of jobs to leave out at the start (default 0)")
@@ -162,6 +183,9 @@ func jobsTable(all []queues.Job, wide bool) display.Table {
 }
 
 func jobData(j queues.Job) string {
+	if len(j.Data) == 0 && j.Raw == "" && j.Ref == j.ID { // only its result is stored
+		return unknown
+	}
 	if len(j.Data) == 0 {
 		return strconv.QuoteToGraphic(j.Raw)
 	}
@@ -197,7 +221,8 @@ func jobCommand() *cobra.Command {
 	}
 	addQueueFlags(cmd, f)
 	addFormatFlag(cmd, format)
-	addStateFlag(cmd, f, "", "where to look: waiting, running, delayed, failed or completed (default: everywhere)")
+	addResultsFlag(cmd, f)
+	addStateFlag(cmd, f, "", "where to look: waiting, running, delayed, deferred, failed or completed (default: everywhere)")
 	return cmd
 }
 
@@ -225,8 +250,28 @@ func printJob(out io.Writer, j queues.Job) error {
 	field("Error", j.Error)
 	field("Stack", j.Stack)
 	field("Log", strings.Join(j.Log, "\n"))
+	if j.Flow != nil {
+		field("Parents", flowTree(j.Flow.Parents, 0, ""))
+		field("Children", flowTree(j.Flow.Children, j.Flow.More, ""))
+	}
 	_, err := io.WriteString(out, b.String())
 	return err
+}
+
+// flowTree draws jobs with their children, and says how many more there are.
+func flowTree(all []queues.Relative, more int64, indent string) (tree string) {
+	for i, r := range all {
+		branch, below := "├─ ", "│  "
+		if i == len(all)-1 && more == 0 {
+			branch, below = "└─ ", "   "
+		}
+		tree += indent + branch + display.Escape(fmt.Sprintf("%s: %s %s in %s", cmp.Or(r.State, "gone"), r.Name, r.ID, orUnknown(r.Queue))) + "\n"
+		tree += flowTree(r.Children, r.More, indent+below)
+	}
+	if more > 0 {
+		tree += fmt.Sprintf("%s└─ %d more\n", indent, more)
+	}
+	return tree
 }
 
 func failuresCommand() *cobra.Command {
@@ -242,6 +287,9 @@ delete" to work on its jobs.`,
 			if err != nil {
 				return err
 			}
+			if len(groups) == 0 {
+				defer f.hintAtResults(cmd, q)
+			}
 			rows := display.Table{Header: []string{"JOBS", "GROUP", "LAST", "EXAMPLE", "ERROR"}}
 			for _, g := range groups {
 				rows.Add(g.Count, g.ID, clockTime(g.Example.FailedAt), orUnknown(g.Example.ID), orUnknown(g.Error))
@@ -251,6 +299,7 @@ delete" to work on its jobs.`,
 	}
 	addQueueFlags(cmd, f)
 	addFormatFlag(cmd, format)
+	addResultsFlag(cmd, f)
 	addStateFlag(cmd, f, queues.Failed, "which jobs to group: failed, or delayed for those that wait for a retry")
 	return cmd
 }
@@ -260,7 +309,8 @@ func workersCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "workers QUEUE", Short: "List the workers of a queue",
 		Long: `List the workers of a queue of BullMQ, RQ, Sidekiq or asynq. BUSY counts the
-jobs that a worker is running, from any queue.`,
+jobs that a worker is running, from any queue. For huey and Celery, list the
+connections that take the queue's jobs.`,
 		Args: cobra.ExactArgs(1),
 		RunE: f.onQueue(func(cmd *cobra.Command, _ []string, s *jobs.Session, q *queues.Queue) error {
 			workers, err := q.ListWorkers(cmd.Context(), s.Conn())

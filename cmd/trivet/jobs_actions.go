@@ -25,6 +25,7 @@ type actionFlags struct {
 	all     bool
 	limit   int64
 	parents string
+	data    string
 	options func() change.Options
 }
 
@@ -32,6 +33,10 @@ func addActionFlags(cmd *cobra.Command, f *actionFlags, action queues.Action) {
 	addQueueFlags(cmd, &f.queueFlags)
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation (default false)")
 	f.options = addDryRunFlag(cmd)
+	if action == queues.Retry {
+		addResultsFlag(cmd, &f.queueFlags)
+		cmd.Flags().StringVar(&f.data, "data", "", `new JSON data for one job, in the form that "trivet job" shows (default: unchanged)`)
+	}
 	if action == queues.Delete {
 		cmd.Flags().StringVar(&f.parents, "parents", "", "what happens to BullMQ jobs that wait for a deleted child: delete or run "+
 			"(default: run if jobs are named by ID; otherwise delete those in the same queue, and refuse if there are others)")
@@ -43,8 +48,8 @@ const selectionHelp = `
 
 Name the jobs by ID or REF, or select them with --all, --search or --group. The
 command counts them, asks for confirmation unless you pass --yes, and leaves
-alone any job that arrives after the count. Each job changes atomically. It
-works for BullMQ, RQ, Sidekiq, asynq and leases.`
+alone any job that arrives after the count. Each job changes atomically.
+docs/queues.md lists the libraries that have this action.`
 
 func retryCommand() *cobra.Command {
 	f := &actionFlags{queueFlags: queueFlags{state: string(queues.Failed)}}
@@ -76,7 +81,7 @@ func deleteCommand() *cobra.Command {
 		Long:    "Permanently delete jobs with their data and logs." + selectionHelp,
 		Example: "  trivet delete bull:mail --all\n  trivet delete bull:mail 57 --state delayed",
 	})
-	addStateFlag(cmd, &f.queueFlags, queues.Failed, "which jobs to delete: failed, delayed or waiting")
+	addStateFlag(cmd, &f.queueFlags, queues.Failed, "which jobs to delete: failed, delayed, deferred or waiting")
 	return cmd
 }
 
@@ -85,7 +90,7 @@ func selectionCommand(f *actionFlags, action queues.Action, cmd *cobra.Command) 
 	cmd.Args = func(cmd *cobra.Command, args []string) error { return cobra.ExactArgs(max(len(args), 1))(cmd, args) }
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r := queues.Request{
-			Action: action, State: queues.State(f.state), IDs: args[1:],
+			Action: action, State: queues.State(f.state), IDs: args[1:], NewData: f.data,
 			All: f.all || f.filter != queues.Filter{}, Filter: f.filter, Limit: f.limit,
 		}
 		// An empty variable in a script must not select all jobs.
@@ -93,6 +98,8 @@ func selectionCommand(f *actionFlags, action queues.Action, cmd *cobra.Command) 
 		switch {
 		case r.Limit < 0 || r.All && r.Limit == 0 && given(flags, "count"):
 			return usage.Errorf("count %d: use 1 or more, or leave out --count to act on all selected jobs", r.Limit)
+		case action == queues.Retry && r.NewData == "" && given(flags, "data"):
+			return usage.Errorf("data is empty; give JSON, or leave out --data")
 		case r.Data && !given(flags, "search"):
 			return usage.Errorf("in-data says where to search, so it needs --search")
 		case r.All && r.Search == "" && given(flags, "search"):

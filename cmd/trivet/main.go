@@ -82,8 +82,8 @@ func rootCommand() *cobra.Command {
 		{"Run a node", []*cobra.Command{serveCommand(), demoCommand(), configCommand(), secretCommand()}},
 		{"Inspect a cluster", []*cobra.Command{statusCommand(), topCommand(), doctorCommand(), checkCommand(), benchCommand(), supportCommand()}},
 		{"Work with queues", []*cobra.Command{
-			queuesCommand(), historyCommand(), peekCommand(), jobCommand(), failuresCommand(), workersCommand(),
-			retryCommand(), runNowCommand(), deleteCommand(), moveCommand(), purgeCommand(), pauseCommand(), resumeCommand(),
+			queuesCommand(), historyCommand(), peekCommand(), jobCommand(), failuresCommand(), workersCommand(), schedulersCommand(),
+			retryCommand(), runNowCommand(), deleteCommand(), moveCommand(), purgeCommand(), pauseCommand(), resumeCommand(), limitCommand(),
 		}},
 		{"Manage a cluster", []*cobra.Command{membersCommand(), transferCommand(), kubernetesCommand()}},
 		{"Back up and import data", []*cobra.Command{backupCommand(), restoreCommand(), importCommand()}},

@@ -74,6 +74,7 @@ func (c *Console) Register(mux *http.ServeMux) {
 	mux.Handle("GET /queues/errors", c.secured(c.onQueue(groupErrors)))
 	mux.Handle("GET /queues/history", c.secured(c.onQueue(showHistory)))
 	mux.Handle("GET /queues/workers", c.secured(c.onQueue(listWorkers)))
+	mux.Handle("GET /queues/schedulers", c.secured(c.onQueue(listSchedulers)))
 	mux.Handle("/api/", c.secured(http.NewCrossOriginProtection().Handler(api)))
 }
 

@@ -71,6 +71,11 @@ func listWorkers(r queueRequest) (any, error) {
 	return map[string]any{"workers": workers}, err
 }
 
+func listSchedulers(r queueRequest) (any, error) {
+	all, err := r.queue.Schedulers(r.Context(), r.conn)
+	return map[string]any{"schedulers": all}, err
+}
+
 // A queueRequest is a request about one queue.
 type queueRequest struct {
 	*http.Request
@@ -90,6 +95,12 @@ func (c *Console) onQueue(h queueHandler) http.HandlerFunc {
 func (c *Console) serveQueue(w http.ResponseWriter, r *http.Request, cl *client, h queueHandler) {
 	var result any
 	q, err := c.findQueue(r, cl)
+	if params := r.URL.Query(); err == nil && params.Has("results_db") {
+		db, wrong := strconv.Atoi(params.Get("results_db"))
+		if err = q.UseResultsIn(db); wrong != nil {
+			err = badRequest("results_db is the number of a database")
+		}
+	}
 	if err == nil {
 		result, err = h(queueRequest{r, &q, cl.user, cl.queueConn()})
 	}

@@ -25,7 +25,7 @@ var asynq = &library{
 	ids: true, owns: hasPrefix("asynq:"), decode: decodeAsynq, workers: asynqWorkers,
 	reads:   func(q *Queue, e element) [][]any { return [][]any{{"HGETALL", asynqPrefix(q.Name) + "t:" + e.text}} },
 	inspect: pausedBy(func(q *Queue) string { return asynqPrefix(q.Name) + "paused" }),
-	actions: usualActions, script: asynqLua, pauses: true,
+	actions: usualActions, script: asynqLua, pauses: true, edit: editAsynq,
 }
 
 func asynqPrefix(queue string) string { return "asynq:{" + queue + "}:" }
@@ -139,4 +139,15 @@ func asynqWorkers(c *client, q *Queue, known *census) ([]Worker, error) {
 		}
 		return all, err
 	})
+}
+
+// editAsynq appends a payload, since the last one of a message counts.
+func editAsynq(c *client, e element, data string) (string, error) {
+	message, err := c.text("HGET", asynqPrefix(c.queue.Name)+"t:"+e.text, "msg")
+	for field, v := range protoFields(message) {
+		if field == taskPayload && rawJSON(v.text) == nil {
+			return "", errNotJSON
+		}
+	}
+	return string(protowire.AppendString(protowire.AppendTag([]byte(message), taskPayload, protowire.BytesType), data)), err
 }

@@ -20,12 +20,14 @@ var bullMQ = &library{
 			Waiting:   several(list("wait"), sorted("prioritized"), list("paused")),
 			Running:   list("active"),
 			Delayed:   several(sorted("delayed").timed(bullDue), sorted("waiting-children").held()),
+			Deferred:  sorted("waiting-children").held(),
 			Failed:    newestFirst(name + ":failed").named("failed"),
 			Completed: newestFirst(name + ":completed"),
 		}}
 	},
 	ids: true, stampsOnce: true, decode: decodeBull, reads: bullReads, log: bullLog, inspect: inspectBullMQ, workers: bullMQWorkers,
 	actions: usualActions, script: bullMQLua, pauses: true, deleting: reviewFlows, retrying: reviewRetriedParents,
+	edit: editWhole, relative: bullRelative, schedulers: bullSchedulers,
 }
 
 func isBullMQ(c *client, name string) (bool, error) {
@@ -120,4 +122,54 @@ func bullMQWorkers(c *client, q *Queue, known *census) (all []Worker, _ error) {
 func (c *client) hasField(key, field string) bool {
 	n, err := c.integer("HEXISTS", key, field)
 	return err == nil && n == 1
+}
+
+func bullRelative(c *client, key string) (k kin, err error) {
+	k.Queue, k.ID = splitJobKey(key)
+	f, err := c.texts("HMGET", key, "name", "parentKey")
+	if err != nil || len(f) != 2 || f[0] == "" {
+		return k, err
+	}
+	if k.Name, k.State = f[0], Waiting; f[1] != "" {
+		k.parents = f[1:]
+	}
+	if locked, _ := c.has("string", key+":lock"); locked {
+		k.State = Running
+	}
+	for part, state := range map[string]State{"waiting-children": Deferred, "delayed": Delayed, "failed": Failed, "completed": Completed} {
+		if score, err := c.call("ZSCORE", k.Queue+":"+part, k.ID); err != nil {
+			return k, err
+		} else if score != nil {
+			k.State = state
+		}
+	}
+	for _, part := range []string{":unsuccessful", ":dependencies", ":failed", ":processed"} {
+		children, more, err := c.someMembers(key + part)
+		if err != nil {
+			return k, err
+		}
+		k.children, k.More = append(k.children, children...), k.More+more
+	}
+	return k, nil
+}
+
+func bullSchedulers(c *client) (all []Scheduler, _ error) {
+	found, err := scored(c, "ZRANGE", c.queue.prefix+"repeat", 0, maxSchedulers-1, "WITHSCORES")
+	for _, e := range found {
+		f, err := c.texts("HMGET", c.queue.prefix+"repeat:"+e.text, "name", "pattern", "every", "tz")
+		if err != nil || len(f) != 4 {
+			return nil, err
+		}
+		// Older versions have only a member: name, ID, end, perhaps a zone, and the rule.
+		if parts := strings.Split(e.text, ":"); f[1]+f[2] == "" && len(parts) >= 4 {
+			rule := parts[len(parts)-1]
+			f = []string{parts[0], rule, rule, strings.Join(parts[3:len(parts)-1], ":")}
+		}
+		s := Scheduler{ID: e.text, Job: f[0], Cron: f[1], Zone: f[3], Next: min(max(e.at/1000, 0), 1e12)}
+		if every, err := strconv.ParseUint(f[2], 10, 64); err == nil {
+			s.Cron, s.Every = "", float64(every)/1000
+		}
+		all = append(all, s)
+	}
+	return all, err
 }

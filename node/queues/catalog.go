@@ -3,6 +3,7 @@ package queues
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/trivetdb/trivet/resp"
@@ -136,7 +137,7 @@ func (k *Catalog) Answer(ctx context.Context, options []string, allowed func(com
 	if err == nil && !k.complete {
 		err = k.scanFor(askedWork)
 	}
-	if err != nil || !k.complete {
+	if err != nil || !k.complete && (!ask.about || ask.similar) {
 		return resp.List(), err
 	}
 	v := k.newVisit()
@@ -144,6 +145,14 @@ func (k *Catalog) Answer(ctx context.Context, options []string, allowed func(com
 		v.c.Do = restrict(v.c.Do, allowed)
 	}
 	found := v.answer(ask)
+	if !k.complete { // a library's queue is known by its own keys, but a plain list may turn out to be part of one
+		if len(found.found) == 0 || slices.ContainsFunc(found.found, finding.plain) {
+			return resp.List(), v.err
+		}
+		for i := range found.found {
+			found.found[i].alone = false
+		}
+	}
 	return found.encode(), v.err
 }
 

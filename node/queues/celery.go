@@ -19,8 +19,11 @@ var celery = &library{
 	shared: func(namespace string) map[State]place {
 		return map[State]place{Running: at(namespace+"unacked", front)}
 	},
-	decode:  decodeCelery,
-	outcome: celeryOutcome, noOutcome: "; a task that has ended is found only if result_backend is the same database as the broker",
+	decode: decodeCelery, workers: takers,
+	actions: map[State][]Action{Failed: {Retry}}, script: plainLua + celeryLua, requeue: requeueCelery,
+	retrying: func(*execution) review { return &celeryRetries{} },
+	edit:     func(_ *client, e element, data string) (string, error) { return withArguments(e.text, data) },
+	outcome:  celeryOutcome, noOutcome: "; a task that has ended is found only if result_backend is this server, and you name its database unless that is the queue's",
 	owns: func(key string) bool { return strings.Contains(key, kombuSeparator) },
 	format: &format{
 		matches: func(job string) bool {
@@ -58,7 +61,15 @@ func celeryQueue(e entry) Queue {
 		part := strconv.Itoa(priority)
 		waiting = append(waiting, inList(e.name+cmp.Or(e.separator, kombuSeparator)+part, back).named(part)...)
 	}
-	return Queue{Key: e.name, places: map[State]place{Waiting: waiting}}
+	var ended place
+	prefixes := []string{e.namespace}
+	if e.namespace != "" { // the backend has its own global_keyprefix
+		prefixes = append(prefixes, e.namespace+"_", "")
+	}
+	for _, prefix := range prefixes {
+		ended = append(ended, resultStore{prefix: prefix + "celery-task-meta-"}.place()...)
+	}
+	return Queue{Key: e.name, places: map[State]place{Waiting: waiting, Failed: ended, Completed: ended}}
 }
 
 // kombuBindings finds the queues of kombu's exchanges, other than those by which Celery's workers talk to one
@@ -131,43 +142,6 @@ func decodeCelery(_ *client, e element, j *Job) {
 	if j.stored = string(body); err == nil && json.Unmarshal(serialized(unpack(j.stored, maxPickle+1)), &call) == nil && len(call) >= 2 {
 		j.Data = asJSON(map[string]any{"args": call[0], "kwargs": call[1]})
 	}
-}
-
-var celeryStates = map[string]State{"SUCCESS": Completed, "FAILURE": Failed, "REVOKED": Failed, "RETRY": Delayed, "PENDING": Waiting}
-
-// celeryOutcome reads the result backend. The task's name and arguments are there only with result_extended.
-func celeryOutcome(c *client, id string) (*Job, error) {
-	var stored string
-	var err error
-	for _, prefix := range []string{c.queue.namespace, c.queue.namespace + "_", ""} { // the backend has its own global_keyprefix
-		if stored == "" && err == nil {
-			stored, err = c.text("GET", prefix+"celery-task-meta-"+id)
-		}
-	}
-	if stored == "" {
-		return nil, err
-	}
-	var m struct {
-		Status, Traceback, Name, Queue string
-		Done                           string `json:"date_done"`
-		Result, Args, Kwargs           json.RawMessage
-	}
-	if _ = json.Unmarshal(serialized(stored), &m); m.Status == "" {
-		return nil, errorf(ErrUnsupported, "job %s has a result in a format that trivet cannot read; see Celery's result_serializer", printable(id))
-	}
-	j := &Job{State: cmp.Or(celeryStates[m.Status], Running), Name: m.Name, Queue: m.Queue, Stack: m.Traceback}
-	if m.Args != nil {
-		j.Data = asJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})
-	}
-	switch j.State {
-	case Completed:
-		j.Result, j.FinishedAt = m.Result, isoTime(m.Done)
-	case Running, Waiting: // a task may set a state of its own
-		j.Progress = m.Result
-	default:
-		j.Error, j.FailedAt = cmp.Or(pythonError(m.Traceback), string(m.Result)), isoTime(m.Done)
-	}
-	return j, nil
 }
 
 // checkUnbound refuses to take a plain list for all of a Celery queue that has lost its binding.

@@ -35,6 +35,8 @@ type client struct {
 	types    map[string]any // the same for TYPE, during measureAll
 	failure  error          // the last error; decoders do not return theirs
 
+	unlimited  bool            // the server has no limits for queues
+	sets       map[string]bool // see hasOnce
 	restricted bool            // a command was denied
 	leased     map[string]bool // the lists with leases in leasedDB; nil until they are needed
 	leasedDB   int

@@ -9,7 +9,7 @@ import (
 var dramatiq = &library{
 	name: "dramatiq", recognizer: dramatiqKeys{}, queue: dramatiqQueue, decode: decodeDramatiq,
 	ids: true, hidesIDs: true, stampsOnce: true, owns: hasPrefix(dramatiqDefault),
-	actions: map[State][]Action{Failed: {Retry, Delete}}, script: dramatiqLua,
+	actions: map[State][]Action{Failed: {Retry, Delete}}, script: dramatiqLua, edit: editDramatiq,
 }
 
 // dramatiqKeys finds queues by their messages. A queue's delayed messages are in a queue of
@@ -96,4 +96,12 @@ func decodeDramatiq(c *client, e element, j *Job) {
 		j.Stack, j.Attempts, j.FailedAt = m.Options.Traceback, m.Options.Retries, e.at/1000
 		j.Data = asJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})
 	}
+}
+
+func editDramatiq(c *client, e element, data string) (string, error) {
+	message, err := c.text("HGET", c.queue.Key+".XQ.msgs", e.text)
+	if err != nil {
+		return "", err
+	}
+	return withArguments(message, data)
 }

@@ -34,6 +34,7 @@ type execution struct {
 
 	// What the reviews have found.
 	move     *move
+	edited   string // see library.edit
 	parents  Parents
 	children map[string][]string // keys of the finished descendants that go with a job, by its ID
 
@@ -80,7 +81,7 @@ func (x *execution) count(e element) {
 // seal ends the counting, and returns the number of jobs.
 func (x *execution) seal() int64 {
 	// Only a list of whole jobs can have the same element twice.
-	repeats := x.queue.Whole() && x.request.State != Delayed && x.place[0].kind != "zset"
+	repeats := x.queue.Whole() && x.request.State != Delayed && x.place[0].kind != "zset" && !x.place.uncounted()
 	x.tally.seal(!repeats)
 	if x.place[0].newest {
 		slices.Reverse(x.kept) // jobs run again in the order in which they failed

@@ -11,7 +11,8 @@ import (
 // A Finder finds the queues of a server. It asks the server's Catalog. If there is none, as in Redis, it scans all
 // keys and remembers the names for a while. It may be used by many goroutines, but only for one user.
 type Finder struct {
-	looking sync.Mutex // guards the next three
+	looking sync.Mutex // guards the next four
+	scan    scan       // one that has run out of time goes on at the next call
 	index   *index
 	next    time.Time // when to scan again
 	failed  error     // of the last scan
@@ -104,9 +105,15 @@ func (f *Finder) askOwn(c *client, q question) (answer, error) {
 	f.looking.Lock()
 	defer f.looking.Unlock()
 	if began := time.Now(); f.stale.Swap(false) || !began.Before(f.next) {
-		f.index, f.failed = newIndex(), nil
-		for s, v := new(scan), f.index.visit(c); !s.done() && f.failed == nil; {
-			f.failed = s.step(v)
+		if f.index == nil || f.scan.done() || f.failed != nil {
+			f.index, f.scan, f.failed = newIndex(), scan{}, nil
+		}
+		for v := f.index.visit(c); !f.scan.done() && f.failed == nil; {
+			f.failed = f.scan.step(v)
+		}
+		if err := c.ctx.Err(); err != nil && f.failed != nil {
+			f.failed, f.next = nil, began
+			return answer{}, err
 		}
 		pause := patience * time.Since(began)
 		if f.failed == nil {

@@ -40,7 +40,7 @@ func testLookup(s server) {
 	}
 	q, err := finder.Lookup(s.Context(), s.conn.Do, 0, "celery", "fast")
 	s.check(err)
-	_, err = q.Page(s.Context(), s.conn, queues.Query{State: queues.Failed})
+	_, err = q.Page(s.Context(), s.conn, queues.Query{State: queues.Delayed})
 	s.fails(err, queues.ErrUnsupported, "celery does not record them")
 	_, err = s.queue("queue:fast").Page(s.Context(), s.conn, queues.Query{State: queues.Failed})
 	s.fails(err, queues.ErrUnsupported, "in the queue called *")

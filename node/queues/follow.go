@@ -13,8 +13,8 @@ func (q *Queue) follow(ctx context.Context, conn Conn, name string) (Job, error)
 	whole.places, whole.States = maps.Clone(q.places), nil
 	maps.Copy(whole.places, q.shared)
 	var hidden error
-	for _, s := range []State{Delayed, Waiting, Running, Failed, Completed} {
-		if p := whole.places[s]; p == nil || p[0].read == nil {
+	for _, s := range []State{Deferred, Delayed, Waiting, Running, Failed, Completed} {
+		if p := whole.places[s]; p == nil || p[0].read == nil || p.uncounted() {
 			continue
 		}
 		whole.States = []State{s}
@@ -25,16 +25,11 @@ func (q *Queue) follow(ctx context.Context, conn Conn, name string) (Job, error)
 			return j, err
 		}
 	}
-	if outcome := q.library.outcome; outcome != nil {
+	if q.library.outcome != nil {
 		c := q.open(ctx, conn)
 		defer c.leave()
-		switch j, err := outcome(c, name); {
-		case err != nil:
-			return Job{}, err
-		case j != nil:
-			j.ID, j.Error, j.Stack = name, j.Error[:min(len(j.Error), maxStack)], j.Stack[max(len(j.Stack)-maxStack, 0):]
-			j.Raw = j.Raw[:min(len(j.Raw), MaxRaw)]
-			return *j, nil
+		if _, j, err := q.result(c, q.library.queue(q.entry).places[Failed], name); err != nil || j.State != "" {
+			return j, err
 		}
 	}
 	return Job{}, cmp.Or(hidden, errorf(ErrNotFound, "%s has no job %s%s", printable(q.Name), printable(name), q.library.noOutcome))

@@ -13,9 +13,13 @@ var huey = &library{
 	}},
 	queue: func(e entry) Queue {
 		key := "huey.redis." + e.name
-		return Queue{Key: key, places: map[State]place{Waiting: inList(key, back), Delayed: at("huey.schedule."+e.name, front).timed(hueyDue)}}
+		ended := several(resultStore{hash: "huey.results." + e.name}.place(), resultStore{prefix: "huey.r." + e.name + "."}.place())
+		return Queue{Key: key, places: map[State]place{
+			Waiting: inList(key, back), Delayed: at("huey.schedule."+e.name, front).timed(hueyDue), Failed: ended, Completed: ended,
+		}}
 	},
-	decode: decodeHuey, format: hueyFormat, owns: hasPrefix("huey."), hidesIDs: true,
+	decode: decodeHuey, format: hueyFormat, owns: hasPrefix("huey."), hidesIDs: true, workers: takers,
+	noRetry: "huey does not keep the name or arguments of a failed task, so it cannot be retried; give the task the options retries and retry_delay",
 	outcome: hueyOutcome, noOutcome: "; huey does not record running tasks, drops a result once it is read, and stores None only with store_none",
 
 	actions:    map[State][]Action{Delayed: {RunNow, Delete}},
@@ -64,16 +68,15 @@ func hueyTuple(data string) (fields []any) {
 	return fields
 }
 
+// hueyOwn matches the revocations, chords, locks and rate limits that huey keeps among its results.
+var hueyOwn = regexp.MustCompile(`^(r|rt|chord):|\.(lock|rl)\.`)
+
 // hueyOutcome reads a result, which is a huey.utils.Error if the task has failed.
-func hueyOutcome(c *client, id string) (*Job, error) {
-	stored, err := c.text("HGET", "huey.results."+c.queue.Name, id)
-	if stored == "" && err == nil {
-		stored, err = c.text("GET", "huey.r."+c.queue.Name+"."+id)
+func hueyOutcome(_ *client, e element) (*Job, error) {
+	if hueyOwn.MatchString(e.id) {
+		return nil, nil
 	}
-	if stored == "" {
-		return nil, err
-	}
-	data := unpack(stored, maxPickle+1)
+	id, data := e.id, unpack(e.text, maxPickle+1)
 	if !strings.HasPrefix(data, "\x80") {
 		return nil, errorf(ErrUnsupported, "job %s has ended, but its result is in a format that trivet cannot read", printable(id))
 	}

@@ -47,11 +47,22 @@ func signsOf(kind string) (all []pattern) {
 }
 
 var (
-	stringSigns = signsOf("string") // every SET looks at these
+	stringSigns = signsOf("string")
+	stringEnds  = lastBytes(stringSigns) // every SET looks at these
 	otherSigns  = map[string][]pattern{
 		"list": signsOf("list"), "hash": signsOf("hash"), "set": signsOf("set"), "zset": signsOf("zset"), "stream": signsOf("stream"),
 	}
 )
+
+// lastBytes returns the bytes that a key which matches may end with.
+func lastBytes(patterns []pattern) (ends [256]bool) {
+	for _, p := range patterns {
+		for b := range ends {
+			ends[b] = ends[b] || p.suffix == "" || int(p.suffix[len(p.suffix)-1]) == b
+		}
+	}
+	return ends
+}
 
 func matchesAny(patterns []pattern, key string) bool {
 	for i := range patterns {
@@ -67,6 +78,8 @@ func (b *inbox) Wrote(db int, key []byte, kind string) {
 	signs := stringSigns
 	if kind != "string" {
 		signs = otherSigns[kind]
+	} else if len(key) == 0 || !stringEnds[key[len(key)-1]] {
+		return
 	}
 	if sign := matchesAny(signs, resp.Shared(key)); sign || kind == "list" || kind == "stream" {
 		b.add(db, key, kind, sign)

@@ -19,7 +19,7 @@ var leases = &library{
 		}}
 	},
 	decode:  decodeAny,
-	actions: usualActions,
+	actions: usualActions, edit: editWhole,
 	requeue: func(q *Queue, e element) (push, string) { return push{key: q.Key, command: "LPUSH", body: e.text}, "" },
 }
 

@@ -28,10 +28,12 @@ type library struct {
 	reads func(q *Queue, e element) [][]any
 	// log returns a job's log.
 	log func(c *client, j *Job) ([]string, error)
-	// outcome reads a job that has ended from the results that the library keeps apart from its queues. It returns
-	// nil if there is none. Unless it is nil itself, noOutcome says why that may be.
-	outcome   func(c *client, id string) (*Job, error)
+	// outcome decodes a result, if the failed and completed jobs are in a resultStore. noOutcome says why a job may have none.
+	outcome   func(c *client, e element) (*Job, error)
 	noOutcome string
+	// relative reads one job of a flow. Its name is the queue's prefix and its ID.
+	relative   func(c *client, name string) (kin, error)
+	schedulers func(c *client) ([]Scheduler, error)
 	// inspect sets Paused and ReadOnly.
 	inspect func(c *client, q *Queue) error
 	// workers returns the workers that serve a queue.
@@ -48,6 +50,10 @@ type library struct {
 	runWarning   string // of RunNow
 	// requeue says how lua/plain.lua retries or runs a job. It may refuse with a reason.
 	requeue func(q *Queue, e element) (to push, refusal string)
+	// noRetry says why failed jobs cannot be retried.
+	noRetry string
+	// edit returns what a Retry stores for a job with other data. With requeue, that is the element's new text.
+	edit func(c *client, e element, data string) (string, error)
 	// queueOf returns the queue of a job in a shared place. A library needs it to have actions there.
 	queueOf func(job string) string
 	// deleting and retrying return the review of a Delete and of a Retry. They may be nil.
@@ -57,7 +63,7 @@ type library struct {
 }
 
 // usualActions are those of a library that has them all.
-var usualActions = map[State][]Action{Waiting: {Delete}, Delayed: {RunNow, Delete}, Failed: {Retry, Delete}}
+var usualActions = map[State][]Action{Waiting: {Delete}, Delayed: {RunNow, Delete}, Deferred: {Delete}, Failed: {Retry, Delete}}
 
 // libraries are those that have signs.
 var libraries = []*library{huey, rq, celery, sidekiq, bullMQ, bull, beeQueue, asynq, dramatiq, arq, saq, taskiq, streaq, laravel}

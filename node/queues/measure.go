@@ -57,7 +57,7 @@ func (q *Queue) measure(c *client, known *census) error {
 			continue
 		case err == nil:
 			*q.number(state) = &total
-		case !denied(err):
+		case !denied(err) && err != errUncounted:
 			return err
 		}
 		if p[0].read != nil {
@@ -73,13 +73,17 @@ func (q *Queue) measure(c *client, known *census) error {
 		workers, err := q.library.workers(c, q, known)
 		if err == nil {
 			q.Workers = new(int64(len(workers)))
-		} else if !replied(err) {
+		} else if !replied(err) && !errors.Is(err, ErrUnsupported) {
 			return err
 		}
 	}
 	q.offerActions()
+	q.Editable, q.Schedules = q.library.edit != nil && slices.Contains(q.Actions[Failed], Retry), q.library.schedulers != nil
 	if q.Key != "" {
 		q.measureFlow(c, busy)
+		if err := q.measureLimit(c); err != nil {
+			return err
+		}
 	}
 	q.measureOverdue(c)
 	if known != nil {

@@ -3,6 +3,7 @@ package queues
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +19,7 @@ var (
 	labels      = []string{"db", "library", "queue"}
 	jobsDesc    = prometheus.NewDesc("trivet_queue_jobs", "Jobs in recognized queues, by state. Leader only.", append([]string{"state"}, labels...), nil)
 	oldestDesc  = prometheus.NewDesc("trivet_queue_oldest_seconds", "Age of the first waiting or overdue job; 0 if there is none. Leader only.", labels, nil)
+	limitDesc   = prometheus.NewDesc("trivet_queue_limit_ratio", "Fraction of its limit on waiting jobs or bytes that a queue has reached. Leader only.", labels, nil)
 	addedDesc   = prometheus.NewDesc("trivet_queue_added_total", "Jobs that entered the waiting state. Leader only.", labels, nil)
 	removedDesc = prometheus.NewDesc("trivet_queue_removed_total", "Jobs that left the waiting state. Leader only.", labels, nil)
 )
@@ -32,7 +34,7 @@ const scrapeTime = 5 * time.Second
 // prometheus.Collector. Do returns a new connection, or nil where there is nothing to show.
 //
 // If there are too many queues, each scrape looks at those that the last one has shown and at the next page of all.
-// It shows those with the longest wait.
+// It shows those near a limit, and those with the longest wait.
 type Collector struct {
 	Do     func() Do
 	finder Finder
@@ -44,7 +46,7 @@ type Collector struct {
 
 // Describe implements prometheus.Collector.
 func (*Collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{jobsDesc, oldestDesc, addedDesc, removedDesc} {
+	for _, d := range []*prometheus.Desc{jobsDesc, oldestDesc, limitDesc, addedDesc, removedDesc} {
 		ch <- d
 	}
 }
@@ -66,6 +68,9 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		}
 		if q.Oldest != nil {
 			ch <- prometheus.MustNewConstMetric(oldestDesc, prometheus.GaugeValue, *q.Oldest, names...)
+		}
+		if q.Limit != nil {
+			ch <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, q.Limit.Used, names...)
 		}
 		if q.Key != "" {
 			ch <- prometheus.MustNewConstMetric(addedDesc, prometheus.CounterValue, q.added, names...)
@@ -93,11 +98,19 @@ func (c *Collector) choose(conn *client) (all []Queue) {
 	}
 	findings := map[string]finding{}
 	for i, q := range page.queues() {
-		if !q.unknown() && q.measure(conn, nil) == nil {
+		if conn.db = q.DB; q.unknown() && (q.measureLimit(conn) != nil || q.Limit == nil) {
+			continue
+		}
+		if q.measure(conn, nil) == nil {
 			all, findings[q.ID] = append(all, q), page.found[i]
 		}
 	}
-	wait := func(q Queue) float64 { return *cmp.Or(q.Oldest, new(float64)) }
+	wait := func(q Queue) float64 {
+		if q.Limit != nil && q.Limit.Used >= nearLimit {
+			return math.Inf(1)
+		}
+		return *cmp.Or(q.Oldest, new(float64))
+	}
 	slices.SortFunc(all, func(a, b Queue) int { return cmp.Or(cmp.Compare(wait(b), wait(a)), cmp.Compare(a.ID, b.ID)) })
 	all, shown = all[:min(len(all), maxShown)], nil
 	for _, q := range all {

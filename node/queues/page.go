@@ -63,7 +63,7 @@ type Query struct {
 type Page struct {
 	Jobs    []Job  `json:"jobs"`
 	Next    string `json:"next"`    // "" after the last page. Earlier pages can be short or empty
-	Total   int64  `json:"total"`   // jobs in the state, without the filter
+	Total   int64  `json:"total"`   // jobs in the state, without the filter; -1 for the results of huey and Celery, which are in no order
 	Scanned int64  `json:"scanned"` // jobs that this call has looked at
 }
 
@@ -81,7 +81,9 @@ func (q *Queue) Page(ctx context.Context, conn Conn, query Query) (Page, error) 
 	c := q.open(ctx, conn)
 	defer c.leave()
 	w, total, err := q.walk(c, query.State, query.Cursor)
-	if err == nil && query.Cursor == "" && query.Offset > 0 {
+	if total < 0 && query.Cursor == "" && query.Offset > 0 {
+		err = errorf(ErrInvalid, "these jobs are in no order, so use a cursor in place of an offset")
+	} else if err == nil && query.Cursor == "" && query.Offset > 0 {
 		err = w.skip(query.Offset)
 	}
 	if err != nil {
@@ -101,7 +103,7 @@ func (q *Queue) Page(ctx context.Context, conn Conn, query Query) (Page, error) 
 		}
 	}
 	batch := count + 1 // one more tells whether there is a next page
-	if query.Filter != (Filter{}) {
+	if query.Filter != (Filter{}) || total < 0 {
 		batch = maxBatch
 	}
 	page.Next, page.Scanned, err = q.scan(w, query.State, batch, func(e element, j *Job) bool {
@@ -127,6 +129,9 @@ func (q *Queue) walk(c *client, s State, cursor string) (*walker, int64, error) 
 		return nil, 0, err
 	}
 	total, err := q.places[s].count(c)
+	if err == errUncounted {
+		total, err = -1, nil
+	}
 	return &walker{c: c, place: q.places[s], at: from}, total, err
 }
 
@@ -158,8 +163,8 @@ func (q *Queue) whyNotListed() string {
 // scan passes jobs to accept until it declines one, the walk ends, or a call's share of work is
 // done. It returns the cursor of the first job that was not accepted.
 func (q *Queue) scan(w *walker, s State, batch int, accept func(element, *Job) bool) (next string, scanned int64, _ error) {
-	at := w.at
-	for scanned < maxScanned && w.c.received < maxScannedBytes {
+	at, began := w.at, time.Now()
+	for scanned < maxScanned && (!w.place.uncounted() || time.Since(began) < time.Second) && w.c.received < maxScannedBytes {
 		found, err := w.next(batch)
 		if err != nil || len(found) == 0 {
 			return "", scanned, err
@@ -169,7 +174,7 @@ func (q *Queue) scan(w *walker, s State, batch int, accept func(element, *Job) b
 			return "", scanned, err
 		}
 		for i, e := range found {
-			if !accept(e, &jobs[i]) {
+			if belongs(e, &jobs[i], s) && !accept(e, &jobs[i]) {
 				return at.cursor(), scanned, nil
 			}
 			at = e.after
@@ -200,7 +205,11 @@ func (q *Queue) decodeAll(c *client, s State, found []element, strict bool) ([]J
 	for i, e := range found {
 		j := &jobs[i]
 		*j = Job{State: s, ID: e.id, Raw: e.text, Ref: refOf(e).String()}
-		decodeSafely(q.library.decode, c, e, j)
+		if e.holder == fromResults {
+			decodeSafely(decodeResult, c, e, j)
+		} else {
+			decodeSafely(q.library.decode, c, e, j)
+		}
 		if err := c.failure; err != nil && (!replied(err) || strict && denied(err)) {
 			return nil, err
 		}
@@ -234,7 +243,11 @@ func (q *Queue) jobs(c *client, s State, n int) ([]Job, error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, jobs...)
+		for i, j := range jobs {
+			if belongs(found[i], &j, s) {
+				all = append(all, j)
+			}
+		}
 	}
 	return all, nil
 }
@@ -266,6 +279,9 @@ func (q *Queue) Job(ctx context.Context, conn Conn, s State, name string) (Job, 
 		if j.Log, err = q.library.log(c, &j); err != nil && !replied(err) {
 			return Job{}, err
 		}
+	}
+	if j.Flow, err = q.flow(c, j.ID); err != nil && !replied(err) {
+		return Job{}, err
 	}
 	return j, nil
 }

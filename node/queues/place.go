@@ -17,6 +17,8 @@ type source struct {
 	newest bool   // jobs are listed newest first, and are acted on oldest first
 	held   bool   // its jobs wait for other jobs, so they cannot run now
 
+	results *resultStore // if it has the results of jobs in any state
+
 	// due returns when the library should move an element on, in Unix seconds. It is nil unless jobs wait for a time.
 	due func(e element) float64
 

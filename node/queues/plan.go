@@ -33,6 +33,8 @@ type Request struct {
 	To    *Queue `json:"-"`               // for Move, from [Finder.Destination]
 
 	Parents Parents `json:"parents,omitempty"` // for Delete
+	// NewData replaces the data of one job that is retried. It is JSON text, in the form of [Job.Data].
+	NewData string `json:"data,omitempty"`
 }
 
 // A Plan is an action whose jobs are counted, for the user to confirm. Its steps touch no other
@@ -167,6 +169,8 @@ func (q *Queue) allows(r Request) error {
 	switch {
 	case verbs[r.Action] == "":
 		return errorf(ErrInvalid, "action %q: use retry, delete, run, move, pause or resume", r.Action)
+	case r.Action == Retry && q.library != nil && q.library.noRetry != "":
+		return errorf(ErrUnsupported, "%s", q.library.noRetry)
 	case q.ReadOnly != "":
 		return errorf(ErrUnsupported, "%s", q.ReadOnly)
 	case (r.Action == Pause || r.Action == Resume) && q.unpausable != "":
@@ -185,6 +189,8 @@ func (q *Queue) allows(r Request) error {
 		return errorf(ErrInvalid, `parents is "delete" or "run", and only goes with the action delete`)
 	case r.Action != Move && r.To != nil:
 		return errorf(ErrInvalid, "only the action move has a destination")
+	case r.NewData != "" && (r.Action != Retry || named != 1):
+		return errorf(ErrInvalid, "new data go with the retry of one named job")
 	case r.Limit < 0:
 		return errorf(ErrInvalid, "the limit cannot be negative")
 	case named > maxNamed:

@@ -23,6 +23,8 @@ type Queue struct {
 	Failed  *int64 `json:"failed"`  // for good
 	// Completed counts the finished jobs that the library still keeps with the queue.
 	Completed *int64 `json:"completed"`
+	// Deferred counts those of the Delayed jobs that wait for other jobs.
+	Deferred *int64 `json:"deferred"`
 
 	In     *float64 `json:"in"`     // jobs a second that came to wait, over the last minute
 	Out    *float64 `json:"out"`    // and that were taken
@@ -32,11 +34,14 @@ type Queue struct {
 
 	Paused  *bool  `json:"paused"`
 	Workers *int64 `json:"workers"`
+	Limit   *Limit `json:"limit,omitempty"`
 
-	States   []State            `json:"states"`  // whose jobs can be listed
-	Actions  map[State][]Action `json:"actions"` // that the jobs of each state allow
-	Pausable bool               `json:"pausable"`
-	ReadOnly string             `json:"read_only,omitempty"` // why there are no actions
+	States    []State            `json:"states"`    // whose jobs can be listed
+	Actions   map[State][]Action `json:"actions"`   // that the jobs of each state allow
+	Editable  bool               `json:"editable"`  // a Retry may change the data
+	Schedules bool               `json:"schedules"` // its library records schedulers
+	Pausable  bool               `json:"pausable"`
+	ReadOnly  string             `json:"read_only,omitempty"` // why there are no actions
 
 	added, removed float64 // jobs, since the node knows the queue
 
@@ -49,6 +54,7 @@ type Queue struct {
 	hint    string // suggests other names for an absent queue
 	prefix  string // of keys that belong to the queue; "" if the library's owns knows them
 
+	resultsDB  *int   // see UseResultsIn
 	unlisted   bool   // it is a library's, but discovery has not found it
 	unpausable string // why Pausable is false although the library can pause
 }
@@ -72,16 +78,17 @@ const (
 	Failed  State = "failed"
 
 	Completed State = "completed"
+	Deferred  State = "deferred" // these are among the Delayed, too
 )
 
-var states = []State{Waiting, Running, Delayed, Failed, Completed}
+var states = []State{Waiting, Running, Delayed, Deferred, Failed, Completed}
 
 // ParseState returns the state with a name.
 func ParseState(name string) (State, error) {
 	if s := State(name); slices.Contains(states, s) {
 		return s, nil
 	}
-	return "", fmt.Errorf("state %q: use waiting, running, delayed, failed or completed", name)
+	return "", fmt.Errorf("state %q: use waiting, running, delayed, deferred, failed or completed", name)
 }
 
 // number returns where the number of a state is kept.
@@ -93,6 +100,8 @@ func (q *Queue) number(s State) **int64 {
 		return &q.Running
 	case Delayed:
 		return &q.Delayed
+	case Deferred:
+		return &q.Deferred
 	case Completed:
 		return &q.Completed
 	}
@@ -121,7 +130,10 @@ type Job struct {
 	Options    json.RawMessage `json:"options,omitempty"`
 	Progress   json.RawMessage `json:"progress,omitempty"`
 
-	stored string // the data before it is decoded, for a search in case that fails
+	Flow *Flow `json:"flow,omitempty"` // only [Queue.Job] reads it
+
+	foreign bool   // its result belongs to another queue
+	stored  string // the data before it is decoded, for a search in case that fails
 }
 
 // MaxRaw bounds Job.Raw, in bytes.

@@ -20,6 +20,9 @@ func (x *execution) reviews(c *client) (all []review, err error) {
 	if q.shares(r.State) {
 		all = append(all, &ownJobs{queue: q, request: r})
 	}
+	if r.NewData != "" {
+		all = append(all, editing{x})
+	}
 	switch {
 	case r.Action == Move:
 		x.move, err = newMove(c, q, r.To)

@@ -1,6 +1,8 @@
 package queues
 
 import (
+	"cmp"
+	"compress/zlib"
 	"encoding/base64"
 	"encoding/json"
 	"strconv"
@@ -17,6 +19,7 @@ var rq = &library{
 			Waiting:   inList(key, front),
 			Running:   several(at("rq:wip:"+name, front), at(key+":intermediate", front)),
 			Delayed:   several(inSorted("rq:scheduled:"+name).timed(byScore), inSorted("rq:deferred:"+name).held()),
+			Deferred:  inSorted("rq:deferred:" + name).held(),
 			Failed:    newestFirst("rq:failed:" + name),
 			Completed: newestFirst("rq:finished:" + name),
 		}}
@@ -24,6 +27,7 @@ var rq = &library{
 	ids: true, owns: hasPrefix("rq:"), decode: decodeRQ, reads: rqReads, workers: rqWorkers,
 	inspect: pausedBy(func(*Queue) string { return "rq:suspended" }),
 	actions: usualActions, script: rqLua, pauses: true, deleting: reviewDependents,
+	edit: editRQ, relative: rqRelative, schedulers: rqSchedulers,
 	pauseWarning: "RQ pauses and resumes all queues of a database together.",
 }
 
@@ -142,4 +146,66 @@ func rqWorkers(c *client, q *Queue, _ *census) (all []Worker, _ error) {
 		all = append(all, w)
 	}
 	return all, nil
+}
+
+func editRQ(c *client, e element, data string) (string, error) {
+	args, kwargs, err := arguments(data)
+	if err != nil {
+		return "", err
+	}
+	stored, err := c.text("HGET", "rq:job:"+e.text, "data")
+	if err != nil {
+		return "", err
+	}
+	var call []json.RawMessage
+	if text, _ := inflate(stored, maxSearched); json.Unmarshal([]byte(text), &call) != nil || len(call) != 4 {
+		return "", errorf(ErrUnsupported, "%v; RQ needs its JSONSerializer for that", errNotJSON)
+	}
+	var packed strings.Builder
+	z := zlib.NewWriter(&packed)
+	_, _ = z.Write(asJSON(append(call[:2], []byte(args), []byte(kwargs)))) // Close has the error
+	err = z.Close()
+	return packed.String(), err
+}
+
+var rqStates = map[string]State{
+	"queued": Waiting, "started": Running, "scheduled": Delayed, "deferred": Deferred, "finished": Completed, "failed": Failed, "stopped": Failed,
+}
+
+func rqRelative(c *client, id string) (k kin, _ error) {
+	f, err := c.texts("HMGET", "rq:job:"+id, "origin", "description", "status")
+	if err != nil || len(f) != 3 {
+		return k, err
+	}
+	k.Queue, k.ID, k.State = f[0], id, cmp.Or(rqStates[f[2]], State(f[2]))
+	k.Name, _, _ = strings.Cut(f[1], "(")
+	if k.parents, _, err = c.someMembers("rq:job:" + id + ":dependents"); err == nil {
+		k.children, k.More, err = c.someMembers("rq:job::" + id + ":dependencies")
+	}
+	return k, err
+}
+
+// rqSchedulers reads the jobs of the running "rq cron" processes.
+func rqSchedulers(c *client) (all []Scheduler, _ error) {
+	names, err := c.texts("ZRANGE", "rq:cron_schedulers", 0, maxSchedulers-1)
+	for _, name := range names {
+		stored, err := c.text("HGET", "rq:cron_scheduler:"+name, "cron_jobs")
+		if err != nil {
+			return nil, err
+		}
+		var jobs []struct {
+			Name, Cron string
+			Interval   float64
+			Function   string `json:"func_name"`
+			Queue      string `json:"queue_name"`
+			Next       string `json:"next_enqueue_time"`
+		}
+		_ = json.Unmarshal([]byte(stored), &jobs) // older versions record none
+		for _, j := range jobs {
+			if j.Queue == c.queue.Name {
+				all = append(all, Scheduler{ID: cmp.Or(j.Name, name), Job: j.Function, Cron: j.Cron, Every: j.Interval, Next: isoTime(j.Next)})
+			}
+		}
+	}
+	return all, err
 }

@@ -28,6 +28,8 @@ var (
 	dramatiqLua string
 	//go:embed lua/laravel.lua
 	laravelLua string
+	//go:embed lua/celery.lua
+	celeryLua string
 )
 
 // A push says where lua/plain.lua puts a job that it has removed.
@@ -58,7 +60,7 @@ func (x *execution) evaluate(c *client, jobs []element) ([]outcome, error) {
 	q, r := &x.queue, x.request
 	key, to := q.Key, ""
 	if len(jobs) > 0 {
-		key = x.place[jobs[0].after.source].key
+		key = cmp.Or(x.place[jobs[0].after.source].key, key)
 	}
 	if r.To != nil {
 		to = r.To.Key
@@ -131,6 +133,8 @@ func (x *execution) parentRule() Parents {
 // details returns job.details for a library's script.
 func (x *execution) details(e element, to push) []string {
 	switch {
+	case e.holder == fromResults:
+		return celeryResultAt(&x.queue, e)
 	case x.request.Action != Delete:
 		return to.register
 	case x.queue.library == sidekiq:
@@ -148,7 +152,7 @@ func (x *execution) describe(c *client, jobs []element) string {
 		j := Job{ID: e.id}
 		if l := x.queue.library; l.ids && !l.hidesIDs {
 			j.ID = e.text
-		} else {
+		} else if e.holder != fromResults {
 			decodeSafely(x.queue.library.decode, c, e, &j)
 		}
 		if j.ID != "" {
@@ -168,7 +172,8 @@ func (x *execution) destination(e element) (to push, refusal string) {
 	case r.Action == Move:
 		return x.move.push(e, x.place[e.after.source].part), ""
 	case r.Action != Delete && q.library.requeue != nil:
+		e.text = cmp.Or(x.edited, e.text)
 		return q.library.requeue(q, e)
 	}
-	return push{}, ""
+	return push{body: x.edited}, ""
 }

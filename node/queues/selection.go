@@ -98,7 +98,9 @@ func (q *Queue) selectAll(c *client, s State, p place, f Filter, limit int64, ta
 	for i, src := range p {
 		// The length at the start ends the walk even if producers are faster than it.
 		left, err := src.count(c)
-		if err != nil {
+		if err == errUncounted {
+			left = math.MaxInt64
+		} else if err != nil {
 			return err
 		}
 		w := walker{c: c, place: p[:i+1], at: position{source: i}}
@@ -136,13 +138,13 @@ func (q *Queue) filter(c *client, s State, f Filter, found []element) ([]element
 		}
 		found = slices.DeleteFunc(found, func(e element) bool { return busy[e.id] })
 	}
-	if f == (Filter{}) {
+	if f == (Filter{}) && !q.places[s].uncounted() {
 		return found, nil
 	}
 	jobs, err := q.decodeAll(c, s, found, true)
 	var matching []element
 	for i := range jobs {
-		if f.matches(found[i], &jobs[i]) {
+		if belongs(found[i], &jobs[i], s) && f.matches(found[i], &jobs[i]) {
 			matching = append(matching, found[i])
 		}
 	}
@@ -178,6 +180,17 @@ func (q *Queue) selectNamed(c *client, s State, p place, names []string, take fu
 
 // selectIDs removes from ids those that it finds.
 func (q *Queue) selectIDs(c *client, s State, p place, order []string, ids map[string]bool, take func(element)) error {
+	if p.uncounted() {
+		for _, id := range order {
+			if e, j, err := q.result(c, p, id); err != nil {
+				return err
+			} else if ids[id] && j.State == s {
+				take(e)
+				delete(ids, id)
+			}
+		}
+		return nil
+	}
 	if q.findsByID(s) {
 		for _, id := range order {
 			if !ids[id] {

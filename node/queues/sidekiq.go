@@ -23,7 +23,7 @@ var sidekiq = &library{
 		}
 	},
 	owns: hasPrefix("queue:"), decode: decodeSidekiq, workers: sidekiqWorkers,
-	actions: usualActions, requeue: requeueSidekiq,
+	actions: usualActions, requeue: requeueSidekiq, edit: editSidekiq,
 	queueOf:  func(job string) string { return jsonString(job, "queue") },
 	deleting: func(*execution) review { return &uniqueLocks{} },
 	format: &format{
@@ -261,4 +261,11 @@ func sidekiqWorkers(c *client, q *Queue, known *census) ([]Worker, error) {
 		}
 		return all, err
 	})
+}
+
+func editSidekiq(_ *client, e element, data string) (string, error) {
+	if data[0] != '[' {
+		return "", errorf(ErrInvalid, "the data of a Sidekiq job are a list of arguments")
+	}
+	return spliceJSON(e.text, data, "args")
 }

@@ -3,6 +3,7 @@ package queues
 import (
 	"cmp"
 	"context"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,7 +24,7 @@ const maxWorkers = 1000
 // ListWorkers returns up to 1000 workers of a queue, by name.
 func (q *Queue) ListWorkers(ctx context.Context, conn Conn) ([]Worker, error) {
 	if q.library == nil || q.library.workers == nil {
-		return nil, errorf(ErrUnsupported, "the workers of %s are not known: only BullMQ, RQ, Sidekiq and asynq record theirs", printable(q.Name))
+		return nil, errorf(ErrUnsupported, "the workers of %s are not known: trivet finds those of BullMQ, RQ, Sidekiq, asynq, huey and Celery", printable(q.Name))
 	}
 	c := q.open(ctx, conn)
 	defer c.leave()
@@ -40,9 +41,10 @@ type census struct {
 
 // A clientList is the result of one CLIENT LIST.
 type clientList struct {
-	named []connection
-	err   error
-	read  time.Time
+	named  []connection
+	takers map[string][]connection // by the escaped key that they take jobs from; nil if the server does not say
+	err    error
+	read   time.Time
 }
 
 // A process is a worker that serves several queues.
@@ -92,6 +94,8 @@ func (k *census) connections(c *client) ([]connection, error) {
 				conn.addr = strings.Clone(value)
 			case "db":
 				conn.db, _ = strconv.Atoi(value)
+			case "takes-from": // it follows those
+				k.clients.addTaker(conn, value)
 			}
 		}
 		if conn.name != "" {
@@ -99,4 +103,31 @@ func (k *census) connections(c *client) ([]connection, error) {
 		}
 	}
 	return k.clients.named, err
+}
+
+func (l *clientList) addTaker(conn connection, keys string) {
+	if l.takers == nil {
+		l.takers = map[string][]connection{}
+	}
+	for key := range strings.SplitSeq(keys, ",") {
+		if key != "" {
+			l.takers[strings.Clone(key)] = append(l.takers[key], conn)
+		}
+	}
+}
+
+// takers returns the connections that take jobs from a queue, for a library that keeps no record of its workers.
+func takers(c *client, q *Queue, known *census) (all []Worker, _ error) {
+	if _, err := known.connections(c); err != nil {
+		return nil, err
+	}
+	if known.clients.takers == nil || q.Key == "" {
+		return nil, errorf(ErrUnsupported, "the server does not say which clients take jobs from %s", printable(q.Name))
+	}
+	for _, conn := range known.clients.takers[url.QueryEscape(q.Key)] {
+		if conn.db == q.DB {
+			all = append(all, Worker{Name: cmp.Or(conn.name, conn.addr), Host: conn.addr})
+		}
+	}
+	return all, nil
 }

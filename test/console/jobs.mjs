@@ -290,6 +290,67 @@ test('a dead letter of dramatiq is retried, and a delayed job of Laravel runs', 
   await startsWith('u1')
 })
 
+test('a parent shows what it waits for, and its failed child is edited', async () => {
+  await run(['HSET', 'bull:shop:meta', 'version', 'bullmq:6.7.0'], ['ZADD', 'bull:shop:waiting-children', '1', 'a', '2', 'b'], ['ZADD', 'bull:shop:failed', '1', 'c'],
+    ['HSET', 'bull:shop:a', 'name', 'ship', 'data', '{}'], ['SADD', 'bull:shop:a:dependencies', 'bull:shop:b', `${hostile}:gone`],
+    ['HSET', 'bull:shop:b', 'name', 'pack', 'parentKey', 'bull:shop:a'], ['SADD', 'bull:shop:b:dependencies', 'bull:shop:c'],
+    ['HSET', 'bull:shop:c', 'name', 'pick', 'parentKey', 'bull:shop:b', 'data', '{"id":12345678901234567891,"shelf":"x"}'],
+    ['ZADD', 'bull:shop:repeat', `${Date.now()}`, 'nightly'], ['HSET', 'bull:shop:repeat:nightly', 'name', 'count', 'pattern', '0 3 * * *'])
+  await openQueue('bull:shop', 'bull:shop')
+  await tab('Deferred')
+  await startsWith('a')
+  await page.getByText('Show schedulers').click()
+  await see('0 3 * * *')
+  await rows().first().locator('summary').click()
+  await see('Depends on')
+  await atBothWidths('flow')
+  await page.getByRole('link', { name: 'pick c' }).click()
+  await see('Needed by')
+  await page.getByRole('link', { name: 'bull:shop' }).click()
+  await page.getByRole('navigation', { name: 'States' }).waitFor()
+  await rows().first().locator('summary').click()
+  await button('Edit and retry').click()
+  const field = page.getByLabel('Data, as JSON'), text = await field.inputValue()
+  await field.fill(text.replace('"x"', 'y'))
+  await button('Continue').click()
+  await see('are not JSON')
+  assert.match(faults.pop(), /400/)
+  await atBothWidths('edit')
+  await field.fill(text.replace('x', 'y'))
+  await button('Continue').click()
+  await confirm('Retry 1 failed job', 'Retry 1 job', 'Retried 1 job.')
+  assert.deepEqual(await run(['HGET', 'bull:shop:c', 'data']), ['{"id":12345678901234567891,"shelf":"y"}'])
+})
+
+test('a limit is set and removed', async () => {
+  await openQueue('bull:shop', 'bull:shop')
+  for (const [jobs, outcome] of [['1', '100 % of 1 job'], ['', 'none']]) {
+    await button('Limit').click()
+    await page.getByRole('dialog').getByLabel('Waiting jobs').fill(jobs)
+    await atBothWidths('limit')
+    await confirm('Limit bull:shop', 'Set limit', `Limit: ${outcome}.`)
+    if (jobs) await see('near limit')
+  }
+})
+
+test('a failure of Celery is found in another database, and retried', async () => {
+  const result = { status: 'FAILURE', name: 'resize', args: [7], kwargs: {}, queue: 'images', traceback: 'Traceback (most recent call last):\n  File "tasks.py"\nOSError: no such image' }
+  await run(['SADD', '_kombu.binding.images', 'images\x06\x16\x06\x16images'], ['SET', 'celery-task-meta-t1', JSON.stringify(result)], ['MOVE', 'celery-task-meta-t1', '5'])
+  await openQueue('celery images', 'images')
+  await tab('Failed')
+  await see('0 failed jobs among the stored results')
+  await button('Change').click()
+  await page.getByRole('spinbutton', { name: 'Database' }).fill('5')
+  await button('Use it').click()
+  await rows().first().locator('summary').click()
+  await see('tasks.py')
+  await atBothWidths('celery')
+  await button('Retry: resize t1').click()
+  await confirm('Retry 1 failed job', 'Retry 1 job', 'Retried 1 job.')
+  await tab('Waiting')
+  await startsWith('t1')
+})
+
 test('a long list of queues has pages, and the filter searches them all', async () => {
   const names = Array.from({ length: 450 }, (_, i) => `rq:queue:tenant${100 + i}`)
   await run(['SADD', 'rq:queues', ...names])

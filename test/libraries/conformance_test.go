@@ -25,6 +25,7 @@ import (
 // prints the library's own counts: a line of JSON for each queue. Some waiting jobs have "needle" in their data.
 //
 // A line may instead describe a job that has ended: its "job" ID, its "state", and a "text" in its result or stack trace.
+// It may name a "child" in its flow, or the job of a "scheduler". With "edit", the test retries it with that data, and sends a line.
 //
 // If it then prints "ready", the test deletes one delayed and one failed job, retries or runs the others, and sends
 // a line. The program checks the result, and prints the counts again.
@@ -36,7 +37,7 @@ type census struct {
 var censuses = []census{
 	{"huey", "RedisHuey RedisExpireHuey PriorityRedisHuey PriorityRedisExpireHuey RedisHuey+gzip RedisHuey+zlib RedisHuey+signed RedisExpireHuey+notify", pythonCensus},
 	{"rq", "DefaultSerializer JSONSerializer", pythonCensus},
-	{"celery", "plain colon rpc prefix prefix+colon+rpc", pythonCensus},
+	{"celery", "plain apart colon rpc prefix prefix+colon+rpc", pythonCensus},
 	{"dramatiq", "dramatiq shop", pythonCensus},
 	{"arq", "arq:queue mail", pythonCensus},
 	{"saq", "default eu:mail", pythonCensus},
@@ -133,7 +134,9 @@ func (c conformance) run(program, env []string) {
 		var q queues.Queue
 		var ended endedJob
 		if json.Unmarshal(lines.Bytes(), &ended) == nil && ended.Job != "" {
-			c.follow(ended)
+			if c.follow(ended); ended.Edit != nil {
+				fmt.Fprintln(in)
+			}
 		} else if json.Unmarshal(lines.Bytes(), &q) == nil {
 			want = append(want, q)
 		} else if lines.Text() == "ready" {
@@ -170,9 +173,14 @@ func (c conformance) compare(want []queues.Queue) []queues.Queue {
 		if c.compareCounts(byName, w); byName.Key == "" {
 			continue
 		}
+		_, err = c.conn.Do(c.Context(), "CONFIG", "SET", "queue-limits", w.Name+"=1024")
+		c.must(err)
 		byKey, err := finder.Of(c.Context(), c.conn.Do, 0, byName.Key)
 		c.must(err)
 		c.compareCounts(byKey, w)
+		if l := byKey.Limit; l == nil || int64(l.Used*1024) != *w.Waiting && (c.library != "arq" || l.Used == 0) { // arq's are all in one set
+			c.Errorf("%s has %d jobs, and the limit %+v", w.Name, *w.Waiting, l)
+		}
 		page, err := byKey.Page(c.Context(), c.conn, queues.Query{State: queues.Waiting, Filter: queues.Filter{Search: "needle", Data: true}})
 		if c.must(err); len(page.Jobs) != int(*w.Waiting) {
 			c.Errorf("%s: %d of %d jobs are found by their data", w.Name, len(page.Jobs), *w.Waiting)
@@ -186,7 +194,9 @@ func (c conformance) compare(want []queues.Queue) []queues.Queue {
 }
 
 func (c conformance) compareCounts(got, want queues.Queue) {
-	counts := func(q queues.Queue) []*int64 { return []*int64{q.Waiting, q.Running, q.Delayed, q.Failed, q.Completed} }
+	counts := func(q queues.Queue) []*int64 {
+		return []*int64{q.Waiting, q.Running, q.Delayed, q.Failed, q.Completed, q.Deferred}
+	}
 	for i, n := range counts(want) {
 		if have := counts(got)[i]; got.Library != c.library || n != nil && (have == nil || *have != *n) || got.Oldest != nil && *got.Oldest > 1800 {
 			text, _ := json.Marshal([]any{got, counts(want)})
@@ -212,13 +222,47 @@ func (c conformance) act(q queues.Queue, state queues.State, action queues.Actio
 	}
 }
 
-type endedJob struct{ Name, Job, State, Text string }
+type endedJob struct {
+	Name, Job, State, Text, Child, Scheduler string
+	Edit                                     json.RawMessage
+	Results                                  *int // their database
+	Workers                                  int
+}
 
 func (c conformance) follow(want endedJob) {
 	q, err := new(queues.Finder).Lookup(c.Context(), c.conn.Do, 0, "", want.Name)
 	c.must(err)
+	if want.Results != nil {
+		c.must(q.UseResultsIn(*want.Results))
+	}
 	j, err := q.Job(c.Context(), c.conn, "", want.Job)
 	if c.must(err); string(j.State) != want.State || !strings.Contains(string(j.Result)+j.Stack, want.Text) {
 		c.Errorf("got %+v, want %+v", j, want)
+	}
+	if flow, _ := json.Marshal(j.Flow); !strings.Contains(string(flow), want.Child) {
+		c.Errorf("the flow %s lacks %s", flow, want.Child)
+	}
+	if want.Workers > 0 && (q.Workers == nil || *q.Workers != int64(want.Workers)) {
+		c.Errorf("the queue does not have %d workers", want.Workers)
+	}
+	if want.Scheduler != "" {
+		all, err := q.Schedulers(c.Context(), c.conn)
+		if c.must(err); len(all) != 1 || all[0].Job != want.Scheduler || all[0].Cron != "0 3 29 2 *" || all[0].Next == 0 {
+			c.Errorf("schedulers: %+v", all)
+		}
+	}
+	if slices.Contains(q.States, j.State) {
+		all, err := q.Jobs(c.Context(), c.conn.Do, j.State, 100)
+		if c.must(err); !slices.ContainsFunc(all, func(other queues.Job) bool { return other.ID == j.ID }) {
+			c.Errorf("%s is not among the %d %s jobs", j.ID, len(all), j.State)
+		}
+	}
+	if want.Edit != nil {
+		plan, err := q.Plan(c.Context(), c.conn, queues.Request{Action: queues.Retry, State: queues.Failed, IDs: []string{j.ID}, NewData: string(want.Edit)})
+		c.must(err)
+		progress, err := plan.Step(c.Context(), c.conn)
+		if c.must(err); progress.Done != 1 {
+			c.Fatalf("edit: %+v", progress)
+		}
 	}
 }

@@ -63,7 +63,7 @@ export function ask({ title, text, warnings = [], fields = [], verb, danger, imm
   const form = h('form', { onsubmit: submit },
     h('h2', { id: 'asked' }, title), h('p', {}, text),
     warnings.map(warning => h('p', { class: 'notice late' }, warning)),
-    fields.map(({ label, ...field }) => h('label', {}, label, h('input', { required: true, autocomplete: 'off', ...field }))),
+    fields.map(({ label, ...field }) => h('label', {}, label, field.rows ? h('textarea', { required: true, ...field }, field.value) : h('input', { required: true, autocomplete: 'off', ...field }))),
     progress, problem, h('div', { class: 'buttons' }, cancel, confirm))
   const dialog = h('dialog', {
     'aria-labelledby': 'asked',

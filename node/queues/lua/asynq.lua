@@ -17,6 +17,9 @@ function act(job)
       write('DEL', unique)
     end
   else
+    if job.body ~= '' then
+      write('HSET', task, 'msg', job.body)
+    end
     write('HSET', task, 'state', 'pending', 'pending_since', nowMillis .. '000000')
     write('LPUSH', prefix .. 'pending', job.member)
   end

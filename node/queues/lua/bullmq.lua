@@ -210,6 +210,9 @@ function act(job)
   elseif not name then
     return NO_DATA
   elseif action == 'retry' then
+    if job.body ~= '' then
+      write('HSET', key, 'data', job.body)
+    end
     return retry(job, key, parent, bull.major >= 6 and priority or 0, options)
   else
     write('HSET', key, 'delay', 0)

@@ -13,6 +13,6 @@ function act(job)
   elseif string.find(message, '^{"queue_name": ?"[^"]*%.DQ"') then
     return 'it was rejected while it was delayed'
   end
-  write('HSET', waiting .. '.msgs', job.member, message)
+  write('HSET', waiting .. '.msgs', job.member, job.body ~= '' and job.body or message)
   write('RPUSH', waiting, job.member)
 end

@@ -36,6 +36,9 @@ function act(job)
   end
 
   write('HSET', key, 'status', 'queued', 'enqueued_at', nowISO)
+  if job.body ~= '' then
+    write('HSET', key, 'data', job.body)
+  end
   if action == 'retry' then
     write('HSET', key, 'started_at', '', 'ended_at', '')
     write('HDEL', key, 'exc_info')

@@ -1,16 +1,32 @@
 """The census program of Celery. The setup is its options."""
 
 from celery import Celery
-from census import SETUP, URL, report
+from celery.contrib.testing.worker import start_worker
+from census import SETUP, URL, edit, report
 from kombu import Exchange, Queue
 
 prefix = 'shop_' if 'prefix' in SETUP else ''
 options = {'global_keyprefix': prefix}
 if 'colon' in SETUP:
     options |= {'sep': ':', 'priority_steps': list(range(10))}
-app = Celery(broker=URL, backend='rpc://' if 'rpc' in SETUP else URL, broker_transport_options=options,
-             result_backend_transport_options={'global_keyprefix': prefix})
+results = 3 if 'apart' in SETUP else 0
+app = Celery(broker=URL, backend='rpc://' if 'rpc' in SETUP else f'{URL}/{results}', broker_transport_options=options,
+             result_extended=True, result_backend_transport_options={'global_keyprefix': prefix})
 app.conf.task_queues = [Queue('celery'), Queue('video', Exchange('media', 'topic'), 'video')]
+
+
+@app.task
+def shout(name):
+    return name.upper()
+
+
+if 'rpc' not in SETUP:
+    with start_worker(app, perform_ping_check=False):
+        task = shout.delay(1)
+        task.get(timeout=60, propagate=False)
+        edit(prefix + 'celery', task.id, ['done'], text='in shout', results=results, workers=1)
+        assert app.AsyncResult(task.id).get(timeout=60) == 'DONE'
+    report(prefix + 'celery', job=task.id, state='completed', text='DONE', results=results)
 for name in 'celery', 'video':
     sent = [app.send_task('greet', ['needle'], queue=name, **options)
             for options in ({}, {'priority': 4, 'compression': 'gzip'}, {'priority': 9, 'serializer': 'pickle'})]
@@ -19,13 +35,3 @@ for name in 'celery', 'video':
     with app.connection() as connection:
         report(prefix + name, waiting=connection.default_channel.queue_declare(name).message_count)
 report(prefix + '*', running=0)
-
-
-@app.task(store_eager_result=True)
-def shout(name):
-    return name.upper()
-
-
-if 'rpc' not in SETUP:
-    report(prefix + 'celery', job=shout.apply(['done']).id, state='completed', text='DONE')
-    report(prefix + 'celery', job=shout.apply([1]).id, state='failed', text='in shout')

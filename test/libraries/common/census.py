@@ -16,3 +16,9 @@ def await_actions():
     """Lets the test check the reports so far, and act on the jobs."""
     print('ready', flush=True)
     input()
+
+
+def edit(name, job, args, **more):
+    """Has the test retry a failed job with other arguments."""
+    report(name, job=job, state='failed', edit={'args': args, 'kwargs': {}}, **more)
+    input()

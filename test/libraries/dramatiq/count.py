@@ -1,7 +1,7 @@
 """The census program of dramatiq. The setup is its namespace."""
 
 import dramatiq
-from census import SETUP, URL, await_actions, report
+from census import SETUP, URL, await_actions, edit, report
 from dramatiq.brokers.redis import RedisBroker
 from dramatiq.results import Results
 from dramatiq.results.backends import RedisBackend
@@ -29,14 +29,16 @@ def work():
 
 for _ in range(3):
     greet.send('again')
+wrong = greet.send('wrong')
 work()
+edit(name, wrong.message_id, ['needle'])
 for _ in range(3):
     greet.send('needle')
 report(name, waiting=broker.do_qsize('mail'), failed=3)
 await_actions()
 broken = False
 work()
-assert sorted(ran) == ['again'] * 2 + ['needle'] * 3, ran
+assert sorted(ran) == ['again'] * 2 + ['needle'] * 4, ran
 assert not broker.client.keys('*.XQ*')
 greet.send_with_options(args=['later'], delay=3_600_000)
 report(name, waiting=0, running=0, failed=0, delayed=broker.do_qsize('mail'))

@@ -23,6 +23,7 @@ def greet(name):
 for _ in range(20):
     app.execute(greet.s('done'))
 app.storage.incr('visits')
+app.dequeue()
 for _ in range(3):
     greet('needle')
 for _ in range(2):
@@ -30,4 +31,4 @@ for _ in range(2):
 report('myshop', waiting=app.pending_count(), delayed=app.scheduled_count())
 for task, state, text in (greet.s('done'), 'completed', 'DONE'), (greet.s(1), 'failed', 'in greet'):
     app.execute(task)
-    report('myshop', job=task.id, state=state, text=text)
+    report('myshop', job=task.id, state=state, text=text, workers=1)

@@ -29,4 +29,9 @@ puts 'ready'
 $stdin.gets
 raise 'the jobs are not in their queue' unless Sidekiq::Queue.new('mail').size == 7
 
+Sidekiq::DeadSet.new.kill(JSON.dump(job.merge('jid' => 'wrong')))
+puts JSON.dump(name: [NAMESPACE, 'mail'].compact.join(':'), job: 'wrong', state: 'failed', edit: ['needle', 2**70])
+$stdin.gets
+raise 'the job has its old data' unless Sidekiq::Queue.new('mail').find_job('wrong').args == ['needle', 2**70]
+
 report

@@ -34,7 +34,13 @@ func main() {
 	worker.Shutdown()
 	fmt.Printf(`{"name":%q,"job":%q,"state":"completed","text":"DONE"}`+"\n", queue, id)
 	must(client.Enqueue(task))
+	id = must(client.Enqueue(asynq.NewTask("greet", []byte("[]"), asynq.Queue(queue)))).ID
 	must(inspector.ArchiveAllPendingTasks(queue))
+	fmt.Printf(`{"name":%q,"job":%q,"state":"failed","edit":["needle"]}`+"\n", queue, id)
+	must(fmt.Scanln())
+	if payload := must(inspector.GetTaskInfo(queue, id)).Payload; string(payload) != `["needle"]` {
+		log.Fatalf("the payload is %s", payload)
+	}
 	for _, delay := range []time.Duration{0, 0, 0, time.Hour, time.Hour} {
 		must(client.Enqueue(task, asynq.ProcessIn(delay)))
 	}

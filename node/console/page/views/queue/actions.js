@@ -37,24 +37,25 @@ const targetField = { label: 'Destination queue', name: 'to', spellcheck: 'false
  * @param {Queue} queue
  * @param {Request & Selection} request
  * @param {() => void} changed Called when jobs may have changed.
- * @param {{limited?: boolean, shared?: boolean}} [options] `limited` asks how many of the jobs to take.
- *   `shared` is for jobs of other queues, which Sidekiq keeps together with this one's.
+ * @param {{limited?: boolean, shared?: boolean, edit?: unknown}} [options] `limited` asks how many of the jobs to take.
+ *   `shared` is for jobs of other queues, which Sidekiq keeps together with this one's. `edit` is data to change first.
  * @returns {Action}
  */
-export function jobAction(queue, request, changed, { limited = false, shared = false } = {}) {
+export function jobAction(queue, request, changed, { limited = false, shared = false, edit } = {}) {
   /** @type {Record<string, string>} */
   const where = shared ? { name: `${queue.namespace ?? ''}*`, library: queue.library, db: `${queue.db}` } : { id: queue.id }
   const title = `${label(request.action, 'jobs')} in ${queue.name}`
   const fields = []
   if (request.action === 'move') fields.push(targetField)
+  if (edit !== undefined) fields.push({ label: 'Data, as JSON', name: 'data', rows: 12, spellcheck: 'false', value: JSON.stringify(edit, null, 2) })
   if (limited) fields.push(limitField)
   else if (request.action === 'move' && 'all' in request) fields.push({ ...limitField, required: false, placeholder: 'all' })
   return {
     title, fields, immediate: !fields.length, verb: fields.length ? 'Continue' : undefined,
     text: 'Nothing changes until you confirm the number of jobs.',
-    run: async ({ to, limit }, { signal, report }) => {
+    run: async ({ to, limit, data }, { signal, report }) => {
       report('Counting jobs…')
-      const plan = await makePlan(where, { ...request, ...defaults(request), to, limit: limit ? Number(limit) : undefined }, signal)
+      const plan = await makePlan(where, { ...request, ...defaults(request), to, data, limit: limit ? Number(limit) : undefined }, signal)
       return plan.count ? confirmJobs(request.action, plan, changed) : { title, text: 'There are no such jobs.' }
     },
   }

@@ -2,7 +2,7 @@
 
 import { request } from '../../api.js'
 
-/** @typedef {'waiting' | 'running' | 'delayed' | 'failed' | 'completed'} State */
+/** @typedef {'waiting' | 'running' | 'delayed' | 'deferred' | 'failed' | 'completed'} State */
 
 /**
  * @typedef {object} Queue A null number is not tracked by the library, or hidden from the user.
@@ -16,12 +16,16 @@ import { request } from '../../api.js'
  * @property {Partial<Record<State, string[]>>} actions
  * @property {string} [read_only] Why the queue has no actions.
  * @property {string} [denied] Why the user may not run its actions.
+ * @property {{pattern: string, max_jobs: number, max_bytes: number, used: number}} [limit]
+ * @property {boolean} editable
+ * @property {boolean} schedules
  * @property {boolean} pausable
  * @property {boolean | null} paused
  * @property {number | null} workers
  * @property {number | null} waiting
  * @property {number | null} running
  * @property {number | null} delayed
+ * @property {number | null} deferred
  * @property {number | null} failed
  * @property {number | null} completed
  * @property {number | null} in
@@ -49,8 +53,12 @@ import { request } from '../../api.js'
  * @property {unknown} [result]
  * @property {unknown} [progress]
  * @property {unknown} [options]
+ * @property {Flow} [flow]
  */
 
+/** @typedef {{parents?: Relative[], children?: Relative[], more?: number}} Flow */
+/** @typedef {{queue: string, queue_id: string, id: string, name: string, state: string} & Flow} Relative */
+/** @typedef {{id: string, job: string, cron?: string, zone?: string, every?: number, next: number}} Scheduler */
 /** @typedef {{search: string, group: string}} Filter */
 /** @typedef {{cursor?: string, offset?: number}} Position */
 /** @typedef {{next: string, total: number, scanned: number}} Scan */
@@ -62,12 +70,22 @@ import { request } from '../../api.js'
 /** @typedef {{done: number, gone: number, refused?: Record<string, number>, finished: boolean} & Relatives} Progress */
 
 /**
+ * Returns the database in which the user has said that a queue's results are, as a parameter.
+ * @param {unknown} id
+ * @returns {Record<string, string>}
+ */
+export function resultsOf(id) {
+  const db = localStorage.getItem(`results ${id}`)
+  return db ? { results_db: db } : {}
+}
+
+/**
  * @param {string} path
  * @param {Record<string, string | number | undefined>} params Empty ones are left out.
  * @param {AbortSignal} [signal]
  */
 function get(path, params, signal) {
-  const given = Object.entries(params).filter(([, value]) => value).map(([name, value]) => [name, `${value}`])
+  const given = Object.entries({ ...params, ...resultsOf(params.id) }).filter(([, value]) => value).map(([name, value]) => [name, `${value}`])
   return request('GET', `${path}?${new URLSearchParams(given)}`, undefined, signal)
 }
 
@@ -93,7 +111,10 @@ export const getJob = (id, state, job) => get('/queues/job', { id, state, job })
 export const getErrors = (id, cursor, signal) => get('/queues/errors', { id, cursor }, signal)
 
 /** @type {(queue: Record<string, string>, what: object, signal: AbortSignal) => Promise<Plan>} */
-export const makePlan = (queue, what, signal) => request('POST', `/api/queues/plans?${new URLSearchParams(queue)}`, what, signal)
+export const makePlan = (queue, what, signal) => request('POST', `/api/queues/plans?${new URLSearchParams({ ...queue, ...resultsOf(queue.id) })}`, what, signal)
 
 /** @type {(plan: Plan) => Promise<Progress>} */
 export const runPlan = plan => request('POST', `/api/queues/plans/${plan.plan}`)
+
+/** @type {(id: string) => Promise<{schedulers: Scheduler[]}>} */
+export const getSchedulers = id => get('/queues/schedulers', { id })

@@ -74,7 +74,8 @@ export class ErrorGroups {
     return h('section', { class: 'panel errors', 'data-key': 'errors', 'aria-labelledby': 'errors' },
       h('div', { class: 'title' },
         h('h3', { id: 'errors' }, 'Failures by error'),
-        h('span', { class: 'dim grow' }, `${plural(groups.length, 'error')} in ${next ? `the newest ${count(scanned)} of ` : ''}${plural(total, 'job')}`),
+        h('span', { class: 'dim grow' }, total < 0 ? `${plural(groups.length, 'error')} in ${next ? 'some of ' : ''}the stored results`
+          : `${plural(groups.length, 'error')} in ${next ? `the newest ${count(scanned)} of ` : ''}${plural(total, 'job')}`),
         more && h('button', { type: 'button', class: 'small', onclick: () => this.#showMore() }, 'Show more'),
         next && h('button', { type: 'button', class: 'small', onclick: () => this.#toggleScan() }, this.#scanning ? 'Stop grouping' : 'Group all jobs')),
       this.#error && h('p', { class: 'wrong', role: 'alert' }, this.#error),

@@ -2,8 +2,9 @@
 
 import { h } from '../../dom.js'
 import { ago, plural, span } from '../../format.js'
+import { jobLink } from './status.js'
 
-/** @import { Job, State } from './api.js' */
+/** @import { Job, Relative, State } from './api.js' */
 
 /** @param {unknown} value */
 const json = value => JSON.stringify(value, null, 2)
@@ -33,7 +34,7 @@ export function jobSummary(job, state) {
   return h('summary', {},
     job.name && h('strong', { class: 'line' }, job.name),
     job.id && h('code', { class: 'line' }, job.id),
-    !job.name && h('code', { class: 'line preview' }, job.raw.slice(0, 200) || '(empty)'),
+    !job.name && job.ref !== job.id && h('code', { class: 'line preview' }, job.raw.slice(0, 200) || '(empty)'),
     h('span', { class: 'dim' }, notes.join(' · ')),
     job.error && h('span', { class: 'line bad error' }, job.error.slice(0, 300)))
 }
@@ -54,7 +55,20 @@ export function jobDetails(job, problem) {
   ]
   return [
     problem && h('p', { class: 'wrong' }, problem),
-    h('dl', {}, parts.filter(([, text]) => text).map(([name, text]) =>
+    h('dl', {}, job.flow?.parents && h('div', { 'data-key': 'parents' }, h('dt', {}, 'Needed by'), h('dd', {}, tree(job.flow.parents))),
+      job.flow?.children && h('div', { 'data-key': 'children' }, h('dt', {}, 'Depends on'), h('dd', {}, tree(job.flow.children, job.flow.more))),
+      parts.filter(([, text]) => text).map(([name, text]) =>
       h('div', { 'data-key': name }, h('dt', {}, name), h('dd', {}, h('pre', { tabindex: '0' }, text))))),
   ]
 }
+
+/**
+ * @param {Relative[]} [jobs]
+ * @param {number} [more]
+ * @returns {unknown}
+ */
+const tree = (jobs = [], more = 0) => jobs.length + more > 0 && h('ul', { class: 'tree' },
+  jobs.map(({ state, name, id, queue, queue_id, children, more }) => h('li', {},
+    h('span', { class: `badge ${state}` }, state || 'gone'), ' ',
+    state ? h('a', { href: jobLink({ id: queue_id }, id) }, `${name} ${id}`) : id, h('span', { class: 'dim' }, ` ${queue}`), tree(children, more))),
+  more > 0 && h('li', { class: 'dim' }, plural(more, 'more job')))

@@ -47,12 +47,12 @@ export class JobList {
     const { pager } = this, stale = this.#stale
     this.#stale = false
     if (stale) this.errors?.load()
-    const inUse = pager.loading || pager.filtered || pager.number > 1 || this.#selected.size || this.#open.size ||
+    const inUse = pager.loading || pager.total < 0 || pager.filtered || pager.number > 1 || this.#selected.size || this.#open.size ||
       document.querySelector('dialog, .jobs:hover, .jobs:focus-within')
     if (!stale && inUse) return
     this.errors?.update(queue.failed)
     const loaded = pager.load()
-    if (!pager.filtered) await loaded // a search can take long, and draws itself
+    if (!pager.filtered && queue[pager.state] != null) await loaded // a search can take long, and draws itself
   }
 
   #closeAll() {
@@ -114,7 +114,7 @@ export class JobList {
    */
   #bulkActions(queue, actions) {
     const { state, filter, filtered, total } = this.pager, refs = [...this.#selected.values()]
-    if (!total) return null
+    if (!total || total < 0 && !this.pager.jobs.length) return null
     const selection = refs.length ? { refs } : { all: /** @type {const} */ (true), ...filter }
     const what = refs.length ? `${count(refs.length)} selected` : filtered ? 'all matches' : 'all'
     return h('div', { class: 'buttons' },
@@ -152,12 +152,14 @@ export class JobList {
       },
     }, text)
     let text = total ? `${plural(total, `${state} job`)}, ${state === 'failed' || state === 'completed' ? 'newest' : 'next'} first` : `No ${state} jobs.`
-    if (filtered && loading) text = `Searching… ${count(scanned)} of ${plural(total, 'job')}`
+    if (total < 0) text = loading ? 'Reading the stored results…' : `${plural(jobs.length, `${state} job`)} ${next || number > 1 ? 'on this page' : 'among the stored results'}, in no order`
+    else if (filtered && loading) text = `Searching… ${count(scanned)} of ${plural(total, 'job')}`
     else if (filtered && (next || number > 1)) text = `${plural(jobs.length, 'match', 'matches')} on this page`
     else if (filtered) text = `${plural(jobs.length, 'match', 'matches')} in ${plural(total, 'job')}`
     return h('div', { class: 'buttons', 'data-key': 'status' },
       h('span', { class: 'dim', 'aria-live': filtered && !loading ? 'polite' : 'off' }, error ? '' : text),
-      filtered && loading && small('Stop searching', () => this.pager.stop()),
+      total < 0 && !loading && small('Read again', () => this.pager.load()),
+      this.pager.searches && loading && small('Stop searching', () => this.pager.stop()),
       filter.group && small('Show all errors', () => this.#filter({ group: '' })),
       this.#selected.size > 0 && small('Clear selection', () => this.#selected.clear()))
   }
@@ -169,12 +171,15 @@ export class JobList {
    */
   #row(queue, job, actions) {
     const { state } = this.pager, open = this.#open.get(job.key), title = jobTitle(job)
+    const shared = Boolean(job.queue) && state !== 'waiting' && this.pager.total >= 0
     return [
       actions.length > 0 && this.#checkbox([job], `Select ${title}`),
       h('details', { 'data-key': `${this.#generation}`, ontoggle: (/** @type {Event & {target: HTMLDetailsElement}} */ event) => this.#toggle(job, event.target.open) },
-        jobSummary(job, state), open && [jobDetails(open.job ?? job, open.problem), h('p', {}, h('a', { href: jobLink(queue, job.id || job.ref) }, 'Link to this job'))]),
+        jobSummary(job, state), open && [jobDetails(open.job ?? job, open.problem), h('p', {}, h('a', { href: jobLink(queue, job.id || job.ref) }, 'Link to this job'), ' ',
+          queue.editable && state === 'failed' && job.data != null && button('Edit and retry', queue.denied,
+            jobAction(queue, { action: 'retry', state, refs: [job.ref] }, this.#changed, { shared, edit: job.data }), { class: 'small' }))]),
       h('div', { class: 'buttons' }, actions.map(action => button(label(action), queue.denied,
-        jobAction(queue, { action, state, refs: [job.ref] }, this.#changed, { shared: Boolean(job.queue) && state !== 'waiting' }),
+        jobAction(queue, { action, state, refs: [job.ref] }, this.#changed, { shared }),
         { class: 'small', 'aria-label': `${label(action)}: ${title}` }))),
     ]
   }
@@ -200,7 +205,7 @@ export class JobList {
 
   #pages() {
     const { pager } = this
-    if (pager.number === 1 && (!pager.next || pager.loading && pager.filtered)) return null
+    if (pager.number === 1 && (!pager.next || pager.loading && pager.searches)) return null
     const turn = (/** @type {() => void} */ go) => {
       if (pager.loading && pager.number > 1) return // the next cursor is not known yet
       this.#closeAll()
@@ -212,13 +217,13 @@ export class JobList {
     return h('nav', { class: 'pages', 'data-key': 'pages', 'aria-label': 'Pages' },
       step('First', pager.number > 1, () => pager.jump(1)),
       step('Previous', pager.number > 1, () => pager.back()),
-      pager.filtered ? h('span', {}, `Page ${count(pager.number)}`) : h('form', {
+      pager.searches ? h('span', {}, `Page ${count(pager.number)}`) : h('form', {
         onsubmit: (/** @type {Event & {target: HTMLFormElement}} */ event) => {
           event.preventDefault()
           turn(() => pager.jump(Number(event.target.page.value)))
         },
       }, h('label', {}, 'Page', h('input', { name: 'page', type: 'number', required: true, min: 1, max: pager.pages, value: pager.number }), `of ${count(pager.pages)}`)),
       step('Next', pager.next, () => pager.forward()),
-      !pager.filtered && step('Last', pager.next, () => pager.jump(pager.pages)))
+      !pager.searches && step('Last', pager.next, () => pager.jump(pager.pages)))
   }
 }

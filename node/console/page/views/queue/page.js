@@ -1,19 +1,22 @@
 // The page of one queue.
 
 import { h } from '../../dom.js'
+import { refusals } from '../../api.js'
 import { button } from '../../action.js'
 import { refresh } from '../../update.js'
 import { ago, count } from '../../format.js'
 import { table } from '../../table.js'
 import { label, queueAction } from './actions.js'
-import { getHistory, getQueue, getWorkers } from './api.js'
+import { getHistory, getQueue, getWorkers, resultsOf } from './api.js'
 import { charts } from './charts.js'
 import { JobList } from './joblist.js'
 import { jobFinder } from './jobpage.js'
+import { limitAction, limitText } from './limit.js'
+import { schedulerList } from './schedulers.js'
 import { badges, drain, firstState, link, oldest, rate, stateNames } from './status.js'
 
 /** @import { History, Queue, Worker } from './api.js' */
-/** @typedef {{queue: Queue, history: History, workers: Worker[], jobs: JobList | null}} QueuePage */
+/** @typedef {{queue: Queue, history: History, workers: Worker[], jobs: JobList | null, refused: Record<string, string>}} QueuePage */
 
 /** @type {JobList | null} It outlives a refresh, with its search and selection. */
 let current = null
@@ -38,29 +41,34 @@ export async function loadQueue(which, wanted) {
   if (address !== location.hash) throw new Error('The page has changed.') // nobody sees this, and current stays the new page's
   const state = queue.states.find(s => s === wanted) ?? firstState(queue)
   const jobs = current ??= state ? new JobList(queue.id, state) : null
-  const [history, { workers }] = await Promise.all([
+  const [refused, history, { workers }] = await Promise.all([
+    refusals({ limit: ['CONFIG', 'SET', 'queue-limits', '+'] }),
     getHistory(queue.id), showWorkers && queue.workers ? getWorkers(queue.id) : { workers: [] }, jobs?.update(queue),
   ])
-  return { queue, history, workers, jobs }
+  return { queue, history, workers, jobs, refused }
 }
 
 /** @param {QueuePage} page */
-export function renderQueue({ queue, history, workers, jobs }) {
+export function renderQueue({ queue, history, workers, jobs, refused }) {
   const toggle = queue.paused ? 'resume' : 'pause', state = jobs?.pager.state
   const facts = [['Workers', count(queue.workers)], ['In', rate(queue.in)], ['Out', rate(queue.out)], ['Oldest', oldest(queue)], ['Drains in', drain(queue)]]
+  if (queue.limit) facts.push(['Limit', limitText(queue)])
   return h('div', { class: 'queue', 'data-key': queue.id },
     h('p', {}, h('a', { href: '#/queues' }, '← All queues')),
     h('div', { class: 'title' },
       h('h2', { class: 'wrap grow' }, h('bdi', {}, queue.name), h('span', { class: 'dim' }, ` ${queue.library}${queue.db ? `, db ${queue.db}` : ''}`), badges(queue),
         queue.read_only && [' ', h('span', { class: 'badge' }, 'read-only')]),
+      Boolean(queue.key) && button('Limit', refused.limit, limitAction(queue)),
       queue.pausable && button(label(toggle, 'queue'), queue.denied, queueAction(queue, toggle))),
     queue.read_only && h('p', { class: 'notice wrap', 'data-key': 'read-only' }, h('strong', {}, 'No actions are available. '), `${queue.read_only}.`),
     h('dl', { class: 'facts', 'data-key': 'facts' }, facts.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value)))),
     charts(queue, history),
     Boolean(queue.workers) && workerList(workers),
+    queue.schedules && schedulerList(queue),
     jobFinder(queue),
     h('nav', { class: 'tabs', 'data-key': 'tabs', 'aria-label': 'States' }, queue.states.map(s =>
       h('a', { href: link(queue, s), 'aria-current': s === state && 'true' }, `${stateNames[s]} `, h('span', { class: 'dim' }, count(queue[s]))))),
+    queue.library === 'celery' && (state === 'failed' || state === 'completed') && resultsChooser(queue),
     h('div', { 'data-key': 'state' }, jobs ? jobs.render(queue) : h('p', { class: 'dim empty' }, 'The jobs of this queue cannot be listed.')))
 }
 
@@ -79,4 +87,18 @@ function workerList(workers) {
       refresh()
     },
   }, h('summary', {}, 'Show workers'), table('Workers', columns, workers, { empty: 'Loading…' }))
+}
+
+/** @param {Queue} queue */
+function resultsChooser(queue) {
+  const db = resultsOf(queue.id).results_db ?? queue.db
+  return h('p', { class: 'dim', 'data-key': 'results' }, `From Celery’s results in database ${db}. `, button('Change', undefined, {
+    title: 'Database of the results', text: 'It is the number at the end of Celery’s result_backend. This browser remembers it.', verb: 'Use it',
+    fields: [{ label: 'Database', name: 'db', type: 'number', min: 0, max: 15, value: db }],
+    run({ db }) {
+      localStorage.setItem(`results ${queue.id}`, `${Number(db)}`)
+      leave()
+      return `Reading results in database ${db}.`
+    },
+  }, { class: 'small' }))
 }

@@ -34,6 +34,9 @@ export class Pager {
 
   get filtered() { return Boolean(this.filter.search || this.filter.group) }
 
+  /** Whether the number of pages is unknown. */
+  get searches() { return this.filtered || this.total < 0 }
+
   get pages() { return Math.max(this.number, Math.ceil(this.total / pageSize)) }
 
   /** @param {Partial<Filter>} change */
@@ -87,9 +90,9 @@ export class Pager {
         scanned += page.scanned
         position = { cursor: page.next }
         Object.assign(this, { jobs, scanned, total: page.total, next: page.next, error: '' })
-        if (this.filtered) redraw()
+        if (this.searches) redraw()
       } while (this.next && jobs.length < pageSize)
-      if (!jobs.length && this.number > 1 && !this.filtered) return this.jump(1) // its jobs are gone
+      if (!jobs.length && this.number > 1 && !this.searches) return this.jump(1) // its jobs are gone
     } catch (error) {
       if (signal.aborted) return
       Object.assign(this, { jobs: [], next: '', error: /** @type {Error} */ (error).message })

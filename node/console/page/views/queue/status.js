@@ -6,7 +6,7 @@ import { count, span } from '../../format.js'
 /** @import { Queue, State } from './api.js' */
 
 /** @type {Record<State, string>} */
-export const stateNames = { waiting: 'Waiting', running: 'Running', delayed: 'Delayed', failed: 'Failed', completed: 'Completed' }
+export const stateNames = { waiting: 'Waiting', running: 'Running', delayed: 'Delayed', deferred: 'Deferred', failed: 'Failed', completed: 'Completed' }
 
 /**
  * @param {Queue} queue
@@ -15,7 +15,7 @@ export const stateNames = { waiting: 'Waiting', running: 'Running', delayed: 'De
 export const link = (queue, state) => `#/queues/${encodeURIComponent(queue.id)}${state ? `/${state}` : ''}`
 
 /**
- * @param {Queue} queue
+ * @param {{id: string}} queue
  * @param {string} job Its ID or ref.
  */
 export const jobLink = (queue, job) => `#/queues/job/${encodeURIComponent(queue.id)}/${encodeURIComponent(job)}`
@@ -34,7 +34,7 @@ export function firstState(queue) {
  * Returns why a queue's jobs are not being worked on.
  * @param {Queue} queue
  */
-export const flags = queue => [queue.paused ? 'paused' : '', queue.workers === 0 && queue.waiting ? 'no workers' : ''].filter(Boolean)
+export const flags = queue => [(queue.limit?.used ?? 0) > 0.8 ? 'near limit' : '', queue.paused ? 'paused' : '', queue.workers === 0 && queue.waiting ? 'no workers' : ''].filter(Boolean)
 
 /** @param {Queue} queue */
 export const badges = queue => flags(queue).map(flag => [' ', h('span', { class: 'badge candidate' }, flag)])

@@ -1,0 +1,126 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/jobs"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/queues"
+)
+
+func limitCommand() *cobra.Command {
+	c, format, change := &admin.Client{}, &display.Format{}, limitChange{}
+	cmd := &cobra.Command{
+		Use: "limit [QUEUE]", Short: "Limit a queue's waiting jobs, or list the limits",
+		Long: `Limit the waiting jobs of a queue, or of each queue that matches a pattern. At
+the limit its producers get the error QUEUEFULL, and clients on a worker's host
+at 125 % of it. Workers go on, and nothing stored is dropped. Without QUEUE, list
+the limits; the first that matches a queue applies.`,
+		Example: "  trivet limit bull:mail --jobs 100000\n  trivet limit 'bull:*' --jobs 10000 --bytes 500mb\n  trivet limit bull:mail --remove",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := change.parse(cmd, args); err != nil {
+				return usage.Wrap(err)
+			}
+			s, err := jobs.Connect(cmd.Context(), c)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			all, err := s.Limits(cmd.Context())
+			if err == nil && len(args) > 0 {
+				all, err = change.apply(cmd, s, all)
+			}
+			if err != nil {
+				return err
+			}
+			rows, data := display.Table{Header: []string{"QUEUE", "JOBS", "BYTES"}}, []map[string]any{}
+			for _, l := range all {
+				rows.Add(l.Pattern, orAny(l.Jobs, fmt.Sprint(l.Jobs)), orAny(l.Bytes, display.Bytes(float64(l.Bytes))))
+				data = append(data, map[string]any{"pattern": l.Pattern, "max_jobs": l.Jobs, "max_bytes": l.Bytes})
+			}
+			return format.Print(cmd.OutOrStdout(), data, rows)
+		},
+	}
+	addConnectionFlags(cmd, c)
+	addFormatFlag(cmd, format)
+	cmd.Flags().IntVar(&change.Jobs, "jobs", 0, "how many jobs may wait; 0 means any number (default: unchanged)")
+	cmd.Flags().StringVar(&change.size, "bytes", "", "their total `size`, such as 500mb; 0 means any (default: unchanged)")
+	cmd.Flags().BoolVar(&change.remove, "remove", false, "remove the limit")
+	return cmd
+}
+
+func orAny(limit int, text string) string {
+	if limit == 0 {
+		return "any"
+	}
+	return text
+}
+
+// A limitChange is what the arguments of "trivet limit" ask for.
+type limitChange struct {
+	fsm.QueueLimit
+	size   string
+	remove bool
+}
+
+func (c *limitChange) parse(cmd *cobra.Command, args []string) error {
+	sized := cmd.Flags().Changed("bytes")
+	sets := sized || cmd.Flags().Changed("jobs")
+	bytes, ok := input.Size(c.size)
+	switch {
+	case len(args) == 0 && !sets && !c.remove:
+		return nil
+	case len(args) == 0 || args[0] == "":
+		return errors.New("name a queue or a pattern")
+	case sets == c.remove:
+		return errors.New("use --jobs or --bytes to set a limit, or else --remove")
+	case sized && !ok || c.Jobs < 0:
+		return errors.New("--jobs takes 0 or more, and --bytes a size such as 500mb")
+	}
+	c.Bytes = int(bytes)
+	c.Pattern = spaces.ReplaceAllStringFunc(args[0], func(s string) string { return strings.Repeat("?", len(s)) })
+	return nil
+}
+
+// spaces separate the rules of the setting, so a pattern cannot have any.
+var spaces = regexp.MustCompile(`[\s\v\x85\pZ]`)
+
+// apply makes the change, and returns the new limits.
+func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []fsm.QueueLimit) ([]fsm.QueueLimit, error) {
+	same := func(l fsm.QueueLimit) bool { return l.Pattern == c.Pattern }
+	at := slices.IndexFunc(all, same)
+	if c.remove {
+		if at < 0 {
+			return nil, fmt.Errorf(`%q has no limit of its own; "trivet limit" lists them`, c.Pattern)
+		}
+		all, err := s.ChangeLimit(cmd.Context(), c.Pattern+"=")
+		if slices.ContainsFunc(all, same) {
+			err = fmt.Errorf("%q still has the limit of --queue-limits or the chart; remove it there, or override it with --jobs 0 --bytes 0", c.Pattern)
+		}
+		return all, err
+	}
+	if at >= 0 && !cmd.Flags().Changed("jobs") {
+		c.Jobs = all[at].Jobs
+	}
+	if at >= 0 && c.size == "" {
+		c.Bytes = all[at].Bytes
+	}
+	if !strings.ContainsAny(c.Pattern, "*?[") {
+		found, err := s.List(cmd.Context(), queues.ListQuery{})
+		if err == nil && found.Next == "" && !slices.ContainsFunc(found.Queues, func(q queues.Queue) bool { return q.Name == c.Pattern || q.Key == c.Pattern }) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "No queue is called %q yet. Check the name with \"trivet queues\".\n", c.Pattern)
+		}
+	}
+	return s.ChangeLimit(cmd.Context(), c.String())
+}

@@ -1,0 +1,96 @@
+package queues
+
+import (
+	"cmp"
+	"crypto/rand"
+	"crypto/sha1"
+	"encoding/json"
+	"fmt"
+	"strconv"
+)
+
+var celeryStates = map[string]State{"SUCCESS": Completed, "FAILURE": Failed, "REVOKED": Failed, "RETRY": Delayed, "PENDING": Waiting}
+
+// celeryOutcome reads the result backend. The task's name and arguments are there only with result_extended.
+func celeryOutcome(c *client, e element) (*Job, error) {
+	id, stored := e.id, e.text
+	var m struct {
+		Status, Traceback, Name, Queue string
+		Done                           string `json:"date_done"`
+		Result, Args, Kwargs           json.RawMessage
+	}
+	if _ = json.Unmarshal(serialized(stored), &m); m.Status == "" {
+		return nil, errorf(ErrUnsupported, "job %s has a result in a format that trivet cannot read; see Celery's result_serializer", printable(id))
+	}
+	j := &Job{State: cmp.Or(celeryStates[m.Status], Running), Name: m.Name, Queue: m.Queue, Stack: m.Traceback}
+	if m.Queue != "" && m.Queue != c.queue.local() { // which is a routing key, and need not be a name
+		j.foreign = c.hasOnce(c.queue.namespace + bindingPrefix + m.Queue)
+	}
+	if m.Args != nil {
+		j.Data = asJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})
+	}
+	switch j.State {
+	case Completed:
+		j.Result, j.FinishedAt = m.Result, isoTime(m.Done)
+	case Running, Waiting: // a task may set a state of its own
+		j.Progress = m.Result
+	default:
+		j.Error, j.FailedAt = cmp.Or(pythonError(m.Traceback), string(m.Result)), isoTime(m.Done)
+	}
+	return j, nil
+}
+
+// hasOnce reports whether a key is a set, and asks only once.
+func (c *client) hasOnce(key string) bool {
+	if c.sets == nil {
+		c.sets = map[string]bool{}
+	}
+	if _, known := c.sets[key]; !known {
+		c.sets[key], _ = c.has("set", key) // c.failure has the error
+	}
+	return c.sets[key]
+}
+
+// requeueCelery makes a message of protocol 2 from a task's result.
+func requeueCelery(q *Queue, e element) (push, string) {
+	var m struct {
+		Status, Name, Queue string
+		Args, Kwargs        json.RawMessage
+	}
+	switch err := json.Unmarshal([]byte(e.text), &m); {
+	case err != nil:
+		return push{}, `its result is not JSON; set Celery's result_serializer to "json"`
+	case m.Status == "REVOKED":
+		return push{}, "it was revoked, so workers would discard it"
+	case m.Name == "" || m.Args == nil || m.Kwargs == nil:
+		return push{}, "Celery has not stored its name and arguments; set result_extended = True"
+	case m.Queue != q.local():
+		return push{}, "its routing key is not the name of this queue"
+	}
+	type object = map[string]any
+	message := asJSON(object{
+		"body": []byte(asJSON([]any{m.Args, m.Kwargs, object{}})), "content-type": "application/json", "content-encoding": "utf-8",
+		"headers": object{"lang": "py", "task": m.Name, "id": e.id, "root_id": e.id, "retries": 0, "origin": "trivet"},
+		"properties": object{
+			"correlation_id": e.id, "delivery_tag": rand.Text(), "delivery_mode": 2, "priority": 0, "body_encoding": "base64",
+			"delivery_info": object{"exchange": "", "routing_key": m.Queue},
+		},
+	})
+	return push{key: q.Key, command: "LPUSH", body: string(message)}, ""
+}
+
+// celeryResultAt returns the details for lua/celery.lua.
+func celeryResultAt(q *Queue, e element) []string {
+	key := q.places[Failed][e.after.source].results.prefix + e.id
+	return []string{key, fmt.Sprintf("%x", sha1.Sum([]byte(e.text))), strconv.Itoa(*cmp.Or(q.resultsDB, &q.DB)), strconv.Itoa(q.DB)}
+}
+
+// celeryRetries is the review of Celery tasks that are to be retried.
+type celeryRetries struct{}
+
+func (celeryRetries) admit(_ *client, batch []element) ([]element, error) { return batch, nil }
+
+func (celeryRetries) conclude(_ *client, p *Plan) error {
+	p.warn("A task runs again alone: Celery does not store its chain, chord, callbacks or options.")
+	return nil
+}

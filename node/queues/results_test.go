@@ -1,0 +1,73 @@
+package queues_test
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/trivetdb/trivet/node/queues"
+	"github.com/trivetdb/trivet/test/random"
+)
+
+// Among many results and other keys, each failure of a queue is listed once and retried once.
+func testResults(s server) {
+	s.run("SADD _kombu.binding.a a::a", "SADD _kombu.binding.b b::b")
+	_, err := s.conn.Do(s.Context(), "EVAL", `for i = 1, 8000 do
+		redis.call('SET', 'other' .. i, 1)
+		redis.call('SET', 'celery-task-meta-' .. i, string.format('{"status":"%s","name":"t","args":[],"kwargs":{},"queue":"%s"}',
+			i % 5 == 0 and 'FAILURE' or 'SUCCESS', i % 2 == 0 and 'a' or 'b'))
+	end`, 0)
+	s.check(err)
+	q, g, seen, listed := s.queue("a"), random.New(s.T), map[string]bool{}, 0
+	for cursor, more := "", true; more; more = cursor != "" {
+		page, err := q.Page(s.Context(), s.conn, queues.Query{State: queues.Failed, Cursor: cursor, Count: 1 + g.IntN(100)})
+		s.check(err)
+		for _, j := range page.Jobs {
+			seen[j.ID], listed = true, listed+1
+		}
+		cursor = page.Next
+	}
+	s.equal(fmt.Sprint(len(seen), listed), "800 800")
+	plan, err := q.Plan(s.Context(), s.conn, queues.Request{Action: queues.Retry, State: queues.Failed, All: true})
+	s.check(err)
+	s.run(`SET celery-task-meta-10 {"status":"SUCCESS"}`)
+	for progress := (queues.Progress{}); !progress.Finished; {
+		progress, err = plan.Step(s.Context(), s.conn)
+		s.check(err)
+	}
+	s.equal(s.run("LLEN a")+" "+s.run("LLEN b"), "799 0")
+}
+
+// A scan may take longer than a request may wait.
+func testSlowScan(s server) {
+	_, err := s.conn.Do(s.Context(), "EVAL", "for i = 1, 10000 do redis.call('SET', i, 1) end redis.call('LPUSH', 'huey.redis.a', 1)", 0)
+	s.check(err)
+	scanning := func(then func()) queues.Do {
+		return func(ctx context.Context, args ...any) (any, error) {
+			if args[0] == "SCAN" {
+				defer then()
+			}
+			return s.without("QUEUE LIST").conn.Do(context.WithoutCancel(ctx), args...)
+		}
+	}
+	catalog := queues.NewCatalog(func() queues.Do { return scanning(func() { time.Sleep(300 * time.Millisecond) }) })
+	for _, options := range [][]string{{"NAME", "a"}, nil} {
+		v, err := catalog.Answer(s.Context(), options, nil)
+		s.check(err)
+		s.equal(len(v.Elems) > 0, options != nil)
+	}
+	finder := new(queues.Finder)
+	for range 200 {
+		ctx, cancel := context.WithCancel(s.Context())
+		pages := 0
+		all, _ := finder.Find(ctx, scanning(func() {
+			if pages++; pages == 3 {
+				cancel()
+			}
+		}))
+		if cancel(); len(all) == 1 {
+			return
+		}
+	}
+	s.Error("the scan never ends")
+}
