@@ -119,6 +119,10 @@ func TestMemory(t *testing.T) {
 	if got["TRIVET_MAX_MEMORY"] != "100mb" {
 		t.Errorf("server.maxMemory: %v", got)
 	}
+	got = env(t, objects(t, mustRender(t, `server: {queueLimits: {mail: {jobs: 2000000}, "bull:*": {bytes: 64mb}}}`))["StatefulSet/trivet"])
+	if got["TRIVET_QUEUE_LIMITS"] != "bull:*=0/64mb mail=2000000/0" {
+		t.Errorf("server.queueLimits: %v", got)
+	}
 }
 
 // TestMaxLevel holds the cluster's level back, also at 0.

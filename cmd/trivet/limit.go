@@ -14,7 +14,6 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/jobs"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/queues"
 )
 
@@ -69,7 +68,7 @@ func orAny(limit int, text string) string {
 
 // A limitChange is what the arguments of "trivet limit" ask for.
 type limitChange struct {
-	fsm.QueueLimit
+	jobs.Limit
 	size   string
 	remove bool
 }
@@ -97,8 +96,8 @@ func (c *limitChange) parse(cmd *cobra.Command, args []string) error {
 var spaces = regexp.MustCompile(`[\s\v\x85\pZ]`)
 
 // apply makes the change, and returns the new limits.
-func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []fsm.QueueLimit) ([]fsm.QueueLimit, error) {
-	same := func(l fsm.QueueLimit) bool { return l.Pattern == c.Pattern }
+func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []jobs.Limit) ([]jobs.Limit, error) {
+	same := func(l jobs.Limit) bool { return l.Pattern == c.Pattern }
 	at := slices.IndexFunc(all, same)
 	if c.remove {
 		if at < 0 {
@@ -106,9 +105,12 @@ func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []fsm.Queue
 		}
 		all, err := s.ChangeLimit(cmd.Context(), c.Pattern+"=")
 		if slices.ContainsFunc(all, same) {
-			err = fmt.Errorf("%q still has the limit of --queue-limits or the chart; remove it there, or override it with --jobs 0 --bytes 0", c.Pattern)
+			err = fmt.Errorf("%q now has only the limit of --queue-limits or the chart; remove it there, or override it with --jobs 0 --bytes 0", c.Pattern)
 		}
 		return all, err
+	}
+	if at < 0 { // it starts from the pattern that it overrides
+		at = slices.IndexFunc(all, func(l jobs.Limit) bool { return jobs.Covers(l, c.Pattern) })
 	}
 	if at >= 0 && !cmd.Flags().Changed("jobs") {
 		c.Jobs = all[at].Jobs
@@ -116,10 +118,13 @@ func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []fsm.Queue
 	if at >= 0 && c.size == "" {
 		c.Bytes = all[at].Bytes
 	}
-	if !strings.ContainsAny(c.Pattern, "*?[") {
-		found, err := s.List(cmd.Context(), queues.ListQuery{})
-		if err == nil && found.Next == "" && !slices.ContainsFunc(found.Queues, func(q queues.Queue) bool { return q.Name == c.Pattern || q.Key == c.Pattern }) {
-			fmt.Fprintf(cmd.ErrOrStderr(), "No queue is called %q yet. Check the name with \"trivet queues\".\n", c.Pattern)
+	matches := func(q queues.Queue) bool { return jobs.Covers(c.Limit, q.Name) || jobs.Covers(c.Limit, q.Key) }
+	found, _ := s.List(cmd.Context(), queues.ListQuery{}) // it only serves the warnings
+	if i := slices.IndexFunc(found.Queues, matches); i < 0 && found.Next == "" {
+		fmt.Fprintf(cmd.ErrOrStderr(), "No queue matches %q yet. Check the name with \"trivet queues\".\n", c.Pattern)
+	} else if i >= 0 && !strings.Contains(c.Pattern, "*") {
+		if l := found.Queues[i].Limit; l != nil && l.Pattern != c.Pattern && !strings.Contains(l.Pattern, "*") {
+			return nil, fmt.Errorf("this queue has a limit under the name %q; change that one", l.Pattern)
 		}
 	}
 	return s.ChangeLimit(cmd.Context(), c.String())

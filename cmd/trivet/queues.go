@@ -77,7 +77,7 @@ func queueStatus(q queues.Queue) string {
 		words = append(words, "paused")
 	}
 	if q.Limit != nil {
-		words = append(words, fmt.Sprintf("%d%%-full", int(100*q.Limit.Used)))
+		words = append(words, fmt.Sprintf("%.0f%%-full", 100*q.Limit.Used))
 	}
 	if q.ReadOnly != "" {
 		words = append(words, "read-only")

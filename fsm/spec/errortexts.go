@@ -34,7 +34,7 @@ var errorTexts = map[ErrorID]string{
 	"disk-behind":      "MISCONF The disks have no space for this write until the nodes have reclaimed some. Try again, and if it keeps failing, delete data or enlarge the volumes.",
 	"disk-limit":       "ERR command ended without effect: it would write more than … MB, half of the disk space that the nodes can spare; change less data at a time, or enlarge the volumes",
 	"pinned-memory":    "OOM command not allowed when used memory > the pinned limit: keys and other data that cannot move to disk fill half of the smallest node's memory. Drain queues, delete finished jobs, or give the nodes more memory.",
-	"queue-full":       "QUEUEFULL the queue … would exceed its limit of …, so nothing was added. Wait for its workers, or change the limit with \"trivet limit\"",
+	"queue-full":       "QUEUEFULL the queue … would exceed its limit of …, so this command or transaction has had no effect. Wait for its workers, or change the limit with \"trivet limit\"",
 	"queue-limits":     "ERR there can be at most … queue limits; use patterns",
 	"scripts-full":     "OOM scripts take too much memory: SCRIPT FLUSH forgets them",
 	"libraries-full":   "OOM libraries of functions take too much memory: FUNCTION DELETE and FUNCTION FLUSH delete them",

@@ -6,7 +6,9 @@ import (
 	"crypto/sha1"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strconv"
+	"strings"
 )
 
 var celeryStates = map[string]State{"SUCCESS": Completed, "FAILURE": Failed, "REVOKED": Failed, "RETRY": Delayed, "PENDING": Waiting}
@@ -15,16 +17,18 @@ var celeryStates = map[string]State{"SUCCESS": Completed, "FAILURE": Failed, "RE
 func celeryOutcome(c *client, e element) (*Job, error) {
 	id, stored := e.id, e.text
 	var m struct {
-		Status, Traceback, Name, Queue string
-		Done                           string `json:"date_done"`
-		Result, Args, Kwargs           json.RawMessage
+		Status, Traceback, Name, Queue, Worker string
+		Retries                                *int64
+		Done                                   string `json:"date_done"`
+		Result, Args, Kwargs                   json.RawMessage
 	}
 	if _ = json.Unmarshal(serialized(stored), &m); m.Status == "" {
 		return nil, errorf(ErrUnsupported, "job %s has a result in a format that trivet cannot read; see Celery's result_serializer", printable(id))
 	}
 	j := &Job{State: cmp.Or(celeryStates[m.Status], Running), Name: m.Name, Queue: m.Queue, Stack: m.Traceback}
-	if m.Queue != "" && m.Queue != c.queue.local() { // which is a routing key, and need not be a name
-		j.foreign = c.hasOnce(c.queue.namespace + bindingPrefix + m.Queue)
+	j.unlisted = m.Queue != "" && !c.queue.receives(m.Queue) && c.routesElsewhere(m.Queue)
+	if m.Retries != nil {
+		j.Attempts, j.Options = *m.Retries+1, asJSON(map[string]string{"worker": m.Worker})
 	}
 	if m.Args != nil {
 		j.Data = asJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})
@@ -40,15 +44,42 @@ func celeryOutcome(c *client, e element) (*Job, error) {
 	return j, nil
 }
 
-// hasOnce reports whether a key is a set, and asks only once.
-func (c *client) hasOnce(key string) bool {
-	if c.sets == nil {
-		c.sets = map[string]bool{}
+// routes reports whether a binding leads a task to its queue. A result has the task's routing key, which may be the queue's name.
+func routes(binding, routingKey string) bool {
+	name, separator, ok := parseBinding(binding)
+	if !ok {
+		return false
 	}
-	if _, known := c.sets[key]; !known {
-		c.sets[key], _ = c.has("set", key) // c.failure has the error
+	parts := strings.Split(binding, separator)
+	if name == routingKey || parts[0] == routingKey || parts[1] == "" {
+		return name == routingKey || parts[0] == routingKey
 	}
-	return c.sets[key]
+	topic, _ := regexp.MatchString(parts[1], routingKey) // one that Go cannot read matches nothing
+	return topic
+}
+
+func (q *Queue) receives(routingKey string) bool {
+	return routingKey == q.local() || routingKey != "" && routes(q.binding, routingKey)
+}
+
+// routesElsewhere reports whether a routing key is known to be that of another queue.
+func (c *client) routesElsewhere(key string) bool {
+	if found, known := c.elsewhere[key]; known {
+		return found
+	}
+	q := c.queue
+	found, _ := c.has("set", q.namespace+bindingPrefix+key) // c.failure has the errors
+	if !found && q.exchange != "" {
+		_ = c.members(q.exchange, func(binding string) {
+			name, _, _ := parseBinding(binding)
+			found = found || name != q.local() && routes(binding, key)
+		})
+	}
+	if c.elsewhere == nil {
+		c.elsewhere = map[string]bool{}
+	}
+	c.elsewhere[key] = found
+	return found
 }
 
 // requeueCelery makes a message of protocol 2 from a task's result.
@@ -63,9 +94,9 @@ func requeueCelery(q *Queue, e element) (push, string) {
 	case m.Status == "REVOKED":
 		return push{}, "it was revoked, so workers would discard it"
 	case m.Name == "" || m.Args == nil || m.Kwargs == nil:
-		return push{}, "Celery has not stored its name and arguments; set result_extended = True"
-	case m.Queue != q.local():
-		return push{}, "its routing key is not the name of this queue"
+		return push{}, "Celery has not stored its name and arguments, which needs result_extended = True and a task that the worker knows"
+	case !q.receives(m.Queue):
+		return push{}, "its result does not say that it ran in this queue"
 	}
 	type object = map[string]any
 	message := asJSON(object{
@@ -73,7 +104,7 @@ func requeueCelery(q *Queue, e element) (push, string) {
 		"headers": object{"lang": "py", "task": m.Name, "id": e.id, "root_id": e.id, "retries": 0, "origin": "trivet"},
 		"properties": object{
 			"correlation_id": e.id, "delivery_tag": rand.Text(), "delivery_mode": 2, "priority": 0, "body_encoding": "base64",
-			"delivery_info": object{"exchange": "", "routing_key": m.Queue},
+			"delivery_info": object{"exchange": "", "routing_key": q.local()},
 		},
 	})
 	return push{key: q.Key, command: "LPUSH", body: string(message)}, ""

@@ -36,7 +36,7 @@ type client struct {
 	failure  error          // the last error; decoders do not return theirs
 
 	unlimited  bool            // the server has no limits for queues
-	sets       map[string]bool // see hasOnce
+	elsewhere  map[string]bool // see routesElsewhere
 	restricted bool            // a command was denied
 	leased     map[string]bool // the lists with leases in leasedDB; nil until they are needed
 	leasedDB   int

@@ -87,6 +87,9 @@ func hueyOutcome(_ *client, e element) (*Job, error) {
 	for _, field := range hueyTuple(data) {
 		details, _ := field.(map[string]any)
 		j.Error, j.Stack = text(details["error"]), text(details["traceback"])
+		if left, _ := decimal(string(asJSON(details["retries"]))); left > 0 {
+			j.unlisted, j.Options = true, asJSON(map[string]any{"retries_left": left})
+		}
 	}
 	return j, nil
 }

@@ -160,7 +160,8 @@ func (a answer) encode() resp.Value {
 		if f.alone {
 			alone = 1
 		}
-		rows[i] = resp.List(resp.Int(int64(f.db)), resp.Str(f.library.name), resp.Str(f.name), resp.Str(f.namespace), resp.Str(f.separator), resp.Int(alone))
+		rows[i] = resp.List(resp.Int(int64(f.db)), resp.Str(f.library.name), resp.Str(f.name), resp.Str(f.namespace), resp.Str(f.separator), resp.Int(alone),
+			resp.Str(f.exchange), resp.Str(f.binding))
 	}
 	return resp.List(resp.Str(a.next), resp.Str(a.cut), resp.List(rows...))
 }
@@ -174,11 +175,11 @@ func decodeAnswer(reply []any) (a answer, ok bool) {
 	rows, _ := reply[2].([]any)
 	for _, row := range rows {
 		f := texts(row)
-		if len(f) < 6 || libraryCalled(f[1]) == nil || !strings.HasPrefix(f[2], f[3]) {
+		if len(f) < 8 || libraryCalled(f[1]) == nil || !strings.HasPrefix(f[2], f[3]) {
 			return a, false
 		}
 		db, _ := strconv.Atoi(f[0])
-		a.found = append(a.found, finding{entry{libraryCalled(f[1]), db, f[2], &layout{namespace: f[3], separator: f[4]}}, f[5] == "1"})
+		a.found = append(a.found, finding{entry{libraryCalled(f[1]), db, f[2], &layout{f[3], f[4], f[6], f[7]}}, f[5] == "1"})
 	}
 	return a, true
 }

@@ -132,8 +132,8 @@ type Job struct {
 
 	Flow *Flow `json:"flow,omitempty"` // only [Queue.Job] reads it
 
-	foreign bool   // its result belongs to another queue
-	stored  string // the data before it is decoded, for a search in case that fails
+	unlisted bool   // its result belongs to another queue, or is not final
+	stored   string // the data before it is decoded, for a search in case that fails
 }
 
 // MaxRaw bounds Job.Raw, in bytes.

@@ -68,7 +68,7 @@ func (r resultStore) scan(c *client, cursor string) (next string, ids []string, 
 	}
 	v, err := c.call(args...)
 	width := 1
-	if r.hash != "" && err != nil && strings.HasPrefix(err.Error(), "ERR syntax") { // before Redis 7.4
+	if r.hash != "" && err != nil && strings.HasPrefix(err.Error(), "ERR syntax error") { // before Redis 7.4
 		v, err = c.call("HSCAN", r.hash, cursor, "COUNT", scanCount)
 		width = 2
 	}
@@ -136,7 +136,7 @@ func decodeResult(c *client, e element, j *Job) {
 
 // belongs reports whether a job that was read from the place of a state is to be listed there.
 func belongs(e element, j *Job, s State) bool {
-	return e.holder != fromResults || j.State == s && !j.foreign
+	return e.holder != fromResults || j.State == s && !j.unlisted
 }
 
 // Uncounted reports whether the jobs of a state are found among results, and so have no count and no order.

@@ -73,11 +73,14 @@ func (c *sender) note(r *row, args [][]byte) {
 	if r.takes {
 		c.takes()
 	}
-	c.notePool(storedKey(r, args))
+	c.notePool(storedKey(r, args), args)
 	if c.requeues > 0 || r.Group == spec.SortedSet {
 		c.noteRequeue(r, args)
 	}
 	c.signed = c.signed || c.signs(r, args)
+	if r.Group == spec.Scripting && runsLua(r) && starts(args[1], jobActionMark) && c.srv.limitsQueues() { // it adds no new job
+		c.signed = true
+	}
 }
 
 // noteTransaction is note for all commands of one.

@@ -73,10 +73,10 @@ func isWorkersKey(key []byte) bool {
 // notePool learns from a key that is written to whether the connection is in a worker's pool. Only such a one stores results,
 // or marks a job of arq's as running. huey's retry is the same as a new job, but its consumer has one pool for everything.
 // So the connection has popped, or stored a result or a delayed job, or was opened for this push or for the due jobs that its scheduler holds.
-func (c *sender) notePool(key []byte) {
+func (c *sender) notePool(key []byte, args [][]byte) {
 	switch {
 	case c.pops:
-	case isPoolsKey(key):
+	case isPoolsKey(key, args):
 		if c.canBorrow() {
 			c.becomeWorker()
 		}
@@ -113,19 +113,27 @@ func (c *sender) showsSign(r *row, args [][]byte) bool {
 		return false
 	}
 	key := storedKey(r, args)
-	return c.requeues > 0 || hasSign(r, args, c.srv.judgesSenders) || isPoolsKey(key) || starts(key, "huey.redis.") && !c.enqueued && c.besideWorker()
+	return c.requeues > 0 || hasSign(r, args, c.srv.judgesSenders) || isPoolsKey(key, args) || starts(key, "huey.redis.") && !c.enqueued && c.besideWorker()
 }
 
-func isPoolsKey(key []byte) bool {
-	return starts(key, "huey.results.") || starts(key, "huey.schedule.") || bytes.Contains(key, []byte("celery-task-meta-")) ||
+func isPoolsKey(key []byte, args [][]byte) bool {
+	switch {
+	case starts(key, "huey.results."): // producers keep revocations, locks and their own data there, too
+		const uuidBytes = 36
+		return len(args[2]) == uuidBytes && args[2][8] == '-'
+	case starts(key, "rq:"): // its schedulers exit if a job is refused
+		return starts(key, "rq:cron_scheduler") || starts(key, "rq:scheduler_")
+	}
+	return starts(key, "huey.schedule.") || bytes.Contains(key, []byte("celery-task-meta-")) ||
 		starts(key, "arq:in-progress:") || starts(key, "arq:result:")
 }
 
-// isReturned recognises a job that Sidekiq puts back when it stops, one that a Celery task sends, and taskiq's retry.
+// isReturned recognises a job that Sidekiq puts back when it stops, one that a Celery task or beat sends, and taskiq's retry.
 func isReturned(r *row, job []byte) bool {
 	if starts(job, `{"task_id":`) { // its labels come before the arguments
 		return bytes.Contains(job[:min(len(job), signBytes)], []byte(`"_retries":`))
 	}
 	has := func(text string) bool { return bytes.Contains(endOf(job), []byte(text)) }
-	return r.Name == "RPUSH" && has(`"jid":"`) || has(`"parent_id": "`) && has(`"delivery_tag": "`)
+	return r.Name == "RPUSH" && has(`"jid":"`) ||
+		has(`"delivery_tag": "`) && (has(`"parent_id": "`) || has(`"celery_beat_task": true`) || has(`"periodic_task_name": "`))
 }

@@ -9,15 +9,21 @@ import (
 // sources are the keys that a client has lately taken jobs from. CLIENT LIST shows them, which is the only trace of the
 // workers of some libraries.
 type sources struct {
-	pops uint8 // a worker's keys seldom change, so they are only read when this wraps
+	pops uint8 // a worker's keys seldom change, so they are only read when this wraps, or their size differs
+	size int
 	keys atomic.Pointer[string]
 }
 
 func (s *sources) note(r *row, args [][]byte) {
 	const most = 1 << 10 // bytes
-	if s.pops++; s.pops != 1 {
+	size := 0
+	for _, arg := range args {
+		size += 1 + len(arg)
+	}
+	if s.pops++; s.pops != 0 && size == s.size {
 		return
 	}
+	s.size = size
 	var names []string
 	bytes := 0
 	for _, at := range r.KeysOf(args) {

@@ -205,7 +205,7 @@ func TestRetriesOutlastProducers(t *testing.T) {
 			{"Celery's producer", false, [][]string{{"LPUSH", "celery", fmt.Sprintf(celery, "null")}}},
 			{"huey's delayed retry", true, [][]string{{"ZADD", "huey.schedule.app", "1", large}}},
 			{"huey's retry on a new connection", true, [][]string{{"LPUSH", "huey.redis.app", large}}},
-			{"huey's retries after a result", true, [][]string{{"HSET", "huey.results.app", "1", "error"}, {"LPUSH", "huey.redis.app", large}, {"LPUSH", "huey.redis.app", large}}},
+			{"huey's retries after a result", true, [][]string{{"HSET", "huey.results.app", "3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e", "error"}, {"LPUSH", "huey.redis.app", large}, {"LPUSH", "huey.redis.app", large}}},
 			{"huey's producer", false, [][]string{{"LPUSH", "huey.redis.app", "job"}, {"LPUSH", "huey.redis.app", large}}},
 			{"dramatiq's retry", true, [][]string{{"EVAL", dramatiq, "1", "dramatiq", `{"queue_name":"q","args":["` + large + `"],"options":{"retries":1,"traceback":"Traceback"}}`}}},
 			{"dramatiq's result", true, [][]string{{"MULTI"}, {"DEL", "9f"}, {"LPUSH", "9f", large}, {"PEXPIRE", "9f", "600000"}, {"EXEC"}}},

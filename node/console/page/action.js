@@ -94,6 +94,7 @@ export function ask({ title, text, warnings = [], fields = [], verb, danger, imm
     } catch (error) {
       const { name, message } = /** @type {Error} */ (error)
       if (!dialog.open && name !== 'AbortError') say(message)
+      if (!stoppable) progress.textContent = ''
       problem.textContent = message
       cancel.textContent = 'Close'
       if (confirm) confirm.disabled = false

@@ -69,6 +69,8 @@ func (r *reclaimer) due() bool {
 	f, last, least, size := r.machine.footprint(), r.last.Load(), r.budget.least, r.budget.snapshotSize()
 	garbage := r.machine.coldBalance(f) - last.balance
 	switch {
+	case last.size-size >= max(least/2, size): // most of the last snapshot is gone
+		return true
 	case !r.budget.images(): // this snapshot would write all data
 		return garbage >= max(least, size)
 	case last.twice, last.compacted.Load(): // if twice, each start would evict it all again
@@ -121,8 +123,10 @@ func (r *reclaimer) snapshot(take func() error) error {
 	if r.budget.images() {
 		r.machine.evictor.beforeSnapshot()
 	}
+	before := r.dir.NewestSnapshot().Size
 	err := take()
-	if err == nil && (r.full() || r.budget.room.Load() < 0) {
+	shrunk := before-r.dir.NewestSnapshot().Size > r.budget.least/4
+	if err == nil && (shrunk || r.full() || r.budget.room.Load() < 0) {
 		_ = r.dir.DropSnapshots() // package health tries again, and logs a failure
 	}
 	r.collect()

@@ -5,7 +5,14 @@ import (
 	"errors"
 
 	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/glob"
 )
+
+// A Limit bounds each of the queues that match a pattern.
+type Limit = fsm.QueueLimit
+
+// Covers reports whether a limit's pattern matches a name.
+func Covers(l Limit, name string) bool { return glob.Match(l.Pattern, name) }
 
 // Limits returns the limits of queues, in the order of their precedence.
 func (s *Session) Limits(ctx context.Context) ([]fsm.QueueLimit, error) {

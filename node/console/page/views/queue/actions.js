@@ -44,7 +44,7 @@ const targetField = { label: 'Destination queue', name: 'to', spellcheck: 'false
 export function jobAction(queue, request, changed, { limited = false, shared = false, edit } = {}) {
   /** @type {Record<string, string>} */
   const where = shared ? { name: `${queue.namespace ?? ''}*`, library: queue.library, db: `${queue.db}` } : { id: queue.id }
-  const title = `${label(request.action, 'jobs')} in ${queue.name}`
+  const title = `${edit === undefined ? label(request.action, 'jobs') : 'Edit a job'} in ${queue.name}`
   const fields = []
   if (request.action === 'move') fields.push(targetField)
   if (edit !== undefined) fields.push({ label: 'Data, as JSON', name: 'data', rows: 12, spellcheck: 'false', value: JSON.stringify(edit, null, 2) })
@@ -52,7 +52,7 @@ export function jobAction(queue, request, changed, { limited = false, shared = f
   else if (request.action === 'move' && 'all' in request) fields.push({ ...limitField, required: false, placeholder: 'all' })
   return {
     title, fields, immediate: !fields.length, verb: fields.length ? 'Continue' : undefined,
-    text: 'Nothing changes until you confirm the number of jobs.',
+    text: `Nothing changes until you confirm the ${edit === undefined ? 'number of jobs' : 'retry'}.`,
     run: async ({ to, limit, data }, { signal, report }) => {
       report('Counting jobs…')
       const plan = await makePlan(where, { ...request, ...defaults(request), to, data, limit: limit ? Number(limit) : undefined }, signal)

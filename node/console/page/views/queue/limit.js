@@ -10,7 +10,7 @@ import { getQueue } from './api.js'
 export function limitText({ limit }) {
   if (!limit) return 'none'
   const parts = [limit.max_jobs && plural(limit.max_jobs, 'job'), limit.max_bytes && bytes(limit.max_bytes)]
-  return `${Math.floor(100 * limit.used)} % of ${parts.filter(Boolean).join(' or ')}`
+  return `${Math.round(100 * limit.used)} % of ${parts.filter(Boolean).join(' or ')}`
 }
 
 /**

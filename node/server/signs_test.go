@@ -1,0 +1,38 @@
+package server
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/trivetdb/trivet/fsm"
+)
+
+func TestWhoPassesQueueLimit(t *testing.T) {
+	for lines, passes := range map[string]bool{
+		"HSET rq:cron_scheduler:a pid 1\r\nLPUSH q job":                               true,
+		"HSET rq:scheduler_instance:a birth 1\r\nLPUSH q job":                         true,
+		"ZADD rq:scheduler:scheduled_jobs 1 a\r\nLPUSH q job":                         false,
+		`LPUSH q '{"headers": {"celery_beat_task": true}, "delivery_tag": "a"}'`:      true,
+		`LPUSH q '{"headers": {"parent_id": null}, "delivery_tag": "a"}'`:             false,
+		"HSET huey.results.a 3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job":   true,
+		"HSET huey.results.a r:3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job": false,
+		"COPY huey.schedule.a old\r\nLPUSH q job":                                     false,
+	} {
+		w := dial(t, start(t, Options{}).redis)
+		w.value("RPUSH q a b c")
+		w.value("CONFIG SET " + fsm.QueueLimits + " q=1")
+		if v, _ := timed(w, lines, strings.Count(lines, "\n")+1); v.IsError() == passes {
+			t.Errorf("%q: %v", lines, v)
+		}
+	}
+}
+
+func TestClientListFollowsSources(t *testing.T) {
+	w := dial(t, start(t, Options{}).redis)
+	for _, keys := range []string{"replies", "high low"} {
+		w.value("BRPOP " + keys + " 0.001")
+		if line := w.value("CLIENT INFO").Str; !strings.Contains(line, " takes-from="+strings.ReplaceAll(keys, " ", ",")+" ") {
+			t.Errorf("after a pop from %s: %s", keys, line)
+		}
+	}
+}
