@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -254,5 +255,23 @@ func TestTermOfSnapshot(t *testing.T) {
 		if got, want := behind.status.self().LastTerm, leader.status.self().LastTerm; got != want || got != leader.group.Term() {
 			t.Errorf("its log ends in term %d, the leader's in %d", got, want)
 		}
+	})
+}
+
+// Deleting adds little to the log, but the snapshots have to give their space back.
+func TestSnapshotsShrink(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 1, func(conf *Config) { conf.SnapshotBytes = "1mb" })
+		m := c.members[0]
+		for i := range 2 {
+			m.must("EVAL", "for i = 1, 2000 do redis.call('SET', ARGV[1] .. i .. string.rep('k', 1000), 1) end return 1", 0, i)
+			c.save()
+		}
+		m.must("FLUSHALL")
+		until(t, "one small snapshot is left", func() bool {
+			all, _ := m.machine.Files().ReadDir(filepath.Join(m.conf.DataDir, "snapshots"))
+			return len(all) == 1 && m.dir.NewestSnapshot().Size < 10_000
+		})
 	})
 }

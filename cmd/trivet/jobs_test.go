@@ -34,6 +34,7 @@ func TestJobCommands(t *testing.T) {
 		{"SADD", "bull:mail:p:dependencies", "bull:parts:c"},
 		{"ZADD", "bull:mail:waiting-children", 1, "p"},
 		{"RPUSH", "odd\xff\x1b[2J", "job"},
+		{"ACL", "SETUSER", "reader", "on", ">pw", "~*", "+@read"},
 		{"RPUSH", "reports", "a", "b"},
 		{"SADD", "queues", "reports"},
 	} {
@@ -48,6 +49,7 @@ func TestJobCommands(t *testing.T) {
 		want   string // in the output or the error, with single spaces
 	}{
 		{"peek mail --state failed", failed, "no queue is called mail; did you mean bull:mail?"},
+		{"queues --user reader --password pw", ok, "bull:mail"},
 		{"purge nosuch --yes", failed, "no queue is called nosuch"},
 		{"peek bull:mail --db 2", failed, "did you mean bull:mail with --db 0?"},
 		{"peek reports", failed, "choose one with --library"},

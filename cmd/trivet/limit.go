@@ -55,7 +55,7 @@ the limits; the first that matches a queue applies.`,
 	addFormatFlag(cmd, format)
 	cmd.Flags().IntVar(&change.Jobs, "jobs", 0, "how many jobs may wait; 0 means any number (default: unchanged)")
 	cmd.Flags().StringVar(&change.size, "bytes", "", "their total `size`, such as 500mb; 0 means any (default: unchanged)")
-	cmd.Flags().BoolVar(&change.remove, "remove", false, "remove the limit")
+	cmd.Flags().BoolVar(&change.remove, "remove", false, "remove the limit (default false)")
 	return cmd
 }
 

@@ -32,7 +32,7 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 		return false
 	case !fsm.FeatureShortages.On(s.srv.opts.Backend.Level()): // the state would accept anything
 		return true
-	case s.tx.open || s.sender.pops || s.sender.requeues > 0 || s.sender.signs(r, args):
+	case s.tx.open || s.sender.pops || s.sender.signs(r, args):
 		return false
 	}
 	size := 0

@@ -25,8 +25,8 @@ type sender struct {
 	signed   bool // the group or transaction at hand has a sign
 	enqueued bool // has added a job of huey's
 	entered  bool // is counted in workerHosts
-	requeues int  // how many more commands may put back a job that it has removed
-	advanced int  // bytes of requests that were sent with fsm.Group.Starts
+	sidekiq  sidekiqRequeue
+	advanced int // bytes of requests that were sent with fsm.Group.Starts
 }
 
 // works reports whether the request at hand is a worker's.
@@ -74,10 +74,11 @@ func (c *sender) note(r *row, args [][]byte) {
 		c.takes()
 	}
 	c.notePool(storedKey(r, args), args)
-	if c.requeues > 0 || r.Group == spec.SortedSet {
-		c.noteRequeue(r, args)
-	}
 	c.signed = c.signed || c.signs(r, args)
+	if c.sidekiq.steps > 0 || removesMembers(r) {
+		c.sidekiq.note(r, args)
+		c.srv.rqRequeues.note(r, args)
+	}
 	if r.Group == spec.Scripting && runsLua(r) && starts(args[1], jobActionMark) && c.srv.limitsQueues() { // it adds no new job
 		c.signed = true
 	}
@@ -93,7 +94,7 @@ func (c *sender) noteTransaction(queue []queued) {
 
 // signs reports whether a command has a worker's sign, and if so notes the client's host.
 func (c *sender) signs(r *row, args [][]byte) bool {
-	if c.pops || !hasSign(r, args, c.srv.judgesSenders) || !c.canBorrow() {
+	if c.pops || !hasSign(r, args, c.srv.judgesSenders) && !c.requeues(r, args) || !c.canBorrow() {
 		return false
 	}
 	c.enterHost()

@@ -120,6 +120,7 @@ type Server struct {
 	usage       *budget.Budget // of all clients
 	forecast    budget.Forecast
 	parked      parkedPops
+	rqRequeues  rqRequeues
 	crowd       *crowd
 	heldWrites  reminder
 	heldUploads reminder

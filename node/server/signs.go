@@ -85,27 +85,6 @@ func (c *sender) notePool(key []byte, args [][]byte) {
 	}
 }
 
-// noteRequeue recognises the dashboards of Sidekiq and RQ. To retry a job they remove it, and add it in a later request.
-func (c *sender) noteRequeue(r *row, args [][]byte) {
-	const steps = 16
-	if c.requeues > 0 {
-		c.requeues, c.signed = c.requeues-1, true
-		c.enterHost()
-	}
-	if r.Group != spec.SortedSet || r.Flags&(spec.Write|spec.DenyOOM) != spec.Write || !c.canBorrow() {
-		return
-	}
-	key := args[1]
-	switch name := key[bytes.LastIndexByte(key, ':')+1:]; {
-	case starts(key, "rq:"):
-		if r.Name == "ZREM" {
-			c.requeues = steps
-		}
-	case string(name) == "retry", string(name) == "dead", string(name) == "schedule":
-		c.requeues = steps
-	}
-}
-
 // showsSign reports whether note would take a command for a worker's, and learns nothing. The row may be nil, and the
 // arguments incomplete.
 func (c *sender) showsSign(r *row, args [][]byte) bool {
@@ -113,7 +92,7 @@ func (c *sender) showsSign(r *row, args [][]byte) bool {
 		return false
 	}
 	key := storedKey(r, args)
-	return c.requeues > 0 || hasSign(r, args, c.srv.judgesSenders) || isPoolsKey(key, args) || starts(key, "huey.redis.") && !c.enqueued && c.besideWorker()
+	return c.requeues(r, args) || hasSign(r, args, c.srv.judgesSenders) || isPoolsKey(key, args) || starts(key, "huey.redis.") && !c.enqueued && c.besideWorker()
 }
 
 func isPoolsKey(key []byte, args [][]byte) bool {
@@ -128,12 +107,12 @@ func isPoolsKey(key []byte, args [][]byte) bool {
 		starts(key, "arq:in-progress:") || starts(key, "arq:result:")
 }
 
-// isReturned recognises a job that Sidekiq puts back when it stops, one that a Celery task or beat sends, and taskiq's retry.
+// isReturned recognises a job that Sidekiq retries or puts back when it stops, one that a Celery task or beat sends, and taskiq's retry.
 func isReturned(r *row, job []byte) bool {
 	if starts(job, `{"task_id":`) { // its labels come before the arguments
 		return bytes.Contains(job[:min(len(job), signBytes)], []byte(`"_retries":`))
 	}
 	has := func(text string) bool { return bytes.Contains(endOf(job), []byte(text)) }
-	return r.Name == "RPUSH" && has(`"jid":"`) ||
+	return has(`"jid":"`) && (r.Name == "RPUSH" || has(`"failed_at":`)) ||
 		has(`"delivery_tag": "`) && (has(`"parent_id": "`) || has(`"celery_beat_task": true`) || has(`"periodic_task_name": "`))
 }

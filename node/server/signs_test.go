@@ -16,6 +16,8 @@ func TestWhoPassesQueueLimit(t *testing.T) {
 		`LPUSH q '{"headers": {"parent_id": null}, "delivery_tag": "a"}'`:             false,
 		"HSET huey.results.a 3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job":   true,
 		"HSET huey.results.a r:3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job": false,
+		"ZREM schedule a\r\nLPUSH q a\r\nPING\r\nLPUSH q job":                         false,
+		`LPUSH q '{"jid":"a","failed_at":1}'`:                                         true,
 		"COPY huey.schedule.a old\r\nLPUSH q job":                                     false,
 	} {
 		w := dial(t, start(t, Options{}).redis)
@@ -33,6 +35,17 @@ func TestClientListFollowsSources(t *testing.T) {
 		w.value("BRPOP " + keys + " 0.001")
 		if line := w.value("CLIENT INFO").Str; !strings.Contains(line, " takes-from="+strings.ReplaceAll(keys, " ", ",")+" ") {
 			t.Errorf("after a pop from %s: %s", keys, line)
+		}
+	}
+}
+
+// RQ's requests may each use another connection. Only the job that was removed passes, or one that has run.
+func TestRQRequeues(t *testing.T) {
+	f := start(t, Options{})
+	timed(dial(t, f.redis), "RPUSH q a b c\r\nCONFIG SET queue-limits q=1\r\nZREM rq:scheduled:q removed", 3)
+	for job, passes := range map[string]bool{`removed last_heartbeat ""`: true, `new last_heartbeat ""`: false, "failed last_heartbeat 1": true} {
+		if v, _ := timed(dial(t, f.redis), "MULTI\r\nHSET rq:job:"+job+"\r\nRPUSH q id\r\nEXEC", 4); v.IsError() == passes {
+			t.Errorf("%s: %v", job, v)
 		}
 	}
 }

@@ -620,7 +620,7 @@ func TestWorkerWaitsToStoreLargeJob(t *testing.T) {
 
 // A dashboard holds the only copy of a job that it retries, on a host without workers.
 func TestDashboardsRequeue(t *testing.T) {
-	for _, key := range []string{"retry", "shop:dead", "schedule", "rq:failed:mail"} {
+	for _, key := range []string{"retry", "shop:dead", "schedule"} {
 		for _, push := range []string{"LPUSH q job", "SADD queues q\r\nLPUSH q job", "MULTI\r\nSADD queues q\r\nLPUSH q job\r\nEXEC"} {
 			onFullNode(t, func(t *testing.T, n fullNode) {
 				n.write("SETTINGS|SET", fsm.QueueLimits, "q=1")

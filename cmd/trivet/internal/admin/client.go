@@ -99,7 +99,7 @@ func (c *Client) do(ctx context.Context, args ...any) (reply, addr string, err e
 // Connect returns a connection to the first node that answers, and its address. The caller closes it.
 func (c *Client) Connect(ctx context.Context) (*redis.Conn, string, error) {
 	_, addr, err := c.do(ctx, "PING")
-	if err != nil {
+	if err != nil && !redis.IsPermissionError(err) {
 		return nil, "", err
 	}
 	d, err := c.Dialer()
