@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -64,22 +65,17 @@ func (q *Queue) receives(routingKey string) bool {
 
 // routesElsewhere reports whether a routing key is known to be that of another queue.
 func (c *client) routesElsewhere(key string) bool {
-	if found, known := c.elsewhere[key]; known {
-		return found
-	}
 	q := c.queue
-	found, _ := c.has("set", q.namespace+bindingPrefix+key) // c.failure has the errors
-	if !found && q.exchange != "" {
-		_ = c.members(q.exchange, func(binding string) {
-			name, _, _ := parseBinding(binding)
-			found = found || name != q.local() && routes(binding, key)
-		})
+	if c.bindings == nil {
+		failure := c.failure
+		v, _ := c.call("QUEUE", "LIST", "SEARCH", "celery "+q.namespace) // Redis has no such list
+		c.bindings, c.elsewhere, c.failure = bindingsIn(v, q), map[string]bool{}, failure
 	}
-	if c.elsewhere == nil {
-		c.elsewhere = map[string]bool{}
+	if _, known := c.elsewhere[key]; !known {
+		found, _ := c.has("set", q.namespace+bindingPrefix+key) // c.failure has the error
+		c.elsewhere[key] = found || slices.ContainsFunc(c.bindings, func(binding string) bool { return routes(binding, key) })
 	}
-	c.elsewhere[key] = found
-	return found
+	return c.elsewhere[key]
 }
 
 // requeueCelery makes a message of protocol 2 from a task's result.
@@ -121,7 +117,10 @@ type celeryRetries struct{}
 
 func (celeryRetries) admit(_ *client, batch []element) ([]element, error) { return batch, nil }
 
-func (celeryRetries) conclude(_ *client, p *Plan) error {
+func (celeryRetries) conclude(c *client, p *Plan) error {
+	if q := c.queue; p.Count == 0 {
+		return errorf(ErrNotFound, "database %d has no such failure of %s; if Celery's result_backend is another, name that", *cmp.Or(q.resultsDB, &q.DB), printable(q.Name))
+	}
 	p.warn("A task runs again alone: Celery does not store its chain, chord, callbacks or options.")
 	return nil
 }

@@ -37,6 +37,7 @@ type client struct {
 
 	unlimited  bool            // the server has no limits for queues
 	elsewhere  map[string]bool // see routesElsewhere
+	bindings   []string        // of the other Celery queues
 	restricted bool            // a command was denied
 	leased     map[string]bool // the lists with leases in leasedDB; nil until they are needed
 	leasedDB   int

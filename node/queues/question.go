@@ -183,3 +183,17 @@ func decodeAnswer(reply []any) (a answer, ok bool) {
 	}
 	return a, true
 }
+
+// bindingsIn returns the bindings of a Celery queue's siblings, from an encoded answer.
+func bindingsIn(v any, q *Queue) []string {
+	all := []string{}
+	if reply, _ := v.([]any); len(reply) >= 3 {
+		rows, _ := reply[2].([]any)
+		for _, row := range rows {
+			if f := texts(row); len(f) >= 8 && f[0] == strconv.Itoa(q.DB) && f[2] != q.Name && f[3] == q.namespace {
+				all = append(all, f[7])
+			}
+		}
+	}
+	return all
+}

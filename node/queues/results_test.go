@@ -11,12 +11,12 @@ import (
 
 // Among many results and other keys, each failure of a queue is listed once and retried once.
 func testResults(s server) {
-	s.run("SADD _kombu.binding.x task.#:^task.*?$:a web::b", "CONFIG SET queue-limits a=1")
+	s.run("SADD _kombu.binding.x task.#:^task.*?$:a", "SADD _kombu.binding.y web::b", "CONFIG SET queue-limits a=1")
 	defer s.run("CONFIG SET queue-limits default")
 	_, err := s.conn.Do(s.Context(), "EVAL", `for i = 1, 8000 do
 		redis.call('SET', 'other' .. i, 1)
 		redis.call('SET', 'celery-task-meta-' .. i, string.format('{"status":"%s","name":"t","args":[],"kwargs":{},"queue":"%s"}',
-			i % 5 == 0 and 'FAILURE' or 'SUCCESS', i % 2 == 0 and 'task.one' or 'b'))
+			i % 5 == 0 and 'FAILURE' or 'SUCCESS', i % 2 == 0 and 'task.one' or 'web'))
 	end`, 0)
 	s.check(err)
 	q, g, seen, listed := s.queue("a"), random.New(s.T), map[string]bool{}, 0

@@ -79,8 +79,8 @@ func (c *sender) note(r *row, args [][]byte) {
 		c.sidekiq.note(r, args)
 		c.srv.rqRequeues.note(r, args)
 	}
-	if r.Group == spec.Scripting && runsLua(r) && starts(args[1], jobActionMark) && c.srv.limitsQueues() { // it adds no new job
-		c.signed = true
+	if r.Group == spec.Scripting && runsLua(r) {
+		c.noteScript(args)
 	}
 }
 

@@ -85,6 +85,14 @@ func (c *sender) notePool(key []byte, args [][]byte) {
 	}
 }
 
+// noteScript recognises huey's scheduler, whose connection its tasks use too, and trivet's own actions, which add no new job.
+func (c *sender) noteScript(args [][]byte) {
+	if len(args) > 3 && starts(args[3], "huey.schedule.") && !starts(args[1], jobActionMark) && c.canBorrow() {
+		c.becomeWorker()
+	}
+	c.signed = c.signed || starts(args[1], jobActionMark) && c.srv.limitsQueues()
+}
+
 // showsSign reports whether note would take a command for a worker's, and learns nothing. The row may be nil, and the
 // arguments incomplete.
 func (c *sender) showsSign(r *row, args [][]byte) bool {

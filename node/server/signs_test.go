@@ -18,6 +18,7 @@ func TestWhoPassesQueueLimit(t *testing.T) {
 		"HSET huey.results.a r:3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job": false,
 		"ZREM schedule a\r\nLPUSH q a\r\nPING\r\nLPUSH q job":                         false,
 		`LPUSH q '{"jid":"a","failed_at":1}'`:                                         true,
+		"EVAL return 1 huey.schedule.a\r\nLPUSH q job":                                true,
 		"COPY huey.schedule.a old\r\nLPUSH q job":                                     false,
 	} {
 		w := dial(t, start(t, Options{}).redis)
