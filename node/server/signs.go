@@ -80,9 +80,16 @@ func (c *sender) notePool(key []byte, args [][]byte) {
 		if c.canBorrow() {
 			c.becomeWorker()
 		}
-	case starts(key, "huey.redis.") && (!c.enqueued || c.srv.opts.Hold().InTransit > 0):
-		c.enqueued, c.signed = true, c.signed || c.besideWorker()
+	case starts(key, "huey.redis.") && (c.mayHoldHueyJob() || c.srv.opts.Hold().InTransit > 0):
+		c.enqueued, c.signed = c.enqueued+1, c.signed || c.besideWorker()
 	}
+}
+
+// mayHoldHueyJob reports whether the connection is new enough to be a consumer's that has reconnected. Its threads share it.
+// A full cluster lends them space, but a queue that is far beyond its limit does not.
+func (c *sender) mayHoldHueyJob() bool {
+	const threads = 100
+	return c.enqueued == 0 || c.enqueued < threads && c.srv.limitsQueues() && !c.srv.scarce()
 }
 
 // noteScript recognises huey's scheduler, whose connection its tasks use too, and trivet's own actions, which add no new job.
@@ -100,7 +107,7 @@ func (c *sender) showsSign(r *row, args [][]byte) bool {
 		return false
 	}
 	key := storedKey(r, args)
-	return c.requeues(r, args) || hasSign(r, args, c.srv.judgesSenders) || isPoolsKey(key, args) || starts(key, "huey.redis.") && !c.enqueued && c.besideWorker()
+	return c.requeues(r, args) || hasSign(r, args, c.srv.judgesSenders) || isPoolsKey(key, args) || starts(key, "huey.redis.") && c.mayHoldHueyJob() && c.besideWorker()
 }
 
 func isPoolsKey(key []byte, args [][]byte) bool {

@@ -50,3 +50,14 @@ func TestRQRequeues(t *testing.T) {
 		}
 	}
 }
+
+func TestHueyReconnectsAtQueueLimit(t *testing.T) {
+	f := start(t, Options{})
+	timed(dial(t, f.redis), "RPOP huey.redis.a\r\nCONFIG SET queue-limits a=1", 2)
+	w := dial(t, f.redis)
+	for i := range 102 {
+		if v := w.value("LPUSH huey.redis.a task"); v.IsError() != (i >= 100) {
+			t.Fatalf("task %d: %v", i, v)
+		}
+	}
+}
