@@ -21,6 +21,9 @@ const (
 	idleObjects = 20_000
 	// minRelease is the least memory worth releasing, unless a sixteenth of the live heap is more.
 	minRelease = 8 << 20
+	// After a release, the next waits restFactor times as long as it took, unless it would free much. Periodic work, such as
+	// sampling the queues, would otherwise cause a collection each time.
+	restFactor = 1000
 )
 
 // Indexes into scavenger.samples.
@@ -40,6 +43,7 @@ type scavenger struct {
 	made          uint64 // objects then
 	checks        int    // since the process was last busy
 	idleAllocated uint64 // during those checks, since memory was last released
+	rested        time.Time
 }
 
 func newScavenger() *scavenger {
@@ -73,10 +77,15 @@ func (s *scavenger) check() bool {
 	// Discount the garbage of heartbeats. It builds up again at once, and would cause a
 	// collection every few seconds.
 	least := max(minRelease, live/16)
+	began := time.Now()
+	if began.Before(s.rested) {
+		least *= 6
+	}
 	if s.checks <= idleChecks || garbage+sample(sampleFree) < least+min(s.idleAllocated, 3*least) {
 		return false
 	}
 	s.idleAllocated = 0
 	debug.FreeOSMemory()
+	s.rested = began.Add(min(restFactor*time.Since(began), 2*time.Minute))
 	return true
 }

@@ -16,9 +16,11 @@ func measureAll(c *client, all []Queue, known *census) error {
 		var commands [][]any
 		n := 0
 		for c.db = all[0].DB; n < min(len(all), together) && all[n].DB == c.db; n++ {
-			for _, p := range all[n].places {
+			for state, p := range all[n].places {
 				for _, s := range p {
-					commands = append(commands, []any{"TYPE", s.key})
+					if state != Deferred && s.results == nil { // those are repeated, or not counted
+						commands = append(commands, []any{"TYPE", s.key})
+					}
 				}
 			}
 		}
