@@ -2,6 +2,7 @@ package main
 
 import (
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -24,7 +25,11 @@ running "rq cron".`,
 			}
 			rows := display.Table{Header: []string{"ID", "JOB", "CRON", "EVERY", "NEXT"}}
 			for _, s := range all {
-				rows.Add(s.ID, orUnknown(s.Job), orUnknown(strings.TrimSpace(s.Cron+" "+s.Zone)), age(&s.Every), clockTime(s.Next))
+				every := unknown
+				if s.Every > 0 {
+					every = time.Duration(s.Every * float64(time.Second)).String()
+				}
+				rows.Add(s.ID, orUnknown(s.Job), orUnknown(strings.TrimSpace(s.Cron+" "+s.Zone)), every, clockTime(s.Next))
 			}
 			return format.Print(cmd.OutOrStdout(), all, rows)
 		}),

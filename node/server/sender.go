@@ -70,7 +70,9 @@ func (c *sender) leave() {
 
 // note learns from a command of the group or transaction at hand.
 func (c *sender) note(r *row, args [][]byte) {
-	if r.takes {
+	if r.takes && starts(args[1], "huey.redis.") && c.canBorrow() { // a consumer that polls
+		c.becomeWorker()
+	} else if r.takes {
 		c.takes()
 	}
 	c.notePool(storedKey(r, args), args)

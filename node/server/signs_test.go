@@ -19,6 +19,8 @@ func TestWhoPassesQueueLimit(t *testing.T) {
 		"ZREM schedule a\r\nLPUSH q a\r\nPING\r\nLPUSH q job":                         false,
 		`LPUSH q '{"jid":"a","failed_at":1}'`:                                         true,
 		"EVAL return 1 huey.schedule.a\r\nLPUSH q job":                                true,
+		"RPOP huey.redis.a\r\nLPUSH q job":                                            true,
+		"RPOP other\r\nLPUSH q job":                                                   false,
 		"COPY huey.schedule.a old\r\nLPUSH q job":                                     false,
 	} {
 		w := dial(t, start(t, Options{}).redis)
