@@ -12,7 +12,11 @@ import (
 type Limit = fsm.QueueLimit
 
 // Covers reports whether a limit's pattern matches a name.
-func Covers(l Limit, name string) bool { return glob.Match(l.Pattern, name) }
+func Covers(l Limit, name string) bool {
+	const maxSteps = 1 << 12
+	ok, _ := glob.Count(l.Pattern, name, maxSteps)
+	return ok
+}
 
 // Limits returns the limits of queues, in the order of their precedence.
 func (s *Session) Limits(ctx context.Context) ([]fsm.QueueLimit, error) {
