@@ -35,7 +35,7 @@ func addActionFlags(cmd *cobra.Command, f *actionFlags, action queues.Action) {
 	f.options = addDryRunFlag(cmd)
 	if action == queues.Retry {
 		addResultsFlag(cmd, &f.queueFlags)
-		cmd.Flags().StringVar(&f.data, "data", "", `new JSON data for one job, in the form that "trivet job" shows (default: unchanged)`)
+		cmd.Flags().StringVar(&f.data, "new-data", "", `new JSON data for one job, in the form that "trivet job" shows (default: unchanged)`)
 	}
 	if action == queues.Delete {
 		cmd.Flags().StringVar(&f.parents, "parents", "", "what happens to BullMQ jobs that wait for a deleted child: delete or run "+
@@ -98,8 +98,8 @@ func selectionCommand(f *actionFlags, action queues.Action, cmd *cobra.Command) 
 		switch {
 		case r.Limit < 0 || r.All && r.Limit == 0 && given(flags, "count"):
 			return usage.Errorf("count %d: use 1 or more, or leave out --count to act on all selected jobs", r.Limit)
-		case action == queues.Retry && r.NewData == "" && given(flags, "data"):
-			return usage.Errorf("data is empty; give JSON, or leave out --data")
+		case action == queues.Retry && r.NewData == "" && given(flags, "new-data"):
+			return usage.Errorf("new-data is empty; give JSON, or leave out --new-data")
 		case r.Data && !given(flags, "search"):
 			return usage.Errorf("in-data says where to search, so it needs --search")
 		case r.All && r.Search == "" && given(flags, "search"):

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 	"github.com/trivetdb/trivet/test/cluster"
@@ -59,8 +62,8 @@ func TestJobCommands(t *testing.T) {
 		{"job bull:parts c", ok, "Parents: └─ deferred: parent p in bull:mail"},
 		{"job bull:mail p", ok, "Children: └─ waiting: child c in bull:parts"},
 		{"schedulers reports --library list", failed, "are not known"},
-		{"retry bull:mail 2 --data {to:1} --yes", failed, "not JSON"},
-		{"retry bull:mail --all --data {} --yes", failed, "one named job"},
+		{"retry bull:mail 2 --new-data {to:1} --yes", failed, "not JSON"},
+		{"retry bull:mail --all --new-data {} --yes", failed, "one named job"},
 		{"limit bull:* --jobs 4", ok, "bull:* 4 any"},
 		{"limit bull:* --bytes 1Gi", ok, "bull:* 4 1"},
 		{"queues", ok, "25%-full"},
@@ -136,5 +139,17 @@ func TestEmptySelection(t *testing.T) {
 	}
 	if _, err := call(t, "delete", "mail", "1", "", "--yes", "--addr", filepath.Join(t.TempDir(), "none")); !usage.Is(err) {
 		t.Error(err)
+	}
+}
+
+// Operators run these commands in a node's container, where the variables of serve are set.
+func TestJobFlagsAreNotThoseOfServe(t *testing.T) {
+	serve, connection := serveCommand().Flags(), queuesCommand().Flags()
+	for _, cmd := range []*cobra.Command{retryCommand(), deleteCommand(), peekCommand(), limitCommand(), schedulersCommand()} {
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			if serve.Lookup(f.Name) != nil && connection.Lookup(f.Name) == nil {
+				t.Errorf("%s would read %s", cmd.Name(), environmentName(f.Name))
+			}
+		})
 	}
 }
