@@ -101,10 +101,14 @@ run_step() { # NAME
 	printf '\n=== %s %s\n' "$(minutes "$SECONDS")" "$1"
 	# Behind || or if, bash would ignore the failures within the step.
 	set +e
-	(set -e; "step_$1")
+	(set -e; "step_$1") > >(tee "$results/$1.log") 2>&1
 	status=$?
 	set -e
-	[ "$status" = 0 ] || result=FAILED
+	if [ "$status" != 0 ]; then
+		result=FAILED
+		# A dump of goroutines would push the cause out of sight.
+		grep -m 3 -A 4 -E '^ *--- FAIL|^(panic|fatal error):|DATA RACE' "$results/$1.log" | cut -c 1-200 >>"$results/causes" || true
+	fi
 	row "$1" $((SECONDS - began)) "$result" >>"$results/table"
 }
 
@@ -126,7 +130,7 @@ run_steps() { # [--list | [--skip] NAME...]
 	done
 	results=$(mktemp -d)
 	trap 'jobs -p | xargs -r kill; rm -r "$results"' EXIT
-	touch "$results/background"
+	touch "$results"/{background,causes}
 	for name in "${steps[@]}"; do
 		if [[ " $* " == *" $name "* ]]; then what=$chosen; else what=$others; fi
 		if [ "$what" = skip ]; then
@@ -139,7 +143,7 @@ run_steps() { # [--list | [--skip] NAME...]
 		fi
 	done
 	for pid in "${pids[@]}"; do wait "$pid"; done
-	cat "$results/background"
+	cat "$results"/{background,causes}
 	printf '\n%s\n%s\n' "$(cat "$results/table")" "$(row total "$SECONDS" '')"
 	awk '{ n[$3]++ } END { printf "%d passed, %d failed, %d skipped\n", n["ok"], n["FAILED"], n["SKIPPED"]; exit (n["FAILED"] > 0) }' "$results/table"
 }

@@ -21,8 +21,9 @@ func Test(t *testing.T, r *rand.Rand, f func(*testing.T, *World)) {
 }
 
 const (
-	// stuckAfter is for how many seconds of real time virtual time may stand still.
-	stuckAfter = 30
+	// stuckAfter is for how many seconds of real time virtual time may stand still. Work takes no virtual time, and
+	// comparing large states can take a minute under the race detector on a busy machine.
+	stuckAfter = 300
 	// longest is how much virtual time a test may take. The timers of a node never run out, so
 	// synctest itself cannot tell that a test waits in vain.
 	longest = time.Hour
