@@ -12,7 +12,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/replication"
 	"github.com/trivetdb/trivet/fsm/internal/script"
-	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -78,8 +77,7 @@ func (s *State) Apply(index uint64, e Entry) (_ []Result, err error) {
 // level holds from the next entry on.
 func (s *State) applyEntry(a *applying, index uint64, e Entry) ([]Result, error) {
 	s.store.Keys.Index = index
-	s.store.Now = max(s.store.Now, e.Time)
-	s.store.Recorder.Begin(&s.store.Feed, s.store.Now, settings.NodeMemoryOf(s.store.Settings))
+	s.store.Advance(e.Time)
 	s.store.BeginEviction()
 	s.sweep.Begin(&s.store)
 	s.store.Keys.EvictLoaded()

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
+	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
 
 // A Frozen is a view of the state at one index. It does not change while Apply goes on.
@@ -51,8 +52,9 @@ func (f *Frozen) Feed() Feed { return f.fields.Feed }
 // Link returns the link as it was when the view was taken.
 func (f *Frozen) Link() Link { return f.fields.Link }
 
-// Detach removes the link and the feed from a view that is to leave the cluster, as a backup does. They
+// Detach removes the link, the feed and the record of the archive from a view that is to leave the cluster, as a backup does. They
 // mean nothing elsewhere, and the link has a password.
 func (f *Frozen) Detach() {
 	f.fields.Link, f.fields.Feed = Link{}, Feed{}
+	f.fields.Settings = settings.With(f.fields.Settings, [][]byte{[]byte(Archived), []byte(settings.Unset)})
 }

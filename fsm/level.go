@@ -26,6 +26,7 @@ var (
 	FeatureCheckedRestore = level.CheckedRestore
 	FeatureKeptScripts    = level.KeptScripts
 	FeatureLinkSource     = level.LinkSource
+	FeatureArchives       = level.Archives
 	FeatureFeedIdentity   = level.FeedIdentity
 	FeatureDiskAllowance  = level.DiskAllowance
 	FeatureClientShares   = level.ClientShares

@@ -138,6 +138,7 @@ var likely = map[*level.Feature]string{
 	level.ClientShares:       "size-of-large-writes",
 	level.LinkSource:         "link",
 	level.FeedIdentity:       "feed",
+	level.Archives:           "feed",
 	level.FullRestores:       "backup-that-does-not-fit",
 	level.NamedLimits:        "headroom-of-memory",
 	level.WaitingPushes:      "headroom-of-memory",

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/settings"
 	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -20,8 +19,7 @@ var errSkipped = reworded{spec.ErrorID("entry-skipped"), spec.ErrorID("entry-ski
 func (s *State) Skip(index uint64, e Entry) ([]Result, error) {
 	s.window.end(s)
 	s.store.Keys.Index, s.steps = index, 0
-	s.store.Now = max(s.store.Now, e.Time)
-	s.store.Recorder.Begin(&s.store.Feed, s.store.Now, settings.NodeMemoryOf(s.store.Settings))
+	s.store.Advance(e.Time)
 	s.store.Recorder.End(&s.store.Feed, &s.store.Link)
 	s.store.Skipped = append(slices.Clip(s.store.Skipped), index)
 	results := make([]Result, len(e.Batches))

@@ -128,6 +128,9 @@ func (e *external) probe(ctx context.Context, l fsm.Link) (string, error) {
 func (e *external) status() (link *server.LinkStatus, feed server.FeedStatus) {
 	sum := e.replica.Summary()
 	feed = e.feeder.Status(sum.Feed)
+	if sum.Settings != nil && sum.Settings.Int(fsm.Archived, 0) > 0 {
+		feed.ArchiveAge = new(max(e.replica.Now()/1000-sum.Settings.Int(fsm.Archived, 0), 0))
+	}
 	if l := sum.Link; l.Addr == "" {
 		if feed.PreviousID == "" {
 			feed.PreviousID, feed.PreviousOffset = l.Source.ID, l.Source.Offset
@@ -151,8 +154,9 @@ var (
 	replicasDesc  = prometheus.NewDesc("trivet_external_replicas", "Redis replicas and standbys that follow this node.", nil, nil)
 	feedLagDesc   = prometheus.NewDesc("trivet_external_replica_lag_bytes", "Bytes that the slowest external replica of this node has not acknowledged.", nil, nil)
 	fullSyncsDesc = prometheus.NewDesc("trivet_external_full_syncs_total", "Full syncs that this node has sent to external replicas.", nil, nil)
+	archiveDesc   = prometheus.NewDesc("trivet_archive_age_seconds", "Age of the newest moment that the archive can restore. Absent without an archive.", nil, nil)
 
-	externalDescs = []*prometheus.Desc{linkUpDesc, linkStopDesc, linkLagDesc, replicasDesc, feedLagDesc, fullSyncsDesc}
+	externalDescs = []*prometheus.Desc{archiveDesc, linkUpDesc, linkStopDesc, linkLagDesc, replicasDesc, feedLagDesc, fullSyncsDesc}
 )
 
 // collect reads the metrics of externalDescs.
@@ -164,6 +168,9 @@ func (e *external) collect(out samples) {
 		if link.LagMillis >= 0 {
 			out.gauge(linkLagDesc, float64(link.LagMillis)/1000)
 		}
+	}
+	if feed.ArchiveAge != nil {
+		out.gauge(archiveDesc, float64(*feed.ArchiveAge))
 	}
 	var lag int64
 	for _, r := range feed.Replicas {

@@ -11,7 +11,6 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/backupstore"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
-	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/server"
@@ -19,6 +18,7 @@ import (
 
 func backupCommand() *cobra.Command {
 	c := &admin.Client{}
+	var archiving archiveFlags
 	output, keep, format, reader := "", 0, "", ""
 	cmd := &cobra.Command{
 		Use: "backup", Short: "Take a point-in-time backup of a running cluster",
@@ -28,9 +28,21 @@ there, such as trivet-20261122T204100Z.backup. A file appears under its final
 name only when it is complete. It replaces an older backup, but no other file.
 
 With --format rdb it writes a file that Redis or Valkey opens, and lists what
-that cannot hold. "trivet import" reads such a file, "trivet restore" does not.`,
-		Args: noArgs,
+that cannot hold. "trivet import" reads such a file, "trivet restore" does not.
+
+With --follow it runs until it is stopped, and keeps an archive in the directory
+--output, from which any second can be restored.`,
+		Example: "  trivet backup --output /backups/ --keep 14\n  trivet backup --follow --output s3://bucket/archive/\n  trivet backup --verify s3://bucket/archive/",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if archiving.verify && len(args) == 1 && !cmd.Flags().Changed("output") {
+				return cmd.Flags().Set("output", args[0])
+			}
+			return noArgs(cmd, args)
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if done, err := archiving.run(cmd, c, output); done {
+				return err
+			}
 			to, err := backupstore.NewDestination(output, keep, cmd.OutOrStdout())
 			if err != nil {
 				return err
@@ -65,10 +77,11 @@ that cannot hold. "trivet import" reads such a file, "trivet restore" does not.`
 		},
 	}
 	addConnectionFlags(cmd, c)
+	archiving.add(cmd)
 	cmd.Flags().StringVar(&output, "output", "./", "where to write the backup: a file, a directory/, - for standard output, s3://bucket/key or s3://bucket/prefix/")
 	cmd.Flags().StringVar(&format, "format", "trivet", "file format: trivet or rdb")
 	cmd.Flags().StringVar(&reader, "for", "redis-7.2", "oldest server that must open an RDB file: redis-7.2, redis-7.4, redis-8.8 or valkey-9")
-	cmd.Flags().IntVar(&keep, "keep", 0, "number of backups to keep; older ones are deleted after a successful backup; requires an --output that is a directory or ends with /; 0 keeps all (default 0)")
+	cmd.Flags().IntVar(&keep, "keep", 0, "number of backups to keep; older ones are deleted after a successful backup, except the last that has keys; requires an --output that is a directory or ends with /; 0 keeps all (default 0)")
 	return cmd
 }
 
@@ -102,33 +115,4 @@ func saveBackup(ctx context.Context, c *admin.Client, format []string, to backup
 		return err
 	})
 	return info, err
-}
-
-func restoreCommand() *cobra.Command {
-	c := &admin.Client{}
-	force := false
-	cmd := &cobra.Command{
-		Use: "restore FILE | - | s3://bucket/key", Short: "Restore a backup into a running cluster",
-		Long: `Restore a backup's keys, users, settings and functions to every node of a
-running cluster. If the cluster already has keys, the restore is refused unless
-you pass --force, which replaces all of them. Nothing changes until the whole
-backup has been received and verified.`,
-		Args: cobra.ExactArgs(1),
-	}
-	options := addDryRunFlag(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in, err := backupstore.Open(cmd.Context(), args[0], cmd.InOrStdin())
-		if err != nil {
-			return err
-		}
-		defer in.Close()
-		r := &move.Restore{Client: c, Force: force, Preview: options().DryRun}
-		if err := r.Read(in); err != nil {
-			return err
-		}
-		return changeCluster(cmd, c, options(), r.Look)
-	}
-	addConnectionFlags(cmd, c)
-	cmd.Flags().BoolVar(&force, "force", false, "replace all existing data in the cluster (default false)")
-	return cmd
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -72,6 +73,9 @@ func noteBusy(out io.Writer, members []server.Member) {
 func noteReplication(out io.Writer, node *server.Status) {
 	if node.Link != nil {
 		fmt.Fprintln(out, "read-only,", admin.DescribeLink(node.Link))
+	}
+	if age := node.Feed.ArchiveAge; age != nil {
+		fmt.Fprintf(out, "the archive's newest recoverable moment is %v old\n", time.Duration(*age)*time.Second)
 	}
 	for _, r := range node.Feed.Replicas {
 		state := fmt.Sprintf("%s behind", display.Bytes(float64(r.LagBytes)))

@@ -295,6 +295,21 @@ tests:
               description: Workers are missing or too slow. This alert covers the keys listed in --queue-metrics.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetqueuenotdraining
 
+  - name: the archiver stops
+    interval: 1m
+    input_series:
+      - {series: 'trivet_archive_age_seconds{job="t",instance="a"}', values: '3 3 3+60x9'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: TrivetArchiveOld, exp_alerts: []}
+      - eval_time: 6m
+        alertname: TrivetArchiveOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: t}
+            exp_annotations:
+              summary: trivet's archive has fallen behind
+              description: Recent writes cannot be restored. Read the log of trivet backup --follow.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetarchiveold
+
   - name: a queue nears its limit
     interval: 1m
     input_series:

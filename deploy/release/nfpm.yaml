@@ -27,6 +27,8 @@ contents:
     file_info: {mode: 0640, group: trivet}
   - {src: deploy/systemd/trivet.service, dst: /usr/lib/systemd/system/trivet.service, packager: deb}
   - {src: deploy/systemd/trivet.service, dst: /usr/lib/systemd/system/trivet.service, packager: rpm}
+  - {src: deploy/systemd/trivet-archive.service, dst: /usr/lib/systemd/system/trivet-archive.service, packager: deb}
+  - {src: deploy/systemd/trivet-archive.service, dst: /usr/lib/systemd/system/trivet-archive.service, packager: rpm}
   - {src: deploy/release/scripts/trivet.openrc, dst: /etc/init.d/trivet, packager: apk, file_info: {mode: 0755}}
 scripts:
   preinstall: deploy/release/scripts/preinstall.sh

@@ -93,3 +93,4 @@ jobs:
   extraVolumeMounts: [{name: tmp, mountPath: /tmp}]
 restore:
   source: s3://backups/trivet/last
+archive: {enabled: true, destination: "s3://backups/archive/"}

@@ -12,3 +12,4 @@ affinity: {nodeAffinity: {}}
 persistence: {storageClass: "-"}
 openshift: true
 standby: {of: "trivet.east.svc:6379", user: standby, existingSecret: east, tls: true, caSecret: east-ca}
+archive: {enabled: true}

@@ -77,6 +77,7 @@ var errorTexts = map[ErrorID]string{
 
 	// Following a primary, and serving replicas.
 	"replication-level": "ERR replication needs cluster level 4: upgrade all nodes, and see trivet status",
+	"archive-level":     "ERR an archive needs cluster level 5: upgrade all nodes, and see trivet status",
 	"link-host":         "ERR Invalid master host",
 	"link-credentials":  "ERR the user name and the password are too long",
 	"link-has-keys":     "ERR there are keys already, which the primary's data would replace",

@@ -409,6 +409,28 @@ backup:
     # -- Size; it must hold `keep` backups plus one, each about as large as the data
     size: 8Gi
 
+archive:
+  # -- Keep a continuous archive, from which any second can be restored
+  enabled: false
+  # -- How far back it reaches
+  retain: 7d
+  # -- `s3://bucket/prefix/`, or empty for a volume
+  destination: ""
+  persistence:
+    # -- Your own claim for the archive
+    existingClaim: ""
+    # -- StorageClass; empty for the default, `-` for none
+    storageClass: ""
+    # -- Size; it must hold a compressed copy of the data for each day, and all writes
+    size: 20Gi
+  # -- Resources of its pod, in which you also run restores
+  resources:
+    requests:
+      cpu: 20m
+      memory: 64Mi
+    limits:
+      memory: 1Gi
+
 restore:
   # -- Backup to restore at install time: `s3://bucket/key`, or a file name in existingClaim
   source: ""

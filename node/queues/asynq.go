@@ -3,6 +3,7 @@ package queues
 import (
 	"fmt"
 	"iter"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -25,7 +26,7 @@ var asynq = &library{
 	ids: true, owns: hasPrefix("asynq:"), decode: decodeAsynq, workers: asynqWorkers,
 	reads:   func(q *Queue, e element) [][]any { return [][]any{{"HGETALL", asynqPrefix(q.Name) + "t:" + e.text}} },
 	inspect: pausedBy(func(q *Queue) string { return asynqPrefix(q.Name) + "paused" }),
-	actions: usualActions, script: asynqLua, pauses: true, edit: editAsynq,
+	actions: usualActions, script: asynqLua, pauses: true, edit: editAsynq, restorer: asynqRestorer,
 }
 
 func asynqPrefix(queue string) string { return "asynq:{" + queue + "}:" }
@@ -150,4 +151,44 @@ func editAsynq(c *client, e element, data string) (string, error) {
 		}
 	}
 	return string(protowire.AppendString(protowire.AppendTag([]byte(message), taskPayload, protowire.BytesType), data)), err
+}
+
+var asynqRestorer = &restorer{
+	prefix: func(q *Queue) string { return asynqPrefix(q.Name) },
+	keys:   func(q *Queue, id string) []string { return []string{asynqPrefix(q.Name) + "t:" + id} },
+	more:   asynqGroups, put: putAsynq, stampField: "msg",
+	stamp: func(message string) (stamp string) {
+		for field, v := range protoFields(message) {
+			if field == taskType || field == taskPayload {
+				stamp += fmt.Sprint(fingerprint(v.text), " ")
+			}
+		}
+		return stamp
+	},
+}
+
+// asynqGroups returns the tasks that wait to be aggregated, or are being. The part is their group.
+func asynqGroups(c *client, q *Queue) (all place, _ error) {
+	prefix := asynqPrefix(q.Name)
+	sets, err := c.texts("ZRANGE", prefix+"aggregation_sets", 0, -1)
+	for _, key := range sets {
+		all = append(all, inSorted(key).named(strings.TrimPrefix(key[:max(strings.LastIndexByte(key, ':'), 0)], prefix+"g:"))...)
+	}
+	if err == nil {
+		err = c.members(prefix+"groups", func(group string) { all = append(all, inSorted(prefix+"g:"+group).named(group)...) })
+	}
+	return all, err
+}
+
+func putAsynq(_ *restorePass, q *queueRestore, j oldJob) (decision, error) {
+	prefix := asynqPrefix(q.Name)
+	commands := [][]any{{"SADD", "asynq:queues", q.Name}, {"ZREM", prefix + "completed", j.text}}
+	if j.state == Running {
+		j.from.key = q.Key
+		commands = append(commands, []any{"HSET", prefix + "t:" + j.text, "state", "pending", "pending_since", time.Now().UnixNano()})
+	} else if j.state == Waiting && j.holder == fromSorted {
+		j.from.key = prefix + "g:" + j.from.part
+		commands = append(commands, []any{"SADD", prefix + "groups", j.from.part})
+	}
+	return doing(append(commands, j.back())...)
 }

@@ -19,7 +19,7 @@ var bull = &library{
 			Completed: newestFirst(prefix + "completed"),
 		}}
 	},
-	ids: true, stampsOnce: true, decode: decodeBull, reads: bullReads, log: bullLog, schedulers: bullSchedulers,
+	ids: true, restorer: countingRestorer, stampsOnce: true, decode: decodeBull, reads: bullReads, log: bullLog, schedulers: bullSchedulers,
 }
 
 func isBull(c *client, name string) (bool, error) {

@@ -27,7 +27,7 @@ var bullMQ = &library{
 	},
 	ids: true, stampsOnce: true, decode: decodeBull, reads: bullReads, log: bullLog, inspect: inspectBullMQ, workers: bullMQWorkers,
 	actions: usualActions, script: bullMQLua, pauses: true, deleting: reviewFlows, retrying: reviewRetriedParents,
-	edit: editWhole, relative: bullRelative, schedulers: bullSchedulers,
+	edit: editWhole, relative: bullRelative, schedulers: bullSchedulers, restorer: bullMQRestorer,
 }
 
 func isBullMQ(c *client, name string) (bool, error) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -19,7 +20,7 @@ var celery = &library{
 	shared: func(namespace string) map[State]place {
 		return map[State]place{Running: at(namespace+"unacked", front)}
 	},
-	decode: decodeCelery, workers: takers,
+	decode: decodeCelery, workers: takers, restorer: &restorer{byID: true, prepare: restoreBinding, put: putCelery},
 	actions: map[State][]Action{Failed: {Retry}}, script: plainLua + celeryLua, requeue: requeueCelery,
 	retrying: func(*execution) review { return &celeryRetries{} },
 	edit:     func(_ *client, e element, data string) (string, error) { return withArguments(e.text, data) },
@@ -155,4 +156,31 @@ func checkUnbound(c *client, q *Queue) error {
 		return err
 	}
 	return nil
+}
+
+func restoreBinding(p *restorePass, q *queueRestore) error {
+	set, member := usualBinding(q.entry)
+	_, err := p.now.call("SADD", cmp.Or(q.exchange, set), cmp.Or(q.binding, member))
+	return err
+}
+
+// putCelery lets a task that a worker had fetched wait again. Those include all with a countdown.
+func putCelery(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
+	if j.state != Running {
+		return doing(j.back())
+	}
+	exchange, route := jsonString(j.text, "1"), jsonString(j.text, "2")
+	bindings, err := p.then.texts("SMEMBERS", q.namespace+bindingPrefix+exchange)
+	ours := exchange == "" && route == q.local()
+	for _, binding := range bindings {
+		if name, separator, _ := parseBinding(binding); name == q.local() {
+			parts := strings.Split(binding, separator)
+			matches, _ := regexp.MatchString(parts[1], route)
+			ours = ours || parts[0] == route || parts[1] != "" && matches
+		}
+	}
+	if !ours {
+		return decision{}, err
+	}
+	return doing([]any{"LPUSH", q.Key, jsonAt(j.text, "0")})
 }

@@ -1,6 +1,9 @@
 package queues
 
-import "strings"
+import (
+	"math"
+	"strings"
+)
 
 // Leases stands for a library in queues whose workers use QUEUE TAKE, see docs/leases.md.
 const Leases = "leases"
@@ -19,7 +22,7 @@ var leases = &library{
 		}}
 	},
 	decode:  decodeAny,
-	actions: usualActions, edit: editWhole,
+	actions: usualActions, edit: editWhole, restorer: &restorer{put: putLeased},
 	requeue: func(q *Queue, e element) (push, string) { return push{key: q.Key, command: "LPUSH", body: e.text}, "" },
 }
 
@@ -87,4 +90,11 @@ func (c *client) peekLeases(args ...any) (all []element, _ error) {
 		}
 	}
 	return all, err
+}
+
+func putLeased(_ *restorePass, q *queueRestore, j oldJob) (decision, error) {
+	if j.state == Delayed {
+		return doing([]any{"QUEUE", "ADD", q.Key, j.text, "AT", int64(math.Round(j.at * 1000))})
+	}
+	return doing(j.back())
 }

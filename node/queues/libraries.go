@@ -60,6 +60,8 @@ type library struct {
 	deleting, retrying func(x *execution) review
 	// format is set if the queues hold whole jobs of a known form.
 	format *format
+	// restorer is nil if the jobs can only be restored as keys.
+	restorer *restorer
 }
 
 // usualActions are those of a library that has them all.
@@ -81,7 +83,7 @@ func libraryCalled(name string) *library {
 
 // The entries for lists and streams of no known library.
 var (
-	plainList   = library{name: "list", recognizer: byKeys{keys: []pattern{glob("list", "*")}}, queue: plainQueue, decode: decodeAny}
+	plainList   = library{name: "list", recognizer: byKeys{keys: []pattern{glob("list", "*")}}, restorer: &restorer{}, queue: plainQueue, decode: decodeAny}
 	plainStream = library{name: "stream", recognizer: byKeys{keys: []pattern{glob("stream", "*")}}, queue: plainQueue, decode: decodeAny}
 )
 

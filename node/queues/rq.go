@@ -27,7 +27,7 @@ var rq = &library{
 	ids: true, owns: hasPrefix("rq:"), decode: decodeRQ, reads: rqReads, workers: rqWorkers,
 	inspect: pausedBy(func(*Queue) string { return "rq:suspended" }),
 	actions: usualActions, script: rqLua, pauses: true, deleting: reviewDependents,
-	edit: editRQ, relative: rqRelative, schedulers: rqSchedulers,
+	edit: editRQ, relative: rqRelative, schedulers: rqSchedulers, restorer: rqRestorer,
 	pauseWarning: "RQ pauses and resumes all queues of a database together.",
 }
 
@@ -208,4 +208,19 @@ func rqSchedulers(c *client) (all []Scheduler, _ error) {
 		}
 	}
 	return all, err
+}
+
+var rqRestorer = &restorer{
+	stampField: "created_at",
+	keys: func(_ *Queue, id string) []string {
+		return []string{"rq:job:" + id, "rq:job:" + id + ":dependents", "rq:job::" + id + ":dependencies", "rq:results:" + id}
+	},
+	put: func(_ *restorePass, q *queueRestore, j oldJob) (decision, error) {
+		commands := [][]any{{"SADD", "rq:queues", q.Key}, {"ZREM", "rq:finished:" + q.Name, j.text}, {"ZREM", "rq:canceled:" + q.Name, j.text}}
+		if j.state == Running {
+			j.from.key, j.holder = q.Key, fromFront
+			commands = append(commands, []any{"HSET", "rq:job:" + j.text, "status", "queued"})
+		}
+		return doing(append(commands, j.back())...)
+	},
 }

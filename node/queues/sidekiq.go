@@ -23,7 +23,7 @@ var sidekiq = &library{
 		}
 	},
 	owns: hasPrefix("queue:"), decode: decodeSidekiq, workers: sidekiqWorkers,
-	actions: usualActions, requeue: requeueSidekiq, edit: editSidekiq,
+	actions: usualActions, requeue: requeueSidekiq, edit: editSidekiq, restorer: &restorer{byID: true, put: putSidekiq},
 	queueOf:  func(job string) string { return jsonString(job, "queue") },
 	deleting: func(*execution) review { return &uniqueLocks{} },
 	format: &format{
@@ -268,4 +268,14 @@ func editSidekiq(_ *client, e element, data string) (string, error) {
 		return "", errorf(ErrInvalid, "the data of a Sidekiq job are a list of arguments")
 	}
 	return spliceJSON(e.text, data, "args")
+}
+
+func putSidekiq(_ *restorePass, q *queueRestore, j oldJob) (decision, error) {
+	if j.state == Running {
+		j.text, j.from.key = cmp.Or(jsonString(j.text, "payload"), jsonAt(j.text, "payload")), q.Key
+	}
+	if j.state != Waiting && jsonString(j.text, "queue") != q.local() {
+		return decision{}, nil
+	}
+	return doing(j.back(), []any{"SADD", q.namespace + "queues", q.local()})
 }

@@ -35,6 +35,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{cli + "input"}, []string{"node/textfile"}},
 	{[]string{cli + "backupstore"}, []string{cli + "input", "node/backup", "node/textfile", cli + "usage"}},
 	{[]string{cli + "admin"}, []string{cli + "input", "node/textfile", cli + "display", cli + "usage", "fsm/spec", "node/backup", "node/server", "resp"}},
+	{[]string{cli + "archive"}, []string{cli + "admin", cli + "backupstore", cli + "display", cli + "usage", "fsm", "node/backup"}},
 	{[]string{cli + "jobs"}, []string{cli + "admin", cli + "change", cli + "display", "fsm", "fsm/glob", "node/queues", "node/server"}},
 	{[]string{cli + "bench", cli + "doctor"}, []string{cli + "admin", cli + "change", cli + "display", "node/queues", "node/server"}},
 	{[]string{cli + "move"}, []string{cli + "admin", cli + "change", cli + "display", cli + "input", "cmd/trivet/ingest", "fsm", "fsm/acl", "fsm/spec", "node/backup", "node/server"}},
@@ -61,7 +62,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/cost", "fsm/spec", "fsm/value", "resp", "transport"})},
 	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/pressure", "node/internal/psync", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
-	{[]string{"node/queues"}, []string{"fsm/spec", "resp"}},
+	{[]string{"node/queues"}, []string{"fsm/glob", "fsm/spec", "resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
 	{[]string{front + "budget"}, []string{"fsm/cost", "resp"}},
 	{[]string{"node/server/netio"}, []string{front + "budget", "resp"}},

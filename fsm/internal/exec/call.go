@@ -19,6 +19,9 @@ func (tx *Tx) Call(c *Command, args [][]byte) resp.Value {
 	if !tx.st.Feeds() && !tx.st.Follows() || !tx.Write {
 		return c.Run(tx, args)
 	}
+	if event := eventOf(tx, c, args); event != "" {
+		return callAnnounced(tx, c, args, event)
+	}
 	return tx.callReplicated(c, args)
 }
 

@@ -88,4 +88,5 @@ var (
 	Fingerprints   = since(5, nodes, "The audit compares sums of the keys' hashes, and reads cold data in the order of the disk.")
 	VolatileTTL    = since(5, nodes, "`maxmemory-policy` may be `volatile-ttl`.")
 	QueueLimits    = since(5, nodes, "Queues can have limits.")
+	Archives       = since(5, writes, "The replication stream marks each second, and flushes and purges, for archives.")
 )

@@ -58,7 +58,11 @@ func TestEffects(t *testing.T) {
 		{1000, "EVAL redis.call('incr','n')redis.call('select',2)redis.call('incrbyfloat','f',0.5) 0", "MULTI; SELECT 0; INCR n; SELECT 2; SET f 0.5; EXEC"},
 		{1000, "HSETEX h PX 5000 FIELDS 1 f v", "MULTI; SELECT 0; HSET h f v; try HPEXPIREAT h 6000 FIELDS 1 f; EXEC"},
 		{1500, "XADD s MAXLEN ~ 0 * f v", "MULTI; SELECT 0; XADD s 1500-0 f v; XTRIM s MAXLEN 0; EXEC"},
-		{2000, "FEED|KEEP ", "SELECT 0; DEL k; note TIME 2000"},
+		{2000, "FEED|KEEP ", "SELECT 0; note TIME 2000; DEL k; note TIME 2000"},
+		{2999, "RPUSH l 3 4 5 6 7 8 9 10", "SELECT 0; RPUSH l 3 4 5 6 7 8 9 10"},
+		{3001, "DEL n l", "SELECT 0; note TIME 3001; MULTI; DEL n l; PING trivet purge: DEL of 10 elements in database 0: l; EXEC"},
+		{3001, "FLUSHALL NEVER", ""},
+		{3001, "FLUSHALL", "MULTI; SELECT 0; FLUSHALL; PING trivet flush: FLUSHALL of 3 keys; EXEC"},
 	} {
 		before := m.State.Feed().Offset
 		m.Do(step.at, strings.Split(step.command, " ")...)
@@ -369,5 +373,14 @@ func TestStandbyFollowsIntoHeadroom(t *testing.T) {
 	f.Set(fsm.DiskFull, "yes")
 	if v := f.send(1000, wire("SET result 1")); v.IsError() {
 		t.Errorf("on a full disk: %v", v)
+	}
+}
+
+// An entry with a request that is rolled back is applied twice.
+func TestSecondIsMarkedDespiteRollback(t *testing.T) {
+	m := feeding(t).LeastWorkLimit()
+	v := m.Do(5000, "EVAL", "redis.call('SET', 'k', 1) while true do end", "0")
+	if got := effectsOf(m); !v.IsError() || got != "SELECT 0; note TIME 5000" {
+		t.Errorf("%v has the effects %q", v, got)
 	}
 }

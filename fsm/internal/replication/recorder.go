@@ -225,6 +225,12 @@ const (
 	NoteDue  = "DUE"  // skipped, time, table, job
 )
 
+// A PING whose argument begins with one of these describes its block. Every replica ignores it.
+const (
+	FlushEvent = "trivet flush: "
+	PurgeEvent = "trivet purge: "
+)
+
 // Collect notes that the running command changes a key.
 func (r *Recorder) Collect(db int, key string) {
 	if k := (keyspace.Key{DB: db, Name: key}); len(r.Changed) == 0 || r.Changed[len(r.Changed)-1] != k {

@@ -27,6 +27,9 @@ const (
 	SentinelSaved = "sentinel-saved" // what trivet cutover needs to give the group back to its Sentinels
 )
 
+// Archived is the setting with the newest moment that the cluster's archive can restore, in Unix seconds.
+const Archived = "archived-until"
+
 // Policy is the setting that says what happens at a limit on memory. From level 5 on it may be VolatileTTL.
 const Policy, VolatileTTL = "maxmemory-policy", "volatile-ttl"
 

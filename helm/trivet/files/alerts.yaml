@@ -165,6 +165,14 @@ groups:
           summary: "{{ $labels.library }}'s queue {{ $labels.queue }} is at {{ $value | humanizePercentage }} of its limit"
           description: At the limit, its producers get the error QUEUEFULL. Stop a runaway producer, add workers, or raise the limit.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetqueuenearlimit
+      - alert: TrivetArchiveOld
+        expr: min by (namespace, job) (trivet_archive_age_seconds) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: trivet's archive has fallen behind
+          description: Recent writes cannot be restored. Read the log of trivet backup --follow.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetarchiveold
       - alert: TrivetMemoryFull
         expr: max by (namespace, job) (trivet_data_bytes) / max by (namespace, job) (trivet_max_memory_bytes > 0) > 0.9
         for: 5m

@@ -60,6 +60,19 @@ spec:
     {{- $rules := $.Files.Get "files/backup-alerts.yaml" | replace "NAMESPACE" $.Release.Namespace | replace "CRONJOB" (print $full "-backup") | replace "48" (toString $.Values.backup.alertAfterHours) | fromYaml }}
     {{- toYaml $rules.groups | nindent 4 }}
     {{- end }}
+    {{- if ($.Values.archive).enabled }}
+    - name: trivet-archive
+      rules:
+        # It has never stored a base.
+        - alert: TrivetArchiveOld
+          expr: absent(trivet_archive_age_seconds{namespace="{{ $.Release.Namespace }}", pod=~"{{ $full }}-[0-9]+"})
+          for: 30m
+          labels: {severity: warning}
+          annotations:
+            summary: trivet's archive has fallen behind
+            description: Recent writes cannot be restored. Read the log of trivet backup --follow.
+            runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetarchiveold
+    {{- end }}
     {{- with .groups }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

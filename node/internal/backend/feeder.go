@@ -27,6 +27,7 @@ type SyncRequest struct {
 	Port     int           // on which it serves clients; 0 if not known
 	Marked   bool          // it finds the end of the data by a mark, without a length
 	DataOnly bool          // it wants no stream
+	Archive  bool          // it wants either the data or the stream, and is no replica that could take over
 	Old      bool          // it has sent SYNC, and will not acknowledge anything
 	Format   fsm.RDBFormat // that it can read
 	Cluster  string        // the identity of a standby; "" for a Redis

@@ -126,6 +126,9 @@ type FeedStatus struct {
 	FullSyncs uint64            `json:"full_syncs"` // that this node has sent
 	Resumed   uint64            `json:"resumed"`    // how often a replica needed none
 
+	// ArchiveAge is that of the newest moment that the cluster's archive can restore, in seconds; nil without an archive.
+	ArchiveAge *int64 `json:"archive_age_seconds,omitempty"`
+
 	// PreviousID is that of the former primary's stream, after a promotion.
 	PreviousID string `json:"previous_id,omitempty"`
 	// PreviousOffset is how much of that stream the cluster had.

@@ -25,11 +25,15 @@ type Offer struct {
 
 // Resume asks for the stream after an offset, or with an empty id for a full sync.
 func (c *Conn) Resume(id string, offset int64) (Offer, error) {
+	c.conn.timeout = Silence
+	return c.resume(id, offset)
+}
+
+func (c *Conn) resume(id string, offset int64) (Offer, error) {
 	words := []string{"PSYNC", "?", "-1"}
 	if id != "" {
 		words = []string{"PSYNC", id, strconv.FormatInt(offset+1, 10)}
 	}
-	c.conn.timeout = Silence
 	status, err := c.Ask(words...)
 	if err != nil {
 		return Offer{}, err

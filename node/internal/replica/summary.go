@@ -16,6 +16,7 @@ type Summary struct {
 	Footprint      fsm.Footprint
 	Link           fsm.Link
 	Feed           fsm.Feed
+	Settings       *fsm.Settings
 	changes        uint64
 	allowance      allowance
 }
@@ -32,7 +33,7 @@ func summarize(s *fsm.State) Summary {
 	sum.Footprint, sum.ExpiredFields, sum.Hold = s.Footprint(), s.ExpiredFields(), s.Hold()
 	sum.allowance.spent, sum.allowance.left, sum.allowance.holds = s.Allowance()
 	sum.allowance.made, sum.allowance.early = s.Grant()
-	sum.Link, sum.Feed, sum.Evicted = s.Link(), s.Feed(), s.Evicted()
+	sum.Link, sum.Feed, sum.Evicted, sum.Settings = s.Link(), s.Feed(), s.Evicted(), s.Settings()
 	for db := range fsm.Databases {
 		sum.Keys[db], sum.Expiring[db], sum.ExpiringHashes[db] = s.Len(db), s.Expiring(db), s.ExpiringHashes(db)
 	}

@@ -133,6 +133,16 @@ func (b *Backlog) tail(from fsm.Position) *tail {
 	return &tail{b, h, from.Offset}
 }
 
+// newest returns a tail that begins with the next entry, or nil while the feed is off.
+func (b *Backlog) newest() *tail {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.current == nil {
+		return nil
+	}
+	return &tail{b, b.current, b.current.end}
+}
+
 var (
 	errBehind = errors.New("the replica has fallen too far behind, and the disk has no room for what it lacks")
 	errEnded  = errors.New("the replication stream has ended on this node")

@@ -93,7 +93,9 @@ func (f *Feeder) Feed(ctx context.Context, conn net.Conn, req backend.SyncReques
 	if view != nil {
 		defer view.Release()
 	}
-	defer f.attach(r)()
+	if !r.Archive {
+		defer f.attach(r)()
+	}
 	var helpers sync.WaitGroup
 	defer helpers.Wait()
 	context.AfterFunc(ctx, func() { conn.Close() })
@@ -146,6 +148,12 @@ func (f *Feeder) prepare(ctx context.Context, req *attached) (from *tail, view *
 		}
 		if from = f.cfg.Backlog.tail(req.From); from != nil {
 			return from, nil, h, nil
+		}
+		if req.Archive { // it records a gap, and takes a base on another connection
+			if from = f.cfg.Backlog.newest(); from == nil {
+				err = backend.SyncRefusal(spec.ErrorID("sync-ended").Reply().Str)
+			}
+			return from, nil, h, err
 		}
 	}
 	if !req.Marked {
@@ -216,7 +224,11 @@ func (f *Feeder) send(ctx context.Context, r *attached, from *tail, view *fsm.Fr
 		return cmp.Or(f.sendData(r, view, h), errors.New("it has got the data"))
 	}
 	r.offset.Store(from.offset)
-	stream := startSpool(ctx, f.cfg.Disk, func(ctx context.Context, b []byte) (int, error) {
+	disk := f.cfg.Disk
+	if r.Archive {
+		disk.limit = maxArchiveSpool
+	}
+	stream := startSpool(ctx, disk, func(ctx context.Context, b []byte) (int, error) {
 		n, err := from.read(ctx, b)
 		if n < len(b)/4 {
 			_ = task.Sleep(ctx, gather) // the next read reports the end
@@ -224,7 +236,11 @@ func (f *Feeder) send(ctx context.Context, r *attached, from *tail, view *fsm.Fr
 		return n, err
 	})
 	defer stream.close()
-	if view == nil {
+	if r.Archive {
+		if _, err := fmt.Fprintf(out, "+FULLRESYNC %s %d\r\n", from.history.id, r.offset.Load()); err != nil {
+			return err
+		}
+	} else if view == nil {
 		f.resumed.Add(1)
 		f.cfg.Log.Info("an external replica resumes", "replica", r.conn.RemoteAddr(), "offset", r.From.Offset)
 		if _, err := fmt.Fprintf(out, "+CONTINUE %s\r\n", from.history.id); err != nil {
@@ -244,7 +260,7 @@ func (f *Feeder) sendData(r *attached, view *fsm.Frozen, h backup.Header) error 
 	defer view.Release()
 	f.full.Add(1)
 	at, mark := view.Feed().Position, (rand.Text() + rand.Text())[:psync.MarkSize]
-	f.cfg.Log.Info("sending a full sync to an external replica", "replica", r.conn.RemoteAddr(), "keys", h.Keys, "standby", r.Cluster != "")
+	f.cfg.Log.Info("sending a full sync to an external replica", "replica", r.conn.RemoteAddr(), "keys", h.Keys, "standby", r.Cluster != "" && !r.Archive, "archive", r.Archive)
 	w := bufio.NewWriterSize(writerFunc(func(b []byte) (int, error) {
 		defer r.hear()
 		return timedWriter{r.conn}.Write(b)

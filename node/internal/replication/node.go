@@ -36,6 +36,7 @@ type Node struct {
 type Disk struct {
 	Scratch func() (*os.File, error) // returns an empty file that is deleted when it is closed
 	Free    func() int64             // returns how many bytes are free; 0 while the disk counts as full
+	limit   int64                    // of a spool, in bytes; 0 means maxSpool
 }
 
 const (

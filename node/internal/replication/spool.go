@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -14,6 +15,8 @@ const (
 	spoolMemory   = 4 << 20
 	spoolFileSize = 16 << 20
 	maxSpool      = 16 << 30
+	// maxArchiveSpool bridges a hiccup of an archive. After a longer one, a gap is better than a full disk.
+	maxArchiveSpool = 128 << 20
 	// minFree is what a spool leaves free on the disk at least.
 	minFree = 512 << 20
 )
@@ -149,7 +152,7 @@ func (s *spool) rotate() bool {
 	s.mu.Lock()
 	held := s.onDisk
 	s.mu.Unlock()
-	if held >= maxSpool || s.disk.Free() < max(2*held, minFree) {
+	if held >= cmp.Or(s.disk.limit, maxSpool) || s.disk.Free() < max(2*held, minFree) {
 		return false
 	}
 	f, err := s.disk.Scratch()

@@ -40,13 +40,26 @@ func (c *Client) openStream(ctx context.Context) (*stream, error) {
 	}
 	var errs []error
 	for _, addr := range c.Addresses {
-		s, err := dialStream(ctx, d.Options(addr))
+		s, err := dialStream(ctx, d.Options(addr), idleTimeout)
 		if err == nil || errors.As(err, new(replyError)) {
 			return s, err
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", addr, err))
 	}
 	return nil, input.Unreachable(errs)
+}
+
+// Dial returns a connection to one node that is logged in, and closes when ctx ends.
+func (c *Client) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	d, err := c.Dialer()
+	if err != nil {
+		return nil, err
+	}
+	s, err := dialStream(ctx, d.Options(addr), connectTimeout)
+	if err != nil {
+		return nil, err
+	}
+	return s.conn, nil
 }
 
 // An opening keeps the first bytes that a server sends. They tell what it speaks if that is not RESP.
@@ -62,7 +75,7 @@ func newStream(ctx context.Context, conn net.Conn) *stream {
 	return &stream{conn, resp.NewReader(io.TeeReader(conn, first), resp.Limits{}), first, context.AfterFunc(ctx, func() { conn.Close() })}
 }
 
-func dialStream(ctx context.Context, o *redis.Options) (*stream, error) {
+func dialStream(ctx context.Context, o *redis.Options, logInTime time.Duration) (*stream, error) {
 	conn, err := o.Dialer(ctx, o.Network, o.Addr)
 	if err != nil {
 		return nil, err
@@ -73,7 +86,7 @@ func dialStream(ctx context.Context, o *redis.Options) (*stream, error) {
 		if o.Username != "" {
 			words = []string{"AUTH", o.Username, o.Password}
 		}
-		if _, err := s.call(idleTimeout, words...); err != nil {
+		if _, err := s.call(logInTime, words...); err != nil {
 			s.close()
 			return nil, err
 		}

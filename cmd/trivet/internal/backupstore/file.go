@@ -45,24 +45,8 @@ func (f fileBackend) create(context.Context, func() int64) (pendingBackup, error
 	return &pendingFile{file: file, path: f.path}, nil
 }
 
-func (f fileBackend) prune(context.Context) error {
-	if f.keep == 0 {
-		return nil
-	}
-	dir := filepath.Dir(f.path)
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	var names []string
-	for _, e := range entries {
-		names = append(names, e.Name())
-	}
-	var errs []error
-	for _, n := range expired(names, f.keep) {
-		errs = append(errs, os.Remove(filepath.Join(dir, n)))
-	}
-	return errors.Join(errs...)
+func (f fileBackend) prune(ctx context.Context) error {
+	return pruneDir(ctx, localDir(filepath.Dir(f.path)), f.keep)
 }
 
 // A pendingFile is a temporary file in the directory of its final path.

@@ -3,7 +3,6 @@ package backupstore
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -103,20 +102,5 @@ func (o s3Backend) create(ctx context.Context, estimate func() int64) (pendingBa
 }
 
 func (o s3Backend) prune(ctx context.Context) error {
-	if o.keep == 0 {
-		return nil
-	}
-	prefix := strings.TrimSuffix(o.key, path.Base(o.key))
-	var names []string
-	for found := range o.store.Client.ListObjects(ctx, o.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
-		if found.Err != nil {
-			return fmt.Errorf("look for older backups: %w", o.store.sources.explain(found.Err))
-		}
-		names = append(names, strings.TrimPrefix(found.Key, prefix))
-	}
-	var errs []error
-	for _, n := range expired(names, o.keep) {
-		errs = append(errs, o.store.RemoveObject(ctx, o.bucket, prefix+n, minio.RemoveObjectOptions{}))
-	}
-	return errors.Join(errs...)
+	return pruneDir(ctx, s3Dir{o.store, o.bucket, strings.TrimSuffix(o.key, path.Base(o.key))}, o.keep)
 }

@@ -36,6 +36,7 @@ function render(data) {
       h('dl', { class: 'facts' },
         fact('Keys', count(keys)), fact('Data', bytes(dataSize(node))), data.scripts ? fact('Scripts', bytes(data.scripts)) : null,
         data.clients && fact('Clients', count(+data.clients)),
+        node.feed?.archive_age_seconds === undefined ? null : fact('Archived', ago(Date.now() / 1000 - node.feed.archive_age_seconds)),
         fact('Level', `${node.level}`), fact('Term', `${node.term}`))),
     plots(data.history)),
     h('section', { 'aria-labelledby': 'members' },

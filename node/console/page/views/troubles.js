@@ -52,7 +52,10 @@ function* cluster({ members, node, paused }) {
     yield ['late', 'The nodes run different versions.', 'Finish the upgrade. New features stay off until then.']
   }
   const last = Math.max(...members.map(m => m.backup_time ?? 0))
-  if (!last) yield ['hint', 'No backup has been recorded.', 'Take one below, or schedule trivet backup.']
+  const archived = node.feed?.archive_age_seconds
+  if (archived !== undefined) {
+    if (archived > 60) yield ['late', 'The archive is behind.', `Its newest recoverable moment was ${ago(Date.now() / 1000 - archived)}. Read the log of trivet backup --follow.`]
+  } else if (!last) yield ['hint', 'No backup has been recorded.', 'Take one below, or schedule trivet backup.']
   else if (Date.now() / 1000 - last > 7 * 86400) yield ['hint', `The last backup was taken ${ago(last)}.`, 'Take another below.']
   if (node.removed) yield ['bad', 'This node was removed from the cluster.', 'Restart it to rejoin.']
 }

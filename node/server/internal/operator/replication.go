@@ -35,6 +35,9 @@ func replconf(s *Session, args [][]byte) resp.Value {
 	if len(args) == 3 && resp.Is(args[1], "TRIVET-ID") { // a standby asks who answers
 		return resp.Status(s.Backend.Status().Cluster)
 	}
+	if len(args) == 3 && resp.Is(args[1], "TRIVET-ARCHIVED") {
+		return recordArchived(s, args[2])
+	}
 	if s.sync == nil {
 		s.sync = &backend.SyncRequest{}
 	}
@@ -73,6 +76,11 @@ func (s *Session) describeReplica(option, text string) resp.Value {
 			return fail
 		}
 		r.Cluster = text
+	case "trivet-archive":
+		if fail := mayArchive(s); fail.IsError() {
+			return fail
+		}
+		r.Archive, r.Marked, r.Cluster, r.DataOnly = true, true, "archive", text == "base"
 	case "ack", "getack":
 		return reply.None
 	case "ip-address", "rdb-no-compress", "rdb-no-checksum":
@@ -106,7 +114,7 @@ func psync(s *Session, args [][]byte) resp.Value {
 		if !ok {
 			return reply.NotInteger
 		}
-		if r.DataOnly { // trivet import asks so, and on a refusal scans, which also finds what RDB cannot hold
+		if r.DataOnly && !r.Archive { // trivet import asks so, and on a refusal scans, which also finds what RDB cannot hold
 			return spec.ErrorID("sync-rdb-only").Reply()
 		}
 		r.From = fsm.Position{ID: string(args[1]), Offset: offset - 1}

@@ -1,0 +1,106 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/backupstore"
+)
+
+// Options say what to archive, and where.
+type Options struct {
+	Client    *admin.Client
+	Dir       backupstore.Dir
+	Retain    time.Duration
+	BaseEvery time.Duration
+	Log       *slog.Logger
+}
+
+// maxBuffered is how many bytes of changes may wait for the store.
+const maxBuffered = 32 << 20
+
+// An archiver is what a receiver, a writer and a keeper share.
+type archiver struct {
+	Options
+	chunks   chan chunk
+	buffered *semaphore.Weighted
+
+	mu     sync.Mutex
+	stored progress
+}
+
+// A progress says what the archive has of the present stream.
+type progress struct {
+	start      int64  // of the newest run
+	part, base file   // the newest
+	addr       string // of the node that sends the stream
+	fresh      bool   // this process has stored the part
+}
+
+// based reports whether the newest run has a base, or is about to reach one.
+func (p progress) based() bool { return p.base.stream == p.part.stream && p.base.from >= p.start }
+
+func (a *archiver) progress() progress {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.stored
+}
+
+func (a *archiver) update(change func(*progress)) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	change(&a.stored)
+}
+
+// Follow keeps an archive until ctx ends. It fails if the store or the cluster refuses it at the start, and otherwise
+// logs errors and tries again.
+func Follow(ctx context.Context, o Options) error {
+	const probe = ".trivet-probe"
+	found, err := Open(ctx, o.Dir)
+	if err == nil {
+		err = cmp.Or(o.Dir.Put(ctx, probe, nil), o.Dir.Remove(ctx, probe))
+	}
+	if err != nil {
+		return fmt.Errorf("cannot keep an archive in %s: %w", o.Dir.Path(""), err)
+	}
+	a := &archiver{Options: o, chunks: make(chan chunk, 4096), buffered: semaphore.NewWeighted(maxBuffered)}
+	if n := len(found.runs); n > 0 {
+		a.stored.start, a.stored.part = found.runs[n-1][0].from, found.runs[n-1].last()
+	}
+	if n := len(found.bases); n > 0 {
+		a.stored.base = found.bases[n-1]
+	}
+	r := &receiver{archiver: a, at: a.stored.part}
+	ctx, cancel := context.WithCancel(ctx)
+	var tasks sync.WaitGroup
+	var unsaved error
+	tasks.Go(func() { unsaved = (&writer{archiver: a, encoder: newEncoder()}).run(ctx) })
+	tasks.Go(func() { (&keeper{archiver: a, encoder: newEncoder()}).run(ctx) })
+	err = r.run(ctx)
+	cancel()
+	close(a.chunks)
+	tasks.Wait()
+	return cmp.Or(err, unsaved)
+}
+
+// Forget has the cluster stop reporting the age of its archive.
+func Forget(ctx context.Context, c *admin.Client) error {
+	_, err := c.Do(ctx, "REPLCONF", "trivet-archived", 0)
+	return err
+}
+
+// sleep reports false if ctx has ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

@@ -1,0 +1,68 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+)
+
+// An Event is a flush or a purge.
+type Event struct {
+	ID     string    `json:"id"`
+	Time   time.Time `json:"time"`
+	Text   string    `json:"text"`
+	Flush  bool      `json:"flush"`
+	Stream string    `json:"stream"`
+	Offset int64     `json:"offset"`
+}
+
+const (
+	maxEvents  = 50 // of each kind, in a part and in a listing
+	samePurge  = 10 * time.Second
+	eventIDLen = 4
+)
+
+// routine matches the keys that libraries delete with a job: BullMQ's log, Celery's chord and RQ's results.
+var routine = regexp.MustCompile(`elements.*(:logs$|celery-taskset-meta-|: rq:results:)`)
+
+// An eventFilter leaves out what is routine, and the further batches of a purge.
+type eventFilter struct{ last Event }
+
+func (f *eventFilter) admit(e *Event) bool {
+	if !e.Flush && routine.MatchString(e.Text) {
+		return false
+	}
+	sum := sha256.Sum256(fmt.Append(nil, e.Stream, e.Offset))
+	repeats := !e.Flush && e.Text == f.last.Text && e.Time.Sub(f.last.Time) < samePurge
+	e.ID, f.last = fmt.Sprintf("%x", sum[:eventIDLen]), *e
+	return !repeats
+}
+
+// Events returns the newest events of each kind that can be undone, by time. It goes on after an error.
+func (a *Archive) Events(ctx context.Context) ([]Event, error) { return a.events(ctx, maxEvents, "") }
+
+// events stops early at the one with an ID.
+func (a *Archive) events(ctx context.Context, most int, id string) (all []Event, failure error) {
+	all = []Event{}
+	counts, seen := map[bool]int{}, map[string]bool{}
+	for _, p := range slices.Backward(slices.Concat(a.runs...)) {
+		if wanted := p.flush && counts[true] < most || p.purge && counts[false] < most; !wanted || seen[id] || ctx.Err() != nil {
+			continue
+		}
+		_, events, err := a.readPart(ctx, p)
+		failure = errors.Join(failure, err)
+		for _, e := range slices.Backward(events) {
+			if !seen[e.ID] && counts[e.Flush] < most && len(a.basesFor(Moment{event: &e})) > 0 {
+				all, seen[e.ID] = append(all, e), true
+				counts[e.Flush]++
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b Event) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Offset, b.Offset)) })
+	return all, failure
+}

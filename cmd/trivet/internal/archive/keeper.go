@@ -1,0 +1,141 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/backup"
+)
+
+const (
+	// minReplay is how many bytes of changes may always follow a base. Beyond twice its size, a new one makes restores quicker.
+	minReplay = 1 << 30
+	// restFactor is how much longer than a base took the next one waits, so that a failing archive does not keep a node busy.
+	restFactor = 3
+	maxRest    = 10 * time.Minute
+)
+
+// A keeper takes bases, and deletes what has expired.
+type keeper struct {
+	*archiver
+	encoder
+	size int64 // of the last base, before compression
+}
+
+func (k *keeper) run(ctx context.Context) {
+	var nextBase, nextTidy time.Time
+	for backoff := time.Second; sleep(ctx, time.Second/4); {
+		p, began := k.progress(), time.Now()
+		if p.fresh && k.due(p) && began.After(nextBase) {
+			if err := k.takeBase(ctx, p.addr); err == nil {
+				backoff = time.Second
+			} else if backoff = min(2*backoff, maxRest); ctx.Err() == nil {
+				k.Log.Error("cannot take a base; trying again", "node", p.addr, "err", err)
+			}
+			nextBase = time.Now().Add(max(backoff, min(restFactor*time.Since(began), maxRest)))
+		} else if p.part.stream != "" && began.After(nextTidy) {
+			if err := k.tidy(ctx, p); err != nil && ctx.Err() == nil {
+				k.Log.Error("cannot delete expired files", "err", err)
+			}
+			nextTidy = time.Now().Add(min(k.Retain/4, max(30*time.Second, 100*time.Since(began))))
+		}
+	}
+}
+
+func (k *keeper) due(p progress) bool {
+	return !p.based() || p.part.time-p.base.time >= int64(min(k.BaseEvery, k.Retain).Seconds()) || p.part.to-p.base.from > max(minReplay, 2*k.size)
+}
+
+func (k *keeper) takeBase(ctx context.Context, addr string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	conn, err := k.Client.Dial(ctx, addr)
+	if err != nil {
+		return err
+	}
+	feed, err := backup.FetchBase(conn)
+	if err != nil {
+		return err
+	}
+	snapshot, err := feed.Snapshot()
+	if err != nil {
+		return err
+	}
+	in, out := io.Pipe()
+	defer in.Close()
+	go func() {
+		_, err := snapshot.WriteTo(out)
+		if err == io.EOF {
+			err = errors.New("the node has closed the connection; see its log")
+		}
+		out.CloseWithError(err)
+	}()
+	var head bytes.Buffer
+	h, headerErr := backup.Read(io.TeeReader(in, &head))
+	now, err := fsm.TimeOf(io.TeeReader(in, &head))
+	if err = cmp.Or(headerErr, err); err != nil {
+		return err
+	}
+	return k.store(ctx, io.MultiReader(&head, in),
+		file{base: true, time: now/1000 + 1, cluster: shortName(feed.Cluster), stream: feed.ID, from: feed.Offset, to: feed.Offset, keys: int64(h.Keys)})
+}
+
+func (k *keeper) store(ctx context.Context, in io.Reader, base file) error {
+	estimate := func() int64 {
+		s, _, _ := k.Client.Status(ctx) // the user may only be allowed to take backups
+		return s.Node.DataBytes
+	}
+	err := k.Dir.File(base.name()).Save(ctx, estimate, func(to io.Writer) error {
+		return k.write(to, header{Name: base.name()}, func(to io.Writer) (err error) {
+			k.size, err = copyBackup(to, in)
+			return err
+		})
+	})
+	if err == nil {
+		k.update(func(p *progress) { p.base = base })
+		k.Log.Info("stored a base", "time", stamp(base.time), "keys", base.keys, "bytes", k.size)
+	}
+	return err
+}
+
+// copyBackup verifies the checksums of what it copies.
+func copyBackup(to io.Writer, from io.Reader) (int64, error) {
+	in, out := io.Pipe()
+	whole := make(chan bool)
+	go func() {
+		_, err := backup.Read(in)
+		_, ok := fsm.Skim(in)
+		in.Close()
+		whole <- ok && err == nil
+	}()
+	size, err := io.Copy(io.MultiWriter(to, out), from)
+	if out.Close(); !<-whole && (err == nil || err == io.ErrClosedPipe) {
+		err = errors.New("the base has arrived damaged, or is of a newer version of trivet")
+	}
+	return size, err
+}
+
+// tidy also notices if someone has deleted files that the newest moment needs.
+func (k *keeper) tidy(ctx context.Context, p progress) error {
+	found, err := Open(ctx, k.Dir)
+	if err != nil {
+		return err
+	}
+	if _, end := found.reach(p.base); p.based() && (end < p.part.from || !slices.Contains(found.bases, p.base)) {
+		k.Log.Error("files of the archive are missing, so it needs a new base")
+		k.update(func(p *progress) { p.base = file{} })
+		return nil
+	}
+	for _, name := range append(found.expired(p.part.cluster, time.Now().Add(-k.Retain).Unix()), found.waste...) {
+		if err := k.Dir.Remove(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,99 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+)
+
+// A Moment is the start of a second, or just before an event. The zero value is the newest that an archive has.
+type Moment struct {
+	second int64
+	event  *Event
+}
+
+// String has the zone, and may have users' text.
+func (m Moment) String() string {
+	switch {
+	case m.event != nil:
+		return fmt.Sprintf("%s, just before the %s", Zoned(m.event.Time), m.event.Text)
+	case m.second != 0:
+		return Zoned(time.Unix(m.second, 0))
+	}
+	return "the newest moment"
+}
+
+// Zoned formats a time in the local zone, and names that.
+func Zoned(t time.Time) string { return t.Local().Format(time.RFC3339 + " (MST)") }
+
+// Moment reads a time, "10m ago", "before:" with the ID of an event, or "latest".
+func (a *Archive) Moment(ctx context.Context, text string, now time.Time) (Moment, error) {
+	text = strings.ToLower(strings.TrimSpace(text))
+	if id, ok := strings.CutPrefix(text, "before"); ok {
+		id = strings.TrimLeft(id, ": ")
+		all, err := a.events(ctx, math.MaxInt, id)
+		if i := slices.IndexFunc(all, func(e Event) bool { return e.ID == id }); i >= 0 {
+			return Moment{event: &all[i]}, nil
+		}
+		return Moment{}, errors.Join(fmt.Errorf("the archive has no event %q; leave out --at to list them", id), err)
+	}
+	if text == "latest" {
+		return Moment{}, nil
+	}
+	if span, ok := strings.CutSuffix(text, "ago"); ok {
+		if d, err := ParseDuration(span); err == nil {
+			return Moment{second: now.Add(-d).Unix()}, nil
+		}
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05", "2006-01-02T15:04", timeLayout + "0700"} {
+		if t, err := time.ParseInLocation(layout, strings.Replace(strings.ToUpper(text), " ", "T", 1), now.Location()); err == nil && t.Unix() > 0 {
+			return Moment{second: t.Unix()}, nil
+		}
+	}
+	return Moment{}, usage.Errorf(`at %q: use a time such as %s, "10m ago", before:EVENT or latest`, text, now.Format(time.RFC3339))
+}
+
+var units = strings.NewReplacer(" ", "", "seconds", "s", "second", "s", "sec", "s", "minutes", "m", "minute", "m", "min", "m",
+	"hours", "h", "hour", "h", "days", "d", "day", "d")
+
+// ParseDuration reads a positive duration, which may begin with days.
+func ParseDuration(text string) (time.Duration, error) {
+	plain := units.Replace(strings.ToLower(text))
+	if before, rest, ok := strings.Cut(plain, "d"); ok {
+		if days, err := strconv.ParseFloat(before, 64); err == nil {
+			plain = fmt.Sprintf("%fh%s", 24*days, rest)
+		}
+	}
+	d, err := time.ParseDuration(plain)
+	if err != nil || d < time.Second {
+		return 0, fmt.Errorf("%q: use a duration such as 90m, 12h or 7d", text)
+	}
+	return d, nil
+}
+
+// basesFor returns those from which a moment can be reached, the newest first.
+func (a *Archive) basesFor(m Moment) (found []file) {
+	for _, b := range slices.Backward(a.bases) {
+		second, offset := a.reach(b)
+		var reaches bool
+		switch newest := a.bases[len(a.bases)-1]; {
+		case m.event != nil:
+			reaches = b.stream == m.event.Stream && b.from <= m.event.Offset && m.event.Offset <= offset
+		case m.second != 0:
+			reaches = b.time <= m.second && m.second <= second
+		default:
+			reaches = b.stream == newest.stream && offset >= newest.from
+		}
+		if reaches {
+			found = append(found, b)
+		}
+	}
+	return found
+}

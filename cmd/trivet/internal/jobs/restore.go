@@ -1,0 +1,143 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
+	"github.com/trivetdb/trivet/node/queues"
+)
+
+// A Restore brings queues or keys back into a running cluster.
+type Restore struct {
+	queues.Restore
+	Client *admin.Client
+	DryRun bool
+	Ask    func(question string) bool // nil if the operator has agreed already
+	Out    io.Writer
+}
+
+// restoreTries outlast a failover, a second apart.
+const restoreTries = 30
+
+// CheckCluster returns an error unless the cluster takes writes.
+func (r *Restore) CheckCluster(ctx context.Context) error {
+	s, err := Connect(ctx, r.Client)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	found, objection, err := s.inspect(ctx, &queues.Queue{}, nil)
+	if found.isRedis() {
+		return fmt.Errorf("%v: name a trivet with --addr", found)
+	}
+	return cmp.Or(err, objection)
+}
+
+// Execute shows the plan, asks, and carries it out. It fails if there are conflicts, after it has restored the rest.
+func (r *Restore) Execute(ctx context.Context) error {
+	plan, err := r.pass(ctx, r.Plan)
+	if err != nil {
+		return change.Refuse(err)
+	}
+	added, conflicts := r.print(plan, "to add")
+	switch {
+	case !slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return describe(n, "") != "" }):
+		return change.Refuse(fmt.Errorf("database %d had no such jobs or keys then; choose an earlier moment, or another --db", r.DB))
+	case added == 0:
+		fmt.Fprintln(r.Out, "There is nothing to add.")
+		return conflicts
+	}
+	fmt.Fprintln(r.Out, "Jobs that have finished since then will run again. Jobs that were added since then stay.")
+	if slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return n.Added[queues.Deferred] > 0 }) && len(r.Queues) > 0 {
+		fmt.Fprintln(r.Out, "Deferred jobs wait for the same jobs as then. If those are in other queues, name these too.")
+	}
+	if r.DryRun {
+		fmt.Fprintln(r.Out, "This was a dry run. Nothing was changed.")
+		return conflicts
+	}
+	if r.Ask != nil && !r.Ask("Restore them?") {
+		return change.Refuse(errors.New("the restore is not confirmed: answer yes, or add --yes"))
+	}
+	done, err := r.pass(ctx, r.Run)
+	for try := 1; try < restoreTries && passes(err) && ctx.Err() == nil; try++ {
+		time.Sleep(time.Second)
+		done, err = r.pass(ctx, r.Run)
+	}
+	if _, conflicts = r.print(done, "added"); err != nil {
+		return fmt.Errorf("%w\nThe restore is incomplete. Run it again for the same moment, without --again, to add the rest", err)
+	}
+	return conflicts
+}
+
+// passes reports whether an error may end by itself.
+func passes(err error) bool {
+	if !errors.As(err, new(redis.Error)) {
+		return err != nil
+	}
+	code, _, _ := strings.Cut(err.Error(), " ")
+	return slices.Contains([]string{"TRYAGAIN", "LOADING", "CLUSTERDOWN", "MOVED", "READONLY"}, code)
+}
+
+func (r *Restore) pass(ctx context.Context, run func(context.Context, queues.Conn) ([]*queues.RestoreCount, error)) ([]*queues.RestoreCount, error) {
+	s, err := Connect(ctx, r.Client)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	return run(ctx, s.Conn())
+}
+
+// print returns how much is added, and an error if there are conflicts.
+func (r *Restore) print(counts []*queues.RestoreCount, verb string) (added int64, _ error) {
+	var conflicts int64
+	for _, n := range counts {
+		if text := describe(n, verb); text != "" || len(r.Queues) > 0 {
+			fmt.Fprintf(r.Out, "%s: %s\n", display.Escape(cmp.Or(n.Queue, "other keys and their members")), cmp.Or(text, "no jobs"))
+		}
+		for _, example := range n.Examples {
+			fmt.Fprintln(r.Out, "  conflict:", display.Escape(example))
+		}
+		for _, some := range n.Added {
+			added += some
+		}
+		conflicts += n.Conflicts
+	}
+	if conflicts > 0 {
+		return added, fmt.Errorf("%d left out because of conflicts; to get the old value of a key, rename or delete the new one and run this again", conflicts)
+	}
+	return added, nil
+}
+
+func describe(n *queues.RestoreCount, verb string) string {
+	var states, all []string
+	for _, s := range []queues.State{"", queues.Waiting, queues.Running, queues.Delayed, queues.Deferred, queues.Failed, queues.Completed} {
+		if n.Added[s] > 0 {
+			states = append(states, strings.TrimSpace(fmt.Sprint(n.Added[s], " ", s)))
+		}
+	}
+	if len(states) > 0 {
+		all = append(all, strings.Join(states, ", ")+" "+verb)
+	}
+	note := func(count int64, text string) {
+		if count > 0 {
+			all = append(all, fmt.Sprint(count, " ", text))
+		}
+	}
+	note(n.Renamed, "of them with a new ID")
+	note(n.Present, "there already")
+	note(n.Before, "restored before and gone since (--again adds them once more)")
+	note(n.Expired, "expired since")
+	note(n.Conflicts, "in conflict")
+	return strings.Join(all, "; ")
+}

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/archive"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/backupstore"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/jobs"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/node/backup"
+	"github.com/trivetdb/trivet/node/queues"
+)
+
+// A restoring is one call of "trivet restore".
+type restoring struct {
+	cmd                 *cobra.Command
+	client              admin.Client
+	options             func() change.Options
+	part                queues.Restore
+	at, output, workDir string
+	force, yes          bool
+}
+
+func restoreCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "restore FILE | DIRECTORY/ | - | s3://bucket/key", Short: "Restore a queue or everything, from a backup or an archive",
+		Long: `Restore a backup's keys, users, settings and functions to every node of a
+running cluster. If the cluster already has keys, the restore is refused unless
+you pass --force, which replaces all of them. Nothing changes until the whole
+backup has been received and verified.
+
+Given the directory of an archive, list what it can restore, or with --at restore
+one moment. With --queue, --db or --match, only add what is missing of that to the
+cluster, and leave everything else as it is.`,
+		Example: "  trivet restore all.backup\n  trivet restore /archive/\n  trivet restore /archive/ --at '10m ago' --queue bull:mail",
+		Args:    cobra.ExactArgs(1),
+	}
+	r := &restoring{cmd: cmd, options: addDryRunFlag(cmd)}
+	cmd.RunE = func(_ *cobra.Command, args []string) error { return explainWork(r.run(args[0])) }
+	addConnectionFlags(cmd, &r.client)
+	flags := cmd.Flags()
+	flags.BoolVar(&r.force, "force", false, "replace all existing data in the cluster (default false)")
+	flags.StringVar(&r.at, "at", "", "the archive's moment: a `time` in RFC 3339, '10m ago', before:EVENT or latest (default: list them)")
+	flags.StringVar(&r.output, "output", "", "write that moment to this backup `file` (default: restore it into the cluster)")
+	flags.StringArrayVar(&r.part.Queues, "queue", nil, "restore only the queue with this `name`; may be repeated (default: everything)")
+	flags.StringVar(&r.part.Library, "library", "", "the queue's library, if several use its name (default: any)")
+	flags.IntVar(&r.part.DB, "db", 0, "restore only this database, or look there for --queue and --match (default: 0 for those)")
+	flags.StringVar(&r.part.Match, "match", "", "restore only the keys that match this `pattern` (default: everything)")
+	flags.BoolVar(&r.part.Again, "again", false, "also add what an earlier --queue, --db or --match has restored (default false)")
+	flags.BoolVar(&r.yes, "yes", false, "do not ask before --queue, --db or --match (default false)")
+	addWorkDirFlag(cmd, &r.workDir)
+	return cmd
+}
+
+// given reports whether one of the flags is on the command line. Variables such as TRIVET_DB are set for other commands, and
+// must not change what this one does.
+func (r *restoring) given(flags ...string) bool {
+	return slices.ContainsFunc(flags, r.cmd.Flags().Changed)
+}
+
+func (r *restoring) partial() bool { return r.given("queue", "db", "match") }
+
+func (r *restoring) checkFlags() error {
+	switch {
+	case r.partial() && r.given("force", "output"):
+		return usage.Errorf("queue, db and match add to the running cluster and replace nothing; leave out --force and --output")
+	case r.given("queue") && r.given("match"):
+		return usage.Errorf("use either --queue or --match")
+	case r.given("match") && r.part.Match == "", r.given("at") && r.at == "", slices.Contains(r.part.Queues, ""):
+		return usage.Errorf("at, queue and match cannot be empty")
+	case r.given("again") && !r.partial(), r.given("library") && !r.given("queue"):
+		return usage.Errorf("again requires --queue, --db or --match, and library requires --queue")
+	case r.given("output") && r.given("force", "dry-run"):
+		return usage.Errorf("output writes a file and changes no cluster; leave out --force and --dry-run")
+	case r.partial() && (r.part.DB < 0 || r.part.DB >= fsm.Databases):
+		return usage.Errorf("db %d: use 0 to %d", r.part.DB, fsm.Databases-1)
+	}
+	return nil
+}
+
+func (r *restoring) run(path string) error {
+	if err := r.checkFlags(); err != nil {
+		return err
+	}
+	if backupstore.IsDir(path) || r.given("at") && strings.HasPrefix(path, "s3://") {
+		if _, a, err := openArchive(r.cmd, path); err != nil {
+			return err
+		} else if !a.Empty() {
+			return r.fromArchive(a)
+		} else if strings.HasPrefix(path, "s3://") {
+			return fmt.Errorf("%s has no archive; to restore a backup, name its key", path)
+		}
+	}
+	if r.given("at", "output") {
+		return usage.Errorf("at and output are for an archive, which trivet backup --follow keeps; %s is none", path)
+	}
+	if r.partial() {
+		return r.addPart(func() (backup.Data, error) { return openBackup(r.cmd, path, r.workDir) })
+	}
+	in, err := backupstore.Open(r.cmd.Context(), path, r.cmd.InOrStdin())
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	return r.replaceAll(in)
+}
+
+func (r *restoring) fromArchive(a *archive.Archive) error {
+	ctx, notes := r.cmd.Context(), r.cmd.ErrOrStderr()
+	if r.at == "" {
+		if err := listArchive(r.cmd, a); err != nil || !r.partial() && !r.given("force", "output") {
+			return err
+		}
+		return usage.Errorf("a restore from an archive requires --at")
+	}
+	moment, err := a.Moment(ctx, r.at, time.Now())
+	if err != nil {
+		return err
+	}
+	rebuild := func() (backup.Data, error) {
+		fmt.Fprintln(notes, "Reading the data of", display.Escape(moment.String()))
+		data, err := a.Rebuild(ctx, moment, r.workDir, func(err error) { fmt.Fprintf(notes, "Trying an older base, because %v\n", err) })
+		if err == nil && moment == (archive.Moment{}) {
+			fmt.Fprintln(notes, "That is", archive.Zoned(data.Time()))
+		}
+		return data, err
+	}
+	saveMemory()
+	switch {
+	case r.partial():
+		return r.addPart(rebuild)
+	case r.given("output"):
+		return r.writeFile(rebuild)
+	}
+	data, err := rebuild()
+	if err != nil {
+		return change.Refuse(err)
+	}
+	defer data.Close()
+	in, out := io.Pipe()
+	var saving sync.WaitGroup
+	saving.Go(func() { out.CloseWithError(data.Save(out)) })
+	defer saving.Wait()
+	defer in.Close()
+	return r.replaceAll(in)
+}
+
+func (r *restoring) replaceAll(in io.Reader) error {
+	all := &move.Restore{Client: &r.client, Force: r.force, Preview: r.options().DryRun}
+	if err := all.Read(in); err != nil {
+		return err
+	}
+	return changeCluster(r.cmd, &r.client, r.options(), all.Look)
+}
+
+func (r *restoring) writeFile(open func() (backup.Data, error)) error {
+	to, err := backupstore.NewDestination(r.output, 0, r.cmd.OutOrStdout())
+	if err != nil {
+		return err
+	}
+	data, err := open()
+	if err != nil {
+		return err
+	}
+	defer data.Close()
+	if err = to.Save(r.cmd.Context(), data.Bytes, data.Save); err == nil {
+		fmt.Fprintf(r.cmd.ErrOrStderr(), "wrote %d keys to %s\n", data.Keys(), to.Name())
+	}
+	return err
+}
+
+func (r *restoring) addPart(open func() (backup.Data, error)) error {
+	saveMemory()
+	if !r.given("queue") {
+		r.part.Queues = nil
+	}
+	if !r.given("match") {
+		r.part.Match = "*"
+	}
+	part := jobs.Restore{Restore: r.part, Client: &r.client, Out: r.cmd.OutOrStdout(), DryRun: r.options().DryRun}
+	if !r.yes {
+		part.Ask = func(question string) bool { return confirmed(r.cmd, question) }
+	}
+	if err := part.CheckCluster(r.cmd.Context()); err != nil { // reading the data may take long
+		return change.Refuse(err)
+	}
+	data, err := open()
+	if err != nil {
+		return change.Refuse(err)
+	}
+	defer data.Close()
+	part.Then = queues.Run(data.Run).Do
+	if err = part.Execute(r.cmd.Context()); errors.Is(err, queues.ErrNotFound) || errors.Is(err, queues.ErrInvalid) {
+		return errors.New(lookupHints.Replace(err.Error()))
+	}
+	return err
+}

@@ -1,0 +1,57 @@
+package link
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+
+	"github.com/trivetdb/trivet/fsm/internal/replication"
+)
+
+// A Block describes a command or transaction of a trivet's stream.
+type Block struct {
+	Size  int
+	Time  int64  // if it marks one, in milliseconds since 1970. All before the first mark of a second is older.
+	Event string // describes a flush or a purge; it has users' text
+	Flush bool   // the event concerns a whole database
+}
+
+// manyKeys is how many one request deletes for that to be an event. RQ, BullMQ and asynq purge so.
+const manyKeys = 100
+
+// A BlockReader reads whole blocks. The zero value is ready.
+type BlockReader struct{ args [][]byte }
+
+// Next describes the block at the start of b.
+func (r *BlockReader) Next(b []byte) (block Block, err error) {
+	deletions, first := 0, []byte(nil)
+	for inMulti := false; block.Size == 0 || inMulti; {
+		var size int
+		if r.args, size, err = readCommand(r.args[:0], b[block.Size:]); size == 0 {
+			return block, cmp.Or(err, errStreamCut)
+		}
+		block.Size += size
+		switch last := r.args[len(r.args)-1]; string(r.args[0]) {
+		case "MULTI", "EXEC":
+			inMulti = string(r.args[0]) == "MULTI"
+		case "DEL", "UNLINK":
+			if deletions += len(r.args) - 1; first == nil && deletions > 0 {
+				first = r.args[1]
+			}
+		case "EVAL":
+			if len(r.args) == 5 && carries(r.args, replication.NoteScript) && string(r.args[3]) == replication.NoteTime {
+				block.Time, _ = noteClock(last)
+			}
+		case "PING":
+			if text, ok := bytes.CutPrefix(last, []byte(replication.FlushEvent)); ok {
+				block.Event, block.Flush = string(text), true
+			} else if text, ok := bytes.CutPrefix(last, []byte(replication.PurgeEvent)); ok && !block.Flush {
+				block.Event = string(text)
+			}
+		}
+	}
+	if block.Event == "" && deletions >= manyKeys {
+		block.Event = fmt.Sprintf("DEL of up to %d keys at once: %.200s", deletions, first)
+	}
+	return block, nil
+}

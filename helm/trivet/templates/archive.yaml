@@ -1,0 +1,47 @@
+{{- if (.Values.archive).enabled }}
+{{- /* With --reuse-values, a release from before the archive lacks its defaults. */}}
+{{- $a := .Values.archive }}
+{{- $disk := $a.persistence | default dict }}
+{{- $name := printf "%s-archive" (include "trivet.fullname" .) }}
+{{- $s3 := not (empty $a.destination) }}
+{{- $args := list "backup" "--follow" "--output" ($a.destination | default "/archive/") "--retain" ($a.retain | default "7d") }}
+{{- $claim := ternary "" ($disk.existingClaim | default $name) $s3 }}
+{{- $env := list (dict "name" "TRIVET_WORK_DIR" "value" "/work") }}
+{{- $pod := include "trivet.jobPod" (dict "root" . "args" $args "s3" $s3 "claim" $claim "path" "/archive" "env" $env) | fromYaml }}
+{{- $container := first $pod.spec.containers }}
+{{- $_ := set $pod.metadata.labels "trivet.dev/archive" $name }}
+{{- $_ = set $pod.spec "restartPolicy" "Always" }}
+{{- $_ = set $pod.spec "volumes" (append ($pod.spec.volumes | default list) (dict "name" "work" "emptyDir" dict)) }}
+{{- $_ = set $container "volumeMounts" (append ($container.volumeMounts | default list) (dict "name" "work" "mountPath" "/work")) }}
+{{- $_ = set $container "resources" ($a.resources | default dict) }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "trivet.metadata" (dict "root" . "suffix" "-archive" "component" "job") | nindent 2 }}
+spec:
+  replicas: 1
+  # Two archivers may overlap, which avoids a gap. But a volume may not attach to two machines.
+  strategy: {type: {{ ternary "RollingUpdate" "Recreate" $s3 }}}
+  selector:
+    matchLabels: {trivet.dev/archive: {{ $name }}}
+  template:
+    {{- toYaml $pod | nindent 4 }}
+{{- if and (not $s3) (not $disk.existingClaim) }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  {{- $keep := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Delete=false,Prune=false" }}
+  {{- $meta := include "trivet.metadata" (dict "root" . "suffix" "-archive" "component" "archive" "annotations" $keep) | fromYaml }}
+  {{- /* Operators delete the nodes' volumes by that label. */}}
+  {{- $_ = unset $meta.labels "app.kubernetes.io/instance" }}
+  {{- toYaml $meta | nindent 2 }}
+spec:
+  accessModes: [ReadWriteOnce]
+  {{- with include "trivet.storageClass" ($disk.storageClass | default "") | trim }}
+  {{ . }}
+  {{- end }}
+  resources:
+    requests: {storage: {{ $disk.size | default "20Gi" }}}
+{{- end }}
+{{- end }}

@@ -1,0 +1,60 @@
+package backup
+
+import (
+	"io"
+	"net"
+
+	"github.com/trivetdb/trivet/node/internal/offline"
+	"github.com/trivetdb/trivet/node/internal/psync"
+)
+
+// Data are those of a backup, opened without a cluster.
+type Data struct {
+	*offline.State
+	Header Header
+}
+
+// A WorkError is a failure of the temporary directory of [Data].
+type WorkError = offline.WorkError
+
+// Open reads and checks a whole backup. What does not fit into memory goes to a temporary directory in workDir, or for ""
+// in the system's. The caller closes the Data.
+func Open(r io.Reader, workDir string) (d Data, err error) {
+	if d.Header, err = Read(r); err == nil {
+		d.State, err = offline.Open(r, workDir)
+	}
+	return d, err
+}
+
+// Keys returns the number of keys in all databases.
+func (d Data) Keys() int {
+	view := d.Freeze()
+	defer view.Release()
+	return view.Keys()
+}
+
+// Save writes the data as a backup.
+func (d Data) Save(w io.Writer) error {
+	view := d.Freeze()
+	defer view.Release()
+	d.Header.Time, d.Header.Keys, d.Header.Index = d.Time(), view.Keys(), view.Index()
+	head, err := d.Header.Append(nil)
+	if err == nil {
+		_, err = w.Write(head)
+	}
+	if err != nil {
+		return err
+	}
+	return view.Encode(w)
+}
+
+// A Feed is a connection on which a node sends a backup or its changes, and the place in the replication stream of either.
+type Feed = psync.Archive
+
+// FetchBase asks the node on conn for a backup. The caller has logged in, and closes conn.
+func FetchBase(conn net.Conn) (Feed, error) { return psync.OpenArchive(conn, "base", "", 0) }
+
+// FetchChanges is FetchBase for the stream after an offset. If the node lacks that, the stream begins now.
+func FetchChanges(conn net.Conn, id string, offset int64) (Feed, error) {
+	return psync.OpenArchive(conn, "stream", id, offset)
+}

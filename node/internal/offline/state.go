@@ -1,0 +1,167 @@
+package offline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/node/internal/cold"
+	"github.com/trivetdb/trivet/node/internal/vfs"
+	"github.com/trivetdb/trivet/resp"
+)
+
+const (
+	memory   = 256 << 20 // of the node whose shares decide what is evicted
+	cache    = 16 << 20
+	maxDirty = 32 << 20 // unsynced pages count toward a container's memory
+	minWaste = 256 << 20
+)
+
+// A State is the data of a backup, to which changes can be applied. It is for one goroutine.
+type State struct {
+	dir       string
+	cold      *cold.Store
+	state     *fsm.State
+	player    *fsm.Player
+	db        int
+	collected int64 // bytes of segments after the last collection
+}
+
+// Open decodes and checks what follows a backup's header. It makes a temporary directory in parent, or for "" in the system's.
+func Open(r io.Reader, parent string) (_ *State, err error) {
+	s := &State{}
+	if s.dir, err = os.MkdirTemp(parent, ".trivet-restore-"); err != nil {
+		return nil, WorkError{err}
+	}
+	if s.cold, err = cold.Open(cold.Options{FS: vfs.OS, Dir: filepath.Join(s.dir, "cold"), CacheBytes: cache}, nil); err != nil {
+		return nil, errors.Join(WorkError{err}, os.RemoveAll(s.dir))
+	}
+	s.state, err = fsm.Eviction{Store: s.cold, Memory: memory, Pin: s.cold.Pin}.Decode(io.TeeReader(r, syncer{s.cold}), nil)
+	if s.recover(&err); err != nil {
+		s.Close()
+		return nil, err
+	}
+	s.player = fsm.NewPlayer(s.state)
+	return s, nil
+}
+
+// A WorkError is a failure of the temporary directory, and not of the backup.
+type WorkError struct{ error }
+
+// recover reports a failure of the disk, also one that has caused a panic if it is deferred.
+func (s *State) recover(err *error) {
+	switch p := recover().(type) {
+	case nil:
+	case value.StorageFault:
+		*err = WorkError{p}
+	default:
+		panic(p)
+	}
+	if failure := s.cold.Err(); failure != nil {
+		*err = WorkError{failure}
+	}
+}
+
+// A syncer limits the dirty pages whenever it is written to.
+type syncer struct{ *cold.Store }
+
+func (s syncer) Write(b []byte) (int, error) {
+	if s.Unsynced() > maxDirty {
+		return len(b), s.SyncWritten()
+	}
+	return len(b), nil
+}
+
+// Close removes the temporary directory.
+func (s *State) Close() error { return errors.Join(s.cold.Close(), os.RemoveAll(s.dir)) }
+
+// Apply applies whole blocks of the replication stream. They should have about the size of a log entry.
+func (s *State) Apply(blocks []byte) (err error) {
+	defer s.recover(&err)
+	for len(blocks) > 0 {
+		n, err := s.player.Play(blocks)
+		if err != nil {
+			return err
+		}
+		if err := cmp.Or(s.evict(), s.collect()); err != nil {
+			return WorkError{err}
+		}
+		blocks = blocks[n:]
+	}
+	return nil
+}
+
+func (s *State) evict() error {
+	if s.state.Pressure() == fsm.Relaxed {
+		return nil
+	}
+	for pass, done := s.state.NewPass(false, nil), false; !done; {
+		done = s.state.Evict(pass, 1<<20)
+		if err := s.cold.Write(); err != nil {
+			return err
+		}
+	}
+	_, err := syncer{s.cold}.Write(nil)
+	return err
+}
+
+// collect deletes the segments of jobs that are done.
+func (s *State) collect() error {
+	if s.cold.DiskBytes() < s.collected+max(s.collected/4, minWaste) {
+		return nil
+	}
+	view, mark, usage := s.state.Freeze(), s.cold.Seal(), cold.Usage{}
+	view.SumStubs(usage.Add)
+	view.Release()
+	if err := s.cold.Sync(); err != nil {
+		return err
+	}
+	s.cold.Retain(mark, usage.Segments())
+	err := s.cold.Collect()
+	s.collected = s.cold.DiskBytes()
+	return err
+}
+
+// Advance moves the time to that of the last change, or to a later one. Reads hide what has expired by then.
+func (s *State) Advance(to time.Time) { s.player.Advance(to.UnixMilli()) }
+
+// Time returns the moment that the data are of.
+func (s *State) Time() time.Time { return time.UnixMilli(s.state.Now()).UTC() }
+
+// Freeze returns a view for a backup. The caller releases it.
+func (s *State) Freeze() *fsm.Frozen { return s.player.Freeze() }
+
+// Run answers SELECT and the commands that only read the data. Their names must be in capitals.
+func (s *State) Run(ctx context.Context, words ...string) (v resp.Value, err error) {
+	defer s.recover(&err)
+	c := fsm.Lookup(words[0])
+	if len(words) > 1 && words[0] == "SELECT" {
+		if _, err := fmt.Sscan(words[1], &s.db); err != nil || s.db < 0 || s.db >= fsm.Databases {
+			s.db = 0
+			return v, fmt.Errorf("there is no database %s: use 0 to %d", words[1], fsm.Databases-1)
+		}
+		return resp.OK, nil
+	} else if len(words) > 1 && (c == nil || c.Flags&spec.Container != 0) {
+		c = fsm.Lookup(words[0] + "|" + words[1])
+	}
+	if c == nil || c.Flags&spec.Read == 0 || !c.ArityOK(len(words)) {
+		return resp.Err("ERR unknown command '" + words[0] + "'"), nil
+	}
+	args := make([][]byte, len(words))
+	for i, word := range words {
+		args[i] = []byte(word)
+	}
+	defer s.cold.DropOversized()
+	return s.state.Read(fsm.Request{Command: c, Args: args, DB: s.db}), ctx.Err()
+}
+
+// Bytes estimates the size of the data.
+func (s *State) Bytes() int64 { return s.state.Bytes() }

@@ -1,0 +1,363 @@
+package queues
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A restorer says how a library's jobs come back. The zero value puts whole jobs back where they were, and tells them apart
+// by their text.
+type restorer struct {
+	byID   bool // the decoder finds an ID that outlasts a retry
+	byKeys bool // only prepare is known
+	// prepare runs before the first job.
+	prepare func(p *restorePass, q *queueRestore) error
+	// more returns waiting jobs that the queue's places lack.
+	more func(c *client, q *Queue) (place, error)
+	// put returns the commands that list a job, or none if it is another queue's.
+	put func(p *restorePass, q *queueRestore, j oldJob) (decision, error)
+
+	// The rest is for libraries that keep each job in a hash. Keys returns that first.
+	keys func(q *Queue, id string) []string
+	// stampField tells the job from another with the same ID, after stamp if there is one.
+	stampField string
+	stamp      func(value string) string
+	// rename returns an ID for a job whose own was reused, or "".
+	rename func(then *client, key, id, stamp string) string
+	// prefix begins only keys of the queue. Those that are not a job's are left out of a database's restore.
+	prefix func(q *Queue) string
+}
+
+// An oldJob is an element of the earlier state.
+type oldJob struct {
+	element
+	state State
+	from  source
+}
+
+// back returns the command that adds the job to the end of where it was.
+func (j oldJob) back() []any {
+	switch j.holder {
+	case fromSorted:
+		return []any{"ZADD", j.from.key, "NX", formatScore(j.at), j.text}
+	case fromFront:
+		return []any{"RPUSH", j.from.key, j.text}
+	}
+	return []any{"LPUSH", j.from.key, j.text}
+}
+
+func doing(commands ...[]any) (decision, error) { return decision{commands: commands}, nil }
+
+// A queueRestore is the part of a Restore for one queue.
+type queueRestore struct {
+	Queue
+	unknown error            // is returned if it has no jobs
+	present map[uint64]int32 // how many unfinished jobs of each identity the plan has found
+	seen    map[uint64]int32 // and how many this pass has, in the earlier state
+	count   *RestoreCount
+	paused  []string // BullMQ's version and pause
+	expires int64    // a plain list that is missing now, in Unix milliseconds; 0 for never
+}
+
+func (q *queueRestore) begin(count *RestoreCount) { q.seen, q.count = map[uint64]int32{}, count }
+
+func (q *queueRestore) prepare(p *restorePass) error {
+	if prepare := q.library.restorer.prepare; prepare != nil {
+		return prepare(p, q)
+	}
+	return nil
+}
+
+// sources returns where jobs of a state can be read.
+func (q *queueRestore) sources(c *client, state State) (all place, err error) {
+	r := q.library.restorer
+	if state == Waiting && r.more != nil {
+		all, err = r.more(c, &q.Queue)
+	}
+	if all = append(all, q.shared[state]...); q.shared[state] == nil {
+		all = append(all, q.places[state]...)
+	}
+	return slices.DeleteFunc(all, func(s source) bool { return s.read == nil || s.results != nil || r.byKeys }), err
+}
+
+// eachPage reads a source in pages of a modest size. It does not chase producers.
+func eachPage(c *client, s source, f func([]element) error) error {
+	from, left := position{}, int64(1<<62)
+	if s.kind != "" {
+		length, err := c.length(s.key)
+		if left = 2 * length; err != nil {
+			return err
+		}
+	}
+	for n := 1; left > 0; {
+		before := c.received
+		page, err := s.read(c, from, n, false)
+		if err != nil && n > 1 && !failed(err) { // the reply may be too large
+			n = 1
+			continue
+		}
+		if err != nil || len(page) == 0 {
+			return err
+		}
+		n = max(min(4*n, 1000, len(page)*restoreBytes/max(c.received-before, 1)), 1)
+		if err := f(page); err != nil {
+			return err
+		}
+		from, left = page[len(page)-1].after, left-int64(len(page))
+	}
+	return nil
+}
+
+// survey finds the jobs that the queue has now. It reads the states in the order in which jobs pass through them.
+func (q *queueRestore) survey(p *restorePass) error {
+	q.present = map[uint64]int32{}
+	order, live := []State{Delayed, Waiting, Running, Failed}, q
+	if q.library.ids {
+		order = append(order, Delayed)
+	} else if q.plain() && p.handled == nil { // its workers may have taken leases since
+		live = &queueRestore{Queue: leases.make(q.DB, q.Name)}
+	}
+	for _, state := range order {
+		sources, err := live.sources(p.now, state)
+		for _, s := range sources {
+			if err = cmp.Or(err, sameType(p, s.key)); err == nil {
+				err = eachPage(p.now, s, func(page []element) error { return q.note(p.now, state, page) })
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func sameType(p *restorePass, key string) error {
+	was, err := p.then.text("TYPE", key)
+	if err != nil || was == "none" {
+		return err
+	}
+	is, err := p.now.text("TYPE", key)
+	if err == nil && is != "none" && is != was {
+		return errorf(ErrInvalid, "%s was a %s, and is a %s now: rename or delete it first", printable(key), typeName(was), typeName(is))
+	}
+	return err
+}
+
+func (q *queueRestore) note(c *client, state State, page []element) error {
+	if !q.library.ids {
+		for _, e := range page {
+			q.present[q.identity(c, state, e)]++
+		}
+		return nil
+	}
+	for n := 1; len(page) > 0; { // a stamp may be as large as its job
+		some, before := page[:min(n, len(page))], c.received
+		var reads [][]any
+		for i := range some {
+			some[i].text = q.idIn(c, state, some[i])
+			reads = append(reads, q.readStamp(some[i].text))
+		}
+		err := c.prefetch(reads)
+		for i := 0; i < len(some) && err == nil; i++ {
+			var value string
+			value, err = c.text(reads[i]...)
+			q.present[fingerprint(some[i].text, q.stampOf(value))] = 1
+		}
+		if c.forget(); err != nil {
+			return err
+		}
+		page, n = page[len(some):], max(min(16*n, n*restoreBytes/max(c.received-before, 1)), 1)
+	}
+	return nil
+}
+
+// idIn returns the ID that an element has. That of a running job may have more.
+func (q *queueRestore) idIn(c *client, state State, e element) string {
+	if q.library.ids && state != Running {
+		return e.text
+	}
+	j := Job{State: state}
+	c.queue = &q.Queue
+	q.library.decode(c, e, &j)
+	return cmp.Or(j.ID, e.text)
+}
+
+func (q *queueRestore) identity(c *client, state State, e element) uint64 {
+	if q.library.restorer.byID {
+		return fingerprint(q.idIn(c, state, e))
+	}
+	return fingerprint(e.text)
+}
+
+func (q *queueRestore) readStamp(id string) []any {
+	return []any{"HGET", q.library.restorer.keys(&q.Queue, id)[0], q.library.restorer.stampField}
+}
+
+func (q *queueRestore) stampOf(value string) string {
+	if stamp := q.library.restorer.stamp; stamp != nil {
+		return stamp(value)
+	}
+	return value
+}
+
+// restore adds the jobs that were in a state to the pass.
+func (q *queueRestore) restore(p *restorePass, state State) error {
+	add := q.addWhole
+	if q.library.ids {
+		add = q.addStored
+	}
+	sources, err := q.sources(p.then, state)
+	for i := 0; i < len(sources) && err == nil; i++ {
+		if q.shared[state] == nil && !q.plain() {
+			p.handle(sources[i].key)
+		}
+		err = eachPage(p.then, sources[i], func(page []element) error {
+			for _, e := range page {
+				if err := add(p, oldJob{e, state, sources[i]}); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return err
+}
+
+func (q *queueRestore) put(p *restorePass, j oldJob) (decision, error) {
+	if put := q.library.restorer.put; put != nil {
+		return put(p, q, j)
+	}
+	if q.expires > 0 {
+		return doing(j.back(), []any{"PEXPIREAT", q.Key, q.expires})
+	}
+	return doing(j.back())
+}
+
+// addWhole counts equal jobs, so that as many come back as are missing.
+func (q *queueRestore) addWhole(p *restorePass, j oldJob) error {
+	d, err := q.put(p, j)
+	if err != nil || d.commands == nil {
+		return err
+	}
+	if q.shared[j.state] != nil {
+		p.handle(j.from.key, j.text)
+	}
+	identity := q.identity(p.then, j.state, j.element)
+	earlier := q.seen[identity]
+	if earlier > 0 && j.state == Running && q.library.restorer.byID {
+		return nil
+	}
+	q.seen[identity]++
+	d.present = earlier < q.present[identity]
+	if q.count.Queue == "" {
+		j.state = ""
+	}
+	return p.add(item{
+		id: fingerprint(q.Key, strconv.FormatUint(identity, 16), strconv.Itoa(int(earlier))), name: q.Key, state: j.state, count: q.count,
+		decide: func() (decision, error) { return d, nil },
+	})
+}
+
+// A storedJob is one with keys of its own.
+type storedJob struct {
+	oldJob
+	stamp  string
+	copies [][][]any // the commands for each key, which is their second word
+}
+
+func (q *queueRestore) addStored(p *restorePass, old oldJob) error {
+	j := storedJob{oldJob: old}
+	j.text = q.idIn(p.then, j.state, j.element)
+	value, err := p.then.text(q.readStamp(j.text)...)
+	j.stamp = q.stampOf(value)
+	identity := fingerprint(j.text, j.stamp)
+	if err != nil || value == "" || q.seen[identity] > 0 { // a library may list a job that is gone
+		return err
+	}
+	q.seen[identity]++
+	keys := q.library.restorer.keys(&q.Queue, j.text)
+	for _, key := range keys {
+		commands, err := copyOf(p.then, key)
+		if j.copies = append(j.copies, commands); err != nil {
+			return err
+		} else if commands != nil {
+			p.handle(key)
+		}
+	}
+	return p.add(item{
+		id: fingerprint(q.Key, j.text, j.stamp, strconv.FormatBool(j.state == Completed)), name: keys[0], state: j.state, count: q.count,
+		probes: [][]any{q.readStamp(j.text)}, decide: func() (decision, error) { return q.decideStored(p, j, keys[0]) },
+	})
+}
+
+// decideStored replaces the keys only of the same job, if that has finished or was taken off its queue.
+func (q *queueRestore) decideStored(p *restorePass, j storedJob, key string) (decision, error) {
+	r, other := q.library.restorer, ""
+	if r.rename != nil {
+		other = r.rename(p.then, key, j.text, j.stamp)
+	}
+	value, err := p.now.text(q.readStamp(j.text)...)
+	reused := value != "" && q.stampOf(value) != j.stamp
+	switch {
+	case q.present[fingerprint(j.text, j.stamp)]+q.present[fingerprint(other, j.stamp)] > 0, j.state == Completed && value != "" && (!reused || other == ""):
+		return decision{present: true}, nil
+	case err != nil:
+		return decision{}, err
+	case j.copies[0] == nil:
+		return decision{expired: true}, nil
+	case reused && other == "":
+		return decision{conflict: "is another job now"}, nil
+	case reused:
+		j.text = other
+	}
+	d, err := q.put(p, j.oldJob)
+	if d.renamed = reused; !reused {
+		d.guards = append(d.guards, guard{value, q.readStamp(j.text)})
+	}
+	var copies [][]any
+	for i, key := range r.keys(&q.Queue, j.text) {
+		for _, command := range j.copies[i] {
+			command[1] = key
+		}
+		copies = append(copies, j.copies[i]...)
+	}
+	d.commands = append(copies, d.commands...)
+	return d, err
+}
+
+// copyOf returns the commands that bring a job's key back, and none if it is missing or has expired. A set keeps newer members.
+func copyOf(then *client, key string) (commands [][]any, _ error) {
+	deadline, err := then.integer("PEXPIRETIME", key)
+	if err != nil || deadline == -2 || hasPassed(deadline) {
+		return nil, err
+	}
+	if isSet, _ := then.has("set", key); isSet {
+		members, err := then.texts("SMEMBERS", key)
+		for _, member := range members {
+			commands = append(commands, []any{"SADD", key, member})
+		}
+		return commands, err
+	}
+	dump, err := then.text("DUMP", key)
+	return [][]any{{"RESTORE", key, max(deadline, 0), dump, "REPLACE", "ABSTTL"}}, err
+}
+
+func hasPassed(deadline int64) bool { return deadline > 0 && deadline <= time.Now().UnixMilli() }
+
+// raiseCounter keeps a library from giving the IDs of restored jobs to new ones.
+func raiseCounter(p *restorePass, key string) error {
+	const script = "if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], ARGV[1]) end"
+	was, err := p.then.text("GET", key)
+	if err == nil && isNumber(was) {
+		_, err = p.now.call("EVAL", script, 1, key, was)
+	}
+	return err
+}
+
+func isNumber(text string) bool { return text != "" && strings.Trim(text, "0123456789") == "" }
+
+// countingRestorer is for a library that numbers its jobs, and is restored by its keys.
+var countingRestorer = &restorer{byKeys: true, prepare: func(p *restorePass, q *queueRestore) error { return raiseCounter(p, q.prefix+"id") }}

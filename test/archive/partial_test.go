@@ -1,0 +1,89 @@
+//go:build servers
+
+package archive
+
+import (
+	"context"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/trivetdb/trivet/test/cluster"
+)
+
+func (s *site) backup() string {
+	file := filepath.Join(s.dir, "all.backup")
+	s.trivet(0, "", "backup", "--output", file)
+	return file
+}
+
+func TestLeasesComeBackOnce(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.do("LPUSH q taken same same last", "QUEUE TAKE 1 q LEASE 900000", "QUEUE ADD q later AT 4000000000123", "LPUSH q:dead dead", "SET other 1")
+	restore := []string{"restore", s.backup(), "--queue", "q", "--yes"}
+	s.trivet(0, "6 there already", restore...)
+	s.do("FLUSHALL", "LPUSH q new same")
+	s.trivet(0, "dry run", append(restore, "--dry-run")...)
+	s.do("DBSIZE => 1")
+	s.trivet(0, "2 waiting, 1 running, 1 delayed, 1 failed added; 1 there already", restore...)
+	s.do("RPOP q 9 => new same same last taken", "QUEUE PEEK q DELAYED => .* later 0 4000000000123", "LLEN q:dead => 1", "EXISTS other => 0", "LPUSH q same")
+	s.trivet(0, "3 restored before", restore...)
+	s.do("LLEN q => 1")
+	s.trivet(0, "2 waiting, 1 running added", append(restore, "--again")...)
+	s.trivet(1, "no queue was called nowhere", "restore", restore[1], "--queue", "nowhere")
+}
+
+func TestKeysAreNotOverwritten(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.do("MSET a:text 1 a:changed 1 b 1", "HSET a:hash f 1 g 2", "HEXPIREAT a:hash 4000000000 FIELDS 1 g", "HSET a:record id 1 name x", "SADD a:set x",
+		"ZADD a:sorted 1.5 x", "XADD a:stream 1 f v", "RPUSH a:list x y", "RPUSH a:retyped x", "EXPIREAT a:list 4000000000", "EXPIREAT a:set 4000000000")
+	file := s.backup()
+	s.do("FLUSHALL", "MSET a:changed 2 a:retyped 2", "HSET a:record id 2", "ZADD a:sorted 2 new")
+	s.trivet(1, "7 added; 3 in conflict", "restore", file, "--match", "a:*", "--yes")
+	s.trivet(1, "1 added; 7 there already; 3 in conflict", "restore", file, "--db", "0", "--yes")
+	s.do("MGET a:text a:changed a:retyped b => 1 2 2 1", "HEXPIRETIME a:hash FIELDS 2 f g => -1 4000000000", "HVALS a:record => 2", "EXPIRETIME a:set => 4000000000",
+		"ZRANGE a:sorted 0 -1 => x new", "XLEN a:stream => 1", "LRANGE a:list 0 -1 => x y", "EXPIRETIME a:list => 4000000000")
+
+	// Database 0 in a URL does not ask for a part.
+	if _, errs, status := cluster.Run(t, "restore", file, "--force", "--addr", "redis://"+s.Nodes[0].Redis+"/0"); status != 0 {
+		t.Fatal(errs)
+	}
+	s.do("GET a:changed => 1")
+}
+
+// Two restores run at once, and the node that they use dies.
+func TestRestoreThroughFailover(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3)
+	c := s.Nodes[1].Client()
+	defer c.Close()
+	const jobs = 60_000
+	if err := c.Eval(t.Context(), "for i = 1, ARGV[1] do redis.call('RPUSH', 'q', i) end return 1", nil, jobs).Err(); err != nil {
+		t.Fatal(err)
+	}
+	file, ended := s.backup(), make(chan error, 2)
+	s.do("DEL q")
+	for range cap(ended) {
+		cmd := exec.CommandContext(t.Context(), cluster.Binary(t), "restore", file, "--queue", "q", "--yes", s.addr())
+		go func() { ended <- cmd.Run() }()
+	}
+	s.Until("some jobs are back", time.Minute, func(ctx context.Context) bool { return c.LLen(ctx, "q").Val() > 0 })
+	s.Nodes[0].Kill()
+	for range cap(ended) {
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	}
+	var got []int
+	if err := c.LRange(t.Context(), "q", 0, -1).ScanSlice(&got); err != nil || len(got) != jobs {
+		t.Fatalf("%d jobs, %v", len(got), err)
+	}
+	for i, job := range got {
+		if job != i+1 {
+			t.Fatalf("job %d is at %d", job, i)
+		}
+	}
+}
