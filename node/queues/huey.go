@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"regexp"
 	"strings"
+	"time"
 )
 
 var huey = &library{
@@ -104,6 +105,23 @@ func decodeHuey(_ *client, e element, j *Job) {
 		j.ID, j.Name = text(f[0]), text(f[1])
 		j.Data = asJSON(map[string]any{"args": f[6], "kwargs": f[7]})
 	}
+}
+
+// HueyETA returns the eta of a task of any size, if it has one. It takes the time for UTC.
+func HueyETA(task []byte) (time.Time, bool) {
+	const head = 1 << 10
+	_, rest, _ := strings.Cut(unpack(string(task[:min(len(task), head)]), head), "Message\x94\x93\x94(")
+	for range 2 { // the ID and the name: an opcode, a length, the text and MEMOIZE
+		if len(rest) < 2 || len(rest) < int(rest[1])+3 {
+			return time.Time{}, false
+		}
+		rest = rest[int(rest[1])+3:]
+	}
+	_, eta, _ := strings.Cut(rest, "C\n")
+	if !strings.HasPrefix(rest, "\x8c\x08datetime") || len(eta) < 10 {
+		return time.Time{}, false
+	}
+	return pythonTime(map[string]any{"datetime.datetime": []any{eta[:10]}})
 }
 
 // hueyDue is never too early. huey makes the score from the task's eta as if that were local time, although it is UTC

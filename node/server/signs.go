@@ -2,10 +2,13 @@ package server
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/trivetdb/trivet/fsm/spec"
+	"github.com/trivetdb/trivet/node/queues"
 )
 
 // Libraries put a job back on a connection that never pops, and producers may share its host. But what they send gives
@@ -80,9 +83,32 @@ func (c *sender) notePool(key []byte, args [][]byte) {
 		if c.canBorrow() {
 			c.becomeWorker()
 		}
-	case starts(key, "huey.redis.") && (c.mayHoldHueyJob() || c.srv.opts.Hold().InTransit > 0):
+	case starts(key, "huey.redis.") && (c.mayHoldHueyJob() || c.srv.opts.Hold().InTransit > 0 || c.mayBeScheduled(args)):
 		c.enqueued, c.signed = c.enqueued+1, c.signed || c.besideWorker()
+	case starts(key, "arq:job:") && c.srv.judgesSenders() && isArqCron(key, args[len(args)-1]):
+		c.signed = c.signed || c.besideWorker()
 	}
+}
+
+// mayBeScheduled recognises a task from huey's scheduler, which may reconnect while it holds any number of them.
+// An eta in local time can seem to be in the future, but a full cluster cannot admit all delayed tasks.
+func (c *sender) mayBeScheduled(args [][]byte) bool {
+	if !c.srv.judgesSenders() || !c.besideWorker() {
+		return false
+	}
+	task := args[len(args)-1]
+	if starts(task, "\x00") && len(task) > 8 { // a queue with priorities has the time before it
+		task = task[8:]
+	}
+	eta, ok := queues.HueyETA(task)
+	return ok && (!c.srv.scarce() || !eta.After(time.Now()))
+}
+
+var arqCronID = regexp.MustCompile(`^arq:job:.+:\d{13}$`)
+
+// isArqCron goes by the default ID or name of a cron job. A worker exits if one is refused.
+func isArqCron(key, job []byte) bool {
+	return arqCronID.Match(key) || bytes.Contains(job[:min(len(job), 40)], []byte("cron:"))
 }
 
 // mayHoldHueyJob reports whether the connection is new enough to be a consumer's that has reconnected. Its threads share it.
@@ -119,7 +145,8 @@ func isPoolsKey(key []byte, args [][]byte) bool {
 		return starts(key, "rq:cron_scheduler") || starts(key, "rq:scheduler_")
 	}
 	return starts(key, "huey.schedule.") || bytes.Contains(key, []byte("celery-task-meta-")) ||
-		starts(key, "arq:in-progress:") || starts(key, "arq:result:")
+		starts(key, "arq:in-progress:") || starts(key, "arq:result:") ||
+		ends(key, ":health-check") && bytes.Contains(endOf(args[len(args)-1]), []byte(" j_complete="))
 }
 
 // isReturned recognises a job that Sidekiq retries or puts back when it stops, one that a Celery task or beat sends, and taskiq's retry.

@@ -62,4 +62,21 @@ func TestHueyReconnectsAtQueueLimit(t *testing.T) {
 			t.Fatalf("task %d: %v", i, v)
 		}
 	}
+	const head = `\x80\x05\x8c\rhuey.registry\x94\x8c\x07Message\x94\x93\x94(\x8c\x02id\x94\x8c\x01f\x94`
+	const date = `\x8c\x08datetime\x94\x8c\x08datetime\x94\x93\x94C\n\x07\xe4\x01\x02\x03\x04\x05\x00\x00\x00\x94\x85\x94R\x94`
+	for task, scheduled := range map[string]bool{head + date: true, head + `NK\x00K\x00N` + date: false, head: false} {
+		if v := w.value(`LPUSH huey.redis.a "` + task + `"`); v.IsError() == scheduled {
+			t.Errorf("%s: %v", task, v)
+		}
+	}
+}
+
+func TestArqCronPassesQueueLimit(t *testing.T) {
+	f := start(t, Options{})
+	timed(dial(t, f.redis), "ZADD arq:queue 1 a 1 b 1 c\r\nPSETEX arq:queue:health-check 9000 'now j_complete=0'\r\nCONFIG SET queue-limits *=1", 3)
+	for job, passes := range map[string]bool{"tick:1798761600123 9000 job": true, "f3a1 9000 f=cron:tick": true, "f3a2 9000 job": false} {
+		if v, _ := timed(dial(t, f.redis), "MULTI\r\nPSETEX arq:job:"+job+"\r\nZADD arq:queue 1 "+job[:4]+"\r\nEXEC", 4); v.IsError() == passes {
+			t.Errorf("%s: %v", job, v)
+		}
+	}
 }
