@@ -33,7 +33,14 @@ func eventOf(tx *Tx, c *Command, args [][]byte) string {
 	if !s.Feeds() || !tx.Has(level.Archives) {
 		return ""
 	}
-	switch c.Name {
+	name := c.Name
+	for (name == "TX|POP" || name == "TX|AS") && len(args) > 2 { // they run a script without Call
+		name, args = string(args[2]), args[2:]
+	}
+	if name != c.Name && name != "EVAL" {
+		return ""
+	}
+	switch name {
 	case "FLUSHALL":
 		return fmt.Sprintf("%sFLUSHALL of %d keys", replication.FlushEvent, s.overview().Keys)
 	case "FLUSHDB", "FLUSH", "CLASSIC|FLUSH", "SIMPLEDB|FLUSH", "SIMPLEDB|FLUSHALL":
