@@ -19,7 +19,6 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/jobs"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/move"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/queues"
 )
@@ -85,8 +84,8 @@ func (r *restoring) checkFlags() error {
 		return usage.Errorf("again requires --queue, --db or --match, and library requires --queue")
 	case r.given("output") && r.given("force", "dry-run"):
 		return usage.Errorf("output writes a file and changes no cluster; leave out --force and --dry-run")
-	case r.partial() && (r.part.DB < 0 || r.part.DB >= fsm.Databases):
-		return usage.Errorf("db %d: use 0 to %d", r.part.DB, fsm.Databases-1)
+	case r.partial() && (r.part.DB < 0 || r.part.DB >= jobs.Databases):
+		return usage.Errorf("db %d: use 0 to %d", r.part.DB, jobs.Databases-1)
 	}
 	return nil
 }

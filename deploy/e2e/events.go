@@ -83,6 +83,7 @@ func init() {
 		{name: "oom", about: "the kernel kills the leader's process, as its container is out of memory", run: outOfMemory, pause: 10 * time.Second, steady: true, kit: true},
 		{name: "black-hole", about: "no packet reaches or leaves the leader for fifteen seconds", run: blackHole, pause: 20 * time.Second, kit: true},
 		{name: "recover", about: "the quorum is lost for good: two disks of three are gone; the third goes on", run: recoverQuorum, pause: 4 * time.Minute},
+		{name: "archive", about: "turn the archive on, purge a queue, and restore it", run: undoPurge, calm: true},
 		{name: "backup", about: "back up, uninstall, and restore into a new release", run: backupAndRestore, calm: true},
 		{name: "restore-once", about: "a release that was restored and emptied gets larger volumes, with the hooks run as Argo CD runs them", run: growRestored,
 			pause: 5 * time.Second, calm: true},

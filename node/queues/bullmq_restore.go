@@ -35,11 +35,11 @@ func prepareBullMQ(p *restorePass, q *queueRestore) error {
 		write("HSETNX", q.prefix+"meta", field, value)
 	}
 	for _, s := range schedulers {
-		const script = "if redis.call('ZADD', KEYS[1], 'NX', ARGV[1], ARGV[2]) == 1 and ARGV[3] ~= '' then redis.call('RESTORE', KEYS[2], 0, ARGV[3], 'REPLACE') end"
+		const addScheduler = "if redis.call('ZADD', KEYS[1], 'NX', ARGV[1], ARGV[2]) == 1 and ARGV[3] ~= '' then redis.call('RESTORE', KEYS[2], 0, ARGV[3], 'REPLACE') end"
 		key := q.prefix + "repeat:" + s.text
 		dump, dumpErr := p.then.text("DUMP", key)
 		err = cmp.Or(err, dumpErr)
-		write("EVAL", script, 2, q.prefix+"repeat", key, formatScore(s.at), s.text, dump)
+		write("EVAL", addScheduler, 2, q.prefix+"repeat", key, formatScore(s.at), s.text, dump)
 	}
 	if err == nil {
 		q.paused, err = p.now.texts("HMGET", q.prefix+"meta", "version", "paused")

@@ -133,9 +133,9 @@ var restoreLua string
 
 // load reads in a script that may write, so that a node that lags cannot answer.
 func (l *ledger) load(c *client) error {
-	const script = "return redis.call('HMGET', KEYS[1], unpack(ARGV))"
+	const readFields = "return redis.call('HMGET', KEYS[1], unpack(ARGV))"
 	for l.items, l.batches = map[uint64]int32{}, 0; ; {
-		args := []any{"EVAL", script, 1, ledgerKey}
+		args := []any{"EVAL", readFields, 1, ledgerKey}
 		for i := range int32(100) {
 			args = append(args, l.batches+i)
 		}

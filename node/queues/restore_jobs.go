@@ -349,10 +349,10 @@ func hasPassed(deadline int64) bool { return deadline > 0 && deadline <= time.No
 
 // raiseCounter keeps a library from giving the IDs of restored jobs to new ones.
 func raiseCounter(p *restorePass, key string) error {
-	const script = "if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], ARGV[1]) end"
+	const raise = "if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then redis.call('SET', KEYS[1], ARGV[1]) end"
 	was, err := p.then.text("GET", key)
 	if err == nil && isNumber(was) {
-		_, err = p.now.call("EVAL", script, 1, key, was)
+		_, err = p.now.call("EVAL", raise, 1, key, was)
 	}
 	return err
 }

@@ -133,7 +133,7 @@ func TestDocumentedReplies(t *testing.T) {
 var foreignPhrases = []string{
 	// Redis
 	"Authentication required", "ERR DUMP payload version", "ERR Error compiling", "ERR no such key", "ERR syntax error", "ERR unknown",
-	"ERR unknown command", "EXECABORT Transaction discarded because of", "Error in ACL SETUSER modifier", "No such master", "Syntax error",
+	"ERR unknown command", "EXECABORT Transaction discarded because of", "Error in ACL SETUSER modifier", "No such master", "REPLCONF option", "Syntax error",
 	"Unmatched parenthesis in acl selector", "no such key", "not allowed", "starting at", "unknown command", "unknown subcommand",
 	// gopher-lua and Raft's stores
 	"attempt to compare", "syntax error", "with key", "not found",

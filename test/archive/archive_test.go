@@ -6,6 +6,8 @@ package archive
 import (
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,11 +27,11 @@ func TestMain(m *testing.M) {
 // A site is a cluster and its archive.
 type site struct {
 	*cluster.Cluster
-	t   *testing.T
+	t   testing.TB
 	dir string
 }
 
-func newSite(t *testing.T, nodes int) *site {
+func newSite(t testing.TB, nodes int) *site {
 	s := &site{cluster.Start(t, nodes, "--on-follower", "forward"), t, t.TempDir()}
 	s.Leveled()
 	return s
@@ -43,7 +45,7 @@ func (s *site) addr() string {
 	return "--addr=" + strings.Join(all, ",")
 }
 
-func start(t *testing.T, cmd *exec.Cmd) (kill func()) {
+func start(t testing.TB, cmd *exec.Cmd) (kill func()) {
 	t.Helper()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -99,6 +101,16 @@ func (s *site) do(commands ...string) {
 	}
 }
 
+func (s *site) metrics() string {
+	r, err := http.Get("http://" + s.Nodes[0].HTTP + "/metrics")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer r.Body.Close()
+	body, _ := io.ReadAll(r.Body)
+	return string(body)
+}
+
 func anys(words []string) (all []any) {
 	for _, word := range words {
 		all = append(all, word)
@@ -123,6 +135,9 @@ func TestEventsAndDamage(t *testing.T) {
 	s.archived()
 	s.archived()
 	s.trivet(0, "newest recoverable moment is", "status")
+	if metrics := s.metrics(); !strings.Contains(metrics, "\ntrivet_archive_age_seconds ") {
+		t.Error("the archive's age is not among the metrics")
+	}
 	at := s.trivet(0, `(?s)(before:\w+) +DEL of 10 .*long.*(before:\w+) +purge of waiting .*mail.*(before:\w+) +FLUSHDB of 1 keys`, "restore", s.dir)
 	s.trivet(0, "10 waiting added", "restore", s.dir, "--at", at[1], "--queue", "long", "--yes")
 	s.trivet(1, "not confirmed", "restore", s.dir, "--at", at[2], "--queue", "mail")

@@ -94,7 +94,7 @@ func (s *site) output(args ...string) string {
 }
 
 // contents returns each key of a backup that has not expired at a moment, with its value and deadline.
-func contents(t *testing.T, file string, moment time.Time) map[string]string {
+func contents(t testing.TB, file string, moment time.Time) map[string]string {
 	data, err := backup.Open(bytes.NewBufferString(file), t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/change"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/queues"
 )
 
@@ -26,6 +27,9 @@ type Restore struct {
 	Ask    func(question string) bool // nil if the operator has agreed already
 	Out    io.Writer
 }
+
+// Databases is how many a cluster has.
+const Databases = fsm.Databases
 
 // restoreTries outlast a failover, a second apart.
 const restoreTries = 30
