@@ -20,7 +20,7 @@ var celery = &library{
 	shared: func(namespace string) map[State]place {
 		return map[State]place{Running: at(namespace+"unacked", front)}
 	},
-	decode: decodeCelery, workers: takers, restorer: &restorer{byID: true, prepare: restoreBinding, put: putCelery},
+	decode: decodeCelery, workers: takers, restorer: &restorer{byID: true, prepare: prepareCelery, put: putCelery},
 	actions: map[State][]Action{Failed: {Retry}}, script: plainLua + celeryLua, requeue: requeueCelery,
 	retrying: func(*execution) review { return &celeryRetries{} },
 	edit:     func(_ *client, e element, data string) (string, error) { return withArguments(e.text, data) },
@@ -158,16 +158,19 @@ func checkUnbound(c *client, q *Queue) error {
 	return nil
 }
 
-func restoreBinding(p *restorePass, q *queueRestore) error {
+func prepareCelery(p *restorePass, q *queueRestore) error {
 	set, member := usualBinding(q.entry)
 	_, err := p.now.call("SADD", cmp.Or(q.exchange, set), cmp.Or(q.binding, member))
+	if err == nil && p.chords == nil {
+		p.chords, err = findChords(p.then)
+	}
 	return err
 }
 
 // putCelery lets a task that a worker had fetched wait again. Those include all with a countdown.
 func putCelery(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
 	if j.state != Running {
-		return doing(j.back())
+		return decision{commands: [][]any{j.back()}}, p.chords.restoreFor(p, j.text)
 	}
 	exchange, route := jsonString(j.text, "1"), jsonString(j.text, "2")
 	bindings, err := p.then.texts("SMEMBERS", q.namespace+bindingPrefix+exchange)
@@ -182,5 +185,6 @@ func putCelery(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
 	if !ours {
 		return decision{}, err
 	}
-	return doing([]any{"LPUSH", q.Key, jsonAt(j.text, "0")})
+	task := jsonAt(j.text, "0")
+	return decision{commands: [][]any{{"LPUSH", q.Key, task}}}, p.chords.restoreFor(p, task)
 }

@@ -154,6 +154,7 @@ type restorePass struct {
 	then, now *client
 	writes    bool
 	counts    []*RestoreCount // one for each queue, and one for the other keys
+	chords    celeryChords    // nil in a plan
 	batch     []item
 	read      int // by then, when the batch began
 }
