@@ -23,7 +23,7 @@ type sender struct {
 
 	pops     bool // has sent a blocking pop or a script that takes jobs, or is in a pool that does
 	signed   bool // the group or transaction at hand has a sign
-	enqueued int  // jobs of huey's
+	enqueued int  // jobs that may have been a worker's
 	entered  bool // is counted in workerHosts
 	sidekiq  sidekiqRequeue
 	advanced int // bytes of requests that were sent with fsm.Group.Starts

@@ -25,7 +25,7 @@ func hasSign(r *row, args [][]byte, scarce func() bool) bool {
 		return true
 	case r.Pushes || r.Role == spec.AddsEntry:
 		job := args[len(args)-1]
-		return len(job) > 0 && job[0] == '{' && scarce() && isReturned(r, job)
+		return len(job) > 0 && (job[0] == '{' || job[0] >= 0x80) && scarce() && isReturned(r, job)
 	case r.Role == spec.AddsScored: // Sidekiq's failed jobs
 		name := args[1][bytes.LastIndexByte(args[1], ':')+1:]
 		return string(name) == "retry" || string(name) == "dead"
@@ -85,9 +85,22 @@ func (c *sender) notePool(key []byte, args [][]byte) {
 		}
 	case starts(key, "huey.redis.") && (c.mayHoldHueyJob() || c.srv.opts.Hold().InTransit > 0 || c.mayBeScheduled(args)):
 		c.enqueued, c.signed = c.enqueued+1, c.signed || c.besideWorker()
-	case starts(key, "arq:job:") && c.srv.judgesSenders() && isArqCron(key, args[len(args)-1]):
-		c.signed = c.signed || c.besideWorker()
+	case key != nil && c.srv.judgesSenders() && c.inDoubt(key, args[len(args)-1]):
+		c.enqueued, c.signed = c.enqueued+1, c.signed || c.besideWorker()
 	}
+}
+
+// firstJobs is how many jobs a connection of a worker's pool may add before it shows that it is one.
+const firstJobs = 100
+
+// inDoubt reports whether a job could be a worker's, whose library would drop it or exit at a refusal. Exceeding a queue's
+// limit does less harm than that. But a full cluster has no space to spare.
+func (c *sender) inDoubt(key, job []byte) bool {
+	if starts(key, "arq:job:") {
+		return isArqCron(key, job) || c.enqueued < firstJobs && !c.srv.scarce()
+	}
+	// Only protocol 2 of Celery says who has sent a task.
+	return starts(job, `{"body": `) && !c.srv.scarce() && bytes.Contains(endOf(job), []byte(`"delivery_tag": "`)) && !bytes.Contains(endOf(job), []byte(`"parent_id": `))
 }
 
 // mayBeScheduled recognises a task from huey's scheduler, which may reconnect while it holds any number of them.
@@ -106,7 +119,7 @@ func (c *sender) mayBeScheduled(args [][]byte) bool {
 
 var arqCronID = regexp.MustCompile(`^arq:job:.+:\d{13}$`)
 
-// isArqCron goes by the default ID or name of a cron job. A worker exits if one is refused.
+// isArqCron goes by the default ID or name of a cron job.
 func isArqCron(key, job []byte) bool {
 	return arqCronID.Match(key) || bytes.Contains(job[:min(len(job), 40)], []byte("cron:"))
 }
@@ -114,8 +127,7 @@ func isArqCron(key, job []byte) bool {
 // mayHoldHueyJob reports whether the connection is new enough to be a consumer's that has reconnected. Its threads share it.
 // A full cluster lends them space, but a queue that is far beyond its limit does not.
 func (c *sender) mayHoldHueyJob() bool {
-	const threads = 100
-	return c.enqueued == 0 || c.enqueued < threads && c.srv.limitsQueues() && !c.srv.scarce()
+	return c.enqueued == 0 || c.enqueued < firstJobs && c.srv.limitsQueues() && !c.srv.scarce()
 }
 
 // noteScript recognises huey's scheduler, whose connection its tasks use too, and trivet's own actions, which add no new job.
@@ -151,8 +163,11 @@ func isPoolsKey(key []byte, args [][]byte) bool {
 
 // isReturned recognises a job that Sidekiq retries or puts back when it stops, one that a Celery task or beat sends, and taskiq's retry.
 func isReturned(r *row, job []byte) bool {
-	if starts(job, `{"task_id":`) { // its labels come before the arguments
-		return bytes.Contains(job[:min(len(job), signBytes)], []byte(`"_retries":`))
+	head := job[:min(len(job), signBytes)] // taskiq's labels come before the arguments
+	if starts(job, `{"task_id":`) {
+		return bytes.Contains(head, []byte(`"_retries":`))
+	} else if job[0] != '{' { // a pickle, MessagePack or CBOR
+		return bytes.Contains(head[:min(len(head), 32)], []byte("task_id")) && bytes.Count(head, []byte("_retries")) > bytes.Count(head, []byte("max_retries"))
 	}
 	has := func(text string) bool { return bytes.Contains(endOf(job), []byte(text)) }
 	return has(`"jid":"`) && (r.Name == "RPUSH" || has(`"failed_at":`)) ||

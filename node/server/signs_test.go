@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -9,19 +10,23 @@ import (
 
 func TestWhoPassesQueueLimit(t *testing.T) {
 	for lines, passes := range map[string]bool{
-		"HSET rq:cron_scheduler:a pid 1\r\nLPUSH q job":                               true,
-		"HSET rq:scheduler_instance:a birth 1\r\nLPUSH q job":                         true,
-		"ZADD rq:scheduler:scheduled_jobs 1 a\r\nLPUSH q job":                         false,
-		`LPUSH q '{"headers": {"celery_beat_task": true}, "delivery_tag": "a"}'`:      true,
-		`LPUSH q '{"headers": {"parent_id": null}, "delivery_tag": "a"}'`:             false,
-		"HSET huey.results.a 3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job":   true,
-		"HSET huey.results.a r:3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job": false,
-		"ZREM schedule a\r\nLPUSH q a\r\nPING\r\nLPUSH q job":                         false,
-		`LPUSH q '{"jid":"a","failed_at":1}'`:                                         true,
-		"EVAL return 1 huey.schedule.a\r\nLPUSH q job":                                true,
-		"RPOP huey.redis.a\r\nLPUSH q job":                                            true,
-		"RPOP other\r\nLPUSH q job":                                                   false,
-		"COPY huey.schedule.a old\r\nLPUSH q job":                                     false,
+		"HSET rq:cron_scheduler:a pid 1\r\nLPUSH q job":                                 true,
+		"HSET rq:scheduler_instance:a birth 1\r\nLPUSH q job":                           true,
+		"ZADD rq:scheduler:scheduled_jobs 1 a\r\nLPUSH q job":                           false,
+		`LPUSH q '{"headers": {"celery_beat_task": true}, "delivery_tag": "a"}'`:        true,
+		`LPUSH q '{"headers": {"parent_id": null}, "delivery_tag": "a"}'`:               false,
+		"HSET huey.results.a 3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job":     true,
+		"HSET huey.results.a r:3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job":   false,
+		"ZREM schedule a\r\nLPUSH q a\r\nPING\r\nLPUSH q job":                           false,
+		`LPUSH q '{"jid":"a","failed_at":1}'`:                                           true,
+		"EVAL return 1 huey.schedule.a\r\nLPUSH q job":                                  true,
+		"RPOP huey.redis.a\r\nLPUSH q job":                                              true,
+		`LPUSH q '{"body": "", "headers": {}, "delivery_tag": "a"}'`:                    false,
+		"RPOP other\r\n" + `LPUSH q '{"body": "", "headers": {}, "delivery_tag": "a"}'`: true,
+		`LPUSH q "\x86\xa7task_id\xabmax_retries"`:                                      false,
+		`LPUSH q "\x86\xa7task_id\xabmax_retries\xa8_retries"`:                          true,
+		"RPOP other\r\nLPUSH q job":                                                     false,
+		"COPY huey.schedule.a old\r\nLPUSH q job":                                       false,
 	} {
 		w := dial(t, start(t, Options{}).redis)
 		w.value("RPUSH q a b c")
@@ -74,8 +79,14 @@ func TestHueyReconnectsAtQueueLimit(t *testing.T) {
 func TestArqCronPassesQueueLimit(t *testing.T) {
 	f := start(t, Options{})
 	timed(dial(t, f.redis), "ZADD arq:queue 1 a 1 b 1 c\r\nPSETEX arq:queue:health-check 9000 'now j_complete=0'\r\nCONFIG SET queue-limits *=1", 3)
+	w := dial(t, f.redis)
+	for i := range firstJobs {
+		if v, _ := timed(w, fmt.Sprintf("MULTI\r\nPSETEX arq:job:%d 9000 job\r\nZADD arq:queue 1 %[1]d\r\nEXEC", i), 4); v.IsError() {
+			t.Fatalf("job %d: %v", i, v)
+		}
+	}
 	for job, passes := range map[string]bool{"tick:1798761600123 9000 job": true, "f3a1 9000 f=cron:tick": true, "f3a2 9000 job": false} {
-		if v, _ := timed(dial(t, f.redis), "MULTI\r\nPSETEX arq:job:"+job+"\r\nZADD arq:queue 1 "+job[:4]+"\r\nEXEC", 4); v.IsError() == passes {
+		if v, _ := timed(w, "MULTI\r\nPSETEX arq:job:"+job+"\r\nZADD arq:queue 1 "+job[:4]+"\r\nEXEC", 4); v.IsError() == passes {
 			t.Errorf("%s: %v", job, v)
 		}
 	}
