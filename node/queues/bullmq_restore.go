@@ -64,5 +64,23 @@ func putBullMQ(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
 	if paused == "" { // wakes a worker, which then also sees the delayed jobs
 		d.commands = append(d.commands, []any{"ZADD", q.prefix + "marker", 0, "0"})
 	}
-	return d, nil
+	parent, err := waitingParent(p, q.prefix+j.text)
+	if parent != "" {
+		d.commands = append(d.commands, []any{"SADD", parent + ":dependencies", q.prefix + j.text})
+	}
+	return d, err
+}
+
+// waitingParent returns the key of the job that waited for this one then, if it still waits for any.
+func waitingParent(p *restorePass, key string) (string, error) {
+	parent, err := p.then.text("HGET", key, "parentKey")
+	if parent == "" {
+		return "", err
+	}
+	waited, thenErr := p.then.integer("SISMEMBER", parent+":dependencies", key)
+	waits, err := p.now.integer("EXISTS", parent+":dependencies")
+	if waited == 0 || waits == 0 {
+		parent = ""
+	}
+	return parent, cmp.Or(thenErr, err)
 }

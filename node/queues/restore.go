@@ -45,7 +45,7 @@ func (r *Restore) Plan(ctx context.Context, now Conn) ([]*RestoreCount, error) {
 	if err := r.findQueues(p.then); err != nil {
 		return nil, err
 	}
-	if err := r.ledger.load(p.now); err != nil {
+	if err := r.ledger.load(p.now, p.then); err != nil {
 		return nil, err
 	}
 	r.ledger.own = r.ledger.batches
@@ -70,7 +70,7 @@ func (r *Restore) Run(ctx context.Context, now Conn) ([]*RestoreCount, error) {
 	p := r.newPass(ctx, now)
 	defer p.leave()
 	p.writes = true
-	if err := r.ledger.load(p.now); err != nil {
+	if err := r.ledger.load(p.now, p.then); err != nil {
 		return nil, err
 	}
 	for _, q := range r.queues {

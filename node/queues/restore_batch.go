@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"crypto/rand"
 	_ "embed"
 	"encoding/binary"
 	"errors"
@@ -15,6 +16,7 @@ import (
 type item struct {
 	id    uint64 // the same at any moment
 	name  string
+	job   bool
 	state State
 	count *RestoreCount
 	// decide reads the present state, for which probes are sent ahead.
@@ -79,11 +81,15 @@ func (p *restorePass) flush() error {
 			return err
 		}
 		switch number, known := p.ledger.items[it.id]; {
+		case d.present && it.job && p.writes && !known: // or else a second run would add it once it has finished
+			todo = append(todo, decided{it, decision{present: true}})
+		case d.present:
+			it.count.record(it, d)
 		case known && number >= p.ledger.own:
 			it.count.record(it, decision{renamed: d.renamed})
-		case known && !p.Again && !d.present:
+		case known && !p.Again:
 			it.count.Before++
-		case d.present || d.expired || d.conflict != "" || !p.writes:
+		case d.expired || d.conflict != "" || !p.writes:
 			it.count.record(it, d)
 		default:
 			todo = append(todo, decided{it, d})
@@ -117,6 +123,7 @@ func (n *RestoreCount) record(it item, d decision) {
 }
 
 // A ledger is a hash in the restored database. Each batch adds a field with the IDs of its items, so none is restored twice.
+// Seven random bytes follow them, which tell the batch from an equal one before a flush.
 type ledger struct {
 	items   map[uint64]int32 // with the number of the last batch that had each
 	batches int32
@@ -131,8 +138,9 @@ const (
 //go:embed lua/restore.lua
 var restoreLua string
 
-// load reads in a script that may write, so that a node that lags cannot answer.
-func (l *ledger) load(c *client) error {
+// load reads in a script that may write, so that a node that lags cannot answer. It ignores the batches that
+// the earlier state has too, since they have undone an earlier loss.
+func (l *ledger) load(c, then *client) error {
 	const readFields = "return redis.call('HMGET', KEYS[1], unpack(ARGV))"
 	for l.items, l.batches = map[uint64]int32{}, 0; ; {
 		args := []any{"EVAL", readFields, 1, ledgerKey}
@@ -148,7 +156,11 @@ func (l *ledger) load(c *client) error {
 				l.own = min(l.own, l.batches) // after another flush
 				return nil
 			}
-			for b := []byte(ids); len(b) >= 8; b = b[8:] {
+			old, err := then.text("HGET", ledgerKey, l.batches)
+			if err != nil {
+				return err
+			}
+			for b := []byte(ids); len(b) >= 8 && ids != old; b = b[8:] {
 				l.items[binary.BigEndian.Uint64(b)] = l.batches
 			}
 			l.batches++
@@ -160,7 +172,7 @@ func (l *ledger) write(c *client, todo []decided) error {
 	if len(todo) == 0 {
 		return nil
 	}
-	args := []any{"EVAL", restoreLua, 1, ledgerKey, l.batches, int(ledgerLife.Seconds())}
+	args := []any{"EVAL", restoreLua, 1, ledgerKey, l.batches, int(ledgerLife.Seconds()), rand.Text()[:7]}
 	for _, d := range todo {
 		args = append(args, string(binary.BigEndian.AppendUint64(nil, d.id)), len(d.guards), len(d.commands))
 		for _, g := range d.guards {

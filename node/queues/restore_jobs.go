@@ -54,15 +54,15 @@ func doing(commands ...[]any) (decision, error) { return decision{commands: comm
 // A queueRestore is the part of a Restore for one queue.
 type queueRestore struct {
 	Queue
-	unknown error            // is returned if it has no jobs
-	present map[uint64]int32 // how many unfinished jobs of each identity the plan has found
-	seen    map[uint64]int32 // and how many this pass has, in the earlier state
+	unknown error     // is returned if it has no jobs
+	present jobCounts // by the plan
+	seen    jobCounts // by this pass, in the earlier state
 	count   *RestoreCount
 	paused  []string // BullMQ's version and pause
 	expires int64    // a plain list that is missing now, in Unix milliseconds; 0 for never
 }
 
-func (q *queueRestore) begin(count *RestoreCount) { q.seen, q.count = map[uint64]int32{}, count }
+func (q *queueRestore) begin(count *RestoreCount) { q.seen, q.count = jobCounts{}, count }
 
 func (q *queueRestore) prepare(p *restorePass) error {
 	if prepare := q.library.restorer.prepare; prepare != nil {
@@ -107,69 +107,6 @@ func eachPage(c *client, s source, f func([]element) error) error {
 			return err
 		}
 		from, left = page[len(page)-1].after, left-int64(len(page))
-	}
-	return nil
-}
-
-// survey finds the jobs that the queue has now. It reads the states in the order in which jobs pass through them.
-func (q *queueRestore) survey(p *restorePass) error {
-	q.present = map[uint64]int32{}
-	order, live := []State{Delayed, Waiting, Running, Failed}, q
-	if q.library.ids {
-		order = append(order, Delayed)
-	} else if q.plain() && p.handled == nil { // its workers may have taken leases since
-		live = &queueRestore{Queue: leases.make(q.DB, q.Name)}
-	}
-	for _, state := range order {
-		sources, err := live.sources(p.now, state)
-		for _, s := range sources {
-			if err = cmp.Or(err, sameType(p, s.key)); err == nil {
-				err = eachPage(p.now, s, func(page []element) error { return q.note(p.now, state, page) })
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func sameType(p *restorePass, key string) error {
-	was, err := p.then.text("TYPE", key)
-	if err != nil || was == "none" {
-		return err
-	}
-	is, err := p.now.text("TYPE", key)
-	if err == nil && is != "none" && is != was {
-		return errorf(ErrInvalid, "%s was a %s, and is a %s now: rename or delete it first", printable(key), typeName(was), typeName(is))
-	}
-	return err
-}
-
-func (q *queueRestore) note(c *client, state State, page []element) error {
-	if !q.library.ids {
-		for _, e := range page {
-			q.present[q.identity(c, state, e)]++
-		}
-		return nil
-	}
-	for n := 1; len(page) > 0; { // a stamp may be as large as its job
-		some, before := page[:min(n, len(page))], c.received
-		var reads [][]any
-		for i := range some {
-			some[i].text = q.idIn(c, state, some[i])
-			reads = append(reads, q.readStamp(some[i].text))
-		}
-		err := c.prefetch(reads)
-		for i := 0; i < len(some) && err == nil; i++ {
-			var value string
-			value, err = c.text(reads[i]...)
-			q.present[fingerprint(some[i].text, q.stampOf(value))] = 1
-		}
-		if c.forget(); err != nil {
-			return err
-		}
-		page, n = page[len(some):], max(min(16*n, n*restoreBytes/max(c.received-before, 1)), 1)
 	}
 	return nil
 }
@@ -256,7 +193,7 @@ func (q *queueRestore) addWhole(p *restorePass, j oldJob) error {
 		j.state = ""
 	}
 	return p.add(item{
-		id: fingerprint(q.Key, strconv.FormatUint(identity, 16), strconv.Itoa(int(earlier))), name: q.Key, state: j.state, count: q.count,
+		id: fingerprint(q.Key, strconv.FormatUint(identity, 16), strconv.Itoa(int(earlier))), name: q.Key, job: true, state: j.state, count: q.count,
 		decide: func() (decision, error) { return d, nil },
 	})
 }
@@ -288,7 +225,7 @@ func (q *queueRestore) addStored(p *restorePass, old oldJob) error {
 		}
 	}
 	return p.add(item{
-		id: fingerprint(q.Key, j.text, j.stamp, strconv.FormatBool(j.state == Completed)), name: keys[0], state: j.state, count: q.count,
+		id: fingerprint(q.Key, j.text, j.stamp, strconv.FormatBool(j.state == Completed)), name: keys[0], job: true, state: j.state, count: q.count,
 		probes: [][]any{q.readStamp(j.text)}, decide: func() (decision, error) { return q.decideStored(p, j, keys[0]) },
 	})
 }
@@ -324,8 +261,21 @@ func (q *queueRestore) decideStored(p *restorePass, j storedJob, key string) (de
 		}
 		copies = append(copies, j.copies[i]...)
 	}
+	if q.present[fingerprint(j.text, q.stampOf(""))] > 0 { // only its hash was deleted
+		copies = append(copies, unlist(d.commands)...)
+	}
 	d.commands = append(copies, d.commands...)
 	return d, err
+}
+
+// unlist returns the commands that remove an earlier copy of what others push.
+func unlist(commands [][]any) (all [][]any) {
+	for _, c := range commands {
+		if from := map[any]int{"LPUSH": -1, "RPUSH": 1}[c[0]]; from != 0 {
+			all = append(all, []any{"LREM", c[1], from, c[2]})
+		}
+	}
+	return all
 }
 
 // copyOf returns the commands that bring a job's key back, and none if it is missing or has expired. A set keeps newer members.

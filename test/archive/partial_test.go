@@ -29,7 +29,7 @@ func TestLeasesComeBackOnce(t *testing.T) {
 	s.do("DBSIZE => 1")
 	s.trivet(0, "2 waiting, 1 running, 1 delayed, 1 failed added; 1 there already", restore...)
 	s.do("RPOP q 9 => new same same last taken", "QUEUE PEEK q DELAYED => .* later 0 4000000000123", "LLEN q:dead => 1", "EXISTS other => 0", "LPUSH q same")
-	s.trivet(0, "3 restored before", restore...)
+	s.trivet(0, "3 gone since", restore...)
 	s.do("LLEN q => 1")
 	s.trivet(0, "2 waiting, 1 running added", append(restore, "--again")...)
 	s.trivet(1, "no queue was called nowhere", "restore", restore[1], "--queue", "nowhere")
@@ -50,6 +50,49 @@ func TestChordsAndRevocationsComeBack(t *testing.T) {
 		s.do("HGET huey.counters.a chord:c => 2", "HLEN huey.results.a => 3", "MGET huey.c.a.chord:c huey.r.a.r:id => 1 x", "DEL huey.redis.a celery => 2",
 			"SELECT 1", "DBSIZE => 2", "ZRANGE "+chord+".j 0 -1 => first second")
 	}
+}
+
+func TestRetriedJobsAreNotDoubled(t *testing.T) {
+	t.Parallel()
+	for _, ends := range [][2]string{{"RIGHT", "LEFT"}, {"LEFT", "RIGHT"}} {
+		s := newSite(t, 1)
+		c := s.Nodes[0].Client()
+		defer c.Close()
+		c.Eval(t.Context(), "for i = 1, 5000 do redis.call('RPUSH', 'q', i) end", nil)
+		file := s.backup()
+		go func() {
+			for c.LMove(t.Context(), "q", "q", ends[0], ends[1]).Err() == nil {
+			}
+		}()
+		for range 5 {
+			s.trivet(0, ": 5000 there already", "restore", file, "--queue", "q", "--yes")
+		}
+	}
+}
+
+func TestRepeatsAndLaterLosses(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	for _, loss := range []string{"DEL q", "DEL q", "FLUSHALL"} {
+		s.do("RPUSH q kept lost")
+		restore := []string{"restore", s.backup(), "--queue", "q", "--yes"}
+		s.do(loss, "LPUSH q kept")
+		s.trivet(0, "1 waiting added; 1 there already", restore...)
+		s.do("LPOP q 9 => kept lost")
+		s.trivet(0, "nothing to add", restore...)
+	}
+}
+
+// One job has lost only its hash, and the other was removed from its parent.
+func TestPartlyDeletedJobs(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.do("HSET bull:q:meta version bullmq:5.0.0", "SET bull:q:id 1", "LPUSH bull:q:wait 1 c", "HSET bull:q:1 timestamp 1",
+		"HSET bull:q:c timestamp 1 parentKey bull:r:p", "ZADD bull:r:waiting-children 1 p", "SADD bull:r:p:dependencies bull:q:c bull:s:d")
+	file := s.backup()
+	s.do("DEL bull:q:1 bull:q:c", "LPOP bull:q:wait", "SREM bull:r:p:dependencies bull:q:c")
+	s.trivet(0, "2 waiting added", "restore", file, "--queue", "bull:q", "--yes")
+	s.do("RPOP bull:q:wait 9 => 1 c", "SCARD bull:r:p:dependencies => 2")
 }
 
 func TestKeysAreNotOverwritten(t *testing.T) {

@@ -1,7 +1,7 @@
--- One batch of a restore. KEYS[1] is the ledger. ARGV has its length and life, and for each item its ID, its numbers of
+-- One batch of a restore. KEYS[1] is the ledger. ARGV has its length and life, a nonce, and for each item its ID, its numbers of
 -- guards and commands, and those. The reply is the ledger's new length, and for each item "" or why it was left out.
 
-local length, at = tonumber(ARGV[1]), 2
+local length, at = tonumber(ARGV[1]), 3
 if redis.call('HLEN', KEYS[1]) ~= length then
   return redis.error_reply('TRYAGAIN another restore is writing to this database')
 end
@@ -40,7 +40,7 @@ while at < #ARGV and not failure do
   reply[#reply + 1] = refusal or ''
 end
 if #done > 0 then
-  redis.call('HSET', KEYS[1], length, table.concat(done))
+  redis.call('HSET', KEYS[1], length, table.concat(done) .. ARGV[3])
   redis.call('EXPIRE', KEYS[1], ARGV[2])
   reply[1] = length + 1
 end

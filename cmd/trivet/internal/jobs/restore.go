@@ -140,7 +140,7 @@ func describe(n *queues.RestoreCount, verb string) string {
 	}
 	note(n.Renamed, "of them with a new ID")
 	note(n.Present, "there already")
-	note(n.Before, "restored before and gone since (--again adds them once more)")
+	note(n.Before, "gone since an earlier restore (--again adds them once more)")
 	note(n.Expired, "expired since")
 	note(n.Conflicts, "in conflict")
 	return strings.Join(all, "; ")
