@@ -48,9 +48,9 @@ func (f *archiveFlags) run(cmd *cobra.Command, c *admin.Client, output string) (
 	case f.follow && f.verify, f.forget && (f.follow || f.verify):
 		return true, usage.Errorf("use only one of --follow, --verify and --forget-archive")
 	case !f.follow && (given("retain") || given("base-every")):
-		return true, usage.Errorf("retain and base-every require --follow; for single backups, use --keep")
+		return true, usage.Errorf("--retain and --base-every require --follow; for single backups, use --keep")
 	case (f.follow || f.verify) && (given("keep") || given("format")):
-		return true, usage.Errorf("keep and format are for taking a single backup; an archive has --retain")
+		return true, usage.Errorf("--keep and --format are for taking a single backup; an archive has --retain")
 	case f.follow:
 		return true, f.keepArchive(cmd, c, output)
 	case f.verify:
@@ -64,7 +64,7 @@ func (f *archiveFlags) run(cmd *cobra.Command, c *admin.Client, output string) (
 func (f *archiveFlags) keepArchive(cmd *cobra.Command, c *admin.Client, output string) (err error) {
 	o := archive.Options{Client: c, Log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
 	if output == "./" && !cmd.Flags().Changed("output") {
-		return usage.Errorf("follow requires --output with a directory or s3://bucket/prefix/")
+		return usage.Errorf("--follow requires --output with a directory or s3://bucket/prefix/")
 	}
 	if o.Retain, err = archive.ParseDuration(f.retain); err != nil {
 		return usage.Errorf("retain %v", err)
@@ -182,6 +182,7 @@ func listArchive(cmd *cobra.Command, a *archive.Archive) error {
 	if len(events) > 0 {
 		fmt.Fprintln(out, "\nThe latest flushes and purges:")
 		err = errors.Join(err, t.Print(out, true))
+		fmt.Fprintln(out, archive.EventsNote)
 	}
 	fmt.Fprintln(out, "\nNothing was restored. Choose a moment with --at.")
 	return errors.Join(failure, err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/archive"
@@ -61,7 +62,24 @@ cluster, and leave everything else as it is.`,
 	flags.BoolVar(&r.part.Again, "again", false, "also add what an earlier --queue, --db or --match has restored (default false)")
 	flags.BoolVar(&r.yes, "yes", false, "do not ask before --queue, --db or --match (default false)")
 	addWorkDirFlag(cmd, &r.workDir)
+	for _, name := range []string{"at", "db", "library", "match"} {
+		flag := flags.Lookup(name)
+		flag.Value = onceValue{flag.Value, flag}
+	}
 	return cmd
+}
+
+// A onceValue refuses a second value, which would silently replace the first.
+type onceValue struct {
+	pflag.Value
+	flag *pflag.Flag
+}
+
+func (v onceValue) Set(text string) error {
+	if v.flag.Changed {
+		return errors.New("it takes one value; run the command once for each")
+	}
+	return v.Value.Set(text)
 }
 
 // given reports whether one of the flags is on the command line. Variables such as TRIVET_DB are set for other commands, and
@@ -75,15 +93,15 @@ func (r *restoring) partial() bool { return r.given("queue", "db", "match") }
 func (r *restoring) checkFlags() error {
 	switch {
 	case r.partial() && r.given("force", "output"):
-		return usage.Errorf("queue, db and match add to the running cluster and replace nothing; leave out --force and --output")
+		return usage.Errorf("--queue, --db and --match add to the running cluster and replace nothing; leave out --force and --output")
 	case r.given("queue") && r.given("match"):
 		return usage.Errorf("use either --queue or --match")
 	case r.given("match") && r.part.Match == "", r.given("at") && r.at == "", slices.Contains(r.part.Queues, ""):
-		return usage.Errorf("at, queue and match cannot be empty")
+		return usage.Errorf("--at, --queue and --match cannot be empty")
 	case r.given("again") && !r.partial(), r.given("library") && !r.given("queue"):
-		return usage.Errorf("again requires --queue, --db or --match, and library requires --queue")
+		return usage.Errorf("--again requires --queue, --db or --match, and --library requires --queue")
 	case r.given("output") && r.given("force", "dry-run"):
-		return usage.Errorf("output writes a file and changes no cluster; leave out --force and --dry-run")
+		return usage.Errorf("--output writes a file and changes no cluster; leave out --force and --dry-run")
 	case r.partial() && (r.part.DB < 0 || r.part.DB >= jobs.Databases):
 		return usage.Errorf("db %d: use 0 to %d", r.part.DB, jobs.Databases-1)
 	}
@@ -104,7 +122,7 @@ func (r *restoring) run(path string) error {
 		}
 	}
 	if r.given("at", "output") {
-		return usage.Errorf("at and output are for an archive, which trivet backup --follow keeps; %s is none", path)
+		return usage.Errorf("--at and --output are for an archive, which trivet backup --follow keeps; %s is none", path)
 	}
 	if r.partial() {
 		return r.addPart(func() (backup.Data, error) { return openBackup(r.cmd, path, r.workDir) })

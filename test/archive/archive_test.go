@@ -183,3 +183,20 @@ func TestRetentionKeepsData(t *testing.T) {
 	s.trivet(0, "", "backup", "--verify", s.dir)
 	s.trivet(0, "2 waiting added", "restore", s.dir, "--at", s.trivet(0, `before:\w+`, "restore", s.dir)[0], "--queue", "mail", "--yes")
 }
+
+func TestResumingReplacesDamagedFiles(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.do("RPUSH mail a")
+	kill := s.follow()
+	s.archived()
+	for i, kind := range []string{"*.base", "*.changes"} {
+		kill()
+		for _, name := range s.files(kind) {
+			os.Truncate(name, 100)
+		}
+		kill = s.follow()
+		s.Until("there is a new base", time.Minute, func(context.Context) bool { return len(s.files("*.base")) > i+1 })
+		s.trivet(0, "wrote 1 keys", "restore", s.dir, "--at", s.archived(), "--output", t.TempDir())
+	}
+}

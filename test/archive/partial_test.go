@@ -102,6 +102,7 @@ func TestKeysAreNotOverwritten(t *testing.T) {
 		"ZADD a:sorted 1.5 x", "XADD a:stream 1 f v", "RPUSH a:list x y", "RPUSH a:retyped x", "EXPIREAT a:list 4000000000", "EXPIREAT a:set 4000000000")
 	file := s.backup()
 	s.do("FLUSHALL", "MSET a:changed 2 a:retyped 2", "HSET a:record id 2", "ZADD a:sorted 2 new")
+	s.trivet(2, "takes one value", "restore", file, "--match", "a:*", "--match", "b", "--yes")
 	s.trivet(1, "7 added; 3 in conflict", "restore", file, "--match", "a:*", "--yes")
 	s.trivet(1, "1 added; 7 there already; 3 in conflict", "restore", file, "--db", "0", "--yes")
 	s.do("MGET a:text a:changed a:retyped b => 1 2 2 1", "HEXPIRETIME a:hash FIELDS 2 f g => -1 4000000000", "HVALS a:record => 2", "EXPIRETIME a:set => 4000000000",

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"strings"
@@ -149,6 +150,18 @@ func TestMomentSpellings(t *testing.T) {
 	for _, text := range []string{"", "10m", "-10m ago", "yesterday", "2027-01-02", "before:", "1970-01-01T00:00:00Z"} {
 		if m, err := new(Archive).Moment(t.Context(), text, now); err == nil {
 			t.Errorf("%q means %v", text, m)
+		}
+	}
+}
+
+func TestOnlyFirstBatchIsListed(t *testing.T) {
+	var f eventFilter
+	r := random.New(t)
+	for i := range 200 {
+		for _, text := range []string{"DEL of up to %d keys at once: bull:a:%x", "DEL of up to %d keys at once: bull:b:%x", "DEL of %d elements in database 0: tmp1%x"} {
+			if e := (Event{Time: time.Unix(int64(i), 0), Text: fmt.Sprintf(text, r.IntN(999), r.Uint32())}); f.admit(&e) != (i == 0) {
+				t.Fatalf("batch %d: %s", i, e.Text)
+			}
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -30,18 +31,32 @@ const (
 // routine matches the keys that libraries delete with a job: BullMQ's log, Celery's chord and RQ's results.
 var routine = regexp.MustCompile(`elements.*(:logs$|celery-taskset-meta-|: rq:results:)`)
 
+// varying matches what differs between the batches of one purge: counts and IDs.
+var varying = regexp.MustCompile(`(at once: .*:)[^:]*$|[[:xdigit:]-]*\d[[:xdigit:]-]*`)
+
 // An eventFilter leaves out what is routine, and the further batches of a purge.
-type eventFilter struct{ last Event }
+type eventFilter struct{ last map[string]time.Time }
 
 func (f *eventFilter) admit(e *Event) bool {
-	if !e.Flush && routine.MatchString(e.Text) {
-		return false
-	}
+	const maxKinds = 10_000
 	sum := sha256.Sum256(fmt.Append(nil, e.Stream, e.Offset))
-	repeats := !e.Flush && e.Text == f.last.Text && e.Time.Sub(f.last.Time) < samePurge
-	e.ID, f.last = fmt.Sprintf("%x", sum[:eventIDLen]), *e
+	if e.ID = fmt.Sprintf("%x", sum[:eventIDLen]); e.Flush || routine.MatchString(e.Text) {
+		return e.Flush
+	}
+	if f.last == nil || len(f.last) > maxKinds {
+		f.last = map[string]time.Time{}
+	}
+	kind := e.Text
+	if !strings.HasPrefix(kind, "purge") { // trivet's own has only the queue's name
+		kind = varying.ReplaceAllString(kind, "$1")
+	}
+	repeats := e.Time.Sub(f.last[kind]) < samePurge
+	f.last[kind] = e.Time
 	return !repeats
 }
+
+// EventsNote says what Events leaves out.
+var EventsNote = fmt.Sprintf("Of similar deletions less than %v apart, only the first is listed. The list has at most %d flushes and %[2]d purges.", samePurge, maxEvents)
 
 // Events returns the newest events of each kind that can be undone, by time. It goes on after an error.
 func (a *Archive) Events(ctx context.Context) ([]Event, error) { return a.events(ctx, maxEvents, "") }

@@ -29,6 +29,10 @@ type keeper struct {
 }
 
 func (k *keeper) run(ctx context.Context) {
+	if err := k.check(ctx, k.progress().base); err != nil && ctx.Err() == nil {
+		k.Log.Error("the archive needs a new base", "err", err)
+		k.update(func(p *progress) { p.base = file{} })
+	}
 	var nextBase, nextTidy time.Time
 	for backoff := time.Second; sleep(ctx, time.Second/4); {
 		p, began := k.progress(), time.Now()
@@ -46,6 +50,24 @@ func (k *keeper) run(ctx context.Context) {
 			nextTidy = time.Now().Add(min(k.Retain/4, max(30*time.Second, 100*time.Since(began))))
 		}
 	}
+}
+
+// check verifies the checksums of what new changes would build on. The files may have been copied since they were written.
+func (k *keeper) check(ctx context.Context, base file) error {
+	found, err := Open(ctx, k.Dir)
+	if err != nil || base == (file{}) {
+		return err
+	}
+	err = found.read(ctx, base, func(_ header, r io.Reader) error {
+		_, err := io.Copy(io.Discard, r)
+		return err
+	})
+	for _, part := range found.after(base.stream, base.from) {
+		if err == nil && k.progress().based() { // after a gap, a new base is more urgent
+			_, _, err = found.blocksAt(ctx, base.stream, part.to-1)
+		}
+	}
+	return err
 }
 
 func (k *keeper) due(p progress) bool {
