@@ -205,11 +205,7 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 		v, err = s.runLocal(r, args)
 	case to == toQueue:
 		s.gauges.sources.note(r, args)
-		if takesJob(r) {
-			s.sender.becomeWorker()
-		} else if r.takes {
-			s.sender.takes()
-		}
+		s.sender.noteBlocking(r, args)
 		v, start, err = s.block(r, args, typed)
 	case s.simple:
 		v, err = s.readSimple(r, args)

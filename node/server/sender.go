@@ -86,6 +86,17 @@ func (c *sender) note(r *row, args [][]byte) {
 	}
 }
 
+// noteBlocking learns from a command that may wait.
+func (c *sender) noteBlocking(r *row, args [][]byte) {
+	switch {
+	case awaitsResult(r, args):
+	case takesJob(r):
+		c.becomeWorker()
+	case r.takes:
+		c.takes()
+	}
+}
+
 // noteTransaction is note for all commands of one.
 func (c *sender) noteTransaction(queue []queued) {
 	for _, q := range queue {

@@ -29,10 +29,12 @@ func hasSign(r *row, args [][]byte, scarce func() bool) bool {
 	case r.Role == spec.AddsScored: // Sidekiq's failed jobs
 		name := args[1][bytes.LastIndexByte(args[1], ':')+1:]
 		return string(name) == "retry" || string(name) == "dead"
-	case runsLua(r): // BullMQ's scripts that take, renew or finish a job have that key
+	case r.Name == "LREM": // SAQ's retry
+		return starts(args[1], "saq:") && ends(args[1], ":active")
+	case runsLua(r): // BullMQ's scripts that take, renew or finish a job have the first key, and SAQ's scheduler the last
 		keys, _ := strconv.Atoi(string(args[2]))
 		for _, key := range args[3:][:min(max(keys, 0), len(args)-3)] {
-			if ends(key, ":stalled") || isWorkersKey(key) {
+			if ends(key, ":stalled") || isWorkersKey(key) || starts(key, "saq:") && ends(key, ":schedule") {
 				return true
 			}
 		}
@@ -40,6 +42,13 @@ func hasSign(r *row, args [][]byte, scarce func() bool) bool {
 		return keys == 1 && starts(job, `{"queue_name":`) && scarce() && bytes.Contains(endOf(job), []byte(`"traceback":"`)) // dramatiq's retry
 	}
 	return false
+}
+
+// awaitsResult recognises the pops with which producers wait for a result of dramatiq or huey, or for Celery's control replies.
+func awaitsResult(r *row, args [][]byte) bool {
+	const hashBytes = 32 // a shorter name is that of a circular queue
+	return len(args) > 2 && (r.Name == "BRPOPLPUSH" && bytes.Equal(args[1], args[2]) && len(args[1]) >= hashBytes ||
+		starts(args[1], "huey.notify.") || ends(args[1], ".reply.celery.pidbox"))
 }
 
 // isListResult recognises the transaction in which dramatiq stores a result. Its key is only a hash.
@@ -163,13 +172,16 @@ func isPoolsKey(key []byte, args [][]byte) bool {
 
 // isReturned recognises a job that Sidekiq retries or puts back when it stops, one that a Celery task or beat sends, and taskiq's retry.
 func isReturned(r *row, job []byte) bool {
-	head := job[:min(len(job), signBytes)] // taskiq's labels come before the arguments
-	if starts(job, `{"task_id":`) {
-		return bytes.Contains(head, []byte(`"_retries":`))
-	} else if job[0] != '{' { // a pickle, MessagePack or CBOR
-		return bytes.Contains(head[:min(len(head), 32)], []byte("task_id")) && bytes.Count(head, []byte("_retries")) > bytes.Count(head, []byte("max_retries"))
+	if starts(job, `{"task_id":`) || job[0] != '{' { // taskiq also has binary formats
+		return bytes.Contains(job[:min(len(job), 32)], []byte("task_id")) && isTaskiqReturn(job)
 	}
 	has := func(text string) bool { return bytes.Contains(endOf(job), []byte(text)) }
 	return has(`"jid":"`) && (r.Name == "RPUSH" || has(`"failed_at":`)) ||
 		has(`"delivery_tag": "`) && (has(`"parent_id": "`) || has(`"celery_beat_task": true`) || has(`"periodic_task_name": "`))
+}
+
+// isTaskiqReturn looks for the label of a retry or a schedule.
+func isTaskiqReturn(job []byte) bool {
+	labels, _, _ := bytes.Cut(job[:min(len(job), signBytes)], []byte("kwargs"))
+	return bytes.Count(labels, []byte("_retries")) > bytes.Count(labels, []byte("max_retries")) || bytes.Contains(labels, []byte("schedule_id"))
 }

@@ -10,23 +10,30 @@ import (
 
 func TestWhoPassesQueueLimit(t *testing.T) {
 	for lines, passes := range map[string]bool{
-		"HSET rq:cron_scheduler:a pid 1\r\nLPUSH q job":                                 true,
-		"HSET rq:scheduler_instance:a birth 1\r\nLPUSH q job":                           true,
-		"ZADD rq:scheduler:scheduled_jobs 1 a\r\nLPUSH q job":                           false,
-		`LPUSH q '{"headers": {"celery_beat_task": true}, "delivery_tag": "a"}'`:        true,
-		`LPUSH q '{"headers": {"parent_id": null}, "delivery_tag": "a"}'`:               false,
-		"HSET huey.results.a 3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job":     true,
-		"HSET huey.results.a r:3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job":   false,
-		"ZREM schedule a\r\nLPUSH q a\r\nPING\r\nLPUSH q job":                           false,
-		`LPUSH q '{"jid":"a","failed_at":1}'`:                                           true,
-		"EVAL return 1 huey.schedule.a\r\nLPUSH q job":                                  true,
-		"RPOP huey.redis.a\r\nLPUSH q job":                                              true,
-		`LPUSH q '{"body": "", "headers": {}, "delivery_tag": "a"}'`:                    false,
-		"RPOP other\r\n" + `LPUSH q '{"body": "", "headers": {}, "delivery_tag": "a"}'`: true,
-		`LPUSH q "\x86\xa7task_id\xabmax_retries"`:                                      false,
-		`LPUSH q "\x86\xa7task_id\xabmax_retries\xa8_retries"`:                          true,
-		"RPOP other\r\nLPUSH q job":                                                     false,
-		"COPY huey.schedule.a old\r\nLPUSH q job":                                       false,
+		"HSET rq:cron_scheduler:a pid 1\r\nLPUSH q job":                                        true,
+		"HSET rq:scheduler_instance:a birth 1\r\nLPUSH q job":                                  true,
+		"ZADD rq:scheduler:scheduled_jobs 1 a\r\nLPUSH q job":                                  false,
+		`LPUSH q '{"headers": {"celery_beat_task": true}, "delivery_tag": "a"}'`:               true,
+		`LPUSH q '{"headers": {"parent_id": null}, "delivery_tag": "a"}'`:                      false,
+		"HSET huey.results.a 3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job":            true,
+		"HSET huey.results.a r:3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e 1\r\nLPUSH q job":          false,
+		"ZREM schedule a\r\nLPUSH q a\r\nPING\r\nLPUSH q job":                                  false,
+		`LPUSH q '{"jid":"a","failed_at":1}'`:                                                  true,
+		"EVAL return 1 huey.schedule.a\r\nLPUSH q job":                                         true,
+		"RPOP huey.redis.a\r\nLPUSH q job":                                                     true,
+		`LPUSH q '{"body": "", "headers": {}, "delivery_tag": "a"}'`:                           false,
+		"RPOP other\r\n" + `LPUSH q '{"body": "", "headers": {}, "delivery_tag": "a"}'`:        true,
+		`LPUSH q "\x86\xa7task_id\xabmax_retries"`:                                             false,
+		`LPUSH q "\x86\xa7task_id\xabmax_retries\xa8_retries"`:                                 true,
+		"RPOP other\r\nLPUSH q job":                                                            false,
+		`EVAL "return redis.call('RPUSH',KEYS[2],1)" 2 saq:a:schedule q`:                       true,
+		"MULTI\r\nLREM saq:a:active 1 job\r\nRPUSH q job\r\nEXEC":                              true,
+		`LPUSH q '{"task_id": "a", "labels": {"schedule_id": "b"}}'`:                           true,
+		"BRPOP other 0.01\r\nLPUSH q job":                                                      true,
+		"BRPOPLPUSH " + strings.Repeat(strings.Repeat("f", 32)+" ", 2) + "0.01\r\nLPUSH q job": false,
+		"BLPOP huey.notify.a.id 0.01\r\nLPUSH q job":                                           false,
+		"BRPOP id.reply.celery.pidbox 0.01\r\nLPUSH q job":                                     false,
+		"COPY huey.schedule.a old\r\nLPUSH q job":                                              false,
 	} {
 		w := dial(t, start(t, Options{}).redis)
 		w.value("RPUSH q a b c")
@@ -89,5 +96,14 @@ func TestArqCronPassesQueueLimit(t *testing.T) {
 		if v, _ := timed(w, "MULTI\r\nPSETEX arq:job:"+job+"\r\nZADD arq:queue 1 "+job[:4]+"\r\nEXEC", 4); v.IsError() == passes {
 			t.Errorf("%s: %v", job, v)
 		}
+	}
+}
+
+func TestWorkerIsKnownWhileItsRecordIsWritten(t *testing.T) {
+	empty := start(t, Options{}).settings.Load
+	w := newWorkerHosts(nil, empty)
+	w.touch("process")
+	if len(w.due()) != 1 || !w.has("process") {
+		t.Error("it is forgotten before the settings have it")
 	}
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -29,11 +30,12 @@ type workerHosts struct {
 	entered  chan struct{}
 
 	mu   sync.Mutex
-	open map[string]int // workers' connections to this node; 0 from their end until the next check
+	open map[string]int       // workers' connections to this node; 0 from their end until the next check
+	left map[string]time.Time // when hosts were taken out of open; their record may still be on its way
 }
 
 func newWorkerHosts(backend Backend, settings func() *fsm.Settings) *workerHosts {
-	return &workerHosts{backend: backend, settings: settings, entered: make(chan struct{}, 1), open: map[string]int{}}
+	return &workerHosts{backend: backend, settings: settings, entered: make(chan struct{}, 1), open: map[string]int{}, left: map[string]time.Time{}}
 }
 
 func hostOfConn(conn net.Conn) string {
@@ -74,7 +76,7 @@ func (w *workerHosts) has(host string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	_, here := w.open[host]
-	return here || w.age(host) < fsm.WorkerMemory*time.Millisecond
+	return here || !w.left[host].IsZero() || w.age(host) < fsm.WorkerMemory*time.Millisecond
 }
 
 // run keeps the record up to date until ctx ends.
@@ -100,10 +102,12 @@ func (w *workerHosts) run(ctx context.Context) {
 func (w *workerHosts) due() (hosts [][]byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	maps.DeleteFunc(w.left, func(_ string, at time.Time) bool { return time.Since(at) > time.Minute })
 	old := false
 	for host, n := range w.open {
 		if n == 0 {
 			delete(w.open, host)
+			w.left[host] = time.Now()
 		}
 		hosts, old = append(hosts, []byte(host)), old || w.age(host) >= workerRefresh
 	}
