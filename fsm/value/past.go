@@ -15,6 +15,8 @@ type trail struct {
 	now     part     // that was changed last; nil if none was since CatchUp
 	back    []func() // each takes base to the version before
 	changed func()
+
+	sweeping, swept []swept // of now, and of base
 }
 
 // A part is a Dict or a SortedSet.
@@ -30,7 +32,7 @@ type tracked struct {
 	puts  int    // see TakePuts
 }
 
-// note follows each change of p, once p is whole again.
+// note follows each change of p, once p is whole again but for a sweep.
 func (t *tracked) note(p part) {
 	if t.trail != nil && t.trail.changed != nil {
 		t.trail.now = p
@@ -102,7 +104,7 @@ func (p *Past) CatchUp() {
 		}
 		if _, now := t.now.state(); now.trail == t { // or it was rebuilt, and shares nothing
 			if back := t.base.become(t.now); back != nil {
-				t.back = append(t.back, back)
+				t.back, t.swept = append(t.back, back), t.sweeping
 			}
 		}
 		t.now = nil
@@ -116,6 +118,7 @@ func (p *Past) Restore(epoch uint64) Container {
 	for i := range p.trails {
 		t := &p.trails[i]
 		t.now = nil
+		t.unsweep()
 		for last := len(t.back) - 1; last >= 0; last-- {
 			t.back[last]()
 			t.back[last] = nil
