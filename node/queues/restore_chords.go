@@ -65,7 +65,14 @@ func (all celeryChords) restoreFor(p *restorePass, task string) error {
 }
 
 func restoreChordKey(p *restorePass, key, id string) error {
+	if strings.HasSuffix(key, ".c") {
+		return nil
+	}
 	err := addMissing(p, key)
+	if chord, size := strings.CutSuffix(key, ".s"); size && err == nil { // Celery ignores the parts of a chord that it has marked as done
+		const reopen = "if redis.call('GET', KEYS[1]) == 'done' then redis.call('DEL', KEYS[1]) end"
+		_, err = p.now.call("EVAL", reopen, 1, chord+".c")
+	}
 	if prefix, nested := strings.CutSuffix(key, chordPrefix+id); nested && err == nil { // such a chord reads each part's result
 		var parts string
 		parts, err = p.then.text("GET", key)

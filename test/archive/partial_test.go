@@ -44,7 +44,7 @@ func TestChordsAndRevocationsComeBack(t *testing.T) {
 		"SETEX huey.r.a.chord:c:0 9000 x", "SET huey.r.a.r:id x", "SADD _kombu.binding.celery celery\x06\x16\x06\x16celery",
 		`LPUSH celery {"headers":{"id":"t","group":"g"}}`, "SELECT 1", "MSET "+chord+".s 3 "+chord+"2.s 3", "ZADD "+chord+".j 0 first")
 	file := s.backup()
-	s.do("FLUSHALL", "HSET huey.results.a chord:c:1 x", "HSET huey.counters.a chord:c 1", "SELECT 1", "ZADD "+chord+".j 1 second")
+	s.do("FLUSHALL", "HSET huey.results.a chord:c:1 x", "HSET huey.counters.a chord:c 1", "SELECT 1", "ZADD "+chord+".j 1 second", "SET "+chord+".c done")
 	for range 2 {
 		s.trivet(0, "added", "restore", file, "--queue", "a", "--queue", "celery", "--yes", "--again")
 		s.do("HGET huey.counters.a chord:c => 2", "HLEN huey.results.a => 3", "MGET huey.c.a.chord:c huey.r.a.r:id => 1 x", "DEL huey.redis.a celery => 2",

@@ -165,3 +165,13 @@ func TestOnlyFirstBatchIsListed(t *testing.T) {
 		}
 	}
 }
+
+func TestLatestOfTwoClustersIsRefused(t *testing.T) {
+	a := open(t, t.TempDir(), map[file][]byte{
+		{base: true, time: 1, cluster: "a", stream: testStream, keys: 9}:     nil,
+		{base: true, time: 9, cluster: "b", stream: strings.Repeat("b", 40)}: nil,
+	})
+	if _, err := a.Rebuild(t.Context(), Moment{}, "", nil); err == nil || !strings.Contains(err.Error(), "of cluster a") {
+		t.Error(err)
+	}
+}

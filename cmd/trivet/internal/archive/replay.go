@@ -47,17 +47,13 @@ func (a *Archive) checkReach(m Moment, bases []file) error {
 		return errNoBase
 	}
 	if len(bases) == 0 {
-		text := fmt.Sprintf("the archive cannot restore %s. It has:", display.Escape(m.String()))
-		for _, p := range a.Periods() {
-			text += fmt.Sprintf("\n  %s to %s", stamp(p.From.Unix()), stamp(p.To.Unix()))
-		}
-		return errors.Join(errors.New(text), lost)
+		return errors.Join(fmt.Errorf("the archive cannot restore %s. It has:%s", display.Escape(m.String()), a.describe()), lost)
 	}
 	if second, _ := a.reach(bases[0]); m == (Moment{}) && len(a.runs) > 0 && a.runs[len(a.runs)-1].last().time > second {
 		return errors.Join(fmt.Errorf("the newest changes follow a gap and have no base; use --at %s for the last moment before it", stamp(second)), lost)
 	}
-	if m == (Moment{}) {
-		bases = append(bases[:1:1], a.basesFor(Moment{second: bases[0].time})...)
+	if m == (Moment{}) && slices.ContainsFunc(a.bases, func(b file) bool { return b.cluster != bases[0].cluster }) {
+		return errors.New("the archive has more than one cluster, and the newest may have replaced the one that you have lost. Use --at with a time:" + a.describe())
 	}
 	for _, b := range bases {
 		if b.cluster != bases[0].cluster {
@@ -65,6 +61,13 @@ func (a *Archive) checkReach(m Moment, bases []file) error {
 		}
 	}
 	return nil
+}
+
+func (a *Archive) describe() (text string) {
+	for _, p := range a.Periods() {
+		text += fmt.Sprintf("\n  %s to %s of cluster %s", stamp(p.From.Unix()), stamp(p.To.Unix()), p.Cluster)
+	}
+	return text
 }
 
 func (a *Archive) openBase(ctx context.Context, base file, workDir string) (data backup.Data, err error) {

@@ -59,7 +59,7 @@ func (r *Restore) Execute(ctx context.Context) error {
 	case !slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return describe(n, "") != "" }):
 		return change.Refuse(fmt.Errorf("database %d had no such jobs or keys then; choose an earlier moment, or another --db", r.DB))
 	case added == 0:
-		fmt.Fprintln(r.Out, "There is nothing to add.")
+		fmt.Fprintln(r.Out, "There is nothing to add. Jobs that have failed since then count as there: use trivet retry for those.")
 		return conflicts
 	}
 	fmt.Fprintln(r.Out, "Jobs that have finished since then will run again. Jobs that were added since then stay.")
@@ -118,7 +118,7 @@ func (r *Restore) print(counts []*queues.RestoreCount, verb string) (added int64
 		conflicts += n.Conflicts
 	}
 	if conflicts > 0 {
-		return added, fmt.Errorf("%d left out because of conflicts; to get the old value of a key, rename or delete the new one and run this again", conflicts)
+		return added, fmt.Errorf("%d left out because of conflicts; to get the old value of a key, rename the new one and run this again", conflicts)
 	}
 	return added, nil
 }
