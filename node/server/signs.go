@@ -180,8 +180,9 @@ func isReturned(r *row, job []byte) bool {
 		has(`"delivery_tag": "`) && (has(`"parent_id": "`) || has(`"celery_beat_task": true`) || has(`"periodic_task_name": "`))
 }
 
-// isTaskiqReturn looks for the label of a retry or a schedule.
+// isTaskiqReturn looks for the label of a retry, a schedule or a requeue.
 func isTaskiqReturn(job []byte) bool {
 	labels, _, _ := bytes.Cut(job[:min(len(job), signBytes)], []byte("kwargs"))
-	return bytes.Count(labels, []byte("_retries")) > bytes.Count(labels, []byte("max_retries")) || bytes.Contains(labels, []byte("schedule_id"))
+	return bytes.Count(labels, []byte("_retries")) > bytes.Count(labels, []byte("max_retries")) || bytes.Contains(labels, []byte("schedule_id")) ||
+		bytes.Contains(labels, []byte("X-Taskiq-requeue"))
 }

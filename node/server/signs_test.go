@@ -29,6 +29,7 @@ func TestWhoPassesQueueLimit(t *testing.T) {
 		`EVAL "return redis.call('RPUSH',KEYS[2],1)" 2 saq:a:schedule q`:                       true,
 		"MULTI\r\nLREM saq:a:active 1 job\r\nRPUSH q job\r\nEXEC":                              true,
 		`LPUSH q '{"task_id": "a", "labels": {"schedule_id": "b"}}'`:                           true,
+		`LPUSH q '{"task_id": "a", "labels": {"X-Taskiq-requeue": "1"}}'`:                      true,
 		"BRPOP other 0.01\r\nLPUSH q job":                                                      true,
 		"BRPOPLPUSH " + strings.Repeat(strings.Repeat("f", 32)+" ", 2) + "0.01\r\nLPUSH q job": false,
 		"BLPOP huey.notify.a.id 0.01\r\nLPUSH q job":                                           false,
