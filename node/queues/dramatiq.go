@@ -10,6 +10,7 @@ var dramatiq = &library{
 	name: "dramatiq", recognizer: dramatiqKeys{}, queue: dramatiqQueue, decode: decodeDramatiq,
 	ids: true, hidesIDs: true, stampsOnce: true, owns: hasPrefix(dramatiqDefault),
 	actions: map[State][]Action{Failed: {Retry, Delete}}, script: dramatiqLua, edit: editDramatiq,
+	retryWarning: "A message that is older than its actor's max_age fails again without running.",
 }
 
 // dramatiqKeys finds queues by their messages. A queue's delayed messages are in a queue of

@@ -48,10 +48,27 @@ func TestDueWhenFull(t *testing.T) {
 
 	request := all(queues.RunNow, queues.Delayed)
 	request.Due = true
+	s.run("RPOP huey.redis.app")
 	for name := range strings.FieldsSeq("pay bull:mail slow go app") {
 		t.Log(name)
 		s.act(name, request, due)
 		s.act(name, all(queues.Delete, queues.Delayed), 1)
 		s.act(name, all(queues.Delete, queues.Waiting), due)
+	}
+}
+
+func TestDueWithPriorities(t *testing.T) {
+	t.Parallel()
+	nodes := cluster.Start(t, 1)
+	nodes.Leveled()
+	s, request := connect(t, nodes, ""), all(queues.RunNow, queues.Delayed)
+	request.Due = true
+	s.run("ZPOPMIN huey.redis.app")
+	for range 2 { // first only the consumer tells, and then the key
+		s.run("ZADD huey.schedule.app 1 task")
+		s.act("app", request, 1)
+	}
+	if got := s.do("ZRANGE", "huey.redis.app", 0, -1).([]any); len(got) != 2 || got[0].(string)[8:] != "task" {
+		t.Errorf("the queue has %q", got)
 	}
 }

@@ -23,9 +23,8 @@ var huey = &library{
 	noRetry: "huey does not keep the name or arguments of a failed task, so it cannot be retried; give the task the options retries and retry_delay",
 	outcome: hueyOutcome, noOutcome: "; huey does not record running tasks, drops a result once it is read, and stores None only with store_none",
 
-	actions:    map[State][]Action{Delayed: {RunNow, Delete}},
-	requeue:    func(q *Queue, _ element) (push, string) { return push{key: q.Key, command: "LPUSH"}, "" },
-	runWarning: "huey schedules a task again if it is not due. Do not go on if you use PriorityRedisHuey, which cannot read the list that this creates.",
+	actions: map[State][]Action{Delayed: {RunNow, Delete}},
+	requeue: requeueHuey, runWarning: "huey schedules a task again if it is not due.",
 }
 
 // hueyDrops matches the characters that huey removes from its name to make its keys.

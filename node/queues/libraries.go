@@ -49,7 +49,8 @@ type library struct {
 	pauseWarning string
 	runWarning   string // of RunNow
 	// requeue says how lua/plain.lua retries or runs a job. It may refuse with a reason.
-	requeue func(q *Queue, e element) (to push, refusal string)
+	requeue      func(q *Queue, e element) (to push, refusal string)
+	retryWarning string
 	// noRetry says why failed jobs cannot be retried.
 	noRetry string
 	// edit returns what a Retry stores for a job with other data. With requeue, that is the element's new text.

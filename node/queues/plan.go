@@ -93,6 +93,8 @@ func (q *Queue) Plan(ctx context.Context, conn Conn, r Request) (*Plan, error) {
 	}
 	if r.Action == RunNow && p.Count > 0 {
 		p.warn("%s", q.library.runWarning)
+	} else if r.Action == Retry && p.Count > 0 {
+		p.warn("%s", q.library.retryWarning)
 	}
 	p.Question = q.question(r, p.Count)
 	return p, nil
@@ -166,12 +168,13 @@ const maxNamed = 10_000
 // allows returns an error unless the request is complete, and possible for this queue.
 func (q *Queue) allows(r Request) error {
 	named := len(r.Refs) + len(r.IDs)
+	runsHuey := q.library == huey && r.Action == RunNow && r.State == Delayed // also with priorities
 	switch {
 	case verbs[r.Action] == "":
 		return errorf(ErrInvalid, "action %q: use retry, delete, run, move, pause or resume", r.Action)
 	case r.Action == Retry && q.library != nil && q.library.noRetry != "":
 		return errorf(ErrUnsupported, "%s", q.library.noRetry)
-	case q.ReadOnly != "":
+	case q.ReadOnly != "" && !runsHuey:
 		return errorf(ErrUnsupported, "%s", q.ReadOnly)
 	case (r.Action == Pause || r.Action == Resume) && q.unpausable != "":
 		return errorf(ErrUnsupported, "%s", q.unpausable)
@@ -204,7 +207,7 @@ func (q *Queue) allows(r Request) error {
 		return err
 	}
 	switch {
-	case slices.Contains(q.Actions[r.State], r.Action):
+	case slices.Contains(q.Actions[r.State], r.Action) || runsHuey:
 		return nil
 	case r.Action == Move && q.library.ids:
 		return q.keptApart()

@@ -54,9 +54,10 @@ type Queue struct {
 	hint    string // suggests other names for an absent queue
 	prefix  string // of keys that belong to the queue; "" if the library's owns knows them
 
-	resultsDB  *int   // see UseResultsIn
-	unlisted   bool   // it is a library's, but discovery has not found it
-	unpausable string // why Pausable is false although the library can pause
+	resultsDB   *int   // see UseResultsIn
+	unlisted    bool   // it is a library's, but discovery has not found it
+	unpausable  string // why Pausable is false although the library can pause
+	prioritized bool   // huey's; see hueyRunning
 }
 
 // Whole reports whether what is at Key is all that there is of a job, so that jobs can be moved

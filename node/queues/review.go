@@ -26,7 +26,11 @@ func (x *execution) reviews(c *client) (all []review, err error) {
 	switch {
 	case r.Action == Move:
 		x.move, err = newMove(c, q, r.To)
-		all = append(all, x.move)
+		if all = append(all, x.move); err == nil && r.To.library == huey {
+			err = refusePrioritized(c, r.To)
+		}
+	case r.Action == RunNow && q.library == huey:
+		all = append(all, hueyRunning{x})
 	case r.Action == Delete && q.library.deleting != nil:
 		all = append(all, q.library.deleting(x))
 	case r.Action == Retry && q.library.retrying != nil:

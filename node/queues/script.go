@@ -35,10 +35,10 @@ var (
 // A push says where lua/plain.lua puts a job that it has removed.
 type push struct {
 	key     string
-	command string // LPUSH or RPUSH; an entry of a stream is always added with XADD
+	command string // LPUSH, RPUSH or ZADD; an entry of a stream is always added with XADD
 	body    string // what to push; "" for the job as it is
 
-	register []string // a set and the member to add to it, or nil
+	register []string // a set and the member to add to it, or nil; for ZADD, the score and a prefix
 }
 
 // An outcome is what became of one job. The zero value means that it was gone.

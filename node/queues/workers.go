@@ -74,6 +74,7 @@ func (k *census) serving(q *Queue, read func() ([]process, error)) (all []Worker
 // A connection is a line of CLIENT LIST.
 type connection struct {
 	name, addr string
+	takesWith  string
 	db         int
 }
 
@@ -94,6 +95,8 @@ func (k *census) connections(c *client) ([]connection, error) {
 				conn.addr = strings.Clone(value)
 			case "db":
 				conn.db, _ = strconv.Atoi(value)
+			case "takes-with":
+				conn.takesWith = strings.Clone(value)
 			case "takes-from": // it follows those
 				k.clients.addTaker(conn, value)
 			}

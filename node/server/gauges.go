@@ -163,7 +163,7 @@ func (s *session) describe() string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d "+
 		"qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=0 rbp=0 obl=%d oll=0 omem=%d omem-shared=0 omem-unshared=%d tot-mem=%d "+
 		"events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s io-thread=0 tot-net-in=%d tot-net-out=%d tot-cmds=%d "+
-		"read-events=%d avg-pipeline-len-sum=%d avg-pipeline-len-cnt=%d takes-from=%s node=%s waits-for=%s\n",
+		"read-events=%d avg-pipeline-len-sum=%d avg-pipeline-len-cnt=%d %s node=%s waits-for=%s\n",
 		s.id, s.conn.RemoteAddr(), s.conn.LocalAddr(), descriptor(s.conn), s.who.name,
 		int64(now.Sub(s.who.born).Seconds()), g.idleSeconds(now), s.flags(),
 		s.who.db, g.sub.Load(), g.psub.Load(), g.ssub.Load(), g.queued(), len(g.watchedKeys()),

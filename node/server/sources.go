@@ -31,12 +31,13 @@ func (s *sources) note(r *row, args [][]byte) {
 			names = append(names, url.QueryEscape(string(args[at])))
 		}
 	}
-	s.keys.Store(new(strings.Join(names, ",")))
+	s.keys.Store(new("takes-with=" + strings.ToLower(r.Name) + " takes-from=" + strings.Join(names, ",")))
 }
 
+// String returns the fields for CLIENT LIST.
 func (s *sources) String() string {
 	if keys := s.keys.Load(); keys != nil {
 		return *keys
 	}
-	return ""
+	return "takes-with= takes-from="
 }

@@ -43,7 +43,7 @@ local function unlock(digest, jid, namespace)
   end
 end
 
--- job.details is the lock of a job to delete, or else the set and member that register job.to.
+-- job.details is the lock of a job to delete, or else push.register of script.go.
 function act(job)
   if job.holder == 'stream' then
     local entry = call('XRANGE', job.key, job.member, job.member)[1]
@@ -63,6 +63,8 @@ function act(job)
   take(job)
   if action == 'delete' then
     return job.details[1] and unlock(unpack(job.details))
+  elseif job.push == 'ZADD' then
+    return write('ZADD', job.to, job.details[1], job.details[2] .. job.member)
   end
   write(job.push, job.to, job.body ~= '' and job.body or job.member)
   if job.details[1] then
