@@ -23,7 +23,7 @@ func celeryOutcome(c *client, e element) (*Job, error) {
 		Done                                   string `json:"date_done"`
 		Result, Args, Kwargs                   json.RawMessage
 	}
-	if _ = json.Unmarshal(serialized(stored), &m); m.Status == "" {
+	if _ = json.Unmarshal(pythonJSON(stored), &m); m.Status == "" {
 		return nil, errorf(ErrUnsupported, "job %s has a result in a format that trivet cannot read; see Celery's result_serializer", printable(id))
 	}
 	j := &Job{State: cmp.Or(celeryStates[m.Status], Running), Name: m.Name, Queue: m.Queue, Stack: m.Traceback}
@@ -43,6 +43,21 @@ func celeryOutcome(c *client, e element) (*Job, error) {
 		j.Error, j.FailedAt = cmp.Or(pythonError(m.Traceback), string(m.Result)), isoTime(m.Done)
 	}
 	return j, nil
+}
+
+var stringOrNaN = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|NaN|-?Infinity`)
+
+// pythonJSON is serialized for display. It quotes the numbers that Python writes and JSON lacks.
+func pythonJSON(data string) json.RawMessage {
+	if v := serialized(data); v != nil {
+		return v
+	}
+	return rawJSON(stringOrNaN.ReplaceAllStringFunc(data, func(word string) string {
+		if word[0] == '"' {
+			return word
+		}
+		return strconv.Quote(word)
+	}))
 }
 
 // routes reports whether a binding leads a task to its queue. A result has the task's routing key, which may be the queue's name.
@@ -86,7 +101,7 @@ func requeueCelery(q *Queue, e element) (push, string) {
 	}
 	switch err := json.Unmarshal([]byte(e.text), &m); {
 	case err != nil:
-		return push{}, `its result is not JSON; set Celery's result_serializer to "json"`
+		return push{}, `its result has NaN or Infinity, or is not JSON; set Celery's result_serializer to "json"`
 	case m.Status == "REVOKED":
 		return push{}, "it was revoked, so workers would discard it"
 	case m.Name == "" || m.Args == nil || m.Kwargs == nil:

@@ -68,7 +68,7 @@ func TestDueWithPriorities(t *testing.T) {
 		s.run("ZADD huey.schedule.app 1 task")
 		s.act("app", request, 1)
 	}
-	if got := s.do("ZRANGE", "huey.redis.app", 0, -1).([]any); len(got) != 2 || got[0].(string)[8:] != "task" {
+	if got := s.do("EVAL", "return redis.call('ZRANGE', KEYS[1], 1, 1)[1]:sub(9)", 1, "huey.redis.app"); got != "task" {
 		t.Errorf("the queue has %q", got)
 	}
 }

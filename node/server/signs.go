@@ -145,6 +145,9 @@ func (c *sender) noteScript(args [][]byte) {
 		c.becomeWorker()
 	}
 	c.signed = c.signed || starts(args[1], jobActionMark) && c.srv.limitsQueues()
+	if len(args) > 3 && ends(args[3], ":repeat") && c.srv.limitsQueues() && !c.srv.scarce() { // a BullMQ worker may add its schedulers before it starts
+		c.signed = true
+	}
 }
 
 // showsSign reports whether note would take a command for a worker's, and learns nothing. The row may be nil, and the

@@ -30,6 +30,7 @@ func TestWhoPassesQueueLimit(t *testing.T) {
 		"MULTI\r\nLREM saq:a:active 1 job\r\nRPUSH q job\r\nEXEC":                              true,
 		`LPUSH q '{"task_id": "a", "labels": {"schedule_id": "b"}}'`:                           true,
 		`LPUSH q '{"task_id": "a", "labels": {"X-Taskiq-requeue": "1"}}'`:                      true,
+		`EVAL "return redis.call('RPUSH',KEYS[2],1)" 2 bull:a:repeat q`:                        true,
 		"BRPOP other 0.01\r\nLPUSH q job":                                                      true,
 		"BRPOPLPUSH " + strings.Repeat(strings.Repeat("f", 32)+" ", 2) + "0.01\r\nLPUSH q job": false,
 		"BLPOP huey.notify.a.id 0.01\r\nLPUSH q job":                                           false,
