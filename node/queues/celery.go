@@ -170,7 +170,7 @@ func prepareCelery(p *restorePass, q *queueRestore) error {
 // putCelery lets a task that a worker had fetched wait again. Those include all with a countdown.
 func putCelery(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
 	if j.state != Running {
-		return decision{commands: [][]any{j.back()}}, p.chords.restoreFor(p, j.text)
+		return p.chords.put(p, j.text, j.back())
 	}
 	exchange, route := jsonString(j.text, "1"), jsonString(j.text, "2")
 	bindings, err := p.then.texts("SMEMBERS", q.namespace+bindingPrefix+exchange)
@@ -186,5 +186,5 @@ func putCelery(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
 		return decision{}, err
 	}
 	task := jsonAt(j.text, "0")
-	return decision{commands: [][]any{{"LPUSH", q.Key, task}}}, p.chords.restoreFor(p, task)
+	return p.chords.put(p, task, []any{"LPUSH", q.Key, task})
 }

@@ -19,7 +19,7 @@ var huey = &library{
 			Waiting: inList(key, back), Delayed: at("huey.schedule."+e.name, front).timed(hueyDue), Failed: ended, Completed: ended,
 		}}
 	},
-	decode: decodeHuey, format: hueyFormat, owns: hasPrefix("huey."), hidesIDs: true, workers: takers, restorer: &restorer{byID: true, prepare: prepareHuey},
+	decode: decodeHuey, format: hueyFormat, owns: hasPrefix("huey."), hidesIDs: true, workers: takers, restorer: &restorer{byID: true, prepare: prepareHuey, put: putHuey},
 	noRetry: "huey does not keep the name or arguments of a failed task, so it cannot be retried; give the task the options retries and retry_delay",
 	outcome: hueyOutcome, noOutcome: "; huey does not record running tasks, drops a result once it is read, and stores None only with store_none",
 

@@ -23,11 +23,12 @@ var anyUUID = regexp.MustCompile(`[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 
 // A chordKey is one of a chord's keys. The result backend may use any database and prefix.
 type chordKey struct {
-	db   int
-	name string
+	db       int
+	name     string
+	restored bool
 }
 
-// celeryChords has the keys of each chord that is not restored yet, by its ID.
+// celeryChords has the keys of each chord, by its ID.
 type celeryChords map[string][]chordKey
 
 func findChords(then *client) (all celeryChords, err error) {
@@ -37,7 +38,7 @@ func findChords(then *client) (all celeryChords, err error) {
 		err = eachKey(then, "*"+chordPrefix+"*", func(key string) error {
 			_, id, _ := strings.Cut(key, chordPrefix)
 			id, _, _ = strings.Cut(id, ".")
-			all[id] = append(all[id], chordKey{then.db, key})
+			all[id] = append(all[id], chordKey{db: then.db, name: key})
 			return nil
 		})
 	}
@@ -46,33 +47,56 @@ func findChords(then *client) (all celeryChords, err error) {
 
 // restoreFor restores the chords that a task names. Its body has those that follow it.
 func (all celeryChords) restoreFor(p *restorePass, task string) error {
-	if len(all) == 0 {
-		return nil
-	}
 	defer func() { p.then.db, p.now.db = p.DB, p.DB }()
 	var j Job
 	decodeCelery(p.then, element{text: task}, &j)
 	for _, id := range append(anyUUID.FindAllString(unpack(j.stored, 64<<20), -1), jsonString(jsonAt(task, "headers"), "group")) {
-		for _, key := range all[id] {
-			p.then.db, p.now.db = key.db, key.db
+		for i, key := range all[id] {
+			if key.restored {
+				continue
+			}
+			p.then.db, p.now.db, all[id][i].restored = key.db, key.db, true
 			if err := restoreChordKey(p, key.name, id); err != nil {
 				return err
 			}
 		}
-		delete(all, id)
 	}
 	return nil
+}
+
+// put returns the commands that bring a task back, and that make its chord forget a run since then.
+func (all celeryChords) put(p *restorePass, task string, push []any) (d decision, _ error) {
+	if len(all) == 0 {
+		return doing(push)
+	}
+	headers := jsonAt(task, "headers")
+	defer func() { p.now.db = p.DB }()
+	for _, key := range all[jsonString(headers, "group")] {
+		chord, size := strings.CutSuffix(key.name, ".s")
+		index := jsonAt(headers, "group_index")
+		if p.now.db = key.db; !size || !isNumber(index) {
+			continue
+		}
+		if ordered, _ := p.now.has("zset", chord+".j"); ordered {
+			d.commands = append(d.commands, []any{"SELECT", key.db}, []any{"ZREMRANGEBYSCORE", chord + ".j", index, index},
+				[]any{"SREM", chord + ".d", jsonString(headers, "id") + ":" + index}, []any{"SELECT", p.DB})
+		}
+	}
+	d.commands = append(d.commands, push)
+	return d, all.restoreFor(p, task)
 }
 
 func restoreChordKey(p *restorePass, key, id string) error {
 	if strings.HasSuffix(key, ".c") {
 		return nil
 	}
-	err := addMissing(p, key)
-	if chord, size := strings.CutSuffix(key, ".s"); size && err == nil { // Celery ignores the parts of a chord that it has marked as done
-		const reopen = "if redis.call('GET', KEYS[1]) == 'done' then redis.call('DEL', KEYS[1]) end"
-		_, err = p.now.call("EVAL", reopen, 1, chord+".c")
+	if chord, size := strings.CutSuffix(key, ".s"); size { // Celery ignores the parts of a chord that has lately ended
+		const reopen = "if redis.call('EXISTS', KEYS[1]) == 0 then redis.call('DEL', KEYS[2]) end"
+		if _, err := p.now.call("EVAL", reopen, 2, key, chord+".c"); err != nil {
+			return err
+		}
 	}
+	err := addMissing(p, key)
 	if prefix, nested := strings.CutSuffix(key, chordPrefix+id); nested && err == nil { // such a chord reads each part's result
 		var parts string
 		parts, err = p.then.text("GET", key)
@@ -147,4 +171,50 @@ func prepareHuey(p *restorePass, q *queueRestore) (failure error) {
 		}
 		return add([]any{"GET", key}, addHueyKey, key, "huey.c."+q.Name+"."+m[1], m[1], life)
 	}))
+}
+
+// putHuey takes back the result that a chord's part has had since then, or it would count twice.
+func putHuey(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
+	chord, part := hueyPart(j)
+	if chord == "" || !p.writes {
+		return doing(j.back())
+	}
+	hash, key := "huey.results."+q.Name, "huey.r."+q.Name+"."+part
+	if p.now.hasField(hash, part) {
+		return doing([]any{"HDEL", hash, part}, []any{"HINCRBY", "huey.counters." + q.Name, chord, -1}, j.back())
+	}
+	if n, err := p.now.integer("EXISTS", key); n == 0 {
+		return decision{commands: [][]any{j.back()}}, err
+	}
+	return doing([]any{"DEL", key}, []any{"DECR", "huey.c." + q.Name + "." + chord}, j.back())
+}
+
+// hueyPart looks in a pickle of any size for a chord's ID, its size and the task's index. It returns the names of their records.
+func hueyPart(j oldJob) (chord, part string) {
+	const stamp, idBytes = 8, 36
+	task := j.text
+	if j.state == Waiting && j.holder == fromSorted {
+		task = task[min(stamp, len(task)):]
+	}
+	for rest, found := unpack(task, 64<<20), true; found; {
+		if _, rest, found = strings.Cut(rest, "\x8c$"); len(rest) > idBytes && anyUUID.MatchString(rest[:idBytes]) {
+			size, after := pickledInt(rest[idBytes+1:])
+			if index, _ := pickledInt(after); index >= 0 && index < size {
+				return "chord:" + rest[:idBytes], "chord:" + rest[:idBytes] + ":" + text(index)
+			}
+		}
+	}
+	return "", ""
+}
+
+// pickledInt returns -1 unless data begins with BININT1, BININT2 or BININT.
+func pickledInt(data string) (n int, rest string) {
+	if len(data) < 5 || !strings.Contains("KMJ", data[:1]) {
+		return -1, ""
+	}
+	width := 1 << strings.Index("KMJ", data[:1])
+	for i := width; i > 0; i-- {
+		n = n<<8 | int(data[i])
+	}
+	return n, data[1+width:]
 }

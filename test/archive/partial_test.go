@@ -52,6 +52,19 @@ func TestChordsAndRevocationsComeBack(t *testing.T) {
 	}
 }
 
+func TestChordsForgetPartsThatRunAgain(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	const chord, id = "celery-taskset-meta-g", "3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e"
+	s.do("LPUSH huey.redis.a \x8c$"+id+"\x94M\x00\x02M\x01\x01rest", "SADD _kombu.binding.celery celery\x06\x16\x06\x16celery",
+		`LPUSH celery {"headers":{"id":"t","group":"g","group_index":1}}`, "SELECT 1", "SET "+chord+".s 3")
+	file := s.backup()
+	s.do("FLUSHALL", "HSET huey.results.a chord:"+id+":257 x", "HSET huey.counters.a chord:"+id+" 1",
+		"SELECT 1", "ZADD "+chord+".j 0 other 1 failure", "SADD "+chord+".d t:1")
+	s.trivet(0, "added", "restore", file, "--queue", "a", "--queue", "celery", "--yes")
+	s.do("HVALS huey.counters.a => 0", "LLEN celery => 1", "SELECT 1", "DBSIZE => 2", "ZRANGE "+chord+".j 0 -1 => other")
+}
+
 func TestRetriedJobsAreNotDoubled(t *testing.T) {
 	t.Parallel()
 	for _, ends := range [][2]string{{"RIGHT", "LEFT"}, {"LEFT", "RIGHT"}} {

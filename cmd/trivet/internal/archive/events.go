@@ -32,7 +32,7 @@ const (
 var routine = regexp.MustCompile(`elements.*(:logs$|celery-taskset-meta-|: rq:results:)`)
 
 // varying matches what differs between the batches of one purge: counts and IDs.
-var varying = regexp.MustCompile(`(at once: .*:)[^:]*$|[[:xdigit:]-]*\d[[:xdigit:]-]*`)
+var varying = regexp.MustCompile(`(once: .*:)[^:]*$|[[:xdigit:]-]*\d[[:xdigit:]-]*`)
 
 // An eventFilter leaves out what is routine, and the further batches of a purge.
 type eventFilter struct{ last map[string]time.Time }

@@ -174,6 +174,9 @@ func (a *Archive) Verify(ctx context.Context, workDir string) error {
 		return errNoBase
 	}
 	_, failure := a.Gaps()
+	if second, _ := a.reach(a.bases[len(a.bases)-1]); len(a.runs) > 0 && a.runs[len(a.runs)-1].last().time > second {
+		failure = errors.Join(failure, fmt.Errorf("the changes after %s have no base", stamp(second)))
+	}
 	for i := 0; i < len(a.bases) && ctx.Err() == nil; i++ {
 		failure = errors.Join(failure, a.verify(ctx, a.bases[i], a.bases[i+1:], workDir))
 	}

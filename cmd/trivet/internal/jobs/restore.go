@@ -78,8 +78,10 @@ func (r *Restore) Execute(ctx context.Context) error {
 		time.Sleep(time.Second)
 		done, err = r.pass(ctx, r.Run)
 	}
-	if _, conflicts = r.print(done, "added"); err != nil {
-		return fmt.Errorf("%w\nThe restore is incomplete. Run it again for the same moment, without --again, to add the rest", err)
+	if _, conflicts = r.print(done, "added"); err != nil && r.Again {
+		return fmt.Errorf("%w\nThe restore is incomplete. Repeat it with --again; jobs that finish before that will run once more", err)
+	} else if err != nil {
+		return fmt.Errorf("%w\nThe restore is incomplete. Run it again for the same moment to add the rest", err)
 	}
 	return conflicts
 }
