@@ -137,5 +137,6 @@ func (celeryRetries) conclude(c *client, p *Plan) error {
 		return errorf(ErrNotFound, "database %d has no such failure of %s; if Celery's result_backend is another, name that", *cmp.Or(q.resultsDB, &q.DB), printable(q.Name))
 	}
 	p.warn("A task runs again alone: Celery does not store its chain, chord, callbacks or options.")
+	p.warn("It gets its arguments as the failed run left them, in JSON: workers drop it unless their accept_content has json.")
 	return nil
 }

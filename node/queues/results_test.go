@@ -37,6 +37,7 @@ func testResults(s server) {
 		s.check(err)
 	}
 	s.equal(s.run("LLEN a")+" "+s.run("LLEN b"), "799 0")
+	s.equal(s.run("GET celery-task-meta-20"), `{"status":"PENDING","name":"t","args":[],"kwargs":{},"queue":"task.one"}`)
 }
 
 // A scan may take longer than a request may wait.

@@ -1,4 +1,5 @@
--- Celery: a failed task is sent again, and its result is removed. That may be in another database.
+-- Celery: a failed task is sent again, and its result becomes PENDING. That keeps the arguments if the worker drops
+-- the message. The result may be in another database.
 
 local plain, away = act, false
 
@@ -11,15 +12,22 @@ function act(job)
     call('SELECT', home)
   end
   away = results ~= home
-  write('DEL', key)
+  if away then
+    call('SELECT', results)
+  end
+  local result = call('GET', key) or ''
+  if redis.sha1hex(result) ~= digest then
+    return GONE
+  end
+  if away then
+    call('SELECT', home)
+  end
+  write('SET', key, (string.gsub(result, '("status":%s*)"FAILURE"', '%1"PENDING"', 1)), 'KEEPTTL')
   if away then
     write('SELECT', home)
   end
   write('LPUSH', job.to, job.body)
   if away then
     call('SELECT', results)
-  end
-  if redis.sha1hex(call('GET', key) or '') ~= digest then
-    return GONE
   end
 end
