@@ -3,6 +3,7 @@ package queues
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 
 	patterns "github.com/trivetdb/trivet/fsm/glob"
@@ -138,7 +139,8 @@ func (r *Restore) findMatching(f *Finder, then *client) error {
 			return err
 		}
 		for _, q := range found.queues() {
-			if q.DB == r.DB && q.library.restorer != nil && !q.plain() && !q.isAll() && patterns.Match(r.Match, q.Key) {
+			matches, _ := patterns.Count(r.Match, q.Key, math.MaxInt32)
+			if q.DB == r.DB && q.library.restorer != nil && !q.plain() && !q.isAll() && matches {
 				r.queues = append(r.queues, &queueRestore{Queue: q})
 			}
 		}
