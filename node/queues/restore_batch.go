@@ -81,7 +81,7 @@ func (p *restorePass) flush() error {
 			return err
 		}
 		switch number, known := p.ledger.items[it.id]; {
-		case d.present && it.job && p.writes && !known: // or else a second run would add it once it has finished
+		case d.present && it.job && p.writes && !known: // the ledger also lists the jobs that are still queued
 			todo = append(todo, decided{it, decision{present: true}})
 		case d.present:
 			it.count.record(it, d)

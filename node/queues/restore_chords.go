@@ -130,12 +130,12 @@ func addMissing(p *restorePass, key string) error {
 	return err
 }
 
-// Each adds a record of huey's if it is missing, and then counts it for the chord ARGV[1], if any.
+// Each adds a record of huey's if it is missing, and then counts it for the chord ARGV[1].
 const (
-	addHueyField = `if redis.call('HSETNX', KEYS[1], ARGV[3], ARGV[2]) == 1 and ARGV[1] ~= '' then
+	addHueyField = `if redis.call('HSETNX', KEYS[1], ARGV[3], ARGV[2]) == 1 then
   redis.call('HINCRBY', KEYS[2], ARGV[1], 1)
 end`
-	addHueyKey = `if redis.call('SETNX', KEYS[1], ARGV[2]) == 1 and ARGV[1] ~= '' then
+	addHueyKey = `if redis.call('SETNX', KEYS[1], ARGV[2]) == 1 then
   redis.call('INCR', KEYS[2])
   if tonumber(ARGV[3]) > 0 then
     redis.call('PEXPIRE', KEYS[1], ARGV[3])
@@ -144,8 +144,8 @@ end`
 end`
 )
 
-// hueyRecord matches the revocation of one task, and the result of a chord's part.
-var hueyRecord = regexp.MustCompile(`^(?:r:.+|(chord:.+):\d+)$`)
+// hueyRecord matches the result of a chord's part.
+var hueyRecord = regexp.MustCompile(`^(chord:.+):\d+$`)
 
 // prepareHuey restores those records, for both of huey's ways to store results.
 func prepareHuey(p *restorePass, q *queueRestore) (failure error) {
@@ -163,7 +163,7 @@ func prepareHuey(p *restorePass, q *queueRestore) (failure error) {
 		}
 		return failure == nil
 	})
-	return cmp.Or(err, failure, eachKey(p.then, prefix+"[rc]*:*", func(key string) error {
+	return cmp.Or(err, failure, eachKey(p.then, prefix+"chord:*", func(key string) error {
 		m := hueyRecord.FindStringSubmatch(strings.TrimPrefix(key, prefix))
 		life, err := p.then.integer("PTTL", key)
 		if m == nil || err != nil {
@@ -173,10 +173,36 @@ func prepareHuey(p *restorePass, q *queueRestore) (failure error) {
 	}))
 }
 
-// putHuey takes back the result that a chord's part has had since then, or it would count twice.
+// putHuey restores a revocation only with its task. That of a task which is still queued may have been lifted.
 func putHuey(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
-	chord, part := hueyPart(j)
-	if chord == "" || !p.writes {
+	if !p.writes {
+		return doing(j.back())
+	}
+	const stamp = 8
+	task, id := j.text, q.idIn(p.then, j.state, j.element)
+	if j.state == Waiting && j.holder == fromSorted {
+		task = task[min(stamp, len(task)):]
+	}
+	if task = unpack(task, 64<<20); id == j.text { // it is too large to decode
+		id = cmp.Or(anyUUID.FindString(task), id)
+	}
+	d, err := putHueyPart(p, q, j, task)
+	hash, key := "huey.results."+q.Name, "huey.r."+q.Name+".r:"+id
+	inHash, hashErr := p.then.text("HGET", hash, "r:"+id)
+	if inHash != "" {
+		d.commands = append(d.commands, []any{"HSETNX", hash, "r:" + id, inHash})
+	}
+	inKey, keyErr := p.then.text("GET", key)
+	if inKey != "" {
+		d.commands = append(d.commands, []any{"SETNX", key, inKey})
+	}
+	return d, cmp.Or(err, hashErr, keyErr)
+}
+
+// putHueyPart takes back the result that a chord's part has had since then, or it would count twice.
+func putHueyPart(p *restorePass, q *queueRestore, j oldJob, task string) (decision, error) {
+	chord, part := hueyPart(task)
+	if chord == "" {
 		return doing(j.back())
 	}
 	hash, key := "huey.results."+q.Name, "huey.r."+q.Name+"."+part
@@ -190,13 +216,9 @@ func putHuey(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
 }
 
 // hueyPart looks in a pickle of any size for a chord's ID, its size and the task's index. It returns the names of their records.
-func hueyPart(j oldJob) (chord, part string) {
-	const stamp, idBytes = 8, 36
-	task := j.text
-	if j.state == Waiting && j.holder == fromSorted {
-		task = task[min(stamp, len(task)):]
-	}
-	for rest, found := unpack(task, 64<<20), true; found; {
+func hueyPart(task string) (chord, part string) {
+	const idBytes = 36
+	for rest, found := task, true; found; {
 		if _, rest, found = strings.Cut(rest, "\x8c$"); len(rest) > idBytes && anyUUID.MatchString(rest[:idBytes]) {
 			size, after := pickledInt(rest[idBytes+1:])
 			if index, _ := pickledInt(after); index >= 0 && index < size {

@@ -44,10 +44,11 @@ func hasSign(r *row, args [][]byte, scarce func() bool) bool {
 	return false
 }
 
+var dramatiqResult = regexp.MustCompile(`^([0-9a-f]{32}$|dramatiq-results:)`)
+
 // awaitsResult recognises the pops with which producers wait for a result of dramatiq or huey, or for Celery's control replies.
 func awaitsResult(r *row, args [][]byte) bool {
-	const hashBytes = 32 // a shorter name is that of a circular queue
-	return len(args) > 2 && (r.Name == "BRPOPLPUSH" && bytes.Equal(args[1], args[2]) && len(args[1]) >= hashBytes ||
+	return len(args) > 2 && (r.Name == "BRPOPLPUSH" && bytes.Equal(args[1], args[2]) && dramatiqResult.Match(args[1]) ||
 		starts(args[1], "huey.notify.") || ends(args[1], ".reply.celery.pidbox"))
 }
 

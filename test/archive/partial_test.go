@@ -40,14 +40,14 @@ func TestChordsAndRevocationsComeBack(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
 	const chord = "celery-taskset-meta-g"
-	s.do("LPUSH huey.redis.a task", "HSET huey.results.a chord:c:0 x r:id x rt:name x result x", "HSET huey.counters.a chord:c 1",
-		"SETEX huey.r.a.chord:c:0 9000 x", "SET huey.r.a.r:id x", "SADD _kombu.binding.celery celery\x06\x16\x06\x16celery",
+	s.do("LPUSH huey.redis.a task", "HSET huey.results.a chord:c:0 x r:task x r:other x rt:name x result x", "HSET huey.counters.a chord:c 1",
+		"SETEX huey.r.a.chord:c:0 9000 x", "SET huey.r.a.r:task x", "SADD _kombu.binding.celery celery\x06\x16\x06\x16celery",
 		`LPUSH celery {"headers":{"id":"t","group":"g"}}`, "SELECT 1", "MSET "+chord+".s 3 "+chord+"2.s 3", "ZADD "+chord+".j 0 first")
 	file := s.backup()
 	s.do("FLUSHALL", "HSET huey.results.a chord:c:1 x", "HSET huey.counters.a chord:c 1", "SELECT 1", "ZADD "+chord+".j 1 second", "SET "+chord+".c done")
 	for range 2 {
 		s.trivet(0, "added", "restore", file, "--queue", "a", "--queue", "celery", "--yes", "--again")
-		s.do("HGET huey.counters.a chord:c => 2", "HLEN huey.results.a => 3", "MGET huey.c.a.chord:c huey.r.a.r:id => 1 x", "DEL huey.redis.a celery => 2",
+		s.do("HGET huey.counters.a chord:c => 2", "HLEN huey.results.a => 3", "MGET huey.c.a.chord:c huey.r.a.r:task => 1 x", "DEL huey.redis.a celery => 2",
 			"SELECT 1", "DBSIZE => 2", "ZRANGE "+chord+".j 0 -1 => first second")
 	}
 }
