@@ -16,7 +16,7 @@ type trail struct {
 	back    []func() // each takes base to the version before
 	changed func()
 
-	sweeping, swept []swept // of now, and of base
+	sweeping, swept []swept // have left the scores but not the order: of now, and of base
 }
 
 // A part is a Dict or a SortedSet.

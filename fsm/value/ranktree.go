@@ -221,6 +221,20 @@ func (t *rankTree) removeAt(rank int, epoch uint64) (it ranked) {
 	return it
 }
 
+// removeRanks takes away the items from up to, not including, to. It copies only the leaves at the ends.
+func (t *rankTree) removeRanks(from, to int, epoch uint64) {
+	for from < to {
+		if inner := from + maxItems; inner+maxItems <= to {
+			items, _ := t.leaf(inner)
+			to -= len(items)
+			t.shrink(t.root.remove(nil, inner, epoch))
+		} else {
+			to--
+			t.removeAt(to, epoch)
+		}
+	}
+}
+
 // shrink sets the root after a removal.
 func (t *rankTree) shrink(root *rankNode) {
 	t.root = root
@@ -236,8 +250,11 @@ func (t *rankTree) shrink(root *rankNode) {
 const byItem = -1
 
 // remove stores the item at a rank in it, and returns the node that takes the place of n, which may be
-// empty then.
+// empty then. With nil for it, the item's whole leaf goes.
 func (n *rankNode) remove(it *ranked, rank int, epoch uint64) *rankNode {
+	if it == nil && n.kids == nil {
+		return &rankNode{}
+	}
 	n = n.own(epoch)
 	if n.kids == nil {
 		if rank == byItem {
@@ -257,6 +274,8 @@ func (n *rankNode) remove(it *ranked, rank int, epoch uint64) *rankNode {
 	kid := n.kids[i].node.remove(it, rank, epoch)
 	if have, _ := kid.width(); have == 0 {
 		n.kids = slices.Delete(n.kids, i, i+1)
+	} else if it == nil {
+		n.kids[i] = kidOf(kid)
 	} else {
 		n.kids[i] = rankKid{kid, kid.low(), n.kids[i].n - 1}
 	}

@@ -158,8 +158,9 @@ func (z *SortedSet) RemoveRanks(from, to int) {
 		return
 	}
 	if to-from <= max(z.Size()/8*7, maxItems) {
-		for ; z.trail != nil && z.trail.changed != nil && to-from >= minSweep; to = max(to-maxSweep, from) {
-			z.sweep(max(to-maxSweep, from), to)
+		if z.trail != nil && z.trail.changed != nil && to-from >= minSweep && uint64(to) <= math.MaxUint32 {
+			z.sweep(from, to)
+			return
 		}
 		for rank := to - 1; rank >= from; rank-- {
 			it := z.order.removeAt(rank, z.epoch)

@@ -1,6 +1,7 @@
 package value
 
 import (
+	"math"
 	"runtime"
 	"strconv"
 	"testing"
@@ -15,7 +16,15 @@ func TestSweep(t *testing.T) {
 	for range 3 {
 		old := NewSortedSet(1)
 		for i := range n {
-			old.Insert(Item{float64(r.IntN(1000)), strconv.Itoa(i)})
+			name := strconv.Itoa(i)
+			if i%50 == 0 {
+				name += filler[:MinColdString]
+			}
+			old.Insert(Item{float64(r.IntN(1000)), name})
+		}
+		(&Spiller{Store: &cachingStore{cache: map[Stub]any{}}, Resident: true, Left: math.MaxInt}).Spill(old, 0)
+		if old.cold == 0 {
+			t.Fatal("no member is cold")
 		}
 		z, epoch := old.Clone(2).(*SortedSet), uint64(2)
 		var past *Past
@@ -31,7 +40,7 @@ func TestSweep(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		z.RemoveRanks(from, from+n/2)
 		runtime.ReadMemStats(&after)
-		if each := (after.TotalAlloc - before.TotalAlloc) / (n / 2); each > 600 {
+		if each := (after.TotalAlloc - before.TotalAlloc) / (n / 2); each > 300 {
 			t.Errorf("it allocates %d bytes for each member", each)
 		}
 		if err := z.Check(); err != nil || z.Size() != n/2 || z.At(from) != old.At(from+n/2) {

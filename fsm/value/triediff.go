@@ -10,9 +10,17 @@ type difference[V any] struct {
 
 // differences compares two versions of a trie. It skips the nodes that they share, and loads nothing.
 func differences[V any](old, now *trie[V]) difference[V] {
-	var d difference[V]
+	d := difference[V]{make([]Entry[V], 0, max(now.n-old.n, 0)), make([]Entry[V], 0, max(old.n-now.n, 0))}
 	d.walk(old, now, HashBits)
-	return difference[V]{slices.Clone(d.added), slices.Clone(d.gone)} // without spare capacity
+	return difference[V]{fitted(d.added), fitted(d.gone)}
+}
+
+// fitted returns a slice without spare capacity.
+func fitted[E any](all []E) []E {
+	if len(all) < cap(all) {
+		return slices.Clone(all)
+	}
+	return all
 }
 
 func (d *difference[V]) walk(old, now *trie[V], shift int) {
@@ -53,6 +61,7 @@ func (t *trie[V]) all(shift int) (entries []Entry[V]) {
 	if t.kids == nil && t.crowd == nil {
 		return t.entries
 	}
+	entries = make([]Entry[V], 0, t.n)
 	t.each(0, shift, func(e *Entry[V]) bool {
 		entries = append(entries, *e)
 		return true
