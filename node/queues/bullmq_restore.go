@@ -48,8 +48,12 @@ func prepareBullMQ(p *restorePass, q *queueRestore) error {
 }
 
 func putBullMQ(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
-	if j.state == Completed || !p.writes {
+	if j.state == Completed {
 		return doing(j.back())
+	}
+	parent, former, err := parentOf(p, q.prefix+j.text)
+	if !p.writes {
+		return decision{commands: [][]any{j.back()}, formerParent: former}, err
 	}
 	version, paused := q.paused[0], q.paused[1]
 	if j.holder != fromSorted {
@@ -64,23 +68,23 @@ func putBullMQ(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
 	if paused == "" { // wakes a worker, which then also sees the delayed jobs
 		d.commands = append(d.commands, []any{"ZADD", q.prefix + "marker", 0, "0"})
 	}
-	parent, err := waitingParent(p, q.prefix+j.text)
 	if parent != "" {
 		d.commands = append(d.commands, []any{"SADD", parent + ":dependencies", q.prefix + j.text})
 	}
 	return d, err
 }
 
-// waitingParent returns the key of the job that waited for this one then, if it still waits for any.
-func waitingParent(p *restorePass, key string) (string, error) {
+// parentOf returns the key of the job that waited for this one then: as waiting if it still waits for any, and else as former.
+func parentOf(p *restorePass, key string) (waiting, former string, _ error) {
 	parent, err := p.then.text("HGET", key, "parentKey")
 	if parent == "" {
-		return "", err
+		return "", "", err
 	}
-	waited, thenErr := p.then.integer("SISMEMBER", parent+":dependencies", key)
-	waits, err := p.now.integer("EXISTS", parent+":dependencies")
-	if waited == 0 || waits == 0 {
-		parent = ""
+	if waited, err := p.then.integer("SISMEMBER", parent+":dependencies", key); waited == 0 {
+		return "", "", err
 	}
-	return parent, cmp.Or(thenErr, err)
+	if waits, err := p.now.integer("EXISTS", parent+":dependencies"); waits == 0 {
+		return "", parent, err
+	}
+	return parent, "", nil
 }

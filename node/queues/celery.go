@@ -161,9 +161,6 @@ func checkUnbound(c *client, q *Queue) error {
 func prepareCelery(p *restorePass, q *queueRestore) error {
 	set, member := usualBinding(q.entry)
 	_, err := p.now.call("SADD", cmp.Or(q.exchange, set), cmp.Or(q.binding, member))
-	if err == nil && p.chords == nil {
-		p.chords, err = findChords(p.then)
-	}
 	return err
 }
 

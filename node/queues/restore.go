@@ -18,6 +18,9 @@ type Restore struct {
 	Match   string   // a pattern as in SCAN
 	Again   bool     // also restore what an earlier Restore has
 
+	// Incomplete is set by Plan. It has a sentence for each chord or flow that does not come back whole.
+	Incomplete []string
+
 	queues  []*queueRestore
 	lists   map[string]*queueRestore // plain ones among the keys
 	handled map[uint64]bool          // the keys and members that belong to queues; nil unless keys are restored
@@ -43,6 +46,7 @@ const maxExamples = 10
 func (r *Restore) Plan(ctx context.Context, now Conn) ([]*RestoreCount, error) {
 	p := r.newPass(ctx, now)
 	defer p.leave()
+	p.flows = newFlowCheck()
 	if err := r.findQueues(p.then); err != nil {
 		return nil, err
 	}
@@ -63,7 +67,9 @@ func (r *Restore) Plan(ctx context.Context, now Conn) ([]*RestoreCount, error) {
 			return nil, q.unknown
 		}
 	}
-	return p.counts, nil
+	var err error
+	r.Incomplete, err = p.flows.incomplete()
+	return p.counts, err
 }
 
 // Run carries out the plan in small atomic batches. After an error it can be called again, and then counts all calls together.
@@ -156,13 +162,15 @@ type restorePass struct {
 	then, now *client
 	writes    bool
 	counts    []*RestoreCount // one for each queue, and one for the other keys
-	chords    celeryChords    // nil in a plan
+	chords    chordRestore
+	forgotten map[uint64]bool // parts of huey's chords
+	flows     *flowCheck      // nil except in a plan
 	batch     []item
 	read      int // by then, when the batch began
 }
 
 func (r *Restore) newPass(ctx context.Context, now Conn) *restorePass {
-	return &restorePass{Restore: r, then: &client{Conn: Conn{Do: r.Then}, ctx: ctx, db: r.DB}, now: &client{Conn: now, ctx: ctx, db: r.DB}}
+	return &restorePass{Restore: r, forgotten: map[uint64]bool{}, then: &client{Conn: Conn{Do: r.Then}, ctx: ctx, db: r.DB}, now: &client{Conn: now, ctx: ctx, db: r.DB}}
 }
 
 func (p *restorePass) leave() {

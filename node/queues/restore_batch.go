@@ -30,6 +30,8 @@ type decision struct {
 	commands                  [][]any
 	present, expired, renamed bool
 	conflict                  string
+	parts                     []chordPart
+	formerParent              string // the key of a job that has stopped waiting for this one
 }
 
 // A guard is a read whose reply must not have changed.
@@ -80,7 +82,11 @@ func (p *restorePass) flush() error {
 		} else if err != nil {
 			return err
 		}
-		switch number, known := p.ledger.items[it.id]; {
+		number, known := p.ledger.items[it.id]
+		if p.flows != nil {
+			p.flows.note(it, d, !d.present && !d.expired && d.conflict == "" && (!known || p.Again))
+		}
+		switch {
 		case d.present && it.job && p.writes && !known: // the ledger also lists the jobs that are still queued
 			todo = append(todo, decided{it, decision{present: true}})
 		case d.present:

@@ -56,12 +56,13 @@ func TestChordsForgetPartsThatRunAgain(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
 	const chord, id = "celery-taskset-meta-g", "3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e"
-	s.do("LPUSH huey.redis.a \x8c$"+id+"\x94M\x00\x02M\x01\x01rest", "SADD _kombu.binding.celery celery\x06\x16\x06\x16celery",
+	s.do("LPUSH huey.redis.a \x8c$"+id+"\x94M\x00\x02M\x01\x01h\x02(", "SADD _kombu.binding.celery celery\x06\x16\x06\x16celery",
 		`LPUSH celery {"headers":{"id":"t","group":"g","group_index":1}}`, "SELECT 1", "SET "+chord+".s 3")
 	file := s.backup()
 	s.do("FLUSHALL", "HSET huey.results.a chord:"+id+":257 x", "HSET huey.counters.a chord:"+id+" 1",
 		"SELECT 1", "ZADD "+chord+".j 0 other 1 failure", "SADD "+chord+".d t:1")
-	s.trivet(0, "added", "restore", file, "--queue", "a", "--queue", "celery", "--yes")
+	s.trivet(1, "g lacks 2 of its 3 parts", "restore", file, "--queue", "celery", "--yes")
+	s.trivet(1, "lacks 511 of its 512 parts", "restore", file, "--queue", "a", "--yes")
 	s.do("HVALS huey.counters.a => 0", "LLEN celery => 1", "SELECT 1", "DBSIZE => 2", "ZRANGE "+chord+".j 0 -1 => other")
 }
 
@@ -105,7 +106,8 @@ func TestPartlyDeletedJobs(t *testing.T) {
 	file := s.backup()
 	s.do("DEL bull:q:1 bull:q:c", "LPOP bull:q:wait", "SREM bull:r:p:dependencies bull:q:c")
 	s.trivet(0, "2 waiting added", "restore", file, "--queue", "bull:q", "--yes")
-	s.do("RPOP bull:q:wait 9 => 1 c", "SCARD bull:r:p:dependencies => 2")
+	s.do("RPOP bull:q:wait 9 => 1 c", "SCARD bull:r:p:dependencies => 2", "DEL bull:r:p:dependencies")
+	s.trivet(1, "bull:r:p no longer waits", "restore", file, "--queue", "bull:q", "--yes", "--again")
 }
 
 func TestKeysAreNotOverwritten(t *testing.T) {

@@ -66,6 +66,14 @@ func TestRestore(t *testing.T) {
 			if end := read(t, s.dir); len(end.repeated())+len(end.wrong) > 0 {
 				t.Errorf("repeated: %v; wrong: %v", end.repeated(), end.wrong)
 			}
+			if l.name == "celery" || l.name == "huey" {
+				script, _ := filepath.Abs("restore_chords.py")
+				cmd := exec.CommandContext(t.Context(), tools.bin("python"), script, l.name, cluster.Binary(t), s.home.Redis)
+				cmd.Dir = t.TempDir()
+				if out, err := cmd.CombinedOutput(); err != nil {
+					t.Errorf("chords: %v\n%s", err, out)
+				}
+			}
 			if l.name == "bullmq" {
 				script, _ := filepath.Abs("bullmq/restore.js")
 				cmd := exec.CommandContext(t.Context(), "node", script, cluster.Binary(t), s.home.Redis, file)

@@ -81,7 +81,7 @@ func (r *receiver) follow(ctx context.Context, addr string) error {
 			return errNotResumed
 		}
 		if r.at.stream != "" {
-			r.Log.Warn("the cluster no longer has the changes since the last stored one, so the archive has a gap until its next base", "since", stamp(r.at.time))
+			r.Log.Warn("the cluster no longer has the changes since the last stored one, so the archive has a gap until its next base", "offset", r.at.to)
 		}
 		r.at = file{cluster: shortName(feed.Cluster), stream: feed.ID, to: feed.Offset}
 	}

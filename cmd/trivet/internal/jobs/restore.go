@@ -48,7 +48,7 @@ func (r *Restore) CheckCluster(ctx context.Context) error {
 	return cmp.Or(err, objection)
 }
 
-// Execute shows the plan, asks, and carries it out. It fails if there are conflicts, after it has restored the rest.
+// Execute shows the plan, asks, and carries it out. It fails if there are conflicts or incomplete flows, after it has restored the rest.
 func (r *Restore) Execute(ctx context.Context) error {
 	plan, err := r.pass(ctx, r.Plan)
 	if err != nil {
@@ -59,16 +59,20 @@ func (r *Restore) Execute(ctx context.Context) error {
 	case !slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return describe(n, "") != "" }):
 		return change.Refuse(fmt.Errorf("database %d had no such jobs or keys then; choose an earlier moment, or another --db", r.DB))
 	case added == 0:
-		fmt.Fprintln(r.Out, "There is nothing to add. Jobs that have failed since then count as there: use trivet retry for those.")
+		fmt.Fprintln(r.Out, "There is nothing to add.", failedJobs)
 		return conflicts
 	}
 	fmt.Fprintln(r.Out, "Jobs that have finished since then will run again. Jobs that were added since then stay.")
+	if slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return n.Present > 0 }) {
+		fmt.Fprintln(r.Out, failedJobs)
+	}
+	incomplete := r.printIncomplete()
 	if slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return n.Added[queues.Deferred] > 0 }) && len(r.Queues) > 0 {
 		fmt.Fprintln(r.Out, "Deferred jobs wait for the same jobs as then. If those are in other queues, name these too.")
 	}
 	if r.DryRun {
 		fmt.Fprintln(r.Out, "This was a dry run. Nothing was changed.")
-		return conflicts
+		return errors.Join(conflicts, incomplete)
 	}
 	if r.Ask != nil && !r.Ask("Restore them?") {
 		return change.Refuse(errors.New("the restore is not confirmed: answer yes, or add --yes"))
@@ -83,7 +87,20 @@ func (r *Restore) Execute(ctx context.Context) error {
 	} else if err != nil {
 		return fmt.Errorf("%w\nThe restore is incomplete. Run it again for the same moment to add the rest", err)
 	}
-	return conflicts
+	return errors.Join(conflicts, incomplete)
+}
+
+const failedJobs = "Jobs in a library's list of failures count as there: use trivet retry for those."
+
+// printIncomplete returns an error if there is anything to print.
+func (r *Restore) printIncomplete() error {
+	if len(r.Incomplete) == 0 {
+		return nil
+	}
+	for _, text := range r.Incomplete[:min(len(r.Incomplete), 10)] {
+		fmt.Fprintf(r.Out, "Warning: %s.\n", display.Escape(text))
+	}
+	return fmt.Errorf("incomplete chords or flows: %d; see the warnings above", len(r.Incomplete))
 }
 
 // passes reports whether an error may end by itself.
