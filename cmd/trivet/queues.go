@@ -17,6 +17,7 @@ import (
 
 func queuesCommand() *cobra.Command {
 	c, f, query := &admin.Client{}, &display.Format{}, queues.ListQuery{}
+	var db int
 	cmd := &cobra.Command{
 		Use: "queues", Short: "List job queues, and other lists and streams",
 		Long: `List the queues of huey, RQ, Celery, Sidekiq, BullMQ, Bull, bee-queue, asynq,
@@ -39,6 +40,9 @@ limit it has reached.`,
 			if err != nil {
 				return err
 			}
+			if cmd.Flags().Changed("db") { // TRIVET_DB is set for other commands
+				all.Queues = slices.DeleteFunc(all.Queues, func(q queues.Queue) bool { return q.DB != db })
+			}
 			if all.Next != "" {
 				defer fmt.Fprintln(cmd.ErrOrStderr(), "For the next page, add --cursor", all.Next)
 			}
@@ -54,6 +58,7 @@ limit it has reached.`,
 	cmd.Flags().IntVar(&query.Count, "count", 0, "list at most this many queues (default: 2500, the most)")
 	cmd.Flags().StringVar(&query.Cursor, "cursor", "", "go on where the previous page has ended (default: the first page)")
 	cmd.Flags().StringVar(&query.Search, "search", "", "list only queues whose library or name contains this text (default: all)")
+	cmd.Flags().IntVar(&db, "db", 0, "list only the queues of this database (default: all)")
 	return cmd
 }
 

@@ -41,7 +41,7 @@ func resolveTarget(cmd *cobra.Command, rank func(flag string) int) error {
 	}
 	set("user", t.User, rank("user"))
 	set("password", t.Password, hasPassword)
-	if !slices.Contains(withoutDatabase, cmd.CommandPath()) { // for a restore, /0 does not mean --db 0
+	if !slices.Contains(withoutDatabase, cmd.CommandPath()) && cmd.Name() != "queues" { // for these, /0 does not mean --db 0
 		set("db", t.DB, rank("db"))
 	}
 	if t.TLS { // nothing overrides rediss://, or the password would be sent in the clear

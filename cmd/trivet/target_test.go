@@ -60,6 +60,9 @@ func TestTargetPrecedence(t *testing.T) {
 	if value, err := resolve(t, "purge", "q", "--addr", url); err != nil || value("db") != "2" {
 		t.Errorf("purge uses database %s: %v", value("db"), err)
 	}
+	if value, err := resolve(t, "queues", "--addr", url); err != nil || value("db") != "0" {
+		t.Errorf("queues lists only database %s: %v", value("db"), err)
+	}
 }
 
 // TestURLsAreRedacted makes mistakes with URLs that hold a password.

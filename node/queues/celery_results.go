@@ -40,9 +40,17 @@ func celeryOutcome(c *client, e element) (*Job, error) {
 	case Running, Waiting: // a task may set a state of its own
 		j.Progress = m.Result
 	default:
-		j.Error, j.FailedAt = cmp.Or(pythonError(m.Traceback), string(m.Result)), isoTime(m.Done)
+		j.Error, j.FailedAt = cmp.Or(pythonError(m.Traceback), celeryException(string(m.Result))), isoTime(m.Done)
 	}
 	return j, nil
+}
+
+// celeryException describes a failure that has no traceback, such as that of a lost worker.
+func celeryException(result string) string {
+	if kind := jsonString(result, "exc_type"); kind != "" {
+		return kind + ": " + cmp.Or(jsonString(result, "exc_message", "0"), jsonAt(result, "exc_message"))
+	}
+	return result
 }
 
 var stringOrNaN = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|NaN|-?Infinity`)
