@@ -40,7 +40,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{cli + "bench", cli + "doctor"}, []string{cli + "admin", cli + "change", cli + "display", "node/queues", "node/server"}},
 	{[]string{cli + "move"}, []string{cli + "admin", cli + "change", cli + "display", cli + "input", "cmd/trivet/ingest", "fsm", "fsm/acl", "fsm/spec", "node/backup", "node/server"}},
 	{[]string{cli + "support"}, []string{cli + "admin", cli + "display", cli + "doctor", "node/server"}},
-	{[]string{cli + "demo"}, []string{cli + "admin", cli + "display", "node", "node/server"}},
+	{[]string{cli + "demo"}, []string{cli + "admin", cli + "display", cli + "process", "node", "node/server"}},
 	{[]string{cli + "helmhook"}, []string{cli + "admin", cli + "backupstore", "node", "node/kubernetes", "node/server"}},
 	{[]string{"cmd/trivet/ingest"}, []string{cli + "input", "fsm/rdb", "node/backup", "resp"}},
 	{[]string{"node/internal/psync"}, []string{"resp"}},

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/trivetdb/trivet/test/internal/filelock"
 )
 
 const program = "github.com/trivetdb/trivet/cmd/trivet"
@@ -67,7 +69,7 @@ func build(tempDir func() string, flags []string) (string, error) {
 	}
 	// Go writes the file in place, and Linux runs no file that another process still has
 	// open for writing. The lock also spares the second package its link.
-	unlock, err := lock(s.main)
+	unlock, err := filelock.Lock(s.main)
 	if err != nil {
 		return "", fmt.Errorf("build trivet: %w", err)
 	}

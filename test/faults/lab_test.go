@@ -52,9 +52,8 @@ type node struct {
 }
 
 // newLab starts a cluster.
-func newLab(t *testing.T, seed uint64) *lab {
+func newLab(t *testing.T, seed uint64, bin string) *lab {
 	t.Helper()
-	bin := build(t)
 	net, err := network.New(seed, 1+voters+spares)
 	if err != nil {
 		t.Fatalf("these tests need root, /dev/net/tun and /dev/fuse: %v", err)
@@ -100,9 +99,12 @@ func newLab(t *testing.T, seed uint64) *lab {
 	return l
 }
 
-// build makes a program whose clock can be moved.
-func build(t *testing.T) string {
+// build makes a program for the faults. One whose clock can be moved has to be compiled from scratch.
+func build(t *testing.T, faults []fault) string {
 	t.Helper()
+	if !slices.ContainsFunc(faults, func(f fault) bool { return f.of == clocks }) {
+		return cluster.Binary(t)
+	}
 	overlay, err := clock.Overlay(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

@@ -53,7 +53,7 @@ func TestFaults(t *testing.T) {
 	if len(s.faults) == 0 {
 		t.Fatalf("no fault is named like %q", only)
 	}
-	l := newLab(t, seed)
+	l := newLab(t, seed, build(t, s.faults))
 	table := newTable()
 	defer func() { t.Logf("seed %d\n%s", seed, table) }()
 	began := time.Now()

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/trivetdb/trivet/cmd/trivet/internal/process"
 )
 
 // A child is the process of one node.
@@ -40,7 +42,7 @@ func (n *child) start(binary string, d *demo, join string) error {
 	// The user's TRIVET_* variables, such as a password, are meant for other nodes.
 	n.cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "TRIVET_") })
 	n.cmd.Env = append(n.cmd.Env, "TRIVET_PEER_SECRET="+d.secret)
-	n.cmd.SysProcAttr = processAttributes()
+	n.cmd.SysProcAttr = process.ChildAttributes()
 	if err := n.cmd.Start(); err != nil {
 		return err
 	}

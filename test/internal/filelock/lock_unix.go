@@ -1,15 +1,15 @@
 //go:build unix
 
-package cluster
+package filelock
 
 import (
 	"os"
 	"syscall"
 )
 
-// lock waits until nobody else, in any process, has locked a directory. That writes
+// Lock waits until nobody else, in any process, has locked a directory. That writes
 // nothing, and the lock ends with its process at the latest.
-func lock(dir string) (unlock func(), err error) {
+func Lock(dir string) (unlock func(), err error) {
 	f, err := os.Open(dir)
 	if err != nil {
 		return nil, err
