@@ -210,6 +210,17 @@ func (z *SortedSet) Walk(from, to int, back bool, before func(bytes int), do fun
 	})
 }
 
+// Lengths is Walk with only the length of each member. It loads nothing.
+func (z *SortedSet) Lengths(from, to int, back bool, before, do func(bytes int)) {
+	z.each(from, to, back, func(it ranked) {
+		n := lengthOf(it.member, it.cold)
+		if n > maxRun {
+			before(n)
+		}
+		do(n)
+	})
+}
+
 // ByHash calls do with the items in the order of their members' hashes, until it returns
 // false.
 func (z *SortedSet) ByHash(do func(Item) bool) { z.WalkByHash(nil, do) }

@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/quota"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
+	"github.com/trivetdb/trivet/fsm/value"
 )
 
 // A Tx is the context of a command: the state, the selected database, the time and random
@@ -45,6 +46,8 @@ type Tx struct {
 	Activity  limits.Activity // of the request, if it is Judged
 	growth    quota.Growth
 	Neighbour bool // see fsm.Group
+
+	Listed value.Listed // by the last command of a script that pops
 
 	Terms  Terms
 	writes diskWrites

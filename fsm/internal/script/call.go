@@ -165,6 +165,9 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 func (h *scriptHost) run(c *exec.Command, args [][]byte) resp.Value {
 	tx, allocated := h.tx, h.tx.Allocated()
 	tx.Running(c.Row)
+	if tx.Listed != nil && !strings.HasPrefix(c.Name, "ZREMRANGE") {
+		tx.Listed = nil
+	}
 	v := tx.Call(c, args)
 	exec.CountCall(tx.Calls, c, true, v)
 	tx.NoteReads(c, args)

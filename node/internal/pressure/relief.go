@@ -48,8 +48,12 @@ func (r Relief) burdens(kind Kind) []*view {
 		from = Short
 	}
 	return r.find(func(held *view) bool {
-		return held.kind == kind && held.low.rise(now) >= r.Gauge.Memory/burdenShare && (held.cancel != nil || kind == snapshot) &&
-			(now.Level >= from || r.Cramped())
+		if held.kind != kind {
+			return false
+		}
+		// A view that began at a peak keeps the replies and pops of that moment, although the heap does not rise.
+		keeps := held.low.rise(now) >= r.Gauge.Memory/burdenShare || kind == Digest && now.Level == Critical
+		return keeps && (held.cancel != nil || kind == snapshot) && (now.Level >= from || r.Cramped())
 	})
 }
 

@@ -49,7 +49,8 @@ func TestShed(t *testing.T) {
 		{name: "the digest is enough", data: 300, digest: 80, backup: 40, cancelled: 1, collections: 2},
 		{name: "critical", data: 300, digest: 20, backup: 110, cancelled: 2, collections: 3},
 		{name: "only garbage", data: 300, garbage: 130, collections: 1},
-		{name: "full, and the views keep little", data: 420, digest: 5, backup: 5},
+		{name: "full, and the views keep little", data: 370, digest: 5, backup: 5},
+		{name: "critical from the start", data: 420, digest: 5, backup: 5, cancelled: 1, collections: 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r, h := newRelief(c.data)

@@ -150,17 +150,29 @@ func (q *rangeQuery) cut(from, to int) (int, int) {
 
 // rangeReply returns the members in a range of ranks.
 func rangeReply(tx *exec.Tx, z *value.SortedSet, from, to int, back, scores bool) resp.Value {
+	n := to - from
+	if scores {
+		n *= 2
+	}
+	reply := tx.NewReply(n)
+	elems := make([]resp.Value, 0, n)
+	add := func(it value.Item) {
+		if elems = append(elems, resp.Str(it.Member)); scores {
+			elems = append(elems, resp.Float(it.Score))
+		}
+	}
+	if tx.Write { // a request over its limit loads nothing
+		z.Lengths(from, to, back, tx.Loading, func(bytes int) { reply.Take(0, bytes) })
+		z.Each(from, to, back, add)
+	} else { // a read can be interrupted only while it counts
+		z.Walk(from, to, back, tx.Loading, func(it value.Item) {
+			reply.Take(0, len(it.Member))
+			add(it)
+		})
+	}
 	if !scores {
-		reply := tx.NewReply(to - from)
-		elems := make([]resp.Value, 0, to-from)
-		z.Walk(from, to, back, tx.Loading, func(it value.Item) { elems = append(elems, reply.Str(it.Member)) })
 		return resp.List(elems...)
 	}
-	reply := tx.NewReply(2 * (to - from))
-	elems := make([]resp.Value, 0, 2*(to-from))
-	z.Walk(from, to, back, tx.Loading, func(it value.Item) {
-		elems = append(elems, reply.Str(it.Member), resp.Float(it.Score))
-	})
 	return resp.Couples(elems...)
 }
 
@@ -175,7 +187,11 @@ func listRange(kind rangeKind, back bool) exec.Func {
 		if fail.IsError() {
 			return fail
 		}
-		return rangeReply(tx, z, from, to, q.back, q.scores)
+		v := rangeReply(tx, z, from, to, q.back, q.scores)
+		if tx.InScript && tx.PopID != 0 {
+			tx.Listed = z.Listed(from, to, q.back, func(i int) string { return v.Elems[i*(len(v.Elems)/(to-from))].Str })
+		}
+		return v
 	}
 }
 
@@ -235,8 +251,7 @@ func removeRange(event string, kind rangeKind) exec.Func {
 		tx.ChargeDropping(cost.Times(to-from, cost.Push))
 		var items []value.Item
 		if tx.TracksPop(args[1], func() int { return z.RangeBytes(from, to) }) {
-			items = make([]value.Item, 0, to-from)
-			z.Each(from, to, false, func(it value.Item) { items = append(items, it) })
+			items = z.Items(from, to, tx.Listed)
 		}
 		removeRanks(tx, event, args[1], from, to, items)
 		return resp.Int(int64(to - from))

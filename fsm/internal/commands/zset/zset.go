@@ -124,7 +124,7 @@ func AddScored(tx *exec.Tx, key []byte, opt AddOptions, pairs [][]byte) resp.Val
 	}
 	added, updated, sum := int64(0), int64(0), resp.Nil
 	for i, score := range scores {
-		member := string(pairs[2*i+1])
+		member := tx.Keep(pairs[2*i+1])
 		old, exists := z.Score(member)
 		if opt.incr && exists && !opt.NX {
 			if score += old; math.IsNaN(score) {
