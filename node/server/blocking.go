@@ -94,10 +94,12 @@ func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, bega
 	if w.Timeout > 0 && w.Timeout < forever.Milliseconds() {
 		b.until = began.Add(time.Duration(w.Timeout) * time.Millisecond)
 	}
-	if takesJob(r) && !s.srv.popGate.enter() {
+	gate, place := &s.srv.popGate, &s.holds.upload.place
+	if paced := takesJob(r) && place.paced() && !gate.writes.admits(); paced || takesJob(r) && !gate.enter() {
 		ready := func() bool { return anyExists(s.ctx, s.srv.opts.Backend, b.db, w.Keys...) }
 		admitted := false
-		switch next, err := s.waitWhile(func(ctx context.Context) { admitted = s.srv.popGate.await(ctx, ready) }, b.until); {
+		wait := func(ctx context.Context) { admitted = (!paced || gate.writes.await(ctx)) && gate.await(ctx, ready) }
+		switch next, err := s.waitWhile(wait, b.until); {
 		case err != nil, next == timedOut && !admitted: // the gate's next turn may be minutes away
 			return resp.Value{Kind: resp.NullArray}, time.Now(), err
 		case next == interrupted:
@@ -105,6 +107,7 @@ func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, bega
 		}
 		began = time.Now()
 	}
+	place.pops++
 	defer func() {
 		if takesJob(r) && nullOf(v) {
 			s.srv.popGate.results.noteJobs(-1)

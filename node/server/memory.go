@@ -82,6 +82,9 @@ func (s *session) admitRequest(length, memory int) error {
 	}
 	s.comeIn() // a wait is not the client's fault
 	s.holds.upload.rank(s, s.reader.Begun(signArgs))
+	if u := &s.holds.upload; length >= lineBytes && u.part == budget.Whole && s.srv.scarce() {
+		u.place.join(&s.srv.popGate.writes)
+	}
 	switch {
 	case s.holds.upload.advance(budget.Requests, memory+s.ahead.Len()):
 		s.growRequest(memory)

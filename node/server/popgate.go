@@ -27,6 +27,7 @@ type popGate struct {
 	hold    func() fsm.Hold // Options.Hold
 	log     *slog.Logger
 	results resultSize
+	writes  writeLine
 
 	mu     sync.Mutex
 	tried  time.Time     // when the last job was let through

@@ -12,9 +12,10 @@ import (
 // An upload is a request or a transaction that is still arriving. Its client decides how long that takes, so it gets
 // only a part of the memory for clients. For a request that does not fit, it is the resp.Spool.
 type upload struct {
-	s    *session
-	part budget.Part
-	file *spool.File // nil unless the request at hand was diverted
+	s     *session
+	part  budget.Part
+	file  *spool.File // nil unless the request at hand was diverted
+	place linePlace
 }
 
 // signArgs is how many arguments of a request are enough to show a worker's sign.
@@ -96,6 +97,7 @@ func (u *upload) Load(p []byte) error {
 
 // end is called after each request.
 func (u *upload) end() {
+	u.place.leave()
 	if u.file != nil {
 		u.file.Remove()
 		u.file = nil
