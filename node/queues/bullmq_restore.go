@@ -53,7 +53,11 @@ func putBullMQ(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
 	}
 	parent, former, err := parentOf(p, q.prefix+j.text)
 	if !p.writes {
-		return decision{commands: [][]any{j.back()}, formerParent: former}, err
+		d := decision{commands: [][]any{j.back()}, formerParent: former}
+		if j.state == Deferred && err == nil {
+			d.gone, err = endedChildren(p, q.prefix+j.text)
+		}
+		return d, err
 	}
 	version, paused := q.paused[0], q.paused[1]
 	if j.holder != fromSorted {
@@ -87,4 +91,15 @@ func parentOf(p *restorePass, key string) (waiting, former string, _ error) {
 		return "", parent, err
 	}
 	return parent, "", nil
+}
+
+// endedChildren returns those that a job waited for then, and that are completed or gone now.
+func endedChildren(p *restorePass, key string) (ended []string, failure error) {
+	err := p.then.members(key+":dependencies", func(child string) {
+		f, err := p.now.texts("HMGET", child, "timestamp", "returnvalue")
+		if failure = cmp.Or(failure, err); len(f) == 2 && (f[0] == "" || f[1] != "") {
+			ended = append(ended, child)
+		}
+	})
+	return ended, cmp.Or(err, failure)
 }

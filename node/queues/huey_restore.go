@@ -145,3 +145,8 @@ func pickledInt(data string) (n int, rest string) {
 	}
 	return n, data[1+width:]
 }
+
+// isHueyLock reports whether a key or its field is a task's lock. Nobody would release one that is restored, and huey drops the tasks that meet it.
+func isHueyLock(key, field string) bool {
+	return strings.HasPrefix(key, "huey.results.") && strings.Contains(field, ".lock.") || strings.HasPrefix(key, "huey.r.") && strings.Contains(key, ".lock.")
+}

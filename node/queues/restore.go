@@ -43,6 +43,7 @@ type RestoreCount struct {
 const maxExamples = 10
 
 // Plan changes nothing. A job that it finds in its queue is not restored by Run, even if it has finished by then.
+// Call it again after a pause, to find more such jobs.
 func (r *Restore) Plan(ctx context.Context, now Conn) ([]*RestoreCount, error) {
 	p := r.newPass(ctx, now)
 	defer p.leave()
@@ -90,6 +91,9 @@ func (r *Restore) Run(ctx context.Context, now Conn) ([]*RestoreCount, error) {
 }
 
 func (r *Restore) findQueues(then *client) error {
+	if r.queues != nil || r.handled != nil {
+		return nil
+	}
 	var f Finder
 	defer func() { then.db = r.DB }()
 	if len(r.Queues) == 0 {

@@ -31,7 +31,8 @@ type decision struct {
 	present, expired, renamed bool
 	conflict                  string
 	parts                     []chordPart
-	formerParent              string // the key of a job that has stopped waiting for this one
+	gone                      []string // the keys of jobs that this one waits for, and that have ended since
+	formerParent              string   // the key of a job that has stopped waiting for this one
 }
 
 // A guard is a read whose reply must not have changed.

@@ -16,14 +16,15 @@ type chordPart struct {
 
 // A flowCheck finds the chords and flows that a plan leaves incomplete.
 type flowCheck struct {
-	queued   map[string]map[int]bool // the parts of each chord
-	chords   map[string]chordPart    // of which a part is added
-	deferred map[uint64]bool         // the jobs that will wait again
-	parents  map[string]bool         // those that will not, although a child is added
+	queued  map[string]map[int]bool // the parts of each chord
+	chords  map[string]chordPart    // of which a part is added
+	added   map[uint64]bool         // the keys of jobs
+	waiters map[string][]string     // added jobs, with their decision.gone
+	parents map[string]bool         // jobs that have stopped waiting, although a child is added
 }
 
 func newFlowCheck() *flowCheck {
-	return &flowCheck{map[string]map[int]bool{}, map[string]chordPart{}, map[uint64]bool{}, map[string]bool{}}
+	return &flowCheck{map[string]map[int]bool{}, map[string]chordPart{}, map[uint64]bool{}, map[string][]string{}, map[string]bool{}}
 }
 
 func (f *flowCheck) note(it item, d decision, added bool) {
@@ -35,8 +36,11 @@ func (f *flowCheck) note(it item, d decision, added bool) {
 			f.chords[part.chord] = part
 		}
 	}
-	if added && it.state == Deferred {
-		f.deferred[fingerprint(it.name)] = true
+	if added && it.job {
+		f.added[fingerprint(it.name)] = true
+	}
+	if added && d.gone != nil {
+		f.waiters[it.name] = d.gone
 	}
 	if added && d.formerParent != "" {
 		f.parents[d.formerParent] = true
@@ -56,9 +60,16 @@ func (f *flowCheck) incomplete() (all []string, _ error) {
 		}
 	}
 	for _, parent := range slices.Sorted(maps.Keys(f.parents)) {
-		if !f.deferred[fingerprint(parent)] {
+		if !f.added[fingerprint(parent)] {
 			all = append(all, fmt.Sprintf("the job %.200s no longer waits for its children. "+
 				"Restore its queue in the same command, and delete it first if it is queued or has failed", printable(parent)))
+		}
+	}
+	for _, job := range slices.Sorted(maps.Keys(f.waiters)) {
+		gone := f.waiters[job]
+		if i := slices.IndexFunc(gone, func(key string) bool { return !f.added[fingerprint(key)] }); i >= 0 {
+			all = append(all, fmt.Sprintf("the job %.200s waits again for %.200s, which has ended since. "+
+				"Restore that job's queue too, or choose a later moment instead", printable(job), printable(gone[i])))
 		}
 	}
 	return all, nil

@@ -31,7 +31,7 @@ func (k keyRestore) run() (failure error) {
 				}
 			}
 			kind, err := k.then.text("TYPE", key)
-			if failure = err; err == nil && late == (kind == "list" || kind == "zset") && key != ledgerKey && !k.handled[fingerprint(key)] {
+			if failure = err; err == nil && late == (kind == "list" || kind == "zset") && key != ledgerKey && !isHueyLock(key, "") && !k.handled[fingerprint(key)] {
 				failure = k.addKey(key, kind)
 			}
 			return failure == nil
@@ -77,8 +77,8 @@ func (k keyRestore) addKey(key, kind string) error {
 
 func (k keyRestore) addList(key string, deadline int64) error {
 	q := k.lists[key]
-	if q == nil {
-		q = &queueRestore{Queue: plainList.make(k.DB, key)}
+	if q == nil || !k.writes {
+		q = cmp.Or(q, &queueRestore{Queue: plainList.make(k.DB, key)})
 		exists, err := k.now.integer("EXISTS", key)
 		if err == nil && exists == 0 {
 			q.expires = deadline
@@ -113,7 +113,7 @@ func (k keyRestore) addMembers(key string, c collection, deadline int64) error {
 		if member = append(member, word); len(member) < c.width {
 			return true
 		}
-		if !k.handled[fingerprint(key, member[0])] && !k.handled[fingerprint(key, word)] {
+		if !k.handled[fingerprint(key, member[0])] && !k.handled[fingerprint(key, word)] && !isHueyLock(key, member[0]) {
 			members = append(members, member)
 		}
 		if member = nil; length > smallKey || c.scan == "ZSCAN" {

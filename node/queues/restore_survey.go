@@ -11,7 +11,9 @@ type jobCounts map[uint64]int32
 // survey finds the jobs that the queue has now. Workers move them meanwhile, and one that is overlooked would run twice.
 // So it reads until two readings agree, or twice from each end: at the end where jobs are added, none can shift past it.
 func (q *queueRestore) survey(p *restorePass) error {
-	q.present = jobCounts{}
+	if q.present == nil {
+		q.present = jobCounts{}
+	}
 	for round := range 4 {
 		found, err := q.readAll(p, round%2 == 0)
 		if err != nil || round > 0 && maps.Equal(found, q.present) {

@@ -163,3 +163,19 @@ func TestRestoreThroughFailover(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatWouldBlockJobs(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.do("HSET huey.results.a a.lock.L 1 result x", "SET huey.r.a.a.lock.L 1",
+		"HSET bull:r:meta version bullmq:5.0.0", "SET bull:r:id 1", "HSET bull:r:p timestamp 1", "ZADD bull:r:waiting-children 1 p", "SADD bull:r:p:dependencies bull:q:c",
+		"SADD rq:queues rq:queue:one rq:queue:two", "RPUSH rq:queue:one a", "HSET rq:job:a created_at 1 status queued",
+		"ZADD rq:deferred:two 1 b", "HSET rq:job:b created_at 1 status deferred", "SADD rq:job::b:dependencies a")
+	file := s.backup()
+	s.do("FLUSHALL")
+	s.trivet(0, "added", "restore", file, "--match", "huey*", "--yes")
+	s.do("HKEYS huey.results.a => result", "EXISTS huey.r.a.a.lock.L => 0")
+	s.trivet(1, "waits again for bull:q:c", "restore", file, "--queue", "bull:r", "--dry-run")
+	s.trivet(1, "waits again for rq:job:a", "restore", file, "--queue", "two", "--dry-run")
+	s.trivet(0, "1 deferred added", "restore", file, "--queue", "two", "--queue", "one", "--yes")
+}

@@ -62,13 +62,13 @@ func (r *Restore) Execute(ctx context.Context) error {
 		fmt.Fprintln(r.Out, "There is nothing to add.", failedJobs)
 		return conflicts
 	}
-	fmt.Fprintln(r.Out, "Jobs that have finished since then will run again. Jobs that were added since then stay.")
+	fmt.Fprintln(r.Out, "Jobs that have finished or moved to another queue since then will run again. Jobs that were added since then stay.")
 	if slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return n.Present > 0 }) {
 		fmt.Fprintln(r.Out, failedJobs)
 	}
 	incomplete := r.printIncomplete()
-	if slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return n.Added[queues.Deferred] > 0 }) && len(r.Queues) > 0 {
-		fmt.Fprintln(r.Out, "Deferred jobs wait for the same jobs as then. If those are in other queues, name these too.")
+	if slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return n.Added[queues.Running] > 0 }) {
+		fmt.Fprintln(r.Out, "Warning: a running job, which includes Celery's with a countdown, runs twice if a worker still holds it. To avoid that, restart the workers first.")
 	}
 	if r.DryRun {
 		fmt.Fprintln(r.Out, "This was a dry run. Nothing was changed.")
@@ -76,6 +76,11 @@ func (r *Restore) Execute(ctx context.Context) error {
 	}
 	if r.Ask != nil && !r.Ask("Restore them?") {
 		return change.Refuse(errors.New("the restore is not confirmed: answer yes, or add --yes"))
+	}
+	if r.Ask != nil { // jobs may have come back meanwhile
+		if _, err := r.pass(ctx, r.Plan); err != nil {
+			return change.Refuse(err)
+		}
 	}
 	done, err := r.pass(ctx, r.Run)
 	for try := 1; try < restoreTries && passes(err) && ctx.Err() == nil; try++ {
