@@ -23,6 +23,11 @@ type planRequest struct {
 
 // readPlanRequest refuses a selection that is mistyped or empty, and so would select all jobs.
 func readPlanRequest(r *http.Request) (p planRequest, _ error) {
+	for _, name := range []string{"search", "group", "limit"} {
+		if r.URL.Query().Has(name) {
+			return p, badRequest(name + " belongs in the body of a plan, not in its URL")
+		}
+	}
 	body := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxRequest))
 	body.DisallowUnknownFields()
 	if err := body.Decode(&p); err != nil {

@@ -297,6 +297,19 @@ func testBullMQGuards(s server) {
 	s.equal(s.execute(s.plan("bull:mail", all(queues.Delete, queues.Failed))), queues.Progress{Done: 2, Finished: true, Refused: map[string]int64{
 		"a worker has locked it": 1, "it is the next run of a job scheduler": 1, "its key does not hold a job": 1,
 	}})
+	s.run("ZADD bull:mail:delayed 1 repeat:daily:4000000000000 2 later", "HSET bull:mail:repeat:daily:4000000000000 name send", "HSET bull:mail:later name send")
+	s.act("bull:mail", all(queues.RunNow, queues.Delayed), 1)
+	s.equal(s.run("LINDEX bull:mail:wait 0"), "later")
+}
+
+// RQ still lists a job as failed after its ID was enqueued again.
+func testReusedIDs(s server) {
+	for _, status := range []string{"queued", "scheduled", "started", "deferred", "finished"} {
+		s.run("SADD rq:queues rq:queue:r", "ZADD rq:failed:r 4000000000 j", "HSET rq:job:j origin r data x status "+status)
+		s.equal(s.execute(s.plan("r", all(queues.Retry, queues.Failed))).Done, 0)
+		s.act("r", all(queues.Delete, queues.Failed), 1)
+		s.equal(s.run("HGET rq:job:j status"), status)
+	}
 }
 
 // Large jobs are read and moved a few at a time, because the console limits the size of a reply.

@@ -31,6 +31,8 @@ func (x *execution) reviews(c *client) (all []review, err error) {
 		}
 	case r.Action == RunNow && q.library == huey:
 		all = append(all, hueyRunning{x})
+	case r.Action == RunNow && r.All && q.library.schedulers != nil:
+		all = append(all, &nextRuns{})
 	case r.Action == Delete && q.library.deleting != nil:
 		all = append(all, q.library.deleting(x))
 	case r.Action == Retry && q.library.retrying != nil:

@@ -146,8 +146,8 @@ func (c *sender) noteScript(args [][]byte) {
 		c.becomeWorker()
 	}
 	c.signed = c.signed || starts(args[1], jobActionMark) && c.srv.limitsQueues()
-	if len(args) > 3 && ends(args[3], ":repeat") && c.srv.limitsQueues() && !c.srv.scarce() { // a BullMQ worker may add its schedulers before it starts
-		c.signed = true
+	if len(args) > 3 && ends(args[3], ":repeat") && c.srv.limitsQueues() && !c.srv.scarce() && c.enqueued < firstJobs { // a BullMQ worker may add its schedulers before it starts
+		c.enqueued, c.signed = c.enqueued+1, true
 	}
 }
 

@@ -19,17 +19,29 @@ local function delete(id, key, group)
   end
 end
 
+local stateOf = {queued = 'waiting', scheduled = 'delayed', started = 'running', deferred = 'deferred'}
+
+-- RQ leaves a job's old entry in place when its ID is enqueued again.
+local function reused(status)
+  local state = ARGV[4]
+  return (stateOf[status] or state) ~= state or status == 'finished' and state == 'failed'
+end
+
 function act(job)
   local key = 'rq:job:' .. job.member
-  local origin, ttl, group, limited, atFront, atFrontOnRetry, ended = unpack(call('HMGET', key,
-    'origin', 'ttl', 'group_id', 'rate_limit_key', 'enqueue_at_front', 'enqueue_at_front_on_retry', 'ended_at'))
+  local origin, ttl, group, limited, atFront, atFrontOnRetry, ended, status = unpack(call('HMGET', key,
+    'origin', 'ttl', 'group_id', 'rate_limit_key', 'enqueue_at_front', 'enqueue_at_front_on_retry', 'ended_at', 'status'))
   if present(limited) then
     return "it has a rate limit, which only RQ's own tools can keep"
   elseif origin and origin ~= queue then
     return 'it belongs to another queue'
   end
   take(job)
-  if action == 'delete' then
+  if action == 'retry' and reused(status) then
+    return 'its ID was enqueued again since it failed'
+  elseif action == 'delete' and reused(status) then
+    return
+  elseif action == 'delete' then
     return delete(job.member, key, group)
   elseif not origin then
     return NO_DATA
