@@ -74,7 +74,8 @@ func (n *Node) openFront(l listeners) {
 	n.front = server.New(server.Options{
 		Backend: n, Passwords: c.files.passwords.accepted(), MaxClients: c.MaxClients,
 		ClientMemory: c.clientMemory(), LargestWrite: n.largestWrite, NearlyFull: n.nearlyFull, Hold: n.hold, Unprotected: c.ProtectedMode == "no",
-		Expect: func(bytes int) { n.replica.Expect(bytes) }, Spool: n.dir.Spool(),
+		AwaitAcknowledged: func(ctx context.Context) { n.replica.AwaitAcknowledged(ctx) },
+		Expect:            func(bytes int) { n.replica.Expect(bytes) }, Spool: n.dir.Spool(),
 		Redirect: c.OnFollower == Redirect, Linearizable: c.Reads == Linearizable, SimpleDB: c.ClassicDialect == SimpleDB,
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it
 		Version: c.Version, RunID: server.NodeID(n.links.id), Log: c.Log, Registerer: n.metrics.registry,

@@ -19,7 +19,7 @@ import (
 var configCode = code{
 	"CONFIG|GET":       upToDate(configGet),
 	"CONFIG|HELP":      helpOf("CONFIG"),
-	"CONFIG|RESETSTAT": configResetStat,
+	"CONFIG|RESETSTAT": afterWrites(configResetStat),
 	"CONFIG|REWRITE":   configRewrite,
 	"CONFIG|SET":       configSet,
 }

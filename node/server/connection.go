@@ -16,13 +16,13 @@ var connectionCode = code{
 	"ASKING":    accepted,
 	"READONLY":  readOnly,
 	"READWRITE": readWrite,
-	"PING":      ping,
+	"PING":      afterMessages(ping),
 	"ECHO":      echo,
 	"HELLO":     hello,
 	"AUTH":      auth,
 	"SELECT":    selectDB,
 	"QUIT":      quit,
-	"RESET":     reset,
+	"RESET":     afterMessages(reset),
 	"TIME":      timeNow,
 }
 

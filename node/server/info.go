@@ -11,7 +11,7 @@ import (
 
 // MEMORY USAGE is in package fsm.
 var infoCode = code{
-	"INFO":                func(s *session, args [][]byte) resp.Value { return s.srv.info.Info(s.srv.ctx, args, s.insists()) },
+	"INFO":                afterWrites(func(s *session, args [][]byte) resp.Value { return s.srv.info.Info(s.srv.ctx, args, s.insists()) }),
 	"MEMORY|DOCTOR":       func(*session, [][]byte) resp.Value { return info.Doctor() },
 	"MEMORY|HELP":         helpOf("MEMORY"),
 	"MEMORY|MALLOC-STATS": func(*session, [][]byte) resp.Value { return info.MallocStats() },

@@ -17,12 +17,12 @@ const ()
 // Subscriptions are known to this node alone. PUBLISH and SPUBLISH are not here: they go
 // through the log, and each node delivers to its own subscribers; see Deliver.
 var pubsubCode = code{
-	"SUBSCRIBE":            subscribe(pubsub.Channel, "subscribe"),
-	"PSUBSCRIBE":           subscribe(pubsub.Pattern, "psubscribe"),
-	"SSUBSCRIBE":           subscribe(pubsub.ShardChannel, "ssubscribe"),
-	"UNSUBSCRIBE":          unsubscribe(pubsub.Channel, "unsubscribe"),
-	"PUNSUBSCRIBE":         unsubscribe(pubsub.Pattern, "punsubscribe"),
-	"SUNSUBSCRIBE":         unsubscribe(pubsub.ShardChannel, "sunsubscribe"),
+	"SUBSCRIBE":            afterWrites(subscribe(pubsub.Channel, "subscribe")),
+	"PSUBSCRIBE":           afterWrites(subscribe(pubsub.Pattern, "psubscribe")),
+	"SSUBSCRIBE":           afterWrites(subscribe(pubsub.ShardChannel, "ssubscribe")),
+	"UNSUBSCRIBE":          afterWrites(unsubscribe(pubsub.Channel, "unsubscribe")),
+	"PUNSUBSCRIBE":         afterWrites(unsubscribe(pubsub.Pattern, "punsubscribe")),
+	"SUNSUBSCRIBE":         afterWrites(unsubscribe(pubsub.ShardChannel, "sunsubscribe")),
 	"PUBSUB|CHANNELS":      everywhere(listChannels(pubsub.Channel), union),
 	"PUBSUB|HELP":          helpOf("PUBSUB"),
 	"PUBSUB|NUMPAT":        everywhere(listPatterns, count),

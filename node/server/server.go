@@ -73,6 +73,8 @@ type Options struct {
 	NearlyFull func() bool
 	// Hold is fsm.State.Hold. Default: none.
 	Hold func() fsm.Hold
+	// AwaitAcknowledged waits until the node has applied all writes that it has answered. It may be nil.
+	AwaitAcknowledged func(context.Context)
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients

@@ -17,7 +17,7 @@ var trackingCode = code{
 	"CLIENT|CACHING":      clientCaching,
 	"CLIENT|GETREDIR":     clientGetRedir,
 	"CLIENT|REPLY":        clientReply,
-	"CLIENT|TRACKING":     clientTracking,
+	"CLIENT|TRACKING":     afterWrites(clientTracking),
 	"CLIENT|TRACKINGINFO": clientTrackingInfo,
 }
 

@@ -39,6 +39,13 @@ func (r *Replica) CatchUp(ctx context.Context, linearizable bool) (now int64, er
 	return r.reader.catchUp(ctx, linearizable)
 }
 
+// AwaitAcknowledged waits until the state holds everything that this node has acknowledged, or ctx ends. It needs no leader.
+func (r *Replica) AwaitAcknowledged(ctx context.Context) {
+	if index := r.reader.acknowledged.Load(); r.Applied() < index {
+		_ = r.reader.awaitApplied(ctx, index)
+	}
+}
+
 // Current reports whether this node has caught up with the leader since its start. Until then it
 // may hold no more than its last snapshot.
 func (r *Replica) Current() bool { return r.reader.current.Load() }

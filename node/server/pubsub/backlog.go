@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 
@@ -31,8 +32,9 @@ type backlog struct {
 	mu      sync.Mutex
 	waiting []fsm.Message
 	bytes   int
-	busy    bool // a goroutine delivers them
-	gap     bool // some were dropped: the subscribers of that time must get no more
+	busy    bool          // a goroutine delivers them
+	idle    chan struct{} // is closed when that has ended
+	gap     bool          // some were dropped: the subscribers of that time must get no more
 }
 
 // Deliver gives messages to their subscribers, in order. It neither waits for them nor
@@ -67,10 +69,23 @@ func (h *Hub) Deliver(messages []fsm.Message) bool {
 		b.waiting = append(b.waiting, m)
 	}
 	if len(messages) > 0 && !b.busy {
-		b.busy = true
+		b.busy, b.idle = true, make(chan struct{})
 		go h.deliverBacklog()
 	}
 	return true
+}
+
+// AwaitDelivered waits until the backlog is empty, or ctx ends.
+func (h *Hub) AwaitDelivered(ctx context.Context) {
+	h.backlog.mu.Lock()
+	idle := h.backlog.idle
+	h.backlog.mu.Unlock()
+	if idle != nil {
+		select {
+		case <-idle:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // reset needs the lock.
@@ -91,6 +106,7 @@ func (h *Hub) deliverNext() bool {
 	if len(b.waiting) == 0 {
 		b.reset()
 		b.busy = false
+		close(b.idle)
 		b.mu.Unlock()
 		return false
 	}
