@@ -95,9 +95,16 @@ minutes() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
 
 row() { printf '%-16s %6s  %s\n' "$1" "$(minutes "$2")" "$3"; } # NAME SECONDS RESULT
 
+# record_of prints the file that has a step's row once it has passed on this commit, or nothing if files have changed.
+record_of() { # NAME
+	[ -n "$(git status --porcelain 2>&1)" ] || echo "$(git rev-parse --git-path ci)/$(git rev-parse HEAD)/${0##*/}-$1"
+}
+
 # run_step calls the function step_NAME, and leaves its row of the table in $results.
 run_step() { # NAME
-	local began=$SECONDS status result=ok
+	local began=$SECONDS status result=ok record
+	record=$(record_of "$1")
+	rm -f "$record"
 	printf '\n=== %s %s\n' "$(minutes "$SECONDS")" "$1"
 	# Behind || or if, bash would ignore the failures within the step.
 	set +e
@@ -110,13 +117,18 @@ run_step() { # NAME
 		grep -m 3 -A 4 -E '^ *--- FAIL|^(panic|fatal error):|DATA RACE' "$results/$1.log" | cut -c 1-200 >>"$results/causes" || true
 	fi
 	row "$1" $((SECONDS - began)) "$result" >>"$results/table"
+	if [ "$status" = 0 ] && [ -n "$record" ] && [ "$record" = "$(record_of "$1")" ]; then
+		{ mkdir -p "${record%/*}" && row "$1" $((SECONDS - began)) "ok at $(date -u +%FT%RZ)" >"$record"; } ||
+			echo "cannot record that $1 has passed" >&2
+	fi
 }
 
 # run_steps runs the steps in the array steps, or those that the arguments choose. A step that
 # is in the array background too runs beside those after it, at the lowest priority. All run
 # even after a failure, so that one run shows all that is wrong. It ends with a table of times.
-run_steps() { # [--list | [--skip] NAME...]
-	local chosen=run others=omit name what pid pids=()
+run_steps() { # [--list | [--resume] [--skip] NAME...]
+	local chosen=run others=omit resume=false name what pid pids=()
+	if [ "${1:-}" = --resume ]; then resume=true && shift; fi
 	case ${1:---all} in
 	--list) printf '%s\n' "${steps[@]:?}" && return ;;
 	--skip) chosen=skip others=run && shift ;;
@@ -135,6 +147,8 @@ run_steps() { # [--list | [--skip] NAME...]
 		if [[ " $* " == *" $name "* ]]; then what=$chosen; else what=$others; fi
 		if [ "$what" = skip ]; then
 			row "$name" 0 SKIPPED >>"$results/table"
+		elif [ "$what" = run ] && $resume && [ -f "$(record_of "$name")" ]; then
+			cat "$(record_of "$name")" >>"$results/table"
 		elif [ "$what" = run ] && [[ " ${background[*]:-} " == *" $name "* ]]; then
 			(renice -n 19 -p "$BASHPID" >/dev/null; run_step "$name") >>"$results/background" 2>&1 &
 			pids+=($!)
