@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
-	"regexp"
 	"strconv"
 	"strings"
 )
@@ -109,8 +108,14 @@ func (kombuBindings) exists(c *client, e entry) (bool, error) {
 }
 
 // parseBinding splits a routing key, a pattern and a queue's name. Kombu cannot read a binding
-// with more than two separators, so the separator is what occurs twice.
+// with more than two separators, so the separator is what occurs twice. But it need not read the usual one.
 func parseBinding(binding string) (name, separator string, ok bool) {
+	for size := 1; size <= 2 && len(binding) > 2*size; size++ {
+		n := len(binding)/2 - size
+		if name, separator = binding[:n], binding[n:n+size]; binding == name+separator+separator+name {
+			return name, separator, true
+		}
+	}
 	for _, separator := range kombuSeparators {
 		if parts := strings.Split(binding, separator); len(parts) == 3 {
 			return parts[2], separator, parts[2] != ""
@@ -173,10 +178,8 @@ func putCelery(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
 	bindings, err := p.then.texts("SMEMBERS", q.namespace+bindingPrefix+exchange)
 	ours := exchange == "" && route == q.local()
 	for _, binding := range bindings {
-		if name, separator, _ := parseBinding(binding); name == q.local() {
-			parts := strings.Split(binding, separator)
-			matches, _ := regexp.MatchString(parts[1], route)
-			ours = ours || parts[0] == route || parts[1] != "" && matches
+		if name, _, _ := parseBinding(binding); name == q.local() {
+			ours = ours || routes(binding, route)
 		}
 	}
 	if !ours {

@@ -75,6 +75,9 @@ func routes(binding, routingKey string) bool {
 		return false
 	}
 	parts := strings.Split(binding, separator)
+	if len(parts) > 3 { // the name has the separator
+		return name == routingKey
+	}
 	if name == routingKey || parts[0] == routingKey || parts[1] == "" {
 		return name == routingKey || parts[0] == routingKey
 	}

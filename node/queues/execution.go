@@ -27,6 +27,8 @@ const (
 // An execution carries out a plan. A small plan keeps its elements. A large one keeps only their
 // tally, and its steps walk the place again to find them.
 type execution struct {
+	repeats rqRepeats
+
 	queue   Queue
 	request Request
 	place   place
@@ -80,8 +82,8 @@ func (x *execution) count(e element) {
 
 // seal ends the counting, and returns the number of jobs.
 func (x *execution) seal() int64 {
-	// Only a list of whole jobs can have the same element twice.
-	repeats := x.queue.Whole() && x.request.State != Delayed && x.place[0].kind != "zset" && !x.place.uncounted()
+	// Only a list of whole jobs or of RQ's IDs can have the same element twice.
+	repeats := (x.queue.Whole() || x.queue.library == rq) && x.request.State != Delayed && x.place[0].kind != "zset" && !x.place.uncounted()
 	x.tally.seal(!repeats)
 	if x.place[0].newest {
 		slices.Reverse(x.kept) // jobs run again in the order in which they failed

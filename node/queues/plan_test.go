@@ -310,6 +310,19 @@ func testReusedIDs(s server) {
 		s.act("r", all(queues.Delete, queues.Failed), 1)
 		s.equal(s.run("HGET rq:job:j status"), status)
 	}
+	s.run("RPUSH rq:queue:r j j j j k", "HSET rq:job:j status queued", "HSET rq:job:k origin r status queued", "ZADD rq:executions:k 1 run")
+	s.act("r", queues.Request{Action: queues.Delete, State: queues.Waiting, All: true, Limit: 2}, 2)
+	s.equal(s.run("EXISTS rq:job:j"), 1)
+	s.act("r", all(queues.Delete, queues.Waiting), 3)
+	s.equal(s.run("EXISTS rq:queue:r rq:job:j")+s.run("EXISTS rq:job:k"), "01")
+}
+
+func testSeparatorInName(s server) {
+	for _, sep := range []string{":", "::", "_", "."} {
+		name := "mail" + sep + "eu"
+		s.run("SADD _kombu.binding."+name+" "+name+sep+sep+name, "LPUSH "+name+" a", "LPUSH "+name+sep+"3 b")
+		s.act(name, all(queues.Delete, queues.Waiting), 2)
+	}
 }
 
 // Large jobs are read and moved a few at a time, because the console limits the size of a reply.

@@ -38,6 +38,9 @@ func (x *execution) reviews(c *client) (all []review, err error) {
 	case r.Action == Retry && q.library.retrying != nil:
 		all = append(all, q.library.retrying(x))
 	}
+	if q.library == rq && r.Action == Delete && r.State == Waiting {
+		x.repeats, err = findRepeats(c, q, r)
+	}
 	if err == nil && q.library == &plainList && r.All {
 		err = checkUnbound(c, q)
 	}

@@ -5,6 +5,7 @@ import (
 	"compress/zlib"
 	"encoding/base64"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -243,4 +244,32 @@ func endedDependencies(p *restorePass, id string) (ended []string, _ error) {
 		}
 	}
 	return ended, err
+}
+
+// rqRepeats reports whether an ID may wait once more, so that a deletion has to leave the job's data. To search the list
+// for each job of a large deletion would take too long.
+type rqRepeats func(id string) bool
+
+// findRepeats returns nil if the request takes all copies.
+func findRepeats(c *client, q *Queue, r Request) (rqRepeats, error) {
+	if !r.All {
+		return func(string) bool { return true }, nil
+	} else if r.Limit == 0 {
+		return nil, nil
+	}
+	var all []uint64
+	err := eachPage(c, q.places[Waiting][0], func(page []element) error {
+		for _, e := range page {
+			all = append(all, fingerprint(e.text))
+		}
+		return nil
+	})
+	slices.Sort(all)
+	repeated := map[uint64]bool{}
+	for i := 1; i < len(all); i++ {
+		if all[i] == all[i-1] {
+			repeated[all[i]] = true
+		}
+	}
+	return func(id string) bool { return repeated[fingerprint(id)] }, err
 }

@@ -137,6 +137,8 @@ func (x *execution) details(e element, to push) []string {
 		return celeryResultAt(&x.queue, e)
 	case x.request.Action != Delete:
 		return to.register
+	case x.repeats != nil && x.repeats(e.text):
+		return []string{"repeats"}
 	case x.queue.library == sidekiq:
 		if lock, _ := uniqueLock(e.text); lock != nil {
 			return append(lock, x.queue.namespace)

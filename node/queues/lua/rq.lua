@@ -27,6 +27,12 @@ local function reused(status)
   return (stateOf[status] or state) ~= state or status == 'finished' and state == 'failed'
 end
 
+-- shared returns whether the job's data also serve a run that has begun, or another entry of the list.
+local function shared(job)
+  return ARGV[4] ~= 'failed' and (call('EXISTS', 'rq:executions:' .. job.member) == 1 or call('ZSCORE', 'rq:wip:' .. queue, job.member))
+    or job.details[1] == 'repeats' and call('LPOS', job.key, job.member, 'RANK', 2)
+end
+
 function act(job)
   local key = 'rq:job:' .. job.member
   local origin, ttl, group, limited, atFront, atFrontOnRetry, ended, status = unpack(call('HMGET', key,
@@ -39,7 +45,7 @@ function act(job)
   take(job)
   if action == 'retry' and reused(status) then
     return 'its ID was enqueued again since it failed'
-  elseif action == 'delete' and reused(status) then
+  elseif action == 'delete' and (reused(status) or shared(job)) then
     return
   elseif action == 'delete' then
     return delete(job.member, key, group)
