@@ -142,7 +142,7 @@ func (k *Catalog) Answer(ctx context.Context, options []string, allowed func(com
 	}
 	v := k.newVisit()
 	if allowed != nil {
-		v.c.Do = restrict(v.c.Do, allowed)
+		v.c.Do, v.unrestricted = restrict(v.c.Do, allowed), k.newVisit().c
 	}
 	found := v.answer(ask)
 	if !k.complete { // a library's queue is known by its own keys, but a plain list may turn out to be part of one

@@ -103,6 +103,8 @@ func (x *index) cut() string {
 
 // A visit is one use of an index, with a connection to the data. After an error its results mean nothing.
 type visit struct {
+	unrestricted *client // nil unless c has only a user's permissions
+
 	*index
 	c   *client
 	err error
@@ -135,6 +137,12 @@ func (v *visit) exists(e entry) bool {
 	}
 	v.c.db = e.db
 	found, err := e.library.exists(v.c, e)
+	if denied(err) && v.unrestricted != nil && !e.plain() { // a user who may read the jobs need not have the library's registry
+		if _, own := v.c.call("LLEN", e.queue().Key); own == nil {
+			v.unrestricted.db = e.db
+			found, err = e.library.exists(v.unrestricted, e)
+		}
+	}
 	if v.check(err); !found && !denied(err) && v.err == nil {
 		v.remove(e)
 	}

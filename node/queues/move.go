@@ -50,6 +50,9 @@ func (c *client) newDestination(known []Queue, from *Queue, name string) (Queue,
 			from = &known[i]
 		}
 	}
+	if kind == "none" && from.library.format != nil { // a list that had the name once is no reason to change the layout
+		plain.absent = true
+	}
 	e := c.layoutFor(from, &plain)
 	if e.library == nil {
 		return plain, nil

@@ -117,3 +117,15 @@ func testPrefixedCelery(s server) {
 		s.fails(err, queues.ErrUnsupported, "1 job in lists of other priorities")
 	}
 }
+
+// Neither a list that is gone nor a registry that the user may not read makes a plain list of a library's queue.
+func testNoPlainList(s server) {
+	s.run("SADD queues slow", `LPUSH queue:slow {"class":"A","args":[],"jid":"j","queue":"slow"}`, "RPUSH fast x", "DEL fast")
+	s.mustMove("slow", "fast", 0, 1)
+	s.equal(s.run("LLEN queue:fast"), 1)
+
+	s.run("SADD _kombu.binding.team team::team", "LPUSH team a", "LPUSH team:3 b", "ACL SETUSER team on >secret ~team* +@read +@connection")
+	q := connect(s.T, s.nodes, "team").queue("team")
+	s.equal(q.Library, "celery")
+	s.equal(*q.Waiting, 2)
+}

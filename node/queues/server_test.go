@@ -50,7 +50,8 @@ func TestOnNode(t *testing.T) {
 		{"RetryOrder", testRetryOrder}, {"DeletedChild", testDeletedChild}, {"OtherDependencies", testOtherDependencies},
 		{"PrefixedCelery", testPrefixedCelery}, {"Dependents", testDependents}, {"DeniedParent", testDeniedParent},
 		{"Catalog", testCatalog}, {"ManyQueues", testManyQueues}, {"HiddenQueues", testHiddenQueues}, {"Oldest", testOldest},
-		{"MoveToNamespace", testMoveToNamespace}, {"Results", testResults}, {"ReusedIDs", testReusedIDs}, {"SeparatorInName", testSeparatorInName}, {"SlowScan", testSlowScan}, {"Restart", testRestart},
+		{"MoveToNamespace", testMoveToNamespace}, {"Results", testResults}, {"ReusedIDs", testReusedIDs},
+		{"NoPlainList", testNoPlainList}, {"SeparatorInName", testSeparatorInName}, {"SlowScan", testSlowScan}, {"Restart", testRestart},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := connect(t, nodes, "")
