@@ -20,6 +20,7 @@ type Restore struct {
 
 	// Incomplete is set by Plan. It has a sentence for each chord or flow that does not come back whole.
 	Incomplete []string
+	Chords     int // that get parts back
 
 	queues  []*queueRestore
 	lists   map[string]*queueRestore // plain ones among the keys
@@ -69,6 +70,7 @@ func (r *Restore) Plan(ctx context.Context, now Conn) ([]*RestoreCount, error) {
 		}
 	}
 	var err error
+	r.Chords = len(p.flows.chords)
 	r.Incomplete, err = p.flows.incomplete()
 	return p.counts, err
 }

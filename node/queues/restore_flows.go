@@ -56,7 +56,7 @@ func (f *flowCheck) incomplete() (all []string, _ error) {
 		}
 		if missing > 0 {
 			all = append(all, fmt.Sprintf("the chord %.200s lacks %d of its %d parts, which were running or in another queue then. "+
-				"Its callback waits for them: restore an earlier moment too, or that queue", printable(chord), missing, size))
+				"Its callback waits for them: unless they are still running, restore an earlier moment too, or that queue", printable(chord), missing, size))
 		}
 	}
 	for _, parent := range slices.Sorted(maps.Keys(f.parents)) {

@@ -62,13 +62,16 @@ func (r *Restore) Execute(ctx context.Context) error {
 		fmt.Fprintln(r.Out, "There is nothing to add.", failedJobs)
 		return conflicts
 	}
-	fmt.Fprintln(r.Out, "Jobs that have finished or moved to another queue since then will run again. Jobs that were added since then stay.")
+	fmt.Fprintln(r.Out, "Jobs that have finished or moved to another queue since then will run again. Jobs that were added since then stay, but do not come back if they are gone.")
 	if slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return n.Present > 0 }) {
 		fmt.Fprintln(r.Out, failedJobs)
 	}
 	incomplete := r.printIncomplete()
 	if slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return n.Added[queues.Running] > 0 }) {
 		fmt.Fprintln(r.Out, "Warning: a running job, which includes Celery's with a countdown, runs twice if a worker still holds it. To avoid that, restart the workers first.")
+	}
+	if r.Chords > 0 {
+		fmt.Fprintln(r.Out, "Warning: this adds parts of chords. Let running tasks finish first: huey counts a part twice if it is still running, and then calls back too early.")
 	}
 	if r.DryRun {
 		fmt.Fprintln(r.Out, "This was a dry run. Nothing was changed.")
