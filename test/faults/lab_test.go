@@ -54,6 +54,7 @@ type node struct {
 // newLab starts a cluster.
 func newLab(t *testing.T, seed uint64, bin string) *lab {
 	t.Helper()
+	t.TempDir() // the first call registers the removal of all, which has to follow the end of the nodes and disks
 	net, err := network.New(seed, 1+voters+spares)
 	if err != nil {
 		t.Fatalf("these tests need root, /dev/net/tun and /dev/fuse: %v", err)
