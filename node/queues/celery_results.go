@@ -27,7 +27,7 @@ func celeryOutcome(c *client, e element) (*Job, error) {
 		return nil, errorf(ErrUnsupported, "job %s has a result in a format that trivet cannot read; see Celery's result_serializer", printable(id))
 	}
 	j := &Job{State: cmp.Or(celeryStates[m.Status], Running), Name: m.Name, Queue: m.Queue, Stack: m.Traceback}
-	j.unlisted = m.Queue != "" && !c.queue.receives(m.Queue) && c.routesElsewhere(m.Queue)
+	j.unlisted = m.Queue != "" && m.Queue != c.queue.local() && c.routesElsewhere(m.Queue)
 	if m.Retries != nil {
 		j.Attempts, j.Options = *m.Retries+1, asJSON(map[string]string{"worker": m.Worker})
 	}
@@ -89,17 +89,33 @@ func (q *Queue) receives(routingKey string) bool {
 	return routingKey == q.local() || routingKey != "" && routes(q.binding, routingKey)
 }
 
-// routesElsewhere reports whether a routing key is known to be that of another queue.
-func (c *client) routesElsewhere(key string) bool {
-	q := c.queue
+// otherBindings returns those of the queue's siblings.
+func (c *client) otherBindings() []string {
 	if c.bindings == nil {
 		failure := c.failure
-		v, _ := c.call("QUEUE", "LIST", "SEARCH", "celery "+q.namespace) // Redis has no such list
-		c.bindings, c.elsewhere, c.failure = bindingsIn(v, q), map[string]bool{}, failure
+		v, _ := c.call("QUEUE", "LIST", "SEARCH", "celery "+c.queue.namespace) // Redis has no such list
+		c.bindings, c.elsewhere, c.failure = bindingsIn(v, c.queue), map[string]bool{}, failure
 	}
-	if _, known := c.elsewhere[key]; !known {
+	return c.bindings
+}
+
+func (c *client) otherReceives(key string) bool {
+	return slices.ContainsFunc(c.otherBindings(), func(binding string) bool { return routes(binding, key) })
+}
+
+// routesElsewhere reports whether a routing key is known to be that of another queue. A name beats a pattern.
+func (c *client) routesElsewhere(key string) bool {
+	q, others := c.queue, c.otherBindings()
+	switch _, known := c.elsewhere[key]; {
+	case known:
+	case q.receives(key):
+		c.elsewhere[key] = slices.ContainsFunc(others, func(binding string) bool {
+			name, _, _ := parseBinding(binding)
+			return name == key
+		})
+	default:
 		found, _ := c.has("set", q.namespace+bindingPrefix+key) // c.failure has the error
-		c.elsewhere[key] = found || slices.ContainsFunc(c.bindings, func(binding string) bool { return routes(binding, key) })
+		c.elsewhere[key] = found || c.otherReceives(key)
 	}
 	return c.elsewhere[key]
 }
@@ -141,7 +157,16 @@ func celeryResultAt(q *Queue, e element) []string {
 // celeryRetries is the review of Celery tasks that are to be retried.
 type celeryRetries struct{}
 
-func (celeryRetries) admit(_ *client, batch []element) ([]element, error) { return batch, nil }
+// admit refuses a task that may be another queue's, since the wrong worker would drop it. A result does not name its exchange.
+func (celeryRetries) admit(c *client, batch []element) ([]element, error) {
+	for _, e := range batch {
+		if key := jsonString(e.text, "queue"); key != c.queue.local() && c.queue.receives(key) && c.otherReceives(key) {
+			return nil, errorf(ErrUnsupported, "task %s may have run in another queue that the routing key %s leads to; send it again with Celery, and retry the others by their IDs",
+				printable(e.id), printable(key))
+		}
+	}
+	return batch, nil
+}
 
 func (celeryRetries) conclude(c *client, p *Plan) error {
 	if q := c.queue; p.Count == 0 {

@@ -38,6 +38,13 @@ func testResults(s server) {
 	}
 	s.equal(s.run("LLEN a")+" "+s.run("LLEN b"), "799 0")
 	s.equal(s.run("GET celery-task-meta-20"), `{"status":"PENDING","name":"t","args":[],"kwargs":{},"queue":"task.one"}`)
+
+	s.run("FLUSHALL", "SADD _kombu.binding.x #:^.*?$:any", "SADD _kombu.binding.y web::b")
+	for key, refusal := range map[string]string{"b": "no such failure", "web": "may have run in another queue"} {
+		s.run(`SET celery-task-meta-1 {"status":"FAILURE","name":"t","args":[],"kwargs":{},"queue":"` + key + `"}`)
+		_, err = s.queue("any").Plan(s.Context(), s.conn, all(queues.Retry, queues.Failed))
+		s.fails(err, nil, refusal)
+	}
 }
 
 // A scan may take longer than a request may wait.
