@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 // huey and Celery keep no list of the jobs that have ended, only their results. To list a state is to read them all.
@@ -75,6 +77,9 @@ func (r resultStore) scan(c *client, cursor string) (next string, ids []string, 
 	next, found := page(v)
 	for i := 0; i < len(found); i += width {
 		ids = append(ids, strings.TrimPrefix(found[i], r.prefix))
+	}
+	if r.hash != "" && cursor == "0" && next == "0" { // a small hash changes to this order when it gets a long value
+		slices.SortFunc(ids, func(a, b string) int { return cmp.Compare(xxhash.Sum64String(a), xxhash.Sum64String(b)) })
 	}
 	return next, ids, err
 }

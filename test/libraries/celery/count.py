@@ -1,5 +1,8 @@
 """The census program of Celery. The setup is its options."""
 
+import time
+
+import redis
 from celery import Celery
 from celery.contrib.testing.worker import start_worker
 from census import SETUP, URL, edit, report
@@ -26,6 +29,8 @@ if 'rpc' not in SETUP:
         task.get(timeout=60, propagate=False)
         edit(prefix + 'celery', task.id, ['done'], text='in shout', results=results, workers=1)
         assert app.AsyncResult(task.id).get(timeout=60) == 'DONE'
+        while redis.from_url(URL).exists(prefix + 'unacked'):  # the result can come first
+            time.sleep(.05)
     report(prefix + 'celery', job=task.id, state='completed', text='DONE', results=results)
 for name in 'celery', 'video':
     sent = [app.send_task('greet', ['needle'], queue=name, **options)
