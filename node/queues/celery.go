@@ -21,7 +21,7 @@ var celery = &library{
 	},
 	decode: decodeCelery, workers: takers, restorer: &restorer{byID: true, prepare: prepareCelery, put: putCelery},
 	actions: map[State][]Action{Failed: {Retry}}, script: plainLua + celeryLua, requeue: requeueCelery,
-	retrying: func(*execution) review { return &celeryRetries{} },
+	retrying: func(x *execution) review { return &celeryRetries{all: x.request.All} },
 	edit:     func(_ *client, e element, data string) (string, error) { return withArguments(e.text, data) },
 	outcome:  celeryOutcome, noOutcome: "; a task that has ended is found only if result_backend is this server, and you name its database unless that is the queue's",
 	owns: func(key string) bool { return strings.Contains(key, kombuSeparator) },

@@ -155,11 +155,15 @@ func celeryResultAt(q *Queue, e element) []string {
 }
 
 // celeryRetries is the review of Celery tasks that are to be retried.
-type celeryRetries struct{}
+type celeryRetries struct {
+	all        bool // the tasks are not named
+	unprefixed bool // one of their results has no prefix
+}
 
 // admit refuses a task that may be another queue's, since the wrong worker would drop it. A result does not name its exchange.
-func (celeryRetries) admit(c *client, batch []element) ([]element, error) {
+func (r *celeryRetries) admit(c *client, batch []element) ([]element, error) {
 	for _, e := range batch {
+		r.unprefixed = r.unprefixed || c.queue.places[Failed][e.after.source].results.prefix == "celery-task-meta-"
 		if key := jsonString(e.text, "queue"); key != c.queue.local() && c.queue.receives(key) && c.otherReceives(key) {
 			return nil, errorf(ErrUnsupported, "task %s may have run in another queue that the routing key %s leads to; send it again with Celery, and retry the others by their IDs",
 				printable(e.id), printable(key))
@@ -168,11 +172,34 @@ func (celeryRetries) admit(c *client, batch []element) ([]element, error) {
 	return batch, nil
 }
 
-func (celeryRetries) conclude(c *client, p *Plan) error {
+func (r *celeryRetries) conclude(c *client, p *Plan) error {
 	if q := c.queue; p.Count == 0 {
 		return errorf(ErrNotFound, "database %d has no such failure of %s; if Celery's result_backend is another, name that", *cmp.Or(q.resultsDB, &q.DB), printable(q.Name))
+	}
+	if other := r.namesake(c); other != "" && r.all {
+		return errorf(ErrUnsupported, "these results may also be those of %s, and the wrong worker would drop a task; retry this queue's by their IDs", other)
+	} else if other != "" {
+		p.warn("This goes to database %d, but the result may also be one of %s. The wrong worker drops a task.", c.queue.DB, other)
 	}
 	p.warn("A task runs again alone: Celery does not store its chain, chord, callbacks or options.")
 	p.warn("It gets its arguments as the failed run left them, in JSON: workers drop it unless their accept_content has json.")
 	return nil
+}
+
+// namesake describes a queue of the same name that may share the results, or returns "". A result does not name its broker.
+func (r *celeryRetries) namesake(c *client) string {
+	q := c.queue
+	if !r.unprefixed {
+		return ""
+	}
+	v, _ := c.call("QUEUE", "LIST", "SEARCH", q.local()) // Redis has no such list
+	reply, _ := v.([]any)
+	listed, _ := decodeAnswer(reply)
+	for _, f := range listed.found {
+		shares := f.db == q.DB && f.name != q.Name || f.db != q.DB && *cmp.Or(q.resultsDB, &q.DB) != q.DB
+		if f.library == q.library && f.local() == q.local() && shares {
+			return fmt.Sprintf("%s (database %d)", printable(f.name), f.db)
+		}
+	}
+	return ""
 }

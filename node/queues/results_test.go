@@ -45,6 +45,9 @@ func testResults(s server) {
 		_, err = s.queue("any").Plan(s.Context(), s.conn, all(queues.Retry, queues.Failed))
 		s.fails(err, nil, refusal)
 	}
+	s.run("SADD shop__kombu.binding.b b::b", `SET celery-task-meta-1 {"status":"FAILURE","name":"t","args":[],"kwargs":{},"queue":"b"}`)
+	_, err = s.queue("b").Plan(s.Context(), s.conn, all(queues.Retry, queues.Failed))
+	s.fails(err, nil, "may also be those of shop_b")
 }
 
 // A scan may take longer than a request may wait.
