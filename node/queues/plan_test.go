@@ -315,6 +315,9 @@ func testReusedIDs(s server) {
 	s.equal(s.run("EXISTS rq:job:j"), 1)
 	s.act("r", all(queues.Delete, queues.Waiting), 3)
 	s.equal(s.run("EXISTS rq:queue:r rq:job:j")+s.run("EXISTS rq:job:k"), "01")
+	s.run("ZADD rq:failed:r 4000000000 k", "HSET rq:job:k status failed", "SADD rq:job:k:dependents d", "EXPIRE rq:job:k:dependents 900")
+	s.act("r", all(queues.Retry, queues.Failed), 1)
+	s.equal(s.run("TTL rq:job:k:dependents"), -1)
 }
 
 func testSeparatorInName(s server) {

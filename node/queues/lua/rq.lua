@@ -67,6 +67,9 @@ function act(job)
   else
     write('PERSIST', key)
   end
+  for _, links in ipairs({key .. ':dependents', 'rq:job::' .. job.member .. ':dependencies'}) do
+    write('PERSIST', links)
+  end
   local first = action == 'run' and (atFront == '1' or atFrontOnRetry == '1' and present(ended))
   write(first and 'LPUSH' or 'RPUSH', 'rq:queue:' .. queue, job.member)
 end
