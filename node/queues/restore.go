@@ -50,6 +50,7 @@ func (r *Restore) Plan(ctx context.Context, now Conn) ([]*RestoreCount, error) {
 	defer p.leave()
 	p.flows = newFlowCheck()
 	if err := r.findQueues(p.then); err != nil {
+		r.queues, r.handled = nil, nil
 		return nil, err
 	}
 	if err := r.ledger.load(p.now, p.then); err != nil {

@@ -4,6 +4,7 @@ package archive
 
 import (
 	"context"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -144,7 +145,13 @@ func TestRestoreThroughFailover(t *testing.T) {
 	s.do("DEL q")
 	for range cap(ended) {
 		cmd := exec.CommandContext(t.Context(), cluster.Binary(t), "restore", file, "--queue", "q", "--yes", s.addr())
-		go func() { ended <- cmd.Run() }()
+		go func() {
+			out, err := cmd.CombinedOutput()
+			if err != nil {
+				err = fmt.Errorf("%w: %s", err, out)
+			}
+			ended <- err
+		}()
 	}
 	s.Until("some jobs are back", time.Minute, func(ctx context.Context) bool { return c.LLen(ctx, "q").Val() > 0 })
 	s.Nodes[0].Kill()

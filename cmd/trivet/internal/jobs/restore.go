@@ -50,7 +50,7 @@ func (r *Restore) CheckCluster(ctx context.Context) error {
 
 // Execute shows the plan, asks, and carries it out. It fails if there are conflicts or incomplete flows, after it has restored the rest.
 func (r *Restore) Execute(ctx context.Context) error {
-	plan, err := r.pass(ctx, r.Plan)
+	plan, err := r.patiently(ctx, r.Plan)
 	if err != nil {
 		return change.Refuse(err)
 	}
@@ -81,15 +81,11 @@ func (r *Restore) Execute(ctx context.Context) error {
 		return change.Refuse(errors.New("the restore is not confirmed: answer yes, or add --yes"))
 	}
 	if r.Ask != nil { // jobs may have come back meanwhile
-		if _, err := r.pass(ctx, r.Plan); err != nil {
+		if _, err := r.patiently(ctx, r.Plan); err != nil {
 			return change.Refuse(err)
 		}
 	}
-	done, err := r.pass(ctx, r.Run)
-	for try := 1; try < restoreTries && passes(err) && ctx.Err() == nil; try++ {
-		time.Sleep(time.Second)
-		done, err = r.pass(ctx, r.Run)
-	}
+	done, err := r.patiently(ctx, r.Run)
 	if _, conflicts = r.print(done, "added"); err != nil && r.Again {
 		return fmt.Errorf("%w\nThe restore is incomplete. Repeat it with --again; jobs that finish before that will run once more", err)
 	} else if err != nil {
@@ -114,13 +110,25 @@ func (r *Restore) printIncomplete() error {
 // passes reports whether an error may end by itself.
 func passes(err error) bool {
 	if !errors.As(err, new(redis.Error)) {
-		return err != nil
+		return err != nil && !errors.Is(err, queues.ErrNotFound) && !errors.Is(err, queues.ErrInvalid) && !errors.Is(err, queues.ErrUnsupported)
 	}
 	code, _, _ := strings.Cut(err.Error(), " ")
 	return slices.Contains([]string{"TRYAGAIN", "LOADING", "CLUSTERDOWN", "MOVED", "READONLY"}, code)
 }
 
-func (r *Restore) pass(ctx context.Context, run func(context.Context, queues.Conn) ([]*queues.RestoreCount, error)) ([]*queues.RestoreCount, error) {
+type restorePass func(context.Context, queues.Conn) ([]*queues.RestoreCount, error)
+
+// patiently repeats a pass through a failover.
+func (r *Restore) patiently(ctx context.Context, run restorePass) ([]*queues.RestoreCount, error) {
+	counts, err := r.pass(ctx, run)
+	for try := 1; try < restoreTries && passes(err) && ctx.Err() == nil; try++ {
+		time.Sleep(time.Second)
+		counts, err = r.pass(ctx, run)
+	}
+	return counts, err
+}
+
+func (r *Restore) pass(ctx context.Context, run restorePass) ([]*queues.RestoreCount, error) {
 	s, err := Connect(ctx, r.Client)
 	if err != nil {
 		return nil, err
