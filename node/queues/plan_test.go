@@ -318,6 +318,9 @@ func testReusedIDs(s server) {
 	s.run("ZADD rq:failed:r 4000000000 k", "HSET rq:job:k status failed", "SADD rq:job:k:dependents d", "EXPIRE rq:job:k:dependents 900")
 	s.act("r", all(queues.Retry, queues.Failed), 1)
 	s.equal(s.run("TTL rq:job:k:dependents"), -1)
+	s.run("ZADD rq:deferred:r 1 d", "HSET rq:job:d origin r status deferred")
+	s.act("r", all(queues.Delete, queues.Delayed), 1)
+	s.equal(s.run("EXISTS rq:job:d"), 0)
 }
 
 func testSeparatorInName(s server) {

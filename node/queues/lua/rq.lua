@@ -22,8 +22,8 @@ end
 local stateOf = {queued = 'waiting', scheduled = 'delayed', started = 'running', deferred = 'deferred'}
 
 -- RQ leaves a job's old entry in place when its ID is enqueued again.
-local function reused(status)
-  local state = ARGV[4]
+local function reused(job, status)
+  local state = job.key == 'rq:deferred:' .. queue and 'deferred' or ARGV[4] -- those are among the delayed, too
   return (stateOf[status] or state) ~= state or status == 'finished' and state == 'failed'
 end
 
@@ -43,9 +43,9 @@ function act(job)
     return 'it belongs to another queue'
   end
   take(job)
-  if action == 'retry' and reused(status) then
+  if action == 'retry' and reused(job, status) then
     return 'its ID was enqueued again since it failed'
-  elseif action == 'delete' and (reused(status) or shared(job)) then
+  elseif action == 'delete' and (reused(job, status) or shared(job)) then
     return
   elseif action == 'delete' then
     return delete(job.member, key, group)
