@@ -134,11 +134,10 @@ func TestRefusedCommandsLeaveTheTerms(t *testing.T) {
 	})
 }
 
-// coldQueue returns a node of 512 MiB whose list "q" has so many cold jobs of 1 MB.
-func coldQueue(t *testing.T, jobs int) (s *fsm.State, store *memoryStore, pop func(count int) resp.Value) {
-	s, store = evicting(fsm.NewestLevel, 16<<20)
+// popper returns a function that applies a command, as a tracked pop unless its number is 0.
+func popper(t *testing.T, s *fsm.State) func(number uint64, words ...string) resp.Value {
 	var seq uint64
-	do := func(number uint64, words ...string) resp.Value {
+	return func(number uint64, words ...string) resp.Value {
 		g := fsm.Group{Waits: number > 0}
 		g.AddPop(number, fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
 		seq++
@@ -148,13 +147,22 @@ func coldQueue(t *testing.T, jobs int) (s *fsm.State, store *memoryStore, pop fu
 		}
 		return results[0].Replies[0]
 	}
+}
+
+// coldQueue returns a node of 512 MiB whose list "q" has so many cold jobs of 1 MB.
+func coldQueue(t *testing.T, jobs int) (s *fsm.State, store *memoryStore, pop func(count int) resp.Value) {
+	s, store = evicting(fsm.NewestLevel, 16<<20)
+	do, pops := popper(t, s), uint64(0)
 	do(0, "SETTINGS|SET", "node-memory", fmt.Sprint(512<<20))
 	for i := range jobs {
 		do(0, "LPUSH", "q", fmt.Sprint(i, strings.Repeat("j", 1e6)))
 	}
 	finish(s, s.NewPass(true, nil))
 	store.reads = 0
-	return s, store, func(count int) resp.Value { return do(seq, "RPOP", "q", fmt.Sprint(count)) }
+	return s, store, func(count int) resp.Value {
+		pops++
+		return do(pops, "RPOP", "q", fmt.Sprint(count))
+	}
 }
 
 // The largest batch that a full node allows is loaded once, protected, and in memory once after a restart.

@@ -42,6 +42,8 @@ var cases = []struct {
 	{"bitmap-rewritten", trial{load: bitmapRewritten, machine: machine{volume: 2048}}},
 	{"lrem-pipeline-stall", trial{load: lremPipeline, machine: machine{readRate: 125e6}}},
 	{"scheduler-large-reply", trial{load: schedulerLargeReply}},
+	{"scheduler-times-out", trial{load: schedulerTimesOut(false)}},
+	{"scheduler-times-out-at-the-limit", trial{load: schedulerTimesOut(true)}},
 	{"large-jobs-many-producers", trial{load: manyProducers}},
 	{"large-jobs-many-workers", trial{load: manyWorkers}},
 	{"largest-jobs-at-the-limit", trial{load: largestJobsAtTheLimit}},
@@ -305,13 +307,11 @@ func lremPipeline(_ *lab, c *client) {
 
 // schedulerLargeReply takes all due tasks with one script, as huey does.
 func schedulerLargeReply(l *lab, c *client) {
-	const take = `local due = redis.call('ZRANGEBYSCORE', KEYS[1], '-inf', ARGV[1])
-		redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', ARGV[1]) return due`
 	tasks, pad := scaled(3000), text(50_000)
 	for from := 0; from < tasks; from += 8 {
 		c.mustAll(each(from, min(from+8, tasks), func(i int) []string { return words("ZADD", "schedule", i, job(i)+pad) })...)
 	}
-	if got := len(c.must("EVAL", take, 1, "schedule", tasks).Elems); got != tasks {
+	if got := len(c.must("EVAL", takeDue, 1, "schedule", tasks).Elems); got != tasks {
 		l.find("lost jobs", "the scheduler got %d of %d tasks", got, tasks)
 	}
 	l.snapshot() // the nodes still keep the reply

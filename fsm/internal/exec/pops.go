@@ -74,24 +74,26 @@ func (tx *Tx) TrackPop(key []byte, front bool, elems []resp.Value, items []value
 	} else {
 		p.Key = string(key)
 	}
-	if bytes := p.bytes(); tx.deliveryFits(bytes) {
+	if bytes := p.bytes(); tx.deliveryFits(bytes, true) {
 		all.keep(&p, bytes)
 	}
 }
 
-// TracksPop reports whether TrackPop would keep a pop from a key. Bytes is called for the size of its elements.
-func (tx *Tx) TracksPop(key []byte, bytes func() int) bool {
+// TracksPop reports whether TrackPop would keep a pop from a key. Bytes is called for the size of its elements, and
+// loaded says that the request holds them already.
+func (tx *Tx) TracksPop(key []byte, loaded bool, bytes func() int) bool {
 	if tx.PopID == 0 {
 		return false
 	}
 	size := bytes()
-	fits := tx.deliveryFits(len(key) + value.Overhead + size)
+	fits := tx.deliveryFits(len(key)+value.Overhead+size, loaded)
 	tx.Took = tx.Took || !fits && size > 0 && !tx.Mixed
 	return fits
 }
 
-// deliveryFits reports whether one more delivery of so many bytes can be kept.
-func (tx *Tx) deliveryFits(bytes int) bool {
+// deliveryFits reports whether one more delivery of so many bytes can be kept. One that shares its strings with the
+// reply may have any size, since the limit on the request's memory has allowed that.
+func (tx *Tx) deliveryFits(bytes int, loaded bool) bool {
 	all, t := &tx.st.Deliveries, &tx.Terms
 	pops, bytes := len(all.List)-t.pops, bytes+all.Bytes-t.before.Bytes
 	switch {
@@ -99,12 +101,41 @@ func (tx *Tx) deliveryFits(bytes int) bool {
 		return pops < maxDeliveries && bytes <= maxDeliveryBytes
 	case pops < maxDeliveries && bytes <= cost.RequestShare.Of(leastMemory): // the usual case, within all that follow
 		return true
-	case t.Waits && tx.InScript: // it may have loaded its reply and the pop separately
-		return pops < maxDeliveries && bytes <= max(popRoom(tx.st), maxDeliveryBytes)
-	case t.Waits: // all that a request may hold at the pinned limit
-		return pops < maxDeliveries && bytes <= 2*clientShare(tx.st)
+	case t.Waits && tx.InScript:
+		return pops == 0 && loaded || pops < maxDeliveries && bytes <= scriptPopRoom(tx.st)
+	case t.Waits:
+		return pops < maxDeliveries
 	}
 	return pops < 2*maxDeliveries && bytes <= 2*popRoom(tx.st)
+}
+
+// scriptPopRoom returns the bytes of pops that a script may keep, although it may have let go of their strings.
+func scriptPopRoom(s *Store) int { return max(popRoom(s), maxDeliveryBytes) }
+
+// A Listing is the range of a sorted set that a script's last command has returned. The zero value is none.
+type Listing struct {
+	Key      string
+	From, To int
+	Cold     value.Listed
+}
+
+// Covers reports whether a range of ranks is listed.
+func (l *Listing) Covers(key []byte, from, to int) bool {
+	return l.From <= from && to <= l.To && l.Key == string(key)
+}
+
+// LimitScriptPops is called before each command of a script, which began with so many deliveries. Only its last command may
+// exceed scriptPopRoom: another could load as much again.
+func (tx *Tx) LimitScriptPops(before int) {
+	all := &tx.st.Deliveries
+	if len(all.List) != before+1 || all.Bytes <= maxDeliveryBytes || !tx.Terms.Waits || before != tx.Terms.pops {
+		return
+	}
+	if bytes := all.Bytes - tx.Terms.before.Bytes; bytes > scriptPopRoom(tx.st) {
+		all.add(bytes, -1)
+		all.List[before] = Delivery{}
+		all.List, tx.Took = all.List[:before], true
+	}
 }
 
 // ForgetPops removes the pops for which chosen returns true, and returns how many they were.

@@ -9,7 +9,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/internal/quota"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
-	"github.com/trivetdb/trivet/fsm/value"
 )
 
 // A Tx is the context of a command: the state, the selected database, the time and random
@@ -47,7 +46,7 @@ type Tx struct {
 	growth    quota.Growth
 	Neighbour bool // see fsm.Group
 
-	Listed value.Listed // by the last command of a script that pops
+	Listed Listing // only in a script that pops
 
 	Terms  Terms
 	writes diskWrites
@@ -223,6 +222,9 @@ func (tx *Tx) Clear(db int) {
 	s.TouchAll()
 	s.Changes += uint64(s.Keys.DBs[db].Len())
 	s.Keys.Clear(db)
+	if s.Flowing {
+		s.flow(db, "", 0, 0)
+	}
 }
 
 // NoteTake records that a job was taken, which tells a shortage that workers are running.

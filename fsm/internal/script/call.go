@@ -31,6 +31,7 @@ type scriptHost struct {
 	readOnly bool
 	full     bool // the data exceeded maxmemory when the script began
 	wrote    bool // the script has called a write
+	pops     int  // unconfirmed, when it began
 	ended    any  // the panic of a command, which ends the script, too
 }
 
@@ -165,9 +166,10 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 func (h *scriptHost) run(c *exec.Command, args [][]byte) resp.Value {
 	tx, allocated := h.tx, h.tx.Allocated()
 	tx.Running(c.Row)
-	if tx.Listed != nil && !strings.HasPrefix(c.Name, "ZREMRANGE") {
-		tx.Listed = nil
+	if tx.Listed.To > 0 && !strings.HasPrefix(c.Name, "ZREMRANGE") {
+		tx.Listed = exec.Listing{}
 	}
+	tx.LimitScriptPops(h.pops)
 	v := tx.Call(c, args)
 	exec.CountCall(tx.Calls, c, true, v)
 	tx.NoteReads(c, args)

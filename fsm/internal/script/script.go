@@ -82,7 +82,7 @@ func runLua(tx *exec.Tx, keys, argv [][]byte, readOnly, full bool, code func(*lu
 	m.Meter, m.Deep, m.Unshared = &tx.Meter, tx.Has(level.DeepScripts), tx.Loads()
 	m.Exact = tx.Has(level.MemoryShares)
 	defer func() { m.Meter, m.Deep, m.Unshared, m.Exact = nil, false, false, false }()
-	host := &scriptHost{tx: tx, readOnly: readOnly, full: full}
+	host := &scriptHost{tx: tx, readOnly: readOnly, full: full, pops: len(tx.Store().Deliveries.List)}
 	outer := tx.BeginScript(m, keys, argv)
 	v = code(m, host)
 	tx.InScript = false

@@ -31,7 +31,7 @@ func txPop(tx *exec.Tx, args [][]byte) resp.Value {
 		return errs.Syntax
 	}
 	tx.PopID, tx.Mixed, tx.Took = uint64(id), false, false
-	defer func() { tx.PopID, tx.Listed = 0, nil }()
+	defer func() { tx.PopID, tx.Listed = 0, exec.Listing{} }()
 	if c.Pops {
 		return tx.Call(c, args[2:])
 	}

@@ -188,8 +188,9 @@ func listRange(kind rangeKind, back bool) exec.Func {
 			return fail
 		}
 		v := rangeReply(tx, z, from, to, q.back, q.scores)
-		if tx.InScript && tx.PopID != 0 {
-			tx.Listed = z.Listed(from, to, q.back, func(i int) string { return v.Elems[i*(len(v.Elems)/(to-from))].Str })
+		if tx.InScript && tx.PopID != 0 && from < to {
+			cold := z.Listed(from, to, q.back, func(i int) string { return v.Elems[i*(len(v.Elems)/(to-from))].Str })
+			tx.Listed = exec.Listing{Key: string(args[1]), From: from, To: to, Cold: cold}
 		}
 		return v
 	}
@@ -250,9 +251,10 @@ func removeRange(event string, kind rangeKind) exec.Func {
 		}
 		tx.ChargeDropping(cost.Times(to-from, cost.Push))
 		var items []value.Item
-		if tx.TracksPop(args[1], func() int { return z.RangeBytes(from, to) }) {
-			items = z.Items(from, to, tx.Listed)
+		if tx.TracksPop(args[1], tx.Listed.Covers(args[1], from, to), func() int { return z.RangeBytes(from, to) }) {
+			items = z.Items(from, to, tx.Listed.Cold)
 		}
+		tx.Listed = exec.Listing{}
 		removeRanks(tx, event, args[1], from, to, items)
 		return resp.Int(int64(to - from))
 	}
