@@ -31,6 +31,8 @@ type restoring struct {
 	options             func() change.Options
 	part                queues.Restore
 	at, output, workDir string
+	until               string
+	shadowed            []string // see queues.Arrivals
 	force, yes          bool
 }
 
@@ -54,6 +56,7 @@ cluster, and leave everything else as it is.`,
 	flags := cmd.Flags()
 	flags.BoolVar(&r.force, "force", false, "replace all existing data in the cluster (default false)")
 	flags.StringVar(&r.at, "at", "", "the archive's moment: a `time` in RFC 3339, '10m ago', before:EVENT or latest (default: list them)")
+	flags.StringVar(&r.until, "until", "", "with --queue, also restore the jobs that arrived between --at and this `time` (default: none)")
 	flags.StringVar(&r.output, "output", "", "write that moment to this backup `file` (default: restore it into the cluster)")
 	flags.StringArrayVar(&r.part.Queues, "queue", nil, "restore only the queue with this `name`; may be repeated (default: everything)")
 	flags.StringVar(&r.part.Library, "library", "", "the queue's library, if several use its name (default: any)")
@@ -62,7 +65,7 @@ cluster, and leave everything else as it is.`,
 	flags.BoolVar(&r.part.Again, "again", false, "also add what an earlier --queue, --db or --match has restored (default false)")
 	flags.BoolVar(&r.yes, "yes", false, "do not ask before --queue, --db or --match (default false)")
 	addWorkDirFlag(cmd, &r.workDir)
-	for _, name := range []string{"at", "db", "library", "match"} {
+	for _, name := range []string{"at", "until", "db", "library", "match"} {
 		flag := flags.Lookup(name)
 		flag.Value = onceValue{flag.Value, flag}
 	}
@@ -98,6 +101,8 @@ func (r *restoring) checkFlags() error {
 		return usage.Errorf("use either --queue or --match")
 	case r.given("match") && r.part.Match == "", r.given("at") && r.at == "", slices.Contains(r.part.Queues, ""):
 		return usage.Errorf("--at, --queue and --match cannot be empty")
+	case r.given("until") && (!r.given("at") || !r.given("queue")):
+		return usage.Errorf("--until requires --at and --queue")
 	case r.given("again") && !r.partial(), r.given("library") && !r.given("queue"):
 		return usage.Errorf("--again requires --queue, --db or --match, and --library requires --queue")
 	case r.given("output") && r.given("force", "dry-run"):
@@ -157,6 +162,12 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 	}
 	saveMemory()
 	switch {
+	case r.given("until"):
+		until, err := a.Moment(ctx, r.until, time.Now())
+		if err != nil {
+			return err
+		}
+		return r.addPart(func() (backup.Data, error) { return r.withArrivals(a, moment, until, rebuild) })
 	case r.partial():
 		return r.addPart(rebuild)
 	case r.given("output"):
@@ -219,7 +230,7 @@ func (r *restoring) addPart(open func() (backup.Data, error)) error {
 		return change.Refuse(err)
 	}
 	defer data.Close()
-	part.Then = queues.Run(data.Run).Do
+	part.Then, part.Period, part.Shadowed = queues.Run(data.Run).Do, r.given("until"), r.shadowed
 	if err = part.Execute(r.cmd.Context()); errors.Is(err, queues.ErrNotFound) || errors.Is(err, queues.ErrInvalid) {
 		return errors.New(lookupHints.Replace(err.Error()))
 	}

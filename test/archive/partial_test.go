@@ -186,3 +186,29 @@ func TestWhatWouldBlockJobs(t *testing.T) {
 	s.trivet(1, "waits again for rq:job:a", "restore", file, "--queue", "two", "--dry-run")
 	s.trivet(0, "1 deferred added", "restore", file, "--queue", "two", "--queue", "one", "--yes")
 }
+
+// Jobs that came and went during a period return once, as they first arrived.
+func TestPeriod(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.follow()
+	s.archived()
+	s.do("SADD queues s", "SADD rq:queues rq:queue:r", "LPUSH plain early", "RPOP plain")
+	from := s.archived()
+	s.do("RPUSH plain a a b", "LPOP plain 2", "QUEUE ADD leased a", "QUEUE TAKE 1 leased LEASE 1", "LPUSH huey.redis.h a", "RPOP huey.redis.h",
+		`LPUSH queue:s {"jid":"1","queue":"s"}`, `ZADD retry NX 1 {"jid":"1","queue":"s","retry_count":1}`, `ZADD schedule 1 {"jid":"2","queue":"s"} 2 {"jid":"3","queue":"x"}`,
+		"HSET rq:job:1 created_at 1 status queued", "RPUSH rq:queue:r 1", "HSET rq:job:1 status started", "RPUSH rq:queue:r 1",
+		"HSET rq:job:1 created_at 2", "RPUSH rq:queue:r 1", "SELECT 1", "RPUSH plain other")
+	until := s.archived()
+	s.do("LPUSH huey.redis.h late", "DEL leased huey.redis.h queue:s retry schedule rq:job:1 rq:queue:r")
+	restore := []string{"restore", s.dir, "--yes", "--at", from, "--queue=plain", "--queue=leased", "--queue=h", "--queue=s", "--queue=r", "--until"}
+	for range 2 {
+		s.trivet(1, "reused IDs: 1", append(restore, until)...)
+		s.do("LRANGE plain 0 -1 => b a a", "LLEN leased => 1", "LRANGE huey.redis.h 0 -1 => a", "LLEN queue:s => 1", "ZCARD schedule => 1", "ZCARD retry => 0",
+			"LLEN rq:queue:r => 1", "HMGET rq:job:1 created_at status => 1 queued")
+	}
+	s.do("FLUSHDB")
+	s.archived()
+	s.trivet(1, "has a flush", append(restore, "latest")...)
+	s.trivet(2, "must be later", append(restore, "1h ago")...)
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/trivetdb/trivet/fsm/internal/replication"
+	"github.com/trivetdb/trivet/fsm/num"
 )
 
 // A Block describes a command or transaction of a trivet's stream.
@@ -20,7 +21,35 @@ type Block struct {
 const manyKeys = 100
 
 // A BlockReader reads whole blocks. The zero value is ready.
-type BlockReader struct{ args [][]byte }
+type BlockReader struct {
+	// Each may be set, and is given the commands that a standby would run. It must not keep them.
+	Each func(db int, args [][]byte)
+
+	args    [][]byte
+	db      int
+	skipped int64 // commands to come that a note has replaced
+}
+
+// visit passes a command on to Each.
+func (r *BlockReader) visit(args [][]byte) {
+	const skippedAt, commandAt = 4, 9 // in a note
+	switch name := string(args[0]); {
+	case name == "SELECT":
+		db, _ := num.Parse(args[len(args)-1])
+		r.db = int(db)
+	case r.Each == nil, name == "MULTI", name == "EXEC":
+	case r.skipped > 0:
+		r.skipped--
+	case carries(args, replication.TryScript):
+		r.Each(r.db, args[len(replication.TryWords):])
+	case !carries(args, replication.NoteScript):
+		r.Each(r.db, args)
+	case len(args) > skippedAt+1:
+		if r.skipped, _ = num.Parse(args[skippedAt]); len(args) > commandAt {
+			r.Each(r.db, args[commandAt:])
+		}
+	}
+}
 
 // Next describes the block at the start of b.
 func (r *BlockReader) Next(b []byte) (block Block, err error) {
@@ -31,6 +60,7 @@ func (r *BlockReader) Next(b []byte) (block Block, err error) {
 			return block, cmp.Or(err, errStreamCut)
 		}
 		block.Size += size
+		r.visit(r.args)
 		switch last := r.args[len(r.args)-1]; string(r.args[0]) {
 		case "MULTI", "EXEC":
 			inMulti = string(r.args[0]) == "MULTI"

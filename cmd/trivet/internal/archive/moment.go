@@ -57,7 +57,7 @@ func (a *Archive) Moment(ctx context.Context, text string, now time.Time) (Momen
 			return Moment{second: t.Unix()}, nil
 		}
 	}
-	return Moment{}, usage.Errorf(`at %q: use a time such as %s, "10m ago", before:EVENT or latest`, text, now.Format(time.RFC3339))
+	return Moment{}, usage.Errorf(`moment %q: use a time such as %s, "10m ago", before:EVENT or latest`, text, now.Format(time.RFC3339))
 }
 
 var units = strings.NewReplacer(" ", "", "seconds", "s", "second", "s", "sec", "s", "minutes", "m", "minute", "m", "min", "m",

@@ -22,29 +22,42 @@ var errNoBase = errors.New("the archive has no base, so nothing can be restored 
 
 // Rebuild returns the data of a moment; see backup.Open for workDir. It calls warn for a damaged base that an older one replaces.
 func (a *Archive) Rebuild(ctx context.Context, m Moment, workDir string, warn func(error)) (data backup.Data, err error) {
+	r, err := a.rebuild(ctx, m, workDir, warn)
+	if err != nil {
+		return data, err
+	}
+	return r.data, nil
+}
+
+func (a *Archive) rebuild(ctx context.Context, m Moment, workDir string, warn func(error)) (_ *replayer, err error) {
+	var data backup.Data
 	bases := a.basesFor(m)
 	if err := a.checkReach(m, bases); err != nil {
-		return data, err
+		return nil, err
 	}
 	for {
 		if data, err = a.openBase(ctx, bases[0], workDir); err == nil {
 			break
 		} else if bases = bases[1:]; len(bases) == 0 || ctx.Err() != nil || errors.As(err, new(backup.WorkError)) {
-			return data, err
+			return nil, err
 		}
 		warn(err)
 	}
-	if err := a.replay(ctx, data, bases[0], m); err != nil {
+	r := newReplayer(data, bases[0])
+	if err := a.replay(ctx, r, m); err != nil {
 		data.Close()
-		return data, err
+		return nil, err
 	}
-	return data, nil
+	return r, nil
 }
 
 func (a *Archive) checkReach(m Moment, bases []file) error {
 	_, lost := a.Gaps()
 	if len(a.bases) == 0 {
 		return errNoBase
+	}
+	if newest, _ := a.reach(a.bases[len(a.bases)-1]); len(bases) == 0 && m.second > newest {
+		lost = errors.Join(errors.New("that is newer than the archive: use latest, or try again in a few seconds"), lost)
 	}
 	if len(bases) == 0 {
 		return errors.Join(fmt.Errorf("the archive cannot restore %s. It has:%s", display.Escape(m.String()), a.describe()), lost)
@@ -91,11 +104,12 @@ func (c counter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// replay applies the changes from a base up to a moment.
-func (a *Archive) replay(ctx context.Context, data backup.Data, base file, m Moment) error {
+// replay applies the changes up to a moment.
+func (a *Archive) replay(ctx context.Context, r *replayer, m Moment) error {
 	progress := display.NewProgress("changes")
 	defer progress.Done()
-	r := replayer{data: data, offset: base.from, second: cmp.Or(m.second, math.MaxInt64)}
+	base := r.base
+	r.second = cmp.Or(m.second, math.MaxInt64)
 	if _, r.end = a.reach(base); m.event != nil {
 		r.end = m.event.Offset
 	}
@@ -107,6 +121,8 @@ func (a *Archive) replay(ctx context.Context, data backup.Data, base file, m Mom
 			}
 		}
 		switch {
+		case r.refusal != nil:
+			return r.refusal
 		case ctx.Err() != nil || errors.As(err, new(backup.WorkError)):
 			return cmp.Or(ctx.Err(), err)
 		case err != nil && m.second == base.time: // the base is less than a second older
@@ -117,7 +133,7 @@ func (a *Archive) replay(ctx context.Context, data backup.Data, base file, m Mom
 		good = max(good, part.time)
 		progress.Add(len(blocks))
 	}
-	data.Advance(r.reached)
+	r.data.Advance(r.reached)
 	return nil
 }
 
@@ -144,12 +160,21 @@ type replayer struct {
 	second      int64
 	reached     time.Time // that second, once its mark was seen
 	reader      fsm.BlockReader
+	base        file
+
+	watcher Watcher // may be nil
+	awaited bool    // it waits for the last block that was read
+	refusal error   // from it
+}
+
+func newReplayer(data backup.Data, base file) *replayer {
+	return &replayer{data: data, base: base, offset: base.from}
 }
 
 func (r *replayer) apply(blocks []byte) error {
 	for len(blocks) > 0 && r.offset < r.end {
 		size := 0
-		for size < min(len(blocks), applySize) && r.offset < r.end {
+		for size < min(len(blocks), applySize) && r.offset < r.end && !r.awaited {
 			block, err := r.reader.Next(blocks[size:])
 			if err != nil {
 				return err
@@ -163,7 +188,11 @@ func (r *replayer) apply(blocks []byte) error {
 		if err := r.data.Apply(blocks[:size]); err != nil {
 			return err
 		}
-		blocks = blocks[size:]
+		if blocks = blocks[size:]; r.awaited {
+			if r.awaited, r.refusal = false, r.watcher.Applied(); r.refusal != nil {
+				return r.refusal
+			}
+		}
 	}
 	return nil
 }
@@ -192,9 +221,9 @@ func (a *Archive) verify(ctx context.Context, base file, later []file, workDir s
 	_, end := a.reach(base)
 	i := slices.IndexFunc(later, func(b file) bool { return b.stream == base.stream && b.from >= base.from && b.from <= end })
 	if i < 0 {
-		return a.replay(ctx, data, base, Moment{})
+		return a.replay(ctx, newReplayer(data, base), Moment{})
 	}
-	if err = a.replay(ctx, data, base, Moment{event: &Event{Offset: later[i].from}}); err == nil && int64(data.Keys()) != later[i].keys {
+	if err = a.replay(ctx, newReplayer(data, base), Moment{event: &Event{Offset: later[i].from}}); err == nil && int64(data.Keys()) != later[i].keys {
 		err = fmt.Errorf("the changes before %s lead to %d keys, but it has %d; please report this", a.dir.Path(later[i].name()), data.Keys(), later[i].keys)
 	}
 	return err

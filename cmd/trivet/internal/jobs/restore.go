@@ -26,6 +26,9 @@ type Restore struct {
 	DryRun bool
 	Ask    func(question string) bool // nil if the operator has agreed already
 	Out    io.Writer
+
+	Period   bool     // Then also has the jobs that arrived later
+	Shadowed []string // except for these
 }
 
 // Databases is how many a cluster has.
@@ -57,12 +60,17 @@ func (r *Restore) Execute(ctx context.Context) error {
 	added, conflicts := r.print(plan, "to add")
 	switch {
 	case !slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return describe(n, "") != "" }):
-		return change.Refuse(fmt.Errorf("database %d had no such jobs or keys then; choose an earlier moment, or another --db", r.DB))
+		return change.Refuse(fmt.Errorf("database %d had no such jobs or keys then; choose an earlier moment or another --db, or add --until", r.DB))
 	case added == 0:
 		fmt.Fprintln(r.Out, "There is nothing to add.", failedJobs)
-		return conflicts
+		r.Incomplete = nil
+		return errors.Join(conflicts, r.printIncomplete())
 	}
-	fmt.Fprintln(r.Out, "Jobs that have finished or moved to another queue since then will run again. Jobs that were added since then stay, but do not come back if they are gone.")
+	later := "Jobs that were added since then stay, but come back only with --until if they are gone."
+	if r.Period {
+		later = "A job that one of them has added, such as the next in a chain, comes back and is also added anew."
+	}
+	fmt.Fprintln(r.Out, "Jobs that have finished or moved to another queue since then will run again.", later)
 	if slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return n.Present > 0 }) {
 		fmt.Fprintln(r.Out, failedJobs)
 	}
@@ -98,13 +106,16 @@ const failedJobs = "Jobs in a library's list of failures count as there: use tri
 
 // printIncomplete returns an error if there is anything to print.
 func (r *Restore) printIncomplete() error {
-	if len(r.Incomplete) == 0 {
-		return nil
+	warn := func(kind string, all []string) error {
+		if len(all) == 0 {
+			return nil
+		}
+		for _, text := range all[:min(len(all), 10)] {
+			fmt.Fprintf(r.Out, "Warning: %s.\n", display.Escape(text))
+		}
+		return fmt.Errorf("%s: %d; see the warnings above", kind, len(all))
 	}
-	for _, text := range r.Incomplete[:min(len(r.Incomplete), 10)] {
-		fmt.Fprintf(r.Out, "Warning: %s.\n", display.Escape(text))
-	}
-	return fmt.Errorf("incomplete chords or flows: %d; see the warnings above", len(r.Incomplete))
+	return errors.Join(warn("incomplete chords or flows", r.Incomplete), warn("reused IDs", r.Shadowed))
 }
 
 // passes reports whether an error may end by itself.

@@ -1,0 +1,189 @@
+package queues
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Arrivals follows the changes after the moment of a Restore, and picks out the jobs that reach its queues. It turns each into
+// commands that add it, as it was then, to the data of that moment.
+type Arrivals struct {
+	// Shadowed describes the jobs that are left out because an earlier one has their ID.
+	Shadowed []string
+
+	then    *client
+	add     func(db int, command []string)
+	targets map[string][]*arrivalTarget // by key
+	pending []arrival
+	celery  bool
+	err     error
+}
+
+// An arrivalTarget is a key through which jobs enter a queue.
+type arrivalTarget struct {
+	*queueRestore
+	state State
+}
+
+type arrival struct {
+	*arrivalTarget
+	command []string // a push, which ends with the job or its ID
+}
+
+// Arrivals begins at the moment that r.Then has. The caller goes on to apply the changes to that.
+func (r Restore) Arrivals(ctx context.Context, add func(db int, command []string)) (*Arrivals, error) {
+	p := r.newPass(ctx, Conn{})
+	p.now = p.then
+	if err := r.findQueues(p.then); err != nil {
+		return nil, err
+	}
+	for _, q := range r.queues {
+		if q.unknown != nil && r.Library == "" { // these have no key while they are empty
+			r.queues = append(r.queues, &queueRestore{Queue: huey.make(r.DB, strings.TrimPrefix(q.Name, "huey.redis."))})
+			if !huey.owns(q.Name) {
+				r.queues = append(r.queues, &queueRestore{Queue: plainList.make(r.DB, q.Name)})
+			}
+		}
+	}
+	a := &Arrivals{then: p.then, add: add, targets: map[string][]*arrivalTarget{}}
+	for _, q := range r.queues {
+		if err := a.watch(p, q); err != nil {
+			return nil, err
+		}
+	}
+	return a, nil
+}
+
+func (a *Arrivals) watch(p *restorePass, q *queueRestore) (err error) {
+	if q.present, err = q.readAll(p, false); err != nil {
+		return err
+	}
+	q.seen, a.celery = jobCounts{}, a.celery || q.library == celery
+	for _, state := range []State{Waiting, Delayed, Running, Failed} {
+		sources, err := q.sources(a.then, state)
+		for _, s := range sources {
+			if s.key != "" && (state == Waiting || state == Delayed && q.library != leases) {
+				a.targets[s.key] = append(a.targets[s.key], &arrivalTarget{q, state})
+			}
+			if err == nil && q.library.ids {
+				err = eachPage(a.then, s, func(page []element) error {
+					for _, e := range page {
+						q.seen[fingerprint(q.idIn(a.then, state, e))] = 1
+					}
+					return nil
+				})
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// See is given each command before it is applied. It reports whether Applied has to be called right after its transaction.
+func (a *Arrivals) See(db int, args [][]byte) bool {
+	name, own := string(args[0]), db == a.then.db
+	switch {
+	case name == "FLUSHALL" || name == "FLUSHDB" && own:
+		a.err = errorf(ErrInvalid, "that period has a flush; restore the time before it and the time after it separately")
+	case len(args) < 3:
+	case name == "SET" && a.celery && bytes.Contains(args[1], []byte(chordPrefix)),
+		name == "SADD" && own && bytes.HasPrefix(args[1], []byte("rq:job:")) && bytes.HasSuffix(args[1], []byte(":dependents")):
+		a.add(db, textsOfBytes(args))
+	case !own:
+	case name == "QUEUE|ADD" && len(args) > 3:
+		a.push([][]byte{[]byte("LPUSH"), args[2]}, args[3:4], 1)
+	case name == "LPUSH" || name == "RPUSH":
+		a.push(args[:2], args[2:], 1)
+	case name == "ZADD":
+		if first := slices.IndexFunc(args[2:], isScore); first >= 0 {
+			a.push(args[:2], args[2+first:], 2)
+		}
+	}
+	return len(a.pending) > 0 || a.err != nil
+}
+
+func isScore(arg []byte) bool { return bytes.ContainsAny(arg, "0123456789fF") } // no option has one of these
+
+func textsOfBytes(args [][]byte) []string {
+	words := make([]string, len(args))
+	for i, arg := range args {
+		words[i] = string(arg)
+	}
+	return words
+}
+
+// push takes the elements of a command, which have so many words each.
+func (a *Arrivals) push(head, elements [][]byte, words int) {
+	for _, target := range a.targets[string(head[1])] {
+		for element := range slices.Chunk(elements, words) {
+			if job := (arrival{target, textsOfBytes(slices.Concat(head, element))}); target.library.ids {
+				a.pending = append(a.pending, job)
+			} else if job.isNew(a.then) {
+				a.add(a.then.db, job.command)
+			}
+		}
+	}
+}
+
+// isNew is false for a retry, for a delayed job that has become due, and for the job of another queue.
+func (j arrival) isNew(c *client) bool {
+	e := element{text: j.command[len(j.command)-1], holder: fromBack}
+	if !j.library.restorer.byID {
+		return true
+	}
+	if j.shared[j.state] != nil && j.library.queueOf != nil && j.library.queueOf(e.text) != j.local() {
+		return false
+	}
+	if j.command[0] == "ZADD" {
+		e.holder = fromSorted
+	}
+	identity := j.identity(c, j.state, e)
+	j.present[identity]++
+	return j.present[identity] == 1
+}
+
+// Applied reads the keys of the jobs that have just arrived.
+func (a *Arrivals) Applied() error {
+	for i := 0; i < len(a.pending) && a.err == nil; i++ {
+		a.err = a.addStored(a.pending[i])
+	}
+	a.pending = nil
+	return a.err
+}
+
+func (a *Arrivals) addStored(j arrival) error {
+	id := j.command[len(j.command)-1]
+	stamp, err := a.then.text(j.readStamp(id)...)
+	identity := fingerprint(id, j.stampOf(stamp))
+	if err != nil || stamp == "" || j.present[identity] > 0 {
+		return err
+	}
+	j.present[identity]++
+	if j.seen[fingerprint(id)]++; j.seen[fingerprint(id)] > 1 {
+		if j.seen[fingerprint(id)] == 2 {
+			a.Shadowed = append(a.Shadowed, fmt.Sprintf("several jobs of %s had the ID %s, and only the first comes back", printable(j.Name), printable(id)))
+		}
+		return nil
+	}
+	keys := j.library.restorer.keys(&j.Queue, id)
+	if j.library == bullMQ {
+		keys = append(keys, j.prefix+"id", j.prefix+"pc")
+	}
+	for _, key := range keys {
+		commands, err := copyOf(a.then, key)
+		if err != nil {
+			return err
+		}
+		for _, command := range commands {
+			a.add(a.then.db, texts(command))
+		}
+	}
+	a.add(a.then.db, []string{"ZREM", j.places[Completed][0].key, id})
+	a.add(a.then.db, j.command)
+	return nil
+}
