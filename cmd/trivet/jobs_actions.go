@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -200,7 +201,17 @@ func (f *actionFlags) act(cmd *cobra.Command, args []string, r queues.Request) e
 			}
 			action.Request.To = &to
 		}
+		if r.Action == queues.Retry && q.Library == "celery" && !cmd.Flags().Changed("db") {
+			if dbs, err := s.Namesakes(ctx, q); err != nil {
+				return nil, err
+			} else if len(dbs) > 0 {
+				return nil, fmt.Errorf("databases %d and %d both have this queue, and the wrong worker would drop a task; name that of the broker with --db", q.DB, dbs[0])
+			}
+		}
 		plan, err := s.Look(ctx, action)
+		if errors.Is(err, queues.ErrNotFound) && len(r.IDs) > 0 && r.Action == queues.Delete && !cmd.Flags().Changed("state") {
+			err = fmt.Errorf("%w; for a job in another state, add --state", err)
+		}
 		if err != nil {
 			return nil, explain(actionHints, err)
 		}

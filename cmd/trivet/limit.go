@@ -97,6 +97,12 @@ var spaces = regexp.MustCompile(`[\s\v\x85\pZ]`)
 
 // apply makes the change, and returns the new limits.
 func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []jobs.Limit) ([]jobs.Limit, error) {
+	if literal := strings.NewReplacer("[", `\[`, "]", `\]`, `\`, `\\`).Replace(c.Pattern); literal != c.Pattern {
+		found, _ := s.List(cmd.Context(), queues.ListQuery{Search: c.Pattern}) // otherwise it is a pattern
+		if slices.ContainsFunc(found.Queues, func(q queues.Queue) bool { return q.Name == c.Pattern }) {
+			c.Pattern = literal
+		}
+	}
 	same := func(l jobs.Limit) bool { return l.Pattern == c.Pattern }
 	at := slices.IndexFunc(all, same)
 	if c.remove {

@@ -51,6 +51,15 @@ func testCatalog(s server) {
 	}
 }
 
+func testDrained(s server) {
+	s.run("LPUSH huey.redis.a 1", "RPOP huey.redis.a", "RPUSH dramatiq:b 1", "LPOP dramatiq:b", "RPUSH c 1", "LPOP c")
+	names, _ := s.list()
+	s.equal(len(names), 2)
+	s.run("FLUSHDB")
+	names, _ = s.list()
+	s.equal(len(names), 0)
+}
+
 func testManyQueues(s server) {
 	const tenants = 3000
 	s.do("EVAL", `for i = 1, tonumber(ARGV[1]) do

@@ -39,12 +39,17 @@ func (dramatiqKeys) guess(name string) []entry {
 
 func (dramatiqKeys) exists(c *client, e entry) (bool, error) {
 	if e.namespace == "" {
-		return c.hasAny(dramatiqDefault+e.name, append(dramatiqSigns[:3:3], pattern{kind: "list"})...)
+		found, err := c.hasAny(dramatiqDefault+e.name, append(dramatiqSigns[:3:3], pattern{kind: "list"})...)
+		return found || err == nil && c.drained(dramatiqDefault+e.name), err
 	}
 	if found, err := c.has("zset", e.namespace+"__heartbeats__"); !found {
 		return false, err
 	}
-	return c.hasAny(e.name, dramatiqSigns[:3]...)
+	found, err := c.hasAny(e.name, dramatiqSigns[:3]...)
+	if gone, _ := c.has("none", e.name); !found && err == nil && gone {
+		found = c.drained(e.name)
+	}
+	return found, err
 }
 
 // dramatiqQueue counts as running what workers have fetched: messages stay until they are
@@ -92,7 +97,7 @@ func decodeDramatiq(c *client, e element, j *Job) {
 			Traceback string  `json:"traceback"`
 		} `json:"options"`
 	}
-	if j.Raw = e.text; json.Unmarshal([]byte(e.text), &m) == nil {
+	if j.Raw = e.text; json.Unmarshal(pythonJSON(e.text), &m) == nil {
 		j.ID, j.Name, j.At, j.Error = m.ID, m.Actor, max(m.At, m.Options.ETA)/1000, lastLine(m.Options.Traceback)
 		j.Stack, j.Attempts, j.FailedAt = m.Options.Traceback, m.Options.Retries, e.at/1000
 		j.Data = asJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})

@@ -9,7 +9,7 @@ import (
 
 var huey = &library{
 	name: "huey",
-	recognizer: byKeys{keys: []pattern{
+	recognizer: byKeys{drains: true, keys: []pattern{
 		glob("list", "huey.redis.*"), glob("zset", "huey.redis.*"), glob("zset", "huey.schedule.*"), glob("hash", "huey.results.*"),
 	}},
 	queue: func(e entry) Queue {
@@ -103,19 +103,28 @@ func decodeHuey(_ *client, e element, j *Job) {
 	if f := hueyMessage(e.text); f != nil {
 		j.ID, j.Name = text(f[0]), text(f[1])
 		j.Data = asJSON(map[string]any{"args": f[6], "kwargs": f[7]})
+	} else {
+		j.ID, j.Name, _ = hueyHead(e.text)
 	}
+}
+
+const hueyHeadBytes = 1 << 10
+
+// hueyHead returns the first fields of a task of any size, and the start of what follows them.
+func hueyHead(task string) (id, name, rest string) {
+	_, rest, _ = strings.Cut(unpack(task[:min(len(task), hueyHeadBytes)], hueyHeadBytes), "Message\x94\x93\x94(")
+	for _, field := range []*string{&id, &name} { // an opcode, a length, the text and MEMOIZE
+		if len(rest) < 2 || len(rest) < int(rest[1])+3 {
+			return "", "", ""
+		}
+		*field, rest = strings.Clone(rest[2:int(rest[1])+2]), rest[int(rest[1])+3:]
+	}
+	return id, name, rest
 }
 
 // HueyETA returns the eta of a task of any size, if it has one. It takes the time for UTC.
 func HueyETA(task []byte) (time.Time, bool) {
-	const head = 1 << 10
-	_, rest, _ := strings.Cut(unpack(string(task[:min(len(task), head)]), head), "Message\x94\x93\x94(")
-	for range 2 { // the ID and the name: an opcode, a length, the text and MEMOIZE
-		if len(rest) < 2 || len(rest) < int(rest[1])+3 {
-			return time.Time{}, false
-		}
-		rest = rest[int(rest[1])+3:]
-	}
+	_, _, rest := hueyHead(string(task[:min(len(task), hueyHeadBytes)]))
 	_, eta, _ := strings.Cut(rest, "C\n")
 	if !strings.HasPrefix(rest, "\x8c\x08datetime") || len(eta) < 10 {
 		return time.Time{}, false
@@ -131,6 +140,8 @@ func hueyDue(e element) float64 {
 		if eta, ok := pythonTime(f[2]); ok {
 			return max(e.at, float64(eta.Unix()))
 		}
+	} else if eta, ok := HueyETA([]byte(e.text[:min(len(e.text), hueyHeadBytes)])); ok {
+		return max(e.at, float64(eta.Unix()))
 	}
 	return e.at + widestZone
 }

@@ -67,8 +67,8 @@ func (c *client) newDestination(known []Queue, from *Queue, name string) (Queue,
 	if i := slices.IndexFunc(known, func(k Queue) bool { return k.ID == q.ID }); i >= 0 {
 		return known[i], nil
 	}
-	key, _, err := c.unlisted(known, q.DB, q.Key)
-	q.absent, q.unlisted = key.absent, true
+	key, kind, err := c.unlisted(known, q.DB, q.Key)
+	q.absent, q.unlisted = key.absent || kind == "none" && q.library.format.registration != nil, true
 	return q, err
 }
 

@@ -124,6 +124,15 @@ func (c *client) hasAny(name string, patterns ...pattern) (_ bool, failure error
 	return false, failure
 }
 
+// drained reports whether the node remembers that jobs have left a key. Some libraries have no key at all while their workers keep up.
+func (c *client) drained(key string) bool {
+	failure := c.failure
+	v, _ := c.call("QUEUE", "INFO", key) // Redis has no such command
+	c.failure = failure
+	removed, _ := pairs(v)["removed"].(int64)
+	return removed > 0
+}
+
 // byKeys is the recognizer of a library whose keys have the queue's name in them.
 type byKeys struct {
 	keys []pattern
@@ -131,6 +140,8 @@ type byKeys struct {
 	confirm func(c *client, name string) (bool, error)
 	// nests says that all keys that begin with the name and a colon are the queue's.
 	nests bool
+	// drains says that the first of the keys counts even after it is drained.
+	drains bool
 }
 
 func (r byKeys) signs() []pattern { return r.keys }
@@ -159,6 +170,9 @@ func (r byKeys) guess(text string) []entry {
 
 func (r byKeys) exists(c *client, e entry) (bool, error) {
 	found, err := c.hasAny(e.name, r.keys...)
+	if !found && err == nil && r.drains {
+		found = c.drained(r.keys[0].prefix + e.name + r.keys[0].suffix)
+	}
 	if !found || r.confirm == nil {
 		return found, err
 	}

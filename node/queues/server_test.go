@@ -49,7 +49,7 @@ func TestOnNode(t *testing.T) {
 		{"SharedSets", testSharedSets}, {"UniqueLocks", testUniqueLocks}, {"RetryParent", testRetryParent}, {"NewNames", testNewNames},
 		{"RetryOrder", testRetryOrder}, {"DeletedChild", testDeletedChild}, {"OtherDependencies", testOtherDependencies},
 		{"PrefixedCelery", testPrefixedCelery}, {"Dependents", testDependents}, {"DeniedParent", testDeniedParent},
-		{"Catalog", testCatalog}, {"ManyQueues", testManyQueues}, {"HiddenQueues", testHiddenQueues}, {"Oldest", testOldest},
+		{"Catalog", testCatalog}, {"Drained", testDrained}, {"ManyQueues", testManyQueues}, {"HiddenQueues", testHiddenQueues}, {"Oldest", testOldest},
 		{"MoveToNamespace", testMoveToNamespace}, {"Results", testResults}, {"ReusedIDs", testReusedIDs},
 		{"NoPlainList", testNoPlainList}, {"SeparatorInName", testSeparatorInName}, {"SlowScan", testSlowScan}, {"Restart", testRestart},
 	} {

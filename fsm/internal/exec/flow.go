@@ -5,7 +5,7 @@ package exec
 type Flow struct {
 	DB     int
 	Key    string
-	Change int // never 0
+	Change int // 0 only if the whole database was flushed
 	Length int // after the command
 }
 

@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"maps"
 	"math"
 	"sync"
 	"time"
@@ -66,7 +67,14 @@ func (f *Flows) Add(now int64, flows []fsm.Flow) {
 		if len(change.Key) > maxKey {
 			continue
 		}
-		if i == 0 || change.Key != flows[i-1].Key || change.DB != flows[i-1].DB {
+		if change.Change == 0 {
+			flushed := func(k queueKey, _ *queueFlow) bool { return k.db == change.DB }
+			maps.DeleteFunc(f.new, flushed)
+			maps.DeleteFunc(f.old, flushed)
+			q = nil
+			continue
+		}
+		if q == nil || change.Key != flows[i-1].Key || change.DB != flows[i-1].DB {
 			q = f.queue(now, change)
 		}
 		q.add(now, change)

@@ -139,6 +139,17 @@ func (s *Session) LookupState(ctx context.Context, t Target, state queues.State)
 	return q, err
 }
 
+// Namesakes returns the other databases in which a queue's library has one of the same name.
+func (s *Session) Namesakes(ctx context.Context, q *queues.Queue) (dbs []int, _ error) {
+	found, err := s.List(ctx, queues.ListQuery{Search: q.Library + " " + q.Name})
+	for _, other := range found.Queues {
+		if other.Library == q.Library && other.Name == q.Name && other.DB != q.DB {
+			dbs = append(dbs, other.DB)
+		}
+	}
+	return dbs, err
+}
+
 // Destination finds the queue that jobs are moved to, which may be a new one.
 func (s *Session) Destination(ctx context.Context, from *queues.Queue, name string) (queues.Queue, error) {
 	return s.finder.Destination(ctx, s.do, from, "", name)
