@@ -40,6 +40,12 @@ func TestJobCommands(t *testing.T) {
 		{"ACL", "SETUSER", "reader", "on", ">pw", "~*", "+@read"},
 		{"RPUSH", "reports", "a", "b"},
 		{"SADD", "queues", "reports"},
+		{"SADD", "_kombu.binding.tasks", "tasks::tasks"},
+		{"COPY", "_kombu.binding.tasks", "_kombu.binding.tasks", "DB", 1},
+		{"RPUSH", "jobs[eu]", "a"},
+		{"LPUSH", "huey.redis.large", "\x80\x05huey.registry\x94\x8c\x07Message\x94\x93\x94(\x8c\x02i1\x94\x8c\x06resize\x94" + strings.Repeat("x", 1e5)},
+		{"RPUSH", "dramatiq:sums", "m"},
+		{"HSET", "dramatiq:sums.msgs", "m", `{"message_id":"d1","actor_name":"divide","args":[NaN]}`},
 	} {
 		if err := c.Do(t.Context(), args...).Err(); err != nil {
 			t.Fatal(err)
@@ -53,6 +59,13 @@ func TestJobCommands(t *testing.T) {
 	}{
 		{"peek mail --state failed", failed, "no queue is called mail; did you mean bull:mail?"},
 		{"queues --user reader --password pw", ok, "bull:mail"},
+		{"retry tasks 1 --yes", failed, "name that of the broker with --db"},
+		{"retry tasks 1 --db 0 --yes", failed, "no failed job 1"},
+		{"delete bull:mail 4 --yes", failed, "add --state"},
+		{"job large i1", ok, "resize"},
+		{"job sums d1", ok, "divide"},
+		{"limit jobs[eu] --jobs 1", ok, `[eu\`},
+		{"limit jobs[eu] --remove -o json", ok, "[]"},
 		{"purge nosuch --yes", failed, "no queue is called nosuch"},
 		{"peek bull:mail --db 2", failed, "did you mean bull:mail with --db 0?"},
 		{"peek reports", failed, "choose one with --library"},
