@@ -130,7 +130,11 @@ func configGet(s *session, args [][]byte) resp.Value {
 
 // configResetStat resets the counts of this node alone.
 func configResetStat(s *session, _ [][]byte) resp.Value {
+	status := s.srv.opts.Backend.Status()
 	s.srv.counts.Reset()
+	s.srv.counts.ExpiredKeys.Set(status.ExpiredKeys)
+	s.srv.counts.ExpiredFields.Set(status.ExpiredFields)
+	s.srv.counts.EvictedKeys.Set(status.EvictedKeys)
 	return resp.OK
 }
 

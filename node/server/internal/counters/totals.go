@@ -7,8 +7,25 @@ import (
 	"github.com/trivetdb/trivet/node/server/stats"
 )
 
+// A Baseline resets a counter that is kept elsewhere.
+type Baseline struct{ at atomic.Uint64 }
+
+// Set takes the counter's value for 0.
+func (b *Baseline) Set(count uint64) { b.at.Store(count) }
+
+// Since returns what was counted since then. A counter starts again when its state is replaced.
+func (b *Baseline) Since(count uint64) uint64 {
+	if at := b.at.Load(); count >= at {
+		return count - at
+	}
+	b.at.Store(0)
+	return count
+}
+
 // Totals count what all sessions do.
 type Totals struct {
+	ExpiredKeys, ExpiredFields, EvictedKeys Baseline
+
 	Accepted, Rejected atomic.Uint64 // connections
 	Handshakes         atomic.Uint64 // that failed
 	Commands           atomic.Uint64
