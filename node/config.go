@@ -85,7 +85,7 @@ type Config struct {
 	Timing  Timing            // how long clients are held
 
 	// DeadAfter is how long a member may be out of reach before it is removed,
-	// where the rest is a quorum of BootstrapExpect or more. Default: 5 min.
+	// if at least three voters remain. Default: 5 min.
 	DeadAfter time.Duration
 
 	files         *files // that Validate has read; nil before

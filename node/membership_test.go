@@ -164,6 +164,21 @@ func TestDeadMember(t *testing.T) {
 	})
 }
 
+// A cluster that began with five nodes can lose one more after it is scaled down to three.
+func TestScaleDownBelowBootstrapExpect(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 5, func(conf *Config) { conf.DeadAfter = time.Second })
+		leader := c.settled()
+		others := c.others(leader)
+		others[0].kill()
+		others[1].kill()
+		until(t, "both are removed", func() bool { return len(leader.group.Members()) == 3 })
+		others[2].kill()
+		leader.must("SET", "k", "v")
+	})
+}
+
 // TestReady isolates a follower, and then the leader.
 func TestReady(t *testing.T) {
 	t.Parallel()

@@ -112,7 +112,7 @@ func (n *Node) openReplica() (err error) {
 		Consensus: consensus.Config{
 			Addr: n.links.addr, Dir: n.dir, Mux: n.links.mux, Call: n.links.call, Router: n.links.router, Peers: n.links.peers, Log: n.attendance.Quiet(),
 			HeartbeatTimeout: c.HeartbeatTimeout, ElectionTimeout: c.ElectionTimeout, ReadIndexTimeout: c.Timing.Hold / 2,
-			DeadAfter: c.DeadAfter, MinVoters: max(c.BootstrapExpect, 3),
+			DeadAfter: c.DeadAfter, MinVoters: 3,
 			HasClients: n.front.HasClients, Pace: n.views.Pace, Quarantined: n.auditor.Diverged, Restart: n.restart,
 		},
 		Tasks: n.tasks, Clock: n.clock, Events: &events{Server: n.front, catalog: n.catalog, external: n.external, users: n.users, actions: n.actions, metrics: n.metrics, log: c.Log, fail: n.fail},
