@@ -18,7 +18,7 @@ import (
 var transactionCode = code{
 	"MULTI":   multi,
 	"DISCARD": discard,
-	"EXEC":    execTransaction,
+	"EXEC":    execNoticeably,
 	"WATCH":   watch,
 	"UNWATCH": unwatch,
 }
@@ -37,6 +37,7 @@ type transaction struct {
 	open    bool
 	failed  bool         // a command was refused, so EXEC refuses all
 	signed  bool         // its first command has a worker's sign
+	laravel bool         // see execNoticeably
 	spooled spooledQueue // comes before queue, until EXEC
 	queue   []queued
 	watched []watched
@@ -160,7 +161,7 @@ func (s *session) enqueue(r *row, args [][]byte, typed []bool) error {
 		return s.reply(v)
 	}
 	if s.tx.words == 0 {
-		s.tx.signed = s.sender.showsSign(r, args)
+		s.tx.signed, s.tx.laravel = s.sender.showsSign(r, args), isLaravelPush(r, args)
 	}
 	s.tx.words += len(args)
 	kept := make([][]byte, len(args))

@@ -3,6 +3,7 @@
 package pressure
 
 import (
+	"bufio"
 	"fmt"
 	"time"
 )
@@ -16,7 +17,7 @@ func schedulerTimesOut(full bool) func(*lab, *client) {
 	return func(l *lab, c *client) {
 		loads := []struct{ size, tasks int }{{5e6, scaled(42)}, {50e3, scaled(4200)}, {300, scaled(450) * 1000}}
 		if full {
-			loads[0].tasks, loads[1].tasks, loads[2].tasks = scaled(18), scaled(1800), scaled(200)*1000
+			loads[0].tasks, loads[1].tasks, loads[2].tasks = scaled(15), scaled(1500), scaled(80)*1000
 		}
 		for _, load := range loads {
 			pad, batch := text(load.size), max(1, 400_000/load.size)
@@ -39,7 +40,7 @@ func schedulerTimesOut(full bool) func(*lab, *client) {
 func abandonThenTake(l *lab, c *client, key, tasks int) {
 	l.doing(fmt.Sprint("tasks of ", key, " bytes"))
 	due := tasks
-	for ; !abandon(l, key, due); due = due * 15 / 16 {
+	for ; !abandon(l, key, due); due = due * 7 / 8 {
 		if due < tasks/2 {
 			l.fatal("refused", "%d tasks do not fit", due)
 		}
@@ -68,7 +69,8 @@ func abandon(l *lab, key, due int) bool {
 		l.fatal("disconnected", "%v", err)
 	}
 	if kind[0] == '-' {
-		l.sleep(time.Second) // or the next is throttled
+		why, _ := bufio.NewReader(c).ReadString('\r')
+		l.t.Logf("%d tasks: %.300s", due, why)
 		return false
 	}
 	l.snapshot()

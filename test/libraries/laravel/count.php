@@ -23,6 +23,17 @@ foreach (range(1, 3) as $_) {
     $queue->push(new Fulfil('needle'));
     $queue->later(3600, new Fulfil('needle'));
 }
+
+// A batch over the limit throws, and leaves the connection in step.
+$queue->getConnection()->config('SET', 'queue-limits', '*=1000');
+try {
+    $queue->bulk(array_fill(0, 2000, new Fulfil('refused')));
+    exit(1);
+} catch (RedisException $e) {
+    str_starts_with($e->getMessage(), 'QUEUEFULL') || throw $e;
+}
+$queue->getConnection()->config('SET', 'queue-limits', '');
+
 $queue->pop();
 report(1, 3);
 echo "ready\n";
