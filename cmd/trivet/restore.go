@@ -33,6 +33,7 @@ type restoring struct {
 	at, output, workDir string
 	until               string
 	shadowed            []string // see queues.Arrivals
+	began               time.Time
 	force, yes          bool
 }
 
@@ -50,12 +51,12 @@ cluster, and leave everything else as it is.`,
 		Example: "  trivet restore all.backup\n  trivet restore /archive/\n  trivet restore /archive/ --at '10m ago' --queue bull:mail",
 		Args:    cobra.ExactArgs(1),
 	}
-	r := &restoring{cmd: cmd, options: addDryRunFlag(cmd)}
+	r := &restoring{cmd: cmd, began: time.Now(), options: addDryRunFlag(cmd)}
 	cmd.RunE = func(_ *cobra.Command, args []string) error { return explainWork(r.run(args[0])) }
 	addConnectionFlags(cmd, &r.client)
 	flags := cmd.Flags()
 	flags.BoolVar(&r.force, "force", false, "replace all existing data in the cluster (default false)")
-	flags.StringVar(&r.at, "at", "", "the archive's moment: a `time` in RFC 3339, '10m ago', before:EVENT or latest (default: list them)")
+	flags.StringVar(&r.at, "at", "", "the archive's moment: a `time` in RFC 3339, '10m ago', before:EVENT, after:EVENT or latest (default: list them)")
 	flags.StringVar(&r.until, "until", "", "with --queue, also restore the jobs that arrived between --at and this `time` (default: none)")
 	flags.StringVar(&r.output, "output", "", "write that moment to this backup `file` (default: restore it into the cluster)")
 	flags.StringArrayVar(&r.part.Queues, "queue", nil, "restore only the queue with this `name`; may be repeated (default: everything)")
@@ -156,7 +157,7 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 		fmt.Fprintln(notes, "Reading the data of", display.Escape(moment.String()))
 		data, err := a.Rebuild(ctx, moment, r.workDir, func(err error) { fmt.Fprintf(notes, "Trying an older base, because %v\n", err) })
 		if err == nil && moment == (archive.Moment{}) {
-			fmt.Fprintln(notes, "That is", archive.Zoned(data.Time()))
+			r.noteLatest(data.Time())
 		}
 		return data, err
 	}
@@ -167,7 +168,7 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 		if err != nil {
 			return err
 		}
-		return r.addPart(func() (backup.Data, error) { return r.withArrivals(a, moment, until, rebuild) })
+		return r.addPart(func() (backup.Data, error) { return r.withArrivals(a, moment, until.Inclusive(a), rebuild) })
 	case r.partial():
 		return r.addPart(rebuild)
 	case r.given("output"):
@@ -184,6 +185,15 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 	defer saving.Wait()
 	defer in.Close()
 	return r.replaceAll(in)
+}
+
+// noteLatest says what "latest" has turned out to be.
+func (r *restoring) noteLatest(t time.Time) {
+	const usual = 15 * time.Second
+	fmt.Fprintln(r.cmd.ErrOrStderr(), "That is", archive.Zoned(t))
+	if age := r.began.Sub(t); age > usual {
+		fmt.Fprintf(r.cmd.ErrOrStderr(), "Warning: the archive ends %v ago, so it lacks all newer jobs. Check that the archiver is running.\n", age.Round(time.Second))
+	}
 }
 
 func (r *restoring) replaceAll(in io.Reader) error {
@@ -218,7 +228,7 @@ func (r *restoring) addPart(open func() (backup.Data, error)) error {
 	if !r.given("match") {
 		r.part.Match = "*"
 	}
-	part := jobs.Restore{Restore: r.part, Client: &r.client, Out: r.cmd.OutOrStdout(), DryRun: r.options().DryRun}
+	part := jobs.Restore{Client: &r.client, Out: r.cmd.OutOrStdout(), DryRun: r.options().DryRun}
 	if !r.yes {
 		part.Ask = func(question string) bool { return confirmed(r.cmd, question) }
 	}
@@ -230,6 +240,7 @@ func (r *restoring) addPart(open func() (backup.Data, error)) error {
 		return change.Refuse(err)
 	}
 	defer data.Close()
+	part.Restore = r.part // open may have found its queues
 	part.Then, part.Period, part.Shadowed = queues.Run(data.Run).Do, r.given("until"), r.shadowed
 	if err = part.Execute(r.cmd.Context()); errors.Is(err, queues.ErrNotFound) || errors.Is(err, queues.ErrInvalid) {
 		return errors.New(lookupHints.Replace(err.Error()))

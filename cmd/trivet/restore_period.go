@@ -21,16 +21,18 @@ func (r *restoring) withArrivals(a *archive.Archive, from, until archive.Moment,
 	fmt.Fprintln(notes, "Collecting the jobs that arrived until", display.Escape(until.String()))
 	var arrivals *queues.Arrivals
 	end, err := a.Watch(ctx, from, until, r.workDir, func(then backup.Data) (_ archive.Watcher, err error) {
-		part := r.part
-		part.Then = queues.Run(then.Run).Do
-		arrivals, err = part.Arrivals(ctx, patch.Add)
+		r.part.Then = queues.Run(then.Run).Do
+		arrivals, err = r.part.Arrivals(ctx, patch.Add)
 		return arrivals, err
 	})
 	if err != nil {
 		return data, err
 	}
+	if r.part.Then = nil; arrivals.Learned {
+		return r.withArrivals(a, from, until, rebuild)
+	}
 	if r.shadowed = arrivals.Shadowed; until == (archive.Moment{}) {
-		fmt.Fprintln(notes, "That is", archive.Zoned(end))
+		r.noteLatest(end)
 	}
 	if data, err = rebuild(); err != nil {
 		return data, err

@@ -26,6 +26,7 @@ type Restore struct {
 	lists   map[string]*queueRestore // plain ones among the keys
 	handled map[uint64]bool          // the keys and members that belong to queues; nil unless keys are restored
 	ledger  ledger
+	later   map[string]entry // the queues that Arrivals has found only after that state, by the names in Queues
 }
 
 // A RestoreCount says what a Restore does with the jobs of a queue, or with the other keys.
@@ -122,6 +123,9 @@ func (r *Restore) findQueues(then *client) error {
 }
 
 func (r *Restore) findNamed(f *Finder, then *client, name string) (*queueRestore, error) {
+	if e, ok := r.later[name]; ok {
+		return &queueRestore{Queue: e.queue()}, nil
+	}
 	found, err := f.askOwn(then, like(r.DB, name))
 	if err != nil {
 		return nil, err

@@ -14,12 +14,17 @@ type Arrivals struct {
 	// Shadowed describes the jobs that are left out because an earlier one has their ID.
 	Shadowed []string
 
-	then    *client
-	add     func(db int, command []string)
-	targets map[string][]*arrivalTarget // by key
-	pending []arrival
-	celery  bool
-	err     error
+	// Learned says that a queue has turned out to be of another library, so all of this has to be done again.
+	Learned bool
+
+	restore  *Restore
+	then     *client
+	add      func(db int, command []string)
+	targets  map[string][]*arrivalTarget // by key
+	pending  []arrival
+	doubtful []string // names
+	celery   bool
+	err      error
 }
 
 // An arrivalTarget is a key through which jobs enter a queue.
@@ -34,13 +39,21 @@ type arrival struct {
 }
 
 // Arrivals begins at the moment that r.Then has. The caller goes on to apply the changes to that.
-func (r Restore) Arrivals(ctx context.Context, add func(db int, command []string)) (*Arrivals, error) {
+func (r *Restore) Arrivals(ctx context.Context, add func(db int, command []string)) (*Arrivals, error) {
+	defer func() { r.queues = nil }()
 	p := r.newPass(ctx, Conn{})
 	p.now = p.then
 	if err := r.findQueues(p.then); err != nil {
 		return nil, err
 	}
+	if r.later == nil {
+		r.later = map[string]entry{}
+	}
+	var doubtful []string
 	for _, q := range r.queues {
+		if q.unknown != nil || q.plain() {
+			doubtful = append(doubtful, q.Name)
+		}
 		if q.unknown != nil && r.Library == "" { // these have no key while they are empty
 			r.queues = append(r.queues, &queueRestore{Queue: huey.make(r.DB, strings.TrimPrefix(q.Name, "huey.redis."))})
 			if !huey.owns(q.Name) {
@@ -48,7 +61,7 @@ func (r Restore) Arrivals(ctx context.Context, add func(db int, command []string
 			}
 		}
 	}
-	a := &Arrivals{then: p.then, add: add, targets: map[string][]*arrivalTarget{}}
+	a := &Arrivals{restore: r, doubtful: doubtful, then: p.then, add: add, targets: map[string][]*arrivalTarget{}}
 	for _, q := range r.queues {
 		if err := a.watch(p, q); err != nil {
 			return nil, err
@@ -89,7 +102,7 @@ func (a *Arrivals) See(db int, args [][]byte) bool {
 	name, own := string(args[0]), db == a.then.db
 	switch {
 	case name == "FLUSHALL" || name == "FLUSHDB" && own:
-		a.err = errorf(ErrInvalid, "that period has a flush; restore the time before it and the time after it separately")
+		a.err = errorf(ErrInvalid, "that period has a flush; restore until before:EVENT, and then from after:EVENT")
 	case len(args) < 3:
 	case name == "SET" && a.celery && bytes.Contains(args[1], []byte(chordPrefix)),
 		name == "SADD" && own && bytes.HasPrefix(args[1], []byte("rq:job:")) && bytes.HasSuffix(args[1], []byte(":dependents")):
@@ -97,8 +110,12 @@ func (a *Arrivals) See(db int, args [][]byte) bool {
 	case !own:
 	case name == "QUEUE|ADD" && len(args) > 3:
 		a.push([][]byte{[]byte("LPUSH"), args[2]}, args[3:4], 1)
-	case name == "LPUSH" || name == "RPUSH":
-		a.push(args[:2], args[2:], 1)
+	case name == "HSET" && string(args[1]) == ledgerKey: // it ends a batch of an earlier restore, whose jobs are not new
+		a.pending = slices.DeleteFunc(a.pending, func(j arrival) bool { return !j.library.ids && !j.library.restorer.byID })
+	case name == "LPUSH", name == "RPUSH", name == "LPUSHX", name == "RPUSHX":
+		a.push([][]byte{args[0][:len("LPUSH")], args[1]}, args[2:], 1)
+	case name == "LINSERT":
+		a.push([][]byte{[]byte("RPUSH"), args[1]}, args[len(args)-1:], 1)
 	case name == "ZADD":
 		if first := slices.IndexFunc(args[2:], isScore); first >= 0 {
 			a.push(args[:2], args[2+first:], 2)
@@ -121,11 +138,7 @@ func textsOfBytes(args [][]byte) []string {
 func (a *Arrivals) push(head, elements [][]byte, words int) {
 	for _, target := range a.targets[string(head[1])] {
 		for element := range slices.Chunk(elements, words) {
-			if job := (arrival{target, textsOfBytes(slices.Concat(head, element))}); target.library.ids {
-				a.pending = append(a.pending, job)
-			} else if job.isNew(a.then) {
-				a.add(a.then.db, job.command)
-			}
+			a.pending = append(a.pending, arrival{target, textsOfBytes(slices.Concat(head, element))})
 		}
 	}
 }
@@ -147,13 +160,33 @@ func (j arrival) isNew(c *client) bool {
 	return j.present[identity] == 1
 }
 
-// Applied reads the keys of the jobs that have just arrived.
+// Applied adds the jobs that have just arrived.
 func (a *Arrivals) Applied() error {
 	for i := 0; i < len(a.pending) && a.err == nil; i++ {
-		a.err = a.addStored(a.pending[i])
+		if j := a.pending[i]; j.library.ids {
+			a.err = a.addStored(j)
+		} else if j.isNew(a.then) {
+			a.add(a.then.db, j.command)
+		}
 	}
 	a.pending = nil
 	return a.err
+}
+
+// End looks once more for the queues that no library had at first.
+func (a *Arrivals) End() error {
+	r := a.restore
+	var f Finder
+	for _, name := range a.doubtful {
+		q, err := r.findNamed(&f, a.then, name)
+		if err != nil {
+			return err
+		}
+		if q.unknown == nil && q.library != &plainList {
+			r.later[name], a.Learned = q.entry, true
+		}
+	}
+	return nil
 }
 
 func (a *Arrivals) addStored(j arrival) error {
@@ -166,7 +199,7 @@ func (a *Arrivals) addStored(j arrival) error {
 	j.present[identity]++
 	if j.seen[fingerprint(id)]++; j.seen[fingerprint(id)] > 1 {
 		if j.seen[fingerprint(id)] == 2 {
-			a.Shadowed = append(a.Shadowed, fmt.Sprintf("several jobs of %s had the ID %s, and only the first comes back", printable(j.Name), printable(id)))
+			a.Shadowed = append(a.Shadowed, fmt.Sprintf("several jobs of %s had the ID %s, and only the first comes back; once it has run, restore a period that begins after it", printable(j.Name), printable(id)))
 		}
 		return nil
 	}
@@ -175,7 +208,7 @@ func (a *Arrivals) addStored(j arrival) error {
 		keys = append(keys, j.prefix+"id", j.prefix+"pc")
 	}
 	for _, key := range keys {
-		commands, err := copyOf(a.then, key)
+		commands, err := copyUnless(a.then, key, func(int64) bool { return false }) // the plan counts what has expired
 		if err != nil {
 			return err
 		}

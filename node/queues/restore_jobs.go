@@ -279,9 +279,11 @@ func unlist(commands [][]any) (all [][]any) {
 }
 
 // copyOf returns the commands that bring a job's key back, and none if it is missing or has expired. A set keeps newer members.
-func copyOf(then *client, key string) (commands [][]any, _ error) {
+func copyOf(then *client, key string) ([][]any, error) { return copyUnless(then, key, hasPassed) }
+
+func copyUnless(then *client, key string, expired func(deadline int64) bool) (commands [][]any, _ error) {
 	deadline, err := then.integer("PEXPIRETIME", key)
-	if err != nil || deadline == -2 || hasPassed(deadline) {
+	if err != nil || deadline == -2 || expired(deadline) {
 		return nil, err
 	}
 	if isSet, _ := then.has("set", key); isSet {

@@ -207,8 +207,14 @@ func TestPeriod(t *testing.T) {
 		s.do("LRANGE plain 0 -1 => b a a", "LLEN leased => 1", "LRANGE huey.redis.h 0 -1 => a", "LLEN queue:s => 1", "ZCARD schedule => 1", "ZCARD retry => 0",
 			"LLEN rq:queue:r => 1", "HMGET rq:job:1 created_at status => 1 queued")
 	}
-	s.do("FLUSHDB")
-	s.archived()
+	s.do("FLUSHDB", "SADD _kombu.binding.c c::c", `LPUSH c:3 {"headers":{"id":"1"}}`, "RPUSH new a", "RPUSHX new b", "LINSERT new AFTER a c", "LPUSHX c x",
+		"SADD rq:queues rq:queue:n", "HSET rq:job:9 created_at 1", "PEXPIRE rq:job:9 1000", "RPUSH rq:queue:n 9", "DEL c:3 new rq:queue:n")
+	for range 2 {
+		s.archived()
+		flush := s.trivet(0, `before:(\w+).*FLUSHDB`, "restore", s.dir)[1]
+		s.trivet(0, "1 expired", "restore", s.dir, "--yes", "--at=after:"+flush, "--until=latest", "--queue=c", "--queue=new", "--queue=n")
+		s.do("LLEN c:3 => 1", "LLEN c => 0", "LRANGE new 0 -1 => a b c")
+	}
 	s.trivet(1, "has a flush", append(restore, "latest")...)
 	s.trivet(2, "must be later", append(restore, "1h ago")...)
 }

@@ -13,15 +13,18 @@ import (
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 )
 
-// A Moment is the start of a second, or just before an event. The zero value is the newest that an archive has.
+// A Moment is the start of a second, or just before or after an event. The zero value is the newest that an archive has.
 type Moment struct {
 	second int64
 	event  *Event
+	after  bool // the event, whose Offset is then inside it
 }
 
 // String has the zone, and may have users' text.
 func (m Moment) String() string {
 	switch {
+	case m.after:
+		return fmt.Sprintf("%s, just after the %s", Zoned(m.event.Time), m.event.Text)
 	case m.event != nil:
 		return fmt.Sprintf("%s, just before the %s", Zoned(m.event.Time), m.event.Text)
 	case m.second != 0:
@@ -33,14 +36,18 @@ func (m Moment) String() string {
 // Zoned formats a time in the local zone, and names that.
 func Zoned(t time.Time) string { return t.Local().Format(time.RFC3339 + " (MST)") }
 
-// Moment reads a time, "10m ago", "before:" with the ID of an event, or "latest".
+// Moment reads a time, "10m ago", "before:" or "after:" with the ID of an event, or "latest".
 func (a *Archive) Moment(ctx context.Context, text string, now time.Time) (Moment, error) {
 	text = strings.ToLower(strings.TrimSpace(text))
-	if id, ok := strings.CutPrefix(text, "before"); ok {
+	id, after := strings.CutPrefix(text, "after")
+	if id, before := strings.CutPrefix(id, "before"); before != after {
 		id = strings.TrimLeft(id, ": ")
 		all, err := a.events(ctx, math.MaxInt, id)
 		if i := slices.IndexFunc(all, func(e Event) bool { return e.ID == id }); i >= 0 {
-			return Moment{event: &all[i]}, nil
+			if after {
+				all[i].Offset++
+			}
+			return Moment{event: &all[i], after: after}, nil
 		}
 		return Moment{}, errors.Join(fmt.Errorf("the archive has no event %q; leave out --at to list them", id), err)
 	}
@@ -57,7 +64,7 @@ func (a *Archive) Moment(ctx context.Context, text string, now time.Time) (Momen
 			return Moment{second: t.Unix()}, nil
 		}
 	}
-	return Moment{}, usage.Errorf(`moment %q: use a time such as %s, "10m ago", before:EVENT or latest`, text, now.Format(time.RFC3339))
+	return Moment{}, usage.Errorf(`moment %q: use a time such as %s, "10m ago", before:EVENT, after:EVENT or latest`, text, now.Format(time.RFC3339))
 }
 
 var units = strings.NewReplacer(" ", "", "seconds", "s", "second", "s", "sec", "s", "minutes", "m", "minute", "m", "min", "m",

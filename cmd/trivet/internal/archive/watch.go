@@ -16,6 +16,8 @@ type Watcher interface {
 	// See is given each command beforehand, and reports whether to call Applied right after its transaction.
 	See(db int, args [][]byte) bool
 	Applied() error
+	// End is called after the last change.
+	End() error
 }
 
 // Watch rebuilds the data of one moment, and calls begin. Then it applies the changes up to another, and returns the time of that.
@@ -40,8 +42,18 @@ func (a *Archive) Watch(ctx context.Context, from, until Moment, workDir string,
 		return end, err
 	}
 	r.reader.Each = func(db int, args [][]byte) { r.awaited = r.watcher.See(db, args) || r.awaited }
-	err = a.replay(ctx, r, until)
+	if err = a.replay(ctx, r, until); err == nil {
+		err = r.watcher.End()
+	}
 	return r.data.Time(), err
+}
+
+// Inclusive returns the moment at the end of the same second.
+func (m Moment) Inclusive(a *Archive) Moment {
+	if next := (Moment{second: m.second + 1}); m.second != 0 && len(a.basesFor(next)) > 0 {
+		return next
+	}
+	return m
 }
 
 func (m Moment) time() time.Time {
