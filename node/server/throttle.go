@@ -199,7 +199,7 @@ func (p *pipeline) proposeAll(g *fsm.Group) error {
 	}
 	replies = p.turn.accept(g, replies)
 	for i := range min(len(replies), g.Len()) {
-		if at := p.done() + i; replies[i].Kind == resp.Error && fsm.AtLimit(replies[i]) {
+		if at := p.done() + i; replies[i].Kind == resp.Error && fsm.AtLimit(replies[i]) || p.abandoned(replies[i:]) {
 			t.Overran(p.identify()[at], time.Since(began))
 		} else if !t.Idle() && t.Watches(s.writes.rows[at].Name) {
 			t.Succeeded(p.identify()[at])
@@ -216,7 +216,7 @@ func (p *pipeline) proposeSuspect() (err error) {
 		one := p.rest.Until(1)
 		replies, index, err = s.propose(s.who.db, one, s.writes.lua)
 		replies = p.turn.accept(one, replies)
-		return slices.ContainsFunc(replies, fsm.AtLimit), len(replies) > 0
+		return slices.ContainsFunc(replies, fsm.AtLimit) || p.abandoned(replies), len(replies) > 0
 	})
 	if !ran {
 		p.refused++
@@ -225,6 +225,14 @@ func (p *pipeline) proposeSuspect() (err error) {
 		p.add(replies, index)
 	}
 	return err
+}
+
+// abandoned reports whether a lone script has taken many jobs for a client that has timed out. They return, so a
+// scheduler would hold up the cluster with them again and again.
+func (p *pipeline) abandoned(replies []resp.Value) bool {
+	const manyJobs = 16 << 20 // bytes
+	w := &p.s.writes
+	return w.lua && len(w.rows) == 1 && len(w.pops) == 1 && len(replies) == 1 && budget.Size(&replies[0]) >= manyJobs && p.s.out.ClientLeft()
 }
 
 // add takes the replies to the next commands. The state keeps them too, so they are not appended to.
