@@ -33,8 +33,9 @@ const (
 // Configure applies the cluster's settings. The node calls it when an entry has changed
 // them or a state was restored. It must not block.
 func (s *Server) Configure(settings *fsm.Settings) {
-	s.settings.Store(settings)
-	s.throttle.Reset() // a limit may have been raised
+	if old := s.settings.Swap(settings); old != nil && requestLimits(old) != requestLimits(settings) {
+		s.throttle.Reset()
+	}
 	normal, messages := settings.BufferLimits(maxReplies, maxUnsent)
 	s.limits.replies.Store(int64(min(normal, 1<<62)))
 	s.limits.messages.Store(int64(min(messages, 1<<62)))
@@ -43,6 +44,14 @@ func (s *Server) Configure(settings *fsm.Settings) {
 	s.limits.slowerThan.Store(settings.Int("slowlog-log-slower-than", defaultSlowerThan))
 	s.limits.slowMaxLen.Store(min(settings.Int("slowlog-max-len", defaultSlowMaxLen), fsm.MaxSlow))
 	s.limits.latency.Store(settings.Int("latency-monitor-threshold", 0))
+}
+
+// requestLimits returns the settings that can let a throttled request succeed. Others change all the time, as that of an archive.
+func requestLimits(settings *fsm.Settings) (values [3]string) {
+	for i, name := range [...]string{"work-limit", "work-memory", "node-memory"} {
+		values[i], _ = settings.Get(name)
+	}
+	return values
 }
 
 // maxClients is how many connections there may be.

@@ -205,7 +205,7 @@ groups:
           description: Eviction has not freed enough, and backups may be cancelled. Drain queues, delete keys, or give every node more memory.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetheaphigh
       - alert: TrivetRequestsAtLimit
-        expr: max by (namespace, job) (increase(trivet_commands_ended_total[10m])) > 0
+        expr: max by (namespace, job) (increase(trivet_commands_ended_total[10m]) > 0 or increase(trivet_throttled_requests_total[10m]) > 0)
         for: 15m
         labels: {severity: warning}
         annotations:
