@@ -92,7 +92,7 @@ func (kombuBindings) shownBy(c *client, key string) (all []entry, _ error) {
 
 func (kombuBindings) guess(text string) []entry {
 	names := []string{text}
-	for _, separator := range kombuSeparators {
+	for _, separator := range append([]string{".", "_", "-"}, kombuSeparators...) {
 		if name, ok := strings.CutSuffix(text[:max(len(text)-1, 0)], separator); ok { // before a priority
 			names = append(names, name)
 		}

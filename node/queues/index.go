@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -156,16 +157,39 @@ func (v *visit) family(of entry) int {
 	if known {
 		return n
 	}
+	var last entry
 	for e := range v.from(entry{library: of.library, db: of.db, name: of.namespace}) {
 		if n == 2 || e.library != of.library || e.db != of.db || !strings.HasPrefix(e.name, of.namespace) {
 			break
 		}
 		if e.namespace == of.namespace && !e.isAll() && v.exists(e) {
-			n++
+			n, last = n+1, e
 		}
+	}
+	if n == 1 && v.sharesWithUnlisted(last) {
+		n++
 	}
 	v.siblings[id] = n
 	return n
+}
+
+// sharesWithUnlisted looks at both ends of the shared sets for a job of another queue. Sidekiq lists a queue only once a job waits in it.
+func (v *visit) sharesWithUnlisted(e entry) bool {
+	const sample = 20
+	if e.library.queueOf == nil {
+		return false
+	}
+	shared, failure := e.library.shared(e.namespace), v.c.failure
+	defer func() { v.c.failure = failure }() // the jobs may be too large, or hidden
+	for _, s := range slices.Concat(shared[Delayed], shared[Failed]) {
+		for _, first := range []int{0, -sample} {
+			jobs, _ := v.c.texts("ZRANGE", s.key, first, first+sample-1)
+			if slices.ContainsFunc(jobs, func(job string) bool { return cmp.Or(e.library.queueOf(job), e.local()) != e.local() }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // add adds a queue if there is one, and reports whether there is.

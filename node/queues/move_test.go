@@ -53,6 +53,8 @@ func testSharedSets(s server) {
 	for i, queue := range []string{"billing", "default", "billing", "default"} {
 		s.do("ZADD", "schedule", i, fmt.Sprintf(`{"class":"Pay","args":[],"jid":"j%d","queue":%q}`, i, queue))
 	}
+	names, _ := s.list()
+	s.same(names, []string{"sidekiq *", "sidekiq default"})
 	_, err := s.queue("default").Plan(s.Context(), s.conn, queues.Request{Action: queues.Delete, State: queues.Delayed, IDs: []string{"j0"}})
 	s.fails(err, queues.ErrNotFound, "does not belong to default")
 	r := all(queues.RunNow, queues.Delayed)
