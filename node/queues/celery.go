@@ -76,12 +76,16 @@ func celeryQueue(e entry) Queue {
 // another. The namespace is the transport option global_keyprefix.
 type kombuBindings struct{}
 
-var kombuSigns = []pattern{glob("set", "*"+bindingPrefix+"*")}
+var kombuSigns = []pattern{glob("set", "*"+bindingPrefix+"*"), glob("list", "*"+kombuSeparator+"*")}
 
 func (kombuBindings) signs() []pattern { return kombuSigns }
 
 func (kombuBindings) shownBy(c *client, key string) (all []entry, _ error) {
-	namespace, _, _ := strings.Cut(key, bindingPrefix)
+	namespace, _, binds := strings.Cut(key, bindingPrefix)
+	if !binds {
+		name, _, _ := strings.Cut(key, kombuSeparator)
+		return named(name), nil
+	}
 	err := c.members(key, func(binding string) {
 		if name, separator, ok := parseBinding(binding); ok && !strings.HasSuffix(name, ".pidbox") && !strings.HasPrefix(name, "celeryev.") {
 			all = append(all, entry{name: namespace + name, layout: &layout{namespace, separator, key, binding}})
@@ -102,9 +106,24 @@ func (kombuBindings) guess(text string) []entry {
 
 func (kombuBindings) exists(c *client, e entry) (bool, error) {
 	if e.exchange == "" {
-		return c.isMember(usualBinding(e))
+		if found, err := c.isMember(usualBinding(e)); found || err != nil {
+			return found, err
+		}
+	} else if found, err := c.isMember(e.exchange, e.binding); found || err != nil {
+		return found, err
 	}
-	return c.isMember(e.exchange, e.binding)
+	if strings.HasSuffix(e.name, ".pidbox") {
+		return false, nil
+	}
+	lists := []any{"EXISTS"} // Celery does not renew a binding that was flushed
+	for priority := 1; priority <= 9; priority++ {
+		lists = append(lists, e.name+kombuSeparator+strconv.Itoa(priority))
+	}
+	n, err := c.integer(lists...)
+	if replied(err) { // the user may lack those keys, or Redis Cluster has them apart
+		err = nil
+	}
+	return n > 0, err
 }
 
 // parseBinding splits a routing key, a pattern and a queue's name. Kombu cannot read a binding
@@ -165,6 +184,9 @@ func checkUnbound(c *client, q *Queue) error {
 
 func prepareCelery(p *restorePass, q *queueRestore) error {
 	set, member := usualBinding(q.entry)
+	if had, err := p.then.isMember(set, member); !had && q.exchange == "" { // the name may have a prefix
+		return err
+	}
 	_, err := p.now.call("SADD", cmp.Or(q.exchange, set), cmp.Or(q.binding, member))
 	return err
 }

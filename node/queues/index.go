@@ -194,7 +194,7 @@ func (v *visit) sharesWithUnlisted(e entry) bool {
 
 // add adds a queue if there is one, and reports whether there is.
 func (v *visit) add(e entry) bool {
-	if old, found := v.entries.Get(e); found && *old.layout == *e.layout {
+	if old, found := v.entries.Get(e); found && (*old.layout == *e.layout || old.exchange != "" && e.exchange == "") {
 		return true
 	}
 	v.c.db = e.db

@@ -137,6 +137,8 @@ func (r *Restore) findNamed(f *Finder, then *client, name string) (*queueRestore
 			then.db = r.DB
 			if dead, _ := then.has("list", name+deadSuffix); dead {
 				q = leases.make(r.DB, name)
+			} else if r.Library == "" && then.libraryOfFirst(&q) == celery { // its binding was flushed
+				q = celery.make(r.DB, name)
 			}
 		}
 		return &queueRestore{Queue: q}, err

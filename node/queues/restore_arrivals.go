@@ -78,7 +78,7 @@ func (a *Arrivals) watch(p *restorePass, q *queueRestore) (err error) {
 	for _, state := range []State{Waiting, Delayed, Running, Failed} {
 		sources, err := q.sources(a.then, state)
 		for _, s := range sources {
-			if s.key != "" && (state == Waiting || state == Delayed && q.library != leases) {
+			if s.key != "" && s.part != ofAllQueues && (state == Waiting || state == Delayed && q.library != leases) {
 				a.targets[s.key] = append(a.targets[s.key], &arrivalTarget{q, state})
 			}
 			if err == nil && q.library.ids {
@@ -136,6 +136,11 @@ func textsOfBytes(args [][]byte) []string {
 
 // push takes the elements of a command, which have so many words each.
 func (a *Arrivals) push(head, elements [][]byte, words int) {
+	for _, name := range a.doubtful { // Celery does not renew a binding that was flushed
+		if base, _, _ := bytes.Cut(head[1], []byte(kombuSeparator)); string(base) == name && a.restore.Library == "" && celery.format.matches(string(elements[0])) {
+			a.restore.later[name], a.Learned = entry{celery, a.then.db, name, usualLayout}, true
+		}
+	}
 	for _, target := range a.targets[string(head[1])] {
 		for element := range slices.Chunk(elements, words) {
 			a.pending = append(a.pending, arrival{target, textsOfBytes(slices.Concat(head, element))})
@@ -178,9 +183,14 @@ func (a *Arrivals) End() error {
 	r := a.restore
 	var f Finder
 	for _, name := range a.doubtful {
+		guess, guessed := r.later[name]
+		delete(r.later, name)
 		q, err := r.findNamed(&f, a.then, name)
 		if err != nil {
 			return err
+		}
+		if guessed {
+			r.later[name] = guess
 		}
 		if q.unknown == nil && q.library != &plainList {
 			r.later[name], a.Learned = q.entry, true

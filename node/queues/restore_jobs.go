@@ -17,6 +17,8 @@ type restorer struct {
 	prepare func(p *restorePass, q *queueRestore) error
 	// more returns waiting jobs that the queue's places lack.
 	more func(c *client, q *Queue) (place, error)
+	// foreign reports whether a job in one of those that is named ofAllQueues is another queue's.
+	foreign func(then *client, q *Queue, id string) (bool, error)
 	// put returns the commands that list a job, or none if it is another queue's.
 	put func(p *restorePass, q *queueRestore, j oldJob) (decision, error)
 
@@ -30,6 +32,8 @@ type restorer struct {
 	// prefix begins only keys of the queue. Those that are not a job's are left out of a database's restore.
 	prefix func(q *Queue) string
 }
+
+const ofAllQueues = "\x00all"
 
 // An oldJob is an element of the earlier state.
 type oldJob struct {
@@ -148,7 +152,7 @@ func (q *queueRestore) restore(p *restorePass, state State) error {
 	}
 	sources, err := q.sources(p.then, state)
 	for i := 0; i < len(sources) && err == nil; i++ {
-		if q.shared[state] == nil && !q.plain() {
+		if q.shared[state] == nil && !q.plain() && sources[i].part != ofAllQueues {
 			p.handle(sources[i].key)
 		}
 		err = eachPage(p.then, sources[i], func(page []element) error {
@@ -207,6 +211,12 @@ type storedJob struct {
 
 func (q *queueRestore) addStored(p *restorePass, old oldJob) error {
 	j := storedJob{oldJob: old}
+	if foreign := q.library.restorer.foreign; foreign != nil && j.from.part == ofAllQueues {
+		if other, err := foreign(p.then, &q.Queue, j.text); other || err != nil {
+			return err
+		}
+		p.handle(j.from.key, j.text)
+	}
 	j.text = q.idIn(p.then, j.state, j.element)
 	value, err := p.then.text(q.readStamp(j.text)...)
 	j.stamp = q.stampOf(value)

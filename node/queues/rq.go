@@ -211,41 +211,6 @@ func rqSchedulers(c *client) (all []Scheduler, _ error) {
 	return all, err
 }
 
-var rqRestorer = &restorer{
-	stampField: "created_at",
-	keys: func(_ *Queue, id string) []string {
-		return []string{"rq:job:" + id, "rq:job:" + id + ":dependents", "rq:job::" + id + ":dependencies", "rq:results:" + id}
-	},
-	put: func(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
-		commands := [][]any{{"SADD", "rq:queues", q.Key}, {"ZREM", "rq:finished:" + q.Name, j.text}, {"ZREM", "rq:canceled:" + q.Name, j.text}}
-		if j.state == Running {
-			j.from.key, j.holder = q.Key, fromFront
-			commands = append(commands, []any{"HSET", "rq:job:" + j.text, "status", "queued"})
-		}
-		d, err := doing(append(commands, j.back())...)
-		if j.state == Deferred && !p.writes {
-			d.gone, err = endedDependencies(p, j.text)
-		}
-		return d, err
-	},
-}
-
-// endedDependencies returns those that a job waited for then, unless one is left whose end will start it.
-func endedDependencies(p *restorePass, id string) (ended []string, _ error) {
-	all, err := p.then.texts("SMEMBERS", "rq:job::"+id+":dependencies")
-	for _, other := range all {
-		was, thenErr := p.then.text("HGET", "rq:job:"+other, "status")
-		is, nowErr := p.now.text("HGET", "rq:job:"+other, "status")
-		if err := cmp.Or(thenErr, nowErr); err != nil || is != "" && is != "finished" {
-			return nil, err
-		}
-		if was != "" && was != "finished" {
-			ended = append(ended, "rq:job:"+other)
-		}
-	}
-	return ended, err
-}
-
 // rqRepeats reports whether an ID may wait once more, so that a deletion has to leave the job's data. To search the list
 // for each job of a large deletion would take too long.
 type rqRepeats func(id string) bool

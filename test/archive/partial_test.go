@@ -218,3 +218,19 @@ func TestPeriod(t *testing.T) {
 	s.trivet(1, "has a flush", append(restore, "latest")...)
 	s.trivet(2, "must be later", append(restore, "1h ago")...)
 }
+
+// RQ keeps jobs behind a rate limit apart from their queue, and Celery does not renew a binding after a flush.
+func TestJobsOutsideTheQueueComeBack(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	const limited = " created_at 1 rate_limit_key k rate_limit_concurrency 1 origin "
+	s.do("SADD rq:queues rq:queue:a", "SADD rq:rl-keys k", "RPUSH rq:queue:a 1", "ZADD rq:rl:k:rate_limited 2 2 3 3",
+		"HSET rq:job:1"+limited+"a", "HSET rq:job:2"+limited+"a", "HSET rq:job:3"+limited+"b", "LPUSH c x", "LPUSH c\x06\x163 y")
+	s.trivet(0, `celery +c +2`, "queues")
+	file := s.backup()
+	s.do("FLUSHALL")
+	s.trivet(0, "added", "restore", file, "--queue", "a", "--queue", "c", "--yes")
+	s.do("ZRANGE rq:rl:k:rate_limited 0 -1 => 2", "ZRANGE rq:rl:k:allowed 0 -1 => 1", "HGET rq:rl:k concurrency => 1", "LLEN c\x06\x163 => 1")
+	s.trivet(0, "added", "restore", file, "--db", "0", "--yes")
+	s.do("ZRANGE rq:rl:k:rate_limited 0 -1 => 2 3")
+}
