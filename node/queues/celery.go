@@ -120,7 +120,7 @@ func (kombuBindings) exists(c *client, e entry) (bool, error) {
 		lists = append(lists, e.name+kombuSeparator+strconv.Itoa(priority))
 	}
 	n, err := c.integer(lists...)
-	if replied(err) { // the user may lack those keys, or Redis Cluster has them apart
+	if !failed(err) { // the user may lack those keys, or Redis Cluster has them apart
 		err = nil
 	}
 	return n > 0, err
