@@ -34,6 +34,11 @@ func celeryOutcome(c *client, e element) (*Job, error) {
 	if m.Args != nil {
 		j.Data = asJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})
 	}
+	if wasRetried(stored) {
+		j.State, j.unlisted, j.FailedAt = Failed, true, isoTime(m.Done)
+		j.Error = "retried, with no result since: it is running, stores none, or was dropped. Before that: " + celeryException(string(m.Result))
+		return j, nil
+	}
 	switch j.State {
 	case Completed:
 		j.Result, j.FinishedAt = m.Result, isoTime(m.Done)
@@ -43,6 +48,11 @@ func celeryOutcome(c *client, e element) (*Job, error) {
 		j.Error, j.FailedAt = cmp.Or(pythonError(m.Traceback), celeryException(string(m.Result))), isoTime(m.Done)
 	}
 	return j, nil
+}
+
+// wasRetried reports whether a result is what lua/celery.lua has left of a failure.
+func wasRetried(result string) bool {
+	return jsonString(result, "status") == "PENDING" && jsonString(result, "result", "exc_type") != ""
 }
 
 // celeryException describes a failure that has no traceback, such as that of a lost worker.
@@ -157,12 +167,18 @@ func celeryResultAt(q *Queue, e element) []string {
 // celeryRetries is the review of Celery tasks that are to be retried.
 type celeryRetries struct {
 	all        bool // the tasks are not named
+	again      bool // one of them was retried before
 	unprefixed bool // one of their results has no prefix
 }
 
 // admit refuses a task that may be another queue's, since the wrong worker would drop it. A result does not name its exchange.
 func (r *celeryRetries) admit(c *client, batch []element) ([]element, error) {
 	for _, e := range batch {
+		if wasRetried(e.text) {
+			if err := r.admitAgain(c, e.id); err != nil {
+				return nil, err
+			}
+		}
 		r.unprefixed = r.unprefixed || c.queue.places[Failed][e.after.source].results.prefix == "celery-task-meta-"
 		if key := jsonString(e.text, "queue"); key != c.queue.local() && c.queue.receives(key) && c.otherReceives(key) {
 			return nil, errorf(ErrUnsupported, "task %s may have run in another queue that the routing key %s leads to; send it again with Celery, and retry the others by their IDs",
@@ -170,6 +186,22 @@ func (r *celeryRetries) admit(c *client, batch []element) ([]element, error) {
 		}
 	}
 	return batch, nil
+}
+
+// admitAgain refuses a task whose last retry is still there.
+func (r *celeryRetries) admitAgain(c *client, id string) error {
+	q := c.queue
+	r.again = true
+	for _, s := range []State{Waiting, Running} {
+		p := q.shared[s]
+		if p == nil {
+			p = q.places[s]
+		}
+		if missing, err := q.selectNamed(c, s, p, []string{id}, func(element) {}); err != nil || len(missing) == 0 {
+			return cmp.Or(err, errorf(ErrNotFound, "task %s was retried already, and is %s", printable(id), s))
+		}
+	}
+	return nil
 }
 
 func (r *celeryRetries) conclude(c *client, p *Plan) error {
@@ -181,8 +213,11 @@ func (r *celeryRetries) conclude(c *client, p *Plan) error {
 	} else if other != "" {
 		p.warn("This goes to database %d, but the result may also be one of %s. The wrong worker drops a task.", c.queue.DB, other)
 	}
+	if r.again {
+		p.warn("This includes a task that was retried before and has no result since, so it may be running or done.")
+	}
 	p.warn("A task runs again alone: Celery does not store its chain, chord, callbacks or options.")
-	p.warn("It gets its arguments as the failed run left them, in JSON: workers drop it unless their accept_content has json.")
+	p.warn("It gets its arguments as the failed run left them, in JSON: workers drop it unless their accept_content has json and they can decode each __value__. You can then retry it again by its ID.")
 	return nil
 }
 

@@ -3,6 +3,7 @@ package queues
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -100,6 +101,8 @@ func (c *client) libraryOfFirst(q *Queue) *library {
 	return nil
 }
 
+var reservedKey = regexp.MustCompile(`unacked(_index|_mutex)?$|_kombu\.binding\.|queues:.+:(notify|delayed|reserved)$`)
+
 // A move is the review of jobs that go to another queue, whose workers drop what they cannot read.
 type move struct {
 	from, to *Queue
@@ -150,6 +153,8 @@ func checkDestination(c *client, q, to *Queue) error {
 		return errorf(ErrInvalid, "%s stands for all queues of %s; name one of them", All, to.Library)
 	case to.Key == q.Key:
 		return errorf(ErrInvalid, "the jobs are in %s already; name another queue", printable(to.Name))
+	case reservedKey.MatchString(to.Key):
+		return errorf(ErrInvalid, "%s is a key that Celery or Laravel needs for itself; name a queue", printable(to.Key))
 	case !to.Whole():
 		return to.keptApart()
 	case to.ReadOnly != "":

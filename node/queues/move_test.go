@@ -115,8 +115,11 @@ func testPrefixedCelery(s server) {
 		s.equal(s.run("LINDEX app:slow 0"), task)
 
 		s.run("LPUSH unbound "+task, "LPUSH unbound\x06\x163 "+task)
-		_, err := s.move("unbound", "parked", 0)
-		s.fails(err, queues.ErrUnsupported, "1 job in lists of other priorities")
+		for _, key := range []string{"unacked", "app:unacked_index", "_kombu.binding.x", "queues:a:notify"} {
+			_, err := s.move("unbound", key, 0)
+			s.fails(err, queues.ErrInvalid, "needs for itself")
+		}
+		s.mustMove("unbound", "app:slow", 0, 2)
 	}
 }
 

@@ -45,6 +45,14 @@ func testResults(s server) {
 		_, err = s.queue("any").Plan(s.Context(), s.conn, all(queues.Retry, queues.Failed))
 		s.fails(err, nil, refusal)
 	}
+	s.run(`SET celery-task-meta-2 {"status":"FAILURE","result":{"exc_type":"E"},"name":"t","args":[],"kwargs":{},"queue":"b"}`)
+	for range 2 { // the worker drops it
+		named := queues.Request{Action: queues.Retry, State: queues.Failed, IDs: []string{"2"}}
+		s.act("b", named, 1)
+		_, err = s.queue("b").Plan(s.Context(), s.conn, named)
+		s.fails(err, nil, "retried already")
+		s.run("DEL b")
+	}
 	s.run("SADD shop__kombu.binding.b b::b", `SET celery-task-meta-1 {"status":"FAILURE","name":"t","args":[],"kwargs":{},"queue":"b"}`)
 	_, err = s.queue("b").Plan(s.Context(), s.conn, all(queues.Retry, queues.Failed))
 	s.fails(err, nil, "may also be those of shop_b")
