@@ -25,6 +25,8 @@ import (
 // alone is a node without a cluster: one state behind a lock. The fields under
 // "set by tests" say what else may happen to a node; they are set under the lock.
 type alone struct {
+	logFull bool // for large writes
+
 	afterRead func() // called before Read returns; may be nil
 	mu        sync.Mutex
 	state     *fsm.State
@@ -95,6 +97,8 @@ func (a *alone) Write(ctx context.Context, db int, g *fsm.Group) ([]resp.Value, 
 		return nil, 0, ErrNoLeader
 	case a.unknown:
 		return nil, 0, ErrUnknown
+	case a.logFull && g.Size() > surelyFits:
+		return nil, 0, ErrFull
 	case a.tooLarge.Load() && g.Size() > surelyFits:
 		v := spec.ErrorID("large-memory").Reply(1)
 		if g.Atomic {

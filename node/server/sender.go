@@ -25,6 +25,7 @@ type sender struct {
 	signed   bool // the group or transaction at hand has a sign
 	enqueued int  // jobs that may have been a worker's
 	entered  bool // is counted in workerHosts
+	beats    bool // stores Sidekiq's copies of running jobs, which are no results
 	sidekiq  sidekiqRequeue
 	advanced int // bytes of requests that were sent with fsm.Group.Starts
 }
@@ -75,7 +76,9 @@ func (c *sender) note(r *row, args [][]byte) {
 	} else if r.takes {
 		c.takes()
 	}
-	c.notePool(storedKey(r, args), args)
+	key := storedKey(r, args)
+	c.notePool(key, args)
+	c.beats = c.beats || r.Group == spec.Hash && (ends(key, ":work") || ends(key, ":workers"))
 	c.signed = c.signed || c.signs(r, args)
 	if c.sidekiq.steps > 0 || removesMembers(r) {
 		c.sidekiq.note(r, args)

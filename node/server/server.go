@@ -131,10 +131,13 @@ type Server struct {
 	info        *info.Reporter
 	history     stats.Recorder
 	flows       stats.Flows
-	latency     stats.Latency
-	slowLog     stats.SlowLog
-	aclLog      stats.ACLLog
-	monitors    monitors
+
+	awaitingSpace atomic.Int64 // writes
+
+	latency  stats.Latency
+	slowLog  stats.SlowLog
+	aclLog   stats.ACLLog
+	monitors monitors
 }
 
 // New returns a server. It serves nothing before Serve is called.

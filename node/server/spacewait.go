@@ -19,6 +19,10 @@ const (
 	loanWait = time.Second
 	// maxSpaceWait is how long others than workers wait for the disks, and the longest pause between two attempts.
 	maxSpaceWait = 20 * time.Second
+	// A push whose worker has left goes on waiting for orphanWait, unless more than maxOrphans writes wait. A client that
+	// keeps trying leaves one behind each time.
+	orphanWait = 10 * time.Minute
+	maxOrphans = 256
 	// spacePoll is how often a held write looks at this node's state. That costs no log entry.
 	spacePoll = 50 * time.Millisecond
 	// maxJobWrite is the bytes of a write with one job of the largest size.
@@ -74,6 +78,15 @@ func tooLargeNow(v resp.Value) bool {
 	return spec.ErrorID("large-memory").Matches(v)
 }
 
+// noSpaceFor returns what the state would reply to a group that is too large for the disks, so that a worker's waits likewise.
+func noSpaceFor(g *fsm.Group) []resp.Value {
+	v := errFull
+	if g.Atomic {
+		v.Str = fsm.ExecAbort + v.Str
+	}
+	return slices.Repeat([]resp.Value{v}, g.Len())
+}
+
 // remindOfWait logs now and then that a worker has waited long.
 func (s *session) remindOfWait(bytes int, waited time.Duration) {
 	if waited >= maxSpaceWait && s.srv.heldWrites.remind() {
@@ -123,11 +136,14 @@ func (w *spaceWait) await(s *session, h heldWrite) (again bool, err error) {
 		return false, nil
 	}
 	due := w.nextAttempt(s, h, full && first)
+	s.srv.awaitingSpace.Add(1)
+	defer s.srv.awaitingSpace.Add(-1)
 	for began := time.Now().Add(-w.waited); ; w.waited = time.Since(began) {
 		paused, _ := s.srv.pause.left() // a cutover must find no write behind its pause
 		late := w.waited >= maxSpaceWait
 		if h.patient {
 			s.remindOfWait(h.bytes, w.waited)
+			late = late && (w.waited >= orphanWait || s.srv.awaitingSpace.Load() > maxOrphans)
 		}
 		switch {
 		case paused == "none" && due():
@@ -186,7 +202,7 @@ func (tx *transaction) propose(s *session, db int, group *fsm.Group) (replies []
 	var wait spaceWait
 	pushes := !isListResult(tx.queue) && slices.ContainsFunc(tx.queue, func(q queued) bool { return mayPush(q.row) })
 	if group.Size() >= minResult && s.sender.works() {
-		s.srv.popGate.results.noteStore(group.Size(), !pushes)
+		s.srv.popGate.results.noteStore(group.Size(), !pushes && !s.sender.beats)
 	}
 	for again := true; again; wait.mark(group) {
 		replies, index, err = tx.proposeOnce(s, db, group)

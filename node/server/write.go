@@ -157,7 +157,7 @@ func (s *session) submit() error {
 	s.gauges.args.Store(int64(group.Size()))
 	if size := group.Size() / group.Len(); size >= minResult && s.sender.besideWorker() {
 		if pushes := slices.ContainsFunc(w.rows, mayPush); s.sender.works() || !w.caches && !pushes {
-			s.srv.popGate.results.noteStore(size, !pushes)
+			s.srv.popGate.results.noteStore(size, !pushes && !s.sender.beats)
 		}
 	}
 	s.holdPushes()
@@ -257,5 +257,9 @@ func (s *session) propose(db int, group *fsm.Group, lua bool) ([]resp.Value, uin
 	if s.simple {
 		return s.writeSimple(db, group)
 	}
-	return s.srv.opts.Backend.Write(s.ctx, db, group)
+	replies, index, err := s.srv.opts.Backend.Write(s.ctx, db, group)
+	if err != nil && errors.Is(err, ErrFull) && group.Size() > surelyFits && s.sender.works() && s.sender.canBorrow() {
+		return noSpaceFor(group), 0, nil
+	}
+	return replies, index, err
 }

@@ -114,7 +114,11 @@ func (s *Shortage) Hold(g Gauges) (h Hold) {
 		if r := Resource(i); base != 0 && g.Has(level.PinnedGrowth) {
 			room, grown := r.room(g, base, true), g.Used(r)-base
 			h.Excess += max(grown-part(room, takeShare), 0)
-			h.Stops, h.Indebted = h.Stops || grown > part(room, stopShare), s.debt >= 0
+			var returned int64 // by workers that were stopped. Only pops can free that.
+			if r == DiskSpace {
+				returned = max(s.debt-part(room, firstLoanShare), 0)
+			}
+			h.Stops, h.Indebted = h.Stops || grown-returned > part(room, stopShare), s.debt >= 0
 			if r == DiskSpace {
 				h.DiskFull, h.DiskGrown, h.DiskLeft = true, grown, part(room, finishShare)-grown
 			}
