@@ -118,7 +118,7 @@ func TestJobCommands(t *testing.T) {
 		{"queues", ok, " paused"},
 		{"resume bull:mail --yes", ok, "resumed bull:mail"},
 		{"purge bull:mail --yes", ok, "deleted 3 waiting jobs of bull:mail"},
-		{"move reports reprots --library list", failed, "No queue is called reprots; did you mean reports? Move 2 waiting jobs"},
+		{"move reports reprots --library list", failed, "No queue is called reprots, so no worker may be reading it; did you mean reports? Move 2 waiting jobs"},
 		{"move reports archive --library list --yes --count 0", ok, "moved 2 jobs from reports to archive"},
 		{"move archive archive", failed, "already"},
 		{"move archive bull:mail:meta", failed, "bull:mail:meta is a hash"},

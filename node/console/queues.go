@@ -119,7 +119,11 @@ func (c *Console) findQueue(r *http.Request, cl *client) (queues.Queue, error) {
 	case params.Get("id") != "":
 		return finder.ByID(ctx, do, params.Get("id"))
 	case params.Get("key") != "":
-		return finder.Of(ctx, do, db, params.Get("key"))
+		q, err := finder.Of(ctx, do, db, params.Get("key"))
+		if library := params.Get("library"); library != "" && library != q.Library {
+			return finder.Lookup(ctx, do, db, library, params.Get("key"))
+		}
+		return q, err
 	case params.Has("name"):
 		return finder.Lookup(ctx, do, db, params.Get("library"), params.Get("name"))
 	}

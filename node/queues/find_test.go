@@ -38,6 +38,10 @@ func testLookup(s server) {
 		_, err := finder.Lookup(s.Context(), s.conn.Do, 0, c.library, c.name)
 		s.fails(err, c.kind, c.text)
 	}
+	s.run("SADD rq:queues rq:queue:other")
+	_, err := finder.Of(s.Context(), s.conn.Do, 0, "other")
+	s.fails(err, queues.ErrInvalid, "ambiguous")
+	s.run("DEL rq:queues")
 	q, err := finder.Lookup(s.Context(), s.conn.Do, 0, "celery", "fast")
 	s.check(err)
 	_, err = q.Page(s.Context(), s.conn, queues.Query{State: queues.Delayed})

@@ -57,13 +57,11 @@ func (f *Finder) one(ctx context.Context, do Do, ask question, find func(c *clie
 // queue's is a plain list or stream, which may be empty. The key may also be a queue's name.
 func (f *Finder) Of(ctx context.Context, do Do, db int, key string) (Queue, error) {
 	return f.one(ctx, do, about(db, key), func(c *client, known []Queue) (Queue, error) {
-		for _, same := range []func(q Queue) bool{
-			func(q Queue) bool { return q.DB == db && q.Key == key },
-			func(q Queue) bool { return q.DB == db && q.Name == key },
-		} {
-			if i := slices.IndexFunc(known, same); i >= 0 {
-				return known[i], nil
-			}
+		if i := slices.IndexFunc(known, func(q Queue) bool { return q.DB == db && q.Key == key }); i >= 0 {
+			return known[i], nil
+		}
+		if found := matching(known, db, "", key); len(found) > 0 {
+			return only(found, key)
 		}
 		q, _, err := c.unlisted(known, db, key)
 		return q, err

@@ -208,7 +208,10 @@ func (m *move) admit(_ *client, batch []element) ([]element, error) {
 func (m *move) conclude(_ *client, p *Plan) error {
 	p.Creates, p.Unrecognized = m.creates, m.unrecognized
 	if served := m.to.Workers != nil && *m.to.Workers > 0; m.creates && !served {
-		p.warn("No queue is called %s%s", printable(m.to.Name), cmp.Or(m.to.hint, ", so no worker may be reading it."))
+		p.warn("No queue is called %s, so no worker may be reading it%s", printable(m.to.Name), cmp.Or(m.to.hint, "."))
+		if prefix, _, _ := strings.Cut(m.from.Name, "queues:"); m.from.library == laravel && !strings.HasPrefix(m.to.Name, prefix+"queues:") {
+			p.warn("Laravel's queue of that name is %s.", printable(prefix+"queues:"+m.to.Name))
+		}
 	}
 	if m.unrecognized > 0 {
 		p.warn("trivet does not recognize %s as %s's. Its workers drop jobs that they cannot read.", plural(m.unrecognized, "job"), m.to.Library)

@@ -29,7 +29,7 @@ func testMove(s server) {
 	plan, err := s.move("fast", "sloww", 0)
 	s.check(err)
 	s.equal(plan.Creates, true)
-	s.equal(plan.Warning+" "+plan.Question, "No queue is called sloww; did you mean slow? Move 5 waiting jobs of fast to sloww?")
+	s.equal(plan.Warning+" "+plan.Question, "No queue is called sloww, so no worker may be reading it; did you mean slow? Move 5 waiting jobs of fast to sloww?")
 	plan, err = s.move("fast", "slow", 0)
 	s.check(err)
 	s.equal(plan.Creates, false)
