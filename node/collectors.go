@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strconv"
@@ -119,6 +120,7 @@ func keyspaceCollector(r *replica.Replica) collector {
 type cachedCollector struct {
 	prometheus.Collector
 	replica *replica.Replica
+	log     *slog.Logger
 	latest  task.Latest[[]prometheus.Metric]
 }
 
@@ -133,6 +135,7 @@ func (c *cachedCollector) collect() (all []prometheus.Metric) {
 	ch := make(chan prometheus.Metric)
 	go func() {
 		defer close(ch)
+		defer surviveReading(c.log)
 		c.Collector.Collect(ch)
 	}()
 	for m := range ch {

@@ -212,7 +212,7 @@ func (n *Node) start(l listeners) (err error) {
 	})
 	(&reloader{cfg: &n.cfg, tasks: n.tasks, metrics: n.metrics, front: n.front, gossip: n.gossip, users: n.users, monitor: n.passwords}).start()
 	(&redirector{status: n.status, group: n.group, front: n.front, redirects: n.cfg.OnFollower == Redirect}).start(n.tasks)
-	recordQueues(n.tasks, &n.queueHistory, stateReader{n.replica, n.front, n.catalog, &n.stopping}, n.site.ready)
+	recordQueues(n.tasks, &n.queueHistory, stateReader{n.replica, n.front, n.catalog, &n.stopping}, n.site.ready, n.cfg.Log)
 	if n.cfg.Labels != nil {
 		(&labeler{Labeler: n.cfg.Labels, group: n.group, removed: n.membership.Removed, name: n.cfg.Name, log: n.cfg.Log, failures: n.metrics.labels}).start(n.tasks)
 	}
