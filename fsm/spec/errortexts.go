@@ -14,7 +14,7 @@ var errorTexts = map[ErrorID]string{
 	"work-memory+":     `ERR command ended without effect: it would need more than the … MB of memory that the setting work-memory allows. Ask for less at a time, or give the nodes more memory. To move a queue's due jobs in batches, use "trivet run-now QUEUE --due"; to delete jobs, "trivet delete"`,
 	"reply-size":       "ERR command ended without effect: its reply would be larger than 128 MB",
 	"reply-over-data":  "ERR command ended without effect: its reply would be larger than 128 MB, and than all stored data",
-	"throttled":        "ERR command ended without effect: it was not run, because requests like it keep ending at a limit; try again later",
+	"throttled":        `ERR command ended without effect: it was not run, because requests like it keep ending at a limit; try again later. For a scheduler, use "trivet run-now QUEUE --due"`,
 	"command-fault":    "ERR command ended without effect by a fault of trivet, which the node has logged: please report it",
 	"entry-skipped":    "ERR this request was left out by an operator, since it ended the nodes that applied it",
 	"entry-skipped+":   "ERR this request had no effect: an operator skipped its log entry with --skip-entry",
