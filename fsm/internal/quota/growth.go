@@ -30,7 +30,10 @@ func (r *Growth) Note(g *Gauge, changes []keyspace.Change, neighbour bool) {
 		if now <= before || !changes[i].In(g.Keys) {
 			continue
 		}
-		u, _ := g.Measure(changes[i].Key())
+		u, _ := g.measure(changes[i].Key(), samples)
+		if r.added == 0 && u.Limit.Bytes > 0 && u.Refusal(neighbour).IsError() {
+			u, _ = g.Measure(changes[i].Key())
+		}
 		if refusal := u.Refusal(neighbour); refusal.IsError() {
 			r.added, r.refusal = r.added+now-before, refusal
 		}

@@ -12,8 +12,10 @@ import (
 )
 
 const (
-	// samples is how many jobs give the size of all, where each has a key of its own.
-	samples = 32
+	// samples is how many jobs give the size of all, where each has a key of its own. If that would refuse a job, or is
+	// to be shown, fineSamples do.
+	samples     = 32
+	fineSamples = 1024
 	// maxMatch bounds the steps of comparing a name with a pattern.
 	maxMatch = 8 * settings.MaxQueueName
 )
@@ -34,7 +36,9 @@ type Gauge struct {
 }
 
 // Measure returns the usage of the queue that has a key, and false if that has no limit.
-func (g *Gauge) Measure(key string) (u Usage, limited bool) {
+func (g *Gauge) Measure(key string) (Usage, bool) { return g.measure(key, fineSamples) }
+
+func (g *Gauge) measure(key string, sampled int) (u Usage, limited bool) {
 	q, rule := g.find(key)
 	if rule.Jobs == 0 && rule.Bytes == 0 {
 		return u, false
@@ -42,7 +46,7 @@ func (g *Gauge) Measure(key string) (u Usage, limited bool) {
 	u.Limit, u.Name = rule, q.name
 	for _, key := range q.keys {
 		if o := g.get(key); o != nil {
-			g.add(&u, &q, o)
+			g.add(&u, &q, o, sampled)
 		}
 	}
 	if rule.Bytes > 0 && q.hash != "" {
@@ -106,14 +110,14 @@ func part(o *keyspace.Object, n int) int {
 	return o.Bytes() / o.Length() * n
 }
 
-func (g *Gauge) add(u *Usage, q *queue, o *keyspace.Object) {
+func (g *Gauge) add(u *Usage, q *queue, o *keyspace.Object, sampled int) {
 	var jobs int
 	switch {
 	case o.Kind == keyspace.Stream:
 		jobs = g.unread(o.Value().(*value.Stream))
 	case o.Kind == keyspace.List, o.Kind == keyspace.ZSet && q.sorted:
 		if jobs = o.Length(); q.apart && u.Limit.Bytes > 0 {
-			u.Bytes += g.estimate(o, q.prefix)
+			u.Bytes += g.estimate(o, q.prefix, sampled)
 		}
 	}
 	if jobs > 0 {
@@ -144,14 +148,15 @@ func (g *Gauge) unread(s *value.Stream) int {
 
 // estimate returns the bytes of the jobs whose IDs are in a list or sorted set. The largest sample only stands for
 // itself, or one large job could close the queue.
-func (g *Gauge) estimate(o *keyspace.Object, prefix string) int {
+func (g *Gauge) estimate(o *keyspace.Object, prefix string, sampled int) int {
 	n, sum, largest := o.Length(), 0, 0
 	if o.Bytes() > (n+1)*2*settings.MaxQueueName { // these are no IDs
 		return 0
 	}
-	ids, taken := o.Value(), min(n, samples)
+	ids, taken := o.Value(), min(n, sampled)
 	for i := range taken {
-		at, id := i*(n-1)/max(taken-1, 1), ""
+		from, to := i*n/taken, (i+1)*n/taken
+		at, id := from+int(uint64(i)*0x9e3779b97f4a7c15>>40)%(to-from), "" // even steps could match a pattern in the sizes
 		if list, ok := ids.(*value.List); ok {
 			id = list.At(at)
 		} else {
