@@ -37,6 +37,7 @@ type RestoreCount struct {
 	Present int64
 	Before  int64 // an earlier Restore has added them
 	Expired int64
+	Hollow  int64 // were listed, but had no data any more
 	// Conflicts are left as they are. Examples describes some of them.
 	Conflicts int64
 	Examples  []string
@@ -147,7 +148,7 @@ func (r *Restore) findNamed(f *Finder, then *client, name string) (*queueRestore
 	if r.Library != "" {
 		l = libraryCalled(r.Library)
 	}
-	return &queueRestore{Queue: l.make(r.DB, name), unknown: errorf(ErrNotFound, "no queue was called %s then%s", printable(name), suggest(known, r.DB, name))}, nil
+	return &queueRestore{Queue: l.make(r.DB, name), unknown: errorf(ErrNotFound, "no queue was called %s then (a deletion may have begun earlier)%s", printable(name), suggest(known, r.DB, name))}, nil
 }
 
 func (r *Restore) findMatching(f *Finder, then *client) error {

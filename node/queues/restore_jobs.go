@@ -221,6 +221,9 @@ func (q *queueRestore) addStored(p *restorePass, old oldJob) error {
 	value, err := p.then.text(q.readStamp(j.text)...)
 	j.stamp = q.stampOf(value)
 	identity := fingerprint(j.text, j.stamp)
+	if err == nil && value == "" && (j.state == Waiting || j.state == Delayed) {
+		q.count.Hollow++
+	}
 	if err != nil || value == "" || q.seen[identity] > 0 { // a library may list a job that is gone
 		return err
 	}

@@ -232,5 +232,6 @@ func TestJobsOutsideTheQueueComeBack(t *testing.T) {
 	s.trivet(0, "added", "restore", file, "--queue", "a", "--queue", "c", "--yes")
 	s.do("ZRANGE rq:rl:k:rate_limited 0 -1 => 2", "ZRANGE rq:rl:k:allowed 0 -1 => 1", "HGET rq:rl:k concurrency => 1", "LLEN c\x06\x163 => 1")
 	s.trivet(0, "added", "restore", file, "--db", "0", "--yes")
-	s.do("ZRANGE rq:rl:k:rate_limited 0 -1 => 2 3")
+	s.do("ZRANGE rq:rl:k:rate_limited 0 -1 => 2 3", "DEL rq:job:1")
+	s.trivet(1, "1 without data", "restore", s.backup(), "--queue", "a", "--yes")
 }

@@ -148,9 +148,9 @@ func (r *Restore) pass(ctx context.Context, run restorePass) ([]*queues.RestoreC
 	return run(ctx, s.Conn())
 }
 
-// print returns how much is added, and an error if there are conflicts.
-func (r *Restore) print(counts []*queues.RestoreCount, verb string) (added int64, _ error) {
-	var conflicts int64
+// print returns how much is added, and an error if anything is left out.
+func (r *Restore) print(counts []*queues.RestoreCount, verb string) (added int64, err error) {
+	var conflicts, hollow int64
 	for _, n := range counts {
 		if text := describe(n, verb); text != "" || len(r.Queues) > 0 {
 			fmt.Fprintf(r.Out, "%s: %s\n", display.Escape(cmp.Or(n.Queue, "other keys and their members")), cmp.Or(text, "no jobs"))
@@ -161,12 +161,15 @@ func (r *Restore) print(counts []*queues.RestoreCount, verb string) (added int64
 		for _, some := range n.Added {
 			added += some
 		}
-		conflicts += n.Conflicts
+		conflicts, hollow = conflicts+n.Conflicts, hollow+n.Hollow
+	}
+	if hollow > 0 {
+		err = fmt.Errorf("%d left out because their data had expired or were deleted already; run this again for an earlier moment", hollow)
 	}
 	if conflicts > 0 {
-		return added, fmt.Errorf("%d left out because of conflicts; to get the old value of a key, rename the new one and run this again", conflicts)
+		err = errors.Join(err, fmt.Errorf("%d left out because of conflicts; to get the old value of a key, rename the new one and run this again", conflicts))
 	}
-	return added, nil
+	return added, err
 }
 
 func describe(n *queues.RestoreCount, verb string) string {
@@ -188,6 +191,7 @@ func describe(n *queues.RestoreCount, verb string) string {
 	note(n.Present, "there already")
 	note(n.Before, "gone since an earlier restore (--again adds them once more)")
 	note(n.Expired, "expired since")
+	note(n.Hollow, "without data")
 	note(n.Conflicts, "in conflict")
 	return strings.Join(all, "; ")
 }
