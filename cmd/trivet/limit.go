@@ -69,6 +69,7 @@ func orAny(limit int, text string) string {
 // A limitChange is what the arguments of "trivet limit" ask for.
 type limitChange struct {
 	jobs.Limit
+	name   string // as it was typed
 	size   string
 	remove bool
 }
@@ -87,7 +88,7 @@ func (c *limitChange) parse(cmd *cobra.Command, args []string) error {
 	case sized && !ok || c.Jobs < 0:
 		return errors.New("--jobs takes 0 or more, and --bytes a size such as 500mb")
 	}
-	c.Bytes = int(bytes)
+	c.Bytes, c.name = int(bytes), args[0]
 	c.Pattern = spaces.ReplaceAllStringFunc(args[0], func(s string) string { return strings.Repeat("?", len(s)) })
 	return nil
 }
@@ -126,6 +127,15 @@ func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []jobs.Limi
 	}
 	matches := func(q queues.Queue) bool { return jobs.Covers(c.Limit, q.Name) || jobs.Covers(c.Limit, q.Key) }
 	found, _ := s.List(cmd.Context(), queues.ListQuery{}) // it only serves the warnings
+	if spaces.MatchString(c.name) {
+		typed := jobs.Limit{Pattern: c.name}
+		for _, q := range found.Queues {
+			if matches(q) && !jobs.Covers(typed, q.Name) && !jobs.Covers(typed, q.Key) {
+				return nil, fmt.Errorf("a limit cannot have a space, and %q would also limit %q; use that pattern to limit both", c.Pattern, q.Name)
+			}
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "A limit cannot have a space, so this is %q, where ? matches any character.\n", c.Pattern)
+	}
 	if i := slices.IndexFunc(found.Queues, matches); i < 0 && found.Next == "" {
 		fmt.Fprintf(cmd.ErrOrStderr(), "No queue matches %q yet. Check the name with \"trivet queues\".\n", c.Pattern)
 	} else if i >= 0 && !strings.Contains(c.Pattern, "*") {
