@@ -218,7 +218,7 @@ func (a *Arrivals) addStored(j arrival) error {
 		keys = append(keys, j.prefix+"id", j.prefix+"pc")
 	}
 	for _, key := range keys {
-		commands, err := copyUnless(a.then, key, func(int64) bool { return false }) // the plan counts what has expired
+		commands, err := copyOf(a.then, key, func(int64) bool { return false }) // the plan counts what has expired
 		if err != nil {
 			return err
 		}

@@ -27,6 +27,8 @@ type restorer struct {
 	// stampField tells the job from another with the same ID, after stamp if there is one.
 	stampField string
 	stamp      func(value string) string
+	// ttlField is set in a job that may expire before it has run. If there is such a field, other deadlines are left from an earlier job.
+	ttlField string
 	// rename returns an ID for a job whose own was reused, or "".
 	rename func(then *client, key, id, stamp string) string
 	// prefix begins only keys of the queue. Those that are not a job's are left out of a database's restore.
@@ -229,8 +231,12 @@ func (q *queueRestore) addStored(p *restorePass, old oldJob) error {
 	}
 	q.seen[identity]++
 	keys := q.library.restorer.keys(&q.Queue, j.text)
-	for _, key := range keys {
-		commands, err := copyOf(p.then, key)
+	for i, key := range keys {
+		expired := hasPassed
+		if field := q.library.restorer.ttlField; i == 0 && field != "" && j.state != Completed && j.state != Failed && !p.then.hasField(key, field) {
+			expired = nil
+		}
+		commands, err := copyOf(p.then, key, expired)
 		if j.copies = append(j.copies, commands); err != nil {
 			return err
 		} else if commands != nil {
@@ -292,12 +298,14 @@ func unlist(commands [][]any) (all [][]any) {
 }
 
 // copyOf returns the commands that bring a job's key back, and none if it is missing or has expired. A set keeps newer members.
-func copyOf(then *client, key string) ([][]any, error) { return copyUnless(then, key, hasPassed) }
-
-func copyUnless(then *client, key string, expired func(deadline int64) bool) (commands [][]any, _ error) {
+// If expired is nil, the copy has no deadline.
+func copyOf(then *client, key string, expired func(deadline int64) bool) (commands [][]any, _ error) {
 	deadline, err := then.integer("PEXPIRETIME", key)
-	if err != nil || deadline == -2 || expired(deadline) {
+	if err != nil || deadline == -2 || expired != nil && expired(deadline) {
 		return nil, err
+	}
+	if expired == nil {
+		deadline = 0
 	}
 	if isSet, _ := then.has("set", key); isSet {
 		members, err := then.texts("SMEMBERS", key)

@@ -3,7 +3,7 @@ package queues
 import "cmp"
 
 var rqRestorer = &restorer{
-	stampField: "created_at", more: rqHeld,
+	stampField: "created_at", ttlField: "ttl", more: rqHeld,
 	foreign: func(then *client, q *Queue, id string) (bool, error) {
 		origin, err := then.text("HGET", "rq:job:"+id, "origin")
 		return origin != q.Name, err

@@ -208,12 +208,14 @@ func TestPeriod(t *testing.T) {
 			"LLEN rq:queue:r => 1", "HMGET rq:job:1 created_at status => 1 queued")
 	}
 	s.do("FLUSHDB", "SADD _kombu.binding.c c::c", `LPUSH c:3 {"headers":{"id":"1"}}`, "RPUSH new a", "RPUSHX new b", "LINSERT new AFTER a c", "LPUSHX c x",
-		"SADD rq:queues rq:queue:n", "HSET rq:job:9 created_at 1", "PEXPIRE rq:job:9 1000", "RPUSH rq:queue:n 9", "DEL c:3 new rq:queue:n")
+		"SADD rq:queues rq:queue:n", "HSET rq:job:9 created_at 1 ttl 1", "HSET rq:job:8 created_at 1",
+		"PEXPIRE rq:job:9 2000", "PEXPIRE rq:job:8 2000", "RPUSH rq:queue:n 8 9", "DEL c:3 new rq:queue:n")
+	time.Sleep(2 * time.Second)
 	for range 2 {
 		s.archived()
 		flush := s.trivet(0, `before:(\w+).*FLUSHDB`, "restore", s.dir)[1]
 		s.trivet(0, "1 expired", "restore", s.dir, "--yes", "--at=after:"+flush, "--until=latest", "--queue=c", "--queue=new", "--queue=n")
-		s.do("LLEN c:3 => 1", "LLEN c => 0", "LRANGE new 0 -1 => a b c")
+		s.do("LLEN c:3 => 1", "LLEN c => 0", "TTL rq:job:8 => -1", "LRANGE new 0 -1 => a b c")
 	}
 	s.trivet(1, "has a flush", append(restore, "latest")...)
 	s.trivet(2, "must be later", append(restore, "1h ago")...)
@@ -234,4 +236,16 @@ func TestJobsOutsideTheQueueComeBack(t *testing.T) {
 	s.trivet(0, "added", "restore", file, "--db", "0", "--yes")
 	s.do("ZRANGE rq:rl:k:rate_limited 0 -1 => 2 3", "DEL rq:job:1")
 	s.trivet(1, "1 without data", "restore", s.backup(), "--queue", "a", "--yes")
+}
+
+func TestUndoFullRestore(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.follow()
+	s.archived()
+	empty := s.archived()
+	s.do("RPUSH q last")
+	s.trivet(0, "restored", "restore", s.dir, "--at", empty, "--force")
+	s.archived()
+	s.trivet(0, "1 waiting added", "restore", s.dir, "--queue=q", "--yes", "--at", s.trivet(0, `(before:\w+).*full restore`, "restore", s.dir)[1])
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// An Event is a flush or a purge.
+// An Event is a flush, a purge or the start of a gap.
 type Event struct {
 	ID     string    `json:"id"`
 	Time   time.Time `json:"time"`
@@ -28,6 +28,18 @@ const (
 	eventIDLen = 4
 )
 
+func (e *Event) identify() {
+	sum := sha256.Sum256(fmt.Append(nil, e.Stream, e.Offset))
+	e.ID = fmt.Sprintf("%x", sum[:eventIDLen])
+}
+
+// endOf returns an event that follows a run's last part. No time reaches the changes after the start of its last second.
+func endOf(last file, text string) Event {
+	e := Event{Time: time.Unix(last.time, 0).UTC(), Text: text, Stream: last.stream, Offset: last.to}
+	e.identify()
+	return e
+}
+
 // routine matches the keys that libraries delete with a job: BullMQ's log, Celery's chord and RQ's results.
 var routine = regexp.MustCompile(`elements.*(:logs$|celery-taskset-meta-|: rq:results:)`)
 
@@ -39,8 +51,7 @@ type eventFilter struct{ last map[string]time.Time }
 
 func (f *eventFilter) admit(e *Event) bool {
 	const maxKinds = 10_000
-	sum := sha256.Sum256(fmt.Append(nil, e.Stream, e.Offset))
-	if e.ID = fmt.Sprintf("%x", sum[:eventIDLen]); e.Flush || routine.MatchString(e.Text) {
+	if e.identify(); e.Flush || routine.MatchString(e.Text) {
 		return e.Flush
 	}
 	if f.last == nil || len(f.last) > maxKinds {
@@ -76,6 +87,11 @@ func (a *Archive) events(ctx context.Context, most int, id string) (all []Event,
 				all, seen[e.ID] = append(all, e), true
 				counts[e.Flush]++
 			}
+		}
+	}
+	for _, r := range a.runs[:max(len(a.runs)-1, 0)] {
+		if e := endOf(r.last(), "full restore or other gap"); !seen[e.ID] && len(a.basesFor(Moment{event: &e})) > 0 {
+			all = append(all, e)
 		}
 	}
 	slices.SortFunc(all, func(a, b Event) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Offset, b.Offset)) })

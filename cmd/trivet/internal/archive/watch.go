@@ -50,10 +50,14 @@ func (a *Archive) Watch(ctx context.Context, from, until Moment, workDir string,
 
 // Inclusive returns the moment at the end of the same second.
 func (m Moment) Inclusive(a *Archive) Moment {
-	if next := (Moment{second: m.second + 1}); m.second != 0 && len(a.basesFor(next)) > 0 {
-		return next
+	bases := a.basesFor(m)
+	if m.second == 0 || len(bases) == 0 {
+		return m
 	}
-	return m
+	if second, offset := a.reach(bases[0]); second == m.second {
+		return Moment{event: new(endOf(file{time: second, stream: bases[0].stream, to: offset}, "end of the stored changes"))}
+	}
+	return Moment{second: m.second + 1}
 }
 
 func (m Moment) time() time.Time {
