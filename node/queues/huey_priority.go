@@ -40,16 +40,28 @@ func (x hueyRunning) conclude(c *client, p *Plan) error {
 	case x.request.Due:
 		return errorf(ErrUnsupported, "trivet cannot tell whether %s has priorities: start a consumer or add a task first", printable(x.queue.Name))
 	default:
-		p.warn("If you use PriorityRedisHuey, start a consumer first. Otherwise this creates a list, at which its scheduler drops tasks.")
+		p.warn(hueyKindWarning)
 	}
 	return err
 }
 
-// refusePrioritized is for the destination of a move.
-func refusePrioritized(c *client, q *Queue) error {
-	kind, err := hueyKind(c, q)
-	if kind == "zset" {
-		return errorf(ErrUnsupported, "%s has priorities, so trivet cannot move tasks into it", printable(q.Name))
+const hueyKindWarning = "If you use PriorityRedisHuey, start a consumer first. Otherwise this creates a list, at which its scheduler drops tasks."
+
+// hueyMoving reviews the destination of a move.
+type hueyMoving struct{ to *Queue }
+
+func (hueyMoving) admit(_ *client, batch []element) ([]element, error) { return batch, nil }
+
+func (m hueyMoving) conclude(c *client, p *Plan) error {
+	kind, err := hueyKind(c, m.to)
+	switch {
+	case kind == "zset":
+		return errorf(ErrUnsupported, "%s has priorities, so trivet cannot move tasks into it", printable(m.to.Name))
+	case kind != "none" || p.Count == 0:
+	case m.to.Delayed != nil && *m.to.Delayed > 0:
+		return errorf(ErrUnsupported, "trivet cannot tell whether %s has priorities, and a wrong guess would lose its scheduled tasks: start a consumer or add a task first", printable(m.to.Name))
+	default:
+		p.warn(hueyKindWarning)
 	}
 	return err
 }

@@ -210,7 +210,7 @@ func (m *move) conclude(_ *client, p *Plan) error {
 	if served := m.to.Workers != nil && *m.to.Workers > 0; m.creates && !served {
 		p.warn("No queue is called %s, so no worker may be reading it%s", printable(m.to.Name), cmp.Or(m.to.hint, "."))
 		if prefix, _, _ := strings.Cut(m.from.Name, "queues:"); m.from.library == laravel && !strings.HasPrefix(m.to.Name, prefix+"queues:") {
-			p.warn("Laravel's queue of that name is %s.", printable(prefix+"queues:"+m.to.Name))
+			p.warn("Laravel's queue of that name is %s.", printable(prefix+"queues:"+strings.TrimPrefix(m.to.Name, "queues:")))
 		}
 	}
 	if m.unrecognized > 0 {

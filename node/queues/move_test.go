@@ -89,6 +89,9 @@ func testNewNames(s server) {
 	s.mustMove("ha", "my-app", 1, 1)
 	s.mustMove("ha", "huey.redis.my.app", 1, 1)
 	s.equal(s.run("LRANGE huey.redis.myapp 0 -1"), "[2 1]")
+	s.run("ZADD huey.schedule.idle 1 task")
+	_, err := s.move("ha", "idle", 0)
+	s.fails(err, queues.ErrUnsupported, "cannot tell whether idle has priorities")
 	s.bindCelery(":", "slow")
 	for _, c := range [][3]string{{"ha", "h-a", "already"}, {"ha", "--", "huey cannot have"}, {"slow", "very:slow", "celery cannot have"}} {
 		_, err := s.move(c[0], c[1], 0)

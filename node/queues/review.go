@@ -27,7 +27,7 @@ func (x *execution) reviews(c *client) (all []review, err error) {
 	case r.Action == Move:
 		x.move, err = newMove(c, q, r.To)
 		if all = append(all, x.move); err == nil && r.To.library == huey {
-			err = refusePrioritized(c, r.To)
+			all = append(all, hueyMoving{r.To})
 		}
 	case r.Action == RunNow && q.library == huey:
 		all = append(all, hueyRunning{x})
