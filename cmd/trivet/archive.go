@@ -66,7 +66,7 @@ func (f *archiveFlags) keepArchive(cmd *cobra.Command, c *admin.Client, output s
 	if output == "./" && !cmd.Flags().Changed("output") {
 		return usage.Errorf("--follow requires --output with a directory or s3://bucket/prefix/")
 	}
-	if o.Retain, err = archive.ParseDuration(f.retain); err != nil {
+	if o.Retain, err = archive.ParseRetention(f.retain); err != nil {
 		return usage.Errorf("retain %v", err)
 	}
 	if o.BaseEvery, err = archive.ParseDuration(f.baseEvery); err != nil {

@@ -175,3 +175,11 @@ func TestLatestOfTwoClustersIsRefused(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestRetentionInMonthsIsRefused(t *testing.T) {
+	for text, valid := range map[string]bool{"1M": false, "3m": false, "1 m": false, "1mo": false, "90min": true, "1h30m": true, "30d": true} {
+		if _, err := ParseRetention(text); (err == nil) != valid {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}

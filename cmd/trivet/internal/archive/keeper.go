@@ -154,7 +154,11 @@ func (k *keeper) tidy(ctx context.Context, p progress) error {
 		k.update(func(p *progress) { p.base = file{} })
 		return nil
 	}
-	for _, name := range append(found.expired(p.part.cluster, time.Now().Add(-k.Retain).Unix()), found.waste...) {
+	expired := found.expired(p.part.cluster, time.Now().Add(-k.Retain).Unix())
+	if i := slices.IndexFunc(found.bases, func(b file) bool { return slices.Contains(expired, b.name()) }); i >= 0 {
+		k.Log.Info("deleting history that is older than the retention", "retain", k.Retain, "from", stamp(found.bases[i].time))
+	}
+	for _, name := range append(expired, found.waste...) {
 		if err := k.Dir.Remove(ctx, name); err != nil {
 			return err
 		}

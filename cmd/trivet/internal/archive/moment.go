@@ -70,6 +70,14 @@ func (a *Archive) Moment(ctx context.Context, text string, now time.Time) (Momen
 var units = strings.NewReplacer(" ", "", "seconds", "s", "second", "s", "sec", "s", "minutes", "m", "minute", "m", "min", "m",
 	"hours", "h", "hour", "h", "days", "d", "day", "d")
 
+// ParseRetention is ParseDuration, and refuses what could be meant as months.
+func ParseRetention(text string) (time.Duration, error) {
+	if strings.EqualFold(strings.Trim(text, "0123456789. "), "m") {
+		return 0, fmt.Errorf("%q could mean minutes or months: write it like 90min or 30d", text)
+	}
+	return ParseDuration(text)
+}
+
 // ParseDuration reads a positive duration, which may begin with days.
 func ParseDuration(text string) (time.Duration, error) {
 	plain := units.Replace(strings.ToLower(text))
@@ -80,7 +88,7 @@ func ParseDuration(text string) (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(plain)
 	if err != nil || d < time.Second {
-		return 0, fmt.Errorf("%q: use a duration such as 90m, 12h or 7d", text)
+		return 0, fmt.Errorf("%q: use a duration such as 90min, 12h or 7d", text)
 	}
 	return d, nil
 }
