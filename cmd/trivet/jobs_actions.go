@@ -189,7 +189,7 @@ func (f *actionFlags) act(cmd *cobra.Command, args []string, r queues.Request) e
 	}
 	defer s.Close()
 	options := f.options()
-	action := jobs.Action{Queue: q, Request: r, DryRun: options.DryRun, Out: options.Out, Err: options.Err}
+	action := jobs.Action{Queue: q, Request: r, DryRun: options.DryRun, Out: options.Out, Err: options.Err, Terminal: display.IsTerminal(os.Stdin)}
 	if !f.yes && !options.DryRun {
 		action.Ask = func(question string) bool { return confirmed(cmd, question) }
 	}

@@ -63,6 +63,7 @@ func TestJobCommands(t *testing.T) {
 		{"retry tasks 1 --db 0 --yes", failed, "no failed job 1"},
 		{"delete bull:mail 4 --yes", failed, "add --state"},
 		{"job large i1", ok, "resize"},
+		{"move large small --dry-run", ok, "any task that the workers of small do not know"},
 		{"job sums d1", ok, "divide"},
 		{"limit jobs[eu] --jobs 1", ok, `[eu\`},
 		{"limit jobs[eu] --remove -o json", ok, "[]"},

@@ -213,6 +213,9 @@ func (m *move) conclude(_ *client, p *Plan) error {
 			p.warn("Laravel's queue of that name is %s.", printable(prefix+"queues:"+strings.TrimPrefix(m.to.Name, "queues:")))
 		}
 	}
+	if p.Risky = p.Count > 0 && (m.to.library == huey || m.to.library == celery && !m.creates); p.Risky {
+		p.warn("The workers of %s drop these tasks unless they register them too, and use the same serializer and compression. Try one first.", printable(m.to.Name))
+	}
 	if m.unrecognized > 0 {
 		p.warn("trivet does not recognize %s as %s's. Its workers drop jobs that they cannot read.", plural(m.unrecognized, "job"), m.to.Library)
 	}

@@ -47,6 +47,8 @@ type Plan struct {
 	Creates  bool     `json:"creates,omitempty"` // Move makes a list or stream that is no known queue
 	// Unrecognized counts the jobs of a Move that the destination's workers may be unable to read.
 	Unrecognized int64 `json:"unrecognized,omitempty"`
+	// Risky says that the workers of a Move's destination drop the jobs unless they are set up alike.
+	Risky bool `json:"-"`
 	Relatives
 
 	run *execution

@@ -22,6 +22,7 @@ type Action struct {
 	DryRun  bool
 	// Ask puts a question to the operator. It is nil if the command is not to ask.
 	Ask      func(question string) bool
+	Terminal bool // somebody can answer
 	Out, Err io.Writer
 }
 
@@ -52,8 +53,8 @@ func (s *Session) Look(ctx context.Context, a Action) (*change.Plan, error) {
 	}
 	p := a.describe(server, plan, expected)
 	p.Objections = []error{display.EscapeError(objection), a.refusals("would not be", expected)}
-	// A move between known queues loses nothing, and scripts rely on it not asking.
-	if a.Ask != nil && (plan.Count > 0 || !r.All) && (r.Action != queues.Move || plan.Creates || plan.Unrecognized > 0) {
+	// Scripts rely on a move between known queues not asking.
+	if a.Ask != nil && (plan.Count > 0 || !r.All) && (r.Action != queues.Move || plan.Creates || plan.Unrecognized > 0 || plan.Risky && a.Terminal) {
 		question := display.Escape(strings.TrimSpace(plan.Warning + " " + plan.Question))
 		p.Warnings = nil // they are part of the question
 		p.Confirm = func() error {
@@ -106,6 +107,9 @@ func (a Action) describe(on server, plan *queues.Plan, expected queues.Progress)
 	}
 	if r.Action == queues.Delete && count > 0 {
 		p.Losses = append(p.Losses, fmt.Sprintf("%d %s jobs of %s", count, r.State, q.Name))
+	}
+	if plan.Risky {
+		p.Losses = append(p.Losses, "any task that the workers of "+r.To.Name+" do not know")
 	}
 	if plan.ParentsDeleted > 0 {
 		p.Losses = append(p.Losses, fmt.Sprintf("%d parents", plan.ParentsDeleted))

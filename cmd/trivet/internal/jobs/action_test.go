@@ -260,7 +260,7 @@ func (b bench) testAction(l layout, command string, large bool) {
 	case !r.All:
 		b.testPause(c, before)
 		return
-	case !strings.Contains(plan, fmt.Sprintf(" %d %s jobs of ", n, r.State)) || strings.Contains(plan, "lost:\n  nothing") == (r.Action == queues.Delete):
+	case !strings.Contains(plan, fmt.Sprintf(" %d %s jobs of ", n, r.State)) || strings.Contains(plan, "lost:\n  nothing") == (r.Action == queues.Delete || strings.Contains(plan, "drop these tasks")):
 		b.Errorf("the plan is\n%s", plan)
 	}
 
