@@ -2,6 +2,7 @@ package queues
 
 import (
 	"encoding/binary"
+	"math"
 	"regexp"
 	"strings"
 	"time"
@@ -100,6 +101,9 @@ func decodeHuey(_ *client, e element, j *Job) {
 		j.At, e.text = float64(binary.BigEndian.Uint64([]byte(e.text[:stamp])))/1e6, e.text[stamp:]
 	}
 	j.stored = e.text
+	if eta, ok := HueyETA([]byte(e.text[:min(len(e.text), hueyHeadBytes)])); ok && j.State == Delayed {
+		j.doubt = max(math.Floor(j.At)-float64(eta.Unix()), 0) // see hueyDue
+	}
 	if f := hueyMessage(e.text); f != nil {
 		j.ID, j.Name = text(f[0]), text(f[1])
 		j.Data = asJSON(map[string]any{"args": f[6], "kwargs": f[7]})

@@ -21,7 +21,7 @@ type Filter struct {
 }
 
 func (f Filter) matches(e element, j *Job) bool {
-	if f.Due && (j.At == 0 || j.At > float64(time.Now().UnixMilli())/1000) {
+	if f.Due && (j.At == 0 || j.At-j.doubt > float64(time.Now().UnixMilli())/1000) {
 		return false
 	}
 	if f.Group != "" && f.Group != groupID(errorPattern(j.Error)) {

@@ -135,6 +135,8 @@ type Job struct {
 
 	unlisted bool   // its result belongs to another queue, or is not final
 	stored   string // the data before it is decoded, for a search in case that fails
+
+	doubt float64 // seconds before At at which it may be due
 }
 
 // MaxRaw bounds Job.Raw, in bytes.
