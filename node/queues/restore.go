@@ -165,9 +165,33 @@ func (r *Restore) findMatching(f *Finder, then *client) error {
 			}
 		}
 		if page.Cursor = found.next; found.next == "" {
-			return nil
+			return r.findScheduled(then)
 		}
 	}
+}
+
+// findScheduled adds the queues that Sidekiq has not listed yet. As members of a key, their jobs would be others to the ledger.
+func (r *Restore) findScheduled(then *client) error {
+	then.db = r.DB
+	if found, err := then.has("zset", "schedule"); !found {
+		return err
+	}
+	known := map[string]bool{"": true}
+	return eachPage(then, inSorted("schedule")[0], func(page []element) error {
+		for _, e := range page {
+			name := sidekiq.queueOf(e.text)
+			if known[name] || !sidekiq.format.matches(e.text) {
+				continue
+			}
+			known[name] = true
+			q := sidekiq.make(r.DB, name)
+			matches, _ := patterns.Count(r.Match, q.Key, math.MaxInt32)
+			if matches && !slices.ContainsFunc(r.queues, func(other *queueRestore) bool { return other.Key == q.Key }) {
+				r.queues = append(r.queues, &queueRestore{Queue: q})
+			}
+		}
+		return nil
+	})
 }
 
 // A restorePass goes through all that is to be restored, to count it or to write it.

@@ -249,3 +249,14 @@ func TestUndoFullRestore(t *testing.T) {
 	s.archived()
 	s.trivet(0, "1 waiting added", "restore", s.dir, "--queue=q", "--yes", "--at", s.trivet(0, `(before:\w+).*full restore`, "restore", s.dir)[1])
 }
+
+func TestUnlistedSidekiqQueueComesBackOnce(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.do(`ZADD schedule 1 {"class":"A","args":[],"jid":"1","queue":"later"}`)
+	file := s.backup()
+	s.do("DEL schedule")
+	s.trivet(0, "1 delayed added", "restore", file, "--queue=later", "--yes")
+	s.do("DEL schedule")
+	s.trivet(0, "nothing to add", "restore", file, "--db=0", "--yes")
+}
