@@ -153,7 +153,7 @@ func checkDestination(c *client, q, to *Queue) error {
 		return errorf(ErrInvalid, "%s stands for all queues of %s; name one of them", All, to.Library)
 	case to.Key == q.Key:
 		return errorf(ErrInvalid, "the jobs are in %s already; name another queue", printable(to.Name))
-	case reservedKey.MatchString(to.Key):
+	case reservedKey.MatchString(to.Key) && (to.absent || strings.HasSuffix(to.Key, ":notify")): // the others are never lists
 		return errorf(ErrInvalid, "%s is a key that Celery or Laravel needs for itself; name a queue", printable(to.Key))
 	case !to.Whole():
 		return to.keptApart()

@@ -122,7 +122,9 @@ func testPrefixedCelery(s server) {
 			_, err := s.move("unbound", key, 0)
 			s.fails(err, queues.ErrInvalid, "needs for itself")
 		}
-		s.mustMove("unbound", "app:slow", 0, 2)
+		s.run("LPUSH orders_unacked " + task)
+		s.mustMove("unbound", "orders_unacked", 1, 1)
+		s.mustMove("unbound", "app:slow", 0, 1)
 	}
 }
 

@@ -15,7 +15,8 @@ import (
 
 // isLaravelPush reports whether a command adds a waiting or delayed job of Laravel.
 func isLaravelPush(r *row, args [][]byte) bool {
-	if !runsLua(r) && r.Name != "ZADD" {
+	script := runsLua(r) && (string(args[2]) == "1" || string(args[2]) == "2") // BullMQ's have more keys, which may look alike
+	if !script && r.Name != "ZADD" {
 		return false
 	}
 	return slices.ContainsFunc(args[:len(args)-1], func(key []byte) bool {
