@@ -17,9 +17,6 @@ type queue struct {
 
 const kombuSeparator = "\x06\x16"
 
-// companions end the lists and streams that libraries keep beside a queue.
-var companions = []string{":active", ":events", ":logs", ":notify", ":intermediate", ".DQ", ".pidbox"}
-
 func between(key, prefix, suffix string) (string, bool) {
 	name, starts := strings.CutPrefix(key, prefix)
 	name, ends := strings.CutSuffix(name, suffix)

@@ -20,6 +20,7 @@ func TestAgainstModel(t *testing.T) {
 		{16, []string{"shop:queue:low"}}, {1e9, []string{"free"}}, {1e9, []string{"bull:free:wait"}}, {1e9, []string{"bull:mail:1:logs"}},
 	}
 	m := fsmtest.New(t).Set(fsm.QueueLimits, "bull:*=20 bull:mail=8 bull:free=0 free=1").Set(fsm.QueueLimits, "+ celery=12 shop:low=16 free=")
+	m.Do(0, "HSET", "bull:mail:1", "data", "{}")
 	random, counts, refusals := rand.New(rand.NewPCG(1, 2)), make([]int, len(queues)), 0
 	for step := range 3000 {
 		i, n := random.IntN(len(queues)), 1+random.IntN(4)
@@ -63,6 +64,23 @@ func TestAgainstModel(t *testing.T) {
 	}
 	if refusals < 100 {
 		t.Errorf("only %d refusals", refusals)
+	}
+}
+
+func TestPatternTellsQueuesFromCompanions(t *testing.T) {
+	m := fsmtest.New(t).Set(fsm.QueueLimits, "*=2")
+	m.Do(0, "INCR", "bull:mail:id")
+	m.Do(0, "RPUSH", "app_queues:mail", "job")
+	limited := map[string]bool{"bull:mail:events": false, "bull:mail:active": false, "app_queues:mail:notify": false}
+	for _, prefix := range []string{"", "shop:", "queues:", "app_queues:"} {
+		for _, name := range []string{"events", "notify", "active", "logs", "intermediate"} {
+			limited[prefix+name] = true
+		}
+	}
+	for key, want := range limited {
+		if v := m.Do(0, "RPUSH", key, "a", "b", "c"); v.IsError() != want {
+			t.Errorf("%s: %v", key, v)
+		}
 	}
 }
 

@@ -64,9 +64,9 @@ func (g *Gauge) find(key string) (q queue, rule settings.QueueLimit) {
 	}
 	q = queueOf(key)
 	plain, first := q.name == q.keys[0], withoutPriority(key, ":")
-	companion := slices.ContainsFunc(companions, func(end string) bool { return strings.HasSuffix(key, end) })
+	companion := plain && g.isCompanion(key)
 	at := slices.IndexFunc(g.Rules, func(l settings.QueueLimit) bool {
-		return !(l.Wild && companion && plain) && (g.matches(l, q.name) || !plain && g.matches(l, q.keys[0]))
+		return !(l.Wild && companion) && (g.matches(l, q.name) || !plain && g.matches(l, q.keys[0]))
 	})
 	if (at < 0 || g.Rules[at].Wild) && plain && first != key {
 		if named := slices.IndexFunc(g.Rules, func(l settings.QueueLimit) bool { return l.Pattern == first }); named >= 0 {
@@ -86,6 +86,21 @@ func (g *Gauge) find(key string) (q queue, rule settings.QueueLimit) {
 		q.addPriorities(":")
 	}
 	return q, rule
+}
+
+// isCompanion reports whether a library keeps a list or stream beside a queue. The name cannot tell: a queue may be called "events".
+func (g *Gauge) isCompanion(key string) bool {
+	owner := key[:max(strings.LastIndexByte(key, ':'), 0)]
+	switch key[len(owner):] {
+	case ":notify": // Laravel pushes the job first
+		return strings.Contains(owner, "queues:") && g.get(owner) != nil
+	case ":events", ":active":
+		return g.get(owner+":id") != nil || g.get(owner+":meta") != nil
+	case ":logs":
+		job := g.get(owner)
+		return job != nil && job.Kind == keyspace.Hash
+	}
+	return strings.HasSuffix(key, ".pidbox")
 }
 
 func (g *Gauge) matches(l settings.QueueLimit, name string) bool {
