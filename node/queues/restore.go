@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	patterns "github.com/trivetdb/trivet/fsm/glob"
 )
@@ -58,7 +59,7 @@ func (r *Restore) Plan(ctx context.Context, now Conn) ([]*RestoreCount, error) {
 	if err := r.ledger.load(p.now, p.then); err != nil {
 		return nil, err
 	}
-	r.ledger.own = r.ledger.batches
+	r.ledger.planned = r.ledger.batches
 	for _, q := range r.queues {
 		if err := q.survey(p); err != nil {
 			return nil, err
@@ -148,7 +149,14 @@ func (r *Restore) findNamed(f *Finder, then *client, name string) (*queueRestore
 	if r.Library != "" {
 		l = libraryCalled(r.Library)
 	}
-	return &queueRestore{Queue: l.make(r.DB, name), unknown: errorf(ErrNotFound, "no queue was called %s then (a deletion may have begun earlier)%s", printable(name), suggest(known, r.DB, name))}, nil
+	q := l.make(r.DB, name)
+	if namespace := name[:strings.LastIndexByte(name, ':')+1]; l == sidekiq && namespace != "" {
+		then.db = r.DB
+		if found, _ := then.has("zset", namespace+"schedule"); found {
+			q = entry{l, r.DB, name, inNamespace(namespace)}.queue()
+		}
+	}
+	return &queueRestore{Queue: q, unknown: errorf(ErrNotFound, "no queue was called %s then (a deletion may have begun earlier)%s", printable(name), suggest(known, r.DB, name))}, nil
 }
 
 func (r *Restore) findMatching(f *Finder, then *client) error {
@@ -173,18 +181,33 @@ func (r *Restore) findMatching(f *Finder, then *client) error {
 // findScheduled adds the queues that Sidekiq has not listed yet. As members of a key, their jobs would be others to the ledger.
 func (r *Restore) findScheduled(then *client) error {
 	then.db = r.DB
-	if found, err := then.has("zset", "schedule"); !found {
+	namespaces := []string{""}
+	for _, q := range r.queues {
+		if q.library == sidekiq && !slices.Contains(namespaces, q.namespace) {
+			namespaces = append(namespaces, q.namespace)
+		}
+	}
+	for _, namespace := range namespaces {
+		if err := r.findScheduledIn(then, namespace); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Restore) findScheduledIn(then *client, namespace string) error {
+	if found, err := then.has("zset", namespace+"schedule"); !found {
 		return err
 	}
 	known := map[string]bool{"": true}
-	return eachPage(then, inSorted("schedule")[0], func(page []element) error {
+	return eachPage(then, inSorted(namespace + "schedule")[0], func(page []element) error {
 		for _, e := range page {
 			name := sidekiq.queueOf(e.text)
 			if known[name] || !sidekiq.format.matches(e.text) {
 				continue
 			}
 			known[name] = true
-			q := sidekiq.make(r.DB, name)
+			q := entry{sidekiq, r.DB, namespace + name, inNamespace(namespace)}.queue()
 			matches, _ := patterns.Count(r.Match, q.Key, math.MaxInt32)
 			if matches && !slices.ContainsFunc(r.queues, func(other *queueRestore) bool { return other.Key == q.Key }) {
 				r.queues = append(r.queues, &queueRestore{Queue: q})

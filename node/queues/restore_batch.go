@@ -1,12 +1,14 @@
 package queues
 
 import (
+	"cmp"
 	"crypto/rand"
 	_ "embed"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -92,8 +94,8 @@ func (p *restorePass) flush() error {
 			todo = append(todo, decided{it, decision{present: true}})
 		case d.present:
 			it.count.record(it, d)
-		case known && number >= p.ledger.own:
-			it.count.record(it, decision{renamed: d.renamed})
+		case known && number >= p.ledger.planned:
+			it.count.record(it, decision{renamed: d.renamed, present: !p.ledger.own[number]})
 		case known && !p.Again:
 			it.count.Before++
 		case d.expired || d.conflict != "" || !p.writes:
@@ -130,11 +132,13 @@ func (n *RestoreCount) record(it item, d decision) {
 }
 
 // A ledger is a hash in the restored database. Each batch adds a field with the IDs of its items, so none is restored twice.
-// Seven random bytes follow them, which tell the batch from an equal one before a flush.
+// Seven random bytes follow them, which tell the batches of one restore from those of another.
 type ledger struct {
 	items   map[uint64]int32 // with the number of the last batch that had each
 	batches int32
-	own     int32 // the first batch since the plan
+	planned int32 // the first batch since the plan
+	nonce   string
+	own     map[int32]bool // the batches that end with it
 }
 
 const (
@@ -149,6 +153,7 @@ var restoreLua string
 // the earlier state has too, since they have undone an earlier loss.
 func (l *ledger) load(c, then *client) error {
 	const readFields = "return redis.call('HMGET', KEYS[1], unpack(ARGV))"
+	l.nonce, l.own = cmp.Or(l.nonce, rand.Text()[:7]), map[int32]bool{}
 	for l.items, l.batches = map[uint64]int32{}, 0; ; {
 		args := []any{"EVAL", readFields, 1, ledgerKey}
 		for i := range int32(100) {
@@ -160,7 +165,7 @@ func (l *ledger) load(c, then *client) error {
 		}
 		for _, ids := range fields {
 			if ids == "" {
-				l.own = min(l.own, l.batches) // after another flush
+				l.planned = min(l.planned, l.batches) // after another flush
 				return nil
 			}
 			old, err := then.text("HGET", ledgerKey, l.batches)
@@ -170,6 +175,7 @@ func (l *ledger) load(c, then *client) error {
 			for b := []byte(ids); len(b) >= 8 && ids != old; b = b[8:] {
 				l.items[binary.BigEndian.Uint64(b)] = l.batches
 			}
+			l.own[l.batches] = strings.HasSuffix(ids, l.nonce)
 			l.batches++
 		}
 	}
@@ -179,7 +185,7 @@ func (l *ledger) write(c *client, todo []decided) error {
 	if len(todo) == 0 {
 		return nil
 	}
-	args := []any{"EVAL", restoreLua, 1, ledgerKey, l.batches, int(ledgerLife.Seconds()), rand.Text()[:7]}
+	args := []any{"EVAL", restoreLua, 1, ledgerKey, l.batches, int(ledgerLife.Seconds()), l.nonce}
 	for _, d := range todo {
 		args = append(args, string(binary.BigEndian.AppendUint64(nil, d.id)), len(d.guards), len(d.commands))
 		for _, g := range d.guards {

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -143,12 +146,17 @@ func TestRestoreThroughFailover(t *testing.T) {
 	}
 	file, ended := s.backup(), make(chan error, 2)
 	s.do("DEL q")
+	var added atomic.Int64
 	for range cap(ended) {
 		cmd := exec.CommandContext(t.Context(), cluster.Binary(t), "restore", file, "--queue", "q", "--yes", s.addr())
 		go func() {
 			out, err := cmd.CombinedOutput()
 			if err != nil {
 				err = fmt.Errorf("%w: %s", err, out)
+			}
+			if m := regexp.MustCompile(`(\d+) waiting added`).FindSubmatch(out); m != nil {
+				n, _ := strconv.ParseInt(string(m[1]), 10, 64)
+				added.Add(n)
 			}
 			ended <- err
 		}()
@@ -161,8 +169,8 @@ func TestRestoreThroughFailover(t *testing.T) {
 		}
 	}
 	var got []int
-	if err := c.LRange(t.Context(), "q", 0, -1).ScanSlice(&got); err != nil || len(got) != jobs {
-		t.Fatalf("%d jobs, %v", len(got), err)
+	if err := c.LRange(t.Context(), "q", 0, -1).ScanSlice(&got); err != nil || len(got) != jobs || added.Load() != jobs {
+		t.Fatalf("%d jobs, %d reported, %v", len(got), added.Load(), err)
 	}
 	for i, job := range got {
 		if job != i+1 {
@@ -252,11 +260,13 @@ func TestUndoFullRestore(t *testing.T) {
 
 func TestUnlistedSidekiqQueueComesBackOnce(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 1)
-	s.do(`ZADD schedule 1 {"class":"A","args":[],"jid":"1","queue":"later"}`)
-	file := s.backup()
-	s.do("DEL schedule")
-	s.trivet(0, "1 delayed added", "restore", file, "--queue=later", "--yes")
-	s.do("DEL schedule")
-	s.trivet(0, "nothing to add", "restore", file, "--db=0", "--yes")
+	for _, namespace := range []string{"", "shop:"} {
+		s, schedule := newSite(t, 1), namespace+"schedule"
+		s.do("SADD shop:queues default", "ZADD "+schedule+` 1 {"class":"A","args":[],"jid":"1","queue":"later"}`)
+		file := s.backup()
+		s.do("DEL " + schedule)
+		s.trivet(0, "1 delayed added", "restore", file, "--queue="+namespace+"later", "--yes")
+		s.do("DEL " + schedule)
+		s.trivet(0, "nothing to add", "restore", file, "--db=0", "--yes")
+	}
 }

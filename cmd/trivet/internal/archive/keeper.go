@@ -47,7 +47,7 @@ func (k *keeper) run(ctx context.Context) {
 			if err := k.tidy(ctx, p); err != nil && ctx.Err() == nil {
 				k.Log.Error("cannot delete expired files", "err", err)
 			}
-			nextTidy = time.Now().Add(min(k.Retain/4, max(30*time.Second, 100*time.Since(began))))
+			nextTidy = time.Now().Add(min(k.Retain/4, max(3*time.Second, 100*time.Since(began))))
 		}
 	}
 }

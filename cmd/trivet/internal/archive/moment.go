@@ -51,7 +51,7 @@ func (a *Archive) Moment(ctx context.Context, text string, now time.Time) (Momen
 		}
 		return Moment{}, errors.Join(fmt.Errorf("the archive has no event %q; leave out --at to list them", id), err)
 	}
-	if text == "latest" {
+	if text == "latest" || text == "now" {
 		return Moment{}, nil
 	}
 	if span, ok := strings.CutSuffix(text, "ago"); ok {
