@@ -46,7 +46,7 @@ func testLookup(s server) {
 	s.check(err)
 	_, err = q.Page(s.Context(), s.conn, queues.Query{State: queues.Delayed})
 	s.fails(err, queues.ErrUnsupported, "celery does not record them")
-	_, err = s.queue("queue:fast").Page(s.Context(), s.conn, queues.Query{State: queues.Failed})
+	_, err = s.queue("queue:fast").Page(s.Context(), s.conn, queues.Query{State: queues.Running})
 	s.fails(err, queues.ErrUnsupported, "in the queue called *")
 	s.equal(s.queue("*").States, "[running delayed failed]")
 

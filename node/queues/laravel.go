@@ -10,7 +10,7 @@ import (
 // failed jobs in its SQL database.
 var laravel = &library{
 	name:       "laravel",
-	recognizer: byKeys{confirm: isLaravel, keys: []pattern{glob("list", "*:notify"), glob("zset", "*:delayed"), glob("zset", "*:reserved")}},
+	recognizer: byKeys{confirm: isLaravel, drains: true, keys: []pattern{glob("list", "*:notify"), glob("zset", "*:delayed"), glob("zset", "*:reserved")}},
 	queue: func(e entry) Queue {
 		return Queue{Key: e.name, helpers: []string{e.name + ":notify"}, places: map[State]place{
 			Waiting: inList(e.name, front), Running: inSorted(e.name + ":reserved"), Delayed: inSorted(e.name + ":delayed").timed(byScore),

@@ -27,11 +27,23 @@ func (f *Finder) Destination(ctx context.Context, do Do, from *Queue, library, n
 		if err == nil && library != "" && library != q.Library && !q.unknown() {
 			err = errorf(ErrNotFound, "%s has no queue called %s", printable(library), printable(name))
 		}
+		if full := from.nameBeside(name); err == nil && q.absent && q.unknown() && len(matching(known, from.DB, from.Library, full)) > 0 {
+			err = errorf(ErrNotFound, "no worker of %s would read %s; its queue of that name is %s", from.Library, printable(name), printable(full))
+		}
 		if q.absent {
 			q.hint = suggest(slices.DeleteFunc(slices.Clone(known), func(q Queue) bool { return q.ID == from.ID }), from.DB, name)
 		}
 		return q, err
 	})
+}
+
+// nameBeside returns the full name of a queue that has the same prefix.
+func (q *Queue) nameBeside(name string) string {
+	prefix := q.namespace
+	if before, _, _ := strings.Cut(q.Name, "queues:"); q.library == laravel {
+		prefix, name = before+"queues:", strings.TrimPrefix(name, "queues:")
+	}
+	return prefix + strings.TrimPrefix(name, prefix)
 }
 
 // newDestination returns a queue that discovery has not found.
@@ -209,8 +221,8 @@ func (m *move) conclude(_ *client, p *Plan) error {
 	p.Creates, p.Unrecognized = m.creates, m.unrecognized
 	if served := m.to.Workers != nil && *m.to.Workers > 0; m.creates && !served {
 		p.warn("No queue is called %s, so no worker may be reading it%s", printable(m.to.Name), cmp.Or(m.to.hint, "."))
-		if prefix, _, _ := strings.Cut(m.from.Name, "queues:"); m.from.library == laravel && !strings.HasPrefix(m.to.Name, prefix+"queues:") {
-			p.warn("Laravel's queue of that name is %s.", printable(prefix+"queues:"+strings.TrimPrefix(m.to.Name, "queues:")))
+		if full := m.from.nameBeside(m.to.Name); m.to.unknown() && full != m.to.Name {
+			p.warn("In %s, the queue of that name is %s.", m.from.Library, printable(full))
 		}
 	}
 	if p.Risky = p.Count > 0 && (m.to.library == huey || m.to.library == celery && !m.creates); p.Risky {

@@ -55,6 +55,7 @@ func testSharedSets(s server) {
 	}
 	names, _ := s.list()
 	s.same(names, []string{"sidekiq *", "sidekiq default"})
+	s.equal(s.peek("default", queues.Query{State: queues.Delayed, Count: 1}), "[j1 j3]")
 	_, err := s.queue("default").Plan(s.Context(), s.conn, queues.Request{Action: queues.Delete, State: queues.Delayed, IDs: []string{"j0"}})
 	s.fails(err, queues.ErrNotFound, "does not belong to default")
 	r := all(queues.RunNow, queues.Delayed)
@@ -92,6 +93,11 @@ func testNewNames(s server) {
 	s.run("ZADD huey.schedule.idle 1 task")
 	_, err := s.move("ha", "idle", 0)
 	s.fails(err, queues.ErrUnsupported, "cannot tell whether idle has priorities")
+	s.run("RPUSH app_queues:a x", "RPUSH app_queues:a:notify 1", "RPUSH app_queues:urgent:notify 1", "SADD shop:queues a urgent", "ZADD shop:dead 1 x", "RPUSH shop:queue:a x")
+	for _, prefix := range []string{"app_queues:", "shop:"} {
+		_, err = s.move(prefix+"a", "urgent", 0)
+		s.fails(err, queues.ErrNotFound, prefix+"urgent")
+	}
 	s.bindCelery(":", "slow")
 	for _, c := range [][3]string{{"ha", "h-a", "already"}, {"ha", "--", "huey cannot have"}, {"slow", "very:slow", "celery cannot have"}} {
 		_, err := s.move(c[0], c[1], 0)

@@ -63,7 +63,7 @@ type Query struct {
 type Page struct {
 	Jobs    []Job  `json:"jobs"`
 	Next    string `json:"next"`    // "" after the last page. Earlier pages can be short or empty
-	Total   int64  `json:"total"`   // jobs in the state, without the filter; -1 for the results of huey and Celery, which are in no order
+	Total   int64  `json:"total"`   // jobs in the state, without the filter; -1 for the results of huey and Celery, and for one queue's part of Sidekiq's sets
 	Scanned int64  `json:"scanned"` // jobs that this call has looked at
 }
 
@@ -82,7 +82,7 @@ func (q *Queue) Page(ctx context.Context, conn Conn, query Query) (Page, error) 
 	defer c.leave()
 	w, total, err := q.walk(c, query.State, query.Cursor)
 	if total < 0 && query.Cursor == "" && query.Offset > 0 {
-		err = errorf(ErrInvalid, "these jobs are in no order, so use a cursor in place of an offset")
+		err = errorf(ErrInvalid, "these jobs are not counted, so use a cursor in place of an offset")
 	} else if err == nil && query.Cursor == "" && query.Offset > 0 {
 		err = w.skip(query.Offset)
 	}
@@ -121,18 +121,26 @@ func (q *Queue) Page(ctx context.Context, conn Conn, query Query) (Page, error) 
 
 // walk returns a walker over the jobs of a state, and their number.
 func (q *Queue) walk(c *client, s State, cursor string) (*walker, int64, error) {
-	if err := q.lists(s); err != nil {
+	if err := q.lists(s); err != nil && !q.sifts(s) {
 		return nil, 0, err
 	}
 	from, err := parseCursor(cursor)
 	if err != nil {
 		return nil, 0, err
 	}
+	if q.sifts(s) {
+		return &walker{c: c, place: q.shared[s], at: from}, -1, nil
+	}
 	total, err := q.places[s].count(c)
 	if err == errUncounted {
 		total, err = -1, nil
 	}
 	return &walker{c: c, place: q.places[s], at: from}, total, err
+}
+
+// sifts reports whether a list has to pick the queue's jobs from those of all queues.
+func (q *Queue) sifts(s State) bool {
+	return s != Running && q.shares(s) && !slices.Contains(q.States, s)
 }
 
 // lists returns an error unless the jobs of a state can be listed.
@@ -174,7 +182,8 @@ func (q *Queue) scan(w *walker, s State, batch int, accept func(element, *Job) b
 			return "", scanned, err
 		}
 		for i, e := range found {
-			if belongs(e, &jobs[i], s) && !accept(e, &jobs[i]) {
+			own := !q.sifts(s) || q.library.queueOf(e.text) == q.local()
+			if own && belongs(e, &jobs[i], s) && !accept(e, &jobs[i]) {
 				return at.cursor(), scanned, nil
 			}
 			at = e.after
