@@ -60,20 +60,27 @@ func batchWorkers(l *lab, c *client) {
 	c.expect(0, "LLEN", "q")
 }
 
-// batchMovers move jobs to lists of their own in a full cluster.
+// batchMovers move jobs to lists of their own. Those pin memory, so with the headroom used up a move may be refused.
+// At the pinned limit, all must succeed.
 func batchMovers(l *lab, c *client) {
 	const workers = 9
 	batch := scaled(500)
-	c.fill(workers*batch, 70_000, `redis.call('LPUSH', 'q', i .. pad)`)
-	c.fillUp(1000, `redis.call('SET', pad .. i, 1)`)
-	l.together(l.entry, workers, func(i int, _ *client) {
-		moves := each(0, batch, func(int) []string { return words("LMOVE", "q", i, "RIGHT", "LEFT") })
-		if i%2 == 0 {
-			moves = multi(moves...)
+	c.fill(2*workers*batch, 70_000, `redis.call('LPUSH', 'q', i .. pad)`)
+	keys := c.fillUp(1000, `redis.call('SET', pad .. i, 1)`)
+	moves := func(to, batch int) [][]string {
+		all := each(0, batch, func(int) []string { return words("LMOVE", "q", to, "RIGHT", "LEFT") })
+		if to%2 == 0 {
+			return multi(all...)
 		}
-		l.connectTo(l.Nodes[i%len(l.Nodes)]).mustAll(moves...)
-	})
+		return all
+	}
+	l.together(l.entry, workers, func(i int, _ *client) { l.connectTo(l.Nodes[i%len(l.Nodes)]).accepted(moves(workers+i, scaled(400))...) })
+	c.fill(keys/6, 1000, `redis.call('DEL', pad .. i)`)
+	l.together(l.entry, workers, func(i int, _ *client) { l.connectTo(l.Nodes[i%len(l.Nodes)]).mustAll(moves(i, batch)...) })
+	left := workers * batch
 	for i := range workers {
 		c.expect(batch, "LLEN", i)
+		left -= int(c.must("LLEN", workers+i).Int)
 	}
+	c.expect(left, "LLEN", "q")
 }
