@@ -84,6 +84,22 @@ func TestPatternTellsQueuesFromCompanions(t *testing.T) {
 	}
 }
 
+func TestPrioritiesAddUpUnderAnySeparator(t *testing.T) {
+	for _, separator := range []string{":", "::", "-", "_", "__", ".", "|"} {
+		for _, prefix := range []string{"", "shop:", "{shop}"} {
+			for _, rule := range []string{"*", prefix + "mail"} {
+				m, queue := fsmtest.New(t).Set(fsm.QueueLimits, rule+"=2"), prefix+"mail"
+				m.Do(0, "SADD", prefix+"_kombu.binding.mail", "mail"+separator+separator+"mail")
+				for i, key := range []string{queue + "/1", queue, queue + separator + "3", queue + separator + "9", queue} {
+					if v := m.Do(0, "LPUSH", key, "job"); v.IsError() != (i > 2) {
+						t.Errorf("%s under the rule %s: %v", key, rule, v)
+					}
+				}
+			}
+		}
+	}
+}
+
 func TestBytesIncludeData(t *testing.T) {
 	for _, script := range []string{
 		"redis.call('LPUSH', 'q', ARGV[2])",

@@ -62,6 +62,7 @@ func (g *Gauge) find(key string) (q queue, rule settings.QueueLimit) {
 	if len(key) > settings.MaxQueueName {
 		return q, rule
 	}
+	key = g.firstList(key)
 	q = queueOf(key)
 	plain, first := q.name == q.keys[0], withoutPriority(key, ":")
 	companion := plain && g.isCompanion(key)
@@ -79,7 +80,10 @@ func (g *Gauge) find(key string) (q queue, rule settings.QueueLimit) {
 	if rule = g.Rules[at]; !plain {
 		return q, rule
 	}
-	if q.addPriorities(kombuSeparator); !rule.Wild {
+	q.addPriorities(kombuSeparator)
+	if separator := g.separator(q.name); separator != "" {
+		q.addPriorities(separator)
+	} else if !rule.Wild {
 		if o := g.get(q.name); o != nil && o.Kind == keyspace.ZSet {
 			return arq(q.name), rule
 		}
