@@ -163,6 +163,9 @@ func printPeriods(out io.Writer, a *archive.Archive) error {
 		t.Add(p.From.Format(time.RFC3339), p.To.Format(time.RFC3339), p.Cluster)
 	}
 	err := t.Print(out, true)
+	if len(a.Periods()) == 0 {
+		err = errors.New("the archive has no base, so nothing can be restored; see the archiver's log")
+	}
 	gaps, lost := a.Gaps()
 	for _, gap := range gaps {
 		fmt.Fprintln(out, gap)
@@ -172,7 +175,7 @@ func printPeriods(out io.Writer, a *archive.Archive) error {
 
 func listArchive(cmd *cobra.Command, a *archive.Archive) error {
 	out := cmd.OutOrStdout()
-	fmt.Fprintln(out, "Recoverable periods:")
+	fmt.Fprintln(out, `Recoverable periods, if the files are intact ("trivet backup --verify" checks that):`)
 	failure := printPeriods(out, a)
 	events, err := a.Events(cmd.Context())
 	t := display.Table{Header: []string{"TIME", "AT", "EVENT"}}

@@ -157,6 +157,12 @@ var asynqRestorer = &restorer{
 	prefix: func(q *Queue) string { return asynqPrefix(q.Name) },
 	keys:   func(q *Queue, id string) []string { return []string{asynqPrefix(q.Name) + "t:" + id} },
 	more:   asynqGroups, put: putAsynq, stampField: "msg",
+	registers: func(q *Queue, key string) []string {
+		if group, ok := strings.CutPrefix(key, asynqPrefix(q.Name)+"g:"); ok {
+			return []string{"SADD", asynqPrefix(q.Name) + "groups", group}
+		}
+		return nil
+	},
 	stamp: func(message string) (stamp string) {
 		for field, v := range protoFields(message) {
 			if field == taskType || field == taskPayload {

@@ -156,7 +156,7 @@ func (r *Restore) findNamed(f *Finder, then *client, name string) (*queueRestore
 			q = entry{l, r.DB, name, inNamespace(namespace)}.queue()
 		}
 	}
-	return &queueRestore{Queue: q, unknown: errorf(ErrNotFound, "no queue was called %s then (a deletion may have begun earlier)%s", printable(name), suggest(known, r.DB, name))}, nil
+	return &queueRestore{Queue: q, unknown: errorf(ErrNotFound, "no queue was called %s then in database %d (a deletion may have begun earlier)%s", printable(name), r.DB, suggest(known, r.DB, name))}, nil
 }
 
 func (r *Restore) findMatching(f *Finder, then *client) error {

@@ -21,6 +21,7 @@ type Arrivals struct {
 	then     *client
 	add      func(db int, command []string)
 	targets  map[string][]*arrivalTarget // by key
+	growing  []*queueRestore             // those that may get more targets
 	pending  []arrival
 	doubtful []string // names
 	celery   bool
@@ -30,7 +31,8 @@ type Arrivals struct {
 // An arrivalTarget is a key through which jobs enter a queue.
 type arrivalTarget struct {
 	*queueRestore
-	state State
+	state    State
+	register []string // see restorer.registers
 }
 
 type arrival struct {
@@ -75,11 +77,14 @@ func (a *Arrivals) watch(p *restorePass, q *queueRestore) (err error) {
 		return err
 	}
 	q.seen, a.celery = jobCounts{}, a.celery || q.library == celery
+	if q.library.restorer.registers != nil {
+		a.growing = append(a.growing, q)
+	}
 	for _, state := range []State{Waiting, Delayed, Running, Failed} {
 		sources, err := q.sources(a.then, state)
 		for _, s := range sources {
 			if s.key != "" && s.part != ofAllQueues && (state == Waiting || state == Delayed && q.library != leases) {
-				a.targets[s.key] = append(a.targets[s.key], &arrivalTarget{q, state})
+				a.targets[s.key] = append(a.targets[s.key], &arrivalTarget{q, state, nil})
 			}
 			if err == nil && q.library.ids {
 				err = eachPage(a.then, s, func(page []element) error {
@@ -136,16 +141,57 @@ func textsOfBytes(args [][]byte) []string {
 
 // push takes the elements of a command, which have so many words each.
 func (a *Arrivals) push(head, elements [][]byte, words int) {
-	for _, name := range a.doubtful { // Celery does not renew a binding that was flushed
-		if base, _, _ := bytes.Cut(head[1], []byte(kombuSeparator)); string(base) == name && a.restore.Library == "" && celery.format.matches(string(elements[0])) {
-			a.restore.later[name], a.Learned = entry{celery, a.then.db, name, usualLayout}, true
+	key := string(head[1])
+	if a.restore.Library == "" || a.restore.Library == sidekiq.name {
+		for element := range slices.Chunk(elements, words) {
+			a.learn(key, element[len(element)-1])
 		}
 	}
-	for _, target := range a.targets[string(head[1])] {
+	for _, target := range a.targetsAt(key) {
 		for element := range slices.Chunk(elements, words) {
 			a.pending = append(a.pending, arrival{target, textsOfBytes(slices.Concat(head, element))})
 		}
 	}
+}
+
+func (a *Arrivals) targetsAt(key string) []*arrivalTarget {
+	all := a.targets[key]
+	if all != nil {
+		return all
+	}
+	for _, q := range a.growing {
+		if register := q.library.restorer.registers(&q.Queue, key); register != nil {
+			all = append(all, &arrivalTarget{q, Waiting, register})
+		}
+	}
+	return all
+}
+
+// learn tells a doubtful queue by a job, since it may have left no other trace by the end of the period.
+func (a *Arrivals) learn(key string, job []byte) {
+	for _, name := range a.doubtful {
+		if _, known := a.restore.later[name]; known {
+			continue
+		}
+		base, _, _ := strings.Cut(key, kombuSeparator)
+		if e, ok := sidekiqQueueAt(a.then.db, key, job); ok && (e.name == name || e.queue().Key == name) {
+			a.restore.later[name], a.Learned = e, true
+		} else if base == name && a.restore.Library == "" && celery.format.matches(string(job)) {
+			a.restore.later[name], a.Learned = entry{celery, a.then.db, name, usualLayout}, true
+		}
+	}
+}
+
+// sidekiqQueueAt returns the queue of a job that is pushed or scheduled at a key, if it is Sidekiq's.
+func sidekiqQueueAt(db int, key string, job []byte) (entry, bool) {
+	namespace, _, ok := strings.Cut(key, "queue:")
+	if !ok {
+		namespace, ok = strings.CutSuffix(key, "schedule")
+	}
+	if !ok || !bytes.Contains(job, []byte(`"jid"`)) || !sidekiq.format.matches(string(job)) {
+		return entry{}, false
+	}
+	return entry{sidekiq, db, namespace + sidekiq.queueOf(string(job)), inNamespace(namespace)}, true
 }
 
 // isNew is false for a retry, for a delayed job that has become due, and for the job of another queue.
@@ -167,6 +213,8 @@ func (j arrival) isNew(c *client) bool {
 
 // Applied adds the jobs that have just arrived.
 func (a *Arrivals) Applied() error {
+	// A job that has passed its rate limit in the same transaction is stored as queued.
+	slices.SortStableFunc(a.pending, func(x, y arrival) int { return len(x.register) - len(y.register) })
 	for i := 0; i < len(a.pending) && a.err == nil; i++ {
 		if j := a.pending[i]; j.library.ids {
 			a.err = a.addStored(j)
@@ -201,6 +249,11 @@ func (a *Arrivals) End() error {
 
 func (a *Arrivals) addStored(j arrival) error {
 	id := j.command[len(j.command)-1]
+	if foreign := j.library.restorer.foreign; foreign != nil && j.register != nil {
+		if other, err := foreign(a.then, &j.Queue, id); other || err != nil {
+			return err
+		}
+	}
 	stamp, err := a.then.text(j.readStamp(id)...)
 	identity := fingerprint(id, j.stampOf(stamp))
 	if err != nil || stamp == "" || j.present[identity] > 0 {
@@ -225,6 +278,9 @@ func (a *Arrivals) addStored(j arrival) error {
 		for _, command := range commands {
 			a.add(a.then.db, texts(command))
 		}
+	}
+	if j.register != nil {
+		a.add(a.then.db, j.register)
 	}
 	a.add(a.then.db, []string{"ZREM", j.places[Completed][0].key, id})
 	a.add(a.then.db, j.command)

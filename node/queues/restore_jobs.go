@@ -17,6 +17,8 @@ type restorer struct {
 	prepare func(p *restorePass, q *queueRestore) error
 	// more returns waiting jobs that the queue's places lack.
 	more func(c *client, q *Queue) (place, error)
+	// registers returns the command after which more has a sorted set, and nil for a key that it never has.
+	registers func(q *Queue, key string) []string
 	// foreign reports whether a job in one of those that is named ofAllQueues is another queue's.
 	foreign func(then *client, q *Queue, id string) (bool, error)
 	// put returns the commands that list a job, or none if it is another queue's.

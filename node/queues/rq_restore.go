@@ -4,6 +4,12 @@ import "cmp"
 
 var rqRestorer = &restorer{
 	stampField: "created_at", ttlField: "ttl", more: rqHeld,
+	registers: func(_ *Queue, key string) []string {
+		if p := glob("zset", "rq:rl:*:rate_limited"); p.matches(key) {
+			return []string{"SADD", "rq:rl-keys", key[len(p.prefix) : len(key)-len(p.suffix)]}
+		}
+		return nil
+	},
 	foreign: func(then *client, q *Queue, id string) (bool, error) {
 		origin, err := then.text("HGET", "rq:job:"+id, "origin")
 		return origin != q.Name, err

@@ -229,6 +229,28 @@ func TestPeriod(t *testing.T) {
 	s.trivet(2, "must be later", append(restore, "1h ago")...)
 }
 
+// Neither end of the period has the keys through which these jobs arrive.
+func TestPeriodWithPassingKeys(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.follow()
+	s.archived()
+	s.do("SADD asynq:queues a", "SADD rq:queues rq:queue:r")
+	from := s.archived()
+	job := func(id, queue string) string {
+		return `{"class":"A","args":[],"jid":"` + id + `","queue":"` + queue + `"}`
+	}
+	s.do("HSET asynq:{a}:t:1 msg x", "ZADD asynq:{a}:g:mail 1 1",
+		"HSET rq:job:1 created_at 1 origin r", "HSET rq:job:2 created_at 1 origin other", "ZADD rq:rl:k:rate_limited 1 1 2 2",
+		"LPUSH shop:queue:s "+job("1", "s"), "ZADD shop:schedule 1 "+job("2", "s")+" 1 "+job("3", "later")+" 1 "+job("4", "other"),
+		"DEL asynq:{a}:t:1 asynq:{a}:g:mail rq:job:1 rq:job:2 rq:rl:k:rate_limited shop:queue:s shop:schedule")
+	until := s.archived()
+	for _, name := range []string{"a", "r", "shop:queue:s", "shop:later"} {
+		s.trivet(0, `1 \w+ added`, "restore", s.dir, "--yes", "--at", from, "--until", until, "--queue", name)
+	}
+	s.do("SMEMBERS asynq:{a}:groups => mail", "ZCARD asynq:{a}:g:mail => 1", "ZRANGE rq:rl:k:rate_limited 0 -1 => 1", "LLEN shop:queue:s => 1", "ZCARD shop:schedule => 2")
+}
+
 // RQ keeps jobs behind a rate limit apart from their queue, and Celery does not renew a binding after a flush.
 func TestJobsOutsideTheQueueComeBack(t *testing.T) {
 	t.Parallel()

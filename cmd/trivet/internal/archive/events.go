@@ -40,8 +40,8 @@ func endOf(last file, text string) Event {
 	return e
 }
 
-// routine matches the keys that libraries delete with a job: BullMQ's log, Celery's chord and RQ's results.
-var routine = regexp.MustCompile(`elements.*(:logs$|celery-taskset-meta-|: rq:results:)`)
+// routine matches the keys that libraries delete with a job: BullMQ's log, Celery's chord, RQ's results and asynq's aggregation.
+var routine = regexp.MustCompile(`elements.*(:logs$|celery-taskset-meta-|: rq:results:|: asynq:.*\}:g:.*:[[:xdigit:]-]{36}$)`)
 
 // varying matches what differs between the batches of one purge: counts and IDs.
 var varying = regexp.MustCompile(`(once: .*:)[^:]*$|[[:xdigit:]-]*\d[[:xdigit:]-]*`)

@@ -60,7 +60,7 @@ func (r *Restore) Execute(ctx context.Context) error {
 	added, conflicts := r.print(plan, "to add")
 	switch {
 	case !slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return describe(n, "") != "" }):
-		return change.Refuse(fmt.Errorf("database %d had no such jobs or keys then; choose an earlier moment or another --db, or add --until", r.DB))
+		return change.Refuse(fmt.Errorf("database %d had no such jobs or keys then; try another --at, --until or --db", r.DB))
 	case added == 0:
 		fmt.Fprintln(r.Out, "There is nothing to add.", failedJobs)
 		r.Incomplete = nil
@@ -167,7 +167,7 @@ func (r *Restore) print(counts []*queues.RestoreCount, verb string) (added int64
 		err = fmt.Errorf("%d left out because their data had expired or were deleted already; run this again for an earlier moment", hollow)
 	}
 	if conflicts > 0 {
-		err = errors.Join(err, fmt.Errorf("%d left out because of conflicts; to get the old value of a key, rename the new one and run this again", conflicts))
+		err = errors.Join(err, fmt.Errorf("%d left out because of conflicts; run this again once the newer jobs or keys are gone. Do not rename or delete the key of a job that has yet to run", conflicts))
 	}
 	return added, err
 }
