@@ -91,6 +91,8 @@ func (f *queueFlags) onQueue(do func(cmd *cobra.Command, args []string, s *jobs.
 func (f *queueFlags) hintAtResults(cmd *cobra.Command, q *queues.Queue) {
 	if q.Library == "celery" && q.Uncounted(queues.State(f.state)) && f.results == "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Celery records such jobs only in its result_backend. If that is another database, add --results-db.")
+	} else if q.Library == "huey" && q.Uncounted(queues.State(f.state)) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "huey records such jobs only with results=True, and until a client reads the result.")
 	}
 }
 

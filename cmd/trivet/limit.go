@@ -143,5 +143,9 @@ func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []jobs.Limi
 			return nil, fmt.Errorf("this queue has a limit under the name %q; change that one", l.Pattern)
 		}
 	}
+	full := func(q queues.Queue) bool { return matches(q) && q.Waiting != nil && *q.Waiting >= int64(c.Jobs) }
+	if i := slices.IndexFunc(found.Queues, full); i >= 0 && c.Jobs > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%q has %d waiting jobs already.\n", found.Queues[i].Name, *found.Queues[i].Waiting)
+	}
 	return s.ChangeLimit(cmd.Context(), c.String())
 }

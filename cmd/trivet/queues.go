@@ -36,12 +36,12 @@ limit it has reached.`,
 				return err
 			}
 			defer s.Close()
+			if cmd.Flags().Changed("db") { // TRIVET_DB is set for other commands
+				query.DB = &db
+			}
 			all, err := s.List(cmd.Context(), query)
 			if err != nil {
 				return err
-			}
-			if cmd.Flags().Changed("db") { // TRIVET_DB is set for other commands
-				all.Queues = slices.DeleteFunc(all.Queues, func(q queues.Queue) bool { return q.DB != db })
 			}
 			if all.Next != "" {
 				defer fmt.Fprintln(cmd.ErrOrStderr(), "For the next page, add --cursor", all.Next)

@@ -47,6 +47,9 @@ func (c *Console) queues(w http.ResponseWriter, r *http.Request, cl *client) {
 		return
 	}
 	query := queues.ListQuery{Search: params.Get("search"), Cursor: params.Get("cursor"), Count: count}
+	if db, err := strconv.Atoi(params.Get("db")); err == nil {
+		query.DB = &db
+	}
 	listing, err := c.finders.of(cl.user).Page(finderContext(r), cl.finderConn(), query)
 	answerResult(w, listing, err)
 }

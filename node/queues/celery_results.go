@@ -138,11 +138,11 @@ func requeueCelery(q *Queue, e element) (push, string) {
 	}
 	switch err := json.Unmarshal([]byte(e.text), &m); {
 	case err != nil:
-		return push{}, `its result has NaN or Infinity, or is not JSON; set Celery's result_serializer to "json"`
+		return push{}, `its arguments have NaN or Infinity, or Celery's result_serializer is not "json"; send it again from the application`
 	case m.Status == "REVOKED":
 		return push{}, "it was revoked, so workers would discard it"
 	case m.Name == "" || m.Args == nil || m.Kwargs == nil:
-		return push{}, "Celery has not stored its name and arguments, which needs result_extended = True and a task that the worker knows"
+		return push{}, "Celery has not stored its name and arguments, which needs result_extended = True and a task that has run"
 	case !q.receives(m.Queue):
 		return push{}, "its result does not say that it ran in this queue"
 	}

@@ -100,6 +100,9 @@ func decodeDramatiq(c *client, e element, j *Job) {
 	if j.Raw = e.text; json.Unmarshal(pythonJSON(e.text), &m) == nil {
 		j.ID, j.Name, j.At, j.Error = m.ID, m.Actor, max(m.At, m.Options.ETA)/1000, lastLine(m.Options.Traceback)
 		j.Stack, j.Attempts, j.FailedAt = m.Options.Traceback, m.Options.Retries, e.at/1000
+		if j.State == Failed { // the message is stored as it was before the last attempt
+			j.Attempts++
+		}
 		j.Data = asJSON(map[string]any{"args": m.Args, "kwargs": m.Kwargs})
 	}
 }

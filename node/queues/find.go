@@ -35,11 +35,15 @@ type ListQuery struct {
 	Search string // part of the library and the name, in any case
 	Cursor string // the previous page's Next, or "" for the first page
 	Count  int    // 2500 by default, and at most
+	DB     *int   // nil for all
 }
 
 func (q ListQuery) check() error {
 	if _, ok := parseID(q.Cursor); !ok && q.Cursor != "" {
 		return errorf(ErrInvalid, "the cursor is not one that a page has returned")
+	}
+	if q.DB != nil && (*q.DB < 0 || *q.DB >= maxDatabases) {
+		return errorf(ErrInvalid, "there is no database %d", *q.DB)
 	}
 	if q.Count < 0 {
 		return errorf(ErrInvalid, "the count cannot be negative")

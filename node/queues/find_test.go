@@ -48,6 +48,11 @@ func testLookup(s server) {
 	s.fails(err, queues.ErrUnsupported, "celery does not record them")
 	_, err = s.queue("queue:fast").Page(s.Context(), s.conn, queues.Query{State: queues.Running})
 	s.fails(err, queues.ErrUnsupported, "in the queue called *")
+	s.run("RPUSH zz job", "MOVE zz 7")
+	s.nodes.Until("a page of one database has only its queue", cluster.Patience, func(ctx context.Context) bool {
+		page, err := finder.Page(ctx, s.conn, queues.ListQuery{DB: new(7), Count: 1})
+		return err == nil && len(page.Queues) == 1 && page.Queues[0].Name == "zz" && page.Next == ""
+	})
 	s.equal(s.queue("*").States, "[running delayed failed]")
 
 	// An ID survives JSON, which a name that is not UTF-8 does not.

@@ -13,7 +13,7 @@ var laravel = &library{
 	recognizer: byKeys{confirm: isLaravel, drains: true, keys: []pattern{glob("list", "*:notify"), glob("zset", "*:delayed"), glob("zset", "*:reserved")}},
 	queue: func(e entry) Queue {
 		return Queue{Key: e.name, helpers: []string{e.name + ":notify"}, places: map[State]place{
-			Waiting: inList(e.name, front), Running: inSorted(e.name + ":reserved"), Delayed: inSorted(e.name + ":delayed").timed(byScore),
+			Waiting: inList(e.name, front), Running: inSorted(e.name + ":reserved").timed(byScore), Delayed: inSorted(e.name + ":delayed").timed(byScore),
 		}}
 	},
 	decode: decodeLaravel, stampsOnce: true,

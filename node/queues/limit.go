@@ -32,6 +32,9 @@ func (q *Queue) measureLimit(c *client) error {
 			l.Used = max(l.Used, float64(used)/float64(*most))
 		}
 	}
+	if q.library == celery && q.Waiting != nil && l.MaxJobs > 0 { // so that the alert fires even if the limit misses a separator
+		l.Used = max(l.Used, float64(*q.Waiting)/float64(l.MaxJobs))
+	}
 	q.Limit = l
 	return nil
 }

@@ -64,6 +64,7 @@ func (f *Finder) Of(ctx context.Context, do Do, db int, key string) (Queue, erro
 			return only(found, key)
 		}
 		q, _, err := c.unlisted(known, db, key)
+		q.Missing = q.absent
 		return q, err
 	})
 }

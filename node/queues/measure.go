@@ -237,8 +237,13 @@ func (q *Queue) measureOverdue(c *client) {
 	if q.Delayed != nil && q.isAll() {
 		q.Oldest = new(float64)
 	}
-	for _, s := range q.places[Delayed] {
-		if s.due == nil || q.Oldest == nil || q.Delayed == nil || *q.Delayed == 0 {
+	q.noteOverdue(c, Delayed, q.Delayed)
+	q.noteOverdue(c, Running, q.Running) // a reservation that has expired
+}
+
+func (q *Queue) noteOverdue(c *client, state State, jobs *int64) {
+	for _, s := range q.places[state] {
+		if s.due == nil || q.Oldest == nil || jobs == nil || *jobs == 0 {
 			continue
 		}
 		first, _ := s.read(c, position{}, 1, false) // it may be too large, like the first waiting job

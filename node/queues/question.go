@@ -25,6 +25,8 @@ func (q question) options() []any {
 		return []any{"DB", q.db, "LIKE", q.name}
 	case q.about:
 		return []any{"DB", q.db, "NAME", q.name}
+	case q.DB != nil:
+		return []any{"DB", *q.DB, "CURSOR", q.Cursor, "COUNT", q.Count, "SEARCH", q.Search}
 	}
 	return []any{"CURSOR", q.Cursor, "COUNT", q.Count, "SEARCH", q.Search}
 }
@@ -35,6 +37,7 @@ func parseQuestion(options []string) (q question, ok bool) {
 		switch option, value := strings.ToUpper(options[0]), options[1]; option {
 		case "DB":
 			q.db, err = strconv.Atoi(value)
+			q.DB = new(q.db)
 		case "NAME", "LIKE":
 			q.about, q.name, q.similar = true, value, option == "LIKE"
 		case "CURSOR":
@@ -47,7 +50,7 @@ func parseQuestion(options []string) (q question, ok bool) {
 			return q, false
 		}
 	}
-	return q, len(options) == 0 && err == nil && q.check() == nil && q.db >= 0 && q.db < maxDatabases
+	return q, len(options) == 0 && err == nil && q.check() == nil
 }
 
 // An answer has the entries that a question has found.
@@ -81,7 +84,7 @@ func (v *visit) page(q ListQuery) (found []entry, next string) {
 		first, _ = parseID(q.Cursor)
 	}
 	for e := range v.from(first) {
-		if search != "" && !strings.Contains(strings.ToLower(e.library.name+" "+e.name), search) || !v.listed(e) {
+		if q.DB != nil && e.db != *q.DB || search != "" && !strings.Contains(strings.ToLower(e.library.name+" "+e.name), search) || !v.listed(e) {
 			continue
 		}
 		if len(found) == min(cmp.Or(q.Count, maxListed), maxListed) {

@@ -41,6 +41,7 @@ type Queue struct {
 	Editable  bool               `json:"editable"`  // a Retry may change the data
 	Schedules bool               `json:"schedules"` // its library records schedulers
 	Pausable  bool               `json:"pausable"`
+	Missing   bool               `json:"missing,omitempty"`   // Finder.Of knows nothing of its key
 	ReadOnly  string             `json:"read_only,omitempty"` // why there are no actions
 
 	added, removed float64 // jobs, since the node knows the queue

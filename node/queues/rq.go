@@ -29,6 +29,7 @@ var rq = &library{
 	inspect: pausedBy(func(*Queue) string { return "rq:suspended" }),
 	actions: usualActions, script: rqLua, pauses: true, deleting: reviewDependents,
 	edit: editRQ, relative: rqRelative, schedulers: rqSchedulers, restorer: rqRestorer,
+	noOutcome:    "; canceled jobs and those behind a rate limit are not shown",
 	pauseWarning: "RQ pauses and resumes all queues of a database together. A worker that is idle at the pause still takes one job.",
 }
 

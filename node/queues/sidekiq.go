@@ -75,8 +75,9 @@ func (sidekiqKeys) exists(c *client, e entry) (bool, error) {
 	if found, _ := c.hasAny(e.namespace, glob("set", "*processes"), glob("zset", "*retry"), glob("zset", "*dead"), glob("zset", "*schedule")); found {
 		return true, nil
 	}
-	job, err := c.text("LINDEX", e.namespace+"queue:"+e.local(), 0)
-	return jsonString(job, "jid") != "", err
+	key := e.namespace + "queue:" + e.local()
+	job, err := c.text("LINDEX", key, 0)
+	return jsonString(job, "jid") != "" || job == "" && !strings.Contains(e.namespace, "resque") && c.drained(key), err
 }
 
 // rerouteSidekiq also changes the copy of the name by which Active Job's retry_on enqueues.

@@ -329,7 +329,7 @@ test('a limit is set and removed', async () => {
     await page.getByRole('dialog').getByLabel('Waiting jobs').fill(jobs)
     await atBothWidths('limit')
     await confirm('Limit bull:shop', 'Set limit', `Limit: ${outcome}.`)
-    if (jobs) await see('near limit')
+    if (jobs) await see('at limit')
   }
 })
 

@@ -82,6 +82,7 @@ export function renderList({ queues, next, cut }) {
         },
       })),
       h('p', { class: 'dim' }, shown.length < queues.length && `${count(shown.length)} of `, plural(queues.length, 'queue'),
+        (next || trail.length > 0) && ' on this page',
         failed > 0 && `, ${count(failed)} with failed jobs`)),
     cut && h('p', { class: 'notice', 'data-key': 'cut' }, sentence(cut)),
     h('div', { class: 'queues', 'data-key': 'queues' }, table('Queues, problems first', columns, shown, options)),

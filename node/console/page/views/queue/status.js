@@ -34,7 +34,7 @@ export function firstState(queue) {
  * Returns why a queue's jobs are not being worked on.
  * @param {Queue} queue
  */
-export const flags = queue => [(queue.limit?.used ?? 0) > 0.8 ? 'near limit' : '', queue.paused ? 'paused' : '', queue.workers === 0 && queue.waiting ? 'no workers' : ''].filter(Boolean)
+export const flags = queue => [fullness(queue.limit?.used ?? 0), queue.paused ? 'paused' : '', queue.workers === 0 && queue.waiting ? 'no workers' : ''].filter(Boolean)
 
 /** @param {Queue} queue */
 export const badges = queue => flags(queue).map(flag => [' ', h('span', { class: 'badge candidate' }, flag)])
@@ -47,3 +47,9 @@ export const oldest = queue => queue.waiting || queue.oldest ? span(queue.oldest
 
 /** @param {Queue} queue */
 export const drain = queue => !queue.waiting ? '–' : queue.drain == null ? 'not draining' : span(Math.max(1, queue.drain))
+
+/** @param {number} used the fraction of its limit */
+function fullness(used) {
+  if (used >= 1) return 'at limit'
+  return used > 0.8 ? 'near limit' : ''
+}
