@@ -98,13 +98,13 @@ var spaces = regexp.MustCompile(`[\s\v\x85\pZ]`)
 
 // apply makes the change, and returns the new limits.
 func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []jobs.Limit) ([]jobs.Limit, error) {
-	if literal := strings.NewReplacer("[", `\[`, "]", `\]`, `\`, `\\`).Replace(c.Pattern); literal != c.Pattern {
+	same := func(l jobs.Limit) bool { return l.Pattern == c.Pattern }
+	if literal := strings.NewReplacer("[", `\[`, "]", `\]`, `\`, `\\`).Replace(c.Pattern); literal != c.Pattern && !slices.ContainsFunc(all, same) {
 		found, _ := s.List(cmd.Context(), queues.ListQuery{Search: c.Pattern}) // otherwise it is a pattern
 		if slices.ContainsFunc(found.Queues, func(q queues.Queue) bool { return q.Name == c.Pattern }) {
 			c.Pattern = literal
 		}
 	}
-	same := func(l jobs.Limit) bool { return l.Pattern == c.Pattern }
 	at := slices.IndexFunc(all, same)
 	if c.remove {
 		if at < 0 {
@@ -138,14 +138,19 @@ func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []jobs.Limi
 	}
 	if i := slices.IndexFunc(found.Queues, matches); i < 0 && found.Next == "" {
 		fmt.Fprintf(cmd.ErrOrStderr(), "No queue matches %q yet. Check the name with \"trivet queues\".\n", c.Pattern)
+		if _, err := s.LookupState(cmd.Context(), jobs.Target{Name: c.name}, queues.Waiting); err != nil {
+			if _, similar, ok := strings.Cut(err.Error(), "did you mean"); ok {
+				fmt.Fprintln(cmd.ErrOrStderr(), "Did you mean"+display.Escape(similar))
+			}
+		}
 	} else if i >= 0 && !strings.Contains(c.Pattern, "*") {
 		if l := found.Queues[i].Limit; l != nil && l.Pattern != c.Pattern && !strings.Contains(l.Pattern, "*") {
 			return nil, fmt.Errorf("this queue has a limit under the name %q; change that one", l.Pattern)
 		}
 	}
-	full := func(q queues.Queue) bool { return matches(q) && q.Waiting != nil && *q.Waiting >= int64(c.Jobs) }
-	if i := slices.IndexFunc(found.Queues, full); i >= 0 && c.Jobs > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%q has %d waiting jobs already.\n", found.Queues[i].Name, *found.Queues[i].Waiting)
+	full := slices.DeleteFunc(found.Queues, func(q queues.Queue) bool { return !matches(q) || q.Waiting == nil || *q.Waiting < int64(c.Jobs) })
+	if len(full) > 0 && c.Jobs > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Queues that have so many jobs already: %d, such as %q.\n", len(full), full[0].Name)
 	}
 	return s.ChangeLimit(cmd.Context(), c.String())
 }

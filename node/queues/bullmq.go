@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 )
 
 var bullMQ = &library{
@@ -172,4 +173,25 @@ func bullSchedulers(c *client) (all []Scheduler, _ error) {
 		all = append(all, s)
 	}
 	return all, err
+}
+
+// lowestPriorityAge returns for how many seconds the first job of the lowest priority has waited. It is 0 if that
+// job has run or had children, since its stamp is then too old.
+func lowestPriorityAge(c *client, prefix string) float64 {
+	const step = 1 << 32 // between the scores of two priorities
+	last, _ := scored(c, "ZRANGE", prefix+"prioritized", -1, -1, "WITHSCORES")
+	if len(last) == 0 {
+		return 0
+	}
+	first, _ := c.texts("ZRANGEBYSCORE", prefix+"prioritized", int64(last[0].at)/step*step, "+inf", "LIMIT", 0, 1)
+	if len(first) == 0 {
+		return 0
+	}
+	f, _ := c.texts("HMGET", prefix+first[0], "timestamp", "opts", "processedOn")
+	if children, _ := c.integer("EXISTS", prefix+first[0]+":processed"); len(f) < 3 || f[0] == "" || f[2] != "" || children > 0 {
+		return 0
+	}
+	made, _ := decimal(f[0])
+	delay, _ := decimal(jsonAt(f[1], "delay"))
+	return (float64(time.Now().UnixMilli()) - made - delay) / 1000
 }

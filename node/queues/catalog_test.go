@@ -145,6 +145,8 @@ func testOldest(s server) {
 	}{
 		"bull:due":  {"HSET bull:due:meta version bullmq:6.0.0;HSET bull:due:1 timestamp MS delay 0;LPUSH bull:due:wait 1", 0},
 		"due":       {`HSET dramatiq:due.msgs 1 {"message_timestamp":MS};RPUSH dramatiq:due 1`, 0},
+		"bull:low":  {"HSET bull:low:meta version bullmq:6.0.0;HSET bull:low:1 timestamp MS;ZADD bull:low:prioritized 8589934593 1 4294967298 2 8589934595 3", day},
+		"queues:r":  {"ZADD queues:r:reserved SEC {}", day},
 		"bull:late": {"HSET bull:late:meta version bullmq:6.0.0;ZADD bull:late:delayed BULL 1", day},
 		"late":      {`HSET dramatiq:late.DQ.msgs 1 {"options":{"eta":MS}}`, day},
 		"r":         {"SADD rq:queues rq:queue:r;ZADD rq:scheduled:r SEC 1", day},

@@ -259,5 +259,5 @@ func testDependents(s server) {
 		"HSET rq:job:both status deferred", "HSET rq:job:next status deferred", "HSET rq:job:canceled status canceled")
 	s.equal(s.plan("q", all(queues.Delete, queues.Waiting)).Warning,
 		"This leaves 2 dependent jobs deferred forever, waiting for the deleted jobs: both, next.")
-	s.equal(s.plan("q", all(queues.Delete, queues.Delayed)).Warning, "")
+	s.equal(s.plan("q", all(queues.Delete, queues.Delayed)).Warning, "That includes 2 deferred jobs, waiting for other jobs.")
 }

@@ -218,6 +218,9 @@ func (q *Queue) measureFlow(c *client, busy map[string]int64) {
 	default:
 		q.Oldest = new(q.oldest(c, observed))
 	}
+	if key := q.prefix + "prioritized"; q.Oldest != nil && q.library == bullMQ && busy[key] > 0 {
+		*q.Oldest = max(*q.Oldest, lowestPriorityAge(c, q.prefix))
+	}
 }
 
 // oldest returns the age of the first waiting job in seconds. Scalers such as KEDA fail on null,

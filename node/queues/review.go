@@ -20,6 +20,9 @@ func (x *execution) reviews(c *client) (all []review, err error) {
 	if q.shares(r.State) {
 		all = append(all, &ownJobs{queue: q, request: r})
 	}
+	if r.Action == Delete && r.State == Delayed && r.All {
+		all = append(all, &heldJobs{place: x.place})
+	}
 	if r.NewData != "" {
 		all = append(all, editing{x})
 	}
@@ -58,6 +61,28 @@ func (x *execution) admit(c *client, reviews []review, batch []element) (n int, 
 		x.count(e)
 	}
 	return len(batch), nil
+}
+
+// heldJobs counts the deferred jobs among delayed ones.
+type heldJobs struct {
+	place place
+	count int64
+}
+
+func (r *heldJobs) admit(_ *client, batch []element) ([]element, error) {
+	for _, e := range batch {
+		if r.place[e.after.source].held {
+			r.count++
+		}
+	}
+	return batch, nil
+}
+
+func (r *heldJobs) conclude(_ *client, p *Plan) error {
+	if r.count > 0 {
+		p.warn("That includes %s, waiting for other jobs.", plural(r.count, "deferred job"))
+	}
+	return nil
 }
 
 // An ownJobs review keeps an action on one queue from the other jobs in a place that all queues

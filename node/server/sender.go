@@ -26,6 +26,7 @@ type sender struct {
 	enqueued int  // jobs that may have been a worker's
 	entered  bool // is counted in workerHosts
 	beats    bool // stores Sidekiq's copies of running jobs, which are no results
+	revoked  bool // a task of huey, and has added none since
 	sidekiq  sidekiqRequeue
 	advanced int // bytes of requests that were sent with fsm.Group.Starts
 }

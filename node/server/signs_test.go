@@ -86,6 +86,19 @@ func TestHueyReconnectsAtQueueLimit(t *testing.T) {
 	}
 }
 
+func TestHueyReschedulesAtQueueLimit(t *testing.T) {
+	w := dial(t, start(t, Options{}).redis)
+	timed(w, "LPUSH huey.redis.a 1 2 3\r\nCONFIG SET queue-limits a=1", 2)
+	for _, revocation := range []string{"HSET huey.results.a r:id 1", "SET huey.r.a.r:id 1"} {
+		w.value(revocation)
+		for i := range 2 {
+			if v := w.value("LPUSH huey.redis.a task"); v.IsError() != (i > 0) {
+				t.Errorf("task %d after %s: %v", i, revocation, v)
+			}
+		}
+	}
+}
+
 func TestArqCronPassesQueueLimit(t *testing.T) {
 	f := start(t, Options{})
 	timed(dial(t, f.redis), "ZADD arq:queue 1 a 1 b 1 c\r\nPSETEX arq:queue:health-check 9000 'now j_complete=0'\r\nCONFIG SET queue-limits *=1", 3)

@@ -30,12 +30,12 @@ function turnTo(cursors) {
 }
 
 /**
- * Ranks a queue: failed jobs first, then queues that are stuck or falling behind, then by age.
+ * Ranks a queue: those at a limit first, then failed jobs, then queues that are stuck or falling behind, then by age.
  * @param {Queue} q
  */
 function urgency(q) {
   const behind = q.waiting && (flags(q).length || (q.in ?? 0) > (q.out ?? 0))
-  return (q.failed ? 2e12 : 0) + (behind ? 1e12 : 0) + (q.oldest ?? 0) * 1e3 + Math.min(q.waiting ?? 0, 999)
+  return ((q.limit?.used ?? 0) >= 1 ? 4e12 : 0) + (q.failed ? 2e12 : 0) + (behind ? 1e12 : 0) + (q.oldest ?? 0) * 1e3 + Math.min(q.waiting ?? 0, 999)
 }
 
 /** @param {Queue} q */
