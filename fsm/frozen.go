@@ -5,6 +5,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
+	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/internal/script/cache"
 	"github.com/trivetdb/trivet/fsm/internal/settings"
 )
@@ -35,6 +36,15 @@ func (f *Frozen) Keys() (n int) {
 		n += f.keys.DBs[db].Len()
 	}
 	return n
+}
+
+// Lasting returns the part of Bytes that does not expire or is a job's. It is 0 below level 5.
+func (f *Frozen) Lasting() int64 {
+	if !level.Archives.On(f.Level()) {
+		return 0
+	}
+	keys := f.keys.Keyspace()
+	return int64(keys.Bytes() - keys.Volatile())
 }
 
 // Index returns the index of the log entry applied last.

@@ -81,7 +81,7 @@ With --follow it runs until it is stopped, and keeps an archive in the directory
 	cmd.Flags().StringVar(&output, "output", "./", "where to write the backup: a file, a directory/, - for standard output, s3://bucket/key or s3://bucket/prefix/")
 	cmd.Flags().StringVar(&format, "format", "trivet", "file format: trivet or rdb")
 	cmd.Flags().StringVar(&reader, "for", "redis-7.2", "oldest server that must open an RDB file: redis-7.2, redis-7.4, redis-8.8 or valkey-9")
-	cmd.Flags().IntVar(&keep, "keep", 0, "number of backups to keep; older ones are deleted after a successful backup, except the last that has keys; requires an --output that is a directory or ends with /; 0 keeps all (default 0)")
+	cmd.Flags().IntVar(&keep, "keep", 0, "number of backups to keep; older ones are deleted after a successful backup, except the last that has data; requires an --output that is a directory or ends with /; 0 keeps all (default 0)")
 	return cmd
 }
 

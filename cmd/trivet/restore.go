@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -205,6 +206,9 @@ func (r *restoring) replaceAll(in io.Reader) error {
 }
 
 func (r *restoring) writeFile(open func() (backup.Data, error)) error {
+	if old, err := os.Stat(r.output); err == nil && old.Mode().IsRegular() && old.Size() > 0 {
+		return usage.Errorf("%s exists; remove it, or choose another name", display.Escape(r.output))
+	}
 	to, err := backupstore.NewDestination(r.output, 0, r.cmd.OutOrStdout())
 	if err != nil {
 		return err

@@ -34,6 +34,8 @@ type Header struct {
 	Time    time.Time `json:"time"`    // when it was started, by the node's clock
 	Version string    `json:"version"` // of the node's trivet
 	Keys    int       `json:"keys"`    // in all databases, with those that are due
+	// Lasting is fsm.Frozen.Lasting. Older backups lack it.
+	Lasting int64 `json:"lasting_bytes,omitempty"`
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -3,11 +3,8 @@ package queues
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
-
-	patterns "github.com/trivetdb/trivet/fsm/glob"
 )
 
 // A Restore copies jobs and keys from an earlier state of a server into the present one. It only adds.
@@ -116,7 +113,7 @@ func (r *Restore) findQueues(then *client) error {
 		case q.isAll():
 			return errorf(ErrInvalid, "name one queue, or restore the whole database with --db")
 		case q.library.restorer == nil || q.library.restorer.byKeys:
-			return errorf(ErrUnsupported, "%s is a queue of the kind %s, which trivet restores only by its keys: use --match or --db", printable(name), q.Library)
+			return errorf(ErrUnsupported, "%s is a queue of the kind %s, which trivet restores only by its keys: use %s", printable(name), q.Library, q.byKeysAdvice())
 		case !slices.ContainsFunc(r.queues, func(other *queueRestore) bool { return other.Key == q.Key }):
 			r.queues = append(r.queues, q)
 		}
@@ -157,64 +154,6 @@ func (r *Restore) findNamed(f *Finder, then *client, name string) (*queueRestore
 		}
 	}
 	return &queueRestore{Queue: q, unknown: errorf(ErrNotFound, "no queue was called %s then in database %d (a deletion may have begun earlier)%s", printable(name), r.DB, suggest(known, r.DB, name))}, nil
-}
-
-func (r *Restore) findMatching(f *Finder, then *client) error {
-	r.handled, r.lists = map[uint64]bool{}, map[string]*queueRestore{}
-	for page := (question{}); ; {
-		found, err := f.askOwn(then, page)
-		if err != nil {
-			return err
-		}
-		for _, q := range found.queues() {
-			matches, _ := patterns.Count(r.Match, q.Key, math.MaxInt32)
-			if q.DB == r.DB && q.library.restorer != nil && !q.plain() && !q.isAll() && matches {
-				r.queues = append(r.queues, &queueRestore{Queue: q})
-			}
-		}
-		if page.Cursor = found.next; found.next == "" {
-			return r.findScheduled(then)
-		}
-	}
-}
-
-// findScheduled adds the queues that Sidekiq has not listed yet. As members of a key, their jobs would be others to the ledger.
-func (r *Restore) findScheduled(then *client) error {
-	then.db = r.DB
-	namespaces := []string{""}
-	for _, q := range r.queues {
-		if q.library == sidekiq && !slices.Contains(namespaces, q.namespace) {
-			namespaces = append(namespaces, q.namespace)
-		}
-	}
-	for _, namespace := range namespaces {
-		if err := r.findScheduledIn(then, namespace); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *Restore) findScheduledIn(then *client, namespace string) error {
-	if found, err := then.has("zset", namespace+"schedule"); !found {
-		return err
-	}
-	known := map[string]bool{"": true}
-	return eachPage(then, inSorted(namespace + "schedule")[0], func(page []element) error {
-		for _, e := range page {
-			name := sidekiq.queueOf(e.text)
-			if known[name] || !sidekiq.format.matches(e.text) {
-				continue
-			}
-			known[name] = true
-			q := entry{sidekiq, r.DB, namespace + name, inNamespace(namespace)}.queue()
-			matches, _ := patterns.Count(r.Match, q.Key, math.MaxInt32)
-			if matches && !slices.ContainsFunc(r.queues, func(other *queueRestore) bool { return other.Key == q.Key }) {
-				r.queues = append(r.queues, &queueRestore{Queue: q})
-			}
-		}
-		return nil
-	})
 }
 
 // A restorePass goes through all that is to be restored, to count it or to write it.

@@ -184,6 +184,24 @@ func TestRetentionKeepsData(t *testing.T) {
 	s.trivet(0, "2 waiting added", "restore", s.dir, "--at", s.trivet(0, `before:\w+`, "restore", s.dir)[0], "--queue", "mail", "--yes")
 }
 
+func TestKeepIgnoresLeftovers(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	for data, leftover := range map[string]string{
+		"QUEUE ADD mail a DELAY 86400000":           "PING",
+		"RPUSH mail a":                              "SETEX heartbeat 1000 1",
+		"RPUSH mail " + strings.Repeat("a", 20_000): "SADD queues mail",
+	} {
+		backup := []string{"backup", "--output", t.TempDir(), "--keep", "1"}
+		s.do("FLUSHALL", data)
+		full := s.trivet(0, `output +(\S+)`, backup...)[1]
+		s.do("FLUSHALL", leftover)
+		time.Sleep(time.Second) // names have seconds
+		s.trivet(0, "", backup...)
+		s.trivet(0, "restores", "backup", "--verify", full)
+	}
+}
+
 func TestResumingReplacesDamagedFiles(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)

@@ -251,6 +251,20 @@ func TestPeriodWithPassingKeys(t *testing.T) {
 	s.do("SMEMBERS asynq:{a}:groups => mail", "ZCARD asynq:{a}:g:mail => 1", "ZRANGE rq:rl:k:rate_limited 0 -1 => 1", "LLEN shop:queue:s => 1", "ZCARD shop:schedule => 2")
 }
 
+func TestPatternNeedsWholeQueues(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.do("RPUSH dramatiq:d 1", "HSET dramatiq:d.msgs 1 {}", "ZADD arq:queue 1 1", "SET arq:job:1 x", "RPUSH saq:s:queued saq:job:s:1", "SET saq:job:s:1 x",
+		"SADD rq:queues rq:queue:r", "ZADD rq:scheduled:r 1 1", "HSET rq:job:1 created_at 1", `ZADD schedule 1 {"class":"A","args":[],"jid":"1","queue":"later"}`)
+	file := s.backup()
+	s.do("FLUSHALL")
+	for _, pattern := range []string{"dramatiq:d", "arq:queue*", "saq:s:*", "rq:scheduled:*", "schedule"} {
+		advice := s.trivet(1, `only a part.*(--match|--queue) "?([^"\s;]*[^"\s;.])`, "restore", file, "--match", pattern, "--yes")
+		s.trivet(0, "added", "restore", file, advice[1], advice[2], "--yes")
+	}
+	s.do("EXISTS dramatiq:d.msgs arq:job:1 saq:job:s:1 rq:job:1 schedule => 5")
+}
+
 // RQ keeps jobs behind a rate limit apart from their queue, and Celery does not renew a binding after a flush.
 func TestJobsOutsideTheQueueComeBack(t *testing.T) {
 	t.Parallel()

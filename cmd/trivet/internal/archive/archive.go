@@ -153,17 +153,17 @@ func (a *Archive) readPart(ctx context.Context, f file) (blocks []byte, events [
 	return blocks, events, err
 }
 
-// expired returns the files of a cluster that no moment since a time needs. The last base that has keys stays, with the changes
+// expired returns the files of a cluster that no moment since a time needs. A base that is spared stays, with the changes
 // up to the next.
 func (a *Archive) expired(cluster string, since int64) (names []string) {
 	bases := slices.DeleteFunc(slices.Clone(a.bases), func(b file) bool { return b.cluster != cluster })
-	first, full := -1, -1
-	for i, b := range bases {
+	first, spared, sparing := -1, []int{}, backupstore.Sparing{}
+	for i, b := range slices.Backward(bases) {
 		if b.time <= since {
-			first = i
+			first = max(first, i)
 		}
-		if b.keys > 0 {
-			full = i
+		if sparing.Spares(b.keys, b.lasting) && i < first {
+			spared = append(spared, i)
 		}
 	}
 	if first < 0 {
@@ -173,13 +173,13 @@ func (a *Archive) expired(cluster string, since int64) (names []string) {
 		return p.stream == base.stream && p.to <= base.from || p.stream != base.stream && p.time <= base.time
 	}
 	for i, b := range bases[:first] {
-		if i != full {
+		if !slices.Contains(spared, i) {
 			names = append(names, b.name())
 		}
 	}
 	for _, r := range a.runs {
 		for i, p := range r {
-			kept := full >= 0 && full < first && !before(p, bases[full]) && before(r[max(i-1, 0)], bases[full+1])
+			kept := slices.ContainsFunc(spared, func(b int) bool { return !before(p, bases[b]) && before(r[max(i-1, 0)], bases[b+1]) })
 			if p.cluster == cluster && before(p, bases[first]) && !kept {
 				names = append(names, p.name())
 			}

@@ -103,12 +103,12 @@ func FuzzArchive(f *testing.F) {
 	})
 }
 
-// Retention keeps each second since its start, and those of the last base with keys.
+// Retention keeps each second since its start, and those of the last bases with keys and with much data.
 func TestRetentionAtRandom(t *testing.T) {
 	r := random.New(t)
 	for range random.Size(100, 3000) {
 		files, at, dir := map[file][]byte{}, file{time: 1, cluster: "c", stream: testStream}, t.TempDir()
-		var full int64
+		var full, much int64
 		for i := range 15 {
 			if at.gap = r.IntN(6) == 0; at.gap {
 				if at.to += 5; r.IntN(2) == 0 {
@@ -118,6 +118,9 @@ func TestRetentionAtRandom(t *testing.T) {
 			at.from, at.to, at.time = at.to, at.to+10, at.time+3
 			if files[at] = nil; r.IntN(3) == 0 {
 				base := file{base: true, time: at.time - 1, cluster: "c", stream: at.stream, from: at.from + r.Int64N(10), keys: r.Int64N(2)}
+				if base.keys > 0 && r.IntN(2) == 0 {
+					base.lasting, much = 1<<20, base.time
+				}
 				if files[base] = nil; base.keys > 0 {
 					full = base.time
 				}
@@ -130,11 +133,11 @@ func TestRetentionAtRandom(t *testing.T) {
 		after := open(t, dir, nil)
 		for second := int64(1); second <= at.time; second++ {
 			had := before.basesFor(Moment{second: second})
-			if len(had) > 0 && (second >= since || had[0].time == full) && len(after.basesFor(Moment{second: second})) == 0 {
+			if len(had) > 0 && (second >= since || had[0].time == full || had[0].time == much) && len(after.basesFor(Moment{second: second})) == 0 {
 				t.Fatalf("second %d is lost, since %d: %+v", second, since, before)
 			}
 		}
-		if _, lost := after.Gaps(); lost != nil || len(after.bases) > 2 && after.bases[2].time <= since {
+		if _, lost := after.Gaps(); lost != nil || len(after.bases) > 3 && after.bases[3].time <= since {
 			t.Fatalf("since %d: %v, %+v", since, lost, after)
 		}
 	}

@@ -87,6 +87,9 @@ func Follow(ctx context.Context, o Options) error {
 	cancel()
 	close(a.chunks)
 	tasks.Wait()
+	if last := a.progress().part; last.time > 0 {
+		o.Log.Info("stopped; later writes may be missing until the archiver resumes", "after", stamp(last.time))
+	}
 	return cmp.Or(err, unsaved)
 }
 

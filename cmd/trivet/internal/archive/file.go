@@ -27,16 +27,18 @@ type file struct {
 	time            int64 // Unix seconds
 	cluster, stream string
 	from, to        int64 // offsets, which are equal for a base
-	keys            int64 // of a base
+	keys, lasting   int64 // of a base's header
 
 	base, gap, flush, purge bool
 }
 
-var fileName = regexp.MustCompile(`^(\d{8}T\d{6}Z)-(\w+)-(\w{40})-(\d{1,18})-(\d{1,18})(-gap)?(-flush)?(-purge)?\.(base|changes)$`)
+var fileName = regexp.MustCompile(`^(\d{8}T\d{6}Z)-(\w+)-(\w{40})-(\d{1,18})-(\d{1,18})(-gap)?(-flush)?(-purge)?(?:-(\d{1,18}))?\.(base|changes)$`)
 
 func (f file) name() string {
 	name := fmt.Sprintf("%s-%s-%s-%d", time.Unix(f.time, 0).UTC().Format(timeLayout), f.cluster, f.stream, f.from)
-	if f.base {
+	if f.lasting > 0 {
+		return fmt.Sprintf("%s-%d-%d.base", name, f.keys, f.lasting)
+	} else if f.base {
 		return fmt.Sprintf("%s-%d.base", name, f.keys)
 	}
 	flag := func(set bool, text string) string {
@@ -54,10 +56,11 @@ func parseName(name string) (f file, ok bool) {
 		return f, false
 	}
 	at, _ := time.Parse(timeLayout, m[1]) // an error shows below
-	f = file{time: at.Unix(), cluster: m[2], stream: m[3], gap: m[6] != "", flush: m[7] != "", purge: m[8] != "", base: m[9] == "base"}
+	f = file{time: at.Unix(), cluster: m[2], stream: m[3], gap: m[6] != "", flush: m[7] != "", purge: m[8] != "", base: m[10] == "base"}
 	f.from, _ = strconv.ParseInt(m[4], 10, 64)
 	if f.to, _ = strconv.ParseInt(m[5], 10, 64); f.base {
 		f.keys, f.to = f.to, f.from
+		f.lasting, _ = strconv.ParseInt(m[9], 10, 64)
 	}
 	return f, f.name() == name && f.from <= f.to
 }

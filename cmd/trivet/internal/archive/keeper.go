@@ -105,7 +105,7 @@ func (k *keeper) takeBase(ctx context.Context, addr string) error {
 		return err
 	}
 	return k.store(ctx, io.MultiReader(&head, in),
-		file{base: true, time: now/1000 + 1, cluster: shortName(feed.Cluster), stream: feed.ID, from: feed.Offset, to: feed.Offset, keys: int64(h.Keys)})
+		file{base: true, time: now/1000 + 1, cluster: shortName(feed.Cluster), stream: feed.ID, from: feed.Offset, to: feed.Offset, keys: int64(h.Keys), lasting: h.Lasting})
 }
 
 func (k *keeper) store(ctx context.Context, in io.Reader, base file) error {

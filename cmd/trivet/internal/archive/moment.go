@@ -16,6 +16,7 @@ import (
 // A Moment is the start of a second, or just before or after an event. The zero value is the newest that an archive has.
 type Moment struct {
 	second int64
+	cut    bool // a fraction of that second was given
 	event  *Event
 	after  bool // the event, whose Offset is then inside it
 }
@@ -27,6 +28,8 @@ func (m Moment) String() string {
 		return fmt.Sprintf("%s, just after the %s", Zoned(m.event.Time), m.event.Text)
 	case m.event != nil:
 		return fmt.Sprintf("%s, just before the %s", Zoned(m.event.Time), m.event.Text)
+	case m.cut:
+		return Zoned(time.Unix(m.second, 0)) + ", since an archive has only whole seconds (before:EVENT is exact)"
 	case m.second != 0:
 		return Zoned(time.Unix(m.second, 0))
 	}
@@ -61,7 +64,7 @@ func (a *Archive) Moment(ctx context.Context, text string, now time.Time) (Momen
 	}
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05", "2006-01-02T15:04", timeLayout + "0700"} {
 		if t, err := time.ParseInLocation(layout, strings.Replace(strings.ToUpper(text), " ", "T", 1), now.Location()); err == nil && t.Unix() > 0 {
-			return Moment{second: t.Unix()}, nil
+			return Moment{second: t.Unix(), cut: t.Nanosecond() > 0}, nil
 		}
 	}
 	return Moment{}, usage.Errorf(`moment %q: use a time such as %s, "10m ago", before:EVENT, after:EVENT or latest`, text, now.Format(time.RFC3339))

@@ -60,7 +60,7 @@ func (r *Restore) Execute(ctx context.Context) error {
 	added, conflicts := r.print(plan, "to add")
 	switch {
 	case !slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return describe(n, "") != "" }):
-		return change.Refuse(fmt.Errorf("database %d had no such jobs or keys then; try another --at, --until or --db", r.DB))
+		return change.Refuse(fmt.Errorf("database %d had no such jobs or keys then; check --db, --queue or --match, or try another moment or a period", r.DB))
 	case added == 0:
 		fmt.Fprintln(r.Out, "There is nothing to add.", failedJobs)
 		r.Incomplete = nil

@@ -1,0 +1,121 @@
+package queues
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	patterns "github.com/trivetdb/trivet/fsm/glob"
+)
+
+func (r *Restore) matches(key string) bool {
+	ok, _ := patterns.Count(r.Match, key, math.MaxInt32)
+	return ok
+}
+
+func (r *Restore) findMatching(f *Finder, then *client) error {
+	r.handled, r.lists = map[uint64]bool{}, map[string]*queueRestore{}
+	for page := (question{}); ; {
+		found, err := f.askOwn(then, page)
+		if err != nil {
+			return err
+		}
+		for _, q := range found.queues() {
+			if q.DB != r.DB || q.plain() || q.isAll() {
+				continue
+			}
+			if err := r.checkWhole(then, &q); err != nil {
+				return err
+			}
+			if q.library.restorer != nil && r.matches(q.Key) {
+				r.queues = append(r.queues, &queueRestore{Queue: q})
+			}
+		}
+		if page.Cursor = found.next; found.next == "" {
+			return r.findScheduled(then)
+		}
+	}
+}
+
+// findScheduled adds the queues that Sidekiq has not listed yet. As members of a key, their jobs would be others to the ledger.
+func (r *Restore) findScheduled(then *client) error {
+	then.db = r.DB
+	namespaces := []string{""}
+	for _, q := range r.queues {
+		if q.library == sidekiq && !slices.Contains(namespaces, q.namespace) {
+			namespaces = append(namespaces, q.namespace)
+		}
+	}
+	for _, namespace := range namespaces {
+		if err := r.findScheduledIn(then, namespace); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Restore) findScheduledIn(then *client, namespace string) error {
+	if found, err := then.has("zset", namespace+"schedule"); !found {
+		return err
+	}
+	known := map[string]bool{"": true}
+	return eachPage(then, inSorted(namespace + "schedule")[0], func(page []element) error {
+		for _, e := range page {
+			name := sidekiq.queueOf(e.text)
+			if known[name] || !sidekiq.format.matches(e.text) {
+				continue
+			}
+			known[name] = true
+			q := entry{sidekiq, r.DB, namespace + name, inNamespace(namespace)}.queue()
+			if err := r.checkWhole(then, &q); err != nil {
+				return err
+			}
+			if r.matches(q.Key) && !slices.ContainsFunc(r.queues, func(other *queueRestore) bool { return other.Key == q.Key }) {
+				r.queues = append(r.queues, &queueRestore{Queue: q})
+			}
+		}
+		return nil
+	})
+}
+
+// checkWhole refuses a pattern that has only some keys of a queue. Workers would drop IDs that come back without their jobs.
+func (r *Restore) checkWhole(then *client, q *Queue) error {
+	needed, advice := q.Key, "--queue "+printable(q.Name)
+	if restorer := q.library.restorer; restorer == nil && !q.library.ids {
+		return nil
+	} else if restorer == nil || restorer.byKeys {
+		needed, advice = q.dataPrefix()+".msgs", q.byKeysAdvice()
+	}
+	if r.matches(needed) {
+		return nil
+	}
+	then.db = r.DB
+	for _, state := range restoreOrder {
+		for _, s := range slices.Concat(q.places[state], q.shared[state], place{{key: q.Key}}) {
+			if s.key == "" || !r.matches(s.key) {
+				continue
+			}
+			if n, _ := then.length(s.key); n > 0 {
+				return errorf(ErrInvalid, "the pattern has %s, which is only a part of a queue of %s; use %s", printable(s.key), q.Library, advice)
+			}
+		}
+	}
+	return nil
+}
+
+// dataPrefix begins the keys that hold the jobs of a queue which is restored by its keys.
+func (q *Queue) dataPrefix() string {
+	if q.library == dramatiq || !q.library.ids {
+		return q.Key
+	}
+	return cmp.Or(q.prefix, q.library.name+":")
+}
+
+func (q *Queue) byKeysAdvice() string {
+	if prefix := q.dataPrefix(); strings.HasPrefix(q.Key, prefix) {
+		return fmt.Sprintf("--db %d, and if you like --match %q", q.DB, prefix+"*")
+	}
+	return fmt.Sprint("--db ", q.DB)
+}
