@@ -61,6 +61,8 @@ func (p *primary) greet(cluster string) (err error) {
 	return err
 }
 
+var errLacksWrites = errors.New("the primary is a replica that lacks some of this cluster's writes")
+
 // resume asks for the stream after a position. It returns where the stream will begin, and whether a full
 // sync comes first.
 func (p *primary) resume(from fsm.Position) (at fsm.Position, full bool, err error) {
@@ -71,7 +73,7 @@ func (p *primary) resume(from fsm.Position) (at fsm.Position, full bool, err err
 	case !at.Valid():
 		return at, false, fmt.Errorf("the primary answers PSYNC with the ID %.100q and the offset %d", at.ID, at.Offset)
 	case o.Full && at.ID == from.ID && at.Offset < from.Offset:
-		return at, false, errors.New("the primary is a replica that lacks some of this cluster's writes")
+		return at, false, errLacksWrites
 	}
 	return at, o.Full, nil
 }

@@ -73,10 +73,24 @@ func (p *primary) call(words ...string) (resp.Value, error) {
 // runsSince reports whether a Redis says that it has started before a time.
 func (p *primary) runsSince(t time.Time) (bool, error) {
 	info, err := p.call("INFO", "server")
-	_, rest, _ := strings.Cut(info.Str, "\nuptime_in_seconds:")
-	var seconds int64
-	_, _ = fmt.Sscanf(rest, "%d", &seconds) // 0 if the user may not run INFO
-	return seconds-1 > int64(time.Since(t).Seconds()), err
+	return infoNumber(info.Str, "uptime_in_seconds")-1 > int64(time.Since(t).Seconds()), err
+}
+
+// checkReached fails if a Redis says that it is behind a position in the same stream. PSYNC would tell that too,
+// but only after the Redis has forked for a full sync.
+func (p *primary) checkReached(at fsm.Position) error {
+	info, err := p.call("INFO", "replication")
+	if strings.Contains(info.Str, "\nmaster_replid:"+at.ID+"\r") && infoNumber(info.Str, "master_repl_offset") < at.Offset {
+		return errLacksWrites
+	}
+	return err
+}
+
+// infoNumber returns a field of INFO, or 0 if the user may not run that.
+func infoNumber(info, name string) (n int64) {
+	_, rest, _ := strings.Cut(info, "\n"+name+":")
+	_, _ = fmt.Sscanf(rest, "%d", &n)
+	return n
 }
 
 // describe writes the server's INFO. If the user may not run that, HELLO still tells the most important facts.

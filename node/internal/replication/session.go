@@ -117,6 +117,11 @@ func (s *session) open(ctx context.Context, l fsm.Link) error {
 	if err := s.judge(); err != nil {
 		return err
 	}
+	if !s.offer.trivet && l.Offset > 0 {
+		if err := s.primary.checkReached(l.Position); err != nil {
+			return err
+		}
+	}
 	at, full, err := s.primary.resume(l.Position)
 	if err != nil {
 		return err
