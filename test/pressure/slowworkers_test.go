@@ -74,7 +74,9 @@ func batchMovers(l *lab, c *client) {
 		}
 		return all
 	}
-	l.together(l.entry, workers, func(i int, _ *client) { l.connectTo(l.Nodes[i%len(l.Nodes)]).accepted(moves(workers+i, scaled(400))...) })
+	l.together(l.entry, workers, func(i int, _ *client) {
+		l.connectTo(l.Nodes[i%len(l.Nodes)]).accepted(moves(workers+i, scaled(400))...)
+	})
 	c.fill(keys/6, 1000, `redis.call('DEL', pad .. i)`)
 	l.together(l.entry, workers, func(i int, _ *client) { l.connectTo(l.Nodes[i%len(l.Nodes)]).mustAll(moves(i, batch)...) })
 	left := workers * batch
