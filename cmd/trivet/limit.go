@@ -138,15 +138,16 @@ func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []jobs.Limi
 	}
 	if i := slices.IndexFunc(found.Queues, matches); i < 0 && found.Next == "" {
 		fmt.Fprintf(cmd.ErrOrStderr(), "No queue matches %q yet. Check the name with \"trivet queues\".\n", c.Pattern)
-		if _, err := s.LookupState(cmd.Context(), jobs.Target{Name: c.name}, queues.Waiting); err != nil {
-			if _, similar, ok := strings.Cut(err.Error(), "did you mean"); ok {
-				fmt.Fprintln(cmd.ErrOrStderr(), "Did you mean"+display.Escape(similar))
-			}
+		if _, err := s.LookupState(cmd.Context(), jobs.Target{Name: c.name}, queues.Waiting); err != nil && !strings.Contains(c.Pattern, "*") {
+			fmt.Fprintf(cmd.ErrOrStderr(), "(%s)\n", display.Escape(err.Error())) // it names similar queues
 		}
 	} else if i >= 0 && !strings.Contains(c.Pattern, "*") {
 		if l := found.Queues[i].Limit; l != nil && l.Pattern != c.Pattern && !strings.Contains(l.Pattern, "*") {
 			return nil, fmt.Errorf("this queue has a limit under the name %q; change that one", l.Pattern)
 		}
+	}
+	if c.size != "" && c.Bytes > 0 && c.Bytes < 10_000 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "That is only %d bytes. For megabytes, add mb.\n", c.Bytes)
 	}
 	full := slices.DeleteFunc(found.Queues, func(q queues.Queue) bool { return !matches(q) || q.Waiting == nil || *q.Waiting < int64(c.Jobs) })
 	if len(full) > 0 && c.Jobs > 0 {

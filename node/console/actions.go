@@ -28,6 +28,9 @@ func readPlanRequest(r *http.Request) (p planRequest, _ error) {
 			return p, badRequest(name + " belongs in the body of a plan, not in its URL")
 		}
 	}
+	if r.URL.Query().Has("database") {
+		return p, badRequest("name the database with db")
+	}
 	body := json.NewDecoder(http.MaxBytesReader(nil, r.Body, maxRequest))
 	body.DisallowUnknownFields()
 	if err := body.Decode(&p); err != nil {

@@ -173,6 +173,8 @@ func statusOf(err error) int {
 		return http.StatusConflict
 	case strings.HasPrefix(err.Error(), "NOPERM"):
 		return http.StatusForbidden
+	case strings.HasPrefix(err.Error(), "LOADING"):
+		return http.StatusServiceUnavailable
 	}
 	return http.StatusBadGateway
 }

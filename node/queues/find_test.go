@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"testing"
 
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/test/cluster"
+	"github.com/trivetdb/trivet/test/raw"
 )
 
 func (s server) bindCelery(separator string, names ...string) {
@@ -154,4 +156,20 @@ func testRestart(s server) {
 	if q.Oldest == nil || *q.Oldest == 0 || q.In == nil || q.Out == nil {
 		s.Errorf("%+v", q)
 	}
+}
+
+func TestNoCountsWithoutLeader(t *testing.T) {
+	t.Parallel()
+	nodes := cluster.Start(t, 3, "--reads", "local")
+	nodes.Leveled()
+	last := nodes.Leader()
+	if v := raw.Connect(t, last.Redis).Do("QUEUE", "LIST"); v.IsError() {
+		t.Fatal(v)
+	}
+	for _, n := range nodes.Others(last) {
+		n.Kill()
+	}
+	nodes.Until("the node refuses", cluster.Patience, func(context.Context) bool {
+		return strings.HasPrefix(raw.Connect(t, last.Redis).Do("QUEUE", "LIST").Str, "LOADING")
+	})
 }

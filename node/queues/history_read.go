@@ -56,7 +56,7 @@ func (q *Queue) estimateDrain(c *client) {
 		q.Drain = new(float64)
 		return
 	}
-	if q.Paused != nil && *q.Paused {
+	if q.Paused != nil && *q.Paused || q.Workers != nil && *q.Workers == 0 && q.library != nil && q.library.ids {
 		return
 	}
 	h, _ := q.history(c, drainWindow) // without it, the rates decide

@@ -31,7 +31,7 @@ func (f *Finder) Destination(ctx context.Context, do Do, from *Queue, library, n
 			err = errorf(ErrNotFound, "no worker of %s would read %s; its queue of that name is %s", from.Library, printable(name), printable(full))
 		}
 		if q.absent {
-			q.hint = suggest(slices.DeleteFunc(slices.Clone(known), func(q Queue) bool { return q.ID == from.ID }), from.DB, name)
+			q.hint = suggest(slices.DeleteFunc(slices.Clone(known), func(q Queue) bool { return q.ID == from.ID || q.DB != from.DB }), from.DB, name)
 		}
 		return q, err
 	})

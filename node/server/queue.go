@@ -82,7 +82,7 @@ func queueList(s *session, args [][]byte) resp.Value {
 	if s.srv.opts.Catalog == nil {
 		return resp.Nil
 	}
-	if s.srv.Settle(s.ctx) != nil {
+	if _, err := s.srv.opts.Backend.Leader(s.ctx); err != nil || s.srv.Settle(s.ctx) != nil { // its counts could be of any age
 		return s.srv.loading()
 	}
 	if _, err := s.ask(JobsOf(0, nil)); err != nil { // the state is then as fresh as for the client's other reads

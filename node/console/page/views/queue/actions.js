@@ -13,7 +13,7 @@ import { makePlan, runPlan } from './api.js'
 /** @type {Record<string, {verb: string, suffix?: string, done: string, text: string}>} */
 const wording = {
   retry: { verb: 'Retry', done: 'Retried', text: 'The jobs go back to their queue, and workers run them again.' },
-  run: { verb: 'Run', suffix: ' now', done: 'Queued', text: 'The jobs skip the rest of their delay, and run as soon as a worker is free.' },
+  run: { verb: 'Run', suffix: ' now', done: 'Queued', text: 'The jobs join those that wait for a worker.' },
   move: { verb: 'Move', done: 'Moved', text: 'The jobs keep their order, and go to the end of the other queue, whose workers may take them at once.' },
   delete: { verb: 'Delete', done: 'Deleted', text: 'The jobs and their data are removed. This cannot be undone.' },
   pause: { verb: 'Pause', done: 'Paused', text: 'Workers finish their current jobs and take no new ones. Producers can still add jobs.' },
@@ -56,6 +56,7 @@ export function jobAction(queue, request, changed, { limited = false, shared = f
     run: async ({ to, limit, data }, { signal, report }) => {
       report('Counting jobs…')
       const plan = await makePlan(where, { ...request, ...defaults(request), to, data, limit: limit ? Number(limit) : undefined }, signal)
+      if ('all' in request && request.search) plan.warning = `These have "${request.search}" in their ID, name, error, data or result. ${plan.warning ?? ''}`
       return plan.count ? confirmJobs(request.action, plan, changed) : { title, text: 'There are no such jobs.' }
     },
   }

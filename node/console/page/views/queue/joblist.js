@@ -100,6 +100,7 @@ export class JobList {
       },
     }, h('input', {
       type: 'search', 'aria-label': 'Search jobs', placeholder: 'Search by ID, name, error or data', value: this.#typed, spellcheck: 'false', autocapitalize: 'none',
+      onblur: () => this.#typed.trim() !== this.pager.filter.search && search(), // before a click on an action
       oninput: (/** @type {InputChange} */ event) => {
         this.#typed = event.target.value
         clearTimeout(this.#typing)
