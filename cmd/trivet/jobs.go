@@ -141,6 +141,9 @@ shows.`,
 			if len(found) == 0 && query.Search != "" && !query.Data && format.Encoding == display.AsTable {
 				defer fmt.Fprintln(cmd.ErrOrStderr(), "To search the jobs' data too, add --in-data.")
 			}
+			if len(found) == 0 && query.Search != "" && !cmd.Flags().Changed("state") && format.Encoding == display.AsTable {
+				defer fmt.Fprintln(cmd.ErrOrStderr(), "Only waiting jobs were searched. Choose others with --state.")
+			}
 			if len(found) == 0 {
 				defer f.hintAtResults(cmd, q)
 			}

@@ -19,7 +19,7 @@ var beeQueue = &library{
 			Delayed: at(prefix+"delayed", front).timed(byScore), Failed: at(prefix+"failed", front),
 		}}
 	},
-	ids: true, restorer: countingRestorer, stampsOnce: true, decode: decodeBee, owns: hasPrefix(beeDefault),
+	ids: true, restorer: countingRestorer, stampsOnce: true, decode: decodeBee,
 }
 
 // beeDefault is the prefix that names leave out.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -172,4 +173,19 @@ func TestNoCountsWithoutLeader(t *testing.T) {
 	nodes.Until("the node refuses", cluster.Patience, func(context.Context) bool {
 		return strings.HasPrefix(raw.Connect(t, last.Redis).Do("QUEUE", "LIST").Str, "LOADING")
 	})
+}
+
+// Applications give their own lists names that begin like a library's keys.
+func TestListsThatResembleLibraries(t *testing.T) {
+	t.Parallel()
+	s := connect(t, cluster.Start(t, 1), "")
+	s.run("SADD queues real", "RPUSH queue:real job")
+	for _, key := range []string{"queue:real", "queue:emails", "app:queue:sms", "taskiq_high", "bq:exports", "bull:exports", "queues:exports", "jobs:waiting"} {
+		s.do("RPUSH", key, "job")
+		found, err := new(queues.Finder).List(t.Context(), s.conn.Do)
+		s.check(err)
+		if rows := slices.DeleteFunc(found.Queues, func(q queues.Queue) bool { return q.Key != key }); len(rows) != 1 {
+			t.Errorf("%s is listed %d times", key, len(rows))
+		}
+	}
 }

@@ -22,7 +22,8 @@ var sidekiq = &library{
 			Delayed: several(inSorted(namespace+"schedule").timed(byScore), inSorted(namespace+"retry").timed(byScore)),
 		}
 	},
-	owns: hasPrefix("queue:"), decode: decodeSidekiq, workers: sidekiqWorkers,
+	owns:   hasPrefix("queue:sq|"), // the running jobs of Sidekiq Pro
+	decode: decodeSidekiq, workers: sidekiqWorkers,
 	actions: usualActions, requeue: requeueSidekiq, edit: editSidekiq, restorer: &restorer{byID: true, put: putSidekiq},
 	queueOf:  func(job string) string { return jsonString(job, "queue") },
 	deleting: func(*execution) review { return &uniqueLocks{} },

@@ -8,7 +8,7 @@ import (
 var taskiq = &library{
 	name: "taskiq", recognizer: taskiqKeys{},
 	queue:  func(e entry) Queue { return Queue{Key: e.name, places: plain(e.name, back)} },
-	decode: decodeTaskiq, format: taskiqFormat, owns: hasPrefix("taskiq"),
+	decode: decodeTaskiq, format: taskiqFormat, owns: hasPrefix("taskiq:"),
 }
 
 type taskiqKeys struct{}

@@ -23,8 +23,8 @@ func between(key, prefix, suffix string) (string, bool) {
 	return name, starts && ends
 }
 
-// queueOf returns the queue in which jobs wait at a key. The key alone decides.
-func queueOf(key string) queue {
+// queueOf returns the queue in which jobs wait at a key.
+func (g *Gauge) queueOf(key string) queue {
 	own := []string{key}
 	if name, ok := between(key, "huey.redis.", ""); ok {
 		return queue{name: name, keys: own, sorted: true}
@@ -52,7 +52,7 @@ func queueOf(key string) queue {
 	if base, ok := strings.CutSuffix(key, ":waiting"); ok { // bee-queue
 		return queue{name: strings.TrimPrefix(base, "bq:"), keys: own, hash: base + ":jobs"}
 	}
-	if namespace, name, ok := strings.Cut(":"+key, ":queue:"); ok { // Sidekiq
+	if namespace, name, ok := strings.Cut(":"+key, ":queue:"); ok && g.isMember((namespace + ":queues")[1:], name) { // Sidekiq
 		return queue{name: (namespace + ":" + name)[1:], keys: own}
 	}
 	key = withoutPriority(key, kombuSeparator)

@@ -18,9 +18,11 @@ func TestAgainstModel(t *testing.T) {
 	}{
 		{8, []string{"bull:mail:wait", "bull:mail:paused"}}, {20, []string{"bull:other:wait"}}, {12, []string{"celery", "celery\x06\x163", "celery:9"}},
 		{16, []string{"shop:queue:low"}}, {1e9, []string{"free"}}, {1e9, []string{"bull:free:wait"}}, {1e9, []string{"bull:mail:1:logs"}},
+		{1e9, []string{"queue:celery"}},
 	}
 	m := fsmtest.New(t).Set(fsm.QueueLimits, "bull:*=20 bull:mail=8 bull:free=0 free=1").Set(fsm.QueueLimits, "+ celery=12 shop:low=16 free=")
 	m.Do(0, "HSET", "bull:mail:1", "data", "{}")
+	m.Do(0, "SADD", "shop:queues", "low")
 	random, counts, refusals := rand.New(rand.NewPCG(1, 2)), make([]int, len(queues)), 0
 	for step := range 3000 {
 		i, n := random.IntN(len(queues)), 1+random.IntN(4)

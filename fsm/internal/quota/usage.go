@@ -63,7 +63,7 @@ func (g *Gauge) find(key string) (q queue, rule settings.QueueLimit) {
 		return q, rule
 	}
 	key = g.firstList(key)
-	q = queueOf(key)
+	q = g.queueOf(key)
 	plain, first := q.name == q.keys[0], withoutPriority(key, ":")
 	companion := plain && g.isCompanion(key)
 	at := slices.IndexFunc(g.Rules, func(l settings.QueueLimit) bool {
@@ -71,7 +71,7 @@ func (g *Gauge) find(key string) (q queue, rule settings.QueueLimit) {
 	})
 	if (at < 0 || g.Rules[at].Wild) && plain && first != key {
 		if named := slices.IndexFunc(g.Rules, func(l settings.QueueLimit) bool { return l.Pattern == first }); named >= 0 {
-			at, q = named, queueOf(first)
+			at, q = named, g.queueOf(first)
 		}
 	}
 	if at < 0 || strings.HasSuffix(key, ".DQ") || strings.HasPrefix(key, "rq:results:") {
@@ -119,6 +119,11 @@ func (g *Gauge) get(key string) *keyspace.Object {
 		return o
 	}
 	return nil
+}
+
+func (g *Gauge) isMember(set, member string) bool {
+	o := g.get(set)
+	return o != nil && o.Kind == keyspace.Set && o.Value().(*value.Set).Has(member)
 }
 
 // part returns the bytes of so many of a container's elements.

@@ -1,6 +1,8 @@
 // The page of one job, which follows it from state to state.
 
 import { h } from '../../dom.js'
+import { button } from '../../action.js'
+import { jobAction, label } from './actions.js'
 import { getJob, getQueue } from './api.js'
 import { jobDetails, jobSummary } from './job.js'
 import { jobLink, link, stateNames } from './status.js'
@@ -29,8 +31,21 @@ export const renderJob = ({ of, job, problem }) => [
   h('h2', { class: 'wrap' }, job ? `${stateNames[job.state]} job of ` : 'Job of ', h('a', { href: link(of) }, of.name)),
   problem && h('p', { class: 'notice', role: 'status' }, problem),
   job && h('ol', { class: 'jobs', 'data-key': 'job' }, h('li', {}, h('details', { open: true }, jobSummary(job, job.state), jobDetails(job)))),
+  job && jobButtons(of, job),
   jobFinder(of),
 ]
+
+/**
+ * @param {Queue} queue
+ * @param {Job} job
+ */
+function jobButtons(queue, { state, ref, data, queue: home }) {
+  const shared = Boolean(home) && state !== 'waiting' && queue.library === 'sidekiq'
+  const act = (/** @type {string} */ text, /** @type {string} */ action, /** @type {unknown} */ edit) =>
+    button(text, queue.denied, jobAction(queue, { action, state, refs: [ref] }, () => { last = undefined }, { shared, edit }))
+  return h('p', { class: 'buttons', 'data-key': 'actions' }, (queue.actions[state] ?? []).map(action => act(label(action), action, undefined)),
+    queue.editable && state === 'failed' && data != null && act('Edit and retry', 'retry', data))
+}
 
 /** @param {Queue} queue */
 export const jobFinder = queue => h('form', {
