@@ -379,6 +379,7 @@ func (d *Dir) Close() error {
 		err = errors.Join(err, d.closeBolt())
 	}
 	if d.log != nil {
+		d.log.syncer.stop()
 		err = errors.Join(err, d.log.tail.file.Close())
 	}
 	if d.applying != nil {

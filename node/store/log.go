@@ -32,6 +32,7 @@ type checkedLog struct {
 	wal      *walLog                     // nil where the log is in bolt
 	leads    atomic.Pointer[func() bool] // nil for never; see Dir.DeferSyncs
 	unsynced atomic.Pointer[unsynced]    // the last write that was not synced at once; nil for none
+	syncer   syncer
 
 	observer host.Observer // may be nil
 

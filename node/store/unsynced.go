@@ -3,7 +3,6 @@ package store
 import (
 	"fmt"
 	"math"
-	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -48,10 +47,7 @@ func (l *checkedLog) storeUnsynced(sealed []*raft.Log) error {
 		return nil
 	})
 	l.unsynced.Store(u)
-	go func() {
-		runtime.Gosched() // followers get the entries first, where this would keep the only thread
-		u.sync()
-	}()
+	l.syncer.begin(u)
 	return nil
 }
 
