@@ -64,17 +64,24 @@ func (e *Entry) Append(dst []byte) []byte {
 	for i := range e.Batches {
 		size += len(e.Batches[i].Body) + maxBatchHeader
 	}
-	dst = slices.Grow(dst, size)
-	dst = append(dst, entryFormat, 0, 0, 0, 0)
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(e.Time))
-	dst = binary.LittleEndian.AppendUint64(dst, e.Seed)
-	dst = binary.AppendUvarint(dst, uint64(len(e.Batches)))
+	dst = e.appendHeader(slices.Grow(dst, size))
 	for i := range e.Batches {
 		dst = e.Batches[i].Append(dst)
 	}
-	sum := crc32.Checksum(dst[start+entryHeader:], castagnoli)
-	binary.LittleEndian.PutUint32(dst[start+1:], sum)
+	seal(dst[start:])
 	return dst
+}
+
+func (e *Entry) appendHeader(dst []byte) []byte {
+	dst = append(dst, entryFormat, 0, 0, 0, 0)
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(e.Time))
+	dst = binary.LittleEndian.AppendUint64(dst, e.Seed)
+	return binary.AppendUvarint(dst, uint64(len(e.Batches)))
+}
+
+// seal fills in the checksum of an encoded entry.
+func seal(entry []byte) {
+	binary.LittleEndian.PutUint32(entry[1:], crc32.Checksum(entry[entryHeader:], castagnoli))
 }
 
 // maxBatchHeader is the most bytes that a batch takes besides its body.
@@ -112,12 +119,13 @@ func DecodeEntry(data []byte) (Entry, error) {
 }
 
 // Append encodes b after dst.
-func (b *Batch) Append(dst []byte) []byte {
+func (b *Batch) Append(dst []byte) []byte { return append(b.appendHeader(dst), b.Body...) }
+
+func (b *Batch) appendHeader(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, b.Origin.ID)
 	dst = binary.LittleEndian.AppendUint32(dst, b.Origin.Life)
 	dst = binary.AppendUvarint(dst, b.Seq)
-	dst = binary.AppendUvarint(dst, uint64(len(b.Body)))
-	return append(dst, b.Body...)
+	return binary.AppendUvarint(dst, uint64(len(b.Body)))
 }
 
 // DecodeBatch reads what Append wrote. The body shares data's bytes.

@@ -47,6 +47,8 @@ type proposer struct {
 	largeID     uint64              // of the last one; guarded by large
 	largeWrites atomic.Int64        // that run or wait
 
+	frame atomic.Pointer[fsm.Frame] // of the batch in flight, for this node's sequencer
+
 	writes  sync.Pool   // of writes that have only an empty channel
 	stalled atomic.Bool // the batch in flight has no leader to go to
 	batches atomic.Uint64
@@ -165,7 +167,7 @@ func (p *proposer) run(ctx context.Context) {
 			if len(writes) == 0 {
 				break
 			}
-			p.views.Pace(len(body))
+			p.views.Pace(len(body.Body()))
 			p.deliver(ctx, writes, body)
 		}
 	}
@@ -187,9 +189,11 @@ func (p *proposer) awaitLeader(ctx context.Context) bool {
 // deliver sends a batch until its outcome is known or its time is up. After any error but
 // ErrNotProposed the batch may be in the log, and no reply may say that it failed. From then on it
 // waits for HoldSent, and ends with backend.ErrUnknown.
-func (p *proposer) deliver(ctx context.Context, writes []*write, body []byte) {
+func (p *proposer) deliver(ctx context.Context, writes []*write, body *fsm.Frame) {
 	p.seq++
-	b := &fsm.Batch{Origin: p.origin, Seq: p.seq, Body: body}
+	b := &fsm.Batch{Origin: p.origin, Seq: p.seq, Body: body.Body()}
+	p.frame.Store(body)
+	defer p.frame.Store(nil)
 	if p.sending != nil {
 		p.sending(p.seq, writes)
 	}
@@ -250,7 +254,9 @@ func (p *proposer) releaseReplies(ctx context.Context, bytes int) {
 	g.Rides = true
 	w := &write{group: g, size: g.Size(), done: make(chan written, 1), queued: time.Now()}
 	if bytes > hugeReplies {
-		p.deliver(ctx, []*write{w}, g.Append(nil, 0))
+		body := fsm.NewFrame(0)
+		body.Add(g, 0)
+		p.deliver(ctx, []*write{w}, body)
 	} else {
 		p.queue.add(w)
 	}

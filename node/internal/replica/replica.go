@@ -116,6 +116,7 @@ func Open(cfg Config) (*Replica, error) {
 		send: r.forwarder.send, works: r.leaderWorks, level: r.machine.Level, sending: r.machine.actors.remember, views: cfg.Views,
 		takes: func(bytes int) bool { return budget.takes(bytes, r.Summary().allowance) },
 	})
+	r.sequencer.ownFrame = &r.proposer.frame
 	r.blocking.open(r.origin, r.group, r.machine, c.Router)
 	r.snapshots = &snapshotter{
 		take: r.group.Snapshot, needed: r.group.OldestNeeded, machine: r.machine, dir: c.Dir, log: c.Log, events: cfg.Events,

@@ -34,6 +34,8 @@ type sequencer struct {
 	closed  chan struct{} // closed when run has ended
 	refused atomic.Bool   // this node leads, and Raft refuses its proposals
 
+	ownFrame *atomic.Pointer[fsm.Frame] // the proposer's; set before run
+
 	mu       sync.Mutex      // guards what follows
 	queue    []*proposal     // not in an entry yet
 	deferred map[uint64]bool // origins whose last batch found no room in its entry
@@ -90,7 +92,10 @@ type outcome struct {
 }
 
 func newSequencer(cfg sequencerConfig) *sequencer {
-	return &sequencer{sequencerConfig: cfg, deferred: map[uint64]bool{}, wake: make(chan struct{}, 1), closed: make(chan struct{})}
+	return &sequencer{
+		sequencerConfig: cfg, deferred: map[uint64]bool{}, wake: make(chan struct{}, 1), closed: make(chan struct{}),
+		ownFrame: new(atomic.Pointer[fsm.Frame]),
+	}
 }
 
 // submit has a batch, which may be nil, applied and returns its result. If ctx ends first the
@@ -181,7 +186,7 @@ func (s *sequencer) propose(ctx context.Context, ps []*proposal) {
 		}
 		e.Time, e.Seed = now, rand.Uint64()
 		s.inFlight.entry.Store(&stampedEntry{e.Seed, s.clock})
-		data = e.Append(nil)
+		data = s.ownFrame.Load().Encode(&e)
 		// Empty entries are let through, since a new leader needs one.
 		if len(e.Batches) > 0 && s.room(len(data)) != nil {
 			return nil, errFull

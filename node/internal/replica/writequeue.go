@@ -81,7 +81,7 @@ func (q *writeQueue) flushPiggybacks() {
 
 // nextBatch removes the writes of the next batch, and encodes them. It takes at least one, however
 // large.
-func (q *writeQueue) nextBatch() ([]*write, []byte) {
+func (q *writeQueue) nextBatch() ([]*write, *fsm.Frame) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.expected.length = 0
@@ -92,15 +92,19 @@ func (q *writeQueue) nextBatch() ([]*write, []byte) {
 	for ; n < len(q.writes) && (size == 0 || size+q.writes[n].size <= maxEntry); n++ {
 		size += q.writes[n].size
 	}
+	if n == 0 {
+		q.shortFirst = false
+		return nil, nil
+	}
 	batch := q.writes[:n:n]
 	if q.shortFirst {
 		slices.SortStableFunc(batch, func(a, b *write) int { return a.rank() - b.rank() })
 		q.shortFirst = false
 	}
 	sortByTurn(batch)
-	body := make([]byte, 0, size+len(batch)*fsm.MaxGroupHeader)
+	body := fsm.NewFrame(size + len(batch)*fsm.MaxGroupHeader)
 	for _, w := range batch {
-		body = w.group.Append(body, w.db)
+		body.Add(w.group, w.db)
 		q.dispatcher.Unqueued(w.pushes)
 	}
 	q.writes = append(make([]*write, 0, len(q.writes)), q.writes[n:]...)
