@@ -75,6 +75,13 @@ func (f *archiveFlags) keepArchive(cmd *cobra.Command, c *admin.Client, output s
 	if o.Dir, err = backupstore.OpenDir(output); err != nil {
 		return err
 	}
+	reread := func() string {
+		password, _ := firstPassword(cmd.Flag("password-file").Value.String()) // or else the first one stays
+		return password
+	}
+	if c.Password != "" && reread() == c.Password {
+		c.Reread = reread
+	}
 	saveMemory()
 	return archive.Follow(cmd.Context(), o)
 }

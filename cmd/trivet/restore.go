@@ -119,6 +119,11 @@ func (r *restoring) run(path string) error {
 	if err := r.checkFlags(); err != nil {
 		return err
 	}
+	if strings.HasPrefix(path, "s3://") && !backupstore.IsDir(path) {
+		if _, a, err := openArchive(r.cmd, path); err == nil && !a.Empty() { // a prefix without its slash
+			return r.fromArchive(a)
+		}
+	}
 	if backupstore.IsDir(path) || r.given("at") && strings.HasPrefix(path, "s3://") {
 		if _, a, err := openArchive(r.cmd, path); err != nil {
 			return err

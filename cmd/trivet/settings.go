@@ -194,13 +194,21 @@ func readPassword(flags *pflag.FlagSet) error {
 	if file.Value.String() == "" || password.Changed || password.Value.String() != "" && !file.Changed {
 		return nil
 	}
-	name, _, _ := strings.Cut(file.Value.String(), ",") // nodes take several
+	first, err := firstPassword(file.Value.String())
+	if err != nil {
+		return err
+	}
+	return password.Value.Set(first)
+}
+
+func firstPassword(files string) (string, error) {
+	name, _, _ := strings.Cut(files, ",") // nodes take several
 	passwords, err := textfile.Passwords(strings.TrimSpace(name))
 	if err != nil {
-		return fmt.Errorf("password-file: %w", err)
+		return "", fmt.Errorf("password-file: %w", err)
 	}
 	if len(passwords) == 0 {
-		return fmt.Errorf("password-file: no password in %s; blank lines and lines that start with \"# \" do not count", name)
+		return "", fmt.Errorf("password-file: no password in %s; blank lines and lines that start with \"# \" do not count", name)
 	}
-	return password.Value.Set(strings.TrimSpace(passwords[0]))
+	return strings.TrimSpace(passwords[0]), nil
 }

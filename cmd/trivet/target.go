@@ -27,7 +27,11 @@ func resolveTarget(cmd *cobra.Command, rank func(flag string) int) error {
 		return fmt.Errorf("addr: %w", err)
 	}
 	if strings.Trim(t.DB, "0") != "" && slices.Contains(withoutDatabase, cmd.CommandPath()) {
-		return fmt.Errorf("addr: %s applies to all databases; remove the database %s from the URL", cmd.CommandPath(), t.DB)
+		advice := ""
+		if cmd.Name() == "restore" {
+			advice = ", and add --db " + t.DB + " to restore only that one or its queues"
+		}
+		return fmt.Errorf("addr: %s applies to all databases; remove the database %s from the URL%s", cmd.CommandPath(), t.DB, advice)
 	}
 	hasPassword := max(rank("password"), rank("password-file"))
 	if t.User != "" && t.Password == "" && hasPassword == 0 {

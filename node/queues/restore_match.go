@@ -15,8 +15,18 @@ func (r *Restore) matches(key string) bool {
 	return ok
 }
 
+// selects adds to the pattern the keys by which dramatiq returns the messages that a dead worker held.
+func (r *Restore) selects(key string) bool {
+	if r.Match == "*" || r.matches(key) || r.beats[key] {
+		return true
+	}
+	namespace, rest, found := strings.Cut(key, "__acks__.")
+	_, queue, _ := strings.Cut(rest, ".")
+	return found && r.matches(namespace+queue+".msgs")
+}
+
 func (r *Restore) findMatching(f *Finder, then *client) error {
-	r.handled, r.lists = map[uint64]bool{}, map[string]*queueRestore{}
+	r.handled, r.lists, r.beats = map[uint64]bool{}, map[string]*queueRestore{}, map[string]bool{}
 	for page := (question{}); ; {
 		found, err := f.askOwn(then, page)
 		if err != nil {
@@ -28,6 +38,9 @@ func (r *Restore) findMatching(f *Finder, then *client) error {
 			}
 			if err := r.checkWhole(then, &q); err != nil {
 				return err
+			}
+			if q.library == dramatiq && r.matches(q.Key+".msgs") {
+				r.beats[strings.TrimSuffix(q.Key, q.local())+"__heartbeats__"] = true
 			}
 			if q.library.restorer != nil && r.matches(q.Key) {
 				r.queues = append(r.queues, &queueRestore{Queue: q})
@@ -82,27 +95,32 @@ func (r *Restore) findScheduledIn(then *client, namespace string) error {
 
 // checkWhole refuses a pattern that has only some keys of a queue. Workers would drop IDs that come back without their jobs.
 func (r *Restore) checkWhole(then *client, q *Queue) error {
-	needed, advice := q.Key, "--queue "+printable(q.Name)
-	if restorer := q.library.restorer; restorer == nil && !q.library.ids {
-		return nil
-	} else if restorer == nil || restorer.byKeys {
-		needed, advice = q.dataPrefix()+".msgs", q.byKeysAdvice()
+	advice, whole := "--queue "+printable(q.Name), r.matches(q.Key)
+	byKeys := q.library.restorer == nil || q.library.restorer.byKeys
+	if byKeys {
+		advice, whole = q.byKeysAdvice(), !q.library.ids || r.matches(q.dataPrefix()+".msgs")
 	}
-	if r.matches(needed) {
+	keys, part := append([]string{q.Key}, q.helpers...), ""
+	for _, state := range restoreOrder {
+		for _, s := range slices.Concat(q.places[state], q.shared[state]) {
+			keys = append(keys, cmp.Or(s.key, q.Key))
+		}
+	}
+	if whole && !byKeys || !slices.ContainsFunc(keys, r.matches) {
 		return nil
 	}
 	then.db = r.DB
-	for _, state := range restoreOrder {
-		for _, s := range slices.Concat(q.places[state], q.shared[state], place{{key: q.Key}}) {
-			if s.key == "" || !r.matches(s.key) {
-				continue
-			}
-			if n, _ := then.length(s.key); n > 0 {
-				return errorf(ErrInvalid, "the pattern has %s, which is only a part of a queue of %s; use %s", printable(s.key), q.Library, advice)
-			}
+	for _, key := range keys {
+		if n, _ := then.length(key); n > 0 && r.matches(key) {
+			part = key
+		} else if n > 0 {
+			whole = false
 		}
 	}
-	return nil
+	if whole || part == "" {
+		return nil
+	}
+	return errorf(ErrInvalid, "the pattern has %s, which is only a part of a queue of %s; use %s", printable(part), q.Library, advice)
 }
 
 // dataPrefix begins the keys that hold the jobs of a queue which is restored by its keys.

@@ -218,3 +218,18 @@ func TestResumingReplacesDamagedFiles(t *testing.T) {
 		s.trivet(0, "wrote 1 keys", "restore", s.dir, "--at", s.archived(), "--output", t.TempDir())
 	}
 }
+
+func TestArchiverRereadsItsPassword(t *testing.T) {
+	t.Parallel()
+	s, file := newSite(t, 1), filepath.Join(t.TempDir(), "password")
+	for i, password := range []string{"old", "new"} {
+		if err := os.WriteFile(file, []byte(password), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s.do("ACL DELUSER archiver", "ACL SETUSER archiver on +@all ~* >"+password)
+		if i == 0 {
+			s.follow("--user", "archiver", "--password-file", file)
+		}
+		s.archived()
+	}
+}

@@ -255,14 +255,16 @@ func TestPatternNeedsWholeQueues(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
 	s.do("RPUSH dramatiq:d 1", "HSET dramatiq:d.msgs 1 {}", "ZADD arq:queue 1 1", "SET arq:job:1 x", "RPUSH saq:s:queued saq:job:s:1", "SET saq:job:s:1 x",
-		"SADD rq:queues rq:queue:r", "ZADD rq:scheduled:r 1 1", "HSET rq:job:1 created_at 1", `ZADD schedule 1 {"class":"A","args":[],"jid":"1","queue":"later"}`)
+		"SADD rq:queues rq:queue:r", "ZADD rq:scheduled:r 1 1", "HSET rq:job:1 created_at 1", `ZADD schedule 1 {"class":"A","args":[],"jid":"1","queue":"later"}`,
+		"SADD dramatiq:__acks__.w.d.DQ 2", "SADD dramatiq:__acks__.w.other 3", "ZADD dramatiq:__heartbeats__ 1 w", "RPUSH queues:l a", "ZADD queues:l:delayed 1 b")
 	file := s.backup()
 	s.do("FLUSHALL")
-	for _, pattern := range []string{"dramatiq:d", "arq:queue*", "saq:s:*", "rq:scheduled:*", "schedule"} {
+	for _, pattern := range []string{"dramatiq:d", "queues:l", "arq:queue*", "saq:s:*", "rq:scheduled:*", "schedule"} {
 		advice := s.trivet(1, `only a part.*(--match|--queue) "?([^"\s;]*[^"\s;.])`, "restore", file, "--match", pattern, "--yes")
 		s.trivet(0, "added", "restore", file, advice[1], advice[2], "--yes")
 	}
-	s.do("EXISTS dramatiq:d.msgs arq:job:1 saq:job:s:1 rq:job:1 schedule => 5")
+	s.do("EXISTS dramatiq:d.msgs arq:job:1 saq:job:s:1 rq:job:1 schedule queues:l:delayed => 6",
+		"EXISTS dramatiq:__acks__.w.d.DQ dramatiq:__heartbeats__ => 2", "EXISTS dramatiq:__acks__.w.other => 0")
 }
 
 // RQ keeps jobs behind a rate limit apart from their queue, and Celery does not renew a binding after a flush.

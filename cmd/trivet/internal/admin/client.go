@@ -20,6 +20,8 @@ type Client struct {
 	// Addresses are tried in order. One that starts with / is the path of a Unix socket.
 	Addresses      []string
 	User, Password string
+	// Reread returns the present password for a command that outlasts a rotation, or "". It may be nil.
+	Reread func() string
 
 	TLS               bool
 	CAFile            string // "" for the system's CAs
@@ -29,7 +31,11 @@ type Client struct {
 // Dialer loads the client's TLS files and returns a Dialer with its credentials.
 func (c *Client) Dialer() (Dialer, error) {
 	conf, err := c.tlsConfig()
-	return Dialer{User: c.User, Password: c.Password, TLS: conf}, err
+	d := Dialer{User: c.User, Password: c.Password, TLS: conf}
+	if c.Reread != nil {
+		d.Password = cmp.Or(c.Reread(), d.Password)
+	}
+	return d, err
 }
 
 // tlsConfig returns nil if TLS is off.

@@ -42,6 +42,7 @@ type progress struct {
 	part, base file   // the newest
 	addr       string // of the node that sends the stream
 	fresh      bool   // this process has stored the part
+	stuck      bool   // the store refuses the next one
 }
 
 // based reports whether the newest run has a base, or is about to reach one.
@@ -59,8 +60,8 @@ func (a *archiver) update(change func(*progress)) {
 	change(&a.stored)
 }
 
-// Follow keeps an archive until ctx ends. It fails if the store or the cluster refuses it at the start, and otherwise
-// logs errors and tries again.
+// Follow keeps an archive until ctx ends. It fails if the store or the cluster refuses it at the start, or its password
+// for a minute. Otherwise it logs errors and tries again.
 func Follow(ctx context.Context, o Options) error {
 	const probe = ".trivet-probe"
 	found, err := Open(ctx, o.Dir)

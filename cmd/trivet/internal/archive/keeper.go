@@ -36,7 +36,7 @@ func (k *keeper) run(ctx context.Context) {
 	var nextBase, nextTidy time.Time
 	for backoff := time.Second; sleep(ctx, time.Second/4); {
 		p, began := k.progress(), time.Now()
-		if p.fresh && k.due(p) && began.After(nextBase) {
+		if k.due(p) && began.After(nextBase) {
 			if err := k.takeBase(ctx, p.addr); err == nil {
 				backoff = time.Second
 			} else if backoff = min(2*backoff, maxRest); ctx.Err() == nil {
@@ -71,7 +71,11 @@ func (k *keeper) check(ctx context.Context, base file) error {
 }
 
 func (k *keeper) due(p progress) bool {
-	return !p.based() || p.part.time-p.base.time >= int64(min(k.BaseEvery, k.Retain).Seconds()) || p.part.to-p.base.from > max(minReplay, 2*k.size)
+	every := int64(min(k.BaseEvery, k.Retain).Seconds())
+	if p.stuck { // on a full store, changes expire only behind a newer base
+		return time.Now().Unix()-p.base.time >= every
+	}
+	return p.fresh && (!p.based() || p.part.time-p.base.time >= every || p.part.to-p.base.from > max(minReplay, 2*k.size))
 }
 
 func (k *keeper) takeBase(ctx context.Context, addr string) error {

@@ -19,6 +19,8 @@ const (
 	readSize   = 256 << 10
 	retryPause = 200 * time.Millisecond
 	logEvery   = 10 * time.Second
+
+	passwordPatience = time.Minute
 )
 
 // A chunk is some whole blocks, and their place in the stream.
@@ -33,10 +35,11 @@ func (c *chunk) weight() int64 { return min(int64(len(c.blocks)), maxBuffered) }
 // A receiver reads the stream from any node.
 type receiver struct {
 	*archiver
-	at      file // what it has passed on last
-	misses  int  // how many nodes in a row could not resume
-	started bool
-	filter  eventFilter
+	at       file // what it has passed on last
+	misses   int  // how many nodes in a row could not resume
+	started  bool
+	followed time.Time // until when
+	filter   eventFilter
 }
 
 var errNotResumed = errors.New("this node lacks the changes since the last stored one")
@@ -55,6 +58,8 @@ func (r *receiver) run(ctx context.Context) error {
 			return fmt.Errorf("%s cannot feed an archive: it is a Redis, or an older trivet", addr)
 		case !r.started && (slices.Contains([]string{"NOAUTH", "WRONGPASS", "NOPERM"}, code) || usage.Is(err)):
 			return fmt.Errorf("%s: %w", addr, err)
+		case (code == "WRONGPASS" || code == "NOAUTH") && time.Since(r.followed) > passwordPatience:
+			return fmt.Errorf("%s: %w", addr, err) // a restart reads the environment anew
 		case time.Since(logged) > logEvery:
 			r.Log.Warn("cannot read the cluster's changes; trying again", "node", addr, "err", admin.Explain(err, r.Client.TLS))
 			logged = time.Now()
@@ -89,6 +94,7 @@ func (r *receiver) follow(ctx context.Context, addr string) error {
 	r.update(func(p *progress) { p.addr = addr })
 	r.Log.Info("following the cluster", "node", addr, "offset", feed.Offset)
 	go r.report(ctx, addr, feed)
+	defer func() { r.followed = time.Now() }()
 	return r.read(ctx, feed)
 }
 

@@ -72,6 +72,7 @@ func (w *writer) save(ctx context.Context, last bool) error {
 	for pause := time.Second; w.part.file != w.saved; pause = min(2*pause, 10*time.Second) {
 		if err := w.put(ctx); err != nil {
 			w.Log.Error("cannot store changes; trying again", "err", err)
+			w.update(func(s *progress) { s.stuck = true })
 			if !sleep(ctx, pause) {
 				return err
 			}
@@ -103,7 +104,7 @@ func (w *writer) put(ctx context.Context) error {
 	}
 	w.saved = p.file
 	w.update(func(s *progress) {
-		if s.part, s.fresh = p.file, true; p.gap {
+		if s.part, s.fresh, s.stuck = p.file, true, false; p.gap {
 			s.start = p.from
 		}
 	})

@@ -20,7 +20,7 @@ func Examine(ctx context.Context, c *admin.Client) ([]Finding, error) {
 	return append(checkCluster(s), slices.Concat(ofNodes...)...), nil
 }
 
-// checkCluster checks the membership, the versions, the cluster level, the replicas and the link to a primary.
+// checkCluster checks the membership, the versions, the cluster level, the replicas, the archive and the link to a primary.
 func checkCluster(s server.ClusterStatus) []Finding {
 	var link []Finding
 	if l := s.Node.Link; l != nil {
@@ -29,6 +29,13 @@ func checkCluster(s server.ClusterStatus) []Finding {
 			link[0].State, link[0].Advice = Wrong, err.Error()
 		}
 		s.Node.Link = nil // so that it does not count against the members
+	}
+	if age := s.Node.Feed.ArchiveAge; age != nil {
+		archive := Finding{"cluster", "archive", OK, fmt.Sprintf("%v old", time.Duration(*age)*time.Second), ""}
+		if *age > 60 {
+			archive.State, archive.Advice = Wrong, "read the archiver's log; if it is off for good, run \"trivet backup --forget-archive\""
+		}
+		link = append(link, archive)
 	}
 	members := Finding{"cluster", "members", OK, fmt.Sprintf("%d, all answer", len(s.Members)), ""}
 	if err := admin.Problems(s); err != nil {

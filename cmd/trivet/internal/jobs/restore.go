@@ -57,6 +57,9 @@ func (r *Restore) Execute(ctx context.Context) error {
 	if err != nil {
 		return change.Refuse(err)
 	}
+	if len(r.Queues) == 0 {
+		fmt.Fprintf(r.Out, "In database %d only:\n", r.DB)
+	}
 	added, conflicts := r.print(plan, "to add")
 	switch {
 	case !slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return describe(n, "") != "" }):
@@ -153,7 +156,7 @@ func (r *Restore) print(counts []*queues.RestoreCount, verb string) (added int64
 	var conflicts, hollow int64
 	for _, n := range counts {
 		if text := describe(n, verb); text != "" || len(r.Queues) > 0 {
-			fmt.Fprintf(r.Out, "%s: %s\n", display.Escape(cmp.Or(n.Queue, "other keys and their members")), cmp.Or(text, "no jobs"))
+			fmt.Fprintf(r.Out, "%s: %s\n", display.Escape(cmp.Or(n.Queue, "other keys and their members")), cmp.Or(text, "no jobs "+verb))
 		}
 		for _, example := range n.Examples {
 			fmt.Fprintln(r.Out, "  conflict:", display.Escape(example))
