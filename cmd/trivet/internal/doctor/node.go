@@ -85,6 +85,14 @@ var metricChecks = []struct {
 	}},
 	{"memory", checkMemory},
 	{"pinned memory", checkPinned},
+	{"requests", func(m metrics) Finding {
+		n := m.value("trivet_throttled_requests_total")
+		if n == 0 {
+			return Finding{}
+		}
+		return Finding{State: Warning, Detail: fmt.Sprintf("%.0f refused since the start, because they kept ending at a limit", n),
+			Advice: `if that number grows, a library's scheduler or cleanup may be stuck: "trivet run-now QUEUE --due" and "trivet delete" do that work in batches`}
+	}},
 	{"open files", func(m metrics) Finding {
 		open, limit := m.value("process_open_fds"), m.value("process_max_fds")
 		return verdict(open > 0.8*limit, Warning, fmt.Sprintf("%.0f of %.0f", open, limit),
