@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -30,7 +31,9 @@ import (
 
 // main exits with 2 if trivet was called wrongly, and with 1 after any other error.
 func main() {
-	runtime.MemProfileRate = 8 << 20 // the default samples nearly every log entry of large jobs, for 2 % of the CPU time
+	if !strings.Contains(os.Getenv("GODEBUG"), "memprofilerate=") {
+		runtime.MemProfileRate = 8 << 20 // the default samples nearly every log entry of large jobs, for 2 % of the CPU time
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	args := process.RedactArgs(os.Args[1:], "--password")
 	err := run(ctx, args, os.Stdout)

@@ -2,6 +2,7 @@ package web
 
 import (
 	"fmt"
+	"regexp"
 	"sync"
 	"time"
 
@@ -25,7 +26,7 @@ func Metrics() (*prometheus.Registry, error) {
 	}
 	r := prometheus.NewRegistry()
 	for _, c := range []prometheus.Collector{
-		collectors.NewGoCollector(),
+		collectors.NewGoCollector(collectors.WithGoCollectorRuntimeMetrics(collectors.GoRuntimeMetricsRule{Matcher: regexp.MustCompile("^/sched/latencies:")})),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		libraries,
 		stores,
