@@ -125,33 +125,55 @@ func (c *limitChange) apply(cmd *cobra.Command, s *jobs.Session, all []jobs.Limi
 	if at >= 0 && c.size == "" {
 		c.Bytes = all[at].Bytes
 	}
+	if err := c.review(cmd, s); err != nil {
+		return nil, err
+	}
+	return s.ChangeLimit(cmd.Context(), c.String())
+}
+
+// covered returns the queues that the limit would apply to.
+func (c *limitChange) covered(cmd *cobra.Command, s *jobs.Session) ([]queues.Queue, error) {
 	matches := func(q queues.Queue) bool { return jobs.Covers(c.Limit, q.Name) || jobs.Covers(c.Limit, q.Key) }
-	found, _ := s.List(cmd.Context(), queues.ListQuery{}) // it only serves the warnings
+	literal := c.Pattern[:strings.IndexAny(c.Pattern+"*", `*?[\`)]
+	found, err := s.ListAll(cmd.Context(), literal, matches)
+	if err == nil && len(found) == 0 && literal != "" { // a search does not look at keys
+		return s.ListAll(cmd.Context(), "", matches)
+	}
+	return found, err
+}
+
+// review warns of a limit that may not do what the operator expects, or refuses it.
+func (c *limitChange) review(cmd *cobra.Command, s *jobs.Session) error {
+	out, wild := cmd.ErrOrStderr(), strings.Contains(c.Pattern, "*")
+	found, err := c.covered(cmd, s)
 	if spaces.MatchString(c.name) {
 		typed := jobs.Limit{Pattern: c.name}
-		for _, q := range found.Queues {
-			if matches(q) && !jobs.Covers(typed, q.Name) && !jobs.Covers(typed, q.Key) {
-				return nil, fmt.Errorf("a limit cannot have a space, and %q would also limit %q; use that pattern to limit both", c.Pattern, q.Name)
+		for _, q := range found {
+			if !jobs.Covers(typed, q.Name) && !jobs.Covers(typed, q.Key) {
+				return fmt.Errorf("a limit cannot have a space, and %q would also limit %q; use that pattern to limit both", c.Pattern, q.Name)
 			}
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "A limit cannot have a space, so this is %q, where ? matches any character.\n", c.Pattern)
+		fmt.Fprintf(out, "A limit cannot have a space, so this is %q, where ? matches any character.\n", c.Pattern)
 	}
-	if i := slices.IndexFunc(found.Queues, matches); i < 0 && found.Next == "" {
-		fmt.Fprintf(cmd.ErrOrStderr(), "No queue matches %q yet. Check the name with \"trivet queues\".\n", c.Pattern)
-		if _, err := s.LookupState(cmd.Context(), jobs.Target{Name: c.name}, queues.Waiting); err != nil && !strings.Contains(c.Pattern, "*") {
-			fmt.Fprintf(cmd.ErrOrStderr(), "(%s)\n", display.Escape(err.Error())) // it names similar queues
+	switch {
+	case err != nil:
+		fmt.Fprintf(out, "Cannot check which queues match %q: %s\n", c.Pattern, display.Escape(err.Error()))
+	case len(found) == 0:
+		fmt.Fprintf(out, "No queue matches %q yet. Check the name with \"trivet queues\".\n", c.Pattern)
+		if _, err := s.LookupState(cmd.Context(), jobs.Target{Name: c.name}, queues.Waiting); err != nil && !wild {
+			fmt.Fprintf(out, "(%s)\n", display.Escape(err.Error())) // it names similar queues
 		}
-	} else if i >= 0 && !strings.Contains(c.Pattern, "*") {
-		if l := found.Queues[i].Limit; l != nil && l.Pattern != c.Pattern && !strings.Contains(l.Pattern, "*") {
-			return nil, fmt.Errorf("this queue has a limit under the name %q; change that one", l.Pattern)
+	case !wild:
+		if l := found[0].Limit; l != nil && l.Pattern != c.Pattern && !strings.Contains(l.Pattern, "*") {
+			return fmt.Errorf("this queue has a limit under the name %q; change that one", l.Pattern)
 		}
 	}
 	if c.size != "" && c.Bytes > 0 && c.Bytes < 10_000 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "That is only %d bytes. For megabytes, add mb.\n", c.Bytes)
+		fmt.Fprintf(out, "That is only %d bytes. For megabytes, add mb.\n", c.Bytes)
 	}
-	full := slices.DeleteFunc(found.Queues, func(q queues.Queue) bool { return !matches(q) || q.Waiting == nil || *q.Waiting < int64(c.Jobs) })
+	full := slices.DeleteFunc(found, func(q queues.Queue) bool { return q.Waiting == nil || *q.Waiting < int64(c.Jobs) })
 	if len(full) > 0 && c.Jobs > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "Queues that have so many jobs already: %d, such as %q.\n", len(full), full[0].Name)
+		fmt.Fprintf(out, "Queues that are already at this limit: %d, such as %q.\n", len(full), full[0].Name)
 	}
-	return s.ChangeLimit(cmd.Context(), c.String())
+	return nil
 }

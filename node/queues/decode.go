@@ -121,7 +121,11 @@ func (p *python) json(v any) any {
 		}
 		return all
 	case pickle.Call:
-		return map[string]any{v.Callable.Module + "." + v.Callable.Name: p.json(v.Args)}
+		args := p.json(v.Args)
+		if list, _ := args.([]any); v.Callable.Module == "datetime" && strings.HasPrefix(v.Callable.Name, "date") && len(list) > 0 {
+			list[0] = pythonDate(text(list[0]))
+		}
+		return map[string]any{v.Callable.Module + "." + v.Callable.Name: args}
 	case pickle.Class:
 		return v.Module + "." + v.Name
 	case pickle.Bytes:
@@ -155,11 +159,24 @@ func decodePythonJob(c *client, key, made string, j *Job) {
 func pythonTime(v any) (time.Time, bool) {
 	call, _ := v.(map[string]any)
 	args := texts(call["datetime.datetime"])
-	if len(args) == 0 || len(args[0]) != 10 {
+	if len(args) == 0 {
 		return time.Time{}, false
 	}
-	b := args[0]
-	return time.Date(int(b[0])<<8|int(b[1]), time.Month(b[2]&0x7f), int(b[3]), int(b[4]), int(b[5]), int(b[6]), 0, time.UTC), true
+	t, err := time.Parse(time.DateTime, args[0])
+	return t.Truncate(time.Second), err == nil
+}
+
+// pythonDate returns the text of a pickled date or datetime.
+func pythonDate(b string) string {
+	layout := map[int]string{4: time.DateOnly, 10: time.DateTime + ".999999"}[len(b)]
+	if layout == "" {
+		return b
+	}
+	var n [10]int
+	for i := range len(b) {
+		n[i] = int(b[i])
+	}
+	return time.Date(n[0]<<8|n[1], time.Month(n[2]&0x7f), n[3], n[4], n[5], n[6], 1000*(n[7]<<16|n[8]<<8|n[9]), time.UTC).Format(layout)
 }
 
 // serialized returns JSON as it is, a pickle as JSON, and otherwise nil.

@@ -133,7 +133,7 @@ func HueyETA(task []byte) (time.Time, bool) {
 	if !strings.HasPrefix(rest, "\x8c\x08datetime") || len(eta) < 10 {
 		return time.Time{}, false
 	}
-	return pythonTime(map[string]any{"datetime.datetime": []any{eta[:10]}})
+	return pythonTime(map[string]any{"datetime.datetime": []any{pythonDate(eta[:10])}})
 }
 
 // hueyDue is never too early. huey makes the score from the task's eta as if that were local time, although it is UTC

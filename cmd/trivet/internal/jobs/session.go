@@ -106,6 +106,21 @@ func (s *Session) List(ctx context.Context, query queues.ListQuery) (queues.List
 	return s.finder.Page(ctx, s.Conn(), query)
 }
 
+// ListAll returns the queues of all pages of a search that keep accepts.
+func (s *Session) ListAll(ctx context.Context, search string, keep func(queues.Queue) bool) (all []queues.Queue, _ error) {
+	for query := (queues.ListQuery{Search: search}); ; {
+		page, err := s.List(ctx, query)
+		for _, q := range page.Queues {
+			if keep(q) {
+				all = append(all, q)
+			}
+		}
+		if query.Cursor = page.Next; err != nil || page.Next == "" {
+			return all, err
+		}
+	}
+}
+
 // A Target names a queue as the user does.
 type Target struct {
 	DB      int
@@ -141,11 +156,11 @@ func (s *Session) LookupState(ctx context.Context, t Target, state queues.State)
 
 // Namesakes returns the other databases in which a queue's library has one of the same name.
 func (s *Session) Namesakes(ctx context.Context, q *queues.Queue) (dbs []int, _ error) {
-	found, err := s.List(ctx, queues.ListQuery{Search: q.Library + " " + q.Name})
-	for _, other := range found.Queues {
-		if other.Library == q.Library && other.Name == q.Name && other.DB != q.DB {
-			dbs = append(dbs, other.DB)
-		}
+	found, err := s.ListAll(ctx, q.Library+" "+q.Name, func(other queues.Queue) bool {
+		return other.Library == q.Library && other.Name == q.Name && other.DB != q.DB
+	})
+	for _, other := range found {
+		dbs = append(dbs, other.DB)
 	}
 	return dbs, err
 }

@@ -19,7 +19,7 @@ export function limitText({ limit }) {
  */
 export const limitAction = queue => ({
   title: `Limit ${queue.name}`, verb: 'Set limit',
-  text: 'At the limit, producers get an error. Workers go on, and no job is dropped. 0 means any amount. Leave both fields empty to remove the queue’s own limit.',
+  text: 'At the limit, producers get an error; those on a worker’s host may exceed it somewhat. Workers go on, and no job is dropped. 0 means any amount. Leave both fields empty to remove the queue’s own limit.',
   fields: [
     { label: 'Waiting jobs', name: 'jobs', required: false, inputmode: 'numeric', pattern: '[0-9]*', value: queue.limit?.max_jobs || '' },
     { label: 'Their size, such as 500mb', name: 'size', required: false, value: queue.limit?.max_bytes || '' },
