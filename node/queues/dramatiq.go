@@ -9,7 +9,7 @@ import (
 var dramatiq = &library{
 	name: "dramatiq", recognizer: dramatiqKeys{}, queue: dramatiqQueue, decode: decodeDramatiq,
 	ids: true, hidesIDs: true, stampsOnce: true, owns: hasPrefix(dramatiqDefault),
-	actions: map[State][]Action{Failed: {Retry, Delete}}, script: dramatiqLua, edit: editDramatiq,
+	actions: map[State][]Action{Failed: {Retry, Delete}}, script: dramatiqLua, edit: editDramatiq, restorer: dramatiqRestorer,
 	retryWarning: "A message that is older than its actor's max_age fails again without running.",
 }
 

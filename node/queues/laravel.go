@@ -3,6 +3,7 @@ package queues
 import (
 	"cmp"
 	"encoding/json"
+	"strconv"
 	"strings"
 )
 
@@ -16,7 +17,7 @@ var laravel = &library{
 			Waiting: inList(e.name, front), Running: inSorted(e.name + ":reserved").timed(byScore), Delayed: inSorted(e.name + ":delayed").timed(byScore),
 		}}
 	},
-	decode: decodeLaravel, stampsOnce: true,
+	decode: decodeLaravel, stampsOnce: true, restorer: &restorer{byID: true, put: putLaravel},
 	actions: map[State][]Action{Delayed: {RunNow, Delete}}, script: plainLua + laravelLua,
 	requeue: func(q *Queue, _ element) (push, string) { return push{key: q.Key, command: "RPUSH"}, "" },
 }
@@ -42,4 +43,16 @@ func decodeLaravel(_ *client, e element, j *Job) {
 	if j.State == Delayed {
 		j.At = e.at
 	}
+}
+
+// putLaravel has a reserved job wait again, without the attempt that may have been its last.
+func putLaravel(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
+	if p.handle(q.Key + ":notify"); j.state == Delayed {
+		return doing(j.back())
+	}
+	if start, end, found := jsonSpan(j.text, "attempts"); found && j.state == Running {
+		attempts, _ := strconv.Atoi(j.text[start:end])
+		j.text = j.text[:start] + strconv.Itoa(max(attempts-1, 0)) + j.text[end:]
+	}
+	return doing([]any{"RPUSH", q.Key, j.text}, []any{"RPUSH", q.Key + ":notify", 1})
 }

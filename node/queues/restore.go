@@ -23,7 +23,6 @@ type Restore struct {
 	queues  []*queueRestore
 	lists   map[string]*queueRestore // plain ones among the keys
 	handled map[uint64]bool          // the keys and members that belong to queues; nil unless keys are restored
-	beats   map[string]bool          // the heartbeats of dramatiq's queues that Match
 	ledger  ledger
 	later   map[string]entry // the queues that Arrivals has found only after that state, by the names in Queues
 }

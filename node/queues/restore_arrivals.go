@@ -24,6 +24,7 @@ type Arrivals struct {
 	growing  []*queueRestore             // those that may get more targets
 	pending  []arrival
 	doubtful []string // names
+	lastHash string   // the list of dramatiq for which a message was stored last
 	celery   bool
 	err      error
 }
@@ -86,7 +87,7 @@ func (a *Arrivals) watch(p *restorePass, q *queueRestore) (err error) {
 			if s.key != "" && s.part != ofAllQueues && (state == Waiting || state == Delayed && q.library != leases) {
 				a.targets[s.key] = append(a.targets[s.key], &arrivalTarget{q, state, nil})
 			}
-			if err == nil && q.library.ids {
+			if err == nil && q.library.restorer.stores() {
 				err = eachPage(a.then, s, func(page []element) error {
 					for _, e := range page {
 						q.seen[fingerprint(q.idIn(a.then, state, e))] = 1
@@ -116,7 +117,9 @@ func (a *Arrivals) See(db int, args [][]byte) bool {
 	case name == "QUEUE|ADD" && len(args) > 3:
 		a.push([][]byte{[]byte("LPUSH"), args[2]}, args[3:4], 1)
 	case name == "HSET" && string(args[1]) == ledgerKey: // it ends a batch of an earlier restore, whose jobs are not new
-		a.pending = slices.DeleteFunc(a.pending, func(j arrival) bool { return !j.library.ids && !j.library.restorer.byID })
+		a.pending = slices.DeleteFunc(a.pending, func(j arrival) bool { return !j.library.restorer.stores() && !j.library.restorer.byID })
+	case name == "HSET" && bytes.HasSuffix(args[1], []byte(".msgs")):
+		a.lastHash = strings.TrimSuffix(string(args[1]), ".msgs")
 	case name == "LPUSH", name == "RPUSH", name == "LPUSHX", name == "RPUSHX":
 		a.push([][]byte{args[0][:len("LPUSH")], args[1]}, args[2:], 1)
 	case name == "LINSERT":
@@ -173,13 +176,29 @@ func (a *Arrivals) learn(key string, job []byte) {
 		if _, known := a.restore.later[name]; known {
 			continue
 		}
-		base, _, _ := strings.Cut(key, kombuSeparator)
 		if e, ok := sidekiqQueueAt(a.then.db, key, job); ok && (e.name == name || e.queue().Key == name) {
 			a.restore.later[name], a.Learned = e, true
-		} else if base == name && a.restore.Library == "" && celery.format.matches(string(job)) {
-			a.restore.later[name], a.Learned = entry{celery, a.then.db, name, usualLayout}, true
+		} else if e, ok := a.otherQueueAt(key, name, job); ok && a.restore.Library == "" {
+			a.restore.later[name], a.Learned = e, true
 		}
 	}
+}
+
+// otherQueueAt returns the queue of Celery, Laravel or dramatiq that has a name, if a job that is added at a key shows it.
+func (a *Arrivals) otherQueueAt(key, name string, job []byte) (entry, bool) {
+	e := entry{celery, a.then.db, name, usualLayout}
+	if base, _, _ := strings.Cut(key, kombuSeparator); base == name && celery.format.matches(string(job)) {
+		return e, true
+	}
+	if e.library = laravel; strings.TrimSuffix(key, ":delayed") == name && strings.Contains(name, "queues:") && bytes.Contains(job, []byte(`"displayName"`)) {
+		return e, true
+	}
+	if key != a.lastHash || !strings.HasSuffix(strings.TrimSuffix(key, ".DQ"), name) {
+		return e, false
+	}
+	e = dramatiqKeys{}.guess(key)[0]
+	e.library, e.db = dramatiq, a.then.db
+	return e, e.name == name || e.queue().Key == name
 }
 
 // sidekiqQueueAt returns the queue of a job that is pushed or scheduled at a key, if it is Sidekiq's.
@@ -216,14 +235,26 @@ func (a *Arrivals) Applied() error {
 	// A job that has passed its rate limit in the same transaction is stored as queued.
 	slices.SortStableFunc(a.pending, func(x, y arrival) int { return len(x.register) - len(y.register) })
 	for i := 0; i < len(a.pending) && a.err == nil; i++ {
-		if j := a.pending[i]; j.library.ids {
+		if j := a.pending[i]; j.library.restorer.stores() {
 			a.err = a.addStored(j)
 		} else if j.isNew(a.then) {
-			a.add(a.then.db, j.command)
+			a.err = a.addWhole(j)
 		}
 	}
 	a.pending = nil
 	return a.err
+}
+
+func (a *Arrivals) addWhole(j arrival) error {
+	if data := j.library.restorer.data; data != nil {
+		store, err := data(a.then, &j.Queue, j.command[len(j.command)-1])
+		if store == nil {
+			return err
+		}
+		a.add(a.then.db, store)
+	}
+	a.add(a.then.db, j.command)
+	return nil
 }
 
 // End looks once more for the queues that no library had at first.

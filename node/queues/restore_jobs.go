@@ -15,6 +15,11 @@ type restorer struct {
 	byKeys bool // only prepare is known
 	// prepare runs before the first job.
 	prepare func(p *restorePass, q *queueRestore) error
+	// sources replaces the queue's places.
+	sources func(c *client, q *Queue, state State) (place, error)
+	// identify replaces the decoder for byID, and data returns the command that stores what an element refers to.
+	identify func(c *client, q *Queue, element string) string
+	data     func(c *client, q *Queue, element string) ([]string, error)
 	// more returns waiting jobs that the queue's places lack.
 	more func(c *client, q *Queue) (place, error)
 	// registers returns the command after which more has a sorted set, and nil for a key that it never has.
@@ -36,6 +41,9 @@ type restorer struct {
 	// prefix begins only keys of the queue. Those that are not a job's are left out of a database's restore.
 	prefix func(q *Queue) string
 }
+
+// stores reports whether each job has keys of its own.
+func (r *restorer) stores() bool { return r.keys != nil }
 
 const ofAllQueues = "\x00all"
 
@@ -82,6 +90,9 @@ func (q *queueRestore) prepare(p *restorePass) error {
 // sources returns where jobs of a state can be read.
 func (q *queueRestore) sources(c *client, state State) (all place, err error) {
 	r := q.library.restorer
+	if r.sources != nil {
+		return r.sources(c, &q.Queue, state)
+	}
 	if state == Waiting && r.more != nil {
 		all, err = r.more(c, &q.Queue)
 	}
@@ -121,7 +132,7 @@ func eachPage(c *client, s source, f func([]element) error) error {
 
 // idIn returns the ID that an element has. That of a running job may have more.
 func (q *queueRestore) idIn(c *client, state State, e element) string {
-	if q.library.ids && state != Running {
+	if q.library.restorer.stores() && state != Running {
 		return e.text
 	}
 	j := Job{State: state}
@@ -131,6 +142,9 @@ func (q *queueRestore) idIn(c *client, state State, e element) string {
 }
 
 func (q *queueRestore) identity(c *client, state State, e element) uint64 {
+	if identify := q.library.restorer.identify; identify != nil {
+		return fingerprint(identify(c, &q.Queue, e.text))
+	}
 	if q.library.restorer.byID {
 		return fingerprint(q.idIn(c, state, e))
 	}
@@ -151,7 +165,7 @@ func (q *queueRestore) stampOf(value string) string {
 // restore adds the jobs that were in a state to the pass.
 func (q *queueRestore) restore(p *restorePass, state State) error {
 	add := q.addWhole
-	if q.library.ids {
+	if q.library.restorer.stores() {
 		add = q.addStored
 	}
 	sources, err := q.sources(p.then, state)

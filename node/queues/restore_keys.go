@@ -24,10 +24,7 @@ func (k keyRestore) run() (failure error) {
 		}
 	}
 	for _, late := range []bool{false, true} {
-		err := k.then.pages(func(cursor string) []any { return []any{"SCAN", cursor, "COUNT", 1000} }, func(key string) bool {
-			if !k.selects(key) {
-				return true
-			}
+		err := k.then.pages(func(cursor string) []any { return []any{"SCAN", cursor, "MATCH", k.Match, "COUNT", 1000} }, func(key string) bool {
 			for i := range len(key) {
 				if key[i] == ':' && prefixes[key[:i+1]] {
 					return true

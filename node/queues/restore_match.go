@@ -15,18 +15,8 @@ func (r *Restore) matches(key string) bool {
 	return ok
 }
 
-// selects adds to the pattern the keys by which dramatiq returns the messages that a dead worker held.
-func (r *Restore) selects(key string) bool {
-	if r.Match == "*" || r.matches(key) || r.beats[key] {
-		return true
-	}
-	namespace, rest, found := strings.Cut(key, "__acks__.")
-	_, queue, _ := strings.Cut(rest, ".")
-	return found && r.matches(namespace+queue+".msgs")
-}
-
 func (r *Restore) findMatching(f *Finder, then *client) error {
-	r.handled, r.lists, r.beats = map[uint64]bool{}, map[string]*queueRestore{}, map[string]bool{}
+	r.handled, r.lists = map[uint64]bool{}, map[string]*queueRestore{}
 	for page := (question{}); ; {
 		found, err := f.askOwn(then, page)
 		if err != nil {
@@ -38,9 +28,6 @@ func (r *Restore) findMatching(f *Finder, then *client) error {
 			}
 			if err := r.checkWhole(then, &q); err != nil {
 				return err
-			}
-			if q.library == dramatiq && r.matches(q.Key+".msgs") {
-				r.beats[strings.TrimSuffix(q.Key, q.local())+"__heartbeats__"] = true
 			}
 			if q.library.restorer != nil && r.matches(q.Key) {
 				r.queues = append(r.queues, &queueRestore{Queue: q})
@@ -98,7 +85,7 @@ func (r *Restore) checkWhole(then *client, q *Queue) error {
 	advice, whole := "--queue "+printable(q.Name), r.matches(q.Key)
 	byKeys := q.library.restorer == nil || q.library.restorer.byKeys
 	if byKeys {
-		advice, whole = q.byKeysAdvice(), !q.library.ids || r.matches(q.dataPrefix()+".msgs")
+		advice, whole = q.byKeysAdvice(), !q.library.ids || r.matches(q.dataPrefix()+"1")
 	}
 	keys, part := append([]string{q.Key}, q.helpers...), ""
 	for _, state := range restoreOrder {
@@ -125,7 +112,7 @@ func (r *Restore) checkWhole(then *client, q *Queue) error {
 
 // dataPrefix begins the keys that hold the jobs of a queue which is restored by its keys.
 func (q *Queue) dataPrefix() string {
-	if q.library == dramatiq || !q.library.ids {
+	if !q.library.ids {
 		return q.Key
 	}
 	return cmp.Or(q.prefix, q.library.name+":")

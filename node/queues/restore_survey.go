@@ -72,7 +72,7 @@ func sameType(p *restorePass, key string) error {
 }
 
 func (q *queueRestore) note(c *client, state State, page []element, found jobCounts) error {
-	if !q.library.ids {
+	if !q.library.restorer.stores() {
 		for _, e := range page {
 			found[q.identity(c, state, e)]++
 		}

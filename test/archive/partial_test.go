@@ -256,15 +256,15 @@ func TestPatternNeedsWholeQueues(t *testing.T) {
 	s := newSite(t, 1)
 	s.do("RPUSH dramatiq:d 1", "HSET dramatiq:d.msgs 1 {}", "ZADD arq:queue 1 1", "SET arq:job:1 x", "RPUSH saq:s:queued saq:job:s:1", "SET saq:job:s:1 x",
 		"SADD rq:queues rq:queue:r", "ZADD rq:scheduled:r 1 1", "HSET rq:job:1 created_at 1", `ZADD schedule 1 {"class":"A","args":[],"jid":"1","queue":"later"}`,
-		"SADD dramatiq:__acks__.w.d.DQ 2", "SADD dramatiq:__acks__.w.other 3", "ZADD dramatiq:__heartbeats__ 1 w", "RPUSH queues:l a", "ZADD queues:l:delayed 1 b")
+		"SADD dramatiq:__acks__.w.d.DQ 2", "HSET dramatiq:d.DQ.msgs 2 {}", "ZADD dramatiq:__heartbeats__ 1 w", "RPUSH queues:l a", "ZADD queues:l:delayed 1 b")
 	file := s.backup()
 	s.do("FLUSHALL")
-	for _, pattern := range []string{"dramatiq:d", "queues:l", "arq:queue*", "saq:s:*", "rq:scheduled:*", "schedule"} {
+	for _, pattern := range []string{"dramatiq:d.DQ*", "queues:l:*", "arq:queue*", "saq:s:*", "rq:scheduled:*", "schedule"} {
 		advice := s.trivet(1, `only a part.*(--match|--queue) "?([^"\s;]*[^"\s;.])`, "restore", file, "--match", pattern, "--yes")
 		s.trivet(0, "added", "restore", file, advice[1], advice[2], "--yes")
 	}
 	s.do("EXISTS dramatiq:d.msgs arq:job:1 saq:job:s:1 rq:job:1 schedule queues:l:delayed => 6",
-		"EXISTS dramatiq:__acks__.w.d.DQ dramatiq:__heartbeats__ => 2", "EXISTS dramatiq:__acks__.w.other => 0")
+		"LRANGE dramatiq:d.DQ 0 -1 => 2")
 }
 
 // RQ keeps jobs behind a rate limit apart from their queue, and Celery does not renew a binding after a flush.
@@ -289,6 +289,7 @@ func TestUndoFullRestore(t *testing.T) {
 	s := newSite(t, 1)
 	s.follow()
 	s.archived()
+	s.archived()
 	empty := s.archived()
 	s.do("RPUSH q last")
 	s.trivet(0, "restored", "restore", s.dir, "--at", empty, "--force")
@@ -307,4 +308,24 @@ func TestUnlistedSidekiqQueueComesBackOnce(t *testing.T) {
 		s.do("DEL " + schedule)
 		s.trivet(0, "nothing to add", "restore", file, "--db=0", "--yes")
 	}
+}
+
+// Jobs of Laravel and dramatiq change their text or ID as they become due, run and are retried.
+func TestJobsThatChangedStateAreNotDoubled(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.follow()
+	s.archived()
+	empty := s.archived()
+	s.do(`ZADD queues:l:delayed 1 {"uuid":"a","displayName":"J","attempts":0}`, `ZADD queues:l:reserved 1 {"uuid":"b","attempts":1}`,
+		`HSET dramatiq:d.DQ.msgs 1 {"message_id":"a"}`, "RPUSH dramatiq:d.DQ 1", `HSET dramatiq:d.msgs 2 {"message_id":"b"}`, "RPUSH dramatiq:d 2")
+	file := s.backup()
+	s.do("DEL queues:l:delayed queues:l:reserved dramatiq:d.DQ dramatiq:d.DQ.msgs dramatiq:d", `ZADD queues:l:reserved 1 {"uuid":"a","attempts":1}`,
+		`HSET dramatiq:d.msgs 3 {"message_id":"a"}`, "SADD dramatiq:__acks__.w.d 3", "ZADD dramatiq:__heartbeats__ 1 w")
+	s.trivet(0, "added", "restore", file, "--db", "0", "--yes")
+	s.do(`LRANGE queues:l 0 -1 => {"uuid":"b","attempts":0}`, "LLEN queues:l:notify => 1", "LRANGE dramatiq:d 0 -1 => 2", "EXISTS queues:l:delayed dramatiq:d.DQ dramatiq:d.DQ.msgs => 0")
+
+	s.do("DEL queues:l queues:l:reserved queues:l:notify dramatiq:d dramatiq:d.msgs dramatiq:__acks__.w.d")
+	s.trivet(0, "added", "restore", s.dir, "--at", empty, "--until", s.archived(), "--queue", "d", "--queue", "queues:l", "--again", "--yes")
+	s.do("LLEN queues:l => 1", "ZCARD queues:l:delayed => 1", "LLEN dramatiq:d => 1", "LLEN dramatiq:d.DQ => 1", "EXISTS dramatiq:d.msgs dramatiq:d.DQ.msgs => 2")
 }

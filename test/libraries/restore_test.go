@@ -23,8 +23,8 @@ func mustRun(t *testing.T, n *cluster.Node, args ...string) string {
 
 // TestRestore enqueues, flushes, enqueues more and restores. The workers run both sets once, however often that is repeated.
 func TestRestore(t *testing.T) {
-	for _, l := range libraries {
-		if !slices.Contains([]string{"huey", "celery", "sidekiq", "rq", "asynq", "bullmq"}, l.name) {
+	for _, l := range append(slices.Clip(libraries), laravel("phpredis")) {
+		if !slices.Contains([]string{"laravel-phpredis", "huey", "celery", "sidekiq", "rq", "asynq", "bullmq", "dramatiq"}, l.name) {
 			continue
 		}
 		t.Run(l.name, func(t *testing.T) {

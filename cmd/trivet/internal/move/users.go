@@ -42,6 +42,9 @@ func (s *Side) users(ctx context.Context) (map[string]user, error) {
 // It cannot be a refusal, since nothing tells which of them a users file brings back.
 func (p *plan) weighUsers(ctx context.Context, cluster *Side, known map[string]user, source string) {
 	ours, _ := cluster.users(ctx) // the next step meets the same error
+	if len(ours) > 1 || len(ours) == 1 && !ours[acl.Default].open() {
+		p.warn("Passwords that were set with ACL SETUSER become those of %s: newer ones stop working, and revoked ones may work again.", source)
+	}
 	maps.DeleteFunc(ours, func(name string, _ user) bool { return name == acl.Default || known[name] != nil })
 	if len(ours) > 0 {
 		what := fmt.Sprintf("the users %s, unless %s or a users file has them", quoteAll(slices.Sorted(maps.Keys(ours))), source)
