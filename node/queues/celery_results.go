@@ -217,7 +217,7 @@ func (r *celeryRetries) conclude(c *client, p *Plan) error {
 		p.warn("This includes a task that was retried before and has no result since, so it may be running or done.")
 	}
 	p.warn("A task runs again alone: Celery does not store its chain, chord, callbacks or options.")
-	p.warn("It gets its arguments as the failed run left them, in JSON: workers drop it unless their accept_content has json and they can decode each __value__. You can then retry it again by its ID.")
+	p.warn("It gets its arguments as the failed run left them, in JSON, which has no tuples or numeric keys: workers drop it unless their accept_content has json and they can decode each __value__. You can then retry it again by its ID.")
 	return nil
 }
 

@@ -6,11 +6,10 @@ import (
 	"encoding/json"
 	"io"
 	"math"
-	"math/big"
 	"strings"
 	"time"
 
-	pickle "github.com/kisielk/og-rek"
+	"github.com/trivetdb/trivet/node/queues/internal/pickle"
 )
 
 // decodeSafely runs a decoder on what clients have stored, which may be anything.
@@ -70,71 +69,7 @@ func inflate(data string, limit int64) (string, bool) {
 // maxInflated limits a decompressed stack trace, in bytes.
 const maxInflated = 256 << 10
 
-// Bounds of what is unpickled. A few bytes can make a value that refers to itself, or whose
-// parts refer to one another so often that it has no end.
-const (
-	maxPickle = 64 << 10 // bytes
-	maxValues = 10_000
-)
-
-// decodePickle returns a Python value in terms of JSON, or nil.
-func decodePickle(data string) any {
-	defer func() { _ = recover() }() // the decoder panics at some nonsense
-	if len(data) > maxPickle {
-		return nil
-	}
-	v, err := pickle.NewDecoder(strings.NewReader(data)).Decode()
-	if err != nil {
-		return nil
-	}
-	p := python{left: maxValues}
-	if v = p.json(v); p.left < 0 {
-		return nil
-	}
-	return v
-}
-
-// python turns so many values of Python's into those of JSON.
-type python struct{ left int }
-
-func (p *python) json(v any) any {
-	if p.left--; p.left < 0 {
-		return nil
-	}
-	switch v := v.(type) {
-	case pickle.None:
-		return nil
-	case pickle.Tuple:
-		return p.json([]any(v))
-	case []any:
-		list := make([]any, 0, min(len(v), maxValues))
-		for i := 0; i < len(v) && p.left >= 0; i++ {
-			list = append(list, p.json(v[i]))
-		}
-		return list
-	case map[any]any:
-		all := map[string]any{}
-		for name, value := range v {
-			if p.left >= 0 {
-				all[text(p.json(name))] = p.json(value)
-			}
-		}
-		return all
-	case pickle.Call:
-		args := p.json(v.Args)
-		if list, _ := args.([]any); v.Callable.Module == "datetime" && strings.HasPrefix(v.Callable.Name, "date") && len(list) > 0 {
-			list[0] = pythonDate(text(list[0]))
-		}
-		return map[string]any{v.Callable.Module + "." + v.Callable.Name: args}
-	case pickle.Class:
-		return v.Module + "." + v.Name
-	case pickle.Bytes:
-		return string(v)
-	case *big.Int:
-		return json.Number(v.String())
-	}
-	return v
-}
+const maxPickle = pickle.MaxSize
 
 func lastLine(s string) string {
 	s = strings.TrimSpace(s)
@@ -145,7 +80,7 @@ func lastLine(s string) string {
 // are its arguments, and the time is in milliseconds.
 func decodePythonJob(c *client, key, made string, j *Job) {
 	data, _ := c.text("GET", key)
-	f, _ := decodePickle(data).(map[string]any)
+	f, _ := pickle.Decode(data).(map[string]any)
 	if f != nil {
 		j.Name, j.Data = text(f["f"]), asJSON(map[string]any{"args": f["a"], "kwargs": f["k"]})
 	}
@@ -166,25 +101,12 @@ func pythonTime(v any) (time.Time, bool) {
 	return t.Truncate(time.Second), err == nil
 }
 
-// pythonDate returns the text of a pickled date or datetime.
-func pythonDate(b string) string {
-	layout := map[int]string{4: time.DateOnly, 10: time.DateTime + ".999999"}[len(b)]
-	if layout == "" {
-		return b
-	}
-	var n [10]int
-	for i := range len(b) {
-		n[i] = int(b[i])
-	}
-	return time.Date(n[0]<<8|n[1], time.Month(n[2]&0x7f), n[3], n[4], n[5], n[6], 1000*(n[7]<<16|n[8]<<8|n[9]), time.UTC).Format(layout)
-}
-
 // serialized returns JSON as it is, a pickle as JSON, and otherwise nil.
 func serialized(data string) json.RawMessage {
 	if !strings.HasPrefix(data, "\x80") {
 		return rawJSON(data)
 	}
-	if v := decodePickle(data); v != nil {
+	if v := pickle.Decode(data); v != nil {
 		return asJSON(v)
 	}
 	return nil

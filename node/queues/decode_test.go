@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/node/queues/internal/pickle"
 )
 
 // Pickles come from clients. None may cost much, however its parts refer to one another.
@@ -22,7 +24,7 @@ func TestPickleBombs(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var j Job
-			decodeSafely(func(_ *client, e element, j *Job) { j.Data = asJSON(decodePickle(e.text)) }, &client{}, element{text: data}, &j)
+			decodeSafely(func(_ *client, e element, j *Job) { j.Data = asJSON(pickle.Decode(e.text)) }, &client{}, element{text: data}, &j)
 			if b, err := json.Marshal(j); err != nil || len(b) > 1<<20 {
 				t.Errorf("%d bytes, %v", len(b), err)
 			}

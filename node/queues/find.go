@@ -65,6 +65,12 @@ func (f *Finder) Page(ctx context.Context, conn Conn, query ListQuery) (Listing,
 	}
 	c := &client{ctx: ctx, Conn: conn}
 	defer c.leave()
+	if query.DB != nil { // a user who may not select it would get an empty list
+		c.db = *query.DB
+	}
+	if err := c.selectDB(); err != nil {
+		return Listing{}, err
+	}
 	found, err := f.ask(c, question{ListQuery: query})
 	if err != nil {
 		return Listing{}, err

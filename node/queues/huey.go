@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/trivetdb/trivet/node/queues/internal/pickle"
 )
 
 var huey = &library{
@@ -57,12 +59,7 @@ func hueyMessage(job string) []any {
 
 // hueyTuple returns the fields of a pickled named tuple.
 func hueyTuple(data string) (fields []any) {
-	// The last operation makes it by __new__, with the opcode NEWOBJ, which the
-	// decoder does not know. REDUCE is the same for it: a class and its arguments.
-	if end := strings.LastIndex(data, "\x81\x94."); end >= 0 { // a signature may follow
-		data = data[:end] + "R."
-	}
-	call, _ := decodePickle(data).(map[string]any)
+	call, _ := pickle.Decode(data).(map[string]any)
 	for _, tuple := range call {
 		fields, _ = tuple.([]any)
 	}
@@ -85,6 +82,9 @@ func hueyOutcome(_ *client, e element) (*Job, error) {
 		return &Job{State: Completed, Result: serialized(data)}, nil
 	}
 	j := &Job{State: Failed}
+	if len(data) > maxPickle {
+		j.Error = "(the error is too large to show)"
+	}
 	for _, field := range hueyTuple(data) {
 		details, _ := field.(map[string]any)
 		j.Error, j.Stack = text(details["error"]), text(details["traceback"])
@@ -133,7 +133,7 @@ func HueyETA(task []byte) (time.Time, bool) {
 	if !strings.HasPrefix(rest, "\x8c\x08datetime") || len(eta) < 10 {
 		return time.Time{}, false
 	}
-	return pythonTime(map[string]any{"datetime.datetime": []any{pythonDate(eta[:10])}})
+	return pythonTime(map[string]any{"datetime.datetime": []any{pickle.Date(eta[:10])}})
 }
 
 // hueyDue is never too early. huey makes the score from the task's eta as if that were local time, although it is UTC

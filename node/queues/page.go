@@ -5,9 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/trivetdb/trivet/node/queues/internal/pickle"
 )
 
 // A Filter selects jobs. The zero value selects all.
@@ -29,8 +32,24 @@ func (f Filter) matches(e element, j *Job) bool {
 	}
 	search := strings.ToLower(f.Search)
 	has := func(s string) bool { return strings.Contains(strings.ToLower(s), search) }
-	return has(j.ID) || has(j.Name) || has(j.Error) || j.Name == "" && has(e.text) ||
-		f.Data && (inJSON(j.Data, has) || inJSON(j.Result, has) || j.Data == nil && (has(j.Raw) || has(unpack(cmp.Or(j.stored, e.text), maxSearched))))
+	return has(j.ID) || has(j.Name) || has(j.Error) || j.Name == "" && has(e.text) || f.Data && inData(e, j, search)
+}
+
+// uuidStart matches a search that Celery would store without its hyphens.
+var uuidStart = regexp.MustCompile(`^[0-9a-f]{8}-[0-9a-f]{4}[0-9a-f-]*$`)
+
+// inData looks for a text in lower case in a job's data and result.
+func inData(e element, j *Job, search string) bool {
+	isUUID := uuidStart.MatchString(search)
+	has := func(s string) bool {
+		s = strings.ToLower(s)
+		return strings.Contains(s, search) || isUUID && strings.Contains(s, strings.ReplaceAll(search, "-", ""))
+	}
+	if found := inJSON(j.Data, has) || inJSON(j.Result, has); found || j.Data != nil {
+		return found
+	}
+	stored := unpack(cmp.Or(j.stored, e.text), maxSearched)
+	return has(j.Raw) || has(stored) || pickle.HasNumber(stored, has)
 }
 
 // maxSearched is how many bytes of a job are decompressed for a search.

@@ -63,7 +63,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/internal/replica"}, slices.Concat(basics, []string{"node/internal/clock", "node/memory", "node/waiting", "fsm", "fsm/acl", "fsm/cost", "fsm/spec", "fsm/value", "resp", "transport"})},
 	{[]string{"node/internal/replication"}, []string{"node/backup", "node/internal/pressure", "node/internal/psync", "node/internal/task", "node/internal/backend", "fsm", "fsm/rdb", "fsm/spec", "resp"}},
 	{[]string{"node/internal/sim"}, []string{"node", "node/...", "fsm", "resp", "test/raw"}}, // it runs whole nodes
-	{[]string{"node/queues"}, []string{"fsm/glob", "fsm/spec", "resp"}},
+	{[]string{"node/queues"}, []string{"fsm/glob", "fsm/spec", "node/queues/internal/pickle", "resp"}},
 	{[]string{"node/waiting"}, []string{"node/internal/codec", "node/internal/consensus/lead", "node/internal/task", "node/tick", "fsm", "fsm/spec"}},
 	{[]string{front + "budget"}, []string{"fsm/cost", "resp"}},
 	{[]string{"node/server/netio"}, []string{front + "budget", "resp"}},
