@@ -2,6 +2,7 @@ package queues
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 )
 
@@ -62,5 +63,25 @@ func putDramatiq(p *restorePass, q *queueRestore, j oldJob) (decision, error) {
 	} else if q.present[fingerprint(withoutData+j.text)] > 0 {
 		list = append(unlist(list), list...)
 	}
-	return doing(append([][]any{{"HSET", store[1], j.text, store[3]}}, list...)...)
+	barrier, err := groupBarrier(p, store[3])
+	return decision{commands: slices.Concat(barrier, [][]any{{"HSET", store[1], j.text, store[3]}}, list)}, err
+}
+
+// groupBarrier returns the command that brings back the count of a message's group. Without it, each part would call back.
+func groupBarrier(p *restorePass, message string) ([][]any, error) {
+	if !strings.Contains(message, "group_completion_uuid") {
+		return nil, nil
+	}
+	key := jsonString(string(pythonJSON(message)), "options", "group_completion_uuid")
+	left, err := p.then.text("GET", key)
+	if left == "" {
+		return nil, err
+	}
+	p.handle(key)
+	// Once a group has finished, its count stays at 0.
+	const day = 86400
+	if now, err := p.now.text("GET", key); err != nil || now == "0" {
+		return [][]any{{"SET", key, left, "EX", day}}, err
+	}
+	return [][]any{{"SET", key, left, "EX", day, "NX"}}, nil
 }
