@@ -23,8 +23,9 @@ func limitCommand() *cobra.Command {
 		Use: "limit [QUEUE]", Short: "Limit a queue's waiting jobs, or list the limits",
 		Long: `Limit the waiting jobs of a queue, or of each queue that matches a pattern. At
 the limit its producers get the error QUEUEFULL, and clients on a worker's host
-at 125 % of it. Workers go on, and nothing stored is dropped. Without QUEUE, list
-the limits; the first that matches a queue applies.`,
+at 125 % of it (for huey and arq, also only after 100 jobs per connection).
+Workers go on, and nothing stored is dropped. Limits apply in every database.
+Without QUEUE, list the limits; the first that matches a queue applies.`,
 		Example: "  trivet limit bull:mail --jobs 100000\n  trivet limit 'bull:*' --jobs 10000 --bytes 500mb\n  trivet limit bull:mail --remove",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -187,8 +187,8 @@ func lowestPriorityAge(c *client, prefix string) float64 {
 	if len(first) == 0 {
 		return 0
 	}
-	f, _ := c.texts("HMGET", prefix+first[0], "timestamp", "opts", "processedOn")
-	if children, _ := c.integer("EXISTS", prefix+first[0]+":processed"); len(f) < 3 || f[0] == "" || f[2] != "" || children > 0 {
+	f, _ := c.texts("HMGET", prefix+first[0], "timestamp", "opts", "processedOn", "stacktrace") // a retry leaves only the last
+	if children, _ := c.integer("EXISTS", prefix+first[0]+":processed"); len(f) < 4 || f[0] == "" || f[2]+f[3] != "" || children > 0 {
 		return 0
 	}
 	made, _ := decimal(f[0])

@@ -146,6 +146,7 @@ func testOldest(s server) {
 		"bull:due":  {"HSET bull:due:meta version bullmq:6.0.0;HSET bull:due:1 timestamp MS delay 0;LPUSH bull:due:wait 1", 0},
 		"due":       {`HSET dramatiq:due.msgs 1 {"message_timestamp":MS};RPUSH dramatiq:due 1`, 0},
 		"bull:low":  {"HSET bull:low:meta version bullmq:6.0.0;HSET bull:low:1 timestamp MS;ZADD bull:low:prioritized 8589934593 1 4294967298 2 8589934595 3", day},
+		"bull:re":   {"HSET bull:re:meta version bullmq:6.0.0;HSET bull:re:1 timestamp MS stacktrace [];ZADD bull:re:prioritized 8589934593 1", 0},
 		"queues:r":  {"ZADD queues:r:reserved SEC {}", day},
 		"bull:late": {"HSET bull:late:meta version bullmq:6.0.0;ZADD bull:late:delayed BULL 1", day},
 		"late":      {`HSET dramatiq:late.DQ.msgs 1 {"options":{"eta":MS}}`, day},
@@ -160,6 +161,11 @@ func testOldest(s server) {
 		if q := s.queue(name); q.Oldest == nil || *q.Oldest < c.age || *q.Oldest > c.age+3600 {
 			s.Errorf("%s: %+v", name, q)
 		}
+	}
+	s.run("HSET bull:due:1 delay 999999999") // as after promoteJobs
+	time.Sleep(10 * time.Millisecond)
+	if *s.queue("bull:due").Oldest == 0 {
+		s.Error("a job that was promoted early does not age")
 	}
 }
 

@@ -41,6 +41,10 @@ func testLookup(s server) {
 		_, err := finder.Lookup(s.Context(), s.conn.Do, 0, c.library, c.name)
 		s.fails(err, c.kind, c.text)
 	}
+	s.run("SET huey.r.idle.1 result")
+	if q, err := finder.Lookup(s.Context(), s.conn.Do, 0, "", "idle"); q.Library != "huey" {
+		s.Errorf("a queue that has only results: %v, %v", q.Library, err)
+	}
 	s.run("SADD rq:queues rq:queue:other")
 	_, err := finder.Of(s.Context(), s.conn.Do, 0, "other")
 	s.fails(err, queues.ErrInvalid, "ambiguous")

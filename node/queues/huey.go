@@ -30,6 +30,19 @@ var huey = &library{
 	requeue: requeueHuey, runWarning: "huey schedules a task again if it is not due.",
 }
 
+// hasHueyResults looks for the only keys of an idle RedisExpireHuey. Unless it is thorough, it gives up in a large database.
+func (c *client) hasHueyResults(name string, thorough bool) bool {
+	const pages = 50
+	for i, cursor := 0, "0"; thorough || i < pages; i++ {
+		v, err := c.call("SCAN", cursor, "MATCH", globEscapes.Replace("huey.r."+name+".")+"*", "COUNT", 1000)
+		next, keys := page(v)
+		if cursor = next; err != nil || len(keys) > 0 || next == "0" {
+			return len(keys) > 0
+		}
+	}
+	return false
+}
+
 // hueyDrops matches the characters that huey removes from its name to make its keys.
 var hueyDrops = regexp.MustCompile(`\W`)
 

@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -112,6 +113,9 @@ func (f *Finder) Lookup(ctx context.Context, do Do, db int, library, name string
 		if dead, _ := c.text("TYPE", name+deadSuffix); library == Leases && q.ReadOnly == "" && (kind == "list" || dead == "list") ||
 			library == "" && kind == "none" && dead == "list" && q.ReadOnly == "" {
 			return leases.make(db, name), nil
+		}
+		if local, full := strings.CutPrefix(name, "huey.redis."); q.absent && cmp.Or(library, huey.name) == huey.name && c.hasHueyResults(local, full || library != "") {
+			return huey.make(db, local), nil
 		}
 		switch {
 		case q.absent || library != "" && library != q.Library:

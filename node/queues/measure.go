@@ -227,7 +227,9 @@ func (q *Queue) measureFlow(c *client, busy map[string]int64) {
 // so there is always a number.
 func (q *Queue) oldest(c *client, observed *float64) float64 {
 	if jobs, err := q.jobs(c, Waiting, 1); err == nil && len(jobs) == 1 && jobs[0].At > 0 {
-		return max(float64(time.Now().UnixMilli())/1000-jobs[0].At, 0)
+		if age := float64(time.Now().UnixMilli())/1000 - jobs[0].At; age > -1 || observed == nil || !q.removesTaken(c) { // or it was promoted early
+			return max(age, 0)
+		}
 	}
 	if observed != nil {
 		return *observed

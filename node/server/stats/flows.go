@@ -125,16 +125,18 @@ func (q *queueFlow) add(now int64, change *fsm.Flow) {
 
 // mark notes that the elements up to the newest one had been added by now.
 func (q *queueFlow) mark(now int64) {
-	if n := len(q.marks); n > 0 && now-q.marks[n-1].at < q.precision {
-		q.marks[n-1].added = q.added
-		return
-	}
 	gone := q.added - min(q.length, q.added) // the first elements, of which none waits any more
 	for len(q.marks) > 0 && q.marks[0].added <= gone {
 		q.marks = q.marks[1:]
 	}
 	if len(q.marks) == 0 {
 		q.precision = 1000
+	} else { // the backlog may have shrunk
+		q.precision = min(q.precision, max(1000, (now-q.marks[0].at)/(maxMarks/2)))
+	}
+	if n := len(q.marks); n > 0 && now-q.marks[n-1].at < q.precision {
+		q.marks[n-1].added = q.added
+		return
 	}
 	if len(q.marks) == maxMarks {
 		kept := q.marks[:0]

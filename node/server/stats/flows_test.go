@@ -112,3 +112,21 @@ func TestHistory(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// The coarse marks of a long backlog must not make later jobs look old.
+func TestOldestAfterBacklog(t *testing.T) {
+	var f Flows
+	now := start
+	for length := 1; length <= 3000; length++ {
+		now += 60_000
+		f.Add(now, []fsm.Flow{{Key: "q", Change: 1, Length: length}})
+	}
+	f.Add(now, []fsm.Flow{{Key: "q", Change: -2999, Length: 1}})
+	for i := range 10_000 {
+		now += 1000
+		f.Add(now, []fsm.Flow{{Key: "q", Change: 1, Length: 2}, {Key: "q", Change: -1, Length: 1}})
+		if got, _ := f.Of(now, 0, "q"); i > 2 && got.Oldest > 2*time.Second {
+			t.Fatalf("after %d s, a new job has waited for %v", i, got.Oldest)
+		}
+	}
+}
