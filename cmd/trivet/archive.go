@@ -95,9 +95,10 @@ func saveMemory() {
 // check verifies a backup, or a directory's archive and backups.
 func (f *archiveFlags) check(cmd *cobra.Command, path string) error {
 	saveMemory()
-	if !backupstore.IsDir(path) {
+	if !isDirectory(cmd, path) {
 		return f.checkBackup(cmd, path)
 	}
+	began := time.Now()
 	dir, a, err := openArchive(cmd, path)
 	if err != nil {
 		return err
@@ -116,6 +117,9 @@ func (f *archiveFlags) check(cmd *cobra.Command, path string) error {
 	}
 	if failure := a.Verify(cmd.Context(), f.workDir); failure != nil {
 		return errors.Join(err, failure)
+	}
+	if all := a.Periods(); len(all) > 0 {
+		warnIfStale(cmd, began.Sub(all[len(all)-1].To))
 	}
 	fmt.Fprintln(cmd.OutOrStdout(), "The archive restores these periods:")
 	return errors.Join(err, printPeriods(cmd.OutOrStdout(), a))
@@ -153,6 +157,15 @@ func explainWork(err error) error {
 		return fmt.Errorf("cannot keep the data in a temporary directory; name one with enough space with --work-dir: %w", work)
 	}
 	return err
+}
+
+// isDirectory also knows an archive on S3 without the final slash.
+func isDirectory(cmd *cobra.Command, path string) bool {
+	if is := backupstore.IsDir(path); is || !strings.HasPrefix(path, "s3://") {
+		return is
+	}
+	_, a, err := openArchive(cmd, path)
+	return err == nil && !a.Empty()
 }
 
 func openArchive(cmd *cobra.Command, path string) (backupstore.Dir, *archive.Archive, error) {

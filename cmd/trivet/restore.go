@@ -119,12 +119,7 @@ func (r *restoring) run(path string) error {
 	if err := r.checkFlags(); err != nil {
 		return err
 	}
-	if strings.HasPrefix(path, "s3://") && !backupstore.IsDir(path) {
-		if _, a, err := openArchive(r.cmd, path); err == nil && !a.Empty() { // a prefix without its slash
-			return r.fromArchive(a)
-		}
-	}
-	if backupstore.IsDir(path) || r.given("at") && strings.HasPrefix(path, "s3://") {
+	if isDirectory(r.cmd, path) || r.given("at") && strings.HasPrefix(path, "s3://") {
 		if _, a, err := openArchive(r.cmd, path); err != nil {
 			return err
 		} else if !a.Empty() {
@@ -195,10 +190,14 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 
 // noteLatest says what "latest" has turned out to be.
 func (r *restoring) noteLatest(t time.Time) {
-	const usual = 15 * time.Second
 	fmt.Fprintln(r.cmd.ErrOrStderr(), "That is", archive.Zoned(t))
-	if age := r.began.Sub(t); age > usual {
-		fmt.Fprintf(r.cmd.ErrOrStderr(), "Warning: the archive ends %v ago, so it lacks all newer jobs. Check that the archiver is running.\n", age.Round(time.Second))
+	warnIfStale(r.cmd, r.began.Sub(t))
+}
+
+func warnIfStale(cmd *cobra.Command, age time.Duration) {
+	const usual = 15 * time.Second
+	if age > usual {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the archive ends %v ago, so it lacks all newer jobs. Check that the archiver is running.\n", age.Round(time.Second))
 	}
 }
 

@@ -84,6 +84,7 @@ func Follow(ctx context.Context, o Options) error {
 	var unsaved error
 	tasks.Go(func() { unsaved = (&writer{archiver: a, encoder: newEncoder()}).run(ctx) })
 	tasks.Go(func() { (&keeper{archiver: a, encoder: newEncoder()}).run(ctx) })
+	tasks.Go(func() { a.warnOfStandby(ctx) })
 	err = r.run(ctx)
 	cancel()
 	close(a.chunks)
@@ -92,6 +93,13 @@ func Follow(ctx context.Context, o Options) error {
 		o.Log.Info("stopped; later writes may be missing until the archiver resumes", "after", stamp(last.time))
 	}
 	return cmp.Or(err, unsaved)
+}
+
+// warnOfStandby says nothing if the user may not run RAFT STATUS.
+func (a *archiver) warnOfStandby(ctx context.Context) {
+	if s, _, err := a.Client.Status(ctx); err == nil && s.Node.Link != nil {
+		a.Log.Warn("this cluster is a standby, so each moment of its archive lacks what its link had not received by then; archive the primary if you can")
+	}
 }
 
 // Forget has the cluster stop reporting the age of its archive.

@@ -57,9 +57,7 @@ func (r *Restore) Execute(ctx context.Context) error {
 	if err != nil {
 		return change.Refuse(err)
 	}
-	if len(r.Queues) == 0 {
-		fmt.Fprintf(r.Out, "In database %d only:\n", r.DB)
-	}
+	fmt.Fprintf(r.Out, "For database %d at %s:\n", r.DB, display.Escape(strings.Join(r.Client.Addresses, ",")))
 	added, conflicts := r.print(plan, "to add")
 	switch {
 	case !slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return describe(n, "") != "" }):
