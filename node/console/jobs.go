@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strconv"
 
 	"github.com/trivetdb/trivet/node/queues"
@@ -19,7 +20,7 @@ func listJobs(r queueRequest) (any, error) {
 		return nil, badRequest("offset is the number of jobs to skip")
 	}
 	page, err := r.queue.Page(r.Context(), r.conn, queues.Query{
-		State: queues.State(params.Get("state")), Filter: queues.Filter{Search: params.Get("search"), Data: params.Get("in_data") == "true", Group: params.Get("group")},
+		State: queues.State(params.Get("state")), Filter: queues.Filter{Search: params.Get("search"), Data: slices.Contains([]string{"true", "True", "1"}, params.Get("in_data")), Group: params.Get("group")},
 		Cursor: params.Get("cursor"), Offset: offset, Count: min(max(count, 0), maxPage),
 	})
 	if errors.Is(err, queues.ErrUnsupported) { // callers may ask every queue for every state

@@ -70,9 +70,10 @@ func doing(commands ...[]any) (decision, error) { return decision{commands: comm
 // A queueRestore is the part of a Restore for one queue.
 type queueRestore struct {
 	Queue
-	unknown error     // is returned if it has no jobs
-	present jobCounts // by the plan
-	seen    jobCounts // by this pass, in the earlier state
+	unknown error           // is returned if it has no jobs
+	present jobCounts       // by the plan
+	seen    jobCounts       // by this pass, in the earlier state
+	pending map[uint64]bool // see wasPending
 	count   *RestoreCount
 	paused  []string // BullMQ's version and pause
 	expires int64    // a plain list that is missing now, in Unix milliseconds; 0 for never
@@ -145,10 +146,15 @@ func (q *queueRestore) identity(c *client, state State, e element) uint64 {
 	if identify := q.library.restorer.identify; identify != nil {
 		return fingerprint(identify(c, &q.Queue, e.text))
 	}
-	if q.library.restorer.byID {
-		return fingerprint(q.idIn(c, state, e))
+	if !q.library.restorer.byID {
+		return fingerprint(e.text)
 	}
-	return fingerprint(e.text)
+	j := Job{State: state}
+	c.queue = &q.Queue
+	if q.library.decode(c, e, &j); (q.library == celery || q.library == huey) && j.ID != "" && !random.MatchString(j.ID) {
+		return fingerprint(j.ID, j.Name, string(j.Data)) // an application's own ID may serve several tasks
+	}
+	return fingerprint(cmp.Or(j.ID, e.text))
 }
 
 func (q *queueRestore) readStamp(id string) []any {
@@ -236,6 +242,11 @@ func (q *queueRestore) addStored(p *restorePass, old oldJob) error {
 		p.handle(j.from.key, j.text)
 	}
 	j.text = q.idIn(p.then, j.state, j.element)
+	if q.library == rq && (j.state == Completed || j.state == Failed) {
+		if pending, err := q.wasPending(p.then, j.text); pending || err != nil {
+			return err
+		}
+	}
 	value, err := p.then.text(q.readStamp(j.text)...)
 	j.stamp = q.stampOf(value)
 	identity := fingerprint(j.text, j.stamp)

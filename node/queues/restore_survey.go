@@ -89,7 +89,9 @@ func (q *queueRestore) note(c *client, state State, page []element, found jobCou
 		for i := 0; i < len(some) && err == nil; i++ {
 			var value string
 			value, err = c.text(reads[i]...)
-			found[fingerprint(some[i].text, q.stampOf(value))] = 1
+			if !q.isOldFailure(c, state, some[i].text) {
+				found[fingerprint(some[i].text, q.stampOf(value))] = 1
+			}
 		}
 		if c.forget(); err != nil {
 			return err
@@ -97,4 +99,37 @@ func (q *queueRestore) note(c *client, state State, page []element, found jobCou
 		page, n = page[len(some):], max(min(16*n, n*restoreBytes/max(c.received-before, 1)), 1)
 	}
 	return nil
+}
+
+// wasPending reports whether a job had yet to run. RQ goes on listing one as finished or failed when it repeats, or is enqueued again.
+func (q *queueRestore) wasPending(then *client, id string) (bool, error) {
+	if q.pending != nil {
+		return q.pending[fingerprint(id)], nil
+	}
+	found := map[uint64]bool{}
+	for _, state := range []State{Delayed, Waiting, Running} {
+		sources, err := q.sources(then, state)
+		for i := 0; i < len(sources) && err == nil; i++ {
+			err = eachPage(then, sources[i], func(page []element) error {
+				for _, e := range page {
+					found[fingerprint(q.idIn(then, state, e))] = true
+				}
+				return nil
+			})
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	q.pending = found
+	return found[fingerprint(id)], nil
+}
+
+// isOldFailure reports whether RQ lists a job as failed that was enqueued again since.
+func (q *queueRestore) isOldFailure(c *client, state State, id string) bool {
+	if q.library != rq || state != Failed {
+		return false
+	}
+	status, _ := c.text("HGET", "rq:job:"+id, "status")
+	return status == "queued" || status == "scheduled"
 }

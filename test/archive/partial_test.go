@@ -329,3 +329,29 @@ func TestJobsThatChangedStateAreNotDoubled(t *testing.T) {
 	s.trivet(0, "added", "restore", s.dir, "--at", empty, "--until", s.archived(), "--queue", "d", "--queue", "queues:l", "--again", "--yes")
 	s.do("LLEN queues:l => 1", "ZCARD queues:l:delayed => 1", "LLEN dramatiq:d => 1", "LLEN dramatiq:d.DQ => 1", "EXISTS dramatiq:d.msgs dramatiq:d.DQ.msgs => 2")
 }
+
+func TestRQJobsThatRanBeforeAreStillPending(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.do("SADD rq:queues rq:queue:r", "ZADD rq:finished:r 9e9 1 9e9 2", "ZADD rq:failed:r 9e9 3", "ZADD rq:scheduled:r 9e9 1", "RPUSH rq:queue:r 2 3",
+		"HSET rq:job:1 created_at 1 status finished", "HSET rq:job:2 created_at 1 status queued", "HSET rq:job:3 created_at 1 status queued")
+	file := s.backup()
+	for _, mistake := range []string{"DEL rq:queue:r rq:scheduled:r", "FLUSHALL"} {
+		s.do(mistake)
+		s.trivet(0, "2 waiting, 1 delayed added", "restore", file, "--queue", "r", "--yes")
+		s.do("LRANGE rq:queue:r 0 -1 => 2 3", "ZRANGE rq:scheduled:r 0 -1 => 1")
+	}
+}
+
+func TestCeleryTasksMayShareTheirID(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	push := func(task string) {
+		s.do("SADD _kombu.binding.c c\x06\x16\x06\x16c", `LPUSH c {"body":"","headers":{"id":"order-7","task":"`+task+`"},"properties":{}}`)
+	}
+	push("charge")
+	file := s.backup()
+	s.do("FLUSHALL")
+	push("ship")
+	s.trivet(0, `celery\): 1 waiting added`, "restore", file, "--queue", "c", "--yes")
+}
