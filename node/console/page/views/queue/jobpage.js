@@ -30,8 +30,8 @@ export async function loadJob(id, name) {
 export const renderJob = ({ of, job, problem }) => [
   h('h2', { class: 'wrap' }, job ? `${stateNames[job.state]} job of ` : 'Job of ', h('a', { href: link(of) }, of.name)),
   problem && h('p', { class: 'notice', role: 'status' }, problem),
-  job && h('ol', { class: 'jobs', 'data-key': 'job' }, h('li', {}, h('details', { open: true }, jobSummary(job, job.state), jobDetails(job)))),
   job && jobButtons(of, job),
+  job && h('ol', { class: 'jobs', 'data-key': 'job' }, h('li', {}, h('details', { open: true }, jobSummary(job, job.state), jobDetails(job)))),
   jobFinder(of),
 ]
 
