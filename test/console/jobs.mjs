@@ -271,7 +271,7 @@ test('a job is found by its data, and its link follows it until it is completed'
   await button('Find').click()
   await see('Waiting job of')
   await button('Delete').click()
-  await confirm('Delete 1 waiting job of bull:orders?', 'Delete 1 job', 'Deleted 1 job.')
+  await confirm('Delete 1 waiting job of bull:orders permanently?', 'Delete 1 job', 'Deleted 1 job.')
   await page.getByRole('link', { name: 'bull:orders' }).click()
   await tab('Completed')
   await startsWith('a/1')
