@@ -275,6 +275,7 @@ test('a job is found by its data, and its link follows it until it is completed'
   await page.getByRole('link', { name: 'bull:orders' }).click()
   await tab('Completed')
   await startsWith('a/1')
+  for (const fault of faults.splice(0)) assert.match(fault, /404/) // the page went on asking for the deleted job
 })
 
 test('a dead letter of dramatiq is retried, and a delayed job of Laravel runs', async () => {
