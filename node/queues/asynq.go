@@ -11,7 +11,7 @@ import (
 
 var asynq = &library{
 	name:       "asynq",
-	recognizer: byRegistry{set: "asynq:queues", key: glob("list", "asynq:{*}:pending")},
+	recognizer: byRegistryOrKeys{byRegistry{set: "asynq:queues", key: asynqKeys.keys[0]}, asynqKeys},
 	queue: func(e entry) Queue {
 		prefix := asynqPrefix(e.name)
 		sorted := func(part string) place { return inSorted(prefix + part).named(part) }
@@ -28,6 +28,10 @@ var asynq = &library{
 	inspect: pausedBy(func(q *Queue) string { return asynqPrefix(q.Name) + "paused" }),
 	actions: usualActions, script: asynqLua, pauses: true, edit: editAsynq, restorer: asynqRestorer,
 }
+
+// asynqKeys show a queue after a flush, since each producer registers it only once.
+var asynqKeys = byKeys{keys: []pattern{glob("list", "asynq:{*}:pending"), glob("list", "asynq:{*}:active"),
+	glob("zset", "asynq:{*}:scheduled"), glob("zset", "asynq:{*}:retry"), glob("zset", "asynq:{*}:archived"), glob("set", "asynq:{*}:groups")}}
 
 func asynqPrefix(queue string) string { return "asynq:{" + queue + "}:" }
 

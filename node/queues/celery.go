@@ -96,7 +96,7 @@ func (kombuBindings) shownBy(c *client, key string) (all []entry, _ error) {
 
 func (kombuBindings) guess(text string) []entry {
 	names := []string{text}
-	for _, separator := range append([]string{".", "_", "-"}, kombuSeparators...) {
+	for _, separator := range prioritySeparators {
 		if name, ok := strings.CutSuffix(text[:max(len(text)-1, 0)], separator); ok { // before a priority
 			names = append(names, name)
 		}
@@ -167,19 +167,6 @@ func decodeCelery(_ *client, e element, j *Job) {
 	if j.stored = string(body); err == nil && json.Unmarshal(serialized(unpack(j.stored, maxPickle+1)), &call) == nil && len(call) >= 2 {
 		j.Data = asJSON(map[string]any{"args": call[0], "kwargs": call[1]})
 	}
-}
-
-// checkUnbound refuses to take a plain list for all of a Celery queue that has lost its binding.
-func checkUnbound(c *client, q *Queue) error {
-	missed, err := celeryQueue(q.entry).places[Waiting][1:].count(c)
-	if missed > 0 {
-		return errorf(ErrUnsupported, "%s is only a part of a Celery queue, and this would miss %s in lists of other priorities. "+
-			"trivet does not recognize a queue that has no binding: use Celery's own tools", printable(q.Name), plural(missed, "job"))
-	}
-	if err != nil && !replied(err) {
-		return err
-	}
-	return nil
 }
 
 func prepareCelery(p *restorePass, q *queueRestore) error {

@@ -202,6 +202,26 @@ func (r byRegistry) exists(c *client, e entry) (bool, error) {
 	return c.isMember(r.set, r.member+e.name)
 }
 
+// byRegistryOrKeys finds the queues that a registry lists, and those that have keys.
+type byRegistryOrKeys struct {
+	byRegistry
+	keys byKeys
+}
+
+func (r byRegistryOrKeys) signs() []pattern { return slices.Concat(r.byRegistry.signs(), r.keys.signs()) }
+
+func (r byRegistryOrKeys) shownBy(c *client, key string) ([]entry, error) {
+	listed, err := r.byRegistry.shownBy(c, key)
+	return append(listed, named(r.keys.names(key)...)...), err
+}
+
+func (r byRegistryOrKeys) exists(c *client, e entry) (bool, error) {
+	if found, err := r.byRegistry.exists(c, e); found || err != nil {
+		return found, err
+	}
+	return r.keys.exists(c, e)
+}
+
 func (c *client) isMember(set, member string) (bool, error) {
 	n, err := c.integer("SISMEMBER", set, member)
 	return n == 1, err

@@ -130,14 +130,19 @@ func (r *Restore) findNamed(f *Finder, then *client, name string) (*queueRestore
 		return nil, err
 	}
 	known := found.queues()
-	if same := matching(known, r.DB, r.Library, name); len(same) > 0 {
+	same := matching(known, r.DB, r.Library, name)
+	certain := slices.ContainsFunc(same, func(q Queue) bool { return !q.plain() && !q.unbound() })
+	if !certain && (r.Library == "" || r.Library == celery.name) {
+		if e, found, err := findUnbound(then, r.DB, name); found || err != nil {
+			return &queueRestore{Queue: e.queue()}, err
+		}
+	}
+	if len(same) > 0 {
 		q, err := only(same, name)
 		if err == nil && q.library == &plainList { // it may have dead jobs, and no lease at the moment
 			then.db = r.DB
 			if dead, _ := then.has("list", name+deadSuffix); dead {
 				q = leases.make(r.DB, name)
-			} else if r.Library == "" && then.libraryOfFirst(&q) == celery { // its binding was flushed
-				q = celery.make(r.DB, name)
 			}
 		}
 		return &queueRestore{Queue: q}, err

@@ -24,6 +24,7 @@ type Arrivals struct {
 	growing  []*queueRestore             // those that may get more targets
 	pending  []arrival
 	doubtful []string // names
+	unbound  []string // those of Celery's queues whose separator is not known
 	lastHash string   // the list of dramatiq for which a message was stored last
 	celery   bool
 	err      error
@@ -78,6 +79,9 @@ func (a *Arrivals) watch(p *restorePass, q *queueRestore) (err error) {
 		return err
 	}
 	q.seen, a.celery = jobCounts{}, a.celery || q.library == celery
+	if q.unbound() && q.separator == "" {
+		a.unbound = append(a.unbound, q.Name)
+	}
 	if q.library.restorer.registers != nil {
 		a.growing = append(a.growing, q)
 	}
@@ -145,6 +149,13 @@ func textsOfBytes(args [][]byte) []string {
 // push takes the elements of a command, which have so many words each.
 func (a *Arrivals) push(head, elements [][]byte, words int) {
 	key := string(head[1])
+	for _, name := range a.unbound {
+		if key != name && strings.HasPrefix(key, name) {
+			if e, ok := celeryQueueAt(a.then.db, name, key, string(elements[0])); ok {
+				a.restore.later[name], a.Learned = e, true
+			}
+		}
+	}
 	if a.restore.Library == "" || a.restore.Library == sidekiq.name {
 		for element := range slices.Chunk(elements, words) {
 			a.learn(key, element[len(element)-1])
@@ -184,13 +195,16 @@ func (a *Arrivals) learn(key string, job []byte) {
 	}
 }
 
-// otherQueueAt returns the queue of Celery, Laravel or dramatiq that has a name, if a job that is added at a key shows it.
+// otherQueueAt returns the queue of Celery, asynq, Laravel or dramatiq that has a name, if a job that is added at a key shows it.
 func (a *Arrivals) otherQueueAt(key, name string, job []byte) (entry, bool) {
-	e := entry{celery, a.then.db, name, usualLayout}
-	if base, _, _ := strings.Cut(key, kombuSeparator); base == name && celery.format.matches(string(job)) {
+	if e, ok := celeryQueueAt(a.then.db, name, key, string(job)); ok {
 		return e, true
 	}
-	if e.library = laravel; strings.TrimSuffix(key, ":delayed") == name && strings.Contains(name, "queues:") && bytes.Contains(job, []byte(`"displayName"`)) {
+	if strings.HasPrefix(key, asynqPrefix(name)) {
+		return entry{asynq, a.then.db, name, usualLayout}, true
+	}
+	e := entry{laravel, a.then.db, name, usualLayout}
+	if strings.TrimSuffix(key, ":delayed") == name && strings.Contains(name, "queues:") && bytes.Contains(job, []byte(`"displayName"`)) {
 		return e, true
 	}
 	if key != a.lastHash || !strings.HasSuffix(strings.TrimSuffix(key, ".DQ"), name) {

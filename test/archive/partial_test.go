@@ -3,11 +3,13 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -282,6 +284,66 @@ func TestJobsOutsideTheQueueComeBack(t *testing.T) {
 	s.trivet(0, "added", "restore", file, "--db", "0", "--yes")
 	s.do("ZRANGE rq:rl:k:rate_limited 0 -1 => 2 3", "DEL rq:job:1")
 	s.trivet(1, "1 without data", "restore", s.backup(), "--queue", "a", "--yes")
+}
+
+func TestCeleryQueueWithoutBinding(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.follow()
+	s.archived()
+	var names, checks []string
+	var pushes [2][]string
+	for _, separator := range []string{"\x06\x16", ":", "::", "_"} {
+		for _, prefix := range []string{"", "shop:"} {
+			queue := fmt.Sprintf("q%dx", len(names))
+			task := func(route string, priority int) string {
+				return fmt.Sprintf(`{"body":"","headers":{"id":"%s%d"},"properties":{"priority":%[2]d,"delivery_info":{"exchange":"","routing_key":"%[1]s"}}}`, route, priority)
+			}
+			key := prefix + queue
+			names = append(names, "--queue="+key)
+			pushes[0] = append(pushes[0], "LPUSH "+key+" "+task(queue, 0), "LPUSH "+key+"-2 "+task(queue+"-2", 2),
+				fmt.Sprintf(`HSET %sunacked %s [%s,"","%[2]s"]`, prefix, queue, task(queue, 1)))
+			pushes[1] = append(pushes[1], "LPUSH "+key+separator+"6 "+task(queue, 7))
+			checks = append(checks, "LLEN "+key+" => 2", "LLEN "+key+separator+"6 => 1", "LLEN "+key+"-2 => 0")
+		}
+	}
+	s.do(pushes[0]...)
+	from := s.archived()
+	s.do(pushes[1]...)
+	until := s.archived()
+	s.trivet(1, "only a part of a Celery queue", "purge", "q2x", "--yes")
+	for _, when := range [][]string{{"--at", until}, {"--at", from, "--until", until}} {
+		s.do("FLUSHALL")
+		s.trivet(0, "added", slices.Concat([]string{"restore", s.dir, "--yes"}, names, when)...)
+		s.do(checks...)
+	}
+}
+
+func TestAsynqQueueThatIsNotRegistered(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.follow()
+	s.archived()
+	s.do("HSET asynq:{a}:t:1 msg x", "LPUSH asynq:{a}:pending 1", "HSET asynq:{b}:t:1 msg x", "ZADD asynq:{b}:scheduled 1 1")
+	from := s.archived()
+	s.trivet(0, `asynq +a +1`, "queues")
+	s.do("HSET asynq:{c}:t:1 msg x", "LPUSH asynq:{c}:pending 1", "DEL asynq:{c}:pending asynq:{c}:t:1")
+	until := s.archived()
+	s.do("FLUSHALL")
+	s.trivet(0, "added", "restore", s.dir, "--yes", "--at", from, "--until", until, "--queue=a", "--queue=b", "--queue=c")
+	s.do("EXISTS asynq:{a}:t:1 asynq:{b}:t:1 asynq:{c}:t:1 => 3", "SCARD asynq:queues => 3")
+}
+
+func TestRecentMomentIsAwaited(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.follow()
+	s.archived()
+	from := s.archived()
+	for _, until := range []string{"now", "latest", ""} {
+		s.do("RPUSH q job"+until, "RPOP q")
+		s.trivet(0, "1 waiting added", "restore", s.dir, "--yes", "--queue=q", "--at", from, "--until", cmp.Or(until, time.Now().Format(time.RFC3339)))
+	}
 }
 
 func TestUndoFullRestore(t *testing.T) {
