@@ -150,7 +150,7 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 		}
 		return usage.Errorf("a restore from an archive requires --at")
 	}
-	moment, err := a.Moment(ctx, r.at, time.Now())
+	moment, err := r.moment(a, r.at, false)
 	if err != nil {
 		return err
 	}
@@ -165,11 +165,14 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 	saveMemory()
 	switch {
 	case r.given("until"):
-		until, err := a.Moment(ctx, r.until, time.Now())
+		until, err := r.moment(a, r.until, true)
 		if err != nil {
 			return err
 		}
-		return r.addPart(func() (backup.Data, error) { return r.withArrivals(a, moment, until.Inclusive(a), rebuild) })
+		return r.addPart(func() (backup.Data, error) {
+			fmt.Fprintln(notes, "Collecting the jobs that arrived until", display.Escape(until.String()))
+			return r.withArrivals(a, moment, until.Inclusive(a), rebuild)
+		})
 	case r.partial():
 		return r.addPart(rebuild)
 	case r.given("output"):
@@ -186,6 +189,16 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 	defer saving.Wait()
 	defer in.Close()
 	return r.replaceAll(in)
+}
+
+// moment reads a flag's value, and waits until the archive has it. "latest" waits only as the end of a period: otherwise
+// it could come to include the mistake.
+func (r *restoring) moment(a *archive.Archive, text string, end bool) (archive.Moment, error) {
+	m, err := a.Moment(r.cmd.Context(), text, r.began)
+	if err == nil && (end || m != archive.Moment{}) {
+		err = a.Await(r.cmd.Context(), m, r.began)
+	}
+	return m, err
 }
 
 // noteLatest says what "latest" has turned out to be.

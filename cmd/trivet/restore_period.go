@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/archive"
-	"github.com/trivetdb/trivet/cmd/trivet/internal/display"
 	"github.com/trivetdb/trivet/node/backup"
 	"github.com/trivetdb/trivet/node/queues"
 )
@@ -12,13 +11,12 @@ import (
 // withArrivals returns the data of a moment, plus the jobs that reached the queues until another. It reads the archive twice,
 // so that only one copy of the data is in memory.
 func (r *restoring) withArrivals(a *archive.Archive, from, until archive.Moment, rebuild func() (backup.Data, error)) (data backup.Data, _ error) {
-	ctx, notes := r.cmd.Context(), r.cmd.ErrOrStderr()
+	ctx := r.cmd.Context()
 	patch, err := archive.NewPatch(r.workDir)
 	if err != nil {
 		return data, fmt.Errorf("name another directory with --work-dir: %w", err)
 	}
 	defer patch.Close()
-	fmt.Fprintln(notes, "Collecting the jobs that arrived until", display.Escape(until.String()))
 	var arrivals *queues.Arrivals
 	end, err := a.Watch(ctx, from, until, r.workDir, func(then backup.Data) (_ archive.Watcher, err error) {
 		r.part.Then = queues.Run(then.Run).Do

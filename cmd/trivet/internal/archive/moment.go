@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,6 +95,24 @@ func ParseDuration(text string) (time.Duration, error) {
 		return 0, fmt.Errorf("%q: use a duration such as 90min, 12h or 7d", text)
 	}
 	return d, nil
+}
+
+// Await gives a running archiver a few seconds to store a moment, or for the newest one the present. It updates the listing.
+func (a *Archive) Await(ctx context.Context, m Moment, now time.Time) error {
+	const patience = 3 * saveEvery
+	want := cmp.Or(m.second, now.Unix())
+	for m.event == nil && len(a.runs) > 0 && want <= now.Unix() && time.Since(now) < patience {
+		if stored := a.runs[len(a.runs)-1].last().time; stored > want || now.Sub(time.Unix(stored, 0)) > patience {
+			break
+		}
+		sleep(ctx, time.Second/2)
+		newer, err := Open(ctx, a.dir)
+		if err = cmp.Or(ctx.Err(), err); err != nil {
+			return err
+		}
+		*a = *newer
+	}
+	return nil
 }
 
 // basesFor returns those from which a moment can be reached, the newest first.
