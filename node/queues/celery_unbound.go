@@ -1,6 +1,8 @@
 package queues
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,10 +57,76 @@ func findUnbound(c *client, db int, name string) (e entry, found bool, _ error) 
 		}
 		c.failure = failure // the key may be hidden, or no list
 		if e, found = celeryQueueAt(db, name, key, task); found {
-			break
+			return e, true, nil
 		}
 	}
-	return e, found, nil
+	for i := range name { // workers may hold all its tasks
+		if names, err := heldQueues(c, name[:i]); err != nil || slices.Contains(names, name) {
+			return entry{celery, db, name, inNamespace(name[:i])}, true, err
+		}
+	}
+	return e, false, nil
+}
+
+// heldQueues returns the names of the queues whose tasks the workers of a namespace have fetched.
+func heldQueues(c *client, namespace string) ([]string, error) {
+	key, names := namespace+"unacked", map[string]bool{}
+	if found, err := c.has("hash", key); !found {
+		return nil, err
+	}
+	err := c.pages(func(cursor string) []any { return []any{"HSCAN", key, cursor} }, func(held string) bool {
+		if route := jsonString(held, "2"); route != "" && jsonString(held, "1") == "" && celery.format.matches(jsonAt(held, "0")) {
+			names[namespace+route] = true
+		}
+		return true
+	})
+	return slices.Sorted(maps.Keys(names)), err
+}
+
+// celeryNames returns the names of all queues that have tasks in the client's database.
+func celeryNames(c *client) (names []string, _ error) {
+	var failure error
+	scan := func(kind, pattern string, see func(key string) ([]string, error)) error {
+		return c.pages(func(cursor string) []any { return []any{"SCAN", cursor, "MATCH", pattern, "TYPE", kind, "COUNT", 1000} }, func(key string) bool {
+			found, err := see(key)
+			names, failure = append(names, found...), cmp.Or(failure, err)
+			return err == nil
+		})
+	}
+	held := scan("hash", "*unacked", func(key string) ([]string, error) { return heldQueues(c, strings.TrimSuffix(key, "unacked")) })
+	waiting := scan("list", "*", func(key string) ([]string, error) {
+		if strings.Contains(key, ".pidbox") || strings.Contains(key, "celeryev.") {
+			return nil, nil
+		}
+		task, err := c.text("LINDEX", key, -1)
+		for _, e := range slices.Backward(kombuBindings{}.guess(key)) { // the key itself comes last
+			if _, ok := celeryQueueAt(c.db, e.name, key, task); ok {
+				return []string{e.name}, nil
+			}
+		}
+		return nil, err
+	})
+	slices.Sort(names)
+	return slices.Compact(names), cmp.Or(held, waiting, failure)
+}
+
+// withUnbound adds to the queues of the client's database those of Celery that only their tasks show.
+func withUnbound(c *client, known []Queue) ([]Queue, error) {
+	names, err := celeryNames(c)
+	taken := map[string]bool{}
+	for _, q := range known {
+		for _, s := range q.places[Waiting] {
+			taken[s.key] = taken[s.key] || !q.unbound()
+		}
+	}
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return taken[name] }) {
+		if e, found, err := findUnbound(c, c.db, name); err != nil {
+			return nil, err
+		} else if found {
+			known = append(slices.DeleteFunc(known, func(q Queue) bool { return q.Key == name }), e.queue())
+		}
+	}
+	return known, err
 }
 
 // checkUnbound refuses to take a plain list for all of a Celery queue.

@@ -17,24 +17,32 @@ func (r *Restore) matches(key string) bool {
 
 func (r *Restore) findMatching(f *Finder, then *client) error {
 	r.handled, r.lists = map[uint64]bool{}, map[string]*queueRestore{}
+	all, err := r.allQueues(f, then)
+	if err != nil {
+		return err
+	}
+	for _, q := range all {
+		if err := r.checkWhole(then, &q); err != nil {
+			return err
+		}
+		if q.library.restorer != nil && r.matches(q.Key) {
+			r.queues = append(r.queues, &queueRestore{Queue: q})
+		}
+	}
+	return r.findScheduled(then)
+}
+
+// allQueues returns those of libraries in the database.
+func (r *Restore) allQueues(f *Finder, then *client) (all []Queue, _ error) {
 	for page := (question{}); ; {
 		found, err := f.askOwn(then, page)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		for _, q := range found.queues() {
-			if q.DB != r.DB || q.plain() || q.isAll() {
-				continue
-			}
-			if err := r.checkWhole(then, &q); err != nil {
-				return err
-			}
-			if q.library.restorer != nil && r.matches(q.Key) {
-				r.queues = append(r.queues, &queueRestore{Queue: q})
-			}
-		}
+		all = append(all, slices.DeleteFunc(found.queues(), func(q Queue) bool { return q.DB != r.DB || q.plain() || q.isAll() })...)
 		if page.Cursor = found.next; found.next == "" {
-			return r.findScheduled(then)
+			then.db = r.DB
+			return withUnbound(then, all)
 		}
 	}
 }

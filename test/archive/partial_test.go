@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -300,7 +301,9 @@ func TestCeleryQueueWithoutBinding(t *testing.T) {
 				return fmt.Sprintf(`{"body":"","headers":{"id":"%s%d"},"properties":{"priority":%[2]d,"delivery_info":{"exchange":"","routing_key":"%[1]s"}}}`, route, priority)
 			}
 			key := prefix + queue
-			names = append(names, "--queue="+key)
+			names = append(names, "--queue="+key, "--queue="+key+"held")
+			pushes[0] = append(pushes[0], fmt.Sprintf(`HSET %sunacked %s [%s,"","%[2]s"]`, prefix, queue+"held", task(queue+"held", 0)))
+			checks = append(checks, "LLEN "+key+"held => 1")
 			pushes[0] = append(pushes[0], "LPUSH "+key+" "+task(queue, 0), "LPUSH "+key+"-2 "+task(queue+"-2", 2),
 				fmt.Sprintf(`HSET %sunacked %s [%s,"","%[2]s"]`, prefix, queue, task(queue, 1)))
 			pushes[1] = append(pushes[1], "LPUSH "+key+separator+"6 "+task(queue, 7))
@@ -311,11 +314,20 @@ func TestCeleryQueueWithoutBinding(t *testing.T) {
 	from := s.archived()
 	s.do(pushes[1]...)
 	until := s.archived()
-	s.trivet(1, "only a part of a Celery queue", "purge", "q2x", "--yes")
+	s.trivet(1, "only a part of a Celery queue", "purge", "q4x", "--yes")
 	for _, when := range [][]string{{"--at", until}, {"--at", from, "--until", until}} {
 		s.do("FLUSHALL")
 		s.trivet(0, "added", slices.Concat([]string{"restore", s.dir, "--yes"}, names, when)...)
 		s.do(checks...)
+	}
+	for _, part := range []string{"--db=0", "--match=*"} {
+		s.do("FLUSHALL")
+		s.trivet(0, "added", "restore", s.dir, "--yes", "--at", until, part)
+		s.do("EXISTS unacked shop:unacked => 0", "LLEN q0x-2 => 1")
+		for _, name := range names {
+			s.do("DEL " + strings.TrimPrefix(name, "--queue=") + " => 1")
+		}
+		s.trivet(0, "nothing to add", append([]string{"restore", s.dir, "--yes", "--at", until}, names...)...)
 	}
 }
 

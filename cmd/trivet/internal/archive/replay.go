@@ -57,7 +57,7 @@ func (a *Archive) checkReach(m Moment, bases []file) error {
 		return errNoBase
 	}
 	if newest, _ := a.reach(a.bases[len(a.bases)-1]); len(bases) == 0 && m.second > newest {
-		lost = errors.Join(errors.New("that is newer than the archive: try again in a few seconds, or choose an earlier time"), lost)
+		lost = errors.Join(errors.New("that is newer than the archive: choose an earlier time, or check that the archiver is working"), lost)
 	}
 	if len(bases) == 0 {
 		return errors.Join(fmt.Errorf("the archive cannot restore %s. It has:%s", display.Escape(m.String()), a.describe()), lost)
