@@ -3,8 +3,12 @@ package replica
 import (
 	"errors"
 	"io"
+	"strconv"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 )
 
@@ -47,4 +51,45 @@ func TestWaitingSnapshotGivesWay(t *testing.T) {
 		}
 		s.Release()
 	}
+}
+
+// The heap is small but fragmented, so only the waiting entry can tell the snapshot to hurry.
+func TestAwaitedSnapshotDoesNotPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &fixedHeap{100, 470, 1}
+		m := newMachine(machineConfig{
+			events: noEvents{func(err error) { t.Error(err) }},
+			views:  &pressure.Views{Gauge: pressure.Gauge{Heap: h, Memory: 512 << 20}},
+		})
+		for i := uint64(1); i < 30; i++ {
+			set := command("SET", strconv.FormatUint(i, 10), manyParts).Append(nil, 0)
+			if _, err := m.state.Apply(i, fsm.Entry{Time: 1, Batches: []fsm.Batch{{Origin: fsm.Origin{ID: 1}, Seq: i, Body: set}}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, awaited := range []bool{false, true} {
+			s, err := m.Snapshot()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if awaited {
+				time.AfterFunc(time.Microsecond, m.abandonSnapshot)
+			}
+			var disk slowDisk
+			began := time.Now()
+			err = s.Write(&disk)
+			if paused := time.Since(began) - disk.busy; err != nil || (paused == 0) != awaited {
+				t.Errorf("awaited %t: paused for %v, and ended with %v", awaited, paused, err)
+			}
+			s.Release()
+		}
+	})
+}
+
+type slowDisk struct{ busy time.Duration }
+
+func (d *slowDisk) Write(b []byte) (int, error) {
+	time.Sleep(time.Millisecond)
+	d.busy += time.Millisecond
+	return len(b), nil
 }

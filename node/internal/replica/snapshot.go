@@ -58,7 +58,9 @@ func (m *machine) abandonSnapshot() {
 	}
 }
 
+// abandon makes the snapshot hurry if it is being written.
 func (s *snapshot) abandon() {
+	s.awaited.Store(true)
 	if s.watched.Wait(); !s.taken.Swap(true) {
 		s.release()
 	}
@@ -71,6 +73,7 @@ type snapshot struct {
 	index   uint64
 	changes uint64
 	taken   atomic.Bool    // by Raft, or by abandon
+	awaited atomic.Bool    // by an entry
 	unwatch func()         // tells pressure.Views that the view is gone
 	watched sync.WaitGroup // until that is set
 	written bool           // Raft has taken it
@@ -90,7 +93,7 @@ func (s *snapshot) Write(to io.Writer) error {
 	// Entries may wait for the view from here on, when Raft's main loop is not needed any more.
 	defer s.unwatch()
 	defer s.frozen.Release()
-	w := &throttledWriter{to: to, of: s.of, began: time.Now()}
+	w := &throttledWriter{to: to, of: s.of, awaited: &s.awaited, began: time.Now()}
 	if s.frozen.SumStubs(s.usage.Add); len(s.usage) == 0 && !s.frozen.Packed() || !s.image {
 		return s.frozen.Encode(w)
 	}
@@ -156,10 +159,11 @@ var (
 // A throttledWriter leaves CPU and disk to clients while a snapshot is written, unless memory or disk space is short.
 // It gives up when the node stops.
 type throttledWriter struct {
-	to    io.Writer
-	of    *machine
-	bytes int // since the last pause
-	began time.Time
+	to      io.Writer
+	of      *machine
+	awaited *atomic.Bool
+	bytes   int // since the last pause
+	began   time.Time
 }
 
 // Write implements io.Writer.
@@ -171,7 +175,7 @@ func (w *throttledWriter) Write(b []byte) (int, error) {
 		return n, err
 	}
 	rest := min(throttleFactor*time.Since(w.began), maxThrottle)
-	if w.of.views.Gauge.Level() >= pressure.Tight || w.of.reclaimer != nil && w.of.reclaimer.full() {
+	if w.awaited.Load() || w.of.views.Gauge.Level() >= pressure.Tight || w.of.reclaimer != nil && w.of.reclaimer.full() {
 		rest = 0
 	}
 	pause := time.NewTimer(rest)
