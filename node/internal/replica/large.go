@@ -8,6 +8,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/internal/backend"
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/resp"
@@ -22,6 +23,8 @@ const (
 	// hurriedPart takes its place while other large groups wait. Each part costs a round trip and a sync, and
 	// a client that times out in that line may drop its job.
 	hurriedPart = MaxWhole - 1<<10
+	// largeTries is how often a group is sent. The state drops its parts if the log stands still for long.
+	largeTries = 3
 	// reservePause is how often the state is asked whether it has space for a large group.
 	reservePause = 20 * time.Millisecond
 )
@@ -52,21 +55,45 @@ func (p *proposer) writeLarge(ctx context.Context, db int, g *fsm.Group) ([]resp
 	if p.takes != nil && !p.takes(g.Size()) {
 		return nil, 0, backend.ErrFull
 	}
+	w := largeWrite{db: db, group: g}
+	for try := 1; ; try++ {
+		refused, err := p.tryLarge(ctx, &w)
+		switch {
+		case err != nil && len(w.replies) > 0:
+			return nil, 0, backend.ErrUnknown
+		case err != nil:
+			return nil, 0, err
+		case !refused.IsError():
+			return w.replies, w.index, nil
+		case try == largeTries || !spec.ErrorID("large-gone").Matches(refused):
+			return refuseAll(w.replies, g, refused), w.index, nil
+		}
+	}
+}
+
+// A largeWrite is a group, with the replies of the commands that have run.
+type largeWrite struct {
+	db      int
+	group   *fsm.Group
+	replies []resp.Value
+	index   uint64
+}
+
+// tryLarge sends all bytes, and runs the commands that have no reply yet.
+func (p *proposer) tryLarge(ctx context.Context, w *largeWrite) (refused resp.Value, err error) {
 	p.largeID++
 	id := strconv.FormatUint(p.largeID, 10)
-	refused, err := p.sendParts(ctx, id, g.Bytes())
+	refused, err = p.sendParts(ctx, id, w.group.Bytes())
 	if ctx.Err() != nil || refused.IsError() || err == backend.ErrFull {
 		p.step(0, "LARGE|BEGIN", id, "0") // frees the space at once
 	}
 	switch {
 	case err == backend.ErrUnknown: // parts have no effect, whatever became of them
-		return nil, 0, backend.ErrNoLeader
-	case err != nil:
-		return nil, 0, err
-	case refused.IsError():
-		return refuseAll(nil, g, refused), 0, nil
+		return refused, backend.ErrNoLeader
+	case err != nil || refused.IsError():
+		return refused, err
 	}
-	return p.runLarge(backend.ActorOf(ctx), db, g, id)
+	return p.runLarge(backend.ActorOf(ctx), w, id)
 }
 
 // sendParts brings all bytes into the state. Refused says why the state does not take them.
@@ -105,33 +132,29 @@ func (p *proposer) sendParts(ctx context.Context, id string, b []byte) (refused 
 
 // runLarge applies the commands whose bytes the state has, in several entries if one has no room
 // for all. Each step says how many commands have replies, and the state goes on from there.
-func (p *proposer) runLarge(actor *backend.Actor, db int, g *fsm.Group, id string) (replies []resp.Value, index uint64, err error) {
-	how := ""
+func (p *proposer) runLarge(actor *backend.Actor, w *largeWrite, id string) (refused resp.Value, _ error) {
+	g, how := w.group, ""
 	if g.Atomic {
 		how = fsm.LargeAtomic
 	}
-	for len(replies) < g.Len() {
-		run := internalCommand("LARGE|RUN", []string{id, strconv.Itoa(len(replies)), how})
+	for len(w.replies) < g.Len() {
+		run := internalCommand("LARGE|RUN", []string{id, strconv.Itoa(len(w.replies)), how})
 		run.WorkLimit, run.Worker, run.Borrows, run.Waits, run.Brief = g.WorkLimit, g.Worker, g.Borrows, g.Waits, g.Brief
 		run.Neighbour = g.Neighbour
-		v, at, err := p.submitOne(actor, db, run)
-		switch {
-		case err != nil && len(replies) == 0:
-			return nil, 0, err
-		case err != nil || !v.IsError() && len(v.Elems) == 0:
-			return nil, 0, backend.ErrUnknown
-		case v.IsError():
-			replies = refuseAll(replies, g, v)
-		default:
-			replies = append(replies, v.Elems...)
+		v, at, err := p.submitOne(actor, w.db, run)
+		switch w.index = at; {
+		case err != nil || v.IsError():
+			return v, err
+		case len(v.Elems) == 0:
+			return v, backend.ErrUnknown
 		}
-		index = at
-		if g.Yields && len(replies) < g.Len() && (weight(v.Elems) > largeReplies || slices.ContainsFunc(v.Elems, fsm.AtLimit)) {
+		w.replies = append(w.replies, v.Elems...)
+		if g.Yields && len(w.replies) < g.Len() && (weight(v.Elems) > largeReplies || slices.ContainsFunc(v.Elems, fsm.AtLimit)) {
 			p.step(0, "LARGE|BEGIN", id, "0") // frees the space at once
 			break
 		}
 	}
-	return replies, index, nil
+	return resp.Nil, nil
 }
 
 // refuseAll answers all commands of a group that have no reply yet with an error.

@@ -167,12 +167,7 @@ func TestLargeGone(t *testing.T) {
 func TestLargeRefused(t *testing.T) {
 	scripted(t, func(t *testing.T, s *script) {
 		for _, atomic := range []bool{false, true} {
-			s.answers = []func(context.Context, *fsm.Batch) (uint64, fsm.Result, error){s.apply, s.apply, func(ctx context.Context, b *fsm.Batch) (uint64, fsm.Result, error) {
-				var other fsm.Group // takes the place of what has come
-				other.Add(fsm.Lookup("LARGE|BEGIN"), [][]byte{nil, []byte("99"), []byte("5")}, nil)
-				b.Body = other.Append(nil, 0)
-				return s.apply(ctx, b)
-			}, s.apply}
+			s.stallBefore(func(int) bool { return true })
 			g := command("SET", "n", manyParts)
 			g.Add(fsm.Lookup("INCR"), [][]byte{nil, []byte("m")}, nil)
 			g.Atomic = atomic
@@ -182,6 +177,34 @@ func TestLargeRefused(t *testing.T) {
 			}
 		}
 	})
+}
+
+// stallBefore lets a minute pass before some batches, so that the state drops the parts that it has.
+func (s *script) stallBefore(stalls func(batch int) bool) {
+	batch := 0
+	s.answers = append(s.answers[:0], func(ctx context.Context, b *fsm.Batch) (uint64, fsm.Result, error) {
+		s.mu.Lock()
+		if batch++; stalls(batch) {
+			s.index++
+			if _, err := s.state.Apply(s.index, fsm.Entry{Time: int64(s.index) * time.Minute.Milliseconds()}); err != nil {
+				panic(err)
+			}
+		}
+		s.mu.Unlock()
+		return s.apply(ctx, b)
+	})
+}
+
+func TestLargeOutlastsAStall(t *testing.T) {
+	for at := range len(manyParts)/partBytes + 5 {
+		scripted(t, func(t *testing.T, s *script) {
+			s.stallBefore(func(batch int) bool { return batch == at })
+			replies, _, err := s.write(t.Context(), 0, command("APPEND", "n", manyParts))
+			if err != nil || replies[0].IsError() || s.value() != manyParts {
+				t.Errorf("with a stall before batch %d: %v, %v, and %d bytes", at, replies, err, len(s.value()))
+			}
+		})
+	}
 }
 
 // manyParts is a value that is sent in several parts.
