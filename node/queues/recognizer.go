@@ -208,7 +208,9 @@ type byRegistryOrKeys struct {
 	keys byKeys
 }
 
-func (r byRegistryOrKeys) signs() []pattern { return slices.Concat(r.byRegistry.signs(), r.keys.signs()) }
+func (r byRegistryOrKeys) signs() []pattern {
+	return slices.Concat(r.byRegistry.signs(), r.keys.signs())
+}
 
 func (r byRegistryOrKeys) shownBy(c *client, key string) ([]entry, error) {
 	listed, err := r.byRegistry.shownBy(c, key)

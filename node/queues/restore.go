@@ -39,6 +39,7 @@ type RestoreCount struct {
 	// Conflicts are left as they are. Examples describes some of them.
 	Conflicts int64
 	Examples  []string
+	Limit     *Limit // that the queue has now; only in a plan
 }
 
 const maxExamples = 10
@@ -69,6 +70,10 @@ func (r *Restore) Plan(ctx context.Context, now Conn) ([]*RestoreCount, error) {
 		if n := p.counts[i]; q.unknown != nil && len(n.Added) == 0 && n.Present+n.Before == 0 {
 			return nil, q.unknown
 		}
+		if err := q.measureLimit(p.now); err != nil {
+			return nil, err
+		}
+		p.counts[i].Limit = q.Limit
 	}
 	var err error
 	r.Chords = len(p.flows.chords)

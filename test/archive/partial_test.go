@@ -358,6 +358,17 @@ func TestRecentMomentIsAwaited(t *testing.T) {
 	}
 }
 
+func TestPlanWarnsOfLimit(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.do("RPUSH a 1 2 3", "RPUSH b 1 2 3")
+	file := s.backup()
+	s.do("FLUSHALL", "CONFIG SET queue-limits *=4", "RPUSH b 4 5")
+	if first := s.trivet(0, `Warning: (\w) .* limit`, "restore", file, "--queue=a", "--queue=b", "--dry-run")[1]; first != "b" {
+		t.Errorf("the plan warns of %s, which has room", first)
+	}
+}
+
 func TestUndoFullRestore(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)

@@ -82,6 +82,7 @@ func (r *Restore) Execute(ctx context.Context) error {
 	if r.Chords > 0 {
 		fmt.Fprintln(r.Out, "Warning: this adds parts of chords. Let running tasks finish first: huey counts a part twice if it is still running, and then calls back too early.")
 	}
+	r.warnOfLimits(plan)
 	if r.DryRun {
 		fmt.Fprintln(r.Out, "This was a dry run. Nothing was changed.")
 		return errors.Join(conflicts, incomplete)
@@ -101,6 +102,15 @@ func (r *Restore) Execute(ctx context.Context) error {
 		return fmt.Errorf("%w\nThe restore is incomplete. Run it again for the same moment to add the rest", err)
 	}
 	return errors.Join(conflicts, incomplete)
+}
+
+func (r *Restore) warnOfLimits(plan []*queues.RestoreCount) {
+	for _, n := range plan {
+		jobs := float64(n.Added[queues.Waiting] + n.Added[queues.Running])
+		if l := n.Limit; l != nil && jobs > 0 && (l.MaxBytes > 0 || l.MaxJobs > 0 && l.Used+jobs/float64(l.MaxJobs) > 1) {
+			fmt.Fprintf(r.Out, "Warning: %s may reach its limit, which stops the restore and its producers. Raise it first with trivet limit.\n", display.Escape(n.Queue))
+		}
+	}
 }
 
 const failedJobs = "Jobs in a library's list of failures count as there, or return to it: use trivet retry for those."
