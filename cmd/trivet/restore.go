@@ -65,7 +65,7 @@ cluster, and leave everything else as it is.`,
 	flags.IntVar(&r.part.DB, "db", 0, "restore only this database, or look there for --queue and --match (default: 0 for those)")
 	flags.StringVar(&r.part.Match, "match", "", "restore only the keys that match this `pattern` (default: everything)")
 	flags.BoolVar(&r.part.Again, "again", false, "also add what an earlier --queue, --db or --match has restored (default false)")
-	flags.BoolVar(&r.yes, "yes", false, "do not ask before --queue, --db or --match (default false)")
+	flags.BoolVar(&r.yes, "yes", false, "do not ask before --queue, --db or --match, and let --force go on if the archive is behind (default false)")
 	addWorkDirFlag(cmd, &r.workDir)
 	for _, name := range []string{"at", "until", "db", "library", "match"} {
 		flag := flags.Lookup(name)
@@ -215,7 +215,7 @@ func warnIfStale(cmd *cobra.Command, age time.Duration) {
 }
 
 func (r *restoring) replaceAll(in io.Reader) error {
-	all := &move.Restore{Client: &r.client, Force: r.force, Preview: r.options().DryRun}
+	all := &move.Restore{Client: &r.client, Force: r.force, Final: r.yes, Preview: r.options().DryRun}
 	if err := all.Read(in); err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ import (
 type Restore struct {
 	Client  *admin.Client
 	Force   bool
+	Final   bool // also replace data that the cluster's archive lacks
 	Preview bool // read the whole backup here, which the nodes otherwise do
 
 	header backup.Header
@@ -78,6 +79,9 @@ func (r *Restore) weighData(ctx context.Context, cluster *Side, p *plan) error {
 	if has.any() {
 		p.lose(fmt.Sprintf("%v: its %v", cluster, has), r.Force, errRestoreKeys)
 	}
+	if has.any() && r.Force {
+		r.weighArchive(ctx, p)
+	}
 	if len(has.libraries) > 0 {
 		p.Losses = append(p.Losses, fmt.Sprintf("%v: the function libraries %s, unless the backup has them; that needs --force", cluster, quoteAll(has.libraries)))
 	}
@@ -86,6 +90,29 @@ func (r *Restore) weighData(ctx context.Context, cluster *Side, p *plan) error {
 		p.Losses = append(p.Losses, "the present data of the cluster's standbys and replicas, which copy the restore")
 	}
 	return err
+}
+
+// weighArchive waits until the cluster's archive, if it has one, can undo the restore.
+func (r *Restore) weighArchive(ctx context.Context, p *plan) {
+	const patience = 15 * time.Second
+	for began := time.Now(); ctx.Err() == nil; time.Sleep(time.Second / 4) {
+		waited := time.Since(began)
+		status, _, err := r.Client.Status(ctx)
+		if err != nil || status.Node.Feed.ArchiveAge == nil { // the user may only be allowed to restore
+			return
+		}
+		age := time.Duration(*status.Node.Feed.ArchiveAge) * time.Second
+		if age+time.Second < waited {
+			return
+		}
+		if age > patience {
+			lack := fmt.Sprintf("the archive lacks the last %v, so it cannot undo this restore", age)
+			if p.Warnings = append(p.Warnings, "Warning: "+lack); !r.Final {
+				p.object(errors.New(lack + ": get the archiver working, or take a backup and add --yes"))
+			}
+			return
+		}
+	}
 }
 
 // checkState reads what follows a backup's header.
