@@ -66,5 +66,5 @@ func (f *Frozen) Link() Link { return f.fields.Link }
 // mean nothing elsewhere, and the link has a password.
 func (f *Frozen) Detach() {
 	f.fields.Link, f.fields.Feed = Link{}, Feed{}
-	f.fields.Settings = settings.With(f.fields.Settings, [][]byte{[]byte(Archived), []byte(settings.Unset)})
+	f.fields.Settings = settings.With(f.fields.Settings, [][]byte{[]byte(Archived), []byte(settings.Unset), []byte(ArchiveGap), []byte(settings.Unset)})
 }

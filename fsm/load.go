@@ -202,7 +202,7 @@ func replaceData(s *exec.Store, from *State) {
 	scripts := s.Scripts
 	s.Keys.Undo.OnUndo(func() { s.Scripts = scripts })
 	s.Scripts, s.Functions, s.Deliveries = from.store.Scripts, from.store.Functions, exec.Deliveries{}
-	s.Settings, s.Users, s.Transit = from.store.Settings, from.store.Users, limits.Transit{}
+	s.Settings, s.Users, s.Transit = settings.KeepArchive(s.Settings, from.store.Settings), from.store.Users, limits.Transit{}
 	s.Keys.Replace(&from.store.Keys)
 	for db := range s.Keys.DBs {
 		s.AddSignal(Signal{DB: db, All: true})

@@ -15,6 +15,9 @@ import (
 // Archived is the setting with the newest moment that the cluster's archive can restore, in Unix seconds.
 const Archived = settings.Archived
 
+// ArchiveGap is the setting with the time when the archiver last found a gap, in Unix seconds.
+const ArchiveGap = settings.ArchiveGap
+
 // A BlockReader describes the blocks of a trivet's replication stream.
 type BlockReader = link.BlockReader
 

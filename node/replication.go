@@ -130,6 +130,7 @@ func (e *external) status() (link *server.LinkStatus, feed server.FeedStatus) {
 	feed = e.feeder.Status(sum.Feed)
 	if sum.Settings != nil && sum.Settings.Int(fsm.Archived, 0) > 0 {
 		feed.ArchiveAge = new(max(e.replica.Now()/1000-sum.Settings.Int(fsm.Archived, 0), 0))
+		feed.ArchiveGap = sum.Settings.Int(fsm.ArchiveGap, 0)
 	}
 	if l := sum.Link; l.Addr == "" {
 		if feed.PreviousID == "" {
@@ -155,8 +156,9 @@ var (
 	feedLagDesc   = prometheus.NewDesc("trivet_external_replica_lag_bytes", "Bytes that the slowest external replica of this node has not acknowledged.", nil, nil)
 	fullSyncsDesc = prometheus.NewDesc("trivet_external_full_syncs_total", "Full syncs that this node has sent to external replicas.", nil, nil)
 	archiveDesc   = prometheus.NewDesc("trivet_archive_age_seconds", "Age of the newest moment that the archive can restore. Absent without an archive.", nil, nil)
+	gapDesc       = prometheus.NewDesc("trivet_archive_gap_timestamp_seconds", "When the archiver last found a gap. Absent if it never has.", nil, nil)
 
-	externalDescs = []*prometheus.Desc{archiveDesc, linkUpDesc, linkStopDesc, linkLagDesc, replicasDesc, feedLagDesc, fullSyncsDesc}
+	externalDescs = []*prometheus.Desc{archiveDesc, gapDesc, linkUpDesc, linkStopDesc, linkLagDesc, replicasDesc, feedLagDesc, fullSyncsDesc}
 )
 
 // collect reads the metrics of externalDescs.
@@ -171,6 +173,9 @@ func (e *external) collect(out samples) {
 	}
 	if feed.ArchiveAge != nil {
 		out.gauge(archiveDesc, float64(*feed.ArchiveAge))
+	}
+	if feed.ArchiveGap > 0 {
+		out.gauge(gapDesc, float64(feed.ArchiveGap))
 	}
 	var lag int64
 	for _, r := range feed.Replicas {

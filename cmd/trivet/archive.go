@@ -197,6 +197,9 @@ func listArchive(cmd *cobra.Command, a *archive.Archive) error {
 	out := cmd.OutOrStdout()
 	fmt.Fprintln(out, `Recoverable periods, if the files are intact ("trivet backup --verify" checks that):`)
 	failure := printPeriods(out, a)
+	if all := a.Periods(); len(all) > 0 {
+		warnIfStale(cmd, time.Since(all[len(all)-1].To))
+	}
 	events, err := a.Events(cmd.Context())
 	t := display.Table{Header: []string{"TIME", "AT", "EVENT"}}
 	for _, e := range events {

@@ -69,8 +69,8 @@ func TestMonitoring(t *testing.T) {
 	documented(t, text)
 	// Only nodes with certificates have these; the tests of node show them.
 	text += "trivet_tls_certificate_expiry_timestamp_seconds trivet_file_faulty "
-	text += "trivet_link_up trivet_link_lag_seconds trivet_link_stopped " // see test/standby
-	text += "trivet_archive_age_seconds "                                 // see test/archive
+	text += "trivet_link_up trivet_link_lag_seconds trivet_link_stopped "      // see test/standby
+	text += "trivet_archive_age_seconds trivet_archive_gap_timestamp_seconds " // see test/archive
 	for _, file := range []string{"alerts.yaml", "dashboard.json"} {
 		used, err := os.ReadFile("../../helm/trivet/files/" + file)
 		if err != nil {

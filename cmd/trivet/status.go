@@ -77,6 +77,9 @@ func noteReplication(out io.Writer, node *server.Status) {
 	if age := node.Feed.ArchiveAge; age != nil {
 		fmt.Fprintf(out, "the archive's newest recoverable moment is %v old\n", time.Duration(*age)*time.Second)
 	}
+	if gap := time.Unix(node.Feed.ArchiveGap, 0); time.Since(gap) < 24*time.Hour {
+		fmt.Fprintln(out, "the archive has a gap before", gap.Format(time.RFC3339))
+	}
 	for _, r := range node.Feed.Replicas {
 		state := fmt.Sprintf("%s behind", display.Bytes(float64(r.LagBytes)))
 		if !r.Online {

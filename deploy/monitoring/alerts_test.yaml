@@ -299,7 +299,17 @@ tests:
     interval: 1m
     input_series:
       - {series: 'trivet_archive_age_seconds{job="t",instance="a"}', values: '3 3 3+60x9'}
+      - {series: 'trivet_archive_gap_timestamp_seconds{job="t",instance="a"}', values: '_ 60x20'}
     alert_rule_test:
+      - {eval_time: 17m, alertname: TrivetArchiveGap, exp_alerts: []}
+      - eval_time: 2m
+        alertname: TrivetArchiveGap
+        exp_alerts:
+          - exp_labels: {severity: warning, job: t}
+            exp_annotations:
+              summary: trivet's archive has a gap
+              description: Some recent moments cannot be restored. Read the log of trivet backup --follow.
+              runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetarchivegap
       - {eval_time: 4m, alertname: TrivetArchiveOld, exp_alerts: []}
       - eval_time: 6m
         alertname: TrivetArchiveOld

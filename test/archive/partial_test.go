@@ -382,6 +382,31 @@ func TestUndoFullRestore(t *testing.T) {
 	s.trivet(0, "1 waiting added", "restore", s.dir, "--queue=q", "--yes", "--at", s.trivet(0, `(before:\w+).*full restore`, "restore", s.dir)[1])
 }
 
+func TestFullRestoreLooksAtTheArchive(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	kill := s.follow()
+	s.archived()
+	kill()
+	s.do("RPUSH q unarchived")
+	s.trivet(1, "cannot undo this restore", "restore", s.dir, "--at=latest", "--force")
+	s.do("LLEN q => 1")
+	s.trivet(0, "Warning: the archive ends", "restore", s.dir)
+	const gap = "\ntrivet_archive_gap_timestamp_seconds "
+	if strings.Contains(s.metrics(), gap) {
+		t.Error("a new archive has a gap")
+	}
+	s.trivet(0, "Warning: the archive lacks", "restore", s.dir, "--at=latest", "--force", "--yes")
+	s.trivet(0, "newest recoverable moment", "status")
+	s.follow()
+	s.archived()
+	s.trivet(0, `other gap; the next \w\w+s are not archived`, "restore", s.dir)
+	s.trivet(0, "the archive has a gap", "status")
+	if !strings.Contains(s.metrics(), gap) {
+		t.Error("the gap is not among the metrics")
+	}
+}
+
 func TestUnlistedSidekiqQueueComesBackOnce(t *testing.T) {
 	t.Parallel()
 	for _, namespace := range []string{"", "shop:"} {

@@ -30,6 +30,9 @@ const (
 // Archived is the setting with the newest moment that the cluster's archive can restore, in Unix seconds.
 const Archived = "archived-until"
 
+// ArchiveGap is the setting with the time when the archiver last found a gap, in Unix seconds.
+const ArchiveGap = "archive-gap"
+
 // Policy is the setting that says what happens at a limit on memory. From level 5 on it may be VolatileTTL.
 const Policy, VolatileTTL = "maxmemory-policy", "volatile-ttl"
 
@@ -223,6 +226,16 @@ func ForStandby(own, primary *Settings) *Settings {
 		}
 	}
 	return newSettings(values)
+}
+
+// KeepArchive returns restored settings with the cluster's own record of its archive, so that a restore silences no alert.
+func KeepArchive(own, restored *Settings) *Settings {
+	for _, name := range []string{Archived, ArchiveGap} {
+		if value, ok := own.Get(name); ok {
+			restored = With(restored, [][]byte{[]byte(name), []byte(value)})
+		}
+	}
+	return restored
 }
 
 // Changes lists the settings that differ, as name=value. It leaves out what the nodes record about their machines.

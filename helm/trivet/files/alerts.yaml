@@ -173,6 +173,13 @@ groups:
           summary: trivet's archive has fallen behind
           description: Recent writes cannot be restored. Read the log of trivet backup --follow.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetarchiveold
+      - alert: TrivetArchiveGap
+        expr: time() - max by (namespace, job) (trivet_archive_gap_timestamp_seconds) < 900
+        labels: {severity: warning}
+        annotations:
+          summary: trivet's archive has a gap
+          description: Some recent moments cannot be restored. Read the log of trivet backup --follow.
+          runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetarchivegap
       - alert: TrivetMemoryFull
         expr: max by (namespace, job) (trivet_data_bytes) / max by (namespace, job) (trivet_max_memory_bytes > 0) > 0.9
         for: 5m

@@ -128,6 +128,8 @@ type FeedStatus struct {
 
 	// ArchiveAge is that of the newest moment that the cluster's archive can restore, in seconds; nil without an archive.
 	ArchiveAge *int64 `json:"archive_age_seconds,omitempty"`
+	// ArchiveGap is when the archiver last found a gap, in Unix seconds; 0 if it never has.
+	ArchiveGap int64 `json:"archive_gap_time,omitempty"`
 
 	// PreviousID is that of the former primary's stream, after a promotion.
 	PreviousID string `json:"previous_id,omitempty"`

@@ -116,7 +116,7 @@ func (a *Archive) Gaps() (recorded []string, lost error) {
 		before, next := a.runs[i-1].last(), r[0]
 		pruned := slices.ContainsFunc(a.bases, func(b file) bool { return r[:1].has(b.stream, b.from) })
 		if next.gap || pruned || next.stream != before.stream {
-			recorded = append(recorded, "The archive has a gap after "+stamp(before.time)+".")
+			recorded = append(recorded, "The archive has a gap after "+stamp(before.time)+": "+a.missingAfter(before)+".")
 		} else {
 			lost = errors.Join(lost, fmt.Errorf("a part is missing after %s: it had the offsets from %d to %d", a.dir.Path(before.name()), before.to, next.from))
 		}

@@ -41,12 +41,16 @@ type progress struct {
 	start      int64  // of the newest run
 	part, base file   // the newest
 	addr       string // of the node that sends the stream
+	gap        int64  // when this process last found one, in Unix seconds
 	fresh      bool   // this process has stored the part
 	stuck      bool   // the store refuses the next one
 }
 
 // based reports whether the newest run has a base, or is about to reach one.
 func (p progress) based() bool { return p.base.stream == p.part.stream && p.base.from >= p.start }
+
+// loseBase says that the newest changes cannot be restored, until there is a new base.
+func (p *progress) loseBase() { p.base, p.gap = file{}, time.Now().Unix() }
 
 func (a *archiver) progress() progress {
 	a.mu.Lock()

@@ -40,6 +40,16 @@ func endOf(last file, text string) Event {
 	return e
 }
 
+// missingAfter says how long the gap behind a run's last part is.
+func (a *Archive) missingAfter(last file) string {
+	for _, b := range a.bases {
+		if b.time > last.time && (b.stream != last.stream || b.from > last.to) {
+			return fmt.Sprintf("the next %v are not archived", time.Duration(b.time-last.time)*time.Second)
+		}
+	}
+	return "nothing later is archived"
+}
+
 // routine matches the keys that libraries delete with a job: BullMQ's log, Celery's chord, RQ's results and asynq's aggregation.
 var routine = regexp.MustCompile(`elements.*(:logs$|celery-taskset-meta-|: rq:results:|: asynq:.*\}:g:.*:[[:xdigit:]-]{36}$)`)
 
@@ -90,7 +100,7 @@ func (a *Archive) events(ctx context.Context, most int, id string) (all []Event,
 		}
 	}
 	for _, r := range a.runs[:max(len(a.runs)-1, 0)] {
-		if e := endOf(r.last(), "full restore or other gap"); !seen[e.ID] && len(a.basesFor(Moment{event: &e})) > 0 {
+		if e := endOf(r.last(), "full restore or other gap; "+a.missingAfter(r.last())); !seen[e.ID] && len(a.basesFor(Moment{event: &e})) > 0 {
 			all = append(all, e)
 		}
 	}

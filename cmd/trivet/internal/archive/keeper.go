@@ -31,7 +31,7 @@ type keeper struct {
 func (k *keeper) run(ctx context.Context) {
 	if err := k.check(ctx, k.progress().base); err != nil && ctx.Err() == nil {
 		k.Log.Error("the archive needs a new base", "err", err)
-		k.update(func(p *progress) { p.base = file{} })
+		k.update((*progress).loseBase)
 	}
 	var nextBase, nextTidy time.Time
 	for backoff := time.Second; sleep(ctx, time.Second/4); {
@@ -155,7 +155,7 @@ func (k *keeper) tidy(ctx context.Context, p progress) error {
 	}
 	if _, end := found.reach(p.base); p.based() && (end < p.part.from || !slices.Contains(found.bases, p.base)) {
 		k.Log.Error("files of the archive are missing, so it needs a new base")
-		k.update(func(p *progress) { p.base = file{} })
+		k.update((*progress).loseBase)
 		return nil
 	}
 	expired := found.expired(p.part.cluster, time.Now().Add(-k.Retain).Unix())

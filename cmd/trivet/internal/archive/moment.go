@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
@@ -67,6 +68,9 @@ func (a *Archive) Moment(ctx context.Context, text string, now time.Time) (Momen
 		if t, err := time.ParseInLocation(layout, strings.Replace(strings.ToUpper(text), " ", "T", 1), now.Location()); err == nil && t.Unix() > 0 {
 			return Moment{second: t.Unix(), cut: t.Nanosecond() > 0}, nil
 		}
+	}
+	if id, err := hex.DecodeString(text); err == nil && len(id) == eventIDLen {
+		return Moment{}, usage.Errorf("moment %q: if that is an event, write before:%[1]s or after:%[1]s", text)
 	}
 	return Moment{}, usage.Errorf(`moment %q: use a time such as %s, "10m ago", before:EVENT, after:EVENT or latest`, text, now.Format(time.RFC3339))
 }

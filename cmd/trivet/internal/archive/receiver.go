@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/admin"
+	"github.com/trivetdb/trivet/cmd/trivet/internal/input"
 	"github.com/trivetdb/trivet/cmd/trivet/internal/usage"
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
@@ -61,6 +62,9 @@ func (r *receiver) run(ctx context.Context) error {
 		case (code == "WRONGPASS" || code == "NOAUTH") && time.Since(r.followed) > passwordPatience:
 			return fmt.Errorf("%s: %w", addr, err) // a restart reads the environment anew
 		case time.Since(logged) > logEvery:
+			if !r.started {
+				err = fmt.Errorf("nothing is being archived: %s: %w", input.NoNode, err)
+			}
 			r.Log.Warn("cannot read the cluster's changes; trying again", "node", addr, "err", admin.Explain(err, r.Client.TLS))
 			logged = time.Now()
 		}
@@ -87,6 +91,7 @@ func (r *receiver) follow(ctx context.Context, addr string) error {
 		}
 		if r.at.stream != "" {
 			r.Log.Warn("the cluster no longer has the changes since the last stored one, so the archive has a gap until its next base", "offset", r.at.to)
+			r.update(func(p *progress) { p.gap = time.Now().Unix() })
 		}
 		r.at = file{cluster: shortName(feed.Cluster), stream: feed.ID, to: feed.Offset}
 	}
@@ -110,13 +115,20 @@ func (r *receiver) report(ctx context.Context, addr string, feed backup.Feed) {
 	}
 	node := dialer.Open(addr)
 	defer node.Close()
-	for told := int64(0); sleep(ctx, time.Second/2); {
+	told := map[string]int64{}
+	tell := func(option string, second int64) {
+		if second != told[option] && node.Do(ctx, "REPLCONF", option, second).Err() == nil {
+			told[option] = second
+		}
+	}
+	for sleep(ctx, time.Second/2) {
 		p := r.progress()
 		if feed.Send("REPLCONF", "ACK", strconv.FormatInt(p.part.to, 10)) != nil {
 			return
 		}
-		if at := p.part.time; p.part.stream == feed.ID && p.based() && at >= p.base.time && at != told && node.Do(ctx, "REPLCONF", "trivet-archived", at).Err() == nil {
-			told = at
+		tell("trivet-archive-gap", p.gap)
+		if p.part.stream == feed.ID && p.based() && p.part.time >= p.base.time {
+			tell("trivet-archived", p.part.time)
 		}
 	}
 }

@@ -128,7 +128,7 @@ func (a *Archive) replay(ctx context.Context, r *replayer, m Moment) error {
 		case err != nil && m.second == base.time: // the base is less than a second older
 			return nil
 		case err != nil:
-			return fmt.Errorf("%w\nThe moments up to %s can still be restored", err, stamp(good))
+			return fmt.Errorf("%w\nIf the store is down, try again later. Otherwise the moments up to %s can still be restored", err, stamp(good))
 		}
 		good = max(good, part.time)
 		progress.Add(len(blocks))

@@ -22,14 +22,14 @@ func mayArchive(s *Session) resp.Value {
 	return resp.Nil
 }
 
-// recordArchived takes the newest moment that the archive can restore, or 0 if there is to be no archive. The state keeps
-// it, so that the alert outlasts restarts.
-func recordArchived(s *Session, seconds []byte) resp.Value {
+// recordArchived sets fsm.Archived, to 0 if there is to be no archive, or fsm.ArchiveGap. The state keeps
+// them, so that the alerts outlast restarts.
+func recordArchived(s *Session, setting string, seconds []byte) resp.Value {
 	if _, ok := num.Parse(seconds); !ok {
 		return reply.NotInteger
 	}
 	if fail := mayArchive(s); fail.IsError() {
 		return fail
 	}
-	return s.changeLink("SETTINGS|SET", fsm.Archived, string(seconds))
+	return s.changeLink("SETTINGS|SET", setting, string(seconds))
 }

@@ -36,7 +36,10 @@ func replconf(s *Session, args [][]byte) resp.Value {
 		return resp.Status(s.Backend.Status().Cluster)
 	}
 	if len(args) == 3 && resp.Is(args[1], "TRIVET-ARCHIVED") {
-		return recordArchived(s, args[2])
+		return recordArchived(s, fsm.Archived, args[2])
+	}
+	if len(args) == 3 && resp.Is(args[1], "TRIVET-ARCHIVE-GAP") {
+		return recordArchived(s, fsm.ArchiveGap, args[2])
 	}
 	if s.sync == nil {
 		s.sync = &backend.SyncRequest{}
