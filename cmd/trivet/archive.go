@@ -119,7 +119,7 @@ func (f *archiveFlags) check(cmd *cobra.Command, path string) error {
 		return errors.Join(err, failure)
 	}
 	if all := a.Periods(); len(all) > 0 {
-		warnIfStale(cmd, began.Sub(all[len(all)-1].To))
+		warnIfStale(cmd, began.Sub(all[len(all)-1].To), usualAge)
 	}
 	fmt.Fprintln(cmd.OutOrStdout(), "The archive restores these periods:")
 	return errors.Join(err, printPeriods(cmd.OutOrStdout(), a))
@@ -198,7 +198,7 @@ func listArchive(cmd *cobra.Command, a *archive.Archive) error {
 	fmt.Fprintln(out, `Recoverable periods, if the files are intact ("trivet backup --verify" checks that):`)
 	failure := printPeriods(out, a)
 	if all := a.Periods(); len(all) > 0 {
-		warnIfStale(cmd, time.Since(all[len(all)-1].To))
+		warnIfStale(cmd, time.Since(all[len(all)-1].To), usualAge)
 	}
 	events, err := a.Events(cmd.Context())
 	t := display.Table{Header: []string{"TIME", "AT", "EVENT"}}

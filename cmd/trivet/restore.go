@@ -158,7 +158,7 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 		fmt.Fprintln(notes, "Reading the data of", display.Escape(moment.String()))
 		data, err := a.Rebuild(ctx, moment, r.workDir, func(err error) { fmt.Fprintf(notes, "Trying an older base, because %v\n", err) })
 		if err == nil && moment == (archive.Moment{}) {
-			r.noteLatest(data.Time())
+			r.noteLatest(data.Time(), usualAge)
 		}
 		return data, err
 	}
@@ -174,6 +174,7 @@ func (r *restoring) fromArchive(a *archive.Archive) error {
 			return r.withArrivals(a, moment, until.Inclusive(a), rebuild)
 		})
 	case r.partial():
+		r.noteAccident(a, moment)
 		return r.addPart(rebuild)
 	case r.given("output"):
 		return r.writeFile(rebuild)
@@ -202,13 +203,27 @@ func (r *restoring) moment(a *archive.Archive, text string, end bool) (archive.M
 }
 
 // noteLatest says what "latest" has turned out to be.
-func (r *restoring) noteLatest(t time.Time) {
+func (r *restoring) noteLatest(t time.Time, usual time.Duration) {
 	fmt.Fprintln(r.cmd.ErrOrStderr(), "That is", archive.Zoned(t))
-	warnIfStale(r.cmd, r.began.Sub(t))
+	warnIfStale(r.cmd, r.began.Sub(t), usual)
 }
 
-func warnIfStale(cmd *cobra.Command, age time.Duration) {
-	const usual = 15 * time.Second
+// noteAccident names the first flush after a time, or deletion of one of the queues. The jobs in between would be left out.
+func (r *restoring) noteAccident(a *archive.Archive, m archive.Moment) {
+	events, _ := a.Events(r.cmd.Context()) // later damage does not concern this restore
+	for _, e := range events {
+		if m.Precedes(e) && (e.Flush || slices.ContainsFunc(r.part.Queues, func(name string) bool { return strings.Contains(e.Text, name) })) {
+			fmt.Fprintf(r.cmd.ErrOrStderr(), "Warning: this leaves out the jobs that arrived later. Use --at before:%s for all that were there at %s, before the %s.\n",
+				e.ID, archive.Zoned(e.Time), display.Escape(e.Text))
+			return
+		}
+	}
+}
+
+// usualAge is how far a working archiver may be behind.
+const usualAge = 15 * time.Second
+
+func warnIfStale(cmd *cobra.Command, age, usual time.Duration) {
 	if age > usual {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Warning: the archive ends %v ago, so it lacks all newer jobs. Check that the archiver is running.\n", age.Round(time.Second))
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/trivetdb/trivet/cmd/trivet/internal/archive"
 	"github.com/trivetdb/trivet/node/backup"
@@ -30,7 +31,7 @@ func (r *restoring) withArrivals(a *archive.Archive, from, until archive.Moment,
 		return r.withArrivals(a, from, until, rebuild)
 	}
 	if r.shadowed = arrivals.Shadowed; until == (archive.Moment{}) {
-		r.noteLatest(end)
+		r.noteLatest(end, time.Second) // it has waited for the present
 	}
 	if data, err = rebuild(); err != nil {
 		return data, err

@@ -112,11 +112,13 @@ func (a *Arrivals) See(db int, args [][]byte) bool {
 	name, own := string(args[0]), db == a.then.db
 	switch {
 	case name == "FLUSHALL" || name == "FLUSHDB" && own:
-		a.err = errorf(ErrInvalid, "that period has a flush; restore until before:EVENT, and then from after:EVENT")
+		a.err = errorf(ErrInvalid, "that period has a flush; restore until before:EVENT, and then from after:EVENT, with the ID that trivet restore lists without --at")
 	case len(args) < 3:
 	case name == "SET" && a.celery && bytes.Contains(args[1], []byte(chordPrefix)),
 		name == "SADD" && own && bytes.HasPrefix(args[1], []byte("rq:job:")) && bytes.HasSuffix(args[1], []byte(":dependents")):
 		a.add(db, textsOfBytes(args))
+	case name == "RESTORE" && a.celery && bytes.Contains(args[1], []byte("celery-task")): // an earlier restore's chords, and their results
+		a.add(db, append(textsOfBytes(args), "REPLACE"))
 	case !own:
 	case name == "QUEUE|ADD" && len(args) > 3:
 		a.push([][]byte{[]byte("LPUSH"), args[2]}, args[3:4], 1)

@@ -232,6 +232,26 @@ func TestPeriod(t *testing.T) {
 	s.trivet(2, "must be later", append(restore, "1h ago")...)
 }
 
+func TestPeriodWithRestoredChord(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	kill := s.follow()
+	s.archived()
+	const chord = "celery-taskset-meta-g"
+	s.do("SADD _kombu.binding.c c\x06\x16\x06\x16c", `LPUSH c {"headers":{"id":"t","group":"g","group_index":1}}`,
+		"SELECT 1", "SETEX "+chord+".s 9000 2", "ZADD "+chord+".j 0 first")
+	early := s.archived()
+	s.do("FLUSHALL")
+	flushed := s.archived()
+	s.trivet(0, `--at before:\w+.*FLUSHALL`, "restore", s.dir, "--yes", "--queue=c", "--at", early)
+	s.do("RPOP c", "SELECT 1", "DEL "+chord+".s "+chord+".j => 2", "SET "+chord+".c done")
+	s.archived()
+	kill()
+	time.Sleep(2 * time.Second)
+	s.trivet(0, "Warning: the archive ends", "restore", s.dir, "--yes", "--queue=c", "--again", "--at", flushed, "--until=now")
+	s.do("LLEN c => 1", "SELECT 1", "EXISTS "+chord+".s "+chord+".j => 2", "EXISTS "+chord+".c => 0")
+}
+
 // Neither end of the period has the keys through which these jobs arrive.
 func TestPeriodWithPassingKeys(t *testing.T) {
 	t.Parallel()

@@ -38,6 +38,9 @@ func (m Moment) String() string {
 	return "the newest moment"
 }
 
+// Precedes reports whether the moment was given as a time, which is before an event.
+func (m Moment) Precedes(e Event) bool { return m.second != 0 && m.second <= e.Time.Unix() }
+
 // Zoned formats a time in the local zone, and names that.
 func Zoned(t time.Time) string { return t.Local().Format(time.RFC3339 + " (MST)") }
 

@@ -79,7 +79,7 @@ func (r *Restore) Execute(ctx context.Context) error {
 	if slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return n.Added[queues.Running] > 0 }) {
 		fmt.Fprintln(r.Out, "Warning: a running job, which includes delayed ones of Celery and dramatiq, runs twice if a worker still holds it. To avoid that, restart the workers first.")
 	}
-	if r.Chords > 0 {
+	if r.Chords > 0 && slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return strings.HasSuffix(n.Queue, "(huey)") }) {
 		fmt.Fprintln(r.Out, "Warning: this adds parts of chords. Let running tasks finish first: huey counts a part twice if it is still running, and then calls back too early.")
 	}
 	r.warnOfLimits(plan)
