@@ -86,11 +86,11 @@ var metricChecks = []struct {
 	{"memory", checkMemory},
 	{"pinned memory", checkPinned},
 	{"requests", func(m metrics) Finding {
-		n := m.value("trivet_throttled_requests_total")
+		n := m.value("trivet_throttled_requests_total") + m.value("trivet_commands_ended_total")
 		if n == 0 {
 			return Finding{}
 		}
-		return Finding{State: Warning, Detail: fmt.Sprintf("%.0f refused since the start, because they kept ending at a limit", n),
+		return Finding{State: Warning, Detail: fmt.Sprintf("%.0f refused or ended at a limit since the start", n),
 			Advice: `if that number grows, a library's scheduler or cleanup may be stuck: "trivet run-now QUEUE --due" and "trivet delete" do that work in batches`}
 	}},
 	{"open files", func(m metrics) Finding {

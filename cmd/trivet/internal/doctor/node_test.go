@@ -70,7 +70,7 @@ trivet_snapshots_total{result="ok"} 7
 		"memory": {State: Warning, Detail: "95 B of data, 95 % of max-memory"}, "open files": {State: Warning, Detail: "90 of 100"},
 		"certificates": {State: Wrong, Detail: "the first ends 1970-01-01"}, "configured files": {State: Wrong, Detail: "some cannot be used"},
 		"pinned memory": {State: Warning, Detail: "85 B of 100 B"},
-		"requests":      {State: Warning, Detail: "3 refused since the start, because they kept ending at a limit"},
+		"requests":      {State: Warning, Detail: "3 refused or ended at a limit since the start"},
 		"password":      {State: Warning, Detail: "the configured one has no effect"},
 		"peer port":     {State: Warning, Detail: "open to local processes"},
 		"snapshots":     {State: Warning, Detail: "2 failed since the start"},
