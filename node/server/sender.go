@@ -24,6 +24,7 @@ type sender struct {
 	pops     bool // has sent a blocking pop or a script that takes jobs, or is in a pool that does
 	signed   bool // the group or transaction at hand has a sign
 	enqueued int  // jobs that may have been a worker's
+	doubted  int  // its bytes in the server's doubt
 	entered  bool // is counted in workerHosts
 	beats    bool // stores Sidekiq's copies of running jobs, which are no results
 	revoked  bool // a task of huey, and has added none since
@@ -45,6 +46,9 @@ func (c *sender) advance(bytes int) bool {
 
 // becomeWorker notes that the client pops jobs.
 func (c *sender) becomeWorker() {
+	if !c.pops {
+		c.srv.doubt.clear(c.doubted)
+	}
 	c.pops = true
 	c.enterHost()
 }

@@ -123,6 +123,7 @@ type Server struct {
 	forecast    budget.Forecast
 	parked      parkedPops
 	rqRequeues  rqRequeues
+	doubt       doubt
 	crowd       *crowd
 	heldWrites  reminder
 	heldUploads reminder

@@ -121,7 +121,7 @@ func (in *incoming) add(part []byte, node backend.Cluster) error {
 	}
 	if u := node.Status().Usage; u.Disk > 0 && u.DiskFree < in.size {
 		return fmt.Errorf("the backup does not fit on this node's disk, which has %s free after receiving %s: "+
-			"a restore needs a little more than twice the backup's size on each node; enlarge the disks and try again", reply.Human(u.DiskFree), reply.Human(in.size))
+			"a restore needs a little more than twice the backup's size on each node; free some space or enlarge the disks, and try again", reply.Human(u.DiskFree), reply.Human(in.size))
 	}
 	in.synced = in.size
 	return in.file.Sync()
