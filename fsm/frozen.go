@@ -47,6 +47,17 @@ func (f *Frozen) Lasting() int64 {
 	return int64(keys.Bytes() - keys.Volatile())
 }
 
+// LastingKeys yields the names of the keys that Lasting counts.
+func (f *Frozen) LastingKeys(yield func(string) bool) {
+	for db := range f.keys.DBs {
+		for o := range f.keys.DBs[db].All() {
+			if (o.ExpireAt() == 0 || keyspace.HoldsJob(o.Key)) && !yield(o.Key) {
+				return
+			}
+		}
+	}
+}
+
 // Index returns the index of the log entry applied last.
 func (f *Frozen) Index() uint64 { return f.keys.Index }
 

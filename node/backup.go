@@ -81,7 +81,7 @@ func (b *backups) freeze(ctx context.Context) (*fsm.Frozen, backup.Header, error
 func (b *backups) header(state *fsm.Frozen) backup.Header {
 	return backup.Header{
 		Cluster: b.dir.Identity().Cluster, Index: state.Index(), Time: time.Now().UTC().Truncate(time.Second),
-		Version: b.version, Keys: state.Keys(), Lasting: state.Lasting(),
+		Version: b.version, Keys: state.Keys(), Lasting: backup.Lasting(state),
 	}
 }
 

@@ -73,7 +73,7 @@ With --follow it runs until it is stopped, and keeps an archive in the directory
 				s, _, _ := c.Status(cmd.Context()) // the user may only be allowed to take backups
 				warnOfSmallDisk(s, info.Bytes, cmd.ErrOrStderr())
 			}
-			return to.Prune(cmd.Context())
+			return to.Prune(cmd.Context(), cmd.ErrOrStderr())
 		},
 	}
 	addConnectionFlags(cmd, c)

@@ -76,6 +76,9 @@ func noteReplication(out io.Writer, node *server.Status) {
 	}
 	if age := node.Feed.ArchiveAge; age != nil {
 		fmt.Fprintf(out, "the archive's newest recoverable moment is %v old\n", time.Duration(*age)*time.Second)
+		if *age > 60 {
+			fmt.Fprintln(out, "WARNING: the archive has fallen behind; read the archiver's log")
+		}
 	}
 	if gap := time.Unix(node.Feed.ArchiveGap, 0); time.Since(gap) < 24*time.Hour {
 		fmt.Fprintln(out, "the archive has a gap before", gap.Format(time.RFC3339))

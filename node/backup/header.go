@@ -34,7 +34,7 @@ type Header struct {
 	Time    time.Time `json:"time"`    // when it was started, by the node's clock
 	Version string    `json:"version"` // of the node's trivet
 	Keys    int       `json:"keys"`    // in all databases, with those that are due
-	// Lasting is fsm.Frozen.Lasting. Older backups lack it.
+	// Lasting is what the function Lasting returns. Older backups lack it.
 	Lasting int64 `json:"lasting_bytes,omitempty"`
 }
 

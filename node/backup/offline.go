@@ -37,7 +37,7 @@ func (d Data) Keys() int {
 func (d Data) Save(w io.Writer) error {
 	view := d.Freeze()
 	defer view.Release()
-	d.Header.Time, d.Header.Keys, d.Header.Lasting, d.Header.Index = d.Time(), view.Keys(), view.Lasting(), view.Index()
+	d.Header.Time, d.Header.Keys, d.Header.Lasting, d.Header.Index = d.Time(), view.Keys(), Lasting(view), view.Index()
 	head, err := d.Header.Append(nil)
 	if err == nil {
 		_, err = w.Write(head)

@@ -190,7 +190,8 @@ func TestKeepIgnoresLeftovers(t *testing.T) {
 	for data, leftover := range map[string]string{
 		"QUEUE ADD mail a DELAY 86400000":           "PING",
 		"RPUSH mail a":                              "SETEX heartbeat 1000 1",
-		"RPUSH mail " + strings.Repeat("a", 20_000): "SADD queues mail",
+		"RPUSH mail " + strings.Repeat("a", 20_000): "SET version 1",
+		"RPUSH mail b":                              "MSET _kombu.binding.celery 1 dramatiq:__heartbeats__ 1 rq:workers 1 rq:workers:a 1 bull:a:meta 1 app:processes 1 stat:failed 1 asynq:servers 1",
 	} {
 		backup := []string{"backup", "--output", t.TempDir(), "--keep", "1"}
 		s.do("FLUSHALL", data)
@@ -199,6 +200,49 @@ func TestKeepIgnoresLeftovers(t *testing.T) {
 		time.Sleep(time.Second) // names have seconds
 		s.trivet(0, "", backup...)
 		s.trivet(0, "restores", "backup", "--verify", full)
+	}
+}
+
+func TestKeepLooksBeforeItDeletes(t *testing.T) {
+	t.Parallel()
+	s, other, dir := newSite(t, 1), newSite(t, 1), t.TempDir()
+	backup := func(s *site, keep string) string {
+		time.Sleep(time.Second) // names have seconds
+		return s.trivet(0, `output +(\S+)`, "backup", "--output", dir, "--keep", keep)[1]
+	}
+	s.do("RPUSH mail " + strings.Repeat("a", 2000))
+	other.do("RPUSH mail a")
+	foreign, oldest, intact, damaged := backup(other, "9"), backup(s, "9"), backup(s, "9"), backup(s, "9")
+	os.Truncate(damaged, 1000)
+	s.do("FLUSHALL")
+	backup(s, "1")
+	for path, kept := range map[string]bool{foreign: true, oldest: false, intact: true} {
+		if _, err := os.Stat(path); (err == nil) != kept {
+			t.Errorf("%s should be kept: %v, but: %v", path, kept, err)
+		}
+	}
+}
+
+func TestRetentionSparesAnIntactBase(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.do("RPUSH mail a")
+	until := func(what string, done func() bool) {
+		s.Until(what, 2*time.Minute, func(context.Context) bool { return done() })
+	}
+	kill := s.follow("--base-every", "2s")
+	until("there are three bases", func() bool { return len(s.files("[0-9]*.base")) >= 3 })
+	s.do("FLUSHALL")
+	until("there are empty bases", func() bool { return len(s.files("[0-9]*-0.base")) >= 2 })
+	kill()
+	empty := s.files("[0-9]*-0.base")
+	bases := s.files("[0-9]*.base")
+	bases = bases[:len(bases)-len(empty)]
+	os.Truncate(bases[len(bases)-1], 50)
+	s.follow("--retain", "2s")
+	until("an empty base has expired", func() bool { return s.files(filepath.Base(empty[0])) == nil })
+	if _, err := os.Stat(bases[len(bases)-2]); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/trivetdb/trivet/cmd/trivet/internal/backupstore"
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
 )
@@ -26,6 +27,8 @@ type keeper struct {
 	*archiver
 	encoder
 	size int64 // of the last base, before compression
+
+	damaged []file // bases that must not replace older ones
 }
 
 func (k *keeper) run(ctx context.Context) {
@@ -58,16 +61,32 @@ func (k *keeper) check(ctx context.Context, base file) error {
 	if err != nil || base == (file{}) {
 		return err
 	}
-	err = found.read(ctx, base, func(_ header, r io.Reader) error {
-		_, err := io.Copy(io.Discard, r)
-		return err
-	})
+	err = found.read(ctx, base, discard)
 	for _, part := range found.after(base.stream, base.from) {
 		if err == nil && k.progress().based() { // after a gap, a new base is more urgent
 			_, _, err = found.blocksAt(ctx, base.stream, part.to-1)
 		}
 	}
 	return err
+}
+
+func discard(_ header, r io.Reader) error {
+	_, err := io.Copy(io.Discard, r)
+	return err
+}
+
+// checkSpared verifies the last bases that have data, unless that is the newest.
+func (k *keeper) checkSpared(ctx context.Context, found *Archive, newest file) error {
+	var sparing backupstore.Sparing
+	for _, b := range slices.Backward(found.bases) {
+		if b.cluster == newest.cluster && sparing.Spares(b.keys, b.lasting) && b != newest {
+			if err := found.read(ctx, b, discard); err != nil {
+				k.damaged = append(k.damaged, b)
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (k *keeper) due(p progress) bool {
@@ -158,8 +177,12 @@ func (k *keeper) tidy(ctx context.Context, p progress) error {
 		k.update((*progress).loseBase)
 		return nil
 	}
+	found.bases = slices.DeleteFunc(found.bases, func(b file) bool { return slices.Contains(k.damaged, b) })
 	expired := found.expired(p.part.cluster, time.Now().Add(-k.Retain).Unix())
 	if i := slices.IndexFunc(found.bases, func(b file) bool { return slices.Contains(expired, b.name()) }); i >= 0 {
+		if err := k.checkSpared(ctx, found, p.base); err != nil {
+			return err
+		}
 		k.Log.Info("deleting history that is older than the retention", "retain", k.Retain, "from", stamp(found.bases[i].time))
 	}
 	for _, name := range append(expired, found.waste...) {

@@ -19,7 +19,7 @@ type Destination struct{ backend backend }
 type backend interface {
 	name() string
 	create(ctx context.Context, estimate func() int64) (pendingBackup, error)
-	prune(ctx context.Context) error
+	prune(ctx context.Context, notes io.Writer) error
 }
 
 // A pendingBackup is not visible under its name until it is committed.
@@ -99,13 +99,15 @@ func (d Destination) Save(ctx context.Context, estimate func() int64, write func
 }
 
 // Prune removes the oldest backups beyond the number to keep. Call it after Save has succeeded.
-func (d Destination) Prune(ctx context.Context) error { return d.backend.prune(ctx) }
+func (d Destination) Prune(ctx context.Context, notes io.Writer) error {
+	return d.backend.prune(ctx, notes)
+}
 
 // stdoutBackend cannot take back what it has written, so its reader must check the exit status.
 type stdoutBackend struct{ io.Writer }
 
 func (stdoutBackend) name() string                                                  { return "-" }
 func (s stdoutBackend) create(context.Context, func() int64) (pendingBackup, error) { return s, nil }
-func (stdoutBackend) prune(context.Context) error                                   { return nil }
+func (stdoutBackend) prune(context.Context, io.Writer) error                        { return nil }
 func (stdoutBackend) commit() error                                                 { return nil }
 func (stdoutBackend) abort() error                                                  { return nil }

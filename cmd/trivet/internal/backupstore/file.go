@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -45,8 +46,8 @@ func (f fileBackend) create(context.Context, func() int64) (pendingBackup, error
 	return &pendingFile{file: file, path: f.path}, nil
 }
 
-func (f fileBackend) prune(ctx context.Context) error {
-	return pruneDir(ctx, localDir(filepath.Dir(f.path)), f.keep)
+func (f fileBackend) prune(ctx context.Context, notes io.Writer) error {
+	return pruneDir(ctx, localDir(filepath.Dir(f.path)), filepath.Base(f.path), f.keep, notes)
 }
 
 // A pendingFile is a temporary file in the directory of its final path.

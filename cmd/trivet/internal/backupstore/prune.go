@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
 )
 
@@ -22,8 +24,8 @@ func (s *Sparing) Spares(keys, lasting int64) bool {
 	return *s != later
 }
 
-// pruneDir keeps the newest backups, and those that a Sparing picks.
-func pruneDir(ctx context.Context, d Dir, keep int) error {
+// pruneDir keeps the newest backups of the cluster that has just saved one, and the intact ones that a Sparing picks.
+func pruneDir(ctx context.Context, d Dir, saved string, keep int, notes io.Writer) error {
 	if keep == 0 {
 		return nil
 	}
@@ -31,28 +33,85 @@ func pruneDir(ctx context.Context, d Dir, keep int) error {
 	if err != nil {
 		return fmt.Errorf("look for older backups: %w", err)
 	}
-	old := expired(names, keep)
-	if len(old) == 0 {
+	if len(expired(names, keep)) == 0 {
 		return nil
 	}
-	var sparing Sparing
-	for _, name := range slices.Backward(expired(names, 0)) {
-		h, err := readHeader(ctx, d, name)
+	p := pruning{dir: d, saved: saved, notes: notes, headers: map[string]backup.Header{}}
+	if names, err = p.ofCluster(ctx, expired(names, 0)); err == nil {
+		names, err = p.surplus(ctx, names, keep)
+	}
+	if err != nil {
+		return fmt.Errorf("older backups are kept, since trivet cannot tell which have data: %w", err)
+	}
+	for _, name := range names {
+		fmt.Fprintln(notes, "Deleting", name)
+		err = errors.Join(err, d.Remove(ctx, name))
+	}
+	return err
+}
+
+// A pruning chooses the backups to delete.
+type pruning struct {
+	dir     Dir
+	saved   string // the backup that was just taken
+	notes   io.Writer
+	headers map[string]backup.Header
+}
+
+// ofCluster leaves out the backups of other clusters.
+func (p pruning) ofCluster(ctx context.Context, names []string) ([]string, error) {
+	for _, name := range names {
+		h, err := readHeader(ctx, p.dir, name)
 		if err != nil && !errors.Is(err, backup.ErrFormat) && !errors.Is(err, backup.ErrNewer) {
-			return fmt.Errorf("older backups are kept, since trivet cannot tell which have data: %w", err)
+			return nil, err
 		}
-		if sparing.Spares(int64(h.Keys), h.Lasting) {
-			old = slices.DeleteFunc(old, func(other string) bool { return other == name })
+		p.headers[name] = h
+	}
+	own := slices.DeleteFunc(names, func(name string) bool {
+		cluster := p.headers[name].Cluster
+		return cluster != "" && cluster != p.headers[p.saved].Cluster
+	})
+	if others := len(names) - len(own); others > 0 {
+		fmt.Fprintf(p.notes, "Keeping the backups of other or earlier clusters (%d); delete them yourself when they are no longer needed\n", others)
+	}
+	return own, nil
+}
+
+// surplus takes names in the order of time.
+func (p pruning) surplus(ctx context.Context, names []string, keep int) (old []string, _ error) {
+	var sparing Sparing
+	for i, name := range slices.Backward(names) {
+		before, h := sparing, p.headers[name]
+		spared := sparing.Spares(int64(h.Keys), h.Lasting)
+		if spared && name != p.saved && i > 0 { // it is about to replace older ones
+			if whole, err := isWhole(ctx, p.dir, name); err != nil {
+				return nil, err
+			} else if !whole {
+				fmt.Fprintf(p.notes, "Warning: %s is damaged, or cannot be read to its end\n", name)
+				sparing = before
+				continue
+			}
 		}
-		if sparing.much {
-			break
+		switch {
+		case i >= len(names)-keep || name == p.saved:
+		case spared:
+			fmt.Fprintf(p.notes, "Keeping %s, because all later backups have little or no data\n", name)
+		default:
+			old = append(old, name)
 		}
 	}
-	var errs []error
-	for _, name := range old {
-		errs = append(errs, d.Remove(ctx, name))
+	return old, nil
+}
+
+func isWhole(ctx context.Context, d Dir, name string) (bool, error) {
+	r, err := d.Open(ctx, name)
+	if err != nil {
+		return false, err
 	}
-	return errors.Join(errs...)
+	defer r.Close()
+	_, err = backup.Read(r)
+	_, whole := fsm.Skim(r)
+	return whole, err
 }
 
 func readHeader(ctx context.Context, d Dir, name string) (backup.Header, error) {

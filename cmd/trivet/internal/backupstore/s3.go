@@ -101,6 +101,6 @@ func (o s3Backend) create(ctx context.Context, estimate func() int64) (pendingBa
 	return &upload{s3Backend: o, ctx: ctx, id: id, buffer: make([]byte, 0, partSize(estimate()))}, nil
 }
 
-func (o s3Backend) prune(ctx context.Context) error {
-	return pruneDir(ctx, s3Dir{o.store, o.bucket, strings.TrimSuffix(o.key, path.Base(o.key))}, o.keep)
+func (o s3Backend) prune(ctx context.Context, notes io.Writer) error {
+	return pruneDir(ctx, s3Dir{o.store, o.bucket, strings.TrimSuffix(o.key, path.Base(o.key))}, path.Base(o.key), o.keep, notes)
 }

@@ -51,7 +51,7 @@ func chooseFrom(dir string, entries []os.DirEntry) error {
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
 		if h, err := headerOf(path); err == nil {
-			lines = append(lines, fmt.Sprintf("%s  %9d keys  %q", h.Time.UTC().Format(time.RFC3339), h.Keys, path))
+			lines = append(lines, fmt.Sprintf("%s  %9d keys  %q  of cluster %.12q", h.Time.UTC().Format(time.RFC3339), h.Keys, path, h.Cluster))
 		}
 	}
 	if len(lines) == 0 {

@@ -185,7 +185,7 @@ func TestCredentialErrors(t *testing.T) {
 		t.Run(strings.Split(c.env, "=")[0], func(t *testing.T) {
 			_, to := newMockCloud(t, "http://store.example", c.env)
 			_, openErr := to.store.open(t.Context(), to.bucket, to.key)
-			for what, err := range map[string]error{"save": saveBytes(t.Context(), to, nil), "open": openErr, "prune": to.prune(t.Context())} {
+			for what, err := range map[string]error{"save": saveBytes(t.Context(), to, nil), "open": openErr, "prune": to.prune(t.Context(), t.Output())} {
 				if text := fmt.Sprint(err); !strings.Contains(text, "the store says AccessDenied") || !strings.Contains(text, c.want) || strings.Contains(text, c.not) {
 					t.Errorf("%s: %v", what, err)
 				}
