@@ -35,6 +35,9 @@ func (s *session) lacksSpace(r *row, args [][]byte) bool {
 	case s.tx.open || s.sender.pops || s.sender.signs(r, args):
 		return false
 	}
+	if starts(storedKey(r, args), "huey.redis.") && !s.sender.besideWorker() { // workers may start there later
+		s.srv.workers.touch(s.sender.producerName())
+	}
 	size := 0
 	for _, arg := range args {
 		size += len(arg)

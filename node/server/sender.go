@@ -24,11 +24,11 @@ type sender struct {
 	pops     bool // has sent a blocking pop or a script that takes jobs, or is in a pool that does
 	signed   bool // the group or transaction at hand has a sign
 	enqueued int  // jobs that may have been a worker's
-	doubted  int  // its bytes in the server's doubt
 	entered  bool // is counted in workerHosts
 	beats    bool // stores Sidekiq's copies of running jobs, which are no results
 	revoked  bool // a task of huey, and has added none since
 	sidekiq  sidekiqRequeue
+	huey     hueyPushes
 	advanced int // bytes of requests that were sent with fsm.Group.Starts
 }
 
@@ -47,7 +47,7 @@ func (c *sender) advance(bytes int) bool {
 // becomeWorker notes that the client pops jobs.
 func (c *sender) becomeWorker() {
 	if !c.pops {
-		c.srv.doubt.clear(c.doubted)
+		c.srv.doubt.clear(c.huey.doubted)
 	}
 	c.pops = true
 	c.enterHost()
@@ -69,6 +69,9 @@ func (c *sender) enterHost() {
 
 // leave is called when the connection ends.
 func (c *sender) leave() {
+	if !c.pops && !c.huey.since.IsZero() {
+		c.srv.workers.touch(c.producerName())
+	}
 	if c.entered {
 		c.srv.workers.leave(c.host)
 	}

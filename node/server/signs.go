@@ -97,7 +97,7 @@ func (c *sender) notePool(key []byte, args [][]byte) {
 		c.revoked = true
 	case c.revoked && starts(key, "huey.redis."): // Result.reschedule has revoked the task that this one replaces
 		c.revoked, c.signed = false, c.signed || c.canBorrow()
-	case starts(key, "huey.redis.") && (c.mayHoldHueyJob() || c.srv.opts.Hold().InTransit > 0 || c.mayBeScheduled(args) || c.mayBeSubtask(args)):
+	case starts(key, "huey.redis.") && (c.mayBeSubtask(args) || c.mayHoldHueyJob() || c.srv.opts.Hold().InTransit > 0 || c.mayBeScheduled(args)):
 		c.enqueued, c.signed = c.enqueued+1, c.signed || c.besideWorker()
 	case key != nil && c.srv.judgesSenders() && c.inDoubt(key, args[len(args)-1]):
 		c.enqueued, c.signed = c.enqueued+1, c.signed || c.besideWorker()

@@ -57,7 +57,8 @@ func (w *workerHosts) leave(host string) {
 	w.open[host]--
 }
 
-// touch records the name of a worker's process as if it were a host, for a library whose requests carry one.
+// touch records the name of a worker's process as if it were a host, for a library whose requests carry one,
+// or a sender.producerName.
 func (w *workerHosts) touch(process string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -44,7 +44,7 @@ func Problems(s server.ClusterStatus) error {
 		errs = append(errs, errors.New("keys and other pinned data have reached their memory limit, so commands that add data fail: drain queues, delete keys, or give every node more memory"))
 	}
 	if s.Node.JobsHeld {
-		errs = append(errs, errors.New("workers get no more jobs, because there is no space for their results: delete results or finished jobs, or add memory or disk space"))
+		errs = append(errs, errors.New("workers get no more jobs, because there is no space for their results and subtasks: delete results or unwanted jobs, or add memory or disk space"))
 	}
 	var disputed []string
 	for _, m := range s.Members {
