@@ -210,6 +210,6 @@ func listArchive(cmd *cobra.Command, a *archive.Archive) error {
 		err = errors.Join(err, t.Print(out, true))
 		fmt.Fprintln(out, archive.EventsNote)
 	}
-	fmt.Fprintln(out, "\nNothing was restored. Choose a moment with --at.")
+	fmt.Fprintln(out, "\nNothing was restored. Choose a moment with --at. New events take a few seconds to appear.")
 	return errors.Join(failure, err)
 }

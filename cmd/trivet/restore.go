@@ -208,13 +208,13 @@ func (r *restoring) noteLatest(t time.Time, usual time.Duration) {
 	warnIfStale(r.cmd, r.began.Sub(t), usual)
 }
 
-// noteAccident names the first flush after a time, or deletion of one of the queues. The jobs in between would be left out.
+// noteAccident names a flush, or a deletion in one of the queues, that may be a better moment.
 func (r *restoring) noteAccident(a *archive.Archive, m archive.Moment) {
 	events, _ := a.Events(r.cmd.Context()) // later damage does not concern this restore
 	for _, e := range events {
-		if m.Precedes(e) && (e.Flush || slices.ContainsFunc(r.part.Queues, func(name string) bool { return strings.Contains(e.Text, name) })) {
-			fmt.Fprintf(r.cmd.ErrOrStderr(), "Warning: this leaves out the jobs that arrived later. Use --at before:%s for all that were there at %s, before the %s.\n",
-				e.ID, archive.Zoned(e.Time), display.Escape(e.Text))
+		if m.Misses(e) && (e.Flush || slices.ContainsFunc(r.part.Queues, func(name string) bool { return strings.Contains(e.Text, name) })) {
+			fmt.Fprintf(r.cmd.ErrOrStderr(), "Warning: that moment may lack jobs that were there at %s, before the %s. Use --at before:%s for those.\n",
+				archive.Zoned(e.Time), display.Escape(e.Text), e.ID)
 			return
 		}
 	}

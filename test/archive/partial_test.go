@@ -232,6 +232,17 @@ func TestPeriod(t *testing.T) {
 	s.trivet(2, "must be later", append(restore, "1h ago")...)
 }
 
+func TestPlanNamesTheFirstDeletion(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.follow()
+	s.archived()
+	s.do("RPUSH mail 1 2 3 4 5 6 7 8 9 10", "DEL mail", "RPUSH mail 11", "FLUSHALL")
+	s.archived()
+	at := s.trivet(0, `(?s)(before:\w+) +DEL.*(before:\w+) +FLUSHALL`, "restore", s.dir)
+	s.trivet(0, "Use --at "+at[1], "restore", s.dir, "--queue=mail", "--dry-run", "--at", at[2])
+}
+
 func TestPeriodWithRestoredChord(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 1)
@@ -243,7 +254,7 @@ func TestPeriodWithRestoredChord(t *testing.T) {
 	early := s.archived()
 	s.do("FLUSHALL")
 	flushed := s.archived()
-	s.trivet(0, `--at before:\w+.*FLUSHALL`, "restore", s.dir, "--yes", "--queue=c", "--at", early)
+	s.trivet(0, `FLUSHALL.* --at before:`, "restore", s.dir, "--yes", "--queue=c", "--at", early)
 	s.do("RPOP c", "SELECT 1", "DEL "+chord+".s "+chord+".j => 2", "SET "+chord+".c done")
 	s.archived()
 	kill()

@@ -38,8 +38,13 @@ func (m Moment) String() string {
 	return "the newest moment"
 }
 
-// Precedes reports whether the moment was given as a time, which is before an event.
-func (m Moment) Precedes(e Event) bool { return m.second != 0 && m.second <= e.Time.Unix() }
+// Misses reports whether the moment is a time before an event, or another event that closely follows it.
+func (m Moment) Misses(e Event) bool {
+	if chosen := m.event; chosen != nil {
+		return e.Stream == chosen.Stream && e.Offset < chosen.Offset && chosen.Time.Sub(e.Time) < samePurge
+	}
+	return m.second != 0 && m.second <= e.Time.Unix()
+}
 
 // Zoned formats a time in the local zone, and names that.
 func Zoned(t time.Time) string { return t.Local().Format(time.RFC3339 + " (MST)") }
