@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/offline"
 	"github.com/trivetdb/trivet/node/internal/psync"
 )
@@ -24,6 +25,13 @@ func Open(r io.Reader, workDir string) (d Data, err error) {
 		d.State, err = offline.Open(r, workDir)
 	}
 	return d, err
+}
+
+// Intact reads a backup to its end, and reports whether its checksums are right.
+func Intact(r io.Reader) bool {
+	_, err := Read(r)
+	_, whole := fsm.Skim(r)
+	return err == nil && whole
 }
 
 // Keys returns the number of keys in all databases.

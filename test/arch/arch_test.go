@@ -35,7 +35,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{cli + "input"}, []string{"node/textfile"}},
 	{[]string{cli + "backupstore"}, []string{cli + "input", "node/backup", "node/textfile", cli + "usage"}},
 	{[]string{cli + "admin"}, []string{cli + "input", "node/textfile", cli + "display", cli + "usage", "fsm/spec", "node/backup", "node/server", "resp"}},
-	{[]string{cli + "archive"}, []string{cli + "admin", cli + "backupstore", cli + "display", cli + "usage", "fsm", "node/backup", "resp"}},
+	{[]string{cli + "archive"}, []string{cli + "admin", cli + "backupstore", cli + "display", cli + "input", cli + "usage", "fsm", "node/backup", "resp"}},
 	{[]string{cli + "jobs"}, []string{cli + "admin", cli + "change", cli + "display", "fsm", "fsm/glob", "node/queues", "node/server"}},
 	{[]string{cli + "bench", cli + "doctor"}, []string{cli + "admin", cli + "change", cli + "display", "node/queues", "node/server"}},
 	{[]string{cli + "move"}, []string{cli + "admin", cli + "change", cli + "display", cli + "input", "cmd/trivet/ingest", "fsm", "fsm/acl", "fsm/spec", "node/backup", "node/server"}},

@@ -154,10 +154,9 @@ func copyBackup(to io.Writer, from io.Reader) (int64, error) {
 	in, out := io.Pipe()
 	whole := make(chan bool)
 	go func() {
-		_, err := backup.Read(in)
-		_, ok := fsm.Skim(in)
+		ok := backup.Intact(in)
 		in.Close()
-		whole <- ok && err == nil
+		whole <- ok
 	}()
 	size, err := io.Copy(io.MultiWriter(to, out), from)
 	if out.Close(); !<-whole && (err == nil || err == io.ErrClosedPipe) {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 
-	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
 )
 
@@ -109,9 +108,7 @@ func isWhole(ctx context.Context, d Dir, name string) (bool, error) {
 		return false, err
 	}
 	defer r.Close()
-	_, err = backup.Read(r)
-	_, whole := fsm.Skim(r)
-	return whole, err
+	return backup.Intact(r), nil
 }
 
 func readHeader(ctx context.Context, d Dir, name string) (backup.Header, error) {
