@@ -41,3 +41,26 @@ func TestSubtasksOnNewConnections(t *testing.T) {
 		})
 	}
 }
+
+// Subtasks have used up the headroom. Their parent times out, and stores its error and its retry on a new connection.
+func TestParentOutlastsItsSubtasks(t *testing.T) {
+	for _, size := range []int{10_000, 200_000} {
+		onFullNode(t, func(t *testing.T, n fullNode) {
+			worker, subtask := n.from("a"), strings.Repeat("x", size)
+			worker.value("BRPOP q 1")
+			for err := error(nil); err == nil; _, err = worker.Conn.Receive() {
+				worker.SetDeadline(time.Now().Add(5 * time.Second))
+				worker.Conn.Send([]string{"LPUSH", "huey.redis.app", subtask})
+			}
+			w := n.from("a")
+			if v := n.from("a").value("BRPOP huey.redis.app 2"); !nullOf(v) {
+				t.Error("a task was handed out, although it could store nothing")
+			}
+			for _, command := range []string{"HSET huey.results.app 3f2b8c1e-7a4d-4e0b-9c55-0d6a1b2c3d4e ", "LPUSH huey.redis.app "} {
+				if v, took := timed(w, command+subtask[:7000], 1); v.IsError() || took > 2*time.Second {
+					t.Errorf("%s: %v after %v", command, v, took)
+				}
+			}
+		})
+	}
+}

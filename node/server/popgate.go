@@ -48,6 +48,12 @@ func (g *popGate) closed() bool {
 	return hold.Excess > 0 || needed > hold.DiskLeft
 }
 
+// endangers reports whether a job from a queue must not even be tried. Other libraries put jobs back when they stop, and
+// only pops can free that space. huey's additions are subtasks, and it drops a task that cannot add them.
+func (g *popGate) endangers(queue []byte) bool {
+	return starts(queue, "huey.redis.") && g.hold().Crammed
+}
+
 // enter reports whether the gate is open, and if so counts the job at once: a worker's threads often pop together.
 func (g *popGate) enter() bool {
 	g.results.noteJobs(1)

@@ -123,7 +123,7 @@ func (w *spaceWait) await(s *session, h heldWrite) (again bool, err error) {
 	first := !w.borrows && !w.starts
 	if first && s.sender.canBorrow() {
 		w.borrows = s.sender.besideWorker()
-		w.starts = (h.pushes || !w.borrows) && s.sender.advance(h.bytes)
+		w.starts = (h.pushes || h.patient || !w.borrows) && s.sender.advance(h.bytes)
 	}
 	if tooLargeNow(h.reply) { // the data have grown since largeJob.await
 		if h.bytes > maxJobWrite {

@@ -73,6 +73,9 @@ func (r Resource) room(g Gauges, base int64, strict bool) int64 {
 	return headroom
 }
 
+// withReserve adds the space for jobs whose write has timed out, and that reconnect to store their error and retry.
+func withReserve(room int64) int64 { return room + room/32 }
+
 func part(room, eighths int64) int64 { return room / 4 * eighths / 2 }
 
 // fits reports whether a request has stayed within its share. One request may cross the line, so
@@ -85,6 +88,8 @@ func (r Resource) fits(g Gauges, a *Activity, base, eighths int64) bool {
 	}
 	most := min(2*line, room)
 	switch {
+	case a.Strict && a.Starts && a.Borrows && eighths >= finishShare && after-before <= maxStart && !a.moves():
+		return after <= before || after-base <= withReserve(room)
 	case a.Strict && eighths <= takeShare:
 		most = min(most, part(room, takeShare))
 	case a.Strict && eighths < wholeShare:
@@ -97,6 +102,7 @@ func (r Resource) fits(g Gauges, a *Activity, base, eighths int64) bool {
 type Hold struct {
 	Excess   int64 // bytes beyond the line at which workers should get fewer jobs
 	Stops    bool  // workers should get no job at all
+	Crammed  bool  // the same, if jobs that workers have added count too
 	Indebted bool  // pushes have taken all the space that workers have freed, and should wait before they borrow
 	DiskFull bool
 	// DiskGrown is by how many bytes the data have grown since then, and DiskLeft how many more workers' results may take.
@@ -114,6 +120,7 @@ func (s *Shortage) Hold(g Gauges) (h Hold) {
 		if r := Resource(i); base != 0 && g.Has(level.PinnedGrowth) {
 			room, grown := r.room(g, base, true), g.Used(r)-base
 			h.Excess += max(grown-part(room, takeShare), 0)
+			h.Crammed = h.Crammed || grown > part(room, stopShare)
 			var returned int64 // by workers that were stopped. Only pops can free that.
 			if r == DiskSpace {
 				returned = max(s.debt-part(room, firstLoanShare), 0)

@@ -119,7 +119,7 @@ func PinnedCeiling(limit int) int {
 // size can. Until then it has to follow, since only the primary's workers can free anything.
 func (s *Shortage) StopsStandby(g Gauges) resp.Value {
 	switch disk := s.Base[DiskSpace]; {
-	case disk != 0 && g.Used(DiskSpace)-disk > DiskSpace.Headroom(g, disk):
+	case disk != 0 && g.Used(DiskSpace)-disk > withReserve(DiskSpace.Headroom(g, disk)):
 		return DiskSpace.refusal(g)
 	case s.Base[PinnedMemory] != 0 && g.Used(PinnedMemory) > int64(PinnedCeiling(g.PinnedLimit())):
 		return PinnedMemory.refusal(g)
