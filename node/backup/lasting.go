@@ -6,7 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 )
 
-// bookkeeping matches the keys without a deadline that idle workers create, with any prefix.
+// bookkeeping matches the keys without a deadline that idle workers create.
 var bookkeeping = regexp.MustCompile(`_kombu\.binding\.|\.pidbox` + // Celery
 	`|:__heartbeats__$` + // dramatiq
 	`|^rq:(workers|queues)(:|$)` +

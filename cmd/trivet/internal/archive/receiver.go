@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,7 +64,7 @@ func (r *receiver) run(ctx context.Context) error {
 		case (code == "WRONGPASS" || code == "NOAUTH") && time.Since(r.followed) > passwordPatience:
 			return fmt.Errorf("%s: %w", addr, err) // a restart reads the environment anew
 		case time.Since(logged) > logEvery:
-			if !r.started {
+			if !r.started && (errors.Is(err, io.EOF) || errors.As(err, new(net.Error))) {
 				err = fmt.Errorf("nothing is being archived: %s: %w", input.NoNode, err)
 			}
 			r.Log.Warn("cannot read the cluster's changes; trying again", "node", addr, "err", admin.Explain(err, r.Client.TLS))

@@ -57,11 +57,12 @@ type pruning struct {
 	headers map[string]backup.Header
 }
 
-// ofCluster leaves out the backups of other clusters.
+// ofCluster leaves out the backups of other clusters. One that cannot be read, as in an archival storage class, counts
+// as this cluster's if the new backup has data.
 func (p pruning) ofCluster(ctx context.Context, names []string) ([]string, error) {
-	for _, name := range names {
+	for _, name := range slices.Backward(names) {
 		h, err := readHeader(ctx, p.dir, name)
-		if err != nil && !errors.Is(err, backup.ErrFormat) && !errors.Is(err, backup.ErrNewer) {
+		if err != nil && p.headers[p.saved].Lasting <= idleBytes && !errors.Is(err, backup.ErrFormat) && !errors.Is(err, backup.ErrNewer) {
 			return nil, err
 		}
 		p.headers[name] = h

@@ -98,7 +98,11 @@ func (r *Restore) weighArchive(ctx context.Context, p *plan) {
 	for began := time.Now(); ctx.Err() == nil; time.Sleep(time.Second / 4) {
 		waited := time.Since(began)
 		status, _, err := r.Client.Status(ctx)
-		if err != nil || status.Node.Feed.ArchiveAge == nil { // the user may only be allowed to restore
+		if err != nil { // the user may only be allowed to restore
+			p.warn("Warning: cannot tell whether an archive could undo this restore: %v", err)
+			return
+		}
+		if status.Node.Feed.ArchiveAge == nil {
 			return
 		}
 		age := time.Duration(*status.Node.Feed.ArchiveAge) * time.Second
