@@ -97,7 +97,7 @@ func (s *session) block(r *row, args [][]byte, typed []bool) (v resp.Value, bega
 	gate, place := &s.srv.popGate, &s.holds.upload.place
 	if paced := takesJob(r) && place.paced() && !gate.writes.admits(); paced || takesJob(r) && !gate.enter() {
 		ready := func() bool {
-			return !gate.endangers(w.Keys[0]) && anyExists(s.ctx, s.srv.opts.Backend, b.db, w.Keys...)
+			return !gate.endangers(w.Keys[0]) && localData{s.ctx, s.srv.opts.Backend, b.db}.hasAny(w.Keys...)
 		}
 		admitted := false
 		wait := func(ctx context.Context) { admitted = (!paced || gate.writes.await(ctx)) && gate.await(ctx, ready) }

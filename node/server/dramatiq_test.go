@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
+	"github.com/trivetdb/trivet/transport"
 )
 
 // dispatch sends what dramatiq's broker does, from a process whose ID repeats a letter. The queue q:default never runs out.
@@ -61,6 +64,36 @@ func TestDramatiqPipelinesOutlastProducers(t *testing.T) {
 		}
 		if v := dispatch(n.from("a"), "w", "enqueue", "next", strings.Repeat("x", 100_000)); v.IsError() {
 			t.Errorf("the next step of a pipeline gets %v", v)
+		}
+	})
+}
+
+// A poll asks for 8,000 delayed jobs, whatever their size.
+func TestDramatiqPollsGetWhatFits(t *testing.T) {
+	const fetch = `local ids = redis.call('LPOP', 'q:default.DQ', ARGV[9])
+		return ids and redis.call('HMGET', 'q:default.DQ.msgs', unpack(ids)) or {}`
+	r := random.New(t)
+	synctest.Test(t, func(t *testing.T) {
+		network := transport.NewMemory()
+		n, jobs := fullNode{startOn(t, network.Host("node"), Options{Unprotected: true}), network}, 0
+		for _, size := range []int{10, 300_000, 1000} {
+			for range 50 + r.IntN(50) {
+				n.write("HSET", "q:default.DQ.msgs", fmt.Sprint(jobs), strings.Repeat("j", size))
+				n.write("RPUSH", "q:default.DQ", fmt.Sprint(jobs))
+				jobs++
+			}
+		}
+		poller := n.from("a")
+		for polls := 0; jobs > 0; polls++ {
+			poller.Conn.Send([]string{"EVAL", fetch, "1", "q", "fetch", "1700000000000", "default.DQ", strings.Repeat("w", 36), "60000", "604800000", "0", "7999", "8000"})
+			v, _ := poller.Conn.Receive()
+			bytes := 0
+			for _, job := range v.Elems {
+				bytes += len(job.Str)
+			}
+			if jobs -= len(v.Elems); v.IsError() || bytes > maxPollBytes || polls > 5 {
+				t.Fatalf("poll %d gets %d bytes and leaves %d jobs %s", polls, bytes, jobs, v.Str)
+			}
 		}
 	})
 }

@@ -151,13 +151,7 @@ func mayPush(r *row) bool {
 
 // replaces reports whether a command is a SET of a key that exists. That may be a worker's record of its job.
 func (c *sender) replaces(ctx context.Context, db int, r *row, args [][]byte) bool {
-	return r.Role == spec.SetsString && anyExists(ctx, c.srv.opts.Backend, db, args[1])
-}
-
-// anyExists asks this node's state, and reports false if that fails.
-func anyExists(ctx context.Context, b Backend, db int, keys ...[]byte) bool {
-	v, _ := b.Read(ctx, fsm.Request{Command: exists, Args: append([][]byte{nil}, keys...), DB: db}, false)
-	return v.Int > 0
+	return r.Role == spec.SetsString && localData{ctx, c.srv.opts.Backend, db}.hasAny(args[1])
 }
 
 // caches reports whether a command, sent alone, looks like an entry of a cache and not like a result or a lock.

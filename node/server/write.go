@@ -76,7 +76,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 	s.showMonitors(r, args)
 	s.trackLogged(r, args)
 	if isDispatch(r, args) && s.sender.canBorrow() {
-		args = s.sender.noteDispatch(args, func(key []byte) bool { return anyExists(s.ctx, s.srv.opts.Backend, s.who.db, key) })
+		args = s.sender.noteDispatch(args, localData{s.ctx, s.srv.opts.Backend, s.who.db})
 	}
 	c, name, sent, number := r.command, args[0], len(args), s.popNumber(r, args)
 	fetches, cached := r.fetches(args), caches(r, args)
