@@ -132,6 +132,7 @@ var likely = map[*level.Feature]string{
 	level.ContentIDs:         "message-from",
 	level.Redis8Scripts:      "raise-to-4",
 	level.Redis8ScriptCalls:  "loose-arguments",
+	level.ShortBatches:       "large-batches",
 	level.Redis8Permissions:  "permissions",
 	level.KeptScripts:        "scripts-and-max",
 	level.CheapCode:          "transcript-function",

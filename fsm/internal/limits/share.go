@@ -119,16 +119,20 @@ func (b *Budget) checkShare(total, strings int) (fail resp.Value) {
 // RoomFor returns how many bytes of strings a request may load beside the replies to earlier ones. If it would
 // have room for what it holds once those are gone, and can wait, it does not return.
 func (b *Budget) RoomFor(held int) int {
+	room, limit := b.room(), b.MemoryLimit()
+	// Twice, because the pipelines among them go on.
+	if held > limit-2*b.share.outstanding && held <= limit && !b.InScript {
+		b.data.Postpone(held, held <= room)
+	}
+	return room
+}
+
+func (b *Budget) room() int {
 	s, limit := &b.share, b.MemoryLimit()
 	if !s.outstandingKnown {
 		s.outstanding, s.outstandingKnown = b.data.Outstanding(), true
 	}
-	room := max(limit-s.outstanding, limit/KeptShare)
-	// Twice, because the pipelines among them go on.
-	if held > limit-2*s.outstanding && held <= limit && !b.InScript {
-		b.data.Postpone(held, held <= room)
-	}
-	return room
+	return max(limit-s.outstanding, limit/KeptShare)
 }
 
 // Crowded ends a request that has to be repeated once the resident data have made room for it.

@@ -131,6 +131,9 @@ func takeJobs(tx *exec.Tx, args [][]byte, key []byte) resp.Value {
 	t, _ := parseTaking(args)
 	d, _, _ := list.At(tx, key)
 	n := int(min(t.count, int64(d.Size())))
+	if tx.BatchIsFull(n * leaseBytes) {
+		n = min(n, tx.BatchBytes()/leaseBytes+1)
+	}
 	tx.Pinning(n * leaseBytes)
 	reply := tx.NewReply(2 + 4*n)
 	reply.Take(0, len(key))
@@ -140,8 +143,9 @@ func takeJobs(tx *exec.Tx, args [][]byte, key []byte) resp.Value {
 		reply.Take(0, len(s))
 		tx.Charge(cost.Read(len(s)))
 		elements = append(elements, s)
-		return len(elements) < n
+		return len(elements) < n && !reply.Full()
 	})
+	n = len(elements)
 	jobs.MarkUsed(tx, key)
 	d, _ = exec.Change[*value.List](tx, key, keyspace.List)
 	found := make([]resp.Value, 0, n)

@@ -227,7 +227,7 @@ func xautoClaim(tx *exec.Tx, args [][]byte) resp.Value {
 			c.reply.Take(1, idText)
 			deleted = append(deleted, resp.Str(id.String()))
 		}
-		if next, left = id.Next(); !left {
+		if next, left = id.Next(); !left || c.reply.Full() {
 			break
 		}
 	}

@@ -74,7 +74,9 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 		found = append(found, claimedReply(s.Load(id, r.Tx.Loading), r, now-d.At, d.Count))
 		d.To, d.At = opt.consumer, now
 		d.Again()
-		assignEntry(r.Tx, s, g, id, d)
+		if assignEntry(r.Tx, s, g, id, d); r.Full() {
+			break
+		}
 	}
 	if found != nil {
 		c, _ := g.EditConsumer(s, opt.consumer, now)
