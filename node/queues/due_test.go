@@ -83,3 +83,12 @@ func TestDueInAnotherZone(t *testing.T) {
 	s.do("ZADD", "huey.schedule.app", 1<<33, "\x80\x05Message\x94\x93\x94(\x8c\x01i\x94\x8c\x01n\x94"+in2020)
 	s.act("app", request, 1)
 }
+
+func TestDueWithoutETA(t *testing.T) {
+	t.Parallel()
+	s, request := connect(t, cluster.Start(t, 1), ""), all(queues.RunNow, queues.Delayed)
+	request.Due = true
+	s.run("LPUSH huey.redis.app waiting")
+	s.run("ZADD huey.schedule.app 0 task")
+	s.act("app", request, 1)
+}

@@ -113,7 +113,9 @@ func decodeHuey(_ *client, e element, j *Job) {
 	if j.At = e.at; j.State == Waiting && e.holder == fromSorted && len(e.text) > stamp {
 		j.At, e.text = float64(binary.BigEndian.Uint64([]byte(e.text[:stamp])))/1e6, e.text[stamp:]
 	}
-	j.stored = e.text
+	if j.stored = e.text; j.State == Delayed && j.At == 0 { // huey's score for a task without an eta, which is due
+		j.At = 1
+	}
 	if eta, ok := HueyETA([]byte(e.text[:min(len(e.text), hueyHeadBytes)])); ok && j.State == Delayed {
 		j.doubt = max(math.Floor(j.At)-float64(eta.Unix()), 0) // see hueyDue
 	}
