@@ -42,25 +42,24 @@ func (c call) arguments() (args [][]byte, fault string) {
 	if n == 0 {
 		return nil, errNoCommand
 	}
-	// All arguments share one buffer. They are sliced once it has stopped growing.
+	// All arguments share one buffer, which is sized first.
 	m := &r.command
-	m.buf, m.args, m.ends = m.buf[:0], m.args[:0], m.ends[:0]
-	if size := c.payArguments(); size > max(keepBuffer, cap(m.buf)) { // growing step by step would copy a large job again
+	size := c.payArguments(n)
+	if size > max(keepBuffer, cap(m.buf)) {
 		m.buf = make([]byte, 0, size+keepBuffer)
+	} else if size > cap(m.buf) {
+		m.buf = make([]byte, 0, min(2*size, keepBuffer))
 	}
+	buf, args := m.buf[:0], m.args[:0]
 	for i := 1; i <= n; i++ {
-		var ok bool
-		if m.buf, ok = argument(m.buf, c.Get(i)); !ok {
+		start, ok := len(buf), false
+		if buf, ok = argument(buf, c.Get(i)); !ok {
 			return nil, errArguments
 		}
-		m.ends = append(m.ends, len(m.buf))
+		args = append(args, buf[start:len(buf):len(buf)])
 	}
-	start := 0
-	for _, end := range m.ends {
-		m.args = append(m.args, m.buf[start:end:end])
-		start = end
-	}
-	if steps := callCost + n + len(m.buf)/native.BytesPerStep; r.exact {
+	m.args = args
+	if steps := callCost + n + len(buf)/native.BytesPerStep; r.exact {
 		c.ChargeTime(steps)
 	} else {
 		c.Charge(steps)
@@ -125,23 +124,26 @@ func (c call) carryOut(args [][]byte) (v resp.Value, steps int, fault string) {
 	return v, r.Meter.Spent() - before, ""
 }
 
-// payArguments pays for the copy of a command's strings, and returns their bytes.
-func (c call) payArguments() (size int) {
-	if !c.Strict() {
-		return 0
-	}
-	for i := 1; i <= c.GetTop(); i++ {
+// payArguments pays for the copy of the strings among a command's n arguments, and returns the most bytes that all take.
+func (c call) payArguments(n int) int {
+	const numberBytes = 32
+	size, numbers := 0, 0
+	for i := 1; i <= n; i++ {
 		if s, ok := c.Get(i).(lua.LString); ok {
 			size += len(s) // cannot overflow: there are at most native.MaxStack
+		} else {
+			numbers++
 		}
 	}
-	if !c.run().exact {
+	switch {
+	case !c.Strict():
+	case !c.run().exact:
 		c.PayMade(size)
-	} else if size >= 1<<6 { // the same steps, but the copy is not among the script's strings
+	case size >= 1<<6: // the same steps, but the copy is not among the script's strings
 		c.Pending += cost.Made(size)
 		c.ChargeTime(cost.Made(size))
 	}
-	return size
+	return size + numbers*numberBytes
 }
 
 // oneString returns the only argument of a function that makes a reply. If that is wrong, it

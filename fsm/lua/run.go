@@ -90,7 +90,6 @@ type threads struct {
 type command struct {
 	args [][]byte
 	buf  []byte
-	ends []int // where each argument ends in buf
 }
 
 // stopEvery is how many instructions pass between two calls of stop.

@@ -28,60 +28,65 @@ type inbox struct {
 
 type mail struct {
 	notices    map[notice]struct{}
+	recent     [8]notice // some of them, by the length of the key; an emptied queue is new at each push
 	bytes      int
 	plainBytes int
 	lost       bool // any queue may be missing
 	lostPlain  bool // plain lists and streams may be missing
 }
 
-// signsOf returns the signs of all libraries for a type.
-func signsOf(kind string) (all []pattern) {
+// A signIndex has the signs of all libraries for one type, by the last byte of the keys that they may match. Most
+// writes look at one.
+type signIndex [256][]pattern
+
+func signsOf(kind string) *signIndex {
+	var index signIndex
 	for _, l := range libraries {
 		for _, p := range l.signs() {
-			if p.kind == kind {
-				all = append(all, p)
+			for b := range index {
+				if p.kind == kind && (p.suffix == "" || int(p.suffix[len(p.suffix)-1]) == b) {
+					index[b] = append(index[b], p)
+				}
 			}
 		}
 	}
-	return all
+	return &index
 }
 
-var (
-	stringSigns = signsOf("string")
-	stringEnds  = lastBytes(stringSigns) // every SET looks at these
-	otherSigns  = map[string][]pattern{
-		"list": signsOf("list"), "hash": signsOf("hash"), "set": signsOf("set"), "zset": signsOf("zset"), "stream": signsOf("stream"),
+func (x *signIndex) matches(key string) bool {
+	var last byte
+	if key != "" {
+		last = key[len(key)-1]
 	}
-)
-
-// lastBytes returns the bytes that a key which matches may end with.
-func lastBytes(patterns []pattern) (ends [256]bool) {
-	for _, p := range patterns {
-		for b := range ends {
-			ends[b] = ends[b] || p.suffix == "" || int(p.suffix[len(p.suffix)-1]) == b
-		}
-	}
-	return ends
-}
-
-func matchesAny(patterns []pattern, key string) bool {
-	for i := range patterns {
-		if patterns[i].matches(key) {
+	for i := range x[last] {
+		if x[last][i].matches(key) {
 			return true
 		}
 	}
 	return false
 }
 
+var (
+	stringSigns, hashSigns, setSigns  = signsOf("string"), signsOf("hash"), signsOf("set")
+	listSigns, zsetSigns, streamSigns = signsOf("list"), signsOf("zset"), signsOf("stream")
+)
+
 // Wrote implements fsm.Watcher.
 func (b *inbox) Wrote(db int, key []byte, kind string) {
-	signs := stringSigns
-	if kind != "string" {
-		signs = otherSigns[kind]
-	} else if len(key) == 0 || !stringEnds[key[len(key)-1]] {
-		return
+	signs, plain := stringSigns, false
+	switch kind {
+	case "hash":
+		signs = hashSigns
+	case "set":
+		signs = setSigns
+	case "zset":
+		signs = zsetSigns
+	case "list":
+		signs, plain = listSigns, true
+	case "stream":
+		signs, plain = streamSigns, true
 	}
-	if sign := matchesAny(signs, resp.Shared(key)); sign || kind == "list" || kind == "stream" {
+	if sign := signs.matches(resp.Shared(key)); sign || plain {
 		b.add(db, key, kind, sign)
 	}
 }
@@ -99,7 +104,11 @@ func (b *inbox) Replaced() {
 func (b *inbox) add(db int, key []byte, kind string, sign bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if _, known := b.notices[notice{db, resp.Shared(key), kind}]; known || b.lost || len(key) > maxCatalogKey {
+	n, recent := notice{db, resp.Shared(key), kind}, &b.recent[len(key)%len(b.recent)]
+	if n == *recent || b.lost || len(key) > maxCatalogKey {
+		return
+	}
+	if _, known := b.notices[n]; known {
 		return
 	}
 	switch {
@@ -117,7 +126,8 @@ func (b *inbox) add(db int, key []byte, kind string, sign bool) {
 	if b.notices == nil {
 		b.notices = map[notice]struct{}{}
 	}
-	b.notices[notice{db, string(key), kind}] = struct{}{}
+	*recent = notice{db, string(key), kind}
+	b.notices[*recent] = struct{}{}
 }
 
 // filling reports whether the inbox should be emptied now.

@@ -225,7 +225,7 @@ func (v *visit) makeRoom(like entry) {
 // addShown adds the queues of libraries that a key is a sign of, and reports whether there are any.
 func (v *visit) addShown(db int, key string) (found bool) {
 	for _, l := range libraries {
-		if v.c.db = db; !matchesAny(l.signs(), key) {
+		if v.c.db = db; !slices.ContainsFunc(l.signs(), func(p pattern) bool { return p.matches(key) }) {
 			continue
 		}
 		shown, err := l.shownBy(v.c, key)

@@ -34,15 +34,16 @@ type CallCount struct {
 }
 
 // CountCall counts a call and its reply. Command is nil if there is none of that name.
-func CountCall(c *Calls, command *Command, ran bool, v resp.Value) {
+func CountCall(c *Calls, command *Command, ran bool, v *resp.Value) {
 	if c == nil {
 		return
 	}
 	if c.Commands == nil {
 		c.Commands, c.Errors = map[*Command]*CallCount{}, map[string]uint64{}
 	}
-	if v.IsError() {
-		c.Errors[codeOf(v)]++
+	failed := v.Kind == resp.Error
+	if failed {
+		c.Errors[codeOf(*v)]++
 	}
 	if command == nil {
 		return
@@ -55,7 +56,7 @@ func CountCall(c *Calls, command *Command, ran bool, v resp.Value) {
 	switch {
 	case !ran:
 		n.Rejected++
-	case v.IsError():
+	case failed:
 		n.Failed++
 		fallthrough
 	default:

@@ -263,8 +263,15 @@ func (o *Object) Frees() (bytes, pinned int) {
 
 // Bytes estimates the size of the object without its key.
 func (o *Object) Bytes() int {
-	if c := o.cold(); c != nil {
-		return int(c.bytes)
+	switch v := o.Held().(type) { // the usual types are cheaper to find than an interface
+	case *value.Hash:
+		return v.Bytes()
+	case *value.List:
+		return v.Bytes()
+	case *value.SortedSet:
+		return v.Bytes()
+	case *coldValue:
+		return int(v.bytes)
 	}
 	switch o.Kind {
 	case String, Integer:
@@ -281,7 +288,11 @@ func (o *Object) Length() int {
 		return 0
 	}
 	switch v := o.Held().(type) {
+	case *value.Hash:
+		return v.Size()
 	case *value.List:
+		return v.Size()
+	case *value.SortedSet:
 		return v.Size()
 	case *coldValue:
 		return int(v.length)

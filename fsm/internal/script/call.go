@@ -46,10 +46,12 @@ type callable struct {
 var callables = map[string]callable{}
 
 // shortcuts has the first name of callables for each shortcutOf. Hashing whole names took 3 % of a typical script's time.
-var shortcuts [1 << 12]*namedCallable
+// Each is in one piece, so that it costs one cache miss.
+var shortcuts [1 << 11]namedCallable
 
 type namedCallable struct {
-	name string
+	length uint8
+	name   [39]byte
 	callable
 }
 
@@ -60,7 +62,7 @@ func shortcutOf(name []byte) int {
 
 func callableOf(name []byte) callable {
 	if len(name) > 0 {
-		if c := shortcuts[shortcutOf(name)]; c != nil && c.name == string(name) {
+		if c := &shortcuts[shortcutOf(name)]; string(c.name[:c.length]) == string(name) {
 			return c.callable
 		}
 	}
@@ -93,41 +95,63 @@ func IndexCallables() {
 	}
 	add("MIGRATE", callable{Command: &exec.Command{Row: &spec.Row{Name: "MIGRATE"}}, node: true}) // of Redis, not of trivet
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(callables))) {
-		shortcuts[shortcutOf([]byte(name))] = &namedCallable{name, callables[name]}
+		c := &shortcuts[shortcutOf([]byte(name))]
+		c.length, c.callable = uint8(copy(c.name[:], name)), callables[name]
 	}
 }
 
 // find returns the command that a script calls, or nil, and the error if the script must
 // not call it.
-func (h *scriptHost) find(args [][]byte) (*exec.Command, resp.Value) {
+func (h *scriptHost) find(args [][]byte) (*exec.Command, *resp.Value) {
 	if len(args[0]) > exec.MaxName {
-		return nil, errScriptName
+		return nil, &errScriptName
 	}
 	found := callableOf(args[0])
 	c := found.Command
 	if c != nil && c.Flags&spec.Container != 0 && len(args) > 1 {
 		if len(args[1]) > exec.MaxName {
-			return nil, errScriptName
+			return nil, &errScriptName
 		}
 		c = exec.Lookup(c.Name + "|" + strings.ToUpper(string(args[1])))
 	}
 	switch {
 	case found.node && !h.tx.Has(level.Replication) && (c.Name == "PSYNC" || c.Name == "REPLCONF"): // they had no row
-		return nil, errScriptName
+		return nil, &errScriptName
 	case found.node && h.tx.Has(c.Feature):
-		return c, h.forbidden(args)
+		return c, new(h.forbidden(args))
 	case !h.tx.Has(found.needs):
-		return c, errInScript
+		return c, &errInScript
 	case c == nil || c.Flags&spec.Internal != 0 || !h.tx.Has(c.Feature):
-		return nil, errScriptName
+		return nil, &errScriptName
 	case !c.ArityOK(len(args)) || c.Flags&spec.Container != 0:
-		return c, errScriptArity
+		return c, &errScriptArity
 	case c.Flags&(spec.NoScript|spec.Local) != 0:
-		return c, errInScript
+		return c, &errInScript
 	case h.readOnly && c.Flags&spec.Read == 0:
-		return c, errInReadOnly
+		return c, &errInReadOnly
 	}
-	return c, resp.Nil
+	return c, nil
+}
+
+// admit is find with the checks that depend on the user and the data. Errors are pointers here, since copying
+// empty values took 2 % of a typical script's time.
+func (h *scriptHost) admit(args [][]byte) (*exec.Command, *resp.Value) {
+	c, fail := h.find(args)
+	if fail != nil {
+		return c, fail
+	}
+	if h.tx.User != nil {
+		if denied := permit(h.tx, c, args); denied.IsError() {
+			return c, new(denied)
+		}
+	}
+	if h.refuses(c) {
+		return c, &errs.OOM
+	}
+	if c.Group == "stream" && h.tx.Has(level.BlockingInScripts) && !h.tx.Has(level.Redis8ScriptCalls) && exec.Waits(c, args) {
+		return c, new(resp.Err("ERR " + string(args[0]) + " command is not allowed with BLOCK option from scripts"))
+	}
+	return c, nil
 }
 
 // Call runs a command for a script. If the command panics, at a limit or by a bug, the
@@ -143,19 +167,10 @@ func (h *scriptHost) Call(args [][]byte) (v resp.Value, ok bool) {
 			}
 		}
 	}()
-	c, fail := h.find(args)
-	if !fail.IsError() {
-		fail = permit(h.tx, c, args)
-	}
-	if !fail.IsError() {
-		fail = h.refuse(c)
-	}
-	if !fail.IsError() && c.Group == "stream" && h.tx.Has(level.BlockingInScripts) && !h.tx.Has(level.Redis8ScriptCalls) && exec.Waits(c, args) {
-		fail = resp.Err("ERR " + string(args[0]) + " command is not allowed with BLOCK option from scripts")
-	}
-	if fail.IsError() {
+	c, fail := h.admit(args)
+	if fail != nil {
 		exec.CountCall(h.tx.Calls, c, false, fail)
-		return fail, true
+		return *fail, true
 	}
 	args[0] = append(args[0][:0], c.Name...)
 	h.tx.Reads = c.Flags&spec.Read != 0
@@ -171,7 +186,7 @@ func (h *scriptHost) run(c *exec.Command, args [][]byte) resp.Value {
 	}
 	tx.LimitScriptPops(h.pops)
 	v := tx.Call(c, args)
-	exec.CountCall(tx.Calls, c, true, v)
+	exec.CountCall(tx.Calls, c, true, &v)
 	tx.NoteReads(c, args)
 	if tx.Write {
 		if tx.Judged() {
@@ -184,24 +199,24 @@ func (h *scriptHost) run(c *exec.Command, args [][]byte) resp.Value {
 	return v
 }
 
-// refuse returns the OOM error if the command may grow the data. A script that has already
+// refuses reports whether the memory is full and the command may grow the data. A script that has already
 // written may go on, so that it is not stopped half way.
-func (h *scriptHost) refuse(c *exec.Command) resp.Value {
+func (h *scriptHost) refuses(c *exec.Command) bool {
 	if h.full && !h.wrote && c.Flags&spec.DenyOOM != 0 {
-		return errs.OOM
+		return true
 	}
 	if c.Flags&spec.Write != 0 {
 		h.wrote = true
 		h.tx.Took = h.tx.Took || c.Takes()
 		h.tx.Mixed = h.tx.Mixed || !c.Pops && c.Role != spec.RemovesMembers
 	}
-	return resp.Nil
+	return false
 }
 
 // Known reports whether the command exists, also if scripts must not call it.
 func (h *scriptHost) Known(args [][]byte) bool {
 	_, fail := h.find(args)
-	return fail.Str != errScriptName.Str
+	return fail == nil || fail.Str != errScriptName.Str
 }
 
 // Allowed reports whether the user may call a command. Without limits on the user it is
@@ -211,7 +226,7 @@ func (h *scriptHost) Allowed(args [][]byte) bool {
 		return true
 	}
 	c, fail := h.find(args)
-	if fail.IsError() {
+	if fail != nil {
 		row := exec.DeclaredRow(h.tx, args)
 		if row == nil || !h.tx.Has(level.Redis8Permissions) {
 			return false

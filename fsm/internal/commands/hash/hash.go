@@ -104,10 +104,10 @@ func fieldAt(tx *exec.Tx, args [][]byte) (value string, ok bool, fail resp.Value
 	if ok {
 		tx.Charge(h.Search(len(args[2])))
 		if tx.Concurrent && h.Bytes() > limits.HoldStep { // it may have to wait for its turn before it loads a long value
-			n, _ := h.length(string(args[2]))
+			n, _ := h.length(resp.Shared(args[2]))
 			tx.HoldBriefly(n)
 		}
-		value, ok = h.Value(tx, string(args[2]))
+		value, ok = h.Value(tx, resp.Shared(args[2]))
 	}
 	return value, ok, fail
 }
@@ -117,7 +117,7 @@ func fieldLength(tx *exec.Tx, args [][]byte) (n int, ok bool, fail resp.Value) {
 	h, ok, fail := At(tx, args[1])
 	if ok {
 		tx.Charge(h.Search(len(args[2])))
-		n, ok = h.length(string(args[2]))
+		n, ok = h.length(resp.Shared(args[2]))
 	}
 	return n, ok, fail
 }
