@@ -45,7 +45,7 @@ func takesJob(r *row) bool { return r.Group == spec.List || r.Group == spec.Sort
 func (g *popGate) closed() bool {
 	hold := g.hold()
 	_, needed := g.results.estimate(hold)
-	return hold.Excess > 0 || needed > hold.DiskLeft
+	return hold.Excess > 0 || needed > hold.DiskLeft || g.results.unsettled(hold)
 }
 
 // endangers reports whether a job from a queue must not even be tried. Other libraries put jobs back when they stop, and
@@ -88,7 +88,7 @@ func (g *popGate) admits(ready func() bool) bool {
 		g.logged = time.Now()
 		g.log.Warn("workers wait, because the cluster is full and has little space for what their jobs store; delete results or finished jobs, or add memory or disk space")
 	}
-	if hold.Stops || time.Since(g.tried) < g.pause || !ready() { // which only reads this node's state
+	if hold.Stops || time.Since(g.tried) < g.pause || g.results.unsettled(hold) || !ready() { // which only reads this node's state
 		return false
 	}
 	size, stores := hold.Excess+hold.DiskGrown, g.results.stores.Load()

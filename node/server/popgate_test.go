@@ -53,3 +53,41 @@ func TestJobsThatAddNothingKeepRunning(t *testing.T) {
 		})
 	}
 }
+
+// The first jobs to finish have taken little of the headroom. Their workers must not add to those that are still running.
+func TestFirstResultsStopTheWorkers(t *testing.T) {
+	const headroom = 56 << 20
+	r := random.New(t)
+	for range random.Size(40, 1000) {
+		workers, seed := 8+r.Int64N(20), r.Uint64()
+		size := headroom / 8 * 7 / workers / 2 // of a result, which a chain also passes on
+		synctest.Test(t, func(t *testing.T) {
+			var grown atomic.Int64
+			g := &popGate{log: slog.New(slog.DiscardHandler), hold: func() fsm.Hold {
+				n := grown.Load()
+				return fsm.Hold{DiskFull: true, DiskGrown: n, DiskLeft: headroom - n, Excess: max(n-headroom/7*5, 0), Stops: n > headroom/7*6}
+			}}
+			var all sync.WaitGroup
+			deadline := time.Now().Add(time.Minute)
+			for i := range workers {
+				r := rand.New(rand.NewPCG(seed, uint64(i)))
+				all.Go(func() {
+					for time.Now().Before(deadline) {
+						if !g.admits(func() bool { return true }) {
+							time.Sleep(popGatePoll)
+							continue
+						}
+						time.Sleep(time.Duration(1 + r.Int64N(int64(time.Second))))
+						for _, result := range []bool{true, false} {
+							g.results.noteStore(int(size), result)
+							grown.Add(size)
+						}
+					}
+				})
+			}
+			if all.Wait(); grown.Load() > headroom {
+				t.Errorf("%d workers have stored %d MiB", workers, grown.Load()>>20)
+			}
+		})
+	}
+}

@@ -15,6 +15,8 @@ const (
 	// The jobs without a result so far are taken to be running, up to mostRunning, and so are unseenJobs that other nodes gave out.
 	mostRunning = 256
 	unseenJobs  = 32
+	// settleTime is how long after one of the first results those jobs are waited for. They may have ended without one.
+	settleTime = 2 * time.Second
 )
 
 // A resultSize estimates how much of a full disk the running jobs will take. Its methods may be called concurrently.
@@ -25,6 +27,7 @@ type resultSize struct {
 	largest int64     // result of late
 	stored  time.Time // when
 	running int64     // jobs since the disk became full, less results
+	results int64     // since then
 
 	// These begin anew when the disk becomes full, and when space is made.
 	base, peak int64 // of fsm.Hold.DiskGrown
@@ -38,6 +41,7 @@ func (r *resultSize) noteStore(bytes int, result bool) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.results++
 	if r.running = max(r.running-1, 0); int64(bytes) >= r.largest/2 || time.Since(r.stored) > resultMemory {
 		r.largest, r.stored = int64(bytes), time.Now()
 	}
@@ -60,11 +64,19 @@ func (r *resultSize) estimate(hold fsm.Hold) (one, all int64) {
 		r.base, r.peak, r.jobs, grown = hold.DiskGrown, hold.DiskGrown, r.running, 0
 	}
 	if !hold.DiskFull {
-		r.running, r.jobs = 0, 0
+		r.running, r.jobs, r.results = 0, 0, 0
 	}
 	if grown == 0 || time.Since(r.stored) > resultMemory {
 		return 0, 0
 	}
 	one = 2 * min(r.largest, grown/max(r.jobs, 1)) // half of the jobs may still be running
 	return one, one * (unseenJobs + r.running)
+}
+
+// unsettled reports whether one more job could overfill the headroom, while too few have ended for the estimate to tell.
+func (r *resultSize) unsettled(hold fsm.Hold) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	first := hold.DiskFull && hold.DiskGrown > r.base && r.results < unseenJobs && time.Since(r.stored) < settleTime
+	return first && 2*r.largest*(r.running+1) > hold.DiskLeft
 }
