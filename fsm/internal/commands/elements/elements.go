@@ -8,7 +8,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/commands/syntax"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
-	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -21,7 +20,7 @@ func ScansWhole(tx *exec.Tx, c value.Container, small bool) bool {
 		return small
 	}
 	tx.Charge(cost.Times(min(c.Size(), MaxFields), cost.Element))
-	encoding := Encoding(keyspace.New(keyspace.String, c))
+	encoding := encodingOf(c)
 	return encoding != "hashtable" && encoding != "skiplist"
 }
 

@@ -20,7 +20,21 @@ func Encoding(o *keyspace.Object) string {
 	if o.Kind == keyspace.String && o.Bytes() > maxEmbedded {
 		return "raw" // without loading it
 	}
-	switch v := o.Value().(type) {
+	if name := encodingOf(o.Value()); name != "" {
+		return name
+	}
+	if _, ok := o.Integer(); ok {
+		return "int"
+	}
+	if o.Bytes() <= maxEmbedded {
+		return "embstr"
+	}
+	return "raw"
+}
+
+// encodingOf returns "" for a short string.
+func encodingOf(held any) string {
+	switch v := held.(type) {
 	case *value.List:
 		if v.FitsListpack(maxListPack) {
 			return "listpack"
@@ -45,13 +59,7 @@ func Encoding(o *keyspace.Object) string {
 	case resp.Value, *value.LongString:
 		return "raw"
 	}
-	if _, ok := o.Integer(); ok {
-		return "int"
-	}
-	if o.Bytes() <= maxEmbedded {
-		return "embstr"
-	}
-	return "raw"
+	return ""
 }
 
 // packed returns "listpack" if the container is small and none of its elements is too
