@@ -63,3 +63,22 @@ func TestAllowanceEndsScript(t *testing.T) {
 	}
 	c.verify()
 }
+
+// A take writes its jobs anew, so it stops at what the disks can take.
+func TestTakesKeepToTheAllowance(t *testing.T) {
+	t.Parallel()
+	c := allowed(t, 1<<30, 10)
+	for range 100 {
+		c.accepts("RPUSH q " + strings.Repeat("j", 20_000))
+	}
+	for left, calls := 104, 0; left > 0; calls++ {
+		spent, _, _ := c.steady.Allowance()
+		c.accepts(fmt.Sprint("SETTINGS|DISK ", spent+1<<20, " 10"))
+		v := c.send("QUEUE|TAKE TAKE 1 q LEASE 100000 COUNT 1000")
+		if len(v.Elems) == 0 || calls > 20 {
+			t.Fatalf("call %d, with %d jobs left: %q", calls, left, v.Str)
+		}
+		left -= len(v.Elems)
+	}
+	c.verify()
+}

@@ -15,18 +15,20 @@ import (
 func TestOversizedBatches(t *testing.T) {
 	const memory = 4 << 20
 	entries := func(v resp.Value) []resp.Value {
-		if len(v.Elems) == 0 {
-			return nil
+		if len(v.Elems) == 0 || len(v.Elems[0].Elems) > 0 { // XCLAIM's are not wrapped
+			return v.Elems
 		}
 		return v.Elems[1].Elems
 	}
 	for _, c := range []struct {
-		take    string // "@" is the ID of the last job
+		take    string // "@" is the ID of the last job, and IDS are all
 		pending bool
 	}{
 		{"XREADGROUP GROUP g c COUNT 100000 STREAMS x >", false},
 		{"XREADGROUP GROUP g c NOACK STREAMS x >", false},
 		{"XREADGROUP GROUP g old COUNT 100000 STREAMS x @", true},
+		{"XREADGROUP GROUP g old STREAMS x @", true},
+		{"XCLAIM x g c 1 IDS", true},
 		{"XREADGROUP GROUP g c CLAIM 1 STREAMS x >", true},
 		{"XAUTOCLAIM x g c 0 (@ COUNT 100000", true},
 		{"QUEUE|TAKE TAKE 1 q LEASE 1000 COUNT 100000", false},
@@ -35,7 +37,7 @@ func TestOversizedBatches(t *testing.T) {
 			t.Parallel()
 			r := random.New(t)
 			s, _ := evicting(fsm.NewestLevel, memory)
-			m, jobs := &fsmtest.Machine{T: t, State: s}, 0
+			m, jobs, ids := &fsmtest.Machine{T: t, State: s}, 0, ""
 			m.Do(0, "SETTINGS|SET", "node-memory", fmt.Sprint(4*memory))
 			m.Do(0, "XGROUP|CREATE", "CREATE", "x", "g", "0", "MKSTREAM")
 			for bytes, largest := 0, 2000<<r.IntN(10); bytes < 3*memory; jobs++ {
@@ -44,6 +46,7 @@ func TestOversizedBatches(t *testing.T) {
 					m.Do(0, "LPUSH", "q", job)
 				} else {
 					m.Do(0, "XADD", "x", fmt.Sprint("1-", jobs), "job", job)
+					ids += fmt.Sprint(" 1-", jobs)
 				}
 				if c.pending {
 					m.Do(0, "XREADGROUP", "GROUP", "g", "old", "STREAMS", "x", ">")
@@ -53,7 +56,7 @@ func TestOversizedBatches(t *testing.T) {
 			finish(s, s.NewPass(true, nil))
 			taken, last := 0, "0-1"
 			for calls := 0; ; calls++ {
-				v := m.Do(10, strings.Fields(strings.Replace(c.take, "@", last, 1))...)
+				v := m.Do(10, strings.Fields(strings.NewReplacer("@", last, "IDS", ids).Replace(c.take))...)
 				if v.IsError() || calls > 20 {
 					t.Fatalf("call %d, after %d of %d jobs: %q", calls, taken, jobs, v.Str)
 				}

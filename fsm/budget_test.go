@@ -202,7 +202,7 @@ func TestWorkMemory(t *testing.T) {
 	}
 }
 
-// Pending entries and leases count while the reply that gives them out is built. Here the reply alone would fit.
+// A take stops before its pending entries or leases exceed the limit. Here the whole reply alone would fit.
 func TestTakesCountWhatTheyPin(t *testing.T) {
 	const limit, jobs = 16 << 20, "50000"
 	m := backlogMachine(t, "16gb")
@@ -210,12 +210,12 @@ func TestTakesCountWhatTheyPin(t *testing.T) {
 	m.Do(1, "EVAL", "for i = 1, ARGV[1] do redis.call('XADD', 's', '*', 'f', 1) redis.call('LPUSH', 'q', 1) end", "0", jobs)
 	m.Set("work-memory", strconv.Itoa(limit))
 	for _, take := range []string{"XREADGROUP GROUP g w STREAMS s >", "QUEUE|TAKE TAKE 1 q LEASE 9999 COUNT " + jobs} {
-		if v := m.Do(1, strings.Fields(take)...); !fsm.AtLimit(v) {
-			t.Errorf("%s: %.200s", take, v.Str)
+		for range 20 {
+			before := m.State.Footprint().Pinned
+			if v := m.Do(1, strings.Fields(take)...); v.IsError() || m.State.Footprint().Pinned-before > limit/2 {
+				t.Fatalf("%s pins %d bytes: %.200s", take, m.State.Footprint().Pinned-before, v.Str)
+			}
 		}
-	}
-	if v := m.Do(1, strings.Fields("XREADGROUP GROUP g w NOACK STREAMS s >")...); len(v.Elems) != 2 {
-		t.Errorf("with NOACK: %.200s", v.Str)
 	}
 }
 

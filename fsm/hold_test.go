@@ -159,15 +159,15 @@ func TestRequestsHoldLittleColdData(t *testing.T) {
 		"list": {
 			"LRANGE q 0 -1": refused, "LPOP q 9999": refused, "LMPOP 1 q RIGHT COUNT 9999": refused, "DUMP q": refused,
 			"SORT q ALPHA LIMIT 0 1": refused, "SORT q BY none STORE to": refused, "SIMPLEDB|GET q": refused,
-			"QUEUE|TAKE TAKE 1 q LEASE 9 COUNT 9999": refused, "MULTI LINDEX q #": refused, "MULTI RPOPLPUSH q to": refused,
+			"QUEUE|TAKE TAKE 1 q LEASE 9 COUNT 9999": streams, "MULTI LINDEX q #": refused, "MULTI RPOPLPUSH q to": refused,
 			each + "t[i] = redis.call('LPOP', 'q') end": refused, "EVAL return #redis.call('LRANGE', 'q', 0, -1)": refused,
 			"LREM q 0 none": streams, "LPOS q none": streams,
 			"LTRIM q 700 700": skips, "DEL q": skips, "RENAME q to": skips, "COPY q to": skips,
 		},
 		"lists": {"EVAL for i = 0, 99 do redis.call('LSET', 'q:' .. i, 0, 'x') end": streams},
 		"stream": {
-			"XRANGE q - +": refused, "XREAD STREAMS q 0": refused, "XREADGROUP GROUP new c STREAMS q >": refused,
-			"XREADGROUP GROUP old c STREAMS q 0": refused, "XAUTOCLAIM q old d 0 0 COUNT 9999": refused,
+			"XRANGE q - +": refused, "XREAD STREAMS q 0": refused, "XREADGROUP GROUP new c STREAMS q >": streams,
+			"XREADGROUP GROUP old c STREAMS q 0": streams, "XAUTOCLAIM q old d 0 0 COUNT 9999": streams,
 			"XINFO|STREAM STREAM q FULL COUNT 0": refused, "DUMP q": refused,
 			"XTRIM q MAXLEN 5": skips, "XTRIM q MINID 1-1400": skips,
 		},
@@ -236,10 +236,10 @@ func TestHugeElementIsCountedBeforeItIsLoaded(t *testing.T) {
 		fields += " " + strconv.Itoa(i)
 	}
 	for add, lines := range map[string][]string{
-		"RPUSH q":    {"LRANGE q 0 -1", "LPOP q 99", "RPOP q 99", "QUEUE|TAKE TAKE 1 q LEASE 9 COUNT 99", "SORT q ALPHA", "SORT q BY nosort"},
+		"RPUSH q":    {"LRANGE q 0 -1", "LPOP q 99", "RPOP q 99", "SORT q ALPHA", "SORT q BY nosort"},
 		"ZADD q #":   {"ZRANGE q 0 -1", "ZREVRANGE q 0 -1 WITHSCORES", "ZPOPMIN q 99", "ZRANGESTORE to q 0 -1", "ZSCAN q 0 COUNT 99", "ZRANDMEMBER q 99", "ZUNION 1 q", "ZINTERSTORE to 1 q", "ZDIFF 1 q", "SORT q ALPHA"},
 		"HSET q #":   {"HVALS q", "HGETALL q", "HSCAN q 0 COUNT 99", "HRANDFIELD q 99 WITHVALUES", "HMGET q" + fields, "HGETDEL q FIELDS 31" + fields},
-		"XADD q * f": {"XRANGE q - +", "XREVRANGE q + -", "XREADGROUP GROUP new c STREAMS q >", "XREADGROUP GROUP old c STREAMS q 0", "XAUTOCLAIM q old d 0 0"},
+		"XADD q * f": {"XRANGE q - +", "XREVRANGE q + -", "XREAD STREAMS q 0"},
 	} {
 		for _, huge := range []int{15, 19} { // in the middle by rank, and by hash
 			m := backlogMachine(t, strconv.Itoa(coldNodeMemory)).Set("work-memory", strconv.Itoa(coldWorkMemory))
@@ -249,11 +249,6 @@ func TestHugeElementIsCountedBeforeItIsLoaded(t *testing.T) {
 					job = strings.Repeat("x", 2*coldWorkMemory+i)
 				}
 				m.Do(1, append(strings.Fields(strings.ReplaceAll(add, "#", strconv.Itoa(i))), job)...)
-			}
-			m.Do(1, "XGROUP|CREATE", "CREATE", "q", "new", "0")
-			m.Do(1, "XGROUP|CREATE", "CREATE", "q", "old", "0")
-			for range 31 {
-				request(m, "XREADGROUP GROUP old c COUNT 1 STREAMS q >")
 			}
 			canonical := string(fsmtest.Encoded(t, m.State))
 			for _, line := range lines {

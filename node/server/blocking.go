@@ -225,7 +225,7 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 	if v.IsError() && v.Str == fsm.ErrReadOnly.Str && s.srv.pause.on.Load() { // a cutover is about to disconnect the client
 		v = resp.Nil
 	}
-	if takesJob(b.row) && lacksRoom(v) && s.sender.canBorrow() { // BLMOVE writes. RQ's workers exit at an error.
+	if full, behind := lackOf(v); (behind || full && takesJob(b.row)) && s.sender.canBorrow() { // BLMOVE and QUEUE TAKE write. RQ's workers exit at an error.
 		v = resp.Nil
 		_ = task.Sleep(s.ctx, reclaimPause) // a closed connection shows when the client waits on
 	}

@@ -1,6 +1,10 @@
 package exec
 
-import "github.com/trivetdb/trivet/fsm/spec"
+import (
+	"math"
+
+	"github.com/trivetdb/trivet/fsm/spec"
+)
 
 // diskWrites are what a limits.Allowance has to know of the running request.
 type diskWrites struct {
@@ -19,6 +23,17 @@ func (tx *Tx) BeginWrite(earlier, replied int) {
 // Written returns how many bytes the request may make a node write to its disk.
 func (tx *Tx) Written() int { return max(tx.st.Keys.Written()-tx.writes.from, 0) }
 
+// Writable returns how many more bytes it may.
+func (tx *Tx) Writable() int {
+	a := &tx.st.Allowance
+	if !a.Holds(tx.Cold) {
+		return math.MaxInt
+	}
+	return int(min(max(a.Most(tx.writes.earlier, tx.mayUseKept())-int64(tx.Written()), 0), math.MaxInt))
+}
+
+func (tx *Tx) mayUseKept() bool { return tx.Worker || tx.Borrows || tx.Starts }
+
 // SpendAllowance deducts what the running entry has written.
 func (s *Store) SpendAllowance(bytes int) { s.Allowance.Spend(bytes, s.Entry.cold) }
 
@@ -26,7 +41,7 @@ func (s *Store) SpendAllowance(bytes int) { s.Allowance.Spend(bytes, s.Entry.col
 // jobs, and a restore checks the disks beforehand.
 func (tx *Tx) checkAllowance(c *Command, args [][]byte) {
 	if written := tx.Written(); written > 0 && (c.Flags&spec.Internal == 0 || Wraps(args[0])) && !tx.cleansUp(written) {
-		tx.st.Allowance.Check(written, tx.writes.earlier, tx.Worker || tx.Borrows || tx.Starts)
+		tx.st.Allowance.Check(written, tx.writes.earlier, tx.mayUseKept())
 	}
 }
 

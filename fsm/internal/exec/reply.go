@@ -48,8 +48,10 @@ func (r *Reply) Take(values, bytes int) {
 	r.Tx.Charge(values * cost.Element)
 }
 
-// Full reports whether a command that hands out up to so many jobs should stop; see limits.Budget.BatchBytes.
-func (r *Reply) Full() bool { return r.Tx.BatchIsFull(r.values*resp.ElemCost + r.Bytes) }
+// Full reports whether a command that hands out jobs should stop.
+func (r *Reply) Full(kind limits.Batch) bool {
+	return r.Tx.BatchIsFull(kind, r.values*resp.ElemCost+r.Bytes)
+}
 
 // Str returns a string whose value is already counted.
 func (r *Reply) Str(s string) resp.Value {

@@ -89,5 +89,5 @@ var (
 	VolatileTTL    = since(5, nodes, "`maxmemory-policy` may be `volatile-ttl`.")
 	QueueLimits    = since(5, nodes, "Queues can have limits.")
 	Archives       = since(5, writes, "The replication stream marks each second, and flushes and purges, for archives.")
-	ShortBatches   = since(5, writes, "XREADGROUP, XAUTOCLAIM and QUEUE TAKE return fewer jobs instead of exceeding the memory of a request.")
+	ShortBatches   = since(5, writes, "XREADGROUP, XCLAIM, XAUTOCLAIM and QUEUE TAKE return fewer jobs instead of exceeding a limit.")
 )

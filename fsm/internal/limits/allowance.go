@@ -49,19 +49,24 @@ func (a *Allowance) Spend(bytes int, cold bool) {
 	}
 }
 
-// Check ends a request that has written too much, after the entry's earlier requests have written so many bytes.
+// Most returns what a request may write, after the entry's earlier requests have written so many bytes.
 // It gets half of what is left: a rollback frees no disk space, and the others have to go on.
-func (a *Allowance) Check(written, earlier int, worker bool) {
+func (a *Allowance) Most(earlier int, worker bool) int64 {
 	left := a.Left() - int64(earlier)
 	if !worker {
 		left -= a.Kept
 	}
-	switch {
-	case written <= 0 || int64(written) <= left/2:
-	case worker || left/2 <= largeWrite || left/2/largeShare <= a.Kept:
+	return left / 2
+}
+
+// Check ends a request that has written more than Most.
+func (a *Allowance) Check(written, earlier int, worker bool) {
+	switch most := a.Most(earlier, worker); {
+	case written <= 0 || int64(written) <= most:
+	case worker || most <= largeWrite || most/largeShare <= a.Kept:
 		panic(Exceeded{ErrDiskBehind})
 	default:
-		panic(Exceeded{spec.ErrorID("disk-limit").Reply(left / 2 >> 20)})
+		panic(Exceeded{spec.ErrorID("disk-limit").Reply(most >> 20)})
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -158,7 +159,9 @@ func xclaim(tx *exec.Tx, args [][]byte) resp.Value {
 		c.g.Last = last
 	}
 	for _, id := range ids {
-		c.claim(id)
+		if c.claim(id); c.reply.Full(limits.Recovery) {
+			break
+		}
 	}
 	if c.at < c.now && len(c.found) > 0 {
 		exec.SignalClaimable(tx, args[1])
@@ -227,7 +230,7 @@ func xautoClaim(tx *exec.Tx, args [][]byte) resp.Value {
 			c.reply.Take(1, idText)
 			deleted = append(deleted, resp.Str(id.String()))
 		}
-		if next, left = id.Next(); !left || c.reply.Full() {
+		if next, left = id.Next(); !left || c.reply.Full(limits.Poll) {
 			break
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/errs"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -263,7 +264,7 @@ func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *e
 		found = giveIdle(s, g, opt, now, r)
 	}
 	from, ok := g.Last.Next()
-	if !ok || found != nil && (int64(len(found)) == opt.count || r.Full()) {
+	if !ok || found != nil && (int64(len(found)) == opt.count || r.Full(limits.Poll)) {
 		return found
 	}
 	s.Walk(from, value.MaxStreamID, false, r.Tx.Loading, func(e *value.StreamEntry) bool {
@@ -281,7 +282,7 @@ func giveNew(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *e
 		} else {
 			found = append(found, entryReply(e, r))
 		}
-		return int64(len(found)) != opt.count && !r.Full()
+		return int64(len(found)) != opt.count && !r.Full(limits.Poll)
 	})
 	if found != nil && !opt.noAck {
 		c, _ := g.EditConsumer(s, opt.consumer, now)
@@ -310,7 +311,7 @@ func giveHistory(s *value.Stream, g *value.Group, opt *xreadOptions, after value
 			r.Take(3, idText)
 			found = append(found, resp.List(resp.Str(id.String()), resp.Value{Kind: resp.NullArray}))
 		}
-		return opt.count < 0 || int64(len(found)) != opt.count && !r.Full() // without COUNT, it may not ask again
+		return int64(len(found)) != opt.count && !r.Full(limits.Recovery)
 	})
 	return found
 }

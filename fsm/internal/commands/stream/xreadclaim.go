@@ -4,6 +4,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/cost"
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/resp"
@@ -74,7 +75,7 @@ func giveIdle(s *value.Stream, g *value.Group, opt *xreadOptions, now int64, r *
 		found = append(found, claimedReply(s.Load(id, r.Tx.Loading), r, now-d.At, d.Count))
 		d.To, d.At = opt.consumer, now
 		d.Again()
-		if assignEntry(r.Tx, s, g, id, d); r.Full() {
+		if assignEntry(r.Tx, s, g, id, d); r.Full(limits.Poll) {
 			break
 		}
 	}
