@@ -23,8 +23,8 @@ func (tx *Tx) BeginWrite(earlier, replied int) {
 // Written returns how many bytes the request may make a node write to its disk.
 func (tx *Tx) Written() int { return max(tx.st.Keys.Written()-tx.writes.from, 0) }
 
-// Writable returns how many more bytes it may.
-func (tx *Tx) Writable() int {
+// writable returns how many more bytes it may.
+func (tx *Tx) writable() int {
 	a := &tx.st.Allowance
 	if !a.Holds(tx.Cold) {
 		return math.MaxInt

@@ -61,6 +61,9 @@ func (tx *Tx) callRewritten(c *Command, args [][]byte) resp.Value {
 	r.Use(tx.DB)
 	start := r.Mark()
 	r.Lossy, r.Collects, r.Changed = false, true, r.Changed[:0]
+	if !tx.FromPrimary {
+		tx.Cut = 0
+	}
 	v := c.Run(tx, args)
 	r.Collects = false
 	if !v.IsError() && (s.Wrote(before) || c.Group == spec.Server || c.Group == spec.Scripting) {
@@ -70,7 +73,11 @@ func (tx *Tx) callRewritten(c *Command, args [][]byte) resp.Value {
 		tx.Meter = meter
 	}
 	if r.Lossy && !v.IsError() {
-		r.Insert(start, replication.NoteWords, replication.NoteRun, r.Since(start), tx.Now, Bool(tx.NoExpiry).Int,
+		note, cut := replication.NoteRun, []string(nil)
+		if tx.Cut > 0 {
+			note, cut = replication.NoteCut, []string{strconv.Itoa(tx.Cut)}
+		}
+		r.Insert(start, replication.NoteWords, note, r.Since(start), tx.Now, cut, Bool(tx.NoExpiry).Int,
 			strconv.FormatUint(random, 10), tx.typedMask(c, args), c.Name, args[1:])
 	}
 	if r.Unchanged(start) {

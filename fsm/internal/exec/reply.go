@@ -14,6 +14,8 @@ type Reply struct {
 	Tx            *Tx
 	Left          int
 	values, Bytes int // counted so far
+	checks        int // calls of Full
+	full          bool
 }
 
 // replyStep is how many bytes a reply beyond MaxReply may grow between two checks.
@@ -46,11 +48,6 @@ func (r *Reply) Take(values, bytes int) {
 	r.Tx.Building(r.values)
 	r.Tx.Hold(bytes)
 	r.Tx.Charge(values * cost.Element)
-}
-
-// Full reports whether a command that hands out jobs should stop.
-func (r *Reply) Full(kind limits.Batch) bool {
-	return r.Tx.BatchIsFull(kind, r.values*resp.ElemCost+r.Bytes)
 }
 
 // Str returns a string whose value is already counted.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -382,5 +383,49 @@ func TestSecondIsMarkedDespiteRollback(t *testing.T) {
 	v := m.Do(5000, "EVAL", "redis.call('SET', 'k', 1) while true do end", "0")
 	if got := effectsOf(m); !v.IsError() || got != "SELECT 0; note TIME 5000" {
 		t.Errorf("%v has the effects %q", v, got)
+	}
+}
+
+// A standby hands out the same jobs as its primary, whichever of them has less memory for a batch.
+func TestStandbyCutsBatchesAlike(t *testing.T) {
+	t.Parallel()
+	r := random.New(t)
+	takes := []string{
+		"XREADGROUP GROUP g a STREAMS x y > >", "XREADGROUP GROUP g b COUNT 30 CLAIM 1 STREAMS y x > >", "XREADGROUP GROUP g a STREAMS x y 0 0",
+		"XAUTOCLAIM x g c 0 0", "XCLAIM y g d 0 1 2 3 4 5 6 7 8 9 10 11 12", "QUEUE|TAKE TAKE 1 q LEASE 100000 COUNT 30", "QUEUE|TAKE TAKE 1 tiny LEASE 100000 COUNT 999",
+	}
+	for small := range 3 {
+		primary, standbys := feeding(t), []*follower{following(t, true), following(t, true)}
+		standbys[0].Do(1000, "FEED|KEEP", "")
+		do := func(words ...string) {
+			if v := primary.Do(primary.State.Now()+2, words...); v.IsError() {
+				t.Fatalf("%.80q: %s", words, v.Str)
+			}
+			from := primary
+			for _, standby := range standbys {
+				if v := standby.send(1000, append(wire("PING"), from.State.Effects().Bytes...)); v.IsError() {
+					t.Fatalf("%.80q: %s", words, v.Str)
+				}
+				from = standby.Machine
+			}
+		}
+		do("XGROUP|CREATE", "CREATE", "x", "g", "0", "MKSTREAM")
+		do("XGROUP|CREATE", "CREATE", "y", "g", "0", "MKSTREAM")
+		do(append([]string{"LPUSH", "tiny"}, slices.Repeat([]string{"j"}, 999)...)...)
+		for i := range 12 {
+			job := strings.Repeat("j", r.IntN(60_000))
+			do("XADD", "x", fmt.Sprint(i+1), "job", job)
+			do("XADD", "y", fmt.Sprint(i+1), "job", job)
+			do("LPUSH", "q", job)
+		}
+		[]*fsmtest.Machine{primary, standbys[0].Machine, standbys[1].Machine}[small].Set("work-memory", []string{"600000", "1500000", "1500000"}[small])
+		for _, take := range slices.Concat(takes, takes) {
+			do(strings.Fields(take)...)
+			for n, standby := range standbys {
+				if !slices.Equal(holdingsOf(t, primary.State), holdingsOf(t, standby.State)) {
+					t.Fatalf("standby %d differs after %s, if machine %d has less memory", n, take, small)
+				}
+			}
+		}
 	}
 }

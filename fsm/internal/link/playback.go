@@ -95,7 +95,7 @@ func (p *playback) play(b []byte) resp.Value {
 		return errs.OOM
 	}
 	db, typed, admitted := tx.DB, tx.Typed, tx.Admitted
-	tx.FromPrimary, tx.NoExpiry, tx.Admitted, tx.Typed = true, true, true, nil
+	tx.FromPrimary, tx.NoExpiry, tx.Admitted, tx.Typed, tx.Cut = true, true, true, nil, 0
 	defer func() {
 		tx.FromPrimary, tx.NoExpiry, tx.DB, tx.Typed, tx.Admitted = false, false, db, typed, admitted
 		why := recover()
@@ -244,11 +244,16 @@ func (p *playback) note(args [][]byte) resp.Value {
 		return errBadNote
 	}
 	now, random := tx.Now, tx.Rand
-	defer func() { tx.Now, tx.Rand, tx.NoExpiry, tx.Typed, tx.Woken = now, random, true, nil, false }()
+	defer func() { tx.Now, tx.Rand, tx.NoExpiry, tx.Typed, tx.Woken, tx.Cut = now, random, true, nil, false, 0 }()
 	tx.Now, tx.NoExpiry, p.skipped = at, false, skipped
 	switch string(args[0]) {
 	case replication.NoteRun:
 		return p.repeat(args[3:])
+	case replication.NoteCut:
+		if cut, err := strconv.ParseUint(string(args[3]), 10, 31); err == nil && tx.Has(level.ShortBatches) {
+			tx.Cut = int(cut)
+			return p.repeat(args[4:])
+		}
 	case replication.NoteDue:
 		return p.returnJob(args[3], string(args[4]))
 	}

@@ -222,6 +222,7 @@ var (
 const (
 	NoteTime = "TIME" // time
 	NoteRun  = "RUN"  // skipped, time, Tx.NoExpiry, random state, typed arguments, command...
+	NoteCut  = "CUT"  // the same with Tx.Cut after the time; from level 5
 	NoteDue  = "DUE"  // skipped, time, table, job
 )
 

@@ -11,7 +11,6 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/jobs"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
-	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -131,11 +130,7 @@ const leaseBytes = 400 + 2*keyspace.PutBytes
 func takeJobs(tx *exec.Tx, args [][]byte, key []byte) resp.Value {
 	t, _ := parseTaking(args)
 	d, _, _ := list.At(tx, key)
-	writable := tx.Writable() / 2 // each job is written anew, and so is a part of the list
-	n := int(min(t.count, int64(d.Size()), int64(writable/leaseBytes+1)))
-	if tx.BatchIsFull(limits.Poll, n*leaseBytes) {
-		n = min(n, tx.BatchBytes(limits.Poll)/leaseBytes+1)
-	}
+	n := tx.BatchOf(int(min(t.count, int64(d.Size()))), leaseBytes)
 	tx.Pinning(n * leaseBytes)
 	reply := tx.NewReply(2 + 4*n)
 	reply.Take(0, len(key))
@@ -145,7 +140,7 @@ func takeJobs(tx *exec.Tx, args [][]byte, key []byte) resp.Value {
 		reply.Take(0, len(s))
 		tx.Charge(cost.Read(len(s)))
 		elements = append(elements, s)
-		return len(elements) < n && !reply.Full(limits.Poll) && reply.Bytes < writable
+		return len(elements) < n && !reply.FullOnceWritten()
 	})
 	n = len(elements)
 	jobs.MarkUsed(tx, key)
