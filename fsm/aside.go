@@ -36,6 +36,9 @@ func (a *aside) put() {
 	if s.Keys.Eviction.Store == nil || !s.Entry.Isolated || s.Keys.Count() == 0 {
 		return
 	}
+	if s.Displaced != nil {
+		defer s.Displaced()
+	}
 	view, used := s.Keys.Freeze(), map[*value.Segment]bool{}
 	defer view.Release()
 	view.SumStubs(func(segment *value.Segment, _, _ int) { used[segment] = true })

@@ -153,3 +153,7 @@ func (s *State) OnProgress(f func(steps int)) {
 // OnAllocation has f called before a request allocates more than a megabyte at once, so that garbage can be collected
 // first. A decoded state has no f.
 func (s *State) OnAllocation(f func(bytes int)) { s.allocating = f }
+
+// OnDisplacement has f called once a restore has dropped the keys from memory to make room for its own. Frozen views
+// still hold them. A decoded state has no f.
+func (s *State) OnDisplacement(f func()) { s.store.Displaced = f }

@@ -1,14 +1,17 @@
 package node
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/host"
 	"github.com/trivetdb/trivet/node/internal/pressure"
 	"github.com/trivetdb/trivet/node/internal/sim/memfs"
@@ -137,6 +140,30 @@ func TestBackupIsCancelled(t *testing.T) {
 			t.Errorf("%s cancellations, and the backup ends with %v", n, v)
 		}
 	})
+}
+
+// A restore drops large data to make room for its own, which frees nothing while a view holds them.
+func TestLargeRestoreEndsViews(t *testing.T) {
+	t.Parallel()
+	for members, cancelled := range map[int]string{100: "0", 25_000: "1"} {
+		simulate(t, func(t *testing.T) {
+			m := startCluster(t, 1, new(testHeap).measure).members[0]
+			m.must("EVAL", "for i = 1, ARGV[1] do redis.call('ZADD', 'z', i, i) end", 0, members)
+			stalled, w := io.Pipe()
+			defer stalled.Close()
+			view, _ := m.replica.Freeze()
+			go m.views.Stream(pressure.Digest, w, view.Encode, view.Release)
+			if _, err := m.replica.Do(t.Context(), "SETTINGS|SET", fsm.NodeMemory, "16777216"); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := m.Restore(t.Context(), bytes.NewReader(m.backupBytes()), true); err != nil {
+				t.Fatal(err)
+			}
+			if n := m.metric(`trivet_cancelled_views_total{kind="digest",short_of="memory"}`); n != cancelled {
+				t.Errorf("%s digests were cancelled with %+v", n, m.replica.Summary().Footprint)
+			}
+		})
+	}
 }
 
 // An entry and a snapshot that need too much stop the node, which goes on once it has the memory.

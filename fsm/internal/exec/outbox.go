@@ -28,6 +28,7 @@ type observers struct {
 	Tracks      bool                          // collect changed keys
 	Flowing     bool                          // collect flows
 	Watcher     Watcher                       // may be nil
+	Displaced   func()                        // see fsm.State.OnDisplacement; may be nil
 	ReadsWanted func(fingerprint uint64) bool // which reads to list among the changed keys; may be nil
 }
 

@@ -41,6 +41,15 @@ func (r Relief) Shed() {
 	}
 }
 
+// Vacate ends all views, and collects what they kept. It is for a caller that has dropped the data in order to load
+// others. Shed would be too late: loading can fill the memory before a collection has shown that.
+func (r Relief) Vacate() {
+	r.end(r.find(func(*view) bool { return true }))
+	if r.Gauge.Heap != nil {
+		r.collect()
+	}
+}
+
 // burdens returns the views of a kind that have to end.
 func (r Relief) burdens(kind Kind) []*view {
 	now, from := r.Gauge.Read(), Critical

@@ -75,6 +75,9 @@ func (g *governor) free(patience time.Duration) error {
 	return g.relief.MakeRoom(patience)
 }
 
+// vacate frees data that the state has dropped to make room for a restore or a snapshot.
+func (g *governor) vacate() { g.relief.Vacate() }
+
 // hasRoom reports whether an entry may keep so many more bytes for external replicas.
 func (g *governor) hasRoom(bytes int) bool {
 	fits := g.relief.Fits(int64(bytes))

@@ -106,9 +106,7 @@ func newMachine(cfg machineConfig) *machine {
 	m := &machine{machineConfig: cfg, mu: newStateLock(), state: fsm.NewState(), panicked: cfg.events.Panicked}
 	m.activity.base, m.reported = time.Now(), m.readProgress
 	m.allocating = func(bytes int) { m.governor.relief.Prepare(int64(bytes)) }
-	m.state.OnProgress(m.progress)
-	m.state.OnAllocation(m.allocating)
-	m.state.LimitEffects(m.governor.hasRoom)
+	m.observe(m.state)
 	m.state.SetEviction(m.eviction())
 	m.evictor = evictor{m: m, due: make(chan struct{}, 1)}
 	m.views = cmp.Or(m.views, new(pressure.Views))
@@ -127,6 +125,14 @@ func newMachine(cfg machineConfig) *machine {
 	m.claimers = waiting.NewClaimers(m.view, func() int64 { return m.clock.Local() })
 	m.streams = waiting.NewStreamWaiters(m.view, func() int64 { return m.clock.Local() })
 	return m
+}
+
+// observe has a state tell the governor what it is doing.
+func (m *machine) observe(s *fsm.State) {
+	s.OnProgress(m.progress)
+	s.OnAllocation(m.allocating)
+	s.OnDisplacement(m.governor.vacate)
+	s.LimitEffects(m.governor.hasRoom)
 }
 
 // clusterTime returns the cluster's time, as this node would stamp it.

@@ -40,6 +40,7 @@ func (m *machine) restore(r io.Reader) error {
 	if drop {
 		m.state = fsm.NewState()
 		m.observer.Restored(m.state) // it may have a view of the old one
+		m.governor.vacate()
 	} else {
 		m.mu.Unlock()
 	}
@@ -54,9 +55,7 @@ func (m *machine) restore(r io.Reader) error {
 		m.broken = m.broken || drop // the process ends with this error
 		return err
 	}
-	state.OnProgress(m.progress)
-	state.OnAllocation(m.allocating)
-	state.LimitEffects(m.governor.hasRoom)
+	m.observe(state)
 	m.state = state
 	m.observer.Restored(state)
 	m.saved.Store(0) // a restored state counts its changes from zero
