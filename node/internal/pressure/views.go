@@ -41,7 +41,7 @@ type Cancelled struct {
 }
 
 func (c Cancelled) Error() string {
-	return fmt.Sprintf("the %v was cancelled because the node is short of %s: until it ends, a %[1]v keeps all data that change meanwhile; "+
+	return fmt.Sprintf("the %v was cancelled because the node is short of %s: until it ends, a %[1]v keeps all data that writes or a restore replace meanwhile; "+
 		"try again when there are fewer writes, or give the node more %[2]s", c.Kind, c.Short)
 }
 
