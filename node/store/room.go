@@ -62,7 +62,11 @@ func (l *walLog) room(entries, bytes int) error {
 	if l.unreserved() && !l.free(int64(bytes)+l.overhang()) {
 		return errRoom
 	}
-	end := l.files.end.Load() + int64(bytes+entries*entryOverhead) + 4*(l.files.entries.Load()+int64(entries)) + margin
+	start, before := l.files.end.Load(), l.files.entries.Load()
+	if start > l.segmentSize { // raft-wal is turning the spare into the next segment, in the background
+		start, before = 0, 0
+	}
+	end := start + int64(bytes+entries*entryOverhead) + 4*(before+int64(entries)) + margin
 	if end <= l.segmentSize {
 		return nil
 	}

@@ -145,6 +145,41 @@ func TestRoomLooksAgain(t *testing.T) {
 	}
 }
 
+// pausedSegments stop raft-wal's rotation, which runs in the background, once it has used up the spare.
+type pausedSegments struct {
+	*portable.Segments
+	pause func()
+}
+
+func (p *pausedSegments) Create(dir, name string, size uint64) (types.WritableFile, error) {
+	f, err := p.Segments.Create(dir, name, size)
+	p.pause()
+	return f, err
+}
+
+func TestRoomDuringRotation(t *testing.T) {
+	const segment = 1 << 20
+	disk := memfs.New()
+	files := portable.FS{FS: disk}
+	segments := &pausedSegments{&portable.Segments{FS: disk}, func() {}}
+	d, err := Open(Options{Path: "/data", Name: "a", Files: segments, Host: &host.Host{FS: files, SegmentSize: segment}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer mustClose(t, d)
+	setTerm(t, d, 1)
+	storeEntries(t, d, 1, 1, 1, segment/2)
+	rotating := make(chan struct{})
+	segments.pause = func() { rotating <- struct{}{}; <-rotating }
+	disk.Fill(0)
+	storeEntries(t, d, 2, 2, 1, segment/2)
+	<-rotating
+	defer close(rotating)
+	if err := d.Room(10); err != nil {
+		t.Errorf("the new segment is empty: %v", err)
+	}
+}
+
 // While the ballast is lent to a snapshot, the log does not take its space.
 func TestLogLeavesTheSnapshotsSpace(t *testing.T) {
 	d, files, _ := openCopyOnWrite(t)

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -364,5 +365,25 @@ func TestFree(t *testing.T) {
 	}
 	if _, err := kept.Stat(); !errors.Is(err, os.ErrClosed) {
 		t.Errorf("the file that has a name is not closed: %v", err)
+	}
+}
+
+// The log and the disk watcher ask for a spare at the same time, and on a full disk every try fails.
+func TestSpareWithManyWaiters(t *testing.T) {
+	var files Files
+	files.Expect(t.TempDir(), 1<<20)
+	files.Ask(func(int64) bool { return false })
+	var callers sync.WaitGroup
+	for range 8 {
+		callers.Go(func() {
+			for range 2000 {
+				files.Replenish()
+				files.Wait()
+			}
+		})
+	}
+	callers.Wait()
+	if ready, err := files.Spare(); ready || !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("ready: %t, error: %v", ready, err)
 	}
 }

@@ -19,9 +19,8 @@ const spareName = "spare"
 type spares struct {
 	mu     sync.Mutex
 	dir    string
-	size   uint64 // of the files that are asked for
-	making bool
-	made   sync.WaitGroup
+	size   uint64        // of the files that are asked for
+	making chan struct{} // closed when the try in progress ends; nil if there is none
 	ready  bool
 	err    error                   // of the last try
 	may    *func(bytes int64) bool // may be nil; a pointer keeps Files comparable
@@ -36,7 +35,7 @@ func (s *spares) take(dir, path string, size uint64) bool {
 	s.dir, s.size = dir, size
 	spare := filepath.Join(dir, spareName)
 	if !fits {
-		if !s.making {
+		if s.making == nil {
 			s.ready = false
 			_ = os.Remove(spare) // one of another process or size would keep the room from the file
 		}
@@ -65,12 +64,11 @@ func (s *spares) Ask(may func(bytes int64) bool) {
 func (s *spares) Replenish() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.making || s.ready || s.size == 0 {
+	if s.making != nil || s.ready || s.size == 0 {
 		return
 	}
-	s.making = true
-	dir, size, may := s.dir, s.size, s.may
-	s.made.Go(func() { s.make(dir, size, may) })
+	s.making = make(chan struct{})
+	go s.make(s.dir, s.size, s.may)
 }
 
 // make makes the spare. It holds the lock only to say how that ended, since a disk may take
@@ -85,12 +83,20 @@ func (s *spares) make(dir string, size uint64, may *func(int64) bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.making, s.err = false, err
+	close(s.making)
+	s.making, s.err = nil, err
 	s.ready = err == nil
 }
 
-// Wait waits until no spare is being made.
-func (s *spares) Wait() { s.made.Wait() }
+// Wait waits for the try in progress, if there is one.
+func (s *spares) Wait() {
+	s.mu.Lock()
+	making := s.making
+	s.mu.Unlock()
+	if making != nil {
+		<-making
+	}
+}
 
 // Spare reports whether the spare is there, and why the last try to make one failed.
 func (s *spares) Spare() (ready bool, err error) {
