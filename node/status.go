@@ -58,13 +58,14 @@ func (r *reporter) self() peer.Status {
 	p := r.group.Progress()
 	listed, _ := r.group.Self()
 	found := r.auditor.Status()
+	lag, _ := r.health.Lag()
 	return peer.Status{
 		Member: server.Member{
 			Name: r.cfg.Name, ID: r.group.ID(), Role: p.Role, Voter: listed.Voter, Alive: true, Term: p.Term, Applied: r.replica.Applied(),
 			Peer: r.addresses.peer, Redis: r.addresses.redis, Classic: r.addresses.classic, HTTP: r.addresses.http,
 			Version: r.cfg.Version, Level: r.replica.Level(), NewestLevel: r.membership.ClaimedLevel(),
 			DiskFull: r.disk.Full(), JobsHeld: r.holdsJobs(), BusyMillis: r.replica.Busy().Milliseconds(), Usage: r.usage(),
-			Stranded:     r.group.Stranded(r.replica.Applied()),
+			Stranded: r.group.Stranded(r.replica.Applied()), Behind: !r.replica.Current() || lag > health.MaxLag && !r.health.CaughtUp(),
 			SnapshotTime: snapshotTime(r.dir.NewestSnapshot().ID), BackupTime: r.backups.last.Load(),
 			Diverged: found.Diverged, Disputed: found.Disputed, AuditTime: found.Agreed, EvidenceTime: found.Evidence,
 		},

@@ -53,7 +53,7 @@ type ProofError struct{ Reason string }
 func (e *ProofError) Error() string { return e.Reason }
 
 var (
-	errHungUp      = &ProofError{"the peer hung up on our proof; its version may predate peer secrets: see --peer-auth for an upgrade"}
+	errHungUp      = &ProofError{"the peer hung up on our proof; it may have stopped, or its version may predate peer secrets: see --peer-auth for an upgrade"}
 	errNoSecret    = &ProofError{"the peer has no secret to prove itself with: give all nodes the same --peer-secret-file or, without one, the same password"}
 	errNoProof     = &ProofError{"the peer proves no secret; it may have none, or its version may predate peer secrets: see --peer-secret-file, and --peer-auth for an upgrade"}
 	errWrongProof  = &ProofError{"the peer's proof is wrong: it knows none of this node's peer secrets"}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -60,8 +61,11 @@ will be full, if it is filling.`,
 	return cmd
 }
 
-// noteBusy names the members that are in a long entry. That passes by itself, so it is not a problem.
+// noteBusy names the members that are in a long entry or catching up. That passes by itself, so it is not a problem.
 func noteBusy(out io.Writer, members []server.Member) {
+	if names := admin.CatchingUp(members); len(names) > 0 {
+		fmt.Fprintf(out, "catching up with the leader: %s; do not stop another node until then\n", strings.Join(names, ", "))
+	}
 	for _, m := range members {
 		if m.BusyMillis > 0 {
 			fmt.Fprintf(out, "%s has been busy with one command for %d s; clients wait until it ends\n", m.Name, m.BusyMillis/1000)

@@ -396,3 +396,35 @@ func TestNewerEntry(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// A leader may still be sending a snapshot when newer ones replace it.
+func TestReplacedSnapshotStaysReadable(t *testing.T) {
+	d := mustOpen(t, t.TempDir(), "a")
+	defer mustClose(t, d)
+	setTerm(t, d, 1)
+	storeEntries(t, d, 1, 5, 1, 10)
+	state := strings.Repeat("s", 9<<20)
+	_, sending, err := d.Snapshots().Open(storeSnapshot(t, d, 1, 1, state))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sending.Close()
+	// Files are freed in turn, so once this one has shrunk, the other one has had its turn.
+	unread, err := os.Open(filepath.Join(string(d.at), snapshotsName, storeSnapshot(t, d, 2, 1, state), "state.bin"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unread.Close()
+	storeSnapshot(t, d, 3, 1, "")
+	storeSnapshot(t, d, 4, 1, "")
+	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
+		if info, err := unread.Stat(); err != nil || time.Now().After(end) {
+			t.Fatalf("a replaced snapshot is not freed: %v", err)
+		} else if info.Size() < 4<<20 {
+			break
+		}
+	}
+	if got, err := io.ReadAll(sending); string(got) != state {
+		t.Errorf("read %d of %d bytes: %v", len(got), len(state), err)
+	}
+}

@@ -27,6 +27,7 @@ type checkedSnapshots struct {
 	list     task.Mutex                        // held by List
 	newest   atomic.Pointer[raft.SnapshotMeta] // as of the last List
 	verified atomic.Pointer[raft.SnapshotMeta] // by Dir.verifySnapshot, until it is read
+	readers  snapshotReaders
 
 	observer host.Observer // may be nil
 }
@@ -86,20 +87,25 @@ func (s *syncedSink) Write(b []byte) (int, error) {
 
 // Close implements io.Closer. Raft may call it more than once. It opens all snapshots before
 // raft removes an old one, since only an open file can be freed little by little; see
-// disk.Free.
+// disk.Free. That truncates the file, so it must not be one that is still being read.
 func (s *syncedSink) Close() error {
 	defer s.end()
 	_ = s.state.Close()
 	paths, _ := vfs.Match(s.of.fs, s.of.at.join(snapshotsName), "*")
 	var states []vfs.File
+	var ids []string
 	for _, path := range paths {
 		if f, err := s.of.fs.OpenFile(filepath.Join(path, "state.bin"), os.O_WRONLY, 0); err == nil {
-			states = append(states, f)
+			states, ids = append(states, f), append(ids, filepath.Base(path))
 		}
 	}
 	err := s.SnapshotSink.Close() // removes an old one
-	for _, f := range states {
-		vfs.Free(f)
+	for i, f := range states {
+		if s.of.readers.has(ids[i]) {
+			_ = f.Close()
+		} else {
+			vfs.Free(f)
+		}
 	}
 	if err == nil {
 		_, err = s.of.List()
@@ -146,10 +152,13 @@ func (s *checkedSnapshots) List() ([]*raft.SnapshotMeta, error) {
 // Open implements raft.SnapshotStore. Raft's file store reads the whole state here to check
 // its checksum.
 func (s *checkedSnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	meta, state, err := s.read(id)
+	done := s.readers.add(id)
+	meta, file, err := s.read(id)
 	if err != nil {
+		done()
 		return nil, nil, s.at.damagedf("snapshot %s: %w", id, err)
 	}
+	state := countedReader{file, done}
 	sum := make([]byte, sumSize)
 	_, err = io.ReadFull(state, sum)
 	if err == nil && string(sum) != string(metaSum(meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex)) {

@@ -31,6 +31,8 @@ type Member struct {
 	JobsHeld bool `json:"jobs_held,omitempty"`
 	// Stranded means that it has fallen behind, and has no disk space for the leader's snapshot. It does not help to commit.
 	Stranded bool `json:"stranded,omitempty"`
+	// Behind means that it is still catching up with the leader, so that it cannot stand in for another voter yet.
+	Behind bool `json:"behind,omitempty"`
 	// Displaced means that another node answers at its address, as after a start with an empty data directory.
 	Displaced bool `json:"displaced,omitempty"`
 	// BusyMillis is how long it has been applying its current log entry; 0 for less than a second.

@@ -114,11 +114,13 @@ func (f *inbound) receive(rpc raft.RPC) {
 		f.addCommit(q)
 		f.align(q)
 	case *raft.InstallSnapshotRequest:
-		if skip, refusal := f.checkSnapshot(q); skip {
-			f.skipSnapshot(rpc, q, refusal)
-		} else {
-			f.installSnapshot(rpc, q)
-		}
+		receiveSnapshot(rpc, func(rpc raft.RPC) {
+			if skip, refusal := f.checkSnapshot(q); skip {
+				f.skipSnapshot(rpc, q, refusal)
+			} else {
+				f.installSnapshot(rpc, q)
+			}
+		})
 		return
 	}
 	f.pass(rpc)

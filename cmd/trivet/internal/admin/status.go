@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/trivetdb/trivet/node/server"
@@ -67,6 +68,19 @@ func Problems(s server.ClusterStatus) error {
 		errs = append(errs, fmt.Errorf("the data on %s differs, and no copy has a majority: start any voter that is down, or choose a copy: trivet members keep NAME", strings.Join(disputed, ", ")))
 	}
 	return errors.Join(errs...)
+}
+
+// CatchingUp returns the names of the voters that answer, but cannot help the leader to commit yet.
+func CatchingUp(members []server.Member) (names []string) {
+	if !slices.ContainsFunc(members, func(m server.Member) bool { return m.Role == "leader" }) {
+		return nil
+	}
+	for _, m := range members {
+		if m.Voter && m.Alive && m.Behind && !m.Stranded && m.Role != "leader" {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // stalled reports whether a majority that answers needs a member that is stranded.

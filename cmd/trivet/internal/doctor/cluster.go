@@ -76,7 +76,11 @@ func checkVoters(members []server.Member) Finding {
 	spare := (voters-1)/2 - len(down)
 	f := Finding{"cluster", "voters", Warning, fmt.Sprintf("%d, %d down, ", voters, len(down)), ""}
 	bringBack := "bring back " + strings.Join(down, ", ")
+	behind := admin.CatchingUp(members)
 	switch {
+	case len(behind) > 0 && spare >= 0:
+		f.Detail += fmt.Sprintf("%d catching up, %d more may fail", len(behind), max(0, spare-len(behind)))
+		f.Advice = "wait for " + strings.Join(slices.Concat(behind, down), ", ") + " before you stop or restart another node; if the lag in \"trivet status\" does not fall, read the logs"
 	case len(down) == 0 && voters < 3:
 		f.Detail, f.Advice = fmt.Sprintf("%d, 0 may fail", voters), "the cluster cannot survive a failure; run three or more nodes"
 	case len(down) == 0:

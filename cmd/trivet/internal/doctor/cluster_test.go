@@ -50,6 +50,15 @@ func TestCheckVoters(t *testing.T) {
 	}
 }
 
+func TestVoterCatchingUp(t *testing.T) {
+	members := []server.Member{
+		{Name: "a", Voter: true, Alive: true, Role: "leader"}, {Name: "b", Voter: true, Alive: true}, {Name: "c", Voter: true, Alive: true, Behind: true},
+	}
+	if f := checkVoters(members); f.State != Warning || f.Detail != "3, 0 down, 1 catching up, 0 more may fail" || !strings.Contains(f.Advice, "wait for c ") {
+		t.Errorf("got %+v", f)
+	}
+}
+
 func TestCheckReplicas(t *testing.T) {
 	for _, c := range []struct {
 		b             server.Member
