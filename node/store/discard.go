@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
 
@@ -44,12 +45,13 @@ func (d *Dir) mark(name func(Identity) string) error {
 // eraseName is discardName for Erase.
 func eraseName(id Identity) string { return fmt.Sprintf("erase-%016x", id.ID) }
 
-// Erase is Discard for data that are merely outdated, and whose space is needed. They are deleted.
+// Erase is Discard for data that are merely outdated, and whose space is needed. They are deleted, except for
+// the segments that the leader has offered: on a full cluster, a node that had to copy them all again might never catch up.
 func (d *Dir) Erase() error { return d.mark(eraseName) }
 
 // openErased carries out Erase.
 func openErased(opts Options, old *Identity) (*Dir, error) {
-	d, err := replaceData(opts, old, false)
+	d, err := replaceData(opts, old, keepOffered)
 	if err != nil {
 		return nil, fmt.Errorf("delete outdated data: %w", err)
 	}
@@ -75,10 +77,10 @@ func marked(opts Options, name func(Identity) string) *Identity {
 // replaced last. If the disk is full, the fresh copy matters more than the evidence.
 func openDiscarded(opts Options, old *Identity) (*Dir, error) {
 	files := opts.Host.FS
-	d, err := replaceData(opts, old, true)
+	d, err := replaceData(opts, old, keepEvidence)
 	if noRoom(err) {
 		opts.Log.Warn("the disk is full; deleting the evidence of a divergence", "err", err)
-		d, err = replaceData(opts, old, false)
+		d, err = replaceData(opts, old, keepNothing)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("discard the data of a replica that has diverged: %w", err)
@@ -88,19 +90,29 @@ func openDiscarded(opts Options, old *Identity) (*Dir, error) {
 	return d, nil
 }
 
+// A remainder says what is kept of the data that a new directory replaces.
+type remainder int
+
+const (
+	keepNothing  remainder = iota
+	keepOffered            // the segments of the snapshot that is being received
+	keepEvidence           // everything, in the evidence
+)
+
 // replaceData moves the data to the evidence, or deletes both, and opens a new directory.
-func replaceData(opts Options, old *Identity, keep bool) (*Dir, error) {
+func replaceData(opts Options, old *Identity, rest remainder) (*Dir, error) {
 	held, err := opts.Host.FS.Lock(filepath.Join(opts.Path, lockName))
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(clearData(opts.Host.FS, opts.Path, *old, keep), held.Close()); err != nil {
+	if err := errors.Join(clearData(opts.Host.FS, opts.Path, *old, rest), held.Close()); err != nil {
 		return nil, err
 	}
 	return open(opts, old)
 }
 
-func clearData(files vfs.FS, path string, old Identity, keep bool) error {
+func clearData(files vfs.FS, path string, old Identity, rest remainder) error {
+	keep := rest == keepEvidence
 	if err := files.RemoveAll(filepath.Join(path, ballastName)); err != nil {
 		return err
 	}
@@ -124,9 +136,12 @@ func clearData(files vfs.FS, path string, old Identity, keep bool) error {
 		}
 		from, target := filepath.Join(path, e.Name()), filepath.Join(to, e.Name())
 		// If the target exists, this file is from an Open that crashed after the move.
-		if _, err = files.Stat(target); keep && errors.Is(err, fs.ErrNotExist) {
+		switch _, err = files.Stat(target); {
+		case keep && errors.Is(err, fs.ErrNotExist):
 			err = files.Rename(from, target)
-		} else {
+		case rest == keepOffered && e.Name() == coldName:
+			err = cold.Prune(files, from)
+		default:
 			err = files.RemoveAll(from)
 		}
 		if err != nil {

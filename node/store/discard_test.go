@@ -4,9 +4,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 
+	"github.com/trivetdb/trivet/fsm/value"
+	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/host"
 	"github.com/trivetdb/trivet/node/internal/vfs"
 )
@@ -124,5 +127,38 @@ func TestEvidenceSurvivesDamage(t *testing.T) {
 	defer mustClose(t, d)
 	if _, err := os.Stat(d.EvidencePath()); err != nil || len(d.Aside()) != 1 {
 		t.Errorf("%v; set aside: %v", err, d.Aside())
+	}
+}
+
+// A node that has just copied the leader's data must not copy all of them again because the next snapshot does not fit.
+func TestEraseKeepsTheLeadersSegments(t *testing.T) {
+	path := t.TempDir()
+	d := mustOpen(t, path, "a")
+	var segments []*value.Segment
+	for range 2 {
+		segments = append(segments, d.Cold().Put([]byte("a job")).Segment)
+		d.Cold().Seal()
+	}
+	if err := d.Cold().Sync(); err != nil {
+		t.Fatal(err)
+	}
+	shared, newer := d.Cold().Manifest(segments[:1]), cold.Entry{ID: 7, Size: 100}
+	offered := append(slices.Clone(shared), newer)
+	if _, _, err := d.ExpectSnapshot(10, offered, 1); err != nil {
+		t.Fatal(err)
+	}
+	if err := d.Erase(); err != nil {
+		t.Fatal(err)
+	}
+	old := d.Identity().ID
+	mustClose(t, d)
+	d = mustOpen(t, path, "a")
+	defer mustClose(t, d)
+	missing, _, err := d.ExpectSnapshot(11, offered, 1)
+	if err != nil || !slices.Equal(missing, cold.Manifest{newer}) {
+		t.Errorf("%v are missing: %v", missing, err)
+	}
+	if kept := d.Cold().DiskBytes(); kept != shared.Bytes() || d.Identity().ID == old {
+		t.Errorf("member %x has %d bytes of %x, of which the leader has %d", d.Identity().ID, kept, old, shared.Bytes())
 	}
 }

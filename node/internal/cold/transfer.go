@@ -63,6 +63,15 @@ func (s *Store) resumeTransfer() {
 	}
 }
 
+// Prune deletes all segments in a directory but those of an unfinished transfer. No Store may have it open.
+func Prune(files vfs.FS, dir string) error {
+	s, err := Open(Options{FS: files, Dir: dir}, nil)
+	if err != nil {
+		return err
+	}
+	return s.Close()
+}
+
 // Expect begins to receive the segments of the snapshot at an index, instead of any other's, and returns those
 // that are missing.
 func (s *Store) Expect(index uint64, m Manifest) (missing Manifest, err error) {
