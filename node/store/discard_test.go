@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/trivetdb/trivet/fsm/value"
 	"github.com/trivetdb/trivet/node/internal/cold"
 	"github.com/trivetdb/trivet/node/internal/host"
 	"github.com/trivetdb/trivet/node/internal/vfs"
@@ -134,15 +133,16 @@ func TestEvidenceSurvivesDamage(t *testing.T) {
 func TestEraseKeepsTheLeadersSegments(t *testing.T) {
 	path := t.TempDir()
 	d := mustOpen(t, path, "a")
-	var segments []*value.Segment
+	used := cold.Usage{}
 	for range 2 {
-		segments = append(segments, d.Cold().Put([]byte("a job")).Segment)
+		stub := d.Cold().Put([]byte("a job"))
+		used.Add(stub.Segment, 1, int(stub.Size))
 		d.Cold().Seal()
 	}
 	if err := d.Cold().Sync(); err != nil {
 		t.Fatal(err)
 	}
-	shared, newer := d.Cold().Manifest(segments[:1]), cold.Entry{ID: 7, Size: 100}
+	shared, newer := d.Cold().Manifest(used.Segments()[:1]), cold.Entry{ID: 7, Size: 100}
 	offered := append(slices.Clone(shared), newer)
 	if _, _, err := d.ExpectSnapshot(10, offered, 1); err != nil {
 		t.Fatal(err)
