@@ -85,6 +85,13 @@ func start(ctx context.Context, o options) error {
 		return err
 	}
 	b.env = goal.Env{Machine: b.machine, RabbitMQ: o.backlog.RabbitMQ, Short: b.short, Say: b.say}
+	if commit := o.backlog.Before; commit != "" {
+		program, err := buildCommit(ctx, commit, filepath.Join(tmp, "before"))
+		if err != nil {
+			return err
+		}
+		b.env.Before = peer.Built(strings.ReplaceAll(commit, "/", "-"), program)
+	}
 	if o.compare {
 		return compare(ctx, b, flag.Args())
 	}

@@ -40,7 +40,7 @@ func (o *Options) Register(flags *flag.FlagSet) {
 	flags.Var(&o.LibraryMemory, "library-memory", "with -backlog, the memory `size` of a node for the libraries and the row cpu (default: 1GiB)")
 	flags.Var(&o.OthersMemory, "others-memory", "with -backlog, the memory `size` of a node of RabbitMQ or Kvrocks (default: 4GiB)")
 	flags.BoolVar(&o.SingleNode, "single-node", false, "with -backlog, run one node of trivet, which shares no cores with other nodes")
-	flags.StringVar(&o.Before, "before", "", "with -backlog, the `commit` that the rows cpu and keys compare with")
+	flags.StringVar(&o.Before, "before", "", "the `commit` that goal/cost compares with, as do the rows cpu and keys of -backlog")
 	flags.StringVar(&o.RabbitMQ, "rabbitmq", "rabbitmq-server", "the `path` of RabbitMQ's server")
 	flags.StringVar(&o.Kvrocks, "kvrocks", "kvrocks", "with -backlog, the `path` of Kvrocks")
 }

@@ -14,7 +14,8 @@ import (
 type contender struct {
 	name   string
 	kind   peer.Kind
-	memory int64 // the limit, if it needs one
+	bound  float64 // how many times its rate trivet is to reach
+	memory int64   // the limit, if it needs one
 	// broker returns a new queue, or one that is empty.
 	broker func(ctx context.Context, addr string, round int) (load.Broker, error)
 }
@@ -30,13 +31,13 @@ func acknowledged(ctx context.Context, e *Env) (goals []report.Goal, err error) 
 		b := load.QuorumBroker{Addr: addr, Queue: fmt.Sprint("jobs", round)} // the last acknowledgements may not have arrived
 		return b, b.Declare(ctx)
 	}
-	ours := contender{"trivet", peer.Trivet, 0, list(false)}
-	for _, theirs := range []contender{{"Redis with WAITAOF 1 1", peer.Replicated, 0, list(true)}, {"RabbitMQ", peer.RabbitMQ(e.RabbitMQ), 4 << 30, quorum}} {
+	ours := contender{"trivet", peer.Trivet, 1, 0, list(false)}
+	for _, theirs := range []contender{{"Redis with WAITAOF 1 1", peer.Replicated, 1.5, 0, list(true)}, {"RabbitMQ", peer.RabbitMQ(e.RabbitMQ), 2, 4 << 30, quorum}} {
 		rates, err := race(ctx, e, [2]contender{ours, theirs})
 		if err != nil {
 			return goals, err
 		}
-		goals = append(goals, ratio(report.Goal{Name: "jobs pushed and acknowledged, against " + theirs.name, Against: theirs.name, Bound: 1.5, AtLeast: true}, "a second", rates[0], rates[1]))
+		goals = append(goals, ratio(report.Goal{Name: "jobs pushed and acknowledged, against " + theirs.name, Against: theirs.name, Bound: theirs.bound, AtLeast: true}, "a second", rates[0], rates[1]))
 	}
 	return goals, nil
 }
@@ -51,7 +52,7 @@ func race(ctx context.Context, e *Env, both [2]contender) (rates [2][]float64, e
 		}
 		defer servers[i].Close()
 	}
-	for round := range 1 + e.scale(3, 1) {
+	for round := range 1 + e.scale(5, 1) {
 		for i, s := range servers {
 			b, err := both[i].broker(ctx, s.Addrs[s.Lead], round)
 			if err != nil {

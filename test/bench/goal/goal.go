@@ -16,8 +16,9 @@ import (
 // An Env is what a run gives to each goal.
 type Env struct {
 	Machine  peer.Machine
-	RabbitMQ string // path of rabbitmq-server
-	Short    bool   // do a little of all
+	Before   peer.Kind // an earlier build to compare CPU time with; it has no name if there is none
+	RabbitMQ string    // path of rabbitmq-server
+	Short    bool      // do a little of all
 	Say      func(format string, args ...any)
 	Busy     time.Duration // of full load on trivet so far in this run
 	Changes  uint64        // of trivet's leader under that load
@@ -40,6 +41,14 @@ type Kind struct {
 
 // Kinds are all, in the order of a run.
 var Kinds = []Kind{
+	{"cost-bullmq", 2 * time.Minute, cost{"a BullMQ job, added and done", 1.2}.ofBullMQ},
+	{"cost-jobs", time.Minute, cost{"a job of 500 B through LPUSH and BRPOP, 25 + 25 clients", 1.3}.of("JOBS", 500, 50, 1)},
+	{"cost-set-1", time.Minute, cost{"SET from one client", 1.7}.of("SET", 64, 1, 1)},
+	{"cost-set-50", time.Minute, cost{"SET from 50 clients", 1.2}.of("SET", 64, 50, 1)},
+	{"cost-lpush", time.Minute, cost{"LPUSH of 500 B, pipelines of 16", 1.1}.of("LPUSH", 500, 50, 16)},
+	{"cost-rpop", 2 * time.Minute, cost{"RPOP of 500 B, pipelines of 16", 1.2}.of("RPOP", 500, 50, 16)},
+	{"huey", time.Minute, huey.measure},
+	{"rq", 2 * time.Minute, rq.measure},
 	{"bullmq", 3 * time.Minute, bullmq.measure},
 	{"asynq", time.Minute, asynq.measure},
 	{"celery", 3 * time.Minute, celery.measure},
@@ -74,7 +83,7 @@ func ratio(g report.Goal, unit string, mine, theirs []float64) report.Goal {
 		ratios = append(ratios, mine[i]/theirs[i])
 	}
 	g.Unit, g.Measured = "×", report.Median(ratios)
-	g.Note = fmt.Sprintf("%.0f against %.0f %s; rounds %.2f to %.2f", report.Median(mine), report.Median(theirs), unit, slices.Min(ratios), slices.Max(ratios))
+	g.Note = fmt.Sprintf("%.5g against %.5g %s; rounds %.2f to %.2f", report.Median(mine), report.Median(theirs), unit, slices.Min(ratios), slices.Max(ratios))
 	return g
 }
 

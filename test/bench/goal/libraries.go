@@ -13,12 +13,19 @@ import (
 
 // A library is a queue library itself, at the version and with the program that its directory
 // in test/libraries has. Both commands are for a shell there; $DIR is for what is installed.
-type library struct{ name, install, run string }
+type library struct {
+	name, install, run string
+	jobs               int // in a round
+}
+
+const pipInstall, pythonRun = `python3 -m venv "$DIR" && "$DIR/bin/pip" install -r requirements.txt`, `"$DIR/bin/python" bench.py`
 
 var (
-	bullmq = library{"BullMQ", `cp package*.json bench.js "$DIR" && cd "$DIR" && npm install --no-save --ignore-scripts --no-audit`, `node "$DIR/bench.js"`}
-	asynq  = library{"asynq", `go build -o "$DIR" ./bench`, `"$DIR/bench"`}
-	celery = library{"Celery", `python3 -m venv "$DIR" && "$DIR/bin/pip" install -r requirements.txt`, `"$DIR/bin/python" bench.py`}
+	bullmq = library{"BullMQ", `cp package*.json bench.js "$DIR" && cd "$DIR" && npm install --no-save --ignore-scripts --no-audit`, `node "$DIR/bench.js"`, 4000}
+	asynq  = library{"asynq", `go build -o "$DIR" ./bench`, `"$DIR/bench"`, 3000}
+	celery = library{"Celery", pipInstall, pythonRun, 1500}
+	huey   = library{"huey", pipInstall, pythonRun, 4000}
+	rq     = library{"RQ", pipInstall, pythonRun, 200}
 )
 
 // A libraryRun is the result of a library's program at one server.
@@ -27,37 +34,41 @@ type libraryRun struct {
 	leader      float64 // microseconds of CPU time per job
 }
 
-// libraryRuns has the rounds at trivet and at a redis-server with replicas.
-type libraryRuns [2][]libraryRun
+// libraryRuns has the rounds at a follower and at the leader of the recommended setup, and at a redis-server with replicas.
+type libraryRuns [3][]libraryRun
 
-// rounds runs the program at both servers by turns.
+// rounds runs the program at each of them by turns.
 func (l library) rounds(ctx context.Context, e *Env, dir string, jobs int, more string) (runs libraryRuns, err error) {
-	var servers [2]*peer.Server
-	for i, k := range []peer.Kind{peer.Trivet, peer.Replicated} {
-		if servers[i], err = k.Start(ctx, e.Machine); err != nil {
-			return runs, err
-		}
-		defer servers[i].Close()
+	ours, err := peer.Recommended.Start(ctx, e.Machine)
+	if err != nil {
+		return runs, err
 	}
-	for range e.scale(3, 1) {
-		for i, s := range servers {
-			run, err := l.once(ctx, dir, s, jobs, more)
+	defer ours.Close()
+	theirs, err := peer.Replicated.Start(ctx, e.Machine)
+	if err != nil {
+		return runs, err
+	}
+	defer theirs.Close()
+	nodes := []int{ours.Follower(), ours.Lead, theirs.Lead}
+	for range e.scale(5, 1) {
+		for i, s := range []*peer.Server{ours, ours, theirs} {
+			run, err := l.once(ctx, dir, s, nodes[i], jobs, more)
 			if err != nil {
 				return runs, err
 			}
-			e.Say("%s at %s: %.0f added and %.0f done a second, %.0f µs each", l.name, s.Kind.Name, run.added, run.done, run.leader)
 			runs[i] = append(runs[i], run)
 		}
 	}
 	return runs, nil
 }
 
-func (l library) once(ctx context.Context, dir string, s *peer.Server, jobs int, more string) (libraryRun, error) {
+// once runs the program at one node of a server.
+func (l library) once(ctx context.Context, dir string, s *peer.Server, node, jobs int, more string) (libraryRun, error) {
 	before, err := s.Processes[s.Lead].CPU()
 	if err != nil {
 		return libraryRun{}, err
 	}
-	out, err := l.shell(ctx, dir, fmt.Sprintf("exec %s %s %d %s", l.run, s.Addrs[s.Lead], jobs, more))
+	out, err := l.shell(ctx, dir, fmt.Sprintf("exec %s %s %d %s", l.run, s.Addrs[node], jobs, more))
 	if err != nil {
 		return libraryRun{}, err
 	}
@@ -70,25 +81,22 @@ func (l library) once(ctx context.Context, dir string, s *peer.Server, jobs int,
 	return libraryRun{n / adding, n / doing, 1e6 * (after - before) / n}, err
 }
 
-// goal compares one figure of the runs.
-func (runs libraryRuns) goal(g report.Goal, unit string, figure func(libraryRun) float64) report.Goal {
-	var figures [2][]float64
+// goals compares one rate of the runs.
+func (runs libraryRuns) goals(name string, rate func(libraryRun) float64) (goals []report.Goal) {
+	var rates [len(runs)][]float64
 	for i := range runs {
 		for _, run := range runs[i] {
-			figures[i] = append(figures[i], figure(run))
+			rates[i] = append(rates[i], rate(run))
 		}
 	}
-	g.Against = peer.Replicated.Name
-	return ratio(g, unit, figures[0], figures[1])
+	for i, where := range []string{", at a follower", ", at the leader"} {
+		goals = append(goals, ratio(report.Goal{Name: name + where, Against: peer.Replicated.Name, Bound: 0.8, AtLeast: true}, "a second", rates[i], rates[2]))
+	}
+	return goals
 }
 
-func (runs libraryRuns) added(name string) report.Goal {
-	return runs.goal(report.Goal{Name: name, Bound: 0.8, AtLeast: true}, "a second", func(r libraryRun) float64 { return r.added })
-}
-
-func (runs libraryRuns) done(name string) report.Goal {
-	return runs.goal(report.Goal{Name: name, Bound: 0.8, AtLeast: true}, "a second", func(r libraryRun) float64 { return r.done })
-}
+func jobsAdded(r libraryRun) float64 { return r.added }
+func jobsDone(r libraryRun) float64  { return r.done }
 
 // installed returns a new directory with what the program needs.
 func (l library) installed(ctx context.Context, e *Env) (dir string, err error) {
@@ -103,21 +111,18 @@ func (l library) measure(ctx context.Context, e *Env) ([]report.Goal, error) {
 	if err != nil {
 		return nil, err
 	}
-	runs, err := l.rounds(ctx, e, dir, e.scale(5000, 50), "")
+	runs, err := l.rounds(ctx, e, dir, e.scale(l.jobs, 50), "")
 	if err != nil {
 		return nil, err
 	}
-	goals := []report.Goal{runs.added(l.name + ", jobs added one at a time"), runs.done(l.name + ", jobs done 50 at a time")}
-	if l != bullmq {
-		return goals, nil
+	goals := runs.goals(l.name+", jobs added one at a time", jobsAdded)
+	if l == bullmq {
+		if runs, err = l.rounds(ctx, e, dir, e.scale(20_000, 1000), "50"); err != nil {
+			return nil, err
+		}
+		goals = append(goals, runs.goals("BullMQ, jobs added 50 at a time", jobsAdded)...)
 	}
-	if runs, err = l.rounds(ctx, e, dir, e.scale(20_000, 1000), "50"); err != nil {
-		return nil, err
-	}
-	return []report.Goal{
-		goals[0], runs.added("BullMQ, jobs added 50 at a time"), runs.done("BullMQ, jobs done 50 at a time"),
-		runs.goal(report.Goal{Name: "BullMQ, CPU of the leader per job, added and done", Bound: 1.2}, "µs", func(r libraryRun) float64 { return r.leader }),
-	}, nil
+	return append(goals, runs.goals(l.name+", jobs done", jobsDone)...), nil
 }
 
 // shell runs a command and returns what it prints.

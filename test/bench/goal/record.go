@@ -50,7 +50,7 @@ func (l library) record(ctx context.Context, e *Env) (lines []byte, err error) {
 	if _, err := conns[0].Do("MONITOR"); err != nil {
 		return nil, err
 	}
-	if _, err := l.once(ctx, dir, s, recordedJobs, "50"); err != nil {
+	if _, err := l.once(ctx, dir, s, s.Lead, recordedJobs, "50"); err != nil {
 		return nil, err
 	}
 	const end = "end of the recording"

@@ -30,6 +30,7 @@ type Kind struct {
 
 // Kinds are the servers that are compared, in the order of a round.
 var Kinds = []Kind{
+	Recommended,
 	Trivet,
 	{Linearizable, "trivet with --reads linearizable", trivet("--reads", "linearizable")},
 	Redis,

@@ -15,6 +15,26 @@ const Linearizable = "trivet-linear"
 // Trivet is what this repository makes.
 var Trivet = Kind{"trivet", "three nodes, fsync by a majority before each acknowledgement; local reads", trivet()}
 
+// Recommended is trivet as the docs recommend it. Its clients may reach any node, and get the slower kind.
+var Recommended = Kind{"trivet-follower", "clients at a follower, which forwards writes; linearizable reads", func(ctx context.Context, m Machine, s *Server) error {
+	err := trivet("--reads", "linearizable")(ctx, m, s)
+	if err == nil {
+		s.Target = load.Redis{Addr: s.Addrs[s.Follower()], All: s.Addrs}
+	}
+	return err
+}}
+
+// Follower returns the index of a process that does not lead.
+func (s *Server) Follower() int { return (s.Lead + 1) % len(s.Addrs) }
+
+// Built is Trivet from another binary.
+func Built(name, program string) Kind {
+	return Kind{name, Trivet.What, func(ctx context.Context, m Machine, s *Server) error {
+		m.Trivet = program
+		return Trivet.run(ctx, m, s)
+	}}
+}
+
 // TrivetWith is trivet with more flags.
 func TrivetWith(flags ...string) Kind {
 	return Kind{Trivet.Name, Trivet.What, trivet(flags...)}
