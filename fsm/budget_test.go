@@ -186,15 +186,16 @@ func TestWorkMemory(t *testing.T) {
 	}
 	// What it has dropped does not count, and is really gone.
 	for name, body := range map[string]string{
-		"garbage":           "t[1] = fresh()",
-		"parts":             "t[i] = fresh():sub(1, 2)",
-		"captures":          "t[i] = fresh():match('^xx')",
-		"decoded JSON":      "t[i] = cjson.decode('[\"a\",\"' .. fresh() .. '\"]')[1]",
-		"unpacked msgpack":  "t[i] = cmsgpack.unpack(cmsgpack.pack('a', fresh()))",
-		"unpacked structs":  "t[i] = struct.unpack('c2', fresh())",
-		"replaced results":  "if i == 1 then for j = 1, 5000 do redis.call('SADD', 's', 'm' .. j) end end for j = 1, 4 do redis.call('ZUNIONSTORE', 'z', 1, 's') end",
-		"deleted results":   "redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k') redis.call('DEL', 'k')",
-		"parts of an error": "t[i] = redis.error_reply('a b\\0' .. fresh())",
+		"garbage":                "t[1] = fresh()",
+		"parts":                  "t[i] = fresh():sub(1, 2)",
+		"captures":               "t[i] = fresh():match('^xx')",
+		"decoded JSON":           "t[i] = cjson.decode('[\"a\",\"' .. fresh() .. '\"]')[1]",
+		"unpacked msgpack":       "t[i] = cmsgpack.unpack(cmsgpack.pack('a', fresh()))",
+		"unpacked structs":       "t[i] = struct.unpack('c2', fresh())",
+		"replaced results":       "if i == 1 then for j = 1, 5000 do redis.call('SADD', 's', 'm' .. j) end end for j = 1, 4 do redis.call('ZUNIONSTORE', 'z', 1, 's') end",
+		"deleted results":        "redis.call('SORT', 'backlog', 'BY', 'nosort', 'STORE', 'k') redis.call('DEL', 'k')",
+		"small tables that grew": "local u = cmsgpack.unpack(cmsgpack.pack({1})) u[1] = fresh() if i % 2 == 0 then u[2] = fresh() end",
+		"parts of an error":      "t[i] = redis.error_reply('a b\\0' .. fresh())",
 	} {
 		if v, held := run("for i = 1, 40 do " + body + " end"); v.IsError() || held > limit/2 {
 			t.Errorf("%s: it held %d MB: %.200s", name, held>>20, v.Str)

@@ -88,8 +88,8 @@ func (r *run) open(L *lua.LState, keys, argv [][]byte) {
 		r.surroundings = newSurroundings()
 	}
 	if r.loading == nil {
-		r.globals.RawSetString("KEYS", list(keys, 0))
-		r.globals.RawSetString("ARGV", list(argv, r.borrows))
+		r.globals.RawSetString("KEYS", r.list(keys, 0))
+		r.globals.RawSetString("ARGV", r.list(argv, r.borrows))
 		r.enter(environmentOf(r.Redis8).script)
 	} else {
 		r.enter(r.loading.scope)
@@ -140,18 +140,18 @@ func (r *run) enter(s *scope) {
 // sharedText is up to how many bytes the strings of a list share one allocation, which each of them keeps alive.
 const sharedText = 1 << 10
 
-func list(items [][]byte, borrows int) *lua.LTable {
+func (r *run) list(items [][]byte, borrows int) *lua.LTable {
 	var shared strings.Builder
 	size := 0
 	for _, item := range items {
 		size += len(item)
 	}
 	shared.Grow(min(size, sharedText))
-	t := native.NewTable(len(items), 0)
+	t := r.Arena.Table(len(items), 0)
 	for i, item := range items {
 		if start := shared.Len(); start+len(item) <= sharedText {
 			shared.Write(item)
-			t.RawSetInt(i+1, lua.LString(shared.String()[start:]))
+			t.RawSetInt(i+1, r.Arena.String(shared.String()[start:]))
 		} else if borrows > 0 && len(item) >= borrows {
 			t.RawSetInt(i+1, lua.LString(resp.Shared(item)))
 		} else {

@@ -57,8 +57,10 @@ type Machine struct {
 	// Relayed says that the last run returned an error that came from the host.
 	Relayed bool
 
-	running *run        // see Held
-	idle    *lua.LState // for the next run
+	running *run          // see Held
+	idle    *lua.LState   // for the next run
+	spare   *run          // likewise
+	arena   *native.Arena // only if Exclusive: other machines run one script
 	command command
 	around  surroundings // for the next script
 }
@@ -101,8 +103,8 @@ func (m *Machine) Call(l *Library, f *Function, host Host, keys, argv [][]byte) 
 		r.loading.closed = true
 		r.enter(environmentOf(r.Redis8).function)
 		L.Push(r.loading.callback(f.Name))
-		L.Push(list(keys, 0))
-		L.Push(list(argv, r.borrows))
+		L.Push(r.list(keys, 0))
+		L.Push(r.list(argv, r.borrows))
 		return r.try(L, 2, 1)
 	})
 }
@@ -110,7 +112,11 @@ func (m *Machine) Call(l *Library, f *Function, host Host, keys, argv [][]byte) 
 // newRun returns a run with the steps that it may take: what the command's meter has
 // left, or Budget.
 func (m *Machine) newRun(n names, source string, host Host) *run {
-	r := &run{names: n, source: source, host: host, budget: m.Budget, stop: m.Stop, command: m.command, weight: 1}
+	r := m.spare
+	if m.spare = nil; r == nil {
+		r = new(run)
+	}
+	*r = run{names: n, source: source, host: host, budget: m.Budget, stop: m.Stop, command: m.command, weight: 1}
 	if r.budget == 0 {
 		r.budget = Budget
 	}
@@ -165,6 +171,10 @@ func (m *Machine) end(r *run, L *lua.LState) {
 // name the script by its id. A panic that is no error of Lua's ends a strict run and is
 // raised again here, for the state machine's fence.
 func (m *Machine) finish(r *run, id string, keys, argv [][]byte, code func(*lua.LState) lua.LValue) resp.Value {
+	if m.arena == nil && m.Exclusive {
+		m.arena = new(native.Arena)
+	}
+	r.Arena, m.arena = m.arena, nil
 	reply := m.attempt(r, id, keys, argv, code)
 	m.Relayed, m.running = r.relayed, nil
 	if r.loading == nil { // also after an error, or a kept script would keep the arguments
@@ -176,6 +186,9 @@ func (m *Machine) finish(r *run, id string, keys, argv [][]byte, code func(*lua.
 	if r.broken != nil {
 		panic(r.broken)
 	}
+	r.Arena.Reset()
+	m.arena, m.spare = r.Arena, r
+	*r = run{}
 	return reply
 }
 

@@ -25,6 +25,7 @@ func (m *Machine) Held() (bytes, values int) {
 	if r == nil {
 		return 0, 0
 	}
+	r.Arena.Disown()
 	var h native.Heap
 	h.Add(r.first)
 	h.Add(r.globals)

@@ -2,7 +2,6 @@ package lua
 
 import (
 	"strconv"
-	"strings"
 
 	lua "github.com/yuin/gopher-lua"
 
@@ -44,13 +43,10 @@ func concat(c call) int {
 	}
 	c.Charge(size / native.BytesPerStep)
 	c.Fits(size)
-	var b strings.Builder
-	b.Grow(size)
-	for i := 1; i <= n; i++ {
-		s, _ := native.Text(c.Get(i))
-		b.WriteString(s)
-	}
-	return c.results(lua.LString(b.String()))
+	return c.results(c.Arena.Join(n, size, func(i int) string {
+		s, _ := native.Text(c.Get(i + 1))
+		return s
+	}))
 }
 
 // concatPairs joins the operands two by two from the right, as metamethods expect.

@@ -90,6 +90,9 @@ func (c call) invoke(raise bool) int {
 		v.Kind = resp.Bulk
 	}
 	l := r.value(v)
+	if r.replied > keepBuffer {
+		r.Arena.Disown()
+	}
 	// The arguments made no strings, and a command charges for those that it does not share.
 	if r.copies {
 		steps = r.replied

@@ -130,12 +130,9 @@ func (r *run) value(v resp.Value) lua.LValue {
 	case resp.Error:
 		return field("err", lua.LString(v.Str))
 	case resp.Integer, resp.Bool:
-		if uint64(v.Int) < uint64(len(smallNumbers)) {
-			return smallNumbers[v.Int]
-		}
-		return lua.LNumber(v.Int)
+		return native.Integer(v.Int)
 	case resp.Bulk, resp.Verbatim, resp.BigNumber:
-		return lua.LString(v.Str)
+		return r.Arena.String(v.Str)
 	case resp.Double:
 		return lua.LString(cmp.Or(v.Str, string(resp.AppendFloat(nil, v.Float()))))
 	case resp.Null, resp.NullArray:
@@ -146,14 +143,6 @@ func (r *run) value(v resp.Value) lua.LValue {
 	}
 	return r.array(v.Elems)
 }
-
-// smallNumbers save most integer replies an allocation.
-var smallNumbers = func() (numbers [256]lua.LValue) {
-	for i := range numbers {
-		numbers[i] = lua.LNumber(i)
-	}
-	return numbers
-}()
 
 // abandoned reports whether the run has ended at a limit, so that nothing will look at the values that are being made.
 func (r *run) abandoned() bool { return r.Strict() && r.Left < 0 }
@@ -176,7 +165,7 @@ func (r *run) array(elems []resp.Value) *lua.LTable {
 			elems = nil
 		}
 	}
-	t := native.NewTable(len(elems), 0)
+	t := r.Arena.Table(len(elems), 0)
 	for i, e := range elems {
 		t.RawSetInt(i+1, r.value(e))
 	}

@@ -62,9 +62,10 @@ func runLua(tx *exec.Tx, keys, argv [][]byte, readOnly, full bool, code func(*lu
 	db, typed := tx.DB, tx.Typed
 	defer func() { tx.DB, tx.Typed, tx.InScript = db, typed, false }()
 	tx.Typed, tx.InScript = nil, true
-	m := &lua.Machine{Stop: tx.Stop} // reads run concurrently
-	if tx.Write {
-		m = &tx.Store().Machine
+	m := &tx.Store().Machine
+	if !tx.Write {
+		m = &lua.Machine{Stop: tx.Stop} // reads run concurrently
+	} else {
 		m.Exclusive, m.Borrows = true, 0
 		if least := len(tx.Large) / 8; least > 0 && slices.ContainsFunc(argv, func(arg []byte) bool { return len(arg) >= least && tx.InLarge(arg) }) {
 			m.Borrows = least // a shorter one could keep much more than itself alive

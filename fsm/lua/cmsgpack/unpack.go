@@ -27,7 +27,7 @@ func unpack(c native.Call, limit, offset int, more bool) int {
 	}
 	r := reader{call: c, s: s[offset:], size: len(s)}
 	all := limit == 0
-	var values []lua.LValue
+	values := make([]lua.LValue, 0, 4)
 	for len(r.s) > 0 && (all || len(values) < limit) {
 		values = append(values, r.value(0))
 		if len(values)+c.GetTop()+1 > native.MaxStack {
@@ -76,9 +76,9 @@ func (r *reader) value(depth int) lua.LValue {
 		r.call.Raise("Bad data format in input.")
 	}
 	r.call.Charge(1)
-	switch head := int(r.uint(1)); {
+	switch head := int(r.take(1)[0]); {
 	case head < 0x80:
-		return lua.LNumber(head)
+		return native.Integer(int64(head))
 	case head < 0x90:
 		return r.table(head&15, depth)
 	case head < 0xa0:
@@ -139,17 +139,17 @@ const room = 32
 // array reads n elements.
 func (r *reader) array(n, depth int) lua.LValue {
 	r.call.ChargeTable()
-	t := native.NewTable(min(n, room), 0)
+	t := r.call.Arena.Table(min(n, room), 0)
 	for i := 1; i <= n; i++ {
 		r.call.PayElement(i)
-		t.RawSet(lua.LNumber(i), r.value(depth+1))
+		t.RawSetInt(i, r.value(depth+1))
 	}
 	return t
 }
 
 func (r *reader) table(n, depth int) lua.LValue {
 	r.call.ChargeTable()
-	t := native.NewTable(0, min(n, room))
+	t := r.call.Arena.Table(0, min(n, room))
 	for range n {
 		key := r.value(depth + 1)
 		r.call.PayKey(key)

@@ -158,7 +158,7 @@ func (c Call) Function(n int) *lua.LFunction {
 // PushText charges for a new string and pushes it.
 func (c Call) PushText(s string) int {
 	c.Charge(len(s) / BytesPerStep)
-	c.Push(lua.LString(s))
+	c.Push(c.Arena.String(s))
 	return 1
 }
 
@@ -175,3 +175,18 @@ func (c Call) PushNumber(f float64) int {
 	c.Push(lua.LNumber(f))
 	return 1
 }
+
+// Integer is lua.LNumber(n), without an allocation for small ones.
+func Integer(n int64) lua.LValue {
+	if uint64(n) < uint64(len(smallNumbers)) {
+		return smallNumbers[n]
+	}
+	return lua.LNumber(n)
+}
+
+var smallNumbers = func() (numbers [256]lua.LValue) {
+	for i := range numbers {
+		numbers[i] = lua.LNumber(i)
+	}
+	return numbers
+}()

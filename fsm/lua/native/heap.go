@@ -198,3 +198,5 @@ func fieldOf[T any](in reflect.Type, index int) field[T] {
 }
 
 func (f field[T]) of(object unsafe.Pointer) T { return *(*T)(unsafe.Add(object, f)) }
+
+func (f field[T]) set(object unsafe.Pointer, v T) { *(*T)(unsafe.Add(object, f)) = v }

@@ -34,7 +34,7 @@ func (c Call) Set(t *lua.LTable, key, v lua.LValue) {
 			c.RaiseBare("table index is NaN")
 		}
 	}
-	t.RawSet(key, v)
+	rawSet(t, key, v)
 }
 
 // Next is Lua's next, see Work.Next.

@@ -50,6 +50,7 @@ type Work struct {
 	Meter   *cost.Meter // of the command that runs the script, or nil
 	granted int         // what Left was at the last Take or Give
 	Redis8  bool        // the libraries behave as in Redis 8.8, not 7.2
+	Arena   *Arena      // may be nil
 
 	// Made is how many steps were charged for work that may allocate, at most BytesPerStep for
 	// each. Pending is the part of that which running library functions have charged: what they
@@ -156,13 +157,15 @@ func (c Call) PayTime(n int) {
 }
 
 // Part returns a part of a string of whole bytes as a value of its own. In a measured run it is a
-// copy, since a short part would keep a long string in memory unseen.
+// copy, since a short part would keep a long string in memory unseen. The few of an Arena cannot keep much.
 func (c Call) Part(part string, whole int) lua.LValue {
 	if whole > ShortString && c.Measured() {
 		c.PayMade(len(part))
-		part = strings.Clone(part)
+		if !c.Arena.holds(whole) {
+			part = strings.Clone(part)
+		}
 	}
-	return lua.LString(part)
+	return c.Arena.String(part)
 }
 
 // Pay charges a strict run.

@@ -162,7 +162,7 @@ func hmget(tx *exec.Tx, args [][]byte) resp.Value {
 			break
 		}
 		tx.Charge(h.Search(len(field)))
-		if value, there := h.Value(tx, string(field)); there {
+		if value, there := h.Value(tx, resp.Shared(field)); there {
 			values[i] = reply.Str(value)
 		}
 	}

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"bytes"
 	"math"
 	"slices"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/internal/exec"
 	"github.com/trivetdb/trivet/fsm/internal/keyspace"
 	"github.com/trivetdb/trivet/fsm/internal/level"
+	"github.com/trivetdb/trivet/fsm/internal/limits"
 	"github.com/trivetdb/trivet/fsm/internal/notify"
 	"github.com/trivetdb/trivet/fsm/num"
 	"github.com/trivetdb/trivet/fsm/value"
@@ -133,10 +135,7 @@ func xadd(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	tx.ChargeEach(opt.fields, cost.Push)
 	tx.Charge(cost.Insert)
-	fields := make([]string, 0, len(opt.fields))
-	for _, f := range opt.fields {
-		fields = append(fields, string(f))
-	}
+	fields := keepFields(opt.fields)
 	s, _ := exec.Change[*value.Stream](tx, args[1], keyspace.Stream)
 	if !exists {
 		payload.AdoptIdmpSettings(tx, s)
@@ -150,6 +149,23 @@ func xadd(tx *exec.Tx, args [][]byte) resp.Value {
 		tx.Notify(notify.Stream, "xtrim", args[1])
 	}
 	return resp.Str(id.String())
+}
+
+// keepFields copies the fields of a new entry. Those of a small one share an allocation, since they go together.
+func keepFields(args [][]byte) []string {
+	const small = 256
+	fields := make([]string, len(args))
+	if limits.ArgBytes(args) > small {
+		for i, arg := range args {
+			fields[i] = string(arg)
+		}
+		return fields
+	}
+	all := resp.Shared(bytes.Join(args, nil))
+	for i, arg := range args {
+		fields[i], all = all[:len(arg)], all[len(arg):]
+	}
+	return fields
 }
 
 // next returns the ID of the new entry and whether it is greater than last. The time of
