@@ -84,6 +84,9 @@ type Config struct {
 	Host    *host.Host        // replaces the machine in simulations; default: this one
 	Timing  Timing            // how long clients are held
 
+	// AdaptCores lets the node change GOMAXPROCS with its load. Set it only if the process does nothing else.
+	AdaptCores bool
+
 	// DeadAfter is how long a member may be out of reach before it is removed,
 	// if at least three voters remain. Default: 5 min.
 	DeadAfter time.Duration

@@ -16,6 +16,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/membership"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/internal/peerauth"
+	"github.com/trivetdb/trivet/node/internal/procs"
 	"github.com/trivetdb/trivet/node/internal/replica"
 	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/node/server"
@@ -203,6 +204,9 @@ func (n *Node) start(l listeners) (err error) {
 	n.health.Start(n.tasks)
 	n.attendance.Start(n.tasks, n.links.id, n.group.Members, n.links.peers)
 	n.actions.start(n.tasks)
+	if n.cfg.AdaptCores {
+		n.tasks.Go(func(ctx context.Context) { procs.Adapt(ctx, n.views.Busy) })
+	}
 	n.tasks.Go(n.auditor.Run)
 	n.tasks.Go(n.users.run)
 	n.tasks.Go(func(ctx context.Context) {

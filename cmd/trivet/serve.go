@@ -26,7 +26,7 @@ import (
 const maxStack = 256 << 20
 
 func serveCommand() *cobra.Command {
-	cfg := &node.Config{}
+	cfg := &node.Config{AdaptCores: true}
 	var file, logLevel, logFormat string
 	labels, checkOnly := false, false
 	cmd := &cobra.Command{

@@ -50,6 +50,7 @@ var arrows = append(machineArrows, []arrow{
 	{[]string{"node/lead", "node/appends"}, []string{"node/internal/consensus/..."}}, // deprecated aliases
 	{[]string{"node/internal/backend"}, []string{"node/backup", "fsm", "resp"}},
 	{[]string{"node/internal/task"}, []string{"node/tick"}},
+	{[]string{"node/internal/procs"}, []string{"node/internal/task", "node/tick"}},
 	{[]string{"node/internal/spool"}, []string{"node/internal/vfs"}},
 	{[]string{"node/internal/cold"}, []string{"node/internal/task", "node/internal/vfs", "fsm/value"}},
 	{[]string{"node/internal/offline"}, []string{"node/internal/cold", "node/internal/vfs", "fsm", "fsm/spec", "fsm/value", "resp"}},
@@ -102,7 +103,8 @@ var strangers = map[string][]string{
 
 // excepted are the imports that single files have nevertheless.
 var excepted = map[string]string{
-	"fsm/lua/native/heap.go": "unsafe", // reads gopher-lua's unexported fields; no address affects its result
+	"fsm/lua/native/heap.go":  "unsafe", // reads gopher-lua's unexported fields; no address affects its result
+	"fsm/lua/native/arena.go": "unsafe", // and writes them, to use tables again
 }
 
 // owners say which packages alone may import some modules.

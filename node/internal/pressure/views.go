@@ -111,6 +111,11 @@ func (v *Views) Inflated(now Reading) bool {
 	return now.Collections < v.snapshotGone.Load() && now.Level < Critical || v.find(func(held *view) bool { return held.kind == snapshot }) != nil
 }
 
+// Busy reports whether a view is being read, or the heap is so large that collections are frequent.
+func (v *Views) Busy() bool {
+	return v.Gauge.Level() >= Tight || v.find(func(*view) bool { return true }) != nil
+}
+
 func (v *Views) add(kind Kind, cancel func(error)) *view {
 	return v.enter(&view{kind: kind, cancel: cancel})
 }
