@@ -38,11 +38,12 @@ func (p *parcel) withdraw() bool {
 // a sender with a small frame, or write. What a sender could not finish is in rest, and
 // nothing may go before it.
 type wire struct {
-	conn net.Conn
-	opts *Options
-	try  func([][]byte) (int, error) // see TryWriter; only for the goroutine that set busy
-	wake chan struct{}               // has a token while there may be something to write
-	done chan struct{}               // closed by close
+	conn   net.Conn
+	opts   *Options
+	try    func([][]byte) (int, error) // see TryWriter; only for the goroutine that set busy
+	prompt [1][]byte                   // the last frame that send wrote itself; likewise
+	wake   chan struct{}               // has a token while there may be something to write
+	done   chan struct{}               // closed by close
 
 	mu     sync.Mutex
 	queue  []*parcel
@@ -56,7 +57,7 @@ func newWire(conn net.Conn, opts *Options) *wire {
 }
 
 // maxPrompt is the largest body that send writes itself. Longer ones would hold up the caller.
-const maxPrompt = 4 << 10
+const maxPrompt = 32 << 10
 
 // send writes p at once if nobody else is writing, which saves a lone caller the wake-up of
 // another goroutine. Else it queues p. It returns false if the wire is closed and p will not be
@@ -78,10 +79,10 @@ func (w *wire) send(p *parcel) bool {
 	w.mu.Unlock()
 	p.begin()
 	// One piece, so that what the kernel does not take is a simple rest.
-	whole := append(p.head(make([]byte, 0, headerSize+len(p.body))), p.body...)
-	n, err := w.try([][]byte{whole})
+	w.prompt[0] = append(p.head(w.prompt[0][:0]), p.body...)
+	n, err := w.try(w.prompt[:])
 	w.mu.Lock()
-	w.rest = whole[n:]
+	w.rest = w.prompt[0][n:]
 	w.busy = false
 	more := len(w.rest) > 0 || len(w.queue) > 0
 	w.mu.Unlock()

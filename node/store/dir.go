@@ -380,7 +380,7 @@ func (d *Dir) Close() error {
 	}
 	if d.log != nil {
 		d.log.syncer.stop()
-		err = errors.Join(err, d.log.tail.file.Close())
+		err = errors.Join(err, d.log.tail.close())
 	}
 	if d.applying != nil {
 		err = errors.Join(err, d.applying.close())

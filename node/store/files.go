@@ -21,7 +21,21 @@ type segmentFiles struct {
 
 	mu        sync.Mutex
 	deferring bool
-	due       func() error // the last sync that was deferred; nil for none
+	due       *deferredSync // the last sync that was deferred; nil for none
+}
+
+// A deferredSync is a sync of a file that raft-wal believes to be done.
+type deferredSync struct {
+	file types.WritableFile
+	once syncOnce
+}
+
+// wait does the sync, or waits for whoever does. D may be nil.
+func (d *deferredSync) wait() error {
+	if d == nil {
+		return nil
+	}
+	return d.once.do(d.file.Sync)
 }
 
 // deferSyncs begins to defer. The sync that was deferred before must be done. Only the
@@ -32,9 +46,8 @@ func (f *segmentFiles) deferSyncs() {
 	f.mu.Unlock()
 }
 
-// deferred ends deferring and returns the sync that is due, nil for none. All calls of it
-// wait for the same sync and return its result.
-func (f *segmentFiles) deferred() func() error {
+// deferred ends deferring and returns the sync that is due, nil for none.
+func (f *segmentFiles) deferred() *deferredSync {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.deferring = false
@@ -46,17 +59,14 @@ func (f *segmentFiles) awaitSync() error {
 	f.mu.Lock()
 	due := f.due
 	f.mu.Unlock()
-	if due == nil {
-		return nil
-	}
-	return due()
+	return due.wait()
 }
 
 // sync syncs a file, now or later.
 func (f *segmentFiles) sync(file types.WritableFile) error {
 	f.mu.Lock()
 	if f.deferring {
-		f.due = syncOnce(file.Sync)
+		f.due = &deferredSync{file: file}
 		f.mu.Unlock()
 		return nil
 	}

@@ -101,7 +101,11 @@ func (l *checkedLog) GetLog(index uint64, e *raft.Log) (err error) {
 }
 
 // noteFault remembers the error of the last change of the log.
-func (l *checkedLog) noteFault(err error) { l.fault.Store(&err) }
+func (l *checkedLog) noteFault(err error) {
+	if last := l.fault.Load(); err != nil || last != nil && *last != nil {
+		l.fault.Store(new(err))
+	}
+}
 
 // busy returns for how long the log has waited for the disk.
 func (l *checkedLog) busy() (d time.Duration) {

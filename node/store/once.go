@@ -2,25 +2,26 @@ package store
 
 import (
 	"errors"
-	"sync/atomic"
+
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 var errPanicked = errors.New("the sync has panicked")
 
-// syncOnce is sync.OnceValue for a function that waits for the disk; see task.Mutex.
-func syncOnce(sync func() error) func() error {
-	once := &struct {
-		begun atomic.Bool
-		err   error
-	}{err: errPanicked}
-	done := make(chan struct{})
-	return func() error {
-		if once.begun.Swap(true) {
-			<-done
-			return once.err
-		}
-		defer close(done)
-		once.err = sync()
-		return once.err
+// A syncOnce is a sync.Once for a function that waits for the disk; see task.Mutex.
+type syncOnce struct {
+	mu    task.HotMutex
+	begun bool
+	err   error
+}
+
+// do calls sync if this is the first call. All calls wait for it, and return its error.
+func (o *syncOnce) do(sync func() error) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !o.begun {
+		o.begun, o.err = true, errPanicked
+		o.err = sync()
 	}
+	return o.err
 }

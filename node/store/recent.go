@@ -14,7 +14,7 @@ const recentBytes = 4 << 20
 // them. Raft's own LogCache counts entries, not bytes, and forgets all at each cut of the log.
 type recent struct {
 	mu      sync.Mutex
-	entries []*raft.Log // without gaps
+	entries []raft.Log // without gaps
 	bytes   int
 }
 
@@ -28,7 +28,7 @@ func (r *recent) get(index uint64, e *raft.Log) bool {
 	if len(r.entries) == 0 || index-r.entries[0].Index >= uint64(len(r.entries)) {
 		return false
 	}
-	*e = *r.entries[index-r.entries[0].Index]
+	*e = r.entries[index-r.entries[0].Index]
 	return true
 }
 
@@ -40,10 +40,10 @@ func (r *recent) add(e raft.Log) {
 	if n := len(r.entries); n > 0 && r.entries[n-1].Index+1 != e.Index {
 		r.entries, r.bytes = nil, 0
 	}
-	r.entries, r.bytes = append(r.entries, &e), r.bytes+entrySize(&e)
+	r.entries, r.bytes = append(r.entries, e), r.bytes+entrySize(&e)
 	for len(r.entries) > maxRecent || len(r.entries) > 1 && r.bytes > recentBytes {
-		r.bytes -= entrySize(r.entries[0])
-		r.entries[0], r.entries = nil, r.entries[1:]
+		r.bytes -= entrySize(&r.entries[0])
+		r.entries[0], r.entries = raft.Log{}, r.entries[1:]
 	}
 }
 
@@ -51,10 +51,10 @@ func (r *recent) add(e raft.Log) {
 func (r *recent) remove(low, high uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.entries = slices.DeleteFunc(r.entries, func(e *raft.Log) bool {
+	r.entries = slices.DeleteFunc(r.entries, func(e raft.Log) bool {
 		gone := low <= e.Index && e.Index <= high
 		if gone {
-			r.bytes -= entrySize(e)
+			r.bytes -= entrySize(&e)
 		}
 		return gone
 	})

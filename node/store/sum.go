@@ -15,10 +15,12 @@ const sumSize = 4
 
 var errSum = errors.New("wrong checksum")
 
+// An entryHead has room for the index, term and type of an entry.
+type entryHead [17]byte
+
 // entrySum covers all of an entry that raft relies on. AppendedAt is left out, since it is
-// informative only and a time may not survive encoding.
-func entrySum(e *raft.Log, extensions []byte) uint32 {
-	var head [17]byte
+// informative only and a time may not survive encoding. Head is scratch space.
+func entrySum(e *raft.Log, extensions []byte, head *entryHead) uint32 {
 	binary.LittleEndian.PutUint64(head[0:], e.Index)
 	binary.LittleEndian.PutUint64(head[8:], e.Term)
 	head[16] = byte(e.Type)
@@ -30,9 +32,13 @@ func entrySum(e *raft.Log, extensions []byte) uint32 {
 // sealEntry returns a copy of e with its checksum. Raft replicates the same entry at the
 // same time, so e itself must not be changed.
 func sealEntry(e *raft.Log) *raft.Log {
-	c := *e
-	c.Extensions = binary.LittleEndian.AppendUint32(append([]byte(nil), e.Extensions...), entrySum(e, e.Extensions))
-	return &c
+	c := &struct { // one allocation
+		raft.Log
+		scratch entryHead
+	}{Log: *e}
+	sum := entrySum(e, e.Extensions, &c.scratch)
+	c.Extensions = binary.LittleEndian.AppendUint32(append(c.scratch[:0], e.Extensions...), sum)
+	return &c.Log
 }
 
 // unsealEntry checks e and removes the checksum.
@@ -42,7 +48,7 @@ func unsealEntry(e *raft.Log) error {
 		return errSum
 	}
 	extensions := e.Extensions[:cut:cut]
-	if binary.LittleEndian.Uint32(e.Extensions[cut:]) != entrySum(e, extensions) {
+	if binary.LittleEndian.Uint32(e.Extensions[cut:]) != entrySum(e, extensions, new(entryHead)) {
 		return errSum
 	}
 	if cut == 0 {

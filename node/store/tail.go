@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
+	"sync"
 
 	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/internal/vfs"
@@ -25,6 +27,10 @@ type tail struct {
 	file  vfs.File
 	index uint64
 	buf   [8 + sumSize]byte
+
+	mapping sync.Once // after the first write, which gives the file its size
+	mem     []byte    // saves each entry a system call; nil if the file is not mapped
+	unmap   func() error
 }
 
 // openTail reads the file. If it cannot be read, nothing is known.
@@ -48,8 +54,11 @@ func openTail(files vfs.FS, dir string) (*tail, error) {
 func (t *tail) raise(index uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if index > t.index {
-		_ = t.write(index) // the entries are stored all the same
+	switch {
+	case index <= t.index:
+	case t.mem != nil && t.poke(index):
+	case t.write(index) == nil: // if not, the entries are stored all the same
+		t.mapping.Do(func() { t.mem, t.unmap, _ = vfs.Map(t.file, len(t.buf)) })
 	}
 }
 
@@ -68,9 +77,30 @@ func (t *tail) lower(index uint64) error {
 }
 
 func (t *tail) write(index uint64) error {
+	_, err := t.file.WriteAt(t.record(index), 0)
+	return err
+}
+
+// poke is write through the mapping. That faults if the file system has failed, or needs space that it lacks.
+func (t *tail) poke(index uint64) (ok bool) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() { ok = recover() == nil }()
+	copy(t.mem, t.record(index))
+	return true
+}
+
+// record takes in a new index, and returns the contents of the file.
+func (t *tail) record(index uint64) []byte {
 	t.index = index
 	b := binary.LittleEndian.AppendUint64(t.buf[:0], index)
-	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
-	_, err := t.file.WriteAt(b, 0)
-	return err
+	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
+}
+
+func (t *tail) close() (err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.mem != nil {
+		t.mem, err = nil, t.unmap()
+	}
+	return errors.Join(err, t.file.Close())
 }

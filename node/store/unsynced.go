@@ -20,7 +20,9 @@ import (
 // the last write.
 type unsynced struct {
 	first, last uint64
-	sync        func() error // waits until it is synced; all calls return the same error
+	log         *checkedLog
+	due         *deferredSync
+	once        syncOnce
 	synced      atomic.Bool
 	failed      atomic.Bool
 	start       time.Time
@@ -34,21 +36,25 @@ func (l *checkedLog) storeUnsynced(sealed []*raft.Log) error {
 	if err != nil {
 		return err
 	}
-	u := &unsynced{first: sealed[0].Index, last: sealed[len(sealed)-1].Index, start: start}
-	u.sync = syncOnce(func() error {
-		if err := due(); err != nil {
-			err = l.broken.note(fmt.Errorf("sync the log: %w", err))
-			u.failed.Store(true)
-			l.noteFault(err)
-			return err
-		}
-		l.stored(u.last, start)
-		u.synced.Store(true)
-		return nil
-	})
+	u := &unsynced{first: sealed[0].Index, last: sealed[len(sealed)-1].Index, log: l, due: due, start: start}
 	l.unsynced.Store(u)
 	l.syncer.begin(u)
 	return nil
+}
+
+// sync waits until the write is synced. All calls return the same error.
+func (u *unsynced) sync() error {
+	return u.once.do(func() error {
+		if err := u.due.wait(); err != nil {
+			err = u.log.broken.note(fmt.Errorf("sync the log: %w", err))
+			u.failed.Store(true)
+			u.log.noteFault(err)
+			return err
+		}
+		u.log.stored(u.last, u.start)
+		u.synced.Store(true)
+		return nil
+	})
 }
 
 // awaitSync waits until everything that was stored is durable.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"syscall"
 
 	"github.com/hashicorp/raft"
@@ -127,15 +128,15 @@ func (l *walLog) StoreLogs(entries []*raft.Log) error {
 	if err := l.room(len(entries), sizeOf(entries)); err != nil {
 		return err
 	}
-	small := make([]*raft.Log, len(entries))
+	small := entries
 	for i, e := range entries {
-		small[i] = e
 		if len(e.Data) < largeEntry {
 			continue
 		}
 		if err := l.bolt.StoreLog(e); err != nil {
 			return err
 		}
+		small = slices.Clone(small)
 		small[i] = &raft.Log{Index: e.Index, Term: e.Term, Type: e.Type, Extensions: largeMark}
 	}
 	l.writing.Lock()
@@ -150,15 +151,11 @@ func (l *walLog) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// storeUnsynced is StoreLogs without the sync. The entries are durable once due has returned
-// without an error.
-func (l *walLog) storeUnsynced(entries []*raft.Log) (due func() error, err error) {
+// storeUnsynced is StoreLogs without the sync, which it returns.
+func (l *walLog) storeUnsynced(entries []*raft.Log) (*deferredSync, error) {
 	l.files.deferSyncs()
-	err = l.StoreLogs(entries)
-	if due = l.files.deferred(); due == nil {
-		due = func() error { return nil } // raft-wal did not sync
-	}
-	return due, err
+	err := l.StoreLogs(entries)
+	return l.files.deferred(), err
 }
 
 // DeleteRange implements raft.LogStore. In this order a crash leaves at worst a large entry

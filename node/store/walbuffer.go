@@ -18,17 +18,20 @@ type encodingFiler struct {
 
 	// These are guarded by walLog.writing.
 	entries []*raft.Log // that are being stored
+	indexes []*raft.Log // what raft-wal gets instead
 	encoded bytes.Buffer
 }
 
 // store appends entries to a log that has this filer.
 func (f *encodingFiler) store(log *wal.WAL, entries []*raft.Log) error {
-	empty, indexes := make([]raft.Log, len(entries)), make([]*raft.Log, len(entries))
 	for i, e := range entries {
-		empty[i].Index, indexes[i] = e.Index, &empty[i]
+		if i == len(f.indexes) {
+			f.indexes = append(f.indexes, new(raft.Log))
+		}
+		f.indexes[i].Index = e.Index
 	}
 	f.entries = entries
-	err := log.StoreLogs(indexes)
+	err := log.StoreLogs(f.indexes[:len(entries)])
 	if f.entries = nil; f.encoded.Cap() > keepEncoded {
 		f.encoded = bytes.Buffer{}
 	}

@@ -48,7 +48,7 @@ func (d *Dispatcher) deliver(ctx context.Context, to *peer) {
 
 // send reports whether the node has got the wakeups.
 func (d *Dispatcher) send(ctx context.Context, to *peer, wakeups []wakeup) bool {
-	ctx, cancel := context.WithTimeout(ctx, wakeupTimeout)
-	defer cancel()
+	ctx = to.calls.Begin(ctx, context.Background(), wakeupTimeout)
+	defer to.calls.End()
 	return d.cfg.Send(ctx, to.addr, Wakeups{to.origin, to.epoch, wakeups}) == nil
 }

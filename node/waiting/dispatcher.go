@@ -76,6 +76,7 @@ type peer struct {
 	wakeups []wakeup // to be sent
 	pending chan struct{}
 	gone    context.CancelFunc
+	calls   task.Calls // of deliver
 }
 
 // NewDispatcher returns a Dispatcher that takes no waiters until Open is called.

@@ -33,8 +33,9 @@ const (
 // report ends it: after an error all waiters are reported again, since the leader may or may
 // not have got the report.
 type Waiters struct {
-	cfg  WaitersConfig
-	wake chan struct{} // there is something to report
+	cfg   WaitersConfig
+	wake  chan struct{} // there is something to report
+	calls task.Calls    // of Run
 
 	mu      sync.Mutex // guards what follows
 	lastID  uint64
@@ -63,13 +64,14 @@ type Waiter struct {
 	db    int
 	wait  fsm.Wait
 	wake  func(wrongType bool)
-	known chan struct{}
 
 	// guarded by of.mu
-	reported bool   // in this epoch
-	heard    int64  // when a leader heard of it, by its clock; 0 for not yet
-	wakeup   uint64 // the number of its last wakeup
-	key      int    // the index of the key that it is trying; -1 for none
+	isKnown  bool          // see Known
+	known    chan struct{} // nil until somebody asks, as few do
+	reported bool          // in this epoch
+	heard    int64         // when a leader heard of it, by its clock; 0 for not yet
+	wakeup   uint64        // the number of its last wakeup
+	key      int           // the index of the key that it is trying; -1 for none
 }
 
 // A pendingChange is a change that is filled in when it is reported.
@@ -98,7 +100,7 @@ func (w *Waiters) Add(db int, wait fsm.Wait, wake func(wrongType bool)) *Waiter 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.lastID++
-	c := &Waiter{of: w, id: w.lastID, since: time.Now(), db: db, wait: wait, wake: wake, known: make(chan struct{}), key: -1}
+	c := &Waiter{of: w, id: w.lastID, since: time.Now(), db: db, wait: wait, wake: wake, key: -1}
 	size := 0
 	for _, key := range wait.Keys {
 		size += len(key)
@@ -118,7 +120,16 @@ func (w *Waiters) report(c pendingChange) {
 
 // Known is closed once the leader has heard of the client and has woken it for what was
 // there. It stays open where others, who came before, were trying just then.
-func (c *Waiter) Known() <-chan struct{} { return c.known }
+func (c *Waiter) Known() <-chan struct{} {
+	c.of.mu.Lock()
+	defer c.of.mu.Unlock()
+	if c.known == nil {
+		if c.known = make(chan struct{}); c.isKnown {
+			close(c.known)
+		}
+	}
+	return c.known
+}
 
 // Stay is for a client that was woken and found nothing. Its place in the queue does not
 // change.
@@ -235,9 +246,8 @@ func (w *Waiters) restart() {
 // send sends one report.
 func (w *Waiters) send(ctx, reign context.Context, to lead.Leader) {
 	r := w.compose()
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
-	defer context.AfterFunc(reign, cancel)()
+	ctx = w.calls.Begin(ctx, reign, reportTimeout)
+	defer w.calls.End()
 	answer, err := w.cfg.Send(ctx, to, r)
 	if err == nil && answer.verdict == accepted {
 		w.Wake(Wakeups{r.origin, r.epoch, answer.wakeups})
@@ -256,6 +266,7 @@ func (w *Waiters) compose() *Report {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := &Report{origin: w.cfg.Origin, addr: w.cfg.Addr, epoch: w.epoch, number: w.number}
+	r.changes = make([]change, 0, min(len(w.pending), maxChanges))
 	w.number++
 	taken, size := 0, 0
 	for taken < len(w.pending) && len(r.changes) < maxChanges && size < maxReport {
@@ -268,7 +279,7 @@ func (w *Waiters) compose() *Report {
 			}
 		}
 	}
-	if w.pending = w.pending[taken:]; len(w.pending) == 0 {
+	if w.pending = slices.Delete(w.pending, 0, taken); len(w.pending) == 0 && cap(w.pending) > maxChanges {
 		w.pending = nil
 	}
 	r.count, r.sum = w.count, w.sum
@@ -309,7 +320,8 @@ func (w *Waiters) heard(r *Report, a *Answer) {
 	for _, change := range r.changes {
 		if c := w.here[change.id]; c != nil && change.kind == waiterCame && c.heard == 0 {
 			c.heard = a.at - change.age.Microseconds()
-			if _, behind := slices.BinarySearch(a.behind, change.id); !behind {
+			_, behind := slices.BinarySearch(a.behind, change.id)
+			if c.isKnown = !behind; c.isKnown && c.known != nil {
 				close(c.known)
 			}
 		}

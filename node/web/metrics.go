@@ -44,7 +44,7 @@ var install = sync.OnceValues(func() (prometheus.Collector, error) {
 	conf := metrics.DefaultConfig("")
 	conf.EnableHostname = false
 	conf.EnableRuntimeMetrics = false // the Go collector has them
-	conf.EnableTypePrefix, conf.TimerGranularity = true, time.Second
+	conf.TimerGranularity = time.Second
 	_, err := metrics.NewGlobal(conf, s)
 	return s, err
 })
@@ -56,7 +56,7 @@ var installArmon = sync.OnceValues(func() (prometheus.Collector, error) {
 	conf := armon.DefaultConfig("")
 	conf.EnableHostname = false
 	conf.EnableRuntimeMetrics = false
-	conf.EnableTypePrefix, conf.TimerGranularity = true, time.Second
+	conf.TimerGranularity = time.Second
 	_, err := armon.NewGlobal(conf, s)
 	return s, err
 })

@@ -26,6 +26,7 @@ type labelType interface{ ~struct{ Name, Value string } }
 type label = struct{ Name, Value string }
 
 type series[L labelType] struct {
+	kind   string
 	key    []string
 	labels []L
 	metric prometheus.Collector
@@ -50,11 +51,11 @@ func (s *sink[L]) Collect(c chan<- prometheus.Metric) {
 }
 
 // find returns the metric for a key and its scale. Raft reports some twenty values for each log entry.
-func find[L labelType](s *sink[L], key []string, labels []L, create func(prometheus.Opts) prometheus.Collector) (prometheus.Collector, float64) {
+func find[L labelType](s *sink[L], kind string, key []string, labels []L, create func(prometheus.Opts) prometheus.Collector) (prometheus.Collector, float64) {
 	slot := &s.recent[slotOf(key, labels)]
 	one := slot.Load()
-	if one == nil || !slices.Equal(one.key, key) || !slices.Equal(one.labels, labels) {
-		one = s.series(key, labels, create)
+	if one == nil || one.kind != kind || !slices.Equal(one.key, key) || !slices.Equal(one.labels, labels) {
+		one = s.series(kind, key, labels, create)
 		slot.Store(one)
 	}
 	return one.metric, one.scale
@@ -74,7 +75,11 @@ func slotOf[L labelType](key []string, labels []L) (h uint8) {
 }
 
 // series returns that of a key, and makes it when the key is first reported.
-func (s *sink[L]) series(key []string, labels []L, create func(prometheus.Opts) prometheus.Collector) *series[L] {
+func (s *sink[L]) series(kind string, words []string, labels []L, create func(prometheus.Opts) prometheus.Collector) *series[L] {
+	key := append([]string{kind}, words...)
+	if kind == "timer" && samples.MatchString(strings.Join(words, ".")) {
+		key[0] = "sample"
+	}
 	id := make([]byte, 0, 192)
 	for _, word := range key {
 		id = append(append(id, word...), '.')
@@ -96,7 +101,7 @@ func (s *sink[L]) series(key []string, labels []L, create func(prometheus.Opts) 
 	if s.all == nil {
 		s.all = map[string]*series[L]{}
 	}
-	made := &series[L]{slices.Clone(key), slices.Clone(labels), create(opts), scale(key), newAlias(key, opts)}
+	made := &series[L]{kind, slices.Clone(words), slices.Clone(labels), create(opts), scale(key), newAlias(key, opts)}
 	s.all[string(id)] = made
 	return made
 }
@@ -105,21 +110,21 @@ func (s *sink[L]) series(key []string, labels []L, create func(prometheus.Opts) 
 func (s *sink[L]) SetGauge(key []string, v float32) { s.SetGaugeWithLabels(key, v, nil) }
 
 func (s *sink[L]) SetGaugeWithLabels(key []string, v float32, labels []L) {
-	m, scale := find(s, key, labels, newGauge)
+	m, scale := find(s, "gauge", key, labels, newGauge)
 	m.(prometheus.Gauge).Set(float64(v) * scale)
 }
 
 func (s *sink[L]) IncrCounter(key []string, v float32) { s.IncrCounterWithLabels(key, v, nil) }
 
 func (s *sink[L]) IncrCounterWithLabels(key []string, v float32, labels []L) {
-	m, _ := find(s, key, labels, newCounter)
+	m, _ := find(s, "counter", key, labels, newCounter)
 	m.(prometheus.Counter).Add(max(0, float64(v))) // it panics below 0
 }
 
 func (s *sink[L]) AddSample(key []string, v float32) { s.AddSampleWithLabels(key, v, nil) }
 
 func (s *sink[L]) AddSampleWithLabels(key []string, v float32, labels []L) {
-	m, scale := find(s, key, labels, newSummary)
+	m, scale := find(s, "timer", key, labels, newSummary)
 	m.(prometheus.Summary).Observe(float64(v) * scale)
 }
 
@@ -142,6 +147,11 @@ func newSummary(o prometheus.Opts) prometheus.Collector {
 	}
 	return prometheus.NewSummary(opts)
 }
+
+// samples are the keys that the libraries pass to AddSample. All others that arrive there are timers. go-metrics
+// can say which is which, but only by allocating a longer key for each report.
+var samples = regexp.MustCompile(`^(raft\.(thread\..*\.saturation|leader\.lastContact|fsm\.applyBatchNum)|memberlist\.(queue\.broadcasts|size\.remote)|` +
+	`raft\.boltdb\.(txstats\..*|logSize|logsPerBatch|logBatchSize|writeCapacity))$`)
 
 // milliseconds are the keys that are reported in this unit without being timers.
 var milliseconds = map[string]bool{

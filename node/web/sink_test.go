@@ -12,10 +12,10 @@ import (
 func TestSinkSharesSlots(t *testing.T) {
 	const names, peers, rounds = 30, 20, 3
 	s := &sink[metrics.Label]{}
-	key, labels := []string{"counter", "raft", ""}, []metrics.Label{{Name: "peer"}}
+	key, labels := []string{"raft", ""}, []metrics.Label{{Name: "peer"}}
 	for range rounds {
 		for i := range names * peers {
-			key[2], labels[0].Value = fmt.Sprintf("n%02d", i/peers), fmt.Sprintf("a%02dz", i%peers)
+			key[1], labels[0].Value = fmt.Sprintf("n%02d", i/peers), fmt.Sprintf("a%02dz", i%peers)
 			s.IncrCounterWithLabels(key, float32(i), labels)
 		}
 	}

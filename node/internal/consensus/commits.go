@@ -111,42 +111,56 @@ func isCommitNotice(q *raft.AppendEntriesRequest) bool {
 }
 
 // noticeDelay is how long the leader waits for another entry, which would make a commit notice
-// unnecessary. It waits longer if no follower has clients.
+// unnecessary. Members without clients get theirs after an appends.Period.
 const noticeDelay = time.Millisecond
 
-// A spreader is the leader's state for commit notices.
+// A spreader is the leader's state for commit notices. Its timers run only while no entry is in flight.
 type spreader struct {
-	proposed  atomic.Uint64 // counts entries
-	applied   atomic.Uint64 // index of the last one that was applied
-	committed chan struct{} // full when that has changed
-	sending   sync.Map      // IDs of the members that have a notice in flight
+	applied    atomic.Uint64 // index of the last entry that was applied
+	soon, late *time.Timer   // for the members with clients, and for all
+	sending    sync.Map      // IDs of the members that have a notice in flight
 }
 
-// spreadCommits sends commit notices when no entry follows. Under load it sends nothing.
+func newSpreader() *spreader {
+	s := &spreader{soon: time.NewTimer(time.Hour), late: time.NewTimer(time.Hour)}
+	s.proposing()
+	return s
+}
+
+func (s *spreader) proposing() {
+	s.soon.Stop()
+	s.late.Stop()
+}
+
+func (s *spreader) committed(index uint64, watched bool) {
+	s.applied.Store(index)
+	if s.late.Reset(appends.Period); watched {
+		s.soon.Reset(noticeDelay)
+	}
+}
+
+// spreadCommits sends commit notices when no entry follows. Under load it sleeps.
 func (g *Group) spreadCommits(ctx context.Context) {
-	s := &g.spreader
-	for task.Wait(ctx, s.committed) == nil {
-		entries, delay := s.proposed.Load(), appends.Period
-		if g.out.pacer.Watched() {
-			delay = noticeDelay
-		}
-		if task.Sleep(ctx, delay) != nil {
+	for {
+		select {
+		case <-g.spreader.soon.C:
+			g.sendCommitNotices(g.out.pacer.Watches)
+		case <-g.spreader.late.C:
+			g.sendCommitNotices(func(raft.ServerID) bool { return true })
+		case <-ctx.Done():
 			return
-		}
-		if s.proposed.Load() == entries {
-			g.sendCommitNotices()
 		}
 	}
 }
 
-func (g *Group) sendCommitNotices() {
+func (g *Group) sendCommitNotices(wants func(raft.ServerID) bool) {
 	index := g.spreader.applied.Load()
 	term, ok := g.Established()
 	if !ok || !g.Leads() {
 		return
 	}
 	for _, m := range g.Members() {
-		if m.ID == g.id {
+		if m.ID == g.id || !wants(raft.ServerID(m.ID)) {
 			continue
 		}
 		if _, busy := g.spreader.sending.LoadOrStore(m.ID, true); busy {

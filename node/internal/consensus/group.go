@@ -69,7 +69,7 @@ type Group struct {
 
 	proposing    task.Mutex    // held while an entry is in flight, and during a transfer
 	established  atomic.Uint64 // the last term in which an entry of this node was applied here
-	spreader     spreader
+	spreader     *spreader
 	transferring atomic.Bool
 	changing     task.Mutex // held while a member is removed or promoted
 }
@@ -82,7 +82,7 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 		timeouts:  &timeouts{heartbeat: cfg.HeartbeatTimeout, election: cfg.ElectionTimeout, most: maxRaised},
 		proposing: task.NewMutex(), changing: task.NewMutex(),
 		reads:    readIndex{limit: cfg.ReadIndexTimeout, hedge: 2 * time.Millisecond},
-		spreader: spreader{committed: make(chan struct{}, 1)},
+		spreader: newSpreader(),
 	}
 	g.tenure.changed = make(chan struct{})
 	if err := checkLeaseField(); err != nil {

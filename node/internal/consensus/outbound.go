@@ -36,6 +36,7 @@ type outbound struct {
 
 	g          *Group
 	started    <-chan struct{} // closed once g.raft is set
+	addr       []byte          // this node's
 	level      func() uint64
 	sender     *appends.Sender
 	listener   net.Listener // for other members' senders
@@ -49,7 +50,7 @@ func newOutbound(g *Group, m StateMachine, started <-chan struct{}) *outbound {
 	t := &outbound{
 		NetworkTransport: newNetworkTransport(g.cfg, g.cfg.Mux.Raft(), 3),
 		unpooled:         newNetworkTransport(g.cfg, make(noListener), 0),
-		g:                g, started: started, level: m.Level, listener: g.cfg.Mux.Appends(),
+		g:                g, started: started, addr: []byte(g.cfg.Addr), level: m.Level, listener: g.cfg.Mux.Appends(),
 		suppressor: newSuppressor(min(g.cfg.HeartbeatTimeout/5, maxQuiet)),
 		absences:   &absences{g: g, answered: map[raft.ServerID]time.Time{}},
 	}
@@ -63,6 +64,14 @@ func newOutbound(g *Group, m StateMachine, started <-chan struct{}) *outbound {
 func (t *outbound) serve() {
 	go t.g.in.run(t.NetworkTransport.Consumer())
 	go appends.Receiver{Handle: t.g.in.receive, Clients: t.g.cfg.HasClients, Pace: t.g.cfg.Pace}.Serve(t.listener)
+}
+
+// EncodePeer implements raft.Transport. Raft asks for this node's address twice for each message.
+func (t *outbound) EncodePeer(id raft.ServerID, addr raft.ServerAddress) []byte {
+	if string(addr) == string(t.addr) {
+		return t.addr
+	}
+	return t.NetworkTransport.EncodePeer(id, addr)
 }
 
 // Consumer implements raft.Transport.
@@ -170,7 +179,8 @@ func (t *outbound) send(to appends.Member, q *raft.AppendEntriesRequest) (append
 		}
 	}
 	a := appends.Answer{Clients: true} // Raft's response does not say
-	if err := t.NetworkTransport.AppendEntries(to.ID, target(to.ID, to.Addr), q, &a.AppendEntriesResponse); err != nil {
+	// A copy keeps the caller's request off the heap.
+	if err := t.NetworkTransport.AppendEntries(to.ID, target(to.ID, to.Addr), new(*q), &a.AppendEntriesResponse); err != nil {
 		return appends.Answer{}, err
 	}
 	return a, nil

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 var (
@@ -32,7 +30,7 @@ func (g *Group) Propose(build func() ([]byte, error)) (index uint64, result any,
 	if err != nil {
 		return 0, nil, err
 	}
-	g.spreader.proposed.Add(1)
+	g.spreader.proposing()
 	future := g.raft.ApplyLog(raft.Log{Data: data}, time.Second)
 	if err := proposalError(future.Error()); err != nil {
 		return 0, nil, err
@@ -43,8 +41,7 @@ func (g *Group) Propose(build func() ([]byte, error)) (index uint64, result any,
 	if g.Term() == term {
 		g.established.Store(term)
 	}
-	g.spreader.applied.Store(future.Index())
-	task.Signal(g.spreader.committed)
+	g.spreader.committed(future.Index(), g.out.pacer.Watched())
 	return future.Index(), future.Response(), nil
 }
 

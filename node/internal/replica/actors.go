@@ -72,7 +72,11 @@ func (a *actors) forget(seq uint64) {
 func (a *actors) dropOldest() {
 	a.writes -= len(a.batches[0].actors)
 	a.batches[0] = batchActors{}
-	a.batches = a.batches[1:]
+	if len(a.batches) == 1 {
+		a.batches = a.batches[:0] // keeps its capacity
+	} else {
+		a.batches = a.batches[1:]
+	}
 }
 
 // publishActions reports the actions of an entry, unless it was in the log at the start. The caller

@@ -38,6 +38,8 @@ const (
 	// replyCopies is how often a node holds the replies that it asks for: twice in the growing frame, once decoded, and
 	// once in its own state.
 	replyCopies = 4
+	// callOverhead is at least how many bytes the call with a batch has besides its body.
+	callOverhead = 40
 	// resultOverhead is about how many bytes the reply to a batch has besides the replies to its commands.
 	resultOverhead = 48
 )
@@ -134,7 +136,7 @@ func weight(replies []resp.Value) (size int) {
 
 // callLeader sends a batch to another node, as a call of a kind.
 func (f *forwarder) callLeader(ctx context.Context, addr string, b *fsm.Batch, kind byte) (uint64, fsm.Result, error) {
-	reply, err := f.call(ctx, addr, b.Append([]byte{kind}))
+	reply, err := f.call(ctx, addr, b.Append(append(make([]byte, 0, len(b.Body)+callOverhead), kind)))
 	switch {
 	case errors.Is(err, transport.ErrNotSent):
 		return 0, fsm.Result{}, consensus.ErrNotProposed

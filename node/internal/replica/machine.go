@@ -364,7 +364,7 @@ func (m *machine) copyFacts() {
 	}
 	m.evictor.observe(summary.Footprint)
 	if skipped := m.state.Skipped(); skipped != nil {
-		m.skipped.Store(&skipped)
+		m.skipped.Store(new(skipped))
 	}
 }
 

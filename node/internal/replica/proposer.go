@@ -15,6 +15,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/pressure"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/node/waiting"
 	"github.com/trivetdb/trivet/resp"
 )
@@ -39,7 +40,11 @@ const hugeReplies = 4 << 20
 // the same number, and the next must not be sent before this one's outcome is known or given up.
 type proposer struct {
 	proposerConfig
-	seq   uint64              // of the newest batch; only run's goroutine uses it
+	turn    task.Mutex      // held by whoever makes batches, and while run is not running; guards the next three
+	running context.Context // run's
+	seq     uint64          // of the newest batch
+	calls   task.Calls
+
 	space *semaphore.Weighted // in bytes, for writes that wait
 	queue *writeQueue
 
@@ -99,6 +104,8 @@ func newProposer(cfg proposerConfig) *proposer {
 		proposerConfig: cfg, space: semaphore.NewWeighted(maxQueued), large: semaphore.NewWeighted(1),
 		writes: sync.Pool{New: func() any { return &write{done: make(chan written, 1)} }},
 	}
+	p.turn = task.NewMutex()
+	p.turn.Lock()
 	p.queue = newWriteQueue(cfg.timing.Hold, p.hopeless, cfg.dispatcher)
 	return p
 }
@@ -144,33 +151,47 @@ func (p *proposer) reserve(ctx context.Context, size int64) error {
 func (p *proposer) submit(actor *backend.Actor, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
 	w := p.writes.Get().(*write)
 	w.db, w.group, w.actor, w.size, w.queued = db, g, actor, g.Size(), time.Now()
-	p.queue.add(w)
+	if p.queue.add(w) && !p.sendAlone() {
+		task.Signal(p.queue.nonEmpty)
+	}
 	r := <-w.done
 	*w = write{done: w.done}
 	p.writes.Put(w)
 	return r.replies, r.index, r.err
 }
 
+// sendAlone sends the next batch from a lone client's goroutine, which saves two hand-offs. It reports false if it
+// would have to wait first.
+func (p *proposer) sendAlone() bool {
+	if to, _ := p.leaders.Current(); to == (lead.Leader{}) || !p.turn.TryLock() {
+		return false
+	}
+	defer p.turn.Unlock()
+	return p.running.Err() == nil && p.sendNext()
+}
+
 // run makes batches until ctx ends. Writes that are left then, or come later, are refused.
 func (p *proposer) run(ctx context.Context) {
-	for {
-		select {
-		case <-p.queue.nonEmpty:
-		case <-ctx.Done():
-			p.stalled.Store(true)
-			p.queue.close()
-			return
-		}
-		for p.awaitLeader(ctx) {
+	for p.running = ctx; ctx.Err() == nil; {
+		p.turn.Unlock()
+		_ = task.Wait(ctx, p.queue.nonEmpty)
+		p.turn.Lock()
+		for more := true; more && p.awaitLeader(ctx); more = p.sendNext() {
 			p.queue.linger()
-			writes, body := p.queue.nextBatch()
-			if len(writes) == 0 {
-				break
-			}
-			p.views.Pace(len(body.Body()))
-			p.deliver(ctx, writes, body)
 		}
 	}
+	p.stalled.Store(true)
+	p.queue.close()
+}
+
+// sendNext delivers the next batch, and reports whether there was one. The caller has the turn.
+func (p *proposer) sendNext() bool {
+	writes, body := p.queue.nextBatch()
+	if len(writes) > 0 {
+		p.views.Pace(len(body.Body()))
+		p.deliver(p.running, writes, body)
+	}
+	return len(writes) > 0
 }
 
 // awaitLeader waits for a leader, and reports false if ctx ends first. Writes stay in the queue
@@ -271,16 +292,18 @@ func (p *proposer) leaderWorks(ctx context.Context) bool {
 // try sends the batch once, to the current leader or one that appears before the deadline. It
 // stops waiting when the leader changes. Its errors are those of a sendFunc.
 func (p *proposer) try(ctx context.Context, b *fsm.Batch, deadline time.Time) (uint64, fsm.Result, error) {
-	ctx, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	if now, _ := p.leaders.Current(); now == (lead.Leader{}) {
+	to, reign := p.leaders.Current()
+	if to == (lead.Leader{}) {
 		p.stalled.Store(true)
+		soon, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		var err error
+		if to, reign, err = p.leaders.Wait(soon); err != nil {
+			return 0, fsm.Result{}, consensus.ErrNotProposed
+		}
 	}
-	to, reign, err := p.leaders.Wait(ctx)
-	if err != nil {
-		return 0, fsm.Result{}, consensus.ErrNotProposed
-	}
-	defer context.AfterFunc(reign, cancel)()
+	ctx = p.calls.Begin(ctx, reign, time.Until(deadline))
+	defer p.calls.End()
 	index, result, err := p.send(ctx, to, b)
 	if err != nil {
 		lead.Retry(ctx) // it may have stepped down a moment ago, or be about to

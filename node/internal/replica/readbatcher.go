@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/internal/backend"
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // A readBatcher lets linearizable reads share their requests for a read point. A round counts only
@@ -15,6 +16,7 @@ import (
 type readBatcher struct {
 	round func(ctx context.Context) (readPoint, error)
 	limit time.Duration // for a round
+	calls task.Calls    // of the goroutine that runs rounds
 
 	mu       sync.Mutex // guards what follows
 	next     *round     // the round that has not begun, if any
@@ -69,9 +71,7 @@ func (b *readBatcher) get(ctx context.Context) (readPoint, error) {
 
 // runAlone runs a round on the caller's goroutine, which saves a lone reader two wakeups.
 func (b *readBatcher) runAlone(ctx context.Context) (readPoint, error) {
-	soon, cancel := context.WithTimeout(ctx, b.limit)
-	at, err := b.round(soon)
-	cancel()
+	at, err := b.runRound(ctx)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.lastSize = 1; b.next != nil {
@@ -83,6 +83,11 @@ func (b *readBatcher) runAlone(ctx context.Context) (readPoint, error) {
 		err = backend.ErrNoLeader
 	}
 	return at, err
+}
+
+func (b *readBatcher) runRound(ctx context.Context) (readPoint, error) {
+	defer b.calls.End()
+	return b.round(b.calls.Begin(ctx, context.Background(), b.limit))
 }
 
 // wanted returns how many reads a round waits for. Some clients have nothing more to read.
@@ -120,9 +125,7 @@ func (b *readBatcher) run() {
 		if r == nil {
 			return
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), b.limit)
-		r.at, r.err = b.round(ctx)
-		cancel()
+		r.at, r.err = b.runRound(context.Background())
 		close(r.done)
 	}
 }

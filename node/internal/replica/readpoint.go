@@ -3,10 +3,12 @@ package replica
 import (
 	"context"
 	"encoding/binary"
+	"time"
 
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/task"
 )
 
 // A readPoint is what a linearizable read has to see: all entries up to a read index, at a time
@@ -31,7 +33,7 @@ type readClock interface {
 }
 
 // get asks whoever leads until it has a point or ctx ends.
-func (p *readPoints) get(ctx context.Context) (readPoint, error) {
+func (p *readPoints) get(ctx context.Context, calls *task.Calls) (readPoint, error) {
 	for {
 		to, reign, err := p.group.Leaders().Wait(ctx)
 		if err != nil {
@@ -39,7 +41,8 @@ func (p *readPoints) get(ctx context.Context) (readPoint, error) {
 		}
 		var at readPoint
 		if string(to.ID) != p.group.ID() {
-			at, err = p.ask(ctx, reign, string(to.Addr))
+			at, err = p.ask(calls.Begin(ctx, reign, time.Minute), string(to.Addr))
+			calls.End()
 		} else if at, err = p.issue(ctx, consensus.Requester{}); err == nil {
 			p.machine.clock.Follow(p.machine.clusterTime())
 		}
@@ -66,13 +69,10 @@ func (p *readPoints) issue(ctx context.Context, from consensus.Requester) (readP
 	return readPoint{index, now}, err
 }
 
-// ask asks the leader once, until its reign ends.
-func (p *readPoints) ask(ctx, reign context.Context, addr string) (readPoint, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(reign, cancel)()
+// ask asks the leader once.
+func (p *readPoints) ask(ctx context.Context, addr string) (readPoint, error) {
 	term, c := p.group.Term(), p.machine.clock
-	reply, err := p.call(ctx, addr, append(binary.AppendUvarint([]byte{peer.CallReadIndex}, term), p.group.ID()...))
+	reply, err := p.call(ctx, addr, append(binary.AppendUvarint(append(make([]byte, 0, 64), peer.CallReadIndex), term), p.group.ID()...))
 	if err != nil {
 		return readPoint{}, err
 	}
@@ -109,6 +109,6 @@ func (p *readPoints) serve(ctx context.Context, body []byte) ([]byte, error) {
 	if err != nil {
 		return []byte{replyNotProposed}, nil
 	}
-	reply := binary.AppendVarint(binary.AppendUvarint([]byte{replyDone}, at.index), at.now)
+	reply := binary.AppendVarint(binary.AppendUvarint(append(make([]byte, 0, 32), replyDone), at.index), at.now)
 	return p.group.AppendCommit(reply, at.index), nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/trivetdb/trivet/node/internal/consensus"
 	"github.com/trivetdb/trivet/node/internal/consensus/lead"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/node/internal/task"
 	"github.com/trivetdb/trivet/resp"
 )
 
@@ -61,7 +62,9 @@ func (r *Replica) AwaitCurrent(ctx context.Context) error {
 
 // Lag asks the leader how many entries this node is behind.
 func (r *Replica) Lag(ctx context.Context) (uint64, error) {
-	at, err := r.reader.points.get(ctx)
+	var calls task.Calls
+	defer calls.Close()
+	at, err := r.reader.points.get(ctx, &calls)
 	return at.index - min(at.index, r.Applied()), err
 }
 
@@ -74,6 +77,7 @@ type reader struct {
 	delay   *delay
 	points  *readPoints
 	batcher *readBatcher
+	calls   task.Calls // of its rounds
 
 	acknowledged atomic.Uint64 // index of the newest write that a client of this node was told of
 	current      atomic.Bool   // see Replica.Current
@@ -154,7 +158,7 @@ func (r *reader) try(ctx context.Context, linearizable bool) (now int64, err err
 
 // round gets a read point from the leader, and waits until this node has applied it.
 func (r *reader) round(ctx context.Context) (readPoint, error) {
-	at, err := r.points.get(ctx)
+	at, err := r.points.get(ctx, &r.calls)
 	if err != nil || r.machine.applied.load() >= at.index {
 		return at, err
 	}

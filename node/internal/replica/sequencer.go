@@ -34,7 +34,14 @@ type sequencer struct {
 	closed  chan struct{} // closed when run has ended
 	refused atomic.Bool   // this node leads, and Raft refuses its proposals
 
-	ownFrame *atomic.Pointer[fsm.Frame] // the proposer's; set before run
+	ownFrame  *atomic.Pointer[fsm.Frame] // the proposer's; set before run
+	proposals sync.Pool                  // that were answered
+
+	// Only run's goroutine uses these.
+	taken []*proposal // for the entry in flight
+	entry fsm.Entry
+	bytes int                    // of its encoding
+	build func() ([]byte, error) // encode, kept so that no entry allocates it
 
 	mu       sync.Mutex      // guards what follows
 	queue    []*proposal     // not in an entry yet
@@ -92,22 +99,28 @@ type outcome struct {
 }
 
 func newSequencer(cfg sequencerConfig) *sequencer {
-	return &sequencer{
+	s := &sequencer{
 		sequencerConfig: cfg, deferred: map[uint64]bool{}, wake: make(chan struct{}, 1), closed: make(chan struct{}),
-		ownFrame: new(atomic.Pointer[fsm.Frame]),
+		ownFrame:  new(atomic.Pointer[fsm.Frame]),
+		proposals: sync.Pool{New: func() any { return &proposal{done: make(chan outcome, 1)} }},
 	}
+	s.build = s.encode
+	return s
 }
 
 // submit has a batch, which may be nil, applied and returns its result. If ctx ends first the
 // outcome is unknown, since the batch may still go into the log.
 func (s *sequencer) submit(ctx context.Context, b *fsm.Batch) (uint64, fsm.Result, error) {
-	p := &proposal{b, make(chan outcome, 1)}
+	p := s.proposals.Get().(*proposal)
+	p.batch = b
 	s.mu.Lock()
 	s.queue = append(s.queue, p)
 	s.mu.Unlock()
 	task.Signal(s.wake)
 	select {
 	case r := <-p.done:
+		p.batch = nil
+		s.proposals.Put(p)
 		return r.index, r.result, r.err
 	case <-ctx.Done():
 	case <-s.closed:
@@ -152,11 +165,10 @@ func (s *sequencer) nextEntry() []*proposal {
 			}
 		}
 	}
-	taken := s.queue[:n:n]
-	if s.queue = s.queue[n:]; len(s.queue) == 0 {
-		s.queue = nil
-	}
-	return taken
+	clear(s.taken)
+	s.taken = append(s.taken[:0], s.queue[:n]...)
+	s.queue = slices.Delete(s.queue, 0, n)
+	return s.taken
 }
 
 // record remembers whether a batch was deferred.
@@ -170,32 +182,35 @@ func (s *sequencer) record(b *fsm.Batch, r fsm.Result) {
 	}
 }
 
+// encode stamps the entry with the time, and returns its data.
+func (s *sequencer) encode() ([]byte, error) {
+	now, ok := s.clock.Stamp()
+	if !ok {
+		return nil, consensus.ErrNotProposed
+	}
+	e := &s.entry
+	e.Time, e.Seed = now, rand.Uint64()
+	s.inFlight.entry.Store(&stampedEntry{e.Seed, s.clock})
+	data := s.ownFrame.Load().Encode(e)
+	// Empty entries are let through, since a new leader needs one.
+	if s.bytes = len(data); len(e.Batches) > 0 && s.room(len(data)) != nil {
+		return nil, errFull
+	}
+	return data, nil
+}
+
 // propose puts proposals into one entry, and answers them once it is applied here.
 func (s *sequencer) propose(ctx context.Context, ps []*proposal) {
-	var e fsm.Entry
+	e := &s.entry
+	defer func() { e.Batches = slices.Delete(e.Batches, 0, len(e.Batches)) }()
 	for _, p := range ps {
 		if p.batch != nil {
 			e.Batches = append(e.Batches, *p.batch)
 		}
 	}
-	var data []byte
-	build := func() ([]byte, error) {
-		now, ok := s.clock.Stamp()
-		if !ok {
-			return nil, consensus.ErrNotProposed
-		}
-		e.Time, e.Seed = now, rand.Uint64()
-		s.inFlight.entry.Store(&stampedEntry{e.Seed, s.clock})
-		data = s.ownFrame.Load().Encode(&e)
-		// Empty entries are let through, since a new leader needs one.
-		if len(e.Batches) > 0 && s.room(len(data)) != nil {
-			return nil, errFull
-		}
-		return data, nil
-	}
-	index, response, err := s.log.Propose(build)
+	index, response, err := s.log.Propose(s.build)
 	for left := roomPatience; err == errFull && left > 0 && s.cutting != nil && s.cutting() && task.Sleep(ctx, roomPoll) == nil; left -= roomPoll {
-		index, response, err = s.log.Propose(build)
+		index, response, err = s.log.Propose(s.build)
 	}
 	s.inFlight.entry.Store(nil)
 	if err != errFull {
@@ -208,7 +223,7 @@ func (s *sequencer) propose(ctx context.Context, ps []*proposal) {
 		return
 	}
 	s.clock.Committed()
-	s.proposed(len(e.Batches), len(data))
+	s.proposed(len(e.Batches), s.bytes)
 	results := response.([]fsm.Result) // one for each batch, in order
 	for _, p := range ps {
 		o := outcome{index: index}

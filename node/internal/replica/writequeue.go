@@ -15,7 +15,7 @@ import (
 const piggybackDelay = 10 * time.Millisecond
 
 // A writeQueue holds the writes that are not in a batch yet. Sessions add to it concurrently, and
-// the proposer's goroutine takes batches from it.
+// whoever has the proposer's turn takes batches from it.
 type writeQueue struct {
 	hold       time.Duration              // before a write may be refused
 	hopeless   func(since time.Time) bool // whether to refuse it then
@@ -24,7 +24,7 @@ type writeQueue struct {
 	nonEmpty chan struct{} // there is a write
 	complete chan struct{} // linger need not wait any more
 
-	shortFirst bool // in the next batch; only the proposer's goroutine uses it
+	shortFirst bool // in the next batch; guarded by the proposer's turn
 
 	mu         task.HotMutex // guards what follows; held while waiting for the dispatcher, which waits for a long entry
 	writes     []*write
@@ -40,15 +40,16 @@ func newWriteQueue(hold time.Duration, hopeless func(time.Time) bool, d *waiting
 	return &writeQueue{hold: hold, hopeless: hopeless, dispatcher: d, nonEmpty: make(chan struct{}, 1), complete: make(chan struct{}, 1)}
 }
 
-// add queues a write. Its batch will wait for the pops of the clients that its pushes wake.
-func (q *writeQueue) add(w *write) {
+// add queues a write. Its batch will wait for the pops of the clients that its pushes wake. If it has
+// nothing to wait for, add reports true, and the caller must send it or signal nonEmpty.
+func (q *writeQueue) add(w *write) (alone bool) {
 	var woken int
 	q.mu.Lock() // first, or a pop could overtake the push that has woken it
 	w.pushes, woken = q.dispatcher.Queued(w.db, w.group)
 	if q.closed {
 		q.mu.Unlock()
 		q.refuse(w)
-		return
+		return false
 	}
 	q.bytes += w.size
 	q.startTimeout()
@@ -57,18 +58,19 @@ func (q *writeQueue) add(w *write) {
 			time.AfterFunc(piggybackDelay, q.flushPiggybacks)
 		}
 		q.mu.Unlock()
-		return
+		return false
 	}
 	q.writes = append(q.writes, w)
 	q.expected.arrived(len(q.writes), woken)
 	first, complete := len(q.writes) == 1, q.isComplete()
 	q.mu.Unlock()
-	if first {
+	if alone = first && complete && w.size < maxEntry; first && !alone {
 		task.Signal(q.nonEmpty)
 	}
 	if complete {
 		task.Signal(q.complete)
 	}
+	return alone
 }
 
 // flushPiggybacks begins a batch for the piggybacks, if they still wait.
@@ -134,8 +136,7 @@ func (q *writeQueue) applied(batch []*write, commands int) {
 // sortByTurn puts the writes of woken clients in the order of their turns. Other writes keep their
 // positions.
 func sortByTurn(writes []*write) {
-	var at []int
-	var woken []*write
+	at, woken := make([]int, 0, 64), make([]*write, 0, 64)
 	for i, w := range writes {
 		if w.group.Turn > 0 {
 			at, woken = append(at, i), append(woken, w)

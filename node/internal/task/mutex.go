@@ -17,6 +17,16 @@ func NewMutex() Mutex { return make(Mutex, 1) }
 // Lock waits for the lock.
 func (m Mutex) Lock() { m <- struct{}{} }
 
+// TryLock takes the lock if it is free, and reports whether it was.
+func (m Mutex) TryLock() bool {
+	select {
+	case m <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
 // LockContext waits for the lock. It returns ctx's error, without the lock, if that ends first.
 func (m Mutex) LockContext(ctx context.Context) error {
 	select {

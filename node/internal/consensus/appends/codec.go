@@ -60,6 +60,10 @@ func writeRequest(w io.Writer, b []byte, q *raft.AppendEntriesRequest) ([]byte, 
 		}
 	}
 	binary.BigEndian.PutUint32(b, uint32(len(b)+size-lengthSize))
+	if shared == nil {
+		_, err := w.Write(b)
+		return b, err
+	}
 	from := 0
 	for _, p := range append(shared, place{at: len(b)}) {
 		for _, part := range [][]byte{b[from:p.at], p.data} {

@@ -1,6 +1,7 @@
 package appends
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -55,20 +56,30 @@ func (p *Pacer) delay(id raft.ServerID, term, newest uint64) time.Duration {
 	if term != p.term || m.clients || delay <= 0 || time.Since(p.hurried) < hurryTime {
 		return 0
 	}
-	voters := p.Voters()
-	needed := (len(voters) + 1) / 2
-	for _, voter := range voters {
-		o, known := p.members[voter]
-		if known && voter != id && !o.waits && o.has+1 >= newest && o.takes <= m.takes {
-			needed--
+	quicker := make([]raft.ServerID, 0, 8)
+	for other, o := range p.members {
+		if other != id && !o.waits && o.has+1 >= newest && o.takes <= m.takes {
+			quicker = append(quicker, other)
 		}
 	}
-	if needed > 0 {
+	if len(quicker) == 0 || !p.suffice(quicker) {
 		return 0
 	}
 	m.waits = true
 	p.members[id] = m
 	return delay
+}
+
+// suffice reports whether some members and the leader are a majority.
+func (p *Pacer) suffice(members []raft.ServerID) bool {
+	voters := p.Voters()
+	needed := (len(voters) + 1) / 2
+	for _, voter := range voters {
+		if slices.Contains(members, voter) {
+			needed--
+		}
+	}
+	return needed <= 0
 }
 
 // Note records what became of the message that followed a Wait. The zero Answer means none.
@@ -106,4 +117,11 @@ func (p *Pacer) Watched() bool {
 		}
 	}
 	return time.Since(p.hurried) < hurryTime
+}
+
+// Watches is Watched for one member.
+func (p *Pacer) Watches(id raft.ServerID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.members[id].clients || time.Since(p.hurried) < hurryTime
 }
