@@ -226,9 +226,13 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	case group.Len() == 0:
 		return resp.List(replies...)
 	}
+	began := time.Now()
+	if len(at) == 1 && at[0] >= 0 && tx.redundant(s) {
+		tx.answer(s, []resp.Value{resp.Int(0)}, []int{0}, replies, time.Since(began))
+		return resp.List(replies...)
+	}
 	s.end.changing.Store(slices.ContainsFunc(tx.queue, func(q queued) bool { return changesUsers(q.row.command) }))
 	defer s.end.changing.Store(false)
-	began := time.Now()
 	s.holdPushes() // until EXEC is answered; see finish
 	got, index, err := tx.propose(s, db, &group)
 	s.awaitInvalidations(err)

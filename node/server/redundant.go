@@ -1,0 +1,32 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"github.com/trivetdb/trivet/fsm"
+	"github.com/trivetdb/trivet/resp"
+)
+
+var isMember = fsm.Lookup("SISMEMBER")
+
+// proofTimeout ends the reads of redundant. A node that has fallen behind can forward a write sooner.
+const proofTimeout = 20 * time.Millisecond
+
+// redundant reports whether a transaction only adds a member that its set has already. RQ registers its queue that way
+// before each job, which costs Redis no sync. A linearizable read proves as much as a log entry would.
+func (tx *transaction) redundant(s *session) bool {
+	if len(tx.queue) != 1 || len(tx.watched) > 0 || tx.queue[0].row.Name != "SADD" || len(tx.queue[0].args) != 3 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, proofTimeout)
+	defer cancel()
+	if s.classic || s.srv.scarce() || s.srv.limited() && s.srv.full(ctx) { // the state may refuse it
+		return false
+	}
+	has := func(linearizable bool) bool {
+		v, err := s.srv.opts.Backend.Read(ctx, fsm.Request{Command: isMember, Args: tx.queue[0].args, DB: s.who.db}, linearizable)
+		return err == nil && v.Kind == resp.Integer && v.Int == 1
+	}
+	return has(false) && has(true) // the first saves a new member the round trip
+}
