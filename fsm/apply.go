@@ -468,6 +468,11 @@ const ExecAbort = "EXECABORT Transaction discarded because of: "
 func (s *State) arguments(d *decoder) {
 	argv, types := s.argv[:0], s.typed[:0]
 	for argc := d.uvarint(); argc > 0 && d.err == nil; argc-- {
+		if b := d.b; len(b) > 0 && b[0] < 0x80 && int(b[0]>>1) < len(b) { // most are short, and d.argument cannot be inlined
+			end := 1 + b[0]>>1
+			argv, types, d.b = append(argv, b[1:end:end]), append(types, b[0]&1 == 1), b[end:]
+			continue
+		}
 		arg, typed := d.argument()
 		argv, types = append(argv, arg), append(types, typed)
 	}

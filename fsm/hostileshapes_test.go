@@ -120,6 +120,7 @@ TX|POP $r LPOP list:$r $n
 TX|POP $r ZPOPMIN sorted-set:$r $n
 TX|UNDELIVERED {$r}*
 TX|DELIVERED {$r}*
+TX|DELIVEREDRUNS {$r $r}*
 TX|AS u EVAL return(redis.call('GET',KEYS[1])) 1 key:2
 COPY list:0 list:2 REPLACE
 COPY stream:0 stream:2

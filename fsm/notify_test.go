@@ -38,6 +38,7 @@ var silent = map[string]string{
 	"TX|WOKEN":         "it changes nothing",
 	"TX|AS":            "its command tells",
 	"TX|POP":           "its command tells",
+	"TX|DELIVEREDRUNS": "it changes no key",
 	"TX|DELIVERED":     "it changes no key",
 	"TX|UNDELIVERED":   "it tells of a push, see TestUndelivered",
 	"TX|LOST":          "the same",

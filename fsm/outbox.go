@@ -62,7 +62,7 @@ func (s *State) Flow(on bool) { s.store.Flowing = on }
 func (s *State) TakeFlows() []Flow {
 	flows := s.store.Flows
 	s.store.Flows = flows[:0]
-	if cap(flows) > max(1000, 8*len(flows)) {
+	if cap(flows) > max(2000, 8*len(flows)) {
 		s.store.Flows = nil
 	}
 	return flows

@@ -566,3 +566,10 @@ func (l *List) Check() error {
 	}
 	return errors.Join(checkBytes(l.taken, l.n, l.Sizes), checkCold(MemoryOf(l), l.taken, cold))
 }
+
+// End returns the element that Pop would.
+func (l *List) End(front bool) string {
+	p, c := l.end(!front)
+	elems := l.pages[p].elems(c)
+	return elems[firstIndex(len(elems), !front)]
+}

@@ -32,12 +32,8 @@ func (s *session) mayPop(r *row) bool {
 
 // awaitTracking holds a pop until the node knows whether the cluster's level lets it be tracked.
 // A node that has just started does not, and would send a pop that a broken connection loses.
-func (s *session) awaitTracking(r *row) resp.Value {
-	backend := s.srv.opts.Backend
-	if !s.mayPop(r) || fsm.FeatureTrackedPops.On(backend.Level()) {
-		return resp.Nil
-	}
-	if _, err := backend.CatchUp(s.ctx, false); err != nil {
+func (s *session) awaitTracking() resp.Value {
+	if _, err := s.srv.opts.Backend.CatchUp(s.ctx, false); err != nil {
 		return s.srv.loading()
 	}
 	return resp.Nil
@@ -174,7 +170,9 @@ func (b *popBatch) begin(s *session) {
 func (b *popBatch) answered(s *session, commands int) {
 	const few = 32
 	if b.open && s.blocked.Load() == nil && (commands <= few || s.reader.Buffered() == 0 && !s.ahead.Any() && !s.out.HasInput()) {
-		*b = popBatch{}
+		if *b = (popBatch{numbers: b.numbers[:0]}); cap(b.numbers) > few {
+			b.numbers = nil
+		}
 		s.out.EndPipeline()
 	}
 }

@@ -72,8 +72,11 @@ func isHTTP(name []byte) bool {
 // user and the session's state. If it refuses the command, r is the row to count that for.
 func (s *session) resolve(args [][]byte) (r *row, fail resp.Value) {
 	t := s.srv.table
-	if r = t.find(args[0], s.classic); s.simple {
+	switch r = s.gauges.last.Load(); {
+	case s.simple:
 		r = t.findSimple(args[0])
+	case r == nil || s.classic || r.parent != nil || r.Name != string(args[0]): // clients often repeat a command
+		r = t.find(args[0], s.classic)
 	}
 	switch {
 	case r == nil && s.classic:
@@ -87,8 +90,10 @@ func (s *session) resolve(args [][]byte) (r *row, fail resp.Value) {
 		}
 		r = sub
 	}
-	if fail := s.early(r, args); fail.IsError() {
-		return t.unknown, fail
+	if r.Feature != nil {
+		if fail := s.early(r, args); fail.IsError() {
+			return t.unknown, fail
+		}
 	}
 	switch {
 	case !r.ArityOK(len(args)):
@@ -105,8 +110,10 @@ func (s *session) resolve(args [][]byte) (r *row, fail resp.Value) {
 	if s.gauges.last.Load() != r { // an atomic store costs far more than a load
 		s.gauges.last.Store(r)
 	}
-	if fail := s.permit(r, args); fail.IsError() {
-		return r, fail
+	if s.grants.user != nil || s.grants.of != s.srv.users.get() {
+		if fail := s.permit(r, args); fail.IsError() {
+			return r, fail
+		}
 	}
 	switch {
 	case s.listens() && r.Flags&spec.Subscriber == 0:
@@ -115,14 +122,16 @@ func (s *session) resolve(args [][]byte) (r *row, fail resp.Value) {
 		return r, errFull
 	case s.feeds.monitor && r.Flags&(spec.Read|spec.Write|spec.Logged) != 0:
 		return r, errMonitorReads
+	case s.mayPop(r) && !fsm.FeatureTrackedPops.On(s.srv.opts.Backend.Level()):
+		return r, s.awaitTracking()
 	}
-	return r, s.awaitTracking(r)
+	return r, resp.Value{}
 }
 
 // early refuses a command that not all nodes know yet. A node that has just started does not know
 // the cluster's level, and first waits for its state.
 func (s *session) early(r *row, args [][]byte) resp.Value {
-	if r.Feature == nil || r.Feature.On(s.srv.opts.Backend.Level()) {
+	if r.Feature.On(s.srv.opts.Backend.Level()) {
 		return resp.Nil
 	}
 	if _, err := s.srv.opts.Backend.CatchUp(s.ctx, false); err != nil {
@@ -232,8 +241,9 @@ func (s *session) runLocal(r *row, args [][]byte) (resp.Value, error) {
 // parts of the reader's buffer, which the next read overwrites.
 func (c *currentCall) keep(args [][]byte) [][]byte {
 	c.kept = make([][]byte, len(args))
+	all := bytes.Join(args, nil)
 	for i, arg := range args {
-		c.kept[i] = bytes.Clone(arg)
+		c.kept[i], all = all[:len(arg):len(arg)], all[len(arg):]
 	}
 	return c.kept
 }

@@ -84,9 +84,10 @@ func (c *sender) note(r *row, args [][]byte) {
 	} else if r.takes {
 		c.takes()
 	}
-	key := storedKey(r, args)
-	c.notePool(key, args)
-	c.beats = c.beats || r.Group == spec.Hash && (ends(key, ":work") || ends(key, ":workers"))
+	if key := storedKey(r, args); key != nil {
+		c.notePool(key, args)
+		c.beats = c.beats || r.Group == spec.Hash && (ends(key, ":work") || ends(key, ":workers"))
+	}
 	c.signed = c.signed || c.signs(r, args)
 	if c.sidekiq.steps > 0 || removesMembers(r) {
 		c.sidekiq.note(r, args)

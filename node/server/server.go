@@ -176,7 +176,7 @@ func New(opts Options) *Server {
 		longReads: make(slots, 1),
 		conns:     conns{listeners: map[net.Listener]bool{}, sessions: map[int64]*session{}},
 	}
-	s.pops = delivery.NewTracker(delivery.Config{Log: s.log, Write: func(ctx context.Context, g *fsm.Group) ([]resp.Value, error) {
+	s.pops = delivery.NewTracker(delivery.Config{Level: func() uint64 { return s.opts.Backend.Level() }, Log: s.log, Write: func(ctx context.Context, g *fsm.Group) ([]resp.Value, error) {
 		replies, _, err := opts.Backend.Write(ctx, 0, g)
 		return replies, err
 	}})

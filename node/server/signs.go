@@ -99,13 +99,16 @@ func (c *sender) notePool(key []byte, args [][]byte) {
 		c.revoked, c.signed = false, c.signed || c.canBorrow()
 	case starts(key, "huey.redis.") && (c.mayBeSubtask(args) || c.mayHoldHueyJob() || c.srv.opts.Hold().InTransit > 0 || c.mayBeScheduled(args)):
 		c.enqueued, c.signed = c.enqueued+1, c.signed || c.besideWorker()
-	case key != nil && c.srv.judgesSenders() && c.inDoubt(key, args[len(args)-1]):
+	case (starts(key, "arq:job:") || starts(args[len(args)-1], celeryJob)) && c.srv.judgesSenders() && c.inDoubt(key, args[len(args)-1]):
 		c.enqueued, c.signed = c.enqueued+1, c.signed || c.besideWorker()
 	}
 }
 
 // firstJobs is how many jobs a connection of a worker's pool may add before it shows that it is one.
 const firstJobs = 100
+
+// celeryJob is how a job of Celery's begins.
+const celeryJob = `{"body": `
 
 // inDoubt reports whether a job could be a worker's, whose library would drop it or exit at a refusal. Exceeding a queue's
 // limit does less harm than that. But a full cluster has no space to spare.
@@ -114,7 +117,7 @@ func (c *sender) inDoubt(key, job []byte) bool {
 		return isArqCron(key, job) || c.enqueued < firstJobs && !c.srv.scarce()
 	}
 	// Only protocol 2 of Celery says who has sent a task.
-	return starts(job, `{"body": `) && !c.srv.scarce() && bytes.Contains(endOf(job), []byte(`"delivery_tag": "`)) && !bytes.Contains(endOf(job), []byte(`"parent_id": `))
+	return starts(job, celeryJob) && !c.srv.scarce() && bytes.Contains(endOf(job), []byte(`"delivery_tag": "`)) && !bytes.Contains(endOf(job), []byte(`"parent_id": `))
 }
 
 // mayBeScheduled recognises a task from huey's scheduler, which may reconnect while it holds any number of them.

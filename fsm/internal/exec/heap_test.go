@@ -223,10 +223,10 @@ func (n *node) sweep(s shape, w sweep) {
 		}
 	}
 	g.Add(sample, fsmtest.Bulks(""), nil)
-	// Removals may rewrite what they leave, and are not counted so that they are never refused.
+	// Removals, also those of a move, may rewrite what they leave, and are not counted so that they are never refused.
 	n.apply(g, !slices.ContainsFunc(w.commands, func(c command) bool {
 		row := fsm.Lookup(c[0].text)
-		return row.Flags&(spec.Write|spec.DenyOOM) == spec.Write && row.Group != spec.Generic
+		return row.Flags&(spec.Write|spec.DenyOOM) == spec.Write && row.Group != spec.Generic || row.Group == spec.List && row.Takes()
 	}))
 }
 

@@ -163,6 +163,7 @@ var Tails = map[string][][]string{
 	"FEED|KEEP":            {{""}},
 	"TX|LEVEL":             {{"0"}, {"1"}, {"x"}},
 	"TX|POP":               {{"1", "LPOP", "list:0"}, {"2", "RPOP", "list:1", "3"}, {"3", "BLPOP", "list:2", "list:0", "0"}, {"4", "ZPOPMAX", "sorted-set:0", "2"}, {"1", "BZMPOP", "0", "1", "sorted-set:1", "MIN"}},
+	"TX|DELIVEREDRUNS":     {{"1", "1"}, {"2", "4"}},
 	"TX|DELIVERED":         {{"1"}, {"2", "3"}},
 	"TX|UNDELIVERED":       {{"1"}, {"1", "2", "3", "4"}, {"3", "4"}},
 	"TX|LOST":              {{fmt.Sprint(Origin.ID), fmt.Sprint(Origin.Life)}, {"7", "1"}},

@@ -6,6 +6,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -32,6 +33,7 @@ const (
 type Config struct {
 	Write func(ctx context.Context, g *fsm.Group) ([]resp.Value, error) // has a group applied exactly once
 	Log   *slog.Logger
+	Level func() uint64 // the cluster's; may be nil
 }
 
 // An Output is the way to a client. It watches marked replies until the client's kernel has
@@ -52,6 +54,7 @@ type Tracker struct {
 
 	mu      sync.Mutex          // guards what follows
 	outputs map[Output]struct{} // with marked replies
+	newest  Output              // one of them, so that a pipeline is added once; may be nil
 	arrived []uint64            // numbers that the state does not know of yet
 	missing []uint64            // the same
 	after   []func()            // see AfterReturns
@@ -80,8 +83,10 @@ func (t *Tracker) Watch(o Output, numbers []uint64) {
 	o.Mark(numbers)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.outputs[o] = struct{}{}
-	task.Signal(t.wake)
+	if t.newest != o {
+		t.outputs[o], t.newest = struct{}{}, o
+		task.Signal(t.wake)
+	}
 }
 
 // Decide says of pops whose replies were not sent whether they count as delivered.
@@ -110,6 +115,7 @@ func (t *Tracker) End(o Output) {
 	t.arrived = append(t.arrived, o.Arrived()...)
 	t.missing = append(t.missing, o.Missing()...)
 	delete(t.outputs, o)
+	t.newest = nil
 	task.Signal(t.wake)
 }
 
@@ -139,6 +145,7 @@ func (t *Tracker) callAfter() {
 func (t *Tracker) look() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.newest = nil
 	for o := range t.outputs {
 		t.arrived = append(t.arrived, o.Arrived()...)
 		if !o.Marked() {
@@ -196,7 +203,11 @@ func (t *Tracker) tell(ctx context.Context) bool {
 	// Delivered pops are in no hurry, and go with a batch that others begin.
 	g := fsm.Group{Rides: len(missing) == 0}
 	add(&g, "TX|UNDELIVERED", missing) // first, since it also has replies that arrive, but are likely to be discarded
-	add(&g, "TX|DELIVERED", arrived)
+	if t.Level != nil && deliveredRuns.Feature.On(t.Level()) {
+		add(&g, deliveredRuns.Name, runsOf(arrived))
+	} else {
+		add(&g, "TX|DELIVERED", arrived)
+	}
 	if g.Len() == 0 {
 		return true
 	}
@@ -237,6 +248,29 @@ func cut(numbers *[]uint64) []uint64 {
 		*numbers = nil
 	}
 	return first
+}
+
+var deliveredRuns = fsm.Lookup("TX|DELIVEREDRUNS")
+
+// runsOf returns the first and last of each run of consecutive numbers, in ascending order.
+func runsOf(numbers []uint64) (ends []uint64) {
+	var runs [][2]uint64
+	for _, n := range numbers { // those of a pipeline follow one another, which leaves few to sort
+		if last := len(runs) - 1; last >= 0 && runs[last][1]+1 == n {
+			runs[last][1] = n
+		} else {
+			runs = append(runs, [2]uint64{n, n})
+		}
+	}
+	slices.SortFunc(runs, func(a, b [2]uint64) int { return cmp.Compare(a[0], b[0]) })
+	for _, run := range runs {
+		if last := len(ends) - 1; last >= 0 && run[0] <= ends[last]+1 {
+			ends[last] = max(ends[last], run[1])
+		} else {
+			ends = append(ends, run[:]...)
+		}
+	}
+	return ends
 }
 
 func add(g *fsm.Group, name string, numbers []uint64) {

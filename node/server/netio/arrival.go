@@ -111,6 +111,7 @@ func (o *Output) Arrived() (numbers []uint64) {
 	}
 	got, kept := o.kernel.update(), o.kept
 	n := o.pipeline.count(o.marks, o.received(got), o.failed)
+	numbers = slices.Grow(numbers, n)
 	for _, m := range o.marks[:n] {
 		numbers, o.kept = append(numbers, m.number), o.kept-m.kept
 	}

@@ -54,9 +54,8 @@ func (p *progress) stalled(value int64) time.Duration {
 
 // A tcpState is what the kernel knows of a connection, also after it has ended.
 type tcpState struct {
-	established bool // neither side has begun to close it
-	ended       bool // nothing more will be sent or acknowledged
-	timedOut    bool // the oldest unacknowledged byte has missed a retransmission timeout
+	ended    bool // nothing more will be sent or acknowledged
+	timedOut bool // the oldest unacknowledged byte has missed a retransmission timeout
 }
 
 // init sets the queue up for an output.
@@ -126,7 +125,7 @@ func (q *sendQueue) silent(timeout time.Duration) bool {
 func (q *sendQueue) corkIfClosing() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.tcp != nil && !q.tcp.state().established {
+	if q.tcp != nil && q.tcp.closing() {
 		Cork(q.conn)
 	}
 }
@@ -136,7 +135,7 @@ func (o *Output) ClientLeft() bool {
 	q := &o.kernel
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.tcp != nil && !q.tcp.state().established
+	return q.tcp != nil && q.tcp.closing()
 }
 
 // closeWrite sends a FIN after what is queued.

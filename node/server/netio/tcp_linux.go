@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"syscall"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -12,6 +13,22 @@ import (
 type tcpSocket struct {
 	raw     syscall.RawConn
 	sentFIN bool
+
+	// Each reply to a pop calls closing, so that allocates nothing.
+	poll   func(fd uintptr)
+	polled unix.PollFd
+}
+
+// closing reports whether either side has begun to close the connection. It is cheaper than state.
+func (s *tcpSocket) closing() bool {
+	if s.poll == nil {
+		s.poll = func(fd uintptr) {
+			s.polled = unix.PollFd{Fd: int32(fd), Events: unix.POLLRDHUP}
+			var noWait unix.Timespec
+			unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&s.polled)), 1, uintptr(unsafe.Pointer(&noWait)), 0, 0, 0)
+		}
+	}
+	return s.raw.Control(s.poll) == nil && (s.sentFIN || s.polled.Revents&(unix.POLLRDHUP|unix.POLLHUP) != 0)
 }
 
 func (s *tcpSocket) control(f func(fd int) error) (err error) {
@@ -49,14 +66,13 @@ func (s *tcpSocket) queued(request uint) (int, error) {
 
 // state returns that of a healthy connection if the kernel does not say.
 func (s *tcpSocket) state() tcpState {
-	state := tcpState{established: true}
+	state := tcpState{}
 	s.control(func(fd int) error {
 		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
 		if err == nil {
 			state = tcpState{
-				established: info.State == unix.BPF_TCP_ESTABLISHED,
-				ended:       info.State == unix.BPF_TCP_CLOSE,
-				timedOut:    info.Retransmits > 0,
+				ended:    info.State == unix.BPF_TCP_CLOSE,
+				timedOut: info.Retransmits > 0,
 			}
 		}
 		return err

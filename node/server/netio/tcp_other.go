@@ -12,7 +12,8 @@ type tcpSocket struct{ raw syscall.RawConn }
 
 func (*tcpSocket) unacked() (int, error) { return 0, errors.ErrUnsupported }
 func (*tcpSocket) unsent() int           { return 0 }
-func (*tcpSocket) state() tcpState       { return tcpState{established: true} }
+func (*tcpSocket) state() tcpState       { return tcpState{} }
+func (*tcpSocket) closing() bool         { return false }
 func (*tcpSocket) gotFIN() bool          { return false }
 func (*tcpSocket) limitUnsent(int)       {}
 func (*tcpSocket) closeWrite()           {}

@@ -106,6 +106,11 @@ func popList(tx *exec.Tx, key []byte, count int64, front bool) []resp.Value {
 
 // chargeList counts the bytes of n elements at one end in a reply.
 func chargeList(d *value.List, r exec.Reply, n int, front bool) {
+	if n == 1 { // the end is quicker to find than a position
+		d.Announce(front, r.Tx.Loading)
+		r.Take(0, len(d.End(front)))
+		return
+	}
 	take := func(_ int, s string) bool {
 		r.Take(0, len(s))
 		n--

@@ -4,13 +4,14 @@ import "github.com/trivetdb/trivet/fsm/internal/exec"
 
 // Commands has the handlers of this family.
 var Commands = exec.Family{
-	"TX|WATCH":       {Run: txWatch},
-	"TX|SELECT":      {Run: txSelect},
-	"TX|ADMIT":       {Run: txAdmit},
-	"TX|REVISION":    {Run: txRevision},
-	"TX|POP":         {Run: txPop},
-	"TX|DELIVERED":   {Run: txDelivered},
-	"TX|UNDELIVERED": {Run: txUndelivered},
-	"TX|LOST":        {Run: txLost},
-	"TX|WOKEN":       {Run: txWoken},
+	"TX|WATCH":         {Run: txWatch},
+	"TX|SELECT":        {Run: txSelect},
+	"TX|ADMIT":         {Run: txAdmit},
+	"TX|REVISION":      {Run: txRevision},
+	"TX|POP":           {Run: txPop},
+	"TX|DELIVERED":     {Run: txDelivered},
+	"TX|DELIVEREDRUNS": {Run: txDeliveredRuns},
+	"TX|UNDELIVERED":   {Run: txUndelivered},
+	"TX|LOST":          {Run: txLost},
+	"TX|WOKEN":         {Run: txWoken},
 }

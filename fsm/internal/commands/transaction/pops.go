@@ -98,8 +98,7 @@ func takePops(tx *exec.Tx, chosen func(*exec.Delivery) bool) (taken []exec.Deliv
 	return taken
 }
 
-// numberedPops chooses the pops of the batch's origin that have the numbers in args.
-func numberedPops(tx *exec.Tx, args [][]byte) func(*exec.Delivery) bool {
+func sortedNumbers(tx *exec.Tx, args [][]byte) []int64 {
 	tx.Charge(cost.Times(len(args), cost.Element))
 	ids := make([]int64, 0, len(args))
 	for _, arg := range args {
@@ -107,6 +106,12 @@ func numberedPops(tx *exec.Tx, args [][]byte) func(*exec.Delivery) bool {
 		ids = append(ids, id)
 	}
 	slices.Sort(ids)
+	return ids
+}
+
+// numberedPops chooses the pops of the batch's origin that have the numbers in args.
+func numberedPops(tx *exec.Tx, args [][]byte) func(*exec.Delivery) bool {
+	ids := sortedNumbers(tx, args)
 	at := 0
 	return func(p *exec.Delivery) bool {
 		at++ // a pipeline's pops follow one another
@@ -121,6 +126,18 @@ func numberedPops(tx *exec.Tx, args [][]byte) func(*exec.Delivery) bool {
 // txDelivered forgets pops whose clients have the reply.
 func txDelivered(tx *exec.Tx, args [][]byte) resp.Value {
 	return resp.Int(int64(tx.ForgetPops(numberedPops(tx, args[1:]))))
+}
+
+// txDeliveredRuns is txDelivered for runs of numbers that do not overlap. Args are the first and last of each.
+func txDeliveredRuns(tx *exec.Tx, args [][]byte) resp.Value {
+	if len(args)%2 == 0 {
+		return errs.Syntax
+	}
+	ends := sortedNumbers(tx, args[1:])
+	return resp.Int(int64(tx.ForgetPops(func(p *exec.Delivery) bool {
+		before, isEnd := slices.BinarySearch(ends, int64(p.ID))
+		return (isEnd || before%2 == 1) && p.Origin == tx.Origin
+	})))
 }
 
 // txUndelivered returns the elements of pops whose clients never got the reply. Its reply

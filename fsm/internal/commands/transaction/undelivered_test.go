@@ -9,6 +9,7 @@ import (
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/internal/fsmtest"
 	"github.com/trivetdb/trivet/resp"
+	"github.com/trivetdb/trivet/test/random"
 )
 
 // popping returns commands, each wrapped under the next number if it pops.
@@ -235,5 +236,32 @@ func TestUndeliveredKeepsDeadline(t *testing.T) {
 				t.Errorf("the key expires at %v, want %d", v, c.expireAt)
 			}
 		})
+	}
+}
+
+// TestDeliveredRuns returns all pops after some runs of them were delivered. Exactly the others come back.
+func TestDeliveredRuns(t *testing.T) {
+	rng := random.New(t)
+	for range 30 {
+		s := fsmtest.NewSender(t)
+		var all, want []string
+		for i := range 20 {
+			all = append(all, fmt.Sprint(i+1))
+		}
+		s.Do(append([]string{"RPUSH", "l"}, all...)...)
+		s.Batch(popping(1, slices.Repeat([]string{"LPOP l"}, len(all))...))
+		runs := []string{"TX|DELIVEREDRUNS", "90", "99"}
+		for run := range slices.Chunk(all, 1+rng.IntN(5)) {
+			if rng.IntN(2) == 0 {
+				runs = append(runs, run[0], run[len(run)-1])
+			} else {
+				want = append(want, run...)
+			}
+		}
+		s.Do(runs...)
+		s.Do(append([]string{"TX|UNDELIVERED"}, all...)...)
+		if got := s.Do("LRANGE", "l", "0", "-1"); !slices.EqualFunc(got.Elems, want, func(v resp.Value, s string) bool { return v.Str == s }) {
+			t.Errorf("after %v, got %v, want %v", runs, got, want)
+		}
 	}
 }
