@@ -1,4 +1,4 @@
-//go:build servers && linux
+//go:build counts && linux
 
 package counts
 
@@ -8,51 +8,71 @@ import (
 	"github.com/trivetdb/trivet/test/cluster"
 )
 
-// With one client, each pipeline is one log entry. On a slow machine the third node gets more messages, and the
-// limits allow for that.
-func TestAllocationsDoNotGrow(t *testing.T) {
-	const passes, failures, tolerance = 3, 20, 1.1
-	leader := cluster.Steady(t, 3).Leader()
+// With one client each pipeline is one log entry, and with two nodes each entry is one message, so these counts
+// repeat. Deliveries are reported by the clock, and BullMQ's worker batches as it can, so those rows have more
+// tolerance. Lower a count when it falls. Zero is not checked.
+func TestCountsDoNotGrow(t *testing.T) {
+	const passes, failures = 2, 20
+	c := cluster.Steady(t, 2, "--on-follower", "forward")
+	leader, follower := c.Nodes[0], c.Nodes[1]
 	for _, row := range []struct {
-		load
-		allocs, bytes float64
+		name string
+		workload
+		client, counted *cluster.Node
+		tolerance       float64
+		want            limits
 	}{
-		{load{"SET", 1, 1, [][]string{set}, false}, 135, 9000},
-		{load{"LPUSH", 1, 16, [][]string{push}, false}, 9.5, 1700},
-		{load{"RPOP", 1, 16, [][]string{pop}, true}, 10.5, 1150},
-		{load{"BRPOP", 1, 1, [][]string{wait}, true}, 148, 10000},
+		{"SET", alone(1, set), leader, leader, 1.05, limits{70, 5800, 11.2, 8}},
+		{"LPUSH-x16", alone(16, push), leader, leader, 1.05, limits{5.3, 1530, 0.72, 0.51}},
+		{"RPOP-x16", alone(16, pop), leader, leader, 1.1, limits{5.5, 730, 0.78, 0.58}},
+		{"BRPOP", alone(1, wait), leader, leader, 1.1, limits{78, 6500, 11.6, 9.1}},
+		{"BullMQ", bullmq{}, leader, leader, 1.15, limits{118, 14500, 0, 0}},
+		{"forwarded-SET/leader", alone(1, set), follower, leader, 1.05, limits{73, 5800, 13.9, 8.2}},
+		{"forwarded-SET/follower", alone(1, set), follower, follower, 1.05, limits{54.5, 5300, 7.1, 11}},
+		{"GET-at-follower", alone(1, get), follower, follower, 1.1, limits{7.5, 0, 3, 6}},
 	} {
-		for within, beyond := 0, 0; within < passes; {
-			run, operations := row.prepare(t, leader, 300)
-			n := inRuntime(t, leader, run)
-			allocs, bytes := n.allocs/operations, n.bytes/operations
-			t.Logf("%s: %.1f allocations, %.0f bytes", row.name, allocs, bytes)
-			if allocs <= tolerance*row.allocs && bytes <= tolerance*row.bytes {
-				within++
-			} else if beyond++; beyond == failures {
-				t.Fatalf("%s takes more than %v allocations or %v bytes", row.name, row.allocs, row.bytes)
+		t.Run(row.name, func(t *testing.T) {
+			for within, beyond := 0, 0; within < passes; {
+				run, operations := row.prepare(t, row.client, 1000)
+				got := count(t, row.counted, run, operations)
+				if t.Logf("%.2f", got); got.within(row.want, row.tolerance) {
+					within++
+				} else if beyond++; beyond == failures {
+					t.Fatalf("got %+v, want %+v", got, row.want)
+				}
 			}
-		}
+		})
 	}
 }
 
-// BenchmarkLeader takes b.N as the number of operations.
+// limits are the counts that repeat.
+type limits struct{ allocs, bytes, wakeups, io float64 }
+
+func (c counts) within(want limits, tolerance float64) bool {
+	ok := func(got, want float64) bool { return want == 0 || got <= tolerance*want }
+	return ok(c.allocs, want.allocs) && ok(c.bytes, want.bytes) && ok(c.wakeups, want.wakeups) && ok(c.io, want.io)
+}
+
+// BenchmarkLeader takes b.N as the number of requests or pipelines.
 func BenchmarkLeader(b *testing.B) {
-	leader := cluster.Steady(b, 3).Leader()
-	for _, l := range []load{
-		{"SET-1", 1, 1, [][]string{set}, false},
-		{"SET-50", 50, 1, [][]string{set}, false},
-		{"job-25+25", 25, 1, [][]string{push, wait}, false},
-		{"RPOP-50x16", 50, 16, [][]string{pop}, true},
-		{"LPUSH-50x16", 50, 16, [][]string{push}, false},
+	for _, row := range []struct {
+		name string
+		workload
+	}{
+		{"BullMQ", bullmq{}},
+		{"job-25+25", load{25, 1, [][]string{push, wait}}},
+		{"SET-1", alone(1, set)},
+		{"SET-50", load{50, 1, [][]string{set}}},
+		{"LPUSH-50x16", load{50, 16, [][]string{push}}},
+		{"RPOP-50x16", load{50, 16, [][]string{pop}}},
 	} {
-		b.Run(l.name, func(b *testing.B) {
+		b.Run(row.name, func(b *testing.B) {
 			b.ReportAllocs()
-			run, operations := l.prepare(b, leader, 1+b.N/l.clients/l.depth)
-			var calls, switches float64
-			n := inRuntime(b, leader, func() { calls, switches = inKernel(b, leader, run) })
-			for unit, sum := range map[string]float64{"ns": 0, "allocs": n.allocs, "B": n.bytes, "wakeups": n.wakeups, "syscalls": calls, "switches": switches} {
-				b.ReportMetric(sum/operations, unit+"/op")
+			leader := cluster.Steady(b, 3).Leader()
+			run, operations := row.prepare(b, leader, b.N)
+			c := count(b, leader, run, operations)
+			for unit, n := range map[string]float64{"ns": 0, "allocs": c.allocs, "B": c.bytes, "wakeups": c.wakeups, "syscalls": c.calls, "io": c.io, "switches": c.switches} {
+				b.ReportMetric(n, unit+"/op")
 			}
 		})
 	}

@@ -1,4 +1,4 @@
-//go:build servers && linux
+//go:build counts && linux
 
 package counts
 
@@ -19,25 +19,34 @@ func TestMain(m *testing.M) { os.Exit(cluster.Main(m, func(testing.TB) {})) }
 
 var (
 	set  = []string{"SET", "key", strings.Repeat("v", 64)}
+	get  = []string{"GET", "key"}
 	push = []string{"LPUSH", "q", strings.Repeat("j", 500)}
 	pop  = []string{"RPOP", "q"}
 	wait = []string{"BRPOP", "q", "0"}
 )
 
-// A load has so many clients for each of its commands. An operation is one of each command.
-type load struct {
-	name           string
-	clients, depth int
-	commands       [][]string
-	stocked        bool // its jobs are pushed beforehand
+// A workload's prepare returns what sends about so many requests or pipelines, and the number of operations.
+type workload interface {
+	prepare(t testing.TB, n *cluster.Node, requests int) (run func(), operations float64)
 }
 
-// prepare connects, and returns what makes each client send so many pipelines, and the number of operations.
-func (l load) prepare(t testing.TB, n *cluster.Node, pipelines int) (run func(), operations float64) {
-	if l.stocked {
-		stock, _ := load{clients: l.clients, depth: l.depth, commands: [][]string{push}}.prepare(t, n, pipelines)
-		stock()
+// A load has so many clients for each of its commands. An operation is one of each command.
+type load struct {
+	clients, depth int
+	commands       [][]string
+}
+
+func alone(depth int, command []string) load { return load{1, depth, [][]string{command}} }
+
+// stock is what a load that begins with a command needs beforehand.
+var stock = map[string][]string{"RPOP": push, "BRPOP": push, "GET": set}
+
+func (l load) prepare(t testing.TB, n *cluster.Node, requests int) (run func(), operations float64) {
+	if command := stock[l.commands[0][0]]; command != nil {
+		fill, _ := load{l.clients, l.depth, [][]string{command}}.prepare(t, n, requests)
+		fill()
 	}
+	pipelines := max(requests/l.clients, 1)
 	var clients []func()
 	for i := range l.clients * len(l.commands) {
 		conn, request := raw.Connect(t, n.Redis).Conn, bytes.Repeat(raw.Encode(l.commands[i/l.clients]...), l.depth)

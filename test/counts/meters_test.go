@@ -1,4 +1,4 @@
-//go:build servers && linux
+//go:build counts && linux
 
 package counts
 
@@ -46,29 +46,55 @@ func scrape(t testing.TB, n *cluster.Node) string {
 // schedulerSample is how often the runtime makes a goroutine run for each latency that it records: its gTrackingPeriod.
 const schedulerSample = 8
 
-// runtimeCounts are what a node's Go runtime has counted.
-type runtimeCounts struct{ allocs, bytes, wakeups float64 }
-
-// inRuntime returns what run costs a node, beyond what it does when it is idle for as long.
-func inRuntime(t testing.TB, n *cluster.Node, run func()) runtimeCounts {
-	before, began := scrape(t, n), time.Now()
-	run()
-	took, after := time.Since(began), scrape(t, n)
-	time.Sleep(took)
-	later := scrape(t, n)
-	grown := func(name string) float64 {
-		name += ` (\S+)`
-		return 2*number(t, after, name) - number(t, before, name) - number(t, later, name)
-	}
-	return runtimeCounts{
-		grown("go_memstats_mallocs_total"), grown("go_memstats_alloc_bytes_total"), schedulerSample * grown("go_sched_latencies_seconds_count"),
-	}
+// counts are what an operation costs a node.
+type counts struct {
+	allocs, bytes   float64
+	wakeups         float64 // of goroutines
+	io              float64 // system calls other than those of Go's scheduler
+	calls, switches float64 // all system calls, and context switches; they depend on the machine's load
 }
 
-// inKernel returns a node's system calls and context switches during run. It needs perf, and root.
-func inKernel(t testing.TB, n *cluster.Node, run func()) (calls, switches float64) {
+// count returns what each of run's operations costs a node, beyond what it does when it is idle for as long.
+func count(t testing.TB, n *cluster.Node, run func(), operations float64) counts {
+	var took time.Duration
+	before := scrape(t, n)
+	busy := perfStat(t, n, func() {
+		began := time.Now()
+		run()
+		took = time.Since(began)
+	})
+	after := scrape(t, n)
+	idle := perfStat(t, n, func() { time.Sleep(took) })
+	later := scrape(t, n)
+	metric := func(name string) float64 {
+		name += ` (\S+)`
+		return (2*number(t, after, name) - number(t, before, name) - number(t, later, name)) / operations
+	}
+	event := func(name string) float64 {
+		name = `(\d+),,` + name + ","
+		return (number(t, busy, name) - number(t, idle, name)) / operations
+	}
+	c := counts{
+		allocs: metric("go_memstats_mallocs_total"), bytes: metric("go_memstats_alloc_bytes_total"),
+		wakeups: schedulerSample * metric("go_sched_latencies_seconds_count"),
+		io:      event(allCalls), calls: event(allCalls), switches: event("context-switches"),
+	}
+	for name := range strings.SplitSeq(schedulerCalls, ",") {
+		c.io -= event(name)
+	}
+	return c
+}
+
+// Events of perf.
+const (
+	allCalls       = "raw_syscalls:sys_enter"
+	schedulerCalls = "syscalls:sys_enter_futex,syscalls:sys_enter_nanosleep,syscalls:sys_enter_epoll_pwait,syscalls:sys_enter_sched_yield"
+)
+
+// perfStat returns the report on a node's events during run. It needs perf, and root.
+func perfStat(t testing.TB, n *cluster.Node, run func()) string {
 	var report strings.Builder
-	perf := exec.Command("perf", "stat", "-x,", "-e", "raw_syscalls:sys_enter,context-switches", "-p", strconv.Itoa(n.PID()), "sh", "-c", "echo; cat")
+	perf := exec.Command("perf", "stat", "-x,", "-e", "context-switches,"+allCalls+","+schedulerCalls, "-p", strconv.Itoa(n.PID()), "sh", "-c", "echo; cat")
 	perf.Stderr = &report
 	in, err := perf.StdinPipe()
 	check(t, err)
@@ -82,5 +108,5 @@ func inKernel(t testing.TB, n *cluster.Node, run func()) (calls, switches float6
 	if err := perf.Wait(); err != nil {
 		t.Fatal(err, &report)
 	}
-	return number(t, report.String(), `(\d+),,raw_syscalls`), number(t, report.String(), `(\d+),,context-switches`)
+	return strings.ReplaceAll(report.String(), "<not counted>", "0") // if the node never ran
 }

@@ -24,7 +24,7 @@ func (c cost) of(name string, size, clients, pipeline int) func(context.Context,
 	w := load.Work{Name: name, Size: size, Clients: clients, Pipeline: pipeline}
 	return func(ctx context.Context, e *Env) ([]report.Goal, error) {
 		return c.compare(ctx, e, func(s *peer.Server) (float64, error) {
-			run, err := s.Target.Prepare(ctx, w, time.Duration(e.scale(2000, 200))*time.Millisecond)
+			run, err := s.Target.Prepare(ctx, w, time.Duration(e.scale(1500, 200))*time.Millisecond)
 			if err != nil {
 				return 0, err
 			}
@@ -48,13 +48,13 @@ func (c cost) ofBullMQ(ctx context.Context, e *Env) ([]report.Goal, error) {
 		return nil, err
 	}
 	return c.compare(ctx, e, func(s *peer.Server) (float64, error) {
-		run, err := bullmq.once(ctx, dir, s, s.Lead, e.scale(20_000, 1000), "50")
+		run, err := bullmq.once(ctx, dir, s, s.Lead, e.scale(10_000, 1000), "50")
 		return run.leader, err
 	})
 }
 
-// compare measures this build, Redis and any earlier build by turns. Each turn has a new server, which owes no
-// snapshot or rewrite.
+// compare measures this build, Redis and any earlier build by turns. Each turn runs the load twice on a new server. The
+// first run grows its heap, and leaves the second as much of a snapshot or rewrite to finish as that leaves undone.
 func (c cost) compare(ctx context.Context, e *Env, measure costFunc) ([]report.Goal, error) {
 	kinds := []peer.Kind{peer.Trivet, peer.Replicated}
 	if e.Before.Name != "" {
@@ -68,6 +68,9 @@ func (c cost) compare(ctx context.Context, e *Env, measure costFunc) ([]report.G
 				return nil, err
 			}
 			micros, err := measure(s)
+			if err == nil && !e.Short {
+				micros, err = measure(s)
+			}
 			if s.Close(); err != nil {
 				return nil, err
 			}
