@@ -8,7 +8,7 @@ import (
 	"github.com/trivetdb/trivet/fsm/lua/native"
 )
 
-// This file, native/inside.go and native/heap.go hold what we do behind gopher-lua's back. DESIGN.md,
+// This file, and inside.go, heap.go and arena.go in native, hold what we do behind gopher-lua's back. DESIGN.md,
 // "What upstream would need", says what would make them superfluous.
 
 func init() {

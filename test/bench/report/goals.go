@@ -70,6 +70,7 @@ func aims() []aim {
 	few("GET, one node", "GET", "redis", 0.95, 0.6, 0.6)
 	add("linearizable GET", "trivet-linear", "GET", 64, 50, 16, "trivet", 0.8)
 	add("SET, one at a time", "trivet", "SET", 64, 1, 1, "redis+2", 0.7)
+	add("GET, one at a time", "trivet-follower", "GET", 64, 1, 1, "redis", 0.5) // two round trips against one
 	return all
 }
 

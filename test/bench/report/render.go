@@ -41,8 +41,10 @@ func Render(results, docs string, repeats ...string) error {
 	if err := r.drawServers(filepath.Join(docs, "performance-servers.svg")); err != nil {
 		return err
 	}
-	if err := r.drawGrowth(filepath.Join(docs, "performance-growth.svg")); err != nil {
-		return err
+	if len(r.Growth) > 0 {
+		if err := r.drawGrowth(filepath.Join(docs, "performance-growth.svg")); err != nil {
+			return err
+		}
 	}
 	return os.WriteFile(path, []byte(page), 0o644)
 }
@@ -51,10 +53,10 @@ func Render(results, docs string, repeats ...string) error {
 // of the rounds' ratios, because their median need not match the ratio of the median rates.
 func (r *Run) throughputTable() string {
 	var b strings.Builder
-	b.WriteString("| Workload | Clients | Pipeline | trivet | trivet p99, ms | redis | redis+2 | etcd | nats | Range |\n")
-	b.WriteString("|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n")
+	b.WriteString("| Workload | Clients | Pipeline | trivet-follower | Its p99, ms | trivet | redis | redis+2 | etcd | nats | Range |\n")
+	b.WriteString("|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n")
 	for _, a := range aims() {
-		mine, theirs := r.Find(a.peer, a.work), r.Find(a.against, a.work)
+		mine, theirs := r.Find("trivet-follower", a.work), r.Find(a.against, a.work)
 		if !strings.HasPrefix(a.against, "redis") || mine == nil || theirs == nil {
 			continue
 		}
@@ -67,7 +69,7 @@ func (r *Run) throughputTable() string {
 			name += fmt.Sprintf(" %d KiB", a.work.Size/1024)
 		}
 		fmt.Fprintf(&b, "| %s | %d | %d | %s | %.2f |", name, a.work.Clients, a.work.Pipeline, Count(mine.Median().Rate), mine.Median().P99)
-		for _, peer := range []string{"redis", "redis+2", "etcd", "nats"} {
+		for _, peer := range []string{"trivet", "redis", "redis+2", "etcd", "nats"} {
 			rate := ""
 			if c := r.Find(peer, a.work); c != nil {
 				rate = Count(c.Median().Rate)

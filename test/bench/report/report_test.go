@@ -20,6 +20,8 @@ func sample(times ...float64) *Run {
 			r.Add("redis+2", w, s)
 			s.Rate *= x
 			r.Add("trivet", w, s)
+			s.Rate /= 2
+			r.Add("trivet-follower", w, s)
 		}
 	}
 	r.Growth = []*Cell{{Peer: "trivet", Series: "keys", Work: load.Work{Name: "GET", Size: 64, Clients: 50, Pipeline: 16, Keys: 1000}, Samples: r.Cells[0].Samples}}
@@ -100,7 +102,7 @@ func TestRender(t *testing.T) {
 		b, _ := os.ReadFile(page)
 		pages = append(pages, string(b))
 	}
-	if pages[0] != pages[1] || strings.Contains(pages[0], "old") || !strings.Contains(pages[0], "| SET | 50 | 16 | 2.0K | 2.00 |  | 1.0K |  |  | 1.00–3.00 |\n") {
+	if pages[0] != pages[1] || strings.Contains(pages[0], "old") || !strings.Contains(pages[0], "| SET | 50 | 16 | 1.0K | 2.00 | 2.0K |  | 1.0K |  |  | 0.50–1.50 |\n") {
 		t.Errorf("%s\n--- and again:\n%s", pages[0], pages[1])
 	}
 	for _, name := range []string{"performance-servers.svg", "performance-growth.svg"} {
