@@ -14,7 +14,7 @@ import (
 
 // colors tell lines apart, also for those who do not see red and green.
 var colors = []color.RGBA{
-	{0, 114, 178, 255}, {86, 180, 233, 255}, {213, 94, 0, 255}, {230, 159, 0, 255}, {0, 158, 115, 255}, {0, 0, 0, 255},
+	{204, 121, 167, 255}, {0, 114, 178, 255}, {86, 180, 233, 255}, {213, 94, 0, 255}, {230, 159, 0, 255}, {0, 158, 115, 255}, {0, 0, 0, 255},
 }
 
 // A line is a named row of points, in the color of an index.
