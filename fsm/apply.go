@@ -517,7 +517,11 @@ func (s *State) applyCommand(tx *Tx, c *Command, reply *resp.Value) error {
 	if s.store.ReadsWanted != nil {
 		tx.OnRead = tx.ReadListener()
 	}
-	*reply = tx.Call(c, s.argv)
+	if exec.Unobserved(tx) {
+		*reply = c.Run(tx, s.argv)
+	} else {
+		*reply = tx.Call(c, s.argv)
+	}
 	tx.NoteReads(c, s.argv)
 	if tx.Worker && s.store.Transit.Bytes > 0 && reply.Int > 0 {
 		s.store.Transit.Push(c.Row, s.argv, tx.DB)

@@ -18,19 +18,16 @@ func Parse(b []byte) (int64, bool) {
 	if negative {
 		digits = b[1:]
 	}
-	if len(digits) == 0 || digits[0] == '0' && len(b) > 1 {
+	const maxDigits = 19 // of an int64; they cannot overflow a uint64
+	if len(digits) == 0 || len(digits) > maxDigits || digits[0] == '0' && len(b) > 1 {
 		return 0, false
 	}
 	var n uint64
 	for _, c := range digits {
-		if c < '0' || c > '9' || n > math.MaxUint64/10 {
+		if c < '0' || c > '9' {
 			return 0, false
 		}
-		d := uint64(c - '0')
-		if n*10 > math.MaxUint64-d {
-			return 0, false
-		}
-		n = n*10 + d
+		n = n*10 + uint64(c-'0')
 	}
 	switch {
 	case negative && n <= 1<<63:

@@ -152,7 +152,7 @@ const fieldHeap = 20
 func MemoryOf(c Container) Memory {
 	switch c := c.(type) {
 	case *List:
-		return Memory{Pinned: stubsHeap(c.n, c.taken), Movable: c.taken, Cold: c.cold}
+		return Memory{Pinned: c.Pinned(), Movable: c.taken, Cold: c.cold}
 	case *Stream:
 		pinned := stubsHeap(c.n, c.taken) + (1+groupHeap)*(c.inGroups+c.Producers.bytes)
 		return Memory{Pinned: pinned, Movable: c.taken + entryHeap*c.n, Cold: c.cold, Extra: c.extra}

@@ -573,3 +573,9 @@ func (l *List) End(front bool) string {
 	elems := l.pages[p].elems(c)
 	return elems[firstIndex(len(elems), !front)]
 }
+
+// Pinned is that of MemoryOf.
+func (l *List) Pinned() int { return stubsHeap(l.n, l.taken) }
+
+// Cold is that of MemoryOf.
+func (l *List) Cold() int { return l.cold }

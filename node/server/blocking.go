@@ -238,7 +238,8 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 	if v.Str == fsm.ErrReturned.Str {
 		return resp.Nil, nil // the client waits on
 	}
-	return s.brings(numbered{row: b.row, number: number}, v), nil
+	s.brings(numbered{row: b.row, number: number}, &v)
+	return v, nil
 }
 
 // propose is Backend.Write, once there is memory for what the client is likely to get.

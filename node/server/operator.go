@@ -55,7 +55,7 @@ type operatorConn struct{ s *session }
 func (c operatorConn) Fail(err error)       { c.s.call.fault = err }
 func (c operatorConn) Quit()                { c.s.end.quit = true }
 func (c operatorConn) RemoteAddr() net.Addr { return c.s.conn.RemoteAddr() }
-func (c operatorConn) RepliesOff() bool     { return c.s.replies.omits(resp.OK) }
+func (c operatorConn) RepliesOff() bool     { return c.s.replies.omits(resp.Simple) }
 func (c operatorConn) CanDetach() bool      { return !c.s.visitor && !c.s.feeds.any() && !c.s.feeds.monitor }
 
 func (c operatorConn) Read(command *fsm.Command, args [][]byte) (resp.Value, error) {

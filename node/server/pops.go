@@ -55,16 +55,16 @@ func (s *session) tracksPops(r *row, args [][]byte) bool {
 	return settings.Returns(s.who.user, keys)
 }
 
-// brings returns the reply to a numbered command as the client gets it, and notes that the next
+// brings turns the reply to a numbered command into what the client gets, and notes that the next
 // reply has what was popped, if anything was.
-func (s *session) brings(p numbered, v resp.Value) resp.Value {
-	popped := !nullOf(v) && !v.IsError()
-	if v.IsError() && p.row.Pops && fsm.AtLimit(v) {
+func (s *session) brings(p numbered, v *resp.Value) {
+	popped := v.Kind != resp.Null && v.Kind != resp.NullArray && v.Kind != resp.Error
+	if v.Kind == resp.Error && p.row.Pops && fsm.AtLimit(*v) {
 		s.writes.batch.spoil(s)
 	}
 	if popped && !p.row.Pops {
-		takes := fsm.ScriptTakes(v)
-		if v, popped = fsm.OfScript(v); popped || takes {
+		takes := fsm.ScriptTakes(*v)
+		if *v, popped = fsm.OfScript(*v); popped || takes {
 			s.sender.becomeWorker()
 		}
 	}
@@ -73,7 +73,6 @@ func (s *session) brings(p numbered, v resp.Value) resp.Value {
 		size, _ := v.Weight(0)
 		s.writes.batch.last += size
 	}
-	return v
 }
 
 // lose has what was popped return: the replies cannot be sent.

@@ -43,7 +43,7 @@ func clientReply(s *session, args [][]byte) resp.Value {
 // session. The slot of a heavy read is held until here, which bounds the large replies in the
 // making.
 func (s *session) reply(v resp.Value) error {
-	if v.IsError() {
+	if v.Kind == resp.Error { // IsError would copy it
 		s.srv.counts.Failed(stats.CodeOf(v.Str), 1)
 	}
 	n, err := s.queueReply(v)
@@ -61,7 +61,7 @@ func (s *session) reply(v resp.Value) error {
 // reply brings is watched.
 func (s *session) queueReply(v resp.Value) (int, error) {
 	popped := s.popped
-	if s.replies.omits(v) {
+	if s.replies.omits(v.Kind) {
 		s.popped = popped[:0]
 		s.srv.pops.Decide(true, popped...) // the client wants no reply
 		return 0, nil
@@ -100,8 +100,8 @@ func (s *session) output(v resp.Value) (int, error) {
 }
 
 // omits reports whether a reply is left out. Messages never are.
-func (m replyMode) omits(v resp.Value) bool {
-	return (m == repliesOff || m == skipThis) && v.Kind != resp.Push
+func (m replyMode) omits(kind resp.Kind) bool {
+	return (m == repliesOff || m == skipThis) && kind != resp.Push
 }
 
 // exceedsOutputLimit reports whether a large reply is too much for client-output-buffer-limit. One that is

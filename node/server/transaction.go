@@ -288,7 +288,7 @@ func (tx *transaction) answer(s *session, got []resp.Value, at []int, replies []
 		q := &tx.queue[i]
 		v := got[n]
 		if len(tx.pops) > 0 && tx.pops[0].place == n {
-			v = s.brings(tx.pops[0], v)
+			s.brings(tx.pops[0], &v)
 			tx.pops = tx.pops[1:]
 		}
 		replies[i] = v

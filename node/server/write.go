@@ -225,13 +225,13 @@ func (s *session) replyToWrites(first, end int, replies []resp.Value, err error,
 		var v resp.Value
 		if replies == nil {
 			v = s.srv.notDone(err)
-		} else if n, ok := w.receivers[i]; ok {
-			v = resp.Int(n)
+		} else if r.Flags&spec.PubSub != 0 {
+			v = resp.Int(w.receivers[i])
 		} else {
 			v = replies[i-first]
 		}
 		if len(w.pops) > 0 && w.pops[0].place == i {
-			v = s.brings(w.pops[0], v)
+			s.brings(w.pops[0], &v)
 			w.pops = w.pops[1:]
 		}
 		if len(w.actions) > 0 && w.actions[0].place == i {

@@ -14,9 +14,10 @@ import (
 // ErrReadOnly is the reply to a write while the cluster follows a primary.
 var ErrReadOnly = resp.Err("READONLY You can't write against a read only replica.")
 
-// Call runs a command that may write. Every such command passes through here, also one that a script calls.
+// Call runs a command that may write. Every such command passes through here, also one that a script calls,
+// unless it is Unobserved.
 func (tx *Tx) Call(c *Command, args [][]byte) resp.Value {
-	if !tx.st.Feeds() && !tx.st.Follows() || !tx.Write {
+	if Unobserved(tx) {
 		return c.Run(tx, args)
 	}
 	if event := eventOf(tx, c, args); event != "" {
@@ -24,6 +25,9 @@ func (tx *Tx) Call(c *Command, args [][]byte) resp.Value {
 	}
 	return tx.callReplicated(c, args)
 }
+
+// Unobserved reports whether Call is the same as Command.Run, which saves a hot caller one copy of the reply.
+func Unobserved(tx *Tx) bool { return !tx.st.Feeds() && !tx.st.Follows() || !tx.Write }
 
 func (tx *Tx) callReplicated(c *Command, args [][]byte) resp.Value {
 	s := tx.st

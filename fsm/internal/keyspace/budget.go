@@ -24,7 +24,7 @@ const (
 	ResidentShare = 4
 	// Of data that do not fit, a generation gathers between two passes: a 32nd of the memory.
 	GenerationShare = 32
-	// maxWarmQueues limits the resident chunks of long lists and streams however much memory there is. They
+	// maxWarmQueues limits the resident chunks of long lists and streams; see Evictor.warmQueues. They
 	// are read in order, so the disk serves them well, and snapshots need not write them again.
 	maxWarmQueues = 256 << 20
 	// maxLoose limits what loose keys waste, however much memory there is. It is that of about half a million.
@@ -36,6 +36,19 @@ const (
 )
 
 func (e *Evictor) generation() int { return min(e.Memory/GenerationShare, maxWarmQueues) }
+
+// warmQueues returns the limit on resident queues. A large node keeps more until a backlog has outgrown that,
+// since popping a cold job takes more CPU time.
+func (e *Evictor) warmQueues(z *sizes) int {
+	most := e.Memory / GenerationShare
+	if z.cold > 0 || min(most, z.warmQueues) <= maxWarmQueues {
+		return maxWarmQueues
+	}
+	if e.DiskRoom != nil {
+		most = min(most, e.DiskRoom()/GenerationShare)
+	}
+	return max(most, maxWarmQueues)
+}
 
 func (e *Evictor) tight() bool { return e.Tight != nil && e.Tight() }
 
@@ -100,7 +113,7 @@ func (e *Evictor) excess(z sizes, l uint64, forUse, arriving int) (x excess) {
 	most := max(cost.BesideWrite(e.Memory, arriving)-e.generation(), 0)
 	least, forUse := min(e.Memory/ResidentShare, most)-all, min(forUse, most)
 	room := max(forUse-all, least)
-	x.queues = z.warmQueues - min(max(room-z.cold, least, e.generation()), maxWarmQueues)
+	x.queues = z.warmQueues - min(max(room-z.cold, least, e.generation()), e.warmQueues(&z))
 	if x.short = room < 0; x.short {
 		x.used = min(max(forUse-pinned-e.generation(), 0), z.used)
 		x.others = min(-room, z.warmOther+z.inline-x.used-e.generation())

@@ -123,7 +123,12 @@ func (z *sizes) weigh(o *Object) {
 		z.cold = value.MemoryOf(v).Cold
 		z.warmOther -= z.cold
 	case *value.List: // the usual container, and cheaper to find than an interface
-		z.weighContainer(o, v)
+		if z.Bytes = v.Bytes(); z.Bytes > maxUsed { // a backlog is weighed twice for each job
+			z.pinned, z.cold = containerBytes+v.Pinned(), v.Cold()
+			z.warmQueues = z.Bytes - z.cold
+		} else {
+			z.weighContainer(o, v)
+		}
 	case value.Container:
 		z.weighContainer(o, v)
 	default:

@@ -53,7 +53,19 @@ type snapshotter struct {
 	turn task.Mutex
 
 	failed time.Time // when one last failed; only takeIfDue uses it
+	drain  drain     // likewise
 	rested time.Time // see restFactor; guarded by turn
+}
+
+// A drain notices when the data shrink faster than the log grows. A snapshot would then write jobs that are about
+// to go, and a later one needs less time and less disk space.
+type drain struct{ data, log int64 }
+
+// observe takes in the bytes of both, and reports whether that was so since the last call.
+func (d *drain) observe(data, log int64) bool {
+	draining := d.data-data > max(log-d.log, 0)
+	*d = drain{data, log}
+	return draining
 }
 
 // takeIfDue takes a snapshot once the log is longer than is worth replaying. If the disk has no
@@ -65,6 +77,10 @@ func (s *snapshotter) takeIfDue(ctx context.Context) {
 	defer s.turn.Unlock()
 	full := s.diskFull() && s.dir.Cuttable()
 	s.reclaimer.compact(s.diskFull())
+	draining := s.drain.observe(s.machine.bytes.Load(), s.dir.LogBytes())
+	if draining && s.machine.footprint().Cold == 0 && !s.diskFull() && !s.slowToReplay() {
+		return
+	}
 	due := s.slowToReplay() || s.reclaimer.due() || s.affordable()
 	if s.dir.LogBytes() < s.budget.least && !full && !due {
 		return

@@ -51,10 +51,12 @@ type Tracker struct {
 	Config
 	last     atomic.Uint64 // number given to a pop
 	returned atomic.Uint64 // elements
+	// newest is among the outputs, so the rest of its pipeline needs no lock. Whoever may remove one clears it
+	// first, and then sees all marks that relied on it.
+	newest atomic.Pointer[Output]
 
 	mu      sync.Mutex          // guards what follows
 	outputs map[Output]struct{} // with marked replies
-	newest  Output              // one of them, so that a pipeline is added once; may be nil
 	arrived []uint64            // numbers that the state does not know of yet
 	missing []uint64            // the same
 	after   []func()            // see AfterReturns
@@ -81,12 +83,14 @@ func (t *Tracker) Watch(o Output, numbers []uint64) {
 		return
 	}
 	o.Mark(numbers)
+	if newest := t.newest.Load(); newest != nil && *newest == o {
+		return
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.newest != o {
-		t.outputs[o], t.newest = struct{}{}, o
-		task.Signal(t.wake)
-	}
+	t.outputs[o] = struct{}{}
+	t.newest.Store(new(o))
+	task.Signal(t.wake)
 }
 
 // Decide says of pops whose replies were not sent whether they count as delivered.
@@ -112,10 +116,10 @@ func (t *Tracker) End(o Output) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.newest.Store(nil)
 	t.arrived = append(t.arrived, o.Arrived()...)
 	t.missing = append(t.missing, o.Missing()...)
 	delete(t.outputs, o)
-	t.newest = nil
 	task.Signal(t.wake)
 }
 
@@ -145,7 +149,7 @@ func (t *Tracker) callAfter() {
 func (t *Tracker) look() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.newest = nil
+	t.newest.Store(nil)
 	for o := range t.outputs {
 		t.arrived = append(t.arrived, o.Arrived()...)
 		if !o.Marked() {

@@ -62,7 +62,9 @@ func (o *Output) Mark(numbers []uint64) {
 		o.marks = append(o.marks, mark{n, end, o.unmarked, o.pipeline.open})
 		o.unmarked = 0
 	}
-	o.some.Store(true)
+	if !o.some.Load() { // a store costs far more
+		o.some.Store(true)
+	}
 	o.noteWritten() // the relay may have sent the reply already
 }
 

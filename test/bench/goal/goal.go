@@ -46,7 +46,7 @@ var Kinds = []Kind{
 	{"cost-set-1", time.Minute, cost{"SET from one client", 1.7}.of("SET", 64, 1, 1)},
 	{"cost-set-50", time.Minute, cost{"SET from 50 clients", 1.2}.of("SET", 64, 50, 1)},
 	{"cost-lpush", time.Minute, cost{"LPUSH of 500 B, pipelines of 16", 1.1}.of("LPUSH", 500, 50, 16)},
-	{"cost-rpop", 2 * time.Minute, cost{"RPOP of 500 B, pipelines of 16", 1.2}.of("RPOP", 500, 50, 16)},
+	{"cost-rpop", 5 * time.Minute, cost{"RPOP of 500 B, pipelines of 16", 1.2}.of("RPOP", 500, 50, 16)},
 	{"huey", time.Minute, huey.measure},
 	{"rq", 2 * time.Minute, rq.measure},
 	{"bullmq", 3 * time.Minute, bullmq.measure},

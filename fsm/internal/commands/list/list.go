@@ -79,7 +79,7 @@ func popList(tx *exec.Tx, key []byte, count int64, front bool) []resp.Value {
 	if count == 0 {
 		return nil
 	}
-	d, _, _ := At(tx, key)
+	d := tx.Get(key).Value().(*value.List)
 	n := int(min(count, int64(d.Size())))
 	reply := tx.NewReply(n)
 	tx.Charge(cost.Times(n, cost.Push))
@@ -92,11 +92,13 @@ func popList(tx *exec.Tx, key []byte, count int64, front bool) []resp.Value {
 		chargeList(d, reply, n, front)
 		tx.Release()
 	}
-	d, _ = exec.Change[*value.List](tx, key, keyspace.List)
-	elems := make([]resp.Value, 0, n)
-	for range n {
+	d = tx.Edit(key, tx.Get(key)).Value().(*value.List)
+	elems := make([]resp.Value, n)
+	for i := range elems {
 		d.Announce(front, tx.Loading)
-		elems = append(elems, reply.Str(d.Pop(front)))
+		s := d.Pop(front)
+		reply.Take(0, len(s))
+		elems[i].Kind, elems[i].Str = resp.Bulk, s
 	}
 	tx.Notify(notify.List, notify.Popped(front), key)
 	tx.TrackPop(key, front, elems, nil)

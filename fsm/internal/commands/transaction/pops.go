@@ -32,7 +32,9 @@ func txPop(tx *exec.Tx, args [][]byte) resp.Value {
 	}
 	tx.PopID, tx.Mixed, tx.Took = uint64(id), false, false
 	defer func() { tx.PopID, tx.Listed = 0, exec.Listing{} }()
-	if c.Pops {
+	if c.Pops && exec.Unobserved(tx) {
+		return c.Run(tx, args[2:])
+	} else if c.Pops {
 		return tx.Call(c, args[2:])
 	}
 	before, changes := tx.Store().Deliveries, tx.Store().Changes
