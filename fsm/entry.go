@@ -161,9 +161,11 @@ type Group struct {
 	// Waits has a request postponed while too many pops are unconfirmed for its own to be kept. Brief has one
 	// postponed if the group's replies would exceed 64 KiB. See Postponed. They need level 5.
 	Waits, Brief bool
-	// Turn is the client's place in the queue if it was blocked: the groups of a batch that
-	// have one are sorted by it. 0 means none. It is not encoded.
+	// Deprecated: Turn has no effect. Groups keep the order in which they are queued; see Place.
 	Turn uint64
+	// Place is left as soon as the node has queued the group, so that the next in a line of senders can follow
+	// it into the same batch. It may be nil, and is not encoded.
+	Place interface{ Leave() }
 	// Rides says that the group is in no hurry, and may wait a moment for a batch that others
 	// begin. It is not encoded.
 	Rides bool
@@ -249,7 +251,7 @@ func (g *Group) Until(n int) *Group {
 
 func (g *Group) part(buf []byte, n int) *Group {
 	part := *g
-	part.Turn, part.Rides, part.buf, part.n = 0, false, buf, n
+	part.Place, part.Rides, part.buf, part.n = nil, false, buf, n
 	return &part
 }
 

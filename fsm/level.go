@@ -32,6 +32,7 @@ var (
 	FeatureClientShares   = level.ClientShares
 	FeatureWaitingPushes  = level.WaitingPushes
 	FeatureSentinelGroups = level.SentinelGroups
+	FeatureAwaitedMoves   = level.AwaitedMoves
 )
 
 // The levels of a cluster. To find out what one allows, ask a Feature.

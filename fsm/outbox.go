@@ -39,6 +39,10 @@ func (s *State) Track(on bool) { s.store.Tracks = on }
 // client sent a command, so the node recognizes it by its arguments.
 func (s *State) TrackReads(wanted func(fingerprint uint64) bool) { s.store.ReadsWanted = wanted }
 
+// TrackWriters has changed keys name their Signal.Writer. The log does not say which client sent a group, so
+// writer is asked about those in the batches of the origin of Count.
+func (s *State) TrackWriters(writer func(seq uint64, group int) int64) { s.store.WriterOf = writer }
+
 // TakeTouched returns the keys that were changed, deleted or read (see TrackReads) since the last call, in order.
 // A key may be listed twice, or not have changed after all. If there are too many, or a
 // database was flushed or swapped, the result is one Signal with All, which here means all

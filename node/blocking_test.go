@@ -78,7 +78,7 @@ func TestBlockingInOrder(t *testing.T) {
 				t.Errorf("client %d got %q", i, got)
 			}
 		}
-		// Those who are called at the same time may overtake one another.
+		// Clients of different nodes who are called at the same time may overtake one another.
 		c.members[0].must("RPUSH", "q", 3, 4, 5)
 		served(t, all[3:6], "*2 q 3", "*2 q 4", "*2 q 5")
 		c.queued(3)

@@ -75,7 +75,8 @@ func (n *Node) openFront(l listeners) {
 	n.front = server.New(server.Options{
 		Backend: n, Passwords: c.files.passwords.accepted(), MaxClients: c.MaxClients,
 		ClientMemory: c.clientMemory(), LargestWrite: n.largestWrite, NearlyFull: n.nearlyFull, Hold: n.hold, Unprotected: c.ProtectedMode == "no",
-		AwaitAcknowledged: func(ctx context.Context) { n.replica.AwaitAcknowledged(ctx) },
+		AwaitAcknowledged: func(ctx context.Context, anyNode bool) int64 { return n.replica.AwaitAcknowledged(ctx, anyNode) },
+		AwaitMoved:        func(ctx context.Context) { n.replica.Blocking().AwaitMoved(ctx) },
 		Expect:            func(bytes int) { n.replica.Expect(bytes) }, Spool: n.dir.Spool(),
 		Redirect: c.OnFollower == Redirect, Linearizable: c.Reads == Linearizable, SimpleDB: c.ClassicDialect == SimpleDB,
 		Name: c.Name, FirstID: int64(n.dir.Identity().ID>>44) << 32, // JavaScript can represent it

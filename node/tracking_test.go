@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -154,6 +155,40 @@ func TestTrackingOwnWrites(t *testing.T) {
 				k.do(fmt.Sprint("SET k ", n))
 				if k.do("PING"); len(k.told) != n+1 {
 					t.Fatalf("on %s: %d invalidations after %d writes", m.host, len(k.told), n+1)
+				}
+			}
+		}
+	})
+}
+
+// TestTrackingNoLoop has clients of all nodes write at once. Each is told of the others' writes alone.
+func TestTrackingNoLoop(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		c.settled()
+		for _, options := range []string{"", "BCAST"} {
+			var all []*cacher
+			for i := range 6 {
+				k := newCacher(t, c.members[i%3])
+				k.do("CLIENT TRACKING ON NOLOOP " + options)
+				k.do("MGET 0 1 2 3 4 5")
+				all = append(all, k)
+			}
+			for i, k := range all {
+				fmt.Fprintf(k.conn, "SET %d x\r\n", i)
+			}
+			for _, k := range all {
+				if _, err := k.next(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for i, k := range all {
+				k.do("CLIENT READS LINEARIZABLE")
+				k.do("PING")
+				slices.Sort(k.told)
+				if got, want := strings.Join(k.told, ""), strings.Replace("012345", fmt.Sprint(i), "", 1); got != want {
+					t.Errorf("%s: client %d was told of %q, want %q", options, i, got, want)
 				}
 			}
 		}

@@ -25,7 +25,7 @@ var aclCode = code{
 	"ACL|HELP":    helpOf("ACL"),
 	"ACL|LIST":    upToDate(aclList),
 	"ACL|LOAD":    aclFile,
-	"ACL|LOG":     aclLog,
+	"ACL|LOG":     afterWrites(aclLog),
 	"ACL|SAVE":    aclFile,
 	"ACL|USERS":   upToDate(aclUsers),
 	"ACL|WHOAMI":  aclWhoAmI,

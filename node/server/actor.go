@@ -18,7 +18,7 @@ func ActorOf(ctx context.Context) Actor { return *backend.ActorOf(ctx) }
 
 // actAs records the actor for a user, which every write needs.
 func (s *session) actAs(user string) {
-	a := &Actor{Source: "client", User: user, Addr: s.conn.RemoteAddr()}
+	a := &Actor{Source: "client", User: user, Addr: s.conn.RemoteAddr(), Client: s.id}
 	if s.visitor {
 		a.Source = visitorName
 	}

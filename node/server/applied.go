@@ -7,31 +7,38 @@ import (
 	"github.com/trivetdb/trivet/resp"
 )
 
-// maxApplyWait bounds afterWrites, since INFO and PING must answer on a node that is stuck.
+// maxApplyWait bounds awaitWrites, since INFO and PING must answer on a node that is stuck.
 const maxApplyWait = time.Second
 
-// afterWrites has a local command wait for the writes that this node has acknowledged, and for their messages. A
-// follower answers a write before it applies it.
+// awaitWrites waits for the writes that this node has acknowledged, or any node, and for their messages. A write is
+// answered before a follower applies it.
+func (s *session) awaitWrites(anyNode bool) {
+	ctx, cancel := context.WithTimeout(s.ctx, maxApplyWait)
+	defer cancel()
+	if wait := s.srv.opts.AwaitAcknowledged; wait != nil {
+		if now := wait(ctx, anyNode && !s.reads.fresh); now != 0 {
+			s.reads.fresh, s.reads.now = true, now // the rest of a pipeline need not ask again
+		}
+	}
+	if s.feeds.any() {
+		s.srv.hub.AwaitDelivered(ctx)
+	}
+}
+
+// afterWrites is for a local command that shows what this node has applied.
 func afterWrites(run localFunc) localFunc {
 	return func(s *session, args [][]byte) resp.Value {
-		ctx, cancel := context.WithTimeout(s.ctx, maxApplyWait)
-		defer cancel()
-		if wait := s.srv.opts.AwaitAcknowledged; wait != nil {
-			wait(ctx)
-		}
-		if s.feeds.any() {
-			s.srv.hub.AwaitDelivered(ctx)
-		}
+		s.awaitWrites(false)
 		return run(s, args)
 	}
 }
 
-// afterMessages is afterWrites for clients that get messages or invalidations.
-func afterMessages(run localFunc) localFunc {
-	waiting := afterWrites(run)
+// beginsFeed is for a local command from which on the client may get messages or invalidations. Those of earlier
+// writes must not be among them. For a client that gets some already, runLocal has waited.
+func beginsFeed(run localFunc) localFunc {
 	return func(s *session, args [][]byte) resp.Value {
-		if s.feeds.any() || s.feeds.tracking.On {
-			return waiting(s, args)
+		if !s.feeds.fed() {
+			s.awaitWrites(s.who.linearizable)
 		}
 		return run(s, args)
 	}

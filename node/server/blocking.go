@@ -51,14 +51,17 @@ type blocked struct {
 	until time.Time // zero for ever
 	firm  bool      // CLIENT UNBLOCK has no effect
 	wake  chan struct{}
+	place turnPlace
 
 	mu      sync.Mutex // guards what follows
 	reading bool       // the session reads from the connection, up to a deadline
 	next    event
-	turnID  uint64 // of the last turn; a node's clients are served in this order
 }
 
-func newBlocked(s *session) *blocked { return &blocked{s: s, wake: make(chan struct{}, 1)} }
+func newBlocked(s *session) *blocked {
+	wake := make(chan struct{}, 1)
+	return &blocked{s: s, wake: wake, place: turnPlace{line: &s.srv.turns, first: wake}}
+}
 
 // An event wakes a blocked session. A higher one replaces a lower one.
 type event uint8
@@ -161,6 +164,7 @@ func (b *blocked) wait(w fsm.Wait) (v resp.Value, began time.Time, err error) {
 	}
 	place := b.s.srv.opts.Backend.Queue(b.s.who.db, w, b.turn)
 	defer place.Leave()
+	defer b.place.end()
 	for {
 		next, err := b.await()
 		if err == nil && next == timedOut {
@@ -186,17 +190,19 @@ func (b *blocked) wait(w fsm.Wait) (v resp.Value, began time.Time, err error) {
 // try has the command applied. Without a leader it finds nothing. A woken client gets null
 // instead of WRONGTYPE if the key has changed its type, as in Redis (TX|WOKEN). All errors
 // but ErrNoLeader end the session.
-func (b *blocked) try(woken bool) (resp.Value, error) {
+func (b *blocked) try(woken bool) (v resp.Value, _ error) {
 	s := b.s
+	defer func() {
+		if nullOf(v) { // or they follow the reply; see finish
+			s.releasePushes()
+		}
+	}()
 	if fail := s.permit(b.row, b.args); fail.IsError() {
 		return fail, nil
 	}
 	if b.row.Flags&spec.Read != 0 {
 		v, err := s.read(b.row, b.args)
 		s.leaveReads() // before the client waits again
-		if nullOf(v) {
-			s.releasePushes()
-		}
 		if errors.Is(err, ErrNoLeader) {
 			return resp.Nil, nil
 		}
@@ -204,7 +210,6 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 	}
 	group := groups.Get().(*fsm.Group)
 	if woken {
-		group.Turn = b.turnNumber()
 		group.Add(txWoken, [][]byte{nil}, nil)
 	}
 	number := s.popNumber(b.row, b.args)
@@ -221,7 +226,7 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 	}
 	recycleGroup(group)
 	s.writes.acked = max(s.writes.acked, index)
-	v := replies[len(replies)-1]
+	v = replies[len(replies)-1]
 	if v.IsError() && v.Str == fsm.ErrReadOnly.Str && s.srv.pause.on.Load() { // a cutover is about to disconnect the client
 		v = resp.Nil
 	}
@@ -245,11 +250,14 @@ func (b *blocked) try(woken bool) (resp.Value, error) {
 // propose is Backend.Write, once there is memory for what the client is likely to get.
 func (b *blocked) propose(group *fsm.Group, numbered bool) (replies []resp.Value, index uint64, err error) {
 	s := b.s
-	group.WorkLimit, group.Worker, group.Yields = s.workLimit(), s.isWorker(), true
-	turn := replyTurn{pops: numbered, onlyTakes: true}
+	group.WorkLimit, group.Worker, group.Yields, group.Place = s.workLimit(), s.isWorker(), true, &b.place
+	turn := replyTurn{pops: numbered, onlyTakes: true, place: &b.place}
 	for len(replies) < group.Len() && err == nil {
 		if err = turn.await(s, group, b.question); err == nil {
+			b.place.await()
+			s.holdPushes()
 			replies, index, err = s.srv.opts.Backend.Write(s.ctx, s.who.db, group)
+			b.place.Leave()
 			replies = turn.accept(group, replies)
 		}
 	}
@@ -349,19 +357,11 @@ func (b *blocked) rest() {
 	}
 }
 
-// turnNumber returns the number that orders this client's write among those of others that
-// were woken; see byTurn in package node.
-func (b *blocked) turnNumber() uint64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.turnID
-}
-
 // turn tells the session to try.
 func (b *blocked) turn(first bool) {
-	b.mu.Lock()
-	b.turnID = b.s.srv.turns.Add(1)
-	b.mu.Unlock()
+	if b.row.Flags&spec.Read == 0 {
+		b.place.join()
+	}
 	if first {
 		b.notify(firstTurn)
 	} else {

@@ -16,13 +16,13 @@ var connectionCode = code{
 	"ASKING":    accepted,
 	"READONLY":  readOnly,
 	"READWRITE": readWrite,
-	"PING":      afterMessages(ping),
+	"PING":      ping,
 	"ECHO":      echo,
 	"HELLO":     hello,
 	"AUTH":      auth,
 	"SELECT":    selectDB,
 	"QUIT":      quit,
-	"RESET":     afterMessages(reset),
+	"RESET":     reset,
 	"TIME":      timeNow,
 }
 

@@ -16,7 +16,7 @@ var infoCode = code{
 	"MEMORY|HELP":         helpOf("MEMORY"),
 	"MEMORY|MALLOC-STATS": func(*session, [][]byte) resp.Value { return info.MallocStats() },
 	"MEMORY|PURGE":        func(*session, [][]byte) resp.Value { return info.Purge() },
-	"MEMORY|STATS":        func(s *session, _ [][]byte) resp.Value { return s.srv.info.MemoryStats() },
+	"MEMORY|STATS":        afterWrites(func(s *session, _ [][]byte) resp.Value { return s.srv.info.MemoryStats() }),
 }
 
 func (s *Server) newReporter() *info.Reporter {

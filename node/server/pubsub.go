@@ -3,9 +3,11 @@ package server
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/fsm/cost"
+	"github.com/trivetdb/trivet/fsm/spec"
 	"github.com/trivetdb/trivet/node/server/internal/reply"
 	"github.com/trivetdb/trivet/node/server/pubsub"
 	"github.com/trivetdb/trivet/node/server/tracking"
@@ -17,12 +19,12 @@ const ()
 // Subscriptions are known to this node alone. PUBLISH and SPUBLISH are not here: they go
 // through the log, and each node delivers to its own subscribers; see Deliver.
 var pubsubCode = code{
-	"SUBSCRIBE":            afterWrites(subscribe(pubsub.Channel, "subscribe")),
-	"PSUBSCRIBE":           afterWrites(subscribe(pubsub.Pattern, "psubscribe")),
-	"SSUBSCRIBE":           afterWrites(subscribe(pubsub.ShardChannel, "ssubscribe")),
-	"UNSUBSCRIBE":          afterWrites(unsubscribe(pubsub.Channel, "unsubscribe")),
-	"PUNSUBSCRIBE":         afterWrites(unsubscribe(pubsub.Pattern, "punsubscribe")),
-	"SUNSUBSCRIBE":         afterWrites(unsubscribe(pubsub.ShardChannel, "sunsubscribe")),
+	"SUBSCRIBE":            beginsFeed(subscribe(pubsub.Channel, "subscribe")),
+	"PSUBSCRIBE":           beginsFeed(subscribe(pubsub.Pattern, "psubscribe")),
+	"SSUBSCRIBE":           beginsFeed(subscribe(pubsub.ShardChannel, "ssubscribe")),
+	"UNSUBSCRIBE":          unsubscribe(pubsub.Channel, "unsubscribe"),
+	"PUNSUBSCRIBE":         unsubscribe(pubsub.Pattern, "punsubscribe"),
+	"SUNSUBSCRIBE":         unsubscribe(pubsub.ShardChannel, "sunsubscribe"),
 	"PUBSUB|CHANNELS":      everywhere(listChannels(pubsub.Channel), union),
 	"PUBSUB|HELP":          helpOf("PUBSUB"),
 	"PUBSUB|NUMPAT":        everywhere(listPatterns, count),
@@ -41,6 +43,19 @@ type feeds struct {
 
 // any reports whether there are subscriptions.
 func (f *feeds) any() bool { return f.subs.count(pubsub.Channel)+f.subs.count(pubsub.ShardChannel) > 0 }
+
+// fed reports whether the client gets messages or invalidations.
+func (f *feeds) fed() bool { return f.tracking.On || f.any() }
+
+// beginsSubscription reports whether a command is SUBSCRIBE or one of its variants.
+func (r *row) beginsSubscription() bool {
+	return r.Flags&spec.PubSub != 0 && strings.HasSuffix(r.Name, "SUBSCRIBE") && !r.endsSubscription()
+}
+
+// endsSubscription is the same for UNSUBSCRIBE.
+func (r *row) endsSubscription() bool {
+	return r.Flags&spec.PubSub != 0 && strings.HasSuffix(r.Name, "UNSUBSCRIBE")
+}
 
 // subscriptions are a session's own list of them.
 type subscriptions struct {
@@ -115,7 +130,7 @@ func subscribe(k pubsub.Kind, kind string) func(*session, [][]byte) resp.Value {
 }
 
 // unsubscribe returns the command that undoes subscribe. Without names it ends all
-// subscriptions of the kind.
+// subscriptions of the kind. The last confirmation is the reply, for which EXEC has a place.
 func unsubscribe(k pubsub.Kind, kind string) func(*session, [][]byte) resp.Value {
 	return func(s *session, args [][]byte) resp.Value {
 		subs := &s.feeds.subs
@@ -129,12 +144,16 @@ func unsubscribe(k pubsub.Kind, kind string) func(*session, [][]byte) resp.Value
 		if len(names) == 0 {
 			return subs.confirm(kind, resp.Nil, k)
 		}
-		for _, name := range names {
+		var confirmation resp.Value
+		for i, name := range names {
+			if i > 0 {
+				s.say(confirmation)
+			}
 			s.srv.hub.Unsubscribe(k, name, s)
 			subs.remove(k, name)
-			s.say(subs.confirm(kind, resp.Str(name), k))
+			confirmation = subs.confirm(kind, resp.Str(name), k)
 		}
-		return noReply
+		return confirmation
 	}
 }
 

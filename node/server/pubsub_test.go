@@ -114,3 +114,19 @@ func TestPubSubEnds(t *testing.T) {
 	}
 	eventually(t, "the slow subscriber's end", func() bool { return f.hub.Subscribers(pubsub.Channel, "c") == 0 })
 }
+
+// checkUnsubscribeInMulti is also run on Redis.
+func checkUnsubscribeInMulti(t *testing.T, connect func() *wire) {
+	w := connect()
+	w.value("HELLO 3")
+	w.ask("SUBSCRIBE a", ">3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n")
+	w.ask("WATCH watched\r\nSET watched 1\r\nMULTI\r\nUNSUBSCRIBE a\r\nEXEC", "+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n_\r\n")
+	w.ask("MULTI\r\nPUBSUB NUMSUB a\r\nUNSUBSCRIBE a\r\nDEL watched\r\nEXEC", "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n"+
+		"*3\r\n*2\r\n$1\r\na\r\n:1\r\n>3\r\n$11\r\nunsubscribe\r\n$1\r\na\r\n:0\r\n:1\r\n")
+	w.ask("PUBLISH a m", ":0\r\n")
+}
+
+func TestUnsubscribeInMulti(t *testing.T) {
+	f := start(t, Options{})
+	checkUnsubscribeInMulti(t, func() *wire { return dial(t, f.redis) })
+}

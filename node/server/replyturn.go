@@ -34,6 +34,8 @@ type replyTurn struct {
 	firm      bool // they cannot be postponed
 	parked    bool // their pipeline counts among the parkedPops
 
+	place *turnPlace // of a woken client, who gives it up to wait; may be nil
+
 	deferred  bool      // the log has handed them back, because others in their batch had large replies
 	postponed bool      // the state has undone the first of them
 	since     time.Time // they have waited; zero if they have not
@@ -126,6 +128,9 @@ func (t *replyTurn) awaitPops(s *session, classes cost.ClassSet) error {
 // back would otherwise fill the line.
 func (t *replyTurn) whileWanted(s *session) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(s.ctx)
+	if t.place != nil {
+		t.place.Leave()
+	}
 	if t.since.IsZero() {
 		t.since = time.Now()
 	}

@@ -177,7 +177,7 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 	if s.refusesWrites(r) { // after the pause, by which a cutover spares clients the error
 		return s.refuse(r, fsm.ErrReadOnly)
 	}
-	if len(s.writes.pushed) > 0 && !r.brings {
+	if s.writes.pushed.pending(r) {
 		if err := s.yieldToWaiters(r, args); err != nil {
 			return err
 		}
@@ -226,6 +226,9 @@ func (s *session) dispatch(r *row, args [][]byte, typed []bool) error {
 
 // runLocal carries out a command that needs the session or the node.
 func (s *session) runLocal(r *row, args [][]byte) (resp.Value, error) {
+	if s.feeds.fed() { // what earlier writes send it comes before the reply
+		s.awaitWrites(s.who.linearizable)
+	}
 	v := r.run(s, args)
 	if s.call.kept != nil {
 		args = s.call.kept

@@ -73,8 +73,11 @@ type Options struct {
 	NearlyFull func() bool
 	// Hold is fsm.State.Hold. Default: none.
 	Hold func() fsm.Hold
-	// AwaitAcknowledged waits until the node has applied all writes that it has answered. It may be nil.
-	AwaitAcknowledged func(context.Context)
+	// AwaitAcknowledged waits until the node has applied all writes that it, or any node, has answered. If it has
+	// learned those of any node, it returns the time of a linearizable read, and otherwise 0. It may be nil.
+	AwaitAcknowledged func(ctx context.Context, anyNode bool) (now int64)
+	// AwaitMoved waits a short time for blocked clients that move elements to other lists. It may be nil.
+	AwaitMoved func(context.Context)
 	// OnSlow gets what SLOWLOG gets. It must not block.
 	OnSlow func(stats.SlowCommand)
 	// LikelyLevel returns the cluster's level, or a guess while the node has no state yet. Clients
@@ -108,7 +111,7 @@ type Server struct {
 	lua         luaRuns
 	pause       pause
 	throttle    throttle.Throttle
-	turns       atomic.Uint64 // numbers the turns of blocked clients
+	turns       turnLine
 	workers     *workerHosts
 	popGate     popGate
 	admin       *operator.Service

@@ -17,7 +17,7 @@ var trackingCode = code{
 	"CLIENT|CACHING":      clientCaching,
 	"CLIENT|GETREDIR":     clientGetRedir,
 	"CLIENT|REPLY":        clientReply,
-	"CLIENT|TRACKING":     afterWrites(clientTracking),
+	"CLIENT|TRACKING":     beginsFeed(clientTracking),
 	"CLIENT|TRACKINGINFO": clientTrackingInfo,
 }
 
@@ -159,6 +159,9 @@ func clientTracking(s *session, args [][]byte) resp.Value {
 		to.startPushes()
 	}
 	s.gauges.brokenRedirect.Store(false)
+	if !s.feeds.tracking.On { // from then on the table reads it
+		s.feeds.tracking.ID = s.id
+	}
 	s.srv.tracked.Start(&s.feeds.tracking, o, s.invalidate)
 	return resp.OK
 }

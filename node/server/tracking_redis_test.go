@@ -10,4 +10,5 @@ func TestTrackingAgreesWithRedis(t *testing.T) {
 	connect := func() *wire { return dial(t, addr) }
 	checkTracking(t, connect)
 	checkRedirect(t, connect)
+	checkUnsubscribeInMulti(t, connect)
 }

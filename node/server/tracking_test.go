@@ -30,6 +30,10 @@ func TestInvalidationFollowsReply(t *testing.T) {
 // and by MSET k 1 j 1 of another client, which come after the slash. Commas join the keys of a message.
 var trackingCases = []struct{ options, commands, want string }{
 	{"", `MGET k j`, "/ k j"},
+	{"NOLOOP", `MGET k j; SET k 2; GET k`, "/ k j"},
+	{"NOLOOP", `GET k; MULTI; DEL k; EXEC; GET k`, "/ k"},
+	{"NOLOOP", `GET k; EVAL "redis.call('SET','k',5)" 0; GET k`, "/ k"},
+	{"NOLOOP BCAST PREFIX k", `SET k 2`, "/ k"},
 	{"", `EVAL "return redis.call('GET','k')" 1 j`, "/ k"},
 	{"", `EVAL_RO "return redis.call('GET','k')" 1 j`, "/ k"},
 	{"", `EVAL_RO "return 1" 1 k`, "/"},

@@ -140,7 +140,7 @@ func watch(s *session, args [][]byte) resp.Value {
 func (s *session) enqueue(r *row, args [][]byte, typed []bool) error {
 	v := resp.Status("QUEUED")
 	switch {
-	case r.Flags&spec.NoMulti != 0, r.Flags&spec.PubSub != 0 && r.run != nil: // EXEC's reply has no place for several replies
+	case r.Flags&spec.NoMulti != 0, r.beginsSubscription(): // no subscription can begin in the middle of a log entry
 		v = errNotInMulti
 	case r.Flags&spec.DenyOOM != 0 && s.srv.limited() && s.srv.full(s.ctx):
 		v = errOOM
@@ -224,6 +224,7 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 	case fail.IsError():
 		return fail
 	case group.Len() == 0:
+		tx.unsubscribe(s, at, replies)
 		return resp.List(replies...)
 	}
 	began := time.Now()
@@ -245,7 +246,22 @@ func execTransaction(s *session, _ [][]byte) resp.Value {
 		s.end.quit = s.end.quit || s.end.retired.Load()
 	}
 	tx.answer(s, got, at, replies, time.Since(began))
+	tx.unsubscribe(s, at, replies)
 	return resp.List(replies...)
+}
+
+// afterGroup is the place of a command that runs once the group has taken effect.
+const afterGroup = -2
+
+// unsubscribe runs the commands that end subscriptions. They come last, so that the client still gets what
+// the transaction has published.
+func (tx *transaction) unsubscribe(s *session, at []int, replies []resp.Value) {
+	for i, q := range tx.queue {
+		if at[i] == afterGroup {
+			s.awaitWrites(false)
+			replies[i] = q.row.run(s, q.args)
+		}
+	}
 }
 
 // outcome reports whether the group took effect, and what EXEC answers if not. Admits says
@@ -292,6 +308,7 @@ func (tx *transaction) answer(s *session, got []resp.Value, at []int, replies []
 			tx.pops = tx.pops[1:]
 		}
 		replies[i] = v
+		s.writes.pushed.note(q.row, q.args)
 		if q.row.Flags&spec.PubSub != 0 {
 			replies[i] = resp.Int(s.srv.receivers(q.row, q.args))
 		}
@@ -326,7 +343,7 @@ func (tx *transaction) grows() bool {
 
 // build runs the queued commands that are local, and adds the others to the group. It
 // returns the place of each command in the group, -1 for those whose reply is in replies
-// already. If it fails, nothing may be carried out.
+// already, or afterGroup. If it fails, nothing may be carried out.
 func (tx *transaction) build(s *session, group *fsm.Group, db int, replies []resp.Value) (at []int, fail resp.Value) {
 	var users *acl.Users // as the commands will find them
 	at = make([]int, len(tx.queue))
@@ -344,6 +361,10 @@ func (tx *transaction) build(s *session, group *fsm.Group, db int, replies []res
 			continue
 		}
 		s.showMonitors(q.row, q.args)
+		if q.row.endsSubscription() {
+			at[i] = afterGroup
+			continue
+		}
 		if q.row.command == nil {
 			replies[i] = q.row.run(s, q.args)
 			continue

@@ -16,8 +16,7 @@ import (
 const (
 	maxGroupBytes    = 256 << 10 // a group of writes this large is submitted
 	maxGroupCommands = 10_000
-	keepRows         = 1024    // capacity that an idle session keeps
-	maxPushed        = 1 << 10 // bytes of a key's name that a session remembers
+	keepRows         = 1024 // capacity that an idle session keeps
 )
 
 // groups are pooled, since thousands of idle connections must be cheap.
@@ -53,7 +52,7 @@ type writes struct {
 	acked  uint64   // log index of the last write that the client was told of
 	burst  burst
 	batch  popBatch
-	pushed []byte // the key that the last write added elements to; empty for none
+	pushed lastPush
 }
 
 // shrink frees what an idle connection has no use for.
@@ -110,9 +109,7 @@ func (s *session) write(r *row, args [][]byte, typed []bool) error {
 		w.group.Grow(encodedBytes(args))
 	}
 	w.group.AddPop(number, c, args, typed)
-	if r.brings && len(args[r.Keys.First]) <= maxPushed {
-		w.pushed = append(w.pushed[:0], args[r.Keys.First]...)
-	}
+	w.pushed.note(r, args)
 	if r.Flags&spec.PubSub != 0 {
 		if w.receivers == nil {
 			w.receivers = map[int]int64{}

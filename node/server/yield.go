@@ -7,20 +7,50 @@ import (
 	"github.com/trivetdb/trivet/fsm/spec"
 )
 
-// yieldToWaiters is called before a client uses a key that it has just pushed to: clients
-// that waited there get the elements first, as if the push had handed them over. A write in
-// the same group as the push does not yield.
+// maxPushed is the longest name of a key that a session remembers, in bytes.
+const maxPushed = 1 << 10
+
+// A lastPush is what blocked clients may not have taken yet of a client's writes. In Redis they are served
+// before the client's next command.
+type lastPush struct {
+	key     []byte // that the last write added elements to; empty for none
+	mayMove bool   // a list got elements, which blocked clients may move to other keys
+}
+
+// note remembers a write.
+func (p *lastPush) note(r *row, args [][]byte) {
+	if r.brings && len(args[r.Keys.First]) <= maxPushed {
+		p.key = append(p.key[:0], args[r.Keys.First]...)
+	}
+	p.mayMove = p.mayMove || r.Group == spec.List && r.Flags&spec.DenyOOM != 0
+}
+
+// pending reports whether a command may have to yield.
+func (p *lastPush) pending(r *row) bool {
+	return (p.mayMove || len(p.key) > 0) && !r.brings && r.command != nil
+}
+
+// yieldToWaiters is called before a client uses keys after a push: clients that waited there get the
+// elements first, as if the push had handed them over. A write in the same group as the push does not yield.
 func (s *session) yieldToWaiters(r *row, args [][]byte) error {
+	p := &s.writes.pushed
 	if r.Flags&spec.Write != 0 && s.writes.group != nil {
 		return nil
 	}
-	if !slices.ContainsFunc(r.KeysOf(args), func(at int) bool { return bytes.Equal(args[at], s.writes.pushed) }) {
+	same := len(p.key) > 0 && slices.ContainsFunc(r.KeysOf(args), func(at int) bool { return bytes.Equal(args[at], p.key) })
+	if !same && !p.mayMove {
 		return nil
 	}
 	if err := s.submit(); err != nil {
 		return err
 	}
-	s.srv.opts.Backend.Taken(s.ctx, s.who.db, s.writes.pushed)
-	s.writes.pushed = s.writes.pushed[:0]
+	if same {
+		s.srv.opts.Backend.Taken(s.ctx, s.who.db, p.key)
+		p.key = p.key[:0]
+	}
+	if wait := s.srv.opts.AwaitMoved; p.mayMove && wait != nil {
+		wait(s.ctx)
+	}
+	p.mayMove = false
 	return nil
 }

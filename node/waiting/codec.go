@@ -11,6 +11,9 @@ import (
 
 var errMessage = errors.New("malformed message about blocked clients")
 
+// hasDestination is set in the kind of a wait if its destination follows. That needs fsm.FeatureAwaitedMoves.
+const hasDestination = 0x80
+
 func appendOrigin(b []byte, o fsm.Origin) []byte {
 	return codec.AppendUvarints(b, o.ID, uint64(o.Life))
 }
@@ -26,7 +29,10 @@ func (r *Report) Append(b []byte) []byte {
 			continue
 		}
 		b = codec.AppendUvarints(b, uint64(max(0, c.since)), uint64(max(0, c.age)), uint64(c.key+1))
-		b = append(b, byte(c.db), byte(c.wait.Kind))
+		if b = append(b, byte(c.db), byte(c.wait.Kind)); c.wait.Destination != nil {
+			b[len(b)-1] |= hasDestination
+			b = codec.AppendBytes(b, c.wait.Destination)
+		}
 		b = binary.AppendUvarint(b, uint64(len(c.wait.Keys)))
 		for _, key := range c.wait.Keys {
 			b = codec.AppendBytes(b, key)
@@ -49,6 +55,9 @@ func DecodeReport(b []byte) (r Report, err error) {
 			c.since, c.age = int64(d.Uvarint()), time.Duration(d.Uvarint())
 			c.key = int(d.Uvarint()) - 1
 			c.db, c.wait.Kind = int(d.Byte()), fsm.WaitKind(d.Byte())
+			if c.wait.Kind&hasDestination != 0 {
+				c.wait.Kind, c.wait.Destination = c.wait.Kind&^hasDestination, d.Bytes()
+			}
 			for keys := d.Uvarint(); keys > 0 && !d.Bad; keys-- {
 				c.wait.Keys = append(c.wait.Keys, d.Bytes())
 			}

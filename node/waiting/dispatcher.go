@@ -37,6 +37,7 @@ type Dispatcher struct {
 	wakeups  uint64                 // counts all there were
 	searched int                    // positions tried to keep the queues in order, for tests
 	newest   int64                  // time of a report or a ticket, microseconds
+	moves    moves
 	senders  sync.WaitGroup
 }
 
@@ -71,6 +72,7 @@ type peer struct {
 	addr    string
 	epoch   uint64
 	number  uint64 // of the next report
+	since   int64  // of its newest ticket
 	tickets map[uint64]*ticket
 	sum     uint64   // the exclusive or of their IDs
 	wakeups []wakeup // to be sent
@@ -91,6 +93,7 @@ func (d *Dispatcher) reset() {
 	d.queues, d.groups = map[key]*queue{}, map[key]map[string]*queue{}
 	d.peers, d.term = map[uint64]*peer{}, 0
 	d.incoming, d.batches = map[key]incoming{}, map[batchID][]fsm.Push{}
+	d.moves.reset()
 	d.count.Store(0)
 	d.grace.Store(0)
 }
@@ -228,6 +231,7 @@ func (d *Dispatcher) change(from *peer, c *change, at int64) {
 			d.wake(q)
 		}
 	case c.kind == waiterStays && t != nil && t.woken != nil && t.wakeup == c.wakeup:
+		d.moves.stop(t)
 		q := t.stopTrying()
 		d.searched += t.sleep()
 		d.wakeFor(t)

@@ -36,7 +36,11 @@ func (d *Dispatcher) add(from *peer, c *change, at int64) {
 	t := &ticket{id: c.id, of: from, since: c.since, order: d.tickets, kind: c.wait.Kind}
 	t.group, t.want = c.wait.Group, c.wait.Count
 	if t.since == 0 {
-		t.since = at - c.age.Microseconds()
+		t.since = max(at-c.age.Microseconds(), from.since) // reports take different times to arrive
+	}
+	from.since = max(from.since, t.since)
+	if c.wait.Destination != nil {
+		t.to = &key{c.db, string(c.wait.Destination)}
 	}
 	d.newest = max(d.newest, t.since)
 	t.links = make([]link, len(c.wait.Keys))
@@ -50,6 +54,7 @@ func (d *Dispatcher) add(from *peer, c *change, at int64) {
 	d.count.Add(1)
 	if c.key >= 0 && c.key < len(t.links) {
 		t.startTrying(&t.links[c.key], c.wakeup)
+		d.moves.start(t)
 		return
 	}
 	d.searched += t.sleep()
@@ -79,6 +84,7 @@ func (d *Dispatcher) refuse(t *ticket) {
 // nil.
 func (d *Dispatcher) remove(t *ticket) (freed *queue) {
 	if t.woken != nil {
+		d.moves.stop(t)
 		freed = t.stopTrying()
 	} else {
 		t.rise()
@@ -141,6 +147,7 @@ func (d *Dispatcher) wakeOne(k *link, wrongType bool) {
 	t := k.ticket
 	t.rise()
 	t.startTrying(k, d.wakeups)
+	d.moves.start(t)
 	index := slices.IndexFunc(t.links, func(other link) bool { return other.queue == k.queue })
 	t.of.wakeups = append(t.of.wakeups, wakeup{t.id, t.wakeup, index, wrongType})
 	task.Signal(t.of.pending)

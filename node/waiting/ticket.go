@@ -18,6 +18,7 @@ type ticket struct {
 	kind   fsm.WaitKind
 	group  string // with fsm.WaitGroup, as is want
 	want   int64
+	to     *key   // where it moves its element; nil for nowhere
 	links  []link // one for each key
 	woken  *link  // of the queue that it was woken for; nil for none
 	wakeup uint64 // the number of that wakeup

@@ -39,6 +39,7 @@ type Waiters struct {
 
 	mu      sync.Mutex // guards what follows
 	lastID  uint64
+	newest  int64 // Waiter.heard of the last to be reported
 	here    map[uint64]*Waiter
 	pending []pendingChange // not reported yet, in order
 
@@ -101,7 +102,7 @@ func (w *Waiters) Add(db int, wait fsm.Wait, wake func(wrongType bool)) *Waiter 
 	defer w.mu.Unlock()
 	w.lastID++
 	c := &Waiter{of: w, id: w.lastID, since: time.Now(), db: db, wait: wait, wake: wake, key: -1}
-	size := 0
+	size := len(wait.Destination)
 	for _, key := range wait.Keys {
 		size += len(key)
 	}
@@ -274,6 +275,7 @@ func (w *Waiters) compose() *Report {
 		taken++
 		if c, ok := w.fill(p); ok {
 			r.changes = append(r.changes, c)
+			size += len(c.wait.Destination)
 			for _, key := range c.wait.Keys {
 				size += len(key)
 			}
@@ -319,7 +321,8 @@ func (w *Waiters) heard(r *Report, a *Answer) {
 	slices.Sort(a.behind)
 	for _, change := range r.changes {
 		if c := w.here[change.id]; c != nil && change.kind == waiterCame && c.heard == 0 {
-			c.heard = a.at - change.age.Microseconds()
+			w.newest = max(a.at-change.age.Microseconds(), w.newest)
+			c.heard = w.newest
 			_, behind := slices.BinarySearch(a.behind, change.id)
 			if c.isKnown = !behind; c.isKnown && c.known != nil {
 				close(c.known)

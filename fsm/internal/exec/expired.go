@@ -24,7 +24,7 @@ const (
 // remove deletes a key that no command has asked to. For WATCH it counts as deleted at an index.
 func (s *Store) remove(db int, o *keyspace.Object, index uint64) {
 	s.signalGone(db, o.Key, o)
-	s.touch(db, o.Key)
+	s.touch(db, o.Key, 0)
 	s.Keys.Delete(db, o.Key, o, index)
 	if s.Feeds() {
 		s.Recorder.Add(db, "DEL", o.Key)
@@ -49,7 +49,7 @@ func (s *Store) RemoveExpired(db int, o *keyspace.Object) {
 // RemoveFields removes at most that many expired fields from a hash that also has others,
 // and returns how many it removed.
 func (s *Store) RemoveFields(db int, o *keyspace.Object, most int) int {
-	s.touch(db, o.Key)
+	s.touch(db, o.Key, 0)
 	k := &s.Keys.DBs[db]
 	o = s.Keys.Own(k, []byte(o.Key), o)
 	names := s.dueFields(o, most)

@@ -23,13 +23,14 @@ type Outbox struct {
 
 // observers say what the node wants in the outbox.
 type observers struct {
-	Self        Origin                        // the node whose scripts' calls are counted
-	Listens     bool                          // collect signals
-	Tracks      bool                          // collect changed keys
-	Flowing     bool                          // collect flows
-	Watcher     Watcher                       // may be nil
-	Displaced   func()                        // see fsm.State.OnDisplacement; may be nil
-	ReadsWanted func(fingerprint uint64) bool // which reads to list among the changed keys; may be nil
+	Self        Origin                            // the node whose scripts' calls are counted
+	Listens     bool                              // collect signals
+	Tracks      bool                              // collect changed keys
+	Flowing     bool                              // collect flows
+	Watcher     Watcher                           // may be nil
+	Displaced   func()                            // see fsm.State.OnDisplacement; may be nil
+	ReadsWanted func(fingerprint uint64) bool     // which reads to list among the changed keys; may be nil
+	WriterOf    func(seq uint64, group int) int64 // see fsm.State.TrackWriters; may be nil
 }
 
 // A Panic is a bug of trivet that ended a command without effect.

@@ -13,6 +13,8 @@ type Signal struct {
 	// Reader is only set by fsm.State.TakeTouched. It says that the key has not changed, but was read by
 	// the command with this Fingerprint.
 	Reader uint64
+	// Writer is only set there, too. It is the client of this node that has changed the key, or 0.
+	Writer int64
 
 	// Claimable says that pending entries of a stream were released or backdated.
 	Claimable bool

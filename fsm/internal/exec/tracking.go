@@ -60,11 +60,11 @@ func (tx *Tx) NoteReads(c *Command, args [][]byte) {
 // tracksEachKey reports whether changed keys are still collected one by one.
 func (s *Store) tracksEachKey() bool { return s.Tracks && (len(s.Touched) == 0 || !s.Touched[0].All) }
 
-func (s *Store) touch(db int, key string) {
+func (s *Store) touch(db int, key string, writer int64) {
 	if s.Recorder.Collects {
 		s.Recorder.Collect(db, key)
 	}
-	s.addTouched(Signal{DB: db, Key: key})
+	s.addTouched(Signal{DB: db, Key: key, Writer: writer})
 }
 
 // addTouched adds a key unless it repeats the last one, as those of a script in a loop do.
@@ -89,6 +89,14 @@ func (s *Store) TouchAll() {
 // touch records that a key changes, for client-side caching.
 func (tx *Tx) touch(key []byte) {
 	if tx.st.tracksEachKey() || tx.st.Recorder.Collects {
-		tx.st.touch(tx.DB, string(key))
+		tx.st.touch(tx.DB, string(key), writerOf(tx))
 	}
+}
+
+// writerOf returns Signal.Writer for the keys that a command changes.
+func writerOf(tx *Tx) int64 {
+	if s := tx.st; s.tracksEachKey() && s.WriterOf != nil && tx.Origin == s.Self {
+		return s.WriterOf(tx.Seq, tx.Group)
+	}
+	return 0
 }

@@ -198,7 +198,7 @@ func (tx *Tx) Remove(key []byte) bool {
 		return false
 	}
 	tx.signalGone(key, o)
-	tx.st.touch(tx.DB, o.Key)
+	tx.st.touch(tx.DB, o.Key, writerOf(tx))
 	tx.st.Changes++
 	tx.st.Keys.Delete(tx.DB, o.Key, o, tx.st.Keys.Index)
 	return true

@@ -14,7 +14,9 @@ type Wait struct {
 	Count   int64  // the most entries to read, 0 for all; of WaitGroup
 	Claims  bool   // also entries that have been pending for MinIdle milliseconds; of WaitGroup
 	MinIdle int64
-	after   []value.StreamID // see IDsOf
+	// Destination is the list that the element is moved to, or nil. It is a part of the arguments.
+	Destination []byte
+	after       []value.StreamID // see IDsOf
 }
 
 // IDsOf points to the IDs of a WaitStream, one for each key. It is no field, since package fsm would publish that.

@@ -89,5 +89,6 @@ var (
 	VolatileTTL    = since(5, nodes, "`maxmemory-policy` may be `volatile-ttl`.")
 	QueueLimits    = since(5, nodes, "Queues can have limits.")
 	Archives       = since(5, writes, "The replication stream marks each second, and flushes and purges, for archives.")
+	AwaitedMoves   = since(5, nodes, "After a push, a client's next command waits for blocked clients that move the elements to other lists.")
 	ShortBatches   = since(5, writes, "XREADGROUP, XCLAIM, XAUTOCLAIM and QUEUE TAKE return fewer jobs instead of exceeding a limit.")
 )

@@ -12,6 +12,7 @@ type Actor struct {
 	Source string   // "client", "console", or what else made the write
 	User   string   // "" unless it is a client
 	Addr   net.Addr // likewise
+	Client int64    // its ID, or 0
 }
 
 type actorKey struct{}

@@ -30,6 +30,7 @@ const (
 	CallWakeups   = 'u' // from the leader: blocked clients that should try again
 	CallAsk       = 'q' // about another node's clients
 	CallTaken     = 'k' // answered once the clients blocked on a key have popped what was pushed
+	CallMoved     = 'm' // answered once blocked clients have moved what was pushed to other lists
 	CallRemoved   = 'x' // an operator has removed a member
 	CallAudit     = 'd' // compares the replicas, and replaces one that has diverged
 	CallWatch     = 's' // never answered: the caller learns when the connection breaks

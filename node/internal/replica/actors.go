@@ -53,12 +53,15 @@ func (a *actors) find(seq uint64, group int) backend.Actor {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, b := range a.batches {
-		if b.seq == seq && group < len(b.actors) {
+		if b.seq == seq && group < len(b.actors) && b.actors[group] != nil {
 			return *b.actors[group]
 		}
 	}
 	return backend.Actor{Source: "unknown"}
 }
+
+// client returns the ID of the client that sent a group, or 0.
+func (a *actors) client(seq uint64, group int) int64 { return a.find(seq, group).Client }
 
 // forget drops the batches up to seq.
 func (a *actors) forget(seq uint64) {

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -25,6 +26,8 @@ type Blocking struct {
 	group   *consensus.Group
 	machine *machine
 	waiters *waiting.Waiters
+
+	moving atomic.Bool // the leader's Dispatcher.Moving, when it answered this node's last batch
 }
 
 func (b *Blocking) open(origin fsm.Origin, g *consensus.Group, m *machine, router *peer.Router) {
@@ -33,6 +36,7 @@ func (b *Blocking) open(origin fsm.Origin, g *consensus.Group, m *machine, route
 	router.Handle(peer.CallReport, b.serveReport)
 	router.Handle(peer.CallWakeups, b.serveWakeups)
 	router.Handle(peer.CallTaken, b.serveTaken)
+	router.Handle(peer.CallMoved, b.serveMoved)
 }
 
 func (b *Blocking) start(tasks *task.Group) {
@@ -54,6 +58,9 @@ func (b *Blocking) Ready(db int, w fsm.Wait) bool {
 func (b *Blocking) Queue(db int, w fsm.Wait, wake func(wrongType bool)) backend.Place {
 	if w.Kind == fsm.WaitStream {
 		return b.machine.streams.Add(db, w, wake)
+	}
+	if !fsm.FeatureAwaitedMoves.On(b.machine.Level()) {
+		w.Destination = nil
 	}
 	place := b.waiters.Add(db, w, wake)
 	if !w.Claims {
@@ -79,6 +86,29 @@ func (b *Blocking) AwaitTaken(ctx context.Context, db int, key []byte) {
 	}
 	// Without a reply, the client finds what the others have not taken yet.
 	_, _ = b.call(ctx, string(to.Addr), append([]byte{peer.CallTaken, byte(db)}, key...))
+}
+
+// AwaitMoved is AwaitTaken for all elements that blocked clients are moving to other lists. It
+// asks the leader only if that has said that there are some.
+func (b *Blocking) AwaitMoved(ctx context.Context) {
+	if !b.moving.Load() && !b.machine.dispatcher.Moving() {
+		return
+	}
+	switch to, _ := b.group.Leaders().Current(); {
+	case string(to.ID) == b.group.ID():
+		_, _ = b.serveMoved(ctx, nil)
+	case to != (lead.Leader{}):
+		ctx, cancel := context.WithTimeout(ctx, takeTimeout)
+		defer cancel()
+		_, _ = b.call(ctx, string(to.Addr), []byte{peer.CallMoved})
+	}
+}
+
+func (b *Blocking) serveMoved(ctx context.Context, _ []byte) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, takeTimeout)
+	defer cancel()
+	b.machine.dispatcher.WaitMoved(ctx)
+	return nil, nil
 }
 
 // Blocked counts blocked clients.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -26,6 +27,10 @@ const (
 	replyFull        = 'f' // follows replyNotProposed: the disk is full
 	replyWithheld    = 'h' // applied; the replies are large, and the caller finds them in its own state
 )
+
+// outcomeMoving is set in the outcome of a batch while blocked clients move elements to other lists. The leader
+// knows of none without fsm.FeatureAwaitedMoves.
+const outcomeMoving = 0x80
 
 // withheldTimeout is how long a node waits for its own state to have large replies before it asks
 // the leader for them. It may be far behind, or have no disk space.
@@ -52,6 +57,7 @@ type forwarder struct {
 	await     func(ctx context.Context, index uint64) error // until the entry is applied here
 	call      peer.Client
 	log       *slog.Logger
+	moving    *atomic.Bool // Blocking's
 }
 
 func (f *forwarder) register(r *peer.Router) {
@@ -96,6 +102,9 @@ func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 		return []byte{replyNotProposed}
 	case err != nil:
 		return []byte{replyUnknown}
+	}
+	if f.machine.dispatcher.Moving() {
+		result.Outcome |= outcomeMoving
 	}
 	most := MaxWhole
 	if full {
@@ -149,7 +158,7 @@ func (f *forwarder) callLeader(ctx context.Context, addr string, b *fsm.Batch, k
 	case len(reply) > 2 && reply[0] == replyWithheld:
 		index, size := binary.Uvarint(reply[2:])
 		bytes, _ := binary.Uvarint(f.group.LearnCommit(reply[2+max(size, 0):]))
-		return f.withheldResult(ctx, addr, b, withheld{fsm.Outcome(reply[1]), index, int64(bytes)})
+		return f.withheldResult(ctx, addr, b, withheld{f.outcome(fsm.Outcome(reply[1])), index, int64(bytes)})
 	}
 	f.machine.views.Pace(len(reply))
 	index, result, rest, err := decodeResult(reply[1:])
@@ -158,7 +167,14 @@ func (f *forwarder) callLeader(ctx context.Context, addr string, b *fsm.Batch, k
 		return 0, fsm.Result{}, consensus.ErrUnknown
 	}
 	f.group.LearnCommit(rest)
+	result.Outcome = f.outcome(result.Outcome)
 	return index, result, nil
+}
+
+// outcome takes the flag off an outcome that the leader has sent.
+func (f *forwarder) outcome(sent fsm.Outcome) fsm.Outcome {
+	f.moving.Store(sent&outcomeMoving != 0)
+	return sent &^ outcomeMoving
 }
 
 // withheld is the leader's answer to a batch with large replies.

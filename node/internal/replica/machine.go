@@ -207,7 +207,10 @@ func (m *machine) apply(index uint64, data []byte, e fsm.Entry, err error) (any,
 	// Waiters are counted before they look at the state, so either that look or this entry finds
 	// what there is for them.
 	m.state.Listen(m.dispatcher.Len() > 0 || m.streams.Len() > 0 || m.claimers.Len() > 0)
-	m.state.Track(m.events.Tracks())
+	tracks := m.events.Tracks()
+	if m.state.Track(tracks); tracks {
+		m.state.TrackWriters(m.actors.client)
+	}
 	m.state.TrackReads(m.events.TrackedReads())
 	m.state.Flow(true)
 	m.state.Watch(m.events.Watcher())

@@ -151,7 +151,12 @@ func (p *proposer) reserve(ctx context.Context, size int64) error {
 func (p *proposer) submit(actor *backend.Actor, db int, g *fsm.Group) ([]resp.Value, uint64, error) {
 	w := p.writes.Get().(*write)
 	w.db, w.group, w.actor, w.size, w.queued = db, g, actor, g.Size(), time.Now()
-	if p.queue.add(w) && !p.sendAlone() {
+	place := g.Place
+	alone := p.queue.add(w)
+	if place != nil {
+		place.Leave()
+	}
+	if alone && !p.sendAlone() {
 		task.Signal(p.queue.nonEmpty)
 	}
 	r := <-w.done

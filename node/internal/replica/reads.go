@@ -40,11 +40,19 @@ func (r *Replica) CatchUp(ctx context.Context, linearizable bool) (now int64, er
 	return r.reader.catchUp(ctx, linearizable)
 }
 
-// AwaitAcknowledged waits until the state holds everything that this node has acknowledged, or ctx ends. It needs no leader.
-func (r *Replica) AwaitAcknowledged(ctx context.Context) {
+// AwaitAcknowledged waits until the state holds everything that this node has acknowledged, or ctx ends. It
+// needs no leader. With anyNode it also waits for the writes of the others, if a leader tells it of them. Then it
+// returns the time that CatchUp would, and otherwise 0.
+func (r *Replica) AwaitAcknowledged(ctx context.Context, anyNode bool) (now int64) {
+	if leader, _ := r.leaders.Current(); anyNode && leader != (lead.Leader{}) {
+		if now, err := r.reader.try(ctx, true); err == nil {
+			return now
+		}
+	}
 	if index := r.reader.acknowledged.Load(); r.Applied() < index {
 		_ = r.reader.awaitApplied(ctx, index)
 	}
+	return 0
 }
 
 // Current reports whether this node has caught up with the leader since its start. Until then it

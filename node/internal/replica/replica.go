@@ -109,7 +109,7 @@ func Open(cfg Config) (*Replica, error) {
 		proposed: cfg.Events.Proposed, inFlight: &r.inFlight,
 	})
 	r.reader = newReader(r.group, r.machine, r.sync, c.Call, c.Router, cfg.Timing, &r.delay)
-	r.forwarder = &forwarder{group: r.group, machine: r.machine, sequencer: r.sequencer, await: r.reader.awaitApplied, call: c.Call, log: c.Log}
+	r.forwarder = &forwarder{group: r.group, machine: r.machine, sequencer: r.sequencer, await: r.reader.awaitApplied, call: c.Call, log: c.Log, moving: &r.blocking.moving}
 	r.forwarder.register(c.Router)
 	r.proposer = newProposer(proposerConfig{
 		origin: r.origin, leaders: r.leaders, dispatcher: r.machine.dispatcher, timing: cfg.Timing, delay: &r.delay,

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -103,7 +102,6 @@ func (q *writeQueue) nextBatch() ([]*write, *fsm.Frame) {
 		slices.SortStableFunc(batch, func(a, b *write) int { return a.rank() - b.rank() })
 		q.shortFirst = false
 	}
-	sortByTurn(batch)
 	body := fsm.NewFrame(size + len(batch)*fsm.MaxGroupHeader)
 	for _, w := range batch {
 		body.Add(w.group, w.db)
@@ -130,21 +128,6 @@ func (q *writeQueue) applied(batch []*write, commands int) {
 			q.shortFirst = w.rank() > 0
 			return
 		}
-	}
-}
-
-// sortByTurn puts the writes of woken clients in the order of their turns. Other writes keep their
-// positions.
-func sortByTurn(writes []*write) {
-	at, woken := make([]int, 0, 64), make([]*write, 0, 64)
-	for i, w := range writes {
-		if w.group.Turn > 0 {
-			at, woken = append(at, i), append(woken, w)
-		}
-	}
-	slices.SortStableFunc(woken, func(a, b *write) int { return cmp.Compare(a.group.Turn, b.group.Turn) })
-	for i, w := range woken {
-		writes[at[i]] = w
 	}
 }
 

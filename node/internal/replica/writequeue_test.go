@@ -167,42 +167,6 @@ func bytesOf(words []string) (args [][]byte) {
 	return args
 }
 
-// TestProposerTurns has clients that have waited served in the order in which they were
-// called, whoever of them comes first.
-func TestProposerTurns(t *testing.T) {
-	scripted(t, func(t *testing.T, s *script) {
-		s.leaders.Set(lead.Leader{}) // so that all writes share a batch
-		replies := map[string]string{}
-		var mu sync.Mutex
-		var clients sync.WaitGroup
-		write := func(name string, turn uint64, args ...string) {
-			clients.Go(func() {
-				g := &fsm.Group{Turn: turn}
-				g.Add(fsm.Lookup(args[0]), bytesOf(args), nil)
-				got, _, err := s.write(t.Context(), 0, g)
-				mu.Lock()
-				defer mu.Unlock()
-				replies[name] = fmt.Sprint(got, err)
-			})
-			synctest.Wait()
-		}
-		write("push", 0, "RPUSH", "q", "a", "b", "c")
-		write("third", 9, "LPOP", "q")
-		write("length", 0, "RPUSH", "q", "d")
-		write("first", 2, "LPOP", "q")
-		write("second", 5, "LPOP", "q")
-		s.leaders.Set(leaderA)
-		clients.Wait()
-		for name, want := range map[string]resp.Value{
-			"push": resp.Int(3), "first": resp.Str("a"), "length": resp.Int(3), "second": resp.Str("b"), "third": resp.Str("c"),
-		} {
-			if want := fmt.Sprint([]resp.Value{want}, error(nil)); replies[name] != want {
-				t.Errorf("%s: %s, not %s", name, replies[name], want)
-			}
-		}
-	})
-}
-
 // A pipeline of commands that each end their entry does not keep the node's other clients waiting until it is done.
 func TestCutPipelineTakesItsTurn(t *testing.T) {
 	q := newWriteQueue(time.Hour, nil, nil)

@@ -17,7 +17,7 @@ type Options struct {
 	Prefixes  []string // only with Broadcast
 	OptIn     bool
 	OptOut    bool
-	NoLoop    bool
+	NoLoop    bool  // the client is not told of its own writes
 	Redirect  int64 // the client that is told; 0 for this one
 }
 
@@ -25,6 +25,7 @@ type Options struct {
 // fields. They change under the table's lock, by Start and Stop, save for Caching.
 type Client struct {
 	Options
+	ID      int64 // as in fsm.Signal.Writer; the session sets it before Start
 	On      bool
 	Caching bool // CLIENT CACHING was called for the next command
 
@@ -37,6 +38,9 @@ type Client struct {
 func (c *Client) Wants() bool {
 	return c.On && !c.Broadcast && (!c.OptIn || c.Caching) && (!c.OptOut || !c.Caching)
 }
+
+// ignores reports whether the client is spared the changes of a writer.
+func (c *Client) ignores(writer int64) bool { return c.NoLoop && writer != 0 && writer == c.ID }
 
 // Check returns the error if the client cannot go on with these options, or if they
 // contradict each other.

@@ -49,7 +49,7 @@ func (t *Table) Start(c *Client, o Options, invalidate func(keys resp.Value)) {
 		o.Prefixes = []string{""}
 	}
 	slices.Sort(o.Prefixes)
-	*c = Client{Options: o, On: true, keys: c.keys, expected: c.expected, invalidate: invalidate}
+	*c = Client{Options: o, ID: c.ID, On: true, keys: c.keys, expected: c.expected, invalidate: invalidate}
 	if o.Broadcast {
 		t.broadcastTo[c] = true
 	}
@@ -145,7 +145,8 @@ func (t *Table) Expected() func(command uint64) bool {
 }
 
 // Changed takes what an entry has changed and read, in order, and tells clients of the changes. As
-// in Redis, there is one message for each key that a client has read, and one for each prefix.
+// in Redis, there is one message for each key that a client has read, and one for each prefix. A key stays
+// tracked for a client that is not told, since it may keep what it has written.
 func (t *Table) Changed(signals []fsm.Signal) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -153,7 +154,7 @@ func (t *Table) Changed(signals []fsm.Signal) {
 		t.invalidateAll()
 		return
 	}
-	var changed []string
+	writers := map[string]int64{} // of the changed keys; 0 for several
 	for _, s := range signals {
 		if s.Reader != 0 {
 			for c := range t.expected[s.Reader] {
@@ -162,28 +163,38 @@ func (t *Table) Changed(signals []fsm.Signal) {
 			continue
 		}
 		for c := range t.readers[s.Key] {
-			c.invalidate(resp.Strs(s.Key))
-			t.remove(c, s.Key)
+			if !c.ignores(s.Writer) {
+				c.invalidate(resp.Strs(s.Key))
+				t.remove(c, s.Key)
+			}
 		}
 		if len(t.broadcastTo) > 0 {
-			changed = append(changed, s.Key)
+			if other, again := writers[s.Key]; again && other != s.Writer {
+				s.Writer = 0
+			}
+			writers[s.Key] = s.Writer
 		}
 	}
-	slices.Sort(changed)
-	t.broadcast(slices.Compact(changed))
+	t.broadcast(writers)
 }
 
-// broadcast tells clients of the sorted keys that have their prefixes. It needs the lock.
-func (t *Table) broadcast(keys []string) {
+// broadcast tells clients of the changed keys that have their prefixes. It needs the lock.
+func (t *Table) broadcast(writers map[string]int64) {
+	keys := slices.Sorted(maps.Keys(writers))
 	for c := range t.broadcastTo {
 		for _, prefix := range c.Prefixes {
 			from, _ := slices.BinarySearch(keys, prefix)
-			to := from
-			for to < len(keys) && strings.HasPrefix(keys[to], prefix) {
-				to++
+			var told []string
+			for _, key := range keys[from:] {
+				if !strings.HasPrefix(key, prefix) {
+					break
+				}
+				if !c.ignores(writers[key]) {
+					told = append(told, key)
+				}
 			}
-			if to > from {
-				c.invalidate(resp.Strs(keys[from:to]...))
+			if len(told) > 0 {
+				c.invalidate(resp.Strs(told...))
 			}
 		}
 	}

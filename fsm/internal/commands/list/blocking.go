@@ -21,12 +21,12 @@ func parseBLMove(args [][]byte) (w exec.Wait, fail resp.Value) {
 		}
 	}
 	ms, fail := syntax.Timeout(args[5])
-	return exec.Wait{Keys: args[1:2], Kind: exec.WaitList, Timeout: ms}, fail
+	return exec.Wait{Keys: args[1:2], Destination: args[2], Kind: exec.WaitList, Timeout: ms}, fail
 }
 
 func parseBRPopLPush(args [][]byte) (exec.Wait, resp.Value) {
 	ms, fail := syntax.Timeout(args[3])
-	return exec.Wait{Keys: args[1:2], Kind: exec.WaitList, Timeout: ms}, fail
+	return exec.Wait{Keys: args[1:2], Destination: args[2], Kind: exec.WaitList, Timeout: ms}, fail
 }
 
 // blockingMove returns the handler of the blocking form of LMOVE or RPOPLPUSH, whose name and function it takes.
