@@ -25,9 +25,9 @@ const (
 var (
 	Castagnoli        = castagnoli
 	CatchStorageFault = catchStorageFault
-	ErrFault          = errFault
+	ErrFault          = errFault.at(NewestLevel)
 	ErrLargeBytes     = errLargeBytes.at(NewestLevel)
-	ErrLargeGone      = errLargeGone
+	ErrLargeGone      = errLargeGone.at(NewestLevel)
 	ErrLargeNested    = errLargeNested
 	ErrLoadParts      = errLoadParts.at(NewestLevel)
 	RunRead           = runRead

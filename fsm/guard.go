@@ -38,7 +38,7 @@ func (s *State) ended(c *Command, why any) resp.Value {
 	}
 	s.store.Panics = append(s.store.Panics, why.(Panic))
 	s.store.Machine = lua.Machine{} // the panic may have interrupted it
-	return errFault
+	return errFault.at(s.store.Level)
 }
 
 // reasonOf returns why a command panicked: a limits.Exceeded or Rejection, or a Panic for anything else. A StorageFault
@@ -53,7 +53,7 @@ func reasonOf(c *Command, p any) any {
 	return Panic{Command: c.Name, Value: fmt.Sprint(p), Stack: string(debug.Stack())}
 }
 
-var errFault = spec.ErrorID("command-fault").Reply()
+var errFault = reworded{spec.ErrorID("command-fault"), spec.ErrorID("command-fault+")}
 
 // AtLimit reports whether v is the reply to a command, script or transaction that has ended at a
 // limit of work, memory or reply size.

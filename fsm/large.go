@@ -31,7 +31,7 @@ const (
 )
 
 var (
-	errLargeGone   = spec.ErrorID("large-gone").Reply()
+	errLargeGone   = reworded{spec.ErrorID("large-gone"), spec.ErrorID("large-gone+")}
 	errLargeBytes  = reworded{spec.ErrorID("large-garbled"), spec.ErrorID("large-garbled+")}
 	errLargeNested = spec.ErrorID("large-nested").Reply()
 )
@@ -173,11 +173,11 @@ func largePart(tx *Tx, args [][]byte) resp.Value {
 	from, ok2 := num.Parse(args[2])
 	at := largeOf(s, tx.Origin.ID)
 	if !ok || !ok2 || at < 0 || s.Large[at].ID != id || !takesParts(s, at) {
-		return errLargeGone
+		return errLargeGone.at(s.Level)
 	}
 	w := s.Large[at]
 	if from != int64(len(w.Got)) || len(args[3]) > w.Size-len(w.Got) {
-		return errLargeGone
+		return errLargeGone.at(s.Level)
 	}
 	tx.Charge(cost.Made(len(args[3])))
 	if cap(w.Got) < w.Size {
@@ -205,7 +205,7 @@ func (s *State) runLarge(a *applying, tx *Tx) (resp.Value, error) {
 	atomic := string(s.argv[3]) == LargeAtomic
 	at := largeOf(&s.store, tx.Origin.ID)
 	if !ok || !ok2 || at < 0 || s.store.Large[at].ID != id || len(s.store.Large[at].Got) != s.store.Large[at].Size {
-		return errLargeGone, nil
+		return errLargeGone.at(s.store.Level), nil
 	}
 	w := s.store.Large[at]
 	w.At = tx.Now // the commands may take many entries

@@ -25,7 +25,7 @@ const maxLoadPause = 10 * 60 * 1000
 var (
 	errLoadNone  = spec.ErrorID("restore-ended").Reply()
 	errLoadParts = reworded{spec.ErrorID("restore-unreadable"), spec.ErrorID("restore-unreadable+")}
-	errLoadOrder = spec.ErrorID("restore-part-missing").Reply()
+	errLoadOrder = reworded{spec.ErrorID("restore-part-missing"), spec.ErrorID("restore-part-missing+")}
 	errLoadLevel = spec.ErrorID("restore-level").Reply()
 	errLoadKeys  = spec.ErrorID("restore-has-keys").Reply()
 
@@ -77,7 +77,7 @@ func loadPart(tx *Tx, args [][]byte) resp.Value {
 	case number >= 0 && number+1 == int64(len(l.Parts)) && l.Parts[number].String() == string(args[3]):
 		return resp.OK // sent again, since the reply was lost
 	case !ok || number != int64(len(l.Parts)):
-		return errLoadOrder
+		return errLoadOrder.at(tx.Store().Level)
 	}
 	tx.Charge(cost.Made(len(args[3])))
 	next := *l // a frozen view may share it
@@ -97,7 +97,7 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	case l.Done:
 		return resp.OK
 	case len(l.Parts) == 0:
-		return errLoadOrder
+		return errLoadOrder.at(tx.Store().Level)
 	case againstLink(tx, args[2]).IsError():
 		tx.Store().Loading = nil
 		return againstLink(tx, args[2])

@@ -117,7 +117,7 @@ func runRead(tx *Tx, c *Command, args [][]byte, faulty func(Panic)) (v resp.Valu
 			if faulty != nil {
 				faulty(why)
 			}
-			v = errFault
+			v = errFault.at(tx.Store().Level)
 		}
 	}()
 	v = c.Run(tx, args)

@@ -2,9 +2,10 @@ package spec
 
 // errorTexts is the catalogue of trivet's own errors. Those that Redis has too are defined where they are used.
 //
-// A released text never changes: replies to writes are replicated state, and the command line must recognize the
-// errors of older nodes. To reword an error, add a row whose identifier ends with one more "+", and reply with that
-// row once a new feature of package level is on. The plain identifier matches every wording.
+// A released text never changes if it is replicated, as replies to writes are, or if any code matches it, since the
+// command line must recognize the errors of older nodes. To reword such an error, add a row whose identifier ends with
+// one more "+", and reply with that row once a new feature of package level is on. The plain identifier matches every
+// wording.
 var errorTexts = map[ErrorID]string{
 	// Requests that end at a limit, or cannot be carried out.
 	"at-limit":         "ERR command ended without effect: …",
@@ -16,6 +17,7 @@ var errorTexts = map[ErrorID]string{
 	"reply-over-data":  "ERR command ended without effect: its reply would be larger than 128 MB, and than all stored data",
 	"throttled":        `ERR command ended without effect: it was not run, because requests like it keep ending at a limit; try again later. For a scheduler, use "trivet run-now QUEUE --due"`,
 	"command-fault":    "ERR command ended without effect by a fault of trivet, which the node has logged: please report it",
+	"command-fault+":   "ERR command ended without effect because of a bug in trivet, which the node has logged: please report it",
 	"entry-skipped":    "ERR this request was left out by an operator, since it ended the nodes that applied it",
 	"entry-skipped+":   "ERR this request had no effect: an operator skipped its log entry with --skip-entry",
 	"crowded-read":     "ERR the read needs memory that data take",
@@ -24,6 +26,7 @@ var errorTexts = map[ErrorID]string{
 	"interrupted-read": "ERR the read was interrupted",
 	"large-dropped":    "ERR command not carried out: …",
 	"large-gone":       "ERR command not carried out: parts of it are missing on the way through the cluster, send it again",
+	"large-gone+":      "ERR command not carried out: parts of it were lost while it was replicated. Send it again",
 	"large-garbled":    "ERR command not carried out: what has come of it through the cluster are no commands",
 	"large-garbled+":   "ERR command not carried out: it was damaged while it was replicated. Send it again, and please report this bug",
 	"large-nested":     "ERR a large write cannot be a part of another",
@@ -49,7 +52,7 @@ var errorTexts = map[ErrorID]string{
 	"node-removed":    "MASTERDOWN This node was removed from the cluster: use another node. Restart this one to rejoin.",
 	"users-pending":   "LOADING the users file has not been applied yet; try again shortly",
 	"pop-returned":    "LOADING this node could not be reached for a while, and the elements have returned to their key: send the command again",
-	"simpledb-level":  "LOADING Some nodes of the cluster do not know the dialect of simpledb yet.",
+	"simpledb-level":  "LOADING Some nodes of the cluster do not support simpledb's commands yet: finish the upgrade.",
 
 	// DUMP and RESTORE of keys.
 	"dump-classic":   "ERR Redis has no encoding for an array, a dictionary or a null of the classic protocol",
@@ -59,21 +62,22 @@ var errorTexts = map[ErrorID]string{
 	"merge-payload":  "ERR MERGE needs the payload of a stream without entries",
 
 	// Backups, and restoring them.
-	"backup-no-replies":    "ERR a backup is a series of replies: use CLIENT REPLY ON",
-	"backup-format":        "ERR unknown RDB format: use redis-7.2, redis-7.4, redis-8.8 or valkey-9",
-	"restore-not-begun":    "ERR no restore is in progress on this connection: send RAFT RESTORE BEGIN",
-	"restore-begun":        "ERR a restore is already in progress on this connection",
-	"restore-ended":        "ERR this restore was ended, or another has begun: begin again",
-	"restore-unreadable":   "ERR the parts are no state that this version can read: begin again",
-	"restore-unreadable+":  "ERR the backup is damaged or from a newer version, and nothing was changed: use another backup, or upgrade the nodes",
-	"restore-part-missing": "ERR a part is missing: begin again",
-	"restore-level":        "ERR there are values that not all nodes of this cluster know, such as hashes with fields that expire: upgrade the nodes, and begin again",
-	"restore-has-keys":     "ERR there are keys already: restore into an empty cluster, or with FORCE to replace all that is there",
-	"restore-libraries":    "ERR there are function libraries that the backup lacks: delete them, or restore with FORCE",
-	"restore-following":    "ERR the cluster follows a primary: promote it before you restore a backup",
-	"restore-memory":       "ERR the backup does not fit, and nothing was changed: its keys and the … MB of those that are here need more than … MB, half of the smallest node's memory: give the nodes more, or empty the cluster first",
-	"restore-memory+":      "ERR the backup does not fit, and nothing was changed: its keys need more than the … MB that the smallest node's memory has for them: give the nodes more",
-	"restore-disk":         "ERR the backup does not fit, and nothing was changed: a restore needs … MB of free disk space on each node, and … has … MB",
+	"backup-no-replies":     "ERR a backup is a series of replies: use CLIENT REPLY ON",
+	"backup-format":         "ERR unknown RDB format: use redis-7.2, redis-7.4, redis-8.8 or valkey-9",
+	"restore-not-begun":     "ERR no restore is in progress on this connection: send RAFT RESTORE BEGIN",
+	"restore-begun":         "ERR a restore is already in progress on this connection",
+	"restore-ended":         "ERR this restore was ended, or another has begun: begin again",
+	"restore-unreadable":    "ERR the parts are no state that this version can read: begin again",
+	"restore-unreadable+":   "ERR the backup is damaged or from a newer version, and nothing was changed: use another backup, or upgrade the nodes",
+	"restore-part-missing":  "ERR a part is missing: begin again",
+	"restore-part-missing+": "ERR a part of the data was lost while it was replicated: start the restore again",
+	"restore-level":         "ERR there are values that not all nodes of this cluster know, such as hashes with fields that expire: upgrade the nodes, and begin again",
+	"restore-has-keys":      "ERR there are keys already: restore into an empty cluster, or with FORCE to replace all that is there",
+	"restore-libraries":     "ERR there are function libraries that the backup lacks: delete them, or restore with FORCE",
+	"restore-following":     "ERR the cluster follows a primary: promote it before you restore a backup",
+	"restore-memory":        "ERR the backup does not fit, and nothing was changed: its keys and the … MB of those that are here need more than … MB, half of the smallest node's memory: give the nodes more, or empty the cluster first",
+	"restore-memory+":       "ERR the backup does not fit, and nothing was changed: its keys need more than the … MB that the smallest node's memory has for them: give the nodes more",
+	"restore-disk":          "ERR the backup does not fit, and nothing was changed: a restore needs … MB of free disk space on each node, and … has … MB",
 
 	// Following a primary, and serving replicas.
 	"replication-level": "ERR replication needs cluster level 4: upgrade all nodes, and see trivet status",
@@ -87,13 +91,13 @@ var errorTexts = map[ErrorID]string{
 	"link-no-write":     "ERR trivet has no such write",
 	"link-bad-note":     "ERR it is malformed, or of a newer version",
 	"link-no-job":       "ERR this cluster does not have the job",
-	"sync-recovered":    "LOADING the cluster was recovered, so its replication stream begins anew",
+	"sync-recovered":    "LOADING the cluster was recovered, so its replication stream restarts; try again shortly",
 	"sync-self":         "ERR a cluster cannot follow itself",
 	"sync-needs-eof":    "ERR trivet streams a full sync without knowing its size: send REPLCONF capa eof first",
 	"sync-backoff":      "LOADING this replica's last full syncs have failed: try again in … s",
 	"sync-ended":        "TRYAGAIN the replication stream has just ended",
 	"sync-rdb-only":     "ERR PSYNC does not take rdb-only: use SYNC, or RAFT BACKUP RDB",
-	"sync-connection":   "ERR this connection cannot become a replica's",
+	"sync-connection":   "ERR this connection cannot be used for replication: open a new one to the Redis port",
 
 	// Other commands.
 	"removal-unconfirmed": "ERR not without YES: …",

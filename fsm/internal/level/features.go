@@ -81,7 +81,7 @@ var (
 	DiskAllowance  = since(5, nodes, "The leader limits what requests write to cold data by the members' free disk space.")
 	FullRestores   = since(5, writes, "A restore or a standby may use the headroom, and the data that a restore replaces do not count.")
 	NamedLimits    = since(5, writes, "The errors for lack of memory or disk space name the limit that was reached, and what to do.")
-	PlainErrors    = since(5, writes, "The errors for a skipped entry, a damaged large write and an unreadable backup are reworded.")
+	PlainErrors    = since(5, writes, "The errors for a bug in a command, a skipped entry, and a damaged or incomplete large write or backup are reworded.")
 	WaitingPushes  = since(5, writes, "In a full cluster, a push from a worker's machine waits for space instead of being refused.")
 	SentinelGroups = since(5, nodes, "The settings `sentinel-name` and `sentinel-saved` exist.")
 	PackedKeys     = since(5, writes, "A key whose value is short or may be on disk counts for less toward the pinned limit, and snapshots have such keys in blocks.")
