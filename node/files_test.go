@@ -34,13 +34,13 @@ func TestGossipKeys(t *testing.T) {
 			return c.members[0].metric(`trivet_file_faulty{file="gossip-key"}`)
 		}
 		for _, text := range []string{line("o") + line("y"), line("y") + line("o"), "nonsense", line("y")} {
-			before := log.count("gossip has new keys")
+			before := log.count("reloaded the gossip keys")
 			put(text)
 			if text == "nonsense" {
 				until(t, "it is reported", func() bool { return faulty() == "1" })
 				continue
 			}
-			until(t, "all nodes have the keys", func() bool { return log.count("gossip has new keys") == before+len(c.members) })
+			until(t, "all nodes have the keys", func() bool { return log.count("reloaded the gossip keys") == before+len(c.members) })
 		}
 		until(t, "all is well", func() bool { return faulty() == "0" })
 		old := filepath.Join(dir, "old")

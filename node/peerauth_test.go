@@ -111,7 +111,7 @@ func TestPasswordClosesPeerPort(t *testing.T) {
 				}
 			}
 		}
-		for password, want := range map[string]string{"": "a password, and this one has not", "guess": "a different password"} {
+		for password, want := range map[string]string{"": "a password, and this one has none", "guess": "a different password"} {
 			if log := c.refusesNode(withPassword(password)); !strings.Contains(log, want) {
 				t.Errorf("with the password %q, the log does not say %q:\n%s", password, want, log)
 			}

@@ -139,7 +139,7 @@ func (r *reloader) watchKeys() {
 			return err
 		}
 		last = keys
-		r.cfg.Log.Info("gossip has new keys", "keys", len(keys))
+		r.cfg.Log.Info("reloaded the gossip keys", "keys", len(keys))
 		return nil
 	}))
 }
@@ -158,7 +158,7 @@ func (r *reloader) watchSecrets() {
 			}
 		}
 		last = secrets
-		r.cfg.Log.Info("peers have new secrets", "secrets", len(secrets))
+		r.cfg.Log.Info("reloaded the peer secrets", "secrets", len(secrets))
 		return nil
 	}))
 }
@@ -171,7 +171,7 @@ func (r *reloader) watchPasswords() {
 		}
 		r.front.SetPasswords(now.accepted())
 		r.monitor.configured.Store(&now)
-		r.cfg.Log.Info("clients have new passwords", "passwords", len(now.clean))
+		r.cfg.Log.Info("reloaded the client passwords", "passwords", len(now.clean))
 		now.warnOfSpaces(r.cfg.Log)
 		return nil
 	}))

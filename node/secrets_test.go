@@ -146,12 +146,12 @@ func TestSecretChanged(t *testing.T) {
 			return c.members[0].metric(`trivet_file_faulty{file="peer-secret"}`)
 		}
 		for _, lines := range [][]string{{testSecret, young}, {young, testSecret}, {"short"}, {young}} {
-			before := log.count("peers have new secrets")
+			before := log.count("reloaded the peer secrets")
 			put("secrets", lines...)
 			if lines[0] == "short" {
 				until(t, "it is reported", func() bool { return faulty() == "1" })
 			} else {
-				until(t, "all nodes have the secrets", func() bool { return log.count("peers have new secrets") == before+len(c.members) })
+				until(t, "all nodes have the secrets", func() bool { return log.count("reloaded the peer secrets") == before+len(c.members) })
 			}
 			for _, m := range c.members {
 				m.must("INCR", "n")
@@ -208,7 +208,7 @@ func TestFirstSecret(t *testing.T) {
 				t.Errorf("peer-auth %s: the metrics are %s and %s", auth, mixed, unproved)
 			}
 		}
-		for _, want := range []string{"--peer-auth is off", "restart them with --peer-auth required", "proves no secret"} {
+		for _, want := range []string{"--peer-auth is off", "restart them with --peer-auth required", "did not authenticate"} {
 			if !strings.Contains(said.String(), want) {
 				t.Errorf("the log does not say %q", want)
 			}

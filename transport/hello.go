@@ -157,7 +157,7 @@ func readStatus(conn net.Conn, want byte) error {
 	case helloNoSecret:
 		return errNoSecret
 	}
-	return fmt.Errorf("unknown answer %d to hello", status[0])
+	return fmt.Errorf("unknown handshake reply %d; check that the address is a trivet peer port", status[0])
 }
 
 // refuse sends the reason to the dialer and returns it. Closing a connection with unread bytes
@@ -232,7 +232,7 @@ func (m *Mux) firstByte(conn net.Conn) (_ byte, proved bool, err error) {
 		}
 	}
 	if m.streams[kind[0]] == nil && kind[0] != KindCall {
-		return 0, false, fmt.Errorf("unknown first byte %#x", kind[0])
+		return 0, false, fmt.Errorf("unknown first byte %#x: not a trivet peer, or its TLS setting differs", kind[0])
 	}
 	return kind[0], proved, nil
 }

@@ -253,7 +253,7 @@ func (m *Mux) receive(raw net.Conn) {
 		end()
 		if !errors.Is(err, errSilent) && m.ctx.Err() == nil {
 			m.refused.Add(1)
-			m.complain("turned peer connection away", raw.RemoteAddr().String(), err)
+			m.complain("rejected a connection to the peer port", raw.RemoteAddr().String(), err)
 		}
 		return
 	}

@@ -53,11 +53,11 @@ type ProofError struct{ Reason string }
 func (e *ProofError) Error() string { return e.Reason }
 
 var (
-	errHungUp      = &ProofError{"the peer hung up on our proof; it may have stopped, or its version may predate peer secrets: see --peer-auth for an upgrade"}
-	errNoSecret    = &ProofError{"the peer has no secret to prove itself with: give all nodes the same --peer-secret-file or, without one, the same password"}
-	errNoProof     = &ProofError{"the peer proves no secret; it may have none, or its version may predate peer secrets: see --peer-secret-file, and --peer-auth for an upgrade"}
-	errWrongProof  = &ProofError{"the peer's proof is wrong: it knows none of this node's peer secrets"}
-	errNotTaken    = &ProofError{"the peer rejected our proof of the peer secret"}
+	errHungUp      = &ProofError{"the peer closed the connection during authentication; it may have stopped, or its version may predate peer secrets: see --peer-auth for an upgrade"}
+	errNoSecret    = &ProofError{"the peer has no secret to authenticate with: give all nodes the same --peer-secret-file or, without one, the same password"}
+	errNoProof     = &ProofError{"the peer did not authenticate; it may have no secret, or its version may predate peer secrets: see --peer-secret-file, and --peer-auth for an upgrade"}
+	errWrongProof  = &ProofError{"the peer's proof is wrong: it knows none of this node's peer secrets; give all nodes the same secret"}
+	errNotTaken    = &ProofError{"the peer rejected our proof of the peer secret; give all nodes the same secret"}
 	errFalseAnswer = &ProofError{"the peer accepted our proof but sent a wrong one: it does not know the cluster's peer secret"}
 	errNoPassword  = &ProofError{"this node has no peer secret, so peers must know its password: give all nodes the same password, the same version, and either the same peer secret or none"}
 )
@@ -159,7 +159,7 @@ func (m *Mux) checkProof(conn net.Conn) (proved bool, err error) {
 		return false, err
 	}
 	if start[0] != proofVersion {
-		return false, refuse(conn, fmt.Errorf("this node knows version %d of the proof, not %d", proofVersion, start[0]))
+		return false, refuse(conn, fmt.Errorf("this node uses version %d of peer authentication, not %d; upgrade the older node", proofVersion, start[0]))
 	}
 	t := talk{dialer: [nonceSize]byte(start[1:]), acceptor: newNonce()}
 	if t.binding, err = bindingOf(conn); err != nil {

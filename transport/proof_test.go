@@ -75,8 +75,8 @@ func TestProof(t *testing.T) {
 		{"none", nil, nil, "", ""},
 		{"one of two", knowing(ourSecret, otherSecret), knowing(otherSecret), "", ""},
 		{"another", knowing(ourSecret), knowing(otherSecret), "knows none of this node's peer secrets", "the peer rejected our proof of the peer secret"},
-		{"stranger", knowing(ourSecret), nil, "proves no secret", "refused by peer: the peer proves no secret"},
-		{"stranger listens", nil, knowing(ourSecret), "", "has no secret to prove itself with"},
+		{"stranger", knowing(ourSecret), nil, "did not authenticate", "refused by peer: the peer did not authenticate"},
+		{"stranger listens", nil, knowing(ourSecret), "", "has no secret to authenticate with"},
 	} {
 		for _, secured := range []bool{false, true} {
 			name := test.name

@@ -123,7 +123,7 @@ func (c *Certificates) verifyServer(state tls.ConnectionState, name string) erro
 		return errors.New("no server name to verify") // Verify would accept any
 	}
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("server showed no certificate")
+		return errors.New("the server sent no certificate")
 	}
 	between := x509.NewCertPool()
 	for _, cert := range state.PeerCertificates[1:] {

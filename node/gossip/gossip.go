@@ -130,7 +130,9 @@ func Start(opts Options) (*Gossip, error) {
 // config tunes memberlist for a few nodes that have to notice changes quickly. A name that
 // cannot be resolved yet holds up the start; see resolve.
 func (g *Gossip) config(opts Options) (*memberlist.Config, error) {
-	warn := func(err error) { g.log.Warn("gossip is waiting for a name to resolve", "err", err) }
+	warn := func(err error) {
+		g.log.Warn("gossip is waiting for a name to resolve; if this persists, check DNS", "err", err)
+	}
 	c := memberlist.DefaultLANConfig()
 	c.Name, c.Delegate, c.Events, c.Conflict, c.Alive = opts.ID, g.self, g.peers, g.peers, g.peers
 	c.Logger = logging.Lines(opts.Log, "memberlist: ")

@@ -44,8 +44,8 @@ var keyErrors = []struct {
 	cause    string
 }{
 	{"no installed keys could decrypt", false, "that node has a different peer secret or gossip key or, if the nodes have neither, a different password"},
-	{"remote state is encrypted and", true, "that node has a peer secret, a gossip key or a password, and this one has not"},
-	{"remote state is not encrypted", true, "this node has a peer secret, a gossip key or a password, and that one has not, or is being upgraded"},
+	{"remote state is encrypted and", true, "that node has a peer secret, a gossip key or a password, and this one has none"},
+	{"remote state is not encrypted", true, "this node has a peer secret, a gossip key or a password, and that one has none, or is being upgraded"},
 }
 
 // explain returns an error of Join in one line, with the setting that causes it if it is about keys.
@@ -145,7 +145,7 @@ func (j *joiner) report(errs []error) {
 	case now == "":
 		j.log.Info("gossip found all join addresses")
 	default:
-		j.log.Warn("gossip has not found all join addresses, still trying", "err", now)
+		j.log.Warn("gossip has not found all join addresses, still trying; if this persists, check that those nodes are running, and that their gossip ports are open", "err", now)
 	}
 	j.last = now
 }

@@ -26,7 +26,7 @@ const (
 )
 
 // errRefused ends a connection whose message could make memberlist take much memory.
-var errRefused = errors.New("gossip refuses a message of this kind or size")
+var errRefused = errors.New("gossip message of an unexpected type or size")
 
 // compressed is the body of a compressed message.
 type compressed struct {

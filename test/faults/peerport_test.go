@@ -18,7 +18,7 @@ import (
 )
 
 // noPassword is in the log of a node that knows why it cannot join.
-const noPassword = "a password, and this one has not"
+const noPassword = "a password, and this one has no" // "not" in older versions, "none" now
 
 // TestVersionsWithPassword upgrades a cluster on loopback that has a password and no peer secret,
 // with unchanged command lines. Its peer ports close once the last node is upgraded, or stay closed if

@@ -41,7 +41,7 @@ var symptoms = []symptom{
 	{prefix: "gossip has not found all join addresses", detail: "failed to join", atOnce: true},
 	// A node that has lost its disk gets what is meant for its former self.
 	{prefix: "Got ping for unexpected node"},
-	{prefix: "turned peer connection away", detail: "not admitted: this node is"},
+	{prefix: "rejected a connection to the peer port", detail: "not admitted: this node is"},
 }
 
 // maxComplaints limits how many different ones are tracked. Further ones are logged as they come.
