@@ -256,7 +256,7 @@ func (r stateReader) open() queues.Do {
 			c = fsm.Lookup(words[0] + "|" + words[1])
 		}
 		if c == nil || c.Flags&spec.Read == 0 {
-			return resp.Err("ERR " + words[0] + " is no read"), nil
+			return resp.Err("ERR " + words[0] + " is not a read command"), nil
 		}
 		return r.replica.Peek(fsm.Request{Command: c, Args: args, DB: db, Now: now, Light: maxStateReply})
 	}).Do

@@ -174,7 +174,7 @@ func (c *Config) Validate() error {
 	files.warn(c.Log)
 	for _, secret := range [][2]string{{"password", c.Password}, {"peer-secret", c.PeerSecret}} {
 		if textfile.IsVariable(secret[1]) {
-			c.Log.Warn("a secret looks like a variable that was not expanded, and is easy to guess", "setting", secret[0])
+			c.Log.Warn("a secret looks like a variable that was not expanded, and is easy to guess; set it to the real value", "setting", secret[0])
 		}
 	}
 	return nil

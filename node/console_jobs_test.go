@@ -159,7 +159,7 @@ func TestJobsAPIErrors(t *testing.T) {
 			{"/queues?name=maill", "", 404, "did you mean mail?"},
 			{"/queues?id=nonsense", "", 404, "no such queue"},
 			{"/queues?key=mail&library=rq", "", 404, "no queue is called mail"},
-			{"/queues?key=mail&db=x", "", 400, "db is the number"},
+			{"/queues?key=mail&db=x", "", 400, "db must be a database number"},
 			{"/queues/jobs?state=waiting", "", 400, "name a queue"},
 			{"/queues/jobs?name=mail&state=done", "", 400, "use waiting"},
 			{"/queues/jobs?name=mail&state=waiting&offset=x", "", 400, "offset"},

@@ -81,9 +81,9 @@ func (l *labeler) run(ctx context.Context) {
 		switch {
 		case text == logged:
 		case err != nil:
-			l.log.Warn("cannot label the nodes, still trying", "err", err)
+			l.log.Warn("cannot label the pods with their roles, so the leader Service may be out of date; trying again", "err", err)
 		default:
-			l.log.Info("labelling the nodes works again")
+			l.log.Info("labeling the pods works again")
 		}
 		logged = text
 		if task.Sleep(ctx, next) != nil {

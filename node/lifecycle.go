@@ -61,7 +61,7 @@ func (l *lifecycle) Fatal() <-chan error { return l.fatal }
 
 // ErrRenew is wrapped by errors that a restart cures, since whatever Raft or the disk hold on to
 // ends with the process.
-var ErrRenew = errors.New("starting anew")
+var ErrRenew = errors.New("the node must restart")
 
 // restart asks for a new process, and does not block. The first repair that is not nil is called
 // once Raft has stopped, while the data directory is still open.
@@ -76,7 +76,7 @@ func (l *lifecycle) restart(why error, repair func() error) {
 func (l *lifecycle) runRepair() {
 	if repair := l.repair.Load(); repair != nil {
 		if err := (*repair)(); err != nil {
-			l.log.Error("cannot repair the data directory", "err", err)
+			l.log.Error("cannot repair the data directory; check the disk", "err", err)
 		}
 	}
 }

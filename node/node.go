@@ -70,7 +70,7 @@ func Open(cfg Config) (*Node, error) {
 	const attempts = 3
 	n, err := openNode(cfg)
 	for i := 1; i < attempts && errors.Is(err, replica.ErrColdLoad); i++ {
-		cfg.Log.Error("opening the data directory again, to check a file", "err", err)
+		cfg.Log.Error("cannot load the cold data; opening the data directory again to check its files", "err", err)
 		n, err = openNode(cfg)
 	}
 	return n, err

@@ -119,7 +119,7 @@ func (b *backups) checkRoom(ctx context.Context, f io.Reader, size int64) error 
 func (b *backups) awaitLevel(ctx context.Context, level uint64) error {
 	for began := time.Now(); b.replica.Level() < level; {
 		if time.Since(began) > levelTimeout {
-			return fmt.Errorf("the backup is of level %d, and this cluster has level %d: it is raised once all members know a higher one, see trivet status",
+			return fmt.Errorf("the backup is of level %d, and this cluster has level %d: upgrade all nodes, remove --max-level, and see trivet status",
 				level, b.replica.Level())
 		}
 		if err := lead.Retry(ctx); err != nil {

@@ -80,7 +80,7 @@ func (b *backups) checkSave(dir, name string) error {
 		}
 	}
 	if others >= maxSaved {
-		return fmt.Errorf("there are %d files already: use one of their names again", others)
+		return fmt.Errorf("there are %d saved files already: reuse one of their names", others)
 	}
 	var bytes int64
 	b.replica.View(func(s *fsm.State) { bytes = s.Bytes() })

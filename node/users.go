@@ -55,7 +55,7 @@ func newUserSync(c *Config, front *server.Server, dir *store.Dir) *userSync {
 		due: make(chan struct{}, 1), applying: task.NewMutex(), seen: file.text,
 	}
 	if err := u.checkAgainstOutline(file.text); err != nil {
-		u.log.Error("ignoring the users file; the cluster's users stay as they are", "err", err)
+		u.log.Error("ignoring the users file; the cluster's users stay as they are until you fix the file", "err", err)
 		file = usersFile{users: acl.NewUsers()}
 	}
 	u.startedEmpty = len(file.lines) == 0
@@ -92,7 +92,7 @@ func (u *userSync) checkAgainstOutline(text string) error {
 // saveOutline only logs a failure, because a full disk must not keep a password from being revoked.
 func (u *userSync) saveOutline(text string) {
 	if err := u.dir.SetUsersOutline(outline(text)); err != nil {
-		u.log.Warn("a truncated users file may go unnoticed at the next start", "err", err)
+		u.log.Warn("cannot write to the data directory, so a truncated users file may go unnoticed at the next start; check the disk", "err", err)
 	}
 }
 

@@ -19,7 +19,7 @@ func (c *Console) backup(w http.ResponseWriter, r *http.Request, cl *client) {
 		if err != nil {
 			text = err.Error()
 		}
-		http.Error(w, "no backup: "+text, http.StatusForbidden)
+		http.Error(w, "cannot take a backup: "+text, http.StatusForbidden)
 		return
 	}
 	name := "trivet-" + time.Now().UTC().Format("20060102T150405Z") + ".backup"
@@ -36,7 +36,7 @@ func (c *Console) backup(w http.ResponseWriter, r *http.Request, cl *client) {
 		}
 	}
 	if err != nil || len(v.Elems) != 2 || v.Elems[0].Int != sent || v.Elems[1].Str != hex.EncodeToString(sum.Sum(nil)) {
-		c.opts.Log.Error("console: a backup was cut off", "user", cl.user, "err", err, "reply", v.Str)
+		c.opts.Log.Error("console: a backup download was interrupted; download it again", "user", cl.user, "err", err, "reply", v.Str)
 		panic(http.ErrAbortHandler) // so that the browser does not keep part of it as the whole
 	}
 }

@@ -17,7 +17,7 @@ func listJobs(r queueRequest) (any, error) {
 	count, _ := strconv.Atoi(params.Get("count")) // anything but a positive number means the default
 	offset, err := strconv.ParseInt(cmp.Or(params.Get("offset"), "0"), 10, 64)
 	if err != nil {
-		return nil, badRequest("offset is the number of jobs to skip")
+		return nil, badRequest("offset must be the number of jobs to skip")
 	}
 	page, err := r.queue.Page(r.Context(), r.conn, queues.Query{
 		State: queues.State(params.Get("state")), Filter: queues.Filter{Search: params.Get("search"), Data: slices.Contains([]string{"true", "True", "1"}, params.Get("in_data")), Group: params.Get("group")},

@@ -43,7 +43,7 @@ func (c *Console) queues(w http.ResponseWriter, r *http.Request, cl *client) {
 	params := r.URL.Query()
 	count, err := strconv.Atoi(params.Get("count"))
 	if params.Has("count") && (err != nil || count < 1) {
-		answerResult(w, nil, badRequest("count is a number of queues, 1 or more"))
+		answerResult(w, nil, badRequest("count must be a number of queues, 1 or more"))
 		return
 	}
 	query := queues.ListQuery{Search: params.Get("search"), Cursor: params.Get("cursor"), Count: count}
@@ -101,7 +101,7 @@ func (c *Console) serveQueue(w http.ResponseWriter, r *http.Request, cl *client,
 	if params := r.URL.Query(); err == nil && params.Has("results_db") {
 		db, wrong := strconv.Atoi(params.Get("results_db"))
 		if err = q.UseResultsIn(db); wrong != nil {
-			err = badRequest("results_db is the number of a database")
+			err = badRequest("results_db must be a database number")
 		}
 	}
 	if err == nil {
@@ -115,7 +115,7 @@ func (c *Console) findQueue(r *http.Request, cl *client) (queues.Queue, error) {
 	params := r.URL.Query()
 	db, err := strconv.Atoi(params.Get("db"))
 	if params.Has("db") && (err != nil || db < 0) {
-		return queues.Queue{}, badRequest("db is the number of a database")
+		return queues.Queue{}, badRequest("db must be a database number")
 	}
 	finder, ctx, do := c.finders.of(cl.user), finderContext(r), cl.finderConn().Do
 	switch {

@@ -206,7 +206,7 @@ func (r *celeryRetries) admitAgain(c *client, id string) error {
 
 func (r *celeryRetries) conclude(c *client, p *Plan) error {
 	if q := c.queue; p.Count == 0 {
-		return errorf(ErrNotFound, "database %d has no such failure of %s; if Celery's result_backend is another, name that", *cmp.Or(q.resultsDB, &q.DB), printable(q.Name))
+		return errorf(ErrNotFound, "database %d has no such failure of %s; if Celery's result_backend is another database, name that one", *cmp.Or(q.resultsDB, &q.DB), printable(q.Name))
 	}
 	if other := r.namesake(c); other != "" && r.all {
 		return errorf(ErrUnsupported, "these results may also be those of %s, and the wrong worker would drop a task; retry this queue's by their IDs", other)

@@ -40,7 +40,7 @@ type ListQuery struct {
 
 func (q ListQuery) check() error {
 	if _, ok := parseID(q.Cursor); !ok && q.Cursor != "" {
-		return errorf(ErrInvalid, "the cursor is not one that a page has returned")
+		return errorf(ErrInvalid, "invalid cursor: use the one that the previous page returned")
 	}
 	if q.DB != nil && (*q.DB < 0 || *q.DB >= maxDatabases) {
 		return errorf(ErrInvalid, "there is no database %d", *q.DB)
@@ -76,7 +76,7 @@ func (f *Finder) Page(ctx context.Context, conn Conn, query ListQuery) (Listing,
 		return Listing{}, err
 	}
 	if found.next != "" && query.Count == 0 { // the caller may know nothing of pages
-		found.cut = fmt.Sprintf("The list is cut: it has only %d queues.", maxListed)
+		found.cut = fmt.Sprintf("The list is truncated: it has only %d queues.", maxListed)
 	}
 	all, known := found.queues(), f.census()
 	defer f.remember(known)

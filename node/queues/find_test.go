@@ -95,7 +95,7 @@ func testListing(s server) {
 	s.do("EVAL", `for i = 1, 200 do redis.call('RPUSH', 'list' .. i, 'job') end`, 0)
 	names, cut = s.list()
 	s.equal(len(names), 202)
-	s.equal(cut, "The list is cut: it has only 200 of the lists in database 0.")
+	s.equal(cut, "The list is truncated: it has only 200 of the lists in database 0.")
 }
 
 func testCelery(s server) {

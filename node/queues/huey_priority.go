@@ -45,7 +45,7 @@ func (x hueyRunning) conclude(c *client, p *Plan) error {
 	return err
 }
 
-const hueyKindWarning = "If you use PriorityRedisHuey, start a consumer first. Otherwise this creates a list, at which its scheduler drops tasks."
+const hueyKindWarning = "If you use PriorityRedisHuey, start a consumer first. Otherwise this creates a plain list, and its scheduler then drops tasks."
 
 // hueyMoving reviews the destination of a move.
 type hueyMoving struct{ to *Queue }

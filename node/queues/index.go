@@ -99,7 +99,7 @@ func (x *index) cut() string {
 	if slices.Sort(kept); kept == nil {
 		return ""
 	}
-	return "The list is cut: it has only " + strings.Join(kept, ", and ") + "."
+	return "The list is truncated: it has only " + strings.Join(kept, ", and ") + "."
 }
 
 // A visit is one use of an index, with a connection to the data. After an error its results mean nothing.

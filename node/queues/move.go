@@ -232,7 +232,7 @@ func (m *move) conclude(_ *client, p *Plan) error {
 		p.warn("trivet does not recognize %s as %s's. Its workers drop jobs that they cannot read.", plural(m.unrecognized, "job"), m.to.Library)
 	}
 	if m.stale > 0 {
-		p.warn("%s is no known queue of a library, so a retry would send %s back to the old queue.", printable(m.to.Name), plural(m.stale, "job"))
+		p.warn("%s is not a known queue of any library, so a retry would send %s back to the old queue.", printable(m.to.Name), plural(m.stale, "job"))
 	}
 	return nil
 }

@@ -195,7 +195,7 @@ func (q *Queue) allows(r Request) error {
 	case r.Action != Move && r.To != nil:
 		return errorf(ErrInvalid, "only the action move has a destination")
 	case r.NewData != "" && (r.Action != Retry || named != 1):
-		return errorf(ErrInvalid, "new data go with the retry of one named job")
+		return errorf(ErrInvalid, "new data can be given only when retrying one job by its ID")
 	case r.Limit < 0:
 		return errorf(ErrInvalid, "the limit cannot be negative")
 	case named > maxNamed:
@@ -214,7 +214,7 @@ func (q *Queue) allows(r Request) error {
 	case r.Action == Move && q.library.ids:
 		return q.keptApart()
 	}
-	return errorf(ErrUnsupported, "the %s jobs of %s do not have the action %s", r.State, printable(q.Name), r.Action)
+	return errorf(ErrUnsupported, "the %s jobs of %s do not support the action %s", r.State, printable(q.Name), r.Action)
 }
 
 // shares reports whether a queue's jobs of a state are among those of other queues, and can be told from them.

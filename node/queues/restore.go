@@ -163,7 +163,7 @@ func (r *Restore) findNamed(f *Finder, then *client, name string) (*queueRestore
 			q = entry{l, r.DB, name, inNamespace(namespace)}.queue()
 		}
 	}
-	return &queueRestore{Queue: q, unknown: errorf(ErrNotFound, "no queue was called %s then in database %d (a deletion may have begun earlier)%s", printable(name), r.DB, suggest(known, r.DB, name))}, nil
+	return &queueRestore{Queue: q, unknown: errorf(ErrNotFound, "no queue was called %s then in database %d (it may have been deleted already: try an earlier moment)%s", printable(name), r.DB, suggest(known, r.DB, name))}, nil
 }
 
 // A restorePass goes through all that is to be restored, to count it or to write it.

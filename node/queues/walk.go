@@ -41,7 +41,7 @@ func parseCursor(cursor string) (p position, _ error) {
 	if cursor == "" {
 		return p, nil
 	}
-	invalid := errorf(ErrInvalid, "the cursor is not one that a page has returned")
+	invalid := errorf(ErrInvalid, "invalid cursor: use the one that the previous page returned")
 	raw, err := base64.RawURLEncoding.DecodeString(cursor)
 	fields := strings.SplitN(string(raw), ",", 4)
 	if err != nil || len(fields) != 4 {

@@ -166,7 +166,7 @@ func configSet(s *session, args [][]byte) resp.Value {
 		case !errors.Is(err, fsm.ErrUnknownSetting):
 			return errConfigSet(pairs[i], err.Error())
 		case string(pairs[i+1]) != s.srv.parameter(name):
-			return errConfigSet(pairs[i], "trivet does not let it be changed")
+			return errConfigSet(pairs[i], "this setting cannot be changed in trivet")
 		}
 	}
 	v := resp.OK

@@ -20,7 +20,7 @@ func TestConfigSet(t *testing.T) {
 		{"CONFIG SET maxmemory default timeout default", "+OK"},
 		{"CONFIG GET timeout maxmemory", "*4 $maxmemory $0 $timeout $0"},
 		{"CONFIG SET appendonly yes", "+OK"},
-		{"CONFIG SET appendonly no", "-ERR CONFIG SET failed (possibly related to argument 'appendonly') - trivet does not let it be changed"},
+		{"CONFIG SET appendonly no", "-ERR CONFIG SET failed (possibly related to argument 'appendonly') - this setting cannot be changed in trivet"},
 		{"CONFIG SET maxmemory-policy allkeys-lru", "-ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - trivet supports only noeviction and volatile-ttl"},
 		{"CONFIG SET requirepass x", "-ERR CONFIG SET failed (possibly related to argument 'requirepass') - passwords are not part of the configuration: give each node the flag --password"},
 		{"CONFIG REWRITE", "+OK"},

@@ -73,7 +73,7 @@ func (s *Server) Answer(question []byte) ([]byte, error) {
 		args = append(args, []byte(w.Str))
 	}
 	if len(args) == 0 {
-		return nil, errors.New("empty question")
+		return nil, errors.New("empty request from a peer")
 	}
 	if string(args[0]) == askCounts {
 		v := s.clientCounts()
@@ -84,7 +84,7 @@ func (s *Server) Answer(question []byte) ([]byte, error) {
 		r = r.sub(args[1])
 	}
 	if r == nil || r.run == nil || !slices.Contains(shared, r.full) || !r.ArityOK(len(args)) {
-		return nil, errors.New("no question for another member")
+		return nil, errors.New("a peer sent a command that it may not run here")
 	}
 	v := r.run(&session{srv: s, link: link{ctx: s.ctx}, origin: origin{proxy: true}}, args)
 	return v.Append(nil, resp.Canonical), nil

@@ -87,7 +87,7 @@ func (s *session) endFor(why counters.EndReason) {
 		return
 	}
 	s.srv.counts.Ended[why].Add(1)
-	s.srv.log.Warn("closing a client's connection", "client", s.id, "addr", s.conn.RemoteAddr(), "why", counters.EndReasonNames[why])
+	s.srv.log.Warn("closing a client's connection because it has reached a limit; see docs/limits.md", "client", s.id, "addr", s.conn.RemoteAddr(), "why", counters.EndReasonNames[why])
 	s.out.GiveUp()
 }
 

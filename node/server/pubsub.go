@@ -216,7 +216,7 @@ func upperText(b []byte) string {
 // order of the log. It does not wait for subscribers.
 func (s *Server) Deliver(messages []fsm.Message) {
 	if !s.hub.Deliver(messages) {
-		go s.missed("more was published than this node could give to all of them")
+		go s.missed("messages were published faster than this node could deliver them")
 	}
 }
 

@@ -32,7 +32,7 @@ func (s *session) nextCommand() error {
 	r, fail := s.resolve(args)
 	switch {
 	case r == s.srv.table.unknown && isHTTP(args[0]):
-		s.srv.log.Warn("closed a connection that speaks HTTP", "client", s.conn.RemoteAddr())
+		s.srv.log.Warn("closed a connection that speaks HTTP; this is the Redis port, so point HTTP clients at the --http port", "client", s.conn.RemoteAddr())
 		return errHTTP
 	case fail.IsError():
 		return s.refuse(r, fail)

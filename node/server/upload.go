@@ -107,7 +107,7 @@ func (u *upload) end() {
 // spoolFault logs an error in reading the spool, which ends a session, and returns it.
 func (s *Server) spoolFault(err error) error {
 	if err != nil {
-		s.log.Error("cannot read a request back from the disk, so it is not run and its client is disconnected", "err", err)
+		s.log.Error("cannot read a request back from the disk, so it is not run and its client is disconnected; check the disk", "err", err)
 	}
 	return err
 }

@@ -75,7 +75,7 @@ func (b *boltFile) readMetas() (root uint64, err error) {
 		size := native.Uint32(m[8:])
 		switch {
 		case native.Uint32(m) != boltMagic || native.Uint32(m[4:]) != boltVersion:
-			return 0, fmt.Errorf("meta page %d is none", i)
+			return 0, fmt.Errorf("meta page %d is invalid", i)
 		case native.Uint64(m[56:]) != sum.Sum64():
 			return 0, fmt.Errorf("meta page %d: %w", i, errSum)
 		case size < 512 || size > 1<<20 || i == 1 && int(size) != b.pageSize:
@@ -87,7 +87,7 @@ func (b *boltFile) readMetas() (root uint64, err error) {
 		}
 	}
 	if pages := uint64(info.Size()) / uint64(b.pageSize); b.end > pages {
-		return 0, fmt.Errorf("cut off: %d pages of %d", pages, b.end)
+		return 0, fmt.Errorf("truncated: %d pages of %d", pages, b.end)
 	}
 	b.seen = make([]uint64, b.end/64+1)
 	if freelist != boltNoFreelist {
@@ -101,7 +101,7 @@ func (b *boltFile) readMetas() (root uint64, err error) {
 func (b *boltFile) checkFreelist(id uint64) error {
 	p, err := b.page(id)
 	if err == nil && (p.flags != boltFreelistPage || p.count != 0) {
-		err = fmt.Errorf("page %d is no empty freelist", id)
+		err = fmt.Errorf("page %d is not an empty freelist", id)
 	}
 	return err
 }
@@ -126,7 +126,7 @@ func (b *boltFile) page(id uint64) (boltPage, error) {
 	}
 	over := uint64(native.Uint32(head[12:]))
 	if native.Uint64(head) != id || over >= b.end-id {
-		return boltPage{}, fmt.Errorf("page %d has a wrong head", id)
+		return boltPage{}, fmt.Errorf("page %d has an invalid header", id)
 	}
 	for i := id; i <= id+over; i++ {
 		if b.seen[i/64]&(1<<(i%64)) != 0 {
@@ -214,11 +214,11 @@ func (b *boltFile) leaf(e boltPair, bucket string) error {
 	}
 	inline := e.value[boltBucket:]
 	if len(inline) < boltHead {
-		return errors.New("a bucket is cut off")
+		return errors.New("a bucket is truncated")
 	}
 	p := parsePage(inline)
 	if p.flags != boltLeafPage {
-		return errors.New("a bucket has a wrong head")
+		return errors.New("a bucket has an invalid header")
 	}
 	return b.walkPage(p, string(e.key), span{}, 0)
 }

@@ -66,7 +66,7 @@ func (d *Dir) ExpectSnapshot(index uint64, segments cold.Manifest, size int64) (
 	}
 	all := segments.Bytes() + size
 	return nil, d.free(max(all-d.cold.Stats().DiskBytes, 0)),
-		fmt.Errorf("no room for %d MB of the leader's data; enlarge this node's volume: %w", all>>20, syscall.ENOSPC)
+		fmt.Errorf("no disk space for %d MB of the leader's data; enlarge this node's volume: %w", all>>20, syscall.ENOSPC)
 }
 
 // KeepLog has snapshots leave the entries from an index on in the log, as far as those up to the applied one

@@ -243,13 +243,13 @@ func (d *Dir) begin(found bool) error {
 		return err
 	}
 	if found && !known {
-		return d.at.damagedf("%s: the count of lives is missing", boltName)
+		return d.at.damagedf("%s: the restart counter is missing", boltName)
 	}
 	if life++; life >= 1<<32 {
-		return d.at.damagedf("%s: %d lives", boltName, life)
+		return d.at.damagedf("%s: invalid restart counter %d", boltName, life)
 	}
 	if err := d.stable.SetUint64([]byte(lifeKey), life); err != nil {
-		return fmt.Errorf("count the node's lives: %w", err)
+		return fmt.Errorf("update the restart counter: %w", err)
 	}
 	d.life = uint32(life)
 	if found {
@@ -303,7 +303,7 @@ func (d *Dir) Adopt(cluster, coordinator string) error {
 			return err
 		}
 		if !fresh {
-			return fmt.Errorf("data directory %s holds data of cluster %q, not %q",
+			return fmt.Errorf("data directory %s holds data of cluster %q, not %q: use another --data, or empty it if you do not need that data",
 				string(d.at), now.Cluster, cluster)
 		}
 	}

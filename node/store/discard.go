@@ -56,7 +56,7 @@ func openErased(opts Options, old *Identity) (*Dir, error) {
 		return nil, fmt.Errorf("delete outdated data: %w", err)
 	}
 	_ = opts.Host.FS.RemoveAll(filepath.Join(opts.Path, eraseName(*old))) // it is void anyway
-	opts.Log.Warn("deleted the outdated data to make room for the leader's, and joining the cluster as a new member")
+	opts.Log.Warn("deleted the outdated data to free disk space for the leader's; joining the cluster as a new member")
 	return d, nil
 }
 
@@ -79,7 +79,7 @@ func openDiscarded(opts Options, old *Identity) (*Dir, error) {
 	files := opts.Host.FS
 	d, err := replaceData(opts, old, keepEvidence)
 	if noRoom(err) {
-		opts.Log.Warn("the disk is full; deleting the evidence of a divergence", "err", err)
+		opts.Log.Warn("the disk is full; deleting the diverged data in evidence/", "err", err)
 		d, err = replaceData(opts, old, keepNothing)
 	}
 	if err != nil {

@@ -82,7 +82,7 @@ func (d *Dir) logIn() (string, error) {
 		return "", nil
 	}
 	if err == nil && string(b) != WAL && string(b) != Bolt {
-		err = d.at.damagedf("%s: the log is in a store %q", boltName, b)
+		err = d.at.damagedf("%s: unknown log store %q", boltName, b)
 	}
 	return string(b), err
 }

@@ -158,7 +158,7 @@ func (d *Dir) verifyTerm(least uint64) error {
 		return err
 	}
 	if term < least {
-		return d.at.damagedf("%s: term %d is remembered, but %d was stored", boltName, term, least)
+		return d.at.damagedf("%s: the saved term is %d, but the data has term %d", boltName, term, least)
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func (d *Dir) openWAL(opts Options, noted uint64) (_ *walLog, err error) {
 	}
 	end, err := d.mendTail(dir, opts.Files, noted)
 	if err != nil {
-		return nil, fmt.Errorf("mend %s: %w", dir, err)
+		return nil, fmt.Errorf("repair %s: %w", dir, err)
 	}
 	files := &segmentFiles{VFS: opts.Files}
 	files.end.Store(end.at)
@@ -171,7 +171,7 @@ func (l *walLog) DeleteRange(low, high uint64) error {
 	}
 	if err := l.wal.DeleteRange(low, high); err != nil {
 		if first, _ := l.wal.FirstIndex(); low > first {
-			l.unsealed = fmt.Errorf("cut off the end of the log: %w", err)
+			l.unsealed = fmt.Errorf("truncate the log: %w", err)
 		}
 		return err
 	}

@@ -49,7 +49,7 @@ func BasicAuth(r *http.Request) (user, password string, given bool) {
 func (s *Server) knownHosts(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !KnownHost(r.Host, s.opts.Hosts) {
-			text(w, http.StatusForbidden, fmt.Sprintf("this node is not known as %.100q; --http-hosts names more\n", r.Host))
+			text(w, http.StatusForbidden, fmt.Sprintf("this node is not known as %.100q; to allow that host name, add it to --http-hosts\n", r.Host))
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -175,8 +175,8 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 	}
 	b, err := json.MarshalIndent(s.opts.Status(r.Context()), "", "  ")
 	if err != nil {
-		s.opts.Log.Error("status cannot be rendered", "err", err)
-		http.Error(w, "status cannot be rendered", http.StatusInternalServerError)
+		s.opts.Log.Error("cannot encode the status as JSON: please report this bug", "err", err)
+		http.Error(w, "cannot encode the status as JSON: please report this bug", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")

@@ -299,7 +299,7 @@ func (u *upgrade) log(n *cluster.Node) string {
 	return string(b)
 }
 
-var broken = regexp.MustCompile(`(?i).*(panic|newer version|cannot go on|cannot continue|starting anew|fault of trivet|bug in trivet|were cut off|disconnected clients|` +
+var broken = regexp.MustCompile(`(?i).*(panic|newer version|cannot go on|cannot continue|starting anew|node must restart|fault of trivet|bug in trivet|were cut off|disconnected clients|` +
 	`has diverged|replicas? differ|different steps).*`)
 
 // healthy looks for what no log may say.

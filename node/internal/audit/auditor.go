@@ -54,12 +54,12 @@ func New(cfg Config) (*Auditor, error) {
 	a.noteEvidence()
 	stored, err := cfg.Store.Verdict()
 	if err != nil {
-		return nil, fmt.Errorf("read the audit's verdict: %w", err)
+		return nil, fmt.Errorf("read whether this node has diverged: %w", err)
 	}
 	if stored != nil {
 		v := &verdict{recorded: true}
 		if json.Unmarshal(stored, v) != nil { // that there is one is all that matters
-			v.Reason = "an earlier process left a verdict that cannot be read"
+			v.Reason = "it had diverged before the restart, and the recorded reason cannot be read"
 		}
 		a.quarantine(v)
 	}

@@ -118,7 +118,7 @@ func (a *Auditor) settle(q *inquiry, over bool) bool {
 // confirm notes that this node is in the majority. The others find out for themselves.
 func (a *Auditor) confirm(q *inquiry, others []string) {
 	if len(others) > 0 {
-		a.cfg.Log.Warn("another node's replica differs from this one, which is the valid copy", "peers", others, "in", q.String())
+		a.cfg.Log.Warn("another node's replica differs from this one, which is the valid copy; that node will replace its data automatically", "peers", others, "in", q.String())
 	}
 	if !q.isDigest() {
 		return
@@ -132,7 +132,7 @@ func (a *Auditor) confirm(q *inquiry, others []string) {
 		a.ledger.forget(q.span.To) // or the old entries would start the dispute again
 	}
 	if disputed {
-		a.cfg.Log.Info("the dispute between the replicas is over, and this node's copy is valid", "index", q.span.To)
+		a.cfg.Log.Info("the difference between the replicas is resolved, and this node's copy is valid", "index", q.span.To)
 	}
 }
 

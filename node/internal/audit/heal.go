@@ -68,7 +68,7 @@ func (a *Auditor) avoidLeading(ctx context.Context) {
 			attempt, cancel := context.WithTimeout(ctx, yieldTime)
 			if err := a.cfg.Cluster.Yield(attempt); err != nil && err.Error() != last {
 				last = err.Error()
-				a.cfg.Log.Warn("this node has diverged, and cannot transfer leadership yet", "err", err)
+				a.cfg.Log.Warn("this node has diverged, and cannot transfer leadership yet; trying again", "err", err)
 			}
 			cancel()
 		}
@@ -91,7 +91,7 @@ func (a *Auditor) heal(ctx context.Context) {
 	}
 	if err := a.leave(ctx); err != nil {
 		if ctx.Err() == nil && a.due("heal") {
-			a.cfg.Log.Warn("this node has diverged, and cannot be replaced yet", "err", err)
+			a.cfg.Log.Warn("this node has diverged, and cannot be replaced yet; trying again", "err", err)
 		}
 		return
 	}
@@ -164,9 +164,9 @@ func (a *Auditor) checkEvidence() {
 	}
 	switch dropped, err := a.cfg.Store.DropEvidenceIfFull(); {
 	case err != nil && a.due("evidence"):
-		a.cfg.Log.Error("cannot delete the evidence of a divergence", "err", err)
+		a.cfg.Log.Error("cannot delete the diverged data in evidence/; delete it from the data directory yourself", "err", err)
 	case dropped:
-		a.cfg.Log.Warn("the disk is full; deleted the evidence of a divergence")
+		a.cfg.Log.Warn("the disk is full; deleted the diverged data in evidence/")
 	}
 	a.noteEvidence()
 }

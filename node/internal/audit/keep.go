@@ -68,7 +68,7 @@ func (a *Auditor) pardon(ctx context.Context) error {
 		}
 	}
 	if err := a.cfg.Store.SetVerdict(nil); err != nil {
-		return fmt.Errorf("delete the verdict: %w", err)
+		return fmt.Errorf("clear the record that this node has diverged: %w", err)
 	}
 	a.verdict = nil
 	a.diverged.Store(false)

@@ -18,7 +18,7 @@ import (
 var ErrNoLeader = errors.New("no leader")
 
 // ErrFull is an ErrNoLeader: the leader's log has no room.
-var ErrFull = fmt.Errorf("no room in the log: %w", ErrNoLeader)
+var ErrFull = fmt.Errorf("no disk space for the log: %w", ErrNoLeader)
 
 // ErrUnknown means that a write was proposed, and that its outcome could not be learned in
 // time. The client's connection must be closed without a reply: any reply might be wrong.

@@ -231,7 +231,7 @@ func (c *Clock) update(voters []string, offsets map[string]time.Duration) {
 	elapsed := c.elapsed()
 	own := time.Duration(c.machine()) - elapsed
 	if jump := own - c.own; c.updated && jump.Abs() > MaxSkew {
-		c.log.Warn("this machine's clock has jumped", "by", jump.Round(time.Millisecond))
+		c.log.Warn("this machine's clock has jumped; check its time synchronization (NTP)", "by", jump.Round(time.Millisecond))
 	}
 	c.own, c.updated = own, true
 	for id, d := range offsets {

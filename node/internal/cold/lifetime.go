@@ -150,7 +150,7 @@ func (s *Store) find(m Manifest) (found []*segment, err error) {
 	for _, e := range m {
 		seg := s.segments[e.ID]
 		if seg == nil || seg.size != e.Size {
-			return nil, fmt.Errorf("segment %016x of the snapshot is not here", e.ID)
+			return nil, fmt.Errorf("cold data segment %016x of the snapshot is missing", e.ID)
 		}
 		found = append(found, seg)
 	}

@@ -88,7 +88,7 @@ func (p pilotHooks) RemoveFailedServer(s *autopilot.Server) {
 		log := p.g.cfg.Log
 		log.Warn("removing a member that has been unreachable", "peer", s.ID, "for", p.g.cfg.DeadAfter)
 		if _, err := p.g.Remove(string(s.ID)); err != nil {
-			log.Error("cannot remove a member", "peer", s.ID, "err", err)
+			log.Error("cannot remove a member that is unreachable; if it is gone for good, run: trivet members remove NAME", "peer", s.ID, "err", err)
 		}
 	}()
 }

@@ -166,7 +166,7 @@ func (g *Group) Start(tasks *task.Group) {
 // Close stops Raft. The node stays a member.
 func (g *Group) Close() {
 	if err := g.shutdown().Error(); err != nil {
-		g.cfg.Log.Error("raft did not stop", "err", err)
+		g.cfg.Log.Error("Raft did not stop cleanly; continuing the shutdown", "err", err)
 	}
 	g.out.Close()
 }

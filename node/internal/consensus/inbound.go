@@ -183,7 +183,7 @@ func (f *inbound) checkSnapshot(q *raft.InstallSnapshotRequest) (skip bool, refu
 	}
 	// Raft would delete its log and still believe that it ends where it did.
 	f.conflict(q.Term, q.LastLogIndex)
-	return true, fmt.Errorf("log entry %d differs from the snapshot, and the log has to be cut there first", q.LastLogIndex)
+	return true, fmt.Errorf("log entry %d differs from the snapshot, so this node must truncate its log first", q.LastLogIndex)
 }
 
 // installSnapshot passes a snapshot on, and waits for the result. Raft saves a snapshot before it
@@ -237,7 +237,7 @@ func (g *Group) cutConflict(term, index uint64) {
 	if term < g.Term() {
 		return
 	}
-	g.cfg.Restart(fmt.Errorf("the log has entries from %d on that the cluster never agreed on", index), func() error {
+	g.cfg.Restart(fmt.Errorf("the log entries from %d on were never committed, and must be discarded", index), func() error {
 		log := g.cfg.Dir.Log()
 		last, err := log.LastIndex()
 		if err != nil || last < index {

@@ -84,7 +84,7 @@ func (g *Group) Add(id, addr string) error {
 	return g.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, 0).Error()
 }
 
-var errNoMember = errors.New("it is no member any more")
+var errNoMember = errors.New("it is no longer a member")
 
 // Promote gives a member a vote.
 func (g *Group) Promote(id string) error {

@@ -89,7 +89,7 @@ func (t *outbound) Close() error {
 	return t.NetworkTransport.Close()
 }
 
-var errDeposed = errors.New("this node no longer leads in the term of the message")
+var errDeposed = errors.New("this node is no longer the leader of the message's term")
 
 // AppendEntries implements raft.Transport.
 func (t *outbound) AppendEntries(id raft.ServerID, addr raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
@@ -168,7 +168,7 @@ func (t *outbound) fill(req *raft.AppendEntriesRequest) {
 }
 
 // errHungUp means that a member closed a connection for package appends at once.
-var errHungUp = errors.New("the member has hung up")
+var errHungUp = errors.New("the member has closed the connection")
 
 // send uses package appends, or Raft's own encoding for members that may not know it. With an
 // error the answer is zero.

@@ -38,7 +38,7 @@ type answer struct {
 }
 
 // ErrOutgrown is why a follower deletes its data and joins anew.
-var ErrOutgrown = errors.New("the leader's data do not fit on the disk beside this node's outdated ones, which it deletes to join as a new member")
+var ErrOutgrown = errors.New("the disk cannot hold both the leader's data and this node's outdated data, so the node deletes its own and joins as a new member")
 
 // segments copies the cold data of a snapshot to a member, before Raft sends the snapshot itself. Raft's
 // transfer is all or nothing, and has one deadline.
@@ -102,7 +102,7 @@ func (s segments) offer(ctx context.Context, call peer.Client, addr string, o of
 		a, err = peer.CallJSON[answer](ctx, call, addr, peer.CallOffer, o)
 	}
 	if err == nil && a.Outgrown {
-		err = errors.New("the member's disk is too full for a snapshot, and it keeps its data until a majority answers without it")
+		err = errors.New("the member's disk is too full for a snapshot, and it cannot delete its old data until a majority answers without it; start any voter that is down, or enlarge its volume")
 	}
 	return a.Missing, err
 }

@@ -175,7 +175,7 @@ func (g *Group) watchPauses(ctx context.Context) {
 		if now := t.now(); now != applied {
 			applied = now
 			if err := t.reload(g.raft, func(*raft.ReloadableConfig) {}); err != nil {
-				log.Error("raft refused its configuration", "err", err)
+				log.Error("Raft refused the new timeouts, and keeps the old ones: please report this bug", "err", err)
 			}
 		}
 		switch own := t.own(); {

@@ -123,7 +123,7 @@ func (g *Group) awaitSuccessor(ctx context.Context, s Successor, term, most uint
 			s.Status, err = g.cfg.Peers.Status(ctx, s.Member)
 		}
 		if err != nil {
-			return fmt.Errorf("%s lacks %d entries of the log and gets them too slowly to lead; try again when it has caught up", s.ID, lacks)
+			return fmt.Errorf("%s is %d log entries behind, and is catching up too slowly to lead; try again when it has caught up", s.ID, lacks)
 		}
 	}
 }
@@ -166,7 +166,7 @@ func (g *Group) StepDown(ctx context.Context) bool {
 		if err == nil {
 			return true
 		}
-		g.cfg.Log.Warn("cannot transfer leadership", "err", err)
+		g.cfg.Log.Warn("cannot transfer leadership; if this node stops, the others will hold an election", "err", err)
 		if task.Sleep(ctx, 50*time.Millisecond) != nil {
 			return false
 		}

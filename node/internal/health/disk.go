@@ -75,7 +75,7 @@ func (d *Disk) Full() bool { return d.full.Load() }
 func (d *Disk) setFull(full bool) {
 	switch was := d.full.Swap(full); {
 	case full && !was:
-		d.log.Error("the disk is full: only the space for workers, snapshots and the log is left, or less")
+		d.log.Error("the disk is full, except for space reserved for workers, snapshots and the log; drain queues, free some space or enlarge the volume")
 	case was && !full:
 		d.log.Info("the disk has free space again")
 	}

@@ -37,7 +37,7 @@ func (m *Monitor) resign(ctx context.Context) {
 	case errors.Is(err, consensus.ErrSuperseded):
 		m.cfg.Restart(fmt.Errorf("%w: %s", err, m.Problem()))
 	case err != nil:
-		m.cfg.Log.Warn("this node is unhealthy, and no other node has taken over yet", "why", m.Problem(), "err", err)
+		m.cfg.Log.Warn("this node is unhealthy, and no other node has taken over yet; check the other nodes with trivet status", "why", m.Problem(), "err", err)
 	}
 }
 
@@ -57,7 +57,7 @@ func (m *Monitor) handOverIfSlow(ctx context.Context) {
 	m.cfg.Log.Warn("this node's disk is slow; transferring leadership", "sync", own, "successor", s.ID, "its_sync", s.Status.Sync)
 	if err := m.cfg.Group.Transfer(ctx, s.ID); err != nil {
 		m.nextHandover = time.Now().Add(slowRetry)
-		m.cfg.Log.Warn("cannot transfer leadership", "err", err)
+		m.cfg.Log.Warn("cannot transfer leadership; trying again later", "err", err)
 		return
 	}
 	m.nextHandover = time.Now().Add(slowPause)

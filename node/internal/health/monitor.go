@@ -123,7 +123,7 @@ func (m *Monitor) dropDamaged() {
 		return
 	}
 	if err := m.cfg.Store.DropAside(); err != nil {
-		m.cfg.Log.Error("cannot delete the damaged data", "err", err)
+		m.cfg.Log.Error("cannot delete the damaged data; delete damaged-* from the data directory yourself", "err", err)
 		return
 	}
 	m.cfg.Log.Info("this node has recovered; deleted the damaged data", "paths", paths)

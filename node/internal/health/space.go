@@ -12,7 +12,7 @@ func (m *Monitor) checkSpace(ctx context.Context) {
 	full := m.cfg.Store.Full()
 	if full {
 		if err := m.cfg.Store.DropSnapshots(); err != nil {
-			m.cfg.Log.Error("cannot delete old snapshots to free space", "err", err)
+			m.cfg.Log.Error("cannot delete old snapshots to free space; check the disk", "err", err)
 		}
 		full = m.cfg.Store.Full()
 	}
@@ -26,7 +26,7 @@ func (m *Monitor) checkSpace(ctx context.Context) {
 	}
 	switch was := m.short.Swap(short); {
 	case short && !was:
-		m.cfg.Log.Error("refusing commands that add data: the disks of most nodes, or the leader's, are full")
+		m.cfg.Log.Error("refusing commands that add data: the disks of most nodes, or the leader's, are full; drain queues, free some space or enlarge the volumes")
 	case was && !short:
 		m.cfg.Log.Info("accepting commands that add data again")
 	}
@@ -64,7 +64,7 @@ func (m *Monitor) surveySpace(ctx context.Context, full bool) (short bool) {
 		ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 		defer cancel()
 		if err := m.cfg.Group.Transfer(ctx, ""); err != nil {
-			m.cfg.Log.Warn("cannot transfer leadership to a node with free disk space", "err", err)
+			m.cfg.Log.Warn("cannot transfer leadership to a node with free disk space; trying again", "err", err)
 		}
 	}
 	return full && m.cfg.Group.Leads() || without > 0 && !enough

@@ -40,7 +40,7 @@ func (m *Membership) bootstrap(ctx context.Context) {
 		return
 	}
 	if err := m.createCluster(ctx, fresh[:expect]); err != nil {
-		m.cfg.Log.Warn("cannot start the cluster yet", "err", err)
+		m.cfg.Log.Warn("cannot start the cluster yet; trying again", "err", err)
 	}
 }
 
@@ -93,7 +93,7 @@ func (m *Membership) promise(q PromiseRequest) (struct{}, error) {
 	case own.Cluster == q.Cluster:
 		return struct{}{}, nil
 	case own.Cluster != "" && own.Coordinator != q.Coordinator && m.alive(own.Coordinator):
-		return struct{}{}, fmt.Errorf("promised to %s", own.Coordinator)
+		return struct{}{}, fmt.Errorf("this node is already forming a cluster with %s", own.Coordinator)
 	}
 	return struct{}{}, m.cfg.Store.Adopt(q.Cluster, q.Coordinator)
 }

@@ -47,7 +47,7 @@ func (m *Membership) join(ctx context.Context, known uint64) (found bool) {
 	slices.Sort(refusals)
 	why := strings.Join(slices.Compact(refusals), "; ")
 	if m.refusal.Swap(why) != why && why != "" {
-		m.cfg.Log.Warn("cannot join yet", "err", why)
+		m.cfg.Log.Warn("cannot join yet; trying again", "err", why)
 	}
 	return found
 }
@@ -98,7 +98,7 @@ func (m *Membership) admit(ctx context.Context, q JoinRequest) error {
 		return err
 	}
 	if newcomer.Name == "" {
-		return fmt.Errorf("no raft ID: %q", q.ID)
+		return fmt.Errorf("invalid Raft ID %q", q.ID)
 	}
 	moved := false
 	for _, old := range m.cfg.Group.Members() {

@@ -49,7 +49,7 @@ func (m *Membership) raiseLevel(ctx context.Context) {
 		m.proposeMemory(ctx)
 	}
 	if _, err := m.cfg.Replica.Do(ctx, "TX|LEVEL", strconv.FormatUint(next, 10)); err != nil {
-		m.cfg.Log.Warn("cannot raise the cluster's level yet", "level", next, "err", err)
+		m.cfg.Log.Warn("cannot raise the cluster's level yet; trying again", "level", next, "err", err)
 		return
 	}
 	m.cfg.Log.Info("raised the cluster's level", "level", next)
@@ -59,7 +59,7 @@ func (m *Membership) raiseLevel(ctx context.Context) {
 // without levels claim 0. The caller holds admitting.
 func (m *Membership) checkLevel(name string, claimed uint64) error {
 	if _, ok := m.cfg.Group.Established(); !ok {
-		return errors.New("the leader does not yet know all that was committed before it")
+		return errors.New("the leader has just been elected, and is not ready yet")
 	}
 	if level := m.cfg.Replica.Level(); claimed < level {
 		return fmt.Errorf("the cluster's level is %d, and %s knows levels up to %d only: upgrade it, to version %s or another that knows level %d",

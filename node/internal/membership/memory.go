@@ -36,6 +36,6 @@ func (m *Membership) proposeMemory(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.WriteTimeout)
 	defer cancel()
 	if _, err := m.cfg.Replica.Do(ctx, "SETTINGS|SET", fsm.NodeMemory, strconv.FormatInt(least, 10)); err != nil {
-		m.cfg.Log.Warn("cannot record the memory of the smallest member yet", "err", err)
+		m.cfg.Log.Warn("cannot replicate the smallest node's memory size, which sets the memory limits; trying again", "err", err)
 	}
 }

@@ -28,7 +28,7 @@ func Recover(dir *store.Dir, token string, rewrite func() error, log *slog.Logge
 	}
 	switch before, err := dir.Recovered(); {
 	case err != nil:
-		return fmt.Errorf("read which recovery was done: %w", err)
+		return fmt.Errorf("read the token of the last recovery: %w", err)
 	case before == token:
 		log.Info("this recovery has already run; use a new token to run another", "recover", token)
 		return nil

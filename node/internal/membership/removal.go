@@ -108,7 +108,7 @@ func (m *Membership) serveRemoval(q removal) (struct{}, error) {
 	case q.ID != m.cfg.Self.ID:
 		m.removals.record(q)
 	case !m.Joined():
-		return struct{}{}, fmt.Errorf("this is %s, which started after that", q.ID)
+		return struct{}{}, fmt.Errorf("%s has restarted since it was removed", q.ID)
 	default:
 		m.decommission()
 	}

@@ -145,7 +145,7 @@ func (k *Keyring) update(ctx context.Context) {
 	}
 	k.report(users, waiting)
 	if err := c.Gossip.follow(r); err != nil {
-		k.log.Error("cannot change the keys of gossip; still trying", "err", err)
+		k.log.Error("cannot change the gossip keys; still trying", "err", err)
 	}
 }
 

@@ -41,7 +41,7 @@ func Suspend(store Store, log *slog.Logger) []transport.Secret {
 	stored, _ := load(store, log)
 	if len(stored) > 0 && !slices.Contains(stored, noPassword) {
 		if err := save(store, append(stored, noPassword)); err != nil {
-			log.Error("cannot save the secrets derived from passwords", "err", err)
+			log.Error("cannot save the secrets derived from passwords; check the disk", "err", err)
 		}
 	}
 	return provable(stored)
@@ -53,6 +53,6 @@ func Forget(store Store, log *slog.Logger) {
 		return
 	}
 	if err := save(store, nil); err != nil {
-		log.Error("cannot delete the secrets derived from passwords", "err", err)
+		log.Error("cannot delete the secrets derived from passwords; check the disk", "err", err)
 	}
 }

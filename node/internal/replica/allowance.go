@@ -82,7 +82,7 @@ func (g *grantor) renew(ctx context.Context) {
 		}
 		_, err := g.Do(ctx, "SETTINGS|DISK", words...)
 		if err != nil && !errors.Is(err, backend.ErrFull) && g.group.Leads() {
-			g.log.Warn("cannot record the free disk space yet", "err", err)
+			g.log.Warn("cannot replicate how much disk space is free; trying again", "err", err)
 		}
 		now.left, ask = left, true
 	}

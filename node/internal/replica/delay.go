@@ -70,7 +70,7 @@ type delayWatcher struct {
 func (w *delayWatcher) check(context.Context) {
 	if applied := w.Applied(); w.Busy() > 0 && applied != w.logged {
 		w.logged = applied
-		w.log.Warn("a log entry is taking long; clients wait", "after_index", applied)
+		w.log.Warn("a log entry is taking long; clients wait until it ends, and its commands are logged then", "after_index", applied)
 	}
 	own := w.busyHere()
 	if to, _ := w.leaders.Current(); to != (lead.Leader{}) && (own || w.busyElsewhere(to)) {

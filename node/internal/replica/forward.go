@@ -91,7 +91,7 @@ func (f *forwarder) serve(ctx context.Context, body []byte, full bool) []byte {
 		err = fsm.CheckBody(b.Body, f.machine.Level())
 	}
 	if err != nil {
-		f.log.Error("refused a batch of another node: it would have stopped every node that applies it", "origin", b.Origin.ID, "err", err)
+		f.log.Error("refused invalid writes from another node, which would have crashed every node: please report this bug", "origin", b.Origin.ID, "err", err)
 		return []byte{replyNotProposed}
 	}
 	index, result, err := f.submit(ctx, &b)
@@ -163,7 +163,7 @@ func (f *forwarder) callLeader(ctx context.Context, addr string, b *fsm.Batch, k
 	f.machine.views.Pace(len(reply))
 	index, result, rest, err := decodeResult(reply[1:])
 	if err != nil {
-		f.log.Error("cannot decode the reply to a batch", "peer", addr, "err", err)
+		f.log.Error("cannot decode the leader's reply to forwarded writes: please report this bug", "peer", addr, "err", err)
 		return 0, fsm.Result{}, consensus.ErrUnknown
 	}
 	f.group.LearnCommit(rest)

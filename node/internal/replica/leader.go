@@ -88,6 +88,6 @@ func (r *Replica) proposeFlag(ctx context.Context, setting, own, none string) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.Timing.Hold)
 	defer cancel()
 	if _, err := r.Do(ctx, "SETTINGS|SET", setting, own); err != nil {
-		r.log.Warn("cannot replicate a limit yet", "setting", setting, "err", err)
+		r.log.Warn("cannot replicate a limit yet; trying again", "setting", setting, "err", err)
 	}
 }

@@ -141,7 +141,7 @@ func (m *machine) clusterTime() int64 { return m.clock.Now(m.time.Load()) }
 // Level implements consensus.StateMachine.
 func (m *machine) Level() uint64 { return m.level.Load() }
 
-var errBroken = errors.New("the state cannot be used any more")
+var errBroken = errors.New("this node's data is unusable after an earlier error; see its log")
 
 // Fail implements consensus.StateMachine.
 func (m *machine) Fail(err error) {
@@ -182,7 +182,7 @@ func (m *machine) Apply(index uint64, data []byte) any {
 	m.events.Applied(took)
 	if m.applyTime.Add(int64(took)); took >= LongEntry {
 		m.view(func(*fsm.State) {
-			m.log.Warn("applied a long log entry", "index", index, "took", took, "commands", m.names(e))
+			m.log.Warn("applied a long log entry, which kept clients waiting; split such requests if you can", "index", index, "took", took, "commands", m.names(e))
 		})
 	}
 	if m.dispatcher.Len() > 0 {
@@ -257,7 +257,7 @@ func (m *machine) execute(index uint64, data []byte, e fsm.Entry) ([]fsm.Result,
 		return m.run(index, data, e)
 	}
 	if m.inProgress.Suspect(index) {
-		m.log.Error("this node has died more than once in a long log entry, and tries again; if it was not killed from outside, "+
+		m.log.Error("this node has died more than once while applying a long log entry, and is trying again; if it was not killed from outside, "+
 			"and all nodes die there, give them more memory, or start ALL of them with --skip-entry", "index", index, "commands", m.names(e))
 	}
 	if !m.inProgress.Begin(index) {

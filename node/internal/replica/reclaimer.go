@@ -137,7 +137,7 @@ func (r *reclaimer) snapshot(take func() error) error {
 
 func (r *reclaimer) collect() {
 	if err := r.dir.Cold().Collect(); err != nil {
-		r.log.Error("cannot delete unused cold data", "err", err)
+		r.log.Error("cannot delete unused cold data; check the disk", "err", err)
 	}
 }
 
@@ -206,7 +206,7 @@ func (r *reclaimer) reclaim(checkpoint func() error) bool {
 		err = r.snapshot(checkpoint)
 	}
 	if err != nil && !m.stopping() && !errors.Is(err, consensus.ErrNothingNew) {
-		r.log.Error("cannot take a snapshot", "err", err)
+		r.log.Error("cannot take a snapshot to free disk space; if this persists, enlarge the volume", "err", err)
 	}
 	return r.budget.load() < before-r.budget.slack()/64
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // errFull means that an entry was not proposed because the disk is full.
-var errFull = fmt.Errorf("no room in the log: %w", consensus.ErrNotProposed)
+var errFull = fmt.Errorf("no disk space for the log: %w", consensus.ErrNotProposed)
 
 // maxEntry is how many bytes of batches share a log entry. Smaller entries cost throughput, and
 // larger ones gain nothing.

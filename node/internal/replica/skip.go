@@ -30,7 +30,7 @@ func (r *Replica) compareSkipped(ctx context.Context) {
 		here, there := slices.Contains(own, index), slices.Contains(theirs.Skipped, index)
 		if here != there && index <= both {
 			r.cfg.Events.Fail(fmt.Errorf("log entry %d: %s, and the leader %s: their states differ; start ALL nodes with the same --skip-entry, "+
-				"and one that has applied the entry with an empty data directory: it joins as a new one", index, did("this node", here), did(theirs.Name, there)))
+				"and empty the data directory of each node that has applied the entry, so that it joins as a new member", index, did("this node", here), did(theirs.Name, there)))
 			return
 		}
 	}
@@ -38,7 +38,7 @@ func (r *Replica) compareSkipped(ctx context.Context) {
 
 func did(name string, skipped bool) string {
 	if skipped {
-		return name + " has left it out"
+		return name + " has skipped it"
 	}
 	return name + " has applied it"
 }

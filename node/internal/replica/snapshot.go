@@ -152,8 +152,8 @@ const (
 )
 
 var (
-	errStopping  = errors.New("the node stops")
-	errAbandoned = errors.New("it was given up to free memory or disk space, and another follows")
+	errStopping  = errors.New("the node is stopping")
+	errAbandoned = errors.New("the snapshot was cancelled to free memory or disk space, and will be retried")
 )
 
 // A throttledWriter leaves CPU and disk to clients while a snapshot is written, unless memory or disk space is short.

@@ -155,7 +155,7 @@ func (s *snapshotter) run(threshold int64) error {
 		s.machine.applyTime.Store(0)
 	default:
 		s.events.Snapshotted(false)
-		s.log.Error("cannot take a snapshot", "err", err)
+		s.log.Error("cannot take a snapshot; the log grows until one succeeds, so check the disk if this persists", "err", err)
 	}
 	return err
 }

@@ -21,6 +21,6 @@ func (r *Replica) PublishDiskFull(ctx context.Context, full bool) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.Timing.Hold)
 	defer cancel()
 	if _, err := r.Do(ctx, "SETTINGS|SET", fsm.DiskFull, value); err != nil && !errors.Is(err, backend.ErrFull) {
-		r.log.Warn("cannot record whether the disks are full yet", "err", err)
+		r.log.Warn("cannot replicate whether the disks are full; trying again", "err", err)
 	}
 }

@@ -144,7 +144,7 @@ func (b *Backlog) newest() *tail {
 }
 
 var (
-	errBehind = errors.New("the replica has fallen too far behind, and the disk has no room for what it lacks")
+	errBehind = errors.New("the replica has fallen too far behind, and there is no disk space to keep the writes that it lacks")
 	errEnded  = errors.New("the replication stream has ended on this node")
 )
 

@@ -221,7 +221,7 @@ func (f *Feeder) keep(ctx context.Context, r *attached, id string) error {
 func (f *Feeder) send(ctx context.Context, r *attached, from *tail, view *fsm.Frozen, h backup.Header) error {
 	out := timedWriter{r.conn}
 	if from == nil {
-		return cmp.Or(f.sendData(r, view, h), errors.New("it has got the data"))
+		return cmp.Or(f.sendData(r, view, h), errors.New("it asked only for a copy of the data, which was sent"))
 	}
 	r.offset.Store(from.offset)
 	disk := f.cfg.Disk
@@ -281,7 +281,7 @@ func (f *Feeder) encode(w io.Writer, r *attached, view *fsm.Frozen, h backup.Hea
 	if r.Cluster == "" {
 		lost, err := view.WriteRDB(w, r.Format)
 		if text := backend.DescribeLosses(lost); text != "" {
-			f.cfg.Log.Warn("an external replica cannot hold all data", "replica", r.conn.RemoteAddr(), "left_out", text)
+			f.cfg.Log.Warn("an external replica cannot hold all data; the RDB format cannot express some of it, which was left out", "replica", r.conn.RemoteAddr(), "left_out", text)
 		}
 		return err
 	}

@@ -23,9 +23,9 @@ func objection(l fsm.Link, keys int, o offer) string {
 	switch {
 	case l.MayReplace:
 	case known && !o.trivet:
-		return fmt.Sprintf("a Redis answers in place of cluster %s", l.Source.Cluster)
+		return fmt.Sprintf("a Redis answers instead of cluster %s", l.Source.Cluster)
 	case known && o.cluster != "" && o.cluster != l.Source.Cluster:
-		return fmt.Sprintf("another cluster answers, %.128s in place of %s", o.cluster, l.Source.Cluster)
+		return fmt.Sprintf("another cluster answers, %.128s instead of %s", o.cluster, l.Source.Cluster)
 	case !o.full || keys == 0:
 	case o.empty:
 		return "the primary has no keys"

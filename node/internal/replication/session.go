@@ -250,7 +250,7 @@ func (s *session) report(ctx context.Context, why error) {
 	l, state, detail := s.Replica.Link(), fsm.LinkConnecting, fmt.Sprintf("%.1000s", why)
 	if errors.As(why, new(stop)) {
 		state = fsm.LinkStopped
-		s.Log.Error("the link to the primary has stopped, and waits for an operator", "primary", l.Addr, "err", why)
+		s.Log.Error("the link to the primary has stopped, and waits for an operator; trivet status says what to do", "primary", l.Addr, "err", why)
 	} else if l.Detail != detail {
 		s.Log.Warn("cannot follow the primary; trying again", "primary", l.Addr, "err", why)
 	}

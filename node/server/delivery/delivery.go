@@ -231,7 +231,7 @@ func (t *Tracker) tell(ctx context.Context) bool {
 // TX|UNDELIVERED or TX|LOST.
 func (t *Tracker) Report(v resp.Value) {
 	if len(v.Elems) != 2 {
-		t.Log.Error("cannot return undelivered pops", "err", v.Str)
+		t.Log.Error("cannot return undelivered pops to their keys, so those elements may be lost", "err", v.Str)
 		return
 	}
 	returned, refused := v.Elems[0].Int, v.Elems[1].Int
@@ -240,7 +240,7 @@ func (t *Tracker) Report(v resp.Value) {
 		t.Log.Info("elements have returned to their keys: the clients that popped them never got the reply", "elements", returned)
 	}
 	if refused > 0 {
-		t.Log.Warn("cannot return undelivered pops, because their keys have changed type", "elements", refused)
+		t.Log.Warn("cannot return undelivered pops, because their keys have changed type; those elements are lost", "elements", refused)
 	}
 }
 

@@ -67,7 +67,7 @@ func Doctor() resp.Value {
 	text := fmt.Sprintf("%s are in use, of %s that the process holds. ", reply.Human(m.HeapAlloc), reply.Human(m.Sys-m.HeapReleased))
 	switch {
 	case m.HeapAlloc < 16<<20:
-		text += "That is too little to say more about.\n"
+		text += "That is too little to diagnose.\n"
 	case m.HeapSys-m.HeapReleased > 4*m.HeapAlloc:
 		text += "Most of it is free: MEMORY PURGE gives it back to the system.\n"
 	default:

@@ -32,7 +32,7 @@ func (s *Service) background() bool {
 	}
 	s.Go(func(ctx context.Context) {
 		if err := s.save(ctx); err != nil {
-			s.Log.Error("cannot take the snapshot that a client asked for", "err", err)
+			s.Log.Error("cannot take the snapshot that a client asked for; check the disk, and send the command again", "err", err)
 		}
 	})
 	return true

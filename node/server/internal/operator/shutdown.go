@@ -44,7 +44,7 @@ func shutdown(s *Session, args [][]byte) resp.Value {
 	if save {
 		s.Counts.Saves.Begin() // even if another one is running
 		if err := s.save(s.ctx); err != nil && !force {
-			s.Log.Error("cannot take the snapshot for SHUTDOWN SAVE", "err", err)
+			s.Log.Error("cannot take the snapshot for SHUTDOWN SAVE; check the disk, or use SHUTDOWN NOSAVE", "err", err)
 			return errShutdown
 		}
 	}
