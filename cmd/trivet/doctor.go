@@ -31,7 +31,7 @@ is 1 if a check fails, and 0 if there are only warnings.`,
 				return err
 			}
 			if n := len(slices.DeleteFunc(findings, func(f doctor.Finding) bool { return f.State != doctor.Wrong })); n > 0 {
-				return fmt.Errorf("%d wrong; see above", n)
+				return fmt.Errorf("%d of the checks failed; see above", n)
 			}
 			return nil
 		},

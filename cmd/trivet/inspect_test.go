@@ -206,7 +206,7 @@ func testDoctor(t *testing.T, c *cluster.Cluster, leader *cluster.Node) {
 	gone.Stop()
 	c.Until("the doctor sees that it is gone", cluster.Patience, func(context.Context) bool {
 		out, errs, status := cluster.Run(t, "doctor", "--addr", leader.Redis)
-		return status == 1 && strings.Contains(errs, "wrong; see above") && strings.Contains(out, "does not reach 1 of 3") &&
+		return status == 1 && strings.Contains(errs, "checks failed; see above") && strings.Contains(out, "does not reach 1 of 3") &&
 			strings.Contains(out, gone.Name+" does not answer: start it")
 	})
 }

@@ -77,7 +77,7 @@ func TestJobCommands(t *testing.T) {
 		{"job bull:mail p", ok, "Children: └─ waiting: child c in bull:parts"},
 		{"schedulers reports --library list", failed, "are not known"},
 		{"retry bull:mail 2 --new-data {to:1} --yes", failed, "not JSON"},
-		{"retry bull:mail --all --new-data {} --yes", failed, "one named job"},
+		{"retry bull:mail --all --new-data {} --yes", failed, "one job by its ID"},
 		{"limit bull:* --jobs 4", ok, "bull:* 4 any"},
 		{"limit bull:* --bytes 1Gi", ok, "bull:* 4 1"},
 		{"queues", ok, "25%-full"},

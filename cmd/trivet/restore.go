@@ -129,7 +129,7 @@ func (r *restoring) run(path string) error {
 		}
 	}
 	if r.given("at", "output") {
-		return usage.Errorf("--at and --output are for an archive, which trivet backup --follow keeps; %s is none", path)
+		return usage.Errorf("--at and --output are for an archive, which trivet backup --follow keeps; %s is not one", path)
 	}
 	if r.partial() {
 		return r.addPart(func() (backup.Data, error) { return openBackup(r.cmd, path, r.workDir) })

@@ -202,7 +202,7 @@ func TestWhereReadingEnds(t *testing.T) {
 		"REDIS0099\xfe\x02\xfb\x05\x01\x00\x01a\x01b\x21\x01k": `after 1 of 5 keys: key "k" of database 2, at byte 19: value of type 33: `,
 		"REDIS0099\xfb\x05\x01\x00\x01a\x01b\xf0":              "after 1 of 5 keys: at byte 17: opcode 240: ",
 		"REDIS0009\xfb\x02\x01\x00\x01a\x01b\x00\x01k\x05ab":   `after 1 of 2 keys: key "k" of database 0, at byte 17: data that ends too early: `,
-		"REDIS0009\x00\x01a\x01b\xff" + thousand:               "at byte 14: the file is damaged, and so may be keys that were read from it: ",
+		"REDIS0009\x00\x01a\x01b\xff" + thousand:               "at byte 14: the file is damaged, and keys that were read from it may be too: ",
 	} {
 		r := NewReader(strings.NewReader(data))
 		_, err := readAll(r)

@@ -178,7 +178,7 @@ func (r *Reader) special(op byte) {
 	case opFunction:
 		r.libraries = append(r.libraries, r.d.string())
 	case opFunctionOld:
-		r.d.err = fmt.Errorf("functions of Redis 7.0's first candidates: %w", ErrNewer)
+		r.d.err = fmt.Errorf("functions in the format of Redis 7.0's early release candidates: %w", ErrNewer)
 	default:
 		r.newer(op)
 	}
@@ -213,7 +213,7 @@ func (r *Reader) header() {
 	}
 	version, err := strconv.ParseUint(digits, 10, 16)
 	if err != nil || version == 0 {
-		r.d.fail("a file that begins with %q is no RDB file", b)
+		r.d.fail("a file that begins with %q is not an RDB file", b)
 	}
 	r.version = int(version)
 }
@@ -226,7 +226,7 @@ func (r *Reader) end() {
 	if r.version >= checksumVersion {
 		sum := r.d.sum
 		if want := r.d.fixed64(); r.d.err == nil && want != 0 && want != sum {
-			r.d.err = fmt.Errorf("the file is damaged, and so may be keys that were read from it: %w", ErrChecksum)
+			r.d.err = fmt.Errorf("the file is damaged, and keys that were read from it may be too: %w", ErrChecksum)
 		}
 	}
 	if r.d.err == nil {

@@ -115,7 +115,7 @@ func fromPart(k *rdb.Key, more bool) *Record {
 func fromValue(k *rdb.Key) *Record {
 	r := &Record{DB: k.DB, Key: k.Name, ExpireAt: k.ExpireAt, Losses: lossesOf(&k.Value)}
 	if k.Value.Empty() {
-		r.Skip = "empty, so that Redis does not load it either"
+		r.Skip = "empty, so Redis would not load it either"
 		return r
 	}
 	r.Fields = takeDeadlines(&k.Value)

@@ -39,7 +39,7 @@ func Problems(s server.ClusterStatus) error {
 	if s.Node.LeaderID == "" {
 		errs = append(errs, noLeader(s))
 	} else if stalled(s.Members) {
-		errs = append(errs, errors.New("no reads or writes are answered, because too few voters can take the leader's log"))
+		errs = append(errs, errors.New("no reads or writes are answered, because too many voters are down or have no disk space to catch up: start them, or enlarge their volumes"))
 	}
 	if s.Node.PinnedLimit > 0 && s.Node.Pinned > s.Node.PinnedLimit {
 		errs = append(errs, errors.New("keys and other pinned data have reached their memory limit, so commands that add data fail: drain queues, delete keys, or give every node more memory"))

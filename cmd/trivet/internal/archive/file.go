@@ -93,7 +93,7 @@ func decode(r io.Reader, name string, use func(header, io.Reader) error) error {
 	case err != nil:
 		return err
 	case string(start[:len(magic)]) != magic:
-		return errors.New("it is not a file of an archive")
+		return errors.New("it is not an archive file")
 	case start[len(magic)] != format:
 		return fmt.Errorf("it has format %d, which needs a newer trivet", start[len(magic)])
 	}

@@ -33,7 +33,7 @@ type keeper struct {
 
 func (k *keeper) run(ctx context.Context) {
 	if err := k.check(ctx, k.progress().base); err != nil && ctx.Err() == nil {
-		k.Log.Error("the archive needs a new base", "err", err)
+		k.Log.Error("the archive needs a new base; taking one", "err", err)
 		k.update((*progress).loseBase)
 	}
 	var nextBase, nextTidy time.Time
@@ -48,7 +48,7 @@ func (k *keeper) run(ctx context.Context) {
 			nextBase = time.Now().Add(max(backoff, min(restFactor*time.Since(began), maxRest)))
 		} else if p.part.stream != "" && began.After(nextTidy) {
 			if err := k.tidy(ctx, p); err != nil && ctx.Err() == nil {
-				k.Log.Error("cannot delete expired files", "err", err)
+				k.Log.Error("cannot delete expired files; trying again later", "err", err)
 			}
 			nextTidy = time.Now().Add(min(k.Retain/4, max(3*time.Second, 100*time.Since(began))))
 		}
@@ -160,7 +160,7 @@ func copyBackup(to io.Writer, from io.Reader) (int64, error) {
 	}()
 	size, err := io.Copy(io.MultiWriter(to, out), from)
 	if out.Close(); !<-whole && (err == nil || err == io.ErrClosedPipe) {
-		err = errors.New("the base has arrived damaged, or is of a newer version of trivet")
+		err = errors.New("the base was damaged in transit, or the cluster runs a newer trivet than the archiver")
 	}
 	return size, err
 }

@@ -204,7 +204,7 @@ func (a *Archive) Verify(ctx context.Context, workDir string) error {
 	}
 	_, failure := a.Gaps()
 	if second, _ := a.reach(a.bases[len(a.bases)-1]); len(a.runs) > 0 && a.runs[len(a.runs)-1].last().time > second {
-		failure = errors.Join(failure, fmt.Errorf("the changes after %s have no base", stamp(second)))
+		failure = errors.Join(failure, fmt.Errorf("the changes after %s have no base, so they cannot be restored; see the archiver's log", stamp(second)))
 	}
 	for i := 0; i < len(a.bases) && ctx.Err() == nil; i++ {
 		failure = errors.Join(failure, a.verify(ctx, a.bases[i], a.bases[i+1:], workDir))

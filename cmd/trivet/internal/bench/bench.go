@@ -109,7 +109,7 @@ func (b *Bench) cleanUp() error {
 			keys = append(keys, w.key(i))
 		}
 		if err := w.Unlink(ctx, keys...).Err(); err != nil {
-			errs = append(errs, fmt.Errorf("keys that begin with %s are left: %w", w.prefix, err))
+			errs = append(errs, fmt.Errorf("cannot delete the benchmark's keys, which begin with %s: %w", w.prefix, err))
 		}
 		w.Close()
 	}

@@ -69,7 +69,7 @@ func (r *Restore) Execute(ctx context.Context) error {
 	}
 	later := "Jobs that were added since then stay, but come back only with --until if they are gone."
 	if r.Period {
-		later = "A job that one of them has added, such as the next in a chain, comes back with the arguments that it had, and is also added anew."
+		later = "A job that one of them had added, such as the next in a chain, is restored with its old arguments and also added again."
 	}
 	fmt.Fprintln(r.Out, "Jobs that have finished or moved to another queue since then will run again, unless they have expired.", later)
 	if slices.ContainsFunc(plan, func(n *queues.RestoreCount) bool { return n.Present+n.Added[queues.Failed] > 0 }) {
@@ -113,7 +113,7 @@ func (r *Restore) warnOfLimits(plan []*queues.RestoreCount) {
 	}
 }
 
-const failedJobs = "Jobs in a library's list of failures count as there, or return to it: use trivet retry for those."
+const failedJobs = "Failed jobs stay in, or return to, their library's list of failures: run them with trivet retry."
 
 // printIncomplete returns an error if there is anything to print.
 func (r *Restore) printIncomplete() error {

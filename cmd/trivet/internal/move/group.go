@@ -167,7 +167,7 @@ func (g *group) agree(ctx context.Context) error {
 			return err
 		case m == nil:
 		case strings.Contains(m["flags"], "failover_in_progress") || m["runid"] != g.primary.identity:
-			return fmt.Errorf("%v is in a failover, or takes %s for the primary of %q: wait until the Sentinels agree", s, m.addr(), g.Name)
+			return fmt.Errorf("%v is in a failover, or sees %s as the primary of %q: wait until the Sentinels agree", s, m.addr(), g.Name)
 		}
 	}
 	return nil

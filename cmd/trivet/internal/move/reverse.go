@@ -125,7 +125,7 @@ func (c *Cutover) planReplica(ctx context.Context) error {
 	}
 	if to.need(ctx, maySetUser) != nil {
 		user, password = to.credentials().user, to.credentials().password
-		c.plan.warn("This user may not create one for Redis at the cluster, so Redis gets this user's password as its masterauth.")
+		c.plan.warn("This user may not create a replication user for Redis in the cluster, so Redis gets this user's password as its masterauth.")
 	} else {
 		switch name := fmt.Sprintf("%s%.8s", replicaUser, to.identity); {
 		case strings.HasPrefix(user, replicaUser): // of a cutover that was killed

@@ -109,7 +109,7 @@ func discover(ctx context.Context, first *Side, primary facts) (r roster, _ erro
 		}
 	}
 	if r.Name == "" {
-		return r, fmt.Errorf("%v does not take %v for a primary. It has %s. After a failover, run trivet import --follow and the cutover with the new primary",
+		return r, fmt.Errorf("%v does not see %v as a primary. It watches %s. After a failover, run trivet import --follow and the cutover with the new primary",
 			first, primary, cmp.Or(strings.Join(others, ", "), "none"))
 	}
 	addrs, err := sentinelAddrs(ctx, first, r.Name)

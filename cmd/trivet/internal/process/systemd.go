@@ -10,6 +10,6 @@ import (
 // Type=notify. NOTIFY_SOCKET stays set, because the process needs it again after Reexec.
 func NotifySystemd(state string, log *slog.Logger) {
 	if _, err := daemon.SdNotify(false, state); err != nil {
-		log.Warn("cannot notify systemd", "state", state, "err", err)
+		log.Warn("cannot notify systemd, which may then stop this node; check NOTIFY_SOCKET", "state", state, "err", err)
 	}
 }
