@@ -275,7 +275,7 @@ tests:
           - exp_labels: {severity: critical, job: t}
             exp_annotations:
               summary: "trivet's data uses 95% of max-memory"
-              description: At the limit, commands that add data fail with OOM. Drain queues or raise the limit.
+              description: At the limit, commands that add data fail with OOM, and so do most workers. Raise the limit first.
               runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetmemoryfull
 
   - name: a queue that grows, one that is worked off, one that stands

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-var errNotJSON = errorf(ErrUnsupported, "this job's data are not stored as JSON, so they cannot be edited")
+var errNotJSON = errorf(ErrUnsupported, "this job's data is not stored as JSON, so it cannot be edited")
 
 // editing is the review of a Retry with new data.
 type editing struct{ x *execution }
@@ -19,9 +19,9 @@ func (r editing) admit(c *client, batch []element) (_ []element, err error) {
 	case edit == nil:
 		return nil, errNotJSON
 	case !utf8.ValidString(text):
-		return nil, errorf(ErrInvalid, "the new data are not UTF-8")
+		return nil, errorf(ErrInvalid, "the new data is not UTF-8")
 	case err != nil:
-		return nil, errorf(ErrInvalid, "the new data are not JSON: %v", err)
+		return nil, errorf(ErrInvalid, "the new data is not JSON: %v", err)
 	}
 	if len(batch) > 0 {
 		r.x.edited, err = edit(c, batch[0], data.String())

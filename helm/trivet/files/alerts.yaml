@@ -186,7 +186,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "trivet's data uses {{ $value | humanizePercentage }} of max-memory"
-          description: At the limit, commands that add data fail with OOM. Drain queues or raise the limit.
+          description: At the limit, commands that add data fail with OOM, and so do most workers. Raise the limit first.
           runbook_url: https://trivetdb.github.io/trivet/docs/alerts/#trivetmemoryfull
       - alert: TrivetPinnedMemoryHigh
         expr: max by (namespace, job) (trivet_data_pinned_bytes / (trivet_data_pinned_limit_bytes > 0)) > 0.8

@@ -99,7 +99,7 @@ type segment struct {
 }
 
 // ErrDamaged is wrapped by errors that say that a segment is not what was stored.
-var ErrDamaged = errors.New("cold data are damaged")
+var ErrDamaged = errors.New("cold data is damaged")
 
 // Open opens the store with the segments of the newest snapshot, which must all be there. It deletes
 // the others, except those of an unfinished transfer: the log replays what they held.

@@ -26,7 +26,7 @@ func (s *session) download(ctx context.Context) (_ io.ReadSeekCloser, err error)
 	store := func(b []byte) (int, error) {
 		if size += int64(len(b)); size-synced >= syncStep { // many dirty pages would delay the log
 			if free := s.Disk.Free(); free < size {
-				return 0, stop{fmt.Errorf("the primary's data do not fit on the leader's disk, which has %d MB free after receiving %d MB", free>>20, size>>20)}
+				return 0, stop{fmt.Errorf("the primary's data does not fit on the leader's disk, which has %d MB free after receiving %d MB", free>>20, size>>20)}
 			}
 			if synced = size; f.Sync() != nil {
 				return 0, errors.New("cannot sync the file with the primary's data")
