@@ -95,9 +95,12 @@ minutes() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
 
 row() { printf '%-16s %6s  %s\n' "$1" "$(minutes "$2")" "$3"; } # NAME SECONDS RESULT
 
+# tested_commit prints the commit that a step's record belongs to. A script may replace it.
+tested_commit() { git rev-parse HEAD; }
+
 # record_of prints the file that has a step's row once it has passed on this commit, or nothing if files have changed.
 record_of() { # NAME
-	[ -n "$(git status --porcelain 2>&1)" ] || echo "$(git rev-parse --git-path ci)/$(git rev-parse HEAD)/${0##*/}-$1"
+	[ -n "$(git status --porcelain 2>&1)" ] || echo "$(git rev-parse --git-path ci)/$(tested_commit)/${0##*/}-$1"
 }
 
 # run_step calls the function step_NAME, and leaves its row of the table in $results.
@@ -118,7 +121,7 @@ run_step() { # NAME
 	fi
 	row "$1" $((SECONDS - began)) "$result" >>"$results/table"
 	if [ "$status" = 0 ] && [ -n "$record" ] && [ "$record" = "$(record_of "$1")" ]; then
-		{ mkdir -p "${record%/*}" && row "$1" $((SECONDS - began)) "ok at $(date -u +%FT%RZ)" >"$record"; } ||
+		{ mkdir -p "${record%/*}" && row "$1" $((SECONDS - began)) "ok on $(tested_commit | cut -c 1-8) at $(date -u +%FT%RZ)" >"$record"; } ||
 			echo "cannot record that $1 has passed" >&2
 	fi
 }

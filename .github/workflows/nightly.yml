@@ -7,7 +7,24 @@ on:
 permissions:
   contents: read
 jobs:
+  parts:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      # The runner has no kit for Kubernetes clusters, so that part is run by hand before a release (docs/releasing.md).
+      - id: list
+        run: echo "names=$(.ci/full --list | grep -vx kubernetes | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
   full:
+    needs: parts
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     steps:
@@ -18,6 +35,7 @@ jobs:
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with:
           go-version-file: go.mod
-      # Tests make namespaces, control groups and file systems. The runner has no kit for
-      # Kubernetes clusters, so that part is run by hand before a release (docs/releasing.md).
-      - run: sudo env "PATH=$PATH" "GOCACHE=$(go env GOCACHE)" "GOMODCACHE=$(go env GOMODCACHE)" .ci/full --skip kubernetes
+      # Tests make namespaces, control groups and file systems.
+      - run: sudo env "PATH=$PATH" "GOCACHE=$(go env GOCACHE)" "GOMODCACHE=$(go env GOMODCACHE)" .ci/full "$PART"
+        env:
+          PART: ${{ matrix.part }}

@@ -12,8 +12,6 @@ import (
 // manual are the tests behind a build tag that no step of CI selects, with the reason.
 var manual = map[string]string{
 	"TestPowerChild": "it is the process that TestLosePower starts",
-	"TestRecipes":    "it installs PostgreSQL, Airflow and n8n, to produce the table in docs/recipes.md",
-	"TestSoak":       "a leak takes an hour to show",
 }
 
 // A goTest is a call of go test in a script of CI.

@@ -316,7 +316,7 @@ test('a parent shows what it waits for, and its failed child is edited', async (
   const field = page.getByLabel('Data, as JSON'), text = await field.inputValue()
   await field.fill(text.replace('"x"', 'y'))
   await button('Continue').click()
-  await see('are not JSON')
+  await see('is not JSON')
   assert.match(faults.pop(), /400/)
   await atBothWidths('edit')
   await field.fill(text.replace('x', 'y'))

@@ -29,6 +29,7 @@ type service struct {
 	favoured  *atomic.Value // address of the node that workers are sent to if it is ready; may be nil
 	next      int
 	wires     []*wire
+	untraced  bool // wires keep nothing
 	// In mode sentinel there is an address before each node instead, by which the
 	// replies call the node; both have ports of as many digits.
 	fronts  []string
@@ -123,6 +124,13 @@ func (s *service) favour(node *atomic.Value) {
 	s.favoured = node
 }
 
+// keepNoTraces is for runs whose traffic would not fit in memory.
+func (s *service) keepNoTraces() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.untraced = true
+}
+
 // dial connects to a node, the next one each time.
 func (s *service) dial(worker bool) (net.Conn, error) {
 	s.mu.Lock()
@@ -153,7 +161,9 @@ func (s *service) serve(client net.Conn, dial func() (net.Conn, error)) {
 	defer node.Close()
 	w := &wire{node: node.RemoteAddr().String(), conn: node, worker: client.LocalAddr().String() == s.addr}
 	s.mu.Lock()
-	s.wires = append(s.wires, w)
+	if w.untraced = s.untraced; !w.untraced {
+		s.wires = append(s.wires, w)
+	}
 	s.mu.Unlock()
 	go func() {
 		w.end(w.carry(node, client, request, nil) == node)
@@ -172,7 +182,9 @@ func (w *wire) carry(to, from net.Conn, kind kind, renames *strings.Replacer) (e
 			if renames != nil {
 				data = []byte(renames.Replace(string(data)))
 			}
-			w.note(kind, data)
+			if !w.untraced {
+				w.note(kind, data)
+			}
 			if ended == nil {
 				if _, err := to.Write(data); err != nil {
 					ended = to

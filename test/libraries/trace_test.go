@@ -15,13 +15,14 @@ import (
 
 // A wire is a connection through a service, with all that went over it.
 type wire struct {
-	node   string
-	worker bool
-	conn   net.Conn   // to the node
-	mu     sync.Mutex // guards what follows
-	parts  []part
-	ended  time.Time
-	cut    bool // by the node
+	node     string
+	worker   bool
+	untraced bool
+	conn     net.Conn   // to the node
+	mu       sync.Mutex // guards what follows
+	parts    []part
+	ended    time.Time
+	cut      bool // by the node
 }
 
 type part struct {
