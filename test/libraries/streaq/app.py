@@ -7,7 +7,8 @@ from streaq import StreaqRetry, Worker
 
 TRIES = 100 if 'SUPERVISED' in os.environ else 3
 
-worker = Worker(redis_url='redis://%s:%d/0' % ledger.NODES[0], concurrency=4)
+# coredis loses a slot of its pool, 64 by default, whenever a connection dies in use, and hangs when none is left.
+worker = Worker(redis_url='redis://%s:%d/0?max_connections=100000' % ledger.NODES[0], concurrency=4)
 
 
 @worker.task(max_tries=TRIES)

@@ -1,6 +1,5 @@
 """Makes jobs of all kinds, and checks what they give."""
 
-import os
 import time
 
 import anyio
@@ -17,9 +16,6 @@ def enqueue(task):
 
 
 def result(job, handle, want):
-    if 'SUPERVISED' in os.environ:  # after some 300 kills, producers that had waited for results hung in their client
-        return
-
     async def get():
         return (await handle.result(20)).result
     ledger.await_result(job, lambda: run(get), want, RedisError)
