@@ -2,6 +2,7 @@
 // The connection of each mode, with ioredis and with node-redis.
 
 const ledger = require('../common/ledger.js');
+const {resend} = require('./resend.js');
 const {MODE, nodes} = ledger;
 
 const prefix = '{trivet}'; // the braces keep a queue in one slot of a cluster
@@ -24,7 +25,7 @@ function nodeRedis() {
   // that it has just made may reach nobody: without this it would end the process.
   process.removeListener('uncaughtException', notAnError).on('uncaughtException', notAnError);
   const client = redis.createClient({url: `redis://${nodes[0].host}:${nodes[0].port}`});
-  return client;
+  return resend(client);
 }
 
 function notAnError(e) {

@@ -56,8 +56,7 @@ const bulk = (id) => ledger.make(id, (id) => queue.addBulk([0, 1, 2].map((n) => 
 
 // flow makes three jobs, and one that runs when all of them have.
 async function flow(id) {
-  const attempts = process.env.SUPERVISED ? 100 : 0; // with node-redis a job fails if its connection dies at its end
-  const child = (id, n) => ({name: 'double', queueName: 'jobs', data: {n}, opts: {jobId: `${id}.${n}`, attempts}});
+  const child = (id, n) => ({name: 'double', queueName: 'jobs', data: {n}, opts: {jobId: `${id}.${n}`}});
   const [name, tree] = await ledger.make(id, (id) => flows.add({
     name: 'total', queueName: 'jobs', data: {}, opts: {jobId: `${id}.sum`}, children: [0, 1, 2].map((n) => child(id, n)),
   }), ['.0', '.1', '.2', '.sum']);
