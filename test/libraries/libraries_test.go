@@ -11,6 +11,7 @@
 //	go test ... -run TestRecipes -args -jobs 40 -kills 2   the applications of docs/recipes.md
 //	go test ... -run TestMove -args -move-keys 2000000     from Redis to trivet and back, while workers run
 //	go test ... -run TestMoveFromSentinel -args -move-rounds 8   the same from a Redis under Sentinel
+//	go test ... -run TestRemedies               faults of libraries when connections die, also on Redis 8.8
 //	go test ... -run TestDrain                  workers empty a cluster that is full; needs root
 //	go test ... -run TestSoak -args -soak 2h    backlogs larger than memory, with faults and an archive; needs root
 //	go test ... -run TestBacklog -args -backlog 1000000    large backlogs, compared with Redis 8.8
