@@ -216,6 +216,39 @@ func TestBlockingLeaderGone(t *testing.T) {
 	})
 }
 
+// TestBlockingNodeGone restarts a follower whose clients were waiting, and to which none return. Their places
+// must not keep jobs from the clients of other nodes.
+func TestBlockingNodeGone(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		leader := c.settled()
+		gone, other := c.others(leader)[0], c.others(leader)[1]
+		leader.must("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+		gone.pop("BLPOP q 0")
+		gone.pop("XREADGROUP GROUP g gone BLOCK 0 STREAMS s >")
+		c.queued(2)
+		list, stream := other.pop("BLPOP q 0"), other.pop("XREADGROUP GROUP g other BLOCK 0 STREAMS s >")
+		c.queued(4)
+		gone.kill()
+		gone.start()
+		leader.must("RPUSH", "q", "job")
+		leader.must("XADD", "s", "1-1", "f", "v")
+		served(t, []*popper{list}, "*2 q job")
+		stream.conn.SetReadDeadline(time.Now().Add(patience))
+		if v, err := stream.conn.Receive(); err != nil || len(v.Elems) != 1 {
+			t.Errorf("XREADGROUP got %v, %v", v, err)
+		}
+		c.queued(0)
+
+		patient := other.pop("BLPOP q 0") // a node that lives keeps its waiters
+		c.queued(1)
+		never(t, "the leader forgets a client", time.Minute, func() bool { return leader.blocked().Cluster != 1 })
+		leader.must("RPUSH", "q", "late")
+		served(t, []*popper{patient}, "*2 q late")
+	})
+}
+
 // TestBlockingShort lets clients wait for what is there, for less time than it
 // takes to ask the leader. They find it.
 func TestBlockingShort(t *testing.T) {

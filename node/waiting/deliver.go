@@ -6,13 +6,16 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/internal/task"
+	"github.com/trivetdb/trivet/node/tick"
 )
 
 const (
 	// wakeupTimeout is how long a node may take to answer Wakeups. One that does not
 	// loses its tickets. If it lives, it reports its waiters again.
 	wakeupTimeout = time.Second
-	maxWakeups    = 1000 // in a message
+	// maxSilence is how long a node with tickets may go without a report, which is due each checkPeriod.
+	maxSilence = 4 * checkPeriod
+	maxWakeups = 1000 // in a message
 )
 
 // next takes the wakeups for one message. The caller holds the dispatcher's mu.
@@ -44,6 +47,24 @@ func (d *Dispatcher) deliver(ctx context.Context, to *peer) {
 			return
 		}
 	}
+}
+
+// forgetSilent drops the nodes that have stopped reporting, until ctx ends. A process that has died never gives
+// its tickets back, and its successor ignores their wakeups. Each would hide an element from all other waiters.
+func (d *Dispatcher) forgetSilent(ctx context.Context) {
+	tick.Every(ctx.Done(), checkPeriod, func() {
+		if d.Len() == 0 {
+			return
+		}
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		// Checks are counted, not timed: a leader that was held up has not heard anybody.
+		for _, p := range d.peers {
+			if p.silence += checkPeriod; len(p.tickets) > 0 && p.silence > maxSilence {
+				d.drop(p)
+			}
+		}
+	})
 }
 
 // send reports whether the node has got the wakeups.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/task"
@@ -71,8 +72,9 @@ type peer struct {
 	origin  fsm.Origin
 	addr    string
 	epoch   uint64
-	number  uint64 // of the next report
-	since   int64  // of its newest ticket
+	number  uint64        // of the next report
+	since   int64         // of its newest ticket
+	silence time.Duration // since its last report
 	tickets map[uint64]*ticket
 	sum     uint64   // the exclusive or of their IDs
 	wakeups []wakeup // to be sent
@@ -117,6 +119,8 @@ func (d *Dispatcher) Open(term uint64) {
 	if !d.stopped {
 		d.term = term
 		d.reign, d.end = context.WithCancel(context.Background())
+		reign := d.reign
+		d.senders.Go(func() { d.forgetSilent(reign) })
 	}
 }
 
@@ -158,7 +162,7 @@ func (d *Dispatcher) Receive(r Report) Answer {
 	if from == nil || from.origin != r.origin || from.epoch != r.epoch || from.number != r.number {
 		return Answer{verdict: outOfStep}
 	}
-	from.number++
+	from.number, from.silence = from.number+1, 0
 	for i := range r.changes {
 		d.change(from, &r.changes[i], at)
 	}
