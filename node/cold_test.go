@@ -240,6 +240,31 @@ func TestColdSpaceComesBack(t *testing.T) {
 	})
 }
 
+// A few keys that stay cold after a backlog keep neither their segments nor the reserve that a backlog needs.
+func TestColdLeftovers(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 1, smallNode)
+		m := c.members[0]
+		reserved := func() int64 { held, _ := m.dir.Ballast().Space(); return held }
+		c.save()
+		before := reserved()
+		var most []any
+		for job := range coldDepth {
+			if m.must("SET", job, coldJob(job)); job%200 != 0 {
+				most = append(most, job)
+			}
+		}
+		c.save()
+		if n := reserved(); n < before+16*coldSegment {
+			t.Fatalf("a backlog reserves only %d bytes, after %d", n, before)
+		}
+		m.must(append([]any{"DEL"}, most...)...)
+		c.shrinksTo(coldSegment)
+		until(t, "the reserve is given back", func() bool { return reserved() < before+4*coldSegment })
+	})
+}
+
 func TestColdCompaction(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {

@@ -87,7 +87,7 @@ func TestSoak(t *testing.T) {
 	s.SameState()
 
 	fmt.Printf("%v, jobs of %d bytes, faults: %v\n", took.Round(time.Second), size, s.faults)
-	fmt.Printf("%-8s %8s %8s %5s %9s %7s %12s\n", "library", "jobs", "retried", "lost", "ran twice", "errors", "longest add")
+	fmt.Printf("%-8s %8s %8s %5s %9s %7s\n", "library", "jobs", "retried", "lost", "ran twice", "errors")
 	for _, app := range s.apps {
 		s.count(app)
 	}
@@ -189,7 +189,7 @@ func (s *soak) during(phase string, over func() bool) {
 func (s *soak) count(app *scenario) {
 	l := read(s.t, app.dir)
 	missing, repeated := l.missing(), l.repeated()
-	fmt.Printf("%-8s %8d %8d %5d %9d %7d %9d ms\n", app.library.name, len(l.made), len(l.fails), len(missing), len(repeated), len(l.unsure), l.pause)
+	fmt.Printf("%-8s %8d %8d %5d %9d %7d\n", app.library.name, len(l.made), len(l.fails), len(missing), len(repeated), len(l.unsure))
 	if len(missing) > 0 || len(l.wrong) > 0 || len(l.fails) == 0 {
 		s.t.Errorf("%s: %d retries; never ran: %.500q; wrong: %.500q", app.library.name, len(l.fails), missing, l.wrong)
 	}

@@ -15,6 +15,7 @@ type cache struct {
 	limit, used int64     // bytes
 	order       list.List // of *cached, the newest first
 	entries     map[value.Stub]*list.Element
+	period      int         // counts the calls of ExpireCache
 	oversized   atomic.Bool // used exceeds limit
 }
 
@@ -22,6 +23,7 @@ type cached struct {
 	stub   value.Stub
 	value  any
 	weight int64
+	used   int // the cache's period in which it was last used
 }
 
 func newCache(bytes int64) *cache {
@@ -58,6 +60,20 @@ func (s *Store) SizeCache(bytes int64) {
 	c.trim()
 }
 
+// ExpireCache drops the records that were not used since the last call. After a drain they are those of jobs
+// that are gone, which nothing else would displace.
+func (s *Store) ExpireCache() {
+	c := s.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for e := c.order.Back(); e != nil && e.Value.(*cached).used < c.period; e = c.order.Back() {
+		c.remove(e)
+	}
+	if c.period++; len(c.entries) == 0 {
+		c.entries = map[value.Stub]*list.Element{} // a map never shrinks
+	}
+}
+
 // DropOversized drops a record that is larger than the cache, which no share of memory has room for. Call it when the
 // command that has loaded it is over.
 func (s *Store) DropOversized() {
@@ -78,6 +94,7 @@ func (c *cache) get(s value.Stub, keep bool) any {
 		return nil
 	case keep:
 		c.order.MoveToFront(e)
+		e.Value.(*cached).used = c.period
 	default:
 		c.remove(e)
 	}
@@ -85,12 +102,13 @@ func (c *cache) get(s value.Stub, keep bool) any {
 }
 
 func (c *cache) add(s value.Stub, v any) {
-	added := &cached{s, v, weight(s, v)}
+	added := &cached{stub: s, value: v, weight: weight(s, v)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.entries[s] != nil { // another reader was faster
 		return
 	}
+	added.used = c.period
 	c.entries[s], c.used = c.order.PushFront(added), c.used+added.weight
 	c.trim()
 }

@@ -42,6 +42,19 @@ func TestCacheKeepsToItsSize(t *testing.T) {
 	}
 }
 
+func TestCacheExpires(t *testing.T) {
+	s := &Store{cache: newCache(1 << 20)}
+	idle, busy := value.Stub{Offset: 1}, value.Stub{Offset: 2}
+	s.cache.add(busy, "b")
+	s.cache.add(idle, "i")
+	for period := range 3 {
+		s.ExpireCache()
+		if kept := s.cache.entries[idle] != nil; s.cache.get(busy, true) == nil || kept != (period == 0) {
+			t.Errorf("after %d periods the cache has %v", period+1, s.cache.entries)
+		}
+	}
+}
+
 // A large job is in memory once while it is loaded, and not at all afterwards.
 func TestLargeRecordIsNeitherCopiedNorKept(t *testing.T) {
 	const size = 8 << 20

@@ -236,7 +236,7 @@ const Ample int64 = math.MaxInt64
 // to grow in, a sixteenth is enough, or half of that room.
 func (s *Store) Sparse(u Usage, most, room int64) (chosen map[*value.Segment]bool, bytes int64) {
 	const (
-		leastWaste = 8  // segments' worth
+		leastWaste = 8  // segments' worth, or that many times what is used if it is less than one
 		manyTiny   = 64 // segments below a 16th of the size
 	)
 	s.mu.Lock()
@@ -250,7 +250,7 @@ func (s *Store) Sparse(u Usage, most, room int64) (chosen map[*value.Segment]boo
 			}
 		}
 	}
-	tolerated, fullest := max(used/4, leastWaste*s.opts.SegmentSize), 2.0/3
+	tolerated, fullest := max(used/4, leastWaste*min(s.opts.SegmentSize, used), s.opts.SegmentSize/4), 2.0/3
 	if room != Ample {
 		// Even if the waste is spread evenly, some segments have half of their share.
 		tolerated, fullest = max(min(used/16, room/2), s.opts.SegmentSize/4), max(fullest, 1-float64(wasted)/float64(2*(used+wasted)+1))

@@ -91,7 +91,10 @@ func (b *diskBudget) estimate() (room int64, known bool) {
 func (b *diskBudget) reserve() int64 {
 	log, size := b.dir.LogRoom(), b.snapshotSize()
 	cold := b.machine.footprint().Cold
-	if cold == 0 || !b.images() {
+	if b.littleCold() || !b.images() {
+		if b.images() {
+			size += cold // it may be changed, or compacted
+		}
 		snapshot := size + size/8 + log/64
 		least := min(snapshot, log)
 		if !fsm.FeatureDiskAllowance.On(b.machine.Level()) { // a large snapshot has to find its own space
@@ -109,6 +112,12 @@ func (b *diskBudget) reserve() int64 {
 	b.dir.Ballast().Keep(reserve, b.keptFromLog())
 	b.dir.Reserve(reserve + b.least + b.headroom() + b.machine.inTransit())
 	return reserve
+}
+
+// littleCold reports whether the cold data is too little to need a reserve of its own. A drained backlog
+// leaves such a rest: the keys that were evicted with it, and have not been written since.
+func (b *diskBudget) littleCold() bool {
+	return b.machine.footprint().Cold <= b.dir.Cold().SegmentSize()/2
 }
 
 // evictionMargin is for the records that eviction makes until it finds no space.

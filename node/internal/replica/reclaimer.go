@@ -78,7 +78,7 @@ func (r *reclaimer) due() bool {
 	case r.full():
 		garbage += max(last.size-size, 0)
 		return last.usage == nil && f.Cold > 0 || garbage >= max(min(max(least/8, size/2), r.budget.room.Load()/4), least/64)
-	case f.Cold == 0:
+	case r.budget.littleCold():
 		if r.dir.Cold().DiskBytes() > 0 { // they may be blocks of keys that are gone
 			garbage += max(last.size-size, 0)
 		}

@@ -155,6 +155,7 @@ func (r *Replica) Start() {
 	tasks.Every(time.Second, r.machine.governor.tend)
 	tasks.Every(200*time.Millisecond, r.snapshots.takeIfDue)
 	tasks.Every(time.Second, r.machine.reclaimer.tend)
+	tasks.Every(time.Minute, func(context.Context) { r.machine.cold.ExpireCache() })
 	tasks.Every(delayPeriod, (&delayWatcher{Replica: r}).check)
 	tasks.Every(500*time.Millisecond, newLostPops(r).giveBack)
 	tasks.Every(time.Second, r.proposeFlags)
