@@ -32,7 +32,7 @@ const (
 
 // A lab is a cluster, each node on a host of its own, and clients on another host.
 type lab struct {
-	t       *testing.T
+	t       testing.TB
 	net     *network.Network
 	clients *network.Host
 	http    http.Client
@@ -52,7 +52,7 @@ type node struct {
 }
 
 // newLab starts a cluster.
-func newLab(t *testing.T, seed uint64, bin string) *lab {
+func newLab(t testing.TB, seed uint64, bin string) *lab {
 	t.Helper()
 	t.TempDir() // the first call registers the removal of all, which has to follow the end of the nodes and disks
 	net, err := network.New(seed, 1+voters+spares)
@@ -114,7 +114,7 @@ func build(t *testing.T, faults []fault) string {
 }
 
 // logsDir makes a directory for the nodes' logs, which stays if the test fails.
-func logsDir(t *testing.T) string {
+func logsDir(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "trivet-faults-")
 	if err != nil {

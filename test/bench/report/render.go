@@ -99,18 +99,11 @@ func replace(page, name, text string) (string, error) {
 // about says when, where and with what the run was made.
 func (r *Run) about() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Commit %s, %s, %.0f minutes; %s. %d rounds, %.1f s for each cell, or more.", r.Commit, r.Began, r.Minutes, r.Machine, r.Rounds, r.Seconds)
+	fmt.Fprintf(&b, "Measured on %s, in %d rounds of at least %.1f s.", r.Machine, r.Rounds, r.Seconds)
 	if r.Steal >= 1 {
 		fmt.Fprintf(&b, " CPU steal was %.0f %%.", r.Steal)
 	}
-	b.WriteString("\n\n")
-	for _, p := range r.Peers {
-		fmt.Fprintf(&b, "- **%s**: %s", p.Name, p.What)
-		if v := r.Versions[p.Name]; v != "" {
-			fmt.Fprintf(&b, " (%s)", v)
-		}
-		b.WriteString(".\n")
-	}
+	b.WriteString("\n")
 	if len(r.Failures) > 0 {
 		fmt.Fprintf(&b, "\nWhat failed:\n\n- %s\n", strings.Join(r.Failures, "\n- "))
 	}
