@@ -79,7 +79,6 @@ func (f *forwarder) submit(ctx context.Context, b *fsm.Batch) (uint64, fsm.Resul
 	if f.group.Quarantined() {
 		return 0, fsm.Result{}, consensus.ErrNotProposed
 	}
-	defer f.machine.dispatcher.Proposing(b)()
 	return f.sequencer.submit(ctx, b)
 }
 

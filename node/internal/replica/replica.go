@@ -106,7 +106,7 @@ func Open(cfg Config) (*Replica, error) {
 	r.sync = clock.NewSync(clock.SyncConfig{Clock: cfg.Clock, Group: r.group, Call: c.Call, Router: c.Router, State: r.machine.time.Load})
 	r.sequencer = newSequencer(sequencerConfig{
 		log: r.group, clock: r.sync, room: c.Dir.Room, cutting: c.Dir.Ballast().Lent,
-		proposed: cfg.Events.Proposed, inFlight: &r.inFlight,
+		proposed: cfg.Events.Proposed, inFlight: &r.inFlight, announce: r.machine.dispatcher.Proposing,
 	})
 	r.reader = newReader(r.group, r.machine, r.sync, c.Call, c.Router, cfg.Timing, &r.delay)
 	r.forwarder = &forwarder{group: r.group, machine: r.machine, sequencer: r.sequencer, await: r.reader.awaitApplied, call: c.Call, log: c.Log, moving: &r.blocking.moving}

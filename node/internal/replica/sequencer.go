@@ -43,7 +43,7 @@ type sequencer struct {
 	bytes int                    // of its encoding
 	build func() ([]byte, error) // encode, kept so that no entry allocates it
 
-	mu       sync.Mutex      // guards what follows
+	mu       task.HotMutex   // guards what follows; held while announcing, which waits for a long entry
 	queue    []*proposal     // not in an entry yet
 	deferred map[uint64]bool // origins whose last batch found no room in its entry
 }
@@ -52,9 +52,10 @@ type sequencerConfig struct {
 	log      proposalLog
 	clock    stamper
 	inFlight *inFlight
-	room     func(bytes int) error    // whether the disk has space for an entry
-	cutting  func() bool              // whether space is being reclaimed, which may make room; may be nil
-	proposed func(batches, bytes int) // called for each entry that was applied
+	room     func(bytes int) error          // whether the disk has space for an entry
+	cutting  func() bool                    // whether space is being reclaimed, which may make room; may be nil
+	proposed func(batches, bytes int)       // called for each entry that was applied
+	announce func(*fsm.Batch) (done func()) // waiting.Dispatcher.Proposing; may be nil
 }
 
 // A proposalLog is a consensus.Group.
@@ -113,7 +114,10 @@ func newSequencer(cfg sequencerConfig) *sequencer {
 func (s *sequencer) submit(ctx context.Context, b *fsm.Batch) (uint64, fsm.Result, error) {
 	p := s.proposals.Get().(*proposal)
 	p.batch = b
-	s.mu.Lock()
+	s.mu.Lock() // first, or a pop could overtake the push that has woken it
+	if b != nil && s.announce != nil {
+		defer s.announce(b)()
+	}
 	s.queue = append(s.queue, p)
 	s.mu.Unlock()
 	task.Signal(s.wake)
