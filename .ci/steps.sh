@@ -4,6 +4,9 @@
 # With CI set, a test that lacks something (root, a device, a tool) fails instead of skipping.
 export CI=true
 
+# .ci/lint runs go vet, so go test need not check each package again.
+export GOFLAGS="${GOFLAGS:-$(go env GOFLAGS)} -vet=off"
+
 # need installs Debian packages, unless a command shows that they are there.
 need() { # COMMAND PACKAGE...
 	if bash -c "$1" >/dev/null 2>&1; then return; fi

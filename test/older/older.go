@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/trivetdb/trivet/test/internal/filelock"
 )
 
 // untagged are the commits that count as released, although they have no tag.
@@ -31,11 +33,33 @@ func Each(t *testing.T, test func(*testing.T, Release)) {
 	must(t, err)
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
-			r := Release{name, t.TempDir(), root}
+			r := Release{name, workDir(t, name), root}
 			must(t, r.unpack())
 			test(t, r)
 		})
 	}
+}
+
+// workDir returns an empty directory for a release, until the test ends. Unless another test is using it, it is
+// the same each time, because Go's build cache knows a package by its path.
+func workDir(t *testing.T, name string) string {
+	t.Helper()
+	cache, err := os.UserCacheDir()
+	shared := filepath.Join(cache, "trivet-releases", name)
+	if err != nil || os.MkdirAll(shared, 0o755) != nil {
+		return t.TempDir()
+	}
+	unlock, err := filelock.TryLock(shared)
+	if err != nil {
+		return t.TempDir()
+	}
+	dir := filepath.Join(shared, "source")
+	t.Cleanup(func() {
+		defer unlock()
+		must(t, os.RemoveAll(dir))
+	})
+	must(t, errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o755))) // a test that was killed has left it
+	return dir
 }
 
 // Unpack unpacks all releases below dir, the oldest first. Root is the directory of this version's source.
