@@ -142,6 +142,29 @@ func TestLostVoters(t *testing.T) {
 	})
 }
 
+// TestWrongDirectory starts a follower without its data while the other is down, and then with it. The leader
+// must not have begun a removal that it cannot commit, or the two would have no quorum.
+func TestWrongDirectory(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		leader := c.settled()
+		dead, slipped := c.others(leader)[0], c.others(leader)[1]
+		dead.kill()
+		leader.must("SET", "k", "v")
+		slipped.kill()
+		right := slipped.conf.DataDir
+		slipped.conf.DataDir, slipped.conf.Join = right+"-unmounted", []string{leader.conf.Gossip}
+		slipped.start()
+		time.Sleep(4 * time.Second)
+		slipped.stop()
+		slipped.conf.DataDir = right
+		slipped.start()
+		conn := leader.client()
+		until(t, "a write", func() bool { return conn.Set(t.Context(), "k", "w", 0).Err() == nil })
+	})
+}
+
 // TestDeadMember kills one of four nodes, and then another: the first is
 // removed, the second is not, since two would be left.
 func TestDeadMember(t *testing.T) {

@@ -132,6 +132,10 @@ func (m *Membership) replace(ctx context.Context, old peer.Member, by string) er
 	if alive {
 		return fmt.Errorf("the name or the address of %s is that of %s, which is alive: give the new node another", by, old.ID)
 	}
+	// A removal takes effect even if it cannot be committed, and the member could then not come back with its data.
+	if _, err := m.quorumWithout(ctx, old.ID); err != nil {
+		return fmt.Errorf("cannot replace %s: %w; start the voters that are down, or this node with its own data directory", old.ID, err)
+	}
 	m.cfg.Log.Info("removing a member that lost its data", "peer", old.ID, "replaced_by", by)
 	_, err := m.cfg.Group.Remove(old.ID)
 	return err
