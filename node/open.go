@@ -205,6 +205,7 @@ func (n *Node) start(l listeners) (err error) {
 	n.health.Start(n.tasks)
 	n.attendance.Start(n.tasks, n.links.id, n.group.Members, n.links.peers)
 	n.actions.start(n.tasks)
+	n.tasks.Every(time.Second, n.front.CheckTracking)
 	if n.cfg.AdaptCores {
 		n.tasks.Go(func(ctx context.Context) { procs.Adapt(ctx, n.views.Busy) })
 	}

@@ -195,6 +195,27 @@ func TestTrackingNoLoop(t *testing.T) {
 	})
 }
 
+// TestTrackingCutOff has a node that cannot learn of changes tell its clients to drop their copies.
+func TestTrackingCutOff(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		leader := c.settled()
+		m := c.others(leader)[0]
+		k := newCacher(t, m)
+		k.do("CLIENT TRACKING ON")
+		k.do("GET k")
+		time.Sleep(10 * time.Second)
+		k.hears("")
+		c.isolate(m)
+		leader.must("SET", "k", "new")
+		time.Sleep(4 * time.Second)
+		if k.do("PING"); !slices.Contains(k.told, "*") {
+			t.Errorf("told of %q", k.told)
+		}
+	})
+}
+
 // TestTrackingMisses reads and writes at once from many sides: a copy that the client was not told
 // to drop is what the key holds in the end.
 func TestTrackingMisses(t *testing.T) {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"strings"
 
 	"github.com/trivetdb/trivet/fsm"
@@ -35,6 +36,17 @@ func (s *Server) TrackedReads() func(fingerprint uint64) bool { return s.tracked
 func (s *Server) Changed(touched []fsm.Signal) {
 	s.shrinkTracked()
 	s.tracked.Changed(touched)
+}
+
+// CheckTracking has clients drop all their copies if this node cannot catch up with the cluster, since it then
+// misses changes. Call it regularly.
+func (s *Server) CheckTracking(ctx context.Context) {
+	if !s.Tracks() {
+		return
+	}
+	if _, err := s.opts.Backend.CatchUp(ctx, true); err != nil {
+		s.tracked.InvalidateAll()
+	}
 }
 
 // shrinkTracked treats the tracking table as the cache that it is. Call it before the table may grow.

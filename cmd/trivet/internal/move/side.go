@@ -57,6 +57,8 @@ func explainOther(addr string, err error) error {
 		return nil
 	case strings.Contains(err.Error(), "NOAUTH"):
 		return fmt.Errorf("%s needs a password: set REDISCLI_AUTH, or use redis://:PASSWORD@host:port", addr)
+	case strings.Contains(err.Error(), "WRONGPASS"): // also as a node reports it
+		return fmt.Errorf("%w; check the user and the password for %s", err, addr)
 	case strings.Contains(err.Error(), "HTTP/1."):
 		return fmt.Errorf("%s is not a Redis port: it speaks HTTP", addr)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
