@@ -50,8 +50,21 @@ func (r race) expect(got, text string, want bool, what string) {
 	}
 }
 
-// gaveUp reports whether a node may have stopped waiting for blocked clients, as it does on a very busy machine.
-func gaveUp(began time.Time) bool { return time.Since(began) >= 50*time.Millisecond }
+// inTime repeats a round until it has been quick enough n times. In a slow round, a node may have stopped
+// waiting for blocked clients, so the round's wrong replies do not count.
+func (r race) inTime(t *testing.T, n int, round func(i int, r race) time.Duration) {
+	for i, slow := 0, 0; i < n; {
+		wrong := race{}
+		if round(i, wrong) < 50*time.Millisecond {
+			for what, times := range wrong {
+				r[what] += times
+			}
+			i++
+		} else if slow++; slow == 1000 {
+			t.Fatalf("%d rounds were too slow to check, and only %d were not", slow, i)
+		}
+	}
+}
 
 // onEachPair runs a test for clients at the leader and at a follower, with a writer at either.
 func onEachPair(t *testing.T, test func(t *testing.T, r race, addr string, writer talker)) {
@@ -111,7 +124,7 @@ func TestBlockedInOrder(t *testing.T) {
 		for range 5 {
 			clients = append(clients, talk(t, addr))
 		}
-		for round := range 60 {
+		r.inTime(t, 60, func(round int, r race) time.Duration {
 			waiting, push := clients[:2+round%4], "RPUSH q"
 			for i, c := range waiting {
 				block(c, observer, "BLPOP q 0", i+1)
@@ -120,11 +133,10 @@ func TestBlockedInOrder(t *testing.T) {
 			began := time.Now()
 			writer(push, ":")
 			for i, c := range waiting {
-				if got := c("", "job"); !gaveUp(began) {
-					r.expect(got, fmt.Sprint("job", i), true, "BLPOP")
-				}
+				r.expect(c("", "job"), fmt.Sprint("job", i), true, "BLPOP")
 			}
-		}
+			return time.Since(began)
+		})
 	})
 }
 
@@ -135,7 +147,7 @@ func TestPushedElementsHaveMoved(t *testing.T) {
 		clients := []talker{talk(t, addr), talk(t, addr), talk(t, addr)}
 		commands := []string{"BLMOVE k0 k1 LEFT LEFT 0", "BRPOPLPUSH k1 k2 0", "BLPOP k2 0"}
 		writer("CLIENT READS LINEARIZABLE", "+")
-		for round := range 36 {
+		r.inTime(t, 36, func(round int, r race) time.Duration {
 			n := 1 + round%3
 			for i := range n {
 				block(clients[i], observer, commands[i], i+1)
@@ -145,14 +157,14 @@ func TestPushedElementsHaveMoved(t *testing.T) {
 			look := []string{"LLEN %s", "EXPIRE %s 1000"}[round/6%2]
 			began := time.Now()
 			got := writer(fmt.Sprintf(look, fmt.Sprint("k", min(n, 2))), ":")
-			if !gaveUp(began) {
-				r.expect(got, ":1", n < 3, fmt.Sprint(look, " behind ", n))
-			}
+			took := time.Since(began)
+			r.expect(got, ":1", n < 3, fmt.Sprint(look, " behind ", n))
 			for i := range n {
 				clients[i]("", "job")
 			}
 			writer("DEL k1 k2", ":")
-		}
+			return took
+		})
 	})
 }
 
