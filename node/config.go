@@ -172,6 +172,9 @@ func (c *Config) Validate() error {
 	}
 	c.files, c.memory = &files, availableMemory()
 	files.warn(c.Log)
+	if c.BootstrapExpect == 1 && len(c.Join) > 1 {
+		c.Log.Warn("with bootstrap-expect 1, this node starts a second cluster if it loses its data while the others are down; set it to the number of nodes")
+	}
 	for _, secret := range [][2]string{{"password", c.Password}, {"peer-secret", c.PeerSecret}} {
 		if textfile.IsVariable(secret[1]) {
 			c.Log.Warn("a secret looks like a variable that was not expanded, and is easy to guess; set it to the real value", "setting", secret[0])

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/trivetdb/trivet/node/internal/consensus"
+	"github.com/trivetdb/trivet/node/internal/membership"
 	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/store"
 	"github.com/trivetdb/trivet/transport"
@@ -25,6 +26,7 @@ type links struct {
 	// The port accepts connections before these are known.
 	advertised atomic.Pointer[string]
 	group      atomic.Pointer[consensus.Group]
+	membership atomic.Pointer[membership.Membership]
 }
 
 // openLinks opens the peer port. Calls wait until the mux is served.
@@ -32,7 +34,7 @@ func openLinks(c *Config, dir *store.Dir, secrets *transport.Secrets, log *slog.
 	l := &links{id: string(dir.RaftID()), dir: dir, router: &peer.Router{}}
 	l.mux, err = transport.Listen(c.Network, c.Peer, transport.Options{
 		Logger: log, TLS: c.files.peers, Secrets: secrets, Unproved: c.PeerAuth == AuthMixed,
-		Quick: l.router.Inline, Self: l.isSelf, Admit: l.admit,
+		Quick: l.router.Inline, Self: l.isSelf, Admit: l.admit, Locate: l.locate,
 		Cluster: func() string { return dir.Identity().Cluster },
 	})
 	if err != nil {
@@ -57,6 +59,14 @@ func (l *links) isSelf(addr string) bool {
 	}
 	self, ok := g.Self()
 	return ok && self.Addr == addr
+}
+
+// locate is transport.Options.Locate.
+func (l *links) locate(id string) string {
+	if m := l.membership.Load(); m != nil {
+		return m.Locate(id)
+	}
+	return ""
 }
 
 // members returns the cluster's members, or nil while Raft is starting.

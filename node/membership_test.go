@@ -65,6 +65,9 @@ func TestOtherCluster(t *testing.T) {
 		b.start()
 		until(t, "gossip", func() bool { return len(a.gossip.Peers()) == 1 && len(b.gossip.Peers()) == 1 })
 		never(t, "members of two clusters", 4*time.Second, func() bool { return len(a.group.Members()) != 1 || len(b.group.Members()) != 1 })
+		if got := b.Status().Strangers; !slices.Equal(got, []string{"a"}) || a.Status().Strangers != nil {
+			t.Errorf("at its join address, b finds the strangers %q", got)
+		}
 		_, err := b.links.mux.Link("a:1").Call(t.Context(), []byte{peer.CallStatus})
 		if !errors.Is(err, transport.ErrNotSent) || !strings.Contains(err.Error(), "is of cluster") {
 			t.Errorf("a call to a node of another cluster: %v", err)
@@ -95,6 +98,65 @@ func TestMovedNode(t *testing.T) {
 			t.Errorf("%d members", len(leader.group.Members()))
 		}
 		c.sameState()
+	})
+}
+
+// TestAllNodesMoved restarts all nodes at other addresses, which may have been another member's. Without a
+// leader, the configuration cannot be told.
+func TestAllNodesMoved(t *testing.T) {
+	t.Parallel()
+	for _, addrs := range []string{"a:2 b:2 c:2", "b:1 c:1 a:1", "b:1 a:1 c:1", "b:1 c:1 a:2"} {
+		t.Run(addrs, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				c := startCluster(t, 3, nil)
+				var ids []string
+				for _, m := range c.members {
+					ids = append(ids, m.id())
+					m.kill()
+				}
+				for i, addr := range strings.Fields(addrs) {
+					m := c.members[i]
+					m.conf.Peer, m.conf.Network = addr, c.net.Host(addr[:1])
+					m.start()
+				}
+				for i, m := range c.members {
+					until(t, "the new address is in the configuration", m.membership.Settled)
+					if m.id() != ids[i] || len(m.group.Members()) != 3 {
+						t.Errorf("%s was %s, and has the members %v", m.id(), ids[i], m.group.Members())
+					}
+				}
+				c.settled()
+				c.sameState()
+			})
+		})
+	}
+}
+
+// TestFounderLosesItsDisk restarts the node that has created the cluster alone, on an empty directory.
+func TestFounderLosesItsDisk(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 1, nil)
+		a := c.members[0]
+		for range 2 {
+			c.add(func(*Config) {}).start()
+		}
+		c.settled()
+		c.sameState()
+		b, cluster := c.members[1], a.dir.Identity().Cluster
+		a.kill()
+		c.leaderOf(c.others(a)...)
+		b.machine.Pause(5 * time.Second)
+		a.conf.DataDir, a.conf.Join = t.TempDir(), []string{b.conf.Gossip, c.members[2].conf.Gossip}
+		a.start()
+		until(t, "it is in a cluster", a.inConfiguration)
+		if got := a.dir.Identity().Cluster; got != cluster {
+			t.Fatalf("it has created cluster %s beside %s", got, cluster)
+		}
+		if code, body := a.ready(); code == http.StatusOK || !strings.Contains(body, "[-]voter") {
+			t.Errorf("without a vote: %d %s", code, body)
+		}
+		c.settled()
 	})
 }
 

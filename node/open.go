@@ -153,6 +153,7 @@ func (n *Node) openMembership() (err error) {
 		NewestLevel: c.newestLevel(), MaxLevel: c.maxLevel(), WriteTimeout: c.Timing.Hold, Decommission: n.front.Dismiss,
 		Quarantined: n.auditor.Diverged, Memory: c.memory,
 	})
+	n.links.membership.Store(n.membership)
 	return nil
 }
 

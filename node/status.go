@@ -102,7 +102,7 @@ func (r *reporter) local() server.Status {
 	first, _ := r.dir.Log().FirstIndex()
 	self.Lag, _ = r.health.Lag()
 	s := server.Status{
-		Member: self.Member, Removed: r.membership.Removed(), Cluster: r.dir.Identity().Cluster,
+		Member: self.Member, Removed: r.membership.Removed(), Cluster: r.dir.Identity().Cluster, Strangers: r.membership.Strangers(),
 		LeaderID: string(to.ID), LeaderRedis: leader.Redis, LeaderChange: r.group.Leaders().Changes(),
 		CommitIndex: r.group.CommitIndex(), LastIndex: self.LastIndex, LastTerm: self.LastTerm, FirstIndex: first,
 		SnapshotAt: r.group.Progress().SnapshotIndex, LogBytes: r.dir.LogBytes(), Unsaved: r.replica.Unsaved(),
@@ -233,9 +233,11 @@ func (r *reporter) conditions() []web.Condition {
 		lag = "the node is replaying its log"
 	}
 	problem := r.health.Problem()
+	self, listed := r.group.Self()
 	conditions := []web.Condition{
 		{Name: "running", OK: !r.stopping.Load(), Detail: "the node is stopping"},
 		{Name: "member", OK: r.membership.IsMember(), Detail: r.membership.WhyOutside()},
+		{Name: "voter", OK: self.Voter || !listed, Detail: "the node is new, and gets its vote once it has caught up"},
 		{Name: "leader", OK: to != lead.Leader{}, Detail: "no leader is known"},
 		{Name: "replayed", OK: r.health.CaughtUp() && r.replica.Current(), Detail: lag},
 		{Name: "progress", OK: problem == "", Detail: problem},

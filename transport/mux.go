@@ -31,6 +31,9 @@ type Options struct {
 	Unproved bool
 	// Self reports whether an address that a peer dialed is this node's. Default: it is.
 	Self func(addr string) bool
+	// Locate returns the address at which a node says it is now, or "". Raft's connections try that
+	// first, since the address in the configuration cannot change without a leader. Default: "".
+	Locate func(node string) string
 	// Quick reports whether the handler answers a request without waiting for anything. It then
 	// runs in the goroutine that reads the connection. Default: it does not.
 	Quick func(req []byte) bool
@@ -51,6 +54,9 @@ func (o *Options) setDefaults() error {
 	}
 	if o.Admit == nil {
 		o.Admit = func(_ byte, _, _ string) error { return nil }
+	}
+	if o.Locate == nil {
+		o.Locate = func(string) string { return "" }
 	}
 	if o.Self == nil {
 		o.Self = func(string) bool { return true }
@@ -160,12 +166,22 @@ func (m *Mux) Serve(h Handler) {
 // that must be there, or empty for any. The caller owns the connection, which stays open when
 // the mux closes. A refusal is a [*RefusedError].
 func (m *Mux) DialRaft(ctx context.Context, addr, node string) (net.Conn, error) {
-	return m.dial(ctx, KindRaft, addr, node)
+	return m.dialNode(ctx, KindRaft, addr, node)
 }
 
 // DialAppends is like DialRaft, for the listener [Mux.Appends]. A version without that hangs up.
 func (m *Mux) DialAppends(ctx context.Context, addr, node string) (net.Conn, error) {
-	return m.dial(ctx, KindAppends, addr, node)
+	return m.dialNode(ctx, KindAppends, addr, node)
+}
+
+// dialNode dials a node where it is now, or else at addr.
+func (m *Mux) dialNode(ctx context.Context, kind byte, addr, node string) (net.Conn, error) {
+	if moved := m.opts.Locate(node); moved != "" && moved != addr {
+		if conn, err := m.dial(ctx, kind, moved, node); err == nil {
+			return conn, nil
+		}
+	}
+	return m.dial(ctx, kind, addr, node)
 }
 
 // Link returns the link to addr, the same each time. It does not dial. Links are never

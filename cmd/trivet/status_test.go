@@ -10,10 +10,10 @@ import (
 
 func TestStorageStatus(t *testing.T) {
 	s := server.ClusterStatus{Node: server.Status{LeaderID: "filling"}, Members: []server.Member{
-		{Name: "filling", Alive: true, NewestLevel: 4, Usage: server.Usage{
+		{Name: "filling", Alive: true, Voter: true, NewestLevel: 4, Usage: server.Usage{
 			Resident: 30 << 20, Cold: 3 << 30, Pinned: 2 << 20, PinnedLimit: 400 << 20, Disk: 8 << 30, DiskFree: 4 << 30, SecondsToFull: 2400,
 		}},
-		{Name: "older", Alive: true, NewestLevel: 3, Usage: server.Usage{Disk: 8 << 30, DiskFree: 1 << 30}},
+		{Name: "older", Alive: true, Voter: true, NewestLevel: 3, Usage: server.Usage{Disk: 8 << 30, DiskFree: 1 << 30}},
 	}}
 	var out strings.Builder
 	if err := storageTable(s.Members).Print(&out, false); err != nil {
@@ -41,9 +41,10 @@ func TestProblemsWithoutQuorum(t *testing.T) {
 		n2, n3    server.Member
 		want, not string
 	}{
-		{"", displaced, displaced, `too few voters have their data to elect one: start them with their old data directories, or restart n1 with --recover n1:TOKEN; first read "Recover from a lost quorum" in docs/backup.md`, "members remove"},
+		{"", displaced, displaced, `too few voters have their data to elect one: start them with the data directories that they last voted with, or restart n1 with --recover n1:TOKEN; first read "Recover from a lost quorum" in docs/backup.md`, "members remove"},
 		{"", down, down, "If a majority is lost for good, restart n1 with --recover n1:TOKEN", "members remove"},
 		{"", displaced, down, "start the voters that do not answer", "too few"},
+		{"", alive, alive, "although most voters answer", "do not answer"},
 		{"n1", stranded, down, "no reads or writes are answered", "drain queues"},
 		{"n1", stranded, alive, "n2 has fallen behind, and has no disk space", "no reads or writes"},
 		{"n1", alive, down, "trivet members remove n3", "--recover"},
@@ -54,6 +55,20 @@ func TestProblemsWithoutQuorum(t *testing.T) {
 		}
 		if got := admin.Problems(s).Error(); !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
 			t.Errorf("got %q, want %q without %q", got, c.want, c.not)
+		}
+	}
+}
+
+// A script that waits for the status must not go on while these hold.
+func TestProblemsOfMembership(t *testing.T) {
+	voter := server.Member{Name: "n1", Alive: true, Voter: true}
+	for want, s := range map[string]server.ClusterStatus{
+		"n2 is new":          {Members: []server.Member{voter, {Name: "n2", Alive: true}}},
+		"n2, n3 in another.": {Members: []server.Member{voter}, Node: server.Status{Strangers: []string{"n2", "n3"}}},
+	} {
+		s.Node.LeaderID = "n1"
+		if err := admin.Problems(s); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
 		}
 	}
 }

@@ -199,6 +199,9 @@ func (g *Gossip) SetMeta(m Meta) error {
 // Peers returns all other nodes, sorted by ID, even those that do not answer any more.
 func (g *Gossip) Peers() []Peer { return g.peers.list() }
 
+// Searched reports whether each join address has been tried once.
+func (g *Gossip) Searched() bool { return g.join.searched.Load() }
+
 // Mismatched reports whether, at the last attempt to join, one of the join addresses answered in
 // clear text although this node encrypts, or the other way round.
 func (g *Gossip) Mismatched() bool { return g.join.mismatched.Load() }

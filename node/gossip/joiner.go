@@ -35,6 +35,7 @@ type joiner struct {
 
 	last       string      // what was last logged
 	mismatched atomic.Bool // see Gossip.Mismatched
+	searched   atomic.Bool // see Gossip.Searched
 }
 
 // keyErrors are memberlist's errors for a node with other keys. It exports no values for them.
@@ -79,6 +80,7 @@ func (j *joiner) run(ctx context.Context) {
 // missing then.
 func (j *joiner) round(ctx context.Context) bool {
 	addrs, errs := j.resolve()
+	j.peers.name(addrs)
 	targets, moved := len(addrs), j.peers.sought()
 	addrs = append(addrs, moved...)
 	alive := j.peers.alive()
@@ -94,6 +96,7 @@ func (j *joiner) round(ctx context.Context) bool {
 		}
 	}
 	j.mismatched.Store(mismatched)
+	j.searched.Store(true)
 	if ctx.Err() == nil {
 		j.report(errs)
 	}

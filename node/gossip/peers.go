@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"encoding/json"
+	"slices"
 	"sort"
 	"sync"
 	"time"
@@ -14,7 +15,8 @@ import (
 // A Peer is another node, as it last told of itself.
 type Peer struct {
 	Meta
-	Alive bool // answers, as far as is known
+	Alive  bool // answers, as far as is known
+	Target bool // is at one of the join addresses
 }
 
 // forgetAfter is how long a node that does not answer is still named. Each
@@ -33,6 +35,7 @@ type peers struct {
 	mu    sync.Mutex
 	known map[string]*peer     // by memberlist's name, which is raft's ID
 	moved map[string]time.Time // address -> when a known node was heard of there
+	named []string             // the join addresses, as last resolved
 
 	kick chan struct{} // there is something new to join
 }
@@ -67,6 +70,13 @@ func (p *peers) NotifyConflict(n, other *memberlist.Node) {
 	p.moved[other.Address()] = time.Now()
 	p.mu.Unlock()
 	task.Signal(p.kick)
+}
+
+// name records the join addresses.
+func (p *peers) name(addrs []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.named = slices.Clone(addrs)
 }
 
 // sought returns addresses that nodes have moved to and where they are not known to be alive
@@ -119,6 +129,7 @@ func (p *peers) list() []Peer {
 			delete(p.known, name)
 			continue
 		}
+		q.Target = slices.Contains(p.named, q.addr)
 		all = append(all, q.Peer)
 	}
 	sort.Slice(all, func(i, j int) bool { return all[i].ID < all[j].ID })

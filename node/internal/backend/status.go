@@ -91,6 +91,7 @@ type Status struct {
 	LeaderChange uint64         `json:"leader_changes"` // leaders seen since the start
 	Link         *LinkStatus    `json:"link,omitempty"` // nil unless the cluster follows a primary
 	Feed         FeedStatus     `json:"feed"`
+	Strangers    []string       `json:"strangers,omitempty"` // nodes at its join addresses that are members of another cluster
 
 	// These are only for INFO.
 	ExpiringHashes [fsm.Databases]int `json:"-"` // by database, the hashes with fields that expire

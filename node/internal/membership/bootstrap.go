@@ -23,7 +23,7 @@ type PromiseRequest struct{ Cluster, Coordinator string }
 // created at once.
 func (m *Membership) bootstrap(ctx context.Context) {
 	expect := m.cfg.Self.Expect
-	if expect == 0 || m.lostData() {
+	if expect == 0 || m.lostData() || !m.cfg.Gossip.Searched() { // a join address may yet lead to a cluster
 		return
 	}
 	fresh := []gossip.Meta{m.meta()}
@@ -99,6 +99,4 @@ func (m *Membership) promise(q PromiseRequest) (struct{}, error) {
 }
 
 // alive reports whether gossip sees a node.
-func (m *Membership) alive(id string) bool {
-	return id == m.cfg.Self.ID || slices.ContainsFunc(m.cfg.Gossip.Peers(), func(p gossip.Peer) bool { return p.Alive && p.ID == id })
-}
+func (m *Membership) alive(id string) bool { return id == m.cfg.Self.ID || m.Locate(id) != "" }

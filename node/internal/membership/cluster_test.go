@@ -217,6 +217,8 @@ func (n *fakeNode) SetMeta(m gossip.Meta) error {
 	return nil
 }
 
+func (n *fakeNode) Searched() bool { return true }
+
 func (n *fakeNode) Peers() []gossip.Peer {
 	return locked(n.w, func() (peers []gossip.Peer) {
 		for _, other := range n.w.nodes {

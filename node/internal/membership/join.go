@@ -20,6 +20,7 @@ type JoinRequest struct {
 	NewestLevel uint64 // the highest level that it knows
 	Forwarded   bool
 	Known       uint64 // an index at which the node was a member, since its start; 0 for none
+	Cluster     string // that it belongs to; "" for none, or from an older version
 }
 
 // A JoinReply answers a JoinRequest that was not refused.
@@ -30,7 +31,7 @@ type JoinReply struct {
 
 // join asks the members that gossip knows to admit this node, and reports whether there are any.
 func (m *Membership) join(ctx context.Context, known uint64) (found bool) {
-	q := JoinRequest{ID: m.cfg.Self.ID, Peer: m.cfg.Self.Addr, NewestLevel: m.cfg.NewestLevel, Known: known}
+	q := JoinRequest{ID: m.cfg.Self.ID, Peer: m.cfg.Self.Addr, NewestLevel: m.cfg.NewestLevel, Known: known, Cluster: m.cfg.Store.Identity().Cluster}
 	var refusals []string
 	for _, p := range m.cfg.Gossip.Peers() {
 		if !p.Alive || !p.Member {
@@ -94,11 +95,17 @@ func (m *Membership) admit(ctx context.Context, q JoinRequest) error {
 	}
 	defer m.admitting.Unlock()
 	newcomer := consensus.NewMember(q.ID, q.Peer, false)
-	if err := m.checkLevel(newcomer.Name, q.NewestLevel); err != nil {
-		return err
+	// A member's new address cannot wait for the level: to commit anything, the leader may have to reach it there.
+	if _, err := m.Find(q.ID); err != nil {
+		if err := m.checkLevel(newcomer.Name, q.NewestLevel); err != nil {
+			return err
+		}
 	}
 	if newcomer.Name == "" {
 		return fmt.Errorf("invalid Raft ID %q", q.ID)
+	}
+	if own := m.cfg.Store.Identity().Cluster; q.Cluster != "" && q.Cluster != own {
+		return fmt.Errorf("%s belongs to cluster %s, not to %s; check its data directory and --join", newcomer.Name, q.Cluster, own)
 	}
 	moved := false
 	for _, old := range m.cfg.Group.Members() {
@@ -107,6 +114,11 @@ func (m *Membership) admit(ctx context.Context, q JoinRequest) error {
 			return nil
 		case old.ID == q.ID:
 			moved = true
+		case old.Name != newcomer.Name && old.Addr == q.Peer && m.hasMoved(old):
+			// Two members cannot have one address. Raft finds this one through gossip until it reports its own.
+			if err := m.cfg.Group.Add(old.ID, "(former address of "+old.Name+")"); err != nil {
+				return err
+			}
 		case old.Name == newcomer.Name || old.Addr == q.Peer:
 			if err := m.replace(ctx, old, q.ID); err != nil {
 				return err
@@ -121,6 +133,15 @@ func (m *Membership) admit(ctx context.Context, q JoinRequest) error {
 	return m.cfg.Group.Add(q.ID, q.Peer)
 }
 
+// hasMoved reports whether a member runs at another address than the configuration says.
+func (m *Membership) hasMoved(member peer.Member) bool {
+	now := m.Locate(member.ID)
+	if member.ID == m.cfg.Self.ID {
+		now = m.cfg.Self.Addr
+	}
+	return now != "" && now != member.Addr
+}
+
 // replace removes the member whose name or address a new node has, since it has lost its disk. A
 // member that still answers stays.
 func (m *Membership) replace(ctx context.Context, old peer.Member, by string) error {
@@ -133,10 +154,14 @@ func (m *Membership) replace(ctx context.Context, old peer.Member, by string) er
 		return fmt.Errorf("the name or the address of %s is that of %s, which is alive: give the new node another", by, old.ID)
 	}
 	// A removal takes effect even if it cannot be committed, and the member could then not come back with its data.
-	if _, err := m.quorumWithout(ctx, old.ID); err != nil {
+	voters, err := m.quorumWithout(ctx, old.ID)
+	if err == nil && old.Voter && voters == 1 {
+		err = errors.New("one voter would remain, and acknowledge writes alone")
+	}
+	if err != nil {
 		return fmt.Errorf("cannot replace %s: %w; start the voters that are down, or this node with its own data directory", old.ID, err)
 	}
 	m.cfg.Log.Info("removing a member that lost its data", "peer", old.ID, "replaced_by", by)
-	_, err := m.cfg.Group.Remove(old.ID)
+	_, err = m.cfg.Group.Remove(old.ID)
 	return err
 }

@@ -49,6 +49,7 @@ type Replica interface {
 // Gossip is a gossip.Gossip.
 type Gossip interface {
 	Peers() []gossip.Peer
+	Searched() bool
 	SetMeta(gossip.Meta) error
 }
 
@@ -152,6 +153,27 @@ func (m *Membership) WhyOutside() string {
 		return "its data was damaged and has been set aside; the node is waiting to join its cluster as a new member"
 	}
 	return "the node is in no cluster"
+}
+
+// Locate returns the address that a node announces through gossip, or "" if it does not answer.
+func (m *Membership) Locate(id string) string {
+	for _, p := range m.cfg.Gossip.Peers() {
+		if p.Alive && p.ID == id {
+			return p.Peer
+		}
+	}
+	return ""
+}
+
+// Strangers returns the names of the nodes at this node's join addresses that are members of another cluster.
+func (m *Membership) Strangers() (names []string) {
+	own := m.cfg.Store.Identity().Cluster
+	for _, p := range m.cfg.Gossip.Peers() {
+		if p.Alive && p.Target && p.Member && own != "" && p.Cluster != "" && p.Cluster != own {
+			names = append(names, p.Name)
+		}
+	}
+	return names
 }
 
 // meta is what gossip is to tell. A removed node is no member, so fresh nodes do not ask it to

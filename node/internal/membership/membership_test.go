@@ -78,6 +78,30 @@ func TestReplace(t *testing.T) {
 	})
 }
 
+// TestReplaceLeavesTwoVoters refuses a replacement after which the leader would commit alone.
+func TestReplaceLeavesTwoVoters(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a, b := w.start("a", 2), w.start("b", 2)
+		w.settle()
+		b.setCut(true)
+		fresh := w.start("b", 2)
+		if w.settle(); a.Members()[1].ID != b.ID() || !strings.Contains(fresh.m.WhyOutside(), "one voter would remain") {
+			t.Errorf("members %v; the new node says: %s", a.Members(), fresh.m.WhyOutside())
+		}
+	})
+}
+
+// TestJoinFromOtherCluster covers a connection that was made before the leader had a cluster, and was not refused.
+func TestJoinFromOtherCluster(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a, _, _ := w.three()
+		_, err := a.m.serveJoin(JoinRequest{ID: "d-0000000000000009", Peer: "d", NewestLevel: 3, Cluster: "other"})
+		if got := w.settle(); got != "abc" || err == nil || !strings.Contains(err.Error(), "belongs to cluster other") {
+			t.Errorf("members %q, error %v", got, err)
+		}
+	})
+}
+
 // TestRemoval keeps a node out that an operator removed, even if it missed the message. One that
 // autopilot removed joins again.
 func TestRemoval(t *testing.T) {

@@ -45,6 +45,9 @@ func StartGossip(k *Keyring, opts gossip.Options) (*Gossip, error) {
 // Peers returns the other nodes.
 func (g *Gossip) Peers() []gossip.Peer { return g.running.Load().Peers() }
 
+// Searched is gossip.Gossip.Searched.
+func (g *Gossip) Searched() bool { return g.running.Load().Searched() }
+
 // SetKeys replaces keys that come from the configuration.
 func (g *Gossip) SetKeys(keys [][]byte) error { return g.running.Load().SetKeys(keys) }
 

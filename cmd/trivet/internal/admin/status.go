@@ -41,6 +41,9 @@ func Problems(s server.ClusterStatus) error {
 	} else if stalled(s.Members) {
 		errs = append(errs, errors.New("no reads or writes are answered, because too many voters are down or have no disk space to catch up: start them, or enlarge their volumes"))
 	}
+	if names := s.Node.Strangers; len(names) > 0 {
+		errs = append(errs, fmt.Errorf("there are two clusters: %s is in one, and %s in another. Check which has your data, then stop the other's nodes, move their data directories aside and start them again", s.Node.Name, strings.Join(names, ", ")))
+	}
 	if s.Node.PinnedLimit > 0 && s.Node.Pinned > s.Node.PinnedLimit {
 		errs = append(errs, errors.New("keys and other pinned data have reached their memory limit, so commands that add data fail: drain queues, delete keys, or give every node more memory"))
 	}
@@ -57,6 +60,8 @@ func Problems(s server.ClusterStatus) error {
 		}
 		if !m.Alive {
 			errs = append(errs, noAnswer(m, s.Node.LeaderID != ""))
+		} else if !m.Voter {
+			errs = append(errs, fmt.Errorf("%s is new, and gets its vote once it has caught up: do not stop another node until then", m.Name))
 		}
 		if m.Stranded {
 			errs = append(errs, fmt.Errorf("%s has fallen behind, and has no disk space for the leader's data: enlarge its volume, and start any voter that is down", m.Name))
@@ -99,7 +104,7 @@ func stalled(members []server.Member) bool {
 
 // noLeader says how a cluster gets a leader again.
 func noLeader(s server.ClusterStatus) error {
-	voters, lost, survivor := 0, 0, server.Member{Name: "NAME"}
+	voters, alive, lost, survivor := 0, 0, 0, server.Member{Name: "NAME"}
 	for _, m := range s.Members {
 		if !m.Voter {
 			continue
@@ -107,13 +112,19 @@ func noLeader(s server.ClusterStatus) error {
 		if voters++; m.Displaced {
 			lost++
 		}
+		if m.Alive {
+			alive++
+		}
 		if m.Alive && (!survivor.Alive || m.Applied > survivor.Applied) {
 			survivor = m
 		}
 	}
 	recovery := fmt.Sprintf("restart %s with --recover %s:TOKEN; first read \"Recover from a lost quorum\" in docs/backup.md", survivor.Name, survivor.Name)
 	if voters-lost <= voters/2 {
-		return fmt.Errorf("there is no leader, and too few voters have their data to elect one: start them with their old data directories, or %s", recovery)
+		return fmt.Errorf("there is no leader, and too few voters have their data to elect one: start them with the data directories that they last voted with, or %s", recovery)
+	}
+	if alive > voters/2 {
+		return errors.New("there is no leader, although most voters answer. If that lasts, check that they can reach each other, and that none runs on an outdated data directory")
 	}
 	return fmt.Errorf("there is no leader: start the voters that do not answer; a majority of them elects one. If a majority is lost for good, %s", recovery)
 }

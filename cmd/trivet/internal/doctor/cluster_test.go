@@ -69,8 +69,8 @@ func TestCheckReplicas(t *testing.T) {
 		{server.Member{Diverged: true, EvidenceTime: 1}, "wrong: differ on b", "b has diverged"},
 		{server.Member{Disputed: true}, "wrong: differ on b", "trivet members keep"},
 	} {
-		c.b.Name, c.b.Alive = "b", true
-		members := []server.Member{{Name: "a", Alive: true}, c.b}
+		c.b.Name, c.b.Alive, c.b.Voter = "b", true, true
+		members := []server.Member{{Name: "a", Alive: true, Voter: true}, c.b}
 		if f := checkReplicas(members, time.Unix(100, 0)); f.State+": "+f.Detail != c.want {
 			t.Errorf("got %+v, want %s", f, c.want)
 		}
