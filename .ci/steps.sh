@@ -4,8 +4,15 @@
 # With CI set, a test that lacks something (root, a device, a tool) fails instead of skipping.
 export CI=true
 
-# .ci/lint runs go vet, so go test need not check each package again.
-export GOFLAGS="${GOFLAGS:-$(go env GOFLAGS)} -vet=off"
+# Building takes longer than testing, because Go compiles the generic containers of fsm/value again in each package
+# that can reach them.
+flags=(
+	-vet=off  # .ci/lint runs go vet
+	-trimpath # all checkouts share the build cache, also with the builds of a release
+	-gcflags=github.com/trivetdb/trivet/...=-dwarf=false
+	"'-toolexec=\"$PWD/.ci/toolexec\"'"
+)
+export GOFLAGS="${GOFLAGS:-$(go env GOFLAGS)} ${flags[*]}" CGO_ENABLED=0
 
 # need installs Debian packages, unless a command shows that they are there.
 need() { # COMMAND PACKAGE...
@@ -49,6 +56,7 @@ need_history() { [ "$(git rev-parse --is-shallow-repository)" = false ] || git f
 # gotest is go test without its cache, which cannot see the programs that a suite runs. It fails
 # if no test runs. Unless packages are chosen with /..., it also fails if a pattern selects no test of one of them.
 gotest() {
+	[[ " $* " != *' -race '* ]] || local -x CGO_ENABLED=1
 	go test -count=1 -timeout 60m "$@" | {
 		local line ran=0 idle=0
 		while IFS= read -r line; do

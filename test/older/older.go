@@ -133,7 +133,7 @@ func (r Release) Build(t testing.TB, program string) string {
 
 // Compile builds a program of the release into the file bin.
 func (r Release) Compile(program, bin string) error {
-	cmd := exec.Command("go", "build", "-o", bin, "./"+program) // -trimpath would compile all dependencies again
+	cmd := exec.Command("go", "build", "-o", bin, "./"+program)
 	cmd.Dir = r.Dir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build %s of %s: %w\n%s", program, r.Name, err, out)
