@@ -3,8 +3,10 @@ package node
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/internal/peer"
+	"github.com/trivetdb/trivet/test/random"
 	"github.com/trivetdb/trivet/transport"
 )
 
@@ -101,28 +104,42 @@ func TestMovedNode(t *testing.T) {
 	})
 }
 
-// TestAllNodesMoved restarts all nodes at other addresses, which may have been another member's. Without a
-// leader, the configuration cannot be told.
-func TestAllNodesMoved(t *testing.T) {
+// TestShuffledAddresses restarts most nodes at other addresses, which may be those of other members. A
+// majority must take writes before the rest returns, and no member may be removed.
+func TestShuffledAddresses(t *testing.T) {
 	t.Parallel()
-	for _, addrs := range []string{"a:2 b:2 c:2", "b:1 c:1 a:1", "b:1 a:1 c:1", "b:1 c:1 a:2"} {
-		t.Run(addrs, func(t *testing.T) {
+	for round := range random.Size(12, 100) {
+		t.Run(strconv.Itoa(round), func(t *testing.T) {
 			simulate(t, func(t *testing.T) {
-				c := startCluster(t, 3, nil)
-				var ids []string
+				r, size := rand.New(rand.NewPCG(random.New(t).Uint64(), uint64(round))), 3+round%2*2
+				c := startCluster(t, size, nil)
+				var gossips []string
+				addrs := []string{"a:2", "b:2"}
 				for _, m := range c.members {
-					ids = append(ids, m.id())
-					m.kill()
+					gossips, addrs = append(gossips, m.conf.Gossip), append(addrs, m.conf.Peer)
 				}
-				for i, addr := range strings.Fields(addrs) {
-					m := c.members[i]
-					m.conf.Peer, m.conf.Network = addr, c.net.Host(addr[:1])
-					m.start()
+				var stopped []*member
+				for _, i := range r.Perm(size)[round%3/2:] { // sometimes one keeps running
+					stopped = append(stopped, c.members[i])
 				}
-				for i, m := range c.members {
-					until(t, "the new address is in the configuration", m.membership.Settled)
-					if m.id() != ids[i] || len(m.group.Members()) != 3 {
-						t.Errorf("%s was %s, and has the members %v", m.id(), ids[i], m.group.Members())
+				for _, m := range c.members {
+					if slices.Contains(stopped, m) {
+						m.stop()
+					} else {
+						addrs = slices.DeleteFunc(addrs, func(addr string) bool { return addr == m.conf.Peer })
+					}
+				}
+				r.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
+				for i, m := range stopped {
+					t.Logf("%s starts at %s", m.host, addrs[i])
+					m.conf.Peer, m.conf.Network, m.conf.Join = addrs[i], c.net.Host(addrs[i][:1]), gossips
+					if m.start(); len(stopped)-1-i <= size/2 {
+						conn := m.client()
+						until(t, "a write", func() bool { return conn.Incr(t.Context(), "n").Err() == nil })
+						until(t, "its address is recorded", m.membership.Settled)
+						if members := m.group.Members(); len(members) != size {
+							t.Fatalf("members: %v", members)
+						}
 					}
 				}
 				c.settled()

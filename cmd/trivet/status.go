@@ -49,7 +49,7 @@ will be full, if it is filling.`,
 			err = f.Print(cmd.OutOrStdout(), json.RawMessage(text), table)
 			noteBusy(cmd.ErrOrStderr(), s.Members)
 			noteReplication(cmd.ErrOrStderr(), &s.Node)
-			return errors.Join(err, admin.Problems(s))
+			return errors.Join(err, admin.Problems(s), catchingUp(s.Members))
 		},
 	}
 	addConnectionFlags(cmd, c)
@@ -61,11 +61,16 @@ will be full, if it is filling.`,
 	return cmd
 }
 
-// noteBusy names the members that are in a long entry or catching up. That passes by itself, so it is not a problem.
-func noteBusy(out io.Writer, members []server.Member) {
+// catchingUp is an error so that a script does not go on to stop the next node.
+func catchingUp(members []server.Member) error {
 	if names := admin.CatchingUp(members); len(names) > 0 {
-		fmt.Fprintf(out, "catching up with the leader: %s; do not stop another node until then\n", strings.Join(names, ", "))
+		return fmt.Errorf("catching up with the leader: %s; do not stop another node until then", strings.Join(names, ", "))
 	}
+	return nil
+}
+
+// noteBusy names the members that are in a long entry. That passes by itself, so it is not a problem.
+func noteBusy(out io.Writer, members []server.Member) {
 	for _, m := range members {
 		if m.BusyMillis > 0 {
 			fmt.Fprintf(out, "%s has been busy with one command for %d s; clients wait until it ends\n", m.Name, m.BusyMillis/1000)

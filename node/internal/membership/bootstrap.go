@@ -28,7 +28,7 @@ func (m *Membership) bootstrap(ctx context.Context) {
 	}
 	fresh := []gossip.Meta{m.meta()}
 	for _, p := range m.cfg.Gossip.Peers() {
-		if p.Alive && p.Member {
+		if p.Member && (p.Alive || expect == 1) { // alone, it could begin while that member restarts
 			return
 		}
 		if p.Alive && p.Expect == expect {
@@ -99,4 +99,4 @@ func (m *Membership) promise(q PromiseRequest) (struct{}, error) {
 }
 
 // alive reports whether gossip sees a node.
-func (m *Membership) alive(id string) bool { return id == m.cfg.Self.ID || m.Locate(id) != "" }
+func (m *Membership) alive(id string) bool { return m.Locate(id) != "" }

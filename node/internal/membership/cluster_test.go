@@ -104,7 +104,7 @@ func (w *world) start(name string, expect int, options ...func(*Config)) *fakeNo
 	n.m = New(cfg)
 	n.router.Handle(peer.CallStatus, func(context.Context, []byte) ([]byte, error) {
 		var s peer.Status
-		s.ID, s.NewestLevel, s.Memory = n.ID(), n.m.ClaimedLevel(), cfg.Memory
+		s.ID, s.Peer, s.NewestLevel, s.Memory = n.ID(), name, n.m.ClaimedLevel(), cfg.Memory
 		return json.Marshal(s)
 	})
 	w.change(func() { w.nodes = append(w.nodes, n) })

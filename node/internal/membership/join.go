@@ -88,58 +88,37 @@ func (m *Membership) serveJoin(q JoinRequest) (JoinReply, error) {
 	return peer.CallJSON[JoinReply](ctx, m.cfg.Call, string(to.Addr), peer.CallJoin, q)
 }
 
-// admit adds a node without a vote, on the leader.
+// admit adds a node without a vote, or records a member's new address, on the leader.
 func (m *Membership) admit(ctx context.Context, q JoinRequest) error {
 	if err := m.admitting.LockContext(ctx); err != nil {
 		return errors.New("the leader is busy with another membership change")
 	}
 	defer m.admitting.Unlock()
 	newcomer := consensus.NewMember(q.ID, q.Peer, false)
-	// A member's new address cannot wait for the level: to commit anything, the leader may have to reach it there.
-	if _, err := m.Find(q.ID); err != nil {
-		if err := m.checkLevel(newcomer.Name, q.NewestLevel); err != nil {
-			return err
-		}
-	}
 	if newcomer.Name == "" {
 		return fmt.Errorf("invalid Raft ID %q", q.ID)
 	}
 	if own := m.cfg.Store.Identity().Cluster; q.Cluster != "" && q.Cluster != own {
 		return fmt.Errorf("%s belongs to cluster %s, not to %s; check its data directory and --join", newcomer.Name, q.Cluster, own)
 	}
-	moved := false
+	if member, err := m.Find(q.ID); err == nil {
+		return m.move(ctx, member, q.Peer)
+	}
+	if err := m.checkLevel(newcomer.Name, q.NewestLevel); err != nil {
+		return err
+	}
 	for _, old := range m.cfg.Group.Members() {
-		switch {
-		case old.ID == q.ID && old.Addr == q.Peer:
-			return nil
-		case old.ID == q.ID:
-			moved = true
-		case old.Name != newcomer.Name && old.Addr == q.Peer && m.hasMoved(old):
-			// Two members cannot have one address. Raft finds this one through gossip until it reports its own.
-			if err := m.cfg.Group.Add(old.ID, "(former address of "+old.Name+")"); err != nil {
-				return err
-			}
-		case old.Name == newcomer.Name || old.Addr == q.Peer:
+		if old.Name == newcomer.Name || old.Addr == q.Peer && !m.hasMoved(old) {
 			if err := m.replace(ctx, old, q.ID); err != nil {
 				return err
 			}
 		}
 	}
-	if moved {
-		m.cfg.Log.Info("a member has a new address", "peer", q.ID, "address", q.Peer)
-	} else {
-		m.cfg.Log.Info("adding a node", "peer", q.ID, "address", q.Peer)
+	if err := m.vacate(ctx, q.Peer); err != nil {
+		return err
 	}
+	m.cfg.Log.Info("adding a node", "peer", q.ID, "address", q.Peer)
 	return m.cfg.Group.Add(q.ID, q.Peer)
-}
-
-// hasMoved reports whether a member runs at another address than the configuration says.
-func (m *Membership) hasMoved(member peer.Member) bool {
-	now := m.Locate(member.ID)
-	if member.ID == m.cfg.Self.ID {
-		now = m.cfg.Self.Addr
-	}
-	return now != "" && now != member.Addr
 }
 
 // replace removes the member whose name or address a new node has, since it has lost its disk. A

@@ -155,16 +155,6 @@ func (m *Membership) WhyOutside() string {
 	return "the node is in no cluster"
 }
 
-// Locate returns the address that a node announces through gossip, or "" if it does not answer.
-func (m *Membership) Locate(id string) string {
-	for _, p := range m.cfg.Gossip.Peers() {
-		if p.Alive && p.ID == id {
-			return p.Peer
-		}
-	}
-	return ""
-}
-
 // Strangers returns the names of the nodes at this node's join addresses that are members of another cluster.
 func (m *Membership) Strangers() (names []string) {
 	own := m.cfg.Store.Identity().Cluster

@@ -102,6 +102,28 @@ func TestJoinFromOtherCluster(t *testing.T) {
 	})
 }
 
+// TestCopiedNode keeps a member at its address while it answers there.
+func TestCopiedNode(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a, b, _ := w.three()
+		if _, err := a.m.serveJoin(JoinRequest{ID: b.ID(), Peer: "copy"}); err == nil || !strings.Contains(err.Error(), "already running at b") {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+// TestSingleFounderWaits has a node that would create a cluster alone remember the members that it has seen.
+func TestSingleFounderWaits(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.three()
+		fresh := w.start("d", 1)
+		fresh.setCut(true)
+		if w.settle(); w.bootstraps != 1 {
+			t.Errorf("%d clusters", w.bootstraps)
+		}
+	})
+}
+
 // TestRemoval keeps a node out that an operator removed, even if it missed the message. One that
 // autopilot removed joins again.
 func TestRemoval(t *testing.T) {

@@ -42,7 +42,7 @@ func Problems(s server.ClusterStatus) error {
 		errs = append(errs, errors.New("no reads or writes are answered, because too many voters are down or have no disk space to catch up: start them, or enlarge their volumes"))
 	}
 	if names := s.Node.Strangers; len(names) > 0 {
-		errs = append(errs, fmt.Errorf("there are two clusters: %s is in one, and %s in another. Check which has your data, then stop the other's nodes, move their data directories aside and start them again", s.Node.Name, strings.Join(names, ", ")))
+		errs = append(errs, fmt.Errorf("there are two clusters: %s is in one, and %s in another. Both may have accepted writes. Back up the one that you give up, then restart its nodes with empty data directories", s.Node.Name, strings.Join(names, ", ")))
 	}
 	if s.Node.PinnedLimit > 0 && s.Node.Pinned > s.Node.PinnedLimit {
 		errs = append(errs, errors.New("keys and other pinned data have reached their memory limit, so commands that add data fail: drain queues, delete keys, or give every node more memory"))
