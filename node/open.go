@@ -32,7 +32,7 @@ func (n *Node) openStore() (err error) {
 	n.disk = health.NewDisk(n.diskSpace, n.cfg.Log.With("dir", n.cfg.DataDir))
 	n.dir, err = store.Open(store.Options{
 		SetAside: n.cfg.BootstrapExpect != 1, // a cluster of one has nobody to copy from
-		Path:     n.cfg.DataDir, Name: n.cfg.Name, Log: n.cfg.Log, LogStore: n.cfg.LogStore,
+		Path:     n.cfg.DataDir, Name: n.cfg.Name, Log: n.cfg.Log, LogStore: n.cfg.LogStore, Now: time.Now(),
 		Files: n.cfg.Files, Host: n.cfg.Host, Version: n.cfg.Version, NewestLevel: n.cfg.newestLevel(), Memory: n.cfg.dataMemory(),
 		OnSync: func(d time.Duration) {
 			n.metrics.sync.Observe(d.Seconds())
@@ -151,7 +151,7 @@ func (n *Node) openMembership() (err error) {
 		Self: self, Group: n.group, Replica: n.replica, Gossip: n.gossip, Store: n.dir,
 		Call: n.links.call, Router: n.links.router, Peers: n.links.peers, Log: c.Log,
 		NewestLevel: c.newestLevel(), MaxLevel: c.maxLevel(), WriteTimeout: c.Timing.Hold, Decommission: n.front.Dismiss,
-		Quarantined: n.auditor.Diverged, Memory: c.memory,
+		Quarantined: n.auditor.Diverged, Memory: c.memory, Fail: n.fail,
 	})
 	n.links.membership.Store(n.membership)
 	return nil

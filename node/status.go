@@ -70,7 +70,7 @@ func (r *reporter) self() peer.Status {
 			Diverged: found.Diverged, Disputed: found.Disputed, AuditTime: found.Agreed, EvidenceTime: found.Evidence,
 		},
 		Skipped: r.replica.Skipped(), Applying: r.replica.Applying(), Delayed: r.replica.Delayed(),
-		LastIndex: p.LastIndex, LastTerm: p.LastTerm, Contact: p.Contact, Waits: p.Timeout, Watching: p.Watching,
+		LastIndex: p.LastIndex, LastTerm: p.LastTerm, Contact: p.Contact, Waits: p.Timeout, Watching: p.Watching, Life: r.dir.Life(),
 		Sync: r.disk.SyncTime(), Busy: r.dir.Busy(), Short: r.health.ShortOfSpace(), Memory: r.cfg.memory, DiskLimit: r.replica.DiskLimit(),
 	}
 }

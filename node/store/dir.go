@@ -56,6 +56,9 @@ type Options struct {
 	// SetAside says what to do with the damaged directory of a node that is in a cluster: to
 	// set its contents aside, and open it as that of a new node of the same cluster.
 	SetAside bool
+	// Now, if set, is the least value for Life, in Unix seconds. A count alone would repeat itself in a directory
+	// that is restored from a copy, and the cluster would answer new writes with the replies to old ones.
+	Now time.Time
 
 	// Memory is the node's, in bytes. A share of it caches cold data.
 	Memory int64
@@ -159,7 +162,7 @@ func open(opts Options, aside *Identity) (_ *Dir, err error) {
 	if err := d.openCold(opts, manifest); err != nil {
 		return nil, err
 	}
-	if err := d.begin(found); err != nil {
+	if err := d.begin(found, opts.Now.Unix()); err != nil {
 		return nil, err
 	}
 	if o := opts.Host.Observer; o != nil {
@@ -237,7 +240,7 @@ func (d *Dir) openStores(opts Options, found bool) (err error) {
 
 // begin counts the life that starts now. In a new directory node.json is written last: as
 // long as it is missing, there is nothing to lose.
-func (d *Dir) begin(found bool) error {
+func (d *Dir) begin(found bool, now int64) error {
 	life, known, err := d.stable.find(lifeKey)
 	if err != nil {
 		return err
@@ -247,6 +250,9 @@ func (d *Dir) begin(found bool) error {
 	}
 	if life++; life >= 1<<32 {
 		return d.at.damagedf("%s: invalid restart counter %d", boltName, life)
+	}
+	if now > int64(life) && now < 1<<32-1<<24 { // a wrong clock must leave room for restarts
+		life = uint64(now)
 	}
 	if err := d.stable.SetUint64([]byte(lifeKey), life); err != nil {
 		return fmt.Errorf("update the restart counter: %w", err)
@@ -282,7 +288,7 @@ func (d *Dir) Identity() Identity { return *d.identity.Load() }
 // RaftID returns the identity that raft knows the node by.
 func (d *Dir) RaftID() raft.ServerID { return d.Identity().RaftID() }
 
-// Life returns how often the directory was opened, including this time. No other process
+// Life returns how often the directory was opened, including this time, or more: see Options.Now. No other process
 // ever had the same ID and life.
 func (d *Dir) Life() uint32 { return d.life }
 

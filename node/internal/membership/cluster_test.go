@@ -218,6 +218,8 @@ func (n *fakeNode) SetMeta(m gossip.Meta) error {
 }
 
 func (n *fakeNode) Searched() bool { return true }
+func (n *fakeNode) Twin() string   { return "" }
+func (n *fakeNode) Life() uint32   { return 1 }
 
 func (n *fakeNode) Peers() []gossip.Peer {
 	return locked(n.w, func() (peers []gossip.Peer) {

@@ -140,7 +140,7 @@ func (m *Membership) replace(ctx context.Context, old peer.Member, by string) er
 	if err != nil {
 		return fmt.Errorf("cannot replace %s: %w; start the voters that are down, or this node with its own data directory", old.ID, err)
 	}
-	m.cfg.Log.Info("removing a member that lost its data", "peer", old.ID, "replaced_by", by)
+	m.cfg.Log.Info("removing a member, since a new node has its name or address", "peer", old.ID, "replaced_by", by)
 	_, err = m.cfg.Group.Remove(old.ID)
 	return err
 }

@@ -50,6 +50,7 @@ type Replica interface {
 type Gossip interface {
 	Peers() []gossip.Peer
 	Searched() bool
+	Twin() string
 	SetMeta(gossip.Meta) error
 }
 
@@ -58,6 +59,7 @@ type Store interface {
 	Identity() store.Identity
 	Adopt(cluster, coordinator string) error
 	Aside() []string
+	Life() uint32
 }
 
 // Config is what a Membership needs. All fields but Quarantined are required.
@@ -79,6 +81,8 @@ type Config struct {
 
 	// Decommission is called once if an operator removes this node. It must not block.
 	Decommission func()
+	// Fail ends the process. It must not block.
+	Fail func(error)
 	// Quarantined reports whether this node has diverged, and is about to discard its data.
 	Quarantined func() bool
 }
@@ -125,6 +129,7 @@ const period = 200 * time.Millisecond
 // Start begins to look for a cluster.
 func (m *Membership) Start(tasks *task.Group) {
 	tasks.Go(m.maintain)
+	tasks.Every(period, m.yieldToTwin)
 	tasks.Every(period, m.raiseLevel)
 	tasks.Every(period, m.publishMemory)
 }

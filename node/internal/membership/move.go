@@ -42,7 +42,7 @@ func (m *Membership) move(ctx context.Context, member peer.Member, addr string) 
 		return nil
 	}
 	if m.occupies(ctx, member) {
-		return fmt.Errorf("%s is already running at %s: if this node has a copy of its data directory, stop it and delete the copy", member.Name, member.Addr)
+		return fmt.Errorf("%s is already running at %s: keep the copy of its data directory that was in use last, and delete the other", member.Name, member.Addr)
 	}
 	if err := m.vacate(ctx, addr); err != nil {
 		return err
@@ -64,4 +64,17 @@ func (m *Membership) vacate(ctx context.Context, addr string) error {
 		return m.cfg.Group.Add(old.ID, "(unknown address of "+old.Name+")")
 	}
 	return nil
+}
+
+// yieldToTwin ends this process if an earlier one runs on a copy of its data directory. The two would vote and
+// acknowledge writes as one member, with different logs.
+func (m *Membership) yieldToTwin(ctx context.Context) {
+	addr := m.cfg.Gossip.Twin()
+	if addr == "" || addr == m.cfg.Self.Addr {
+		return
+	}
+	s, err := m.cfg.Peers.Peek(ctx, peer.Member{ID: m.cfg.Self.ID, Addr: addr})
+	if err == nil && s.Peer != m.cfg.Self.Addr && s.Life <= m.cfg.Store.Life() {
+		m.cfg.Fail(fmt.Errorf("%s is already running at %s, on a copy of this data directory: keep the copy that was in use last, and delete the other", m.cfg.Self.Name, addr))
+	}
 }
