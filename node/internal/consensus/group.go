@@ -123,6 +123,7 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 	}
 	setLease(g.raft, leaseOf(cfg.HeartbeatTimeout))
 	cfg.Dir.DeferSyncs(g.Leads)
+	g.in.committed = g.raft.CommitIndex
 	close(started)
 	g.out.serve()
 	cfg.Router.HandleInline(peer.CallTerm, peer.Always, g.serveTerm)

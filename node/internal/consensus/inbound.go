@@ -27,7 +27,9 @@ type inbound struct {
 	conflict func(term, index uint64)
 	// abort stops Raft and has the node restarted.
 	abort func(error)
-	admit func(io.Reader) (all io.Reader, done func(), err error) // see segments.admit
+	// committed returns Raft's commit index.
+	committed func() uint64
+	admit     func(io.Reader) (all io.Reader, done func(), err error) // see segments.admit
 
 	heartbeats heartbeats
 	commits    commits
@@ -63,6 +65,7 @@ func (l storedLog) term(index uint64) (uint64, bool) {
 func newInbound(self raft.RPCHeader, term func() uint64, log logView, conflict func(term, index uint64)) *inbound {
 	f := &inbound{
 		out: make(chan raft.RPC), stop: make(chan struct{}), log: log, conflict: conflict, ordering: task.NewMutex(),
+		committed:  func() uint64 { return 0 },
 		heartbeats: heartbeats{self: self, term: term, arrived: make(chan struct{}, 1)},
 		commits:    commits{wanted: make(chan struct{}, 1)},
 	}
@@ -111,6 +114,10 @@ func (f *inbound) receive(rpc raft.RPC) {
 			rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: q.RPCHeader, Term: q.Term, Success: true}, nil)
 			return
 		}
+		if err := f.checkCommitted(q); err != nil {
+			rpc.Respond(&raft.AppendEntriesResponse{}, err)
+			return
+		}
 		f.addCommit(q)
 		f.align(q)
 	case *raft.InstallSnapshotRequest:
@@ -137,6 +144,19 @@ func (f *inbound) pass(rpc raft.RPC) {
 // inject gives Raft's main loop a message whose response nobody needs.
 func (f *inbound) inject(command any) {
 	f.pass(raft.RPC{Command: command, RespChan: make(chan raft.RPCResponse, 1)})
+}
+
+// checkCommitted refuses entries that would replace committed ones, which Raft would do unasked. Only a leader
+// that was elected by outdated copies of data directories sends those.
+func (f *inbound) checkCommitted(q *raft.AppendEntriesRequest) error {
+	index := min(q.PrevLogEntry+uint64(len(q.Entries)), f.committed())
+	if index <= q.PrevLogEntry {
+		return nil
+	}
+	if term, ok := f.log.term(index); ok && term != q.Entries[index-q.PrevLogEntry-1].Term {
+		return fmt.Errorf("entry %d would replace a committed one: the leader %s may be running on an outdated copy of its data directory", index, q.ID)
+	}
+	return nil
 }
 
 // align removes from a message what the newest snapshot covers. Raft wants the entry before the

@@ -33,3 +33,22 @@ func TestWriteFailsAfterTruncation(t *testing.T) {
 		c.agree()
 	})
 }
+
+// TestCommittedEntriesStay has a leader that outdated copies of data directories have elected send its first entry.
+func TestCommittedEntriesStay(t *testing.T) {
+	run(t, 3, func(t *testing.T, c *cluster) {
+		n := c.leader()
+		copied, term := n.LastIndex(), n.Term()
+		n.writeSome(5)
+		last := n.LastIndex()
+		n.deliver(&raft.AppendEntriesRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("copy"), Addr: []byte("copy:1")},
+			Term:      term + 1, PrevLogEntry: copied, PrevLogTerm: term,
+			Entries: []*raft.Log{{Index: copied + 1, Term: term + 1, Type: raft.LogNoop}},
+		})
+		if n.LastIndex() < last {
+			t.Fatalf("the log ended at %d, and now at %d", last, n.LastIndex())
+		}
+		c.agree()
+	})
+}

@@ -66,15 +66,18 @@ func (m *Membership) vacate(ctx context.Context, addr string) error {
 	return nil
 }
 
-// yieldToTwin ends this process if an earlier one runs on a copy of its data directory. The two would vote and
-// acknowledge writes as one member, with different logs.
+// yieldToTwin ends this process if another runs on a copy of its data directory, and has a longer log or, with the
+// same log, has started first. The two would vote and acknowledge writes as one member.
 func (m *Membership) yieldToTwin(ctx context.Context) {
 	addr := m.cfg.Gossip.Twin()
 	if addr == "" || addr == m.cfg.Self.Addr {
 		return
 	}
 	s, err := m.cfg.Peers.Peek(ctx, peer.Member{ID: m.cfg.Self.ID, Addr: addr})
-	if err == nil && s.Peer != m.cfg.Self.Addr && s.Life <= m.cfg.Store.Life() {
-		m.cfg.Fail(fmt.Errorf("%s is already running at %s, on a copy of this data directory: keep the copy that was in use last, and delete the other", m.cfg.Self.Name, addr))
+	if err != nil || s.Peer == m.cfg.Self.Addr {
+		return
+	}
+	if own := m.cfg.Group.LastIndex(); own < s.LastIndex || own == s.LastIndex && s.Life <= m.cfg.Store.Life() {
+		m.cfg.Fail(fmt.Errorf("%s is already running at %s, on a copy of this data directory: keep that one, and delete this one", m.cfg.Self.Name, addr))
 	}
 }

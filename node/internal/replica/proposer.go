@@ -71,6 +71,8 @@ type proposerConfig struct {
 	sending    func(seq uint64, writes []*write) // hears of each batch; may be nil
 	views      *pressure.Views                   // may be nil
 	takes      func(bytes int) bool              // whether the disk has space for a large write; may be nil
+	// superseded is called if a later process of this node has written, so that this one never can again. It may be nil.
+	superseded func()
 	// works reports whether a leader answers, and is applying entries or has applied some since
 	// it was last asked.
 	works func(ctx context.Context, to lead.Leader) bool
@@ -238,6 +240,9 @@ func (p *proposer) deliver(ctx context.Context, writes []*write, body *fsm.Frame
 			continue
 		// The state no longer has the replies to this batch.
 		case err == nil && (result.Outcome == fsm.Superseded || len(result.Replies) == 0):
+			if result.Outcome == fsm.Superseded && p.superseded != nil {
+				p.superseded()
+			}
 			abort(writes, backend.ErrUnknown)
 			return
 		case err == nil:

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
@@ -115,6 +116,9 @@ func Open(cfg Config) (*Replica, error) {
 		origin: r.origin, leaders: r.leaders, dispatcher: r.machine.dispatcher, timing: cfg.Timing, delay: &r.delay,
 		send: r.forwarder.send, works: r.leaderWorks, level: r.machine.Level, sending: r.machine.actors.remember, views: cfg.Views,
 		takes: func(bytes int) bool { return budget.takes(bytes, r.Summary().allowance) },
+		superseded: func() {
+			c.Restart(errors.New("another process has written to the cluster as this node; it may run on a copy of the data directory"), nil)
+		},
 	})
 	r.sequencer.ownFrame = &r.proposer.frame
 	r.blocking.open(r.origin, r.group, r.machine, c.Router)
