@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -56,6 +57,7 @@ type Group struct {
 	id       string
 	raft     *raft.Raft
 	shutdown func() raft.Future
+	stopped  chan struct{} // closed when the tasks end; see await
 	terms    *termStore
 	out      *outbound
 	in       *inbound
@@ -82,7 +84,7 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 		timeouts:  &timeouts{heartbeat: cfg.HeartbeatTimeout, election: cfg.ElectionTimeout, most: maxRaised},
 		proposing: task.NewMutex(), changing: task.NewMutex(),
 		reads:    readIndex{limit: cfg.ReadIndexTimeout, hedge: 2 * time.Millisecond},
-		spreader: newSpreader(),
+		spreader: newSpreader(), stopped: make(chan struct{}),
 	}
 	g.tenure.changed = make(chan struct{})
 	if err := checkLeaseField(); err != nil {
@@ -154,6 +156,7 @@ func raftConfig(c Config) *raft.Config {
 
 // Start begins the background work. Stop the tasks before Close.
 func (g *Group) Start(tasks *task.Group) {
+	context.AfterFunc(tasks.Context(), func() { close(g.stopped) })
 	tasks.Go(g.followLeader)
 	tasks.Go(g.followTenure)
 	tasks.Go(g.spreadCommits)

@@ -81,7 +81,7 @@ func (g *Group) Bootstrap(voters []peer.Member) error {
 // member already, Add changes its address and leaves its vote alone.
 func (g *Group) Add(id, addr string) error {
 	g.cfg.Peers.ResetFailure(id) // or autopilot would remove it at once for having been away
-	return g.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, 0).Error()
+	return g.await(g.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, 0))
 }
 
 var errNoMember = errors.New("it is no longer a member")
@@ -95,7 +95,7 @@ func (g *Group) Promote(id string) error {
 	if !ok {
 		return errNoMember
 	}
-	return g.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(m.Addr), 0, 0).Error()
+	return g.await(g.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(m.Addr), 0, 0))
 }
 
 // Remove removes a member, and returns the index of the entry that does it.
@@ -103,7 +103,7 @@ func (g *Group) Remove(id string) (uint64, error) {
 	g.changing.Lock()
 	defer g.changing.Unlock()
 	f := g.raft.RemoveServer(raft.ServerID(id), 0, 0)
-	if err := f.Error(); err != nil {
+	if err := g.await(f); err != nil {
 		return 0, err
 	}
 	return f.Index(), nil

@@ -32,7 +32,7 @@ func (g *Group) Propose(build func() ([]byte, error)) (index uint64, result any,
 	}
 	g.spreader.proposing()
 	future := g.raft.ApplyLog(raft.Log{Data: data}, time.Second)
-	if err := proposalError(future.Error()); err != nil {
+	if err := proposalError(g.await(future)); err != nil {
 		return 0, nil, err
 	}
 	if _, failed := future.Response().(error); failed {
