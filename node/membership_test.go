@@ -356,3 +356,26 @@ func TestExpiry(t *testing.T) {
 		c.sameState()
 	})
 }
+
+// The leader dies when only the new voters know of their promotion. The member that has missed it must vote for one.
+func TestPromotionThatAVoterMissed(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		leader := c.settled()
+		missed, stale := c.others(leader)[0], c.others(leader)[1]
+		missed.kill()
+		fresh := c.add(func(conf *Config) { conf.Join = []string{leader.conf.Gossip} })
+		fresh.start()
+		c.settled()
+		c.sameState()
+		stale.kill()
+		go leader.client().Set(t.Context(), "k", "so that the new voter has the longest log", 0)
+		until(t, "the write", func() bool { return fresh.group.LastIndex() > fresh.replica.Applied() })
+		leader.kill()
+		missed.conf.Join, stale.conf.Join = []string{fresh.conf.Gossip}, []string{fresh.conf.Gossip}
+		missed.start()
+		stale.start()
+		c.leaderOf(missed, stale, fresh)
+	})
+}

@@ -125,7 +125,7 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 	}
 	setLease(g.raft, leaseOf(cfg.HeartbeatTimeout))
 	cfg.Dir.DeferSyncs(g.Leads)
-	g.in.committed = g.raft.CommitIndex
+	g.in.committed, g.in.sponsor = g.raft.CommitIndex, g.sponsor
 	close(started)
 	g.out.serve()
 	cfg.Router.HandleInline(peer.CallTerm, peer.Always, g.serveTerm)

@@ -30,6 +30,7 @@ type inbound struct {
 	// committed returns Raft's commit index.
 	committed func() uint64
 	admit     func(io.Reader) (all io.Reader, done func(), err error) // see segments.admit
+	sponsor   func(id []byte, lastTerm, lastIndex uint64) []byte      // see Group.sponsor
 
 	heartbeats heartbeats
 	commits    commits
@@ -66,6 +67,7 @@ func newInbound(self raft.RPCHeader, term func() uint64, log logView, conflict f
 	f := &inbound{
 		out: make(chan raft.RPC), stop: make(chan struct{}), log: log, conflict: conflict, ordering: task.NewMutex(),
 		committed:  func() uint64 { return 0 },
+		sponsor:    func(id []byte, _, _ uint64) []byte { return id },
 		heartbeats: heartbeats{self: self, term: term, arrived: make(chan struct{}, 1)},
 		commits:    commits{wanted: make(chan struct{}, 1)},
 	}
@@ -107,6 +109,9 @@ func (f *inbound) receive(rpc raft.RPC) {
 	switch q := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
 		f.voteTerm.Store(max(f.voteTerm.Load(), q.Term))
+		q.ID = f.sponsor(q.ID, q.LastLogTerm, q.LastLogIndex)
+	case *raft.RequestPreVoteRequest:
+		q.ID = f.sponsor(q.ID, q.LastLogTerm, q.LastLogIndex)
 	case *raft.AppendEntriesRequest:
 		if isCommitNotice(q) {
 			f.commits.learn(q.Term, q.LeaderCommitIndex)
