@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
@@ -23,6 +24,9 @@ type links struct {
 	router *peer.Router
 	peers  *peer.Directory
 
+	// recovering is set while the node's cluster may still change. A connection is checked only once.
+	recovering atomic.Bool
+
 	// The port accepts connections before these are known.
 	advertised atomic.Pointer[string]
 	group      atomic.Pointer[consensus.Group]
@@ -32,6 +36,7 @@ type links struct {
 // openLinks opens the peer port. Calls wait until the mux is served.
 func openLinks(c *Config, dir *store.Dir, secrets *transport.Secrets, log *slog.Logger) (_ *links, err error) {
 	l := &links{id: string(dir.RaftID()), dir: dir, router: &peer.Router{}}
+	l.recovering.Store(c.Recover != "")
 	l.mux, err = transport.Listen(c.Network, c.Peer, transport.Options{
 		Logger: log, TLS: c.files.peers, Secrets: secrets, Unproved: c.PeerAuth == AuthMixed,
 		Quick: l.router.Inline, Self: l.isSelf, Admit: l.admit, Locate: l.locate,
@@ -80,6 +85,9 @@ func (l *links) members() []peer.Member {
 // admit refuses a connection that is meant for another node, or comes from another cluster. Node is
 // whom the peer expects here, and cluster its own. Either may be "".
 func (l *links) admit(_ byte, cluster, node string) error {
+	if l.recovering.Load() {
+		return errors.New("this node is starting with --recover")
+	}
 	// A node that lost its disk has the address of a voter, and must not vote in its place.
 	if node != "" && node != l.id {
 		return fmt.Errorf("this node is %s, not %s", l.id, node)

@@ -122,9 +122,15 @@ func (n *Node) openReplica() (err error) {
 		SnapshotBytes: c.snapshotBytes(), MaxMemory: maxMemory, QueueLimits: fsm.FormatQueueLimits(fsm.ReadQueueLimits(c.QueueLimits)),
 		Memory: c.dataMemory(), DiskFull: n.disk.Full,
 	}
-	if err := membership.Recover(n.dir, c.Recover, func() error { return replica.Recover(cfg) }, c.Log); err != nil {
+	recovery := membership.Recovery{
+		Token: c.Recover, Dir: n.dir, Peers: n.links.peers, Log: c.Log,
+		Members: func() ([]peer.Member, error) { return consensus.StoredMembers(cfg.Consensus) },
+		Rewrite: func() error { return replica.Recover(cfg) },
+	}
+	if err := recovery.Run(); err != nil {
 		return err
 	}
+	n.links.recovering.Store(false)
 	if n.replica, err = replica.Open(cfg); err != nil {
 		return err
 	}

@@ -134,3 +134,12 @@ func Recover(cfg Config, m StateMachine) error {
 	return raft.RecoverCluster(raftConfig(cfg), newAdapter(m, cfg.Dir, &backlog{}, newReplayQueue()), cfg.Dir.Log(), cfg.Dir.Stable(), cfg.Dir.Snapshots(),
 		encoder, raft.Configuration{Servers: []raft.Server{self}})
 }
+
+// StoredMembers returns the newest configuration in the data directory. It runs before Open.
+func StoredMembers(cfg Config) ([]peer.Member, error) {
+	conf := raftConfig(cfg)
+	conf.NoSnapshotRestoreOnStart = true // so no state machine is needed
+	_, encoder := raft.NewInmemTransport(raft.ServerAddress(cfg.Addr))
+	stored, err := raft.GetConfiguration(conf, nil, cfg.Dir.Log(), cfg.Dir.Stable(), cfg.Dir.Snapshots(), encoder)
+	return membersOf(stored.Servers), err
+}

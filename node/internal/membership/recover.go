@@ -1,12 +1,14 @@
 package membership
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"log/slog"
 	"strings"
 
+	"github.com/trivetdb/trivet/node/internal/peer"
 	"github.com/trivetdb/trivet/node/store"
 )
 
@@ -16,42 +18,78 @@ func RecoverName(token string) (name string, ok bool) {
 	return name, ok && name != "" && word != ""
 }
 
-// Recover makes this node the only voter of a new cluster, if the token names it and was not used
-// before. Rewrite is replica.Recover. The cluster gets a new identity, so that nodes with data of
-// the old one cannot connect.
+// A Recovery makes a node the only voter of a new cluster. That gets a new identity, so that nodes with
+// data of the old one cannot connect.
+type Recovery struct {
+	Token   string
+	Dir     *store.Dir
+	Peers   *peer.Directory
+	Members func() ([]peer.Member, error) // consensus.StoredMembers
+	Rewrite func() error                  // replica.Recover
+	Log     *slog.Logger
+}
+
+// Run recovers, if the token names this node and was not used before. Each step can be repeated after a crash.
 //
-// Each step can be repeated after a crash, and the token is saved last. A fresh node only saves it,
-// so that it does not later leave the cluster that it joins.
-func Recover(dir *store.Dir, token string, rewrite func() error, log *slog.Logger) error {
-	if name, ok := RecoverName(token); !ok || name != dir.Identity().Name {
+// A token is also used up if the node is fresh or its cluster has a leader. Otherwise the node would leave that
+// cluster at a later start.
+func (r Recovery) Run() error {
+	if name, ok := RecoverName(r.Token); !ok || name != r.Dir.Identity().Name {
 		return nil
 	}
-	switch before, err := dir.Recovered(); {
+	// The new identity ends in a hash of the token, so a node that has lost its disk since then knows it, too.
+	old := r.Dir.Identity().Cluster
+	switch before, err := r.Dir.Recovered(); {
 	case err != nil:
 		return fmt.Errorf("read the token of the last recovery: %w", err)
-	case before == token:
-		log.Info("this recovery has already run; use a new token to run another", "recover", token)
+	case before == r.Token || strings.HasSuffix(old, shortHash(r.Token)):
+		r.Log.Info("this recovery has already run; use a new token to run another", "recover", r.Token)
 		return nil
 	}
-	switch fresh, err := dir.Fresh(); {
+	switch fresh, err := r.Dir.Fresh(); {
 	case err != nil:
 		return err
 	case fresh:
-		log.Warn("there is nothing to recover: the data directory is new", "recover", token)
-		return dir.SetRecovered(token)
+		r.Log.Warn("there is nothing to recover: the data directory is new", "recover", r.Token)
+		return r.Dir.SetRecovered(r.Token)
 	}
-	if err := rewrite(); err != nil {
-		return fmt.Errorf("recover the cluster: %w", err)
-	}
-	old := dir.Identity().Cluster
-	sum := sha256.Sum256([]byte(old + "\n" + token))
-	if err := dir.Recluster(hex.EncodeToString(sum[:8])); err != nil {
+	if err := r.checkNoLeader(); err != nil {
 		return err
 	}
-	if err := dir.SetRecovered(token); err != nil {
+	if err := r.Rewrite(); err != nil {
+		return fmt.Errorf("recover the cluster: %w", err)
+	}
+	if err := r.Dir.Recluster(shortHash(old+"\n"+r.Token) + shortHash(r.Token)); err != nil {
+		return err
+	}
+	if err := r.Dir.SetRecovered(r.Token); err != nil {
 		return fmt.Errorf("record the recovery: %w", err)
 	}
-	log.Warn("recovered: this node is the only voter now; start the others with empty data directories",
-		"recover", token, "cluster", dir.Identity().Cluster, "was", old)
+	r.Log.Warn("recovered: this node is the only voter now; start the others with empty data directories",
+		"recover", r.Token, "cluster", r.Dir.Identity().Cluster, "was", old)
 	return nil
+}
+
+func (r Recovery) checkNoLeader() error {
+	members, err := r.Members()
+	if err != nil {
+		return fmt.Errorf("read the cluster's members: %w", err)
+	}
+	leaders := peer.Gather(string(r.Dir.RaftID()), members, func(m peer.Member) (string, bool) {
+		s, err := r.Peers.Peek(context.Background(), m)
+		return m.Name, err == nil && s.Role == "leader"
+	})
+	if len(leaders) == 0 {
+		return nil
+	}
+	if err := r.Dir.SetRecovered(r.Token); err != nil {
+		return fmt.Errorf("record the refused recovery: %w", err)
+	}
+	return fmt.Errorf("--recover is refused, because %s leads this node's cluster. Start this node again to rejoin it. "+
+		"To recover anyway, stop the other nodes and use a new token", leaders[0])
+}
+
+func shortHash(s string) string {
+	sum := sha256.Sum256([]byte(s))
+	return hex.EncodeToString(sum[:4])
 }

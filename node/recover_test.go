@@ -1,0 +1,99 @@
+package node
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/trivetdb/trivet/node/internal/peer"
+)
+
+// A recovery would split a cluster that has a leader. The refused token must not fire later, during an election.
+func TestRecoverBesideLeader(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		leader := c.settled()
+		m, was := c.others(leader)[0], leader.dir.Identity().Cluster
+		m.stop()
+		m.conf.Recover = m.host + ":once"
+		if n, err := m.open(m.conf); err == nil {
+			m.Node = n
+			t.Fatal("the node has recovered")
+		} else if !strings.Contains(err.Error(), leader.host+" leads") {
+			t.Fatal(err)
+		}
+		m.process.Kill()
+		c.restartAllWith(m, was)
+	})
+}
+
+// Every member of a recovered cluster knows its token, even one whose disk is new.
+func TestRecoverTokenOutlivesDisk(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		m := c.settled()
+		for _, m := range c.members {
+			m.kill()
+		}
+		m.conf.Recover = m.host + ":once"
+		m.start()
+		for _, other := range c.others(m) {
+			other.machine.ReplaceDisk()
+			other.conf.Join = []string{m.conf.Gossip}
+			other.start()
+		}
+		c.settled()
+		was := m.dir.Identity().Cluster
+		m.kill()
+		m.machine.ReplaceDisk()
+		m.conf.Recover, m.conf.Join = "", []string{c.others(m)[0].conf.Gossip}
+		m.start()
+		c.settled()
+		m.kill()
+		m.conf.Recover = m.host + ":once"
+		c.restartAllWith(m, was)
+	})
+}
+
+// restartAllWith starts a stopped member while the others are down, and then those. All must be in the given cluster.
+func (c *cluster) restartAllWith(m *member, cluster string) {
+	c.t.Helper()
+	for _, other := range c.others(m) {
+		other.kill()
+	}
+	m.start()
+	if got := m.dir.Identity().Cluster; got != cluster {
+		c.t.Fatalf("%s has left cluster %s for %s", m.host, cluster, got)
+	}
+	for _, other := range c.others(m) {
+		other.start()
+	}
+	c.settled()
+}
+
+// A node of the old cluster that connects during the recovery must not keep that connection.
+func TestRecoverShutsOutOldCluster(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		stays, m := c.members[0], c.members[1]
+		c.settled()
+		c.members[2].kill()
+		m.kill()
+		until(t, "the leader steps down", func() bool { return !stays.group.Leads() })
+		go func() {
+			for call := stays.links.call; t.Context().Err() == nil; time.Sleep(10 * time.Millisecond) {
+				if _, err := call(t.Context(), "b:1", []byte{peer.CallStatus}); err == nil {
+					t.Error("the recovered node answers the old cluster")
+					return
+				}
+			}
+		}()
+		m.machine.SlowDisk(50 * time.Millisecond)
+		m.conf.Recover = m.host + ":once"
+		m.start()
+		c.leaderOf(m)
+	})
+}
