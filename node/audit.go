@@ -30,6 +30,8 @@ func (a *audited) Leader() string {
 	return string(leader.ID)
 }
 
+func (a *audited) Rival(ctx context.Context) string { return a.membership.Rival(ctx) }
+
 func (a *audited) Call(ctx context.Context, to peer.Member, request []byte) ([]byte, error) {
 	return a.call(ctx, to.Addr, append([]byte{peer.CallAudit}, request...))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -89,4 +90,52 @@ func testRecover(t *testing.T, kind string) {
 	writeKeys(t, left, "last", 20)
 	c.Settled()
 	c.SameState()
+}
+
+// A copy of a data directory from when its node was the only voter elects itself. It must not go on beside the real cluster.
+func TestCopyOfOnlyVoter(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t, "--on-follower", "forward")
+	first := c.Add("--bootstrap-expect", "1")
+	first.Start()
+	c.Settled()
+	first.Stop()
+	old := t.TempDir() + "/old"
+	if out, err := exec.Command("cp", "-a", first.Dir, old).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	first.Start()
+	c.Add().Start()
+	c.Add().Start()
+	writeKeys(t, c.Settled(), "a", 200)
+	for range 60 {
+		writeKeys(t, first, "b", 1)
+	}
+	c.Settled()
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	first.Arg("--data", old)
+	first.Arg("--join", c.Nodes[1].Gossip)
+	first.Start()
+	c.Leader()
+	for range 30 { // entries of the same term, at the indexes at which the others joined
+		writeKeys(t, first, "alone", 1)
+	}
+	c.Nodes[1].Start()
+	c.Nodes[2].Start()
+	c.Until("the copy is replaced", cluster.Patience, func(ctx context.Context) bool {
+		s, err := first.Status(ctx)
+		return err == nil && len(s.Members) == 3 && s.Node.EvidenceTime != 0
+	})
+	c.Settled()
+	c.SameState()
+	conn := first.Client()
+	defer conn.Close()
+	if got, err := conn.LLen(t.Context(), "alist").Result(); err != nil || got != 200 {
+		t.Errorf("%d elements, %v", got, err)
+	}
+	if out, errs, status := cluster.Run(t, "backup", "--verify", old+"/evidence/state.backup"); status != 0 {
+		t.Errorf("what the copy accepted is not kept: %s%s", out, errs)
+	}
 }

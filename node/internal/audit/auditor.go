@@ -40,6 +40,7 @@ type Auditor struct {
 	onDigest *inquiry             // likewise about a digest
 	judged   uint64               // the last round that had an inquiry
 	doubt    uint64               // an index that the next digest should cover soon, or 0
+	rival    string               // what Cluster.Rival said a period ago
 	verdict  *verdict             // nil unless this node has diverged
 	lastDone map[string]time.Time // see due
 }
@@ -137,6 +138,9 @@ func (a *Auditor) Run(ctx context.Context) {
 func (a *Auditor) step(ctx context.Context, routine bool) {
 	if routine {
 		a.checkEvidence()
+	}
+	if routine && a.verdict == nil {
+		a.compareLeaders(ctx)
 	}
 	if a.verdict == nil {
 		a.compareDigest()

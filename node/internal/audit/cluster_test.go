@@ -322,6 +322,8 @@ func (n *node) Lead(context.Context) error {
 	return nil
 }
 
+func (n *node) Rival(context.Context) string { return "" }
+
 func (n *node) Yield(context.Context) error {
 	return locked(n.c, func() error {
 		for _, m := range n.c.members {

@@ -48,6 +48,17 @@ func (a *Auditor) compareChecksums(ctx context.Context) {
 	}
 }
 
+// compareLeaders finds a history that this node has made alone, where it would win every vote. It asks twice,
+// since a leader that was paused takes a moment to step down.
+func (a *Auditor) compareLeaders(ctx context.Context) {
+	before := a.rival
+	if a.rival = a.cfg.Cluster.Rival(ctx); a.rival != "" && a.rival == before {
+		reason := fmt.Sprintf("its data directory is from when it was the only voter, but the cluster has gone on under %s; "+
+			"the writes that it has accepted alone are kept only in evidence/", a.rival)
+		a.quarantine(&verdict{Reason: reason, Time: time.Now().UTC(), Alone: true})
+	}
+}
+
 // compareDigest opens an inquiry about a new digest. It takes the place of an open one.
 func (a *Auditor) compareDigest() {
 	d, ok := a.digester.newest()

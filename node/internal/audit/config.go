@@ -29,6 +29,8 @@ type Cluster interface {
 	Members() []peer.Member
 	// Leader returns the leader's ID, or "" if none is known.
 	Leader() string
+	// Rival returns the name of another node that leads although Members has no other voter, or "".
+	Rival(ctx context.Context) string
 	// Call delivers a request to Auditor.Serve at the member's address.
 	Call(ctx context.Context, to peer.Member, request []byte) ([]byte, error)
 	// Lead makes this node the leader.

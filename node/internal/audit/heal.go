@@ -21,6 +21,8 @@ type verdict struct {
 	// Saved is set once the evidence was written, or that has failed. A later process has
 	// another state in memory, and must not overwrite it.
 	Saved bool `json:"saved,omitempty"`
+	// Alone means that this node knows no other voter to ask for its removal. It is replaced like a lost disk.
+	Alone bool `json:"alone,omitempty"`
 
 	recorded bool // the store has it
 	released bool // the cluster has removed this node
@@ -140,7 +142,7 @@ func (a *Auditor) leave(ctx context.Context) error {
 	if wait := time.Until(v.NotBefore); wait > 0 && wait <= healPause {
 		return fmt.Errorf("it was replaced a short time ago, and waits another %v", wait.Round(time.Second))
 	}
-	if !v.released {
+	if !v.released && !v.Alone {
 		// All members are asked, since a node that was already removed knows no leader.
 		why := errors.New("no leader answers")
 		for _, r := range a.poll(ctx, releaseTime, a.peers(nil), same(request{Release: true})) {
