@@ -82,6 +82,7 @@ type external struct {
 	replica  *replica.Replica
 	feeder   *replication.Feeder
 	follower *replication.Follower
+	standby  standbyFlag
 }
 
 func newExternal(c *Config) *external {
@@ -99,15 +100,11 @@ func (e *external) open(c *Config, b *backups) {
 		}},
 	}
 	e.replica = b.replica
+	e.standby.primary, e.standby.replica = c.StandbyOf, b.replica
 	e.feeder = replication.NewFeeder(replication.FeederConfig{Node: node, Backlog: e.backlog, Freeze: b.freeze, Views: b.views})
 	e.follower = replication.NewFollower(replication.FollowerConfig{
 		Node: node, Changed: e.changed, Credentials: c.Primary.credentials, StandbyOf: c.StandbyOf,
-		Keys: func() (n int) {
-			for _, keys := range b.replica.Summary().Keys {
-				n += keys
-			}
-			return n
-		},
+		Keys: func() int { return b.replica.Summary().KeyCount() },
 		Restore: func(ctx context.Context, f io.ReadSeeker, how string) error {
 			_, err := b.install(ctx, f, how)
 			return err

@@ -116,6 +116,7 @@ func (r *reporter) local() server.Status {
 		}
 	}
 	s.Link, s.Feed = r.external.status()
+	s.IgnoredPrimary = r.external.standby.ignored()
 	s.ExpiredKeys, s.EvictedKeys, s.DataBytes = sum.Expired, sum.Evicted, sum.Bytes
 	s.ExpiringHashes, s.ExpiredFields = sum.ExpiringHashes, sum.ExpiredFields
 	return s
@@ -217,6 +218,8 @@ func (r *reporter) trouble() string {
 		return spec.ErrorID("no-leader").Text(since.Round(100 * time.Millisecond))
 	case !r.replica.Current():
 		return spec.ErrorID("node-behind").Text()
+	case r.external.standby.pending():
+		return spec.ErrorID("link-loading").Text()
 	default:
 		return spec.ErrorID("leader-silent").Text(consensus.MemberOf(to).Name)
 	}
@@ -242,6 +245,9 @@ func (r *reporter) conditions() []web.Condition {
 		{Name: "replayed", OK: r.health.CaughtUp() && r.replica.Current(), Detail: lag},
 		{Name: "progress", OK: problem == "", Detail: problem},
 		{Name: "consistent", OK: !r.auditor.Diverged(), Detail: "the node has diverged from the cluster, and is getting a fresh copy of the data"},
+	}
+	if r.cfg.StandbyOf != "" {
+		conditions = append(conditions, web.Condition{Name: "standby", OK: !r.external.standby.pending(), Detail: "the cluster is not a standby yet, which needs level 4"})
 	}
 	if r.cfg.UsersFile != "" {
 		conditions = append(conditions, web.Condition{Name: "users", OK: r.users.applied.Load(), Detail: "the users file has not been applied yet"})

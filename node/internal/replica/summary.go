@@ -48,6 +48,14 @@ func (r *Replica) Summary() Summary {
 	return m.summary
 }
 
+// KeyCount returns the number of keys in all databases.
+func (s Summary) KeyCount() (n int) {
+	for _, keys := range s.Keys {
+		n += keys
+	}
+	return n
+}
+
 // NearlyFull reports whether the next writes may meet the pinned limit, or the end of the disks' allowance.
 func (r *Replica) NearlyFull() bool {
 	const lowAllowance = 16 << 20
