@@ -8,7 +8,6 @@ import (
 
 	"github.com/trivetdb/trivet/fsm"
 	"github.com/trivetdb/trivet/node/backup"
-	"github.com/trivetdb/trivet/node/gossip"
 	"github.com/trivetdb/trivet/node/internal/audit"
 	"github.com/trivetdb/trivet/node/internal/clock"
 	"github.com/trivetdb/trivet/node/internal/consensus"
@@ -124,7 +123,7 @@ func (n *Node) openReplica() (err error) {
 	}
 	recovery := membership.Recovery{
 		Token: c.Recover, Dir: n.dir, Peers: n.links.peers, Log: c.Log,
-		Members: func() ([]peer.Member, error) { return consensus.StoredMembers(cfg.Consensus) },
+		Members: func() ([]peer.Member, error) { return n.findMembers(cfg.Consensus) },
 		Rewrite: func() error { return replica.Recover(cfg) },
 	}
 	if err := recovery.Run(); err != nil {
@@ -143,18 +142,13 @@ func (n *Node) openReplica() (err error) {
 // openMembership starts gossip, which looks for other nodes.
 func (n *Node) openMembership() (err error) {
 	c := &n.cfg
-	self := membership.Self{Name: c.Name, ID: n.links.id, Addr: n.links.addr, Version: c.Version, Expect: c.BootstrapExpect}
 	_, member := n.group.Self()
-	n.gossip, err = peerauth.StartGossip(n.keyring, gossip.Options{
-		ID: self.ID, Bind: c.Gossip, Advertise: c.gossipAdvertised(), Join: c.Join, Meta: self.Meta(n.dir.Identity().Cluster, member),
-		Host: c.Host, Log: n.attendance.Quiet(), Keys: c.files.gossip, Mixed: c.PeerAuth == AuthMixed && c.GossipKeyFile == "",
-	})
-	if err != nil {
-		return listenError("gossip", c.Gossip, err)
+	if n.gossip, err = n.startGossip(member); err != nil {
+		return err
 	}
 	n.onClose(func() { n.gossip.Close() })
 	n.membership = membership.New(membership.Config{
-		Self: self, Group: n.group, Replica: n.replica, Gossip: n.gossip, Store: n.dir,
+		Self: n.gossipSelf(), Group: n.group, Replica: n.replica, Gossip: n.gossip, Store: n.dir,
 		Call: n.links.call, Router: n.links.router, Peers: n.links.peers, Log: c.Log,
 		NewestLevel: c.newestLevel(), MaxLevel: c.maxLevel(), WriteTimeout: c.Timing.Hold, Decommission: n.front.Dismiss,
 		Quarantined: n.auditor.Diverged, Memory: c.memory, Fail: n.fail,

@@ -8,14 +8,27 @@ import (
 	"github.com/trivetdb/trivet/node/internal/peer"
 )
 
-// A recovery would split a cluster that has a leader. The refused token must not fire later, during an election.
+// A recovery would split a cluster that has a leader, even one that this node has never heard of.
+// The refused token must not fire later, during an election.
 func TestRecoverBesideLeader(t *testing.T) {
 	t.Parallel()
+	t.Run("stored", func(t *testing.T) { recoverBesideLeader(t, false) })
+	t.Run("newer", func(t *testing.T) { recoverBesideLeader(t, true) })
+}
+
+func recoverBesideLeader(t *testing.T, newer bool) {
 	simulate(t, func(t *testing.T) {
 		c := startCluster(t, 3, nil)
 		leader := c.settled()
 		m, was := c.others(leader)[0], leader.dir.Identity().Cluster
 		m.stop()
+		if m.conf.Join = nil; newer {
+			m.conf.Join = []string{leader.conf.Gossip}
+			leader = c.add(func(conf *Config) { conf.Join = m.conf.Join })
+			leader.start()
+			c.settled()
+			c.lead(leader)
+		}
 		m.conf.Recover = m.host + ":once"
 		if n, err := m.open(m.conf); err == nil {
 			m.Node = n
@@ -54,6 +67,22 @@ func TestRecoverTokenOutlivesDisk(t *testing.T) {
 		m.kill()
 		m.conf.Recover = m.host + ":once"
 		c.restartAllWith(m, was)
+	})
+}
+
+func TestRecoverWithEarlierToken(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 1, nil)
+		m := c.settled()
+		for i, word := range []string{"one", "two", "three", "one", "two", "three"} {
+			was := m.dir.Identity().Cluster
+			m.stop()
+			m.conf.Recover = m.host + ":" + word
+			if m.start(); (m.dir.Identity().Cluster != was) != (i < 3) {
+				t.Fatalf("start %d, with %s: the cluster was %s, and is %s", i, word, was, m.dir.Identity().Cluster)
+			}
+		}
 	})
 }
 

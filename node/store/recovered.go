@@ -1,8 +1,17 @@
 package store
 
-import "github.com/trivetdb/trivet/node/internal/vfs"
+import (
+	"slices"
+	"strconv"
+	"strings"
 
-const recoveredName = "recovered"
+	"github.com/trivetdb/trivet/node/internal/vfs"
+)
+
+const (
+	recoveredName = "recovered"         // the last token, as all versions read it
+	earlierName   = "recovered-earlier" // the tokens before it, quoted, one on each line
+)
 
 // Recovered returns the token of the last recovery, "" where there was none.
 func (d *Dir) Recovered() (token string, err error) {
@@ -10,8 +19,30 @@ func (d *Dir) Recovered() (token string, err error) {
 	return string(b), err
 }
 
+// RecoveredWith reports whether SetRecovered was ever called with a token.
+func (d *Dir) RecoveredWith(token string) (bool, error) {
+	if last, err := d.Recovered(); err != nil || last == token {
+		return err == nil, err
+	}
+	earlier, err := d.readFile(earlierName)
+	return slices.Contains(strings.Split(string(earlier), "\n"), strconv.Quote(token)), err
+}
+
 // SetRecovered records durably that the recovery with this token is done.
 func (d *Dir) SetRecovered(token string) error {
+	last, err := d.Recovered()
+	if err != nil {
+		return err
+	}
+	if last != "" {
+		earlier, err := d.readFile(earlierName)
+		if err == nil {
+			err = vfs.Replace(d.files, d.at.join(earlierName), append(strconv.AppendQuote(earlier, last), '\n'))
+		}
+		if err != nil {
+			return err
+		}
+	}
 	return vfs.Replace(d.files, d.at.join(recoveredName), []byte(token))
 }
 

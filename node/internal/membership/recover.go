@@ -24,7 +24,7 @@ type Recovery struct {
 	Token   string
 	Dir     *store.Dir
 	Peers   *peer.Directory
-	Members func() ([]peer.Member, error) // consensus.StoredMembers
+	Members func() ([]peer.Member, error) // the nodes that may lead its cluster
 	Rewrite func() error                  // replica.Recover
 	Log     *slog.Logger
 }
@@ -34,15 +34,18 @@ type Recovery struct {
 // A token is also used up if the node is fresh or its cluster has a leader. Otherwise the node would leave that
 // cluster at a later start.
 func (r Recovery) Run() error {
-	if name, ok := RecoverName(r.Token); !ok || name != r.Dir.Identity().Name {
+	if name, ok := RecoverName(r.Token); !ok {
+		return nil
+	} else if own := r.Dir.Identity().Name; name != own {
+		r.Log.Info("--recover names another node, so this one starts as usual", "recover", r.Token, "name", own)
 		return nil
 	}
 	// The new identity ends in a hash of the token, so a node that has lost its disk since then knows it, too.
 	old := r.Dir.Identity().Cluster
-	switch before, err := r.Dir.Recovered(); {
+	switch used, err := r.Dir.RecoveredWith(r.Token); {
 	case err != nil:
-		return fmt.Errorf("read the token of the last recovery: %w", err)
-	case before == r.Token || strings.HasSuffix(old, shortHash(r.Token)):
+		return fmt.Errorf("read the tokens of earlier recoveries: %w", err)
+	case used || strings.HasSuffix(old, shortHash(r.Token)):
 		r.Log.Info("this recovery has already run; use a new token to run another", "recover", r.Token)
 		return nil
 	}
@@ -73,7 +76,7 @@ func (r Recovery) Run() error {
 func (r Recovery) checkNoLeader() error {
 	members, err := r.Members()
 	if err != nil {
-		return fmt.Errorf("read the cluster's members: %w", err)
+		return fmt.Errorf("look for a leader before the recovery: %w", err)
 	}
 	leaders := peer.Gather(string(r.Dir.RaftID()), members, func(m peer.Member) (string, bool) {
 		s, err := r.Peers.Peek(context.Background(), m)
