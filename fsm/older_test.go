@@ -72,6 +72,9 @@ func compareVersions(t *testing.T, old, this *replay, level uint64) {
 			if c.Name == "SIMPLEDB|LRANGE" && len(args) > 4 {
 				continue // the releases panic at this read
 			}
+			if c.Name == "SETTINGS|SET" && levelOfSettings(args[1:]) > level {
+				continue // CONFIG SET refuses it, so no log has it
+			}
 			group.Add(c, args, typed)
 			said = append(said, string(bytes.Join(args, []byte(" "))))
 		}
@@ -79,6 +82,13 @@ func compareVersions(t *testing.T, old, this *replay, level uint64) {
 		db := g.IntN(3)
 		compareEntry(t, said, old, this, at, db, &group)
 	}
+}
+
+func levelOfSettings(pairs [][]byte) (level uint64) {
+	for ; len(pairs) >= 2; pairs = pairs[2:] {
+		level = max(level, fsm.SettingLevel(string(pairs[0]), string(pairs[1])))
+	}
+	return level
 }
 
 // endless are pieces of scripts that run until their budget ends them. How often they
