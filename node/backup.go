@@ -70,7 +70,8 @@ func (b *backups) freeze(ctx context.Context) (*fsm.Frozen, backup.Header, error
 	if err != nil {
 		return nil, backup.Header{}, err
 	}
-	if frozen.Link().Loading {
+	// The empty backup of a standby that has never synced would push good ones out of a rotation.
+	if l := frozen.Link(); l.Loading || l.Addr != "" && l.ID == "" && l.AsOf == 0 && frozen.Keys() == 0 {
 		frozen.Release()
 		return nil, backup.Header{}, errIncomplete
 	}

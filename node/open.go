@@ -213,6 +213,9 @@ func (n *Node) start(l listeners) (err error) {
 	n.tasks.Go(n.auditor.Run)
 	n.tasks.Go(n.users.run)
 	n.tasks.Go(func(ctx context.Context) {
+		n.external.standby.apply(server.WithActor(ctx, server.Actor{Source: "standby-of"}))
+	})
+	n.tasks.Go(func(ctx context.Context) {
 		n.group.WhileLeading(ctx, func(term context.Context) {
 			n.external.follower.Run(server.WithActor(term, server.Actor{Source: "standby-of"}))
 		})

@@ -100,10 +100,10 @@ func (e *external) open(c *Config, b *backups) {
 		}},
 	}
 	e.replica = b.replica
-	e.standby.primary, e.standby.replica = c.StandbyOf, b.replica
+	e.standby.primary, e.standby.replica, e.standby.log = c.StandbyOf, b.replica, c.Log
 	e.feeder = replication.NewFeeder(replication.FeederConfig{Node: node, Backlog: e.backlog, Freeze: b.freeze, Views: b.views})
 	e.follower = replication.NewFollower(replication.FollowerConfig{
-		Node: node, Changed: e.changed, Credentials: c.Primary.credentials, StandbyOf: c.StandbyOf,
+		Node: node, Changed: e.changed, Credentials: c.Primary.credentials,
 		Keys: func() int { return b.replica.Summary().KeyCount() },
 		Restore: func(ctx context.Context, f io.ReadSeeker, how string) error {
 			_, err := b.install(ctx, f, how)
@@ -129,7 +129,9 @@ func (e *external) status() (link *server.LinkStatus, feed server.FeedStatus) {
 		feed.ArchiveAge = new(max(e.replica.Now()/1000-sum.Settings.Int(fsm.Archived, 0), 0))
 		feed.ArchiveGap = sum.Settings.Int(fsm.ArchiveGap, 0)
 	}
-	if l := sum.Link; l.Addr == "" {
+	if l := sum.Link; e.standby.pending() && e.replica.Current() {
+		link = &server.LinkStatus{Primary: e.standby.primary, State: server.LinkConnecting, LagMillis: -1}
+	} else if l.Addr == "" {
 		if feed.PreviousID == "" {
 			feed.PreviousID, feed.PreviousOffset = l.Source.ID, l.Source.Offset
 		}

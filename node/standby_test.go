@@ -2,6 +2,7 @@ package node
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 )
@@ -17,7 +18,7 @@ func TestNewStandbyTakesNoWrite(t *testing.T) {
 		m := c.members[0]
 		conn := m.client()
 		for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-			if code, _ := m.ready(); code == http.StatusOK && m.Status().Link == nil {
+			if code, _ := m.ready(); code == http.StatusOK && m.replica.Link().Addr == "" {
 				t.Fatal("the node is ready before the cluster is a standby")
 			}
 			if conn.Set(t.Context(), "k", "v", 0).Err() == nil {
@@ -40,7 +41,30 @@ func TestIgnoredStandbyFlag(t *testing.T) {
 		m.conf.StandbyOf = freeAddr(t)
 		m.start()
 		until(t, "the status says so", func() bool { return m.Status().IgnoredPrimary == m.conf.StandbyOf })
+		until(t, "the cluster has declined", func() bool { return m.replica.Link().Session > 0 })
 		m.must("DEL", "k")
-		m.must("SET", "k", "v")
+		m.stop()
+		m.start()
+		time.Sleep(5 * time.Second)
+		if m.must("SET", "k", "v"); m.Status().IgnoredPrimary == "" {
+			t.Error("the status no longer says so")
+		}
+	})
+}
+
+// Otherwise the cluster would turn read-only whenever that node is elected while the queues are empty.
+func TestStandbyFlagAtFollower(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		c := startCluster(t, 3, nil)
+		leader := c.settled()
+		m := c.others(leader)[0]
+		m.stop()
+		m.conf.StandbyOf = freeAddr(t)
+		m.start()
+		until(t, "the cluster follows", func() bool { return leader.replica.Link().Addr == m.conf.StandbyOf })
+		if err := leader.client().Do(t.Context(), "RAFT", "BACKUP").Err(); err == nil || !strings.HasPrefix(err.Error(), "LOADING") {
+			t.Errorf("a backup before the first sync: %v", err)
+		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -316,4 +317,30 @@ func TestStoppedLinkWaitsForConsent(t *testing.T) {
 	want(t, do(t, b, "LLEN jobs"), "1")
 	trivet(t, b, "import", "--follow", "--replace", "redis://"+a.Redis)
 	want(t, do(t, b, "KEYS *"), "[heartbeat]")
+}
+
+// A cluster that has replicas or an archive of its own has a stream with other offsets than its primary's.
+func TestCutoverWithArchives(t *testing.T) {
+	t.Parallel()
+	first := cluster.Start(t, 1)
+	second := cluster.Start(t, 1, "--standby-of", first.Nodes[0].Redis)
+	a, b := first.Nodes[0], second.Nodes[0]
+	await(t, second, b, "INFO replication", "link_state:up")
+	for _, n := range []*cluster.Node{a, b} {
+		archiver := exec.CommandContext(t.Context(), cluster.Binary(t), "backup", "--follow", "--output", t.TempDir(), "--addr", n.Redis)
+		if err := archiver.Start(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = archiver.Wait() }) // it is killed
+	}
+	for i := range 3 {
+		second.Until("the standby is archived", time.Minute, func(ctx context.Context) bool {
+			s, err := b.Status(ctx)
+			return err == nil && s.Node.Feed.ID != ""
+		})
+		want(t, do(t, a, "INCR n"), fmt.Sprint(i+1))
+		trivet(t, b, "cutover", "redis://"+a.Redis, "--reverse", b.Redis)
+		want(t, trivet(t, a, "verify", "redis://"+b.Redis), "1 keys, 0 different")
+		a, b = b, a
+	}
 }

@@ -269,6 +269,22 @@ func TestFollowerTakesOnlyThePrimarysWrites(t *testing.T) {
 	}
 }
 
+// The former primary resumes at the promotion. It has all that came before, even in the same entry.
+func TestPromotionReplacesTheFeed(t *testing.T) {
+	f := following(t, true)
+	f.Do(1000, "FEED|KEEP", "")
+	stream := wire("SELECT 0; INCR n")
+	var g fsm.Group
+	for _, words := range [][]string{{"LINK|APPLY", f.session, "0", "0", string(stream)}, {"LINK|END", ""}, {"SET", "k", "v"}} {
+		g.Add(fsm.Lookup(words[0]), fsmtest.Bulks(words...), nil)
+	}
+	f.Pipeline(1000, 0, &g)
+	e, end := f.State.Effects(), fsm.Position{ID: testStream, Offset: int64(len(stream))}
+	if got := effectsOf(f.Machine); got != "SELECT 0; SET k v" || e.Previous != end || e.Offset != end.Offset || f.State.Feed().Offset != e.Offset+int64(len(e.Bytes)) {
+		t.Errorf("the feed has %q from %+v to %+v", got, e.Feed, f.State.Feed())
+	}
+}
+
 func TestFollowerAppliesNothingTwice(t *testing.T) {
 	f := following(t, false)
 	incr := string(wire("INCR n"))

@@ -22,10 +22,13 @@ var linkStates = []string{replication.LinkConnecting, replication.LinkSyncing, r
 // Arguments of LINK|FOLLOW and LINK|END, which may also be empty.
 const (
 	FollowIfEmpty = "empty" // not if that would replace keys
-	FollowIfNew   = "new"   // nor if the cluster has ever followed a primary
+	FollowIfNew   = "new"   // nor if the cluster has ever followed a primary, or from level 5 on declined to
 	FollowIfSame  = "same"  // from level 5 on: stop unless the primary continues what the cluster has
 	EndByForce    = "force" // even during a full sync
 )
+
+// Declined is the detail of a link without an address, in a cluster that had keys when FollowIfNew came.
+const Declined = "declined"
 
 // Errors of the link.
 var (
@@ -46,6 +49,9 @@ func linkFollow(tx *exec.Tx, args [][]byte) resp.Value {
 	case !tx.Has(level.Replication) || len(args[1]) == 0:
 		return errs.Syntax
 	case condition == FollowIfNew && l.Session > 0:
+		return resp.OK
+	case condition == FollowIfNew && tx.Has(level.DeclinedStandby) && s.Keys.Count() > 0:
+		l.Session, l.Detail = 1, Declined // or the cluster would follow once its queues are empty
 		return resp.OK
 	case condition != "" && tx.Has(level.LinkSource) && keepsData(l) && s.Keys.Count() > 0:
 		return errFollowKeys
@@ -70,7 +76,8 @@ func linkFollow(tx *exec.Tx, args [][]byte) resp.Value {
 }
 
 // linkEnd replies with how many milliseconds the data were behind, or -1, and with the offset. The feed
-// continues the primary's stream, so that the primary can follow without a full sync.
+// continues the primary's stream, so that the primary can follow without a full sync. A feed that was on has other
+// offsets, so it ends, and its replicas need one.
 func linkEnd(tx *exec.Tx, args [][]byte) resp.Value {
 	s, was := tx.Store(), tx.Store().Link
 	switch {
@@ -79,7 +86,8 @@ func linkEnd(tx *exec.Tx, args [][]byte) resp.Value {
 	case was.Loading && string(args[1]) != EndByForce:
 		return errLinkPartial
 	}
-	if s.Link = (replication.Link{Session: was.Session + 1}); was.ID != "" && !s.Feeds() {
+	if s.Link = (replication.Link{Session: was.Session + 1}); was.ID != "" && (!s.Feeds() || tx.Has(level.PromotedFeeds)) {
+		s.Recorder.Restart()
 		startFeed(tx, was.Position)
 	}
 	if tx.Has(level.LinkSource) {
@@ -167,7 +175,7 @@ func SyncsStandby(s *exec.Store, how []byte) bool {
 
 func describeLink(tx *exec.Tx, _ [][]byte, before *exec.Overview) exec.Action {
 	switch now := &tx.Store().Link; {
-	case now.Session == before.Link.Session:
+	case now.Session == before.Link.Session, now.Detail == Declined:
 		return exec.Action{}
 	case now.Addr != "":
 		return exec.Action{Name: "FOLLOW", Target: now.Addr}

@@ -22,6 +22,7 @@ type Recorder struct {
 // recorded is the part of a recorder that a rollback restores.
 type recorded struct {
 	commands int32 // without SELECT
+	stale    int32 // bytes at the start of the tape that belong to a feed which was replaced
 	db       uint8 // selected, plus one; 0 for none
 	ending   ending
 }
@@ -59,10 +60,10 @@ func (r *Recorder) Begin(f *Feed, now int64, nodeMemory int) {
 // End advances the feed at the end of an entry.
 func (r *Recorder) End(f *Feed, l *Link) {
 	if r.ending == cutOff {
-		r.buf, r.lost = nil, 0
+		r.buf, r.lost, r.stale = nil, 0, 0
 	}
 	r.from = *f
-	f.Offset += int64(r.size())
+	f.Offset += int64(r.size() - int(r.stale))
 	if r.ending == handedOver && l.Addr != "" && l.ID == "" && !l.Loading {
 		l.Position = f.Position
 	}
@@ -76,11 +77,14 @@ func (r *Recorder) Effects() Effects {
 	if r.lost > 0 {
 		return Effects{r.from, nil, true}
 	}
-	return Effects{r.from, r.buf, r.ending != goesOn}
+	return Effects{r.from, r.buf[r.stale:], r.ending != goesOn}
 }
 
 // CutOff ends the feed with this entry, whose effects are unknown.
 func (r *Recorder) CutOff() { r.ending = cutOff }
+
+// Restart says that a new feed begins here. The entry's earlier effects are not part of it.
+func (r *Recorder) Restart() { r.stale, r.db = int32(r.size()), 0 }
 
 // HandOver ends the feed with this entry, since the cluster begins to follow a primary.
 func (r *Recorder) HandOver() { r.ending = max(r.ending, handedOver) }

@@ -21,8 +21,6 @@ type FollowerConfig struct {
 	Credentials func(fsm.Link) (Credentials, error)
 	// Restore loads a backup on all nodes; how is the last argument of LOAD|END.
 	Restore func(ctx context.Context, backup io.ReadSeeker, how string) error
-	// StandbyOf is the address that a new cluster follows by itself; "" for none.
-	StandbyOf string
 	Keys      func() int // that the cluster has
 }
 
@@ -43,13 +41,7 @@ func (f *Follower) Run(ctx context.Context) {
 	retry := minRetry
 	var tries attempts
 	for ctx.Err() == nil {
-		var again <-chan time.Time
-		switch l := f.cfg.Replica.Link(); {
-		case l.Session == 0 && f.cfg.StandbyOf != "":
-			if !f.begin(ctx) {
-				again = time.After(beat)
-			}
-		case l.Addr != "" && l.State != fsm.LinkStopped:
+		if l := f.cfg.Replica.Link(); l.Addr != "" && l.State != fsm.LinkStopped {
 			if f.follow(ctx, &tries) {
 				retry = minRetry
 			}
@@ -58,24 +50,8 @@ func (f *Follower) Run(ctx context.Context) {
 			}
 			continue
 		}
-		select {
-		case <-f.cfg.Changed:
-		case <-again:
-		case <-ctx.Done():
-		}
+		_ = task.Wait(ctx, f.cfg.Changed) // the loop ends with ctx
 	}
-}
-
-// begin makes a new cluster a standby, and reports whether that is settled.
-func (f *Follower) begin(ctx context.Context) bool {
-	if !fsm.FeatureReplication.On(f.cfg.Level()) {
-		return false
-	}
-	v, err := f.cfg.Replica.Do(ctx, "LINK|FOLLOW", f.cfg.StandbyOf, "", "", "", fsm.FollowIfNew)
-	if v.IsError() {
-		f.cfg.Log.Error("--standby-of is ignored, because the cluster has keys; to replace them, run: trivet import --follow --replace", "primary", f.cfg.StandbyOf)
-	}
-	return err == nil
 }
 
 // attempts is what one session passes on to the next.
