@@ -212,9 +212,6 @@ func LacksRoom(v resp.Value) bool { return link.LacksRoom(v) }
 // LoadOfSession returns the last argument of LOAD|BEGIN and LOAD|END for the full sync of a standby.
 func LoadOfSession(session int64) string { return link.LoadOfSession(session) }
 
-// LinkDeclined is the detail of a link without an address, in a cluster that had keys when FollowIfNew came.
-const LinkDeclined = link.Declined
-
 // Arguments of LINK|FOLLOW and LINK|END, which may also be empty.
 const (
 	FollowIfEmpty = link.FollowIfEmpty

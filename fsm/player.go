@@ -44,7 +44,7 @@ func NewPlayer(s *State) *Player {
 	unlimited := settings.With(settings.None, [][]byte{[]byte("work-memory"), []byte(num.Format(settings.MaxWorkLimit))})
 	s.store.Replicated = exec.Replicated{
 		Now: was.Now, Level: was.Level, Functions: was.Functions, Users: was.Users, Settings: settings.ForStandby(unlimited, was.Settings),
-		Link: Link{Addr: "archive", Session: 1, Standby: true, Position: Position{ID: "archive"}},
+		Link: Link{Addr: link.Archive, Session: 1, Standby: true, Position: Position{ID: "archive"}},
 	}
 	clear(s.store.Origins)
 	return &Player{s, was.Settings}

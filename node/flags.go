@@ -135,7 +135,7 @@ func (c *Config) nodeFlags() []Flag {
 			newFlag(&c.MaxClientMemory, "max-client-memory", "", "memory for the requests and replies of all clients of this node together, above which large ones wait their turn; 0 means no limit; CONFIG SET maxmemory-clients overrides it (default: 3/32 of the available memory)", optional(checkBytes)).of("size"),
 		),
 		group("Following a primary",
-			newFlag(&c.StandbyOf, "standby-of", "", "host:port of a cluster or a Redis that a new, empty cluster follows; ignored for good if the cluster has keys or has followed any, so a promoted one stays writable (default: none)", optional(checkPrimary)),
+			newFlag(&c.StandbyOf, "standby-of", "", "host:port of a cluster or a Redis that a new, empty cluster follows; ignored once the cluster has had keys or has followed any, so a promoted one stays writable (default: none)", optional(checkPrimary)),
 			newFlag(&c.Primary.User, "primary-user", "", "user that logs in to the primary with --primary-password-file (default: the user \"default\")"),
 			newFlag(&c.Primary.PasswordFile, "primary-password-file", "", "file with the primary's password, unless trivet import --follow was given one (default: none)"),
 			newChoice(&c.Primary.TLS, "primary-tls", "no", "whether to connect to the primary with TLS even if trivet import --follow was not given rediss://: yes or no", "yes", "no"),

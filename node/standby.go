@@ -12,7 +12,8 @@ import (
 )
 
 // A standbyFlag applies --standby-of, and tracks what has become of it. A cluster becomes a standby a moment after
-// its creation, and only if it is empty, so clients must not write before that.
+// its creation, and only if it has never had a key, so clients must not write before that. That it is empty
+// would not be enough, since queues often are.
 type standbyFlag struct {
 	primary string // "" without the flag
 	replica *replica.Replica
@@ -31,7 +32,7 @@ func (f *standbyFlag) apply(ctx context.Context) {
 		}
 	}
 	if addr := f.replica.Link().Addr; f.ignored() != "" {
-		f.log.Error("--standby-of is ignored, because the cluster had keys; to replace them, run: trivet import --follow --replace", "primary", f.primary)
+		f.log.Error("--standby-of is ignored, because the cluster has been used; to replace its data, run: trivet import --follow --replace", "primary", f.primary)
 	} else if addr != "" && addr != f.primary {
 		f.log.Warn("--standby-of is ignored, because the cluster follows another address; to change that, run: trivet import --follow", "flag", f.primary, "primary", addr)
 	}
@@ -42,7 +43,7 @@ func (f *standbyFlag) ask(ctx context.Context) bool {
 	if !f.replica.Current() || !fsm.FeatureReplication.On(f.replica.Level()) {
 		return false
 	}
-	if f.replica.Link().Session > 0 {
+	if !f.pending() {
 		return true
 	}
 	_, err := f.replica.Do(ctx, "LINK|FOLLOW", f.primary, "", "", "", fsm.FollowIfNew)
@@ -57,19 +58,16 @@ func (f *standbyFlag) pending() bool {
 	if f.primary == "" || f.settled.Load() {
 		return false
 	}
-	if sum := f.replica.Summary(); sum.Link.Session == 0 && sum.KeyCount() == 0 {
+	if f.replica.Link().Session == 0 && !f.replica.Used() {
 		return true
 	}
 	f.settled.Store(true)
 	return false
 }
 
-// ignored returns the primary if the cluster does not follow it because it had keys, or "".
+// ignored returns the primary if the cluster does not follow it because it was in use, or "".
 func (f *standbyFlag) ignored() string {
-	if f.primary == "" || f.pending() || !f.replica.Current() {
-		return ""
-	}
-	if l := f.replica.Link(); l.Session > 0 && l.Detail != fsm.LinkDeclined {
+	if f.primary == "" || f.pending() || !f.replica.Current() || f.replica.Link().Session > 0 {
 		return ""
 	}
 	return f.primary

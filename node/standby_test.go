@@ -31,28 +31,28 @@ func TestNewStandbyTakesNoWrite(t *testing.T) {
 	})
 }
 
+// A cluster whose queues are empty may be in use. It knows that from its log, or from a snapshot.
 func TestIgnoredStandbyFlag(t *testing.T) {
 	t.Parallel()
-	simulate(t, func(t *testing.T) {
-		c := startCluster(t, 1, nil)
-		m := c.settled()
-		m.must("SET", "k", "v")
-		m.stop()
-		m.conf.StandbyOf = freeAddr(t)
-		m.start()
-		until(t, "the status says so", func() bool { return m.Status().IgnoredPrimary == m.conf.StandbyOf })
-		until(t, "the cluster has declined", func() bool { return m.replica.Link().Session > 0 })
-		m.must("DEL", "k")
-		m.stop()
-		m.start()
-		time.Sleep(5 * time.Second)
-		if m.must("SET", "k", "v"); m.Status().IgnoredPrimary == "" {
-			t.Error("the status no longer says so")
-		}
-	})
+	for _, last := range []string{"PING", "SAVE"} {
+		t.Run(last, func(t *testing.T) {
+			simulate(t, func(t *testing.T) {
+				m := startCluster(t, 1, nil).settled()
+				m.must("RPUSH", "jobs", "one")
+				m.must("LPOP", "jobs")
+				m.must(last)
+				m.stop()
+				m.conf.StandbyOf = freeAddr(t)
+				m.start()
+				until(t, "the status says so", func() bool { return m.Status().IgnoredPrimary == m.conf.StandbyOf })
+				time.Sleep(5 * time.Second)
+				m.must("SET", "k", "v")
+			})
+		})
+	}
 }
 
-// Otherwise the cluster would turn read-only whenever that node is elected while the queues are empty.
+// Otherwise the cluster would turn read-only whenever that node is elected.
 func TestStandbyFlagAtFollower(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t *testing.T) {

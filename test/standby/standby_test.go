@@ -344,3 +344,22 @@ func TestCutoverWithArchives(t *testing.T) {
 		a, b = b, a
 	}
 }
+
+// A standby of a standby is as far behind as both links together.
+func TestChain(t *testing.T) {
+	t.Parallel()
+	a := cluster.Start(t, 1).Nodes[0]
+	do(t, a, "SET k v")
+	second, third := cluster.Start(t, 1, "--standby-of", a.Redis), cluster.Start(t, 1, "--standby-of", a.Redis)
+	b, c := second.Nodes[0], third.Nodes[0]
+	await(t, second, b, "INFO replication", "link_state:up")
+	await(t, third, c, "INFO replication", "link_state:up")
+	trivet(t, c, "import", "--follow", "--replace", "redis://"+b.Redis)
+	do(t, a, "SET k chained")
+	await(t, third, c, "GET k", "chained")
+	a.Kill()
+	third.Until("the lag shows", 20*time.Second, func(ctx context.Context) bool {
+		s, err := c.Status(ctx)
+		return err == nil && s.Node.Link.State == "up" && s.Node.Link.LagMillis > 4000
+	})
+}

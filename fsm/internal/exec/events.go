@@ -19,8 +19,17 @@ func (s *Store) Advance(now int64) {
 	s.Now = max(s.Now, now)
 	s.Recorder.Begin(&s.Feed, s.Now, settings.NodeMemoryOf(s.Settings))
 	if ticks && s.Feeds() && level.Archives.On(s.Level) {
-		s.Recorder.Add(0, replication.NoteWords, replication.NoteTime, s.Now)
+		s.Recorder.Add(0, s.TimeNote()...)
 	}
+}
+
+// TimeNote returns the feed's mark of the present time.
+func (s *Store) TimeNote() []any {
+	note := []any{replication.NoteWords, replication.NoteTime, s.Now}
+	if s.Follows() && level.ChainedLag.On(s.Level) {
+		note = append(note, s.Link.AsOf)
+	}
+	return note
 }
 
 // leastPurge is the length from which deleting a key is an event. Libraries delete shorter lists with each job.

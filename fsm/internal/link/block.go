@@ -69,8 +69,8 @@ func (r *BlockReader) Next(b []byte) (block Block, err error) {
 				first = r.args[1]
 			}
 		case "EVAL":
-			if len(r.args) == 5 && carries(r.args, replication.NoteScript) && string(r.args[3]) == replication.NoteTime {
-				block.Time, _ = noteClock(last)
+			if len(r.args) >= 5 && carries(r.args, replication.NoteScript) && string(r.args[3]) == replication.NoteTime {
+				block.Time, _ = noteClock(r.args[4])
 			}
 		case "PING":
 			if text, ok := bytes.CutPrefix(last, []byte(replication.FlushEvent)); ok {

@@ -34,7 +34,7 @@ func feedKeep(tx *exec.Tx, args [][]byte) resp.Value {
 	case !s.Feeds():
 		startFeed(tx, replication.Position{})
 	case replication.Keep(&s.Feed, tx.Now):
-		tx.Propagate(replication.NoteWords, replication.NoteTime, tx.Now)
+		tx.Propagate(s.TimeNote()...)
 	}
 	return resp.OK
 }

@@ -22,13 +22,10 @@ var linkStates = []string{replication.LinkConnecting, replication.LinkSyncing, r
 // Arguments of LINK|FOLLOW and LINK|END, which may also be empty.
 const (
 	FollowIfEmpty = "empty" // not if that would replace keys
-	FollowIfNew   = "new"   // nor if the cluster has ever followed a primary, or from level 5 on declined to
+	FollowIfNew   = "new"   // nor if the cluster has ever followed a primary
 	FollowIfSame  = "same"  // from level 5 on: stop unless the primary continues what the cluster has
 	EndByForce    = "force" // even during a full sync
 )
-
-// Declined is the detail of a link without an address, in a cluster that had keys when FollowIfNew came.
-const Declined = "declined"
 
 // Errors of the link.
 var (
@@ -49,9 +46,6 @@ func linkFollow(tx *exec.Tx, args [][]byte) resp.Value {
 	case !tx.Has(level.Replication) || len(args[1]) == 0:
 		return errs.Syntax
 	case condition == FollowIfNew && l.Session > 0:
-		return resp.OK
-	case condition == FollowIfNew && tx.Has(level.DeclinedStandby) && s.Keys.Count() > 0:
-		l.Session, l.Detail = 1, Declined // or the cluster would follow once its queues are empty
 		return resp.OK
 	case condition != "" && tx.Has(level.LinkSource) && keepsData(l) && s.Keys.Count() > 0:
 		return errFollowKeys
@@ -175,7 +169,7 @@ func SyncsStandby(s *exec.Store, how []byte) bool {
 
 func describeLink(tx *exec.Tx, _ [][]byte, before *exec.Overview) exec.Action {
 	switch now := &tx.Store().Link; {
-	case now.Session == before.Link.Session, now.Detail == Declined:
+	case now.Session == before.Link.Session:
 		return exec.Action{}
 	case now.Addr != "":
 		return exec.Action{Name: "FOLLOW", Target: now.Addr}

@@ -28,6 +28,9 @@ var (
 	errNoSuchJob   = spec.ErrorID("link-no-job").Reply()
 )
 
+// Archive is the address of the link by which a state replays an archive.
+const Archive = "archive"
+
 // linkApply takes the offset of some blocks, how many milliseconds ago the primary sent nothing newer, and
 // the blocks. It replies with how many bytes it has applied, which may be fewer.
 func linkApply(tx *exec.Tx, args [][]byte) resp.Value {
@@ -226,8 +229,11 @@ func (p *playback) note(args [][]byte) resp.Value {
 	if !p.link.Standby {
 		return resp.OK
 	}
-	if string(args[0]) == replication.NoteTime && len(args) == 2 {
-		at, ok := noteClock(args[1])
+	if string(args[0]) == replication.NoteTime && (len(args) == 2 || len(args) == 3 && p.tx.Has(level.ChainedLag)) {
+		if p.link.Addr == Archive { // its moments are by the clock of the cluster that it has archived
+			args = args[:2]
+		}
+		at, ok := noteClock(args[len(args)-1])
 		if !ok {
 			return errBadNote
 		}

@@ -22,7 +22,7 @@ type Link struct {
 	TLS            bool
 
 	// Session counts the connections that leaders have opened, and the changes by operators. It is 0 in a
-	// cluster that has never followed a primary, or declined to.
+	// cluster that has never followed a primary.
 	Session int64
 	State   string // one of the Link constants
 	Detail  string // why, or how far

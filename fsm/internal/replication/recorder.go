@@ -224,7 +224,7 @@ var (
 
 // The notes, with their arguments. A standby skips the next so many commands, which are for Redis.
 const (
-	NoteTime = "TIME" // time
+	NoteTime = "TIME" // time; in a standby's feed, from level 5, also its Link.AsOf
 	NoteRun  = "RUN"  // skipped, time, Tx.NoExpiry, random state, typed arguments, command...
 	NoteCut  = "CUT"  // the same with Tx.Cut after the time; from level 5
 	NoteDue  = "DUE"  // skipped, time, table, job

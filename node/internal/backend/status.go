@@ -93,7 +93,7 @@ type Status struct {
 	Feed         FeedStatus     `json:"feed"`
 	Strangers    []string       `json:"strangers,omitempty"` // nodes at its join addresses that are members of another cluster
 
-	IgnoredPrimary string `json:"ignored_primary,omitempty"` // its --standby-of, if the cluster had keys and does not follow that
+	IgnoredPrimary string `json:"ignored_primary,omitempty"` // its --standby-of, if the cluster was in use and does not follow that
 
 	// These are only for INFO.
 	ExpiringHashes [fsm.Databases]int `json:"-"` // by database, the hashes with fields that expire

@@ -56,6 +56,11 @@ func (s Summary) KeyCount() (n int) {
 	return n
 }
 
+// Used reports whether the cluster may ever have had a key. Only writes and SAVE lead to a snapshot.
+func (r *Replica) Used() bool {
+	return r.Summary().changes > 0 || r.snapshots.dir.NewestSnapshot().Index > 0
+}
+
 // NearlyFull reports whether the next writes may meet the pinned limit, or the end of the disks' allowance.
 func (r *Replica) NearlyFull() bool {
 	const lowAllowance = 16 << 20

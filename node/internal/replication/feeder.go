@@ -128,8 +128,8 @@ func (f *Feeder) prepare(ctx context.Context, req *attached) (from *tail, view *
 	if req.Cluster != "" && req.Cluster == f.cfg.Cluster() {
 		return nil, nil, h, backend.SyncRefusal(spec.ErrorID("sync-self").Reply().Str)
 	}
-	// This comes before the feed is turned on, which could then not continue the stream at the promotion.
-	if l := f.cfg.Replica.Link(); l.ID != "" && l.ID == req.From.ID {
+	// The primary asks during a cutover, and resumes after the promotion.
+	if l := f.cfg.Replica.Link(); l.ID != "" && l.ID == req.From.ID && !f.isSibling(l, req.Cluster) {
 		return nil, nil, h, errOwnPrimary
 	}
 	if !req.DataOnly {
@@ -170,6 +170,12 @@ func (f *Feeder) prepare(ctx context.Context, req *attached) (from *tail, view *
 		return nil, nil, h, backend.SyncRefusal(spec.ErrorID("sync-ended").Reply().Str)
 	}
 	return from, view, h, nil
+}
+
+// isSibling reports whether a replica that has the stream of a link is surely not its primary. A Redis has no cluster.
+func (f *Feeder) isSibling(l fsm.Link, cluster string) bool {
+	followsRedis := l.AsOf > 0 && !l.Standby
+	return fsm.FeatureLinkSource.On(f.cfg.Level()) && (l.Source.Cluster != "" || followsRedis) && cluster != l.Source.Cluster
 }
 
 func (f *Feeder) attach(r *attached) (detach func()) {

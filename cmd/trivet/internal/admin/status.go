@@ -45,7 +45,7 @@ func Problems(s server.ClusterStatus) error {
 		errs = append(errs, fmt.Errorf("there are two clusters: %s is in one, and %s in another. Both may have accepted writes. Back up the one that you give up, then restart its nodes with empty data directories", s.Node.Name, strings.Join(names, ", ")))
 	}
 	if primary := s.Node.IgnoredPrimary; primary != "" {
-		errs = append(errs, fmt.Errorf("the cluster is not a standby of %s, because it had keys: remove --standby-of, or replace the keys with trivet import --follow --replace", primary))
+		errs = append(errs, fmt.Errorf("the cluster is not a standby of %s, because it was in use: remove --standby-of, or replace its data with trivet import --follow --replace", primary))
 	}
 	if s.Node.PinnedLimit > 0 && s.Node.Pinned > s.Node.PinnedLimit {
 		errs = append(errs, errors.New("keys and other pinned data have reached their memory limit, so commands that add data fail: drain queues, delete keys, or give every node more memory"))

@@ -168,7 +168,7 @@ func (c *Cutover) checkPromoted(fromWritable bool) error {
 	case to.previous == "":
 		return fmt.Errorf("%v has no record of a cutover. To begin one, run trivet import --follow", to)
 	case !c.tookOver():
-		return fmt.Errorf("%v took over from another server, not from %v: its primary had the replication ID %s", to, from, to.previous)
+		return fmt.Errorf("%v took over from another server, not from %v, or has been restored since: its primary had the replication ID %s", to, from, to.previous)
 	case from.trivet && c.Reverse == "":
 		c.Reverse = from.primary
 	}

@@ -69,6 +69,6 @@ func weighPromotion(p *plan, cluster facts, force bool) {
 		p.Losses = append(p.Losses, fmt.Sprintf("what the primary has acknowledged in the last %d s, and all that it does from now on", lag/1000+1))
 	}
 	if cluster.up() {
-		p.warn("The primary at %s is running, and stays writable. Keep clients away from it; trivet cutover would fence it and lose nothing.", cluster.primary)
+		p.warn("The primary at %s is running, and is not fenced. Keep clients away from it; trivet cutover would fence it and lose nothing.", cluster.primary)
 	}
 }

@@ -31,6 +31,8 @@ func (s *Side) need(ctx context.Context, rights ...right) error {
 		client := s.open(0) // some commands change their connection
 		err := client.Do(ctx, r.args...).Err()
 		switch client.Close(); {
+		case isReply(err) && strings.Contains(err.Error(), "while failing over"):
+			return fmt.Errorf("%v is in a FAILOVER: wait for it, or send it FAILOVER ABORT", s)
 		case isForbidden(err):
 			lacking = append(lacking, r.name)
 		case err != nil && !isReply(err):
