@@ -21,7 +21,7 @@ type FollowerConfig struct {
 	Credentials func(fsm.Link) (Credentials, error)
 	// Restore loads a backup on all nodes; how is the last argument of LOAD|END.
 	Restore func(ctx context.Context, backup io.ReadSeeker, how string) error
-	Keys      func() int // that the cluster has
+	Keys    func() int // that the cluster has
 }
 
 // A Follower keeps the link to the cluster's primary, while this node leads.
