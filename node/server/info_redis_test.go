@@ -45,7 +45,7 @@ func TestClientInfoHasRedisFields(t *testing.T) {
 		return regexp.MustCompile(`=\S*`).ReplaceAllString(w.value("CLIENT INFO").Str, "")
 	}
 	want, got := names(realRedis(t)), names(dial(t, start(t, Options{}).redis))
-	if strings.TrimSpace(want)+" node waits-for\n" != got {
+	if strings.TrimSpace(want)+" takes-with takes-from node waits-for\n" != got {
 		t.Errorf("got %s, in Redis %s", got, want)
 	}
 }
