@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"net"
+	"regexp"
 	"time"
 
 	"github.com/trivetdb/trivet/resp"
@@ -107,5 +108,13 @@ func (l lineReader) Read(p []byte) (int, error) {
 	if i := bytes.IndexByte(b, '\n'); i >= 0 {
 		b = b[:i+1]
 	}
-	return l.in.Read(p[:len(b)])
+	huge := len(b) > 309 && b[0] == ',' && longDouble.Match(b)
+	n, err := l.in.Read(p[:len(b)])
+	if huge {
+		p[0] = '('
+	}
+	return n, err
 }
+
+// longDouble matches a double of Redis that may not fit into a float64. A resp.Reader gets it as a big number.
+var longDouble = regexp.MustCompile(`^,-?[0-9]{309,}\r\n$`)

@@ -42,6 +42,7 @@ const (
 	saysFilters  = "It and KILL take the filters of Valkey 9"
 	saysLogs     = "The slow log keeps up to 10,000 entries, and the ACL log 1,000"
 	saysSaturate = "**BITFIELD** saturates a number near"
+	saysHuge     = "**INCREX** returns a number beyond the range of a double as a string"
 	saysIndex    = "take an index beyond 32 bits for out of range"
 	saysSwap     = "Clients are told to flush their caches at SWAPDB"
 	saysCluster  = "**CLUSTER** shows one shard with all slots"
@@ -73,6 +74,11 @@ var allowances = []allowance{
 	{saysLag, "XINFO|STREAM XINFO|GROUPS", sameButNegativeLag},
 	{saysClaims, "XREADGROUP", sameClaims},
 	{saysTrim, "XTRIM", trimsOneMoreNode},
+	{saysHuge, "INCREX", func(d difference) bool {
+		return len(d.ours.Elems) > 0 && slices.EqualFunc(d.theirs.Elems, d.ours.Elems, func(a, b resp.Value) bool {
+			return equal(a, b) || a.Kind == resp.BigNumber && a.Str == b.Str
+		})
+	}},
 	{saysDump, "DUMP FUNCTION|DUMP", anyContent},
 	{saysObject, "OBJECT|ENCODING", anyContent},
 	{saysUsage, "OBJECT|IDLETIME OBJECT|REFCOUNT MEMORY|USAGE", anyContent},

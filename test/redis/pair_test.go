@@ -126,7 +126,7 @@ func (p *pair) runOn(theirs, ours connection, all ...[]string) (replies []resp.V
 	ours.send(all)
 	var queued [][]string
 	for _, args := range all {
-		a, b := theirs.receive(), ours.receive()
+		a, b := p.receive("Redis", theirs, args), p.receive("trivet", ours, args)
 		replies = append(replies, a)
 		switch {
 		case a.Kind == resp.Simple && a.Str == "QUEUED" && equal(a, b):
@@ -140,6 +140,19 @@ func (p *pair) runOn(theirs, ours connection, all ...[]string) (replies []resp.V
 		}
 	}
 	return replies
+}
+
+// receive reads the reply to a command. If that ends the test, it says which.
+func (p *pair) receive(side string, from connection, args []string) resp.Value {
+	received := false
+	defer func() {
+		if !received {
+			p.t.Logf("%s was to answer %.200q, after %.100q", side, args, p.history[max(0, len(p.history)-3):])
+		}
+	}()
+	v := from.receive()
+	received = true
+	return v
 }
 
 // compare checks that two replies are equal, or differ as the manual says.
@@ -206,13 +219,16 @@ func (p *pair) sameEvents(withMisses bool) {
 		name, _, _ = strings.Cut(name, "|")
 		keys, names = append(keys, key), append(names, name)
 	}
-	p.differ("the event "+strings.Join(names, " or "), keys, "Redis:  %q\ntrivet: %q", theirs, ours)
+	p.differ("the event "+strings.Join(names, " or "), keys, "%.200q\nRedis:  %q\ntrivet: %q", p.history[max(0, len(p.history)-1):], theirs, ours)
 }
 
 // single runs one command, whose key misses can then be compared too.
 func (p *pair) single() {
 	all := p.draw(1)
-	p.sameEvents(!slices.ContainsFunc(p.run(all...), resp.Value.IsError))
+	failed := slices.ContainsFunc(p.run(all...), resp.Value.IsError)
+	// Which keys GET reads depends on the elements that LIMIT leaves: saysOrder.
+	free := has(all[0][:1], "SORT", "SORT_RO") && has(all[0], "LIMIT") && (sortsFreely(all[0]) || has(all[0], "ALPHA"))
+	p.sameEvents(!failed && !free)
 }
 
 // transfer dumps a key on both sides, restores it on the other, and compares the results.

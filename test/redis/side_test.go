@@ -78,3 +78,15 @@ func restart(t *testing.T, c *cluster.Cluster, n *cluster.Node) {
 	n.Stop()
 	n.Start()
 }
+
+// Random commands make such a number once in a million.
+func TestBeyondADouble(t *testing.T) {
+	redis := startRedis(t)
+	redis.do("HELLO", "3")
+	p := newPair(t, listen(t, redis))
+	p.ours = newTwin(t)
+	p.run([]string{"SET", "k", "3e310"}, []string{"INCREX", "k", "BYFLOAT", "0"}, []string{"INCREX", "k", "BYFLOAT", "-6e310"})
+	if p.report(); p.allowed[saysHuge] != 2 {
+		t.Errorf("allowed: %v", p.allowed)
+	}
+}
