@@ -97,13 +97,15 @@ func (b *diskBudget) reserve() int64 {
 		}
 		snapshot := size + size/8 + log/64
 		least := min(snapshot, log)
+		// What the next snapshot does not give back must not be missing for the one after it. The headroom gets into both.
+		growth, headroom := max(size-b.dir.NewestSnapshot().Size, 0), 2*min(b.headroom(), size)
 		if !fsm.FeatureDiskAllowance.On(b.machine.Level()) { // a large snapshot has to find its own space
-			snapshot = least
+			snapshot, growth, headroom = least, 0, 0
 		} else if b.available() >= snapshot { // otherwise deletions have to shrink it first, and they need the log
 			least = snapshot
 		}
-		b.dir.Ballast().Keep(snapshot, least)
-		b.dir.Reserve(snapshot + log/16 + b.machine.inTransit())
+		b.dir.Ballast().Keep(snapshot+growth, least)
+		b.dir.Reserve(snapshot + growth + headroom + log/16 + b.machine.inTransit())
 		return snapshot
 	}
 	compaction := min(max(4*b.dir.Cold().SegmentSize(), cold/16), b.round())
@@ -159,7 +161,7 @@ func (b *diskBudget) uncopied() int64 {
 	return max(b.copying.from+b.copying.bytes-b.dir.Cold().Written(), 0)
 }
 
-// headroom returns the space that workers get once the disk is full, if data are cold.
+// headroom returns the space that workers get once the disk is full.
 func (b *diskBudget) headroom() int64 { return max(b.machine.bytes.Load()/8, b.dir.LogRoom()) }
 
 // round returns the most bytes that compaction copies at once. A round takes a pass over all keys, and holds
