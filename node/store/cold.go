@@ -61,12 +61,22 @@ func (d *Dir) ExpectSnapshot(index uint64, segments cold.Manifest, size int64) (
 		return nil, false, err
 	}
 	missing, err = d.cold.Expect(index, segments)
-	if err != nil && !noRoom(err) || d.free(missing.Bytes()+size) {
+	ballast, _ := d.ballast.Space()
+	if err != nil && !noRoom(err) || d.free(missing.Bytes()+max(size-ballast, 0)) { // see Receiving
 		return missing, false, err
 	}
-	all := segments.Bytes() + size
-	return nil, d.free(max(all-d.cold.Stats().DiskBytes, 0)),
+	all, own := segments.Bytes()+size, d.cold.Stats().DiskBytes+d.NewestSnapshot().Size+ballast
+	return nil, d.free(max(all-own, 0)),
 		fmt.Errorf("no disk space for %d MB of the leader's data; enlarge this node's volume: %w", all>>20, syscall.ENOSPC)
+}
+
+// Receiving lends the ballast to a leader's snapshot of so many bytes, which takes the place of this node's next one.
+func (d *Dir) Receiving(size int64) (done func()) {
+	repay := d.ballast.Lend()
+	if !d.free(size) {
+		d.ballast.Drop()
+	}
+	return repay
 }
 
 // KeepLog has snapshots leave the entries from an index on in the log, as far as those up to the applied one

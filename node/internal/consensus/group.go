@@ -109,7 +109,7 @@ func Open(cfg Config, m StateMachine) (*Group, error) {
 		return nil, fmt.Errorf("read raft's term: %w", err)
 	}
 	g.in = newInbound(g.header(), g.terms.current.Load, storedLog{cfg.Dir}, g.cutConflict)
-	g.in.abort, g.in.admit = abort, segments{g}.admit
+	g.in.abort, g.in.admit, g.in.receiving = abort, segments{g}.admit, cfg.Dir.Receiving
 	g.out = newOutbound(g, m, started)
 	g.failpoint()
 	log := replayedLog{&truncationGuard{LogStore: cfg.Dir.Log(), abort: abort}, func(e *raft.Log) {

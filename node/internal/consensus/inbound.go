@@ -30,6 +30,7 @@ type inbound struct {
 	// committed returns Raft's commit index.
 	committed func() uint64
 	admit     func(io.Reader) (all io.Reader, done func(), err error) // see segments.admit
+	receiving func(size int64) (done func())                          // see store.Dir.Receiving
 	sponsor   func(id []byte, lastTerm, lastIndex uint64) []byte      // see Group.sponsor
 
 	heartbeats heartbeats
@@ -220,6 +221,7 @@ func (f *inbound) installSnapshot(rpc raft.RPC, q *raft.InstallSnapshotRequest) 
 		f.skipSnapshot(rpc, q, err)
 		return
 	}
+	defer f.receiving(q.Size)()
 	responses := make(chan raft.RPCResponse, 1)
 	f.pass(raft.RPC{Command: q, Reader: snapshot, RespChan: responses})
 	select {

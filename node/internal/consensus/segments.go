@@ -33,7 +33,7 @@ type offer struct {
 // An answer is the reply to an offer.
 type answer struct {
 	Missing cold.Manifest
-	// Outgrown says that the snapshot fits on the member's disk only in place of its own cold data.
+	// Outgrown says that the snapshot fits on the member's disk only in place of its own data.
 	Outgrown bool
 }
 
