@@ -153,9 +153,25 @@ func (c *sender) noteScript(args [][]byte) {
 		c.becomeWorker()
 	}
 	c.signed = c.signed || starts(args[1], jobActionMark) && c.srv.limitsQueues()
+	c.signed = c.signed || pausesQueue(args) && c.srv.scarce()
 	if len(args) > 3 && ends(args[3], ":repeat") && c.srv.limitsQueues() && !c.srv.scarce() && c.enqueued < firstJobs { // a BullMQ worker may add its schedulers before it starts
 		c.enqueued, c.signed = c.enqueued+1, true
 	}
+}
+
+// pausesQueue recognises the scripts of trivet and BullMQ that pause or resume a queue. A full cluster cannot drain one that stays paused.
+func pausesQueue(args [][]byte) bool {
+	keys, err := strconv.Atoi(string(args[min(2, len(args)-1)]))
+	if err != nil || keys < 1 || keys > len(args)-4 {
+		return false
+	}
+	switch string(args[3+keys]) {
+	case "pause", "resume":
+		return starts(args[1], jobActionMark)
+	case "paused", "resumed":
+		return keys >= 3 && ends(args[5], ":meta")
+	}
+	return false
 }
 
 // showsSign reports whether note would take a command for a worker's, and learns nothing. The row may be nil, and the

@@ -30,6 +30,7 @@ import (
 //	exists ID    whether the library finds the job
 //	counts       the library's own counts, as JSON
 //	pause        pauses the queue
+//	resume       resumes it (BullMQ only)
 type actionLibrary struct {
 	name, queue string
 	install     func(t *testing.T) (client, worker, env []string)
@@ -114,8 +115,12 @@ type actionTest struct {
 }
 
 func connectActionTest(t *testing.T, l actionLibrary) *actionTest {
+	return connectActionTestTo(t, l, cluster.Start(t, 1))
+}
+
+func connectActionTestTo(t *testing.T, l actionLibrary, nodes *cluster.Cluster) *actionTest {
 	client, worker, env := l.install(t)
-	a := &actionTest{T: t, library: l, nodes: cluster.Start(t, 1), workerCommand: worker}
+	a := &actionTest{T: t, library: l, nodes: nodes, workerCommand: worker}
 	addr := a.nodes.Nodes[0].Redis
 	pool := a.nodes.Nodes[0].Client()
 	t.Cleanup(func() { pool.Close() })

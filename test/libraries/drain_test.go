@@ -17,8 +17,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"golang.org/x/sys/unix"
 
+	"github.com/trivetdb/trivet/node/queues"
 	"github.com/trivetdb/trivet/test/cluster"
 	"github.com/trivetdb/trivet/test/internal/confine"
 )
@@ -130,6 +132,33 @@ func TestDrainWithoutHosts(t *testing.T) {
 			s.stopWorkers()
 			if line := s.complaint(short); line != "" || len(s.ledger.fails) == 0 || hosts.Load() < 2 {
 				t.Errorf("%d jobs were retried, on %d connections; refused: %s", len(s.ledger.fails), hosts.Load(), line)
+			}
+		})
+	}
+}
+
+// TestDrainPaused resumes a queue in a full cluster, from a host without workers.
+func TestDrainPaused(t *testing.T) {
+	for _, l := range actionLibraries {
+		if !l.pauses {
+			continue
+		}
+		t.Run(l.name, func(t *testing.T) {
+			c, fill := clusterInLittleMemory(t)
+			a := connectActionTestTo(t, l, c)
+			a.ask("add")
+			a.ask("pause")
+			fill()
+			a.act(queues.Resume, "")
+			a.expect(jobCounts{Waiting: 1})
+			a.act(queues.Pause, "")
+			a.expect(jobCounts{Waiting: 1, Paused: true})
+			if strings.HasPrefix(l.name, "bullmq") {
+				a.ask("resume")
+				a.expect(jobCounts{Waiting: 1})
+			}
+			if err := a.redis.LPush(t.Context(), "other", "job").Err(); !redis.HasErrorPrefix(err, "OOM") {
+				t.Errorf("a producer on that host: %v", err)
 			}
 		})
 	}

@@ -235,6 +235,7 @@ local function unpauseList(paused, wait)
   return parked + waiting > 0
 end
 
+-- Like BullMQ, setPaused does not trim the events. A full cluster would take that for a producer's request.
 function setPaused(pause)
   local prefix = own().prefix
   if not bull.versioned then
@@ -247,7 +248,7 @@ function setPaused(pause)
       write('RENAME', prefix .. 'wait', prefix .. 'paused')
     end
     write('DEL', prefix .. 'marker')
-    return bull:emit('paused')
+    return write('XADD', prefix .. 'events', '*', 'event', 'paused')
   end
   write('HDEL', prefix .. 'meta', 'paused')
   if unpauseList(prefix .. 'paused', prefix .. 'wait') or call('ZCARD', prefix .. 'prioritized') > 0 then
@@ -259,5 +260,5 @@ function setPaused(pause)
       write('ZADD', prefix .. 'marker', string.format('%.0f', math.floor(score / 4096)), '1')
     end
   end
-  bull:emit('resumed')
+  write('XADD', prefix .. 'events', '*', 'event', 'resumed')
 end

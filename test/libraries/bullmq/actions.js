@@ -42,6 +42,7 @@ async function serve() {
     fragile: () => flow({ opts: { failParentOnFailure: true } }),
     exists: async (id) => Boolean(await queue.getJob(id)),
     pause: () => queue.pause(),
+    resume: () => queue.resume(),
     counts: async () => {
       const n = await queue.getJobCounts();
       const waiting = n.waiting + n.prioritized + (n.paused ?? 0);
