@@ -17,7 +17,8 @@ func checkCommand() *cobra.Command {
 		Short: "Test writes and reads through each address",
 		Long: `Write a key through each address in --addr, then read every key back through
 each address with linearizable reads. Writes follow redirects to the leader. The
-keys start with trivet:check: and expire after a minute.`,
+keys start with trivet:check: and expire after a minute. A write fails if the
+cluster is full and refuses producers.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			results, err := c.Check(cmd.Context())

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -49,6 +50,27 @@ func testCheck(t *testing.T, mode string) {
 	}
 	if f := strings.Join(row(t, out, leader.Redis), " "); f != leader.Redis+" ok ok "+leader.Redis {
 		t.Errorf("%s: %q", mode, f)
+	}
+}
+
+// A full cluster still accepts small keys that expire.
+func TestCheckWhenFull(t *testing.T) {
+	t.Parallel()
+	c := cluster.New(t)
+	n := c.Add("--bootstrap-expect", "1")
+	n.Through = []string{"env", "GOMEMLIMIT=128MiB"}
+	n.Start()
+	c.Leveled()
+	conn := n.Client()
+	defer conn.Close()
+	for i := 0; conn.Set(t.Context(), strconv.Itoa(i)+strings.Repeat("k", 60<<10), "", 0).Err() == nil; i++ {
+		if i > 10_000 {
+			t.Fatal("the memory does not fill up")
+		}
+	}
+	out, err := call(t, "check", "--addr", n.Redis)
+	if err == nil || !strings.Contains(err.Error(), "OOM") || !strings.Contains(out, "FAILED") {
+		t.Errorf("%s%v", out, err)
 	}
 }
 

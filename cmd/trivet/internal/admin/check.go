@@ -39,10 +39,11 @@ func (c *Client) Check(ctx context.Context) ([]CheckResult, error) {
 	for i, addr := range c.Addresses {
 		key := fmt.Sprint(prefix, ":", i)
 		by, err := d.ProbeWrite(ctx, addr, key)
+		if err == nil {
+			written, err = append(written, key), d.probeProducer(ctx, by, key)
+		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("write through %s: %w", addr, err))
-		} else {
-			written = append(written, key)
 		}
 		results[i] = CheckResult{Address: addr, Write: verdict(err), WrittenBy: by}
 	}
@@ -82,6 +83,19 @@ func (d Dialer) ProbeWrite(ctx context.Context, addr, key string) (string, error
 		addr = to
 	}
 	return "", errors.New("too many redirects; is there a leader?")
+}
+
+// probeProducer returns the error with which a full cluster refuses producers. It still accepts the key of ProbeWrite,
+// which might be a worker's lock. SETNX counts as a producer's command, and leaves that key as it is.
+func (d Dialer) probeProducer(ctx context.Context, addr, key string) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	c := d.Open(addr)
+	defer c.Close()
+	if err := c.Do(ctx, "SETNX", key, key).Err(); redis.HasErrorPrefix(err, "OOM") || redis.HasErrorPrefix(err, "MISCONF") {
+		return err
+	}
+	return nil
 }
 
 // probeReads reads keys that ProbeWrite has set.
