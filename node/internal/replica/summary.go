@@ -56,7 +56,7 @@ func (s Summary) KeyCount() (n int) {
 	return n
 }
 
-// Used reports whether the cluster may ever have had a key. Only writes and SAVE lead to a snapshot.
+// Used reports whether the cluster may ever have had a key. Without writes, only SAVE and the audit take a snapshot.
 func (r *Replica) Used() bool {
 	return r.Summary().changes > 0 || r.snapshots.dir.NewestSnapshot().Index > 0
 }
