@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"weak"
 
@@ -89,5 +90,24 @@ func TestRestoreOverFullCluster(t *testing.T) {
 	}
 	if !bytes.Equal(states[0], states[2]) || !bytes.Equal(states[1], states[3]) {
 		t.Error("the nodes differ")
+	}
+}
+
+// The parts of a backup may fill the disk. Its data must not then count as headroom that workers have used.
+func TestRestoreOnFullDisk(t *testing.T) {
+	t.Parallel()
+	source, target := backlogMachine(t, "1073741824"), backlogMachine(t, "1073741824")
+	job := strings.Repeat("j", 1<<20)
+	for range 50 {
+		source.Do(1, "LPUSH", "jobs", job)
+	}
+	for _, m := range []*fsmtest.Machine{source, target} {
+		m.Set(fsm.DiskFull, "yes").Do(1, "DEL", "other")
+	}
+	if v := restoreOn(target, fsmtest.Encoded(t, source.State)); v.IsError() {
+		t.Fatal(v)
+	}
+	if h := target.State.Hold(); !h.DiskFull || h.DiskGrown != 0 || h.Stops {
+		t.Errorf("%+v", h)
 	}
 }

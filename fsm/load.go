@@ -125,8 +125,8 @@ func loadEnd(tx *Tx, args [][]byte) resp.Value {
 	default:
 		replaceData(tx.Store(), from)
 	}
-	if space.Displace != nil { // a shortage of the new data has a headroom of its own
-		tx.Store().Shortage.Base[limits.PinnedMemory] = 0
+	if tx.Has(level.FullRestores) && !merges { // a shortage of the new data has a headroom of its own
+		clear(tx.Store().Shortage.Base[:])
 		tx.Store().BeginEntry()
 	}
 	tx.Store().Loading = &exec.Restore{ID: l.ID, At: tx.Store().Now, Done: true}
