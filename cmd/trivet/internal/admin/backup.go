@@ -19,8 +19,9 @@ import (
 
 // A Download is a backup that a node is sending.
 type Download struct {
-	s   *stream
-	rdb bool
+	s     *stream
+	first resp.Value // of the replies
+	rdb   bool
 }
 
 // BackupInfo describes a complete backup.
@@ -34,15 +35,20 @@ type BackupInfo struct {
 // Backup asks a node for a backup. With a format such as "RDB", "redis-7.2", it asks for an RDB
 // file that this server can open. The caller closes the Download.
 func (c *Client) Backup(ctx context.Context, format ...string) (*Download, error) {
-	s, err := c.openStream(ctx)
+	d := &Download{rdb: format != nil}
+	err := c.pastLoading(func(c *Client) (err error) {
+		if d.s, err = c.openStream(ctx); err != nil {
+			return err
+		}
+		if d.first, err = d.s.call(idleTimeout, append([]string{"RAFT", "BACKUP"}, format...)...); err != nil {
+			d.s.close()
+		}
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
-	if err := s.send(append([]string{"RAFT", "BACKUP"}, format...)...); err != nil {
-		s.close()
-		return nil, err
-	}
-	return &Download{s, format != nil}, nil
+	return d, nil
 }
 
 // Close closes the connection.
@@ -55,8 +61,7 @@ func (d *Download) CopyTo(out io.Writer) (info BackupInfo, err error) {
 	defer p.Done()
 	sum := sha256.New()
 	var start bytes.Buffer
-	for {
-		v, err := d.s.read(idleTimeout)
+	for v := d.first; ; v, err = d.s.read(idleTimeout) {
 		if err != nil {
 			return info, err
 		}

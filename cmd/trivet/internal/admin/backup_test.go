@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/trivetdb/trivet/node/backup"
+	"github.com/trivetdb/trivet/resp"
 )
 
 // TestBackup accepts a download only if its length and checksum are those that the node states.
@@ -82,14 +83,13 @@ func TestBackupStalls(t *testing.T) {
 			client, node := net.Pipe()
 			began, connected := time.Now(), make(chan time.Duration, 1)
 			go func() {
-				io.WriteString(node, bulk("the start"))
 				for err := error(nil); err == nil; _, err = node.Read(make([]byte, 100)) {
 					node.SetReadDeadline(time.Now().Add(30 * time.Second))
 				}
 				connected <- time.Since(began)
 				node.Close()
 			}()
-			(&Download{s: newStream(t.Context(), client)}).CopyTo(slowWriter(stall))
+			(&Download{s: newStream(t.Context(), client), first: resp.Str("the start")}).CopyTo(slowWriter(stall))
 			if got := <-connected; got < want || got > want+time.Minute {
 				t.Errorf("in a stall of %v, the node hung up after %v", stall, got)
 			}

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/redis/go-redis/v9"
 
@@ -92,7 +93,11 @@ func (c *Client) do(ctx context.Context, args ...any) (reply, addr string, err e
 	var errs []error
 	for _, addr := range c.Addresses {
 		node := d.Open(addr)
-		reply, err := node.Do(ctx, args...).Text()
+		cmd := node.Do(ctx, args...)
+		reply, err := cmd.Text()
+		if n, ok := cmd.Val().(int64); ok {
+			reply, err = fmt.Sprint(n), nil
+		}
 		node.Close()
 		if err == nil || errors.As(err, new(redis.Error)) {
 			return reply, addr, err
@@ -102,10 +107,30 @@ func (c *Client) do(ctx context.Context, args ...any) (reply, addr string, err e
 	return "", "", input.Unreachable(errs)
 }
 
-// Connect returns a connection to the first node that answers, and its address. The caller closes it.
+// pastLoading repeats try without the first address for as long as it gets LOADING, which another node may not answer.
+func (c *Client) pastLoading(try func(*Client) error) error {
+	first := try(c)
+	for rest, err := *c, first; isLoading(err) && len(rest.Addresses) > 1; {
+		rest.Addresses = rest.Addresses[1:]
+		if err = try(&rest); err == nil {
+			return nil
+		}
+	}
+	return first
+}
+
+func isLoading(err error) bool { return err != nil && strings.HasPrefix(err.Error(), "LOADING ") }
+
+// Connect returns a connection to the first node that serves data, and its address. The caller closes it.
 func (c *Client) Connect(ctx context.Context) (*redis.Conn, string, error) {
-	_, addr, err := c.do(ctx, "PING")
-	if err != nil && !redis.IsPermissionError(err) {
+	var addr string
+	err := c.pastLoading(func(c *Client) (err error) {
+		if _, addr, err = c.do(ctx, "DBSIZE"); redis.IsPermissionError(err) {
+			return nil
+		}
+		return err
+	})
+	if err != nil {
 		return nil, "", err
 	}
 	d, err := c.Dialer()

@@ -123,3 +123,24 @@ func TestEachMember(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 }
+
+func TestNodeThatIsLoadingIsSkipped(t *testing.T) {
+	const loading = "-LOADING this node is catching up with the cluster\r\n"
+	behind := startFake(t, map[string]string{"DBSIZE": loading, "RAFT BACKUP": loading})
+	ready := startFake(t, map[string]string{"DBSIZE": ":0\r\n", "RAFT BACKUP": bulk("")})
+	c := &Client{Addresses: []string{nobody, behind.addr, ready.addr}}
+	conn, addr, err := c.Connect(t.Context())
+	if err != nil || addr != ready.addr {
+		t.Fatalf("connected to %s: %v", addr, err)
+	}
+	conn.Close()
+	d, err := c.Backup(t.Context())
+	if err != nil || ready.commands() != "DBSIZE, RAFT BACKUP" {
+		t.Fatalf("the node that is ready got %s: %v", ready.commands(), err)
+	}
+	d.Close()
+	c.Addresses = []string{behind.addr, nobody}
+	if _, _, err := c.Connect(t.Context()); !isLoading(err) {
+		t.Errorf("without another node: %v", err)
+	}
+}

@@ -24,7 +24,7 @@ type Session struct {
 	finder queues.Finder
 }
 
-// Connect opens a session at the first node that answers. The caller closes it.
+// Connect opens a session at the first node that serves data. The caller closes it.
 func Connect(ctx context.Context, c *admin.Client) (*Session, error) {
 	conn, addr, err := c.Connect(ctx)
 	if err != nil {
