@@ -236,7 +236,9 @@ func (n *node) apply(g *fsm.Group, countsWrites bool) []resp.Value {
 	before, written := n.State.Footprint(), fsmtest.StoreOf(n.State).Keys.Written()
 	n.allowed = max(int(before.Resident), n.memory/4) + cost.EvictableShare.Of(n.memory)/2 + cap(g.Bytes()) + cap(body)
 	n.Seq, n.Index = n.Seq+1, n.Index+1
-	size := n.size
+	size, store := n.size, fsmtest.StoreOf(n.State)
+	// If the data did not count as cold when the entry began, the state counts each key once, however often a node evicts it.
+	countsWrites = countsWrites && store.Settings.MayBeCold(store.Bytes())
 	results, err := n.State.Apply(n.Index, fsm.Entry{Time: 1, Batches: []fsm.Batch{{Origin: fsmtest.Origin, Seq: n.Seq, Body: body}}})
 	if n.tx = nil; err != nil {
 		n.T.Fatal(err)
