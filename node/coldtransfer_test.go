@@ -175,7 +175,7 @@ func TestColdFollowerOutgrown(t *testing.T) {
 		"no cold data": func(a *absence) {
 			a.drain(a.leader)
 			members := []any{"SADD", "short members"}
-			for i := range 7000 {
+			for i := range 14_000 { // more than the ballast takes
 				members = append(members, coldJob(i)[:100])
 			}
 			a.leader.must(members...)

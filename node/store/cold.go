@@ -62,11 +62,12 @@ func (d *Dir) ExpectSnapshot(index uint64, segments cold.Manifest, size int64) (
 	}
 	missing, err = d.cold.Expect(index, segments)
 	ballast, _ := d.ballast.Space()
-	if err != nil && !noRoom(err) || d.free(missing.Bytes()+max(size-ballast, 0)) { // see Receiving
+	beyond := max(size-ballast, 0) // see Receiving
+	if err != nil && !noRoom(err) || d.free(missing.Bytes()+beyond) {
 		return missing, false, err
 	}
-	all, own := segments.Bytes()+size, d.cold.Stats().DiskBytes+d.NewestSnapshot().Size+ballast
-	return nil, d.free(max(all-own, 0)),
+	all, own := segments.Bytes()+size, d.cold.Stats().DiskBytes+d.NewestSnapshot().Size
+	return nil, d.free(max(segments.Bytes()+beyond-own, 0)),
 		fmt.Errorf("no disk space for %d MB of the leader's data; enlarge this node's volume: %w", all>>20, syscall.ENOSPC)
 }
 
