@@ -88,8 +88,13 @@ func testLargeClients(t *testing.T, spare int64) {
 	withSpool(t, spare, func(t *testing.T, f *spoolFixture) {
 		f.write("SET", "big", job)
 		var clients sync.WaitGroup
-		for i := range random.Size(18, 200) {
-			w, first, second := f.patientClient(), kinds[i%len(kinds)], kinds[rng.IntN(len(kinds))]
+		wires := make([]*wire, random.Size(18, 200))
+		for i := range wires {
+			wires[i] = f.patientClient()
+			synctest.Wait() // or the listener's backlog overflows
+		}
+		for i, w := range wires {
+			first, second := kinds[i%len(kinds)], kinds[rng.IntN(len(kinds))]
 			clients.Go(func() {
 				first(w, fmt.Sprint(i))
 				second(w, fmt.Sprint(i))

@@ -32,6 +32,7 @@ const (
 	saysMiss     = "key-miss events may differ in order and number, and also in their keys if it fails"
 	saysScores   = "-0 is stored as 0, and ZSCAN shows the fewest digits. Where two such texts mean the same number, the last digit may differ"
 	saysErrors   = "may quote more or less of an argument that is long or has a zero byte, and describe a script's syntax error in other words"
+	saysGeoName  = "Those of GEOSEARCH name the command in upper case"
 	saysBitField = "if BITFIELD extends a string without setting a field"
 	saysDigest   = "**SET** with GET and a malformed digest returns one error"
 	saysServer   = "Replies that describe the server or a connection have Redis's type and trivet's content"
@@ -93,6 +94,9 @@ var allowances = []allowance{
 var errorAllowances = []allowance{
 	{saysSnapshot, "SAVE BGSAVE BGREWRITEAOF", func(d difference) bool { return !has(d.args, "X") }}, // either may be busy with the last one
 	{saysDebug, "SCRIPT|DEBUG", func(d difference) bool { return has(d.args, "YES", "SYNC") && d.ours.IsError() }},
+	{saysGeoName, "GEOSEARCH GEOSEARCHSTORE", func(d difference) bool {
+		return d.ours.IsError() && d.ours.Str == strings.Replace(d.theirs.Str, d.args[0], nameOf(d.args), 1)
+	}},
 	{saysRewrite, "CONFIG|REWRITE", func(d difference) bool { return equal(d.ours, resp.OK) }},
 	{saysLogs, "CONFIG|SET", func(d difference) bool {
 		a, _, _ := strings.Cut(d.theirs.Str, "log-max-len') - argument must be between 0 and ")
